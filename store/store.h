@@ -210,6 +210,9 @@ struct store_caps {
 	 * each key's index and version. It returns the lease as well, unless a
 	 * key gets another version whenever its lease changes. */
 	bool names_tell_versions;
+	/* A watch reads the whole tree when it begins, even one from now on.
+	 * May be known only after the first scan. */
+	bool watch_reads_all;
 };
 
 /* ---- opening ------------------------------------------------------------- */

@@ -3,6 +3,8 @@
  * stays if a newer change has replaced it in the meantime. */
 #include "agent/read/backlog.h"
 
+#include "agent/read/change.h"
+
 /* ---- into the table -------------------------------------------------------*/
 
 void backlog_put_init(struct backlog_put *put, struct route_env *env,
@@ -49,6 +51,36 @@ bool backlog_put_add(struct backlog_put *put, const struct state_backlog *row)
 	copy->attrs = content.attrs;
 	put->n++;
 	return true;
+}
+
+bool backlog_put_change(struct backlog_put *put, const struct store_change *c)
+{
+	const struct route_env *env = put->env;
+	struct content content = change_content(env->conf, c);
+	struct state_backlog row = {.source_key = c->key,
+				    .value = content.value,
+				    .attrs = content.attrs,
+				    .index = c->index,
+				    .is_delete = change_is_delete(env->conf, c),
+				    .unreadable = content.unreadable,
+				    .leased = c->leased,
+				    .inferred = c->inferred};
+	struct env_key mapped;
+	struct arena arena = {0};
+	bool ok;
+
+	if (c->action == STORE_GET || !filter_pass(env->conf, c->key)) {
+		return true;
+	}
+	arena_init(&arena);
+	ok = env_map(env->mapping, env->target, c->key, content_none(), &arena,
+		     &mapped) == KV_OK;
+	if (ok) {
+		row.key = mapped.item;
+		ok = backlog_put_add(put, &row);
+	}
+	arena_free(&arena);
+	return ok;
 }
 
 static void put_work(struct worker_job *job)
@@ -152,11 +184,36 @@ static struct batch *fill_batch(struct backlog *log)
 	return b;
 }
 
+/* During a scan: takes the rows out of the page that may not be written now.
+ * They stay in the table. */
+static void leave_out_rows(struct backlog *log)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < log->n; i++) {
+		if (log->may_write(log, log->rows[i].key)) {
+			log->rows[n++] = log->rows[i];
+		}
+	}
+	log->left_some = n < log->n;
+	log->n = n;
+}
+
+/* Writes the page, or ends the drain if it is empty. */
 static void start_batch(struct backlog *log)
 {
 	struct kv_err err = {0};
-	struct batch *b = fill_batch(log);
+	struct batch *b;
 
+	if (log->below.n > 0) {
+		leave_out_rows(log);
+	}
+	if (log->n == 0) {
+		log->running = false;
+		log->end(log);
+		return;
+	}
+	b = fill_batch(log);
 	if (b == NULL) {
 		(void)kv_fail(&err, KV_NO_MEMORY, "no memory for a batch");
 		fail(log, &err);
@@ -200,9 +257,6 @@ static void page_done(struct worker_job *job)
 	} else if (log->err.status != KV_OK) {
 		log->n = log->dropping ? log->n : 0;
 		fail(log, &log->err);
-	} else if (log->n == 0) {
-		log->running = false;
-		log->end(log);
 	} else {
 		start_batch(log);
 	}
@@ -270,6 +324,8 @@ void backlog_init(struct backlog *log, struct route_env *env, void *ctx)
 	arena_init(&log->arena);
 	arena_init(&log->below_arena);
 	apply_init(&log->apply, env, &apply_events, log);
+	/* Under a limit, a scan may have a minute's worth of writes in line. */
+	log->apply.turn.urgent = true;
 }
 
 void backlog_clear(struct backlog *log)
@@ -307,6 +363,12 @@ int backlog_drain_passed(struct backlog *log, struct slice below)
 	}
 	drain(log, copy);
 	return KV_OK;
+}
+
+bool backlog_is_writing(const struct backlog *log, struct slice key)
+{
+	return !apply_is_idle(&log->apply) &&
+	       batch_find(log->apply.batch, key) != NULL;
 }
 
 void backlog_retry(struct backlog *log)

@@ -1,5 +1,5 @@
-/* backlog.h: keeps changes until a reconcile's scan cannot concern them any
- * more: those that the source reported during the scan, and the deletes that
+/* backlog.h: keeps changes until they cannot get in the way of a reconcile's
+ * scan: those that the source reported during the scan, and the deletes that
  * the scan found.
  *
  *   follow --\
@@ -36,13 +36,16 @@ void backlog_put_clear(struct backlog_put *put);
 /* Adds a row; its bytes are copied. False: no memory. It must not be busy. */
 bool backlog_put_add(struct backlog_put *put,
 		     const struct state_backlog *row) KV_MUSTCHECK;
+/* The same for a change of the source. One that the filter leaves out is not
+ * added. */
+bool backlog_put_change(struct backlog_put *put,
+			const struct store_change *c) KV_MUSTCHECK;
 /* Moves the rows into the table; `done` is called later. After an error, call
  * it again: the rows are still here. */
 void backlog_put_send(struct backlog_put *put);
 
 /* Brings the table's changes to the target, one batch after the other: all of
- * them after the scan, and during the scan those that it cannot concern any
- * more. */
+ * them after the scan, and during the scan those that it is not working on. */
 struct backlog {
 	struct route_env *env;
 	struct apply apply;
@@ -60,6 +63,9 @@ struct backlog {
 	struct kv_err err;
 	struct arena below_arena; /* holds `below` */
 	struct slice below;	  /* see backlog_drain_passed; n == 0: all */
+	bool left_some; /* `may_write` has refused a key of the last page */
+	/* For backlog_drain_passed: may this key be written now? */
+	bool (*may_write)(struct backlog *log, struct slice key);
 	/* Everything that backlog_drain or backlog_drain_passed was to take is
 	 * at the target, and not in the table any more. */
 	void (*end)(struct backlog *log);
@@ -79,9 +85,12 @@ void backlog_init(struct backlog *log, struct route_env *env, void *ctx);
 void backlog_clear(struct backlog *log);
 /* Starts. `end` is called when the table is empty. */
 void backlog_drain(struct backlog *log);
-/* The same for keys before `below` alone, and without the deletes that the scan
- * found: nobody has judged these yet. KV_OK or KV_NO_MEMORY. */
+/* The same during a scan: only for keys before `below` that `may_write` allows,
+ * and without the deletes that the scan found, as nobody has judged these yet.
+ * KV_OK or KV_NO_MEMORY. */
 int backlog_drain_passed(struct backlog *log, struct slice below) KV_MUSTCHECK;
+/* Is the key in the batch that is under way? */
+bool backlog_is_writing(const struct backlog *log, struct slice key);
 /* Repeats what failed before `trouble` was called. */
 void backlog_retry(struct backlog *log);
 /* Stops a drain that runs. `aborted` is called later. Changes that were not

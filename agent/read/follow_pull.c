@@ -7,6 +7,7 @@
  * watch wait, and memory stays bounded. */
 #include "agent/read/follow_int.h"
 
+#include "agent/read/change.h"
 #include "agent/rules/filter.h"
 #include "agent/write/recheck.h"
 #include "store/base/log.h"
@@ -58,34 +59,14 @@ void follow_seal(struct follow *f)
 	f->open = NULL;
 }
 
-/* A leased key that the route skips counts as deleted. */
-static bool is_delete(const struct follow *f, const struct store_change *c)
-{
-	return c->action == STORE_DELETE ||
-	       filter_skips(f->env->conf, c->leased);
-}
-
-static struct content content_of_change(const struct follow *f,
-					const struct store_change *c)
-{
-	struct content content = content_of(c->value, c->attrs);
-
-	if (is_delete(f, c)) {
-		return content_none();
-	}
-	content.unreadable = c->unreadable;
-	content.leased = c->leased;
-	return content;
-}
-
 static bool fill_item(struct follow *f, const struct store_change *c,
 		      const struct env_key *mapped)
 {
-	bool gone = is_delete(f, c);
+	bool gone = change_is_delete(f->env->conf, c);
 	bool found;
-	struct batch_item *it =
-	    batch_change(f->open, mapped->item, c->key, content_of_change(f, c),
-			 gone, c->index, &found);
+	struct batch_item *it = batch_change(f->open, mapped->item, c->key,
+					     change_content(f->env->conf, c),
+					     gone, c->index, &found);
 
 	if (it == NULL) {
 		return false;
@@ -110,8 +91,8 @@ static bool fill_item(struct follow *f, const struct store_change *c,
  * where leased keys are left out, and cannot be told from one that deletes. */
 static void report_change(struct follow *f, const struct store_change *c)
 {
-	if (f->heard != NULL &&
-	    (f->env->conf->leases != CONF_LEASES_SKIP || !is_delete(f, c))) {
+	if (f->heard != NULL && (f->env->conf->leases != CONF_LEASES_SKIP ||
+				 !change_is_delete(f->env->conf, c))) {
 		f->heard(f, c->key);
 	}
 }
@@ -120,7 +101,7 @@ static void report_change(struct follow *f, const struct store_change *c)
 static bool change_to_batch(struct follow *f, const struct store_change *c)
 {
 	struct env_key mapped;
-	struct content content = content_of_change(f, c);
+	struct content content = change_content(f->env->conf, c);
 	size_t bytes = c->key.n + content_size(content);
 
 	if (c->action == STORE_GET || !filter_pass(f->env->conf, c->key)) {
@@ -156,7 +137,8 @@ static bool transaction_fits(const struct follow *f,
 	}
 	for (size_t i = pos; i < b->n && !whole; i++) {
 		bytes += b->changes[i].key.n;
-		bytes += content_size(content_of_change(f, &b->changes[i]));
+		bytes +=
+		    content_size(change_content(f->env->conf, &b->changes[i]));
 		n++;
 		whole = b->changes[i].tx_end;
 	}
@@ -200,43 +182,13 @@ static bool fill_batches(struct follow *f)
 
 /* ---- into the backlog -----------------------------------------------------*/
 
-/* Adds one change to the rows for the backlog. False: no memory. */
-static bool change_to_backlog(struct follow *f, const struct store_change *c)
-{
-	struct content content = content_of_change(f, c);
-	struct state_backlog row = {.source_key = c->key,
-				    .value = content.value,
-				    .attrs = content.attrs,
-				    .index = c->index,
-				    .is_delete = is_delete(f, c),
-				    .unreadable = content.unreadable,
-				    .leased = c->leased,
-				    .inferred = c->inferred};
-	struct env_key mapped;
-	struct arena arena = {0};
-	bool ok;
-
-	if (c->action == STORE_GET || !filter_pass(f->env->conf, c->key)) {
-		return true;
-	}
-	arena_init(&arena);
-	ok = env_map(f->env->mapping, f->env->target, c->key, content_none(),
-		     &arena, &mapped) == KV_OK;
-	if (ok) {
-		row.key = mapped.item;
-		ok = backlog_put_add(&f->put, &row);
-	}
-	arena_free(&arena);
-	return ok;
-}
-
 /* DRAIN: as fill_batches, but for the backlog. */
 static bool fill_backlog(struct follow *f)
 {
 	struct store_batch *b = f->pulled;
 
 	for (; f->pulled_pos < b->n; f->pulled_pos++) {
-		if (!change_to_backlog(f, &b->changes[f->pulled_pos])) {
+		if (!backlog_put_change(&f->put, &b->changes[f->pulled_pos])) {
 			return false;
 		}
 	}

@@ -125,12 +125,17 @@ void seed_seal_late(struct seed *s)
 static void maybe_start_batches(struct seed *s)
 {
 	struct apply *a;
-	struct list *elem;
 
 	while (!list_empty(&s->sealed) && (a = idle_apply(s)) != NULL) {
+		struct batch *b =
+		    kv_container_of(s->sealed.next, struct batch, link);
+
+		if (seed_waits_for_lent(s, b)) {
+			return;
+		}
 		a->patient = may_gather(s);
-		elem = list_pop_front(&s->sealed);
-		apply_start(a, kv_container_of(elem, struct batch, link));
+		list_remove(&b->link);
+		apply_start(a, b);
 	}
 }
 
@@ -156,6 +161,7 @@ static void drop_batches(struct seed *s)
 	s->writes = NULL;
 	s->rows = NULL;
 	s->reads = NULL;
+	key_table_clear(&s->lent);
 }
 
 static void on_merge_closed(void *ctx)
@@ -199,6 +205,7 @@ static void maybe_finish(struct seed *s)
 	close_merge(s);
 	if (s->merge == NULL) {
 		s->state = SEED_IDLE;
+		key_table_clear(&s->lent);
 		s->end(s);
 	}
 }

@@ -68,6 +68,8 @@ struct seed {
 	struct list sealed;	/* full batches that wait for the window */
 	struct backlog_put put; /* deletes on their way into the backlog */
 
+	struct key_table lent; /* keys ahead of the merge, see seed_lend.c */
+
 	bool dry;
 	/* Dry run, set by the owner: intents that a killed agent left open,
 	 * sorted by key. */
@@ -116,6 +118,8 @@ struct seed {
 	/* Dry run: called for each key about which something would be done.
 	 * False: no memory. Set s->waits_for_owner to pause after this key. */
 	bool (*decision)(struct seed *s, const struct seed_decision *d);
+	/* Is a key that seed_lend() has allowed being written at the moment? */
+	bool (*is_borrowed)(struct seed *s, struct slice key);
 	void *ctx;
 };
 
@@ -139,10 +143,13 @@ bool seed_is_broken(const struct seed *s);
 /* Gives up a running pass. `aborted` is called later. */
 void seed_abort(struct seed *s);
 
-/* Of all keys before this one, what the pass has found is saved, and it reads
- * none of them again. Valid until the next event; n == 0: there are none. */
-struct slice seed_passed(const struct seed *s);
-/* Sends batches that are not full, so that seed_passed() can move on. */
+/* May the owner write this key of the target now? If so, the pass leaves it
+ * alone while `is_borrowed` says so. Call seed_given_back() after the write. */
+bool seed_lend(struct seed *s, struct slice key);
+void seed_given_back(struct seed *s);
+/* seed_lend() refuses all keys behind this one. Valid until the next event. */
+struct slice seed_lends_below(const struct seed *s);
+/* Sends batches that are not full, so that their keys can be lent. */
 void seed_flush(struct seed *s);
 
 /* Valid after `end`. Everything that happened at the source up to index `low`

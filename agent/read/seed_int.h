@@ -1,5 +1,5 @@
-/* seed_int.h: what seed.c (the pass and its window) and seed_key.c (one key)
- * share. */
+/* seed_int.h: what seed.c (the pass and its window), seed_key.c (one key) and
+ * seed_lend.c share. */
 #ifndef KV_SEED_INT_H
 #define KV_SEED_INT_H
 
@@ -20,6 +20,11 @@ void seed_seal(struct seed *s, struct batch **slot);
 void seed_seal_late(struct seed *s);
 /* Is there room for another key? If not, the merge must pause. */
 bool seed_has_room(struct seed *s);
+
+/* Was the key lent before the merge came to it? */
+bool seed_has_lent(const struct seed *s, struct slice key);
+/* Is the owner writing a key that this batch is to read? */
+bool seed_waits_for_lent(struct seed *s, const struct batch *b);
 
 /* merge_params.item; ctx is the seed. */
 bool seed_item(void *ctx, const struct merge_item *item);

@@ -6,9 +6,9 @@
  *        |             `--------> delete ----------> s->put (backlog)
  *        `--> the scan is not enough to decide ----> s->reads
  *
- * A key goes to s->reads when its value was not read, or when another route may
- * be writing it at the moment. Both stores are then read again for this key
- * alone. */
+ * A key goes to s->reads when its value was not read, when it was lent
+ * (seed_lend.c), or when another route may be writing it at the moment. Both
+ * stores are then read again for this key alone. */
 #include <stdio.h>
 
 #include "agent/read/adopt.h"
@@ -312,6 +312,21 @@ static bool add_read(struct seed *s, const struct merge_item *mi)
 	return true;
 }
 
+/* The backlog may have written the key, and saved its row, since the pages were
+ * read. If the source lacks it by now, a watch will report that. */
+static bool add_read_of_lent(struct seed *s, const struct merge_item *mi)
+{
+	struct batch_item *it;
+
+	if (!add_read(s, mi)) {
+		return false;
+	}
+	it = batch_find(s->reads, mi->item_key);
+	it->verify = true;
+	it->why = DELETE_NOT;
+	return true;
+}
+
 static bool apply_verdict(struct seed *s, const struct merge_item *mi,
 			  const struct reconcile_in *in,
 			  const struct reconcile_out *out)
@@ -430,6 +445,8 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	}
 	if (item->outside) {
 		ok = s->dry || release_row(s, item);
+	} else if (seed_has_lent(s, item->item_key)) {
+		ok = add_read_of_lent(s, item);
 	} else if (!s->dry && scan_is_too_old(s, item)) {
 		ok = add_read(s, item);
 	} else if (!bare_fill(item, &in)) {

@@ -108,7 +108,7 @@ static void free_route(struct route *r)
 	sched_timer_stop(&r->stall.timer);
 	sched_timer_stop(&r->prefix.timer);
 	sched_timer_stop(&r->target.timer);
-	sched_timer_stop(&r->passed_timer);
+	route_meanwhile_clear(r);
 	route_held_clear(r);
 	route_steer_clear(r);
 	route_room_clear(r);

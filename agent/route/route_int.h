@@ -7,7 +7,7 @@
  *   route_lease.c      the lease at the target (`leases: keep`)
  *   route_recover.c    settles writes that an earlier run left open
  *   route_reconcile.c  compares both stores as a whole
- *   route_passed.c     changes behind the scan go to the target at once
+ *   route_meanwhile.c  changes during the scan go to the target at once
  *   route_known.c      lists the keys of the ledger for a watch that re-lists
  *   route_held.c       deletes that wait for a person
  *   route_steer.c      what a person asks for: pause, reconcile, release
@@ -30,6 +30,7 @@
 #define KV_ROUTE_INT_H
 
 #include "agent/read/follow.h"
+#include "agent/read/scout.h"
 #include "agent/read/seed.h"
 #include "agent/read/verify.h"
 #include "agent/route/history_check.h"
@@ -315,9 +316,9 @@ struct route {
 	struct seed seed;
 	struct plan plan; /* of a dry run */
 	struct backlog backlog;
-	/* See route_passed.c. */
-	struct sched_timer passed_timer;
-	uint64_t flushed_ms; /* when it last flushed the scan's batches */
+	/* See route_meanwhile.c. */
+	struct sched_timer meanwhile_timer;
+	struct scout scout;
 	struct follow follow;
 	struct apply recover;  /* of RECOVER and RELEASE */
 	struct worker_job job; /* of PREPARE and FINISH */
@@ -518,12 +519,16 @@ void route_open_watch(struct route *r, enum follow_mode mode, uint64_t after);
 /* In PAUSE: begins BACKLOG if all that the watch has read is in there. */
 void route_maybe_apply_backlog(struct route *r);
 
-/* ---- route_passed.c ---- */
+/* ---- route_meanwhile.c ---- */
 
-/* In SEED: sends changes of keys that the scan has passed. */
-void route_maybe_send_passed(struct route *r);
+void route_meanwhile_init(struct route *r);
+void route_meanwhile_clear(struct route *r);
+/* The scan has begun: starts the scout, if the source needs one. */
+void route_meanwhile_begin(struct route *r);
+/* In SEED: sends the changes of the backlog whose keys the scan lends. */
+void route_meanwhile_send(struct route *r);
 /* These changes are at the target. */
-void route_passed_sent(struct route *r);
+void route_meanwhile_sent(struct route *r);
 
 /* ---- route_known.c ---- */
 

@@ -5,8 +5,8 @@
  *   (RECOVER) settles open writes, see route_recover.c
  *   WATCH     opens the watch: changes during the scan go into the backlog
  *   SEED      compares both stores and writes the differences. Deletes go into
- *             the backlog; at the end the fuse counts them. Changes of keys
- *             that the scan has passed leave it before, see route_passed.c
+ *             the backlog; at the end the fuse counts them. Changes of the
+ *             source leave it before, see route_meanwhile.c
  *   CATCHUP   one-shot: waits until the watch has reached the end of the scan
  *   PAUSE     the watch reads nothing more
  *   BACKLOG   applies the backlog
@@ -82,6 +82,7 @@ void route_stage_seed(struct route *r)
 		route_restart(r, "memory ran out");
 		return;
 	}
+	route_meanwhile_begin(r);
 	left_out_begin(&r->left_out, r->env.source, on_left_out);
 }
 
@@ -326,6 +327,7 @@ void route_maybe_apply_backlog(struct route *r)
 
 void route_stage_pause(struct route *r)
 {
+	scout_stop(&r->scout);
 	follow_pause(&r->follow);
 	route_maybe_apply_backlog(r);
 }
@@ -438,11 +440,12 @@ static void end_reconcile(struct route *r)
 	route_set_identity(cp->target_identity, r->env.target_identity);
 	cp->complete = true;
 	cp->owners = true;
-	cp->exact =
-	    r->follow.mode != FOLLOW_OFF || seed_source_is_one(&r->seed);
-	cp->index = KV_MAX(cp->index, r->follow.mode == FOLLOW_OFF
-					  ? seed_source_low(&r->seed)
-					  : r->follow.position);
+	cp->exact = r->follow.mode != FOLLOW_OFF ||
+		    (seed_source_is_one(&r->seed) && !r->scout.found);
+	cp->index = KV_MAX(
+	    cp->index, r->follow.mode == FOLLOW_OFF
+			   ? scout_covers(&r->scout, seed_source_low(&r->seed))
+			   : r->follow.position);
 	cp->exact = cp->exact && r->env.unnamed_to <= cp->index;
 	/* Known only if the source has not restarted during the scan. */
 	cp->source_run = r->seed_run == r->check.source.run ? r->seed_run : 0;
@@ -474,7 +477,7 @@ static void on_backlog_end(struct backlog *d)
 	struct route *r = d->ctx;
 
 	if (r->stage != STAGE_BACKLOG) {
-		route_passed_sent(r);
+		route_meanwhile_sent(r);
 		return;
 	}
 	if (!follow_is_idle(&r->follow)) {
@@ -492,7 +495,10 @@ static void on_backlog_end(struct backlog *d)
 
 static void on_backlog_moved(struct backlog *d)
 {
-	route_progress(d->ctx);
+	struct route *r = d->ctx;
+
+	seed_given_back(&r->seed);
+	route_progress(r);
 }
 
 static void on_backlog_trouble(struct backlog *d, const struct kv_err *err)

@@ -178,7 +178,7 @@ static void on_moved(struct follow *f)
 	} else if (r->stage == STAGE_PAUSE) {
 		route_maybe_apply_backlog(r);
 	} else if (r->stage == STAGE_SEED) {
-		route_maybe_send_passed(r);
+		route_meanwhile_send(r);
 	} else if (r->stage == STAGE_FOLLOW) {
 		if (follow_is_idle(f) && !f->more &&
 		    list_empty(&r->env.rechecks)) {
@@ -357,7 +357,7 @@ void route_resume(struct route *r)
 	seed_retry(&r->seed);
 	plan_retry(&r->plan);
 	backlog_retry(&r->backlog);
-	route_maybe_send_passed(r);
+	route_meanwhile_send(r);
 	route_maybe_apply_backlog(r);
 }
 
@@ -366,11 +366,11 @@ void route_resume(struct route *r)
 bool route_is_idle(const struct route *r)
 {
 	return !r->job_busy && !r->load.busy && !r->check.running &&
-	       seed_is_idle(&r->seed) && !r->backlog.running &&
-	       r->follow.mode == FOLLOW_OFF && apply_is_idle(&r->follow.park) &&
-	       apply_is_idle(&r->recover) && !r->known.busy &&
-	       !r->held_deletes.busy && !r->room.busy && !r->target.busy &&
-	       !r->prefix.pulling && !r->counters.busy &&
+	       scout_is_idle(&r->scout) && seed_is_idle(&r->seed) &&
+	       !r->backlog.running && r->follow.mode == FOLLOW_OFF &&
+	       apply_is_idle(&r->follow.park) && apply_is_idle(&r->recover) &&
+	       !r->known.busy && !r->held_deletes.busy && !r->room.busy &&
+	       !r->target.busy && !r->prefix.pulling && !r->counters.busy &&
 	       !plan_is_busy(&r->plan) && !r->left_out.busy && !r->steer.busy &&
 	       route_lease_is_idle(r) && route_verify_is_idle(r);
 }
@@ -386,6 +386,7 @@ void route_cancel_all(struct route *r)
 	route_target_stop(r);
 	left_out_cancel(&r->left_out);
 	plan_cancel(&r->plan);
+	scout_stop(&r->scout);
 	if (!seed_is_idle(&r->seed)) {
 		seed_abort(&r->seed);
 	}
@@ -404,6 +405,7 @@ void route_cancel_all(struct route *r)
 void route_init_parts(struct route *r)
 {
 	route_reconcile_init(r);
+	route_meanwhile_init(r);
 	route_counters_init(r);
 	follow_init(&r->follow, &r->env, r);
 	r->follow.ready = on_ready;

@@ -52,7 +52,9 @@ static void join_line(struct budget *b, struct budget_turn *turn)
 		c->since_ms = sched_now(b->sched);
 	}
 	list_init(&turn->link);
-	list_push_back(&b->line, &turn->link);
+	/* This puts it before the element that is given. */
+	list_push_back(turn->urgent ? b->line.next->next : &b->line,
+		       &turn->link);
 	turn->waiting = true;
 }
 

@@ -22,6 +22,9 @@ struct budget_turn {
 	struct list link;
 	size_t bytes;
 	bool waiting;
+	/* It joins the line right behind the first one. If it went before that
+	 * one too, the others might never get their turn. */
+	bool urgent;
 	/* Called when the bytes are taken, if budget_take returned false. */
 	void (*go)(struct budget_turn *turn);
 };

@@ -97,6 +97,51 @@ far_lag() {
 	done
 }
 
+# far_compare_slowly STATE: the route begins a comparison that takes minutes.
+far_compare_slowly() {
+	"$KVMIRROR" ctl limit --max-bytes 20k --state "$1" >/dev/null &&
+		"$KVMIRROR" ctl reconcile --state "$1" >/dev/null || fail "ctl"
+}
+
+# Single changes while the far route compares KEYS keys, which all stand before
+# those that change; beside the same changes without a comparison.
+far_meanwhile() {
+	local side=$1 file=sqlite:$T/lag-meanwhile-$SCHEME-$1 ends far quiet
+	local server=$SCHEME://127.0.0.1:$PORT/meanwhile-$1 where round
+	local state=$T/state-meanwhile-$SCHEME-$1
+
+	ends=("$file?prefix=" "$server")
+	[ "$side" = target ] || ends=("$server" "$file?prefix=")
+	measure far-fill rate fill "${ends[0]}/far/a" --keys "$KEYS" --fan 1000
+	"$KVMIRROR" store put "${ends[0]}/near" /first 1 || fail "no first key"
+	for where in far near; do
+		far_ends "$side" "$where" "/meanwhile-$side/$where"
+		if [ "$side" = source ]; then
+			TO=$file?prefix=/$where
+		else
+			FROM=$file?prefix=/$where
+		fi
+		agent_start "lag-$where" sync "$FROM" "$TO" --follow \
+			--state "$state-$where"
+		await 120 grep -q '"reconciled"' "$T/lag-$where.log"
+	done
+	# The first round creates the keys, the others give them other values.
+	for round in 1 2 3; do
+		[ "$round" != 3 ] || far_compare_slowly "$state-far"
+		measure "meanwhile-$SCHEME-$side" n lag "${ends[@]%\?prefix=}" \
+			/far /near --keys 20 --rate 4
+		quiet=${far:-} far=$(calc "$(field a_p50 "$LINE") / 1000")
+	done
+	[ "$(grep -c '"reconciled"' "$T/lag-far.log")" = 1 ] ||
+		fail "the comparison has ended too early"
+	row "  a key changes in a comparison, ms (peer: none)" "$far" "$quiet" \
+		"$(calc "$far / $quiet")" '<= peer + 20' "$far - $quiet <= 20"
+	for where in far near; do
+		proc_stop "lag-$where" || fail "kvmirror ended with $?"
+		rm -f "$T/lag-$where.log"
+	done
+}
+
 # Single changes that follow each other more quickly than the target answers.
 far_stream() {
 	local from rate lag server=$SCHEME://127.0.0.1:$PORT
@@ -170,6 +215,7 @@ far_kind() {
 		far_row "$1 as $side, 100 ms away: copy" "$name-copy"
 		far_row "  nothing to do" "$name-again"
 		far_lag "$side"
+		far_meanwhile "$side"
 	done
 	far_stream
 	far_burst

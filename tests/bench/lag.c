@@ -10,6 +10,7 @@
  */
 #include <stdio.h>
 #include <stdlib.h>
+#include <unistd.h>
 
 #include "tests/bench/bench.h"
 
@@ -85,8 +86,9 @@ static int64_t one(struct lag *l, int side)
 	l->both = false;
 	l->number++;
 	memset(l->value, '.', sizeof l->value);
-	(void)snprintf(l->value, sizeof l->value, "%d %llu", side,
-		       (unsigned long long)l->number);
+	/* No value of a run before: Consul would take that for no change. */
+	(void)snprintf(l->value, sizeof l->value, "%d %d %llu", (int)getpid(),
+		       side, (unsigned long long)l->number);
 	memset(&l->put, 0, sizeof l->put);
 	/* A thousand keys in turns: written anew, as configuration is. */
 	l->put.key = bench_key(l->key, l->dirs[side], l->number % 1000);

@@ -62,6 +62,8 @@ within() {
 	END
 	check "$kind: check" "$KVMIRROR" check -c "$kind.yaml"
 	agent_start "$kind" run -c "$kind.yaml"
+	# A key that is deleted before the route has seen it would be foreign.
+	await 60 grep -q '"reconciled"' "$T/$kind.log"
 	put "$root" /b "two more"
 	check "$kind: delete" "$KVMIRROR" store delete "$root" /a/1
 	# The tree of the copy is empty for a moment: ZooKeeper then shows its

@@ -121,20 +121,17 @@ static void thin(struct suite *s)
 
 /* ---- a small change behind large ones -------------------------------------*/
 
-/* A change is put while the first of the large ones is on a line that takes
- * long for it, and is at the target no sooner than they are: what was written
- * in an order arrives in it. */
-static void small_one_keeps_its_place(struct suite *s, uint64_t before)
+/* Puts a change while the first of the large ones is on a line that takes long
+ * for it, and waits until the change is at the target. */
+static void put_small_one(struct suite *s, uint64_t before)
 {
 	AWAIT(s, moved(s) - before > LARGE_SIZE / 10);
 	suite_put(s, SOURCE, "/small", "1");
 	tcp_proxy_shape(&s->line, 0, 0);
 	AWAIT(s, suite_is(s, TARGET, "/small", "1"));
-	CHECK(s, suite_count(s, TARGET) == 10 + BEHIND + 1);
-	suite_settled(s, 0);
-	suite_stop(s);
 }
 
+/* What was written in an order arrives in it. */
 static void behind_large_ones(struct suite *s)
 {
 	uint64_t before;
@@ -144,10 +141,14 @@ static void behind_large_ones(struct suite *s)
 	tcp_proxy_shape(&s->line, 0, NARROW);
 	before = moved(s);
 	put_large(s, BEHIND, 3);
-	small_one_keeps_its_place(s, before);
+	put_small_one(s, before);
+	CHECK(s, suite_count(s, TARGET) == 10 + BEHIND + 1);
+	suite_settled(s, 0);
+	suite_stop(s);
 }
 
-static void behind_a_reconcile(struct suite *s)
+/* A copy has no order: the change may go ahead of it. */
+static void during_a_copy(struct suite *s)
 {
 	uint64_t before;
 
@@ -156,7 +157,10 @@ static void behind_a_reconcile(struct suite *s)
 	put_large(s, BEHIND, 4);
 	before = moved(s);
 	suite_start(s, NULL);
-	small_one_keeps_its_place(s, before);
+	put_small_one(s, before);
+	suite_settled(s, 0);
+	CHECK(s, suite_count(s, TARGET) == 10 + BEHIND + 1);
+	suite_stop(s);
 }
 
 /* ---- silent, and broken ---------------------------------------------------*/
@@ -242,7 +246,7 @@ const struct scenario scenarios_line[] = {
     {"far_away", far_away, NULL},
     {"thin", thin, NULL},
     {"behind_large_ones", behind_large_ones, NULL},
-    {"behind_a_reconcile", behind_a_reconcile, NULL},
+    {"during_a_copy", during_a_copy, NULL},
     {"silent", silent, NULL},
     {"cut_in_first_copy", cut_in_first_copy, NULL},
     {"cut_in_stream", cut_in_stream, NULL},

@@ -8,11 +8,11 @@ add_executable(sim sim_actors.c sim_agent.c sim_check.c sim_final.c sim_main.c s
   sim_plan.c sim_run.c sim_wrap.c)
 target_link_libraries(sim PRIVATE sim_core)
 target_link_options(sim PRIVATE -rdynamic)
-foreach(call begin commit route_open backlog_put backlog_passed backlog_drop backlog_clear sort_put
+foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort_put
     orders_save group_begin group_end commit_late)
   target_link_options(sim PRIVATE -Wl,--wrap=state_${call})
 endforeach()
-target_link_options(sim PRIVATE -Wl,--wrap=late_rows)
+target_link_options(sim PRIVATE -Wl,--wrap=late_rows -Wl,--wrap=seed_lend)
 
 # Two routes in opposite directions: a pair.
 add_executable(duo duo_agent.c duo_check.c duo_era.c duo_main.c duo_order.c

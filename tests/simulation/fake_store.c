@@ -269,6 +269,10 @@ static int submit(struct store *st, struct store_req *req, const char *what)
 	list_init(&fr->link);
 	list_push_back(&fs->reqs, &fr->link);
 	req->impl = fr;
+	if (w->holds_writes && req->kind == STORE_REQ_WRITE) {
+		w->held_writes++;
+		return KV_OK;
+	}
 	sim_event_start(w->sched, &fr->event, true, latency(w));
 	if (sim_chance(&w->rand, 1, 50)) {
 		/* Answered from inside the call; store.c has to park it. */

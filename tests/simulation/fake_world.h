@@ -172,7 +172,8 @@ enum fake_plant {
 	/* What came during a scan is taken for readable (sim_wrap.c). */
 	PLANT_LOST_UNREADABLE,
 	PLANT_LOOSE_BLIND, /* an op of a loose write is left out */
-	/* A change is sent before the scan has passed its key (sim_wrap.c). */
+	/* A change is sent although the scan has not lent its key (sim_wrap.c).
+	 */
 	PLANT_UNPASSED,
 	PLANT_LAST_PAGE, /* a page says that no more keys follow */
 	/* Jobs that share a transaction are reported before its commit
@@ -184,7 +185,8 @@ enum fake_plant {
 	PLANT_OVERTAKES /* a write does not wait for the one ahead of it */
 };
 
-/* What becomes of a write whose client hears nothing. */
+/* What becomes of a write whose client hears nothing. A late one lands at any
+ * time before the timeout if its fate is drawn, else after half of it. */
 enum fake_fate { FATE_DRAWN, FATE_NEVER, FATE_DONE, FATE_LATER };
 
 struct fake_world {
@@ -199,6 +201,9 @@ struct fake_world {
 	enum fake_plant plant;
 	enum fake_fate fate;
 	bool shuffle; /* pages come out of order */
+	/* While it is set, writes stay on their way. They are counted. */
+	bool holds_writes;
+	unsigned held_writes;
 
 	char identity[STORE_IDENTITY_MAX];
 	uint32_t era;

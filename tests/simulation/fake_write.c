@@ -300,7 +300,8 @@ static void send_late(struct fake_world *w, const struct store_write *req)
 	late->event.fire = late_event;
 	late->event.what = "late write";
 	sim_event_start(w->sched, &late->event, false,
-			sim_below(&w->rand, limit));
+			w->fate == FATE_DRAWN ? sim_below(&w->rand, limit)
+					      : limit / 2);
 }
 
 /* ---- no answer ----------------------------------------------------------- */

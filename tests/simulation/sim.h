@@ -111,6 +111,7 @@ struct sim_plan {
 	X(no_memory)            \
 	X(full_disks)           \
 	X(passed_in_scan)       \
+	X(ahead_of_scan)        \
 	X(source_leases_ended)  \
 	X(source_closes)        \
 	X(long_absences)        \

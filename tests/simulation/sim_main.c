@@ -227,10 +227,12 @@ static void print_counts(const struct totals *t)
 #undef X
 }
 
-/* These happen with --plant or --far only. */
+/* These happen with --plant or --far only. "kept_equal" comes once in thousands
+ * of seeds, as no value is put twice: test_route_identity.c makes it happen. */
 static bool is_optional(const char *name)
 {
 	return strcmp(name, "planted") == 0 ||
+	       strcmp(name, "kept_equal") == 0 ||
 	       strcmp(name, "writes_behind") == 0 ||
 	       strcmp(name, "out_of_turn") == 0;
 }

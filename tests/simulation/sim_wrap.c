@@ -9,6 +9,7 @@
  */
 #include <stdlib.h>
 
+#include "agent/read/seed.h"
 #include "sim.h"
 
 static struct sim *current;
@@ -330,31 +331,19 @@ int __wrap_state_backlog_put(struct state *st, int64_t route,
 	return rv;
 }
 
-int __real_state_backlog_passed(struct state *st, int64_t route,
-				struct slice below, size_t limit,
-				size_t max_bytes, struct arena *arena,
-				struct state_backlog **rows, size_t *n,
-				struct kv_err *err);
-int __wrap_state_backlog_passed(struct state *st, int64_t route,
-				struct slice below, size_t limit,
-				size_t max_bytes, struct arena *arena,
-				struct state_backlog **rows, size_t *n,
-				struct kv_err *err);
+bool __real_seed_lend(struct seed *s, struct slice key);
+bool __wrap_seed_lend(struct seed *s, struct slice key);
 
-int __wrap_state_backlog_passed(struct state *st, int64_t route,
-				struct slice below, size_t limit,
-				size_t max_bytes, struct arena *arena,
-				struct state_backlog **rows, size_t *n,
-				struct kv_err *err)
+bool __wrap_seed_lend(struct seed *s, struct slice key)
 {
 	bool planted = current != NULL && current->plant == PLANT_UNPASSED;
-	int rv = __real_state_backlog_passed(
-	    st, route, planted ? slice_str("0") : below, limit, max_bytes,
-	    arena, rows, n, err);
+	size_t n_lent = s->lent.n;
+	bool lent = planted || __real_seed_lend(s, key);
 
-	if (current != NULL && rv == KV_OK) {
-		current->counts->passed_in_scan += *n;
-		current->faults->planted += planted ? *n : 0;
+	if (current != NULL && lent) {
+		current->counts->passed_in_scan++;
+		current->counts->ahead_of_scan += s->lent.n - n_lent;
+		current->faults->planted += planted ? 1 : 0;
 	}
-	return rv;
+	return lent;
 }

@@ -62,6 +62,31 @@ static void bucket_holds_one_second(void **state)
 	budget_clear(&b);
 }
 
+static void an_urgent_one_is_second(void **state)
+{
+	struct sim_sched s;
+	struct budget b;
+	struct taker t[3];
+	struct taker urgent = {.turn = {.go = taker_go, .urgent = true},
+			       .sched = &s};
+	uint64_t begin;
+
+	(void)state;
+	sim_sched_init(&s, 5);
+	s.now_ms += 100000;
+	begin = s.now_ms;
+	budget_init(&b, &s.base, NULL, RATE);
+	for (size_t i = 0; i < KV_COUNT(t); i++) {
+		take(&b, &t[i], &s, RATE);
+	}
+	assert_false(budget_take(&b, &urgent.turn, 10));
+	until_free(&b, &s);
+	assert_int_equal(t[1].went_ms, begin + 1000);
+	assert_int_equal(urgent.went_ms, begin + 1010);
+	assert_int_equal(t[2].went_ms, begin + 2010);
+	budget_clear(&b);
+}
+
 static void bucket_takes_another_rate(void **state)
 {
 	struct sim_sched s;
@@ -279,6 +304,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(bucket_holds_one_second),
+	    cmocka_unit_test(an_urgent_one_is_second),
 	    cmocka_unit_test(bucket_takes_another_rate),
 	    cmocka_unit_test(a_route_keeps_to_it),
 	    cmocka_unit_test(a_route_takes_another_one),

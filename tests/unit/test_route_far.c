@@ -229,36 +229,107 @@ static void a_lost_answer_costs_few_trips(void **state)
 	world_finish(w);
 }
 
-/* The scan has much to read still. What changes behind it goes to the target at
- * once, even if a key before it waits in a batch that is not full. */
-static void a_change_behind_the_scan_does_not_wait(void **state)
+/* A route with 960 keys that follows, and has begun to reconcile. Somebody has
+ * changed /k001 and /k957 at the target. */
+static struct world *in_a_scan(bool relists)
 {
 	struct world *w = world_init();
 
-	(void)state;
+	if (relists) {
+		source_relists(w);
+	}
 	w->target.kind.latency = 200;
 	start(w);
 	settle(w);
 	change_many(w, "1");
 	settle(w);
 	put(&w->target, "/k001", "theirs", FAKE_FOREIGN);
+	put(&w->target, "/k957", "theirs", FAKE_FOREIGN);
 	route_reconcile(w->route);
 	while (w->route->stage != STAGE_SEED || w->route->seed.scanned < 100) {
 		step(w);
 	}
-	put(&w->source, "/k005", "2", FAKE_OWNER);
-	del(&w->source, "/k006", FAKE_OWNER);
-	put(&w->source, "/k959", "2", FAKE_OWNER);
-	while (!has(&w->target, "/k005", "2") ||
-	       has(&w->target, "/k006", "1")) {
+	return w;
+}
+
+/* Until the target has this value, which must be before the scan's end. */
+static void arrives_during_scan(struct world *w, const char *key,
+				const char *value)
+{
+	while (!has(&w->target, key, value)) {
+		assert_int_equal(w->route->stage, STAGE_SEED);
+		assert_int_not_equal(w->route->seed.merge_state,
+				     SEED_MERGE_OVER);
 		step(w);
 	}
-	assert_int_equal(w->route->stage, STAGE_SEED);
-	assert_int_not_equal(w->route->seed.merge_state, SEED_MERGE_OVER);
-	assert_true(has(&w->target, "/k959", "1"));
+}
+
+/* The scan has much to read still. What changes behind it or ahead of it goes
+ * to the target at once. */
+static void change_during_the_scan(bool relists)
+{
+	struct world *w = in_a_scan(relists);
+
+	del(&w->source, "/k006", FAKE_OWNER);
+	del(&w->source, "/k958", FAKE_OWNER);
+	put(&w->source, "/k005", "2", FAKE_OWNER);
+	put(&w->source, "/k959", "2", FAKE_OWNER);
+	put(&w->source, "/new", "2", FAKE_OWNER);
+	arrives_during_scan(w, "/k005", "2");
+	arrives_during_scan(w, "/k959", "2");
+	arrives_during_scan(w, "/new", "2");
+	/* Deletes that are only inferred wait for the fuse. */
+	assert_true(has(&w->target, "/k006", "1") == relists);
+	assert_true(has(&w->target, "/k958", "1") == relists);
 	settle(w);
 	assert_true(has(&w->target, "/k001", "1"));
+	assert_true(has(&w->target, "/k957", "1"));
 	assert_true(has(&w->target, "/k959", "2"));
+	assert_false(has(&w->target, "/k006", "1"));
+	assert_false(has(&w->target, "/k958", "1"));
+	world_finish(w);
+}
+
+static void a_change_does_not_wait_for_the_scan(void **state)
+{
+	(void)state;
+	change_during_the_scan(false);
+}
+
+static void nor_where_the_watch_compares_lists(void **state)
+{
+	(void)state;
+	change_during_the_scan(true);
+}
+
+/* The scan still checks a key that was written ahead of it. */
+static void a_lent_key_is_repaired(void **state)
+{
+	struct world *w = in_a_scan(false);
+
+	(void)state;
+	put(&w->source, "/k959", "2", FAKE_OWNER);
+	arrives_during_scan(w, "/k959", "2");
+	put(&w->target, "/k959", "theirs", FAKE_FOREIGN);
+	settle(w);
+	assert_true(has(&w->target, "/k959", "2"));
+	world_finish(w);
+}
+
+/* A second watch would read the whole source once more. */
+static void no_scout_where_a_watch_is_expensive(void **state)
+{
+	struct world *w = world_init();
+
+	(void)state;
+	source_relists(w);
+	w->source.kind.caps.watch_reads_all = true;
+	put(&w->source, "/k", "1", FAKE_OWNER);
+	start(w);
+	while (!rests(w)) {
+		assert_true(scout_is_idle(&w->route->scout));
+		step(w);
+	}
 	world_finish(w);
 }
 
@@ -336,7 +407,10 @@ int main(void)
 	    cmocka_unit_test(a_write_that_is_done_in_part_counts),
 	    cmocka_unit_test(whole_where_the_target_takes_less),
 	    cmocka_unit_test(a_lost_answer_costs_few_trips),
-	    cmocka_unit_test(a_change_behind_the_scan_does_not_wait),
+	    cmocka_unit_test(a_change_does_not_wait_for_the_scan),
+	    cmocka_unit_test(nor_where_the_watch_compares_lists),
+	    cmocka_unit_test(a_lent_key_is_repaired),
+	    cmocka_unit_test(no_scout_where_a_watch_is_expensive),
 	    cmocka_unit_test(a_difference_leaves_during_the_scan),
 	    cmocka_unit_test(a_full_batch_leaves_during_the_scan),
 	    cmocka_unit_test(many_changes_behind_the_scan_take_few_writes),

@@ -63,15 +63,16 @@ static uint64_t open_intents(struct lab *l)
 static void kill_in_write(struct lab *l, enum fake_fate fate)
 {
 	l->target.fate = fate;
-	l->target.kind.latency = 0;
-	for (unsigned i = 0; open_intents(l) == 0; i++) {
+	l->target.holds_writes = true;
+	l->target.held_writes = 0;
+	for (unsigned i = 0; l->target.held_writes == 0; i++) {
 		assert_true(i < LAB_STEPS_MAX);
 		lab_step(l);
 	}
-	l->target.kind.latency = 100;
-	lab_steps(l, 2);
 	assert_true(open_intents(l) > 0);
 	lab_crash(l);
+	assert_true(fate != FATE_LATER || !list_empty(&l->target.late_writes));
+	l->target.holds_writes = false;
 	l->target.kind.latency = 2;
 }
 

@@ -333,7 +333,7 @@ static void a_target_that_is_replaced_at_rest(void **state)
 	world_finish(w);
 }
 
-/* The same at the end of a reconcile: another one begins at once, whether or
+/* The same during a reconcile: another one begins right after it, whether or
  * not anything happens at the source. */
 static void a_target_that_went_back_in_a_reconcile(void **state)
 {
@@ -357,13 +357,10 @@ static void a_target_that_went_back_in_a_reconcile(void **state)
 	while (w->route->stage != STAGE_SEED || w->route->seed.scanned == 0) {
 		step(w);
 	}
-	/* The source's only page was read, and the scan comes to this key last:
-	 * the change is applied after it. */
-	put(&w->source, name, "3", FAKE_OWNER);
-	while (w->route->stage == STAGE_SEED) {
-		step(w);
-	}
+	/* The scan has passed /a, and found it right. Only the write of this
+	 * change shows that the target has gone back since. */
 	fake_rewind(&w->target, old);
+	put(&w->source, name, "3", FAKE_OWNER);
 	while (w->route->stage != STAGE_FOLLOW) {
 		step(w);
 	}

@@ -101,6 +101,7 @@ static struct cursor *cursor_new(struct zk *zk, struct slice dir)
 	c->reader.start = reader_start;
 	c->reader.cancel = reader_cancel;
 	c->reader.fast = zk->session->fast;
+	zk->st->caps.watch_reads_all = !c->reader.fast;
 	c->reader.values = zk_session_values(zk->session);
 	c->reader.node_size = zk->node_size;
 	c->dir = slice_dup(&c->names, dir);
