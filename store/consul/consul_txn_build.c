@@ -2,11 +2,12 @@
  * transaction. Pure, no I/O.
  *
  *   plain put             set or cas
- *   delete                delete or delete-cas; a check when the key is missing
- *   leased put, absent    cas 0, lock
- *   leased put, version   check-index, [unlock from another's], lock
- *   plain put of a leased key, or with `unbind`, version    check-index, unlock
- *   either without a guard, where leases count    delete, lock or set
+ *   delete, checked inside    check-index, delete
+ *   delete, checked before    delete or delete-cas; a check if the key is
+ * missing leased put, absent    cas 0, lock leased put, version   check-index,
+ * [unlock from another's], lock plain put of a leased key, or with `unbind`,
+ * version    check-index, unlock either without a guard, where leases count
+ * delete, lock or set
  *
  * A plain `set` would leave the key with the session that holds it. */
 #include "store/consul/consul_write.h"
@@ -25,6 +26,30 @@ bool consul_needs_holder(const struct consul *c, const struct store_op *op)
 {
 	return op->kind == STORE_OP_PUT && op->guard == STORE_GUARD_VERSION &&
 	       op->expect.a != 0 && (op->unbind || consul_tracks_leases(c));
+}
+
+bool consul_can_check_inside(const struct consul_writing *w)
+{
+	const struct store_write *req = w->req;
+	bool leases = consul_tracks_leases(w->c);
+	size_t n = req->lock_key.n > 0 ? 1 : 0;
+	size_t bytes = 0;
+
+	for (size_t i = 0; i < req->n_ops; i++) {
+		const struct store_op *op = &req->ops[i];
+
+		bytes += w->items[i].key.n + op->value.n;
+		if (op->kind == STORE_OP_PUT) {
+			n += leases || op->leased || op->unbind
+				 ? CONSUL_OPS_EACH
+				 : 1;
+		} else if (op->guard == STORE_GUARD_VERSION) {
+			n += 2;
+		} else {
+			return false;
+		}
+	}
+	return n <= w->c->txn_ops && bytes <= w->c->st->caps.max_bytes / 2;
 }
 
 struct txn_op consul_put_of(const struct store_op *op, struct slice key)
@@ -138,7 +163,11 @@ static void add_delete(struct consul_writing *w, size_t i,
 	struct store_op *op = &w->req->ops[i];
 	struct txn_op t = delete_of(op, it);
 
-	if (op->guard == STORE_GUARD_NONE && it->state == ITEM_MISSING) {
+	if (w->checks_inside) {
+		add_guard(w, i, it->key);
+		add_op(w, i, false,
+		       &(struct txn_op){.verb = "delete", .key = it->key});
+	} else if (op->guard == STORE_GUARD_NONE && it->state == ITEM_MISSING) {
 		op->status = KV_KEY_NOT_FOUND;
 	} else {
 		add_op(w, i, false, &t);

@@ -4,10 +4,12 @@
  *                                           done <-- [index] <--'
  *
  * Deletes: Consul does not say whether a deleted key existed, and a guarded
- * delete of a missing key succeeds. So keys to be deleted are checked first. An
- * unguarded delete of a missing key is left out, with KV_KEY_NOT_FOUND. A
- * guarded one becomes a check that fails as it should. A key that disappears
- * between the check and the transaction is deleted either way.
+ * delete of a missing key succeeds. So keys to be deleted are checked: in the
+ * transaction if it has room for that, else a trip before it. After such a
+ * trip, an unguarded delete of a missing key is left out, with
+ * KV_KEY_NOT_FOUND. A guarded one becomes a check that fails as it should. A
+ * key that disappears between the check and the transaction is deleted either
+ * way.
  *
  * Puts: when leases are tracked, the sessions that hold the keys are read
  * first. consul_txn_build.c turns the operations into those of the transaction.
@@ -543,7 +545,8 @@ int consul_write(struct store *st, struct store_write *req)
 	}
 	consul_choose_way(w);
 	w->fetch.consul = c;
-	if (w->n_deletes > 0) {
+	w->checks_inside = w->n_deletes > 0 && consul_can_check_inside(w);
+	if (w->n_deletes > 0 && !w->checks_inside) {
 		w->fetch = (struct fetch){.consul = c,
 					  .items = w->deletes,
 					  .n = w->n_deletes,

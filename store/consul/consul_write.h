@@ -24,6 +24,7 @@ struct consul_writing {
 	struct consul_item *items; /* one for each operation */
 	struct consul_item *deletes;
 	size_t n_deletes;
+	bool checks_inside;	     /* see consul_can_check_inside() */
 	struct consul_item *holders; /* puts whose holder must be known */
 	bool leased_puts;
 	struct slice lock_key; /* as stored */
@@ -43,6 +44,10 @@ struct consul_writing {
  * expects a version: a key that is absent has no holder, and a put without a
  * guard deletes the key first. */
 bool consul_needs_holder(const struct consul *c, const struct store_op *op);
+
+/* Can the transaction itself check that the keys to be deleted exist? They need
+ * a guard for that, and there must be room for one more operation each. */
+bool consul_can_check_inside(const struct consul_writing *w);
 
 /* Writes the transaction into call.body and sent[]: first the check of the
  * lock, then the operations in their order. An unguarded delete of a missing

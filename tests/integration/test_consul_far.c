@@ -1,5 +1,6 @@
 /* test_consul_far.c: a Consul at the end of a long line: pages that are read
- * ahead, a watch of a tree where nothing moves, and a write over a thin line.
+ * ahead, a watch of a tree where nothing moves, a delete, and a write over a
+ * thin line.
  */
 #include "tests/fixtures/tcp_proxy.h"
 #include "tests/integration/test_consul_world.h"
@@ -273,6 +274,32 @@ static void a_quiet_tree_costs_little(void **state)
 	store_watch_close(watch);
 }
 
+/* ---- a delete ------------------------------------------------------------ */
+
+/* No answer comes back, and the key is deleted all the same. */
+static void a_guarded_delete_takes_one_way(void **state)
+{
+	struct far *x = *state;
+	struct store_op op = {.kind = STORE_OP_DELETE,
+			      .guard = STORE_GUARD_VERSION,
+			      .key = slice_str("/gone"),
+			      .expect.a = put(x, "/gone", "1")};
+	bool done = false;
+	struct store_write req = {
+	    .ops = &op, .n_ops = 1, .cb = ew_write_cb, .data = &done};
+
+	CHECK_STATUS(ew_get(&x->w.e, x->far, "/gone"), KV_OK);
+	tcp_proxy_mute(&x->line);
+	assert_int_equal(store_write(x->far, &req), KV_OK);
+	while (ew_get(&x->w.e, x->near, "/gone").status == KV_OK) {
+		assert_false(done);
+	}
+	CHECK_STATUS(ew_get(&x->w.e, x->near, "/gone"), KV_KEY_NOT_FOUND);
+	tcp_proxy_cut(&x->line);
+	test_loop_until(&x->w.e.loop, &done);
+	CHECK_STATUS(req.err, KV_UNKNOWN_OUTCOME);
+}
+
 /* ---- a thin line --------------------------------------------------------- */
 
 enum { THIN_MS = 2000, THIN_RATE = 64 * 1024, THIN_VALUE = 192 * 1024 };
@@ -311,6 +338,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test_setup_teardown(a_long_write_is_sent_once, set_up,
 					    tear_down),
+	    cmocka_unit_test_setup_teardown(a_guarded_delete_takes_one_way,
+					    set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(pages_read_ahead_miss_nothing,
 					    set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(names_are_read_once, set_up,
@@ -321,5 +350,9 @@ int main(void)
 					    tear_down),
 	};
 
+	if (consul_server_program() == NULL) {
+		(void)puts("SKIP: there is no consul");
+		return 77;
+	}
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
