@@ -580,12 +580,12 @@ int store_write(struct store *st, struct store_write *req) KV_MUSTCHECK;
  * (store_write.behind). The server does not do it before it has done or refused
  * the write ahead.
  *
- * If the write ahead fails, the one behind it ends with `out_of_turn`. There
- * are two exceptions. Consul does a write that was on its way by then. etcd and
- * ZooKeeper check one key of the write ahead, and are misled if somebody else
- * changes that key in the same way.
+ * If the write ahead fails, the one behind it ends with `out_of_turn`, with
+ * three exceptions. Consul does a write that was on its way by then. So may
+ * etcd, behind a loose write that is done in part. etcd and ZooKeeper check one
+ * key of the write ahead, and are misled if somebody else changes it alike.
  *
- * Returns how many operations a write may have that is sent behind `ahead` now.
+ * Returns how many operations a loose write may have behind `ahead` now.
  * `deletes`: there is a delete among them. 0: wait for the answer to `ahead`.
  * Neither write may rely on a lock. */
 uint32_t store_room_behind(const struct store_write *ahead, bool deletes);

@@ -19,9 +19,13 @@
 #define FAR_MS 20
 /* So many batches that are not full start during one trip. */
 #define STARTS_A_TRIP 12
+/* A batch that gathers more than BUSY_KEYS in that time waits up to BUSY_MS. A
+ * busy server keeps up better with fewer and larger writes. */
+#define BUSY_KEYS 48
+#define BUSY_MS 25
 /* The most that all lanes hold together. */
-#define WINDOW_KEYS 4096
-#define WINDOW_BYTES ((size_t)2 * 1024 * 1024)
+#define WINDOW_KEYS 12288
+#define WINDOW_BYTES ((size_t)4 * 1024 * 1024)
 
 /* One slow answer says little about the line, so the estimate rises slowly, and
  * only by writes that were alone. What a write takes beyond the trip, it has
@@ -101,6 +105,15 @@ static bool runs_smoothly(const struct follow *f)
 	return apply_is_idle(&f->park) && !recheck_is_pending(f->env);
 }
 
+/* How long after the start of the last batch may this one start, unless it is
+ * full? */
+static uint64_t gap_before(const struct follow *f, const struct batch *b)
+{
+	uint64_t busy_ms = KV_MIN(f->trip_ms / 4, (uint64_t)BUSY_MS);
+
+	return b->n > BUSY_KEYS ? KV_MAX(f->gap_ms, busy_ms) : f->gap_ms;
+}
+
 static void gap_is_over(struct sched_timer *t)
 {
 	follow_step(kv_container_of(t, struct follow, gap_timer));
@@ -109,13 +122,14 @@ static void gap_is_over(struct sched_timer *t)
 bool follow_may_go_beside(struct follow *f, const struct batch *b)
 {
 	uint64_t now = sched_now(f->env->sched);
-	uint64_t due = f->started_ms + f->gap_ms;
+	uint64_t due;
 
 	PRE(f->n_busy > 0);
 	if (b == NULL || b->n == 0 || f->window_is_shut ||
 	    !follow_has_window(f) || !runs_smoothly(f)) {
 		return false;
 	}
+	due = f->started_ms + gap_before(f, b);
 	if (b == f->open && now < due) {
 		f->gap_timer.fire = gap_is_over;
 		sched_timer_start(f->env->sched, &f->gap_timer, due - now);

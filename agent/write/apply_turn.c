@@ -28,7 +28,8 @@ bool apply_has_room_behind(struct apply *last, size_t n_ops, size_t bytes,
 	}
 	/* Keeping the order takes some bytes of the request. */
 	return ahead == NULL ||
-	       (bytes <= store_capabilities(last->env->target)->max_bytes / 2 &&
+	       (bytes <=
+		    store_capabilities(last->env->target)->max_bytes / 8 * 7 &&
 		n_ops <= store_room_behind(ahead, deletes));
 }
 
@@ -47,5 +48,8 @@ bool apply_take_turn(struct apply *a)
 	a->queued = !apply_has_room_behind(a->before, a->write.n_ops, a->bytes,
 					   deletes);
 	a->write.behind = last_write(a->before);
+	/* Keeping the order may take the room of some operations. */
+	a->write.loose =
+	    a->write.loose || store_capabilities(a->env->target)->max_loose > 0;
 	return !a->queued;
 }

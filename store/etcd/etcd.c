@@ -322,6 +322,7 @@ const struct store_ops store_etcd_ops = {
     .unwatch = etcd_unwatch,
     .write = etcd_write,
     .room_behind = etcd_room_behind,
+    .turn = etcd_write_turn,
     .lock = etcd_lock,
     .unlock = etcd_unlock,
     .lock_dir = "/_lock",

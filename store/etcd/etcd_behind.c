@@ -10,7 +10,12 @@
  *   the witness is deleted   it does not exist
  *
  * If the write ahead has failed or comes later, the condition does not hold and
- * nothing is done.
+ * nothing is done. A loose write that is done in part stops those behind it
+ * only if the witness is among the keys that failed.
+ *
+ * A write that overtakes costs a trip, for itself and all behind it. To make
+ * that rare, each write gets a head start: the next one is sent when it has
+ * left completely, and the server has had the time to read it.
  */
 #include "store/etcd/etcd_txn.h"
 
@@ -37,24 +42,67 @@ static const struct store_op *find_witness(const struct store_write *ahead)
 	return put != NULL ? put : del;
 }
 
-/* A loose write may be done in part: no key is a witness for all of it. */
+/* In a plain transaction, the conditions take the room of two guards. */
 uint32_t etcd_room_behind(const struct store_write *ahead,
 			  bool deletes KV_UNUSED)
 {
-	uint32_t most = ahead->req.store->caps.max_ops;
+	const struct store *st = ahead->req.store;
+	uint32_t most = KV_MAX(st->caps.max_ops, st->caps.max_loose);
 
-	if (etcd_loose_is(ahead) || find_witness(ahead) == NULL) {
+	if (find_witness(ahead) == NULL) {
 		return 0;
 	}
-	return most - KV_MIN(most, ETCD_BEHIND_COMPARES);
+	return etcd_loose_nests(etcd_of(st))
+		   ? most
+		   : most - KV_MIN(most, ETCD_BEHIND_COMPARES);
+}
+
+bool etcd_has_turn(const struct etcd_write *w)
+{
+	const struct store_write *req = w->req;
+
+	if (store_turn(req) != STORE_TURN_BEHIND) {
+		return store_turn(req) == STORE_TURN_FIRST;
+	}
+	return req->loose ||
+	       req->n_ops + ETCD_BEHIND_COMPARES <= w->e->st->caps.max_ops;
+}
+
+/* 3 ms for one operation, 17 ms for 200, and 1 ms for each 100 more. Writes of
+ * some hundred operations come when the server is busy, and slow to read. It
+ * takes longer to do large ones than their head start lasts, so it does not run
+ * out of work. */
+static uint64_t head_start_ms(size_t n_ops)
+{
+	return 3 + KV_MIN(n_ops / 16, (size_t)12) + n_ops / 100;
+}
+
+static void head_start_is_over(struct sched_timer *t)
+{
+	store_turn_sent(kv_container_of(t, struct etcd_write, head_start)->req);
+}
+
+void etcd_behind_left(struct etcd_call *c)
+{
+	struct etcd_write *w = kv_container_of(c, struct etcd_write, call);
+
+	if (c->mutates) { /* else it is the question of etcd_loose_ask() */
+		w->head_start.fire = head_start_is_over;
+		sched_timer_start(w->e->st->sched, &w->head_start,
+				  head_start_ms(w->req->n_ops));
+	}
 }
 
 bool etcd_behind_fill(struct etcd_write *w, Etcdserverpb__TxnRequest *m)
 {
-	const struct store_op *op = find_witness(w->req->turn.ahead);
+	const struct store_op *op;
 	Etcdserverpb__Compare *c;
 	struct slice key;
 
+	if (w->req->turn.ahead == NULL) {
+		return true;
+	}
+	op = find_witness(w->req->turn.ahead);
 	PRE(op != NULL);
 	c = arena_alloc(&w->arena, ETCD_BEHIND_COMPARES * sizeof *c);
 	key = etcd_keys_store(&w->e->keys, &w->arena, op->key);

@@ -256,6 +256,13 @@ static void grpc_message_cb(struct grpc_call *g, uint8_t *p, size_t n)
 	call->reply_n = n;
 }
 
+static void grpc_left_cb(struct grpc_call *g)
+{
+	struct etcd_call *call = kv_container_of(g, struct etcd_call, grpc);
+
+	call->left(call);
+}
+
 static void grpc_done_cb(struct grpc_call *g)
 {
 	struct etcd_call *call = kv_container_of(g, struct etcd_call, grpc);
@@ -424,6 +431,7 @@ static void send_call(struct etcd_client *c, struct etcd_call *call)
 	g->out_n = call->frame_n;
 	g->message = grpc_message_cb;
 	g->done = grpc_done_cb;
+	g->left = call->left != NULL ? grpc_left_cb : NULL;
 	call->token_gen = c->token_gen;
 	call->epoch = c->epoch;
 	list_remove(&call->link);

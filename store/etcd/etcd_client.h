@@ -78,6 +78,8 @@ struct etcd_call {
 	size_t max_reply;    /* the largest answer; 0: GRPC_MESSAGE_MAX */
 	uint64_t need_epoch; /* 0, or the only connection that may be used */
 	void (*done)(struct etcd_call *c);
+	/* May be NULL. The request has left; see grpc_call.left. */
+	void (*left)(struct etcd_call *c);
 	/* out */
 	struct kv_err err;
 	enum etcd_remedy remedy;

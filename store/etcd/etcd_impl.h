@@ -76,6 +76,7 @@ void etcd_scan_cancel(struct store_scan *req);
 void etcd_loose_limit(struct etcd *e);
 int etcd_write(struct store *st, struct store_write *req);
 uint32_t etcd_room_behind(const struct store_write *ahead, bool deletes);
+void etcd_write_turn(struct store_write *req);
 void etcd_write_cancel(struct store_write *req);
 
 int etcd_lock(struct store *st, struct store_lock_req *req);

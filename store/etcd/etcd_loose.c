@@ -5,7 +5,7 @@
  * itself be a transaction, and the limit then holds for the sum along each
  * path:
  *
- *   Txn --> Txn: is the lock held? --> group --> Txn: guard --> put or delete
+ *   Txn --> Txn: lock, or witness? --> group --> Txn: guard --> put or delete
  *    |                             |         |            `---> else: read
  *    |                             |         `-> Txn ...
  *    |                             `-> group ...
@@ -29,10 +29,9 @@
  * many operations as the option max_txn_ops says. If it says more than 128, a
  * user's writes are plain from the start.
  *
- * Several smaller transactions under way at once are no way out. A server does
+ * Many small transactions that are sent at once are no way out. A server does
  * not do them in the order in which they come: of 32, every fifth overtook
- * another one (etcd 3.4.23, busy, 100 ms away). And a reader would see states
- * that the source never had.
+ * another one (etcd 3.4.23, busy, 100 ms away). See etcd_behind.c.
  *
  * Servers before 3.3 do not know nested transactions, and do not refuse them
  * either. So the first loose write of a connection finds out: it sends a
@@ -97,14 +96,20 @@ void etcd_loose_limit(struct etcd *e)
 
 bool etcd_loose_is(const struct store_write *req)
 {
-	size_t n = req->n_ops + (req->lock_key.n > 0 ? 1 : 0);
+	size_t n = req->n_ops + (req->lock_key.n > 0 ? 1 : 0) +
+		   (req->behind != NULL ? ETCD_BEHIND_COMPARES : 0);
 
 	return req->loose && n > req->req.store->caps.max_ops;
 }
 
+bool etcd_loose_nests(const struct etcd *e)
+{
+	return can_nest(e) && e->st->caps.max_loose > 0;
+}
+
 bool etcd_loose_is_nested(const struct store_write *req)
 {
-	return etcd_loose_is(req) && can_nest(etcd_of(req->req.store));
+	return etcd_loose_is(req) && etcd_loose_nests(etcd_of(req->req.store));
 }
 
 /* ---- the request --------------------------------------------------------- */
@@ -248,7 +253,7 @@ uint8_t *etcd_loose_pack(struct etcd_write *w, size_t *n)
 	Etcdserverpb__TxnRequest all = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Etcdserverpb__RequestOp all_op;
 	Etcdserverpb__RequestOp *success = &all_op;
-	Etcdserverpb__Compare *compare;
+	Etcdserverpb__Compare *compares[ETCD_BEHIND_COMPARES];
 	Etcdserverpb__RequestOp *failure;
 	bool fenced = w->req->lock_key.n > 0;
 	struct etcd_parts fence;
@@ -256,13 +261,13 @@ uint8_t *etcd_loose_pack(struct etcd_write *w, size_t *n)
 
 	w->group = group_max(w->e);
 	PRE(w->group > 0); /* else caps.max_loose is 0 */
-	all.compare = &compare;
+	all.compare = compares;
 	all.failure = &failure;
 	set_txn(&all_op, &all);
 	m.success = &success;
 	m.n_success = 1;
 	if ((fenced && !etcd_fill_fence(w, &all, &fence)) ||
-	    !fill_groups(w, &all) ||
+	    !etcd_behind_fill(w, &all) || !fill_groups(w, &all) ||
 	    !fill_never(w, &never, fenced ? &fence : NULL, &m)) {
 		return NULL;
 	}
@@ -300,6 +305,10 @@ bool etcd_loose_take(struct etcd_write *w, const Etcdserverpb__TxnResponse *m)
 	const Etcdserverpb__TxnResponse *all =
 	    m->succeeded ? answer_at(m, 0) : NULL;
 
+	if (all != NULL && !all->succeeded && w->req->behind != NULL) {
+		store_turn_missed(w->req);
+		return true;
+	}
 	if (all == NULL || !all->succeeded) {
 		return all != NULL && etcd_is_fenced(w, all);
 	}

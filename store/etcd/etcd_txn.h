@@ -21,6 +21,9 @@ struct etcd_write {
 	size_t frame_n;
 	/* In the arena, after the write was denied; else NULL. */
 	struct etcd_rights *rights;
+	/* See etcd_behind.c. */
+	bool waits; /* for its turn: no call has been started */
+	struct sched_timer head_start;
 };
 
 /* The parts of a Txn for one op. */
@@ -88,15 +91,22 @@ bool etcd_rights_ask(struct etcd_write *w) KV_MUSTCHECK;
 /* ---- etcd_behind.c */
 
 #define ETCD_BEHIND_COMPARES 2U
-/* Adds the conditions that the write ahead was done. `m` has room for them.
- * False: memory is out. */
+/* May the write be sent now? If not, ops->turn is called when that may have
+ * changed. PRE: the write ahead has not failed. */
+bool etcd_has_turn(const struct etcd_write *w);
+/* For etcd_call.left of a write that leads. */
+void etcd_behind_left(struct etcd_call *c);
+/* Adds the conditions that the write ahead was done, if it is under way. `m`
+ * has room for them. False: memory is out. */
 bool etcd_behind_fill(struct etcd_write *w, Etcdserverpb__TxnRequest *m);
 
 /* ---- etcd_loose.c */
 
 /* Has the write more operations than others may have? */
 bool etcd_loose_is(const struct store_write *req);
-/* Must it then be sent as nested transactions? */
+/* Are such writes sent as nested transactions? */
+bool etcd_loose_nests(const struct etcd *e);
+/* Is this one? */
 bool etcd_loose_is_nested(const struct store_write *req);
 /* The request as a message; NULL: memory is out. */
 uint8_t *etcd_loose_pack(struct etcd_write *w, size_t *n) KV_MUSTCHECK;

@@ -30,6 +30,7 @@ static void set_all(struct store_write *req, int status)
 
 static void free_write(struct etcd_write *w)
 {
+	sched_timer_stop(&w->head_start);
 	kv_free(w->call.reply);
 	kv_free(w->frame);
 	arena_free(&w->arena);
@@ -498,7 +499,7 @@ static uint8_t *pack_txn(struct etcd_write *w, size_t *n)
 	if (w->req->lock_key.n > 0 && !etcd_fill_fence(w, &m, &parts[n_ops])) {
 		return NULL;
 	}
-	if (w->req->behind != NULL && !etcd_behind_fill(w, &m)) {
+	if (!etcd_behind_fill(w, &m)) {
 		return NULL;
 	}
 	for (i = 0; i < n_ops; i++) {
@@ -591,6 +592,7 @@ static int send_write(struct etcd_write *w)
 	w->call.mutates = true;
 	w->call.need_epoch = req->epoch;
 	w->call.done = done_cb;
+	w->call.left = req->leads ? etcd_behind_left : NULL;
 	if ((w->group > 0 || w->in_gap) && !etcd_loose_ask(w)) {
 		return KV_NO_MEMORY;
 	}
@@ -600,6 +602,17 @@ static int send_write(struct etcd_write *w)
 	}
 	etcd_call_start(w->e->client, &w->call);
 	return KV_OK;
+}
+
+/* The same, when the call that began the write has returned. */
+static void send_or_end(struct etcd_write *w)
+{
+	int status = send_write(w);
+
+	if (status != KV_OK) {
+		set_unsent(w, status);
+		etcd_write_end(w);
+	}
 }
 
 /* Was the guard for a range refused, or had the range a key? Then the write was
@@ -624,11 +637,7 @@ static bool send_each(struct etcd_write *w)
 	w->frame = NULL;
 	arena_reset(&w->arena);
 	memset(&w->call, 0, sizeof w->call);
-	status = send_write(w);
-	if (status != KV_OK) {
-		set_unsent(w, status);
-		etcd_write_end(w);
-	}
+	send_or_end(w);
 	return true;
 }
 
@@ -644,7 +653,8 @@ int etcd_write(struct store *st, struct store_write *req)
 	w->e = etcd_of(st);
 	w->req = req;
 	req->req.impl = w;
-	rv = send_write(w);
+	w->waits = !etcd_has_turn(w);
+	rv = w->waits ? KV_OK : send_write(w);
 	if (rv != KV_OK) {
 		set_unsent(w, rv);
 		free_write(w);
@@ -652,12 +662,27 @@ int etcd_write(struct store *st, struct store_write *req)
 	return rv;
 }
 
+void etcd_write_turn(struct store_write *req)
+{
+	struct etcd_write *w = req->req.impl;
+
+	if (w->waits && store_turn(req) == STORE_TURN_LOST) {
+		store_turn_missed(req);
+		etcd_write_end(w);
+	} else if (w->waits && etcd_has_turn(w)) {
+		w->waits = false;
+		send_or_end(w);
+	}
+}
+
 void etcd_write_cancel(struct store_write *req)
 {
 	struct etcd_write *w = req->req.impl;
 	bool sent;
 
-	etcd_call_cancel(&w->call);
+	if (!w->waits) {
+		etcd_call_cancel(&w->call);
+	}
 	w->call.reply = NULL;
 	sent = w->call.sent && w->frame == NULL && w->rights == NULL;
 	(void)kv_fail(&req->err, sent ? KV_UNKNOWN_OUTCOME : KV_CANCELED,

@@ -254,6 +254,9 @@ static ssize_t read_request(nghttp2_session *session, int32_t id, uint8_t *buf,
 		if (!call->stream) {
 			*flags |= NGHTTP2_DATA_FLAG_EOF;
 		}
+		if (call->left != NULL) {
+			call->left(call);
+		}
 	}
 	return (ssize_t)n;
 }

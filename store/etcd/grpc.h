@@ -75,6 +75,9 @@ struct grpc_call {
 	/* A message has come. The function must free p with kv_free. */
 	void (*message)(struct grpc_call *call, uint8_t *p, size_t n);
 	void (*done)(struct grpc_call *call);
+	/* May be NULL. `sent` has become true. The function must not call
+	 * anything of this header. */
+	void (*left)(struct grpc_call *call);
 
 	/* out */
 	bool sent; /* the whole request was given to the socket */

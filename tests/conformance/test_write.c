@@ -658,6 +658,100 @@ static void a_failed_write_stops_those_behind_it(void **state)
 	expect_missing(w, S("/c"));
 }
 
+/* Starts a loose write that creates `n` keys below /`dir`. */
+static struct call *start_loose_behind(struct world *w, struct call *ahead,
+				       size_t dir, size_t n)
+{
+	struct call *c = call_new(w, w->st, CALL_WRITE);
+	struct store_write *req = &c->u.write;
+
+	req->ops = world_ops(w, n);
+	req->n_ops = n;
+	for (size_t i = 0; i < n; i++) {
+		req->ops[i] =
+		    op_absent(op_put(world_key(w, "/%zu/%zu", dir, i), S("v")));
+	}
+	req->loose = req->leads = true;
+	if (ahead != NULL) {
+		assert_true(store_room_behind(&ahead->u.write, false) >= n);
+		req->behind = &ahead->u.write;
+	}
+	call_begin(c);
+	call_submitted(c, store_write(w->st, req));
+	expect_code(c->rv, KV_OK);
+	return c;
+}
+
+/* Large and small ones in turn, and those at the limit of a plain write. */
+static void loose_writes_keep_their_order(void **state)
+{
+	struct world *w = *state;
+	const struct store_caps *caps = store_capabilities(w->st);
+	const size_t most = caps->max_ops;
+	const size_t sizes[] = {1, 8 * most, 1,	       most,
+				2, most - 1, 4 * most, most + 1};
+	struct call *calls[KV_COUNT(sizes)];
+	uint64_t last = 0;
+
+	need(caps->max_loose >= 8 * most, "loose writes");
+	for (size_t i = 0; i < KV_COUNT(sizes); i++) {
+		calls[i] = start_loose_behind(w, i == 0 ? NULL : calls[i - 1],
+					      i, sizes[i]);
+	}
+	for (size_t i = 0; i < KV_COUNT(sizes); i++) {
+		call_wait(calls[i]);
+	}
+	for (size_t i = 0; i < KV_COUNT(sizes); i++) {
+		struct store_op *ops = calls[i]->u.write.ops;
+
+		expect_status(calls[i]->u.write.out_of_turn
+				  ? do_write_loose(w, w->st, ops, sizes[i])
+				  : calls[i],
+			      KV_OK);
+		assert_true(ops[sizes[i] - 1].index > last);
+		last = ops[0].index;
+	}
+}
+
+static void a_failed_write_stops_a_loose_one(void **state)
+{
+	struct world *w = *state;
+	const struct store_caps *caps = store_capabilities(w->st);
+	struct call *first, *second;
+
+	need(caps->max_loose > caps->max_ops, "loose writes");
+	(void)put_ok(w, "/0/0", "theirs");
+	first = start_loose_behind(w, NULL, 0, 1);
+	second = start_loose_behind(w, first, 1, caps->max_ops + 1);
+	call_wait(first);
+	call_wait(second);
+	expect_status(first, KV_KEY_EXISTS);
+	assert_true(second->u.write.out_of_turn);
+	expect_missing(w, S("/1/0"));
+}
+
+/* The write has not left yet, as the one ahead has not. */
+static void a_write_that_waits_can_be_canceled(void **state)
+{
+	struct world *w = *state;
+	const struct store_caps *caps = store_capabilities(w->st);
+	struct call *first, *second, *third;
+
+	need(caps->max_loose > caps->max_ops, "loose writes");
+	first = start_loose_behind(w, NULL, 0, caps->max_ops + 1);
+	second = start_loose_behind(w, first, 1, 1);
+	third = start_loose_behind(w, second, 2, 1);
+	store_cancel(&second->u.write.req);
+	call_wait(first);
+	call_wait(second);
+	call_wait(third);
+	expect_status(first, KV_OK);
+	expect_status(second, KV_CANCELED);
+	assert_true(third->u.write.out_of_turn);
+	expect_missing(w, S("/1/0"));
+	expect_missing(w, S("/2/0"));
+}
+
 int group_write(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -684,6 +778,9 @@ int group_write(void)
 	    suite_test(writes_in_flight),
 	    suite_test(writes_behind_others_keep_their_order),
 	    suite_test(a_failed_write_stops_those_behind_it),
+	    suite_test(loose_writes_keep_their_order),
+	    suite_test(a_failed_write_stops_a_loose_one),
+	    suite_test(a_write_that_waits_can_be_canceled),
 	};
 
 	return cmocka_run_group_tests_name("write", tests, world_group_set_up,

@@ -75,6 +75,15 @@ awk '$1 == "PUT" { getline key; getline value
 	last[key] = value; n++ }
 	END { exit bad || n < 5000 }' "$T/watch.log" || fail "a key went back"
 
+begin to-etcd "etcd://127.0.0.1:${LINE_PORT[etcd-line]}/copy"
+check "it follows" "$KVMIRROR_RELEASE" wait sync --state "$T/to-etcd.state"
+change_all 8
+await 120 arrived "$(etcd_uri etcd /copy)" 8
+equal "the order of the ten transactions" true \
+	"$(ectl etcd get --prefix /copy/k -w json | jq '.kvs |
+		map([.mod_revision, (.key | @base64d)[-1:]]) | sort | map(.[1]) | . == sort')"
+proc_stop to-etcd || fail "to-etcd ended with $?"
+
 # ---- ZooKeeper ------------------------------------------------------------------
 zk_start zk
 line_start zk-line "${ZK_PORT[zk]}" 50
