@@ -7,8 +7,7 @@
  *                       |     `--> consul_put_large.c  a put larger than one
  *                       |--> consul_lock.c   sessions that hold keys
  *                       |--> consul_lease.c  the session of leased keys
- *                       `--> consul_watch.c  pulls --> consul_compare.c: what
- *                                            moved since, and where
+ *                       `--> consul_watch.c  pulls; consul_watch.h has the rest
  *        all of these --> consul_fetch.c (many keys) --> consul_http.c
  *                           `--> consul_session.c: whose keys go with it
  */

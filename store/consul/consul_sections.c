@@ -68,8 +68,17 @@ static size_t part_end(const struct consul_names *x, size_t from, size_t to,
 	return from;
 }
 
+static bool are_created(const struct consul_watch *cw, size_t from, size_t to)
+{
+	while (from < to && (cw->marks[from] & MARK_CREATED) != 0) {
+		from++;
+	}
+	return from == to;
+}
+
 /* Divides names [from, to) by the byte behind their common prefix. Parts of up
- * to `small` names are marked, others become ranges to ask for. */
+ * to `small` names, or of created ones, are marked. Others become ranges to ask
+ * for. */
 static bool cut_range(struct consul_watch *cw, size_t from, size_t to,
 		      size_t small)
 {
@@ -79,7 +88,7 @@ static bool cut_range(struct consul_watch *cw, size_t from, size_t to,
 	while (from < to) {
 		size_t end = part_end(x, from, to, common);
 
-		if (end - from <= small) {
+		if (end - from <= small || are_created(cw, from, end)) {
 			mark_range(cw, from, end);
 		} else if (!push_range(cw, from, end,
 				       common_of(names_at(x, from),

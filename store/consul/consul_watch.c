@@ -15,7 +15,7 @@
 /* When rounds find nothing, a progress mark is sent after this time. */
 #define SILENCE_MS 5000
 /* Changes in a batch, and bytes of their values that are aimed at. */
-#define BATCH_ROWS 1024
+#define BATCH_ROWS 2048
 #define BATCH_BYTES ((size_t)4 << 20)
 
 static void step(struct consul_watch *cw);
@@ -52,6 +52,7 @@ static void free_watch(struct consul_watch *cw)
 	kv_free(cw->marks);
 	kv_free(cw->items);
 	kv_free(cw->ranges);
+	ahead_clear(cw);
 	arena_free(&cw->values);
 	arena_free(&cw->arena);
 	arena_free(&cw->after_arena);
@@ -391,7 +392,8 @@ static void start_batch(struct consul_watch *cw)
 		const struct plan_row *r = &cw->plan[cw->plan_at];
 
 		if (r->kind == ROW_PUT) {
-			cw->items[k++].key = plan_key(cw, r);
+			cw->items[k].key = plan_key(cw, r);
+			ahead_fill(cw, r->pos, &cw->items[k++]);
 		}
 	}
 	cw->fetch = (struct fetch){.consul = cw->c,
@@ -572,6 +574,7 @@ static void start_round(struct consul_watch *cw)
 	uint64_t due = cw->ended_ms + pause_ms(cw);
 	uint64_t now = sched_now(s);
 
+	ahead_clear(cw);
 	if (cw->next->want > cw->verified && cw->next->want != cw->tried_want) {
 		/* `want` may be an index that does not exist yet */
 		cw->tried_want = cw->next->want;

@@ -7,6 +7,7 @@
  *                    index went back? --> history lost
  *                    names now - names known = created, gone
  *                    sections of the tree that changed (consul_sections.c)
+ *                    values of a large change, by prefix (consul_ahead.c)
  *                    check of their keys, of the created and of the gone ones;
  *                    or, when these are few and small, a read of their values
  *                    --> plan: changes in the order of their indexes
@@ -22,7 +23,8 @@
  * watch sends nothing, and no request is open.
  *
  * Memory: a watch keeps each name and 24 bytes. During a round it needs twice
- * that, 1 byte for each name and 16 for each change.
+ * that, 1 byte for each name and 16 for each change. A round with thousands of
+ * changes takes 8 bytes more for each name, and some 16 MB of values.
  *
  * Deletes: a key that is missing in a list is reported as deleted only after a
  * consistent transaction has said that it does not exist.
@@ -73,6 +75,18 @@ struct probe_lane {
 	struct consul_watch *cw;
 	struct http_call call;
 	struct probe_range range;
+};
+
+/* Values that a round has read ahead. */
+struct watch_ahead {
+	/* For each name of the round its pair, or NULL. NULL: none at all. */
+	const struct txn_entry **items;
+	struct arena arena;
+	bool full; /* this round reads no more ahead */
+	/* Names [at, end) that have one of these marks are still to be read.
+	 * Those in [at, wanted_to) have one. */
+	uint8_t marks;
+	size_t at, wanted_to, end;
 };
 
 struct consul_watch {
@@ -142,6 +156,8 @@ struct consul_watch {
 	struct arena values;
 	/* Such reads brought many bytes that had not changed. */
 	bool reads_are_heavy;
+	struct watch_ahead ahead;
+	size_t guessed_to; /* see guess_next() in consul_checks.c */
 	struct fetch fetch;
 	struct http_call call;
 	struct names_reader reader;
@@ -197,6 +213,11 @@ void names_start(struct consul_watch *cw, bool wait,
 int names_taken(struct consul_watch *cw, struct http_call *call,
 		uint64_t *index);
 
+/* The list lacks the name although the key is not missing. It counts as known
+ * when the next list is compared. False: no memory. */
+bool watch_keep_known(struct consul_watch *cw, struct slice key,
+		      uint64_t index) KV_MUSTCHECK;
+
 /* Ends the call for names, so that cw->call can be used for another. */
 void names_drop(struct consul_watch *cw);
 
@@ -220,6 +241,17 @@ void confirm_stop(struct consul_watch *cw);
 void section_probe_start(struct consul_watch *cw);
 void section_probe_stop(struct consul_watch *cw);
 void section_probe_done(struct consul_watch *cw);
+
+/* Reads the values of the names [from, to) of `fresh` that have one of the
+ * marks, as far as that pays. Ends with ahead_done, perhaps from inside.
+ * section_probe_stop stops it. */
+void ahead_start(struct consul_watch *cw, uint8_t marks, size_t from,
+		 size_t to);
+void ahead_done(struct consul_watch *cw);
+/* Fills the item in if name number `pos` was read ahead.
+ * The value is valid until ahead_clear. */
+void ahead_fill(struct consul_watch *cw, size_t pos, struct consul_item *it);
+void ahead_clear(struct consul_watch *cw);
 
 /* Finds the exact indexes of the plan's deletes, unless there are many. Ends
  * with delete_probe_done, perhaps from inside. */

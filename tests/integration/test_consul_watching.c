@@ -73,10 +73,18 @@ static void set(const struct cw *w, const char *key, const char *value)
 			 200);
 }
 
+/* Of a key that ew_ops() has named. */
+static size_t number_of(struct slice key)
+{
+	char text[SLICE_PRINT_MAX];
+
+	return strtoul(slice_print(key, text, sizeof text) + 2, NULL, 10);
+}
+
 /* ---- a burst ------------------------------------------------------------- */
 
 /* More than a batch takes. */
-enum { BURST = 1100 };
+enum { BURST = 2200 };
 
 struct burst {
 	char names[BURST][16];
@@ -105,8 +113,7 @@ static void fill_burst(struct cw *w, size_t n)
 static void note_told(struct burst *x, const struct store_batch *b)
 {
 	for (size_t i = 0; i < b->n; i++) {
-		size_t k =
-		    strtoul((const char *)b->changes[i].key.p + 2, NULL, 10);
+		size_t k = number_of(b->changes[i].key);
 
 		assert_int_equal(b->changes[i].action, STORE_SET);
 		assert_true(k < BURST);
@@ -471,6 +478,68 @@ static void a_change_does_not_cost_a_look_at_all(void **state)
 	free(t);
 }
 
+enum { MANY = 7000 };
+
+/* Puts the first `n` keys, and pulls until each was told once, with that value.
+ * Returns how many keys were checked by name. */
+static unsigned change_many(struct tree *t, struct store_watch *watch, size_t n,
+			    size_t value_n)
+{
+	bool told[MANY] = {0};
+
+	ew_fill(&t->w.e, t->w.st, "", n, value_n);
+	t->requests = t->checks = 0;
+	for (size_t seen = 0; seen < n;) {
+		struct kv_err err;
+		struct store_batch *b = ew_next(&t->w.e, watch, 0, &err);
+
+		CHECK_STATUS(err, KV_OK);
+		for (size_t i = 0; i < b->n; i++) {
+			const struct store_change *c = &b->changes[i];
+			size_t k = number_of(c->key);
+
+			assert_true(k < n && !told[k]);
+			assert_int_equal(c->value.n, value_n);
+			assert_int_equal(c->version.a, c->index);
+			told[k] = true;
+		}
+		seen += b->n;
+		store_batch_free(b);
+	}
+	print_message("  %zu changes: %u requests, %u checks\n", n, t->requests,
+		      t->checks);
+	return t->checks;
+}
+
+/* By name, each trip of a long line brings only some 2,000 keys. */
+static void a_large_change_is_read_by_prefix(void **state)
+{
+	struct tree *t = calloc(1, sizeof *t);
+	struct store_watch *watch;
+	uint64_t index;
+
+	(void)state;
+	assert_non_null(t);
+	cw_open(&t->w, "many");
+	http_relay_open(&t->relay, &t->w.e.loop.uv, consul_server_port(server));
+	cw_store(&t->w, t->relay.port, "KVTEST_ROOT");
+	watch = ew_watch_now(&t->w.e, t->w.st, "", 0, &index);
+	t->relay.before = count;
+	t->relay.ctx = t;
+	assert_in_range(change_many(t, watch, MANY, 10), 0, 100);
+	/* Of known keys, the first checks have to show that all have changed.
+	 */
+	assert_in_range(change_many(t, watch, MANY, 20), 0, MANY / 2);
+	/* The guess is wrong. */
+	(void)change_many(t, watch, 2100, 30);
+	/* Answers are much longer than expected, and are given up. */
+	(void)change_many(t, watch, 4100, 2500);
+	store_watch_close(watch);
+	http_relay_close(&t->relay);
+	cw_close(&t->w);
+	free(t);
+}
+
 /* ---- out of sight -------------------------------------------------------- */
 
 struct seen {
@@ -602,6 +671,7 @@ int main(void)
 	    cmocka_unit_test(keys_that_come_and_go_between_two_looks),
 	    cmocka_unit_test(keys_that_come_and_go_as_they_are_read),
 	    cmocka_unit_test(a_change_does_not_cost_a_look_at_all),
+	    cmocka_unit_test(a_large_change_is_read_by_prefix),
 	    cmocka_unit_test(what_goes_out_of_sight_is_told_once),
 	    cmocka_unit_test(a_prefix_that_no_url_can_have),
 	};
