@@ -166,33 +166,53 @@ far_stream() {
 	rm -rf "$T/data-far-feed"
 }
 
-# A single change right behind many others, with the program beside the source:
-# when is it at the target?
+# far_arrival URI KEY: prints how many seconds it takes until the key exists.
+far_arrival() {
+	local begin=$EPOCHREALTIME end=$((SECONDS + 120))
+
+	until "$KVMIRROR" store exists "$1" "$2" >/dev/null; do
+		[ "$SECONDS" -lt "$end" ] || fail "$2 has not arrived"
+		sleep 0.005
+	done
+	calc "$EPOCHREALTIME - $begin"
+}
+
+# A single change right behind many others: when is it at the target? Three
+# times on one connection, as its windows are small at first.
 far_burst() {
-	local where from=sqlite:$T/burst-$SCHEME begin far near
-	local server=$SCHEME://127.0.0.1:$PORT/burst
+	local side=$1 where round ends file far near name=burst-$SCHEME-$1
 
 	for where in near far; do
-		"$KVMIRROR" store put "$from?prefix=/$where" /first 1 ||
-			fail "no first key"
-		far_ends target "$where" "/burst/$where"
-		agent_start burst sync "$from?prefix=/$where" "$TO" --follow \
-			--state "$T/state-burst-$SCHEME-$where"
+		file=sqlite:$T/lag-$name?prefix=/$where
+		ends=("$file" "$SCHEME://127.0.0.1:$PORT/$name/$where")
+		far_ends "$side" "$where" "/$name/$where"
+		if [ "$side" = source ]; then
+			ends=("${ends[1]}" "$file")
+			TO=$file
+		else
+			FROM=$file
+		fi
+		"$KVMIRROR" store put "${ends[0]}" /first 1 || fail "no first key"
+		agent_start burst sync "$FROM" "$TO" --follow \
+			--state "$T/state-$name-$where"
 		await 120 grep -q '"reconciled"' "$T/burst.log"
-		measure burst-fill rate fill "$from?prefix=/$where" \
-			--keys "$BURST_KEYS" --fan 1000 --ops 100
-		"$KVMIRROR" store put "$from?prefix=/$where" /last 1 ||
-			fail "no last key"
-		begin=$EPOCHREALTIME
-		await 120 "$KVMIRROR" store exists "$server/$where" /last
-		calc "$EPOCHREALTIME - $begin" >>"$T/burst-$SCHEME-$where.n"
+		for round in 1 2 3; do
+			measure burst-fill rate fill "${ends[0]}/$round" \
+				--keys "$BURST_KEYS" --fan 1000 --ops 60
+			"$KVMIRROR" store put "${ends[0]}" "/last$round" 1 ||
+				fail "no last key"
+			far_arrival "${ends[1]}" "/last$round" >"$T/$name-$where-$round"
+		done
 		proc_stop burst || fail "kvmirror ended with $?"
 		rm -f "$T/burst.log"
 	done
-	far=$(median "$T/burst-$SCHEME-far.n")
-	near=$(median "$T/burst-$SCHEME-near.n")
-	row "  one change behind $BURST_KEYS, s (peer: near)" "$far" "$near" \
-		"$(calc "$far / $near")" '<= near + 2' "$far - $near <= 2"
+	for round in 1 3; do
+		far=$(<"$T/$name-far-$round")
+		near=$(<"$T/$name-near-$round")
+		row "  one change behind $BURST_KEYS, round $round, s (peer: near)" \
+			"$far" "$near" "$(calc "$far / $near")" '<= near + 2' \
+			"$far - $near <= 2"
+	done
 }
 
 far_kind() {
@@ -216,9 +236,9 @@ far_kind() {
 		far_row "  nothing to do" "$name-again"
 		far_lag "$side"
 		far_meanwhile "$side"
+		far_burst "$side"
 	done
 	far_stream
-	far_burst
 	proc_kill far
 	proc_stop "far-$1"
 	rm -rf "$T/data-far-$1" "$T"/from-* "$T"/to-* "$T"/lag-* "$T"/far.*
