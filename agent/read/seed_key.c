@@ -431,6 +431,9 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	struct reconcile_out out;
 	bool ok;
 
+	if (s->state == SEED_ABORTING) {
+		return true; /* the merge is closed with the next step */
+	}
 	s->scanned++;
 	s->env->counts.scanned++;
 	if ((item->target != NULL || item->left_out) && s->writes != NULL) {

@@ -149,7 +149,12 @@ void route_trouble(struct route *r, const struct kv_err *err)
 	uint64_t delay;
 
 	PRE(err->status != KV_OK);
-	if (r->restarting || r->stage == STAGE_HELD || r->stage == STAGE_DONE) {
+	if (r->restarting) {
+		/* What has failed may have been the last thing under way. */
+		sched_post(r->env.sched, &r->close_task);
+		return;
+	}
+	if (r->stage == STAGE_HELD || r->stage == STAGE_DONE) {
 		return;
 	}
 	if (r->steer.finishing) {

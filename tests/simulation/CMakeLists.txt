@@ -65,7 +65,7 @@ add_test(NAME simulation/replay COMMAND sim --seeds 1..40 --repeat)
 # Seeds that each found a fault which few others show.
 foreach(seed 7030822 7031070 7033788 7084409 7147775 7230954 8039878 8183109 20162935
     40009821 40058998 82046582 310013179 330003160 340036947
-    360154606)
+    360154606 410004623)
   add_test(NAME simulation/seed-${seed} COMMAND ${SIM_MANY} --seed ${seed})
   list(APPEND SEED_TESTS simulation/seed-${seed})
 endforeach()
