@@ -170,6 +170,7 @@ struct store_caps {
 	/* The server reports deletes. If false, the backend concludes them from
 	 * keys that are missing when it reads the tree again. */
 	bool told_deletes;
+	bool asks_by_name; /* a watch then reads each of these keys by name */
 	/* Several writes may be under way at once: they are done in order, and
 	 * after one that fails, no later one is done. */
 	bool ordered;

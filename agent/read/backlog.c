@@ -268,6 +268,7 @@ static void next_page(struct backlog *log)
 
 	/* In a large write, the guards take room, too: see batch_fits(). */
 	log->page_keys = KV_MIN(env->stream_ops, env_most_ops(env));
+	log->page_keys = KV_MAX(log->page_keys, env_delete_page(env));
 	log->page_bytes = log->page_keys > env->batch_ops ? env->batch_bytes / 2
 							  : env->batch_bytes;
 	log->busy = true;

@@ -72,14 +72,14 @@ static void judge_work(struct worker_job *job)
 	if (state_count_lists(st, r->env.route, &h->counts, &h->err) != KV_OK ||
 	    state_held_foreign(st, r->env.route, &h->foreign, &h->err) !=
 		KV_OK ||
-	    state_released_page(st, r->env.route, r->env.batch_ops, &h->arena,
+	    state_released_page(st, r->env.route, h->page_keys, &h->arena,
 				&h->rows, &h->n, &h->err) != KV_OK) {
 		return;
 	}
 	h->released = h->n > 0;
 	if (!h->released) {
 		h->err.status = state_held_page(st, r->env.route, slice_str(""),
-						r->env.batch_ops, &h->arena,
+						h->page_keys, &h->arena,
 						&h->rows, &h->n, &h->err);
 	}
 	if (!h->released && h->err.status == KV_OK) {
@@ -273,6 +273,7 @@ void route_judge_deletes(struct route *r)
 	}
 	sched_timer_stop(&h->timer);
 	h->busy = true;
+	h->page_keys = env_delete_page(&r->env);
 	h->job.work = judge_work;
 	h->job.done = judge_done;
 	worker_submit(r->env.worker, &h->job);

@@ -124,6 +124,7 @@ struct route_held {
 	/* How many waited when they were judged last; UINT64_MAX: judge them
 	 * again, whatever their number. */
 	uint64_t judged;
+	uint32_t page_keys; /* the job reads so many rows at most */
 	/* Read by the job: all counts, and the first rows. */
 	struct state_list_counts counts;
 	uint64_t foreign;

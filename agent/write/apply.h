@@ -166,11 +166,16 @@ struct apply {
 	uint64_t answered_ms; /* when the answer to the last write came */
 	uint64_t sent_ms;     /* when the last write was sent */
 
-	/* ---- READ: [0] is the source, [1] the target. CONFIRM uses [0]. */
+	/* ---- READ: [0] is the source, [1] the target. CONFIRM has scans of
+	 * its own. */
 	struct store_scan read[2];
 	struct slice *read_keys[2]; /* ascending */
 	size_t *read_items[2];	    /* their items */
 	unsigned reads_pending;
+	struct store_scan
+	    *confirms; /* in `scratch`; with data NULL it has ended */
+	size_t n_confirms;
+	uint64_t confirm_ms; /* when they started */
 
 	/* ---- SAVE */
 	struct worker_job save_job;

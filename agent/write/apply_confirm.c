@@ -6,13 +6,18 @@
  *   keys --> scan(source, names) --+--> absent: deletes.h decides
  *                                  +--> there: READ
  *                                  `--> may not be read: quarantine
+ *
+ * A scan takes only so many names. Several are under way at once, as a distant
+ * source would otherwise confirm only some hundred deletes a second.
  */
 #include <stdlib.h>
 
 #include "agent/write/apply_int.h"
 
-/* How many keys are read at once if the source sets no limit. */
+/* The keys of one scan if the source sets no limit, and the scans that are
+ * under way together. */
 #define CONFIRM_KEYS 1024
+#define CONFIRM_SCANS 16
 
 const struct store_pair *apply_find_pair(const struct store_page *page,
 					 size_t *pos, struct slice key)
@@ -26,8 +31,7 @@ const struct store_pair *apply_find_pair(const struct store_page *page,
 	return NULL;
 }
 
-/* The source was read by name and lacks the key. */
-static void judge_absent(struct apply *a, struct batch_item *it)
+void apply_judge_absent(struct apply *a, struct batch_item *it)
 {
 	switch (delete_judge(a->env, it->why, true)) {
 	case DELETE_GO:
@@ -44,18 +48,17 @@ static void judge_absent(struct apply *a, struct batch_item *it)
 	}
 }
 
-/* The source was read by name. If it has the key after all, both stores are
- * read next. pair NULL: the source lacks the key. */
+/* The source was read by name, at index `at`. If it has the key after all, both
+ * stores are read next. pair NULL: the source lacks the key. */
 static void judge_answer(struct apply *a, struct batch_item *it,
-			 const struct store_pair *pair)
+			 const struct store_pair *pair, uint64_t at)
 {
 	if (pair == NULL) {
 		/* The watch may still report older changes of the key. They
 		 * must not bring it back, so the row gets the index of this
 		 * answer. */
-		it->source_index =
-		    KV_MAX(it->source_index, a->read[0].page->at);
-		judge_absent(a, it);
+		it->source_index = KV_MAX(it->source_index, at);
+		apply_judge_absent(a, it);
 	} else if (pair->unreadable) {
 		it->read_index = pair->index;
 		it->refused = ENV_HIDDEN_KEPT;
@@ -66,39 +69,53 @@ static void judge_answer(struct apply *a, struct batch_item *it,
 	}
 }
 
-static void judge_answers(struct apply *a)
+static void judge_answers(struct apply *a, const struct store_scan *req)
 {
-	const struct store_scan *req = &a->read[0];
+	const size_t *items = a->read_items[APPLY_SOURCE] +
+			      (req->keys - a->read_keys[APPLY_SOURCE]);
 	size_t pos = 0;
 
 	for (size_t i = 0; i < req->n_keys; i++) {
-		judge_answer(a, &a->batch->items[a->read_items[0][i]],
-			     apply_find_pair(req->page, &pos, req->keys[i]));
+		judge_answer(a, &a->batch->items[items[i]],
+			     apply_find_pair(req->page, &pos, req->keys[i]),
+			     req->page->at);
 	}
+}
+
+/* All scans have ended. Keys whose scan has failed are still to be confirmed.
+ */
+static void end_scans(struct apply *a)
+{
+	a->request = REQUEST_NONE;
+	for (size_t i = 0; i < a->n_confirms && !a->aborting; i++) {
+		if (a->confirms[i].err.status != KV_OK) {
+			apply_trouble(a, &a->confirms[i].err);
+			return;
+		}
+	}
+	env_adapt_deletes(a->env, sched_now(a->env->sched) - a->confirm_ms);
+	apply_step(a);
 }
 
 static void confirm_cb(struct store_scan *req)
 {
 	struct apply *a = req->data;
-	struct kv_err err = req->err;
 
-	a->request = REQUEST_NONE;
-	if (err.status == KV_OK && !a->aborting &&
+	req->data = NULL; /* it has ended */
+	if (req->err.status == KV_OK &&
 	    req->page->origin.epoch != a->env->source_epoch) {
 		(void)kv_fail(
-		    &err, KV_NOT_REACHABLE,
+		    &req->err, KV_NOT_REACHABLE,
 		    "the source was connected again, and is checked first");
 	}
-	if (err.status == KV_OK && !a->aborting) {
-		judge_answers(a);
+	if (req->err.status == KV_OK && !a->aborting) {
+		judge_answers(a, req);
 	}
 	store_page_free(req->page);
 	req->page = NULL;
-	if (err.status != KV_OK && !a->aborting) {
-		apply_trouble(a, &err);
-		return;
+	if (--a->reads_pending == 0) {
+		end_scans(a);
 	}
-	apply_step(a);
 }
 
 struct wanted {
@@ -114,11 +131,12 @@ static int by_key(const void *x, const void *y)
 	return slice_cmp(a->key, b->key);
 }
 
-/* Fills a->read[0] with the next keys, sorted. False: no memory. */
-static bool prepare_read(struct apply *a)
+/* Fills a->confirms with the next keys, sorted. False: no memory. */
+static bool prepare_scans(struct apply *a)
 {
 	uint32_t most = store_capabilities(a->env->source)->max_ops;
-	size_t cap = KV_MIN(a->batch->n, most == 0 ? CONFIRM_KEYS : most);
+	size_t each = most == 0 ? CONFIRM_KEYS : most;
+	size_t cap = KV_MIN(a->batch->n, CONFIRM_SCANS * each);
 	struct wanted *wanted;
 	struct slice *keys;
 	size_t *items;
@@ -128,14 +146,18 @@ static bool prepare_read(struct apply *a)
 	wanted = arena_alloc(&a->scratch, cap * sizeof *wanted);
 	keys = arena_alloc(&a->scratch, cap * sizeof *keys);
 	items = arena_alloc(&a->scratch, cap * sizeof *items);
-	if (wanted == NULL || keys == NULL || items == NULL) {
+	a->confirms =
+	    arena_alloc(&a->scratch, (cap / each + 1) * sizeof *a->confirms);
+	if (wanted == NULL || keys == NULL || items == NULL ||
+	    a->confirms == NULL) {
 		return false;
 	}
 	for (size_t i = 0; i < a->batch->n && n < cap; i++) {
 		struct batch_item *it = &a->batch->items[i];
 
 		if (it->step == ITEM_CONFIRM && it->source_key.n == 0) {
-			judge_absent(a, it); /* no source key maps to it */
+			apply_judge_absent(a,
+					   it); /* no source key maps to it */
 		} else if (it->step == ITEM_CONFIRM) {
 			wanted[n++] = (struct wanted){it->source_key, i};
 		}
@@ -147,33 +169,50 @@ static bool prepare_read(struct apply *a)
 		keys[i] = wanted[i].key;
 		items[i] = wanted[i].item;
 	}
-	memset(&a->read[0], 0, sizeof a->read[0]);
-	a->read[0].keys = keys;
-	a->read[0].n_keys = n;
-	a->read_items[0] = items;
+	a->read_keys[APPLY_SOURCE] = keys;
+	a->read_items[APPLY_SOURCE] = items;
+	a->n_confirms = 0;
+	for (size_t at = 0; at < n; at += each) {
+		a->confirms[a->n_confirms++] =
+		    (struct store_scan){.keys = keys + at,
+					.n_keys = KV_MIN(each, n - at),
+					.names_only = true,
+					.cb = confirm_cb,
+					.data = a};
+	}
 	return true;
 }
 
 void apply_confirm_start(struct apply *a)
 {
-	struct store_scan *req = &a->read[0];
-
-	if (!prepare_read(a)) {
+	if (!prepare_scans(a)) {
 		apply_trouble_memory(a);
 		return;
 	}
-	if (req->n_keys == 0) {
+	if (a->n_confirms == 0) {
 		apply_step_later(a);
 		return;
 	}
-	req->names_only = true;
-	req->cb = confirm_cb;
-	req->data = a;
 	a->request = REQUEST_CONFIRM;
-	if (store_scan(a->env->source, req) != KV_OK) {
-		struct kv_err err = req->err;
+	a->confirm_ms = sched_now(a->env->sched);
+	a->reads_pending = 0;
+	for (size_t i = 0; i < a->n_confirms; i++) {
+		if (store_scan(a->env->source, &a->confirms[i]) == KV_OK) {
+			a->reads_pending++;
+		} else {
+			a->confirms[i].data = NULL;
+		}
+	}
+	if (a->reads_pending == 0) {
+		end_scans(a);
+	}
+}
 
-		a->request = REQUEST_NONE;
-		apply_trouble(a, &err);
+void apply_confirm_cancel(struct apply *a)
+{
+	for (size_t i = 0; i < a->n_confirms; i++) {
+		if (a->confirms[i].data != NULL) {
+			store_cancel(&a->confirms[i].req);
+		}
 	}
 }

@@ -60,6 +60,19 @@ void apply_keep_by_row(struct batch_item *it)
 	apply_item_done(it);
 }
 
+/* Has the watch read the key by name before it reported the delete, and is that
+ * newer than anything the ledger knows? In a pair, the reverse route may have
+ * written the key since. */
+static bool watch_has_asked(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	return store_capabilities(env->source)->asks_by_name &&
+	       it->reported_ms != 0 && it->earlier == WRITES_ANSWERED &&
+	       it->source_index > it->row.source_index &&
+	       env_has_current_indexes(env) && !env->pair &&
+	       env->reverse == NULL;
+}
+
 /* Decides a delete by the ledger's row. */
 static void delete_by_row(struct apply *a, struct batch_item *it)
 {
@@ -84,6 +97,8 @@ static void delete_by_row(struct apply *a, struct batch_item *it)
 		 * somebody else has deleted it, so the intents say nothing. */
 		it->n_intents =
 		    it->earlier == WRITES_ANSWERED ? 0 : it->n_intents;
+	} else if (delete_is_inferred(it->why) && watch_has_asked(a->env, it)) {
+		apply_judge_absent(a, it);
 	} else if (delete_is_inferred(it->why)) {
 		it->step = ITEM_CONFIRM;
 	} else {

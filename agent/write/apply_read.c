@@ -236,7 +236,7 @@ void apply_cancel_reads(struct apply *a)
 				     &a->read[APPLY_TARGET].req};
 
 	if (a->request == REQUEST_CONFIRM) {
-		store_cancel(reqs[APPLY_SOURCE]);
+		apply_confirm_cancel(a);
 		return;
 	}
 	for (int side = APPLY_SOURCE;

@@ -8,6 +8,10 @@
 #define LOG_PAUSE_MS 10000
 /* How many operations we assume that a server does in a millisecond. */
 #define OPS_A_MS 50
+/* A source that takes longer to confirm deletes is asked for so many at once.
+ */
+#define FAR_MS 20
+#define FAR_DELETES 2048
 
 void env_saw_source(struct route_env *env, const struct store_origin *o)
 {
@@ -165,6 +169,20 @@ void env_adapt_batches(struct route_env *env, size_t n_ops, uint64_t took_ms)
 	} else if (way_ms < 5) {
 		env->stream_ops = KV_MAX(env->stream_ops / 4, env->batch_ops);
 	}
+}
+
+void env_adapt_deletes(struct route_env *env, uint64_t took_ms)
+{
+	env->far_source = took_ms > FAR_MS;
+}
+
+uint32_t env_delete_page(const struct route_env *env)
+{
+	size_t most = budget_most(&env->keys_out, FAR_DELETES);
+
+	return env->far_source && !env->small_batches
+		   ? KV_MAX(env->batch_ops, (uint32_t)most)
+		   : env->batch_ops;
 }
 
 void env_limit(struct route_env *env, bool reconciles)

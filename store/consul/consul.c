@@ -126,6 +126,7 @@ static void set_caps(struct store *st, const struct consul *c)
 	caps->utf8_keys = true;
 	caps->leases = true;
 	caps->denies_keys = true;
+	caps->asks_by_name = true;
 	/* caps.max_loose stays unset: a transaction has at most 64 or 128
 	 * operations, and cannot contain others. */
 	caps->max_bytes = room / 4 * 3;

@@ -76,6 +76,7 @@ static void draw_kind(struct sim *sim, struct fake_world *w)
 	k->keeps_equal = !k->czxid && sim_chance(&own, 1, 3);
 	k->runs = k->czxid;
 	k->caps.names_tell_versions = sim_chance(&own, 1, 2);
+	k->caps.asks_by_name = !k->caps.told_deletes && sim_chance(&own, 1, 2);
 	k->watch_buffers = one_in(sim, 2);
 	k->latency = one_in(sim, 3) ? 0 : pick(sim, 1, 40);
 	if (w != &sim->source) {
