@@ -274,6 +274,13 @@ static uint64_t changed_at(const struct batch_item *it)
 	return it->row.kind == STATE_ROW_OWNED ? it->row.source_index : 0;
 }
 
+/* Is the row that of a change which the watch has reported? `reached` is behind
+ * it if its transaction goes on in the next batch. */
+static bool is_as_reported(const struct batch_item *it)
+{
+	return it->reported_ms != 0 && it->read_index == 0;
+}
+
 void reverse_note_rereads(struct route_env *env, const struct batch_item *it)
 {
 	struct route_env *reverse = env->reverse;
@@ -284,7 +291,8 @@ void reverse_note_rereads(struct route_env *env, const struct batch_item *it)
 	}
 	/* The key was read at a later state than the watch has reached; or it
 	 * was not among the keys that the watch was given. */
-	if (env->relists && changed_at(it) > env->reached) {
+	if (env->relists && changed_at(it) > env->reached &&
+	    !is_as_reported(it)) {
 		reread_add(&env->reread, it->key, it->source_key,
 			   changed_at(it));
 	} else if (env->relists && it->row.kind == STATE_ROW_OWNED &&
