@@ -28,6 +28,7 @@
 #define KV_APPLY_H
 
 #include "agent/write/batch.h"
+#include "agent/write/named.h"
 
 struct apply;
 
@@ -166,16 +167,12 @@ struct apply {
 	uint64_t answered_ms; /* when the answer to the last write came */
 	uint64_t sent_ms;     /* when the last write was sent */
 
-	/* ---- READ: [0] is the source, [1] the target. CONFIRM has scans of
-	 * its own. */
-	struct store_scan read[2];
+	/* ---- READ: [0] is the source, [1] the target. CONFIRM uses [0]. */
+	struct named read[2];
 	struct slice *read_keys[2]; /* ascending */
 	size_t *read_items[2];	    /* their items */
 	unsigned reads_pending;
-	struct store_scan
-	    *confirms; /* in `scratch`; with data NULL it has ended */
-	size_t n_confirms;
-	uint64_t confirm_ms; /* when they started */
+	uint64_t read_ms; /* when the reads started */
 
 	/* ---- SAVE */
 	struct worker_job save_job;

@@ -6,9 +6,6 @@
  *   keys --> scan(source, names) --+--> absent: deletes.h decides
  *                                  +--> there: READ
  *                                  `--> may not be read: quarantine
- *
- * A scan takes only so many names. Several are under way at once, as a distant
- * source would otherwise confirm only some hundred deletes a second.
  */
 #include <stdlib.h>
 
@@ -69,52 +66,31 @@ static void judge_answer(struct apply *a, struct batch_item *it,
 	}
 }
 
-static void judge_answers(struct apply *a, const struct store_scan *req)
+static void judge_answers(struct apply *a, const struct named *read)
 {
-	const size_t *items = a->read_items[APPLY_SOURCE] +
-			      (req->keys - a->read_keys[APPLY_SOURCE]);
 	size_t pos = 0;
 
-	for (size_t i = 0; i < req->n_keys; i++) {
-		judge_answer(a, &a->batch->items[items[i]],
-			     apply_find_pair(req->page, &pos, req->keys[i]),
-			     req->page->at);
+	for (size_t i = 0; i < read->n_keys; i++) {
+		judge_answer(a, &a->batch->items[a->read_items[0][i]],
+			     apply_find_pair(read->page, &pos, read->keys[i]),
+			     read->page->at);
 	}
 }
 
-/* All scans have ended. Keys whose scan has failed are still to be confirmed.
- */
-static void end_scans(struct apply *a)
+static void confirm_cb(struct named *read)
 {
+	struct apply *a = read->data;
+
 	a->request = REQUEST_NONE;
-	for (size_t i = 0; i < a->n_confirms && !a->aborting; i++) {
-		if (a->confirms[i].err.status != KV_OK) {
-			apply_trouble(a, &a->confirms[i].err);
-			return;
-		}
+	if (read->err.status == KV_OK && !a->aborting) {
+		env_adapt_reads(a->env, sched_now(a->env->sched) - a->read_ms);
+		judge_answers(a, read);
 	}
-	env_adapt_deletes(a->env, sched_now(a->env->sched) - a->confirm_ms);
-	apply_step(a);
-}
-
-static void confirm_cb(struct store_scan *req)
-{
-	struct apply *a = req->data;
-
-	req->data = NULL; /* it has ended */
-	if (req->err.status == KV_OK &&
-	    req->page->origin.epoch != a->env->source_epoch) {
-		(void)kv_fail(
-		    &req->err, KV_NOT_REACHABLE,
-		    "the source was connected again, and is checked first");
-	}
-	if (req->err.status == KV_OK && !a->aborting) {
-		judge_answers(a, req);
-	}
-	store_page_free(req->page);
-	req->page = NULL;
-	if (--a->reads_pending == 0) {
-		end_scans(a);
+	named_free(read);
+	if (read->err.status != KV_OK && !a->aborting) {
+		apply_trouble(a, &read->err);
+	} else {
+		apply_step(a);
 	}
 }
 
@@ -131,8 +107,8 @@ static int by_key(const void *x, const void *y)
 	return slice_cmp(a->key, b->key);
 }
 
-/* Fills a->confirms with the next keys, sorted. False: no memory. */
-static bool prepare_scans(struct apply *a)
+/* Fills a->read[0] with the next keys, sorted. False: no memory. */
+static bool prepare_read(struct apply *a)
 {
 	uint32_t most = store_capabilities(a->env->source)->max_ops;
 	size_t each = most == 0 ? CONFIRM_KEYS : most;
@@ -146,10 +122,7 @@ static bool prepare_scans(struct apply *a)
 	wanted = arena_alloc(&a->scratch, cap * sizeof *wanted);
 	keys = arena_alloc(&a->scratch, cap * sizeof *keys);
 	items = arena_alloc(&a->scratch, cap * sizeof *items);
-	a->confirms =
-	    arena_alloc(&a->scratch, (cap / each + 1) * sizeof *a->confirms);
-	if (wanted == NULL || keys == NULL || items == NULL ||
-	    a->confirms == NULL) {
+	if (wanted == NULL || keys == NULL || items == NULL) {
 		return false;
 	}
 	for (size_t i = 0; i < a->batch->n && n < cap; i++) {
@@ -169,50 +142,31 @@ static bool prepare_scans(struct apply *a)
 		keys[i] = wanted[i].key;
 		items[i] = wanted[i].item;
 	}
-	a->read_keys[APPLY_SOURCE] = keys;
-	a->read_items[APPLY_SOURCE] = items;
-	a->n_confirms = 0;
-	for (size_t at = 0; at < n; at += each) {
-		a->confirms[a->n_confirms++] =
-		    (struct store_scan){.keys = keys + at,
-					.n_keys = KV_MIN(each, n - at),
-					.names_only = true,
-					.cb = confirm_cb,
-					.data = a};
-	}
+	a->read[0] = (struct named){.keys = keys,
+				    .n_keys = n,
+				    .each = each,
+				    .names_only = true,
+				    .epoch = &a->env->source_epoch,
+				    .side = "source",
+				    .cb = confirm_cb,
+				    .data = a};
+	a->read_items[0] = items;
 	return true;
 }
 
 void apply_confirm_start(struct apply *a)
 {
-	if (!prepare_scans(a)) {
+	if (!prepare_read(a)) {
 		apply_trouble_memory(a);
 		return;
 	}
-	if (a->n_confirms == 0) {
+	if (a->read[0].n_keys == 0) {
 		apply_step_later(a);
 		return;
 	}
 	a->request = REQUEST_CONFIRM;
-	a->confirm_ms = sched_now(a->env->sched);
-	a->reads_pending = 0;
-	for (size_t i = 0; i < a->n_confirms; i++) {
-		if (store_scan(a->env->source, &a->confirms[i]) == KV_OK) {
-			a->reads_pending++;
-		} else {
-			a->confirms[i].data = NULL;
-		}
-	}
-	if (a->reads_pending == 0) {
-		end_scans(a);
-	}
-}
-
-void apply_confirm_cancel(struct apply *a)
-{
-	for (size_t i = 0; i < a->n_confirms; i++) {
-		if (a->confirms[i].data != NULL) {
-			store_cancel(&a->confirms[i].req);
-		}
+	a->read_ms = sched_now(a->env->sched);
+	if (!named_start(&a->read[0], a->env->source, &a->scratch)) {
+		confirm_cb(&a->read[0]);
 	}
 }

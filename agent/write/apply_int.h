@@ -66,7 +66,6 @@ void apply_keep_by_row(struct batch_item *it);
 /* ---- apply_confirm.c: the step CONFIRM */
 
 void apply_confirm_start(struct apply *a);
-void apply_confirm_cancel(struct apply *a);
 /* The source was read by name and lacks the item's key: sets its next step. */
 void apply_judge_absent(struct apply *a, struct batch_item *it);
 /* Finds a key in a page of a store; NULL: the page lacks it. For a series of

@@ -13,55 +13,44 @@
 #define FIRST_KEYS 32
 /* Fewer keys are read if their values probably exceed this. */
 #define READ_BYTES ((size_t)4 * 1024 * 1024)
+/* Where a store is far away, so many scans of it are under way together. */
+#define FAR_SCANS 8
 
 static void free_pages(struct apply *a)
 {
-	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
-		store_page_free(a->read[side].page);
-		a->read[side].page = NULL;
-	}
+	named_free(&a->read[APPLY_SOURCE]);
+	named_free(&a->read[APPLY_TARGET]);
 }
 
-/* Returns the error of a read, or an error if a store was connected again since
- * its history was checked. */
-static int check_reads(struct apply *a, struct kv_err *err)
+static int check_reads(const struct apply *a, struct kv_err *err)
 {
-	const struct route_env *env = a->env;
-
 	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
 		if (a->read[side].err.status != KV_OK) {
 			*err = a->read[side].err;
 			return err->status;
 		}
 	}
-	if (a->read[APPLY_SOURCE].page != NULL &&
-	    a->read[APPLY_SOURCE].page->origin.epoch != env->source_epoch) {
-		return kv_fail(
-		    err, KV_NOT_REACHABLE,
-		    "the source was connected again, and is checked first");
-	}
-	if (a->read[APPLY_TARGET].page->origin.epoch != env->target_epoch) {
-		return kv_fail(
-		    err, KV_NOT_REACHABLE,
-		    "the target was connected again, and is checked first");
-	}
 	return KV_OK;
 }
 
-/* Keeps env->value_size: the average size of the values just read, or the last
- * average less a quarter, whichever is greater. */
+/* Keeps env->value_size: the average size of the values just read at the store
+ * that has the larger ones, or the last average less a quarter, whichever is
+ * greater. */
 static void learn_size(struct apply *a)
 {
-	const struct store_page *page = a->read[APPLY_SOURCE].page;
-	size_t size = 0;
+	size_t usual = a->env->value_size - a->env->value_size / 4;
 
-	for (size_t i = 0; page != NULL && i < page->n; i++) {
-		size += content_size(content_of_pair(&page->pairs[i]));
-	}
-	if (size > 0) {
-		size = size / page->n + 1;
-		a->env->value_size =
-		    KV_MAX(size, a->env->value_size - a->env->value_size / 4);
+	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
+		const struct store_page *page = a->read[side].page;
+		size_t size = 0;
+
+		for (size_t i = 0; page != NULL && i < page->n; i++) {
+			size += content_size(content_of_pair(&page->pairs[i]));
+		}
+		if (size > 0) {
+			usual = KV_MAX(size / page->n + 1, usual);
+			a->env->value_size = usual;
+		}
 	}
 }
 
@@ -70,6 +59,9 @@ static void end_reads(struct apply *a, struct kv_err *err)
 {
 	a->request = REQUEST_NONE;
 	learn_size(a);
+	if (err->status == KV_OK && !a->aborting) {
+		env_adapt_reads(a->env, sched_now(a->env->sched) - a->read_ms);
+	}
 	if (!a->aborting && err->status == KV_OK && !apply_decide(a)) {
 		(void)kv_fail(err, KV_NO_MEMORY, "no memory to decide keys");
 	}
@@ -123,9 +115,9 @@ static void reads_done(struct apply *a)
 			      state_group(a->env->state));
 }
 
-static void read_cb(struct store_scan *req)
+static void read_cb(struct named *read)
 {
-	struct apply *a = req->data;
+	struct apply *a = read->data;
 
 	PRE(a->reads_pending > 0);
 	a->reads_pending--;
@@ -134,7 +126,7 @@ static void read_cb(struct store_scan *req)
 	}
 }
 
-/* Insertion sort: there are at most APPLY_READ_KEYS. */
+/* Insertion sort: there are a thousand at most, and often in order. */
 static void sort_keys(struct slice *keys, size_t *items, size_t n)
 {
 	for (size_t i = 1; i < n; i++) {
@@ -163,13 +155,15 @@ static void read_add(struct apply *a, int side, size_t *n, size_t item,
 static bool read_prepare(struct apply *a)
 {
 	size_t usual = a->env->value_size;
-	size_t most = usual == 0 ? FIRST_KEYS : APPLY_READ_KEYS;
+	size_t each = usual == 0 ? FIRST_KEYS : APPLY_READ_KEYS;
 	size_t n[2] = {0, 0};
 	size_t bytes = 0;
+	size_t most;
 
-	most = KV_MIN(most, store_capabilities(a->env->source)->max_ops);
-	most = KV_MIN(most, store_capabilities(a->env->target)->max_ops);
-	most = KV_MAX(most, 1);
+	each = KV_MIN(each, store_capabilities(a->env->source)->max_ops);
+	each = KV_MIN(each, store_capabilities(a->env->target)->max_ops);
+	each = KV_MAX(each, 1);
+	most = usual > 0 && a->env->slow_reads ? FAR_SCANS * each : each;
 	arena_reset(&a->scratch);
 	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
 		a->read_keys[side] =
@@ -198,11 +192,15 @@ static bool read_prepare(struct apply *a)
 	}
 	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
 		sort_keys(a->read_keys[side], a->read_items[side], n[side]);
-		memset(&a->read[side], 0, sizeof a->read[side]);
-		a->read[side].keys = a->read_keys[side];
-		a->read[side].n_keys = n[side];
-		a->read[side].cb = read_cb;
-		a->read[side].data = a;
+		a->read[side] = (struct named){
+		    .keys = a->read_keys[side],
+		    .n_keys = n[side],
+		    .each = each,
+		    .epoch = side == APPLY_SOURCE ? &a->env->source_epoch
+						  : &a->env->target_epoch,
+		    .side = side == APPLY_SOURCE ? "source" : "target",
+		    .cb = read_cb,
+		    .data = a};
 	}
 	return n[APPLY_TARGET] > 0;
 }
@@ -218,10 +216,11 @@ void apply_read_start(struct apply *a)
 		return;
 	}
 	a->request = REQUEST_READ;
+	a->read_ms = sched_now(a->env->sched);
 	a->reads_pending = 0;
 	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
 		if (a->read[side].n_keys > 0 &&
-		    store_scan(stores[side], &a->read[side]) == KV_OK) {
+		    named_start(&a->read[side], stores[side], &a->scratch)) {
 			a->reads_pending++;
 		}
 	}
@@ -232,18 +231,6 @@ void apply_read_start(struct apply *a)
 
 void apply_cancel_reads(struct apply *a)
 {
-	struct store_req *reqs[2] = {&a->read[APPLY_SOURCE].req,
-				     &a->read[APPLY_TARGET].req};
-
-	if (a->request == REQUEST_CONFIRM) {
-		apply_confirm_cancel(a);
-		return;
-	}
-	for (int side = APPLY_SOURCE;
-	     side <= APPLY_TARGET && a->reads_pending > 0; side++) {
-		if (a->read[side].err.status == KV_OK &&
-		    a->read[side].page == NULL) {
-			store_cancel(reqs[side]);
-		}
-	}
+	named_cancel(&a->read[APPLY_SOURCE]);
+	named_cancel(&a->read[APPLY_TARGET]);
 }

@@ -8,8 +8,7 @@
 #define LOG_PAUSE_MS 10000
 /* How many operations we assume that a server does in a millisecond. */
 #define OPS_A_MS 50
-/* A source that takes longer to confirm deletes is asked for so many at once.
- */
+/* Where a read by name takes longer, a batch has so many deletes. */
 #define FAR_MS 20
 #define FAR_DELETES 2048
 
@@ -171,16 +170,16 @@ void env_adapt_batches(struct route_env *env, size_t n_ops, uint64_t took_ms)
 	}
 }
 
-void env_adapt_deletes(struct route_env *env, uint64_t took_ms)
+void env_adapt_reads(struct route_env *env, uint64_t took_ms)
 {
-	env->far_source = took_ms > FAR_MS;
+	env->slow_reads = took_ms > FAR_MS;
 }
 
 uint32_t env_delete_page(const struct route_env *env)
 {
 	size_t most = budget_most(&env->keys_out, FAR_DELETES);
 
-	return env->far_source && !env->small_batches
+	return env->slow_reads && !env->small_batches
 		   ? KV_MAX(env->batch_ops, (uint32_t)most)
 		   : env->batch_ops;
 }

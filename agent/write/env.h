@@ -93,7 +93,7 @@ struct route_env {
 	 * batch_ops, and grows with the time that a write takes, see
 	 * env_adapt_batches(). */
 	uint32_t stream_ops;
-	bool far_source;    /* see env_adapt_deletes() */
+	bool slow_reads;    /* see env_adapt_reads() */
 	bool small_batches; /* no batch may be larger than batch_ops */
 	/* The settings max_writes and max_bytes: keys and bytes a second that
 	 * go to the target, and bytes that scans read from the source. */
@@ -288,9 +288,9 @@ uint32_t env_most_ops(const struct route_env *env);
  * enough to tell that the target is far, so that a large change behind it goes
  * out in large batches from the start. */
 void env_adapt_batches(struct route_env *env, size_t n_ops, uint64_t took_ms);
-/* The source took so long to confirm that keys are absent. Each batch of
- * inferred deletes costs that time, so those of a distant source are large. */
-void env_adapt_deletes(struct route_env *env, uint64_t took_ms);
+/* A read by name took so long. With a distant store more keys are read at once,
+ * and batches of inferred deletes are large, as each needs such a read. */
+void env_adapt_reads(struct route_env *env, uint64_t took_ms);
 /* How many keys a batch of inferred deletes may have. */
 uint32_t env_delete_page(const struct route_env *env);
 

@@ -1,6 +1,7 @@
-/* test_route_absent.c: many keys are absent at a distant source. Each is asked
- * for by name before it is deleted, but many share a trip. The time is that of
- * the simulation, and passes only on the way to the source. */
+/* test_route_named.c: many keys have to be read by name at a distant store,
+ * because they are absent or in conflict. Many share a trip, and none is read
+ * without need. The time is that of the simulation, and passes only on the way
+ * to that store. */
 #include "tests/unit/test_route_world.h"
 
 #define KEYS 960
@@ -139,11 +140,62 @@ static void the_fuse_holds_what_a_watch_has_asked_for(void **state)
 	world_finish(w);
 }
 
+/* In one transaction. */
+static void put_many(struct fake_world *f, const char *value,
+		     enum fake_writer writer)
+{
+	fake_begin(f);
+	for (unsigned i = 0; i < GONE; i++) {
+		fake_put(f, slice_str(key_of(i)), slice_str(value), writer);
+	}
+	fake_end(f);
+}
+
+static void conflicts_share_trips(void **state)
+{
+	struct world *w = mirrored(false);
+	size_t most = 0;
+
+	(void)state;
+	stop(w);
+	w->target.kind.caps.max_loose = KEYS;
+	start(w);
+	settle(w);
+	put_many(&w->target, "theirs", FAKE_FOREIGN);
+	put_many(&w->source, "2", FAKE_OWNER);
+	w->target.kind.latency = TRIP_MS;
+	for (unsigned n = 0; !rests(w); n++) {
+		assert_true(n < STEPS_MAX);
+		step(w);
+		most = KV_MAX(most, w->route->follow.lane[0]->read[1].pending);
+	}
+	assert_in_range(most, 4, 8); /* scans of the target at a time */
+	assert_int_equal(w->route->env.cp.counters.conflicts, GONE);
+	assert_true(has(&w->target, key_of(GONE - 1), "2"));
+	world_finish(w);
+}
+
+/* Its first batches are saved while the checkpoint is still before it. */
+static void a_large_transaction_is_not_read_again(void **state)
+{
+	struct world *w = mirrored(false);
+	uint64_t before = w->counts.scans_of_keys;
+
+	(void)state;
+	put_many(&w->source, "2", FAKE_OWNER);
+	settle(w);
+	assert_true(has(&w->target, key_of(GONE - 1), "2"));
+	assert_int_equal(w->counts.scans_of_keys, before);
+	world_finish(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(those_that_a_scan_has_found),
 	    cmocka_unit_test(those_that_have_waited),
+	    cmocka_unit_test(conflicts_share_trips),
+	    cmocka_unit_test(a_large_transaction_is_not_read_again),
 	    cmocka_unit_test(a_key_is_not_asked_for_twice),
 	    cmocka_unit_test(the_fuse_holds_what_a_watch_has_asked_for),
 	};
