@@ -1,7 +1,7 @@
 /* apply_confirm.c: the step CONFIRM of a batch. A list of the source lacks
  * these keys. That alone does not prove that they were deleted: the list may be
  * an older one, or leave out keys that the token may not read. Therefore each
- * key is read by name.
+ * key is read by name, unless the watch has just done that (apply_lookup.c).
  *
  *   keys --> scan(source, names) --+--> absent: deletes.h decides
  *                                  +--> there: READ

@@ -2,8 +2,7 @@
  * a round checks its keys.
  *
  *   names that are all new, or probably all changed --> runs with one prefix
- *      --> `?recurse` for each --> cw->ahead, for the checks and for the
- * batches
+ *      --> `?recurse` for each --> cw->ahead --> checks, batches
  *
  * By name, a trip of the line brings some 2,000 keys, and each key needs two:
  * its check and its value. By prefix, a trip brings megabytes.

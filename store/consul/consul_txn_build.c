@@ -2,12 +2,12 @@
  * transaction. Pure, no I/O.
  *
  *   plain put             set or cas
- *   delete, checked inside    check-index, delete
- *   delete, checked before    delete or delete-cas; a check if the key is
- * missing leased put, absent    cas 0, lock leased put, version   check-index,
- * [unlock from another's], lock plain put of a leased key, or with `unbind`,
- * version    check-index, unlock either without a guard, where leases count
- * delete, lock or set
+ *   delete                check-index, delete
+ *   the same, if checked  delete or delete-cas; a check when the key is missing
+ *   leased put, absent    cas 0, lock
+ *   leased put, version   check-index, [unlock from another's], lock
+ *   plain put of a leased key, or with `unbind`, version    check-index, unlock
+ *   either without a guard, where leases count    delete, lock or set
  *
  * A plain `set` would leave the key with the session that holds it. */
 #include "store/consul/consul_write.h"

@@ -8,14 +8,14 @@
  *                    names now - names known = created, gone
  *                    sections of the tree that changed (consul_sections.c)
  *                    values of a large change, by prefix (consul_ahead.c)
- *                    check of their keys, of the created and of the gone ones;
+ *                    check of the sections' keys, the created and the gone;
  *                    or, when these are few and small, a read of their values
  *                    --> plan: changes in the order of their indexes
  *
  * What a round costs for a tree of n names: the names twice at most, some
  * hundred bytes for each section of up to 256 keys, and about 100 bytes (two
  * thirds of them sent) for each key of the sections that changed. Only values
- * that changed are read.
+ * that changed are read, unless a guess about a large change is wrong.
  *
  * Rounds keep a pause, so that many changes share one. The pause is as long as
  * the last round took, but a round that received few bytes has a short one

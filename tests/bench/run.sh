@@ -41,9 +41,9 @@
 #            late, and what is fetched for one, beside the naive scheme
 #   far      one end of a file's mirror 100 ms away, there and back, beside the
 #            same end near: first copy, nothing to do, one change, also during
-#            a comparison; a stream of FAR_RATES (100 1000 4000) changes a second, and one
-#            change behind BURST_KEYS others at a far target; for etcd,
-#            ZooKeeper and Consul as source and as target (far.sh)
+#            a comparison and behind BURST_KEYS others; for etcd, ZooKeeper and
+#            Consul as source and as target. For a far target also a stream of
+#            FAR_RATES (100 1000 4000) changes a second (far.sh)
 #   grow     first copy, diff, a run with nothing to do, one without its state
 #            file, and a restart, with GROW_KEYS keys: does the time grow
 #            faster than the tree, does the memory grow? For the kinds of
