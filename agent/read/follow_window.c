@@ -15,8 +15,6 @@
 #include "agent/write/recheck.h"
 #include "agent/write/shared.h"
 
-/* With a shorter trip there and back, waiting for each answer costs little. */
-#define FAR_MS 20
 /* So many batches that are not full start during one trip. */
 #define STARTS_A_TRIP 12
 /* A batch that gathers more than BUSY_KEYS in that time waits up to BUSY_MS. A
@@ -47,7 +45,7 @@ bool follow_has_window(const struct follow *f)
 {
 	const struct route_env *env = f->env;
 
-	return f->trip_ms > FAR_MS && env->conf->conflict != CONF_STOP &&
+	return f->trip_ms > ENV_FAR_MS && env->conf->conflict != CONF_STOP &&
 	       !env->pair && env->reverse == NULL && !shared_is(env);
 }
 

@@ -129,8 +129,8 @@ static bool prepare_read(struct apply *a)
 		struct batch_item *it = &a->batch->items[i];
 
 		if (it->step == ITEM_CONFIRM && it->source_key.n == 0) {
-			apply_judge_absent(a,
-					   it); /* no source key maps to it */
+			/* No source key maps to it. */
+			apply_judge_absent(a, it);
 		} else if (it->step == ITEM_CONFIRM) {
 			wanted[n++] = (struct wanted){it->source_key, i};
 		}

@@ -8,8 +8,7 @@
 #define LOG_PAUSE_MS 10000
 /* How many operations we assume that a server does in a millisecond. */
 #define OPS_A_MS 50
-/* Where a read by name takes longer, a batch has so many deletes. */
-#define FAR_MS 20
+/* A batch has so many inferred deletes where reads are slow. */
 #define FAR_DELETES 2048
 
 void env_saw_source(struct route_env *env, const struct store_origin *o)
@@ -172,7 +171,7 @@ void env_adapt_batches(struct route_env *env, size_t n_ops, uint64_t took_ms)
 
 void env_adapt_reads(struct route_env *env, uint64_t took_ms)
 {
-	env->slow_reads = took_ms > FAR_MS;
+	env->slow_reads = took_ms > ENV_FAR_MS;
 }
 
 uint32_t env_delete_page(const struct route_env *env)

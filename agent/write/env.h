@@ -281,6 +281,9 @@ void env_take_counts(struct route_env *env,
  * loose write, see store_write. */
 uint32_t env_most_ops(const struct route_env *env);
 
+/* With a shorter trip there and back, waiting for each answer costs little. */
+#define ENV_FAR_MS 20
+
 /* Adapts stream_ops to the target's distance, after a write of `n_ops`
  * operations took so long: a write should take about as long at the server as
  * on its way. With a near target, small batches keep others from waiting for

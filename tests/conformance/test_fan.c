@@ -231,7 +231,7 @@ static void every_change_is_told_once(void **state)
 	char value[16];
 	struct fan f;
 
-	need(w->be->every_change, "a history of every change");
+	need(w->be->every_change, "history of every change");
 	fan_open(&f, w);
 	for (unsigned i = 0; i < 200; i++) {
 		(void)snprintf(value, sizeof value, "%u", i);
