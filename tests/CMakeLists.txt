@@ -35,6 +35,13 @@ endif()
 set(KVTEST_TMPDIR ${CMAKE_BINARY_DIR}/test-tmp)
 file(MAKE_DIRECTORY ${KVTEST_TMPDIR})
 
+# What takes long to make, and outlives the build folder.
+if(DEFINED ENV{XDG_CACHE_HOME})
+  set(KVTEST_CACHE $ENV{XDG_CACHE_HOME}/kvmirror-tests)
+else()
+  set(KVTEST_CACHE $ENV{HOME}/.cache/kvmirror-tests)
+endif()
+
 # Long tests begin first: else the processors wait for one of them at the end.
 # (From its second run on, ctest goes by what it has measured.) A pattern for
 # names, and about how many seconds.

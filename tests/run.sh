@@ -1,33 +1,29 @@
 #!/bin/bash
-# run.sh [CTEST OPTION...]: everything that can be tested here, from a clean
-# Debian 12 on: installs what is missing, builds, runs ctest, says what was
-# skipped. The exit code is ctest's.
+# run.sh [--quick] [CTEST OPTION...]: installs what is missing on Debian 12,
+# builds, runs ctest, and lists what was skipped. The exit code is ctest's.
+#
+#   run.sh           every test
+#   run.sh --quick   the tests that need no server; a few minutes
+#   run.sh -R NAME   these tests, with only the packages and targets they need
 #
 #   build-asan     Debug, AddressSanitizer and UndefinedBehaviorSanitizer: all
 #                  tests run from here
-#   build-release  what crash loops and benches use
-#   build-tsan     ThreadSanitizer: the tests of whatever has a thread
-#   build-clang    the other compiler reads it all, too
+#   build-release  for crash loops, long simulations and benchmarks
+#   build-tsan     ThreadSanitizer, for the tests of code that has threads
+#   build-clang    clang's warnings; only in a run of every test
 #
-# BUILD_ROOT=DIR puts the four elsewhere than into the tree.
+# BUILD_ROOT=DIR puts these four folders outside the tree.
 set -eu
 set -o pipefail
 
 ROOT=$(cd "$(dirname "$0")/.." && pwd)
 BUILD_ROOT=${BUILD_ROOT:-$ROOT}
 JOBS=$(nproc)
-PACKAGES='build-essential cmake ninja-build pkg-config ccache clang clang-format
-clang-tidy libclang-rt-14-dev libuv1-dev libsqlite3-dev libxxhash-dev libnghttp2-dev libssl-dev
-libzookeeper-mt-dev libzookeeper-java libslf4j-java default-jre-headless
-libprotobuf-c-dev protobuf-c-compiler protobuf-compiler libjansson-dev
-libcurl4-openssl-dev libmicrohttpd-dev libgnutls28-dev
-libsasl2-dev libsasl2-modules libsasl2-modules-gssapi-mit
-chromium chromium-driver python3-selenium
-libcyaml-dev libyaml-dev libcmocka-dev sqlite3 etcd-server etcd-client openssl jq procps iproute2
-util-linux ca-certificates curl zsh fish systemd lintian
-python3-yaml podman runc netavark aardvark-dns catatonit nftables iptables mmdebstrap'
-# The tests of whatever has a thread.
-TSAN_TESTS='test_client test_mailbox test_worker test_sched test_sqlite_*'
+CONSUL_MISSING=
+# shellcheck source=tests/needs.bash
+. "$ROOT/tests/needs.bash"
+# Another checkout of the same sources finds its objects in the cache, too.
+export CCACHE_BASEDIR=$ROOT CCACHE_NOHASHDIR=1
 
 say() { printf '\n=== %s\n' "$*"; }
 
@@ -39,20 +35,30 @@ as_root() {
 	fi
 }
 
+can_be_root() { [ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null; }
+
+# missing_packages PACKAGE...
 missing_packages() {
 	local p
 
-	for p in $PACKAGES; do
+	for p; do
 		dpkg-query -W -f '${db:Status-Abbrev}' "$p" 2>/dev/null |
 			grep -q '^ii' || printf '%s ' "$p"
 	done
 }
 
+# install_packages required|optional PACKAGE...: without root, a test that lacks
+# an optional package is skipped, and the end of the run says so.
 install_packages() {
 	local missing
 
-	missing=$(missing_packages)
+	missing=$(missing_packages "${@:2}")
 	[ -n "$missing" ] || return 0
+	if ! can_be_root; then
+		say "not installed, and only root can install them: $missing"
+		[ "$1" = optional ]
+		return
+	fi
 	say "installing $missing"
 	# Without its lists apt knows no package: they are fetched when needed.
 	# shellcheck disable=SC2086
@@ -69,7 +75,6 @@ install_packages() {
 fetch_consul() {
 	local dir=$BUILD_ROOT/build-asan/consul-bin
 
-	CONSUL_MISSING=
 	[ -x "$dir/consul" ] || say "fetching consul"
 	CONSUL_MISSING=$("$ROOT/tests/fixtures/get-consul.sh" "$dir" 2>&1) ||
 		printf '%s\n' "$CONSUL_MISSING"
@@ -100,17 +105,6 @@ build() {
 	}
 }
 
-# The names among TSAN_TESTS that there are.
-tsan_targets() {
-	local pattern file
-
-	for pattern in $TSAN_TESTS; do
-		for file in "$ROOT"/tests/unit/$pattern.c; do
-			[ -e "$file" ] && basename "$file" .c
-		done
-	done
-}
-
 # The other compiler reads every file, for its warnings: it makes no code.
 read_with_clang() {
 	local dir=$BUILD_ROOT/build-clang
@@ -128,31 +122,67 @@ read_with_clang() {
 	}
 }
 
-build_all() {
-	say "building: release"
-	configure "$BUILD_ROOT/build-release" -DCMAKE_BUILD_TYPE=Release \
-		-DKVMIRROR_TESTS=ON
-	build "$BUILD_ROOT/build-release" kvmirror kvstore deploy_files sim duo gather
-
-	say "reading: clang"
-	read_with_clang
-
-	say "building: thread sanitizer"
-	configure "$BUILD_ROOT/build-tsan" -DCMAKE_BUILD_TYPE=Debug \
-		-DKVMIRROR_TESTS=ON -DKVMIRROR_SANITIZE=thread
-	# shellcheck disable=SC2046
-	build "$BUILD_ROOT/build-tsan" $(tsan_targets) test_zk_writing
-
-	say "building: address and undefined behaviour sanitizers"
-	# There are over 200 programs to link, and thousands of starts of them:
-	# gold links faster, and a program starts faster with the sanitizers in it.
+# There are over 200 programs to link, and thousands of starts of them: gold
+# links faster, and a program starts faster with the sanitizers in it.
+configure_asan() {
 	configure "$BUILD_ROOT/build-asan" -DCMAKE_BUILD_TYPE=Debug \
 		-DCMAKE_EXE_LINKER_FLAGS='-fuse-ld=gold -static-libasan -static-libubsan' \
 		-DKVMIRROR_TESTS=ON -DKVMIRROR_SANITIZE=address,undefined \
 		-DKVMIRROR_RELEASE_BINARY="$BUILD_ROOT/build-release/kvmirror" \
 		-DKVMIRROR_RELEASE_SIM="$BUILD_ROOT/build-release/tests/simulation/sim" \
 		-DKVMIRROR_TSAN_DIR="$BUILD_ROOT/build-tsan"
-	build "$BUILD_ROOT/build-asan"
+}
+
+# find_needs CTEST OPTION...: sets NEEDS to the needs of the tests that these
+# options select, one a line.
+find_needs() {
+	local tests name
+
+	tests=$(ctest --test-dir "$BUILD_ROOT/build-asan" -N "$@" 2>/dev/null |
+		sed -n 's/^ *Test *#[0-9]*: //p')
+	[ -n "$tests" ] || {
+		echo "no test matches '$*': 'ctest --test-dir build-asan -N' lists them"
+		exit 8
+	}
+	NEEDS=$(for name in $tests; do needs_of "$name" || exit; done | tr ' ' '\n' | sort -u)
+}
+
+# needed KIND: the names behind "KIND:" in NEEDS.
+needed() { sed -n "s/^$1://p" <<<"$NEEDS"; }
+
+# build_needed NAME CMAKE OPTION...: the targets that are needed of build-NAME.
+build_needed() {
+	local dir=$BUILD_ROOT/build-$1 targets
+
+	targets=$(needed "$1")
+	[ -n "$targets" ] || return 0
+	say "building: $1"
+	[ $# = 1 ] || configure "$dir" -DKVMIRROR_TESTS=ON "${@:2}"
+	# shellcheck disable=SC2086
+	build "$dir" $targets
+}
+
+# prepare CTEST OPTION...: installs and builds what the selected tests need.
+# shellcheck disable=SC2046,SC2086
+prepare() {
+	mkdir -p "$BUILD_ROOT"
+	install_packages required $BUILD_PACKAGES
+	install_packages optional ccache
+	configure_asan
+	find_needs "$@"
+	if [ -n "$(missing_packages $(needed apt))" ]; then
+		install_packages optional $(needed apt)
+		configure_asan # it looks for clang and Python
+	fi
+	! grep -qx consul <<<"$NEEDS" || fetch_consul
+	if [ $# = 0 ]; then
+		say "reading: clang"
+		read_with_clang
+		NEEDS+=$'\nasan:all' # the benchmarks must compile, too
+	fi
+	build_needed release -DCMAKE_BUILD_TYPE=Release
+	build_needed tsan -DCMAKE_BUILD_TYPE=Debug -DKVMIRROR_SANITIZE=thread
+	build_needed asan
 }
 
 # What was skipped, by whom and why: whole tests (exit code 77), and single ones
@@ -189,7 +219,8 @@ run_tests() {
 	return "$code"
 }
 
-install_packages
-fetch_consul
-build_all
+if [ "${1:-}" = --quick ]; then
+	set -- -R "$QUICK_TESTS" "${@:2}"
+fi
+prepare "$@"
 run_tests "$@"

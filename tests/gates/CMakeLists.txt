@@ -7,3 +7,4 @@ endforeach()
 # once are free at the beginning, and then only at the end. On a busy machine it
 # takes even longer than others, and it cannot hang.
 set_tests_properties(gates/tidy PROPERTIES PROCESSORS 2 TIMEOUT 7200)
+set_property(TEST gates/tidy APPEND PROPERTY ENVIRONMENT "TIDY_CACHE=${KVTEST_CACHE}/tidy")

@@ -1,16 +1,18 @@
 # shellcheck shell=bash
 # clang-tidy with the checks of .clang-tidy has nothing to say of the program's
 # files. What was clean before is not looked at again: the key of a file is what
-# the preprocessor makes of it, and .clang-tidy.
+# the preprocessor makes of it, its NOLINT comments, and .clang-tidy. No path of
+# the tree or of the build is in the key, so that another checkout finds it.
 
 # tidy_one ROOT FILE: by xargs, in a shell of its own.
 tidy_one() {
 	local root=$1 file=$2 flags key out
 
 	cd "$root" || return 1
-	flags=(-std=gnu11 -D_GNU_SOURCE '-DKVMIRROR_VERSION="0"' -I"$root"
+	flags=(-std=gnu11 -D_GNU_SOURCE '-DKVMIRROR_VERSION="0"' -I.
 		-isystem "$BUILD/generated/store/etcd")
 	key=$( (clang -E -P "${flags[@]}" "$file" 2>&1
+		grep -n NOLINT "$file"
 		cat "$ROOT/.clang-tidy" && echo "$TIDY_VERSION") |
 		sha256sum | cut -d' ' -f1)
 	[ ! -e "$CACHE/$key" ] || return 0
@@ -30,7 +32,7 @@ check() {
 		echo "SKIP: gate tidy: no clang-tidy"
 		return 77
 	}
-	CACHE=${BUILD:-$tmp}/tidy-cache
+	CACHE=${TIDY_CACHE:-$tmp/cache}
 	mkdir -p "$CACHE"
 	export -f tidy_one
 	TIDY_VERSION=$(clang-tidy --version)

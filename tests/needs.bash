@@ -1,0 +1,117 @@
+# needs.bash: what a test needs before it can run, so that run.sh installs and
+# builds no more than that. A need is one of these words:
+#
+#   apt:PACKAGE      a Debian package
+#   asan:TARGET      a target of build-asan; likewise release: and tsan:
+#   consul           the Consul server, which Debian 12 does not have
+
+# Without these, no test can be built.
+BUILD_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev
+libxxhash-dev libnghttp2-dev libssl-dev libzookeeper-mt-dev libprotobuf-c-dev
+protobuf-c-compiler protobuf-compiler libjansson-dev libcurl4-openssl-dev
+libmicrohttpd-dev libgnutls28-dev libsasl2-dev libcyaml-dev libyaml-dev libcmocka-dev'
+
+# The tests of `run.sh --quick`: none of them starts a server.
+QUICK_TESTS='^unit/|^released/|^conformance/sqlite/'
+QUICK_TESTS+='|^simulation/(fake|echo|replay|.*-sanitized)$'
+QUICK_TESTS+='|^gates/(includes|threads|memory|points|format|layout|links)$'
+
+apt() { printf 'apt:%s\n' "$@"; }
+
+# The servers whose names occur in the standard input.
+servers_named() {
+	local text
+
+	text=$(cat)
+	[[ $text != *etcd* ]] || apt etcd-server etcd-client
+	[[ $text != *zk* ]] || apt libzookeeper-java libslf4j-java \
+		default-jre-headless libsasl2-modules
+	[[ $text != *consul* ]] || echo consul
+	apt openssl ca-certificates
+}
+
+# integration_text FILE: an integration test, and the files beside it that it
+# includes. Their lower-case words tell which servers and tools it uses.
+integration_text() {
+	local file=$ROOT/tests/integration/$1 part
+
+	[ -f "$file" ] || return 0
+	cat "$file"
+	for part in $(sed -nE 's#^(\. |\#include ).*/([a-z_]+\.(bash|h))"$#\2#p' "$file"); do
+		integration_text "$part"
+	done
+}
+
+integration_needs() {
+	local name=${1%_tls} text
+
+	text=$(integration_text "$name.c" && integration_text "$name.sh")
+	[ ! -e "$ROOT/tests/integration/$name.c" ] || echo "asan:$name"
+	echo asan:kvmirror asan:zkhand asan:netline release:kvmirror
+	apt sqlite3 jq curl procps iproute2 util-linux
+	# place.h reaches every kind of store.
+	[[ $text != *place.h* ]] || text+=' etcd zk consul'
+	servers_named <<<"${text,,}"
+	[[ $text != *python3* ]] || apt python3-yaml
+	[[ $text != *zsh* ]] || apt zsh fish
+	[[ $text != *krb5* ]] || apt libsasl2-modules-gssapi-mit
+	[[ $text != *cmake* ]] || { echo release:kvstore && apt build-essential git; }
+}
+
+# needs_of TEST
+needs_of() {
+	local name=${1#*/}
+
+	case $1 in
+	unit/*)
+		echo "asan:$name"
+		apt libsasl2-modules openssl sqlite3
+		;;
+	fuzz/*)
+		echo "asan:$name"
+		apt clang libclang-rt-14-dev
+		;;
+	tsan/*)
+		echo "tsan:$name"
+		servers_named <<<"$name"
+		;;
+	conformance/sqlite/*) echo asan:conformance apt:sqlite3 ;;
+	conformance/*)
+		echo asan:conformance
+		servers_named <<<"$name"
+		;;
+	simulation/fake | simulation/echo) echo "asan:test_$name" ;;
+	simulation/replay | simulation/*-sanitized) echo asan:sim asan:duo asan:gather ;;
+	simulation/*) echo release:sim release:duo release:gather ;;
+	integration/*) integration_needs "$name" ;;
+	pairs/*)
+		echo asan:pair asan:carry asan:kvmirror release:kvmirror
+		servers_named <<<"${name/carry/etcd zk consul}"
+		;;
+	released/*)
+		echo asan:kvmirror asan:tests/released/all
+		apt sqlite3 jq
+		;;
+	page/*)
+		echo asan:kvmirror
+		apt chromium chromium-driver python3-selenium sqlite3
+		;;
+	gates/format) apt clang-format ;;
+	gates/tidy)
+		echo asan:kv_etcd_proto
+		apt clang clang-tidy
+		;;
+	gates/*) ;;
+	deploy/*)
+		echo asan:kvmirror release:kvmirror release:kvstore release:deploy_files
+		apt build-essential sqlite3 jq curl procps iproute2 util-linux systemd \
+			lintian python3-yaml podman runc netavark aardvark-dns catatonit \
+			nftables iptables mmdebstrap
+		servers_named <<<'etcd zk'
+		;;
+	*)
+		echo "tests/needs.bash does not say what $1 needs" >&2
+		return 1
+		;;
+	esac
+}
