@@ -9,8 +9,10 @@ released_unpack() {
 	for file in "$1"/*.db.gz; do
 		gzip -dc "$file" >"$(basename "$file" .gz)" || fail "$file"
 	done
-	cp "$1/run.yaml" .
-	check "rehome" "$REHOME" "$PWD" run.db sync.db
+	cp "$1"/*.yaml .
+	for file in run.db sync.db steered.db; do
+		[ ! -e "$file" ] || check "rehome" "$REHOME" "$PWD" "$file"
+	done
 }
 
 # Each command in its turn: `answer` is one whose standard output scripts read,
@@ -38,6 +40,15 @@ cases() {
 	code status-text status -c run.yaml
 	code status-no-file status --state none.db
 	code status-no-route status --state run.db none
+
+	if [ -e steered.db ]; then
+		answer status-steered status -c steered.yaml --json
+		answer list-held status -c steered.yaml wiped --list held --json
+		answer key-held status -c steered.yaml wiped --key /1 --json
+		code repair-held diff -c steered.yaml wiped --repair
+		code cutover-no-agent cutover moved -c steered.yaml
+		code ctl-no-agent ctl resume paused -c steered.yaml
+	fi
 
 	# ---- diff: 1 when the sides differ
 	answer diff diff "$plain_a" "$plain_b" --json

@@ -10,6 +10,9 @@
 #   run.yaml, run.db      a configuration and its state, with everything that a
 #                         state can hold: see "what it holds" below
 #   sync.db               the state of `sync`, ended well
+#   steered.yaml, steered.db, old.db, new.db
+#                         since c38a5f5: routes that are held, paused or cut
+#                         over, their state, and their two stores
 #   codes, answers.json   what the commands of cases.bash said
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/cases.bash"
@@ -110,16 +113,42 @@ sql source.db "UPDATE kv SET value = 'small again' WHERE key = '/plain/big';
 	UPDATE kv SET value = '2' WHERE key = '/pair/east'; VACUUM"
 sql target.db "UPDATE kv SET value = '2' WHERE key = '/pair/west'"
 
+# ---- routes that a person has steered, or must ---------------------------------
+STEERED='wiped paused moved finished'
+echo 'state: steered.db
+routes:' >steered.yaml
+for name in $STEERED; do
+	printf '  - {name: %s, source: "%s", target: "%s"}\n' "$name" \
+		"sqlite:old.db?prefix=/$name" "sqlite:new.db?prefix=/$name" >>steered.yaml
+	for i in $(seq 40); do
+		check "old.db" "$KVMIRROR" store put sqlite:old.db "/$name/$i" "$i"
+	done
+done
+steer() { check "$1" "$KVMIRROR" "$@" -c steered.yaml; }
+agent_start agent run -c steered.yaml
+for name in $STEERED; do
+	await 30 "$KVMIRROR" wait "$name" -c steered.yaml
+done
+steer ctl pause paused
+steer cutover moved
+steer cutover finished
+steer cutover finished --finish
+proc_stop agent || fail "run: SIGTERM ended with $?"
+sql old.db "DELETE FROM kv WHERE CAST(key AS TEXT) LIKE '/wiped/%';
+	UPDATE kv SET value = 'during the pause' WHERE key = '/paused/1'"
+sql new.db "UPDATE kv SET value = 'after the switch' WHERE key IN ('/moved/1', '/finished/1')"
+refuse "the hold" 1 "$KVMIRROR" diff -c steered.yaml wiped --repair
+
 # ---- keeping it --------------------------------------------------------------
 sql run.db 'PRAGMA wal_checkpoint(TRUNCATE)' >/dev/null
 # The folder of the stores is another one wherever they are tried.
-check "rehome" "$REHOME" /released run.db sync.db
+check "rehome" "$REHOME" /released run.db sync.db steered.db
 mkdir -p "$FOLDER"
-for file in source target run sync; do
+for file in source target run sync old new steered; do
 	[ ! -e "$file.db-wal" ] || fail "$file.db is still open"
 	gzip -9n <"$file.db" >"$FOLDER/$file.db.gz"
 done
-cp run.yaml "$FOLDER/"
+cp run.yaml steered.yaml "$FOLDER/"
 
 released_unpack "$FOLDER" "$T/cases"
 cases_run "$FOLDER/codes" "$FOLDER/answers.json"

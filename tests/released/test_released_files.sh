@@ -92,6 +92,36 @@ store_serves() {
 		"$("$KVMIRROR" store list "$uri" | wc -l)"
 }
 
+steered_is() {
+	"$KVMIRROR" status -c steered.yaml "$1" --json | jq -e ".routes[0].phase == \"$2\""
+}
+
+# A held route stays held, a paused one paused, and a cut one cut.
+steering_holds() {
+	local hold
+
+	hold=$("$KVMIRROR" status -c steered.yaml wiped --json | jq -r '.routes[0].hold')
+	agent_start agent run -c steered.yaml
+	await 30 steered_is wiped HELD
+	await 30 steered_is paused PAUSED
+	await 30 steered_is moved CUT
+	await 30 steered_is finished CUT
+	await 30 has_value sqlite:old.db /moved/1 'after the switch'
+	equal "the new store of a finished cutover" 'after the switch' \
+		"$("$KVMIRROR" store get sqlite:new.db /finished/1)"
+	equal "its old store" 1 "$("$KVMIRROR" store get sqlite:old.db /finished/1)"
+	equal "the target of a paused route" 1 "$("$KVMIRROR" store get sqlite:new.db /paused/1)"
+	equal "the keys of a held route" 40 \
+		"$("$KVMIRROR" store list 'sqlite:new.db?prefix=/wiped' | wc -l)"
+
+	check "resume" "$KVMIRROR" ctl resume paused -c steered.yaml
+	await 30 has_value sqlite:new.db /paused/1 'during the pause'
+	check "switch back" "$KVMIRROR" cutover moved --back -c steered.yaml
+	check "release, by the old ID" "$KVMIRROR" ctl release wiped --hold "$hold" -c steered.yaml
+	await 30 "$KVMIRROR" diff -c steered.yaml wiped
+	proc_stop agent || fail "run: SIGTERM ended with $?"
+}
+
 for folder in "$HERE"/*/; do
 	released_unpack "${folder%/}" "$T/$(basename "$folder")"
 	goes_on
@@ -103,6 +133,7 @@ for folder in "$HERE"/*/; do
 		"$(jq -r '"\(.written) \(.adopted)"' sync.out)"
 	store_serves source
 	store_serves target
+	[ ! -e steered.db ] || steering_holds
 done
 
 echo PASS
