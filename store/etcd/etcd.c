@@ -297,10 +297,12 @@ static void etcd_cancel(struct store *st KV_UNUSED, struct store_req *req)
 static int etcd_check_key(const struct store *st, struct slice key,
 			  struct kv_err *err)
 {
-	if (etcd_of(st)->keys.raw && key.n == 1) {
+	const struct etcd_keys *k = &etcd_of(st)->keys;
+
+	if (k->raw && k->prefix.n == 0 && key.n == 1) {
 		return kv_fail(err, KV_INVALID_KEY,
-			       "etcd: \"/\" is exactly at the raw prefix, and "
-			       "so is not a key");
+			       "etcd: key / would have an empty name, because "
+			       "raw_prefix is empty");
 	}
 	return KV_OK;
 }

@@ -55,7 +55,7 @@ struct slice etcd_keys_relative(const struct etcd_keys *k, struct arena *a,
 	if (!k->raw && cut > 0 && slice_eq(slice_of(p, n), k->prefix)) {
 		return slice_str(STORE_PREFIX_KEY);
 	}
-	if (n <= cut || (cut > 0 && memcmp(p, k->prefix.p, cut) != 0)) {
+	if (n == 0 || !slice_starts(slice_of(p, n), k->prefix)) {
 		return slice_of(NULL, 0);
 	}
 	if (!k->raw) {
@@ -105,8 +105,10 @@ bool etcd_keys_range(const struct etcd_keys *k, struct arena *a,
 	struct slice from;
 
 	if (k->raw && dir.n == 0) {
-		/* The key equal to the raw prefix is not in the tree. */
+		/* It begins at the prefix itself, which is the key "/". etcd
+		 * has no empty key: an empty prefix begins at "\0". */
 		out->start = join_bytes(a, k->prefix, slice_of(NULL, 0), 0);
+		out->start.n = KV_MAX(k->prefix.n, (size_t)1);
 		out->end = behind_all(a, k->prefix);
 	} else {
 		out->start = join_bytes(a, k->prefix, tail(k, dir), '/');

@@ -3,6 +3,7 @@
  *
  *   prefix /app     key /x/y --> /app/x/y    dir /x --> [/app/x/ , /app/x0)
  *   raw_prefix app/ key /x/y --> app/x/y     dir /x --> [app/x/  , app/x0)
+ *                   key /    --> app/
  */
 #ifndef KV_ETCD_KEYS_H
 #define KV_ETCD_KEYS_H

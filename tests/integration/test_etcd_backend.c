@@ -725,7 +725,11 @@ static void raw_prefixes_name_the_same_bytes(void **state)
 	CHECK(slice_eq(scan.page->pairs[0].key, slice_str("//app/x/y")));
 	CHECK(slice_eq(scan.page->pairs[1].key, slice_str("/app")));
 	store_page_free(scan.page);
-	CHECK_STATUS(ew_put(&w, raw, "/", V), KV_INVALID_KEY);
+	CHECK_STATUS(ew_put(&w, raw, "/", V), KV_OK);
+	got = ew_single(&w, all, store_get, "//app/", slice_str(""));
+	CHECK_STATUS(got.err, KV_OK);
+	store_single_free(&got);
+	CHECK_STATUS(ew_put(&w, all, "/", V), KV_INVALID_KEY);
 	ew_shut(&w, raw);
 	ew_shut(&w, plain);
 	ew_shut(&w, all);

@@ -138,6 +138,32 @@ carries z c
 carries c f
 carries f e
 
+# ---- the key exactly at a raw_prefix -----------------------------------------
+raw_is() { [ "$(ectl e get "$1" --print-value-only)" = "$2" ]; }
+RAW="$E?raw_prefix=traefik/"
+ectl e put traefik/ top >/dev/null
+says "at the raw prefix" 1 "" diff "$RAW" "sqlite:$T/t.db"
+equal "at the raw prefix" "missing /" "$(head -n 1 "$T/out")"
+says "to a folder key" 0 "" sync "$RAW" "$(uri_of c /traefik)"
+value_is c /traefik/ top || fail "Consul has no folder key"
+for prefix in back/ open; do
+	says "from a folder key" 0 "" sync "$(uri_of c /traefik)" "$E?raw_prefix=$prefix"
+	raw_is "$prefix" top || fail "etcd lacks $prefix"
+	says "from a folder key" 0 "" diff "$E?raw_prefix=$prefix" "$RAW"
+done
+for to in "$(uri_of z /traefik)" "$(etcd_uri other)?raw_prefix=" "$(uri_of c "")"; do
+	says "no name at $to" 1 "1 key could not be carried" sync "$RAW" "$to"
+done
+says "escaped" 0 "" sync "$RAW" "$(uri_of z /escaped)" --escape percent
+value_is z /escaped/% top || fail "ZooKeeper lacks /escaped/%"
+agent_start raw sync "$RAW" "$E?raw_prefix=again/" --follow
+await 60 raw_is again/ top
+ectl e put traefik/ changed >/dev/null
+await 60 raw_is again/ changed
+ectl e del traefik/ >/dev/null
+await 60 raw_is again/ ""
+proc_stop raw || fail "raw ended with $?"
+
 # ---- leased keys -------------------------------------------------------------
 # What goes by itself at the source: a lease, a session, a client of ZooKeeper's.
 LEASE=$(ectl e lease grant 1000 | awk '{print $2}')

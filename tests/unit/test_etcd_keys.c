@@ -48,6 +48,8 @@ static void keys_go_there_and_back(void **state)
 	trip(&app, "/", "/app/");
 	trip(&raw, "/x/y", "app/x/y");
 	trip(&raw_odd, "/x", "app_x");
+	trip(&raw, "/", "app/");
+	trip(&raw_odd, "/", "app_");
 	trip(&raw_all, "/x", "x");
 	trip(&raw_all, "//x", "/x");
 }
@@ -59,8 +61,8 @@ static void what_is_outside_is_no_key(void **state)
 		const char *stored;
 	} rows[] = {
 	    {&whole, "x"},    {&app, "/apple"},	  {&app, "/ap"},
-	    {&app, "/other"}, {&raw, "app/"},	  {&raw, "ap"},
-	    {&raw, "bpp/x"},  {&raw_odd, "app_"},
+	    {&app, "/other"}, {&raw, "app"},	  {&raw, "ap"},
+	    {&raw, "bpp/x"},  {&raw_odd, "app/"},
 	};
 	struct arena a = {0};
 	uint8_t copy[16];
@@ -105,13 +107,13 @@ static void ranges_of_directories(void **state)
 	EXPECT(r.start, "/app/d/");
 	EXPECT(r.end, "/app/d0");
 	r = range_of(&raw, &a, "", "");
-	EXPECT(r.start, "app/\0");
+	EXPECT(r.start, "app/");
 	EXPECT(r.end, "app0");
 	r = range_of(&raw, &a, "/d", "");
 	EXPECT(r.start, "app/d/");
 	EXPECT(r.end, "app/d0");
 	r = range_of(&raw_ff, &a, "", "");
-	EXPECT(r.start, "a\xff\xff\0");
+	EXPECT(r.start, "a\xff\xff");
 	EXPECT(r.end, "b");
 	r = range_of(&raw_all, &a, "", "");
 	EXPECT(r.start, "\0");
@@ -130,6 +132,7 @@ static void ranges_go_on_after_a_key(void **state)
 	EXPECT(range_of(&app, &a, "/d", "/c").start, "/app/d/");
 	EXPECT(range_of(&app, &a, "/d", "/d").start, "/app/d/");
 	EXPECT(range_of(&raw, &a, "", "/k").start, "app/k\0");
+	EXPECT(range_of(&raw, &a, "", "/").start, "app/\0");
 	EXPECT(range_of(&raw_all, &a, "", "/k").start, "k\0");
 	arena_free(&a);
 }
