@@ -3,7 +3,9 @@
  *
  * The counters are saved as one text, "puts=1 deletes=2 ...", and read by their
  * names. So counters can be added or removed without another schema. The
- * source's run stands behind them; a version that does not know it drops it. */
+ * source's run and the dropped attributes follow them; a version that does not
+ * know these ignores them. The text ends with "example KEY", where every
+ * version stops reading numbers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -12,13 +14,20 @@
 
 /* ---- the counters as text */
 
+#define EXAMPLE "example "
+
 #define X(name, help) +sizeof(#name) + 22
-enum { COUNTERS_MAX = 1 STATE_COUNTER_MAP(X) + sizeof "source_run" + 22 };
+enum {
+	COUNTERS_MAX = 1 STATE_COUNTER_MAP(X) +
+		       4 * (sizeof "dropped_more" + 22) + sizeof EXAMPLE +
+		       SLICE_PRINT_MAX
+};
 #undef X
 
 static void counters_print(const struct state_checkpoint *cp,
 			   char text[COUNTERS_MAX])
 {
+	const struct state_dropped *d = &cp->dropped;
 	char *p = text;
 
 #define X(name, help) p += sprintf(p, #name "=%" PRIu64 " ", cp->counters.name);
@@ -26,6 +35,15 @@ static void counters_print(const struct state_checkpoint *cp,
 #undef X
 	if (cp->source_run != 0) {
 		p += sprintf(p, "source_run=%" PRIu64 " ", cp->source_run);
+	}
+	if (d->counted) {
+		p += sprintf(p, "dropped=%" PRIu64 " ", d->n);
+	}
+	if (d->n > 0) {
+		p += sprintf(p,
+			     "dropped_more=%d dropped_attr=%" PRIu64 " " EXAMPLE
+			     "%s ",
+			     d->at_least, d->attr, d->key);
 	}
 	p[p > text ? -1 : 0] = '\0';
 }
@@ -37,7 +55,13 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 
 	if (slice_eq(given, slice_str("source_run"))) {
 		cp->source_run = value;
-		return;
+	} else if (slice_eq(given, slice_str("dropped"))) {
+		cp->dropped.counted = true;
+		cp->dropped.n = value;
+	} else if (slice_eq(given, slice_str("dropped_more"))) {
+		cp->dropped.at_least = value != 0;
+	} else if (slice_eq(given, slice_str("dropped_attr"))) {
+		cp->dropped.attr = value;
 	}
 
 #define X(member, help)                            \
@@ -55,6 +79,10 @@ static void counters_parse(const char *text, struct state_checkpoint *cp)
 		size_t n = strcspn(text, "= ");
 		char *end;
 
+		if (strncmp(text, EXAMPLE, strlen(EXAMPLE)) == 0) {
+			(void)snprintf(cp->dropped.key, sizeof cp->dropped.key,
+				       "%s", text + strlen(EXAMPLE));
+		}
 		if (text[n] != '=') {
 			return;
 		}

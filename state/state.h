@@ -124,6 +124,17 @@ struct state_counters {
 #undef X
 };
 
+/* Keys of the source with an attribute that the route does not copy. */
+struct state_dropped {
+	/* False until a reconcile has begun to count: versions up to c38a5f5
+	 * did not. */
+	bool counted;
+	bool at_least; /* there may be more than `n` */
+	uint64_t n;
+	uint64_t attr;		   /* which one: enum store_attr */
+	char key[SLICE_PRINT_MAX]; /* an example, in printable form */
+};
+
 struct state_checkpoint {
 	/* All changes up to this index are in the target; 0: no first copy has
 	 * finished. */
@@ -153,6 +164,7 @@ struct state_checkpoint {
 	uint64_t fuse_deletes;
 	uint64_t fuse_older[STATE_FUSE_OLDER];
 	struct state_counters counters;
+	struct state_dropped dropped;
 };
 
 /* Loads the checkpoint; all zeros when none was saved. */

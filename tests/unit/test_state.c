@@ -695,6 +695,11 @@ static void test_checkpoint(void **state)
 	STATE_COUNTER_MAP(X)
 #undef X
 	cp.counters.puts = UINT64_MAX;
+	cp.dropped.counted = cp.dropped.at_least = true;
+	cp.dropped.n = cp.dropped.attr = UINT64_MAX;
+	/* The longest example, which looks like a counter. */
+	(void)snprintf(cp.dropped.key, sizeof cp.dropped.key, "/a puts=%0*d",
+		       (int)(sizeof cp.dropped.key - sizeof "/a puts="), 1);
 	c.route = w.route;
 	OK(&w, state_commit(w.st, &c, &w.err));
 	OK(&w, state_checkpoint_load(w.st, w.route, &got, &w.err));
