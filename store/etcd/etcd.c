@@ -36,6 +36,13 @@ void etcd_origin(const struct etcd *e KV_UNUSED,
 
 int etcd_check_header(const Etcdserverpb__ResponseHeader *h, struct kv_err *err)
 {
+	/* kine ignores the end of a range, and its versions and databases
+	 * differ in where a page begins: a scan would skip keys unnoticed. */
+	if (h != NULL && h->cluster_id == 0) {
+		return kv_fail(err, KV_BACKEND_NOT_SUPPORTED,
+			       "etcd: the answer has no cluster ID: %s",
+			       ETCD_KINE_ADVICE);
+	}
 	if (h == NULL || h->revision <= 0) {
 		return kv_fail(err, KV_BROKEN,
 			       "etcd: an answer has no revision");

@@ -21,6 +21,10 @@ struct row {
 #define LEARNER "rpc not supported for learner"
 #define LEARNER_ADVICE "the member does not vote yet: use another endpoint"
 #define NOT_CAPABLE "etcdserver: not capable"
+/* The rest of a row for a request that kine does not implement. */
+#define KINE                                                                  \
+	KV_BACKEND_NOT_SUPPORTED, KV_BACKEND_NOT_SUPPORTED, ETCD_REMEDY_NONE, \
+	    ETCD_KINE_ADVICE
 
 static const struct row rows[] = {
     {1, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE, NULL},
@@ -28,6 +32,7 @@ static const struct row rows[] = {
        be committed later. */
     {2, "context deadline exceeded", KV_TIMED_OUT, KV_UNKNOWN_OUTCOME,
      ETCD_REMEDY_ROTATE, NULL},
+    {2, "unsupported transaction", KINE},
     {2, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE, NULL},
     {3, "too many operations", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_FEWER,
      "the server's --max-txn-ops"},
@@ -42,6 +47,7 @@ static const struct row rows[] = {
      "set the options user and password"},
     {3, "authentication failed", KV_DENIED, KV_DENIED, ETCD_REMEDY_NONE,
      "check the options user and password"},
+    {3, "unsupported operations in txn", KINE},
     {3, NULL, KV_BAD_ARGUMENT, KV_BAD_ARGUMENT, ETCD_REMEDY_NONE, NULL},
     {4, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE, NULL},
     {5, "lease not found", KV_KEY_NOT_FOUND, KV_KEY_NOT_FOUND, ETCD_REMEDY_NONE,
@@ -68,6 +74,7 @@ static const struct row rows[] = {
     {11, "future revision", KV_HISTORY_LOST, KV_HISTORY_LOST, ETCD_REMEDY_NONE,
      "the store was restored, or is another one"},
     {11, NULL, KV_BAD_ARGUMENT, KV_BAD_ARGUMENT, ETCD_REMEDY_NONE, NULL},
+    {12, "by kine", KINE},
     {12, NULL, KV_CALL_NOT_SUPPORTED, KV_CALL_NOT_SUPPORTED, ETCD_REMEDY_NONE,
      "is this an etcd that speaks v3?"},
     {13, NULL, KV_BROKEN, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE, NULL},

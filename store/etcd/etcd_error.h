@@ -7,6 +7,11 @@
 
 #include "store/base/status.h"
 
+#define ETCD_KINE_ADVICE                                                     \
+	"this server is kine (as in k3s), which lacks the ranges and "       \
+	"transactions that kvmirror needs; use an etcd server, or copy the " \
+	"SQL database behind kine"
+
 /* What this backend can try before it returns the error. Except with NONE and
  * ROTATE, the server has done nothing. */
 enum etcd_remedy {

@@ -69,6 +69,9 @@ static void end_scan(struct scan *s, const struct kv_err *err)
 		req->err = *err;
 		store_page_free(s->page);
 	}
+	if (req->err.status == KV_BACKEND_NOT_SUPPORTED) {
+		(void)kv_wrap(&req->err, "%s", s->e->st->uri->shown);
+	}
 	arena_free(&s->names);
 	kv_free(s);
 	store_done(&req->req);

@@ -41,6 +41,8 @@ static int watch_status(int status)
 	case KV_BAD_ARGUMENT:
 	case KV_CALL_NOT_SUPPORTED:
 		return status;
+	case KV_BACKEND_NOT_SUPPORTED:
+		return KV_CALL_NOT_SUPPORTED;
 	default:
 		return KV_NOT_REACHABLE;
 	}

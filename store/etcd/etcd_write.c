@@ -230,8 +230,10 @@ static int take_put(struct etcd_write *w)
 
 	rv = etcd_unpack(&etcdserverpb__put_response__descriptor, &w->arena,
 			 w->call.reply, w->call.reply_n, &m, err);
-	if (rv == KV_OK) {
-		rv = etcd_check_header(m->header, err);
+	/* Even kine does a plain put correctly. */
+	if (rv == KV_OK && (m->header == NULL || m->header->revision <= 0)) {
+		(void)bad_answer(w->req);
+		return KV_BROKEN;
 	}
 	if (rv == KV_OK) {
 		etcd_origin(w->e, m->header, w->call.epoch, &w->req->origin);

@@ -51,6 +51,7 @@ static void answer_range(struct conn *c, int32_t id,
 	size_t to = first_from(slice_of(q->range_end.data, q->range_end.len));
 
 	assert_true(q->limit > 0 && q->limit <= LIMIT);
+	h.cluster_id = 7;
 	h.revision = 9;
 	m.header = &h;
 	m.kvs = list;

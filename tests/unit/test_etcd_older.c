@@ -2,7 +2,7 @@
  * any more, and which are hard to meet in time: one whose stream is behind its
  * reads, and one that compacts as a watch is made and leaves events out. And
  * three that have no nested transactions: one is too old to know them, one
- * refuses them, one takes them for nothing.
+ * refuses them, one takes them for nothing. And kine, which is refused.
  *
  *   store --> played server: a few keys with their revisions, one watch
  */
@@ -28,6 +28,7 @@ struct world {
 	int64_t compacts_to; /* when a watch is made; 0: it does not */
 	const char *version;
 	bool is_old;	     /* it is from before 3.3 */
+	bool is_kine;	     /* its headers have only a revision */
 	bool ignores_txns;   /* else it refuses them */
 	const char *refusal; /* why */
 	const char *code;    /* its gRPC code; NULL: 3 */
@@ -65,7 +66,7 @@ static Etcdserverpb__ResponseHeader header(void)
 {
 	Etcdserverpb__ResponseHeader h = ETCDSERVERPB__RESPONSE_HEADER__INIT;
 
-	h.cluster_id = 7;
+	h.cluster_id = world->is_kine ? 0 : 7;
 	h.revision = world->revision;
 	return h;
 }
@@ -664,6 +665,46 @@ static void an_old_server_guards_no_range(void **state)
 	world_close(&w);
 }
 
+static void on_scan(struct store_scan *req)
+{
+	((struct world *)req->data)->done = true;
+}
+
+static void assert_names_kine(const struct kv_err *err)
+{
+	if (strstr(err->text, "this server is kine") == NULL) {
+		fail_msg("%s", err->text);
+	}
+	assert_int_equal(kv_status_class(err->status), KV_CLASS_FATAL);
+}
+
+/* Its pages look like any others, but may skip keys. */
+static void kine_is_refused_by_name(void **state)
+{
+	struct slice key = slice_str("/a");
+	struct store_scan scans[] = {{.n_keys = 0},
+				     {.keys = &key, .n_keys = 1}};
+	struct world w;
+
+	(void)state;
+	world_open(&w, 0);
+	w.is_kine = true;
+	w.refusal = "etcdserver: unsupported operations in txn request";
+	for (size_t i = 0; i < KV_COUNT(scans); i++) {
+		w.done = false;
+		scans[i].cb = on_scan;
+		scans[i].data = &w;
+		assert_int_equal(store_scan(w.st, &scans[i]), KV_OK);
+		test_loop_until(&w.s.loop, &w.done);
+		assert_names_kine(&scans[i].err);
+	}
+	start_pull(&w, 0);
+	test_loop_until(&w.s.loop, &w.done);
+	assert_names_kine(&w.next.err);
+	write_loose_to(&w, w.st, KV_BACKEND_NOT_SUPPORTED, KV_CANCELED, 3969);
+	world_close(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -681,6 +722,7 @@ int main(void)
 	    cmocka_unit_test(a_user_may_send_large_transactions),
 	    cmocka_unit_test(a_denied_range_is_guarded_key_by_key),
 	    cmocka_unit_test(an_old_server_guards_no_range),
+	    cmocka_unit_test(kine_is_refused_by_name),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
