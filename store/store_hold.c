@@ -150,7 +150,9 @@ struct store_hold *store_lock_add(struct store *st,
 
 void store_hold_renewed(struct store_hold *h, uint64_t sent_ms)
 {
-	if (!sched_timer_running(&h->deadline)) {
+	/* The answer of a server that hung may come after newer ones. */
+	if (!sched_timer_running(&h->deadline) ||
+	    sent_ms + h->ttl_ms < h->deadline.due_ms) {
 		return;
 	}
 	sched_timer_start(h->store->sched, &h->renew, h->ttl_ms / 3);

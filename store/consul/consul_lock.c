@@ -452,6 +452,11 @@ void consul_renew(struct store *st, struct store_hold *held)
 	struct lock_call *l = call_new(consul_of(st), NULL, slice_of(NULL, 0));
 
 	if (l != NULL) {
+		/* If the server hangs, there must be time for two others. */
+		if (l->c->http->servers.n > 1) {
+			l->call.timeout_ms = KV_MIN(
+			    l->c->http->servers.timeout_ms, held->ttl_ms / 4);
+		}
 		l->held = held->id;
 		set_session(l, held->session);
 		start_session(l, "renew/", "{}", on_renewed);

@@ -52,9 +52,9 @@ int etcd_check_header(const Etcdserverpb__ResponseHeader *h, struct kv_err *err)
 
 /* ---- opening ------------------------------------------------------------- */
 
-/* Reads the URI's options into the store and a new client. */
-static int read_options(struct etcd *e, struct etcd_client *c,
-			const struct servers_text *text, struct kv_err *err)
+/* Reads the URI's servers and credentials into a new client. */
+static int read_client(struct etcd_client *c, const struct servers_text *text,
+		       struct kv_err *err)
 {
 	int rv = servers_read(text, &c->servers, err);
 
@@ -62,17 +62,26 @@ static int read_options(struct etcd *e, struct etcd_client *c,
 	c->password = (struct secret){.name = "password"};
 
 	if (rv == KV_OK) {
+		rv = secret_read(text, &c->user, err);
+	}
+	if (rv == KV_OK) {
+		rv = secret_read(text, &c->password, err);
+	}
+	return rv;
+}
+
+/* Reads the URI's options into the store and a new client. */
+static int read_options(struct etcd *e, struct etcd_client *c,
+			const struct servers_text *text, struct kv_err *err)
+{
+	int rv = read_client(c, text, err);
+
+	if (rv == KV_OK) {
 		rv = servers_option(text, "raw_prefix", &e->raw_prefix, err);
 	}
 	if (rv == KV_OK) {
 		rv = option_uint(text->rows, text->given, text->n_given,
 				 "max_txn_ops", &e->txn_ops, err);
-	}
-	if (rv == KV_OK) {
-		rv = secret_read(text, &c->user, err);
-	}
-	if (rv == KV_OK) {
-		rv = secret_read(text, &c->password, err);
 	}
 	if (rv == KV_OK) {
 		servers_warn(text, &c->servers, c->password.text != NULL);
@@ -221,6 +230,35 @@ static int find_client(struct store *st, struct etcd *e, struct kv_err *err)
 	return rv;
 }
 
+struct etcd_client *etcd_member(struct etcd *e, size_t at)
+{
+	struct servers_text text = text_of(e->st->uri);
+	struct etcd_client *c;
+	struct kv_err err;
+
+	PRE(at < text.n_endpoints);
+	if (e->members == NULL) {
+		e->members = kv_calloc(text.n_endpoints, sizeof *e->members);
+	}
+	if (e->members == NULL || e->members[at] != NULL) {
+		return e->members == NULL ? NULL : e->members[at];
+	}
+	c = kv_calloc(1, sizeof *c);
+	if (c == NULL) {
+		return NULL;
+	}
+	c->sched = e->st->sched;
+	text.endpoints += at;
+	text.n_endpoints = 1;
+	if (read_client(c, &text, &err) != KV_OK ||
+	    share_client(e->st, c, &e->members[at], &err) != KV_OK ||
+	    e->members[at] != c) {
+		etcd_client_free(c);
+		kv_free(c);
+	}
+	return e->members[at];
+}
+
 static int etcd_open(struct store *st, struct kv_err *err)
 {
 	struct etcd *e = etcd_of(st);
@@ -246,31 +284,44 @@ static int etcd_open(struct store *st, struct kv_err *err)
 	return KV_OK;
 }
 
-static void finish_close(struct etcd *e)
+static void etcd_close(struct store *st)
 {
-	free_texts(e);
-	store_closed(e->st);
+	etcd_lock_close(etcd_of(st));
 }
 
 static void client_closed(void *ctx)
 {
 	struct etcd *e = ctx;
 
-	kv_free(e->client);
-	finish_close(e);
+	kv_free(e->leaving);
+	etcd_lock_closed(e);
 }
 
-static void etcd_close(struct store *st)
+/* Lets go of a client. True: no other store uses it, and it is being closed. */
+static bool leave_client(struct etcd *e, struct etcd_client **client)
 {
-	etcd_lock_close(etcd_of(st));
+	e->leaving = *client;
+	*client = NULL;
+	if (e->leaving == NULL || !share_leave(&e->leaving->share)) {
+		return false;
+	}
+	etcd_client_close(e->leaving, client_closed, e);
+	return true;
 }
 
+/* Closes the store's clients one after the other, then the store. */
 void etcd_lock_closed(struct etcd *e)
 {
-	if (share_leave(&e->client->share)) {
-		etcd_client_close(e->client, client_closed, e);
-	} else {
-		finish_close(e);
+	for (size_t i = 0; e->members != NULL && i < e->st->uri->n_endpoints;
+	     i++) {
+		if (leave_client(e, &e->members[i])) {
+			return;
+		}
+	}
+	if (!leave_client(e, &e->client)) {
+		kv_free(e->members);
+		free_texts(e);
+		store_closed(e->st);
 	}
 }
 

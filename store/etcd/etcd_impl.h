@@ -32,6 +32,9 @@
 struct etcd {
 	struct store *st;
 	struct etcd_client *client;
+	/* See etcd_member(). NULL, or an entry for each endpoint. */
+	struct etcd_client **members;
+	struct etcd_client *leaving; /* the client that is being closed */
 	struct etcd_keys keys;
 	char *raw_prefix;
 	size_t pair_size; /* the recent average size of a pair; 0: unknown */
@@ -65,7 +68,12 @@ static inline bool etcd_is_own_lease(const struct etcd *e, int64_t lease)
 void etcd_origin(const struct etcd *e, const Etcdserverpb__ResponseHeader *h,
 		 uint64_t epoch, struct store_origin *out);
 
-/* KV_BROKEN: the answer has no header with a revision. */
+/* A client that talks to endpoint `at` alone. It is made on first use, and
+ * lasts as long as the store. NULL: it cannot be made now. */
+struct etcd_client *etcd_member(struct etcd *e, size_t at);
+
+/* KV_BROKEN: the answer has no header with a revision.
+ * KV_BACKEND_NOT_SUPPORTED: it comes from kine. */
 int etcd_check_header(const Etcdserverpb__ResponseHeader *h,
 		      struct kv_err *err) KV_MUSTCHECK;
 

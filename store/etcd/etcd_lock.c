@@ -10,7 +10,8 @@
  *           2. LeaseGrant creates the lease.
  *           3. A Txn writes the key, if nothing below _lock/ has changed since
  *             the read. Else it returns what is there: back to 1.
- *   renew   LeaseKeepAlive, one message on a stream of its own
+ *   renew   LeaseKeepAlive, one message on a stream of its own; if that is not
+ *           confirmed in time, at all members
  *   unlock  LeaseRevoke, which also deletes the key
  *
  * The token is the revision at which the key was written. So tokens grow, and a
@@ -43,6 +44,7 @@ struct lease_call {
 	struct list link;
 	struct etcd_call call;
 	struct etcd *e;
+	struct etcd_client *client;
 	struct store_lock_req *req;
 	int64_t lease;
 	uint32_t ttl_ms; /* as granted */
@@ -81,6 +83,7 @@ static struct lease_call *call_new(struct etcd *e, struct store_lock_req *req)
 
 	if (c != NULL) {
 		c->e = e;
+		c->client = e->client;
 		c->req = req;
 		list_init(&c->link);
 		if (req == NULL) {
@@ -107,7 +110,7 @@ static bool call_start(struct lease_call *c, const char *path,
 		return false;
 	}
 	c->sent_ms = sched_now(c->e->client->sched);
-	etcd_call_start(c->e->client, call);
+	etcd_call_start(c->client, call);
 	return true;
 }
 
@@ -471,21 +474,46 @@ static void renewed(struct etcd_call *call)
 	call_free(c);
 }
 
-/* For locks and for the store's lease. Errors are ignored: store_hold.c tries
- * again, and decides when the hold is lost. */
-void etcd_renew(struct store *st, struct store_hold *held)
+static void renew_at(struct etcd *e, struct etcd_client *client,
+		     const struct store_hold *held)
 {
 	Etcdserverpb__LeaseKeepAliveRequest m =
 	    ETCDSERVERPB__LEASE_KEEP_ALIVE_REQUEST__INIT;
-	struct lease_call *c = call_new(etcd_of(st), NULL);
+	struct lease_call *c = call_new(e, NULL);
 
 	if (c == NULL) {
 		return;
 	}
+	c->client = client;
 	c->held = held->id;
 	m.id = (int64_t)held->lease;
 	if (!call_start(c, KEEP_ALIVE, &m.base, false, renewed)) {
 		call_free(c);
+	}
+}
+
+/* For locks and for the store's lease. Errors are ignored: store_hold.c tries
+ * again, and decides when the hold is lost.
+ *
+ * The store's client leaves a member that hangs only after timeout_ms, which
+ * may be longer than the lease lasts. Leaving it sooner would break off writes
+ * that are merely slow. So a late renewal also goes to every member, on
+ * connections of its own. */
+void etcd_renew(struct store *st, struct store_hold *held)
+{
+	struct etcd *e = etcd_of(st);
+	size_t n = e->client->servers.n;
+	/* The first attempt has 8/12 of the time left, the second 6/12. */
+	bool late = held->deadline.due_ms <
+		    sched_now(st->sched) + (uint64_t)held->ttl_ms * 7 / 12;
+
+	renew_at(e, e->client, held);
+	for (size_t i = 0; n > 1 && late && i < n; i++) {
+		struct etcd_client *member = etcd_member(e, i);
+
+		if (member != NULL) {
+			renew_at(e, member, held);
+		}
 	}
 }
 

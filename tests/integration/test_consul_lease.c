@@ -1,5 +1,6 @@
 /* test_consul_lease.c: leased keys of Consul: what sessions do to the keys that
  * they hold, who may know, and what a put does to a key that another holds. */
+#include "tests/fixtures/tcp_proxy.h"
 #include "tests/integration/test_consul_world.h"
 
 /* ---- as others do it ----------------------------------------------------- */
@@ -529,6 +530,39 @@ static void large_values_of_leased_keys_are_refused(void **state)
 	world_close(&w);
 }
 
+static void lost_cb(void *ctx KV_UNUSED, const struct kv_err *why)
+{
+	CHECK_STATUS(*why, KV_OK);
+}
+
+/* The shortest session lasts no longer than timeout_ms. */
+static void a_session_outlasts_a_server_that_hangs(void **state)
+{
+	bool done = false;
+	struct store_lease_req req = {
+	    .ttl_ms = 10000, .lost = lost_cb, .cb = lease_cb, .data = &done};
+	struct tcp_proxy first;
+	struct world w;
+	struct store *st;
+	struct kv_err err;
+	char uri[96];
+
+	(void)state;
+	world_open(&w, &(struct consul_options){0});
+	tcp_proxy_start(&first, consul_server_port(w.server));
+	(void)snprintf(uri, sizeof uri, "consul://127.0.0.1:%d,127.0.0.1:%d/t",
+		       first.port, consul_server_port(w.server));
+	CHECK(ew_try_store(&w.e, &st, &err, uri) == KV_OK);
+	CHECK(store_lease(st, &req) == KV_OK);
+	test_loop_until(&w.e.loop, &done);
+	CHECK_STATUS(req.err, KV_OK);
+	tcp_proxy_stall(&first);
+	ew_run_ms(&w.e, req.granted_ms + 500);
+	ew_shut(&w.e, st);
+	tcp_proxy_end(&first);
+	world_close(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -541,6 +575,7 @@ int main(void)
 	    cmocka_unit_test(a_lock_delay_is_trouble_that_passes),
 	    cmocka_unit_test(more_than_a_transaction_holds_is_too_large),
 	    cmocka_unit_test(large_values_of_leased_keys_are_refused),
+	    cmocka_unit_test(a_session_outlasts_a_server_that_hangs),
 	};
 
 	if (consul_server_program() == NULL) {

@@ -406,6 +406,71 @@ static void a_frozen_member_is_left(void **state)
 	ew_close(&w);
 }
 
+static void on_lost(void *ctx KV_UNUSED, const struct kv_err *why)
+{
+	CHECK_STATUS(*why, KV_OK);
+}
+
+static void on_lease(struct store_lease_req *req)
+{
+	*(bool *)req->data = true;
+}
+
+static void on_lock(struct store_lock_req *req)
+{
+	*(bool *)req->data = true;
+}
+
+/* Both last 5 s, the least lease_ttl, and half of timeout_ms. */
+static void leases_and_locks_outlast_a_frozen_member(void **state)
+{
+	bool leased = false, locked = false;
+	struct store_lease_req lease = {
+	    .ttl_ms = 5000, .lost = on_lost, .cb = on_lease, .data = &leased};
+	struct store_lock_req lock = {.key = slice_str("/l"),
+				      .ttl_ms = 5000,
+				      .lost = on_lost,
+				      .cb = on_lock,
+				      .data = &locked};
+	struct store_op put = {.key = slice_str("/a"), .leased = true};
+	struct store_write req = {0};
+	struct ew w;
+	struct store *st;
+	struct kv_err err;
+	char uri[160];
+	unsigned first;
+
+	(void)state;
+	ew_open(&w, &(struct etcd_options){.nodes = 3, .auth = true});
+	CHECK(setenv("KVTEST_RIGHT", "mpw", 1) == 0);
+	first = (unsigned)(etcd_server_leader(w.server) + 1) % 3;
+	(void)snprintf(uri, sizeof uri,
+		       "etcd://127.0.0.1:%d,127.0.0.1:%d,127.0.0.1:%d"
+		       "/m/t?user=m&password=env:KVTEST_RIGHT",
+		       etcd_server_port(w.server, first),
+		       etcd_server_port(w.server, (first + 1) % 3),
+		       etcd_server_port(w.server, (first + 2) % 3));
+	CHECK(ew_try_store(&w, &st, &err, uri) == KV_OK);
+	CHECK_STATUS(ew_get(&w, st, "/a"), KV_KEY_NOT_FOUND);
+	CHECK(store_lease(st, &lease) == KV_OK);
+	CHECK(store_lock(st, &lock) == KV_OK);
+	test_loop_until(&w.loop, &leased);
+	test_loop_until(&w.loop, &locked);
+	CHECK_STATUS(lease.err, KV_OK);
+	CHECK_STATUS(lock.err, KV_OK);
+	ew_write(&w, st, &req, &put, 1);
+	CHECK_STATUS(req.err, KV_OK);
+
+	etcd_server_freeze(w.server, first);
+	/* Until the store has left the member, and has repeated at the next one
+	 * the renewals that are old by then. */
+	ew_run_ms(&w, 13000);
+	CHECK_STATUS(ew_get(&w, st, "/a"), KV_OK);
+	etcd_server_thaw(w.server, first);
+	ew_shut(&w, st);
+	ew_close(&w);
+}
+
 static void a_frozen_server_is_noticed(void **state)
 {
 	struct ew w;
@@ -751,6 +816,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(another_member_takes_over),
 	    cmocka_unit_test(without_a_quorum_nothing_is_promised),
 	    cmocka_unit_test(a_frozen_member_is_left),
+	    cmocka_unit_test(leases_and_locks_outlast_a_frozen_member),
 	    cmocka_unit_test(a_frozen_server_is_noticed),
 	    cmocka_unit_test(a_server_may_take_fewer_operations),
 	    cmocka_unit_test(large_values_come_in_small_pages),
