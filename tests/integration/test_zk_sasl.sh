@@ -69,6 +69,9 @@ note "a wrong password; a server without SASL"
 nobody "SASL: the server refuses user joe" "$S&$(login joe wrong)"
 refused "refuses user joe" sync "sqlite:$T/a.db" "$S&$(login joe wrong)"
 refused "or is not set up for SASL" store get "$(zk_uri plain)?$LONG&$JOE" /a
+# A server in FIPS mode gives the same answer to the first message.
+grep -q "zookeeper.fips-mode=false" "$T/check.out" || fail "why? $(cat "$T/check.out")"
+! grep -q "and password" "$T/check.out" || fail "the password is blamed"
 
 note "who is let in reads, writes, locks and follows, over TLS as well"
 for uri in "$S&$JOE" "$SECURE"; do

@@ -284,7 +284,8 @@ static void wire_down_cb(void *ctx, const struct kv_err *why)
 	if (c->phase == ZK_HANDSHAKE && err.status == KV_NOT_REACHABLE) {
 		explain_handshake(c, &err);
 	} else if (c->phase == ZK_SASL && c->next_reply != c->next_xid &&
-		   err.status == KV_NOT_REACHABLE) {
+		   err.status == KV_NOT_REACHABLE &&
+		   !zk_conn_lacks_digest_md5(c, &err)) {
 		/* Servers before 3.6 refuse a login without an answer. */
 		(void)kv_fail(&err, KV_DENIED,
 			      "%s, in the SASL login: does it know %s?",

@@ -8,11 +8,29 @@
 
 /* ---- SASL ---------------------------------------------------------------- */
 
+bool zk_conn_lacks_digest_md5(const struct zk_conn *c, struct kv_err *err)
+{
+	if (c->sasl->mech != ZK_SASL_DIGEST_MD5 || c->challenged) {
+		return false;
+	}
+	(void)kv_fail(err, KV_DENIED,
+		      "%s: SASL: the server refuses DIGEST-MD5, or is not set "
+		      "up for SASL. In FIPS mode, which is the default of "
+		      "newer servers, DIGEST-MD5 is disabled: start the server "
+		      "with -Dzookeeper.fips-mode=false, or use sasl=gssapi",
+		      c->server);
+	return true;
+}
+
 static void down_refused(struct zk_conn *c, const char *why)
 {
 	struct kv_err err;
 	char who[128];
 
+	if (zk_conn_lacks_digest_md5(c, &err)) {
+		zk_conn_down(c, &err);
+		return;
+	}
 	(void)kv_fail(
 	    &err, KV_DENIED, "%s: SASL: the server refuses %s%s: %s", c->server,
 	    zk_sasl_who(c->sasl, who, sizeof who), why,
@@ -55,7 +73,7 @@ void zk_conn_take_sasl(struct zk_conn *c, const struct zk_header *h,
 {
 	struct slice answer;
 	struct kv_err err;
-	bool null;
+	bool null = true;
 
 	if (c->next_reply == c->next_xid || h->xid != c->next_reply) {
 		zk_conn_bad_data(c, "the server did not answer SASL");
@@ -67,6 +85,7 @@ void zk_conn_take_sasl(struct zk_conn *c, const struct zk_header *h,
 		return;
 	}
 	answer = jute_get_bytes(body, &null);
+	c->challenged = c->challenged || !null;
 	if (body->failed) {
 		zk_conn_bad_data(c, "an answer to SASL that cannot be read");
 	} else if (c->login_complete) {

@@ -26,6 +26,7 @@ struct zk_conn {
 	struct zk_sasl_login *login; /* NULL: none under way */
 	bool
 	    login_complete; /* only the answer to the last message is awaited */
+	bool challenged;    /* the server has sent a SASL challenge */
 	const char *auth_scheme;
 	struct slice auths[2];	/* copies, freed with the connection */
 	unsigned auths_pending; /* credentials sent and not yet answered */
@@ -117,6 +118,9 @@ void zk_conn_authenticate(struct zk_conn *c);
 void zk_conn_take_sasl(struct zk_conn *c, const struct zk_header *h,
 		       struct jute_in *body);
 void zk_conn_take_auth(struct zk_conn *c, const struct zk_header *h);
+/* Call this when a SASL login was refused. True, with `err` filled in: it was
+ * the first message of DIGEST-MD5, which has neither user nor password. */
+bool zk_conn_lacks_digest_md5(const struct zk_conn *c, struct kv_err *err);
 /* Ends the login that is under way, if any. */
 void zk_conn_end_login(struct zk_conn *c);
 /* The server only accepts sessions with another kind of authentication. It says
