@@ -258,6 +258,9 @@ void zk_get_created(struct jute_in *in, int op, struct zk_created *out)
 	X(ZK_SESSION_MOVED, KV_NOT_REACHABLE, "session moved")               \
 	X(ZK_NOT_READONLY, KV_NOT_REACHABLE,                                 \
 	  "the server is in read-only mode: it has no quorum")               \
+	X(ZK_LOCAL_SESSION, KV_DENIED,                                       \
+	  "the server allows no ephemeral znodes in local sessions: set "    \
+	  "localSessionsUpgradingEnabled=true in its zoo.cfg")               \
 	X(ZK_SASL_REQUIRED, KV_DENIED,                                       \
 	  "the server asks for another authentication")                      \
 	X(ZK_QUOTA_EXCEEDED, KV_NO_SPACE, "quota exceeded")                  \

@@ -60,6 +60,7 @@ enum zk_error {
 	ZK_AUTH_FAILED = -115,
 	ZK_SESSION_MOVED = -118,
 	ZK_NOT_READONLY = -119,
+	ZK_LOCAL_SESSION = -120, /* it may not create ephemeral znodes */
 	ZK_SASL_REQUIRED = -124,
 	ZK_QUOTA_EXCEEDED = -125,
 	ZK_THROTTLED = -127
@@ -215,6 +216,14 @@ const char *zk_error_text(int error, char *buf, size_t cap);
  * know the session, or has too much to do), so that another server may accept
  * the same request. */
 bool zk_error_is_of_server(int error);
+
+/* The real reason why the create of an ephemeral znode has failed as a part of
+ * a multi. There, a local session is reported as expired. A session that has
+ * really expired loses its connection instead of getting such an answer. */
+static inline int zk_error_of_ephemeral(int error)
+{
+	return error == ZK_SESSION_EXPIRED ? ZK_LOCAL_SESSION : error;
+}
 
 /* Fills in `err` with our status for the server's error and a text that names
  * the path; returns the status. PRE: error != ZK_OK. */

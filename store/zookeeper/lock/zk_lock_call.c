@@ -72,7 +72,9 @@ static void take_results(struct zk_lock_call *c, struct jute_in *in)
 	while (zk_get_multi_result(in, &op, &error)) {
 		if (error != ZK_OK && error != ZK_ROLLED_BACK &&
 		    c->error == ZK_OK) {
-			c->error = error;
+			c->error = c->k->stage == ZK_LOCK_TAKING
+				       ? zk_error_of_ephemeral(error)
+				       : error;
 		}
 		if (op == ZK_OP_CREATE || op == ZK_OP_CREATE2) {
 			zk_get_created(in, op, &ignored);

@@ -40,6 +40,7 @@ static int status_of(int rc)
 	case ZNOCHILDRENFOREPHEMERALS:
 	case ZBADARGUMENTS:
 	case ZINVALIDACL:
+	case ZK_LOCAL_SESSION:
 		return KV_INVALID_KEY;
 	case ERR_QUOTA_EXCEEDED:
 		return KV_NO_SPACE;
@@ -63,6 +64,8 @@ static const char *text_of(int rc)
 		       "of an entry";
 	case ZNOCHILDRENFOREPHEMERALS:
 		return "an ephemeral znode above it may not have children";
+	case ZK_LOCAL_SESSION:
+		return zk_error_text(rc, NULL, 0);
 	default:
 		return zerror(rc);
 	}

@@ -168,7 +168,9 @@ static void take_results(struct zk_lib *c, struct jute_in *in)
 		in->failed = true;
 	} else if (failed < n) {
 		c->failed = failed;
-		c->failed_rc = c->rc = error;
+		c->failed_rc = c->rc = c->steps[failed].ephemeral
+					   ? zk_error_of_ephemeral(error)
+					   : error;
 	}
 }
 
