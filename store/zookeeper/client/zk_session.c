@@ -186,10 +186,22 @@ void zk_session_probe_failed(struct zk_session *s, const struct kv_err *why)
 static void fast_answered(struct zk_session *s, const struct zk_call *c)
 {
 	const struct net_server *e = zk_session_server(s);
+	struct jute_in in = c->body;
 	struct kv_err err;
+	int op, error;
 
 	if (c->error == ZK_OK) {
-		s->fast = true;
+		bool keeper =
+		    zk_get_multi_result(&in, &op, &error) && error == ZK_OK;
+
+		s->fast = !keeper || s->way == ZK_WAY_FAST;
+		if (!s->fast && !s->keeper) {
+			LOG_INFO("zookeeper: the server is ClickHouse Keeper, "
+				 "using reader=general",
+				 LOG_S("host", e->host),
+				 LOG_S("port", e->port));
+		}
+		s->keeper = keeper;
 		return;
 	}
 	s->probing++; /* so that this connection never counts as up */
@@ -211,8 +223,9 @@ static void start_probe(struct zk_session *s, size_t i)
 	zk_call_start(s->conn, &s->probes[i]);
 }
 
-/* Sends the empty multiRead behind the other probes. A careful server gets it
- * only when the others were answered. */
+/* Sends the multiRead behind the other probes. A careful server gets it only
+ * when the others were answered. It must not be empty: that can crash
+ * ClickHouse Keeper. */
 static void maybe_probe_fast(struct zk_session *s)
 {
 	struct zk_call *c = &s->probes[ZK_PROBE_FAST];
@@ -221,6 +234,8 @@ static void maybe_probe_fast(struct zk_session *s)
 	    (s->way == ZK_WAY_FAST ||
 	     (s->way == ZK_WAY_AUTO && !peer(s)->general))) {
 		zk_call_begin(c, ZK_OP_MULTI_READ);
+		zk_put_multi_read(&c->frame, ZK_OP_GET_DATA,
+				  slice_str("/keeper/api_version"));
 		zk_put_multi_end(&c->frame);
 		start_probe(s, ZK_PROBE_FAST);
 	}
@@ -421,8 +436,8 @@ static void retry_cb(struct sched_timer *t)
 	struct kv_err err;
 
 	if (s->phase == ZK_UP) {
-		/* A root could not be read (zk_listen.c). The queries under way
-		 * have to end, too. */
+		/* A root could not be read (zk_listen.c), or the session falls
+		 * back. The queries under way have to end, too. */
 		err = zk_session_server(s)->last;
 		err.status = KV_NOT_REACHABLE;
 		zk_conn_down(s->conn, &err);
@@ -504,6 +519,28 @@ void zk_session_wake(struct zk_session *s)
 		sched_timer_stop(&s->retry);
 	}
 	zk_session_pump(s);
+}
+
+bool zk_session_fall_back(struct zk_session *s, const struct kv_err *why,
+			  bool reconnect)
+{
+	if (s->way == ZK_WAY_FAST) {
+		return false;
+	}
+	if (s->fast) {
+		LOG_INFO("zookeeper: using reader=general",
+			 LOG_S("reason", why->text));
+	}
+	s->fast = false;
+	/* The members of an ensemble are alike. */
+	for (size_t i = 0; i < s->servers.n; i++) {
+		s->peers[i].general = true;
+	}
+	if (reconnect) {
+		zk_session_server(s)->last = *why;
+		sched_timer_start(s->sched, &s->retry, 0);
+	}
+	return true;
 }
 
 static void shuffle(struct zk_session *s)

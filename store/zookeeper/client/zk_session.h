@@ -19,9 +19,11 @@
  *   answers the sync queries that were waiting for the connection;
  * - a read of the Stat of each root, which tells whether the store is still the
  *   same one;
- * - an empty multiRead, which tells whether the server knows it (`fast`). A
- *   server that does not know it answers with an error and closes the
- *   connection. The session connects to it again and reads in the general way.
+ * - a multiRead, which tells whether the server knows it (`fast`). A server
+ *   that does not know it answers with an error and closes the connection. The
+ *   session connects to it again and reads in the general way. The znode that
+ *   it reads identifies ClickHouse Keeper, which is read in the general way,
+ *   too: its recursive watches do not say which znode has changed.
  *
  * When the file with the digest has been replaced, the session connects again
  * with both the old and the new digest. It may then see other znodes than
@@ -40,7 +42,7 @@
 
 /* What the session has learned about a server; beside servers.all[i]. */
 struct zk_peer {
-	bool general;  /* it does not know multiRead */
+	bool general;  /* it lacks multiRead, or usable recursive watches */
 	bool careful;  /* it closed the connection during the probes: next time
 			  the multiRead is sent alone, after the others */
 	unsigned mute; /* how often it closed when only that was unanswered */
@@ -105,7 +107,8 @@ struct zk_session {
 
 	/* May be read by all */
 	bool up;
-	bool fast; /* the server knows multiRead and addWatch */
+	bool fast;   /* the server knows multiRead and addWatch */
+	bool keeper; /* the server has the znodes of ClickHouse Keeper */
 	uint64_t epoch;
 	int64_t zxid;	      /* the greatest one in any reply so far */
 	struct zk_conn *conn; /* valid while up. Listeners may start calls on it
@@ -202,6 +205,12 @@ void zk_session_close(struct zk_session *s, void (*closed)(void *ctx),
 /* Connects now, without waiting for the next retry, if there is no connection.
  */
 void zk_session_wake(struct zk_session *s);
+/* The server's recursive watches cannot be used, and `why` says so. From now on
+ * the session reads in the general way. With `reconnect`, the connection goes
+ * down on a later turn, which ends the watches that are set. False: the URI
+ * insists on reader=fast, and nothing has changed. PRE: up. */
+bool zk_session_fall_back(struct zk_session *s, const struct kv_err *why,
+			  bool reconnect) KV_MUSTCHECK;
 /* Always ends with done(), on a later turn, unless it is canceled. */
 void zk_query_start(struct zk_session *s, struct zk_query *a);
 /* No done() will come. */

@@ -144,6 +144,11 @@ static void event_cb(void *ctx, enum zk_event_type type, struct slice path)
 	if (type == ZK_EVENT_CHILD || (kinds == ZK_FOUND_OTHER && !r->leaves)) {
 		kinds |= ZK_FOUND_CHILDREN;
 	}
+	/* ClickHouse Keeper reports changed children as changed data. */
+	if (type == ZK_EVENT_CHANGED &&
+	    ((kinds & ZK_FOUND_KNOWN) == 0 || r->zw->zk->session->keeper)) {
+		kinds |= ZK_FOUND_CHILDREN;
+	}
 	if ((handled & ZK_FOUND_CHILDREN) != 0) {
 		return; /* the first pass has listed it */
 	}

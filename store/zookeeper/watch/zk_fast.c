@@ -16,6 +16,11 @@
  * when the first event of the oldest todo came.
  *
  * The server sends no events for znodes that the session may not read.
+ *
+ * ClickHouse Keeper puts the path of the watch into each event, whichever znode
+ * has changed. A server need not say that it is one, so the events that name
+ * the root are checked against the root's Stat. Until then the watch's index
+ * does not pass them: the next watch can resume there in the general way.
  */
 #include "store/zookeeper/watch/zk_table.h"
 #include "store/zookeeper/watch/zk_watch.h"
@@ -62,24 +67,51 @@ static struct zk_todo *send_next(struct zk_watch *zw,
 	return todo;
 }
 
+/* The server's recursive watch is of no use. True: the session has switched to
+ * the general way. False: the URI forbids that, and the watch has ended. */
+static bool fall_back(struct zk_watch *zw, const char *why)
+{
+	struct zk_session *s = zw->zk->session;
+	const struct net_server *e = &s->servers.all[s->cur];
+	struct kv_err err;
+
+	(void)kv_fail(&err, KV_BROKEN, "%s:%s %s", e->host, e->port, why);
+	if (zk_session_fall_back(s, &err, zw->armed)) {
+		return true;
+	}
+	(void)kv_fail(&err, KV_BROKEN,
+		      "zookeeper: %s:%s %s: remove reader=fast from the URI",
+		      e->host, e->port, why);
+	zk_watch_fail(zw, &err);
+	return false;
+}
+
 static void watching_cb(struct zk_call *c)
 {
 	struct zk_watch *zw = kv_container_of(c, struct zk_watch, call);
 	struct kv_err err;
 
 	zw->calling = false;
-	if (c->err.status != KV_OK) {
-		zk_watch_fail(zw, &c->err);
-		return;
+	if (zk_call_status(c, zw->root, &err) == KV_OK) {
+		return; /* the root's Stat follows */
 	}
-	if (c->error != ZK_OK) {
-		(void)zk_fail(&err, c->error, zw->root);
+	if (c->error != ZK_MARSHALLING && c->error != ZK_UNIMPLEMENTED) {
 		zk_watch_fail(zw, &err);
 		return;
 	}
+	zw->armed = false;
+	if (fall_back(zw, "has no recursive watches, as when its "
+			  "watchManagerName is WatchManagerOptimized")) {
+		zk_watch_rearm(zw);
+	}
+}
+
+/* The watch is set, and the root's Stat is known as of `zxid`. */
+static void watching(struct zk_watch *zw, uint64_t zxid)
+{
 	if (!zw->single) {
 		if (zw->total.pending == 0) {
-			zk_watch_armed(zw, (uint64_t)c->zxid, NULL);
+			zk_watch_armed(zw, zxid, NULL);
 		}
 		return;
 	}
@@ -89,6 +121,60 @@ static void watching_cb(struct zk_call *c)
 	}
 	(void)send_next(zw, first_cb);
 	zk_fetcher_pump(&zw->fetcher);
+}
+
+/* Does the root's Stat, or NULL, account for the events that named the root? It
+ * may show more changes: there are no events while an ACL hides the root. */
+static bool explains_events(const struct zk_root_check *k,
+			    const struct zk_stat *s)
+{
+	if (k->impossible || s == NULL) {
+		return !k->impossible;
+	}
+	if (s->czxid != k->czxid) {
+		return true; /* it was created, and had no children before */
+	}
+	return k->there && !k->created && s->version >= k->version;
+}
+
+static void root_read_cb(struct zk_call *c)
+{
+	struct zk_watch *zw = kv_container_of(c, struct zk_watch, check.call);
+	struct zk_root_check *k = &zw->check;
+	struct zk_stat stat = {0};
+	bool first = !k->known;
+	struct kv_err err;
+
+	if (zk_call_status(c, zw->root, &err) == KV_OK) {
+		zk_get_stat(&c->body, &stat);
+	} else if (c->error != ZK_NO_NODE && c->error != ZK_NO_AUTH) {
+		zk_watch_fail(zw, &err);
+		return;
+	}
+	if (!first && !explains_events(k, c->error == ZK_OK ? &stat : NULL)) {
+		(void)fall_back(zw, "does not report which znode has changed, "
+				    "as with ClickHouse Keeper");
+		return;
+	}
+	*k = (struct zk_root_check){.known = true,
+				    .there = c->error != ZK_NO_NODE,
+				    .czxid = stat.czxid,
+				    .version = stat.version};
+	if (first) {
+		watching(zw, (uint64_t)zk_conn_zxid(zw->zk->session->conn));
+	} else {
+		zk_watch_step_later(zw);
+	}
+}
+
+static void read_root(struct zk_watch *zw)
+{
+	struct zk_call *c = &zw->check.call;
+
+	*c = (struct zk_call){.done = root_read_cb};
+	zk_call_begin(c, ZK_OP_EXISTS);
+	zk_put_path_watch(&c->frame, zw->root, false);
+	zk_call_start(zw->zk->session->conn, c);
 }
 
 /* The watch is recursive even for a single key. A session has only one kind of
@@ -103,6 +189,7 @@ static void arm(struct zk_watch *zw)
 	zw->calling = true;
 	zw->armed = true;
 	zk_call_start(zw->zk->session->conn, &zw->call);
+	read_root(zw);
 	zk_total_begin(zw);
 }
 
@@ -194,11 +281,33 @@ static bool add_self(struct zk_watch *zw, enum zk_event_type type,
 	return true;
 }
 
+/* Notes what an event says about the root, and has that checked. One read
+ * covers all events that come before its answer. */
+static void check_root(struct zk_watch *zw, enum zk_event_type type)
+{
+	struct zk_root_check *k = &zw->check;
+	bool created = type == ZK_EVENT_CREATED;
+
+	k->impossible = k->impossible || created == k->there;
+	k->there = type != ZK_EVENT_DELETED;
+	k->created = k->created || created;
+	k->version++;
+	if (!k->pending) {
+		k->pending = true;
+		k->since = (uint64_t)zk_conn_zxid(zw->zk->session->conn);
+		read_root(zw);
+	}
+}
+
 static void event(struct zk_watch *zw, enum zk_event_type type,
 		  struct slice path)
 {
 	bool children = type == ZK_EVENT_CREATED || type == ZK_EVENT_DELETED;
 
+	if (zw->check.known && type != ZK_EVENT_CHILD &&
+	    slice_eq(path, zw->root)) {
+		check_root(zw, type);
+	}
 	if (zw->phase < ZK_WATCH_RESUMING || type == ZK_EVENT_CHILD) {
 		return; /* included in `base`; or from another kind of watch */
 	}
@@ -364,11 +473,16 @@ static void pump(struct zk_watch *zw)
 
 static uint64_t limit(const struct zk_watch *zw, uint64_t none)
 {
-	return zk_todos_limit(&zw->todos, none);
+	uint64_t found = zk_todos_limit(&zw->todos, none);
+
+	return zw->check.pending
+		   ? KV_MIN(found, KV_MAX(zw->check.since, zw->base))
+		   : found;
 }
 
 static void free_fast(struct zk_watch *zw)
 {
+	zk_call_forget(&zw->check.call);
 	zk_total_free(zw);
 	zk_resume_free(zw);
 	disarm(zw);

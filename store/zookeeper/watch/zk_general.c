@@ -560,6 +560,10 @@ static void event(struct zk_watch *zw, enum zk_event_type type,
 		break;
 	case ZK_EVENT_CHANGED:
 		todo->changed = true;
+		/* This is also how ClickHouse Keeper answers SetWatches for
+		 * children that have changed. */
+		todo->children_changed =
+		    todo->children_changed || zw->phase == ZK_WATCH_ARMING;
 		break;
 	case ZK_EVENT_CHILD:
 		todo->children_changed = true;

@@ -82,6 +82,20 @@ struct zk_total {
 	int64_t zxid; /* of the first answer */
 };
 
+/* What the root of a recursive watch must look like if the events that name it
+ * were about itself; see zk_fast.c. */
+struct zk_root_check {
+	struct zk_call call; /* reads the root's Stat */
+	bool known;	     /* it was read once */
+	bool pending;	     /* there are events that no read has confirmed */
+	uint64_t since;	     /* the last zxid before the first of them */
+	bool there;
+	bool created; /* since the last read, which has shown `czxid` */
+	int64_t czxid;
+	int64_t version;
+	bool impossible; /* the root cannot have had these events */
+};
+
 struct zk_watch {
 	struct zk *zk;
 	struct store_watch *w;
@@ -106,6 +120,7 @@ struct zk_watch {
 
 	const struct zk_way_ops *way;
 	struct zk_total total;
+	struct zk_root_check check;
 	struct zk_fetcher fetcher;
 	struct zk_todos todos;
 	struct zk_general *general;
@@ -148,6 +163,8 @@ void zk_stage_free(struct zk_watch *zw);
 
 void zk_watch_open_init(struct zk_watch *zw);
 void zk_watch_open(struct zk_watch *zw);
+/* Begins ARMING again, in the way that the session uses now. */
+void zk_watch_rearm(struct zk_watch *zw);
 /* Encodes a znode's attributes into the scratch arena, when the store is open
  * with attributes. False: no memory. */
 bool zk_watch_attrs(struct zk_watch *zw, const struct zk_data *d,

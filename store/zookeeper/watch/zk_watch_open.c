@@ -277,6 +277,16 @@ static void maybe_arm(struct zk_watch *zw)
 	zw->way->arm(zw);
 }
 
+void zk_watch_rearm(struct zk_watch *zw)
+{
+	PRE(zw->phase == ZK_WATCH_ARMING);
+	zw->way->free(zw);
+	zw->way = NULL;
+	zk_fetcher_close(&zw->fetcher);
+	zw->phase = ZK_WATCH_OPENING;
+	maybe_arm(zw);
+}
+
 static void synced_cb(struct zk_query *a)
 {
 	struct zk_watch *zw = kv_container_of(a, struct zk_watch, query);
