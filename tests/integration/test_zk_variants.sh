@@ -113,7 +113,7 @@ done
 note "WatchManagerOptimized"
 route o /o f /o
 changes_arrive
-! said BACKOFF || fail "the route was interrupted"
+! said '"level":"warn"' || fail "the route was interrupted"
 check "a single pass" "$KVMIRROR" sync "$SOURCE" "$(store_uri f /o2)" --state "$T/o2.state"
 refuse "reader=fast" 3 "$KVMIRROR" sync "$SOURCE?reader=fast" "$(store_uri f /o3)" \
 	--state "$T/o3.state"
