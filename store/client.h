@@ -155,6 +155,11 @@ struct kv_lock;
  * KV_CANNOT_LOCK: another holder has it. */
 int kv_lock(struct kv_client *c, const char *key, uint32_t wait_ms,
 	    struct kv_lock **out, struct kv_err *err) KV_MUSTCHECK;
+/* Like kv_lock(), and `value` can be read at `key` while the lock is held. The
+ * key is deleted with the lock. KV_KEY_EXISTS: the key holds data already. */
+int kv_lock_at_key(struct kv_client *c, const char *key, const void *value,
+		   size_t size, uint32_t wait_ms, struct kv_lock **out,
+		   struct kv_err *err) KV_MUSTCHECK;
 /* Is the lock still held, as far as this program knows? It is lost when the
  * store cannot be reached for too long, or when somebody breaks it. */
 bool kv_lock_is_held(const struct kv_lock *l);

@@ -7,7 +7,6 @@ struct kv_lock {
 	struct kv_client *c;
 	char *key;
 	struct store_lock_req req;
-	uint32_t wait_ms;
 	atomic_bool held;
 };
 
@@ -33,14 +32,6 @@ static void lock_begin(struct loop_call *call)
 {
 	struct kv_lock *l = kv_container_of(call, struct kv_lock, call);
 
-	l->req = (struct store_lock_req){
-	    .key = slice_str(l->key),
-	    .try_only = l->wait_ms == 0,
-	    .wait_ms = l->wait_ms == KV_FOREVER ? 0 : l->wait_ms,
-	    .lost = lost,
-	    .lost_ctx = l,
-	    .cb = lock_done,
-	    .data = l};
 	if (l->c->store == NULL) {
 		(void)client_fail_closed(&l->req.err);
 		loop_call_end(call);
@@ -56,8 +47,9 @@ static void free_lock(struct kv_lock *l)
 	kv_free(l);
 }
 
-int kv_lock(struct kv_client *c, const char *key, uint32_t wait_ms,
-	    struct kv_lock **out, struct kv_err *err)
+static int take(struct kv_client *c, const char *key, bool at_key,
+		struct slice value, uint32_t wait_ms, struct kv_lock **out,
+		struct kv_err *err)
 {
 	struct kv_lock *l = kv_calloc(1, sizeof *l);
 	int rv;
@@ -72,7 +64,16 @@ int kv_lock(struct kv_client *c, const char *key, uint32_t wait_ms,
 	}
 	client_hold(c);
 	l->c = c;
-	l->wait_ms = wait_ms;
+	l->req = (struct store_lock_req){
+	    .key = slice_str(l->key),
+	    .value = value,
+	    .at_key = at_key,
+	    .try_only = wait_ms == 0,
+	    .wait_ms = wait_ms == KV_FOREVER ? 0 : wait_ms,
+	    .lost = lost,
+	    .lost_ctx = l,
+	    .cb = lock_done,
+	    .data = l};
 	atomic_init(&l->held, false);
 	l->call.begin = lock_begin;
 	loop_thread_call(c->thread, &l->call);
@@ -83,6 +84,19 @@ int kv_lock(struct kv_client *c, const char *key, uint32_t wait_ms,
 	}
 	*out = l;
 	return KV_OK;
+}
+
+int kv_lock(struct kv_client *c, const char *key, uint32_t wait_ms,
+	    struct kv_lock **out, struct kv_err *err)
+{
+	return take(c, key, false, slice_of(NULL, 0), wait_ms, out, err);
+}
+
+int kv_lock_at_key(struct kv_client *c, const char *key, const void *value,
+		   size_t size, uint32_t wait_ms, struct kv_lock **out,
+		   struct kv_err *err)
+{
+	return take(c, key, true, slice_of(value, size), wait_ms, out, err);
 }
 
 bool kv_lock_is_held(const struct kv_lock *l)

@@ -832,10 +832,10 @@ void store_watch_close(struct store_watch *w);
 
 /* A lock has a key as its name, and one holder at a time. The store renews a
  * lock until it is unlocked or lost, or until the store is closed, which
- * unlocks it. The key of that name is not touched, and may hold data or not
- * exist: the lock is stored below it (SQLite: in a separate table). If somebody
- * deletes or overwrites the stored lock, it is lost, and its holder is
- * notified.
+ * unlocks it. Without `at_key`, the key of that name is not touched, and may
+ * hold data or not exist: the lock is stored below it (SQLite: in a separate
+ * table). If somebody deletes or overwrites the stored lock, it is lost, and
+ * its holder is notified.
  *
  * A process may be paused for longer than its lock lasts, and continue without
  * knowing that it has lost the lock. Name the lock in each write that depends
@@ -877,15 +877,21 @@ struct store_lock_req {
 	struct store_hold *hold;  /* private */
 	struct sched_timer limit; /* private: of wait_ms */
 	bool late;		  /* private: wait_ms is over */
+	/* [in] lock: `value` can also be read at `key` while the lock is held,
+	 * as in libkv. The key is created when the lock is taken, and deleted
+	 * when it is released or expires. Do not write to it meanwhile. Holders
+	 * with and without this flag exclude each other. */
+	bool at_key;
 };
 
 /* Gets a lock. If another holder has it, waits until it is free, unless
  * `try_only` is set. `wait_ms` and store_cancel() end the wait.
  *
  * KV_CANNOT_LOCK: another holder has it (`try_only`, `wait_ms`), or this store
- * object does. KV_CALL_NOT_SUPPORTED: the backend has no locks. Also the errors
- * of a write. After KV_UNKNOWN_OUTCOME the lock may stay taken, without a
- * holder, for up to ttl_ms. */
+ * object does. KV_KEY_EXISTS, with `at_key`: the key holds data (ZooKeeper: or
+ * has children), which is left as it is. KV_CALL_NOT_SUPPORTED: the backend has
+ * no locks. Also the errors of a write. After KV_UNKNOWN_OUTCOME the lock may
+ * stay taken, without a holder, for up to ttl_ms. */
 int store_lock(struct store *st, struct store_lock_req *req) KV_MUSTCHECK;
 
 /* Releases the lock that `key` and `token` name. KV_KEY_NOT_FOUND: this store

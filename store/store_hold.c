@@ -134,6 +134,7 @@ struct store_hold *store_lock_add(struct store *st,
 		return NULL;
 	}
 	h->token = req->token;
+	h->at_key = req->at_key;
 	if (name != NULL) {
 		set_record(h, dir, name);
 	}

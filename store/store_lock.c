@@ -34,6 +34,16 @@ int store_lock_taken(struct store_lock_req *req, struct slice who)
 		       slice_print(who, name, sizeof name));
 }
 
+int store_lock_occupied(struct store_lock_req *req)
+{
+	char key[SLICE_PRINT_MAX];
+
+	return kv_fail(&req->err, KV_KEY_EXISTS,
+		       "lock %s: the key holds data, which the lock's value "
+		       "would replace: delete it, or lock another key",
+		       slice_print(req->key, key, sizeof key));
+}
+
 struct slice store_lock_dir(const struct store *st, struct arena *a,
 			    struct slice key)
 {
@@ -224,6 +234,7 @@ static void wait_try(struct lock_wait *w)
 	memset(one, 0, sizeof *one);
 	one->key = w->outer->key;
 	one->value = w->outer->value;
+	one->at_key = w->outer->at_key;
 	one->ttl_ms = w->outer->ttl_ms;
 	one->try_only = true;
 	one->cb = try_done;
@@ -238,8 +249,11 @@ static void wait_try(struct lock_wait *w)
 
 static void start_timer(struct lock_wait *w)
 {
+	/* With at_key, the key itself may be in the way, and is not watched. */
+	bool watched = w->pulling && !w->outer->at_key;
+
 	sched_timer_start(w->st->sched, &w->timer,
-			  w->pulling ? TRY_ANYWAY_MS : TRY_AGAIN_MS);
+			  watched ? TRY_ANYWAY_MS : TRY_AGAIN_MS);
 }
 
 static void next_done(struct store_next *next)
@@ -385,6 +399,12 @@ int store_lock(struct store *st, struct store_lock_req *req)
 	req->wait = NULL;
 	req->late = false;
 	req->limit = (struct sched_timer){.fire = limit_fire};
+	if (rv == KV_OK && req->at_key) {
+		rv = store_is_prefix_key(req->key)
+			 ? kv_fail(&req->err, KV_INVALID_KEY,
+				   "lock: at_key needs a key below the prefix")
+			 : store_check(st, req->key, req->value.n, &req->err);
+	}
 	if (rv != KV_OK) {
 		return rv;
 	}

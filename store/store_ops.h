@@ -65,6 +65,7 @@ struct store_hold {
 	struct slice key; /* of the lock; empty: this is the lease */
 	uint64_t token;
 	uint32_t ttl_ms;
+	bool at_key;	  /* see store_lock_req */
 	uint64_t lease;	  /* the backend's: etcd lease id */
 	char session[64]; /* the backend's: Consul session, znode */
 	/* private to store.c and its neighbours */
@@ -187,7 +188,9 @@ struct store_ops {
 	 * store_lock_add() before store_done(). If another holder has the lock,
 	 * fail with store_lock_taken(). store.c then watches `lock_dir` and
 	 * tries again, unless lock_waits is set: then `lock` itself waits until
-	 * the lock is free (if req->try_only is not set).
+	 * the lock is free (if req->try_only is not set). With req->at_key,
+	 * also create req->key so that it ends with the lock, or fail with
+	 * store_lock_occupied().
 	 *
 	 * unlock: releases the lock req->hold. store.c frees the hold when the
 	 * request has ended.
@@ -307,6 +310,9 @@ void store_turn_missed(struct store_write *req);
 /* Sets req->err to KV_CANNOT_LOCK because another holder has the lock, and
  * returns that code. `who` is the text that the holder gave, or empty. */
 int store_lock_taken(struct store_lock_req *req, struct slice who);
+/* Sets req->err to KV_KEY_EXISTS because req->at_key is set and the key holds
+ * data, and returns that code. */
+int store_lock_occupied(struct store_lock_req *req);
 /* The directory with the keys of one lock: `key` and ops->lock_dir. It is in
  * the arena and relative to the prefix. p is NULL if memory is out. */
 struct slice store_lock_dir(const struct store *st, struct arena *a,

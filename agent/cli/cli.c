@@ -117,6 +117,8 @@ static const struct cli_option own_options[] = {
 	 "watch: end after N changes"},
 	{"try", 0, NULL, STORE, KIND_FLAG, AT(try_only),
 	 "lock: do not wait; exit with 1 when somebody else has the lock"},
+	{"at-key", 0, NULL, STORE, KIND_FLAG, AT(at_key),
+	 "lock: also store the holder's host and process id at KEY"},
 	{"ttl", 0, "TIME", STORE, KIND_TIME, AT(ttl_ms),
 	 "lock: how long the lock stays after kvmirror was killed "
 	 "(default 15s)"},

@@ -52,6 +52,7 @@ struct cli_args {
 	bool repair;
 	bool recursive;
 	bool try_only;
+	bool at_key;
 	bool ready;
 	bool back;
 	bool finish;

@@ -64,7 +64,7 @@ static void end_error(struct locker *k, const struct kv_err *err)
 	struct kv_err told = *err;
 
 	(void)kv_wrap(&told, "store lock");
-	if (err->status == KV_CANNOT_LOCK) {
+	if (err->status == KV_CANNOT_LOCK || err->status == KV_KEY_EXISTS) {
 		end_command(k, cli_complain(CLI_DIFFERENT, "%s", told.text));
 		return;
 	}
@@ -270,6 +270,7 @@ static void try_lock(struct locker *k)
 					  .value = slice_str(k->value),
 					  .ttl_ms = (uint32_t)k->args->ttl_ms,
 					  .try_only = !k->waits,
+					  .at_key = k->args->at_key,
 					  .wait_ms = wait_ms,
 					  .lost = lost_cb,
 					  .kept = kept_cb,

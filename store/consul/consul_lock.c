@@ -1,8 +1,8 @@
 /* consul_lock.c: locks. Each hold has a session and a key of its own.
  *
- *   app/l                  the lock's key; it may have a value, and stays as it
- * is app/l/_lock/<session>  a hold: a key held by the session in its name.
- * Nothing else below _lock/ counts
+ *   app/l                  the lock's key; only at_key touches it
+ *   app/l/_lock/<session>  a hold: a key held by the session in its name.
+ *                          Nothing else below _lock/ counts
  *
  *   lock    read the tree _lock/ --> a hold: somebody else has the lock
  *               `-- none --> create a session (TTL, behaviour delete)
@@ -14,7 +14,9 @@
  *           session
  *
  * When two clients take the lock at the same time, the later transaction shows
- * both holds.
+ * both holds. So with at_key the value is written only afterwards, in a
+ * transaction of its own. The same session holds that key, and the unlock just
+ * destroys the session, which deletes both keys and never another holder's.
  *
  * The token is the index at which the hold was put. Tokens grow, and a write
  * that relies on the lock checks that the hold still has its index.
@@ -39,6 +41,7 @@ struct lock_call {
 	struct store_lock_req *req;
 	struct slice key; /* the hold's key as stored, in the arena */
 	struct slice dir; /* for lock: the prefix of all holds, likewise */
+	struct slice at;  /* with at_key: the lock's key, likewise */
 	char session[CONSUL_SESSION + 1];
 	uint32_t ttl_ms;
 	uint64_t sent_ms;
@@ -179,17 +182,17 @@ static void lock_end(struct lock_call *l)
 
 	if (req->err.status != KV_OK && l->session[0] != '\0') {
 		destroy_alone(l->c, l->session);
+		req->token = 0;
 	}
 	call_free(l);
 	store_done(&req->req);
 }
 
-static void lock_held(struct lock_call *l, uint64_t index)
+static void lock_held(struct lock_call *l)
 {
 	struct store_lock_req *req = l->req;
 	struct store_hold *h;
 
-	req->token = index;
 	h = store_lock_add(l->c->st, req, l->session, l->ttl_ms, l->sent_ms);
 	if (h == NULL) {
 		(void)kv_fail(&req->err, KV_NO_MEMORY,
@@ -223,8 +226,10 @@ static const struct txn_entry *find_other(const struct lock_call *l,
 	return NULL;
 }
 
-/* Reads the transaction's answer. KV_OK: nobody else has the lock. */
-static int check_txn(struct lock_call *l, struct txn_answer *in)
+/* Reads the transaction's answer. KV_OK: nobody else has the lock. An operation
+ * that fails with `expected` is left to the caller. */
+static int check_txn(struct lock_call *l, struct txn_answer *in,
+		     bool (*expected)(const struct txn_error *e))
 {
 	struct http_call *call = &l->call;
 	struct store_lock_req *req = l->req;
@@ -240,7 +245,8 @@ static int check_txn(struct lock_call *l, struct txn_answer *in)
 		      &req->err) != KV_OK) {
 		return req->err.status;
 	}
-	if (in->n_errors > 0) {
+	if (in->n_errors > 0 &&
+	    (expected == NULL || !expected(&in->errors[0]))) {
 		return kv_fail(
 		    &req->err,
 		    in->errors[0].trouble == TXN_DENIED ? KV_DENIED
@@ -252,6 +258,55 @@ static int check_txn(struct lock_call *l, struct txn_answer *in)
 	return other == NULL ? KV_OK : store_lock_taken(req, other->value);
 }
 
+/* Sends a transaction of one or two operations. */
+static void start_txn(struct lock_call *l, const struct txn_op *first,
+		      const struct txn_op *last,
+		      void (*done)(struct http_call *call))
+{
+	txn_begin(&l->call.body);
+	if (first != NULL) {
+		txn_add(&l->call.body, first);
+	}
+	txn_add(&l->call.body, last);
+	txn_end(&l->call.body);
+	consul_txn_path(l->c, &l->call.path,
+			first != NULL ? CONSUL_WRITE : CONSUL_CONSISTENT);
+	start_call(l, first != NULL, done);
+}
+
+static bool is_not_absent(const struct txn_error *e)
+{
+	return e->op == 0 && e->trouble != TXN_DENIED;
+}
+
+static void on_value_put(struct http_call *call)
+{
+	struct lock_call *l = call->ctx;
+	struct txn_answer in = {0};
+
+	if (check_txn(l, &in, is_not_absent) != KV_OK) {
+		lock_end(l);
+	} else if (in.n_errors > 0) {
+		/* The key has appeared since it was read. The next try finds
+		 * out whose it is. */
+		(void)store_lock_taken(l->req, slice_of(NULL, 0));
+		lock_end(l);
+	} else {
+		lock_held(l);
+	}
+}
+
+static void put_value(struct lock_call *l)
+{
+	start_txn(l, &(struct txn_op){.verb = "check-not-exists", .key = l->at},
+		  &(struct txn_op){.verb = "lock",
+				   .key = l->at,
+				   .has_value = true,
+				   .value = l->req->value,
+				   .session = l->session},
+		  on_value_put);
+}
+
 /* The first entry is the hold's key, the others are the tree. The tree must
  * have the hold, too: Consul leaves out what the token may not read, and could
  * have left out another's hold. */
@@ -261,7 +316,7 @@ static void on_locked(struct http_call *call)
 	struct txn_answer in = {0};
 	bool seen = false;
 
-	if (check_txn(l, &in) != KV_OK) {
+	if (check_txn(l, &in, NULL) != KV_OK) {
 		lock_end(l);
 		return;
 	}
@@ -269,29 +324,18 @@ static void on_locked(struct http_call *call)
 		seen |= slice_eq(in.entries[i].key, l->key);
 	}
 	if (seen) {
-		lock_held(l, in.entries[0].index);
+		l->req->token = in.entries[0].index;
+		if (l->req->at_key) {
+			put_value(l);
+		} else {
+			lock_held(l);
+		}
 		return;
 	}
 	(void)kv_fail(&l->req->err, KV_DENIED,
 		      "consul: the token may not read what stands below it "
 		      "(key_prefix, policy read)");
 	lock_end(l);
-}
-
-static void start_txn(struct lock_call *l, const struct txn_op *first,
-		      void (*done)(struct http_call *call))
-{
-	struct txn_op tree = {.verb = "get-tree", .key = l->dir};
-
-	txn_begin(&l->call.body);
-	if (first != NULL) {
-		txn_add(&l->call.body, first);
-	}
-	txn_add(&l->call.body, &tree);
-	txn_end(&l->call.body);
-	consul_txn_path(l->c, &l->call.path,
-			first != NULL ? CONSUL_WRITE : CONSUL_CONSISTENT);
-	start_call(l, first != NULL, done);
 }
 
 static void lock_memory(struct lock_call *l)
@@ -318,7 +362,8 @@ static void start_lock(struct lock_call *l)
 	memcpy(key, l->dir.p, n);
 	memcpy(key + n, l->session, CONSUL_SESSION);
 	l->key = op.key = slice_of(key, n + CONSUL_SESSION);
-	start_txn(l, &op, on_locked);
+	start_txn(l, &op, &(struct txn_op){.verb = "get-tree", .key = l->dir},
+		  on_locked);
 }
 
 static void on_created(struct http_call *call)
@@ -344,17 +389,51 @@ static void on_created(struct http_call *call)
 	}
 }
 
+static void create_session(struct lock_call *l)
+{
+	l->ttl_ms = consul_create_body(&l->call.body, l->req->ttl_ms, terms);
+	start_session(l, "create", "", on_created);
+}
+
+static bool is_missing(const struct txn_error *e)
+{
+	return e->trouble == TXN_MISSING;
+}
+
+/* A key that a session holds counts as a holder's: it may belong to a broken
+ * lock whose session is about to end. */
+static void on_key_read(struct http_call *call)
+{
+	struct lock_call *l = call->ctx;
+	struct txn_answer in = {0};
+
+	if (check_txn(l, &in, is_missing) != KV_OK) {
+		lock_end(l);
+	} else if (in.n_entries == 0) {
+		create_session(l);
+	} else if (in.entries[0].session.n > 0) {
+		(void)store_lock_taken(l->req, in.entries[0].value);
+		lock_end(l);
+	} else {
+		(void)store_lock_occupied(l->req);
+		lock_end(l);
+	}
+}
+
 static void on_holds_read(struct http_call *call)
 {
 	struct lock_call *l = call->ctx;
 	struct txn_answer in = {0};
 
-	if (check_txn(l, &in) != KV_OK) {
+	if (check_txn(l, &in, NULL) != KV_OK) {
 		lock_end(l);
-		return;
+	} else if (l->req->at_key) {
+		start_txn(l, NULL,
+			  &(struct txn_op){.verb = "get", .key = l->at},
+			  on_key_read);
+	} else {
+		create_session(l);
 	}
-	l->ttl_ms = consul_create_body(&call->body, l->req->ttl_ms, terms);
-	start_session(l, "create", "", on_created);
 }
 
 int consul_lock(struct store *st, struct store_lock_req *req)
@@ -367,8 +446,9 @@ int consul_lock(struct store *st, struct store_lock_req *req)
 		l->dir = dir.p == NULL
 			     ? dir
 			     : consul_stored_dir(l->c, &l->arena, dir);
+		l->at = consul_stored(l->c, &l->arena, req->key);
 	}
-	if (l == NULL || l->dir.p == NULL) {
+	if (l == NULL || l->dir.p == NULL || l->at.p == NULL) {
 		if (l != NULL) {
 			call_drop(l);
 		}
@@ -377,7 +457,8 @@ int consul_lock(struct store *st, struct store_lock_req *req)
 	}
 	req->req.impl = l;
 	l->granting = true;
-	start_txn(l, NULL, on_holds_read);
+	start_txn(l, NULL, &(struct txn_op){.verb = "get-tree", .key = l->dir},
+		  on_holds_read);
 	return KV_OK;
 }
 
@@ -408,7 +489,11 @@ int consul_unlock(struct store *st, struct store_lock_req *req)
 	}
 	set_session(l, req->hold->session);
 	req->req.impl = l;
-	start_release(l, on_unlocked);
+	if (req->hold->at_key) {
+		start_session(l, "destroy/", "{}", on_unlocked);
+	} else {
+		start_release(l, on_unlocked);
+	}
 	return KV_OK;
 }
 
@@ -496,8 +581,13 @@ void consul_lock_close(struct consul *c)
 	for (struct list *i = held->next; i != held; i = i->next) {
 		struct store_hold *h =
 		    kv_container_of(i, struct store_hold, link);
-		struct lock_call *l = call_new(c, NULL, h->record);
+		struct lock_call *l;
 
+		if (h->at_key) {
+			destroy_alone(c, h->session);
+			continue;
+		}
+		l = call_new(c, NULL, h->record);
 		if (l != NULL) {
 			set_session(l, h->session);
 			start_release(l, on_released);

@@ -1,8 +1,8 @@
 /* etcd_lock.c: locks. Each time a lock is taken, a lease is created, and a key
  * that is bound to it:
  *
- *   /app/l                the key that the lock is named after. It is not
- *                         touched
+ *   /app/l                the key that the lock is named after. With at_key,
+ *                         step 3 also creates it, bound to the same lease
  *   /app/l/_lock/<lease>  stands for the held lock. Only a key that is bound to
  *                         the lease in its name counts
  *
@@ -224,6 +224,36 @@ static void lock_held(struct lease_call *c, uint64_t revision)
 	lock_end(c);
 }
 
+/* With at_key: `m` has the key that the lock is named after, if it exists.
+ * False: it does, and the request has ended. A key with a lease counts as a
+ * holder's: it may belong to a broken lock whose lease is about to end. */
+static bool is_absent(struct lease_call *c,
+		      const Etcdserverpb__RangeResponse *m)
+{
+	if (m->n_kvs == 0) {
+		return true;
+	}
+	if (m->kvs[0]->lease != 0) {
+		(void)store_lock_taken(c->req, slice_of(m->kvs[0]->value.data,
+							m->kvs[0]->value.len));
+	} else {
+		(void)store_lock_occupied(c->req);
+	}
+	lock_end(c);
+	return false;
+}
+
+static bool has_ranges(const Etcdserverpb__TxnResponse *m, size_t n)
+{
+	for (size_t i = 0; i < m->n_responses; i++) {
+		if (m->responses[i]->response_case !=
+		    ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE) {
+			return false;
+		}
+	}
+	return m->n_responses == n;
+}
+
 static void start_put(struct lease_call *c);
 
 static void lock_put(struct etcd_call *call)
@@ -240,14 +270,14 @@ static void lock_put(struct etcd_call *call)
 		lock_end(c);
 	} else if (m->succeeded) {
 		lock_held(c, (uint64_t)m->header->revision);
-	} else if (m->n_responses != 1 ||
-		   m->responses[0]->response_case !=
-		       ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE) {
+	} else if (!has_ranges(m, req->at_key ? 2 : 1)) {
 		(void)kv_fail(&req->err, KV_BROKEN,
 			      "etcd: an answer does not match its request");
 		lock_end(c);
 	} else if (is_free(c, m->responses[0]->response_range,
-			   m->header->revision)) {
+			   m->header->revision) &&
+		   (!req->at_key ||
+		    is_absent(c, m->responses[1]->response_range))) {
 		start_put(c);
 	}
 }
@@ -273,40 +303,59 @@ static struct slice hold_key(struct lease_call *c)
 	return slice_of(p, n + strlen(name));
 }
 
+/* One part of the Txn: if no key of a range has changed after a revision, puts
+ * the holder's value at a key. Else reads the range. */
+struct claim {
+	Etcdserverpb__Compare compare;
+	Etcdserverpb__RequestOp op, look;
+	Etcdserverpb__PutRequest put;
+	Etcdserverpb__RangeRequest range;
+};
+
+static void set_claim(struct claim *p, const struct lease_call *c,
+		      struct etcd_range range, int64_t revision,
+		      struct slice key)
+{
+	*p = (struct claim){.compare = ETCDSERVERPB__COMPARE__INIT,
+			    .op = ETCDSERVERPB__REQUEST_OP__INIT,
+			    .look = ETCDSERVERPB__REQUEST_OP__INIT,
+			    .put = ETCDSERVERPB__PUT_REQUEST__INIT,
+			    .range = ETCDSERVERPB__RANGE_REQUEST__INIT};
+	p->compare.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS;
+	p->compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
+	p->compare.target_union_case =
+	    ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
+	p->compare.mod_revision = revision + 1;
+	p->compare.key = p->range.key = etcd_bytes(range.start);
+	p->compare.range_end = p->range.range_end = etcd_bytes(range.end);
+	p->put.key = etcd_bytes(key);
+	p->put.value = etcd_bytes(c->req->value);
+	p->put.lease = c->lease;
+	p->op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
+	p->op.request_put = &p->put;
+	p->look.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+	p->look.request_range = &p->range;
+}
+
 static void start_put(struct lease_call *c)
 {
 	Etcdserverpb__TxnRequest m = ETCDSERVERPB__TXN_REQUEST__INIT;
-	Etcdserverpb__Compare compare = ETCDSERVERPB__COMPARE__INIT;
-	Etcdserverpb__RequestOp op = ETCDSERVERPB__REQUEST_OP__INIT;
-	Etcdserverpb__RequestOp look = ETCDSERVERPB__REQUEST_OP__INIT;
-	Etcdserverpb__PutRequest put = ETCDSERVERPB__PUT_REQUEST__INIT;
-	Etcdserverpb__RangeRequest range = ETCDSERVERPB__RANGE_REQUEST__INIT;
-	Etcdserverpb__Compare *compares = &compare;
-	Etcdserverpb__RequestOp *ops = &op, *looks = &look;
+	struct claim hold, value;
+	Etcdserverpb__Compare *compares[] = {&hold.compare, &value.compare};
+	Etcdserverpb__RequestOp *ops[] = {&hold.op, &value.op};
+	Etcdserverpb__RequestOp *looks[] = {&hold.look, &value.look};
 	struct slice key = hold_key(c);
+	struct slice at = etcd_keys_store(&c->e->keys, &c->arena, c->req->key);
 
-	compare.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS;
-	compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
-	compare.target_union_case =
-	    ETCDSERVERPB__COMPARE__TARGET_UNION_MOD_REVISION;
-	compare.mod_revision = c->seen + 1;
-	compare.key = etcd_bytes(c->dir.start);
-	compare.range_end = etcd_bytes(c->dir.end);
-	put.key = etcd_bytes(key);
-	put.value = etcd_bytes(c->req->value);
-	put.lease = c->lease;
-	op.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_PUT;
-	op.request_put = &put;
-	set_range(c, &range);
-	look.request_case = ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
-	look.request_range = &range;
-	m.n_compare = 1;
-	m.compare = &compares;
-	m.n_success = 1;
-	m.success = &ops;
-	m.n_failure = 1;
-	m.failure = &looks;
-	if (key.p == NULL || !call_start(c, TXN, &m.base, true, lock_put)) {
+	set_claim(&hold, c, c->dir, c->seen, key);
+	/* Only a missing key has the revision 0. */
+	set_claim(&value, c, (struct etcd_range){.start = at}, 0, at);
+	m.n_compare = m.n_success = m.n_failure = c->req->at_key ? 2 : 1;
+	m.compare = compares;
+	m.success = ops;
+	m.failure = looks;
+	if (key.p == NULL || at.p == NULL ||
+	    !call_start(c, TXN, &m.base, true, lock_put)) {
 		lock_memory(c);
 	}
 }

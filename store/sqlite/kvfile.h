@@ -100,7 +100,8 @@ struct kvfile {
 	uint64_t epoch;
 	uint32_t waited_ms;    /* the present wait for another program */
 	atomic_bool *canceled; /* set if the present job is canceled; or NULL */
-	uint64_t now_ms;       /* for a write: the wall time of the request */
+	uint64_t now_ms;       /* the wall time of the request */
+	bool swept; /* see kvfile_begin_swept(); the caller clears it */
 };
 
 /* The state that a transaction sees. */
@@ -177,6 +178,7 @@ int kvfile_do(struct kvfile *f, struct store_op *op,
 struct kvfile_hold {
 	struct slice key;   /* the stored key */
 	struct slice value; /* the holder's text, for others to read */
+	bool at_key;	    /* see store_lock_req */
 	uint64_t token;
 	uint64_t now_ms; /* the wall time */
 	uint32_t ttl_ms;
@@ -189,7 +191,7 @@ struct kvfile_hold {
 };
 
 /* Gets the lock and sets its token. KV_CANNOT_LOCK, without a text: another
- * holder has it. */
+ * holder has it. KV_KEY_EXISTS, likewise: see store_lock_occupied(). */
 int kvfile_lock(struct kvfile *f, struct kvfile_hold *hold,
 		struct kv_err *err) KV_MUSTCHECK;
 /* Prolongs the lock by ttl_ms. KV_CANNOT_LOCK: it is not held any more. */
@@ -205,6 +207,15 @@ int kvfile_unlock(struct kvfile *f, const struct kvfile_hold *hold,
 /* Like kvfile_check(), but inside a transaction that the caller has started. */
 int kvfile_holds(struct kvfile *f, const struct kvfile_hold *hold,
 		 struct kv_err *err) KV_MUSTCHECK;
+
+/* Like kvfile_begin(), but first deletes the values of locks with at_key that
+ * are over at f->now_ms, and then sets f->swept. */
+int kvfile_begin_swept(struct kvfile *f, enum kvfile_mode mode,
+		       struct kvfile_head *head,
+		       struct kv_err *err) KV_MUSTCHECK;
+
+/* Only deletes these values. Errors are ignored: the next call tries again. */
+void kvfile_sweep(struct kvfile *f);
 
 /* How far a watch has read. kvfile_read.c explains the units. */
 struct kvfile_cursor {

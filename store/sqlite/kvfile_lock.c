@@ -1,6 +1,6 @@
 /* kvfile_lock.c: locks. A held lock is a row in the table kv_hold, with its
  * holder, its token and the time when it ends. The key that the lock is named
- * after is not touched.
+ * after is not touched, except with at_key.
  *
  *   lock    if there is no row, or its time is over, writes a row with a larger
  *           token
@@ -19,6 +19,11 @@
  * Files may contain locks of an older form: a row in the table kv_lock, and the
  * key itself, whose revision is the token. They are respected until their time
  * is over, and then removed.
+ *
+ * The value of a lock with at_key is recorded in that form too, with the time
+ * 0. So the next holder removes it, whatever its version. As there is no server
+ * that notices a dead holder, readers and writers also remove it once its row
+ * in kv_hold is over.
  */
 #include "store/sqlite/kvfile.h"
 
@@ -30,6 +35,15 @@
 	"CREATE TABLE IF NOT EXISTS kv_hold("                     \
 	"key BLOB NOT NULL PRIMARY KEY, token INTEGER NOT NULL, " \
 	"until_ms INTEGER NOT NULL, holder BLOB NOT NULL) WITHOUT ROWID"
+
+#define VALUES_TABLE                          \
+	"CREATE TABLE IF NOT EXISTS kv_lock(" \
+	"key BLOB NOT NULL PRIMARY KEY, "     \
+	"token INTEGER NOT NULL, until_ms INTEGER NOT NULL) WITHOUT ROWID"
+/* The rows of kv_lock that at_key has made, and whose lock is over at ?2. */
+#define ORPHANS                                                           \
+	"FROM kv_lock AS o WHERE o.until_ms = 0 AND NOT EXISTS(SELECT 1 " \
+	"FROM kv_hold h WHERE h.key = o.key AND h.until_ms > ?2)"
 
 /* Runs a statement with up to three parameters: a key and two numbers. *out is
  * the first column of the first row, or 0. *rows is 1 if there is a row, or the
@@ -238,6 +252,32 @@ static int clear_old(struct kvfile *f, struct slice key)
 	return rc;
 }
 
+/* For at_key: creates the key. KV_KEY_EXISTS, without a text: it exists. */
+static int put_value(struct kvfile *f, const struct kvfile_hold *hold,
+		     struct kv_err *err)
+{
+	struct store_op op = {.kind = STORE_OP_PUT, .value = hold->value};
+	int64_t ignored;
+	int rows;
+	int rc = run_sql(f, "SELECT 1 FROM kv k WHERE " KVFILE_BYTES " = ?1",
+			 hold->key, 0, 0, &ignored, &rows);
+
+	if (rows > 0) {
+		return KV_KEY_EXISTS;
+	}
+	if (rc == SQLITE_OK) {
+		rc = run_sql(f, VALUES_TABLE, hold->key, 0, 0, &ignored, &rows);
+	}
+	if (rc == SQLITE_OK) {
+		rc = kvfile_do(f, &op, hold->key);
+	}
+	if (rc == SQLITE_OK) {
+		rc = run_sql(f, "INSERT INTO kv_lock VALUES(?1, ?2, 0)",
+			     hold->key, (int64_t)op.index, 0, &ignored, &rows);
+	}
+	return rc == SQLITE_OK ? KV_OK : fail_locking(f, rc, err);
+}
+
 static int put_row(struct kvfile *f, struct slice key, uint64_t token,
 		   uint64_t until_ms, struct slice holder)
 {
@@ -313,6 +353,9 @@ int kvfile_lock(struct kvfile *f, struct kvfile_hold *hold, struct kv_err *err)
 		rc = take_lock(f, hold, head.index);
 		rv = rc == SQLITE_OK ? KV_OK : fail_locking(f, rc, err);
 	}
+	if (rv == KV_OK && hold->at_key) {
+		rv = put_value(f, hold, err);
+	}
 	return end_transaction(f, rv, err);
 }
 
@@ -360,10 +403,67 @@ int kvfile_unlock(struct kvfile *f, const struct kvfile_hold *hold,
 		    f, "DELETE FROM kv_hold WHERE key = ?1 AND token = ?2",
 		    hold->key, (int64_t)hold->token, 0, &ignored, &rows);
 	}
+	if (rc == SQLITE_OK && rows > 0) {
+		rc = clear_old(f, hold->key);
+	}
 	if (rc != SQLITE_OK) {
 		rv = fail_locking(f, rc, err);
 	} else if (rows == 0) {
 		rv = is_over(hold, KV_KEY_NOT_FOUND, err);
 	}
 	return end_transaction(f, rv, err);
+}
+
+/* ---- values that have outlived their lock -------------------------------- */
+
+/* Looks at the cached schema first, so other files pay next to nothing. */
+static bool has_orphans(struct kvfile *f)
+{
+	int64_t ignored;
+	int rows = 0;
+
+	return sqlite3_table_column_metadata(f->h, "main", "kv_lock", NULL,
+					     NULL, NULL, NULL, NULL,
+					     NULL) == SQLITE_OK &&
+	       run_sql(f, "SELECT 1 " ORPHANS, slice_of(NULL, 0),
+		       (int64_t)f->now_ms, 0, &ignored, &rows) == SQLITE_OK &&
+	       rows > 0;
+}
+
+void kvfile_sweep(struct kvfile *f)
+{
+	static const char *const sql[] = {
+	    "DELETE FROM kv AS k WHERE " KVFILE_BYTES " IN (SELECT key FROM "
+	    "kv_log WHERE (key, revision) IN (SELECT key, token " ORPHANS "))",
+	    "DELETE " ORPHANS};
+	struct kvfile_head head;
+	struct kv_err err = {0};
+	int64_t ignored;
+	int rows, rc = SQLITE_OK;
+
+	if (!has_orphans(f) ||
+	    kvfile_begin(f, KVFILE_WRITE, &head, &err) != KV_OK) {
+		return;
+	}
+	for (size_t i = 0; i < KV_COUNT(sql) && rc == SQLITE_OK; i++) {
+		rc = run_sql(f, sql[i], slice_of(NULL, 0), (int64_t)f->now_ms,
+			     0, &ignored, &rows);
+	}
+	if (end_transaction(f, rc == SQLITE_OK ? KV_OK : KV_BROKEN, &err) ==
+	    KV_OK) {
+		f->swept = true;
+	}
+}
+
+int kvfile_begin_swept(struct kvfile *f, enum kvfile_mode mode,
+		       struct kvfile_head *head, struct kv_err *err)
+{
+	int rv = kvfile_begin(f, mode, head, err);
+
+	if (rv != KV_OK || !has_orphans(f)) {
+		return rv;
+	}
+	kvfile_end(f);
+	kvfile_sweep(f);
+	return kvfile_begin(f, mode, head, err);
 }

@@ -309,7 +309,7 @@ int kvfile_scan(struct kvfile *f, const struct store *st,
 	if (page == NULL) {
 		return no_memory(&req->err);
 	}
-	rv = kvfile_begin(f, KVFILE_READ, &head, &req->err);
+	rv = kvfile_begin_swept(f, KVFILE_READ, &head, &req->err);
 	if (rv != KV_OK) {
 		goto err_begin;
 	}

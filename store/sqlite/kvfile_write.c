@@ -220,7 +220,7 @@ int kvfile_write(struct kvfile *f, const struct store *st,
 {
 	struct kvfile_head head;
 	uint64_t index;
-	int rv = kvfile_begin(f, KVFILE_WRITE, &head, &req->err);
+	int rv = kvfile_begin_swept(f, KVFILE_WRITE, &head, &req->err);
 
 	if (rv != KV_OK) {
 		goto err_all;

@@ -87,6 +87,7 @@ static void work_scan(struct worker_job *work)
 	    kv_container_of(job->req, struct store_scan, req);
 
 	b->file.canceled = &job->canceled;
+	b->file.now_ms = job->now_ms;
 	(void)!kvfile_scan(&b->file, b->store, req);
 	b->file.canceled = NULL;
 }
@@ -389,7 +390,14 @@ static void work_file_check(struct worker_job *job)
 
 	b->changed = false;
 	kv_err_clear(&b->file_check_err);
-	(void)!kvfile_check_changed(&b->file, &b->changed, &b->file_check_err);
+	b->file.now_ms = b->file_check_ms;
+	if (kvfile_check_changed(&b->file, &b->changed, &b->file_check_err) ==
+	    KV_OK) {
+		/* Watches must see the value of a dead lock holder go. */
+		kvfile_sweep(&b->file);
+	}
+	b->changed |= b->file.swept;
+	b->file.swept = false;
 }
 
 /* If the check has failed, all watches read the file, and so get the error. */
@@ -408,6 +416,7 @@ static void start_file_check(struct notice *n)
 {
 	struct backend *b = kv_container_of(n, struct backend, notice);
 
+	b->file_check_ms = sched_wall(b->store->sched);
 	b->file_check.work = work_file_check;
 	b->file_check.done = done_file_check;
 	worker_submit(b->worker, &b->file_check);

@@ -25,6 +25,7 @@ struct backend {
 
 	/* The job that checks whether the file has changed, and its result. */
 	struct worker_job file_check;
+	uint64_t file_check_ms; /* the wall time when it was submitted */
 	bool changed;
 	struct kv_err file_check_err;
 

@@ -142,12 +142,15 @@ static void done_lock(struct worker_job *work)
 
 	if (job->err.status == KV_OK) {
 		req->token = job->hold.token;
+		sqlite_wake_all(job->backend); /* at_key writes a key */
 		if (store_lock_add(job->backend->store, req, NULL, req->ttl_ms,
 				   job->sent_ms) == NULL) {
 			/* The lock stays in the file until its time is over. */
 			(void)kv_fail(&req->err, KV_NO_MEMORY,
 				      "no memory for a lock");
 		}
+	} else if (job->err.status == KV_KEY_EXISTS) {
+		(void)store_lock_occupied(req);
 	} else if (job->err.status != KV_CANNOT_LOCK) {
 		req->err = job->err;
 	} else if (atomic_load(&job->canceled)) {
@@ -172,6 +175,7 @@ int sqlite_lock(struct store *st, struct store_lock_req *req)
 	job = lock_job_new(st, req->key, 0, req->ttl_ms);
 	if (job != NULL) {
 		job->hold.value = req->value;
+		job->hold.at_key = req->at_key;
 		job->again.fire = again_fire;
 		req->req.impl = job;
 	}
@@ -203,13 +207,14 @@ static void work_unlock(struct worker_job *work)
 	(void)!kvfile_unlock(&job->backend->file, &job->hold, &job->err);
 }
 
-/* Wakes those who wait for a lock, as kvfile_check_changed() does not notice
- * the writes of our own connection. */
+/* Wakes watches and those who wait for a lock, as kvfile_check_changed() does
+ * not notice the writes of our own connection. */
 static void done_unlock(struct worker_job *work)
 {
 	struct lock_job *job = lock_job_of(work);
 	struct store_lock_req *req = job->req;
 
+	sqlite_wake_all(job->backend);
 	sqlite_wake_lockers(job->backend);
 	if (req != NULL) {
 		req->err = job->err;

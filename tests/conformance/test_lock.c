@@ -322,6 +322,175 @@ static void a_write_relies_on_the_hold(void **state)
 	expect_stored(w, S("/data"), S("5"));
 }
 
+/* ---- the value at the key ------------------------------------------------ */
+
+static struct call *start_at_key(struct world *w, struct store *st,
+				 const char *value, bool try_only,
+				 uint32_t ttl_ms)
+{
+	struct call *c = call_new(w, st, CALL_LOCK);
+
+	c->u.lock.key = S("/l");
+	c->u.lock.value = S(value);
+	c->u.lock.at_key = true;
+	c->u.lock.try_only = try_only;
+	c->u.lock.ttl_ms = ttl_ms;
+	call_begin(c);
+	call_submitted(c, store_lock(st, &c->u.lock));
+	return c;
+}
+
+static struct call *try_at_key(struct world *w, struct store *st,
+			       const char *value, int want)
+{
+	struct call *c = start_at_key(w, st, value, true, 60000);
+
+	call_wait(c);
+	expect_status(c, want);
+	return c;
+}
+
+static void expect_nothing_left(struct world *w)
+{
+	struct call *c = do_scan(w, w->st, store_scan, NOTHING, NOTHING, 0);
+
+	expect_status(c, KV_OK);
+	assert_int_equal(c->u.scan.page->n, 0);
+}
+
+static void the_value_goes_with_the_lock(void **state)
+{
+	struct world *w = *state;
+	struct store *other;
+	struct tail *t;
+
+	need_locks(w);
+	other = world_open(w, w->prefix);
+	/* A tail ignores deletes of keys that the test has never written. */
+	(void)put_ok(w, "/l", "");
+	(void)delete_ok(w, "/l");
+	t = tail_open_key(w, other, S("/l"), 0);
+	tail_init(t);
+	for (size_t i = 0; i < 2; i++) {
+		struct call *c = try_at_key(w, other, "bar", KV_OK);
+
+		expect_stored(w, S("/l"), S("bar"));
+		tail_count(t, 2 * i + 1);
+		expect_status(do_unlock(w, other, c), KV_OK);
+		expect_nothing_left(w);
+		tail_count(t, 2 * i + 2);
+		assert_int_equal(tail_last(t, S("/l"))->action, STORE_DELETE);
+	}
+	tail_close(t);
+	(void)try_at_key(w, other, "bar", KV_OK);
+	world_close(w, other);
+	expect_nothing_left(w);
+}
+
+/* The holders take turns: with at_key, with it again, without, and with it. */
+static void only_the_holder_shows_its_value(void **state)
+{
+	static const char *const values[] = {"a", "b", NULL, "c"};
+	struct world *w = *state;
+	struct store *st[2];
+	struct call *held;
+
+	need_locks(w);
+	st[0] = w->st;
+	st[1] = world_open(w, w->prefix);
+	held = try_at_key(w, st[0], values[0], KV_OK);
+	for (size_t i = 1; i < KV_COUNT(values); i++) {
+		struct store *to = st[i % 2], *from = st[1 - i % 2];
+		struct call *next;
+
+		(void)try_at_key(w, to, "refused", KV_CANNOT_LOCK);
+		expect_status(do_lock(w, to, "/l", true), KV_CANNOT_LOCK);
+		next = values[i] == NULL
+			   ? start_lock(w, to, S("/l"), false)
+			   : start_at_key(w, to, values[i], false, 60000);
+		assert_false(call_wait_ms(next, 200));
+		if (values[i - 1] == NULL) {
+			expect_missing(w, S("/l"));
+		} else {
+			expect_stored(w, S("/l"), S(values[i - 1]));
+		}
+		assert_int_equal(fenced(w, w->st, held, "1"), KV_OK);
+		expect_status(do_unlock(w, from, held), KV_OK);
+		call_wait(next);
+		expect_status(next, KV_OK);
+		assert_true(next->u.lock.token > held->u.lock.token);
+		assert_int_equal(fenced(w, w->st, held, "2"), KV_CANNOT_LOCK);
+		held = next;
+	}
+	expect_stored(w, S("/l"), S("c"));
+}
+
+static void the_value_replaces_no_data(void **state)
+{
+	struct world *w = *state;
+	struct call *c;
+	bool tree;
+
+	need_locks(w);
+	tree = store_capabilities(w->st)->hierarchical;
+	(void)put_ok(w, "/l", "data");
+	(void)try_at_key(w, w->st, "bar", KV_KEY_EXISTS);
+	c = start_at_key(w, w->st, "bar", false, 60000);
+	call_wait(c);
+	expect_status(c, KV_KEY_EXISTS);
+	expect_stored(w, S("/l"), S("data"));
+	c = do_lock(w, w->st, "/l", true);
+	expect_status(c, KV_OK);
+	expect_status(do_unlock(w, w->st, c), KV_OK);
+	(void)put_ok(w, "/l", "");
+	(void)try_at_key(w, w->st, "bar", KV_KEY_EXISTS);
+	(void)delete_ok(w, "/l");
+
+	(void)put_ok(w, "/l/child", "data");
+	c = try_at_key(w, w->st, "bar", tree ? KV_KEY_EXISTS : KV_OK);
+	if (!tree) {
+		expect_status(do_unlock(w, w->st, c), KV_OK);
+	}
+	expect_stored(w, S("/l/child"), S("data"));
+	expect_missing(w, S("/l"));
+}
+
+/* Somebody deletes the value, and stores data there. */
+static void an_unlock_deletes_only_its_value(void **state)
+{
+	struct world *w = *state;
+	struct call *c;
+
+	need_locks(w);
+	c = try_at_key(w, w->st, "bar", KV_OK);
+	(void)delete_ok(w, "/l");
+	(void)put_ok(w, "/l", "data");
+	expect_one_of(do_unlock(w, w->st, c), KV_OK, KV_KEY_NOT_FOUND);
+	expect_stored(w, S("/l"), S("data"));
+}
+
+static void a_broken_lock_passes_the_key_on(void **state)
+{
+	struct world *w = *state;
+	struct store *other;
+	struct call *a, *b;
+	char key[80];
+
+	need_locks(w);
+	need(w->be->harm != NULL && !store_capabilities(w->st)->hierarchical,
+	     "lock beside its value");
+	other = world_open(w, w->prefix);
+	a = try_at_key(w, other, "old", KV_OK);
+	(void)snprintf(key, sizeof key, "%s/l", w->prefix);
+	(void)w->be->harm(w->env, w->serial, key, HARM_DELETE);
+	b = start_at_key(w, w->st, "new", false, 60000);
+	call_wait(b);
+	expect_status(b, KV_OK);
+	expect_one_of(do_unlock(w, other, a), KV_OK, KV_KEY_NOT_FOUND);
+	world_close(w, other);
+	expect_stored(w, S("/l"), S("new"));
+}
+
 /* ---- accidents ----------------------------------------------------------- */
 
 /* A renewal would find it, too, but comes later than the test waits. */
@@ -493,10 +662,11 @@ static void neighbour_end(struct neighbour *n)
 	assert_int_equal(uv_loop_close(&n->loop), 0);
 }
 
+/* The next holder has at_key, and must get past what the first has left. */
 static void who_was_paused_cannot_write(void **state)
 {
 	struct world *w = *state;
-	struct neighbour n = {0};
+	struct neighbour n = {.req = {.at_key = true, .value = S("next")}};
 	struct call *a, *put;
 
 	need_locks(w);
@@ -517,6 +687,7 @@ static void who_was_paused_cannot_write(void **state)
 	assert_true(world_run_until(w, &a->lost, 20000));
 	assert_int_equal(a->lost, 1);
 	expect_status(do_unlock(w, w->st, a), KV_KEY_NOT_FOUND);
+	expect_stored(w, S("/l"), S("next"));
 	neighbour_end(&n);
 }
 
@@ -535,6 +706,11 @@ int group_lock(void)
 	    suite_test(a_hold_is_renewed),
 	    suite_test(a_write_relies_on_the_hold),
 	    suite_test(a_loose_write_relies_on_the_hold),
+	    suite_test(the_value_goes_with_the_lock),
+	    suite_test(only_the_holder_shows_its_value),
+	    suite_test(the_value_replaces_no_data),
+	    suite_test(an_unlock_deletes_only_its_value),
+	    suite_test(a_broken_lock_passes_the_key_on),
 	    suite_test(whoever_loses_it_is_told_soon),
 	    suite_test(who_was_paused_cannot_write),
 	    /* The last one: another store stands there then. */

@@ -39,6 +39,31 @@ lock_stands_beside_its_key() {
 	code 0 store delete "$uri" /lock
 }
 
+key_is_missing() {
+	"$KVMIRROR" store get "$@" >/dev/null 2>&1
+	[ $? = 1 ]
+}
+
+# lock_at_its_key NAME URI
+lock_at_its_key() {
+	local uri=$2
+
+	note "$1: --at-key shows the holder at the key, and replaces no data"
+	code 0 store put "$uri" /lock data
+	code 1 store lock "$uri" /lock --at-key -- true
+	error_has "the key holds data"
+	code 0 store delete "$uri" /lock
+	code 0 store lock "$uri" /lock --at-key -- "$KVMIRROR" store get "$uri" /lock
+	grep -q "^$(hostname) [0-9]" out || fail "$1: at the key: $(cat out)"
+	code 1 store get "$uri" /lock
+
+	note "$1: the value goes when its holder dies, although nobody takes the lock"
+	holder "$1-holder" "$uri" --at-key --ttl 2
+	proc_kill "$1-holder"
+	await 60 key_is_missing "$uri" /lock
+	code 0 store lock "$uri" /lock --at-key -- true
+}
+
 # lock_wait_is_bounded NAME URI: another holds it, and who waits says who.
 lock_wait_is_bounded() {
 	note "$1: --timeout bounds the wait"

@@ -66,6 +66,7 @@ locks() {
 	code 0 store lock "$uri" /lock -- test -e ended
 
 	lock_stands_beside_its_key "$1" "$uri"
+	lock_at_its_key "$1" "$uri"
 	lock_wait_is_bounded "$1" "$uri"
 }
 
@@ -213,6 +214,7 @@ locks zk "$(zk_uri z /app)"
 
 note "zk: nothing is left of a lock, nor of the znodes that were made for it"
 code 0 store lock "$(zk_uri z /app)" /deep/er/lock -- true
+code 0 store lock "$(zk_uri z /app)" /deep/est/lock --at-key -- true
 equal "below /app" "" "$(zk_do z <<<'dump /app')"
 equal "/app/deep" "" "$(zk_do z <<<'stat /app/deep')"
 

@@ -28,6 +28,7 @@ proc_wait holder || fail "the holder ended with $?"
 proc_wait waiter || fail "the waiter ended with $?"
 
 lock_stands_beside_its_key consul "$uri"
+lock_at_its_key consul "$uri"
 lock_wait_is_bounded consul "$uri"
 lock_broken_by_hand consul "$uri" \
 	consul_call c DELETE '/v1/kv/app/lock/?recurse'

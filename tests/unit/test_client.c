@@ -155,6 +155,7 @@ static void a_lock_has_one_holder(void **state)
 	struct world *w = *state;
 	struct kv_client *other;
 	struct kv_lock *a, *b;
+	struct kv_entry e;
 
 	assert_int_equal(kv_open(w->uri, &other, &w->err), KV_OK);
 	assert_int_equal(kv_lock(w->c, "/l", 0, &a, &w->err), KV_OK);
@@ -175,6 +176,14 @@ static void a_lock_has_one_holder(void **state)
 	assert_int_equal(kv_unlock(b, &w->err), KV_OK);
 	assert_int_equal(kv_lock(other, "/l", KV_FOREVER, &b, &w->err), KV_OK);
 	assert_int_equal(kv_unlock(b, NULL), KV_OK);
+
+	assert_int_equal(kv_lock_at_key(other, "/l", "me", 2, 0, &b, &w->err),
+			 KV_OK);
+	assert_int_equal(kv_get(w->c, "/l", &e, &w->err), KV_OK);
+	assert_string_equal(e.value, "me");
+	kv_entry_free(&e);
+	assert_int_equal(kv_unlock(b, NULL), KV_OK);
+	assert_int_equal(kv_get(w->c, "/l", &e, &w->err), KV_KEY_NOT_FOUND);
 	kv_close(other);
 }
 

@@ -135,6 +135,54 @@ static void a_lock_of_the_older_form(void **state)
 	world_tear_down(&w);
 }
 
+static void batch_came(struct store_next *req)
+{
+	*(bool *)req->data = true;
+}
+
+/* What a holder with at_key leaves when it dies: only a watch is there to see
+ * it. A key that somebody has overwritten since is data. */
+static void the_value_of_a_dead_holder(void **state)
+{
+	struct world w;
+	struct store_watch_params p = {0};
+	struct store_watch *watch;
+	bool deleted = false;
+	sqlite3 *h;
+
+	(void)state;
+	world_set_up(&w);
+	world_open(&w, "");
+	(void)try_lock(&w);
+	(void)world_put(&w, "/l", "host 1");
+	(void)world_put(&w, "/m", "host 1");
+	h = plain_open(w.path);
+	p.after = (uint64_t)plain_int(h, "SELECT max(revision) FROM kv_log");
+	plain_exec(h, "CREATE TABLE kv_lock AS SELECT key, revision AS token, "
+		      "0 AS until_ms FROM kv_log;"
+		      "UPDATE kv SET value = 'data' WHERE key = '/m'");
+	watch = store_watch_open(w.st, &p);
+	while (!deleted) {
+		bool done = false;
+		struct store_next next = {.cb = batch_came, .data = &done};
+
+		assert_int_equal(store_watch_next(watch, &next), KV_OK);
+		test_loop_until(&w.loop, &done);
+		assert_int_equal(next.err.status, KV_OK);
+		for (size_t i = 0; i < next.batch->n; i++) {
+			deleted |=
+			    next.batch->changes[i].action == STORE_DELETE;
+		}
+		store_batch_free(next.batch);
+	}
+	store_watch_close(watch);
+	assert_int_equal(plain_int(h, "SELECT count(*) FROM kv"), 1);
+	assert_int_equal(plain_int(h, "SELECT value = 'data' FROM kv"), 1);
+	assert_int_equal(plain_int(h, "SELECT count(*) FROM kv_lock"), 0);
+	assert_int_equal(sqlite3_close(h), SQLITE_OK);
+	world_tear_down(&w);
+}
+
 /* Also with a clock that is set back, and with an older copy of the file. */
 static void tokens_always_grow(void **state)
 {
@@ -164,6 +212,7 @@ int main(void)
 	    cmocka_unit_test(got_while_closing),
 	    cmocka_unit_test(canceled_while_the_file_is_busy),
 	    cmocka_unit_test(a_lock_of_the_older_form),
+	    cmocka_unit_test(the_value_of_a_dead_holder),
 	    cmocka_unit_test(tokens_always_grow),
 	};
 

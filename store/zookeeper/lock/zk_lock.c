@@ -1,5 +1,6 @@
 /* zk_lock.c: locks. A lock is an ephemeral sequential znode below the key, the
  * contender. It belongs to a ZooKeeper session that only this lock uses.
+ * With at_key, the key itself takes the contender's place (zk_contender.h).
  *
  *   lock    TAKING --the lowest--> OURS     taken by another one (try_only),
  *             |                     |       canceled, refused: RELEASING, then
@@ -377,7 +378,7 @@ static struct zk_locking *locking_new(struct zk *zk, struct slice key)
 		goto no_memory;
 	}
 	depth = zk_lock_depth(k);
-	k->cap_calls = depth + 2;
+	k->cap_calls = depth + 3;
 	k->calls = kv_calloc(k->cap_calls, sizeof *k->calls);
 	k->versions = arena_alloc(&k->arena, depth * sizeof *k->versions);
 	if (k->calls == NULL || k->versions == NULL) {
@@ -409,6 +410,7 @@ int zk_lock(struct store *st, struct store_lock_req *req)
 			       "zookeeper: no memory for a lock");
 	}
 	k->req = req;
+	k->at_key = req->at_key;
 	req->req.impl = k;
 	zk_lasting_session_init(&k->session, zk->session, &session_events, k);
 	k->session.session_ms = req->ttl_ms;

@@ -52,7 +52,9 @@ struct zk_locking {
 	enum zk_lock_stage stage;
 	struct zk_lasting_session session;
 	struct arena arena;
-	struct slice parent; /* path of the lock's key */
+	struct slice parent;  /* path of the lock's key */
+	bool at_key;	      /* the key is our znode, and `mine` stays empty */
+	struct slice witness; /* with at_key, once the key is ours: its path */
 	char stem[ZK_CONTENDER_STEM + 1];
 	char mine[ZK_CONTENDER_MAX];   /* our contender; "": not known */
 	char before[ZK_CONTENDER_MAX]; /* the one that we wait for; "": none */
@@ -111,7 +113,7 @@ void zk_lock_add_read(struct zk_locking *k, enum zk_op op, struct slice path,
 void zk_lock_send(struct zk_locking *k);
 /* Cancels the round: answered() is not called. */
 void zk_lock_forget(struct zk_locking *k);
-/* The path of a contender, in scratch. */
+/* The path of a contender, in scratch; for an empty name, the lock's key. */
 struct slice zk_lock_path(struct zk_locking *k, struct slice name);
 /* The first `n` segments of the path of the lock's key. */
 struct slice zk_lock_ancestor(const struct zk_locking *k, size_t n);
@@ -120,6 +122,8 @@ size_t zk_lock_depth(const struct zk_locking *k);
 /* Finds contenders among the names in the answer to calls[i]. */
 void zk_lock_contenders(const struct zk_locking *k, size_t i,
 			struct zk_contenders *out);
+/* Does this answer show an ephemeral znode of the lock's session? */
+bool zk_lock_owns(const struct zk_locking *k, const struct zk_lock_call *c);
 /* Copies the name of a contender. */
 void zk_lock_copy_name(char to[ZK_CONTENDER_MAX], struct slice name);
 

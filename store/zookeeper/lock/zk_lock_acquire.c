@@ -8,6 +8,10 @@
  *           `-- else set a watch on that one alone, so that its delete wakes
  *               nobody but us; then read again
  *
+ * With at_key, the request waits until the queue is empty, and then creates the
+ * key itself as an ephemeral znode. While that exists, the server refuses
+ * contenders, and all other requests watch the key.
+ *
  * A znode with the name of a contender that is not ephemeral is no real
  * contender. Mirrors of a tree with locks contain such copies. They are
  * skipped.
@@ -83,14 +87,16 @@ static void read_holder(struct zk_locking *k)
 static void put_contender(struct zk_locking *k, struct jute_out *o)
 {
 	struct zk_create c = {
-	    .path = zk_lock_path(k, slice_str(k->stem)),
+	    .path = k->at_key ? k->parent : zk_lock_path(k, slice_str(k->stem)),
 	    .data = k->req->value,
-	    .mode = ZK_EPHEMERAL_SEQUENTIAL,
+	    .mode = k->at_key ? ZK_EPHEMERAL : ZK_EPHEMERAL_SEQUENTIAL,
 	};
 
 	zk_put_create(o, &c);
 	k->sent = true;
 }
+
+static void read_key(struct zk_locking *k);
 
 static void contender_created(struct zk_locking *k)
 {
@@ -103,6 +109,11 @@ static void contender_created(struct zk_locking *k)
 		if (once_more(k)) {
 			zk_lock_read_queue(k);
 		}
+	} else if (error == ZK_NO_CHILDREN_FOR_EPHEMERALS &&
+		   k->tries < ZK_LOCK_TRIES / 2) {
+		/* A holder with at_key. If the key never shows one, a znode
+		 * above it is ephemeral, and the error is reported. */
+		read_key(k);
 	} else {
 		zk_lock_fail(k, error, k->parent);
 	}
@@ -132,7 +143,7 @@ static void parents_read(struct zk_locking *k)
 	}
 	zk_lock_begin(k, contender_created);
 	o = zk_lock_add(k, ZK_OP_MULTI);
-	for (i = first; i < depth; i++) {
+	for (i = first; i < (k->at_key ? depth - 1 : depth); i++) {
 		zk_put_multi_op(o, ZK_OP_CREATE);
 		zk_put_create(
 		    o, &(struct zk_create){.path = zk_lock_ancestor(k, i + 1),
@@ -185,6 +196,13 @@ static void confirm(struct zk_locking *k)
 	zk_lock_send(k);
 }
 
+static void start_waiting(struct zk_locking *k)
+{
+	k->waiting = true;
+	k->tries = 0;
+	sched_timer_stop(&k->deadline);
+}
+
 static void before_watched(struct zk_locking *k)
 {
 	const struct zk_lock_call *c = &k->calls[0];
@@ -194,9 +212,7 @@ static void before_watched(struct zk_locking *k)
 	} else if (c->error != ZK_OK) {
 		zk_lock_fail(k, c->error, k->parent);
 	} else if (is_somebody(k, &c->stat)) {
-		k->waiting = true;
-		k->tries = 0;
-		sched_timer_stop(&k->deadline);
+		start_waiting(k);
 	}
 }
 
@@ -213,7 +229,8 @@ static void extra_deleted(struct zk_locking *k)
 {
 	int error = k->calls[0].error;
 
-	if (error != ZK_OK && error != ZK_NO_NODE) {
+	if (error != ZK_OK && error != ZK_NO_NODE && error != ZK_NOT_EMPTY &&
+	    error != ZK_BAD_VERSION) {
 		zk_lock_fail(k, error, k->parent);
 	} else if (once_more(k)) {
 		zk_lock_read_queue(k);
@@ -230,6 +247,86 @@ static void delete_extra(struct zk_locking *k, struct slice name)
 		      zk_lock_path(k, slice_str(extra)), ZK_ANY_VERSION);
 	zk_lock_send(k);
 }
+
+/* ---- the key itself, for at_key ------------------------------------------ */
+
+static void refuse_occupied(struct zk_locking *k)
+{
+	(void)store_lock_occupied(k->req);
+	k->result = k->req->err;
+	zk_lock_refuse(k);
+}
+
+static void witness_created(struct zk_locking *k)
+{
+	int error = k->calls[0].error;
+
+	if (error == ZK_OK || error == ZK_NODE_EXISTS) {
+		zk_lock_acquired(k);
+	} else {
+		zk_lock_fail(k, error, k->witness);
+	}
+}
+
+static void create_witness(struct zk_locking *k, uint64_t token)
+{
+	k->token = token;
+	k->witness = zk_contender_witness(&k->arena, k->parent, token);
+	if (k->witness.p == NULL) {
+		(void)kv_fail(&k->result, KV_NO_MEMORY,
+			      "zookeeper: no memory for a lock");
+		zk_lock_refuse(k);
+		return;
+	}
+	zk_lock_begin(k, witness_created);
+	zk_put_create(
+	    zk_lock_add(k, ZK_OP_CREATE),
+	    &(struct zk_create){.path = k->witness, .mode = ZK_EPHEMERAL});
+	zk_lock_send(k);
+}
+
+static void key_read(struct zk_locking *k)
+{
+	const struct zk_lock_call *c = &k->calls[0];
+	struct zk_stat stat = c->stat;
+	bool held = stat.ephemeral_owner != 0;
+
+	if (c->error != ZK_OK && c->error != ZK_NO_NODE) {
+		zk_lock_fail(k, c->error, k->parent);
+	} else if (zk_lock_owns(k, c)) {
+		create_witness(k, (uint64_t)stat.czxid);
+	} else if (held && k->req->try_only) {
+		(void)store_lock_taken(k->req, c->data);
+		k->result = k->req->err;
+		zk_lock_refuse(k);
+	} else if (held && !k->fired) {
+		k->sent = false; /* no znode of ours can exist */
+		start_waiting(k);
+	} else if (held || c->error == ZK_NO_NODE || !k->at_key ||
+		   stat.num_children > 0) {
+		if (once_more(k)) {
+			zk_lock_read_queue(k);
+		}
+	} else if (c->null && stat.cversion != 0) {
+		/* The parent of a contender whose session has expired. */
+		zk_lock_begin(k, extra_deleted);
+		zk_put_delete(zk_lock_add(k, ZK_OP_DELETE), k->parent,
+			      stat.version);
+		zk_lock_send(k);
+	} else {
+		refuse_occupied(k);
+	}
+}
+
+static void read_key(struct zk_locking *k)
+{
+	k->fired = false;
+	zk_lock_begin(k, key_read);
+	zk_lock_add_read(k, ZK_OP_GET_DATA, k->parent, true);
+	zk_lock_send(k);
+}
+
+/* ---- the queue ----------------------------------------------------------- */
 
 static void queue_read(struct zk_locking *k)
 {
@@ -255,10 +352,14 @@ static void queue_read(struct zk_locking *k)
 		read_holder(k);
 	} else if (found.mine.n == 0 && error == ZK_NO_NODE) {
 		create_with_parents(k);
-	} else if (found.mine.n == 0) {
+	} else if (found.mine.n == 0 && !k->at_key) {
 		create_contender(k);
 	} else if (found.before.n > 0) {
 		watch_before(k);
+	} else if (k->at_key && k->calls[QUEUE_CHILDREN].n_names > 0) {
+		refuse_occupied(k);
+	} else if (k->at_key) {
+		read_key(k);
 	} else {
 		confirm(k);
 	}

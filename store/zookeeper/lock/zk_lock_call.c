@@ -204,8 +204,12 @@ void zk_lock_send(struct zk_locking *k)
 struct slice zk_lock_path(struct zk_locking *k, struct slice name)
 {
 	size_t n = k->parent.n + 1 + name.n;
-	uint8_t *p = arena_alloc(&k->scratch, n);
+	uint8_t *p;
 
+	if (name.n == 0) {
+		return k->parent;
+	}
+	p = arena_alloc(&k->scratch, n);
 	if (p == NULL) {
 		no_memory(k);
 		return k->parent; /* zk_lock_send will fail */
@@ -244,6 +248,12 @@ void zk_lock_contenders(const struct zk_locking *k, size_t i,
 {
 	zk_contenders_read(k->calls[i].names, k->calls[i].n_names,
 			   slice_str(k->stem), slice_str(k->bound), out);
+}
+
+bool zk_lock_owns(const struct zk_locking *k, const struct zk_lock_call *c)
+{
+	return c->error == ZK_OK && c->stat.ephemeral_owner != 0 &&
+	       c->stat.ephemeral_owner == k->session.ident.session;
 }
 
 void zk_lock_copy_name(char to[ZK_CONTENDER_MAX], struct slice name)

@@ -79,6 +79,8 @@ struct going {
 	char names[2][ZK_CONTENDER_MAX]; /* our contenders */
 	size_t n_names;
 	size_t n_parents; /* the lock's key, and znodes above it */
+	bool key;	  /* the key is our ephemeral znode (at_key) */
+	bool witness;	  /* and its witness exists */
 };
 
 static void choose_deletes(const struct zk_locking *k, struct going *g)
@@ -95,7 +97,15 @@ static void choose_deletes(const struct zk_locking *k, struct going *g)
 		zk_lock_copy_name(g->names[g->n_names++], found.extra);
 	}
 	children = g->n_names;
-	for (i = 0; i < depth; i++) {
+	g->key = zk_lock_owns(k, &k->calls[RELEASE_PARENTS]);
+	if (g->key) {
+		g->witness =
+		    k->witness.n > 0 &&
+		    zk_lock_owns(k, &k->calls[RELEASE_PARENTS + depth]);
+		g->n_parents = 1;
+		children = g->witness ? 2 : 1;
+	}
+	for (i = g->n_parents; i < depth; i++) {
 		if (!may_delete(k, &k->calls[RELEASE_PARENTS + i],
 				zk_lock_ancestor(k, depth - i), children)) {
 			break;
@@ -125,10 +135,10 @@ static void state_read(struct zk_locking *k)
 	struct going g;
 
 	choose_deletes(k, &g);
-	if (g.n_names == 0) {
+	if (g.n_names == 0 && !g.key) {
 		note_missing(k);
 	}
-	if (g.n_names == 0 && (g.n_parents == 0 || !k->deleting)) {
+	if (g.n_names == 0 && !g.key && (g.n_parents == 0 || !k->deleting)) {
 		zk_lock_end(k);
 		return;
 	}
@@ -139,6 +149,9 @@ static void state_read(struct zk_locking *k)
 	k->deleting = true;
 	zk_lock_begin(k, deleted);
 	o = zk_lock_add(k, ZK_OP_MULTI);
+	if (g.witness) {
+		put_delete(o, k->witness, ZK_ANY_VERSION);
+	}
 	for (i = 0; i < g.n_names; i++) {
 		put_delete(o, zk_lock_path(k, slice_str(g.names[i])),
 			   ZK_ANY_VERSION);
@@ -161,6 +174,9 @@ void zk_lock_release(struct zk_locking *k)
 	for (i = depth; i > 0; i--) {
 		zk_lock_add_read(k, ZK_OP_GET_DATA, zk_lock_ancestor(k, i),
 				 false);
+	}
+	if (k->witness.n > 0) {
+		zk_lock_add_read(k, ZK_OP_EXISTS, k->witness, false);
 	}
 	zk_lock_send(k);
 }

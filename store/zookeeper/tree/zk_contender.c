@@ -16,6 +16,20 @@ void zk_contender_stem(char out[ZK_CONTENDER_STEM + 1], uint64_t a, uint64_t b)
 	POST(n == ZK_CONTENDER_STEM);
 }
 
+struct slice zk_contender_witness(struct arena *a, struct slice path,
+				  uint64_t token)
+{
+	char *p = arena_alloc(a, path.n + ZK_CONTENDER_MAX);
+
+	if (p == NULL) {
+		return slice_of(NULL, 0);
+	}
+	memcpy(p, path.p, path.n);
+	(void)snprintf(p + path.n, ZK_CONTENDER_MAX, "." WORD "%" PRIu64,
+		       token);
+	return slice_str(p);
+}
+
 static bool is_hex(uint8_t c)
 {
 	return IN('0', c, '9') || IN('a', c, 'f');

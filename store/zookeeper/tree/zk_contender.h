@@ -7,6 +7,13 @@
  * The server gives out the numbers, in ascending order. The contender with the
  * lowest one has the lock. The id is random. By it a client finds its contender
  * when the reply to the create, which contains the number, was lost.
+ *
+ * Only an ephemeral znode ends with its holder, and it cannot have children. So
+ * a lock with at_key has no contender, and excludes them:
+ *
+ *   /app/l               ephemeral, with the holder's value
+ *   /app/l.lock-<token>  its witness, also ephemeral. Writes that rely on the
+ *                        lock check this name, because it is never used again
  */
 #ifndef KV_ZK_CONTENDER_H
 #define KV_ZK_CONTENDER_H
@@ -23,6 +30,11 @@
 
 /* Writes the stem for a random id of 128 bits. */
 void zk_contender_stem(char out[ZK_CONTENDER_STEM + 1], uint64_t a, uint64_t b);
+
+/* The path of the witness of the lock at `path`, in the arena, with a NUL after
+ * it. p is NULL if memory is out. */
+struct slice zk_contender_witness(struct arena *a, struct slice path,
+				  uint64_t token) KV_MUSTCHECK;
 
 struct zk_contenders {
 	/* The lowest contender with our stem, and another one with it. There

@@ -11,6 +11,9 @@
  * lowest as long as it exists. The next writes therefore need no look-up. The
  * check and the changes are one transaction, so nobody else can take the lock
  * in between.
+ *
+ * A lock's key without children may be a lock with at_key. Its Stat is read for
+ * each write, and the multi checks its witness (zk_contender.h).
  */
 #include "store/zookeeper/write/zk_write.h"
 
@@ -132,6 +135,8 @@ static void children_done(struct zk_lib *c)
 		lowest = zk_contenders_lowest(c->names, c->n_names, x->passed);
 		if (lowest.n > 0) {
 			set_holder(x, lowest);
+		} else if (c->rc == ZOK && c->n_names == 0) {
+			x->holder = x->lock;
 		} else {
 			x->lock_over = true;
 		}
@@ -157,6 +162,16 @@ static void holder_done(struct zk_lib *c)
 
 	if (!zk_writing_read_ended(x, c, x->holder)) {
 		;
+	} else if (x->holder.n == x->lock.n) {
+		x->lock_over = c->rc != ZOK || c->stat.ephemeral_owner == 0 ||
+			       (uint64_t)c->stat.czxid != x->req->lock_token;
+		if (!x->lock_over) {
+			x->plan.fence.path = zk_contender_witness(
+			    &x->arena, x->lock, x->req->lock_token);
+		}
+		if (!x->lock_over && x->plan.fence.path.p == NULL) {
+			no_memory(x);
+		}
 	} else if (c->rc == ZOK &&
 		   (uint64_t)c->stat.czxid == x->req->lock_token) {
 		remember(x);
