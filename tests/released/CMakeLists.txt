@@ -4,6 +4,10 @@ add_executable(rehome rehome.c)
 target_link_libraries(rehome PRIVATE PkgConfig::SQLITE PkgConfig::XXHASH)
 # A test of store.h that is over when it compiles.
 add_library(released_store_h OBJECT store_h.c)
+# What its calls do.
+add_executable(released_store_calls store_calls.c)
+target_link_libraries(released_store_calls PRIVATE kv_sqlite PkgConfig::CMOCKA)
+kv_test(released/store_calls unit released_store_calls)
 
 file(GLOB RELEASED_TESTS CONFIGURE_DEPENDS test_*.sh)
 foreach(script ${RELEASED_TESTS})

@@ -1,6 +1,6 @@
 /* store_h.c: what store.h offered at 8d2b462. Programs that were written for it
  * must compile today: this file does only while each call, value and member is
- * there with its type. */
+ * there with its type. store_calls.c checks what the calls do. */
 #include "store/store.h"
 
 /* Calls: a second declaration must agree with the first. */
