@@ -245,6 +245,9 @@ enum {
 	STORE_PREFIX_VALUE = 8,
 	/* Report which keys are leased. Ignored by a backend without leases. */
 	STORE_LEASES = 4,
+	/* With STORE_LEASES: a key that any session holds is reported as
+	 * leased, even if it outlives the session (Consul's `release`). */
+	STORE_HELD_IS_LEASED = 16,
 };
 
 /* Opens the store that `uri` names. Free it with store_close(). This does not
@@ -364,6 +367,26 @@ struct store_req {
 	bool canceled;
 };
 
+/* An attribute that is worth a warning when a copy loses it. */
+enum store_attr {
+	STORE_ATTR_NONE = 0,
+	STORE_ATTR_FLAGS = 1, /* Consul: Flags other than 0 */
+	STORE_ATTR_ACL = 2    /* ZooKeeper: an ACL other than the open one */
+};
+
+/* A key, or a directory of ZooKeeper, with such an attribute that its `attrs`
+ * do not contain. */
+struct store_dropped {
+	struct store_dropped *next;
+	struct slice key;
+	enum store_attr attr;
+	bool leased; /* see store_pair */
+};
+
+/* Which ACLs a scan reads to fill store_page.dropped. Each takes a request,
+ * which costs the server as much as 20 small values. */
+enum store_acls { STORE_ACLS_NONE, STORE_ACLS_SAMPLE, STORE_ACLS_ALL };
+
 /* A page of pairs, in ascending bytewise order of their keys, without
  * duplicates. Whoever gets a page in a callback frees it with
  * store_page_free(). */
@@ -384,6 +407,9 @@ struct store_page {
 	/* With store_scan.count and `more`: about how many keys follow after
 	 * this page; 0: not known. */
 	uint64_t left;
+	/* A list, or NULL. It may lack keys if only names were requested. */
+	struct store_dropped *dropped, *dropped_last;
+	bool acls_unread; /* STORE_ACLS_SAMPLE has left some out */
 };
 
 /* NULL is allowed. */
@@ -447,6 +473,7 @@ struct store_scan {
 	struct kv_err err; /* out */
 	/* out: the callback must free it; NULL after an error */
 	struct store_page *page;
+	enum store_acls acls; /* [in] */
 };
 int store_scan(struct store *st, struct store_scan *req) KV_MUSTCHECK;
 
@@ -667,6 +694,7 @@ struct store_change {
 	uint64_t index;
 	struct store_version version; /* of the key after the change; 0 after
 					 a delete */
+	enum store_attr dropped; /* see store_dropped; ACLs are not reported */
 };
 
 /* The changes that one call of store_watch_next() returns. They are in the

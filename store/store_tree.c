@@ -9,6 +9,7 @@
  * STORE_PREFIX_VALUE, the first page of a scan of the whole tree is made as for
  * get_tree, with STORE_PREFIX_KEY instead of dir.
  */
+#include "store/page_dropped.h"
 #include "store/store_impl.h"
 
 #define PAGE_BYTES ((size_t)4 * 1024 * 1024)
@@ -71,6 +72,7 @@ static int start_scan(struct tree *t, bool self, store_scan_cb cb)
 	t->scan.at = req->at;
 	t->scan.names_only = req->names_only;
 	t->scan.local = req->local;
+	t->scan.acls = req->acls;
 	t->scan.cb = cb;
 	t->scan.data = t;
 	rv = scan_plain(req->req.store, &t->scan);
@@ -147,7 +149,8 @@ static int put_first(struct store_page *page, const struct store_page *self)
 	pairs[0].value = slice_dup(&page->arena, self->pairs[0].value);
 	if (pairs[0].key.p == NULL || pairs[0].value.p == NULL ||
 	    !store_attrs_set(&page->arena, &pairs[0].attrs,
-			     self->pairs[0].attrs)) {
+			     self->pairs[0].attrs) ||
+	    (self->dropped != NULL && !store_page_drop(page, *self->dropped))) {
 		return KV_NO_MEMORY;
 	}
 	if (page->n > 0) {

@@ -22,6 +22,7 @@
  * A named key that the token may not read is returned as unreadable, without an
  * index, as nobody knows whether it exists. */
 #include "store/consul/consul_listing.h"
+#include "store/page_dropped.h"
 
 struct scan {
 	struct consul *c;
@@ -149,6 +150,12 @@ static bool add_pair(struct scan *s, const struct consul_item *it)
 	p->other_lease =
 	    it->session.n > 0 && !consul_is_own_session(s->c, it->session);
 	s->bytes += key.n + p->value.n;
+	if (it->flags != 0 && !store_carries_attrs(s->c->st)) {
+		return store_page_drop(
+		    page, (struct store_dropped){.key = key,
+						 .attr = STORE_ATTR_FLAGS,
+						 .leased = it->leased});
+	}
 	return !value || consul_attrs(s->c, &page->arena, &p->attrs, it->flags);
 }
 

@@ -132,8 +132,9 @@ static bool set_leased(const struct consul *c, struct consul_item *it)
 	const struct consul_session *s;
 
 	it->own = consul_is_own_session(c, it->session);
-	it->leased = it->own;
-	if (it->session.n == 0 || it->own) {
+	it->leased = it->session.n > 0;
+	if (it->session.n == 0 || it->own ||
+	    (c->st->flags & STORE_HELD_IS_LEASED) != 0) {
 		return true;
 	}
 	s = find_session(&c->sessions, it->session);

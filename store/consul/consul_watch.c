@@ -238,6 +238,9 @@ static struct store_change *add_change(struct consul_watch *cw, size_t *cap,
 	if (it != NULL && !ch->unreadable) {
 		ch->version.a = it->index;
 		ch->leased = it->leased;
+		if (it->flags != 0 && !store_carries_attrs(cw->c->st)) {
+			ch->dropped = STORE_ATTR_FLAGS;
+		}
 		if (!consul_attrs(cw->c, &b->arena, &ch->attrs, it->flags)) {
 			return NULL;
 		}
