@@ -5,6 +5,8 @@
 
 #define DEFAULT_PORT "8500"
 #define DEFAULT_PORT_TLS "8501"
+/* The longest name of a namespace or partition. */
+#define PLACE_MAX 64
 
 static const char *const schemes[] = {"consul", "consuls", NULL};
 
@@ -94,6 +96,16 @@ static bool is_base_path(const char *s)
 	       strpbrk(s, "?&=") == NULL;
 }
 
+/* A namespace or partition, if there is one. "*" would list all of them. */
+static bool is_place(const char *s)
+{
+	static const char allowed[] = "abcdefghijklmnopqrstuvwxyz"
+				      "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789-_";
+
+	return s == NULL ||
+	       (strlen(s) <= PLACE_MAX && s[strspn(s, allowed)] == '\0');
+}
+
 /* Checks that the rows of the options cannot express. */
 static int check_options(const struct consul *c, const struct http_client *h,
 			 const struct uri *u, struct kv_err *err)
@@ -105,6 +117,9 @@ static int check_options(const struct consul *c, const struct http_client *h,
 	} else if (h->base_path != NULL && !is_base_path(h->base_path)) {
 		why = "option base_path must be like /consul, without a slash "
 		      "at its end";
+	} else if (!is_place(c->ns) || !is_place(c->partition)) {
+		why = "options namespace and partition take one name of up to "
+		      "64 letters, digits, dashes and underscores";
 	} else if (!IN(65536, c->max_request, (size_t)1 << 30)) {
 		why = "option txn_max_bytes must be from 65536 to 2^30";
 	} else if (!slice_is_utf8(slice_of(u->prefix, u->prefix_n))) {
@@ -112,6 +127,33 @@ static int check_options(const struct consul *c, const struct http_client *h,
 	}
 	return why == NULL ? KV_OK
 			   : kv_fail(err, KV_BAD_ARGUMENT, "consul: %s", why);
+}
+
+/* Without `ns`, lists use the token's namespace and transactions the default
+ * one, so a partition is always sent with a namespace. That also makes a server
+ * refuse it that is too old to know partitions, unless it is Enterprise. */
+static int settle_place(struct consul *c, struct kv_err *err)
+{
+	size_t partition = c->partition != NULL ? strlen(c->partition) : 0;
+	size_t ns = c->ns != NULL ? strlen(c->ns) : 0;
+
+	if (ns == 0 && partition > 0 && strcmp(c->partition, "default") != 0) {
+		kv_free(c->ns);
+		c->ns = kv_strdup("default");
+		if (c->ns == NULL) {
+			return kv_fail(err, KV_NO_MEMORY,
+				       "consul: no memory to open");
+		}
+		ns = strlen(c->ns);
+	}
+	/* Leave room for what place_operations adds. */
+	if (ns + partition > 0) {
+		c->max_request -=
+		    CONSUL_OPS_NEW *
+		    (ns + partition +
+		     strlen("\"Namespace\":\"\",\"Partition\":\"\","));
+	}
+	return KV_OK;
 }
 
 /* Base64 makes 4 bytes of 3. Each operation needs some bytes of the request,
@@ -228,6 +270,9 @@ static int find_client(struct store *st, struct consul *c, struct kv_err *err)
 	rv = read_options(c, h, &text, err);
 	if (rv == KV_OK) {
 		rv = check_options(c, h, u, err);
+	}
+	if (rv == KV_OK) {
+		rv = settle_place(c, err);
 	}
 	if (rv == KV_OK) {
 		rv = share_client(st, h, &c->http, err);

@@ -16,6 +16,11 @@ bool http_refuses_name(const struct http_call *call)
 	return call->code == 500 && says(call, "invalid key name");
 }
 
+bool http_lacks_rights(const struct http_call *call)
+{
+	return call->code == 403 && says(call, "Permission denied");
+}
+
 /* Does the server not know the token yet, because it has just started? */
 static bool is_starting(const struct http_call *call)
 {
@@ -32,7 +37,8 @@ static int server_trouble(const struct http_call *call)
 	if (says(call, "Permission denied") || says(call, "ACL not found")) {
 		return KV_DENIED;
 	}
-	if (!call->mutates || says(call, "No cluster leader")) {
+	if (!call->mutates || call->probing ||
+	    says(call, "No cluster leader")) {
 		return KV_NOT_REACHABLE;
 	}
 	return KV_UNKNOWN_OUTCOME;
@@ -84,6 +90,7 @@ static const char *said(const struct http_call *call, char *buf, size_t cap)
 int http_check(struct http_call *call, bool empty_ok)
 {
 	const struct http_client *c = call->client;
+	bool wrote = call->mutates && !call->probing;
 	char text[SLICE_PRINT_MAX];
 	int status;
 
@@ -91,19 +98,26 @@ int http_check(struct http_call *call, bool empty_ok)
 		return call->err.status;
 	}
 	if (call->code == 200 && is_page(call)) {
-		status = call->mutates ? KV_UNKNOWN_OUTCOME : KV_BROKEN;
+		status = wrote ? KV_UNKNOWN_OUTCOME : KV_BROKEN;
 		return kv_fail(&call->err, status, "consul: %s answers %s",
 			       c->bases[c->cur], said(call, text, sizeof text));
 	}
 	empty_ok = empty_ok && !is_page(call);
 	if (call->code == 200 || (call->code == 404 && empty_ok)) {
 		return call->head.no_leader
-			   ? kv_fail(&call->err,
-				     call->mutates ? KV_UNKNOWN_OUTCOME
-						   : KV_NOT_REACHABLE,
-				     "consul: %s knows no leader",
-				     c->bases[c->cur])
+			   ? kv_fail(
+				 &call->err,
+				 wrote ? KV_UNKNOWN_OUTCOME : KV_NOT_REACHABLE,
+				 "consul: %s knows no leader", c->bases[c->cur])
 			   : KV_OK;
+	}
+	if (call->code == 400 && says(call, "Consul Enterprise feature")) {
+		return kv_fail(
+		    &call->err, KV_BAD_ARGUMENT,
+		    "consul: %s is not Consul Enterprise, and has no "
+		    "namespaces or partitions: remove the options "
+		    "namespace and partition from the URI",
+		    c->bases[c->cur]);
 	}
 	if (is_starting(call)) {
 		status = KV_NOT_REACHABLE;

@@ -234,7 +234,11 @@ static void set_url(struct http_call *call)
 		buf_str(&url, host);
 	}
 	buf_str(&url, c->base_path != NULL ? c->base_path : "");
-	buf_add(&url, path->p, path->n);
+	if (call->probing) {
+		place_probe_path(call, &url);
+	} else {
+		buf_add(&url, path->p, path->n);
+	}
 	buf_end(&url);
 	if (url.failed || to.failed) {
 		call->data_status = KV_NO_MEMORY;
@@ -284,7 +288,7 @@ static void set_all(struct http_call *call)
 	if (call->gzip || (call->values && line_packs(&c->line))) {
 		SET(call, CURLOPT_ACCEPT_ENCODING, "gzip");
 	}
-	if (call->body.n > 0) {
+	if (call->body.n > 0 && !call->probing) {
 		set_body(call);
 	}
 	set_tls(call);
@@ -301,6 +305,8 @@ static bool attempt(struct http_call *call)
 	call->data_status = KV_OK;
 	call->why[0] = '\0';
 	call->was_strict = call->client->strict && call->strict_path.n > 0;
+	call->probing = place_needs_probe(call);
+	call->server = call->client->cur;
 	call->born = call->client->epoch;
 	call->easy = curl_easy_init();
 	if (call->easy == NULL) {
@@ -408,6 +414,7 @@ void http_start(struct http_client *c, struct http_call *call)
 	call->wrong_epoch = false;
 	call->attempts = c->servers.n;
 	call->code = 0;
+	place_operations(call);
 	buf_end(&call->path);
 	list_init(&call->link);
 	if (call->path.failed || call->strict_path.failed ||
@@ -557,6 +564,22 @@ static bool try_strict(struct http_call *call)
 	return attempt_again(call);
 }
 
+/* The probe was answered. If the server took the namespace, the transaction
+ * follows; otherwise the call ends with the probe's error. The token need not
+ * have rights to the probe's key. */
+static bool try_after_probe(struct http_call *call)
+{
+	if (!call->probing || call->err.status != KV_OK ||
+	    (!http_lacks_rights(call) && http_check(call, true) != KV_OK)) {
+		return false;
+	}
+	if (call->server == call->client->cur) {
+		call->client->enterprise_epoch = call->client->epoch;
+	}
+	call->code = 0;
+	return attempt_again(call);
+}
+
 void http_note_failure(struct http_client *c, uint64_t epoch)
 {
 	c->failed_ms = sched_now(c->sched);
@@ -615,8 +638,9 @@ void http_finished(struct http_call *call, CURLcode rc)
 		on_failure(call, rc, epoch);
 	}
 	drop_easy(call);
-	if (rc == CURLE_OK ? try_secrets(call) || try_strict(call)
-			   : try_next(call)) {
+	if (rc == CURLE_OK
+		? try_secrets(call) || try_strict(call) || try_after_probe(call)
+		: try_next(call)) {
 		return;
 	}
 	mark_unknown(call);

@@ -73,6 +73,8 @@ struct http_client {
 	uint64_t epoch;
 	CURLM *multi;
 	bool strict; /* a server refuses some names in paths */
+	/* The last epoch in which the server has accepted a namespace. */
+	uint64_t enterprise_epoch;
 	struct sched_timer timer;
 	struct sched_task drain; /* collects finished transfers */
 	struct list sockets;	 /* open connections (struct http_socket) */
@@ -140,8 +142,10 @@ struct http_call {
 	struct curl_slist *to; /* address to connect to instead of the URL's */
 	unsigned secrets_n;    /* http_secrets_n when its secrets were taken */
 	bool was_strict;       /* it used strict_path */
+	bool probing; /* this attempt is the read of place_probe_path */
 	size_t body_at;
 	size_t attempts;
+	size_t server; /* that this attempt goes to */
 	uint64_t born;
 	int fd;	    /* its connection; below 0: none yet */
 	int unsent; /* bytes that the kernel had still to send */
@@ -181,6 +185,18 @@ void http_call_reset(struct http_call *call);
 
 /* Did the server refuse the name in the path of the request? */
 bool http_refuses_name(const struct http_call *call);
+
+/* Did the server get as far as checking the token's rights, and deny them? */
+bool http_lacks_rights(const struct http_call *call);
+
+/* consul_place.c. Adds the namespace and partition of a transaction's URL to
+ * each of its operations. Does nothing to other calls. */
+void place_operations(struct http_call *call);
+/* Is the call a transaction with a namespace, for a server that is not yet
+ * known to have namespaces? */
+bool place_needs_probe(const struct http_call *call);
+/* Appends the path of the read that finds that out. */
+void place_probe_path(const struct http_call *call, struct consul_buf *b);
 
 /* For http_call.done: returns the status that the answer stands for, and sets
  * call->err to it. KV_OK for 200, and for 404 when `empty_ok` is true. */

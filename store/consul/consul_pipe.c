@@ -179,6 +179,7 @@ void pipe_start(struct consul_pipe *p, struct http_call *call)
 	bool added;
 
 	PRE(p->phase == PIPE_UP && call->mutates && !call->piped);
+	place_operations(call);
 	added = add_request(p, &call->path, &call->body);
 	buf_free(&call->path);
 	buf_free(&call->body);

@@ -14,6 +14,7 @@ struct world {
 	struct http_relay relay;
 	struct store *st;
 	unsigned refused;
+	unsigned placed; /* operations that named the namespace */
 };
 
 static int group_set_up(void **state)
@@ -261,6 +262,148 @@ static void a_page_is_no_answer(void **state)
 	world_close(&w);
 }
 
+/* ---- namespaces and partitions ------------------------------------------- */
+
+static unsigned count_of(const char *text, const char *what)
+{
+	unsigned n = 0;
+
+	for (; (text = strstr(text, what)) != NULL; text++) {
+		n++;
+	}
+	return n;
+}
+
+/* Enterprise takes the place from the URL, but for a transaction from each
+ * operation. What the real server would refuse is blanked out. */
+static void as_enterprise(void *ctx, const char *request)
+{
+	struct world *w = ctx;
+	char *place = strstr(request, "&ns=team&partition=east");
+	unsigned ops = count_of(request, "\"Verb\":");
+
+	assert_non_null(place);
+	memset(place + 1, 'x', strlen("ns=team&partition"));
+	assert_int_equal(count_of(request, "\"Namespace\":\"team\""), ops);
+	assert_int_equal(count_of(request, "\"Partition\":\"east\""), ops);
+	while ((place = strstr(place, "\"Partition\":")) != NULL) {
+		memset(place, ' ', strlen("\"Partition\":\"east\","));
+	}
+	w->placed += ops;
+}
+
+static void lock_cb(struct store_lock_req *req)
+{
+	*(bool *)req->data = true;
+}
+
+static struct kv_err lock_call(struct world *w, struct store_lock_req *req,
+			       int (*call)(struct store *st,
+					   struct store_lock_req *req))
+{
+	bool done = false;
+
+	req->key = slice_str("/lock");
+	req->cb = lock_cb;
+	req->data = &done;
+	assert_int_equal(call(w->st, req), KV_OK);
+	test_loop_until(&w->e.loop, &done);
+	req->data = NULL;
+	return req->err;
+}
+
+/* Lists, reads, writes, a large value, a watch, a session, a lock, a fence. */
+static void use_every_call(struct world *w)
+{
+	static char large[400000];
+	struct store_lock_req lock = {0};
+	struct store_write fenced = {.lock_key = slice_str("/lock")};
+	struct store_scan scan = {0};
+	struct store_watch *watch;
+	struct arena a = {0};
+	uint64_t index;
+
+	memset(large, 'v', sizeof large);
+	ew_fill(&w->e, w->st, "/many", 300, 1);
+	ew_scan(&w->e, w->st, &scan);
+	CHECK_STATUS(scan.err, KV_OK);
+	assert_int_equal(scan.page->n, 300);
+	store_page_free(scan.page);
+	watch = ew_watch_now(&w->e, w->st, "", 0, &index);
+	CHECK_STATUS(
+	    ew_put(&w->e, w->st, "/large", slice_of(large, sizeof large)),
+	    KV_OK);
+	CHECK_STATUS(ew_delete(&w->e, w->st, "/many/k000007"), KV_OK);
+	await_delete(w, watch, "/many/k000007");
+	store_watch_close(watch);
+	CHECK_STATUS(lock_call(w, &lock, store_lock), KV_OK);
+	fenced.lock_token = lock.token;
+	ew_write(&w->e, w->st, &fenced, ew_ops(&a, "/fenced", 0, 1, 1), 1);
+	CHECK_STATUS(fenced.err, KV_OK);
+	CHECK_STATUS(lock_call(w, &lock, store_unlock), KV_OK);
+	arena_free(&a);
+}
+
+static void every_call_names_the_namespace(void **state)
+{
+	struct store_write full = {0};
+	const struct store_caps *caps;
+	struct arena a = {0};
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	w.relay.before = as_enterprise;
+	world_store(&w, "/placed?namespace=team&partition=east");
+	use_every_call(&w);
+	assert_true(w.placed > 300);
+	/* The names do not make the largest write too large. */
+	caps = store_capabilities(w.st);
+	ew_write(&w.e, w.st, &full,
+		 ew_ops(&a, "/full", 0, caps->max_ops,
+			caps->max_bytes / caps->max_ops - 32),
+		 caps->max_ops);
+	CHECK_STATUS(full.err, KV_OK);
+	arena_free(&a);
+	world_close(&w);
+}
+
+/* The real server ignores both in a transaction, and `partition` everywhere. */
+static void only_enterprise_has_namespaces(void **state)
+{
+	static const char *const paths[] = {"/misplaced?namespace=team",
+					    "/misplaced?partition=east"};
+	static uint8_t large[400000];
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(paths); i++) {
+		struct store_lock_req lock = {0};
+		struct store_scan scan = {0};
+		struct kv_err errs[6];
+		struct world w;
+
+		world_open(&w);
+		world_store(&w, paths[i]);
+		errs[0] = ew_put(&w.e, w.st, "/a", slice_str("1"));
+		errs[1] =
+		    ew_put(&w.e, w.st, "/b", slice_of(large, sizeof large));
+		errs[2] = ew_get(&w.e, w.st, "/a");
+		errs[3] = ew_delete(&w.e, w.st, "/a");
+		errs[4] = lock_call(&w, &lock, store_lock);
+		ew_scan(&w.e, w.st, &scan);
+		errs[5] = scan.err;
+		for (size_t k = 0; k < KV_COUNT(errs); k++) {
+			CHECK_STATUS(errs[k], KV_BAD_ARGUMENT);
+			CHECK_TEXT(errs[k], "is not Consul Enterprise");
+		}
+		world_close(&w);
+	}
+	assert_int_equal(consul_server_call(server, "GET",
+					    "/v1/kv/misplaced?keys", NULL,
+					    NULL),
+			 404);
+}
+
 /* ---- a long line --------------------------------------------------------- */
 
 /* A page costs one trip of the line: all that it needs is asked for before
@@ -311,6 +454,8 @@ int main(void)
 	    cmocka_unit_test(a_large_value_under_a_refused_name),
 	    cmocka_unit_test(a_proxy_with_a_login_and_a_path),
 	    cmocka_unit_test(a_page_is_no_answer),
+	    cmocka_unit_test(every_call_names_the_namespace),
+	    cmocka_unit_test(only_enterprise_has_namespaces),
 	    cmocka_unit_test(a_page_is_asked_for_at_once),
 	};
 

@@ -112,6 +112,8 @@ static void bad_options_are_refused(void **state)
 	    {"consuls://a/x?key=/tmp/k.pem", "cert"},
 	    {"consul://a/x?timeout_ms=0", "timeout_ms"},
 	    {"consul://a/x?txn_max_bytes=10", "txn_max_bytes"},
+	    {"consul://a/x?namespace=*", "namespace"},
+	    {"consul://a/x?partition=a%22b", "partition"},
 	    {"consul://a/%ff", "UTF-8"},
 	    {"consul://a/x?user=u", "password"},
 	    {"consul://a/x?password=env:KVTEST_TOKEN", "user"},
