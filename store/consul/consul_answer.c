@@ -16,6 +16,14 @@ bool http_refuses_name(const struct http_call *call)
 	return call->code == 500 && says(call, "invalid key name");
 }
 
+/* rpc_rate answers 429. request_limits answers 429, or 503 for what only the
+ * leader can do; an agent that does not know that error passes it on as 500. */
+bool http_is_limited(const struct http_call *call)
+{
+	return call->code == 429 ||
+	       (call->code >= 500 && says(call, "rate limit exceeded"));
+}
+
 bool http_lacks_rights(const struct http_call *call)
 {
 	return call->code == 403 && says(call, "Permission denied");
@@ -119,14 +127,19 @@ int http_check(struct http_call *call, bool empty_ok)
 		    "namespace and partition from the URI",
 		    c->bases[c->cur]);
 	}
+	if (http_is_limited(call)) {
+		return kv_fail(
+		    &call->err, KV_NOT_REACHABLE,
+		    "consul: %s answers %ld: a rate limit lets no "
+		    "request through; raise its rpc_rate or request_limits",
+		    c->bases[c->cur], call->code);
+	}
 	if (is_starting(call)) {
 		status = KV_NOT_REACHABLE;
 	} else if (call->code == 401 || call->code == 403) {
 		status = KV_DENIED;
 	} else if (call->code == 413) {
 		status = KV_TOO_LARGE;
-	} else if (call->code == 429) {
-		status = KV_NOT_REACHABLE;
 	} else if (http_refuses_name(call)) {
 		status = call->mutates ? KV_INVALID_KEY : KV_BROKEN;
 	} else if (call->code >= 500) {

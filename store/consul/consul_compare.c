@@ -54,7 +54,7 @@ void names_start(struct consul_watch *cw, bool wait,
 		 void (*done)(struct http_call *call))
 {
 	struct http_call *call = &cw->call;
-	uint64_t ms = http_wait_ms(cw->c->http, CONSUL_WAIT_MS);
+	uint64_t ms = http_wait_ms(cw->c->http, HTTP_WAIT_LONG_MS);
 
 	consul_list_path(
 	    cw->c, call,
@@ -62,10 +62,7 @@ void names_start(struct consul_watch *cw, bool wait,
 				  .how = CONSUL_CONSISTENT,
 				  .wait_index = wait ? cw->verified : 0,
 				  .wait_ms = ms});
-	/* A server adds up to a sixteenth to the wait. */
-	call->timeout_ms =
-	    wait ? ms + ms / 16 + cw->c->http->servers.timeout_ms : 0;
-	call->waits = wait;
+	call->wait_ms = wait ? ms : 0;
 	call->need_epoch = cw->epoch;
 	call->gzip = true;
 	call->data = on_piece;
@@ -88,8 +85,7 @@ void names_drop(struct consul_watch *cw)
 	http_call_reset(call);
 	call->data = NULL;
 	call->again = NULL;
-	call->timeout_ms = 0;
-	call->waits = false;
+	call->wait_ms = 0;
 	call->need_epoch = 0;
 	call->gzip = false;
 }
@@ -197,7 +193,7 @@ static void compare(struct consul_watch *cw)
 {
 	uint64_t now = sched_now(cw->c->st->sched);
 
-	cw->check_hidden = now - cw->hidden_ms >= CONSUL_WAIT_MS;
+	cw->check_hidden = now - cw->hidden_ms >= HTTP_WAIT_LONG_MS;
 	cw->hidden_ms = cw->check_hidden ? now : cw->hidden_ms;
 	names_free(&cw->gone);
 	cw->found_hidden = false;

@@ -44,8 +44,8 @@ static bool is_narrow(const struct consul_watch *cw)
 /* Does the watch wait for the server to report a change? */
 static bool is_waiting(const struct consul_watch *cw)
 {
-	return cw->next != NULL && cw->call.waits && http_going(&cw->call) &&
-	       cw->reader.state == 0 && !cw->unsure;
+	return cw->next != NULL && cw->call.wait_ms > 0 &&
+	       http_going(&cw->call) && cw->reader.state == 0 && !cw->unsure;
 }
 
 static void on_tree_index(struct http_call *call)

@@ -17,6 +17,7 @@ static void end_call(struct http_call *call)
 	call->going = false;
 	c->n_queued -= call->queued;
 	call->queued = false;
+	list_remove(&call->turn);
 	if (call->counted) {
 		call->counted = false;
 		c->waits--;
@@ -41,6 +42,17 @@ static void drop_easy(struct http_call *call)
 	call->lines = call->to = NULL;
 }
 
+/* Ends a transfer before its answer. A server that is waiting for a change does
+ * not notice, and keeps the connection. */
+static void abandon(struct http_call *call)
+{
+	if (call->easy != NULL && call->wait_ms > 0 && call->fd >= 0 &&
+	    !call->head.whole && !loop_peer_left(call->fd)) {
+		admit_abandon(call);
+	}
+	drop_easy(call);
+}
+
 /* ---- silence ------------------------------------------------------------- */
 
 /* A call fails when nothing of it moves for a time, however long it takes as a
@@ -57,8 +69,11 @@ static void note_moved(struct http_call *call)
 
 static uint64_t patience_ms(const struct http_call *call)
 {
-	return call->timeout_ms > 0 ? call->timeout_ms
-				    : call->client->servers.timeout_ms;
+	uint64_t ms = call->timeout_ms > 0 ? call->timeout_ms
+					   : call->client->servers.timeout_ms;
+
+	/* A server adds up to a sixteenth to the wait. */
+	return call->wait_ms + call->wait_ms / 16 + ms;
 }
 
 /* Bytes that curl has given to the kernel are still moving when the kernel has
@@ -326,7 +341,7 @@ static bool attempt(struct http_call *call)
 	}
 	call->fd = -1;
 	call->unsent = 0;
-	call->moved_ms = sched_now(call->client->sched);
+	call->moved_ms = call->sent_ms = sched_now(call->client->sched);
 	call->silence.fire = silence_fire;
 	silence_start(call);
 	return true;
@@ -341,67 +356,31 @@ static void fail_epoch(struct http_call *call)
 			  : "the connection that the watch relied on was lost");
 }
 
-/* Lets the call fail on a later turn of the loop. */
-static void fail_later(struct http_call *call)
+void http_fail_later(struct http_call *call)
 {
-	list_init(&call->link);
+	list_remove(&call->link);
 	list_push_back(&call->client->failed, &call->link);
 	sched_post(call->client->sched, &call->client->drain);
 }
 
-/* Starts the call. When that fails, it ends later. */
-static void begin_call(struct http_call *call)
+static bool attempt_again(struct http_call *call)
 {
-	struct http_client *c = call->client;
-
-	if (call->waits) {
-		call->counted = true;
-		c->waits++;
-		loop_set_limit(c);
+	if (call->again != NULL) {
+		call->again(call);
 	}
-	if (!attempt(call)) {
-		fail_later(call);
-	} else if (call->need_epoch != 0 && !call->mutates) {
-		list_push_back(&c->bound, &call->link);
+	kv_err_clear(&call->err);
+	if (call->need_epoch != 0 && call->need_epoch != call->client->epoch) {
+		fail_epoch(call);
+		return false;
 	}
+	return attempt(call);
 }
 
-static void enqueue(struct http_call *call)
+void http_send(struct http_call *call)
 {
-	struct http_client *c = call->client;
-
-	call->queued = true;
-	c->n_queued++;
-	list_push_back(&c->queued, &call->link);
-	if (!c->warned) {
-		c->warned = true;
-		LOG_WARN("consul: more watches than connections that may wait: "
-			 "they take turns, and see changes some seconds later",
-			 LOG_S("server", c->bases[c->cur]),
-			 LOG_U("at_a_time", HTTP_WAITS_MAX));
+	if (!attempt_again(call)) {
+		http_fail_later(call);
 	}
-}
-
-void http_begin_queued(struct http_client *c)
-{
-	struct list *l;
-
-	while (c->waits < HTTP_WAITS_MAX &&
-	       (l = list_pop_front(&c->queued)) != NULL) {
-		struct http_call *call =
-		    kv_container_of(l, struct http_call, link);
-
-		call->queued = false;
-		c->n_queued--;
-		begin_call(call);
-	}
-}
-
-uint64_t http_wait_ms(const struct http_client *c, uint64_t most)
-{
-	return c->waits + c->n_queued < HTTP_WAITS_LONG
-		   ? most
-		   : KV_MIN(most, (uint64_t)HTTP_WAIT_SHORT_MS);
 }
 
 void http_start(struct http_client *c, struct http_call *call)
@@ -417,18 +396,17 @@ void http_start(struct http_client *c, struct http_call *call)
 	place_operations(call);
 	buf_end(&call->path);
 	list_init(&call->link);
+	list_init(&call->turn);
 	if (call->path.failed || call->strict_path.failed ||
 	    call->body.failed) {
 		(void)kv_fail(&call->err, KV_NO_MEMORY,
 			      "consul: no memory for a call");
-		fail_later(call);
+		http_fail_later(call);
 	} else if (call->need_epoch != 0 && call->need_epoch != c->epoch) {
 		fail_epoch(call);
-		fail_later(call);
-	} else if (call->waits && c->waits >= HTTP_WAITS_MAX) {
-		enqueue(call);
+		http_fail_later(call);
 	} else {
-		begin_call(call);
+		admit_call(call);
 	}
 }
 
@@ -440,7 +418,7 @@ void http_cancel(struct http_call *call)
 	list_remove(&call->link);
 	loop_leave(call);
 	call->client->we_close = true;
-	drop_easy(call);
+	abandon(call);
 	call->client->we_close = false;
 	end_call(call);
 }
@@ -511,19 +489,6 @@ static void mark_unknown(struct http_call *call)
 	    call->err.status != KV_OK) {
 		call->err.status = KV_UNKNOWN_OUTCOME;
 	}
-}
-
-static bool attempt_again(struct http_call *call)
-{
-	if (call->again != NULL) {
-		call->again(call);
-	}
-	kv_err_clear(&call->err);
-	if (call->need_epoch != 0 && call->need_epoch != call->client->epoch) {
-		fail_epoch(call);
-		return false;
-	}
-	return attempt(call);
 }
 
 static bool try_next(struct http_call *call)
@@ -605,7 +570,7 @@ static void note_line(const struct http_call *call)
 	struct http_client *c = call->client;
 	curl_off_t from = 0, to = 0;
 
-	if (call->waits) {
+	if (call->wait_ms > 0) {
 		return; /* its time is that of the server's wait */
 	}
 	(void)curl_easy_getinfo(call->easy, CURLINFO_PRETRANSFER_TIME_T, &from);
@@ -638,6 +603,11 @@ void http_finished(struct http_call *call, CURLcode rc)
 		on_failure(call, rc, epoch);
 	}
 	drop_easy(call);
+	if (rc == CURLE_OK && !http_is_limited(call)) {
+		http_speed_up(call);
+	} else if (rc == CURLE_OK && admit_refused(call)) {
+		return;
+	}
 	if (rc == CURLE_OK
 		? try_secrets(call) || try_strict(call) || try_after_probe(call)
 		: try_next(call)) {
@@ -652,7 +622,7 @@ void http_finished(struct http_call *call, CURLcode rc)
 void http_failed(struct http_call *call)
 {
 	list_remove(&call->link);
-	drop_easy(call);
+	abandon(call);
 	if (call->err.status == KV_OK) {
 		fail_epoch(call);
 	}

@@ -13,7 +13,13 @@
  * client address (200 by default). At most HTTP_WAITS_MAX calls wait at a time;
  * more are queued. When many calls wait, each waits only briefly, so that every
  * watch gets its turn. Some connections are always left for calls that do not
- * wait.
+ * wait. A server keeps a canceled call until its wait is over, so it counts as
+ * waiting until then.
+ *
+ * Rate limits: a call that the server refuses because of one was not done, and
+ * is sent again. From then on calls leave with a gap between them, which grows
+ * with refusals and shrinks with answers. A call only fails when nothing got
+ * through for the client's timeout.
  *
  * Epochs: connections are kept and used again. The client's `epoch` grows by
  * one whenever a server closes a connection or a call fails on its way. A call
@@ -43,6 +49,8 @@ struct http_socket; /* private to consul_loop.c */
 #define HTTP_WAITS_MAX 150
 #define HTTP_WAITS_LONG 75
 #define HTTP_WAIT_SHORT_MS 2000
+/* The longest wait. Servers and proxies often end an answer after 30 s. */
+#define HTTP_WAIT_LONG_MS 25000
 /* Connections for calls that do not wait: HTTP_CONNECTIONS_MORE while fewer
  * than HTTP_WAITS_LONG calls wait, else HTTP_CONNECTIONS. */
 #define HTTP_CONNECTIONS 16
@@ -52,6 +60,15 @@ struct http_socket; /* private to consul_loop.c */
 #define HTTP_START_MS 15000
 /* The longest answer that is collected, unless the call says otherwise. */
 #define HTTP_REPLY_MAX ((size_t)16 << 20)
+
+/* How fast reads, or writes, are sent: servers limit them separately. */
+struct http_pace {
+	uint64_t gap_us;    /* between two calls; 0: no limit is known */
+	uint64_t next_us;   /* when the next call may leave */
+	uint64_t slowed_ms; /* when the gap last grew */
+	uint64_t served_ms; /* when a call was last not refused */
+	struct list calls;  /* that wait for their turn */
+};
 
 struct http_client {
 	struct share share; /* counts the stores that use the client */
@@ -82,10 +99,17 @@ struct http_client {
 	struct list bound;	 /* reads with need_epoch that are under way */
 	struct list queued;	 /* calls that may not wait at the server yet */
 	unsigned n_queued;
-	unsigned waits;	    /* calls that wait at the server */
-	unsigned pipes;	    /* connections of consul_pipe.c */
-	bool warned;	    /* that calls had to be queued was logged */
-	unsigned polls;	    /* poll handles that are not closed yet */
+	uint64_t opened_ms;
+	/* Until when the server may keep each of the canceled waiting calls. */
+	uint64_t abandoned_until_ms[HTTP_WAITS_MAX];
+	struct http_pace paces[2]; /* of reads, of writes */
+	/* When a rate limit last refused a call; 0: never. */
+	uint64_t refused_ms;
+	struct sched_timer admit; /* runs admit_next */
+	unsigned waits;		  /* calls that wait at the server */
+	unsigned pipes;		  /* connections of consul_pipe.c */
+	bool warned;		  /* that calls had to be queued was logged */
+	unsigned polls;		  /* poll handles that are not closed yet */
 	uint64_t bytes;	    /* of all bodies received, as packed as they came */
 	uint64_t moved_ms;  /* when any call last sent or received something */
 	bool served;	    /* a call was answered with success */
@@ -109,8 +133,9 @@ struct http_call {
 	bool mutates;
 	bool gzip;	     /* the answer may be compressed */
 	bool values;	     /* likewise, where line_packs says so */
-	bool waits;	     /* it may wait at the server for a change */
-	uint64_t timeout_ms; /* most time without a byte; 0: the client's */
+	uint64_t wait_ms;    /* how long the server may wait for a change */
+	uint64_t timeout_ms; /* most time without a byte after that; 0: the
+				client's */
 	uint64_t need_epoch; /* only in this epoch; 0: in any */
 	size_t max_reply;    /* longest reply; 0: HTTP_REPLY_MAX */
 	/* NULL: the body is collected in `reply`. Else `data` gets the body of
@@ -138,6 +163,9 @@ struct http_call {
 	bool counted; /* it is one of client->waits */
 	CURL *easy;
 	struct list link;
+	struct list turn;	  /* in http_pace.calls */
+	uint64_t admitted_ms;	  /* when it was first ready to be sent */
+	uint64_t sent_ms;	  /* when this attempt began */
 	struct curl_slist *lines; /* header lines */
 	struct curl_slist *to; /* address to connect to instead of the URL's */
 	unsigned secrets_n;    /* http_secrets_n when its secrets were taken */
@@ -185,6 +213,12 @@ void http_call_reset(struct http_call *call);
 
 /* Did the server refuse the name in the path of the request? */
 bool http_refuses_name(const struct http_call *call);
+
+/* Did a rate limit refuse the call? Then it was not done. */
+bool http_is_limited(const struct http_call *call);
+/* Adjust the pace after such a refusal, and after any other answer. */
+void http_slow_down(const struct http_call *call);
+void http_speed_up(const struct http_call *call);
 
 /* Did the server get as far as checking the token's rights, and deny them? */
 bool http_lacks_rights(const struct http_call *call);

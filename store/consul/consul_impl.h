@@ -37,10 +37,6 @@
  * server. */
 #define CONSUL_PAGE 2048
 
-/* How long a server waits for a change before it answers that nothing moved. It
- * adds up to a sixteenth. Servers and proxies often end an answer after 30 s.
- */
-#define CONSUL_WAIT_MS 25000
 /* Waits whose answer would be long are ended after this time (consul_quiet.c).
  */
 #define CONSUL_QUIET_MS 24000

@@ -132,8 +132,7 @@ err_free:
 	return CURL_SOCKET_BAD;
 }
 
-/* Has the server closed the connection? */
-static bool peer_left(curl_socket_t fd)
+bool loop_peer_left(curl_socket_t fd)
 {
 	struct pollfd p = {.fd = fd, .events = POLLRDHUP};
 
@@ -148,7 +147,7 @@ static int on_close(void *ctx, curl_socket_t fd)
 
 	if (s != NULL) {
 		if (!c->we_close && !s->ended_by_us && s->epoch == c->epoch &&
-		    peer_left(fd)) {
+		    loop_peer_left(fd)) {
 			http_raise(c);
 		}
 		drop_socket(s);
@@ -179,7 +178,7 @@ void http_raise(struct http_client *c)
 		struct http_socket *s =
 		    kv_container_of(l, struct http_socket, link);
 
-		if (!peer_left(s->fd)) {
+		if (!loop_peer_left(s->fd)) {
 			s->epoch = c->epoch;
 		}
 	}
@@ -258,7 +257,7 @@ static void drain(struct http_client *c)
 	while ((l = list_first(&c->failed)) != NULL) {
 		http_failed(kv_container_of(l, struct http_call, link));
 	}
-	http_begin_queued(c);
+	admit_next(c);
 }
 
 static void run_drain(struct sched_task *task)
@@ -331,7 +330,8 @@ static int on_socket(CURL *easy, curl_socket_t fd, int what, void *ctx,
 		return 0;
 	}
 	(void)curl_easy_getinfo(easy, CURLINFO_PRIVATE, &call);
-	if (call != NULL) {
+	if (call != NULL && call->fd != fd) {
+		call->moved_ms = sched_now(c->sched);
 		call->fd = fd;
 	}
 	if (p == NULL) {
@@ -355,6 +355,11 @@ static void on_fire(struct sched_timer *timer)
 		 CURL_SOCKET_TIMEOUT, 0);
 }
 
+static void on_admit(struct sched_timer *timer)
+{
+	drain(kv_container_of(timer, struct http_client, admit));
+}
+
 static int on_timer(CURLM *multi KV_UNUSED, long ms, void *ctx)
 {
 	struct http_client *c = ctx;
@@ -371,8 +376,8 @@ static int on_timer(CURLM *multi KV_UNUSED, long ms, void *ctx)
 
 void loop_set_limit(struct http_client *c)
 {
-	long others = c->waits < HTTP_WAITS_LONG ? HTTP_CONNECTIONS_MORE
-						 : HTTP_CONNECTIONS;
+	long others = admit_waits(c) < HTTP_WAITS_LONG ? HTTP_CONNECTIONS_MORE
+						       : HTTP_CONNECTIONS;
 
 	(void)curl_multi_setopt(c->multi, CURLMOPT_MAX_HOST_CONNECTIONS,
 				(long)c->waits + others);
@@ -403,6 +408,10 @@ int http_init(struct http_client *c, struct kv_err *err)
 	list_init(&c->failed);
 	list_init(&c->bound);
 	list_init(&c->queued);
+	list_init(&c->paces[0].calls);
+	list_init(&c->paces[1].calls);
+	c->opened_ms = sched_now(c->sched);
+	c->admit.fire = on_admit;
 	c->drain.run = run_drain;
 	c->timer.fire = on_fire;
 	c->epoch = 1;
@@ -459,6 +468,7 @@ static void run_close(struct sched_task *task)
 
 	http_free(c);
 	sched_timer_stop(&c->timer);
+	sched_timer_stop(&c->admit);
 	sched_unpost(&c->drain);
 	maybe_closed(c);
 }

@@ -1,4 +1,5 @@
-/* consul_loop.h: what consul_http.c and consul_loop.c call of each other. */
+/* consul_loop.h: what consul_http.c, consul_loop.c and consul_admit.c call of
+ * each other. */
 #ifndef KV_CONSUL_LOOP_H
 #define KV_CONSUL_LOOP_H
 
@@ -25,7 +26,24 @@ void http_failed(struct http_call *call);
  * server, and some for all others. */
 void loop_set_limit(struct http_client *c);
 
-/* Starts queued calls while fewer than HTTP_WAITS_MAX wait at the server. */
-void http_begin_queued(struct http_client *c);
+/* Has the server closed the connection? */
+bool loop_peer_left(curl_socket_t fd);
+
+/* Starts an attempt. When that fails, the call ends later. */
+void http_send(struct http_call *call);
+/* Lets the call fail with its `err` on a later turn of the loop. */
+void http_fail_later(struct http_call *call);
+
+/* Sends a new call as soon as the server's limits allow. */
+void admit_call(struct http_call *call);
+/* Sends the calls whose turn has come. */
+void admit_next(struct http_client *c);
+/* A rate limit has refused the call. True: it will be sent again. False: it has
+ * failed, and its `err` is set. */
+bool admit_refused(struct http_call *call);
+/* Notes that a call is given up while the server waits for a change. */
+void admit_abandon(const struct http_call *call);
+/* How many calls wait at the server, abandoned ones included. */
+unsigned admit_waits(const struct http_client *c);
 
 #endif /* KV_CONSUL_LOOP_H */

@@ -242,12 +242,15 @@ static void end_first_call(struct consul_pipe *p)
 	buf_free(&call->reply);
 	call->reply = p->reply.body;
 	p->reply.body = (struct consul_buf){0};
+	if (http_is_limited(call)) {
+		http_slow_down(call);
+	}
 	if (call->head.closes) {
 		/* HTTP forbids a server to handle any later request then. */
 		drop_connection(p, KV_NOT_REACHABLE,
 				"the server takes no more requests on this "
 				"connection");
-	} else if (call->code >= 500) {
+	} else if (call->code >= 500 && !http_is_limited(call)) {
 		/* Without a leader, each of the others would take seconds. */
 		drop_connection(
 		    p, KV_UNKNOWN_OUTCOME,
@@ -349,7 +352,9 @@ bool pipe_is_up(struct consul_pipe *p)
 	if (is_idle(p) && p->epoch != p->client->epoch) {
 		drop_connection(p, KV_CANCELED, "another connection was lost");
 	}
-	return p->phase == PIPE_UP && p->epoch == p->client->epoch;
+	/* Behind a rate limit, writes take their turns in consul_admit.c. */
+	return p->phase == PIPE_UP && p->epoch == p->client->epoch &&
+	       p->client->paces[1].gap_us == 0;
 }
 
 void pipe_close(struct consul_pipe *p, void (*closed)(struct consul_pipe *p))

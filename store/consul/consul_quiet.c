@@ -76,7 +76,7 @@ void quiet_start(struct consul_watch *cw)
 
 	/* When many calls wait, waits are short anyway. */
 	if (cw->list_bytes <= WATCH_LIST_BYTES || needs_lists(cw) ||
-	    http_wait_ms(cw->c->http, CONSUL_WAIT_MS) < CONSUL_WAIT_MS ||
+	    cw->call.wait_ms < HTTP_WAIT_LONG_MS ||
 	    sched_now(s) - cw->listed_ms > WATCH_LIST_MS) {
 		return;
 	}

@@ -317,8 +317,10 @@ static void on_txn(struct http_call *call)
 		/* Proxies end a connection after some number of requests. */
 		store_turn_missed(w->req);
 		end_write(w);
-	} else if (w->piped && (call->code == 401 || call->code == 403)) {
-		/* Nothing was done. The usual way looks for newer secrets. */
+	} else if (w->piped && (call->code == 401 || call->code == 403 ||
+				http_is_limited(call))) {
+		/* Nothing was done. The usual way looks for newer secrets, and
+		 * waits for its turn. */
 		w->piped = false;
 		call->sent = false;
 		send_txn(w);

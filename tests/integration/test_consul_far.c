@@ -251,6 +251,9 @@ static void a_quiet_tree_costs_little(void **state)
 	struct kv_err err;
 
 	((struct consul *)x->far->impl)->quiet_ms = 500;
+	/* A client that has just started keeps its waits short. */
+	((struct consul *)x->far->impl)->http->opened_ms -=
+	    (uint64_t)2 * HTTP_WAIT_LONG_MS;
 	watch = ew_watch_now(&x->w.e, x->far, "", 0, &index);
 	list = x->line.count->down - before;
 	await_mark(x, watch);

@@ -2,6 +2,7 @@
  * stands behind a proxy, as a relay plays it; or that is far away. One server
  * for all, a prefix for each test. */
 #include "store/consul/consul.h"
+#include "store/consul/consul_impl.h"
 #include "tests/fixtures/consul_server.h"
 #include "tests/fixtures/tcp_proxy.h"
 #include "tests/integration/test_etcd_world.h"
@@ -404,6 +405,138 @@ static void only_enterprise_has_namespaces(void **state)
 			 404);
 }
 
+/* ---- rate limits --------------------------------------------------------- */
+
+#define LEADER_LIMIT                                                           \
+	"503 Service Unavailable\nrate limit exceeded for operation that can " \
+	"only be performed by the leader, try again later"
+
+/* Refuses the first two requests of each kind (list, transaction, session,
+ * ...), and nothing else. */
+static const char *as_request_limits(void *ctx, const char *request)
+{
+	static const char *const kinds[] = {"\"Verb\":\"set\"",
+					    "\"Verb\":\"lock\"",
+					    "\"Verb\":\"delete\"",
+					    "?keys",
+					    "&wait=",
+					    "PUT /v1/kv/",
+					    "/v1/session/create"};
+	static unsigned seen[KV_COUNT(kinds)];
+	struct world *w = ctx;
+
+	for (size_t i = 0; i < KV_COUNT(kinds); i++) {
+		if (strstr(request, kinds[i]) != NULL && seen[i]++ < 2) {
+			return w->refused++ % 2 == 0 ? "429 Too Many Requests"
+						     : LEADER_LIMIT;
+		}
+	}
+	return NULL;
+}
+
+static void a_refused_call_is_repeated(void **state)
+{
+	const struct http_client *http;
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	w.relay.instead = as_request_limits;
+	world_store(&w, "/limited");
+	use_every_call(&w);
+	assert_int_equal(w.refused, 14);
+	/* Full speed returns. */
+	http = consul_of(w.st)->http;
+	assert_true(http->paces[1].gap_us > 0);
+	for (int i = 0; http->paces[0].gap_us + http->paces[1].gap_us > 0;
+	     i++) {
+		assert_true(i < 150);
+		CHECK_STATUS(ew_put(&w.e, w.st, "/a", slice_str("1")), KV_OK);
+		CHECK_STATUS(ew_get(&w.e, w.st, "/a"), KV_OK);
+	}
+	world_close(&w);
+}
+
+static const char *as_no_writes(void *ctx, const char *request)
+{
+	struct world *w = ctx;
+
+	if (strstr(request, "\"Verb\":\"set\"") == NULL) {
+		return NULL;
+	}
+	w->refused++;
+	return LEADER_LIMIT;
+}
+
+/* The caller hears of it, and knows that nothing was written. */
+static void a_limit_that_lets_nothing_through(void **state)
+{
+	struct kv_err err;
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	w.relay.instead = as_no_writes;
+	world_store(&w, "/shut?timeout_ms=3s");
+	err = ew_put(&w.e, w.st, "/a", slice_str("1"));
+	CHECK_STATUS(err, KV_NOT_REACHABLE);
+	CHECK_TEXT(err, "request_limits");
+	assert_in_range(w.refused, 2, 30);
+	assert_int_equal(consul_of(w.st)->http->paces[0].gap_us, 0);
+	CHECK_STATUS(ew_get(&w.e, w.st, "/a"), KV_KEY_NOT_FOUND);
+	world_close(&w);
+}
+
+/* A real rpc_rate at a distant server, so that writes share a pipe. */
+static void all_arrives_behind_rpc_rate(void **state)
+{
+	enum { WRITES = 30, OPS = 64 };
+	struct consul_server *limited =
+	    consul_server_start(&(struct consul_options){
+		.limits = "rpc_rate = 30 rpc_max_burst = 6"});
+	struct store_write writes[WRITES];
+	struct store_scan scan = {.limit = WRITES * OPS};
+	bool done[WRITES] = {0};
+	struct tcp_proxy line;
+	struct arena a = {0};
+	struct world w;
+
+	(void)state;
+	tcp_proxy_start(&line, consul_server_port(limited));
+	tcp_proxy_shape(&line, 100, 0);
+	world_open(&w);
+	w.relay.port = line.port;
+	world_store(&w, "/rate");
+	for (int i = 0; !pipe_is_up(&consul_of(w.st)->pipe); i++) {
+		struct store_write req = {.leads = true};
+
+		assert_true(i < 500);
+		ew_write(&w.e, w.st, &req, ew_ops(&a, "", 0, 1, 1), 1);
+	}
+	for (size_t i = 0; i < WRITES; i++) {
+		writes[i] = (struct store_write){
+		    .ops = ew_ops(&a, "", i * OPS, OPS, 1),
+		    .n_ops = OPS,
+		    .leads = true,
+		    .behind = i == 0 ? NULL : &writes[i - 1],
+		    .cb = ew_write_cb,
+		    .data = &done[i]};
+		assert_int_equal(store_write(w.st, &writes[i]), KV_OK);
+	}
+	for (size_t i = 0; i < WRITES; i++) {
+		test_loop_until(&w.e.loop, &done[i]);
+		CHECK_STATUS(writes[i].err, KV_OK);
+	}
+	ew_scan(&w.e, w.st, &scan);
+	CHECK_STATUS(scan.err, KV_OK);
+	assert_int_equal(scan.page->n, WRITES * OPS);
+	store_page_free(scan.page);
+	arena_free(&a);
+	world_close(&w);
+	tcp_proxy_end(&line);
+	consul_server_free(limited);
+}
+
 /* ---- a long line --------------------------------------------------------- */
 
 /* A page costs one trip of the line: all that it needs is asked for before
@@ -456,6 +589,9 @@ int main(void)
 	    cmocka_unit_test(a_page_is_no_answer),
 	    cmocka_unit_test(every_call_names_the_namespace),
 	    cmocka_unit_test(only_enterprise_has_namespaces),
+	    cmocka_unit_test(a_refused_call_is_repeated),
+	    cmocka_unit_test(a_limit_that_lets_nothing_through),
+	    cmocka_unit_test(all_arrives_behind_rpc_rate),
 	    cmocka_unit_test(a_page_is_asked_for_at_once),
 	};
 

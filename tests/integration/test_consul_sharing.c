@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "store/consul/consul.h"
+#include "store/consul/consul_impl.h"
 #include "tests/fixtures/consul_server.h"
 #include "tests/fixtures/sockets.h"
 #include "tests/integration/test_etcd_world.h"
@@ -134,11 +135,65 @@ static void many_take_turns(void **state)
 	each_is_told(180, 150 + 16);
 }
 
+/* Opens a watch at each store, and closes it while it waits. The server keeps
+ * those calls, but must have room left for another client. */
+static void abandon_watches(struct cw *w, struct store **st, size_t n)
+{
+	struct store_watch **wa = calloc(n, sizeof(struct store_watch *));
+	struct pull *pulls = calloc(n, sizeof *pulls);
+	uint64_t index;
+
+	CHECK(wa != NULL && pulls != NULL);
+	for (size_t i = 0; i < n; i++) {
+		wa[i] = ew_watch_now(&w->e, st[i], "", 0, &index);
+		start_pull(wa[i], &pulls[i]);
+	}
+	CHECK_STATUS(ew_get(&w->e, st[0], "/none"), KV_KEY_NOT_FOUND);
+	assert_int_equal(
+	    consul_server_call(w->server, "GET", "/v1/kv/none", NULL, NULL),
+	    404);
+	for (size_t i = 0; i < n; i++) {
+		store_watch_close(wa[i]);
+		test_loop_until(&w->e.loop, &pulls[i].done);
+		store_batch_free(pulls[i].req.batch);
+	}
+	free(wa);
+	free(pulls);
+}
+
+/* Routes restart in a process that has run for long; then the process does. */
+static void abandoned_waits_count(void **state)
+{
+	enum { N = 120 };
+	struct store *st[N];
+	struct cw w;
+
+	(void)state;
+	cw_open(&w);
+	for (int process = 0; process < 2; process++) {
+		for (size_t i = 0; i < N; i++) {
+			st[i] = store_at(&w, i);
+		}
+		if (process == 0) {
+			consul_of(st[0])->http->opened_ms -=
+			    (uint64_t)2 * HTTP_WAIT_LONG_MS;
+		}
+		for (int round = 0; round < 3; round++) {
+			abandon_watches(&w, st, N);
+		}
+		for (size_t i = 0; i < N; i++) {
+			ew_shut(&w.e, st[i]);
+		}
+	}
+	cw_close(&w);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(few_need_one_each),
 	    cmocka_unit_test(many_take_turns),
+	    cmocka_unit_test(abandoned_waits_count),
 	};
 
 	if (consul_server_program() == NULL) {
