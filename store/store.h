@@ -214,6 +214,11 @@ struct store_caps {
 	/* A watch reads the whole tree when it begins, even one from now on.
 	 * May be known only after the first scan. */
 	bool watch_reads_all;
+	/* Not 0: for each leased put, the server may check every key of the
+	 * lease, and its other clients wait meanwhile. Keep the leased puts of
+	 * a write times the keys of the lease below this. It is not enforced.
+	 */
+	uint32_t max_lease_checks;
 };
 
 /* ---- opening ------------------------------------------------------------- */
@@ -546,8 +551,10 @@ struct store_write_turn {
  *                    unless the write is `loose`; else the operations with
  *                    status KV_OK were done.
  *   KV_UNKNOWN_OUTCOME
- *                    The write was sent and the answer is missing. See the
- *                    status of each operation.
+ *                    The write was sent, and the answer is missing or does not
+ *                    say whether it was done: an etcd that becomes full may do
+ *                    a write and still refuse it. See the status of each
+ *                    operation, and `settled`.
  *   KV_CANNOT_LOCK   The lock that lock_key and lock_token name is not held any
  *                    more, or the store has no lease for a leased operation.
  *                    Nothing was done.
@@ -593,6 +600,10 @@ struct store_write {
 	/* out, with KV_CANCELED: nothing was done, because it could not follow
 	 * the write that `behind` names. Send it again. */
 	bool out_of_turn;
+	/* out, with KV_UNKNOWN_OUTCOME: the server has finished with the write,
+	 * and answers reads. A read shows the outcome without waiting for
+	 * caps.write_timeout_ms. */
+	bool settled;
 	store_write_cb cb;
 	void *data;		      /* the caller's */
 	struct kv_err err;	      /* out */

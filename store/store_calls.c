@@ -128,6 +128,7 @@ int store_write(struct store *st, struct store_write *req)
 	kv_err_clear(&req->err);
 	memset(&req->origin, 0, sizeof req->origin);
 	req->out_of_turn = false;
+	req->settled = false;
 	rv = store_accepts(st, &req->err);
 	if (rv != KV_OK) {
 		return rv;

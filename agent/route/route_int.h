@@ -95,6 +95,7 @@ struct route_load {
 	size_t n_theirs;
 	struct state_list_counts counts;
 	struct state_lease lease;
+	struct state_details details; /* only if there is a lease */
 	struct state_live before; /* what the last agent saved of the route */
 	struct state_orders orders;
 	/* A store was replaced, which the state did not know before. */

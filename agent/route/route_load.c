@@ -196,6 +196,10 @@ static void load_work(struct worker_job *job)
 		l->err.status =
 		    state_lease_load(st, r->env.route, &l->lease, &l->err);
 	}
+	if (l->err.status == KV_OK && l->lease.id[0] != '\0') {
+		l->err.status =
+		    state_details(st, r->env.route, &l->details, &l->err);
+	}
 	if (l->err.status == KV_OK) {
 		l->err.status = route_verify_load(r, &l->err);
 	}
@@ -211,6 +215,7 @@ static void load_done(struct worker_job *job)
 
 	env_take_counts(&r->env, &l->counts);
 	r->lease.saved = l->lease;
+	r->env.leased_keys = l->details.leased;
 	if (l->err.status == KV_OK) {
 		r->env.saved = r->env.cp.index;
 		r->env.reached = r->env.cp.index;

@@ -37,6 +37,20 @@ static void count_written(struct apply *a, struct batch_item *it)
 	}
 }
 
+/* Keeps count of the keys on the route's lease. Call this before the item's row
+ * is changed. */
+static void count_leased(struct route_env *env, const struct batch_item *it)
+{
+	bool was = apply_is_our_row(&it->row) && it->row.leased;
+	bool is = !it->is_delete && it->content.leased;
+
+	if (is && !was) {
+		env->leased_keys++;
+	} else if (was && !is && env->leased_keys > 0) {
+		env->leased_keys--;
+	}
+}
+
 /* The target has carried out the operation: sets the row to be saved. */
 static void op_done(struct apply *a, struct batch_item *it,
 		    const struct store_op *op)
@@ -44,6 +58,7 @@ static void op_done(struct apply *a, struct batch_item *it,
 	static const struct store_version none;
 
 	count_written(a, it);
+	count_leased(a->env, it);
 	it->undone_from = 0;
 	/* Indexes of the target only grow. If this one is lower than one that
 	 * was seen before the write, the target was set back. One exception:
@@ -185,10 +200,17 @@ static bool op_result(struct apply *a, struct batch_item *it,
 		}
 		return false;
 	case KV_UNKNOWN_OUTCOME:
-		it->open_puts += apply_is_absent_put(it) ? 1 : 0;
+		if (!a->write.settled) {
+			it->open_puts += apply_is_absent_put(it) ? 1 : 0;
+			it->earlier = WRITES_OPEN;
+		} else if (it->earlier == WRITES_ANSWERED) {
+			it->earlier = WRITES_UNKNOWN;
+		}
+		if (it->content.leased) {
+			count_leased(a->env, it); /* rather too many */
+		}
 		it->lost_delete = it->lost_delete || it->is_delete;
 		it->step = ITEM_READ;
-		it->earlier = WRITES_OPEN;
 		it->undone_from = 0;
 		return false;
 	default:
@@ -320,9 +342,14 @@ static void write_result(struct apply *a)
 		apply_step(a);
 		return;
 	case KV_CLASS_RESYNC:
-		/* The answer was lost: every operation counts as unknown. */
+		/* Every operation counts as unknown. Unless the answer was
+		 * lost, READ can find out at once. */
 		ops_results(a, true);
-		apply_trouble(a, err);
+		if (a->write.settled) {
+			apply_step(a);
+		} else {
+			apply_trouble(a, err);
+		}
 		return;
 	case KV_CLASS_RETRY:
 	case KV_CLASS_FATAL:
@@ -347,6 +374,16 @@ static void write_result(struct apply *a)
 	}
 }
 
+static uint64_t leased_puts(const struct store_write *w)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < w->n_ops; i++) {
+		n += w->ops[i].leased ? 1 : 0;
+	}
+	return n;
+}
+
 static void write_cb(struct store_write *req)
 {
 	struct apply *a = req->data;
@@ -355,6 +392,7 @@ static void write_cb(struct store_write *req)
 	a->request = REQUEST_NONE;
 	a->answered_ms = sched_now(a->env->sched);
 	a->env->counts.batches++;
+	a->env->leased_sent -= leased_puts(req);
 	apply_advanced(a);
 	write_result(a);
 }
@@ -389,6 +427,15 @@ static size_t count_unfinished(const struct batch *b)
 	return n;
 }
 
+/* May a write have `n` leased puts? See store_caps.max_lease_checks. */
+static bool lease_has_room(const struct route_env *env, uint64_t n)
+{
+	uint64_t most = store_capabilities(env->target)->max_lease_checks;
+	uint64_t keys = env->leased_keys + env->leased_sent + n;
+
+	return most == 0 || n == 1 || n * keys <= most;
+}
+
 /* Fills a->ops with what one write can take. False: no memory. */
 static bool write_prepare(struct apply *a)
 {
@@ -398,7 +445,8 @@ static bool write_prepare(struct apply *a)
 	struct batch *b = a->batch;
 	size_t bytes = 0;
 	size_t n = 0;
-	bool limited = false;
+	size_t leased = 0;
+	const char *limit = NULL;
 
 	most = budget_most(&a->env->keys_out, most);
 	most = KV_MAX(KV_MIN(most, b->n), 1);
@@ -416,8 +464,13 @@ static bool write_prepare(struct apply *a)
 			continue;
 		}
 		if (n > 0 && bytes + size > most_bytes) {
-			limited = limited || bytes + size <= caps->max_bytes;
+			limit = bytes + size <= caps->max_bytes ? "max_bytes"
+								: limit;
 			continue;
+		}
+		if (it->content.leased && !lease_has_room(a->env, ++leased)) {
+			limit = "leased keys are costly at the target";
+			break;
 		}
 		bytes += size;
 		a->op_items[n] = i;
@@ -428,8 +481,8 @@ static bool write_prepare(struct apply *a)
 	a->write.n_ops = n;
 	a->write.loose = n > caps->max_ops;
 	a->write.in_gap = b->in_gap;
-	if (limited) {
-		env_count_split(a->env, "max_bytes");
+	if (limit != NULL) {
+		env_count_split(a->env, limit);
 	}
 	a->bytes = bytes;
 	a->writes_all = a->leads && n == count_unfinished(b);
@@ -484,6 +537,7 @@ static void write_send(struct apply *a)
 		write_result(a);
 		return;
 	}
+	a->env->leased_sent += leased_puts(&a->write);
 	POINT("apply.write_sent");
 	apply_advanced(a);
 }

@@ -138,6 +138,10 @@ struct route_env {
 	/* The lease is a new one. The ledger's leased keys were bound to
 	 * another, so a reconcile has to put them again. */
 	bool lease_fresh;
+	/* About how many keys are on it: the ledger's number when the route was
+	 * loaded, and what was written since. */
+	uint64_t leased_keys;
+	uint64_t leased_sent; /* leased puts that are under way */
 
 	/* ---- how far the route has come (indexes of the source) */
 	/* The checkpoint that the next commit saves. Everything up to cp.index

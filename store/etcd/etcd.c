@@ -24,14 +24,16 @@ static const struct option_row options[] = {
     {NULL, OPTION_STR, NULL, NULL, false, NULL},
 };
 
-void etcd_origin(const struct etcd *e KV_UNUSED,
-		 const Etcdserverpb__ResponseHeader *h, uint64_t epoch,
-		 struct store_origin *out)
+void etcd_origin(const struct etcd *e, const Etcdserverpb__ResponseHeader *h,
+		 uint64_t epoch, struct store_origin *out)
 {
 	(void)snprintf(out->identity, sizeof out->identity, "%" PRIx64,
 		       h->cluster_id);
 	out->index = (uint64_t)h->revision;
 	out->epoch = epoch;
+	if (epoch != 0) {
+		e->client->seen = (struct etcd_mark){epoch, out->index};
+	}
 }
 
 int etcd_check_header(const Etcdserverpb__ResponseHeader *h, struct kv_err *err)
@@ -134,6 +136,14 @@ static void set_caps(struct store *st, const struct etcd *e)
 	/* The server catches up a late watch in steps of 1000 revisions, every
 	 * 100 ms. In each step it reads all that is missing. */
 	caps->resume_max = 20000;
+	/* Since 3.4.44, 3.5.30 and 3.6.11, each member checks the user's right
+	 * to every key of a lease for each put with that lease, unless the user
+	 * is root. A check takes about 2 us, and all other writes wait. */
+	if (etcd_may_have_user(e) &&
+	    (e->client->user.text == NULL ||
+	     strcmp(e->client->user.text, "root") != 0)) {
+		caps->max_lease_checks = 50000;
+	}
 }
 
 static void free_texts(struct etcd *e)

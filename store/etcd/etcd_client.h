@@ -25,6 +25,12 @@
 /* The most watches that share a connection. */
 #define ETCD_LINE_RIDERS 100
 
+/* A revision that a server had reached, and the connection that showed it. */
+struct etcd_mark {
+	uint64_t epoch;
+	uint64_t revision;
+};
+
 struct etcd_client {
 	/* Set these before etcd_client_init(). The client then owns them. */
 	struct sched *sched;
@@ -32,7 +38,8 @@ struct etcd_client {
 	struct secret user; /* its text is NULL: no authentication */
 	struct secret password;
 
-	struct share share; /* counts the stores that use the client */
+	struct share share;    /* counts the stores that use the client */
+	struct etcd_mark seen; /* set by etcd_origin() */
 
 	/* private */
 	size_t cur; /* the server in use, or the next one to try */

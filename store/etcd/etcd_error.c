@@ -55,6 +55,8 @@ static const struct row rows[] = {
     {5, NULL, KV_BROKEN, KV_BROKEN, ETCD_REMEDY_NONE, NULL},
     {7, NULL, KV_DENIED, KV_DENIED, ETCD_REMEDY_APART,
      "the user needs a role for this prefix"},
+    /* The write may have been done in spite of this: see etcd_full.c. A lock's
+       key goes with its lease, which is revoked after any error. */
     {8, "database space exceeded", KV_NO_SPACE, KV_NO_SPACE, ETCD_REMEDY_NONE,
      "compact and defragment the server, then disarm its alarm"},
     {8, "larger than max", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_SMALLER,

@@ -57,6 +57,13 @@ static inline struct etcd *etcd_of(const struct store *st)
 	return st->impl;
 }
 
+/* A user is named by the options, or may be by a client certificate. */
+static inline bool etcd_may_have_user(const struct etcd *e)
+{
+	return e->client->user.text != NULL ||
+	       e->client->servers.tls.cert != NULL;
+}
+
 /* Is this the lease of the store object itself? */
 static inline bool etcd_is_own_lease(const struct etcd *e, int64_t lease)
 {

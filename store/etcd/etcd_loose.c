@@ -64,17 +64,11 @@ struct never {
 	Etcdserverpb__RequestOp *ops[NEVER_MAX];
 };
 
-static bool may_have_user(const struct etcd *e)
-{
-	return e->client->user.text != NULL ||
-	       e->client->servers.tls.cert != NULL;
-}
-
 /* How many groups there may be, and how many ops in a group. There are `top`
  * operations above the groups, and one below each op of a group. */
 static size_t group_max(const struct etcd *e)
 {
-	size_t top = may_have_user(e) ? NEVER_MAX : 1;
+	size_t top = etcd_may_have_user(e) ? NEVER_MAX : 1;
 	size_t most = e->st->caps.max_ops;
 
 	return most < top + 3 ? 0 : (most - top - 1) / 2;
@@ -82,7 +76,7 @@ static size_t group_max(const struct etcd *e)
 
 static bool can_nest(const struct etcd *e)
 {
-	return !e->flat && (!may_have_user(e) ||
+	return !e->flat && (!etcd_may_have_user(e) ||
 			    (!e->no_ranges && e->txn_ops <= ETCD_MAX_OPS));
 }
 
@@ -229,7 +223,7 @@ static bool fill_never(struct etcd_write *w, struct never *n,
 	etcd_fill_op(w, &n->put, &first, low);
 	m->failure = n->ops;
 	m->failure[m->n_failure++] = &n->put.success;
-	if (!may_have_user(w->e)) {
+	if (!etcd_may_have_user(w->e)) {
 		return true;
 	}
 	etcd_fill_guard(&n->span, &all, low);
@@ -401,7 +395,7 @@ bool etcd_loose_is_refused(struct etcd_write *w)
 	if (w->group == 0) {
 		return false;
 	}
-	if (may_have_user(w->e) && status == KV_DENIED &&
+	if (etcd_may_have_user(w->e) && status == KV_DENIED &&
 	    w->call.remedy == ETCD_REMEDY_APART) {
 		w->e->no_ranges = true;
 		etcd_loose_limit(w->e);

@@ -21,6 +21,9 @@ struct etcd_write {
 	size_t frame_n;
 	/* In the arena, after the write was denied; else NULL. */
 	struct etcd_rights *rights;
+	/* See etcd_full.c. */
+	struct etcd_mark before; /* seen before the write was sent */
+	size_t n_reads;		 /* not 0: its keys are being read */
 	/* See etcd_behind.c. */
 	bool waits; /* for its turn: no call has been started */
 	struct sched_timer head_start;
@@ -42,6 +45,12 @@ struct etcd_parts {
 
 /* Frees `w`, and gives its request back with the results that it has. */
 void etcd_write_end(struct etcd_write *w);
+
+/* Sets the status of all operations from the error of the write. */
+void etcd_fail_ops(struct etcd_write *w);
+/* Would the op be done if its key were `kv`? NULL: the key does not exist. */
+bool etcd_guard_holds(const struct store_op *op,
+		      const Etcdserverpb__KeyValue *kv);
 
 /* Fills in p->success: the put or delete. */
 void etcd_fill_op(struct etcd_write *w, struct etcd_parts *p,
@@ -67,6 +76,12 @@ bool etcd_op_done(struct store_op *op, const Etcdserverpb__ResponseOp *m,
  * the write, if it has none. False: this is not the answer to a read. */
 bool etcd_guard_read(struct etcd_write *w, struct store_op *op,
 		     const Etcdserverpb__ResponseOp *m);
+
+/* ---- etcd_full.c */
+
+/* The server has answered the write with "database space exceeded". Finds out
+ * whether it may have been done, and ends it. */
+void etcd_full_check(struct etcd_write *w);
 
 /* ---- etcd_gap.c */
 

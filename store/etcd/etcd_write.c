@@ -93,6 +93,13 @@ static int guard_status(const struct store_op *op,
 							  : KV_KEY_MODIFIED;
 }
 
+bool etcd_guard_holds(const struct store_op *op,
+		      const Etcdserverpb__KeyValue *kv)
+{
+	return op->guard == STORE_GUARD_NONE ||
+	       guard_status(op, kv) == KV_CANCELED;
+}
+
 bool etcd_guard_read(struct etcd_write *w, struct store_op *op,
 		     const Etcdserverpb__ResponseOp *m)
 {
@@ -313,7 +320,7 @@ static void fail_puts(struct store_write *req)
  * reason. Of several, it is unknown which one is wrong: the caller can send
  * them separately. Only etcd_rights.c sets KV_DENIED for an operation, as the
  * user may have no rights at all. */
-static void fail_ops(struct etcd_write *w)
+void etcd_fail_ops(struct etcd_write *w)
 {
 	struct store_write *req = w->req;
 	int status = req->err.status;
@@ -373,6 +380,10 @@ static void done_cb(struct etcd_call *c)
 	if (w->frame != NULL && c->err.status == KV_OK && etcd_loose_send(w)) {
 		return;
 	}
+	if (c->mutates && c->err.status == KV_NO_SPACE) {
+		etcd_full_check(w);
+		return;
+	}
 	if (send_each(w)) {
 		return;
 	}
@@ -389,7 +400,7 @@ static void done_cb(struct etcd_call *c)
 		if (etcd_loose_is_refused(w)) {
 			req->err.status = KV_TOO_LARGE;
 		}
-		fail_ops(w);
+		etcd_fail_ops(w);
 		if (!etcd_rights_ask(w)) {
 			etcd_write_end(w);
 		}
@@ -591,6 +602,7 @@ static int send_write(struct etcd_write *w)
 		return KV_TOO_LARGE; /* the server would probably refuse it */
 	}
 	arena_reset(&w->arena);
+	w->before = w->e->client->seen;
 	w->call.mutates = true;
 	w->call.need_epoch = req->epoch;
 	w->call.done = done_cb;
@@ -686,10 +698,11 @@ void etcd_write_cancel(struct store_write *req)
 		etcd_call_cancel(&w->call);
 	}
 	w->call.reply = NULL;
-	sent = w->call.sent && w->frame == NULL && w->rights == NULL;
+	sent = w->n_reads > 0 ||
+	       (w->call.sent && w->frame == NULL && w->rights == NULL);
 	(void)kv_fail(&req->err, sent ? KV_UNKNOWN_OUTCOME : KV_CANCELED,
 		      "etcd: write canceled%s",
 		      sent ? " after it was sent" : "");
-	fail_ops(w);
+	etcd_fail_ops(w);
 	etcd_write_end(w);
 }

@@ -452,6 +452,7 @@ static void leases_and_locks_outlast_a_frozen_member(void **state)
 		       etcd_server_port(w.server, (first + 2) % 3));
 	CHECK(ew_try_store(&w, &st, &err, uri) == KV_OK);
 	CHECK_STATUS(ew_get(&w, st, "/a"), KV_KEY_NOT_FOUND);
+	CHECK(store_capabilities(st)->max_lease_checks == 50000);
 	CHECK(store_lease(st, &lease) == KV_OK);
 	CHECK(store_lock(st, &lock) == KV_OK);
 	test_loop_until(&w.loop, &leased);
@@ -713,6 +714,11 @@ static void a_full_server_says_so(void **state)
 		if (err.status != KV_OK) {
 			break;
 		}
+	}
+	/* The put that fills it may be done as well as refused. */
+	if (err.status == KV_UNKNOWN_OUTCOME) {
+		CHECK_STATUS(ew_get(&w, st, "/a"), KV_OK);
+		err = ew_put(&w, st, "/a", slice_of(value, 400000));
 	}
 	CHECK_STATUS(err, KV_NO_SPACE);
 	CHECK_STATUS(ew_delete(&w, st, "/a"), KV_OK);

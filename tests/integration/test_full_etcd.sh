@@ -80,3 +80,21 @@ listed z || fail "z is not listed"
 make_room
 "$KVMIRROR" sync "$A" "$B" >once.log 2>&1 || fail "sync after room: $?"
 at_target z last || fail "z is missing"
+
+# ---- full during a first copy: etcd does some writes and still refuses them -----
+A=$(etcd_uri a /first)
+B=$(etcd_uri b /second)
+for part in $(seq 40); do
+	{ echo && printf "put /first/$part/%s ${LARGE:0:8000}\n" {1..100} &&
+		printf '\n\n'; } | ectl a txn >/dev/null || fail "put"
+done
+ectl b del /neighbour >/dev/null
+make_room
+copied() { ectl b get --keys-only --prefix /second/ | grep -c .; }
+"$KVMIRROR" sync "$A" "$B" >once.log 2>&1
+equal "a first copy to a target that fills up" 1 $?
+grep -q "database space exceeded" once.log || fail "no reason: $(cat once.log)"
+count keys "$(copied)" || fail "the ledger lacks some of $(copied) keys"
+ectl a del --prefix /first/ >/dev/null
+check "deletes" "$KVMIRROR" sync "$A" "$B" --max-delete 100%
+equal "keys that stay" 0 "$(copied)"

@@ -509,6 +509,16 @@ static bool refuse(struct fake_req *fr)
 		fail_write(fr, KV_DENIED, "credentials refused");
 	} else if (now < w->no_space_until_ms && has_put(req)) {
 		w->counts->no_space++;
+		/* As etcd may: it does the write, and reports that it is full.
+		 */
+		if (req->behind == NULL && now % 4 == 0) {
+			(void)perform_all(w, req->ops, req->n_ops, req->loose,
+					  lease_of(req));
+			write_of(fr)->settled = true;
+			fail_write(fr, KV_UNKNOWN_OUTCOME,
+				   "database space exceeded");
+			return true;
+		}
 		fail_write(fr, KV_NO_SPACE, "database space exceeded");
 		refuse_puts(write_of(fr));
 	} else {

@@ -637,6 +637,84 @@ static void what_cannot_be_kept_is_refused(void **state)
 	world_finish(w);
 }
 
+#define LEASE_CHECKS 200
+
+/* Gives the source the leased keys /m<from> up to /m<to>, or takes them away.
+ */
+static void set_many(struct world *w, unsigned from, unsigned to, bool there)
+{
+	char key[16];
+
+	fake_begin(&w->source);
+	for (unsigned i = from; i < to; i++) {
+		(void)snprintf(key, sizeof key, "/m%03u", i);
+		if (there) {
+			fake_put(&w->source, slice_str(key), slice_str("v^"),
+				 FAKE_OWNER);
+		} else {
+			fake_delete(&w->source, slice_str(key), FAKE_OWNER);
+		}
+	}
+	fake_end(&w->source);
+}
+
+static unsigned many_at_target(const struct world *w)
+{
+	unsigned n = 0;
+	char key[16];
+
+	for (unsigned i = 0; i < 100; i++) {
+		(void)snprintf(key, sizeof key, "/m%03u", i);
+		n += at(&w->target, slice_str(key)) != NULL ? 1 : 0;
+	}
+	return n;
+}
+
+/* Runs until the target has `want` of them, and checks the cost of each write.
+ * Returns the size of the largest one. */
+static unsigned copy_many(struct world *w, unsigned want)
+{
+	unsigned had = many_at_target(w);
+	unsigned largest = 0;
+
+	for (unsigned i = 0; i < STEPS_MAX && had < want; i++) {
+		unsigned n;
+
+		step(w);
+		n = many_at_target(w) - had;
+		assert_in_range(n * had, 0, LEASE_CHECKS);
+		largest = KV_MAX(largest, n);
+		had += n;
+	}
+	assert_int_equal(had, want);
+	settle(w);
+	return largest;
+}
+
+/* As at an etcd that checks every key of the lease for each leased put. */
+static void writes_shrink_as_the_lease_grows(void **state)
+{
+	struct world *w = begin();
+
+	(void)state;
+	w->target.kind.caps.max_lease_checks = LEASE_CHECKS;
+	set_many(w, 0, 60, true);
+	start(w);
+	assert_true(copy_many(w, 60) > 8);
+	set_many(w, 60, 80, true);
+	assert_in_range(copy_many(w, 80), 2, 3);
+	stop(w);
+	set_many(w, 80, 100, true);
+	start(w);
+	assert_int_equal(copy_many(w, 100), 2);
+	/* They grow again when it shrinks. */
+	set_many(w, 0, 100, false);
+	settle(w);
+	set_many(w, 0, 20, true);
+	assert_true(copy_many(w, 20) > 8);
+	finish(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -660,6 +738,7 @@ int main(void)
 	    cmocka_unit_test(skipped_keys_leave_what_others_wrote),
 	    cmocka_unit_test(an_end_at_any_step_of_skip),
 	    cmocka_unit_test(what_cannot_be_kept_is_refused),
+	    cmocka_unit_test(writes_shrink_as_the_lease_grows),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
