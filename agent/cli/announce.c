@@ -37,9 +37,10 @@ static bool wants_in_pass(const char *msg)
 	    "the value of the prefix itself is left out; "
 	    "prefix_value: copy carries it";
 	static const char *const said[] = {
-	    "conflict",	 "quarantined", "trouble",
-	    "held",	 "left out",	"leased keys are made lasting",
-	    prefix_value};
+	    "conflict",	  "quarantined",
+	    "trouble",	  "held",
+	    "left out",	  "leased keys are made lasting",
+	    prefix_value, "attributes are dropped"};
 
 	return !is_one_of(msg, said, KV_COUNT(said));
 }

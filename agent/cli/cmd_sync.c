@@ -14,6 +14,8 @@
 #include "agent/cli/out.h"
 #include "agent/cli/plan_out.h"
 #include "agent/cli/summary.h"
+#include "agent/report/report.h"
+#include "agent/write/dropped.h"
 
 struct sync {
 	struct cli_args *args;
@@ -83,6 +85,7 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(&s->out.error, object, "held_keys", st->held_keys);
 	json_add_uint(&s->out.error, object, "left_out", st->left_out);
 	json_add_uint(&s->out.error, object, "made_lasting", st->lasting);
+	report_dropped(&s->out.error, object, &st->dropped);
 	json_add_uint(&s->out.error, object, "yielded", st->conflicts_open);
 	json_add_text(&s->out.error, object, "held", st->held);
 	json_add_text(&s->out.error, object, "state", s->state_path);
@@ -101,6 +104,15 @@ static void report_index(struct sync *s, uint64_t index)
 	}
 }
 
+static void warn_dropped(const struct sync *s)
+{
+	char text[KV_ERR_TEXT_MAX];
+
+	if (dropped_text(&s->shot.last.dropped, text, sizeof text) != NULL) {
+		(void)cli_complain(CLI_OK, "sync: %s", text);
+	}
+}
+
 static void print_plan(struct sync *s)
 {
 	const struct route_status *st = &s->shot.last;
@@ -115,6 +127,7 @@ static void print_plan(struct sync *s)
 		object = json_make(&s->out.error);
 		plan_out_sum_json(&s->plan, object);
 		json_add_text(&s->out.error, object, "held", NULL);
+		report_dropped(&s->out.error, object, &st->dropped);
 		out_json(&s->out, object);
 	}
 }
@@ -128,6 +141,7 @@ static int report_plan(struct sync *s)
 	char keys[64];
 
 	print_plan(s);
+	warn_dropped(s);
 	if (st->held != NULL) {
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s", st->held);
 	}
@@ -179,6 +193,7 @@ static int report_done(struct sync *s)
 		return report_plan(s);
 	}
 	announce_result(&s->announce, st);
+	warn_dropped(s);
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		if (s->args->json) {
 			report_json(s, st->saved);

@@ -102,6 +102,7 @@ static void print_counts(struct out *o, const json_t *r)
 		 ", repaired %" PRIu64 "\n",
 		 number(c, "puts"), number(c, "deletes"), number(c, "adopted"),
 		 number(c, "repaired"));
+	print_line(o, "  ", "warning", r, "attrs_dropped_reason");
 	if (number(r, "held_keys") > 0) {
 		out_text(o, "  deletes that wait %" PRIu64 "\n",
 			 number(r, "held_keys"));

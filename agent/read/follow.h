@@ -35,6 +35,7 @@ enum follow_mode { FOLLOW_OFF, FOLLOW_DRAIN, FOLLOW_LIVE };
 struct follow {
 	struct route_env *env;
 	enum follow_mode mode;
+	struct dropped *dropped; /* set by the owner: it gets all changes */
 
 	/* The watch, and the pull that is under way. */
 	struct store_watch *watch; /* NULL: closed */

@@ -34,7 +34,7 @@ void lasting_text(const struct lasting *l, char *text, size_t cap)
 	(void)snprintf(text, cap,
 		       "%" PRIu64 " %s on a lease or session at the source, "
 		       "for example %s: a single pass makes %s at the target; "
-		       "--leases skip leaves out what goes by itself",
+		       "--leases skip leaves such keys out",
 		       l->n, one ? "key hangs" : "keys hang", l->key,
 		       one ? "it a lasting key" : "them lasting keys");
 }

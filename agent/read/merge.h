@@ -22,6 +22,7 @@
 #include "store/store.h"
 
 struct merge;
+struct dropped;
 
 /* What source, target and ledger have of one key. Valid during the call of
  * item() only. */
@@ -88,6 +89,9 @@ struct merge_params {
 	/* Read keys without values from a store that reports versions with the
 	 * names. */
 	bool skip_values;
+	/* NULL, or what counts the source's dropped attributes. */
+	struct dropped *dropped;
+	enum store_acls acls; /* which ACLs of the source are read for that */
 	/* Called for each key. Return false to pause after this key until
 	 * merge_resume. */
 	bool (*item)(void *ctx, const struct merge_item *item);

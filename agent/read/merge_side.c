@@ -11,6 +11,7 @@
 #include "agent/read/merge_int.h"
 
 #include "agent/rules/filter.h"
+#include "agent/write/dropped.h"
 #include "store/base/point.h"
 
 #define MERGE_PAGE_BYTES (2 * 1024 * 1024)
@@ -44,6 +45,9 @@ static void keep_page(struct side *s, struct store_page *page)
 		store_page_free(page);
 		(void)merge_no_memory(&s->err);
 		return;
+	}
+	if (s == &s->m->source && s->m->p.dropped != NULL) {
+		dropped_note_page(s->m->p.dropped, page, true);
 	}
 	PRE(s->ahead == NULL);
 	s->ahead = page;
@@ -120,6 +124,7 @@ static void fetch_page(struct side *s)
 	s->ahead_is_bare = s->scan.req.names_only;
 	s->scan.req.at = is_source ? s->read_at : 0;
 	s->scan.req.count = is_source && s->m->p.count;
+	s->scan.req.acls = is_source ? s->m->p.acls : STORE_ACLS_NONE;
 	s->scan.req.cb = scan_cb;
 	s->scan.req.data = s;
 	s->busy = true;
@@ -252,6 +257,8 @@ struct sorter *merge_open_sorter(struct merge *m)
 				  .page_bytes = MERGE_PAGE_BYTES,
 				  .count = m->p.count,
 				  .reads = m->p.reads,
+				  .dropped = m->p.dropped,
+				  .acls = m->p.acls,
 				  .page = sorter_cb,
 				  .ctx = &m->source};
 

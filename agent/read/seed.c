@@ -271,6 +271,7 @@ static void on_merge_end(void *ctx, const struct kv_err *err)
 		s->trouble(s, err);
 		return;
 	}
+	dropped_log(&s->dropped);
 	s->merge_state = SEED_MERGE_OVER;
 	seed_step(s);
 }
@@ -337,6 +338,7 @@ void seed_init(struct seed *s, struct route_env *env, uint32_t window,
 {
 	memset(s, 0, sizeof *s);
 	s->env = env;
+	s->dropped.env = env;
 	s->ctx = ctx;
 	s->n_window = KV_MAX(1, KV_MIN(window, SEED_WINDOW_MAX));
 	s->task.run = task_run;
@@ -344,6 +346,7 @@ void seed_init(struct seed *s, struct route_env *env, uint32_t window,
 	backlog_put_init(&s->put, env, on_put, s);
 	for (uint32_t i = 0; i < s->n_window; i++) {
 		apply_init(&s->window[i], env, &apply_events, s);
+		s->window[i].dropped = &s->dropped;
 	}
 }
 
@@ -352,6 +355,7 @@ void seed_clear(struct seed *s)
 	PRE(seed_is_idle(s));
 	PRE(s->merge == NULL);
 	drop_batches(s);
+	dropped_free(&s->dropped);
 	sched_unpost(&s->task);
 	backlog_put_clear(&s->put);
 	for (uint32_t i = 0; i < s->n_window; i++) {
@@ -367,6 +371,12 @@ bool seed_is_idle(const struct seed *s)
 int seed_start(struct seed *s, bool dry)
 {
 	struct route_env *env = s->env;
+	const struct state_dropped *dropped = &env->cp.dropped;
+	/* Flags are read with the values. If no key had any, it is enough to
+	 * look at the keys that have changed. */
+	bool needs_flags =
+	    !dropped->counted ||
+	    (dropped->n > 0 && dropped->attr == STORE_ATTR_FLAGS);
 	struct merge_params p = {
 	    .sched = env->sched,
 	    .source = env->source,
@@ -380,7 +390,9 @@ int seed_start(struct seed *s, bool dry)
 	    .target_epoch = &env->target_epoch,
 	    .reads = &env->bytes_in,
 	    .count = env->keys == 0,
-	    .skip_values = env->versions_are_enough && !dry,
+	    .skip_values = env->versions_are_enough && !dry && !needs_flags,
+	    .dropped = &s->dropped,
+	    .acls = dry ? STORE_ACLS_ALL : STORE_ACLS_SAMPLE,
 	    .item = seed_item,
 	    .end = on_merge_end,
 	    .ctx = s};
@@ -405,6 +417,7 @@ int seed_start(struct seed *s, bool dry)
 	s->foreign_deletes = 0;
 	s->waits_for_owner = false;
 	s->lasting = (struct lasting){0};
+	dropped_begin(&s->dropped);
 	s->progress = (struct merge_progress){0};
 	merge_start(s->merge);
 	return KV_OK;

@@ -104,6 +104,7 @@ struct seed {
 	uint64_t deletes;	  /* mirrored, missing at the source */
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	struct lasting lasting;
+	struct dropped dropped; /* goes on counting after the scan */
 
 	/* The pass is over and saved. Only the deletes are left, in the
 	 * backlog. See `stopped`. */

@@ -3,6 +3,7 @@
 #include "agent/read/sorter.h"
 
 #include "agent/rules/filter.h"
+#include "agent/write/dropped.h"
 
 #define SORTER_ROWS 2000
 
@@ -243,6 +244,9 @@ static void put_page_in_table(struct sorter *s)
 		send_answer(s, NULL);
 		return;
 	}
+	if (s->p.dropped != NULL) {
+		dropped_note_page(s->p.dropped, s->read, true);
+	}
 	s->job.work = in_work;
 	s->job.done = in_done;
 	worker_submit(s->p.worker, &s->job);
@@ -285,6 +289,7 @@ static void scan_next(struct sorter *s)
 	s->scan.req.max_bytes = s->p.page_bytes;
 	s->scan.req.at = s->read_at;
 	s->scan.req.count = s->p.count;
+	s->scan.req.acls = s->p.acls;
 	s->scan.req.cb = scan_cb;
 	s->scan.req.data = s;
 	s->scanning = true;

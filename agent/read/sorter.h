@@ -16,6 +16,7 @@
 #include "store/store.h"
 
 struct sorter;
+struct dropped;
 
 struct sorter_params {
 	struct sched *sched;
@@ -30,8 +31,10 @@ struct sorter_params {
 	struct slice after; /* give out what is behind this key of the target;
 			       stays the caller's */
 	size_t page_bytes;
-	bool count;	      /* see merge_params.count */
-	struct budget *reads; /* limits the source's pages; NULL: no limit */
+	bool count;		 /* see merge_params.count */
+	struct budget *reads;	 /* limits the source's pages; NULL: no limit */
+	struct dropped *dropped; /* these two: see merge_params */
+	enum store_acls acls;
 	/* The answer to sorter_next: an error, or a page, which the receiver
 	 * frees. The pairs have the source's keys, sorted by the target's
 	 * names. Keys that have no name at the target come first. After an

@@ -45,6 +45,7 @@ static void fill(const struct agent_route *r, const struct report_process *p,
 	    .written = st->written,
 	    .written_bytes = st->written_bytes,
 	    .counters = &st->counters,
+	    .dropped = &st->dropped,
 	};
 }
 

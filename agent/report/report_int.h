@@ -36,6 +36,7 @@ struct report_status {
 	struct verify_status verify;
 	uint64_t written, written_bytes;
 	const struct state_counters *counters;
+	const struct state_dropped *dropped;
 };
 
 /* "missing", "extra", "changed" */

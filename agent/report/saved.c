@@ -124,6 +124,7 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	    .written = REPORT_UNKNOWN,
 	    .written_bytes = REPORT_UNKNOWN,
 	    .counters = &r->checkpoint.counters,
+	    .dropped = &r->checkpoint.dropped,
 	};
 }
 

@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "agent/report/report_int.h"
+#include "agent/write/dropped.h"
 
 static uint64_t known(uint64_t n)
 {
@@ -27,6 +28,16 @@ static void add_positions(int *error, json_t *object,
 	add_number(error, object, "lag_ms", s->lag_ms);
 }
 
+void report_dropped(int *error, json_t *object, const struct state_dropped *d)
+{
+	char text[KV_ERR_TEXT_MAX];
+
+	add_number(error, object, "attrs_dropped",
+		   d->counted || d->n > 0 ? d->n : REPORT_UNKNOWN);
+	json_add_text(error, object, "attrs_dropped_reason",
+		      dropped_text(d, text, sizeof text));
+}
+
 static void add_counts(int *error, json_t *object,
 		       const struct report_status *s)
 {
@@ -37,6 +48,7 @@ static void add_counts(int *error, json_t *object,
 	add_number(error, object, "foreign", s->foreign);
 	add_number(error, object, "yielded", s->yielded);
 	add_number(error, object, "held_keys", s->held_keys);
+	report_dropped(error, object, s->dropped);
 }
 
 /* Scripts pass the id of a hold back as they got it: as a text it survives

@@ -127,6 +127,18 @@ void left_out_find(struct left_out *b, struct store *source, bool empty,
 	}
 }
 
+bool left_out_is_raw(const struct store *source)
+{
+	const struct uri *u = store_uri(source);
+
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
 void left_out_cancel(struct left_out *b)
 {
 	if (b->busy) {

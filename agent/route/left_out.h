@@ -39,6 +39,8 @@ void left_out_begin(struct left_out *b, struct store *source,
  * done must be the same. */
 void left_out_find(struct left_out *b, struct store *source, bool empty,
 		   void (*done)(struct left_out *b));
+/* Does the URI have a raw_prefix? */
+bool left_out_is_raw(const struct store *source);
 /* Asks for an early end; `done` is still called if a scan is under way. */
 void left_out_cancel(struct left_out *b);
 

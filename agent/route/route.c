@@ -367,6 +367,7 @@ void route_status(const struct route *r, struct route_status *out)
 		lasting_text(&r->seed.lasting, out->lasting_text,
 			     sizeof out->lasting_text);
 	}
+	out->dropped = r->env.cp.dropped;
 	out->conflicts_open = r->env.yielded;
 	out->leased = r->details.leased;
 	out->intents = r->details.intents;

@@ -132,6 +132,7 @@ struct route_status {
 	 * lasting keys at the target, see lasting.h. */
 	uint64_t lasting;
 	char lasting_text[KV_ERR_TEXT_MAX];
+	struct state_dropped dropped; /* attributes that are not copied */
 	struct copy_progress progress;
 	struct copy_result copied;
 	struct verify_status verify;

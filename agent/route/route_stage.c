@@ -408,6 +408,7 @@ void route_init_parts(struct route *r)
 	route_meanwhile_init(r);
 	route_counters_init(r);
 	follow_init(&r->follow, &r->env, r);
+	r->follow.dropped = &r->seed.dropped;
 	r->follow.ready = on_ready;
 	r->follow.asked = r->p.follow ? route_lag_asked : NULL;
 	r->follow.confirmed = route_lag_confirmed;

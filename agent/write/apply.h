@@ -28,6 +28,7 @@
 #define KV_APPLY_H
 
 #include "agent/write/batch.h"
+#include "agent/write/dropped.h"
 #include "agent/write/named.h"
 
 struct apply;
@@ -74,6 +75,8 @@ struct apply {
 	const struct apply_events *events;
 	void *ctx;	     /* the owner's */
 	struct batch *batch; /* NULL: idle */
+	/* NULL, or set by the owner: it gets what is read of the source. */
+	struct dropped *dropped;
 
 	/* ---- other applies of the route, set by the owner */
 	/* The apply of the batch before this one, or NULL. Its rows must be

@@ -57,8 +57,16 @@ static void learn_size(struct apply *a)
 /* READ has ended: decides the keys, or reports the error. */
 static void end_reads(struct apply *a, struct kv_err *err)
 {
+	const struct named *source = &a->read[APPLY_SOURCE];
+
 	a->request = REQUEST_NONE;
 	learn_size(a);
+	if (a->dropped != NULL && source->page != NULL) {
+		for (size_t i = 0; i < source->n_scans; i++) {
+			dropped_note_page(a->dropped, source->scans[i].page,
+					  false);
+		}
+	}
 	if (err->status == KV_OK && !a->aborting) {
 		env_adapt_reads(a->env, sched_now(a->env->sched) - a->read_ms);
 	}
