@@ -138,6 +138,7 @@ static int add_op(struct store_single *req, size_t n, struct slice key)
 	p->ops[n].kind = STORE_OP_DELETE;
 	p->ops[n].guard = STORE_GUARD_NONE;
 	p->ops[n].key = key;
+	p->ops[n].purge_from = req->key.n;
 	return KV_OK;
 }
 

@@ -392,7 +392,9 @@ char *store_view(const struct store *st)
 {
 	const struct uri *u = st->uri;
 	const char *const *name = st->ops->view_options;
-	char *view = kv_strdup("");
+	bool dirs =
+	    st->caps.hierarchical && (st->flags & STORE_DIRECTORIES) != 0;
+	char *view = kv_strdup(dirs ? "directories" : "");
 
 	for (; name != NULL && *name != NULL && view != NULL; name++) {
 		const char *value = option_chosen(st->ops->options, u->options,

@@ -129,6 +129,11 @@ struct store_pair {
 	 * session that holds the key, even if the key outlives it. May be
 	 * missing if only names were requested. */
 	bool other_lease;
+	/* ZooKeeper: the znode has null data, and has or had children. It may
+	 * exist only to hold them. */
+	bool directory;
+	/* Without STORE_HIDDEN, the store would not show the key. */
+	bool hidden;
 };
 
 #define STORE_IDENTITY_MAX 64
@@ -250,6 +255,12 @@ enum {
 	STORE_PREFIX_VALUE = 8,
 	/* Report which keys are leased. Ignored by a backend without leases. */
 	STORE_LEASES = 4,
+	/* ZooKeeper: a znode with null data is a key also while it has
+	 * children. */
+	STORE_DIRECTORIES = 32,
+	/* ZooKeeper: also show the keys that the options `data` and
+	 * `ephemerals` leave out; see store_pair.hidden. */
+	STORE_HIDDEN = 64,
 	/* With STORE_LEASES: a key that any session holds is reported as
 	 * leased, even if it outlives the session (Consul's `release`). */
 	STORE_HELD_IS_LEASED = 16,
@@ -532,6 +543,10 @@ struct store_op {
 	int status;
 	struct store_version version; /* out: after a put that was done */
 	uint64_t index; /* out: the operation's index, if it was done */
+	/* [in] delete, in a tree of nodes: 0, or the length of a key above this
+	 * one. From that key down, parents without data are deleted with their
+	 * last child, whoever created them. */
+	size_t purge_from;
 };
 
 /* Private to the store: where a write stands among others, see store_turn.c. */

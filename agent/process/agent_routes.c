@@ -159,6 +159,10 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 	if (status != KV_OK) {
 		return status;
 	}
+	/* A key that the source's URI hides is no difference for a cutover. */
+	if (r->adopt != NULL) {
+		flags.source |= STORE_HIDDEN;
+	}
 	status = sources_get(
 	    &a->sources, a->p.registry, a->loop.sched, r->conf.source,
 	    flags.source | (is_target_of_other(r) ? create : 0), &r->source,

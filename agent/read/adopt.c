@@ -39,6 +39,16 @@ bool adopt_judge(struct adopt *a, const struct conf_route *conf,
 	bool leased = in->target.leased || in->target.other_lease;
 	bool both = in->source.present && in->target.present;
 
+	if (in->source.hidden) {
+		/* The route that takes over will not see it. */
+		*out = nothing;
+		return true;
+	}
+	if (in->source.directory && !in->target.present && a->since != 0) {
+		/* The way back has deleted its last child. */
+		*out = leave;
+		return true;
+	}
 	if (leased && conf->leases == CONF_LEASES_SKIP) {
 		/* The client stays at the target, whatever the source has. */
 		*out = in->source.present ? leave : nothing;

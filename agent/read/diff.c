@@ -8,6 +8,7 @@
 #include "agent/rules/backoff.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
+#include "agent/rules/reconcile.h"
 
 #define PENDING_BYTES ((size_t)1024 * 1024)
 
@@ -391,10 +392,18 @@ static bool is_left_out(const struct diff *d, const struct merge_item *item)
 	       diff_is_excused(kind, item->source != NULL);
 }
 
+/* A directory is no difference where only the target has it, unless it is the
+ * copy of a key, or where the target is of a kind that needs none. */
 static bool item_differs(const struct merge_item *item)
 {
-	if (item->source == NULL || item->target == NULL) {
-		return item->source != item->target;
+	if (item->source == NULL) {
+		return item->target != NULL &&
+		       (reconcile_row_is_at_both(item->row) ||
+			!(item->target->directory || item->target->hidden));
+	}
+	if (item->target == NULL) {
+		return !item->source->directory || item->source->attrs.n > 0 ||
+		       reconcile_row_is_at_both(item->row);
 	}
 	return !content_eq(content_of_pair(item->source),
 			   content_of_pair(item->target));

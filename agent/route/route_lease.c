@@ -35,10 +35,37 @@ int leases_check(const struct store_registry *registry,
 			     "leases: keep is not possible here, use drop");
 }
 
+/* What a URI says about which znodes are keys. */
+struct znodes {
+	bool some_data;	    /* data=leaves or data=nonempty */
+	bool no_ephemerals; /* ephemerals=skip */
+};
+
+static int read_znodes(const char *text, struct znodes *z, struct kv_err *err)
+{
+	struct uri *u;
+	int rv = uri_parse(text, &u, err);
+
+	for (size_t i = 0; rv == KV_OK && i < u->n_options; i++) {
+		const struct option_value *o = &u->options[i];
+
+		if (strcmp(o->name, "data") == 0) {
+			z->some_data = strcmp(o->value, "all") != 0;
+		} else if (strcmp(o->name, "ephemerals") == 0) {
+			z->no_ephemerals = strcmp(o->value, "skip") == 0;
+		}
+	}
+	if (rv == KV_OK) {
+		uri_free(u);
+	}
+	return rv;
+}
+
 int leases_open_flags(const struct store_registry *registry,
 		      const struct conf_route *conf, struct leases_flags *flags,
 		      struct kv_err *err)
 {
+	struct znodes source = {0}, target = {0};
 	unsigned both = 0;
 	int rv =
 	    store_attrs_flag(registry, conf->source, conf->target, &both, err);
@@ -46,13 +73,28 @@ int leases_open_flags(const struct store_registry *registry,
 	if (rv == KV_OK) {
 		rv = leases_check(registry, conf, err);
 	}
+	if (rv == KV_OK) {
+		rv = read_znodes(conf->source, &source, err);
+	}
+	if (rv == KV_OK) {
+		rv = read_znodes(conf->target, &target, err);
+	}
+	/* No child may bring a directory to the target: all may be skipped. */
+	if (both == STORE_ATTRS && !source.some_data && !target.some_data &&
+	    (conf->leases == CONF_LEASES_SKIP || source.no_ephemerals ||
+	     target.no_ephemerals)) {
+		both |= STORE_DIRECTORIES;
+	}
 	both |= conf_keeps(conf) ? STORE_LEASES : 0;
 	both |= conf->prefix_value == CONF_PREFIX_VALUE_COPY
 		    ? STORE_PREFIX_VALUE
 		    : 0;
 	flags->source =
 	    both | (conf->leases == CONF_LEASES_SKIP ? STORE_LEASES : 0);
-	flags->target = both;
+	/* The route must find again what it has written. */
+	flags->target =
+	    both |
+	    (target.some_data || target.no_ephemerals ? STORE_HIDDEN : 0);
 	return rv;
 }
 

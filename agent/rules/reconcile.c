@@ -19,6 +19,9 @@
  *     registered itself there with the same value. The key is foreign. Only
  *     `delete: all` deletes it, and only a conflict that the source wins
  *     replaces its value.
+ *
+ * A directory that the application has at the target (store_pair.directory)
+ * is not foreign, is never deleted, and gets a value without a conflict.
  */
 #include "agent/rules/reconcile.h"
 
@@ -543,6 +546,22 @@ static bool is_equal(const struct reconcile_in *in)
 		kv_hash_eq(&in->source.hash, &in->target.hash));
 }
 
+/* Has the route had nothing to do with what either side has now? */
+static bool is_unknown(const struct reconcile_in *in)
+{
+	return (row_kind(in) == STATE_ROW_NONE ||
+		row_kind(in) == STATE_ROW_GONE) &&
+	       !intended_put(in);
+}
+
+/* Is the source's key, in a pair, a directory that the reverse route may have
+ * left behind? The other kind of store does not need it. */
+static bool is_left_behind(const struct reconcile_in *in)
+{
+	return in->pair && in->source.directory &&
+	       (in->target.present || !in->same_kind);
+}
+
 void reconcile_keep_index(struct reconcile_in *in)
 {
 	if (in->source.unreadable && in->source.index == 0 && in->row != NULL &&
@@ -573,6 +592,18 @@ struct reconcile_out reconcile(const struct reconcile_in *in)
 		 * not ours either: what we wrote was readable when we wrote it.
 		 */
 		return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+	}
+	if (is_unknown(in) && !in->uncarried && !is_equal(in)) {
+		if (!in->source.present &&
+		    (in->target.directory || in->target.hidden)) {
+			return decide_absent(in);
+		}
+		if (in->target.directory && !in->source.directory) {
+			return write_verdict(in, RECONCILE_PUT);
+		}
+		if (is_left_behind(in) && !in->target.directory) {
+			return decide_absent(in);
+		}
 	}
 	if (in->pair && !in->uncarried && !is_equal(in)) {
 		return decide_pair(in);

@@ -47,6 +47,9 @@ struct reconcile_side {
 	/* The key is on a lease or session of another client (see
 	 * store_pair). It belongs to that client, whatever its value is. */
 	bool other_lease;
+	/* See store_pair. The other side need not have such a key. */
+	bool directory;
+	bool hidden;
 };
 
 /* Everything that the decision depends on. Zero means "no" or "none". */
@@ -85,6 +88,7 @@ struct reconcile_in {
 	 * left to the reverse route. Where both sides changed, `prefer_source`
 	 * decides instead of `conflict`, unless that is `stop`. */
 	bool pair;
+	bool same_kind; /* both stores tell null data from an empty value */
 	bool prefer_source;
 	/* Pair: how often the two routes have handed this key to each other
 	 * (see reconcile_out.hand_over). 0: this route came upon it by itself.

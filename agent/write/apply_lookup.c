@@ -132,6 +132,16 @@ static bool is_too_old(const struct route_env *env, const struct batch_item *it)
 				it->is_delete);
 }
 
+/* In a pair, a new empty key may be a directory whose last child the reverse
+ * route has deleted. Only a read shows that. */
+static bool may_be_directory(const struct route_env *env,
+			     const struct batch_item *it)
+{
+	return env->pair && !it->is_delete && !apply_is_our_row(&it->row) &&
+	       content_size(it->content) == 0 &&
+	       store_capabilities(env->source)->hierarchical;
+}
+
 /* Decides a change from the source's stream by the ledger's row. */
 static void decide_by_row(struct apply *a, struct batch_item *it)
 {
@@ -159,6 +169,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 		   kv_hash_eq(&row->hash, &it->hash)) {
 		/* In a pair, the change brings back the value that both sides
 		 * had last. The target probably has it, and needs no write. */
+		it->step = ITEM_READ;
+	} else if (may_be_directory(env, it)) {
 		it->step = ITEM_READ;
 	} else if (it->is_delete) {
 		delete_by_row(a, it);

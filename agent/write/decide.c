@@ -13,6 +13,8 @@ static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)
 		side.hash = content_hash(content_of_pair(pair));
 		side.leased = pair->leased;
 		side.unreadable = pair->unreadable;
+		side.directory = pair->directory;
+		side.hidden = pair->hidden;
 	}
 	return side;
 }
@@ -25,6 +27,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .target = side_of(read->target, read->target_at),
 	    .row = read->row,
 	    .pair = env->pair,
+	    .same_kind = store_carries_attrs(env->source),
 	    .prefer_source = env->prefer_source,
 	    .replaced = env->replaced,
 	    .new_source = env->new_source,

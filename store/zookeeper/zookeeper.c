@@ -170,12 +170,17 @@ static void read_options(struct opener *o)
 	struct zk_session *s = &o->client->session;
 
 	o->rv = servers_read(o->text, &s->servers, o->err);
-	zk->data = (enum zk_data_mode)read_choice(o, "data");
-	zk->skip_ephemerals = read_choice(o, "ephemerals") == 1;
+	zk->uri_data = (enum zk_data_mode)read_choice(o, "data");
+	zk->uri_skips_ephemerals = read_choice(o, "ephemerals") == 1;
+	if ((o->st->flags & STORE_HIDDEN) == 0) {
+		zk->data = zk->uri_data;
+		zk->skip_ephemerals = zk->uri_skips_ephemerals;
+	}
+	zk->all_dirs = (o->st->flags & STORE_DIRECTORIES) != 0;
 	zk->attrs = (o->st->flags & STORE_ATTRS) != 0;
 	zk->leases = (o->st->flags & STORE_LEASES) != 0;
 	zk->copy_acls = read_choice(o, "acls") == 0 && zk->attrs;
-	zk->dir_keys = zk->copy_acls && zk->data == ZK_DATA_ALL;
+	zk->dir_keys = zk->copy_acls && zk->uri_data == ZK_DATA_ALL;
 	s->way = (enum zk_way)read_choice(o, "reader");
 	s->digest = (struct secret){
 	    .name = "digest", .fits = is_digest, .expected = "user:password"};

@@ -15,6 +15,7 @@
 
 #define NULL_DATA (-1)
 #define NULL_CLOSED (-2) /* with an ACL of its own */
+#define NULL_MADE (-3)	 /* last written by the multi that created it */
 
 /* A znode of the tree. */
 struct znode {
@@ -34,6 +35,7 @@ struct world {
 	const char *fence; /* of the plan; NULL: none */
 	int64_t owner;	   /* of leased keys */
 	bool dir_keys;
+	bool all_dirs;
 	const struct znode *tree;
 	size_t n_tree;
 	unsigned asked; /* znodes, in all rounds */
@@ -121,16 +123,19 @@ static void answer(struct world *w, struct zk_node *node)
 		return;
 	}
 	node->known = ZK_THERE;
-	node->stat = (struct zk_stat){.version = z->version,
-				      .czxid = z->czxid,
-				      .ephemeral_owner = z->owner,
-				      .data_length = z->data < 0 ? 0 : z->data,
-				      .num_children = z->children};
+	node->stat =
+	    (struct zk_stat){.version = z->version,
+			     .czxid = z->czxid,
+			     .mzxid = z->data == NULL_MADE ? z->czxid : 900,
+			     .ephemeral_owner = z->owner,
+			     .data_length = z->data < 0 ? 0 : z->data,
+			     .num_children = z->children};
 	node->acl_known = node->need_acl;
 	node->custom_acl = node->need_acl && z->data == NULL_CLOSED;
 	node->data_known = node->need_data || node->need_acl || z->data > 0;
 	node->null = (node->need_data || node->need_acl) && z->data < 0;
-	node->key = !node->null || z->children == 0 || node->custom_acl;
+	node->key =
+	    !node->null || z->children == 0 || node->custom_acl || w->all_dirs;
 }
 
 static enum zk_plan_next run(struct world *w)
@@ -170,6 +175,7 @@ static enum zk_plan_next plan(struct world *w, const char *root,
 	w->plan.fence.path = slice_str(w->fence);
 	w->plan.owner = w->owner;
 	w->plan.dir_keys = w->dir_keys;
+	w->plan.all_dirs = w->all_dirs;
 	assert_int_equal(zk_plan_build(&w->plan, w->ops, w->paths, w->n, &err),
 			 KV_OK);
 	return run(w);
@@ -223,8 +229,9 @@ static void parents_are_made_with_null(void **state)
 	struct world *w = *state;
 
 	put(w, "/p/a/b", "v");
-	SENDS(w, "/p", no_tree, "+/p(null) =/p@0(null) +/p/a(null) +/p/a/b(v)");
-	assert_int_equal(w->plan.learn, 1);
+	SENDS(w, "/p", no_tree,
+	      "+/p(null) =/p@0(null) +/p/a(null) =/p/a@0(null) +/p/a/b(v)");
+	assert_int_equal(w->plan.learn, 3);
 }
 
 static void a_set_needs_no_second_one(void **state)
@@ -329,7 +336,8 @@ static void neighbours_of_a_missing_one_are_missing(void **state)
 	w->n = 0;
 	absent(put(w, "/p/b/x/k", "v"));
 	SENDS(w, "/p", tree,
-	      "+/p/b(null) =/p/b@0(null) +/p/b/x(null) +/p/b/x/k(v)");
+	      "+/p/b(null) =/p/b@0(null) +/p/b/x(null) =/p/b/x@0(null) "
+	      "+/p/b/x/k(v)");
 	assert_int_equal(w->asked, 0);
 	/* One is there after all: the multi fails, and it is asked for. */
 	w->n = 0;
@@ -361,7 +369,8 @@ static void the_first_write_asks_nothing_of_the_prefix(void **state)
 	zk_plan_prime(&w->seen, slice_str("/p"), false);
 	w->n = 0;
 	absent(put(w, "/p/d/k", "v"));
-	SENDS(w, "/p", no_tree, "+/p(null) =/p@0(null) +/p/d(null) +/p/d/k(v)");
+	SENDS(w, "/p", no_tree,
+	      "+/p(null) =/p@0(null) +/p/d(null) =/p/d@0(null) +/p/d/k(v)");
 	assert_int_equal(w->asked, 0);
 }
 
@@ -500,29 +509,79 @@ static void deleting_nothing_is_nothing(void **state)
 
 static void a_key_with_children_is_emptied(void **state)
 {
-	static const struct znode tree[] = {{"/a", 3, 2, 4, 1, 0}};
+	static const struct znode tree[] = {{"/a", 3, 2, 26, 1, 0}};
 	struct world *w = *state;
 
-	at(del(w, "/a"), 4, 1);
-	SENDS(w, "/", tree, "=/a@4(null)");
+	at(del(w, "/a"), 26, 1);
+	SENDS(w, "/", tree, "=/a@26(null) =/a@27(null) =/a@28(null)");
 }
 
 static void deepest_first_and_null_parents_go(void **state)
 {
-	static const struct znode tree[] = {{"/p", NULL_DATA, 1, 0, 1, 0},
-					    {"/p/a", NULL_DATA, 1, 6, 1, 0},
+	static const struct znode tree[] = {{"/p", NULL_MADE, 1, 1, 1, 0},
+					    {"/p/a", NULL_DATA, 1, 13, 1, 0},
 					    {"/p/a/b", 3, 1, 0, 1, 0},
 					    {"/p/a/b/c", 3, 0, 0, 1, 0}};
 	struct world *w = *state;
 
 	del(w, "/p/a/b");
 	del(w, "/p/a/b/c");
-	SENDS(w, "/p", tree, "-/p/a/b/c -/p/a/b -/p/a@6");
+	SENDS(w, "/p", tree, "-/p/a/b/c -/p/a/b -/p/a@13");
 	assert_true(slice_eq(w->plan.probe, slice_str("/p")));
 	assert_int_equal(w->plan.learn, ZK_NO_NODE);
 	/* With another prefix the root of it would be /. */
-	SENDS(w, "/", tree, "-/p/a/b/c -/p/a/b -/p/a@6 -/p@0");
+	SENDS(w, "/", tree, "-/p/a/b/c -/p/a/b -/p/a@13 -/p@1");
 	assert_true(slice_eq(w->plan.probe, slice_str("/")));
+}
+
+static void parents_without_a_mark_stay(void **state)
+{
+	static const struct znode tree[] = {
+	    {"/new", NULL_DATA, 1, 0, 1, 0},	{"/new/k", 1, 0, 0, 1, 0},
+	    {"/set", NULL_DATA, 1, 1, 1, 0},	{"/set/k", 1, 0, 0, 1, 0},
+	    {"/acl", NULL_CLOSED, 1, 13, 1, 0}, {"/acl/k", 1, 0, 0, 1, 0}};
+	struct world *w = *state;
+
+	del(w, "/new/k");
+	del(w, "/set/k");
+	del(w, "/acl/k");
+	SENDS(w, "/", tree, "-/acl/k -/set/k -/new/k");
+	w->ops[0].purge_from = strlen("/new");
+	w->ops[1].purge_from = strlen("/set/k");
+	SENDS(w, "/", tree, "-/acl/k -/set/k -/new/k -/new@0");
+}
+
+/* A null leaf gets a child, and so is no key any more. */
+static void a_set_neither_gives_nor_takes_the_mark(void **state)
+{
+	static const struct znode theirs[] = {{"/a", NULL_DATA, 0, 12, 1, 0}};
+	static const struct znode ours[] = {{"/a", NULL_MADE, 0, 1, 1, 0}};
+	struct world *w = *state;
+
+	at(del(w, "/a"), 12, 1);
+	put(w, "/a/k", "v");
+	SENDS(w, "/", theirs, "=/a@12(null) =/a@13(null) +/a/k(v)");
+	at(&w->ops[0], 1, 1);
+	assert_int_equal(PLAN(w, "/", ours), ZK_PLAN_SEND);
+	assert_non_null(strstr(steps(w), "=/a@12(null) +/a/k(v)"));
+}
+
+static void a_directory_that_is_a_key_stays(void **state)
+{
+	static const struct znode tree[] = {{"/a", NULL_MADE, 1, 1, 1, 0},
+					    {"/a/k", 1, 0, 0, 1, 0}};
+	struct world *w = *state;
+
+	w->all_dirs = true;
+	del(w, "/a/k");
+	SENDS(w, "/", tree, "-/a/k");
+	/* Its child was put first. */
+	w->n = 0;
+	absent(put(w, "/a", "v"));
+	assert_int_equal(PLAN(w, "/", tree), ZK_PLAN_SEND);
+	zk_plan_forget(&w->plan);
+	assert_int_equal(run(w), ZK_PLAN_SEND);
+	assert_string_equal(steps(w), "=/a@1(v)");
 }
 
 static void parents_stay(void **state)
@@ -530,9 +589,9 @@ static void parents_stay(void **state)
 	static const struct znode tree[] = {
 	    {"/data", 1, 1, 0, 1, 0},	       {"/data/k", 1, 0, 0, 1, 0},
 	    {"/empty", 0, 1, 0, 1, 0},	       {"/empty/k", 1, 0, 0, 1, 0},
-	    {"/more", NULL_DATA, 2, 0, 1, 0},  {"/more/k", 1, 0, 0, 1, 0},
-	    {"/again", NULL_DATA, 1, 0, 1, 0}, {"/again/k", 1, 0, 0, 1, 0},
-	    {"/put", NULL_DATA, 1, 0, 1, 0},   {"/put/k", 1, 0, 0, 1, 0}};
+	    {"/more", NULL_MADE, 2, 1, 1, 0},  {"/more/k", 1, 0, 0, 1, 0},
+	    {"/again", NULL_MADE, 1, 1, 1, 0}, {"/again/k", 1, 0, 0, 1, 0},
+	    {"/put", NULL_MADE, 1, 1, 1, 0},   {"/put/k", 1, 0, 0, 1, 0}};
 	struct world *w = *state;
 
 	del(w, "/data/k");
@@ -549,7 +608,7 @@ static void parents_stay(void **state)
 
 static void a_deleted_key_that_gets_a_child_stays(void **state)
 {
-	static const struct znode tree[] = {{"/a", 1, 0, 2, 1, 0}};
+	static const struct znode tree[] = {{"/a", 1, 0, 12, 1, 0}};
 	struct world *w = *state;
 
 	del(w, "/a");
@@ -570,18 +629,18 @@ static void put_acl(struct world *w, const char *path)
 
 static void an_acl_makes_a_key_of_a_directory(void **state)
 {
-	static const struct znode tree[] = {{"/a", NULL_CLOSED, 1, 3, 5, 0},
+	static const struct znode tree[] = {{"/a", NULL_CLOSED, 1, 12, 5, 0},
 					    {"/b", NULL_DATA, 1, 3, 5, 0}};
 	struct world *w = *state;
 
 	w->dir_keys = true;
 	absent(put(w, "/b", "v"));
-	at(del(w, "/a"), 3, 5);
+	at(del(w, "/a"), 12, 5);
 	assert_int_equal(PLAN(w, "/", tree), ZK_PLAN_SEND);
 	zk_plan_forget(&w->plan);
 	assert_int_equal(run(w), ZK_PLAN_SEND);
 	/* Children stay. */
-	assert_string_equal(steps(w), "=/b@3(v) =/a@3(null)");
+	assert_string_equal(steps(w), "=/b@3(v) =/a@12(null)");
 	w->n = 0;
 	absent(put(w, "/a", "v"));
 	at(del(w, "/b"), 3, 5);
@@ -615,16 +674,16 @@ static void a_directory_with_an_acl_stays_without_children(void **state)
 {
 	static const struct znode tree[] = {{"/a", NULL_CLOSED, 1, 3, 5, 0},
 					    {"/a/x", 1, 0, 0, 6, 0},
-					    {"/b", NULL_DATA, 1, 3, 5, 0},
+					    {"/b", NULL_DATA, 1, 13, 5, 0},
 					    {"/b/x", 1, 0, 0, 6, 0}};
 	struct world *w = *state;
 
 	w->dir_keys = true;
 	del(w, "/a/x");
 	del(w, "/b/x");
-	SENDS(w, "/", tree, "-/b/x -/b@3 -/a/x");
+	SENDS(w, "/", tree, "-/b/x -/b@13 -/a/x");
 	del(w, "/a");
-	SENDS(w, "/", tree, "-/b/x -/b@3 -/a/x -/a");
+	SENDS(w, "/", tree, "-/b/x -/b@13 -/a/x -/a");
 }
 
 /* ---- sizes --------------------------------------------------------------- */
@@ -640,7 +699,8 @@ static void parents_that_do_not_fit_go_before(void **state)
 	memset(value, 'v', n);
 	op->value = slice_of(value, n);
 	assert_true(zk_plan_bound(w->ops, w->paths, 1) <= ZK_MAX_PACKET);
-	SENDS(w, "/", no_tree, "+/a(null) +/a/b(null)");
+	SENDS(w, "/", no_tree,
+	      "+/a(null) =/a@0(null) +/a/b(null) =/a/b@0(null)");
 	assert_true(w->plan.parents_only);
 	op->value.n++;
 	while (zk_plan_bound(w->ops, w->paths, 1) <= ZK_MAX_PACKET) {
@@ -662,8 +722,8 @@ static void a_fence_is_checked_first(void **state)
 	put(w, "/d/e", "v");
 	put(w, "/a", "v");
 	del(w, "/b");
-	SENDS(w, "/", tree, "?/l/c =/a(v) +/d(null) +/d/e(v) -/b");
-	assert_int_equal(w->plan.learn, 1);
+	SENDS(w, "/", tree, "?/l/c =/a(v) +/d(null) =/d@0(null) +/d/e(v) -/b");
+	assert_int_equal(w->plan.learn, 3);
 	stats[1] = (struct zk_stat){.czxid = 7, .mzxid = 99, .version = 5};
 	assert_int_equal(zk_plan_done(&w->plan, stats, 99), 0);
 	assert_int_equal(w->ops[0].version.b, 99);
@@ -691,7 +751,8 @@ static void a_fence_goes_with_parents_that_do_not_fit(void **state)
 	memset(value, 'v', n);
 	w->fence = "/l/c";
 	absent(put(w, "/a/b/c", ""))->value = slice_of(value, n);
-	SENDS(w, "/", no_tree, "?/l/c +/a(null) +/a/b(null)");
+	SENDS(w, "/", no_tree,
+	      "?/l/c +/a(null) =/a@0(null) +/a/b(null) =/a/b@0(null)");
 	assert_true(w->plan.parents_only);
 }
 
@@ -709,7 +770,7 @@ static void an_owner_changes_by_a_new_znode(void **state)
 					    {"/ours", 1, 0, 4, 7, 5},
 					    {"/theirs", 1, 0, 4, 7, 6},
 					    {"/was", 1, 0, 4, 7, 5}};
-	struct zk_stat stats[9] = {{0}};
+	struct zk_stat stats[10] = {{0}};
 	struct world *w = *state;
 
 	w->owner = 5;
@@ -720,7 +781,7 @@ static void an_owner_changes_by_a_new_znode(void **state)
 	leased(absent(put(w, "/d/new", "v")));
 	SENDS(w, "/", tree,
 	      "=/ours(v) -/plain@4 ~/plain(v) -/theirs ~/theirs(v) -/was "
-	      "+/was(v) +/d(null) ~/d/new(v)");
+	      "+/was(v) +/d(null) =/d@0(null) ~/d/new(v)");
 	stats[0] = (struct zk_stat){.czxid = 7, .mzxid = 99, .version = 5};
 	assert_int_equal(zk_plan_done(&w->plan, stats, 99), 0);
 	assert_int_equal(w->ops[0].version.a, 1);
@@ -936,6 +997,9 @@ int main(void)
 	    plan_test(a_key_with_children_is_emptied),
 	    plan_test(deepest_first_and_null_parents_go),
 	    plan_test(parents_stay),
+	    plan_test(parents_without_a_mark_stay),
+	    plan_test(a_set_neither_gives_nor_takes_the_mark),
+	    plan_test(a_directory_that_is_a_key_stays),
 	    plan_test(a_deleted_key_that_gets_a_child_stays),
 	    plan_test(an_acl_makes_a_key_of_a_directory),
 	    plan_test(a_directory_with_an_acl_is_put_as_it_is),

@@ -39,6 +39,11 @@ struct zk {
 	struct zk_locks locks;
 	enum zk_data_mode data;
 	bool skip_ephemerals;
+	/* What the URI says. With STORE_HIDDEN, the two members above are the
+	 * defaults, and these only tell which keys are `hidden`. */
+	enum zk_data_mode uri_data;
+	bool uri_skips_ephemerals;
+	bool all_dirs;		/* opened with STORE_DIRECTORIES */
 	bool attrs;		/* opened with STORE_ATTRS */
 	bool copy_acls;		/* ... and attrs hold ACLs (acls=copy) */
 	bool dir_keys;		/* ... and data=all: a directory with an ACL of
@@ -75,7 +80,9 @@ void zk_name_key(const struct store *st, struct kv_err *err);
 /* Is the znode a key, by the options data and ephemerals? With zk->dir_keys,
  * d->custom_acl must be valid for null data. */
 bool zk_is_key(const struct zk *zk, const struct zk_data *d);
-/* The same for a path that may be the prefix itself, which is a key
+/* Does only STORE_HIDDEN make it one? PRE: it is a key. */
+bool zk_is_hidden(const struct zk *zk, const struct zk_data *d);
+/* zk_is_key for a path that may be the prefix itself, which is a key
  * (STORE_PREFIX_KEY) when its data is not null. */
 bool zk_is_key_at(const struct zk *zk, struct slice path,
 		  const struct zk_data *d);

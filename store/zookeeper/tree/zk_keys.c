@@ -44,12 +44,13 @@ void zk_name_key(const struct store *st, struct kv_err *err)
 	}
 }
 
-bool zk_is_key(const struct zk *zk, const struct zk_data *d)
+static bool is_key(const struct zk *zk, enum zk_data_mode data,
+		   bool skip_ephemerals, const struct zk_data *d)
 {
-	if (zk->skip_ephemerals && d->stat.ephemeral_owner != 0) {
+	if (skip_ephemerals && d->stat.ephemeral_owner != 0) {
 		return false;
 	}
-	switch (zk->data) {
+	switch (data) {
 	case ZK_DATA_LEAVES:
 		return d->stat.num_children == 0;
 	case ZK_DATA_NONEMPTY:
@@ -57,7 +58,18 @@ bool zk_is_key(const struct zk *zk, const struct zk_data *d)
 	case ZK_DATA_ALL:
 		break;
 	}
-	return !d->null || d->stat.num_children == 0 || d->custom_acl;
+	return !d->null || d->stat.num_children == 0 || d->custom_acl ||
+	       zk->all_dirs;
+}
+
+bool zk_is_key(const struct zk *zk, const struct zk_data *d)
+{
+	return is_key(zk, zk->data, zk->skip_ephemerals, d);
+}
+
+bool zk_is_hidden(const struct zk *zk, const struct zk_data *d)
+{
+	return !is_key(zk, zk->uri_data, zk->uri_skips_ephemerals, d);
 }
 
 bool zk_is_key_at(const struct zk *zk, struct slice path,
@@ -69,7 +81,8 @@ bool zk_is_key_at(const struct zk *zk, struct slice path,
 
 bool zk_is_key_by_children(const struct zk *zk, const struct zk_data *d)
 {
-	return zk->data == ZK_DATA_LEAVES || (d->null && !d->custom_acl);
+	return zk->data == ZK_DATA_LEAVES ||
+	       (d->null && !d->custom_acl && !zk->all_dirs);
 }
 
 uint64_t zk_index(const struct zk *zk, const struct zk_data *d)

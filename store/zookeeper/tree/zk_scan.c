@@ -315,6 +315,9 @@ static int add_pair(struct scan *s, const struct zk_walk_node *n,
 			       "zookeeper: no memory for a page");
 	}
 	pair->bare = n->bare;
+	pair->directory = n->data.null && n->data.stat.cversion != 0;
+	pair->hidden =
+	    !store_is_prefix_key(pair->key) && zk_is_hidden(zk, &n->data);
 	pair->index = zk_index(zk, &n->data);
 	pair->version = zk_version(&n->data.stat);
 	pair->leased = zk->leases && n->data.stat.ephemeral_owner != 0;

@@ -29,7 +29,8 @@ static const struct zk_step *find_witness(const struct zk_writing *ahead)
 		const struct zk_step *s = &ahead->plan.steps[i];
 
 		if (s->kind == ZK_STEP_SET && s->version >= 0 &&
-		    s->version < INT32_MAX && s->node->fate != ZK_REPLACED) {
+		    s->version < INT32_MAX && s->node->fate != ZK_REPLACED &&
+		    !zk_plan_sets_again(&ahead->plan, i)) {
 			return s;
 		}
 	}

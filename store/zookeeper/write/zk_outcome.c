@@ -336,7 +336,8 @@ void zk_writing_set_acls(struct zk_writing *x)
 	for (i = 0; x->w->zk->copy_acls && i < x->plan.n_steps; i++) {
 		struct zk_node *node = x->plan.steps[i].node;
 
-		if (gets_acl(x->w->zk, node) && zk_writing_is_up(x) &&
+		if (gets_acl(x->w->zk, node) &&
+		    !zk_plan_sets_again(&x->plan, i) && zk_writing_is_up(x) &&
 		    !zk_writing_start(x, ZK_LIB_GET_ACL, node->path, acl_got,
 				      node)) {
 			note_acl(node, ZSYSTEMERROR);

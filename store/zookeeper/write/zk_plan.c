@@ -57,20 +57,25 @@ static size_t count_segments(struct slice path)
 	return n;
 }
 
-static bool allocate(struct zk_plan *p, const struct slice *paths, size_t n)
+static bool allocate(struct zk_plan *p, const struct store_op *ops,
+		     const struct slice *paths, size_t n)
 {
-	size_t i, most = 0;
+	size_t i, most = 0, marks = 0;
 
 	for (i = 0; i < n; i++) {
 		most += count_segments(paths[i]);
+		if (ops[i].kind == STORE_OP_DELETE || ops[i].value.n == 0) {
+			marks += ZK_MARK_MOD;
+		}
 	}
 	for (p->n_slots = 16; p->n_slots < 2 * most; p->n_slots *= 2) {
 	}
 	p->nodes = arena_alloc(p->arena, most * sizeof *p->nodes);
 	p->slots = arena_alloc(p->arena, p->n_slots * sizeof *p->slots);
-	/* A node that is replaced takes two steps. One create may need a set
-	 * behind it. The fence is another step. */
-	p->steps = arena_alloc(p->arena, (2 * most + 2) * sizeof *p->steps);
+	/* A node that is replaced, or created and set, takes two steps. One may
+	 * be both. The fence is another step. */
+	p->steps =
+	    arena_alloc(p->arena, (2 * most + marks + 2) * sizeof *p->steps);
 	if (p->nodes == NULL || p->slots == NULL || p->steps == NULL) {
 		return false;
 	}
@@ -163,9 +168,13 @@ static bool is_delete(const struct zk_node *node)
 static void note_above(const struct zk_plan *p, const struct zk_node *node)
 {
 	bool known = node->op->guard != STORE_GUARD_ABSENT;
+	size_t from = node->op->purge_from;
+	size_t prefix = node->path.n - node->op->key.n;
 	struct zk_node *up;
 
 	for (up = parent_of(p, node); up != NULL; up = parent_of(p, up)) {
+		up->purged =
+		    up->purged || (from > 0 && up->path.n >= prefix + from);
 		up->delete_below = up->delete_below || is_delete(node);
 		up->known_below = up->known_below || known;
 	}
@@ -178,7 +187,7 @@ int zk_plan_build(struct zk_plan *p, struct store_op *ops,
 	int rv;
 
 	PRE(n > 0);
-	if (!allocate(p, paths, n)) {
+	if (!allocate(p, ops, paths, n)) {
 		goto no_memory;
 	}
 	for (i = 0; i < n; i++) {
@@ -378,6 +387,21 @@ static bool mark_reads(struct zk_plan *p)
 	return any;
 }
 
+/* ---- marks --------------------------------------------------------------- */
+
+static bool is_made_here(const struct zk_stat *s)
+{
+	return s->version == 1 && s->mzxid == s->czxid;
+}
+
+/* Where directories are keys, one that was made here may have been taken for
+ * the copy of such a key. It stays until that is deleted. */
+bool zk_plan_is_marked(const struct zk_plan *p, const struct zk_node *node)
+{
+	return node->null && ((is_made_here(&node->stat) && !p->all_dirs) ||
+			      node->stat.version % ZK_MARK_MOD == ZK_MARK);
+}
+
 /* ---- guards -------------------------------------------------------------- */
 
 static bool version_holds(const struct zk_node *node)
@@ -386,15 +410,19 @@ static bool version_holds(const struct zk_node *node)
 	       (uint64_t)node->stat.czxid == node->op->expect.b;
 }
 
-/* May a put that wants the key absent use the existing znode? */
-static bool is_free(const struct zk_node *node)
+/* May a put that wants the key absent use the existing znode? Where directories
+ * are keys, it may have been made for a child that was put first. */
+static bool is_free(const struct zk_plan *p, const struct zk_node *node)
 {
-	return !node->key && node->stat.data_length == 0 &&
+	bool made = p->all_dirs && node->null && node->stat.num_children > 0 &&
+		    (is_made_here(&node->stat) || zk_plan_is_marked(p, node));
+
+	return (!node->key || made) && node->stat.data_length == 0 &&
 	       node->stat.ephemeral_owner == 0;
 }
 
 /* The status of an op, from its guard and what is known of its znode. */
-static int check_guard(const struct zk_node *node)
+static int check_guard(const struct zk_plan *p, const struct zk_node *node)
 {
 	bool key = node->known == ZK_THERE && node->key;
 
@@ -403,8 +431,9 @@ static int check_guard(const struct zk_node *node)
 		if (is_delete(node)) {
 			return key ? KV_KEY_EXISTS : KV_KEY_NOT_FOUND;
 		}
-		return node->known == ZK_THERE && !is_free(node) ? KV_KEY_EXISTS
-								 : KV_OK;
+		return node->known == ZK_THERE && !is_free(p, node)
+			   ? KV_KEY_EXISTS
+			   : KV_OK;
 	case STORE_GUARD_VERSION:
 		if (!key) {
 			return is_put(node) ? KV_KEY_MODIFIED
@@ -436,7 +465,7 @@ static bool check_guards(struct zk_plan *p)
 		if (node->op == NULL) {
 			continue;
 		}
-		node->op->status = check_guard(node);
+		node->op->status = check_guard(p, node);
 		if (is_refused(node) && p->refused == NULL) {
 			p->refused = node;
 		}
@@ -565,11 +594,17 @@ static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
 		node->need_data = true;
 		return true;
 	}
-	if (lacks_acl(p, node)) {
+	if (!zk_plan_is_marked(p, node) && !(node->purged && node->null)) {
+		return false;
+	}
+	/* What was made here is open to all until somebody sets its ACL. */
+	if (lacks_acl(p, node) ||
+	    (!node->purged && !node->acl_known &&
+	     (!is_made_here(&node->stat) || node->stat.aversion != 0))) {
 		node->need_acl = true;
 		return true;
 	}
-	if (node->null && !node->custom_acl) {
+	if (!node->custom_acl) {
 		node->fate = ZK_DELETED;
 	}
 	return false;
@@ -610,7 +645,7 @@ static void decide_stand_ins(struct zk_plan *p)
 		struct zk_node *node = &p->nodes[i];
 
 		node->stands_in = is_put(node) && node->attrs.null &&
-				  node->children > 0 &&
+				  node->children > 0 && !p->all_dirs &&
 				  !(p->dir_keys && node->attrs.n > 0);
 	}
 }

@@ -22,10 +22,9 @@
  *     batch creates included), or is the prefix itself, its data is set to
  *     null instead.
  *   - When a parent loses its last child, it is deleted as well, if it has
- *     null data, is not ephemeral, is below the prefix, and is not put by the
- *     same batch. ZooKeeper does not say who created it. But a znode without
- *     data was no key while it had children, and would become one without
- *     them.
+ *     null data and one of the two marks below, is below the prefix, and is not
+ *     put by the same batch. Any other parent is the application's. It stays,
+ *     with its ACL and its counter of sequential names.
  *   - A put of null data in a znode with children would make no key, and the
  *     znode would be deleted with its last child. So empty data is written
  *     instead (it "stands in" for null), and replaced by null when that child
@@ -44,6 +43,17 @@
  *     the first step that fails, and the rights for a step before its
  *     condition. As sets come first, a write that sets a key and wants others
  *     absent that exist tells whether the user may do both.
+ *
+ * The marks. ZooKeeper does not say who created a znode, and a mark must not
+ * show in the tree or depend on a state file. So both are in the Stat:
+ *   - "Made here": a znode that is created with null data is set to null in the
+ *     same multi. It has data version 1, and its mzxid is its czxid.
+ *   - "Only there for its children": when a key with children is deleted, null
+ *     is set repeatedly, until the data version is ZK_MARK modulo ZK_MARK_MOD.
+ *     A marked znode that must be set to null again gets this mark, too.
+ * A client that writes the znode removes the mark, and one that gives it an ACL
+ * overrides it. A client's znode is mistaken for a marked one only if it is
+ * open to all, and the client has set it to null in one of these two ways.
  *
  * The version of a created znode contains the zxid of the multi, which the
  * result of a create does not. All changes of a multi share one zxid, and the
@@ -65,6 +75,9 @@
 #include "store/zookeeper/client/zk_proto.h"
 
 #define ZK_NO_NODE SIZE_MAX
+/* See "The marks" above. */
+#define ZK_MARK 13
+#define ZK_MARK_MOD 16
 
 enum zk_known { ZK_UNREAD, ZK_ABSENT, ZK_THERE };
 
@@ -113,6 +126,7 @@ struct zk_node {
 	bool delete_below; /* an op below it deletes */
 	bool known_below;  /* an op below it expects its key to exist */
 	bool lost_child;
+	bool purged;	/* see store_op.purge_from */
 	bool stands_in; /* empty data is written in place of null */
 	int64_t children;
 	enum zk_fate fate;
@@ -161,6 +175,7 @@ struct zk_plan {
 	struct slice root; /* path of the prefix; "/": no prefix */
 	size_t packet;	   /* largest request, in bytes */
 	bool dir_keys;	   /* null data with an ACL of its own is a key */
+	bool all_dirs;	   /* any null data is a key (STORE_DIRECTORIES) */
 	/* A znode that must exist, or nothing is done: the contender of the
 	 * lock. Its path has a NUL behind it; n == 0: none. May be set after
 	 * zk_plan_build. */
@@ -228,6 +243,12 @@ void zk_plan_note_missing(struct zk_plan *p, struct zk_node *node);
  * requests of the same session find them, or fail because this multi has
  * failed. */
 void zk_plan_note_sent(const struct zk_plan *p);
+
+/* Does the znode have null data, and one of the marks? */
+bool zk_plan_is_marked(const struct zk_plan *p, const struct zk_node *node);
+
+/* Is step i followed by a set of the same znode? */
+bool zk_plan_sets_again(const struct zk_plan *p, size_t i);
 
 /* Does the put write null data? */
 bool zk_plan_puts_null(const struct zk_node *node);

@@ -11,6 +11,8 @@
 #define HEADER_BYTES 9
 /* The open ACL: a vector with one entry, world:anyone. */
 #define OPEN_ACL_BYTES (4 + 4 + 4 + 5 + 4 + 6)
+/* The sets that mark a longer path might not fit into a request. */
+#define MARK_PATH_MOST 2048
 
 /* ---- sizes --------------------------------------------------------------- */
 
@@ -163,12 +165,45 @@ static void add_creates(struct zk_plan *p)
 		}
 		s = add(p, ZK_STEP_CREATE, node, -1);
 		s->ephemeral = is_leased(node);
-		if (node == twice) {
+		/* The second condition marks it as made here. */
+		if (node == twice || (!holds_value(node) && !s->ephemeral &&
+				      node->attrs.n == 0)) {
 			p->learn = p->n_steps;
 			s = add(p, ZK_STEP_SET, node, 0);
 		}
 		set_data(s);
 	}
+}
+
+/* The znode is set to null. Shall it be deleted with its last child? The delete
+ * of a key with null data does not say so: its original may just have got a
+ * child, and so be no key any more. */
+static bool gets_mark(const struct zk_plan *p, const struct zk_node *node)
+{
+	if (node->op == NULL || !node->below || node->path.n > MARK_PATH_MOST) {
+		return false;
+	}
+	if (node->op->kind == STORE_OP_PUT) {
+		return zk_plan_is_marked(p, node) && !p->all_dirs;
+	}
+	return node->op->status == KV_OK &&
+	       (!node->null || node->custom_acl || p->all_dirs ||
+		zk_plan_is_marked(p, node));
+}
+
+/* How often the znode is set, so that it has the mark or does not have it. */
+static uint32_t count_sets(const struct zk_plan *p, const struct zk_node *node)
+{
+	uint32_t next = (uint32_t)node->stat.version + 1;
+	uint32_t short_by = (ZK_MARK - next) % ZK_MARK_MOD;
+
+	if (holds_value(node)) {
+		return 1;
+	}
+	if (gets_mark(p, node)) {
+		return 1 + short_by;
+	}
+	return short_by == 0 ? 2 : 1;
 }
 
 static void add_sets(struct zk_plan *p)
@@ -177,10 +212,17 @@ static void add_sets(struct zk_plan *p)
 
 	for (i = 0; i < p->n_nodes; i++) {
 		struct zk_node *node = &p->nodes[i];
+		int32_t version = version_for(node);
 
-		if (node->fate == ZK_CHANGED || node->fate == ZK_EMPTIED) {
+		if (node->fate != ZK_CHANGED && node->fate != ZK_EMPTIED) {
+			continue;
+		}
+		for (uint32_t n = count_sets(p, node); n > 0; n--) {
 			p->learn = p->n_steps;
-			set_data(add(p, ZK_STEP_SET, node, version_for(node)));
+			set_data(add(p, ZK_STEP_SET, node, version));
+			version = version < 0 || version == INT32_MAX
+				      ? -1
+				      : version + 1;
 		}
 	}
 }
@@ -219,8 +261,14 @@ static void measure(struct zk_plan *p)
 	}
 }
 
-/* The request is too large: keeps only the creates of parents, as many as fit.
- * (The fence is the first step.) */
+bool zk_plan_sets_again(const struct zk_plan *p, size_t i)
+{
+	return i + 1 < p->n_steps && p->steps[i + 1].kind == ZK_STEP_SET &&
+	       p->steps[i + 1].node == p->steps[i].node;
+}
+
+/* The request is too large: keeps only the creates of parents with their marks,
+ * as many as fit. (The fence is the first step.) */
 static void keep_parents(struct zk_plan *p)
 {
 	size_t i, n = 0, fence = 0;
@@ -231,9 +279,12 @@ static void keep_parents(struct zk_plan *p)
 
 		if (s->kind == ZK_STEP_CHECK) {
 			fence = 1;
-		} else if (s->kind != ZK_STEP_CREATE || s->node->op != NULL ||
-			   p->bytes + step_bytes(s) > p->packet) {
+		} else if (s->node->fate != ZK_CREATED || s->node->op != NULL) {
 			continue;
+		} else if (s->kind == ZK_STEP_CREATE &&
+			   p->bytes + step_bytes(s) + step_bytes(s + 1) >
+			       p->packet) {
+			break;
 		}
 		p->bytes += step_bytes(s);
 		p->steps[n++] = *s;
@@ -354,7 +405,8 @@ unsigned zk_plan_done(struct zk_plan *p, const struct zk_stat *stats,
 
 		if (s->kind == ZK_STEP_SET) {
 			op_result(s->node, &stats[i], zxid);
-			others += is_another(s, &stats[i]);
+			others += !zk_plan_sets_again(p, i) &&
+				  is_another(s, &stats[i]);
 		} else {
 			op_result(s->node, NULL, zxid);
 		}
@@ -372,11 +424,9 @@ static bool shows_step(const struct zk_plan *p, size_t i, uint64_t *zxid)
 {
 	const struct zk_step *s = &p->steps[i];
 	const struct zk_node *node = s->node;
-	bool twice = s->kind == ZK_STEP_CREATE && i + 1 == p->learn &&
-		     p->steps[p->learn].node == node;
 	int64_t version = -1, owner = is_leased(node) ? p->owner : 0;
 
-	if (node->op == NULL || twice) {
+	if (node->op == NULL || zk_plan_sets_again(p, i)) {
 		return true; /* the next step, or those of the ops, show more */
 	}
 	if (s->kind == ZK_STEP_DELETE) {

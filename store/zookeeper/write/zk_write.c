@@ -41,7 +41,7 @@ static bool is_race(int rc)
 static void learn_node(struct zk_writing *x, struct zk_node *node)
 {
 	struct zk_data d = {.null = node->null,
-			    .custom_acl = node->custom_acl,
+			    .custom_acl = node->custom_acl && x->plan.dir_keys,
 			    .stat = node->stat};
 
 	/* Only the length counts. */
