@@ -106,6 +106,11 @@ static int fill_source_key(struct merge *m, struct merge_item *item)
 		return KV_OK;
 	}
 	item->outside = !filter_pass(m->p.conf, item->source_key);
+	/* The source cannot be asked for a name that it cannot hold. */
+	if (item->row == NULL && store_check(m->p.source, item->source_key, 0,
+					     NULL) == KV_INVALID_KEY) {
+		item->source_key = slice_of(NULL, 0);
+	}
 	return KV_OK;
 }
 

@@ -156,6 +156,14 @@ for to in "$(uri_of z /traefik)" "$(etcd_uri other)?raw_prefix=" "$(uri_of c "")
 done
 says "escaped" 0 "" sync "$RAW" "$(uri_of z /escaped)" --escape percent
 value_is z /escaped/% top || fail "ZooKeeper lacks /escaped/%"
+# The source cannot hold the name of a key that only the target has.
+says "extra" 1 "" diff "$(uri_of z /traefik)" "$E?raw_prefix=back/"
+equal "extra" "extra /" "$(cat "$T/out")"
+for how in --dry-run --quiet; do
+	says "extra $how" 0 "" sync "$(uri_of z /traefik)" "$E?raw_prefix=back/" \
+		--delete all "$how"
+done
+raw_is back/ "" || fail "back/ was not deleted"
 agent_start raw sync "$RAW" "$E?raw_prefix=again/" --follow
 await 60 raw_is again/ top
 ectl e put traefik/ changed >/dev/null
