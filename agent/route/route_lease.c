@@ -89,8 +89,9 @@ int leases_open_flags(const struct store_registry *registry,
 	both |= conf->prefix_value == CONF_PREFIX_VALUE_COPY
 		    ? STORE_PREFIX_VALUE
 		    : 0;
-	flags->source =
-	    both | (conf->leases == CONF_LEASES_SKIP ? STORE_LEASES : 0);
+	flags->source = both | (conf->leases == CONF_LEASES_SKIP
+				    ? STORE_LEASES | STORE_HELD_IS_LEASED
+				    : 0);
 	/* The route must find again what it has written. */
 	flags->target =
 	    both |
