@@ -3,6 +3,7 @@
 # names without the '/' that others begin with, and the value of the prefix
 # itself, which prefix_value: copy carries between all kinds of stores. And leased
 # keys: counted where a single pass makes them lasting, left out by leases: skip.
+# And attributes that the target drops: counted, with an example.
 . "$(dirname "$0")/../fixtures/lib.sh"
 need_etcd
 need_zk
@@ -247,6 +248,19 @@ leaves_out e
 leaves_out z
 leaves_out c
 
+note "a session that releases its keys"
+consul_call c DELETE "/v1/kv/leased?recurse" >/dev/null
+rm -r "$T"/copy-c.db* "$XDG_STATE_HOME"
+SESSION=$(consul_call c PUT /v1/session/create '{"TTL":"1h","LockDelay":"0s"}' |
+	jq -r .ID)
+leaves_out c
+agent_start ends sync "$(uri_of c /leased)" "sqlite:$T/copy-c.db" --leases skip --follow
+lease_value c /leased/last 9
+await 60 copy_is c "/held|8 /plain|7"
+consul_call c PUT "/v1/session/destroy/$SESSION" >/dev/null
+await 60 copy_is c "/held|8 /last|9 /new|4 /plain|7 /taken|3"
+proc_stop ends || fail "ends ended with $?"
+
 note "a file has none"
 says "a file" 0 "" sync "$(uri_of f /own)" "$(uri_of e /file-own)" --leases skip
 value_is e /file-own/below 2 || fail "a file: not copied"
@@ -266,3 +280,64 @@ says "none waits" 0 "" sync "$(uri_of e /many)" "sqlite:$T/copy-many.db" \
 	--leases skip
 copy_is many "/plain|1" || fail "some are left"
 exec 8>&-
+
+# ---- attributes that the target drops ----------------------------------------
+status_of() { "$KVMIRROR" status --state "$STATE" "$@"; }
+dropped_is() { [ "$(status_of --json | jq '.routes[0].attrs_dropped')" = "$1" ]; }
+# drops N TEXT FROM TO [OPTIONS...]: the dry run, the pass and `status` say so.
+drops() {
+	local n=$1 text=$2 how
+
+	shift 2
+	STATE=$T/attrs-$(cksum <<<"$2" | cut -d ' ' -f 1).db
+	for how in --dry-run --quiet; do
+		says "$* $how" 0 "$text" sync "$@" --state "$STATE" "$how" --json
+		equal "$* $how" "$n" "$(tail -n 1 "$T/out" | jq .attrs_dropped)"
+		[ "$n" -gt 0 ] || ! grep "drop" "$T/err" || fail "$*: a false alarm"
+	done
+	dropped_is "$n" || fail "$*: $(status_of --json)"
+	status_of | grep -qF -- "$text" || fail "$*: $(status_of)"
+}
+flag() { consul_call c PUT "/v1/kv/flags$1?flags=$2" "${3:-x}" >/dev/null; }
+
+note "Flags"
+FLAGS=$(uri_of c /flags)
+flag /plain 0
+drops 0 "" "$FLAGS" "$E/flags"
+flag /job/.lock 3304740253564472344
+flag "/odd%20puts=7" 1
+drops 2 "drops the Flags of 2 keys, for example /job/.lock:" "$FLAGS" "$E/flags"
+drops 2 "Flags of 2 keys" "$FLAGS" "$(uri_of z /flags)" --escape percent
+drops 0 "" "$FLAGS" "$(uri_of c /flags-kept)"
+drops 1 "Flags of 1 key, for example /odd" "$FLAGS" "$E/flags" --exclude '/job/**'
+flag "" 1
+drops 3 "Flags of 3 keys" "$FLAGS" "$E/flags" --prefix-value copy
+
+note "Flags of large values, which a later pass does not read"
+LARGE=$(printf '%04000d' 0)
+flag -large/a 0 "$LARGE"
+flag -large/b 0 "$LARGE"
+drops 0 "" "$FLAGS-large" "$E/flags-large"
+flag -large/b 1 "$LARGE"
+drops 1 "Flags of 1 key" "$FLAGS-large" "$E/flags-large"
+drops 1 "Flags of 1 key" "$FLAGS-large" "$E/flags-large"
+
+note "ACLs"
+ACLS=$(uri_of z /acls)
+zk_do z <<<$'put /acls/open 1\nput /acls/dir/secret 2'
+# The server's own /zookeeper/config has an ACL, and is not in the tree.
+drops 0 "" "$(uri_of z "")" "sqlite:$T/whole.db"
+# A directory, and a znode whose ACL the server shows without its hash.
+zk_do z owner:password <<<$'leave /acls/dir rwcda\nleave /acls/dir/secret r'
+drops 2 "drops the ACL of 2 keys, for example /dir:" "$ACLS" "$E/acls"
+value_is e /acls/dir/secret 2 || fail "a readable znode was not copied"
+drops 2 "acls=copy" "$ACLS" "$(uri_of z /acls-open)"
+zk_do z owner:password <<<"del /acls/dir/secret"
+drops 0 "" "$ACLS?acls=copy" "$(uri_of z /acls-kept)?acls=copy"
+
+note "a pass reads a sample of the ACLs, a dry run all"
+zk_do z owner:password <<<$'put /sample 1\nfill /sample 1500 1\nleave /sample/k999 r'
+says "all ACLs" 0 "ACL of 1 key, for example /k999" sync "$(uri_of z /sample)" \
+	"sqlite:$T/sample.db" --dry-run
+says "a sample" 0 "ACL of at least 1 key, for example /k999" sync \
+	"$(uri_of z /sample)" "sqlite:$T/sample.db"

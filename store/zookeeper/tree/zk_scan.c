@@ -10,6 +10,7 @@
  *
  * A walk uses one connection. When that is lost, the page is begun again, once.
  */
+#include "store/page_dropped.h"
 #include "store/zookeeper/tree/zk_impl.h"
 #include "store/zookeeper/tree/zk_run.h"
 
@@ -33,8 +34,9 @@ struct cursor {
 	struct slice dir;   /* as in the request; in names */
 	struct slice after; /* where the next page begins; in names */
 	struct arena names;
-	bool spare_values; /* as in the request */
-	uint64_t idle_ms;  /* since when */
+	bool spare_values;    /* as in the request */
+	enum store_acls acls; /* likewise */
+	uint64_t idle_ms;     /* since when */
 	/* For store_page.left: */
 	uint64_t znodes; /* below the directory; 0: not known */
 	uint64_t passed; /* how many of them the pages so far have passed */
@@ -172,7 +174,7 @@ static struct cursor *unpark(struct zk *zk, const struct store_scan *req)
 		struct cursor *c = kv_container_of(l, struct cursor, link);
 
 		if (c->spare_values == req->spare_values &&
-		    slice_eq(c->dir, req->dir) &&
+		    c->acls == req->acls && slice_eq(c->dir, req->dir) &&
 		    slice_eq(c->after, req->after)) {
 			if (!zk->session->up ||
 			    zk->session->epoch != c->epoch ||
@@ -351,15 +353,27 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		     struct kv_err *err)
 {
+	bool ephemeral = n->data.stat.ephemeral_owner != 0;
+
 	if (n->error == ZK_NO_NODE) {
 		return KV_OK;
 	}
-	if (n->error == ZK_NO_AUTH && s->zk->skip_ephemerals &&
-	    n->data.stat.ephemeral_owner != 0) {
+	if (n->error == ZK_NO_AUTH && s->zk->skip_ephemerals && ephemeral) {
 		return KV_OK;
 	}
 	if (n->error == ZK_NO_AUTH) {
 		return add_unreadable(s, n, err);
+	}
+	s->page->acls_unread |=
+	    s->req->acls != STORE_ACLS_NONE && !s->zk->copy_acls && !n->probed;
+	if (n->restricted && !(ephemeral && s->zk->skip_ephemerals) &&
+	    !store_page_drop(
+		s->page,
+		(struct store_dropped){.key = zk_key(s->zk->st, n->path),
+				       .attr = STORE_ATTR_ACL,
+				       .leased = ephemeral && s->zk->leases})) {
+		return kv_fail(err, KV_NO_MEMORY,
+			       "zookeeper: no memory for a page");
 	}
 	return zk_is_key_at(s->zk, n->path, &n->data) ? add_pair(s, n, err)
 						      : KV_OK;
@@ -466,6 +480,7 @@ static bool open_walk(struct scan *s)
 	    .sched = s->zk->st->sched,
 	    .acls =
 		s->zk->dir_keys || (s->zk->copy_acls && !s->req->names_only),
+	    .probe = s->zk->copy_acls ? STORE_ACLS_NONE : s->req->acls,
 	    .careful = s->again,
 	    .few = s->req->keys == NULL && s->req->limit > 0 &&
 		   s->req->limit <= FEW,
@@ -477,6 +492,7 @@ static bool open_walk(struct scan *s)
 		return false;
 	}
 	s->cursor->spare_values = s->req->spare_values;
+	s->cursor->acls = s->req->acls;
 	/* The change of an ACL does not show in a key's version. */
 	p.spare_values =
 	    s->req->spare_values && s->req->keys == NULL && !p.acls;

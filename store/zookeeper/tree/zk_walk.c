@@ -221,6 +221,8 @@ const struct zk_walk_node *zk_walk_front(struct zk_walk *w)
 	w->front.bare = e->bare;
 	w->front.data.custom_acl = zk_acl_bytes_are_custom(e->acl);
 	w->front.acl = e->acl;
+	w->front.probed = e->probed;
+	w->front.restricted = e->restricted;
 	return &w->front;
 }
 
@@ -315,7 +317,7 @@ struct zk_walk *zk_walk_open(const struct zk_walk_params *p)
 	}
 	w->p = *p;
 	/* A multiRead cannot read ACLs, so each of them is a request. */
-	if (!p->reader->fast || p->acls) {
+	if (!p->reader->fast || p->acls || p->probe == STORE_ACLS_ALL) {
 		w->ahead.first = ZK_AHEAD_SINGLE_FIRST;
 		w->ahead.limit = ZK_AHEAD_SINGLE_MOST;
 	} else {

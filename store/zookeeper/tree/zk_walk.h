@@ -17,6 +17,7 @@
 #ifndef KV_ZK_WALK_H
 #define KV_ZK_WALK_H
 
+#include "store/store.h"
 #include "store/zookeeper/client/zk_read.h"
 
 struct zk_walk;
@@ -43,6 +44,9 @@ struct zk_walk_params {
 	const struct slice *paths;
 	size_t n_paths;
 	bool acls; /* also read the ACLs */
+	/* Without `acls`: for which znodes to find out whether their ACL is
+	 * open. A failure of that read does not make a znode unreadable. */
+	enum store_acls probe;
 	/* Only read names: the nodes have nothing but their path. A directory
 	 * that may not be listed looks like a znode without children. */
 	bool names_only;
@@ -70,6 +74,8 @@ struct zk_walk_node {
 	struct zk_data data;
 	bool bare;	  /* it has data, which was not read */
 	struct slice acl; /* the vector of GET_ACL, with params.acls */
+	bool probed;	  /* params.probe has read its ACL */
+	bool restricted;  /* ... which is not the open one */
 };
 
 /* Prepares a walk; zk_walk_go begins it. NULL: no memory. */

@@ -34,6 +34,9 @@ struct path_entry {
 	bool empty;	 /* ... and has shown no bytes: are they null? */
 	bool guessed;	 /* TO_LIST: requested together with its NODE */
 	bool closed;	 /* ... and the NODE may not be read: ignore the list */
+	bool probe_due;	 /* NODE: its Stat shows that its ACL was changed */
+	bool probed;	 /* NODE: see zk_walk_node */
+	bool restricted;
 	/* LISTED: its folder. NODE: the folder that it is in. */
 	struct zk_folder *folder;
 	uint32_t answers_due;
@@ -65,6 +68,7 @@ struct batch {
 	struct zk_walk *w;
 	uint64_t sent_ms;
 	size_t bytes;		     /* expected */
+	size_t probes;		     /* so many items at its start are probes */
 	struct path_entry **entries; /* allocated behind the struct */
 };
 
@@ -82,6 +86,8 @@ struct zk_walk {
 	size_t guesses;	   /* TO_LISTs under way whose size is unknown */
 	size_t value_size; /* average of the latest znodes */
 	size_t n_sizes;	   /* ... about so many */
+	size_t candidates; /* NODEs that could have been probed */
+	size_t probes;	   /* ... and that were */
 	struct zk_ahead ahead;
 	bool again;    /* there may be more to request than the last pass found
 			*/

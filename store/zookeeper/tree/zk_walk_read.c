@@ -8,6 +8,8 @@
 
 #include <stdlib.h>
 
+#include "store/zookeeper/client/zk_attrs.h"
+
 /* How many NODEs are made beyond those that may be under way, and how many
  * names without entries may be skipped to reach later folders. */
 #define WINDOW ((size_t)4096)
@@ -46,6 +48,19 @@
  * own, which costs a server 65 us where a small value in a multiRead costs 3.
  */
 #define SPARE_BYTES ((size_t)2048)
+
+/* The sample of ACLs, see wants_probe. */
+#define PROBE_FIRST ((size_t)1000)
+#define PROBE_FOLDER ((size_t)4)
+#define PROBE_EVERY ((size_t)256)
+
+/* May the sample take another likely znode, within so many thousands? The
+ * allowance grows with the tree. */
+static bool may_probe(const struct zk_walk *w, size_t thousands)
+{
+	return w->probes <
+	       thousands * PROBE_FIRST + 2 * w->candidates / PROBE_EVERY;
+}
 
 /* Are znodes read without their data at present? */
 static bool is_sparing(const struct zk_walk *w)
@@ -176,6 +191,13 @@ static int take_node(struct zk_walk *w, struct path_entry *e,
 		forget_data(w, e);
 		return KV_OK;
 	}
+	if (w->p.probe != STORE_ACLS_NONE && e->error == ZK_OK && !e->probed &&
+	    e->data.stat.aversion > 0 && may_probe(w, 3)) {
+		e->probe_due = true;
+		w->probes++;
+		forget_data(w, e);
+		return KV_OK;
+	}
 	if (e->error == ZK_NO_AUTH && !e->unreadable) {
 		e->unreadable = true;
 		e->requested = false;
@@ -270,8 +292,15 @@ static void item_cb(struct zk_read *read, size_t i,
 	struct batch *b = kv_container_of(read, struct batch, read);
 	struct zk_walk *w = b->w;
 	struct path_entry *e = b->entries[i];
-	bool acl = i > 0 && b->entries[i] == b->entries[i - 1];
+	bool acl = i > b->probes && b->entries[i] == b->entries[i - 1];
 
+	if (i < b->probes) {
+		/* Only an ACL that is not open can be hidden. */
+		e->restricted =
+		    res->error == ZK_NO_AUTH ||
+		    (res->error == ZK_OK && zk_acl_bytes_are_custom(res->raw));
+		return;
+	}
 	w->in_flight--;
 	if (w->err.status != KV_OK) {
 		return;
@@ -293,6 +322,7 @@ static void done_cb(struct zk_read *read)
 {
 	struct batch *b = kv_container_of(read, struct batch, read);
 	struct zk_walk *w = b->w;
+	size_t n = read->n - b->probes;
 
 	if (read->err.status != KV_OK) {
 		if (w->err.status == KV_OK) {
@@ -301,11 +331,10 @@ static void done_cb(struct zk_read *read)
 	} else if (read->bytes > 0) {
 		learn_size(w->p.reader,
 			   is_sparing(w)
-			       ? KV_MAX(read->bytes, read->n * w->value_size)
+			       ? KV_MAX(read->bytes, n * w->value_size)
 			       : read->bytes,
-			   read->n);
-		zk_ahead_took(&w->ahead, sched_now(w->p.sched) - b->sent_ms,
-			      read->n);
+			   n);
+		zk_ahead_took(&w->ahead, sched_now(w->p.sched) - b->sent_ms, n);
 	}
 	list_remove(&b->link);
 	w->n_batches--;
@@ -386,12 +415,41 @@ static enum zk_op op_for(const struct path_entry *e)
 	return e->bare ? ZK_OP_GET_CHILDREN2 : ZK_OP_GET_DATA;
 }
 
-static void fill_items(const struct zk_walk *w, struct batch *b,
+/* Is the entry's ACL to be read? To read them all would make a walk several
+ * times slower. The sample has the first znodes of the walk and of each folder
+ * (neighbours tend to have the same ACL), those whose ACL was changed, and a
+ * few of the rest. */
+static bool wants_probe(struct zk_walk *w, struct path_entry *e)
+{
+	if (w->p.probe == STORE_ACLS_NONE || e->kind != NODE || e->probed ||
+	    e->unreadable) {
+		return false;
+	}
+	w->candidates++;
+	e->probed = w->p.probe == STORE_ACLS_ALL || e->probe_due ||
+		    e->folder == NULL || w->candidates <= PROBE_FIRST ||
+		    w->candidates % PROBE_EVERY == 0 ||
+		    (e->folder->probed++ < PROBE_FOLDER && may_probe(w, 2));
+	w->probes += e->probed && !e->probe_due;
+	return e->probed;
+}
+
+static void fill_items(struct zk_walk *w, struct batch *b,
 		       struct zk_read_item *items, const struct filling *f)
 {
 	struct path_entry *list;
 	size_t i, n = 0;
 
+	/* Probes come first: they do not split the multiRead, and are answered
+	 * before their entries can be freed. */
+	for (i = 0; i < f->n; i++) {
+		if (wants_probe(w, f->entries[i])) {
+			b->entries[n] = f->entries[i];
+			items[n].op = ZK_OP_GET_ACL;
+			items[n++].path = zk_entry_path(f->entries[i]);
+		}
+	}
+	b->probes = n;
 	for (i = 0; i < f->n; i++) {
 		struct path_entry *e = f->entries[i];
 		bool node = e->kind == NODE;
@@ -423,7 +481,8 @@ static void fill_items(const struct zk_walk *w, struct batch *b,
 /* Sends the batch. False: no memory, and the walk has failed. */
 static bool send_batch(struct zk_walk *w, struct filling *f)
 {
-	size_t most = f->n * (w->p.acls ? 2 : 1) + f->lists;
+	bool acls = w->p.acls || w->p.probe != STORE_ACLS_NONE;
+	size_t most = f->n * (acls ? 2 : 1) + f->lists;
 	struct zk_read_item *items;
 	struct batch *b;
 
@@ -450,7 +509,7 @@ static bool send_batch(struct zk_walk *w, struct filling *f)
 	list_init(&b->link);
 	list_push_back(&w->batches, &b->link);
 	w->n_batches++;
-	w->in_flight += b->read.n;
+	w->in_flight += b->read.n - b->probes;
 	w->p.reader->start(w->p.reader, &b->read);
 	kv_free(items);
 	f->n = f->bytes = f->lists = f->blind = 0;
