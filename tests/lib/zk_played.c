@@ -313,7 +313,11 @@ static void do_request(struct played *p, struct session *s, struct jute_in in,
 		p->zxid++;
 	}
 	if (op == ZK_OP_MULTI) {
+		size_t had = played_count(p);
+
 		do_multi(p, s, &in, &body);
+		error = played_count(p) > had ? p->spoil : ZK_OK;
+		body.n = error == ZK_OK ? body.n : 0;
 	} else if (is_write(op)) {
 		error = do_write(p, s, op, &in, &body);
 	} else {

@@ -55,6 +55,7 @@ struct played {
 	bool refuse;   /* connections are closed at once */
 	bool silent;   /* nothing is answered */
 	int deny;      /* the error of each create; 0: none */
+	int spoil;     /* the error after a multi has made znodes; 0: none */
 	bool together; /* played_put, played_delete: one transaction */
 	/* Just before a znode is read, or several by a multiRead (enum zk_op):
 	 * what is written there comes between two requests. */

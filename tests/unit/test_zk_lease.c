@@ -381,6 +381,24 @@ static void lost_answers(void **state)
 	assert_true(known > 3 && unknown > 0);
 }
 
+/* The server's answer to any exception, also to one after it has done a write.
+ * The first write is the library's, the second one is of the lease's session.
+ */
+static void a_marshalling_error_is_no_refusal(void **state)
+{
+	struct world *w = *state;
+
+	played_put(&w->server, "/app", NULL);
+	w->server.spoil = ZK_MARSHALLING;
+	w->ops[0] = put("/a", "1", false);
+	assert_int_equal(do_write(w, 1), KV_OK);
+	assert_true(holds(w, "/app/a", "1"));
+	assert_int_equal(do_lease(w, ""), KV_OK);
+	w->ops[0] = put("/b", "2", true);
+	assert_int_equal(do_write(w, 1), KV_OK);
+	assert_true(holds(w, "/app/b", "2"));
+}
+
 static void an_end_is_done_whatever_is_lost(void **state)
 {
 	struct world *w = *state;
@@ -526,6 +544,7 @@ int main(void)
 	    T(a_put_changes_the_owner),
 	    T(it_has_no_children),
 	    T(lost_answers),
+	    T(a_marshalling_error_is_no_refusal),
 	    T(an_end_is_done_whatever_is_lost),
 	    T(it_ends_under_a_write),
 	    T(an_attach_can_be_canceled),

@@ -201,6 +201,15 @@ static void race_lost(struct zk_writing *x)
 	}
 }
 
+/* Is the error no refusal? A server answers with a marshalling error after any
+ * exception, also when it has done the multi. The library reports an
+ * inconsistency for all open calls when an answer comes out of order. */
+static bool may_be_done(const struct zk_writing *x)
+{
+	return !x->unsent && !x->plan.parents_only &&
+	       (x->rc == ZMARSHALLINGERROR || x->rc == ZRUNTIMEINCONSISTENCY);
+}
+
 static void multi_ended(struct zk_writing *x)
 {
 	if (x->rc == ZOK && x->plan.parents_only) {
@@ -215,7 +224,7 @@ static void multi_ended(struct zk_writing *x)
 		    (x->unsent || x->plan.parents_only))) {
 		/* Nothing was done, or only parents were created. */
 		retry_later(x);
-	} else if (zk_rc_is_lost(x->rc)) {
+	} else if (zk_rc_is_lost(x->rc) || may_be_done(x)) {
 		x->phase = ZK_WRITE_LOST;
 		zk_writer_run_later(x->w);
 	} else if (x->failed == 0 &&
