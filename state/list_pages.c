@@ -59,7 +59,7 @@ static bool read_difference(struct sql *q, struct arena *arena, void *row)
 	return ok;
 }
 
-static bool read_foreign(struct sql *q, struct arena *arena, void *row)
+static bool read_key(struct sql *q, struct arena *arena, void *row)
 {
 	return get_key(q, arena, row);
 }
@@ -149,8 +149,7 @@ int state_foreign_page(struct state *st, int64_t route, struct slice after,
 	int status;
 
 	bind_page(&q, route, after, limit);
-	status =
-	    read_rows(&q, arena, sizeof **keys, read_foreign, &items, n, err);
+	status = read_rows(&q, arena, sizeof **keys, read_key, &items, n, err);
 	*keys = items;
 	return status;
 }
@@ -216,6 +215,19 @@ int state_quarantine_get(struct state *st, int64_t route, struct slice key,
 		}
 	}
 	return sql_close(&q, err);
+}
+
+int state_deleted_keys(struct state *st, int64_t route, struct arena *arena,
+		       struct slice **keys, size_t *n, struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_DELETED_KEYS);
+	void *items;
+	int status;
+
+	sql_int(&q, route);
+	status = read_rows(&q, arena, sizeof **keys, read_key, &items, n, err);
+	*keys = items;
+	return status;
 }
 
 int state_held_foreign(struct state *st, int64_t route, uint64_t *n,

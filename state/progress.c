@@ -3,9 +3,9 @@
  *
  * The counters are saved as one text, "puts=1 deletes=2 ...", and read by their
  * names. So counters can be added or removed without another schema. The
- * source's run and the dropped attributes follow them; a version that does not
- * know these ignores them. The text ends with "example KEY", where every
- * version stops reading numbers. */
+ * source's run, the hold and the dropped attributes follow them; a version that
+ * does not know these ignores them. The text ends with "example KEY", where
+ * every version stops reading numbers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -16,11 +16,19 @@
 
 #define EXAMPLE "example "
 
+/* The members of struct state_hold. Each is saved as hold_NAME unless it is 0.
+ */
+#define HOLD_MAP(X)    \
+	X(known)       \
+	X(reconciling) \
+	X(keys) X(replaced) X(cause) X(needs_count) X(needs_percent)
+#define HOLD_NUMBERS (sizeof(struct state_hold) / sizeof(uint64_t))
+
 #define X(name, help) +sizeof(#name) + 22
 enum {
 	COUNTERS_MAX = 1 STATE_COUNTER_MAP(X) +
-		       4 * (sizeof "dropped_more" + 22) + sizeof EXAMPLE +
-		       SLICE_PRINT_MAX
+		       (4 + HOLD_NUMBERS) * (sizeof "hold_needs_percent" + 22) +
+		       sizeof EXAMPLE + SLICE_PRINT_MAX
 };
 #undef X
 
@@ -36,6 +44,12 @@ static void counters_print(const struct state_checkpoint *cp,
 	if (cp->source_run != 0) {
 		p += sprintf(p, "source_run=%" PRIu64 " ", cp->source_run);
 	}
+#define X(name)                                                                \
+	if (cp->hold.name != 0) {                                              \
+		p += sprintf(p, "hold_" #name "=%" PRIu64 " ", cp->hold.name); \
+	}
+	HOLD_MAP(X)
+#undef X
 	if (d->counted) {
 		p += sprintf(p, "dropped=%" PRIu64 " ", d->n);
 	}
@@ -70,6 +84,12 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 		return;                            \
 	}
 	STATE_COUNTER_MAP(X)
+#undef X
+#define X(member)                                          \
+	if (slice_eq(given, slice_str("hold_" #member))) { \
+		cp->hold.member = value;                   \
+	}
+	HOLD_MAP(X)
 #undef X
 }
 

@@ -225,6 +225,10 @@
 	X(DELETED_GET, "SELECT key, wall_ms, source_index, why FROM deleted"   \
 		       " WHERE route = ? AND key = ?"                          \
 		       " ORDER BY seq DESC LIMIT 1")                           \
+	X(DELETED_KEYS,                                                        \
+	  "SELECT key FROM deleted d WHERE route = ? AND NOT EXISTS"           \
+	  " (SELECT 1 FROM foreign_key f WHERE f.route = d.route"              \
+	  " AND f.key = d.key)")                                               \
 	X(DELETED_SWEEP, "DELETE FROM deleted WHERE route = ?1 AND seq IN"     \
 			 " (SELECT seq FROM deleted WHERE route = ?1"          \
 			 " LIMIT ?2)")                                         \

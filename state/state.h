@@ -135,6 +135,32 @@ struct state_dropped {
 	char key[SLICE_PRINT_MAX]; /* an example, in printable form */
 };
 
+/* Why inferred deletes wait; a later value outranks an earlier one. The numbers
+ * are saved. */
+enum state_hold_cause {
+	STATE_HOLD_NONE,
+	STATE_HOLD_HOUR, /* only because of the deletes of the last hour */
+	STATE_HOLD_MANY, /* too many keys were missing at once */
+	STATE_HOLD_EMPTY,
+	STATE_HOLD_REVIVED /* a restore of the target brought deleted keys back
+			    */
+};
+
+/* What the fuse remembers about the deletes that wait, or that the reconcile
+ * under way may find. All members are numbers, as they are saved by name. */
+struct state_hold {
+	uint64_t known; /* 0 in a file of an older version */
+	/* A reconcile has begun and not ended, so the list of deletes that wait
+	 * is incomplete. */
+	uint64_t reconciling;
+	uint64_t keys;	   /* in the ledger before some went missing */
+	uint64_t replaced; /* the source was replaced, or went back */
+	uint64_t cause;	   /* enum state_hold_cause; never STATE_HOLD_HOUR */
+	/* The smallest `max_delete` that ends the hold, in either unit. */
+	uint64_t needs_count;
+	uint64_t needs_percent;
+};
+
 struct state_checkpoint {
 	/* All changes up to this index are in the target; 0: no first copy has
 	 * finished. */
@@ -163,6 +189,7 @@ struct state_checkpoint {
 	uint64_t fuse_since_ms;
 	uint64_t fuse_deletes;
 	uint64_t fuse_older[STATE_FUSE_OLDER];
+	struct state_hold hold;
 	struct state_counters counters;
 	struct state_dropped dropped;
 };
@@ -824,6 +851,10 @@ int state_held_page(struct state *st, int64_t route, struct slice after,
 int state_deleted_get(struct state *st, int64_t route, struct slice key,
 		      struct arena *arena, struct state_deleted *out,
 		      bool *found, struct kv_err *err) KV_MUSTCHECK;
+/* The keys in the list of deletes, except those that are listed as foreign. */
+int state_deleted_keys(struct state *st, int64_t route, struct arena *arena,
+		       struct slice **keys, size_t *n,
+		       struct kv_err *err) KV_MUSTCHECK;
 int state_conflict_page(struct state *st, int64_t route, int64_t after_seq,
 			size_t limit, struct arena *arena,
 			struct state_conflict **rows, int64_t **seqs, size_t *n,

@@ -385,7 +385,8 @@ static bool is_left_out(const struct diff *d, const struct merge_item *item)
 	if (item->outside || item->may_exist) {
 		return true;
 	}
-	if (!d->p.owned) {
+	if (!d->p.owned || (d->p.with_held && kind == STATE_ROW_STALE &&
+			    item->source == NULL)) {
 		return false;
 	}
 	return item->refused != NULL ||

@@ -55,6 +55,8 @@ struct diff_params {
 	 * `escape: percent` needs worker and state, too, but any state will do.
 	 */
 	bool owned;
+	/* With `owned`: also report keys whose delete may be waiting. */
+	bool with_held;
 	struct worker *worker;
 	struct state *state;
 	int64_t route;

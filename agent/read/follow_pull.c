@@ -226,26 +226,12 @@ void follow_on_backlog_put(struct backlog_put *put)
 
 /* ---- the pull -------------------------------------------------------------*/
 
-/* A re-list reports how many keys are missing before it names the first one.
- * This decides whether their deletes may be carried out, or whether all of them
- * wait for a person (route_held.c then judges them again). The number may be
- * too high, as it also counts keys that the route does not carry. */
+/* A re-list reports how many keys are missing before it names the first one. */
 static void judge_missing_keys(struct follow *f, const struct store_batch *b)
 {
-	struct route_env *env = f->env;
-	struct delete_load load = {.ours = b->inferred_deletes,
-				   .keys = env->keys};
-	char reason[KV_ERR_TEXT_MAX];
-
-	if (!b->relisted || b->inferred_deletes == 0 ||
-	    env->conf->delete_policy == CONF_DELETE_NEVER) {
-		return; /* no delete will be carried out */
-	}
-	load.source_empty = load.ours + env->yielded >= load.keys;
-	env->hold_deletes =
-	    !delete_fuse_allows(env, &load, reason, sizeof reason);
-	if (!env->hold_deletes) {
-		env->inferred_pending += b->inferred_deletes;
+	if (b->relisted && b->inferred_deletes > 0 &&
+	    f->env->conf->delete_policy != CONF_DELETE_NEVER) {
+		delete_judge_list(f->env, b->inferred_deletes);
 	}
 }
 

@@ -429,6 +429,10 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	struct seed *s = ctx;
 	struct reconcile_in in;
 	struct reconcile_out out;
+	struct merge_item taken;
+	struct state_row row;
+	bool revived = item->source == NULL && !item->outside &&
+		       revived_is(s->env, item->target, item->row);
 	bool ok;
 
 	if (s->state == SEED_ABORTING) {
@@ -442,6 +446,12 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	if (item->may_exist && !item->outside) {
 		return true; /* the source may have it: nothing is known */
 	}
+	if (revived && s->dry) {
+		row = revived_take(s->env, item->key, item->target);
+		taken = *item;
+		taken.row = &row;
+		item = &taken;
+	}
 	fill_input(s, item, &in);
 	if (s->dry && s->n_intents > 0) {
 		add_open_intents(s, &in, item->key);
@@ -450,7 +460,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		ok = s->dry || release_row(s, item);
 	} else if (seed_has_lent(s, item->item_key)) {
 		ok = add_read_of_lent(s, item);
-	} else if (!s->dry && scan_is_too_old(s, item)) {
+	} else if (!s->dry && (revived || scan_is_too_old(s, item))) {
 		ok = add_read(s, item);
 	} else if (!bare_fill(item, &in)) {
 		ok = add_read_for_value(s, item, &in);

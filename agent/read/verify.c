@@ -407,6 +407,8 @@ int verify_open(const struct verify_params *p, struct verify **out,
 				 .target = env->target,
 				 .conf = env->conf,
 				 .owned = true,
+				 .with_held =
+				     env->cp.hold.cause == STATE_HOLD_REVIVED,
 				 .worker = env->worker,
 				 .state = env->state,
 				 .route = env->route,

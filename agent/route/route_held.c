@@ -5,13 +5,15 @@
  * hour.
  *
  *   judge_work: counts them in the state --> the fuse
- *     too many --> HELD: they go on waiting; the route follows the source
+ *     too many --> the cause is saved --> HELD: they go on waiting; the route
+ *                  follows the source
  *     few      --> a page of them becomes a batch --> judged again, until none
  *                  waits
  */
 #include <stdio.h>
 
 #include "agent/route/route_int.h"
+#include "agent/rules/fuse.h"
 #include "agent/write/recheck.h"
 #include "store/base/log.h"
 
@@ -60,6 +62,18 @@ static void end_release(struct route *r)
 	}
 }
 
+/* Saves h->hold, and leaves the rest of the checkpoint as it is in the state.
+ */
+static int save_hold(struct route *r, struct route_held *h)
+{
+	struct state_checkpoint cp;
+	struct state_commit c = {.route = r->env.route, .checkpoint = &cp};
+	int rv = state_checkpoint_load(r->env.state, c.route, &cp, &h->err);
+
+	cp.hold = h->hold;
+	return rv == KV_OK ? state_commit(r->env.state, &c, &h->err) : rv;
+}
+
 static void judge_work(struct worker_job *job)
 {
 	struct route_held *h = kv_container_of(job, struct route_held, job);
@@ -69,6 +83,10 @@ static void judge_work(struct worker_job *job)
 	kv_err_clear(&h->err);
 	arena_reset(&h->arena);
 	h->n = 0;
+	if (h->saves && save_hold(r, h) != KV_OK) {
+		return;
+	}
+	h->saves = false;
 	if (state_count_lists(st, r->env.route, &h->counts, &h->err) != KV_OK ||
 	    state_held_foreign(st, r->env.route, &h->foreign, &h->err) !=
 		KV_OK ||
@@ -87,28 +105,32 @@ static void judge_work(struct worker_job *job)
 	}
 }
 
-bool route_may_delete(struct route *r, const struct route_deletes *d,
-		      char *reason, size_t cap)
+enum state_hold_cause route_must_hold(struct route *r, struct delete_load load,
+				      char *reason, size_t cap)
 {
-	struct delete_load load = {
-	    .ours = d->ours, .foreign = d->foreign, .keys = d->keys};
-
-	load.source_empty = (d->ours > 0 && d->ours + d->yielded >= d->keys) ||
-			    (d->foreign > 0 && r->source_empty);
-	return delete_fuse_allows(&r->env, &load, reason, cap);
+	load.source_empty =
+	    (load.ours > 0 && load.ours + load.yielded >= load.keys) ||
+	    (load.foreign > 0 && r->source_empty);
+	return delete_must_wait(&r->env, &load, reason, cap);
 }
 
-/* May all deletes that wait be carried out? */
+/* May all deletes that wait be carried out? If not, the fuse remembers why, and
+ * h->saves says whether that is new. */
 static bool held_may_go(struct route *r, char *reason, size_t cap)
 {
-	const struct route_held *h = &r->held_deletes;
-	struct route_deletes d = {.ours = h->counts.held -
-					  KV_MIN(h->foreign, h->counts.held),
-				  .foreign = h->foreign,
-				  .keys = h->counts.keys,
-				  .yielded = h->counts.yielded};
+	struct route_held *h = &r->held_deletes;
+	struct state_hold *hold = &r->env.cp.hold;
+	struct state_hold before = *hold;
+	struct delete_load load = {.ours = h->counts.held -
+					   KV_MIN(h->foreign, h->counts.held),
+				   .foreign = h->foreign,
+				   .keys = h->counts.keys,
+				   .yielded = h->counts.yielded};
+	enum state_hold_cause cause = route_must_hold(r, load, reason, cap);
 
-	return route_may_delete(r, &d, reason, cap);
+	fuse_remember(hold, cause, r->p.conf->max_delete);
+	h->saves = memcmp(&before, hold, sizeof before) != 0;
+	return cause == STATE_HOLD_NONE;
 }
 
 /* Does the key wait in the park for an earlier write that may still land? Its
@@ -229,6 +251,10 @@ static void act_on_judgement(struct route *r)
 		h->judged = UINT64_MAX; /* more may wait behind the page */
 		release_page(r);
 		return;
+	} else if (h->saves) {
+		route_judge_deletes(
+		    r); /* nobody hears of it before it is saved */
+		return;
 	} else {
 		route_set_held(r, reason);
 	}
@@ -273,6 +299,7 @@ void route_judge_deletes(struct route *r)
 	}
 	sched_timer_stop(&h->timer);
 	h->busy = true;
+	h->hold = r->env.cp.hold;
 	h->page_keys = env_delete_page(&r->env);
 	h->job.work = judge_work;
 	h->job.done = judge_done;

@@ -125,7 +125,9 @@ struct route_held {
 	/* How many waited when they were judged last; UINT64_MAX: judge them
 	 * again, whatever their number. */
 	uint64_t judged;
-	uint32_t page_keys; /* the job reads so many rows at most */
+	uint32_t page_keys;	/* the job reads so many rows at most */
+	struct state_hold hold; /* the job saves it first, if `saves` */
+	bool saves;
 	/* Read by the job: all counts, and the first rows. */
 	struct state_list_counts counts;
 	uint64_t foreign;
@@ -552,17 +554,10 @@ enum route_phase route_follow_phase(const struct route *r);
  * the same as before. */
 void route_set_held(struct route *r, const char *reason);
 
-/* Deletes to be judged: keys that the source lacks, as reading each by name has
- * confirmed. */
-struct route_deletes {
-	uint64_t ours;	  /* keys of the ledger */
-	uint64_t foreign; /* other keys at the target, with `delete: all` */
-	uint64_t keys;	  /* all keys of the ledger */
-	uint64_t yielded; /* of them, those that the target won */
-};
-/* May all these deletes be carried out? Else `reason` says why not. */
-bool route_may_delete(struct route *r, const struct route_deletes *d,
-		      char *reason, size_t cap);
+/* Like delete_must_wait(), for keys that the source lacks as reading each by
+ * name has confirmed. It works out load.source_empty itself. */
+enum state_hold_cause route_must_hold(struct route *r, struct delete_load load,
+				      char *reason, size_t cap);
 /* Judges the deletes that wait: carries them out, or sets HELD. Only in FOLLOW
  * and RELEASE; else without effect. */
 void route_judge_deletes(struct route *r);

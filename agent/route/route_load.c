@@ -217,6 +217,7 @@ static void load_done(struct worker_job *job)
 	r->lease.saved = l->lease;
 	r->env.leased_keys = l->details.leased;
 	if (l->err.status == KV_OK) {
+		delete_loaded(&r->env);
 		r->env.saved = r->env.cp.index;
 		r->env.reached = r->env.cp.index;
 		r->env.checked_to = r->env.cp.index;

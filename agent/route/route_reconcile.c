@@ -51,10 +51,13 @@ static void prepare_work(struct worker_job *job)
 
 	/* Tombstones have indexes of the source. */
 	c.purge_tombstones = r->env.new_source ? INT64_MAX : 0;
+	kv_err_clear(&r->job_err);
+	if (revived_load(&r->env, &r->job_err) != KV_OK || r->p.dry_run) {
+		return;
+	}
 	if (r->env.new_source && r->env.replaced) {
 		forget_intent_indexes(l, &c);
 	}
-	kv_err_clear(&r->job_err);
 	if (state_commit(r->env.state, &c, &r->job_err) != KV_OK) {
 		return;
 	}
@@ -95,7 +98,11 @@ static void prepare_done(struct worker_job *job)
 		route_maybe_restart(r);
 	} else if (r->job_err.status != KV_OK) {
 		route_trouble(r, &r->job_err);
+	} else if (r->p.dry_run) {
+		route_next(r, STAGE_SEED);
 	} else {
+		r->env.revived.foreign_before =
+		    KV_MAX(r->env.revived.foreign_before, r->env.foreign);
 		r->env.quarantine = 0;
 		memset(r->env.classes, 0, sizeof r->env.classes);
 		r->env.foreign = 0;
@@ -108,12 +115,16 @@ void route_stage_prepare(struct route *r)
 {
 	route_copy_begin(r);
 	route_set_phase(r, ROUTE_RECONCILING);
+	delete_reconcile_begins(&r->env);
 	if (r->p.dry_run) {
 		route_give_intents_to_scan(r);
-		route_next(r, STAGE_SEED);
+	} else {
+		r->env.cp.complete = false;
+	}
+	if (r->p.dry_run && r->env.route == 0) {
+		route_next(r, STAGE_SEED); /* the state knows nothing of it */
 		return;
 	}
-	r->env.cp.complete = false;
 	r->job_cp = r->env.cp;
 	r->job_busy = true;
 	r->job.work = prepare_work;
@@ -154,36 +165,54 @@ void route_stage_watch(struct route *r)
 
 /* ---- SEED ---- */
 
-/* May all deletes of the scan be carried out? If not, the source is still asked
- * for each key by name, and the deletes of those that it lacks wait
- * (route_held.c). */
-static bool fuse_allows_deletes(struct route *r, char *reason, size_t cap)
+/* Must the deletes of the scan wait? Either way the source is asked for each
+ * key by name, and route_held.c judges again those that it confirms. */
+static bool scan_deletes_must_wait(struct route *r, char *reason, size_t cap)
 {
 	struct delete_load load = {.ours = r->seed.deletes,
 				   .foreign = r->seed.foreign_deletes,
 				   .keys = KV_MAX(r->env.keys, r->seed_keys),
+				   .yielded = r->env.yielded,
 				   .source_empty = r->source_empty};
 
-	return delete_fuse_allows(&r->env, &load, reason, cap);
+	return r->env.hold_deletes ||
+	       delete_must_wait(&r->env, &load, reason, cap) != STATE_HOLD_NONE;
 }
 
 /* The dry run has reported every key. Ends it, with HELD if a run would hold
  * its deletes. */
 static void end_dry_run(struct route *r)
 {
-	struct route_deletes d = {.ours = r->plan.ours,
-				  .foreign = r->plan.foreign,
-				  .keys = r->plan.keys,
-				  .yielded = r->plan.yielded};
+	struct delete_load confirmed = {.ours = r->plan.ours,
+					.foreign = r->plan.foreign,
+					.keys = r->plan.keys,
+					.yielded = r->plan.yielded};
 	char reason[KV_ERR_TEXT_MAX];
 
 	if (r->seed.stop_reason[0] != '\0') {
 		route_hold(r, r->seed.stop_reason);
-	} else if (!fuse_allows_deletes(r, reason, sizeof reason) &&
-		   !route_may_delete(r, &d, reason, sizeof reason)) {
+	} else if (scan_deletes_must_wait(r, reason, sizeof reason) &&
+		   route_must_hold(r, confirmed, reason, sizeof reason) !=
+		       STATE_HOLD_NONE) {
 		route_hold(r, reason);
 	} else {
 		route_done(r, KV_OK);
+	}
+}
+
+/* The scan is over: decides whether its deletes wait, and goes on to the
+ * backlog, where they are. */
+static void end_scan(struct route *r)
+{
+	char reason[KV_ERR_TEXT_MAX];
+
+	r->env.hold_deletes = scan_deletes_must_wait(r, reason, sizeof reason);
+	if (!r->p.follow && route_reports_deletes(r) && r->p.adopt == NULL &&
+	    r->follow.position < r->end_index) {
+		r->stage = STAGE_CATCHUP;
+		follow_want(&r->follow, r->end_index);
+	} else {
+		route_next(r, STAGE_PAUSE);
 	}
 }
 
@@ -192,7 +221,6 @@ static void end_dry_run(struct route *r)
 static void on_left_out(struct left_out *b)
 {
 	struct route *r = kv_container_of(b, struct route, left_out);
-	char reason[KV_ERR_TEXT_MAX];
 
 	if (r->restarting || r->closing) {
 		route_maybe_restart(r);
@@ -210,15 +238,8 @@ static void on_left_out(struct left_out *b)
 	}
 	if (r->p.dry_run) {
 		end_dry_run(r);
-		return;
-	}
-	r->env.hold_deletes = !fuse_allows_deletes(r, reason, sizeof reason);
-	if (!r->p.follow && route_reports_deletes(r) && r->p.adopt == NULL &&
-	    r->follow.position < r->end_index) {
-		r->stage = STAGE_CATCHUP;
-		follow_want(&r->follow, r->end_index);
 	} else {
-		route_next(r, STAGE_PAUSE);
+		end_scan(r);
 	}
 }
 
@@ -428,8 +449,8 @@ static void end_reconcile(struct route *r)
 	r->env.new_target = false;
 	r->env.replaced = false;
 	r->env.lease_fresh = false;
-	r->env.inferred_pending = 0;
-	r->env.hold_deletes = false;
+	delete_reconcile_ends(&r->env);
+	revived_end(&r->env);
 	r->must_reconcile = false;
 	r->why = NULL;
 	r->history_lost = false;

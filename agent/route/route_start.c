@@ -294,6 +294,8 @@ static void note_verdict(struct route *r)
 	r->env.new_source =
 	    r->env.new_source || r->check.new_source || r->check.doubt_source;
 	r->env.new_target = r->env.new_target || r->check.new_target;
+	r->env.revived.suspected = r->env.revived.suspected ||
+				   r->env.new_target || r->check.doubt_target;
 	r->env.replaced =
 	    r->env.replaced || was_replaced(cp->source_identity) ||
 	    was_replaced(cp->target_identity) ||

@@ -127,17 +127,22 @@ static int read_first(struct route *r, struct kv_err *err)
 }
 
 /* Drops the keys of the part that the route does not answer for: a list or a
- * row says why they differ. */
+ * row says why they differ. A key that a restore of the target brought back
+ * stays a difference while its delete waits. */
 static int drop_excused(struct route *r)
 {
 	struct route_verify *v = &r->verify;
 	size_t n = v->part.n;
-	int rv = KV_OK;
+	struct state_checkpoint cp = {0};
+	int rv = n == 0 ? KV_OK
+			: state_checkpoint_load(r->env.state, r->env.route, &cp,
+						&v->err);
 
 	v->part.n = 0;
 	for (size_t i = 0; rv == KV_OK && i < n; i++) {
 		struct state_row row;
 		bool listed = false;
+		bool revived = false;
 
 		rv = state_ledger_get(r->env.state, r->env.route,
 				      &v->found[i].key, 1, &row, &v->err);
@@ -146,8 +151,13 @@ static int drop_excused(struct route *r)
 					    v->found[i].key, v->source_keys[i],
 					    &listed, &v->err);
 		}
+		if (rv == KV_OK && cp.hold.cause == STATE_HOLD_REVIVED) {
+			rv = state_held_has(r->env.state, r->env.route,
+					    v->found[i].key, &revived, &v->err);
+		}
 		if (rv == KV_OK && !listed &&
-		    !diff_is_excused(row.kind, v->absent_at[i] == 0) &&
+		    (revived ||
+		     !diff_is_excused(row.kind, v->absent_at[i] == 0)) &&
 		    (v->absent_at[i] == 0 ||
 		     row.source_index <= v->absent_at[i])) {
 			v->found[v->part.n++] = v->found[i];

@@ -6,6 +6,7 @@
 
 #define FUSE_PERCENT 20
 #define FUSE_COUNT 50
+#define FUSE_ALL_OF 10
 
 /* Is `part` more than `percent` % of `whole`? Cannot overflow for numbers of
  * keys. */
@@ -14,21 +15,64 @@ static bool exceeds(uint64_t part, uint64_t percent, uint64_t whole)
 	return part * 100 > percent * whole;
 }
 
-static bool are_too_many(const struct fuse_in *in)
+/* The mirrored keys before some went missing. Keys that the source has gained
+ * since then say nothing about what it has lost. */
+static uint64_t keys_before(const struct fuse_in *in)
 {
-	uint64_t mirrored = in->deletes + in->recent;
+	return in->hold.keys == 0 ? in->ledger
+				  : KV_MIN(in->hold.keys, in->ledger);
+}
+
+/* `recent`: how many deletes of the last hour count as well. */
+static bool are_too_many(const struct fuse_in *in, uint64_t recent)
+{
+	uint64_t mirrored = in->deletes + recent;
 	uint64_t all = mirrored + in->foreign;
+	uint64_t least = in->hold.replaced && in->deletes > 0 ? 0 : FUSE_COUNT;
 
 	switch (in->rule.kind) {
 	case CONF_FUSE_COUNT:
 		return all > in->rule.n;
 	case CONF_FUSE_PERCENT:
 		return exceeds(all, in->rule.n,
-			       in->ledger + in->foreign + in->recent);
+			       in->ledger + in->foreign + recent);
 	case CONF_FUSE_DEFAULT:
 	default:
-		return mirrored > FUSE_COUNT &&
-		       exceeds(mirrored, FUSE_PERCENT, in->ledger + in->recent);
+		if (in->deletes >= FUSE_ALL_OF &&
+		    in->deletes + in->yielded >= keys_before(in)) {
+			return true;
+		}
+		return mirrored > least && exceeds(mirrored, FUSE_PERCENT,
+						   keys_before(in) + recent);
+	}
+}
+
+/* Is the rule more generous than any under which the deletes have waited? Then
+ * a person has chosen it for them. */
+static bool is_raised(const struct fuse_in *in)
+{
+	switch (in->rule.kind) {
+	case CONF_FUSE_COUNT:
+		return in->rule.n >= in->hold.needs_count;
+	case CONF_FUSE_PERCENT:
+		return in->rule.n >= in->hold.needs_percent;
+	case CONF_FUSE_DEFAULT:
+	default:
+		return false;
+	}
+}
+
+void fuse_remember(struct state_hold *hold, enum state_hold_cause cause,
+		   struct conf_max_delete rule)
+{
+	if (cause == STATE_HOLD_NONE || cause == STATE_HOLD_HOUR) {
+		return;
+	}
+	hold->cause = KV_MAX(hold->cause, (uint64_t)cause);
+	if (rule.kind == CONF_FUSE_COUNT) {
+		hold->needs_count = KV_MAX(hold->needs_count, rule.n + 1);
+	} else if (rule.kind == CONF_FUSE_PERCENT) {
+		hold->needs_percent = KV_MAX(hold->needs_percent, rule.n + 1);
 	}
 }
 
@@ -44,62 +88,95 @@ static const char *foreign_text(const struct fuse_in *in, const char *before,
 	return text;
 }
 
-/* How a person allows the deletes: `allowed` is what --max-delete would need.
- */
-static const char *advice(const struct fuse_in *in, const char *allowed,
-			  char text[64])
+/* How a person allows the deletes. */
+static const char *advice(const struct fuse_in *in, char text[64])
 {
-	(void)snprintf(text, 64, "%s%s",
-		       in->follows ? "kvmirror ctl release" : "--max-delete ",
-		       in->follows ? "" : allowed);
+	uint64_t all = in->deletes + in->foreign + in->recent;
+
+	if (in->follows) {
+		return "kvmirror ctl release";
+	}
+	if (in->source_empty) {
+		return "--max-delete 100%";
+	}
+	(void)snprintf(text, 64, "--max-delete %" PRIu64,
+		       KV_MAX(all, in->hold.needs_count));
 	return text;
 }
 
-static void explain_empty(const struct fuse_in *in, char *reason, size_t cap)
+static void explain(const struct fuse_in *in, enum state_hold_cause cause,
+		    char *reason, size_t cap)
 {
-	char foreign[64], how[64];
+	char what[256], foreign[64], how[64];
+	uint64_t keys = KV_MAX(keys_before(in), in->deletes);
 
+	if (in->source_empty) {
+		(void)snprintf(what, sizeof what,
+			       "the source is empty, and %" PRIu64
+			       " keys were mirrored from it%s",
+			       in->ledger,
+			       foreign_text(in,
+					    ", and --delete all would take ",
+					    foreign));
+	} else if (cause == STATE_HOLD_REVIVED) {
+		(void)snprintf(what, sizeof what,
+			       "the target was restored, and deleted keys have "
+			       "come back there: the source lacks %" PRIu64
+			       " of its keys",
+			       in->deletes + in->foreign);
+	} else if (cause == STATE_HOLD_EMPTY) {
+		(void)snprintf(what, sizeof what,
+			       "the source was empty, and still lacks %" PRIu64
+			       " of %" PRIu64 " mirrored keys%s",
+			       in->deletes, keys,
+			       foreign_text(in, " and ", foreign));
+	} else {
+		(void)snprintf(
+		    what, sizeof what,
+		    "%s%" PRIu64 " of %" PRIu64
+		    " mirrored keys%s are absent at the source (%" PRIu64
+		    " more went within the hour)",
+		    in->hold.replaced
+			? "the source was replaced or went back, and "
+			: "",
+		    in->deletes, keys, foreign_text(in, " and ", foreign),
+		    in->recent);
+	}
 	(void)snprintf(
 	    reason, cap,
-	    "the source is empty, and %" PRIu64
-	    " keys were mirrored from it%s; their deletes wait: "
-	    "check the source, or allow them with %s",
-	    in->ledger,
-	    foreign_text(in, ", and --delete all would take ", foreign),
-	    advice(in, "100%", how));
+	    "%s; their deletes wait: check the source, or allow them "
+	    "with %s",
+	    what, advice(in, how));
 }
 
-static void explain_many(const struct fuse_in *in, char *reason, size_t cap)
+enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,
+				 size_t cap)
 {
-	char foreign[64], allowed[24], how[64];
+	bool off = in->rule.kind == CONF_FUSE_PERCENT && in->rule.n >= 100;
+	enum state_hold_cause was = (enum state_hold_cause)in->hold.cause;
+	enum state_hold_cause cause = STATE_HOLD_NONE;
 
-	(void)snprintf(allowed, sizeof allowed, "%" PRIu64,
-		       in->deletes + in->foreign + in->recent);
-	(void)snprintf(reason, cap,
-		       "%" PRIu64 " of %" PRIu64
-		       " mirrored keys%s are absent at the source (%" PRIu64
-		       " more went within the hour); their deletes wait: check "
-		       "the source, or allow them with %s",
-		       in->deletes, in->ledger,
-		       foreign_text(in, " and ", foreign), in->recent,
-		       advice(in, allowed, how));
-}
-
-bool fuse_allows(const struct fuse_in *in, char *reason, size_t cap)
-{
+	/* A key that came back with a restore may be somebody else's, so an
+	 * agent asks even without a fuse. A single pass has no other way to be
+	 * released. */
 	if (in->deletes + in->foreign == 0 ||
-	    (in->rule.kind == CONF_FUSE_PERCENT && in->rule.n >= 100)) {
-		return true;
+	    (off && !(was == STATE_HOLD_REVIVED && in->follows))) {
+		return STATE_HOLD_NONE;
 	}
 	if (in->source_empty) {
-		explain_empty(in, reason, cap);
-		return false;
+		cause = STATE_HOLD_EMPTY;
+	} else if (are_too_many(in, 0)) {
+		cause = STATE_HOLD_MANY;
+	} else if (are_too_many(in, in->recent)) {
+		cause = STATE_HOLD_HOUR;
 	}
-	if (are_too_many(in)) {
-		explain_many(in, reason, cap);
-		return false;
+	if (cause != STATE_HOLD_NONE || !is_raised(in)) {
+		cause = KV_MAX(cause, was);
 	}
-	return true;
+	if (cause != STATE_HOLD_NONE) {
+		explain(in, cause, reason, cap);
+	}
+	return cause;
 }
 
 /* Moves the slots on to the present. */

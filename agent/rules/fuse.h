@@ -4,12 +4,20 @@
  * merely missing in a list of the source. Their deletes wait for a person in
  * these cases:
  *   - Within the last hour, more than 50 mirrored keys would be deleted, and
- *     they are more than 20 % of all.
- *   - With --max-delete, which replaces this rule: more keys than it allows
- *     would be deleted. Foreign keys count, too (`delete: all`). A percentage
- *     is one of the mirrored and the foreign keys together.
+ *     they are more than 20 % of all. If the source was replaced or went back,
+ *     20 % are enough.
+ *   - None of at least 10 mirrored keys is left.
+ *   - With --max-delete, which replaces these two rules: more keys than it
+ *     allows would be deleted. Foreign keys count, too (`delete: all`). A
+ *     percentage is one of the mirrored and the foreign keys together.
  *   - The source is empty, and the target is not. Only --max-delete 100% allows
  *     that.
+ *
+ * A hold outlasts its cause. Otherwise the first key that an application writes
+ * to a wiped source would delete the only good copy. Only a person ends it:
+ * with `ctl release`, or with a larger --max-delete than any under which it has
+ * held. The exception is deletes that wait only because of those of the last
+ * hour.
  */
 #ifndef KV_FUSE_H
 #define KV_FUSE_H
@@ -23,13 +31,22 @@ struct fuse_in {
 	uint64_t foreign; /* foreign keys that `delete: all` would delete */
 	uint64_t recent;  /* deletes of this kind in the last hour */
 	uint64_t ledger;  /* mirrored keys before these deletes */
+	uint64_t yielded; /* of them, those that the target has won */
 	bool source_empty;
 	bool follows; /* kvmirror ctl reaches the route while it runs */
+	struct state_hold hold;
 };
 
-/* May the deletes be carried out? If not, `reason` (of `cap` bytes) says why,
- * and what to do. */
-bool fuse_allows(const struct fuse_in *in, char *reason, size_t cap);
+/* Returns STATE_HOLD_NONE if the deletes may be carried out. Otherwise it
+ * returns the cause, and `reason` (of `cap` bytes) explains it and says what to
+ * do. */
+enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,
+				 size_t cap);
+
+/* Notes that deletes wait under this rule, so that they go on waiting when the
+ * cause is gone. */
+void fuse_remember(struct state_hold *hold, enum state_hold_cause cause,
+		   struct conf_max_delete rule);
 
 /* The hour is counted in slots of this length. A delete counts for 60 minutes,
  * and for at most one slot longer. */

@@ -456,6 +456,12 @@ static bool decide_item(struct apply *a, struct batch_item *it,
 			return true;
 		}
 	}
+	if (source == NULL && it->why == DELETE_FOUND && !in.wanted &&
+	    !in.outranked && revived_is(env, target, &row)) {
+		row = revived_take(env, it->key, target);
+		it->row = row;
+		it->why = DELETE_DOUBTED;
+	}
 	it->refused = NULL;
 	if (source != NULL) {
 		if (env_map(env->mapping, env->target, source->key,

@@ -34,19 +34,95 @@ enum delete_why delete_why_of(const struct route_env *env, bool is_delete,
 	return env->hold_deletes ? DELETE_DOUBTED : DELETE_ABSENT;
 }
 
-bool delete_fuse_allows(struct route_env *env, const struct delete_load *load,
-			char *reason, size_t cap)
+/* Keys may go missing next. Unless deletes already wait, or a reconcile is
+ * finding out which ones do, the fuse forgets the last hold. */
+static void begin_hold(struct route_env *env)
+{
+	struct state_hold *hold = &env->cp.hold;
+
+	if (env->held_deletes == 0 && !hold->reconciling) {
+		*hold = (struct state_hold){.keys = env->keys, .known = 1};
+	}
+}
+
+/* Older versions did not save why deletes wait: only a person ends that hold.
+ */
+void delete_loaded(struct route_env *env)
+{
+	if (env->held_deletes > 0 && !env->cp.hold.known) {
+		env->cp.hold =
+		    (struct state_hold){.cause = STATE_HOLD_MANY, .known = 1};
+	}
+}
+
+void delete_reconcile_begins(struct route_env *env)
+{
+	struct state_hold *hold = &env->cp.hold;
+
+	begin_hold(env);
+	hold->reconciling = 1;
+	hold->replaced |= env->new_source && env->replaced ? 1 : 0;
+}
+
+void delete_reconcile_ends(struct route_env *env)
+{
+	env->cp.hold.reconciling = 0;
+	env->inferred_pending = 0;
+	env->hold_deletes = false;
+}
+
+static enum state_hold_cause ask_fuse(struct route_env *env,
+				      const struct delete_load *load,
+				      const struct state_hold *hold,
+				      char *reason, size_t cap)
 {
 	struct fuse_in in = {.rule = env->conf->max_delete,
 			     .deletes = load->ours,
 			     .foreign = load->foreign,
 			     .ledger = load->keys,
+			     .yielded = load->yielded,
 			     .source_empty = load->source_empty,
-			     .follows = env->follows};
+			     .follows = env->follows,
+			     .hold = *hold};
 
 	in.recent = fuse_recent(&env->cp, sched_wall(env->sched)) +
 		    env->inferred_pending;
-	return fuse_allows(&in, reason, cap);
+	return fuse_judge(&in, reason, cap);
+}
+
+enum state_hold_cause delete_must_wait(struct route_env *env,
+				       const struct delete_load *load,
+				       char *reason, size_t cap)
+{
+	return ask_fuse(env, load, &env->cp.hold, reason, cap);
+}
+
+/* The list does not name deletes that already wait, so it is judged by itself:
+ * a source without reported deletes goes on being mirrored during a hold. The
+ * number may be too high, as it also counts keys that the route leaves out;
+ * route_held.c judges again those that the source has confirmed. */
+void delete_judge_list(struct route_env *env, uint64_t missing)
+{
+	struct delete_load load = {.ours = missing,
+				   .keys = env->keys,
+				   .yielded = env->yielded,
+				   .source_empty =
+				       missing + env->yielded >= env->keys};
+	struct state_hold alone = {
+	    .keys = env->keys - KV_MIN(env->held_deletes, env->keys)};
+	char reason[KV_ERR_TEXT_MAX];
+
+	begin_hold(env);
+	if (env->cp.hold.reconciling && env->hold_deletes) {
+		return; /* the scan's deletes may still be in the backlog */
+	}
+	env->hold_deletes =
+	    ask_fuse(env, &load,
+		     env->cp.hold.reconciling ? &env->cp.hold : &alone, reason,
+		     sizeof reason) != STATE_HOLD_NONE;
+	if (!env->hold_deletes) {
+		env->inferred_pending += missing;
+	}
 }
 
 enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
@@ -70,8 +146,10 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 	case DELETE_FOUND:
 	default:
 		/* While other deletes wait, an absent key is no proof. */
+		begin_hold(env);
 		if (env->held_deletes > 0 ||
-		    !delete_fuse_allows(env, &load, reason, sizeof reason)) {
+		    delete_must_wait(env, &load, reason, sizeof reason) !=
+			STATE_HOLD_NONE) {
 			return DELETE_HOLD;
 		}
 		env->inferred_pending++;

@@ -16,7 +16,8 @@
  * carried out within an hour. If a list of the source lacks more keys than the
  * fuse allows, all of these deletes wait, not only those above the limit. They
  * are kept in the state (state_held), and route_held.c asks the fuse again for
- * all of them together. Everything else goes on meanwhile.
+ * all of them together. Everything else goes on meanwhile. What the fuse must
+ * remember about them is in the checkpoint (struct state_hold).
  *
  * Whether the target's value may go is decided elsewhere: it depends on who
  * wrote it, and on the settings `delete` and `conflict`. delete_by_row() in
@@ -78,12 +79,24 @@ struct delete_load {
 	uint64_t ours;	  /* of keys that are in the ledger */
 	uint64_t foreign; /* of others, which `delete: all` asks for */
 	uint64_t keys;	  /* all keys in the ledger */
+	uint64_t yielded; /* of them, those that the target has won */
 	bool source_empty;
 };
 
-/* Does the fuse allow these deletes, besides those of the last hour? If not,
- * `reason` says why, and what to do about it. */
-bool delete_fuse_allows(struct route_env *env, const struct delete_load *load,
-			char *reason, size_t cap);
+/* Must these deletes wait? Returns STATE_HOLD_NONE if not. Otherwise `reason`
+ * says why, and what to do about it. */
+enum state_hold_cause delete_must_wait(struct route_env *env,
+				       const struct delete_load *load,
+				       char *reason, size_t cap);
+
+/* A watch has compared lists, and reports that so many keys are missing. Sets
+ * env->hold_deletes for them. */
+void delete_judge_list(struct route_env *env, uint64_t missing);
+
+/* Call this when the checkpoint and the counts of the lists are loaded. */
+void delete_loaded(struct route_env *env);
+/* Call these when a reconcile begins, and when it has ended. */
+void delete_reconcile_begins(struct route_env *env);
+void delete_reconcile_ends(struct route_env *env);
 
 #endif /* KV_DELETES_H */

@@ -207,6 +207,7 @@ void env_clear(struct route_env *env)
 	env_keys_clear(&env->reverse_open_keys);
 	reread_free(&env->reread);
 	key_table_clear(&env->overtaken);
+	key_table_clear(&env->revived.deleted);
 }
 
 void env_note_unknown(struct route_env *env)

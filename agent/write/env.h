@@ -32,6 +32,7 @@
 #include "agent/write/counts.h"
 #include "agent/write/key_table.h"
 #include "agent/write/reread.h"
+#include "agent/write/revived.h"
 #include "conf/conf.h"
 #include "state/state.h"
 #include "store/base/worker.h"
@@ -191,6 +192,7 @@ struct route_env {
 	/* The list of the source that is being worked on lacks too many keys:
 	 * their deletes wait for a person. */
 	bool hold_deletes;
+	struct revived revived;
 
 	/* ---- writes whose answer was lost, see env_open_put_add() */
 	/* Until when any write without an answer may still reach the target,

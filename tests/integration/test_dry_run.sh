@@ -69,7 +69,8 @@ sql a "DELETE FROM kv WHERE key < '/k0070'"
 agrees "many deletes" 60
 agrees "and once more" 60
 sql a "$(keys 200 500 v)"
-agrees "that are few beside what is new" 0
+agrees "new keys do not end the hold" 60
+agrees "a person does" 0 --max-delete 60
 sql a "DELETE FROM kv"
 agrees "an empty source" 341
 agrees "a bound that is no answer" 341 --max-delete 500

@@ -126,7 +126,10 @@ static void held_until_it_comes_back(struct suite *s)
 	suite_once(s, 1, NULL);
 	CHECK(s, suite_count(s, TARGET) == 100);
 	suite_fill(s, SOURCE, 1, 99, "v");
-	suite_once(s, 0, NULL);
+	/* The key that has not returned goes on waiting. */
+	suite_once(s, 1, NULL);
+	CHECK(s, suite_count(s, TARGET) == 100);
+	suite_once(s, 0, "--max-delete", "1", NULL);
 	CHECK(s, suite_count(s, TARGET) == 99);
 	CHECK(s, not_held(s));
 	suite_settled(s, 0);
@@ -141,6 +144,24 @@ static void held_until_it_comes_back(struct suite *s)
 	lose(s, 1, 99);
 	suite_once(s, 0, "--max-delete", "100%", NULL);
 	CHECK(s, suite_count(s, TARGET) == 0);
+}
+
+/* An application writes to the emptied source, after kvmirror has looked and
+ * before. */
+static void held_despite_new_keys(struct suite *s)
+{
+	mirrored(s, 4);
+	lose(s, 1, 4);
+	suite_once(s, 1, NULL);
+	suite_put(s, SOURCE, "/new", "1");
+	suite_once(s, 1, NULL);
+	CHECK(s, suite_count(s, TARGET) == 5);
+
+	mirrored(s, 10);
+	lose(s, 1, 10);
+	suite_fill(s, SOURCE, 101, 160, "v");
+	suite_once(s, 1, NULL);
+	CHECK(s, suite_count(s, TARGET) == 70);
 }
 
 /* While deletes wait for a person, everything else goes on. */
@@ -268,6 +289,7 @@ const struct scenario scenarios_deletes[] = {
     {"absence_is_doubted", absence_is_doubted, NULL},
     {"where_the_fuse_blows", where_the_fuse_blows, when_same_kind},
     {"held_until_it_comes_back", held_until_it_comes_back, NULL},
+    {"held_despite_new_keys", held_despite_new_keys, NULL},
     {"held_and_going_on", held_and_going_on, when_same_kind},
     {"bounds_hold_for_all", bounds_hold_for_all, when_same_kind},
     {"neighbours_do_not_count", neighbours_do_not_count, when_same_kind},

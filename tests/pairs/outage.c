@@ -368,23 +368,13 @@ static void token_lost_in_seed(struct suite *s)
 
 /* ---- a target that is not what it was -------------------------------------*/
 
-static unsigned count_lines(const char *text)
-{
-	unsigned n = 0;
-
-	for (; *text != '\0'; text++) {
-		n += *text == '\n';
-	}
-	return n;
-}
-
 /* An older or an empty target takes the place of what was there, while the
  * agent is down and under a running one. Keys that were deleted since and that
- * an older one brings back are nobody's: left, and listed. */
+ * an older one brings back wait for a person. */
 static void target_replaced(struct suite *s, void (*replace)(struct place *p))
 {
 	const char *back = "/k1100";
-	char *foreign;
+	bool restored = replace == place_restore;
 
 	mirrored(s, 100);
 	suite_fill(s, SOURCE, 11001, 11005, "old");
@@ -396,26 +386,29 @@ static void target_replaced(struct suite *s, void (*replace)(struct place *p))
 	suite_settled(s, 0);
 	suite_stop(s);
 	replace(s->place[TARGET]);
-	suite_follow(s, NULL);
+	suite_start(s, NULL);
+	AWAIT(s, suite_phase_is(s, restored ? "HELD" : "FOLLOWING"));
 	AWAIT(s, suite_same(s, back));
 	suite_put(s, SOURCE, "/k20", "alive");
 	AWAIT(s, suite_is(s, TARGET, "/k20", "alive"));
 	replace(s->place[TARGET]);
-	if (replace == place_restore && s->kind[TARGET] == PLACE_CONSUL) {
+	if (restored && s->kind[TARGET] == PLACE_CONSUL) {
 		/* Consul takes an older state in under living connections, and
 		 * its index goes on: a start sees it. */
 		suite_stop(s);
-		suite_follow(s, NULL);
+		suite_start(s, NULL);
 	}
 	suite_put(s, SOURCE, "/k21", "alive");
 	AWAIT(s, suite_same(s, back));
-	alive(s, "alive");
+	suite_put(s, SOURCE, "/k22", "alive");
+	AWAIT(s, suite_is(s, TARGET, "/k22", "alive"));
 	suite_stop(s);
-	CHECK(s, program_diff(&s->agent, true) == 0);
-	foreign = program_list(&s->agent, "foreign", false);
-	CHECK(s, suite_count(s, TARGET) ==
-		     suite_count(s, SOURCE) + count_lines(foreign));
-	free(foreign);
+	if (restored) {
+		suite_once(s, 1, NULL);
+		CHECK(s, suite_listed(s, "held", "/k11001"));
+		suite_once(s, 0, "--max-delete", "5", NULL);
+	}
+	CHECK(s, program_diff(&s->agent, false) == 0);
 }
 
 static void target_restored(struct suite *s)

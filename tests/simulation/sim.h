@@ -217,6 +217,10 @@ struct sim {
 	uint64_t seen_faults;
 	uint64_t all_faults, fault_ms, fault_step; /* the last one was then */
 	bool was_held, was_failed;
+	/* Deletes had a reason to wait at some time; a hold outlasts it. */
+	bool could_hold;
+	uint64_t
+	    could_hold_at; /* both indexes added, when it was checked last */
 	uint64_t reconciles_before;
 	bool converged;
 	bool writes_forbidden; /* a dry run */
@@ -280,6 +284,8 @@ void check_checkpoint(struct sim *sim);
 void check_lists(struct sim *sim);
 /* What a one-shot says it stands for is true. */
 void check_end_index(struct sim *sim, uint64_t index);
+/* Call this after each step: notes whether deletes have a reason to wait. */
+void check_note_hold(struct sim *sim);
 /* May the route be held? */
 bool check_held_ok(struct sim *sim);
 /* What was seen when the route was told to close is saved, unless something

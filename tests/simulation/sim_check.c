@@ -707,6 +707,7 @@ void check_step(struct sim *sim)
 		sim->seen_faults = faults;
 		check_disturb(sim);
 	}
+	check_note_hold(sim);
 	if (sim->agent.life == AGENT_DOWN || sim->agent.route == NULL) {
 		sim->in_sync = false;
 		return;

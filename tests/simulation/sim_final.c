@@ -350,21 +350,19 @@ static uint64_t count_extras(const struct sim *sim)
 		extras += t && !s;
 		in_source += s;
 	}
-	return in_source == 0 ? UINT64_MAX : extras;
+	return in_source == 0 && extras > 0 ? UINT64_MAX : extras;
 }
 
-bool check_held_ok(struct sim *sim)
+/* May the deletes of the keys that the source lacks at the moment wait? */
+static bool may_hold_now(const struct sim *sim)
 {
 	const struct conf_max_delete *m = &sim->conf.max_delete;
 	uint64_t extras = count_extras(sim);
 	uint64_t total;
 
-	if (sim->conf.conflict == CONF_STOP) {
-		for (size_t i = 0; i < sim->n_keys; i++) {
-			if (sim->keys[i].touched || sim->keys[i].orphan) {
-				return true;
-			}
-		}
+	if (extras > 0 && sim->target.era > 0 &&
+	    sim->agent_deletes + sim->unsure_deletes > 0) {
+		return true; /* a restore may have brought deleted keys back */
 	}
 	if (m->kind == CONF_FUSE_PERCENT && m->n >= 100) {
 		return false;
@@ -387,6 +385,29 @@ bool check_held_ok(struct sim *sim)
 		return total > 0;
 	case CONF_FUSE_DEFAULT:
 	default:
-		return total > 50;
+		return total > 50 || extras >= 10 ||
+		       (total > 0 && sim->source.era > 0);
 	}
+}
+
+void check_note_hold(struct sim *sim)
+{
+	uint64_t at = sim->source.index + sim->target.index;
+
+	if (!sim->could_hold && at != sim->could_hold_at) {
+		sim->could_hold_at = at;
+		sim->could_hold = count_extras(sim) > 0 && may_hold_now(sim);
+	}
+}
+
+bool check_held_ok(struct sim *sim)
+{
+	if (sim->conf.conflict == CONF_STOP) {
+		for (size_t i = 0; i < sim->n_keys; i++) {
+			if (sim->keys[i].touched || sim->keys[i].orphan) {
+				return true;
+			}
+		}
+	}
+	return may_hold_now(sim) || (sim->could_hold && count_extras(sim) > 0);
 }

@@ -84,6 +84,42 @@ static const struct fuse_case table[] = {
       .foreign = 50,
       .ledger = 52},
      false},
+    {"none of nine is left",
+     {.deletes = 9, .ledger = 500, .hold = {.keys = 9}},
+     true},
+    {"none of ten is left",
+     {.deletes = 10, .ledger = 500, .hold = {.keys = 10}},
+     false},
+    {"only yielded keys are left",
+     {.deletes = 10, .ledger = 13, .yielded = 2, .hold = {.keys = 12}},
+     false},
+    {"one of eleven is left",
+     {.deletes = 10, .ledger = 500, .hold = {.keys = 11}},
+     true},
+    {"new keys do not make the loss smaller",
+     {.deletes = 60, .ledger = 1000, .hold = {.keys = 100}},
+     false},
+    {"a replaced source has no floor",
+     {.deletes = 3, .ledger = 10, .hold = {.replaced = 1}},
+     false},
+    {"a replaced source that lacks 20 %",
+     {.deletes = 2, .ledger = 10, .hold = {.replaced = 1}},
+     true},
+    {"a hold outlasts its cause",
+     {.deletes = 1, .ledger = 999, .hold = {.cause = STATE_HOLD_MANY}},
+     false},
+    {"the share under which it held",
+     {.rule = {CONF_FUSE_PERCENT, 50},
+      .deletes = 1,
+      .ledger = 999,
+      .hold = {.cause = STATE_HOLD_EMPTY, .needs_percent = 51}},
+     false},
+    {"a larger share",
+     {.rule = {CONF_FUSE_PERCENT, 51},
+      .deletes = 1,
+      .ledger = 999,
+      .hold = {.cause = STATE_HOLD_EMPTY, .needs_percent = 51}},
+     true},
     {"off",
      {.rule = {CONF_FUSE_PERCENT, 100},
       .deletes = 1000,
@@ -101,8 +137,8 @@ static void test_table(void **state)
 		struct fuse_in in = table[i].in;
 
 		reason[0] = '\0';
-		if (fuse_allows(&table[i].in, reason, sizeof reason) !=
-		    table[i].allowed) {
+		if ((fuse_judge(&table[i].in, reason, sizeof reason) ==
+		     STATE_HOLD_NONE) != table[i].allowed) {
 			fail_msg("%s", table[i].what);
 		}
 		/* Whoever is held is told why and what to do. */
@@ -111,7 +147,7 @@ static void test_table(void **state)
 		/* `run` has no such option. */
 		in.follows = true;
 		reason[0] = '\0';
-		(void)fuse_allows(&in, reason, sizeof reason);
+		(void)fuse_judge(&in, reason, sizeof reason);
 		assert_true(table[i].allowed ==
 			    (strstr(reason, "kvmirror ctl release") == NULL));
 		assert_null(strstr(reason, "--max-delete"));

@@ -1,0 +1,42 @@
+/* revived.h: keys that a restore of the target has brought back.
+ *
+ * kvmirror forgets a key once it has deleted it. If the target is then restored
+ * from a backup, the key would count as foreign, and stay for good. So the
+ * reconcile after a restore consults the state's list of deletes. A key in that
+ * list which only the target has is mirrored again, and its delete waits for a
+ * person, because somebody else may have written it since.
+ */
+#ifndef KV_REVIVED_H
+#define KV_REVIVED_H
+
+#include "agent/write/key_table.h"
+#include "state/state.h"
+#include "store/store.h"
+
+struct route_env;
+
+struct revived {
+	/* The target may have been restored since the last reconcile. */
+	bool suspected;
+	struct key_table deleted; /* empty, except in such a reconcile */
+	uint64_t foreign_before;  /* foreign keys when it began */
+	uint64_t found;
+};
+
+/* Reads the list of deletes if a restore is suspected. Runs on the worker,
+ * before a reconcile empties the list of foreign keys. */
+int revived_load(struct route_env *env, struct kv_err *err) KV_MUSTCHECK;
+
+/* Has a restore brought back this key, which the source lacks? `target` and
+ * `row` may be NULL. */
+bool revived_is(const struct route_env *env, const struct store_pair *target,
+		const struct state_row *row);
+
+/* Counts such a key, makes deletes wait, and returns its row for the ledger. */
+struct state_row revived_take(struct route_env *env, struct slice key,
+			      const struct store_pair *target);
+
+/* The reconcile has ended: logs what has appeared at the target. */
+void revived_end(struct route_env *env);
+
+#endif /* KV_REVIVED_H */
