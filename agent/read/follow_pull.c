@@ -338,6 +338,7 @@ static void on_next(struct store_next *req)
 		on_watch_ready(f, req->batch);
 	} else {
 		judge_missing_keys(f, req->batch);
+		dropped_note_batch(f->dropped, req->batch);
 		f->pulled = req->batch;
 		f->pulled_pos = 0;
 		f->pulled_ms = sched_now(f->env->sched);

@@ -322,6 +322,31 @@ flag -large/b 1 "$LARGE"
 drops 1 "Flags of 1 key" "$FLAGS-large" "$E/flags-large"
 drops 1 "Flags of 1 key" "$FLAGS-large" "$E/flags-large"
 
+note "Flags that come and go while the route follows"
+flag -live/a 0
+STATE=$T/attrs-live.db
+for run in 1 2; do
+	agent_start flags sync "$FLAGS-live" "$E/flags-live" --state "$STATE" --follow
+	if [ $run = 1 ]; then
+		await 60 value_is e /flags-live/a x
+		await 60 dropped_is 0
+		flag -live/a 5
+		await 60 dropped_is 1
+		grep -q "attributes are dropped" "$T/flags.log" || fail "no warning in the log"
+		flag -live/b 5
+		flag -live/a 6 again
+		await 60 value_is e /flags-live/a again
+		dropped_is 2 || fail "a key counts twice: $(status_of)"
+		del_value c /flags-live/b
+		await 60 value_is e /flags-live/b ""
+	else
+		flag -live/a 0 last
+		await 60 value_is e /flags-live/a last
+	fi
+	proc_stop flags || fail "flags ended with $?"
+	dropped_is $((2 - run)) || fail "after run $run: $(status_of)"
+done
+
 note "ACLs"
 ACLS=$(uri_of z /acls)
 zk_do z <<<$'put /acls/open 1\nput /acls/dir/secret 2'
