@@ -9,6 +9,7 @@
 #include <stdio.h>
 
 #include "agent/route/route_int.h"
+#include "agent/rules/filter.h"
 #include "agent/rules/identity.h"
 #include "agent/write/reverse.h"
 #include "store/base/log.h"
@@ -202,6 +203,13 @@ static const char *reconcile_reason(const struct route *r)
 	if (!cp->owners && store_has_leases(r->env.target)) {
 		return "an older kvmirror may have taken keys on other "
 		       "clients' leases for its own";
+	}
+	/* The versions that did not count dropped attributes also left out the
+	 * key at a raw_prefix, and did not skip every held key. */
+	if (!cp->dropped.counted &&
+	    (left_out_is_raw(r->env.source) ||
+	     filter_skips(r->p.conf, store_tells_leases(r->env.source)))) {
+		return "an older kvmirror chose the keys to copy differently";
 	}
 	if (!r->p.follow) {
 		return "a single pass was asked for";

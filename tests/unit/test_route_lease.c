@@ -505,6 +505,31 @@ static bool is_skipped(const struct world *w)
 	       has(&w->target, "/p", "3");
 }
 
+/* An older version may have copied keys that this one skips. */
+static void older_skips_are_compared_once(void **state)
+{
+	struct world *w = begin_skip(true);
+	struct state_checkpoint cp;
+	struct state_commit c = {.route = 1, .checkpoint = &cp};
+	struct kv_err err;
+
+	(void)state;
+	start(w);
+	settle(w);
+	stop(w);
+	assert_int_equal(state_checkpoint_load(w->state, 1, &cp, &err), KV_OK);
+	cp.dropped.counted = false;
+	assert_int_equal(state_commit(w->state, &c, &err), KV_OK);
+	start(w);
+	settle(w);
+	assert_int_equal(w->reconciles, 1);
+	stop(w);
+	start(w);
+	settle(w);
+	assert_int_equal(w->reconciles, 0);
+	finish(w);
+}
+
 /* No delete may be inferred here, and none is. */
 static void skipped_keys_go_and_come(void **state)
 {
@@ -734,6 +759,7 @@ int main(void)
 	    cmocka_unit_test(an_older_ledger_is_compared_once),
 	    cmocka_unit_test(an_end_between_lease_and_reconcile),
 	    cmocka_unit_test(an_end_at_any_step),
+	    cmocka_unit_test(older_skips_are_compared_once),
 	    cmocka_unit_test(skipped_keys_go_and_come),
 	    cmocka_unit_test(skipped_keys_leave_what_others_wrote),
 	    cmocka_unit_test(an_end_at_any_step_of_skip),
