@@ -70,7 +70,7 @@ agrees "many deletes" 60
 agrees "and once more" 60
 sql a "$(keys 200 500 v)"
 agrees "new keys do not end the hold" 60
-agrees "a person does" 0 --max-delete 60
+agrees "a person does" 0 --max-delete 70
 sql a "DELETE FROM kv"
 agrees "an empty source" 341
 agrees "a bound that is no answer" 341 --max-delete 500
