@@ -253,6 +253,15 @@ static void parents_that_are_of_use_stay(void **state)
 	assert_int_equal(lock_now(w, w->stores[0], &l, "/null/l", true), KV_OK);
 	assert_int_equal(unlock_now(w, &l), KV_OK);
 	assert_int_equal(played_count(&w->server), 4);
+
+	/* The application's empty directory. */
+	played_put(&w->server, "/app/queue", NULL);
+	assert_int_equal(lock_now(w, w->stores[0], &l, "/queue/l", true),
+			 KV_OK);
+	assert_int_equal(unlock_now(w, &l), KV_OK);
+	assert_int_equal(lock_now(w, w->stores[0], &l, "/queue", true), KV_OK);
+	assert_int_equal(unlock_now(w, &l), KV_OK);
+	assert_int_equal(played_count(&w->server), 5);
 }
 
 static void one_waits_for_the_one_before(void **state)

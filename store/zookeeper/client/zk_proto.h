@@ -87,6 +87,21 @@ struct zk_stat {
 	int64_t pzxid;
 };
 
+/* The two marks of a parent that is kvmirror's; see "The marks" in zk_plan.h.
+ */
+#define ZK_MARK 13
+#define ZK_MARK_MOD 16
+
+static inline bool zk_is_left_for_children(const struct zk_stat *s)
+{
+	return s->version % ZK_MARK_MOD == ZK_MARK;
+}
+
+static inline bool zk_is_made_here(const struct zk_stat *s)
+{
+	return s->version == 1 && s->mzxid == s->czxid;
+}
+
 struct zk_data {
 	struct slice data; /* points into the reply */
 	bool null;	   /* the znode has null in place of data */

@@ -148,6 +148,9 @@ static void parents_read(struct zk_locking *k)
 		zk_put_create(
 		    o, &(struct zk_create){.path = zk_lock_ancestor(k, i + 1),
 					   .null = true});
+		zk_put_multi_op(o, ZK_OP_SET_DATA); /* zk_is_made_here */
+		zk_put_set_data(o, zk_lock_ancestor(k, i + 1),
+				slice_of(NULL, 0), true, 0);
 	}
 	zk_put_multi_op(o, ZK_OP_CREATE);
 	put_contender(k, o);
@@ -307,7 +310,7 @@ static void key_read(struct zk_locking *k)
 		if (once_more(k)) {
 			zk_lock_read_queue(k);
 		}
-	} else if (c->null && stat.cversion != 0) {
+	} else if (c->null && stat.cversion != 0 && zk_is_made_here(&stat)) {
 		/* The parent of a contender whose session has expired. */
 		zk_lock_begin(k, extra_deleted);
 		zk_put_delete(zk_lock_add(k, ZK_OP_DELETE), k->parent,

@@ -11,9 +11,7 @@
  *           |   as these may have been deleted at the same time
  *           `-- failed, as others have changed the same znodes --> read again
  *
- * ZooKeeper does not say who created a parent. As with writes (zk_plan.h), a
- * znode without data was no key while it had children, and is deleted with the
- * last of them.
+ * As with writes (zk_plan.h), only parents that kvmirror has made are deleted.
  *
  * When the server refuses to delete the contender, closing the session does it.
  */
@@ -58,12 +56,16 @@ static bool is_below(struct slice path, const char *root)
 	return r.n == 1 ? path.n > 1 : path.n > r.n && slice_below(path, r);
 }
 
-/* May the parent be deleted? It must have no data, and no children but those
- * `children` that are deleted as well. */
+/* May the parent be deleted? It must be kvmirror's, have no data and no ACL of
+ * a client's, and have no children but those `children` that are deleted as
+ * well. */
 static bool may_delete(const struct zk_locking *k, const struct zk_lock_call *c,
 		       struct slice path, size_t children)
 {
-	return c->error == ZK_OK && c->null && c->stat.ephemeral_owner == 0 &&
+	return c->error == ZK_OK && c->null &&
+	       (zk_is_made_here(&c->stat) ||
+		zk_is_left_for_children(&c->stat)) &&
+	       c->stat.aversion == 0 &&
 	       (size_t)c->stat.num_children == children &&
 	       is_below(path, k->zk->root);
 }

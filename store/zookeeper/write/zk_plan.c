@@ -389,17 +389,12 @@ static bool mark_reads(struct zk_plan *p)
 
 /* ---- marks --------------------------------------------------------------- */
 
-static bool is_made_here(const struct zk_stat *s)
-{
-	return s->version == 1 && s->mzxid == s->czxid;
-}
-
 /* Where directories are keys, one that was made here may have been taken for
  * the copy of such a key. It stays until that is deleted. */
 bool zk_plan_is_marked(const struct zk_plan *p, const struct zk_node *node)
 {
-	return node->null && ((is_made_here(&node->stat) && !p->all_dirs) ||
-			      node->stat.version % ZK_MARK_MOD == ZK_MARK);
+	return node->null && ((zk_is_made_here(&node->stat) && !p->all_dirs) ||
+			      zk_is_left_for_children(&node->stat));
 }
 
 /* ---- guards -------------------------------------------------------------- */
@@ -414,8 +409,9 @@ static bool version_holds(const struct zk_node *node)
  * are keys, it may have been made for a child that was put first. */
 static bool is_free(const struct zk_plan *p, const struct zk_node *node)
 {
-	bool made = p->all_dirs && node->null && node->stat.num_children > 0 &&
-		    (is_made_here(&node->stat) || zk_plan_is_marked(p, node));
+	bool made =
+	    p->all_dirs && node->null && node->stat.num_children > 0 &&
+	    (zk_is_made_here(&node->stat) || zk_plan_is_marked(p, node));
 
 	return (!node->key || made) && node->stat.data_length == 0 &&
 	       node->stat.ephemeral_owner == 0;
@@ -600,7 +596,7 @@ static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
 	/* What was made here is open to all until somebody sets its ACL. */
 	if (lacks_acl(p, node) ||
 	    (!node->purged && !node->acl_known &&
-	     (!is_made_here(&node->stat) || node->stat.aversion != 0))) {
+	     (!zk_is_made_here(&node->stat) || node->stat.aversion != 0))) {
 		node->need_acl = true;
 		return true;
 	}

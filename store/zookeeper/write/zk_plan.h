@@ -75,9 +75,6 @@
 #include "store/zookeeper/client/zk_proto.h"
 
 #define ZK_NO_NODE SIZE_MAX
-/* See "The marks" above. */
-#define ZK_MARK 13
-#define ZK_MARK_MOD 16
 
 enum zk_known { ZK_UNREAD, ZK_ABSENT, ZK_THERE };
 
