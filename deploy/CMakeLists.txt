@@ -38,7 +38,7 @@ add_custom_command(OUTPUT ${PAGES}
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/man/make-man.sh ${PROJECT_SOURCE_DIR} ${GEN}
     ${PROJECT_VERSION}
   COMMAND gzip -9nf ${GEN}/kvmirror.1 ${GEN}/kvmirror.yaml.5
-  DEPENDS man/make-man.sh man/page.awk ${PROJECT_SOURCE_DIR}/conf/README.md)
+  DEPENDS man/make-man.sh man/page.awk ${PROJECT_SOURCE_DIR}/deploy/docs/settings.md)
 set(SCRIPTS)
 foreach(shell bash zsh fish)
   add_custom_command(OUTPUT ${GEN}/complete.${shell}

@@ -210,4 +210,4 @@ show kvmirror diff "$SOURCE" "$TARGET" || die "the stores differ"
 printf '  no difference: %s keys here, %s keys there\n' \
 	"$(sqlite3 source.db 'SELECT count(*) FROM kv')" \
 	"$(sqlite3 target.db 'SELECT count(*) FROM kv')"
-printf '\nNext: deploy/first-mirror.md. The program is %s\n' "$BUILD/kvmirror"
+printf '\nNext: deploy/docs/first-mirror.md. The program is %s\n' "$BUILD/kvmirror"

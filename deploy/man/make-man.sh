@@ -3,7 +3,7 @@
 # the manual's page of commands and settings.
 set -eu
 
-page=$1/conf/README.md
+page=$1/deploy/docs/settings.md
 out=$2
 
 # part SECTIONS: with '|' between them.

@@ -1,6 +1,6 @@
 # page.awk: sections of a page of the manual as a man page.
 #
-#   awk -v sections='Settings of a route|Durations' -f page.awk conf/README.md
+#   awk -v sections='Settings of a route|Durations' -f page.awk deploy/docs/settings.md
 #
 # A section is taken with those below it. Tables become lists: the first cell is
 # the term; the others explain it, with the heading of their column where there are

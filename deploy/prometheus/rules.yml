@@ -1,5 +1,5 @@
 # Alerts for kvmirror: each says that a person has to do something. What that is
-# stands in deploy/monitoring.md, under the alert's name.
+# stands in deploy/docs/monitoring.md, under the alert's name.
 #
 # Prometheus reads this file when prometheus.yml names it under `rule_files`.
 groups:
@@ -15,7 +15,7 @@ groups:
           description: >-
             Nothing is mirrored if no agent runs. Look whether the service runs
             (systemctl status kvmirror, or the pod), and at the end of its log.
-          runbook: deploy/monitoring.md#kvmirrorabsent
+          runbook: deploy/docs/monitoring.md#kvmirrorabsent
 
       # A route that a person has paused, or that another alert speaks of, is no
       # news here.
@@ -35,7 +35,7 @@ groups:
           description: >-
             See the route's last error: kvmirror status. Most often a store does
             not answer, or the target takes less than the source changes.
-          runbook: deploy/monitoring.md#kvmirrorbehind
+          runbook: deploy/docs/monitoring.md#kvmirrorbehind
 
       - alert: KvmirrorBehind
         expr: >-
@@ -53,7 +53,7 @@ groups:
           description: >-
             See the route's last error: kvmirror status. Most often a store does
             not answer, or the target takes less than the source changes.
-          runbook: deploy/monitoring.md#kvmirrorbehind
+          runbook: deploy/docs/monitoring.md#kvmirrorbehind
 
       # A route that a conflict has stopped compares both stores again now and
       # then, and is not held meanwhile: the same alert must not ring twice.
@@ -69,7 +69,7 @@ groups:
             Many keys are missing at the source, and kvmirror does not delete
             them at the target before you say so. Or a conflict has stopped the
             route. kvmirror status says which, and what to type.
-          runbook: deploy/monitoring.md#kvmirrorheld
+          runbook: deploy/docs/monitoring.md#kvmirrorheld
 
       - alert: KvmirrorFailed
         expr: kvmirror_route_phase{phase="failed"} == 1
@@ -81,7 +81,7 @@ groups:
           description: >-
             The cause does not pass by itself: credentials are refused, say, or
             the state file was removed. kvmirror status names it.
-          runbook: deploy/monitoring.md#kvmirrorfailed
+          runbook: deploy/docs/monitoring.md#kvmirrorfailed
 
       # A route in the phase "starting" may wait until others are copied.
       - alert: KvmirrorFirstCopyStuck
@@ -99,7 +99,7 @@ groups:
           description: >-
             No key was read or written for half an hour. kvmirror status shows
             the last error; look at the servers of both stores.
-          runbook: deploy/monitoring.md#kvmirrorfirstcopystuck
+          runbook: deploy/docs/monitoring.md#kvmirrorfirstcopystuck
 
       - alert: KvmirrorQuarantine
         expr: sum without (reason) (kvmirror_route_quarantined_keys) > 0
@@ -113,7 +113,7 @@ groups:
             The target cannot hold them, or refuses them. kvmirror status
             --list quarantine names each with its reason. Mend that, or leave
             them out with exclude.
-          runbook: deploy/monitoring.md#kvmirrorquarantine
+          runbook: deploy/docs/monitoring.md#kvmirrorquarantine
 
       # A conflict that stops the route is KvmirrorHeld.
       - alert: KvmirrorConflicts
@@ -128,7 +128,7 @@ groups:
             Both sides have changed the same keys, and one value was dropped.
             kvmirror status --list conflicts names the keys. Find out who
             writes at the target.
-          runbook: deploy/monitoring.md#kvmirrorconflicts
+          runbook: deploy/docs/monitoring.md#kvmirrorconflicts
 
       - alert: KvmirrorDiffers
         expr: sum without (kind) (kvmirror_route_verify_differences) > 0
@@ -141,7 +141,7 @@ groups:
             Somebody has changed them there, or a store has lost them.
             kvmirror status --list differences names them, and kvmirror ctl
             reconcile puts them right.
-          runbook: deploy/monitoring.md#kvmirrordiffers
+          runbook: deploy/docs/monitoring.md#kvmirrordiffers
 
       # The time of the last one is 0 until the first has ended.
       - alert: KvmirrorDiffers
@@ -157,7 +157,7 @@ groups:
             Its stores should be compared regularly (verify), and have not been
             for {{ $value | humanizeDuration }}. kvmirror status says how far
             the comparison is, and the agent's log why it fails.
-          runbook: deploy/monitoring.md#kvmirrordiffers
+          runbook: deploy/docs/monitoring.md#kvmirrordiffers
 
       - alert: KvmirrorConfigRejected
         expr: kvmirror_config_last_reload_successful == 0
@@ -170,7 +170,7 @@ groups:
           description: >-
             It goes on with the old one, and would not start with the new one.
             kvmirror check -c FILE names the mistake.
-          runbook: deploy/monitoring.md#kvmirrorconfigrejected
+          runbook: deploy/docs/monitoring.md#kvmirrorconfigrejected
 
       # Without room for its state file an agent stops mirroring.
       - alert: KvmirrorDiskLow
@@ -187,4 +187,4 @@ groups:
           description: >-
             When it is full, nothing is mirrored. Make room where the state file
             is.
-          runbook: deploy/monitoring.md#kvmirrordisklow
+          runbook: deploy/docs/monitoring.md#kvmirrordisklow

@@ -42,11 +42,11 @@ proc_start journal podman exec machine journalctl -f -o cat
 
 echo 'APT::Get::Assume-Yes "true";' | on tee /etc/apt/apt.conf.d/yes >/dev/null
 
-# typed BEGIN: runs the command of deploy/README.md that begins so on the machine.
+# typed BEGIN: runs the command of deploy/docs/install.md that begins so on the machine.
 typed() {
 	local line
 
-	line=$(grep -m 1 "^$1" "$ROOT/deploy/README.md") || fail "the manual has no '$1'"
+	line=$(grep -m 1 "^$1" "$ROOT/deploy/docs/install.md") || fail "the manual has no '$1'"
 	note "$line"
 	on sh -c "$line" >"$T/typed.log" 2>&1 || fail "'$line' failed"
 }
@@ -80,7 +80,7 @@ with_password() { # with_password UNIT [LINE]: what `systemctl edit` would save
 		cat >/etc/systemd/system/$1.d/override.conf &&
 		systemctl daemon-reload" <<-END
 		[Service]
-		$(sed -n 's/^ *\(LoadCredential=.*\)/\1/p' "$ROOT/deploy/README.md")
+		$(sed -n 's/^ *\(LoadCredential=.*\)/\1/p' "$ROOT/deploy/docs/install.md")
 		${2:-}
 	END
 }

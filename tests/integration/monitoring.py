@@ -84,7 +84,7 @@ def check_rules(text, labels):
         for label in re.findall(r"\$labels\.(\w+)", block):
             if label not in known:
                 fault(name, f"its text names a label {label}")
-        if f"runbook: deploy/monitoring.md#{name.lower()}\n" not in block:
+        if f"runbook: deploy/docs/monitoring.md#{name.lower()}\n" not in block:
             fault(name, "its runbook is not its heading in the manual")
         names.setdefault(name, set()).update(metrics_of(expr[1]))
     return names
@@ -173,7 +173,7 @@ def main():
     with open(root + "/deploy/grafana/kvmirror.json", encoding="utf-8") as f:
         queries = check_dashboard(json.load(f), labels)
     check_shown(alerts, queries)
-    with open(root + "/deploy/monitoring.md", encoding="utf-8") as f:
+    with open(root + "/deploy/docs/monitoring.md", encoding="utf-8") as f:
         check_page(f.read(), types, labels, alerts)
     if len(sys.argv) > 3:
         with open(sys.argv[3], "w", encoding="utf-8") as f:

@@ -67,7 +67,7 @@ tests:
                 See the route's last error: kvmirror status. Most often a store
                 does not answer, or the target takes less than the source
                 changes.
-              runbook: deploy/monitoring.md#kvmirrorbehind
+              runbook: deploy/docs/monitoring.md#kvmirrorbehind
 
   - name: stores are down for half an hour
     interval: 1m
@@ -235,7 +235,7 @@ tests:
                 The target cannot hold them, or refuses them. kvmirror status
                 --list quarantine names each with its reason. Mend that, or
                 leave them out with exclude.
-              runbook: deploy/monitoring.md#kvmirrorquarantine
+              runbook: deploy/docs/monitoring.md#kvmirrorquarantine
 
   # A conflict that stops the route has an alert of its own.
   - name: conflicts

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_conf_page.sh: conf/README.md has all that the program takes.
+# test_conf_page.sh: deploy/docs/settings.md has all that the program takes.
 #
 #   the error that lists the settings --> must be equal --> rows of the table
 #   `kvmirror COMMAND --help` --> options --> each stands on the page, or on that
@@ -7,7 +7,7 @@
 . "$(dirname "$0")/../fixtures/lib.sh"
 
 ROOT=$FIXTURES/../..
-PAGE=$ROOT/conf/README.md
+PAGE=$ROOT/deploy/docs/settings.md
 COMMANDS=$("$KVMIRROR" help | awk '$1 == "kvmirror" && $2 ~ /^[a-z]+$/ &&
 	/^  / { print $2 }')
 
@@ -32,7 +32,7 @@ for command in $COMMANDS; do
 	while read -r option; do
 		setting=${option#--}
 		grep -qx -- "${setting//-/_}" "$T/taken" ||
-			grep -q -- "$option\\b" "$PAGE" "$ROOT/store/locks.md" ||
+			grep -q -- "$option\\b" "$PAGE" "$ROOT/deploy/docs/locks.md" ||
 			fail "$PAGE: $command takes $option"
 	done <"$T/options"
 done

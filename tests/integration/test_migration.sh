@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_migration.sh: the walk-through of deploy/migrate-zookeeper.md, typed as it
+# test_migration.sh: the walk-through of deploy/docs/migrate-zookeeper.md, typed as it
 # stands there, moves a tree like Kafka's out of an ensemble of three that wants
 # SASL over TLS. Brokers register and write all the while, and stop when the
 # command says so. On the way home the ensemble loses a member, and gets it back.
@@ -17,7 +17,7 @@ need_zk
 KEYS=${KEYS:-300}
 BROKERS=2
 KVMIRROR=$KVMIRROR_RELEASE
-PAGE=deploy/migrate-zookeeper.md
+PAGE=deploy/docs/migrate-zookeeper.md
 # What these print depends on the tree, and on who is there.
 FREE='^kvmirror (store tree|sync|status|cutover)'
 cd "$T" || exit 1

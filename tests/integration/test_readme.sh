@@ -10,8 +10,8 @@ need script
 
 # ---- what needs no server ----------------------------------------------------
 
-FIRST=deploy/first-mirror.md
-MIGRATE=deploy/migrate-zookeeper.md
+FIRST=deploy/docs/first-mirror.md
+MIGRATE=deploy/docs/migrate-zookeeper.md
 
 block "$FIRST" "As a service" 1 yaml >"$T/one.yaml"
 check "the file of $FIRST" "$KVMIRROR" check -c "$T/one.yaml"

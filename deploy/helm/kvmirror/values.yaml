@@ -1,4 +1,4 @@
-# kvmirror's own configuration file, as conf/README.md describes it. The state file
+# kvmirror's own configuration file, as deploy/docs/settings.md describes it. The state file
 # stands in the volume that `state` asks for.
 config:
   state: /var/lib/kvmirror/state.db
