@@ -28,4 +28,13 @@ bool shown_name(const char *name, const char *known);
  * of this name exists. Else returns "(hidden)". */
 const char *shown_path(const char *path);
 
+/* Chooses the word that agrees with a number:
+ *
+ *   printf("%zu %s missing", n, plural(n, "key is", "keys are"));
+ */
+static inline const char *plural(uint64_t n, const char *one, const char *many)
+{
+    return n == 1 ? one : many;
+}
+
 #endif /* KV_SHOWN_H */
