@@ -123,7 +123,7 @@ static void observe(struct marker *m, uint64_t index)
 	buf_str(&call->path, m->key);
 	buf_str(&call->path, "?raw&wait=30s&index=");
 	buf_num(&call->path, index);
-	call->waits = true;
+	call->wait_ms = 30000;
 	call->done = on_observed;
 	call->ctx = m;
 	http_start(&m->c->http, call);
