@@ -162,7 +162,9 @@ static struct batch *release_batch(struct route *r)
 		}
 		rv = mapping_to_source(r->env.mapping, row->key, &b->arena,
 				       &source_key, NULL);
-		if (rv != KV_OK) {
+		if (rv != KV_OK ||
+		    (row->foreign && store_check(r->env.source, source_key, 0,
+						 NULL) == KV_INVALID_KEY)) {
 			source_key = slice_of(NULL, 0); /* no key maps to it */
 		}
 		/* Without memory the key may have a source key, and must not be

@@ -165,6 +165,14 @@ for how in --dry-run --quiet; do
 		--delete all "$how"
 done
 raw_is back/ "" || fail "back/ was not deleted"
+ectl e put back/ again >/dev/null
+agent_start held sync "$(uri_of z /traefik)" "$E?raw_prefix=back/" --delete all \
+	--max-delete 0 --follow --state "$T/held.state"
+hold() { "$KVMIRROR" status --state "$T/held.state" --json | jq -er '.routes[0].hold'; }
+await 30 hold
+check "release" "$KVMIRROR" ctl release sync --hold "$(hold)" --state "$T/held.state"
+await 30 raw_is back/ ""
+proc_stop held || fail "sync ended with $?"
 agent_start raw sync "$RAW" "$E?raw_prefix=again/" --follow
 await 60 raw_is again/ top
 ectl e put traefik/ changed >/dev/null
