@@ -34,11 +34,12 @@ unit(kvmirror@.service kvmirror-%i %S/kvmirror-%i /etc/kvmirror/%i.yaml)
 
 # Man pages from the manual, completion from the program's own tables.
 set(PAGES ${GEN}/kvmirror.1.gz ${GEN}/kvmirror.yaml.5.gz)
+set(MAN_SOURCES docs/commands.md docs/cutover.md docs/http-api.md docs/settings.md)
 add_custom_command(OUTPUT ${PAGES}
   COMMAND sh ${CMAKE_CURRENT_SOURCE_DIR}/man/make-man.sh ${PROJECT_SOURCE_DIR} ${GEN}
     ${PROJECT_VERSION}
   COMMAND gzip -9nf ${GEN}/kvmirror.1 ${GEN}/kvmirror.yaml.5
-  DEPENDS man/make-man.sh man/page.awk ${PROJECT_SOURCE_DIR}/deploy/docs/settings.md)
+  DEPENDS man/make-man.sh man/page.awk ${MAN_SOURCES})
 set(SCRIPTS)
 foreach(shell bash zsh fish)
   add_custom_command(OUTPUT ${GEN}/complete.${shell}

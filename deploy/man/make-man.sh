@@ -1,14 +1,14 @@
 #!/bin/sh
-# make-man.sh SOURCE_FOLDER OUT_FOLDER VERSION: kvmirror.1 and kvmirror.yaml.5, from
-# the manual's page of commands and settings.
+# make-man.sh SOURCE_FOLDER OUT_FOLDER VERSION: builds kvmirror.1 and kvmirror.yaml.5
+# from sections of the manual in deploy/docs.
 set -eu
 
-page=$1/deploy/docs/settings.md
+docs=$1/deploy/docs
+awk=$1/deploy/man/page.awk
 out=$2
 
-# part SECTIONS: with '|' between them.
-part() { awk -v sections="$1" -f "$awk" "$page"; }
-awk=$1/deploy/man/page.awk
+# part PAGE SECTIONS: the sections are headings of the page, separated by '|'.
+part() { awk -v sections="$2" -f "$awk" "$docs/$1"; }
 
 {
 	printf '.TH KVMIRROR 1 "" "kvmirror %s" "User Commands"\n' "$3"
@@ -23,7 +23,9 @@ kvmirror \- keeps copies of key\-value stores up to date
 kvmirror copies keys from one key\-value store to another and keeps the copy up to
 date. It works between etcd, ZooKeeper, Consul and SQLite files, in any direction.
 MAN
-	part 'Commands|Exit codes|Signals|Durations'
+	part commands.md 'Example|Commands|Exit codes|Signals'
+	part cutover.md 'Cutover'
+	part settings.md 'Durations|Logging'
 	cat <<'MAN'
 .SH SEE ALSO
 .BR kvmirror.yaml (5)
@@ -33,9 +35,10 @@ MAN
 	printf '.TH KVMIRROR.YAML 5 "" "kvmirror %s" "File Formats"\n' "$3"
 	cat <<'MAN'
 .SH NAME
-kvmirror.yaml \- the routes of kvmirror run
+kvmirror.yaml \- the configuration file of kvmirror run
 MAN
-	part 'The configuration file|Settings of a route|Durations'
+	part settings.md 'The configuration file|Example|Settings of a route|Durations'
+	part http-api.md 'admin and health'
 	cat <<'MAN'
 .SH SEE ALSO
 .BR kvmirror (1)

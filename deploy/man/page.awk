@@ -1,10 +1,10 @@
-# page.awk: sections of a page of the manual as a man page.
+# page.awk: converts sections of a Markdown page to man macros.
 #
 #   awk -v sections='Settings of a route|Durations' -f page.awk deploy/docs/settings.md
 #
-# A section is taken with those below it. Tables become lists: the first cell is
-# the term; the others explain it, with the heading of their column where there are
-# several.
+# A section includes its subsections. A table becomes a list: the first cell is the
+# term, the last cell is its description, and the cells between them are labelled
+# with their column's heading. It is an error if the page lacks one of the sections.
 function inline(s,    out) {
 	gsub(/\\\|/, "|", s)
 	gsub(/\\/, "\\e", s)
@@ -45,17 +45,21 @@ function table_row(    cells, n, i, what) {
 		text(what)
 	}
 }
-/^```/ && on {
+/^```/ {
 	code = !code
-	print code ? ".PP\n.nf\n.RS 4" : ".RE\n.fi"
+	if (on)
+		print code ? ".PP\n.nf\n.RS 4" : ".RE\n.fi"
+	first = 0
 	next
 }
-code { if (on) { gsub(/\\/, "\\e"); text($0) } next }
+code { if (on) { gsub(/\\/, "\\e"); gsub(/-/, "\\-"); text($0) } next }
 /^#+ / {
 	level = index($0, " ") - 1
 	title = substr($0, level + 2)
+	gsub(/`/, "", title)
 	if (!on || level <= top) {
-		on = ("|" sections "|") ~ ("[|]" title "[|]")
+		on = index("|" sections "|", "|" title "|") > 0
+		found[title] = 1
 		top = level
 	}
 	if (on) {
@@ -66,14 +70,21 @@ code { if (on) { gsub(/\\/, "\\e"); text($0) } next }
 	next
 }
 !on { next }
-/^\|/ { if (!in_table) in_table = 1; table_row(); next }
+/^\|/ { if (!in_table) in_table = 1; table_row(); first = 0; next }
 { in_table = 0 }
 /^$/ { gap = 1; next }
-/^- / { print ".IP \\(bu 2"; text(inline(substr($0, 3))); gap = 0; next }
+/^- / { print ".IP \\(bu 2"; text(inline(substr($0, 3))); gap = first = 0; next }
 {
 	if (gap && !first)
 		print ".PP"
 	gap = first = 0
 	sub(/^ +/, "")
 	text(inline($0))
+}
+END {
+	for (i = split(sections, wanted, "|"); i > 0; i--)
+		if (!(wanted[i] in found)) {
+			print FILENAME ": no section \"" wanted[i] "\"" >"/dev/stderr"
+			exit 1
+		}
 }
