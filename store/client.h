@@ -1,7 +1,7 @@
-/* client.h: a store for programs without an event loop. Each call waits for its
- * result. Any thread may call, also several threads at once: the loop runs on a
- * thread inside. store.h has the same calls without waiting, and explains keys,
- * versions and errors.
+/* client.h: a store for programs without an event loop. Each call blocks until
+ * it has a result. Calls may be made from any thread, and from several at once:
+ * the loop runs on an internal thread. store.h has the asynchronous versions,
+ * and explains keys, versions and errors.
  *
  *   struct kv_client *c;
  *   struct kv_err err;
@@ -13,9 +13,9 @@
  *   kv_close(c);
  *
  * All functions return KV_OK or the status that is also in *err. `err` may be
- * NULL. After an error, what a function would have returned is empty: it may be
- * freed, but need not be. Keys are strings here, relative to the prefix of the
- * URI: "/name".
+ * NULL. After an error, a function's output is empty; freeing it is allowed but
+ * not required. Keys are strings here, relative to the prefix of the URI:
+ * "/name".
  */
 #ifndef KV_CLIENT_H
 #define KV_CLIENT_H
@@ -24,7 +24,7 @@
 
 struct kv_client;
 
-/* For `wait_ms`: without a limit. 0 does not wait at all. */
+/* For `wait_ms`: no limit. 0 does not wait at all. */
 #define KV_FOREVER UINT32_MAX
 
 /* Opens the store that `uri` names. The file of an embedded store is created if
@@ -34,17 +34,16 @@ int kv_open(const char *uri, struct kv_client **out,
 	    struct kv_err *err) KV_MUSTCHECK;
 /* Closes the store. NULL is allowed.
  *
- * Calls that other threads are waiting in, such as kv_next(), end with
- * KV_CANCELED. Locks are released. Leases are left to their time. Watches,
- * locks and leases still have to be closed, unlocked and ended, before this or
- * after it. No other call may follow. */
+ * Calls that are blocked in other threads, such as kv_next(), return
+ * KV_CANCELED. Locks are released. Leases are left to expire. You must still
+ * call kv_watch_close(), kv_unlock() and kv_lease_end() for each watch, lock
+ * and lease, before or after this call. No other call may follow. */
 void kv_close(struct kv_client *c);
 
 /* A key with its value. Free it with kv_entry_free(). */
 struct kv_entry {
-	char *key;   /* ends with a NUL */
-	char *value; /* likewise, behind `size` bytes. NULL: the store does not
-			let it be read */
+	char *key;   /* NUL-terminated */
+	char *value; /* `size` bytes and a NUL; NULL if access is denied */
 	size_t size;
 	uint64_t index;		      /* of the key's last change */
 	struct store_version version; /* for kv_replace and kv_remove */
@@ -63,18 +62,18 @@ int kv_put(struct kv_client *c, const char *key, const void *value, size_t size,
 int kv_delete(struct kv_client *c, const char *key,
 	      struct kv_err *err) KV_MUSTCHECK;
 /* Deletes a key and everything below it; "/" is the whole tree. *n (may be
- * NULL) is how many keys it was. */
+ * NULL) is set to the number of deleted keys. */
 int kv_delete_tree(struct kv_client *c, const char *dir, uint64_t *n,
 		   struct kv_err *err) KV_MUSTCHECK;
 
-/* Creates a key. KV_KEY_EXISTS: somebody was faster. */
+/* Creates a key. KV_KEY_EXISTS: it already exists. */
 int kv_create(struct kv_client *c, const char *key, const void *value,
 	      size_t size, struct kv_err *err) KV_MUSTCHECK;
-/* Overwrites a key if nobody has changed it since `last` was read.
- * KV_KEY_MODIFIED: somebody has. */
+/* Overwrites a key if it has not changed since `last` was read.
+ * KV_KEY_MODIFIED: it has changed. */
 int kv_replace(struct kv_client *c, const struct kv_entry *last,
 	       const void *value, size_t size, struct kv_err *err) KV_MUSTCHECK;
-/* Deletes a key on the same condition. */
+/* Deletes a key if it has not changed since `last` was read. */
 int kv_remove(struct kv_client *c, const struct kv_entry *last,
 	      struct kv_err *err) KV_MUSTCHECK;
 
@@ -88,16 +87,16 @@ int kv_list(struct kv_client *c, const char *dir, struct kv_entries *out,
 	    struct kv_err *err) KV_MUSTCHECK;
 void kv_list_free(struct kv_entries *l);
 
-/* ---- keys that go by themselves ------------------------------------------ */
+/* ---- keys that expire ---------------------------------------------------- */
 
-/* Creates or overwrites a key that the store deletes after `ttl_ms`, unless it
- * is put in this way again before. The time counts from the beginning of the
- * call. The key never goes earlier, and later as follows:
- *   etcd       The time is rounded up to seconds, at least 2. The key goes
- *              within about a second after it.
- *   ZooKeeper  The server has limits, by default from 4 to 40 s. The key goes
- *              within one of its ticks, by default 2 s, after the time.
- *   Consul     The time is at least 10 s. The key may stay twice as long.
+/* Creates or overwrites a key that the store deletes after `ttl_ms`, unless
+ * this function is called for it again first. The TTL counts from the start of
+ * the call. The key never expires early. The delay depends on the store:
+ *   etcd       The TTL is rounded up to whole seconds, at least 2. The key
+ *              expires within about a second after that.
+ *   ZooKeeper  The server limits the TTL, by default to 4 to 40 s. The key
+ *              expires within one tick (2 s by default) after that.
+ *   Consul     The TTL is at least 10 s. The key may stay twice as long.
  *   SQLite     KV_CALL_NOT_SUPPORTED.
  * KV_BAD_ARGUMENT: `ttl_ms` is 0, or longer than the store allows.
  *
@@ -106,10 +105,11 @@ int kv_put_ttl(struct kv_client *c, const char *key, const void *value,
 	       size_t size, uint32_t ttl_ms, struct kv_err *err) KV_MUSTCHECK;
 
 /* A lease keeps any number of keys for as long as this program runs: the
- * library renews it. Use it to say that a service is there. Its keys go
- *   - at once with kv_lease_end(), and
- *   - `ttl_ms` (0: 60 s) after the program has ended without that, or has lost
- *     its connection. See kv_put_ttl() for what each store makes of this time.
+ * library renews it. Use it to announce that a service is alive. Its keys are
+ * deleted
+ *   - immediately by kv_lease_end(), or
+ *   - `ttl_ms` (0: 60 s) after the program exits without calling that, or loses
+ *     its connection. See kv_put_ttl() for how each store treats the TTL.
  */
 struct kv_lease;
 
@@ -119,9 +119,9 @@ int kv_lease(struct kv_client *c, uint32_t ttl_ms, struct kv_lease **out,
  * lease is lost. */
 int kv_lease_put(struct kv_lease *l, const char *key, const void *value,
 		 size_t size, struct kv_err *err) KV_MUSTCHECK;
-/* False: the lease was lost with all its keys. End it, and get another one. */
+/* False if the lease and its keys were lost. End it and create a new one. */
 bool kv_lease_is_held(const struct kv_lease *l);
-/* Deletes the keys of the lease and frees `l`, also after an error. */
+/* Deletes the keys of the lease. Frees `l` even if it fails. */
 int kv_lease_end(struct kv_lease *l, struct kv_err *err);
 
 /* ---- watches ------------------------------------------------------------- */
@@ -131,15 +131,16 @@ struct kv_watch;
 /* One change. Free it with kv_change_free(). */
 struct kv_change {
 	bool deleted;
-	struct kv_entry entry; /* of a delete: value is NULL */
+	struct kv_entry entry; /* value is NULL for a delete */
 };
 void kv_change_free(struct kv_change *change);
 
 /* Watches the keys below a directory. Every change that is made after this call
- * has returned will be reported. The watch belongs to one thread at a time. */
+ * has returned will be reported. Only one thread at a time may use the watch.
+ */
 int kv_watch(struct kv_client *c, const char *dir, struct kv_watch **out,
 	     struct kv_err *err) KV_MUSTCHECK;
-/* Waits for the next change, for `wait_ms` at most.
+/* Waits up to `wait_ms` for the next change.
  * KV_TIMED_OUT: there was none; call again. After any other error changes may
  * be missing: close the watch, open another one, and read the tree again. */
 int kv_next(struct kv_watch *w, uint32_t wait_ms, struct kv_change *out,
@@ -151,25 +152,26 @@ void kv_watch_close(struct kv_watch *w);
 
 struct kv_lock;
 
-/* Waits for a lock, for `wait_ms` at most, and keeps it until kv_unlock().
+/* Waits up to `wait_ms` for a lock, and holds it until kv_unlock().
  * KV_CANNOT_LOCK: another holder has it. */
 int kv_lock(struct kv_client *c, const char *key, uint32_t wait_ms,
 	    struct kv_lock **out, struct kv_err *err) KV_MUSTCHECK;
-/* Like kv_lock(), and `value` can be read at `key` while the lock is held. The
- * key is deleted with the lock. KV_KEY_EXISTS: the key holds data already. */
+/* Like kv_lock(), but `value` can also be read at `key` while the lock is held.
+ * The key is deleted with the lock. KV_KEY_EXISTS: the key holds data already.
+ */
 int kv_lock_at_key(struct kv_client *c, const char *key, const void *value,
 		   size_t size, uint32_t wait_ms, struct kv_lock **out,
 		   struct kv_err *err) KV_MUSTCHECK;
 /* Is the lock still held, as far as this program knows? It is lost when the
- * store cannot be reached for too long, or when somebody breaks it. */
+ * store cannot be reached for too long, or when another client breaks it. */
 bool kv_lock_is_held(const struct kv_lock *l);
 /* Creates or overwrites a key if the lock is still held. KV_CANNOT_LOCK: it is
- * not, and nothing was done. The server checks this. Write what only the holder
- * may write in this way: a program may have lost its lock while it was paused,
- * without knowing. */
+ * not, and nothing was done. The server checks this. Use this for every write
+ * that requires the lock: a program that was paused may have lost the lock
+ * without knowing it. */
 int kv_lock_put(struct kv_lock *l, const char *key, const void *value,
 		size_t size, struct kv_err *err) KV_MUSTCHECK;
-/* Releases the lock and frees `l`, also after an error. */
+/* Releases the lock. Frees `l` even if it fails. */
 int kv_unlock(struct kv_lock *l, struct kv_err *err);
 
 #endif /* KV_CLIENT_H */

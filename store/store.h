@@ -23,16 +23,16 @@
  *   - The caller owns the struct. Fill it with zeros, set the fields marked
  *     [in] and the callback `cb`, then make the call. Do not change the struct
  *     or anything it points to until the callback.
- *   - If the call returns an error (a KV_ code), the callback never comes, and
- *     req->err says why. If it returns KV_OK, the callback comes exactly once,
- *     on the loop thread, after the call has returned to the loop.
- *   - store_cancel() asks for an early end. The callback still comes: with
- *     KV_CANCELED, or with the real result if that was faster. A write that may
- *     have reached the server ends with KV_UNKNOWN_OUTCOME.
+ *   - If the call returns an error (a KV_ code), the callback is never called,
+ *     and req->err says why. If it returns KV_OK, the callback runs exactly
+ *     once, on the loop thread, after the call has returned to the loop.
+ *   - store_cancel() asks a request to end early. The callback still runs: with
+ *     KV_CANCELED, or with the real result if the request finished first. A
+ *     write that may have reached the server ends with KV_UNKNOWN_OUTCOME.
  *   - store_close() cancels all requests in this way, waits for their
  *     callbacks, then frees the store.
- *   - In the callback the struct is the caller's again. It may be freed or used
- *     for another call.
+ *   - In the callback, the caller owns the struct again. It may be freed or
+ *     used for another call.
  *
  * Keys are bytes. They are relative to the store's prefix and begin with '/'.
  * The key exactly at the prefix is not part of the tree (see STORE_PREFIX_KEY).
@@ -51,7 +51,7 @@
  * attrs are not returned, and a put writes the defaults.
  *
  * Leases. A leased key is deleted by the server when its owner ends the lease
- * or is no longer heard of: an etcd key with a lease, a ZooKeeper ephemeral
+ * or stops renewing it: an etcd key with a lease, a ZooKeeper ephemeral
  * znode, a Consul key whose session deletes it. A store that was opened with
  * STORE_LEASES reports which keys are leased. A store with caps.leases can put
  * keys under a lease of its own (store_lease).
@@ -71,8 +71,7 @@ struct store_ops;
 /* What happened to a key. Names and values are those of libkv/lainlet. */
 enum store_action {
 	STORE_ERROR = -1,
-	STORE_GET = 0,	  /* only in a watch of one key: the pair that it
-			     finds at the start */
+	STORE_GET = 0,	  /* only in a watch of one key: its initial pair */
 	STORE_SET = 1,	  /* a put; the key may or may not have existed */
 	STORE_UPDATE = 2, /* a put to a key that existed */
 	STORE_DELETE = 3,
@@ -83,7 +82,7 @@ enum store_action {
 const char *store_action_name(enum store_action action);
 
 /* The version of one key, for guarded writes. Compare two versions with
- * store_version_eq() only: which one is later cannot be seen. */
+ * store_version_eq() only: they have no order. */
 struct store_version {
 	uint64_t a; /* etcd: mod revision; Consul: ModifyIndex; SQLite:
 		       revision; ZooKeeper: data version + 1; 0: none */
@@ -108,7 +107,7 @@ static inline bool store_version_eq(struct store_version x,
 struct store_pair {
 	struct slice key;
 	struct slice value; /* empty if only names were requested */
-	struct slice attrs; /* likewise, and without STORE_ATTRS */
+	struct slice attrs; /* likewise, or without STORE_ATTRS */
 	uint64_t index;	    /* of the key's last change */
 	struct store_version version;
 	/* The store refuses to show this key and the keys below it. Value,
@@ -120,14 +119,14 @@ struct store_pair {
 	/* The key was deleted, and index is that of the delete. Only returned
 	 * to a scan with `with_gone`. */
 	bool gone;
-	/* With STORE_LEASES, also if only names were requested: the key is
-	 * leased; and it belongs to the lease of this store object. */
+	/* With STORE_LEASES, even if only names were requested: whether the key
+	 * is leased, and whether it is on this store object's lease. */
 	bool leased;
 	bool own_lease;
 	/* The key is bound to a lease or session other than this store
-	 * object's. Set whatever the flags of store_open. In Consul this is any
-	 * session that holds the key, even if the key outlives it. May be
-	 * missing if only names were requested. */
+	 * object's. Set regardless of the flags of store_open. In Consul this
+	 * is any session that holds the key, even if the key outlives it. May
+	 * be missing if only names were requested. */
 	bool other_lease;
 	/* ZooKeeper: the znode has null data, and has or had children. It may
 	 * exist only to hold them. */
@@ -144,16 +143,17 @@ struct store_pair {
  * compare `identity` with the saved one, `index` with the largest index seen,
  * and the versions of some known keys. */
 struct store_origin {
-	/* A text that the backend makes, NUL-terminated. It is "" while the
-	 * store holds nothing to make it from (for example, the prefix does not
-	 * exist). Once known, it stays known as long as the history lasts. */
+	/* A NUL-terminated string chosen by the backend. It is "" while the
+	 * store holds nothing to derive it from (for example, the prefix does
+	 * not exist). Once known, it stays known as long as the history lasts.
+	 */
 	char identity[STORE_IDENTITY_MAX];
 	uint64_t index; /* the store's latest index when it answered */
 	/* Counts the connections of this store object, from 1. While it stays
 	 * the same, all answers came from the same server or cluster without an
 	 * interruption. */
 	uint64_t epoch;
-	/* A number that stays the same while the server runs without a break;
+	/* A number that stays the same while the server runs uninterrupted;
 	 * 0: the server has none. If a later answer confirms the same run (see
 	 * store_scan.since), the history has continued from the earlier answer,
 	 * and no backup was restored in between. */
@@ -166,18 +166,18 @@ struct store_origin {
  * store is open, with these exceptions: a limit may become smaller, and max_ops
  * and max_loose larger, when the server's real limit becomes known;
  * names_tell_versions may become true when the size of values becomes known;
- * write_timeout_ms may grow when the store gets a lease, and for a while when
- * writes that were sent behind each other got no answer. */
+ * write_timeout_ms may grow when the store gets a lease, and for a while after
+ * pipelined writes got no answer. */
 struct store_caps {
 	bool atomic;	/* a write is done completely or not at all */
 	bool resumable; /* the server can report the changes since an old
 			   index */
-	/* The server reports deletes. If false, the backend concludes them from
+	/* The server reports deletes. If false, the backend infers them from
 	 * keys that are missing when it reads the tree again. */
 	bool told_deletes;
 	bool asks_by_name; /* a watch then reads each of these keys by name */
-	/* Several writes may be under way at once: they are done in order, and
-	 * after one that fails, no later one is done. */
+	/* Several writes may be in flight at once. They are applied in order,
+	 * and none is applied after one that fails. */
 	bool ordered;
 	bool has_times;	   /* pairs have modification times (no backend yet) */
 	bool sorted_keys;  /* scans are cheap: nothing has to be collected and
@@ -196,15 +196,16 @@ struct store_caps {
 	size_t max_bytes; /* keys, values and attrs of a write together */
 	size_t max_value; /* one value; the server may have a lower limit */
 	size_t max_key;	  /* one stored key, with the prefix */
-	/* If a write of a single put may be larger than max_bytes: its limit.
-	 * Else 0. */
+	/* The limit for a write with a single put, if that may exceed
+	 * max_bytes; otherwise 0. */
 	size_t max_alone;
 
 	/* KV_DENIED for an operation concerns only its key. If false, the
 	 * credentials may be refused for everything. */
 	bool denies_keys;
-	/* When the answer to a write is lost, the server may still do the write
-	 * for this long. After that it is done or never will be. */
+	/* When the answer to a write is lost, the server may still apply the
+	 * write for this long. After that, it has been applied or never will
+	 * be. */
 	uint32_t write_timeout_ms;
 	/* If a watch would resume from more than this many indexes back, a scan
 	 * of the tree is cheaper for the server. (etcd's cost of catching up
@@ -214,14 +215,14 @@ struct store_caps {
 	uint32_t scan_page; /* the best number of keys for a page */
 	/* A scan with names_only is cheaper than one with values, and returns
 	 * each key's index and version. It returns the lease as well, unless a
-	 * key gets another version whenever its lease changes. */
+	 * key's version changes whenever its lease changes. */
 	bool names_tell_versions;
-	/* A watch reads the whole tree when it begins, even one from now on.
-	 * May be known only after the first scan. */
+	/* A watch reads the whole tree when it starts, even if it only watches
+	 * for future changes. May be known only after the first scan. */
 	bool watch_reads_all;
-	/* Not 0: for each leased put, the server may check every key of the
-	 * lease, and its other clients wait meanwhile. Keep the leased puts of
-	 * a write times the keys of the lease below this. It is not enforced.
+	/* If not 0: for each leased put, the server may check every key of the
+	 * lease, and its other clients wait meanwhile. Keep (leased puts in a
+	 * write) x (keys on the lease) below this limit. It is not enforced.
 	 */
 	uint32_t max_lease_checks;
 };
@@ -255,7 +256,7 @@ enum {
 	STORE_PREFIX_VALUE = 8,
 	/* Report which keys are leased. Ignored by a backend without leases. */
 	STORE_LEASES = 4,
-	/* ZooKeeper: a znode with null data is a key also while it has
+	/* ZooKeeper: a znode with null data is a key even while it has
 	 * children. */
 	STORE_DIRECTORIES = 32,
 	/* ZooKeeper: also show the keys that the options `data` and
@@ -295,16 +296,16 @@ int store_leases_check(const struct store_registry *r, const char *source,
 		       const char *target, struct kv_err *err) KV_MUSTCHECK;
 
 /* Cancels all requests, closes all watches, unlocks all locks and frees the
- * store. Then calls `closed`, which may be NULL. Call it once; the store takes
- * no more requests from then on. */
+ * store. Then calls `closed`, which may be NULL. Call it once; the store
+ * accepts no requests afterwards. */
 void store_close(struct store *st, void (*closed)(void *ctx), void *ctx);
 
 const struct store_caps *store_capabilities(const struct store *st);
 const struct uri *store_uri(const struct store *st);
-/* The options that choose which keys the store shows, as far as they differ
- * from the defaults, in a fixed order: "data=leaves&digest=env:ZK". The values
- * are as written in the URI, so they contain no secret. Returns a new string
- * (free it with kv_free), or NULL if memory is out. */
+/* The options that choose which keys the store shows, if they differ from the
+ * defaults, in a fixed order: "data=leaves&digest=env:ZK". The values are as
+ * written in the URI, so they contain no secret. Returns a new string (free it
+ * with kv_free), or NULL if out of memory. */
 char *store_view(const struct store *st) KV_MUSTCHECK;
 struct sched *store_sched(const struct store *st);
 /* The name of its backend, such as "etcd". */
@@ -318,9 +319,9 @@ bool store_carries_attrs(const struct store *st);
 bool store_carries_prefix_value(const struct store *st);
 /* Does its backend have a URI option of this name? */
 bool store_takes_option(const struct store *st, const char *name);
-/* Does this URI option help to say which keys of which store are meant, as
- * servers and prefix do? Other options say how the store is reached or read,
- * and may change from one start to the next. False for an unknown scheme. */
+/* Is this URI option part of the tree's identity, like the servers and the
+ * prefix? Other options control how the store is reached or read, and may
+ * change from one start to the next. False for an unknown scheme. */
 bool store_option_names_tree(const struct store_registry *r, const char *scheme,
 			     const char *option);
 /* The same question for the backend of an open store. */
@@ -332,8 +333,8 @@ bool store_tells_leases(const struct store *st);
 bool store_has_leases(const struct store *st);
 
 /* Checks, without any I/O, whether this store can hold a key of this name with
- * a value of this size. KV_INVALID_KEY or KV_TOO_LARGE: no, and err says why.
- */
+ * a value of this size. If not, returns KV_INVALID_KEY or KV_TOO_LARGE, and err
+ * says why. */
 int store_check(const struct store *st, struct slice key, size_t value_size,
 		struct kv_err *err) KV_MUSTCHECK;
 /* The same for a value with attrs of this size. */
@@ -346,21 +347,21 @@ int store_check_attrs(const struct store *st, struct slice key,
  * other. If in doubt: true. */
 bool store_overlap(const struct store *a, const struct store *b);
 
-/* For two stores that overlap: the bytes that all keys of the inner tree begin
- * with where the outer tree names them, for example "/app/". They are "/" if
- * both are the same tree. A new block of *n bytes, for kv_free(); NULL: no
- * memory, or it is not known. */
+/* For two stores that overlap, returns the prefix of the inner tree's keys as
+ * seen from the outer tree, for example "/app/", or "/" if both are the same
+ * tree. The result has *n bytes; free it with kv_free(). Returns NULL if out of
+ * memory, or if the prefix is unknown. */
 char *store_inner_tree(const struct store *a, const struct store *b, size_t *n);
 
 /* Are the two stores the same tree: the same place, and the same prefix? If in
  * doubt: false. */
 bool store_same_tree(const struct store *a, const struct store *b);
-/* Makes a store object that is not opened. Use it only with store_overlap(),
+/* Creates a store object without opening it. Use it only with store_overlap(),
  * store_same_tree() and store_uri(), then free it with store_forget(). On
  * KV_BAD_ARGUMENT, KV_BACKEND_NOT_SUPPORTED and KV_NO_MEMORY, *out is NULL. */
 int store_name(const struct store_registry *r, const char *uri,
 	       struct store **out, struct kv_err *err) KV_MUSTCHECK;
-/* Frees what store_name() made. NULL is allowed. */
+/* Frees an object from store_name(). NULL is allowed. */
 void store_forget(struct store *st);
 
 /* Does `uri` name the same tree as this store? */
@@ -399,12 +400,12 @@ struct store_dropped {
 	bool leased; /* see store_pair */
 };
 
-/* Which ACLs a scan reads to fill store_page.dropped. Each takes a request,
+/* Which ACLs a scan reads to fill store_page.dropped. Each ACL takes a request,
  * which costs the server as much as 20 small values. */
 enum store_acls { STORE_ACLS_NONE, STORE_ACLS_SAMPLE, STORE_ACLS_ALL };
 
 /* A page of pairs, in ascending bytewise order of their keys, without
- * duplicates. Whoever gets a page in a callback frees it with
+ * duplicates. The callback that receives a page must free it with
  * store_page_free(). */
 struct store_page {
 	struct arena arena; /* the memory of the pairs and their bytes */
@@ -415,7 +416,7 @@ struct store_page {
 	 * store's latest index, may be larger. */
 	uint64_t at;
 	struct store_origin origin;
-	/* The server still runs without a break since the answer that
+	/* The server has run uninterrupted since the answer that
 	 * store_scan.since came from. */
 	bool unbroken;
 	uint64_t
@@ -431,7 +432,7 @@ struct store_page {
 /* NULL is allowed. */
 void store_page_free(struct store_page *page);
 
-/* Reads a page of pairs. There are two ways to say which:
+/* Reads a page of pairs. There are two ways to select them:
  *   - `dir`: the pairs below this directory. For the next page, set `after` to
  *     the last key of this one.
  *   - `keys`: the pairs of these keys, if they exist. The keys must be sorted
@@ -455,10 +456,10 @@ struct store_scan {
 	/* [in] desired size of the page; 0: 4 MiB. A page has at least one
 	 * pair, whatever its size. */
 	size_t max_bytes;
-	/* [in] 0: read the present state. Else the state at this index:
-	 * KV_HISTORY_LOST if the server does not have it any more. A backend
-	 * that cannot read old states returns the present one; page->at says
-	 * which it is. */
+	/* [in] 0: read the current state. Otherwise read the state at this
+	 * index, or fail with KV_HISTORY_LOST if the server no longer has it. A
+	 * backend that cannot read old states returns the current one; page->at
+	 * says which it is. */
 	uint64_t at;
 	bool names_only; /* [in] leave out the values. This is the cheapest way
 			    to see which keys exist */
@@ -466,8 +467,8 @@ struct store_scan {
 	 * cheaper, and marks those pairs as `bare`. */
 	bool spare_values;
 	bool local; /* [in] the answer may be out of date */
-	/* [in] with `dir`: also say how many keys follow (store_page.left). For
-	 * SQLite and ZooKeeper this takes some time with the first page. */
+	/* [in] with `dir`: also report how many keys follow (store_page.left).
+	 * For SQLite and ZooKeeper this takes some time with the first page. */
 	bool count;
 	bool with_gone; /* [in] with `keys`: also return deleted keys that the
 			   backend remembers */
@@ -545,11 +546,11 @@ struct store_op {
 	uint64_t index; /* out: the operation's index, if it was done */
 	/* [in] delete, in a tree of nodes: 0, or the length of a key above this
 	 * one. From that key down, parents without data are deleted with their
-	 * last child, whoever created them. */
+	 * last child, no matter who created them. */
 	size_t purge_from;
 };
 
-/* Private to the store: where a write stands among others, see store_turn.c. */
+/* Private to the store: a write's position in a pipeline; see store_turn.c. */
 struct store_write_turn {
 	struct store_write *ahead;    /* until that write has ended */
 	struct store_write *follower; /* likewise */
@@ -567,11 +568,11 @@ struct store_write_turn {
  *                    status KV_OK were done.
  *   KV_UNKNOWN_OUTCOME
  *                    The write was sent, and the answer is missing or does not
- *                    say whether it was done: an etcd that becomes full may do
- *                    a write and still refuse it. See the status of each
- *                    operation, and `settled`.
- *   KV_CANNOT_LOCK   The lock that lock_key and lock_token name is not held any
- *                    more, or the store has no lease for a leased operation.
+ *                    say whether it was done: an etcd that runs out of space
+ *                    may apply a write and still return an error. See the
+ *                    status of each operation, and `settled`.
+ *   KV_CANNOT_LOCK   The lock that lock_key and lock_token name is no longer
+ *                    held, or the store has no lease for a leased operation.
  *                    Nothing was done.
  *   KV_NOT_REACHABLE, KV_CANCELED, KV_DENIED, KV_NO_SPACE, KV_TIMED_OUT, ...
  *                    With caps.atomic nothing was done; else see the status of
@@ -590,26 +591,26 @@ struct store_write {
 	 * call fails with KV_NOT_REACHABLE. The caller can then check whether
 	 * the store still has the same history. */
 	uint64_t epoch;
-	/* [in] An operation whose guard fails need not stop the others: these
-	 * may be done without it. Whatever is done is done in one step, so that
-	 * no reader sees only a part of it. The limit is caps.max_loose
-	 * operations. Where every trip to the server takes long, one such write
-	 * replaces many. */
+	/* [in] An operation whose guard fails need not stop the others: they
+	 * may be applied without it. Those that are applied take effect in one
+	 * step, so no reader sees only some of them. The limit is
+	 * caps.max_loose operations. On a link with high latency, one such
+	 * write saves many round trips. */
 	bool loose;
-	/* [in] The store probably has no key from the smallest to the largest
-	 * key of the operations, as a scan has shown. A backend may then check
-	 * this with one condition for all of them. The result is the same as
-	 * with one for each. */
+	/* [in] A scan has shown that the store probably has no key in the range
+	 * from the smallest to the largest key of the operations. A backend may
+	 * then check this with one condition for all of them. The result is the
+	 * same as with one for each. */
 	bool in_gap;
-	/* [in] Empty, or the key of a lock, and the token of the hold. Nothing
-	 * is done unless this hold still exists: KV_CANNOT_LOCK. It may be a
-	 * lock of another store object. It counts as one operation in
-	 * the limit of operations. */
+	/* [in] Empty, or the key of a lock and its fencing token. Unless the
+	 * lock is still held with this token, the write does nothing and fails
+	 * with KV_CANNOT_LOCK. The lock may belong to another store object. The
+	 * check counts as one operation toward the limit. */
 	struct slice lock_key;
 	uint64_t lock_token;
 	/* [in] Another write may be sent behind this one. */
 	bool leads;
-	/* [in] NULL, or a write that is under way, has none of these keys, and
+	/* [in] NULL, or a write that is in flight, has none of these keys, and
 	 * has room for this one: see store_room_behind(). */
 	struct store_write *behind;
 	/* out, with KV_CANCELED: nothing was done, because it could not follow
@@ -620,24 +621,24 @@ struct store_write {
 	 * caps.write_timeout_ms. */
 	bool settled;
 	store_write_cb cb;
-	void *data;		      /* the caller's */
-	struct kv_err err;	      /* out */
-	struct store_origin origin;   /* out, if a server answered */
-	struct slice record;	      /* private: the key that stands for the
-					 hold */
+	void *data;		    /* the caller's */
+	struct kv_err err;	    /* out */
+	struct store_origin origin; /* out, if a server answered */
+	struct slice record;	    /* private: the key that stores the lock */
 	struct store_write_turn turn; /* private */
 };
 int store_write(struct store *st, struct store_write *req) KV_MUSTCHECK;
 
-/* Writes that are under way together are done in any order. To keep an order
- * without waiting a trip for each answer, send a write behind another one
- * (store_write.behind). The server does not do it before it has done or refused
- * the write ahead.
+/* Concurrent writes are applied in any order. To keep them in order without
+ * waiting a round trip for each answer, send a write behind another one
+ * (store_write.behind). The server does not apply it until it has applied or
+ * refused the write ahead.
  *
  * If the write ahead fails, the one behind it ends with `out_of_turn`, with
- * three exceptions. Consul does a write that was on its way by then. So may
- * etcd, behind a loose write that is done in part. etcd and ZooKeeper check one
- * key of the write ahead, and are misled if somebody else changes it alike.
+ * three exceptions. Consul applies a write that has already been sent. etcd may
+ * do so too, behind a loose write that was partly applied. etcd and ZooKeeper
+ * check one key of the write ahead, and are misled if another client makes the
+ * same change to it.
  *
  * Returns how many operations a loose write may have behind `ahead` now.
  * `deletes`: there is a delete among them. 0: wait for the answer to `ahead`.
@@ -645,8 +646,8 @@ int store_write(struct store *st, struct store_write *req) KV_MUSTCHECK;
 uint32_t store_room_behind(const struct store_write *ahead, bool deletes);
 
 /* A request about one key. The result `pair` is valid until the request is used
- * again or freed. Call store_single_free() when the result is not needed any
- * more. */
+ * again or freed. Call store_single_free() when the result is no longer needed.
+ */
 struct store_single;
 typedef void (*store_single_cb)(struct store_single *req);
 struct store_single {
@@ -688,7 +689,7 @@ int store_put(struct store *st, struct store_single *req) KV_MUSTCHECK;
  * several writes: keys that are written meanwhile may survive or be deleted. */
 int store_delete(struct store *st, struct store_single *req) KV_MUSTCHECK;
 /* Writes a key if it has not changed since `previous` was read.
- * KV_KEY_MODIFIED: it has changed or does not exist any more. If `previous` is
+ * KV_KEY_MODIFIED: it has changed or no longer exists. If `previous` is
  * NULL, creates the key; KV_KEY_EXISTS: it exists. */
 int store_atomic_put(struct store *st, struct store_single *req) KV_MUSTCHECK;
 /* Deletes a key if it has not changed since `previous` was read.
@@ -696,11 +697,11 @@ int store_atomic_put(struct store *st, struct store_single *req) KV_MUSTCHECK;
  * not exist. KV_KEY_MODIFIED: it has changed. */
 int store_atomic_delete(struct store *st,
 			struct store_single *req) KV_MUSTCHECK;
-/* Frees the result of a request, but not the struct. The request must not be
- * under way. */
+/* Frees the result of a request, but not the struct. The request must not be in
+ * progress. */
 void store_single_free(struct store_single *req);
 
-/* Asks for an early end of a request of any kind (see "Requests" above). No
+/* Asks a request of any kind to end early (see "Requests" above). No
  * effect on a request that has ended. */
 void store_cancel(struct store_req *req);
 
@@ -731,7 +732,7 @@ struct store_batch {
 	struct arena arena;
 	/* This is the first batch of the watch. It has an origin and an index,
 	 * and no changes. Exception: for a watch of one key it holds the
-	 * present pair, as a GET, if the key exists. */
+	 * current pair, as a GET, if the key exists. */
 	bool init;
 	struct store_change *changes;
 	size_t n; /* 0: no changes, only a larger index */
@@ -752,8 +753,8 @@ struct store_batch {
 	/* A caller that has applied all batches so far knows every key that
 	 * existed at `index`. Such a caller may set store_known.complete when
 	 * it resumes from here. If false, a key may have existed at `index`
-	 * that a later batch reports, with its value of that time. store_ops.h
-	 * (changes) says when a backend sets this. */
+	 * that a later batch reports, with the value that it had then.
+	 * store_ops.h (changes) says when a backend sets this. */
 	bool settled;
 	/* private to the store: see hub.h */
 	unsigned refs;		   /* references beyond the first */
@@ -767,7 +768,7 @@ void store_batch_free(struct store_batch *batch);
 
 /* The keys that the caller already knows, for backends without
  * caps.told_deletes. These read the tree again and compare it with this list,
- * so that a watch can report what was deleted while nobody watched.
+ * so that a watch can report what was deleted while no watch was open.
  *
  * The caller fills in the struct before it opens the watch, and does not change
  * it while the watch is open. */
@@ -782,8 +783,8 @@ struct store_known {
 	 * key. If the server is still in that run, a missing key was certainly
 	 * deleted, and its delete is not marked as inferred. */
 	uint64_t run;
-	/* About how many keys the list has; 0: unknown. A backend may choose
-	 * the cheapest way to compare by it. */
+	/* About how many keys the list has; 0: unknown. A backend may use this
+	 * to choose the cheapest way to compare. */
 	uint64_t n;
 	/* The list may have keys that were written after the watch was opened.
 	 * If false, and a listed index is larger than the store's latest one,
@@ -806,22 +807,22 @@ struct store_watch_params {
 	/* Return the changes after this index. 0: from now on. */
 	uint64_t after;
 	struct store_known *known; /* or NULL; must outlive the watch */
-	/* Or NULL. Tells how far the store is while the watch may be silent.
-	 * The store asks its server for the latest index every two seconds,
-	 * once for all watches that want to know, and less often if the answers
-	 * take long. Each answer is passed on: everything that had happened by
-	 * `asked_ms`, in the time of sched_now(), has an index up to `index`.
-	 */
+	/* Optional. Reports the store's progress even while the watch is
+	 * silent. The store asks its server for the latest index every two
+	 * seconds, once for all watches that set this, and less often if the
+	 * answers are slow. Each answer is passed on: everything that had
+	 * happened by `asked_ms`, in the time of sched_now(), has an index up
+	 * to `index`. */
 	void (*asked)(void *ctx, uint64_t index, uint64_t asked_ms);
-	/* With `asked`: store_watch_reached() has grown without a batch.
-	 * Neither function may call the store, except for that. */
+	/* With `asked`: called when store_watch_reached() has advanced without
+	 * a batch. Neither callback may call any other store function. */
 	void (*confirmed)(void *ctx);
 	void *asked_ctx;
 };
 
 /* Creates a watch of a key or a directory. (libkv's watch and watch_tree.)
  * Sends nothing until the first store_watch_next(). The slices are copied.
- * Close the watch with store_watch_close(). NULL: memory is out.
+ * Close the watch with store_watch_close(). Returns NULL if out of memory.
  *
  * Several watches of the same directory work independently. Where possible they
  * share one watch at the server: see hub.h. */
@@ -829,8 +830,8 @@ struct store_watch *
 store_watch_open(struct store *st,
 		 const struct store_watch_params *p) KV_MUSTCHECK;
 
-/* Gets the next batch: the callback comes when there are changes, or when the
- * index has moved on. Call it again when you are ready for more. Until then the
+/* Gets the next batch: the callback runs when there are changes, or when the
+ * index has advanced. Call it again when you are ready for more. Until then the
  * backend buffers only a limited amount. A watch has one such request at a
  * time.
  *
@@ -847,16 +848,16 @@ typedef void (*store_next_cb)(struct store_next *req);
 struct store_next {
 	struct store_req req;
 	/* [in] 0, or an index of this store. As soon as everything up to this
-	 * index has been returned, the callback comes, even without any change.
-	 * If 0, the callback may not come for as long as only keys outside of
-	 * the watch change. */
+	 * index has been returned, the callback runs, even if nothing has
+	 * changed. If 0, the callback might not run while only keys outside the
+	 * watch change. */
 	uint64_t want;
 	store_next_cb cb;
 	void *data;	   /* the caller's */
 	struct kv_err err; /* out */
-	/* out, with KV_NOT_REACHABLE: the watch has reported nothing for long,
-	 * although the store had changed. Only with store_watch_params.asked.
-	 */
+	/* out, with KV_NOT_REACHABLE: the watch has reported nothing for a long
+	 * time, although the store had changed. Only with
+	 * store_watch_params.asked. */
 	bool stalled;
 	struct store_batch *batch; /* out: the callback must free it; NULL after
 				      an error */
@@ -865,17 +866,17 @@ int store_watch_next(struct store_watch *w,
 		     struct store_next *req) KV_MUSTCHECK;
 
 /* Raises `want` of the watch's request while it waits. No effect if the watch
- * has no request, or if its `want` is as large already. */
+ * has no request, or if its `want` is already at least as large. */
 void store_watch_want(struct store_watch *w, uint64_t want);
 
 /* The index up to which the watch has returned everything. While a request
  * waits, this may be later than the index of the last batch: with `asked`, the
- * store finds out whether the watch is silent because nothing has changed. 0:
- * no request waits, so only the last batch tells. */
+ * store finds out whether the watch is silent because nothing has changed.
+ * Returns 0 if no request is waiting; use the last batch's index then. */
 uint64_t store_watch_reached(const struct store_watch *w);
 
-/* Closes a watch. The caller must not use it any more. If a request waits, its
- * callback still comes, with KV_CANCELED.
+/* Closes a watch. The caller must not use it afterwards. If a request is
+ * waiting, its callback still runs, with KV_CANCELED.
  *
  * Watches end with their store: store_close() cancels their requests in the
  * same way, and frees the watches after the last callback. A watch may still be
@@ -884,40 +885,40 @@ void store_watch_close(struct store_watch *w);
 
 /* ---- locks --------------------------------------------------------------- */
 
-/* A lock has a key as its name, and one holder at a time. The store renews a
+/* A lock is named by a key, and has one holder at a time. The store renews a
  * lock until it is unlocked or lost, or until the store is closed, which
  * unlocks it. Without `at_key`, the key of that name is not touched, and may
  * hold data or not exist: the lock is stored below it (SQLite: in a separate
- * table). If somebody deletes or overwrites the stored lock, it is lost, and
- * its holder is notified.
+ * table). If another client deletes or overwrites the stored lock, it is lost,
+ * and its holder is notified.
  *
  * A process may be paused for longer than its lock lasts, and continue without
  * knowing that it has lost the lock. Name the lock in each write that depends
  * on it (store_write.lock_key and lock_token). The server then refuses the
- * write if the lock is not held any more. */
+ * write if the lock is no longer held. */
 struct store_lock_req;
 struct lock_wait;
 typedef void (*store_lock_cb)(struct store_lock_req *req);
 struct store_lock_req {
 	struct store_req req;
-	struct slice key;   /* [in] */
-	struct slice value; /* [in] lock: a text about the holder that others
-			       can read */
+	struct slice key; /* [in] */
+	/* [in] lock: describes the holder; others can read it */
+	struct slice value;
 	/* [in] lock: how long the lock lasts if it is not renewed; 0: 15 s. The
 	 * minimum is 1 s. A backend may round it up. */
 	uint32_t ttl_ms;
-	bool try_only; /* [in] lock: if another holds it, do not wait but fail
-			  with KV_CANNOT_LOCK */
-	/* [in] lock: how long to wait while another holds it; 0: without a
-	 * limit. Then the lock is tried for the last time. */
+	bool try_only; /* [in] lock: if it is taken, fail immediately with
+			  KV_CANNOT_LOCK */
+	/* [in] lock: how long to wait while it is taken; 0: no limit. When the
+	 * time is up, one last attempt is made. */
 	uint32_t wait_ms;
-	/* [in] lock; or NULL. Called once if the lock is lost, or if nothing
-	 * confirms any more that it is held. It comes on the loop thread after
-	 * `cb`, and never after store_unlock() or store_close(). */
+	/* [in] lock; or NULL. Called once if the lock is lost, or can no longer
+	 * be confirmed as held. It runs on the loop thread after `cb`, and
+	 * never after store_unlock() or store_close(). */
 	void (*lost)(void *ctx, const struct kv_err *why);
 	/* [in] lock; or NULL. Called just before `cb` and after each renewal:
 	 * the lock is held at least until `until_ms` (in the time of
-	 * sched_now()), unless somebody breaks it. It must not call the
+	 * sched_now()), unless another client breaks it. It must not call the
 	 * store. */
 	void (*kept)(void *ctx, uint64_t until_ms);
 	void *lost_ctx; /* for `lost` and `kept` */
@@ -930,7 +931,7 @@ struct store_lock_req {
 	struct lock_wait *wait;	  /* private */
 	struct store_hold *hold;  /* private */
 	struct sched_timer limit; /* private: of wait_ms */
-	bool late;		  /* private: wait_ms is over */
+	bool late;		  /* private: wait_ms has passed */
 	/* [in] lock: `value` can also be read at `key` while the lock is held,
 	 * as in libkv. The key is created when the lock is taken, and deleted
 	 * when it is released or expires. Do not write to it meanwhile. Holders
@@ -938,7 +939,7 @@ struct store_lock_req {
 	bool at_key;
 };
 
-/* Gets a lock. If another holder has it, waits until it is free, unless
+/* Acquires a lock. If another holder has it, waits until it is free, unless
  * `try_only` is set. `wait_ms` and store_cancel() end the wait.
  *
  * KV_CANNOT_LOCK: another holder has it (`try_only`, `wait_ms`), or this store
@@ -949,8 +950,8 @@ struct store_lock_req {
 int store_lock(struct store *st, struct store_lock_req *req) KV_MUSTCHECK;
 
 /* Releases the lock that `key` and `token` name. KV_KEY_NOT_FOUND: this store
- * object does not hold it. After any other error the lock is not renewed any
- * more, and ends when its time is over. */
+ * object does not hold it. After any other error the lock is no longer renewed,
+ * and expires after its TTL. */
 int store_unlock(struct store *st, struct store_lock_req *req) KV_MUSTCHECK;
 
 /* ---- leases -------------------------------------------------------------- */
@@ -960,32 +961,32 @@ int store_unlock(struct store *st, struct store_lock_req *req) KV_MUSTCHECK;
 /* A store object can have one lease. Writes with store_op.leased bind keys to
  * it, and the server deletes these keys when the lease ends. The store renews
  * the lease. Closing the store does not end it: the lease and its keys remain
- * for ttl_ms. During that time another store object, also one of another
- * process, can take it over by its id. */
+ * for ttl_ms. During that time another store object, even in another process,
+ * can take it over by its id. */
 struct store_lease_req;
 typedef void (*store_lease_cb)(struct store_lease_req *req);
 struct store_lease_req {
 	struct store_req req;
 	/* [in] store_lease: "", or the id of a lease to take over.
 	 * out: the id of the store's lease, as printable text. Save it as it
-	 * is. Whoever knows the id can take over the lease, so show people only
+	 * is. Anyone who knows the id can take over the lease, so display only
 	 * store_lease_name(). */
 	char id[STORE_LEASE_MAX];
 	/* [in] How long a new lease lasts if it is not renewed; 0: 60 s. The
 	 * minimum is 1 s. A backend may round it up, and a server may have
-	 * other limits. A lease that is taken over keeps its time. */
+	 * other limits. A lease that is taken over keeps its TTL. */
 	uint32_t ttl_ms;
 	uint32_t granted_ms; /* out: how long it really lasts */
-	/* [in] or NULL. Called once if the lease is lost with its keys, or if
-	 * nothing confirms any more that it exists. It comes on the loop thread
-	 * after `cb`, and never after store_lease_end() or store_close(). */
+	/* [in] or NULL. Called once if the lease is lost with its keys, or can
+	 * no longer be confirmed to exist. It runs on the loop thread after
+	 * `cb`, and never after store_lease_end() or store_close(). */
 	void (*lost)(void *ctx, const struct kv_err *why);
 	void *lost_ctx;
 	store_lease_cb cb;
 	void *data; /* the caller's */
 	struct kv_err err;
-	/* out: this is a new lease. If an id was given, the lease of that id
-	 * does not exist any more, and neither do its keys. */
+	/* out: this is a new lease. If an id was given, that lease and its keys
+	 * no longer exist. */
 	bool fresh;
 };
 
@@ -1001,27 +1002,27 @@ static inline struct slice store_lease_name(const char *id)
 int store_lease(struct store *st, struct store_lease_req *req) KV_MUSTCHECK;
 
 /* Ends the store's lease; the server deletes its keys. KV_KEY_NOT_FOUND: the
- * store has no lease. After any other error the lease is not renewed any more,
- * and ends when its time is over. */
+ * store has no lease. After any other error the lease is no longer renewed, and
+ * expires after its TTL. */
 int store_lease_end(struct store *st, struct store_lease_req *req) KV_MUSTCHECK;
 
-/* Switches off the `lost` callback of the store's lease. The lease is still
- * renewed. Do not call this while a store_lease() is under way. */
+/* Disables the `lost` callback of the store's lease. The lease is still
+ * renewed. Do not call this while a store_lease() is in progress. */
 void store_lease_mute(struct store *st);
 
 /* ---- counters of sequential names ---------------------------------------- */
 
-/* A ZooKeeper client can let the server end the name of a new znode in the next
- * number of its parent ("/queue/n-0000000042"). A copy of the parent has a
- * counter of its own, which begins at 0: a client that moves to the copy would
- * get names that exist already, or that come before older ones.
+/* A ZooKeeper client can ask the server to append the parent's next sequence
+ * number to the name of a new znode ("/queue/n-0000000042"). A copy of the
+ * parent has a counter of its own, which begins at 0: a client that moves to
+ * the copy would get names that exist already, or that come before older ones.
  * store_raise_counters() raises the counters of the copy to those of the
  * original. Nothing can lower them. */
 struct store_behind {
 	struct slice key; /* of the parent; "/" is the prefix */
 	uint64_t next;	  /* the number that its next child would get */
 	uint64_t wanted;  /* the same at `from` */
-	char *refused;	  /* what the server said; NULL: it is too far behind */
+	char *refused;	  /* the server's error; NULL: too far behind */
 };
 #define STORE_BEHIND_MAX 100
 
@@ -1032,18 +1033,18 @@ struct store_counters {
 	/* [in] The original, a store of the same backend. It must stay open
 	 * until `cb`. */
 	struct store *from;
-	/* [in] The server counts in single steps. A counter that is more than
-	 * this behind is left as it is, and listed. */
+	/* [in] The server raises a counter one step at a time. A counter that
+	 * is more than this behind is left as it is, and listed. */
 	uint64_t most;
-	/* [in] or NULL: is the key copied? Parents without any such key below
-	 * them, and that are none themselves, are left alone. */
+	/* [in] or NULL: is the key copied? A parent is left alone unless it, or
+	 * a key below it, is copied. */
 	bool (*carries)(void *ctx, struct slice key);
 	void *ctx;
 	store_counters_cb cb;
 	void *data; /* the caller's */
 	struct kv_err err;
-	/* out, also with an error: how many counters were raised, by how many
-	 * steps in all. */
+	/* out, even after an error: how many counters were raised, and by how
+	 * many steps in total. */
 	uint64_t raised;
 	uint64_t steps;
 	uint64_t read; /* out: how many keys of `from` were looked at */
@@ -1055,7 +1056,7 @@ struct store_counters {
 
 /* Can the counters of `st` be raised to those of `from`? */
 bool store_has_counters(const struct store *st, const struct store *from);
-/* KV_CALL_NOT_SUPPORTED: store_has_counters() says no. Else the errors of a
+/* KV_CALL_NOT_SUPPORTED: store_has_counters() is false. Also the errors of a
  * scan and of a write. */
 int store_raise_counters(struct store *st,
 			 struct store_counters *req) KV_MUSTCHECK;
