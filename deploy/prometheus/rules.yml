@@ -1,7 +1,7 @@
-# Alerts for kvmirror: each says that a person has to do something. What that is
-# stands in deploy/docs/monitoring.md, under the alert's name.
+# Alerts for kvmirror: each one needs action from an operator.
+# deploy/docs/monitoring.md has a section on what to do for each alert.
 #
-# Prometheus reads this file when prometheus.yml names it under `rule_files`.
+# To load this file, list it under `rule_files` in prometheus.yml.
 groups:
   - name: kvmirror
     rules:
@@ -11,14 +11,14 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: No kvmirror agent answers Prometheus.
+          summary: Prometheus cannot reach any kvmirror agent.
           description: >-
-            Nothing is mirrored if no agent runs. Look whether the service runs
-            (systemctl status kvmirror, or the pod), and at the end of its log.
+            Nothing is mirrored while no agent is running. Check the service
+            (systemctl status kvmirror) or the pod, and read the end of its log.
           runbook: deploy/docs/monitoring.md#kvmirrorabsent
 
-      # A route that a person has paused, or that another alert speaks of, is no
-      # news here.
+      # Paused routes lag on purpose. Held and failed routes have their own
+      # alerts.
       - alert: KvmirrorBehind
         expr: >-
           kvmirror_route_lag_seconds > 60
@@ -33,8 +33,9 @@ groups:
             Route {{ $labels.route }} is {{ $value | humanizeDuration }} behind
             its source.
           description: >-
-            See the route's last error: kvmirror status. Most often a store does
-            not answer, or the target takes less than the source changes.
+            Check the route's last error with kvmirror status. Usually a store
+            is not responding, or the source is changing faster than the target
+            accepts writes.
           runbook: deploy/docs/monitoring.md#kvmirrorbehind
 
       - alert: KvmirrorBehind
@@ -51,12 +52,13 @@ groups:
             Route {{ $labels.route }} is {{ $value | humanizeDuration }} behind
             its source.
           description: >-
-            See the route's last error: kvmirror status. Most often a store does
-            not answer, or the target takes less than the source changes.
+            Check the route's last error with kvmirror status. Usually a store
+            is not responding, or the source is changing faster than the target
+            accepts writes.
           runbook: deploy/docs/monitoring.md#kvmirrorbehind
 
-      # A route that a conflict has stopped compares both stores again now and
-      # then, and is not held meanwhile: the same alert must not ring twice.
+      # A route that a conflict has stopped leaves the held phase each time it
+      # checks again. keep_firing_for keeps the alert from flapping.
       - alert: KvmirrorHeld
         expr: kvmirror_route_phase{phase="held"} == 1
         for: 1m
@@ -64,11 +66,11 @@ groups:
         labels:
           severity: critical
         annotations:
-          summary: Route {{ $labels.route }} waits for your decision.
+          summary: Route {{ $labels.route }} is waiting for your decision.
           description: >-
-            Many keys are missing at the source, and kvmirror does not delete
-            them at the target before you say so. Or a conflict has stopped the
-            route. kvmirror status says which, and what to type.
+            Either many keys are missing from the source and their deletes need
+            your approval, or a conflict has stopped the route. kvmirror status
+            shows the cause and the command to run.
           runbook: deploy/docs/monitoring.md#kvmirrorheld
 
       - alert: KvmirrorFailed
@@ -79,11 +81,12 @@ groups:
         annotations:
           summary: Route {{ $labels.route }} has failed.
           description: >-
-            The cause does not pass by itself: credentials are refused, say, or
-            the state file was removed. kvmirror status names it.
+            The error will not clear by itself. For example, credentials were
+            rejected or the state file was removed. kvmirror status shows the
+            error.
           runbook: deploy/docs/monitoring.md#kvmirrorfailed
 
-      # A route in the phase "starting" may wait until others are copied.
+      # A route in the phase "starting" may be queued behind other copies.
       - alert: KvmirrorFirstCopyStuck
         expr: >-
           kvmirror_route_seeded == 0
@@ -95,10 +98,10 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: The first copy of route {{ $labels.route }} stands still.
+          summary: The first copy of route {{ $labels.route }} is stuck.
           description: >-
-            No key was read or written for half an hour. kvmirror status shows
-            the last error; look at the servers of both stores.
+            No key has been read or written for 30 minutes. Check the last error
+            with kvmirror status, and check the servers of both stores.
           runbook: deploy/docs/monitoring.md#kvmirrorfirstcopystuck
 
       - alert: KvmirrorQuarantine
@@ -108,14 +111,14 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            {{ $value }} keys of route {{ $labels.route }} are not mirrored.
+            Route {{ $labels.route }} has quarantined keys ({{ $value }}).
           description: >-
-            The target cannot hold them, or refuses them. kvmirror status
-            --list quarantine names each with its reason. Mend that, or leave
-            them out with exclude.
+            The target cannot store these keys, or rejects them. kvmirror status
+            --list quarantine shows the reasons. Fix the cause, or exclude the
+            keys.
           runbook: deploy/docs/monitoring.md#kvmirrorquarantine
 
-      # A conflict that stops the route is KvmirrorHeld.
+      # A conflict that stops the route fires KvmirrorHeld instead.
       - alert: KvmirrorConflicts
         expr: >-
           sum without (decision)
@@ -123,11 +126,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Somebody else writes keys of route {{ $labels.route }}.
+          summary: Route {{ $labels.route }} has conflicts.
           description: >-
-            Both sides have changed the same keys, and one value was dropped.
-            kvmirror status --list conflicts names the keys. Find out who
-            writes at the target.
+            Both sides changed the same key, and one value was discarded.
+            kvmirror status --list conflicts lists the keys. Find out which
+            client writes to the target.
           runbook: deploy/docs/monitoring.md#kvmirrorconflicts
 
       - alert: KvmirrorDiffers
@@ -136,14 +139,14 @@ groups:
           severity: critical
         annotations:
           summary: >-
-            {{ $value }} keys of route {{ $labels.route }} differ at the target.
+            Route {{ $labels.route }} has keys that differ ({{ $value }}).
           description: >-
-            Somebody has changed them there, or a store has lost them.
-            kvmirror status --list differences names them, and kvmirror ctl
-            reconcile puts them right.
+            Another client changed these keys in the target, or a store lost
+            them. kvmirror status --list differences lists them, and kvmirror
+            ctl reconcile repairs them.
           runbook: deploy/docs/monitoring.md#kvmirrordiffers
 
-      # The time of the last one is 0 until the first has ended.
+      # The timestamp is 0 until the first comparison has finished.
       - alert: KvmirrorDiffers
         expr: >-
           time() - kvmirror_route_verify_last_success_timestamp_seconds
@@ -152,11 +155,11 @@ groups:
         labels:
           severity: warning
         annotations:
-          summary: Nobody knows whether route {{ $labels.route }} differs.
+          summary: Verification of route {{ $labels.route }} is overdue.
           description: >-
-            Its stores should be compared regularly (verify), and have not been
-            for {{ $value | humanizeDuration }}. kvmirror status says how far
-            the comparison is, and the agent's log why it fails.
+            The scheduled comparison (verify) has not finished for
+            {{ $value | humanizeDuration }}. kvmirror status shows its progress,
+            and the agent's log reports any failure.
           runbook: deploy/docs/monitoring.md#kvmirrordiffers
 
       - alert: KvmirrorConfigRejected
@@ -166,13 +169,14 @@ groups:
           severity: warning
         annotations:
           summary: >-
-            The agent {{ $labels.instance }} has refused its configuration file.
+            Agent {{ $labels.instance }} has rejected its configuration file.
           description: >-
-            It goes on with the old one, and would not start with the new one.
-            kvmirror check -c FILE names the mistake.
+            The agent is running with its previous configuration and would not
+            start with the current file. kvmirror check -c FILE lists the
+            errors.
           runbook: deploy/docs/monitoring.md#kvmirrorconfigrejected
 
-      # Without room for its state file an agent stops mirroring.
+      # An agent stops mirroring when it cannot write its state file.
       - alert: KvmirrorDiskLow
         expr: >-
           kvmirror_state_disk_free_bytes
@@ -182,9 +186,9 @@ groups:
           severity: critical
         annotations:
           summary: >-
-            The disk of the agent {{ $labels.instance }} has only
-            {{ $value | humanize1024 }}B left.
+            Agent {{ $labels.instance }} has only {{ $value | humanize1024 }}B
+            of disk space left.
           description: >-
-            When it is full, nothing is mirrored. Make room where the state file
-            is.
+            Mirroring stops when the disk is full. Free some space on the disk
+            that holds the state file.
           runbook: deploy/docs/monitoring.md#kvmirrordisklow

@@ -1,6 +1,6 @@
 #!/usr/bin/env python3
-"""monitoring.py SCRAPE ROOT: do the alerts, the dashboard and the manual's page
-speak of metrics, labels and values that /metrics really has?
+"""monitoring.py SCRAPE ROOT: do the alerts, the dashboard and the manual use
+only metrics, labels and values that /metrics really has?
 
 SCRAPE is the text of /metrics. Prints what is wrong, one line a fault, and
 exits with 1 when there is any. With a third argument, a file, it also writes
@@ -114,15 +114,15 @@ def check_dashboard(dashboard, labels):
 
 
 def check_shown(alerts, queries):
-    """Who hears an alert looks at the dashboard: it must show something of it."""
+    """The dashboard must show at least one metric of each alert."""
     shown = metrics_of(" ".join(queries))
     for name, metrics in alerts.items():
         if not metrics & shown:
             fault("dashboard", f"it shows nothing of {name}")
 
 
-def check_page(page, types, labels, alerts):
-    """The tables of metrics and alerts are complete, and nothing more."""
+def check_metrics_page(page, types, labels):
+    """metrics.md lists exactly the metrics, labels and values of the scrape."""
     rows = re.findall(r"(?m)^\| `((?:kvmirror|process)_\w+)` \| (\w+) \| (.*?) \| .* \|$", page)
     for name, kind, cell in rows:
         if types.get(name) != kind:
@@ -145,7 +145,11 @@ def check_page(page, types, labels, alerts):
     for name in set(types) ^ set(listed):
         fault("manual", f"{name} is {'missing' if name in types else 'no metric'}")
     if len(listed) != len(set(listed)):
-        fault("manual", "a metric stands there twice")
+        fault("manual", "a metric is listed twice")
+
+
+def check_alerts_page(page, alerts):
+    """monitoring.md has a table row and a section for exactly these alerts."""
     for what, found in (
         ("headings", re.findall(r"(?m)^### (Kvmirror\w+)$", page)),
         ("table", re.findall(r"(?m)^\| \[`(Kvmirror\w+)`\]", page)),
@@ -174,7 +178,9 @@ def main():
         queries = check_dashboard(json.load(f), labels)
     check_shown(alerts, queries)
     with open(root + "/deploy/docs/monitoring.md", encoding="utf-8") as f:
-        check_page(f.read(), types, labels, alerts)
+        check_alerts_page(f.read(), alerts)
+    with open(root + "/deploy/docs/metrics.md", encoding="utf-8") as f:
+        check_metrics_page(f.read(), types, labels)
     if len(sys.argv) > 3:
         with open(sys.argv[3], "w", encoding="utf-8") as f:
             f.write(as_rules(queries))

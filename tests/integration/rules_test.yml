@@ -2,8 +2,8 @@
 # test_alerts.sh runs it in a folder with a copy of that file.
 #
 # One sample a minute: "0+60x10" is 0, 60, ... 600, "1x10" is eleven times 1.
-# Most tests look at ALERTS, which has all alerts that ring: the right one must,
-# and no other.
+# Most tests look at ALERTS, which lists all firing alerts: the expected alert
+# must fire, and no other.
 rule_files:
   - rules.yml
 
@@ -45,7 +45,7 @@ tests:
       - series: kvmirror_route_conflicts_total{instance="a",route="app",decision="source_wins"}
         values: 3x20
     promql_expr_test:
-      # A short outage is nobody's business.
+      # A short outage fires no alert.
       - expr: ALERTS{alertstate="firing"}
         eval_time: 6m
       - expr: ALERTS{alertstate="firing"}
@@ -64,9 +64,9 @@ tests:
             exp_annotations:
               summary: Route app is 10m 0s behind its source.
               description: >-
-                See the route's last error: kvmirror status. Most often a store
-                does not answer, or the target takes less than the source
-                changes.
+                Check the route's last error with kvmirror status. Usually a
+                store is not responding, or the source is changing faster than
+                the target accepts writes.
               runbook: deploy/docs/monitoring.md#kvmirrorbehind
 
   - name: stores are down for half an hour
@@ -87,7 +87,7 @@ tests:
           - labels: ALERTS{alertname="KvmirrorBehind",alertstate="firing",instance="a",route="app",severity="critical"}
             value: 1
 
-  # Each of these lags, and somebody knows why.
+  # Each of these lags, for a known reason.
   - name: paused, held and failed routes
     interval: 1m
     input_series:
@@ -126,7 +126,7 @@ tests:
             value: 1
 
   # Under `conflict: stop` a route looks again now and then whether the conflict
-  # is still there. It rings once, until somebody has decided.
+  # is still there. The alert keeps firing until somebody decides.
   - name: a conflict that stops a route
     interval: 1m
     input_series:
@@ -135,7 +135,7 @@ tests:
       - series: kvmirror_route_phase{instance="a",route="app",phase="held"}
         values: 1x5 0x3 1x5 0x1 1x5 0x30
     promql_expr_test:
-      # In how many of the 29 minutes up to then it rang.
+      # In how many of the 29 minutes up to then it fired.
       - expr: count_over_time(ALERTS{alertstate="firing"}[28m])
         eval_time: 30m
         exp_samples:
@@ -230,11 +230,11 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a, route: app}
             exp_annotations:
-              summary: 3 keys of route app are not mirrored.
+              summary: Route app has quarantined keys (3).
               description: >-
-                The target cannot hold them, or refuses them. kvmirror status
-                --list quarantine names each with its reason. Mend that, or
-                leave them out with exclude.
+                The target cannot store these keys, or rejects them. kvmirror
+                status --list quarantine shows the reasons. Fix the cause, or
+                exclude the keys.
               runbook: deploy/docs/monitoring.md#kvmirrorquarantine
 
   # A conflict that stops the route has an alert of its own.

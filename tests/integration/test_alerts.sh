@@ -1,6 +1,6 @@
 #!/bin/bash
 # test_alerts.sh: what Prometheus's own tool says of the metrics, the alerts and
-# the dashboard's queries; and whether each alert rings when it should.
+# the dashboard's queries; and whether each alert fires when it should.
 # shellcheck source=tests/fixtures/lib.sh
 . "$(dirname "$0")/../fixtures/lib.sh"
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -24,7 +24,7 @@ check "the dashboard's queries" \
 	python3 "$HERE/monitoring.py" "$T/scrape" "$ROOT" "$T/queries.yml"
 check "the form of these queries" "$PROMTOOL" check rules "$T/queries.yml"
 
-# An alert that never rings is none: planted faults must be found.
+# The rule tests must notice an alert that never fires.
 sed -i 's/lag_seconds > 60$/lag_seconds > 6000/' "$T/rules.yml"
 refuse "an alert that comes too late" 1 \
 	"$PROMTOOL" test rules "$T/rules_test.yml"

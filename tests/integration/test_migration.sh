@@ -229,7 +229,7 @@ at_etcd() { etcdctl get --prefix /app/ | paste - - | cut -c 5- | grep -v ^/broke
 start_ensemble
 etcd_start e
 HERE=$(client_port e)
-play "$PAGE" "1. Look" 1
+play "$PAGE" "1. Inspect the source" 1
 # The line that the page has for such an ensemble.
 login=$(grep -o "SRC='zks:[^\`]*" "$ROOT/$PAGE") || fail "$PAGE: no zks://"
 eval "${login/zk1:2281,zk2:2281,zk3:2281/$(zk_endpoints z)}"
@@ -237,15 +237,15 @@ fill
 brokers zk
 
 note "the walk-through, while they write"
-play "$PAGE" "1. Look" 2
-play "$PAGE" "2. Copy, and follow" 1
+play "$PAGE" "1. Inspect the source" 2
+play "$PAGE" "2. Copy and follow" 1
 verified() { kvmirror status app -c app.yaml | grep 'compared until .*, no difference'; }
 await 60 verified
 check "a change" kvmirror store put "$SRC" /config/db host=db2
-play "$PAGE" "2. Copy, and follow" 2
-play "$PAGE" "2. Copy, and follow" 3
+play "$PAGE" "2. Copy and follow" 2
+play "$PAGE" "2. Copy and follow" 3
 check "a change" kvmirror store put "$SRC" /config/late x
-play "$PAGE" "2. Copy, and follow" 4
+play "$PAGE" "2. Copy and follow" 4
 printf '/config/db\thost=db2\n/config/late\tx\n' >>wrote
 play "$PAGE" "3. Decide about ephemeral znodes" 1
 play_switch "4. Switch" 1
@@ -264,13 +264,13 @@ last=$(grep admin/etcd wrote0 | tail -n 1)
 await 60 came_home "${last%%$'\t'*}" "${last#*$'\t'}"
 zk_restart "$leader"
 await_writes
-play "$PAGE" "5. The way back, or the end" 1
+play "$PAGE" "5. Switch back or finish" 1
 printf '/config/db\thost=db3\n' >>wrote
-play_switch "5. The way back, or the end" 2
+play_switch "5. Switch back or finish" 2
 "$KVMIRROR" store tree "$SRC" | same "ZooKeeper"
 
 note "again, and for good"
-play "$PAGE" "5. The way back, or the end" 3
+play "$PAGE" "5. Switch back or finish" 3
 at_etcd | same "etcd"
 
 echo PASS

@@ -1,6 +1,6 @@
 #!/bin/bash
-# test_monitoring.sh: the alerts, the dashboard and the manual's page speak of
-# metrics that the agent really has, and of all of them.
+# test_monitoring.sh: the alerts, the dashboard and the manual use only metrics
+# that the agent really has, and the manual lists all of them.
 # shellcheck source=tests/fixtures/lib.sh
 . "$(dirname "$0")/../fixtures/lib.sh"
 HERE=$(cd "$(dirname "$0")" && pwd)
@@ -32,6 +32,7 @@ planted prometheus/rules.yml 's/#kvmirrorheld/#held/'
 planted grafana/kvmirror.json 's/errors_total/error_total/'
 planted grafana/kvmirror.json 's/\{\{backend\}\}/{{store}}/'
 planted grafana/kvmirror.json 's/verify_(differences|last_success_timestamp_seconds)/lag_seconds/'
-planted monitoring.md '/^\| `kvmirror_route_keys`/d'
-planted monitoring.md 's/`stopped`/`ended`/'
-planted monitoring.md 's/^### KvmirrorHeld/### Held/'
+planted docs/metrics.md '/^\| `kvmirror_route_keys`/d'
+planted docs/metrics.md 's/`stopped`/`ended`/'
+planted docs/monitoring.md 's/^### KvmirrorHeld/### Held/'
+planted docs/monitoring.md '/^\| \[`KvmirrorHeld`/d'

@@ -54,15 +54,15 @@ proc_start session sh -c "exec '$ZKHAND' 127.0.0.1:${ZK_PORT[z]} <'$T/session'"
 exec 8>"$T/session"
 echo "ephemeral /app/services/web/instances/i-3 10.0.0.3" >&8
 cd "$T" || exit 1
-play "$MIGRATE" "1. Look" 1
-play "$MIGRATE" "1. Look" 2
-play "$MIGRATE" "2. Copy, and follow" 1
+play "$MIGRATE" "1. Inspect the source" 1
+play "$MIGRATE" "1. Inspect the source" 2
+play "$MIGRATE" "2. Copy and follow" 1
 echo "put /app/config/db host=db2" | zk_do z
 exec 8>&-
-play "$MIGRATE" "2. Copy, and follow" 2
-play "$MIGRATE" "2. Copy, and follow" 3
+play "$MIGRATE" "2. Copy and follow" 2
+play "$MIGRATE" "2. Copy and follow" 3
 echo "put /app/config/late x" | zk_do z
-play "$MIGRATE" "2. Copy, and follow" 4
+play "$MIGRATE" "2. Copy and follow" 4
 proc_start session sh -c "exec '$ZKHAND' 127.0.0.1:${ZK_PORT[z]} <'$T/session'"
 exec 8>"$T/session"
 echo "ephemeral /app/services/web/instances/i-4 10.0.0.4" >&8
@@ -70,7 +70,7 @@ has_come() { etcdctl get "$1" --keys-only | grep -q .; }
 await 30 has_come /app/services/web/instances/i-4
 play "$MIGRATE" "3. Decide about ephemeral znodes" 1
 play "$MIGRATE" "4. Switch" 1
-play "$MIGRATE" "5. The way back, or the end" 1
-play "$MIGRATE" "5. The way back, or the end" 2
-play "$MIGRATE" "5. The way back, or the end" 3
+play "$MIGRATE" "5. Switch back or finish" 1
+play "$MIGRATE" "5. Switch back or finish" 2
+play "$MIGRATE" "5. Switch back or finish" 3
 exec 8>&-
