@@ -1,129 +1,137 @@
-# Every setting there is, with its default or an example. What stands here as
-# the default may be left out.
+# Every setting, with its default or an example value. Only `routes`, and each
+# route's `name`, `source` and `target`, are required.
 
-# The file that survives a restart: positions, the ledger of what was written,
-# conflicts, quarantine. One agent at a time holds it; `kvmirror status` reads
-# it at any time. `kvmirror run --state FILE` overrides it.
+# The state file records each route's position, the keys that it wrote, its
+# conflicts and its quarantine. Only one agent can use it at a time, but
+# `kvmirror status` can always read it. `run --state FILE` overrides the path.
 state: /var/lib/kvmirror/state.db
 
 log:
   # debug, info, warn or error
   level: info
-  # text (logfmt) or json; default: text on a terminal, JSON lines elsewhere
+  # text (logfmt) or json. Default: text on a terminal, otherwise json.
   format: json
 
-# Where the running agent answers over HTTP. Without `admin` it has a unix
-# socket for its own user; `socket: none` closes that as well.
+# Where the agent serves its API. By default it has only a Unix socket for its
+# own user. `socket: none` turns that socket off.
 admin:
-  # The status page and the API. Commands need the token. At an address that
-  # others can reach, everything needs it.
+  # The status page and the API. Commands need the token. On an address that
+  # other machines can reach, reading needs it too.
   listen: 127.0.0.1:24081
   token_file: /etc/kvmirror/token
-  # Further names under which clients may ask, such as that of a reverse proxy.
+  # Additional host names that clients may use, such as a reverse proxy's.
   hosts: [kvmirror.example.com]
-  # With TLS:
+  # For TLS:
   # cert_file: /etc/kvmirror/server.pem
   # key_file: /etc/kvmirror/server.key
   # client_ca_file: /etc/kvmirror/clients-ca.pem
 
-# Probes and metrics, for anybody who can connect. No key is in them.
+# Probes and metrics, without authentication. They contain no keys or values.
 health:
   listen: 0.0.0.0:24080
 
 routes:
-    # The name stands in logs, in `status`, and for the route in the state file.
+    # The name identifies the route in logs, in `status` and in the state file.
   - name: app
 
     # scheme://host:port,host:port/prefix?option=value
     # `kvmirror backends` lists the schemes and their options. All keys below
-    # the prefix are mirrored; it is cut at segments: /app holds /app/x, never
-    # /apple. Secrets do not stand in a URI: env:NAME or file:PATH do.
+    # the prefix are mirrored: /app contains /app/x, but not /apple. Do not put
+    # secrets in a URI; refer to them with env:NAME or file:PATH.
     source: etcd://10.0.0.1:2379,10.0.0.2:2379,10.0.0.3:2379/app
     target: etcd://10.1.0.1:2379,10.1.0.2:2379,10.1.0.3:2379/mirror/app
 
-    # Both sides have a key, they differ, and the target's value is not what
-    # kvmirror wrote:
-    #   source-wins  overwrite it (default)
-    #   target-wins  leave it until both sides are equal again
-    #   stop         hold this route
+    # What to do when a key differs and another client wrote the target's value:
+    #   source-wins  overwrite the value (default)
+    #   target-wins  leave the key alone until both sides are equal again
+    #   stop         halt this route
     conflict: source-wins
 
-    # Keys that the source does not have (any more):
-    #   owned  delete those that kvmirror wrote (default)
-    #   never  delete nothing
-    #   all    delete foreign keys, too
+    # Which target keys to delete when the source does not have them:
+    #   owned  the keys that kvmirror wrote or adopted (default)
+    #   never  none
+    #   all    other clients' keys too
     delete: owned
 
-    # When keys are only found missing (not told to be deleted), hold the route
-    # if more than this would be deleted at once or within an hour: a number,
-    # or a share of the mirrored keys. 100% turns that off. The default holds
-    # at more than 20 % and more than 50 keys, and when the source is empty.
+    # Keys can go missing at the source without a reported delete. If more than
+    # this many go missing at once or within an hour, their deletes are held.
+    # Write a number or a percentage of the mirrored keys; 100% turns the check
+    # off. Without this setting, deletes are held when they affect more than 20%
+    # and more than 50 keys, or when the source is empty.
     max_delete: 20%
 
-    # How many keys may be written to the target in a second, and how many bytes
-    # of keys and values: a number, or one with k, M or G (of 1024). Reading the
-    # source has the second bound, too. Default: none. A reload changes them
-    # without a restart of the route, `kvmirror ctl limit` until the agent ends.
+    # Rate limits: keys per second and bytes per second written to the target.
+    # max_bytes also limits reading from the source, and accepts k, M and G
+    # (powers of 1024). Default: no limit. A reload or `kvmirror ctl limit`
+    # changes them without restarting the route.
     max_writes: 500
     max_bytes: 2M
 
-    # What these two bound: first copies and full comparisons (reconcile, the
-    # default), or changes as they happen, too (all).
+    # What the rate limits apply to:
+    #   reconcile  first copies and full comparisons (default)
+    #   all        live changes too
     limit: reconcile
 
-    # Compare both sides while the route follows, and report what differs. The
-    # comparison waits while the route is more than 10 seconds behind.
+    # Compare both sides while the route follows, and report the differences.
+    # The comparison pauses while the route is more than 10 seconds behind.
     verify:
-      # How often. Default: only when `kvmirror ctl verify` asks for it.
+      # How often. Default: only when you run `kvmirror ctl verify`.
       every: 24h
-      # How many keys a second.
+      # Keys per second.
       rate: 2000
-      # Whether a key that differs is written again.
+      # Whether to rewrite a key that differs.
       repair: no
 
-    # Which keys: globs on the key below the source's prefix. * stays within a
-    # segment, ** crosses segments, [a-z] and [!a-z] are sets, ? is one byte,
-    # a backslash takes the next byte as it is. Without include: all. exclude
-    # beats include. Quote them, as * means something to YAML.
+    # Which keys to copy (default: all). The globs are matched against the key
+    # after the source's prefix, and exclude overrides include. Quote them,
+    # because * is special in YAML.
+    #   *       any bytes within one path segment
+    #   **      any bytes, including /
+    #   ?       one byte other than /
+    #   [a-z]   one byte in the set; [!a-z] is one byte outside it
+    #   \       the next byte, literally
     include:
       - "/config/**"
       - "/features/*"
     exclude:
       - "**/*.tmp"
 
-    # none, or percent: names that ZooKeeper cannot hold are written as %XX
-    # there. Means nothing where neither or both sides are ZooKeeper.
+    # Names that ZooKeeper does not allow, if exactly one side is ZooKeeper:
+    #   none     quarantine these keys (default)
+    #   percent  store the forbidden bytes as %XX in ZooKeeper
     escape: none
 
-    # What a reconcile does with a key of ours that somebody changed at the
-    # target: repair (default) or keep.
+    # What a full comparison does with a key that changed only at the target:
+    #   repair  treat it as a conflict (default)
+    #   keep    leave it until the source changes the key
     drift: repair
 
-    # Keys of the source that go by themselves (etcd: keys with a lease):
-    #   drop  plain keys at the target, deleted when the source's expire
-    #         (default)
-    #   keep  bound to a lease of kvmirror's at the target: they vanish there,
-    #         too, when kvmirror ends for longer than lease_ttl
-    #   skip  not at the target; copies made before are deleted there
+    # How to copy source keys that have a lease or session:
+    #   drop  as ordinary keys, deleted when the originals expire (default)
+    #   keep  attached to kvmirror's lease at the target, so that they also
+    #         expire if kvmirror is down for longer than lease_ttl
+    #   skip  not at all; earlier copies are deleted
     leases: drop
 
-    # How long that lease stands when nobody renews it: 5s to 24h.
+    # How long kvmirror's lease lasts without being renewed: 5s to 24h.
     lease_ttl: 60s
 
-    # The value that stands at the prefix itself, not below it (ZooKeeper: the
-    # data of the prefix's own znode): skip (default) or copy.
+    # The value stored at the prefix itself (in ZooKeeper, the data of the
+    # prefix's znode): skip (default) or copy.
     prefix_value: skip
 
-    # Between two ZooKeepers, the numbers of sequential names: drop (default:
-    # they begin at 0 at the target) or keep (they go on there).
+    # The counters of sequential names, from ZooKeeper to ZooKeeper:
+    #   drop  start at 0 at the target (default)
+    #   keep  continue from the source's values
     counters: drop
 
-    # Write yes after `kvmirror cutover app`: the route then never writes, even if
-    # the state file is lost, which alone knows of the cutover.
+    # Set this to yes after `kvmirror cutover app`. The route then never writes,
+    # even if the state file, which is the only record of the cutover, is lost.
     cut: no
 
-    # Two routes in opposite directions over the same two prefixes are a pair:
-    # each change crosses once, to the other side. Where both sides changed a
-    # key: first (default: the source of the route that stands first wins),
-    # source or target (of this route).
+    # Two routes that mirror the same two prefixes in opposite directions are a
+    # pair. This setting decides which side wins when both changed a key:
+    #   first   the source of the route that is listed first (default)
+    #   source  this route's source
+    #   target  this route's target
     prefer: first

@@ -1,14 +1,13 @@
-# Several routes in one agent and one state file. Each goes its own way: one
-# that is held or cannot reach its servers does not stop the others.
+# Several routes in one agent, with one state file. The routes are independent:
+# one that is held or cannot reach its servers does not stop the others.
 #
-#   kill -HUP PID    reads the file again: routes that went or changed are
-#                    closed, new ones opened, the others left alone; a file
-#                    with a mistake is refused and changes nothing
-#   kill -USR1 PID   logs the status of each route
+# To add, change or remove routes, edit this file and send SIGHUP. The other
+# routes keep running. If the file has a mistake, nothing changes.
+# SIGUSR1 logs the status of each route.
 state: /var/lib/kvmirror/routes.db
 
 routes:
-  # One tree into two places.
+  # One source, two targets.
   - name: config-east
     source: etcd://etcd.hq:2379/config
     target: etcd://etcd.east:2379/config
@@ -17,14 +16,14 @@ routes:
     source: etcd://etcd.hq:2379/config
     target: etcd://etcd.west:2379/config
 
-  # A copy on disk that a person can read with the sqlite3 program.
+  # A copy on disk that you can read with the sqlite3 program.
   - name: backup
     source: etcd://etcd.hq:2379/config
     target: sqlite:/var/backups/config.db
-    # never delete: the copy keeps what was removed by accident
+    # Keep the copies of keys that were deleted, perhaps by accident.
     delete: never
 
-  # Two places write into one target below different prefixes.
+  # Two sources, mirrored to different prefixes of one target.
   - name: team-a
     source: sqlite:/srv/team-a/kv.db
     target: etcd://etcd.hq:2379/teams/a

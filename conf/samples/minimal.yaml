@@ -1,9 +1,9 @@
-# The least that kvmirror runs with: one route.
+# The smallest configuration: one route.
 #
-#   kvmirror check -c minimal.yaml
+#   kvmirror check minimal.yaml
 #   kvmirror run -c minimal.yaml
 #
-# Without `state:` the state file goes below $XDG_STATE_HOME/kvmirror (or
+# Without `state`, the state file is created in $XDG_STATE_HOME/kvmirror (or
 # ~/.local/state/kvmirror).
 routes:
   - name: app
