@@ -1,11 +1,11 @@
 #!/bin/bash
-# quickstart.sh: from a fresh Debian 12 to a mirror that follows: installs what
-# the build needs, builds, then mirrors a few hundred settings of this machine's
-# /etc from one embedded store to another, changes some by hand and watches them
-# arrive. Ends with a diff that says equal.
+# quickstart.sh: installs the build tools on Debian 12, builds kvmirror, and runs a
+# demo. The demo mirrors a few hundred settings from this machine's /etc between two
+# SQLite files, changes some of them, and compares both files.
+# Afterwards, `cmake --install build` and cpack work without another build.
 #
 #   deploy/quickstart.sh             builds in ./build; a second run is quick
-#   KEEP=1 deploy/quickstart.sh      leaves the stores there to play with
+#   KEEP=1 deploy/quickstart.sh      keeps the SQLite files of the demo
 set -eu
 set -o pipefail
 
@@ -15,7 +15,8 @@ PACKAGES='gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev
 libxxhash-dev libnghttp2-dev libssl-dev
 libzookeeper-mt-dev libprotobuf-c-dev protobuf-c-compiler
 protobuf-compiler libjansson-dev libcurl4-openssl-dev libcyaml-dev
-libyaml-dev libmicrohttpd-dev libgnutls28-dev libsasl2-dev sqlite3'
+libyaml-dev libmicrohttpd-dev libgnutls28-dev libsasl2-dev sqlite3
+dpkg-dev file'
 FOLLOWER=
 BOLD=
 PLAIN=
@@ -23,7 +24,7 @@ if [ -t 1 ]; then
 	BOLD=$'\033[1m'
 	PLAIN=$'\033[0m'
 fi
-# At a terminal, sync says in a sentence what it did. Elsewhere it would log.
+# On a terminal, sync prints a summary. Otherwise it would print its log.
 QUIET=()
 [ -t 2 ] || QUIET=(--quiet)
 
@@ -56,7 +57,7 @@ as_root() {
 	elif command -v sudo >/dev/null; then
 		sudo "$@"
 	else
-		die "run it as root, or install sudo, to install packages: $*"
+		die "packages are missing: run this script as root, or install sudo (needed for: $*)"
 	fi
 }
 
@@ -68,7 +69,7 @@ install_packages() {
 			grep -q '^ii' || missing+=("$p")
 	done
 	[ "${#missing[@]}" -gt 0 ] || return 0
-	say "installing ${#missing[@]} packages: ${missing[*]}"
+	say "installing packages: ${missing[*]}"
 	as_root apt-get update -qq
 	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq \
 		--no-install-recommends "${missing[@]}" >/dev/null
@@ -77,13 +78,13 @@ install_packages() {
 build() {
 	local log
 
-	say "building in $BUILD (some minutes the first time)"
+	say "building in $BUILD (the first build takes a few minutes)"
 	mkdir -p "$BUILD"
 	log=$BUILD/quickstart.log
 	{
 		cmake -S "$ROOT" -B "$BUILD" -G Ninja \
 			-DCMAKE_BUILD_TYPE=Release &&
-			cmake --build "$BUILD" --target kvmirror
+			cmake --build "$BUILD" --target kvmirror kvstore deploy_files
 	} >"$log" 2>&1 || {
 		tail -n 30 "$log" >&2
 		die "the build failed, see $log"
@@ -95,14 +96,14 @@ build() {
 cleanup() {
 	[ -z "$FOLLOWER" ] || kill "$FOLLOWER" 2>/dev/null || true
 	if [ -n "${KEEP:-}" ]; then
-		printf 'kept: %s\n' "$D"
+		printf 'The files of the demo are in %s\n' "$D"
 	else
 		rm -rf "$D"
 	fi
 }
 
-# Settings as "KEY<tab>VALUE": each line NAME=VALUE, NAME: VALUE or NAME VALUE of
-# what everybody may read in /etc is the key /etc/FILE/NAME.
+# Prints "KEY<tab>VALUE" lines. In the world-readable files of /etc, each line of the
+# form NAME=VALUE, NAME: VALUE or NAME VALUE becomes the key /etc/FILE/NAME.
 settings() {
 	find /etc -type f -perm -o=r -size -64k -print 2>/dev/null | sort |
 		grep -Ev '/(ssl|alternatives|ld\.so|ca-certificates)' |
@@ -125,7 +126,7 @@ settings() {
 		done | awk 'NR <= 800'
 }
 
-# The embedded store is a file with one table that anybody may write.
+# A SQLite store is a file with a table `kv`, which other programs may write to.
 fill() {
 	kvmirror store put "$SOURCE" /quickstart/greeting "hello"
 	settings | sed "s/'/''/g" | awk -F '\t' '
@@ -133,11 +134,11 @@ fill() {
 		{ printf "INSERT OR REPLACE INTO kv(key, value) " \
 			"VALUES(\x27%s\x27, \x27%s\x27);\n", $1, $2 }
 		END { print "COMMIT;" }' | sqlite3 source.db
-	printf '%s settings of this machine are in source.db\n' \
+	printf 'source.db has %s keys, taken from the settings in /etc\n' \
 		"$(sqlite3 source.db 'SELECT count(*) FROM kv')"
 }
 
-# arrives KEY VALUE: waits until the target has it ("": until it is gone).
+# arrives KEY VALUE: waits until the target has this value, or lacks the key if VALUE is "".
 arrives() {
 	local tries=200 got start
 
@@ -147,7 +148,7 @@ arrives() {
 			"SELECT value FROM kv WHERE key = '$1'")
 		if [ "$got" = "$2" ]; then
 			printf '  %s at the target after %d ms\n' \
-				"$([ -n "$2" ] && echo there || echo gone)" \
+				"$([ -n "$2" ] && echo arrived || echo deleted)" \
 				$((($(date +%s%N) - start) / 1000000))
 			return
 		fi
@@ -169,7 +170,7 @@ follow() {
 	FOLLOWER=$!
 	printf '$ kvmirror sync %s %s --follow &\n' "$SOURCE" "$TARGET"
 	until is_following; do
-		[ "$tries" -gt 0 ] || die "it does not follow: $(cat follow.log)"
+		[ "$tries" -gt 0 ] || die "sync did not start following: $(cat follow.log)"
 		tries=$((tries - 1))
 		sleep 0.1
 	done
@@ -185,7 +186,7 @@ VALUES('/quickstart/new', 'one more')"
 	arrives /quickstart/new ""
 	show kvmirror status "$SOURCE" "$TARGET"
 	kill -TERM "$FOLLOWER"
-	wait "$FOLLOWER" || die "the follower failed: $(cat follow.log)"
+	wait "$FOLLOWER" || die "sync --follow failed: $(cat follow.log)"
 	FOLLOWER=
 }
 
@@ -199,15 +200,17 @@ export XDG_STATE_HOME=$D/state
 SOURCE=sqlite:source.db
 TARGET=sqlite:target.db
 
-say "filling a source"
+say "filling the source"
 fill
-say "copying it"
+say "copying it to the target"
 show kvmirror sync "$SOURCE" "$TARGET" "${QUIET[@]}"
-say "following its changes"
+say "following changes"
 follow
-say "comparing both"
+say "comparing both sides"
 show kvmirror diff "$SOURCE" "$TARGET" || die "the stores differ"
-printf '  no difference: %s keys here, %s keys there\n' \
+printf '  no differences: %s keys at the source, %s at the target\n' \
 	"$(sqlite3 source.db 'SELECT count(*) FROM kv')" \
 	"$(sqlite3 target.db 'SELECT count(*) FROM kv')"
-printf '\nNext: deploy/docs/first-mirror.md. The program is %s\n' "$BUILD/kvmirror"
+printf '\nThe program is %s\n' "$BUILD/kvmirror"
+printf 'To install it: sudo cmake --install %q\n' "$BUILD"
+printf 'To try it with real servers, read deploy/docs/first-mirror.md\n'

@@ -105,7 +105,7 @@ needs_of() {
 	deploy/*)
 		echo asan:kvmirror release:kvmirror release:kvstore release:deploy_files
 		apt build-essential sqlite3 jq curl procps iproute2 util-linux systemd \
-			lintian python3-yaml podman runc netavark aardvark-dns catatonit \
+			file lintian python3-yaml podman runc netavark aardvark-dns catatonit \
 			nftables iptables mmdebstrap
 		servers_named <<<'etcd zk'
 		;;
