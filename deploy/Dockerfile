@@ -1,4 +1,4 @@
-# kvmirror as an image, built from the root of the repository:
+# The container image. Build it from the root of the repository:
 #   podman build --format docker -f deploy/Dockerfile -t kvmirror .
 FROM debian:bookworm-slim AS build
 RUN apt-get update && \
@@ -26,8 +26,8 @@ RUN apt-get update && \
 COPY --from=build /build/kvmirror /usr/bin/kvmirror
 LABEL org.opencontainers.image.title="kvmirror" \
       org.opencontainers.image.description="Keeps copies of key-value stores up to date"
-# The root file system may be read-only: the state, and what SQLite spills during
-# a first copy, stand in the volume.
+# The state file and SQLite's temporary files go into the volume, so the root file
+# system can be read-only.
 ENV XDG_STATE_HOME=/var/lib SQLITE_TMPDIR=/var/lib/kvmirror
 VOLUME /var/lib/kvmirror
 EXPOSE 24080

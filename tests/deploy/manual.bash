@@ -1,5 +1,5 @@
-# manual.bash: the commands of deploy/docs/install.md, typed as its reader does. Source it
-# after ../fixtures/lib.sh.
+# manual.bash: runs the commands of install.md and kubernetes.md as a reader would type
+# them. Source it after ../fixtures/lib.sh.
 #
 # $TREE is a copy of what a fresh clone holds.
 TREE=$T/tree
@@ -7,9 +7,10 @@ mkdir "$TREE"
 for part in CMakeLists.txt .dockerignore agent conf deploy state store; do
 	cp -a "$FIXTURES/../../$part" "$TREE/"
 done
+PAGES=("$TREE"/deploy/docs/{install,kubernetes}.md)
 
-# typed "podman run": runs the command of deploy/docs/install.md that begins so, with the
-# lines that continue it. Its output goes to $T/typed.out.
+# typed "podman run": runs the first command in the pages that begins with these words,
+# with its continuation lines. Its output goes to $T/typed.out.
 typed() {
 	local line
 
@@ -19,17 +20,17 @@ typed() {
 			found = 1
 			if (!more) exit
 		}
-		END { exit !found }' "$TREE/deploy/docs/install.md") ||
-		fail "deploy/docs/install.md has no '$1'"
+		END { exit !found }' "${PAGES[@]}") ||
+		fail "the manual has no '$1'"
 	note "$line"
 	(cd "$TREE" && eval "$line") >"$T/typed.out" 2>&1 && return
 	tail -n 30 "$T/typed.out"
 	fail "'$line' failed"
 }
 
-# shown TITLE: the example in deploy/docs/install.md that begins with the comment TITLE.
+# shown TITLE: the example in the pages that begins with the comment TITLE.
 shown() {
 	awk -v title="# $1" '$0 == title { on = 1 } /^```/ { on = 0 } on { print; found = 1 }
-		END { exit !found }' "$TREE/deploy/docs/install.md" ||
-		fail "deploy/docs/install.md does not show $1"
+		END { exit !found }' "${PAGES[@]}" ||
+		fail "the manual does not show $1"
 }

@@ -95,7 +95,7 @@ sed -n '/^config:/,$p' "$TREE/mirror.yaml" >"$T/small.values"
 END
 export HELM_CACHE_HOME=$T/helm HELM_CONFIG_HOME=$T/helm HELM_DATA_HOME=$T/helm
 refuse "a chart without routes" 1 helm template kv "$CHART"
-grep -q 'name at least one route' "$T/check.out" || fail "no word of routes"
+grep -q 'define at least one route' "$T/check.out" || fail "no word of routes"
 refuse "an unknown value" 1 helm template kv "$CHART" -f "$T/small.values" --set replicas=2
 for size in small large; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# test_pod.sh: the pod that deploy/docs/install.md applies to a cluster, run by podman
+# test_pod.sh: the pod that deploy/docs/kubernetes.md applies to a cluster, run by podman
 # beside three etcds: a first copy under its limit of memory while others write, a
 # kill, a changed ConfigMap, a changed password, what `helm test` runs, its end.
 . "$(dirname "$0")/world.bash"

@@ -1,5 +1,5 @@
-# kvmirror's own configuration file, as deploy/docs/settings.md describes it. The state file
-# stands in the volume that `state` asks for.
+# kvmirror's configuration file: see deploy/docs/settings.md. The state file is on
+# the volume that `state` below describes.
 config:
   state: /var/lib/kvmirror/state.db
   routes: []
@@ -7,23 +7,23 @@ config:
   #    source: etcd://etcd-a:2379/app
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
 
-# The name of a ConfigMap with the key kvmirror.yaml, in place of `config`.
+# The name of a ConfigMap with the key kvmirror.yaml, to use instead of `config`.
 existingConfigMap: ""
-# The name of a Secret. Its keys are files in /run/secrets/kvmirror.
+# The name of a Secret. Its keys are mounted as files in /run/secrets/kvmirror.
 existingSecret: ""
 
 image:
   repository: localhost/kvmirror
-  tag: "" # default: the version of the chart
+  tag: "" # default: the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
 state:
   size: 1Gi
-  storageClass: "" # default: that of the cluster
+  storageClass: "" # default: the cluster's default class
   existingClaim: ""
 
-# Null for a platform that chooses users itself, such as OpenShift.
+# Set this to null on a platform that assigns user IDs itself, such as OpenShift.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
@@ -54,7 +54,8 @@ podLabels: {}
 nodeSelector: {}
 affinity: {}
 priorityClassName: ""
-# After its node is lost, the pod moves after half a minute.
+# Evict the pod 30 s after its node is marked as lost, not after the default 300 s.
+# Recovery takes longer than that: see deploy/docs/kubernetes.md.
 tolerations:
   - key: node.kubernetes.io/not-ready
     operator: Exists

@@ -3,7 +3,7 @@ kind: Deployment
 metadata:
   name: kvmirror
 spec:
-  # The state file has one writer: the old pod has to end before the next begins.
+  # Only one process may write the state file, so the old pod must stop first.
   replicas: 1
   strategy:
     type: Recreate
@@ -25,7 +25,8 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # After its node is lost, the pod moves after half a minute.
+      # Evict the pod 30 s after its node is marked as lost, not after the default 300 s.
+      # Recovery takes longer than that: see deploy/docs/kubernetes.md.
       tolerations:
         - key: node.kubernetes.io/not-ready
           operator: Exists
@@ -39,7 +40,7 @@ spec:
         - name: kvmirror
           image: kvmirror
           imagePullPolicy: IfNotPresent
-          # The addresses stand here, so that no configuration can break the probes.
+          # The addresses are set here so that the configuration cannot break the probes.
           args:
             - run
             - -c
@@ -86,7 +87,7 @@ spec:
             - name: state
               mountPath: /var/lib/kvmirror
       volumes:
-        # A folder, as a single file (subPath) would never change.
+        # Mounted as a directory, because a subPath mount never receives updates.
         - name: config
           configMap:
             name: kvmirror

@@ -10,8 +10,8 @@ configMapGenerator:
   - name: kvmirror
     files:
       - kvmirror.yaml
-# The program reads a changed configuration by itself. A name that changes with the
-# contents would start the pod again instead.
+# kvmirror reloads a changed configuration. A hash suffix in the ConfigMap's name
+# would restart the pod instead.
 generatorOptions:
   disableNameSuffixHash: true
 images:

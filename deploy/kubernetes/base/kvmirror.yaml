@@ -1,5 +1,5 @@
-# The keys of the Secret `kvmirror` are files in /run/secrets/kvmirror. A URI names
-# them: etcds://etcd:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
+# The keys of the Secret `kvmirror` are mounted as files in /run/secrets/kvmirror:
+# etcds://etcd:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
 state: /var/lib/kvmirror/state.db
 routes:
   - name: app

@@ -1,6 +1,6 @@
 {{- if not .Values.existingConfigMap }}
 {{- if not .Values.config.routes }}
-{{- fail "config.routes is empty: name at least one route, or existingConfigMap" }}
+{{- fail "config.routes is empty: define at least one route, or set existingConfigMap" }}
 {{- end }}
 apiVersion: v1
 kind: ConfigMap

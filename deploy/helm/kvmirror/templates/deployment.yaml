@@ -5,7 +5,7 @@ metadata:
   labels:
     {{- include "kvmirror.labels" . | nindent 4 }}
 spec:
-  # The state file has one writer: the old pod has to end before the next begins.
+  # Only one process may write the state file, so the old pod must stop first.
   replicas: 1
   strategy:
     type: Recreate
@@ -53,7 +53,7 @@ spec:
         - name: kvmirror
           image: {{ include "kvmirror.image" . | quote }}
           imagePullPolicy: {{ .Values.image.pullPolicy }}
-          # The addresses stand here, so that no configuration can break the probes.
+          # The addresses are set here so that the configuration cannot break the probes.
           args:
             - run
             - -c

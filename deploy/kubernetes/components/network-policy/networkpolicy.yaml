@@ -1,6 +1,6 @@
-# In: the metrics, for Prometheus in the namespace `monitoring`. (Probes come from
-# the node, which no policy keeps out.) Out: names, and the usual ports of the
-# stores: add yours.
+# Ingress: the metrics port, from Prometheus in the namespace `monitoring`. Probes
+# come from the node, which a policy never blocks.
+# Egress: DNS and the default ports of the stores. Add any other ports that you use.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# To try it: the state goes with the pod.
+# For trying kvmirror out. The state file is lost when the pod is deleted.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

@@ -1,4 +1,4 @@
-# A start for your own overlay: your image, your routes, monitoring, and a policy.
+# A starting point for your own overlay: image, routes, monitoring and network policy.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: kvmirror

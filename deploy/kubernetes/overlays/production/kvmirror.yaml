@@ -1,4 +1,5 @@
-# Your routes. What a Secret named `kvmirror` holds are files in /run/secrets/kvmirror:
+# Put your routes here.
+# The keys of the Secret `kvmirror` are mounted as files in /run/secrets/kvmirror:
 # etcds://etcd:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
 state: /var/lib/kvmirror/state.db
 routes:

@@ -1,4 +1,4 @@
-# helm test: is the configuration good, in the image that runs it?
+# `helm test` checks the configuration with the image that the Deployment uses.
 apiVersion: v1
 kind: Pod
 metadata:
