@@ -14,7 +14,7 @@ endif()
 option(KVMIRROR_TESTS "Build the tests (needs cmocka)" OFF)
 set(KVMIRROR_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 
-set(KVMIRROR_REVISION "" CACHE STRING "The source's revision, which metrics and version name")
+set(KVMIRROR_REVISION "" CACHE STRING "The source revision that the metrics and `kvmirror version` report")
 option(KVMIRROR_WERROR "Warnings are errors" OFF)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes
@@ -29,7 +29,7 @@ if(KVMIRROR_SANITIZE)
   add_link_options(-fsanitize=${KVMIRROR_SANITIZE})
 endif()
 # Contracts (PRE, POST) stay on in every build type, also where CFLAGS has
-# -DNDEBUG: they cost little and tell early.
+# -DNDEBUG: they cost little and catch bugs early.
 add_compile_options(-UNDEBUG)
 
 include(GNUInstallDirs)
@@ -60,7 +60,7 @@ endfunction()
 
 add_subdirectory(store)
 if(NOT PROJECT_IS_TOP_LEVEL)
-  return() # who uses the store library wants nothing else
+  return() # a project that embeds this one needs only the store library
 endif()
 
 pkg_check_modules(CYAML REQUIRED IMPORTED_TARGET libcyaml)
@@ -91,6 +91,10 @@ add_executable(kvmirror agent/main.c)
 target_link_libraries(kvmirror PRIVATE kv_agent kv_client)
 install(TARGETS kvmirror RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT kvmirror)
 add_subdirectory(deploy)
+
+# Formats the files that the test gates/format checks.
+add_custom_target(format WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM
+  COMMAND find agent store state conf tests -name *.[ch] -exec clang-format -i {} +)
 
 if(KVMIRROR_TESTS)
   # Where tests stop, end or fail the program: store/base/point.h.
