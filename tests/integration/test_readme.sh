@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
-# test_readme.sh: what the manual shows is what happens: its walk-throughs are typed
-# in, command by command, on real servers (see typed.bash), and print what stands
-# there; its YAML is accepted.
+# test_readme.sh: types README's first screen and the manual's walk-throughs, command
+# by command, on real servers (see typed.bash). Each command must print what the page
+# shows, and `check` must accept the YAML examples.
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/typed.bash"
 need_etcd
@@ -15,6 +15,13 @@ MIGRATE=deploy/docs/migrate-zookeeper.md
 
 block "$FIRST" "As a service" 1 yaml >"$T/one.yaml"
 check "the file of $FIRST" "$KVMIRROR" check -c "$T/one.yaml"
+block README.md "With real stores" 1 yaml >"$T/readme.yaml"
+check "the file of README.md" "$KVMIRROR" check -c "$T/readme.yaml"
+block deploy/docs/install.md systemd 1 yaml >"$T/unit.yaml"
+check "the file of install.md" "$KVMIRROR" check -c "$T/unit.yaml"
+
+note "README's first screen"
+TMPDIR=$T play README.md "Try it" 1 console
 
 # ---- walk-throughs -----------------------------------------------------------
 

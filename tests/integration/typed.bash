@@ -161,7 +161,7 @@ try_says() {
 		TOLD=$(screen <"$T/follower.log" | wc -l) || :
 }
 
-# play PAGE SECTION N: all commands of a block.
+# play PAGE SECTION N [KIND]: all commands of a block.
 play() {
 	local line command='' expected=''
 
@@ -180,7 +180,7 @@ play() {
 		command=${command//:22379/:${THERE:-}}
 		command=${command//:2181/:${ZK_PORT[z]:-}}
 		expected=
-	done 3< <(block "$1" "$2" "$3")
+	done 3< <(block "$@")
 	type_in "$command" "${expected%$'\n'}"
 }
 
