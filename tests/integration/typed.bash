@@ -176,7 +176,7 @@ play() {
 		fi
 		[ -z "$command" ] || type_in "$command" "${expected%$'\n'}"
 		command=${line#'$ '}
-		command=${command//:2379/:$HERE}
+		command=${command//:2379/:${HERE:-}}
 		command=${command//:22379/:${THERE:-}}
 		command=${command//:2181/:${ZK_PORT[z]:-}}
 		expected=
