@@ -35,11 +35,11 @@ static bool wants_in_pass(const char *msg)
 {
 	static const char prefix_value[] =
 	    "the value of the prefix itself is left out; "
-	    "prefix_value: copy carries it";
+	    "set prefix_value: copy to copy it";
 	static const char *const said[] = {
 	    "conflict",	  "quarantined",
 	    "trouble",	  "held",
-	    "left out",	  "leased keys are made lasting",
+	    "left out",	  "leased keys are copied as persistent keys",
 	    prefix_value, "attributes are dropped"};
 
 	return !is_one_of(msg, said, KV_COUNT(said));
@@ -60,8 +60,8 @@ static bool wants_in_run(const char *msg)
 	    "reconcile",
 	    "reconciled",
 	    "resume",
-	    "waits until other routes are reconciled",
-	    "waits for the other direction of the pair",
+	    "waiting until other routes are reconciled",
+	    "waiting for the other direction of the pair",
 	    "stopping",
 	    "stopped"};
 

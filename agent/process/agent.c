@@ -129,7 +129,7 @@ static void state_changed_cb(struct state_watch *w, const struct kv_err *err)
 	if (w->is_lost) {
 		LOG_ERROR("state file lost", LOG_S("reason", err->text));
 	} else {
-		LOG_INFO("state file is back");
+		LOG_INFO("state file is available again");
 	}
 	while ((r = agent_next(a, r)) != NULL) {
 		if (r->route != NULL && r->started) {

@@ -66,13 +66,13 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 
 		return cut != NULL && cut->finished_ms != 0
 			   ? kv_fail(err, KV_KEY_MODIFIED,
-				     "route %s was cut over, and never writes "
-				     "again; take it out of the configuration",
+				     "route %s was cut over and will not write "
+				     "again; remove it from the configuration",
 				     r->conf.name)
 			   : kv_fail(err, KV_KEY_MODIFIED,
-				     "route %s was cut over, and never writes "
-				     "again; kvmirror cutover %s --back leads "
-				     "back",
+				     "route %s was cut over and will not write "
+				     "again; to switch back, run kvmirror "
+				     "cutover %s --back",
 				     r->conf.name, r->conf.name);
 	}
 	c->agent = r->agent;
@@ -95,7 +95,7 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 	c->job.done = save_done;
 	if (!agent_state_job(r->agent, &c->job)) {
 		kv_free(c->name);
-		return kv_fail(err, KV_CANCELED, "the agent ends");
+		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
 	}
 	return KV_OK;
 }

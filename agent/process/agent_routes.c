@@ -332,7 +332,7 @@ static int refuse_cut(const struct agent *a, const char *name,
 	return a->p.follow
 		   ? KV_OK
 		   : kv_fail(err, KV_BAD_ARGUMENT,
-			     "route %s was cut over, and never writes again",
+			     "route %s was cut over and will not write again",
 			     name);
 }
 

@@ -137,9 +137,8 @@ static bool add_shared_line(const struct stores_of_conf *p, size_t at,
 	}
 	if (ok && n > 0 && (n_unlisted > 0 || !notes[at].listed)) {
 		longer = kv_asprintf(
-		    "%sroutes %s write to the same keys of %s: of a key that "
-		    "several of their sources have, the first route has the "
-		    "say\n",
+		    "%sroutes %s write to the same keys of %s: if several of "
+		    "their sources have a key, the first route wins\n",
 		    *text, names, store_uri(p->ends[at].target)->shown);
 		kv_free(*text);
 		*text = longer;

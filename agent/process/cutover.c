@@ -15,6 +15,7 @@
 #include "store/base/duration.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
+#include "store/base/shown.h"
 
 /* So often it is looked whether the source is silent, and the target equal. */
 #define TICK_MS 20
@@ -129,8 +130,8 @@ void cutover_end(struct cutover *c)
 static void discarded(struct cutover *c)
 {
 	if (c->err.status != KV_OK) {
-		LOG_WARN("the ledger that a cutover began stays until the next "
-			 "start",
+		LOG_WARN("the ledger of an aborted cutover is not removed "
+			 "until the next start",
 			 LOG_S("route", c->name), LOG_S("reason", c->err.text));
 	}
 	cutover_end(c);
@@ -170,7 +171,8 @@ void cutover_abort(struct cutover *c, enum cutover_end how, const char *fmt,
 	va_start(args, fmt);
 	(void)vsnprintf(c->st.reason, sizeof c->st.reason, fmt, args);
 	va_end(args);
-	LOG_WARN("cutover aborted, the route goes on", LOG_S("route", c->name),
+	LOG_WARN("cutover aborted, the route keeps running",
+		 LOG_S("route", c->name),
 		 LOG_S("step", cutover_step_name(c->st.step)),
 		 LOG_S("reason", c->st.reason));
 	c->ending = how;
@@ -314,10 +316,11 @@ static void abort_late(struct cutover *c)
 	agent_status(c->live, &st);
 	(void)duration_text(c->st.order.timeout_ms, time);
 	if (st.phase != ROUTE_FOLLOWING) {
-		cutover_abort(
-		    c, CUTOVER_ABORTED, "not within %s: route %s is %s%s%s",
-		    time, c->live->conf.name, route_phase_name(st.phase),
-		    st.error.text[0] == '\0' ? "" : ": ", st.error.text);
+		cutover_abort(c, CUTOVER_ABORTED,
+			      "timed out after %s: route %s is %s%s%s", time,
+			      c->live->conf.name, route_phase_name(st.phase),
+			      st.error.text[0] == '\0' ? "" : ": ",
+			      st.error.text);
 	} else if (c->st.staying.n > 0 && !c->heard) {
 		cutover_abort(
 		    c, CUTOVER_ABORTED,
@@ -329,15 +332,15 @@ static void abort_late(struct cutover *c)
 		    name_keys(&c->st.staying, keys, sizeof keys));
 	} else if (c->st.step == CUTOVER_FREEZE || writes) {
 		cutover_abort(c, CUTOVER_ABORTED,
-			      "the source still changes after %s: somebody "
-			      "writes %s; stop that, too, and try again",
+			      "the source is still changing after %s: a client "
+			      "writes %s; stop that client too, and try again",
 			      time,
 			      name_keys(&c->st.changing, keys, sizeof keys));
 	} else {
-		cutover_abort(c, CUTOVER_ABORTED,
-			      "after %s the target does not have all that the "
-			      "source has",
-			      time);
+		cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "after %s the target has not caught up with the source",
+		    time);
 	}
 }
 
@@ -347,12 +350,13 @@ static void step_freeze(struct cutover *c)
 
 	if (!c->st.is_frozen) {
 		if (now - c->asked_ms > GONE_MS) {
-			cutover_abort(
-			    c, CUTOVER_ABORTED,
-			    "whoever was to stop the writers is gone");
+			cutover_abort(c, CUTOVER_ABORTED,
+				      "the command that was to stop the "
+				      "writers has gone away");
 		}
 	} else if (POINT_FAILS("cutover.freeze")) {
-		cutover_abort(c, CUTOVER_FAILED, "the silence was broken");
+		cutover_abort(c, CUTOVER_FAILED,
+			      "the source changed during the quiet period");
 	} else if (now - c->heard_ms >= c->st.order.quiet_ms / EARLY) {
 		cutover_begin_step(c, CUTOVER_DRAIN);
 	} else if (is_late(c)) {
@@ -452,12 +456,13 @@ static void judged(struct cutover *c)
 	} else if (c->st.different.n > 0) {
 		cutover_abort(
 		    c, CUTOVER_ABORTED,
-		    "%" PRIu64 " key%s not the same at both sides, "
-		    "such as %s: find out who writes at the target, "
-		    "then `kvmirror ctl reconcile %s` puts them "
-		    "right; for what it leaves, use "
+		    "%" PRIu64
+		    " %s between source and target, such as %s: find out what "
+		    "writes to the target, then repair the keys with `kvmirror "
+		    "ctl reconcile %s`; if differences remain, use "
 		    "--accept-differences",
-		    c->st.different.n, c->st.different.n == 1 ? " is" : "s are",
+		    c->st.different.n,
+		    plural(c->st.different.n, "key differs", "keys differ"),
 		    name_keys(&c->st.different, keys, sizeof keys), c->st.from);
 	} else {
 		cutover_begin_step(c, CUTOVER_SWITCH);
@@ -479,7 +484,8 @@ static void pass_gone(void *ctx)
 	}
 	if (c->err.status != KV_OK) {
 		cutover_abort(c, CUTOVER_FAILED,
-			      "cannot compare both sides: %s", c->err.text);
+			      "cannot compare source and target: %s",
+			      c->err.text);
 		return;
 	}
 	c->st.equal = c->adopt->equal;
@@ -522,7 +528,7 @@ static void begin_pass(struct cutover *c)
 	struct kv_err err = {0};
 
 	if (POINT_FAILS("cutover.verify")) {
-		cutover_abort(c, CUTOVER_FAILED, "the comparison cannot begin");
+		cutover_abort(c, CUTOVER_FAILED, "the comparison cannot start");
 		return;
 	}
 	adopt_clear(c->adopt);
@@ -536,7 +542,7 @@ static void begin_pass(struct cutover *c)
 			return;
 		}
 	}
-	cutover_abort(c, CUTOVER_FAILED, "cannot compare both sides: %s",
+	cutover_abort(c, CUTOVER_FAILED, "cannot compare source and target: %s",
 		      err.text);
 }
 

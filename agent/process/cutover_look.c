@@ -13,6 +13,7 @@
 #include "agent/rules/filter.h"
 #include "store/base/duration.h"
 #include "store/base/point.h"
+#include "store/base/shown.h"
 #include "store/store_ops.h"
 
 /* A route that follows is not farther behind, also where the source is seldom
@@ -27,7 +28,8 @@ int cutover_next_conf(const struct cutover *c, struct conf_route *out,
 	const struct agent_route *r = agent_find(c->agent, c->name);
 
 	if (r == NULL) {
-		return kv_fail(err, KV_CANCELED, "route %s is gone", c->name);
+		return kv_fail(err, KV_CANCELED, "route %s no longer exists",
+			       c->name);
 	}
 	return c->st.order.back ? conf_route_copy(&r->conf, out, err)
 				: conf_route_reverse(&r->conf, out, err);
@@ -39,37 +41,39 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 	const struct agent_cut *cut = agent_find_cut(c->agent, c->name);
 
 	if (agent_is_way_back(c->agent, c->name)) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "route %s is the way back of another one: "
-			       "kvmirror cutover that one --back",
-			       c->name);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s is the reverse route of a cutover: run kvmirror "
+		    "cutover ROUTE --back with the name of the original route",
+		    c->name);
 	}
 	if (cut != NULL && cut->finished_ms != 0) {
-		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s was cut over, and its way back was "
-			       "given up; take it out of the configuration",
-			       c->name);
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "route %s was cut over, and the cutover is finished; "
+		    "remove the route from the configuration",
+		    c->name);
 	}
 	if (c->st.order.back && cut == NULL) {
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
-		    "route %s was not cut over: there is no way back", c->name);
+		    "route %s was not cut over, so it cannot be switched back",
+		    c->name);
 	}
 	if (!c->st.order.back && cut != NULL) {
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
-		    "route %s was cut over already, and %s runs; "
-		    "kvmirror cutover %s --back leads back, --finish "
-		    "ends it",
+		    "route %s was already cut over, and %s is running; use "
+		    "kvmirror cutover %s --back to switch back, or --finish to "
+		    "make the cutover final",
 		    c->name, cut->back, c->name);
 	}
 	if (!c->st.order.back && agent_find(c->agent, c->back) != NULL) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "the way back of route %s would be called %s, "
-		    "and the configuration has a route of that name: "
-		    "give that one another name",
-		    c->name, c->back);
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the reverse route of %s would be named %s, but "
+			       "the configuration already has a route with "
+			       "that name: rename that route",
+			       c->name, c->back);
 	}
 	return KV_OK;
 }
@@ -84,35 +88,34 @@ static int check_settings(const struct cutover *c, struct kv_err *err)
 	int status;
 
 	if (route_is_paired(r->route)) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "route %s is one of a pair, which mirrors both "
-			       "ways already: applications can move as they "
-			       "are",
-			       r->conf.name);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s is part of a pair, which already mirrors both "
+		    "ways: applications can move without a cutover",
+		    r->conf.name);
 	}
 	if (env->n_others > 0) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "route %s shares its target with other routes: "
-			       "whose changes would have to go back to which "
-			       "source is not known; give each route a prefix "
-			       "of its own first",
-			       r->conf.name);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s shares its target with other routes, so kvmirror "
+		    "cannot tell which source a change should be copied back "
+		    "to; give each route its own prefix first",
+		    r->conf.name);
 	}
 	if (store_capabilities(r->source)->read_only) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "source %s can only be read: there would be no "
-			       "way back",
+			       "source %s is read-only, so changes could not "
+			       "be copied back to it",
 			       agent_uri(r, AGENT_SOURCE));
 	}
 	while ((o = agent_next(c->agent, o)) != NULL) {
 		if (o != r && o->route != NULL &&
 		    route_leads_to(&o->conf, o->target, &r->conf, r->source)) {
-			return kv_fail(
-			    err, KV_BAD_ARGUMENT,
-			    "route %s writes to the source of route "
-			    "%s, and would win over what comes home: "
-			    "end it first",
-			    o->conf.name, r->conf.name);
+			return kv_fail(err, KV_BAD_ARGUMENT,
+				       "route %s writes to the source of route "
+				       "%s, and would overwrite the changes "
+				       "that are copied back: remove it first",
+				       o->conf.name, r->conf.name);
 		}
 	}
 	status = cutover_next_conf(c, &next, err);
@@ -124,9 +127,9 @@ static int check_settings(const struct cutover *c, struct kv_err *err)
 		status = leases_check(c->agent->p.registry, &next, err);
 	}
 	conf_route_clear(&next);
-	return status == KV_OK ? KV_OK
-			       : kv_wrap(err, "route %s cannot be turned round",
-					 r->conf.name);
+	return status == KV_OK
+		   ? KV_OK
+		   : kv_wrap(err, "route %s cannot be reversed", r->conf.name);
 }
 
 /* Is the route in order, so that its target can take over? */
@@ -147,7 +150,8 @@ static int check_now(const struct cutover *c, struct kv_err *err)
 				       name, name);
 		}
 		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s has to follow first, and is %s%s%s",
+			       "route %s must follow first (phase FOLLOWING), "
+			       "but is %s%s%s",
 			       name, route_phase_name(st.phase),
 			       why[0] == '\0' ? "" : ": ", why);
 	}
@@ -158,9 +162,9 @@ static int check_now(const struct cutover *c, struct kv_err *err)
 	}
 	if (!c->st.order.accept && st.quarantine + st.conflicts_open > 0) {
 		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s does not carry all keys: %" PRIu64
+			       "route %s does not mirror all keys: %" PRIu64
 			       " in quarantine, %" PRIu64
-			       " left as the target has them: see kvmirror "
+			       " with the target's version kept: see kvmirror "
 			       "status --list quarantine and --list conflicts; "
 			       "--accept-differences leaves them as they are",
 			       name, st.quarantine, st.conflicts_open);
@@ -176,10 +180,10 @@ static int refuse_sync(const struct cutover *c, struct kv_err *err)
 
 	return kv_fail(
 	    err, KV_BAD_ARGUMENT,
-	    "`kvmirror sync` cannot run the way back, too. End it, and write a "
-	    "file with `state: %s` and a route `name: %s` that has the same "
-	    "source, target and settings: `kvmirror run -c FILE` goes on where "
-	    "sync was, and can be cut over",
+	    "`kvmirror sync` cannot run the reverse route. Stop it, and write "
+	    "a configuration file with `state: %s` and a route `name: %s` that "
+	    "has the same source, target and settings. `kvmirror run -c FILE` "
+	    "then continues where sync stopped, and supports a cutover",
 	    realpath(state, whole) == NULL ? state : whole, c->name);
 }
 
@@ -194,7 +198,7 @@ int cutover_check(struct cutover *c, struct kv_err *err)
 		return refuse_sync(c, err);
 	}
 	if (c->live == NULL) {
-		return kv_fail(err, KV_KEY_MODIFIED, "route %s does not run",
+		return kv_fail(err, KV_KEY_MODIFIED, "route %s is not running",
 			       c->st.from);
 	}
 	if (c->live->route != NULL) {
@@ -268,13 +272,13 @@ static void note_denied(struct cutover *c, const struct kv_err *err)
 	c->st.rights = CUTOVER_DENIED;
 	(void)snprintf(
 	    c->st.rights_reason, sizeof c->st.rights_reason,
-	    "route %s, which runs afterwards, may not write at "
-	    "%s%s: let it create, change and delete keys there (%.150s)",
+	    "route %s, which runs afterwards, may not write to %s%s: let it "
+	    "create, change and delete keys there (%.150s)",
 	    c->st.to, agent_uri(c->live, AGENT_SOURCE),
 	    login_of(c->source, login, sizeof login), err->text);
 	if (!c->st.order.accept) {
 		cutover_abort(c, CUTOVER_ABORTED,
-			      "%s; --accept-differences goes on all the same",
+			      "%s; use --accept-differences to continue anyway",
 			      c->st.rights_reason);
 	}
 }
@@ -296,11 +300,13 @@ static void tried_cb(struct store_write *w)
 	if (w->err.status == KV_DENIED) {
 		note_denied(c, &w->err);
 	} else if (w->err.status == KV_OK) {
-		cutover_abort(c, CUTOVER_ABORTED,
-			      "somebody deleted %zu keys of the source while "
-			      "the right to write there was tested, and they "
-			      "are back, such as %s: delete them again",
-			      w->n_ops - 1, name);
+		cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "another client deleted %zu %s at the source while write "
+		    "permission was being tested, and the test wrote %s back, "
+		    "such as %s: repeat the delete",
+		    w->n_ops - 1, plural(w->n_ops - 1, "key", "keys"),
+		    plural(w->n_ops - 1, "it", "them"), name);
 	} else if (w->err.status == KV_KEY_EXISTS && !changed) {
 		c->st.rights = CUTOVER_MAY_WRITE;
 		c->st.rights_reason[0] = '\0';
@@ -448,6 +454,6 @@ void cutover_look(struct cutover *c)
 		return;
 	}
 	(void)snprintf(c->st.rights_reason, sizeof c->st.rights_reason,
-		       "that takes three keys without a lease");
+		       "the test needs three keys without a lease");
 	read_page(c);
 }

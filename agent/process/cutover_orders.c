@@ -99,10 +99,11 @@ int agent_cutover(struct agent_route *r, const struct cutover_order *given,
 		if (is_same_order(&old->st.order, o)) {
 			return KV_OK;
 		}
-		return kv_fail(err, KV_KEY_MODIFIED,
-			       "another cutover of route %s, or a look at it, "
-			       "is under way; wait, or: kvmirror ctl cancel %s",
-			       r->conf.name, r->conf.name);
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "another cutover of route %s, or a dry run of one, is in "
+		    "progress; wait for it, or run kvmirror ctl cancel %s",
+		    r->conf.name, r->conf.name);
 	}
 	c = new_cutover(r, o);
 	if (c == NULL) {
@@ -193,7 +194,7 @@ void cutover_stop_all(struct agent *a)
 		c->live = NULL;
 		if (c->cancel != NULL) {
 			(void)kv_fail(&c->cancel->err, KV_CANCELED,
-				      "the agent ends");
+				      "the agent is shutting down");
 			cutover_answer_cancel(c);
 		}
 		sched_timer_stop(&c->timer);

@@ -306,7 +306,7 @@ static void drop_work(struct agent_job *job, struct state *st)
 
 	if (state_cut_save(st, &x->row, x->ledger, &x->err) != KV_OK ||
 	    state_cut_sweep(st, &x->err) != KV_OK) {
-		LOG_DEBUG("a ledger is dropped at the next start",
+		LOG_DEBUG("a ledger will be removed at the next start",
 			  LOG_S("route", x->ledger),
 			  LOG_S("reason", x->err.text));
 	}
@@ -396,7 +396,8 @@ static int make_plan(struct cutover *c, struct kv_err *err)
 
 	*p = (struct cutover_plan){0};
 	if (r == NULL) {
-		return kv_fail(err, KV_CANCELED, "route %s is gone", c->name);
+		return kv_fail(err, KV_CANCELED, "route %s no longer exists",
+			       c->name);
 	}
 	p->rank = r->rank;
 	p->change =
@@ -429,7 +430,7 @@ static void add_route(struct cutover *c, struct conf_route *conf, bool start)
 	struct kv_err err = {0};
 
 	if (agent_add(c->agent, conf, &r, &err) != KV_OK) {
-		LOG_ERROR("route cannot be opened; start the agent again",
+		LOG_ERROR("route cannot be opened; restart the agent",
 			  LOG_S("route", start ? c->name : c->st.to),
 			  LOG_S("reason", err.text));
 	} else if (start) {
@@ -519,8 +520,8 @@ void cutover_switch(struct cutover *c)
 		c->row.cut_ms = 0;
 		c->row.discard = c->back;
 		if (c->adopt->later > 0) {
-			LOG_INFO("the source has changes that were made there "
-				 "after the cutover; the route copies them",
+			LOG_INFO("the source was changed after the cutover; "
+				 "the route will copy these changes",
 				 LOG_S("route", c->name),
 				 LOG_U("keys", c->adopt->later));
 			c->orders.reconcile_ms =
@@ -566,7 +567,8 @@ static void finish_done(struct agent_job *job)
 		} else if (x != NULL) {
 			closed_cb(x);
 		}
-		LOG_INFO("the way back is given up", LOG_S("route", f->name));
+		LOG_INFO("cutover finished, the reverse route is removed",
+			 LOG_S("route", f->name));
 	}
 	kv_free(f->name);
 	kv_free(f->back);
@@ -588,7 +590,7 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	}
 	if (st != NULL && st->end == CUTOVER_RUNS) {
 		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s is on its way back; cancel that "
+			       "route %s is being switched back; cancel that "
 			       "first: kvmirror ctl cancel %s",
 			       r->conf.name, cut->back);
 	}
@@ -609,7 +611,7 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 		kv_free(f->name);
 		kv_free(f->back);
 		return kv_fail(err, KV_NO_MEMORY,
-			       "no memory, or the agent ends");
+			       "out of memory, or the agent is shutting down");
 	}
 	return KV_OK;
 }

@@ -50,13 +50,12 @@ int agent_check_cut(struct agent *a, const struct conf_route *conf,
 	if (conf->cut == CONF_CUT_NO || agent_find_cut(a, conf->name) != NULL) {
 		return KV_OK;
 	}
-	return kv_fail(
-	    err, KV_DENIED,
-	    "nothing is written: the configuration says 'cut: yes', "
-	    "and the state file knows of no cutover. After a --back, take "
-	    "that line out. If the state file was lost, stop kvmirror and "
-	    "put the file back, or take the line out and exchange source "
-	    "and target");
+	return kv_fail(err, KV_DENIED,
+		       "nothing is written: the configuration says 'cut: yes', "
+		       "but the state file has no record of a cutover. If you "
+		       "switched back with --back, remove that line. If the "
+		       "state file was lost, stop kvmirror and restore the "
+		       "file, or remove the line and swap source and target");
 }
 
 int agent_note_stores(struct agent_cut *cut, const struct agent_route *r,
@@ -120,8 +119,8 @@ int agent_check_renamed(const struct agent_route *r, struct kv_err *err)
 			    err, KV_DENIED,
 			    "nothing is written: route %s was cut over between "
 			    "these stores, and applications write to the "
-			    "target; give %s its old name, source and target "
-			    "again. Another route needs a prefix of its own",
+			    "target; restore the old name, source and target "
+			    "of %s. Any other route needs its own prefix",
 			    cut->name, cut->name);
 		}
 	}
@@ -212,9 +211,9 @@ int agent_load_cuts(struct agent *a, struct kv_err *err)
 static void warn_finished(const struct conf_route *r)
 {
 	if (r != NULL && r->cut == CONF_CUT_NO) {
-		LOG_WARN("the cutover of this route is finished: take it out "
-			 "of the configuration. With another state file it "
-			 "would write again",
+		LOG_WARN("the cutover of this route is finished: remove the "
+			 "route from the configuration. With a different state "
+			 "file it would write again",
 			 LOG_S("route", r->name));
 	}
 }
@@ -230,9 +229,10 @@ int agent_add_ways_back(struct agent *a, struct conf *conf, struct kv_err *err)
 
 		if (cut->finished_ms == 0 &&
 		    conf_find_route(conf, cut->name) == NULL) {
-			LOG_WARN("the way back stands still: the configuration "
-				 "does not have its route any more",
-				 LOG_S("route", cut->name));
+			LOG_WARN(
+			    "the reverse route is not running: its original "
+			    "route is no longer in the configuration",
+			    LOG_S("route", cut->name));
 		} else if (cut->finished_ms == 0) {
 			status = conf_add_way_back(conf, cut->name, err);
 		} else {

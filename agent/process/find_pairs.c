@@ -59,11 +59,12 @@ static int fail_ring(const struct search *s, size_t last, struct kv_err *err)
 		used += (size_t)snprintf(names + used, sizeof names - used,
 					 ", %s", s->ends[i].name);
 	}
-	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "routes %s%s form a ring: changes would go round; only "
-		       "two routes in opposite directions over the same two "
-		       "prefixes are mirrored both ways",
-		       s->ends[s->at].name, names);
+	return kv_fail(
+	    err, KV_BAD_ARGUMENT,
+	    "routes %s%s form a cycle, in which changes would circulate "
+	    "forever; two-way mirroring needs exactly two routes in opposite "
+	    "directions between the same two prefixes",
+	    s->ends[s->at].name, names);
 }
 
 static int search(struct search *s, size_t *partner, struct kv_err *err)
@@ -98,7 +99,8 @@ int pair_find(const struct pair_end *ends, size_t n, size_t at, size_t *partner,
 	s.from = kv_calloc(n, sizeof *s.from);
 	s.queue = kv_calloc(n, sizeof *s.queue);
 	if (s.from == NULL || s.queue == NULL) {
-		rv = kv_fail(err, KV_NO_MEMORY, "no memory to look for rings");
+		rv =
+		    kv_fail(err, KV_NO_MEMORY, "no memory to check for cycles");
 	} else {
 		for (size_t i = 0; i < n; i++) {
 			s.from[i] = n;
@@ -115,21 +117,21 @@ int pair_check(const struct conf_route *a, const struct conf_route *b,
 {
 	if (a->prefer != CONF_PREFER_FIRST && a->prefer == b->prefer) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "routes %s and %s are a pair, and each says "
-			       "prefer: %s, which names two sides",
+			       "routes %s and %s are a pair, and both say "
+			       "prefer: %s, so they prefer different stores",
 			       a->name, b->name, conf_prefer_name(a->prefer));
 	}
 	/* Else one key would have two names at one of the stores. */
 	if (a->escape != b->escape) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "routes %s and %s are a pair, and need the same "
-			       "escape",
+			       "escape setting",
 			       a->name, b->name);
 	}
 	if (a->prefix_value != b->prefix_value) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "routes %s and %s are a pair, and need the same "
-			       "prefix_value",
+			       "prefix_value setting",
 			       a->name, b->name);
 	}
 	return leases_check_pair(a, b, err);

@@ -9,7 +9,7 @@ int loop_open(struct loop *l, struct kv_err *err)
 	rv = uv_loop_init(&l->uv);
 	if (rv != 0) {
 		return kv_fail(err, KV_NO_MEMORY,
-			       "cannot make an event loop: %s%s",
+			       "cannot create an event loop: %s%s",
 			       uv_strerror(rv), kv_files_advice(-rv));
 	}
 	(void)uv_loop_configure(&l->uv, UV_METRICS_IDLE_TIME);
@@ -17,7 +17,7 @@ int loop_open(struct loop *l, struct kv_err *err)
 	l->sched = sched_uv_open(&l->uv);
 	if (l->sched == NULL) {
 		(void)uv_loop_close(&l->uv);
-		return kv_fail(err, KV_NO_MEMORY, "cannot make a scheduler");
+		return kv_fail(err, KV_NO_MEMORY, "cannot create a scheduler");
 	}
 	return KV_OK;
 }
@@ -42,15 +42,14 @@ int loop_signals(struct loop *l, const int *signums, size_t n,
 
 		if (uv_signal_init(&l->uv, s) != 0) {
 			return kv_fail(err, KV_NO_MEMORY,
-				       "cannot listen to signals");
+				       "cannot handle signals");
 		}
 		l->n_signals++;
 		s->data = l;
 		uv_unref((uv_handle_t *)s);
 		if (uv_signal_start(s, signal_cb, signums[i]) != 0) {
 			return kv_fail(err, KV_NO_MEMORY,
-				       "cannot listen to signal %d",
-				       signums[i]);
+				       "cannot handle signal %d", signums[i]);
 		}
 	}
 	return KV_OK;

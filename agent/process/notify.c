@@ -60,7 +60,7 @@ void notify_send(const char *fmt, ...)
 	if (sendto(fd, text, KV_MIN((size_t)n, sizeof text - 1),
 		   MSG_NOSIGNAL | MSG_DONTWAIT, (struct sockaddr *)&to,
 		   to_n) < 0) {
-		LOG_DEBUG("systemd was not told", LOG_S("message", text));
+		LOG_DEBUG("cannot notify systemd", LOG_S("message", text));
 	}
 	(void)close(fd);
 }

@@ -34,31 +34,32 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 
 	if (st->end == CUTOVER_LOOKED) {
 		(void)snprintf(text, cap,
-			       "nothing%s%s speaks against it: kvmirror "
-			       "cutover %s%s",
-			       st->rights == CUTOVER_DENIED ? " else" : "",
-			       must_end ? " but these clients, which have to "
-					  "end with the writers,"
+			       "no%s problems found%s: kvmirror cutover %s%s",
+			       st->rights == CUTOVER_DENIED ? " other" : "",
+			       must_end ? ", but these clients must be stopped "
+					  "along with the writers"
 					: "",
 			       st->name, st->order.back ? " --back" : "");
 	} else if (st->end != CUTOVER_DONE) {
 		return NULL;
 	} else if (st->order.back) {
-		(void)snprintf(text, cap,
-			       "start the applications at %s; route %s follows "
-			       "them as before%s",
-			       target, st->name,
-			       st->still_cut
-				   ? ". Take `cut: yes` out of its "
-				     "configuration: with it, the route would "
-				     "not start again"
-				   : "");
+		(void)snprintf(
+		    text, cap,
+		    "point the applications at %s and start them; route %s "
+		    "mirrors their changes as before%s",
+		    target, st->name,
+		    st->still_cut
+			? ". Remove `cut: yes` from its configuration, or the "
+			  "route will not start the next time"
+			: "");
 	} else {
-		(void)snprintf(text, cap,
-			       "start the applications at %s; route %s carries "
-			       "their changes home. Then `kvmirror cutover %s "
-			       "--back` leads back, or `--finish` ends it",
-			       target, st->to, st->name);
+		(void)snprintf(
+		    text, cap,
+		    "point the applications at %s and start them; route %s "
+		    "copies their changes back to the old store. Later, run "
+		    "`kvmirror cutover %s --back` to switch back, or "
+		    "`--finish` to make the cutover final",
+		    target, st->to, st->name);
 	}
 	return text;
 }

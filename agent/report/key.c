@@ -77,15 +77,15 @@ static const char *explain_yielded(const struct known *k)
 	static const struct kv_hash none;
 
 	if (k->foreign) {
-		return "at the target it belongs to a lease or session of "
-		       "somebody else; left alone";
+		return "attached to another client's lease or session at the "
+		       "target; left alone";
 	}
 	/* The row of a key that was left to another route has no hash. */
 	return kv_hash_eq(&k->row.hash, &none)
-		   ? "left to another route that writes it, or to who deleted "
-		     "it at the target"
-		   : "the target differs and is left as it is, by conflict: "
-		     "target-wins or drift: keep";
+		   ? "not mirrored: another route writes it, or another client "
+		     "deleted it at the target"
+		   : "the target differs and is left as it is, because of "
+		     "conflict: target-wins or drift: keep";
 }
 
 /* A key that should be the same at both sides. */
@@ -115,14 +115,14 @@ static const char *explain(const struct known *k)
 		return "deleted at the target";
 	}
 	if (k->held) {
-		return "the source lacks it, and too many others: its delete "
-		       "waits for a person";
+		return "missing at the source, along with too many other keys: "
+		       "its delete is held until you release it";
 	}
 	if (k->quarantined != NULL) {
-		return "cannot be carried, tried again at each change of it";
+		return "cannot be copied; tried again whenever it changes";
 	}
 	if (k->asked->filter == REPORT_EXCLUDED) {
-		return "include and exclude leave it out";
+		return "filtered out by include or exclude";
 	}
 	switch (k->row.kind) {
 	case STATE_ROW_OWNED:
@@ -133,10 +133,10 @@ static const char *explain(const struct known *k)
 		return "deleted at the source, and at the target";
 	case STATE_ROW_STALE:
 		return "mirrored, but the source's newer value cannot be "
-		       "carried";
+		       "copied";
 	case STATE_ROW_LEFT:
-		return "both sides differed when the route took over at a "
-		       "cutover; left alone until the source changes it";
+		return "source and target differed when the route took over at "
+		       "a cutover; left alone until it changes at the source";
 	default:
 		break;
 	}

@@ -182,9 +182,10 @@ static int read_cursor(struct page *g, bool by_seq, struct kv_err *err)
 		ok = json_decode_base64(slice_str(after), &g->arena, &g->after);
 	}
 	return ok ? KV_OK
-		  : kv_fail(err, KV_BAD_ARGUMENT,
-			    "after: this is not the `next` of a page of %s",
-			    g->p->list);
+		  : kv_fail(
+			err, KV_BAD_ARGUMENT,
+			"after: expected the `next` value from a page of %s",
+			g->p->list);
 }
 
 static void add_next(struct page *g, json_t *object, bool by_seq)

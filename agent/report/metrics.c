@@ -101,7 +101,7 @@ struct row {
 static const struct row rows[] = {
 	SECONDS("lag_seconds", "How far the target is behind the source.",
 		lag_ms),
-	FIRST("phase", GAUGE, "1 for what the route does now, else 0.",
+	FIRST("phase", GAUGE, "1 for the route's current phase, otherwise 0.",
 	      "phase=\"starting\"", phase[SHOWN_STARTING]),
 	NEXT("phase=\"reconciling\"", phase[SHOWN_RECONCILING]),
 	NEXT("phase=\"following\"", phase[SHOWN_FOLLOWING]),
@@ -110,23 +110,18 @@ static const struct row rows[] = {
 	NEXT("phase=\"failed\"", phase[SHOWN_FAILED]),
 	NEXT("phase=\"paused\"", phase[SHOWN_PAUSED]),
 	NEXT("phase=\"cut\"", phase[SHOWN_CUT]),
-	GAUGE("seeded", "1 if the first copy has finished, else 0.",
+	GAUGE("seeded", "1 if the first copy has finished, otherwise 0.",
 	      seeded),
-	GAUGE("source_index", "The source's latest index, as far as it is "
-	      "known.", source_index),
-	GAUGE("seen_index", "Index of the source up to which changes were "
-	      "read.", seen),
-	GAUGE("applied_index", "Index of the source up to which changes are "
-	      "at the target.", applied),
-	GAUGE("saved_index", "Index of the source from which a restart goes "
-	      "on.", saved),
-	GAUGE("keys", "Keys that the route keeps equal.", keys),
-	GAUGE("foreign_keys", "Keys that only the target has, and that are "
-	      "not the route's.", foreign),
-	GAUGE("yielded_keys", "Keys that were left as the target has them.",
+	GAUGE("source_index", "Latest known index of the source.", source_index),
+	GAUGE("seen_index", "Source index up to which changes have been read.", seen),
+	GAUGE("applied_index", "Source index up to which changes have been written to the target.", applied),
+	GAUGE("saved_index", "Source index from which the route resumes after a restart.", saved),
+	GAUGE("keys", "Keys that the route mirrors.", keys),
+	GAUGE("foreign_keys", "Keys that exist only at the target and that the route did not write.", foreign),
+	GAUGE("yielded_keys", "Keys for which the target's version was kept.",
 	      yielded),
-	GAUGE("held_keys", "Keys whose deletes wait for a person.", held),
-	FIRST("quarantined_keys", GAUGE, "Keys that cannot be carried now.",
+	GAUGE("held_keys", "Keys whose deletes are held until an operator releases them.", held),
+	FIRST("quarantined_keys", GAUGE, "Keys that currently cannot be copied.",
 	      "reason=\"size\"", quarantine[SHOWN_SIZE]),
 	NEXT("reason=\"name\"", quarantine[SHOWN_NAME]),
 	NEXT("reason=\"unreadable\"", quarantine[SHOWN_UNREADABLE]),
@@ -141,13 +136,11 @@ static const struct row rows[] = {
 		"written to the target.", written_bytes),
 	COUNTER("scanned_keys_total", "Keys that first copies and reconciles "
 		"have compared.", counts.scanned),
-	GAUGE("copy_keys", "Keys of the source that the running first copy or "
-	      "reconcile has compared; 0: none runs.", copy_keys),
-	GAUGE("copy_expected_keys", "Keys of the source that it will compare "
-	      "in all, about; 0: not known.", copy_total),
+	GAUGE("copy_keys", "Source keys that the running first copy or reconcile has compared; 0 if none is running.", copy_keys),
+	GAUGE("copy_expected_keys", "Estimated total of source keys that the running first copy or reconcile will compare; 0 if unknown.", copy_total),
 	COUNTER("batches_total", "Writes that the target has answered.",
 		counts.batches),
-	FIRST("conflicts_total", COUNTER, "Keys that both sides had changed.",
+	FIRST("conflicts_total", COUNTER, "Keys that were changed on both sides.",
 	      "decision=\"source_wins\"",
 	      counts.conflicts[COUNT_DECISION_SOURCE_WINS]),
 	NEXT("decision=\"target_wins\"",
@@ -155,40 +148,33 @@ static const struct row rows[] = {
 	NEXT("decision=\"stopped\"", counts.conflicts[COUNT_DECISION_STOPPED]),
 	COUNTER("torn_total", "Transactions of the source that did not fit "
 		"into one write.", counts.done.torn),
-	COUNTER("repaired_total", "Keys of the route that somebody had "
-		"changed at the target, and that were put back.",
+	COUNTER("repaired_total", "Mirrored keys that another client changed at the target and that were restored.",
 		counts.done.repaired),
-	COUNTER("unknown_outcomes_total", "Writes whose answer was lost.",
+	COUNTER("unknown_outcomes_total", "Writes whose response was lost.",
 		counts.done.unknown),
-	COUNTER("watch_resets_total", "Watches that were opened anew because "
-		"they had fallen silent.", counts.watch_resets),
-	FIRST("reconciles_total", COUNTER, "Comparisons of both stores that "
-	      "have finished, by their cause.",
+	COUNTER("watch_resets_total", "Watches that were reopened because they had stopped reporting changes.", counts.watch_resets),
+	FIRST("reconciles_total", COUNTER, "Completed comparisons of both stores, by cause.",
 	      "why=\"first_copy\"", counts.reconciles[COUNT_WHY_FIRST_COPY]),
 	NEXT("why=\"history_lost\"", counts.reconciles[COUNT_WHY_HISTORY_LOST]),
 	NEXT("why=\"config\"", counts.reconciles[COUNT_WHY_CONFIG]),
 	NEXT("why=\"asked\"", counts.reconciles[COUNT_WHY_ASKED]),
 	NEXT("why=\"other\"", counts.reconciles[COUNT_WHY_OTHER]),
-	FIRST("errors_total", COUNTER, "Errors that the route has met.",
+	FIRST("errors_total", COUNTER, "Errors that the route has encountered.",
 	      "class=\"unreachable\"", counts.errors[COUNT_ERROR_UNREACHABLE]),
 	NEXT("class=\"timed_out\"", counts.errors[COUNT_ERROR_TIMED_OUT]),
 	NEXT("class=\"denied\"", counts.errors[COUNT_ERROR_DENIED]),
 	NEXT("class=\"no_space\"", counts.errors[COUNT_ERROR_NO_SPACE]),
 	NEXT("class=\"history_lost\"", counts.errors[COUNT_ERROR_HISTORY_LOST]),
 	NEXT("class=\"other\"", counts.errors[COUNT_ERROR_OTHER]),
-	FIRST("verify_differences", GAUGE, "Keys that differ, as verify has "
-	      "found.", "kind=\"missing\"", verify.n[STATE_MISSING]),
+	FIRST("verify_differences", GAUGE, "Keys that verify found to differ.", "kind=\"missing\"", verify.n[STATE_MISSING]),
 	NEXT("kind=\"extra\"", verify.n[STATE_EXTRA]),
 	NEXT("kind=\"changed\"", verify.n[STATE_CHANGED]),
-	SECONDS("verify_last_success_timestamp_seconds", "When verify last "
-		"compared all keys; 0: never.", verify.ended_ms),
-	SECONDS("verify_interval_seconds", "How often verify should do so; 0: "
-		"only when a person asks.", verify_every_ms),
+	SECONDS("verify_last_success_timestamp_seconds", "When verify last compared all keys; 0 if it never has.", verify.ended_ms),
+	SECONDS("verify_interval_seconds", "Configured interval between verify runs; 0 if verify runs only on request.", verify_every_ms),
 	{"kvmirror_route_throttled_seconds_total", METRICS_COUNTER, METRICS_MS,
 	 "How long writes or reads have waited for max_writes or max_bytes.",
 	 "", AT(counts.throttled_ms)},
-	SECONDS("last_error_timestamp_seconds", "When the last error came; 0: "
-		"there was none.", counts.error_ms),
+	SECONDS("last_error_timestamp_seconds", "When the last error occurred; 0 if there was none.", counts.error_ms),
 };
 /* clang-format on */
 
@@ -332,8 +318,8 @@ static void print_ages(struct metrics_out *o, const struct figures *all,
 static void print_config(struct metrics_out *o, const struct metrics_extra *x)
 {
 	metrics_one(o, "kvmirror_config_last_reload_successful", METRICS_GAUGE,
-		    "1 if the configuration file was accepted when it was "
-		    "read last, else 0.",
+		    "1 if the configuration file was accepted when it was last "
+		    "read, otherwise 0.",
 		    x->config_ok, METRICS_PLAIN);
 	metrics_one(o, "kvmirror_config_last_reload_success_timestamp_seconds",
 		    METRICS_GAUGE,

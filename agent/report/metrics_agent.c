@@ -8,8 +8,8 @@ static void print_build(struct metrics_out *o)
 	static const char name[] = "kvmirror_build_info";
 
 	metrics_head(o, name, METRICS_GAUGE,
-		     "1, with the program's version and the revision of its "
-		     "source.");
+		     "Always 1; the labels give the program's version and "
+		     "source revision.");
 	metrics_sample(o, name, "", "version=\"" KVMIRROR_VERSION "\"",
 		       "revision=\"" KVMIRROR_REVISION "\"", 1, METRICS_PLAIN);
 }
@@ -20,11 +20,11 @@ static void print_disk(struct metrics_out *o, const struct usage_disk *disk)
 		return; /* 0 bytes free would ring an alarm */
 	}
 	metrics_one(o, "kvmirror_state_size_bytes", METRICS_GAUGE,
-		    "Size of the state file with its log.", disk->state_bytes,
-		    METRICS_PLAIN);
+		    "Size of the state file, including its write-ahead log.",
+		    disk->state_bytes, METRICS_PLAIN);
 	metrics_one(o, "kvmirror_state_disk_free_bytes", METRICS_GAUGE,
-		    "Free space where the state file is.", disk->free_bytes,
-		    METRICS_PLAIN);
+		    "Free space on the file system of the state file.",
+		    disk->free_bytes, METRICS_PLAIN);
 }
 
 /* ---- requests to stores ---- */
@@ -63,13 +63,13 @@ static void print_stores(struct metrics_out *o, const struct usage *u)
 
 	metrics_head(o, "kvmirror_store_request_duration_seconds",
 		     METRICS_HISTOGRAM,
-		     "Time that stores took to answer. For a watch: until it "
-		     "was established.");
+		     "Time that stores took to respond. For a watch, the time "
+		     "until it was established.");
 	for (size_t i = 0; i < u->n_stores; i++) {
 		print_times(o, &u->stores[i]);
 	}
 	metrics_head(o, "kvmirror_store_reconnects_total", METRICS_COUNTER,
-		     "Connections to stores that were made again.");
+		     "Reconnections to stores.");
 	for (size_t i = 0; i < u->n_stores; i++) {
 		(void)snprintf(labels, sizeof labels,
 			       "backend=\"%s\",side=\"%s\"",
@@ -87,8 +87,8 @@ void metrics_agent(struct metrics_out *o, struct agent *a)
 	print_build(o);
 	print_disk(o, &u->disk);
 	metrics_one(o, "kvmirror_loop_busy_seconds_total", METRICS_COUNTER,
-		    "Time in which the event loop was at work. All routes "
-		    "share it, and one core is its limit.",
+		    "Time that the event loop was busy. All routes share the "
+		    "loop, which can use at most one core.",
 		    agent_busy_us(a), METRICS_US);
 	print_stores(o, u);
 	metrics_process(o, u->started_ms);

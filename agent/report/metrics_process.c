@@ -64,13 +64,14 @@ void metrics_process(struct metrics_out *o, uint64_t started_ms)
 		    "CPU time that the process has used.", cpu_us(),
 		    METRICS_US);
 	metrics_one(o, "process_resident_memory_bytes", METRICS_GAUGE,
-		    "Memory that the process has.", resident_bytes(),
+		    "Memory that the process uses.", resident_bytes(),
 		    METRICS_PLAIN);
 	metrics_one(o, "process_open_fds", METRICS_GAUGE,
 		    "Open file descriptors.", open_fds(), METRICS_PLAIN);
-	metrics_one(o, "process_max_fds", METRICS_GAUGE,
-		    "The most file descriptors that the process may open.",
-		    max_fds(), METRICS_PLAIN);
+	metrics_one(
+	    o, "process_max_fds", METRICS_GAUGE,
+	    "Maximum number of file descriptors that the process may open.",
+	    max_fds(), METRICS_PLAIN);
 	metrics_one(o, "process_start_time_seconds", METRICS_GAUGE,
 		    "When the process started, in seconds since 1970.",
 		    started_ms, METRICS_MS);

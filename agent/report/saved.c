@@ -53,16 +53,16 @@ static const char *error_of(const struct report_file *f,
 	case KV_OK:
 		return text_or_null(r->live.error);
 	case KV_BROKEN:
-		return "the agent has lost this file: it, or what is beside "
-		       "it, was removed or replaced while the agent was "
-		       "running; nothing more is written: put it back, or "
-		       "start the agent again";
+		return "the agent has lost this file: the file or one of its "
+		       "companion files was removed or replaced while the "
+		       "agent was running; nothing more is written: put it "
+		       "back, or restart the agent";
 	case KV_NO_SPACE:
 		return "the agent cannot save its state: the disk is full; "
-		       "make room";
+		       "free some space";
 	case KV_DENIED:
-		return "the agent cannot save its state: the file may not be "
-		       "written; see to its file system and permissions";
+		return "the agent cannot save its state: the file is not "
+		       "writable; check its file system and permissions";
 	default:
 		return "the agent cannot save its state; see its log";
 	}
@@ -231,9 +231,9 @@ static int missing_file(const char *path, struct kv_err *err)
 		return err->status;
 	}
 	return kv_fail(err, KV_BROKEN,
-		       "state file %s was removed while an agent is running on "
-		       "it (%s-lock says which); its routes write nothing "
-		       "more: put it back, or start the agent again",
+		       "state file %s was removed while an agent is using it "
+		       "(its process ID is in %s-lock); its routes write "
+		       "nothing more: put it back, or restart the agent",
 		       path, path);
 }
 

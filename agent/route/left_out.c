@@ -26,27 +26,27 @@ static void explain(struct left_out *b, struct slice first)
 	const struct uri *u = store_uri(b->source);
 	char name[SLICE_PRINT_MAX];
 	int n = snprintf(b->text, sizeof b->text,
-			 "%" PRIu64 " %s left out, as no '/' stands before the "
-			 "name, for example %s: ",
+			 "%" PRIu64 " %s left out, as the name does not begin "
+			 "with '/', for example %s: ",
 			 b->names, b->names == 1 ? "key is" : "keys are",
 			 slice_print(first, name, sizeof name));
 	size_t at = KV_MIN((size_t)n, sizeof b->text - 1);
 
 	if (store_takes_option(b->source, "raw_prefix")) {
 		n = snprintf(b->text + at, sizeof b->text - at,
-			     "?raw_prefix=%s%s in the URI, in place of the "
-			     "prefix, carries them",
+			     "to copy such keys, replace the prefix in the URI "
+			     "with ?raw_prefix=%s%s",
 			     u->prefix_n > 0 ? u->prefix + 1 : "",
 			     u->prefix_n > 0 ? "/" : "");
 	} else {
 		n = snprintf(b->text + at, sizeof b->text - at,
-			     "only names that have one are carried");
+			     "only names that begin with '/' are copied");
 	}
 	at = KV_MIN(at + (size_t)n, sizeof b->text - 1);
 	(void)snprintf(b->text + at, sizeof b->text - at, "%s",
 		       u->prefix_n > 0 ? ""
-				       : "; ?prefix=/ says that the others "
-					 "alone are meant");
+				       : "; add ?prefix=/ to confirm that you "
+					 "want only the other keys");
 }
 
 static void names_cb(struct store_scan *req)

@@ -281,7 +281,7 @@ static void scan_cb(struct store_scan *req)
 	}
 	if (err.status == KV_OK && page->origin.epoch != p->env->source_epoch) {
 		(void)kv_fail(&err, KV_NOT_REACHABLE,
-			      "the source was connected anew");
+			      "the source was reconnected");
 	}
 	if (err.status != KV_OK) {
 		store_page_free(page);
@@ -376,7 +376,7 @@ static bool is_refused(const struct plan_line *line,
  * the worker. */
 static void find_refused_work(struct worker_job *job)
 {
-	static const char when[] = ", when it was tried last";
+	static const char when[] = ", at the last attempt";
 	struct plan *p = kv_container_of(job, struct plan, job);
 
 	kv_err_clear(&p->job_err);

@@ -316,7 +316,7 @@ void route_start(struct route *r)
 	PRE(r->stage == STAGE_IDLE);
 	env_note_unknown(&r->env);
 	r->must_reconcile = r->p.repair;
-	r->why = r->p.repair ? "a repair was asked for" : NULL;
+	r->why = r->p.repair ? "a repair was requested" : NULL;
 	route_stall_start(r);
 	route_lag_start(r);
 	route_next(r, STAGE_LOAD);

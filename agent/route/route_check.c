@@ -75,12 +75,11 @@ static int fail_overlap(const struct store *source, const struct store *target,
 			       name);
 	}
 	kv_free(begin);
-	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "source %s and target %s overlap: kvmirror would read "
-		       "again what it has written; %schoose prefixes of which "
-		       "none contains the other",
-		       store_uri(source)->shown, store_uri(target)->shown,
-		       remedy);
+	return kv_fail(
+	    err, KV_BAD_ARGUMENT,
+	    "source %s and target %s overlap: kvmirror would read back its own "
+	    "writes; %schoose prefixes that do not contain each other",
+	    store_uri(source)->shown, store_uri(target)->shown, remedy);
 }
 
 int route_check(const struct conf_route *conf, const struct store *source,
@@ -92,15 +91,15 @@ int route_check(const struct conf_route *conf, const struct store *source,
 	    (!store_capabilities(source)->has_times ||
 	     !store_capabilities(target)->has_times)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "conflict: newest needs two stores that know "
-			       "when a key was changed, and none does; use "
-			       "source-wins, target-wins or stop");
+			       "conflict: newest needs two stores that record "
+			       "when a key was changed, and no supported store "
+			       "does; use source-wins, target-wins or stop");
 	}
 	if (conf->counters == CONF_COUNTERS_KEEP &&
 	    !store_has_counters(target, source)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "counters: keep needs ZooKeeper at both ends; "
-			       "leave it out");
+			       "remove the setting");
 	}
 	rv = check_globs(conf->include, conf->n_include, "include", err);
 	if (rv == KV_OK) {

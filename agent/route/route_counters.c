@@ -34,7 +34,7 @@ static void log_result(const struct route *r, const struct store_counters *req)
 			 LOG_U("steps", req->steps));
 	}
 	if (req->n_behind > 0) {
-		LOG_WARN("counters of sequential names stay behind",
+		LOG_WARN("counters of sequential names are still behind",
 			 LOG_S("route", name), LOG_U("counters", req->n_behind),
 			 LOG_S("key", slice_print(b->key, key, sizeof key)),
 			 LOG_U("next", b->next), LOG_U("wanted", b->wanted),
@@ -60,7 +60,7 @@ static void answer_canceled(struct route *r)
 	struct store_counters none = {0};
 	struct list *l;
 
-	(void)kv_fail(&none.err, KV_CANCELED, "the route has started over");
+	(void)kv_fail(&none.err, KV_CANCELED, "the route has restarted");
 	while ((l = list_pop_front(&r->counters.asked)) != NULL) {
 		answer(kv_container_of(l, struct route_raise, link), &none);
 	}
@@ -185,13 +185,13 @@ int route_raise_counters(struct route *r, struct route_raise *raise,
 
 	PRE(raise->done != NULL);
 	if (!store_has_counters(r->env.target, r->env.source)) {
-		return kv_fail(err, KV_CALL_NOT_SUPPORTED,
-			       "only between two ZooKeepers are there counters "
-			       "to raise");
+		return kv_fail(
+		    err, KV_CALL_NOT_SUPPORTED,
+		    "counters can be raised only between two ZooKeeper stores");
 	}
 	if (r->stage != STAGE_FOLLOW || r->restarting || r->closing) {
 		return kv_fail(err, KV_KEY_MODIFIED,
-			       "the route does not follow now");
+			       "the route is not following the source");
 	}
 	list_init(&raise->link);
 	list_push_back(&c->asked, &raise->link);

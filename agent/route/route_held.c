@@ -39,7 +39,7 @@ void route_set_held(struct route *r, const char *reason)
 static void clear_held(struct route *r)
 {
 	if (r->is_held) {
-		LOG_INFO("no delete waits any more",
+		LOG_INFO("no deletes are held any more",
 			 LOG_S("route", r->p.conf->name));
 	}
 	r->is_held = false;
@@ -223,8 +223,8 @@ static void release_page(struct route *r)
 		judge_later(r);
 		return;
 	}
-	LOG_INFO("deletes that waited are carried out",
-		 LOG_S("route", r->p.conf->name), LOG_U("keys", b->n));
+	LOG_INFO("applying the held deletes", LOG_S("route", r->p.conf->name),
+		 LOG_U("keys", b->n));
 	r->env.inferred_pending += r->held_deletes.released ? 0 : b->n;
 	if (r->stage == STAGE_FOLLOW) {
 		recheck_hand_over(&r->env, b);

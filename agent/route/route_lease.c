@@ -109,17 +109,16 @@ int leases_check_params(const struct route_params *p, struct kv_err *err)
 	if (!store_tells_leases(p->source) ||
 	    !store_capabilities(p->target)->leases) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "leases: keep needs a source that "
-			       "tells which keys are leased, and a target that "
-			       "can bind keys to a lease; use leases: drop");
+			       "leases: keep needs a source that reports which "
+			       "keys are leased, and a target that can attach "
+			       "keys to a lease; use leases: drop");
 	}
 	if (!p->follow && !p->dry_run && p->adopt == NULL) {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
-		    "leases: keep needs an agent that "
-		    "stays (run, or sync --follow): the leased keys "
-		    "would vanish %u s after this one has ended; use "
-		    "leases: drop",
+		    "leases: keep needs an agent that keeps running (run, or "
+		    "sync --follow): the leased keys would vanish %u s after "
+		    "this command exits; use leases: drop",
 		    leases_ttl_ms(conf) / 1000);
 	}
 	return KV_OK;
@@ -130,19 +129,18 @@ int leases_check_pair(const struct conf_route *a, const struct conf_route *b,
 {
 	if (a->leases == CONF_LEASES_SKIP || b->leases == CONF_LEASES_SKIP) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "routes %s and %s are a pair, and in a pair no "
-			       "leased keys are left out: the other direction "
-			       "would take them for deleted; use leases: drop",
+			       "routes %s and %s are a pair, and a pair cannot "
+			       "skip leased keys: the other direction would "
+			       "treat them as deleted; use leases: drop",
 			       a->name, b->name);
 	}
 	if (!conf_keeps(a) && !conf_keeps(b)) {
 		return KV_OK;
 	}
 	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "routes %s and %s are a pair, and of a pair leases are "
-		       "not kept: a key that expired on one side could not be "
-		       "told from one that somebody deleted there; use leases: "
-		       "drop",
+		       "routes %s and %s are a pair, and a pair cannot keep "
+		       "leases: a key that expired on one side would look the "
+		       "same as one that was deleted there; use leases: drop",
 		       a->name, b->name);
 }
 
@@ -248,8 +246,8 @@ static const char *why_new(const struct route *r)
 		return NULL;
 	}
 	return saved->ttl_ms == leases_ttl_ms(r->p.conf)
-		   ? "the lease at the target ran out while nobody renewed it: "
-		     "its keys are put again"
+		   ? "the lease at the target expired because it was not "
+		     "renewed: its keys are written again"
 		   : "lease_ttl was changed: leased keys get a new lease";
 }
 

@@ -19,11 +19,11 @@ static int check_others(struct route *r, struct route_load *l)
 		if (strcmp(all[i].name, r->p.conf->name) == 0 &&
 		    all[i].stores[0] != '\0' &&
 		    !fingerprint_same(slice_str(all[i].stores), ours)) {
-			rv = kv_fail(&l->err, KV_BAD_ARGUMENT,
-				     "the state file holds the ledger of "
-				     "another source, target or --escape; "
-				     "give this one a --state file of its own "
-				     "(or remove that one to start anew)");
+			rv = kv_fail(
+			    &l->err, KV_BAD_ARGUMENT,
+			    "the state file belongs to a different source, "
+			    "target or --escape; use a separate --state file "
+			    "(or remove this one to start over)");
 		}
 	}
 	return rv;

@@ -231,8 +231,8 @@ static void on_left_out(struct left_out *b)
 			 LOG_U("keys", b->names), LOG_S("reason", b->text));
 	}
 	if (b->value > 0) {
-		LOG_WARN("the value of the prefix itself is left out; "
-			 "prefix_value: copy carries it",
+		LOG_WARN("the value of the prefix itself is left out; set "
+			 "prefix_value: copy to copy it",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_U("bytes", b->value));
 	}
@@ -272,9 +272,9 @@ static void on_seed_trouble(struct seed *s, const struct kv_err *err)
 
 	if (err->status == KV_BROKEN && r->p.follow) {
 		/* The same page would fail in the same way again. */
-		route_restart_later(r, err,
-				    "a store's answer was not "
-				    "understood within a reconcile");
+		route_restart_later(
+		    r, err,
+		    "a store's response was not understood during a reconcile");
 		return;
 	}
 	route_trouble(r, err);

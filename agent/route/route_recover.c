@@ -223,7 +223,7 @@ void route_stage_recover(struct route *r)
 		recovered(r);
 		return;
 	}
-	LOG_INFO("settling writes of the last run",
+	LOG_INFO("checking unconfirmed writes of the last run",
 		 LOG_S("route", r->p.conf->name),
 		 LOG_U("keys", r->load.n - r->load.n_rechecks));
 	b = recover_batch(r, false);

@@ -123,7 +123,7 @@ static void try_keys(struct route *r)
 		return; /* route_room_maybe_retry starts the timer again */
 	}
 	if (m->tried && !refused) {
-		route_restart(r, "the target has room again");
+		route_restart(r, "the target has free space again");
 		return;
 	}
 	b = recheck_batch(r);

@@ -67,7 +67,7 @@ static void retry_keys_fire(struct sched_timer *t)
 	    (r->env.quarantine > 0 || r->env.yielded > 0)) {
 		r->retry_keys_ms =
 		    KV_MIN(r->retry_keys_ms * 2, RETRY_KEYS_MAX_MS);
-		route_restart(r, "keys that were left out are tried again");
+		route_restart(r, "retrying keys that were left out");
 		return;
 	}
 	if (!r->closing) {
@@ -100,14 +100,14 @@ static void on_ready(struct follow *f, const struct store_origin *origin)
 	struct route *r = f->ctx;
 
 	if (!is_same_source(r, origin)) {
-		route_restart(r, "the source is another one");
+		route_restart(r, "the source is a different store");
 	} else if (origin->epoch != r->env.source_epoch) {
 		/* The connection is not the one that was checked: another
 		 * server may answer there. */
 		struct kv_err err = {0};
 
 		(void)kv_fail(&err, KV_NOT_REACHABLE,
-			      "the source was connected anew");
+			      "the source was reconnected");
 		follow_close(f);
 		r->watch_lost = true;
 		route_trouble(r, &err);
@@ -200,7 +200,8 @@ static void on_moved(struct follow *f)
 
 static void restart_after_loss(struct route *r, const struct kv_err *err)
 {
-	static const char why[] = "the source's history since then is gone";
+	static const char why[] =
+	    "the source no longer has the history needed to resume";
 	uint64_t now = sched_now(r->env.sched);
 	bool again =
 	    r->history_lost_ms != 0 && now - r->history_lost_ms < LOST_AGAIN_MS;
@@ -235,7 +236,7 @@ static void on_lost(struct follow *f, const struct kv_err *err)
 		 * those deletes twice. */
 		r->watch_lost = false;
 		route_restart_later(r, err,
-				    "the watch was lost within a reconcile");
+				    "the watch was lost during a reconcile");
 		return;
 	}
 	r->watch_lost = true;

@@ -99,8 +99,8 @@ static void restart_reverse(struct route *r)
 	reverse->env.new_source = reverse->env.new_source || r->env.new_target;
 	reverse->env.new_target = reverse->env.new_target || r->env.new_source;
 	reverse->env.replaced = true;
-	route_restart(reverse, "a store was replaced or went back, as the "
-			       "other direction found");
+	route_restart(reverse, "the other direction found that a store was "
+			       "replaced or rolled back");
 }
 
 /* ---- LOAD, CHECK ---- */
@@ -108,7 +108,7 @@ static void restart_reverse(struct route *r)
 void route_stage_load(struct route *r)
 {
 	if (r->awaited_name[0] != '\0') {
-		LOG_INFO("waits for the other direction of the pair",
+		LOG_INFO("waiting for the other direction of the pair",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_S("other", r->awaited_name));
 		r->waits_for_other = true;
@@ -144,8 +144,8 @@ void route_stage_loaded(struct route *r)
 		return;
 	}
 	if (r->load.match == STATE_ROUTE_STORES) {
-		LOG_WARN("the stores are other ones than before: the ledger "
-			 "starts anew",
+		LOG_WARN("the stores are not the same as before: starting a "
+			 "new ledger",
 			 LOG_S("route", r->p.conf->name));
 		r->load.match = STATE_ROUTE_NEW;
 	}
@@ -166,14 +166,15 @@ void route_stage_loaded(struct route *r)
 static const char *source_reason(const struct route *r)
 {
 	if (r->check.new_source) {
-		return "the source is another one, or went back";
+		return "the source was replaced or rolled back";
 	}
 	if (r->check.doubt_source) {
-		return "nothing at the source proves that its history is the "
-		       "known one";
+		return "nothing at the source proves that its history is "
+		       "unchanged";
 	}
-	return r->env.new_source ? "the source was another one, or went back"
-				 : NULL;
+	return r->env.new_source
+		   ? "the source was replaced or rolled back earlier"
+		   : NULL;
 }
 
 /* Says why a reconcile is needed; NULL: the route can resume. The texts are in
@@ -184,7 +185,7 @@ static const char *reconcile_reason(const struct route *r)
 	uint64_t most = store_capabilities(r->env.source)->resume_max;
 
 	if (r->must_reconcile || r->steer.orders.reconcile_ms != 0) {
-		return r->why == NULL ? "asked for" : r->why;
+		return r->why == NULL ? "requested" : r->why;
 	}
 	/* This comes before `complete`, which such a change clears, too. */
 	if (r->load.match == STATE_ROUTE_FILTERS) {
@@ -192,7 +193,8 @@ static const char *reconcile_reason(const struct route *r)
 	}
 	if (r->env.held_deletes > 0 &&
 	    r->p.conf->delete_policy == CONF_DELETE_ALL) {
-		return "deletes of foreign keys may wait, and are judged anew";
+		return "deletes of foreign keys may be held, and are checked "
+		       "again";
 	}
 	if (r->env.lease_fresh && r->lease.why_new != NULL) {
 		return r->lease.why_new;
@@ -201,8 +203,8 @@ static const char *reconcile_reason(const struct route *r)
 		return "first copy";
 	}
 	if (!cp->owners && store_has_leases(r->env.target)) {
-		return "an older kvmirror may have taken keys on other "
-		       "clients' leases for its own";
+		return "an older kvmirror may have adopted keys that are "
+		       "attached to other clients' leases";
 	}
 	/* The versions that did not count dropped attributes also left out the
 	 * key at a raw_prefix, and did not skip every held key. */
@@ -212,19 +214,19 @@ static const char *reconcile_reason(const struct route *r)
 		return "an older kvmirror chose the keys to copy differently";
 	}
 	if (!r->p.follow) {
-		return "a single pass was asked for";
+		return "a single pass was requested";
 	}
 	if (source_reason(r) != NULL) {
 		return source_reason(r);
 	}
 	if (r->env.new_target) {
-		return "the target is another one, or went back";
+		return "the target was replaced or rolled back";
 	}
 	if (r->check.doubt_target) {
 		return "no known key proves that the stores are the same";
 	}
 	if (most > 0 && r->check.source.index > cp->index + most) {
-		return "the backlog is longer than a scan";
+		return "a full scan is faster than working through the backlog";
 	}
 	return NULL;
 }
@@ -331,7 +333,7 @@ static bool await_turn(struct route *r)
 	if (r->p.turns == NULL || turns_take(r->p.turns, &r->turn)) {
 		return true;
 	}
-	LOG_INFO("waits until other routes are reconciled",
+	LOG_INFO("waiting until other routes are reconciled",
 		 LOG_S("route", r->p.conf->name),
 		 LOG_U("at_once", r->p.turns->max));
 	r->stage = STAGE_TURN;
@@ -412,7 +414,7 @@ void route_stage_checked(struct route *r)
 		}
 		route_restart(r, why != NULL ? why
 					     : "the target was replaced or "
-					       "went back, or may have been");
+					       "rolled back, or may have been");
 	} else {
 		env_saw_source(&r->env, &r->check.source);
 		env_saw_target(&r->env, &r->check.target);
@@ -440,7 +442,8 @@ void route_maybe_recheck_target(struct route *r)
 		r->env.new_target = true;
 		r->env.replaced = true;
 		restart_reverse(r);
-		route_restart(r, "the target went back to an older state");
+		route_restart(r,
+			      "the target was rolled back to an older state");
 	} else if (!r->env.pair &&
 		   (r->target_doubted_ms == 0 ||
 		    now - r->target_doubted_ms > TARGET_DOUBT_MS)) {

@@ -72,8 +72,8 @@ static int change_orders(const struct route_command *c, uint64_t wall_ms,
 	default:
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
-		    "nothing is released: the route has not read its "
-		    "state yet; look at its status, and try again");
+		    "nothing is released: the route has not read its state "
+		    "yet; check its status, and try again");
 	}
 	return KV_OK;
 }
@@ -127,17 +127,17 @@ static void maybe_refuse(const struct route *r, const struct route_command *c,
 	    r->env.held_deletes == 0) {
 		(void)kv_fail(
 		    err, KV_KEY_MODIFIED,
-		    "nothing is released: no delete waits, a conflict "
-		    "has stopped the route (conflict: stop); make the "
-		    "key equal at both sides, or set another "
-		    "`conflict`, then order a reconcile");
+		    "nothing is released: no deletes are held, a conflict has "
+		    "stopped the route (conflict: stop); make the key equal on "
+		    "both sides, or change the `conflict` setting, then "
+		    "request a reconcile");
 	} else if (c->order == ROUTE_ORDER_CANCEL &&
 		   r->steer.orders.reconcile_ms != 0 && r->env.route != 0 &&
 		   !r->env.cp.complete) {
 		(void)kv_fail(
 		    err, KV_KEY_MODIFIED,
-		    "the reconcile has begun, and goes on to its end: "
-		    "the route follows the source only after it; "
+		    "the reconcile has started and cannot be canceled: the "
+		    "route follows the source only after it has finished; "
 		    "pause the route to stop its writes");
 	}
 }
@@ -326,9 +326,10 @@ void route_came_to_rest(struct route *r)
 /* A one-shot cannot wait for the end of the pause. */
 static void end_one_shot(struct route *r)
 {
-	route_set_held(r, "the route is paused, and writes nothing until a "
-			  "person resumes it: follow with it, and type "
-			  "kvmirror ctl resume");
+	route_set_held(
+	    r,
+	    "the route is paused, and writes nothing until it is resumed: "
+	    "start it with run or sync --follow, then run kvmirror ctl resume");
 	route_done(r, KV_OK);
 }
 

@@ -110,26 +110,27 @@ void route_end_turn(struct route *r)
 bool route_waits_for(const struct route *r, char *text, size_t cap)
 {
 	if (r->waits_for_other) {
-		(void)snprintf(text, cap,
-			       "waits for route %s, the other direction of the "
-			       "pair",
-			       r->awaited_name);
+		(void)snprintf(
+		    text, cap,
+		    "waiting for route %s, the other direction of the pair",
+		    r->awaited_name);
 		return true;
 	}
 	if (!r->trouble && reverse_waits_for_paused(&r->env)) {
 		(void)snprintf(text, cap,
-			       "waits for route %s, the other direction of the "
-			       "pair, which is paused: what became of its last "
-			       "writes is found out when it is resumed",
+			       "waiting for route %s, the other direction of "
+			       "the pair, which is paused: the outcome of its "
+			       "last writes is checked when it is resumed",
 			       r->env.reverse->conf->name);
 		return true;
 	}
 	if (r->stage != STAGE_TURN) {
 		return false;
 	}
-	(void)snprintf(text, cap,
-		       "waits until others are reconciled: %u routes at once",
-		       r->p.turns->max);
+	(void)snprintf(
+	    text, cap,
+	    "waiting until other routes are reconciled: at most %u at a time",
+	    r->p.turns->max);
 	return true;
 }
 
@@ -180,7 +181,8 @@ void route_trouble(struct route *r, const struct kv_err *err)
 		return;
 	}
 	if (blocks_others(r)) {
-		route_restart_later(r, err, "other routes wait for their turn");
+		route_restart_later(r, err,
+				    "other routes are waiting for their turn");
 		return;
 	}
 	delay = backoff_after(&r->backoff,
@@ -324,7 +326,7 @@ void route_restart(struct route *r, const char *why)
 		return;
 	}
 	LOG_INFO("starting over", LOG_S("route", r->p.conf->name),
-		 LOG_S("why", why == NULL ? "asked for" : why));
+		 LOG_S("why", why == NULL ? "requested" : why));
 	r->must_reconcile = true;
 	r->why = why;
 	route_stop_all(r);
@@ -350,7 +352,7 @@ void route_hold(struct route *r, const char *reason)
 	}
 	r->stage = STAGE_HELD;
 	r->must_reconcile = true;
-	r->why = "held before, judged anew";
+	r->why = "the route was held, and is checked again";
 	route_set_phase(r, ROUTE_HELD);
 	route_stop_all(r);
 	r->held_backoff.max_ms = ROUTE_HELD_MAX_MS;
@@ -373,7 +375,7 @@ static void log_lasting(const struct route *r)
 
 	if (route_made_lasting(r)) {
 		lasting_text(&r->seed.lasting, text, sizeof text);
-		LOG_WARN("leased keys are made lasting",
+		LOG_WARN("leased keys are copied as persistent keys",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_U("keys", r->seed.lasting.n),
 			 LOG_S("reason", text));

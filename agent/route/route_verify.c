@@ -358,7 +358,7 @@ static void begin(struct route *r)
 				  .ctx = r};
 	struct kv_err err = {0};
 
-	LOG_INFO(v->saved.began_ms == 0 ? "verify" : "verify goes on",
+	LOG_INFO(v->saved.began_ms == 0 ? "verify" : "verify continues",
 		 LOG_S("route", r->p.conf->name), LOG_U("keys", v->saved.keys));
 	if (v->saved.began_ms == 0) {
 		v->saved.began_ms = sched_wall(r->env.sched);

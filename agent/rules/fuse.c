@@ -4,6 +4,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "store/base/shown.h"
+
 #define FUSE_PERCENT 20
 #define FUSE_COUNT 50
 #define FUSE_ALL_OF 10
@@ -111,41 +113,41 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 	uint64_t keys = KV_MAX(keys_before(in), in->deletes);
 
 	if (in->source_empty) {
-		(void)snprintf(what, sizeof what,
-			       "the source is empty, and %" PRIu64
-			       " keys were mirrored from it%s",
-			       in->ledger,
-			       foreign_text(in,
-					    ", and --delete all would take ",
-					    foreign));
+		(void)snprintf(
+		    what, sizeof what,
+		    "the source is empty, and %" PRIu64
+		    " %s mirrored from it%s",
+		    in->ledger, plural(in->ledger, "key was", "keys were"),
+		    foreign_text(in, ", and --delete all would remove ",
+				 foreign));
 	} else if (cause == STATE_HOLD_REVIVED) {
 		(void)snprintf(what, sizeof what,
 			       "the target was restored, and deleted keys have "
-			       "come back there: the source lacks %" PRIu64
+			       "reappeared there: the source lacks %" PRIu64
 			       " of its keys",
 			       in->deletes + in->foreign);
 	} else if (cause == STATE_HOLD_EMPTY) {
 		(void)snprintf(what, sizeof what,
 			       "the source was empty, and still lacks %" PRIu64
-			       " of %" PRIu64 " mirrored keys%s",
-			       in->deletes, keys,
+			       " of %" PRIu64 " mirrored %s%s",
+			       in->deletes, keys, plural(keys, "key", "keys"),
 			       foreign_text(in, " and ", foreign));
 	} else {
 		(void)snprintf(
 		    what, sizeof what,
 		    "%s%" PRIu64 " of %" PRIu64
-		    " mirrored keys%s are absent at the source (%" PRIu64
-		    " more went within the hour)",
+		    " mirrored %s%s %s absent at the source (%" PRIu64
+		    " more deleted in the last hour)",
 		    in->hold.replaced
-			? "the source was replaced or went back, and "
+			? "the source was replaced or rolled back, and "
 			: "",
-		    in->deletes, keys, foreign_text(in, " and ", foreign),
-		    in->recent);
+		    in->deletes, keys, plural(keys, "key", "keys"),
+		    foreign_text(in, " and ", foreign),
+		    plural(in->deletes + in->foreign, "is", "are"), in->recent);
 	}
 	(void)snprintf(
 	    reason, cap,
-	    "%s; their deletes wait: check the source, or allow them "
-	    "with %s",
+	    "%s; the deletes are held: check the source, or allow them with %s",
 	    what, advice(in, how));
 }
 

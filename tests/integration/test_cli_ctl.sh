@@ -157,7 +157,7 @@ if [ "$(id -u)" = 0 ] && "${other[@]}" "$KVMIRROR" version >/dev/null 2>&1; then
 fi
 
 run "an excluded key" 0 status --admin "unix:$(cat s.db-admin)" "it's 2" --key /no
-has "an excluded key" "include and exclude leave it out"
+has "an excluded key" "filtered out by include or exclude"
 
 # ---- ctl -------------------------------------------------------------------
 note "pause and resume"

@@ -98,7 +98,7 @@ out_has "the server's own words" "--max-request-bytes"
 run "listed, JSON" 0 status sqlite:big.db "$E/big" --list quarantine --json
 out_has "listed, JSON" '"key":"/large"'
 run "explained" 0 status sqlite:big.db "$E/big" --key /large
-out_has "explained" "cannot be carried"
+out_has "explained" "cannot be copied"
 run "counted" 0 status sqlite:big.db "$E/big" --json
 out_has "counted" '"quarantine":1'
 run "diff" 1 diff sqlite:big.db "$E/big"

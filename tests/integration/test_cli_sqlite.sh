@@ -113,7 +113,7 @@ refused() {
 }
 refused "overlap" etcd://a/x etcd://b:2379,a:2379/x/y
 refused "overlap" sqlite:new.db "sqlite:$T/new.db?prefix=/a"
-refused "r0, r2, r1 form a ring" etcd://a/x zk://b/x zk://b/x/y consul://c \
+refused "r0, r2, r1 form a cycle" etcd://a/x zk://b/x zk://b/x/y consul://c \
 	consul://c/z etcd://a
 refused "names no endpoint" etcd:/app sqlite:a.db
 refused "option mode must be" etcd://a/x 'sqlite:b.db?mode=0755'
@@ -251,9 +251,9 @@ run "status of the folder" 0 status
 out_has "status of the folder" "$STATE"
 # another pair leaves that ledger alone, and says so
 run "another source" 0 store put sqlite:pair.db /p 1
-error "another pair's state" 2 "--state file of its own" \
+error "another pair's state" 2 "a separate --state file" \
 	sync sqlite:pair.db sqlite:pair2.db --state "$STATE"
-error "the same, planned" 2 "--state file of its own" \
+error "the same, planned" 2 "a separate --state file" \
 	sync sqlite:pair.db sqlite:pair2.db --state "$STATE" --dry-run
 run "status after another pair" 0 status --state "$STATE"
 out_has "status after another pair" "keys 4, conflicts 0"
@@ -634,7 +634,7 @@ error "diff of no route" 2 "three" diff -c run.yaml three
 error "options beside -c" 2 "stand in the file" diff -c run.yaml --exclude '/x'
 error "repair while the agent runs" 3 "$(proc_pid agent)" diff -c run.yaml --repair
 run "status --key with the file" 0 status -c run.yaml two --key /live
-out_has "status --key with the file" "leave it out"
+out_has "status --key with the file" "filtered out"
 proc_stop agent || fail "run: SIGTERM ended with $?"
 run "status of a stopped agent" 0 status -c run.yaml --json
 out_has "status of a stopped agent" '"name":"one","phase":"STOPPED"'

@@ -134,7 +134,7 @@ END
 agent_start run run -c "$T/run.yaml"
 check "a route" "$KVMIRROR" wait app -c "$T/run.yaml"
 refuse "a look" 1 "$KVMIRROR" cutover app --dry-run -c "$T/run.yaml"
-grep -q "route app-back, .* may not write at .* with token=" "$T/check.out" ||
+grep -q "route app-back, .* may not write to .* with token=" "$T/check.out" ||
 	fail "$(cat "$T/check.out")"
 proc_stop run || fail "run ended with $?"
 

@@ -168,15 +168,15 @@ await 20 is_phase app CUT
 put_zk /late 1
 put_etcd /later 1
 refuse "an order" 3 ctl ctl reconcile app
-grep -q "finished: take it out of the configuration" "$T/agent.log" || fail "no warning"
+grep -q "finished: remove the route from the configuration" "$T/agent.log" || fail "no warning"
 check "check" ctl check
-grep -q "app was cut over, .* take it out" "$T/check.out" || fail "$(cat "$T/check.out")"
+grep -q "app was cut over, .* remove the route" "$T/check.out" || fail "$(cat "$T/check.out")"
 proc_stop agent || fail "run ended with $?"
 refuse "repair" 2 ctl diff app --repair
 has etcd /late
 has zk /later
 
-note "the way back may not write at the source: the look says so, and changes nothing"
+note "the way back may not write to the source: the look says so, and changes nothing"
 zk_do z joe:pw >/dev/null <<'IN'
 put /nodes/a 1
 put /nodes/b 2
@@ -222,7 +222,7 @@ done
 sources >"$T/before"
 for name in nodes parent read; do
 	refuse "$name" 1 looks "$name"
-	says "route $name-back, .* may not write at .*/$name"
+	says "route $name-back, .* may not write to .*/$name"
 	check "$name, accepted" looks "$name" --accept-differences
 	says "^nothing else speaks against it"
 done
@@ -234,7 +234,7 @@ ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null ||
 sources >"$T/granted"
 for name in parent read; do
 	check "$name, with the right to write" looks "$name"
-	equal "$name" "nothing speaks against it: kvmirror cutover $name" \
+	equal "$name" "no problems found: kvmirror cutover $name" \
 		"$(tail -n 1 "$T/check.out")"
 	! grep "not checked" "$T/check.out" || fail "$name was not checked"
 done

@@ -41,14 +41,14 @@ done
 
 note "routes that cannot be turned round"
 refuse "the name is taken" 2 cutover taken
-says "would be called taken-back"
+says "would be named taken-back"
 refuse "a pair" 2 cutover east
-says "one of a pair"
+says "part of a pair"
 agent_start single sync 'sqlite:a.db?prefix=/app' 'sqlite:c.db?prefix=/app' \
 	--follow --state single.state
 await 20 "$KVMIRROR" health --state single.state
 refuse "no configuration" 2 "$KVMIRROR" cutover sync --state single.state
-says "a file with .state: $(pwd -P)/single.state. and a route .name: sync."
+says "file with .state: $(pwd -P)/single.state. and a route .name: sync."
 refuse "another name" 2 "$KVMIRROR" cutover app --state single.state
 says "kvmirror status lists them"
 proc_stop single || fail "sync ended with $?"
@@ -118,7 +118,7 @@ note "somebody still writes"
 	done
 ) &
 refuse "a busy source" 1 ctl cutover app --quiet 2 --timeout 2
-says "somebody writes /busy"
+says "a client writes /busy"
 touch quiet
 wait $!
 put a app /c 2
@@ -276,7 +276,7 @@ await 20 is_value a app /a newest
 put b app /c home
 await 20 is_value a app /c home
 check "back" cutover app --back
-says 'Take `cut: yes` out'
+says 'Remove `cut: yes`'
 await 20 is_phase app FOLLOWING
 proc_stop agent || fail "run ended with $?"
 agent_start agent run -c run.yaml

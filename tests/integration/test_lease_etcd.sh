@@ -111,7 +111,7 @@ note "... and comes back too late: they are put again, and it is no conflict"
 keep
 await 30 is_leased /l1
 await 30 is_leased /l2
-said "ran out while nobody renewed it" || fail "the log does not say why"
+said "expired because it was not renewed" || fail "the log does not say why"
 await 30 status_is leased 2
 status_is conflicts 0 || fail "conflicts: $(status conflicts)"
 status_is repaired 0 || fail "repaired: $(status repaired)"

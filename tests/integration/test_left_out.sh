@@ -23,7 +23,7 @@ says() {
 	if [ -n "$text" ]; then
 		grep '^kvmirror: ' "$T/err" | grep -qF -- "$text" ||
 			fail "$what: no '$text' in: $(cat "$T/err")"
-	elif grep -q 'as no .* stands before' "$T/err"; then
+	elif grep -q 'as the name does not begin with' "$T/err"; then
 		fail "$what: left out: $(cat "$T/err")"
 	fi
 }
@@ -39,14 +39,14 @@ store_put e /app/x 1
 
 says "planned" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db" --dry-run
 says "whole store" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db"
-says "whole store" 1 "for example traefik/http/1: ?raw_prefix=" \
+says "whole store" 1 "for example traefik/http/1: to copy such keys" \
 	diff "$E" "sqlite:$T/all.db"
 says "with JSON" 1 "4 keys" sync "$E" "sqlite:$T/all.db" --json
 equal "with JSON" 4 "$(jq .left_out "$T/out")"
 says "those with a slash" 0 "" sync "$E?prefix=/" "sqlite:$T/all.db"
 says "those with a slash" 0 "" diff "$E?prefix=/" "sqlite:$T/all.db"
 says "no such prefix" 1 "3 keys are left out" sync "$E/traefik" "sqlite:$T/t.db"
-says "no such prefix" 1 "?raw_prefix=traefik/ in" sync "$E/traefik" \
+says "no such prefix" 1 "with ?raw_prefix=traefik/" sync "$E/traefik" \
 	"sqlite:$T/t.db"
 says "as told" 0 "" sync "$E?raw_prefix=traefik/" "sqlite:$T/t.db"
 equal "as told" "/http/1 1 /http/2 2 /http/3 3" \
@@ -64,7 +64,7 @@ says "one of two routes" 1 "diff: proxy: 3 keys are left out" diff -c "$T/two.ya
 
 # What somebody wrote into a file by hand.
 sql app "INSERT INTO kv(key, value) VALUES('loose', 1)"
-says "a file" 1 "1 key is left out, as no '/' stands before the name, for" \
+says "a file" 1 "1 key is left out, as the name does not begin with '/', for" \
 	sync "sqlite:$T/app.db" "$E/file"
 
 # ---- the value of the prefix -------------------------------------------------
@@ -225,7 +225,7 @@ leaves_out() {
 	lease_value "$1" /leased/held 2
 	lease_value "$1" /leased/taken 3
 	says "$1: counted" 0 "2 keys hang on a lease or session" sync "$from" "$to"
-	grep "made lasting" "$T/err" | grep -q ":2,.*example /held.*--leases skip" ||
+	grep "copied as persistent keys" "$T/err" | grep -q ":2,.*example /held.*--leases skip" ||
 		fail "$1: the log does not tell of them: $(cat "$T/err")"
 	says "$1: counted again" 0 "example /held" sync "$from" "$to" --json
 	equal "$1: in JSON" 2 "$(jq .made_lasting "$T/out")"

@@ -42,7 +42,7 @@ check "backup" sync_once
 wipe
 source_put /k1 again
 refuse "sync" 1 sync_once
-says "replaced or went back"
+says "replaced or rolled back"
 equal "keys in the backup" 8 "$(target_count)"
 
 note "a restored target"
@@ -65,7 +65,7 @@ agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow --log-le
 await 30 is_held
 check "the log counts" grep '"deleted_before":1,"others":1' "$T/$AGENT.log"
 check "status" "$KVMIRROR" status --state "$STATE" --key /k7
-says "waits for a person"
+says "held until you release it"
 check "verify" "$KVMIRROR" ctl verify sync --state "$STATE"
 await 30 status_is extra 1
 check "release" "$KVMIRROR" ctl release sync --hold "$(status hold)" --state "$STATE"

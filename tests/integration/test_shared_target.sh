@@ -156,7 +156,7 @@ await 30 tells two ': FOLLOWING'
 put one/given 1
 await 30 tells one ': mirrored' --key /given
 put two/given 2
-await 30 tells two 'left to another route' --key /given
+await 30 tells two 'another route writes it' --key /given
 check "pause" "$KVMIRROR" ctl pause two -c conf.yaml
 await 30 tells two ': PAUSED'
 del two/given

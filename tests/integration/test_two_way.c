@@ -194,7 +194,7 @@ static void rings_are_refused(void **state)
 		      t->agent.state, t->uri[LEFT], t->uri[RIGHT],
 		      t->uri[RIGHT], t->uri[LEFT], t->uri[LEFT], t->uri[LEFT]);
 	assert_int_equal(fclose(f), 0);
-	run_refused(t, "form a ring");
+	run_refused(t, "form a cycle");
 	two_close(t);
 }
 
@@ -227,7 +227,7 @@ static void both_begin_together(void **state)
 	assert_int_equal(program_stop(&t->agent), 0);
 	log = temp_read(t->agent.log);
 	assert_non_null(log);
-	assert_non_null(strstr(log, "waits for the other direction"));
+	assert_non_null(strstr(log, "waiting for the other direction"));
 	assert_null(strstr(log, "the other direction was added"));
 	free(log);
 	two_close(t);
@@ -243,7 +243,7 @@ static void two_preferred_sides_are_refused(void **state)
 	assert_non_null(f);
 	(void)fputs("    prefer: source\n", f);
 	assert_int_equal(fclose(f), 0);
-	run_refused(t, "two sides");
+	run_refused(t, "different stores");
 	two_close(t);
 }
 

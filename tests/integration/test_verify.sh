@@ -121,7 +121,7 @@ await 60 part_is_saved
 proc_kill agent
 config "rate: 1000000"
 agent_start agent run -c "$T/run.yaml"
-await 60 grep -q '"verify goes on".*"keys":[1-9]' "$T/agent.log"
+await 60 grep -q '"verify continues".*"keys":[1-9]' "$T/agent.log"
 await 60 is command null
 [ "$(field verify.ended_ms)" != "$before" ] || fail "no pass has ended"
 

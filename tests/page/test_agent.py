@@ -95,7 +95,7 @@ class Agent(browser.PageTest):
         self.fill(300)
         self.start()
         self.open()
-        self.see("#say", "The route follows")
+        self.see("#say", "The route is following")
         self.see("#routes tbody", "300")
         self.click("#routes .name a")
         self.see("#r-stores", f"sqlite:{self.folder}/target.db")
@@ -122,7 +122,7 @@ class Agent(browser.PageTest):
         self.until("the dialog's end", lambda: not self.texts("#ask"))
 
         self.stop()
-        self.see("#say", "The agent does not answer")
+        self.see("#say", "The agent is not responding")
 
     def test_held(self):
         self.fill(300)

@@ -49,7 +49,7 @@ class Routes(Played):
             route("held", "HELD", held="many keys are missing", hold="1"),
             route("failed", "FAILED", error="denied"),
             route("standby", "STANDBY"), route("has-quarantine", quarantine=2))
-        self.see("#say", "4 follow, 1 in another phase, 1 starting, "
+        self.see("#say", "4 following, 1 in another phase, 1 starting, "
                  "1 reconciling, 1 copying, 1 paused, 1 behind, 1 in backoff, "
                  "1 held, 1 failed")
         self.assertEqual(self.names(), [
@@ -65,12 +65,12 @@ class Routes(Played):
 
     def test_a_change_moves_the_row(self):
         self.open(route("a"), route("b"), route("c"))
-        self.see("#say", "All 3 routes follow")
+        self.see("#say", "All 3 routes are following")
         self.agent.find("c").update(phase="FAILED", error="denied")
-        self.see("#say", "2 follow, 1 failed")
+        self.see("#say", "2 following, 1 failed")
         self.assertEqual(self.names(), ["c", "a", "b"])
         self.agent.status["routes"].pop(0)
-        self.see("#say", "1 follows, 1 failed")
+        self.see("#say", "1 following, 1 failed")
         self.assertEqual(self.names(), ["c", "b"])
 
     def test_empty(self):
@@ -83,7 +83,7 @@ class Routes(Played):
         self.open(*[route(f"app-{i}") for i in range(30)],
                   route("app-held", "HELD", hold="1"),
                   route("db-held", "HELD", hold="1"))
-        self.see("#say", "30 follow, 2 held")
+        self.see("#say", "30 following, 2 held")
         self.click("#say a:last-child")
         self.see("#shown", "2 of 32 routes")
         self.assertEqual(self.names(), ["app-held", "db-held"])
@@ -127,7 +127,7 @@ class Routes(Played):
         self.assertEqual(rates[1].strip(), "0")
         before = self.script("return memory.get('busy').samples.length")
         self.driver.refresh()
-        self.see("#say", "All 2 routes follow")
+        self.see("#say", "All 2 routes are following")
         self.assertGreaterEqual(
             self.script("return memory.get('busy').samples.length"), before)
 
@@ -233,7 +233,7 @@ class OneRoute(Played):
 
     def test_no_such_route(self):
         self.open(route("a"), at="#route=b")
-        self.see("#r-state", "This agent has no route of that name.")
+        self.see("#r-state", "This agent has no route with that name.")
         self.assertEqual(self.texts("#route button"), [])
 
 
@@ -258,7 +258,7 @@ class Keys_(Played):  # pylint: disable=invalid-name
             self.see(ROWS, MARKUP)
             self.assert_fits()
             self.click(f"{ROWS} .num a")
-            self.see("#list-end", "7 keys, that is all.")
+            self.see("#list-end", "7 keys in total.")
             self.assertEqual(self.texts("#entries .key"), self.SHOWN)
             self.assertEqual(self.texts("#entries td:nth-child(2)"),
                              [MARKUP + "; the target has an older value"] * 7)
@@ -271,16 +271,16 @@ class Keys_(Played):  # pylint: disable=invalid-name
             {"key": f"/{i:03d}"} for i in range(250)]
         self.open(route("a", foreign=250), at="#route=a")
         self.click("[data-list=foreign]")
-        self.see("#list-end", "100 keys shown, there are more.")
+        self.see("#list-end", "100 keys shown; there are more.")
         self.click("#more")
-        self.see("#list-end", "200 keys shown, there are more.")
+        self.see("#list-end", "200 keys shown; there are more.")
         self.click("#more")
-        self.see("#list-end", "250 keys, that is all.")
+        self.see("#list-end", "250 keys in total.")
         self.assertEqual(self.texts("#entries .key"),
                          [f"/{i:03d}" for i in range(250)])
         self.assertEqual(self.texts("#more"), [])
         self.click("[data-list=conflicts]")
-        self.see("#list-end", "There is none.")
+        self.see("#list-end", "The list is empty.")
         self.assertEqual(self.texts("#entries .key"), [])
 
     def test_what_verify_found(self):
@@ -294,7 +294,7 @@ class Keys_(Played):  # pylint: disable=invalid-name
         self.see("#r-keys dd", "3,001, ")
         self.see("[data-list=differences]", "Differences 7")
         self.click("[data-list=differences]")
-        self.see("#list-end", "2 keys, that is all.")
+        self.see("#list-end", "2 keys in total.")
         self.assertEqual(self.texts("#entries td:not(:last-child)"),
                          ["/gone", "missing", "/other", "changed"])
         found["running"] = {"keys": 1500, "total": 3001}
@@ -307,7 +307,7 @@ class Keys_(Played):  # pylint: disable=invalid-name
         self.agent.explained = {
             b"/a b%2F&c": {"explanation": "mirrored", "row": {
                 "source_index": 12, "leased": False}, "quarantine": None},
-            b"/bytes/\xff\x80": {"explanation": "cannot be carried",
+            b"/bytes/\xff\x80": {"explanation": "cannot be copied",
                                  "deleted": {"time_ms": 0, "why": MARKUP}}}
         self.open(route("a", quarantine=1), at="#route=a&list=quarantine")
         self.type("#key", "/a b%2F&c" + Keys.ENTER)
@@ -315,7 +315,7 @@ class Keys_(Played):  # pylint: disable=invalid-name
         self.assertEqual(self.texts("#explained dt, #explained dd"), [
             "row, source index", "12", "row, leased", "no"])
         self.click("#entries button")
-        self.see("#explained", "cannot be carried")
+        self.see("#explained", "cannot be copied")
         self.see("#explained", MARKUP)
         self.see("#explained", "1970-01-01T00:00:00Z")
 
@@ -325,8 +325,8 @@ class Trouble(Played):
         self.open(route("a", keys=987654))
         self.see(ROWS, "987,654")
         self.agent.stop()
-        self.see("#say", "The agent does not answer")
-        self.see("#gone", "The last answer came")
+        self.see("#say", "The agent is not responding")
+        self.see("#gone", "The last response arrived")
         self.assertNotIn("987,654", self.texts("body")[0])
         self.agent.start()
         self.see(ROWS, "987,654")
@@ -337,15 +337,15 @@ class Trouble(Played):
         self.see("#r-keys", "987,654")
         self.agent.silent = threading.Event()
         self.addCleanup(self.agent.silent.set)
-        self.see("#say", "The agent does not answer")
+        self.see("#say", "The agent is not responding")
         self.assertNotIn("987,654", self.texts("body")[0])
 
     def test_agent_says_no(self):
         self.agent.error = (503, "the agent is stopping")
         self.open(route("a"))
-        self.see("#gone", "It says: the agent is stopping.")
+        self.see("#gone", "It reports: the agent is stopping.")
         self.agent.error = None
-        self.see("#say", "The route follows")
+        self.see("#say", "The route is following")
 
     def test_reading_wants_the_token(self):
         self.agent.read_token = True
@@ -355,14 +355,14 @@ class Trouble(Played):
         self.see("#login-error", "wrong token")
         self.script("document.getElementById('login-token').value = ''")
         self.type("#login-token", TOKEN + Keys.ENTER)
-        self.see("#say", "The route follows")
+        self.see("#say", "The route is following")
 
     def test_token_of_before(self):
         """The agent's token was changed. Reading needs none."""
         self.open(route("a"))
         self.script("sessionStorage.setItem('token', 'of before')")
         self.driver.refresh()
-        self.see("#say", "The route follows")
+        self.see("#say", "The route is following")
         self.assertEqual(self.agent.refused, ["/api/v1/status"])
 
     def test_configuration_refused(self):
@@ -372,7 +372,7 @@ class Trouble(Played):
 
     def test_not_while_hidden(self):
         self.open(route("a"))
-        self.see("#say", "The route follows")
+        self.see("#say", "The route is following")
         self.driver.minimize_window()
         self.until("a hidden page", lambda: self.script(
             "return document.hidden && !asked"))
@@ -424,10 +424,10 @@ class Looks(Played):
 
     def test_keyboard(self):
         self.open(route("a", "FAILED", error="denied"), route("b"))
-        self.see("#say", "1 follows, 1 failed")
+        self.see("#say", "1 following, 1 failed")
         focus = "return document.activeElement.textContent"
         body = self.all("body")[0]
-        for wanted in ("1 follows", "1 failed", "", "a"):
+        for wanted in ("1 following", "1 failed", "", "a"):
             self.driver.switch_to.active_element.send_keys(Keys.TAB)
             self.assertEqual(self.script(focus), wanted)
         self.assertNotEqual(self.script(

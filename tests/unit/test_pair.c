@@ -75,7 +75,7 @@ static const char *partner(struct world *w, size_t at)
 	int rv = pair_find(w->ends, w->n, at, &p, &err);
 
 	if (rv == KV_BAD_ARGUMENT) {
-		assert_non_null(strstr(err.text, "ring"));
+		assert_non_null(strstr(err.text, "cycle"));
 		assert_non_null(strstr(err.text, w->ends[at].name));
 		return NULL;
 	}

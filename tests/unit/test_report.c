@@ -181,13 +181,13 @@ static void test_key(void **state)
 	explains(&w, "/differs", REPORT_NO_FILTER, "changed at the target");
 	explains(&w, "/deleted", REPORT_NO_FILTER, "deleted at the target");
 	explains(&w, "/gone", REPORT_NO_FILTER, "deleted at the source, and");
-	explains(&w, "/large", REPORT_NO_FILTER, "cannot be carried");
-	explains(&w, "/left", REPORT_NO_FILTER, "left to another route");
+	explains(&w, "/large", REPORT_NO_FILTER, "cannot be copied");
+	explains(&w, "/left", REPORT_NO_FILTER, "another route writes it");
 	explains(&w, "/ours", REPORT_INCLUDED, "mirrored");
-	explains(&w, "/ours", REPORT_EXCLUDED, "include and exclude");
+	explains(&w, "/ours", REPORT_EXCLUDED, "include or exclude");
 	explains(&w, "/stale", REPORT_NO_FILTER, "newer value cannot be");
 	explains(&w, "/theirs", REPORT_NO_FILTER, "only the target has it");
-	explains(&w, "/waits", REPORT_NO_FILTER, "waits for a person");
+	explains(&w, "/waits", REPORT_NO_FILTER, "held until you release it");
 	explains(&w, "/yields", REPORT_NO_FILTER, "the target differs");
 	explains(&w, "/none", REPORT_NO_FILTER, "not known");
 	world_tear_down(&w);

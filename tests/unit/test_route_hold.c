@@ -188,7 +188,7 @@ static void a_source_that_went_back_has_no_floor(void **state)
 	change(w, "new", 0, 100, "v");
 	start(w);
 	expect_held(w, 10, 30);
-	assert_non_null(strstr(status_of(w).held, "went back"));
+	assert_non_null(strstr(status_of(w).held, "rolled back"));
 	world_finish(w);
 }
 

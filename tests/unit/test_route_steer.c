@@ -280,7 +280,7 @@ static void a_reconcile_is_begun_once(void **state)
 	ok(w, ROUTE_ORDER_RECONCILE); /* that one is meant */
 	err = give(w, ROUTE_ORDER_CANCEL, 0, 0);
 	assert_int_equal(err.status, KV_KEY_MODIFIED);
-	assert_non_null(strstr(err.text, "goes on to its end"));
+	assert_non_null(strstr(err.text, "cannot be canceled"));
 	/* A pause interrupts it; a restart does not forget it. */
 	ok(w, ROUTE_ORDER_PAUSE);
 	assert_true(has(&w->target, "/k001", "theirs"));

@@ -99,7 +99,7 @@ static void doubt_is_called_doubt(void **state)
 	lab_start(l);
 	assert_true(lab_rest(l));
 	assert_int_equal(told(s, "nothing at the source proves"), 1);
-	assert_int_equal(told(s, "another one"), 0);
+	assert_int_equal(told(s, "replaced or rolled back"), 0);
 	end(s);
 }
 
@@ -337,7 +337,7 @@ static bool waits_its_turn(struct lab *l)
 	struct route_status st = status_of(l);
 
 	return st.phase == ROUTE_PROBING && st.error.status == KV_OK &&
-	       strstr(st.error.text, "1 routes at once") != NULL;
+	       strstr(st.error.text, "at most 1 at a time") != NULL;
 }
 
 static void opened_cb(struct turn *pass)
