@@ -259,7 +259,7 @@ static int check_named(struct store *st, struct kv_err *err)
 	const struct uri *u = st->uri;
 	struct kv_err ignored = {0};
 
-	if (ops->same_path == NULL && u->n_endpoints == 0) {
+	if (ops->has_servers && u->n_endpoints == 0) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: the URI names no endpoint (%s://host:port)",
 			       ops->name, u->scheme);

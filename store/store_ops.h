@@ -262,6 +262,9 @@ struct store_ops {
 	const char *const *place_options;
 	/* Likewise the options that choose different keys of the same store. */
 	const char *const *tree_options;
+	/* A URI must name a server. store_name() refuses one that does not,
+	 * even if `check` cannot be called because a secret is missing. */
+	bool has_servers;
 };
 
 /* Kinds of requests (req->kind), for `cancel`. */

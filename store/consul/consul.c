@@ -464,6 +464,7 @@ const struct store_ops store_consul_ops = {
     .watch_size = CONSUL_WATCH_SIZE,
     .has_attrs = true,
     .has_leases = true,
+    .has_servers = true,
     .open = consul_open,
     .check = consul_check,
     .scan = consul_scan,

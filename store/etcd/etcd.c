@@ -385,6 +385,7 @@ const struct store_ops store_etcd_ops = {
     .store_size = sizeof(struct etcd),
     .watch_size = ETCD_WATCH_SIZE,
     .has_leases = true,
+    .has_servers = true,
     .open = etcd_open,
     .check = etcd_check,
     .scan = etcd_scan,

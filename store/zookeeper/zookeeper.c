@@ -416,6 +416,7 @@ const struct store_ops store_zookeeper_ops = {
     .attrs_options = attrs_options,
     .view_options = view_options,
     .has_leases = true,
+    .has_servers = true,
     .open = zk_open,
     .check = zk_check,
     .scan = zk_scan,

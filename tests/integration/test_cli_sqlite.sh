@@ -116,6 +116,7 @@ refused "overlap" sqlite:new.db "sqlite:$T/new.db?prefix=/a"
 refused "r0, r2, r1 form a cycle" etcd://a/x zk://b/x zk://b/x/y consul://c \
 	consul://c/z etcd://a
 refused "names no endpoint" etcd:/app sqlite:a.db
+refused "names no endpoint" 'zk:/app?digest=cred:absent' sqlite:a.db
 refused "option mode must be" etcd://a/x 'sqlite:b.db?mode=0755'
 refused "cannot be a znode" zk://h/a/../b sqlite:a.db
 refused "jute_maxbuffer must be" 'zk://h/a?jute_maxbuffer=1' sqlite:a.db
