@@ -141,19 +141,13 @@ done <"$T/declared"
 # ---- by CMake, installed and as a subproject ------------------------------------
 mkdir "$T/app"
 cp "$T/hello.c" "$T/app"
-cat >"$T/app/CMakeLists.txt" <<'C'
-cmake_minimum_required(VERSION 3.25)
-project(hello C)
-if(FROM)
-  include(FetchContent)
-  FetchContent_Declare(kvstore GIT_REPOSITORY ${FROM} GIT_TAG HEAD)
-  FetchContent_MakeAvailable(kvstore)
-else()
-  find_package(kvstore 0.1 REQUIRED)
-endif()
-add_executable(hello hello.c)
-target_link_libraries(hello kvstore::kvstore)
-C
+# cmake_block N: the page's Nth block of CMake, as the project's CMakeLists.txt.
+cmake_block() {
+	awk -v n="$1" '/^```$/ { on = 0 } on; /^```cmake$/ { on = ++i == n }' \
+		"$ROOT/store/README.md" | sed "s|https://example.com/kvmirror.git|file://$T/repo|" \
+		>"$T/app/CMakeLists.txt"
+}
+cmake_block 1
 check "find_package" cmake -S "$T/app" -B "$T/b1" -DCMAKE_PREFIX_PATH="$P"
 check "build with the package" cmake --build "$T/b1"
 equal "built with the package" "$want" "$("$T/b1/hello" "sqlite:$T/b1.db")"
@@ -162,11 +156,12 @@ equal "built with the package" "$want" "$("$T/b1/hello" "sqlite:$T/b1.db")"
 mkdir "$T/repo"
 (cd "$ROOT" && git ls-files -z --cached --others --exclude-standard |
 	xargs -0 cp --parents -t "$T/repo" 2>/dev/null) || true
-git -C "$T/repo" init -q
+git -C "$T/repo" init -q -b main
 git -C "$T/repo" add -A
 git -C "$T/repo" -c user.name=t -c user.email=t@localhost commit -qm t
 unset LD_LIBRARY_PATH
-check "FetchContent" cmake -G Ninja -S "$T/app" -B "$T/b2" -DFROM="file://$T/repo" \
+cmake_block 2
+check "FetchContent" cmake -G Ninja -S "$T/app" -B "$T/b2" \
 	-DCMAKE_C_COMPILER_LAUNCHER="$(command -v ccache)"
 check "build the subproject" cmake --build "$T/b2"
 equal "built as a subproject" "$want" "$("$T/b2/hello" "sqlite:$T/b2.db")"

@@ -1,12 +1,12 @@
 #!/usr/bin/env bash
 # test_store_pages.sh: the page of each store lists the options that the program
-# takes: store/NAME/README.md has a row for each one, in this order and no other.
+# takes: deploy/docs/NAME.md has a row for each one, in this order and no other.
 #
 #   kvmirror backends --json --> rows of a table <--- must be equal ---> the page
 . "$(dirname "$0")/../fixtures/lib.sh"
 need jq
 
-STORE=$FIXTURES/../../store
+DOCS=$FIXTURES/../../deploy/docs
 "$KVMIRROR" backends --json >"$T/backends" || fail "no backends"
 
 # rows NAME: as the page should have them.
@@ -22,10 +22,19 @@ listed() {
 }
 
 for name in $(jq -r .name "$T/backends"); do
-	page=$STORE/$name/README.md
+	page=$DOCS/$name.md
 	[ -r "$page" ] || fail "$name has no page $page"
 	rows "$name" >"$T/rows"
 	[ -s "$T/rows" ] || fail "$name: no options"
 	listed "$page" | diff "$T/rows" - ||
 		fail "$page: its options are not those of the program (<)"
 done
+
+# The SQLite page says how to get an empty file that SQL can fill.
+need sqlite3
+awk '/^## / { inside = $0 == "## Creating an empty file" }
+	inside && /^```/ { on = !on; next } on' "$DOCS/sqlite.md" >"$T/empty.sh"
+kvmirror() { "$KVMIRROR" "$@"; }
+export -f kvmirror
+export KVMIRROR
+equal "a file filled with SQL" $'/db/host\tdb1' "$(cd "$T" && bash -e empty.sh)"
