@@ -34,7 +34,7 @@ const char *shown_path(const char *path);
  */
 static inline const char *plural(uint64_t n, const char *one, const char *many)
 {
-    return n == 1 ? one : many;
+	return n == 1 ? one : many;
 }
 
 #endif /* KV_SHOWN_H */
