@@ -21,7 +21,9 @@ def routes() -> list[dict]:
               source="consul://consul1.example:8500/services"),
         route("flags", "HELD", keys=300, lag_ms=5, held_keys=120, hold="7524983",
               phase_since_ms=now_ms() - 240000,
-              held="120 of 300 mirrored keys are missing at the source"),
+              held="120 of 300 mirrored keys are absent at the source (0 more "
+                   "deleted in the last hour); the deletes are held: check the "
+                   "source, or allow them with kvmirror ctl release"),
         route("backup", keys=48210, lag_ms=12,
               source="etcd://etcd1.example:2379/copy/config",
               target="sqlite:/var/lib/kvmirror/config.db"),
