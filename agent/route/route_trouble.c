@@ -12,6 +12,7 @@
  */
 #include <stdio.h>
 
+#include "agent/route/login_hint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
 #include "store/base/log.h"
@@ -146,10 +147,14 @@ static bool blocks_others(const struct route *r)
 
 void route_trouble(struct route *r, const struct kv_err *err)
 {
+	struct kv_err hinted = *err;
 	bool lasting;
 	uint64_t delay;
 
 	PRE(err->status != KV_OK);
+	login_hint_add(&hinted, r->p.conf->source);
+	login_hint_add(&hinted, r->p.conf->target);
+	err = &hinted;
 	if (r->restarting) {
 		/* What has failed may have been the last thing under way. */
 		sched_post(r->env.sched, &r->close_task);

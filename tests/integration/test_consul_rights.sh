@@ -238,3 +238,20 @@ allow "$WRITE"
 copy 0 "it may write all"
 equal "listed" 0 "$(refused)"
 equal "all are there" 111 "$(copies secret/1)$(copies secret/2)$(copies secret/3)"
+
+note "a token in the environment is not used, and the error says how to use it"
+# hinted ARGUMENT...: fails with the hint, and without the token's value.
+hinted() {
+	CONSUL_HTTP_TOKEN=${CONSUL_TOKEN[c]} "$KVMIRROR" "$@" >"$T/said" 2>&1 &&
+		fail "$1 works without a token"
+	! grep -F "${CONSUL_TOKEN[c]}" "$T/said" || fail "$1 prints the token"
+	grep -qF "add ?token=env:CONSUL_HTTP_TOKEN" "$T/said"
+}
+BARE=$(consul_uri c /app)
+hinted store put "$BARE" /k v || fail "store put: $(cat "$T/said")"
+hinted store get "$BARE" /k1 || fail "store get: $(cat "$T/said")"
+hinted diff "$BARE" "$COPY" || fail "diff: $(cat "$T/said")"
+hinted sync "$BARE" "sqlite:$T/bare.db" --state "$T/bare.state" ||
+	fail "sync: $(cat "$T/said")"
+echo 3a4b5c6d-0000-4000-8000-00000000bbbb >"$T/wrong"
+! hinted store put "$BARE?token=file:$T/wrong" /k v || fail "a hint although the URI has a token"

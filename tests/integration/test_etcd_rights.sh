@@ -103,3 +103,12 @@ equal "a user who may only read" 3 $?
 grep -q "user reader may write nothing below this prefix" once.log ||
 	fail "it says: $(cat once.log)"
 quarantined 0 >/dev/null || fail "keys were quarantined: $(listed)"
+
+# ---- ETCDCTL_USER is not used, and the error says what to write instead ----------
+etcd_auth a
+ETCDCTL_USER=root:hush once
+grep -q "ETCDCTL_USER is set.*user=NAME&password=env:" once.log ||
+	fail "no hint: $(cat once.log)"
+! grep hush once.log || fail "the password is printed"
+once
+! grep ETCDCTL_USER once.log || fail "a hint without the variable"
