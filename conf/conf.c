@@ -30,7 +30,7 @@ static size_t n_mistakes(const struct load *l)
 
 static int no_memory(const struct load *l)
 {
-	return kv_fail(l->err, KV_NO_MEMORY, "%s: no memory", l->path);
+	return kv_fail(l->err, KV_NO_MEMORY, "%s: out of memory", l->path);
 }
 
 static int file_failed(const char *path, int error, struct kv_err *err)
@@ -62,12 +62,12 @@ static int read_file(const char *path, uint8_t **out, size_t *n,
 	while (status == KV_OK && got > 0) {
 		if (*n > FILE_MAX) {
 			status = kv_fail(err, KV_BAD_ARGUMENT,
-					 "%s:1: the file is larger than any "
-					 "configuration (%zu bytes)",
+					 "%s:1: the file is too large for a "
+					 "configuration (over %zu bytes)",
 					 path, FILE_MAX);
 		} else if (!kv_grow((void **)&buf, &cap, *n + 4096, 1)) {
-			status =
-			    kv_fail(err, KV_NO_MEMORY, "%s: no memory", path);
+			status = kv_fail(err, KV_NO_MEMORY, "%s: out of memory",
+					 path);
 		} else {
 			errno = 0;
 			got = fread(buf + *n, 1, cap - *n, f);
@@ -179,12 +179,12 @@ static int check_names(struct load *l)
 		if (k == i) {
 			continue;
 		}
-		status = kv_fail(
-		    l->err, KV_BAD_ARGUMENT,
-		    "%s:%u: a second route named '%s' (the first is in line "
-		    "%u); names must differ",
-		    l->path, marks_line(&l->marks, (int)i, "name", 0),
-		    routes[i].name, routes[k].line);
+		status =
+		    kv_fail(l->err, KV_BAD_ARGUMENT,
+			    "%s:%u: a second route named '%s' (the first is on "
+			    "line %u); names must be unique",
+			    l->path, marks_line(&l->marks, (int)i, "name", 0),
+			    routes[i].name, routes[k].line);
 		status = conf_mistake(l->all, status, l->err);
 	}
 	return status;
@@ -465,14 +465,15 @@ int conf_add_way_back(struct conf *c, const char *name, struct kv_err *err)
 		    ? NULL
 		    : kv_realloc(c->routes, (c->n_routes + 1) * sizeof back);
 	if (taken != NULL) {
-		status = kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "line %u: the name %s is taken: route %s was cut over, and "
-		    "its way back has that name; give the other route another "
-		    "name, or end the way back: kvmirror cutover %s --finish",
-		    taken->line, taken->name, name, name);
+		status =
+		    kv_fail(err, KV_BAD_ARGUMENT,
+			    "line %u: the name %s is taken: route %s was cut "
+			    "over, and its reverse route has that name; rename "
+			    "the other route, or remove the reverse route with "
+			    "kvmirror cutover %s --finish",
+			    taken->line, taken->name, name, name);
 	} else if (grown == NULL) {
-		status = kv_fail(err, KV_NO_MEMORY, "no memory for a route");
+		status = kv_fail(err, KV_NO_MEMORY, "out of memory");
 	}
 	if (grown == NULL) {
 		conf_route_clear(&back);

@@ -17,6 +17,9 @@
 #include "store/base/log.h"
 #include "store/base/status.h"
 
+/* The longest value that a configuration file may contain, in bytes. */
+#define CONF_TEXT_MAX 65536
+
 enum conf_conflict {
 	CONF_SOURCE_WINS,
 	CONF_TARGET_WINS,

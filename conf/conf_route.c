@@ -77,7 +77,7 @@ int conf_route_copy(const struct conf_route *r, struct conf_route *out,
 		return KV_OK;
 	}
 	conf_route_clear(out);
-	return kv_fail(err, KV_NO_MEMORY, "no memory for a route");
+	return kv_fail(err, KV_NO_MEMORY, "out of memory");
 }
 
 int conf_route_reverse(const struct conf_route *r, struct conf_route *out,
@@ -92,7 +92,7 @@ int conf_route_reverse(const struct conf_route *r, struct conf_route *out,
 	name = kv_asprintf("%s-back", r->name);
 	if (name == NULL) {
 		conf_route_clear(out);
-		return kv_fail(err, KV_NO_MEMORY, "no memory for a route");
+		return kv_fail(err, KV_NO_MEMORY, "out of memory");
 	}
 	kv_free(out->name);
 	out->name = name;
@@ -303,8 +303,8 @@ static int set_max_bytes(uint64_t *out, const char *name, const char *text,
 	if (!parse_count(text, power < 0 ? n : n - 1, &count) || count == 0 ||
 	    count > CONF_MAX_BYTES_MAX >> shift) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: %s, expected bytes a second, above 0, such "
-			       "as 800000, 500k, 2M or 1G",
+			       "%s: %s, expected bytes per second, above 0, "
+			       "such as 800000, 500k, 2M or 1G",
 			       name, shown_word(text, word));
 	}
 	*out = count << shift;
@@ -319,10 +319,10 @@ static int set_count(uint64_t *out, const char *name, const char *text,
 
 	if (!parse_count(text, strlen(text), &count) ||
 	    !IN(1, count, CONF_MAX_WRITES_MAX)) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: %s, expected a number of keys a second, "
-			       "above 0",
-			       name, shown_word(text, word));
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "%s: %s, expected a number of keys per second, above 0",
+		    name, shown_word(text, word));
 	}
 	*out = count;
 	return KV_OK;
@@ -365,7 +365,7 @@ static int set_string(char **out, const char *name, const char *text,
 	}
 	copy = kv_strdup(text);
 	if (copy == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "%s: no memory", name);
+		return kv_fail(err, KV_NO_MEMORY, "%s: out of memory", name);
 	}
 	kv_free(*out);
 	*out = copy;
@@ -380,10 +380,9 @@ static int set_name(char **out, const char *name, const char *text,
 
 	for (p = text; *p != '\0'; p++) {
 		if ((unsigned char)*p < 0x20 || *p == 0x7f) {
-			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "%s: must not have control "
-				       "characters",
-				       name);
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "%s: must not contain control characters", name);
 		}
 	}
 	return set_string(out, name, text, err);
@@ -418,12 +417,12 @@ static int add_glob(char ***list, size_t *n, const char *name, const char *text,
 	}
 	grown = kv_realloc(*list, (*n + 1) * sizeof(char *));
 	if (grown == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "%s: no memory", name);
+		return kv_fail(err, KV_NO_MEMORY, "%s: out of memory", name);
 	}
 	*list = grown;
 	grown[*n] = kv_strdup(text);
 	if (grown[*n] == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "%s: no memory", name);
+		return kv_fail(err, KV_NO_MEMORY, "%s: out of memory", name);
 	}
 	*n += 1;
 	return KV_OK;
@@ -438,7 +437,7 @@ int conf_route_set(struct conf_route *r, const char *name, const char *text,
 	PRE(r != NULL && name != NULL && text != NULL);
 	if (s == NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: no such setting of a route", name);
+			       "%s: no such route setting", name);
 	}
 	switch (s->kind) {
 	case CONF_TEXT:

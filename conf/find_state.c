@@ -57,14 +57,14 @@ int raw_find_state(const char *path, struct slice text, char **out,
 
 	*out = NULL;
 	if (!yaml_parser_initialize(&parser)) {
-		return kv_fail(err, KV_NO_MEMORY, "%s: no memory", path);
+		return kv_fail(err, KV_NO_MEMORY, "%s: out of memory", path);
 	}
 	yaml_parser_set_input_string(&parser, text.p, text.n);
 	while (status == KV_OK && !end) {
 		if (!yaml_parser_parse(&parser, &event)) {
 			status = kv_fail(err, KV_BAD_ARGUMENT,
-					 "%s:%zu: not YAML, and no `state` "
-					 "stands before that line",
+					 "%s:%zu: not YAML, and there is no "
+					 "`state` setting before that line",
 					 path, parser.problem_mark.line + 1);
 			break;
 		}
@@ -72,9 +72,10 @@ int raw_find_state(const char *path, struct slice text, char **out,
 		if (note_event(&place, &event)) {
 			end = true;
 			*out = kv_strdup((const char *)event.data.scalar.value);
-			status = *out == NULL ? kv_fail(err, KV_NO_MEMORY,
-							"%s: no memory", path)
-					      : KV_OK;
+			status = *out == NULL
+				     ? kv_fail(err, KV_NO_MEMORY,
+					       "%s: out of memory", path)
+				     : KV_OK;
 		}
 		yaml_event_delete(&event);
 	}

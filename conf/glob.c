@@ -51,11 +51,11 @@ static const char *set_end(const char *p, const char **why)
 	while (*p != ']' || first) {
 		first = false;
 		if (!set_range(&p, &low, &high)) {
-			*why = "a set '[' is not closed by ']'";
+			*why = "'[' is not closed by ']'";
 			return NULL;
 		}
 		if (low > high) {
-			*why = "a range of a set runs backwards";
+			*why = "a range in '[...]' runs backwards";
 			return NULL;
 		}
 	}
@@ -111,7 +111,7 @@ const char *glob_token(const char *p, struct glob_token *out)
 		return end == NULL ? bad(out, p, out->why) : end;
 	case '\\':
 		if (p[1] == '\0') {
-			return bad(out, p, "a backslash stands at the end");
+			return bad(out, p, "the pattern ends with a backslash");
 		}
 		out->byte = (uint8_t)p[1];
 		return p + 2;
@@ -128,8 +128,8 @@ int glob_check(const char *glob, struct kv_err *err)
 
 	if (*glob != '/' && *glob != '*') {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "glob %s: must begin with '/' or '*', as keys "
-			       "begin with '/'",
+			       "glob %s: must begin with '/' or '*', because "
+			       "keys begin with '/'",
 			       shown_word(glob, word));
 	}
 	do {

@@ -31,7 +31,7 @@ static char **text_at(const struct conf_listen *l,
 
 static int no_memory(struct kv_err *err)
 {
-	return kv_fail(err, KV_NO_MEMORY, "no memory for the configuration");
+	return kv_fail(err, KV_NO_MEMORY, "out of memory");
 }
 
 /* ---- addresses ---- */
@@ -119,14 +119,13 @@ static int check_text(const char *name, const char *text, struct kv_err *err)
 	}
 	if (strcmp(name, "hosts") == 0 && strpbrk(text, "/ ") != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: %s, expected the name of a host, such as "
+			       "%s: %s, expected a host name, such as "
 			       "kvmirror.example.com",
 			       name, shown_word(text, word));
 	}
 	if (strstr(text, "://") != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: this is a URI, expected the path of a file",
-			       name);
+			       "%s: expected a file path, not a URI", name);
 	}
 	return KV_OK;
 }
@@ -164,17 +163,17 @@ static int check_tls(const char *name, const struct conf_listen *l,
 {
 	if ((l->cert_file == NULL) != (l->key_file == NULL)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: cert_file and key_file belong together: "
-			       "%s is missing",
+			       "%s: cert_file and key_file must be set "
+			       "together: %s is missing",
 			       name,
 			       l->cert_file == NULL ? "cert_file" : "key_file");
 	}
 	if (l->client_ca_file != NULL && l->cert_file == NULL) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: client_ca_file needs cert_file and "
-			       "key_file: clients show certificates with TLS "
-			       "only",
-			       name);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "%s: client_ca_file needs cert_file and key_file, because "
+		    "client certificates require TLS",
+		    name);
 	}
 	return KV_OK;
 }
@@ -193,11 +192,11 @@ int conf_listen_check(const struct conf_listen *admin,
 	    admin->token_file == NULL && admin->client_ca_file == NULL &&
 	    conf_address(admin->listen, &address, &n) &&
 	    !conf_is_loopback(&address)) {
-		status = kv_fail(err, KV_BAD_ARGUMENT,
-				 "admin: listen: others can reach %s, which "
-				 "needs token_file or client_ca_file; or "
-				 "listen at 127.0.0.1",
-				 admin->listen);
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "admin: listen: other hosts can reach %s; set token_file "
+		    "or client_ca_file, or listen on 127.0.0.1",
+		    admin->listen);
 	}
 	return status;
 }

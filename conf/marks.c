@@ -29,7 +29,8 @@ static int add(struct walk *w, int route, const char *name, unsigned entry,
 
 	if (!kv_grow((void **)&m->marks, &m->cap, m->n + 1,
 		     sizeof(m->marks[0]))) {
-		return kv_fail(w->err, KV_NO_MEMORY, "%s: no memory", w->path);
+		return kv_fail(w->err, KV_NO_MEMORY, "%s: out of memory",
+			       w->path);
 	}
 	mark = &m->marks[m->n++];
 	*mark = (struct mark){.route = route,
@@ -48,9 +49,10 @@ static int check_scalar(struct walk *w, const yaml_node_t *node)
 	if (strlen(text) == node->data.scalar.length) {
 		return KV_OK;
 	}
-	return kv_fail(w->err, KV_BAD_ARGUMENT,
-		       "%s:%u: a NUL byte in a value, which no setting takes",
-		       w->path, node_line(node));
+	return kv_fail(
+	    w->err, KV_BAD_ARGUMENT,
+	    "%s:%u: a value contains a NUL byte, which is not allowed", w->path,
+	    node_line(node));
 }
 
 /* Adds the lines of the entries of a list. The list itself has been added. */
@@ -196,7 +198,8 @@ static int parser_failed(struct walk *w, const yaml_parser_t *parser)
 	size_t line = parser->problem_mark.line;
 
 	if (parser->error == YAML_MEMORY_ERROR) {
-		return kv_fail(w->err, KV_NO_MEMORY, "%s: no memory", w->path);
+		return kv_fail(w->err, KV_NO_MEMORY, "%s: out of memory",
+			       w->path);
 	}
 	if (parser->error == YAML_READER_ERROR) {
 		/* The reader knows only how many bytes it had read. */
@@ -207,8 +210,8 @@ static int parser_failed(struct walk *w, const yaml_parser_t *parser)
 	}
 	if (has_tab(w->text, line)) {
 		return kv_fail(w->err, KV_BAD_ARGUMENT,
-			       "%s:%zu: not YAML: a tab begins the line, "
-			       "expected spaces",
+			       "%s:%zu: not YAML: the line is indented with a "
+			       "tab; use spaces",
 			       w->path, line + 1);
 	}
 	return kv_fail(w->err, KV_BAD_ARGUMENT, "%s:%zu: not YAML: %s%s%s",
@@ -228,10 +231,10 @@ static int walk_document(struct walk *w)
 			       w->path);
 	}
 	if (root->type != YAML_MAPPING_NODE) {
-		return kv_fail(w->err, KV_BAD_ARGUMENT,
-			       "%s:%u: expected settings ('routes:' ...) at "
-			       "the top",
-			       w->path, node_line(root));
+		return kv_fail(
+		    w->err, KV_BAD_ARGUMENT,
+		    "%s:%u: expected settings ('routes:' ...) at the top level",
+		    w->path, node_line(root));
 	}
 	return walk_mapping(w, -1, root, PLACE_TOP);
 }
@@ -247,10 +250,10 @@ static int check_end(struct walk *w, yaml_parser_t *parser)
 	}
 	root = yaml_document_get_root_node(&w->doc);
 	if (root != NULL) {
-		status = kv_fail(w->err, KV_BAD_ARGUMENT,
-				 "%s:%u: a second document, expected one file "
-				 "with one",
-				 w->path, node_line(root));
+		status = kv_fail(
+		    w->err, KV_BAD_ARGUMENT,
+		    "%s:%u: a second document; the file must contain only one",
+		    w->path, node_line(root));
 	}
 	yaml_document_delete(&w->doc);
 	return status;
@@ -264,7 +267,7 @@ int marks_scan(const char *path, struct slice text, struct marks *out,
 	int status;
 
 	if (!yaml_parser_initialize(&parser)) {
-		return kv_fail(err, KV_NO_MEMORY, "%s: no memory", path);
+		return kv_fail(err, KV_NO_MEMORY, "%s: out of memory", path);
 	}
 	yaml_parser_set_input_string(&parser, text.p, text.n);
 	if (!yaml_parser_load(&parser, &w.doc)) {

@@ -23,7 +23,8 @@ int conf_mistake(struct conf_mistakes *all, int status, struct kv_err *err)
 	}
 	if (!kv_grow((void **)&all->errs, &all->cap, all->n + 1,
 		     sizeof all->errs[0])) {
-		return kv_fail(err, KV_NO_MEMORY, "%s: no memory", all->path);
+		return kv_fail(err, KV_NO_MEMORY, "%s: out of memory",
+			       all->path);
 	}
 	for (at = all->n; at > 0 && line_of(all->path, &all->errs[at - 1]) >
 					line_of(all->path, err);

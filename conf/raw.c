@@ -11,7 +11,7 @@
 
 #include "store/base/shown.h"
 
-#define TEXT_MAX 65536
+#define TEXT_MAX CONF_TEXT_MAX
 #define LIST_MAX 10000
 
 #define MAY (CYAML_FLAG_POINTER | CYAML_FLAG_OPTIONAL)
@@ -239,7 +239,7 @@ static const char *shown_key(const char *key, char buf[SHOWN_MAX])
 	    top_fields, route_fields, verify_fields, log_fields, admin_fields};
 
 	if (strcmp(key, "<<") == 0) {
-		return " '<<' (settings of another place are not merged)";
+		return " '<<' (YAML merge keys are not supported)";
 	}
 	for (size_t i = 0; i < KV_COUNT(all); i++) {
 		for (const cyaml_schema_field_t *f = all[i]; f->key != NULL;
@@ -259,7 +259,7 @@ int raw_check_name(const char *path, const struct mark *mark,
 	static const struct {
 		const cyaml_schema_field_t *fields;
 		const char *name;
-	} places[] = {[PLACE_TOP] = {top_fields, "the top"},
+	} places[] = {[PLACE_TOP] = {top_fields, "the top level"},
 		      [PLACE_LOG] = {log_fields, "log"},
 		      [PLACE_ADMIN] = {admin_fields, "admin"},
 		      [PLACE_HEALTH] = {health_fields, "health"},
@@ -315,7 +315,7 @@ static int explain(const char *path, const struct complaint *c,
 	 * secret. */
 	return kv_fail(err, KV_BAD_ARGUMENT, "%s:%u: '%s': %.*s", path, line,
 		       c->field, (int)strcspn(c->text, ":"),
-		       c->text[0] == '\0' ? "not usable" : c->text);
+		       c->text[0] == '\0' ? "invalid value" : c->text);
 }
 
 int raw_load(const char *path, struct slice text, const struct marks *marks,
@@ -329,7 +329,7 @@ int raw_load(const char *path, struct slice text, const struct marks *marks,
 	*out = NULL;
 	failed = cyaml_load_data(text.p, text.n, &cfg, schema(), &data, NULL);
 	if (failed == CYAML_ERR_OOM) {
-		return kv_fail(err, KV_NO_MEMORY, "%s: no memory", path);
+		return kv_fail(err, KV_NO_MEMORY, "%s: out of memory", path);
 	}
 	if (failed != CYAML_OK) {
 		if (c.text[0] == '\0') {

@@ -26,30 +26,30 @@ const struct conf_setting conf_settings[] = {
 	{"target", NULL, CONF_URI, AT(target), .flags = CONF_REQUIRED},
 	{"conflict", "conflict", CONF_CHOICE, AT(conflict), .words = conflicts,
 	 .flags = CONF_RECONCILES | CONF_SAVED, .arg = "POLICY",
-	 .help = "when somebody else wrote the key at the target with another "
-		 "value: source-wins (default), target-wins, or stop the route"},
+	 .help = "what to do if another client wrote a different value at "
+		 "the target: source-wins (default), target-wins or stop"},
 	{"delete", "delete", CONF_CHOICE, AT(delete_policy), .words = deletes,
 	 .flags = CONF_RECONCILES | CONF_SAVED, .arg = "WHICH",
-	 .help = "which keys to delete at the target when the source lacks "
-		 "them: owned (default: those that kvmirror wrote), never, all"},
+	 .help = "which target keys to delete if they are not in the source:"
+		 " owned (those that kvmirror wrote; default), never or all"},
 	{"max_delete", "max-delete", CONF_MAX_DELETE, AT(max_delete),
 	 .arg = "N|P%",
-	 .help = "hold the deletes, until you allow them, when more than N keys, "
-		 "or P% of them, are missing at the source (default: more than "
-		 "50 keys that are more than 20%; 100% never holds)"},
+	 .help = "hold deletes for your approval if more than N keys, or P% "
+		 "of the keys, are missing from the source (default: more "
+		 "than 50 keys and more than 20%; 100% never holds)"},
 	{"max_writes", "max-writes", CONF_COUNT, AT(max_writes),
 	 .flags = CONF_LIVE | CONF_SYNC_ONLY, .arg = "N",
-	 .help = "write at most N keys a second to the target while both sides "
-		 "are compared (default: no limit)"},
+	 .help = "write at most N keys per second to the target; see --limit"
+		 " (default: no limit)"},
 	{"max_bytes", "max-bytes", CONF_BYTES, AT(max_bytes),
 	 .flags = CONF_LIVE | CONF_SYNC_ONLY, .arg = "N",
-	 .help = "likewise, read from the source and write to the target at "
-		 "most N bytes a second, such as 500k, 2M, 1G (default: no "
-		 "limit)"},
+	 .help = "read and write at most N bytes per second, such as 500k, "
+		 "2M or 1G; see --limit (default: no limit)"},
 	{"limit", "limit", CONF_CHOICE, AT(limit), .words = limits,
 	 .flags = CONF_LIVE | CONF_SYNC_ONLY, .arg = "WHAT",
-	 .help = "what these two bound: reconcile (default: first copies and "
-		 "full comparisons) or all (changes as they happen, too)"},
+	 .help = "what --max-writes and --max-bytes apply to: reconcile "
+		 "(first copies and full comparisons; default) or all (live "
+		 "changes too)"},
 	{"every", NULL, CONF_TIME, AT(verify_every_ms), .flags = CONF_LIVE,
 	 .in_verify = true},
 	{"rate", NULL, CONF_COUNT, AT(verify_rate), .flags = CONF_LIVE,
@@ -58,44 +58,42 @@ const struct conf_setting conf_settings[] = {
 	 .flags = CONF_LIVE, .in_verify = true},
 	{"escape", "escape", CONF_CHOICE, AT(escape), .words = escapes,
 	 .arg = "HOW",
-	 .help = "names that ZooKeeper cannot hold: none (default: leave them "
-		 "out) or percent (write them with %XX)"},
+	 .help = "how to write names that ZooKeeper does not allow: none (do"
+		 " not copy them; default) or percent (encode them as %XX)"},
 	{"drift", "drift", CONF_CHOICE, AT(drift), .words = drifts,
 	 .flags = CONF_RECONCILES | CONF_SAVED, .arg = "HOW",
-	 .help = "when somebody changed a copied key at the target and the "
-		 "source did not change: repair (default: treat it as a "
-		 "conflict) or keep"},
+	 .help = "what to do if a copied key was changed only at the target:"
+		 " repair (treat it as a conflict; default) or keep"},
 	{"leases", "leases", CONF_CHOICE, AT(leases), .words = leases,
 	 .flags = CONF_RECONCILES, .arg = "HOW",
-	 .help = "keys with a lease or session at the source, which vanish by "
-		 "themselves: drop (default: copy them as plain keys), keep "
-		 "(bind the copies to a lease of kvmirror; needs --follow) or "
-		 "skip (do not copy them)"},
+	 .help = "how to copy keys that have a lease or session: drop (as "
+		 "plain keys; default), keep (attached to kvmirror's own "
+		 "lease; requires --follow) or skip (not at all)"},
 	{"lease_ttl", "lease-ttl", CONF_LEASE_TIME, AT(lease_ttl),
 	 .arg = "TIME",
-	 .help = "how long the lease of --leases keep lasts after kvmirror "
-		 "was killed (default 60s)"},
+	 .help = "with --leases keep, how long the lease remains if kvmirror"
+		 " is killed (default 60s)"},
 	{"prefix_value", "prefix-value", CONF_CHOICE, AT(prefix_value),
 	 .words = prefix_values, .flags = CONF_RECONCILES, .arg = "HOW",
-	 .help = "the value at the prefix itself, not below it: skip "
+	 .help = "what to do with the value of the prefix itself: skip "
 		 "(default) or copy"},
 	{"counters", "counters", CONF_CHOICE, AT(counters), .words = counters,
 	 .flags = CONF_SYNC_ONLY, .arg = "HOW",
-	 .help = "the numbers that ZooKeeper gives to sequential names: drop "
-		 "(default: they begin at 0) or keep (they go on at the target; "
-		 "between two ZooKeepers)"},
+	 .help = "the counters of sequential znodes, between two ZooKeepers:"
+		 " drop (restart at 0; default) or keep (continue at the "
+		 "target)"},
 	{"prefer", NULL, CONF_CHOICE, AT(prefer), .words = prefers},
 	{"cut", NULL, CONF_CHOICE, AT(cut), .words = no_yes},
 	{"include", "include", CONF_GLOBS, AT(include),
 	 .count = offsetof(struct conf_route, n_include),
 	 .flags = CONF_RECONCILES, .arg = "GLOB",
-	 .help = "copy only these keys; may be given several times; * does not "
-		 "match '/', ** does"},
+	 .help = "include only matching keys; can be repeated; * does not "
+		 "match '/', but ** does"},
 	{"exclude", "exclude", CONF_GLOBS, AT(exclude),
 	 .count = offsetof(struct conf_route, n_exclude),
 	 .flags = CONF_RECONCILES, .arg = "GLOB",
-	 .help = "do not copy these keys, even if --include names them; may be "
-		 "given several times"},
+	 .help = "exclude matching keys, even if they match --include; can "
+		 "be repeated"},
 	{0}
 };
 /* clang-format on */

@@ -22,9 +22,8 @@ static const struct option_row url_options[] = {
 static int open_curl(struct admin_client *c, struct kv_err *err)
 {
 	c->curl = curl_easy_init();
-	return c->curl != NULL
-		   ? KV_OK
-		   : kv_fail(err, KV_NO_MEMORY, "no memory for a connection");
+	return c->curl != NULL ? KV_OK
+			       : kv_fail(err, KV_NO_MEMORY, "out of memory");
 }
 
 void admin_client_close(struct admin_client *c)
@@ -49,7 +48,7 @@ static int use_socket(struct admin_client *c, const char *path,
 	c->base = kv_strdup("http://localhost");
 	return c->socket != NULL && c->where != NULL && c->base != NULL
 		   ? open_curl(c, err)
-		   : kv_fail(err, KV_NO_MEMORY, "no memory for a path");
+		   : kv_fail(err, KV_NO_MEMORY, "out of memory");
 }
 
 static int use_files(struct admin_client *c, const struct uri *u,
@@ -87,7 +86,7 @@ static int use_host(struct admin_client *c, const struct uri *u,
 	    kv_asprintf("%s://%s%s", u->scheme, u->endpoints[0], u->prefix);
 	c->where = c->base == NULL ? NULL : kv_strdup(c->base);
 	if (c->where == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "no memory for a URL");
+		return kv_fail(err, KV_NO_MEMORY, "out of memory");
 	}
 	return use_files(c, u, err);
 }
@@ -96,10 +95,9 @@ static int read_token(struct admin_client *c, const char *path,
 		      struct kv_err *err)
 {
 	char *place = kv_asprintf("file:%s", path);
-	int status =
-	    place == NULL
-		? kv_fail(err, KV_NO_MEMORY, "no memory for a path")
-		: option_resolve("--token-file", place, &c->token, err);
+	int status = place == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
+				   : option_resolve("--token-file", place,
+						    &c->token, err);
 
 	kv_free(place);
 	for (size_t n = status == KV_OK ? strlen(c->token) : 0;
@@ -109,8 +107,8 @@ static int read_token(struct admin_client *c, const char *path,
 	if (status == KV_OK &&
 	    (c->token[0] == '\0' || strpbrk(c->token, " \t\r\n") != NULL)) {
 		status = kv_fail(err, KV_BAD_ARGUMENT,
-				 "--token-file: the file must have the token "
-				 "in one line, and nothing else");
+				 "--token-file: the file must contain only the "
+				 "token, on one line");
 	}
 	return status;
 }
@@ -204,18 +202,18 @@ static int fail_code(struct admin_client *c, const json_t *body,
 			       "the agent at %s is not ready", c->where);
 	}
 	if (c->code == 401) {
-		return kv_fail(err, KV_DENIED,
-			       c->token == NULL
-				   ? "%s: %s; name the file that has it with "
-				     "--token-file FILE"
-				   : "%s: %s",
-			       c->where, text == NULL ? "no access" : text);
+		return kv_fail(
+		    err, KV_DENIED,
+		    c->token == NULL
+			? "%s: %s; pass the token with --token-file FILE"
+			: "%s: %s",
+		    c->where, text == NULL ? "access denied" : text);
 	}
 	if (text != NULL) {
 		return kv_fail(err, status_of(c->code), "%s", text);
 	}
 	return kv_fail(err, status_of(c->code),
-		       "%s answers with HTTP status %ld: is it the address of "
+		       "%s returned HTTP status %ld; is this the address of "
 		       "kvmirror's admin endpoint?",
 		       c->where, c->code);
 }
@@ -228,17 +226,17 @@ static int fail_transfer(struct admin_client *c, CURLcode rc,
 
 	switch (rc) {
 	case CURLE_OUT_OF_MEMORY:
-		return kv_fail(err, KV_NO_MEMORY, "no memory for a request");
+		return kv_fail(err, KV_NO_MEMORY, "out of memory");
 	case CURLE_PEER_FAILED_VERIFICATION:
 		return kv_fail(err, KV_DENIED,
-			       "%s: its certificate is not valid, or signed by "
-			       "an authority that is not known here: name the "
-			       "authority with ?ca=FILE behind the URL",
+			       "%s: its certificate is not valid or is signed "
+			       "by an unknown authority; to trust an "
+			       "authority, append ?ca=FILE to the URL",
 			       c->where);
 	case CURLE_SSL_CACERT_BADFILE:
 	case CURLE_SSL_CERTPROBLEM:
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: a file of ?ca, ?cert or ?key cannot be "
+			       "%s: the ?ca, ?cert or ?key file cannot be "
 			       "used: expected PEM files",
 			       c->where);
 	default:
@@ -255,7 +253,7 @@ static int fail_transfer(struct admin_client *c, CURLcode rc,
 			       c->where, reason);
 	}
 	return kv_fail(err, KV_NOT_REACHABLE,
-		       "no agent answers at %s: %s; does it run?", c->where,
+		       "no agent answers at %s: %s; is it running?", c->where,
 		       reason);
 }
 
@@ -317,8 +315,8 @@ static int take_answer(struct admin_client *c, const struct answer *a,
 
 	if (ok && out != NULL && !json_is_object(body)) {
 		status = kv_fail(err, KV_BROKEN,
-				 "%s does not answer as kvmirror does: is it "
-				 "the address of its admin endpoint?",
+				 "%s sent an unexpected response; is this the "
+				 "address of kvmirror's admin endpoint?",
 				 c->where);
 	}
 	if (status == KV_OK && out != NULL) {
@@ -375,9 +373,8 @@ int admin_client_post(struct admin_client *c, const char *path, json_t *body,
 		      json_t **out, struct kv_err *err)
 {
 	char *text = json_dumps(body, JSON_COMPACT);
-	int status = text == NULL
-			 ? kv_fail(err, KV_NO_MEMORY, "no memory for a request")
-			 : call(c, path, text, out, err);
+	int status = text == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
+				  : call(c, path, text, out, err);
 
 	kv_free(text);
 	json_decref(body);

@@ -14,7 +14,7 @@
 #include "state/state.h"
 #include "store/base/shown.h"
 
-#define HOW_TO_NAME "name it with -c FILE, --state FILE or --admin URL"
+#define HOW_TO_NAME "select an agent with -c FILE, --state FILE or --admin URL"
 
 /* A URI that was given as the state file may have a password in it. */
 static const char *shown_state(const char *path)
@@ -40,10 +40,10 @@ static int fail_no_place(const char *state_path, int errnum, struct kv_err *err)
 		return status;
 	}
 	return kv_fail(err, KV_NOT_REACHABLE,
-		       held ? "the agent that runs with the state file %s has "
-			      "no admin socket; " HOW_TO_NAME
-			    : "no agent runs with the state file %s: start it, "
-			      "or " HOW_TO_NAME,
+		       held ? "the agent that uses the state file %s has no "
+			      "admin socket; " HOW_TO_NAME
+			    : "no agent is running with the state file %s: "
+			      "start it, or " HOW_TO_NAME,
 		       shown_state(state_path));
 }
 
@@ -87,14 +87,13 @@ static int note_running(const char *folder, const char *name, char **found,
 {
 	char *path = kv_asprintf("%s/%s", folder, name);
 	bool held = false;
-	int status = path == NULL
-			 ? kv_fail(err, KV_NO_MEMORY, "no memory for a path")
-			 : state_is_held(path, &held, err);
+	int status = path == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
+				  : state_is_held(path, &held, err);
 
 	if (status == KV_OK && held && *found != NULL) {
 		status = kv_fail(err, KV_BAD_ARGUMENT,
-				 "several agents run, with %s and %s: say "
-				 "which one with -c FILE or --state FILE",
+				 "several agents are running, with %s and %s: "
+				 "select one with -c FILE or --state FILE",
 				 *found, path);
 	}
 	if (status == KV_OK && held) {
@@ -126,8 +125,8 @@ static int find_running(char **found, struct kv_err *err)
 	free(names);
 	if (status == KV_OK && *found == NULL) {
 		status = kv_fail(err, KV_NOT_REACHABLE,
-				 "no agent runs with a state file in %s: start "
-				 "it, or " HOW_TO_NAME,
+				 "no agent is running with a state file in %s: "
+				 "start it, or " HOW_TO_NAME,
 				 folder);
 	}
 	kv_free(folder);
@@ -149,10 +148,10 @@ int admin_state_of_conf(const struct cli *cli, const struct cli_args *args,
 	} else if (status != KV_NO_MEMORY) {
 		struct kv_err inner = *err;
 
-		status = kv_fail(err, KV_BAD_ARGUMENT,
-				 "looking for the agent: %s; name it with "
-				 "--state FILE",
-				 inner.text);
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "cannot find the agent: %s; select it with --state FILE",
+		    inner.text);
 	}
 	kv_free(conf.state);
 	return status;

@@ -13,6 +13,7 @@
 
 #include "agent/cli/summary.h"
 #include "store/base/log.h"
+#include "store/base/shown.h"
 
 /* With more routes, their copies are summed up. */
 #define ROUTES_MAX 10
@@ -150,8 +151,8 @@ void announce_result(struct announce *a, const struct route_status *st)
 	if (a->replaces_log && st->left_out_value > 0) {
 		(void)snprintf(
 		    line, sizeof line,
-		    "The value of the source's prefix itself (%s) is left out; "
-		    "--prefix-value copy carries it.",
+		    "The value of the source's prefix itself (%s) was not "
+		    "copied; use --prefix-value copy to include it.",
 		    summary_bytes(bytes, sizeof bytes, st->left_out_value));
 		progress_say(&a->line, line);
 	}
@@ -300,8 +301,9 @@ static bool fill_line(const struct announce *a, const struct sight *s,
 		return false;
 	}
 	if (a->kind == ANNOUNCE_RUN) {
-		(void)snprintf(of, sizeof of, " (%u of %u routes follow)",
-			       s->following, s->all);
+		(void)snprintf(of, sizeof of, " (%u of %u %s following)",
+			       s->following, s->all,
+			       plural(s->all, "route", "routes"));
 	}
 	summary_progress(&s->sum, progress, sizeof progress);
 	(void)snprintf(buf, cap, "%s%s: %s%s%s",

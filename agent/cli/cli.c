@@ -46,82 +46,87 @@ static const struct cli_option own_options[] = {
 	{"config", 'c', "FILE", RUN | DIFF | STATUS | CHECK | CONTROL, KIND_TEXT, AT(conf),
 	 "the configuration file (YAML)"},
 	{"state", 0, "FILE", SYNC | RUN | DIFF | STATUS | CONTROL, KIND_TEXT, AT(state),
-	 "the state file (default: the one that the configuration names, or "
+	 "the state file (default: the one named in the configuration, or "
 	 "one in ~/.local/state/kvmirror)"},
 	{"follow", 'f', NULL, SYNC, KIND_FLAG, AT(follow),
-	 "do not end: copy each change until Ctrl-C or SIGTERM"},
+	 "keep running and copy each change, until Ctrl-C or SIGTERM"},
 	{"watch", 0, NULL, RUN, KIND_FLAG, AT(watch),
-	 "read the configuration file again when it changes"},
+	 "reload the configuration file when it changes"},
 	{"dry-run", 'n', NULL, SYNC, KIND_FLAG, AT(dry_run),
-	 "write nothing, print what would be done"},
+	 "print what would be done, without writing anything"},
 	{"dry-run", 'n', NULL, CUTOVER, KIND_FLAG, AT(dry_run),
-	 "only look whether anything speaks against it"},
+	 "check for problems, without switching"},
 	{"back", 0, NULL, CUTOVER, KIND_FLAG, AT(back),
-	 "lead the applications back to where they came from"},
+	 "switch back to the original store"},
 	{"finish", 0, NULL, CUTOVER, KIND_FLAG, AT(finish),
-	 "give up the way back: changes are no longer carried home"},
+	 "stop copying changes to the original store; --back is then "
+	 "impossible"},
 	{"freeze", 0, "COMMAND", CUTOVER, KIND_TEXT, AT(freeze),
-	 "a command for the shell that stops the writers; without it, stop them "
-	 "by hand"},
+	 "a shell command that stops the writers (default: you stop them "
+	 "yourself)"},
 	{"quiet", 0, "TIME", CUTOVER, KIND_TIME, AT(quiet_ms),
-	 "how long the source has to be silent (default 5s)"},
+	 "how long the source must go without writes (default 5s)"},
 	{"accept-differences", 0, NULL, CUTOVER, KIND_FLAG, AT(accept),
-	 "go on although keys are quarantined, or were left as the target has "
-	 "them"},
+	 "continue even if some keys are quarantined or keep the target's "
+	 "value"},
 	{"owned", 0, NULL, DIFF, KIND_FLAG, AT(owned),
-	 "leave out keys that somebody else wrote at the target, and "
-	 "those that could not be copied; needs the state file"},
+	 "ignore keys that other clients wrote at the target, and keys that "
+	 "could not be copied; requires the state file"},
 	{"repair", 0, NULL, DIFF, KIND_FLAG, AT(repair),
-	 "write what differs to the target, by the rules of the route"},
+	 "write the differences to the target, following the route's "
+	 "settings"},
 	{"list", 0, "WHAT", STATUS, KIND_TEXT, AT(list),
-	 "print keys, one a line: conflicts, quarantine (could not be "
-	 "copied), foreign (written by somebody else), held (deletes that "
-	 "wait for you), differences (found by verify)"},
+	 "list keys, one per line: conflicts, quarantine (could not be "
+	 "copied), foreign (written by other clients), held (deletes "
+	 "awaiting approval) or differences (found by verify)"},
 	{"key", 0, "KEY", STATUS, KIND_TEXT, AT(key),
 	 "explain the state of one key, such as /a/b"},
 	{"hold", 0, "ID", CTL, KIND_TEXT, AT(hold),
-	 "release: which deletes to allow, as `kvmirror status` shows them"},
+	 "release: the ID of the held deletes, as shown by `kvmirror status`"},
 	{"max-writes", 0, "N", CTL, KIND_TEXT, AT(max_writes),
-	 "limit: the most keys a second that may be written; 0: no limit"},
+	 "limit: write at most N keys per second; 0 means no limit"},
 	{"max-bytes", 0, "N", CTL, KIND_TEXT, AT(max_bytes),
-	 "limit: the most bytes a second, such as 500k or 2M; 0: no limit"},
+	 "limit: transfer at most N bytes per second, such as 500k or 2M; 0 "
+	 "means no limit"},
 	{"for", 0, "TIME", CTL, KIND_TIME, AT(for_ms),
 	 "pause: resume after this time, such as 30m or 1h (default: stay "
 	 "paused)"},
 	{"lag", 0, "TIME", WAIT, KIND_TIME, AT(lag_ms),
 	 "wait until the target is at most this far behind (default 10s)"},
 	{"ready", 0, NULL, HEALTH, KIND_FLAG, AT(ready),
-	 "also ask whether the configuration is loaded and the state file is "
+	 "also check that the configuration is loaded and the state file is "
 	 "open"},
 	{"admin", 0, "URL", STATUS | CONTROL, KIND_TEXT, AT(admin),
-	 "the agent to ask: unix:PATH, http://HOST:PORT or https://HOST:PORT "
-	 "(default: the one that runs with the state file)"},
+	 "the agent's address: unix:PATH, http://HOST:PORT or "
+	 "https://HOST:PORT (default: the agent that uses the state file)"},
 	{"url", 0, "URL", HEALTH, KIND_TEXT, AT(admin), "the same as --admin"},
 	{"token-file", 0, "FILE", STATUS | CONTROL, KIND_TEXT, AT(token_file),
-	 "a file with the token that an agent asks for at --admin"},
+	 "a file that contains the token for --admin"},
 	{"admin-socket", 0, "PATH", SYNC | RUN, KIND_TEXT, AT(admin_socket),
-	 "the unix socket where the agent takes commands, or none (default: a "
-	 "place that `kvmirror ctl` finds)"},
+	 "the Unix socket on which the agent accepts commands, or none "
+	 "(default: a path that `kvmirror ctl` finds automatically)"},
 	{"admin-listen", 0, "ADDRESS:PORT", RUN, KIND_TEXT, AT(admin_listen),
-	 "also serve the status page and the API there, such as "
+	 "serve the status page and the API at this address, such as "
 	 "127.0.0.1:24081"},
 	{"admin-token-file", 0, "FILE", RUN, KIND_TEXT, AT(admin_token_file),
-	 "the token that --admin-listen asks for"},
+	 "a file that contains the token which clients of --admin-listen "
+	 "must send"},
 	{"health-listen", 0, "ADDRESS:PORT", RUN, KIND_TEXT, AT(health_listen),
-	 "serve /livez, /readyz and /metrics there, such as 0.0.0.0:24080"},
+	 "serve /livez, /readyz and /metrics at this address, such as "
+	 "0.0.0.0:24080"},
 	{"recursive", 'r', NULL, STORE, KIND_FLAG, AT(recursive),
-	 "delete: also all keys below KEY"},
+	 "delete: also delete all keys below KEY"},
 	{"index", 0, "N", STORE, KIND_COUNT, AT(index),
 	 "watch: begin with the changes after this index (default: now)"},
 	{"count", 0, "N", STORE, KIND_COUNT, AT(count),
-	 "watch: end after N changes"},
+	 "watch: exit after N changes"},
 	{"try", 0, NULL, STORE, KIND_FLAG, AT(try_only),
-	 "lock: do not wait; exit with 1 when somebody else has the lock"},
+	 "lock: exit with 1 instead of waiting if the lock is taken"},
 	{"at-key", 0, NULL, STORE, KIND_FLAG, AT(at_key),
 	 "lock: also store the holder's host and process id at KEY"},
 	{"ttl", 0, "TIME", STORE, KIND_TIME, AT(ttl_ms),
-	 "lock: how long the lock stays after kvmirror was killed "
-	 "(default 15s)"},
+	 "lock: how long the lock remains if kvmirror is killed (default "
+	 "15s)"},
 	{"json", 0, NULL,
 	 SYNC | DIFF | STATUS | CTL | CUTOVER | STORE | BACKENDS | VERSION,
 	 KIND_FLAG,
@@ -129,7 +134,7 @@ static const struct cli_option own_options[] = {
 	{"quiet", 'q', NULL, SYNC, KIND_FLAG, AT(quiet),
 	 "show no progress and no summary; log only warnings and errors"},
 	{"timeout", 0, "TIME", SYNC | DIFF, KIND_TIME, AT(timeout_ms),
-	 "fail when nothing has moved for so long (default 30s)"},
+	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STORE, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for a server (default 30s)"},
 	{"timeout", 0, "TIME", STATUS | CTL, KIND_TIME, AT(timeout_ms),
@@ -139,14 +144,15 @@ static const struct cli_option own_options[] = {
 	{"timeout", 0, "TIME", WAIT, KIND_TIME, AT(timeout_ms),
 	 "how long to wait (default 10m)"},
 	{"timeout", 0, "TIME", CUTOVER, KIND_TIME, AT(timeout_ms),
-	 "give up when the source is not silent by then (default 60s)"},
+	 "abort if writes to the source have not stopped by then (default "
+	 "60s)"},
 	{"log-level", 0, "LEVEL", SYNC | RUN | DIFF | STORE, KIND_TEXT,
 	 AT(log_level),
-	 "what to log: debug, info, warn or error (default: info; on a "
-	 "terminal sentences take the place of most log lines)"},
+	 "debug, info, warn or error (default: info; on a terminal, short "
+	 "summaries replace most log lines)"},
 	{"log-format", 0, "FORMAT", SYNC | RUN | DIFF | STORE, KIND_TEXT,
 	 AT(log_format), "text or json (default: text on a terminal, else json)"},
-	{"help", 'h', NULL, ALL, KIND_FLAG, AT(help), "print this text"},
+	{"help", 'h', NULL, ALL, KIND_FLAG, AT(help), "print this help"},
 };
 
 /* clang-format on */
@@ -214,18 +220,39 @@ static void usage_option(FILE *f, const struct cli_option *o)
 	    left, sizeof(left), "%s%c%s--%s%s%s", o->letter == 0 ? " " : "-",
 	    o->letter == 0 ? ' ' : o->letter, o->letter == 0 ? "  " : ", ",
 	    o->name, o->arg == NULL ? "" : " ", o->arg == NULL ? "" : o->arg);
-	(void)fprintf(f, "  %-*s", HELP_AT - 2, left);
+	if (strlen(left) > HELP_AT - 4) {
+		(void)fprintf(f, "  %s\n%*s", left, HELP_AT, "");
+	} else {
+		(void)fprintf(f, "  %-*s", HELP_AT - 2, left);
+	}
 	print_wrapped(f, o->help);
 }
 
-void cli_print_options(FILE *f, unsigned bit)
+void cli_print_options(FILE *f, const struct cli_command *c)
 {
-	size_t i;
+	bool printed[KV_COUNT(options)] = {false};
+	const char *name = c->common == NULL ? "" : c->common;
 
 	fill_options();
-	for (i = 0; i < n_options; i++) {
-		if ((options[i].commands & bit) != 0 &&
-		    options[i].help != NULL) {
+	if (c->common != NULL) {
+		(void)fprintf(f, "\nCommon options:\n");
+	}
+	for (size_t n; (n = strcspn(name, " ")) > 0;
+	     name += n + (name[n] == ' ')) {
+		for (size_t i = 0; i < n_options; i++) {
+			if ((options[i].commands & c->bit) != 0 &&
+			    strlen(options[i].name) == n &&
+			    strncmp(options[i].name, name, n) == 0) {
+				usage_option(f, &options[i]);
+				printed[i] = true;
+			}
+		}
+	}
+	(void)fprintf(f, c->common == NULL ? "\nOptions:\n"
+					   : "\nOther options:\n");
+	for (size_t i = 0; i < n_options; i++) {
+		if ((options[i].commands & c->bit) != 0 &&
+		    options[i].help != NULL && !printed[i]) {
 			usage_option(f, &options[i]);
 		}
 	}
@@ -356,8 +383,7 @@ static int take_option(struct cli_args *a, const struct cli_option *o,
 		if (strcmp(o->arg, "FILE") == 0 &&
 		    strstr(text, "://") != NULL) {
 			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "--%s: this is a URI, expected the path "
-				       "of a file",
+				       "--%s: expected a file path, not a URI",
 				       o->name);
 		}
 		*(const char **)at = text;
@@ -385,17 +411,29 @@ static int take_option(struct cli_args *a, const struct cli_option *o,
 static int unknown_option(const struct cli_command *c, const char *word,
 			  struct kv_err *err)
 {
+	struct cli_shown_option o;
+	char name[SHOWN_MAX];
+
 	if (c->bit == STORE) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "unknown option; a KEY or VALUE that begins "
-			       "with '-' goes behind '--'");
+			       "unknown option; put '--' before a KEY or VALUE "
+			       "that begins with "
+			       "'-'");
 	}
 	if (optopt > 0) {
 		return kv_fail(err, KV_BAD_ARGUMENT, "unknown option -%c",
 			       optopt);
 	}
-	return kv_fail(err, KV_BAD_ARGUMENT, "unknown option %.*s",
-		       (int)strcspn(word, "=:@"), word);
+	(void)snprintf(name, sizeof name, "%.*s", (int)strcspn(word, "=:@"),
+		       word);
+	for (size_t i = 0; cli_show_option(c->bit, i, &o); i++) {
+		if (cli_resembles(name + strspn(name, "-"), o.name)) {
+			return kv_fail(err, KV_BAD_ARGUMENT,
+				       "unknown option %s (did you mean --%s?)",
+				       name, o.name);
+		}
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT, "unknown option %s", name);
 }
 
 /* The error for the word that getopt refused. */
@@ -444,6 +482,11 @@ static int take_args(int argc, char **argv, struct cli_args *a,
 
 	if (a->help) {
 		return KV_OK;
+	}
+	/* `check FILE` is short for `check -c FILE`. */
+	if (c->bit == CHECK && n == 1 && a->conf == NULL) {
+		return take_option(a, find_option('c', CHECK), argv[optind],
+				   err);
 	}
 	if (n < c->min_args || n > c->max_args) {
 		return kv_fail(err, KV_BAD_ARGUMENT,

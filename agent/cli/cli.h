@@ -73,12 +73,18 @@ struct cli_args {
 struct cli_command {
 	const char *name;
 	unsigned bit; /* names the command in each option's mask */
-	const char *synopsis;
-	const char *help; /* a paragraph of `kvmirror COMMAND --help` */
 	size_t min_args;
 	size_t max_args;
 	int (*run)(const struct cli *cli, struct cli_args *args);
-	const char *exit_codes; /* for its help; NULL: as for most commands */
+	const char *synopsis;
+	const char *summary; /* its line in `kvmirror --help` */
+	/* The options that its help lists first, separated by spaces, or NULL.
+	 */
+	const char *common;
+	/* The parts of `kvmirror COMMAND --help`, as whole lines. */
+	const char *example;
+	const char *help;
+	const char *exit_codes;
 };
 
 /* Parses a command line: argv[1] is the command. The error, KV_BAD_ARGUMENT,
@@ -152,6 +158,7 @@ int cmd_cutover(const struct cli *cli, struct cli_args *args);
 int cmd_wait(const struct cli *cli, struct cli_args *args);
 int cmd_store(const struct cli *cli, struct cli_args *args);
 int cmd_lock(const struct cli *cli, struct cli_args *args); /* store lock */
+int cmd_init(const struct cli *cli, struct cli_args *args);
 int cmd_check(const struct cli *cli, struct cli_args *args);
 int cmd_backends(const struct cli *cli, struct cli_args *args);
 int cmd_version(const struct cli *cli, struct cli_args *args);

@@ -106,7 +106,7 @@ int cli_state_path(const struct cli *cli, const struct cli_args *args,
 	if (args->state != NULL) {
 		*out = kv_strdup(args->state);
 		return *out == NULL
-			   ? kv_fail(err, KV_NO_MEMORY, "no memory for a path")
+			   ? kv_fail(err, KV_NO_MEMORY, "out of memory")
 			   : KV_OK;
 	}
 	if (conf != NULL && conf->state != NULL) {

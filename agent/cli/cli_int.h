@@ -22,11 +22,15 @@ enum {
 	WAIT = 1 << 10,
 	COMPLETION = 1 << 11,
 	CUTOVER = 1 << 12,
-	ALL = (1 << 13) - 1
+	INIT = 1 << 13,
+	ALL = (1 << 14) - 1
 };
 
-/* Prints the options of the command with this bit, each with its help. */
-void cli_print_options(FILE *f, unsigned bit);
+/* Prints the options of a command with their help, the common ones first. */
+void cli_print_options(FILE *f, const struct cli_command *c);
+
+/* Is `word` probably a misspelling of `known`? */
+bool cli_resembles(const char *word, const char *known);
 
 /* What the help and the completion of shells say of an option. */
 struct cli_shown_option {

@@ -32,13 +32,14 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 		if (cuts[i].finished_ms == 0) {
 			status = conf_add_way_back(conf, cuts[i].name, err);
 		}
-		out_text(o, "route %s was cut over, and never writes; ",
+		out_text(o, "route %s was cut over and no longer writes; ",
 			 cuts[i].name);
 		if (cuts[i].finished_ms == 0) {
 			out_text(o, "%s-back runs instead\n", cuts[i].name);
 		} else {
-			out_text(o, "take it out: with another state file it "
-				    "would write again\n");
+			out_text(o,
+				 "remove it from the configuration, or it will "
+				 "write again if the state file is replaced\n");
 		}
 	}
 	state_close(st);
@@ -91,8 +92,8 @@ int cmd_check(const struct cli *cli, struct cli_args *args)
 
 	if (args->conf == NULL) {
 		return cli_complain(CLI_USAGE,
-				    "check: no configuration file is given: "
-				    "kvmirror check -c FILE");
+				    "check: no configuration file given; "
+				    "usage: kvmirror check FILE");
 	}
 	if (check_file(cli, args, &all, &conf, &shared, &err) != KV_OK) {
 		code = cli_error(&err);

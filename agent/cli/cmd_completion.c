@@ -218,8 +218,11 @@ static void print_fish(struct out *o)
 	out_text(o, "# kvmirror completion for fish\n");
 	for (size_t i = 0; i < n; i++) {
 		out_text(
-		    o, "complete -c kvmirror -n __fish_use_subcommand -a %s\n",
+		    o,
+		    "complete -c kvmirror -n __fish_use_subcommand -a %s -d ",
 		    c[i].name);
+		print_quoted(o, c[i].summary);
+		out_text(o, "\n");
 		if (orders_of(c[i].name)[0] != '\0') {
 			out_text(o,
 				 "complete -c kvmirror -n "

@@ -60,13 +60,14 @@ static int check_args(const struct cli_args *a, const struct order *order,
 	}
 	if (order->takes == TAKES_LEVEL && a->n_args < 2) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "ctl log-level: say which: debug, info, warn or "
-			       "error");
+			       "ctl log-level: LEVEL is missing, expected "
+			       "debug, info, warn or error");
 	}
 	if (a->for_ms != 0 && !order->takes_time) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "ctl %s takes no --for: only a pause has an end",
-			       order->word);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "ctl %s takes no --for: it applies only to pause",
+		    order->word);
 	}
 	if (a->hold != NULL && !order->takes_hold) {
 		return kv_fail(err, KV_BAD_ARGUMENT, "ctl %s takes no --hold",
@@ -82,10 +83,10 @@ static int check_args(const struct cli_args *a, const struct order *order,
 			       order->word);
 	}
 	if (a->hold == NULL && order->takes_hold) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "ctl release: --hold ID is missing: `kvmirror "
-			       "status` shows which deletes wait, and the line "
-			       "to type");
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "ctl release: --hold ID is missing; `kvmirror status` "
+		    "shows the held deletes and the full command");
 	}
 	return KV_OK;
 }
@@ -104,11 +105,11 @@ static int only_route(struct admin_client *c, const char *word, char **name,
 	if (json_array_size(routes) == 1) {
 		*name = kv_strdup(json_string_value(
 		    json_object_get(json_array_get(routes, 0), "name")));
-		rv = *name == NULL ? kv_fail(err, KV_NO_MEMORY, "no memory")
+		rv = *name == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
 				   : KV_OK;
 	} else {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
-			     "ctl %s: the agent has %zu routes: name one: "
+			     "ctl %s: the agent has %zu routes; name one: "
 			     "kvmirror ctl %s ROUTE",
 			     word, json_array_size(routes), word);
 	}
@@ -155,7 +156,7 @@ static int give_order(struct admin_client *c, const struct cli_args *a,
 		   ? admin_route_path(name != NULL ? name : a->args[1],
 				      order->word)
 		   : kv_asprintf("/api/v1/%s", order->word);
-	status = path == NULL ? kv_fail(err, KV_NO_MEMORY, "no memory")
+	status = path == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
 			      : admin_client_post(c, path, body_of(a, order),
 						  answer, err);
 	kv_free(path);

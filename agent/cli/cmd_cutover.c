@@ -30,8 +30,8 @@ static volatile sig_atomic_t interrupted;
 static void on_signal(int signum)
 {
 	static const char text[] =
-	    "kvmirror: the cutover may be going on; `kvmirror status` will "
-	    "show how it ended\n";
+	    "kvmirror: the cutover may still be running; `kvmirror status` "
+	    "will show the result\n";
 
 	if (interrupted != 0) {
 		(void)!write(STDERR_FILENO, text, sizeof text - 1);
@@ -145,15 +145,15 @@ static void print_looked(struct out *o, const json_t *c)
 	uint64_t n = number(clients, "count");
 
 	if (n > 0) {
-		out_text(o, "look: %" PRIu64 " key%s of live clients", n,
+		out_text(o, "look: %" PRIu64 " key%s held by live clients", n,
 			 n == 1 ? "" : "s");
 		print_keys(o, clients);
 		out_text(o, "\n");
 	}
 	if (json_is_null(may_write)) {
 		out_text(o,
-			 "look: not checked whether route %s may write there "
-			 "afterwards: %s\n",
+			 "look: could not check whether route %s will have "
+			 "write access: %s\n",
 			 text(c, "to"), text(c, "may_write_reason"));
 	} else if (json_is_false(may_write)) {
 		out_text(o, "look: %s\n", text(c, "may_write_reason"));
@@ -171,7 +171,7 @@ static void print_behind(struct out *o, const json_t *c)
 		    o, "%" PRIu64 " %s of sequential names could not be raised",
 		    n, n == 1 ? "counter" : "counters");
 		print_keys(o, behind);
-		out_text(o, ": new names there may exist already\n");
+		out_text(o, ": new sequential names there may already exist\n");
 	}
 }
 
@@ -192,21 +192,23 @@ static void show_steps(struct watch *w)
 	while (!w->args->json && w->shown <= now) {
 		switch (w->shown++) {
 		case 0:
-			out_text(o, "look: who is still at the source?\n");
+			out_text(o, "look: checking for clients that still use "
+				    "the source\n");
 			break;
 		case 1:
 			print_looked(o, c);
 			out_text(o,
-				 "freeze: %s; the source has to be silent for "
-				 "%s\n",
+				 "freeze: %s; waiting for %s without writes to "
+				 "the source\n",
 				 w->args->freeze == NULL
 				     ? "stop the writers now"
 				     : "stopping the writers",
 				 duration_text(w->args->quiet_ms, quiet));
 			break;
 		case 2:
-			out_text(o, "drain: its last changes go to the "
-				    "target\n");
+			out_text(
+			    o,
+			    "drain: copying the last changes to the target\n");
 			break;
 		case 3:
 			out_text(o, "verify: comparing both sides\n");
@@ -256,9 +258,9 @@ static int show_end(struct watch *w)
 		print_looked(o, c);
 	} else if (ok) {
 		out_text(o,
-			 "switched: %s is cut, %s runs; %" PRIu64
+			 "switched: %s is cut, %s is running; %" PRIu64
 			 " key%s equal, index %" PRIu64
-			 ", writers stood still for %s\n",
+			 ", writers were stopped for %s\n",
 			 text(c, "from"), text(c, "to"),
 			 number(c, "equal_keys"),
 			 number(c, "equal_keys") == 1 ? " is" : "s are",
@@ -267,21 +269,21 @@ static int show_end(struct watch *w)
 					number(c, "writers_stood_ms")));
 	} else {
 		print_different(o, c);
-		return cli_complain(code, "cutover %s: %s; route %s goes on%s",
-				    result, text(c, "reason"), text(c, "from"),
-				    strcmp(text(c, "step"), "look") == 0
-					? ""
-					: ": start the writers again where "
-					  "they were stopped");
+		return cli_complain(
+		    code, "cutover %s: %s; route %s keeps running%s", result,
+		    text(c, "reason"), text(c, "from"),
+		    strcmp(text(c, "step"), "look") == 0
+			? ""
+			: ": restart the writers on the same store as before");
 	}
 	print_behind(o, c);
 	out_text(o, "%s\n", text(c, "next"));
 	if (strcmp(result, "done") == 0 && !w->args->back) {
-		out_text(o,
-			 "write `cut: yes` to route %s in the configuration: "
-			 "then it never writes, even if the state file is "
-			 "lost\n",
-			 text(c, "route"));
+		out_text(
+		    o,
+		    "add `cut: yes` to route %s in the configuration, so that "
+		    "it never writes even if the state file is lost\n",
+		    text(c, "route"));
 	}
 	return code;
 }
@@ -303,7 +305,8 @@ static int start_freezer(struct watch *w, struct kv_err *err)
 	(void)posix_spawn_file_actions_destroy(&actions);
 	return rc == 0 ? KV_OK
 		       : kv_fail(err, KV_NO_MEMORY,
-				 "--freeze: cannot start it: %s", strerror(rc));
+				 "--freeze: cannot start the command: %s",
+				 strerror(rc));
 }
 
 /* Nothing is switched any more. A command that still runs would stop writers
@@ -319,7 +322,7 @@ static void stop_freezer(struct watch *w)
 static int cancel(struct watch *w, struct kv_err *err)
 {
 	char *path = admin_route_path(text(w->cutover, "from"), "cancel");
-	int status = path == NULL ? kv_fail(err, KV_NO_MEMORY, "no memory")
+	int status = path == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
 				  : post(w, path, json_object(), err);
 
 	w->canceled = true;
@@ -346,8 +349,7 @@ static int freeze(struct watch *w, struct kv_err *err)
 	}
 	w->frozen = true;
 	if (!WIFEXITED(ended) || WEXITSTATUS(ended) != 0) {
-		(void)cli_complain(CLI_FAILED,
-				   "--freeze: the command has failed");
+		(void)cli_complain(CLI_FAILED, "--freeze: the command failed");
 		return cancel(w, err);
 	}
 	return post(w, w->path, json_pack("{s:b}", "frozen", 1), err);
@@ -372,14 +374,14 @@ static int end_after_restart(struct watch *w)
 	bool cut = strcmp(text(w->answer, "phase"), "CUT") == 0;
 
 	if (cut == w->args->back) {
-		show_result(w, "aborted", "the agent has ended");
+		show_result(w, "aborted", "the agent has exited");
 		return cli_complain(CLI_DIFFERENT,
-				    "cutover aborted: the agent has ended, and "
-				    "runs again; the route goes on");
+				    "cutover aborted: the agent was restarted; "
+				    "the route keeps running");
 	}
 	if (!w->args->json) {
 		out_text(&w->out,
-			 "switched; the agent has started again since\n");
+			 "switched; the agent has been restarted since then\n");
 	}
 	show_result(w, "done", NULL);
 	return CLI_OK;
@@ -401,9 +403,8 @@ static int ask(struct watch *w, struct kv_err *err)
 		return KV_OK;
 	}
 	if (now_ms() - w->heard_ms > AWAY_MS) {
-		return kv_wrap(err,
-			       "the cutover may be going on, and `kvmirror "
-			       "status` will show how it ended");
+		return kv_wrap(err, "the cutover may still be running, and "
+				    "`kvmirror status` will show the result");
 	}
 	/* It may answer at another socket when it is back. */
 	admin_client_close(&w->client);
@@ -456,11 +457,12 @@ static int begin(struct watch *w, struct kv_err *err)
 
 	if (a->finish && (a->back || a->dry_run || a->freeze != NULL)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "cutover: --finish stands alone");
+			       "cutover: --finish cannot be combined with "
+			       "other cutover options");
 	}
 	w->path = admin_route_path(a->args[0], "cutover");
 	if (w->path == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "no memory");
+		return kv_fail(err, KV_NO_MEMORY, "out of memory");
 	}
 	if (admin_client_find(&w->client, w->cli, a, err) != KV_OK) {
 		return err->status;
@@ -485,9 +487,9 @@ int cmd_cutover(const struct cli *cli, struct cli_args *args)
 		code = CLI_OK;
 	} else if (args->finish) {
 		out_text(&w.out,
-			 "finished: nothing goes back any more; take "
-			 "route %s out of the configuration: with another "
-			 "state file it would write again\n",
+			 "finished: changes are no longer copied back; remove "
+			 "route %s from the configuration, or it will write "
+			 "again if the state file is replaced\n",
 			 args->args[0]);
 		code = CLI_OK;
 	} else {

@@ -18,6 +18,7 @@
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
 #include "agent/route/left_out.h"
+#include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "store/base/shown.h"
 
@@ -164,7 +165,7 @@ static void signal_cb(void *ctx, int signum)
 	if (j->diff != NULL) {
 		struct kv_err err = {0};
 
-		(void)kv_fail(&err, KV_CANCELED, "ended by a signal (%s)",
+		(void)kv_fail(&err, KV_CANCELED, "interrupted by a signal (%s)",
 			      strsignal(signum));
 		end_cb(j, &err);
 	}
@@ -195,7 +196,7 @@ static int open_worker(struct job *j)
 	j->worker = worker_open(j->loop.sched, "state");
 	return j->worker == NULL
 		   ? kv_fail(&j->err, KV_NO_MEMORY,
-			     "cannot start a thread for the state")
+			     "cannot start a thread for the state file")
 		   : KV_OK;
 }
 
@@ -219,7 +220,7 @@ static int open_ledger(struct job *j)
 	int status = state_open(j->state_path, STATE_READ, &j->state, &j->err);
 
 	if (status != KV_OK) {
-		return kv_wrap(&j->err, "--owned needs the state");
+		return kv_wrap(&j->err, "--owned needs the state file");
 	}
 	arena_init(&arena);
 	status = state_summaries(j->state, &arena, &rows, &n, &j->err);
@@ -232,8 +233,8 @@ static int open_ledger(struct job *j)
 	arena_free(&arena);
 	if (status == KV_OK && !found) {
 		status = kv_fail(&j->err, KV_KEY_NOT_FOUND,
-				 "--owned: %s knows no route '%s' yet; "
-				 "has it run?",
+				 "--owned: %s has no record of route '%s'; has "
+				 "the route run yet?",
 				 j->state_path, j->conf->name);
 	}
 	return status == KV_OK ? open_worker(j) : status;
@@ -282,9 +283,9 @@ static int check_one_way(struct job *j)
 		}
 		return kv_fail(
 		    &j->err, KV_BAD_ARGUMENT,
-		    "--repair: routes %s and %s are a pair: repaired "
-		    "one way, what was changed at the other side "
-		    "would be lost; kvmirror run carries both ways",
+		    "--repair: routes %s and %s are a pair, and a one-way "
+		    "repair would lose changes made on the other side; use "
+		    "kvmirror run, which copies in both directions",
 		    j->label, r->name);
 	}
 	return KV_OK;
@@ -374,8 +375,8 @@ static int repair_report(struct repair *repair)
 
 	if (!shot->done) {
 		return cli_complain(CLI_FAILED,
-				    "diff: the repair was ended by a signal; "
-				    "run the same command to continue");
+				    "diff: the repair was interrupted by a "
+				    "signal; run the same command to continue");
 	}
 	if (oneshot_failed(shot, &err) || agent_state_lost(shot->agent, &err)) {
 		(void)kv_wrap(&err, "diff: repair");
@@ -385,14 +386,14 @@ static int repair_report(struct repair *repair)
 	announce_result(&repair->announce, st);
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		return cli_complain(CLI_DIFFERENT, "diff: repair: held: %s",
-				    st->held == NULL ? "no reason known"
+				    st->held == NULL ? "reason unknown"
 						     : st->held);
 	}
 	LOG_INFO("repaired", LOG_U("written", st->written),
 		 LOG_U("index", st->end_index));
 	if (st->quarantine > 0) {
 		return cli_complain(
-		    CLI_DIFFERENT, "diff: repair: %s could not be carried",
+		    CLI_DIFFERENT, "diff: repair: %s could not be copied",
 		    summary_count(keys, sizeof keys, st->quarantine, "key",
 				  "keys"));
 	}
@@ -501,6 +502,8 @@ static int run_job(struct job *j)
 			(void)kv_wrap(&j->err, "%s", j->label);
 		}
 		(void)kv_wrap(&j->err, "diff");
+		login_hint_add(&j->err, j->conf->source);
+		login_hint_add(&j->err, j->conf->target);
 		cli_advise(&j->err);
 		return cli_error(&j->err);
 	}
@@ -590,13 +593,13 @@ static int check_args(const struct cli_args *a)
 				    "[ROUTE]");
 	}
 	if (a->conf != NULL && a->n_args > 1) {
-		return cli_complain(CLI_USAGE,
-				    "diff: with -c FILE, at most one ROUTE");
+		return cli_complain(
+		    CLI_USAGE, "diff: with -c FILE, give at most one ROUTE");
 	}
 	if (a->conf != NULL && a->route_given) {
-		return cli_complain(
-		    CLI_USAGE, "diff: with -c FILE the settings of a route "
-			       "stand in the file, not in options");
+		return cli_complain(CLI_USAGE,
+				    "diff: with -c FILE, route settings must "
+				    "be in the file, not in options");
 	}
 	return CLI_OK;
 }

@@ -20,6 +20,7 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/supervisor.h"
 #include "agent/process/loop.h"
+#include "agent/route/login_hint.h"
 #include "agent/rules/backoff.h"
 #include "store/base/log.h"
 
@@ -68,6 +69,7 @@ static void end_error(struct locker *k, const struct kv_err *err)
 		end_command(k, cli_complain(CLI_DIFFERENT, "%s", told.text));
 		return;
 	}
+	login_hint_add(&told, k->args->args[1]);
 	cli_advise(&told);
 	end_command(k, cli_error(&told));
 }
@@ -83,8 +85,8 @@ static void end_late(struct locker *k)
 			      "no server answered within %g s", s);
 	} else if (err.status == KV_CANNOT_LOCK) {
 		(void)kv_fail(&err, KV_CANNOT_LOCK,
-			      "%s, also after %g s (--timeout)", k->last.text,
-			      s);
+			      "%s; gave up after %g s (--timeout)",
+			      k->last.text, s);
 	}
 	end_error(k, &err);
 }
@@ -137,13 +139,13 @@ static void ended_cb(void *ctx, const struct supervisor_end *e)
 				       k->args->tail[0], strerror(e->error));
 	} else if (e->is_dead) {
 		k->code = cli_complain(
-		    CLI_FAILED, "store lock: the supervisor of the command "
-				"was killed, and the command with it");
+		    CLI_FAILED, "store lock: the supervisor of the command was "
+				"killed, so the command was killed too");
 	} else if (e->is_late && !k->is_lost) {
 		k->code = cli_complain(
-		    CLI_FAILED, "store lock: the lock is lost: no server "
-				"confirmed it in time, the command was "
-				"ended");
+		    CLI_FAILED,
+		    "store lock: the lock is lost: no server confirmed it in "
+		    "time, so the command was stopped");
 	}
 	if (k->is_lost) {
 		k->code = CLI_FAILED;
@@ -315,9 +317,10 @@ static void signal_cb(void *ctx, int signum)
 static int check_args(const struct cli_args *a, struct kv_err *err)
 {
 	if (a->n_tail == 0) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "store lock: COMMAND is missing behind '--': "
-			       "kvmirror store lock URI KEY -- COMMAND...");
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "store lock: COMMAND is missing after '--'; usage: "
+		    "kvmirror store lock URI KEY -- COMMAND...");
 	}
 	if (a->n_args != 3 || a->args[2][0] != '/') {
 		return kv_fail(err, KV_BAD_ARGUMENT,

@@ -236,7 +236,7 @@ static int check_state(const struct run *run, const struct conf *conf,
 	if (status == KV_OK && strcmp(path, run->state_path) != 0) {
 		status = kv_fail(err, KV_BAD_ARGUMENT,
 				 "%s: the state file changed from %s to %s, "
-				 "which needs a restart",
+				 "which requires a restart",
 				 run->args->conf, run->state_path, path);
 	}
 	kv_free(path);
@@ -289,8 +289,9 @@ static int reload(struct run *run, struct kv_err *err)
 	}
 	if (status == KV_OK) {
 		steps = kv_calloc(conf->n_routes, sizeof(*steps));
-		status = steps == NULL ? kv_fail(err, KV_NO_MEMORY, "no memory")
-				       : open_fresh(run, conf, steps, err);
+		status = steps == NULL
+			     ? kv_fail(err, KV_NO_MEMORY, "out of memory")
+			     : open_fresh(run, conf, steps, err);
 	}
 	if (status == KV_OK) {
 		cli_log_set(&log); /* not for a file that is refused */
@@ -334,8 +335,8 @@ static int reload_cb(void *ctx, struct kv_err *err)
 
 	if (run->leaving > 0) {
 		return kv_fail(err, KV_KEY_MODIFIED,
-			       "reload: routes of the last one are still "
-			       "closing; try again in some seconds");
+			       "reload: routes from the previous reload are "
+			       "still closing; try again in a few seconds");
 	}
 	return reload(run, err);
 }
@@ -429,8 +430,8 @@ static int prepare(struct run *run, struct kv_err *err)
 
 	if (run->args->conf == NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "run: no configuration file is given: kvmirror "
-			       "run -c FILE");
+			       "run: no configuration file given; usage: "
+			       "kvmirror run -c FILE");
 	}
 	(void)stat(run->args->conf, &run->service.conf_was);
 	status = cli_load_conf(run->cli, run->args->conf, &run->conf, err);

@@ -117,10 +117,9 @@ int status_show_key(struct status *s,
 
 	if (status == KV_OK && !is_known(known) && strchr(typed, '%') != NULL) {
 		key = curl_easy_unescape(NULL, typed, 0, &n);
-		status =
-		    key == NULL
-			? kv_fail(&s->err, KV_NO_MEMORY, "no memory for a key")
-			: read(ctx, slice_of(key, (size_t)n), &other);
+		status = key == NULL
+			     ? kv_fail(&s->err, KV_NO_MEMORY, "out of memory")
+			     : read(ctx, slice_of(key, (size_t)n), &other);
 	}
 	if (status == KV_OK) {
 		bool decoded = other != NULL && is_known(other);
@@ -151,9 +150,8 @@ static void show_one(struct status *s, const char *folder, const char *name,
 	int status;
 
 	s->file = several ? path : NULL;
-	status = path == NULL
-		     ? kv_fail(&s->err, KV_NO_MEMORY, "no memory for a path")
-		     : status_show_file(s, path);
+	status = path == NULL ? kv_fail(&s->err, KV_NO_MEMORY, "out of memory")
+			      : status_show_file(s, path);
 	s->file = NULL;
 	kv_free(path);
 	if (status != KV_OK) {
@@ -234,11 +232,10 @@ static int check_args(struct status *s)
 			       "status: give --list or --key, not both");
 	}
 	if (a->key != NULL && a->key[0] != '/' && strcmp(a->key, ".") != 0) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "status: --key %s: a key begins with '/', behind "
-		    "the prefix of the store",
-		    shown_word(a->key, word));
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "status: --key %s: a key begins with '/' and is "
+			       "relative to the store's prefix",
+			       shown_word(a->key, word));
 	}
 	if (a->n_args == 2 && a->conf != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,

@@ -13,6 +13,7 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 #include "agent/process/loop.h"
+#include "agent/route/login_hint.h"
 #include "agent/rules/backoff.h"
 #include "store/base/shown.h"
 
@@ -92,6 +93,7 @@ static void end_failed(struct call *c, const struct kv_err *err)
 	if (err->status == KV_KEY_NOT_FOUND) {
 		end_call(c, cli_complain(CLI_DIFFERENT, "%s", told.text));
 	} else {
+		login_hint_add(&told, c->args->args[1]);
 		cli_advise(&told);
 		end_call(c, cli_error(&told));
 	}
@@ -323,11 +325,13 @@ static void end_scan(struct call *c)
 	int code = CLI_OK;
 
 	if (c->unreadable > 0) {
-		code = cli_complain(CLI_DIFFERENT,
-				    "store %s: %" PRIu64
-				    " keys may not be read, nor what is "
-				    "below them; give credentials that may",
-				    c->row->name, c->unreadable);
+		code =
+		    cli_complain(CLI_DIFFERENT,
+				 "store %s: %" PRIu64
+				 " %s not readable, nor is anything below; use "
+				 "credentials with read access",
+				 c->row->name, c->unreadable,
+				 plural(c->unreadable, "key is", "keys are"));
 	}
 	end_call(c, code);
 }
@@ -359,7 +363,7 @@ static void scan_cb(struct store_scan *req)
 	sched_timer_start(c->loop.sched, &c->deadline, c->args->timeout_ms);
 	backoff_reset(&c->backoff);
 	if (more && req->after.p == NULL) {
-		(void)kv_fail(&req->err, KV_NO_MEMORY, "no memory for a key");
+		(void)kv_fail(&req->err, KV_NO_MEMORY, "out of memory");
 		end_failed(c, &req->err);
 	} else if (!more || !out_ok(&c->out)) {
 		end_scan(c);
@@ -513,7 +517,7 @@ static bool submit_watch(struct call *c, struct kv_err *err)
 		c->watch = open_watch(c);
 	}
 	if (c->watch == NULL) {
-		(void)kv_fail(err, KV_NO_MEMORY, "no memory for a watch");
+		(void)kv_fail(err, KV_NO_MEMORY, "out of memory");
 		return false;
 	}
 	c->next = (struct store_next){.cb = next_cb};
@@ -589,7 +593,7 @@ static int read_input(struct call *c, struct kv_err *err)
 	while (got > 0) {
 		if (!kv_grow((void **)&c->input, &cap, n + 4096, 1)) {
 			return kv_fail(err, KV_NO_MEMORY,
-				       "store put: no memory for the value");
+				       "store put: out of memory");
 		}
 		errno = 0;
 		got = fread(c->input + n, 1, cap - n, stdin);

@@ -146,7 +146,7 @@ static int report_plan(struct sync *s)
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s", st->held);
 	}
 	if (quarantine > 0) {
-		return cli_complain(CLI_DIFFERENT, "sync: %s cannot be carried",
+		return cli_complain(CLI_DIFFERENT, "sync: %s cannot be copied",
 				    summary_count(keys, sizeof keys, quarantine,
 						  "key", "keys"));
 	}
@@ -168,13 +168,13 @@ static int report_not_copied(struct sync *s)
 		(void)cli_complain(CLI_OK, "sync: %s", st->lasting_text);
 	}
 	if (st->quarantine > 0) {
-		code = cli_complain(
-		    CLI_DIFFERENT,
-		    "sync: %s could not be carried; see kvmirror status "
-		    "--state %s --list quarantine",
-		    summary_count(keys, sizeof keys, st->quarantine, "key",
-				  "keys"),
-		    s->state_path);
+		code =
+		    cli_complain(CLI_DIFFERENT,
+				 "sync: %s could not be copied; see kvmirror "
+				 "status --state %s --list quarantine",
+				 summary_count(keys, sizeof keys,
+					       st->quarantine, "key", "keys"),
+				 s->state_path);
 	}
 	if (st->left_out > 0) {
 		code =
@@ -199,7 +199,7 @@ static int report_done(struct sync *s)
 			report_json(s, st->saved);
 		}
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s",
-				    st->held == NULL ? "no reason known"
+				    st->held == NULL ? "reason unknown"
 						     : st->held);
 	}
 	code = report_not_copied(s);
@@ -228,9 +228,8 @@ static int report(struct sync *s)
 	if (signum != 0) {
 		return cli_complain(
 		    CLI_FAILED,
-		    "sync: ended by a signal (%s) before it "
-		    "was done; run the same command to continue "
-		    "where it stopped",
+		    "sync: interrupted by a signal (%s); run the same command "
+		    "to continue where it stopped",
 		    strsignal(signum));
 	}
 	return CLI_FAILED; /* standard output failed: out_finish says so */
@@ -359,7 +358,7 @@ static int prepare(struct sync *s, const struct cli *cli, struct kv_err *err)
 	if (status == KV_OK && s->args->follow && s->args->dry_run) {
 		status =
 		    kv_fail(err, KV_BAD_ARGUMENT,
-			    "sync: --dry-run and --follow exclude each other");
+			    "sync: --dry-run and --follow cannot be combined");
 	}
 	if (status == KV_OK) {
 		status = cli_apply_log(s->args, NULL, err);

@@ -100,13 +100,13 @@ int cmd_wait(const struct cli *cli, struct cli_args *args)
 	w.path = admin_with(admin_route_path(args->args[0], "synced"), "lag",
 			    slice_str(lag));
 	if (w.path == NULL) {
-		return cli_complain(CLI_FAILED, "wait: no memory");
+		return cli_complain(CLI_FAILED, "wait: out of memory");
 	}
 	if (wait_for_route(&w) != KV_OK) {
 		bool late = w.reached && w.err.status == KV_TIMED_OUT;
 
 		if (late) {
-			(void)kv_wrap(&w.err, "waited %s in vain",
+			(void)kv_wrap(&w.err, "timed out after %s",
 				      duration_text(args->timeout_ms, time));
 		}
 		code = cli_error(&w.err);

@@ -13,111 +13,237 @@
 
 /* clang-format off */
 static const struct cli_command commands[] = {
-	{"sync", SYNC, "SOURCE TARGET [options]",
-	 "Copies the keys of SOURCE to TARGET and ends. Keys that it copied earlier "
-	 "and that\nSOURCE no longer has are deleted at TARGET. \"index N\" means: "
-	 "TARGET has all\nchanges of SOURCE up to N. The same command continues "
-	 "after an interruption. With\n--follow it does not end, and copies each "
-	 "change as it happens.",
-	 2, 2, cmd_sync, NULL},
-	{"run", RUN, "-c FILE [options]",
-	 "Runs all routes of a configuration file until SIGTERM. It waits for "
-	 "servers that\ndo not answer. SIGHUP makes it read the file again, "
-	 "SIGUSR1 log the status.",
-	 0, 0, cmd_run, NULL},
-	{"diff", DIFF, "SOURCE TARGET | -c FILE [ROUTE] [options]",
-	 "Compares keys and values. Prints one line for each key that differs:\n"
-	 "  missing KEY      TARGET lacks it\n"
-	 "  extra KEY        SOURCE lacks it\n"
+	{"sync", SYNC, 2, 2, cmd_sync,
+	 .synopsis = "SOURCE TARGET [options]",
+	 .summary = "copy keys from one store to another",
+	 .common = "follow dry-run include exclude conflict delete json quiet",
+	 .example =
+	 "  kvmirror sync zk://zk1:2181/app etcd://etcd1:2379/app\n"
+	 "  kvmirror sync etcd://etcd1:2379/app sqlite:app.db --follow\n",
+	 .help =
+	 "Copies the keys of SOURCE to TARGET and exits. With --follow, it keeps\n"
+	 "running and copies each change as it happens. A key that was copied earlier\n"
+	 "and is no longer in SOURCE is deleted from TARGET.\n"
+	 "\n"
+	 "The output \"index N\" means that TARGET has all changes of SOURCE up to N.\n"
+	 "After an interruption, run the same command again to continue.\n",
+	 .exit_codes =
+	 "  0  all keys were copied\n"
+	 "  1  some keys could not be copied, or deletes or a conflict need your decision\n"
+	 "  2  invalid command line\n"
+	 "  3  a store or the state file failed, or the copy was interrupted\n"},
+	{"init", INIT, 2, 2, cmd_init,
+	 .synopsis = "SOURCE TARGET",
+	 .summary = "print a configuration file to start from",
+	 .example =
+	 "  kvmirror init zk://zk1:2181/app etcd://etcd1:2379/app > kvmirror.yaml\n",
+	 .help =
+	 "Prints a commented configuration file for `kvmirror run`, with one route\n"
+	 "from SOURCE to TARGET. It checks the URIs but does not connect to any\n"
+	 "server.\n",
+	 .exit_codes =
+	 "  0  success\n"
+	 "  2  invalid command line or URI\n"
+	 "  3  the output could not be written\n"},
+	{"check", CHECK, 0, 0, cmd_check,
+	 .synopsis = "FILE | -c FILE",
+	 .summary = "check a configuration file",
+	 .example =
+	 "  kvmirror check kvmirror.yaml\n",
+	 .help =
+	 "Checks a configuration file and reports each mistake with its line number.\n"
+	 "It does not connect to any server.\n",
+	 .exit_codes =
+	 "  0  the file is valid\n"
+	 "  2  the file is invalid or unreadable, or the command line is invalid\n"
+	 "  3  the check itself failed\n"},
+	{"run", RUN, 0, 0, cmd_run,
+	 .synopsis = "-c FILE [options]",
+	 .summary = "run the routes of a configuration file as an agent",
+	 .common = "config watch admin-listen health-listen",
+	 .example =
+	 "  kvmirror run -c kvmirror.yaml\n",
+	 .help =
+	 "Runs all routes of a configuration file until Ctrl-C or SIGTERM. If a server\n"
+	 "is unreachable, the agent keeps retrying. SIGHUP reloads the file, and\n"
+	 "SIGUSR1 logs the status of each route.\n",
+	 .exit_codes =
+	 "  0  stopped by SIGTERM or Ctrl-C\n"
+	 "  2  invalid command line or configuration\n"
+	 "  3  failed, for example because the state file is in use or damaged\n"},
+	{"status", STATUS, 0, 2, cmd_status,
+	 .synopsis = "[SOURCE TARGET | -c FILE [ROUTE] | --state FILE] [options]",
+	 .summary = "show the progress and errors of each route",
+	 .common = "config list key json",
+	 .example =
+	 "  kvmirror status -c kvmirror.yaml\n"
+	 "  kvmirror status -c kvmirror.yaml app --list conflicts\n",
+	 .help =
+	 "Shows the phase, progress and last error of each route. It asks the running\n"
+	 "agent, or reads the state file if no agent is running.\n"
+	 "\n"
+	 "Give SOURCE TARGET for a copy made by `sync`, or -c FILE for the routes of\n"
+	 "`run`. Without arguments, it shows all state files in the default directory.\n",
+	 .exit_codes =
+	 "  0  the status was shown, whether or not the routes are healthy\n"
+	 "  2  invalid command line or configuration, or no such route\n"
+	 "  3  the agent did not answer, or the state file could not be read\n"},
+	{"diff", DIFF, 0, 2, cmd_diff,
+	 .synopsis = "SOURCE TARGET | -c FILE [ROUTE] [options]",
+	 .summary = "compare two stores and list the keys that differ",
+	 .common = "config include exclude owned repair json",
+	 .example =
+	 "  kvmirror diff zk://zk1:2181/app etcd://etcd1:2379/app\n"
+	 "  kvmirror diff -c kvmirror.yaml app\n",
+	 .help =
+	 "Compares keys and values, and prints one line for each key that differs:\n"
+	 "  missing KEY      the key is only in SOURCE\n"
+	 "  extra KEY        the key is only in TARGET\n"
 	 "  changed KEY      the values differ\n"
-	 "  unreadable KEY   one side does not let it be read",
-	 0, 2, cmd_diff, NULL},
-	{"status", STATUS, "[SOURCE TARGET | -c FILE [ROUTE] | --state FILE] [options]",
-	 "Shows what each route does, how far it is, and its last error. It asks "
-	 "the agent\nthat runs, or else reads the state file. SOURCE TARGET names "
-	 "what `sync` copies,\n-c FILE what `run` runs. Without arguments it shows "
-	 "all state files in the default\nfolder.",
-	 0, 2, cmd_status, NULL},
-	{"ctl", CTL, "ORDER [ROUTE] [options]",
-	 "Tells a running agent what to do. ROUTE may be left out when the agent "
-	 "has only\none. ORDER is one of:\n"
-	 "  pause ROUTE            writes nothing to the target until `resume`, "
-	 "also after a\n"
-	 "                         restart; --for 1h ends the pause by itself\n"
-	 "  resume ROUTE           goes on\n"
-	 "  reconcile ROUTE        compares both sides in full, and writes what "
-	 "differs\n"
-	 "  verify ROUTE           compares both sides while the route follows, and "
-	 "reports\n"
-	 "                         what differs\n"
+	 "  unreadable KEY   one of the stores denies access to the key\n",
+	 .exit_codes =
+	 "  0  the stores are equal, or --repair succeeded\n"
+	 "  1  the stores differ, or some keys could not be compared or repaired\n"
+	 "  2  invalid command line or configuration\n"
+	 "  3  a store or the state file failed, or the command was interrupted\n"},
+	{"ctl", CTL, 1, 2, cmd_ctl,
+	 .synopsis = "ACTION [ROUTE] [options]",
+	 .summary = "pause, resume or otherwise control a running agent",
+	 .common = "config for hold max-writes max-bytes",
+	 .example =
+	 "  kvmirror ctl pause app -c kvmirror.yaml --for 1h\n"
+	 "  kvmirror ctl resume app -c kvmirror.yaml\n",
+	 .help =
+	 "Sends a command to a running agent. ROUTE is optional if the agent has only\n"
+	 "one route. ACTION is one of:\n"
+	 "  pause ROUTE        stop writing to the target until `resume`, even across\n"
+	 "                     restarts; with --for, resume automatically\n"
+	 "  resume ROUTE       continue after a pause\n"
+	 "  reconcile ROUTE    compare both sides in full and write the differences\n"
+	 "  verify ROUTE       compare both sides and report the differences, while\n"
+	 "                     the route keeps copying changes\n"
 	 "  release ROUTE --hold ID\n"
-	 "                         allows the deletes that `status` shows as "
-	 "held, once\n"
+	 "                     allow the deletes that `status` shows as held, once\n"
 	 "  limit ROUTE --max-writes N --max-bytes N\n"
-	 "                         changes these settings until the agent ends, "
-	 "or the file\n"
-	 "                         gets other ones\n"
-	 "  cancel ROUTE           ends the command that is under way\n"
-	 "  reload                 reads the configuration file again\n"
-	 "  log-level LEVEL        debug, info, warn or error, until the agent "
-	 "ends",
-	 1, 2, cmd_ctl,
-	 "Exit codes: 0 done; 2 wrong command line, or no such route; 3 refused, or "
-	 "no answer.\n"},
-	{"cutover", CUTOVER, "ROUTE [options]",
-	 "Leads the applications from the source of a route to its target: looks "
-	 "who is still\nthere, waits until the source is silent, compares both "
-	 "sides, and switches. From\nthen on the agent carries changes the other "
-	 "way, as ROUTE-back, so that --back can\nlead home. Until the switch "
-	 "every end leaves the route as it was: Ctrl-C, too.",
-	 1, 1, cmd_cutover,
-	 "Exit codes: 0 done; 1 aborted, and the route goes on; 2 wrong command "
-	 "line, or a\nroute that cannot be turned round; 3 failed, or no answer.\n"},
-	{"health", HEALTH, "[options]",
-	 "Exits with 0 if a running agent answers, else with 1: for the health "
-	 "check of a\ncontainer. Stores that are down, and routes that wait for "
-	 "you, do not count.",
-	 0, 0, cmd_health,
-	 "Exit codes: 0 the agent answers; 1 it does not; 2 wrong command line.\n"},
-	{"wait", WAIT, "ROUTE [options]",
-	 "Waits until the target of a route has all that the source had --lag ago. "
-	 "It waits\nfor an agent that is starting, too.",
-	 1, 1, cmd_wait,
-	 "Exit codes: 0 the route has caught up; 1 not in time; 2 wrong command "
-	 "line, or no\nsuch route; 3 no agent answers.\n"},
-	{"store", STORE, "CALL URI [KEY [VALUE]] [options] [-- COMMAND...]",
+	 "                     change the rate limits until the agent exits or the\n"
+	 "                     limits in the configuration file change\n"
+	 "  cancel ROUTE       cancel the command that is in progress\n"
+	 "  reload             reload the configuration file\n"
+	 "  log-level LEVEL    set debug, info, warn or error until the agent exits\n",
+	 .exit_codes =
+	 "  0  success\n"
+	 "  2  invalid command line, or no such route\n"
+	 "  3  the agent refused the command or did not answer\n"},
+	{"wait", WAIT, 1, 1, cmd_wait,
+	 .synopsis = "ROUTE [options]",
+	 .summary = "wait until a route has caught up",
+	 .common = "config lag timeout",
+	 .example =
+	 "  kvmirror wait app -c kvmirror.yaml --lag 5s\n",
+	 .help =
+	 "Waits until the target of a route is at most --lag behind its source. If the\n"
+	 "agent is still starting, it waits for that too.\n",
+	 .exit_codes =
+	 "  0  the route has caught up\n"
+	 "  1  the route did not catch up within --timeout\n"
+	 "  2  invalid command line, or no such route\n"
+	 "  3  no agent answered\n"},
+	{"cutover", CUTOVER, 1, 1, cmd_cutover,
+	 .synopsis = "ROUTE [options]",
+	 .summary = "switch applications from the source to the target",
+	 .common = "config dry-run freeze back finish",
+	 .example =
+	 "  kvmirror cutover app -c kvmirror.yaml --dry-run\n"
+	 "  kvmirror cutover app -c kvmirror.yaml --freeze 'systemctl stop app'\n",
+	 .help =
+	 "Moves applications from the source of a route to its target. It looks for\n"
+	 "clients that still use the source, waits until writes to the source have\n"
+	 "stopped, compares both sides, and then switches.\n"
+	 "\n"
+	 "After the switch, the agent copies changes in the opposite direction as\n"
+	 "ROUTE-back, so that you can return with --back. If the command fails or is\n"
+	 "interrupted before the switch, the route keeps running unchanged.\n",
+	 .exit_codes =
+	 "  0  success\n"
+	 "  1  aborted; the route keeps running\n"
+	 "  2  invalid command line, or the route cannot be reversed\n"
+	 "  3  the cutover failed, or the agent did not answer\n"},
+	{"health", HEALTH, 0, 0, cmd_health,
+	 .synopsis = "[options]",
+	 .summary = "check that an agent is alive",
+	 .common = "config ready",
+	 .example =
+	 "  kvmirror health -c kvmirror.yaml\n",
+	 .help =
+	 "Checks that a running agent answers, for use as the health check of a\n"
+	 "container. Unreachable stores and routes that need your decision do not make\n"
+	 "the check fail.\n",
+	 .exit_codes =
+	 "  0  the agent answers\n"
+	 "  1  the agent does not answer or, with --ready, is not ready\n"
+	 "  2  invalid command line\n"},
+	{"store", STORE, 2, 4, cmd_store,
+	 .synopsis = "CALL URI [KEY [VALUE]] [options] [-- COMMAND...]",
+	 .summary = "read, write, watch or lock keys in one store",
+	 .common = "recursive json timeout",
+	 .example =
+	 "  kvmirror store put sqlite:app.db /color blue\n"
+	 "  kvmirror store tree etcd://etcd1:2379/app\n",
+	 .help =
 	 "Reads or writes one store. CALL is one of:\n"
-	 "  get URI KEY           prints the value\n"
-	 "  put URI KEY VALUE     writes the value; with '-' it comes from "
-	 "standard input\n"
-	 "  delete URI KEY        deletes the key; with --recursive all below it, "
-	 "too\n"
-	 "  exists URI KEY        prints true (exit code 0) or false (1)\n"
-	 "  list URI [DIR]        prints the keys below DIR\n"
-	 "  tree URI [DIR]        prints the keys below DIR with their values\n"
-	 "  watch URI [KEY|DIR/]  prints each change: index, action, key, value\n"
+	 "  get URI KEY           print the value\n"
+	 "  put URI KEY VALUE     write the value; '-' reads it from standard input\n"
+	 "  delete URI KEY        delete the key; with --recursive, also all keys below\n"
+	 "  exists URI KEY        print true or false\n"
+	 "  list URI [DIR]        print the keys below DIR\n"
+	 "  tree URI [DIR]        print the keys below DIR with their values\n"
+	 "  watch URI [KEY|DIR/]  print each change: index, action, key, value\n"
 	 "  lock URI KEY -- COMMAND [ARG...]\n"
-	 "      waits for the lock KEY (at most --timeout, if given), runs COMMAND "
-	 "and exits\n"
-	 "      with its code. If the lock is lost, it ends COMMAND and exits with "
-	 "3. COMMAND\n"
-	 "      finds the fencing token in the variable KVMIRROR_LOCK_TOKEN.\n"
-	 "KEY begins with '/' and is relative to the prefix in the URI. Printed "
-	 "keys have\n%XX for bytes that do not print.",
-	 2, 4, cmd_store, NULL},
-	{"check", CHECK, "-c FILE",
-	 "Checks a configuration file. It connects to no server.", 0, 0,
-	 cmd_check, NULL},
-	{"backends", BACKENDS, "[--json]",
-	 "Lists the kinds of stores, and the options that their URIs take.", 0, 0,
-	 cmd_backends, NULL},
-	{"version", VERSION, "[--json]",
-	 "Prints the version. With --json also how this program was built.", 0, 0,
-	 cmd_version, NULL},
-	{"completion", COMPLETION, "bash|zsh|fish",
-	 "Prints a script that lets this shell complete commands and options; in "
-	 "bash also\nnames of routes: source <(kvmirror completion bash)",
-	 1, 1, cmd_completion, NULL},
+	 "                        wait for the lock KEY (at most --timeout, if given)\n"
+	 "                        and run COMMAND with the fencing token in\n"
+	 "                        KVMIRROR_LOCK_TOKEN; stop COMMAND if the lock is lost\n"
+	 "\n"
+	 "KEY begins with '/' and is relative to the prefix in the URI. In the output,\n"
+	 "unprintable bytes of a key appear as %XX.\n",
+	 .exit_codes =
+	 "  0  success; `lock` exits with the code of COMMAND instead\n"
+	 "  1  no such key, some keys are unreadable, or the lock is taken\n"
+	 "  2  invalid command line\n"
+	 "  3  the store failed, or the lock was lost\n"},
+	{"backends", BACKENDS, 0, 0, cmd_backends,
+	 .synopsis = "[--json]",
+	 .summary = "list the supported stores and their URI options",
+	 .example =
+	 "  kvmirror backends\n",
+	 .help =
+	 "Lists the supported stores with their URI schemes and options.\n",
+	 .exit_codes =
+	 "  0  success\n"
+	 "  2  invalid command line\n"
+	 "  3  the output could not be written\n"},
+	{"version", VERSION, 0, 0, cmd_version,
+	 .synopsis = "[--json]",
+	 .summary = "print the version",
+	 .example =
+	 "  kvmirror version --json\n",
+	 .help =
+	 "Prints the version. With --json, it also prints how the program was built.\n",
+	 .exit_codes =
+	 "  0  success\n"
+	 "  2  invalid command line\n"
+	 "  3  the output could not be written\n"},
+	{"completion", COMPLETION, 1, 1, cmd_completion,
+	 .synopsis = "bash|zsh|fish",
+	 .summary = "print a completion script for a shell",
+	 .example =
+	 "  source <(kvmirror completion bash)\n",
+	 .help =
+	 "Prints a script that completes commands and options in the given shell. In\n"
+	 "bash, it also completes route names.\n",
+	 .exit_codes =
+	 "  0  success\n"
+	 "  2  invalid command line\n"
+	 "  3  the output could not be written\n"},
 };
 /* clang-format on */
 
@@ -139,54 +265,74 @@ static const struct cli_command *find_command(const char *name)
 	return NULL;
 }
 
-/* ---- usage texts -------------------------------------------------------- */
+bool cli_resembles(const char *word, const char *known)
+{
+	size_t i = 0;
 
-static const char exit_codes[] =
-    "Exit codes: 0 done; 1 keys differ, are missing or could not be copied;\n"
-    "2 wrong command line or configuration; 3 failed.\n";
+	while (word[i] != '\0' && word[i] == known[i]) {
+		i++;
+	}
+	/* shown_name counts two swapped letters as two errors, which is too
+	 * many for a short name. */
+	return shown_name(word, known) ||
+	       (word[i] != '\0' && known[i] != '\0' &&
+		word[i] == known[i + 1] && word[i + 1] == known[i] &&
+		strcmp(word + i + 2, known + i + 2) == 0);
+}
+
+static int unknown_command(const char *name, struct kv_err *err)
+{
+	char word[SHOWN_MAX], hint[64] = "; see";
+
+	for (size_t i = KV_COUNT(commands); i-- > 0;) {
+		if (cli_resembles(name, commands[i].name)) {
+			(void)snprintf(hint, sizeof hint,
+				       "; did you mean '%s'? See",
+				       commands[i].name);
+		}
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "unknown command %s%s kvmirror --help",
+		       shown_word(name, word), hint);
+}
+
+/* ---- usage texts -------------------------------------------------------- */
 
 static void usage_all(FILE *f)
 {
-	size_t i;
-
 	(void)fprintf(f, "kvmirror copies keys from one key-value store to "
-			 "another and keeps the copy up\nto date.\n\n");
-	for (i = 0; i < KV_COUNT(commands); i++) {
-		(void)fprintf(f, "  kvmirror %s%s%s\n", commands[i].name,
-			      commands[i].synopsis[0] == '\0' ? "" : " ",
-			      commands[i].synopsis);
+			 "another and keeps the copy\nup to date.\n\n"
+			 "Example:\n  kvmirror sync zk://zk1:2181/app "
+			 "etcd://etcd1:2379/app --follow\n\nCommands:\n");
+	for (size_t i = 0; i < KV_COUNT(commands); i++) {
+		(void)fprintf(f, "  kvmirror %-12s%s\n", commands[i].name,
+			      commands[i].summary);
 	}
-	(void)fprintf(f,
-		      "\nkvmirror COMMAND --help explains a command. SOURCE "
-		      "and TARGET are URIs such as\n"
-		      "etcd://host:2379/prefix or sqlite:FILE; kvmirror "
-		      "backends lists all kinds.\n\n%s",
-		      exit_codes);
+	(void)fprintf(f, "\nA store is named by a URI: "
+			 "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"
+			 "consul://HOST:8500/PREFIX or sqlite:FILE.\n\n"
+			 "Run `kvmirror COMMAND --help` for examples, options "
+			 "and exit codes.\n");
 }
 
 static void usage_command(FILE *f, const struct cli_command *c)
 {
-	(void)fprintf(f, "kvmirror %s %s\n\n%s\n\n", c->name, c->synopsis,
-		      c->help);
-	cli_print_options(f, c->bit);
-	(void)fprintf(f, "\n%s",
-		      c->exit_codes == NULL ? exit_codes : c->exit_codes);
+	(void)fprintf(f, "Example:\n%s\nUsage: kvmirror %s %s\n\n%s",
+		      c->example, c->name, c->synopsis, c->help);
+	cli_print_options(f, c);
+	(void)fprintf(f, "\nExit codes:\n%s", c->exit_codes);
 }
 
 /* ---- the program -------------------------------------------------------- */
 
 int cli_parse(int argc, char **argv, struct cli_args *out, struct kv_err *err)
 {
-	char word[SHOWN_MAX];
-
 	PRE(argc >= 2);
 	*out = (struct cli_args){0};
 	conf_route_init(&out->route);
 	out->command = find_command(argv[1]);
 	if (out->command == NULL) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "unknown command %s; see kvmirror --help",
-			       shown_word(argv[1], word));
+		return unknown_command(argv[1], err);
 	}
 	return cli_parse_words(argc, argv, out, err);
 }
@@ -230,9 +376,8 @@ int cli_main(const struct store_registry *registry, int argc, char **argv)
 		return print_usage(argc > 2 ? find_command(argv[2]) : NULL);
 	}
 	if (is_one_of(argv[1], "help", "--help", "-h")) {
-		return cli_complain(CLI_USAGE,
-				    "help: no such command; see kvmirror "
-				    "--help");
+		(void)unknown_command(argv[2], &err);
+		return cli_error(&err);
 	}
 	if (is_one_of(argv[1], "--version", "-V", "-v")) {
 		return cmd_version(&cli, NULL);

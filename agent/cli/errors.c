@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/route/login_hint.h"
+
 int cli_exit_code(int status)
 {
 	switch (status) {
@@ -51,17 +53,19 @@ void cli_advise(struct kv_err *err)
 	switch (err->status) {
 	case KV_NOT_REACHABLE:
 	case KV_TIMED_OUT:
-		advice = "does the server run, and is the URI right?";
+		advice =
+		    "check that the server is running and the URI is correct";
 		break;
 	case KV_DENIED:
-		if (strstr(inner.text, "certificate") != NULL) {
-			return; /* we refused the server: a login does not help
-				 */
+		/* A login does not help if the certificate was the problem. */
+		if (strstr(inner.text, "certificate") != NULL ||
+		    login_hint_is_in(err)) {
+			return;
 		}
-		advice = "check user, password and permissions";
+		advice = "check the credentials and permissions";
 		break;
 	case KV_NO_SPACE:
-		advice = "make room there, then run it again";
+		advice = "free up space, then run the command again";
 		break;
 	default:
 		return;

@@ -8,6 +8,7 @@
 
 #include "agent/cli/errors.h"
 #include "agent/write/deletes.h"
+#include "store/base/shown.h"
 
 /* The first byte of each line in the temporary file: when to print it. */
 enum {
@@ -187,5 +188,6 @@ void plan_out_sum(const struct plan_out *o)
 			 v == RECONCILE_NOTHING + 1 ? "" : ",", o->n[v],
 			 reconcile_verdict_name(v));
 	}
-	out_text(o->out, ", %" PRIu64 " conflicts\n", o->conflicts);
+	out_text(o->out, ", %" PRIu64 " %s\n", o->conflicts,
+		 plural(o->conflicts, "conflict", "conflicts"));
 }

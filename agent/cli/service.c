@@ -35,8 +35,8 @@ static void say_status(struct service *s)
 		}
 	}
 	(void)snprintf(text, sizeof text,
-		       "%u follow, %u start or compare, %u "
-		       "in trouble%s%s; %u paused",
+		       "%u following, %u starting or comparing, %u in "
+		       "trouble%s%s; %u paused",
 		       follow, busy, sick, sick > 0 ? ": " : "", first, paused);
 	if (strcmp(text, s->said) != 0) {
 		memcpy(s->said, text, sizeof text);

@@ -15,7 +15,7 @@
 
 static int no_memory(struct kv_err *err)
 {
-	return kv_fail(err, KV_NO_MEMORY, "no memory for a path");
+	return kv_fail(err, KV_NO_MEMORY, "out of memory");
 }
 
 int state_path_folder(char **out, struct kv_err *err)
@@ -30,10 +30,10 @@ int state_path_folder(char **out, struct kv_err *err)
 		*out = kv_asprintf("%s/.local/state/kvmirror", home);
 	} else {
 		*out = NULL;
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "no place for the state file: neither "
-			       "XDG_STATE_HOME nor HOME is set; give --state "
-			       "FILE");
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "no default path for the state file: neither "
+		    "XDG_STATE_HOME nor HOME is set; give --state FILE");
 	}
 	return *out == NULL ? no_memory(err) : KV_OK;
 }

@@ -104,7 +104,7 @@ static void print_counts(struct out *o, const json_t *r)
 		 number(c, "repaired"));
 	print_line(o, "  ", "warning", r, "attrs_dropped_reason");
 	if (number(r, "held_keys") > 0) {
-		out_text(o, "  deletes that wait %" PRIu64 "\n",
+		out_text(o, "  pending deletes %" PRIu64 "\n",
 			 number(r, "held_keys"));
 	}
 }
@@ -222,7 +222,7 @@ static void print_pause(struct out *o, const json_t *r)
 	if (!json_is_object(paused) || is_phase(r, "PAUSED")) {
 		return;
 	}
-	out_text(o, "  paused since %s, also when the agent starts again",
+	out_text(o, "  paused since %s, even across restarts",
 		 time_text(number(paused, "since_ms"), when));
 	if (until != 0) {
 		out_text(o, ", until %s", time_text(until, when));
@@ -257,16 +257,16 @@ static void print_verify(struct out *o, const json_t *r)
 		out_text(o, " compared, ");
 	}
 	if (number(v, "ended_ms") != 0) {
-		out_text(o, "%s%s compared until %s, ",
-			 json_is_object(running) ? "before that " : "",
+		out_text(o, "%s%s compared as of %s, ",
+			 json_is_object(running) ? "previous run: " : "",
 			 summary_count(keys, sizeof keys, number(v, "keys"),
 				       "key", "keys"),
 			 time_text(number(v, "ended_ms"), when));
 	}
 	if (differ == 0) {
-		out_text(o, "no difference");
+		out_text(o, "no differences");
 		if (yielded > 0) {
-			out_text(o, " but in %s that the target keeps",
+			out_text(o, " except for %s that the target keeps",
 				 summary_count(keys, sizeof keys, yielded,
 					       "key", "keys"));
 		}
@@ -300,7 +300,7 @@ void status_print_limits(struct out *o, const json_t *r)
 	if (writes == 0 && bytes == 0) {
 		return;
 	}
-	out_text(o, "  limits a second: ");
+	out_text(o, "  limits per second: ");
 	if (writes > 0) {
 		out_text(
 		    o, "%s%s",
@@ -313,7 +313,7 @@ void status_print_limits(struct out *o, const json_t *r)
 	out_text(o, "%s\n",
 		 strcmp(word(limits, "limit"), "all") == 0
 		     ? ""
-		     : ", while both sides are compared");
+		     : ", during full comparisons");
 }
 
 /* "850 ms", or "2 h 5 min": a lag of a minute and more is for people. */
@@ -336,7 +336,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");
 	if (is_phase(r, "CUT")) {
-		out_text(o, "  it was cut over and never writes again\n");
+		out_text(o, "  the route was cut over and no longer writes\n");
 		return;
 	}
 	out_text(o,
@@ -344,7 +344,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 		 ", lag %s%s\n",
 		 number(r, "seen"), number(r, "applied"), number(r, "saved"),
 		 lag_text(number(r, "lag_ms"), lag),
-		 is_true(r, "seeded") ? "" : ", seed not finished");
+		 is_true(r, "seeded") ? "" : ", full copy not finished");
 	print_pause(o, r);
 	status_print_limits(o, r);
 	print_progress(o, json_object_get(r, "progress"));
@@ -414,7 +414,8 @@ static void print_sick(struct out *o, const json_t *routes)
 			if (!is_sick(r, sick_phases[k]) || n++ >= NAMES_MAX) {
 				continue;
 			}
-			out_text(o, "%s%s (%s)", n == 1 ? "look at " : ", ",
+			out_text(o, "%s%s (%s)",
+				 n == 1 ? "needs attention: " : ", ",
 				 word(r, "name"),
 				 is_phase(r, "FOLLOWING") ? "far behind"
 							  : word(r, "phase"));
@@ -436,7 +437,7 @@ void status_print_sum(struct out *o, const json_t *result)
 		print_phases(o, routes);
 		print_sick(o, routes);
 	}
-	print_line(o, "", "the agent goes on with its old configuration",
+	print_line(o, "", "the agent is still using its previous configuration",
 		   result, "config_error");
 }
 

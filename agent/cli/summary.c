@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "store/base/duration.h"
+#include "store/base/shown.h"
 
 /* A part of a text: a number with its unit. */
 #define PART_MAX 64
@@ -71,7 +72,7 @@ void summary_progress(const struct copy_progress *p, char *buf, size_t cap)
 	}
 	add_text(buf, cap, ", ");
 	add_number(buf, cap, p->keys_per_s);
-	add_text(buf, cap, " keys/s");
+	add_text(buf, cap, " %s/s", plural(p->keys_per_s, "key", "keys"));
 	if (p->bytes > 0) {
 		add_text(buf, cap, ", %s",
 			 summary_bytes(part, sizeof part, p->bytes));
@@ -139,8 +140,8 @@ const char *summary_rest(const struct route_status *st, bool quarantine,
 		uint64_t n;
 		const char *one, *many, *list;
 	} parts[] = {
-	    {quarantine ? st->quarantine : 0, "key could not be carried",
-	     "keys could not be carried", "quarantine"},
+	    {quarantine ? st->quarantine : 0, "key could not be copied",
+	     "keys could not be copied", "quarantine"},
 	    {st->copied.conflicts, "conflict", "conflicts", "conflicts"},
 	    {st->foreign, "foreign key left alone", "foreign keys left alone",
 	     "foreign"},

@@ -22,7 +22,7 @@ int supervisor_start(struct supervisor *s, char *const *argv,
 	*s = (struct supervisor){.fd = -1};
 	if (socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, pair) != 0) {
 		return kv_fail(err, KV_NO_MEMORY,
-			       "cannot make a pair of sockets: %s%s",
+			       "cannot create a socket pair: %s%s",
 			       strerror(errno), kv_files_advice(errno));
 	}
 	s->pid = fork();
@@ -135,8 +135,8 @@ int supervisor_listen(struct supervisor *s, uv_loop_t *loop,
 	}
 	return rc == 0
 		   ? KV_OK
-		   : kv_fail(err, KV_NO_MEMORY,
-			     "cannot listen to a process: %s", uv_strerror(rc));
+		   : kv_fail(err, KV_NO_MEMORY, "cannot monitor a process: %s",
+			     uv_strerror(rc));
 }
 
 /* Closes the socket, on which the supervisor exits, and waits for that. */

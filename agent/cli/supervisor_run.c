@@ -182,10 +182,10 @@ static void kill_all(struct life *l)
 	(void)descend_signal(SIGKILL);
 	l->kills++;
 	if (l->kills == KILLS_MAX) {
-		(void)cli_complain(CLI_FAILED,
-				   "store lock: the command must end, and does "
-				   "not: it runs as another user, or waits for "
-				   "a disk; end it by hand");
+		(void)cli_complain(
+		    CLI_FAILED,
+		    "store lock: cannot stop the command: it runs as another "
+		    "user or is blocked on disk I/O; stop it manually");
 	}
 	l->kill_ms =
 	    clock_ms() + (l->kills < KILLS_MAX ? KILL_AGAIN_MS : KILL_LATER_MS);

@@ -55,7 +55,7 @@ shows() { # shows PROPERTY [UNIT]
 }
 is() { [ "$(shows "$1" "${3:-}")" = "$2" ]; } # is PROPERTY VALUE [UNIT]
 restarted() { [ "$(shows NRestarts)" -gt "$1" ]; }
-follow() { shows StatusText | grep -q "^$1 follow, 0 start or compare, 0 in"; }
+follow() { shows StatusText | grep -q "^$1 following, 0 starting or comparing, 0 in"; }
 
 # ---- start -------------------------------------------------------------------
 etcd_start e

@@ -49,12 +49,12 @@ END
 
 # ---- nobody runs ---------------------------------------------------------
 note "without an agent"
-error "ctl" 3 "no agent runs with a state file in" ctl pause app
-error "ctl -c" 3 "no agent runs with the state file $T/s.db" ctl pause app -c c.yaml
-error "health" 1 "no agent runs with the state file s.db" health --state s.db
+error "ctl" 3 "no agent is running with a state file in" ctl pause app
+error "ctl -c" 3 "no agent is running with the state file $T/s.db" ctl pause app -c c.yaml
+error "health" 1 "no agent is running with the state file s.db" health --state s.db
 error "health of a socket" 1 "no agent answers at none.sock" \
 	health --admin unix:none.sock
-error "wait" 3 "no agent runs" wait app --state s.db --timeout 100ms
+error "wait" 3 "no agent is running" wait app --state s.db --timeout 100ms
 error "status" 3 "no agent answers" status --admin unix:none.sock
 error "no file" 2 "none.yaml" ctl pause app -c none.yaml
 
@@ -64,14 +64,14 @@ error "release" 2 "--hold ID is missing" ctl release app
 error "--hold of a pause" 2 "takes no --hold" ctl pause app --hold 1
 error "--for of a resume" 2 "takes no --for" ctl resume app --for 1h
 error "--for" 2 "--for: 'long', expected a time" ctl pause app --for long
-error "log-level" 2 "say which" ctl log-level
+error "log-level" 2 "LEVEL is missing" ctl log-level
 error "reload" 2 "takes no ROUTE" ctl reload app
 error "--admin" 2 "expected unix:PATH, http://HOST:PORT" \
 	health --admin etcd://127.0.0.1/
 error "--admin and a file" 2 "not both" status --admin unix:x --state s.db
 error "no token" 2 "cannot open" health --admin unix:x --token-file ./none
 printf 'two words\n' >token
-error "a token" 2 "in one line" health --admin unix:x --token-file token
+error "a token" 2 "on one line" health --admin unix:x --token-file token
 
 note "lists of several state files"
 for to in d e; do
@@ -166,7 +166,7 @@ error "ctl of no route" 2 "no route named 'none'" ctl pause none --state s.db
 run "pause" 0 ctl pause app --for 1h --state s.db
 has "pause" "app: PAUSED until 20"
 run "status of a pause" 0 status --state s.db
-has "status of a pause" "look at app (PAUSED)"
+has "status of a pause" "needs attention: app (PAUSED)"
 "$KVMIRROR" store put "$A" /b 1 || fail "put"
 run "the other goes on" 0 wait "it's 2" --state s.db --timeout 10m
 await 30 equals "sqlite:$T/c.db" /b 1
@@ -204,7 +204,7 @@ run "status after it" 0 status --state s.db --json
 jq -e '.config_error | contains("unknown setting")' out >/dev/null ||
 	fail "config_error: $(cat out)"
 run "status as text" 0 status --state s.db
-has "status as text" "goes on with its old configuration: "
+has "status as text" "is still using its previous configuration: "
 sed -i '/^frob/d' c.yaml
 run "reload" 0 ctl reload --state s.db
 
@@ -230,7 +230,7 @@ await 60 has_line app
 await 60 has_line "it's 2"
 run "pause" 0 ctl pause app -c c.yaml
 run "status" 0 status -c c.yaml
-has "the worst first" "look at it's 2 (HELD), app (PAUSED)"
+has "the worst first" "needs attention: it's 2 (HELD), app (PAUSED)"
 run "resume" 0 ctl resume app -c c.yaml
 error "another hold" 3 "" ctl release app --hold 1 -c c.yaml
 error "no ID" 2 "expected the ID" ctl release app --hold app -c c.yaml

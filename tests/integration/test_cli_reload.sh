@@ -144,7 +144,7 @@ ctl() { "$KVMIRROR" ctl "$@" -c conf.yaml; }
 check "no limit" ctl limit slow --max-bytes 0
 await 20 has "$D" /second 2
 check "a limit" ctl limit slow --max-writes 7 --max-bytes 1
-grep -qx '  limits a second: 7 keys, 1 B' "$T/check.out" || fail "$(cat "$T/check.out")"
+grep -qx '  limits per second: 7 keys, 1 B' "$T/check.out" || fail "$(cat "$T/check.out")"
 check "a reload that changes nothing" ctl reload
 "$KVMIRROR" status -c conf.yaml | grep -q ' 7 keys, 1 B' || fail "the limit is gone"
 refuse "a limit of nothing" 2 ctl limit slow

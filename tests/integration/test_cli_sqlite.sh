@@ -64,12 +64,51 @@ out_has "backends" "etcds"
 run "backends --json" 0 backends --json
 out_has "backends --json" '"name":"etcd"'
 
+# ---- help --------------------------------------------------------------------
+run "help" 0 --help
+commands=$(awk '/^  kvmirror [a-z]+  +[a-z]+ /{ print $2 }' out)
+equal "commands with a description" 14 "$(wc -w <<<"$commands")"
+for command in $commands; do
+	run "help of $command" 0 "$command" --help
+	sed -n 2p out | grep -q "kvmirror $command" || fail "$command: no example first"
+	! grep -E '.{80}|--[a-z-]+ [A-Z:]{4,}[a-z]' out || fail "$command: garbled help"
+	out_has "help of $command" "Exit codes:"
+	case $command in
+	run | check | init | status | version) ! grep '^  1  ' out || fail "$command never exits with 1" ;;
+	esac
+done
+run "help of sync" 0 sync --help
+equal "the first option of sync" --follow "$(grep -m1 -o '^  -., --[a-z]*' out | cut -c7-)"
+equal "an option is listed once" 1 "$(grep -c '^      --include' out)"
+
+# ---- init --------------------------------------------------------------------
+for name in plain 'a #b: c' "it's \"x\" \\n" '{[*&!|>' ' blank ' $'tab\tline\nend\x7f' \
+	$'\xc3\xa4\xc2\x85\xe2\x80\xa8\xef\xbf\xbf\xf0\x9f\x98\x80'; do
+	run "init" 0 store put "sqlite:from $name?prefix=/p" /k "$name"
+	run "init" 0 init "sqlite:from $name?prefix=/p&poll=2s" "sqlite:to $name"
+	mv out init.yaml
+	run "check of what init printed" 0 check init.yaml
+	run "init keeps the URIs" 0 store put "sqlite:to $name" /other 1
+	run "init keeps the URIs" 1 diff -c init.yaml
+	out_has "init keeps the source" "missing /k"
+	out_has "init keeps the target" "extra /other"
+done
+sed -i -E 's/^( *)# ( *[a-z]+:( |$))/\1\2/' init.yaml
+run "the settings in init's comments" 0 check init.yaml
+grep -q '^    exclude:' init.yaml || fail "no setting was uncommented"
+error "init: a bad option" 2 "init: target" init sqlite:a 'sqlite:b?frob=1'
+out_is "init prints nothing after an error" ""
+error "init: one store twice" 2 "init: " init sqlite:a sqlite:a
+for bytes in $'\xff' $'\xc3' $'\xc0\x80' $'\xed\xa0\x80'; do
+	error "init: not UTF-8" 2 "%XX" init "sqlite:$bytes" sqlite:b
+done
+
 # ---- check -------------------------------------------------------------------
 for sample in "$SAMPLES"/*.yaml; do
 	run "sample ${sample##*/}" 0 check -c "$sample"
 	out_has "sample" "ok"
 done
-error "check without a file" 2 "-c FILE" check
+error "check without a file" 2 "kvmirror check FILE" check
 error "check of no file" 2 "none.yaml" check -c none.yaml
 cat >typo.yaml <<-'END'
 	state: s.db
@@ -506,7 +545,7 @@ proc_signal waiting INT
 code=0
 proc_wait waiting || code=$?
 equal "SIGINT before the end" 3 $code
-grep -q "kvmirror: sync: ended by a signal" waiting.log || fail "SIGINT is not told"
+grep -q "kvmirror: sync: interrupted by a signal" waiting.log || fail "SIGINT is not told"
 
 # a source that is empty all of a sudden: held, nothing is deleted. (Another
 # file in its place: its history tells no deletes.)
@@ -632,7 +671,7 @@ out_has "status of what went" '"name":"three","phase":"UNCONFIGURED"'
 run "diff of a file" 0 diff -c run.yaml
 run "diff of a route" 0 diff -c run.yaml two --owned
 error "diff of no route" 2 "three" diff -c run.yaml three
-error "options beside -c" 2 "stand in the file" diff -c run.yaml --exclude '/x'
+error "options beside -c" 2 "must be in the file" diff -c run.yaml --exclude '/x'
 error "repair while the agent runs" 3 "$(proc_pid agent)" diff -c run.yaml --repair
 run "status --key with the file" 0 status -c run.yaml two --key /live
 out_has "status --key with the file" "filtered out"

@@ -38,6 +38,7 @@ offers() {
 	done
 }
 offers s -- sync status store
+offers i -- init
 offers ctl '' -- pause release log-level
 offers ctl pause -c "$T/m.yaml" '' -- app third
 # What stands in a file is text, also for the shell.
@@ -54,6 +55,7 @@ fish_offers() { # fish_offers LINE WANTED
 	grep -qx -- "$2" "$T/out" || fail "fish, $1: no $2 in $(tr '\n' ' ' <"$T/out")"
 }
 fish_offers 'kvmirror st' status
+fish_offers 'kvmirror in' init
 fish_offers 'kvmirror ctl re' release
 fish_offers 'kvmirror sync a b --dr' --dry-run
 fish_offers 'kvmirror sync a b --conflict ' target-wins

@@ -62,7 +62,7 @@ break_everywhere() {
 	local from=$1 to=$2 step points=
 
 	shift 2
-	note "something fails at each step: $from goes on"
+	note "something fails at each step: $from keeps running"
 	for step in "${STEPS[@]}"; do
 		points+=${points:+,}cutover.$step=fail
 	done
@@ -70,13 +70,13 @@ break_everywhere() {
 	for step in "${STEPS[@]}"; do
 		await 20 is_phase "$from" FOLLOWING
 		refuse "fail at $step" 3 cutover "$@"
-		grep -q "route $from goes on" "$T/check.out" ||
+		grep -q "route $from keeps running" "$T/check.out" ||
 			fail "$step: $(cat "$T/check.out")"
 		goes_on "$from"
 	done
 	proc_kill agent
 
-	note "the agent is killed at each step: $from goes on"
+	note "the agent is killed at each step: $from keeps running"
 	for step in "${STEPS[@]}" switch; do
 		start "cutover.$step=kill"
 		goes_on "$from"
@@ -170,7 +170,7 @@ put_etcd /later 1
 refuse "an order" 3 ctl ctl reconcile app
 grep -q "finished: remove the route from the configuration" "$T/agent.log" || fail "no warning"
 check "check" ctl check
-grep -q "app was cut over, .* remove the route" "$T/check.out" || fail "$(cat "$T/check.out")"
+grep -q "app was cut over .* remove it from" "$T/check.out" || fail "$(cat "$T/check.out")"
 proc_stop agent || fail "run ended with $?"
 refuse "repair" 2 ctl diff app --repair
 has etcd /late
@@ -228,7 +228,7 @@ for name in nodes parent read; do
 done
 says "with user=reader"
 check "too few keys to try it" looks few
-says "^look: not checked whether route few-back may write"
+says "^look: could not check whether route few-back will have write access"
 zk_do z joe:pw >/dev/null <<<"leave /parent rcd"
 ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null || fail "grant"
 sources >"$T/granted"
@@ -236,7 +236,7 @@ for name in parent read; do
 	check "$name, with the right to write" looks "$name"
 	equal "$name" "no problems found: kvmirror cutover $name" \
 		"$(tail -n 1 "$T/check.out")"
-	! grep "not checked" "$T/check.out" || fail "$name was not checked"
+	! grep "could not check" "$T/check.out" || fail "$name was not checked"
 done
 sources >"$T/after"
 check "the refused looks changed nothing" cmp "$T/before" "$T/granted"

@@ -83,7 +83,7 @@ check "cutover" ctl cutover kafka --quiet "${QUIET:-0.5}" --json \
 	--freeze "sh ./freeze ${WRITERS[*]}"
 grep '^{' check.out >moved.json || fail "$(cat check.out)"
 wait "${WRITERS[@]}"
-jq -r '"\(.equal_keys) keys, writers stood still for \(.writers_stood_ms) ms; " +
+jq -r '"\(.equal_keys) keys, writers were stopped for \(.writers_stood_ms) ms; " +
 	(.took_ms | tostring)' moved.json
 [ "$(jq .equal_keys moved.json)" -ge $((KEYS / 12 * 12)) ] || fail "keys are missing"
 equal "who was there" "$BROKERS" "$(jq .clients.count moved.json)"

@@ -177,7 +177,7 @@ await 20 grep -q "^freeze" typed.log
 proc_signal typed HUP
 proc_wait typed
 equal "a lost terminal" 1 "$?"
-grep -q "it was canceled; route app goes on" typed.log || fail "it was not canceled"
+grep -q "it was canceled; route app keeps running" typed.log || fail "it was not canceled"
 await 20 is_phase app FOLLOWING
 
 : >typed.log
@@ -237,7 +237,7 @@ check "a command in another folder" env -C / "$KVMIRROR" cutover app --dry-run -
 note "the state file is lost, or an older one, and the file says where they are"
 sql run.state ".backup older.state"
 check "cutover" cutover app
-says '^write `cut: yes` to route app'
+says '^add `cut: yes` to route app'
 await 20 is_phase app-back FOLLOWING
 conf ', drift: keep, cut: yes' >run.yaml
 check "reload" ctl ctl reload

@@ -153,7 +153,7 @@ for prefix in back/ open; do
 	says "from a folder key" 0 "" diff "$E?raw_prefix=$prefix" "$RAW"
 done
 for to in "$(uri_of z /traefik)" "$(etcd_uri other)?raw_prefix=" "$(uri_of c "")"; do
-	says "no name at $to" 1 "1 key could not be carried" sync "$RAW" "$to"
+	says "no name at $to" 1 "1 key could not be copied" sync "$RAW" "$to"
 done
 says "escaped" 0 "" sync "$RAW" "$(uri_of z /escaped)" --escape percent
 value_is z /escaped/% top || fail "ZooKeeper lacks /escaped/%"

@@ -239,7 +239,7 @@ brokers zk
 note "the walk-through, while they write"
 play "$PAGE" "1. Inspect the source" 2
 play "$PAGE" "2. Copy and follow" 1
-verified() { kvmirror status app -c app.yaml | grep 'compared until .*, no difference'; }
+verified() { kvmirror status app -c app.yaml | grep 'compared as of .*, no difference'; }
 await 60 verified
 check "a change" kvmirror store put "$SRC" /config/db host=db2
 play "$PAGE" "2. Copy and follow" 2

@@ -73,7 +73,7 @@ sql a "INSERT INTO kv(key, value) VALUES('/app/odd//name', 1)"
 type_in 1 sync "$A" "$(store_uri zk /odd)"
 shows "a name that ZooKeeper does not take" \
 	"Copied 2 of 3 keys (12 B) in TIME.
-kvmirror: sync: 1 key could not be carried; see kvmirror status --state FILE --list quarantine
+kvmirror: sync: 1 key could not be copied; see kvmirror status --state FILE --list quarantine
 index N"
 
 # ---- following ---------------------------------------------------------------

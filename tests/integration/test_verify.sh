@@ -152,7 +152,7 @@ await 60 is phase FOLLOWING
 ectl dst put /app/k01500 theirs >/dev/null
 verify
 "$KVMIRROR_RELEASE" status -c "$T/run.yaml" |
-	grep -q 'no difference but in 1 key that the target keeps$' ||
+	grep -q 'no differences except for 1 key that the target keeps$' ||
 	fail "the key that the target keeps is not counted"
 proc_stop agent || fail "run ended with $?"
 

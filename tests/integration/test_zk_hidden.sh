@@ -51,7 +51,7 @@ passes() {
 	is_listed "$name" || fail "not in quarantine: $(listed "$name")"
 	refuse "tree" 1 "$KVMIRROR" store tree "$uri" /
 	grep -qx "/sec" "$T/check.out" || fail "not told: $(cat "$T/check.out")"
-	grep -q "1 keys may not be read" "$T/check.out" || fail "nothing said"
+	grep -q "1 key is not readable" "$T/check.out" || fail "nothing said"
 	refuse "get" 3 "$KVMIRROR" store get "$uri" /sec
 	equal "below it a readable one is read" vx \
 		"$("$KVMIRROR" store get "$uri" /sec/x)"

@@ -72,7 +72,7 @@ follows() {
 agent_start shut run -c "$T/run.yaml"
 await 60 follows text
 check "cutover" "$KVMIRROR" cutover text -c "$T/run.yaml" --quiet 0.2
-grep -q "^1 counter of sequential names .*/shut.*: new names there may exist already" \
+grep -q "^1 counter of sequential names .*/shut.*: new sequential names there may already exist" \
 	"$T/check.out" || fail "no warning: $(cat "$T/check.out")"
 await 60 follows json
 check "cutover" "$KVMIRROR" cutover json -c "$T/run.yaml" --quiet 0.2 --json

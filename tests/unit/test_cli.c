@@ -118,6 +118,12 @@ static const struct {
 	const char *line, *says;
 } bad[] = {
     {"frobnicate", "unknown command 'frobnicate'"},
+    {"snyc a b", "did you mean 'sync'?"},
+    {"rnu", "did you mean 'run'?"},
+    {"stats", "did you mean 'status'?"},
+    {"sync a b --folow", "did you mean --follow?"},
+    {"check a b", "too many arguments"},
+    {"init sqlite:a", "arguments are missing"},
     {"sync", "arguments are missing"},
     {"sync sqlite:a", "arguments are missing"},
     {"sync a b c", "too many arguments"},

@@ -65,6 +65,8 @@ static const char *const reads[] = {
     "store watch URI",
     "store lock URI /k -- true",
     "check -c FILE",
+    "check FILE",
+    "init URI sqlite:/none/a",
     "run -c FILE",
     "diff -c FILE",
     "status -c FILE --list foreign",
@@ -100,6 +102,8 @@ static const char *const mistakes[] = {
     "wait a --lag URI --state /none/a",
     "status --state URI",
     "run -c URI",
+    "check URI",
+    "help URI",
 };
 
 struct place {

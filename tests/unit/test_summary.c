@@ -128,7 +128,7 @@ static void what_else_was_found(void **state)
 	st.copied.conflicts = 1000;
 	assert_string_equal(summary_rest(&st, true, buf, sizeof buf),
 			    "quarantine");
-	assert_string_equal(buf, "2 keys could not be carried, 1,000 "
+	assert_string_equal(buf, "2 keys could not be copied, 1,000 "
 				 "conflicts, 1 foreign key left alone");
 	assert_string_equal(summary_rest(&st, false, buf, sizeof buf),
 			    "conflicts");

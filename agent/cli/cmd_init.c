@@ -1,0 +1,130 @@
+/* cmd_init.c: `kvmirror init`: prints a commented configuration file with one
+ * route. It opens no store and connects to no server. */
+#include "agent/cli/cli.h"
+#include "agent/cli/out.h"
+#include "agent/route/route.h"
+
+static const char head[] =
+    "# kvmirror configuration. kvmirror.yaml(5) describes all settings.\n"
+    "#   kvmirror check FILE     # look for mistakes\n"
+    "#   kvmirror run -c FILE    # start mirroring\n"
+    "\n"
+    "# Where kvmirror saves its progress (default: in "
+    "~/.local/state/kvmirror).\n"
+    "# state: /var/lib/kvmirror/state.db\n"
+    "\n"
+    "# Serve the status page and the HTTP API.\n"
+    "# admin:\n"
+    "#   listen: 127.0.0.1:24081\n"
+    "\n"
+    "# Serve /livez, /readyz and /metrics.\n"
+    "# health:\n"
+    "#   listen: 127.0.0.1:24080\n"
+    "\n"
+    "routes:\n"
+    "  # The name identifies the route in commands, logs and the state file.\n"
+    "  - name: main\n";
+
+static const char tail[] =
+    "\n"
+    "    # What to do if another client wrote a different value at the "
+    "target:\n"
+    "    # source-wins, target-wins or stop.\n"
+    "    # conflict: source-wins\n"
+    "\n"
+    "    # Which target keys to delete if they are not in the source:\n"
+    "    # owned (those that kvmirror wrote), never or all.\n"
+    "    # delete: owned\n"
+    "\n"
+    "    # Which keys to copy (default: all). * does not match '/'; ** does.\n"
+    "    # include: [\"/config/**\"]\n"
+    "    # exclude: [\"**/*.tmp\"]\n";
+
+/* Decodes the character at the start of a UTF-8 string, and returns its length
+ * in bytes. Returns 0 if the bytes are not valid UTF-8. */
+static size_t decode(const char *text, uint32_t *out)
+{
+	static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
+	const uint8_t *p = (const uint8_t *)text;
+	size_t n = p[0] < 0x80 ? 1 : p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
+
+	*out = n == 1 ? p[0] : p[0] & (0x7fU >> n);
+	for (size_t i = 1; i < n; i++) {
+		if ((p[i] & 0xc0) != 0x80) {
+			return 0;
+		}
+		*out = *out << 6 | (p[i] & 0x3fU);
+	}
+	return IN(0x80, p[0], 0xbf) || p[0] > 0xf4 || *out < least[n] ||
+		       *out > 0x10ffff || IN(0xd800, *out, 0xdfff)
+		   ? 0
+		   : n;
+}
+
+/* Prints `key: "uri"`. Characters that YAML forbids, or reads as a line break,
+ * are escaped. The URI must have passed check_end. */
+static void print_uri(struct out *o, const char *key, const char *uri)
+{
+	uint32_t c;
+
+	out_text(o, "    %s: \"", key);
+	for (size_t n; *uri != '\0' && (n = decode(uri, &c)) > 0; uri += n) {
+		if (c < 0x20 || IN(0x7f, c, 0x9f) || IN(0x2028, c, 0x2029) ||
+		    c == 0xfeff || IN(0xfffe, c, 0xffff)) {
+			out_text(o, "\\u%04X", (unsigned)c);
+		} else {
+			out_text(o, "%s%.*s", c == '"' || c == '\\' ? "\\" : "",
+				 (int)n, uri);
+		}
+	}
+	out_text(o, "\"\n");
+}
+
+/* Checks that a configuration file can hold the URI, and names its store. */
+static int check_end(const struct cli *cli, const char *side, const char *uri,
+		     struct store **out, struct kv_err *err)
+{
+	const char *p = uri;
+	uint32_t c;
+
+	for (size_t n; *p != '\0' && (n = decode(p, &c)) > 0;) {
+		p += n;
+	}
+	if (*p != '\0') {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s: the URI is not valid UTF-8; write other "
+			       "bytes as %%XX",
+			       side);
+	}
+	if (p - uri > CONF_TEXT_MAX) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s: the URI is longer than %d bytes", side,
+			       CONF_TEXT_MAX);
+	}
+	return store_name(cli->registry, uri, out, err);
+}
+
+int cmd_init(const struct cli *cli, struct cli_args *args)
+{
+	const struct conf_route *r = &args->route;
+	struct store *source = NULL, *target = NULL;
+	struct kv_err err = {0};
+	struct out o;
+	bool ok = cli_route_of_args(cli, args, &err) == KV_OK &&
+		  check_end(cli, "source", r->source, &source, &err) == KV_OK &&
+		  check_end(cli, "target", r->target, &target, &err) == KV_OK &&
+		  route_check(r, source, target, &err) == KV_OK;
+
+	store_forget(source);
+	store_forget(target);
+	if (!ok) {
+		(void)kv_wrap(&err, "init");
+		return cli_error(&err);
+	}
+	out_init(&o);
+	out_text(&o, "%s", head);
+	print_uri(&o, "source", r->source);
+	print_uri(&o, "target", r->target);
+	out_text(&o, "%s", tail);
+	return out_finish(&o, CLI_OK);
+}
