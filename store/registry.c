@@ -1,5 +1,6 @@
 /* registry.c: the backends that a program knows, and their URI schemes. */
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "store/base/options.h"
 #include "store/base/share.h"
@@ -123,7 +124,8 @@ int store_leases_check(const struct store_registry *r, const char *source,
 	return rv == KV_OK ? leases_of(r, target, true, err) : rv;
 }
 
-char *registry_schemes(const struct store_registry *r, char *buf, size_t cap)
+/* Writes all schemes to buf, separated by commas, and returns it. */
+static char *list_schemes(const struct store_registry *r, char *buf, size_t cap)
 {
 	const char *const *s;
 	size_t i, n = 0;
@@ -142,6 +144,63 @@ char *registry_schemes(const struct store_registry *r, char *buf, size_t cap)
 		}
 	}
 	return buf;
+}
+
+/* The scheme of the store that usually listens on this port, or NULL. */
+static const char *scheme_of_port(unsigned long port, bool tls)
+{
+	switch (port) {
+	case 2379:
+		return tls ? "etcds" : "etcd";
+	case 2181:
+	case 2281:
+		return tls || port == 2281 ? "zks" : "zk";
+	case 8500:
+	case 8501:
+		return tls || port == 8501 ? "consuls" : "consul";
+	default:
+		return NULL;
+	}
+}
+
+int registry_refuse(const struct store_registry *r, const struct uri *u,
+		    struct kv_err *err)
+{
+	/* In a URI with an '@', what looks like the scheme may be a user's
+	 * name: do not repeat it. */
+	bool shown = strchr(u->text, '@') == NULL;
+	bool tls = strcmp(u->scheme, "https") == 0;
+	const char *scheme = NULL, *port = "";
+	char schemes[256], hint[160] = "", *end;
+	unsigned long number;
+
+	/* HOST:PORT is parsed as the scheme HOST with the path PORT. */
+	if (u->n_endpoints == 0) {
+		port = u->path;
+	} else if (strrchr(u->endpoints[0], ':') != NULL) {
+		port = strrchr(u->endpoints[0], ':') + 1;
+	}
+	number = strtoul(port, &end, 10);
+	if (strchr(",/", *end) == NULL) {
+		number = 0;
+	}
+	scheme = scheme_of_port(number, tls);
+	if (scheme != NULL && registry_find(r, scheme) != NULL) {
+		(void)snprintf(
+		    hint, sizeof hint,
+		    "; begin the URI with %s://, as in %s://HOST:%lu/PREFIX",
+		    scheme, scheme, number);
+	} else if (number != 0 || tls || strcmp(u->scheme, "http") == 0) {
+		(void)snprintf(hint, sizeof hint,
+			       "; the scheme names the kind of store, as in "
+			       "etcd%s://HOST:PORT/PREFIX",
+			       tls ? "s" : "");
+	}
+	return kv_fail(
+	    err, KV_BACKEND_NOT_SUPPORTED,
+	    "no backend for the scheme%s%.40s%s; supported schemes: %s",
+	    shown ? " " : "", shown ? u->scheme : "", hint,
+	    list_schemes(r, schemes, sizeof schemes));
 }
 
 int store_register(struct store_registry *r, const struct store_ops *ops,

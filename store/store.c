@@ -146,19 +146,8 @@ static void free_store(struct store *st)
 static int find_backend(const struct store_registry *r, const struct uri *u,
 			const struct store_ops **ops, struct kv_err *err)
 {
-	char schemes[256];
-
 	*ops = registry_find(r, u->scheme);
-	if (*ops != NULL) {
-		return KV_OK;
-	}
-	/* In a URI with an '@', what looks like the scheme may be a user's
-	 * name: do not repeat it. */
-	return kv_fail(err, KV_BACKEND_NOT_SUPPORTED,
-		       "no backend for the scheme%s%.40s; there are: %s",
-		       strchr(u->text, '@') == NULL ? " " : "",
-		       strchr(u->text, '@') == NULL ? u->scheme : "",
-		       registry_schemes(r, schemes, sizeof schemes));
+	return *ops != NULL ? KV_OK : registry_refuse(r, u, err);
 }
 
 /* A store that the backend has not opened yet. On success it owns the URI. */

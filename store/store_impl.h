@@ -132,7 +132,10 @@ int check_page(const struct store_scan *req, struct kv_err *err) KV_MUSTCHECK;
 /* The backend that has this scheme, or NULL. */
 const struct store_ops *registry_find(const struct store_registry *r,
 				      const char *scheme);
-/* Writes all schemes to buf, separated by commas, and returns it. */
-char *registry_schemes(const struct store_registry *r, char *buf, size_t cap);
+/* Fails with KV_BACKEND_NOT_SUPPORTED for a URI whose scheme no backend has.
+ * The text lists the schemes, and suggests one if the URI is a server's
+ * address. */
+int registry_refuse(const struct store_registry *r, const struct uri *u,
+		    struct kv_err *err);
 
 #endif /* KV_STORE_IMPL_H */

@@ -66,7 +66,7 @@ out_has "backends --json" '"name":"etcd"'
 
 # ---- help --------------------------------------------------------------------
 run "help" 0 --help
-commands=$(awk '/^  kvmirror [a-z]+  +[a-z]+ /{ print $2 }' out)
+commands=$(awk '/^  kvmirror [a-z]+  +[a-z]/ { print $2 }' out)
 equal "commands with a description" 14 "$(wc -w <<<"$commands")"
 for command in $commands; do
 	run "help of $command" 0 "$command" --help
@@ -102,6 +102,22 @@ error "init: one store twice" 2 "init: " init sqlite:a sqlite:a
 for bytes in $'\xff' $'\xc3' $'\xc0\x80' $'\xed\xa0\x80'; do
 	error "init: not UTF-8" 2 "%XX" init "sqlite:$bytes" sqlite:b
 done
+
+# ---- an address in place of a URI ----------------------------------------------
+while read -r address hint; do
+	error "$address" 2 "$hint" sync "$address" sqlite:b
+	error "$address" 2 "$hint" store get "$address" /k
+	printf 'routes:\n- {name: a, source: "sqlite:a", target: "%s"}\n' "$address" >address.yaml
+	error "$address in a file" 2 "$hint" check address.yaml
+done <<'LIST'
+http://localhost:2379 etcd://HOST:2379
+https://localhost:2379/app etcds://HOST:2379
+localhost:2379 etcd://HOST:2379
+127.0.0.1:8500/app consul://HOST:8500
+localhost:2181,localhost:2182/app zk://HOST:2181
+localhost:1 etcd://HOST:PORT
+http://localhost etcd://HOST:PORT
+LIST
 
 # ---- check -------------------------------------------------------------------
 for sample in "$SAMPLES"/*.yaml; do
