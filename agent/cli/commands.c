@@ -72,7 +72,7 @@ static const struct cli_command commands[] = {
 	 "  2  invalid command line or configuration\n"
 	 "  3  failed, for example because the state file is in use or damaged\n"},
 	{"status", STATUS, 0, 2, cmd_status,
-	 .synopsis = "[SOURCE TARGET | -c FILE [ROUTE] | --state FILE] [options]",
+	 .synopsis = "[SOURCE TARGET | -c FILE [ROUTE]] [options]",
 	 .summary = "show the progress and errors of each route",
 	 .common = "config list key json",
 	 .example =
