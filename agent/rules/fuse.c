@@ -80,11 +80,11 @@ void fuse_remember(struct state_hold *hold, enum state_hold_cause cause,
 
 /* "60 foreign keys" after the text `before`. Empty if there are none. */
 static const char *foreign_text(const struct fuse_in *in, const char *before,
-				char text[64])
+				char text[96])
 {
 	text[0] = '\0';
 	if (in->foreign > 0) {
-		(void)snprintf(text, 64, "%s%" PRIu64 " foreign key%s", before,
+		(void)snprintf(text, 96, "%s%" PRIu64 " foreign key%s", before,
 			       in->foreign, in->foreign == 1 ? "" : "s");
 	}
 	return text;
@@ -109,7 +109,7 @@ static const char *advice(const struct fuse_in *in, char text[64])
 static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    char *reason, size_t cap)
 {
-	char what[256], foreign[64], how[64];
+	char what[256], foreign[96], how[64];
 	uint64_t keys = KV_MAX(keys_before(in), in->deletes);
 
 	if (in->source_empty) {
