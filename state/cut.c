@@ -32,7 +32,7 @@ static void read_cut(struct sql *q, struct arena *arena, struct state_cut *c)
 	c->source_index = sql_get_u64(q);
 	if (c->name != NULL && c->discard != NULL &&
 	    sql_get_int(q) != cut_sum(c)) {
-		sql_stop(q, KV_BROKEN, "a route that was cut over");
+		sql_stop(q, KV_BROKEN, "a cutover record is invalid");
 	}
 }
 

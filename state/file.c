@@ -43,12 +43,13 @@ int file_fail(const char *path, const char *what, int errnum,
 {
 	char text[128];
 	int status = file_status(errnum);
-	const char *todo = "see to the disk and start again";
+	const char *todo = "check the disk and start again";
 
 	if (status == KV_NO_SPACE) {
-		todo = "make room";
+		todo = "free some space";
 	} else if (status == KV_DENIED) {
-		todo = "it and its folder must be writable for this user";
+		todo =
+		    "the file and its directory must be writable by this user";
 	} else if (status == KV_NO_MEMORY) {
 		todo = "free memory or raise the limits";
 	}
@@ -112,9 +113,9 @@ int file_folder(const char *path, struct kv_err *err)
 		}
 	}
 	kv_free(copy);
-	return errnum == 0
-		   ? KV_OK
-		   : file_fail(path, "cannot make its folder", errnum, err);
+	return errnum == 0 ? KV_OK
+			   : file_fail(path, "cannot create its directory",
+				       errnum, err);
 }
 
 /* ---- lock */
@@ -187,7 +188,7 @@ int file_lock(const char *path, int *fd, struct kv_err *err)
 	*fd = open(name, O_RDWR | O_CREAT | O_CLOEXEC, 0600);
 	if (*fd < 0) {
 		status =
-		    file_fail(path, "cannot make its lock file", errno, err);
+		    file_fail(path, "cannot create its lock file", errno, err);
 		goto out;
 	}
 	errnum = lock_try(*fd);
@@ -228,8 +229,8 @@ int state_is_held(const char *path, bool *held, struct kv_err *err)
 	if (flock(fd, LOCK_SH | LOCK_NB) != 0) {
 		*held = errno == EWOULDBLOCK;
 		if (!*held) {
-			status = file_fail(path, "cannot look at its lock",
-					   errno, err);
+			status = file_fail(path, "cannot check its lock", errno,
+					   err);
 		}
 	}
 	(void)close(fd);
@@ -258,16 +259,16 @@ static int look_header(const char *path, const uint8_t *h, size_t n,
 
 	if (n < HEADER_SIZE || memcmp(h, "SQLite format 3", 16) != 0) {
 		return kv_fail(err, KV_BROKEN,
-			       "state file %s is damaged or no state file of "
-			       "kvmirror; move it away (the next start "
-			       "reconciles) or name another",
+			       "state file %s is damaged or is not a kvmirror "
+			       "state file; move it away (the next start "
+			       "reconciles) or use another file",
 			       path);
 	}
 	if (id != SCHEMA_APPLICATION_ID) {
 		return kv_fail(err, KV_BROKEN,
 			       "state file %s is a database of another "
-			       "program, or damaged; name another, or move it "
-			       "away (the next start reconciles)",
+			       "program, or damaged; use another file, or move "
+			       "it away (the next start reconciles)",
 			       path);
 	}
 	/* SQLite would only report that the file may not be written. */
@@ -292,12 +293,13 @@ int file_look(const char *path, enum file_kind *kind, struct kv_err *err)
 	if (stat(path, &sb) != 0) {
 		return errno == ENOENT || errno == ENOTDIR
 			   ? KV_OK
-			   : file_fail(path, "cannot look at it", errno, err);
+			   : file_fail(path, "cannot stat it", errno, err);
 	}
 	if (!S_ISREG(sb.st_mode)) {
-		return kv_fail(err, KV_BROKEN,
-			       "state file %s is no regular file; name another",
-			       path);
+		return kv_fail(
+		    err, KV_BROKEN,
+		    "state file %s is not a regular file; use another file",
+		    path);
 	}
 	if (sb.st_size == 0) {
 		return KV_OK;
@@ -360,7 +362,7 @@ static int drop(const char *path, const char *suffix, struct kv_err *err)
 	if (name == NULL) {
 		status = no_memory(path, err);
 	} else if (unlink(name) != 0 && errno != ENOENT) {
-		status = file_fail(path, "cannot remove what is beside it",
+		status = file_fail(path, "cannot remove its companion files",
 				   errno, err);
 	}
 	kv_free(name);
@@ -396,7 +398,7 @@ int file_new(const char *fresh, struct kv_err *err)
 	 */
 	fd = open(fresh, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
 	if (fd < 0) {
-		return file_fail(fresh, "cannot make it", errno, err);
+		return file_fail(fresh, "cannot create it", errno, err);
 	}
 	(void)close(fd);
 	return KV_OK;
@@ -449,5 +451,5 @@ int file_publish(const char *fresh, const char *path, struct kv_err *err)
 	}
 	return errnum == 0
 		   ? KV_OK
-		   : file_fail(path, "cannot put it into place", errnum, err);
+		   : file_fail(path, "cannot move it into place", errnum, err);
 }

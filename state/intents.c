@@ -236,7 +236,7 @@ static void load_batch(struct sql *q, int64_t route, struct loading *l)
 	struct unpack b = {.p = rows.p, .n = rows.n};
 
 	if (sum != intents_sum(id, route, rows)) {
-		sql_stop(q, KV_BROKEN, "an intent's sum");
+		sql_stop(q, KV_BROKEN, "an intent has a wrong checksum");
 		return;
 	}
 	for (int64_t i = 0; i < n && !b.bad; i++) {
@@ -246,7 +246,7 @@ static void load_batch(struct sql *q, int64_t route, struct loading *l)
 		}
 	}
 	if (b.bad || b.n > 0) {
-		sql_stop(q, KV_BROKEN, "an intent");
+		sql_stop(q, KV_BROKEN, "an intent is invalid");
 	}
 }
 

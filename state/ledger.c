@@ -39,7 +39,7 @@ static void row_read(struct sql *q, int64_t route, struct state_row *r)
 	hash = sql_get_blob(q);
 	if (!IN(STATE_ROW_OWNED, kind, STATE_ROW_LEFT) ||
 	    hash.n != sizeof r->hash.b) {
-		sql_stop(q, KV_BROKEN, "a ledger row");
+		sql_stop(q, KV_BROKEN, "a ledger row is invalid");
 		return;
 	}
 	r->kind = (enum state_row_kind)kind;
@@ -47,7 +47,7 @@ static void row_read(struct sql *q, int64_t route, struct state_row *r)
 	sum = sql_get_int(q);
 	r->leased = sql_get_int(q) != 0;
 	if (sum != row_sum(route, r)) {
-		sql_stop(q, KV_BROKEN, "a ledger row's sum");
+		sql_stop(q, KV_BROKEN, "a ledger row has a wrong checksum");
 	}
 }
 
@@ -207,7 +207,8 @@ static enum state_row_kind old_kind(struct putter *p, struct slice key)
 	if (sql_next(&p->kind)) {
 		kind = sql_get_int(&p->kind);
 		if (!IN(STATE_ROW_OWNED, kind, STATE_ROW_LEFT)) {
-			sql_stop(&p->kind, KV_BROKEN, "a ledger row");
+			sql_stop(&p->kind, KV_BROKEN,
+				 "a ledger row is invalid");
 			kind = STATE_ROW_NONE;
 		}
 	}
@@ -280,7 +281,8 @@ static bool add_run(struct putter *p, const struct state_row *rows)
 			count_row(p, rows[i].key, STATE_ROW_NONE, rows[i].kind);
 		}
 	} else {
-		sql_stop(&p->run, KV_BROKEN, "the order of the ledger's rows");
+		sql_stop(&p->run, KV_BROKEN,
+			 "the ledger's rows are out of order");
 	}
 	sql_again(&p->run);
 	return true;

@@ -14,7 +14,7 @@ static void get_hash(struct sql *q, bool *has, struct kv_hash *hash)
 
 	*has = s.n > 0;
 	if (*has && s.n != sizeof hash->b) {
-		sql_stop(q, KV_BROKEN, "a hash of the journal");
+		sql_stop(q, KV_BROKEN, "a hash in the journal is invalid");
 	} else if (*has) {
 		memcpy(hash->b, s.p, sizeof hash->b);
 	}
@@ -54,7 +54,7 @@ static bool read_difference(struct sql *q, struct arena *arena, void *row)
 	if (IN(0, kind, STATE_DIFFERENCES - 1)) {
 		x->kind = (enum state_difference_kind)kind;
 	} else {
-		sql_stop(q, KV_BROKEN, "the kind of a difference");
+		sql_stop(q, KV_BROKEN, "a difference has an unknown kind");
 	}
 	return ok;
 }
@@ -309,17 +309,17 @@ static int check_hold(struct state *st, int64_t route, uint64_t hold,
 	if (!cp.complete) {
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
-		    "nothing is released: both stores are being "
-		    "compared, and the deletes that wait are counted "
-		    "anew; look at them when that is over");
+		    "nothing is released: both stores are being compared, and "
+		    "the held deletes are being counted again; review them "
+		    "when the comparison has finished");
 	}
 	if (hold_id(&t) != hold) {
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       t.held == 0
-				   ? "nothing is released: no delete waits"
-				   : "nothing is released: other deletes wait "
-				     "by now; look at them, and release them "
-				     "by the id that the status shows");
+				   ? "nothing is released: no deletes are held"
+				   : "nothing is released: the held deletes "
+				     "have changed; review them, and release "
+				     "them with the ID that the status shows");
 	}
 	return KV_OK;
 }

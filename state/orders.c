@@ -36,7 +36,8 @@ int state_orders_load(struct state *st, const char *name,
 		o->release_ms = sql_get_u64(&q);
 		o->verify_ms = sql_get_u64(&q);
 		if (sql_get_int(&q) != orders_sum(name, o)) {
-			sql_stop(&q, KV_BROKEN, "what was asked of a route");
+			sql_stop(&q, KV_BROKEN,
+				 "a route's saved commands are invalid");
 		}
 	}
 	return sql_close(&q, err);

@@ -37,7 +37,7 @@ int place_note(struct state *st, struct kv_err *err)
 				       "no memory for state file %s", st->path);
 		}
 		if (stat(p->name, &sb) != 0) {
-			return file_fail(st->path, "cannot look at it", errno,
+			return file_fail(st->path, "cannot stat it", errno,
 					 err);
 		}
 		p->dev = sb.st_dev;
@@ -57,11 +57,11 @@ void place_free(struct state *st)
 static int lost(const struct state *st, const struct place *p, const char *how,
 		struct kv_err *err)
 {
-	return kv_fail(err, KV_BROKEN,
-		       "state file %s: %s was %s while kvmirror was running on "
-		       "it; nothing more is written: put it back, or start "
-		       "kvmirror again",
-		       st->path, p == st->places ? "it" : p->name, how);
+	return kv_fail(
+	    err, KV_BROKEN,
+	    "state file %s: %s was %s while kvmirror was using it; nothing "
+	    "more is written: put it back, or restart kvmirror",
+	    st->path, p == st->places ? "it" : p->name, how);
 }
 
 int state_check_place(const struct state *st, struct kv_err *err)

@@ -192,8 +192,7 @@ int state_schema_check(struct state *st, struct kv_err *err)
 	int status = sql_number(st, "PRAGMA application_id", &id, err);
 
 	if (status == KV_OK && id != SCHEMA_APPLICATION_ID) {
-		status =
-		    sql_broken(st, "it is not a state file of kvmirror", err);
+		status = sql_broken(st, "it is not a kvmirror state file", err);
 	}
 	if (status == KV_OK) {
 		status = schema_version(st, &version, err);

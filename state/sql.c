@@ -34,8 +34,8 @@ static const char *message(struct state *st, int rc)
 static int fail_denied(struct state *st, int rc, struct kv_err *err)
 {
 	return kv_fail(err, KV_DENIED,
-		       "state file %s: %s; it and its folder must be writable "
-		       "for this user",
+		       "state file %s: %s; the file and its directory must be "
+		       "writable by this user",
 		       st->path, message(st, rc));
 }
 
@@ -49,10 +49,10 @@ static int fail_io(struct state *st, int rc, struct kv_err *err)
 		errnum = errnum == 0 ? ENOMEM : errnum;
 	}
 	if (rc == SQLITE_IOERR_GETTEMPPATH) {
-		return kv_fail(err, KV_DENIED,
-			       "SQLite finds no folder for its temporary "
-			       "files: set SQLITE_TMPDIR to one that this user "
-			       "may write to");
+		return kv_fail(
+		    err, KV_DENIED,
+		    "SQLite cannot find a directory for its temporary files: "
+		    "set SQLITE_TMPDIR to one that this user can write to");
 	}
 	/* For some errors of its own SQLite leaves an earlier errno. */
 	if ((rc & 0xff) == SQLITE_CANTOPEN &&

@@ -166,11 +166,11 @@ static int ensure_wal(struct state *st, struct kv_err *err)
 	status = sql_close(&q, err);
 	(void)sqlite3_finalize(q.stmt);
 	if (status == KV_OK && strcmp(mode, "wal") != 0) {
-		status =
-		    kv_fail(err, KV_DENIED,
-			    "state file %s: its file system cannot share "
-			    "memory (SQLite's WAL); put it on a local disk",
-			    st->path);
+		status = kv_fail(
+		    err, KV_DENIED,
+		    "state file %s: its file system does not support shared "
+		    "memory, which SQLite's WAL needs; put it on a local disk",
+		    st->path);
 	}
 	return status;
 }
@@ -322,11 +322,12 @@ static int open_immutable(struct state *st, struct kv_err *err)
 	int status;
 
 	if (!file_is_alone(st->path)) {
-		return kv_fail(err, KV_DENIED,
-			       "state file %s: its log cannot be read without "
-			       "writing beside it; copy it with %s-wal to a "
-			       "folder that is writable for this user",
-			       st->path, st->path);
+		return kv_fail(
+		    err, KV_DENIED,
+		    "state file %s: its write-ahead log cannot be read in a "
+		    "read-only directory; copy it with %s-wal to a directory "
+		    "that is writable by this user",
+		    st->path, st->path);
 	}
 	db_close(st);
 	uri = immutable_uri(st->path);
@@ -385,10 +386,10 @@ static int open_read(struct state *st, struct kv_err *err)
 	int status = file_look(st->path, &kind, err);
 
 	if (status == KV_OK && kind == FILE_MISSING) {
-		return kv_fail(err, KV_KEY_NOT_FOUND,
-			       "state file %s is not there: no agent has run "
-			       "with it",
-			       st->path);
+		return kv_fail(
+		    err, KV_KEY_NOT_FOUND,
+		    "state file %s does not exist: no agent has run with it",
+		    st->path);
 	}
 	if (status == KV_OK) {
 		status = db_open(st, st->path, SQLITE_OPEN_READONLY, err);

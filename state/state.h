@@ -109,14 +109,16 @@ int state_route_open(struct state *st, const struct state_fingerprint *fp,
 #define STATE_COUNTER_MAP(X)                                                 \
 	X(puts, "keys put at the target")                                    \
 	X(deletes, "keys deleted at the target")                             \
-	X(adopted, "equal keys taken into the ledger without a write")       \
-	X(conflicts, "conflicts met")                                        \
-	X(splits, "batches split because a guard failed or a limit was met") \
+	X(adopted, "equal keys added to the ledger without a write")         \
+	X(conflicts, "conflicts found")                                      \
+	X(splits,                                                            \
+	  "batches split because a guard failed or a limit was reached")     \
 	X(torn, "source transactions that did not fit into one write")       \
 	X(unknown, "writes whose outcome had to be read")                    \
 	X(reconciles, "seeds and reconciles finished")                       \
-	X(released, "ledger keys let go because a filter changed")           \
-	X(repaired, "keys of ours changed at the target and put back")
+	X(released, "keys removed from the ledger because a filter changed") \
+	X(repaired,                                                          \
+	  "mirrored keys that were changed at the target and restored")
 
 struct state_counters {
 #define X(name, help) uint64_t name;

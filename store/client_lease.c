@@ -183,8 +183,8 @@ int kv_put_ttl(struct kv_client *c, const char *key, const void *value,
 	}
 	if (l->req.granted_ms < ttl_ms) {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
-			     "put %s: the store deletes it after %u ms at the "
-			     "latest, not after %u: use kv_lease",
+			     "put %s: the store would delete it after at most "
+			     "%u ms, not %u: use kv_lease",
 			     key, l->req.granted_ms, ttl_ms);
 	} else {
 		rv = kv_lease_put(l, key, value, size, err);

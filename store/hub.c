@@ -215,8 +215,8 @@ static void remove_slow_member(struct subscriber *sub)
 		return;
 	}
 	(void)kv_fail(&err, KV_NOT_REACHABLE,
-		      "watch: too many changes came between two requests: open "
-		      "it again after the last index");
+		      "watch: too many changes arrived between two requests: "
+		      "reopen it from the last index");
 	end_member(sub, &err);
 }
 
@@ -327,7 +327,7 @@ static bool serve_want(struct subscriber *sub, uint64_t want, bool *left)
 	}
 	(void)kv_fail(&err, KV_NOT_REACHABLE,
 		      "watch: it shares a watch at the server, which cannot "
-		      "wait for this index: open it again after the last one");
+		      "wait for this index: reopen it from the last index");
 	fail_member(sub, &err);
 	return true;
 }

@@ -11,6 +11,8 @@
  */
 #include "store/store_impl.h"
 
+#include "store/base/shown.h"
+
 struct purge {
 	struct store_page *page;
 	size_t left; /* the first `left` keys of the page are not deleted yet */
@@ -44,8 +46,9 @@ static void continue_delete(struct store_single *req)
 {
 	if (req->err.status == KV_OK && req->req.canceled) {
 		(void)kv_fail(&req->err, KV_CANCELED,
-			      "delete: canceled after %llu keys",
-			      (unsigned long long)req->deleted);
+			      "delete: canceled after %llu %s",
+			      (unsigned long long)req->deleted,
+			      plural(req->deleted, "key", "keys"));
 	}
 	if (req->err.status != KV_OK || next_request(req) != KV_OK) {
 		finish_delete(req);

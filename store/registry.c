@@ -109,8 +109,8 @@ static int leases_of(const struct store_registry *r, const char *text,
 		rv = kv_fail(err, KV_BAD_ARGUMENT, "the %s (%s) %s",
 			     target ? "target" : "source",
 			     ops == NULL ? u->scheme : ops->name,
-			     target ? "cannot bind keys to a lease"
-				    : "does not tell which keys are leased");
+			     target ? "cannot attach keys to a lease"
+				    : "does not report which keys are leased");
 	}
 	uri_free(u);
 	return rv;

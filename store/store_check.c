@@ -35,8 +35,8 @@ int check_key(const struct store *st, struct slice key, struct kv_err *err)
 		return st->uri->prefix_n > 0
 			   ? KV_OK
 			   : kv_fail(err, KV_INVALID_KEY,
-				     "key %s is the one at the prefix, and the "
-				     "URI has no prefix",
+				     "key %s refers to the prefix itself, but "
+				     "the URI has no prefix",
 				     STORE_PREFIX_KEY);
 	}
 	if (key.n == 0 || key.p[0] != '/') {

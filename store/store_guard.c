@@ -76,7 +76,8 @@ static void report_loss(struct lock_guard *g, const char *what)
 	struct kv_err err;
 
 	PRE(h != NULL);
-	(void)kv_fail(&err, KV_CANNOT_LOCK, "lock %s: somebody %s its key %s",
+	(void)kv_fail(&err, KV_CANNOT_LOCK,
+		      "lock %s: another client %s its key %s",
 		      slice_print(h->key, key, sizeof key), what,
 		      slice_print(g->record, record, sizeof record));
 	if (g->st->ops->overdue != NULL) {
@@ -98,7 +99,7 @@ static void read_cb(struct store_single *req)
 	} else if (status == KV_KEY_NOT_FOUND) {
 		report_loss(g, "deleted");
 	} else if (status == KV_OK && version != g->token) {
-		report_loss(g, "wrote over");
+		report_loss(g, "overwrote");
 	} else {
 		g->must_read = status != KV_OK;
 		if (g->must_read || g->watch == NULL) {

@@ -71,7 +71,7 @@ int store_lease(struct store *st, struct store_lease_req *req)
 	}
 	if (st->lease != NULL || st->leasing) {
 		return kv_fail(&req->err, KV_CANNOT_LOCK,
-			       "lease: this store has one already");
+			       "lease: this store already has one");
 	}
 	req->ttl_ms =
 	    req->ttl_ms == 0 ? TTL_DEFAULT : KV_MAX(req->ttl_ms, TTL_LEAST);

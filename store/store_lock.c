@@ -27,10 +27,10 @@ int store_lock_taken(struct store_lock_req *req, struct slice who)
 	(void)slice_print(req->key, key, sizeof key);
 	if (who.n == 0) {
 		return kv_fail(&req->err, KV_CANNOT_LOCK,
-			       "lock %s: another holds it", key);
+			       "lock %s: another client holds it", key);
 	}
 	return kv_fail(&req->err, KV_CANNOT_LOCK,
-		       "lock %s: another holds it (%s)", key,
+		       "lock %s: another client holds it (%s)", key,
 		       slice_print(who, name, sizeof name));
 }
 
@@ -39,7 +39,7 @@ int store_lock_occupied(struct store_lock_req *req)
 	char key[SLICE_PRINT_MAX];
 
 	return kv_fail(&req->err, KV_KEY_EXISTS,
-		       "lock %s: the key holds data, which the lock's value "
+		       "lock %s: the key contains data, which the lock's value "
 		       "would replace: delete it, or lock another key",
 		       slice_print(req->key, key, sizeof key));
 }

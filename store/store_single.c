@@ -57,9 +57,10 @@ static int fail_unreadable(struct store_single *req)
 {
 	char text[SLICE_PRINT_MAX];
 
-	return kv_fail(&req->err, KV_DENIED,
-		       "key %s may not be read: give credentials that may",
-		       slice_print(req->key, text, sizeof text));
+	return kv_fail(
+	    &req->err, KV_DENIED,
+	    "key %s may not be read: use credentials with read permission",
+	    slice_print(req->key, text, sizeof text));
 }
 
 /* ---- reading ------------------------------------------------------------- */

@@ -53,8 +53,8 @@ int turn_begin(const struct store *st, struct store_write *req)
 	if (ahead->req.store != st || req->lock_key.n > 0 ||
 	    req->n_ops > store_room_behind(ahead, deletes)) {
 		return kv_fail(&req->err, KV_BAD_ARGUMENT,
-			       "write: it cannot be sent behind that write; "
-			       "ask store_room_behind() first");
+			       "write: it cannot be queued behind that write; "
+			       "call store_room_behind() first");
 	}
 	req->turn.ahead = ahead;
 	ahead->turn.follower = req;

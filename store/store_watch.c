@@ -187,7 +187,7 @@ static int pull_own(struct subscriber *sub, struct store_next *req)
 		sub->feed = feed_new(&sub->w, sub->position, NULL);
 		if (sub->feed == NULL) {
 			return kv_fail(&req->err, KV_NO_MEMORY,
-				       "watch: no memory to go on");
+				       "watch: no memory to continue");
 		}
 		sub->feed->sub = sub;
 		sub->resuming = true;

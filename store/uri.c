@@ -149,9 +149,10 @@ static bool is_endpoint(const char *p, size_t n)
 
 static int refuse_password(struct kv_err *err)
 {
-	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "URI: user and password must not stand before the host; "
-		       "use the backend's options with env:NAME or file:PATH");
+	return kv_fail(
+	    err, KV_BAD_ARGUMENT,
+	    "URI: user and password must not appear before the host; use the "
+	    "backend's options with env:NAME or file:PATH");
 }
 
 static int add_endpoint(struct uri *u, const char *p, size_t n, size_t *cap,
@@ -361,9 +362,10 @@ static int check_path(const struct uri *u, const char *text, size_t n,
 	if (rv == KV_OK && (prefix_n != u->prefix_n ||
 			    memcmp(prefix, u->prefix, prefix_n) != 0)) {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
-			     "URI: server number %zu has another path than "
-			     "those before it; give all the same one, or one "
-			     "behind the last; write a comma in a name as %%2C",
+			     "URI: server number %zu has a different path than "
+			     "those before it; give all servers the same path, "
+			     "or put one path after the last server; write a "
+			     "comma in a name as %%2C",
 			     u->n_endpoints);
 	}
 	kv_free(prefix);

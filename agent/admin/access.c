@@ -88,9 +88,8 @@ unsigned access_check(const struct access_rules *rules,
 
 	if (r->host == NULL || !host_is_ours(conf, r->host)) {
 		(void)kv_fail(err, KV_DENIED,
-			      "this name of the host is not known: add it to "
-			      "`hosts` in the section `admin` of the "
-			      "configuration");
+			      "unknown host name: add it to `hosts` in the "
+			      "`admin` section of the configuration");
 		return 421;
 	}
 	if (given != NULL && rules->token != NULL &&
@@ -106,13 +105,14 @@ unsigned access_check(const struct access_rules *rules,
 	if (conf->token_file == NULL && conf->client_ca_file == NULL) {
 		(void)kv_fail(err, KV_DENIED,
 			      "commands need a token: set `token_file` in the "
-			      "section `admin` of the configuration, or use "
+			      "`admin` section of the configuration, or use "
 			      "`kvmirror ctl` on the agent's machine");
 		return 403;
 	}
-	(void)kv_fail(err, KV_DENIED, "%s",
-		      conf->token_file == NULL
-			  ? "this needs a client certificate"
-			  : "this needs a token: Authorization: Bearer TOKEN");
+	(void)kv_fail(
+	    err, KV_DENIED, "%s",
+	    conf->token_file == NULL
+		? "this request needs a client certificate"
+		: "this request needs a token: Authorization: Bearer TOKEN");
 	return 401;
 }

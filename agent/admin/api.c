@@ -243,7 +243,7 @@ void api_ask(struct api *api, struct web_request *q)
 	const struct api_path *row = api_find(web_method(q), path, &known);
 
 	if (row == NULL && known) {
-		api_error(q, 405, "this path does not take this method");
+		api_error(q, 405, "method not allowed for this path");
 	} else if (row == NULL || !take_route(&c, row->path, path)) {
 		api_error(q, 404, "no such path");
 	} else if (row->right == API_COMMAND &&

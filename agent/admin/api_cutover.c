@@ -25,7 +25,7 @@ static void answer_status(struct api *api, struct web_request *q,
 	struct agent_route *r = agent_find(api->agent, name);
 
 	if (r == NULL) {
-		api_error(q, 404, "the route is gone");
+		api_error(q, 404, "the route no longer exists");
 	} else {
 		api_json(q, 200, report_cutover(api->agent, r));
 	}

@@ -75,8 +75,8 @@ static bool text_arg(struct api_call *c, const char *name, char **out,
 	*out = api_decode(raw, n);
 	if (*out == NULL) {
 		api_error(c->q, 400,
-			  "%s: a '%%' must have two hexadecimal digits behind "
-			  "it; write '%%' itself as %%25",
+			  "%s: a '%%' must be followed by two hexadecimal "
+			  "digits; write '%%' itself as %%25",
 			  name);
 	}
 	return *out != NULL;
@@ -106,8 +106,8 @@ void api_synced(struct api_call *c)
 	agent_status(r, &st);
 	if (st.phase == ROUTE_CUT) {
 		api_error(c->q, 409,
-			  "route %s was cut over: its target takes no more "
-			  "changes from its source",
+			  "route %s was cut over: changes at its source are no "
+			  "longer copied to its target",
 			  c->route);
 	} else if (st.seeded && st.lag_ms <= lag) {
 		api_json(c->q, 200,
@@ -115,7 +115,7 @@ void api_synced(struct api_call *c)
 	} else {
 		api_error(c->q, 503, "%s is %s, and its target %s %s behind",
 			  c->route, route_phase_name(st.phase),
-			  st.seeded ? "is" : "is not complete:",
+			  st.seeded ? "is" : "is incomplete and",
 			  duration_about(behind, sizeof behind, st.lag_ms));
 	}
 }

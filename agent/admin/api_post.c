@@ -39,7 +39,7 @@ static bool check_members(struct web_request *q, json_t *object,
 		const char *member = find_member(members, name);
 
 		if (member == NULL) {
-			api_error(q, 400, "%s is not known here",
+			api_error(q, 400, "unknown field %s",
 				  shown_word(name, word));
 			return false;
 		}
@@ -67,7 +67,7 @@ json_t *api_body(struct web_request *q, const char *const *members)
 	object = json_loadb((const char *)body.p, body.n, 0, NULL);
 	if (!json_is_object(object)) {
 		json_decref(object);
-		api_error(q, 400, "the body is no JSON object");
+		api_error(q, 400, "the body is not a JSON object");
 		return NULL;
 	}
 	if (!check_members(q, object, members)) {
@@ -173,7 +173,7 @@ void api_limit(struct api_call *c)
 	if (json_object_size(body) == 0) {
 		api_error(c->q, 400,
 			  "expected {\"max_writes\":500}, "
-			  "{\"max_bytes\":\"1M\"} or both; 0: no limit");
+			  "{\"max_bytes\":\"1M\"} or both; 0 means no limit");
 	} else if (take_limit(body, "max_writes", &to, &to.max_writes, &err) !=
 		       KV_OK ||
 		   take_limit(body, "max_bytes", &to, &to.max_bytes, &err) !=

@@ -95,9 +95,10 @@ static int check_pem(struct door *d, struct kv_err *err)
 		rv = gnutls_certificate_set_x509_trust_mem(c, &ca,
 							   GNUTLS_X509_FMT_PEM);
 		if (rv <= 0) {
-			(void)kv_fail(err, KV_BAD_ARGUMENT,
-				      "client_ca_file %s: no certificate in it",
-				      d->client_ca.path);
+			(void)kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "client_ca_file %s contains no certificate",
+			    d->client_ca.path);
 		}
 	}
 	gnutls_certificate_free_credentials(c);
@@ -161,12 +162,11 @@ static void renew(struct door *d)
 		if (err.status == KV_NO_MEMORY) {
 			d->cert.seen = (struct stat){0}; /* try again */
 		}
-		LOG_WARN(
-		    "certificate not read again, going on with the old one",
-		    LOG_S("listen", d->p.name), LOG_S("error", err.text));
+		LOG_WARN("certificate not reloaded, keeping the old one",
+			 LOG_S("listen", d->p.name), LOG_S("error", err.text));
 		return;
 	}
-	LOG_INFO("certificate read again", LOG_S("listen", d->p.name));
+	LOG_INFO("certificate reloaded", LOG_S("listen", d->p.name));
 	web_close(d->web, false);
 	d->web = fresh;
 	d->open++;

@@ -63,7 +63,7 @@ static int read_token(struct entrance *d, struct kv_err *err)
 	}
 	if (text != NULL && (n == 0 || strchr("\r\n", text[n]) == NULL)) {
 		LOG_WARN("no client can send this token: the file must begin "
-			 "with it, without blanks or a byte-order mark",
+			 "with the token, without spaces or a byte-order mark",
 			 LOG_S("file", d->token.path));
 	}
 	return status;
@@ -76,7 +76,7 @@ static const char *token_of(struct entrance *d)
 
 	if (file_text_changed(&d->token)) {
 		if (read_token(d, &err) == KV_OK) {
-			LOG_INFO("token read again",
+			LOG_INFO("token reloaded",
 				 LOG_S("file", d->token.path));
 		} else {
 			LOG_WARN("no token is valid now",
@@ -199,8 +199,9 @@ static void log_open(const struct entrance *d)
 	    "listening", LOG_S("door", names[d->kind]),
 	    LOG_S("address", tcp_socket_address(door_fd(d->door), address)));
 	if (d->kind == ADMIN && !d->loopback && d->conf.cert_file == NULL) {
-		LOG_WARN("admin.listen has no TLS: whoever sees the traffic "
-			 "can read the token; set cert_file and key_file");
+		LOG_WARN(
+		    "admin.listen has no TLS: anyone who can see the traffic "
+		    "can read the token; set cert_file and key_file");
 	}
 }
 

@@ -53,7 +53,8 @@ static int make_room(const struct sockaddr_un *addr, struct kv_err *err)
 	}
 	if (!S_ISSOCK(st.st_mode)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "socket %s: something else has this name", path);
+			       "socket %s: the path exists and is not a socket",
+			       path);
 	}
 	fd = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
 	if (fd < 0) {
@@ -64,7 +65,7 @@ static int make_room(const struct sockaddr_un *addr, struct kv_err *err)
 	(void)close(fd);
 	if (rv == 0 || errnum != ECONNREFUSED) {
 		return kv_fail(err, KV_KEY_EXISTS,
-			       "socket %s: another process uses it", path);
+			       "socket %s: another process is using it", path);
 	}
 	return unlink(path) == 0 || errno == ENOENT ? KV_OK
 						    : failed(err, path, errno);

@@ -19,8 +19,8 @@ int tcp_socket_open(const char *address, int *fd, struct kv_err *err)
 	int on = 1, off = 0;
 
 	if (!conf_address(address, &a, &n)) {
-		return kv_fail(err, KV_BAD_ARGUMENT, "%s is no address",
-			       address);
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s is not a valid address", address);
 	}
 	*fd =
 	    socket(a.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -33,7 +33,7 @@ int tcp_socket_open(const char *address, int *fd, struct kv_err *err)
 	if (*fd < 0 || bind(*fd, (struct sockaddr *)&a, n) != 0 ||
 	    listen(*fd, BACKLOG) != 0) {
 		(void)kv_fail(err, errno == EACCES ? KV_DENIED : KV_BROKEN,
-			      "cannot listen at %s: %s%s", address,
+			      "cannot listen on %s: %s%s", address,
 			      strerror(errno), kv_files_advice(errno));
 		if (*fd >= 0) {
 			(void)close(*fd);

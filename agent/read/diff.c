@@ -316,7 +316,7 @@ static bool is_other_connection(struct diff *d, const struct store_page *page)
 		return false;
 	}
 	(void)kv_fail(&d->scan.err, KV_NOT_REACHABLE,
-		      "a store was connected anew, and is not checked yet");
+		      "a store was reconnected, and has not been checked yet");
 	return true;
 }
 

@@ -32,9 +32,10 @@ void lasting_text(const struct lasting *l, char *text, size_t cap)
 
 	PRE(l->n > 0);
 	(void)snprintf(text, cap,
-		       "%" PRIu64 " %s on a lease or session at the source, "
-		       "for example %s: a single pass makes %s at the target; "
+		       "%" PRIu64
+		       " %s attached to a lease or session at the source, for "
+		       "example %s: a single pass makes %s at the target; "
 		       "--leases skip leaves such keys out",
-		       l->n, one ? "key hangs" : "keys hang", l->key,
-		       one ? "it a lasting key" : "them lasting keys");
+		       l->n, one ? "key is" : "keys are", l->key,
+		       one ? "it a persistent key" : "them persistent keys");
 }

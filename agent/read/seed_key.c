@@ -256,9 +256,9 @@ static void explain_conflict(struct seed *s, const struct merge_item *mi)
 	char key[SLICE_PRINT_MAX];
 
 	(void)snprintf(s->stop_reason, sizeof s->stop_reason,
-		       "conflict at key %s: source and target differ and the "
-		       "target's value is not ours (conflict: stop); make both "
-		       "sides equal, or choose another policy",
+		       "conflict at key %s: source and target differ, and "
+		       "kvmirror did not write the target's value (conflict: "
+		       "stop); make both sides equal, or choose another policy",
 		       slice_print(mi->key, key, sizeof key));
 }
 

@@ -255,9 +255,9 @@ static void scan_cb(struct store_scan *req)
 		return;
 	}
 	if (page != NULL && page->origin.epoch != epoch) {
-		(void)kv_fail(&req->err, KV_NOT_REACHABLE,
-			      "a store was connected anew, and is not checked "
-			      "yet");
+		(void)kv_fail(
+		    &req->err, KV_NOT_REACHABLE,
+		    "a store was reconnected, and has not been checked yet");
 	}
 	if (req->err.status != KV_OK) {
 		retry_later(v, &req->err);

@@ -166,14 +166,14 @@ void route_stage_loaded(struct route *r)
 static const char *source_reason(const struct route *r)
 {
 	if (r->check.new_source) {
-		return "the source was replaced or rolled back";
+		return "the source is a different store, or was rolled back";
 	}
 	if (r->check.doubt_source) {
 		return "nothing at the source proves that its history is "
 		       "unchanged";
 	}
 	return r->env.new_source
-		   ? "the source was replaced or rolled back earlier"
+		   ? "the source was a different store, or was rolled back"
 		   : NULL;
 }
 
@@ -220,7 +220,7 @@ static const char *reconcile_reason(const struct route *r)
 		return source_reason(r);
 	}
 	if (r->env.new_target) {
-		return "the target was replaced or rolled back";
+		return "the target is a different store, or was rolled back";
 	}
 	if (r->check.doubt_target) {
 		return "no known key proves that the stores are the same";

@@ -162,9 +162,9 @@ static void stop_at_conflict(struct apply *a, struct batch_item *it)
 	    env_conflict_is_new(a->env, it->key, &it->conflict_source.hash,
 				&it->conflict_target.hash);
 	(void)snprintf(a->stop_reason, sizeof a->stop_reason,
-		       "conflict at key %s: source and target differ and the "
-		       "target's value is not ours (conflict: stop); make both "
-		       "sides equal, or choose another policy",
+		       "conflict at key %s: source and target differ, and "
+		       "kvmirror did not write the target's value (conflict: "
+		       "stop); make both sides equal, or choose another policy",
 		       slice_print(it->key, key, sizeof key));
 	apply_item_done(it);
 }
@@ -358,7 +358,7 @@ static void note_lost_delete(struct route_env *env, struct batch_item *it,
 	/* The log and the list of deleted keys need a delete that got no
 	 * answer. The key may be read several times; it is logged once. */
 	if (deleted && !it->found_deleted) {
-		LOG_DEBUG("deleted, without an answer",
+		LOG_DEBUG("deleted, but the response was lost",
 			  LOG_S("route", env->conf->name),
 			  LOG_B("key", it->key),
 			  LOG_S("why", delete_why_text(it->why)));

@@ -73,11 +73,12 @@ static void blank_waiting(struct apply *a)
 	a->batch->n_intent_ids = 0; /* they end with the park's batch */
 	a->parked = true;
 	if (n < a->batch->n) {
-		env_count_split(a->env, "a key waits");
+		env_count_split(a->env, "a key is deferred");
 	}
 	n_logged = env_log_due(a->env, &a->env->wait_log, n);
 	if (n_logged > 0) {
-		LOG_INFO("keys wait for writes that may still land",
+		LOG_INFO("keys are deferred, because earlier writes may still "
+			 "be applied",
 			 LOG_S("route", a->env->conf->name),
 			 LOG_U("keys", n_logged));
 	}
@@ -98,8 +99,7 @@ bool apply_park(struct apply *a, struct kv_err *err)
 		if (to != park->batch) {
 			batch_free(to);
 		}
-		(void)kv_fail(err, KV_NO_MEMORY,
-			      "no memory for keys that wait");
+		(void)kv_fail(err, KV_NO_MEMORY, "no memory for deferred keys");
 		return false;
 	}
 	to->move = !to->lent;
@@ -236,7 +236,7 @@ bool apply_unpark(struct apply *park, struct batch *b, struct kv_err *err)
 		if (it->step == ITEM_READ) {
 			if (!move_ids(b, park->batch)) {
 				(void)kv_fail(err, KV_NO_MEMORY,
-					      "no memory for keys that wait");
+					      "no memory for deferred keys");
 				return false;
 			}
 			leave_recheck(park, parked, it);
@@ -247,9 +247,8 @@ bool apply_unpark(struct apply *park, struct batch *b, struct kv_err *err)
 			continue;
 		}
 		if (!take_back(b, it, parked)) {
-			(void)kv_fail(
-			    err, KV_NO_MEMORY,
-			    "no memory for changes of keys that wait");
+			(void)kv_fail(err, KV_NO_MEMORY,
+				      "no memory for changes of deferred keys");
 			return false;
 		}
 		/* The park's changes are all at the target only when this batch

@@ -272,7 +272,7 @@ static void write_too_large(struct apply *a)
 		return;
 	}
 	a->limit = (uint32_t)((n + 1) / 2);
-	env_count_split(a->env, "the target takes less at once");
+	env_count_split(a->env, "the target accepts only smaller writes");
 }
 
 static bool some_op_failed(const struct apply *a)
@@ -469,7 +469,8 @@ static bool write_prepare(struct apply *a)
 			continue;
 		}
 		if (it->content.leased && !lease_has_room(a->env, ++leased)) {
-			limit = "leased keys are costly at the target";
+			limit =
+			    "the target limits the leased keys in one write";
 			break;
 		}
 		bytes += size;

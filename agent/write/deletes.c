@@ -9,10 +9,11 @@ const char *delete_why_text(enum delete_why why)
 	    [DELETE_NOT] = "not deleted at the source",
 	    [DELETE_REPORTED] = "reported by the source",
 	    [DELETE_SKIPPED] = "leased at the source, and leases: skip",
-	    [DELETE_GIVEN] = "let go by the route that had it",
+	    [DELETE_GIVEN] = "given up by the route that owned it",
 	    [DELETE_ABSENT] = "absent at the source",
-	    [DELETE_RELEASED] = "absent at the source, released by a person",
-	    [DELETE_DOUBTED] = "absent at the source, as too many others",
+	    [DELETE_RELEASED] = "absent at the source, released by an operator",
+	    [DELETE_DOUBTED] =
+		"absent at the source, along with too many others",
 	    [DELETE_FOUND] = "found absent at the source"};
 
 	PRE((size_t)why < KV_COUNT(texts));

@@ -131,7 +131,7 @@ const char *dropped_text(const struct state_dropped *d, char *text, size_t cap)
 	    d->n == 1 ? "key" : "keys", d->key,
 	    acl ? "protect the copies at the target, or, between two "
 		  "ZooKeepers, set acls=copy in both URIs"
-		: "only another Consul keeps Flags, and the locks of Vault "
-		  "and consul lock fail without them");
+		: "only another Consul keeps Flags, and the locks of Vault and "
+		  "`consul lock` fail without them");
 	return text;
 }

@@ -14,10 +14,10 @@ static void join_pages(struct named *n)
 			return;
 		}
 		if (page->origin.epoch != *n->epoch) {
-			(void)kv_fail(&n->err, KV_NOT_REACHABLE,
-				      "the %s was connected again, and is "
-				      "checked first",
-				      n->side);
+			(void)kv_fail(
+			    &n->err, KV_NOT_REACHABLE,
+			    "the %s was reconnected, and must be checked first",
+			    n->side);
 			return;
 		}
 		for (size_t k = 0; k < page->n; k++) {

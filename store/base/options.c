@@ -90,8 +90,8 @@ int option_file(const char *name, const char *value, char **path,
 	} else if (folder == NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "option %s: there are no credentials: cred: "
-			       "names one that systemd passes to a service "
-			       "(LoadCredential=)",
+			       "refers to a credential that systemd passes to "
+			       "a service (LoadCredential=)",
 			       name);
 	} else {
 		*path = kv_asprintf("%s/%s", folder, value + 5);
@@ -142,21 +142,21 @@ static int check_file(const char *name, const char *path, const char *text,
 	}
 	if ((size_t)n == FILE_MAX) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option %s: %s is larger than %zu bytes; name a "
-			       "file that holds only the value",
+			       "option %s: %s is larger than %zu bytes; use a "
+			       "file that contains only the value",
 			       name, shown_path(path), FILE_MAX - 1);
 	}
 	if (begins_with_mark(text, (size_t)n)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "option %s: %s begins with a byte-order mark; "
-			       "save it as plain text, in UTF-8 without a mark",
+			       "save it as plain UTF-8 text without the mark",
 			       name, shown_path(path));
 	}
 	if (memchr(text, '\0', (size_t)n) != NULL) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option %s: %s holds a NUL byte; name a text "
-			       "file",
-			       name, shown_path(path));
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "option %s: %s contains a NUL byte; use a text file", name,
+		    shown_path(path));
 	}
 	return KV_OK;
 }
@@ -216,10 +216,10 @@ int option_resolve(const char *name, const char *value, char **out,
 		/* Do not repeat the name: somebody may have written the secret
 		 * itself there. */
 		if (text == NULL) {
-			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "option %s: the environment has no "
-				       "variable of that name; set it",
-				       name);
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "option %s: the environment variable is not set",
+			    name);
 		}
 		value = text;
 	}
@@ -461,7 +461,7 @@ static int fail_unknown(const struct option_row *rows, const char *name,
 		n += (size_t)got;
 	}
 	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "%s is not known here; there are: prefix%s%s", word,
+		       "%s is not known; the options are: prefix%s%s", word,
 		       n == 0 ? "" : ", ", list);
 }
 
@@ -477,7 +477,7 @@ static int check_one(const struct option_row *rows,
 	}
 	if (row->secret && !is_reference(given->value)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option %s: a secret must not stand in a URI; "
+			       "option %s: a secret must not appear in a URI; "
 			       "write env:NAME, file:PATH or cred:NAME",
 			       row->name);
 	}

@@ -31,8 +31,8 @@ static bool is_open(const char *path)
 void secret_file_check(const char *who, const char *name, const char *path)
 {
 	if (is_open(path)) {
-		LOG_WARN_ONCE("everybody on this machine may read a secret: "
-			      "chmod o-r",
+		LOG_WARN_ONCE("a secret file is readable by every user of this "
+			      "machine: chmod o-r",
 			      LOG_S("backend", who), LOG_S("option", name),
 			      LOG_S("file", path));
 	}

@@ -14,13 +14,13 @@ static const struct option_row options[] = {
     {"token", OPTION_STR, NULL, NULL, true,
      "ACL token, as env:NAME, file:PATH or cred:NAME"},
     {"user", OPTION_STR, NULL, NULL, false,
-     "user name that a proxy before Consul asks for (basic authentication)"},
+     "user name for a proxy in front of Consul (basic authentication)"},
     {"password", OPTION_STR, NULL, NULL, true,
-     "its password, as env:NAME, file:PATH or cred:NAME"},
+     "password of that user, as env:NAME, file:PATH or cred:NAME"},
     {"base_path", OPTION_STR, NULL, NULL, false,
-     "path below which such a proxy has Consul: /consul"},
+     "path under which such a proxy serves Consul, for example /consul"},
     {"dc", OPTION_STR, NULL, NULL, false,
-     "datacenter (default: the one of the agent that is asked)"},
+     "datacenter (default: that of the Consul agent)"},
     {"namespace", OPTION_STR, NULL, NULL, false, "Enterprise namespace"},
     {"partition", OPTION_STR, NULL, NULL, false, "Enterprise admin partition"},
     SERVERS_OPTIONS,
@@ -113,17 +113,17 @@ static int check_options(const struct consul *c, const struct http_client *h,
 	const char *why = NULL;
 
 	if ((h->user.text == NULL) != (h->password.text == NULL)) {
-		why = "options user and password go together";
+		why = "options user and password must be used together";
 	} else if (h->base_path != NULL && !is_base_path(h->base_path)) {
-		why = "option base_path must be like /consul, without a slash "
-		      "at its end";
+		why = "option base_path must look like /consul, without a "
+		      "trailing slash";
 	} else if (!is_place(c->ns) || !is_place(c->partition)) {
 		why = "options namespace and partition take one name of up to "
 		      "64 letters, digits, dashes and underscores";
 	} else if (!IN(65536, c->max_request, (size_t)1 << 30)) {
 		why = "option txn_max_bytes must be from 65536 to 2^30";
 	} else if (!slice_is_utf8(slice_of(u->prefix, u->prefix_n))) {
-		why = "the prefix is no UTF-8";
+		why = "the prefix is not valid UTF-8";
 	}
 	return why == NULL ? KV_OK
 			   : kv_fail(err, KV_BAD_ARGUMENT, "consul: %s", why);
@@ -437,16 +437,15 @@ static int consul_check_key(const struct store *st, struct slice key,
 	char text[SLICE_PRINT_MAX];
 
 	if (!slice_is_utf8(key)) {
-		return kv_fail(
-		    err, KV_INVALID_KEY,
-		    "consul: key %s is no UTF-8, which names in JSON "
-		    "must be",
-		    slice_print(key, text, sizeof text));
+		return kv_fail(err, KV_INVALID_KEY,
+			       "consul: key %s is not valid UTF-8, which "
+			       "Consul's JSON API requires",
+			       slice_print(key, text, sizeof text));
 	}
 	if (key.n == 1 && st->uri->prefix_n == 0) {
 		return kv_fail(err, KV_INVALID_KEY,
-			       "consul: without a prefix \"/\" would be the "
-			       "empty name");
+			       "consul: without a prefix, the key \"/\" would "
+			       "have an empty name");
 	}
 	return KV_OK;
 }

@@ -207,8 +207,9 @@ void admit_call(struct http_call *call)
 	sched_post(c->sched, &c->drain);
 	if (!c->warned && c->waits + c->n_queued > HTTP_WAITS_MAX) {
 		c->warned = true;
-		LOG_WARN("consul: more watches than connections that may wait: "
-			 "they take turns, and see changes some seconds later",
+		LOG_WARN("consul: there are more watches than connections for "
+			 "blocking queries: the watches take turns, and see "
+			 "changes a few seconds later",
 			 LOG_S("server", c->bases[c->cur]),
 			 LOG_U("at_a_time", HTTP_WAITS_MAX));
 	}

@@ -116,7 +116,7 @@ int http_check(struct http_call *call, bool empty_ok)
 			   ? kv_fail(
 				 &call->err,
 				 wrote ? KV_UNKNOWN_OUTCOME : KV_NOT_REACHABLE,
-				 "consul: %s knows no leader", c->bases[c->cur])
+				 "consul: %s has no leader", c->bases[c->cur])
 			   : KV_OK;
 	}
 	if (call->code == 400 && says(call, "Consul Enterprise feature")) {
@@ -130,8 +130,8 @@ int http_check(struct http_call *call, bool empty_ok)
 	if (http_is_limited(call)) {
 		return kv_fail(
 		    &call->err, KV_NOT_REACHABLE,
-		    "consul: %s answers %ld: a rate limit lets no "
-		    "request through; raise its rpc_rate or request_limits",
+		    "consul: %s answers %ld: a rate limit is blocking all "
+		    "requests; raise its rpc_rate or request_limits",
 		    c->bases[c->cur], call->code);
 	}
 	if (is_starting(call)) {

@@ -168,7 +168,7 @@ static void ask_fewer(struct fetch_lane *lane)
 		return;
 	}
 	lane->fetch->items[lane->from].state = ITEM_HIDDEN;
-	LOG_WARN("consul: a value is longer than any that is carried",
+	LOG_WARN("consul: a value is too large to be copied",
 		 LOG_B("key", lane->fetch->items[lane->from].key),
 		 LOG_U("most", CONSUL_MAX_VALUE));
 }
@@ -308,7 +308,7 @@ static void take_same(struct fetch_lane *lane)
 			it->index = it->expect;
 		} else if (it->state == ITEM_UNKNOWN) {
 			fail_text(lane->fetch, KV_BROKEN,
-				  "a check passed that cannot pass", it->key);
+				  "a check that must fail has passed", it->key);
 		}
 	}
 }
@@ -353,8 +353,10 @@ static void take_entries(struct fetch_lane *lane, const struct txn_answer *in)
 		}
 	}
 	if (k < in->n_entries) {
-		fail_text(f, KV_BROKEN, "an answer holds what was not asked",
-			  in->entries[k].key);
+		fail_text(
+		    f, KV_BROKEN,
+		    "a response contains something that was not requested",
+		    in->entries[k].key);
 	}
 	for (size_t i = lane->from; i < lane->to; i++) {
 		if (f->items[i].state == ITEM_UNKNOWN) {
@@ -384,7 +386,7 @@ static void take_answer(struct fetch_lane *lane)
 	} else if (wants_results(f)) {
 		take_entries(lane, &in);
 	} else {
-		fail_text(f, KV_BROKEN, "a check passed that cannot pass",
+		fail_text(f, KV_BROKEN, "a check that must fail has passed",
 			  slice_of(call->reply.p, KV_MIN(call->reply.n, 80)));
 	}
 	arena_free(&scratch);
@@ -433,7 +435,8 @@ static void on_answer(struct http_call *call)
 		struct kv_err err;
 
 		(void)kv_fail(&err, KV_NOT_REACHABLE,
-			      "consul: the server takes fewer operations now");
+			      "consul: the server allows fewer operations in a "
+			      "transaction than were sent");
 		fail_fetch(f, &err);
 	} else if (call->too_long && f->kind == FETCH_GET) {
 		ask_fewer(lane);

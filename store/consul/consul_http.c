@@ -458,10 +458,10 @@ static void translate(struct http_call *call, CURLcode rc)
 	}
 	if (call->data_status != KV_OK) {
 		(void)kv_fail(&call->err, call->data_status,
-			      "consul: %s: an answer cannot be taken: %s",
+			      "consul: %s: cannot accept a response: %s",
 			      c->bases[c->cur],
 			      call->too_long
-				  ? "it is longer than anything asked for"
+				  ? "it is larger than any valid response"
 				  : kv_status_text(call->data_status));
 		return;
 	}

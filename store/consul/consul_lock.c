@@ -333,7 +333,7 @@ static void on_locked(struct http_call *call)
 		return;
 	}
 	(void)kv_fail(&l->req->err, KV_DENIED,
-		      "consul: the token may not read what stands below it "
+		      "consul: the token may not read the keys below it "
 		      "(key_prefix, policy read)");
 	lock_end(l);
 }

@@ -247,14 +247,13 @@ static void end_first_call(struct consul_pipe *p)
 	}
 	if (call->head.closes) {
 		/* HTTP forbids a server to handle any later request then. */
-		drop_connection(p, KV_NOT_REACHABLE,
-				"the server takes no more requests on this "
-				"connection");
+		drop_connection(
+		    p, KV_NOT_REACHABLE,
+		    "the server accepts no more requests on this connection");
 	} else if (call->code >= 500 && !http_is_limited(call)) {
 		/* Without a leader, each of the others would take seconds. */
-		drop_connection(
-		    p, KV_UNKNOWN_OUTCOME,
-		    "the server could not do the write before this one");
+		drop_connection(p, KV_UNKNOWN_OUTCOME,
+				"the previous write failed at the server");
 	} else {
 		p->pause_ms = PAUSE_LEAST_MS;
 		p->next_try_ms = 0;

@@ -19,8 +19,9 @@ static const char *why_not(const struct consul_writing *w)
 	if (w->n_sent > 1) {
 		return "it changes the lease of the key";
 	}
-	return consul_has_path(w->items[0].key) ? NULL
-						: "a URL cannot name the key";
+	return consul_has_path(w->items[0].key)
+		   ? NULL
+		   : "the key cannot be written in a URL";
 }
 
 static void refuse(struct consul_writing *w, const char *why)

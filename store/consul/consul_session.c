@@ -81,8 +81,9 @@ static int take_list(struct consul_sessions *x, struct slice reply, bool all,
 
 	if (!json_is_array(root)) {
 		json_decref(root);
-		return kv_fail(err, KV_BROKEN,
-			       "consul: the list of sessions is none");
+		return kv_fail(
+		    err, KV_BROKEN,
+		    "consul: the list of sessions is not a JSON array");
 	}
 	if (all) {
 		x->n = 0;
@@ -195,9 +196,9 @@ static void check_sessions(struct fetch *f)
 		if (it->unknown_session.n > 0 &&
 		    slice_eq(it->unknown_session, it->session)) {
 			fail_session(f, KV_DENIED,
-				     "the token may not read sessions, so "
-				     "nobody can tell whether the key goes "
-				     "with it (session:read)",
+				     "the token may not read sessions, so it "
+				     "is unknown whether the key is deleted "
+				     "with its session (session:read)",
 				     it);
 			return;
 		}
@@ -255,8 +256,8 @@ bool fetch_sessions(struct fetch *f)
 	}
 	if (f->session_tries++ == SESSION_TRIES) {
 		fail_session(f, KV_TIMED_OUT,
-			     "sessions come and go faster than they can be "
-			     "asked for",
+			     "sessions are created and destroyed faster than "
+			     "they can be read",
 			     first);
 		return true;
 	}

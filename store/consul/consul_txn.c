@@ -132,8 +132,9 @@ struct parse {
 static void broken(struct parse *p, const char *what)
 {
 	if (p->status == KV_OK) {
-		p->status = kv_fail(p->err, KV_BROKEN,
-				    "consul: a transaction's answer %s", what);
+		p->status =
+		    kv_fail(p->err, KV_BROKEN,
+			    "consul: the response to a transaction %s", what);
 	}
 }
 
@@ -169,7 +170,7 @@ static bool next_member(struct parse *p, struct slice *name,
 		*value = json_next(&p->in);
 	}
 	if (*value == JSON_BROKEN) {
-		broken(p, "is no JSON");
+		broken(p, "is not JSON");
 	}
 	return t == JSON_NAME && p->status == KV_OK;
 }
@@ -228,13 +229,13 @@ static struct slice take_value(struct parse *p, enum json_token t)
 		return s;
 	}
 	if (t != JSON_STRING) {
-		broken(p, "has a value that is no text");
+		broken(p, "has a value that is not a string");
 		return s;
 	}
 	text = plain_text(p);
 	if (!base64_decode(p->a, (const char *)text.p, text.n, &s, &bad)) {
 		if (bad) {
-			broken(p, "has a value that is no base64");
+			broken(p, "has a value that is not base64");
 		} else {
 			no_memory(p);
 		}
@@ -255,14 +256,14 @@ static void read_entry(struct parse *p, struct txn_entry *e)
 		} else if (is(name, "Value")) {
 			e->value = take_value(p, t);
 		} else if (is(name, "Flags")) {
-			e->flags =
-			    take_number(p, t, "has Flags that are no number");
+			e->flags = take_number(
+			    p, t, "has Flags that are not a number");
 		} else if (is(name, "ModifyIndex")) {
 			e->index =
 			    take_number(p, t, "has an entry without its index");
 		} else if (is(name, "Session")) {
-			e->session =
-			    take_text(p, t, "has a session that is no text");
+			e->session = take_text(
+			    p, t, "has a session that is not a string");
 		} else {
 			json_skip(&p->in);
 		}
@@ -303,18 +304,19 @@ static void read_error(struct parse *p, struct txn_error *e)
 	*e = (struct txn_error){0};
 	while (next_member(p, &name, &t)) {
 		if (is(name, "OpIndex")) {
-			op = take_number(p, t, "has an error of no operation");
+			op = take_number(
+			    p, t, "has an error that belongs to no operation");
 		} else if (is(name, "What")) {
 			e->text =
-			    take_text(p, t, "has an error that says nothing");
+			    take_text(p, t, "has an error without a message");
 		} else {
 			json_skip(&p->in);
 		}
 	}
 	if (op == UINT64_MAX) {
-		broken(p, "has an error of no operation");
+		broken(p, "has an error that belongs to no operation");
 	} else if (e->text.p == NULL) {
-		broken(p, "has an error that says nothing");
+		broken(p, "has an error without a message");
 	}
 	e->op = (size_t)op;
 	e->trouble = txn_trouble(e->text, &e->index);
@@ -374,7 +376,7 @@ static void read_errors(struct parse *p, struct txn_answer *out)
 
 	while (next_item(p, &t)) {
 		if (t != JSON_OBJECT) {
-			broken(p, "has an error of no operation");
+			broken(p, "has an error that belongs to no operation");
 		} else if (add_room(p, &items, out->n_errors, &cap,
 				    sizeof *out->errors)) {
 			out->errors = items;
@@ -387,7 +389,7 @@ static void read_errors(struct parse *p, struct txn_answer *out)
 static int end_parse(struct parse *p)
 {
 	if (p->status == KV_OK && json_next(&p->in) != JSON_DONE) {
-		broken(p, "is no JSON");
+		broken(p, "is not JSON");
 	}
 	return p->status;
 }
@@ -402,7 +404,7 @@ int txn_parse(struct arena *a, struct slice body, struct txn_answer *out,
 	*out = (struct txn_answer){0};
 	json_open(&p.in, body);
 	if (json_next(&p.in) != JSON_OBJECT) {
-		broken(&p, "is no object");
+		broken(&p, "is not an object");
 	}
 	while (next_member(&p, &name, &t)) {
 		if (is(name, "Results") && t == JSON_ARRAY) {
@@ -424,7 +426,7 @@ int txn_parse_pairs(struct arena *a, struct slice body, struct txn_answer *out,
 	*out = (struct txn_answer){0};
 	json_open(&p.in, body);
 	if (json_next(&p.in) != JSON_ARRAY) {
-		broken(&p, "is no list");
+		broken(&p, "is not a list");
 	} else {
 		read_entries(&p, false, out);
 	}

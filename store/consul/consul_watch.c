@@ -520,8 +520,8 @@ static void on_first_index(struct http_call *call)
 	http_call_reset(call);
 	if (cw->global < after) {
 		(void)kv_fail(&err, KV_HISTORY_LOST,
-			      "consul: the store is at an older index than the "
-			      "one to go on from");
+			      "consul: the store's index is older than the "
+			      "index to resume from");
 		watch_fail(cw, &err);
 		return;
 	}

@@ -338,8 +338,8 @@ static void fail_too_many(struct consul_writing *w)
 	struct kv_err err;
 
 	(void)kv_fail(&err, KV_TOO_LARGE,
-		      "consul: the write needs %zu operations, with those for "
-		      "sessions, and a transaction takes %u",
+		      "consul: the write needs %zu operations, including those "
+		      "for sessions, and a transaction allows %u",
 		      w->n_sent, w->c->txn_ops);
 	consul_write_fail(w, &err);
 }
@@ -505,10 +505,10 @@ static int check_attrs(const struct store_write *req, struct kv_err *err)
 		size_t n = req->ops[i].attrs.n;
 
 		if (n != 0 && n != 8) {
-			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "consul: attrs of %zu bytes are no "
-				       "Flags",
-				       n);
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "consul: attrs of %zu bytes are not valid Flags",
+			    n);
 		}
 	}
 	return KV_OK;

@@ -12,11 +12,11 @@ static const char *const schemes[] = {"etcd", "etcds", NULL};
 
 static const struct option_row options[] = {
     {"raw_prefix", OPTION_STR, NULL, NULL, false,
-     "stored keys begin with these bytes instead of the prefix, cut nowhere: "
+     "literal prefix of the stored keys, used instead of the URI's prefix: "
      "raw_prefix=app/ stores /x/y as app/x/y"},
     SERVERS_OPTIONS,
     {"max_txn_ops", OPTION_UINT, "128", NULL, false,
-     "how many operations the server takes in a transaction: its "
+     "maximum number of operations in a transaction: the server's "
      "--max-txn-ops"},
     {"user", OPTION_STR, NULL, NULL, false, "user name"},
     {"password", OPTION_STR, NULL, NULL, true,

@@ -338,7 +338,7 @@ static void deadline_cb(struct sched_timer *t)
 		/* The server has sent nothing at all: no other call on this
 		 * connection will be answered either. */
 		(void)kv_fail(&err, KV_NOT_REACHABLE,
-			      "%s:%s: no sign of life for %llu ms",
+			      "%s:%s: no response for %llu ms",
 			      c->servers.all[c->cur].host,
 			      c->servers.all[c->cur].port, ms);
 		grpc_abort(c->kv, &err);

@@ -19,7 +19,8 @@ struct row {
 
 /* A server refuses with these texts before it does anything. */
 #define LEARNER "rpc not supported for learner"
-#define LEARNER_ADVICE "the member does not vote yet: use another endpoint"
+#define LEARNER_ADVICE \
+	"the member is a learner and does not vote yet: use another endpoint"
 #define NOT_CAPABLE "etcdserver: not capable"
 /* The rest of a row for a request that kine does not implement. */
 #define KINE                                                                  \
@@ -74,7 +75,7 @@ static const struct row rows[] = {
     /* Two different reasons, but in both cases this history cannot be read. */
     {11, "compacted", KV_HISTORY_LOST, KV_HISTORY_LOST, ETCD_REMEDY_NONE, NULL},
     {11, "future revision", KV_HISTORY_LOST, KV_HISTORY_LOST, ETCD_REMEDY_NONE,
-     "the store was restored, or is another one"},
+     "this is a different store, or it was restored"},
     {11, NULL, KV_BAD_ARGUMENT, KV_BAD_ARGUMENT, ETCD_REMEDY_NONE, NULL},
     {12, "by kine", KINE},
     {12, NULL, KV_CALL_NOT_SUPPORTED, KV_CALL_NOT_SUPPORTED, ETCD_REMEDY_NONE,
@@ -83,14 +84,15 @@ static const struct row rows[] = {
     /* Our calls carry `hasleader`, so a server without a leader refuses them
      * before it does anything. A write gets this text in no other case. */
     {14, "etcdserver: no leader", KV_NOT_REACHABLE, KV_NOT_REACHABLE,
-     ETCD_REMEDY_ROTATE, "the member sees no leader: is a quorum up?"},
+     ETCD_REMEDY_ROTATE,
+     "the member has no leader: does the cluster have a quorum?"},
     {14, LEARNER, KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_ROTATE,
      LEARNER_ADVICE},
     {14, NOT_CAPABLE, KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_ROTATE,
      NULL},
     {14, NULL, KV_NOT_REACHABLE, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE, NULL},
     {15, NULL, KV_BROKEN, KV_BROKEN, ETCD_REMEDY_NONE,
-     "the server takes its data for damaged"},
+     "the server reports that its data is corrupt"},
     {16, NULL, KV_DENIED, KV_DENIED, ETCD_REMEDY_TOKEN, NULL},
 };
 

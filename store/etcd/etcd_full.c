@@ -85,7 +85,8 @@ static void end_full(struct etcd_write *w, const Etcdserverpb__TxnResponse *m)
 	struct store_write *req = w->req;
 
 	if (m == NULL || !is_undone(w, m)) {
-		(void)kv_wrap(&req->err, "the write may have been done anyway");
+		(void)kv_wrap(&req->err,
+			      "the write may have been applied anyway");
 		req->err.status = KV_UNKNOWN_OUTCOME;
 		req->settled = m != NULL;
 	}

@@ -197,11 +197,10 @@ static bool is_free(struct lease_call *c, const Etcdserverpb__RangeResponse *m,
 		}
 	}
 	if (++c->tries > TRIES) {
-		(void)kv_fail(
-		    &req->err, KV_TIMED_OUT,
-		    "etcd: lock %s: others write below its key faster "
-		    "than it can be taken",
-		    slice_print(req->key, key, sizeof key));
+		(void)kv_fail(&req->err, KV_TIMED_OUT,
+			      "etcd: lock %s: other clients write below its "
+			      "key faster than the lock can be acquired",
+			      slice_print(req->key, key, sizeof key));
 		lock_end(c);
 		return false;
 	}
@@ -366,7 +365,7 @@ int etcd_check_grant(const Etcdserverpb__LeaseGrantResponse *m,
 	if (m->id == 0 || m->ttl <= 0 || m->ttl > UINT32_MAX / 1000) {
 		return kv_fail(
 		    err, KV_BROKEN,
-		    "etcd: a lease was granted without id or time%s%s",
+		    "etcd: a lease was granted without an ID or a TTL%s%s",
 		    m->error[0] == '\0' ? "" : ": ", m->error);
 	}
 	return KV_OK;

@@ -73,11 +73,11 @@ static void mark_denied(struct etcd_write *w)
 
 	(void)slice_print(slice_str(r->user), user, sizeof user);
 	if (!r->writes_in_tree) {
-		(void)kv_fail(&req->err, KV_DENIED,
-			      "etcd: permission denied: user %s may write "
-			      "nothing below this prefix: it needs a role with "
-			      "readwrite",
-			      user);
+		(void)kv_fail(
+		    &req->err, KV_DENIED,
+		    "etcd: permission denied: user %s may not write below this "
+		    "prefix: it needs a role with readwrite",
+		    user);
 		return;
 	}
 	for (size_t i = 0; i < req->n_ops; i++) {

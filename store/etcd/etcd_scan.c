@@ -129,7 +129,7 @@ static void learn_size(struct etcd *e, size_t bytes, size_t n)
 static void mark_too_large(struct store_pair *pair)
 {
 	pair->unreadable = true;
-	LOG_WARN("etcd: a value is longer than any that is carried",
+	LOG_WARN("etcd: a value is too large to be copied",
 		 LOG_B("key", pair->key), LOG_U("most", ETCD_MAX_VALUE));
 }
 

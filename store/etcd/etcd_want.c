@@ -95,7 +95,7 @@ static void request_progress(struct etcd_watch *ew)
 	static const uint8_t frame[] = {0, 0, 0, 0, 2, 0x1a, 0};
 
 	if (!grpc_send(&ew->stream, frame, sizeof frame)) {
-		LOG_DEBUG("etcd: a progress request is still on its way");
+		LOG_DEBUG("etcd: a progress request is still pending");
 	}
 	/* The server may not answer while it has events to send: ask again. */
 	ew->quiet_ms = KV_MAX(ew->quiet_ms, (uint64_t)50);

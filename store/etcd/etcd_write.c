@@ -179,9 +179,9 @@ static int take_failure(struct etcd_write *w,
 		store_turn_missed(req);
 	} else if (!understood || req->err.status == KV_OK) {
 		set_all(req, KV_CANCELED);
-		return kv_fail(&req->err, KV_BROKEN,
-			       "etcd: a transaction was refused without a "
-			       "guard that failed");
+		return kv_fail(
+		    &req->err, KV_BROKEN,
+		    "etcd: a transaction was refused although no guard failed");
 	}
 	return req->err.status;
 }
@@ -289,8 +289,8 @@ static void learn_limits(struct etcd_write *w)
 
 	if (w->call.remedy == ETCD_REMEDY_FEWER && w->group == 0 &&
 	    etcd_loose_is(w->req)) {
-		LOG_WARN("etcd: the server takes fewer operations than option "
-			 "max_txn_ops says",
+		LOG_WARN("etcd: the server allows fewer operations than option "
+			 "max_txn_ops specifies",
 			 LOG_S("store", w->e->st->uri->shown));
 		w->e->txn_ops = caps->max_ops;
 		etcd_loose_limit(w->e);

@@ -526,7 +526,7 @@ static void alive_cb(struct sched_timer *t)
 	if (g->ping_sent != 0) {
 		if (now - g->ping_sent >= PING_ANSWER_MS) {
 			(void)kv_fail(&err, KV_NOT_REACHABLE,
-				      "%s: no sign of life for %llu ms",
+				      "%s: no response for %llu ms",
 				      g->authority,
 				      (unsigned long long)(now - g->heard));
 			go_down(g, &err);

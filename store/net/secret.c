@@ -37,7 +37,7 @@ static int check(const struct secret *s, const char *text, struct kv_err *err)
 	if (text == NULL || s->fits == NULL || s->fits(text)) {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_BAD_ARGUMENT, "%s: option %s must hold %s",
+	return kv_fail(err, KV_BAD_ARGUMENT, "%s: option %s must contain %s",
 		       s->who, s->name, s->expected);
 }
 
@@ -101,7 +101,7 @@ bool secret_renew(struct secret *s)
 	s->file = now;
 	if (option_resolve(s->name, s->at, &text, &err) != KV_OK ||
 	    check(s, text, &err) != KV_OK) {
-		LOG_WARN("credentials cannot be read again",
+		LOG_WARN("credentials cannot be reloaded",
 			 LOG_S("backend", s->who), LOG_S("reason", err.text));
 		kv_free(text);
 		return false;

@@ -168,17 +168,18 @@ void servers_warn(const struct servers_text *text, const struct servers *s,
 		i++;
 	}
 	if (credentials && !s->use_tls && i < s->n) {
-		LOG_WARN_ONCE("credentials go over the network in clear: is "
-			      "there a TLS port?",
+		LOG_WARN_ONCE("credentials are sent over the network "
+			      "unencrypted: use a TLS port if there is one",
 			      LOG_S("host", s->all[i].host),
 			      LOG_S("scheme", text->scheme),
 			      LOG_S("with_tls", text->tls_scheme));
 	}
 	if (s->tls.skip_verify) {
-		LOG_WARN_ONCE("insecure_skip_verify: whoever is on the way to "
-			      "this server can read and change the traffic",
-			      LOG_S("host", s->all[0].host),
-			      LOG_S("scheme", text->scheme));
+		LOG_WARN_ONCE(
+		    "insecure_skip_verify: anyone on the network path to this "
+		    "server can read and change the traffic",
+		    LOG_S("host", s->all[0].host),
+		    LOG_S("scheme", text->scheme));
 	}
 }
 

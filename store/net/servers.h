@@ -21,20 +21,19 @@
 	SERVERS_ROW("ca", OPTION_PEM, NULL,                                  \
 		    "PEM file of the CAs that may have signed the server's " \
 		    "certificate (default: the system's)"),                  \
-	    SERVERS_ROW(                                                     \
-		"cert", OPTION_PEM, NULL,                                    \
-		"PEM file of the client certificate; read anew at each "     \
-		"connect"),                                                  \
+	    SERVERS_ROW("cert", OPTION_PEM, NULL,                            \
+			"PEM file of the client certificate; reloaded for "  \
+			"each connection"),                                  \
 	    SERVERS_ROW(                                                     \
 		"key", OPTION_PEM, NULL,                                     \
 		"PEM file of its private key (default: the cert file)"),     \
 	    SERVERS_ROW("server_name", OPTION_STR, NULL,                     \
-			"name that the server's certificate must carry "     \
+			"name that the server's certificate must contain "   \
 			"(default: the endpoint's host)"),                   \
 	    SERVERS_ROW("insecure_skip_verify", OPTION_BOOL, "no",           \
 			"accept any server certificate"),                    \
 	    SERVERS_ROW("timeout_ms", OPTION_MS, "10000",                    \
-			"how long a call may take, connecting included; in " \
+			"time limit for a call, including connecting; in "   \
 			"milliseconds, or with a unit: 10s")
 
 struct net_server {

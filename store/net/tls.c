@@ -50,10 +50,10 @@ static int load_ca(SSL_CTX *ctx, const struct tls_config *c, struct kv_err *err)
 		return KV_OK;
 	}
 	if (SSL_CTX_load_verify_locations(ctx, c->ca, NULL) != 1) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option ca: %s holds no usable CA certificate "
-			       "(%s)",
-			       shown_path(c->ca), complaint());
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "option ca: %s contains no usable CA certificate (%s)",
+		    shown_path(c->ca), complaint());
 	}
 	return KV_OK;
 }
@@ -67,17 +67,16 @@ static int load_pair(SSL_CTX *ctx, const struct tls_config *c,
 		return KV_OK;
 	}
 	if (SSL_CTX_use_certificate_chain_file(ctx, c->cert) != 1) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option cert: %s holds no usable certificate "
-			       "(%s)",
-			       shown_path(c->cert), complaint());
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "option cert: %s contains no usable certificate (%s)",
+		    shown_path(c->cert), complaint());
 	}
 	if (SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) != 1) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option key: %s holds no usable private key for "
-			       "%s (%s)",
-			       shown_path(key), shown_path(c->cert),
-			       complaint());
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "option key: %s contains no usable private key for %s (%s)",
+		    shown_path(key), shown_path(c->cert), complaint());
 	}
 	return KV_OK;
 }
@@ -138,7 +137,7 @@ static int set_name(struct tls *t, const char *name, struct kv_err *err)
 	}
 	return ok ? KV_OK
 		  : kv_fail(err, KV_BAD_ARGUMENT,
-			    "%s cannot be a server's name",
+			    "%s is not a valid server name",
 			    shown_word(name, word));
 }
 
@@ -253,8 +252,8 @@ static int session_err(struct tls *t, int ssl_error, struct kv_err *err)
 			       X509_verify_cert_error_string(verify));
 	}
 	if (ERR_GET_REASON(e) == SSL_R_WRONG_VERSION_NUMBER) {
-		hint = ": is it a clear text port (the scheme's last s asks "
-		       "for TLS)?";
+		hint = ": is it a clear text port (a scheme that ends in s "
+		       "uses TLS)?";
 	} else if (ERR_GET_REASON(e) > SSL_AD_REASON_OFFSET) {
 		hint = t->has_cert ? ": does it accept our client certificate?"
 				   : ": does it require a client certificate "

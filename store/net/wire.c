@@ -182,7 +182,7 @@ static void deadline_cb(struct sched_timer *t)
 	}
 	(void)kv_fail(&err, KV_NOT_REACHABLE, "connect %s:%s: %s timed out",
 		      w->host, w->port,
-		      w->phase == RESOLVING ? "the name's look-up"
+		      w->phase == RESOLVING ? "the name lookup"
 					    : "the TLS handshake");
 	go_down(w, &err);
 }
@@ -228,8 +228,8 @@ static void end_of_stream(struct wire *w, ssize_t nread)
 		      nread == UV_EOF ? "the server closed the connection"
 				      : uv_strerror((int)nread),
 		      w->phase == HANDSHAKE
-			  ? " in the TLS handshake: is it a clear "
-			    "text port (the scheme's last s asks for TLS)?"
+			  ? " in the TLS handshake: is it a clear text port (a "
+			    "scheme that ends in s uses TLS)?"
 			  : "");
 	go_down(w, &err);
 }

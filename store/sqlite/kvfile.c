@@ -204,7 +204,7 @@ static int make_schema(struct kvfile *f, struct kv_err *err)
 		rc = exec_patiently(f, "BEGIN IMMEDIATE");
 	}
 	if (rc != SQLITE_OK) {
-		return kvfile_fail(f, rc, "making the key table", err);
+		return kvfile_fail(f, rc, "creating the key table", err);
 	}
 	/* Another program may have created the tables in the meantime. */
 	empty = schema_is_empty(f->h);
@@ -217,7 +217,7 @@ static int make_schema(struct kvfile *f, struct kv_err *err)
 		rc = exec_sql(f, "COMMIT");
 	}
 	if (rc != SQLITE_OK) {
-		rc = kvfile_fail(f, rc, "making the key table", err);
+		rc = kvfile_fail(f, rc, "creating the key table", err);
 		(void)exec_sql(f, "ROLLBACK");
 		return rc;
 	}
@@ -323,9 +323,10 @@ static int prepare_file(struct kvfile *f, struct kv_err *err)
 static int fail_gone(const struct kvfile *f, int error, struct kv_err *err)
 {
 	if (error == EACCES) {
-		return kv_fail(err, KV_DENIED,
-			       "%s: permission denied for one of its folders",
-			       f->path);
+		return kv_fail(
+		    err, KV_DENIED,
+		    "%s: permission denied for one of its directories",
+		    f->path);
 	}
 	return kv_fail(err, KV_NOT_REACHABLE, "%s: the file is gone (%s)",
 		       f->path, strerror(error));
@@ -557,7 +558,7 @@ int kvfile_check_changed(struct kvfile *f, bool *changed, struct kv_err *err)
 	}
 	rc = run_stmt(f, KVFILE_DATA, &version);
 	if (rc != SQLITE_OK) {
-		return kvfile_fail(f, rc, "looking for changes", err);
+		return kvfile_fail(f, rc, "checking for changes", err);
 	}
 	*changed = version != f->data_version || f->epoch != epoch;
 	f->data_version = version;

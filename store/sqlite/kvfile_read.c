@@ -338,18 +338,19 @@ static int fail_lost(const struct kvfile *f, const struct kvfile_head *head,
 		     uint64_t after, struct kv_err *err)
 {
 	if (after > head->index) {
-		return kv_fail(err, KV_HISTORY_LOST,
-			       "%s: its newest revision is %llu, and changes "
-			       "after %llu were asked for: an older file was "
-			       "restored",
-			       f->path, (unsigned long long)head->index,
-			       (unsigned long long)after);
+		return kv_fail(
+		    err, KV_HISTORY_LOST,
+		    "%s: its newest revision is %llu, but changes after %llu "
+		    "were requested: an older file was restored",
+		    f->path, (unsigned long long)head->index,
+		    (unsigned long long)after);
 	}
-	return kv_fail(err, KV_HISTORY_LOST,
-		       "%s: changes after revision %llu were asked for, "
-		       "deletes up to %llu are trimmed (option log)",
-		       f->path, (unsigned long long)after,
-		       (unsigned long long)head->floor);
+	return kv_fail(
+	    err, KV_HISTORY_LOST,
+	    "%s: changes after revision %llu were requested, but deletes up to "
+	    "%llu were trimmed from the log (option log)",
+	    f->path, (unsigned long long)after,
+	    (unsigned long long)head->floor);
 }
 
 static bool is_lost(const struct kvfile_head *head, uint64_t after)

@@ -23,13 +23,13 @@ static int check_folder(const char *path, struct kv_err *err)
 	dir[slash == path ? 1 : slash - path] = '\0';
 	if (access(dir, F_OK) != 0) {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
-			     "%s: its folder cannot be reached (%s): make it "
-			     "first",
+			     "%s: its directory cannot be accessed (%s): "
+			     "create it first",
 			     path, strerror(errno));
 	} else if (access(dir, W_OK | X_OK) != 0) {
 		rv = kv_fail(err, KV_DENIED,
-			     "%s: no file can be made in its folder (%s)", path,
-			     strerror(errno));
+			     "%s: cannot create a file in its directory (%s)",
+			     path, strerror(errno));
 	}
 	kv_free(dir);
 	return rv;
@@ -50,7 +50,7 @@ int place_check(const char *path, bool create, struct kv_err *err)
 			       "%s: %s", path, strerror(errno));
 	}
 	if (!S_ISREG(sb.st_mode)) {
-		return kv_fail(err, KV_BAD_ARGUMENT, "%s: not a plain file",
+		return kv_fail(err, KV_BAD_ARGUMENT, "%s: not a regular file",
 			       path);
 	}
 	if (access(path, R_OK) != 0) {

@@ -161,7 +161,7 @@ static int check_object(sqlite3_stmt *s, const struct object *o, int *rc,
 		status =
 		    kv_fail(err, KV_BAD_ARGUMENT,
 			    "this is another program's database: it has "
-			    "tables, but not the table kv; name a new file");
+			    "tables, but not the table kv; use a new file");
 	} else if (*rc == SQLITE_DONE) {
 		status = kv_fail(err, KV_BROKEN,
 				 "%s is missing, so changes of kv may have "
@@ -172,8 +172,8 @@ static int check_object(sqlite3_stmt *s, const struct object *o, int *rc,
 	} else if (!sql_matches(o, (const char *)sqlite3_column_text(s, 0))) {
 		status =
 		    kv_fail(err, o == &objects[0] ? KV_BAD_ARGUMENT : KV_BROKEN,
-			    "%s was not made by kvmirror, or was changed "
-			    "since: copy the keys into a new file",
+			    "%s was not created by kvmirror, or has been "
+			    "changed: copy the keys into a new file",
 			    o->name);
 	}
 	if (status != KV_NOT_REACHABLE) {

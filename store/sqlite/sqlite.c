@@ -58,18 +58,17 @@ struct job {
 
 static const struct option_row options[] = {
     {"log", OPTION_UINT, NULL, NULL, false,
-     "changes that a delete is remembered for; a watch that was away for "
-     "longer reads the tree anew (a new file: 1000000; an old one: as it is)"},
+     "how many changes the log keeps; a watch that falls further behind reads "
+     "all keys again (default: 1000000 for a new file, unchanged for an "
+     "existing one)"},
     {"busy_timeout", OPTION_MS, "5000", NULL, false,
      "how long to wait for another program's lock"
      "; in milliseconds, or with a unit: 10s"},
     {"poll", OPTION_MS, "1000", NULL, false,
-     "time between looks at the file where its directory tells nothing, "
-     "1s or more; in milliseconds, or with a unit: 10s"},
+     "interval between checks of the file when its directory reports no "
+     "change, at least 1s; in milliseconds, or with a unit: 10s"},
     {"mode", OPTION_STR, "0600", NULL, false,
-     "permissions of a file that is made, in octal; one that is there keeps "
-     "its "
-     "own"},
+     "permissions of a new file, in octal; an existing file keeps its own"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL}};
 
 /* ---- scan and write ------------------------------------------------------*/
@@ -442,7 +441,7 @@ static int read_mode(struct backend *b, struct kv_err *err)
 	    (mode & ~0666UL) != 0 || (mode & 0600) != 0600) {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
 			     "sqlite: option mode must be from 0600 to 0666, "
-			     "and nobody runs the file");
+			     "without execute permissions");
 	}
 	b->file.mode = (mode_t)mode;
 	kv_free(text);
@@ -480,10 +479,11 @@ static int read_options(struct backend *b, struct kv_err *err)
 	}
 	if (b->file.keep > INT64_MAX || busy > MAX_MS || poll > MAX_MS ||
 	    poll < MIN_POLL_MS || b->file.keep == 0) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "sqlite: options: busy_timeout and poll go up "
-			       "to %d ms, poll from %d ms, log from 1",
-			       MAX_MS, MIN_POLL_MS);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "sqlite: options busy_timeout and poll must be at most %d "
+		    "ms, poll at least %d ms, and log at least 1",
+		    MAX_MS, MIN_POLL_MS);
 	}
 	b->file.busy_ms = (uint32_t)busy;
 	b->notice.poll_ms = poll;

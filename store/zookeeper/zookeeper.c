@@ -23,13 +23,14 @@ static const char *const schemes[] = {"zk", "zks", NULL};
 
 static const struct option_row options[] = {
     {"data", OPTION_ENUM, "all", "all|leaves|nonempty", false,
-     "which znodes are keys: all whose data is not null, and all leaves; "
-     "leaves alone; those with data of at least one byte"},
+     "which znodes are keys. all: every leaf, and every znode whose data is "
+     "not null; leaves: only leaves; nonempty: znodes with at least one byte "
+     "of data"},
     {"ephemerals", OPTION_ENUM, "mirror", "mirror|skip", false,
      "mirror ephemeral znodes as plain keys, or leave them out"},
     {"acls", OPTION_ENUM, "open", "copy|open", false,
-     "ZooKeeper to ZooKeeper: carry ACLs (one more read a znode), or make "
-     "all znodes open to all"},
+     "between two ZooKeepers: copy ACLs (one more read per znode), or leave "
+     "all znodes open to everyone"},
     {"reader", OPTION_ENUM, "auto", "auto|general|fast", false,
      "how to read and watch: fast needs servers >= 3.6 (multiRead, recursive "
      "watches)"},
@@ -39,16 +40,16 @@ static const struct option_row options[] = {
      "log in with SASL: with user and password, or with Kerberos"},
     {"user", OPTION_STR, NULL, NULL, false, "user name for sasl=digest-md5"},
     {"password", OPTION_STR, NULL, NULL, true,
-     "its password, as env:NAME, file:PATH or cred:NAME"},
+     "password of that user, as env:NAME, file:PATH or cred:NAME"},
     {"sasl_server", OPTION_STR, NULL, NULL, false,
      "SERVICE or SERVICE/HOST that the servers log in as (default: "
      "zookeeper/, and the endpoint's host)"},
     SERVERS_OPTIONS,
     {"session_timeout_ms", OPTION_MS, "10000", NULL, false,
-     "session timeout to ask for; the server bounds it by its tick time"
-     "; in milliseconds, or with a unit: 10s"},
+     "session timeout to request; the server limits it according to its tick "
+     "time; in milliseconds, or with a unit: 10s"},
     {"jute_maxbuffer", OPTION_UINT, "1048575", NULL, false,
-     "the servers' jute.maxbuffer: larger values need a larger one"},
+     "the servers' jute.maxbuffer, which limits the size of a value"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL},
 };
 

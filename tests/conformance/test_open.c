@@ -51,8 +51,9 @@ static void bad_uris_are_refused(void **state)
 		expect_code(err.status, KV_BAD_ARGUMENT);
 		/* What was typed may be a part of a secret. */
 		assert_null(strstr(err.text, "no_such_option"));
-		assert_non_null(strstr(err.text, i == 0 ? "there are: prefix"
-							: "name=value"));
+		assert_non_null(strstr(err.text, i == 0
+						     ? "the options are: prefix"
+						     : "name=value"));
 	}
 }
 

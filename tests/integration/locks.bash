@@ -51,7 +51,7 @@ lock_at_its_key() {
 	note "$1: --at-key shows the holder at the key, and replaces no data"
 	code 0 store put "$uri" /lock data
 	code 1 store lock "$uri" /lock --at-key -- true
-	error_has "the key holds data"
+	error_has "the key contains data"
 	code 0 store delete "$uri" /lock
 	code 0 store lock "$uri" /lock --at-key -- "$KVMIRROR" store get "$uri" /lock
 	grep -q "^$(hostname) [0-9]" out || fail "$1: at the key: $(cat out)"
@@ -69,7 +69,7 @@ lock_wait_is_bounded() {
 	note "$1: --timeout bounds the wait"
 	holder "$1-holder" "$2"
 	code 1 store lock "$2" /lock --timeout 0.5 -- true
-	error_has "another holds it ($(hostname)"
+	error_has "another client holds it ($(hostname)"
 	error_has "--timeout"
 	touch go
 	proc_wait "$1-holder" || fail "$1: the holder ended with $?"

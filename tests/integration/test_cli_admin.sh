@@ -199,7 +199,7 @@ ask 404 -H "$JSON" -d '{}' "http://$H/api/v1/reload"
 chmod 711 . && chmod 644 token
 conf "admin: {listen: \"$D\", token_file: token}"
 local_ask 200 -H "$JSON" -d '{}' http://x/api/v1/reload
-grep -q "everybody on this machine may read a secret.*option=token_file" agent.log ||
+grep -q "a secret file is readable by every user of this machine.*option=token_file" agent.log ||
 	fail "no warning of a token that all can read"
 chmod 600 token && chmod 700 .
 equal "the same address" "$D" "$(address admin.listen)"
@@ -364,7 +364,7 @@ ask 401 --cacert tls/ca.pem --cert tls/other-ca.pem --key tls/other-ca.key \
 check "new certificates" sh "$FIXTURES/make_certs.sh" second
 cp second/server.pem tls/server.pem
 ask 200 "${CLIENT[@]}" "https://$D/api/v1/status"
-await 20 grep -q "certificate not read again" agent.log
+await 20 grep -q "certificate not reloaded" agent.log
 cp second/server.key tls/server.key
 ask 200 --cacert second/ca.pem "https://$D/"
 mirrors "TLS"

@@ -156,7 +156,7 @@ etcd_start sealed --tls
 error "unknown authority" 3 "the server's certificate is not accepted" \
 	store get "$(etcd_uri sealed /m)" /x
 ! grep -q password err || fail "it is not our password: $(cat err)"
-error "no such variable" 2 "no variable" \
+error "no such variable" 2 "variable is not set" \
 	sync "$L?user=m&password=env:NOWHERE" sqlite:l.db
 error "outside of what the user may" 3 "permi" \
 	sync "$(etcd_uri locked /other)?user=m&password=env:GOOD" sqlite:l.db

@@ -131,7 +131,7 @@ for limit in 2 8 32 128; do
 done
 proc_wait late 200
 equal "the code" 1 "$?"
-grep -q "another holds it (second)" late.log || fail "$(cat late.log)"
+grep -q "another client holds it (second)" late.log || fail "$(cat late.log)"
 sqlite3 -cmd '.timeout 10000' lock.db "DELETE FROM kv_hold" || fail "give it back"
 
 note "all that a command started ends with it, before the next holds"

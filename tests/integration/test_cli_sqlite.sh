@@ -141,7 +141,7 @@ error "bad value" 2 "typo2.yaml:6: conflict: 'soon'" check -c typo2.yaml
 sed 's/conflit: stop/conflict: stop/; s/sqlite:b.db/frob:b/' typo.yaml >typo3.yaml
 error "bad scheme" 2 "typo3.yaml:3: route 'a': target" check -c typo3.yaml
 sed 's/conflit: stop/conflict: stop/; s/b.db/b.db?frob=1/' typo.yaml >typo4.yaml
-error "bad option" 2 "an option is not known here" check -c typo4.yaml
+error "bad option" 2 "an option is not known;" check -c typo4.yaml
 # All mistakes at once, in the order of their lines.
 cat >three.yaml <<-'END'
 	routes:
@@ -176,7 +176,7 @@ refused "option mode must be" etcd://a/x 'sqlite:b.db?mode=0755'
 refused "cannot be a znode" zk://h/a/../b sqlite:a.db
 refused "jute_maxbuffer must be" 'zk://h/a?jute_maxbuffer=1' sqlite:a.db
 refused "needs the options user and password" sqlite:a.db 'zk://h/a?sasl=digest-md5'
-refused "base_path must be" 'consul://h/a?base_path=x' sqlite:a.db
+refused "base_path must look like" 'consul://h/a?base_path=x' sqlite:a.db
 refused "are for the scheme etcds" 'etcd://h/a?ca=x' sqlite:a.db
 refused "password needs option user" 'etcd://h/a?password=cred:etcd' sqlite:a.db
 run "check: files and credentials of another machine" 0 check -c <(
@@ -383,7 +383,7 @@ run "filter off" 0 sync $A $B
 
 # ---- bad input -----------------------------------------------------------------
 error "unknown scheme" 2 "no backend for the scheme frob" sync frob:a $B
-error "unknown option of a URI" 2 "an option is not known here; there are: prefix, log" sync "$A?frob=1" $B
+error "unknown option of a URI" 2 "an option is not known; the options are: prefix, log" sync "$A?frob=1" $B
 error "no URI" 2 "expected a URI" sync here there
 error "source not there" 2 "source" sync sqlite:none.db $B
 [ ! -e none.db ] || fail "a source was made"

@@ -45,7 +45,7 @@ out_is "list" /d/e/1
 run "a path behind each server" 0 store get "$A/app,$(zk_endpoints a)/app" /x
 out_is "a path behind each server" hello
 run "other paths" 2 store put "$A/app,$(zk_endpoints a)/b" /x no
-grep -q "server number 2 has another path" err || fail "which? $(cat err)"
+grep -q "server number 2 has a different path" err || fail "which? $(cat err)"
 run "exists" 0 store exists "$A/app" /x
 run "a parent is no key" 1 store exists "$A/app" /d
 agent_start watch store watch "$A/app" --count 2

@@ -100,7 +100,7 @@ admin role grant-permission reader readwrite /a /read/
 to /read reader
 once
 equal "a user who may only read" 3 $?
-grep -q "user reader may write nothing below this prefix" once.log ||
+grep -q "user reader may not write below this prefix" once.log ||
 	fail "it says: $(cat once.log)"
 quarantined 0 >/dev/null || fail "keys were quarantined: $(listed)"
 

@@ -224,7 +224,7 @@ leaves_out() {
 	put_value "$1" /leased/plain 1
 	lease_value "$1" /leased/held 2
 	lease_value "$1" /leased/taken 3
-	says "$1: counted" 0 "2 keys hang on a lease or session" sync "$from" "$to"
+	says "$1: counted" 0 "2 keys are attached to a lease or session" sync "$from" "$to"
 	grep "copied as persistent keys" "$T/err" | grep -q ":2,.*example /held.*--leases skip" ||
 		fail "$1: the log does not tell of them: $(cat "$T/err")"
 	says "$1: counted again" 0 "example /held" sync "$from" "$to" --json

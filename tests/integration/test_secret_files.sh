@@ -128,7 +128,7 @@ for uri in "$S" "$D"; do
 	"$KVMIRROR" store get "${uri/ca=*ca.pem/insecure_skip_verify=yes}" /a \
 		>out.log 2>err.log || fail "insecure_skip_verify: $(cat err.log)"
 	equal "insecure_skip_verify warns" 1 \
-		"$(grep -c 'insecure_skip_verify: whoever' err.log)"
+		"$(grep -c 'insecure_skip_verify: anyone' err.log)"
 done
 
 # Without TLS. 0.0.0.0 is this machine, but counts as another one.
@@ -139,7 +139,7 @@ for options in 'etcd:user=joe&password=file:both' zk:digest=file:both \
 		refuse "no target" 2 "$KVMIRROR" diff \
 			"${options%%:*}://${warnings%=*}:1/app?${options#*:}" sqlite:none.db
 		equal "warnings for $options at ${warnings%=*}" "${warnings#*=}" \
-			"$(grep -c 'over the network in clear' check.out)"
+			"$(grep -c 'over the network unencrypted' check.out)"
 	done
 done
 
@@ -157,7 +157,7 @@ printf 'anonymous' >token
 chmod 644 token
 tells() {
 	"$KVMIRROR" store get "$(consul_uri c /app)?token=file:token" /a 2>&1 |
-		grep -c "everybody on this machine may read a secret.*token"
+		grep -c "a secret file is readable by every user of this machine.*token"
 }
 [ "$(stat -c %A "$(dirname "$T")" | cut -c 10)" != x ] ||
 	equal "warnings" 1 "$(tells)"

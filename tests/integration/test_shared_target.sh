@@ -71,7 +71,7 @@ all /b 2 || fail /b
 equal conflicts 0 "$(sum conflicts)"
 equal "foreign keys" 0 "$(sum foreign)"
 "$KVMIRROR" status -c conf.yaml --key /shared >out || fail "status: $?"
-equal "who yields" 3 "$(grep -c "left to another route" out)"
+equal "who yields" 3 "$(grep -c "another route writes it" out)"
 
 note "the second source changes it: nothing"
 put two/shared 22
@@ -166,7 +166,7 @@ equal "it is left to the second" 1 "$("$KVMIRROR" store get "sqlite:$T/given.db"
 # A route takes the keys that it was given before the changes of its source.
 check "resume" "$KVMIRROR" ctl resume two -c conf.yaml
 await 30 tells two '^  deleted ' --key /given
-grep -q ': let go by the route that had it$' out || fail "$(cat out)"
+grep -q ': given up by the route that owned it$' out || fail "$(cat out)"
 refuse "it is gone" 1 "$KVMIRROR" store exists "sqlite:$T/given.db" /given
 stop
 note done

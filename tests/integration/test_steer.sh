@@ -64,7 +64,7 @@ await 30 value_is c/10 changed
 
 before=$(revision)
 refuse "the id of the first loss" 3 ctl release app --hold "$first"
-grep -q "other deletes wait" "$T/check.out" || fail "$(cat "$T/check.out")"
+grep -q "held deletes have changed" "$T/check.out" || fail "$(cat "$T/check.out")"
 put c/11 changed
 await 30 value_is c/11 changed
 equal "writes after a refused release" $((before + 1)) "$(revision)"
@@ -91,7 +91,7 @@ await 30 is phase FOLLOWING
 equal "the others" 60 "$(copied c/)"
 equal "nothing waits" "null null" "$(field hold) $(field command)"
 check "release it twice" ctl release app --hold "$both"
-check "why" grep -q "released by a person" <("$KVMIRROR_RELEASE" status \
+check "why" grep -q "released by an operator" <("$KVMIRROR_RELEASE" status \
 	-c "$T/run.yaml" --key /b/10)
 proc_stop agent || fail "run ended with $?"
 

@@ -225,7 +225,7 @@ class OneRoute(Played):
             "keys_per_s": 20400, "left_s": 37}), at="#route=a")
         self.see("#r-state", "First copy 25 %")
         self.see("#progress-text", "250,000 keys \u00b7 3.0 MiB \u00b7 "
-                 "20,400 keys a second \u00b7 about 37 s left")
+                 "20,400 keys per second \u00b7 about 37 s left")
         self.agent.find("a")["progress"].update(total=None, left_s=None,
                                                 keys_per_s=None)
         self.see("#progress-share", "250,000 keys")

@@ -131,8 +131,9 @@ static void carries_names(struct suite *s)
 			CHECK(s, suite_is(s, TARGET, n->name, n->name));
 		} else {
 			check_listed(s, n->listed == NULL ? n->name : n->listed,
-				     is(s, TARGET, PLACE_ZK) ? n->fault
-							     : "no UTF-8");
+				     is(s, TARGET, PLACE_ZK)
+					 ? n->fault
+					 : "not valid UTF-8");
 		}
 	}
 }

@@ -365,7 +365,7 @@ static void run_round(struct crash *c, void (*lives)(struct crash *c))
 	check_history(c);
 	/* Nobody touched the stores but the writer and the agent: doubt of
 	 * them is a false alarm (G4). */
-	CHECK(s, c->compacts || !suite_logged(s, "is another one"));
+	CHECK(s, c->compacts || !suite_logged(s, "is a different store"));
 }
 
 static void crash_open(struct crash *c, struct suite *s)

@@ -181,7 +181,7 @@ static void silent(struct suite *s)
 	suite_put(s, SOURCE, "/k2", "back");
 	AWAIT(s, suite_is(s, TARGET, "/k2", "back"));
 	suite_settled(s, 0);
-	CHECK(s, !suite_logged(s, "is another one"));
+	CHECK(s, !suite_logged(s, "is a different store"));
 	suite_stop(s);
 }
 
@@ -238,7 +238,7 @@ static void cut_in_stream(struct suite *s)
 	}
 	suite_settled(s, 0);
 	CHECK(s, suite_count(s, TARGET) == 100 - 5 + 6);
-	CHECK(s, !suite_logged(s, "is another one"));
+	CHECK(s, !suite_logged(s, "is a different store"));
 	suite_stop(s);
 }
 

@@ -44,7 +44,7 @@ static void source_killed(struct suite *s)
 	suite_clear(s, SOURCE, 31, 40);
 	suite_settled(s, 0);
 	/* The same store, and it knows what it knew. */
-	CHECK(s, !suite_logged(s, "is another one"));
+	CHECK(s, !suite_logged(s, "is a different store"));
 	suite_stop(s);
 }
 
@@ -63,7 +63,7 @@ static void target_killed(struct suite *s)
 		alive(s, i == 0 ? "back" : "back again");
 	}
 	suite_settled(s, 0);
-	CHECK(s, !suite_logged(s, "is another one"));
+	CHECK(s, !suite_logged(s, "is a different store"));
 	suite_stop(s);
 }
 

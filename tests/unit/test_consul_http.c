@@ -185,7 +185,7 @@ static void an_answer_is_no_larger_than_asked_for(void **state)
 	w.call.max_reply = 3;
 	assert_int_equal(ask(&w, whole, false), KV_BROKEN);
 	assert_non_null(
-	    strstr(w.call.err.text, "longer than anything asked for"));
+	    strstr(w.call.err.text, "larger than any valid response"));
 	tear_down(&w);
 }
 

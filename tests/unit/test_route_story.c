@@ -99,7 +99,7 @@ static void doubt_is_called_doubt(void **state)
 	lab_start(l);
 	assert_true(lab_rest(l));
 	assert_int_equal(told(s, "nothing at the source proves"), 1);
-	assert_int_equal(told(s, "replaced or rolled back"), 0);
+	assert_int_equal(told(s, "a different store"), 0);
 	end(s);
 }
 

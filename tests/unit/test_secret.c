@@ -106,7 +106,7 @@ static void another_one_is_taken(void **state)
 	assert_false(secret_is_newer(&w->secret, 1));
 	assert_int_equal(unlink(w->path), 0);
 	assert_false(secret_renew(&w->secret));
-	assert_non_null(strstr(w->said, "cannot be read again"));
+	assert_non_null(strstr(w->said, "cannot be reloaded"));
 	put(w, "three", 0600);
 	assert_true(secret_renew(&w->secret));
 	assert_null(strstr(w->said, "two"));
@@ -141,7 +141,7 @@ static void a_credential_is_read_again(void **state)
 static void who_may_read_it(void **state)
 {
 	struct world *w = *state;
-	static const char warning[] = "everybody on this machine may read";
+	static const char warning[] = "readable by every user";
 
 	assert_int_equal(chmod(w->dir, 0755), 0);
 	put(w, "one", 0640);
@@ -199,7 +199,8 @@ static void who_stands_between(void **state)
 	assert_string_equal(warned(w, "test", far, NULL, false), "");
 	assert_string_equal(warned(w, "tests", far, NULL, true), "");
 	assert_string_equal(warned(w, "tests", far, "no", true), "");
-	assert_non_null(strstr(warned(w, "test", far, NULL, true), "in clear"));
+	assert_non_null(
+	    strstr(warned(w, "test", far, NULL, true), "unencrypted"));
 	assert_string_equal(warned(w, "test", far, NULL, true), "");
 	assert_non_null(strstr(warned(w, "tests", far, "yes", false),
 			       "insecure_skip_verify"));

@@ -29,7 +29,7 @@ static void open_errors(void **state)
 	memcpy(path, w.path, sizeof path);
 	(void)snprintf(w.path, sizeof w.path, "%s/no/a.db", w.dir);
 	assert_int_equal(world_try_open(&w, "", STORE_CREATE), KV_BAD_ARGUMENT);
-	assert_non_null(strstr(w.err.text, "folder"));
+	assert_non_null(strstr(w.err.text, "directory"));
 	memcpy(w.path, w.dir, sizeof w.dir);
 	assert_int_equal(world_try_open(&w, "", STORE_CREATE), KV_BAD_ARGUMENT);
 	memcpy(w.path, path, sizeof path);
@@ -61,9 +61,9 @@ static void foreign_files(void **state)
 		const char *text;
 	} files[] = {
 	    {"CREATE TABLE other(x)", KV_BAD_ARGUMENT, "another program's"},
-	    {"CREATE TABLE kv(key, value)", KV_BAD_ARGUMENT, "not made by"},
+	    {"CREATE TABLE kv(key, value)", KV_BAD_ARGUMENT, "not created by"},
 	    {"CREATE VIEW kv AS SELECT 1 AS key, 2 AS value", KV_BAD_ARGUMENT,
-	     "not made by"},
+	     "not created by"},
 	    {"PRAGMA encoding='UTF-16'; CREATE TABLE kv(key, value)",
 	     KV_BAD_ARGUMENT, "UTF-16le"},
 	};
@@ -108,7 +108,7 @@ static void lost_parts(void **state)
 	    {"DROP TRIGGER kv_deleted", "kv_deleted is missing"},
 	    {"DROP TRIGGER kv_updated; CREATE TRIGGER kv_updated AFTER UPDATE "
 	     "ON kv BEGIN SELECT 1; END",
-	     "kv_updated was not made by"},
+	     "kv_updated was not created by"},
 	    {"DROP INDEX kv_bytes", "kv_bytes is missing"},
 	    {"DROP TABLE kv_meta", "kv_meta"},
 	    /* A REPLACE then takes away keys that no trigger hears of. */

@@ -390,7 +390,7 @@ static void whose_hold_is_written_over_learns_it(void **state)
 	test_loop_turns(&w->loop, 20);
 	mem_put(w->st, hold_of(&l), "x");
 	test_loop_until(&w->loop, &l.lost);
-	assert_non_null(strstr(l.why.text, "wrote over"));
+	assert_non_null(strstr(l.why.text, "overwrote"));
 	assert_int_equal(mem_of(w->st)->renews, 0);
 }
 

@@ -214,7 +214,7 @@ static void other_paths_are_refused(void **state KV_UNUSED)
 
 	for (i = 0; i < KV_COUNT(bad); i++) {
 		assert_int_equal(uri_parse(bad[i], &u, &err), KV_BAD_ARGUMENT);
-		assert_non_null(strstr(err.text, "has another path"));
+		assert_non_null(strstr(err.text, "has a different path"));
 	}
 }
 

@@ -284,7 +284,7 @@ static void an_answer_is_no_larger_than_asked_for(void **state)
 	(void)state;
 	world_up(&w, script, KV_COUNT(script));
 	ask(&w, &a, "big");
-	expect_down(&w, KV_NOT_REACHABLE, "are accepted");
+	expect_down(&w, KV_NOT_REACHABLE, "over the limit");
 	assert_int_equal(a.call.err.status, KV_TOO_LARGE);
 	world_close(&w);
 }

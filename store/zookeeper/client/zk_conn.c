@@ -264,11 +264,12 @@ static void explain_handshake(struct zk_conn *c, struct kv_err *err)
 			      err->text, (uint64_t)c->last_zxid);
 		return;
 	}
-	(void)kv_fail(err, KV_NOT_REACHABLE,
-		      "%s, in the handshake: has the server a quorum and room "
-		      "for connections, is it a ZooKeeper client port, is TLS "
-		      "on (zks://) where it should be?",
-		      err->text);
+	(void)kv_fail(
+	    err, KV_NOT_REACHABLE,
+	    "%s, in the handshake: check that the server has a quorum and "
+	    "accepts more connections, that this is a ZooKeeper client port, "
+	    "and whether it needs TLS (zks://)",
+	    err->text);
 }
 
 static void wire_down_cb(void *ctx, const struct kv_err *why)
@@ -287,9 +288,10 @@ static void wire_down_cb(void *ctx, const struct kv_err *why)
 		   err.status == KV_NOT_REACHABLE &&
 		   !zk_conn_lacks_digest_md5(c, &err)) {
 		/* Servers before 3.6 refuse a login without an answer. */
-		(void)kv_fail(&err, KV_DENIED,
-			      "%s, in the SASL login: does it know %s?",
-			      err.text, zk_sasl_who(c->sasl, who, sizeof who));
+		(void)kv_fail(
+		    &err, KV_DENIED,
+		    "%s, in the SASL login: does the server support %s?",
+		    err.text, zk_sasl_who(c->sasl, who, sizeof who));
 	}
 	name_server(c, &err);
 	zk_conn_down(c, &err);

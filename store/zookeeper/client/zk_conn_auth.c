@@ -185,16 +185,16 @@ void zk_conn_down_unauthenticated(struct zk_conn *c)
 
 	(void)kv_fail(
 	    &err, KV_DENIED, "%s: the server %s", c->server,
-	    c->sasl != NULL
-		? "requires another authentication than SASL: see its setting "
-		  "enforce.auth.schemes"
+	    c->sasl != NULL ? "requires an authentication scheme other than "
+			      "SASL: see its setting enforce.auth.schemes"
 	    : c->auth_scheme != NULL
-		? "requires another authentication than the option digest: add "
-		  "sasl=digest-md5&user=NAME&password=file:PATH, or "
-		  "sasl=gssapi for Kerberos"
-		: "requires authentication: add to the URI "
+		? "requires an authentication scheme other than the option "
+		  "digest: add sasl=digest-md5&user=NAME&password=file:PATH, "
+		  "or sasl=gssapi for Kerberos"
+		: "requires authentication: add "
 		  "sasl=digest-md5&user=NAME&password=file:PATH, sasl=gssapi "
-		  "for Kerberos, or digest=file:PATH, as its settings "
-		  "sessionRequireClientSASLAuth and enforce.auth.schemes say");
+		  "for Kerberos, or digest=file:PATH to the URI, depending on "
+		  "its settings sessionRequireClientSASLAuth and "
+		  "enforce.auth.schemes");
 	zk_conn_down(c, &err);
 }

@@ -175,11 +175,11 @@ static void down_too_big(struct zk_conn *c)
 
 	if (c->phase != ZK_UP) {
 		zk_conn_bad_data(
-		    c, "this is no ZooKeeper server: is it a client port?");
+		    c, "this is not a ZooKeeper server: is it a client port?");
 		return;
 	}
 	(void)kv_fail(&err, KV_NOT_REACHABLE,
-		      "%s: a reply of %zu bytes, and %zu are accepted",
+		      "%s: a reply of %zu bytes is over the limit of %zu",
 		      c->server, c->in.frame, c->in.max);
 	if (l != NULL && zk_call_of(l)->xid == c->next_reply) {
 		zk_call_of(l)->err = err;

@@ -237,33 +237,33 @@ void zk_get_created(struct jute_in *in, int op, struct zk_created *out)
 /* ---- errors -------------------------------------------------------------- */
 
 /* X(the server's error, our status, the text for people) */
-#define ERROR_MAP(X)                                                         \
-	X(ZK_ROLLED_BACK, KV_CANCELED,                                       \
-	  "another part of the transaction failed")                          \
-	X(ZK_MARSHALLING, KV_BROKEN, "the server did not understand")        \
-	X(ZK_UNIMPLEMENTED, KV_CALL_NOT_SUPPORTED,                           \
-	  "the server does not know the request")                            \
-	X(ZK_OPERATION_TIMEOUT, KV_TIMED_OUT, "timed out at the server")     \
-	X(ZK_BAD_ARGUMENTS, KV_INVALID_KEY, "the server takes no such path") \
-	X(ZK_NO_NODE, KV_KEY_NOT_FOUND, "no node")                           \
-	X(ZK_NO_AUTH, KV_DENIED, "no permission")                            \
-	X(ZK_BAD_VERSION, KV_KEY_MODIFIED, "another version")                \
-	X(ZK_NO_CHILDREN_FOR_EPHEMERALS, KV_INVALID_KEY,                     \
-	  "an ephemeral node has no children")                               \
-	X(ZK_NODE_EXISTS, KV_KEY_EXISTS, "node exists")                      \
-	X(ZK_NOT_EMPTY, KV_KEY_MODIFIED, "not empty")                        \
-	X(ZK_SESSION_EXPIRED, KV_NOT_REACHABLE, "session expired")           \
-	X(ZK_INVALID_ACL, KV_DENIED, "invalid ACL")                          \
-	X(ZK_AUTH_FAILED, KV_DENIED, "the server refused the credentials")   \
-	X(ZK_SESSION_MOVED, KV_NOT_REACHABLE, "session moved")               \
-	X(ZK_NOT_READONLY, KV_NOT_REACHABLE,                                 \
-	  "the server is in read-only mode: it has no quorum")               \
-	X(ZK_LOCAL_SESSION, KV_DENIED,                                       \
-	  "the server allows no ephemeral znodes in local sessions: set "    \
-	  "localSessionsUpgradingEnabled=true in its zoo.cfg")               \
-	X(ZK_SASL_REQUIRED, KV_DENIED,                                       \
-	  "the server asks for another authentication")                      \
-	X(ZK_QUOTA_EXCEEDED, KV_NO_SPACE, "quota exceeded")                  \
+#define ERROR_MAP(X)                                                       \
+	X(ZK_ROLLED_BACK, KV_CANCELED,                                     \
+	  "another part of the transaction failed")                        \
+	X(ZK_MARSHALLING, KV_BROKEN, "the server did not understand")      \
+	X(ZK_UNIMPLEMENTED, KV_CALL_NOT_SUPPORTED,                         \
+	  "the server does not support the request")                       \
+	X(ZK_OPERATION_TIMEOUT, KV_TIMED_OUT, "timed out at the server")   \
+	X(ZK_BAD_ARGUMENTS, KV_INVALID_KEY, "the server rejects the path") \
+	X(ZK_NO_NODE, KV_KEY_NOT_FOUND, "no node")                         \
+	X(ZK_NO_AUTH, KV_DENIED, "no permission")                          \
+	X(ZK_BAD_VERSION, KV_KEY_MODIFIED, "version mismatch")             \
+	X(ZK_NO_CHILDREN_FOR_EPHEMERALS, KV_INVALID_KEY,                   \
+	  "an ephemeral node cannot have children")                        \
+	X(ZK_NODE_EXISTS, KV_KEY_EXISTS, "node exists")                    \
+	X(ZK_NOT_EMPTY, KV_KEY_MODIFIED, "not empty")                      \
+	X(ZK_SESSION_EXPIRED, KV_NOT_REACHABLE, "session expired")         \
+	X(ZK_INVALID_ACL, KV_DENIED, "invalid ACL")                        \
+	X(ZK_AUTH_FAILED, KV_DENIED, "the server refused the credentials") \
+	X(ZK_SESSION_MOVED, KV_NOT_REACHABLE, "session moved")             \
+	X(ZK_NOT_READONLY, KV_NOT_REACHABLE,                               \
+	  "the server is in read-only mode: it has no quorum")             \
+	X(ZK_LOCAL_SESSION, KV_DENIED,                                     \
+	  "the server allows no ephemeral znodes in local sessions: set "  \
+	  "localSessionsUpgradingEnabled=true in its zoo.cfg")             \
+	X(ZK_SASL_REQUIRED, KV_DENIED,                                     \
+	  "the server requires a different authentication scheme")         \
+	X(ZK_QUOTA_EXCEEDED, KV_NO_SPACE, "quota exceeded")                \
 	X(ZK_THROTTLED, KV_NOT_REACHABLE, "the server is overloaded")
 
 const char *zk_error_text(int error, char *buf, size_t cap)

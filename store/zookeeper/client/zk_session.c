@@ -80,8 +80,8 @@ static void note_behind(struct zk_session *s, struct kv_err *err)
 		s->behind_ms = sched_now(s->sched);
 	}
 	(void)kv_fail(err, KV_NOT_REACHABLE,
-		      "%s:%s does not serve, or is behind what was seen "
-		      "(zxid 0x%" PRIx64 ")",
+		      "%s:%s is not serving requests, or is behind the last "
+		      "seen zxid (0x%" PRIx64 ")",
 		      e->host, e->port, (uint64_t)s->zxid);
 }
 
@@ -151,7 +151,7 @@ static void probes_passed(struct zk_session *s)
 
 	sched_timer_stop(&s->retry);
 	if (s->any_zxid && zxid < s->zxid) {
-		LOG_WARN("zookeeper: the ensemble went back",
+		LOG_WARN("zookeeper: the ensemble was rolled back",
 			 LOG_U("seen", (uint64_t)s->zxid),
 			 LOG_U("now", (uint64_t)zxid));
 		s->zxid = zxid;
@@ -207,8 +207,8 @@ static void fast_answered(struct zk_session *s, const struct zk_call *c)
 	s->probing++; /* so that this connection never counts as up */
 	peer(s)->general = true;
 	(void)kv_fail(&err, KV_CALL_NOT_SUPPORTED,
-		      "%s:%s knows no multiRead (ZooKeeper < 3.6): it cannot "
-		      "be read with reader=fast",
+		      "%s:%s does not support multiRead (ZooKeeper < 3.6): it "
+		      "cannot be read with reader=fast",
 		      e->host, e->port);
 	zk_session_probe_failed(s, &err);
 }

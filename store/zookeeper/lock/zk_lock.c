@@ -218,7 +218,7 @@ static void renewed(struct zk_locking *k)
 
 	if (c->error == ZK_NO_NODE ||
 	    (c->error == ZK_OK && (uint64_t)c->stat.czxid != k->token)) {
-		lose_lock(k, "somebody deleted its znode");
+		lose_lock(k, "another client deleted its znode");
 		return;
 	}
 	if (c->error == ZK_OK && h != NULL) {
@@ -298,7 +298,7 @@ static void gone_cb(void *ctx, const struct kv_err *why)
 {
 	struct zk_locking *k = ctx;
 
-	LOG_DEBUG("zookeeper: a lock's session is over",
+	LOG_DEBUG("zookeeper: a lock's session has ended",
 		  LOG_S("reason", why->text));
 	switch (k->stage) {
 	case ZK_LOCK_TAKING:

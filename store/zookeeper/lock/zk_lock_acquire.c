@@ -38,8 +38,8 @@ static bool once_more(struct zk_locking *k)
 		return true;
 	}
 	(void)kv_fail(&k->result, KV_TIMED_OUT,
-		      "zookeeper: lock %s: others change the same znodes too "
-		      "often",
+		      "zookeeper: lock %s: other clients change the same "
+		      "znodes too often",
 		      slice_print(k->parent, key, sizeof key));
 	zk_lock_refuse(k);
 	return false;

@@ -124,9 +124,10 @@ static void note_missing(struct zk_locking *k)
 	char key[SLICE_PRINT_MAX];
 
 	if (k->unlocking && !k->deleting && k->result.status == KV_OK) {
-		(void)kv_fail(&k->result, KV_KEY_NOT_FOUND,
-			      "zookeeper: unlock %s: the lock was lost before",
-			      slice_print(k->req->key, key, sizeof key));
+		(void)kv_fail(
+		    &k->result, KV_KEY_NOT_FOUND,
+		    "zookeeper: unlock %s: the lock had already been lost",
+		    slice_print(k->req->key, key, sizeof key));
 	}
 }
 

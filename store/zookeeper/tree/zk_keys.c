@@ -201,7 +201,7 @@ int zk_check_key(const struct store *st, struct slice key, struct kv_err *err)
 	char text[SLICE_PRINT_MAX];
 
 	if (fault == NULL && st->uri->prefix_n == 0 && zk_is_system(key)) {
-		fault = "what ZooKeeper keeps for itself";
+		fault = "a name that ZooKeeper reserves";
 	}
 	if (fault == NULL) {
 		return KV_OK;

@@ -270,8 +270,8 @@ static int take_list(struct zk_walk *w, struct path_entry *e,
 		/* The directory could be read before, but may not be any more.
 		 * A new walk handles it as unreadable. */
 		return kv_fail(&w->err, KV_NOT_REACHABLE,
-			       "zookeeper: the rights to a znode changed while "
-			       "the tree was read");
+			       "zookeeper: the permissions of a znode changed "
+			       "while the tree was read");
 	}
 	if (res->error != ZK_OK && res->error != ZK_NO_NODE) {
 		return zk_fail(&w->err, res->error, zk_entry_path(e));

@@ -296,10 +296,10 @@ static bool push_path(struct zk_resume *r, struct zk_chunk *c,
 
 	if (known != NULL && known->index > r->zw->base &&
 	    !r->zw->w->known->later) {
-		zk_watch_fail_text(r->zw, KV_HISTORY_LOST,
-				   "a known key has a later index than the "
-				   "ensemble: it is another one, or was "
-				   "restored");
+		zk_watch_fail_text(
+		    r->zw, KV_HISTORY_LOST,
+		    "a known key has a later index than the ensemble: this is "
+		    "a different store, or it was restored");
 		return false;
 	}
 	if (known == NULL) {

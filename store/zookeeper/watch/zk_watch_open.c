@@ -182,11 +182,12 @@ static int check_after(const struct zk_watch *zw, struct kv_err *err)
 	uint64_t after = zw->w->after;
 
 	if (after > zw->base) {
-		return kv_fail(err, KV_HISTORY_LOST,
-			       "zookeeper: cannot resume after zxid 0x%" PRIx64
-			       ", as the ensemble is only at 0x%" PRIx64
-			       ": it is another one, or was restored",
-			       after, zw->base);
+		return kv_fail(
+		    err, KV_HISTORY_LOST,
+		    "zookeeper: cannot resume after zxid 0x%" PRIx64
+		    ", as the ensemble is only at 0x%" PRIx64
+		    ": this is a different store, or it was restored",
+		    after, zw->base);
 	}
 	if (after != 0 && after < zw->base && zw->w->known == NULL &&
 	    !zw->single) {

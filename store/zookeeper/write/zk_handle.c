@@ -312,7 +312,7 @@ static void init_done(struct worker_job *job)
 
 	if (s->zh == NULL) {
 		(void)kv_fail(&h->base.err, KV_NOT_REACHABLE,
-			      "zookeeper: %s: no session can be made: %s",
+			      "zookeeper: %s: cannot create a session: %s",
 			      h->hosts, strerror(s->problem));
 		free_session(h);
 		sched_timer_start(h->sched, &h->timer, AGAIN_MS);

@@ -359,7 +359,7 @@ static void gone_cb(void *ctx, const struct kv_err *why)
 {
 	struct zk_lease *l = ctx;
 
-	LOG_DEBUG("zookeeper: a lease's session is over",
+	LOG_DEBUG("zookeeper: a lease's session has ended",
 		  LOG_S("reason", why->text));
 	l->checking = l->ready = false;
 	switch (l->stage) {

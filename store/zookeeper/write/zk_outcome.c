@@ -110,7 +110,7 @@ void zk_writing_end_no_memory(struct zk_writing *x)
 {
 	if (x->phase >= ZK_WRITE_SENT) {
 		zk_writing_end_unknown(
-		    x, "there is no memory to find out whether it was done");
+		    x, "there is no memory to find out whether it was applied");
 		return;
 	}
 	(void)kv_fail(&x->req->err, KV_NO_MEMORY,
@@ -138,7 +138,7 @@ void zk_writing_end_refused(struct zk_writing *x)
 		      slice_print(op->key, key, sizeof key),
 		      op->status == KV_INVALID_KEY
 			  ? "a leased key is an ephemeral znode, which cannot "
-			    "have children, but there are some"
+			    "have children, but this znode has some"
 			  : kv_status_text(op->status));
 	zk_writing_end(x);
 }
@@ -365,9 +365,8 @@ static void outcome_read(struct zk_writing *x)
 		return;
 	}
 	if (!zk_plan_was_done(&x->plan, &zxid)) {
-		zk_writing_end_unknown(
-		    x, "no answer came; the znodes do not show whether it "
-		       "was done");
+		zk_writing_end_unknown(x, "no answer came; the znodes do not "
+					  "show whether it was applied");
 		return;
 	}
 	x->zxid = zxid != 0 ? zxid : x->zxid;

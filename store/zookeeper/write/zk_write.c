@@ -164,8 +164,8 @@ static void multi_succeeded(struct zk_writing *x)
 	}
 	others = zk_plan_done(&x->plan, x->stats, x->zxid);
 	if (others > 0) {
-		LOG_WARN("zookeeper: keys were overwritten that somebody had "
-			 "just deleted and created again with the same version",
+		LOG_WARN("zookeeper: overwrote keys that another client had "
+			 "just deleted and recreated with the same version",
 			 LOG_U("keys", others));
 	}
 	zk_writing_set_acls(x);
@@ -243,8 +243,8 @@ static void multi_ended(struct zk_writing *x)
 		race_lost(x);
 	} else if (is_race(x->rc)) {
 		(void)kv_fail(&x->req->err, KV_TIMED_OUT,
-			      "zookeeper: others change the same znodes too "
-			      "often: nothing was written");
+			      "zookeeper: other clients change the same znodes "
+			      "too often: nothing was written");
 		zk_writing_end_all(x, KV_CANCELED);
 	} else {
 		zk_writing_end_failed(x);
