@@ -82,8 +82,9 @@ static const struct cli_command commands[] = {
 	 "Shows the phase, progress and last error of each route. It asks the running\n"
 	 "agent, or reads the state file if no agent is running.\n"
 	 "\n"
-	 "Give SOURCE TARGET for a copy made by `sync`, or -c FILE for the routes of\n"
-	 "`run`. Without arguments, it shows all state files in the default directory.\n",
+	 "Give SOURCE TARGET for a copy made by `sync`, -c FILE for the routes of\n"
+	 "`run`, or --state FILE for any state file. Without arguments, it shows all\n"
+	 "state files in the default directory.\n",
 	 .exit_codes =
 	 "  0  the status was shown, whether or not the routes are healthy\n"
 	 "  2  invalid command line or configuration, or no such route\n"

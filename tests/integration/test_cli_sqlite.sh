@@ -392,7 +392,7 @@ error "overlap of prefixes" 2 "overlap" sync "$A?prefix=/a" "$A?prefix=/a/b"
 run "prefixes beside each other" 0 sync "$A?prefix=/b" "$A?prefix=/copy"
 run "undo" 0 store delete $A /copy --recursive
 error "newest" 2 "newest" sync $A $B --conflict newest
-error "dry run that follows" 2 "exclude" sync $A $B --dry-run --follow
+error "dry run that follows" 2 "cannot be combined" sync $A $B --dry-run --follow
 error "unreachable source" 3 "127.0.0.1:1" sync --timeout 0.5 etcd://127.0.0.1:1/x $B
 error "unreachable target" 3 "127.0.0.1:1" sync --timeout 0.5 $A etcd://127.0.0.1:1/x
 error "unreachable, diff" 3 "127.0.0.1:1" diff --timeout 0.5 $A etcd://127.0.0.1:1/x
