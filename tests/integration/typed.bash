@@ -35,7 +35,7 @@ block() {
 
 plain() {
 	sed -E 's/[[:space:]]+$//; s/[0-9-]{10}T[0-9:]{8}Z/WHEN/
-		s/ in [0-9.]+ s/ in N s/; s/still for [0-9.]+ m?s/still for N s/
+		s/ in [0-9.]+ s/ in N s/; s/stopped for [0-9.]+ m?s/stopped for N s/
 		s/(at (zk|etcd):.*127\.0\.0\.1):[0-9]+/\1:PORT/
 		s/(index|behind)[= ][0-9]+/\1 N/g; s/[0-9]+ ms/N ms/
 		s/(seen|applied|saved) [0-9]+/\1 N/g
