@@ -224,7 +224,7 @@ for name in nodes parent read; do
 	refuse "$name" 1 looks "$name"
 	says "route $name-back, .* may not write to .*/$name"
 	check "$name, accepted" looks "$name" --accept-differences
-	says "^nothing else speaks against it"
+	says "^no other problems found"
 done
 says "with user=reader"
 check "too few keys to try it" looks few
