@@ -404,9 +404,13 @@ static void target_replaced(struct suite *s, void (*replace)(struct place *p))
 	AWAIT(s, suite_is(s, TARGET, "/k22", "alive"));
 	suite_stop(s);
 	if (restored) {
+		/* Consul reports no deletes, so the first five were inferred,
+		 * and count toward the hour's total. */
+		bool inferred = s->kind[SOURCE] == PLACE_CONSUL;
+
 		suite_once(s, 1, NULL);
 		CHECK(s, suite_listed(s, "held", "/k11001"));
-		suite_once(s, 0, "--max-delete", "5", NULL);
+		suite_once(s, 0, "--max-delete", inferred ? "10" : "5", NULL);
 	}
 	CHECK(s, program_diff(&s->agent, false) == 0);
 }
