@@ -152,7 +152,8 @@ note "what cannot be"
 route s /s t /t
 refuse "a single pass" 2 "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" \
 	--leases keep
-grep -q "stays" "$T/check.out" || fail "it does not say why"
+grep -q "needs an agent that keeps running" "$T/check.out" ||
+	fail "it does not say why"
 refuse "a source without leases" 2 "$KVMIRROR" sync "sqlite:$T/none.db" \
 	"$TARGET" --leases keep --follow
 grep -q "source (sqlite)" "$T/check.out" || fail "it does not say which"
