@@ -179,8 +179,10 @@ kill "$(cat left)" || fail "it is gone"
 
 note "on a terminal its keys reach the command alone"
 mkfifo keys
+# A background job ignores SIGINT only once it has started to run.
 cat >tty.sh <<-END
-	"$KVMIRROR" store lock "$uri" /lock -- sh -c 'sleep 600 & echo \$! >left
+	"$KVMIRROR" store lock "$uri" /lock -- sh -c '
+		{ : >immune; exec sleep 600; } & echo \$! >left
 		trap "exit 9" INT; echo held >held
 		while :; do sleep 0.05; done'
 	echo "\$?" >code
@@ -190,6 +192,7 @@ rm -f held
 proc_start terminal sh -c 'exec script -qc "sh tty.sh" /dev/null <keys'
 exec 8>keys
 await 20 test -e held
+await 20 test -e immune
 printf '\003' >&8
 proc_wait terminal
 exec 8>&-
