@@ -658,7 +658,7 @@ static void what_cannot_be_kept_is_refused(void **state)
 	other.leases = CONF_LEASES_SKIP;
 	assert_int_equal(leases_check_pair(&other, &other, &err),
 			 KV_BAD_ARGUMENT);
-	assert_non_null(strstr(err.text, "left out"));
+	assert_non_null(strstr(err.text, "cannot skip leased keys"));
 	world_finish(w);
 }
 
