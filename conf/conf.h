@@ -20,6 +20,10 @@
 /* The longest value that a configuration file may contain, in bytes. */
 #define CONF_TEXT_MAX 65536
 
+/* Where kvmirror keeps its own records in a store. */
+#define CONF_META_DEFAULT "/.kvmirror"
+#define CONF_META_MAX 200
+
 enum conf_conflict {
 	CONF_SOURCE_WINS,
 	CONF_TARGET_WINS,
@@ -92,6 +96,13 @@ struct conf_route {
 	enum conf_counters counters;
 	enum conf_prefer prefer;
 	enum conf_cut cut;
+	char *meta_prefix; /* NULL: CONF_META_DEFAULT */
+	/* Not a setting; see marks_hide(). For the source and the target: 0 if
+	 * its tree does not contain that meta prefix, else 1 + the length of
+	 * the tree's prefix. */
+	struct {
+		uint8_t own, usual;
+	} meta_at[2];
 	unsigned line;	  /* where it begins in the file; 0: command line */
 	bool has_mistake; /* see conf_check */
 };

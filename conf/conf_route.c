@@ -33,6 +33,7 @@ void conf_route_clear(struct conf_route *r)
 	kv_free(r->name);
 	kv_free(r->source);
 	kv_free(r->target);
+	kv_free(r->meta_prefix);
 	list_clear(r->include, r->n_include);
 	list_clear(r->exclude, r->n_exclude);
 	conf_route_init(r);
@@ -64,12 +65,13 @@ int conf_route_copy(const struct conf_route *r, struct conf_route *out,
 		    struct kv_err *err)
 {
 	*out = *r;
-	out->name = out->source = out->target = NULL;
+	out->name = out->source = out->target = out->meta_prefix = NULL;
 	out->include = out->exclude = NULL;
 	out->n_include = out->n_exclude = 0;
 	if (text_copy(r->name, &out->name) &&
 	    text_copy(r->source, &out->source) &&
 	    text_copy(r->target, &out->target) &&
+	    text_copy(r->meta_prefix, &out->meta_prefix) &&
 	    list_copy(r->include, r->n_include, &out->include,
 		      &out->n_include) &&
 	    list_copy(r->exclude, r->n_exclude, &out->exclude,
@@ -138,6 +140,7 @@ static bool same_setting(const struct conf_route *a, const struct conf_route *b,
 	switch (s->kind) {
 	case CONF_TEXT:
 	case CONF_URI:
+	case CONF_PREFIX:
 		return text_eq(*(char *const *)at_a, *(char *const *)at_b);
 	case CONF_MAX_DELETE:
 		return x->kind == y->kind && x->n == y->n;
@@ -428,6 +431,30 @@ static int add_glob(char ***list, size_t *n, const char *name, const char *text,
 	return KV_OK;
 }
 
+/* Takes only names that every kind of store can hold. */
+static int set_prefix(char **at, const char *name, const char *text,
+		      struct kv_err *err)
+{
+	static const char letters[] = "ABCDEFGHIJKLMNOPQRSTUVWXYZ"
+				      "abcdefghijklmnopqrstuvwxyz0123456789._-";
+	const char *p = text;
+
+	while (*p == '/' && strspn(p + 1, letters) > strspn(p + 1, ".")) {
+		p += 1 + strspn(p + 1, letters);
+	}
+	if (p == text || *p != '\0' || p - text > CONF_META_MAX) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s: expected a prefix such as /app/.kvmirror, "
+			       "of at most %d letters, digits and ._-/ and "
+			       "without a slash at the end",
+			       name, CONF_META_MAX);
+	}
+	kv_free(*at);
+	*at = kv_strdup(text);
+	return *at != NULL ? KV_OK
+			   : kv_fail(err, KV_NO_MEMORY, "out of memory");
+}
+
 int conf_route_set(struct conf_route *r, const char *name, const char *text,
 		   struct kv_err *err)
 {
@@ -444,6 +471,8 @@ int conf_route_set(struct conf_route *r, const char *name, const char *text,
 		return set_name(at, name, text, err);
 	case CONF_URI:
 		return set_uri(at, name, text, err);
+	case CONF_PREFIX:
+		return set_prefix(at, name, text, err);
 	case CONF_MAX_DELETE:
 		return set_max_delete(at, name, text, err);
 	case CONF_BYTES:

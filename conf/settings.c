@@ -84,6 +84,10 @@ const struct conf_setting conf_settings[] = {
 		 "target)"},
 	{"prefer", NULL, CONF_CHOICE, AT(prefer), .words = prefers},
 	{"cut", NULL, CONF_CHOICE, AT(cut), .words = no_yes},
+	{"meta_prefix", "meta-prefix", CONF_PREFIX, AT(meta_prefix),
+	 .arg = "PREFIX",
+	 .help = "where kvmirror keeps its own records in both stores, such as "
+		 "which one is primary (default /.kvmirror)"},
 	{"include", "include", CONF_GLOBS, AT(include),
 	 .count = offsetof(struct conf_route, n_include),
 	 .flags = CONF_RECONCILES, .arg = "GLOB",

@@ -15,6 +15,7 @@
 enum conf_kind {
 	CONF_TEXT, /* char *: a name */
 	CONF_URI,
+	CONF_PREFIX,	 /* char *: such as /a/b */
 	CONF_CHOICE,	 /* an enum: one of `words`, in its order */
 	CONF_MAX_DELETE, /* struct conf_max_delete */
 	CONF_BYTES,	 /* uint64_t: bytes a second */

@@ -1,6 +1,6 @@
-/* cut.c: routes that were cut over: one row for each, by the route's name.
+/* cut.c: the last switch of each route that has had one, by the route's name.
  *
- *   cut_ms > 0   the route never writes again
+ *   cut_ms > 0   the route does not run
  *   discard      names a route whose ledger is half made, or of no use now
  *
  * The row has a checksum: without it a damaged one could let both directions
@@ -9,7 +9,7 @@
 
 static int64_t cut_sum(const struct state_cut *c)
 {
-	uint8_t bytes[40];
+	uint8_t bytes[64];
 	struct pack b = {.p = bytes};
 
 	pack_u64(&b, sum_part(slice_str(c->name)));
@@ -17,6 +17,13 @@ static int64_t cut_sum(const struct state_cut *c)
 	pack_u64(&b, c->cut_ms);
 	pack_u64(&b, c->finished_ms);
 	pack_u64(&b, c->source_index);
+	/* A row of schema 8 keeps its checksum. */
+	if (c->generation != 0 || c->back || c->waiting ||
+	    c->stores[0] != '\0') {
+		pack_u64(&b, c->generation);
+		pack_u64(&b, (c->back ? 1U : 0U) | (c->waiting ? 2U : 0U));
+		pack_u64(&b, sum_part(slice_str(c->stores)));
+	}
 	return sum_of(slice_of(b.p, b.n));
 }
 
@@ -24,14 +31,16 @@ static void read_cut(struct sql *q, struct arena *arena, struct state_cut *c)
 {
 	c->name = sql_get_string(q, arena);
 	c->discard = sql_get_string(q, arena);
-	if (c->name == NULL || c->discard == NULL) {
-		sql_stop(q, KV_NO_MEMORY, "no memory for its routes");
-	}
 	c->cut_ms = sql_get_u64(q);
 	c->finished_ms = sql_get_u64(q);
 	c->source_index = sql_get_u64(q);
-	if (c->name != NULL && c->discard != NULL &&
-	    sql_get_int(q) != cut_sum(c)) {
+	c->generation = sql_get_u64(q);
+	c->back = sql_get_int(q) != 0;
+	c->waiting = sql_get_int(q) != 0;
+	c->stores = sql_get_string(q, arena);
+	if (c->name == NULL || c->discard == NULL || c->stores == NULL) {
+		sql_stop(q, KV_NO_MEMORY, "no memory for its routes");
+	} else if (sql_get_int(q) != cut_sum(c)) {
 		sql_stop(q, KV_BROKEN, "a cutover record is invalid");
 	}
 }
@@ -56,18 +65,23 @@ int state_cuts_load(struct state *st, struct arena *arena,
 	return sql_close(&q, err);
 }
 
-static int save(struct state *st, const struct state_cut *c, struct kv_err *err)
+static int save(struct state *st, struct state_cut c, struct kv_err *err)
 {
-	bool keep = c->cut_ms != 0 || c->discard[0] != '\0';
+	bool keep = c.cut_ms != 0 || c.generation != 0 || c.discard[0] != '\0';
 	struct sql q = sql_open(st, keep ? SQL_CUT_SAVE : SQL_CUT_DROP);
 
-	sql_text(&q, c->name);
+	c.stores = c.stores == NULL ? "" : c.stores;
+	sql_text(&q, c.name);
 	if (keep) {
-		sql_text(&q, c->discard);
-		sql_u64(&q, c->cut_ms);
-		sql_u64(&q, c->finished_ms);
-		sql_u64(&q, c->source_index);
-		sql_int(&q, cut_sum(c));
+		sql_text(&q, c.discard);
+		sql_u64(&q, c.cut_ms);
+		sql_u64(&q, c.finished_ms);
+		sql_u64(&q, c.source_index);
+		sql_u64(&q, c.generation);
+		sql_int(&q, c.back);
+		sql_int(&q, c.waiting);
+		sql_text(&q, c.stores);
+		sql_int(&q, cut_sum(&c));
 	}
 	(void)sql_run(&q);
 	return sql_close(&q, err);
@@ -97,7 +111,7 @@ static int save_all(struct state *st, const struct state_cut *cut,
 	if (status != KV_OK) {
 		return status;
 	}
-	status = save(st, cut, err);
+	status = save(st, *cut, err);
 	if (status == KV_OK && forget != NULL) {
 		status = routes_forget(st, forget, err);
 	}
@@ -118,6 +132,29 @@ int state_cut_save(struct state *st, const struct state_cut *cut,
 		status = save_all(st, cut, forget, err);
 	}
 	(void)set_synced(st, false, NULL);
+	return status;
+}
+
+int state_cut_discard(struct state *st, const char *name, const char *discard,
+		      const char *forget, struct kv_err *err)
+{
+	struct state_cut row = {.name = name}, *rows;
+	struct arena arena;
+	size_t n;
+	int status;
+
+	arena_init(&arena);
+	status = state_cuts_load(st, &arena, &rows, &n, err);
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		if (strcmp(rows[i].name, name) == 0) {
+			row = rows[i];
+		}
+	}
+	row.discard = discard;
+	if (status == KV_OK) {
+		status = state_cut_save(st, &row, forget, err);
+	}
+	arena_free(&arena);
 	return status;
 }
 

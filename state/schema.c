@@ -14,7 +14,7 @@
  *   conflict, quarantine, foreign_key, held, deleted   the lists
  *   held_before   `held` as it was when the reconcile under way began
  *   orders     what a person has asked of a route, by its name
- *   cut        routes that were cut over, by their name (see cut.c)
+ *   cut        which store of a route is primary, by its name (see cut.c)
  *   live       what a running agent last saved for `status`
  *   verify     how far a comparison of both stores is, and what the last one
  *              found; difference: the keys that it names
@@ -131,6 +131,12 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     "CREATE TABLE difference(route INTEGER NOT NULL, key BLOB NOT NULL,"
     " kind INTEGER NOT NULL, wall_ms INTEGER NOT NULL,"
     " PRIMARY KEY(route, key)) WITHOUT ROWID;",
+
+    /* Which store is primary: a row of `cut` mirrors the mark in the stores. */
+    "ALTER TABLE cut ADD COLUMN generation INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE cut ADD COLUMN back INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE cut ADD COLUMN waiting INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE cut ADD COLUMN stores TEXT NOT NULL DEFAULT '';",
 };
 
 int schema_version(struct state *st, int64_t *version, struct kv_err *err)

@@ -116,11 +116,12 @@
 	  " VALUES(?, ?, ?, ?, ?, ?, ?)")                                      \
 	X(ORDERS_DROP, "DELETE FROM orders WHERE name = ?")                    \
 	X(CUT_LIST,                                                            \
-	  "SELECT name, discard, cut_ms, finished_ms, source_index, sum"       \
-	  " FROM cut ORDER BY name")                                           \
+	  "SELECT name, discard, cut_ms, finished_ms, source_index,"           \
+	  " generation, back, waiting, stores, sum FROM cut ORDER BY name")    \
 	X(CUT_SAVE,                                                            \
 	  "INSERT OR REPLACE INTO cut(name, discard, cut_ms, finished_ms,"     \
-	  " source_index, sum) VALUES(?, ?, ?, ?, ?, ?)")                      \
+	  " source_index, generation, back, waiting, stores, sum)"             \
+	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                             \
 	X(CUT_DROP, "DELETE FROM cut WHERE name = ?")                          \
 	X(VERIFY_LOAD,                                                         \
 	  "SELECT began_ms, place, keys, tried_ms, ended_ms, ended_keys,"      \

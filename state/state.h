@@ -339,29 +339,43 @@ int state_orders_save(struct state *st, const char *name,
 
 /* ---- routes that were cut over */
 
-/* A route that was cut over never writes again. The route in the other
- * direction runs instead of it, until it is finished. */
+/* The last switch of a route: a cutover, a failover or a rejoin. It records the
+ * same facts as the primary mark in the stores (agent/write/marks.h). */
 struct state_cut {
 	const char *name; /* of the route in the configuration */
 	/* The route whose ledger is worth nothing: it is half made, or the
 	 * route has ended. The next start drops it. "": none. */
 	const char *discard;
-	uint64_t cut_ms; /* since when it is cut, wall clock; 0: it is not */
-	uint64_t finished_ms;  /* when the way back was given up; 0: it is open
-				*/
-	uint64_t source_index; /* the target has all of the source up to it */
+	uint64_t cut_ms;      /* since when it is cut, wall clock; 0: it runs */
+	uint64_t finished_ms; /* when the way back was given up; 0: it is open
+			       */
+	uint64_t
+	    source_index; /* the new primary has all of the old one up to it */
+	uint64_t generation; /* 0 in a row of schema 8 */
+	bool back;	     /* the route's source is primary, not its target */
+	bool waiting;	     /* nothing runs until the old store rejoins */
+	const char *stores;  /* see state_fingerprint; NULL or "": unknown */
 };
+
+/* Does the route in the other direction run instead of the route? */
+static inline bool state_cut_runs_back(const struct state_cut *c)
+{
+	return c->cut_ms != 0 && c->finished_ms == 0 && !c->waiting;
+}
 
 /* Loads all of them into the arena. */
 int state_cuts_load(struct state *st, struct arena *arena,
 		    struct state_cut **cuts, size_t *n,
 		    struct kv_err *err) KV_MUSTCHECK;
-/* Saves one, and waits until it is on the disk. Removes it when neither
- * `cut_ms` nor `discard` is set. The same transaction drops all that was saved
- * of the route `forget` (NULL: of none).
+/* Saves one, and waits until it is on the disk. Removes it when none of
+ * `cut_ms`, `generation` and `discard` is set. The same transaction drops all
+ * that was saved of the route `forget` (NULL: of none).
  */
 int state_cut_save(struct state *st, const struct state_cut *cut,
 		   const char *forget, struct kv_err *err) KV_MUSTCHECK;
+/* The same, but only changes `discard` in the row of the route `name`. */
+int state_cut_discard(struct state *st, const char *name, const char *discard,
+		      const char *forget, struct kv_err *err) KV_MUSTCHECK;
 /* Frees the room of what was dropped, which may take some time. state_open does
  * it, too. */
 int state_cut_sweep(struct state *st, struct kv_err *err) KV_MUSTCHECK;

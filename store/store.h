@@ -346,6 +346,13 @@ int store_check_attrs(const struct store *st, struct slice key,
  * of backend and a common endpoint or file, and one prefix is at or below the
  * other. If in doubt: true. */
 bool store_overlap(const struct store *a, const struct store *b);
+/* Do both use the same server or file, whatever their prefixes are? */
+bool store_same_place(const struct store *a, const struct store *b);
+/* Is "host:port" one of the servers in the store's URI? */
+bool store_has_server(const struct store *st, const char *endpoint);
+/* The bytes that all stored keys of the tree begin with, such as "/app/".
+ * Returns *n bytes for kv_free(), or NULL if memory is out. */
+char *store_tree_prefix(const struct store *st, size_t *n);
 
 /* For two stores that overlap, returns the prefix of the inner tree's keys as
  * seen from the outer tree, for example "/app/", or "/" if both are the same

@@ -187,7 +187,7 @@ static bool at_place(const struct store *st, const struct uri *u)
 
 /* Do both stores use the same server or file? Stores that are not open
  * (store_name) are compared by their URIs. */
-static bool same_place(const struct store *a, const struct store *b)
+bool store_same_place(const struct store *a, const struct store *b)
 {
 	if (a->ops != b->ops) {
 		return false;
@@ -198,6 +198,21 @@ static bool same_place(const struct store *a, const struct store *b)
 	return a->ops->same_place != NULL
 		   ? a->ops->same_place(a, b)
 		   : common_server(a->ops, a->uri, b->uri);
+}
+
+bool store_has_server(const struct store *st, const char *endpoint)
+{
+	for (size_t i = 0; i < st->uri->n_endpoints; i++) {
+		if (same_endpoint(st->uri->endpoints[i], endpoint)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+char *store_tree_prefix(const struct store *st, size_t *n)
+{
+	return stored_prefix(st->ops, st->uri, n);
 }
 
 static bool is_among(const char *const *names, const char *option)
@@ -234,7 +249,7 @@ bool store_overlap(const struct store *a, const struct store *b)
 	char *ap, *bp;
 	bool overlap;
 
-	if (!same_place(a, b)) {
+	if (!store_same_place(a, b)) {
 		return false;
 	}
 	ap = stored_prefix(a->ops, a->uri, &an);
@@ -286,7 +301,7 @@ static bool same_prefix(const struct store *st, const struct uri *u)
 
 bool store_same_tree(const struct store *a, const struct store *b)
 {
-	return same_place(a, b) && same_prefix(a, b->uri);
+	return store_same_place(a, b) && same_prefix(a, b->uri);
 }
 
 static bool has_scheme(const struct store_ops *ops, const char *scheme)

@@ -4,6 +4,8 @@
  *   {"back":false,"dry_run":false,"accept":false,"quiet":"5s","timeout":"60s"}
  *   {"freezes":true}   ... and {"frozen":true} when the writers are stopped
  *   {"finish":true}    ends the way back
+ *   {"failover":true,"force":false}, {"rejoin":true,"save":"FILE"},
+ * {"forget":true}
  */
 #include "agent/admin/api.h"
 #include "agent/process/cutover.h"
@@ -79,8 +81,23 @@ static int begin(struct agent_route *r, const json_t *body, struct kv_err *err)
 				  .accept = is_set(body, "accept"),
 				  .quiet_ms = QUIET_MS,
 				  .timeout_ms = TIMEOUT_MS};
+	const json_t *save = json_object_get(body, "save");
 	int status = api_take_time(body, "quiet", &bounds, &o.quiet_ms, err);
 
+	o.kind = is_set(body, "forget")	    ? CUTOVER_FORGET
+		 : is_set(body, "rejoin")   ? CUTOVER_REJOIN
+		 : is_set(body, "failover") ? CUTOVER_FAILOVER
+					    : CUTOVER_PLANNED;
+	o.force = is_set(body, "force");
+	o.save = json_string_value(save);
+	if (save != NULL && !json_is_null(save) &&
+	    (o.save == NULL || o.save[0] != '/')) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "save: expected an absolute path");
+	}
+	if (o.kind == CUTOVER_FORGET && o.dry_run) {
+		return kv_fail(err, KV_BAD_ARGUMENT, "forget has no dry run");
+	}
 	if (status == KV_OK) {
 		status =
 		    api_take_time(body, "timeout", &bounds, &o.timeout_ms, err);
@@ -90,9 +107,10 @@ static int begin(struct agent_route *r, const json_t *body, struct kv_err *err)
 
 void api_cutover(struct api_call *c)
 {
-	static const char *const members[] = {"back?",	 "dry_run?", "freezes?",
-					      "accept?", "quiet",    "timeout",
-					      "frozen?", "finish?",  NULL};
+	static const char *const members[] = {
+	    "back?",   "dry_run?", "freezes?", "accept?",   "quiet",
+	    "timeout", "frozen?",  "finish?",  "failover?", "force?",
+	    "rejoin?", "save",	   "forget?",  NULL};
 	struct agent_route *r = api_route(c);
 	json_t *body = r == NULL ? NULL : api_body(c->q, members);
 	struct kv_err err = {0};

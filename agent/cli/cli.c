@@ -37,7 +37,7 @@ struct cli_option {
 };
 
 /* The commands that talk to a running agent, `status` aside. */
-#define CONTROL (CTL | HEALTH | WAIT | CUTOVER)
+#define CONTROL (CTL | HEALTH | WAIT | CUTOVER | FAILOVER)
 
 #define AT(member) offsetof(struct cli_args, member)
 
@@ -54,13 +54,26 @@ static const struct cli_option own_options[] = {
 	 "reload the configuration file when it changes"},
 	{"dry-run", 'n', NULL, SYNC, KIND_FLAG, AT(dry_run),
 	 "print what would be done, without writing anything"},
-	{"dry-run", 'n', NULL, CUTOVER, KIND_FLAG, AT(dry_run),
+	{"dry-run", 'n', NULL, CUTOVER | FAILOVER, KIND_FLAG, AT(dry_run),
 	 "check for problems, without switching"},
 	{"back", 0, NULL, CUTOVER, KIND_FLAG, AT(back),
 	 "switch back to the original store"},
 	{"finish", 0, NULL, CUTOVER, KIND_FLAG, AT(finish),
 	 "stop copying changes to the original store; --back is then "
 	 "impossible"},
+	{"forget", 0, NULL, CUTOVER, KIND_FLAG, AT(forget),
+	 "remove the primary marks after a rehearsal; the route overwrites "
+	 "its target again"},
+	{"back", 0, NULL, FAILOVER, KIND_FLAG, AT(back),
+	 "the target is primary and dead: make the source primary again"},
+	{"force", 0, NULL, FAILOVER, KIND_FLAG, AT(force),
+	 "fail over even though the old store still answers"},
+	{"rejoin", 0, NULL, FAILOVER, KIND_FLAG, AT(rejoin),
+	 "make the old store a mirror of the new primary, after saving the "
+	 "values that only it has"},
+	{"save", 0, "FILE", FAILOVER, KIND_TEXT, AT(save),
+	 "the SQLite file in which --rejoin saves those values (default: a "
+	 "file beside the state file)"},
 	{"freeze", 0, "COMMAND", CUTOVER, KIND_TEXT, AT(freeze),
 	 "a shell command that stops the writers (default: you stop them "
 	 "yourself)"},
@@ -128,7 +141,8 @@ static const struct cli_option own_options[] = {
 	 "lock: how long the lock remains if kvmirror is killed (default "
 	 "15s)"},
 	{"json", 0, NULL,
-	 SYNC | DIFF | STATUS | CTL | CUTOVER | STORE | BACKENDS | VERSION,
+	 SYNC | DIFF | STATUS | CTL | CUTOVER | FAILOVER | STORE | BACKENDS |
+	 VERSION,
 	 KIND_FLAG,
 	 AT(json), "print results as JSON"},
 	{"quiet", 'q', NULL, SYNC, KIND_FLAG, AT(quiet),
@@ -137,7 +151,7 @@ static const struct cli_option own_options[] = {
 	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STORE, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for a server (default 30s)"},
-	{"timeout", 0, "TIME", STATUS | CTL, KIND_TIME, AT(timeout_ms),
+	{"timeout", 0, "TIME", STATUS | CTL | FAILOVER, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for the agent's answer (default 30s)"},
 	{"timeout", 0, "TIME", HEALTH, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for the agent's answer (default 5s)"},

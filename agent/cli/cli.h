@@ -56,6 +56,10 @@ struct cli_args {
 	bool ready;
 	bool back;
 	bool finish;
+	bool forget;
+	bool force;
+	bool rejoin;
+	const char *save;
 	bool accept;
 	const char *freeze; /* a command for the shell */
 	uint64_t quiet_ms;
@@ -155,6 +159,7 @@ int cmd_status(const struct cli *cli, struct cli_args *args);
 int cmd_ctl(const struct cli *cli, struct cli_args *args);
 int cmd_health(const struct cli *cli, struct cli_args *args);
 int cmd_cutover(const struct cli *cli, struct cli_args *args);
+int cmd_failover(const struct cli *cli, struct cli_args *args);
 int cmd_wait(const struct cli *cli, struct cli_args *args);
 int cmd_store(const struct cli *cli, struct cli_args *args);
 int cmd_lock(const struct cli *cli, struct cli_args *args); /* store lock */

@@ -23,7 +23,8 @@ enum {
 	COMPLETION = 1 << 11,
 	CUTOVER = 1 << 12,
 	INIT = 1 << 13,
-	ALL = (1 << 14) - 1
+	FAILOVER = 1 << 14,
+	ALL = (1 << 15) - 1
 };
 
 /* Prints the options of a command with their help, the common ones first. */

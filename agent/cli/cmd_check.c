@@ -29,6 +29,13 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 		    conf_find_route(conf, cuts[i].name) == NULL) {
 			continue;
 		}
+		if (cuts[i].waiting) {
+			out_text(o,
+				 "route %s has failed over; nothing is copied "
+				 "until `kvmirror failover %s --rejoin`\n",
+				 cuts[i].name, cuts[i].name);
+			continue;
+		}
 		if (cuts[i].finished_ms == 0) {
 			status = conf_add_way_back(conf, cuts[i].name, err);
 		}
@@ -37,9 +44,7 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 		if (cuts[i].finished_ms == 0) {
 			out_text(o, "%s-back runs instead\n", cuts[i].name);
 		} else {
-			out_text(o,
-				 "remove it from the configuration, or it will "
-				 "write again if the state file is replaced\n");
+			out_text(o, "remove it from the configuration\n");
 		}
 	}
 	state_close(st);

@@ -124,7 +124,7 @@ static const char bash_function[] =
     "\telif [ \"$COMP_CWORD\" = 2 ]; then\n"
     "\t\twords=$(_kvmirror_words \"$command\")\n"
     "\tfi\n"
-    "\tcase $command in status | diff | ctl | wait | cutover)\n"
+    "\tcase $command in status | diff | ctl | wait | cutover | failover)\n"
     "\t\tfor ((i = 2; i < COMP_CWORD; i++)); do\n"
     "\t\t\tcase ${COMP_WORDS[i]} in -c | --config) "
     "conf=${COMP_WORDS[i+1]} ;; esac\n"

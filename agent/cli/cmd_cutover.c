@@ -1,5 +1,5 @@
-/* cmd_cutover.c: `kvmirror cutover`: starts a cutover in the agent, shows its
- * steps and waits for the end. Without it the cutover goes on.
+/* cmd_cutover.c: `kvmirror cutover` and `failover`: starts one in the agent,
+ * shows its steps and waits for the end. Without it the cutover goes on.
  *
  *   POST .../cutover --> GET .../cutover again and again --> the result
  *                            `-- frozen: false --> runs --freeze COMMAND,
@@ -16,10 +16,13 @@
 
 #include "agent/cli/admin_client.h"
 #include "agent/cli/descend.h"
+#include "agent/cli/failover.h"
 #include "agent/cli/out.h"
 #include "store/base/duration.h"
+#include "store/base/path.h"
 
 #define PAUSE_MS 100
+#define PROBE_MS 5000
 /* So long the agent may be away: it may be starting again. */
 #define AWAY_MS 30000
 
@@ -64,6 +67,8 @@ static void catch_signals(void)
 struct watch {
 	const struct cli *cli;
 	const struct cli_args *args;
+	enum cutover_kind kind;
+	char *save; /* --save, as an absolute path */
 	struct admin_client client;
 	struct out out;
 	char *path;
@@ -82,18 +87,6 @@ static uint64_t now_ms(void)
 
 	(void)clock_gettime(CLOCK_MONOTONIC, &t);
 	return (uint64_t)t.tv_sec * 1000 + (uint64_t)t.tv_nsec / 1000000;
-}
-
-static const char *text(const json_t *object, const char *name)
-{
-	const char *p = json_string_value(json_object_get(object, name));
-
-	return p == NULL ? "" : p;
-}
-
-static uint64_t number(const json_t *object, const char *name)
-{
-	return (uint64_t)json_integer_value(json_object_get(object, name));
 }
 
 static void keep(struct watch *w, json_t *answer)
@@ -120,43 +113,33 @@ static int post(struct watch *w, const char *path, json_t *body,
 
 /* ---- what a person reads ---- */
 
-/* ", such as /a, /b" */
-static void print_keys(struct out *o, const json_t *list)
-{
-	const json_t *entry;
-	struct arena arena;
-	size_t i;
-
-	arena_init(&arena);
-	json_array_foreach(json_object_get(list, "keys"), i, entry)
-	{
-		if (i < 3) {
-			out_text(o, "%s", i == 0 ? ", such as " : ", ");
-			out_key(o, json_get_key(entry, "key", &arena));
-		}
-	}
-	arena_free(&arena);
-}
-
 static void print_looked(struct out *o, const json_t *c)
 {
 	const json_t *clients = json_object_get(c, "clients");
 	const json_t *may_write = json_object_get(c, "may_write");
-	uint64_t n = number(clients, "count");
+	uint64_t n = json_number_of(clients, "count");
 
 	if (n > 0) {
 		out_text(o, "look: %" PRIu64 " key%s held by live clients", n,
 			 n == 1 ? "" : "s");
-		print_keys(o, clients);
+		failover_print_keys(o, clients);
 		out_text(o, "\n");
+	}
+	if (json_text_of(c, "unmarked")[0] != '\0') {
+		out_text(o,
+			 "look: %s, so only the state file will know of the "
+			 "cutover; grant access, set meta_prefix, or add `cut: "
+			 "yes` afterwards\n",
+			 json_text_of(c, "unmarked"));
 	}
 	if (json_is_null(may_write)) {
 		out_text(o,
 			 "look: could not check whether route %s will have "
 			 "write access: %s\n",
-			 text(c, "to"), text(c, "may_write_reason"));
+			 json_text_of(c, "to"),
+			 json_text_of(c, "may_write_reason"));
 	} else if (json_is_false(may_write)) {
-		out_text(o, "look: %s\n", text(c, "may_write_reason"));
+		out_text(o, "look: %s\n", json_text_of(c, "may_write_reason"));
 	}
 }
 
@@ -164,13 +147,13 @@ static void print_looked(struct out *o, const json_t *c)
 static void print_behind(struct out *o, const json_t *c)
 {
 	const json_t *behind = json_object_get(c, "counters_behind");
-	uint64_t n = number(behind, "count");
+	uint64_t n = json_number_of(behind, "count");
 
 	if (n > 0) {
 		out_text(
 		    o, "%" PRIu64 " %s of sequential names could not be raised",
 		    n, n == 1 ? "counter" : "counters");
-		print_keys(o, behind);
+		failover_print_keys(o, behind);
 		out_text(o, ": new sequential names there may already exist\n");
 	}
 }
@@ -181,7 +164,7 @@ static void show_steps(struct watch *w)
 	static const char *const names[] = {"look", "freeze", "drain", "verify",
 					    "switch"};
 	const json_t *c = w->cutover;
-	const char *step = text(c, "step");
+	const char *step = json_text_of(c, "step");
 	struct out *o = &w->out;
 	char quiet[DURATION_TEXT_MAX];
 	size_t now = 0;
@@ -189,7 +172,8 @@ static void show_steps(struct watch *w)
 	while (now < KV_COUNT(names) - 1 && strcmp(names[now], step) != 0) {
 		now++;
 	}
-	while (!w->args->json && w->shown <= now) {
+	while (!w->args->json && w->kind == CUTOVER_PLANNED &&
+	       w->shown <= now) {
 		switch (w->shown++) {
 		case 0:
 			out_text(o, "look: checking for clients that still use "
@@ -230,7 +214,7 @@ static void print_different(struct out *o, const json_t *c)
 	json_array_foreach(
 	    json_object_get(json_object_get(c, "different"), "keys"), i, entry)
 	{
-		out_text(o, "%s ", text(entry, "kind"));
+		out_text(o, "%s ", json_text_of(entry, "kind"));
 		out_key(o, json_get_key(entry, "key", &arena));
 		out_text(o, "\n");
 	}
@@ -241,7 +225,7 @@ static void print_different(struct out *o, const json_t *c)
 static int show_end(struct watch *w)
 {
 	const json_t *c = w->cutover;
-	const char *result = text(c, "result");
+	const char *result = json_text_of(c, "result");
 	bool ok = strcmp(result, "done") == 0 || strcmp(result, "looked") == 0;
 	char stood[DURATION_TEXT_MAX];
 	struct out *o = &w->out;
@@ -249,6 +233,9 @@ static int show_end(struct watch *w)
 		   : strcmp(result, "aborted") == 0 ? CLI_DIFFERENT
 						    : CLI_FAILED;
 
+	if (w->kind != CUTOVER_PLANNED) {
+		return failover_show(o, w->args, w->cutover);
+	}
 	if (w->args->json) {
 		out_json(o, json_incref(w->cutover));
 		return code;
@@ -261,30 +248,24 @@ static int show_end(struct watch *w)
 			 "switched: %s is cut, %s is running; %" PRIu64
 			 " key%s equal, index %" PRIu64
 			 ", writers were stopped for %s\n",
-			 text(c, "from"), text(c, "to"),
-			 number(c, "equal_keys"),
-			 number(c, "equal_keys") == 1 ? " is" : "s are",
-			 number(c, "index"),
+			 json_text_of(c, "from"), json_text_of(c, "to"),
+			 json_number_of(c, "equal_keys"),
+			 json_number_of(c, "equal_keys") == 1 ? " is" : "s are",
+			 json_number_of(c, "index"),
 			 duration_about(stood, sizeof stood,
-					number(c, "writers_stood_ms")));
+					json_number_of(c, "writers_stood_ms")));
 	} else {
 		print_different(o, c);
 		return cli_complain(
 		    code, "cutover %s: %s; route %s keeps running%s", result,
-		    text(c, "reason"), text(c, "from"),
-		    strcmp(text(c, "step"), "look") == 0
+		    json_text_of(c, "reason"), json_text_of(c, "from"),
+		    strcmp(json_text_of(c, "step"), "look") == 0
 			? ""
 			: ": restart the writers on the same store as before");
 	}
 	print_behind(o, c);
-	out_text(o, "%s\n", text(c, "next"));
-	if (strcmp(result, "done") == 0 && !w->args->back) {
-		out_text(
-		    o,
-		    "add `cut: yes` to route %s in the configuration, so that "
-		    "it never writes even if the state file is lost\n",
-		    text(c, "route"));
-	}
+	out_text(o, "%s\n", json_text_of(c, "next"));
+	failover_print_unmarked(o, w->args, c);
 	return code;
 }
 
@@ -321,7 +302,7 @@ static void stop_freezer(struct watch *w)
 
 static int cancel(struct watch *w, struct kv_err *err)
 {
-	char *path = admin_route_path(text(w->cutover, "from"), "cancel");
+	char *path = admin_route_path(w->args->args[0], "cancel");
 	int status = path == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
 				  : post(w, path, json_object(), err);
 
@@ -338,7 +319,7 @@ static int freeze(struct watch *w, struct kv_err *err)
 
 	if (w->args->freeze == NULL || w->frozen || w->canceled ||
 	    w->client.curl == NULL ||
-	    strcmp(text(w->cutover, "step"), "freeze") != 0) {
+	    strcmp(json_text_of(w->cutover, "step"), "freeze") != 0) {
 		return KV_OK;
 	}
 	if (w->freezer == 0) {
@@ -371,8 +352,14 @@ static void show_result(struct watch *w, const char *result, const char *reason)
  * the switch was saved. */
 static int end_after_restart(struct watch *w)
 {
-	bool cut = strcmp(text(w->answer, "phase"), "CUT") == 0;
+	bool cut = strcmp(json_text_of(w->answer, "phase"), "CUT") == 0;
 
+	if (w->kind != CUTOVER_PLANNED) {
+		show_result(w, "failed", "the agent has exited");
+		return cli_complain(CLI_FAILED,
+				    "the agent was restarted; repeat the "
+				    "command, which is safe");
+	}
 	if (cut == w->args->back) {
 		show_result(w, "aborted", "the agent has exited");
 		return cli_complain(CLI_DIFFERENT,
@@ -419,7 +406,7 @@ static int wait_for_end(struct watch *w)
 	struct kv_err err = {0};
 
 	while (json_is_object(w->cutover) &&
-	       strcmp(text(w->cutover, "result"), "running") == 0) {
+	       strcmp(json_text_of(w->cutover, "result"), "running") == 0) {
 		show_steps(w);
 		if (interrupted != 0 && !w->canceled &&
 		    w->client.curl != NULL && cancel(w, &err) != KV_OK) {
@@ -433,13 +420,37 @@ static int wait_for_end(struct watch *w)
 			return cli_error(&err);
 		}
 	}
+	/* An agent that was killed in the switch learns of it from the mark. */
+	for (uint64_t since = now_ms();
+	     w->kind == CUTOVER_PLANNED && !json_is_object(w->cutover) &&
+	     json_is_false(json_object_get(w->answer, "settled"));) {
+		(void)nanosleep(&pause, NULL);
+		if (ask(w, &err) != KV_OK) {
+			return cli_error(&err);
+		}
+		if (now_ms() - since > AWAY_MS) {
+			show_result(w, "failed", "the agent has exited");
+			return cli_complain(
+			    CLI_FAILED,
+			    "the agent was restarted, and cannot read the "
+			    "primary marks yet; keep the writers stopped until "
+			    "`kvmirror status` shows the direction");
+		}
+	}
 	return json_is_object(w->cutover) ? show_end(w) : end_after_restart(w);
 }
 
-static json_t *order_of(const struct cli_args *a)
+static json_t *order_of(const struct watch *w)
 {
+	const struct cli_args *a = w->args;
 	char quiet[32], timeout[32];
 
+	if (w->kind != CUTOVER_PLANNED) {
+		return json_pack("{s:b, s:b, s:b, s:b, s:s?}",
+				 cutover_kind_name(w->kind), 1, "back", a->back,
+				 "dry_run", a->dry_run, "force", a->force,
+				 "save", w->save);
+	}
 	if (a->finish) {
 		return json_pack("{s:b}", "finish", 1);
 	}
@@ -451,53 +462,127 @@ static json_t *order_of(const struct cli_args *a)
 			 timeout);
 }
 
-static int begin(struct watch *w, struct kv_err *err)
+static int check_options(const struct watch *w, struct kv_err *err)
 {
 	const struct cli_args *a = w->args;
 
-	if (a->finish && (a->back || a->dry_run || a->freeze != NULL)) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "cutover: --finish cannot be combined with "
-			       "other cutover options");
+	if ((a->finish || a->forget) &&
+	    (a->back || a->dry_run || a->freeze != NULL ||
+	     a->finish == a->forget)) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "cutover: %s cannot be combined with other cutover options",
+		    a->finish ? "--finish" : "--forget");
 	}
-	w->path = admin_route_path(a->args[0], "cutover");
-	if (w->path == NULL) {
+	if (a->save != NULL && (!a->rejoin || a->save[0] == '\0')) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "failover: --save needs --rejoin and a file name");
+	}
+	if (w->path == NULL || (a->save != NULL && w->save == NULL)) {
 		return kv_fail(err, KV_NO_MEMORY, "out of memory");
 	}
-	if (admin_client_find(&w->client, w->cli, a, err) != KV_OK) {
-		return err->status;
+	if (w->save != NULL && w->save[0] != '/') {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "failover: --save: the folder of that file does not exist");
 	}
-	return post(w, w->path, order_of(a), err);
+	return KV_OK;
+}
+
+/* Finds the agent. KV_NOT_REACHABLE or KV_TIMED_OUT: none answers. If the
+ * command can do without one, it does not wait long for a frozen one. */
+static int find_agent(struct watch *w, bool optional, struct kv_err *err)
+{
+	int status = admin_client_find(&w->client, w->cli, w->args, err);
+
+	if (status == KV_OK && optional) {
+		w->client.timeout_ms =
+		    w->args->timeout_given ? w->args->timeout_ms : PROBE_MS;
+		status = admin_client_get(&w->client, w->path, NULL, err);
+		status = status != KV_OK && w->client.code == 0
+			     ? KV_NOT_REACHABLE
+			     : KV_OK;
+		w->client.timeout_ms = w->args->timeout_ms;
+	}
+	return status;
+}
+
+static int run(struct watch *w)
+{
+	const struct cli_args *a = w->args;
+	bool optional = w->kind != CUTOVER_PLANNED && a->conf != NULL;
+	struct kv_err err = {0};
+	int status = check_options(w, &err);
+
+	if (status == KV_OK) {
+		status = find_agent(w, optional, &err);
+	}
+	if (status == KV_NOT_REACHABLE && optional) {
+		struct cutover_order order = {.kind = w->kind,
+					      .back = a->back,
+					      .dry_run = a->dry_run,
+					      .force = a->force,
+					      .save = w->save};
+
+		return failover_alone(w->cli, a, &order, &w->out);
+	}
+	if (status == KV_NOT_REACHABLE && w->kind != CUTOVER_PLANNED) {
+		return cli_complain(
+		    CLI_FAILED,
+		    "%.400s; with -c FILE this command needs no agent",
+		    err.text);
+	}
+	catch_signals();
+	if (status != KV_OK || post(w, w->path, order_of(w), &err) != KV_OK) {
+		/* The agent has said why not. */
+		int code = cli_error(&err);
+
+		return w->client.code == 409 ? CLI_DIFFERENT : code;
+	}
+	if (!a->finish) {
+		return wait_for_end(w);
+	}
+	if (a->json) {
+		show_result(w, "finished", NULL);
+	} else {
+		out_text(&w->out,
+			 "finished: changes are no longer copied back; remove "
+			 "route %s from the configuration\n",
+			 a->args[0]);
+	}
+	return CLI_OK;
+}
+
+static int command(const struct cli *cli, const struct cli_args *args,
+		   enum cutover_kind kind)
+{
+	struct watch w = {
+	    .cli = cli,
+	    .args = args,
+	    .kind = kind,
+	    .path = admin_route_path(args->args[0], "cutover"),
+	    .save = args->save == NULL ? NULL : path_absolute(args->save)};
+	int code;
+
+	out_init(&w.out);
+	code = run(&w);
+	stop_freezer(&w);
+	json_decref(w.answer);
+	kv_free(w.path);
+	kv_free(w.save);
+	admin_client_close(&w.client);
+	return out_finish(&w.out, code);
 }
 
 int cmd_cutover(const struct cli *cli, struct cli_args *args)
 {
-	struct watch w = {.cli = cli, .args = args};
-	struct kv_err err = {0};
-	int code;
+	return command(cli, args,
+		       args->forget ? CUTOVER_FORGET : CUTOVER_PLANNED);
+}
 
-	out_init(&w.out);
-	catch_signals();
-	if (begin(&w, &err) != KV_OK) {
-		/* The agent has said why not. */
-		code = cli_error(&err);
-		code = w.client.code == 409 ? CLI_DIFFERENT : code;
-	} else if (args->finish && args->json) {
-		show_result(&w, "finished", NULL);
-		code = CLI_OK;
-	} else if (args->finish) {
-		out_text(&w.out,
-			 "finished: changes are no longer copied back; remove "
-			 "route %s from the configuration, or it will write "
-			 "again if the state file is replaced\n",
-			 args->args[0]);
-		code = CLI_OK;
-	} else {
-		code = wait_for_end(&w);
-	}
-	stop_freezer(&w);
-	json_decref(w.answer);
-	kv_free(w.path);
-	admin_client_close(&w.client);
-	return out_finish(&w.out, code);
+int cmd_failover(const struct cli *cli, struct cli_args *args)
+{
+	return command(cli, args,
+		       args->rejoin ? CUTOVER_REJOIN : CUTOVER_FAILOVER);
 }

@@ -307,6 +307,9 @@ static int open_all(struct job *j)
 	if (status == KV_OK) {
 		status = open_store(j, "target", j->conf->target, &j->target);
 	}
+	if (status == KV_OK) {
+		status = marks_hide(j->conf, j->source, j->target, &j->err);
+	}
 	if (status == KV_OK && j->args->repair) {
 		status = check_one_way(j);
 	}

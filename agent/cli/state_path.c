@@ -11,6 +11,7 @@
 
 #include "agent/route/fingerprint.h"
 #include "store/base/hash.h"
+#include "store/base/path.h"
 #include "store/uri.h"
 
 static int no_memory(struct kv_err *err)
@@ -68,8 +69,7 @@ static char *with_option(char *shorter, const struct option_value *o)
 static char *name_of_uri(const struct store_registry *registry,
 			 const struct uri *u)
 {
-	char *where =
-	    u->path == NULL ? endpoints(u) : fingerprint_absolute(u->path);
+	char *where = u->path == NULL ? endpoints(u) : path_absolute(u->path);
 	char *out = NULL;
 
 	if (where != NULL) {
@@ -166,7 +166,7 @@ int state_path_named(const char *conf_path, const char *state, char **out,
 
 int state_path_of_conf(const char *conf_path, char **out, struct kv_err *err)
 {
-	char *file = fingerprint_absolute(conf_path);
+	char *file = path_absolute(conf_path);
 	int status;
 
 	*out = NULL;

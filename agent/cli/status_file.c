@@ -277,8 +277,7 @@ static int add_ways_back(struct file *f)
 	for (size_t i = 0; conf != NULL && i < f->saved.n_cuts; i++) {
 		const struct state_cut *cut = &f->saved.cuts[i];
 
-		if (status == KV_OK && cut->cut_ms != 0 &&
-		    cut->finished_ms == 0 &&
+		if (status == KV_OK && state_cut_runs_back(cut) &&
 		    conf_find_route(conf, cut->name) != NULL) {
 			status = conf_add_way_back(conf, cut->name, &f->s->err);
 		}

@@ -53,6 +53,7 @@ static void stop_run(struct sched_task *task)
 	struct list *elem;
 
 	cutover_stop_all(a);
+	primary_stop_all(a);
 	sched_timer_stop(&a->share_timer);
 	while ((elem = list_first(&a->passes)) != NULL ||
 	       (elem = list_first(&a->routes)) != NULL) {
@@ -159,7 +160,7 @@ static void open_work(struct worker_job *job)
 	if (o->status == KV_OK) {
 		o->status = agent_load_cuts(a, &o->err);
 	}
-	if (o->status == KV_OK) {
+	if (o->status == KV_OK && !a->p.idle) {
 		clear_saved_status(a);
 		if (a->usage.path != NULL) {
 			usage_read_disk(a->usage.path, &o->disk);

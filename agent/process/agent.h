@@ -29,6 +29,9 @@ struct agent_params {
 	 * permission, no memory): true: try again until they can; false:
 	 * agent_add fails. Errors in the configuration fail always. */
 	bool patient;
+	/* Routes are added, but neither opened nor run: the agent only carries
+	 * out a command such as `failover` while no other agent does. */
+	bool idle;
 	bool reload; /* SIGHUP calls reload_asked; else it ends the process */
 	/* Each may be NULL. The first two are those of route_params. */
 	void (*changed)(struct agent_route *r, void *ctx);

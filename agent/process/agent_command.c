@@ -61,14 +61,22 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 		return KV_OK;
 	}
 	if (r->cut) {
-		const struct agent_cut *cut =
-		    agent_find_cut(r->agent, r->conf.name);
+		const struct state_cut *cut =
+		    &agent_find_record(r->agent, r->conf.name)->row;
 
-		return cut != NULL && cut->finished_ms != 0
+		if (cut->finished_ms != 0) {
+			return kv_fail(
+			    err, KV_KEY_MODIFIED,
+			    "route %s was cut over and will not write again; "
+			    "remove it from the configuration",
+			    r->conf.name);
+		}
+		return cut->waiting
 			   ? kv_fail(err, KV_KEY_MODIFIED,
-				     "route %s was cut over and will not write "
-				     "again; remove it from the configuration",
-				     r->conf.name)
+				     "route %s has failed over and copies "
+				     "nothing; when the old store is back, run "
+				     "kvmirror failover %s --rejoin",
+				     r->conf.name, r->conf.name)
 			   : kv_fail(err, KV_KEY_MODIFIED,
 				     "route %s was cut over and will not write "
 				     "again; to switch back, run kvmirror "

@@ -1,7 +1,7 @@
 /* agent_int.h: the inside of an agent, shared by agent.c (opens and closes),
  * agent_routes.c (the routes), agent_near.c (pairs, and routes that share a
- * target), agent_command.c (what a person asks for), cuts.c and cutover*.c
- * (routes that are cut over). */
+ * target), agent_command.c (what a person asks for), cuts.c, primary*.c,
+ * cutover*.c and failover.c (routes that change direction). */
 #ifndef KV_AGENT_INT_H
 #define KV_AGENT_INT_H
 
@@ -11,6 +11,26 @@
 #include "agent/process/state_watch.h"
 #include "agent/process/usage.h"
 #include "agent/rules/backoff.h"
+
+/* The primary marks of a route's two stores, and the best record of them. */
+struct agent_marks {
+	struct marks marks;
+	struct agent *agent;
+	const struct agent_cut
+	    *record_of; /* where marks.record is from, or NULL */
+};
+
+/* What makes a route a pass: it runs once for a cutover or a rejoin. No other
+ * route, and nobody outside, knows of it. */
+struct agent_pass {
+	/* It only makes its ledger. NULL: it makes the target equal. */
+	struct adopt *adopt;
+	const char *route; /* the name of ROUTE */
+	/* Called when it has reached DONE; then remove it. NULL: it is no pass.
+	 */
+	void (*ended)(void *ctx);
+	void *ctx;
+};
 
 struct agent_route {
 	struct list link; /* in agent.routes, or in agent.closing */
@@ -24,6 +44,7 @@ struct agent_route {
 	uint64_t added_ms;
 	struct store *source;
 	struct store *target;
+	struct agent_marks at;
 	/* NULL: the stores could not be opened yet, as `error` says. `retry`
 	 * tries again. */
 	struct route *route;
@@ -33,17 +54,10 @@ struct agent_route {
 	struct backoff backoff;
 	struct sched_timer retry;
 	bool started; /* agent_start was called */
-	/* It was cut over and never writes again: `route` stays NULL. */
+	/* It was cut over, and does not run: `route` stays NULL. */
 	bool cut;
-	/* It would overwrite what applications have written since a cutover:
-	 * agent_check_cut or agent_check_renamed has refused it. */
-	bool refused;
-	/* Or NULL. The route only makes its ledger for a cutover. No other
-	 * route, and nobody outside, knows of it. `ended` is called when it has
-	 * reached DONE; then remove it. */
-	struct adopt *adopt;
-	void (*ended)(void *ctx);
-	void *ended_ctx;
+	bool refused; /* by agent_check_cut */
+	struct agent_pass pass;
 	/* Its target overlaps that of another route, or once did. Only these
 	 * routes are compared again when a route comes or goes. */
 	bool overlaps;
@@ -54,15 +68,15 @@ struct agent_route {
 	void *gone_ctx;
 };
 
-/* A route that was cut over, see cuts.c. */
+/* The last switch of a route, see cuts.c. It stays until the agent ends. */
 struct agent_cut {
 	struct list link;
-	char *name;   /* of the route */
-	char *back;   /* of the route in the other direction: NAME-back */
-	char *stores; /* see fingerprint.h; NULL: unknown */
-	uint64_t cut_ms;
-	uint64_t finished_ms; /* 0: the way back is open */
-	uint64_t source_index;
+	char *name; /* of the route */
+	char *back; /* of the route in the other direction: NAME-back */
+	/* As it is saved; owns `stores`. It may record no switch at all. */
+	struct state_cut row;
+	bool forgotten;	       /* its keeper is about to remove the record */
+	struct keeper *keeper; /* or NULL; see primary.h */
 };
 
 struct agent {
@@ -77,7 +91,7 @@ struct agent {
 	struct usage usage;
 	struct list routes;
 	struct list closing;  /* removed routes that have not ended yet */
-	struct list passes;   /* routes that only make their ledger */
+	struct list passes;   /* see struct agent_pass */
 	struct list cuts;     /* struct agent_cut, as they are saved */
 	struct list cutovers; /* the last one of each route, see cutover.c */
 	unsigned next_rank;   /* of the next route that is added */
@@ -120,35 +134,59 @@ void agent_maybe_finish(struct agent *a);
  * made. Runs on the worker while the agent opens. */
 int agent_load_cuts(struct agent *a, struct kv_err *err) KV_MUSTCHECK;
 void agent_clear_cuts(struct agent *a);
-/* NULL: it was not cut over. */
+/* NULL: there is none. */
+struct agent_cut *agent_find_record(struct agent *a, const char *name);
+/* The same, but makes an empty one if there is none. NULL: no memory. */
+struct agent_cut *agent_need_cut(struct agent *a,
+				 const char *name) KV_MUSTCHECK;
+/* NULL: the route is not cut. */
 struct agent_cut *agent_find_cut(struct agent *a, const char *name);
+/* The record as a mark. */
+struct mark agent_cut_mark(const struct agent_cut *cut);
 /* Is it the way back of a route that was cut over? */
 bool agent_is_way_back(struct agent *a, const char *name);
+/* ROUTE for such a ROUTE-back; otherwise `name`. */
+const char *agent_base_name(struct agent *a, const char *name);
 /* KV_DENIED: the configuration says that the route was cut over, and the state
  * does not. The route must not run. */
 int agent_check_cut(struct agent *a, const struct conf_route *conf,
 		    struct kv_err *err) KV_MUSTCHECK;
-/* KV_DENIED: the open stores of the route are those of a route that was cut
- * over, under another name. It would write the old store's values over newer
- * ones. */
-int agent_check_renamed(const struct agent_route *r,
-			struct kv_err *err) KV_MUSTCHECK;
-/* Notes the stores of a route that is being cut over. */
-int agent_note_stores(struct agent_cut *cut, const struct agent_route *r,
-		      struct kv_err *err) KV_MUSTCHECK;
-/* Makes one that is in no list yet. NULL: no memory. */
-struct agent_cut *agent_new_cut(const char *name) KV_MUSTCHECK;
-void agent_drop_cut(struct agent_cut *cut);
+/* Is the route half of a pair? `source` and `target` are its stores. */
+bool agent_has_reverse(const struct agent_route *r, const struct store *source,
+		       const struct store *target);
+
+/* All arguments are borrowed until agent_marks_close, which is also allowed for
+ * a struct that is all zero. The stores of the marks are opened on demand. */
+void agent_marks_init(struct agent_marks *at, struct agent *a,
+		      const struct conf_route *conf, const struct store *source,
+		      const struct store *target);
+void agent_marks_close(struct agent_marks *at);
+/* Finds the newest record of these two stores, under any route's name.
+ * KV_NO_MEMORY. */
+int agent_marks_update(struct agent_marks *at, const struct conf_route *conf,
+		       struct kv_err *err) KV_MUSTCHECK;
+/* Does that for all open routes. */
+void agent_update_records(struct agent *a);
+/* Removes the records of these stores that other routes than `own` have. */
+void agent_forget_others(struct agent *a, const struct agent_cut *own,
+			 const struct conf_route *conf,
+			 const struct agent_marks *at);
+
+/* ---- primary.c ---- */
+
+/* Has the route's keeper read the marks soon. */
+void primary_wake(struct agent_route *r);
+void primary_stop_all(struct agent *a);
 
 /* ---- cutover.c ---- */
 
 /* A comparison that stands still for so long fails. */
 #define CUTOVER_SILENCE_MS 30000
 
-/* Opens and starts a route that only makes its ledger. Takes over `conf`. */
+/* Opens and starts a pass. Takes over `conf`. */
 int agent_open_pass(struct agent *a, struct conf_route *conf,
-		    struct adopt *adopt, void (*ended)(void *ctx), void *ctx,
-		    struct agent_route **out, struct kv_err *err) KV_MUSTCHECK;
+		    const struct agent_pass *pass, struct agent_route **out,
+		    struct kv_err *err) KV_MUSTCHECK;
 /* The route is being removed: a cutover of it ends. */
 void cutover_lose(struct agent_route *r);
 /* A person has canceled what the route does. True: it was a cutover, and the

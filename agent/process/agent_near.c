@@ -191,7 +191,7 @@ void agent_mark_overlaps(struct agent_route *r)
 /* Pairs share no target: other writers there are users to them. */
 static bool may_share_target(struct agent_route *r)
 {
-	return r->route != NULL && r->adopt == NULL &&
+	return r->route != NULL && r->pass.ended == NULL &&
 	       !route_is_paired(r->route) && find_reverse(r) == NULL;
 }
 

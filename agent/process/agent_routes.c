@@ -23,6 +23,11 @@ static void free_conf(struct agent_route *r)
 	kv_free(r->uris[AGENT_TARGET]);
 }
 
+static bool is_pass(const struct agent_route *r)
+{
+	return r->pass.ended != NULL;
+}
+
 static void route_free(struct agent_route *r)
 {
 	struct agent *a = r->agent;
@@ -62,6 +67,7 @@ static void route_closed_cb(void *ctx)
 	struct agent_route *r = ctx;
 
 	r->route = NULL;
+	agent_marks_close(&r->at);
 	if (!r->agent->stopping) {
 		agent_find_shared(r->agent);
 	}
@@ -107,14 +113,17 @@ static void changed_cb(struct route *route, void *ctx)
 {
 	struct agent_route *r = ctx;
 
-	if (r->adopt != NULL) {
+	if (is_pass(r)) {
 		struct route_status st;
 
 		route_status(route, &st);
 		if (st.phase == ROUTE_DONE && !r->removed) {
-			r->ended(r->ended_ctx);
+			r->pass.ended(r->pass.ctx);
 		}
 		return;
+	}
+	if (r->at.marks.cut && !r->removed) {
+		primary_wake(r);
 	}
 	if (r->agent->p.changed != NULL) {
 		r->agent->p.changed(r, r->agent->p.ctx);
@@ -160,7 +169,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		return status;
 	}
 	/* A key that the source's URI hides is no difference for a cutover. */
-	if (r->adopt != NULL) {
+	if (r->pass.adopt != NULL) {
 		flags.source |= STORE_HIDDEN;
 	}
 	status = sources_get(
@@ -172,6 +181,18 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 	}
 	status = store_open(a->p.registry, a->loop.sched, r->conf.target,
 			    flags.target | create, &r->target, err);
+	/* A pass that writes nothing needs no marks. */
+	if (status == KV_OK && r->pass.adopt == NULL) {
+		agent_marks_init(&r->at, a, &r->conf, r->source, r->target);
+		if (is_pass(r)) {
+			r->at.marks.route = r->pass.route;
+		} else if (!a->p.reload && strcmp(r->conf.name, "sync") == 0) {
+			r->at.marks.route =
+			    "ROUTE"; /* it is in no configuration */
+		}
+		r->at.marks.awaits_rejoin = a->p.reload && !is_pass(r);
+		status = agent_marks_update(&r->at, &r->conf, err);
+	}
 	if (status == KV_KEY_NOT_FOUND && a->p.dry_run) {
 		/* A run would make the file; a dry run reads an empty store. */
 		kv_err_clear(err);
@@ -186,44 +207,41 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 static int open_route(struct agent_route *r, struct kv_err *err)
 {
 	struct agent *a = r->agent;
+	bool rejoins = is_pass(r) && r->pass.adopt == NULL;
 	struct route_params p = {
 	    .sched = a->loop.sched,
 	    .worker = a->worker,
 	    .state = a->state,
 	    .conf = &r->conf,
-	    .follow = a->p.follow && r->adopt == NULL,
+	    .follow = a->p.follow && !is_pass(r),
 	    .dry_run = a->p.dry_run,
-	    .repair = a->p.repair,
-	    .adopt = r->adopt,
+	    .repair = a->p.repair || rejoins,
+	    .rejoins = rejoins,
+	    .adopt = r->pass.adopt,
 	    /* The way back goes to the store that it came from, or nowhere. */
 	    .keep_others =
 		a->p.keep_others || agent_is_way_back(a, r->conf.name),
 	    /* Writers wait for a cutover: it takes no turn, and gives up. */
-	    .turns = r->adopt == NULL ? &a->turns : NULL,
-	    .timeout_ms =
-		r->adopt == NULL ? a->p.timeout_ms : CUTOVER_SILENCE_MS,
+	    .turns = !is_pass(r) ? &a->turns : NULL,
+	    .timeout_ms = !is_pass(r) ? a->p.timeout_ms : CUTOVER_SILENCE_MS,
 	    .changed = changed_cb,
 	    .plan = plan_cb,
 	    .ctx = r,
 	};
-	int status =
-	    r->adopt == NULL ? agent_check_cut(a, &r->conf, err) : KV_OK;
+	int status = !is_pass(r) ? agent_check_cut(a, &r->conf, err) : KV_OK;
 
 	r->refused = status != KV_OK;
 	if (status == KV_OK) {
 		status = open_stores(r, err);
 	}
-	if (status == KV_OK && r->adopt == NULL) {
-		status = agent_check_renamed(r, err);
-		r->refused = status == KV_DENIED;
-	}
 	if (status == KV_OK) {
 		agent_measure(r);
 		p.source = r->source;
 		p.target = r->target;
+		p.marks = r->at.agent == NULL ? NULL : &r->at.marks;
 		status = route_open(&p, &r->route, err);
 	}
-	if (status == KV_KEY_NOT_FOUND && !a->p.patient && r->adopt == NULL) {
+	if (status == KV_KEY_NOT_FOUND && !a->p.patient && !is_pass(r)) {
 		/* The source file does not exist. For a single route the URI
 		 * is taken for wrong; an agent of many routes waits for the
 		 * file as it waits for a server. */
@@ -231,11 +249,12 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		status = KV_BAD_ARGUMENT;
 	}
 	if (status == KV_OK) {
-		if (r->adopt == NULL) {
+		if (!is_pass(r)) {
 			agent_mark_overlaps(r);
 		}
 		return KV_OK;
 	}
+	agent_marks_close(&r->at);
 	if (r->source != NULL) {
 		sources_put(&a->sources, r->source, NULL, NULL);
 		r->source = NULL;
@@ -265,6 +284,8 @@ static void wait_and_retry(struct agent_route *r)
 		 LOG_U("delay_ms", delay));
 	count_error(&r->failures, r->error.status, sched_wall(s));
 	agent_save_trouble(r);
+	/* The source may be gone for good, and the target primary. */
+	primary_wake(r);
 	sched_timer_start(s, &r->retry, delay);
 }
 
@@ -346,7 +367,9 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		return kv_fail(err, KV_NO_MEMORY, "no memory for a route");
 	}
 	r->cut = agent_find_cut(a, r->conf.name) != NULL;
-	status = r->cut ? refuse_cut(a, r->conf.name, err) : open_route(r, err);
+	status = a->p.idle ? KV_OK
+		 : r->cut  ? refuse_cut(a, r->conf.name, err)
+			   : open_route(r, err);
 	if (status != KV_OK && !(a->p.patient && can_wait(status))) {
 		free_conf(r);
 		kv_free(r);
@@ -369,8 +392,8 @@ int agent_add(struct agent *a, struct conf_route *conf,
 }
 
 int agent_open_pass(struct agent *a, struct conf_route *conf,
-		    struct adopt *adopt, void (*ended)(void *ctx), void *ctx,
-		    struct agent_route **out, struct kv_err *err)
+		    const struct agent_pass *pass, struct agent_route **out,
+		    struct kv_err *err)
 {
 	struct agent_route *r = new_route(a, conf);
 	int status;
@@ -378,9 +401,7 @@ int agent_open_pass(struct agent *a, struct conf_route *conf,
 	if (r == NULL) {
 		return kv_fail(err, KV_NO_MEMORY, "no memory for a route");
 	}
-	r->adopt = adopt;
-	r->ended = ended;
-	r->ended_ctx = ctx;
+	r->pass = *pass;
 	r->started = true;
 	status = open_route(r, err);
 	if (status != KV_OK) {
@@ -447,7 +468,10 @@ void agent_start(struct agent_route *r)
 		return; /* a cutover and a reload may both start it */
 	}
 	r->started = true;
-	if (r->removed || r->cut) {
+	if (!r->removed && agent_find_record(r->agent, r->conf.name) != NULL) {
+		primary_wake(r);
+	}
+	if (r->removed || r->cut || r->agent->p.idle) {
 		return;
 	}
 	if (r->route != NULL && agent_find_pair(r, true, &r->error) == KV_OK &&

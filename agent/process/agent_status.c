@@ -34,8 +34,8 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 		return;
 	}
 	if (r->cut) {
-		const struct agent_cut *cut =
-		    agent_find_cut(r->agent, r->conf.name);
+		const struct state_cut *cut =
+		    &agent_find_record(r->agent, r->conf.name)->row;
 
 		*out = (struct route_status){.name = r->conf.name,
 					     .phase = ROUTE_CUT,

@@ -43,6 +43,27 @@ const char *cutover_end_name(enum cutover_end end)
 	return names[end];
 }
 
+const char *cutover_kind_name(enum cutover_kind kind)
+{
+	static const char *const names[] = {"cutover", "failover", "rejoin",
+					    "forget"};
+
+	PRE((size_t)kind < KV_COUNT(names));
+	return names[kind];
+}
+
+void cutover_set_direction(struct cutover *c, bool back)
+{
+	c->st.order.back = back;
+	c->st.from = back ? c->back : c->name;
+	c->st.to = back ? c->name : c->back;
+}
+
+enum mark_side cutover_side(const struct cutover *c)
+{
+	return c->st.order.back ? MARK_SOURCE : MARK_TARGET;
+}
+
 uint64_t cutover_now(const struct cutover *c)
 {
 	return sched_now(c->agent->loop.sched);
@@ -99,7 +120,7 @@ static void add_latest(struct cutover_keys *k, struct slice key)
 /* Is something under way that calls back? */
 static bool is_busy(const struct cutover *c)
 {
-	return c->scanning || c->pass != NULL || c->job_busy;
+	return c->scanning || c->pass != NULL || c->job_busy || c->asking;
 }
 
 void cutover_answer_cancel(struct cutover *c)
@@ -120,11 +141,25 @@ void cutover_leave_source(struct cutover *c)
 	}
 }
 
-void cutover_end(struct cutover *c)
+void cutover_close_rescue(struct cutover *c)
+{
+	c->adopt->rescue = NULL;
+	rescue_close(c->rescue);
+	c->rescue = NULL;
+}
+
+static void cutover_end(struct cutover *c)
 {
 	c->st.end = c->ending;
 	cutover_leave_source(c);
+	cutover_close_rescue(c);
 	cutover_answer_cancel(c);
+}
+
+void cutover_succeed(struct cutover *c, enum cutover_end how)
+{
+	c->ending = how;
+	cutover_end(c);
 }
 
 static void discarded(struct cutover *c)
@@ -171,7 +206,9 @@ void cutover_abort(struct cutover *c, enum cutover_end how, const char *fmt,
 	va_start(args, fmt);
 	(void)vsnprintf(c->st.reason, sizeof c->st.reason, fmt, args);
 	va_end(args);
-	LOG_WARN("cutover aborted, the route keeps running",
+	LOG_WARN(c->st.order.kind == CUTOVER_PLANNED
+		     ? "cutover aborted, the route keeps running"
+		     : "not switched",
 		 LOG_S("route", c->name),
 		 LOG_S("step", cutover_step_name(c->st.step)),
 		 LOG_S("reason", c->st.reason));
@@ -179,6 +216,10 @@ void cutover_abort(struct cutover *c, enum cutover_end how, const char *fmt,
 	sched_timer_stop(&c->timer);
 	cutover_stop_hearing(c);
 	cutover_leave_raise(c);
+	if (c->asking) {
+		primary_abandon(c->agent, c->name, &c->ask);
+		c->asking = false;
+	}
 	if (c->scanning) {
 		store_cancel(&c->scan.req);
 		store_cancel(&c->trial.req);
@@ -262,7 +303,7 @@ void cutover_begin_step(struct cutover *c, enum cutover_step next)
 	c->st.step = next;
 	c->step_ms = now;
 	c->drained = false;
-	LOG_INFO("cutover", LOG_S("route", c->name),
+	LOG_INFO(cutover_kind_name(c->st.order.kind), LOG_S("route", c->name),
 		 LOG_S("step", cutover_step_name(next)));
 	if (next == CUTOVER_FREEZE) {
 		c->heard_ms = KV_MAX(c->heard_ms, c->freeze_ms);
@@ -482,19 +523,65 @@ static void pass_gone(void *ctx)
 	if (POINT_FAILS("cutover.verified")) {
 		(void)kv_fail(&c->err, KV_BROKEN, "the comparison failed");
 	}
-	if (c->err.status != KV_OK) {
+	if (c->err.status == KV_OK) {
+		c->when_passed(c);
+	} else if (c->st.step == CUTOVER_VERIFY) {
 		cutover_abort(c, CUTOVER_FAILED,
 			      "cannot compare source and target: %s",
 			      c->err.text);
-		return;
+	} else {
+		cutover_abort(c, CUTOVER_FAILED,
+			      "cannot make the old store equal; stop its "
+			      "clients and repeat the command: %.350s",
+			      c->err.text);
 	}
+}
+
+static void pass_ended(void *ctx)
+{
+	struct cutover *c = ctx;
+	struct route_status st;
+
+	agent_status(c->pass, &st);
+	kv_err_clear(&c->err);
+	if (st.exit_status != KV_OK || st.held != NULL) {
+		(void)kv_fail(&c->err, KV_BROKEN, "%s",
+			      st.held != NULL ? st.held : st.error.text);
+	}
+	c->next_number = agent_state_number(c->pass);
+	c->pass_index = route_env_of(c->pass->route)->cp.target_index;
+	agent_remove(c->pass, pass_gone, c);
+}
+
+void cutover_run_pass(struct cutover *c, struct conf_route *conf, bool adopts,
+		      void (*done)(struct cutover *c))
+{
+	struct agent_pass pass = {.adopt = adopts ? c->adopt : NULL,
+				  .route = c->name,
+				  .ended = pass_ended,
+				  .ctx = c};
+
+	c->when_passed = done;
+	if (agent_open_pass(c->agent, conf, &pass, &c->pass, &c->err) !=
+	    KV_OK) {
+		pass_gone(c);
+	}
+}
+
+void cutover_take_clients(struct cutover *c, struct cutover_keys *out)
+{
+	cutover_clear_keys(out);
+	for (size_t i = 0; i < KV_MIN(c->adopt->clients, ADOPT_CLIENTS); i++) {
+		cutover_add_key(out, c->adopt->client[i], NULL);
+	}
+	out->n = c->adopt->clients;
+}
+
+static void verified(struct cutover *c)
+{
 	c->st.equal = c->adopt->equal;
 	c->st.left = c->adopt->left;
-	cutover_clear_keys(&c->st.staying);
-	for (size_t i = 0; i < KV_MIN(c->adopt->clients, ADOPT_CLIENTS); i++) {
-		cutover_add_key(&c->st.staying, c->adopt->client[i], NULL);
-	}
-	c->st.staying.n = c->adopt->clients;
+	cutover_take_clients(c, &c->st.staying);
 	if (c->heard || c->st.staying.n > 0) {
 		if (is_late(c)) {
 			abort_late(c);
@@ -505,20 +592,6 @@ static void pass_gone(void *ctx)
 		return;
 	}
 	cutover_judge(c, judged);
-}
-
-static void pass_ended(void *ctx)
-{
-	struct cutover *c = ctx;
-	struct route_status st;
-
-	agent_status(c->pass, &st);
-	kv_err_clear(&c->err);
-	if (st.exit_status != KV_OK) {
-		(void)kv_fail(&c->err, st.exit_status, "%s", st.error.text);
-	}
-	c->next_number = agent_state_number(c->pass);
-	agent_remove(c->pass, pass_gone, c);
 }
 
 static void begin_pass(struct cutover *c)
@@ -532,18 +605,15 @@ static void begin_pass(struct cutover *c)
 		return;
 	}
 	adopt_clear(c->adopt);
-	c->adopt->since = cut == NULL ? 0 : cut->source_index;
-	if (cutover_next_conf(c, &conf, &err) == KV_OK) {
-		conf.max_bytes = 0; /* writers wait */
-		conf.max_writes = 0;
-		conf.counters = CONF_COUNTERS_DROP; /* it writes nothing */
-		if (agent_open_pass(c->agent, &conf, c->adopt, pass_ended, c,
-				    &c->pass, &err) == KV_OK) {
-			return;
-		}
+	c->adopt->since = cut == NULL ? 0 : cut->row.source_index;
+	if (cutover_next_conf(c, &conf, &err) != KV_OK) {
+		cutover_abort(c, CUTOVER_FAILED, "%s", err.text);
+		return;
 	}
-	cutover_abort(c, CUTOVER_FAILED, "cannot compare source and target: %s",
-		      err.text);
+	conf.max_bytes = 0; /* writers wait */
+	conf.max_writes = 0;
+	conf.counters = CONF_COUNTERS_DROP; /* it writes nothing */
+	cutover_run_pass(c, &conf, true, verified);
 }
 
 /* ---- one step after the other ---- */
@@ -564,17 +634,26 @@ static void step(struct cutover *c)
 	if (c->stopped || c->agent->stopping) {
 		return;
 	}
-	if (c->ending == CUTOVER_RUNS && c->st.step != CUTOVER_LOOK) {
+	if (c->ending == CUTOVER_RUNS && c->st.step != CUTOVER_LOOK &&
+	    c->live != NULL) {
 		look_at_route(c);
 	}
 	if (c->ending != CUTOVER_RUNS) {
 		maybe_end(c);
 		return;
 	}
-	PRE(c->live != NULL);
-	if (c->job_busy || c->pass != NULL) {
+	if (c->job_busy || c->pass != NULL || c->asking) {
 		return; /* its callback goes on */
 	}
+	if (!c->asked && c->st.order.kind != CUTOVER_FORGET) {
+		cutover_ask(c);
+		return;
+	}
+	if (c->st.order.kind != CUTOVER_PLANNED) {
+		failover_step(c);
+		return;
+	}
+	PRE(c->live != NULL);
 	switch (c->st.step) {
 	case CUTOVER_LOOK:
 		if (!c->looked) {
@@ -582,7 +661,7 @@ static void step(struct cutover *c)
 			return;
 		}
 		if (has_raised(c)) {
-			cutover_prepare(c);
+			cutover_prepare(c, CUTOVER_FREEZE);
 			return;
 		}
 		break;
@@ -603,7 +682,9 @@ static void step(struct cutover *c)
 			break;
 		}
 		if (is_drained(c)) {
-			cutover_switch(c);
+			cutover_switch_to(c,
+					  &(struct mark){.way = MARK_RUNNING,
+							 .index = c->st.index});
 			return;
 		}
 		break;

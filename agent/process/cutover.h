@@ -7,22 +7,25 @@
  *            ZooKeepers the counters of sequential names, too
  *   VERIFY   both sides are compared as a whole. The same pass makes the ledger
  *            of the route in the other direction (agent/read/adopt.h)
- *   SWITCH   when nothing has changed for `quiet_ms`: one transaction of the
- *            state says that the route is cut and never writes again, and that
+ *   SWITCH   when nothing has changed for `quiet_ms`: a mark at the target says
+ *            that it is primary (primary.h). The route is cut, and
  *            the route in the other direction runs
  *
  * The route is called ROUTE, the other one ROUTE-back. The way back (`back`) is
  * the same with the two exchanged: afterwards ROUTE runs again, and ROUTE-back
  * is gone. `finish` ends ROUTE-back; then there is no way back.
  *
- * Until the switch is saved, whatever happens leaves the route following: an
+ * A failover, a rejoin and --forget are kinds of a cutover with fewer steps;
+ * see failover.c.
+ *
+ * Until the mark is written, whatever happens leaves the route following: an
  * abort, a cancel, a crash. The agent runs the cutover; nobody has to wait for
  * it.
  */
 #ifndef KV_CUTOVER_H
 #define KV_CUTOVER_H
 
-#include "agent/process/agent.h"
+#include "agent/process/primary.h"
 
 enum cutover_step {
 	CUTOVER_LOOK,
@@ -41,7 +44,18 @@ enum cutover_end {
 	CUTOVER_FAILED	 /* the same, because of an error */
 };
 
+enum cutover_kind {
+	CUTOVER_PLANNED,
+	CUTOVER_FAILOVER,
+	CUTOVER_REJOIN,
+	CUTOVER_FORGET
+};
+
 struct cutover_order {
+	enum cutover_kind kind;
+	bool force; /* fail over although the source answers */
+	const char
+	    *save; /* rejoin: the file for the old store's keys, or NULL */
 	bool back;
 	bool dry_run; /* end after LOOK */
 	/* Whoever gives the order stops the writers by a command of his own,
@@ -67,6 +81,15 @@ struct cutover_keys {
 /* May the route that runs afterwards write where the clients leave? LOOK tries
  * it with a write that cannot be done. */
 enum cutover_rights { CUTOVER_NOT_TRIED, CUTOVER_MAY_WRITE, CUTOVER_DENIED };
+
+/* What the state file knows of the store that a failover makes primary. */
+struct failover_facts {
+	bool known; /* it has a ledger of the route */
+	/* The store has all that the old one had up to here; 0: unknown. */
+	uint64_t index, ms;
+	struct cutover_keys held, quarantined;
+	struct cutover_keys expiring; /* on kvmirror's own lease */
+};
 
 struct cutover_status {
 	const char *name; /* ROUTE */
@@ -94,6 +117,13 @@ struct cutover_status {
 	struct cutover_keys behind;
 	struct cutover_keys changing; /* since FREEZE began, the latest */
 	struct cutover_keys different;
+	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
+	bool old_answers;		/* in LOOK */
+	bool needs_force;
+	struct failover_facts facts;
+	char *saved_file; /* of a rejoin, or NULL */
+	bool is_saved;	  /* the file is complete */
+	uint64_t saved;	  /* keys in it */
 };
 
 /* Begins a cutover of ROUTE. If the same order is under way already, does
@@ -110,11 +140,8 @@ struct cutover_finish {
 	struct kv_err err; /* result */
 
 	/* Private. */
-	struct agent_job job;
-	struct agent *agent;
-	char *name;
-	struct state_cut row;
-	char *back;
+	const char *name;
+	struct primary_ask ask;
 };
 int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 			 struct kv_err *err) KV_MUSTCHECK;
@@ -127,5 +154,7 @@ const struct cutover_status *cutover_status(struct agent *a, const char *name);
 /* "look", "freeze", ...; "running", "looked", "done", "aborted", "failed". */
 const char *cutover_step_name(enum cutover_step step);
 const char *cutover_end_name(enum cutover_end end);
+/* "cutover", "failover", "rejoin", "forget". */
+const char *cutover_kind_name(enum cutover_kind kind);
 
 #endif /* KV_CUTOVER_H */

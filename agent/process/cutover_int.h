@@ -4,7 +4,8 @@
  *   cutover_orders.c  orders, questions, the end of the agent
  *   cutover_look.c    what LOOK asks: who is still at the source, and may we
  *                     write there?
- *   cutover_switch.c  what the state saves, and how the routes change places
+ *   cutover_switch.c  the ledger that is made, and the request to switch
+ *   failover.c        the steps of a failover and of a rejoin
  */
 #ifndef KV_CUTOVER_INT_H
 #define KV_CUTOVER_INT_H
@@ -13,14 +14,6 @@
 #include "agent/process/cutover.h"
 #include "agent/read/adopt.h"
 #include "agent/write/env.h"
-
-/* What the switch needs once it is saved. */
-struct cutover_plan {
-	struct change *change;
-	struct agent_cut *cut;	    /* NULL: ROUTE will not be cut any more */
-	struct conf_route confs[2]; /* ROUTE, and ROUTE-back if it will run */
-	unsigned rank;
-};
 
 /* It outlives a cutover that is aborted, as raising may take long. */
 struct cutover_raise {
@@ -36,7 +29,14 @@ struct cutover {
 	struct agent *agent;
 	struct cutover_status st;
 	char *name, *back;
-	struct agent_route *live; /* the one to be cut; NULL: it was removed */
+	char *save; /* see cutover_order */
+	/* The one that a planned cutover cuts, or ROUTE in a rejoin. NULL: it
+	 * was removed, or none is needed. */
+	struct agent_route *live;
+
+	struct primary_ask ask;
+	bool asking; /* `ask` is under way */
+	bool asked;  /* LOOK has read the marks */
 
 	/* The source, for questions of our own. */
 	struct store *source;
@@ -62,21 +62,23 @@ struct cutover {
 
 	struct adopt *adopt;
 	struct agent_route *pass;
+	void (*when_passed)(struct cutover *c);
+	uint64_t pass_index; /* of its target */
+	struct rescue *rescue;
 
 	struct agent_job job;
 	bool job_busy;
 	void (*job_work)(struct cutover *c, struct state *st);
 	void (*job_done)(struct cutover *c);
 	struct kv_err err;
-	/* For the job: what is to be saved; the numbers of both ledgers, and
-	 * how the route that runs maps keys. */
-	struct state_cut row;
-	struct state_orders orders; /* of the route that runs afterwards */
+	/* For the job: the numbers of both ledgers, and how the route that runs
+	 * maps keys. */
 	int64_t live_number, next_number;
 	enum mapping_mode mapping;
 	struct cutover_keys judged; /* its result */
 	void (*when_judged)(struct cutover *c);
-	struct cutover_plan plan;
+	struct failover_facts facts; /* the result of another job */
+	enum cutover_step after_prepare;
 
 	enum cutover_end ending; /* what is left to do before `end` is set */
 	struct agent_command *cancel; /* answered at the end */
@@ -90,8 +92,19 @@ uint64_t cutover_now(const struct cutover *c);
 void cutover_leave_raise(struct cutover *c);
 /* Answers the command that has canceled the cutover, if there is one. */
 void cutover_answer_cancel(struct cutover *c);
-/* Sets the end that `ending` names. Nothing may be under way. */
-void cutover_end(struct cutover *c);
+/* Ends the cutover as `how`. Nothing may be under way. */
+void cutover_succeed(struct cutover *c, enum cutover_end how);
+/* Sets which routes st.from and st.to are. */
+void cutover_set_direction(struct cutover *c, bool back);
+/* The side of ROUTE that is primary afterwards. */
+enum mark_side cutover_side(const struct cutover *c);
+/* Runs the route `conf` once, and calls `done` unless that fails. `adopts`: it
+ * only makes its ledger, with c->adopt. Takes over `conf`. */
+void cutover_run_pass(struct cutover *c, struct conf_route *conf, bool adopts,
+		      void (*done)(struct cutover *c));
+/* Lists the keys of clients that the pass has found. */
+void cutover_take_clients(struct cutover *c, struct cutover_keys *out);
+void cutover_close_rescue(struct cutover *c);
 /* The route reports its changes to this cutover no more. */
 void cutover_stop_hearing(struct cutover *c);
 /* Gives c->source back, unless a request is under way there. */
@@ -120,14 +133,24 @@ int cutover_next_conf(const struct cutover *c, struct conf_route *out,
 
 /* ---- cutover_switch.c ---- */
 
-/* Makes room for the ledger, and then begins FREEZE. */
-void cutover_prepare(struct cutover *c);
+/* Runs `work` on the state's worker, then `done` unless the agent ends. */
+void cutover_job(struct cutover *c,
+		 void (*work)(struct cutover *c, struct state *st),
+		 void (*done)(struct cutover *c));
+/* Has the keeper read the marks, and sets `asked`. */
+void cutover_ask(struct cutover *c);
+/* Makes room for the ledger, and then begins the step `next`. */
+void cutover_prepare(struct cutover *c, enum cutover_step next);
 /* Fills in st.different with the keys that must not differ, but do. */
 void cutover_judge(struct cutover *c, void (*done)(struct cutover *c));
 /* Drops the ledger that was begun. */
 void cutover_discard(struct cutover *c, void (*done)(struct cutover *c));
-void cutover_free_plan(struct cutover_plan *p);
-/* Saves the switch and carries it out. */
-void cutover_switch(struct cutover *c);
+/* Has the keeper switch, with the way, index and time of `mark`; NULL: forget.
+ * Nothing can abort the cutover any more. */
+void cutover_switch_to(struct cutover *c, const struct mark *mark);
+
+/* ---- failover.c ---- */
+
+void failover_step(struct cutover *c);
 
 #endif /* KV_CUTOVER_INT_H */

@@ -47,7 +47,17 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 		    "cutover ROUTE --back with the name of the original route",
 		    c->name);
 	}
-	if (cut != NULL && cut->finished_ms != 0) {
+	if (c->st.order.kind != CUTOVER_PLANNED) {
+		return KV_OK; /* the marks decide, in LOOK */
+	}
+	if (cut != NULL && cut->row.waiting) {
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "route %s has failed over, and the old store is out of "
+		    "date: run kvmirror failover %s --rejoin first",
+		    c->name, c->name);
+	}
+	if (cut != NULL && cut->row.finished_ms != 0) {
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
 		    "route %s was cut over, and the cutover is finished; "
@@ -68,61 +78,76 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 		    "make the cutover final",
 		    c->name, cut->back, c->name);
 	}
-	if (!c->st.order.back && agent_find(c->agent, c->back) != NULL) {
+	return KV_OK;
+}
+
+/* Would another route be in the way of the one that runs afterwards? */
+static int check_other(const struct cutover *c, const struct agent_route *r,
+		       struct store *const stores[2],
+		       const struct agent_route *o, struct kv_err *err)
+{
+	struct store *named = NULL;
+	int status =
+	    o->target != NULL
+		? KV_OK
+		: store_name(c->agent->p.registry, o->conf.target, &named, err);
+	const struct store *target = o->target != NULL ? o->target : named;
+
+	if (status == KV_OK && store_overlap(target, stores[MARK_TARGET])) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s shares its target with other routes, so kvmirror "
+		    "cannot tell which source a change should be copied back "
+		    "to; give each route its own prefix first",
+		    r->conf.name);
+	} else if (status == KV_OK && !o->cut &&
+		   route_leads_to(&o->conf, target, &r->conf,
+				  stores[MARK_SOURCE])) {
+		status = kv_fail(err, KV_BAD_ARGUMENT,
+				 "route %s writes to the source of route "
+				 "%s, and would overwrite the changes "
+				 "that are copied back: remove it first",
+				 o->conf.name, r->conf.name);
+	}
+	store_forget(named);
+	return status;
+}
+
+/* Can a route run in the other direction than `r`, which has these stores? */
+static int check_reversal(const struct cutover *c, const struct agent_route *r,
+			  struct store *const stores[2], struct kv_err *err)
+{
+	struct agent_route *o = NULL;
+	struct conf_route next;
+	int status = KV_OK;
+
+	if (!c->st.order.back && !agent_is_way_back(c->agent, c->back) &&
+	    agent_find(c->agent, c->back) != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "the reverse route of %s would be named %s, but "
 			       "the configuration already has a route with "
 			       "that name: rename that route",
 			       c->name, c->back);
 	}
-	return KV_OK;
-}
-
-/* Can a route run in the other direction? */
-static int check_settings(const struct cutover *c, struct kv_err *err)
-{
-	const struct agent_route *r = c->live;
-	const struct route_env *env = route_env_of(r->route);
-	struct agent_route *o = NULL;
-	struct conf_route next;
-	int status;
-
-	if (route_is_paired(r->route)) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "route %s is part of a pair, which already mirrors both "
-		    "ways: applications can move without a cutover",
-		    r->conf.name);
+	while (status == KV_OK && (o = agent_next(c->agent, o)) != NULL) {
+		if (strcmp(o->conf.name, c->name) != 0 &&
+		    strcmp(o->conf.name, c->back) != 0 &&
+		    !(o->cut && c->st.order.kind == CUTOVER_PLANNED)) {
+			status = check_other(c, r, stores, o, err);
+		}
 	}
-	if (env->n_others > 0) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "route %s shares its target with other routes, so kvmirror "
-		    "cannot tell which source a change should be copied back "
-		    "to; give each route its own prefix first",
-		    r->conf.name);
-	}
-	if (store_capabilities(r->source)->read_only) {
+	if (status == KV_OK &&
+	    store_capabilities(stores[MARK_SOURCE])->read_only) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "source %s is read-only, so changes could not "
 			       "be copied back to it",
 			       agent_uri(r, AGENT_SOURCE));
 	}
-	while ((o = agent_next(c->agent, o)) != NULL) {
-		if (o != r && o->route != NULL &&
-		    route_leads_to(&o->conf, o->target, &r->conf, r->source)) {
-			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "route %s writes to the source of route "
-				       "%s, and would overwrite the changes "
-				       "that are copied back: remove it first",
-				       o->conf.name, r->conf.name);
-		}
+	if (status != KV_OK || cutover_next_conf(c, &next, err) != KV_OK) {
+		return err->status;
 	}
-	status = cutover_next_conf(c, &next, err);
-	if (status != KV_OK) {
-		return status;
-	}
-	status = route_check(&next, r->target, r->source, err);
+	status =
+	    route_check(&next, stores[MARK_TARGET], stores[MARK_SOURCE], err);
 	if (status == KV_OK) {
 		status = leases_check(c->agent->p.registry, &next, err);
 	}
@@ -130,6 +155,42 @@ static int check_settings(const struct cutover *c, struct kv_err *err)
 	return status == KV_OK
 		   ? KV_OK
 		   : kv_wrap(err, "route %s cannot be reversed", r->conf.name);
+}
+
+/* Do the settings allow the order? `r` need not be open. */
+static int check_settings(const struct cutover *c, const struct agent_route *r,
+			  struct kv_err *err)
+{
+	const struct store_registry *registry = c->agent->p.registry;
+	enum cutover_kind kind = c->st.order.kind;
+	struct store *named[2] = {NULL, NULL};
+	int status =
+	    store_name(registry, r->conf.source, &named[MARK_SOURCE], err);
+
+	if (status == KV_OK) {
+		status = store_name(registry, r->conf.target,
+				    &named[MARK_TARGET], err);
+	}
+	if (status == KV_OK && kind != CUTOVER_FORGET && !r->cut &&
+	    agent_has_reverse(r, named[MARK_SOURCE], named[MARK_TARGET])) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s is part of a pair, which already mirrors both "
+		    "ways: applications can move without a %s",
+		    r->conf.name, cutover_kind_name(kind));
+	}
+	if (status == KV_OK &&
+	    (kind == CUTOVER_PLANNED ||
+	     (kind == CUTOVER_REJOIN && !c->st.order.back))) {
+		status = check_reversal(
+		    c, r,
+		    r->route != NULL ? (struct store *[]){r->source, r->target}
+				     : named,
+		    err);
+	}
+	store_forget(named[MARK_SOURCE]);
+	store_forget(named[MARK_TARGET]);
+	return status;
 }
 
 /* Is the route in order, so that its target can take over? */
@@ -151,14 +212,20 @@ static int check_now(const struct cutover *c, struct kv_err *err)
 		}
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s must follow first (phase FOLLOWING), "
-			       "but is %s%s%s",
+			       "but is %s%s%.230s; if its source is dead or "
+			       "wiped, run kvmirror failover %s%s (see "
+			       "\"Disaster recovery\" in the manual)",
 			       name, route_phase_name(st.phase),
-			       why[0] == '\0' ? "" : ": ", why);
+			       why[0] == '\0' ? "" : ": ", why, c->name,
+			       c->st.order.back ? " --back" : "");
 	}
 	if (st.lag_ms > LAG_MS) {
-		return kv_fail(
-		    err, KV_KEY_MODIFIED, "the target of route %s is %s behind",
-		    name, duration_about(behind, sizeof behind, st.lag_ms));
+		return kv_fail(err, KV_KEY_MODIFIED,
+			       "the target of route %s is %s behind; if its "
+			       "source is dead, run kvmirror failover %s%s",
+			       name,
+			       duration_about(behind, sizeof behind, st.lag_ms),
+			       c->name, c->st.order.back ? " --back" : "");
 	}
 	if (!c->st.order.accept && st.quarantine + st.conflicts_open > 0) {
 		return kv_fail(err, KV_KEY_MODIFIED,
@@ -183,7 +250,8 @@ static int refuse_sync(const struct cutover *c, struct kv_err *err)
 	    "`kvmirror sync` cannot run the reverse route. Stop it, and write "
 	    "a configuration file with `state: %s` and a route `name: %s` that "
 	    "has the same source, target and settings. `kvmirror run -c FILE` "
-	    "then continues where sync stopped, and supports a cutover",
+	    "then continues where sync stopped, and supports a cutover or "
+	    "failover",
 	    realpath(state, whole) == NULL ? state : whole, c->name);
 }
 
@@ -197,13 +265,14 @@ int cutover_check(struct cutover *c, struct kv_err *err)
 	if (!c->agent->p.reload) {
 		return refuse_sync(c, err);
 	}
+	if (c->st.order.kind != CUTOVER_PLANNED) {
+		return check_settings(c, agent_find(c->agent, c->name), err);
+	}
 	if (c->live == NULL) {
 		return kv_fail(err, KV_KEY_MODIFIED, "route %s is not running",
 			       c->st.from);
 	}
-	if (c->live->route != NULL) {
-		status = check_settings(c, err);
-	}
+	status = check_settings(c, c->live, err);
 	return status == KV_OK ? check_now(c, err) : status;
 }
 
@@ -211,14 +280,20 @@ int cutover_check(struct cutover *c, struct kv_err *err)
 
 static void read_page(struct cutover *c);
 
+/* The side of c->live that the clients leave. In a rejoin, c->live is ROUTE in
+ * both directions. */
+static enum agent_side old_side(const struct cutover *c)
+{
+	return c->live->cut && c->st.order.back ? AGENT_TARGET : AGENT_SOURCE;
+}
+
 /* Every key was looked at. */
 static void looked(struct cutover *c)
 {
 	if (POINT_FAILS("cutover.look")) {
 		cutover_abort(c, CUTOVER_FAILED, "the source does not answer");
 	} else if (c->st.order.dry_run) {
-		c->ending = CUTOVER_LOOKED;
-		cutover_end(c);
+		cutover_succeed(c, CUTOVER_LOOKED);
 	} else {
 		c->looked = true;
 		cutover_step_later(c);
@@ -274,12 +349,14 @@ static void note_denied(struct cutover *c, const struct kv_err *err)
 	    c->st.rights_reason, sizeof c->st.rights_reason,
 	    "route %s, which runs afterwards, may not write to %s%s: let it "
 	    "create, change and delete keys there (%.150s)",
-	    c->st.to, agent_uri(c->live, AGENT_SOURCE),
+	    c->st.to, agent_uri(c->live, old_side(c)),
 	    login_of(c->source, login, sizeof login), err->text);
 	if (!c->st.order.accept) {
-		cutover_abort(c, CUTOVER_ABORTED,
-			      "%s; use --accept-differences to continue anyway",
-			      c->st.rights_reason);
+		cutover_abort(
+		    c, CUTOVER_ABORTED, "%s%s", c->st.rights_reason,
+		    c->st.order.kind == CUTOVER_PLANNED
+			? "; use --accept-differences to continue anyway"
+			: "");
 	}
 }
 
@@ -447,9 +524,10 @@ void cutover_look(struct cutover *c)
 
 	if (leases_open_flags(c->agent->p.registry, conf, &flags, &err) !=
 		KV_OK ||
-	    sources_get(&c->agent->sources, c->agent->p.registry,
-			c->agent->loop.sched, conf->source, flags.source,
-			&c->source, &err) != KV_OK) {
+	    sources_get(
+		&c->agent->sources, c->agent->p.registry, c->agent->loop.sched,
+		old_side(c) == AGENT_SOURCE ? conf->source : conf->target,
+		flags.source, &c->source, &err) != KV_OK) {
 		cutover_abort(c, CUTOVER_FAILED, "%s", err.text);
 		return;
 	}

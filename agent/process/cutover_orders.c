@@ -17,6 +17,13 @@ static struct cutover *find(struct agent *a, const char *name)
 	return NULL;
 }
 
+static void clear_facts(struct failover_facts *f)
+{
+	cutover_clear_keys(&f->held);
+	cutover_clear_keys(&f->quarantined);
+	cutover_clear_keys(&f->expiring);
+}
+
 static void free_cutover(struct cutover *c)
 {
 	list_remove(&c->link);
@@ -28,7 +35,10 @@ static void free_cutover(struct cutover *c)
 	cutover_clear_keys(&c->st.changing);
 	cutover_clear_keys(&c->st.different);
 	cutover_clear_keys(&c->judged);
-	cutover_free_plan(&c->plan);
+	clear_facts(&c->st.facts);
+	clear_facts(&c->facts);
+	kv_free(c->st.saved_file);
+	kv_free(c->save);
 	arena_free(&c->after);
 	if (c->adopt != NULL) {
 		adopt_clear(c->adopt);
@@ -44,15 +54,18 @@ static void free_cutover(struct cutover *c)
 static bool is_same_order(const struct cutover_order *now,
 			  const struct cutover_order *o)
 {
-	return now->back == o->back && now->dry_run == o->dry_run &&
-	       now->freezes == o->freezes && now->accept == o->accept &&
-	       now->quiet_ms == o->quiet_ms && now->timeout_ms == o->timeout_ms;
+	return now->kind == o->kind && now->force == o->force &&
+	       (now->back == o->back || o->kind == CUTOVER_REJOIN) &&
+	       now->dry_run == o->dry_run && now->freezes == o->freezes &&
+	       now->accept == o->accept && now->quiet_ms == o->quiet_ms &&
+	       now->timeout_ms == o->timeout_ms;
 }
 
 static struct cutover *new_cutover(struct agent_route *r,
 				   const struct cutover_order *o)
 {
 	struct agent *a = r->agent;
+	const struct agent_cut *cut = agent_find_record(a, r->conf.name);
 	struct cutover *c = kv_calloc(1, sizeof *c);
 
 	if (c == NULL) {
@@ -68,19 +81,24 @@ static struct cutover *new_cutover(struct agent_route *r,
 	if (c->adopt != NULL) {
 		adopt_init(c->adopt);
 	}
-	if (c->name == NULL || c->back == NULL || c->adopt == NULL) {
+	c->save = o->save == NULL ? NULL : kv_strdup(o->save);
+	if (c->name == NULL || c->back == NULL || c->adopt == NULL ||
+	    (o->save != NULL && c->save == NULL)) {
 		free_cutover(c);
 		return NULL;
 	}
 	c->st = (struct cutover_status){
 	    .name = c->name,
-	    .from = o->back ? c->back : c->name,
-	    .to = o->back ? c->name : c->back,
 	    .order = *o,
 	    .began_ms = sched_wall(a->loop.sched),
 	    .is_frozen = !o->freezes,
 	};
-	c->live = agent_find(a, c->st.from);
+	c->st.order.save = c->save;
+	/* The record says which store rejoins. */
+	cutover_set_direction(c, o->kind == CUTOVER_REJOIN
+				     ? cut != NULL && cut->row.back
+				     : o->back);
+	c->live = o->kind == CUTOVER_PLANNED ? agent_find(a, c->st.from) : NULL;
 	c->step_ms = cutover_now(c);
 	return c;
 }
@@ -101,7 +119,8 @@ int agent_cutover(struct agent_route *r, const struct cutover_order *given,
 		}
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
-		    "another cutover of route %s, or a dry run of one, is in "
+		    "another cutover or failover of route %s, or a dry run, is "
+		    "in "
 		    "progress; wait for it, or run kvmirror ctl cancel %s",
 		    r->conf.name, r->conf.name);
 	}
@@ -117,8 +136,8 @@ int agent_cutover(struct agent_route *r, const struct cutover_order *given,
 	if (old != NULL) {
 		free_cutover(old);
 	}
-	LOG_INFO("cutover", LOG_S("route", c->name), LOG_S("from", c->st.from),
-		 LOG_S("to", c->st.to));
+	LOG_INFO(cutover_kind_name(o->kind), LOG_S("route", c->name),
+		 LOG_S("from", c->st.from), LOG_S("to", c->st.to));
 	cutover_step_later(c);
 	return KV_OK;
 }
@@ -177,7 +196,8 @@ void cutover_lose(struct agent_route *r)
 			c->live = NULL;
 			cutover_abort(c, CUTOVER_ABORTED,
 				      "route %s was removed or changed by a "
-				      "reload of the configuration",
+				      "reload of the configuration, or "
+				      "switched elsewhere",
 				      r->conf.name);
 		}
 	}
@@ -203,6 +223,7 @@ void cutover_stop_all(struct agent *a)
 			store_cancel(&c->trial.req);
 		}
 		cutover_leave_source(c);
+		cutover_close_rescue(c);
 	}
 }
 

@@ -3,15 +3,10 @@
  *
  *   LOOK     a row `cut` names the ledger to be made: after a crash the next
  *            start drops it
- *   SWITCH   the same row says that ROUTE is cut; with `back`, that it is not
- *      |---> from here on a start runs the other route
- *      `---> the route that ran is closed, then the other one starts
+ *   SWITCH   the keeper (primary.h) keeps that ledger, and switches
  */
-#include <stdio.h>
-
 #include "agent/process/cutover_int.h"
 #include "store/base/log.h"
-#include "store/base/point.h"
 
 /* ---- jobs ---- */
 
@@ -33,9 +28,9 @@ static void job_done(struct agent_job *job)
 	}
 }
 
-static void run_job(struct cutover *c,
-		    void (*work)(struct cutover *c, struct state *st),
-		    void (*done)(struct cutover *c))
+void cutover_job(struct cutover *c,
+		 void (*work)(struct cutover *c, struct state *st),
+		 void (*done)(struct cutover *c))
 {
 	c->job.work = job_work;
 	c->job.done = job_done;
@@ -44,26 +39,12 @@ static void run_job(struct cutover *c,
 	c->job_busy = agent_state_job(c->agent, &c->job);
 }
 
-/* The row of ROUTE as it is saved now. */
-static struct state_cut row_of(const struct cutover *c)
-{
-	const struct agent_cut *cut = agent_find_cut(c->agent, c->name);
-	struct state_cut row = {.name = c->name, .discard = ""};
-
-	if (cut != NULL) {
-		row.cut_ms = cut->cut_ms;
-		row.finished_ms = cut->finished_ms;
-		row.source_index = cut->source_index;
-	}
-	return row;
-}
-
 /* ---- the ledger that is made ---- */
 
 static void prepare_work(struct cutover *c, struct state *st)
 {
-	c->row.discard = c->st.to;
-	c->err.status = state_cut_save(st, &c->row, c->st.to, &c->err);
+	c->err.status =
+	    state_cut_discard(st, c->name, c->st.to, c->st.to, &c->err);
 	if (c->err.status == KV_OK) {
 		c->err.status = state_cut_sweep(st, &c->err);
 	}
@@ -76,20 +57,20 @@ static void prepare_done(struct cutover *c)
 	} else if (c->err.status != KV_OK) {
 		cutover_abort(c, CUTOVER_FAILED, "%s", c->err.text);
 	} else {
-		cutover_begin_step(c, CUTOVER_FREEZE);
+		cutover_begin_step(c, c->after_prepare);
 	}
 }
 
-void cutover_prepare(struct cutover *c)
+void cutover_prepare(struct cutover *c, enum cutover_step next)
 {
 	c->prepared = true;
-	c->row = row_of(c);
-	run_job(c, prepare_work, prepare_done);
+	c->after_prepare = next;
+	cutover_job(c, prepare_work, prepare_done);
 }
 
 static void discard_work(struct cutover *c, struct state *st)
 {
-	c->err.status = state_cut_save(st, &c->row, c->st.to, &c->err);
+	c->err.status = state_cut_discard(st, c->name, "", c->st.to, &c->err);
 	if (c->err.status == KV_OK) {
 		c->err.status = state_cut_sweep(st, &c->err);
 	}
@@ -97,9 +78,16 @@ static void discard_work(struct cutover *c, struct state *st)
 
 void cutover_discard(struct cutover *c, void (*done)(struct cutover *c))
 {
+	const struct agent_route *next = agent_find(c->agent, c->st.to);
+
 	c->prepared = false;
-	c->row = row_of(c);
-	run_job(c, discard_work, done);
+	if (next != NULL && !next->cut) {
+		/* A switch made elsewhere has started it. */
+		kv_err_clear(&c->err);
+		done(c);
+	} else {
+		cutover_job(c, discard_work, done);
+	}
 }
 
 /* ---- differences ----
@@ -276,302 +264,107 @@ void cutover_judge(struct cutover *c, void (*done)(struct cutover *c))
 	c->live_number = env->route;
 	c->mapping = env->mapping;
 	c->when_judged = done;
-	run_job(c, judge_work, judge_done);
+	cutover_job(c, judge_work, judge_done);
 }
 
-/* ---- a ledger that is not needed any more ---- */
+/* ---- the keeper ---- */
 
-/* Closes a route, then drops its ledger, or starts another route. */
-struct change {
-	struct agent *agent;
-	struct agent_job job;
-	struct state_cut row; /* of `name`, as it is to be saved */
-	char *name;
-	char *ledger; /* to be dropped; NULL: none */
-	char *start;  /* the route to start; NULL: none */
-	struct kv_err err;
-};
-
-static void free_change(struct change *x)
+/* The keeper has answered. True: the cutover goes on. */
+static bool is_answered(struct cutover *c, const struct primary_ask *q)
 {
-	kv_free(x->name);
-	kv_free(x->ledger);
-	kv_free(x->start);
-	kv_free(x);
-}
-
-static void drop_work(struct agent_job *job, struct state *st)
-{
-	struct change *x = kv_container_of(job, struct change, job);
-
-	if (state_cut_save(st, &x->row, x->ledger, &x->err) != KV_OK ||
-	    state_cut_sweep(st, &x->err) != KV_OK) {
-		LOG_DEBUG("a ledger will be removed at the next start",
-			  LOG_S("route", x->ledger),
-			  LOG_S("reason", x->err.text));
-	}
-}
-
-static void drop_done(struct agent_job *job)
-{
-	free_change(kv_container_of(job, struct change, job));
-}
-
-static void closed_cb(void *ctx)
-{
-	struct change *x = ctx;
-	struct agent_route *r = x->start == NULL || x->agent->stopping
-				    ? NULL
-				    : agent_find(x->agent, x->start);
-
-	if (r != NULL && !r->started) {
-		agent_start(r);
-	}
-	x->job.work = drop_work;
-	x->job.done = drop_done;
-	if (x->ledger == NULL || !agent_state_job(x->agent, &x->job)) {
-		free_change(x);
-	}
-}
-
-/* NULL: no memory. Each text may be NULL. */
-static struct change *new_change(struct agent *a, const char *name,
-				 const char *ledger, const char *start)
-{
-	struct change *x = kv_calloc(1, sizeof *x);
-
-	if (x == NULL) {
-		return NULL;
-	}
-	x->agent = a;
-	x->name = kv_strdup(name);
-	x->ledger = ledger == NULL ? NULL : kv_strdup(ledger);
-	x->start = start == NULL ? NULL : kv_strdup(start);
-	if (x->name == NULL || (ledger != NULL && x->ledger == NULL) ||
-	    (start != NULL && x->start == NULL)) {
-		free_change(x);
-		return NULL;
-	}
-	x->row = (struct state_cut){.name = x->name, .discard = ""};
-	return x;
-}
-
-/* ---- the switch ---- */
-
-static void switch_work(struct cutover *c, struct state *st)
-{
-	POINT("cutover.switch");
-	/* Until the switch is saved, the order is for a route that does not
-	 * run. If the cutover is aborted, it is dropped with the ledger. */
-	if (c->orders.reconcile_ms != 0) {
-		c->err.status =
-		    state_orders_save(st, c->st.to, &c->orders, &c->err);
-	}
-	if (c->err.status == KV_OK) {
-		c->err.status = state_cut_save(st, &c->row, NULL, &c->err);
-	}
-	POINT("cutover.switched");
-}
-
-void cutover_free_plan(struct cutover_plan *p)
-{
-	if (p->cut != NULL) {
-		agent_drop_cut(p->cut);
-	}
-	if (p->change != NULL) {
-		free_change(p->change);
-	}
-	conf_route_clear(&p->confs[0]);
-	conf_route_clear(&p->confs[1]);
-	*p = (struct cutover_plan){0};
-}
-
-/* Gets all the memory that the switch needs before it is saved. */
-static int make_plan(struct cutover *c, struct kv_err *err)
-{
-	struct cutover_plan *p = &c->plan;
-	const struct agent_route *r = agent_find(c->agent, c->name);
-	bool back = c->st.order.back;
-	int status = KV_OK;
-
-	*p = (struct cutover_plan){0};
-	if (r == NULL) {
-		return kv_fail(err, KV_CANCELED, "route %s no longer exists",
-			       c->name);
-	}
-	p->rank = r->rank;
-	p->change =
-	    new_change(c->agent, c->name, back ? c->back : NULL, c->st.to);
-	p->cut = back ? NULL : agent_new_cut(c->name);
-	if (p->change == NULL || (!back && p->cut == NULL)) {
-		status = kv_fail(err, KV_NO_MEMORY, "no memory for a cutover");
-	}
-	if (status == KV_OK) {
-		status = conf_route_copy(&r->conf, &p->confs[0], err);
-		c->st.still_cut = p->confs[0].cut == CONF_CUT_YES;
-		p->confs[0].cut = CONF_CUT_NO;
-	}
-	if (status == KV_OK && !back) {
-		status = agent_note_stores(p->cut, r, err);
-	}
-	if (status == KV_OK && !back) {
-		status = conf_route_reverse(&r->conf, &p->confs[1], err);
-	}
-	if (status != KV_OK) {
-		cutover_free_plan(p);
-	}
-	return status;
-}
-
-/* Adds a route that the agent runs, or shows, from now on. */
-static void add_route(struct cutover *c, struct conf_route *conf, bool start)
-{
-	struct agent_route *r;
-	struct kv_err err = {0};
-
-	if (agent_add(c->agent, conf, &r, &err) != KV_OK) {
-		LOG_ERROR("route cannot be opened; restart the agent",
-			  LOG_S("route", start ? c->name : c->st.to),
-			  LOG_S("reason", err.text));
-	} else if (start) {
-		agent_start(r);
-	}
-}
-
-/* The switch is saved: carries it out. */
-static void change_places(struct cutover *c)
-{
-	struct cutover_plan *p = &c->plan;
-	struct agent *a = c->agent;
-	struct agent_route *old = agent_find(a, c->st.from);
-	struct agent_route *shown =
-	    c->st.order.back ? agent_find(a, c->name) : NULL;
-	struct agent_route *r;
-	void *change = p->change;
-	/* A reload may have taken the route out of the file meanwhile. */
-	bool in_file = agent_find(a, c->name) != NULL;
-
-	cutover_stop_hearing(c);
-	c->live = NULL;
-	p->change = NULL;
-	if (p->cut != NULL) {
-		p->cut->cut_ms = c->row.cut_ms;
-		p->cut->source_index = c->row.source_index;
-		list_push_back(&a->cuts, &p->cut->link);
-		p->cut = NULL;
-	} else {
-		agent_drop_cut(agent_find_cut(a, c->name));
-	}
-	if (shown != NULL) {
-		agent_remove(shown, NULL, NULL);
-	}
-	if (old != NULL) {
-		agent_remove(old, closed_cb, change);
-	}
-	/* Of the first route the place is kept that the file gives it. */
-	if (in_file) {
-		add_route(c, &p->confs[0], !c->st.order.back);
-	}
-	r = agent_find(a, c->name);
-	if (r != NULL) {
-		agent_rank(r, p->rank);
-	}
-	if (in_file && p->confs[1].name != NULL) {
-		add_route(c, &p->confs[1], false);
-	}
-	if (old == NULL) {
-		closed_cb(change);
-	}
-	cutover_free_plan(p);
-}
-
-static void switch_done(struct cutover *c)
-{
-	uint64_t now = sched_now(c->agent->loop.sched);
-
-	if (c->err.status != KV_OK) {
-		cutover_free_plan(&c->plan);
+	c->asking = false;
+	memcpy(c->st.unmarked, q->unmarked, sizeof c->st.unmarked);
+	if (q->err.status != KV_OK) {
 		c->ending = CUTOVER_RUNS;
-		cutover_abort(c, CUTOVER_FAILED, "%s", c->err.text);
+		cutover_abort(c,
+			      q->err.status == KV_KEY_MODIFIED ? CUTOVER_ABORTED
+							       : CUTOVER_FAILED,
+			      "%s", q->err.text);
+	}
+	return q->err.status == KV_OK && !c->stopped;
+}
+
+static void send_ask(struct cutover *c)
+{
+	c->ask.side = cutover_side(c);
+	c->asking = true;
+	if (primary_ask(c->agent, c->name, &c->ask, &c->ask.err) != KV_OK) {
+		c->ask.done(&c->ask);
+	}
+}
+
+static void looked_cb(struct primary_ask *q)
+{
+	struct cutover *c = kv_container_of(q, struct cutover, ask);
+
+	if (is_answered(c, q)) {
+		c->asked = true;
+		c->st.old_answers = q->old_answers;
+		cutover_step_later(c);
+	}
+}
+
+void cutover_ask(struct cutover *c)
+{
+	c->ask = (struct primary_ask){.what = PRIMARY_LOOK, .done = looked_cb};
+	send_ask(c);
+}
+
+static void switched_cb(struct primary_ask *q)
+{
+	struct cutover *c = kv_container_of(q, struct cutover, ask);
+
+	if (!is_answered(c, q)) {
 		return;
 	}
 	c->prepared = false;
-	c->st.stood_ms = now - c->heard_ms;
-	c->st.took_ms[CUTOVER_SWITCH] = now - c->step_ms;
-	change_places(c);
-	LOG_INFO("cut over", LOG_S("route", c->st.from), LOG_S("to", c->st.to),
-		 LOG_U("index", c->st.index), LOG_U("keys", c->st.equal),
-		 LOG_U("writers_stood_ms", c->st.stood_ms));
-	cutover_end(c);
+	c->st.took_ms[CUTOVER_SWITCH] = cutover_now(c) - c->step_ms;
+	if (c->st.order.kind == CUTOVER_PLANNED) {
+		c->st.stood_ms = cutover_now(c) - c->heard_ms;
+		LOG_INFO("cut over", LOG_S("route", c->st.from),
+			 LOG_S("to", c->st.to), LOG_U("index", c->st.index),
+			 LOG_U("keys", c->st.equal),
+			 LOG_U("writers_stood_ms", c->st.stood_ms));
+	} else {
+		LOG_INFO("switched", LOG_S("route", c->name),
+			 LOG_S("by", q->command));
+	}
+	cutover_succeed(c, CUTOVER_DONE);
 }
 
-void cutover_switch(struct cutover *c)
+void cutover_switch_to(struct cutover *c, const struct mark *mark)
 {
-	struct kv_err err = {0};
+	const struct agent_route *r = agent_find(c->agent, c->name);
 
-	if (make_plan(c, &err) != KV_OK) {
-		cutover_abort(c, CUTOVER_FAILED, "%s", err.text);
-		return;
+	c->ask = (struct primary_ask){
+	    .what = mark == NULL ? PRIMARY_FORGET : PRIMARY_SWITCH,
+	    .mark = mark == NULL ? (struct mark){0} : *mark,
+	    .command = cutover_kind_name(c->st.order.kind),
+	    .reconciles = mark == NULL || c->adopt->later > 0,
+	    .done = switched_cb};
+	if (c->adopt->later > 0) {
+		LOG_INFO("the source was changed after the cutover; the route "
+			 "will copy these changes",
+			 LOG_S("route", c->name),
+			 LOG_U("keys", c->adopt->later));
 	}
-	c->row = row_of(c);
-	if (c->st.order.back) {
-		/* The ledger of the route that ran is dropped when it has
-		 * ended. */
-		c->row.cut_ms = 0;
-		c->row.discard = c->back;
-		if (c->adopt->later > 0) {
-			LOG_INFO("the source was changed after the cutover; "
-				 "the route will copy these changes",
-				 LOG_S("route", c->name),
-				 LOG_U("keys", c->adopt->later));
-			c->orders.reconcile_ms =
-			    sched_wall(c->agent->loop.sched);
-		}
-	} else {
-		c->row.cut_ms = sched_wall(c->agent->loop.sched);
-		c->row.source_index = c->st.index;
-	}
-	c->ending = CUTOVER_DONE; /* nothing can abort it any more */
-	run_job(c, switch_work, switch_done);
+	c->st.still_cut = r != NULL && r->conf.cut == CONF_CUT_YES;
+	c->ending = CUTOVER_DONE;
+	send_ask(c);
 }
 
 /* ---- the end of the way back ---- */
 
-static void finish_work(struct agent_job *job, struct state *st)
+static void finished_cb(struct primary_ask *q)
 {
 	struct cutover_finish *f =
-	    kv_container_of(job, struct cutover_finish, job);
+	    kv_container_of(q, struct cutover_finish, ask);
 
-	f->err.status = state_cut_save(st, &f->row, NULL, &f->err);
-}
-
-static void finish_done(struct agent_job *job)
-{
-	struct cutover_finish *f =
-	    kv_container_of(job, struct cutover_finish, job);
-	struct agent_cut *cut = agent_find_cut(f->agent, f->name);
-	struct agent_route *r = agent_find(f->agent, f->back);
-
-	if (f->err.status == KV_OK && cut != NULL && cut->finished_ms == 0 &&
-	    !f->agent->stopping) {
-		struct change *x = new_change(f->agent, f->name, f->back, NULL);
-
-		cut->finished_ms = f->row.finished_ms;
-		if (x != NULL) {
-			x->row.cut_ms = f->row.cut_ms;
-			x->row.finished_ms = f->row.finished_ms;
-			x->row.source_index = f->row.source_index;
-		}
-		if (r != NULL) {
-			agent_remove(r, x == NULL ? NULL : closed_cb, x);
-		} else if (x != NULL) {
-			closed_cb(x);
-		}
+	f->err = q->err;
+	if (q->err.status == KV_OK) {
 		LOG_INFO("cutover finished, the reverse route is removed",
 			 LOG_S("route", f->name));
 	}
-	kv_free(f->name);
-	kv_free(f->back);
 	f->done(f);
 }
 
@@ -582,7 +375,7 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	const struct agent_cut *cut = agent_find_cut(a, r->conf.name);
 	const struct cutover_status *st = cutover_status(a, r->conf.name);
 
-	if (cut == NULL) {
+	if (cut == NULL || cut->row.back) {
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s was not cut over: there is nothing to "
 			       "finish",
@@ -592,26 +385,15 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s is being switched back; cancel that "
 			       "first: kvmirror ctl cancel %s",
-			       r->conf.name, cut->back);
+			       r->conf.name, r->conf.name);
 	}
-	f->agent = a;
-	f->name = kv_strdup(cut->name);
-	f->back = kv_strdup(cut->back);
-	f->row = (struct state_cut){
-	    .name = f->name,
-	    .discard = cut->finished_ms == 0 ? f->back : "",
-	    .cut_ms = cut->cut_ms,
-	    .source_index = cut->source_index,
-	    .finished_ms = cut->finished_ms != 0 ? cut->finished_ms
-						 : sched_wall(a->loop.sched)};
-	f->job.work = finish_work;
-	f->job.done = finish_done;
-	if (f->name == NULL || f->back == NULL ||
-	    !agent_state_job(a, &f->job)) {
-		kv_free(f->name);
-		kv_free(f->back);
-		return kv_fail(err, KV_NO_MEMORY,
-			       "out of memory, or the agent is shutting down");
-	}
-	return KV_OK;
+	f->name = cut->name;
+	f->ask = (struct primary_ask){.what = PRIMARY_SWITCH,
+				      .side = MARK_TARGET,
+				      .mark = {.way = MARK_FINISHED,
+					       .time_ms = cut->row.cut_ms,
+					       .index = cut->row.source_index},
+				      .command = "cutover --finish",
+				      .done = finished_cb};
+	return primary_ask(a, cut->name, &f->ask, err);
 }

@@ -1,47 +1,80 @@
-/* cuts.c: routes that were cut over (see cutover.h), as the agent knows them.
+/* cuts.c: the state file's records of switches, as the agent knows them. The
+ * keepers of primary.h change them.
  *
  *   state file --agent_load_cuts--> a->cuts
- *        a route of the configuration that is there: agent_add opens nothing
+ *        a route of the configuration that is cut: agent_add opens nothing
  *        its way back: agent_add_ways_back puts it into the configuration
- *
- * A state file that is lost, or restored from an older backup, knows of no
- * cutover: the route would write what its old source has over the changes of
- * the applications. `cut: yes` in the configuration prevents that.
+ *        any route between the same stores: the record counts as a mark
  */
-#include "agent/process/agent_int.h"
+#include "agent/process/primary_int.h"
 #include "agent/route/fingerprint.h"
 #include "store/base/log.h"
 
-struct agent_cut *agent_find_cut(struct agent *a, const char *name)
+static struct agent_cut *next_cut(struct agent *a, const struct agent_cut *cut)
 {
-	for (struct list *l = a->cuts.next; l != &a->cuts; l = l->next) {
-		struct agent_cut *cut =
-		    kv_container_of(l, struct agent_cut, link);
+	struct list *next = cut == NULL ? a->cuts.next : cut->link.next;
 
-		if (strcmp(cut->name, name) == 0) {
-			return cut;
-		}
-	}
-	return NULL;
+	return next == &a->cuts ? NULL
+				: kv_container_of(next, struct agent_cut, link);
 }
 
-/* The cutover whose way back has this name; NULL: none. */
-static struct agent_cut *find_way_back(struct agent *a, const char *name)
+struct agent_cut *agent_find_record(struct agent *a, const char *name)
 {
-	for (struct list *l = a->cuts.next; l != &a->cuts; l = l->next) {
-		struct agent_cut *cut =
-		    kv_container_of(l, struct agent_cut, link);
+	struct agent_cut *cut = NULL;
 
-		if (cut->finished_ms == 0 && strcmp(cut->back, name) == 0) {
-			return cut;
+	while ((cut = next_cut(a, cut)) != NULL &&
+	       strcmp(cut->name, name) != 0) {
+	}
+	return cut;
+}
+
+struct agent_cut *agent_find_cut(struct agent *a, const char *name)
+{
+	struct agent_cut *cut = agent_find_record(a, name);
+
+	return cut != NULL && cut->row.cut_ms != 0 ? cut : NULL;
+}
+
+const char *agent_base_name(struct agent *a, const char *name)
+{
+	for (struct agent_cut *cut = NULL; (cut = next_cut(a, cut)) != NULL;) {
+		if (state_cut_runs_back(&cut->row) &&
+		    strcmp(cut->back, name) == 0) {
+			return cut->name;
 		}
 	}
-	return NULL;
+	return name;
 }
 
 bool agent_is_way_back(struct agent *a, const char *name)
 {
-	return find_way_back(a, name) != NULL;
+	return agent_base_name(a, name) != name;
+}
+
+bool primary_status_of(const struct state_cut *row, struct primary_status *out)
+{
+	*out = (struct primary_status){
+	    .side = row->back ? MARK_SOURCE : MARK_TARGET,
+	    .way = row->finished_ms != 0 ? MARK_FINISHED
+		   : row->waiting	 ? MARK_WAITING
+					 : MARK_RUNNING,
+	    .since_ms = row->cut_ms != 0 ? row->cut_ms : row->generation,
+	    .generation = row->generation};
+	return out->since_ms != 0;
+}
+
+struct mark agent_cut_mark(const struct agent_cut *cut)
+{
+	struct primary_status st;
+	bool there = primary_status_of(&cut->row, &st) && !cut->forgotten;
+
+	return (struct mark){.there = there,
+			     .generation = st.generation,
+			     .time_ms = st.since_ms,
+			     .index = cut->row.source_index,
+			     .way = st.way,
+			     .by = "a record in the state file",
+			     .exact = true};
 }
 
 int agent_check_cut(struct agent *a, const struct conf_route *conf,
@@ -58,97 +91,176 @@ int agent_check_cut(struct agent *a, const struct conf_route *conf,
 		       "file, or remove the line and swap source and target");
 }
 
-int agent_note_stores(struct agent_cut *cut, const struct agent_route *r,
-		      struct kv_err *err)
+bool agent_has_reverse(const struct agent_route *r, const struct store *source,
+		       const struct store *target)
 {
-	char *filters;
-	/* As the way back names them. */
-	int status = route_fingerprint(&r->conf, r->target, r->source,
-				       &cut->stores, &filters, err);
+	struct agent_route *o = NULL;
 
-	kv_free(filters);
-	return status;
-}
-
-/* While the way back is open, its ledger knows the stores. That of the route
- * goes when a --back is aborted. */
-static int load_stores(struct agent *a, struct arena *arena, struct kv_err *err)
-{
-	struct state_summary *routes = NULL;
-	size_t n = 0;
-	int status = a->cuts.next == &a->cuts
-			 ? KV_OK
-			 : state_summaries(a->state, arena, &routes, &n, err);
-
-	if (status == KV_BROKEN) {
-		/* Damage stops its own route. The names were read. */
-		kv_err_clear(err);
-		status = KV_OK;
-	}
-	for (size_t i = 0; status == KV_OK && i < n; i++) {
-		struct agent_cut *cut = find_way_back(a, routes[i].name);
-
-		if (cut != NULL) {
-			cut->stores = kv_strdup(routes[i].stores);
-			status = cut->stores != NULL
-				     ? KV_OK
-				     : kv_fail(err, KV_NO_MEMORY,
-					       "no memory for routes");
+	while ((o = agent_next(r->agent, o)) != NULL) {
+		if (o != r && !o->cut &&
+		    !agent_is_way_back(r->agent, o->conf.name) &&
+		    store_is_named(source, o->conf.target) &&
+		    store_is_named(target, o->conf.source)) {
+			return true;
 		}
 	}
-	return status;
+	return false;
 }
 
-int agent_check_renamed(const struct agent_route *r, struct kv_err *err)
+/* ---- records as marks ---- */
+
+static int open_marks(struct marks *m, enum mark_side side, struct kv_err *err)
 {
-	struct agent *a = r->agent;
-	struct agent_cut now = {0};
+	struct agent *a = kv_container_of(m, struct agent_marks, marks)->agent;
+	char *uri = marks_uri(m->tree[side], m->meta);
 	int status =
-	    a->cuts.next == &a->cuts ? KV_OK : agent_note_stores(&now, r, err);
+	    uri == NULL ? kv_fail(err, KV_NO_MEMORY, "out of memory")
+			: sources_get(&a->sources, a->p.registry, a->loop.sched,
+				      uri, 0, &m->store[side], err);
 
-	for (struct list *l = a->cuts.next; status == KV_OK && l != &a->cuts;
-	     l = l->next) {
-		const struct agent_cut *cut =
-		    kv_container_of(l, struct agent_cut, link);
-
-		if (cut->finished_ms == 0 && cut->stores != NULL &&
-		    strcmp(cut->name, r->conf.name) != 0 &&
-		    fingerprint_same(slice_str(cut->stores),
-				     slice_str(now.stores))) {
-			status = kv_fail(
-			    err, KV_DENIED,
-			    "nothing is written: route %s was cut over between "
-			    "these stores, and applications write to the "
-			    "target; restore the old name, source and target "
-			    "of %s. Any other route needs its own prefix",
-			    cut->name, cut->name);
-		}
-	}
-	kv_free(now.stores);
+	kv_free(uri);
 	return status;
 }
 
-void agent_drop_cut(struct agent_cut *cut)
+void agent_marks_init(struct agent_marks *at, struct agent *a,
+		      const struct conf_route *conf, const struct store *source,
+		      const struct store *target)
 {
-	kv_free(cut->stores);
+	*at = (struct agent_marks){
+	    .agent = a,
+	    .marks = {.route = agent_base_name(a, conf->name),
+		      .meta = conf->meta_prefix,
+		      .tree = {source, target},
+		      .open = open_marks}};
+}
+
+void agent_marks_close(struct agent_marks *at)
+{
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		if (at->marks.store[side] != NULL) {
+			sources_put(&at->agent->sources, at->marks.store[side],
+				    NULL, NULL);
+		}
+	}
+	*at = (struct agent_marks){0};
+}
+
+/* Is the record about the same two stores? *side: which of them it makes
+ * primary. KV_KEY_NOT_FOUND: it is not. KV_NO_MEMORY. */
+static int match(const struct agent_cut *cut, const struct conf_route *conf,
+		 const struct marks *m, enum mark_side *side)
+{
+	for (int turned = 0; agent_cut_mark(cut).there && turned <= 1;
+	     turned++) {
+		bool same =
+		    strcmp(conf->name, turned ? cut->back : cut->name) == 0;
+		char *stores, *filters;
+
+		if (cut->row.stores != NULL) {
+			if (route_fingerprint(conf, m->tree[turned],
+					      m->tree[1 - turned], &stores,
+					      &filters, NULL) != KV_OK) {
+				return KV_NO_MEMORY;
+			}
+			same = fingerprint_same(slice_str(cut->row.stores),
+						slice_str(stores));
+			kv_free(stores);
+			kv_free(filters);
+		}
+		if (same) {
+			*side = cut->row.back == (turned == 0) ? MARK_SOURCE
+							       : MARK_TARGET;
+			return KV_OK;
+		}
+	}
+	return KV_KEY_NOT_FOUND;
+}
+
+int agent_marks_update(struct agent_marks *at, const struct conf_route *conf,
+		       struct kv_err *err)
+{
+	const struct agent_cut *best = NULL;
+	enum mark_side side, primary = MARK_TARGET;
+	struct mark newest = {0};
+
+	for (struct agent_cut *cut = NULL;
+	     (cut = next_cut(at->agent, cut)) != NULL;) {
+		struct mark m = agent_cut_mark(cut);
+		int status = match(cut, conf, &at->marks, &side);
+		/* Records of schema 8 all have generation 0. */
+		bool tie = m.generation == newest.generation;
+
+		if (status == KV_NO_MEMORY) {
+			return kv_fail(err, status, "out of memory");
+		}
+		if (status == KV_OK &&
+		    (m.generation > newest.generation ||
+		     (tie && m.time_ms > newest.time_ms) ||
+		     (tie && m.time_ms == newest.time_ms &&
+		      strcmp(cut->name, at->marks.route) == 0))) {
+			best = cut;
+			newest = m;
+			primary = side;
+		}
+	}
+	at->record_of = best;
+	at->marks.record[primary] = newest;
+	at->marks.record[mark_other(primary)] = (struct mark){0};
+	return KV_OK;
+}
+
+void agent_update_records(struct agent *a)
+{
+	for (struct agent_route *r = NULL; (r = agent_next(a, r)) != NULL;) {
+		if (r->at.agent != NULL &&
+		    agent_marks_update(&r->at, &r->conf, NULL) != KV_OK) {
+			LOG_WARN("no memory to tell a route of a switch",
+				 LOG_S("route", r->conf.name));
+		}
+	}
+}
+
+void agent_forget_others(struct agent *a, const struct agent_cut *own,
+			 const struct conf_route *conf,
+			 const struct agent_marks *at)
+{
+	enum mark_side side;
+
+	for (struct agent_cut *cut = NULL; (cut = next_cut(a, cut)) != NULL;) {
+		if (cut != own &&
+		    match(cut, conf, &at->marks, &side) == KV_OK) {
+			cut->forgotten = true;
+			keeper_wake(cut, a);
+		}
+	}
+}
+
+/* ---- loading ---- */
+
+static void drop_cut(struct agent_cut *cut)
+{
 	list_remove(&cut->link);
+	kv_free((char *)cut->row.stores);
+	kv_free(cut->keeper);
 	kv_free(cut->name);
 	kv_free(cut->back);
 	kv_free(cut);
 }
 
-struct agent_cut *agent_new_cut(const char *name)
+struct agent_cut *agent_need_cut(struct agent *a, const char *name)
 {
-	struct agent_cut *cut = kv_calloc(1, sizeof *cut);
+	struct agent_cut *cut = agent_find_record(a, name);
 
-	if (cut == NULL) {
-		return NULL;
+	if (cut != NULL || (cut = kv_calloc(1, sizeof *cut)) == NULL) {
+		return cut;
 	}
 	list_init(&cut->link);
+	list_push_back(&a->cuts, &cut->link);
 	cut->name = kv_strdup(name);
 	cut->back = kv_asprintf("%s-back", name);
+	cut->row = (struct state_cut){.name = cut->name, .discard = ""};
 	if (cut->name == NULL || cut->back == NULL) {
-		agent_drop_cut(cut);
+		drop_cut(cut);
 		return NULL;
 	}
 	return cut;
@@ -156,37 +268,61 @@ struct agent_cut *agent_new_cut(const char *name)
 
 void agent_clear_cuts(struct agent *a)
 {
-	struct list *l;
+	struct agent_cut *cut;
 
-	while ((l = list_first(&a->cuts)) != NULL) {
-		agent_drop_cut(kv_container_of(l, struct agent_cut, link));
+	while ((cut = next_cut(a, NULL)) != NULL) {
+		drop_cut(cut);
 	}
 }
 
-/* Takes over a row of the state. */
-static int load_cut(struct agent *a, struct state_cut *row, struct kv_err *err)
+/* A record of schema 8 does not name its stores, but the route's ledger does.
+ */
+static const char *stores_of_ledger(struct agent *a, const char *name,
+				    struct arena *arena)
 {
+	struct state_summary *routes = NULL;
+	size_t n = 0;
+	int status = state_summaries(a->state, arena, &routes, &n, NULL);
+
+	/* Damage stops its own route. The names were read. */
+	for (size_t i = 0; (status == KV_OK || status == KV_BROKEN) && i < n;
+	     i++) {
+		if (strcmp(routes[i].name, name) == 0) {
+			return routes[i].stores;
+		}
+	}
+	return "";
+}
+
+/* Takes over a row of the state. */
+static int load_cut(struct agent *a, const struct state_cut *row,
+		    struct arena *arena, struct kv_err *err)
+{
+	const char *stores = row->stores;
 	struct agent_cut *cut;
 	int status = KV_OK;
 
-	if (row->discard[0] != '\0') {
-		const char *name = row->discard;
-
-		row->discard = "";
-		status = state_cut_save(a->state, row, name, err);
+	if (row->discard[0] != '\0' && (a->p.state_flags & STATE_READ) == 0) {
+		status = state_cut_discard(a->state, row->name, "",
+					   row->discard, err);
+		status =
+		    status == KV_OK ? state_cut_sweep(a->state, err) : status;
 	}
-	if (status != KV_OK || row->cut_ms == 0) {
+	if (status != KV_OK || (row->cut_ms == 0 && row->generation == 0)) {
 		return status;
 	}
-	cut = agent_new_cut(row->name);
-	if (cut == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "no memory for routes");
+	stores =
+	    stores[0] == '\0' ? stores_of_ledger(a, row->name, arena) : stores;
+	cut = agent_need_cut(a, row->name);
+	if (cut != NULL) {
+		cut->row = *row;
+		cut->row.name = cut->name;
+		cut->row.discard = "";
+		cut->row.stores = stores[0] == '\0' ? NULL : kv_strdup(stores);
 	}
-	list_push_back(&a->cuts, &cut->link);
-	cut->cut_ms = row->cut_ms;
-	cut->finished_ms = row->finished_ms;
-	cut->source_index = row->source_index;
-	return KV_OK;
+	return cut == NULL || (cut->row.stores == NULL && stores[0] != '\0')
+		   ? kv_fail(err, KV_NO_MEMORY, "no memory for routes")
+		   : KV_OK;
 }
 
 int agent_load_cuts(struct agent *a, struct kv_err *err)
@@ -199,44 +335,31 @@ int agent_load_cuts(struct agent *a, struct kv_err *err)
 	arena_init(&arena);
 	status = state_cuts_load(a->state, &arena, &rows, &n, err);
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
-		status = load_cut(a, &rows[i], err);
-	}
-	if (status == KV_OK) {
-		status = load_stores(a, &arena, err);
+		status = load_cut(a, &rows[i], &arena, err);
 	}
 	arena_free(&arena);
-	return status == KV_OK ? state_cut_sweep(a->state, err) : status;
-}
-
-static void warn_finished(const struct conf_route *r)
-{
-	if (r != NULL && r->cut == CONF_CUT_NO) {
-		LOG_WARN("the cutover of this route is finished: remove the "
-			 "route from the configuration. With a different state "
-			 "file it would write again",
-			 LOG_S("route", r->name));
-	}
+	return status;
 }
 
 int agent_add_ways_back(struct agent *a, struct conf *conf, struct kv_err *err)
 {
 	int status = KV_OK;
 
-	for (struct list *l = a->cuts.next; status == KV_OK && l != &a->cuts;
-	     l = l->next) {
-		const struct agent_cut *cut =
-		    kv_container_of(l, struct agent_cut, link);
+	for (struct agent_cut *cut = NULL;
+	     status == KV_OK && (cut = next_cut(a, cut)) != NULL;) {
+		bool configured = conf_find_route(conf, cut->name) != NULL;
 
-		if (cut->finished_ms == 0 &&
-		    conf_find_route(conf, cut->name) == NULL) {
+		if (state_cut_runs_back(&cut->row) && configured) {
+			status = conf_add_way_back(conf, cut->name, err);
+		} else if (state_cut_runs_back(&cut->row)) {
 			LOG_WARN(
 			    "the reverse route is not running: its original "
 			    "route is no longer in the configuration",
 			    LOG_S("route", cut->name));
-		} else if (cut->finished_ms == 0) {
-			status = conf_add_way_back(conf, cut->name, err);
-		} else {
-			warn_finished(conf_find_route(conf, cut->name));
+		} else if (cut->row.finished_ms != 0 && configured) {
+			LOG_WARN("the cutover of this route is finished: "
+				 "remove the route from the configuration",
+				 LOG_S("route", cut->name));
 		}
 	}
 	return status;

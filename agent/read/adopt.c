@@ -26,19 +26,48 @@ static bool note_client(struct adopt *a, struct slice key)
 	return p != NULL;
 }
 
+static const struct reconcile_out leave = {.verdict = RECONCILE_KEEP,
+					   .row_kind = STATE_ROW_LEFT};
+static const struct reconcile_out list = {.verdict = RECONCILE_FOREIGN,
+					  .row_kind = STATE_ROW_NONE};
+static const struct reconcile_out nothing = {.verdict = RECONCILE_NOTHING,
+					     .row_kind = STATE_ROW_NONE};
+
+/* As adopt_judge, before a rejoin. */
+static bool judge_rescue(struct adopt *a, const struct merge_item *item,
+			 struct reconcile_in *in, struct reconcile_out *out)
+{
+	if (!in->target.present || in->target.unreadable || in->target.hidden ||
+	    in->source.hidden) {
+		*out = nothing;
+		return true;
+	}
+	if (in->target.leased || in->target.other_lease) {
+		*out = in->source.present ? leave : list;
+		return note_client(a, item->key);
+	}
+	if (out->row_kind == STATE_ROW_OWNED &&
+	    (out->verdict == RECONCILE_ADOPT ||
+	     out->verdict == RECONCILE_NOTHING)) {
+		a->equal++;
+		return true;
+	}
+	*out = (struct reconcile_out){.verdict = RECONCILE_KEEP,
+				      .row_kind = STATE_ROW_STALE};
+	in->source.index = 0;
+	return rescue_add(a->rescue, item->key, item->target->value);
+}
+
 bool adopt_judge(struct adopt *a, const struct conf_route *conf,
 		 const struct merge_item *item, struct reconcile_in *in,
 		 struct reconcile_out *out)
 {
-	static const struct reconcile_out leave = {.verdict = RECONCILE_KEEP,
-						   .row_kind = STATE_ROW_LEFT};
-	static const struct reconcile_out list = {.verdict = RECONCILE_FOREIGN,
-						  .row_kind = STATE_ROW_NONE};
-	static const struct reconcile_out nothing = {
-	    .verdict = RECONCILE_NOTHING, .row_kind = STATE_ROW_NONE};
 	bool leased = in->target.leased || in->target.other_lease;
 	bool both = in->source.present && in->target.present;
 
+	if (a->rescue != NULL) {
+		return judge_rescue(a, item, in, out);
+	}
 	if (in->source.hidden) {
 		/* The route that takes over will not see it. */
 		*out = nothing;

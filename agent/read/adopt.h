@@ -12,6 +12,10 @@
  * first switch. The route has to copy these: their rows name the index of that
  * switch, so its next reconcile finds that the source has changed them.
  *
+ * Before a rejoin, the pass hands the target's differing and extra keys to a
+ * struct rescue, and gives them rows of kind STALE. The next reconcile then
+ * overwrites or deletes exactly the versions that were saved.
+ *
  * Whoever has asked for the pass decides which of these differences may be.
  *
  * The seed (seed.h) makes such a pass if the route's env has a struct adopt.
@@ -20,6 +24,7 @@
 #define KV_ADOPT_H
 
 #include "agent/read/merge.h"
+#include "agent/read/rescue.h"
 #include "agent/rules/reconcile.h"
 
 /* So many keys of clients are listed. */
@@ -29,7 +34,8 @@ struct adopt {
 	/* The source's index at the first switch; 0: this is not the way back.
 	 */
 	uint64_t since;
-	uint64_t equal; /* keys that both sides have */
+	struct rescue *rescue; /* or NULL */
+	uint64_t equal;	       /* keys that both sides have */
 	/* Keys that only the source has: rows of kind LEFT without a version.
 	 */
 	uint64_t left;

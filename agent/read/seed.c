@@ -390,7 +390,8 @@ int seed_start(struct seed *s, bool dry)
 	    .target_epoch = &env->target_epoch,
 	    .reads = &env->bytes_in,
 	    .count = env->keys == 0,
-	    .skip_values = env->versions_are_enough && !dry && !needs_flags,
+	    .skip_values = env->versions_are_enough && !dry && !needs_flags &&
+			   env->adopt == NULL,
 	    .dropped = &s->dropped,
 	    .acls = dry ? STORE_ACLS_ALL : STORE_ACLS_SAMPLE,
 	    .item = seed_item,

@@ -82,8 +82,8 @@ struct seed {
 	 * its states. */
 	bool merge_closing;
 	bool put_down; /* the backlog failed; see seed_retry */
-	/* Set by `decision`: the owner takes no further decision until it calls
-	 * seed_go_on. */
+	/* Set by `decision`, or for a struct rescue: the owner takes no further
+	 * key until it calls seed_go_on. */
 	bool waits_for_owner;
 	/* A conflict under the policy `stop` ended the pass early. In a dry run
 	 * the pass goes on, and only the reason is set. */
@@ -136,7 +136,7 @@ bool seed_is_idle(const struct seed *s);
 int seed_start(struct seed *s, bool dry) KV_MUSTCHECK;
 /* Repeats what failed before `trouble` was called. */
 void seed_retry(struct seed *s);
-/* Dry run: ends the pause that `waits_for_owner` began. */
+/* Ends the pause that `waits_for_owner` began. */
 void seed_go_on(struct seed *s);
 /* Did memory run out in the middle of a key? The merge cannot go back to it, so
  * the pass must be aborted and started again. */

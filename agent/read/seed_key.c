@@ -473,6 +473,8 @@ bool seed_item(void *ctx, const struct merge_item *item)
 			ok = adopt_judge(s->env->adopt, s->env->conf, item, &in,
 					 &out) &&
 			     apply_verdict(s, item, &in, &out);
+			s->waits_for_owner =
+			    rescue_is_full(s->env->adopt->rescue);
 		} else if (!bare_is_enough(item, &out)) {
 			ok = add_read_for_value(s, item, &in);
 		} else {

@@ -23,6 +23,54 @@ static void add_keys(int *error, json_t *object, const char *name,
 	}
 }
 
+/* What a person does after a failover, a rejoin or --forget. */
+static void next_of_failover(const struct cutover_status *st,
+			     const char *primary, char *text, size_t cap)
+{
+	const char *back = st->order.back ? " --back" : "";
+
+	if (st->order.kind == CUTOVER_FORGET) {
+		(void)snprintf(
+		    text, cap,
+		    "route %s copies its source to its target again%s",
+		    st->name,
+		    st->still_cut ? "; remove `cut: yes` from its configuration"
+				  : "");
+	} else if (st->end == CUTOVER_LOOKED &&
+		   st->order.kind == CUTOVER_REJOIN) {
+		(void)snprintf(
+		    text, cap,
+		    "no problems found: kvmirror failover %s --rejoin",
+		    st->name);
+	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
+		(void)snprintf(text, cap,
+			       "the source still answers: use kvmirror cutover "
+			       "%s%s, or fail over with --force",
+			       st->name, back);
+	} else if (st->end == CUTOVER_LOOKED) {
+		(void)snprintf(text, cap,
+			       "to make %.300s primary: kvmirror failover %s%s",
+			       primary, st->name, back);
+	} else if (st->order.kind == CUTOVER_FAILOVER) {
+		(void)snprintf(text, cap,
+			       "point the applications at %.250s. When the old "
+			       "store is back, keep them away from it, and run "
+			       "`kvmirror failover %s --rejoin`",
+			       primary, st->name);
+	} else if (st->order.back) {
+		(void)snprintf(
+		    text, cap, "route %s mirrors its source as before%s",
+		    st->name,
+		    st->still_cut ? "; remove `cut: yes` from its configuration"
+				  : "");
+	} else {
+		(void)snprintf(text, cap,
+			       "route %s copies changes to the old store; to "
+			       "fail back, run `kvmirror cutover %s --back`",
+			       st->to, st->name);
+	}
+}
+
 /* What a person does next, or NULL. */
 static const char *next_of(struct agent *a, const struct cutover_status *st,
 			   const char *target, char *text, size_t cap)
@@ -32,7 +80,12 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 	bool must_end = st->clients.n > 0 && from != NULL &&
 			agent_conf(from)->leases != CONF_LEASES_SKIP;
 
-	if (st->end == CUTOVER_LOOKED) {
+	if (st->end != CUTOVER_LOOKED && st->end != CUTOVER_DONE) {
+		return NULL;
+	}
+	if (st->order.kind != CUTOVER_PLANNED) {
+		next_of_failover(st, target, text, cap);
+	} else if (st->end == CUTOVER_LOOKED) {
 		(void)snprintf(text, cap,
 			       "no%s problems found%s: kvmirror cutover %s%s",
 			       st->rights == CUTOVER_DENIED ? " other" : "",
@@ -40,8 +93,6 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 					  "along with the writers"
 					: "",
 			       st->name, st->order.back ? " --back" : "");
-	} else if (st->end != CUTOVER_DONE) {
-		return NULL;
 	} else if (st->order.back) {
 		(void)snprintf(
 		    text, cap,
@@ -64,15 +115,47 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 	return text;
 }
 
+static void add_known(int *error, json_t *object, const char *name, uint64_t n)
+{
+	if (n == 0) {
+		json_add_text(error, object, name, NULL);
+	} else {
+		json_add_uint(error, object, name, n);
+	}
+}
+
+static void add_failover(int *error, json_t *object,
+			 const struct cutover_status *st)
+{
+	if (st->order.kind == CUTOVER_FAILOVER) {
+		json_add_bool(error, object, "source_answers", st->old_answers);
+		json_add_bool(error, object, "state_known", st->facts.known);
+		add_known(error, object, "complete_index", st->facts.index);
+		add_known(error, object, "complete_ms", st->facts.ms);
+		add_keys(error, object, "held", &st->facts.held);
+		add_keys(error, object, "quarantined", &st->facts.quarantined);
+		add_keys(error, object, "expiring", &st->facts.expiring);
+	} else if (st->order.kind == CUTOVER_REJOIN) {
+		json_add_text(error, object, "saved_file",
+			      st->is_saved ? st->saved_file : NULL);
+		json_add_uint(error, object, "saved_keys", st->saved);
+	}
+}
+
 static json_t *cutover_object(int *error, struct agent *a,
 			      const struct cutover_status *st)
 {
-	const struct agent_route *now = agent_find(a, st->to);
-	const char *target = now == NULL ? NULL : agent_uri(now, AGENT_SOURCE);
+	const struct agent_route *now = agent_find(a, st->name);
+	const char *target =
+	    now == NULL
+		? NULL
+		: agent_uri(now, st->order.back ? AGENT_SOURCE : AGENT_TARGET);
 	json_t *object = json_make(error), *steps;
 	char next[KV_ERR_TEXT_MAX];
 
 	json_add_text(error, object, "route", st->name);
+	json_add_text(error, object, "kind", cutover_kind_name(st->order.kind));
+	json_add_text(error, object, "primary", target);
 	json_add_text(error, object, "from", st->from);
 	json_add_text(error, object, "to", st->to);
 	json_add_text(error, object, "step", cutover_step_name(st->step));
@@ -104,6 +187,9 @@ static json_t *cutover_object(int *error, struct agent *a,
 	add_keys(error, object, "counters_behind", &st->behind);
 	add_keys(error, object, "changing", &st->changing);
 	add_keys(error, object, "different", &st->different);
+	json_add_text(error, object, "unmarked",
+		      st->unmarked[0] == '\0' ? NULL : st->unmarked);
+	add_failover(error, object, st);
 	json_add_text(error, object, "next",
 		      next_of(a, st, target == NULL ? "the target" : target,
 			      next, sizeof next));
@@ -120,6 +206,7 @@ json_t *report_cutover(struct agent *a, const struct agent_route *r)
 
 	agent_status(r, &route);
 	json_add_text(&error, object, "phase", route_phase_name(route.phase));
+	json_add_bool(&error, object, "settled", agent_is_settled(r));
 	if (st == NULL) {
 		json_add_text(&error, object, "cutover", NULL);
 	} else {

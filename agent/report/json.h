@@ -42,6 +42,10 @@ void json_add(int *error, json_t *object, const char *name, json_t *value);
 /* Appends `value`, which then belongs to the array. */
 void json_append(int *error, json_t *array, json_t *value);
 
+/* Read a member. If there is none, or `object` is NULL: "", or 0. */
+const char *json_text_of(const json_t *object, const char *name);
+uint64_t json_number_of(const json_t *object, const char *name);
+
 /* Reads a key that json_add_key has added. It is in the arena, and NULL when
  * the object has none or memory is out. */
 struct slice json_get_key(const json_t *object, const char *name,

@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "conf/settings.h"
+#include "store/base/path.h"
 
 /* Appends a field to the text; false: no memory. */
 static bool append(char **text, const char *name, const char *value)
@@ -24,32 +25,6 @@ static bool append(char **text, const char *name, const char *value)
 	kv_free(*text);
 	*text = longer;
 	return true;
-}
-
-/* Only the folder is resolved: the result must be the same before and after the
- * file itself is made. */
-char *fingerprint_absolute(const char *path)
-{
-	const char *slash = strrchr(path, '/');
-	const char *base = slash == NULL ? path : slash + 1;
-	char real[PATH_MAX];
-	char *folder, *out;
-
-	if (slash == NULL) {
-		folder = kv_strdup(".");
-	} else {
-		folder = kv_asprintf("%.*s", (int)(slash - path + 1), path);
-	}
-	if (folder == NULL) {
-		return NULL;
-	}
-	if (realpath(folder, real) == NULL) {
-		out = kv_strdup(path);
-	} else {
-		out = kv_asprintf("%s/%s", real, base);
-	}
-	kv_free(folder);
-	return out;
 }
 
 /* Writes "localhost" as 127.0.0.1, so that both are the same. */
@@ -70,7 +45,7 @@ static bool append_endpoint(char **text, const char *endpoint)
 
 static bool append_path(char **text, const char *path)
 {
-	char *absolute = fingerprint_absolute(path);
+	char *absolute = path_absolute(path);
 	bool ok = absolute != NULL && append(text, "path", absolute);
 
 	kv_free(absolute);
@@ -163,6 +138,8 @@ int route_fingerprint(const struct conf_route *conf, const struct store *source,
 	    append_store(stores, "target", target) &&
 	    append(stores, "escape", conf_escape_name(conf->escape)) &&
 	    append_filters(filters, conf) &&
+	    (conf->meta_prefix == NULL ||
+	     append(filters, "meta_prefix", conf->meta_prefix)) &&
 	    append_view(filters, "source_view", source) &&
 	    append_view(filters, "target_view", target)) {
 		return KV_OK;
@@ -270,7 +247,7 @@ static bool same_path(struct slice saved, struct slice now)
 	char *typed = saved.n == 0 || saved.p[0] == '/'
 			  ? NULL
 			  : kv_asprintf("%.*s", (int)saved.n, saved.p);
-	char *absolute = typed == NULL ? NULL : fingerprint_absolute(typed);
+	char *absolute = typed == NULL ? NULL : path_absolute(typed);
 	bool same = absolute != NULL && slice_eq(slice_str(absolute), now);
 
 	kv_free(typed);

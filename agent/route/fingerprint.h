@@ -22,10 +22,6 @@ int route_fingerprint(const struct conf_route *conf, const struct store *source,
 		      const struct store *target, char **stores, char **filters,
 		      struct kv_err *err) KV_MUSTCHECK;
 
-/* Makes a path absolute; free the result with kv_free. NULL: no memory. If the
- * folder does not exist, the result is `path` as it is. */
-char *fingerprint_absolute(const char *path) KV_MUSTCHECK;
-
 /* Returns one store of a saved `stores` text as a URI, for the user. `side` is
  * "source" or "target". Free the result with kv_free. NULL: no memory, or the
  * text does not have that side. */

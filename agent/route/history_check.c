@@ -1,9 +1,11 @@
 /* history_check.c: see history_check.h for what is compared.
  *
- *   rows_work --> scan_both --> judge_answers --> finish
- *                                 `--> read_past --> finish
+ *   rows_work --> scan_both --> check_marks --> judge_answers --> finish
+ *                                                 `--> read_past --> finish
  */
 #include "agent/route/history_check.h"
+
+#include <stdio.h>
 
 #include "agent/rules/identity.h"
 
@@ -281,13 +283,57 @@ static void scans_done(struct history_check *c)
 	judge_answers(c);
 }
 
+/* That the target is primary matters more than that the source is down. */
+static void marks_checked(struct marks_check *m)
+{
+	struct history_check *c =
+	    kv_container_of(m, struct history_check, marks);
+
+	if (m->err.status == KV_OK || (c->scan[SOURCE].page == NULL &&
+				       m->err.status != KV_BAD_ARGUMENT)) {
+		scans_done(c);
+		return;
+	}
+	c->err = m->err;
+	finish(c);
+}
+
+/* A mark may name the source by its identity, so this comes after the scans. */
+static void check_marks(struct history_check *c)
+{
+	struct marks *marks = c->env->marks;
+	const char *saved[2] = {c->env->cp.source_identity,
+				c->env->cp.target_identity};
+
+	if (marks == NULL || c->scan[TARGET].page == NULL) {
+		scans_done(c);
+		return;
+	}
+	if (c->canceled) {
+		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
+		finish(c);
+		return;
+	}
+	for (int side = SOURCE; side <= TARGET; side++) {
+		const struct store_page *page = c->scan[side].page;
+
+		(void)snprintf(marks->identity[side], STORE_IDENTITY_MAX, "%s",
+			       page != NULL ? page->origin.identity
+					    : saved[side]);
+	}
+	c->marks = (struct marks_check){.marks = marks, .cb = marks_checked};
+	if (!marks_check_start(&c->marks)) {
+		marks_checked(&c->marks);
+	}
+}
+
 static void scan_cb(struct store_scan *req)
 {
 	struct history_check *c = req->data;
 
 	c->pending--;
 	if (c->pending == 0) {
-		scans_done(c);
+		check_marks(c);
 	}
 }
 
@@ -370,7 +416,7 @@ static void scan_both(struct history_check *c)
 		}
 	}
 	if (c->pending == 0) {
-		scans_done(c);
+		check_marks(c);
 	}
 }
 
@@ -452,6 +498,7 @@ void history_check_cancel(struct history_check *c)
 		return;
 	}
 	c->canceled = true;
+	marks_check_cancel(&c->marks);
 	if (c->reading_past) {
 		store_cancel(&c->past.req);
 		return;

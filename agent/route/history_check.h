@@ -14,6 +14,9 @@
  *     doubt_target
  *     none of them   the same history
  *
+ * The check fails if the primary marks say that the route must not write
+ * (marks.h).
+ *
  * In doubt the route reconciles, which is safe and costs a scan.
  *
  * If the newest key was changed at the source since, a second read settles it:
@@ -45,6 +48,7 @@ struct history_check {
 	struct store_scan scan[2];
 	unsigned pending; /* outstanding ones of `scan` */
 	struct store_scan past;
+	struct marks_check marks;
 	bool reading_past;
 	bool running;
 	bool canceled;

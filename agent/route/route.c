@@ -108,6 +108,7 @@ static void free_route(struct route *r)
 	sched_timer_stop(&r->stall.timer);
 	sched_timer_stop(&r->prefix.timer);
 	sched_timer_stop(&r->target.timer);
+	sched_timer_stop(&r->marks.timer);
 	route_meanwhile_clear(r);
 	route_held_clear(r);
 	route_steer_clear(r);
@@ -239,6 +240,9 @@ static int check_params(const struct route_params *p, struct kv_err *err)
 {
 	int rv = route_check(p->conf, p->source, p->target, err);
 
+	if (rv == KV_OK) {
+		rv = marks_hide(p->conf, p->source, p->target, err);
+	}
 	return rv == KV_OK ? leases_check_params(p, err) : rv;
 }
 
@@ -253,6 +257,8 @@ static void init_env(struct route *r)
 	env->conf = r->p.conf;
 	env->follows = r->p.follow;
 	env->adopt = r->p.adopt;
+	env->marks = r->p.marks;
+	env->rejoins = r->p.rejoins;
 	env->source = r->p.source;
 	env->target = r->p.target;
 	env->mapping = mapping_choose(
@@ -318,6 +324,7 @@ void route_start(struct route *r)
 	r->must_reconcile = r->p.repair;
 	r->why = r->p.repair ? "a repair was requested" : NULL;
 	route_stall_start(r);
+	route_marks_start(r);
 	route_lag_start(r);
 	route_next(r, STAGE_LOAD);
 }

@@ -32,6 +32,7 @@
 #include "agent/route/turns.h"
 #include "agent/rules/reconcile.h"
 #include "agent/write/counts.h"
+#include "agent/write/marks.h"
 #include "conf/conf.h"
 #include "state/state.h"
 #include "store/base/worker.h"
@@ -185,6 +186,11 @@ struct route_params {
 	/* Or NULL. Without `follow`: compare both stores, save the ledger and
 	 * write to neither; what they have is noted here. See adopt.h. */
 	struct adopt *adopt;
+	/* Or NULL. The route stops with KV_BAD_ARGUMENT when these say that its
+	 * target is primary. Borrowed; the route notes the stores' identities
+	 * in it. */
+	struct marks *marks;
+	bool rejoins; /* its deletes do not count for the fuse's hour */
 	/* Without `follow`: end in DONE with KV_TIMED_OUT, or the last error,
 	 * when nothing was read, written or confirmed for so long. With
 	 * `follow` this holds only until both stores have answered once.
@@ -317,6 +323,9 @@ void route_hear(struct route *r, void (*heard)(void *ctx, struct slice key),
 void route_want(struct route *r, uint64_t index);
 /* Is everything up to this index of the source at the target, and saved? */
 bool route_has(const struct route *r, uint64_t index);
+
+/* Lets a pass continue that waits for its struct rescue; see adopt.h. */
+void route_go_on(struct route *r);
 
 /* ---- counters of sequential names, see store_raise_counters() ---- */
 

@@ -112,5 +112,5 @@ int route_check(const struct conf_route *conf, const struct store *source,
 	if (route_leads_to(conf, target, conf, source)) {
 		return fail_overlap(source, target, err);
 	}
-	return KV_OK;
+	return marks_check_trees(conf, source, target, err);
 }

@@ -13,6 +13,7 @@
  *   route_steer.c      what a person asks for: pause, reconcile, release
  *   route_room.c       puts that the target had no room for
  *   route_target.c     asks the target whether it is still there
+ *   route_marks.c      stops when the target has become primary
  *   route_prefix.c     the value at the source's prefix itself
  *   route_counters.c   counters of sequential names
  *   route_near.c       pairs, and routes that share a target
@@ -305,6 +306,13 @@ struct route_target {
 	uint64_t index; /* the latest known one when the target was asked */
 };
 
+/* See route_marks.c. */
+struct route_marks {
+	struct sched_timer timer;
+	struct marks_check check;
+	bool busy;
+};
+
 struct route {
 	struct route_params p;
 	struct route_env env;
@@ -337,6 +345,7 @@ struct route {
 	struct route_counters counters;
 	struct route_room room;
 	struct route_target target;
+	struct route_marks marks;
 	struct left_out left_out;
 	struct route_known known;
 	struct route_copy copy;
@@ -627,6 +636,13 @@ void route_room_maybe_retry(struct route *r);
 /* Call this when the route begins to follow. */
 void route_target_follow(struct route *r);
 void route_target_stop(struct route *r);
+
+/* ---- route_marks.c ---- */
+
+void route_marks_start(struct route *r);
+/* If the error says that the target is primary, stops everything and returns
+ * true. */
+bool route_maybe_cut(struct route *r, const struct kv_err *err);
 
 /* ---- route_live.c ---- */
 

@@ -263,6 +263,13 @@ void route_want(struct route *r, uint64_t index)
 	follow_want(&r->follow, index);
 }
 
+void route_go_on(struct route *r)
+{
+	if (!seed_is_idle(&r->seed)) {
+		seed_go_on(&r->seed);
+	}
+}
+
 bool route_has(const struct route *r, uint64_t index)
 {
 	return r->stage == STAGE_FOLLOW && !r->restarting && !r->trouble &&
@@ -371,15 +378,17 @@ bool route_is_idle(const struct route *r)
 	       !r->backlog.running && r->follow.mode == FOLLOW_OFF &&
 	       apply_is_idle(&r->follow.park) && apply_is_idle(&r->recover) &&
 	       !r->known.busy && !r->held_deletes.busy && !r->room.busy &&
-	       !r->target.busy && !r->prefix.pulling && !r->counters.busy &&
-	       !plan_is_busy(&r->plan) && !r->left_out.busy && !r->steer.busy &&
-	       route_lease_is_idle(r) && route_verify_is_idle(r);
+	       !r->target.busy && !r->marks.busy && !r->prefix.pulling &&
+	       !r->counters.busy && !plan_is_busy(&r->plan) &&
+	       !r->left_out.busy && !r->steer.busy && route_lease_is_idle(r) &&
+	       route_verify_is_idle(r);
 }
 
 void route_cancel_all(struct route *r)
 {
 	route_lag_stop(r);
 	history_check_cancel(&r->check);
+	marks_check_cancel(&r->marks.check);
 	route_lease_cancel(r);
 	route_prefix_stop(r);
 	route_counters_cancel(r);

@@ -167,6 +167,9 @@ void route_trouble(struct route *r, const struct kv_err *err)
 		route_end_work(r);
 		return;
 	}
+	if (route_maybe_cut(r, err)) {
+		return;
+	}
 	r->error = *err;
 	if (r->closing) {
 		route_maybe_end_drain(r);

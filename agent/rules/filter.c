@@ -92,11 +92,33 @@ static bool match_any(char **globs, size_t n, struct slice key)
 	return false;
 }
 
+/* Is the key at or below a meta prefix? `at`: see conf_route.meta_at. */
+static bool is_meta(struct slice key, const char *meta, uint8_t at)
+{
+	struct slice rest, name;
+
+	if (at == 0 || key.n == 0) {
+		return false;
+	}
+	rest = slice_str(meta + at - 1);
+	name = slice_of(key.p + 1, key.n - 1);
+	return slice_starts(name, rest) &&
+	       (name.n == rest.n || name.p[rest.n] == '/');
+}
+
 bool filter_pass(const struct conf_route *route, struct slice source_key)
 {
 	if (slice_eq(source_key, slice_str(STORE_PREFIX_KEY))) {
 		return true; /* this key is there only if `prefix_value` asks
 				for it */
+	}
+	for (size_t i = 0; i < KV_COUNT(route->meta_at); i++) {
+		if (is_meta(source_key, route->meta_prefix,
+			    route->meta_at[i].own) ||
+		    is_meta(source_key, CONF_META_DEFAULT,
+			    route->meta_at[i].usual)) {
+			return false;
+		}
 	}
 	if (match_any(route->exclude, route->n_exclude, source_key)) {
 		return false;

@@ -5,6 +5,7 @@
  *   CONFIRM  apply_confirm.c
  *   WRITE    apply_write.c; apply_turn.c keeps the order of batches
  *   READ     apply_read.c reads both stores, apply_decide.c decides
+ *   MARKS    here, after a READ or a scan that met another writer (marks.h)
  *   WAIT     here; apply_defer.c moves keys that wait to the park
  *   SAVE     apply_save.c
  *
@@ -194,6 +195,44 @@ static void park_or_wait(struct apply *a)
 	}
 }
 
+/* ---- MARKS -------------------------------------------------------------- */
+
+static bool needs_marks(const struct apply *a)
+{
+	for (size_t i = 0; a->env->marks != NULL && i < a->batch->n; i++) {
+		if (a->batch->items[i].needs_marks) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static void marks_checked(struct marks_check *c)
+{
+	struct apply *a = kv_container_of(c, struct apply, marks);
+
+	a->request = REQUEST_NONE;
+	if (c->err.status != KV_OK) {
+		apply_trouble(a, &c->err);
+		return;
+	}
+	for (size_t i = 0; i < a->batch->n; i++) {
+		a->batch->items[i].needs_marks = false;
+	}
+	apply_step(a);
+}
+
+static void marks_start(struct apply *a)
+{
+	a->marks =
+	    (struct marks_check){.marks = a->env->marks, .cb = marks_checked};
+	if (marks_check_start(&a->marks)) {
+		a->request = REQUEST_MARKS;
+	} else {
+		apply_trouble(a, &a->marks.err);
+	}
+}
+
 /* ---- the next step ------------------------------------------------------ */
 
 /* The last part of apply_abort(): nothing is under way any more. */
@@ -328,6 +367,8 @@ void apply_step(struct apply *a)
 	} else if (a->waiting && a->before != NULL &&
 		   !apply_is_idle(a->before)) {
 		return;
+	} else if (needs_marks(a)) {
+		marks_start(a);
 	} else if (a->stopped) {
 		begin_save(a);
 	} else if (apply_lookup_needed(a)) {
@@ -403,6 +444,7 @@ void apply_abort(struct apply *a)
 		return;
 	}
 	apply_cancel_reads(a);
+	marks_check_cancel(&a->marks);
 	if (a->request == REQUEST_WRITE) {
 		a->timer.fire = cancel_write;
 		sched_timer_start(a->env->sched, &a->timer, ABORT_MS);

@@ -61,6 +61,7 @@ enum apply_request {
 	REQUEST_NONE,
 	REQUEST_LOOKUP,	 /* the job of LOOKUP */
 	REQUEST_CONFIRM, /* the read of CONFIRM, at the source */
+	REQUEST_MARKS,	 /* a check of the primary marks */
 	REQUEST_JOURNAL, /* a save of conflicts, before their write */
 	REQUEST_BUDGET,	 /* a write waits for its share of the limits */
 	REQUEST_WRITE,	 /* a write is sent and not answered yet */
@@ -176,6 +177,8 @@ struct apply {
 	size_t *read_items[2];	    /* their items */
 	unsigned reads_pending;
 	uint64_t read_ms; /* when the reads started */
+
+	struct marks_check marks;
 
 	/* ---- SAVE */
 	struct worker_job save_job;

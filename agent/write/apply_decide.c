@@ -461,6 +461,7 @@ static bool decide_item(struct apply *a, struct batch_item *it,
 		row = revived_take(env, it->key, target);
 		it->row = row;
 		it->why = DELETE_DOUBTED;
+		it->needs_marks = true;
 	}
 	it->refused = NULL;
 	if (source != NULL) {

@@ -561,7 +561,8 @@ bool apply_save_known(struct apply *a)
 		const struct batch_item *it = &a->batch->items[i];
 
 		known = known || (it->step == ITEM_DONE && it->has_row);
-		can = !it->verify;
+		can =
+		    !it->verify && (!it->needs_marks || a->env->marks == NULL);
 	}
 	a->gave_up = true;
 	if (!can || !known) {

@@ -113,6 +113,9 @@ struct batch_item {
 	 * the next step is READ. */
 	bool verify;
 	struct state_row decided_by;
+	/* The step was decided by a version at the target that is not the
+	 * ledger's. Nothing is written or saved until the marks are checked. */
+	bool needs_marks;
 
 	/* ---- earlier writes of the key */
 	enum item_writes earlier;

@@ -39,9 +39,24 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	owner_fill(env, read->source, read->target, in);
 }
 
+/* Does the target have what the ledger says that we left there? */
+static bool target_is_as_saved(const struct reconcile_in *in)
+{
+	const struct state_row *row = in->row;
+
+	if (row == NULL ||
+	    (row->kind != STATE_ROW_OWNED && row->kind != STATE_ROW_STALE)) {
+		return !in->target.present;
+	}
+	return in->target.present && in->target.version.a == row->version_a &&
+	       in->target.version.b == row->version_b &&
+	       kv_hash_eq(&in->target.hash, &row->hash);
+}
+
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out)
 {
+	it->needs_marks = it->needs_marks || !target_is_as_saved(in);
 	it->conflict = out->conflict;
 	it->repair = out->repair;
 	it->decision = out->decision;

@@ -161,7 +161,7 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 /* Deletes of foreign keys count only if the user has set `max_delete`. */
 void delete_count(struct route_env *env, enum delete_why why, bool ours)
 {
-	if (why == DELETE_RELEASED) {
+	if (why == DELETE_RELEASED || env->rejoins) {
 		return;
 	}
 	if (ours || env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {

@@ -31,6 +31,7 @@
 #include "agent/write/budget.h"
 #include "agent/write/counts.h"
 #include "agent/write/key_table.h"
+#include "agent/write/marks.h"
 #include "agent/write/reread.h"
 #include "agent/write/revived.h"
 #include "conf/conf.h"
@@ -84,6 +85,8 @@ struct route_env {
 	/* Or NULL. The route writes to neither store: it only makes its ledger,
 	 * see agent/read/adopt.h. */
 	struct adopt *adopt;
+	struct marks *marks; /* or NULL: they are not checked */
+	bool rejoins;	     /* see route_params */
 	struct store *source;
 	struct store *target;
 	enum mapping_mode mapping;

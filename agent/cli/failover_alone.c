@@ -1,0 +1,129 @@
+/* failover_alone.c: a failover when no agent answers. This process becomes an
+ * agent that runs no route, and carries out the order as any agent would. An
+ * agent elsewhere learns of the switch from the primary mark. */
+#include <unistd.h>
+
+#include "agent/cli/failover.h"
+#include "agent/report/report.h"
+#include "store/base/shown.h"
+
+#define POLL_MS 20
+
+struct alone {
+	struct agent *agent;
+	const char *name;
+	struct sched_timer timer;
+	json_t *report; /* once the order has ended */
+};
+
+static void poll_fire(struct sched_timer *t)
+{
+	struct alone *x = kv_container_of(t, struct alone, timer);
+	const struct agent_route *r = agent_find(x->agent, x->name);
+
+	if (cutover_status(x->agent, x->name)->end == CUTOVER_RUNS) {
+		sched_timer_start(agent_sched(x->agent), t, POLL_MS);
+		return;
+	}
+	x->report = r == NULL ? NULL : report_cutover(x->agent, r);
+	agent_stop(x->agent);
+}
+
+static void stopping_cb(void *ctx)
+{
+	sched_timer_stop(&((struct alone *)ctx)->timer);
+}
+
+/* Uses as much of the state file as it can. A frozen agent may hold it, and it
+ * may be missing or damaged. Only a rejoin has to write to a state. */
+static int open_agent(struct alone *x, const struct cli *cli, const char *path,
+		      const struct cutover_order *order, struct kv_err *err)
+{
+	struct agent_params p = {.registry = cli->registry,
+				 .state_path = path,
+				 .follow = true,
+				 .patient = true,
+				 .reload = true,
+				 .idle = true,
+				 .stopping = stopping_cb,
+				 .ctx = x};
+	bool exists = access(path, F_OK) == 0;
+	int status = exists && !order->dry_run ? agent_open(&p, &x->agent, err)
+					       : KV_KEY_NOT_FOUND;
+
+	/* That agent's record would bring the mark back. */
+	if (status == KV_CANNOT_LOCK && order->kind == CUTOVER_FORGET) {
+		return status;
+	}
+	if (status != KV_OK && exists && order->kind != CUTOVER_REJOIN) {
+		p.state_flags = STATE_READ;
+		status = agent_open(&p, &x->agent, err);
+	}
+	if (status != KV_OK) {
+		p.state_flags = STATE_MEMORY;
+		status = agent_open(&p, &x->agent, err);
+	}
+	return status;
+}
+
+static int begin(struct alone *x, struct conf *conf,
+		 const struct cutover_order *order, struct kv_err *err)
+{
+	struct agent_route *r;
+	char word[SHOWN_MAX];
+	int status = agent_add_ways_back(x->agent, conf, err);
+
+	for (size_t i = 0; status == KV_OK && i < conf->n_routes; i++) {
+		status = agent_add(x->agent, &conf->routes[i], &r, err);
+	}
+	r = agent_find(x->agent, x->name);
+	if (status == KV_OK && r == NULL) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the configuration has no route named %s",
+			       shown_word(x->name, word));
+	}
+	return status == KV_OK ? agent_cutover(r, order, err) : status;
+}
+
+int failover_alone(const struct cli *cli, const struct cli_args *args,
+		   const struct cutover_order *order, struct out *o)
+{
+	struct alone x = {.name = args->args[0], .timer = {.fire = poll_fire}};
+	struct conf *conf = NULL;
+	struct kv_err err = {0};
+	char *path = NULL;
+	int code;
+
+	log_set_level(LOG_LEVEL_ERROR); /* the result says it all */
+	if (cli_load_conf(cli, args->conf, &conf, &err) != KV_OK ||
+	    cli_state_path(cli, args, conf, &path, &err) != KV_OK ||
+	    open_agent(&x, cli, path, order, &err) != KV_OK ||
+	    begin(&x, conf, order, &err) != KV_OK) {
+		code = cli_error(&err);
+	} else {
+		sched_timer_start(agent_sched(x.agent), &x.timer, 0);
+		agent_run(x.agent);
+		code =
+		    x.report == NULL
+			? cli_complain(
+			      CLI_FAILED,
+			      "interrupted; repeat the command, which is safe")
+			: failover_show(o, args,
+					json_object_get(x.report, "cutover"));
+	}
+	if (code == CLI_OK && !args->json && !order->dry_run) {
+		out_text(o,
+			 "no agent answered; an agent that runs or starts "
+			 "later %s\n",
+			 order->kind == CUTOVER_FORGET
+			     ? "with another state file may restore the mark"
+			     : "learns of this from the primary mark");
+	}
+	if (x.agent != NULL) {
+		agent_close(x.agent);
+	}
+	json_decref(x.report);
+	conf_free(conf);
+	kv_free(path);
+	return code;
+}

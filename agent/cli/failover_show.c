@@ -1,0 +1,144 @@
+/* failover_show.c: the result of a failover, a rejoin or --forget as text. */
+#include <inttypes.h>
+#include <time.h>
+
+#include "agent/cli/failover.h"
+#include "store/base/shown.h"
+
+void failover_print_keys(struct out *o, const json_t *list)
+{
+	const json_t *entry;
+	struct arena arena;
+	size_t i;
+
+	arena_init(&arena);
+	json_array_foreach(json_object_get(list, "keys"), i, entry)
+	{
+		if (i < 3) {
+			out_text(o, "%s", i == 0 ? ", such as " : ", ");
+			out_key(o, json_get_key(entry, "key", &arena));
+		}
+	}
+	arena_free(&arena);
+}
+
+void failover_print_unmarked(struct out *o, const struct cli_args *args,
+			     const json_t *c)
+{
+	const char *why = json_text_of(c, "unmarked");
+
+	if (why[0] != '\0' && strcmp(json_text_of(c, "result"), "done") == 0) {
+		out_text(o, "%s, so only the state file knows of this switch",
+			 why);
+		if (!args->back) {
+			out_text(o,
+				 ": add `cut: yes` to route %s in the "
+				 "configuration, so that it never writes even "
+				 "if that file is lost",
+				 json_text_of(c, "route"));
+		}
+		out_text(o, "\n");
+	}
+}
+
+/* Prints "WHAT: 2 keys, such as /a, /b" unless the list is empty. */
+static void print_list(struct out *o, const json_t *c, const char *name,
+		       const char *what)
+{
+	const json_t *list = json_object_get(c, name);
+	uint64_t n = json_number_of(list, "count");
+
+	if (n > 0) {
+		out_text(o, "%s: %" PRIu64 " %s", what, n,
+			 plural(n, "key", "keys"));
+		failover_print_keys(o, list);
+		out_text(o, "\n");
+	}
+}
+
+static void print_facts(struct out *o, const json_t *c)
+{
+	uint64_t index = json_number_of(c, "complete_index");
+	time_t seconds = (time_t)(json_number_of(c, "complete_ms") / 1000);
+	char when[32] = "an unknown time";
+	struct tm tm;
+
+	if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
+		(void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
+	}
+	if (index != 0) {
+		out_text(o,
+			 "%s is complete up to index %" PRIu64
+			 " of the old store, as of %s\n",
+			 json_text_of(c, "primary"), index, when);
+	} else {
+		out_text(o, "it is unknown how complete %s is: %s\n",
+			 json_text_of(c, "primary"),
+			 json_is_true(json_object_get(c, "state_known"))
+			     ? "the last full comparison has not finished"
+			     : "no state file knows the route");
+	}
+	print_list(o, c, "held", "held deletes, which a failover drops");
+	print_list(o, c, "quarantined",
+		   "quarantined, so missing or out of date");
+	print_list(o, c, "expiring",
+		   "on kvmirror's own lease, and will expire");
+}
+
+int failover_show(struct out *o, const struct cli_args *args, json_t *c)
+{
+	const char *kind = json_text_of(c, "kind"),
+		   *result = json_text_of(c, "result");
+	const char *reason = json_text_of(c, "reason"),
+		   *file = json_text_of(c, "saved_file");
+	bool done = strcmp(result, "done") == 0,
+	     ok = done || strcmp(result, "looked") == 0;
+	bool fails_over = strcmp(kind, "failover") == 0;
+	int code = ok				    ? CLI_OK
+		   : strcmp(result, "aborted") == 0 ? CLI_DIFFERENT
+						    : CLI_FAILED;
+	uint64_t saved = json_number_of(c, "saved_keys");
+
+	if (args->json) {
+		out_json(o, json_incref(c));
+		return code;
+	}
+	if (fails_over && ((ok && reason[0] == '\0') ||
+			   json_is_true(json_object_get(c, "state_known")))) {
+		print_facts(o, c);
+	}
+	if (file[0] != '\0') {
+		out_text(o, "saved %" PRIu64 " %s of the old store in %s\n",
+			 saved, plural(saved, "key", "keys"), file);
+		print_list(o, c, "clients",
+			   "left alone, because they belong to other clients' "
+			   "sessions");
+	}
+	if (!ok) {
+		out_flush(o);
+		return cli_complain(
+		    code, "%s %s: %s", kind,
+		    code == CLI_DIFFERENT ? "refused" : "failed", reason);
+	}
+	if (reason[0] != '\0') {
+		out_text(o, "%s\n", reason);
+	} else if (done && fails_over) {
+		out_text(o, "failed over: %s is primary, and route %s is cut\n",
+			 json_text_of(c, "primary"), json_text_of(c, "route"));
+	} else if (done) {
+		out_text(
+		    o, "%s\n",
+		    args->forget
+			? "forgotten: neither store is marked as primary"
+			: "rejoined: the old store is a mirror of the primary");
+	} else if (json_text_of(c, "unmarked")[0] != '\0') {
+		out_text(o,
+			 "%s, so only a running agent's state file would know "
+			 "of the switch; grant access, set meta_prefix, or add "
+			 "`cut: yes` afterwards\n",
+			 json_text_of(c, "unmarked"));
+	}
+	out_text(o, "%s\n", json_text_of(c, "next"));
+	failover_print_unmarked(o, args, c);
+	return code;
+}

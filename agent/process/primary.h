@@ -1,0 +1,73 @@
+/* primary.h: which store of a route is primary. Each route that has had a
+ * switch gets a keeper, which keeps three things in agreement: the marks in the
+ * stores (agent/write/marks.h), the record in the state file, and which of
+ * ROUTE and ROUTE-back runs.
+ *
+ *   READ the marks --> a newer one was found ----------------> SAVE --> PLACES
+ *                  |-> a switch was requested --> WRITE its mark --^
+ *                  `-> the record's mark is missing --> WRITE it again
+ *
+ * Every switch takes this path, whether a person orders it here or another
+ * process has made it. Only an agent with a configuration file has keepers.
+ */
+#ifndef KV_PRIMARY_H
+#define KV_PRIMARY_H
+
+#include "agent/process/agent.h"
+
+struct primary_status {
+	enum mark_side side; /* of ROUTE, not of ROUTE-back */
+	enum mark_way way;
+	uint64_t since_ms;
+	uint64_t generation;
+	/* Has the primary store a mark that may be read? NULL: it has, or that
+	 * is not known yet. Otherwise only the state file knows, and this says
+	 * why. */
+	const char *unmarked;
+	bool old_answers; /* the other store answered when it was last asked */
+};
+
+/* False: the route has had no switch, or is a ROUTE-back. Valid until the loop
+ * turns. */
+bool agent_primary(const struct agent_route *r, struct primary_status *out);
+
+/* The same from a record of the state file alone. False: it records no switch.
+ */
+bool primary_status_of(const struct state_cut *row, struct primary_status *out);
+
+/* Has the route's direction been checked against the marks since the start? */
+bool agent_is_settled(const struct agent_route *r);
+
+/* A request to a keeper. Zero it and set the members marked [in]. */
+struct primary_ask {
+	/* [in] LOOK reads both marks, follows a newer one, and tests whether a
+	 * mark may be written at `side`. SWITCH makes `side` primary. FORGET
+	 * removes the marks and the record. */
+	enum { PRIMARY_LOOK, PRIMARY_SWITCH, PRIMARY_FORGET } what;
+	enum mark_side side; /* [in] */
+	/* [in] for SWITCH: way, index, and time_ms (0: now). */
+	struct mark mark;
+	const char *command; /* [in] for SWITCH, such as "failover" */
+	bool
+	    reconciles; /* [in] the route that runs afterwards must reconcile */
+	void (*done)(struct primary_ask *q); /* [in] called once, later */
+
+	/* After an error of SWITCH, the direction is not the requested one.
+	 * KV_KEY_MODIFIED: somebody else has switched the route. */
+	struct kv_err err;
+	bool old_answers;
+	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
+
+	/* private */
+	struct list link;
+	uint64_t began_ms;
+	bool unsure; /* its mark may have been written */
+};
+
+/* KV_NO_MEMORY: `done` is not called. */
+int primary_ask(struct agent *a, const char *name, struct primary_ask *q,
+		struct kv_err *err) KV_MUSTCHECK;
+/* Takes back a LOOK that has not been answered. */
+void primary_abandon(struct agent *a, const char *name, struct primary_ask *q);
+
+#endif /* KV_PRIMARY_H */

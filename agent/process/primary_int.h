@@ -1,0 +1,65 @@
+/* primary_int.h: the inside of a keeper.
+ *
+ *   primary.c         READ and WRITE, and the requests
+ *   primary_places.c  SAVE and PLACES
+ */
+#ifndef KV_PRIMARY_INT_H
+#define KV_PRIMARY_INT_H
+
+#include "agent/process/agent_int.h"
+#include "agent/process/primary.h"
+
+struct keeper {
+	struct agent *agent;
+	struct agent_cut *cut;
+	struct sched_timer timer;
+	bool busy;  /* a round is under way */
+	bool again; /* its reads are canceled, or are out of date */
+	bool stopped;
+	struct list asks;
+	struct primary_ask *ask; /* the one that this round serves, or NULL */
+
+	/* The route as the configuration had it when the round began. */
+	struct conf_route conf;
+	struct store *named[2];
+	struct agent_marks at;
+	char *stores; /* see fingerprint.h */
+
+	struct mark_read reads[2];
+	enum mark_side needed; /* the round cannot do without this side */
+	struct mark_write write;
+	uint64_t highest; /* of all generations seen */
+
+	bool settled; /* a round has ended */
+	bool old_answers;
+	char unmarked[KV_ERR_TEXT_MAX];
+	uint64_t
+	    denied_ms; /* when writing the mark was last denied; 0: never */
+
+	/* SAVE and PLACES */
+	struct agent_job job;
+	struct state_cut next;
+	uint64_t reconcile_ms; /* an order for the route that runs afterwards */
+	bool marked;	       /* `next` is in a store already */
+	struct kv_err err;
+	unsigned closing; /* routes that must end before the others start */
+};
+
+/* ---- primary.c ---- */
+
+/* Ends a round, and answers its request with `err`. The next one begins after
+ * the usual time, or at once if a request waits. */
+void keeper_end(struct keeper *k, const struct kv_err *err);
+void keeper_wake(struct agent_cut *cut, struct agent *a);
+
+/* ---- primary_places.c ---- */
+
+/* Makes the ledger that a cutover has prepared survive a restart, then calls
+ * `done`. The result is in k->err. */
+void keeper_prepare(struct keeper *k, void (*done)(struct agent_job *job));
+/* Saves that `side` is primary, lets the routes change places, and ends the
+ * round. `mark` NULL: there was never a switch. */
+void keeper_take(struct keeper *k, enum mark_side side,
+		 const struct mark *mark);
+
+#endif /* KV_PRIMARY_INT_H */

@@ -1,0 +1,224 @@
+/* primary_places.c: carries out a switch whose mark is written.
+ *
+ *   SAVE     the state file records it, and names a ledger that is of no use
+ * now PLACES   ROUTE and ROUTE-back are closed, opened as the record says, and
+ *            started; then that ledger is dropped
+ */
+#include "agent/process/primary_int.h"
+#include "store/base/log.h"
+#include "store/base/point.h"
+
+#define RETRY_MS 500
+
+static struct keeper *keeper_of(struct agent_job *job)
+{
+	return kv_container_of(job, struct keeper, job);
+}
+
+/* A state that another process holds is only read. */
+static void run_job(struct keeper *k,
+		    void (*work)(struct agent_job *job, struct state *st),
+		    void (*done)(struct agent_job *job))
+{
+	kv_err_clear(&k->err);
+	k->job.work = work;
+	k->job.done = done;
+	if ((k->agent->p.state_flags & STATE_READ) != 0) {
+		done(&k->job);
+	} else if (!agent_state_job(k->agent, &k->job)) {
+		keeper_end(k, &k->err);
+	}
+}
+
+static void prepare_work(struct agent_job *job, struct state *st)
+{
+	struct keeper *k = keeper_of(job);
+
+	POINT("cutover.switch");
+	k->err.status = state_cut_discard(st, k->cut->name, "", NULL, &k->err);
+}
+
+void keeper_prepare(struct keeper *k, void (*done)(struct agent_job *job))
+{
+	run_job(k, prepare_work, done);
+}
+
+/* ---- PLACES ---- */
+
+static void drop_work(struct agent_job *job, struct state *st)
+{
+	struct keeper *k = keeper_of(job);
+
+	if (k->next.discard[0] != '\0' &&
+	    (state_cut_discard(st, k->cut->name, "", k->next.discard,
+			       &k->err) != KV_OK ||
+	     state_cut_sweep(st, &k->err) != KV_OK)) {
+		LOG_DEBUG("a ledger will be removed at the next start",
+			  LOG_S("route", k->next.discard),
+			  LOG_S("reason", k->err.text));
+	}
+}
+
+static void drop_done(struct agent_job *job)
+{
+	keeper_end(keeper_of(job), &(struct kv_err){0});
+}
+
+static void closed_cb(void *ctx)
+{
+	struct keeper *k = ctx;
+	const char *names[] = {k->cut->name, k->cut->back};
+
+	if (--k->closing > 0) {
+		return;
+	}
+	for (size_t i = 0; !k->agent->stopping && i < KV_COUNT(names); i++) {
+		struct agent_route *r = agent_find(k->agent, names[i]);
+
+		if (r != NULL) {
+			agent_start(r);
+		}
+	}
+	run_job(k, drop_work, drop_done);
+}
+
+static void close_route(struct keeper *k, struct agent_route *r)
+{
+	if (r != NULL) {
+		k->closing++;
+		agent_remove(r, closed_cb, k);
+	}
+}
+
+/* `conf` may be empty. NULL: it is, or the route cannot be opened. */
+static struct agent_route *add_route(struct keeper *k, struct conf_route *conf)
+{
+	struct agent_route *r = NULL;
+	struct kv_err err = {0};
+
+	if (conf->name != NULL &&
+	    agent_add(k->agent, conf, &r, &err) != KV_OK) {
+		LOG_ERROR("route cannot be opened; restart the agent",
+			  LOG_S("route", k->cut->name),
+			  LOG_S("reason", err.text));
+	}
+	return r;
+}
+
+static void change_places(struct sched_timer *t)
+{
+	struct keeper *k = kv_container_of(t, struct keeper, timer);
+	struct agent *a = k->agent;
+	struct agent_cut *cut = k->cut;
+	/* A reload may have taken the route out of the file meanwhile. */
+	struct agent_route *r = agent_find(a, cut->name);
+	bool ran_back = state_cut_runs_back(&cut->row);
+	bool runs_back = state_cut_runs_back(&k->next);
+	/* A route that runs on is reopened too, so that it reads its orders. */
+	bool moves = r != NULL &&
+		     (!r->cut || k->next.cut_ms == 0 || ran_back != runs_back);
+	struct conf_route confs[2] = {{0}, {0}};
+	char *stores =
+	    k->next.stores == NULL ? NULL : kv_strdup(k->next.stores);
+	unsigned rank = r == NULL ? 0 : r->rank;
+
+	if (a->stopping || (stores == NULL && k->next.stores != NULL) ||
+	    (moves && conf_route_copy(&r->conf, &confs[0], NULL) != KV_OK) ||
+	    (moves && runs_back &&
+	     conf_route_reverse(&r->conf, &confs[1], NULL) != KV_OK)) {
+		kv_free(stores);
+		conf_route_clear(&confs[0]);
+		k->timer.fire = change_places;
+		sched_timer_start(a->loop.sched, t, RETRY_MS);
+		return;
+	}
+	if (k->next.cut_ms == 0 && cut->row.cut_ms != 0) {
+		confs[0].cut = CONF_CUT_NO;
+	}
+	kv_free((char *)cut->row.stores);
+	cut->row = k->next;
+	cut->row.discard = "";
+	cut->row.stores = stores;
+	cut->forgotten = false;
+	agent_update_records(a);
+	k->closing = 1;
+	if (moves) {
+		close_route(k, r);
+		close_route(k, ran_back ? agent_find(a, cut->back) : NULL);
+	}
+	r = add_route(k, &confs[0]);
+	if (r != NULL) {
+		agent_rank(r, rank);
+	}
+	(void)add_route(k, &confs[1]);
+	closed_cb(k);
+}
+
+/* ---- SAVE ---- */
+
+static void save_work(struct agent_job *job, struct state *st)
+{
+	struct keeper *k = keeper_of(job);
+	const char *runs = k->next.cut_ms == 0 ? k->cut->name : k->cut->back;
+	struct route_command order = {.order = ROUTE_ORDER_RECONCILE};
+	struct state_orders orders;
+
+	if (k->reconcile_ms != 0) {
+		k->err.status = route_save_order(
+		    st, runs, &order, k->reconcile_ms, &orders, &k->err);
+	}
+	if (k->err.status == KV_OK) {
+		k->err.status = state_cut_save(st, &k->next, NULL, &k->err);
+	}
+	POINT("cutover.switched");
+}
+
+static void save_done(struct agent_job *job)
+{
+	struct keeper *k = keeper_of(job);
+
+	if (k->agent->stopping || (k->err.status != KV_OK && !k->marked)) {
+		keeper_end(k, &k->err);
+		return;
+	}
+	if (k->err.status != KV_OK) {
+		LOG_WARN("the switch is recorded only in the primary mark",
+			 LOG_S("route", k->cut->name),
+			 LOG_S("reason", k->err.text));
+	}
+	change_places(&k->timer);
+}
+
+void keeper_take(struct keeper *k, enum mark_side side, const struct mark *mark)
+{
+	const struct state_cut *was = &k->cut->row;
+	struct state_cut *next = &k->next;
+	uint64_t wall = sched_wall(k->agent->loop.sched);
+	bool runs;
+
+	*next = (struct state_cut){.name = k->cut->name, .discard = ""};
+	if (mark != NULL) {
+		next->generation = mark->generation;
+		next->back = side == MARK_SOURCE;
+		next->waiting = mark->way == MARK_WAITING;
+		next->cut_ms = next->back && !next->waiting
+				   ? 0
+				   : KV_MAX(mark->time_ms, (uint64_t)1);
+		next->finished_ms =
+		    !next->back && mark->way == MARK_FINISHED ? wall : 0;
+		next->source_index = mark->index;
+		next->stores = k->stores;
+	}
+	/* A failover drops the deletes that wait, with the whole ledger. */
+	if (state_cut_runs_back(was) && !state_cut_runs_back(next)) {
+		next->discard = k->cut->back;
+	} else if (was->cut_ms == 0 && next->waiting) {
+		next->discard = k->cut->name;
+	}
+	/* After a switch that was made elsewhere, or is forgotten, the ledger
+	 * of the route that runs may be of any age. */
+	runs = next->cut_ms == 0 || state_cut_runs_back(next);
+	k->reconcile_ms =
+	    runs && (k->ask == NULL || k->ask->reconciles) ? wall : 0;
+	run_job(k, save_work, save_done);
+}

@@ -1,0 +1,33 @@
+/* mark_format.h: a primary mark as JSON; see marks.h. Version 1:
+ *
+ *   {"version":1, "prefix":"/app/", "generation":1798268298673,
+ *    "time_ms":1798268298673, "index":161, "way_back":"running",
+ *    "by":"cutover app on host1",
+ *    "from":{"backend":"etcd", "servers":["e1:2379"], "prefix":"/app/",
+ *            "identity":"cdf818194e3a8c32"}}
+ *
+ * `from` has "path" instead of "servers" for a file, and Consul's "dc",
+ * "namespace" and "partition" where they are set. A prefix is what all stored
+ * keys begin with. Prefixes and paths are percent-encoded. A later version may
+ * add members; these keep their meaning.
+ */
+#ifndef KV_MARK_FORMAT_H
+#define KV_MARK_FORMAT_H
+
+#include "agent/write/marks.h"
+
+/* The mark for `side` as text, for kv_free. *id names its pair of trees. NULL:
+ * no memory. */
+char *mark_format(const struct marks *m, enum mark_side side,
+		  const struct mark *mark, uint64_t *id) KV_MUSTCHECK;
+
+/* Reads a value that was found at `side`. out->there: it is a mark, and says
+ * that `side` has taken over from the other one. KV_NO_MEMORY. */
+int mark_parse(const struct marks *m, enum mark_side side, struct slice value,
+	       struct mark *out) KV_MUSTCHECK;
+
+/* Percent-encodes all but letters, digits and "/._-:". For kv_free; NULL: no
+ * memory. */
+char *mark_escape(struct slice bytes) KV_MUSTCHECK;
+
+#endif /* KV_MARK_FORMAT_H */
