@@ -33,8 +33,10 @@
  *   cutover.drain         it waits until the target has everything; may fail
  *   cutover.verify        it is about to compare both sides; may fail
  *   cutover.verified      it has compared them; may fail
- *   cutover.switch        the switch is about to be saved
- *   cutover.switched      it is saved, and the route still runs
+ *   cutover.switch        the primary mark is about to be written
+ *   cutover.marked        it is written, and the state does not know yet
+ *   cutover.switched      the state knows, and the route still runs
+ *   rejoin.saved          the old store's keys are saved, and it is unchanged
  *   lease.taken           the store has its lease
  *   lock.taken            a lock is held
  *   lock.release          a lock is about to be given back

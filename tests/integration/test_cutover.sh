@@ -56,12 +56,12 @@ goes_on() {
 	fi
 }
 
-# break_everywhere FROM TO [--back]: all that may go wrong, step by step.
+# break_everywhere FROM TO POINT [--back]: all that may go wrong, step by step.
 STEPS=(look freeze drain verify verified)
 break_everywhere() {
-	local from=$1 to=$2 step points=
+	local from=$1 to=$2 last=$3 step points=
 
-	shift 2
+	shift 3
 	note "something fails at each step: $from keeps running"
 	for step in "${STEPS[@]}"; do
 		points+=${points:+,}cutover.$step=fail
@@ -91,8 +91,8 @@ break_everywhere() {
 		proc_kill agent
 	done
 
-	note "it is killed once the switch is saved: $to runs"
-	start cutover.switched=kill
+	note "it is killed at $last, after the switch: $to runs"
+	start "$last=kill"
 	goes_on "$from"
 	proc_start typed "$KVMIRROR" cutover app --quiet 0.1 -c "$T/run.yaml" "$@"
 	await 20 proc_ended agent
@@ -111,7 +111,7 @@ put /app/n 0
 IN
 put_etcd /foreign theirs
 put_etcd /changes theirs
-break_everywhere app app-back
+break_everywhere app app-back cutover.marked
 is_phase app CUT || fail "app is not cut"
 
 note "what the new store has comes home, but for keys that it had before"
@@ -132,7 +132,7 @@ await 20 is_phase app-back FOLLOWING
 has zk /foreign
 proc_kill agent
 
-break_everywhere app-back app --back
+break_everywhere app-back app cutover.switched --back
 has zk /a 10
 has zk /b/new x
 has etcd /foreign theirs

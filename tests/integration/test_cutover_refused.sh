@@ -210,7 +210,8 @@ is_phase app-back FOLLOWING || fail "app-back has ended"
 cp run.yaml good.yaml
 sed -i 's/name: app,/name: renamed,/' run.yaml
 check "another name" ctl ctl reload
-await 20 is_phase renamed FAILED
+await 20 is_phase renamed-back FOLLOWING
+is_phase renamed CUT || fail "renamed is not cut"
 mv good.yaml run.yaml
 check "its name" ctl ctl reload
 await 20 is_phase app-back FOLLOWING
@@ -220,7 +221,8 @@ proc_stop agent || fail "run ended with $?"
 cp run.yaml good.yaml
 sed -i 's/name: app,/name: renamed,/' run.yaml
 agent_start agent run -c run.yaml
-await 20 is_phase renamed FAILED
+await 20 is_phase renamed-back FOLLOWING
+is_phase renamed CUT || fail "renamed is not cut"
 mv good.yaml run.yaml
 check "its name again" ctl ctl reload
 await 20 is_phase app-back FOLLOWING
@@ -234,10 +236,10 @@ put a app /a again
 await 20 is_value b app /a again
 check "a command in another folder" env -C / "$KVMIRROR" cutover app --dry-run -c "$T/run.yaml"
 
-note "the state file is lost, or an older one, and the file says where they are"
+note "the marks are lost with the state file, and the configuration says cut: yes"
 sql run.state ".backup older.state"
 check "cutover" cutover app
-says '^add `cut: yes` to route app'
+! grep 'cut: yes' check.out || fail "the mark makes that line unnecessary"
 await 20 is_phase app-back FOLLOWING
 conf ', drift: keep, cut: yes' >run.yaml
 check "reload" ctl ctl reload
@@ -249,6 +251,9 @@ proc_stop agent || fail "run ended with $?"
 put b app /a newest
 mkdir right
 mv run.state* right
+for store in a b; do
+	"$KVMIRROR" store delete -r "sqlite:$store.db" /.kvmirror >/dev/null || fail "delete"
+done
 # stands_still WHAT: app does not write, others do.
 stands_still() {
 	agent_start agent run -c run.yaml

@@ -96,7 +96,12 @@ steered_is() {
 	"$KVMIRROR" status -c steered.yaml "$1" --json | jq -e ".routes[0].phase == \"$2\""
 }
 
-# A held route stays held, a paused one paused, and a cut one cut.
+has_marks() {
+	[ "$("$KVMIRROR" store list sqlite:new.db /.kvmirror/primary | wc -l)" = "$1" ]
+}
+
+# A held route stays held, and a paused one paused. A cut one stays cut, and gets
+# its primary mark.
 steering_holds() {
 	local hold
 
@@ -107,6 +112,7 @@ steering_holds() {
 	await 30 steered_is moved CUT
 	await 30 steered_is finished CUT
 	await 30 has_value sqlite:old.db /moved/1 'after the switch'
+	await 30 has_marks 2
 	equal "the new store of a finished cutover" 'after the switch' \
 		"$("$KVMIRROR" store get sqlite:new.db /finished/1)"
 	equal "its old store" 1 "$("$KVMIRROR" store get sqlite:old.db /finished/1)"

@@ -82,6 +82,46 @@ static void a_cut_route_stays_cut(void **state)
 	world_tear_down(&w);
 }
 
+static void a_switch_back_is_remembered(void **state)
+{
+	static const char *const damage[] = {"generation = 1", "back = 0",
+					     "waiting = 0", "stores = 'x'"};
+	struct state_cut cut = {.name = "app",
+				.discard = "",
+				.generation = 11,
+				.back = true,
+				.waiting = true,
+				.stores = "both"};
+	struct state_cut found, *cuts;
+	struct world w;
+	size_t n;
+
+	(void)state;
+	world_begin(&w);
+	OK(&w, state_cut_save(w.st, &cut, NULL, &w.err));
+	OK(&w, state_cut_discard(w.st, "app", "main", NULL, &w.err));
+	world_reopen(&w);
+	found = only_cut(&w);
+	assert_string_equal(found.discard, "main");
+	assert_int_equal(found.generation, 11);
+	assert_true(found.back && found.waiting);
+	assert_string_equal(found.stores, "both");
+	for (size_t i = 0; i < KV_COUNT(damage); i++) {
+		char sql[64];
+
+		OK(&w, state_cut_save(w.st, &cut, NULL, &w.err));
+		world_close(&w);
+		(void)snprintf(sql, sizeof sql, "UPDATE cut SET %s", damage[i]);
+		world_sql(w.path, sql);
+		world_open(&w);
+		assert_int_equal(
+		    state_cuts_load(w.st, &w.arena, &cuts, &n, &w.err),
+		    KV_BROKEN);
+		kv_err_clear(&w.err);
+	}
+	world_tear_down(&w);
+}
+
 static void keys_left_alone_do_not_count(void **state)
 {
 	struct state_row row = {.key = slice_str("/a"),
@@ -113,6 +153,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_cut_route_stays_cut),
+	    cmocka_unit_test(a_switch_back_is_remembered),
 	    cmocka_unit_test(keys_left_alone_do_not_count),
 	};
 
