@@ -104,7 +104,13 @@ void api_synced(struct api_call *c)
 	}
 	kv_free(text);
 	agent_status(r, &st);
-	if (st.phase == ROUTE_CUT) {
+	if (agent_awaits_rejoin(r)) {
+		api_error(
+		    c->q, 409,
+		    "route %s has failed over and copies nothing; when the old "
+		    "store is back, run kvmirror failover %s --rejoin",
+		    c->route, c->route);
+	} else if (st.phase == ROUTE_CUT) {
 		api_error(c->q, 409,
 			  "route %s was cut over: changes at its source are no "
 			  "longer copied to its target",

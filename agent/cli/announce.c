@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agent/cli/summary.h"
+#include "agent/process/primary.h"
 #include "store/base/log.h"
 #include "store/base/shown.h"
 
@@ -271,6 +272,11 @@ static void look_at_all(struct announce *a, uint64_t now, struct sight *s)
 		struct route_status st;
 
 		agent_status(r, &st);
+		if (agent_awaits_rejoin(r)) { /* must not count as following */
+			st.phase = ROUTE_BACKOFF;
+			(void)kv_fail(&st.error, KV_NOT_REACHABLE,
+				      "failed over; see kvmirror status");
+		}
 		look_at(a, &st, s);
 		s->fresh =
 		    s->fresh || (st.copied.n > 0 && st.copied.ended_ms >= now);

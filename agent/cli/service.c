@@ -4,6 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "agent/process/primary.h"
 #include "store/base/log.h"
 
 #define STATUS_MS 5000
@@ -23,14 +24,15 @@ static void say_status(struct service *s)
 		if (st.phase == ROUTE_FOLLOWING) {
 			follow++;
 		} else if (st.phase == ROUTE_HELD || st.phase == ROUTE_FAILED ||
-			   st.phase == ROUTE_BACKOFF) {
+			   st.phase == ROUTE_BACKOFF ||
+			   agent_awaits_rejoin(r)) {
 			if (sick++ == 0) {
 				(void)snprintf(first, sizeof first, "%s",
 					       st.name);
 			}
 		} else if (st.phase == ROUTE_PAUSED) {
 			paused++;
-		} else {
+		} else if (st.phase != ROUTE_CUT) {
 			busy++;
 		}
 	}

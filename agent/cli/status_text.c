@@ -83,6 +83,14 @@ static bool is_phase(const json_t *r, const char *phase)
 	return strcmp(word(r, "phase"), phase) == 0;
 }
 
+/* Has the route failed over, so that nothing is mirrored? */
+static bool awaits_rejoin(const json_t *r)
+{
+	return is_phase(r, "CUT") &&
+	       strcmp(word(json_object_get(r, "primary"), "way_back"),
+		      "waiting") == 0;
+}
+
 /* ---- a route ---- */
 
 static void print_counts(struct out *o, const json_t *r)
@@ -193,6 +201,59 @@ static void print_release(struct out *o, const struct cli_args *a,
 	print_argument(o, word(r, "name"));
 	out_text(o, " --hold %s", text(r, "hold"));
 	print_where(o, a, r);
+}
+
+/* The next step after a failover. */
+static void print_rejoin(struct out *o, const struct cli_args *a,
+			 const json_t *r)
+{
+	const json_t *answers =
+	    json_object_get(json_object_get(r, "primary"), "old_store_answers");
+
+	if (strcmp(word(json_object_get(r, "command"), "name"), "rejoin") ==
+	    0) {
+		out_text(o, "  the old store is rejoining: keep applications "
+			    "away from it\n");
+		return;
+	}
+	out_text(
+	    o,
+	    "  %s keep applications away from it, and run: kvmirror failover",
+	    json_is_true(answers)    ? "the old store is back:"
+	    : json_is_false(answers) ? "the old store is down; when it is back,"
+				     : "when the old store is back,");
+	print_argument(o, word(r, "name"));
+	out_text(o, " --rejoin");
+	if (a->admin == NULL && a->conf == NULL && !json_is_boolean(answers)) {
+		out_text(o, " -c FILE"); /* needed without an agent */
+	}
+	print_where(o, a, r);
+}
+
+/* Which store is primary, if the route has ever switched. */
+static void print_primary(struct out *o, const struct cli_args *a,
+			  const json_t *r)
+{
+	const json_t *p = json_object_get(r, "primary");
+	char when[32];
+
+	if (json_is_object(p)) {
+		out_text(o, "  primary: the %s, since %s\n", word(p, "side"),
+			 time_text(number(p, "since_ms"), when));
+	}
+	if (awaits_rejoin(r)) {
+		out_text(o,
+			 "  the route has failed over: nothing is mirrored\n");
+		print_rejoin(o, a, r);
+	} else if (is_phase(r, "CUT")) {
+		out_text(o, "  the route was cut over and no longer writes\n");
+	}
+	print_line(o, "  ", "warning: only the state file records the switch",
+		   p, "unmarked");
+	if (text(p, "unmarked") != NULL && is_phase(r, "CUT")) {
+		out_text(o, "  in case that file is lost, keep `cut: yes` in "
+			    "the route's configuration\n");
+	}
 }
 
 void status_print_phase(struct out *o, const json_t *r)
@@ -335,8 +396,8 @@ void status_print_route(struct out *o, const struct cli_args *args,
 	status_print_phase(o, r);
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");
+	print_primary(o, args, r);
 	if (is_phase(r, "CUT")) {
-		out_text(o, "  the route was cut over and no longer writes\n");
 		return;
 	}
 	out_text(o,
@@ -365,12 +426,16 @@ void status_print_route(struct out *o, const struct cli_args *args,
 #define NAMES_MAX 20
 
 /* Phases in which somebody has to look at a route, the worst first. A route
- * that follows counts if it is far behind. */
-static const char *const sick_phases[] = {"FAILED", "HELD", "BACKOFF",
-					  "FOLLOWING", "PAUSED"};
+ * that follows counts if it is far behind, and a cut one if it has failed over.
+ */
+static const char *const sick_phases[] = {"FAILED",  "HELD",	  "CUT",
+					  "BACKOFF", "FOLLOWING", "PAUSED"};
 
 static bool is_sick(const json_t *r, const char *phase)
 {
+	if (strcmp(phase, "CUT") == 0) {
+		return awaits_rejoin(r);
+	}
 	return is_phase(r, phase) && (strcmp(phase, "FOLLOWING") != 0 ||
 				      number(r, "lag_ms") > LAG_BAD_MS);
 }
@@ -418,6 +483,7 @@ static void print_sick(struct out *o, const json_t *routes)
 				 n == 1 ? "needs attention: " : ", ",
 				 word(r, "name"),
 				 is_phase(r, "FOLLOWING") ? "far behind"
+				 : awaits_rejoin(r)	  ? "failed over"
 							  : word(r, "phase"));
 		}
 	}

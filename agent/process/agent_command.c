@@ -5,6 +5,7 @@
  * the state under the route's name, where the route finds it
  */
 #include "agent/process/agent_int.h"
+#include "agent/process/cutover.h"
 
 static void answer(struct agent_command *c)
 {
@@ -63,7 +64,17 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 	if (r->cut) {
 		const struct state_cut *cut =
 		    &agent_find_record(r->agent, r->conf.name)->row;
+		const struct cutover_status *now =
+		    cutover_in_progress(r->agent, r->conf.name);
 
+		if (now != NULL) {
+			return kv_fail(
+			    err, KV_KEY_MODIFIED,
+			    "route %s is busy with the command '%s'; wait for "
+			    "it, or run kvmirror ctl cancel %s",
+			    r->conf.name, cutover_kind_name(now->order.kind),
+			    r->conf.name);
+		}
 		if (cut->finished_ms != 0) {
 			return kv_fail(
 			    err, KV_KEY_MODIFIED,

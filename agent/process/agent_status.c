@@ -44,6 +44,11 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 					     .seen = cut->source_index,
 					     .applied = cut->source_index,
 					     .saved = cut->source_index};
+		if (cut->waiting) { /* the old store falls behind */
+			uint64_t wall = sched_wall(r->agent->loop.sched);
+
+			out->lag_ms = wall - KV_MIN(cut->cut_ms, wall);
+		}
 		return;
 	}
 	*out = (struct route_status){

@@ -151,6 +151,12 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
  * ask again and again until it is frozen. */
 const struct cutover_status *cutover_status(struct agent *a, const char *name);
 
+/* The route's cutover, failover or rejoin that is in progress, or NULL. A dry
+ * run does not count, and this call is not the asking that `freezes` requires.
+ */
+const struct cutover_status *cutover_in_progress(struct agent *a,
+						 const char *name);
+
 /* "look", "freeze", ...; "running", "looked", "done", "aborted", "failed". */
 const char *cutover_step_name(enum cutover_step step);
 const char *cutover_end_name(enum cutover_end end);

@@ -165,6 +165,16 @@ const struct cutover_status *cutover_status(struct agent *a, const char *name)
 	return &c->st;
 }
 
+const struct cutover_status *cutover_in_progress(struct agent *a,
+						 const char *name)
+{
+	const struct cutover *c = find(a, name);
+
+	return c != NULL && c->st.end == CUTOVER_RUNS && !c->st.order.dry_run
+		   ? &c->st
+		   : NULL;
+}
+
 bool cutover_cancel(struct agent_route *r, struct agent_command *command)
 {
 	for (struct list *l = r->agent->cutovers.next; l != &r->agent->cutovers;

@@ -321,17 +321,22 @@ static void restore(struct keeper *k)
 static void note_old_store(struct keeper *k)
 {
 	const struct state_cut *row = &k->cut->row;
-	const struct mark_read *r =
-	    &k->reads[row->back ? MARK_TARGET : MARK_SOURCE];
-	bool answers = r->cb != NULL && r->err.status == KV_OK;
+	enum mark_side old = row->back ? MARK_TARGET : MARK_SOURCE;
+	bool answered = k->answers[old];
 
-	if (row->waiting && answers && !k->old_answers && !k->agent->p.idle) {
+	/* Both sides, since a switch may follow that changes which is old. */
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		if (k->reads[side].cb != NULL) {
+			k->asked[side] = true;
+			k->answers[side] = k->reads[side].err.status == KV_OK;
+		}
+	}
+	if (row->waiting && k->answers[old] && !answered && !k->agent->p.idle) {
 		LOG_WARN(
 		    "the old store answers after a failover: keep applications "
 		    "away from it, and run kvmirror failover ROUTE --rejoin",
 		    LOG_S("route", k->cut->name));
 	}
-	k->old_answers = r->cb == NULL ? k->old_answers : answers;
 }
 
 static void decide(struct keeper *k)
@@ -624,7 +629,9 @@ bool agent_primary(const struct agent_route *r, struct primary_status *out)
 	}
 	out->unmarked =
 	    k == NULL || k->unmarked[0] == '\0' ? NULL : k->unmarked;
-	out->old_answers = k != NULL && k->old_answers;
+	out->old_asked = k != NULL && out->way != MARK_FINISHED &&
+			 k->asked[mark_other(out->side)];
+	out->old_answers = out->old_asked && k->answers[mark_other(out->side)];
 	return true;
 }
 

@@ -24,15 +24,25 @@ struct primary_status {
 	 * is not known yet. Otherwise only the state file knows, and this says
 	 * why. */
 	const char *unmarked;
-	bool old_answers; /* the other store answered when it was last asked */
+	bool old_asked; /* the agent checks on the other store, and has done so
+			 */
+	bool old_answers; /* ... and it answered the last time */
 };
 
 /* False: the route has had no switch, or is a ROUTE-back. Valid until the loop
  * turns. */
 bool agent_primary(const struct agent_route *r, struct primary_status *out);
 
-/* The same from a record of the state file alone. False: it records no switch.
- */
+/* Has the route failed over, so that nothing is mirrored until a rejoin? */
+static inline bool agent_awaits_rejoin(const struct agent_route *r)
+{
+	struct primary_status st;
+
+	return agent_primary(r, &st) && st.way == MARK_WAITING;
+}
+
+/* As agent_primary, from a record of the state file alone. False: it records no
+ * switch. */
 bool primary_status_of(const struct state_cut *row, struct primary_status *out);
 
 /* Has the route's direction been checked against the marks since the start? */

@@ -30,8 +30,8 @@ struct keeper {
 	struct mark_write write;
 	uint64_t highest; /* of all generations seen */
 
-	bool settled; /* a round has ended */
-	bool old_answers;
+	bool settled;		   /* a round has ended */
+	bool asked[2], answers[2]; /* by side, at its last read */
 	char unmarked[KV_ERR_TEXT_MAX];
 	uint64_t
 	    denied_ms; /* when writing the mark was last denied; 0: never */

@@ -53,12 +53,20 @@ static json_t *route_object(int *error, struct agent *a,
 			    const struct agent_route *r,
 			    const struct report_process *p)
 {
+	const struct cutover_status *now =
+	    cutover_in_progress(a, agent_conf(r)->name);
+	struct primary_status primary;
 	struct route_status st;
 	struct route_counts counts;
 	struct report_status s;
 
 	agent_status(r, &st);
 	fill(r, p, &st, sched_wall(agent_sched(a)), &s);
+	s.primary = agent_primary(r, &primary) ? &primary : NULL;
+	if (now != NULL) { /* `ctl cancel` ends this one first */
+		s.command = cutover_kind_name(now->order.kind);
+		s.command_since_ms = now->began_ms;
+	}
 	if (s.error != NULL) {
 		agent_counts(r, &counts);
 		s.error_ms =

@@ -12,6 +12,7 @@
  */
 #include "agent/report/metrics.h"
 
+#include "agent/process/primary.h"
 #include "agent/report/metrics_int.h"
 
 /* Of a route, as the metrics have it. */
@@ -47,6 +48,8 @@ struct figures {
 	uint64_t applied;
 	uint64_t saved;
 	uint64_t seeded;
+	uint64_t awaiting_rejoin;
+	uint64_t old_store_back;
 	uint64_t keys;
 	uint64_t foreign;
 	uint64_t yielded;
@@ -112,6 +115,8 @@ static const struct row rows[] = {
 	NEXT("phase=\"cut\"", phase[SHOWN_CUT]),
 	GAUGE("seeded", "1 if the first copy has finished, otherwise 0.",
 	      seeded),
+	GAUGE("awaiting_rejoin", "1 if the route has failed over and copies nothing until the old store rejoins, otherwise 0.", awaiting_rejoin),
+	GAUGE("old_store_back", "1 if the route awaits a rejoin and the old store answers, otherwise 0.", old_store_back),
 	GAUGE("source_index", "Latest known index of the source.", source_index),
 	GAUGE("seen_index", "Source index up to which changes have been read.", seen),
 	GAUGE("applied_index", "Source index up to which changes have been written to the target.", applied),
@@ -206,6 +211,7 @@ static enum shown_phase shown_phase(enum route_phase phase)
 /* False: no memory. */
 static bool fill(struct figures *f, const struct agent_route *r)
 {
+	struct primary_status primary;
 	struct route_status st;
 
 	agent_status(r, &st);
@@ -217,6 +223,10 @@ static bool fill(struct figures *f, const struct agent_route *r)
 	f->applied = st.applied;
 	f->saved = st.saved;
 	f->seeded = st.counters.reconciles > 0;
+	if (agent_primary(r, &primary) && primary.way == MARK_WAITING) {
+		f->awaiting_rejoin = 1;
+		f->old_store_back = primary.old_answers;
+	}
 	f->keys = st.keys;
 	f->foreign = st.foreign;
 	f->yielded = st.conflicts_open;

@@ -37,6 +37,7 @@ struct report_status {
 	uint64_t written, written_bytes;
 	const struct state_counters *counters;
 	const struct state_dropped *dropped;
+	const struct primary_status *primary; /* NULL: it never switched */
 };
 
 /* "missing", "extra", "changed" */

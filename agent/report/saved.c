@@ -6,23 +6,24 @@
 #include "agent/report/report_int.h"
 #include "agent/route/fingerprint.h"
 
-/* NULL: the route was not cut over. */
+/* The route's last switch; all zeros: it has had none. */
 static const struct state_cut *cut_of(const struct report_file *f,
 				      const char *name)
 {
+	static const struct state_cut none;
+
 	for (size_t i = 0; i < f->n_cuts; i++) {
-		if (f->cuts[i].cut_ms != 0 &&
-		    strcmp(f->cuts[i].name, name) == 0) {
+		if (strcmp(f->cuts[i].name, name) == 0) {
 			return &f->cuts[i];
 		}
 	}
-	return NULL;
+	return &none;
 }
 
 static const char *phase_of(const struct report_file *f,
 			    const struct state_summary *r, bool removed)
 {
-	if (!removed && cut_of(f, r->name) != NULL) {
+	if (!removed && cut_of(f, r->name)->cut_ms != 0) {
 		return route_phase_name(ROUTE_CUT);
 	}
 	if (removed) {
@@ -170,6 +171,10 @@ static int load_trouble(struct report_file *f, struct state_summary *r,
 int report_saved(struct report_file *f, const struct state_summary *r,
 		 bool removed, json_t **out, struct kv_err *err)
 {
+	const struct state_cut *cut = cut_of(f, r->name);
+	const char *stores =
+	    r->stores != NULL && r->stores[0] != '\0' ? r->stores : cut->stores;
+	struct primary_status primary;
 	struct state_summary now = *r;
 	struct state_list_counts counts = {0};
 	struct verify_status verify = {0};
@@ -195,16 +200,17 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	if (status != KV_OK) {
 		return status;
 	}
-	/* A route that never ran has no saved stores. */
-	source =
-	    r->stores == NULL ? NULL : fingerprint_uri(r->stores, "source");
-	target =
-	    r->stores == NULL ? NULL : fingerprint_uri(r->stores, "target");
+	/* A route that never ran or switched has no saved stores. */
+	source = stores == NULL ? NULL : fingerprint_uri(stores, "source");
+	target = stores == NULL ? NULL : fingerprint_uri(stores, "target");
 	fill(f, &now, removed, counts.yielded, &s);
-	if (cut_of(f, r->name) != NULL) {
-		s.phase_since_ms = cut_of(f, r->name)->cut_ms;
-		s.lag_ms = 0;
+	if (cut->cut_ms != 0) {
+		s.phase_since_ms = cut->cut_ms;
+		s.lag_ms = cut->waiting ? f->opened_ms -
+					      KV_MIN(cut->cut_ms, f->opened_ms)
+					: 0;
 	}
+	s.primary = primary_status_of(cut, &primary) ? &primary : NULL;
 	s.verify = verify;
 	s.source = source;
 	s.target = target;
@@ -237,6 +243,38 @@ static int missing_file(const char *path, struct kv_err *err)
 		       path, path);
 }
 
+/* A failover drops the route's ledger. Adds the routes of which only the record
+ * of their switch is left, keeping the order. */
+static int add_cut_routes(struct report_file *f, struct kv_err *err)
+{
+	struct state_summary *all =
+	    arena_alloc(&f->arena, (f->n + f->n_cuts + 1) * sizeof *all);
+
+	if (all == NULL) {
+		return kv_fail(err, KV_NO_MEMORY, "no memory for a status");
+	}
+	for (size_t i = 0; i < f->n; i++) {
+		all[i] = f->routes[i];
+	}
+	f->routes = all;
+	for (size_t i = 0; i < f->n_cuts; i++) {
+		const char *name = f->cuts[i].name;
+		size_t at = 0;
+
+		while (at < f->n && strcmp(all[at].name, name) < 0) {
+			at++;
+		}
+		if (f->cuts[i].cut_ms != 0 &&
+		    (at == f->n || strcmp(all[at].name, name) != 0)) {
+			memmove(all + at + 1, all + at,
+				(f->n - at) * sizeof *all);
+			all[at] = (struct state_summary){.name = (char *)name};
+			f->n++;
+		}
+	}
+	return KV_OK;
+}
+
 int report_file_open(struct report_file *f, const char *path,
 		     struct kv_err *err)
 {
@@ -263,6 +301,9 @@ int report_file_open(struct report_file *f, const char *path,
 	if (status == KV_OK) {
 		status = state_cuts_load(f->state, &f->arena, &f->cuts,
 					 &f->n_cuts, err);
+	}
+	if (status == KV_OK) {
+		status = add_cut_routes(f, err);
 	}
 	if (status != KV_OK) {
 		report_file_close(f);

@@ -162,6 +162,33 @@ static void add_verify(int *error, json_t *object,
 	add_number(error, part, "total", known(v->total));
 }
 
+/* null: the route has had no switch. */
+static void add_primary(int *error, json_t *object,
+			const struct report_status *s)
+{
+	const struct primary_status *p = s->primary;
+	json_t *part;
+
+	if (p == NULL) {
+		json_add_text(error, object, "primary", NULL);
+		return;
+	}
+	part = json_add_object(error, object, "primary");
+	json_add_text(error, part, "side",
+		      p->side == MARK_SOURCE ? "source" : "target");
+	json_add_text(error, part, "store",
+		      p->side == MARK_SOURCE ? s->source : s->target);
+	json_add_text(error, part, "way_back", mark_way_name(p->way));
+	add_number(error, part, "since_ms", p->since_ms);
+	add_number(error, part, "generation", p->generation);
+	json_add_text(error, part, "unmarked", p->unmarked);
+	if (p->old_asked) {
+		json_add_bool(error, part, "old_store_answers", p->old_answers);
+	} else {
+		json_add_text(error, part, "old_store_answers", NULL);
+	}
+}
+
 json_t *status_json(int *error, const struct report_status *s)
 {
 	json_t *object = json_make(error), *counts;
@@ -171,6 +198,7 @@ json_t *status_json(int *error, const struct report_status *s)
 	add_number(error, object, "phase_since_ms", s->phase_since_ms);
 	json_add_text(error, object, "source", s->source);
 	json_add_text(error, object, "target", s->target);
+	add_primary(error, object, s);
 	add_positions(error, object, s);
 	add_counts(error, object, s);
 	json_add_text(error, object, "held", s->held);

@@ -86,6 +86,33 @@ groups:
             error.
           runbook: deploy/docs/monitoring.md#kvmirrorfailed
 
+      - alert: KvmirrorFailedOver
+        expr: kvmirror_route_awaiting_rejoin == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Route {{ $labels.route }} has failed over and has no mirror.
+          description: >-
+            Changes at the new primary are not copied anywhere. Repair or
+            replace the old store, keep applications away from it, and run
+            kvmirror failover {{ $labels.route }} --rejoin.
+          runbook: deploy/docs/monitoring.md#kvmirrorfailedover
+
+      - alert: KvmirrorOldStoreBack
+        expr: kvmirror_route_old_store_back == 1
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The old store of route {{ $labels.route }} is back after a failover.
+          description: >-
+            Its data is out of date, and writes to it do not reach the primary.
+            Keep applications away from it, and run kvmirror failover
+            {{ $labels.route }} --rejoin.
+          runbook: deploy/docs/monitoring.md#kvmirroroldstoreback
+
       # A route in the phase "starting" may be queued behind other copies.
       - alert: KvmirrorFirstCopyStuck
         expr: >-

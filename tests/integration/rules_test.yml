@@ -293,6 +293,40 @@ tests:
           - labels: ALERTS{alertname="KvmirrorDiffers",alertstate="firing",instance="a",route="app",severity="warning"}
             value: 1
 
+  # The old store is back after 10 minutes, and has rejoined after 20.
+  - name: a failover
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{instance="a"}
+        values: 1x30
+      - series: kvmirror_route_phase{instance="a",route="app",phase="cut"}
+        values: 1x30
+      - series: kvmirror_route_seeded{instance="a",route="app"}
+        values: 0x30
+      - series: kvmirror_route_lag_seconds{instance="a",route="app"}
+        values: 0+60x19 0x10
+      - series: kvmirror_route_awaiting_rejoin{instance="a",route="app"}
+        values: 1x19 0x10
+      - series: kvmirror_route_old_store_back{instance="a",route="app"}
+        values: 0x9 1x9 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 9m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorFailedOver",alertstate="firing",instance="a",route="app",severity="warning"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorFailedOver",alertstate="firing",instance="a",route="app",severity="warning"}
+            value: 1
+          - labels: ALERTS{alertname="KvmirrorOldStoreBack",alertstate="firing",instance="a",route="app",severity="critical"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 21m
+
   - name: the agent itself
     interval: 1m
     input_series:

@@ -47,6 +47,7 @@ def route(name, phase="FOLLOWING", **members):
         "updated_ms": now_ms(), "state": "/var/lib/kvmirror/mirror.db",
         "paused": None, "command": None, "progress": None, "written": 0,
         "written_bytes": 0, "counters": {"puts": 0, "deletes": 0},
+        "primary": None,
     }
     answer.update(members)
     return answer

@@ -153,6 +153,8 @@ class OneRoute(Played):
         self.see("#hold-line", "kvmirror ctl release 'it'\\''s held' --hold 77 "
                  "--state /var/lib/kvmirror/mirror.db")
         self.see("#hold-names", "/key/7")
+        self.see("#r-hold", "Disaster recovery")
+        self.see("#hold-failover", "kvmirror failover 'it'\\''s held' --state")
         self.click("[data-order=release]")
         self.see("#ask-text", "120 keys will be deleted at etcd://etcd1.example")
         # While the agent looks at a wrong token, the page goes on asking.
@@ -186,6 +188,32 @@ class OneRoute(Played):
         self.click("#ask-no")
         self.see("#hold-line", "--hold 78")
         self.assertEqual(self.agent.find("it's held")["phase"], "HELD")
+
+    def test_failover(self):
+        primary = {"side": "target", "store": "etcd://new", "generation": 1,
+                   "way_back": "waiting", "since_ms": now_ms(),
+                   "unmarked": MARKUP, "old_store_answers": False}
+        app = route("app", "CUT", primary=primary)
+        self.open(route("a"), app)
+        self.see("#say .bad", "1 failed over")
+        self.assertEqual(self.names(), ["app", "a"])
+        self.see("#routes .why p", "The old store is down")
+        self.click(f"{ROWS} a")
+        self.see("#r-stores", "The target, since")
+        self.see("#rejoin-line", "kvmirror failover app --rejoin --state /var")
+        self.see("#unmarked-why", MARKUP)
+        self.see("#r-unmarked", "cut: yes")
+        self.assertEqual(self.texts("#r-buttons"), [])
+        primary.update(old_store_answers=True, unmarked=None)
+        self.see("#rejoin-title", "The old store is back")
+        self.assertEqual(self.texts("#r-unmarked"), [])
+        # After the rejoin, the new primary loses its keys.
+        primary.update(way_back="running")
+        self.agent.status["routes"].append(route("app-back", "HELD", hold="1"))
+        self.see("#say", "1 following, 1 cut over, 1 held")
+        self.assertEqual(self.texts("#r-rejoin"), [])
+        self.script("location.hash = 'route=app-back'")
+        self.see("#hold-failover", "kvmirror failover app --back --state")
 
     def test_conflict_holds(self):
         self.open(route("a", "HELD", held="a conflict at /x", conflicts=1),
