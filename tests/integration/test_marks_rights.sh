@@ -46,6 +46,9 @@ note "an agent switches anyway, and says that only its state file knows"
 check "failover" ctl failover denied --force
 says 'add `cut: yes` to route denied'
 is_phase denied CUT || fail "the route is not cut"
+check "status" ctl status denied
+says "only the state file records the switch: .*mark below /.kvmirror"
+says 'keep `cut: yes`'
 
 note "meta_prefix moves the mark to where the user may write"
 check "failover" ctl failover moved --force
