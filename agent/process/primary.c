@@ -322,7 +322,7 @@ static void note_old_store(struct keeper *k)
 {
 	const struct state_cut *row = &k->cut->row;
 	enum mark_side old = row->back ? MARK_TARGET : MARK_SOURCE;
-	bool answered = k->answers[old];
+	bool was_back = k->old_is_back;
 
 	/* Both sides, since a switch may follow that changes which is old. */
 	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
@@ -331,7 +331,8 @@ static void note_old_store(struct keeper *k)
 			k->answers[side] = k->reads[side].err.status == KV_OK;
 		}
 	}
-	if (row->waiting && k->answers[old] && !answered && !k->agent->p.idle) {
+	k->old_is_back = row->waiting && k->answers[old];
+	if (k->old_is_back && !was_back && !k->agent->p.idle) {
 		LOG_WARN(
 		    "the old store answers after a failover: keep applications "
 		    "away from it, and run kvmirror failover ROUTE --rejoin",

@@ -32,6 +32,7 @@ struct keeper {
 
 	bool settled;		   /* a round has ended */
 	bool asked[2], answers[2]; /* by side, at its last read */
+	bool old_is_back;	   /* after a failover; the log has said so */
 	char unmarked[KV_ERR_TEXT_MAX];
 	uint64_t
 	    denied_ms; /* when writing the mark was last denied; 0: never */
