@@ -125,8 +125,12 @@ routes:
     #   keep  continue from the source's values
     counters: drop
 
-    # Set this to yes after `kvmirror cutover app`. The route then never writes,
-    # even if the state file, which is the only record of the cutover, is lost.
+    # Where a cutover or a failover records, in the stores, which one is primary.
+    # The path starts at each store's root. Keys below it are never copied.
+    meta_prefix: /.kvmirror
+
+    # Set this to yes after a cutover or a failover if kvmirror has no access to
+    # meta_prefix. The route then never writes, even if the state file is lost.
     cut: no
 
     # Two routes that mirror the same two prefixes in opposite directions are a

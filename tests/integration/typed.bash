@@ -11,7 +11,7 @@
 # Source it after lib.sh. HERE and THERE are the ports of the etcd servers that the
 # manual calls 2379 and 22379, ZK_PORT[z] that of its ZooKeeper. Commands that match
 # FREE, an extended regular expression, may print something else: only their exit code
-# counts.
+# counts. PLAIN, a script for sed -E, masks more of what differs from run to run.
 
 ROOT=$FIXTURES/../..
 export XDG_STATE_HOME=$T/state
@@ -34,7 +34,7 @@ block() {
 }
 
 plain() {
-	sed -E 's/[[:space:]]+$//; s/[0-9-]{10}T[0-9:]{8}Z/WHEN/
+	sed -E -e "${PLAIN:-}" -e 's/[[:space:]]+$//; s/[0-9-]{10}T[0-9:]{8}Z/WHEN/
 		s/ in [0-9.]+ s/ in N s/; s/stopped for [0-9.]+ m?s/stopped for N s/
 		s/(at (zk|etcd):.*127\.0\.0\.1):[0-9]+/\1:PORT/
 		s/(index|behind)[= ][0-9]+/\1 N/g; s/[0-9]+ ms/N ms/
