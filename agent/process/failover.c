@@ -154,8 +154,10 @@ static void failover_looked(struct cutover *c, const struct primary_status *now)
 			      "the cutover of route %s is finished, and the "
 			      "old store is out of date",
 			      c->name);
-	} else if (is_primary || (c->st.order.back && now->since_ms == 0 &&
-				  c->st.old_answers)) {
+	} else if (c->st.old_answers &&
+		   (is_primary || (c->st.order.back && now->since_ms == 0))) {
+		/* A store that does not answer may have a newer mark, which
+		 * only a new switch outranks. */
 		cutover_abort(c, CUTOVER_ABORTED,
 			      "the %s of route %s is primary already; if it is "
 			      "dead, run kvmirror failover %s%s",
