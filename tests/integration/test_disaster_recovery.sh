@@ -55,9 +55,12 @@ etcd_restart src
 play "$PAGE" "The old store is back" 1 console
 both_have "color=blue db=host=db2 size=3"
 play "$PAGE" "The old store is back" 2 console
+await 30 reports "app-back: FOLLOWING"
 play "$PAGE" "Fail back" 1 console
 put src /size 4
 both_have "color=blue db=host=db2 order/17=paid size=4"
+equal "a refill after the failback" "(exit 2)" \
+	"$(run '"$KVMIRROR" sync "$DST" "$SRC"' | tail -n 1)"
 
 # The target still has the mark of the first failover, which the source's
 # outranks. The second failover must not mistake it for its own.
@@ -95,5 +98,12 @@ wipe src
 play "$PAGE" "Fail over instead" 1 console
 both_have "color=blue db=host=db3 order/17=paid size=4"
 await 30 reports "app-back: FOLLOWING"
+
+note "an old store that never returns"
+etcd_stop src
+check "failover" "$KVMIRROR" failover app -c app.yaml
+check "finish" "$KVMIRROR" cutover app -c app.yaml --finish
+ectl dst get --prefix /.kvmirror/ | grep '"way_back":"finished"' >/dev/null ||
+	fail "the mark does not say that the old store was given up"
 
 echo PASS
