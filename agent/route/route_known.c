@@ -288,6 +288,15 @@ static void known_done(struct worker_job *job)
 	route_maybe_restart(r);
 }
 
+/* Is the source's primary mark among the source's keys? */
+static bool has_mark_in_tree(const struct route *r)
+{
+	return r->env.marks != NULL &&
+	       r->env.marks->record[MARK_SOURCE].there &&
+	       (r->p.conf->meta_at[MARK_SOURCE].own != 0 ||
+		r->p.conf->meta_at[MARK_SOURCE].usual != 0);
+}
+
 bool route_known_all(const struct route *r, uint64_t after)
 {
 	const struct state_checkpoint *cp = &r->env.cp;
@@ -298,12 +307,14 @@ bool route_known_all(const struct route *r, uint64_t after)
 	 * - changes are on their way, and not saved yet;
 	 * - keys are quarantined, yielded, or left alone by a cutover: the
 	 *   pages leave them out;
-	 * - filters, or `leases: skip`, leave keys out. */
-	return r->env.reverse == NULL && r->env.n_others == 0 &&
-	       r->stage == STAGE_FOLLOW && cp->complete && cp->exact &&
-	       after == cp->index && follow_is_idle(&r->follow) &&
-	       r->env.quarantine == 0 && r->env.yielded == 0 &&
-	       r->env.left == 0 && r->p.conf->leases != CONF_LEASES_SKIP &&
+	 * - filters, or `leases: skip`, leave keys out;
+	 * - a primary mark is never mirrored. */
+	return !has_mark_in_tree(r) && r->env.reverse == NULL &&
+	       r->env.n_others == 0 && r->stage == STAGE_FOLLOW &&
+	       cp->complete && cp->exact && after == cp->index &&
+	       follow_is_idle(&r->follow) && r->env.quarantine == 0 &&
+	       r->env.yielded == 0 && r->env.left == 0 &&
+	       r->p.conf->leases != CONF_LEASES_SKIP &&
 	       r->p.conf->n_include == 0 && r->p.conf->n_exclude == 0;
 }
 
