@@ -14,6 +14,7 @@ struct alone {
 	const char *name;
 	struct sched_timer timer;
 	json_t *report; /* once the order has ended */
+	bool stateless; /* what it does is recorded in no state file */
 };
 
 static void poll_fire(struct sched_timer *t)
@@ -55,12 +56,18 @@ static int open_agent(struct alone *x, const struct cli *cli, const char *path,
 	if (status == KV_CANNOT_LOCK && order->kind == CUTOVER_FORGET) {
 		return status;
 	}
+	/* That agent's ledger would lack the keys that the rejoin writes. */
+	if (status == KV_CANNOT_LOCK && order->kind == CUTOVER_REJOIN) {
+		return kv_wrap(err, "an agent is running, but does not answer; "
+				    "try again, or stop it first");
+	}
 	if (status != KV_OK && exists && order->kind != CUTOVER_REJOIN) {
 		p.state_flags = STATE_READ;
 		status = agent_open(&p, &x->agent, err);
 	}
 	if (status != KV_OK) {
 		p.state_flags = STATE_MEMORY;
+		x->stateless = true;
 		status = agent_open(&p, &x->agent, err);
 	}
 	return status;
@@ -118,6 +125,12 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 			 order->kind == CUTOVER_FORGET
 			     ? "with another state file may restore the mark"
 			     : "learns of this from the primary mark");
+		if (x.stateless && order->kind == CUTOVER_REJOIN) {
+			out_text(
+			    o, "start the agent soon: without a state file, "
+			       "keys that are deleted at the primary until "
+			       "then stay in the old store as foreign keys\n");
+		}
 	}
 	if (x.agent != NULL) {
 		agent_close(x.agent);
