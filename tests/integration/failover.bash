@@ -236,7 +236,7 @@ rejoin_all() {
 		# Far more than the fuse would let through.
 		puts "/$a/only" 60 stray | write old || fail "write to /$a"
 		dump old "/$a" | LC_ALL=C comm -23 - "$a/expected" >"$a/different"
-		order "$a" failover app --rejoin
+		order "$a" failover app --rejoin --timeout 30s
 	done
 	for a in "${AGENTS[@]}"; do
 		succeeds "$a"
@@ -290,6 +290,10 @@ wiped_source() {
 	equal "the held deletes are dropped" "$expected" "$(dump new "/$a")"
 
 	occupy old "/$a/client"
+	proc_freeze "$a"
+	refuse "a rejoin behind the agent's back" 3 ctl "$a" failover app --rejoin --timeout 0.2
+	grep -q 'does not answer' check.out || fail "$(cat check.out)"
+	proc_thaw "$a"
 	check "rejoin" ctl "$a" failover app --rejoin
 	grep -q '^left alone.*/client' check.out || fail "not named: $(cat check.out)"
 	await 20 in_phase "$a" app-back FOLLOWING
@@ -378,7 +382,7 @@ writer_start() {
 	set -m
 	writer "$@" >>writer.log 2>&1 </dev/null &
 	set +m
-	PROC_PID[writer]=$!
+	PROC_PID['writer']=$!
 	await 10 test -s "$1.acked"
 }
 has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
@@ -400,7 +404,7 @@ disturbed() {
 		proc_wait order-oracle
 	else
 		note "$*: $victim is killed"
-		[ "$victim" != agent ] || proc_alive oracle || start oracle
+		[ "$victim" != agent ] || await 30 serves
 		order oracle "$@"
 		nap 400
 		case $victim in
@@ -412,10 +416,27 @@ disturbed() {
 	fi
 	pick stays stays starts loses-state
 	note "the agent $PICK"
+	AGENT_FATE=$PICK
 	[ "$PICK" != loses-state ] || { proc_kill oracle && lose_state oracle; }
-	[ "$PICK" = stays ] || proc_alive oracle || start oracle
+	[ "$PICK" = stays ] || await 30 serves
 	await 30 repeat "$@"
+	await 30 serves
+}
+
+# An agent does not start while a command without one holds the state file.
+serves() {
 	proc_alive oracle || start oracle
+	ctl oracle ctl log-level info
+}
+
+# follows MIRROR PRIMARY: an agent that has lost its state leaves the keys that
+# were deleted meanwhile.
+follows() {
+	if [ "$AGENT_FATE" = loses-state ]; then
+		[ -z "$(LC_ALL=C comm -13 <(dump "$1" /oracle) <(dump "$2" /oracle))" ]
+	else
+		mirrored oracle
+	fi
 }
 repeat() { ctl oracle "$@" >>repeated.log 2>&1; }
 
@@ -475,7 +496,7 @@ oracle() {
 			failover app --rejoin
 		touch stop
 		proc_wait writer || fail "the primary refused a write"
-		await 30 mirrored oracle
+		await 30 follows "$dead" "$primary"
 		equal "seed $SEED, round $round: lost writes" "" "$(lost_writes "$dead" "$primary")"
 
 		if [ "$dead" = old ]; then
