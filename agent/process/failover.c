@@ -139,6 +139,24 @@ static void facts_done(struct cutover *c)
 	}
 }
 
+/* The store is primary already, unless the other one has a newer mark that
+ * cannot be read now. A new generation settles that. */
+static void repeat_failover(struct cutover *c, const struct primary_status *now)
+{
+	struct mark mark = {
+	    .way = MARK_WAITING,
+	    .time_ms = now->since_ms,
+	    .index = agent_find_record(c->agent, c->name)->row.source_index};
+
+	if (c->st.order.dry_run || c->st.old_answers) {
+		cutover_succeed(c, c->st.order.dry_run ? CUTOVER_LOOKED
+						       : CUTOVER_DONE);
+	} else {
+		cutover_begin_step(c, CUTOVER_SWITCH);
+		cutover_switch_to(c, &mark);
+	}
+}
+
 /* The marks are read, and the record is up to date. */
 static void failover_looked(struct cutover *c, const struct primary_status *now)
 {
@@ -147,8 +165,7 @@ static void failover_looked(struct cutover *c, const struct primary_status *now)
 	if (is_primary && now->way == MARK_WAITING) {
 		(void)snprintf(c->st.reason, sizeof c->st.reason,
 			       "route %s has failed over already", c->name);
-		cutover_succeed(c, c->st.order.dry_run ? CUTOVER_LOOKED
-						       : CUTOVER_DONE);
+		repeat_failover(c, now);
 	} else if (now->way == MARK_FINISHED) {
 		cutover_abort(c, CUTOVER_ABORTED,
 			      "the cutover of route %s is finished, and the "

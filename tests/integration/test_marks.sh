@@ -168,6 +168,19 @@ await 20 is_phase app FOLLOWING
 has b.db /a newer
 stop
 
+note "a failover outranks a newer mark at the dead store"
+begin again
+put b.db /a 1
+check "failover" ctl failover app --force
+check "and back" ctl failover app --back --force
+check "rejoin" ctl failover app --rejoin
+mv a.db a.away
+rm -f run.state*
+check "the target still has its first mark" ctl failover app
+put b.db /a newer
+mv a.away a.db
+refuse "sync" 2 "$KVMIRROR" sync sqlite:a.db sqlite:b.db --state sync.state
+
 note "a shared target refuses the rejoin, not the failover; a pair has no primary"
 begin shared
 put c.db /other 1
