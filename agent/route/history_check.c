@@ -271,7 +271,7 @@ static void judge_answers(struct history_check *c)
 static void scans_done(struct history_check *c)
 {
 	for (int side = SOURCE; side <= TARGET; side++) {
-		if (c->scan[side].err.status != KV_OK) {
+		if (c->scan[side].page == NULL) {
 			c->err = c->scan[side].err;
 			c->source_failed = side == SOURCE;
 			finish(c);

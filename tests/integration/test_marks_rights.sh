@@ -1,9 +1,11 @@
 #!/usr/bin/env bash
-# test_marks_rights.sh: a user of etcd who may use only one prefix, and so no
-# primary mark in its usual place.
+# test_marks_rights.sh: users of etcd, ZooKeeper and Consul who may use only one
+# prefix, and so no primary mark in its usual place.
 . "$(dirname "$0")/../fixtures/lib.sh"
 need jq
 need_etcd
+need_zk
+need_consul
 etcd_start e
 for key in a b c; do
 	ectl e put "/read/$key" 1 >/dev/null || fail "put"
@@ -60,5 +62,36 @@ check "failover" ctl failover read --force
 refuse "rejoin" 1 ctl failover read --rejoin
 says "may not write to"
 proc_stop agent || fail "run ended with $?"
+
+zk_start z
+printf '%s\n' 'put /m/x 1' 'leave / r' | zk_do z joe:pw >/dev/null || fail "ACL"
+CONSUL_TOKEN[c]=3a4b5c6d-0000-4000-8000-00000000aaaa
+consul_start c 'acl { enabled = true default_policy = "deny" tokens {' \
+	"master = \"${CONSUL_TOKEN[c]}\" } }"
+consul_call c PUT /v1/acl/policy \
+	'{"Name":"m","Rules":"key_prefix \"m/\" { policy = \"write\" }"}' >/dev/null
+consul_call c PUT /v1/acl/token '{"Policies":[{"Name":"m"}]}' | jq -r .SecretID >token
+for target in "$(zk_uri z /m/NAME)" "$(consul_uri c /m/NAME)?token=file:$T/token"; do
+	note "likewise with ${target%%:*}"
+	cat >run.yaml <<-END
+		state: ${target%%:*}.state
+		routes:
+		  - {name: denied, source: "sqlite:a.db", target: "${target/NAME/denied}"}
+		  - {name: moved, source: "sqlite:a.db", target: "${target/NAME/moved}",
+		     meta_prefix: /m/.kvmirror}
+	END
+	agent_start agent run -c run.yaml
+	await 20 is_phase denied FOLLOWING
+	await 20 is_phase moved FOLLOWING
+	check "a dry run" ctl cutover denied --dry-run
+	says "mark below /.kvmirror cannot be.*only the state file"
+	check "cutover" ctl cutover denied --quiet 0.1
+	says 'add `cut: yes` to route denied'
+	check "failover" ctl failover moved --force
+	proc_stop agent || fail "run ended with $?"
+	refuse "the mark" 2 "$KVMIRROR" sync sqlite:a.db "${target/NAME/moved}" \
+		--meta-prefix /m/.kvmirror --state "${target%%:*}.sync"
+	says "/m/.kvmirror/primary/"
+done
 
 echo PASS
