@@ -44,9 +44,15 @@ static bool target_is_as_saved(const struct reconcile_in *in)
 {
 	const struct state_row *row = in->row;
 
-	if (row == NULL ||
-	    (row->kind != STATE_ROW_OWNED && row->kind != STATE_ROW_STALE)) {
-		return !in->target.present;
+	if (row == NULL || row->kind == STATE_ROW_NONE ||
+	    row->kind == STATE_ROW_GONE) {
+		/* A put without an answer may have been done, and somebody may
+		 * have deleted the key since. */
+		return !in->target.present && in->n_intents == 0;
+	}
+	if (row->kind != STATE_ROW_OWNED && row->kind != STATE_ROW_STALE) {
+		return !in->target.present && row->version_a == 0 &&
+		       row->version_b == 0;
 	}
 	return in->target.present && in->target.version.a == row->version_a &&
 	       in->target.version.b == row->version_b &&
