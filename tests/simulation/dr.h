@@ -120,8 +120,8 @@ struct dr {
 	uint64_t marked;    /* the new store's index of the mark; 0: none */
 	uint64_t rejoining; /* its index when the rejoin began; 0: it has not */
 	unsigned stragglers; /* writes at the old store that are yet to come */
-	/* At the mark the ledger had the key's version, and the route has not
-	 * written the key since. */
+	/* The route knows that the new store has the key: it has put it, or the
+	 * ledger had its version at the mark. */
 	bool settled[DR_KEYS];
 
 	struct dr_process p;

@@ -56,6 +56,9 @@ void dr_crash(struct dr *d, enum dr_state state)
 	d->counts->crashes++;
 	d->counts->older_states += state == DR_OLDER;
 	d->counts->lost_states += state == DR_LOST;
+	if (state != DR_CURRENT) {
+		memset(d->settled, 0, sizeof d->settled);
+	}
 	for (size_t i = 0; i < DR_WORLDS; i++) {
 		fake_forget_agent(&d->worlds[i]);
 	}

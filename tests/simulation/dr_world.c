@@ -103,8 +103,8 @@ void dr_note_settled(struct dr *d)
 
 		if (r != NULL && rows[k].kind != STATE_ROW_GONE &&
 		    !fake_is_leased(r->value)) {
-			d->settled[i] = rows[k].version_a == r->version.a &&
-					rows[k].version_b == r->version.b;
+			d->settled[i] |= rows[k].version_a == r->version.a &&
+					 rows[k].version_b == r->version.b;
 		}
 	}
 	arena_free(&arena);
@@ -211,7 +211,7 @@ static void applied(struct fake_world *w, struct fake_key *key,
 		if (d->marked != 0) {
 			check_old_direction(d, i, &key->revs[key->n - 2]);
 		}
-		d->settled[i] = false;
+		d->settled[i] = op->kind == STORE_OP_PUT && !op->leased;
 	}
 }
 
@@ -242,6 +242,7 @@ static void change(struct dr *d, enum dr_world side, size_t i)
 	if (habit == DR_DELETES || (habit == DR_ANYTHING && dr_one_in(d, 3))) {
 		dr_trace(d, "%s: a client deletes %s", w->name, keys[i]);
 		fake_delete(w, slice_str(keys[i]), who);
+		d->settled[i] &= side == DR_OLD || d->marked != 0;
 	} else {
 		dr_trace(d, "%s: a client puts %s %.*s", w->name, keys[i],
 			 SHOWN(value));
@@ -411,6 +412,10 @@ void dr_plan(struct dr *d)
 			draw_server(d, w, 20 + i);
 		}
 		d->sched.worlds[i] = w;
+	}
+	if (d->habit == DR_DELETES && dr_one_in(d, 2)) {
+		d->worlds[DR_NEW].faults =
+		    (struct fake_faults){.lost_write = 400};
 	}
 	for (size_t i = 0; i < d->n_keys; i++) {
 		client(d, DR_OLD);
