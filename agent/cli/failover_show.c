@@ -74,9 +74,12 @@ static void print_facts(struct out *o, const json_t *c)
 	} else {
 		out_text(o, "it is unknown how complete %s is: %s\n",
 			 json_text_of(c, "primary"),
-			 json_is_true(json_object_get(c, "state_known"))
-			     ? "the last full comparison has not finished"
-			     : "no state file knows the route");
+			 !json_is_true(json_object_get(c, "state_known"))
+			     ? "no state file knows the route"
+			 : json_number_of(json_object_get(c, "held"), "count") >
+				 0
+			     ? "the old store was wiped or rolled back"
+			     : "the first copy has not finished");
 	}
 	print_list(o, c, "held", "held deletes, which a failover drops");
 	print_list(o, c, "quarantined",

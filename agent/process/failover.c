@@ -97,7 +97,12 @@ static void facts_work(struct cutover *c, struct state *st)
 		if (strcmp(s->name, c->st.from) == 0 &&
 		    list_facts(st, s, &arena, &c->facts, NULL) == KV_OK) {
 			c->facts.known = true;
-			c->facts.index = s->checkpoint.index;
+			/* The index of a wiped source says nothing of the keys
+			 * that are held. */
+			c->facts.index =
+			    s->held > 0 && s->checkpoint.hold.replaced != 0
+				? 0
+				: s->checkpoint.index;
 			c->facts.ms = s->live.wall_ms -
 				      KV_MIN(s->live.lag_ms, s->live.wall_ms);
 		}

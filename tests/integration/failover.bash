@@ -286,6 +286,8 @@ wiped_source() {
 	revive old wiped
 	await 60 in_phase "$a" app HELD
 	check "failover" ctl "$a" failover app
+	grep -q '^held deletes.*: 120 keys' check.out || fail "not named: $(cat check.out)"
+	! grep 'complete up to' check.out || fail "that is the index of the wiped store"
 	await 10 in_phase "$a" app CUT
 	equal "the held deletes are dropped" "$expected" "$(dump new "/$a")"
 
