@@ -15,7 +15,7 @@ lacks() { ! has "$1"; }
 db() { echo "sqlite:$T/$1.db"; }
 put() { check "put" "$KVMIRROR" store put "$(db "$1")" "$2" "$3"; }
 del() { check "delete" "$KVMIRROR" store delete "$(db "$1")" "$2"; }
-keys() { "$KVMIRROR" store list "$(db "$1")" / | xargs; }
+keys() { "$KVMIRROR" store list "$(db "$1")" / | grep -v '^/\.kvmirror/' | xargs; }
 status_is() {
 	"$KVMIRROR_RELEASE" status "$1" -c "$T/run.yaml" --json | jq -e ".routes[0] | $2"
 }
