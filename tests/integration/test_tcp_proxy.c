@@ -48,11 +48,15 @@ static struct sockaddr_in at_port(int port)
 static void line_open(struct line *l)
 {
 	struct sockaddr_in at;
-	int port;
+	int port, on = 1;
 
 	temp_ports(&port, 1);
 	at = at_port(port);
 	l->listener = open_socket();
+	/* An earlier test may have left the port in TIME_WAIT. */
+	assert_int_equal(
+	    setsockopt(l->listener, SOL_SOCKET, SO_REUSEADDR, &on, sizeof on),
+	    0);
 	assert_int_equal(bind(l->listener, (struct sockaddr *)&at, sizeof at),
 			 0);
 	assert_int_equal(listen(l->listener, 8), 0);
