@@ -1,0 +1,59 @@
+/* journal.h: keeps a copy of a route's state in its target, so that another
+ * agent can take over. README.md in this folder describes the records.
+ *
+ * The copy may be a moment behind the state file, which is safe: each write of
+ * the route carries a note of what it does, and the next leader treats the
+ * notes that the copy does not cover as open intents.
+ *
+ * The functions that take a journal accept NULL, for a route without `ha`.
+ */
+#ifndef KV_JOURNAL_H
+#define KV_JOURNAL_H
+
+#include "state/ledger.h"
+#include "store/store.h"
+
+/* Where a route's journal is, and the state file that caches it. */
+struct journal_place {
+	struct sched *sched;
+	struct worker *worker; /* the state's */
+	struct state *state;
+	const char *route;   /* its name */
+	struct store *store; /* the target's server, opened with marks_uri() */
+	const char *dir;     /* in `store`; see journal_dir() */
+};
+
+/* The directory of a route's lock and journal, for kv_free(). `meta` is the
+ * route's meta_prefix. */
+char *journal_dir(const char *meta, const char *route,
+		  const struct store *target) KV_MUSTCHECK;
+
+struct journal;
+
+/* The state may have changed: copies it soon. */
+void journal_touch(struct journal *j);
+/* Copies the state now. The journal is behind until that is done. */
+void journal_sync(struct journal *j);
+
+struct journal_wait {
+	struct list link; /* private; zeroed or unlinked before the first use */
+	struct sched_task *task;
+};
+
+/* Is a journal_sync() unfinished, or the lead lost? Nothing may be written to
+ * the target then, and `task` is posted when the journal has caught up. */
+bool journal_is_behind(struct journal *j, struct journal_wait *w,
+		       struct sched_task *task);
+void journal_leave(struct journal_wait *w);
+
+/* The most bytes that an operation adds to the note, beside its key. */
+#define JOURNAL_NOTE_OP 40
+/* ... and that a note needs in addition to those of its operations. */
+#define JOURNAL_NOTE_FIXED 512
+
+/* Adds the note to a write that is about to be sent. Its bytes are in the
+ * arena. */
+void journal_note(struct journal *j, const struct state_intent *intents,
+		  size_t n, struct arena *arena, struct store_write *w);
+
+#endif /* KV_JOURNAL_H */

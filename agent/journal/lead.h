@@ -1,0 +1,85 @@
+/* lead.h: decides which of several agents runs a route, by a lock in the
+ * route's target. The agent that gets the lock loads the journal (journal.h)
+ * into its state file, and only then starts the route.
+ *
+ *   ASKING --> STANDBY --> LOADING --> LEADER --> LOST
+ *       `------------------^     `--> OFF
+ *
+ * A lead serves one term at most. After LOST, close the route, its target and
+ * the lead, and open all three again. Call everything on the loop thread.
+ */
+#ifndef KV_LEAD_H
+#define KV_LEAD_H
+
+#include "agent/journal/journal.h"
+
+enum lead_role {
+	LEAD_ASKING,  /* it is not known whether another agent has the lock */
+	LEAD_STANDBY, /* another agent has it */
+	LEAD_LOADING, /* this one has it, and reads the journal */
+	LEAD_LEADER,  /* start the route; its target is fenced */
+	LEAD_LOST,
+	LEAD_OFF /* see LEAD_END: start the route without a journal */
+};
+
+enum lead_mode {
+	LEAD_WAIT, /* for the lock, for as long as it takes */
+	/* Take the lock from its holder, and replace the journal with what the
+	 * state file has. For a pass that makes a new ledger. */
+	LEAD_REPLACE,
+	/* `ha` was switched off: load the journal one last time, delete it, and
+	 * release the lock. */
+	LEAD_END
+};
+
+/* Everything that it points to is borrowed until the lead is closed. */
+struct lead_params {
+	struct journal_place place;
+	struct store *target; /* the route's; fenced when the lead is taken */
+	const char *me;	      /* names this agent to the others */
+	uint32_t ttl_ms;
+	enum lead_mode mode;
+	/* The role or the error has changed. Do not close the lead in here. */
+	void (*changed)(void *ctx);
+	void *ctx;
+};
+
+struct lead_status {
+	enum lead_role role;
+	const char *leader; /* "": not known */
+	/* Why the lock or the journal is out of reach, and since when by the
+	 * wall clock. The lead keeps trying. */
+	struct kv_err error;
+	uint64_t error_since_ms;
+};
+
+struct lead;
+
+/* The lead does nothing before lead_start(). */
+struct lead *lead_open(const struct lead_params *p) KV_MUSTCHECK;
+void lead_start(struct lead *l);
+/* Call this when the route is closed. A leader writes the rest of its journal
+ * and releases the lock. `closed` is called later. */
+void lead_close(struct lead *l, void (*closed)(void *ctx), void *ctx);
+
+/* For route_params.journal. */
+struct journal *lead_journal(struct lead *l);
+/* Valid until the loop turns. */
+struct lead_status lead_status(const struct lead *l);
+
+/* Takes the lock from the agent that holds it, which becomes a standby. If that
+ * fails, lead_status() has the error, and the lead waits as before. */
+void lead_seize(struct lead *l);
+
+struct lead_read {
+	void (*done)(struct lead_read *q); /* [in] called once, later */
+	struct kv_err err;
+	struct list link; /* private */
+};
+
+/* Brings the state file up to date with the journal as it is now, without
+ * taking the lead. This includes the status that the leader saved last. A
+ * leader's file is always up to date. */
+void lead_read(struct lead *l, struct lead_read *q);
+
+#endif /* KV_LEAD_H */
