@@ -53,6 +53,9 @@ enum conf_repair { CONF_REPAIR_NO, CONF_REPAIR_YES };
 #define CONF_VERIFY_RATE 2000
 #define CONF_VERIFY_EVERY_MIN_MS 1000
 #define CONF_VERIFY_EVERY_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
+#define CONF_HA_TTL_MS 15000
+#define CONF_HA_TTL_MIN_MS 2000
+#define CONF_HA_TTL_MAX_MS 600000
 /* The applications have moved to the target, says the file: see
  * agent/process/cuts.c. */
 enum conf_cut { CONF_CUT_NO, CONF_CUT_YES };
@@ -96,7 +99,8 @@ struct conf_route {
 	enum conf_counters counters;
 	enum conf_prefer prefer;
 	enum conf_cut cut;
-	char *meta_prefix; /* NULL: CONF_META_DEFAULT */
+	char *meta_prefix;  /* NULL: CONF_META_DEFAULT */
+	uint32_t ha_ttl_ms; /* from the file's top-level `ha`; 0: off */
 	/* Not a setting; see marks_hide(). For the source and the target: 0 if
 	 * its tree does not contain that meta prefix, else 1 + the length of
 	 * the tree's prefix. */

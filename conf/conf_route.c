@@ -140,7 +140,7 @@ bool conf_route_eq(const struct conf_route *a, const struct conf_route *b)
 	       ((s->flags & CONF_LIVE) != 0 || same_setting(a, b, s))) {
 		s++;
 	}
-	return s->key == NULL;
+	return s->key == NULL && a->ha_ttl_ms == b->ha_ttl_ms;
 }
 
 static void copy_value(struct conf_route *to, const struct conf_route *from,

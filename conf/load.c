@@ -6,15 +6,16 @@
 #include "conf/expand.h"
 #include "conf/settings.h"
 #include "conf/tree.h"
+#include "store/base/duration.h"
 #include "store/base/shown.h"
 
 #define LIST_MAX 10000
 /* Aliases multiply mistakes. The walk gives up after this many. */
 #define MISTAKES_MAX 50000
 
-enum place { NOWHERE, TOP, LOG, ADMIN, HEALTH, ROUTE, VERIFY };
+enum place { NOWHERE, TOP, LOG, ADMIN, HEALTH, ROUTE, VERIFY, HA };
 static const char *const places[] = {
-    "", "the top level", "log", "admin", "health", "a route", "verify"};
+    "", "the top level", "log", "admin", "health", "a route", "verify", "ha"};
 
 struct row {
 	enum place place;
@@ -31,9 +32,11 @@ static const struct row fixed_rows[] = {
     {TOP, "admin", .section = ADMIN},
     {TOP, "health", .section = HEALTH},
     {TOP, "log", .section = LOG},
+    {TOP, "ha", .section = HA},
     {TOP, "routes", .section = ROUTE, .list = true, .required = true},
     {LOG, .key = "level"},
     {LOG, .key = "format"},
+    {HA, .key = "ttl"},
     {ADMIN, "hosts", EXPAND_ADDRESS, .list = true},
     {ROUTE, "verify", .section = VERIFY}};
 #define ROWS_MAX                                                    \
@@ -51,6 +54,7 @@ struct load {
 	size_t cap_routes;
 	struct conf_route *route; /* the one that is being read */
 	char *text;		  /* the current value, expanded */
+	uint64_t ha_ttl_ms;	  /* for all routes */
 	size_t n_mistakes;
 	int status; /* an error ends the walk */
 	struct kv_err err;
@@ -156,6 +160,13 @@ static int set_text(struct load *l, const struct row *row, const struct node *n)
 	if (row->place == LOG) {
 		c->log_format_given = true;
 		return conf_log_format(l->text, &c->log_format, &l->err);
+	}
+	if (row->place == HA) {
+		static const struct duration_bounds bounds = {
+		    CONF_HA_TTL_MIN_MS, CONF_HA_TTL_MAX_MS, .whole_s = true};
+
+		return duration_parse("ha: ttl", l->text, &bounds,
+				      &l->ha_ttl_ms, &l->err);
 	}
 	if (row->place == ROUTE || row->place == VERIFY) {
 		return conf_route_set(l->route, row->key, l->text, &l->err);
@@ -271,6 +282,9 @@ static void take(struct load *l, const struct row *row, const struct node *n)
 		walk(l, row->section, n);
 		l->conf->listen_has_mistake |= l->n_mistakes > before;
 	} else {
+		if (row->section == HA) {
+			l->ha_ttl_ms = CONF_HA_TTL_MS;
+		}
 		walk(l, row->section, n);
 	}
 }
@@ -365,6 +379,9 @@ static int load(struct load *l, bool only_state, struct conf **out,
 		} else {
 			walk(l, TOP, root);
 		}
+	}
+	for (size_t i = 0; i < l->conf->n_routes; i++) {
+		l->conf->routes[i].ha_ttl_ms = (uint32_t)l->ha_ttl_ms;
 	}
 	tree_clear(&l->tree);
 	kv_free(l->text);

@@ -53,6 +53,7 @@ struct route;
 	X(FAILED) \
 	X(PAUSED) \
 	X(CUT) \
+	X(STANDBY) \
 	X(DRAINING) \
 	X(CLOSED) \
 	X(DONE)

@@ -39,6 +39,7 @@ static bool move_allowed(enum route_phase from, enum route_phase to)
 		BIT(PROBING) | BIT(RECONCILING) | BIT(FOLLOWING) | ends,
 	    [ROUTE_PAUSED] = BIT(PROBING) | ends,
 	    [ROUTE_CUT] = 0,
+	    [ROUTE_STANDBY] = 0,
 	    [ROUTE_DRAINING] = BIT(CLOSED),
 	    [ROUTE_CLOSED] = 0,
 	    [ROUTE_DONE] = BIT(DRAINING) | BIT(CLOSED)};

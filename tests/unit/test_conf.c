@@ -592,6 +592,50 @@ static void test_find_state(void **state)
 	}
 }
 
+static void test_ha(void **state)
+{
+#define TWO_ROUTES                                            \
+	"routes:\n"                                           \
+	"  - {name: a, source: 'etcd:a', target: 'etcd:b'}\n" \
+	"  - {name: b, source: 'etcd:c', target: 'etcd:d'}\n"
+	static const struct {
+		const char *text;
+		uint32_t ttl_ms;
+		const char *error;
+	} cases[] = {{TWO_ROUTES, 0, NULL},
+		     {"ha: {}\n" TWO_ROUTES, 15000, NULL},
+		     {TWO_ROUTES "ha: {ttl: 2s}\n", 2000, NULL},
+		     {TWO_ROUTES "ha: {ttl: 1s}\n", 0, ":4: ha: ttl: '1s'"},
+		     {TWO_ROUTES "ha: {tll: 5s}\n", 0, "ha takes: ttl"},
+		     {TWO_ROUTES "ha: yes\n", 0, "'ha' must be settings"}};
+#undef TWO_ROUTES
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(cases); i++) {
+		struct conf_route other;
+		struct kv_err err;
+		struct conf *c;
+
+		if (load(cases[i].text, &c, &err) != KV_OK) {
+			assert_non_null(cases[i].error);
+			assert_non_null(strstr(err.text, cases[i].error));
+			continue;
+		}
+		assert_null(cases[i].error);
+		assert_int_equal(conf_add_way_back(c, "a", &err), KV_OK);
+		for (size_t k = 0; k < c->n_routes; k++) {
+			assert_int_equal(c->routes[k].ha_ttl_ms,
+					 cases[i].ttl_ms);
+		}
+		conf_route_copy(&c->routes[0], &other);
+		assert_true(conf_route_eq(&c->routes[0], &other));
+		other.ha_ttl_ms += 1000;
+		assert_false(conf_route_eq(&c->routes[0], &other));
+		conf_route_clear(&other);
+		conf_free(c);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -605,6 +649,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_file, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_usual_forms, setup, teardown),
 	    cmocka_unit_test_setup_teardown(test_many_routes, setup, teardown),
+	    cmocka_unit_test_setup_teardown(test_ha, setup, teardown),
 	    cmocka_unit_test(test_set),
 	    cmocka_unit_test(test_eq),
 	    cmocka_unit_test(test_max_bytes),
