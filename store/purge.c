@@ -149,7 +149,7 @@ static int add_op(struct store_single *req, size_t n, struct slice key)
  * large, store_write() returns the error. */
 static int delete_some(struct store_single *req)
 {
-	const struct store_caps *caps = &req->req.store->caps;
+	const struct store_caps *caps = store_capabilities(req->req.store);
 	struct purge *p = req->req.impl;
 	size_t n = 0, bytes = 0;
 	struct slice key;

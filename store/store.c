@@ -39,6 +39,7 @@ static void free_store(struct store *st)
 	silence_end(st);
 	uri_free(st->uri);
 	share_table_drop(st->shares);
+	kv_free(st->fence);
 	kv_free(st->impl);
 	kv_free(st);
 }
@@ -260,11 +261,6 @@ void store_close(struct store *st, void (*closed)(void *ctx), void *ctx)
 }
 
 /* ---- properties ---------------------------------------------------------- */
-
-const struct store_caps *store_capabilities(const struct store *st)
-{
-	return &st->caps;
-}
 
 const struct uri *store_uri(const struct store *st)
 {

@@ -166,7 +166,8 @@ struct store_origin {
  * store is open, with these exceptions: a limit may become smaller, and max_ops
  * and max_loose larger, when the server's real limit becomes known;
  * names_tell_versions may become true when the size of values becomes known;
- * write_timeout_ms may grow when the store gets a lease.
+ * write_timeout_ms may grow when the store gets a lease; store_fence() lowers
+ * the limits. Call store_capabilities() again to see a change.
  */
 struct store_caps {
 	bool atomic;	/* a write is done completely or not at all */
@@ -587,6 +588,12 @@ struct store_write_turn {
 	struct sched_task task;
 };
 
+/* Private to the store: the lock that a write depends on. */
+struct store_write_lock {
+	struct slice key; /* empty: there is none */
+	uint64_t token;
+};
+
 /* Writes a batch of operations on distinct keys. err.status of the request:
  *   KV_OK            All operations were done. A delete without a guard may
  *                    have found no key: its own status says so.
@@ -599,9 +606,9 @@ struct store_write_turn {
  *                    say whether it was done: an etcd that runs out of space
  *                    may apply a write and still return an error. See the
  *                    status of each operation, and `settled`.
- *   KV_CANNOT_LOCK   The lock that lock_key and lock_token name is no longer
- *                    held, or the store has no lease for a leased operation.
- *                    Nothing was done.
+ *   KV_CANNOT_LOCK   The lock that lock_key and lock_token name, or that of
+ *                    store_fence(), is no longer held, or the store has no
+ *                    lease for a leased operation. Nothing was done.
  *   KV_NOT_REACHABLE, KV_CANCELED, KV_DENIED, KV_NO_SPACE, KV_TIMED_OUT, ...
  *                    With caps.atomic nothing was done; else see the status of
  *                    each operation.
@@ -654,6 +661,14 @@ struct store_write {
 	struct store_origin origin; /* out, if a server answered */
 	struct slice record;	    /* private: the key that stores the lock */
 	struct store_write_turn turn; /* private */
+	/* [in] Only after store_fence(): empty, or a key that does not exist
+	 * yet in the tree of `locks`. It is put in the same transaction: if any
+	 * operation is done, the note is written. It may also be written if
+	 * none is done. Its bytes count toward caps.max_bytes. If the server
+	 * refuses the note, the write fails, and no operation is blamed. */
+	struct slice note_key;
+	struct slice note_value;
+	struct store_write_lock lock; /* private */
 };
 int store_write(struct store *st, struct store_write *req) KV_MUSTCHECK;
 
@@ -670,7 +685,7 @@ int store_write(struct store *st, struct store_write *req) KV_MUSTCHECK;
  *
  * Returns how many operations a loose write may have behind `ahead` now.
  * `deletes`: there is a delete among them. 0: wait for the answer to `ahead`.
- * Neither write may rely on a lock. */
+ * Neither write may have a lock_key. */
 uint32_t store_room_behind(const struct store_write *ahead, bool deletes);
 
 /* A request about one key. The result `pair` is valid until the request is used
@@ -965,6 +980,10 @@ struct store_lock_req {
 	 * when it is released or expires. Do not write to it meanwhile. Holders
 	 * with and without this flag exclude each other. */
 	bool at_key;
+	/* [in] lock: do not wait, but take the lock from its holder, ahead of
+	 * those that wait for it. The holder loses it as if it had expired.
+	 * KV_CANNOT_LOCK: others were faster several times in a row. */
+	bool seize;
 };
 
 /* Acquires a lock. If another holder has it, waits until it is free, unless
@@ -981,6 +1000,26 @@ int store_lock(struct store *st, struct store_lock_req *req) KV_MUSTCHECK;
  * object does not hold it. After any other error the lock is no longer renewed,
  * and expires after its TTL. */
 int store_unlock(struct store *st, struct store_lock_req *req) KV_MUSTCHECK;
+
+/* The most that a note (store_write.note_key) may add to a write with a single
+ * operation, beside the length of that operation's key. store_check() leaves
+ * this much room. */
+#define STORE_NOTE_ROOM 552
+
+/* Makes every later write through `st` depend on a lock: unless it is still
+ * held with this token, the write does nothing and fails with KV_CANNOT_LOCK.
+ * `locks` is the store object that holds the lock. It uses the same servers,
+ * may have another prefix, and may be closed before `st`.
+ *
+ * Unlike those with a lock_key, these writes may be sent behind each other, and
+ * may carry a note. The limits of `st` leave room for the check and one note.
+ * The fence stays until `st` is closed.
+ *
+ * KV_CANNOT_LOCK: `locks` does not hold the lock with this token.
+ * KV_BAD_ARGUMENT: `st` has a fence already, or another backend. KV_NO_MEMORY.
+ */
+int store_fence(struct store *st, const struct store *locks, struct slice key,
+		uint64_t token, struct kv_err *err) KV_MUSTCHECK;
 
 /* ---- leases -------------------------------------------------------------- */
 

@@ -103,10 +103,20 @@ static void deliver_write(struct store_req *r)
 	req->cb(req);
 }
 
-/* Checks lock_key, if the write depends on a lock. */
-static int check_fence(const struct store *st, const struct store_write *req,
+/* Checks lock_key and note_key, and sets the lock that the write depends on. */
+static int check_fence(const struct store *st, struct store_write *req,
 		       struct kv_err *err)
 {
+	if (st->fence != NULL ? req->lock_key.n > 0 : req->note_key.n > 0) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "write: a note needs store_fence(), and a "
+			       "lock_key cannot be combined with it");
+	}
+	if (st->fence != NULL) {
+		req->lock = st->fence->lock;
+		return check_dir(req->note_key, err);
+	}
+	req->lock = (struct store_write_lock){req->lock_key, req->lock_token};
 	if (req->lock_key.n == 0) {
 		return KV_OK;
 	}

@@ -48,6 +48,39 @@ int check_key(const struct store *st, struct slice key, struct kv_err *err)
 					  : st->ops->check_key(st, key, err);
 }
 
+/* What is left of a limit, where 0 means no limit. */
+static size_t less(size_t limit, size_t room)
+{
+	return limit == 0 ? 0 : limit - KV_MIN(limit - 1, room);
+}
+
+/* A backend may learn its limits at any time, so those that are left beside a
+ * fence are computed on each call. */
+const struct store_caps *store_capabilities(const struct store *st)
+{
+	struct store_fence *f = st->fence;
+	struct store_caps *caps;
+	size_t bytes, most;
+
+	if (f == NULL) {
+		return &st->caps;
+	}
+	/* The check may name its key three times. */
+	bytes = 3 * f->record.n + f->tree.n + 256;
+	caps = &f->caps;
+	*caps = st->caps;
+	caps->max_ops = (uint32_t)less(caps->max_ops, FENCE_OPS);
+	caps->max_loose = (uint32_t)less(caps->max_loose, FENCE_OPS);
+	caps->max_bytes = less(caps->max_bytes, bytes);
+	caps->max_alone =
+	    st->ops->alone_is_bare ? 0 : less(caps->max_alone, bytes);
+	most = less(KV_MAX(caps->max_bytes, caps->max_alone), STORE_NOTE_ROOM);
+	if (most > 0 && (caps->max_value == 0 || most < caps->max_value)) {
+		caps->max_value = most;
+	}
+	return caps;
+}
+
 /* A limit of 0 means no limit. */
 static bool is_over(size_t size, size_t limit)
 {
@@ -62,6 +95,24 @@ static int fail_size(struct slice key, const char *what, size_t size,
 	return kv_fail(err, KV_TOO_LARGE,
 		       "key %s: its %s of %zu bytes is over the limit of %zu",
 		       slice_print(key, text, sizeof text), what, size, limit);
+}
+
+/* Does an operation of `whole` bytes fit into a transaction with its note? */
+static int check_fenced(const struct store *st, struct slice key, size_t whole,
+			struct kv_err *err)
+{
+	const struct store_caps *caps = store_capabilities(st);
+	size_t most = less(KV_MAX(caps->max_bytes, caps->max_alone),
+			   STORE_NOTE_ROOM + key.n);
+	char text[SLICE_PRINT_MAX];
+
+	if (!is_over(whole, most)) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_TOO_LARGE,
+		       "key %s: its write of %zu bytes is over the limit of "
+		       "%zu for a transaction that also checks a lock",
+		       slice_print(key, text, sizeof text), whole, most);
 }
 
 int store_check(const struct store *st, struct slice key, size_t value_size,
@@ -92,7 +143,7 @@ int store_check_attrs(const struct store *st, struct slice key,
 		return fail_size(key, "write", whole,
 				 KV_MAX(caps->max_bytes, caps->max_alone), err);
 	}
-	return KV_OK;
+	return st->fence == NULL ? KV_OK : check_fenced(st, key, whole, err);
 }
 
 /* ---- requests ------------------------------------------------------------ */
@@ -254,7 +305,10 @@ static int check_op(const struct store *st, const struct store_op *op,
 static int check_ops(const struct store *st, struct store_write *req,
 		     struct kv_err *err)
 {
-	size_t i, bytes = 0;
+	const struct store_caps *caps = store_capabilities(st);
+	size_t i, bytes = req->note_key.n + req->note_value.n;
+	size_t most = req->n_ops > 1 ? caps->max_bytes
+				     : KV_MAX(caps->max_bytes, caps->max_alone);
 	int rv;
 
 	for (i = 0; i < req->n_ops; i++) {
@@ -266,18 +320,20 @@ static int check_ops(const struct store *st, struct store_write *req,
 			return rv;
 		}
 	}
-	if (req->n_ops > 1 && is_over(bytes, st->caps.max_bytes)) {
+	if (caps->max_bytes > 0 && bytes > most) {
 		return kv_fail(err, KV_TOO_LARGE,
 			       "write: %zu bytes are over the limit of %zu",
-			       bytes, st->caps.max_bytes);
+			       bytes, most);
 	}
 	return KV_OK;
 }
 
 uint32_t check_most_ops(const struct store *st, const struct store_write *req)
 {
-	return req->loose && st->caps.max_loose > 0 ? st->caps.max_loose
-						    : st->caps.max_ops;
+	const struct store_caps *caps = store_capabilities(st);
+
+	return req->loose && caps->max_loose > 0 ? caps->max_loose
+						 : caps->max_ops;
 }
 
 int check_write(const struct store *st, struct store_write *req,

@@ -1,10 +1,11 @@
 /* store_fence.c: writes that are done only while a lock is held
- * (store_write.lock_key and lock_token).
+ * (store_write.lock_key and lock_token, or all writes after store_fence()).
  *
  * A held lock is a key in the lock's directory, and the token is the version of
  * that key. This file finds the key and passes it on as req->record. The
  * backend then makes the write depend on it.
  *
+ *   store_fence(), or a
  *   lock of this store object ------------------------> ops->write
  *   any other --> scan the directory --token found----> ops->write
  *                                    `--not found-----> KV_CANNOT_LOCK
@@ -44,15 +45,132 @@ struct slice store_lock_dir(const struct store *st, struct arena *a,
 	return slice_of(p, key.n + n);
 }
 
-static void fail_not_held(struct store_write *req)
+void store_lock_missed(struct store_write *req)
 {
 	char key[SLICE_PRINT_MAX];
 
+	for (size_t i = 0; i < req->n_ops; i++) {
+		req->ops[i].status = KV_CANCELED;
+	}
 	(void)kv_fail(&req->err, KV_CANNOT_LOCK,
 		      "lock %s is not held with token %llu (any more): nothing "
 		      "was written",
-		      slice_print(req->lock_key, key, sizeof key),
-		      (unsigned long long)req->lock_token);
+		      slice_print(req->lock.key, key, sizeof key),
+		      (unsigned long long)req->lock.token);
+}
+
+void store_note_refused(struct store_write *req, int status, const char *why)
+{
+	const struct store *st = req->req.store;
+	char tree[SLICE_PRINT_MAX], key[SLICE_PRINT_MAX];
+	struct kv_err err; /* `why` may be the text of req->err */
+
+	for (size_t i = 0; i < req->n_ops; i++) {
+		req->ops[i].status = KV_CANCELED;
+	}
+	(void)kv_fail(
+	    &err, status, "%s: cannot write the note %s%s: %s", st->ops->name,
+	    slice_print(check_strip_dir(st->fence->tree), tree, sizeof tree),
+	    slice_print(req->note_key, key, sizeof key), why);
+	req->err = err;
+}
+
+/* The stored form of a key in the tree whose stored keys begin with `tree`. */
+static struct slice in_tree(struct arena *a, struct slice tree,
+			    struct slice key)
+{
+	size_t n = tree.n + key.n - 1;
+	uint8_t *p = arena_alloc(a, n + 1);
+
+	if (p != NULL) {
+		memcpy(p, tree.p, tree.n);
+		memcpy(p + tree.n, key.p + 1, key.n - 1);
+		p[n] = '\0';
+	}
+	return slice_of(p, n);
+}
+
+/* The stored form of a lock's key or record, with a NUL behind it. */
+static struct slice stored_lock(const struct store *st, struct arena *a,
+				struct slice key)
+{
+	size_t n;
+	char *tree = store_tree_prefix(st, &n);
+	struct slice out = {0};
+
+	if (tree != NULL && store_is_prefix_key(key)) {
+		out = in_tree(a, check_strip_dir(slice_of(tree, n)), key);
+	} else if (tree != NULL) {
+		out = in_tree(a, slice_of(tree, n), key);
+	}
+	kv_free(tree);
+	return out;
+}
+
+struct slice store_record_key(const struct store_write *req, struct arena *a)
+{
+	const struct store *st = req->req.store;
+
+	if (st->fence != NULL) {
+		return in_tree(a, st->fence->record, slice_str("/"));
+	}
+	return stored_lock(st, a,
+			   req->record.n > 0 ? req->record : req->lock.key);
+}
+
+struct slice store_note_key(const struct store_write *req, struct arena *a)
+{
+	return in_tree(a, req->req.store->fence->tree, req->note_key);
+}
+
+/* Copies `s` to *at, with a NUL behind it, and moves *at past them. */
+static struct slice append(uint8_t **at, struct slice s)
+{
+	uint8_t *p = memcpy(*at, s.p, s.n);
+
+	*at += s.n + 1;
+	return slice_of(p, s.n);
+}
+
+int store_fence(struct store *st, const struct store *locks, struct slice key,
+		uint64_t token, struct kv_err *err)
+{
+	const struct store_hold *h = hold_find(locks, key);
+	char text[SLICE_PRINT_MAX], *tree;
+	struct store_fence *f = NULL;
+	struct arena arena = {0};
+	struct slice record;
+	size_t n;
+
+	if (st->fence != NULL || st->ops != locks->ops) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "fence: the store has one already, or the lock "
+			       "is in another kind of store");
+	}
+	if (h == NULL || h->ending || h->token != token) {
+		return kv_fail(err, KV_CANNOT_LOCK,
+			       "fence: lock %s is not held with token %llu",
+			       slice_print(key, text, sizeof text),
+			       (unsigned long long)token);
+	}
+	record = stored_lock(locks, &arena, h->record.n > 0 ? h->record : key);
+	tree = store_tree_prefix(locks, &n);
+	if (record.p != NULL && tree != NULL) {
+		f = kv_calloc(1, sizeof *f + key.n + record.n + n + 3);
+	}
+	if (f != NULL) {
+		uint8_t *at = (uint8_t *)(f + 1);
+
+		f->lock = (struct store_write_lock){append(&at, key), token};
+		f->record = append(&at, record);
+		f->tree = append(&at, slice_of(tree, n));
+		memcpy(f->session, h->session, sizeof f->session);
+		st->fence = f;
+	}
+	kv_free(tree);
+	arena_free(&arena);
+	return f != NULL ? KV_OK
+			 : kv_fail(err, KV_NO_MEMORY, "fence: out of memory");
 }
 
 static void fence_free(struct fence *f)
@@ -124,7 +242,7 @@ static void scanned(struct store_scan *scan)
 			}
 			req->err = f->scan.err;
 		} else if (found == NULL) {
-			fail_not_held(req);
+			store_lock_missed(req);
 		}
 	}
 	if (found != NULL) {

@@ -118,6 +118,8 @@ int check_key(const struct store *st, struct slice key,
 	      struct kv_err *err) KV_MUSTCHECK;
 int check_scan(const struct store *st, const struct store_scan *req,
 	       struct kv_err *err) KV_MUSTCHECK;
+/* The operations that a fence adds to a write: its check, and a note. */
+#define FENCE_OPS 2U
 /* How many operations may the write have? 0: no limit. */
 uint32_t check_most_ops(const struct store *st, const struct store_write *req);
 /* Also sets the status of every operation: the wrong one has an error, the

@@ -401,9 +401,11 @@ int store_lock(struct store *st, struct store_lock_req *req)
 			       "lock %s: this store holds it already",
 			       slice_print(req->key, text, sizeof text));
 	}
-	rv = req->try_only || st->ops->lock_waits ? try_lock(st, req)
-						  : wait_begin(st, req);
-	if (rv == KV_OK && !req->try_only && req->wait_ms != 0) {
+	if (req->try_only || req->seize) {
+		return try_lock(st, req);
+	}
+	rv = st->ops->lock_waits ? try_lock(st, req) : wait_begin(st, req);
+	if (rv == KV_OK && req->wait_ms != 0) {
 		sched_timer_start(st->sched, &req->limit, req->wait_ms);
 	}
 	return rv;

@@ -35,6 +35,7 @@ struct store {
 	void *impl;		/* the backend's: store_size bytes, zeroed */
 	/* Server connections that the stores of one registry can share. */
 	struct share_table *shares;
+	struct store_fence *fence; /* see store_fence(); or NULL */
 	/* private to store.c and its neighbours */
 	struct store_measure *measure; /* or NULL */
 	uint64_t measured_epoch;       /* the latest one that was measured */
@@ -54,6 +55,19 @@ struct store {
 	struct store_question *question; /* see silence.c; or NULL */
 	struct list question_link;
 	void (*cancel)(struct store_req *req); /* for store_cancel() */
+};
+
+/* The lock that all writes of a store depend on. Stored keys include the prefix
+ * of the store that holds the lock. */
+struct store_fence {
+	struct store_write_lock lock;
+	/* The stored key that stands for the lock. Without ops->lock_dir: the
+	 * stored key that the lock is named after. */
+	struct slice record;
+	char session[64]; /* see store_hold */
+	/* private to store.c and its neighbours */
+	struct slice tree;	/* what the stored keys of notes begin with */
+	struct store_caps caps; /* what users see of the store's */
 };
 
 /* A lock that this store object holds, or its lease. store_hold.c calls `renew`
@@ -172,8 +186,14 @@ struct store_ops {
 	 * w->impl afterwards. */
 	void (*unwatch)(struct store_watch *w);
 
-	/* Required. See struct store_write. */
+	/* Required. See struct store_write. If req->lock.key is not empty, the
+	 * write depends on that lock: see store_record_key(). If req->note_key
+	 * is not empty, it also puts store_note_key(). With st->fence, st->caps
+	 * has room for two more operations than the write has. */
 	int (*write)(struct store *st, struct store_write *req);
+	/* A put above caps.max_bytes is no transaction, so it cannot depend on
+	 * a lock. */
+	bool alone_is_bare;
 
 	/* See store_room_behind(); `ahead` is under way. NULL: there is never
 	 * room, and no write has `behind`. */
@@ -191,7 +211,8 @@ struct store_ops {
 	 * tries again, unless lock_waits is set: then `lock` itself waits until
 	 * the lock is free (if req->try_only is not set). With req->at_key,
 	 * also create req->key so that it ends with the lock, or fail with
-	 * store_lock_occupied().
+	 * store_lock_occupied(). With req->seize, never wait: remove the
+	 * holder's lock, and take it.
 	 *
 	 * unlock: releases the lock req->hold. store.c frees the hold when the
 	 * request has ended.
@@ -308,6 +329,21 @@ enum store_turn store_turn(const struct store_write *req);
 void store_turn_sent(struct store_write *req);
 /* Sets the results of a write that was not done because of the one ahead. */
 void store_turn_missed(struct store_write *req);
+
+/* ---- helpers for writes that depend on a lock ---------------------------- */
+
+/* The stored key that stands for the lock req->lock, and whose version is the
+ * token. Without ops->lock_dir: the stored key that the lock is named after. It
+ * is in the arena, with a NUL behind it. p is NULL if memory is out. */
+struct slice store_record_key(const struct store_write *req,
+			      struct arena *a) KV_MUSTCHECK;
+/* Likewise the stored key of the write's note. PRE: it has one. */
+struct slice store_note_key(const struct store_write *req,
+			    struct arena *a) KV_MUSTCHECK;
+/* Sets the results of a write whose lock is not held: KV_CANNOT_LOCK. */
+void store_lock_missed(struct store_write *req);
+/* Sets the results of a write whose note the server has refused. */
+void store_note_refused(struct store_write *req, int status, const char *why);
 
 /* ---- helpers for locks and leases ---------------------------------------- */
 

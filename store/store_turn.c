@@ -29,13 +29,15 @@ static void wake(struct store_write *req)
 uint32_t store_room_behind(const struct store_write *ahead, bool deletes)
 {
 	const struct store *st = ahead->req.store;
+	uint32_t room;
 
 	if (ahead->req.state != REQ_OUTSTANDING || ahead->req.canceled ||
 	    !ahead->leads || ahead->lock_key.n > 0 ||
 	    ahead->turn.follower != NULL || st->ops->room_behind == NULL) {
 		return 0;
 	}
-	return st->ops->room_behind(ahead, deletes);
+	room = st->ops->room_behind(ahead, deletes);
+	return st->fence == NULL ? room : room - KV_MIN(room, FENCE_OPS);
 }
 
 int turn_begin(const struct store *st, struct store_write *req)
