@@ -388,7 +388,7 @@ static int open_read(struct state *st, struct kv_err *err)
 			status = open_immutable(st, err);
 		}
 	}
-	if (status == KV_OK) {
+	if (status == KV_OK && (st->flags & STATE_AS_IS) == 0) {
 		status = update_copy(st, err);
 	}
 	if (status == KV_OK) {

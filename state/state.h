@@ -35,7 +35,8 @@ struct state;
 enum {
 	/* read only, also beside a running agent; takes no lock */
 	STATE_READ = 1,
-	STATE_MEMORY = 2, /* in memory, for tests; the path is ignored */
+	STATE_MEMORY = 2,  /* in memory, for tests; the path is ignored */
+	STATE_AS_IS = 256, /* with STATE_READ: an older schema is not updated */
 };
 
 /* Opens the file. The caller closes *out with state_close.
@@ -53,6 +54,13 @@ enum {
 int state_open(const char *path, unsigned flags, struct state **out,
 	       struct kv_err *err) KV_MUSTCHECK;
 void state_close(struct state *st);
+
+/* Makes a consistent copy of the file at `path`, with its schema unchanged and
+ * mode 0600. It gets the name `to` when it is complete. If `to` is NULL, it is
+ * made in the same directory and has no name. Read it from *fd, and close that
+ * unless it is -1. KV_BAD_ARGUMENT: `to` must not be replaced. */
+int state_backup(const char *path, const char *to, int *fd,
+		 struct kv_err *err) KV_MUSTCHECK;
 
 /* Checks that the file is still at its path, with its WAL and its lock file,
  * and can be written; otherwise everything that is saved would be lost.

@@ -50,6 +50,10 @@ int admin_choose(const struct cli *cli, struct cli_args *args,
  * matter. The caller frees *path. */
 int admin_state_of_conf(const struct cli *cli, const struct cli_args *args,
 			char **path, struct kv_err *err) KV_MUSTCHECK;
+/* The state file of the agent that admin_client_find would ask without --admin.
+ * The caller frees *path, also after an error. */
+int admin_find_state(const struct cli *cli, const struct cli_args *args,
+		     char **path, struct kv_err *err) KV_MUSTCHECK;
 /* Frees what a client holds. It may be all zero. */
 void admin_client_close(struct admin_client *c);
 

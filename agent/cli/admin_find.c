@@ -189,6 +189,15 @@ int admin_choose(const struct cli *cli, struct cli_args *a, struct kv_err *err)
 	return KV_OK;
 }
 
+int admin_find_state(const struct cli *cli, const struct cli_args *args,
+		     char **path, struct kv_err *err)
+{
+	*path = args->state == NULL ? NULL : kv_strdup(args->state);
+	return *path != NULL	    ? KV_OK
+	       : args->conf != NULL ? admin_state_of_conf(cli, args, path, err)
+				    : find_running(path, err);
+}
+
 int admin_client_find(struct admin_client *c, const struct cli *cli,
 		      const struct cli_args *args, struct kv_err *err)
 {
@@ -199,12 +208,8 @@ int admin_client_find(struct admin_client *c, const struct cli *cli,
 	if (args->admin != NULL) {
 		status = admin_client_open_url(c, args->admin, args->token_file,
 					       err);
-	} else if (args->state != NULL) {
-		status = admin_client_open_state(c, args->state, err);
 	} else {
-		status = args->conf != NULL
-			     ? admin_state_of_conf(cli, args, &path, err)
-			     : find_running(&path, err);
+		status = admin_find_state(cli, args, &path, err);
 		if (status == KV_OK) {
 			status = admin_client_open_state(c, path, err);
 		}

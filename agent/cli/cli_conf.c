@@ -8,6 +8,7 @@
 #include "agent/cli/cli_int.h"
 #include "agent/cli/state_path.h"
 #include "agent/process/agent.h"
+#include "agent/process/check.h"
 #include "agent/report/suggest.h"
 #include "agent/route/route_lease.h"
 #include "store/uri.h"
@@ -78,6 +79,9 @@ int cli_check_conf(const struct cli *cli, const char *path,
 					    all, err);
 		}
 		conf_drop_mistaken(*out);
+		if (status == KV_OK) {
+			status = check_ha(cli->registry, *out, path, all, err);
+		}
 	} else {
 		/* Also a file that cannot be read is an error of the user. */
 		err->status = KV_BAD_ARGUMENT;

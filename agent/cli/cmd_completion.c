@@ -13,8 +13,8 @@ static const struct {
 	const char *command;
 	const char *words;
 } orders[] = {
-    {"ctl",
-     "pause resume reconcile verify release limit cancel reload log-level"},
+    {"ctl", "pause resume reconcile verify release limit cancel reload "
+	    "log-level backup"},
     {"store", "get put delete exists list tree watch lock"},
     {"completion", "bash zsh fish"},
 };

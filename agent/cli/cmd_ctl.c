@@ -2,16 +2,21 @@
  *
  *   WORD [ROUTE] --> a row of `orders` --> POST /api/v1/... --> the route's
  *   phase, or the agent's error
+ *
+ * `backup` asks no agent: it reads the state file itself.
  */
+#include <errno.h>
 #include <inttypes.h>
+#include <unistd.h>
 
 #include "agent/cli/admin_client.h"
 #include "agent/cli/out.h"
 #include "agent/cli/status_int.h"
+#include "state/state.h"
 #include "store/base/shown.h"
 
 /* What stands behind the word. */
-enum takes { TAKES_ROUTE, TAKES_LEVEL, TAKES_NOTHING };
+enum takes { TAKES_ROUTE, TAKES_LEVEL, TAKES_FILE, TAKES_NOTHING };
 
 static const struct order {
 	const char *word;
@@ -30,6 +35,7 @@ static const struct order {
     {"cancel", TAKES_ROUTE, false, false, false},
     {"reload", TAKES_NOTHING, false, false, false},
     {"log-level", TAKES_LEVEL, false, false, false},
+    {"backup", TAKES_FILE, false, false, false},
 };
 
 static const struct order *find_order(const char *word)
@@ -48,11 +54,11 @@ static int check_args(const struct cli_args *a, const struct order *order,
 	char word[SHOWN_MAX];
 
 	if (order == NULL) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "ctl: %s, expected pause, resume, reconcile, "
-		    "verify, release, limit, cancel, reload or log-level",
-		    shown_word(a->args[0], word));
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "ctl: %s, expected pause, resume, reconcile, "
+			       "verify, release, limit, cancel, reload, "
+			       "log-level or backup",
+			       shown_word(a->args[0], word));
 	}
 	if (order->takes == TAKES_NOTHING && a->n_args > 1) {
 		return kv_fail(err, KV_BAD_ARGUMENT, "ctl %s takes no ROUTE",
@@ -62,6 +68,14 @@ static int check_args(const struct cli_args *a, const struct order *order,
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "ctl log-level: LEVEL is missing, expected "
 			       "debug, info, warn or error");
+	}
+	if (order->takes == TAKES_FILE && (a->n_args < 2 || a->admin != NULL)) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    a->n_args < 2
+			? "ctl backup: FILE is missing; `-` is standard output"
+			: "ctl backup takes no --admin: run it on the agent's "
+			  "machine, with -c FILE or --state FILE");
 	}
 	if (a->for_ms != 0 && !order->takes_time) {
 		return kv_fail(
@@ -198,6 +212,50 @@ static void show_answer(struct out *o, const struct cli_args *a,
 	}
 }
 
+static int backup(const struct cli *cli, const struct cli_args *a,
+		  struct out *o, struct kv_err *err)
+{
+	const char *to = strcmp(a->args[1], "-") == 0 ? NULL : a->args[1];
+	char *path = NULL, part[65536];
+	int fd = -1, status;
+	ssize_t n = 1;
+
+	if (to == NULL && o->terminal) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "ctl backup: standard output is a terminal; "
+			       "redirect it to a file, and run kubectl exec "
+			       "without -t");
+	}
+	status = admin_find_state(cli, a, &path, err);
+	if (status == KV_OK) {
+		status = state_backup(path, to, &fd, err);
+	}
+	while (status == KV_OK && to == NULL && n > 0 && out_ok(o)) {
+		n = read(fd, part, sizeof part);
+		if (n < 0) {
+			status = kv_fail(err, KV_BROKEN,
+					 "cannot read the copy of %s: %s", path,
+					 strerror(errno));
+		} else {
+			out_bytes(o, slice_of(part, (size_t)n));
+		}
+	}
+	if (status == KV_OK && to != NULL && a->json) {
+		json_t *object = json_object();
+
+		json_add_text(object, "state", path);
+		json_add_text(object, "backup", to);
+		out_json(o, object);
+	} else if (status == KV_OK && to != NULL) {
+		out_text(o, "copied %s to %s\n", path, to);
+	}
+	if (fd >= 0) {
+		(void)close(fd);
+	}
+	kv_free(path);
+	return status;
+}
+
 int cmd_ctl(const struct cli *cli, struct cli_args *args)
 {
 	const struct order *order = find_order(args->args[0]);
@@ -208,9 +266,14 @@ int cmd_ctl(const struct cli *cli, struct cli_args *args)
 	int code = CLI_OK;
 
 	out_init(&o);
-	if (check_args(args, order, &err) != KV_OK ||
-	    admin_client_find(&c, cli, args, &err) != KV_OK ||
-	    give_order(&c, args, order, &answer, &err) != KV_OK) {
+	if (check_args(args, order, &err) != KV_OK) {
+		return cli_error(&err);
+	}
+	if (order->takes == TAKES_FILE) {
+		code = backup(cli, args, &o, &err) == KV_OK ? CLI_OK
+							    : cli_error(&err);
+	} else if (admin_client_find(&c, cli, args, &err) != KV_OK ||
+		   give_order(&c, args, order, &answer, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
 		show_answer(&o, args, answer);

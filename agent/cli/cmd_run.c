@@ -17,7 +17,12 @@
 #include "agent/cli/out.h"
 #include "agent/cli/service.h"
 #include "agent/cutover/cutover.h"
+#include "state/summary.h"
 #include "store/base/hash.h"
+
+/* How long to wait for the state file: longer than an agent takes to stop. */
+#define STATE_WAIT_MS 15000
+#define STATE_POLL_MS 100
 
 /* What a reload does with one route of the file. */
 struct step {
@@ -511,14 +516,46 @@ static void block_signals(bool block)
 	(void)sigprocmask(block ? SIG_BLOCK : SIG_UNBLOCK, &set, NULL);
 }
 
+/* Waits while another process has the state file: a new pod may start before
+ * the old one has stopped. That one may have our ports, too, so nothing listens
+ * yet. False: a signal has ended the wait. */
+static bool await_state(const char *path)
+{
+	const struct timespec pause = {.tv_nsec = STATE_POLL_MS * 1000000L};
+	bool held = false, stopped = false;
+	sigset_t stops;
+
+	if (state_is_held(path, &held, NULL) != KV_OK || !held) {
+		return true;
+	}
+	/* Process 1 of a container would ignore them by default. */
+	(void)sigemptyset(&stops);
+	(void)sigaddset(&stops, SIGTERM);
+	(void)sigaddset(&stops, SIGINT);
+	(void)sigprocmask(SIG_BLOCK, &stops, NULL);
+	LOG_WARN("state file is in use, waiting for it", LOG_S("state", path),
+		 LOG_U("timeout_ms", STATE_WAIT_MS));
+	for (int ms = 0; held && !stopped && ms < STATE_WAIT_MS;
+	     ms += STATE_POLL_MS) {
+		held = state_is_held(path, &held, NULL) == KV_OK && held;
+		/* Also when it is free: an agent closes its ports last. */
+		stopped = sigtimedwait(&stops, NULL, &pause) > 0;
+	}
+	(void)sigprocmask(SIG_UNBLOCK, &stops, NULL);
+	return !stopped;
+}
+
 int cmd_run(const struct cli *cli, struct cli_args *args)
 {
 	struct run run = {.cli = cli, .args = args};
 	struct kv_err err = {0};
-	int code = CLI_OK;
+	int code = CLI_OK, status;
 
 	block_signals(true);
-	if (prepare(&run, &err) != KV_OK || start(&run, &err) != KV_OK) {
+	status = prepare(&run, &err);
+	if (status == KV_OK && !await_state(run.state_path)) {
+		LOG_INFO("stopped");
+	} else if (status != KV_OK || start(&run, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
 		block_signals(false);

@@ -31,6 +31,8 @@ static int name_stores(const struct store_registry *registry,
 {
 	int rv = KV_OK;
 
+	p->ends = kv_calloc(conf->n_routes, sizeof *p->ends);
+	p->stores = kv_calloc(2 * conf->n_routes, sizeof(struct store *));
 	for (; p->n < conf->n_routes && rv == KV_OK; p->n++) {
 		const struct conf_route *r = &conf->routes[p->n];
 		struct store **two = &p->stores[2 * p->n];
@@ -52,6 +54,16 @@ static int name_stores(const struct store_registry *registry,
 		}
 	}
 	return rv;
+}
+
+static void forget_stores(struct stores_of_conf *p)
+{
+	for (size_t i = 0; i < 2 * p->n; i++) {
+		trees_remove(&p->trees, &p->ends[i / 2]);
+		store_forget(p->stores[i]);
+	}
+	kv_free(p->stores);
+	kv_free(p->ends);
 }
 
 /* Adds what is wrong with a route to the mistakes. */
@@ -178,24 +190,74 @@ static char *find_shared(const struct stores_of_conf *p)
 	return text.p;
 }
 
+/* ---- ha ---- */
+
+#define WITHOUT_HA "move the route to a configuration without `ha`"
+
+static int check_ha_route(struct pair_end *end, struct kv_err *err)
+{
+	struct tree_walk w = trees_walk(end, TREE_WRITERS);
+	struct shared_other how;
+	struct pair_end *e;
+
+	if (store_uri(end->target)->path != NULL) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "`ha` keeps its lock and journal in the target, "
+			       "and agents on other machines cannot reach a "
+			       "SQLite file; " WITHOUT_HA);
+	}
+	if (pair_find(end, NULL, &e, NULL) == KV_OK && e != NULL) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "it is a pair with route '%s', and `ha` cannot "
+		    "save both directions in one transaction; " WITHOUT_HA,
+		    e->name);
+	}
+	while ((e = trees_next(&w)) != NULL) {
+		if (e != end && shared_relate(end->target, e->target, &how)) {
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "it shares its target with route '%s', and with "
+			    "`ha` different agents could lead the two; give "
+			    "them separate prefixes, or " WITHOUT_HA,
+			    e->name);
+		}
+	}
+	return KV_OK;
+}
+
+int check_ha(const struct store_registry *registry, const struct conf *conf,
+	     const char *path, struct conf_mistakes *all, struct kv_err *err)
+{
+	struct stores_of_conf p = {0};
+	int rv;
+
+	if (conf->n_routes == 0 || conf->routes[0].ha_ttl_ms == 0) {
+		return KV_OK;
+	}
+	rv = name_stores(registry, conf, path, &p, err);
+	for (size_t i = 0; i < p.n && rv == KV_OK; i++) {
+		if (check_ha_route(&p.ends[i], err) != KV_OK) {
+			rv =
+			    kv_wrap(err, "%s:%u: route '%s'", path,
+				    conf->routes[i].line, conf->routes[i].name);
+			rv = conf_mistake(all, rv, err);
+		}
+	}
+	forget_stores(&p);
+	return rv;
+}
+
 int check_routes(const struct store_registry *registry, const struct conf *conf,
 		 struct conf_mistakes *all, char **shared, struct kv_err *err)
 {
-	size_t n = conf->n_routes;
-	struct stores_of_conf p = {
-	    .ends = kv_calloc(n, sizeof *p.ends),
-	    .stores = kv_calloc(2 * n, sizeof(struct store *))};
+	struct stores_of_conf p = {0};
 	int rv = name_stores(registry, conf, all->path, &p, err);
 
 	if (rv == KV_OK) {
 		rv = check_each(conf, &p, all, err);
 	}
 	*shared = rv == KV_OK ? find_shared(&p) : NULL;
-	for (size_t i = 0; i < 2 * p.n; i++) {
-		trees_remove(&p.trees, &p.ends[i / 2]);
-		store_forget(p.stores[i]);
-	}
-	kv_free(p.stores);
-	kv_free(p.ends);
+	forget_stores(&p);
 	return rv;
 }

@@ -15,4 +15,10 @@ int check_routes(const struct store_registry *registry, const struct conf *conf,
 		 struct conf_mistakes *all, char **shared,
 		 struct kv_err *err) KV_MUSTCHECK;
 
+/* Refuses the routes that cannot run with `ha`, if the file at `path` has it.
+ * Call it before ways back are added. `all` is as for conf_mistake. */
+int check_ha(const struct store_registry *registry, const struct conf *conf,
+	     const char *path, struct conf_mistakes *all,
+	     struct kv_err *err) KV_MUSTCHECK;
+
 #endif /* KV_CHECK_H */

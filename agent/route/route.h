@@ -20,6 +20,7 @@
  *                nothing until it is resumed
  *   CUT          the route was cut over: it never writes again. The agent shows
  *                this phase; there is no struct route any more
+ *   STANDBY      another agent leads the route; only the agent shows this phase
  *   DONE         a route that does not follow (`sync` without --follow, a dry
  *                run) has ended
  *

@@ -30,6 +30,11 @@ admin:
 health:
   listen: 0.0.0.0:24080
 
+# High availability: several agents run this file, each with its own state file.
+# One leads each route, and another takes over `ttl` after it has died. Not for
+# SQLite targets, pairs, or routes that share a target.
+# ha: {ttl: 15s}
+
 routes:
     # The name identifies the route in logs, in `status` and in the state file.
   - name: app

@@ -129,7 +129,7 @@ local_ask 404 -H "$JSON" -d '{}' http://x/api/v1/routes/nobody/pause
 await 30 curl -sf --unix-socket "$SOCKET" "http://x/api/v1/routes/app/synced?lag=10s"
 
 # A second agent does not take the first one's socket, and the first one stays.
-refuse "a second agent" 3 "$KVMIRROR" run -c conf.yaml
+refuse "a second agent" 3 "$KVMIRROR" sync "$A" "$B" --follow --state state.db
 equal "state.db-admin" "$SOCKET" "$(cat state.db-admin)"
 local_ask 200 http://x/readyz
 # The socket of a killed one is replaced.

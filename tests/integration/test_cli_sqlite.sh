@@ -667,7 +667,6 @@ out_has "status -c" '"name":"two","phase":"FOLLOWING"'
 run "status of one route" 0 status -c run.yaml two
 ! grep -q '^one:' out || fail "status of one route: $(cat out)"
 error "status of no route" 2 "three" status -c run.yaml three
-error "a second agent" 3 "$(proc_pid agent)" run -c run.yaml
 run "follows" 0 store put $A /b/live 1
 await 30 "$KVMIRROR" store exists sqlite:two.db /live
 
