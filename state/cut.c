@@ -109,6 +109,9 @@ static int save_all(struct state *st, const struct state_cut *cut,
 	if (status == KV_OK && forget != NULL) {
 		status = orders_save(st, forget, &no_orders, err);
 	}
+	if (status == KV_OK && forget != NULL) {
+		status = stamp_save(st, forget, NULL, err);
+	}
 	return tx_end(st, status, err);
 }
 

@@ -58,6 +58,16 @@ int deleted_add(struct state *st, const struct state_commit *c,
 	return sql_close(&q, err);
 }
 
+static void read_deleted(struct sql *q, struct arena *arena, void *row)
+{
+	struct state_deleted *d = row;
+
+	d->key = slice_dup(arena, sql_get_blob(q));
+	d->wall_ms = sql_get_u64(q);
+	d->source_index = sql_get_u64(q);
+	d->why = sql_get_string(q, arena);
+}
+
 int state_deleted_get(struct state *st, int64_t route, struct slice key,
 		      struct arena *arena, struct state_deleted *out,
 		      bool *found, struct kv_err *err)
@@ -68,11 +78,17 @@ int state_deleted_get(struct state *st, int64_t route, struct slice key,
 	sql_blob(&q, key);
 	*found = sql_next(&q);
 	if (*found) {
-		(void)sql_get_blob(&q);
-		out->key = key;
-		out->wall_ms = sql_get_u64(&q);
-		out->source_index = sql_get_u64(&q);
-		out->why = sql_get_string(&q, arena);
+		read_deleted(&q, arena, out);
 	}
 	return sql_close(&q, err);
+}
+
+int deleted_all(struct state *st, int64_t route, struct arena *arena,
+		struct state_deleted **rows, size_t *n, struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_DELETED_ALL);
+
+	sql_int(&q, route);
+	return sql_rows(&q, arena, sizeof **rows, read_deleted, (void **)rows,
+			n, err);
 }

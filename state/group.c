@@ -17,6 +17,7 @@ void group_init(struct state *st)
 {
 	st->group.begin = begin_group;
 	st->group.end = end_group;
+	list_init(&st->recorded);
 }
 
 struct worker_group *state_group(struct state *st)

@@ -210,19 +210,47 @@ int state_released_page(struct state *st, int64_t route, size_t limit,
 			err);
 }
 
-/* Marks all deletes that wait as released, or none, and saves since when. */
+int held_all(struct state *st, enum sql_id table, int64_t route, bool released,
+	     struct arena *arena, struct state_held **rows, size_t *n,
+	     struct kv_err *err)
+{
+	struct sql q = sql_open(st, table);
+
+	sql_int(&q, route);
+	sql_int(&q, released);
+	return sql_rows(&q, arena, sizeof **rows, read_held, (void **)rows, n,
+			err);
+}
+
+int held_mark(struct state *st, int64_t route, bool released, int64_t *n,
+	      struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_HELD_RELEASE);
+	int status;
+
+	record_release(st, route, released);
+	sql_int(&q, released);
+	sql_int(&q, route);
+	*n = sql_run(&q);
+	status = sql_close(&q, err);
+	if (status != KV_OK || released) {
+		return status;
+	}
+	/* During a reconcile the held deletes are in a second table. */
+	q = sql_open(st, SQL_HELD_BEFORE_KEEP);
+	sql_int(&q, route);
+	(void)sql_run(&q);
+	return sql_close(&q, err);
+}
+
+/* Does that, and saves since when they are released. */
 static int mark_held(struct state *st, int64_t route, const char *name,
 		     uint64_t release_ms, struct state_orders *o,
 		     struct kv_err *err)
 {
-	struct sql q = sql_open(st, SQL_HELD_RELEASE);
 	int64_t n;
-	int status;
+	int status = held_mark(st, route, release_ms != 0, &n, err);
 
-	sql_int(&q, release_ms != 0 ? 1 : 0);
-	sql_int(&q, route);
-	n = sql_run(&q);
-	status = sql_close(&q, err);
 	if (status == KV_OK) {
 		status = state_orders_load(st, name, o, err);
 	}
@@ -286,20 +314,11 @@ int state_held_keep(struct state *st, int64_t route, const char *name,
 		    struct state_orders *o, struct kv_err *err)
 {
 	int status = tx_begin(st, SQL_BEGIN_WRITE, err);
-	struct sql q;
 
 	if (status != KV_OK) {
 		return status;
 	}
-	/* During a reconcile the held deletes are in a second table. */
-	q = sql_open(st, SQL_HELD_BEFORE_KEEP);
-	sql_int(&q, route);
-	(void)sql_run(&q);
-	status = sql_close(&q, err);
-	if (status == KV_OK) {
-		status = mark_held(st, route, name, 0, o, err);
-	}
-	return tx_end(st, status, err);
+	return tx_end(st, mark_held(st, route, name, 0, o, err), err);
 }
 
 int state_conflict_page(struct state *st, int64_t route, int64_t after_seq,

@@ -26,15 +26,14 @@
 #define HOLD_NUMBERS (sizeof(struct state_hold) / sizeof(uint64_t))
 
 #define X(name, help) +sizeof(#name) + 22
-enum {
-	COUNTERS_MAX = 1 STATE_COUNTER_MAP(X) +
-		       (5 + HOLD_NUMBERS) * (sizeof "hold_needs_percent" + 22) +
-		       sizeof EXAMPLE + SLICE_PRINT_MAX
-};
+static_assert(COUNTERS_MAX >
+		  1 STATE_COUNTER_MAP(X) +
+		      (5 + HOLD_NUMBERS) * (sizeof "hold_needs_percent" + 22) +
+		      sizeof EXAMPLE + SLICE_PRINT_MAX,
+	      "the counters fit");
 #undef X
 
-static void counters_print(const struct state_checkpoint *cp,
-			   char text[COUNTERS_MAX])
+void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 {
 	const struct state_dropped *d = &cp->dropped;
 	char *p = text;
@@ -99,7 +98,7 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 #undef X
 }
 
-static void counters_parse(const char *text, struct state_checkpoint *cp)
+void counters_parse(const char *text, struct state_checkpoint *cp)
 {
 	while (*text != '\0') {
 		size_t n = strcspn(text, "= ");

@@ -15,6 +15,7 @@
  *   held_before   `held` as it was when the reconcile under way began
  *   orders     what a person has asked of a route, by its name
  *   cut        which store of a route is primary, by its name (see cut.c)
+ *   stamp      how far the file has followed a route's journal, by its name
  *   live       what a running agent last saved for `status`
  *   verify     how far a comparison of both stores is, and what the last one
  *              found; difference: the keys that it names
@@ -137,6 +138,11 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     "ALTER TABLE cut ADD COLUMN back INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE cut ADD COLUMN waiting INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE cut ADD COLUMN stores TEXT NOT NULL DEFAULT '';",
+
+    /* With `ha`, the file is a cache of a journal in the target. */
+    "CREATE TABLE stamp(name TEXT PRIMARY KEY, journal INTEGER NOT NULL,"
+    " term INTEGER NOT NULL, seq INTEGER NOT NULL, exact INTEGER NOT NULL,"
+    " led INTEGER NOT NULL, sum INTEGER NOT NULL) WITHOUT ROWID;",
 };
 
 int schema_version(struct state *st, int64_t *version, struct kv_err *err)

@@ -345,6 +345,7 @@ static int commit_alone(struct state *st, struct kv_err *err)
 	POINT("state.commit");
 	status = run_one(st, SQL_COMMIT, err);
 	POINT("state.committed");
+	record_end_tx(st, status == KV_OK);
 	return status;
 }
 
@@ -353,6 +354,7 @@ static void roll_back(struct state *st)
 	/* if it fails, the next tx_begin tries again */
 	(void)tx_leave(st, NULL);
 	memory_forget(st);
+	record_end_tx(st, false);
 }
 
 /* The first call of a group begins its transaction, to write: a later one may

@@ -136,6 +136,12 @@
 	  " source_index, generation, back, waiting, stores, sum)"             \
 	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                             \
 	X(CUT_DROP, "DELETE FROM cut WHERE name = ?")                          \
+	X(STAMP_LOAD, "SELECT journal, term, seq, exact, led, sum FROM stamp"  \
+		      " WHERE name = ?")                                       \
+	X(STAMP_SAVE, "INSERT OR REPLACE INTO stamp(name, journal, term, seq," \
+		      " exact, led, sum) VALUES(?, ?, ?, ?, ?, ?, ?)")         \
+	X(STAMP_DROP, "DELETE FROM stamp WHERE name = ?")                      \
+	X(STAMP_LIST, "SELECT name FROM stamp")                                \
 	X(VERIFY_LOAD,                                                         \
 	  "SELECT began_ms, place, keys, tried_ms, ended_ms, ended_keys,"      \
 	  " missing, extra, changed FROM verify WHERE route = ?")              \
@@ -228,6 +234,10 @@
 	X(HELD_CLEAR, "DELETE FROM held WHERE route = ?")                      \
 	X(HELD_PAGE, "SELECT key, source_index, wall_ms, is_foreign FROM held" \
 		     " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")      \
+	X(HELD_ALL, "SELECT key, source_index, wall_ms, is_foreign FROM held"  \
+		    " WHERE route = ? AND released = ? ORDER BY key")          \
+	X(HELD_BEFORE_ALL, "SELECT key, 0, 0, 0 FROM held_before"              \
+			   " WHERE route = ? AND released = ? ORDER BY key")   \
 	X(HELD_GET, "SELECT 1 FROM held WHERE route = ? AND key = ?")          \
 	X(HELD_FOREIGN,                                                        \
 	  "SELECT count(*) FROM held WHERE route = ? AND is_foreign = 1")      \
@@ -239,6 +249,8 @@
 	X(DELETED_GET, "SELECT key, wall_ms, source_index, why FROM deleted"   \
 		       " WHERE route = ? AND key = ?"                          \
 		       " ORDER BY seq DESC LIMIT 1")                           \
+	X(DELETED_ALL, "SELECT key, wall_ms, source_index, why FROM deleted"   \
+		       " WHERE route = ? ORDER BY seq")                        \
 	X(DELETED_KEYS,                                                        \
 	  "SELECT key FROM deleted d WHERE route = ? AND NOT EXISTS"           \
 	  " (SELECT 1 FROM foreign_key f WHERE f.route = d.route"              \

@@ -5,6 +5,7 @@
  *   lists.h     conflicts, deletes, quarantined and foreign keys, differences
  *   commit.h    saving all results of a batch together
  *   orders.h    commands and switches that survive a restart
+ *   records.h   a route's state as bytes, for the journal of `ha`
  *   scratch.h   temporary tables: the backlog and sorted pairs
  *   summary.h   what `status` shows
  *

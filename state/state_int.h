@@ -14,6 +14,7 @@
  *   orders.c        commands that survive a restart
  *   group.c         several jobs in one transaction
  *   shared.c        keys of routes that write the same tree
+ *   record_*.c      a route's rows as bytes, and back; stamp.c: up to where
  *   verify.c        comparisons of both stores, and what they found
  */
 #ifndef KV_STATE_INT_H
@@ -25,6 +26,7 @@
 #include "state/sql.h"
 
 struct memory;
+struct state_stamp;
 
 /* One of the state's files when it was opened. */
 struct place {
@@ -71,6 +73,8 @@ struct state {
 	struct memory **memories; /* one for each route that was used */
 	size_t n_memories;
 	size_t cap_memories;
+	size_t n_recorders;
+	struct list recorded; /* recorders with changes of this transaction */
 	sqlite3_stmt *stmts[SQL_COUNT]; /* prepared when first used */
 };
 
@@ -128,7 +132,7 @@ void group_init(struct state *st);
 /* ---- schema.c */
 
 #define SCHEMA_APPLICATION_ID 0x6b766d73 /* "kvms" */
-#define SCHEMA_VERSION 9
+#define SCHEMA_VERSION 10
 
 /* Creates the tables, or updates older ones, in one transaction. */
 int schema_migrate(struct state *st, struct kv_err *err) KV_MUSTCHECK;
@@ -167,6 +171,11 @@ struct tally {
 	/* Quarantined keys by their class; STATE_CLASS_OTHER is not saved. */
 	int64_t classes[STATE_CLASSES];
 };
+
+/* The counters of a checkpoint, its hold and more as one text. */
+#define COUNTERS_MAX 1280
+void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX]);
+void counters_parse(const char *text, struct state_checkpoint *cp);
 
 /* The id that a person sees of the deletes that wait. */
 uint64_t hold_id(const struct tally *t);
@@ -246,6 +255,7 @@ struct memory {
 	int64_t route;
 	struct newest newest;
 	struct walk walk;
+	struct state_recorder *recorder; /* or NULL; is never forgotten */
 };
 
 struct memory *memory_of(struct state *st, int64_t route);
@@ -294,6 +304,38 @@ int orders_save(struct state *st, const char *name,
 
 int deleted_add(struct state *st, const struct state_commit *c,
 		struct kv_err *err) KV_MUSTCHECK;
+
+/* Reads the whole list, the oldest first. */
+int deleted_all(struct state *st, int64_t route, struct arena *arena,
+		struct state_deleted **rows, size_t *n,
+		struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- list_pages.c */
+
+/* Reads the released deletes, or the others, with SQL_HELD_ALL or
+ * SQL_HELD_BEFORE_ALL. */
+int held_all(struct state *st, enum sql_id table, int64_t route, bool released,
+	     struct arena *arena, struct state_held **rows, size_t *n,
+	     struct kv_err *err) KV_MUSTCHECK;
+/* Marks all held deletes as released, or none. *n: how many have changed. */
+int held_mark(struct state *st, int64_t route, bool released, int64_t *n,
+	      struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- stamp.c */
+
+/* Saves the stamp inside the caller's transaction. NULL removes it. */
+int stamp_save(struct state *st, const char *name, const struct state_stamp *s,
+	       struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- record_log.c: call these inside the transaction of the change */
+
+void record_commit(struct state *st, const struct state_commit *c);
+void record_release(struct state *st, int64_t route, bool released);
+void record_verify(struct state *st, int64_t route,
+		   const struct state_verified *part,
+		   const struct state_verify *v);
+/* Keeps what the transaction has recorded, or drops it. */
+void record_end_tx(struct state *st, bool committed);
 
 /* ---- lists.c */
 

@@ -1,0 +1,373 @@
+/* record_code.c: see record_code.h. Numbers take 7 bits a byte, the lowest
+ * first. Bytes and lists follow their length. A key is stored as the length of
+ * what it shares with the key before it, and the rest. */
+#include "state/record_code.h"
+
+#include <stdio.h>
+
+#define SHARED_MAX 255
+
+static bool reads(const struct coder *c)
+{
+	return c->arena != NULL;
+}
+
+static void put(struct coder *c, const void *p, size_t n)
+{
+	if (c->out.n + n > c->cap) {
+		mem_grow((void **)&c->out.p, &c->cap, c->out.n + n, 1);
+	}
+	pack_bytes(&c->out, p, n);
+}
+
+/* Writes `value`, or returns what it reads instead: at most `most`. */
+static uint64_t number(struct coder *c, uint64_t value, uint64_t most)
+{
+	uint8_t bytes[10];
+	uint64_t v = value;
+	size_t n = 0;
+
+	if (!reads(c)) {
+		for (; v > 0x7f; v >>= 7) {
+			bytes[n++] = (uint8_t)(v | 0x80);
+		}
+		bytes[n++] = (uint8_t)v;
+		put(c, bytes, n);
+		return value;
+	}
+	for (v = 0; n < sizeof bytes; n++) {
+		struct slice byte = unpack_bytes(&c->in, 1);
+
+		if (byte.n == 0) {
+			break;
+		}
+		v |= (uint64_t)(byte.p[0] & 0x7f) << (7 * n);
+		if (byte.p[0] < 0x80) {
+			c->in.bad = v > most;
+			return c->in.bad ? 0 : v;
+		}
+	}
+	c->in.bad = true;
+	return 0;
+}
+
+/* What is written may belong to another thread, so only reading assigns. */
+#define CODE(c, member, most)                                                 \
+	(reads(c) ? (void)((member) = (__typeof__(member))number(c, 0, most)) \
+		  : (void)number(c, (uint64_t)(member), most))
+
+static void code_u64(struct coder *c, uint64_t *v)
+{
+	CODE(c, *v, UINT64_MAX);
+}
+
+static void code_bool(struct coder *c, bool *v)
+{
+	CODE(c, *v, 1);
+}
+
+static struct slice bytes_of(struct coder *c, struct slice s)
+{
+	size_t n = (size_t)number(c, s.n, c->in.n);
+
+	if (reads(c)) {
+		return unpack_bytes(&c->in, n);
+	}
+	put(c, s.p, n);
+	return s;
+}
+
+static void code_key(struct coder *c, struct slice *key)
+{
+	size_t most = KV_MIN(c->key.n, SHARED_MAX);
+	size_t n = 0;
+	struct slice rest = *key;
+
+	while (n < most && n < key->n && key->p[n] == c->key.p[n]) {
+		n++;
+	}
+	if (n > 0) {
+		rest = slice_of(key->p + n, key->n - n);
+	}
+	n = (size_t)number(c, n, most);
+	rest = bytes_of(c, rest);
+	if (reads(c)) {
+		struct pack b = {.p = arena_alloc(c->arena, n + rest.n + 1)};
+
+		pack_bytes(&b, c->key.p, n);
+		pack_bytes(&b, rest.p, rest.n);
+		*key = slice_of(b.p, b.n);
+	}
+	c->key = *key;
+}
+
+static void code_text(struct coder *c, const char **text)
+{
+	struct slice s = bytes_of(c, slice_str(*text));
+
+	if (reads(c)) {
+		struct pack b = {.p = arena_alloc(c->arena, s.n + 1)};
+
+		pack_bytes(&b, s.p, s.n);
+		b.p[b.n] = '\0';
+		*text = (const char *)b.p;
+	}
+}
+
+static void code_chars(struct coder *c, char *chars, size_t cap)
+{
+	const char *text = chars;
+
+	code_text(c, &text);
+	if (reads(c)) {
+		(void)snprintf(chars, cap, "%s", text);
+	}
+}
+
+/* A hash of zeros takes one byte. */
+static void code_hash(struct coder *c, struct kv_hash *hash)
+{
+	static const struct kv_hash none;
+	struct slice s = bytes_of(
+	    c, slice_of(hash->b, kv_hash_eq(hash, &none) ? 0 : sizeof hash->b));
+
+	if (reads(c) && s.n == sizeof hash->b) {
+		memcpy(hash->b, s.p, s.n);
+	} else if (reads(c) && s.n > 0) {
+		c->in.bad = true;
+	}
+}
+
+/* `list` points to the pointer to the elements. */
+static void code_list(struct coder *c, void *list, size_t *n, size_t size,
+		      void (*each)(struct coder *c, void *element))
+{
+	size_t count = (size_t)number(c, *n, c->in.n);
+	uint8_t *p;
+
+	if (reads(c) && count > 0) {
+		p = memset(arena_alloc(c->arena, count * size), 0,
+			   count * size);
+		memcpy(list, &p, sizeof p);
+		*n = count;
+	}
+	memcpy(&p, list, sizeof p);
+	for (size_t i = 0; i < count && !c->in.bad; i++) {
+		each(c, p + i * size);
+	}
+}
+
+#define LIST(c, list, n, each) code_list(c, &(list), &(n), sizeof *(list), each)
+
+/* ---- elements of lists */
+
+static void each_key(struct coder *c, void *key)
+{
+	code_key(c, key);
+}
+
+static void each_row(struct coder *c, void *element)
+{
+	struct state_row *x = element;
+
+	code_key(c, &x->key);
+	CODE(c, x->kind, STATE_ROW_LEFT);
+	CODE(c, x->source_index, INT64_MAX);
+	code_u64(c, &x->version_a);
+	code_u64(c, &x->version_b);
+	code_hash(c, &x->hash);
+	code_bool(c, &x->leased);
+}
+
+static void each_intent(struct coder *c, void *element)
+{
+	struct state_intent *x = element;
+
+	code_key(c, &x->key);
+	code_u64(c, &x->source_index);
+	code_hash(c, &x->hash);
+	code_bool(c, &x->is_delete);
+	code_bool(c, &x->versioned);
+	code_bool(c, &x->leased);
+	code_bool(c, &x->to_reread);
+}
+
+static void each_conflict(struct coder *c, void *element)
+{
+	struct state_conflict *x = element;
+
+	code_key(c, &x->key);
+	code_u64(c, &x->wall_ms);
+	code_bool(c, &x->has_source);
+	code_bool(c, &x->has_target);
+	code_hash(c, &x->source_hash);
+	code_hash(c, &x->target_hash);
+	code_u64(c, &x->source_index);
+	code_text(c, &x->decision);
+}
+
+static void each_deleted(struct coder *c, void *element)
+{
+	struct state_deleted *x = element;
+
+	code_key(c, &x->key);
+	code_u64(c, &x->wall_ms);
+	code_u64(c, &x->source_index);
+	code_text(c, &x->why);
+}
+
+static void each_quarantined(struct coder *c, void *element)
+{
+	struct state_quarantined *x = element;
+
+	code_key(c, &x->key);
+	code_text(c, &x->reason);
+	CODE(c, x->class, STATE_CLASSES - 1);
+	code_u64(c, &x->source_index);
+	code_u64(c, &x->wall_ms);
+	code_bool(c, &x->stale);
+}
+
+static void each_held(struct coder *c, void *element)
+{
+	struct state_held *x = element;
+
+	code_key(c, &x->key);
+	code_u64(c, &x->source_index);
+	code_u64(c, &x->wall_ms);
+	code_bool(c, &x->foreign);
+}
+
+static void each_difference(struct coder *c, void *element)
+{
+	struct state_difference *x = element;
+
+	code_key(c, &x->key);
+	CODE(c, x->kind, STATE_DIFFERENCES - 1);
+	code_u64(c, &x->wall_ms);
+}
+
+/* ---- entries */
+
+void code_intents(struct coder *c, struct state_intent **intents, size_t *n)
+{
+	LIST(c, *intents, *n, each_intent);
+}
+
+static void code_commit(struct coder *c, struct state_commit *x)
+{
+	LIST(c, x->rows, x->n_rows, each_row);
+	LIST(c, x->conflicts, x->n_conflicts, each_conflict);
+	LIST(c, x->deleted, x->n_deleted, each_deleted);
+	LIST(c, x->quarantine, x->n_quarantine, each_quarantined);
+	LIST(c, x->unquarantine, x->n_unquarantine, each_key);
+	LIST(c, x->foreign, x->n_foreign, each_key);
+	LIST(c, x->unforeign, x->n_unforeign, each_key);
+	LIST(c, x->hold, x->n_hold, each_held);
+	LIST(c, x->unhold, x->n_unhold, each_key);
+	code_bool(c, &x->clear_held);
+	code_bool(c, &x->end_held);
+	code_bool(c, &x->clear_foreign);
+	code_bool(c, &x->clear_quarantine);
+	code_u64(c, &x->purge_tombstones);
+}
+
+static void code_verify(struct coder *c, struct state_verified *part,
+			struct state_verify *v)
+{
+	code_key(c, &part->after);
+	code_key(c, &part->upto);
+	LIST(c, part->found, part->n, each_difference);
+	code_u64(c, &v->began_ms);
+	code_key(c, &v->place);
+	code_u64(c, &v->keys);
+	code_u64(c, &v->tried_ms);
+	code_u64(c, &v->ended_ms);
+	code_u64(c, &v->ended_keys);
+	for (size_t i = 0; i < STATE_DIFFERENCES; i++) {
+		code_u64(c, &v->n[i]);
+	}
+}
+
+/* Counters are stored by name, as in the file, so that more can be added. */
+static void code_checkpoint(struct coder *c, struct state_checkpoint *cp)
+{
+	char counters[COUNTERS_MAX];
+	const char *text = counters;
+
+	code_u64(c, &cp->index);
+	code_bool(c, &cp->complete);
+	code_bool(c, &cp->exact);
+	code_bool(c, &cp->owners);
+	code_chars(c, cp->source_identity, sizeof cp->source_identity);
+	code_chars(c, cp->target_identity, sizeof cp->target_identity);
+	code_u64(c, &cp->source_index);
+	code_u64(c, &cp->target_index);
+	code_u64(c, &cp->fuse_since_ms);
+	code_u64(c, &cp->fuse_deletes);
+	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
+		code_u64(c, &cp->fuse_older[i]);
+	}
+	counters_print(cp, counters);
+	code_text(c, &text);
+	if (reads(c)) {
+		counters_parse(text, cp);
+	}
+}
+
+static void code_head(struct coder *c, struct record_head *x)
+{
+	code_u64(c, &x->wall_ms);
+	code_checkpoint(c, &x->cp);
+	code_u64(c, &x->orders.paused_ms);
+	code_u64(c, &x->orders.until_ms);
+	code_u64(c, &x->orders.reconcile_ms);
+	code_u64(c, &x->orders.release_ms);
+	code_u64(c, &x->orders.verify_ms);
+	CODE(c, x->hold, INT64_MAX / 2);
+	code_chars(c, x->live.phase, sizeof x->live.phase);
+	code_u64(c, &x->live.seen);
+	code_u64(c, &x->live.applied);
+	code_chars(c, x->live.held, sizeof x->live.held);
+	code_chars(c, x->live.error, sizeof x->live.error);
+	code_u64(c, &x->live.wall_ms);
+	code_u64(c, &x->live.lag_ms);
+	code_intents(c, &x->intents, &x->n_intents);
+}
+
+void code_entry(struct coder *c, struct record_entry *e)
+{
+	c->key = slice_of(NULL, 0);
+	CODE(c, e->kind, RECORD_HEAD);
+	switch (e->kind) {
+	case RECORD_ROUTE:
+		code_text(c, &e->route.stores);
+		code_text(c, &e->route.filters);
+		break;
+	case RECORD_COMMIT:
+		code_commit(c, &e->commit);
+		break;
+	case RECORD_RELEASE:
+		code_bool(c, &e->released);
+		break;
+	case RECORD_VERIFY:
+		code_bool(c, &e->verify.has_part);
+		code_verify(c, &e->verify.part, &e->verify.saved);
+		break;
+	case RECORD_HEAD:
+		code_head(c, &e->head);
+		break;
+	}
+}
+
+struct slice state_note(const struct state_intent *intents, size_t n,
+			struct arena *arena)
+{
+	struct coder c = {0};
+	struct slice note;
+
+	LIST(&c, intents, n, each_intent);
+	note = slice_dup(arena, slice_of(c.out.p, c.out.n));
+	kv_free(c.out.p);
+	return note;
+}

@@ -1,0 +1,181 @@
+/* record_replay.c: makes a route's rows from its records, see records.h. The
+ * entries go through the same functions as the changes that they record. */
+#include "state/record_code.h"
+
+struct player {
+	struct state *st;
+	const struct state_replay *in;
+	int64_t route; /* 0: the file has none yet */
+	struct arena arena;
+	struct kv_err *err;
+};
+
+static int fail_unknown(struct player *p)
+{
+	return kv_fail(p->err, KV_BROKEN,
+		       "the journal of route %s has a record that is not "
+		       "understood",
+		       p->in->name);
+}
+
+static int drop(struct player *p, enum sql_id rows)
+{
+	struct sql q = sql_open(p->st, rows);
+
+	sql_int(&q, p->route);
+	(void)sql_run(&q);
+	return sql_close(&q, p->err);
+}
+
+/* A base begins: the route gets new, empty rows. */
+static int play_route(struct player *p, struct state_fingerprint *fp)
+{
+	struct state_lease lease;
+	enum state_match match;
+
+	fp->name = p->in->name;
+	if (state_lease_load(p->st, p->route, &lease, p->err) != KV_OK ||
+	    routes_forget(p->st, fp->name, p->err) != KV_OK ||
+	    state_route_open(p->st, fp, &p->route, &match, p->err) != KV_OK ||
+	    lease.id[0] == '\0') {
+		return p->err->status;
+	}
+	return state_lease_save(p->st, p->route, &lease, p->err);
+}
+
+static int add_intents(struct player *p, const struct state_intent *intents,
+		       size_t n)
+{
+	int64_t id;
+
+	return n == 0
+		   ? KV_OK
+		   : intents_add(p->st, p->route, intents, n, 0, &id, p->err);
+}
+
+static int play_head(struct player *p, struct record_head *h)
+{
+	struct state_orders own;
+	struct tally t;
+
+	if (state_orders_load(p->st, p->in->name, &own, p->err) != KV_OK ||
+	    tally_get(p->st, p->route, &t, p->err) != KV_OK) {
+		return p->err->status;
+	}
+	/* A switch orders a reconcile while nobody leads the route. */
+	if (own.reconcile_ms > h->wall_ms) {
+		h->orders.reconcile_ms = own.reconcile_ms;
+	}
+	h->cp.complete = h->cp.complete && !p->in->has_gap;
+	t = (struct tally){.hold = (int64_t)h->hold - t.hold};
+	if (tally_add(p->st, p->route, &t, p->err) != KV_OK ||
+	    checkpoint_save(p->st, p->route, &h->cp, p->err) != KV_OK ||
+	    orders_save(p->st, p->in->name, &h->orders, p->err) != KV_OK ||
+	    state_live_save(p->st, p->route, &h->live, p->err) != KV_OK ||
+	    drop(p, SQL_INTENT_DROP) != KV_OK) {
+		return p->err->status;
+	}
+	return add_intents(p, h->intents, h->n_intents);
+}
+
+/* Each head replaces the one before, so only the last one is played. */
+static int play_entry(struct player *p, struct record_entry *e, bool last)
+{
+	int64_t n;
+
+	if (e->kind != RECORD_ROUTE && p->route == 0) {
+		return fail_unknown(p);
+	}
+	switch (e->kind) {
+	case RECORD_ROUTE:
+		return play_route(p, &e->route);
+	case RECORD_COMMIT:
+		e->commit.route = p->route;
+		return state_commit(p->st, &e->commit, p->err);
+	case RECORD_RELEASE:
+		return held_mark(p->st, p->route, e->released, &n, p->err);
+	case RECORD_VERIFY:
+		return state_verify_save(p->st, p->route,
+					 e->verify.has_part ? &e->verify.part
+							    : NULL,
+					 &e->verify.saved, p->err);
+	case RECORD_HEAD:
+	default:
+		return last ? play_head(p, &e->head) : KV_OK;
+	}
+}
+
+static struct coder reader_of(struct player *p, struct slice bytes)
+{
+	return (struct coder){.arena = &p->arena,
+			      .in = {.p = bytes.p, .n = bytes.n}};
+}
+
+static int play_segment(struct player *p, struct slice bytes, bool last)
+{
+	struct coder c = reader_of(p, bytes);
+	struct record_entry e;
+	int status;
+
+	do {
+		memset(&e, 0, sizeof e);
+		arena_reset(&p->arena);
+		code_entry(&c, &e);
+		status = c.in.bad ? fail_unknown(p) : play_entry(p, &e, last);
+	} while (status == KV_OK && e.kind != RECORD_HEAD);
+	return status == KV_OK && c.in.n > 0 ? fail_unknown(p) : status;
+}
+
+static int play_note(struct player *p, struct slice bytes)
+{
+	struct coder c = reader_of(p, bytes);
+	struct state_intent *intents = NULL;
+	size_t n = 0;
+
+	arena_reset(&p->arena);
+	code_intents(&c, &intents, &n);
+	return c.in.bad || c.in.n > 0 || p->route == 0
+		   ? fail_unknown(p)
+		   : add_intents(p, intents, n);
+}
+
+static int play(struct player *p)
+{
+	const struct state_replay *in = p->in;
+	struct state_summary *s;
+	/* This also begins the transaction of the group. */
+	int status = state_summary_of(p->st, in->name, &p->arena, &s, p->err);
+
+	p->route = s == NULL ? 0 : s->route;
+	if (status == KV_OK && !in->keeps_lease) {
+		status = drop(p, SQL_LEASE_DROP);
+	}
+	for (size_t i = 0; status == KV_OK && i < in->n_segments; i++) {
+		status =
+		    play_segment(p, in->segments[i], i + 1 == in->n_segments);
+	}
+	for (size_t i = 0; status == KV_OK && i < in->n_notes; i++) {
+		status = play_note(p, in->notes[i]);
+	}
+	return status == KV_OK
+		   ? state_stamp_save(p->st, in->name, &in->stamp, p->err)
+		   : status;
+}
+
+int state_replay(struct state *st, const struct state_replay *r,
+		 struct kv_err *err)
+{
+	struct player p = {.st = st, .in = r, .err = err};
+	int status, ended;
+
+	kv_err_clear(err);
+	state_group_begin(st);
+	status = play(&p);
+	st->in_group.failed = st->in_group.failed || status != KV_OK;
+	ended = state_group_end(st, status == KV_OK ? err : NULL);
+	arena_free(&p.arena);
+	if (status != KV_OK || ended != KV_OK) {
+		return status != KV_OK ? status : ended;
+	}
+	return routes_sweep(st, err);
+}

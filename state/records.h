@@ -1,0 +1,104 @@
+/* records.h: a route's state as bytes, from which another state file can be
+ * made. With `ha` they are kept in the target (agent/journal/README.md).
+ *
+ *   recorder --> base, segment, segment ... --> state_replay()
+ *
+ * A base has the whole state of the route, and a segment has the changes since
+ * the one before it. Neither has the route's lease, whose id may be a secret.
+ */
+#ifndef KV_STATE_RECORDS_H
+#define KV_STATE_RECORDS_H
+
+#include "state/ledger.h"
+#include "state/summary.h"
+
+/* ---- stamps */
+
+/* A position in a journal. Each leader has a higher term than those before. */
+struct state_position {
+	uint64_t term, seq;
+};
+
+static inline int state_position_cmp(struct state_position a,
+				     struct state_position b)
+{
+	return a.term != b.term ? (a.term > b.term) - (a.term < b.term)
+				: (a.seq > b.seq) - (a.seq < b.seq);
+}
+
+/* How a route's rows in this file relate to its journal. */
+struct state_stamp {
+	uint64_t journal;	  /* its first term; 0: there is no stamp */
+	struct state_position at; /* the file has seen it up to here */
+	bool exact;		  /* ... and has not changed since */
+	bool led;		  /* a leader has worked with this file last */
+};
+
+int state_stamp_load(struct state *st, const char *name, struct state_stamp *s,
+		     struct kv_err *err) KV_MUSTCHECK;
+int state_stamp_save(struct state *st, const char *name,
+		     const struct state_stamp *s,
+		     struct kv_err *err) KV_MUSTCHECK;
+/* The names of all routes that have a stamp, in the arena. */
+int state_stamped(struct state *st, struct arena *arena, struct slice **names,
+		  size_t *n, struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- recording */
+
+struct state_recorder;
+
+/* Begins to record the route's changes; `name` is borrowed. Unless it
+ * `continues` what was just replayed, the first segment is a base. Also after
+ * an error, *out has to be stopped before the state is closed. */
+int state_record(struct state *st, const char *name, bool continues,
+		 struct state_recorder **out, struct kv_err *err) KV_MUSTCHECK;
+void state_record_stop(struct state *st, struct state_recorder *r);
+
+enum state_take {
+	STATE_TAKE_NEWS, /* nothing if only the route's position has moved */
+	STATE_TAKE_ALL,
+	STATE_TAKE_BASE
+};
+
+struct state_segment {
+	uint8_t *p; /* for kv_free; NULL: there is nothing to take */
+	size_t n;
+	bool base;
+	bool news;     /* more has changed than the route's position */
+	bool moved;    /* the position has changed */
+	uint64_t rows; /* of the ledger and the lists */
+	char phase[sizeof((struct state_live){0}).phase];
+	bool paused;
+};
+
+/* Takes what has changed since the last call. That is a base if the route has
+ * other settings or a new ledger, or if too many changes have piled up. */
+int state_record_take(struct state *st, struct state_recorder *r,
+		      enum state_take what, uint64_t wall_ms,
+		      struct state_segment *out,
+		      struct kv_err *err) KV_MUSTCHECK;
+
+/* The intents of one write as bytes in the arena. Any thread may call it. */
+struct slice state_note(const struct state_intent *intents, size_t n,
+			struct arena *arena);
+
+/* ---- replaying */
+
+struct state_replay {
+	const char *name;
+	/* They begin with a base, or continue where the file's exact stamp is.
+	 */
+	const struct slice *segments;
+	size_t n_segments;
+	const struct slice *notes; /* they become open intents */
+	size_t n_notes;
+	bool keeps_lease;
+	bool has_gap; /* segments are missing: the route must reconcile */
+	struct state_stamp stamp; /* is saved */
+};
+
+/* Replays all of it, or nothing. KV_BROKEN: a record is not understood. */
+int state_replay(struct state *st, const struct state_replay *r,
+		 struct kv_err *err) KV_MUSTCHECK;
+
+#endif /* KV_STATE_RECORDS_H */
