@@ -30,6 +30,10 @@ char *journal_dir(const char *meta, const char *route,
 
 struct journal;
 
+/* Does the state come from the journal? Then no earlier write can still land:
+ * all were fenced. */
+bool journal_was_loaded(const struct journal *j);
+
 /* The state may have changed: copies it soon. */
 void journal_touch(struct journal *j);
 /* Copies the state now. The journal is behind until that is done. */

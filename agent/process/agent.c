@@ -161,6 +161,9 @@ static void open_work(struct worker_job *job)
 	if (o->status == KV_OK) {
 		o->status = agent_load_cuts(a, &o->err);
 	}
+	if (o->status == KV_OK) {
+		o->status = agent_load_journaled(a, &o->err);
+	}
 	if (o->status == KV_OK && !a->p.idle) {
 		clear_saved_status(a);
 		if (a->usage.path != NULL) {
@@ -293,6 +296,7 @@ void agent_close(struct agent *a)
 	POST(a->state == NULL && a->worker == NULL);
 	a->p.hooks->closed(a);
 	agent_clear_cuts(a);
+	key_table_clear(&a->journaled);
 	kv_free(a);
 }
 

@@ -10,6 +10,7 @@
 #ifndef KV_AGENT_H
 #define KV_AGENT_H
 
+#include "agent/journal/lead.h"
 #include "agent/route/route.h"
 
 struct agent;
@@ -154,6 +155,9 @@ const char *agent_uri(const struct agent_route *r, enum agent_side side);
 /* As route_status. A route whose stores are not open yet is in BACKOFF, with
  * the reason; or FAILED, see agent_route.refused. */
 void agent_status(const struct agent_route *r, struct route_status *out);
+
+/* NULL: the route has no `ha`, is cut, or is not open yet. */
+struct lead *agent_lead(const struct agent_route *r);
 
 /* What the process and its stores use. Valid until the loop turns. */
 struct usage;

@@ -1,7 +1,7 @@
 /* agent_int.h: the inside of an agent, shared by agent.c (opens and closes),
  * agent_routes.c (the routes), agent_near.c (pairs, and routes that share a
- * target), agent_command.c (commands), cuts.c (records of switches) and
- * agent/cutover. */
+ * target), agent_command.c (commands), agent_lead.c (`ha`), cuts.c (records of
+ * switches) and agent/cutover. */
 #ifndef KV_AGENT_INT_H
 #define KV_AGENT_INT_H
 
@@ -13,6 +13,7 @@
 #include "agent/process/trees.h"
 #include "agent/process/usage.h"
 #include "agent/rules/backoff.h"
+#include "agent/write/key_table.h"
 
 /* The primary marks of a route's two stores, and the best record of them. */
 struct agent_marks {
@@ -53,6 +54,7 @@ struct agent_route {
 	/* NULL: the stores could not be opened yet, as `error` says. `retry`
 	 * tries again. */
 	struct route *route;
+	struct agent_lead *lead; /* or NULL; see agent_lead.c */
 	struct kv_err error;
 	struct route_counts failures; /* to open them: counts only errors */
 	struct state_orders orders;   /* as long as `route` is NULL */
@@ -109,7 +111,9 @@ struct agent {
 	struct list passes;   /* see struct agent_pass */
 	struct list cuts;     /* struct agent_cut, as they are saved */
 	struct list cutovers; /* the last one of each route, see cutover.c */
-	unsigned next_rank;   /* of the next route that is added */
+	/* By a route's name; `a`: its rows may be older than a journal. */
+	struct key_table journaled;
+	unsigned next_rank; /* of the next route that is added */
 	/* Each route knows which others write keys of its target. False: see
 	 * agent_update_shared. */
 	bool shared_is_known;
@@ -190,6 +194,20 @@ bool agent_cut_matches(const struct agent_cut *cut,
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf);
 /* Does that for all open routes. */
 void agent_update_records(struct agent *a);
+
+/* ---- agent_lead.c ---- */
+
+/* Fills in a->journaled. Runs on the worker while the agent opens. */
+int agent_load_journaled(struct agent *a, struct kv_err *err) KV_MUSTCHECK;
+/* Sets r->lead if the route has `ha`, or had it. Its target must be open.
+ * *journal is set only with `ha`. */
+int agent_open_lead(struct agent_route *r, struct journal **journal,
+		    struct kv_err *err) KV_MUSTCHECK;
+/* Starts the route as soon as it has the lead. */
+void agent_start_lead(struct agent_route *r);
+/* Closes r->lead, if there is one, and then calls closed(r). That may be
+ * NULL for a lead that was never started. */
+void agent_close_lead(struct agent_route *r, void (*closed)(void *r));
 
 /* ---- routes ---- */
 

@@ -2,7 +2,8 @@
  *
  *   agent_add --> sources_get, store_open --> route_open
  *   agent_start --> route_start
- *   agent_remove --> route_close --> sources_put, store_close
+ *   agent_remove --> route_close --> agent_close_lead --> sources_put,
+ * store_close
  *
  * Each arrow of a close is a callback of the step before it.
  */
@@ -66,12 +67,11 @@ static void source_closed_cb(void *ctx)
 	}
 }
 
-static void route_closed_cb(void *ctx)
+static void lead_closed_cb(void *ctx)
 {
 	struct agent_route *r = ctx;
 	const struct agent_route *namesake = agent_find(r->agent, r->conf.name);
 
-	r->route = NULL;
 	agent_marks_close(&r->at);
 	agent_share_later(r->agent);
 	/* After a refused reload, other routes may refer to this one instead
@@ -88,12 +88,22 @@ static void route_closed_cb(void *ctx)
 	}
 }
 
-static void close_route(void *ctx)
+static void route_closed_cb(void *ctx)
 {
 	struct agent_route *r = ctx;
 
+	r->route = NULL;
+	agent_close_lead(r, lead_closed_cb);
+}
+
+static void close_route(void *ctx)
+{
+	struct agent_route *r = ctx;
+	const struct lead *lead = agent_lead(r);
+	bool lost = lead != NULL && lead_status(lead).role == LEAD_LOST;
+
 	if (r->route != NULL) {
-		route_close(r->route, DRAIN_MS, route_closed_cb, r);
+		route_close(r->route, lost ? 0 : DRAIN_MS, route_closed_cb, r);
 	} else {
 		route_closed_cb(r);
 	}
@@ -260,6 +270,9 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		status = open_stores(r, err);
 	}
 	if (status == KV_OK) {
+		status = agent_open_lead(r, &p.journal, err);
+	}
+	if (status == KV_OK) {
 		trees_add(&a->trees, a->p.registry, &r->end);
 		agent_measure(r);
 		r->end.source = p.source = r->source;
@@ -280,6 +293,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		}
 		return KV_OK;
 	}
+	agent_close_lead(r, NULL);
 	agent_marks_close(&r->at);
 	if (r->source != NULL) {
 		sources_put(&a->sources, r->source, NULL, NULL);
@@ -315,6 +329,15 @@ static void wait_and_retry(struct agent_route *r)
 	sched_timer_start(s, &r->retry, delay);
 }
 
+static void run(struct agent_route *r)
+{
+	if (r->lead != NULL) {
+		agent_start_lead(r);
+	} else {
+		route_start(r->route);
+	}
+}
+
 /* Starts a route that is open. False: it has to wait, as r->error says. */
 static bool start_route(struct agent_route *r)
 {
@@ -325,7 +348,7 @@ static bool start_route(struct agent_route *r)
 	agent_update_shared(r->agent);
 	r->agent->p.hooks->starting(r);
 	agent_maybe_await(r);
-	route_start(r->route);
+	run(r);
 	return true;
 }
 
@@ -429,7 +452,7 @@ int agent_open_pass(struct agent *a, struct conf_route *conf,
 	}
 	list_push_back(&a->passes, &r->link);
 	*out = r;
-	route_start(r->route);
+	run(r);
 	return KV_OK;
 }
 

@@ -28,6 +28,7 @@ static void free_route(struct route *r)
 	struct route_listener listener = r->listener;
 
 	store_lease_mute(r->env.target);
+	journal_leave(&r->journal_wait);
 	leave_pair(r);
 	shared_leave(&r->env);
 	held_clear(&r->held);
@@ -212,6 +213,7 @@ static void init_env(struct route *r)
 	env->follows = r->p.follow;
 	env->adopt = r->p.adopt;
 	env->marks = r->p.marks;
+	env->journal = r->p.journal;
 	env->rejoins = r->p.rejoins;
 	env->source = r->p.source;
 	env->target = r->p.target;
@@ -281,7 +283,10 @@ int route_open(const struct route_params *p, struct route **out,
 void route_start(struct route *r)
 {
 	PRE(r->stage == STAGE_IDLE);
-	env_note_unknown(&r->env);
+	env_take_limits(&r->env, r->p.batch_ops);
+	if (!journal_was_loaded(r->env.journal)) {
+		env_note_unknown(&r->env);
+	}
 	r->restart.reconciles = r->p.repair;
 	r->restart.why = r->p.repair ? "a repair was requested" : NULL;
 	stall_start(&r->stall);

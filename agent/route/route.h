@@ -30,6 +30,7 @@
 #ifndef KV_ROUTE_H
 #define KV_ROUTE_H
 
+#include "agent/journal/journal.h"
 #include "agent/route/turns.h"
 #include "agent/rules/reconcile.h"
 #include "agent/upkeep/results.h"
@@ -186,6 +187,8 @@ struct route_params {
 	 * target is primary. Borrowed; the route notes the stores' identities
 	 * in it. */
 	struct marks *marks;
+	/* Or NULL. Borrowed; start the route only when its lead is taken. */
+	struct journal *journal;
 	bool rejoins; /* its deletes do not count for the fuse's hour */
 	/* Without `follow`: end in DONE with KV_TIMED_OUT, or the last error,
 	 * when nothing was read, written or confirmed for so long. With
@@ -233,6 +236,10 @@ bool route_leads_to(const struct conf_route *writer, const struct store *target,
 /* Starts a route that route_open made. Results come through `changed` and
  * route_status. */
 void route_start(struct route *r);
+
+/* Ends a route that does not follow in DONE with this error, even if it was not
+ * started. */
+void route_give_up(struct route *r, const struct kv_err *err);
 
 /* Ends and frees the route; call it once, in any phase. Changes that were read
  * are still written and saved, for at most `drain_ms`. Then `closed` (may be

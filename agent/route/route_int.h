@@ -163,6 +163,7 @@ struct route {
 	enum route_stage stage;
 	enum route_stage previous;
 	enum stage_work work;
+	struct journal_wait journal_wait;
 	enum route_phase phase;
 	struct route_shown shown;
 	struct route_trouble trouble;
@@ -214,6 +215,13 @@ static inline void route_work_done(struct route *r, enum route_stage stage)
 	route_wake(r);
 }
 
+/* Does the journal lack something that must not be lost? The route is woken
+ * when it has caught up. */
+static inline bool route_awaits_journal(struct route *r)
+{
+	return journal_is_behind(r->env.journal, &r->journal_wait, &r->step);
+}
+
 /* The other route of a pair, or NULL. */
 static inline struct route *route_reverse(const struct route *r)
 {
@@ -248,7 +256,8 @@ bool route_pause_is_over(const struct state_orders *o, uint64_t wall_ms);
 /* Call this when something has failed. The route waits, checks both stores and
  * continues. A one-shot ends if the error is fatal, or outlasts its timeout. */
 void route_trouble(struct route *r, const struct kv_err *err);
-/* Ends the stage with the result of its job. After an error it begins again. */
+/* Ends the stage with the result of its job, once the journal has that, too.
+ * After an error it begins again. */
 void route_end_work(struct route *r, const struct kv_err *err);
 /* Stops the route until the history of both stores has been checked. */
 void route_check_history(struct route *r);

@@ -25,8 +25,8 @@ static bool move_allowed(enum route_phase from, enum route_phase to)
 				     BIT(DRAINING) | BIT(CLOSED) | BIT(DONE) |
 				     BIT(LOADING) | BIT(PAUSED);
 	static const unsigned next[] = {
-	    [ROUTE_INIT] =
-		BIT(LOADING) | BIT(PAUSED) | BIT(DRAINING) | BIT(CLOSED),
+	    [ROUTE_INIT] = BIT(LOADING) | BIT(PAUSED) | BIT(DRAINING) |
+			   BIT(CLOSED) | BIT(DONE),
 	    [ROUTE_LOADING] = BIT(PROBING) | ends,
 	    [ROUTE_PROBING] = BIT(RECONCILING) | BIT(FOLLOWING) | ends,
 	    [ROUTE_RECONCILING] = BIT(FOLLOWING) | BIT(PROBING) | ends,

@@ -21,7 +21,7 @@
 /* How long a pause lets the changes that were read go to the target. After that
  * it only waits for the writes that were sent. */
 #define FINISH_MS 5000
-/* A pause is answered within this time, before `ctl` gives up by default. */
+/* A command is answered within this time, before `ctl` gives up by default. */
 #define ANSWER_MS 25000
 #define ANSWER_POLL_MS 100
 /* The wall clock may be set meanwhile: it is looked at so often. */
@@ -205,16 +205,26 @@ void route_maybe_answer(struct route *r, bool last)
 	bool lost = r->env.counts.done.unknown > 0 || !s->no_intents;
 	/* The route that a reload replaces by this one may still write. */
 	bool started = r->stage != STAGE_IDLE;
+	bool shared; /* the next leader would know of the command */
 	struct kv_err err = {0};
 
 	if (s->now == NULL || scope_job_is_pending(&s->job)) {
 		return;
 	}
-	if (s->now->order != ROUTE_ORDER_PAUSE ||
-	    (rests && started && !(lost && now < r->env.open.lands_until_ms))) {
+	shared = !route_awaits_journal(r);
+	if (shared && (s->now->order != ROUTE_ORDER_PAUSE ||
+		       (rests && started &&
+			!(lost && now < r->env.open.lands_until_ms)))) {
 		answer_ok(r);
-	} else if (last || now >= s->answer_ms ||
-		   (rests && !route_is_paused(r))) {
+	} else if (!shared && (last || now >= s->answer_ms)) {
+		(void)kv_fail(&err, KV_TIMED_OUT,
+			      "route %s: the command is not in the journal at "
+			      "the target, so the next leader may not know of "
+			      "it; repeat it when the target is reachable",
+			      r->p.conf->name);
+		answer(r, &err);
+	} else if (shared && (last || now >= s->answer_ms ||
+			      (rests && !route_is_paused(r)))) {
 		(void)kv_fail(&err, KV_TIMED_OUT,
 			      "route %s: the pause is saved, but an earlier "
 			      "write has not been answered and may still "
@@ -330,7 +340,6 @@ void route_steer_loaded(struct route *r)
  * without an answer. */
 static void pause_route(struct route *r)
 {
-	r->steer.answer_ms = sched_now(r->env.sched) + ANSWER_MS;
 	if (r->stage > STAGE_PAUSED && r->stage != STAGE_DONE) {
 		LOG_INFO("pausing", LOG_S("route", r->p.conf->name));
 		r->env.open.awaits_answers = true;
@@ -403,6 +412,8 @@ static void save_done(void *ctx)
 		return;
 	}
 	r->u.orders = s->next;
+	s->answer_ms = sched_now(r->env.sched) + ANSWER_MS;
+	journal_sync(r->env.journal);
 	if (!r->life.canceled) {
 		obey(r, s->now->order); /* the step function answers */
 	}

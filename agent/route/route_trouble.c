@@ -107,14 +107,21 @@ static bool blocks_others(const struct route *r)
 		   ROUTE_PATIENCE_MS;
 }
 
+void route_give_up(struct route *r, const struct kv_err *err)
+{
+	if (r->restart.after != STAGE_DONE && r->stage != STAGE_DONE) {
+		r->trouble.error = *err;
+		route_done(r, err->status);
+	}
+}
+
 /* The marks say that the target is primary, see agent/write/marks.h. */
 static void stop_at_mark(struct route *r, const struct kv_err *err)
 {
 	if (r->p.follow) {
 		route_restart_later(r, err, "the target was primary");
 	} else {
-		r->trouble.error = *err;
-		route_done(r, err->status);
+		route_give_up(r, err);
 	}
 }
 
@@ -178,6 +185,7 @@ void route_trouble(struct route *r, const struct kv_err *err)
 void route_end_work(struct route *r, const struct kv_err *err)
 {
 	r->work = err->status == KV_OK ? WORK_DONE : WORK_FAILED;
+	journal_sync(r->env.journal);
 	route_wake(r);
 	if (err->status != KV_OK) {
 		route_trouble(r, err);

@@ -149,8 +149,7 @@ static void take_wants(struct route *r)
 		route_save_status(r);
 	}
 	if (w.gives_up) {
-		r->trouble.error = w.error;
-		route_done(r, w.error.status);
+		route_give_up(r, &w.error);
 	}
 	if (r->run.canceled) {
 		return;
@@ -203,7 +202,7 @@ static struct stage_facts gather_facts(struct route *r)
 {
 	struct stage_facts f = {
 	    .stage = r->stage,
-	    .work = r->work,
+	    .work = route_awaits_journal(r) ? WORK_RUNS : r->work,
 	    .trouble = r->u.trouble,
 	    .canceled = r->run.canceled,
 	    .idle = r->run.canceled && scope_is_empty(&r->run),
@@ -256,6 +255,7 @@ static void begin_stage(struct route *r, enum route_stage stage)
 
 void route_step(struct route *r)
 {
+	journal_touch(r->env.journal);
 	take_wants(r);
 	maybe_stop(r);
 	while (!r->life.canceled) {

@@ -214,6 +214,7 @@ void apply_end_batch(struct apply *a)
 {
 	sched_timer_stop(&a->timer);
 	reverse_finish(a);
+	journal_leave(&a->journal_wait);
 	batch_free(a->batch);
 	a->batch = NULL;
 	a->saving = false;

@@ -176,6 +176,7 @@ struct apply {
 	uint64_t read_ms; /* when the reads started */
 
 	struct marks_check marks;
+	struct journal_wait journal_wait; /* before WRITE */
 
 	/* ---- SAVE */
 	struct worker_job save_job;

@@ -346,13 +346,7 @@ static void lookup_intent(struct apply *a, const struct batch_item *it)
 {
 	struct state_intent *in = &a->intents[a->n_intents++];
 
-	*in = (struct state_intent){.key = it->key,
-				    .is_delete = it->is_delete,
-				    .source_index = it->source_index,
-				    .hash = it->hash,
-				    .leased = it->content.leased,
-				    .versioned =
-					it->guard == STORE_GUARD_VERSION};
+	*in = batch_item_intent(it);
 	if (it->step == ITEM_LOOKUP) {
 		in->by_row = &a->lookup_rows[a->n_lookup - 1];
 	}

@@ -83,6 +83,7 @@ static void journal_done(struct apply *a)
 			it->journal = JOURNAL_SAVED;
 		}
 	}
+	journal_sync(a->env->journal);
 	apply_step(a);
 }
 

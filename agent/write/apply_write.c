@@ -266,6 +266,10 @@ static void write_result(struct apply *a)
 	struct kv_err blamed = a->write.err, *err = &blamed;
 
 	count_blame(err, COUNT_TARGET);
+	if (err->status == KV_CANNOT_LOCK) {
+		journal_sync(
+		    a->env->journal); /* finds out if the lead is lost */
+	}
 	if (a->write.out_of_turn) {
 		apply_step(a); /* nothing was done: it is sent again */
 		return;
@@ -399,6 +403,8 @@ static void write_prepare(struct apply *a)
 	size_t n = 0;
 	size_t leased = 0;
 	const char *limit = NULL;
+	bool noted = a->env->journal != NULL;
+	size_t note = noted ? JOURNAL_NOTE_FIXED : 0;
 
 	most = budget_most(&a->env->pace.keys_out, most);
 	most = KV_MAX(KV_MIN(most, b->n), 1);
@@ -412,9 +418,11 @@ static void write_prepare(struct apply *a)
 		if (!apply_is_ready(a, it)) {
 			continue;
 		}
-		if (n > 0 && bytes + size > most_bytes) {
-			limit = bytes + size <= caps->max_bytes ? "max_bytes"
-								: limit;
+		size += noted ? it->key.n + JOURNAL_NOTE_OP : 0;
+		if (n > 0 && note + bytes + size > most_bytes) {
+			limit = note + bytes + size <= caps->max_bytes
+				    ? "max_bytes"
+				    : limit;
 			continue;
 		}
 		if (it->content.leased && !lease_has_room(a->env, ++leased)) {
@@ -457,6 +465,20 @@ static int check_place(struct route_env *env, struct kv_err *err)
 	return KV_OK;
 }
 
+/* With `ha`, the write tells the next leader what it does. */
+static void add_note(struct apply *a)
+{
+	size_t n = a->write.n_ops;
+	struct state_intent *intents =
+	    arena_alloc(&a->scratch, n * sizeof *intents);
+
+	for (size_t i = 0; i < n; i++) {
+		intents[i] =
+		    batch_item_intent(&a->batch->items[a->op_items[i]]);
+	}
+	journal_note(a->env->journal, intents, n, &a->scratch, &a->write);
+}
+
 /* Sends the write, which both budgets have let pass. */
 static void write_send(struct apply *a)
 {
@@ -472,6 +494,9 @@ static void write_send(struct apply *a)
 		a->request = REQUEST_NONE;
 		apply_trouble(a, &err);
 		return;
+	}
+	if (a->env->journal != NULL) {
+		add_note(a);
 	}
 	a->target_was = a->env->pos.cp.target_index;
 	a->write.epoch = a->env->history.target_epoch;
@@ -509,6 +534,9 @@ static void keys_taken(struct budget_turn *turn)
 
 void apply_write_start(struct apply *a)
 {
+	if (journal_is_behind(a->env->journal, &a->journal_wait, &a->task)) {
+		return;
+	}
 	write_prepare(a);
 	if (!apply_take_turn(a)) {
 		return;

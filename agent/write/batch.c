@@ -243,6 +243,10 @@ bool batch_fits(const struct batch *b, const struct route_env *env, size_t most,
 			    ? (b->n + n) * GUARD_BYTES + 2 * b->key_bytes
 			    : 0;
 
+	if (env->journal != NULL) {
+		guards += JOURNAL_NOTE_FIXED + (b->n + n) * JOURNAL_NOTE_OP +
+			  b->key_bytes;
+	}
 	most = budget_most(&env->pace.keys_out, most);
 	return b->n - b->idle + n <= most && b->n + n <= 2 * most + 64 &&
 	       b->bytes + bytes + guards <=

@@ -224,6 +224,18 @@ static inline bool row_is_ours(const struct state_row *row)
 	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
 }
 
+/* What the item's write is about to do. */
+static inline struct state_intent batch_item_intent(const struct batch_item *it)
+{
+	return (struct state_intent){.key = it->key,
+				     .is_delete = it->is_delete,
+				     .source_index = it->source_index,
+				     .hash = it->hash,
+				     .leased = it->content.leased,
+				     .versioned =
+					 it->guard == STORE_GUARD_VERSION};
+}
+
 /* Sets the row that is saved for the item, with the version, hash and lease of
  * what the target has. `target` NULL: zeros. */
 void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,

@@ -210,7 +210,7 @@ void env_limit(struct route_env *env, bool reconciles)
 	budget_set(&env->pace.bytes_in, c->max_bytes);
 }
 
-void env_init(struct route_env *env, uint32_t most_ops)
+void env_take_limits(struct route_env *env, uint32_t most_ops)
 {
 	struct env_pace *pace = &env->pace;
 	const struct store_caps *caps = store_capabilities(env->target);
@@ -222,6 +222,13 @@ void env_init(struct route_env *env, uint32_t most_ops)
 	}
 	pace->stream_ops = pace->batch_ops;
 	pace->batch_bytes = KV_MIN(caps->max_bytes, BATCH_BYTES_MAX);
+}
+
+void env_init(struct route_env *env, uint32_t most_ops)
+{
+	struct env_pace *pace = &env->pace;
+
+	env_take_limits(env, most_ops);
 	budget_init(&pace->keys_out, env->sched, &pace->throttled, 0);
 	budget_init(&pace->bytes_out, env->sched, &pace->throttled, 0);
 	budget_init(&pace->bytes_in, env->sched, &pace->throttled, 0);

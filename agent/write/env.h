@@ -27,6 +27,7 @@
 #ifndef KV_ENV_H
 #define KV_ENV_H
 
+#include "agent/journal/journal.h"
 #include "agent/rules/content.h"
 #include "agent/rules/mapping.h"
 #include "agent/write/budget.h"
@@ -280,8 +281,9 @@ struct route_env {
 	/* Or NULL. The route writes to neither store: it only makes its ledger,
 	 * see agent/read/adopt.h. */
 	struct adopt *adopt;
-	struct marks *marks; /* or NULL: they are not checked */
-	bool rejoins;	     /* see route_params */
+	struct marks *marks;	 /* or NULL: they are not checked */
+	struct journal *journal; /* or NULL: the route has no `ha` */
+	bool rejoins;		 /* see route_params */
 	struct store *source;
 	struct store *target;
 	enum mapping_mode mapping;
@@ -322,6 +324,8 @@ struct route_env {
 /* Sets up the parts of a zeroed env whose first members are filled in.
  * `most_ops`: no batch may have more keys; 0: the target's limits decide. */
 void env_init(struct route_env *env, uint32_t most_ops);
+/* Takes over the target's limits again: a fence has lowered them. */
+void env_take_limits(struct route_env *env, uint32_t most_ops);
 /* Frees what the env holds. Nobody may wait for one of its budgets. */
 void env_clear(struct route_env *env);
 

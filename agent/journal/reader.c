@@ -1,0 +1,360 @@
+/* reader.c: see reader.h. */
+#include "agent/journal/reader.h"
+
+#include "store/base/log.h"
+
+/* Slices whose bytes are from kv_malloc. */
+struct blobs {
+	struct slice *items;
+	size_t n, cap;
+};
+
+/* The records that were read so far. */
+struct chain {
+	bool tails;	/* they begin at the file's stamp, not at the start */
+	bool anchored;	/* the segments continue a base, or the stamp */
+	uint64_t index; /* of the target, at the last segment */
+	struct blobs segments, notes;
+	/* The segment whose last piece has not come yet. */
+	struct piece first;
+	struct state_position part_end;
+	uint8_t *part;
+	size_t part_n, part_cap;
+};
+
+struct reader_work {
+	struct reader *reader;
+	struct worker_job job;
+	struct store_scan scan;
+	struct arena arena;
+	bool canceled;
+	bool has_route;	       /* the file has rows of it */
+	uint64_t target_index; /* of their checkpoint */
+	struct chain chain;
+};
+
+static void blobs_add(struct blobs *b, const void *p, size_t n)
+{
+	mem_grow((void **)&b->items, &b->cap, b->n + 1, sizeof *b->items);
+	b->items[b->n++] = slice_of(p, n);
+}
+
+static void blobs_clear(struct blobs *b)
+{
+	for (size_t i = 0; i < b->n; i++) {
+		kv_free((void *)(uintptr_t)b->items[i].p);
+	}
+	kv_free(b->items);
+	*b = (struct blobs){0};
+}
+
+static void chain_clear(struct chain *c)
+{
+	blobs_clear(&c->segments);
+	blobs_clear(&c->notes);
+	kv_free(c->part);
+	*c = (struct chain){0};
+}
+
+static void finish(struct reader_work *w)
+{
+	struct reader *r = w->reader;
+
+	chain_clear(&w->chain);
+	arena_free(&w->arena);
+	kv_free(w);
+	r->work = NULL;
+	r->done(r);
+}
+
+static struct reader_work *work_of(struct worker_job *job)
+{
+	return kv_container_of(job, struct reader_work, job);
+}
+
+/* ---- replaying ---- */
+
+static void replay_work(struct worker_job *job)
+{
+	struct reader_work *w = work_of(job);
+	struct reader *r = w->reader;
+	struct journal_found *f = &r->found;
+	const struct chain *c = &w->chain;
+	struct state_replay replay = {
+	    .name = r->place->route,
+	    .segments = c->segments.items,
+	    .n_segments = c->segments.n,
+	    .notes = c->notes.items,
+	    .n_notes = c->notes.n,
+	    /* Another leader has moved the keys to a lease of its own. */
+	    .keeps_lease = f->stamp.at.term == f->mark.end.term,
+	    .has_gap = f->has_gap,
+	    .stamp = {.journal = f->mark.journal,
+		      .at = f->mark.end,
+		      .exact = !f->has_gap && c->notes.n == 0}};
+
+	r->err.status = state_replay(r->place->state, &replay, &r->err);
+	f->stamp = replay.stamp;
+}
+
+static void replay_done(struct worker_job *job)
+{
+	finish(work_of(job));
+}
+
+/* A file without a stamp has run without `ha`, before or after the journal. */
+static bool file_is_newer(const struct reader_work *w)
+{
+	const struct journal_found *f = &w->reader->found;
+
+	if (w->reader->keeps_file || !w->chain.anchored) {
+		return true;
+	}
+	if (f->stamp.journal == 0) {
+		return w->target_index > w->chain.index;
+	}
+	return w->has_route && f->stamp.journal == f->mark.journal &&
+	       state_position_cmp(f->stamp.at, f->mark.end) > 0;
+}
+
+static void scan_from(struct reader_work *w, bool tails);
+
+static void all_read(struct reader_work *w)
+{
+	struct reader *r = w->reader;
+	const struct chain *c = &w->chain;
+
+	if (c->tails && (!c->anchored || r->found.has_gap)) {
+		scan_from(w, false);
+		return;
+	}
+	r->found.loaded = !file_is_newer(w);
+	if (!r->found.loaded || c->segments.n + c->notes.n == 0) {
+		finish(w);
+		return;
+	}
+	w->job = (struct worker_job){.work = replay_work, .done = replay_done};
+	worker_submit(r->place->worker, &w->job);
+}
+
+/* ---- records ---- */
+
+static void end_segment(struct reader_work *w, const struct piece *last)
+{
+	struct journal_found *f = &w->reader->found;
+	struct chain *c = &w->chain;
+
+	if (c->first.base) {
+		blobs_clear(&c->segments);
+		c->anchored = true;
+		f->has_gap = false;
+	} else if (state_position_cmp(c->first.after, f->mark.end) != 0) {
+		f->has_gap = true;
+	}
+	blobs_add(&c->segments, c->part, c->part_n);
+	c->part = NULL;
+	f->mark = last->mark;
+}
+
+/* A segment counts only with all its pieces. A leader that has died may have
+ * left the first ones of its last segment. */
+static void add_piece(struct reader_work *w, const struct piece *p)
+{
+	struct journal_found *f = &w->reader->found;
+	struct chain *c = &w->chain;
+	int age = state_position_cmp(p->mark.end, f->stamp.at);
+
+	if (c->tails && age <= 0) {
+		c->anchored = age == 0 && p->mark.journal == f->stamp.journal;
+		f->mark = p->mark;
+		return;
+	}
+	if (p->first) {
+		kv_free(c->part);
+		c->part = NULL;
+		c->part_n = c->part_cap = 0;
+		c->first = *p;
+	} else if (c->part == NULL ||
+		   state_position_cmp(p->after, c->part_end) != 0) {
+		f->has_gap = true;
+		return;
+	}
+	mem_grow((void **)&c->part, &c->part_cap, c->part_n + p->bytes.n + 1,
+		 1);
+	memcpy(c->part + c->part_n, p->bytes.p, p->bytes.n);
+	c->part_n += p->bytes.n;
+	c->part_end = p->mark.end;
+	if (p->last) {
+		end_segment(w, p);
+	}
+}
+
+static enum record_verdict add_record(struct reader_work *w,
+				      const struct store_pair *pair,
+				      enum record_kind kind,
+				      struct state_position at)
+{
+	struct journal_found *f = &w->reader->found;
+	struct state_position covered = {f->mark.end.term, f->mark.covered};
+	enum record_verdict verdict;
+	struct slice note;
+	struct piece piece;
+
+	f->term = KV_MAX(f->term, at.term);
+	if (kind == KIND_PIECE) {
+		verdict = piece_parse(pair, &piece);
+		if (verdict == RECORD_INTACT) {
+			piece.mark.end = at;
+			add_piece(w, &piece);
+			w->chain.index = pair->index;
+		}
+		return verdict;
+	}
+	f->notes++;
+	if (state_position_cmp(at, covered) < 0) {
+		return RECORD_INTACT;
+	}
+	verdict = note_parse(pair, &note);
+	if (verdict == RECORD_INTACT) {
+		blobs_add(&w->chain.notes, kv_memdup(note.p, note.n), note.n);
+	}
+	return verdict;
+}
+
+/* False: no later page is needed. */
+static bool add_page(struct reader_work *w, const struct store_page *page)
+{
+	struct reader *r = w->reader;
+	struct state_position at;
+	enum record_kind kind;
+	enum record_verdict verdict;
+
+	for (size_t i = 0; i < page->n; i++) {
+		const struct store_pair *pair = &page->pairs[i];
+
+		if (pair->unreadable) {
+			(void)kv_fail(&r->err, KV_DENIED,
+				      "its records may not be read");
+			return false;
+		}
+		if (!record_key_parse(r->place->dir, pair->key, &kind, &at)) {
+			continue;
+		}
+		if (kind == KIND_NOTE && !r->takes_over) {
+			return false;
+		}
+		verdict = add_record(w, pair, kind, at);
+		r->found.has_gap |= verdict == RECORD_DAMAGED;
+		if (verdict == RECORD_NEWER) {
+			(void)kv_fail(&r->err, KV_BROKEN,
+				      "a newer kvmirror has written it; use "
+				      "that version");
+			return false;
+		}
+	}
+	return page->more && page->n > 0;
+}
+
+/* ---- reading ---- */
+
+static void scan_after(struct reader_work *w, struct slice after);
+
+static void scanned(struct store_scan *scan)
+{
+	struct reader_work *w = scan->data;
+	struct store_page *page = scan->page;
+	struct slice last = {0};
+
+	w->reader->err = scan->err;
+	if (page != NULL && add_page(w, page)) {
+		last = slice_dup(&w->arena, page->pairs[page->n - 1].key);
+	}
+	store_page_free(page);
+	if (w->reader->err.status != KV_OK) {
+		finish(w);
+	} else if (last.n > 0) {
+		scan_after(w, last);
+	} else {
+		all_read(w);
+	}
+}
+
+static void scan_after(struct reader_work *w, struct slice after)
+{
+	const struct journal_place *place = w->reader->place;
+
+	w->scan = (struct store_scan){
+	    .dir = journal_key(place->dir, "log", &w->arena),
+	    .after = after,
+	    .cb = scanned,
+	    .data = w};
+	if (w->canceled) {
+		(void)kv_fail(&w->scan.err, KV_CANCELED, "canceled");
+	}
+	if (w->canceled || store_scan(place->store, &w->scan) != KV_OK) {
+		w->reader->err = w->scan.err;
+		finish(w);
+	}
+}
+
+/* The piece of the stamp is read, too: it proves that the journal goes on from
+ * there. Pieces are numbered from 1. */
+static void scan_from(struct reader_work *w, bool tails)
+{
+	struct journal_found *f = &w->reader->found;
+	struct state_position before = {f->stamp.at.term, f->stamp.at.seq - 1};
+
+	chain_clear(&w->chain);
+	w->chain.tails = tails;
+	*f = (struct journal_found){.stamp = f->stamp, .term = before.term};
+	scan_after(w, tails ? record_key(w->reader->place->dir, KIND_PIECE,
+					 before, &w->arena)
+			    : slice_of(NULL, 0));
+}
+
+static void look_work(struct worker_job *job)
+{
+	struct reader_work *w = work_of(job);
+	struct reader *r = w->reader;
+	struct state_summary *s;
+
+	if (state_stamp_load(r->place->state, r->place->route, &r->found.stamp,
+			     &r->err) == KV_OK &&
+	    state_summary_of(r->place->state, r->place->route, &w->arena, &s,
+			     &r->err) == KV_OK &&
+	    s != NULL) {
+		w->has_route = true;
+		w->target_index = s->checkpoint.target_index;
+	}
+}
+
+static void look_done(struct worker_job *job)
+{
+	struct reader_work *w = work_of(job);
+
+	if (w->reader->err.status != KV_OK) {
+		finish(w);
+	} else {
+		scan_from(w, w->has_route && w->reader->found.stamp.exact);
+	}
+}
+
+void reader_start(struct reader *r)
+{
+	struct reader_work *w = kv_calloc(1, sizeof *w);
+
+	PRE(r->work == NULL);
+	kv_err_clear(&r->err);
+	r->work = w;
+	w->reader = r;
+	w->job = (struct worker_job){.work = look_work, .done = look_done};
+	worker_submit(r->place->worker, &w->job);
+}
+
+void reader_cancel(struct reader *r)
+{
+	if (r->work != NULL) {
+		r->work->canceled = true;
+		store_cancel(&r->work->scan.req);
+	}
+}

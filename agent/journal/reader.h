@@ -1,0 +1,42 @@
+/* reader.h: brings a state file up to date with a route's journal.
+ *
+ *   the file's stamp --> the records after it, or all of them --> state_replay
+ *
+ * The file is left alone if it is newer than the journal: there is no journal
+ * yet, or the target was wiped or restored.
+ */
+#ifndef KV_READER_H
+#define KV_READER_H
+
+#include "agent/journal/piece.h"
+
+/* What a reader has found. */
+struct journal_found {
+	struct journal_mark mark;
+	uint64_t term;	/* the highest one that journal or file know of */
+	uint64_t notes; /* how many there are; only with `takes_over` */
+	bool loaded;	/* false: the file is newer */
+	bool has_gap;	/* records are missing or damaged */
+	struct state_stamp stamp; /* of the file, afterwards */
+};
+
+struct reader_work;
+
+/* Zero it and set the members marked [in]. */
+struct reader {
+	const struct journal_place *place; /* [in] */
+	/* [in] The caller has the lock: the notes become open intents. */
+	bool takes_over;
+	bool keeps_file;		/* [in] the file counts as newer */
+	void (*done)(struct reader *r); /* [in] called once, later */
+
+	struct kv_err err;
+	struct journal_found found;
+	struct reader_work *work; /* NULL: it is not running */
+};
+
+void reader_start(struct reader *r);
+/* Asks for an early end, if it is running. */
+void reader_cancel(struct reader *r);
+
+#endif /* KV_READER_H */

@@ -1,0 +1,86 @@
+/* writer.h: the inside of a journal (journal.h), for its lead. */
+#ifndef KV_WRITER_H
+#define KV_WRITER_H
+
+#include "agent/journal/reader.h"
+#include "agent/journal/sweep.h"
+#include "agent/rules/backoff.h"
+
+struct journal {
+	const struct journal_place *place;
+	const char *me;
+	struct sched_task *owner; /* posted when `stage` or `err` changes */
+	enum {
+		JOURNAL_IDLE,
+		JOURNAL_OPEN,
+		JOURNAL_ENDS, /* it writes its last segment */
+		JOURNAL_LOST, /* it writes nothing more */
+		JOURNAL_CLOSED
+	} stage;
+	bool closes;	   /* journal_close() was called */
+	bool was_loaded;   /* see journal_found.loaded */
+	struct kv_err err; /* of the last attempt to write it */
+	struct journal_lock lock;
+
+	/* ---- what the target has */
+	struct journal_mark mark;
+	uint64_t rows; /* see state_segment */
+	struct state_position
+	    base;   /* the first piece of this term's last one */
+	char *head; /* its value; NULL: not known */
+	uint64_t term;
+	uint64_t pieces, notes; /* how many were numbered in this term */
+	uint64_t unswept;	/* notes since the last sweep */
+
+	/* ---- when the next segment is taken */
+	struct sched_timer timer, moved_timer;
+	struct backoff backoff;
+	bool due, needs_base;
+	uint64_t moved_after_ms; /* from when a new position is worth one */
+	uint64_t syncs, synced;	 /* calls of journal_sync(); those done */
+	struct list waits;
+
+	/* ---- the segment under way */
+	bool busy; /* with a job or a write */
+	struct journal_job {
+		struct worker_job job;
+		struct state_recorder *recorder;
+		bool continues;
+		struct state_stamp stamp, saved_stamp;
+		enum state_take what;
+		uint64_t wall_ms, syncs, notes;
+		struct state_segment segment;
+		struct kv_err err;
+	} job;
+	size_t sent;	    /* the segment's bytes that the target has */
+	struct piece piece; /* the next one; bytes.n == 0: none is made */
+	struct store_op ops[2];
+	struct store_write write;
+	struct arena arena;
+
+	struct sweep sweep;
+	bool needs_sweep;
+	struct journal_check {
+		struct store_scan scan;
+		struct arena arena;
+		struct slice key;
+		struct state_position at;
+		bool busy;
+	} check;
+};
+
+/* `j` is zeroed. All arguments are borrowed. */
+void journal_init(struct journal *j, const struct journal_place *place,
+		  const char *me, struct sched_task *owner);
+/* Begins a term, after a reader that took over. */
+void journal_open(struct journal *j, struct journal_lock lock,
+		  const struct journal_found *found);
+/* Looks whether the last segment is still there. A target that was restored may
+ * keep the lock, but lacks the end of the journal. */
+void journal_check(struct journal *j);
+/* Gives up all that is not written yet. */
+void journal_lose(struct journal *j);
+/* Writes the rest, unless it is lost. It may be freed in JOURNAL_CLOSED. */
+void journal_close(struct journal *j);
+
+#endif /* KV_WRITER_H */
