@@ -12,12 +12,17 @@ existingConfigMap: ""
 # The name of a Secret. Its keys are mounted as files in /run/secrets/kvmirror.
 existingSecret: ""
 
+# Run `kvmirror check` in a pod before each install and upgrade. Turn this off if that
+# pod cannot work, for example because a sidecar provides the files with the passwords.
+checkHook: true
+
 image:
   repository: localhost/kvmirror
   tag: "" # default: the chart's appVersion
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
+# The claim for the state file. `helm uninstall` does not delete it.
 state:
   size: 1Gi
   storageClass: "" # default: the cluster's default class
@@ -44,6 +49,12 @@ podMonitor:
   enabled: false
   labels: {}
   interval: 15s
+
+# Allows only the metrics port in, and only DNS and the stores' ports out.
+networkPolicy:
+  enabled: false
+  metricsNamespace: monitoring # where Prometheus runs
+  storePorts: [2181, 2379, 8500, 8501]
 
 extraArgs: []
 extraEnv: []

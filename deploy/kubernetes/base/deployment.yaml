@@ -10,6 +10,9 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: kvmirror
+    # The pods of a Helm release have the same name label.
+    matchExpressions:
+      - {key: app.kubernetes.io/managed-by, operator: NotIn, values: [Helm]}
   template:
     metadata:
       labels:

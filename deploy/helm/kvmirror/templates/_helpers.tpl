@@ -26,3 +26,54 @@ helm.sh/chart: {{ printf "%s-%s" .Chart.Name .Chart.Version | replace "+" "_" }}
 {{- define "kvmirror.image" -}}
 {{ .Values.image.repository }}:{{ default .Chart.AppVersion .Values.image.tag }}
 {{- end -}}
+
+{{- define "kvmirror.configMap" -}}
+{{ default (include "kvmirror.fullname" .) .Values.existingConfigMap }}
+{{- end -}}
+
+{{/* The settings that the agent's pod shares with the pods that run `check`. */}}
+{{- define "kvmirror.pod" -}}
+automountServiceAccountToken: false
+{{- with .Values.podSecurityContext }}
+securityContext:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- range $key := list "imagePullSecrets" "priorityClassName" "nodeSelector" "tolerations" }}
+{{- with get $.Values $key }}
+{{ dict $key . | toYaml }}
+{{- end }}
+{{- end }}
+{{- end -}}
+
+{{/* The same for their containers. */}}
+{{- define "kvmirror.container" -}}
+image: {{ include "kvmirror.image" . | quote }}
+imagePullPolicy: {{ .Values.image.pullPolicy }}
+{{- with .Values.extraEnv }}
+env:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+{{- with .Values.resources }}
+resources:
+  {{- toYaml . | nindent 2 }}
+{{- end }}
+securityContext:
+  allowPrivilegeEscalation: false
+  readOnlyRootFilesystem: true
+  capabilities:
+    drop: [ALL]
+volumeMounts:
+  - name: config
+    mountPath: /etc/kvmirror
+    readOnly: true
+  {{- if .Values.existingSecret }}
+  - name: secrets
+    mountPath: /run/secrets/kvmirror
+    readOnly: true
+  {{- end }}
+  - name: state
+    mountPath: /var/lib/kvmirror
+  {{- with .Values.extraVolumeMounts }}
+  {{- toYaml . | nindent 2 }}
+  {{- end }}
+{{- end -}}

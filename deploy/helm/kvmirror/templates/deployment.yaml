@@ -24,35 +24,15 @@ spec:
         {{- toYaml . | nindent 8 }}
       {{- end }}
     spec:
-      automountServiceAccountToken: false
+      {{- include "kvmirror.pod" . | nindent 6 }}
       terminationGracePeriodSeconds: 30
-      {{- with .Values.imagePullSecrets }}
-      imagePullSecrets:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.podSecurityContext }}
-      securityContext:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
-      {{- with .Values.priorityClassName }}
-      priorityClassName: {{ . }}
-      {{- end }}
-      {{- with .Values.nodeSelector }}
-      nodeSelector:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       {{- with .Values.affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
       {{- end }}
-      {{- with .Values.tolerations }}
-      tolerations:
-        {{- toYaml . | nindent 8 }}
-      {{- end }}
       containers:
         - name: kvmirror
-          image: {{ include "kvmirror.image" . | quote }}
-          imagePullPolicy: {{ .Values.image.pullPolicy }}
+          {{- include "kvmirror.container" . | nindent 10 }}
           # The addresses are set here so that the configuration cannot break the probes.
           args:
             - run
@@ -66,10 +46,6 @@ spec:
             {{- with .Values.extraArgs }}
             {{- toYaml . | nindent 12 }}
             {{- end }}
-          {{- with .Values.extraEnv }}
-          env:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
           ports:
             - name: health
               containerPort: 24080
@@ -86,33 +62,10 @@ spec:
               port: health
             periodSeconds: 5
             failureThreshold: 2
-          {{- with .Values.resources }}
-          resources:
-            {{- toYaml . | nindent 12 }}
-          {{- end }}
-          securityContext:
-            allowPrivilegeEscalation: false
-            readOnlyRootFilesystem: true
-            capabilities:
-              drop: [ALL]
-          volumeMounts:
-            - name: config
-              mountPath: /etc/kvmirror
-              readOnly: true
-            {{- if .Values.existingSecret }}
-            - name: secrets
-              mountPath: /run/secrets/kvmirror
-              readOnly: true
-            {{- end }}
-            - name: state
-              mountPath: /var/lib/kvmirror
-            {{- with .Values.extraVolumeMounts }}
-            {{- toYaml . | nindent 12 }}
-            {{- end }}
       volumes:
         - name: config
           configMap:
-            name: {{ default (include "kvmirror.fullname" .) .Values.existingConfigMap }}
+            name: {{ include "kvmirror.configMap" . }}
         {{- with .Values.existingSecret }}
         - name: secrets
           secret:

@@ -5,6 +5,9 @@ metadata:
   name: {{ include "kvmirror.fullname" . }}
   labels:
     {{- include "kvmirror.labels" . | nindent 4 }}
+  annotations:
+    # `helm uninstall` keeps the claim, and a release of the same name uses it again.
+    helm.sh/resource-policy: keep
 spec:
   accessModes: [ReadWriteOnce]
   {{- with .Values.state.storageClass }}

@@ -7,6 +7,8 @@ spec:
   selector:
     matchLabels:
       app.kubernetes.io/name: kvmirror
+    matchExpressions:
+      - {key: app.kubernetes.io/managed-by, operator: NotIn, values: [Helm]}
   podMetricsEndpoints:
     - port: health
       path: /metrics

@@ -9,6 +9,8 @@ spec:
   podSelector:
     matchLabels:
       app.kubernetes.io/name: kvmirror
+    matchExpressions:
+      - {key: app.kubernetes.io/managed-by, operator: NotIn, values: [Helm]}
   policyTypes: [Ingress, Egress]
   ingress:
     - from:

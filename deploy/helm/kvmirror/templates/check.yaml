@@ -1,0 +1,78 @@
+{{- /*
+Two pods run `kvmirror check` with the image and the files of the agent:
+
+  NAME-check       for `helm test`, on the ConfigMap that is in use
+  NAME-check-new   before an install or an upgrade, on the new configuration
+
+The second reads a temporary ConfigMap, because the release's own is not yet written.
+It also needs the files that the configuration names. If those may be installed together
+with this release, by a parent chart for example, an install runs the check afterwards.
+*/}}
+{{- $name := printf "%s-check" (include "kvmirror.fullname" .) }}
+{{- $pods := list (dict "name" $name "hook" "test" "config" (include "kvmirror.configMap" .)) }}
+{{- if ne (toString .Values.checkHook) "false" }}
+{{- $late := or .Values.extraVolumes (contains "\"valueFrom\"" (toJson .Values.extraEnv)) }}
+{{- range $kind, $object := dict "Secret" .Values.existingSecret "ConfigMap" .Values.existingConfigMap }}
+{{- $late = or $late (and $object (not (lookup "v1" $kind $.Release.Namespace $object))) }}
+{{- end }}
+{{- $hook := printf "%s-install,pre-upgrade" (ternary "pre" "post" (not $late)) }}
+{{- $new := printf "%s-new" $name }}
+{{- $pods = append $pods (dict "name" $new "hook" $hook "config" (default $new .Values.existingConfigMap)) }}
+{{- if not .Values.existingConfigMap }}
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $new }}
+  labels:
+    app.kubernetes.io/component: test
+  annotations:
+    helm.sh/hook: {{ $hook }}
+    helm.sh/hook-weight: "-1"
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+data:
+  kvmirror.yaml: |
+    {{- toYaml .Values.config | nindent 4 }}
+{{- end }}
+{{- end }}
+{{- range $pods }}
+---
+apiVersion: v1
+kind: Pod
+metadata:
+  name: {{ .name }}
+  # Without the agent's labels, so that `kubectl exec deploy/NAME` cannot pick this pod.
+  labels:
+    app.kubernetes.io/component: test
+  annotations:
+    helm.sh/hook: {{ .hook }}
+    helm.sh/hook-delete-policy: before-hook-creation,hook-succeeded
+    helm.sh/hook-output-log-policy: hook-failed
+spec:
+  {{- include "kvmirror.pod" $ | nindent 2 }}
+  restartPolicy: Never
+  {{- with ($.Values.affinity).nodeAffinity }}
+  affinity:
+    nodeAffinity:
+      {{- toYaml . | nindent 6 }}
+  {{- end }}
+  containers:
+    - name: check
+      {{- include "kvmirror.container" $ | nindent 6 }}
+      args: [check, -c, /etc/kvmirror/kvmirror.yaml]
+  volumes:
+    - name: config
+      configMap:
+        name: {{ .config }}
+    {{- with $.Values.existingSecret }}
+    - name: secrets
+      secret:
+        secretName: {{ . }}
+        defaultMode: 0440
+    {{- end }}
+    # Claims are replaced with empty directories: the agent may hold them on another node.
+    - name: state
+      emptyDir: {}
+    {{- range $.Values.extraVolumes }}
+    - {{ ternary (dict "name" .name "emptyDir" dict) . (hasKey . "persistentVolumeClaim") | toJson }}
+    {{- end }}
+{{- end }}
