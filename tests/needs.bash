@@ -4,6 +4,7 @@
 #   apt:PACKAGE      a Debian package
 #   asan:TARGET      a target of build-asan; likewise release: and tsan:
 #   consul           the Consul server, which Debian 12 does not have
+#   kubernetes       Kubernetes and Helm, from conda-forge
 
 # Without these, no test can be built.
 BUILD_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev
@@ -113,6 +114,8 @@ needs_of() {
 			file lintian python3-yaml podman runc netavark aardvark-dns catatonit \
 			nftables iptables mmdebstrap
 		servers_named <<<'etcd zk'
+		[ "$name" != test_cluster ] || apt containerd containernetworking-plugins dnsmasq-base
+		[[ $name != test_cluster && $name != test_manifests ]] || echo kubernetes
 		;;
 	*)
 		echo "tests/needs.bash does not say what $1 needs" >&2

@@ -80,6 +80,14 @@ fetch_consul() {
 		printf '%s\n' "$CONSUL_MISSING"
 }
 
+# Without Kubernetes and Helm, their tests are skipped, and the end of the run says so.
+fetch_kubernetes() {
+	local get=$ROOT/tests/deploy/get-kubernetes.sh
+
+	"$get" --path >/dev/null 2>&1 || say "fetching Kubernetes and Helm"
+	"$get" || :
+}
+
 # configure DIR OPTION...
 configure() {
 	local dir=$1 launcher=
@@ -179,6 +187,7 @@ prepare() {
 		configure_asan # it looks for clang and Python
 	fi
 	! grep -qx consul <<<"$NEEDS" || fetch_consul
+	! grep -qx kubernetes <<<"$NEEDS" || ! can_be_root || fetch_kubernetes
 	if [ $# = 0 ]; then
 		say "reading: clang"
 		read_with_clang

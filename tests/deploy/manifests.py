@@ -6,11 +6,6 @@ manifests.py alike FILE FILE     where the pods of two Deployments differ, but f
                                  image and volumes
 manifests.py config FILE         kvmirror.yaml of the ConfigMap among the documents
 manifests.py member FILE NAME    a member of the Deployment's pod or container, as JSON
-manifests.py play FILE FOLDER NAME=ADDRESS...
-                                 what `podman kube play` takes of the Deployment:
-                                 FOLDER/config and FOLDER/secrets in place of the
-                                 ConfigMap and of the Secret, and names of servers
-manifests.py hook FILE FOLDER    likewise of the pod that `helm test` starts
 """
 import json
 import re
@@ -34,13 +29,16 @@ def labels(thing):
 
 def selects(selector, thing):
     wanted = selector.get("matchLabels") or {}
-    return bool(wanted) and wanted.items() <= labels(thing).items()
+    return bool(wanted) and wanted.items() <= labels(thing).items() and all(
+        (labels(thing).get(e["key"]) in e["values"]) == {"In": True, "NotIn": False}[e["operator"]]
+        for e in selector.get("matchExpressions") or [])
 
 
 def container_rules(container, pod):
     """Pairs of a sentence and whether it holds."""
     own = container.get("securityContext") or {}
-    limits = (container.get("resources") or {}).get("limits") or {}
+    resources = container.get("resources") or {}
+    limits = resources.get("limits") or {}
     mounts = container.get("volumeMounts") or []
     volumes = {v["name"] for v in pod.get("volumes") or []}
     yield "has a read-only root", own.get("readOnlyRootFilesystem") is True
@@ -51,16 +49,15 @@ def container_rules(container, pod):
     yield "mounts no single file, which would never change", not any(
         "subPath" in m for m in mounts)
     yield "has no limit of processor time", "cpu" not in limits
+    yield "has a limit of memory", "memory" in limits
+    yield "requests memory and processor time", {"cpu", "memory"} <= set(
+        resources.get("requests") or {})
 
 
 def service_rules(container):
     """Of a container that goes on for ever."""
-    resources = container.get("resources") or {}
     ports = {p["name"]: p["containerPort"] for p in container.get("ports") or []}
     args = container.get("args") or []
-    yield "has a limit of memory", "memory" in (resources.get("limits") or {})
-    yield "requests memory and processor time", {"cpu", "memory"} <= set(
-        resources.get("requests") or {})
     for probe, path in (("livenessProbe", "/livez"), ("readinessProbe", "/readyz")):
         asked = (container.get(probe) or {}).get("httpGet") or {}
         yield f"has a {probe} of {path}", asked.get("path") == path
@@ -147,6 +144,11 @@ def rules(document, documents):
         return
     pod = document["spec"]["template"]["spec"] if kind == "Deployment" else document["spec"]
     yield from pod_rules(pod)
+    for agent in of_kind(documents, "Deployment") if kind == "Pod" else []:
+        yield "is not taken for the agent", not selects(agent["spec"]["selector"], document)
+        for key in ("imagePullSecrets", "nodeSelector", "tolerations"):
+            yield f"has the agent's {key}", pod.get(key) == agent["spec"]["template"]["spec"].get(key)
+        yield "needs no claim", not any("persistentVolumeClaim" in v for v in pod["volumes"])
     for container in pod["containers"] + (pod.get("initContainers") or []):
         yield from container_rules(container, pod)
         if kind == "Deployment":
@@ -203,37 +205,10 @@ def member(name, key):
     return 0
 
 
-def mount(pod, folder):
-    """Folders in place of ConfigMaps and Secrets."""
-    for volume in pod["volumes"]:
-        if volume.pop("configMap", None) or volume.pop("secret", None):
-            volume["hostPath"] = {"path": f"{folder}/{volume['name']}"}
-
-
-def hook(name, folder):
-    [pod] = of_kind(read(name), "Pod")
-    assert pod["metadata"]["annotations"]["helm.sh/hook"] == "test"
-    mount(pod["spec"], folder)
-    yaml.safe_dump(pod, sys.stdout)
-    return 0
-
-
-def play(name, folder, *hosts):
-    documents = read(name)
-    [deployment] = of_kind(documents, "Deployment")
-    pod = deployment["spec"]["template"]["spec"]
-    mount(pod, folder)
-    pod["hostAliases"] = [
-        {"hostnames": [host], "ip": address} for host, address in (h.split("=") for h in hosts)]
-    yaml.safe_dump_all(of_kind(documents, "PersistentVolumeClaim") + [deployment], sys.stdout)
-    return 0
-
-
 def main(command, *arguments):
     if command == "policy":
         return policy(arguments)
-    return {"alike": alike, "config": config, "hook": hook, "member": member,
-            "play": play}[command](*arguments)
+    return {"alike": alike, "config": config, "member": member}[command](*arguments)
 
 
 if __name__ == "__main__":

@@ -14,7 +14,7 @@ PAGES=("$TREE"/deploy/docs/{install,kubernetes}.md)
 typed() {
 	local line
 
-	line=$(awk -v begin="$1 " 'index($0, begin) == 1 || more {
+	line=$(awk -v begin="$1 " 'index($0 " ", begin) == 1 || more {
 			print
 			more = /\\$/
 			found = 1
@@ -26,6 +26,13 @@ typed() {
 	(cd "$TREE" && eval "$line") >"$T/typed.out" 2>&1 && return
 	tail -n 30 "$T/typed.out"
 	fail "'$line' failed"
+}
+
+# typed_block TITLE: runs the commands of the example that begins with the comment TITLE.
+typed_block() {
+	note "$1"
+	shown "$1" >"$T/block.sh"
+	check "$1" env -C "$TREE" bash -ex "$T/block.sh"
 }
 
 # shown TITLE: the example in the pages that begins with the comment TITLE.

@@ -1,11 +1,8 @@
 #!/usr/bin/env bash
-# test_manifests.sh: what a cluster would be told, read without a cluster: the
-# manifests and the chart follow the rules in manifests.py, know no unknown field,
-# and carry a configuration that kvmirror takes.
+# test_manifests.sh: quick checks of the manifests and the chart that need no cluster:
+# they follow the rules in manifests.py, and kvmirror accepts their configuration.
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/manual.bash"
-TOOLS=${KVDEPLOY_CACHE:-$T}/k8s
-SCHEMAS=${KVDEPLOY_CACHE:-$T}/schemas
 DEPLOY=$(cd "$(dirname "$0")/../../deploy" && pwd)
 BASE=$DEPLOY/kubernetes/base
 PYTHON=/usr/bin/python3
@@ -57,14 +54,14 @@ planted 's/- port: 24080/- port: 24081/'
 planted 's/^  ingress:/  left_out:/'
 planted 's/- port: 2379/- port: 2380/'
 
-if ! missing=$("$(dirname "$0")/get-tools.sh" "$TOOLS" 2>&1); then
-	echo "SKIP: overlays and the chart: $missing"
+if ! tools=$("$(dirname "$0")/get-kubernetes.sh" --path 2>&1); then
+	echo "SKIP: overlays and the chart: $tools"
 	exit 0
 fi
-PATH=$PATH:$TOOLS/bin
+PATH=$tools:$PATH
 for overlay in "$DEPLOY"/kubernetes/overlays/*/; do
 	name=$(basename "$overlay")
-	check "kustomize of $name" kustomize build "$overlay" -o "$T/$name.yaml"
+	check "kustomize of $name" kubectl kustomize "$overlay" -o "$T/$name.yaml"
 	looked_at "$T/$name.yaml"
 done
 
@@ -73,30 +70,17 @@ CHART=$DEPLOY/helm/kvmirror
 shown mirror.yaml >"$TREE/mirror.yaml"
 sed -n '/^config:/,$p' "$TREE/mirror.yaml" >"$T/small.values"
 # Helm writes `no` as `false`.
-{ cat "$T/small.values" && echo "      verify: {every: 24h, repair: no}" && cat; } \
-	>"$T/large.values" <<-'END'
-	global: {team: a}
-	existingSecret: passwords
-	image: {repository: example.org/kvmirror, tag: "7", pullPolicy: Always}
-	imagePullSecrets: [{name: pull}]
-	state: {size: 5Gi, storageClass: fast}
-	podMonitor: {enabled: true, labels: {release: prometheus}}
-	extraArgs: [--log-level, debug]
-	extraEnv: [{name: TZ, value: UTC}]
-	extraVolumes: [{name: certs, secret: {secretName: certs}}]
-	extraVolumeMounts: [{name: certs, mountPath: /etc/certs, readOnly: true}]
-	podAnnotations: {a: b}
-	podLabels: {c: d}
-	nodeSelector: {disk: ssd}
-	affinity: {nodeAffinity: {}}
-	priorityClassName: high
-	tolerations: [{key: dedicated, operator: Exists}]
-	resources: {requests: {cpu: 200m}, limits: {memory: 1Gi}}
-END
+{ cat "$T/small.values" && echo "      verify: {every: 24h, repair: no}" &&
+	cat "$(dirname "$0")/all-values.yaml"; } >"$T/large.values"
 export HELM_CACHE_HOME=$T/helm HELM_CONFIG_HOME=$T/helm HELM_DATA_HOME=$T/helm
 refuse "a chart without routes" 1 helm template kv "$CHART"
 grep -q 'define at least one route' "$T/check.out" || fail "no word of routes"
-refuse "an unknown value" 1 helm template kv "$CHART" -f "$T/small.values" --set replicas=2
+refuse "an unknown value" 1 helm template kv "$CHART" -f "$T/small.values" --set frob=2
+for key in name source target; do
+	sed -E "s/ $key: / no_$key: /" "$T/small.values" >"$T/typo.values"
+	refuse "a route without a $key" 1 helm template kv "$CHART" -f "$T/typo.values"
+	grep -q "missing property '$key'" "$T/check.out" || fail "no word of the $key"
+done
 for size in small large; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"
 	helm template kv "$CHART" -f "$T/$size.values" >"$T/$size.yaml" 2>"$T/helm.log" ||
@@ -114,40 +98,14 @@ cp -r "$CHART" "$T/noted"
 check "the notes" helm template kv "$T/noted" -n mirrors -f "$T/small.values" -s templates/notes.yaml
 grep -q ' kubectl -n mirrors port-forward deploy/kv-kvmirror 24081$' "$T/check.out" ||
 	fail "the notes do not lead to the page: $(cat "$T/check.out")"
-helm() { # what the manual's `helm install` would install
-	[ "$1" = install ] || fail "'$1' is no command of the manual"
-	command helm template "${@:2}" >"$T/manual.yaml"
-}
-typed "helm install"
-looked_at "$T/manual.yaml"
-# What holds for the pod of one way (test_pod.sh runs it) holds for the other.
-check "chart and kustomize make the same pod" manifests alike "$T/manual.yaml" "$T/production.yaml"
+# `helm upgrade --reuse-values` of an earlier release has none of the newer values.
+check "without the newer values" helm template kv "$CHART" -f "$T/small.values" \
+	--set checkHook=null,networkPolicy=null
+hooks() { helm template kv "$CHART" "$@" | sed -n 's/^ *helm.sh.hook: //p' | sort -u | paste -sd' '; }
+equal "hooks" "pre-install,pre-upgrade test" "$(hooks -f "$T/small.values")"
+equal "hooks that need a Secret which does not exist yet" "post-install,pre-upgrade test" \
+	"$(hooks -f "$T/small.values" --set existingSecret=later)"
+equal "hooks when turned off" test "$(hooks -f "$T/small.values" --set checkHook=false)"
+# What holds for the pod of kustomize in test_cluster.sh holds for that of the chart.
+check "chart and kustomize make the same pod" manifests alike "$T/small.yaml" "$T/production.yaml"
 refuse "another pod" 1 manifests alike "$T/large.yaml" "$T/production.yaml"
-
-# Every document against its schema. Node finds the packages beside the script.
-if ! missing=$("$(dirname "$0")/get-schemas.sh" "$SCHEMAS" 2>&1); then
-	echo "SKIP: the schemas: $missing"
-	exit 0
-fi
-cp "$(dirname "$0")/typed.mjs" "$SCHEMAS"
-DOCUMENTS=$(mktemp -d "$SCHEMAS/run-XXXXXX")
-fits() { # fits NAME...: of $T/NAME.yaml
-	local name
-
-	rm -f "$DOCUMENTS"/*.ts
-	for name in "$@"; do
-		node "$SCHEMAS/typed.mjs" "$T/$name.yaml" "$DOCUMENTS/$name.ts" || return
-	done
-	(cd "$SCHEMAS" && node_modules/.bin/tsc --noEmit --strict --skipLibCheck \
-		--module nodenext --moduleResolution nodenext --types '' "$DOCUMENTS"/*.ts)
-}
-all=(small large manual)
-for overlay in "$DEPLOY"/kubernetes/overlays/*/; do
-	all+=("$(basename "$overlay")")
-done
-check "schemas" fits "${all[@]}"
-for fault in s/readOnlyRootFilesystem/readOnlyRootFileSystem/ 's/replicas: 1/replicas: one/'; do
-	sed "$fault" "$T/small.yaml" >"$T/planted.yaml"
-	! fits planted >/dev/null 2>&1 || fail "a document after '$fault' fits its schema"
-done
-rm -rf "$DOCUMENTS"

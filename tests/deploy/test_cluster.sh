@@ -1,0 +1,202 @@
+#!/usr/bin/env bash
+# test_cluster.sh: the commands of deploy/docs/kubernetes.md on a real Kubernetes, under
+# Pod Security "restricted". kustomize and Helm share one namespace and three etcds.
+. "$(dirname "$0")/world.bash"
+. "$(dirname "$0")/../fixtures/lib.sh"
+. "$(dirname "$0")/manual.bash"
+. "$(dirname "$0")/cluster.bash"
+need sqlite3 etcdctl curl jq
+cluster_start
+KEYS=200000
+CHART=$TREE/deploy/helm/kvmirror
+OVERLAYS=$TREE/deploy/kubernetes/overlays
+CONF=(-c /etc/kvmirror/kvmirror.yaml)
+step() { note "${SECONDS} s: $*"; }
+
+server() { # server NAME ADDRESS
+	cluster_host "$1" "$2"
+	proc_start "$1" etcd --data-dir "$T/data-$1" --unsafe-no-fsync --logger zap --log-level error \
+		--{listen,advertise}-client-urls="http://$2:2379" --listen-peer-urls "http://$2:2380"
+	await 30 ctl "$2" get /
+}
+ctl() { etcdctl --endpoints "$1:2379" "${@:2}"; }
+put() { check "put $1" ctl "$A" put "$1" "$2"; }
+value_is() { [ "$(ctl "$B" get --print-value-only "$1")" = "$2" ]; }
+mirrored() { put "$1" "$2" && await 60 value_is "$1" "$2"; }
+A=10.77.0.21 B=10.77.0.22 C=10.77.0.23
+server etcd-a "$A"
+server etcd-b "$B"
+server etcd-c "$C"
+
+# pod DEPLOYMENT PATH: a member of each pod that is not being deleted, in jq's syntax.
+pod() {
+	kubectl get pods -o json | jq -r --arg name "$1" '.items[] | select(.metadata |
+		(.name | startswith($name + "-")) and .ownerReferences and .deletionTimestamp == null) | '"$2"
+}
+pod_is() { [ "$(pod "$1" "$2")" = "$3" ]; }
+RUNS='"\(.metadata.name) \(.status.containerStatuses[0].restartCount)"'
+rolled_out() { check "rollout of $1" kubectl rollout status "deploy/$1" --timeout=5m; }
+metric() {
+	curl -sS -m 20 "http://$IP:24080/metrics" |
+		awk -v n="$1" 'index($0, n) == 1 { s += $2 } END { print s + 0 }'
+}
+metric_is() { [ "$(metric "$1")" = "$2" ]; }
+# The agent's process on this machine; kustomize's is the only one so far.
+pid() { pgrep -fx 'kvmirror run .*'; }
+
+step "the API server accepts every document, with no warning from Pod Security"
+check "the PodMonitor type" kubectl create -f "$WORLD_DIR/podmonitor-crd.yaml"
+check "the namespace" kubectl apply -f "$OVERLAYS/production/namespace.yaml"
+check "warnings" kubectl label namespace kvmirror pod-security.kubernetes.io/warn=restricted
+await 30 kubectl get podmonitors
+await 30 kubectl -n kvmirror get serviceaccount default
+typed "kubectl config set-context"
+accepted() { kubectl create --dry-run=server --validate=strict --warnings-as-errors -f "$1"; }
+shown mirror.yaml >"$TREE/mirror.yaml"
+for overlay in "$OVERLAYS"/*; do
+	kubectl kustomize "$overlay" | sed 's/^  name: kvmirror$/  name: dry-run/' >"$T/all.yaml"
+	check "${overlay##*/}" accepted "$T/all.yaml"
+done
+helm template kv "$CHART" -f "$TREE/mirror.yaml" -f "$WORLD_DIR/all-values.yaml" >"$T/all.yaml"
+check "the chart" accepted "$T/all.yaml"
+for fault in s/readOnlyRootFilesystem/readOnlyRootFileSystem/ 's/replicas: /&x/' \
+	s/podMetricsEndpoints/endpoints/ 's/runAsNonRoot: true/runAsNonRoot: false/'; do
+	refuse "the chart after '$fault'" 1 accepted <(sed "$fault" "$T/all.yaml")
+done
+
+step "kustomize: a first copy within the memory limit"
+check "make a file" "$KVMIRROR_RELEASE" store put "sqlite:$T/keys.db" /first 1
+sqlite3 "$T/keys.db" "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n
+	WHERE i < $KEYS) INSERT INTO kv SELECT printf('/many/%06d', i),
+	printf('%0100d', i) FROM n" || fail "no $KEYS keys"
+check "fill the source" "$KVMIRROR_RELEASE" sync "sqlite:$T/keys.db" "etcd://$A:2379/app" \
+	--state "$T/fill.db"
+# Others go on writing at the source during the first copy: more than is kept in
+# memory, and the root is read-only.
+cat >"$T/writer.sh" <<-'END'
+	printf -v long '%0600d' 0
+	for ((i = 0; ; i++)); do
+		{
+			echo
+			for ((j = 0; j < 100; j++)); do
+				echo "put /app/many/$(((i * 7919 + j * 104729) % 200000 + 100000)) $i-$long"
+			done
+			printf '\n\n'
+		} | etcdctl --endpoints "$1:2379" txn >/dev/null || exit 1
+		echo "$i"
+	done
+END
+cluster_volume one n1
+echo first >"$TREE/password.txt"
+typed "kubectl create secret"
+# The first version had another selector.
+kubectl kustomize "$OVERLAYS/production" | sed '/matchExpressions:/,/- Helm/d' >"$T/all.yaml"
+check "the first version" kubectl apply -f "$T/all.yaml"
+await 60 pid
+proc_start writer bash "$T/writer.sh" "$A"
+typed "kubectl rollout status"
+IP=$(pod kvmirror .status.podIP)
+POD=$(pod kvmirror .metadata.name)
+await 90 metric_is kvmirror_route_seeded 1
+proc_alive writer || fail "the writer ended"
+proc_kill writer
+mirrored /app/last one
+check "compare" "$KVMIRROR_RELEASE" diff "etcd://$A:2379/app" "etcd://$B:2379/app"
+note "keys: $(metric kvmirror_route_keys), writes meanwhile: $(tail -n 1 "$T/writer.log")00"
+note "resident: $(awk '/VmHWM/ { print $2, $3 }' "/proc/$(pid)/status") at most"
+equal "comparisons of both sides" 1 "$(metric kvmirror_route_reconciles_total)"
+equal "the memory limit, the user and a writable root" "$((384 << 20)) 65532" "$(kubectl exec "$POD" -- \
+	sh -c 'echo $(cat /sys/fs/cgroup/memory/memory.limit_in_bytes; id -u; grep " / [^ ]* rw" /proc/mounts)')"
+
+step "the new selector, without a restart"
+refuse "a changed selector" 1 kubectl apply -k "$OVERLAYS/production"
+grep -q 'spec.selector.*immutable' "$T/check.out" || fail "another error: $(cat "$T/check.out")"
+typed "kubectl delete deploy/kvmirror"
+typed "kubectl apply -k deploy/kubernetes/overlays/production"
+rolled_out kvmirror
+equal "the pod and its restarts" "$POD 0" "$(pod kvmirror "$RUNS")"
+
+step "after a kill, the agent resumes"
+kill -KILL "$(pid)"
+mirrored /app/last two
+equal "comparisons of both sides after a kill" 0 "$(metric kvmirror_route_reconciles_total)"
+
+step "a changed ConfigMap and a changed Secret, without a restart"
+for user in root:rootpw mirror:first; do
+	check "user" ctl "$C" user add "$user"
+	check "role" ctl "$C" user grant-role "${user%:*}" root
+done
+check "auth" ctl "$C" auth enable
+copied() { [ "$(ctl "$C" --user root:rootpw get --print-value-only /users/key)" = "$1" ]; }
+put /users/key three
+for lines in '^ ' '^admin'; do
+	shown "with a Secret" | grep "$lines" >>"$OVERLAYS/production/kvmirror.yaml"
+done
+typed "kubectl exec -i deploy/kvmirror"
+typed "kubectl apply -k deploy/kubernetes/overlays/production"
+await 60 copied three
+check "a new password" kubectl patch secret kvmirror -p '{"stringData": {"etcd": "second"}}'
+check "passwd" ctl "$C" --user root:rootpw user passwd mirror --interactive=false <<<second
+put /users/key four
+await 60 copied four
+equal "the pod and its restarts" "$POD 1" "$(pod kvmirror "$RUNS")"
+
+step "a stop, a damaged state file, and its repair"
+check "backup" sqlite3 "$CLUSTER/n1/lib/one/state.db" ".backup $TREE/backup.db"
+exited() { pod_is kvmirror '.status.containerStatuses[0] | (.state.terminated // .lastState.terminated).exitCode' "$1"; }
+kill -TERM "$(pid)"
+await 30 exited 0
+echo damaged >"$T/damaged"
+check "damage" install -o 65532 "$T/damaged" "$CLUSTER/n1/lib/one/state.db"
+rm -f "$CLUSTER/n1/lib/one/state.db-wal"
+kill -KILL $(pid) 2>/dev/null # in case the kubelet has already restarted it
+await 60 exited 3
+POD=$POD typed_block "Replace the state file"
+rolled_out kvmirror
+IP=$(pod kvmirror .status.podIP)
+mirrored /app/last three
+equal "comparisons of both sides with the backup" 0 "$(metric kvmirror_route_reconciles_total)"
+
+step "the status page and its token"
+typed "kubectl get secret"
+proc_start forward sh -c "exec $(grep '^kubectl port-forward' "${PAGES[1]}")"
+await 30 curl -sSf http://localhost:24081/
+post() { curl -sSf --json '{}' "$@" http://localhost:24081/api/v1/routes/app/resume; }
+refuse "a command without the token" 22 post
+check "a command with the token" post -H "Authorization: Bearer $(<"$T/typed.out")"
+proc_kill forward
+
+step "Helm refuses a typo, before an install and before an upgrade"
+cluster_volume two n2
+sed 's/^      target: .*/&\n      exlude: [x]/' "$TREE/mirror.yaml" >"$T/typo.yaml"
+refuses_typo() { # refuses_typo install|upgrade RELEASE
+	refuse "$1 with a typo" 1 helm "$@" "$CHART" -f "$T/typo.yaml"
+	kubectl logs "$2-kvmirror-check-new" | grep -q exlude || fail "the check does not name the typo"
+	! kubectl get configmap "$2-kvmirror" -o yaml 2>&1 | grep -q exlude || fail "the typo was applied"
+}
+refuses_typo install typo
+refuse "a Deployment with the typo" 1 kubectl get deploy/typo-kvmirror
+typed "helm install"
+typed "helm test"
+mirrored /settings/key one
+refuses_typo upgrade mirror
+
+step "each Deployment selects only its own pods"
+for name in kvmirror mirror-kvmirror; do
+	selector=$(kubectl get --raw "/apis/apps/v1/namespaces/kvmirror/deployments/$name/scale" | jq -r .status.selector)
+	equal "pods of $name" "$(pod "$name" '"pod/" + .metadata.name')" "$(kubectl get pods -o name -l "$selector")"
+done
+typed "kubectl exec deploy/kvmirror -- kvmirror status"
+grep -q '^app: ' "$T/typed.out" || fail "status reached another agent: $(cat "$T/typed.out")"
+
+step "helm test finds a mistake in the ConfigMap, and the state outlives the release"
+check "a mistake" kubectl patch configmap mirror-kvmirror -p '{"data": {"kvmirror.yaml": "frob: 1"}}'
+refuse "helm test" 1 helm test mirror
+check "uninstall" helm uninstall mirror --wait --cascade foreground
+check "delete meanwhile" ctl "$A" del /settings/key
+typed "helm install"
+await 60 value_is /settings/key ''
+
+step "what kubectl delete -k takes"
+check "delete" kubectl delete -k "$OVERLAYS/production" --dry-run=server
+equal "the namespace and the claim" 2 "$(grep -cE '^(namespace|persistentvolumeclaim) ' "$T/check.out")"
