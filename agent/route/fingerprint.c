@@ -227,13 +227,14 @@ static bool same_field(const struct field *saved, const struct field *now)
 		 same_path(saved->value, now->value)));
 }
 
-bool fingerprint_same(struct slice saved, struct slice now)
+static bool same_stores(struct slice saved, struct slice now, bool any_target)
 {
-	struct field a;
+	struct field a = {0};
 	struct field b;
 
 	while (saved.n > 0 && now.n > 0) {
-		if (!share_endpoint(saved, now)) {
+		if (!share_endpoint(saved, now) &&
+		    !(any_target && slice_eq(a.name, slice_str("target")))) {
 			return false;
 		}
 		saved = skip_endpoints(saved);
@@ -244,6 +245,16 @@ bool fingerprint_same(struct slice saved, struct slice now)
 		}
 	}
 	return saved.n == 0 && now.n == 0;
+}
+
+bool fingerprint_same(struct slice saved, struct slice now)
+{
+	return same_stores(saved, now, false);
+}
+
+bool fingerprint_same_in_target(struct slice saved, struct slice now)
+{
+	return same_stores(saved, now, true);
 }
 
 /* Returns the value of the first field with this name; empty: there is none. */

@@ -50,6 +50,7 @@ struct route_load {
 	size_t filters_n;
 	/* Copies for the job. */
 	const char *job_filters;
+	bool (*same_stores)(struct slice saved, struct slice now);
 	const char *reverse_name, *reverse_stores; /* NULL: it is in no pair */
 	struct env_history history;
 

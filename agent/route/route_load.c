@@ -57,7 +57,7 @@ static int check_others(struct route *r, struct route_load *l)
 				  &l->err);
 
 	if (rv == KV_OK && s != NULL && s->stores[0] != '\0' &&
-	    !fingerprint_same(slice_str(s->stores), ours)) {
+	    !l->same_stores(slice_str(s->stores), ours)) {
 		rv = kv_fail(&l->err, KV_BAD_ARGUMENT,
 			     "the state file belongs to a different source, "
 			     "target or --escape; use a separate --state file "
@@ -72,7 +72,7 @@ static int load_route_row(struct route *r, struct route_load *l)
 	struct state_fingerprint fp = {.name = r->p.conf->name,
 				       .stores = l->stores,
 				       .filters = l->job_filters,
-				       .same_stores = fingerprint_same,
+				       .same_stores = l->same_stores,
 				       .same_policies =
 					   fingerprint_same_policies};
 	struct state_summary *s;
@@ -293,6 +293,9 @@ void route_begin_load(struct route *r)
 				 .route = r->env.route,
 				 .cp = r->env.pos.cp,
 				 .match = l->match};
+	l->same_stores = journal_was_loaded(r->env.journal)
+			     ? fingerprint_same_in_target
+			     : fingerprint_same;
 	l->job_filters = copy_text(&l->arena, l->filters);
 	if (reverse != NULL) {
 		l->reverse_name = copy_text(&l->arena, reverse->p.conf->name);

@@ -217,6 +217,24 @@ static void test_typed_path(void **state)
 	kv_free(other);
 }
 
+static void test_journal_in_target(void **state)
+{
+	char *saved = stores_text(*state, "etcd://a:1/x", "etcd://b:1/y");
+	char *now[] = {stores_text(*state, "etcd://a:1/x", "etcd://c:1/y"),
+		       stores_text(*state, "etcd://a:1/x", "etcd://c:1/z"),
+		       stores_text(*state, "etcd://c:1/x", "etcd://b:1/y")};
+
+	for (size_t i = 0; i < KV_COUNT(now); i++) {
+		assert_false(
+		    fingerprint_same(slice_str(saved), slice_str(now[i])));
+		assert_int_equal(fingerprint_same_in_target(slice_str(saved),
+							    slice_str(now[i])),
+				 i == 0);
+		kv_free(now[i]);
+	}
+	kv_free(saved);
+}
+
 /* Text that is cut or damaged is another route's, whatever stands there. */
 static void test_damaged(void **state)
 {
@@ -268,6 +286,8 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_places, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_views, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_typed_path, set_up, tear_down),
+	    cmocka_unit_test_setup_teardown(test_journal_in_target, set_up,
+					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_damaged, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_uris, set_up, tear_down),
 	};
