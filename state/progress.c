@@ -482,7 +482,8 @@ int state_live_forget(struct state *st, struct kv_err *err)
 	return sql_exec(st,
 			"DELETE FROM live WHERE route < 0;"
 			"UPDATE live SET phase = '', seen = 0, applied = 0,"
-			" held = '', error = '';",
+			" held = '', error = '' WHERE route NOT IN (SELECT id"
+			" FROM route JOIN stamp USING(name) WHERE exact);",
 			err);
 }
 

@@ -152,6 +152,17 @@ static void segment_written(struct journal *j)
 	caught_up(j);
 }
 
+/* The target was restored, or somebody has deleted records. */
+static void start_over(struct journal *j)
+{
+	LOG_WARN("the journal has lost records: writing it again",
+		 LOG_S("route", j->place->route));
+	kv_free(j->head);
+	j->head = NULL;
+	j->needs_base = true;
+	j->syncs++;
+}
+
 static void piece_written(struct store_write *w)
 {
 	struct journal *j = w->data;
@@ -165,6 +176,10 @@ static void piece_written(struct store_write *w)
 		if (j->piece.last) {
 			segment_written(j);
 		}
+		if (w->ops[0].index < j->index && j->stage == JOURNAL_OPEN) {
+			start_over(j);
+		}
+		j->index = w->ops[0].index;
 	}
 	step(j);
 }
@@ -438,15 +453,13 @@ static void checked(struct store_scan *scan)
 	struct journal *j = scan->data;
 
 	j->check.busy = false;
+	if (scan->page != NULL) {
+		j->check.next = j->check.last;
+	}
 	if (scan->page != NULL && scan->page->n == 0 &&
 	    j->stage == JOURNAL_OPEN &&
 	    state_position_cmp(j->check.at, j->base) >= 0) {
-		LOG_WARN("the journal has lost records: writing it again",
-			 LOG_S("route", j->place->route));
-		kv_free(j->head);
-		j->head = NULL;
-		j->needs_base = true;
-		journal_sync(j);
+		start_over(j);
 	}
 	store_page_free(scan->page);
 	step(j);
@@ -461,7 +474,12 @@ void journal_check(struct journal *j)
 		return;
 	}
 	arena_reset(&c->arena);
-	c->at = j->mark.end;
+	/* A piece that was written after a restore would prove nothing. */
+	c->at = c->next.term == 0 ? j->mark.end : c->next;
+	if (state_position_cmp(c->at, j->base) < 0) {
+		c->at = j->base;
+	}
+	c->last = j->mark.end;
 	c->key = record_key(j->place->dir, KIND_PIECE, c->at, &c->arena);
 	c->scan = (struct store_scan){.keys = &c->key,
 				      .n_keys = 1,

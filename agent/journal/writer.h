@@ -26,8 +26,9 @@ struct journal {
 	struct journal_mark mark;
 	uint64_t rows; /* see state_segment */
 	struct state_position
-	    base;   /* the first piece of this term's last one */
-	char *head; /* its value; NULL: not known */
+	    base;	/* the first piece of this term's last one */
+	char *head;	/* its value; NULL: not known */
+	uint64_t index; /* the target's, at the last piece */
 	uint64_t term;
 	uint64_t pieces, notes; /* how many were numbered in this term */
 	uint64_t unswept;	/* notes since the last sweep */
@@ -64,7 +65,9 @@ struct journal {
 		struct store_scan scan;
 		struct arena arena;
 		struct slice key;
-		struct state_position at;
+		/* The piece that is asked for, the last one at that time, and
+		 * the one for the next check. */
+		struct state_position at, last, next;
 		bool busy;
 	} check;
 };
@@ -75,8 +78,8 @@ void journal_init(struct journal *j, const struct journal_place *place,
 /* Begins a term, after a reader that took over. */
 void journal_open(struct journal *j, struct journal_lock lock,
 		  const struct journal_found *found);
-/* Looks whether the last segment is still there. A target that was restored may
- * keep the lock, but lacks the end of the journal. */
+/* Looks whether the recent segments are still there. A target that was restored
+ * may keep the lock, but lacks the end of the journal. */
 void journal_check(struct journal *j);
 /* Gives up all that is not written yet. */
 void journal_lose(struct journal *j);
