@@ -402,7 +402,7 @@ static void work(struct lead *l)
 {
 	bool free = !l->asking && !l->ending && !sched_timer_running(&l->retry);
 
-	if (l->journal.stage == JOURNAL_LOST) {
+	if (l->journal.stage == JOURNAL_LOST && l->role != LEAD_LOST) {
 		lose(l, &l->journal.err);
 	}
 	if (l->role >= LEAD_LEADER) {
