@@ -982,8 +982,13 @@ struct store_lock_req {
 	bool at_key;
 	/* [in] lock: do not wait, but take the lock from its holder, ahead of
 	 * those that wait for it. The holder loses it as if it had expired.
-	 * KV_CANNOT_LOCK: others were faster several times in a row. */
+	 * Not with `at_key`; in ZooKeeper, not from such a holder either. */
 	bool seize;
+	/* [in] lock: all that depends on the lock is fenced, so it does no harm
+	 * if it ends a little early. A server that ends locks late is then
+	 * asked for less than ttl_ms: Consul for half, as it doubles the TTL,
+	 * and ZooKeeper for a second less, as it rounds up to its tick. */
+	bool fenced;
 };
 
 /* Acquires a lock. If another holder has it, waits until it is free, unless

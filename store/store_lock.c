@@ -221,6 +221,7 @@ static void wait_try(struct lock_wait *w)
 	one->key = w->outer->key;
 	one->value = w->outer->value;
 	one->at_key = w->outer->at_key;
+	one->fenced = w->outer->fenced;
 	one->ttl_ms = w->outer->ttl_ms;
 	one->try_only = true;
 	one->cb = try_done;
@@ -385,6 +386,10 @@ int store_lock(struct store *st, struct store_lock_req *req)
 	req->wait = NULL;
 	req->late = false;
 	req->limit = (struct sched_timer){.fire = limit_fire};
+	if (rv == KV_OK && req->at_key && req->seize) {
+		rv = kv_fail(&req->err, KV_BAD_ARGUMENT,
+			     "lock: at_key cannot be combined with seize");
+	}
 	if (rv == KV_OK && req->at_key) {
 		rv = store_is_prefix_key(req->key)
 			 ? kv_fail(&req->err, KV_INVALID_KEY,

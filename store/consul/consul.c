@@ -423,6 +423,7 @@ const struct store_ops store_consul_ops = {
     .lock = consul_lock,
     .unlock = consul_unlock,
     .lock_dir = "/_lock",
+    .alone_is_bare = true,
     .renew = consul_renew,
     .overdue = consul_overdue,
     .lease = consul_lease,

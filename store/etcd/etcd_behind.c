@@ -65,7 +65,8 @@ bool etcd_has_turn(const struct etcd_write *w)
 		return store_turn(req) == STORE_TURN_FIRST;
 	}
 	return req->loose ||
-	       req->n_ops + ETCD_BEHIND_COMPARES <= w->e->st->caps.max_ops;
+	       req->n_ops + etcd_lock_compares(req) + ETCD_BEHIND_COMPARES <=
+		   w->e->st->caps.max_ops;
 }
 
 /* 3 ms for one operation, 17 ms for 200, and 1 ms for each 100 more. Writes of

@@ -10,6 +10,8 @@
  *           2. LeaseGrant creates the lease.
  *           3. A Txn writes the key, if nothing below _lock/ has changed since
  *             the read. Else it returns what is there: back to 1.
+ *   seize   LeaseGrant, then a Txn that writes the key and deletes all others
+ *           below _lock/
  *   renew   LeaseKeepAlive, in etcd_lease.c
  *   unlock  LeaseRevoke, which also deletes the key
  *
@@ -175,7 +177,8 @@ static void lock_put(struct etcd_call *call)
 	}
 }
 
-/* The stored key that will stand for the lock. p is NULL if memory is out. */
+/* The stored key that will stand for the lock, with a NUL behind it. p is NULL
+ * if memory is out. */
 static struct slice record_key(struct lease_call *c)
 {
 	char name[NAME_MAX_BYTES];
@@ -185,7 +188,7 @@ static struct slice record_key(struct lease_call *c)
 	name_record(c->lease, name);
 	if (p != NULL) {
 		memcpy(p, c->dir.start.p, n);
-		memcpy(p + n, name, strlen(name));
+		memcpy(p + n, name, strlen(name) + 1);
 	}
 	return slice_of(p, n + strlen(name));
 }
@@ -224,6 +227,23 @@ static void set_claim(struct claim *p, const struct lease_call *c,
 	p->look.request_range = &p->range;
 }
 
+/* Deletes a range. */
+struct sweep {
+	Etcdserverpb__RequestOp op;
+	Etcdserverpb__DeleteRangeRequest del;
+};
+
+static void set_sweep(struct sweep *p, struct slice start, struct slice end)
+{
+	*p = (struct sweep){.op = ETCDSERVERPB__REQUEST_OP__INIT,
+			    .del = ETCDSERVERPB__DELETE_RANGE_REQUEST__INIT};
+	p->del.key = etcd_bytes(start);
+	p->del.range_end = etcd_bytes(end);
+	p->op.request_case =
+	    ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_DELETE_RANGE;
+	p->op.request_delete_range = &p->del;
+}
+
 static void start_put(struct lease_call *c)
 {
 	Etcdserverpb__TxnRequest m = ETCDSERVERPB__TXN_REQUEST__INIT;
@@ -231,6 +251,8 @@ static void start_put(struct lease_call *c)
 	Etcdserverpb__Compare *compares[] = {&hold.compare, &value.compare};
 	Etcdserverpb__RequestOp *ops[] = {&hold.op, &value.op};
 	Etcdserverpb__RequestOp *looks[] = {&hold.look, &value.look};
+	struct sweep before, after;
+	Etcdserverpb__RequestOp *seize[] = {&hold.op, &before.op, &after.op};
 	struct slice key = record_key(c);
 	struct slice at =
 	    etcd_keys_store(&c->e->keys, &c->arena, req_of(c)->key);
@@ -242,6 +264,14 @@ static void start_put(struct lease_call *c)
 	m.compare = compares;
 	m.success = ops;
 	m.failure = looks;
+	if (req_of(c)->seize) {
+		/* A server refuses to put and delete the same key. */
+		set_sweep(&before, c->dir.start, key);
+		set_sweep(&after, slice_of(key.p, key.n + 1), c->dir.end);
+		m.n_compare = m.n_failure = 0;
+		m.n_success = KV_COUNT(seize);
+		m.success = seize;
+	}
 	if (key.p == NULL || at.p == NULL ||
 	    !lease_call_send(c, TXN, &m.base, true, lock_put)) {
 		lock_memory(c);
@@ -289,7 +319,10 @@ int etcd_lock(struct store *st, struct store_lock_req *req)
 	if (well) {
 		m.key = etcd_bytes(c->dir.start);
 		m.range_end = etcd_bytes(c->dir.end);
-		well = lease_call_send(c, RANGE, &m.base, false, dir_read);
+		well =
+		    req->seize
+			? lease_call_grant(c, req->ttl_ms, lock_granted)
+			: lease_call_send(c, RANGE, &m.base, false, dir_read);
 	}
 	if (!well) {
 		lease_call_free(c);

@@ -11,7 +11,7 @@
  *    |                             `-> group ...
  *    `-> else: never done, as the outermost Txn has no condition
  *
- * All of it is done at one revision.
+ * All of it is done at one revision. A note is the last op, without a guard.
  *
  * Many versions do not look into nested transactions when they check whether
  * their disk is full, or what a user may do. The operations that are never done
@@ -61,6 +61,7 @@ struct never {
 	struct etcd_parts put;	/* of the smallest key */
 	struct etcd_parts span; /* a delete and a read of the whole range */
 	struct etcd_parts own;	/* of the prefix's own key, see fill_own() */
+	struct etcd_parts note;
 	Etcdserverpb__RequestOp *ops[NEVER_MAX];
 };
 
@@ -90,7 +91,7 @@ void etcd_loose_limit(struct etcd *e)
 
 bool etcd_loose_is(const struct store_write *req)
 {
-	size_t n = req->n_ops + (req->lock_key.n > 0 ? 1 : 0) +
+	size_t n = req->n_ops + etcd_lock_compares(req) +
 		   (req->behind != NULL ? ETCD_BEHIND_COMPARES : 0);
 
 	return req->loose && n > req->req.store->caps.max_ops;
@@ -115,11 +116,15 @@ static void set_txn(Etcdserverpb__RequestOp *op, Etcdserverpb__TxnRequest *txn)
 	op->request_txn = txn;
 }
 
-/* Makes the transaction of one op. False: memory is out. */
-static bool fill_leaf(struct etcd_write *w, struct leaf *l,
-		      const struct store_op *op)
+/* Makes the transaction of op `i`, or of the note. False: memory is out. */
+static bool fill_leaf(struct etcd_write *w, struct leaf *l, size_t i)
 {
-	struct slice key = etcd_keys_store(&w->e->keys, &w->arena, op->key);
+	const struct store_write *req = w->req;
+	const struct store_op note = {.value = req->note_value};
+	const struct store_op *op = i < req->n_ops ? &req->ops[i] : &note;
+	struct slice key =
+	    op == &note ? store_note_key(req, &w->arena)
+			: etcd_keys_store(&w->e->keys, &w->arena, op->key);
 
 	if (key.p == NULL) {
 		return false;
@@ -147,7 +152,7 @@ static bool fill_leaf(struct etcd_write *w, struct leaf *l,
 static bool fill_groups(struct etcd_write *w, Etcdserverpb__TxnRequest *all)
 {
 	struct arena *a = &w->arena;
-	size_t n = w->req->n_ops;
+	size_t n = etcd_ops_with_note(w->req);
 	size_t n_groups = (n + w->group - 1) / w->group;
 	struct leaf *leaves = arena_alloc(a, n * sizeof *leaves);
 	struct group *groups = arena_alloc(a, n_groups * sizeof *groups);
@@ -161,7 +166,7 @@ static bool fill_groups(struct etcd_write *w, Etcdserverpb__TxnRequest *all)
 	for (size_t i = 0; i < n; i++) {
 		struct group *g = &groups[i / w->group];
 
-		if (!fill_leaf(w, &leaves[i], &w->req->ops[i])) {
+		if (!fill_leaf(w, &leaves[i], i)) {
 			return false;
 		}
 		if (i % w->group == 0) {
@@ -201,22 +206,43 @@ static bool fill_own(struct etcd_write *w, struct never *n,
 	return key.p != NULL;
 }
 
+/* Adds a put of the note's key, unless that is in the range from `low` to
+ * `end`, whose delete needs the same right. False: memory is out. */
+static bool fill_note(struct etcd_write *w, struct never *n,
+		      ProtobufCBinaryData low, ProtobufCBinaryData end,
+		      Etcdserverpb__TxnRequest *m)
+{
+	struct slice key;
+
+	if (!etcd_fill_note(w, &n->note)) {
+		return false;
+	}
+	n->note.u.put.value.len = 0;
+	key = slice_of(n->note.u.put.key.data, n->note.u.put.key.len);
+	if (slice_cmp(key, slice_of(low.data, low.len)) < 0 ||
+	    slice_cmp(key, slice_of(end.data, end.len)) >= 0) {
+		m->failure[m->n_failure++] = &n->note.success;
+	}
+	return true;
+}
+
 /* Adds the operations that are never done. The first one is a put without a
  * value. If there are only deletes, it is a delete, as a full server accepts
- * these. `fence` has the read of the lock's key, or is NULL. False: memory is
- * out. */
+ * these without a note. `fence` has the read of the lock's key, or is NULL.
+ * False: memory is out. */
 static bool fill_never(struct etcd_write *w, struct never *n,
 		       struct etcd_parts *fence, Etcdserverpb__TxnRequest *m)
 {
 	static const struct store_op all = {.kind = STORE_OP_DELETE};
 	struct store_op first = {.kind = STORE_OP_DELETE};
+	bool noted = w->req->note_key.n > 0;
 	ProtobufCBinaryData low, end;
 
 	if (!etcd_span(w, &low, &end)) {
 		return false;
 	}
 	for (size_t i = 0; i < w->req->n_ops; i++) {
-		if (w->req->ops[i].kind == STORE_OP_PUT) {
+		if (w->req->ops[i].kind == STORE_OP_PUT || noted) {
 			first.kind = STORE_OP_PUT;
 		}
 	}
@@ -235,10 +261,12 @@ static bool fill_never(struct etcd_write *w, struct never *n,
 	etcd_fill_op(w, &n->span, &all, low);
 	n->span.u.del.range_end = end;
 	m->failure[m->n_failure++] = &n->span.success;
-	if (fence != NULL) {
+	/* The holder of a fence has read its lock, so the note can have that
+	 * place. */
+	if (fence != NULL && !noted) {
 		m->failure[m->n_failure++] = &fence->failure;
 	}
-	return fill_own(w, n, m);
+	return (!noted || fill_note(w, n, low, end, m)) && fill_own(w, n, m);
 }
 
 uint8_t *etcd_loose_pack(struct etcd_write *w, size_t *n)
@@ -247,9 +275,9 @@ uint8_t *etcd_loose_pack(struct etcd_write *w, size_t *n)
 	Etcdserverpb__TxnRequest all = ETCDSERVERPB__TXN_REQUEST__INIT;
 	Etcdserverpb__RequestOp all_op;
 	Etcdserverpb__RequestOp *success = &all_op;
-	Etcdserverpb__Compare *compares[ETCD_BEHIND_COMPARES];
+	Etcdserverpb__Compare *compares[1 + ETCD_BEHIND_COMPARES];
 	Etcdserverpb__RequestOp *failure;
-	bool fenced = w->req->lock_key.n > 0;
+	bool fenced = w->req->lock.key.n > 0;
 	struct etcd_parts fence;
 	struct never never;
 
@@ -299,12 +327,18 @@ bool etcd_loose_take(struct etcd_write *w, const Etcdserverpb__TxnResponse *m)
 	const Etcdserverpb__TxnResponse *all =
 	    m->succeeded ? answer_at(m, 0) : NULL;
 
-	if (all != NULL && !all->succeeded && w->req->behind != NULL) {
+	if (all == NULL) {
+		return false;
+	}
+	if (!all->succeeded && etcd_is_fenced(w, all)) {
+		return true;
+	}
+	if (!all->succeeded && w->req->behind != NULL) {
 		store_turn_missed(w->req);
 		return true;
 	}
-	if (all == NULL || !all->succeeded) {
-		return all != NULL && etcd_is_fenced(w, all);
+	if (!all->succeeded) {
+		return false;
 	}
 	for (size_t i = 0; i < w->req->n_ops; i++) {
 		const Etcdserverpb__TxnResponse *group =

@@ -19,7 +19,7 @@
 
 struct etcd_rights {
 	char *user;
-	struct slice *keys; /* of the ops, as they are stored */
+	struct slice *keys; /* of the ops and the note, as they are stored */
 	uint8_t *granted;   /* for each op: MAY_READ, MAY_WRITE */
 	struct etcd_range tree;
 	bool writes_in_tree;
@@ -80,6 +80,12 @@ static void mark_denied(struct etcd_write *w)
 		    user);
 		return;
 	}
+	if (req->note_key.n > 0 && (r->granted[req->n_ops] & MAY_WRITE) == 0) {
+		store_note_refused(req, KV_DENIED,
+				   "permission denied: the user needs a role "
+				   "with readwrite for it");
+		return;
+	}
 	for (size_t i = 0; i < req->n_ops; i++) {
 		struct store_op *op = &req->ops[i];
 		unsigned needs =
@@ -126,7 +132,7 @@ static int take_answer(struct etcd_write *w)
 	rv = etcd_unpack(&etcdserverpb__auth_role_get_response__descriptor,
 			 &w->arena, c->reply, c->reply_n, &role, &c->err);
 	for (size_t i = 0; rv == KV_OK && i < role->n_perm; i++) {
-		take_permission(r, w->req->n_ops, role->perm[i]);
+		take_permission(r, etcd_ops_with_note(w->req), role->perm[i]);
 	}
 	return rv;
 }
@@ -177,20 +183,23 @@ static struct etcd_rights *new_rights(struct etcd_write *w)
 	const struct store_write *req = w->req;
 	struct arena *a = &w->arena;
 	struct etcd_rights *r = arena_alloc(a, sizeof *r);
+	size_t n = etcd_ops_with_note(req);
 
 	if (r == NULL) {
 		return NULL;
 	}
 	*r = (struct etcd_rights){.user = user_name(w)};
-	r->keys = arena_alloc(a, req->n_ops * sizeof *r->keys);
-	r->granted = arena_alloc(a, req->n_ops);
+	r->keys = arena_alloc(a, n * sizeof *r->keys);
+	r->granted = arena_alloc(a, n);
 	if (r->user == NULL || r->keys == NULL || r->granted == NULL ||
 	    !etcd_keys_range(&w->e->keys, a, slice_str(""), slice_str(""),
 			     &r->tree)) {
 		return NULL;
 	}
-	for (size_t i = 0; i < req->n_ops; i++) {
-		r->keys[i] = etcd_keys_store(&w->e->keys, a, req->ops[i].key);
+	for (size_t i = 0; i < n; i++) {
+		r->keys[i] = i < req->n_ops ? etcd_keys_store(&w->e->keys, a,
+							      req->ops[i].key)
+					    : store_note_key(req, a);
 		r->granted[i] = 0;
 		if (r->keys[i].p == NULL) {
 			return NULL;

@@ -41,6 +41,16 @@ struct etcd_parts {
 	Etcdserverpb__RangeRequest range;
 };
 
+static inline size_t etcd_lock_compares(const struct store_write *req)
+{
+	return req->lock.key.n > 0 ? 1 : 0;
+}
+
+static inline size_t etcd_ops_with_note(const struct store_write *req)
+{
+	return req->n_ops + (req->note_key.n > 0 ? 1 : 0);
+}
+
 /* ---- etcd_write.c */
 
 /* Frees `w`, and gives its request back with the results that it has. */
@@ -61,10 +71,12 @@ void etcd_fill_guard(struct etcd_parts *p, const struct store_op *op,
 /* Adds the condition that the lock is still held. False: memory is out. */
 bool etcd_fill_fence(struct etcd_write *w, Etcdserverpb__TxnRequest *m,
 		     struct etcd_parts *p);
+/* Fills in p->success: the put of the note. False: memory is out. */
+bool etcd_fill_note(struct etcd_write *w, struct etcd_parts *p);
 
-/* The write depends on a lock, and a compare has failed. Was it that of the
- * lock? Then sets the results of all operations. The lock's key is the first
- * one that the answer has read. */
+/* A compare has failed. Was it that of the write's lock? Then sets the results
+ * of all operations. The lock's key is the first one that the answer has read.
+ */
 bool etcd_is_fenced(struct etcd_write *w, const Etcdserverpb__TxnResponse *m);
 
 /* Sets the result of an operation from the answer to it. False: this is not an

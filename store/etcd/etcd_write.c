@@ -5,7 +5,7 @@
  * several times as expensive for old servers. Everything else becomes a Txn:
  *   compare  the guards. If the write depends on a lock, also that the lock's
  *            key still has the token as its version
- *   success  the puts and deletes
+ *   success  the puts and deletes, and then the note
  *   failure  a read of each guarded key, to find out which guards failed
  *
  * If the caller believes that there is no key from the first to the last one
@@ -123,23 +123,18 @@ bool etcd_is_fenced(struct etcd_write *w, const Etcdserverpb__TxnResponse *m)
 {
 	struct store_write *req = w->req;
 	const Etcdserverpb__RangeResponse *r;
-	char key[SLICE_PRINT_MAX];
 
-	if (m->n_responses == 0 ||
+	if (req->lock.key.n == 0 || m->n_responses == 0 ||
 	    m->responses[0]->response_case !=
 		ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE) {
 		return false;
 	}
 	r = m->responses[0]->response_range;
 	if (r->n_kvs > 0 &&
-	    (uint64_t)r->kvs[0]->mod_revision == req->lock_token) {
+	    (uint64_t)r->kvs[0]->mod_revision == req->lock.token) {
 		return false;
 	}
-	set_all(req, KV_CANCELED);
-	(void)kv_fail(&req->err, KV_CANNOT_LOCK,
-		      "etcd: lock %s with token %llu is not held any more",
-		      slice_print(req->lock_key, key, sizeof key),
-		      (unsigned long long)req->lock_token);
+	store_lock_missed(req);
 	return true;
 }
 
@@ -168,13 +163,12 @@ static int take_failure(struct etcd_write *w,
 			const Etcdserverpb__TxnResponse *m)
 {
 	struct store_write *req = w->req;
-	size_t first = req->lock_key.n > 0 ? 1 : 0;
 	bool understood;
 
-	if (first > 0 && etcd_is_fenced(w, m)) {
+	if (etcd_is_fenced(w, m)) {
 		return KV_CANNOT_LOCK;
 	}
-	understood = take_guards(w, m, first);
+	understood = take_guards(w, m, etcd_lock_compares(req));
 	if (understood && req->err.status == KV_OK && req->behind != NULL) {
 		store_turn_missed(req);
 	} else if (!understood || req->err.status == KV_OK) {
@@ -208,7 +202,7 @@ static int take_txn(struct etcd_write *w)
 		return etcd_loose_take(w, m) ? KV_OK : bad_answer(req);
 	}
 	if (!m->succeeded && w->in_gap) {
-		w->each = req->lock_key.n == 0 || !etcd_is_fenced(w, m);
+		w->each = !etcd_is_fenced(w, m);
 		return KV_OK;
 	}
 	if (!m->succeeded) {
@@ -216,7 +210,7 @@ static int take_txn(struct etcd_write *w)
 		return KV_OK;
 	}
 	for (i = 0; i < req->n_ops; i++) {
-		if (m->n_responses != req->n_ops ||
+		if (m->n_responses != etcd_ops_with_note(req) ||
 		    !etcd_op_done(&req->ops[i], m->responses[i],
 				  (uint64_t)m->header->revision)) {
 			return bad_answer(req);
@@ -324,6 +318,8 @@ void etcd_fail_ops(struct etcd_write *w)
 	PRE(status != KV_OK);
 	if (status == KV_UNKNOWN_OUTCOME) {
 		set_all(req, KV_UNKNOWN_OUTCOME);
+	} else if (status == KV_NO_SPACE && req->note_key.n > 0) {
+		store_note_refused(req, status, req->err.text);
 	} else if (status == KV_NO_SPACE) {
 		fail_puts(req);
 	} else if (req->n_ops == 1 &&
@@ -477,9 +473,8 @@ bool etcd_fill_fence(struct etcd_write *w, Etcdserverpb__TxnRequest *m,
 		     struct etcd_parts *p)
 {
 	const struct store_op hold = {.guard = STORE_GUARD_VERSION,
-				      .expect.a = w->req->lock_token};
-	struct slice key =
-	    etcd_keys_store(&w->e->keys, &w->arena, w->req->record);
+				      .expect.a = w->req->lock.token};
+	struct slice key = store_record_key(w->req, &w->arena);
 
 	if (key.p == NULL) {
 		return false;
@@ -490,22 +485,32 @@ bool etcd_fill_fence(struct etcd_write *w, Etcdserverpb__TxnRequest *m,
 	return true;
 }
 
+bool etcd_fill_note(struct etcd_write *w, struct etcd_parts *p)
+{
+	const struct store_op put = {.value = w->req->note_value};
+	struct slice key = store_note_key(w->req, &w->arena);
+
+	etcd_fill_op(w, p, &put, etcd_bytes(key));
+	return key.p != NULL;
+}
+
 static uint8_t *pack_txn(struct etcd_write *w, size_t *n)
 {
 	Etcdserverpb__TxnRequest m = ETCDSERVERPB__TXN_REQUEST__INIT;
 	size_t i, n_ops = w->req->n_ops;
 	struct etcd_parts *parts =
-	    arena_alloc(&w->arena, (n_ops + 1) * sizeof *parts);
+	    arena_alloc(&w->arena, n_ops * sizeof *parts);
+	struct etcd_parts fence, note;
 
-	m.compare = arena_alloc(&w->arena, (n_ops + ETCD_BEHIND_COMPARES) *
+	m.compare = arena_alloc(&w->arena, (n_ops + 1 + ETCD_BEHIND_COMPARES) *
 					       sizeof *m.compare);
-	m.success = arena_alloc(&w->arena, n_ops * sizeof *m.success);
+	m.success = arena_alloc(&w->arena, (n_ops + 1) * sizeof *m.success);
 	m.failure = arena_alloc(&w->arena, (n_ops + 1) * sizeof *m.failure);
 	if (parts == NULL || m.compare == NULL || m.success == NULL ||
 	    m.failure == NULL) {
 		return NULL;
 	}
-	if (w->req->lock_key.n > 0 && !etcd_fill_fence(w, &m, &parts[n_ops])) {
+	if (w->req->lock.key.n > 0 && !etcd_fill_fence(w, &m, &fence)) {
 		return NULL;
 	}
 	if (!etcd_behind_fill(w, &m)) {
@@ -530,6 +535,12 @@ static uint8_t *pack_txn(struct etcd_write *w, size_t *n)
 	if (w->in_gap && !etcd_gap_fill(w, &parts[0], &m)) {
 		return NULL;
 	}
+	if (w->req->note_key.n > 0) {
+		if (!etcd_fill_note(w, &note)) {
+			return NULL;
+		}
+		m.success[m.n_success++] = &note.success;
+	}
 	return etcd_pack(&m.base, n);
 }
 
@@ -553,7 +564,7 @@ static void pack_request(struct etcd_write *w)
 	struct etcd_call *c = &w->call;
 
 	if (req->n_ops > 1 || req->ops[0].guard != STORE_GUARD_NONE ||
-	    req->lock_key.n > 0 || req->behind != NULL) {
+	    req->lock.key.n > 0 || req->behind != NULL) {
 		c->path = "/etcdserverpb.KV/Txn";
 		c->frame = etcd_loose_is_nested(req)
 			       ? etcd_loose_pack(w, &c->frame_n)

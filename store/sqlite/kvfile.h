@@ -179,6 +179,7 @@ struct kvfile_hold {
 	struct slice key;   /* the stored key */
 	struct slice value; /* the holder's text, for others to read */
 	bool at_key;	    /* see store_lock_req */
+	bool seize;	    /* likewise */
 	uint64_t token;
 	uint64_t now_ms; /* the wall time */
 	uint32_t ttl_ms;

@@ -3,7 +3,7 @@
  * after is not touched, except with at_key.
  *
  *   lock    if there is no row, or its time is over, writes a row with a larger
- *           token
+ *           token. To seize the lock, writes it in any case
  *   renew   if the row has our token and its time is not over, moves the time
  *   unlock  deletes the row with our token
  *
@@ -182,6 +182,9 @@ static int check_free(struct kvfile *f, struct kvfile_hold *hold,
 	int rc = has_table(f, "kv_hold", &there);
 	int rv = KV_OK;
 
+	if (hold->seize) {
+		return KV_OK;
+	}
 	if (rc != SQLITE_OK) {
 		return fail_locking(f, rc, err);
 	}

@@ -197,22 +197,44 @@ static void undo_results(struct store_write *req)
 }
 
 /* If the write depends on a lock, checks that it is still held. */
-static int check_hold(struct kvfile *f, const struct store *st,
-		      struct store_write *req)
+static int check_hold(struct kvfile *f, struct store_write *req)
 {
-	struct kvfile_hold hold = {.token = req->lock_token,
+	struct kvfile_hold hold = {.token = req->lock.token,
 				   .now_ms = f->now_ms};
 	struct arena arena = {0};
 	int rv;
 
-	if (req->lock_key.n == 0) {
+	if (req->lock.key.n == 0) {
 		return KV_OK;
 	}
-	hold.key = store_stored_key(st, &arena, req->lock_key);
+	hold.key = store_record_key(req, &arena);
 	rv = hold.key.p == NULL ? no_memory(&req->err)
 				: kvfile_holds(f, &hold, &req->err);
 	arena_free(&arena);
 	return rv;
+}
+
+/* Puts the write's note, if it has one, and sets *index to its revision. */
+static int put_note(struct kvfile *f, struct store_write *req, uint64_t *index)
+{
+	struct store_op op = {.kind = STORE_OP_PUT, .value = req->note_value};
+	struct arena arena = {0};
+	struct slice key;
+	int rc;
+
+	if (req->note_key.n == 0) {
+		return KV_OK;
+	}
+	key = store_note_key(req, &arena);
+	rc = key.p == NULL ? SQLITE_NOMEM : kvfile_do(f, &op, key);
+	arena_free(&arena);
+	if (rc != SQLITE_OK) {
+		store_note_refused(req,
+				   kvfile_fail(f, rc, "writing", &req->err),
+				   req->err.text);
+	}
+	*index = op.index;
+	return req->err.status;
 }
 
 int kvfile_write(struct kvfile *f, const struct store *st,
@@ -233,7 +255,7 @@ int kvfile_write(struct kvfile *f, const struct store *st,
 		    f->path);
 		goto err_all;
 	}
-	rv = check_hold(f, st, req);
+	rv = check_hold(f, req);
 	if (rv == KV_CANNOT_LOCK) {
 		kvfile_end(f);
 		return rv; /* check_write() has set all ops to KV_CANCELED */
@@ -246,12 +268,12 @@ int kvfile_write(struct kvfile *f, const struct store *st,
 		goto err_all;
 	}
 	kvfile_origin(f, &head, &req->origin);
-	if (req->err.status != KV_OK) {
+	index = head.index;
+	if (req->err.status != KV_OK || put_note(f, req, &index) != KV_OK) {
 		kvfile_end(f);
 		undo_results(req);
 		return req->err.status;
 	}
-	index = head.index;
 	for (size_t i = 0; i < req->n_ops; i++) {
 		index = KV_MAX(index, req->ops[i].index);
 	}

@@ -176,6 +176,7 @@ int sqlite_lock(struct store *st, struct store_lock_req *req)
 	if (job != NULL) {
 		job->hold.value = req->value;
 		job->hold.at_key = req->at_key;
+		job->hold.seize = req->seize;
 		job->again.fire = again_fire;
 		req->req.impl = job;
 	}

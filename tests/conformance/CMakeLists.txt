@@ -53,6 +53,11 @@ foreach(backend sqlite etcd etcds etcd_auth etcd3 etcd35 consul consuls consul_a
   endforeach()
 endforeach()
 
+foreach(backend sqlite etcd etcd_auth consul consul_acl zk)
+  kv_test(conformance/${backend}/fence conformance
+    $<TARGET_FILE:conformance> ${backend} fence)
+endforeach()
+
 # ZooKeeper of Debian 13.
 foreach(group single scan write watch fan server lock lease share)
   kv_test(conformance/zk39/${group} conformance

@@ -135,6 +135,21 @@ static void zk_uri(void *env, unsigned fresh, const char *prefix, char *buf,
 	}
 }
 
+static void zk_uri_no_notes(void *env, unsigned fresh, const char *prefix,
+			    char *buf, size_t cap)
+{
+	struct zk_env *e = env;
+	zhandle_t *zh = zk_hand_open(zk_server_endpoints(e->server), 10000);
+	char path[128];
+
+	(void)snprintf(path, sizeof path, "%s/t%u/meta/log", e->under, fresh);
+	zk_hand_auth(zh, "other:opw");
+	zk_hand_put(zh, path, NULL, 0);
+	zk_hand_leave(zh, path, "r");
+	zk_hand_close(zh);
+	zk_uri(env, fresh, prefix, buf, cap);
+}
+
 static void zk_nobody(void *env, char *buf, size_t cap)
 {
 	int port;
@@ -246,7 +261,7 @@ static enum harm_effect zk_harm(void *env, unsigned fresh, const char *key,
 		.uri = zk_uri, .uri_nobody = zk_nobody, .wipe = zk_wipe,      \
 		.kill = zk_kill, .start = zk_again, .freeze = zk_freeze,      \
 		.thaw = zk_thaw, .harm = zk_harm, .network = true,            \
-		.no_count = !(counts),                                        \
+		.no_count = !(counts), .uri_no_notes = zk_uri_no_notes,       \
 	}
 
 const struct backend zk_backend = ZK_ROW("zk", zk_set_up, zk_missing, true);

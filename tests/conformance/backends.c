@@ -257,6 +257,24 @@ static void etcd_uri_part(void *env, unsigned fresh, const char *prefix,
 		       etcd_server_endpoints(e->server), fresh, prefix, name);
 }
 
+static void etcd_uri_no_notes(void *env, unsigned fresh, const char *prefix,
+			      char *buf, size_t cap)
+{
+	struct etcd_env *e = env;
+	char role[16], tree[64], meta[64];
+
+	etcd_uri_part(env, fresh, prefix, buf, cap);
+	(void)snprintf(role, sizeof role, "p%u", fresh);
+	(void)snprintf(tree, sizeof tree, "/m/t%u%s/", fresh, prefix);
+	(void)snprintf(meta, sizeof meta, "/m/t%u/meta/", fresh);
+	assert_int_equal(
+	    etcd_server_ctl(e->server, NULL, "role", "grant-permission",
+			    "--prefix", role, "readwrite", tree, NULL) |
+		etcd_server_ctl(e->server, NULL, "role", "grant-permission",
+				"--prefix", role, "read", meta, NULL),
+	    0);
+}
+
 static void etcd_lose_part(void *env, unsigned fresh)
 {
 	struct etcd_env *e = env;
@@ -398,9 +416,9 @@ static const struct backend etcd_backend =
 /* The plain and the TLS port are different HTTP/2 servers inside etcd. */
 static const struct backend etcds_backend =
     ETCD_ROW("etcds", etcd_missing, etcds_set_up);
-static const struct backend etcd_auth_backend =
-    ETCD_ROW("etcd_auth", etcd_missing, etcd_auth_set_up,
-	     .uri_part = etcd_uri_part, .lose_part = etcd_lose_part);
+static const struct backend etcd_auth_backend = ETCD_ROW(
+    "etcd_auth", etcd_missing, etcd_auth_set_up, .uri_part = etcd_uri_part,
+    .lose_part = etcd_lose_part, .uri_no_notes = etcd_uri_no_notes);
 static const struct backend etcd3_backend =
     ETCD_ROW("etcd3", etcd_missing, etcd3_set_up);
 static const struct backend etcd35_backend =
@@ -487,22 +505,40 @@ static void consul_uri(void *env, unsigned fresh, const char *prefix, char *buf,
 	}
 }
 
-static void consul_uri_part(void *env, unsigned fresh, const char *prefix,
-			    char *buf, size_t cap)
+static void consul_uri_with(struct consul_env *e, const char *rules,
+			    unsigned fresh, const char *prefix, char *buf,
+			    size_t cap)
 {
-	struct consul_env *e = env;
-	char rules[256];
-
-	(void)snprintf(rules, sizeof rules,
-		       "key_prefix \"m/t%u%s/\" { policy = \"read\" } "
-		       "key_prefix \"m/t%u%s/shut\" { policy = \"deny\" }",
-		       fresh, prefix, fresh, prefix);
 	(void)setenv("KVTEST_CONSUL_PART",
 		     consul_server_token(e->server, rules), 1);
 	(void)snprintf(buf, cap,
 		       "consul://127.0.0.1:%d/m/t%u%s?token=env:"
 		       "KVTEST_CONSUL_PART",
 		       consul_server_port(e->server), fresh, prefix);
+}
+
+static void consul_uri_part(void *env, unsigned fresh, const char *prefix,
+			    char *buf, size_t cap)
+{
+	char rules[256];
+
+	(void)snprintf(rules, sizeof rules,
+		       "key_prefix \"m/t%u%s/\" { policy = \"read\" } "
+		       "key_prefix \"m/t%u%s/shut\" { policy = \"deny\" }",
+		       fresh, prefix, fresh, prefix);
+	consul_uri_with(env, rules, fresh, prefix, buf, cap);
+}
+
+static void consul_uri_no_notes(void *env, unsigned fresh, const char *prefix,
+				char *buf, size_t cap)
+{
+	char rules[256];
+
+	(void)snprintf(rules, sizeof rules,
+		       "key_prefix \"m/t%u%s/\" { policy = \"write\" } "
+		       "key_prefix \"m/t%u/meta/\" { policy = \"read\" }",
+		       fresh, prefix, fresh);
+	consul_uri_with(env, rules, fresh, prefix, buf, cap);
 }
 
 static void consul_lose_part(void *env, unsigned fresh)
@@ -624,9 +660,9 @@ static const struct backend consul_backend =
     CONSUL_ROW("consul", consul_set_up);
 static const struct backend consuls_backend =
     CONSUL_ROW("consuls", consuls_set_up);
-static const struct backend consul_acl_backend =
-    CONSUL_ROW("consul_acl", consul_acl_set_up, .uri_part = consul_uri_part,
-	       .lose_part = consul_lose_part);
+static const struct backend consul_acl_backend = CONSUL_ROW(
+    "consul_acl", consul_acl_set_up, .uri_part = consul_uri_part,
+    .lose_part = consul_lose_part, .uri_no_notes = consul_uri_no_notes);
 
 const struct backend *const suite_backends[] = {
     &sqlite_backend, &etcd_backend,	 &etcds_backend,   &etcd_auth_backend,

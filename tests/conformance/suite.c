@@ -10,6 +10,7 @@ static const struct group groups[] = {
     {"scan", group_scan},   {"write", group_write},   {"watch", group_watch},
     {"calls", group_calls}, {"server", group_server}, {"lock", group_lock},
     {"lease", group_lease}, {"share", group_share},   {"fan", group_fan},
+    {"fence", group_fence},
 };
 
 enum { SKIPPED = 77, USAGE = 2 };

@@ -75,6 +75,10 @@ struct backend {
 	void (*uri_part)(void *env, unsigned fresh, const char *prefix,
 			 char *buf, size_t cap);
 	void (*lose_part)(void *env, unsigned fresh);
+	/* As `uri`, for somebody who may write that tree and read "/meta", but
+	 * not create keys in "/meta/log". */
+	void (*uri_no_notes)(void *env, unsigned fresh, const char *prefix,
+			     char *buf, size_t cap);
 	/* To the hold of the lock `key`, with the prefix ("/p/l"). All but
 	 * HARM_WIPE. */
 	enum harm_effect (*harm)(void *env, unsigned fresh, const char *key,
@@ -387,6 +391,7 @@ int group_fan(void);
 int group_calls(void);
 int group_server(void);
 int group_lock(void);
+int group_fence(void);
 int group_lease(void);
 int group_share(void);
 

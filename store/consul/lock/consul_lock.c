@@ -20,6 +20,8 @@
  * that at the same time, the later one sees both records. With at_key, the
  * value is therefore written only afterwards, in a separate transaction.
  *
+ * To seize the lock, that transaction first deletes all keys below _lock/.
+ *
  * Unlocking deletes the record, then destroys the session. With at_key it only
  * destroys the session, which deletes both keys and never another client's.
  *
@@ -123,12 +125,17 @@ static int check_txn(struct session_call *l, struct txn_answer *in,
 	return other == NULL ? KV_OK : store_lock_taken(req, other->value);
 }
 
-/* Sends a transaction of one or two operations. */
+/* Sends a transaction of one or two operations. That which puts our record
+ * makes room for it if the lock is seized. */
 static void start_txn(struct session_call *l, const struct txn_op *first,
 		      const struct txn_op *last,
 		      void (*done)(struct http_call *call))
 {
 	txn_begin(&l->call.body);
+	if (l->seizing) {
+		txn_add(&l->call.body,
+			&(struct txn_op){.verb = "delete-tree", .key = l->dir});
+	}
 	if (first != NULL) {
 		txn_add(&l->call.body, first);
 	}
@@ -237,6 +244,16 @@ static void on_created(struct http_call *call)
 	}
 }
 
+static void create_session(struct session_call *l)
+{
+	const struct store_lock_req *req = req_of(l);
+
+	session_create(l, req->fenced ? req->ttl_ms / 2 : req->ttl_ms,
+		       on_created);
+	l->ttl_ms = KV_MIN(KV_MAX(l->ttl_ms, req->fenced ? req->ttl_ms : 0),
+			   2 * l->ttl_ms);
+}
+
 static bool is_missing(const struct txn_error *e)
 {
 	return e->trouble == TXN_MISSING;
@@ -252,7 +269,7 @@ static void on_key_read(struct http_call *call)
 	if (check_txn(l, &in, is_missing) != KV_OK) {
 		lock_end(l);
 	} else if (in.n_entries == 0) {
-		session_create(l, req_of(l)->ttl_ms, on_created);
+		create_session(l);
 	} else if (in.entries[0].session.n > 0) {
 		(void)store_lock_taken(req_of(l), in.entries[0].value);
 		lock_end(l);
@@ -274,7 +291,7 @@ static void on_records_read(struct http_call *call)
 			  &(struct txn_op){.verb = "get", .key = l->at},
 			  on_key_read);
 	} else {
-		session_create(l, req_of(l)->ttl_ms, on_created);
+		create_session(l);
 	}
 }
 
@@ -294,8 +311,14 @@ int consul_lock(struct store *st, struct store_lock_req *req)
 		return no_memory(req);
 	}
 	l->granting = true;
-	start_txn(l, NULL, &(struct txn_op){.verb = "get-tree", .key = l->dir},
-		  on_records_read);
+	l->seizing = req->seize;
+	if (l->seizing) {
+		create_session(l);
+	} else {
+		start_txn(l, NULL,
+			  &(struct txn_op){.verb = "get-tree", .key = l->dir},
+			  on_records_read);
+	}
 	return KV_OK;
 }
 

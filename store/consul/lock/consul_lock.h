@@ -29,6 +29,7 @@ struct session_call {
 	uint64_t sent_ms;
 	uint64_t hold_id; /* of the store_hold that is being renewed */
 	bool granting;	  /* no key was locked or deleted yet */
+	bool seizing;	  /* see store_lock_req.seize */
 	/* Stored keys of a lock, in the arena. */
 	struct slice key; /* the record */
 	struct slice dir; /* the prefix of all records */

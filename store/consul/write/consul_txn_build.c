@@ -32,8 +32,9 @@ bool consul_can_check_inside(const struct consul_writing *w)
 {
 	const struct store_write *req = w->req;
 	bool leases = consul_tracks_leases(w->c);
-	size_t n = req->lock_key.n > 0 ? 1 : 0;
-	size_t bytes = 0;
+	size_t n =
+	    (w->lock_key.n > 0 ? 1U : 0U) + (w->note_key.n > 0 ? 1U : 0U);
+	size_t bytes = req->note_value.n;
 
 	for (size_t i = 0; i < req->n_ops; i++) {
 		const struct store_op *op = &req->ops[i];
@@ -180,7 +181,7 @@ static void add_lock_check(struct consul_writing *w)
 	       &(struct txn_op){.verb = "check-index",
 				.key = w->lock_key,
 				.has_index = true,
-				.index = w->req->lock_token});
+				.index = w->req->lock.token});
 }
 
 void consul_compose(struct consul_writing *w)
@@ -189,7 +190,7 @@ void consul_compose(struct consul_writing *w)
 	size_t k = 0;
 
 	txn_begin(&w->call.body);
-	if (req->lock_key.n > 0) {
+	if (w->lock_key.n > 0) {
 		add_lock_check(w);
 	}
 	for (size_t i = 0; i < req->n_ops; i++) {
@@ -198,6 +199,13 @@ void consul_compose(struct consul_writing *w)
 		} else {
 			add_delete(w, i, &w->deletes[k++]);
 		}
+	}
+	if (w->note_key.n > 0) {
+		add_op(w, CONSUL_NOTE, true,
+		       &(struct txn_op){.verb = "set",
+					.key = w->note_key,
+					.has_value = true,
+					.value = req->note_value});
 	}
 	txn_end(&w->call.body);
 }

@@ -126,15 +126,14 @@ static int status_of(const struct store_op *op, const struct txn_error *e)
 
 static void fail_lock_lost(struct consul_writing *w, const struct txn_error *e)
 {
-	struct store_write *req = w->req;
-	char key[SLICE_PRINT_MAX];
+	char text[SLICE_PRINT_MAX];
 
-	set_statuses(req, KV_CANCELED);
-	(void)kv_fail(&req->err,
-		      e->trouble == TXN_DENIED ? KV_DENIED : KV_CANNOT_LOCK,
-		      "consul: lock %s with token %llu is not held any more",
-		      slice_print(req->lock_key, key, sizeof key),
-		      (unsigned long long)req->lock_token);
+	store_lock_missed(w->req);
+	if (e->trouble == TXN_DENIED) {
+		(void)kv_fail(&w->req->err, KV_DENIED,
+			      "consul: cannot check the lock: %s",
+			      slice_print(e->text, text, sizeof text));
+	}
 	end_write(w);
 }
 
@@ -186,6 +185,14 @@ static void take_errors(struct consul_writing *w, const struct txn_answer *in)
 		}
 		if (w->sent[e->op].op == CONSUL_LOCK_CHECK) {
 			fail_lock_lost(w, e);
+			return;
+		}
+		if (w->sent[e->op].op == CONSUL_NOTE) {
+			store_note_refused(
+			    req,
+			    e->trouble == TXN_DENIED ? KV_DENIED : KV_BROKEN,
+			    slice_print(e->text, text, sizeof text));
+			end_write(w);
 			return;
 		}
 		if (e->trouble == TXN_NO_SESSION && w->lease != 0) {
@@ -241,7 +248,7 @@ static void take_entries(struct consul_writing *w, const struct txn_answer *in)
 	for (size_t i = 0; i < w->n_sent; i++) {
 		const struct consul_sent *s = &w->sent[i];
 
-		if (s->op != CONSUL_LOCK_CHECK) {
+		if (s->op < w->req->n_ops) {
 			w->req->ops[s->op].status = KV_OK;
 		}
 	}
@@ -251,9 +258,11 @@ static void take_entries(struct consul_writing *w, const struct txn_answer *in)
 		if (!s->entry) {
 			continue;
 		}
-		if (s->op != CONSUL_LOCK_CHECK) {
+		if (s->op < w->req->n_ops) {
 			take_entry(w, s->op,
 				   k < in->n_entries ? &in->entries[k] : NULL);
+		} else if (s->op == CONSUL_NOTE && k < in->n_entries) {
+			w->index = KV_MAX(w->index, in->entries[k].index);
 		}
 		k++;
 	}
@@ -422,6 +431,15 @@ static void on_deletes(struct fetch *f)
 
 /* ---- the beginning ------------------------------------------------------- */
 
+/* Consul's names have no slash at the start. False: memory was out. */
+static bool set_name(struct slice *name, struct slice stored)
+{
+	if (stored.p != NULL) {
+		*name = slice_of(stored.p + 1, stored.n - 1);
+	}
+	return stored.p != NULL;
+}
+
 static bool prepare_ops(struct consul_writing *w)
 {
 	const struct store_write *req = w->req;
@@ -431,16 +449,18 @@ static bool prepare_ops(struct consul_writing *w)
 	w->deletes = arena_alloc(&w->arena, n * sizeof *w->deletes);
 	w->holders = arena_alloc(&w->arena, n * sizeof *w->holders);
 	w->sent =
-	    arena_alloc(&w->arena, (n * CONSUL_OPS_EACH + 1) * sizeof *w->sent);
+	    arena_alloc(&w->arena, (n * CONSUL_OPS_EACH + 2) * sizeof *w->sent);
 	if (w->items == NULL || w->deletes == NULL || w->holders == NULL ||
 	    w->sent == NULL) {
 		return false;
 	}
-	if (req->lock_key.n > 0) {
-		w->lock_key = consul_stored(w->c, &w->arena, req->record);
-		if (w->lock_key.p == NULL) {
-			return false;
-		}
+	if (req->lock.key.n > 0 &&
+	    !set_name(&w->lock_key, store_record_key(req, &w->arena))) {
+		return false;
+	}
+	if (req->note_key.n > 0 &&
+	    !set_name(&w->note_key, store_note_key(req, &w->arena))) {
+		return false;
 	}
 	for (size_t i = 0; i < n; i++) {
 		w->items[i] = (struct consul_item){

@@ -4,9 +4,10 @@
 
 #include "store/consul/read/consul_fetch.h"
 
-/* Value of consul_sent.op: the operation checks the lock that the write relies
- * on. */
+/* Values of consul_sent.op: the operation checks the lock that the write relies
+ * on, or puts its note. */
 #define CONSUL_LOCK_CHECK SIZE_MAX
+#define CONSUL_NOTE (SIZE_MAX - 1)
 /* One operation of a write becomes at most so many in the transaction. */
 #define CONSUL_OPS_EACH 3
 
@@ -27,7 +28,7 @@ struct consul_writing {
 	bool checks_inside;	     /* see consul_can_check_inside() */
 	struct consul_item *holders; /* puts whose holder must be known */
 	bool leased_puts;
-	struct slice lock_key; /* as stored */
+	struct slice lock_key, note_key; /* as stored */
 	/* id of the lease that leased puts belong to; 0: none */
 	uint64_t lease;
 	struct consul_sent *sent;
@@ -50,8 +51,8 @@ bool consul_needs_holder(const struct consul *c, const struct store_op *op);
 bool consul_can_check_inside(const struct consul_writing *w);
 
 /* Writes the transaction into call.body and sent[]: first the check of the
- * lock, then the operations in their order. An unguarded delete of a missing
- * key is left out. */
+ * lock, then the operations in their order, then the note. An unguarded delete
+ * of a missing key is left out. */
 void consul_compose(struct consul_writing *w);
 /* The put as an operation that leaves the key's session as it is. */
 struct txn_op consul_put_of(const struct store_op *op, struct slice key);

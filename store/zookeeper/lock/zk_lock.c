@@ -413,7 +413,8 @@ int zk_lock(struct store *st, struct store_lock_req *req)
 	k->at_key = req->at_key;
 	req->req.impl = k;
 	zk_lasting_session_init(&k->session, zk->session, &session_events, k);
-	k->session.session_ms = req->ttl_ms;
+	k->session.session_ms =
+	    req->fenced ? KV_MAX(req->ttl_ms, 2000U) - 1000 : req->ttl_ms;
 	list_push_back(&zk->locks.all, &k->link);
 	sched_timer_start(st->sched, &k->deadline,
 			  zk->session->servers.timeout_ms);

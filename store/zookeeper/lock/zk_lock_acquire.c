@@ -4,6 +4,8 @@
  *     |-- no contender is ours --> create one, and missing parents; read again
  *     |-- ours is the lowest ----> read its Stat: the lock is ours
  *     `-- another one is before ours
+ *           |-- seize: delete it, and read again. The holder goes last, so no
+ *           |   waiter gets in between; they queue again behind ours
  *           |-- try_only: read who it is; the request fails
  *           `-- else set a watch on that one alone, so that its delete wakes
  *               nobody but us; then read again
@@ -102,10 +104,12 @@ static void contender_created(struct zk_locking *k)
 {
 	int error = k->calls[0].error;
 
-	if (error == ZK_OK) {
+	if (error == ZK_OK && !k->req->seize) {
 		zk_lock_read_queue(k);
-	} else if (error == ZK_NO_NODE || error == ZK_NODE_EXISTS) {
-		/* Somebody has created or deleted a parent. */
+	} else if (error == ZK_OK || error == ZK_NO_NODE ||
+		   error == ZK_NODE_EXISTS) {
+		/* Somebody has created or deleted a parent. Or two that seize
+		 * the lock may be deleting each other's contenders. */
 		if (once_more(k)) {
 			zk_lock_read_queue(k);
 		}
@@ -235,7 +239,7 @@ static void extra_deleted(struct zk_locking *k)
 	if (error != ZK_OK && error != ZK_NO_NODE && error != ZK_NOT_EMPTY &&
 	    error != ZK_BAD_VERSION) {
 		zk_lock_fail(k, error, k->parent);
-	} else if (once_more(k)) {
+	} else if ((error == ZK_OK && k->req->seize) || once_more(k)) {
 		zk_lock_read_queue(k);
 	}
 }
@@ -298,7 +302,7 @@ static void key_read(struct zk_locking *k)
 		zk_lock_fail(k, c->error, k->parent);
 	} else if (zk_lock_owns(k, c)) {
 		create_witness(k, (uint64_t)stat.czxid);
-	} else if (held && k->req->try_only) {
+	} else if (held && (k->req->try_only || k->req->seize)) {
 		(void)store_lock_taken(k->req, c->data);
 		k->result = k->req->err;
 		zk_lock_refuse(k);
@@ -351,7 +355,9 @@ static void queue_read(struct zk_locking *k)
 	zk_lock_copy_name(k->before, found.before);
 	if (found.extra.n > 0) {
 		delete_extra(k, found.extra);
-	} else if (found.before.n > 0 && k->req->try_only) {
+	} else if (found.before.n > 0 && found.mine.n > 0 && k->req->seize) {
+		delete_extra(k, found.before);
+	} else if (found.before.n > 0 && k->req->try_only && !k->req->seize) {
 		read_holder(k);
 	} else if (found.mine.n == 0 && error == ZK_NO_NODE) {
 		create_with_parents(k);

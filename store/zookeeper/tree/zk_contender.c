@@ -30,6 +30,23 @@ struct slice zk_contender_witness(struct arena *a, struct slice path,
 	return slice_str(p);
 }
 
+struct slice zk_contender_fence(struct arena *a, struct slice lock,
+				const char *contender, uint64_t token)
+{
+	size_t size = lock.n + 1 + ZK_CONTENDER_MAX;
+	char *text;
+
+	if (contender[0] == '\0') {
+		return zk_contender_witness(a, lock, token);
+	}
+	text = arena_alloc(a, size);
+	if (text == NULL) {
+		return slice_of(NULL, 0);
+	}
+	(void)snprintf(text, size, "%.*s/%s", (int)lock.n, lock.p, contender);
+	return slice_str(text);
+}
+
 static bool is_hex(uint8_t c)
 {
 	return IN('0', c, '9') || IN('a', c, 'f');

@@ -36,6 +36,12 @@ void zk_contender_stem(char out[ZK_CONTENDER_STEM + 1], uint64_t a, uint64_t b);
 struct slice zk_contender_witness(struct arena *a, struct slice path,
 				  uint64_t token) KV_MUSTCHECK;
 
+/* Likewise the znode that exists as long as the lock is held: the contender of
+ * this name, or the witness if the name is "". */
+struct slice zk_contender_fence(struct arena *a, struct slice lock,
+				const char *contender,
+				uint64_t token) KV_MUSTCHECK;
+
 struct zk_contenders {
 	/* The lowest contender with our stem, and another one with it. There
 	 * are two when a create was repeated because its reply was lost.

@@ -19,9 +19,12 @@
  * sends one step for each directory, and ends the multi with a delete that must
  * fail: the server checks the rights, and changes nothing.
  *
+ * With store_fence(), each multi begins with a check of the lock.
+ *
  * The requests go over the connections that the two stores read with. If one is
  * lost, the request ends with that error. What was raised stays so.
  */
+#include "store/zookeeper/tree/zk_contender.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 /* Directories whose Stats are read at once, and steps in a multi. */
@@ -61,8 +64,10 @@ struct counters {
 	bool reading;
 	struct zk_query multi;
 	bool sending;
-	enum zk_op ops[2 * STEPS_MAX + 1];
-	struct zk_stat stats[2 * STEPS_MAX + 1]; /* of no use, but read */
+	struct arena arena;
+	struct slice fence; /* the path to check; n == 0: none */
+	enum zk_op ops[2 * STEPS_MAX + 2];
+	struct zk_stat stats[2 * STEPS_MAX + 2]; /* of no use, but read */
 };
 
 static void go_on(struct counters *c);
@@ -246,6 +251,7 @@ static void end_counters(struct counters *c, const struct kv_err *err)
 			drop_dir(dir_of(lists[i]->next));
 		}
 	}
+	arena_free(&c->arena);
 	kv_free(c);
 	store_done(&req->req);
 }
@@ -336,7 +342,7 @@ static void sent_cb(struct zk_query *q)
 {
 	struct counters *c = kv_container_of(q, struct counters, multi);
 	struct kv_err err = q->call.err;
-	size_t n = 0, failed;
+	size_t first = c->fence.n > 0 ? 1 : 0, n = first, failed;
 	int error;
 
 	c->sending = false;
@@ -356,12 +362,17 @@ static void sent_cb(struct zk_query *q)
 	if (err.status == KV_OK && failed < n && zk_error_is_of_server(error)) {
 		(void)zk_fail(&err, error, slice_str(c->to->root));
 	}
+	if (err.status == KV_OK && failed < first) {
+		(void)kv_fail(&err, KV_CANNOT_LOCK,
+			      "zookeeper: the lock is not held any more: no "
+			      "further counters were raised");
+	}
 	if (err.status != KV_OK) {
 		end_counters(c, &err);
 	} else if (failed >= n) {
 		count_steps(c);
 		go_on(c);
-	} else if (refuse(c, failed, error)) {
+	} else if (refuse(c, failed - first, error)) {
 		go_on(c);
 	} else {
 		end_no_memory(c);
@@ -376,9 +387,15 @@ static void send_multi(struct counters *c)
 	size_t max = KV_MIN(MULTI_BYTES, c->to->session->packet / 2);
 	size_t n = 0;
 	struct slice last = {0};
+	enum zk_op *ops = c->ops;
 
 	memset(&c->multi, 0, sizeof c->multi);
 	zk_call_begin(&c->multi.call, ZK_OP_MULTI);
+	if (c->fence.n > 0) {
+		zk_put_multi_op(o, ZK_OP_CHECK);
+		zk_put_check(o, c->fence, ZK_ANY_VERSION);
+		*ops++ = ZK_OP_CHECK;
+	}
 	for (struct list *l = c->batch.next; l != &c->batch; l = l->next) {
 		struct dir *d = dir_of(l);
 		struct zk_create create = {.path = d->child};
@@ -392,8 +409,8 @@ static void send_multi(struct counters *c)
 			zk_put_create(o, &create);
 			zk_put_multi_op(o, ZK_OP_DELETE);
 			zk_put_delete(o, d->child, ZK_ANY_VERSION);
-			c->ops[2 * n] = ZK_OP_CREATE;
-			c->ops[2 * n + 1] = ZK_OP_DELETE;
+			ops[2 * n] = ZK_OP_CREATE;
+			ops[2 * n + 1] = ZK_OP_DELETE;
 			n++;
 			last = d->child;
 		}
@@ -401,7 +418,7 @@ static void send_multi(struct counters *c)
 	if (c->req->dry_run) {
 		zk_put_multi_op(o, ZK_OP_DELETE);
 		zk_put_delete(o, last, ZK_ANY_VERSION);
-		c->ops[2 * n] = ZK_OP_DELETE;
+		ops[2 * n] = ZK_OP_DELETE;
 	}
 	zk_put_multi_end(o);
 	c->multi.done = sent_cb;
@@ -645,8 +662,14 @@ static void ask_for_ttl(struct counters *c)
 int zk_counters(struct store *st, struct store_counters *req)
 {
 	struct counters *c = kv_calloc(1, sizeof *c);
+	const struct store_fence *f = st->fence;
 
-	if (c == NULL) {
+	if (c != NULL && f != NULL) {
+		c->fence = zk_contender_fence(&c->arena, f->record, f->session,
+					      f->lock.token);
+	}
+	if (c == NULL || (f != NULL && c->fence.p == NULL)) {
+		kv_free(c);
 		return kv_fail(&req->err, KV_NO_MEMORY,
 			       "zookeeper: no memory to raise counters");
 	}

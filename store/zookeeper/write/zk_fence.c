@@ -1,5 +1,6 @@
 /* zk_fence.c: makes a write fail when the lock that it relies on
- * (store_write.lock_key) is not held any more.
+ * (store_write.lock) is not held any more. The contender is known if the store
+ * holds the lock or has a fence. Otherwise it is looked up:
  *
  *   sync, children of the lock's key --> the lowest contender --> its Stat
  *     |-- its czxid is the token: the multi begins with a check that this
@@ -30,7 +31,7 @@ static bool fence_is_known(const struct zk_writer *w,
 {
 	struct slice fence = slice_str(w->fence);
 
-	return fence.n > x->lock.n && w->fence_token == x->req->lock_token &&
+	return fence.n > x->lock.n && w->fence_token == x->req->lock.token &&
 	       slice_below(fence, x->lock);
 }
 
@@ -48,23 +49,42 @@ static bool set_fence(struct zk_writing *x, struct slice path)
 	return true;
 }
 
+/* The name of the lock's contender ("" with at_key), or NULL. */
+static const char *known_contender(const struct store *st,
+				   const struct store_write_lock *lock)
+{
+	if (st->fence != NULL) {
+		return st->fence->session;
+	}
+	for (struct list *l = st->holds.next; l != &st->holds; l = l->next) {
+		const struct store_hold *h =
+		    kv_container_of(l, struct store_hold, link);
+
+		if (h->token == lock->token && slice_eq(h->key, lock->key)) {
+			return h->session;
+		}
+	}
+	return NULL;
+}
+
 bool zk_fence_begin(struct zk_writing *x)
 {
 	const struct store_write *req = x->req;
-	struct slice path;
-	char *text;
+	const char *contender;
 
-	if (req->lock_key.n == 0) {
+	if (req->lock.key.n == 0) {
 		return true;
 	}
-	path = zk_path(x->w->zk->st, &x->arena, req->lock_key);
-	text = path.p == NULL ? NULL : arena_alloc(&x->arena, path.n + 1);
-	if (text == NULL) {
+	x->lock = store_record_key(req, &x->arena);
+	if (x->lock.p == NULL) {
 		return false;
 	}
-	memcpy(text, path.p, path.n);
-	text[path.n] = '\0';
-	x->lock = slice_of(text, path.n);
+	contender = known_contender(x->w->zk->st, &req->lock);
+	if (contender != NULL) {
+		x->plan.fence.path = zk_contender_fence(
+		    &x->arena, x->lock, contender, req->lock.token);
+		return x->plan.fence.path.p != NULL;
+	}
 	return !fence_is_known(x->w, x) || set_fence(x, slice_str(x->w->fence));
 }
 
@@ -81,15 +101,9 @@ bool zk_fence_is_due(const struct zk_writing *x)
 
 void zk_fence_end_over(struct zk_writing *x)
 {
-	char key[SLICE_PRINT_MAX];
-
 	zk_origin(x->w->zk, &x->req->origin);
-	(void)kv_fail(&x->req->err, KV_CANNOT_LOCK,
-		      "zookeeper: lock %s is not held with token %llu: "
-		      "nothing was written",
-		      slice_print(x->req->lock_key, key, sizeof key),
-		      (unsigned long long)x->req->lock_token);
-	zk_writing_end_all(x, KV_CANCELED);
+	store_lock_missed(x->req);
+	zk_writing_end(x);
 }
 
 /* ---- answers ------------------------------------------------------------- */
@@ -153,7 +167,7 @@ static void remember(struct zk_writing *x)
 
 	kv_free(w->fence);
 	w->fence = kv_memdup(x->holder.p, x->holder.n);
-	w->fence_token = x->req->lock_token;
+	w->fence_token = x->req->lock.token;
 }
 
 static void holder_done(struct zk_lib *c)
@@ -164,16 +178,16 @@ static void holder_done(struct zk_lib *c)
 		;
 	} else if (x->holder.n == x->lock.n) {
 		x->lock_over = c->rc != ZOK || c->stat.ephemeral_owner == 0 ||
-			       (uint64_t)c->stat.czxid != x->req->lock_token;
+			       (uint64_t)c->stat.czxid != x->req->lock.token;
 		if (!x->lock_over) {
 			x->plan.fence.path = zk_contender_witness(
-			    &x->arena, x->lock, x->req->lock_token);
+			    &x->arena, x->lock, x->req->lock.token);
 		}
 		if (!x->lock_over && x->plan.fence.path.p == NULL) {
 			no_memory(x);
 		}
 	} else if (c->rc == ZOK &&
-		   (uint64_t)c->stat.czxid == x->req->lock_token) {
+		   (uint64_t)c->stat.czxid == x->req->lock.token) {
 		remember(x);
 		if (!set_fence(x, x->holder)) {
 			no_memory(x);

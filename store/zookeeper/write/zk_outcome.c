@@ -185,6 +185,11 @@ void zk_writing_end_failed(struct zk_writing *x)
 				: x->plan.steps[x->failed].node->path;
 	int status = fail_path(x, &x->req->err, path, x->rc);
 
+	if (op == &x->note) {
+		store_note_refused(x->req, status, text_of(x->rc));
+		zk_writing_end(x);
+		return;
+	}
 	zk_set_ops(x->req, KV_CANCELED);
 	if (status == KV_DENIED && x->failed != ZK_NO_NODE &&
 	    is_of_store(x, &x->plan.steps[x->failed])) {

@@ -60,7 +60,8 @@ static size_t count_segments(struct slice path)
 static bool allocate(struct zk_plan *p, const struct store_op *ops,
 		     const struct slice *paths, size_t n)
 {
-	size_t i, most = 0, marks = 0;
+	size_t i, marks = p->note == NULL ? 0 : ZK_MARK_MOD;
+	size_t most = p->note == NULL ? 0 : count_segments(p->note->key);
 
 	for (i = 0; i < n; i++) {
 		most += count_segments(paths[i]);
@@ -73,9 +74,9 @@ static bool allocate(struct zk_plan *p, const struct store_op *ops,
 	p->nodes = arena_alloc(p->arena, most * sizeof *p->nodes);
 	p->slots = arena_alloc(p->arena, p->n_slots * sizeof *p->slots);
 	/* A node that is replaced, or created and set, takes two steps. One may
-	 * be both. The fence is another step. */
+	 * be both. The fence and the witness are two more. */
 	p->steps =
-	    arena_alloc(p->arena, (2 * most + marks + 2) * sizeof *p->steps);
+	    arena_alloc(p->arena, (2 * most + marks + 3) * sizeof *p->steps);
 	if (p->nodes == NULL || p->slots == NULL || p->steps == NULL) {
 		return false;
 	}
@@ -177,6 +178,7 @@ static void note_above(const struct zk_plan *p, const struct zk_node *node)
 		    up->purged || (from > 0 && up->path.n >= prefix + from);
 		up->delete_below = up->delete_below || is_delete(node);
 		up->known_below = up->known_below || known;
+		up->note_below = up->note_below || node->op == p->note;
 	}
 }
 
@@ -191,16 +193,22 @@ int zk_plan_build(struct zk_plan *p, struct store_op *ops,
 	if (!allocate(p, ops, paths, n)) {
 		goto no_memory;
 	}
-	for (i = 0; i < n; i++) {
-		at = intern_all(p, paths[i]);
+	for (i = 0; i < (p->note == NULL ? n : n + 1); i++) {
+		struct store_op *op = i < n ? &ops[i] : p->note;
+
+		at = intern_all(p, i < n ? paths[i] : op->key);
 		if (at == ZK_NO_NODE) {
 			goto no_memory;
 		}
-		PRE(p->nodes[at].op == NULL);
-		p->nodes[at].op = &ops[i];
+		if (p->nodes[at].op != NULL) {
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "zookeeper: a write names the key of its own note");
+		}
+		p->nodes[at].op = op;
 		note_above(p, &p->nodes[at]);
-		if (ops[i].kind == STORE_OP_PUT) {
-			rv = zk_attrs_decode(p->arena, ops[i].attrs,
+		if (op->kind == STORE_OP_PUT) {
+			rv = zk_attrs_decode(p->arena, op->attrs,
 					     &p->nodes[at].attrs, err);
 			if (rv != KV_OK) {
 				return rv;
@@ -324,7 +332,8 @@ void zk_plan_note_sent(const struct zk_plan *p)
 static bool is_likely_there(const struct zk_plan *p, const struct zk_node *node)
 {
 	return node->op == NULL && !p->careful_above &&
-	       node->known != ZK_THERE && zk_seen_has(p->seen, node->path);
+	       node->known != ZK_THERE &&
+	       (node->note_below || zk_seen_has(p->seen, node->path));
 }
 
 /* Is the parent probably missing, because its own parent is, or because others
@@ -351,7 +360,8 @@ static void assume(struct zk_plan *p, struct zk_node *node)
 		node->assumed = true;
 	} else if (node->known == ZK_UNREAD &&
 		   (is_likely_missing(p, node) ||
-		    (is_put(node) && node->op->guard == STORE_GUARD_ABSENT))) {
+		    (is_put(node) && (node->op->guard == STORE_GUARD_ABSENT ||
+				      node->op == p->note)))) {
 		node->known = ZK_ABSENT;
 		node->assumed = true;
 	}
@@ -662,7 +672,8 @@ static bool decide_acls(struct zk_plan *p)
 		struct zk_node *up =
 		    node->parent == ZK_NO_NODE ? &p->top : parent_of(p, node);
 
-		if (node->fate != ZK_CREATED && node->fate != ZK_REPLACED) {
+		if ((node->fate != ZK_CREATED && node->fate != ZK_REPLACED) ||
+		    (node->op != NULL && node->op == p->note)) {
 			continue;
 		}
 		if (p->inherits && !up->acl_known && up->fate != ZK_CREATED &&

@@ -127,6 +127,7 @@ struct zk_node {
 	bool assumed;	   /* `known` was not read, but is likely */
 	bool delete_below; /* an op below it deletes */
 	bool known_below;  /* an op below it expects its key to exist */
+	bool note_below;
 	bool lost_child;
 	bool purged;	/* see store_op.purge_from */
 	bool stands_in; /* empty data is written in place of null */
@@ -180,6 +181,9 @@ struct zk_plan {
 	bool all_dirs;	   /* any null data is a key (STORE_DIRECTORIES) */
 	bool keeps_dirs;   /* so is null data without a mark (STORE_WAY_BACK) */
 	bool inherits;	   /* new znodes get the ACL of their parent */
+	/* NULL, or one more put, whose key is a path. Its znode is assumed to
+	 * be missing, and its parent to exist. It inherits no ACL. */
+	struct store_op *note;
 	struct zk_node top; /* "/"; only its ACL is ever read */
 	/* A znode that must exist, or nothing is done: the contender of the
 	 * lock. Its path has a NUL behind it; n == 0: none. May be set after
@@ -231,7 +235,7 @@ void zk_plan_steps(struct zk_plan *p);
 
 /* Puts a check before the steps: nothing is done unless the znode has this data
  * version. A NUL stands behind the path. False: the request has no room for it.
- * PRE: there is no fence. */
+ */
 bool zk_plan_add_witness(struct zk_plan *p, struct slice path,
 			 int32_t version) KV_MUSTCHECK;
 

@@ -321,7 +321,6 @@ bool zk_plan_add_witness(struct zk_plan *p, struct slice path, int32_t version)
 				      .version = version,
 				      .null = true};
 
-	PRE(p->fence.path.n == 0);
 	p->witness.path = path;
 	if (p->parents_only || p->bytes + step_bytes(&check) > p->packet) {
 		return false;

@@ -72,7 +72,8 @@ struct zk_writing {
 	bool leased;		/* it has a leased put */
 	struct zk_lease *lease; /* it uses the lease's session; NULL: the handle
 				 */
-	/* zk_fence.c, for req->lock_key */
+	struct store_op note;	/* the put of req->note_key */
+	/* zk_fence.c, for req->lock */
 	struct slice lock;   /* path of the lock's key; n == 0: no lock */
 	struct slice holder; /* path of the lowest contender, until it was read
 			      */

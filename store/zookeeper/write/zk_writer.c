@@ -488,6 +488,18 @@ void zk_writing_end_large(struct zk_writing *x)
 	zk_writing_end(x);
 }
 
+/* Gives the plan the write's note, if it has one. False: no memory. */
+static bool add_note(struct zk_writing *x)
+{
+	if (x->req->note_key.n == 0) {
+		return true;
+	}
+	x->note.key = store_note_key(x->req, &x->arena);
+	x->note.value = x->req->note_value;
+	x->plan.note = &x->note;
+	return x->note.key.p != NULL;
+}
+
 static int build_plan(struct zk_writing *x)
 {
 	struct store *st = x->w->zk->st;
@@ -506,11 +518,14 @@ static int build_plan(struct zk_writing *x)
 		x->leased = x->leased || (req->ops[i].leased &&
 					  req->ops[i].kind == STORE_OP_PUT);
 	}
-	if (paths == NULL || !zk_fence_begin(x)) {
+	if (paths == NULL || !zk_fence_begin(x) || !add_note(x)) {
 		return kv_fail(&req->err, KV_NO_MEMORY,
 			       "zookeeper: no memory for a write");
 	}
 	size = zk_plan_bound(req->ops, paths, req->n_ops) + zk_fence_bound(x);
+	if (x->plan.note != NULL) {
+		size += zk_plan_bound(&x->note, &x->note.key, 1);
+	}
 	x->bytes = size;
 	x->plan.packet = x->w->zk->session->packet;
 	if (size > x->plan.packet) {
