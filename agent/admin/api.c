@@ -245,7 +245,12 @@ void api_ask(struct api *api, struct web_request *q)
 			  api->draining ? "stopping" : "starting");
 	} else {
 		c.word = strrchr(row->path, '/') + 1;
-		row->answer(&c);
+		if (row->answer == api_status || row->answer == api_one_route ||
+		    row->answer == api_list || row->answer == api_key) {
+			api_after_journals(&c, row->answer);
+		} else {
+			row->answer(&c);
+		}
 	}
 	kv_free(c.route);
 }

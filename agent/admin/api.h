@@ -104,6 +104,10 @@ int api_take_time(const json_t *body, const char *name,
  * NULL: a '%' is not followed by two digits. */
 char *api_decode(struct slice text, size_t *n);
 
+/* Calls `answer`, at a standby after it has read the journals of the routes
+ * that the request is about. May take over c->route. */
+void api_after_journals(struct api_call *c, void (*answer)(struct api_call *c));
+
 void api_page(struct api_call *c);
 void api_metrics(struct api_call *c);
 void api_status(struct api_call *c);

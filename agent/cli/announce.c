@@ -99,7 +99,7 @@ bool announce_replaces_log(const struct cli_args *args, const struct conf *conf)
 struct sight {
 	unsigned all;
 	unsigned copying;
-	unsigned following;
+	unsigned following, standby;
 	unsigned resumed; /* following without a copy */
 	bool fresh; /* a copy has ended just now: the next look announces it */
 	bool first; /* one of them makes its first copy */
@@ -210,7 +210,10 @@ static void say_following(struct announce *a, const struct sight *s)
 		return;
 	}
 	(void)snprintf(
-	    line, sizeof line, "Following %s; stop with Ctrl-C.",
+	    line, sizeof line, "%s %s; stop with Ctrl-C.",
+	    s->standby == 0	? "Following"
+	    : s->following == 0 ? "Standing by for"
+				: "Following or standing by for",
 	    summary_count(routes, sizeof routes, s->all, "route", "routes"));
 	progress_say(&a->line, line);
 }
@@ -237,6 +240,7 @@ static void look_at(const struct announce *a, const struct route_status *st,
 	bool trouble = st->error.status != KV_OK;
 
 	s->all++;
+	s->standby += st->phase == ROUTE_STANDBY;
 	if (st->phase == ROUTE_FOLLOWING || st->phase == ROUTE_HELD ||
 	    st->phase == ROUTE_PAUSED || st->phase == ROUTE_CUT) {
 		s->following++;
@@ -338,7 +342,7 @@ static bool text_cb(void *ctx, char *buf, size_t cap)
 			say_sum(a);
 		}
 		if (!a->follows && !s.fresh && s.all > 0 &&
-		    s.following == s.all) {
+		    s.following + s.standby == s.all) {
 			say_following(a, &s);
 		}
 	} else {

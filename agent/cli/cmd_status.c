@@ -48,6 +48,23 @@ void status_add_route(struct status *s, json_t *route)
 	json_array_append_new(s->routes, route);
 }
 
+void status_note_standby(struct status *s, const json_t *route)
+{
+	const json_t *ha = json_object_get(route, "ha");
+	const char *name = json_text_of(route, "name");
+
+	if (json_text_of(ha, "error")[0] != '\0') {
+		s->code = cli_complain(
+		    CLI_FAILED, "%s: this agent's copy may be out of date: %s",
+		    name, json_text_of(ha, "error"));
+	} else if (strcmp(json_text_of(ha, "role"), "standby") == 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "%s: this agent is a standby; it shows the journal of %s",
+		    name, json_text_of(ha, "leader"));
+	}
+}
+
 /* Prints an entry or a key as JSON. Routes of different files have the same
  * name (`sync`): the file tells them apart. */
 static void show_object(struct status *s, json_t *object)

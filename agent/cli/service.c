@@ -13,9 +13,9 @@
  * status` shows it. */
 static void say_status(struct service *s)
 {
-	unsigned follow = 0, busy = 0, paused = 0, sick = 0;
+	unsigned follow = 0, busy = 0, paused = 0, sick = 0, standby = 0;
 	struct agent_route *r = NULL;
-	char first[64] = "", text[sizeof s->said];
+	char first[64] = "", more[32] = "", text[sizeof s->said];
 
 	while ((r = agent_next(s->agent, r)) != NULL) {
 		struct route_status st;
@@ -32,14 +32,18 @@ static void say_status(struct service *s)
 			}
 		} else if (st.phase == ROUTE_PAUSED) {
 			paused++;
+		} else if (st.phase == ROUTE_STANDBY) {
+			(void)snprintf(more, sizeof more, ", %u on standby",
+				       ++standby);
 		} else if (st.phase != ROUTE_CUT) {
 			busy++;
 		}
 	}
 	(void)snprintf(text, sizeof text,
 		       "%u following, %u starting or comparing, %u in "
-		       "trouble%s%s; %u paused",
-		       follow, busy, sick, sick > 0 ? ": " : "", first, paused);
+		       "trouble%s%s; %u paused%s",
+		       follow, busy, sick, sick > 0 ? ": " : "", first, paused,
+		       more);
 	if (strcmp(text, s->said) != 0) {
 		memcpy(s->said, text, sizeof text);
 		notify_send("STATUS=%s", text);

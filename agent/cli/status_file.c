@@ -6,6 +6,7 @@
  *
  * The file alone has to do when no agent runs, or when it does not answer.
  * Lists and keys always come from the file: the agent would read the same one.
+ * A standby is asked first, which makes it read the leader's journal.
  */
 #include <stdlib.h>
 
@@ -36,7 +37,8 @@ static void ask_agent(struct file *f)
 	struct admin_client c = {0};
 	struct kv_err err = {0};
 
-	if (!f->saved.in_use || !status_is_plain(f->s)) {
+	if (!f->saved.in_use ||
+	    (!status_is_plain(f->s) && !report_has_idle_route(&f->saved))) {
 		return;
 	}
 	if (admin_client_open_state(&c, f->saved.path, &err) == KV_OK) {
@@ -176,6 +178,9 @@ static int show_key(struct file *f, const struct state_summary *r)
 
 static int show_route(struct file *f, const struct state_summary *r)
 {
+	if (!status_is_plain(f->s)) {
+		status_note_standby(f->s, live_route(f, r->name));
+	}
 	if (f->s->args->list != NULL) {
 		return show_list(f, r);
 	}
@@ -323,6 +328,15 @@ int status_show_file(struct status *s, const char *path)
 		return status;
 	}
 	ask_agent(&f);
+	if (f.agent != NULL && report_has_idle_route(&f.saved)) {
+		/* A standby may just have replaced its routes' rows. */
+		report_file_close(&f.saved);
+		status = report_file_open(&f.saved, path, &s->err);
+	}
+	if (status != KV_OK) {
+		json_decref(f.agent);
+		return status;
+	}
 	index_names(&f);
 	status = s->conf != NULL ? show_configured(&f) : show_all(&f);
 	if (status == KV_OK && s->conf != NULL && s->only == NULL &&

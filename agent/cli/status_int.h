@@ -51,6 +51,9 @@ int status_show_remote(struct status *s) KV_MUSTCHECK;
 void status_take_process(struct status *s, const json_t *agent);
 /* Shows a route, or adds it to the result of --json. Takes over `route`. */
 void status_add_route(struct status *s, json_t *route);
+/* Before --list or --key: says on standard error if the agent's `route` shows a
+ * standby. If the journal was not read, the command fails at its end. */
+void status_note_standby(struct status *s, const json_t *route);
 /* Shows a page of --list. `named`: several routes are shown, so that each line
  * of text needs the route's name. */
 void status_add_page(struct status *s, const json_t *page, bool named);
@@ -68,6 +71,8 @@ int status_show_key(struct status *s,
  * 2026-11-22T15:22:26Z".
  */
 void status_print_phase(struct out *o, const json_t *route);
+/* Prints who leads the route, if it has `ha`. */
+void status_print_leader(struct out *o, const json_t *route);
 /* Prints the warning about keys that the source's URI leaves out, if any. */
 void status_print_left_out(struct out *o, const json_t *route);
 /* Prints max_writes and max_bytes, if there are any. */

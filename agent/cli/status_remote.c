@@ -73,6 +73,9 @@ static int show_route(struct status *s, struct admin_client *c, json_t *route,
 {
 	const char *name = json_string_value(json_object_get(route, "name"));
 
+	if (!status_is_plain(s)) {
+		status_note_standby(s, route);
+	}
 	if (s->args->list != NULL) {
 		return show_list(s, c, name, named);
 	}

@@ -75,6 +75,9 @@ static void print_row(struct out *o, const json_t *r, const char *level,
 		 level, json_text_of(r, "phase"), lag,
 		 count_text(r, "keys", keys),
 		 count_text(r, "quarantine", quarantine));
+	if (strcmp(json_text_of(r, "phase"), "STANDBY") == 0) {
+		status_print_leader(o, r);
+	}
 	print_below(o, "",
 		    json_text_of(json_object_get(r, "health"), "reason"));
 }

@@ -79,9 +79,17 @@ static void print_key_of(struct out *o, const json_t *object)
 	arena_free(&arena);
 }
 
+/* At a standby, that of the leader. */
+static const char *phase_of(const json_t *r)
+{
+	const char *leaders = text(json_object_get(r, "ha"), "phase");
+
+	return leaders != NULL ? leaders : word(r, "phase");
+}
+
 static bool is_phase(const json_t *r, const char *phase)
 {
-	return strcmp(word(r, "phase"), phase) == 0;
+	return strcmp(phase_of(r), phase) == 0;
 }
 
 /* Has the route failed over, so that nothing is mirrored? */
@@ -269,7 +277,7 @@ static void print_primary(struct out *o, const struct cli_args *a,
 
 void status_print_phase(struct out *o, const json_t *r)
 {
-	uint64_t until = is_phase(r, "PAUSED")
+	uint64_t until = strcmp(word(r, "phase"), "PAUSED") == 0
 			     ? number(json_object_get(r, "paused"), "until_ms")
 			     : 0;
 	char when[32];
@@ -284,14 +292,16 @@ void status_print_phase(struct out *o, const json_t *r)
 		 until == 0 ? "" : time_text(until, when));
 }
 
-/* A pause that the phase does not show, as no agent runs with the file. */
+/* A pause that the phase does not show, as no agent runs with the file, or a
+ * standby does. */
 static void print_pause(struct out *o, const json_t *r)
 {
 	const json_t *paused = json_object_get(r, "paused");
 	uint64_t until = number(paused, "until_ms");
 	char when[32];
 
-	if (!json_is_object(paused) || is_phase(r, "PAUSED")) {
+	if (!json_is_object(paused) ||
+	    strcmp(word(r, "phase"), "PAUSED") == 0) {
 		return;
 	}
 	out_text(o, "  paused since %s, even across restarts",
@@ -450,12 +460,36 @@ static void print_outage(struct out *o, const json_t *outage)
 	}
 }
 
+void status_print_leader(struct out *o, const json_t *r)
+{
+	const json_t *ha = json_object_get(r, "ha");
+	const char *leader = text(ha, "leader");
+
+	if (!json_is_object(ha)) {
+		return;
+	}
+	if (strcmp(word(ha, "role"), "leader") == 0) {
+		out_text(o, "  leader: this agent (%s)\n", word(ha, "leader"));
+	} else if (strcmp(word(r, "phase"), "STANDBY") != 0) {
+		out_text(o, "  leader: unknown\n");
+	} else {
+		out_text(o,
+			 "  leader: %s, whose journal shows the route as %s\n",
+			 leader == NULL ? "another agent" : leader,
+			 text(ha, "phase") == NULL ? "not started"
+						   : text(ha, "phase"));
+	}
+}
+
 void status_print_route(struct out *o, const struct cli_args *args,
 			const json_t *r)
 {
 	char lag[32];
 
 	status_print_phase(o, r);
+	status_print_leader(o, r);
+	print_line(o, "  ", "these figures may be out of date",
+		   json_object_get(r, "ha"), "error");
 	print_health(o, r);
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");
@@ -538,7 +572,7 @@ static void print_sick(struct out *o, const json_t *routes)
 				     ? (k < 2 ? "needs a person" : "degraded")
 				 : awaits_rejoin(r)   ? "failed over"
 				 : is_phase(r, "CUT") ? "old store changed"
-						      : word(r, "phase"));
+						      : phase_of(r));
 		}
 	}
 	if (n > NAMES_MAX) {

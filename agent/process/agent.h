@@ -155,6 +155,14 @@ const char *agent_uri(const struct agent_route *r, enum agent_side side);
 /* As route_status. A route whose stores are not open yet is in BACKOFF, with
  * the reason; or FAILED, see agent_route.refused. */
 void agent_status(const struct agent_route *r, struct route_status *out);
+/* AGENT_ALONE: the route has no lock, as it has no `ha` or is cut. */
+enum agent_role { AGENT_ALONE, AGENT_LEADER, AGENT_STANDBY };
+enum agent_role agent_role(const struct agent_route *r);
+/* "leader", "standby", or "" for AGENT_ALONE. */
+const char *agent_role_name(enum agent_role role);
+/* "HOST/PID" of the agent that has the lock, or "". Valid until the loop turns.
+ */
+const char *agent_leader(const struct agent_route *r);
 
 /* NULL: the route has no `ha`, is cut, or is not open yet. */
 struct lead *agent_lead(const struct agent_route *r);

@@ -150,6 +150,7 @@ static void changed_cb(void *ctx)
 		maybe_give_up(l, false);
 		return;
 	}
+	agent_save_trouble(r);
 	/* The last leader may have gone because it switched the route. */
 	r->agent->p.hooks->check_marks(r);
 	if (s.role == LEAD_LOST) {

@@ -32,12 +32,86 @@ const struct conf_route *agent_conf(const struct agent_route *r)
 	return &r->conf;
 }
 
+enum agent_role agent_role(const struct agent_route *r)
+{
+	const struct lead *lead = agent_lead(r);
+
+	if (r->conf.ha_ttl_ms == 0 || r->cut) {
+		return AGENT_ALONE;
+	}
+	return lead != NULL && lead_status(lead).role == LEAD_LEADER
+		   ? AGENT_LEADER
+		   : AGENT_STANDBY;
+}
+
+const char *agent_role_name(enum agent_role role)
+{
+	static const char *const names[] = {"", "leader", "standby"};
+
+	return names[role];
+}
+
+const char *agent_leader(const struct agent_route *r)
+{
+	struct lead_status s = {0};
+
+	if (agent_lead(r) != NULL) {
+		s = lead_status(agent_lead(r));
+	}
+	return s.role == LEAD_LEADER ||
+		       (s.role == LEAD_STANDBY && s.error.status == KV_OK)
+		   ? s.leader
+		   : "";
+}
+
+/* Corrects the status of a route that has a lead. The route itself knows
+ * nothing of the lock, and stays in INIT until this agent has it. */
+static void add_lead(const struct agent_route *r, uint64_t wall,
+		     struct route_status *out)
+{
+	struct lead_status lead = lead_status(agent_lead(r));
+	uint64_t since = KV_MIN(lead.error_since_ms, wall);
+
+	if (lead.error.status != KV_OK) {
+		if (out->phase == ROUTE_FAILED ||
+		    out->phase >= ROUTE_DRAINING) {
+			return;
+		}
+		count_blame(&lead.error, COUNT_TARGET);
+		if (out->phase == ROUTE_INIT) {
+			out->lag_ms = wall - since;
+		}
+		if (out->outage.since_ms == 0 || out->outage.ended_ms != 0) {
+			out->outage = (struct route_outage){
+			    .since_ms = since, .error = lead.error};
+		}
+		out->phase =
+		    kv_status_class(lead.error.status) == KV_CLASS_FATAL
+			? ROUTE_FAILED
+			: ROUTE_BACKOFF;
+		out->phase_since_ms = out->outage.since_ms;
+		out->error = lead.error;
+	} else if (lead.role == LEAD_STANDBY) {
+		uint64_t age = sched_now(r->agent->loop.sched) - r->added_ms;
+
+		*out = (struct route_status){.name = out->name,
+					     .phase = ROUTE_STANDBY,
+					     .phase_since_ms =
+						 wall - KV_MIN(age, wall)};
+		out->health.since_ms = out->phase_since_ms;
+	}
+	out->health = route_health(out, wall);
+}
+
 void agent_status(const struct agent_route *r, struct route_status *out)
 {
 	uint64_t wall = sched_wall(r->agent->loop.sched);
 
 	if (r->route != NULL) {
 		route_status(r->route, out);
+		if (agent_lead(r) != NULL) {
+			add_lead(r, wall, out);
+		}
 		return;
 	}
 	if (r->cut) {
@@ -137,5 +211,7 @@ void agent_log_status(const struct agent_route *r)
 	    LOG_U("conflicts", st.counters.conflicts),
 	    LOG_U("quarantine", st.quarantine), LOG_U("foreign", st.foreign),
 	    LOG_S("held", st.held == NULL ? "" : st.held),
-	    LOG_S("error", st.error.text));
+	    LOG_S("error", st.error.text),
+	    LOG_S("role", agent_role_name(agent_role(r))),
+	    LOG_S("leader", agent_leader(r)));
 }

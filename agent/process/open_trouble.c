@@ -3,6 +3,9 @@
  * Such a route has no number in the state yet, as its fingerprint needs both
  * stores. Its last error is saved under a number that follows from its name.
  * The same job reads the route's saved commands, since it may be paused.
+ *
+ * With `ha`, the same row says that the agent is a standby, or cannot reach the
+ * lock. The route's own row is then the leader's.
  */
 #include <stdio.h>
 
@@ -55,11 +58,15 @@ void agent_save_trouble(const struct agent_route *r)
 	t->job.done = trouble_done;
 	t->agent = r->agent;
 	t->number = state_live_number(r->conf.name);
-	t->live.wall_ms = sched_wall(r->agent->loop.sched);
 	agent_status(r, &now);
+	/* Without a time, the row does not count. */
+	if (agent_lead(r) == NULL || agent_role(r) == AGENT_STANDBY ||
+	    lead_status(agent_lead(r)).error.status != KV_OK) {
+		t->live.wall_ms = sched_wall(r->agent->loop.sched);
+	}
 	(void)snprintf(t->live.phase, sizeof t->live.phase, "%s",
 		       route_phase_name(now.phase));
 	(void)snprintf(t->live.error, sizeof t->live.error, "%s",
-		       r->error.text);
+		       agent_lead(r) == NULL ? r->error.text : now.error.text);
 	worker_submit(r->agent->worker, &t->job);
 }

@@ -6,6 +6,34 @@
 #include "agent/cutover/old_store.h"
 #include "agent/report/report_int.h"
 
+/* Completes the object of a standby with what its journal has. */
+static void add_leader(json_t *route, json_t *saved, bool failing)
+{
+	static const char *const own[] = {
+	    "phase",	 "phase_since_ms", "source", "target", "primary",
+	    "old_store", "state",	   "limits", "ha"};
+	static const char *const trouble[] = {
+	    "health", "lag_ms", "error", "error_side", "error_ms", "outage"};
+	json_t *ha = json_object_get(route, "ha");
+	json_t *theirs = json_object_get(saved, "ha");
+
+	(void)json_object_set(ha, "error", json_object_get(theirs, "error"));
+	if (!failing) {
+		(void)json_object_set(ha, "phase",
+				      json_object_get(theirs, "phase"));
+	}
+	for (size_t i = 0; i < KV_COUNT(own); i++) {
+		(void)json_object_del(saved, own[i]);
+	}
+	for (size_t i = 0; failing && i < KV_COUNT(trouble); i++) {
+		(void)json_object_del(saved, trouble[i]);
+	}
+	if (json_is_object(json_object_get(route, "command"))) {
+		(void)json_object_del(saved, "command");
+	}
+	(void)json_object_update_existing(route, saved);
+}
+
 json_t *report_route(struct agent *a, const struct agent_route *r,
 		     const struct report_process *p)
 {
@@ -13,6 +41,8 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	    cutover_in_progress(a, agent_conf(r)->name);
 	struct primary_status primary;
 	struct route_counts counts;
+	json_t *route,
+	    *saved = json_object_get(p->leaders, agent_conf(r)->name);
 	struct report_status s = {.source = agent_uri(r, AGENT_SOURCE),
 				  .target = agent_uri(r, AGENT_TARGET),
 				  .updated_ms = sched_wall(agent_sched(a)),
@@ -22,6 +52,9 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 
 	agent_status(r, &s.route);
 	s.phase = route_phase_name(s.route.phase);
+	s.ha.role = agent_role(r);
+	s.ha.leader = agent_leader(r);
+	s.ha.phase = s.ha.role == AGENT_LEADER ? s.phase : NULL;
 	s.primary = agent_primary(r, &primary) ? &primary : NULL;
 	if (now != NULL) { /* `ctl cancel` ends this one first */
 		s.route.command = cutover_kind_name(now->order.kind);
@@ -31,7 +64,11 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 		agent_counts(r, &counts);
 		s.error_ms = counts.error_ms;
 	}
-	return status_json(&s);
+	route = status_json(&s);
+	if (saved != NULL && s.ha.role == AGENT_STANDBY) {
+		add_leader(route, saved, s.route.phase != ROUTE_STANDBY);
+	}
+	return route;
 }
 
 json_t *report_agent(struct agent *a, const struct report_process *p)

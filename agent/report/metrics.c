@@ -25,6 +25,7 @@ enum shown_phase {
 	SHOWN_FAILED,
 	SHOWN_PAUSED,
 	SHOWN_CUT,
+	SHOWN_STANDBY,
 	SHOWN_PHASES
 };
 
@@ -49,6 +50,7 @@ struct figures {
 	uint64_t applied;
 	uint64_t saved;
 	uint64_t seeded;
+	uint64_t leader;
 	uint64_t awaiting_rejoin;
 	uint64_t old_store_back;
 	uint64_t old_store_changed;
@@ -115,6 +117,8 @@ static const struct row rows[] = {
 	NEXT("phase=\"failed\"", phase[SHOWN_FAILED]),
 	NEXT("phase=\"paused\"", phase[SHOWN_PAUSED]),
 	NEXT("phase=\"cut\"", phase[SHOWN_CUT]),
+	NEXT("phase=\"standby\"", phase[SHOWN_STANDBY]),
+	GAUGE("leader", "0 if the route needs a lock (ha) that this agent does not hold, otherwise 1.", leader),
 	FIRST("health", GAUGE, "1 for the route's current health, otherwise 0.",
 	      "level=\"fine\"", health[HEALTH_FINE]),
 	NEXT("level=\"degraded\"", health[HEALTH_DEGRADED]),
@@ -215,6 +219,8 @@ static enum shown_phase shown_phase(enum route_phase phase)
 		return SHOWN_PAUSED;
 	case ROUTE_CUT:
 		return SHOWN_CUT;
+	case ROUTE_STANDBY:
+		return SHOWN_STANDBY;
 	default:
 		return SHOWN_STARTING;
 	}
@@ -230,6 +236,7 @@ static void fill(struct figures *f, const struct agent_route *r)
 	agent_counts(r, &f->counts);
 	f->phase[shown_phase(st.phase)] = 1;
 	f->health[st.health.level] = 1;
+	f->leader = agent_role(r) != AGENT_STANDBY;
 	f->lag_ms = st.lag_ms;
 	f->source_index = st.source_index;
 	f->seen = st.seen;

@@ -25,6 +25,8 @@ struct report_process {
 	/* Why the agent refused the configuration file when it last read it;
 	 * NULL: it took it. */
 	const char *config_error;
+	/* The results of report_leader by the names of routes, or NULL. */
+	const json_t *leaders;
 };
 
 /* The status of the process, with `routes`, which has one object a route. */
@@ -55,6 +57,7 @@ struct report_file {
 	size_t n;
 	struct state_cut *cuts; /* routes that were cut over */
 	size_t n_cuts;
+	const struct kv_err *unread; /* only for report_leader */
 };
 
 /* Opens the file to read it. After an error nothing is open. Errors are those
@@ -70,6 +73,14 @@ void report_file_close(struct report_file *f);
  * any more. On KV_OK, *out is the object. */
 int report_saved(struct report_file *f, const struct state_summary *r,
 		 bool removed, json_t **out, struct kv_err *err) KV_MUSTCHECK;
+
+/* The same on the worker of a standby: the status that the leader has put into
+ * the journal. `unread` is the error of lead_read(), and gets that of the state
+ * file. */
+json_t *report_leader(struct state *st, const char *name, uint64_t now_ms,
+		      struct kv_err *unread) KV_MUSTCHECK;
+/* Is the file's agent a standby for any route, or unable to run one? */
+bool report_has_idle_route(struct report_file *f);
 
 /* ---- lists and keys: call these on the state's worker (agent_state_job), or
  * with a report_file ---- */

@@ -21,6 +21,11 @@ struct report_status {
 	const struct conf_route *limits;	  /* NULL: not known */
 	const struct primary_status *primary;	  /* NULL: it never switched */
 	const struct old_store_status *old_store; /* NULL: it is not watched */
+	struct {
+		enum agent_role role;
+		const char *leader, *phase; /* NULL or "": not known */
+		const char *error; /* why the journal cannot be read, or NULL */
+	} ha;
 };
 
 /* "missing", "extra", "changed" */

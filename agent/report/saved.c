@@ -140,15 +140,19 @@ static int load_verify(struct report_file *f, int64_t route,
 }
 
 /* When an agent cannot open the stores of a route, it saves the reason by the
- * route's name. The newer one of both states counts. */
+ * route's name. The newer one of both states counts, except that a standby
+ * has the leader's. */
 static int load_trouble(struct report_file *f, struct state_summary *r,
-			struct kv_err *err)
+			bool *standby, struct kv_err *err)
 {
 	struct state_live live;
 	int status =
 	    state_live_load(f->state, state_live_number(r->name), &live, err);
 
-	if (status == KV_OK && live.wall_ms > r->live.wall_ms) {
+	*standby = status == KV_OK && live.wall_ms >= f->since_ms &&
+		   f->trouble == KV_OK &&
+		   strcmp(live.phase, route_phase_name(ROUTE_STANDBY)) == 0;
+	if (status == KV_OK && !*standby && live.wall_ms > r->live.wall_ms) {
 		r->live = live;
 	}
 	return status;
@@ -176,6 +180,26 @@ static struct route_health health_of(const struct report_file *f,
 	return route_health(&st, f->opened_ms);
 }
 
+/* The status is the leader's, and out of date if the journal is `unread`. */
+static void show_as_standby(struct report_status *s, const char *phase,
+			    const struct kv_err *unread, uint64_t now_ms)
+{
+	struct route_health *h = &s->route.health;
+
+	s->phase = route_phase_name(ROUTE_STANDBY);
+	s->ha.role = AGENT_STANDBY;
+	s->ha.phase = phase;
+	if (unread == NULL || unread->status == KV_OK) {
+		return;
+	}
+	s->ha.error = unread->text;
+	if (h->level == HEALTH_FINE) {
+		*h = (struct route_health){.level = HEALTH_DEGRADED,
+					   .since_ms = now_ms};
+		memcpy(h->reason, unread->text, sizeof h->reason);
+	}
+}
+
 int report_saved(struct report_file *f, const struct state_summary *r,
 		 bool removed, json_t **out, struct kv_err *err)
 {
@@ -188,13 +212,14 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	struct report_status s = {0};
 	struct route_status *st = &s.route;
 	char *source, *target;
+	bool standby = f->unread != NULL;
 	int status = KV_OK;
 
 	*out = NULL;
-	if (f->in_use && !removed) {
-		status = load_trouble(f, &now, err);
+	if (f->in_use && !removed && !standby) {
+		status = load_trouble(f, &now, &standby, err);
 	}
-	if (now.live.wall_ms < f->since_ms) {
+	if (!standby && now.live.wall_ms < f->since_ms) {
 		/* An agent that was killed has saved it, and the one that
 		 * starts has not removed it yet. */
 		now.live.phase[0] = now.live.held[0] = now.live.error[0] = '\0';
@@ -231,10 +256,49 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	s.source = source;
 	s.target = target;
 	st->health = health_of(f, &s, removed);
+	if (standby && cut->cut_ms == 0) {
+		show_as_standby(&s, now.live.phase, f->unread, f->opened_ms);
+	}
 	*out = status_json(&s);
 	kv_free(source);
 	kv_free(target);
 	return KV_OK;
+}
+
+json_t *report_leader(struct state *st, const char *name, uint64_t now_ms,
+		      struct kv_err *unread)
+{
+	struct report_file f = {
+	    .state = st, .in_use = true, .opened_ms = now_ms, .unread = unread};
+	struct state_summary none = {.name = (char *)name}, *r = NULL;
+	struct kv_err err = {0};
+	json_t *object = NULL;
+
+	if (state_summary_of(st, name, &f.arena, &r, &err) != KV_OK ||
+	    report_saved(&f, r == NULL ? &none : r, false, &object, &err) !=
+		KV_OK) {
+		struct report_status s = {.route.name = name};
+
+		*unread = err;
+		show_as_standby(&s, NULL, unread, now_ms);
+		object = status_json(&s);
+	}
+	arena_free(&f.arena);
+	return object;
+}
+
+bool report_has_idle_route(struct report_file *f)
+{
+	struct state_live live = {0};
+
+	for (size_t i = 0; i < f->n && live.wall_ms == 0; i++) {
+		if (state_live_load(f->state,
+				    state_live_number(f->routes[i].name), &live,
+				    NULL) != KV_OK) {
+			return false;
+		}
+	}
+	return live.wall_ms != 0;
 }
 
 /* ---- the file ---------------------------------------------------------- */

@@ -187,6 +187,25 @@ static void add_primary(json_t *object, const struct report_status *s)
 	}
 }
 
+static void add_ha(json_t *object, const struct report_status *s)
+{
+	const char *const names[] = {"leader", "phase", "error"};
+	const char *const texts[] = {s->ha.leader, s->ha.phase, s->ha.error};
+	json_t *part;
+
+	if (s->ha.role == AGENT_ALONE) {
+		json_add_text(object, "ha", NULL);
+		return;
+	}
+	part = json_add_object(object, "ha");
+	json_add_text(part, "role", agent_role_name(s->ha.role));
+	for (size_t i = 0; i < KV_COUNT(names); i++) {
+		json_add_text(
+		    part, names[i],
+		    texts[i] == NULL || texts[i][0] == '\0' ? NULL : texts[i]);
+	}
+}
+
 static void add_health(json_t *object, const struct route_status *s)
 {
 	const struct route_health *h = &s->health;
@@ -229,6 +248,7 @@ json_t *status_json(const struct report_status *s)
 	json_add_text(object, "phase", s->phase);
 	add_number(object, "phase_since_ms", known(r->phase_since_ms));
 	add_health(object, r);
+	add_ha(object, s);
 	json_add_text(object, "source", s->source);
 	json_add_text(object, "target", s->target);
 	add_primary(object, s);

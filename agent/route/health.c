@@ -129,7 +129,7 @@ struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 		     "other clients have changed %" PRIu64
 		     " key%s at the old store",
 		     KEYS(s->stray));
-	} else {
+	} else if (s->phase != ROUTE_STANDBY) {
 		find_stops(s, now_ms, &h);
 		find_gaps(s, now_ms, &h);
 	}

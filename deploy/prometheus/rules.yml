@@ -19,6 +19,20 @@ groups:
             (systemctl status kvmirror) or the pod, and read the end of its log.
           runbook: deploy/docs/monitoring.md#kvmirrorabsent
 
+      # The agents that run a route with `ha` must have the same job label.
+      - alert: KvmirrorNoLeader
+        expr: max by (job, route) (kvmirror_route_leader) == 0
+        for: 2m
+        labels:
+          severity: critical
+        annotations:
+          summary: No agent leads route {{ $labels.route }}.
+          description: >-
+            Either no agent can get the route's lock in the target, and nothing
+            is mirrored, or Prometheus cannot reach the leader. kvmirror status
+            shows the error, or names the leader.
+          runbook: deploy/docs/monitoring.md#kvmirrornoleader
+
       # Paused routes lag on purpose. Held and failed routes have their own
       # alerts.
       - alert: KvmirrorBehind
@@ -177,6 +191,7 @@ groups:
           and sum without (op) (increase(kvmirror_route_changes_total[15m])) == 0
           and ignoring(phase)
           kvmirror_route_phase{phase=~"reconciling|backoff"} == 1
+          unless kvmirror_route_leader == 0
         for: 15m
         labels:
           severity: warning

@@ -407,3 +407,40 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="KvmirrorDiskLow",alertstate="firing",instance="large",severity="critical"}
             value: 1
+
+  # a leads until it disappears after 40 minutes. b takes over, and loses the
+  # target after 60 minutes. c cannot reach the target at any time.
+  - name: a leader and its standbys
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{job="k",instance="b"}
+        values: 1x70
+      - series: kvmirror_route_leader{job="k",instance="a",route="app"}
+        values: 1x39 stale
+      - series: kvmirror_route_leader{job="k",instance="b",route="app"}
+        values: 0x40 1x18 0x10
+      - series: kvmirror_route_leader{job="other",instance="z",route="app"}
+        values: 1x70
+      - series: kvmirror_route_phase{job="k",instance="b",route="app",phase="standby"}
+        values: 1x40 0x29
+      - series: kvmirror_route_seeded{job="k",instance="b",route="app"}
+        values: 0x40 1x18 0x10
+      - series: kvmirror_route_leader{job="k",instance="c",route="app"}
+        values: 0x70
+      - series: kvmirror_route_phase{job="k",instance="c",route="app",phase="backoff"}
+        values: 1x70
+      - series: kvmirror_route_seeded{job="k",instance="c",route="app"}
+        values: 0x70
+      - series: kvmirror_route_scanned_keys_total{job="k",instance="c",route="app"}
+        values: 0x70
+      - series: kvmirror_route_changes_total{job="k",instance="c",route="app",op="put"}
+        values: 0x70
+    promql_expr_test:
+      - expr: count_over_time(ALERTS{alertstate="firing"}[1h])
+        eval_time: 61m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 62m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorNoLeader",alertstate="firing",job="k",route="app",severity="critical"}
+            value: 1

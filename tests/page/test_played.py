@@ -49,7 +49,7 @@ class Routes(Played):
             route("no-server", "BACKOFF", error=error),
             route("held", "HELD", held="many keys are missing", hold="1"),
             route("failed", "FAILED", error="denied"),
-            route("standby", "STANDBY"),
+            route("drains", "DRAINING"),
             route("has-quarantine", "RECONCILING", quarantine=2,
                   health=health("degraded", "2 keys in quarantine")))
         self.see("#say", "2 following, 1 in another phase, 1 starting, "
@@ -59,7 +59,7 @@ class Routes(Played):
                          ["2 reconciling", "1 degraded", "1 in backoff"])
         self.assertEqual(self.names(), [
             "failed", "held", "full", "no-server", "behind", "has-quarantine",
-            "paused", "copies", "compares", "starts", "standby", "a-follows",
+            "paused", "copies", "compares", "starts", "drains", "a-follows",
             "b-follows"])
         states = self.texts("#routes .state")
         self.assertEqual(states[:8], [
@@ -218,6 +218,21 @@ class OneRoute(Played):
         old.update(changed=0, keys=[])
         self.see("#r-state", "Cut over")
         self.assertEqual(self.texts("#r-stray"), [])
+
+    def test_standby(self):
+        ha = {"role": "standby", "leader": MARKUP, "phase": "FOLLOWING", "error": None}
+        app = route("app", "STANDBY", ha=ha)
+        self.open(route("a"), app)
+        self.see("#say", "1 following, 1 on standby")
+        self.see(ROWS, "The leader is " + MARKUP)
+        # Trouble at the leader must show here, too.
+        ha.update(phase="HELD")
+        app.update(hold="7", held_keys=9, health=health("needs_person", "held"))
+        self.see("#say .bad", "1 held")
+        self.click(f"{ROWS} a")
+        self.see("#r-means", "This agent is a standby")
+        self.see("#r-stores", MARKUP)
+        self.see("#hold-line", "--hold 7")
 
     def test_failover(self):
         primary = {"side": "target", "store": "etcd://new", "generation": 1,
