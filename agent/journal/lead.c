@@ -172,27 +172,11 @@ static void step_aside(struct lead *l)
 
 /* ---- LEAD_END ---- */
 
-static void swept(struct sweep *s)
-{
-	struct lead *l = kv_container_of(s, struct lead, sweep);
-
-	if (s->err.status == KV_OK) {
-		LOG_INFO("ha is off: the journal is deleted",
-			 LOG_S("route", l->p.place.route));
-	} else {
-		LOG_WARN("ha is off, but the journal could not be deleted",
-			 LOG_S("route", l->p.place.route),
-			 LOG_S("reason", s->err.text));
-	}
-	l->ending = false;
-	l->ended = l->releases = true;
-	wake(l);
-}
-
 static void unstamp_work(struct worker_job *job)
 {
 	struct lead *l = kv_container_of(job, struct lead, unstamp);
 
+	kv_err_clear(&l->sweep.err);
 	l->sweep.err.status =
 	    state_stamp_save(l->p.place.state, l->p.place.route,
 			     &(struct state_stamp){0}, &l->sweep.err);
@@ -203,15 +187,38 @@ static void unstamp_done(struct worker_job *job)
 	struct lead *l = kv_container_of(job, struct lead, unstamp);
 
 	l->read_err = l->sweep.err;
-	if (l->read_err.status != KV_OK || l->closing) {
+	l->ending = false;
+	l->ended = l->read_err.status == KV_OK;
+	step_aside(l);
+	wake(l);
+}
+
+/* The stamp goes last: as long as it is there, each start tries again. A
+ * journal that stays behind would mislead the agents when `ha` is switched on
+ * again. */
+static void swept(struct sweep *s)
+{
+	struct lead *l = kv_container_of(s, struct lead, sweep);
+	int status = s->err.status;
+
+	if (status == KV_OK) {
+		LOG_INFO("ha is off: the journal is deleted",
+			 LOG_S("route", l->p.place.route));
+	} else if (kv_status_class(status) == KV_CLASS_FATAL ||
+		   kv_status_class(status) == KV_CLASS_KEY ||
+		   status == KV_NO_SPACE) {
+		LOG_WARN("ha is off, but the journal could not be deleted",
+			 LOG_S("route", l->p.place.route),
+			 LOG_S("reason", s->err.text));
+	} else {
 		l->ending = false;
-		step_aside(l);
+		retry_later(l);
 		wake(l);
 		return;
 	}
-	l->sweep = (struct sweep){
-	    .place = &l->p.place, .lock = l->lock, .all = true, .done = swept};
-	sweep_start(&l->sweep);
+	l->unstamp =
+	    (struct worker_job){.work = unstamp_work, .done = unstamp_done};
+	worker_submit(l->p.place.worker, &l->unstamp);
 }
 
 /* ---- taking over ---- */
@@ -249,10 +256,11 @@ static void take_over(struct lead *l)
 		retry_later(l);
 	} else if (l->p.mode == LEAD_END) {
 		l->ending = true;
-		l->sweep = (struct sweep){0};
-		l->unstamp = (struct worker_job){.work = unstamp_work,
-						 .done = unstamp_done};
-		worker_submit(l->p.place.worker, &l->unstamp);
+		l->sweep = (struct sweep){.place = &l->p.place,
+					  .lock = l->lock,
+					  .all = true,
+					  .done = swept};
+		sweep_start(&l->sweep);
 	} else if (l->waited && !l->yielded && !found->loaded &&
 		   !found->stamp.led) {
 		/* The journal is gone or has gone back. If the last leader is
