@@ -4,12 +4,13 @@ add_library(sim_core STATIC beside.c fake_lease.c fake_store.c fake_watch.c
   fake_world.c fake_write.c lab.c sim_mem.c sim_region.c sim_sched.c)
 target_link_libraries(sim_core PUBLIC kv_agent)
 
-add_executable(sim sim_actors.c sim_agent.c sim_check.c sim_final.c sim_main.c sim_orders.c
+add_executable(sim ha_agent.c ha_check.c ha_run.c
+  sim_actors.c sim_agent.c sim_check.c sim_final.c sim_main.c sim_orders.c
   sim_plan.c sim_run.c sim_wrap.c)
 target_link_libraries(sim PRIVATE sim_core)
 target_link_options(sim PRIVATE -rdynamic)
 foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort_put
-    orders_save group_begin group_end)
+    orders_save group_begin group_end replay)
   target_link_options(sim PRIVATE -Wl,--wrap=state_${call})
 endforeach()
 target_link_options(sim PRIVATE -Wl,--wrap=seed_lend)
@@ -63,6 +64,9 @@ add_test(NAME simulation/seeds-2 COMMAND ${SIM_MANY} --seeds 7001..10000 --cover
 add_test(NAME simulation/seeds-sanitized COMMAND sim --seeds 10001..10800)
 add_test(NAME simulation/far COMMAND ${SIM_MANY} --far --seeds 1..600)
 add_test(NAME simulation/far-sanitized COMMAND sim --far --seeds 601..660)
+add_test(NAME simulation/ha COMMAND ${SIM_MANY} --ha --seeds 1..2000 --coverage)
+add_test(NAME simulation/ha-far COMMAND ${SIM_MANY} --ha --far --seeds 1..60)
+add_test(NAME simulation/ha-sanitized COMMAND sim --ha --seeds 2001..2040 --repeat)
 add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000)
 add_test(NAME simulation/pair-sanitized COMMAND duo --seeds 2001..2120)
 add_test(NAME simulation/gather COMMAND ${SIM_MANY_GATHER} --seeds 1..2000)
@@ -103,6 +107,11 @@ endforeach()
 add_test(NAME simulation/plant-overtakes
   COMMAND ${SIM_MANY} --far --seeds 1..600 --plant overtakes --expect-found)
 list(APPEND PLANT_TESTS simulation/plant-overtakes)
+foreach(plant no-fence note-apart)
+  add_test(NAME simulation/ha-plant-${plant}
+    COMMAND ${SIM_MANY} --ha --seeds 1..500 --plant ${plant} --expect-found)
+  list(APPEND PLANT_TESTS simulation/ha-plant-${plant})
+endforeach()
 # (forgotten_twin shows once in 30,000 seeds: test_reconcile has it directly.)
 foreach(plant lost_ask blind_watch unknown_echo no_waiting forgotten_restore)
   add_test(NAME simulation/pair-plant-${plant}
@@ -118,4 +127,5 @@ set_tests_properties(simulation/fake simulation/echo simulation/seeds-1 simulati
   simulation/seeds-sanitized simulation/far simulation/far-sanitized simulation/replay simulation/pair
   simulation/pair-sanitized simulation/gather simulation/gather-sanitized
   simulation/failover simulation/failover-sanitized
+  simulation/ha simulation/ha-far simulation/ha-sanitized
   ${PLANT_TESTS} ${SEED_TESTS} PROPERTIES LABELS simulation TIMEOUT ${HUNG_SECONDS})

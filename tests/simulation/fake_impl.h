@@ -1,6 +1,6 @@
 /* fake_impl.h: what the files of the fake store share: fake_store.c (requests
  * and their ways to fail), fake_write.c (writes), fake_watch.c (watches),
- * fake_lease.c (leases). */
+ * fake_lease.c (leases and locks). */
 #ifndef FAKE_IMPL_H
 #define FAKE_IMPL_H
 
@@ -15,7 +15,8 @@ struct fake_store {
 	uint64_t epoch;
 	uint64_t last_at; /* of the page before */
 	struct sim_event close_event;
-	bool lease_end; /* what the lease request under way is */
+	bool lease_end;	 /* what the lease request under way is */
+	unsigned client; /* see sim_sched */
 };
 
 enum fake_stage { FAKE_SENT, FAKE_WAITING, FAKE_ANSWERED };
@@ -64,7 +65,10 @@ struct kv_err *fake_err(struct store_req *req);
 /* The answer is ready, or the failure; it reaches the client later. */
 void fake_answer(struct fake_req *fr);
 void fake_fail(struct fake_req *fr, int status, const char *why);
-bool fake_is_down(const struct fake_world *w);
+/* The request's next event comes after so many ms. */
+void fake_req_after(struct fake_req *fr, uint64_t ms);
+/* Is the server down, or out of this client's reach? */
+bool fake_is_down(const struct fake_store *fs);
 bool fake_roll(struct fake_world *w, unsigned per_mille);
 
 /* fake_write.c */
@@ -76,10 +80,14 @@ void fake_write_lost(struct fake_req *fr, int surely, const char *why);
 void fake_land_overdue(struct fake_world *w);
 /* The client is dead and the write not yet at the server. */
 void fake_write_orphan(struct fake_req *fr);
+/* PLANT_NOTE_APART: call this when the answer reaches the client. */
+void fake_write_answered(struct fake_req *fr);
 
 /* fake_lease.c */
 void fake_lease_arrive(struct fake_req *fr);
 void fake_renew(struct store *st, struct store_hold *held);
+/* Ends a lock at the server, if that is within reach. */
+void fake_release(struct store *st, struct store_hold *held);
 
 /* fake_watch.c */
 void fake_watch_arrive(struct fake_req *fr);

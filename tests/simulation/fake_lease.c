@@ -1,5 +1,5 @@
 /* fake_lease.c: leases at the fake server: made, attached to, renewed; and what
- * hangs on one goes when it ends. */
+ * hangs on one goes when it ends. A lock is a key on a lease of its own. */
 #include "fake_impl.h"
 
 #include <stdio.h>
@@ -130,11 +130,93 @@ static void end(struct fake_req *fr)
 	}
 }
 
+/* `dir` has the keys of a lock. A server has only one lock. */
+static bool is_locked(struct fake_world *w, struct slice dir)
+{
+	for (size_t i = 0; i < w->n_keys; i++) {
+		const struct fake_rev *r = fake_now(w->keys[i]);
+
+		if (r->present && slice_below(w->keys[i]->key, dir)) {
+			return fake_lease_find(w, r->lease) != NULL;
+		}
+	}
+	return false;
+}
+
+static void lock(struct fake_req *fr, struct store_lock_req *req)
+{
+	struct fake_world *w = fr->fs->w;
+	struct store *st = fr->fs->st;
+	char text[256];
+	int n = snprintf(text, sizeof text, "%.*s%s", (int)req->key.n,
+			 (const char *)req->key.p, st->ops->lock_dir);
+	struct fake_lease *l;
+	struct store_hold *h;
+	struct fake_key *k;
+
+	if (is_locked(w, slice_str(text)) && !req->seize) {
+		(void)store_lock_taken(req, slice_of(NULL, 0));
+		return;
+	}
+	/* Also if its key was deleted, which a restore could bring back. */
+	l = fake_lease_find(w, w->lock_lease);
+	if (l != NULL) {
+		fake_lease_end(l);
+	}
+	l = fake_lease_new(w, req->ttl_ms);
+	w->lock_lease = l->id;
+	(void)snprintf(text + n, sizeof text - (size_t)n, "/%llu",
+		       (unsigned long long)l->id);
+	fake_begin(w);
+	fake_put(w, slice_str(text), req->value, FAKE_AGENT);
+	fake_bind(w, slice_str(text), l->id);
+	k = fake_find(w, slice_str(text));
+	k->revs[k->n - 1].version.a = w->index; /* the token */
+	fake_end(w);
+	w->holder = fr->fs->client;
+	FAKE_TRACE(w, "%s: client %u locks with token %llu", w->name, w->holder,
+		   (unsigned long long)w->index);
+	if (fake_roll(w, w->faults.lost_write)) {
+		(void)kv_fail(&req->err, KV_UNKNOWN_OUTCOME, "%s: no answer",
+			      w->name);
+		return;
+	}
+	req->token = w->index;
+	h = store_lock_add(st, req, text + n + 1, req->ttl_ms,
+			   w->sched->now_ms);
+	PRE(h != NULL);
+	h->lease = l->id;
+}
+
+void fake_release(struct store *st, struct store_hold *held)
+{
+	struct fake_store *fs = st->impl;
+	struct fake_lease *l = held->key.n == 0 || fake_is_down(fs)
+				   ? NULL
+				   : fake_lease_find(fs->w, held->lease);
+
+	if (l != NULL) {
+		fake_lease_end(l);
+	}
+}
+
+static void lock_or_unlock(struct fake_req *fr)
+{
+	struct store_lock_req *req =
+	    kv_container_of(fr->req, struct store_lock_req, req);
+
+	if (req->hold != NULL) {
+		fake_release(fr->fs->st, req->hold);
+	} else {
+		lock(fr, req);
+	}
+}
+
 void fake_lease_arrive(struct fake_req *fr)
 {
 	struct fake_world *w = fr->fs->w;
 
-	if (fake_is_down(w) || fake_roll(w, w->faults.unreachable)) {
+	if (fake_is_down(fr->fs) || fake_roll(w, w->faults.unreachable)) {
 		w->counts->unreachable++;
 		fake_fail(fr, KV_NOT_REACHABLE, "the server is down");
 	} else if (fake_roll(w, w->faults.timed_out)) {
@@ -143,6 +225,9 @@ void fake_lease_arrive(struct fake_req *fr)
 	} else if (w->sched->now_ms < w->denied_until_ms) {
 		w->counts->denied++;
 		fake_fail(fr, KV_DENIED, "credentials refused");
+	} else if (fr->req->kind == STORE_REQ_LOCK) {
+		lock_or_unlock(fr);
+		fake_answer(fr);
 	} else {
 		(fr->fs->lease_end ? end : attach)(fr);
 		fake_answer(fr);
@@ -157,7 +242,7 @@ void fake_renew(struct store *st, struct store_hold *held)
 	struct fake_lease *l;
 	struct kv_err err;
 
-	if (fake_is_down(w) || fake_roll(w, w->faults.unreachable) ||
+	if (fake_is_down(fs) || fake_roll(w, w->faults.unreachable) ||
 	    w->sched->now_ms < w->denied_until_ms) {
 		w->counts->unreachable++;
 		return;

@@ -33,6 +33,8 @@ struct kv_err *fake_err(struct store_req *req)
 		return &kv_container_of(req, struct store_scan, req)->err;
 	case STORE_REQ_WRITE:
 		return &kv_container_of(req, struct store_write, req)->err;
+	case STORE_REQ_LOCK:
+		return &kv_container_of(req, struct store_lock_req, req)->err;
 	case STORE_REQ_LEASE:
 		return &kv_container_of(req, struct store_lease_req, req)->err;
 	default:
@@ -46,6 +48,9 @@ static void complete(struct fake_req *fr)
 {
 	struct store_req *req = fr->req;
 
+	if (req->kind == STORE_REQ_WRITE) {
+		fake_write_answered(fr);
+	}
 	list_remove(&fr->link);
 	sim_event_stop(&fr->event);
 	req->impl = NULL;
@@ -61,10 +66,10 @@ static void arrive(struct fake_req *fr)
 		scan_arrive(fr);
 	} else if (fr->req->kind == STORE_REQ_WRITE) {
 		fake_write_arrive(fr);
-	} else if (fr->req->kind == STORE_REQ_LEASE) {
-		fake_lease_arrive(fr);
-	} else {
+	} else if (fr->req->kind == STORE_REQ_NEXT) {
 		fake_watch_arrive(fr);
+	} else {
+		fake_lease_arrive(fr);
 	}
 }
 
@@ -79,9 +84,20 @@ static void req_event(struct sim_event *e)
 	}
 }
 
-bool fake_is_down(const struct fake_world *w)
+static struct sim_sched *sched_of(const struct fake_store *fs)
 {
-	return w->sched->now_ms < w->outage_until_ms;
+	return sim_sched_of(fs->st->sched);
+}
+
+void fake_req_after(struct fake_req *fr, uint64_t ms)
+{
+	sim_event_start(sched_of(fr->fs), &fr->event, true, ms);
+}
+
+bool fake_is_down(const struct fake_store *fs)
+{
+	return fs->w->sched->now_ms <
+	       KV_MAX(fs->w->outage_until_ms, sched_of(fs)->cut_until_ms);
 }
 
 void fake_answer(struct fake_req *fr)
@@ -91,7 +107,7 @@ void fake_answer(struct fake_req *fr)
 	fr->stage = FAKE_ANSWERED;
 	sim_event_stop(&fr->event);
 	fr->event.what = "answer";
-	sim_event_start(w->sched, &fr->event, true, latency(w));
+	fake_req_after(fr, latency(w));
 }
 
 static void drop_result(struct store_req *req)
@@ -131,6 +147,7 @@ static void cut_req(struct fake_req *fr)
 		 * stays what it was. */
 		if (fake_err(fr->req)->status != KV_OK ||
 		    fr->req->kind == STORE_REQ_LEASE ||
+		    fr->req->kind == STORE_REQ_LOCK ||
 		    fake_roll(fr->fs->w, 500)) {
 			return;
 		}
@@ -156,23 +173,32 @@ static void cut(struct fake_store *fs)
 	}
 }
 
-void fake_stores_cut(struct fake_world *w)
+void fake_stores_cut(struct fake_world *w, const struct sim_sched *of)
 {
 	struct list *l;
-
-	for (l = w->stores.next; l != &w->stores; l = l->next) {
-		cut(kv_container_of(l, struct fake_store, link));
-	}
-}
-
-void fake_stores_forget(struct fake_world *w)
-{
-	struct list *l, *r;
 
 	for (l = w->stores.next; l != &w->stores; l = l->next) {
 		struct fake_store *fs =
 		    kv_container_of(l, struct fake_store, link);
 
+		if (of == NULL || of == sched_of(fs)) {
+			cut(fs);
+		}
+	}
+}
+
+void fake_stores_forget(struct fake_world *w, const struct sim_sched *of)
+{
+	struct list *l, *r, *next;
+
+	for (l = w->stores.next; l != &w->stores; l = next) {
+		struct fake_store *fs =
+		    kv_container_of(l, struct fake_store, link);
+
+		next = l->next;
+		if (of != NULL && of != sched_of(fs)) {
+			continue;
+		}
 		for (r = fs->reqs.next; r != &fs->reqs; r = r->next) {
 			struct fake_req *fr =
 			    kv_container_of(r, struct fake_req, link);
@@ -181,8 +207,8 @@ void fake_stores_forget(struct fake_world *w)
 				fake_write_orphan(fr);
 			}
 		}
+		list_remove(l);
 	}
-	list_init(&w->stores);
 }
 
 static void wake_req(struct fake_req *fr)
@@ -192,7 +218,7 @@ static void wake_req(struct fake_req *fr)
 	if (fr->stage == FAKE_WAITING) {
 		sim_event_stop(&fr->event);
 		fr->event.what = "changes";
-		sim_event_start(w->sched, &fr->event, true, latency(w));
+		fake_req_after(fr, latency(w));
 	}
 }
 
@@ -258,7 +284,7 @@ static int submit(struct store *st, struct store_req *req, const char *what)
 		w->held_writes++;
 		return KV_OK;
 	}
-	sim_event_start(w->sched, &fr->event, true, latency(w));
+	fake_req_after(fr, latency(w));
 	if (sim_chance(&w->rand, 1, 50)) {
 		/* Answered from inside the call; store.c has to park it. */
 		sim_event_stop(&fr->event);
@@ -293,6 +319,17 @@ static int op_lease_end(struct store *st, struct store_lease_req *req)
 	return submit(st, &req->req, "lease end");
 }
 
+static int op_lock(struct store *st, struct store_lock_req *req)
+{
+	req->hold = NULL;
+	return submit(st, &req->req, "lock");
+}
+
+static int op_unlock(struct store *st, struct store_lock_req *req)
+{
+	return submit(st, &req->req, "unlock");
+}
+
 static int op_changes(struct store_watch *w, struct store_next *req)
 {
 	struct fake_watch *fw = w->impl;
@@ -320,8 +357,7 @@ static bool op_confirm(struct store_watch *watch)
 	if (fr != NULL && fr->stage == FAKE_WAITING) {
 		sim_event_stop(&fr->event);
 		fr->event.what = "confirm";
-		sim_event_start(w->sched, &fr->event, true,
-				latency(w) + w->kind.confirm_ms);
+		fake_req_after(fr, latency(w) + w->kind.confirm_ms);
 	}
 	return true;
 }
@@ -374,11 +410,16 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 {
 	struct slice value, attrs;
 	struct store_pair *p;
+	bool meta = fake_is_meta(key);
 	bool set;
 	bool own;
 
 	fake_split(names || r->closed ? slice_str("") : r->value, &value,
 		   &attrs);
+	if (meta && !names) {
+		value = r->value;
+		attrs.n = 0;
+	}
 	p = store_page_add(page, cap, key, value);
 	PRE(p != NULL);
 	set = store_attrs_set(&page->arena, &p->attrs, attrs);
@@ -389,6 +430,9 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 		return;
 	}
 	p->version = r->version;
+	if (meta) {
+		return;
+	}
 	p->leased = store_tells_leases(fs->st) && fake_is_leased(r->value);
 	own = r->lease != 0 && fs->st->lease != NULL &&
 	      fs->st->lease->lease == r->lease;
@@ -424,6 +468,7 @@ static void scan_tree(struct fake_store *fs, const struct store_scan *scan,
 		      struct store_page *page)
 {
 	struct fake_world *w = fs->w;
+	bool hides = w->kind.hides_meta && fs->st->uri->prefix_n > 0;
 	size_t cap = 0, bytes = 0;
 	size_t max_bytes = scan->max_bytes == 0 ? 4 << 20 : scan->max_bytes;
 	uint32_t limit =
@@ -435,7 +480,8 @@ static void scan_tree(struct fake_store *fs, const struct store_scan *scan,
 		struct fake_key *k = w->keys[i];
 		const struct fake_rev *r = fake_at(w, k, page->at);
 
-		if (r == NULL || !is_in(scan, k->key)) {
+		if (r == NULL || !is_in(scan, k->key) ||
+		    (hides && fake_is_meta(k->key))) {
 			continue;
 		}
 		if (page->n >= limit ||
@@ -476,7 +522,7 @@ static void scan_arrive(struct fake_req *fr)
 
 	fake_land_overdue(w);
 	w->counts->scans++;
-	if (fake_is_down(w) || fake_roll(w, w->faults.unreachable)) {
+	if (fake_is_down(fr->fs) || fake_roll(w, w->faults.unreachable)) {
 		w->counts->unreachable++;
 		fake_fail(fr, KV_NOT_REACHABLE, "the server is down");
 		return;
@@ -546,6 +592,7 @@ static int op_open(struct store *st, struct kv_err *err)
 	}
 	fs->st = st;
 	fs->epoch = 1;
+	fs->client = s->client;
 	list_init(&fs->link);
 	list_init(&fs->reqs);
 	list_push_back(&fs->w->stores, &fs->link);
@@ -567,13 +614,16 @@ static void op_close(struct store *st)
 
 	PRE(list_empty(&fs->reqs));
 	list_remove(&fs->link);
+	for (struct list *l = st->holds.next; l != &st->holds; l = l->next) {
+		fake_release(st, kv_container_of(l, struct store_hold, link));
+	}
 	if (sim_chance(&fs->w->rand, 1, 2)) {
 		store_closed(st);
 		return;
 	}
 	fs->close_event.fire = close_event;
 	fs->close_event.what = "close";
-	sim_event_start(fs->w->sched, &fs->close_event, true, latency(fs->w));
+	sim_event_start(sched_of(fs), &fs->close_event, true, latency(fs->w));
 }
 
 /* Names that a target refuses; the source has them. */
@@ -607,6 +657,10 @@ const struct store_ops fake_store_ops = {
     .unwatch = op_unwatch,
     .write = op_write,
     .room_behind = fake_room_behind,
+    .lock = op_lock,
+    .unlock = op_unlock,
+    .lock_dir = "/_lock",
+    .overdue = fake_release,
     .lease = op_lease,
     .lease_end = op_lease_end,
     .renew = fake_renew,

@@ -20,10 +20,10 @@ extern const struct store_ops fake_store_ops;
 
 /* Something changed: waiting watches look again. */
 void fake_stores_wake(struct fake_world *w);
-/* Every connection breaks. */
-void fake_stores_cut(struct fake_world *w);
-/* The clients are dead; what they had sent may still be done. */
-void fake_stores_forget(struct fake_world *w);
+/* The connections of the agent with that scheduler break. NULL: of all. */
+void fake_stores_cut(struct fake_world *w, const struct sim_sched *of);
+/* That agent is dead; what it had sent may still be done. */
+void fake_stores_forget(struct fake_world *w, const struct sim_sched *of);
 /* A write whose client has given up on it. */
 void fake_late_land(struct list *l);
 void fake_late_kill(struct list *l);

@@ -358,7 +358,7 @@ static void known_page(void *ctx, int status, struct store_page *page)
 		}
 		fw->gathered = true;
 		sim_event_stop(&fr->event);
-		sim_event_start(fr->fs->w->sched, &fr->event, true, 0);
+		fake_req_after(fr, 0);
 	}
 }
 
@@ -643,9 +643,8 @@ static void wait_for_change(struct fake_req *fr)
 	fr->stage = FAKE_WAITING;
 	fr->event.what = confirms ? "confirm" : "heartbeat";
 	sim_event_stop(&fr->event);
-	sim_event_start(w->sched, &fr->event, true,
-			confirms ? fw->confirmed_ms - w->sched->now_ms
-				 : heartbeat);
+	fake_req_after(fr, confirms ? fw->confirmed_ms - w->sched->now_ms
+				    : heartbeat);
 }
 
 void fake_watch_arrive(struct fake_req *fr)
@@ -654,14 +653,14 @@ void fake_watch_arrive(struct fake_req *fr)
 	struct fake_world *w = fr->fs->w;
 	bool filled;
 
-	if (fake_is_down(w) || fw->epoch != fr->fs->epoch) {
+	if (fake_is_down(fr->fs) || fw->epoch != fr->fs->epoch) {
 		w->counts->unreachable++;
 		fake_fail(fr, KV_NOT_REACHABLE, "the connection was lost");
 	} else if (w->sched->now_ms < w->denied_until_ms) {
 		w->counts->denied++;
 		fake_fail(fr, KV_DENIED, "credentials refused");
 	} else if (fake_roll(w, w->faults.cut)) {
-		fake_stores_cut(w);
+		fake_cut(w);
 	} else if (!fw->opened) {
 		open_watch(fr, fw);
 		if (fw->opened && fw->w->after == 0 &&

@@ -96,6 +96,11 @@ const struct fake_rev *fake_at(const struct fake_world *w,
 	return NULL;
 }
 
+bool fake_is_meta(struct slice key)
+{
+	return slice_below(key, slice_str("/.kvmirror"));
+}
+
 bool fake_is_leased(struct slice whole)
 {
 	return whole.n > 0 && whole.p[whole.n - 1] == FAKE_LEASED;
@@ -282,12 +287,12 @@ void fake_rewind(struct fake_world *w, uint64_t index)
 
 void fake_cut(struct fake_world *w)
 {
-	fake_stores_cut(w);
+	fake_stores_cut(w, NULL);
 }
 
 void fake_forget_agent(struct fake_world *w)
 {
-	fake_stores_forget(w);
+	fake_stores_forget(w, NULL);
 }
 
 void fake_settle(struct fake_world *w)

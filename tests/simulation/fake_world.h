@@ -90,6 +90,9 @@ struct fake_kind {
 	/* It takes so long to confirm a silent watch; 0: no time. No progress
 	 * is told then that nobody wants. */
 	unsigned confirm_ms;
+	/* Keys have no prefix here, so all stores of a world see the same ones.
+	 * With this, those with a prefix do not see the meta keys. */
+	bool hides_meta;
 };
 
 /* Chances in 1000 of what goes wrong with a request. */
@@ -153,6 +156,7 @@ struct fake_faults {
 	X(rewinds)           \
 	X(same_identity)     \
 	X(early_answers)     \
+	X(fenced)            \
 	X(planted)
 
 struct fake_counts {
@@ -179,8 +183,10 @@ enum fake_plant {
 	/* Jobs that share a transaction are reported before its commit
 	 * (sim_wrap.c). */
 	PLANT_EARLY_REPORT,
-	PLANT_SURE_GAP, /* where a scan saw no key, nothing is guarded */
-	PLANT_OVERTAKES /* a write does not wait for the one ahead of it */
+	PLANT_SURE_GAP,	 /* where a scan saw no key, nothing is guarded */
+	PLANT_OVERTAKES, /* a write does not wait for the one ahead of it */
+	PLANT_NO_FENCE,	 /* a write of a route does not check the lock */
+	PLANT_NOTE_APART /* its note follows in another transaction */
 };
 
 /* What becomes of a write whose client hears nothing. A late one lands at any
@@ -214,7 +220,10 @@ struct fake_world {
 	struct fake_tx *txs; /* oldest first, all eras */
 	size_t n_txs, cap_txs;
 	bool in_tx;
-	bool late; /* what lands now has no client any more */
+	bool late;	     /* what lands now has no client any more */
+	unsigned sender;     /* the client that sent it; see sim_sched */
+	unsigned holder;     /* the client that got a lock last */
+	uint64_t lock_lease; /* of that lock */
 
 	struct fake_lease *leases; /* the youngest first */
 	uint64_t outage_until_ms;
@@ -251,6 +260,8 @@ const struct fake_rev *fake_at(const struct fake_world *w,
 #define FAKE_LEASED '^'
 void fake_split(struct slice whole, struct slice *value, struct slice *attrs);
 bool fake_is_leased(struct slice whole);
+/* Below the meta prefix, a key holds nothing but its value. */
+bool fake_is_meta(struct slice key);
 
 /* ---- changing it ------------------------------------------------------------
  * Changes stand between begin and end: they are one transaction with one new

@@ -2,6 +2,15 @@
  * after the client has given up. */
 #include "fake_impl.h"
 
+/* What comes with the operations of a write. */
+struct ties {
+	unsigned client;
+	uint64_t lease;	     /* that leased ops hang on */
+	struct slice record; /* empty, or the key of the lock that it needs */
+	uint64_t token;
+	struct slice note_key, note_value;
+};
+
 /* A write without a client, on its way to the server. */
 struct late_write {
 	struct list link; /* in its world */
@@ -10,7 +19,7 @@ struct late_write {
 	struct store_op *ops;
 	size_t n;
 	bool loose;
-	uint64_t lease;	   /* that leased ops hang on */
+	struct ties ties;
 	uint64_t until_ms; /* it lands by then: caps.write_timeout_ms */
 };
 
@@ -136,6 +145,32 @@ static bool has_no_lease(struct fake_world *w, struct store_op *ops, size_t n,
 	return true;
 }
 
+/* Does the write depend on a lock that has ended? */
+static bool has_no_lock(struct fake_world *w, const struct ties *t)
+{
+	const struct fake_key *k = fake_find(w, t->record);
+	const struct fake_rev *r = k == NULL ? NULL : fake_now(k);
+
+	if (t->record.n == 0 ||
+	    (w->plant == PLANT_NO_FENCE && t->note_key.n > 0)) {
+		return false;
+	}
+	return r == NULL || !r->present || r->version.a != t->token ||
+	       fake_lease_find(w, r->lease) == NULL;
+}
+
+static void put_note(struct fake_world *w, const struct ties *t)
+{
+	struct store_op op = {.kind = STORE_OP_PUT,
+			      .key = t->note_key,
+			      .value = t->note_value,
+			      .guard = STORE_GUARD_ABSENT};
+
+	if (op.key.n > 0) {
+		perform(w, &op, 0);
+	}
+}
+
 /* Are ops whose guard fails left out, while the others are done? A server may
  * also refuse a loose write as a whole. */
 static bool leaves_out(struct fake_world *w, size_t n, bool loose)
@@ -168,16 +203,24 @@ static void plant_sure_gap(struct fake_world *w, struct store_write *req)
 
 /* Status of the whole write. */
 static int perform_all(struct fake_world *w, struct store_op *ops, size_t n,
-		       bool loose, uint64_t lease)
+		       bool loose, struct ties t)
 {
 	bool apart = leaves_out(w, n, loose);
 	int status = KV_OK;
 
 	w->counts->writes++;
 	w->counts->loose_writes += n > w->kind.caps.max_ops;
-	if (has_no_lease(w, ops, n, lease)) {
+	if (has_no_lock(w, &t)) {
+		w->counts->fenced++;
+		for (size_t i = 0; i < n; i++) {
+			ops[i].status = KV_CANCELED;
+		}
 		return KV_CANNOT_LOCK;
 	}
+	if (has_no_lease(w, ops, n, t.lease)) {
+		return KV_CANNOT_LOCK;
+	}
+	w->sender = t.client;
 	for (size_t i = 0; i < n; i++) {
 		ops[i].version = (struct store_version){0, 0};
 		ops[i].status = guard_check(w, &ops[i]);
@@ -204,7 +247,10 @@ static int perform_all(struct fake_world *w, struct store_op *ops, size_t n,
 	}
 	fake_begin(w);
 	for (size_t i = plant_blind(w, n) ? 1 : 0; i < n; i++) {
-		perform(w, &ops[i], lease);
+		perform(w, &ops[i], t.lease);
+	}
+	if (w->plant != PLANT_NOTE_APART) {
+		put_note(w, &t);
 	}
 	fake_end(w);
 	w->counts->loose_parts += status != KV_OK && apart;
@@ -242,7 +288,7 @@ void fake_late_land(struct list *l)
 	fake_late_kill(l);
 	FAKE_TRACE(w, "%s: a late write of %zu lands", w->name, late->n);
 	w->late = true;
-	(void)perform_all(w, late->ops, late->n, late->loose, late->lease);
+	(void)perform_all(w, late->ops, late->n, late->loose, late->ties);
 	w->late = false;
 	if (any_failed(late->ops, late->n)) {
 		w->counts->late_guard_failed++;
@@ -270,12 +316,33 @@ static void late_event(struct sim_event *e)
 	fake_late_land(&kv_container_of(e, struct late_write, event)->link);
 }
 
-/* That of the store which sends; 0: none. */
-static uint64_t lease_of(const struct store_write *req)
+static struct ties ties_of(const struct store_write *req)
 {
 	const struct store *st = req->req.store;
+	const struct fake_store *fs = st->impl;
 
-	return st->lease == NULL ? 0 : st->lease->lease;
+	return (struct ties){.client = fs->client,
+			     .lease = st->lease == NULL ? 0 : st->lease->lease,
+			     .record = st->fence == NULL ? req->record
+							 : st->fence->record,
+			     .token = req->lock.token,
+			     .note_key = req->note_key,
+			     .note_value = req->note_value};
+}
+
+void fake_write_answered(struct fake_req *fr)
+{
+	struct fake_world *w = fr->fs->w;
+	struct ties t = ties_of(write_of(fr));
+
+	if (w->plant == PLANT_NOTE_APART && t.note_key.n > 0 &&
+	    !fake_is_down(fr->fs) && !has_no_lock(w, &t)) {
+		w->counts->planted++;
+		w->sender = t.client;
+		fake_begin(w);
+		put_note(w, &t);
+		fake_end(w);
+	}
 }
 
 static void send_late(struct fake_world *w, const struct store_write *req)
@@ -287,7 +354,10 @@ static void send_late(struct fake_world *w, const struct store_write *req)
 	late->until_ms = w->sched->now_ms + limit - 1;
 	late->n = req->n_ops;
 	late->loose = req->loose;
-	late->lease = lease_of(req);
+	late->ties = ties_of(req);
+	late->ties.record = region_dup(w->region, late->ties.record);
+	late->ties.note_key = region_dup(w->region, req->note_key);
+	late->ties.note_value = region_dup(w->region, req->note_value);
 	late->ops = region_alloc(w->region, req->n_ops * sizeof *late->ops);
 	for (size_t i = 0; i < req->n_ops; i++) {
 		late->ops[i] = req->ops[i];
@@ -335,7 +405,7 @@ static void meet_fate(struct fake_world *w, struct store_write *req)
 	case FATE_DONE:
 		w->counts->unknown_done++;
 		(void)perform_all(w, req->ops, req->n_ops, req->loose,
-				  lease_of(req));
+				  ties_of(req));
 		break;
 	case FATE_LATER:
 		w->counts->unknown_later++;
@@ -455,7 +525,7 @@ static bool has_turn(struct fake_req *fr)
 		return true;
 	}
 	if (early && w->kind.goes_on) {
-		sim_event_start(w->sched, &fr->event, true, 10);
+		fake_req_after(fr, 10);
 		return false;
 	}
 	if (is_stopped(w, req)) {
@@ -498,7 +568,8 @@ static bool refuse(struct fake_req *fr)
 	if (req->epoch != 0 && req->epoch != fr->fs->epoch) {
 		w->counts->stale_epoch++;
 		fail_write(fr, KV_NOT_REACHABLE, "another connection by now");
-	} else if (fake_is_down(w) || fake_roll(w, w->faults.unreachable)) {
+	} else if (fake_is_down(fr->fs) ||
+		   fake_roll(w, w->faults.unreachable)) {
 		w->counts->unreachable++;
 		fail_write(fr, KV_NOT_REACHABLE, "not sent");
 	} else if (fake_roll(w, w->faults.timed_out)) {
@@ -513,7 +584,7 @@ static bool refuse(struct fake_req *fr)
 		 */
 		if (req->behind == NULL && now % 4 == 0) {
 			(void)perform_all(w, req->ops, req->n_ops, req->loose,
-					  lease_of(req));
+					  ties_of(req));
 			write_of(fr)->settled = true;
 			fail_write(fr, KV_UNKNOWN_OUTCOME,
 				   "database space exceeded");
@@ -535,7 +606,7 @@ void fake_write_arrive(struct fake_req *fr)
 
 	fake_land_overdue(w);
 	if (must_wait(fr)) {
-		sim_event_start(w->sched, &fr->event, true, 1);
+		fake_req_after(fr, 1);
 		return;
 	}
 	if (req->behind != NULL && !has_turn(fr)) {
@@ -552,12 +623,11 @@ void fake_write_arrive(struct fake_req *fr)
 		return;
 	}
 	if (fake_roll(w, w->faults.cut)) {
-		fake_stores_cut(w);
+		fake_cut(w);
 		return;
 	}
 	plant_sure_gap(w, req);
-	status =
-	    perform_all(w, req->ops, req->n_ops, req->loose, lease_of(req));
+	status = perform_all(w, req->ops, req->n_ops, req->loose, ties_of(req));
 	fr->at_server = true;
 	fake_origin(fr->fs, &req->origin);
 	if (status != KV_OK) {

@@ -6,6 +6,7 @@
  *   sim_orders.c a person who pauses and resumes the route, and releases
  *   sim_check.c  the guarantees, during the run and after it
  *   sim_run.c    a run from its seed to its end
+ *   ha.h         --ha: several agents take turns to run the route
  *
  *          writers, faults                      crash, restart
  *                |                                    |
@@ -40,9 +41,11 @@ struct sim_key {
 	bool owe_journal;     /* a conflict that the journal has to show */
 	bool resurrected;     /* came back with a restored target */
 	unsigned overwritten; /* somebody else's value was replaced by ours */
-	size_t forgotten;     /* see forget_deletes() */
+	size_t forgotten;     /* see agent_forget_deletes() */
 	bool shown;	      /* a person saw that its delete waits, and has
 				 released it */
+	size_t held; /* with --ha: its delete waited when the source's key had
+			so many revisions */
 };
 
 struct sim_plan {
@@ -123,9 +126,29 @@ struct sim_plan {
 	X(let_through)          \
 	X(converged)
 
+/* Likewise, with --ha. */
+#define HA_COUNT_MAP(X)     \
+	X(terms)            \
+	X(terms_in_copy)    \
+	X(terms_held)       \
+	X(terms_paused)     \
+	X(leads_lost)       \
+	X(states_lost)      \
+	X(all_killed)       \
+	X(freezes)          \
+	X(partitions)       \
+	X(seizes)           \
+	X(journals_damaged) \
+	X(switched_on)      \
+	X(switched_off)     \
+	X(bases)            \
+	X(later_pieces)     \
+	X(timed_takeovers)
+
 struct sim_counts {
 #define X(name) uint64_t name;
 	SIM_COUNT_MAP(X)
+	HA_COUNT_MAP(X)
 #undef X
 };
 
@@ -163,7 +186,8 @@ struct sim {
 	uint64_t seed;
 	bool verbose;
 	enum fake_plant plant;
-	bool far; /* see draw_far() */
+	bool far;      /* see draw_far() */
+	struct ha *ha; /* NULL: one agent, without `ha` */
 	struct sim_plan plan;
 	struct sim_rand rand; /* actors and plan */
 	struct sim_sched sched;
@@ -207,7 +231,8 @@ struct sim {
 	bool state_lost;  /* an older state came back */
 	uint64_t last_saved;
 	uint64_t agent_deletes; /* keys of ours it deleted */
-	/* Further ones, which it may know of or not: see forget_deletes(). */
+	/* Further ones, which it may know of or not: see
+	 * agent_forget_deletes(). */
 	uint64_t unsure_deletes;
 	uint64_t others_deletes;
 	uint64_t seen_faults;
@@ -261,6 +286,17 @@ void agent_close(struct sim *sim);
 void agent_reap(struct sim *sim);
 void agent_remember_state(struct sim *sim);
 void agent_look(struct sim *sim); /* refreshes agent.status */
+/* Opens the source and the target of `a` on that scheduler. */
+bool agent_open_stores(struct sim *sim, struct sim_agent *a, struct sched *s,
+		       struct kv_err *err);
+/* The bytes of a state, from malloc. */
+uint8_t *agent_copy_state(struct sim *sim, struct state *st, size_t *n);
+/* For route_params.changed. */
+void agent_changed(struct route *r, void *ctx);
+/* What the agent knows of its deletes is what a crash leaves. */
+void agent_forget_deletes(struct sim *sim);
+/* The state is that of when the target had so many transactions. */
+void agent_went_back(struct sim *sim, size_t n_txs);
 
 /* sim_check.c */
 void check_applied(struct fake_world *w, struct fake_key *key,
@@ -307,7 +343,12 @@ void sim_wrap_set(struct sim *sim);
  * agent is killed. */
 void sim_wrap_end_group(struct sim *sim, bool killed);
 
-/* sim_run.c: one seed. False: see sim->failure. */
+/* sim_run.c */
+typedef bool (*until_fn)(struct sim *sim);
+/* False: the time is over first, or the run has failed. */
+bool sim_run_until(struct sim *sim, until_fn until, uint64_t ms);
+void sim_run_for(struct sim *sim, uint64_t ms);
+/* One seed. False: see sim->failure. */
 bool sim_run(struct sim *sim);
 
 #endif /* SIM_H */

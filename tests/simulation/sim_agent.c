@@ -10,12 +10,12 @@
 /* ---- the state file ------------------------------------------------------ */
 
 /* What stands in the file, as the next process will find it. */
-static uint8_t *copy_state(struct sim *sim, size_t *n)
+uint8_t *agent_copy_state(struct sim *sim, struct state *st, size_t *n)
 {
 	uint8_t *bytes, *copy;
 	struct kv_err err = {0};
 
-	if (state_dump(sim->state, &bytes, n, &err) != KV_OK) {
+	if (state_dump(st, &bytes, n, &err) != KV_OK) {
 		sim_fail(sim, "state_dump: %s", err.text);
 		return NULL;
 	}
@@ -47,14 +47,14 @@ void agent_remember_state(struct sim *sim)
 		return;
 	}
 	free(sim->old_state);
-	sim->old_state = copy_state(sim, &sim->old_state_n);
+	sim->old_state = agent_copy_state(sim, sim->state, &sim->old_state_n);
 	sim->old_state_stamp = sim->target.n_txs;
 	sim_trace(sim, "agent: an older copy of the state is kept");
 }
 
 /* ---- start --------------------------------------------------------------- */
 
-static void changed(struct route *r, void *ctx)
+void agent_changed(struct route *r, void *ctx)
 {
 	struct sim *sim = ctx;
 	struct route_status st;
@@ -74,19 +74,19 @@ static void plan_item(struct route *r, const struct route_plan *p, void *ctx)
 	(void)ctx;
 }
 
-static bool open_stores(struct sim *sim, struct kv_err *err)
+bool agent_open_stores(struct sim *sim, struct sim_agent *a, struct sched *s,
+		       struct kv_err *err)
 {
-	struct sim_agent *a = &sim->agent;
 	unsigned flags = (sim->plan.attrs ? STORE_ATTRS : 0) |
 			 (sim->plan.leases ? STORE_LEASES : 0);
 
 	a->registry = (struct store_registry){0};
 	if (store_register(&a->registry, &fake_store_ops, err) != KV_OK ||
-	    store_open(&a->registry, &sim->sched.base, sim->source_uri,
+	    store_open(&a->registry, s, sim->source_uri,
 		       flags | (sim->plan.skip ? STORE_LEASES : 0), &a->source,
 		       err) != KV_OK ||
-	    store_open(&a->registry, &sim->sched.base, sim->target_uri,
-		       STORE_CREATE | flags, &a->target, err) != KV_OK) {
+	    store_open(&a->registry, s, sim->target_uri, STORE_CREATE | flags,
+		       &a->target, err) != KV_OK) {
 		return false;
 	}
 	a->source->hub_batches = 1 + sim->seed % 6;
@@ -110,7 +110,7 @@ static void draw_params(struct sim *sim, struct route_params *p)
 				   .timeout_ms = a->one_shot ? 30000 : 0,
 				   .batch_ops = sim->batch_ops,
 				   .window = sim->window,
-				   .changed = changed,
+				   .changed = agent_changed,
 				   .plan = plan_item,
 				   .ctx = sim};
 	/* The last one-shot repairs what the stream cannot see. */
@@ -133,7 +133,8 @@ void agent_start(struct sim *sim)
 		open_state(sim, sim->template_bytes, sim->template_n);
 	}
 	a->worker = worker_open(&sim->sched.base, "state");
-	if (a->worker == NULL || !open_stores(sim, &err)) {
+	if (a->worker == NULL ||
+	    !agent_open_stores(sim, a, &sim->sched.base, &err)) {
 		sim_fail(sim, "start: %s", err.text);
 		return;
 	}
@@ -182,10 +183,14 @@ static void count_life(struct sim *sim)
 /* ---- crash --------------------------------------------------------------- */
 
 /* Keys that it wrote since the older state: it will not know them. */
-static void mark_orphans(struct sim *sim)
+void agent_went_back(struct sim *sim, size_t n_txs)
 {
-	for (size_t i = (size_t)sim->old_state_stamp; i < sim->target.n_txs;
-	     i++) {
+	sim->state_lost = true;
+	sim->counts->older_states++;
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		sim->keys[i].owe_journal = false; /* lost with it */
+	}
+	for (size_t i = n_txs; i < sim->target.n_txs; i++) {
 		const struct fake_tx *tx = &sim->target.txs[i];
 
 		for (size_t k = 0; k < tx->n; k++) {
@@ -207,7 +212,7 @@ static void mark_orphans(struct sim *sim)
 /* A delete that got no answer counts for the fuse when the key is found gone.
  * It is not known any more where the agent was killed after it had put the key
  * again, and before it had saved either. Whether it had is not looked at. */
-static void forget_deletes(struct sim *sim)
+void agent_forget_deletes(struct sim *sim)
 {
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		struct sim_key *k = &sim->keys[i];
@@ -240,11 +245,11 @@ void agent_crash(struct sim *sim, bool older)
 	sim_trace(sim, "agent: crash%s", older ? ", an older state" : "");
 	sim_wrap_end_group(sim, true);
 	check_checkpoint(sim);
-	bytes = copy_state(sim, &n);
+	bytes = agent_copy_state(sim, sim->state, &n);
 	beside_end(&sim->beside);
 	fake_forget_agent(&sim->source);
 	fake_forget_agent(&sim->target);
-	forget_deletes(sim);
+	agent_forget_deletes(sim);
 	sim_sched_forget_agent(&sim->sched);
 	if (!list_empty(&sim->target.late_writes)) {
 		sim->counts->crashes_late_writes++;
@@ -257,12 +262,7 @@ void agent_crash(struct sim *sim, bool older)
 	if (older) {
 		/* The machine was away for longer than a write may take. */
 		fake_settle(&sim->target);
-		mark_orphans(sim);
-		sim->state_lost = true;
-		for (size_t i = 0; i < sim->n_keys; i++) {
-			sim->keys[i].owe_journal = false; /* lost with it */
-		}
-		sim->counts->older_states++;
+		agent_went_back(sim, (size_t)sim->old_state_stamp);
 		open_state(sim, sim->old_state, sim->old_state_n);
 	} else if (bytes != NULL) {
 		open_state(sim, bytes, n);
@@ -283,7 +283,7 @@ static void all_closed(struct sim *sim)
 	sim_wrap_end_group(sim, false);
 	check_checkpoint(sim);
 	check_drained(sim);
-	bytes = copy_state(sim, &n);
+	bytes = agent_copy_state(sim, sim->state, &n);
 	state_close(sim->state);
 	sim->state = NULL;
 	store_registry_free(&a->registry);

@@ -202,11 +202,16 @@ static bool is_quarantined(struct sim *sim, const struct sim_key *k, bool room);
 static bool is_plain_tx(struct sim *sim, const struct fake_tx *tx)
 {
 	const struct store_caps *caps = &sim->target.kind.caps;
-	size_t most = KV_MAX(caps->max_ops, caps->max_loose);
+	size_t fence =
+	    sim->conf.ha_ttl_ms != 0 ? 2 : 0; /* its check and note */
+	size_t most = KV_MAX(caps->max_ops, caps->max_loose) - fence;
 	size_t n = 0;
 
 	if (sim->batch_ops > 0) {
-		most = KV_MIN(caps->max_ops, sim->batch_ops);
+		most = KV_MIN(caps->max_ops - fence, sim->batch_ops);
+	}
+	if (fence > 0) { /* they also take about 1,000 bytes */
+		most = KV_MIN(most, (caps->max_bytes - 1100) / 200);
 	}
 	for (size_t i = 0; i < tx->n; i++) {
 		const struct fake_event *e = &tx->events[i];

@@ -7,6 +7,7 @@
  *   --coverage     fails unless everything that can go wrong has gone wrong
  *   --keep-going   goes on after a failed seed (each in a process of its own)
  *   --far          a distant target, with several writes under way
+ *   --ha           two or three agents take turns, see ha.h
  *   --repeat       runs each seed twice and compares the outcomes
  */
 #include <signal.h>
@@ -17,11 +18,11 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#include "sim.h"
+#include "ha.h"
 
 struct options {
 	uint64_t from, to;
-	bool verbose, coverage, keep_going, expect_found, repeat, far;
+	bool verbose, coverage, keep_going, expect_found, repeat, far, ha;
 	enum fake_plant plant;
 };
 
@@ -55,6 +56,8 @@ static const char *const plant_names[] = {
     [PLANT_EARLY_REPORT] = "early-report",
     [PLANT_SURE_GAP] = "sure-gap",
     [PLANT_OVERTAKES] = "overtakes",
+    [PLANT_NO_FENCE] = "no-fence",
+    [PLANT_NOTE_APART] = "note-apart",
 };
 
 /* What a signal handler can say: which seed it was. */
@@ -123,6 +126,7 @@ static bool make_template(struct lab *lab)
 static bool run_seed(struct lab *lab, uint64_t seed, uint64_t *steps)
 {
 	struct sim *sim = calloc(1, sizeof *sim);
+	struct ha ha = {0};
 	bool ok;
 
 	if (sim == NULL) {
@@ -132,6 +136,7 @@ static bool run_seed(struct lab *lab, uint64_t seed, uint64_t *steps)
 	sim->verbose = lab->opt.verbose;
 	sim->plant = lab->opt.plant;
 	sim->far = lab->opt.far;
+	sim->ha = lab->opt.ha ? &ha : NULL;
 	sim->mem = &lab->mem;
 	sim->region = &lab->region;
 	sim->counts = &lab->totals->counts;
@@ -219,6 +224,7 @@ static void print_counts(const struct totals *t)
 #define X(name) \
 	printf("  %-22s %llu\n", #name, (unsigned long long)t->counts.name);
 	SIM_COUNT_MAP(X)
+	HA_COUNT_MAP(X)
 #undef X
 #define X(name) \
 	printf("  %-22s %llu\n", #name, (unsigned long long)t->faults.name);
@@ -226,18 +232,19 @@ static void print_counts(const struct totals *t)
 #undef X
 }
 
-/* These happen with --plant or --far only. "kept_equal" comes once in thousands
- * of seeds, as no value is put twice: test_route_identity.c makes it happen. */
+/* These happen with --plant, --far or --ha only. "kept_equal" comes once in
+ * thousands of seeds, as no value is put twice: test_route_identity.c makes it
+ * happen. */
 static bool is_optional(const char *name)
 {
 	return strcmp(name, "planted") == 0 ||
-	       strcmp(name, "kept_equal") == 0 ||
+	       strcmp(name, "kept_equal") == 0 || strcmp(name, "fenced") == 0 ||
 	       strcmp(name, "writes_behind") == 0 ||
 	       strcmp(name, "out_of_turn") == 0;
 }
 
 /* Everything else must have happened. */
-static bool covered(const struct totals *t)
+static bool covered(const struct totals *t, bool ha)
 {
 	bool ok = true;
 
@@ -245,6 +252,10 @@ static bool covered(const struct totals *t)
 	if (t->counts.name == 0) {                     \
 		printf("never happened: %s\n", #name); \
 		ok = false;                            \
+	}
+	if (ha) {
+		HA_COUNT_MAP(X)
+		return ok && t->faults.fenced > 0;
 	}
 	SIM_COUNT_MAP(X)
 #undef X
@@ -314,6 +325,8 @@ static bool parse(int argc, char **argv, struct options *o)
 			o->repeat = true;
 		} else if (strcmp(a, "--far") == 0) {
 			o->far = true;
+		} else if (strcmp(a, "--ha") == 0) {
+			o->ha = true;
 		} else {
 			return false;
 		}
@@ -335,7 +348,7 @@ static int verdict(const struct lab *lab, bool ok)
 	}
 	print_counts(lab->totals);
 	if (ok && o->coverage) {
-		ok = covered(lab->totals);
+		ok = covered(lab->totals, o->ha);
 	}
 	return ok ? 0 : 1;
 }
@@ -346,13 +359,14 @@ int main(int argc, char **argv)
 	int rv;
 
 	if (lab == NULL || !parse(argc, argv, &lab->opt)) {
-		fprintf(stderr,
-			"usage: sim --seeds A..B | --seed N  [--verbose] "
-			"[--coverage] [--keep-going] [--repeat] [--far]\n"
-			"           [--plant lost-event|no-guard|lost-attrs|"
-			"early-checkpoint|plain-rows|lost-unreadable|"
-			"loose-blind|early-report|overtakes "
-			"[--expect-found]]\n");
+		fprintf(
+		    stderr,
+		    "usage: sim --seeds A..B | --seed N  [--verbose] "
+		    "[--coverage] [--keep-going] [--repeat] [--far] [--ha]\n"
+		    "           [--plant lost-event|no-guard|lost-attrs|"
+		    "early-checkpoint|plain-rows|lost-unreadable|"
+		    "loose-blind|early-report|overtakes|no-fence|note-apart "
+		    "[--expect-found]]\n");
 		free(lab);
 		return 2;
 	}

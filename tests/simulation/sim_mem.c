@@ -13,6 +13,7 @@ struct head {
 	struct list link;
 	size_t size;
 	void **frames; /* NULL: not traced */
+	_Alignas(16) struct sim_mem *owner;
 };
 _Static_assert(sizeof(struct head) % 16 == 0, "alignment of the block");
 
@@ -24,6 +25,7 @@ static struct head *head_of(void *ptr)
 static void note(struct sim_mem *m, struct head *h, size_t size)
 {
 	h->size = size;
+	h->owner = m;
 	h->frames = NULL;
 	if (m->traced) {
 		h->frames = calloc(FRAMES, sizeof *h->frames);
@@ -37,18 +39,18 @@ static void note(struct sim_mem *m, struct head *h, size_t size)
 	m->bytes += size;
 }
 
-static void forget(struct sim_mem *m, struct head *h)
+static void forget(struct head *h)
 {
 	list_remove(&h->link);
-	m->n--;
-	m->bytes -= h->size;
+	h->owner->n--;
+	h->owner->bytes -= h->size;
 	free(h->frames);
 }
 
-static void hook_free(void *ctx, void *ptr)
+static void hook_free(void *ctx KV_UNUSED, void *ptr)
 {
 	if (ptr != NULL) {
-		forget(ctx, head_of(ptr));
+		forget(head_of(ptr));
 		free(head_of(ptr));
 	}
 }

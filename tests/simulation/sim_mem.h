@@ -15,8 +15,9 @@ struct sim_mem {
 
 /* Installs the hooks; they stay until the process ends. */
 void sim_mem_init(struct sim_mem *m, bool traced);
-/* With `apart`, each piece of an arena is a separate allocation, so that the
- * address sanitizer sees an access beyond its end. */
+/* New blocks belong to `m` from now on. With `apart`, each piece of an arena is
+ * a separate allocation, so that the address sanitizer sees an access beyond
+ * its end. */
 void sim_mem_apart(struct sim_mem *m, bool apart);
 
 /* Frees every block: the crash. */

@@ -373,6 +373,35 @@ static void draw_far(struct sim *sim)
 	p->stop_one_in *= 4;
 }
 
+/* --ha: a route that follows, into a target with transactions. Each take-over
+ * needs many steps. */
+static void draw_ha(struct sim *sim)
+{
+	struct sim_plan *p = &sim->plan;
+	struct store_caps *c = &sim->target.kind.caps;
+
+	p->one_shot = false;
+	p->new_filter = false;
+	p->storm_steps *= 4;
+	p->act_one_in *= 2;
+	p->crash_one_in *= 3;
+	p->stop_one_in *= 3;
+	if (one_in(sim, 5)) { /* it is likely to be held */
+		p->source_eras = true;
+		sim->conf.max_delete.kind = CONF_FUSE_DEFAULT;
+		c->max_ops = KV_MAX(c->max_ops, HISTORY_CHECK_KEYS);
+		c->max_loose = 0;
+		sim->source.kind.caps.max_ops = c->max_ops;
+	}
+	sim->conf.ha_ttl_ms = pick(sim, 3, 15) * 1000;
+	sim->target.kind.hides_meta = true;
+	c->atomic = true;
+	c->max_ops += 2;
+	c->max_loose += c->max_loose > 0 ? 2 : 0;
+	c->max_bytes = pick(sim, 2000, 6000);
+	c->scan_page += 4;
+}
+
 uint64_t sim_lease_ms(const struct sim *sim)
 {
 	return sim->plan.leases ? sim->conf.lease_ttl * UINT64_C(1000) : 0;
@@ -390,6 +419,9 @@ void plan_draw(struct sim *sim)
 	draw_skip(sim);
 	if (sim->far) {
 		draw_far(sim);
+	}
+	if (sim->ha != NULL) {
+		draw_ha(sim);
 	}
 	draw_keys(sim);
 	sim->sched.fifo = one_in(sim, 4);

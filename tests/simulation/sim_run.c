@@ -11,7 +11,7 @@
 #include <stdlib.h>
 
 #include "agent/route/route_int.h"
-#include "sim.h"
+#include "ha.h"
 #include "store/hub.h"
 
 #define REST_STEPS 40000
@@ -102,10 +102,11 @@ static void step(struct sim *sim)
 {
 	sim->counts->steps++;
 	watch_beside(sim);
-	if (stands_still(sim)) {
+	if (sim->ha != NULL) {
+		ha_step(sim);
+	} else if (stands_still(sim)) {
 		return;
-	}
-	if (!sim_sched_step(&sim->sched)) {
+	} else if (!sim_sched_step(&sim->sched)) {
 		sim->sched.now_ms += 1000; /* nobody waits for anything */
 	}
 	agent_reap(sim);
@@ -164,15 +165,13 @@ static void storm(struct sim *sim)
 		}
 		orders_act(sim);
 		step(sim);
-		storm_life(sim);
+		(sim->ha != NULL ? ha_storm : storm_life)(sim);
 	}
 }
 
 /* ---- rest ---------------------------------------------------------------- */
 
-typedef bool (*until_fn)(struct sim *sim);
-
-static bool run_until(struct sim *sim, until_fn until, uint64_t ms)
+bool sim_run_until(struct sim *sim, until_fn until, uint64_t ms)
 {
 	uint64_t end = sim->sched.now_ms + ms;
 
@@ -189,6 +188,11 @@ static bool never(struct sim *sim)
 {
 	(void)sim;
 	return false;
+}
+
+void sim_run_for(struct sim *sim, uint64_t ms)
+{
+	(void)sim_run_until(sim, never, ms);
 }
 
 static bool is_down(struct sim *sim)
@@ -272,7 +276,7 @@ static bool held_to_the_end(struct sim *sim)
 		return false;
 	}
 	route_reconcile(sim->agent.route);
-	(void)run_until(sim, never, HELD_MS);
+	sim_run_for(sim, HELD_MS);
 	if (!is_held(sim)) {
 		return false;
 	}
@@ -295,30 +299,30 @@ static void rest_following(struct sim *sim)
 		agent_start(sim);
 	}
 	sim->person.resumed = false;
-	if (!run_until(sim, orders_end, REST_MS)) {
+	if (!sim_run_until(sim, orders_end, REST_MS)) {
 		sim_fail(sim, "the route is not resumed");
 		return;
 	}
 	actors_touch(sim);
 	actors_show_rewind(sim);
-	if (!run_until(sim, is_equal, REST_MS)) {
+	if (!sim_run_until(sim, is_equal, REST_MS)) {
 		fail_converge(sim, false, "after the faults");
 		return;
 	}
 	if (held_to_the_end(sim)) {
 		return;
 	}
-	if (!run_until(sim, is_equal, REST_MS)) {
+	if (!sim_run_until(sim, is_equal, REST_MS)) {
 		fail_converge(sim, false, "after it was held");
 		return;
 	}
 	if (is_held(sim)) {
 		return;
 	}
-	(void)run_until(sim, never, grace);
+	sim_run_for(sim, grace);
 	/* The last change may have met a conflict that holds the route. */
 	if (sim->conf.conflict == CONF_STOP &&
-	    !run_until(sim, is_equal, HELD_MS)) {
+	    !sim_run_until(sim, is_equal, HELD_MS)) {
 		fail_converge(sim, false, "when late writes are dead");
 		return;
 	}
@@ -330,8 +334,8 @@ static void rest_following(struct sim *sim)
 	route_reconcile(sim->agent.route);
 	/* A route that a conflict holds tries again now and then, and is not in
 	 * phase HELD meanwhile: what counts is how that ends. */
-	if (!run_until(sim, is_reconciled, HELD_MS) &&
-	    (!run_until(sim, is_judged, HELD_MS) ||
+	if (!sim_run_until(sim, is_reconciled, HELD_MS) &&
+	    (!sim_run_until(sim, is_judged, HELD_MS) ||
 	     (is_held(sim) && !check_held_ok(sim)))) {
 		fail_converge(sim, true, "by a reconcile");
 		return;
@@ -339,14 +343,14 @@ static void rest_following(struct sim *sim)
 	if (is_held(sim)) {
 		return;
 	}
-	if (!run_until(sim, is_strict, HELD_MS)) {
+	if (!sim_run_until(sim, is_strict, HELD_MS)) {
 		fail_converge(sim, true, "after a reconcile");
 		return;
 	}
-	(void)run_until(sim, never, 5000 + 2 * sim_lease_ms(sim));
+	sim_run_for(sim, 5000 + 2 * sim_lease_ms(sim));
 	expect_equal(sim, true, "after the last reconcile");
 	/* It may have begun another one by itself, which empties the lists. */
-	if (!run_until(sim, is_reconciled, HELD_MS)) {
+	if (!sim_run_until(sim, is_reconciled, HELD_MS)) {
 		fail_converge(sim, true, "after the last reconcile");
 	}
 	sim->converged = !sim_failed(sim);
@@ -366,14 +370,14 @@ static void rest_one_shot(struct sim *sim)
 {
 	if (sim->agent.life == AGENT_UP) {
 		agent_close(sim);
-		(void)run_until(sim, is_down, REST_MS);
+		(void)sim_run_until(sim, is_down, REST_MS);
 	}
-	(void)run_until(sim, nothing_late, REST_MS);
+	(void)sim_run_until(sim, nothing_late, REST_MS);
 	if (sim_failed(sim)) {
 		return;
 	}
 	agent_start(sim);
-	if (!run_until(sim, is_over, REST_MS)) {
+	if (!sim_run_until(sim, is_over, REST_MS)) {
 		fail_converge(sim, true, "of a one-shot");
 		return;
 	}
@@ -410,14 +414,17 @@ static void rest(struct sim *sim)
 {
 	actors_rest(sim);
 	sim_trace(sim, "---- the source rests");
+	if (sim->ha != NULL) {
+		ha_rest(sim);
+	}
 	if (sim->agent.life == AGENT_CLOSING &&
-	    !run_until(sim, is_down, REST_MS)) {
+	    !sim_run_until(sim, is_down, REST_MS)) {
 		sim_fail(sim, "the agent does not close");
 	}
 	if (sim->agent.life == AGENT_UP && sim->agent.one_shot &&
 	    !sim->plan.one_shot) {
 		agent_close(sim);
-		(void)run_until(sim, is_down, REST_MS);
+		(void)sim_run_until(sim, is_down, REST_MS);
 	}
 	if (sim_failed(sim)) {
 		return;
@@ -431,8 +438,12 @@ static void rest(struct sim *sim)
 	if (sim_failed(sim)) {
 		return;
 	}
-	agent_close(sim);
-	if (!run_until(sim, is_down, REST_MS)) {
+	if (sim->ha != NULL) {
+		ha_finish(sim);
+	} else {
+		agent_close(sim);
+	}
+	if (!sim_run_until(sim, is_down, REST_MS)) {
 		sim_fail(sim, "the agent does not close");
 	}
 	if (sim->converged && !sim_failed(sim)) {
@@ -460,12 +471,18 @@ static void set_up(struct sim *sim)
 		sim->sched.worlds[i]->ctx = sim;
 		sim->sched.worlds[i]->trace = sim->verbose ? world_trace : NULL;
 	}
+	if (sim->ha != NULL) {
+		ha_init(sim);
+	}
 	plan_fill(sim);
 }
 
 /* Nothing of a failed run may reach into the next one. */
 static void tear_down(struct sim *sim)
 {
+	if (sim->ha != NULL) {
+		ha_free(sim);
+	}
 	if (sim->state != NULL) {
 		state_close(sim->state);
 		sim->state = NULL;

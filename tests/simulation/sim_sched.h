@@ -44,6 +44,9 @@ struct sim_sched {
 	const char *ran; /* what the last step ran, for the trace */
 	/* How a fake store finds its world by the name in its URI. */
 	struct fake_world *worlds[4];
+	/* Where each agent has a scheduler of its own: */
+	unsigned client;       /* names the stores that are opened now */
+	uint64_t cut_until_ms; /* it reaches no server until then */
 };
 
 #define SIM_PATIENCE 40

@@ -12,6 +12,7 @@
 #include "agent/read/seed.h"
 #include "sim.h"
 #include "state/commit.h"
+#include "state/records.h"
 
 static struct sim *current;
 
@@ -288,6 +289,31 @@ int __wrap_state_backlog_put(struct state *st, int64_t route,
 		copy.unreadable = false;
 		rv = __real_state_backlog_put(st, route, &copy, 1, err);
 	}
+	return rv;
+}
+
+int __real_state_replay(struct state *st, const struct state_replay *r,
+			struct kv_err *err);
+int __wrap_state_replay(struct state *st, const struct state_replay *r,
+			struct kv_err *err);
+
+/* The commits of a replay are no news, and are neither traced nor checked. */
+int __wrap_state_replay(struct state *st, const struct state_replay *r,
+			struct kv_err *err)
+{
+	struct sim *sim = current;
+	int rv;
+
+	if (is_full(err)) {
+		return KV_NO_SPACE;
+	}
+	sim_trace(sim, "state: replay of %zu segments, %zu notes, to %llx-%llx",
+		  r->n_segments, r->n_notes,
+		  (unsigned long long)r->stamp.at.term,
+		  (unsigned long long)r->stamp.at.seq);
+	current = NULL;
+	rv = __real_state_replay(st, r, err);
+	current = sim;
 	return rv;
 }
 

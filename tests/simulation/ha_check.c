@@ -1,0 +1,288 @@
+/* ha_check.c: finds the agent that leads, and checks what sim_check.c cannot:
+ *   - only the agent that got the lock last writes, to the tree or the journal;
+ *   - deletes that wait go on waiting, and a pause lasts, whoever leads;
+ *   - the journal stays small.
+ * Nothing is forgiven a new leader, unless the journal was damaged.
+ */
+#include "agent/journal/piece.h"
+#include "ha.h"
+#include "state/orders.h"
+
+#define KEY(k) (int)(k).n, (const char *)(k).p
+
+/* ---- deletes that wait ---- */
+
+static size_t source_revs(const struct sim *sim, const struct sim_key *k)
+{
+	const struct fake_key *fk = fake_find(&sim->source, k->source);
+
+	return fk == NULL ? 1 : fk->n;
+}
+
+/* A hold counts once the leader has had the time to copy it. */
+static void note_hold(struct sim *sim)
+{
+	struct ha *ha = sim->ha;
+	uint64_t now = sim->sched.now_ms;
+	uint64_t trouble_ms =
+	    KV_MAX(KV_MAX(ha->leader->frozen_until_ms, sim->fault_ms),
+		   sim->full_disk_until_ms);
+
+	if (ha->hold != sim->agent.status.hold ||
+	    sim->agent.status.phase != ROUTE_HELD) {
+		ha->hold = sim->agent.status.hold;
+		ha->hold_ms = now;
+	}
+	/* The fuse may let foreign keys go when no mirrored key waits. */
+	if (sim->conf.delete_policy == CONF_DELETE_ALL || ha->hold == 0 ||
+	    ha->hold_ms == 0 || now < KV_MAX(ha->hold_ms, trouble_ms) + 5000) {
+		return;
+	}
+	ha->hold_ms = 0;
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		struct sim_key *k = &sim->keys[i];
+
+		k->held = check_is_held_key(sim, k) ? source_revs(sim, k) : 0;
+	}
+}
+
+/* ---- the journal ---- */
+
+/* False: the key holds no piece of the journal. */
+static bool piece_of(const struct sim *sim, const struct fake_key *k,
+		     struct piece *p)
+{
+	struct store_pair pair = {.key = k->key, .value = fake_now(k)->value};
+	struct state_position at;
+	enum record_kind kind;
+
+	if (!fake_now(k)->present ||
+	    !record_key_parse(sim->ha->dir, k->key, &kind, &at) ||
+	    kind != KIND_PIECE || piece_parse(&pair, p) != RECORD_INTACT) {
+		return false;
+	}
+	p->mark.end = at;
+	return true;
+}
+
+/* A base that was written wholly after the damage repairs it. The first one
+ * lets the other agents start. */
+static void note_piece(struct sim *sim, const struct fake_key *k)
+{
+	struct ha *ha = sim->ha;
+	struct piece p;
+
+	if (piece_of(sim, k, &p) && p.base) {
+		ha->repairs = ha->repairs || p.first;
+		ha->damaged = ha->damaged && !(ha->repairs && p.last);
+		if (ha->setting == HA_FIRST && p.last) {
+			ha->setting = HA_ON;
+		}
+		sim->counts->bases +=
+		    p.first && p.after.term == p.mark.end.term;
+		sim->counts->later_pieces += !p.first;
+	}
+}
+
+void ha_check_journal(struct sim *sim)
+{
+	const struct fake_world *w = &sim->target;
+	struct journal_mark mark = {0};
+	size_t bytes = 0, others = 0, base;
+	bool whole = false;
+	struct piece p;
+
+	for (size_t i = 0; i < w->n_keys; i++) {
+		const struct fake_key *k = w->keys[i];
+
+		if (!piece_of(sim, k, &p)) {
+			others += fake_is_meta(k->key) && fake_now(k)->present;
+			continue;
+		}
+		bytes += p.bytes.n;
+		if (p.first) {
+			whole = p.base ||
+				(whole &&
+				 state_position_cmp(p.after, mark.end) == 0);
+		}
+		mark = p.last ? p.mark : mark;
+	}
+	base = KV_MAX(mark.base_bytes, 3 * sim->n_keys * 48);
+	if (sim->ha->setting == HA_ON && !whole) {
+		sim_fail(sim, "the journal has a gap");
+	} else if (bytes > 2 * (base + w->kind.caps.max_bytes) ||
+		   others > 300) {
+		sim_fail(sim,
+			 "the journal has %zu bytes and %zu other keys; its "
+			 "base has %llu bytes",
+			 bytes, others, (unsigned long long)mark.base_bytes);
+	}
+}
+
+/* ---- writes ---- */
+
+void ha_applied(struct fake_world *w, struct fake_key *key,
+		const struct store_op *op, void *ctx)
+{
+	struct sim *sim = ctx;
+	struct ha *ha = sim->ha;
+	struct sim_key *k;
+
+	if (op == NULL) {
+		check_applied(w, key, op, ctx);
+		return;
+	}
+	if (w->sender != w->holder && w->sender > ha->unfenced) {
+		sim_fail(sim, "client %u wrote %.*s, and %u has the lock",
+			 w->sender, KEY(key->key), w->holder);
+	}
+	if (!fake_is_meta(key->key)) {
+		k = sim_key_of_target(sim, key->key);
+		if (k != NULL && op->kind == STORE_OP_DELETE && !k->shown &&
+		    k->held == source_revs(sim, k)) {
+			sim_fail(sim, "%.*s was held, and nobody released it",
+				 KEY(key->key));
+		}
+		check_applied(w, key, op, ctx);
+		return;
+	}
+	sim_trace(sim, "target %llu: client %u %s %.*s, %zu bytes%s",
+		  (unsigned long long)w->index, w->sender,
+		  op->kind == STORE_OP_PUT ? "puts" : "deletes", KEY(key->key),
+		  op->value.n, w->late ? ", late" : "");
+	ha->journal_writes++;
+	note_piece(sim, key);
+	if (op->guard == STORE_GUARD_ABSENT && key->revs[key->n - 2].present) {
+		sim_fail(sim, "the note %.*s exists already", KEY(key->key));
+	}
+}
+
+/* ---- pauses, and a damaged journal ---- */
+
+static uint64_t paused_ms(const struct sim *sim, const struct ha_agent *a)
+{
+	struct state_orders o = {0};
+	struct kv_err err;
+
+	return a != NULL && a->state != NULL &&
+		       state_orders_load(a->state, sim->conf.name, &o, &err) ==
+			   KV_OK
+		   ? o.paused_ms
+		   : 0;
+}
+
+void ha_check_pause(const struct ha_agent *a)
+{
+	struct sim *sim = a->sim;
+
+	if (sim->person.rests && sim->person.rests_until_ms == 0 &&
+	    paused_ms(sim, a) == 0) {
+		sim_fail(sim, "agent %s does not know of the pause", a->name);
+	}
+}
+
+void ha_damage(struct sim *sim)
+{
+	struct ha *ha = sim->ha;
+	uint64_t pause = paused_ms(sim, ha->leader);
+
+	sim->counts->journals_damaged++;
+	ha->damaged = true;
+	ha->repairs = false;
+	ha->pause_at_risk = true;
+	for (size_t i = 0; i < ha->n; i++) {
+		struct ha_agent *a = &ha->agents[i];
+
+		a->knows_pause = pause != 0 && paused_ms(sim, a) == pause;
+	}
+}
+
+/* An agent has the lock. If the journal is damaged, it knows what is in its own
+ * state, and no more. */
+static void note_holder(struct sim *sim)
+{
+	struct ha *ha = sim->ha;
+	bool all = false, pause = false;
+
+	ha->holder = sim->target.holder;
+	for (size_t i = 0; i < ha->n; i++) {
+		const struct ha_agent *a = &ha->agents[i];
+
+		all |= a->sched.client == ha->holder && a->knows_all;
+		pause |= a->sched.client == ha->holder && a->knows_pause;
+	}
+	if (!ha->damaged || all) {
+		return;
+	}
+	sim_trace(sim, "the state goes back%s",
+		  pause ? ", with its pause" : "");
+	agent_went_back(sim, 0);
+	sim->person.rests = sim->person.rests && (pause || !ha->pause_at_risk);
+	for (size_t i = 0; i < sim->n_keys; i++) {
+		sim->keys[i].held = 0;
+	}
+}
+
+/* ---- who leads ---- */
+
+static void begin_term(struct sim *sim, struct ha_agent *leader)
+{
+	struct ha *ha = sim->ha;
+
+	sim_trace(sim, "agent %s leads", leader->name);
+	sim->counts->terms++;
+	for (size_t i = 0; i < ha->n; i++) {
+		ha->agents[i].knows_all = &ha->agents[i] == leader;
+	}
+	ha->hold = 0;
+	sim->last_saved = 0;
+	agent_forget_deletes(sim);
+	check_disturb(sim);
+	check_checkpoint(sim);
+	ha_check_pause(leader);
+}
+
+void ha_look(struct sim *sim)
+{
+	struct ha *ha = sim->ha;
+	struct ha_agent *leader = NULL;
+
+	if (ha->era != sim->target.era) {
+		ha->era = sim->target.era;
+		ha_damage(sim);
+	}
+	ha->pause_at_risk &= sim->person.rests || sim->person.waits;
+	if (ha->holder != sim->target.holder) {
+		note_holder(sim);
+	}
+	for (size_t i = 0; i < ha->n; i++) {
+		struct ha_agent *a = &ha->agents[i];
+
+		a->sched.now_ms = sim->sched.now_ms;
+		if (a->started &&
+		    (ha->setting == HA_OFF || a->sched.client == ha->holder)) {
+			leader = a;
+		}
+	}
+	if (ha->leader != NULL && leader != ha->leader) {
+		enum route_phase was = sim->agent.status.phase;
+
+		sim->counts->terms_in_copy += was == ROUTE_RECONCILING;
+		sim->counts->terms_held += was == ROUTE_HELD;
+		sim->counts->terms_paused += was == ROUTE_PAUSED;
+		check_disturb(sim);
+	}
+	ha->leader = leader;
+	ha_enter(sim, leader);
+	sim->agent = leader == NULL ? (struct sim_agent){0} : leader->parts;
+	sim->state = leader == NULL ? NULL : leader->state;
+	if (leader == NULL) {
+		return;
+	}
+	agent_look(sim);
+	if (ha->term != leader->sched.client) {
+		ha->term = leader->sched.client;
+		begin_term(sim, leader);
+	}
+	note_hold(sim);
+}
