@@ -131,6 +131,7 @@ static void ask_for_lock(struct lead *l)
 					 .try_only =
 					     l->role == LEAD_ASKING && !seize,
 					 .seize = seize,
+					 .fenced = true,
 					 .lost = lost_cb,
 					 .lost_ctx = l,
 					 .cb = locked_cb,

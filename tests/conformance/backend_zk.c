@@ -139,10 +139,12 @@ static void zk_uri_no_notes(void *env, unsigned fresh, const char *prefix,
 			    char *buf, size_t cap)
 {
 	struct zk_env *e = env;
-	zhandle_t *zh = zk_hand_open(zk_server_endpoints(e->server), 10000);
 	char path[128];
+	zhandle_t *zh;
 
-	(void)snprintf(path, sizeof path, "%s/t%u/meta/log", e->under, fresh);
+	need(e->under[0] == '\0', "tree that is open to all");
+	zh = zk_hand_open(zk_server_endpoints(e->server), 10000);
+	(void)snprintf(path, sizeof path, "/t%u/meta/log", fresh);
 	zk_hand_auth(zh, "other:opw");
 	zk_hand_put(zh, path, NULL, 0);
 	zk_hand_leave(zh, path, "r");

@@ -144,6 +144,27 @@ static void every_write_needs_the_lock(void **state)
 	expect_stored(w, S("/a"), S("without a note"));
 }
 
+/* The lock and the note are between the smallest and the largest key. */
+static void the_lock_may_be_within_the_tree(void **state)
+{
+	struct world *w = *state;
+	struct fenced f = fence(w);
+
+	w->st = world_open(w, "");
+	fence_with(&f, w->st);
+	for (int loose = 0; loose < 2; loose++) {
+		const struct store_caps *caps = store_capabilities(w->st);
+		size_t n = loose ? KV_MAX(caps->max_ops, caps->max_loose) : 2;
+		struct store_op *ops = creates(&f, n);
+		struct call *c = noted(&f, ops, n);
+
+		ops[n - 1].key = world_key(w, "/z%d", loose);
+		c->u.write.in_gap = true;
+		c->u.write.loose = loose;
+		expect_write(&f, submit(c), KV_OK);
+	}
+}
+
 static void a_failed_guard_leaves_no_note(void **state)
 {
 	struct world *w = *state;
@@ -371,6 +392,7 @@ int group_fence(void)
 	const struct CMUnitTest tests[] = {
 	    suite_test(a_fence_needs_a_lock_that_is_held),
 	    suite_test(every_write_needs_the_lock),
+	    suite_test(the_lock_may_be_within_the_tree),
 	    suite_test(a_failed_guard_leaves_no_note),
 	    suite_test(fenced_writes_go_behind_others),
 	    suite_test(leased_puts_need_the_lock),

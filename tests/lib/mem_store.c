@@ -447,17 +447,18 @@ static bool needs_lease(struct store *st, const struct store_write *req)
 	return false;
 }
 
-/* Does it rely on a hold that is over? */
+/* Does it rely on a hold that is over? The lock of store_fence() is in another
+ * store, and so counts as one. */
 static bool is_fenced(const struct mem_impl *m, const struct store_write *req)
 {
 	bool found;
 	size_t i;
 
-	if (req->lock_key.n == 0) {
+	if (req->lock.key.n == 0) {
 		return false;
 	}
 	i = find(m, req->record, &found);
-	return !found || m->kv[i].version != req->lock_token;
+	return !found || m->kv[i].version != req->lock.token;
 }
 
 static int mem_write(struct store *st, struct store_write *req)
