@@ -99,6 +99,11 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 					     .phase_since_ms =
 						 wall - KV_MIN(age, wall)};
 		out->health.since_ms = out->phase_since_ms;
+	} else if (out->phase == ROUTE_INIT) {
+		out->health = (struct route_health){
+		    HEALTH_DEGRADED, out->health.since_ms,
+		    "waiting for the lock and the journal in the target"};
+		return;
 	}
 	out->health = route_health(out, wall);
 }

@@ -122,3 +122,15 @@ check "leader" has_metric b 'leader{route="app"} 1'
 rm b.db-admin
 await 10 shows b '.phase == "HELD"'
 proc_stop b || fail "b: exit code $?"
+
+note "no rights to the lock"
+etcd_auth e
+printf mpw >password
+configure a "$(etcd_uri e /m/copy)?user=m&password=file:$T/password"
+sed -i "s|source: '[^']*'|source: 'sqlite:source.db'|" a.yaml
+check "source" "$KVMIRROR" store put sqlite:source.db /a 1
+agent_start a run -c a.yaml
+await 30 shows a '.phase == "FAILED" and .health.level == "needs_person" and (.error | contains("meta_prefix"))'
+check "no leader" has_metric a 'leader{route="app"} 0'
+rm a.db-admin
+await 10 shows a '.phase == "FAILED"'
