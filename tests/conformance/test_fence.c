@@ -274,7 +274,10 @@ static void a_refused_note_blames_no_key(void **state)
 	struct store_op *ops = creates(&f, 1);
 	struct call *c = noted(&f, ops, 1);
 
-	need(w->be->uri_no_notes != NULL, "rights");
+	if (w->be->uri_no_notes == NULL) {
+		need(false, "rights");
+		return;
+	}
 	w->be->uri_no_notes(w->env, w->serial, w->prefix, uri, sizeof uri);
 	c->st = world_open_uri(w, uri, 0, &err);
 	fence_with(&f, c->st);
