@@ -149,15 +149,10 @@ static void kill_agent(struct ha_agent *a)
 	}
 }
 
-/* All agents end, and the first one starts with the other setting. */
-static void switch_ha(struct sim *sim)
+static void end_all(struct sim *sim, bool kills)
 {
 	struct ha *ha = sim->ha;
-	bool kills = one_in(sim, 3);
 
-	if (ha->setting != HA_ON && ha->setting != HA_OFF) {
-		return;
-	}
 	for (size_t i = 0; i < ha->n; i++) {
 		if (!is_down(&ha->agents[i])) {
 			(kills ? ha_kill : ha_stop)(&ha->agents[i]);
@@ -166,6 +161,17 @@ static void switch_ha(struct sim *sim)
 	if (!sim_run_until(sim, are_down, PATIENCE_MS)) {
 		sim_fail(sim, "the agents do not stop");
 	}
+}
+
+/* All agents end, and the first one starts with the other setting. */
+static void switch_ha(struct sim *sim)
+{
+	struct ha *ha = sim->ha;
+
+	if (ha->setting != HA_ON && ha->setting != HA_OFF) {
+		return;
+	}
+	end_all(sim, one_in(sim, 3));
 	ha->setting = ha->setting == HA_ON ? HA_ENDING : HA_FIRST;
 	sim->counts->switched_on += ha->setting == HA_FIRST;
 	sim->counts->switched_off += ha->setting == HA_ENDING;
@@ -270,6 +276,9 @@ void ha_storm(struct sim *sim)
 		wipe_journal(sim);
 	} else if (ha->switches && one_in(sim, 300)) {
 		switch_ha(sim);
+	} else if (p->new_filter && one_in(sim, 300)) {
+		end_all(sim, one_in(sim, 3));
+		plan_new_filter(sim);
 	} else if (p->older_state && ha->setting == HA_ON && one_in(sim, 150)) {
 		ha_save(a, &a->older);
 	}
@@ -369,13 +378,8 @@ void ha_finish(struct sim *sim)
 		}
 	}
 	ha_check_journal(sim);
-	for (size_t i = 0; i < ha->n; i++) {
-		if (!is_down(&ha->agents[i])) {
-			ha_stop(&ha->agents[i]);
-		}
-	}
-	if (!sim_run_until(sim, are_down, PATIENCE_MS)) {
-		sim_fail(sim, "the agents do not stop");
+	end_all(sim, false);
+	if (sim_failed(sim)) {
 		return;
 	}
 	if (ha->setting == HA_ON) {

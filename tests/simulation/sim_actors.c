@@ -483,7 +483,8 @@ static bool was_probed(const struct sim *sim, const struct fake_world *w)
 
 /* Where a store went back, its identity stays the same, and what goes on
  * meanwhile covers its tracks, nobody could tell: it gets a new identity. With
- * several agents it always does, as it is not known whose state will judge. */
+ * --ha it also does while no agent leads: any state may be the next to judge.
+ */
 void actors_keep_evidence(struct sim *sim)
 {
 	struct fake_world *worlds[2] = {&sim->source, &sim->target};
@@ -496,7 +497,8 @@ void actors_keep_evidence(struct sim *sim)
 		}
 		if (was_probed(sim, w)) {
 			w->era_unseen = false;
-		} else if (sim->ha != NULL || !leaves_evidence(sim, w)) {
+		} else if ((sim->ha != NULL && sim->state == NULL) ||
+			   !leaves_evidence(sim, w)) {
 			new_identity(w);
 			fake_cut(w);
 		}
@@ -642,7 +644,7 @@ static bool rewind_target(struct sim *sim)
 	struct sim_key *k = NULL;
 	uint64_t to = 0;
 
-	if (p->one_shot || p->new_filter || p->older_state || sim->ha != NULL) {
+	if (p->one_shot || p->new_filter || p->older_state) {
 		return false;
 	}
 	for (int i = 0; i < 5 && k == NULL; i++) {

@@ -381,7 +381,6 @@ static void draw_ha(struct sim *sim)
 	struct store_caps *c = &sim->target.kind.caps;
 
 	p->one_shot = false;
-	p->new_filter = false;
 	p->storm_steps *= 4;
 	p->act_one_in *= 2;
 	p->crash_one_in *= 3;
