@@ -90,8 +90,10 @@ bool tries_intent_is_over(const struct state_intent *intent,
 	if (row->source_index != intent->source_index) {
 		return row->source_index > intent->source_index;
 	}
-	return row->kind == STATE_ROW_GONE ? intent->is_delete
-					   : row->kind == STATE_ROW_OWNED;
+	/* The same change is put again to move its key to a new lease. */
+	return row->kind == STATE_ROW_GONE
+		   ? intent->is_delete
+		   : row->kind == STATE_ROW_OWNED && !intent->leased;
 }
 
 /* Intents of another history have index 0, and are older than any row. */
