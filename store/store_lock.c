@@ -318,6 +318,9 @@ void lock_wait_cancel(struct store_req *r)
 	    kv_container_of(r, struct store_lock_req, req);
 	struct lock_wait *w = req->wait;
 
+	if (w->over) {
+		return; /* the result is known, and may be the lock */
+	}
 	(void)kv_fail(&req->err, KV_CANCELED, "lock: canceled");
 	w->over = true;
 	if (w->trying) {
