@@ -113,8 +113,13 @@ static bool file_is_newer(const struct reader_work *w)
 	if (f->stamp.journal == 0) {
 		return w->target_index > w->chain.index;
 	}
-	return w->has_route && f->stamp.journal == f->mark.journal &&
-	       state_position_cmp(f->stamp.at, f->mark.end) > 0;
+	if (!w->has_route || f->stamp.journal != f->mark.journal) {
+		return false;
+	}
+	/* The file of the last leader also has what is missing in a gap. */
+	return state_position_cmp(f->stamp.at, f->mark.end) > 0 ||
+	       (f->has_gap && f->stamp.led &&
+		f->stamp.at.term == f->mark.end.term);
 }
 
 static void scan_from(struct reader_work *w, bool tails);
