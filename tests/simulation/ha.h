@@ -61,6 +61,7 @@ struct ha {
 	/* checks */
 	unsigned clients, holder, term; /* see sim_sched.client */
 	unsigned unfenced;		/* the last client without `ha` */
+	uint64_t lock;			/* the lease of the last one */
 	uint32_t era;			/* of the target */
 	bool damaged;			/* the journal may lack something */
 	bool repairs;			/* a base was begun since */

@@ -5,6 +5,7 @@
  * Nothing is forgiven a new leader, unless the journal was damaged.
  */
 #include "agent/journal/piece.h"
+#include "agent/write/env.h"
 #include "ha.h"
 #include "state/orders.h"
 
@@ -33,16 +34,26 @@ static void note_hold(struct sim *sim)
 		ha->hold = sim->agent.status.hold;
 		ha->hold_ms = now;
 	}
-	/* The fuse may let foreign keys go when no mirrored key waits. */
+	/* Two kinds of hold may end by themselves: of foreign keys, and one
+	 * that is due to the deletes of the last hour, whose cause is not
+	 * saved. */
 	if (sim->conf.delete_policy == CONF_DELETE_ALL || ha->hold == 0 ||
 	    ha->hold_ms == 0 || now < KV_MAX(ha->hold_ms, trouble_ms) + 5000) {
 		return;
 	}
 	ha->hold_ms = 0;
+	if (route_env_of(sim->agent.route)->pos.cp.hold.cause ==
+	    STATE_HOLD_NONE) {
+		return;
+	}
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		struct sim_key *k = &sim->keys[i];
+		const struct fake_key *fk = fake_find(&sim->source, k->source);
+		bool absent = fk == NULL || !fake_now(fk)->present;
 
-		k->held = check_is_held_key(sim, k) ? source_revs(sim, k) : 0;
+		k->held = absent && check_is_held_key(sim, k)
+			      ? source_revs(sim, k)
+			      : 0;
 	}
 }
 
@@ -194,6 +205,10 @@ void ha_damage(struct sim *sim)
 		struct ha_agent *a = &ha->agents[i];
 
 		a->knows_pause = pause != 0 && paused_ms(sim, a) == pause;
+		if (a->sched.client == ha->holder &&
+		    a->parts.life == AGENT_UP && !a->started) {
+			ha->lock = 0; /* it is loading: see note_holder() */
+		}
 	}
 }
 
@@ -205,6 +220,7 @@ static void note_holder(struct sim *sim)
 	bool all = false, pause = false;
 
 	ha->holder = sim->target.holder;
+	ha->lock = sim->target.lock_lease;
 	for (size_t i = 0; i < ha->n; i++) {
 		const struct ha_agent *a = &ha->agents[i];
 
@@ -252,7 +268,7 @@ void ha_look(struct sim *sim)
 		ha_damage(sim);
 	}
 	ha->pause_at_risk &= sim->person.rests || sim->person.waits;
-	if (ha->holder != sim->target.holder) {
+	if (ha->lock != sim->target.lock_lease) {
 		note_holder(sim);
 	}
 	for (size_t i = 0; i < ha->n; i++) {
@@ -284,5 +300,7 @@ void ha_look(struct sim *sim)
 		ha->term = leader->sched.client;
 		begin_term(sim, leader);
 	}
-	note_hold(sim);
+	if (sim->agent.route != NULL) {
+		note_hold(sim);
+	}
 }

@@ -367,11 +367,14 @@ void ha_finish(struct sim *sim)
 {
 	struct ha *ha = sim->ha;
 	struct ha_agent *first = &ha->agents[0];
-	uint64_t writes = ha->journal_writes;
 
 	if (sim->converged && one_in(sim, 4)) {
+		uint64_t writes;
+
+		sim_run_for(sim, 70000); /* the last position, perhaps a base */
+		writes = ha->journal_writes;
 		sim_run_for(sim, 200000);
-		if (ha->journal_writes > writes + 6) {
+		if (ha->journal_writes > writes + 1) {
 			sim_fail(
 			    sim, "an idle leader wrote %llu keys",
 			    (unsigned long long)(ha->journal_writes - writes));

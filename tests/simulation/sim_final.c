@@ -361,9 +361,14 @@ static bool may_hold_now(const struct sim *sim)
 	uint64_t extras = count_extras(sim);
 	uint64_t total;
 
-	if (extras > 0 && sim->target.era > 0 &&
+	/* A restore may have brought deleted keys back. Keys that somebody else
+	 * has deleted can look like one. */
+	if (extras > 0 &&
+	    (sim->target.era > 0 ||
+	     (sim->ha != NULL && sim->plan.second_writer &&
+	      sim->others_deletes > 0)) &&
 	    sim->agent_deletes + sim->unsure_deletes > 0) {
-		return true; /* a restore may have brought deleted keys back */
+		return true;
 	}
 	if (m->kind == CONF_FUSE_PERCENT && m->n >= 100) {
 		return false;

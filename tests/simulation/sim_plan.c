@@ -395,6 +395,10 @@ static void draw_ha(struct sim *sim)
 	sim->conf.ha_ttl_ms = pick(sim, 3, 15) * 1000;
 	sim->target.kind.hides_meta = true;
 	c->atomic = true;
+	if (p->second_writer) { /* one missing key would look like a restore */
+		c->max_ops = KV_MAX(c->max_ops, HISTORY_CHECK_KEYS);
+		c->max_loose = c->max_loose > 0 ? 4 * c->max_ops : 0;
+	}
 	c->max_ops += 2;
 	c->max_loose += c->max_loose > 0 ? 2 : 0;
 	c->max_bytes = pick(sim, 2000, 6000);
