@@ -7,6 +7,9 @@
 
 #include "store/base/shown.h"
 
+#define AGAIN_MS 20
+#define LEAD_MS 20000 /* less than the default timeout of `ctl` */
+
 /* ---- answers ---- */
 
 struct dump {
@@ -228,9 +231,9 @@ static bool take_route(struct api_call *c, const char *row, const char *path)
 	return c->route != NULL && strlen(c->route) == n;
 }
 
-void api_ask(struct api *api, struct web_request *q)
+static void ask(struct api *api, struct web_request *q, uint64_t began_ms)
 {
-	struct api_call c = {.api = api, .q = q};
+	struct api_call c = {.api = api, .q = q, .began_ms = began_ms};
 	const char *path = web_path(q);
 	bool known;
 	const struct api_path *row = api_find(web_method(q), path, &known);
@@ -253,6 +256,55 @@ void api_ask(struct api *api, struct web_request *q)
 		}
 	}
 	kv_free(c.route);
+}
+
+void api_ask(struct api *api, struct web_request *q)
+{
+	ask(api, q, sched_now(agent_sched(api->agent)));
+}
+
+uint64_t api_waited_ms(const struct api_call *c)
+{
+	return sched_now(agent_sched(c->api->agent)) - c->began_ms;
+}
+
+struct again {
+	struct sched_timer timer;
+	struct api_call call;
+};
+
+static void again_fire(struct sched_timer *t)
+{
+	struct again *a = kv_container_of(t, struct again, timer);
+
+	if (a->call.api->draining) {
+		api_error(a->call.q, 503, "the agent is stopping");
+	} else {
+		ask(a->call.api, a->call.q, a->call.began_ms);
+	}
+	kv_free(a);
+}
+
+void api_ask_again(const struct api_call *c)
+{
+	struct again *a = kv_malloc(sizeof *a);
+
+	*a = (struct again){.timer.fire = again_fire, .call = *c};
+	sched_timer_start(agent_sched(c->api->agent), &a->timer, AGAIN_MS);
+}
+
+void api_fail_command(const struct api_call *c, const struct kv_err *err)
+{
+	if (err->status != KV_CANNOT_LOCK) {
+		api_fail(c->q, err);
+	} else if (api_waited_ms(c) < LEAD_MS) {
+		api_ask_again(c);
+	} else {
+		api_error(c->q, 503,
+			  "the command was not carried out: %.400s; repeat it, "
+			  "or run it at the leader",
+			  err->text);
+	}
 }
 
 struct agent_route *api_route(struct api_call *c)

@@ -52,8 +52,9 @@ enum api_right {
 struct api_call {
 	struct api *api;
 	struct web_request *q;
-	char *route;	  /* NAME, decoded; NULL: the path has none */
-	const char *word; /* the last part of the path: LIST or ORDER */
+	char *route;	   /* NAME, decoded; NULL: the path has none */
+	const char *word;  /* the last part of the path: LIST or ORDER */
+	uint64_t began_ms; /* when it arrived; see api_ask_again */
 };
 
 struct api_path {
@@ -83,6 +84,14 @@ void api_error(struct web_request *q, unsigned status, const char *fmt, ...)
     KV_PRINTF(3, 4);
 /* Answers with the text of an error, and the HTTP status for its code. */
 void api_fail(struct web_request *q, const struct kv_err *err);
+
+/* How long ago the request arrived. */
+uint64_t api_waited_ms(const struct api_call *c);
+/* Leaves the request open, and calls its handler again soon. */
+void api_ask_again(const struct api_call *c);
+/* As api_fail, for a command. KV_CANNOT_LOCK means that the agent is taking the
+ * lead (agent_take_lead): the command is then repeated for some time. */
+void api_fail_command(const struct api_call *c, const struct kv_err *err);
 
 /* The route that the path names. NULL: there is none, and the request has been
  * answered. */

@@ -62,10 +62,11 @@ static void finish(struct api_call *c, struct agent_route *r, bool accept)
 	x->q = c->q;
 	x->finish.done = finish_done;
 	x->finish.accept = accept;
+	x->finish.waited_ms = api_waited_ms(c);
 	x->route = c->route; /* ours from here on */
 	c->route = NULL;
 	if (agent_finish_cutover(r, &x->finish, &err) != KV_OK) {
-		api_fail(c->q, &err);
+		api_fail_command(c, &err);
 		kv_free(x->route);
 		kv_free(x);
 	}
@@ -168,7 +169,7 @@ void api_cutover(struct api_call *c)
 		finish(c, r, is_set(body, "accept"));
 	} else if (!is_set(body, "frozen") &&
 		   begin(c->api->agent, r, body, &err) != KV_OK) {
-		api_fail(c->q, &err);
+		api_fail_command(c, &err);
 	} else {
 		if (is_set(body, "frozen")) {
 			cutover_frozen(c->api->agent, c->route);

@@ -14,6 +14,7 @@
 
 #define LIMIT 100
 #define LAG_MS 10000
+#define STANDBY_MS 2000	       /* a standby takes up to this long to answer */
 #define LAG_MAX_MS 31536000000 /* a year */
 
 void api_page(struct api_call *c)
@@ -110,6 +111,7 @@ void api_synced(struct api_call *c)
 	char behind[DURATION_TEXT_MAX];
 	struct slice exact;
 	uint64_t lag = LAG_MS;
+	const char *why = NULL;
 	char *text;
 	size_t n;
 
@@ -135,11 +137,17 @@ void api_synced(struct api_call *c)
 			  "route %s was cut over: changes at its source are no "
 			  "longer copied to its target",
 			  c->route);
-	} else if (web_arg(c->q, "exact", &exact)
-		       ? st.refused == 0 && agent_has_as_of(r, lag)
+	} else if (web_arg(c->q, "exact", &exact) || !agent_leads(r)
+		       ? st.refused == 0 &&
+			     agent_has_as_of(r, lag + api_waited_ms(c), &why)
 		       : st.seeded && st.lag_ms <= lag) {
 		api_json(c->q, 200,
 			 report_route(c->api->agent, r, &c->api->process));
+	} else if (why != NULL && api_waited_ms(c) < STANDBY_MS) {
+		api_ask_again(c);
+	} else if (why != NULL) {
+		api_error(c->q, 503, "%s is not known to have caught up: %s",
+			  c->route, why);
 	} else {
 		api_error(
 		    c->q, 503, "%s is %s, and its target %s %s behind%s%s",

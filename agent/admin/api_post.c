@@ -174,8 +174,9 @@ void api_limit(struct api_call *c)
 	} else if (take_limit(body, "max_writes", &to, &to.max_writes, &err) !=
 		       KV_OK ||
 		   take_limit(body, "max_bytes", &to, &to.max_bytes, &err) !=
-		       KV_OK) {
-		api_fail(c->q, &err);
+		       KV_OK ||
+		   agent_take_lead(r, false, &err) != KV_OK) {
+		api_fail_command(c, &err);
 	} else {
 		agent_limit(r, to.max_writes, to.max_bytes);
 		answer_route(c->api, c->q, r);
@@ -187,9 +188,7 @@ void api_limit(struct api_call *c)
 
 struct order {
 	struct agent_command command;
-	struct api *api;
-	struct web_request *q;
-	char *route;
+	struct api_call call; /* owns the name of the route */
 };
 
 static const struct {
@@ -203,21 +202,25 @@ static const struct {
 
 static void free_order(struct order *o)
 {
-	kv_free(o->route);
+	kv_free(o->call.route);
 	kv_free(o);
 }
 
 static void order_done(struct agent_command *command)
 {
 	struct order *o = kv_container_of(command, struct order, command);
-	struct agent_route *r = agent_find(o->api->agent, o->route);
+	struct agent_route *r = agent_find(o->call.api->agent, o->call.route);
 
+	/* The lead was lost meanwhile. Every command may be repeated. */
+	if (command->err.status != KV_OK && r != NULL && !agent_leads(r)) {
+		command->err.status = KV_CANNOT_LOCK;
+	}
 	if (command->err.status != KV_OK) {
-		LOG_WARN("command refused", LOG_S("route", o->route),
+		LOG_WARN("command refused", LOG_S("route", o->call.route),
 			 LOG_S("reason", command->err.text));
-		api_fail(o->q, &command->err);
+		api_fail_command(&o->call, &command->err);
 	} else {
-		answer_route(o->api, o->q, r);
+		answer_route(o->call.api, o->call.q, r);
 	}
 	free_order(o);
 }
@@ -246,7 +249,7 @@ static int take_for(struct order *o, const json_t *body, struct kv_err *err)
 {
 	static const struct duration_bounds bounds = {.min_ms = 1,
 						      .max_ms = PAUSE_MAX_MS};
-	uint64_t now = sched_wall(agent_sched(o->api->agent)), ms = 0;
+	uint64_t now = sched_wall(agent_sched(o->call.api->agent)), ms = 0;
 	int status = api_take_time(body, "for", &bounds, &ms, err);
 
 	o->command.until_ms = status == KV_OK && ms != 0 ? now + ms : 0;
@@ -303,13 +306,11 @@ void api_order(struct api_call *c)
 		return;
 	}
 	o = kv_calloc(1, sizeof *o);
-	o->api = c->api;
-	o->q = c->q;
-	o->route = c->route; /* ours from here on */
+	o->call = *c;
 	c->route = NULL;
 	if (fill_order(o, c->word, body, &err) != KV_OK ||
 	    agent_command(r, &o->command, &err) != KV_OK) {
-		api_fail(o->q, &err);
+		api_fail_command(c, &err);
 		free_order(o);
 	} else {
 		LOG_INFO("command", LOG_S("route", agent_conf(r)->name),

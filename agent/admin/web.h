@@ -57,8 +57,8 @@ void web_drop_idle(struct web *h);
  * loop it calls `closed`, and `h` is freed. */
 void web_close(struct web *h, bool now);
 
-/* ---- a request. Strings are valid inside check() and ask() only, except those
- * of web_method and web_path, which are valid until web_answer. */
+/* ---- a request. Its method, path and body are valid until web_answer. So are
+ * headers and arguments, but those must not be read after web_close. */
 
 const char *web_method(const struct web_request *q);
 /* As it was sent, with its %XX and without the query. */

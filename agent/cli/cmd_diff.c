@@ -16,6 +16,7 @@
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
+#include "agent/process/journal_load.h"
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
 #include "agent/route/login_hint.h"
@@ -210,35 +211,49 @@ static int open_scratch(struct job *j)
 	return status == KV_OK ? open_worker(j) : status;
 }
 
-/* Opens the state file for --owned. It is only read: an agent may be writing.
- */
+/* Sets j->route, if j->state has the route. */
+static int find_ledger(struct job *j)
+{
+	struct arena arena = {0};
+	struct state_summary *row = NULL;
+	int status =
+	    state_summary_of(j->state, j->conf->name, &arena, &row, &j->err);
+
+	j->route = status == KV_OK && row != NULL ? row->route : 0;
+	arena_free(&arena);
+	return status;
+}
+
+/* Opens the ledger for --owned. With `ha` it comes from the journal, if there
+ * is one, because the state file may be out of date. The file is only read: an
+ * agent may be writing. */
 static int open_ledger(struct job *j)
 {
-	struct arena arena;
-	struct state_summary *rows = NULL;
-	size_t n = 0, i;
-	bool found = false;
-	int status = state_open(j->state_path, STATE_READ, &j->state, &j->err);
-
-	if (status != KV_OK) {
+	if (j->conf->ha_ttl_ms != 0 &&
+	    (state_open("", STATE_MEMORY, &j->state, &j->err) != KV_OK ||
+	     journal_load(j->cli->registry, j->conf, j->state,
+			  j->args->timeout_ms, &j->err) != KV_OK ||
+	     find_ledger(j) != KV_OK)) {
+		return kv_wrap(&j->err, "--owned");
+	}
+	if (j->route != 0) {
+		return open_worker(j);
+	}
+	state_close(j->state);
+	j->state = NULL;
+	if (state_open(j->state_path, STATE_READ, &j->state, &j->err) !=
+	    KV_OK) {
 		return kv_wrap(&j->err, "--owned needs the state file");
 	}
-	arena_init(&arena);
-	status = state_summaries(j->state, &arena, &rows, &n, &j->err);
-	for (i = 0; status == KV_OK && i < n; i++) {
-		if (strcmp(rows[i].name, j->conf->name) == 0) {
-			j->route = rows[i].route;
-			found = true;
-		}
+	if (find_ledger(j) != KV_OK) {
+		return j->err.status;
 	}
-	arena_free(&arena);
-	if (status == KV_OK && !found) {
-		status = kv_fail(&j->err, KV_KEY_NOT_FOUND,
-				 "--owned: %s has no record of route '%s'; has "
-				 "the route run yet?",
-				 j->state_path, j->conf->name);
-	}
-	return status == KV_OK ? open_worker(j) : status;
+	return j->route != 0
+		   ? open_worker(j)
+		   : kv_fail(&j->err, KV_KEY_NOT_FOUND,
+			     "--owned: %s has no record of route '%s'; has "
+			     "the route run yet?",
+			     j->state_path, j->conf->name);
 }
 
 static int open_state(struct job *j)
@@ -448,7 +463,7 @@ static int repair(struct job *j)
 	struct agent_route *r;
 	int code;
 
-	if (!has_state(j)) {
+	if (!has_state(j) && j->conf->ha_ttl_ms == 0) {
 		j->conf->delete_policy = CONF_DELETE_NEVER;
 	}
 	kv_err_clear(&j->err);

@@ -4,16 +4,19 @@
 #include <unistd.h>
 
 #include "agent/cli/failover.h"
+#include "agent/process/journal_load.h"
 #include "agent/report/report.h"
 #include "store/base/shown.h"
 
 #define POLL_MS 20
+#define JOURNAL_MS 10000
 
 struct alone {
 	struct agent *agent;
 	const char *name;
 	struct sched_timer timer;
 	json_t *report; /* once the order has ended */
+	bool has_ha;
 	bool stateless; /* what it does is recorded in no state file */
 };
 
@@ -37,7 +40,8 @@ static void stopping_cb(void *ctx)
 
 /* Uses as much of the state file as it can. A frozen agent may hold it, and it
  * may be missing or damaged. Only a rejoin has to write to a state. */
-static int open_agent(struct alone *x, const struct cli *cli, const char *path,
+static int open_agent(struct alone *x, const struct cli *cli,
+		      const struct conf *conf, const char *path,
 		      const struct cutover_order *order, struct kv_err *err)
 {
 	struct agent_params p = {.hooks = &cutover_hooks,
@@ -53,6 +57,7 @@ static int open_agent(struct alone *x, const struct cli *cli, const char *path,
 	int status = exists && !order->dry_run ? agent_open(&p, &x->agent, err)
 					       : KV_KEY_NOT_FOUND;
 
+	x->has_ha = conf->n_routes > 0 && conf->routes[0].ha_ttl_ms != 0;
 	/* That agent's record would bring the mark back. */
 	if (status == KV_CANNOT_LOCK && order->kind == CUTOVER_FORGET) {
 		return status;
@@ -62,7 +67,8 @@ static int open_agent(struct alone *x, const struct cli *cli, const char *path,
 		return kv_wrap(err, "an agent is running, but does not answer; "
 				    "try again, or stop it first");
 	}
-	if (status != KV_OK && exists && order->kind != CUTOVER_REJOIN) {
+	if (status != KV_OK && exists && order->kind != CUTOVER_REJOIN &&
+	    !x->has_ha) {
 		p.state_flags = STATE_READ;
 		status = agent_open(&p, &x->agent, err);
 	}
@@ -72,6 +78,24 @@ static int open_agent(struct alone *x, const struct cli *cli, const char *path,
 		status = agent_open(&p, &x->agent, err);
 	}
 	return status;
+}
+
+/* The journal knows best what the new primary has, but a failover must also
+ * work without it. */
+static void load_journal(struct alone *x, const struct agent_route *r,
+			 bool back)
+{
+	struct conf_route conf = {0};
+	struct kv_err err = {0};
+
+	(back ? conf_route_reverse : conf_route_copy)(agent_conf(r), &conf);
+	if (agent_load_journal(x->agent, &conf, JOURNAL_MS, &err) != KV_OK) {
+		(void)cli_complain(CLI_OK,
+				   "%s; what is reported about the new primary "
+				   "may be out of date",
+				   err.text);
+	}
+	conf_route_clear(&conf);
 }
 
 static int begin(struct alone *x, struct conf *conf,
@@ -90,6 +114,9 @@ static int begin(struct alone *x, struct conf *conf,
 			       "the configuration has no route named %s",
 			       shown_word(x->name, word));
 	}
+	if (status == KV_OK && x->has_ha && order->kind == CUTOVER_FAILOVER) {
+		load_journal(x, r, order->back);
+	}
 	return status == KV_OK ? agent_cutover(&r, 1, order, err) : status;
 }
 
@@ -105,7 +132,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 	log_set_level(LOG_LEVEL_ERROR); /* the result says it all */
 	if (cli_load_conf(cli, args->conf, &conf, &err) != KV_OK ||
 	    cli_state_path(cli, args, conf, &path, &err) != KV_OK ||
-	    open_agent(&x, cli, path, order, &err) != KV_OK ||
+	    open_agent(&x, cli, conf, path, order, &err) != KV_OK ||
 	    begin(&x, conf, order, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
@@ -123,10 +150,10 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 		out_text(o,
 			 "no agent answered; an agent that runs or starts "
 			 "later %s\n",
-			 order->kind == CUTOVER_FORGET
+			 order->kind == CUTOVER_FORGET && !x.has_ha
 			     ? "with another state file may restore the mark"
 			     : "learns of this from the primary mark");
-		if (x.stateless && order->kind == CUTOVER_REJOIN) {
+		if (x.stateless && !x.has_ha && order->kind == CUTOVER_REJOIN) {
 			out_text(
 			    o, "start the agent soon: without a state file, "
 			       "keys that are deleted at the primary until "

@@ -425,7 +425,7 @@ static void step(struct cutover *c)
 	if (c->job_busy || c->pass != NULL || c->asking) {
 		return; /* its callback goes on */
 	}
-	if (!c->asked && c->st.order.kind != CUTOVER_FORGET) {
+	if (!c->asked && (c->st.order.kind != CUTOVER_FORGET || c->has_ha)) {
 		cutover_ask(c);
 		return;
 	}

@@ -139,7 +139,8 @@ struct cutover_status {
 /* Begins a cutover of the `n` routes, which switch together. Only a planned
  * cutover takes more than one. If the same order is under way already, does
  * nothing.
- * KV_KEY_MODIFIED: the routes are not in the right state; err says why. */
+ * KV_KEY_MODIFIED: the routes are not in the right state; err says why.
+ * KV_CANNOT_LOCK: see agent_take_lead. */
 int agent_cutover(struct agent_route *const *routes, size_t n,
 		  const struct cutover_order *o,
 		  struct kv_err *err) KV_MUSTCHECK;
@@ -157,8 +158,9 @@ struct old_store_status {
  * err->status KV_OK: it is saved. */
 struct cutover_finish {
 	void (*done)(struct cutover_finish *f);
-	bool accept;		     /* finish although `old` is not clean */
-	struct kv_err err;	     /* result */
+	bool accept;	    /* finish although `old` is not clean */
+	uint64_t waited_ms; /* since the first call, see agent_take_lead */
+	struct kv_err err;  /* result */
 	struct old_store_status old; /* result, valid during `done` */
 
 	/* Private. */

@@ -119,6 +119,11 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	if (status != KV_OK) {
 		return status;
 	}
+	if (agent_way_back(r) != NULL && f->waited_ms < CUTOVER_LEAD_MS &&
+	    agent_take_lead(agent_way_back(r), false, err) == KV_CANNOT_LOCK) {
+		return KV_CANNOT_LOCK;
+	}
+	kv_err_clear(err);
 	f->agent = r->agent;
 	f->name = cut->name;
 	f->looked = looked_cb;
@@ -129,6 +134,8 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	    f->old.unchecked, sizeof f->old.unchecked, "%s",
 	    cut->row.finished_ms != 0 ? "the cutover was already finished"
 	    : cut->row.waiting	      ? "it has not rejoined since the failover"
-				      : "the reverse route cannot be opened");
+	    : r->conf.ha_ttl_ms != 0
+		? "this agent cannot lead the reverse route"
+		: "the reverse route cannot be opened");
 	return finish(f, err);
 }

@@ -30,6 +30,10 @@ struct cutover_raise {
 	struct cutover *cutover; /* NULL: nobody waits any more */
 };
 
+/* How long a failover, --finish and --forget wait for the lead. They must also
+ * work while the store that has the lock is dead. */
+#define CUTOVER_LEAD_MS 5000
+
 /* How many keys of a page go into the write that tests our rights. */
 #define CUTOVER_TRIED 8
 
@@ -59,11 +63,14 @@ struct cutover {
 	/* The routes that switch together form a ring. A single one is its own
 	 * peer. */
 	struct cutover *peer;
-	char *group;	    /* see mark.group */
+	char *group; /* see mark.group */
+	bool has_ha;
 	bool is_first;	    /* in the command */
 	bool is_ready;	    /* it has passed LOOK */
 	uint64_t pledged;   /* the generation of its pending mark, or 0 */
 	char *save;	    /* see cutover_order */
+	char *lock;	    /* see primary_ask */
+	uint64_t lead_ms;   /* since when it waits for the lead, or 0 */
 	char *preview_name; /* of the preview's ledger */
 	/* The one that a planned cutover cuts, or ROUTE in a rejoin. NULL: it
 	 * was removed, or none is needed. */
@@ -205,6 +212,9 @@ void cutover_abort_late(struct cutover *c);
 /* May the route be cut over? KV_KEY_MODIFIED: not now; KV_BAD_ARGUMENT: not as
  * it is configured. err is for the user. */
 int cutover_check(struct cutover *c, struct kv_err *err) KV_MUSTCHECK;
+/* Then, for a planned cutover: is c->live healthy? */
+int cutover_check_live(const struct cutover *c,
+		       struct kv_err *err) KV_MUSTCHECK;
 /* Reads the source, tests our rights there, and sets `looked`. */
 void cutover_look(struct cutover *c);
 /* A request at the source has ended. True: so has the cutover. */

@@ -198,8 +198,7 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 	return status;
 }
 
-/* Is the route healthy, so that its target can take over? */
-static int check_now(const struct cutover *c, struct kv_err *err)
+int cutover_check_live(const struct cutover *c, struct kv_err *err)
 {
 	const char *name = c->live->conf.name;
 	char behind[DURATION_TEXT_MAX];
@@ -269,8 +268,7 @@ int cutover_check(struct cutover *c, struct kv_err *err)
 		return kv_fail(err, KV_KEY_MODIFIED, "route %s is not running",
 			       c->st.from);
 	}
-	status = check_settings(c, c->live, err);
-	return status == KV_OK ? check_now(c, err) : status;
+	return check_settings(c, c->live, err);
 }
 
 /* ---- who is still there ---- */

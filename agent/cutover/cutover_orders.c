@@ -37,6 +37,7 @@ static void free_cutover(struct cutover *c)
 	clear_facts(&c->facts);
 	kv_free(c->st.saved_file);
 	kv_free(c->save);
+	kv_free(c->lock);
 	arena_free(&c->after);
 	adopt_clear(c->adopt);
 	kv_free(c->adopt);
@@ -69,6 +70,7 @@ static struct cutover *new_cutover(struct agent_route *r,
 
 	c->agent = a;
 	c->peer = c;
+	c->has_ha = r->conf.ha_ttl_ms != 0;
 	c->names = kv_strdup(names);
 	list_init(&c->link);
 	list_push_back(&a->cutovers, &c->link);
@@ -140,6 +142,22 @@ static int add_route(struct cutover **group, size_t *n, struct agent_route *r,
 	return status;
 }
 
+/* Takes the leads of all routes at once, and checks that they are healthy. */
+static int check_group(struct cutover **group, size_t n, struct kv_err *err)
+{
+	int status = KV_OK;
+
+	for (size_t i = 0; i < n; i++) {
+		if (agent_take_lead(group[i]->live, true, err) != KV_OK) {
+			status = err->status;
+		}
+	}
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		status = cutover_check_live(group[i], err);
+	}
+	return status;
+}
+
 /* "a b c", for kv_free. */
 static char *join_names(struct agent_route *const *routes, size_t n)
 {
@@ -176,6 +194,9 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 			status =
 			    add_route(group, &made, routes[i], o, names, err);
 		}
+	}
+	if (status == KV_OK && o->kind == CUTOVER_PLANNED) {
+		status = check_group(group, made, err);
 	}
 	kv_free(names);
 	for (size_t i = 0; i < made; i++) {
@@ -233,11 +254,14 @@ void cutover_lose(struct agent_route *r)
 		if (c->live == r) {
 			cutover_stop_hearing(c);
 			c->live = NULL;
-			cutover_abort(c, CUTOVER_ABORTED,
-				      "route %s was removed or changed by a "
-				      "reload of the configuration, or "
-				      "switched elsewhere",
-				      r->conf.name);
+			cutover_abort(
+			    c, CUTOVER_ABORTED,
+			    !agent_leads(r)
+				? "this agent has lost the lead of route %s"
+				: "route %s was removed or changed by a "
+				  "reload of the configuration, or "
+				  "switched elsewhere",
+			    r->conf.name);
 		}
 	}
 }

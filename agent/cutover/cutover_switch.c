@@ -130,7 +130,11 @@ static void looked_cb(struct primary_ask *q)
 
 void cutover_ask(struct cutover *c)
 {
-	c->ask = (struct primary_ask){.what = PRIMARY_LOOK, .done = looked_cb};
+	c->ask = (struct primary_ask){.what = PRIMARY_LOOK,
+				      .tries_old =
+					  c->st.order.kind == CUTOVER_PLANNED ||
+					  c->st.order.kind == CUTOVER_REJOIN,
+				      .done = looked_cb};
 	cutover_send_ask(c);
 }
 
@@ -164,8 +168,17 @@ void cutover_plan_switch(struct cutover *c, const struct mark *mark)
 	    .what = mark == NULL ? PRIMARY_FORGET : PRIMARY_SWITCH,
 	    .mark = mark == NULL ? (struct mark){0} : *mark,
 	    .command = cutover_kind_name(c->st.order.kind),
-	    .reconciles = mark == NULL || c->adopt->later > 0,
+	    .reconciles =
+		c->st.order.kind == CUTOVER_FORGET || c->adopt->later > 0,
 	    .done = cutover_switched};
+	if (c->st.order.kind == CUTOVER_PLANNED &&
+	    agent_lead(c->live) != NULL) {
+		struct slice key =
+		    lead_lock(agent_lead(c->live), &c->ask.token);
+
+		c->lock = kv_asprintf("%.*s", (int)key.n, (const char *)key.p);
+		c->ask.lock = c->lock;
+	}
 	if (c->adopt->later > 0) {
 		LOG_INFO("the target lacks keys of the source; the route will "
 			 "copy them",

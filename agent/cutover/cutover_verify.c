@@ -43,11 +43,29 @@ static void pass_gone(void *ctx)
 	}
 }
 
+static void order_work(struct cutover *c, struct state *st)
+{
+	struct route_command order = {.order = ROUTE_ORDER_RECONCILE};
+	struct state_orders orders;
+
+	c->err.status = route_save_order(st, c->st.to, &order, c->st.began_ms,
+					 &orders, &c->err);
+}
+
+static void order_done(struct cutover *c)
+{
+	cutover_stop_pass(c);
+	cutover_step_later(c);
+}
+
 static void pass_ended(void *ctx)
 {
 	struct cutover *c = ctx;
 	struct route_status st;
 
+	if (c->job_busy) {
+		return;
+	}
 	agent_status(c->pass, &st);
 	kv_err_clear(&c->err);
 	if (st.exit_status != KV_OK || st.held != NULL) {
@@ -57,7 +75,14 @@ static void pass_ended(void *ctx)
 	c->new_index = st.end_index;
 	c->next_number = agent_state_number(c->pass);
 	c->pass_index = route_env_of(c->pass->route)->pos.cp.target_index;
-	agent_remove(c->pass, pass_gone, c);
+	if (c->err.status == KV_OK && c->adopt->later > 0 &&
+	    agent_lead(c->pass) != NULL) {
+		/* Any agent may lead next, so the journal must have the order.
+		 */
+		cutover_job(c, order_work, order_done);
+	} else {
+		agent_remove(c->pass, pass_gone, c);
+	}
 }
 
 void cutover_stop_pass(struct cutover *c)
@@ -144,6 +169,8 @@ void cutover_compare(struct cutover *c)
 	conf.name = kv_strdup(c->prepared);
 	conf.max_bytes = 0; /* writers wait */
 	conf.max_writes = 0;
+	conf.ha_ttl_ms =
+	    preview ? 0 : conf.ha_ttl_ms;   /* it leaves no journal */
 	conf.counters = CONF_COUNTERS_DROP; /* it writes nothing */
 	cutover_run_pass(c, &conf, true, preview ? previewed : verified);
 }

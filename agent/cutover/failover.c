@@ -5,7 +5,7 @@
  *   rejoin    LOOK: the marks, and our rights
  *             --> VERIFY: save what only the old store has
  *             --> DRAIN: make the old store equal --> SWITCH
- *   forget    SWITCH
+ *   forget    SWITCH; with `ha`, LOOK first
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -19,6 +19,24 @@
 #include "store/base/shell_word.h"
 
 #define PAGE 1000
+
+#define LEAD_POLL_MS 20
+
+/* With `ha`, takes the lead of the route that the switch ends. That stops its
+ * writes everywhere, and brings its state up to date. True: call again. */
+static bool awaits_lead(struct cutover *c)
+{
+	struct agent_route *r = agent_find(c->agent, c->st.from);
+	struct kv_err err = {0};
+
+	c->lead_ms = c->lead_ms == 0 ? cutover_now(c) : c->lead_ms;
+	if (r == NULL || cutover_now(c) - c->lead_ms >= CUTOVER_LEAD_MS ||
+	    agent_take_lead(r, false, &err) != KV_CANNOT_LOCK) {
+		return false;
+	}
+	sched_timer_start(c->agent->loop.sched, &c->timer, LEAD_POLL_MS);
+	return true;
+}
 
 /* ---- what the state knows of the new primary ---- */
 
@@ -184,7 +202,7 @@ static void failover_looked(struct cutover *c, const struct primary_status *now)
 			      "that store has not rejoined since the last "
 			      "failover, and lacks all changes since then; use "
 			      "--force to make it primary anyway");
-	} else {
+	} else if (!awaits_lead(c)) {
 		cutover_job(c, facts_work, facts_done);
 	}
 }
@@ -339,6 +357,30 @@ static void begin_pass(struct cutover *c, bool saves)
 	cutover_run_pass(c, &conf, saves, saves ? rescued : made_equal);
 }
 
+/* ---- forget ---- */
+
+/* Other agents would restore a deleted mark from their records, as after a
+ * wipe. So with `ha`, a newer mark at the source outranks it instead. */
+static void forget_looked(struct cutover *c, const struct agent_cut *cut)
+{
+	(void)snprintf(c->st.reason, sizeof c->st.reason,
+		       "forgotten: the source is primary");
+	if (cut->row.cut_ms == 0) {
+		cutover_succeed(c, CUTOVER_DONE);
+	} else if (!c->st.old_answers) {
+		cutover_abort(
+		    c, CUTOVER_FAILED,
+		    "both stores must answer, but the source does not");
+	} else {
+		cutover_set_direction(c, true);
+		if (!awaits_lead(c)) {
+			cutover_begin_step(c, CUTOVER_SWITCH);
+			cutover_switch_to(c,
+					  &(struct mark){.way = MARK_RUNNING});
+		}
+	}
+}
+
 /* ---- the steps ---- */
 
 void failover_step(struct cutover *c)
@@ -346,7 +388,9 @@ void failover_step(struct cutover *c)
 	const struct agent_cut *cut = agent_find_record(c->agent, c->name);
 	struct primary_status now = {0};
 
-	if (c->st.order.kind == CUTOVER_FORGET) {
+	if (c->st.order.kind == CUTOVER_FORGET && c->has_ha) {
+		forget_looked(c, cut);
+	} else if (c->st.order.kind == CUTOVER_FORGET) {
 		cutover_begin_step(c, CUTOVER_SWITCH);
 		cutover_switch_to(c, NULL);
 	} else if (c->st.step == CUTOVER_LOOK) {

@@ -3,11 +3,22 @@
 #include "agent/cutover/old_store.h"
 #include "store/base/shell_word.h"
 
+static void ordered(struct route_command *c)
+{
+	(void)c;
+}
+
 static void starting(struct agent_route *r)
 {
 	if (r->agent->p.follow && r->old_store == NULL &&
 	    agent_is_way_back(r->agent, r->conf.name)) {
 		old_store_open(r);
+	}
+	if (r->reconciles) {
+		r->reconciles = false;
+		r->order = (struct route_command){
+		    .order = ROUTE_ORDER_RECONCILE, .done = ordered};
+		route_command(r->route, &r->order);
 	}
 }
 

@@ -640,12 +640,16 @@ const struct old_store_status *old_store_status(const struct agent_route *r)
 {
 	static const struct old_store_status closed = {
 	    .unchecked = "the reverse route cannot be opened"};
+	static const struct old_store_status standby = {
+	    .unchecked = "only the leader of the reverse route checks it"};
 	const struct agent_route *back = agent_way_back(r);
 
 	if (back == NULL) {
 		return NULL;
 	}
-	return back->old_store == NULL ? &closed : &back->old_store->shown;
+	return back->old_store != NULL	  ? &back->old_store->shown
+	       : agent_lead(back) != NULL ? &standby
+					  : &closed;
 }
 
 bool old_store_look(struct agent_route *r, struct cutover_finish *f)

@@ -10,7 +10,8 @@
 #include "store/base/shell_word.h"
 
 #define ROUND_MS 15000
-#define WAITING_ROUND_MS 3000 /* to notice that the old store is back */
+/* To notice that the old store is back, or that another agent has switched. */
+#define WAITING_ROUND_MS 3000
 #define READ_MS 20000
 /* Once the needed side has answered, the other one gets this long. */
 #define OTHER_MS 5000
@@ -59,10 +60,10 @@ static void rest(struct keeper *k, uint64_t ms)
 void keeper_end(struct keeper *k, const struct kv_err *err)
 {
 	struct primary_ask *q = k->ask;
+	bool waits = k->cut->row.waiting || k->undecided ||
+		     (k->conf.ha_ttl_ms != 0 && k->cut->row.cut_ms != 0);
 
-	rest(k, k->again			      ? 0
-		: k->cut->row.waiting || k->undecided ? WAITING_ROUND_MS
-						      : ROUND_MS);
+	rest(k, k->again ? 0 : waits ? WAITING_ROUND_MS : ROUND_MS);
 	k->settled = true;
 	if (q != NULL) {
 		answer(q, err);
@@ -112,14 +113,18 @@ static void retry(struct keeper *k, const struct kv_err *err)
 
 /* ---- WRITE ---- */
 
+static const char *meta_of(const struct keeper *k)
+{
+	return k->conf.meta_prefix == NULL ? CONF_META_DEFAULT
+					   : k->conf.meta_prefix;
+}
+
 static void note_unmarked(struct keeper *k, enum mark_side side,
 			  const char *verb, char *text)
 {
 	(void)snprintf(text, KV_ERR_TEXT_MAX,
 		       "the primary mark below %s cannot be %s at %.200s",
-		       k->conf.meta_prefix == NULL ? CONF_META_DEFAULT
-						   : k->conf.meta_prefix,
-		       verb, store_uri(k->named[side])->shown);
+		       meta_of(k), verb, store_uri(k->named[side])->shown);
 }
 
 /* Switches without a mark, if anything else will remember it. */
@@ -169,6 +174,25 @@ static void written_cb(struct mark_write *w)
 				 LOG_S("route", k->cut->name));
 		}
 		keeper_end(k, &no_error);
+	} else if (q->what == PRIMARY_LOOK && w->side != q->side && denied) {
+		(void)kv_fail(
+		    &w->err, KV_KEY_MODIFIED,
+		    "with `ha`, the route that runs afterwards keeps its "
+		    "journal below %s at %.200s: grant access there, or "
+		    "set meta_prefix",
+		    meta_of(k), store_uri(k->named[w->side])->shown);
+		keeper_end(k, &w->err);
+	} else if (q->what == PRIMARY_LOOK && w->side == q->side &&
+		   w->err.status == KV_OK && q->tries_old && q->old_answers &&
+		   k->conf.ha_ttl_ms != 0) {
+		k->write = (struct mark_write){.what = MARK_TRY};
+		keeper_write(k, mark_other(q->side));
+	} else if (w->err.status == KV_CANNOT_LOCK &&
+		   (q->lost_lock || !q->unsure)) {
+		(void)kv_fail(&w->err, KV_KEY_MODIFIED,
+			      "this agent has lost the lead of route %s",
+			      k->cut->name);
+		keeper_end(k, &w->err);
 	} else if ((q->what == PRIMARY_LOOK || q->what == PRIMARY_PLEDGE) &&
 		   (denied || w->err.status == KV_OK)) {
 		if (denied) {
@@ -183,6 +207,8 @@ static void written_cb(struct mark_write *w)
 		k->marked = true;
 		keeper_take(k, q->side, &q->mark);
 	} else {
+		/* One more read shows whether an earlier write has landed. */
+		q->lost_lock = w->err.status == KV_CANNOT_LOCK;
 		q->unsure =
 		    q->unsure || (q->what == PRIMARY_SWITCH && !q->decided &&
 				  w->err.status == KV_UNKNOWN_OUTCOME);
@@ -231,11 +257,21 @@ static void prepared_cb(struct agent_job *job)
 		if (q->what == PRIMARY_PLEDGE) {
 			k->write.mark.way = MARK_PENDING;
 		}
+		if (q->lock != NULL && !q->decided) {
+			k->write.lock_key = slice_str(q->lock);
+			k->write.lock_token = q->token;
+		}
 		keeper_write(k, q->side);
 	}
 }
 
 /* ---- what the marks say ---- */
+
+/* With `ha`, another agent may still run --forget. */
+static bool is_final(const struct keeper *k)
+{
+	return k->cut->row.finished_ms != 0 && k->conf.ha_ttl_ms == 0;
+}
 
 /* The mark or record that is newer than the route's own record, if the route
  * can follow it. NULL: none. */
@@ -259,7 +295,7 @@ static const struct mark *find_news(struct keeper *k, enum mark_side *at)
 			*at = side;
 		}
 	}
-	if (best == own || r == NULL || k->cut->row.finished_ms != 0 ||
+	if (best == own || r == NULL || is_final(k) ||
 	    agent_has_reverse(r, k->named[MARK_SOURCE],
 			      k->named[MARK_TARGET]) ||
 	    (!state_cut_runs_back(&k->cut->row) &&
@@ -563,7 +599,7 @@ static void begin_round(struct sched_timer *t)
 	 * --finish. */
 	both = k->ask != NULL ? k->ask->what != PRIMARY_SWITCH &&
 				    k->ask->what != PRIMARY_PLEDGE
-			      : k->cut->row.finished_ms == 0;
+			      : !is_final(k);
 	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
 		k->reads[side] =
 		    (struct mark_read){.marks = &k->at.marks,
@@ -723,6 +759,10 @@ bool agent_is_settled(const struct agent_route *r)
 	if (cut != NULL && cut->keeper != NULL &&
 	    (!cut->keeper->settled || cut->keeper->undecided)) {
 		return false;
+	}
+	if (!agent_leads(r)) {
+		return cut != NULL && cut->keeper != NULL &&
+		       cut->keeper->answers[MARK_TARGET];
 	}
 	return r->cut || (r->at.marks.checked && !r->at.marks.cut);
 }

@@ -70,6 +70,13 @@ struct primary_ask {
 	const struct state_cut *with;
 	/* [in] for the others: the switch has happened, whatever fails now. */
 	bool decided;
+	/* [in] for LOOK: with `ha`, fail unless the other side takes a journal.
+	 */
+	bool tries_old;
+	/* [in] or NULL. Unless `decided`, the mark is written only while this
+	 * lock of a lead is held, so that a take-over ends the cutover. */
+	const char *lock;
+	uint64_t token;
 	void (*done)(struct primary_ask *q); /* [in] called once, later */
 
 	/* After an error of SWITCH, the direction is not the requested one.
@@ -84,6 +91,7 @@ struct primary_ask {
 	/* private */
 	struct list link;
 	uint64_t began_ms;
+	bool lost_lock;
 };
 
 /* KV_CANCELED: the agent is stopping, and `done` is not called. */

@@ -13,6 +13,9 @@
  *
  * A route that may not write its mark relies on the state file alone. It is
  * therefore made the first: its record, and with it all others, is the switch.
+ *
+ * With `ha`, another agent may be between steps 1 and 2. Both depend on its
+ * leads, so only the agent that has taken these may remove a pending mark.
  */
 #include "agent/cutover/cutover.h"
 #include "agent/cutover/primary_int.h"
@@ -46,16 +49,6 @@ static void take_verdict(struct keeper *k, uint64_t generation, bool switched)
 	keeper_wake(k->cut, k->agent);
 }
 
-static void inquired_cb(struct primary_ask *q)
-{
-	struct keeper *k = kv_container_of(q, struct keeper, inquiry);
-
-	k->inquiring = false;
-	if (q->err.status == KV_OK) {
-		take_verdict(k, q->mark.generation, q->switched);
-	}
-}
-
 void primary_withdraw(struct agent *a, const char *name, uint64_t generation)
 {
 	take_verdict(agent_find_record(a, name)->keeper, generation, false);
@@ -73,6 +66,32 @@ static const char *find_first(struct agent *a, const struct mark *pending)
 		}
 	}
 	return NULL;
+}
+
+/* The direction of the route that is not cut, if there is one. */
+static struct agent_route *find_running(struct agent *a, const char *name)
+{
+	struct agent_route *r = name == NULL ? NULL : agent_find(a, name);
+
+	return r != NULL && agent_way_back(r) != NULL ? agent_way_back(r) : r;
+}
+
+static void inquired_cb(struct primary_ask *q)
+{
+	struct keeper *k = kv_container_of(q, struct keeper, inquiry);
+	struct agent_route *own = find_running(k->agent, k->cut->name);
+	struct agent_route *first =
+	    find_running(k->agent, find_first(k->agent, &q->mark));
+
+	k->inquiring = false;
+	if (q->err.status != KV_OK) {
+		return;
+	}
+	if (q->switched || k->led_first) {
+		take_verdict(k, q->mark.generation, q->switched);
+	} else if (own != NULL && first != NULL && agent_leads(own)) {
+		(void)!agent_take_lead(first, false, &q->err);
+	}
 }
 
 static void dropped_cb(struct agent_job *job)
@@ -127,6 +146,7 @@ bool keeper_resolve(struct keeper *k)
 						  .side = side,
 						  .mark = *m,
 						  .done = inquired_cb};
+		k->led_first = agent_leads(find_running(k->agent, first));
 		k->inquiring =
 		    primary_ask(k->agent, first, &k->inquiry, &err) == KV_OK;
 	}

@@ -42,6 +42,7 @@ struct keeper {
 	bool switched;
 	struct primary_ask inquiry; /* to the keeper of the first route */
 	bool inquiring;
+	bool led_first; /* this agent led that route when the inquiry began */
 
 	/* SAVE and PLACES */
 	struct agent_job job;

@@ -91,7 +91,9 @@ void keeper_prepare(struct keeper *k, void (*done)(struct agent_job *job))
 		plan(k, q->side, &q->mark);
 		q->record = k->next;
 		q->record.stores = NULL; /* freed when this round ends */
-		k->reconcile_ms = q->reconciles ? q->mark.time_ms : 0;
+		k->reconcile_ms = q->reconciles && k->conf.ha_ttl_ms == 0
+				      ? q->mark.time_ms
+				      : 0;
 	}
 	if (q->decided) { /* its PLEDGE has done this */
 		kv_err_clear(&k->err);
@@ -180,6 +182,9 @@ static void change_places(struct keeper *k)
 	/* A route that runs on is reopened too, so that it reads its orders. */
 	bool moves = r != NULL &&
 		     (!r->cut || k->next.cut_ms == 0 || ran_back != runs_back);
+	/* With `ha`: --forget, the only switch that makes no new ledger. */
+	bool is_stale = k->conf.ha_ttl_ms != 0 && cut->row.cut_ms != 0 &&
+			k->next.cut_ms == 0 && k->next.source_index == 0;
 	struct conf_route confs[2] = {{0}, {0}};
 	unsigned rank = r == NULL ? 0 : r->rank;
 
@@ -208,6 +213,7 @@ static void change_places(struct keeper *k)
 	r = add_route(k, &confs[0]);
 	if (r != NULL) {
 		agent_rank(r, rank);
+		r->reconciles = is_stale;
 	}
 	(void)add_route(k, &confs[1]);
 	closed_cb(k);
@@ -252,10 +258,12 @@ void keeper_take(struct keeper *k, enum mark_side side, const struct mark *mark)
 	k->marked = k->marked || (q != NULL && q->decided);
 	k->undecided = false;
 	/* After a switch that was made elsewhere, or is forgotten, the ledger
-	 * of the route that runs may be of any age. */
+	 * of the route that runs may be of any age. With `ha`, the journal has
+	 * the ledger and its orders; but see change_places. */
 	runs = k->next.cut_ms == 0 || state_cut_runs_back(&k->next);
-	k->reconcile_ms = runs && (q == NULL || q->reconciles)
-			      ? sched_wall(k->agent->loop.sched)
-			      : 0;
+	k->reconcile_ms =
+	    runs && k->conf.ha_ttl_ms == 0 && (q == NULL || q->reconciles)
+		? sched_wall(k->agent->loop.sched)
+		: 0;
 	run_job(k, save_work, save_done);
 }

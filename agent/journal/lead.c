@@ -536,6 +536,12 @@ struct journal *lead_journal(struct lead *l)
 	return &l->journal;
 }
 
+struct slice lead_lock(const struct lead *l, uint64_t *token)
+{
+	*token = l->lock.token;
+	return l->lock.key;
+}
+
 void lead_seize(struct lead *l)
 {
 	if (l->role > LEAD_STANDBY || l->seizes) {

@@ -67,6 +67,10 @@ struct journal *lead_journal(struct lead *l);
 /* Valid until the loop turns. */
 struct lead_status lead_status(const struct lead *l);
 
+/* The key and the token of a leader's lock, for a write that depends on it at
+ * marks_uri(). The key is valid until the lead is closed. */
+struct slice lead_lock(const struct lead *l, uint64_t *token);
+
 /* Takes the lock from the agent that holds it, which becomes a standby. If that
  * fails, lead_status() has the error, and the lead waits as before. */
 void lead_seize(struct lead *l);

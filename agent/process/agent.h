@@ -21,7 +21,8 @@ struct agent_command;
 struct agent_hooks {
 	/* The primary marks of the route's stores may have changed. */
 	void (*check_marks)(struct agent_route *r);
-	/* The route is open, and is about to start. */
+	/* The route is open, has its lead if it needs one, and is about to
+	 * start. */
 	void (*starting)(struct agent_route *r);
 	/* A command for the route has arrived. True: the hook has taken it, and
 	 * will answer it, or has refused it with `err`. */
@@ -225,12 +226,25 @@ struct agent_command {
 
 /* Sends a command. Repeating one is no error. It also works while the route's
  * stores cannot be opened, except for RELEASE. Not KV_OK: `done` is not called.
- * KV_CANCELED: the route is being closed. */
+ * KV_CANCELED: the route is being closed. KV_CANNOT_LOCK: see agent_take_lead.
+ */
 int agent_command(struct agent_route *r, struct agent_command *c,
 		  struct kv_err *err) KV_MUSTCHECK;
 
-/* As route_has_as_of, for the time `ago_ms` before now. */
-bool agent_has_as_of(struct agent_route *r, uint64_t ago_ms);
+/* False: the route has `ha`, is not cut, and this agent does not lead it. */
+static inline bool agent_leads(const struct agent_route *r)
+{
+	return agent_role(r) != AGENT_STANDBY;
+}
+/* Takes the lead of such a route from its holder. KV_OK: the route has loaded
+ * its state, and with `follows` has had the time to catch up. KV_CANNOT_LOCK:
+ * not yet, as err says; call again soon. */
+int agent_take_lead(struct agent_route *r, bool follows,
+		    struct kv_err *err) KV_MUSTCHECK;
+
+/* As route_has_as_of, for the time `ago_ms` before now. *why is NULL, except at
+ * a standby: there it explains a no. */
+bool agent_has_as_of(struct agent_route *r, uint64_t ago_ms, const char **why);
 
 /* Logs the status of a route in one line. */
 void agent_log_status(const struct agent_route *r);

@@ -55,6 +55,10 @@ struct agent_route {
 	 * tries again. */
 	struct route *route;
 	struct agent_lead *lead; /* or NULL; see agent_lead.c */
+	uint64_t seized_ms; /* when it last tried to seize the lead, or 0 */
+	struct catch_up *catch_up; /* or NULL */
+	bool reconciles; /* it gets this `order` when it has the lead */
+	struct route_command order;
 	struct kv_err error;
 	struct route_counts failures; /* to open them: counts only errors */
 	struct state_orders orders;   /* as long as `route` is NULL */

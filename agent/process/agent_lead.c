@@ -6,6 +6,7 @@
 #include <unistd.h>
 
 #include "agent/process/agent_int.h"
+#include "agent/process/catch_up.h"
 #include "state/records.h"
 #include "store/base/log.h"
 
@@ -144,6 +145,10 @@ static void changed_cb(void *ctx)
 	if ((s.role == LEAD_LEADER || s.role == LEAD_OFF) && !l->runs) {
 		l->runs = true;
 		set_journaled(r, s.role == LEAD_LEADER);
+		catch_up_close(r);
+		if (r->pass.ended == NULL) {
+			r->agent->p.hooks->starting(r);
+		}
 		route_start(r->route);
 	}
 	if (runs_once(r)) {

@@ -9,6 +9,7 @@
  */
 #include "agent/process/agent_int.h"
 
+#include "agent/process/catch_up.h"
 #include "agent/process/empty_store.h"
 #include "agent/read/adopt.h"
 #include "agent/route/fingerprint.h"
@@ -124,6 +125,7 @@ void agent_remove(struct agent_route *r, void (*gone)(void *ctx), void *ctx)
 	PRE(!r->removed);
 	r->removed = true;
 	r->agent->p.hooks->removed(r);
+	catch_up_close(r);
 	r->gone = gone;
 	r->gone_ctx = ctx;
 	sched_timer_stop(&r->retry);
@@ -346,7 +348,9 @@ static bool start_route(struct agent_route *r)
 	}
 	/* Otherwise it could take a key from a route that comes before it. */
 	agent_update_shared(r->agent);
-	r->agent->p.hooks->starting(r);
+	if (r->lead == NULL) {
+		r->agent->p.hooks->starting(r);
+	}
 	agent_maybe_await(r);
 	run(r);
 	return true;
@@ -514,7 +518,9 @@ void agent_start(struct agent_route *r)
 		return; /* a cutover and a reload may both start it */
 	}
 	r->started = true;
-	if (!r->removed && agent_find_record(r->agent, r->conf.name) != NULL) {
+	if (!r->removed &&
+	    (r->conf.ha_ttl_ms != 0 ||
+	     agent_find_record(r->agent, r->conf.name) != NULL)) {
 		r->agent->p.hooks->check_marks(r);
 	}
 	if (r->removed || r->cut || r->agent->p.idle) {

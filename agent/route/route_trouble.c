@@ -210,7 +210,7 @@ void route_state_changed(struct route *r, const struct kv_err *err)
 		}
 	} else if (r->stage == STAGE_PAUSED || r->stage == STAGE_HELD) {
 		route_stop(r); /* LOAD then reports the lost state */
-	} else {
+	} else if (r->stage != STAGE_IDLE) { /* not at a standby */
 		route_trouble(r, err);
 	}
 }

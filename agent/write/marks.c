@@ -371,8 +371,12 @@ static void written_cb(struct store_write *req)
 
 static bool send_op(struct mark_write *w)
 {
-	w->write = (struct store_write){
-	    .ops = &w->op, .n_ops = 1, .cb = written_cb, .data = w};
+	w->write = (struct store_write){.ops = &w->op,
+					.n_ops = 1,
+					.lock_key = w->lock_key,
+					.lock_token = w->lock_token,
+					.cb = written_cb,
+					.data = w};
 	w->busy = store_write(w->marks->store[w->side], &w->write) == KV_OK;
 	if (!w->busy) {
 		w->err = w->write.err;

@@ -135,6 +135,8 @@ struct mark_write {
 	enum { MARK_PUT, MARK_DELETE, MARK_TRY } what;
 	struct mark mark;		  /* [in] for MARK_PUT */
 	struct mark previous;		  /* [in] */
+	struct slice lock_key;		  /* [in] see store_write */
+	uint64_t lock_token;		  /* [in] */
 	void (*cb)(struct mark_write *w); /* [in] */
 	void *data;			  /* [in] */
 	struct kv_err err;

@@ -1,0 +1,335 @@
+/* catch_up.c: see catch_up.h. A round ends by canceling the scope. */
+#include "agent/process/catch_up.h"
+
+#include "agent/process/agent_int.h"
+#include "agent/read/change.h"
+#include "agent/rules/identity.h"
+#include "agent/upkeep/known.h"
+#include "agent/upkeep/lag.h"
+
+#define PAUSE_MS 300 /* between two rounds, at least */
+
+struct catch_up {
+	struct agent_route *r; /* NULL: closed, and freed when it is idle */
+	struct scope scope;
+	struct sched_task task;
+	uint64_t proven_ms;	  /* the target has what the source had then */
+	struct lag_moment now;	  /* of this round */
+	struct lag_moment oldest; /* that is not proven; asked_ms 0: none */
+	uint64_t checkpoint;	  /* in the last round */
+	uint64_t next_ms;	  /* of the next round */
+	char why[KV_ERR_TEXT_MAX];
+
+	struct scope_work request;
+	struct lead_read read;
+	struct store_scan scan;
+	struct store_watch *watch;
+	struct store_next next;
+	struct scope_job job;
+	char *name;
+	struct arena arena;
+	struct state_summary *saved; /* in the arena, or NULL */
+	struct state_list_counts lists;
+	struct slice *deleted; /* keys of the target, in next.batch */
+	size_t n_deleted;
+	bool owns_deleted;
+	struct kv_err err;
+
+	/* As much of a route as `known` needs. */
+	struct route_env env;
+	struct upkeep upkeep;
+	struct known known;
+};
+
+static void end_round(struct catch_up *c, const char *why)
+{
+	uint64_t now = sched_now(c->scope.sched);
+
+	(void)snprintf(c->why, sizeof c->why, "%s", why);
+	/* Rounds that read a large tree get longer pauses. */
+	c->next_ms = now + KV_MAX(PAUSE_MS, now - c->now.asked_ms);
+	if (c->watch != NULL) {
+		store_watch_close(c->watch);
+		c->watch = NULL;
+	}
+	scope_cancel(&c->scope);
+}
+
+static bool goes_on(struct catch_up *c, const struct kv_err *err)
+{
+	if (!c->scope.canceled && err->status != KV_OK) {
+		end_round(c, err->text);
+	}
+	return !c->scope.canceled;
+}
+
+static const char behind[] = "the leader has not copied the latest changes";
+
+static void caught_up(struct catch_up *c)
+{
+	c->proven_ms = c->now.asked_ms;
+	c->oldest.asked_ms = 0;
+	end_round(c, behind);
+}
+
+/* ---- the changes since the checkpoint ---- */
+
+static void pull(struct catch_up *c);
+
+/* A delete matters only if the key has a copy. */
+static void deleted_work(void *ctx)
+{
+	struct catch_up *c = ctx;
+	struct state_row row;
+
+	c->owns_deleted = false;
+	for (size_t i = 0; i < c->n_deleted && !c->owns_deleted; i++) {
+		c->owns_deleted =
+		    state_ledger_get(c->env.state, c->env.route, &c->deleted[i],
+				     1, &row, NULL) != KV_OK ||
+		    row.kind != STATE_ROW_NONE;
+	}
+}
+
+static void deleted_done(void *ctx)
+{
+	struct catch_up *c = ctx;
+	struct store_batch *b = c->next.batch;
+	bool is_last = !b->init && !b->partial && b->index >= c->now.index;
+
+	store_batch_free(b);
+	if (c->scope.canceled) {
+		return;
+	}
+	if (c->owns_deleted) {
+		end_round(c, behind);
+	} else if (is_last) {
+		caught_up(c);
+	} else {
+		pull(c);
+	}
+}
+
+static void next_cb(struct store_next *req)
+{
+	struct catch_up *c = req->data;
+	const struct store_batch *b = req->batch;
+
+	(void)scope_end(&c->request);
+	if (!goes_on(c, &req->err)) {
+		store_batch_free(req->batch);
+		return;
+	}
+	c->deleted = arena_alloc(&c->arena, (b->n + 1) * sizeof *c->deleted);
+	c->n_deleted = 0;
+	for (size_t i = 0; i < b->n && !c->scope.canceled; i++) {
+		const struct store_change *change = &b->changes[i];
+		const struct conf_route *conf = &c->r->conf;
+
+		/* A watch that compares lists also reports older keys that the
+		 * ledger lacks, such as quarantined ones. */
+		if (!filter_pass(conf, change->key) ||
+		    (change->action != STORE_DELETE &&
+		     change->index <= c->checkpoint)) {
+			continue;
+		}
+		if (!change_is_delete(conf, change)) {
+			end_round(c, behind);
+		} else if (conf->delete_policy != CONF_DELETE_NEVER &&
+			   mapping_to_target(
+			       c->env.mapping, change->key, &c->arena,
+			       &c->deleted[c->n_deleted], NULL) == KV_OK) {
+			c->n_deleted++;
+		}
+	}
+	scope_submit(&c->scope, &c->job, c->env.worker, deleted_work,
+		     deleted_done, c);
+}
+
+static void pull(struct catch_up *c)
+{
+	c->next =
+	    (struct store_next){.want = c->now.index, .cb = next_cb, .data = c};
+	if (store_watch_next(c->watch, &c->next) == KV_OK) {
+		scope_begin(&c->scope, &c->request, NULL, NULL);
+	} else {
+		end_round(c, c->next.err.text);
+	}
+}
+
+static void watch(struct catch_up *c)
+{
+	struct store_watch_params p = {.after = c->checkpoint};
+
+	c->env.route = c->saved->route;
+	c->env.lists.held = c->lists.held;
+	c->env.lists.keys = c->lists.keys;
+	p.known = known_list(&c->known, p.after);
+	c->watch = store_watch_open(c->r->source, &p);
+	pull(c);
+}
+
+/* ---- the checkpoint ---- */
+
+static void compare(struct catch_up *c, const struct store_origin *source)
+{
+	const struct state_checkpoint *cp = &c->saved->checkpoint;
+	bool rests = cp->index == c->checkpoint && c->saved->intents == 0;
+
+	c->now.index = source->index;
+	c->checkpoint = cp->index;
+	if (source->index < cp->index ||
+	    identity_judge(cp->source_identity, source->identity) ==
+		IDENTITY_OTHER) {
+		end_round(c, "the source was replaced or restored, and the "
+			     "leader has not compared it yet");
+		return;
+	}
+	/* A busy source is always ahead of the journal. */
+	if (c->oldest.asked_ms == 0 || c->oldest.index <= cp->index) {
+		c->proven_ms = KV_MAX(c->proven_ms, c->oldest.asked_ms);
+		c->oldest = c->now;
+	}
+	if (source->index == cp->index) {
+		caught_up(c);
+	} else if (rests && cp->index != 0) {
+		watch(c);
+	} else {
+		end_round(c, behind);
+	}
+}
+
+static void index_cb(struct store_scan *scan)
+{
+	struct catch_up *c = scan->data;
+
+	(void)scope_end(&c->request);
+	if (goes_on(c, &scan->err)) {
+		compare(c, &scan->page->origin);
+	}
+	store_page_free(scan->page);
+}
+
+/* Why the leader does not follow the source; NULL: it does. */
+static const char *find_obstacle(const struct catch_up *c)
+{
+	const struct state_summary *s = c->saved;
+	struct route_status st = {0};
+
+	if (s == NULL || !s->checkpoint.complete) {
+		return "the leader has not finished comparing both stores";
+	}
+	route_orders_status(&s->orders, sched_wall(c->scope.sched), &st);
+	if (st.paused) {
+		return "the route is paused";
+	}
+	if (s->live.error[0] != '\0') {
+		return s->live.error;
+	}
+	if (s->live.held[0] != '\0' && s->held == 0) {
+		return s->live.held; /* a conflict has stopped it */
+	}
+	return c->lists.classes[STATE_CLASS_OTHER] > 0
+		   ? "the target has no room for new values"
+		   : NULL;
+}
+
+static void saved_work(void *ctx)
+{
+	struct catch_up *c = ctx;
+
+	c->err.status = state_summary_of(c->env.state, c->name, &c->arena,
+					 &c->saved, &c->err);
+	if (c->err.status == KV_OK && c->saved != NULL) {
+		c->err.status = state_count_lists(c->env.state, c->saved->route,
+						  &c->lists, &c->err);
+	}
+}
+
+static void saved_done(void *ctx)
+{
+	struct catch_up *c = ctx;
+
+	if (!goes_on(c, &c->err)) {
+		return;
+	}
+	if (find_obstacle(c) != NULL) {
+		end_round(c, find_obstacle(c));
+		return;
+	}
+	upkeep_ask_index(&c->upkeep, &c->request, c->r->source, &c->scan,
+			 index_cb, c);
+	(void)goes_on(c, &c->scan.err);
+}
+
+static void read_cb(struct lead_read *q)
+{
+	struct catch_up *c = kv_container_of(q, struct catch_up, read);
+
+	(void)scope_end(&c->request);
+	if (goes_on(c, &q->err)) {
+		scope_submit(&c->scope, &c->job, c->env.worker, saved_work,
+			     saved_done, c);
+	}
+}
+
+/* ---- from outside ---- */
+
+static void maybe_free(struct sched_task *task)
+{
+	struct catch_up *c = kv_container_of(task, struct catch_up, task);
+
+	if (c->r == NULL && scope_is_empty(&c->scope)) {
+		known_clear(&c->known);
+		arena_free(&c->arena);
+		kv_free(c->name);
+		kv_free(c);
+	}
+}
+
+static struct catch_up *open_catch_up(struct agent_route *r)
+{
+	struct catch_up *c = kv_calloc(1, sizeof *c);
+
+	c->r = r;
+	c->name = kv_strdup(r->conf.name);
+	c->task.run = maybe_free;
+	c->env.conf = &r->conf;
+	c->env.state = r->agent->state;
+	c->env.worker = r->agent->worker;
+	c->env.mapping = route_env_of(r->route)->mapping;
+	c->upkeep = (struct upkeep){.env = &c->env, .run = &c->scope};
+	c->known.u = &c->upkeep;
+	scope_init(&c->scope, r->agent->loop.sched, &c->task);
+	scope_cancel(&c->scope);
+	return c;
+}
+
+bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
+			const char **why)
+{
+	struct catch_up *c = r->catch_up ? r->catch_up : open_catch_up(r);
+	uint64_t now = sched_now(c->scope.sched);
+
+	r->catch_up = c;
+	*why = c->why[0] == '\0' ? "its journal is being read" : c->why;
+	if (c->proven_ms <= when_ms && now >= c->next_ms && c->scope.canceled &&
+	    scope_is_empty(&c->scope)) {
+		scope_reopen(&c->scope);
+		arena_reset(&c->arena);
+		c->now.asked_ms = now;
+		c->read = (struct lead_read){.done = read_cb};
+		scope_begin(&c->scope, &c->request, NULL, NULL);
+		lead_read(agent_lead(r), &c->read);
+	}
+	return c->proven_ms > when_ms;
+}
+
+void catch_up_close(struct agent_route *r)
+{
+	if (r->catch_up != NULL) {
+		end_round(r->catch_up, "");
+		r->catch_up->r = NULL;
+		r->catch_up = NULL;
+	}
+}

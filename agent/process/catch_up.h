@@ -1,0 +1,25 @@
+/* catch_up.h: lets a standby find out how far the leader has come, for `wait`.
+ *
+ * An idle leader writes no journal, so its checkpoint there may be old although
+ * nothing is outstanding. Each round therefore compares it with the source:
+ *
+ *   read the journal --> ask for the source's index --> the checkpoint is there
+ *                                  |                             |
+ *                         it has not moved since                 v
+ *                             the last round                 caught up
+ *                                  v                             ^
+ *                 watch from the checkpoint to the index --> no change to copy
+ */
+#ifndef KV_CATCH_UP_H
+#define KV_CATCH_UP_H
+
+#include "agent/process/agent.h"
+
+/* As route_has_as_of, for a route that another agent leads. If the answer is
+ * no, this begins a round, and *why has the result of the last one. */
+bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
+			const char **why);
+/* Call this before the route starts or is closed. */
+void catch_up_close(struct agent_route *r);
+
+#endif /* KV_CATCH_UP_H */
