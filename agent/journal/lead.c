@@ -14,6 +14,8 @@
 #define POLL_FIRST_MS 200
 /* How long an agent lets another one go first. */
 #define YIELD_MS 3000
+/* How long a lock in a restored target can outlast its TTL. */
+#define RESTORED_LOCK_MS 20000
 /* How long a close waits for the journal, and again for the unlock. */
 #define CLOSE_MS 1500
 
@@ -31,7 +33,8 @@ struct lead {
 	struct store_lock_req req;
 	bool asking; /* `req` is under way */
 	bool seizes, waited, yielded;
-	bool releases; /* the lock is to be given up */
+	uint64_t doubts_until_ms; /* see may_be_restored() */
+	bool releases;		  /* the lock is to be given up */
 	struct kv_err lock_err;
 	struct sched_timer retry;
 	struct backoff backoff;
@@ -245,6 +248,14 @@ static void begin_term(struct lead *l, const struct journal_found *found)
 	set_role(l, LEAD_LEADER);
 }
 
+/* A target that was just out of reach may be back from a backup, which a
+ * standby cannot tell if it had not read the end of the journal yet. */
+static bool may_be_restored(const struct lead *l)
+{
+	return sched_now(l->p.place.sched) < l->doubts_until_ms &&
+	       !l->req.seize && strcmp(l->leader, l->p.me) != 0;
+}
+
 static void take_over(struct lead *l)
 {
 	const struct journal_found *found = &l->reader.found;
@@ -262,10 +273,10 @@ static void take_over(struct lead *l)
 					  .all = true,
 					  .done = swept};
 		sweep_start(&l->sweep);
-	} else if (l->waited && !l->yielded && !found->loaded &&
-		   !found->stamp.led) {
-		/* The journal is gone or has gone back. If the last leader is
-		 * alive, its state file is the better one. */
+	} else if (l->waited && !l->yielded && !found->stamp.led &&
+		   (!found->loaded || may_be_restored(l))) {
+		/* The journal is gone, or may have gone back. If the last
+		 * leader is alive, its state file is the better one. */
 		l->yielded = true;
 		step_aside(l);
 	} else {
@@ -401,6 +412,10 @@ static void tell_owner(struct lead *l)
 	struct lead_status was = l->told;
 
 	l->told = lead_status(l);
+	if (was.error.status != KV_OK) {
+		l->doubts_until_ms = sched_now(l->p.place.sched) + l->p.ttl_ms +
+				     RESTORED_LOCK_MS;
+	}
 	if (l->told.role != was.role ||
 	    strcmp(l->told.error.text, was.error.text) != 0) {
 		l->p.changed(l->p.ctx);
