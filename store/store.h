@@ -842,6 +842,9 @@ struct store_known {
 		     void (*page)(void *ctx, int status,
 				  struct store_page *page),
 		     void *ctx);
+	/* Optional. True for a key that the caller ignores, and that even a
+	 * complete list therefore lacks. */
+	bool (*omits)(struct store_known *known, struct slice key);
 };
 
 struct store_watch_params {

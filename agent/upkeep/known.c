@@ -1,6 +1,7 @@
 /* known.c: see known.h. */
 #include "agent/upkeep/known.h"
 
+#include "agent/rules/filter.h"
 #include "agent/rules/reconcile.h"
 
 #define KNOWN_ROWS 1000
@@ -220,6 +221,14 @@ next_page(struct store_known *list, struct slice after,
 		     page_done, k);
 }
 
+/* See store_known.omits. The source may hold the journals of other routes. */
+static bool omits(struct store_known *list, struct slice key)
+{
+	struct known *k = kv_container_of(list, struct known, list);
+
+	return filter_is_meta(k->u->env->conf, key);
+}
+
 /* Is the source's primary mark among the source's keys? */
 static bool has_mark_in_tree(const struct known *k)
 {
@@ -275,7 +284,8 @@ struct store_known *known_list(struct known *k, uint64_t after)
 				 .n = k->u->env->lists.keys,
 				 /* The reverse route writes to the source. */
 				 .later = k->u->env->pair.reverse != NULL,
-				 .next = next_page};
+				 .next = next_page,
+				 .omits = omits};
 	return &k->list;
 }
 

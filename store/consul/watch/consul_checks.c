@@ -88,10 +88,26 @@ static void end_checks(struct consul_watch *cw)
 	delete_probe_start(cw);
 }
 
+/* Would the caller's list have this key, if it had existed then? */
+static bool would_be_listed(const struct consul_watch *cw, struct slice name)
+{
+	struct store_known *known = cw->w->known;
+	struct arena arena = {0};
+	bool listed = known->complete;
+
+	if (listed && known->omits != NULL) {
+		struct slice key = consul_relative(cw->c, &arena, name);
+
+		listed = key.p != NULL && !known->omits(known, key);
+	}
+	arena_free(&arena);
+	return listed;
+}
+
 /* Checks the index `at` of a key that was not known before. Returns why history
  * is lost, or NULL and in *changed whether the key is to be reported. */
-static const char *check_created(const struct consul_watch *cw, uint64_t at,
-				 bool *changed)
+static const char *check_created(const struct consul_watch *cw,
+				 struct slice name, uint64_t at, bool *changed)
 {
 	*changed = at > cw->found_to;
 	if (*changed) {
@@ -102,9 +118,10 @@ static const char *check_created(const struct consul_watch *cw, uint64_t at,
 	}
 	/* When the caller does not know all keys, an old one may be missing in
 	 * its list. */
-	return cw->w->known->complete ? "a key with an old index is missing in "
-					"the list of known keys"
-				      : NULL;
+	return would_be_listed(cw, name)
+		   ? "a key with an old index is missing in "
+		     "the list of known keys"
+		   : NULL;
 }
 
 static const char *check_known(const struct consul_watch *cw, uint64_t was,
@@ -144,7 +161,7 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 		    it->key);
 		return false;
 	}
-	lost = made ? check_created(cw, it->index, &changed)
+	lost = made ? check_created(cw, it->key, it->index, &changed)
 		    : check_known(cw, name->index, it->index, &changed);
 	if (lost != NULL) {
 		watch_fail_lost(cw, lost, it->key);
