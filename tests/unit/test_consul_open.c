@@ -206,7 +206,11 @@ static void only_clean_paths_are_asked_for(void **state)
 	expect_part("app//x", "app");
 	expect_part("app/./x", "app");
 	expect_part("app/../x", "app");
-	expect_part("app/.hidden", "app");
+	expect_part("app/.", "app");
+	expect_part("./x", "");
+	expect_part("app/.hidden", "app/.hidden");
+	expect_part(".kvmirror/ha/", ".kvmirror/ha/");
+	expect("app/.hidden", true, "app");
 	expect_part("/x", "");
 	expect_part("..", "");
 	expect_part("a\tb", "a");

@@ -62,6 +62,14 @@ static bool is_strict(uint8_t c)
 	       (c != '\0' && strchr(",_./-?&=", c) != NULL);
 }
 
+/* Does a segment begin at `i` that a server would clean away or refuse? */
+static bool is_dots(struct slice s, size_t i, bool strict)
+{
+	return i < s.n && s.p[i] == '.' &&
+	       (strict || i + 1 == s.n || s.p[i + 1] == '/' ||
+		s.p[i + 1] == '.');
+}
+
 size_t consul_url_part(struct slice prefix, bool strict)
 {
 	size_t i;
@@ -71,9 +79,11 @@ size_t consul_url_part(struct slice prefix, bool strict)
 		uint8_t next = i + 1 < prefix.n ? prefix.p[i + 1] : 0;
 
 		if (c < 0x20 || c >= 0x7f || (strict && !is_strict(c)) ||
-		    (c == '/' && (next == '/' || next == '.')) ||
+		    (c == '/' &&
+		     (next == '/' || is_dots(prefix, i + 1, strict))) ||
 		    (c == '.' && next == '.') ||
-		    (i == 0 && (c == '/' || c == '.' || c == ' '))) {
+		    (i == 0 &&
+		     (c == '/' || c == ' ' || is_dots(prefix, 0, strict)))) {
 			break;
 		}
 	}
