@@ -63,15 +63,20 @@ void store_note_refused(struct store_write *req, int status, const char *why)
 {
 	const struct store *st = req->req.store;
 	char tree[SLICE_PRINT_MAX], key[SLICE_PRINT_MAX];
+	/* Each attempt has another key, but should report the same error. */
+	struct slice dir = req->note_key;
 	struct kv_err err; /* `why` may be the text of req->err */
 
 	for (size_t i = 0; i < req->n_ops; i++) {
 		req->ops[i].status = KV_CANCELED;
 	}
+	while (dir.n > 0 && dir.p[dir.n - 1] != '/') {
+		dir.n--;
+	}
 	(void)kv_fail(
-	    &err, status, "%s: cannot write the note %s%s: %s", st->ops->name,
+	    &err, status, "%s: cannot write a note in %s%s: %s", st->ops->name,
 	    slice_print(check_strip_dir(st->fence->tree), tree, sizeof tree),
-	    slice_print(req->note_key, key, sizeof key), why);
+	    slice_print(dir, key, sizeof key), why);
 	req->err = err;
 }
 
