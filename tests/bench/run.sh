@@ -54,6 +54,9 @@
 #   memory   peak memory of a first copy with values of MEMORY_SIZES (1000 30000
 #            1000000) bytes (grow.sh)
 #   thin     first copy through a thin line, beside what the values alone take
+#   ha       two agents, for each kind of target in HA_KINDS: a first copy with
+#            and without `ha`, a start without a state file, a hand-over, a
+#            take-over, and what a standby costs (ha.sh)
 #
 # etcd writes to a disk and syncs. What runs beside it is disturbed as much as
 # its peer, so ratios mean something where absolute numbers do not. Of several
@@ -66,7 +69,8 @@
 # CONSUL_SECONDS (20), BURST_KEYS (20000), FAR_KINDS (etcd zk consul), THIN_KEYS
 # (2250, of 8000 bytes), THIN_RATE (625000 bytes a second);
 # GROW_KINDS (etcd zk consul sqlite), GROW_KEYS (100000 1000000; for Consul a
-# tenth); MANY_ROUTES (10000; the peer has a quarter);
+# tenth); MANY_ROUTES (10000; the peer has a quarter); HA_KINDS (etcd zk
+# consul), HA_KEYS (100000), HA_TTL (15 seconds);
 # KVTEST_CONSUL (a consul; default: get-consul.sh fetches).
 # shellcheck disable=SC2034
 ROOT=$(cd "$(dirname "$0")/../.." && pwd)
@@ -95,6 +99,9 @@ GROW_KINDS=${GROW_KINDS:-etcd zk consul sqlite}
 GROW_KEYS=${GROW_KEYS:-100000 1000000}
 MEMORY_SIZES=${MEMORY_SIZES:-1000 30000 1000000}
 MANY_ROUTES=${MANY_ROUTES:-10000}
+HA_KINDS=${HA_KINDS:-etcd zk consul}
+HA_KEYS=${HA_KEYS:-100000}
+HA_TTL=${HA_TTL:-15}
 IDLE_SECONDS=20
 SCRAPES=50
 PROGRAM=
@@ -103,7 +110,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory}
+	zktarget consultarget consulseed consulstream far thin grow memory ha}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -955,6 +962,8 @@ part_limit() {
 . "$ROOT/tests/bench/grow.sh"
 # shellcheck source=tests/bench/many.sh
 . "$ROOT/tests/bench/many.sh"
+# shellcheck source=tests/bench/ha.sh
+. "$ROOT/tests/bench/ha.sh"
 
 need_etcd
 need awk realpath
