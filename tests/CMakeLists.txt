@@ -49,7 +49,7 @@ set(LONG_TESTS
   "^gates/tidy$ 1000"
   "^(page|deploy)/ 900" # deploy: one after the other
   "^integration/test_(zk_network|zk_watching|zk_backend|fanout)$ 200"
-  "^integration/test_(library|two_way|ensemble) 200"
+  "^integration/test_(library|two_way|ensemble|ha_faults) 200"
   "^pairs/(carry|.*/(outage|crash))$ 150"
   "^unit/test_state_(crash|damage)$ 150"
   "^conformance/.*/server$|^tsan/test_zk|^pairs/.*/line$|^released/test_ 60")
