@@ -108,6 +108,12 @@ static bool belongs_to_client(const struct reconcile_in *in)
 	     kv_hash_eq(&in->row->hash, &in->target.hash))) {
 		return false;
 	}
+	/* After a restore, the version proves it together with the value. */
+	if (is_mirrored(in) && in->row->leased && in->new_target &&
+	    store_version_eq(in->target.version, row_version(in->row)) &&
+	    kv_hash_eq(&in->row->hash, &in->target.hash)) {
+		return false;
+	}
 	for (size_t i = 0; in->maybe_done && i < in->n_intents; i++) {
 		if (in->intents[i].leased &&
 		    is_intended(&in->intents[i], 1, &in->target)) {
