@@ -24,6 +24,7 @@
 /* ZooKeeper lists at most 1 MB of names in one directory. */
 #define PIECES_MAX 10000
 #define UNSWEPT_MIN 256
+#define CHECK_MAX 128U /* pieces that one check asks for */
 
 static void step(struct journal *j);
 
@@ -176,7 +177,8 @@ static void piece_written(struct store_write *w)
 		if (j->piece.last) {
 			segment_written(j);
 		}
-		if (w->ops[0].index < j->index && j->stage == JOURNAL_OPEN) {
+		if (IN(1, w->ops[0].index, j->index) &&
+		    j->stage == JOURNAL_OPEN) {
 			start_over(j);
 		}
 		j->index = w->ops[0].index;
@@ -451,38 +453,52 @@ void journal_open(struct journal *j, struct journal_lock lock,
 static void checked(struct store_scan *scan)
 {
 	struct journal *j = scan->data;
+	struct journal_check *c = &j->check;
 
-	j->check.busy = false;
-	if (scan->page != NULL) {
-		j->check.next = j->check.last;
-	}
-	if (scan->page != NULL && scan->page->n == 0 &&
-	    j->stage == JOURNAL_OPEN &&
-	    state_position_cmp(j->check.at, j->base) >= 0) {
-		start_over(j);
+	c->busy = false;
+	/* Pieces before a newer base may have been swept meanwhile. */
+	if (scan->page != NULL && j->stage == JOURNAL_OPEN &&
+	    state_position_cmp(c->at, j->base) >= 0) {
+		c->at.seq += scan->n_keys - 1;
+		if (scan->page->n < scan->n_keys) {
+			start_over(j);
+		}
 	}
 	store_page_free(scan->page);
 	step(j);
 }
 
+/* A restore takes away the pieces from some point on, and later ones may have
+ * been written since. So each piece is asked for, together with the last one
+ * that was found before. */
 void journal_check(struct journal *j)
 {
 	struct journal_check *c = &j->check;
+	uint32_t most = store_capabilities(j->place->store)->max_ops;
+	struct slice *keys;
+	size_t n;
 
 	if (j->stage != JOURNAL_OPEN || j->mark.end.term != j->term ||
 	    c->busy) {
 		return;
 	}
-	arena_reset(&c->arena);
-	/* A piece that was written after a restore would prove nothing. */
-	c->at = c->next.term == 0 ? j->mark.end : c->next;
+	if (c->at.term == 0) {
+		c->at = (struct state_position){j->term, 1};
+	}
 	if (state_position_cmp(c->at, j->base) < 0) {
 		c->at = j->base;
 	}
-	c->last = j->mark.end;
-	c->key = record_key(j->place->dir, KIND_PIECE, c->at, &c->arena);
-	c->scan = (struct store_scan){.keys = &c->key,
-				      .n_keys = 1,
+	n = KV_MIN(j->mark.end.seq - c->at.seq + 1,
+		   IN(1, most, CHECK_MAX) ? most : CHECK_MAX);
+	arena_reset(&c->arena);
+	keys = arena_alloc(&c->arena, n * sizeof *keys);
+	for (size_t i = 0; i < n; i++) {
+		struct state_position at = {j->term, c->at.seq + i};
+
+		keys[i] = record_key(j->place->dir, KIND_PIECE, at, &c->arena);
+	}
+	c->scan = (struct store_scan){.keys = keys,
+				      .n_keys = n,
 				      .names_only = true,
 				      .cb = checked,
 				      .data = j};

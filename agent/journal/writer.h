@@ -64,10 +64,7 @@ struct journal {
 	struct journal_check {
 		struct store_scan scan;
 		struct arena arena;
-		struct slice key;
-		/* The piece that is asked for, the last one at that time, and
-		 * the one for the next check. */
-		struct state_position at, last, next;
+		struct state_position at; /* the first piece to ask for */
 		bool busy;
 	} check;
 };
