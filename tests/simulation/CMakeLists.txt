@@ -87,7 +87,7 @@ foreach(seed 7123479 7289574 8134916 9401686 9402356 10013015
   add_test(NAME simulation/pair-seed-${seed} COMMAND ${SIM_MANY_DUO} --seed ${seed})
   list(APPEND SEED_TESTS simulation/pair-seed-${seed})
 endforeach()
-foreach(seed 2202 9603 11494)
+foreach(seed 2202 9603 11494 14045 14099 14274)
   add_test(NAME simulation/ha-seed-${seed} COMMAND ${SIM_MANY} --ha --seed ${seed})
   list(APPEND SEED_TESTS simulation/ha-seed-${seed})
 endforeach()

@@ -304,6 +304,10 @@ static int op_scan(struct store *st, struct store_scan *req)
 
 static int op_write(struct store *st, struct store_write *req)
 {
+	/* It is valid only during this call. */
+	if (req->record.n > 0) {
+		req->record = region_dup(store_of(st)->w->region, req->record);
+	}
 	return submit(st, &req->req, "write");
 }
 
