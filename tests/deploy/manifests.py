@@ -83,8 +83,17 @@ def deployment_rules(deployment, documents):
     spec = deployment["spec"]
     template = spec["template"]
     pod = template["spec"]
-    yield "has one replica", spec.get("replicas") == 1
-    yield "ends the old pod first", (spec.get("strategy") or {}).get("type") == "Recreate"
+    strategy = spec.get("strategy") or {}
+    if spec.get("replicas") == 1:
+        yield "ends the old pod first", strategy.get("type") == "Recreate"
+    else:
+        yield "has ha in its configuration", all(
+            yaml.safe_load(d["data"]["kvmirror.yaml"]).get("ha")
+            for d in of_kind(documents, "ConfigMap"))
+        yield "starts the new pod first", strategy.get("rollingUpdate", {}).get("maxUnavailable") == 0
+        yield "has no state volume", {"name": "state", "emptyDir": {}} in pod["volumes"]
+        yield "has no unused claim", not of_kind(documents, "PersistentVolumeClaim")
+        yield "has a disruption budget", bool(of_kind(documents, "PodDisruptionBudget"))
     yield "selects its own pods", selects(spec.get("selector") or {}, template)
     yield "gives its pods 30 s to end", pod.get("terminationGracePeriodSeconds", 30) >= 30
     for volume in pod.get("volumes") or []:
@@ -136,7 +145,7 @@ def other_rules(document, documents):
 
 def rules(document, documents):
     kind = document["kind"]
-    if kind in ("PodMonitor", "NetworkPolicy"):
+    if kind in ("PodMonitor", "NetworkPolicy", "PodDisruptionBudget"):
         yield from other_rules(document, documents)
     if kind == "Deployment":
         yield from deployment_rules(document, documents)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # test_cluster.sh: the commands of deploy/docs/kubernetes.md on a real Kubernetes, under
-# Pod Security "restricted". kustomize and Helm share one namespace and three etcds.
+# Pod Security "restricted". kustomize and Helm share one namespace and three etcds. Both
+# start with one pod and a volume, change to two pods without one, and then lose a node.
 . "$(dirname "$0")/world.bash"
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/manual.bash"
@@ -57,8 +58,11 @@ for overlay in "$OVERLAYS"/*; do
 	kubectl kustomize "$overlay" | sed 's/^  name: kvmirror$/  name: dry-run/' >"$T/all.yaml"
 	check "${overlay##*/}" accepted "$T/all.yaml"
 done
-helm template kv "$CHART" -f "$TREE/mirror.yaml" -f "$WORLD_DIR/all-values.yaml" >"$T/all.yaml"
-check "the chart" accepted "$T/all.yaml"
+for n in 1 2; do
+	helm template kv "$CHART" -f "$TREE/mirror.yaml" -f "$WORLD_DIR/all-values.yaml" \
+		--set replicas="$n" >"$T/all.yaml"
+	check "the chart with $n replicas" accepted "$T/all.yaml"
+done
 for fault in s/readOnlyRootFilesystem/readOnlyRootFileSystem/ 's/replicas: /&x/' \
 	s/podMetricsEndpoints/endpoints/ 's/runAsNonRoot: true/runAsNonRoot: false/'; do
 	refuse "the chart after '$fault'" 1 accepted <(sed "$fault" "$T/all.yaml")
@@ -132,7 +136,6 @@ put /users/key three
 for lines in '^ ' '^admin'; do
 	shown "with a Secret" | grep "$lines" >>"$OVERLAYS/production/kvmirror.yaml"
 done
-typed "kubectl exec -i deploy/kvmirror"
 typed "kubectl apply -k deploy/kubernetes/overlays/production"
 await 60 copied three
 check "a new password" kubectl patch secret kvmirror -p '{"stringData": {"etcd": "second"}}'
@@ -142,7 +145,7 @@ await 60 copied four
 equal "the pod and its restarts" "$POD 1" "$(pod kvmirror "$RUNS")"
 
 step "a stop, a damaged state file, and its repair"
-check "backup" sqlite3 "$CLUSTER/n1/lib/one/state.db" ".backup $TREE/backup.db"
+typed "kubectl exec deploy/kvmirror -- kvmirror ctl backup"
 exited() { pod_is kvmirror '.status.containerStatuses[0] | (.state.terminated // .lastState.terminated).exitCode' "$1"; }
 kill -TERM "$(pid)"
 await 30 exited 0
@@ -168,7 +171,7 @@ proc_kill forward
 
 step "Helm refuses a typo, before an install and before an upgrade"
 cluster_volume two n2
-sed 's/^      target: .*/&\n      exlude: [x]/' "$TREE/mirror.yaml" >"$T/typo.yaml"
+sed 's/^replicas: 2//; s/^      target: .*/&\n      exlude: [x]/' "$TREE/mirror.yaml" >"$T/typo.yaml"
 refuses_typo() { # refuses_typo install|upgrade RELEASE
 	refuse "$1 with a typo" 1 helm "$@" "$CHART" -f "$T/typo.yaml"
 	kubectl logs "$2-kvmirror-check-new" | grep -q exlude || fail "the check does not name the typo"
@@ -176,8 +179,8 @@ refuses_typo() { # refuses_typo install|upgrade RELEASE
 }
 refuses_typo install typo
 refuse "a Deployment with the typo" 1 kubectl get deploy/typo-kvmirror
-typed "helm install"
-typed "helm test"
+ONE=(mirror "$CHART" -f "$TREE/mirror.yaml" --wait --set replicas=1)
+check "one pod" helm install "${ONE[@]}" --set config.ha=null
 mirrored /settings/key one
 refuses_typo upgrade mirror
 
@@ -194,9 +197,81 @@ check "a mistake" kubectl patch configmap mirror-kvmirror -p '{"data": {"kvmirro
 refuse "helm test" 1 helm test mirror
 check "uninstall" helm uninstall mirror --wait --cascade foreground
 check "delete meanwhile" ctl "$A" del /settings/key
-typed "helm install"
+check "one pod again" helm install "${ONE[@]}" --set config.ha=null
 await 60 value_is /settings/key ''
 
 step "what kubectl delete -k takes"
 check "delete" kubectl delete -k "$OVERLAYS/production" --dry-run=server
 equal "the namespace and the claim" 2 "$(grep -cE '^(namespace|persistentvolumeclaim) ' "$T/check.out")"
+
+# ---- two pods ----------------------------------------------------------------
+
+# first_route POD PATH: a member of the first route in its status, in jq's syntax.
+first_route() { kubectl exec "$1" -- kvmirror status "${CONF[@]}" --json | jq -r ".routes[0] | $2"; }
+route_is() { [ "$(first_route "$1" "$2")" = "$3" ]; }
+pod_on() { pod "$1" "select(.spec.nodeName == \"$2\").metadata.name"; }
+spread() { [ "$(pod "$1" .spec.nodeName | sort | paste -sd' ')" = "n1 n2" ]; }
+
+step "from one pod to two, in the manual's steps"
+for key in /{app,settings}/owned-{1,2,3}; do mirrored "$key" yes; done
+refuse "both steps at once" 1 helm upgrade "${ONE[@]}" --set replicas=2
+grep -q 'first add it' "$T/check.out" || fail "another error: $(cat "$T/check.out")"
+check "ha on" helm upgrade "${ONE[@]}"
+echo 'ha: {ttl: 15s}' >>"$OVERLAYS/production/kvmirror.yaml"
+cp "$OVERLAYS/production/kvmirror.yaml" "$OVERLAYS/ha/"
+typed "kubectl exec -i deploy/kvmirror"
+typed "kubectl apply -k deploy/kubernetes/overlays/production"
+for name in kvmirror mirror-kvmirror; do
+	await 60 route_is "deploy/$name" '"\(.ha.role) \(.phase)"' "leader FOLLOWING"
+done
+typed "kubectl apply -k deploy/kubernetes/overlays/ha"
+typed "helm upgrade"
+refuse "both steps back at once" 1 helm upgrade "${ONE[@]}" --set config.ha=null
+rolled_out kvmirror
+await 30 spread kvmirror
+
+step "a new release finds the ledger in the target"
+check "uninstall" helm uninstall mirror --wait --cascade foreground
+check "delete meanwhile" ctl "$A" del /settings/owned-1
+typed "helm install"
+typed "helm test"
+await 60 value_is /settings/owned-1 ''
+for name in kvmirror mirror-kvmirror; do
+	check "the disruption budget" kubectl wait "pdb/$name" --for=jsonpath='{.status.disruptionsAllowed}=1' --timeout=2m
+done
+
+step "status and ctl at the standby, and a rolling update"
+leader=$(first_route deploy/mirror-kvmirror '.ha.leader | split("/")[0]')
+standby=$(pod mirror-kvmirror .metadata.name | grep -vxF "$leader")
+await 30 route_is "$standby" '"\(.phase) \(.ha.role)"' "STANDBY standby"
+check "pause" kubectl exec "$standby" -- kvmirror ctl pause settings "${CONF[@]}"
+check "delete while paused" ctl "$A" del /settings/owned-2
+check "restart" kubectl rollout restart deploy/mirror-kvmirror
+rolled_out mirror-kvmirror
+await 30 spread mirror-kvmirror
+leader=$(pod_on mirror-kvmirror n1)
+await 30 route_is "$leader" '.ha.phase // .phase' PAUSED
+value_is /settings/owned-2 yes || fail "the rolling update lost the pause"
+check "resume" kubectl exec "$leader" -- kvmirror ctl resume settings "${CONF[@]}"
+await 60 value_is /settings/owned-2 ''
+
+step "the node of both leaders is lost"
+check "lead at n1" kubectl exec "$(pod_on kvmirror n1)" -- kvmirror ctl resume app "${CONF[@]}"
+for name in kvmirror mirror-kvmirror; do
+	await 60 route_is "$(pod_on "$name" n1)" '"\(.ha.role) \(.phase)"' "leader FOLLOWING"
+done
+next=$(ctl "$B" get / -w json | jq '.header.revision + 1')
+start=$(clock)
+cluster_lose n1
+for key in /{settings,app}/owned-3; do check "delete in the gap" ctl "$A" del "$key"; done
+read -r _ < <(timeout 120 etcdctl --endpoints "$B:2379" watch --rev "$next" /settings/owned-3)
+took=$(($(clock) - start)) # mostly etcd's wait for the lease, so load hardly changes it
+note "mirroring resumed after $took ms"
+value_is /settings/owned-3 '' && ((took <= 15000 + 5000)) || fail "no take-over within ttl + 5 s"
+await 60 value_is /app/owned-3 ''
+note "with $KEYS keys, after $(($(clock) - start)) ms"
+mirrored /app/last four
+for name in kvmirror mirror-kvmirror; do
+	equal "conflicts and foreign keys of $name" "leader 0 0" \
+		"$(first_route "$(pod_on "$name" n2)" '"\(.ha.role) \(.conflicts) \(.foreign)"')"
+done

@@ -68,7 +68,8 @@ done
 # The chart: as it comes it asks for routes; then with little, and with all.
 CHART=$DEPLOY/helm/kvmirror
 shown mirror.yaml >"$TREE/mirror.yaml"
-sed -n '/^config:/,$p' "$TREE/mirror.yaml" >"$T/small.values"
+cp "$TREE/mirror.yaml" "$T/two.values"
+sed -n '/^config:/,$ { /^  ha:/!p }' "$TREE/mirror.yaml" >"$T/small.values"
 # Helm writes `no` as `false`.
 { cat "$T/small.values" && echo "      verify: {every: 24h, repair: no}" &&
 	cat "$(dirname "$0")/all-values.yaml"; } >"$T/large.values"
@@ -81,7 +82,8 @@ for key in name source target; do
 	refuse "a route without a $key" 1 helm template kv "$CHART" -f "$T/typo.values"
 	grep -q "missing property '$key'" "$T/check.out" || fail "no word of the $key"
 done
-for size in small large; do
+refuse "two replicas without ha" 1 helm template kv "$CHART" -f "$T/small.values" --set replicas=2
+for size in small large two; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"
 	helm template kv "$CHART" -f "$T/$size.values" >"$T/$size.yaml" 2>"$T/helm.log" ||
 		fail "helm template, $size"
@@ -100,7 +102,7 @@ grep -q ' kubectl -n mirrors port-forward deploy/kv-kvmirror 24081$' "$T/check.o
 	fail "the notes do not lead to the page: $(cat "$T/check.out")"
 # `helm upgrade --reuse-values` of an earlier release has none of the newer values.
 check "without the newer values" helm template kv "$CHART" -f "$T/small.values" \
-	--set checkHook=null,networkPolicy=null
+	--set replicas=null,checkHook=null,networkPolicy=null
 hooks() { helm template kv "$CHART" "$@" | sed -n 's/^ *helm.sh.hook: //p' | sort -u | paste -sd' '; }
 equal "hooks" "pre-install,pre-upgrade test" "$(hooks -f "$T/small.values")"
 equal "hooks that need a Secret which does not exist yet" "post-install,pre-upgrade test" \
@@ -108,4 +110,5 @@ equal "hooks that need a Secret which does not exist yet" "post-install,pre-upgr
 equal "hooks when turned off" test "$(hooks -f "$T/small.values" --set checkHook=false)"
 # What holds for the pod of kustomize in test_cluster.sh holds for that of the chart.
 check "chart and kustomize make the same pod" manifests alike "$T/small.yaml" "$T/production.yaml"
+check "also with two replicas" manifests alike "$T/two.yaml" "$T/ha.yaml"
 refuse "another pod" 1 manifests alike "$T/large.yaml" "$T/production.yaml"

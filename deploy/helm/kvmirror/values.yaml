@@ -2,10 +2,15 @@
 # the volume that `state` below describes.
 config:
   state: /var/lib/kvmirror/state.db
+  # ha: {ttl: 15s}
   routes: []
   #  - name: app
   #    source: etcd://etcd-a:2379/app
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
+
+# We recommend 2, which needs `ha` in the configuration. The pods then run on different
+# nodes without a state volume, and one takes over within seconds if the other is lost.
+replicas: 1
 
 # The name of a ConfigMap with the key kvmirror.yaml, to use instead of `config`.
 existingConfigMap: ""
@@ -22,7 +27,7 @@ image:
   pullPolicy: IfNotPresent
 imagePullSecrets: []
 
-# The claim for the state file. `helm uninstall` does not delete it.
+# The claim for the state file of a single replica. `helm uninstall` does not delete it.
 state:
   size: 1Gi
   storageClass: "" # default: the cluster's default class

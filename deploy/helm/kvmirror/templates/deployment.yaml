@@ -1,3 +1,5 @@
+{{- include "kvmirror.requireHA" . }}
+{{- $several := include "kvmirror.several" . -}}
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -5,10 +7,19 @@ metadata:
   labels:
     {{- include "kvmirror.labels" . | nindent 4 }}
 spec:
+  {{- if $several }}
+  replicas: {{ .Values.replicas }}
+  strategy:
+    type: RollingUpdate
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+  {{- else }}
   # Only one process may write the state file, so the old pod must stop first.
   replicas: 1
   strategy:
     type: Recreate
+  {{- end }}
   selector:
     matchLabels:
       {{- include "kvmirror.selector" . | nindent 6 }}
@@ -29,6 +40,17 @@ spec:
       {{- with .Values.affinity }}
       affinity:
         {{- toYaml . | nindent 8 }}
+      {{- end }}
+      {{- if $several }}
+      topologySpreadConstraints:
+        - topologyKey: kubernetes.io/hostname
+          maxSkew: 1
+          whenUnsatisfiable: DoNotSchedule
+          labelSelector:
+            matchLabels:
+              app.kubernetes.io/name: {{ default .Chart.Name .Values.nameOverride }}
+          # Counts only the pods of one revision of this Deployment.
+          matchLabelKeys: [pod-template-hash]
       {{- end }}
       containers:
         - name: kvmirror
@@ -73,8 +95,12 @@ spec:
             defaultMode: 0440
         {{- end }}
         - name: state
+          {{- if $several }}
+          emptyDir: {}
+          {{- else }}
           persistentVolumeClaim:
             claimName: {{ default (include "kvmirror.fullname" .) .Values.state.existingClaim }}
+          {{- end }}
         {{- with .Values.extraVolumes }}
         {{- toYaml . | nindent 8 }}
         {{- end }}

@@ -1,4 +1,4 @@
-{{- if not .Values.state.existingClaim }}
+{{- if not (or .Values.state.existingClaim (include "kvmirror.several" .)) }}
 apiVersion: v1
 kind: PersistentVolumeClaim
 metadata:

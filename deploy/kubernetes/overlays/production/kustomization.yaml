@@ -1,4 +1,4 @@
-# A starting point for your own overlay: image, routes, monitoring and network policy.
+# A starting point for your own overlay: one pod with a state volume.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: kvmirror

@@ -1,0 +1,20 @@
+# The recommended starting point for your own overlay: two pods without a volume.
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+namespace: kvmirror
+resources:
+  - ../../base
+  - namespace.yaml
+components:
+  - ../../components/ha
+  - ../../components/monitoring
+  - ../../components/network-policy
+configMapGenerator:
+  - name: kvmirror
+    behavior: replace
+    files:
+      - kvmirror.yaml
+images:
+  - name: localhost/kvmirror
+    newName: localhost/kvmirror
+    newTag: latest
