@@ -87,8 +87,9 @@ ha_target() {
 		sleep 3
 		ha_gap "$kind-kill" proc_kill "$standby"
 	done
-	# Consul ends a session after up to twice its time.
-	[ "$kind" = consul ] && limit=$((2 * HA_TTL + 2)) || limit=$((HA_TTL + 2))
+	limit=$((HA_TTL + 2))
+	# Consul's shortest session lasts 20 s.
+	[ "$kind" != consul ] || ((HA_TTL >= 20)) || limit=22
 	ha_row "start without a state file" "$kind-load" 2000
 	ha_row "hand-over after SIGTERM" "$kind-term" 1000
 	ha_row "take-over after kill -9" "$kind-kill" $((limit * 1000))
