@@ -17,7 +17,7 @@
 . "$(dirname "${BASH_SOURCE[0]}")/failover.bash"
 
 HA='ha: {ttl: 5s}'
-COPY_LIMIT=', max_writes: 4'
+COPY_LIMIT=', max_writes: 2'
 RUNNING=6 # routes; moved-back replaces moved
 ROUND=0
 
@@ -86,6 +86,9 @@ roles() {
 leads() { [ "$(roles leader "$1")" = "$RUNNING" ]; }
 agreed() { [ "$(roles leader a b)" = "$RUNNING" ] && [ "$(roles standby a b)" = "$RUNNING" ]; }
 
+# seldom COMMAND...: for a long wait. Each status makes a standby read its journals.
+seldom() { "$@" || { sleep 0.7 && false; }; }
+
 # join AGENT: starts it without a state file, beside the other.
 join() {
 	lose_state "$1"
@@ -136,7 +139,7 @@ gap() {
 
 # intact AGENT: it leads all routes, and knows all that the first agent knew.
 intact() {
-	await 60 leads "$1"
+	await 60 seldom leads "$1"
 	await 30 mirrored live
 	await 30 mirrored moved
 	await 30 has new /held "/k30 $ROUND"
@@ -229,7 +232,7 @@ outlived() {
 	$3
 	echo 'put /live/late 1' | change old
 	gap
-	await 60 leads "$2"
+	await 60 seldom leads "$2"
 	echo 'del /live/late' | change old
 	intact "$2"
 	check "pause" ctl "$2" ctl pause live
@@ -293,7 +296,7 @@ restored() {
 	await 30 shows "$2" '.live.paused'
 	proc_kill "$1"
 	revive new restored
-	await 60 leads "$2"
+	await 60 seldom leads "$2"
 	await 30 shows "$2" '.live.phase == "PAUSED"'
 	equal "the restored keys" "$before" "$(dump new /live)"
 }
