@@ -60,7 +60,7 @@ set_target_properties(kvstore PROPERTIES LINK_DEPENDS ${KVSTORE_MAP}
 target_include_directories(kvstore INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>
   $<INSTALL_INTERFACE:${CMAKE_INSTALL_INCLUDEDIR}/kvstore>)
 
-set(KVSTORE_HEADERS store/store.h store/uri.h store/client.h store/backends.h
+set(KVSTORE_HEADERS store/store.h store/uri.h store/client.h store/backends.h store/history.h
   store/base/base.h store/base/mem.h store/base/option_value.h store/base/sched.h store/base/slice.h
   store/base/status.h)
 foreach(header ${KVSTORE_HEADERS})

@@ -23,6 +23,7 @@
 
 #include "store/base/options.h"
 #include "store/base/share.h"
+#include "store/history.h"
 #include "store/store.h"
 
 /* An open store. */
@@ -55,6 +56,7 @@ struct store {
 	struct store_question *question; /* see silence.c; or NULL */
 	struct list question_link;
 	void (*cancel)(struct store_req *req); /* for store_cancel() */
+	struct store_moment past; /* the backend sets it: see store_past() */
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix
@@ -287,6 +289,9 @@ struct store_ops {
 	/* A URI must name a server. store_name() refuses one that does not,
 	 * even if `check` cannot be called because a secret is missing. */
 	bool has_servers;
+
+	/* See struct store_history. NULL: the backend keeps no history. */
+	int (*history)(struct store *st, struct store_history *req);
 };
 
 /* Kinds of requests (req->kind), for `cancel`. */
@@ -297,7 +302,8 @@ enum {
 	STORE_REQ_LOCK,
 	STORE_REQ_SINGLE,
 	STORE_REQ_LEASE,
-	STORE_REQ_COUNTERS
+	STORE_REQ_COUNTERS,
+	STORE_REQ_HISTORY
 };
 
 /* The error text, after "BACKEND: ", of a write that was not sent because the
