@@ -228,6 +228,9 @@ struct store_caps {
 	uint32_t max_lease_checks;
 	/* The attrs of a znode with null data and the default ACL. */
 	struct slice null_attrs;
+	/* The store has no indexes of its own: each store object makes them up.
+	 * Compare two indexes only if they have the same origin.run. */
+	bool local_indexes;
 };
 
 /* ---- opening ------------------------------------------------------------- */
