@@ -45,7 +45,7 @@ static bool open_lead(struct ha_agent *a, struct kv_err *err)
 	/* The target's tiny limits are there to quarantine keys. These cut the
 	 * journal into pieces, and let it outgrow its base soon. */
 	a->meta->caps.max_key = 0;
-	a->meta->caps.max_value = 256 << sim->seed % 4;
+	a->meta->caps.max_value = (size_t)256 << (sim->seed % 4);
 	dir = journal_dir(NULL, sim->conf.name, a->parts.target);
 	(void)snprintf(sim->ha->dir, sizeof sim->ha->dir, "%s", dir);
 	kv_free(dir);
