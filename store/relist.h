@@ -26,11 +26,7 @@
  * the key itself, and twice that during a listing. Values are not kept.
  *
  * To use it, make a `struct relist *` the first member of the backend's impl,
- * set it with relist_open(), and put these into the backend's table:
- *
- *   .watch_size = RELIST_WATCH_SIZE, .scan = relist_scan,
- *   .changes = relist_changes, .wanted = relist_wanted,
- *   .confirm = relist_confirm, .unwatch = relist_unwatch,
+ * set it with relist_open(), and put RELIST_OPS into the backend's table.
  *
  * All keys here are relative to the prefix: "/a/b", or STORE_PREFIX_KEY. Call
  * all functions on the loop thread, except relist_add().
@@ -102,6 +98,11 @@ void relist_wrote(struct relist *r, struct store_write *req);
 
 /* The members of struct store_ops. */
 #define RELIST_WATCH_SIZE sizeof(void *)
+#define RELIST_OPS                                            \
+	.watch_size = RELIST_WATCH_SIZE, .scan = relist_scan, \
+	.changes = relist_changes, .wanted = relist_wanted,   \
+	.confirm = relist_confirm, .unwatch = relist_unwatch, \
+	.local_indexes = true
 int relist_scan(struct store *st, struct store_scan *req);
 int relist_changes(struct store_watch *w, struct store_next *req);
 void relist_wanted(struct store_watch *w);

@@ -67,6 +67,7 @@ static struct store *new_store(const struct store_registry *r,
 		return NULL;
 	}
 	st->ops = ops;
+	st->caps.local_indexes = ops->local_indexes;
 	st->cancel = cancel_by_kind;
 	st->sched = s;
 	st->uri = u;

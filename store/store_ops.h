@@ -289,6 +289,8 @@ struct store_ops {
 	/* A URI must name a server. store_name() refuses one that does not,
 	 * even if `check` cannot be called because a secret is missing. */
 	bool has_servers;
+	/* See store_caps. Here it is known without opening the store. */
+	bool local_indexes;
 
 	/* See struct store_history. NULL: the backend keeps no history. */
 	int (*history)(struct store *st, struct store_history *req);
