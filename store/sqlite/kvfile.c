@@ -7,6 +7,7 @@
  *   2. BEGIN
  *   3. If the schema was changed, check it again.
  *   4. Read the latest revision and the identity of the file.
+ *   5. For a write to a file with history, record its time.
  *
  * Never open() the file directly. Closing any descriptor of a file drops all
  * locks that this process has on it (a rule of POSIX), and so those of SQLite.
@@ -19,7 +20,6 @@
 #include <unistd.h>
 
 #include "store/base/point.h"
-#include "store/sqlite/schema.h"
 
 #define CACHE_KIB 4096
 
@@ -145,6 +145,7 @@ static void close_file(struct kvfile *f, bool moved)
 	(void)sqlite3_close(f->h);
 	f->h = NULL;
 	f->doubt = false;
+	f->history_set = false;
 	f->schema_version = -1;
 	f->identity[0] = '\0';
 }
@@ -247,7 +248,7 @@ static int make_schema(struct kvfile *f, struct kv_err *err)
 static int check_schema(struct kvfile *f, struct kv_err *err)
 {
 	int rc;
-	int status = schema_check(f->h, &rc, err);
+	int status = schema_check(f->h, &f->has_history, &rc, err);
 
 	if (status == KV_NOT_REACHABLE) {
 		return kvfile_fail(f, rc, "reading its schema", err);
@@ -255,6 +256,7 @@ static int check_schema(struct kvfile *f, struct kv_err *err)
 	return status == KV_OK ? KV_OK : kv_wrap(err, "%s", f->path);
 }
 
+/* Prepares the statements that the file has tables for. */
 static int prepare_all(struct kvfile *f, struct kv_err *err)
 {
 	static const char *const text[] = {
@@ -262,11 +264,14 @@ static int prepare_all(struct kvfile *f, struct kv_err *err)
 	    KVFILE_STMT_MAP(X)
 #undef X
 	};
+	size_t n = f->has_history ? KVFILE_STMTS : KVFILE_KEEP_MS;
 
-	for (size_t i = 0; i < KVFILE_STMTS; i++) {
-		int rc = sqlite3_prepare_v3(f->h, text[i], -1,
-					    SQLITE_PREPARE_PERSISTENT,
-					    &f->stmts[i], NULL);
+	for (size_t i = 0; i < n; i++) {
+		int rc = f->stmts[i] != NULL
+			     ? SQLITE_OK
+			     : sqlite3_prepare_v3(f->h, text[i], -1,
+						  SQLITE_PREPARE_PERSISTENT,
+						  &f->stmts[i], NULL);
 
 		if (rc != SQLITE_OK) {
 			return kvfile_fail(f, rc, "reading its schema", err);
@@ -492,6 +497,9 @@ static int recheck_schema(struct kvfile *f, struct kv_err *err)
 	if (version != f->schema_version) {
 		int rv = check_schema(f, err);
 
+		if (rv == KV_OK) {
+			rv = prepare_all(f, err);
+		}
 		if (rv != KV_OK) {
 			return rv;
 		}
@@ -500,19 +508,21 @@ static int recheck_schema(struct kvfile *f, struct kv_err *err)
 	return KV_OK;
 }
 
-int kvfile_begin(struct kvfile *f, enum kvfile_mode mode,
-		 struct kvfile_head *head, struct kv_err *err)
+/* Runs a statement on the row of kv_times that belongs to this write. */
+static int run_on_time(struct kvfile *f, enum kvfile_stmt which)
 {
-	bool create = f->create && (mode != KVFILE_READ_ONLY || f->epoch == 0);
+	if (f->first == 0) {
+		return SQLITE_OK;
+	}
+	(void)sqlite3_bind_int64(f->stmts[which], 1, (int64_t)f->first);
+	return run_stmt(f, which, NULL);
+}
+
+static int begin_transaction(struct kvfile *f, enum kvfile_mode mode,
+			     struct kvfile_head *head, struct kv_err *err)
+{
 	int rv, rc;
 
-	if (is_canceled(f)) {
-		return kv_fail(err, KV_CANCELED, "%s: canceled", f->path);
-	}
-	rv = be_open(f, create, err);
-	if (rv != KV_OK) {
-		return rv;
-	}
 	rc = run_stmt(
 	    f, mode == KVFILE_WRITE ? KVFILE_BEGIN_WRITE : KVFILE_BEGIN, NULL);
 	if (rc != SQLITE_OK) {
@@ -534,9 +544,77 @@ int kvfile_begin(struct kvfile *f, enum kvfile_mode mode,
 	return rv;
 }
 
+/* Writes the option `history` into the file, if it differs. */
+static int set_history(struct kvfile *f, struct kv_err *err)
+{
+	struct kvfile_head head = {0};
+	int64_t keep_ms = 0;
+	int rv = begin_transaction(f, KVFILE_READ, &head, err);
+	int rc = SQLITE_OK;
+
+	if (rv != KV_OK) {
+		return rv;
+	}
+	if (f->has_history) {
+		rc = run_stmt(f, KVFILE_KEEP_MS, &keep_ms);
+	}
+	if (rc == SQLITE_OK && keep_ms != (int64_t)f->history_ms) {
+		kvfile_end(f);
+		rv = begin_transaction(f, KVFILE_WRITE, &head, err);
+		if (rv != KV_OK) {
+			return rv;
+		}
+		rc = schema_set_history(f->h, f->has_history, f->history_ms,
+					head.index);
+	}
+	if (rc == SQLITE_OK) {
+		rc = run_stmt(f, KVFILE_COMMIT, NULL);
+	}
+	if (rc != SQLITE_OK) {
+		rv = kvfile_fail(f, rc, "setting its history", err);
+	}
+	kvfile_end(f);
+	f->history_set = rv == KV_OK;
+	return rv;
+}
+
+int kvfile_begin(struct kvfile *f, enum kvfile_mode mode,
+		 struct kvfile_head *head, struct kv_err *err)
+{
+	bool create = f->create && (mode != KVFILE_READ_ONLY || f->epoch == 0);
+	int rv, rc;
+
+	if (is_canceled(f)) {
+		return kv_fail(err, KV_CANCELED, "%s: canceled", f->path);
+	}
+	if (f->view.on && mode == KVFILE_WRITE) {
+		return kv_fail(err, KV_DENIED, "%s: " KVFILE_VIEW_IS_READ_ONLY,
+			       f->path);
+	}
+	rv = be_open(f, create, err);
+	if (rv == KV_OK && f->history_given && !f->history_set &&
+	    (f->create || f->writer)) {
+		rv = set_history(f, err);
+	}
+	if (rv == KV_OK) {
+		rv = begin_transaction(f, mode, head, err);
+	}
+	if (rv != KV_OK || mode != KVFILE_WRITE || !f->has_history) {
+		return rv;
+	}
+	f->first = head->index + 1;
+	rc = run_on_time(f, KVFILE_OPEN_TIME);
+	if (rc != SQLITE_OK) {
+		rv = kvfile_fail(f, rc, "writing its history", err);
+		kvfile_end(f);
+	}
+	return rv;
+}
+
 void kvfile_end(struct kvfile *f)
 {
-	for (size_t i = 0; i < KVFILE_STMTS; i++) {
+	f->first = 0;
+	for (size_t i = 0; i < KVFILE_STMTS && f->stmts[i] != NULL; i++) {
 		(void)sqlite3_reset(f->stmts[i]);
 		(void)sqlite3_clear_bindings(f->stmts[i]);
 	}
@@ -547,11 +625,17 @@ void kvfile_end(struct kvfile *f)
 
 int kvfile_commit(struct kvfile *f, struct kv_err *err)
 {
-	int rc = POINT_FAILS("sqlite.commit")
-		     ? SQLITE_IOERR_FSYNC
-		     : run_stmt(f, KVFILE_COMMIT, NULL);
+	int rc = run_on_time(f, KVFILE_DROP_TIME);
 	int rv = KV_OK;
 
+	if (rc == SQLITE_OK) {
+		rc = run_on_time(f, KVFILE_CLOSE_TIME);
+	}
+	if (rc == SQLITE_OK) {
+		rc = POINT_FAILS("sqlite.commit")
+			 ? SQLITE_IOERR_FSYNC
+			 : run_stmt(f, KVFILE_COMMIT, NULL);
+	}
 	if (rc == SQLITE_OK && POINT_FAILS("sqlite.committed")) {
 		rc = SQLITE_IOERR_FSYNC;
 	}

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <sys/types.h>
 
+#include "store/sqlite/schema.h"
 #include "store/store_ops.h"
 
 /* The bytes of a key. The expression must be the same as in the index kv_bytes.
@@ -68,13 +69,60 @@
 	X(DELETE, "DELETE FROM kv AS k WHERE " KVFILE_BYTES " = ?1")           \
 	X(NEWEST, "SELECT max(revision) FROM kv_log")                          \
 	X(KEEP, "SELECT keep FROM kv_meta")                                    \
-	X(SET_KEEP, "UPDATE kv_meta SET keep = ?1")
+	X(SET_KEEP, "UPDATE kv_meta SET keep = ?1")                            \
+	/* From here on: only for files with history. */                       \
+	X(KEEP_MS, "SELECT keep_ms FROM kv_history")                           \
+	X(OPEN_TIME, "INSERT INTO kv_times VALUES(?1, " SCHEMA_STAMP ", -1)")  \
+	X(DROP_TIME, "DELETE FROM kv_times WHERE first = ?1 AND NOT "          \
+		     "EXISTS(SELECT 1 FROM kv_log WHERE revision >= ?1)")      \
+	X(CLOSE_TIME, "UPDATE kv_times SET clock = 0 WHERE first = ?1")        \
+	X(TIME, "SELECT first, ms FROM kv_times WHERE first <= ?1 ORDER BY "   \
+		"first DESC LIMIT 1")                                          \
+	X(SPAN, "SELECT floor, (SELECT ms FROM kv_times ORDER BY first), "     \
+		"(SELECT ms FROM kv_times ORDER BY first DESC), keep_ms FROM " \
+		"kv_history")                                                  \
+	/* Always returns one row. */                                          \
+	X(WAS, "SELECT ?1, max(revision), value FROM kv_past INDEXED BY "      \
+	       "kv_past_keys WHERE key = ?1 AND revision <= ?2")               \
+	X(SCAN_PAST,                                                           \
+	  "SELECT " KVFILE_BYTES ", coalesce(l.revision, 0), "                 \
+	  "iif(l.revision > ?3 OR NOT ?4, '', k.value) "                       \
+	  "FROM kv k INDEXED BY kv_bytes " KVFILE_LOG " WHERE " KVFILE_BYTES   \
+	  " >= ?1 AND " KVFILE_BYTES " < ?2 "                                  \
+	  "UNION ALL SELECT key, revision, NULL FROM kv_past INDEXED BY "      \
+	  "kv_past_gone "                                                      \
+	  "WHERE value IS NULL AND key >= ?1 AND key < ?2 ORDER BY 1")         \
+	X(EVENTS, KVFILE_EVENTS_OF(""))                                        \
+	X(KEY_EVENTS, KVFILE_EVENTS_OF("l.key = ?1 AND "))
+
+/* The changes after revision ?2, up to ?3. ?4: with their values. */
+#define KVFILE_EVENTS_OF(which)                                           \
+	"SELECT key, revision, iif(?4 OR value IS NULL, value, '') "      \
+	"FROM kv_past l WHERE " which "revision > ?2 AND revision <= ?3 " \
+	"UNION ALL SELECT l.key, revision, iif(?4 OR gone, value, '') "   \
+	"FROM kv_log l LEFT JOIN kv k ON " KVFILE_BYTES " = l.key "       \
+	"WHERE " which "revision > ?2 AND revision <= ?3 ORDER BY 2"
 
 enum kvfile_stmt {
 #define X(name, sql) KVFILE_##name,
 	KVFILE_STMT_MAP(X)
 #undef X
 	    KVFILE_STMTS
+};
+
+#define KVFILE_VIEW_IS_READ_ONLY \
+	"with the option at, the file can only be read; remove it to write"
+
+/* The option `at`. */
+struct kvfile_view {
+	bool on;
+	bool by_revision;
+	struct store_moment at; /* the first read fills in the other half */
+	uint64_t opened_ms;
+	/* Set by the first read, to recognize the same history later. */
+	bool fixed;
+	uint64_t written_ms; /* the time of the revision */
+	char identity[STORE_IDENTITY_MAX];
 };
 
 struct kvfile {
@@ -87,8 +135,19 @@ struct kvfile {
 	bool keep_given;
 	uint64_t keep;
 	uint32_t busy_ms; /* how long to wait for other programs */
+	/* The option `history`; 0 ms is "off". It is written into the file only
+	 * by a store that may create it, or that writes keys. */
+	bool history_given;
+	uint64_t history_ms;
 
 	/* Private. */
+	struct kvfile_view view;
+	bool writer;	  /* kvfile_write() was called */
+	bool history_set; /* the open file has got the option */
+	bool has_history;
+	uint64_t
+	    first; /* in a write with history: its first revision; else 0 */
+	sqlite3_stmt *rows; /* see kvfile_rows() */
 	sqlite3 *h;
 	sqlite3_stmt *stmts[KVFILE_STMTS];
 	dev_t dev;
@@ -171,6 +230,26 @@ int kvfile_write(struct kvfile *f, const struct store *st,
  * a missing key does nothing. Returns SQLite's code. */
 int kvfile_do(struct kvfile *f, struct store_op *op,
 	      struct slice key) KV_MUSTCHECK;
+
+/* ---- the present or the past: kvfile_past.c ------------------------------ */
+
+/* Starts a transaction that reads keys. In a view, `head` is its revision. */
+int kvfile_begin_read(struct kvfile *f, enum kvfile_mode mode,
+		      struct kvfile_head *head,
+		      struct kv_err *err) KV_MUSTCHECK;
+
+/* These return SQLite's codes. With SQLITE_ROW, the columns of *row are a
+ * stored key, its revision and its value, until the next call. */
+int kvfile_find(struct kvfile *f, struct slice key,
+		sqlite3_stmt **row) KV_MUSTCHECK;
+/* Selects the keys that kvfile_next_row() returns, in ascending order. */
+int kvfile_rows(struct kvfile *f, const struct kvfile_range *r,
+		bool values) KV_MUSTCHECK;
+int kvfile_next_row(struct kvfile *f, sqlite3_stmt **row) KV_MUSTCHECK;
+
+/* Reads a page of the history: sets the results of `req`, or req->err. */
+int kvfile_history(struct kvfile *f, const struct store *st,
+		   struct store_history *req) KV_MUSTCHECK;
 
 /* ---- locks: kvfile_lock.c ------------------------------------------------ */
 

@@ -117,6 +117,17 @@ static int count_range(struct kvfile *f, const struct kvfile_range *r,
 	sqlite3_stmt *s = f->stmts[whole ? KVFILE_COUNT_ALL : KVFILE_COUNT];
 	int rc = SQLITE_OK;
 
+	if (f->view.on) {
+		rc = kvfile_rows(f, r, false);
+		while (rc == SQLITE_OK &&
+		       (rc = kvfile_next_row(f, &s)) == SQLITE_ROW) {
+			++*n;
+			rc = SQLITE_OK;
+		}
+		return rc == SQLITE_DONE
+			   ? KV_OK
+			   : kvfile_fail(f, rc, "counting keys", err);
+	}
 	if (!whole) {
 		rc = kvfile_bind_bytes(s, 1, r->low);
 	}
@@ -155,7 +166,7 @@ static int scan_rows(struct kvfile *f, const struct store *st,
 		     struct store_scan *req, struct store_page *page)
 {
 	bool value = !req->names_only;
-	sqlite3_stmt *s = f->stmts[value ? KVFILE_SCAN : KVFILE_NAMES];
+	sqlite3_stmt *s;
 	uint32_t limit = req->limit != 0 ? req->limit : st->caps.scan_page;
 	size_t max = req->max_bytes != 0 ? req->max_bytes : SCAN_BYTES;
 	struct kvfile_range r;
@@ -165,11 +176,8 @@ static int scan_rows(struct kvfile *f, const struct store *st,
 	if (!scan_range(st, req, &page->arena, &r)) {
 		return no_memory(&req->err);
 	}
-	rc = kvfile_bind_bytes(s, 1, r.low);
-	if (rc == SQLITE_OK) {
-		rc = kvfile_bind_bytes(s, 2, r.high);
-	}
-	while (rc == SQLITE_OK && (rc = sqlite3_step(s)) == SQLITE_ROW) {
+	rc = kvfile_rows(f, &r, value);
+	while (rc == SQLITE_OK && (rc = kvfile_next_row(f, &s)) == SQLITE_ROW) {
 		if (page_full(page, limit, max, s, value)) {
 			page->more = true;
 			return count_rest(f, st, req, &r, page);
@@ -214,7 +222,7 @@ static int add_gone(struct kvfile *f, struct slice key, struct slice stored,
 static int scan_keys(struct kvfile *f, const struct store *st,
 		     struct store_scan *req, struct store_page *page)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_GET];
+	sqlite3_stmt *s;
 	size_t cap = 0;
 
 	for (size_t i = 0; i < req->n_keys; i++) {
@@ -225,10 +233,7 @@ static int scan_keys(struct kvfile *f, const struct store *st,
 		if (stored.p == NULL) {
 			return no_memory(&req->err);
 		}
-		rc = kvfile_bind_bytes(s, 1, stored);
-		if (rc == SQLITE_OK) {
-			rc = sqlite3_step(s);
-		}
+		rc = kvfile_find(f, stored, &s);
 		if (rc == SQLITE_ROW) {
 			rc = add_pair(f, st, s, !req->names_only, page, &cap,
 				      &req->err);
@@ -237,14 +242,13 @@ static int scan_keys(struct kvfile *f, const struct store *st,
 			}
 		} else if (rc != SQLITE_DONE) {
 			return kvfile_fail(f, rc, "reading a key", &req->err);
-		} else if (req->with_gone) {
+		} else if (req->with_gone && !f->view.on) {
 			rc = add_gone(f, req->keys[i], stored, page, &cap,
 				      &req->err);
 			if (rc != KV_OK) {
 				return rc;
 			}
 		}
-		(void)sqlite3_reset(s);
 	}
 	return KV_OK;
 }
@@ -254,14 +258,11 @@ static int scan_keys(struct kvfile *f, const struct store *st,
 static int count_rows(struct kvfile *f, struct slice low, struct slice high,
 		      struct store_page *page, struct kv_err *err)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_NAMES];
+	sqlite3_stmt *s;
 	size_t cap = 0;
-	int rc = kvfile_bind_bytes(s, 1, low);
+	int rc = kvfile_rows(f, &(struct kvfile_range){low, high}, false);
 
-	if (rc == SQLITE_OK) {
-		rc = kvfile_bind_bytes(s, 2, high);
-	}
-	while (rc == SQLITE_OK && (rc = sqlite3_step(s)) == SQLITE_ROW) {
+	while (rc == SQLITE_OK && (rc = kvfile_next_row(f, &s)) == SQLITE_ROW) {
 		if (page->total++ == 0 &&
 		    store_page_add(page, &cap, kvfile_column(s, 0),
 				   slice_of(NULL, 0)) == NULL) {
@@ -269,7 +270,6 @@ static int count_rows(struct kvfile *f, struct slice low, struct slice high,
 		}
 		rc = SQLITE_OK;
 	}
-	(void)sqlite3_reset(s);
 	return rc == SQLITE_DONE ? KV_OK
 				 : kvfile_fail(f, rc, "reading keys", err);
 }
@@ -309,7 +309,7 @@ int kvfile_scan(struct kvfile *f, const struct store *st,
 	if (page == NULL) {
 		return no_memory(&req->err);
 	}
-	rv = kvfile_begin_swept(f, KVFILE_READ, &head, &req->err);
+	rv = kvfile_begin_read(f, KVFILE_READ, &head, &req->err);
 	if (rv != KV_OK) {
 		goto err_begin;
 	}
@@ -337,6 +337,14 @@ err_begin:
 static int fail_lost(const struct kvfile *f, const struct kvfile_head *head,
 		     uint64_t after, struct kv_err *err)
 {
+	if (f->view.on) {
+		return kv_fail(
+		    err, KV_HISTORY_LOST,
+		    "%s: changes after revision %llu were requested, but with "
+		    "the option at it shows only revision %llu",
+		    f->path, (unsigned long long)after,
+		    (unsigned long long)head->index);
+	}
 	if (after > head->index) {
 		return kv_fail(
 		    err, KV_HISTORY_LOST,
@@ -451,15 +459,12 @@ static int add_present(struct kvfile *f, const struct store *st,
 		       struct kvfile_cursor *c, const struct kvfile_head *head,
 		       struct store_batch *b, struct kv_err *err)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_GET];
+	sqlite3_stmt *s;
 	struct slice key = slice_of(c->range.low.p, c->range.low.n);
 	size_t cap = 0;
 	struct store_change *change;
-	int rc = kvfile_bind_bytes(s, 1, key);
+	int rc = kvfile_find(f, key, &s);
 
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
-	}
 	if (rc == SQLITE_DONE) {
 		return KV_OK;
 	}
@@ -547,7 +552,7 @@ int kvfile_changes(struct kvfile *f, const struct store *st,
 	if (b == NULL) {
 		return no_memory(err);
 	}
-	rv = kvfile_begin(f, KVFILE_READ_ONLY, &head, err);
+	rv = kvfile_begin_read(f, KVFILE_READ_ONLY, &head, err);
 	if (rv != KV_OK) {
 		goto done;
 	}

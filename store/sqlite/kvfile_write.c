@@ -242,8 +242,10 @@ int kvfile_write(struct kvfile *f, const struct store *st,
 {
 	struct kvfile_head head;
 	uint64_t index;
-	int rv = kvfile_begin_swept(f, KVFILE_WRITE, &head, &req->err);
+	int rv;
 
+	f->writer = true;
+	rv = kvfile_begin_swept(f, KVFILE_WRITE, &head, &req->err);
 	if (rv != KV_OK) {
 		goto err_all;
 	}

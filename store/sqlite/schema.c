@@ -11,18 +11,13 @@
 	"value TEXT NOT NULL DEFAULT ''"
 #define KV_TAIL ") WITHOUT ROWID"
 
-struct object {
-	const char *name;
-	const char *sql;
-};
-
 /* The triggers delete the old row of a key before they insert another one, and
  * do not use REPLACE. If the statement that fires a trigger has its own
  * conflict policy, SQLite uses that one inside the trigger as well: with OR
  * IGNORE, a REPLACE would do nothing. So no insert here has a conflict. OR
  * ROLLBACK only saves time: SQLite then needs no journal for each statement. */
 /* clang-format off */
-static const struct object objects[] = {
+static const struct schema_object objects[] = {
 	{"kv", KV_HEAD KV_TAIL},
 	{"kv_bytes",
 	 "CREATE UNIQUE INDEX kv_bytes ON kv(CAST(key AS BLOB))"},
@@ -102,40 +97,77 @@ int schema_is_empty(sqlite3 *h)
 	return n == 0;
 }
 
-/* Inserts the first rows. The revisions start after 1, as the index 0 has
- * another meaning for a watch ("from now"). */
-static int make_rows(sqlite3 *h, uint64_t keep)
+/* Runs and frees a text from sqlite3_mprintf(). */
+static int exec_printed(sqlite3 *h, char *sql)
 {
-	char *sql = sqlite3_mprintf(
-	    "INSERT INTO kv_meta VALUES(1, %d, lower(hex(randomblob(16))), "
-	    "%lld, 0);"
-	    "INSERT INTO sqlite_sequence(name, seq) VALUES('kv_log', 1)",
-	    SCHEMA_VERSION, (sqlite3_int64)keep);
-	int rc;
+	int rc =
+	    sql == NULL ? SQLITE_NOMEM : sqlite3_exec(h, sql, NULL, NULL, NULL);
 
-	if (sql == NULL) {
-		return SQLITE_NOMEM;
-	}
-	rc = sqlite3_exec(h, sql, NULL, NULL, NULL);
 	sqlite3_free(sql);
 	return rc;
 }
 
-int schema_make(sqlite3 *h, uint64_t keep)
+static int make_objects(sqlite3 *h, const struct schema_object *o, size_t n)
 {
+	int rc = SQLITE_OK;
+
 	PRE(!sqlite3_get_autocommit(h));
-
-	for (size_t i = 0; i < KV_COUNT(objects); i++) {
-		int rc = sqlite3_exec(h, objects[i].sql, NULL, NULL, NULL);
-
-		if (rc != SQLITE_OK) {
-			return rc;
-		}
+	for (size_t i = 0; i < n && rc == SQLITE_OK; i++) {
+		rc = sqlite3_exec(h, o[i].sql, NULL, NULL, NULL);
 	}
-	return make_rows(h, keep);
+	return rc;
 }
 
-static bool sql_matches(const struct object *o, const char *sql)
+/* The revisions start after 1, as the index 0 has another meaning for a watch
+ * ("from now"). */
+int schema_make(sqlite3 *h, uint64_t keep)
+{
+	static const char rows[] =
+	    "INSERT INTO kv_meta VALUES(1, %d, lower(hex(randomblob(16))), "
+	    "%lld, 0);"
+	    "INSERT INTO sqlite_sequence(name, seq) VALUES('kv_log', 1)";
+	int rc = make_objects(h, objects, KV_COUNT(objects));
+
+	return rc != SQLITE_OK
+		   ? rc
+		   : exec_printed(h, sqlite3_mprintf(rows, SCHEMA_VERSION,
+						     (long long)keep));
+}
+
+int schema_set_history(sqlite3 *h, bool has, uint64_t keep_ms, uint64_t newest)
+{
+	static const char drop[] =
+	    "DROP TRIGGER kv_inserting; DROP TRIGGER kv_updating;"
+	    "DROP TRIGGER kv_renaming; DROP TRIGGER kv_deleting;"
+	    "DROP TRIGGER kv_logged; DROP TABLE kv_past; DROP TABLE kv_times;"
+	    "DROP TABLE kv_history; UPDATE kv_meta SET version = %d";
+	static const char change[] = "UPDATE kv_history SET keep_ms = %lld";
+	static const char rows[] =
+	    "INSERT INTO kv_history VALUES(1, %lld, %lld);"
+	    "UPDATE sqlite_sequence SET seq = (SELECT floor FROM kv_history) "
+	    "WHERE name = 'kv_log';"
+	    "INSERT INTO kv_times SELECT floor, " SCHEMA_NOW ", 0 "
+	    "FROM kv_history; UPDATE kv_meta SET version = %d";
+	int rc;
+
+	if (keep_ms == 0) {
+		return has ? exec_printed(h,
+					  sqlite3_mprintf(drop, SCHEMA_VERSION))
+			   : SQLITE_OK;
+	}
+	if (has) {
+		return exec_printed(
+		    h, sqlite3_mprintf(change, (long long)keep_ms));
+	}
+	rc = make_objects(h, schema_history, KV_COUNT(schema_history));
+	return rc != SQLITE_OK
+		   ? rc
+		   : exec_printed(h, sqlite3_mprintf(rows, (long long)keep_ms,
+						     (long long)newest,
+						     SCHEMA_VERSION_HISTORY));
+}
+
+static bool sql_matches(const struct schema_object *o, const char *sql)
 {
 	size_t n = sql == NULL ? 0 : strlen(sql);
 
@@ -150,7 +182,7 @@ static bool sql_matches(const struct object *o, const char *sql)
 	       strcmp(sql + n - strlen(KV_TAIL), KV_TAIL) == 0;
 }
 
-static int check_object(sqlite3_stmt *s, const struct object *o, int *rc,
+static int check_object(sqlite3_stmt *s, const struct schema_object *o, int *rc,
 			struct kv_err *err)
 {
 	int status = KV_OK;
@@ -213,10 +245,10 @@ static int check_unique(sqlite3 *h, int *rc, struct kv_err *err)
 	return status;
 }
 
-int schema_check(sqlite3 *h, int *rc, struct kv_err *err)
+static int check_objects(sqlite3 *h, const struct schema_object *o, size_t n,
+			 int *rc, struct kv_err *err)
 {
 	sqlite3_stmt *s = NULL;
-	int64_t version = 0;
 	int status = KV_OK;
 
 	*rc = sqlite3_prepare_v2(
@@ -224,10 +256,18 @@ int schema_check(sqlite3 *h, int *rc, struct kv_err *err)
 	if (*rc != SQLITE_OK) {
 		return KV_NOT_REACHABLE;
 	}
-	for (size_t i = 0; i < KV_COUNT(objects) && status == KV_OK; i++) {
-		status = check_object(s, &objects[i], rc, err);
+	for (size_t i = 0; i < n && status == KV_OK; i++) {
+		status = check_object(s, &o[i], rc, err);
 	}
 	(void)sqlite3_finalize(s);
+	return status;
+}
+
+int schema_check(sqlite3 *h, bool *history, int *rc, struct kv_err *err)
+{
+	int64_t version = 0;
+	int status = check_objects(h, objects, KV_COUNT(objects), rc, err);
+
 	if (status == KV_OK) {
 		status = check_unique(h, rc, err);
 	}
@@ -238,11 +278,16 @@ int schema_check(sqlite3 *h, int *rc, struct kv_err *err)
 	if (*rc != SQLITE_OK) {
 		return KV_NOT_REACHABLE;
 	}
+	*history = version == SCHEMA_VERSION_HISTORY;
+	if (*history) {
+		return check_objects(h, schema_history,
+				     KV_COUNT(schema_history), rc, err);
+	}
 	if (version != SCHEMA_VERSION) {
 		return kv_fail(err, KV_BROKEN,
 			       "its layout is version %lld, this kvmirror "
-			       "knows version %d",
-			       (long long)version, SCHEMA_VERSION);
+			       "knows versions up to %d",
+			       (long long)version, SCHEMA_VERSION_HISTORY);
 	}
 	return KV_OK;
 }

@@ -21,6 +21,22 @@
  * again. The row of a deleted key (gone = 1) is removed after `keep` more
  * changes. `floor` is the latest revision that was removed in this way. A watch
  * can only resume after that one.
+ *
+ * That is version 1. Version 2 adds the history:
+ *
+ *   kv_past(revision, key, value)   each version that was replaced or deleted,
+ *                                   and each delete, whose value is NULL
+ *   kv_times(first, ms, clock)      one row for each write: the revisions from
+ *                                   `first` on arrived at `ms`
+ *   kv_history(keep_ms, floor)      one row; `floor` is the oldest revision
+ *                                   that can be read
+ *
+ * At revision R, a key is what its last row up to R in kv_log or kv_past says.
+ * So a new key needs no row in kv_past, and a first copy stays fast.
+ *
+ * `ms` never goes down. For a SQL statement, `clock` is what the clock really
+ * said, which tells it from the next one. For a transaction of kvmirror it is
+ * -1 until the commit, so that the triggers add no other row, and then 0.
  */
 #ifndef KV_SQLITE_SCHEMA_H
 #define KV_SQLITE_SCHEMA_H
@@ -30,7 +46,22 @@
 #include "store/base/status.h"
 
 #define SCHEMA_VERSION 1
+#define SCHEMA_VERSION_HISTORY 2
 #define SCHEMA_KEEP 1000000 /* default of option `log` */
+
+/* SQL for the wall time, and for `ms` of a new row in kv_times. */
+#define SCHEMA_NOW \
+	"CAST((julianday('now') - 2440587.5) * 86400000 + 0.5 AS INT)"
+#define SCHEMA_STAMP                                                    \
+	"max((SELECT ms FROM kv_times ORDER BY first DESC LIMIT 1),\n " \
+	" " SCHEMA_NOW ")"
+
+struct schema_object {
+	const char *name;
+	const char *sql;
+};
+#define SCHEMA_HISTORY_OBJECTS 12
+extern const struct schema_object schema_history[SCHEMA_HISTORY_OBJECTS];
 
 /* 1: the file has no table, index, trigger or view. 0: it has some. -1: an
  * error, see sqlite3_errcode(). */
@@ -40,10 +71,17 @@ int schema_is_empty(sqlite3 *h) KV_MUSTCHECK;
  * Returns SQLite's code. */
 int schema_make(sqlite3 *h, uint64_t keep) KV_MUSTCHECK;
 
+/* Sets how long the file keeps its history, in a write transaction that the
+ * caller has started. `has`: it has one now. A new one begins at the revision
+ * `newest`. 0 ms removes it. Returns SQLite's code. */
+int schema_set_history(sqlite3 *h, bool has, uint64_t keep_ms,
+		       uint64_t newest) KV_MUSTCHECK;
+
 /* Checks that the file has all tables, indexes and triggers, unchanged.
  * KV_BAD_ARGUMENT: this is the file of another program. KV_BROKEN: something is
  * missing or was changed. KV_NOT_REACHABLE, without a text: the file could not
- * be read; *rc is SQLite's code. */
-int schema_check(sqlite3 *h, int *rc, struct kv_err *err) KV_MUSTCHECK;
+ * be read; *rc is SQLite's code. *history: the file is version 2. */
+int schema_check(sqlite3 *h, bool *history, int *rc,
+		 struct kv_err *err) KV_MUSTCHECK;
 
 #endif /* KV_SQLITE_SCHEMA_H */

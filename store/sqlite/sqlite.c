@@ -19,6 +19,7 @@
 
 #include <stdlib.h>
 
+#include "store/sqlite/moment.h"
 #include "store/sqlite/place.h"
 #include "store/sqlite/schema.h"
 #include "store/sqlite/sqlite_impl.h"
@@ -47,7 +48,7 @@ struct watch {
 	struct kv_err err;
 };
 
-/* A scan or a write. */
+/* A scan, a write, or a page of the history. */
 struct job {
 	struct worker_job work;
 	struct backend *backend;
@@ -69,6 +70,12 @@ static const struct option_row options[] = {
      "change, at least 1s; in milliseconds, or with a unit: 10s"},
     {"mode", OPTION_STR, "0600", NULL, false,
      "permissions of a new file, in octal; an existing file keeps its own"},
+    {"history", OPTION_STR, NULL, NULL, false,
+     "how long the file keeps replaced and deleted values, such as 30d; off "
+     "deletes them (default: as the file says; a new file keeps none)"},
+    {"at", OPTION_STR, NULL, NULL, false,
+     "read the keys as they were at a time (2026-03-01T12:00:00Z), a duration "
+     "ago (10m) or a revision (r1234)"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL}};
 
 /* ---- scan and write ------------------------------------------------------*/
@@ -104,6 +111,25 @@ static void work_write(struct worker_job *work)
 	b->file.canceled = NULL;
 }
 
+static void work_history(struct worker_job *work)
+{
+	struct job *job = job_of(work);
+	struct backend *b = job->backend;
+
+	b->file.canceled = &job->canceled;
+	(void)!kvfile_history(
+	    &b->file, b->store,
+	    kv_container_of(job->req, struct store_history, req));
+	b->file.canceled = NULL;
+}
+
+/* Call it after a read has succeeded: from then on, the worker does not change
+ * the moment. */
+static void publish_view(struct backend *b)
+{
+	b->store->past = b->file.view.at;
+}
+
 static void submit_changes(struct watch *wi)
 {
 	worker_submit(wi->backend->worker, &wi->job);
@@ -127,6 +153,16 @@ static void finish_job(struct job *job)
 }
 
 static void done_scan(struct worker_job *work)
+{
+	struct job *job = job_of(work);
+
+	if (kv_container_of(job->req, struct store_scan, req)->page != NULL) {
+		publish_view(job->backend);
+	}
+	finish_job(job);
+}
+
+static void done_history(struct worker_job *work)
 {
 	finish_job(job_of(work));
 }
@@ -172,6 +208,11 @@ static int sqlite_write(struct store *st, struct store_write *req)
 	return submit_job(st, &req->req, work_write, done_write, &req->err);
 }
 
+static int sqlite_history(struct store *st, struct store_history *req)
+{
+	return submit_job(st, &req->req, work_history, done_history, &req->err);
+}
+
 /* ---- changes ------------------------------------------------------------- */
 
 static struct watch *watch_of(struct worker_job *job)
@@ -211,6 +252,9 @@ static void done_changes(struct worker_job *job)
 {
 	struct watch *wi = watch_of(job);
 
+	if (wi->batch != NULL) {
+		publish_view(wi->backend);
+	}
 	if (wi->batch != NULL && wi->batch->init &&
 	    wi->batch->origin.epoch > 1) {
 		/* The file was replaced, and perhaps its directory as well. */
@@ -448,6 +492,40 @@ static int read_mode(struct backend *b, struct kv_err *err)
 	return rv;
 }
 
+/* Reads the options `history` and `at`. */
+static int read_history(struct backend *b, struct kv_err *err)
+{
+	const struct store *st = b->store;
+	const struct uri *u = st->uri;
+	struct kvfile *f = &b->file;
+	char *keep = NULL, *at = NULL;
+	int rv = option_text(options, u->options, u->n_options, "history",
+			     &keep, err);
+
+	if (rv == KV_OK && keep != NULL) {
+		f->history_given = true;
+		rv = moment_parse_keep(keep, &f->history_ms, err);
+	}
+	if (rv == KV_OK) {
+		rv = option_text(options, u->options, u->n_options, "at", &at,
+				 err);
+	}
+	if (rv == KV_OK && at != NULL) {
+		f->view.on = true;
+		f->view.opened_ms =
+		    st->sched == NULL ? 0 : sched_wall(st->sched);
+		f->keep_given = f->history_given = false;
+		rv = f->create
+			 ? kv_fail(err, KV_BAD_ARGUMENT,
+				   "%s: " KVFILE_VIEW_IS_READ_ONLY, f->path)
+			 : moment_parse(at, f->view.opened_ms, &f->view.at,
+					&f->view.by_revision, err);
+	}
+	kv_free(keep);
+	kv_free(at);
+	return rv;
+}
+
 static int read_options(struct backend *b, struct kv_err *err)
 {
 	const struct uri *u = b->store->uri;
@@ -487,7 +565,8 @@ static int read_options(struct backend *b, struct kv_err *err)
 	}
 	b->file.busy_ms = (uint32_t)busy;
 	b->notice.poll_ms = poll;
-	return read_mode(b, err);
+	rv = read_mode(b, err);
+	return rv == KV_OK ? read_history(b, err) : rv;
 }
 
 /* Sets the path, and makes sure that it contains a slash. Otherwise SQLite
@@ -568,6 +647,7 @@ static int sqlite_open(struct store *st, struct kv_err *err)
 		goto err_path;
 	}
 	set_caps(&st->caps);
+	st->caps.read_only = b->file.view.on;
 	return KV_OK;
 
 err_path:
@@ -642,6 +722,7 @@ const struct store_ops store_sqlite_ops = {
     .open = sqlite_open,
     .check = sqlite_check,
     .scan = sqlite_scan,
+    .history = sqlite_history,
     .changes = sqlite_changes,
     .unwatch = sqlite_unwatch,
     .write = sqlite_write,

@@ -1,0 +1,360 @@
+/* kvfile_past.c: finds rows, in the present or in a view of the past, and lists
+ * the history. schema.h explains the tables.
+ *
+ * A view is a revision, which its first read chooses. It holds no transaction
+ * open, so each read checks that the history still has that revision.
+ *
+ * The statements that merge two tables return rows that are skipped here. If
+ * they left those out, each page could search one table to its end.
+ */
+#include <inttypes.h>
+
+#include "store/sqlite/kvfile.h"
+#include "store/sqlite/moment.h"
+
+#define PAGE_EVENTS 2000U
+#define PAGE_BYTES ((size_t)4 << 20)
+
+static uint64_t column_uint(sqlite3_stmt *s, int col)
+{
+	return (uint64_t)sqlite3_column_int64(s, col);
+}
+
+/* ---- moments ------------------------------------------------------------- */
+
+/* Sets time_ms and write for e->revision. Returns SQLite's code. */
+static int find_time(struct kvfile *f, struct store_event *e)
+{
+	sqlite3_stmt *s = f->stmts[KVFILE_TIME];
+	int rc;
+
+	(void)sqlite3_bind_int64(s, 1, (int64_t)e->revision);
+	rc = sqlite3_step(s);
+	if (rc == SQLITE_ROW) {
+		e->write = column_uint(s, 0);
+		e->time_ms = column_uint(s, 1);
+	}
+	(void)sqlite3_reset(s);
+	return rc == SQLITE_ROW	   ? SQLITE_OK
+	       : rc == SQLITE_DONE ? SQLITE_CORRUPT
+				   : rc;
+}
+
+/* What the history covers. */
+struct span {
+	struct store_moment oldest;
+	uint64_t newest_ms;
+	uint64_t keep_ms;
+};
+
+static int read_span(struct kvfile *f, struct span *span, struct kv_err *err)
+{
+	sqlite3_stmt *s = f->stmts[KVFILE_SPAN];
+	int rc;
+
+	if (!f->has_history) {
+		return kv_fail(
+		    err, f->view.fixed ? KV_HISTORY_LOST : KV_BAD_ARGUMENT,
+		    "%s: this file keeps no history; add history=30d to its "
+		    "URI where it is the target, and history begins then",
+		    f->path);
+	}
+	rc = sqlite3_step(s);
+	if (rc != SQLITE_ROW) {
+		return kvfile_fail(f, rc == SQLITE_DONE ? SQLITE_CORRUPT : rc,
+				   "reading its history", err);
+	}
+	*span = (struct span){{column_uint(s, 0), column_uint(s, 1)},
+			      column_uint(s, 2),
+			      column_uint(s, 3)};
+	(void)sqlite3_reset(s);
+	return KV_OK;
+}
+
+static int fail_too_old(const struct kvfile *f, const struct span *span,
+			int status, struct kv_err *err)
+{
+	char time[MOMENT_TEXT_MAX];
+
+	return kv_fail(
+	    err, status, "%s: %s; the oldest moment is at=%s (r%" PRIu64 ")",
+	    f->path,
+	    status == KV_HISTORY_LOST
+		? "the history was pruned while it was read"
+		: "its history does not go back that far",
+	    moment_text(span->oldest.time_ms, time), span->oldest.revision);
+}
+
+/* Chooses the revision of the view, at its first read. */
+static int fix_view(struct kvfile *f, const struct span *span, uint64_t newest,
+		    struct kv_err *err)
+{
+	struct kvfile_view *v = &f->view;
+	uint64_t low = span->oldest.revision, high = newest;
+	char time[MOMENT_TEXT_MAX];
+
+	if (v->by_revision ? v->at.revision < low
+			   : v->at.time_ms < span->oldest.time_ms) {
+		return fail_too_old(f, span, KV_BAD_ARGUMENT, err);
+	}
+	if (v->by_revision
+		? v->at.revision > high
+		: v->at.time_ms > KV_MAX(v->opened_ms, span->newest_ms)) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s: option at is in the future; it is now %s, "
+			       "and the newest revision is r%" PRIu64,
+			       f->path, moment_text(v->opened_ms, time), high);
+	}
+	if (v->by_revision) {
+		return KV_OK;
+	}
+	/* Times ascend with revisions. */
+	while (low < high) {
+		struct store_event e = {.revision = high - (high - low) / 2};
+		int rc = find_time(f, &e);
+
+		if (rc != SQLITE_OK) {
+			return kvfile_fail(f, rc, "reading its history", err);
+		}
+		if (e.time_ms <= v->at.time_ms) {
+			low = e.revision;
+		} else {
+			high = e.write - 1;
+		}
+	}
+	v->at.revision = low;
+	return KV_OK;
+}
+
+static int enter_view(struct kvfile *f, struct kvfile_head *head,
+		      struct kv_err *err)
+{
+	struct kvfile_view *v = &f->view;
+	struct store_event e = {0};
+	struct span span = {0};
+	int rv = read_span(f, &span, err);
+	int rc;
+
+	if (rv == KV_OK && !v->fixed) {
+		rv = fix_view(f, &span, head->index, err);
+	}
+	if (rv != KV_OK) {
+		return rv;
+	}
+	if (v->at.revision < span.oldest.revision) {
+		return fail_too_old(f, &span, KV_HISTORY_LOST, err);
+	}
+	e.revision = v->at.revision;
+	rc = find_time(f, &e);
+	if (rc != SQLITE_OK) {
+		return kvfile_fail(f, rc, "reading its history", err);
+	}
+	if (!v->fixed) {
+		v->fixed = true;
+		v->written_ms = e.time_ms;
+		v->at.time_ms = v->by_revision ? e.time_ms : v->at.time_ms;
+		memcpy(v->identity, f->identity, sizeof v->identity);
+	}
+	if (v->at.revision > head->index || v->written_ms != e.time_ms ||
+	    strcmp(v->identity, f->identity) != 0) {
+		return kv_fail(err, KV_HISTORY_LOST,
+			       "%s: the file or its history was replaced while "
+			       "it was read",
+			       f->path);
+	}
+	head->index = head->floor = v->at.revision;
+	return KV_OK;
+}
+
+int kvfile_begin_read(struct kvfile *f, enum kvfile_mode mode,
+		      struct kvfile_head *head, struct kv_err *err)
+{
+	int rv = mode == KVFILE_READ && !f->view.on
+		     ? kvfile_begin_swept(f, mode, head, err)
+		     : kvfile_begin(f, mode, head, err);
+
+	if (rv == KV_OK && f->view.on) {
+		rv = enter_view(f, head, err);
+		if (rv != KV_OK) {
+			kvfile_end(f);
+		}
+	}
+	return rv;
+}
+
+/* ---- rows ---------------------------------------------------------------- */
+
+/* Finds the key in kv_past, as it was at the view's revision. */
+static int find_past(struct kvfile *f, struct slice key, sqlite3_stmt **row)
+{
+	sqlite3_stmt *s = *row = f->stmts[KVFILE_WAS];
+	int rc;
+
+	(void)sqlite3_reset(s);
+	(void)sqlite3_bind_int64(s, 2, (int64_t)f->view.at.revision);
+	rc = sqlite3_bind_blob64(s, 1, key.n == 0 ? "" : (const void *)key.p,
+				 key.n, SQLITE_TRANSIENT);
+	if (rc == SQLITE_OK) {
+		rc = sqlite3_step(s);
+	}
+	return rc == SQLITE_ROW && sqlite3_column_type(s, 2) == SQLITE_NULL
+		   ? SQLITE_DONE
+		   : rc;
+}
+
+int kvfile_find(struct kvfile *f, struct slice key, sqlite3_stmt **row)
+{
+	sqlite3_stmt *s = *row = f->stmts[KVFILE_GET];
+	int rc;
+
+	(void)sqlite3_reset(s);
+	rc = kvfile_bind_bytes(s, 1, key);
+	if (rc == SQLITE_OK) {
+		rc = sqlite3_step(s);
+	}
+	if (f->view.on &&
+	    (rc == SQLITE_DONE ||
+	     (rc == SQLITE_ROW && column_uint(s, 1) > f->view.at.revision))) {
+		return find_past(f, key, row);
+	}
+	return rc;
+}
+
+int kvfile_rows(struct kvfile *f, const struct kvfile_range *r, bool values)
+{
+	int rc;
+
+	f->rows = f->stmts[f->view.on ? KVFILE_SCAN_PAST
+			   : values   ? KVFILE_SCAN
+				      : KVFILE_NAMES];
+	(void)sqlite3_reset(f->rows);
+	if (f->view.on) {
+		(void)sqlite3_reset(f->stmts[KVFILE_WAS]);
+		(void)sqlite3_bind_int64(f->rows, 3,
+					 (int64_t)f->view.at.revision);
+		(void)sqlite3_bind_int(f->rows, 4, values);
+	}
+	rc = kvfile_bind_bytes(f->rows, 1, r->low);
+	return rc == SQLITE_OK ? kvfile_bind_bytes(f->rows, 2, r->high) : rc;
+}
+
+/* In a view, a key has a row if it exists now, and one for each of its deletes.
+ * If any of them is newer than the view, kv_past says what the key was. */
+int kvfile_next_row(struct kvfile *f, sqlite3_stmt **row)
+{
+	sqlite3_stmt *s = f->rows, *was = f->stmts[KVFILE_WAS];
+	int rc;
+
+	*row = s;
+	while ((rc = sqlite3_step(s)) == SQLITE_ROW && f->view.on) {
+		struct slice key;
+
+		if (column_uint(s, 1) <= f->view.at.revision) {
+			if (sqlite3_column_type(s, 2) == SQLITE_NULL) {
+				continue;
+			}
+			*row = s;
+			break;
+		}
+		key = kvfile_column(s, 0);
+		if (sqlite3_data_count(was) > 0 &&
+		    slice_eq(key, kvfile_column(was, 0))) {
+			continue;
+		}
+		rc = find_past(f, key, row);
+		if (rc != SQLITE_DONE) {
+			break;
+		}
+	}
+	return rc;
+}
+
+/* ---- the list of changes ------------------------------------------------- */
+
+/* Adds a row (key, revision, value) to the page, unless it is outside of the
+ * tree, or both tables have it. Returns SQLite's code. */
+static int add_event(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
+		     struct store_history *req, size_t limit)
+{
+	struct store_event e = {
+	    .key = store_relative_key(st, kvfile_column(s, 0)),
+	    .revision = column_uint(s, 1),
+	    .deleted = sqlite3_column_type(s, 2) == SQLITE_NULL,
+	    .value = kvfile_column(s, 2)};
+
+	if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {
+		return SQLITE_NOMEM;
+	}
+	if (e.key.n == 0 ||
+	    (e.key.p[0] != '/' && req->key.n == 0 &&
+	     !store_carries_prefix_value(st)) ||
+	    (req->n > 0 && req->events[req->n - 1].revision == e.revision)) {
+		return SQLITE_OK;
+	}
+	if (req->n == limit || (req->n > 0 && req->arena.total > PAGE_BYTES)) {
+		req->more = true;
+		return SQLITE_DONE;
+	}
+	e.key = slice_dup(&req->arena, e.key);
+	e.value = slice_dup(&req->arena, e.value);
+	if (e.key.p == NULL || e.value.p == NULL) {
+		return SQLITE_NOMEM;
+	}
+	req->events[req->n] = e;
+	return find_time(f, &req->events[req->n++]);
+}
+
+static int list_events(struct kvfile *f, const struct store *st,
+		       struct store_history *req, uint64_t newest)
+{
+	size_t limit =
+	    req->limit == 0 ? PAGE_EVENTS : KV_MIN(req->limit, PAGE_EVENTS);
+	sqlite3_stmt *s =
+	    f->stmts[req->key.n > 0 ? KVFILE_KEY_EVENTS : KVFILE_EVENTS];
+	struct slice key = store_stored_key(st, &req->arena, req->key);
+	int rc;
+
+	req->events = arena_alloc(&req->arena, limit * sizeof *req->events);
+	if (req->events == NULL || key.p == NULL) {
+		return SQLITE_NOMEM;
+	}
+	(void)sqlite3_bind_int64(
+	    s, 2, (int64_t)KV_MAX(req->after, req->oldest.revision));
+	(void)sqlite3_bind_int64(s, 3, (int64_t)newest);
+	(void)sqlite3_bind_int(s, 4, !req->names_only);
+	rc = kvfile_bind_bytes(s, 1, key);
+	while (rc == SQLITE_OK && (rc = sqlite3_step(s)) == SQLITE_ROW) {
+		rc = add_event(f, st, s, req, limit);
+	}
+	return rc;
+}
+
+int kvfile_history(struct kvfile *f, const struct store *st,
+		   struct store_history *req)
+{
+	struct kvfile_head head;
+	struct span span = {0};
+	int rv = kvfile_begin_read(f, KVFILE_READ_ONLY, &head, &req->err);
+
+	if (rv != KV_OK) {
+		return rv;
+	}
+	rv = read_span(f, &span, &req->err);
+	if (rv == KV_OK && req->after != 0 &&
+	    req->after < span.oldest.revision) {
+		rv = fail_too_old(f, &span, KV_HISTORY_LOST, &req->err);
+	}
+	if (rv == KV_OK) {
+		int rc;
+
+		req->oldest = span.oldest;
+		req->keep_ms = span.keep_ms;
+		rc = list_events(f, st, req, head.index);
+		if (rc != SQLITE_DONE) {
+			rv = kvfile_fail(f, rc, "reading its history",
+					 &req->err);
+		}
+	}
+	kvfile_end(f);
+	return rv;
+}
