@@ -279,6 +279,11 @@ struct store_ops {
 	/* For URIs with a file's path: do two paths mean the same file? It may
 	 * not exist yet. NULL: they do if the texts are equal. */
 	bool (*same_path)(const char *a, const char *b);
+	/* For stores that are folders, one of which may be inside another: the
+	 * folder that holds the keys of this URI and prefix, as a path from the
+	 * root without links, and with a '/' at the end. It may not exist yet.
+	 * Returns a new string, or NULL if memory is out. */
+	char *(*tree_path)(const struct uri *u);
 	/* Names of the options that choose one of several separate stores
 	 * behind the same endpoint, with a NULL at the end; or NULL. If two
 	 * URIs have different values for one of them, they name different

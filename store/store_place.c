@@ -246,6 +246,28 @@ bool store_option_names_tree(const struct store_registry *r, const char *scheme,
 	return ops != NULL && names_tree(ops, option);
 }
 
+/* Are they different folders, of which one may be inside the other? */
+static bool are_two_folders(const struct store *a, const struct store *b)
+{
+	return a->ops == b->ops && a->ops->tree_path != NULL &&
+	       !store_same_place(a, b);
+}
+
+/* Where the tree of `st` begins, in a form that can be compared with that of
+ * `other`. Like stored_prefix(). */
+static char *tree_start(const struct store *st, const struct store *other,
+			size_t *n)
+{
+	char *path;
+
+	if (!are_two_folders(st, other)) {
+		return stored_prefix(st->ops, st->uri, n);
+	}
+	path = st->ops->tree_path(st->uri);
+	*n = slice_str(path).n;
+	return path;
+}
+
 /* If memory is out, the answer is yes, as the caller is then careful. */
 bool store_overlap(const struct store *a, const struct store *b)
 {
@@ -253,11 +275,11 @@ bool store_overlap(const struct store *a, const struct store *b)
 	char *ap, *bp;
 	bool overlap;
 
-	if (!store_same_place(a, b)) {
+	if (!store_same_place(a, b) && !are_two_folders(a, b)) {
 		return false;
 	}
-	ap = stored_prefix(a->ops, a->uri, &an);
-	bp = stored_prefix(b->ops, b->uri, &bn);
+	ap = tree_start(a, b, &an);
+	bp = tree_start(b, a, &bn);
 	overlap =
 	    ap == NULL || bp == NULL || memcmp(ap, bp, KV_MIN(an, bn)) == 0;
 	kv_free(ap);
@@ -268,8 +290,8 @@ bool store_overlap(const struct store *a, const struct store *b)
 char *store_inner_tree(const struct store *a, const struct store *b, size_t *n)
 {
 	size_t an = 0, bn = 0;
-	char *ap = stored_prefix(a->ops, a->uri, &an);
-	char *bp = stored_prefix(b->ops, b->uri, &bn);
+	char *ap = tree_start(a, b, &an);
+	char *bp = tree_start(b, a, &bn);
 	char *inner = NULL;
 
 	if (ap != NULL && bp != NULL && memcmp(ap, bp, KV_MIN(an, bn)) == 0) {
@@ -426,6 +448,13 @@ bool store_index_keys(const struct store_registry *r, const char *uri,
 		for (size_t i = 0; i < u->n_endpoints; i++) {
 			add_endpoint(&k, u->endpoints[i]);
 		}
+	}
+	if (k.ok && ops != NULL && ops->tree_path != NULL) {
+		char *tree = ops->tree_path(u);
+
+		k.prefix = tree == NULL ? "" : tree;
+		add_key(&k, kv_strdup(""), false);
+		kv_free(tree);
 	}
 	if (rv == KV_OK) {
 		uri_free(u);

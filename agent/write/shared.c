@@ -47,7 +47,8 @@ bool shared_relate(const struct store *target, const struct store *other,
 	out->cut = slice_of(NULL, 0);
 	out->add = slice_of(NULL, 0);
 	return store_same_tree(target, other) ||
-	       (store_overlap(target, other) && tree_of(target, &a) &&
+	       (store_same_place(target, other) &&
+		store_overlap(target, other) && tree_of(target, &a) &&
 		tree_of(other, &b) && relate_trees(a, b, out));
 }
 

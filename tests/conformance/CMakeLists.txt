@@ -3,7 +3,7 @@
 file(GLOB CONFORMANCE CONFIGURE_DEPENDS *.c)
 add_executable(conformance ${CONFORMANCE})
 target_link_libraries(conformance PRIVATE kv_fixtures kv_sqlite kv_etcd
-  kv_consul kv_zookeeper
+  kv_consul kv_zookeeper kv_dir
   PkgConfig::CMOCKA)
 
 set(GROUPS open single keys scan write watch fan calls server lock lease share)
@@ -56,6 +56,12 @@ endforeach()
 foreach(backend sqlite etcd etcd_auth consul consul_acl zk)
   kv_test(conformance/${backend}/fence conformance
     $<TARGET_FILE:conformance> ${backend} fence)
+endforeach()
+
+# A folder has no server, locks or leases.
+foreach(group open single scan write fan calls)
+  kv_test(conformance/dir/${group} conformance
+    $<TARGET_FILE:conformance> dir ${group})
 endforeach()
 
 # ZooKeeper of Debian 13.

@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "store/consul/consul.h"
+#include "store/dir/dir.h"
 #include "store/etcd/etcd.h"
 #include "store/sqlite/sqlite.h"
 #include "tests/conformance/backend_zk.h"
@@ -135,6 +136,32 @@ static const struct backend sqlite_backend = {
     .forget = sqlite_forget,
     .wipe = sqlite_wipe,
     .harm = sqlite_harm,
+};
+
+/* ---- dir: one folder a test, in a temporary one as for sqlite ------------ */
+
+static void dir_uri(void *env, unsigned fresh, const char *prefix, char *buf,
+		    size_t cap)
+{
+	const struct sqlite_env *e = env;
+
+	(void)snprintf(buf, cap, "dir:%s/%u?quiet=5%s%s", e->dir, fresh,
+		       *prefix == '\0' ? "" : "&prefix=", prefix);
+}
+
+static void dir_nobody(void *env, char *buf, size_t cap)
+{
+	dir_uri(env, 999999, "/p", buf, cap);
+}
+
+static const struct backend dir_backend = {
+    .name = "dir",
+    .ops = &store_dir_ops,
+    .set_up = sqlite_set_up,
+    .tear_down = sqlite_tear_down,
+    .uri = dir_uri,
+    .uri_nobody = dir_nobody,
+    .short_segments = true,
 };
 
 /* ---- etcd: one server a group, one prefix a test -------------------------*/
@@ -665,9 +692,10 @@ static const struct backend consul_acl_backend = CONSUL_ROW(
     .lose_part = consul_lose_part, .uri_no_notes = consul_uri_no_notes);
 
 const struct backend *const suite_backends[] = {
-    &sqlite_backend, &etcd_backend,	 &etcds_backend,   &etcd_auth_backend,
-    &etcd3_backend,  &etcd35_backend,	 &zk_backend,	   &zk_general_backend,
-    &zk34_backend,   &zk_digest_backend, &zk3_backend,	   &zk39_backend,
-    &zks_backend,    &consul_backend,	 &consuls_backend, &consul_acl_backend,
+    &sqlite_backend,	 &dir_backend,	 &etcd_backend,	     &etcds_backend,
+    &etcd_auth_backend,	 &etcd3_backend, &etcd35_backend,    &zk_backend,
+    &zk_general_backend, &zk34_backend,	 &zk_digest_backend, &zk3_backend,
+    &zk39_backend,	 &zks_backend,	 &consul_backend,    &consuls_backend,
+    &consul_acl_backend,
 };
 const size_t suite_n_backends = KV_COUNT(suite_backends);

@@ -20,6 +20,7 @@ static void check_name(struct world *w, struct slice key)
 
 	if (may != KV_OK) {
 		assert_true(store_capabilities(w->st)->hierarchical ||
+			    (w->be->short_segments && key.n > 256) ||
 			    (store_capabilities(w->st)->utf8_keys &&
 			     !slice_is_utf8(key)));
 		assert_true(err.text[0] != '\0');

@@ -1,0 +1,329 @@
+/* dir.c: the backend's table. It opens and closes the store, and hands writes
+ * to the worker. relist.h makes scans and watches from `list` and `read`. */
+#include "store/dir/dir.h"
+
+#include <errno.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "store/base/hash.h"
+#include "store/dir/list.h"
+#include "store/dir/place.h"
+#include "store/dir/read.h"
+#include "store/dir/write.h"
+
+#define MAX_MS (24 * 3600 * 1000)
+
+struct dir {
+	struct relist *relist; /* must be first */
+	struct store *store;
+	struct worker *worker;
+	struct dir_notice notice;
+	/* for the worker */
+	struct folder folder;
+	struct list_memory memory;
+};
+
+static const struct option_row options[] = {
+    {"mode", OPTION_STR, "0600", NULL, false,
+     "permissions of the files that are written, in octal; new folders match"},
+    {"quiet", OPTION_MS, "200", NULL, false,
+     "how long nothing must change before a source is read"
+     "; in milliseconds, or with a unit: 10s"},
+    {"poll", OPTION_MS, "10000", NULL, false,
+     "interval between rescans when inotify reports no change, at least 1s"
+     "; in milliseconds, or with a unit: 10s"},
+    {NULL, OPTION_STR, NULL, NULL, false, NULL}};
+
+/* ---- reading: what relist.h needs ---------------------------------------- */
+
+/* Writes the path of a key's file. */
+static int path_of(const struct store *st, struct slice key,
+		   char path[PATH_MAX], struct kv_err *err)
+{
+	size_t prefix = st->uri->prefix_n,
+	       n = store_is_prefix_key(key) ? 0 : key.n;
+	char stored[PATH_MAX], shown[SLICE_PRINT_MAX];
+
+	if (prefix + n <= sizeof stored) {
+		memcpy(stored, st->uri->prefix, prefix);
+		memcpy(stored + prefix, key.p, n);
+		if (name_of_key(slice_of(stored, prefix + n), path)) {
+			return KV_OK;
+		}
+	}
+	return kv_fail(err, KV_INVALID_KEY,
+		       "dir: key %s is too long for a file: the limits are 255 "
+		       "bytes for a name, 4089 for a path, and 256 levels",
+		       slice_print(key, shown, sizeof shown));
+}
+
+static int dir_check_key(const struct store *st, struct slice key,
+			 struct kv_err *err)
+{
+	char path[PATH_MAX];
+
+	return path_of(st, key, path, err);
+}
+
+static int dir_list(struct store *st, struct relist_listing *out, bool watched,
+		    struct kv_err *err)
+{
+	struct dir *d = st->impl;
+
+	return list_folder(st, &d->folder, &d->memory,
+			   watched ? &d->notice : NULL, out, err);
+}
+
+static int dir_begin_reads(struct store *st, struct kv_err *err)
+{
+	struct dir *d = st->impl;
+
+	return folder_enter(&d->folder, err);
+}
+
+static int dir_read(struct store *st, struct store_pair *pair, bool names_only,
+		    struct arena *a, struct kv_err *err)
+{
+	struct dir *d = st->impl;
+	struct arena scratch = {0};
+	char path[PATH_MAX];
+	int rv;
+
+	if (path_of(st, pair->key, path, NULL) != KV_OK) {
+		return KV_KEY_NOT_FOUND;
+	}
+	rv = read_key(&d->folder, path, pair, names_only ? &scratch : a, err);
+	if (names_only) {
+		pair->value = slice_of(NULL, 0);
+	}
+	arena_free(&scratch);
+	return rv;
+}
+
+static int dir_changes(struct store_watch *w, struct store_next *req)
+{
+	struct dir *d = w->store->impl;
+
+	dir_notice_start(&d->notice);
+	return relist_changes(w, req);
+}
+
+/* ---- writing ------------------------------------------------------------- */
+
+struct write_job {
+	struct worker_job job;
+	struct dir *dir;
+	struct store_write *req;
+	atomic_bool canceled;
+};
+
+static void write_work(struct worker_job *job)
+{
+	struct write_job *j = kv_container_of(job, struct write_job, job);
+
+	if (atomic_load(&j->canceled)) {
+		(void)kv_fail(&j->req->err, KV_CANCELED, "dir: canceled");
+	} else {
+		write_files(j->dir->store, &j->dir->folder, j->req);
+	}
+}
+
+static void write_done(struct worker_job *job)
+{
+	struct write_job *j = kv_container_of(job, struct write_job, job);
+	struct store_write *req = j->req;
+
+	relist_wrote(j->dir->relist, req);
+	kv_free(j);
+	store_done(&req->req);
+}
+
+static int dir_write(struct store *st, struct store_write *req)
+{
+	struct write_job *j;
+
+	if (req->epoch > 1) {
+		return kv_fail(&req->err, KV_NOT_REACHABLE,
+			       "dir: " STORE_EPOCH_OVER);
+	}
+	if (req->lock.key.n > 0) {
+		return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED,
+			       "dir: a folder has no locks");
+	}
+	j = kv_calloc(1, sizeof *j);
+	if (j == NULL) {
+		return kv_fail(&req->err, KV_NO_MEMORY,
+			       "no memory for a write");
+	}
+	j->job.work = write_work;
+	j->job.done = write_done;
+	j->dir = st->impl;
+	j->req = req;
+	req->req.impl = j;
+	worker_submit(j->dir->worker, &j->job);
+	return KV_OK;
+}
+
+static void dir_cancel(struct store *st, struct store_req *req)
+{
+	if (req->kind == STORE_REQ_WRITE) {
+		struct write_job *j = req->impl;
+
+		atomic_store(&j->canceled, true);
+	}
+	relist_cancel(st, req);
+}
+
+/* ---- opening and closing ------------------------------------------------- */
+
+static int read_options(const struct uri *u, mode_t *mode,
+			struct relist_backend *backend, struct kv_err *err)
+{
+	uint64_t quiet, poll;
+	char *text, *end;
+	unsigned long bits;
+	char path[PATH_MAX];
+	bool octal;
+
+	if (u->path == NULL || u->path[0] == '\0') {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "dir: the URI names no folder: dir:PATH");
+	}
+	if (u->prefix_n > 0 &&
+	    !name_of_key(slice_of(u->prefix, u->prefix_n), path)) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "dir: the prefix is too long for a path");
+	}
+	if (option_uint(options, u->options, u->n_options, "quiet", &quiet,
+			err) != KV_OK ||
+	    option_uint(options, u->options, u->n_options, "poll", &poll,
+			err) != KV_OK ||
+	    option_text(options, u->options, u->n_options, "mode", &text,
+			err) != KV_OK) {
+		return err->status;
+	}
+	bits = strtoul(text, &end, 8);
+	octal = text[0] >= '0' && text[0] <= '7' && *end == '\0';
+	kv_free(text);
+	if (!octal || (bits & ~0666UL) != 0 || (bits & 0400) == 0) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "dir: option mode must be from 0400 to 0666, "
+			       "without execute permissions");
+	}
+	if (quiet > MAX_MS || poll > MAX_MS || poll < 1000) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "dir: options quiet and poll must be at most "
+			       "24h, and poll at least 1s");
+	}
+	*mode = (mode_t)bits;
+	backend->quiet_ms = (uint32_t)quiet;
+	backend->patience_ms = (uint32_t)quiet * 10;
+	backend->rescan_ms = (uint32_t)poll;
+	return KV_OK;
+}
+
+static int dir_check(struct store *st, struct kv_err *err)
+{
+	struct relist_backend backend;
+	mode_t mode;
+
+	return read_options(st->uri, &mode, &backend, err);
+}
+
+static int dir_open(struct store *st, struct kv_err *err)
+{
+	struct relist_backend backend = {
+	    .list = dir_list, .begin_reads = dir_begin_reads, .read = dir_read};
+	struct dir *d = st->impl;
+	struct folder *f = &d->folder;
+	struct kv_hash hash;
+	int rv = read_options(st->uri, &f->mode, &backend, err);
+
+	f->create = (st->flags & STORE_CREATE) != 0;
+	f->fd = -1;
+	if (rv == KV_OK) {
+		rv = dir_place_find(st->uri->path, f->create, &f->path, err);
+	}
+	if (rv != KV_OK) {
+		return rv;
+	}
+	hash = kv_hash(slice_str(f->path));
+	(void)kv_hash_hex(&hash, backend.identity);
+	st->caps =
+	    (struct store_caps){.max_ops = 1024,
+				.max_value = READ_MAX_VALUE,
+				.max_bytes = READ_MAX_VALUE + (1 << 20),
+				.max_key = PATH_MAX - sizeof NAME_BESIDE + 1,
+				.denies_keys = true};
+	d->store = st;
+	d->worker = worker_open(st->sched, "dir");
+	d->relist =
+	    d->worker == NULL ? NULL : relist_open(st, d->worker, &backend);
+	if (d->relist == NULL) {
+		if (d->worker != NULL) {
+			worker_close(d->worker, NULL, NULL);
+		}
+		kv_free(f->path);
+		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
+	}
+	d->notice = (struct dir_notice){.sched = st->sched,
+					.worker = d->worker,
+					.relist = d->relist,
+					.folder = f};
+	return KV_OK;
+}
+
+static void worker_closed(void *ctx)
+{
+	struct dir *d = ctx;
+
+	relist_free(d->relist);
+	dir_notice_free(&d->notice);
+	folder_leave(&d->folder);
+	kv_free(d->memory.files);
+	kv_free(d->folder.path);
+	store_closed(d->store);
+}
+
+static void notice_closed(struct dir_notice *n)
+{
+	struct dir *d = kv_container_of(n, struct dir, notice);
+
+	worker_close(d->worker, worker_closed, d);
+}
+
+static void dir_close(struct store *st)
+{
+	struct dir *d = st->impl;
+
+	dir_notice_close(&d->notice, notice_closed);
+}
+
+static const char *const schemes[] = {"dir", NULL};
+
+const struct store_ops store_dir_ops = {
+    .name = "dir",
+    .schemes = schemes,
+    .options = options,
+    .help = "a folder with one file for each key: dir:PATH?prefix=/a",
+    .store_size = sizeof(struct dir),
+    .watch_size = RELIST_WATCH_SIZE,
+    .open = dir_open,
+    .check = dir_check,
+    .scan = relist_scan,
+    .changes = dir_changes,
+    .wanted = relist_wanted,
+    .confirm = relist_confirm,
+    .unwatch = relist_unwatch,
+    .local_indexes = true,
+    .write = dir_write,
+    .cancel = dir_cancel,
+    .close = dir_close,
+    .check_key = dir_check_key,
+    .same_place = dir_place_same_store,
+    .same_path = dir_place_same,
+    .tree_path = dir_place_tree,
+};

@@ -1,0 +1,50 @@
+/* names.h: turns the segments of a key into file names, and back. Pure.
+ *
+ *   segment        name
+ *   host           host              most segments stay as they are
+ *   100%.txt       100%.txt
+ *   (empty)        %%                those that cannot be a name, or that a
+ *   ..             %..%              listing would leave out, are put between
+ *   .git           %.git%            two `%`
+ *   a<NUL>b        %a%00b%           there, NUL and `%` are written %00 and %25
+ *   %.git%         %%25.git%25%      a segment that reads as an escaped one
+ *
+ * A name is an escaped one only if it is exactly what some segment is turned
+ * into. So `%path%` is an ordinary name, and no two names mean one segment.
+ *
+ * While a key is a folder too, its value is beside that folder, in NAME%value.
+ */
+#ifndef KV_DIR_NAMES_H
+#define KV_DIR_NAMES_H
+
+#include <limits.h>
+
+#include "store/base/slice.h"
+
+#define NAME_BESIDE "%value"
+/* What the names of our temporary files begin with. */
+#define NAME_TEMPORARY ".kvmirror-tmp-"
+
+/* The most segments of a key. A listing keeps a folder open for each. */
+#define NAME_DEPTH_MAX 256
+
+enum name_kind {
+	NAME_IS_SEGMENT,
+	NAME_IS_BESIDE,	  /* the name of a segment, and NAME_BESIDE */
+	NAME_IS_LEFT_OUT, /* .git, temporary files */
+	NAME_IS_INVALID	  /* NAME_BESIDE after something else */
+};
+
+/* Writes the name of a segment. False: it would be too long. */
+bool name_of_segment(struct slice segment, char name[NAME_MAX + 1]);
+
+/* Says what a name in a folder means. For the first two kinds, it writes the
+ * *n bytes of the segment. */
+enum name_kind name_to_segment(const char *name, uint8_t segment[NAME_MAX],
+			       size_t *n);
+
+/* Writes the path of a stored key, relative to the folder. False: it, or a
+ * name in it, would be too long, or it has too many segments. */
+bool name_of_key(struct slice key, char path[PATH_MAX]);
+
+#endif /* KV_DIR_NAMES_H */

@@ -1,0 +1,250 @@
+/* read.c: see read.h. */
+#include "store/dir/read.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include "store/base/hash.h"
+
+/* How often something is read if it changes meanwhile. */
+#define TRIES 3
+
+static void refuse(struct entry *e, const char *why)
+{
+	e->kind = ENTRY_UNREADABLE;
+	e->why = why;
+}
+
+static void fail(struct entry *e, int errnum)
+{
+	e->errnum = errnum;
+	if (errnum == EACCES || errnum == EPERM) {
+		refuse(e, "permission denied");
+	} else if (errnum == ENOENT || errnum == ENOTDIR || errnum == ELOOP ||
+		   errnum == ENAMETOOLONG) {
+		e->kind = ENTRY_MISSING;
+	} else {
+		e->kind = ENTRY_FAILED;
+	}
+}
+
+/* Replaces the path of a link by the one that it leads to. Returns NULL, or why
+ * it is not followed. */
+static const char *follow(const struct folder *f, struct entry *e)
+{
+	char link[2 * PATH_MAX], to[PATH_MAX + 1];
+	size_t root = strlen(f->real), n;
+
+	(void)snprintf(link, sizeof link, "%s%s", f->real, e->path);
+	if (realpath(link, to) == NULL || lstat(to, &e->sb) != 0) {
+		return "a link that leads nowhere";
+	}
+	n = strlen(to);
+	memcpy(to + n, "/", 2);
+	if (strncmp(to, f->real, root) != 0) {
+		return "a link that leads out of the folder";
+	}
+	if (strstr(to + root - 1, "/.git/") != NULL) {
+		return "a link into .git";
+	}
+	if (strncmp(to, link, n + 1) == 0) {
+		return "a link to a folder above it";
+	}
+	/* This also ends loops of several links. */
+	if (S_ISDIR(e->sb.st_mode) && e->behind_link) {
+		return "a link to a folder, inside a linked folder";
+	}
+	to[n] = '\0';
+	memcpy(e->path, to + root, n - root + 1);
+	return NULL;
+}
+
+void entry_look(const struct folder *f, int at, const char *name,
+		struct entry *e)
+{
+	size_t n = strlen(e->path), length = strlen(name);
+	const char *why;
+
+	e->is_link = false;
+	if (n + 1 + length >= PATH_MAX) {
+		refuse(e, "the path is too long");
+		return;
+	}
+	if (n > 0) {
+		e->path[n++] = '/';
+	}
+	memcpy(e->path + n, name, length + 1);
+	if (fstatat(at, name, &e->sb, AT_SYMLINK_NOFOLLOW) != 0) {
+		fail(e, errno);
+		return;
+	}
+	e->is_link = S_ISLNK(e->sb.st_mode);
+	if (e->is_link && (why = follow(f, e)) != NULL) {
+		refuse(e, why);
+	} else if (S_ISDIR(e->sb.st_mode)) {
+		e->kind = ENTRY_FOLDER;
+		e->behind_link = e->behind_link || e->is_link;
+		if (faccessat(at, name, R_OK | X_OK, AT_EACCESS) != 0) {
+			fail(e, errno);
+		}
+	} else if (S_ISREG(e->sb.st_mode)) {
+		e->kind = ENTRY_FILE;
+	} else {
+		refuse(e, "not a regular file");
+	}
+}
+
+/* With O_NONBLOCK, a FIFO that has just taken the name cannot stop us. */
+int entry_open(const struct folder *f, int at, struct entry *e)
+{
+	size_t part = folder_part(e->path, strlen(e->path));
+	int above = e->is_link ? folder_open(f, e->path, part) : at;
+	int flags = O_RDONLY | O_NOFOLLOW | O_NONBLOCK | O_NOCTTY | O_CLOEXEC |
+		    (e->kind == ENTRY_FOLDER ? O_DIRECTORY : 0);
+	int fd = above < 0 ? -1 : openat(above, e->path + part, flags);
+
+	if (fd < 0) {
+		fail(e, errno);
+	}
+	if (e->is_link && above >= 0) {
+		(void)close(above);
+	}
+	return fd;
+}
+
+/* Reads as many bytes as e->sb says that there are. */
+static void read_bytes(int fd, struct entry *e, struct arena *a,
+		       struct slice *value)
+{
+	size_t size = (size_t)e->sb.st_size, n = 0;
+	ssize_t got = 1;
+	uint8_t *p;
+
+	if (!S_ISREG(e->sb.st_mode) || size > READ_MAX_VALUE) {
+		refuse(e, S_ISREG(e->sb.st_mode) ? "larger than 64 MiB"
+						 : "not a regular file");
+		return;
+	}
+	p = arena_alloc(a, size + 1);
+	while (p != NULL && n < size && got > 0) {
+		got = pread(fd, p + n, size - n, (off_t)n);
+		n += got > 0 ? (size_t)got : 0;
+	}
+	if (p == NULL || got < 0) {
+		fail(e, p == NULL ? ENOMEM : errno);
+	}
+	*value = slice_of(p, n);
+}
+
+bool entry_read(const struct folder *f, int at, struct entry *e,
+		struct arena *a, struct slice *value)
+{
+	int fd = entry_open(f, at, e);
+
+	for (int i = 0; fd >= 0 && e->kind == ENTRY_FILE; i++) {
+		struct stat sb;
+
+		if (fstat(fd, &sb) != 0) {
+			fail(e, errno);
+		} else if (i == TRIES ||
+			   (i > 0 && sb.st_size == e->sb.st_size &&
+			    sb.st_ctim.tv_sec == e->sb.st_ctim.tv_sec &&
+			    sb.st_ctim.tv_nsec == e->sb.st_ctim.tv_nsec)) {
+			break;
+		} else {
+			e->sb = sb;
+			read_bytes(fd, e, a, value);
+		}
+	}
+	if (fd >= 0) {
+		(void)close(fd);
+	}
+	return e->kind == ENTRY_FILE;
+}
+
+struct store_version read_version(const struct stat *sb, struct slice value)
+{
+	struct kv_hash hash = kv_hash(value);
+	struct store_version v = {.a = (uint64_t)sb->st_mtim.tv_sec *
+					   1000000000 +
+				       (uint64_t)sb->st_mtim.tv_nsec};
+
+	memcpy(&v.b, hash.b, sizeof v.b);
+	/* `b` has the time as well: an older file is no restored backup. */
+	v.b ^= v.a;
+	v.a = KV_MAX(v.a % INT64_MAX, 1);
+	return v;
+}
+
+/* Goes along the path, and reads the key's file or the one beside its folder.
+ */
+static void find_key(const struct folder *f, const char *path, struct entry *e,
+		     struct arena *a, struct slice *value)
+{
+	char name[NAME_MAX + sizeof NAME_BESIDE];
+	int at = f->fd;
+	struct entry above;
+	size_t n;
+
+	e->path[0] = '\0';
+	e->behind_link = false;
+	for (; path[n = strcspn(path, "/")] != '\0'; path += n + 1) {
+		int fd = -1;
+
+		(void)snprintf(name, sizeof name, "%.*s", (int)n, path);
+		entry_look(f, at, name, e);
+		if (e->kind == ENTRY_FOLDER) {
+			fd = entry_open(f, at, e);
+		} else if (e->kind == ENTRY_FILE) {
+			e->kind = ENTRY_MISSING;
+		}
+		if (at != f->fd) {
+			(void)close(at);
+		}
+		if ((at = fd) < 0) {
+			return;
+		}
+	}
+	above = *e;
+	entry_look(f, at, path, e);
+	if (e->kind == ENTRY_MISSING || e->kind == ENTRY_FOLDER) {
+		*e = above;
+		(void)snprintf(name, sizeof name, "%s%s", path, NAME_BESIDE);
+		entry_look(f, at, name, e);
+	}
+	if (e->kind == ENTRY_FILE) {
+		(void)entry_read(f, at, e, a, value);
+	}
+	if (at != f->fd) {
+		(void)close(at);
+	}
+}
+
+int read_key(struct folder *f, const char *path, struct store_pair *pair,
+	     struct arena *a, struct kv_err *err)
+{
+	struct entry e;
+
+	/* Look twice before a key counts as missing: it may just be getting its
+	 * other name, or be in a version that was swapped out and removed. */
+	find_key(f, path, &e, a, &pair->value);
+	if (e.kind != ENTRY_FILE) {
+		if (folder_swapped(f) && folder_enter(f, err) != KV_OK) {
+			return err->status;
+		}
+		find_key(f, path, &e, a, &pair->value);
+	}
+	if (e.kind == ENTRY_FILE) {
+		pair->version = read_version(&e.sb, pair->value);
+		return KV_OK;
+	}
+	pair->value = slice_of(NULL, 0);
+	pair->unreadable = e.kind == ENTRY_UNREADABLE;
+	if (e.kind == ENTRY_FAILED) {
+		return folder_fail(f, "read", e.path, e.errnum, err);
+	}
+	return pair->unreadable ? KV_OK : KV_KEY_NOT_FOUND;
+}

@@ -1,0 +1,420 @@
+/* write.c: see write.h. */
+#include "store/dir/write.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <inttypes.h>
+#include <stdio.h>
+#include <time.h>
+#include <unistd.h>
+
+#include "store/dir/read.h"
+
+#define LOCK_WAIT_MS 5000
+/* Up to this many operations sync their own files. For more, it is faster to
+ * sync the whole file system. */
+#define FEW 16
+
+/* What is kept of an operation from one step to the next. */
+struct item {
+	struct store_op *op;
+	char *path;
+	size_t part;   /* this much of `path` is the temporary file's folder */
+	char temp[48]; /* its name; "" if there is none */
+};
+
+struct batch {
+	struct folder *f;
+	struct store_write *req;
+	struct item *items;
+	struct arena arena, value;
+	bool few;	   /* see FEW */
+	dev_t device;	   /* of the folder */
+	int sync_errnum;   /* 0, or why a sync has failed */
+	struct kv_err err; /* of the operation at hand */
+};
+
+static int fail(struct batch *b, const struct item *it, int errnum)
+{
+	if (errnum == ENOTDIR || errnum == ELOOP || errnum == EISDIR) {
+		char shown[SLICE_PRINT_MAX];
+
+		return kv_fail(
+		    &b->err, KV_DENIED,
+		    "dir: cannot write %s/%s: a link or special file "
+		    "is in the way; remove it",
+		    b->f->path,
+		    slice_print(slice_str(it->path), shown, sizeof shown));
+	}
+	return folder_fail(b->f, "write", it->path, errnum, &b->err);
+}
+
+/* Syncs a file or folder now, unless sync_all() will cover it. */
+static void sync_one(struct batch *b, int fd)
+{
+	struct stat sb;
+
+	if ((b->few || fstat(fd, &sb) != 0 || sb.st_dev != b->device) &&
+	    fsync(fd) != 0 && errno != EINVAL) {
+		b->sync_errnum = errno;
+	}
+}
+
+static void sync_all(struct batch *b)
+{
+	if (!b->few && syncfs(b->f->fd) != 0) {
+		b->sync_errnum = errno;
+	}
+}
+
+/* Opens the deepest folder on the item's path that exists, and sets *part to
+ * the length of its path. -1: see errno. */
+static int open_deepest(const struct batch *b, const struct item *it,
+			size_t *part)
+{
+	int fd;
+
+	*part = folder_part(it->path, strlen(it->path));
+	while ((fd = folder_open(b->f, it->path, *part)) < 0 && *part > 0 &&
+	       (errno == ENOENT || errno == ENOTDIR)) {
+		*part = folder_part(it->path, *part - 1);
+	}
+	return fd;
+}
+
+/* ---- 1: temporary files -------------------------------------------------- */
+
+/* The file gets the exact time, so that each put has a version of its own. */
+static bool fill(struct batch *b, int fd, struct store_op *op)
+{
+	struct timespec now[2];
+	struct stat sb;
+
+	for (size_t n = 0; n < op->value.n;) {
+		ssize_t put = write(fd, op->value.p + n, op->value.n - n);
+
+		if (put < 0) {
+			return false;
+		}
+		n += (size_t)put;
+	}
+	(void)clock_gettime(CLOCK_REALTIME, &now[0]);
+	now[1] = now[0];
+	(void)futimens(fd, now);
+	(void)fchmod(fd, b->f->mode);
+	sync_one(b, fd);
+	if (fstat(fd, &sb) != 0) {
+		return false;
+	}
+	op->version = read_version(&sb, op->value);
+	return true;
+}
+
+static int stage(struct batch *b, struct item *it)
+{
+	int at = open_deepest(b, it, &it->part), fd, rv = KV_OK;
+	struct timespec now;
+
+	if (at < 0) {
+		return fail(b, it, errno);
+	}
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	(void)snprintf(it->temp, sizeof it->temp, NAME_TEMPORARY "%x-%lx-%x",
+		       (unsigned)getpid(), (unsigned long)now.tv_nsec,
+		       (unsigned)(it - b->items));
+	fd =
+	    openat(at, it->temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+	if (fd < 0 || !fill(b, fd, it->op)) {
+		rv = fail(b, it, errno);
+	}
+	if (fd >= 0 && close(fd) != 0 && rv == KV_OK) {
+		rv = fail(b, it, errno);
+	}
+	if (rv != KV_OK) {
+		if (fd >= 0) {
+			(void)unlinkat(at, it->temp, 0);
+		}
+		it->temp[0] = '\0';
+	}
+	(void)close(at);
+	return rv;
+}
+
+/* ---- 2: guards, renames and unlinks -------------------------------------- */
+
+/* The file type of a name, or 0 if it is missing. */
+static mode_t type_of(int at, const char *name)
+{
+	struct stat sb;
+
+	return fstatat(at, name, &sb, AT_SYMLINK_NOFOLLOW) == 0
+		   ? sb.st_mode & S_IFMT
+		   : 0;
+}
+
+/* Checks the guard of a key that has the file `name`, or none if it is NULL. */
+static int check_guard(struct batch *b, const struct item *it, int at,
+		       const char *name)
+{
+	const struct store_op *op = it->op;
+	char shown[SLICE_PRINT_MAX];
+	int rv = KV_OK;
+
+	if (name == NULL && op->kind == STORE_OP_DELETE) {
+		rv = KV_KEY_NOT_FOUND;
+	} else if (name != NULL && op->guard == STORE_GUARD_ABSENT) {
+		rv = KV_KEY_EXISTS;
+	} else if (name == NULL && op->guard == STORE_GUARD_VERSION) {
+		rv = KV_KEY_MODIFIED;
+	} else if (op->guard == STORE_GUARD_VERSION) {
+		struct entry e = {.kind = ENTRY_FILE};
+		struct slice value;
+
+		(void)snprintf(e.path, sizeof e.path, "%s", name);
+		arena_reset(&b->value);
+		if (!entry_read(b->f, at, &e, &b->value, &value) &&
+		    e.kind != ENTRY_MISSING) {
+			return fail(b, it, e.errnum != 0 ? e.errnum : EFBIG);
+		}
+		if (e.kind == ENTRY_MISSING ||
+		    !store_version_eq(read_version(&e.sb, value), op->expect)) {
+			rv = KV_KEY_MODIFIED;
+		}
+	}
+	return rv == KV_OK ? KV_OK
+			   : kv_fail(&b->err, rv, "dir: key %s: %s",
+				     slice_print(op->key, shown, sizeof shown),
+				     kv_status_text(rv));
+}
+
+/* Gives the item's temporary file its name. */
+static int place(struct batch *b, struct item *it, int at, const char *name,
+		 bool replace)
+{
+	int from = folder_open(b->f, it->path, it->part), rv = KV_OK;
+
+	if (from < 0 ||
+	    (replace ? renameat(from, it->temp, at, name)
+		     : folder_rename_new(from, it->temp, at, name)) != 0) {
+		rv = errno == EEXIST && it->op->guard == STORE_GUARD_ABSENT
+			 ? check_guard(b, it, at, name)
+			 : fail(b, it, errno);
+	} else {
+		it->temp[0] = '\0';
+	}
+	if (from >= 0) {
+		(void)close(from);
+	}
+	return rv;
+}
+
+/* Does the operation in the folder `at`, where the key has this name. */
+static int change(struct batch *b, struct item *it, int at, const char *name)
+{
+	char beside[NAME_MAX + sizeof NAME_BESIDE];
+	mode_t type = type_of(at, name);
+	int rv;
+
+	(void)snprintf(beside, sizeof beside, "%s%s", name, NAME_BESIDE);
+	if (type == S_IFDIR || (type == 0 && type_of(at, beside) != 0)) {
+		name = beside;
+		type = type_of(at, name);
+	}
+	if (type != 0 && type != S_IFREG) {
+		return fail(b, it, ELOOP);
+	}
+	rv = check_guard(b, it, at, type == 0 ? NULL : name);
+	if (rv == KV_OK && it->op->kind == STORE_OP_PUT) {
+		rv = place(b, it, at, name, type != 0);
+	} else if (rv == KV_OK && unlinkat(at, name, 0) != 0) {
+		rv = fail(b, it, errno);
+	}
+	if (rv == KV_OK) {
+		sync_one(b, at);
+	}
+	return rv;
+}
+
+/* Makes the folder `name` and opens it. A file of that name steps aside first:
+ * it is the same key there, whether the folder exists or not. */
+static int make_folder(struct batch *b, int at, const char *name)
+{
+	char beside[NAME_MAX + sizeof NAME_BESIDE];
+	int fd;
+
+	(void)snprintf(beside, sizeof beside, "%s%s", name, NAME_BESIDE);
+	if (type_of(at, name) == S_IFREG &&
+	    folder_rename_new(at, name, at, beside) != 0) {
+		errno = errno == EEXIST ? ENOTDIR : errno;
+		return -1;
+	}
+	fd = folder_make(b->f, at, name);
+	if (fd >= 0) {
+		sync_one(b, at);
+	}
+	return fd;
+}
+
+static int apply(struct batch *b, struct item *it)
+{
+	size_t part, n;
+	int at = open_deepest(b, it, &part);
+	int rv = at < 0 ? fail(b, it, errno) : KV_OK;
+
+	while (rv == KV_OK &&
+	       it->path[part + (n = strcspn(it->path + part, "/"))] != '\0') {
+		char name[NAME_MAX + 1];
+		int above = at;
+
+		(void)snprintf(name, sizeof name, "%.*s", (int)n,
+			       it->path + part);
+		rv = type_of(at, name) == S_IFLNK
+			 ? fail(b, it, ELOOP)
+			 : check_guard(b, it, at, NULL);
+		if (rv == KV_OK) {
+			at = make_folder(b, above, name);
+			rv = at < 0 ? fail(b, it, errno) : KV_OK;
+			(void)close(above);
+			part += n + 1;
+		}
+	}
+	if (rv == KV_OK) {
+		rv = change(b, it, at, it->path + part);
+	}
+	if (at >= 0) {
+		(void)close(at);
+	}
+	return rv;
+}
+
+/* Removes an unused temporary file, and the folders that have become empty. */
+static void clean_up(struct batch *b, const struct item *it)
+{
+	size_t end = folder_part(it->path, strlen(it->path));
+	bool gone = true;
+	int at;
+
+	if (it->temp[0] != '\0' &&
+	    (at = folder_open(b->f, it->path, it->part)) >= 0) {
+		(void)unlinkat(at, it->temp, 0);
+		(void)close(at);
+	}
+	while (gone && end > 0) {
+		size_t part = folder_part(it->path, end - 1);
+		char name[NAME_MAX + 1];
+
+		(void)snprintf(name, sizeof name, "%.*s", (int)(end - 1 - part),
+			       it->path + part);
+		at = folder_open(b->f, it->path, part);
+		if (at >= 0) {
+			gone = folder_prune(at, name) || type_of(at, name) == 0;
+			(void)close(at);
+		}
+		end = part;
+	}
+}
+
+/* ---- the whole write ----------------------------------------------------- */
+
+/* Notes an operation's result. The first failure is that of the write. */
+static void note(struct batch *b, struct store_op *op, int status)
+{
+	bool harmless =
+	    status == KV_KEY_NOT_FOUND && op->guard == STORE_GUARD_NONE;
+
+	op->status = status;
+	if (status != KV_OK && !harmless && b->req->err.status == KV_OK) {
+		b->req->err = b->err;
+	}
+}
+
+static int prepare(struct batch *b, const struct store *st)
+{
+	struct store_write *req = b->req;
+	struct stat sb;
+	int rv = folder_enter(b->f, &req->err);
+
+	if (rv != KV_OK) {
+		return rv;
+	}
+	/* A read-only disk is not the fault of any key. */
+	if (fstat(b->f->fd, &sb) != 0 ||
+	    (faccessat(b->f->fd, ".", W_OK, 0) != 0 && errno == EROFS)) {
+		return folder_fail(b->f, "write to", "", errno, &req->err);
+	}
+	b->device = sb.st_dev;
+	b->items = arena_alloc(&b->arena, req->n_ops * sizeof *b->items);
+	for (size_t i = 0; i < req->n_ops; i++) {
+		struct slice key =
+		    store_stored_key(st, &b->arena, req->ops[i].key);
+		char path[PATH_MAX], *copy = NULL;
+
+		if (key.p != NULL && name_of_key(key, path)) {
+			copy = arena_memdup(&b->arena, path, strlen(path) + 1);
+		}
+		if (copy == NULL || b->items == NULL) {
+			return folder_fail(b->f, "write to", "", ENOMEM,
+					   &req->err);
+		}
+		b->items[i] = (struct item){.op = &req->ops[i], .path = copy};
+	}
+	if (!folder_lock(b->f, LOCK_WAIT_MS)) {
+		return kv_fail(&req->err, KV_TIMED_OUT,
+			       "dir: another process has locked %s",
+			       b->f->path);
+	}
+	return KV_OK;
+}
+
+static void run(struct batch *b)
+{
+	struct item *it, *end = b->items + b->req->n_ops;
+	bool staged;
+
+	for (it = b->items; it < end; it++) {
+		int rv = it->op->kind == STORE_OP_PUT ? stage(b, it) : KV_OK;
+
+		if (rv != KV_OK) {
+			note(b, it->op, rv);
+		}
+	}
+	sync_all(b);
+	staged = b->sync_errnum == 0;
+	for (it = b->items; staged && it < end; it++) {
+		if (it->op->status == KV_CANCELED) {
+			note(b, it->op, apply(b, it));
+		}
+	}
+	for (it = b->items; it < end; it++) {
+		if (it->op->status != KV_OK ||
+		    it->op->kind == STORE_OP_DELETE) {
+			it->op->version = (struct store_version){0};
+			clean_up(b, it);
+		}
+	}
+	sync_all(b);
+	if (b->sync_errnum != 0) {
+		(void)folder_fail(b->f, "sync", "", b->sync_errnum,
+				  &b->req->err);
+	}
+	for (it = b->items; b->sync_errnum != 0 && it < end; it++) {
+		if (it->op->status == KV_OK) {
+			it->op->status = b->req->err.status =
+			    KV_UNKNOWN_OUTCOME;
+			b->req->settled = true;
+		}
+	}
+}
+
+void write_files(const struct store *st, struct folder *f,
+		 struct store_write *req)
+{
+	struct batch b = {.f = f, .req = req, .few = req->n_ops <= FEW};
+
+	if (prepare(&b, st) == KV_OK) {
+		run(&b);
+		folder_unlock(f);
+	}
+	arena_free(&b.arena);
+	arena_free(&b.value);
+}
