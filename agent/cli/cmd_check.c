@@ -5,6 +5,7 @@
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
 #include "agent/process/check.h"
+#include "agent/route/fingerprint.h"
 #include "state/orders.h"
 #include "store/base/path.h"
 #include "store/base/shell_word.h"
@@ -80,7 +81,8 @@ static bool can_be_file(const char *path)
 	       (stat(path, &sb) != 0 || S_ISREG(sb.st_mode));
 }
 
-/* Checks the path of a store that is a file. `state` is absolute, or NULL. */
+/* Checks the path of a store that is a file or a folder. `state` is absolute,
+ * or NULL. */
 static int check_store_file(const char *text, const char *state,
 			    struct kv_err *err)
 {
@@ -88,8 +90,14 @@ static int check_store_file(const char *text, const char *state,
 	int status = uri_parse(text, &u, err);
 	char *path =
 	    u == NULL || u->path == NULL ? NULL : path_absolute(u->path);
+	struct stat sb;
 
-	if (path != NULL && !can_be_file(u->path)) {
+	if (path != NULL && fingerprint_is_folder(u)) {
+		if (stat(u->path, &sb) == 0 && !S_ISDIR(sb.st_mode)) {
+			status = kv_fail(err, KV_BAD_ARGUMENT,
+					 "%s: not a folder", u->path);
+		}
+	} else if (path != NULL && !can_be_file(u->path)) {
 		status = kv_fail(err, KV_BAD_ARGUMENT, "%s: not a regular file",
 				 u->path);
 	} else if (path != NULL && state != NULL && strcmp(path, state) == 0) {

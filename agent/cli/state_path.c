@@ -98,7 +98,7 @@ static int canonical(const struct store_registry *registry, const char *text,
 	if (status != KV_OK) {
 		return status;
 	}
-	where = u->path == NULL ? endpoints(u) : path_absolute(u->path);
+	where = u->path == NULL ? endpoints(u) : fingerprint_path(u);
 	*out = kv_asprintf(
 	    "%s:%s%s%s%s", u->scheme, u->path == NULL ? "//" : "", where,
 	    u->path != NULL && u->prefix_n > 0 ? "?prefix=" : "", u->prefix);

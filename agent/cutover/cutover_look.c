@@ -176,6 +176,16 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 		status = store_name(registry, r->conf.target,
 				    &named[MARK_TARGET], err);
 	}
+	if (status == KV_OK &&
+	    !marks_can_turn(named[MARK_SOURCE], named[MARK_TARGET])) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s has a folder at one end, and a %s needs two "
+		    "stores "
+		    "that keep a history; stop the writers, run kvmirror wait "
+		    "and kvmirror diff, then remove the route",
+		    r->conf.name, cutover_kind_name(kind));
+	}
 	if (status == KV_OK && kind != CUTOVER_FORGET && !r->cut &&
 	    agent_has_reverse(r, named[MARK_SOURCE], named[MARK_TARGET])) {
 		status = kv_fail(

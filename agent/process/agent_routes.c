@@ -279,7 +279,11 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		agent_measure(r);
 		r->end.source = p.source = r->source;
 		r->end.target = p.target = r->target;
-		p.marks = r->at.agent == NULL ? NULL : &r->at.marks;
+		if (!marks_can_turn(r->source, r->target)) {
+			r->at.marks.checked = true; /* there can be none */
+		} else if (r->at.agent != NULL) {
+			p.marks = &r->at.marks;
+		}
 		status = route_open(&p, &r->route, err);
 	}
 	if (status == KV_KEY_NOT_FOUND && !a->p.patient && !is_pass(r)) {

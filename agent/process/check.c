@@ -204,7 +204,7 @@ static int check_ha_route(struct pair_end *end, struct kv_err *err)
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "`ha` keeps its lock and journal in the target, "
 			       "and agents on other machines cannot reach a "
-			       "SQLite file; " WITHOUT_HA);
+			       "SQLite file or a folder; " WITHOUT_HA);
 	}
 	if (pair_find(end, NULL, &e, NULL) == KV_OK && e != NULL) {
 		return kv_fail(

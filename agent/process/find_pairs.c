@@ -80,7 +80,14 @@ int pair_find(struct pair_end *at, bool (*counts)(const struct pair_end *end),
 		struct pair_end *e = s.queue.at[i];
 		bool pair = is_pair(at, e);
 
-		if (pair && *partner == NULL) {
+		if (pair && !marks_can_turn(at->source, at->target)) {
+			rv = kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "routes %s and %s mirror both ways, but a folder "
+			    "has no history that would tell kvmirror's own "
+			    "writes from new changes; remove one of the routes",
+			    at->name, e->name);
+		} else if (pair && *partner == NULL) {
 			*partner = e;
 		} else if (pair || leads_to(e, at)) {
 			rv = fail_ring(at, e, err);

@@ -12,6 +12,42 @@
 #include "conf/settings.h"
 #include "store/base/path.h"
 
+bool fingerprint_is_folder(const struct uri *u)
+{
+	return strcmp(u->scheme, "dir") == 0;
+}
+
+char *fingerprint_path(const struct uri *u)
+{
+	char *here, *path, *out;
+	size_t n = 0;
+
+	if (!fingerprint_is_folder(u)) {
+		return path_absolute(u->path);
+	}
+	here = path_absolute("");
+	path = kv_asprintf("%s%s", u->path[0] == '/' ? "" : here, u->path);
+	out = kv_calloc(1, strlen(path) + 2);
+	for (const char *p = path; *p != '\0'; p += *p == '/') {
+		size_t len = strcspn(p, "/");
+
+		if (len == 2 && p[0] == '.' && p[1] == '.') {
+			while (n > 0 && out[--n] != '/') {
+			}
+		} else if (len > 1 || (len == 1 && *p != '.')) {
+			out[n++] = '/';
+			memcpy(out + n, p, len);
+			n += len;
+		}
+		p += len;
+	}
+	out[0] = '/';
+	out[KV_MAX(n, 1)] = '\0';
+	kv_free(path);
+	kv_free(here);
+	return out;
+}
+
 /* Appends a field to the text, which may be NULL. */
 static void append(char **text, const char *name, const char *value)
 {
@@ -47,7 +83,7 @@ static void append_store(char **text, const char *name, const struct store *st)
 		append_endpoint(text, u->endpoints[i]);
 	}
 	if (u->path != NULL) {
-		char *absolute = path_absolute(u->path);
+		char *absolute = fingerprint_path(u);
 
 		append(text, "path", absolute);
 		kv_free(absolute);

@@ -16,6 +16,13 @@
 #include "conf/conf.h"
 #include "store/store.h"
 
+/* Does the URI name a folder, not a file or a server? */
+bool fingerprint_is_folder(const struct uri *u);
+/* The absolute path that names the URI's file or folder; free it with kv_free.
+ * Links on the way to a folder are not resolved: git-sync swaps one for each
+ * commit, and the store stays the same. */
+char *fingerprint_path(const struct uri *u) KV_MUSTCHECK;
+
 /* Makes the two texts of a route; free both with kv_free. */
 void route_fingerprint(const struct conf_route *conf,
 		       const struct store *source, const struct store *target,

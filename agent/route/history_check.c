@@ -234,10 +234,19 @@ static void judge_answers(struct history_check *c)
 			   ? c->env->history.source_identity
 			   : cp->source_identity,
 		       &c->source, &c->new_source, &c->doubt_source);
+	/* The ledger's indexes were made up by another store object. They are
+	 * no sign of a replaced source, and no place to resume from. */
+	if (store_capabilities(c->env->source)->local_indexes &&
+	    c->source.run != c->env->history.source_run &&
+	    (c->n > 0 || c->source_index > 0)) {
+		c->doubt_source = true;
+		c->source_index = 0;
+		c->source_forgot = true;
+	}
 	c->new_source = c->new_source || c->source.index < c->source_index;
 	/* If the source was replaced, the ledger has indexes of the old one
 	 * until a reconcile has ended. */
-	if (!c->env->history.new_source) {
+	if (!c->env->history.new_source && !c->source_forgot) {
 		judge_source_keys(c, &newest);
 	}
 	judge_target(c);
@@ -413,6 +422,7 @@ void history_check_start(struct history_check *c)
 	c->new_target = false;
 	c->doubt_source = false;
 	c->doubt_target = false;
+	c->source_forgot = false;
 	c->source_failed = false;
 	c->target_lacks = false;
 	c->saved_to = c->env->pos.cp.complete || c->env->pos.cp.keeps_drift

@@ -71,7 +71,8 @@ struct history_check {
 	bool new_target;
 	bool doubt_source; /* nothing proves that its history is the same */
 	bool doubt_target;
-	bool target_lacks; /* one of the keys that were read is missing */
+	bool source_forgot; /* the doubt is routine: caps.local_indexes */
+	bool target_lacks;  /* one of the keys that were read is missing */
 	struct store_origin source;
 	struct store_origin target;
 	void (*done)(struct history_check *c);

@@ -10,6 +10,9 @@
  * it does not. */
 static const char *source_reason(const struct route *r)
 {
+	if (r->check.source_forgot) {
+		return "the source keeps no history to resume from";
+	}
 	if (r->check.new_source) {
 		return "the source is a different store, or was rolled back";
 	}
@@ -84,9 +87,9 @@ static enum count_why why_class_of(const struct route *r)
 	if (env->pos.cp.counters.reconciles == 0) {
 		return COUNT_WHY_FIRST_COPY;
 	}
-	if (env->history.new_source || env->history.new_target ||
-	    env->history.replaced || r->check.doubt_target ||
-	    r->trouble.history_lost) {
+	if ((env->history.new_source && !r->check.source_forgot) ||
+	    env->history.new_target || env->history.replaced ||
+	    r->check.doubt_target || r->trouble.history_lost) {
 		return COUNT_WHY_HISTORY_LOST;
 	}
 	if (r->load.match == STATE_ROUTE_FILTERS) {

@@ -155,11 +155,14 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 		   row->kind == STATE_ROW_LEFT || env->history.new_source ||
 		   env->history.new_target) {
 		it->step = ITEM_READ;
-	} else if (env->pair.reverse != NULL && !it->is_delete &&
-		   row->kind == STATE_ROW_OWNED &&
+	} else if ((env->pair.reverse != NULL ||
+		    store_capabilities(env->source)->local_indexes) &&
+		   !it->is_delete && row->kind == STATE_ROW_OWNED &&
 		   kv_hash_eq(&row->hash, &it->hash)) {
 		/* In a pair, the change brings back the value that both sides
-		 * had last. The target probably has it, and needs no write. */
+		 * had last. A folder reports files that were only copied or
+		 * touched. The target probably has the value, and needs no
+		 * write. */
 		it->step = ITEM_READ;
 	} else if (may_be_directory(env, it)) {
 		it->step = ITEM_READ;

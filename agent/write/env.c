@@ -244,7 +244,7 @@ void env_loaded(struct route_env *env, const struct state_checkpoint *cp,
 {
 	env->lists = *counts;
 	position_load(env, cp);
-	history_set_stamped(env, false);
+	history_loaded(env);
 	delete_loaded(env);
 }
 

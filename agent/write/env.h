@@ -98,6 +98,8 @@ struct env_history {
 	 * over another connection is discarded. */
 	uint64_t source_epoch;
 	uint64_t target_epoch;
+	/* The source's origin.run when the route began; 0: it has yet to. */
+	uint64_t source_run;
 	/* The identities that were found by the check; "": not known yet. */
 	char source_identity[STORE_IDENTITY_MAX];
 	char target_identity[STORE_IDENTITY_MAX];

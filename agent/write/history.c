@@ -11,6 +11,15 @@ static void set_identity(char *to, const char *identity)
 	(void)snprintf(to, STATE_IDENTITY_MAX, "%s", identity);
 }
 
+void history_loaded(struct route_env *env)
+{
+	history_set_stamped(env, false);
+	env->history.source_run = 0;
+	if (store_capabilities(env->target)->local_indexes) {
+		env->pos.cp.target_index = 0;
+	}
+}
+
 void history_checked(struct route_env *env, const struct store_origin *source,
 		     const struct store_origin *target)
 {
@@ -55,6 +64,7 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 	struct state_checkpoint *cp = &env->pos.cp;
 
 	h->versions_are_enough = versions_are_enough;
+	h->source_run = source->run;
 	set_identity(h->source_identity, source->identity);
 	set_identity(h->target_identity, target->identity);
 	set_identity(cp->source_identity, source->identity);

@@ -19,6 +19,8 @@ struct history_verdict {
 	bool source_went_back; /* its index is lower than it has been */
 };
 
+/* The checkpoint was loaded. Another process may have saved it. */
+void history_loaded(struct route_env *env);
 /* A check has succeeded over the connections of these answers. */
 void history_checked(struct route_env *env, const struct store_origin *source,
 		     const struct store_origin *target);

@@ -75,6 +75,12 @@ char *marks_uri(const struct store *tree, const char *meta)
 	return text;
 }
 
+bool marks_can_turn(const struct store *source, const struct store *target)
+{
+	return !store_capabilities(source)->local_indexes &&
+	       !store_capabilities(target)->local_indexes;
+}
+
 int marks_check_trees(const struct conf_route *conf, const struct store *source,
 		      const struct store *target, struct kv_err *err)
 {

@@ -79,6 +79,10 @@ struct marks {
 /* The URI at which the marks of `tree` are read and written, for kv_free. */
 char *marks_uri(const struct store *tree, const char *meta) KV_MUSTCHECK;
 
+/* Can changes also be copied the other way, in a pair or after a switch? Both
+ * depend on indexes that outlast the agent. If not, the route has no marks. */
+bool marks_can_turn(const struct store *source, const struct store *target);
+
 /* KV_BAD_ARGUMENT: one of the trees lies inside the meta prefix. */
 int marks_check_trees(const struct conf_route *conf, const struct store *source,
 		      const struct store *target,

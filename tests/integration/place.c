@@ -1,7 +1,7 @@
 /* place.c: see place.h: what all kinds share.
  *
  *   place.h --> place.c --> place_sqlite.c, place_etcd.c, place_zk.c,
- *                           place_consul.c
+ *                           place_consul.c, place_dir.c
  */
 #include "tests/integration/place.h"
 
@@ -16,10 +16,9 @@
 #define HOST "127.0.0.1:"
 
 static const struct place_ops *const kinds[PLACES] = {
-    [PLACE_SQLITE] = &place_sqlite_ops,
-    [PLACE_ETCD] = &place_etcd_ops,
-    [PLACE_ZK] = &place_zk_ops,
-    [PLACE_CONSUL] = &place_consul_ops,
+    [PLACE_SQLITE] = &place_sqlite_ops, [PLACE_ETCD] = &place_etcd_ops,
+    [PLACE_ZK] = &place_zk_ops,		[PLACE_CONSUL] = &place_consul_ops,
+    [PLACE_DIR] = &place_dir_ops,
 };
 
 bool place_is_next(void)

@@ -11,6 +11,7 @@
  *   sqlite    libsqlite3                 triggers of the test's own
  *   ZooKeeper libzookeeper               the server: its transaction log
  *   Consul    its HTTP interface         nothing: a replay gives what there is
+ *   dir       plain file calls           likewise
  *
  * Keys are as stored, prefix included, with a slash in front also for Consul.
  * Whatever fails ends the test.
@@ -22,7 +23,14 @@
 #include "tests/fixtures/etcd_server.h"
 #include "tests/fixtures/zk_server.h"
 
-enum place_kind { PLACE_SQLITE, PLACE_ETCD, PLACE_ZK, PLACE_CONSUL, PLACES };
+enum place_kind {
+	PLACE_SQLITE,
+	PLACE_ETCD,
+	PLACE_ZK,
+	PLACE_CONSUL,
+	PLACE_DIR,
+	PLACES
+};
 
 #define PLACE_URI_MAX (TEMP_PATH_MAX + 64)
 
@@ -39,7 +47,7 @@ struct place_op {
 typedef void (*place_each_fn)(void *ctx, const char *name, const char *value,
 			      size_t n);
 
-/* "sqlite", "etcd", "zk", "consul"; PLACES: no such kind. */
+/* "sqlite", "etcd", "zk", "consul", "dir"; PLACES: no such kind. */
 const char *place_name(enum place_kind kind);
 enum place_kind place_named(const char *name);
 /* NULL: the servers for it are there. Else why not. */

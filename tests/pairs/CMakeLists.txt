@@ -37,6 +37,12 @@ foreach(group outage crash conflict mirror deletes)
   endforeach()
 endforeach()
 
+# A folder, with etcd.
+foreach(group mirror deletes conflict)
+  pairs_test(dir-to-etcd/${group} pair dir etcd ${group})
+  pairs_test(etcd-to-dir/${group} pair etcd dir ${group})
+endforeach()
+
 # One end behind a line: each kind of server once as source, and once as target.
 foreach(pair "etcd zk source" "zk etcd source" "consul sqlite source"
     "sqlite etcd target" "consul zk target" "etcd consul target")

@@ -741,9 +741,12 @@ static const struct row rows[] = {
     {"prefix_is_no_key", prefix_is_no_key, NULL},
 };
 
+/* test_dir_mirror.sh checks what a folder carries. */
+enum { KINDS = PLACE_DIR };
+
 struct all {
 	struct suite s;
-	struct place *places[PLACES];
+	struct place *places[KINDS];
 };
 
 struct run {
@@ -756,9 +759,9 @@ static void run_row(void **state)
 	struct run *r = *state;
 	struct suite *s = &r->all->s;
 
-	for (unsigned i = 0; i < PLACES * PLACES; i++) {
-		s->kind[SOURCE] = (enum place_kind)(i / PLACES);
-		s->kind[TARGET] = (enum place_kind)(i % PLACES);
+	for (unsigned i = 0; i < KINDS * KINDS; i++) {
+		s->kind[SOURCE] = (enum place_kind)(i / KINDS);
+		s->kind[TARGET] = (enum place_kind)(i % KINDS);
 		s->place[SOURCE] = r->all->places[s->kind[SOURCE]];
 		s->place[TARGET] = r->all->places[s->kind[TARGET]];
 		if (r->row->when == NULL || r->row->when(s)) {
@@ -777,7 +780,7 @@ static void all_open(struct all *all)
 {
 	memset(all, 0, sizeof *all);
 	temp_dir(all->s.dir, "carry");
-	for (unsigned i = 0; i < PLACES; i++) {
+	for (unsigned i = 0; i < KINDS; i++) {
 		enum place_kind kind = (enum place_kind)i;
 
 		all->places[i] = place_open(kind, place_name(kind), false);
@@ -789,7 +792,7 @@ static void all_close(struct all *all)
 	if (all->s.agent.pid > 0) {
 		process_kill(all->s.agent.pid);
 	}
-	for (unsigned i = 0; i < PLACES; i++) {
+	for (unsigned i = 0; i < KINDS; i++) {
 		place_free(all->places[i]);
 	}
 	temp_remove(all->s.dir);
@@ -804,7 +807,7 @@ int main(void)
 	size_t n = 0;
 	int failed;
 
-	for (unsigned i = 0; i < PLACES; i++) {
+	for (unsigned i = 0; i < KINDS; i++) {
 		const char *missing = place_missing((enum place_kind)i);
 
 		if (missing != NULL) {

@@ -266,6 +266,11 @@ static void drift_repair(struct suite *s)
 	foreign_is_left(s);
 }
 
+static bool when_source_has_indexes(const struct suite *s)
+{
+	return s->kind[SOURCE] != PLACE_DIR;
+}
+
 static void drift_keep(struct suite *s)
 {
 	agreement(s, "--drift", "keep");
@@ -294,6 +299,6 @@ const struct scenario scenarios_conflict[] = {
     {"stream_stop", stream_stop, NULL},
     {"two_writers", two_writers, NULL},
     {"drift_repair", drift_repair, NULL},
-    {"drift_keep", drift_keep, NULL},
+    {"drift_keep", drift_keep, when_source_has_indexes},
     {NULL, NULL, NULL},
 };

@@ -135,6 +135,7 @@ static void many_at_once(struct suite *s)
 static void resumes_where_it_stopped(struct suite *s)
 {
 	unsigned last = when_source_tells_past(s) ? 220 : 145;
+	bool resumes = s->kind[SOURCE] != PLACE_DIR; /* a folder is compared */
 
 	suite_route(s);
 	suite_fill(s, SOURCE, 1, KEYS, "old");
@@ -148,8 +149,8 @@ static void resumes_where_it_stopped(struct suite *s)
 	suite_mark(s);
 	suite_follow(s, NULL);
 	suite_settled(s, 0);
-	CHECK(s, suite_logged(s, "\"msg\":\"resume\""));
-	CHECK(s, !suite_logged(s, "\"msg\":\"reconcile\""));
+	CHECK(s, suite_logged(s, "\"msg\":\"resume\"") == resumes);
+	CHECK(s, suite_logged(s, "\"msg\":\"reconcile\"") == !resumes);
 	CHECK(s, suite_is(s, TARGET, "/k100", "again"));
 	CHECK(s, suite_is(s, TARGET, "/k101", NULL));
 	suite_stop(s);

@@ -2,11 +2,11 @@
  *
  *   pair SOURCE TARGET GROUP     pair etcd zk outage
  *
- * Kinds: sqlite, etcd, zk, consul; groups: mirror, deletes, conflict, outage,
- * crash, line-source, line-target (that end is far away). Both stores are
- * started once for a group and shared by its scenarios, each with prefixes of
- * its own; a pair of one kind is two servers (or files).
- * KVTEST_ONLY=NAME runs the one scenario of that name.
+ * Kinds: sqlite, etcd, zk, consul, dir; groups: mirror, deletes, conflict,
+ * outage, crash, line-source, line-target (that end is far away). Both stores
+ * are started once for a group and shared by its scenarios, each with prefixes
+ * of its own; a pair of one kind is two servers (or files). KVTEST_ONLY=NAME
+ * runs the one scenario of that name.
  */
 #include <stdio.h>
 #include <stdlib.h>

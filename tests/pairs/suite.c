@@ -69,7 +69,7 @@ void suite_uri(struct suite *s, enum end end)
 		place_uri(s->place[end], s->prefix[end], uri);
 	}
 	n = strlen(uri);
-	if (s->impatient) {
+	if (s->impatient && s->kind[end] != PLACE_DIR) {
 		(void)snprintf(uri + n, PLACE_URI_MAX - n, "%c%s",
 			       strchr(uri, '?') == NULL ? '?' : '&',
 			       impatience(s, s->kind[end]));
@@ -452,5 +452,5 @@ bool when_source_is_consul(const struct suite *s)
 
 bool source_tells_deletes(const struct suite *s)
 {
-	return s->kind[SOURCE] != PLACE_CONSUL;
+	return s->kind[SOURCE] != PLACE_CONSUL && s->kind[SOURCE] != PLACE_DIR;
 }

@@ -141,7 +141,8 @@ bool when_source_tells_past(const struct suite *s);
 bool when_source_is_server(const struct suite *s);
 bool when_target_is_server(const struct suite *s);
 bool when_source_is_consul(const struct suite *s);
-/* Does a source tell of deletes while it is followed? Consul never does. */
+/* Does a source tell of deletes while it is followed? Consul and a folder
+ * never do. */
 bool source_tells_deletes(const struct suite *s);
 
 #endif /* KV_PAIRS_SUITE_H */
