@@ -405,13 +405,17 @@ static int open_read(struct state *st, struct kv_err *err)
 
 static int open_memory(struct state *st, struct kv_err *err)
 {
-	int status = db_open(
-	    st, ":memory:", SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, err);
+	bool spills = (st->flags & STATE_SPILLS) != 0;
+	int status = db_open(st, spills ? "" : ":memory:",
+			     SQLITE_OPEN_READWRITE | SQLITE_OPEN_CREATE, err);
 
-	/* Small pages, as the simulation copies the database very often and it
-	 * has few rows. */
+	/* Small pages are for the simulation, which copies the database very
+	 * often. */
 	if (status == KV_OK) {
-		status = sql_exec(st, "PRAGMA page_size = 1024", err);
+		status = sql_exec(st,
+				  spills ? "PRAGMA cache_size = -16384"
+					 : "PRAGMA page_size = 1024",
+				  err);
 	}
 	return status == KV_OK ? schema_migrate(st, err) : status;
 }

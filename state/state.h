@@ -36,7 +36,9 @@ struct state;
 enum {
 	/* read only, also beside a running agent; takes no lock */
 	STATE_READ = 1,
-	STATE_MEMORY = 2,  /* in memory, for tests; the path is ignored */
+	STATE_MEMORY = 2, /* in memory, for tests; the path is ignored */
+	/* with STATE_MEMORY: if it grows large, in a file without a name */
+	STATE_SPILLS = 4,
 	STATE_AS_IS = 256, /* with STATE_READ: an older schema is not updated */
 };
 

@@ -134,7 +134,7 @@ static void say_route(struct announce *a, const char *name,
 	const char *list = summary_rest(st, quarantine, rest, sizeof rest);
 
 	say_copy(a, name, &st->copied, rest);
-	if (list != NULL) {
+	if (list != NULL && a->state_path != NULL) {
 		(void)snprintf(line, sizeof line,
 			       "  see kvmirror status --state %s --list %s",
 			       SHELL_WORD(a->state_path), list);

@@ -29,7 +29,10 @@ struct cli_args {
 	size_t n_tail;
 	struct conf_route route; /* --conflict, --include ... */
 	bool route_given;	 /* at least one of these was given */
-	const char *conf;	 /* -c */
+	/* SOURCE is a view of the past. It has no state file: the ledger of an
+	 * earlier restore would make this one delete what that brought back. */
+	bool restores;
+	const char *conf; /* -c */
 	const char *state;
 	const char *admin; /* the URL of an agent */
 	const char *token_file;
@@ -146,7 +149,7 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 
 /* The path of the state file: --state; else `state` of the configuration; else
  * the default path for that configuration or, when `conf` is NULL, for SOURCE
- * TARGET. The caller frees *out. */
+ * TARGET. The caller frees *out, which is NULL with args->restores. */
 int cli_state_path(const struct cli *cli, const struct cli_args *args,
 		   const struct conf *conf, char **out,
 		   struct kv_err *err) KV_MUSTCHECK;
@@ -163,6 +166,8 @@ int cmd_failover(const struct cli *cli, struct cli_args *args);
 int cmd_wait(const struct cli *cli, struct cli_args *args);
 int cmd_store(const struct cli *cli, struct cli_args *args);
 int cmd_lock(const struct cli *cli, struct cli_args *args); /* store lock */
+int cmd_history(const struct cli *cli,
+		struct cli_args *args); /* store history */
 int cmd_init(const struct cli *cli, struct cli_args *args);
 int cmd_check(const struct cli *cli, struct cli_args *args);
 int cmd_backends(const struct cli *cli, struct cli_args *args);

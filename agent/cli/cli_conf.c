@@ -11,6 +11,7 @@
 #include "agent/process/check.h"
 #include "agent/report/suggest.h"
 #include "agent/route/route_lease.h"
+#include "store/history.h"
 #include "store/uri.h"
 
 /* A prefix is not a pattern. %2A says that the star is meant. */
@@ -28,6 +29,27 @@ static void warn_of_star(const struct conf_route *r, const char *side,
 	uri_free(u);
 }
 
+/* Checks one URI of a route. A view of the past is allowed only if `past` is
+ * given, which is then set. */
+static int check_uri(const struct cli *cli, const char *uri, bool *past,
+		     struct kv_err *err)
+{
+	struct store *named;
+	int status = store_name(cli->registry, uri, &named, err);
+
+	if (status == KV_OK && past != NULL) {
+		*past = store_is_past(named);
+	} else if (status == KV_OK && store_is_past(named)) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "at= opens a read-only view that never changes; "
+		    "use it only as the SOURCE argument of `diff`, or of "
+		    "`sync` without --follow");
+	}
+	store_forget(named);
+	return status;
+}
+
 static int check_uris(const struct cli *cli, const char *path,
 		      const struct conf *conf, struct conf_route *r,
 		      struct conf_mistakes *all, struct kv_err *err)
@@ -38,7 +60,7 @@ static int check_uris(const struct cli *cli, const char *path,
 
 	for (size_t i = 0; i < KV_COUNT(sides) && status == KV_OK; i++) {
 		warn_of_star(r, sides[i], uris[i]);
-		status = agent_check_uri(cli->registry, uris[i], err);
+		status = check_uri(cli, uris[i], NULL, err);
 		if (status != KV_OK) {
 			conf_hide(conf, err);
 			r->has_mistake = true;
@@ -98,6 +120,7 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 		      struct kv_err *err)
 {
 	struct conf_route *r = &args->route;
+	bool once = (args->command->bit & (SYNC | DIFF)) != 0 && !args->follow;
 	int status;
 
 	PRE(args->n_args == 2);
@@ -111,13 +134,14 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 	if (status == KV_OK) {
 		warn_of_star(r, "source", r->source);
 		warn_of_star(r, "target", r->target);
-		status = agent_check_uri(cli->registry, r->source, err);
+		status = check_uri(cli, r->source,
+				   once ? &args->restores : NULL, err);
 		if (status != KV_OK) {
 			return kv_wrap(err, "source");
 		}
 	}
 	if (status == KV_OK) {
-		status = agent_check_uri(cli->registry, r->target, err);
+		status = check_uri(cli, r->target, NULL, err);
 		if (status != KV_OK) {
 			return kv_wrap(err, "target");
 		}
@@ -150,8 +174,22 @@ int cli_state_path(const struct cli *cli, const struct cli_args *args,
 		   const struct conf *conf, char **out, struct kv_err *err)
 {
 	static bool told; /* a reload may name another file, and is refused */
-	int status = state_path(cli, args, conf, out, err);
+	int status;
 
+	if (args->restores) {
+		*out = NULL;
+		if (args->owned) {
+			return kv_fail(err, KV_BAD_ARGUMENT,
+				       "diff: a view (at=) has no state file; "
+				       "remove --owned");
+		}
+		if (args->state != NULL) {
+			LOG_WARN("--state is ignored: a view (at=) has no "
+				 "state file");
+		}
+		return KV_OK;
+	}
+	status = state_path(cli, args, conf, out, err);
 	if (status == KV_OK && !told &&
 	    (args->command->bit & (RUN | SYNC | DIFF)) != 0) {
 		told = true;

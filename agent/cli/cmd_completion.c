@@ -15,7 +15,7 @@ static const struct {
 } orders[] = {
     {"ctl", "pause resume reconcile verify release limit cancel reload "
 	    "log-level backup"},
-    {"store", "get put delete exists list tree watch lock"},
+    {"store", "get put delete exists list tree watch history lock"},
     {"completion", "bash zsh fish"},
 };
 

@@ -379,6 +379,15 @@ static void changed_cb(struct agent_route *r, void *ctx)
 	oneshot_changed(&repair->shot, r);
 }
 
+static void plan_cb(struct agent_route *r, const struct route_plan *p,
+		    void *ctx)
+{
+	struct repair *repair = ctx;
+
+	(void)r;
+	oneshot_note_key(&repair->shot, p);
+}
+
 static void stopping_cb(void *ctx)
 {
 	struct repair *repair = ctx;
@@ -386,12 +395,13 @@ static void stopping_cb(void *ctx)
 	announce_stop(&repair->announce);
 }
 
-static int repair_report(struct repair *repair)
+static int repair_report(struct repair *repair, const struct cli_args *args)
 {
 	const struct oneshot *shot = &repair->shot;
 	const struct route_status *st = &shot->last;
 	struct kv_err err = {0};
 	char keys[64];
+	int code;
 
 	if (!shot->done) {
 		return cli_complain(CLI_FAILED,
@@ -404,6 +414,7 @@ static int repair_report(struct repair *repair)
 		return cli_error(&err);
 	}
 	announce_result(&repair->announce, st);
+	code = oneshot_report(shot, args, "diff: repair");
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		return cli_complain(CLI_DIFFERENT, "diff: repair: held: %s",
 				    st->held == NULL ? "reason unknown"
@@ -417,14 +428,14 @@ static int repair_report(struct repair *repair)
 		    summary_count(keys, sizeof keys, st->quarantine, "key",
 				  "keys"));
 	}
-	return CLI_OK;
+	return code;
 }
 
 /* Is there a state file? Without one, a key that the source lacks may belong to
  * somebody else, and a repair deletes nothing. */
 static bool has_state(const struct job *j)
 {
-	return access(j->state_path, F_OK) == 0;
+	return j->state_path != NULL && access(j->state_path, F_OK) == 0;
 }
 
 /* Tries to open the state file for --repair, so that an error shows before both
@@ -447,23 +458,28 @@ static int check_repair(struct job *j)
 
 static int repair(struct job *j)
 {
-	struct repair repair = {.shot.timeout_ms = j->args->timeout_ms};
+	struct repair repair = {.shot = {.timeout_ms = j->args->timeout_ms,
+					 .restores = j->args->restores}};
 	struct agent_params p = {
 	    .hooks = &cutover_hooks,
 	    .registry = j->cli->registry,
 	    .state_path = j->state_path,
-	    .state_flags = has_state(j) ? 0 : STATE_MEMORY,
+	    .state_flags =
+		has_state(j)
+		    ? 0
+		    : STATE_MEMORY | (j->args->restores ? STATE_SPILLS : 0),
 	    .repair = true,
 	    .keep_others = j->args->conf == NULL,
 	    .timeout_ms = j->args->timeout_ms,
 	    .changed = changed_cb,
+	    .plan = plan_cb,
 	    .stopping = stopping_cb,
 	    .ctx = &repair,
 	};
 	struct agent_route *r;
 	int code;
 
-	if (!has_state(j) && j->conf->ha_ttl_ms == 0) {
+	if (!has_state(j) && j->conf->ha_ttl_ms == 0 && !j->args->restores) {
 		j->conf->delete_policy = CONF_DELETE_NEVER;
 	}
 	kv_err_clear(&j->err);
@@ -479,10 +495,11 @@ static int repair(struct job *j)
 			       announce_replaces_log(j->args, NULL));
 		agent_start(r);
 		agent_run(repair.shot.agent);
-		code = repair_report(&repair);
+		code = repair_report(&repair, j->args);
 		announce_restore_log(&repair.announce);
 	}
 	agent_close(repair.shot.agent);
+	oneshot_free(&repair.shot);
 	return code;
 }
 

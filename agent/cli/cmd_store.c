@@ -587,8 +587,8 @@ static int find_row(struct call *c, struct kv_err *err)
 	if (c->row == NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "store: unknown call %s, expected get, put, "
-			       "delete, exists, list, tree, watch or lock, and "
-			       "then the URI",
+			       "delete, exists, list, tree, watch, history or "
+			       "lock, and then the URI",
 			       shown_word(c->args->args[0], word));
 	}
 	if (n < c->row->min_args || n > c->row->max_args) {
@@ -713,6 +713,9 @@ int cmd_store(const struct cli *cli, struct cli_args *args)
 
 	if (strcmp(args->args[0], "lock") == 0) {
 		return cmd_lock(cli, args);
+	}
+	if (strcmp(args->args[0], "history") == 0) {
+		return cmd_history(cli, args);
 	}
 	out_init(&c.out);
 	if (cli_apply_log(args, NULL, &err) != KV_OK ||

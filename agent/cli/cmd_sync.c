@@ -20,7 +20,7 @@
 
 struct sync {
 	struct cli_args *args;
-	char *state_path;
+	char *state_path; /* NULL in a restore */
 	struct agent *agent;
 	struct endpoint *endpoint; /* NULL without --follow */
 	struct out out;
@@ -56,6 +56,10 @@ static void plan_cb(struct agent_route *r, const struct route_plan *p,
 	struct sync *s = ctx;
 
 	(void)r;
+	oneshot_note_key(&s->shot, p);
+	if (!s->args->dry_run) {
+		return;
+	}
 	progress_hide(&s->announce.line);
 	plan_out_line(&s->plan, p);
 	if (!out_ok(&s->out)) {
@@ -64,6 +68,23 @@ static void plan_cb(struct agent_route *r, const struct route_plan *p,
 }
 
 /* ---- the end ------------------------------------------------------------- */
+
+/* Adds the members that a run and a dry run have in common. */
+static void add_restore_json(const struct sync *s, json_t *object)
+{
+	json_add_uint(object, "left_to_clients", s->shot.spared);
+	if (s->shot.not_copied != NULL) {
+		json_object_set(object, "not_copied", s->shot.not_copied);
+	}
+	if (s->args->restores) {
+		json_t *at = json_add_object(object, "at");
+		char when[OUT_TIME_MAX];
+
+		json_add_uint(at, "revision", s->shot.last.past.revision);
+		json_add_text(at, "time",
+			      out_time(s->shot.last.past.time_ms, when));
+	}
+}
 
 static void report_json(struct sync *s, uint64_t index)
 {
@@ -87,6 +108,7 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(object, "yielded", st->conflicts_open);
 	json_add_text(object, "held", st->held);
 	json_add_text(object, "state", s->state_path);
+	add_restore_json(s, object);
 	if (s->args->dry_run) {
 		plan_out_sum_json(&s->plan, object);
 	}
@@ -126,6 +148,7 @@ static void print_plan(struct sync *s)
 		plan_out_sum_json(&s->plan, object);
 		json_add_text(object, "held", NULL);
 		report_dropped(object, &st->dropped);
+		add_restore_json(s, object);
 		out_json(&s->out, object);
 	}
 }
@@ -137,9 +160,12 @@ static int report_plan(struct sync *s)
 	const struct route_status *st = &s->shot.last;
 	uint64_t quarantine = s->plan.n[RECONCILE_QUARANTINE];
 	char keys[64];
+	int code;
 
 	print_plan(s);
+	out_flush(&s->out);
 	warn_dropped(s);
+	code = oneshot_report(&s->shot, s->args, "sync");
 	if (st->held != NULL) {
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s", st->held);
 	}
@@ -152,7 +178,7 @@ static int report_plan(struct sync *s)
 		return cli_complain(CLI_DIFFERENT, "sync: %s",
 				    st->left_out_text);
 	}
-	return CLI_OK;
+	return code;
 }
 
 /* Says which keys were not copied, and why. Returns the exit code. */
@@ -160,18 +186,19 @@ static int report_not_copied(struct sync *s)
 {
 	const struct route_status *st = &s->shot.last;
 	char keys[64];
-	int code = CLI_OK;
+	int code = oneshot_report(&s->shot, s->args, "sync");
 
 	if (st->lasting > 0) {
 		(void)cli_complain(CLI_OK, "sync: %s", st->lasting_text);
 	}
 	if (st->quarantine > 0) {
-		code =
-		    cli_complain(CLI_DIFFERENT,
-				 "sync: %s could not be copied; see kvmirror "
-				 "status --list quarantine",
-				 summary_count(keys, sizeof keys,
-					       st->quarantine, "key", "keys"));
+		code = cli_complain(
+		    CLI_DIFFERENT, "sync: %s could not be copied%s",
+		    summary_count(keys, sizeof keys, st->quarantine, "key",
+				  "keys"),
+		    s->args->restores
+			? ""
+			: "; see kvmirror status --list quarantine");
 	}
 	if (st->left_out > 0) {
 		code =
@@ -192,6 +219,7 @@ static int report_done(struct sync *s)
 	}
 	warn_dropped(s);
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
+		(void)oneshot_report(&s->shot, s->args, "sync");
 		if (s->args->json) {
 			report_json(s, st->saved);
 		}
@@ -312,13 +340,16 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	struct agent_route *route;
 	int status = KV_OK;
 
-	if (s->args->dry_run) {
+	if (s->args->restores) {
+		p.state_flags = STATE_MEMORY | STATE_SPILLS;
+	} else if (s->args->dry_run) {
 		status = plan_flags(s, &p.state_flags, err);
 	}
 	if (status == KV_OK) {
 		status = agent_open(&p, &s->agent, err);
 	}
-	if (status == KV_OK && (p.state_flags & STATE_MEMORY) != 0) {
+	if (status == KV_OK && p.dry_run &&
+	    (p.state_flags & STATE_MEMORY) != 0) {
 		status = agent_note_route(s->agent, s->args->route.name, err);
 	}
 	if (status != KV_OK) {
@@ -326,6 +357,7 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	}
 	s->shot = (struct oneshot){.agent = s->agent,
 				   .follow = s->args->follow,
+				   .restores = s->args->restores,
 				   .timeout_ms = s->args->timeout_ms};
 	status = agent_add(s->agent, &s->args->route, &route, err);
 	if (status != KV_OK) {
@@ -385,6 +417,7 @@ int cmd_sync(const struct cli *cli, struct cli_args *args)
 	if (s.agent != NULL) {
 		agent_close(s.agent);
 	}
+	oneshot_free(&s.shot);
 	kv_free(s.state_path);
 	plan_out_free(&s.plan);
 	return out_finish(&s.out, code);

@@ -27,7 +27,10 @@ static const struct cli_command commands[] = {
 	 "and is no longer in SOURCE is deleted from TARGET.\n"
 	 "\n"
 	 "The output \"index N\" means that TARGET has all changes of SOURCE up to N.\n"
-	 "After an interruption, run the same command again to continue.\n",
+	 "After an interruption, run the same command again to continue.\n"
+	 "\n"
+	 "To restore an earlier state from an SQLite file with history, give a SOURCE\n"
+	 "such as 'sqlite:backup.db?at=10m'. Newer keys stay, unless --delete is all.\n",
 	 .exit_codes =
 	 "  0  all keys were copied\n"
 	 "  1  some keys could not be copied, or deletes or a conflict need your decision\n"
@@ -224,6 +227,8 @@ static const struct cli_command commands[] = {
 	 "  list URI [DIR]        print the keys below DIR\n"
 	 "  tree URI [DIR]        print the keys below DIR with their values\n"
 	 "  watch URI [KEY|DIR/]  print each change: index, action, key, value\n"
+	 "  history URI [KEY]     print past changes: time, revision, action, key (needs\n"
+	 "                        an SQLite file with history=); --json adds the values\n"
 	 "  lock URI KEY -- COMMAND [ARG...]\n"
 	 "                        wait for the lock KEY (at most --timeout, if given)\n"
 	 "                        and run COMMAND with the fencing token in\n"

@@ -2,7 +2,13 @@
  * route is finished. */
 #include "agent/cli/oneshot.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+
+#include "agent/cli/out.h"
+#include "store/base/shown.h"
+
+#define QUARANTINED_MAX 1000
 
 /* Copies the status, with the text that st->held points to. */
 static void keep_status(struct oneshot *o, const struct route_status *st)
@@ -65,6 +71,70 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 		o->done = true;
 		agent_stop(o->agent);
 	}
+}
+
+void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
+{
+	bool lists = o->restores && p->verdict == RECONCILE_QUARANTINE &&
+		     o->named.n - o->spared < QUARANTINED_MAX;
+	json_t *object;
+
+	if ((!p->spared && !lists) ||
+	    key_table_find(&o->named, p->key) != NULL) {
+		return;
+	}
+	(void)key_table_add(&o->named, p->key, NULL, NULL);
+	o->spared += p->spared ? 1 : 0;
+	object = json_object();
+	json_add_key(object, "key", p->key);
+	json_add_text(object, "reason",
+		      p->spared ? RECONCILE_SPARED : p->reason);
+	if (o->not_copied == NULL) {
+		o->not_copied = json_array();
+	}
+	json_array_append_new(o->not_copied, object);
+}
+
+int oneshot_report(const struct oneshot *o, const struct cli_args *args,
+		   const char *command)
+{
+	const struct route_status *st = &o->last;
+	bool plans = args->dry_run; /* the plan has named the keys */
+	char when[OUT_TIME_MAX], key[SLICE_PRINT_MAX];
+	struct arena arena = {0};
+
+	if (o->restores && !args->quiet && st->held == NULL) {
+		(void)cli_complain(
+		    CLI_OK, "%s: %s revision %" PRIu64 ", as of %s", command,
+		    plans ? "would restore" : "restored", st->past.revision,
+		    out_time(st->past.time_ms, when));
+	}
+	for (size_t i = 0; !plans && i < json_array_size(o->not_copied); i++) {
+		const json_t *object = json_array_get(o->not_copied, i);
+
+		(void)cli_complain(
+		    CLI_OK, "%s: %s was not copied: %s", command,
+		    slice_print(json_get_key(object, "key", &arena), key,
+				sizeof key),
+		    json_text_of(object, "reason"));
+		arena_reset(&arena);
+	}
+	arena_free(&arena);
+	if (o->spared == 0) {
+		return CLI_OK;
+	}
+	return cli_complain(
+	    CLI_DIFFERENT,
+	    "%s: %" PRIu64 " leased %s left alone; to "
+	    "replace one, delete it at the target and run the command again",
+	    command, o->spared,
+	    plural(o->spared, "key differs and is", "keys differ and are"));
+}
+
+void oneshot_free(struct oneshot *o)
+{
+	json_decref(o->not_copied);
+	key_table_clear(&o->named);
 }
 
 bool oneshot_failed(const struct oneshot *o, struct kv_err *err)

@@ -6,7 +6,10 @@
 #ifndef KV_ONESHOT_H
 #define KV_ONESHOT_H
 
+#include "agent/cli/cli.h"
 #include "agent/process/agent.h"
+#include "agent/report/json.h"
+#include "agent/write/key_table.h"
 
 struct oneshot {
 	struct agent *agent; /* [in] */
@@ -21,11 +24,26 @@ struct oneshot {
 	 * keys it had handled by then. */
 	uint64_t trouble_ms;
 	uint64_t mark;
+	bool restores; /* [in] the source is a view, and there is no state file
+			*/
+	/* Keys that were not copied, and that `status` could not name: those
+	 * that were spared and, in a restore, the first quarantined ones. */
+	json_t *not_copied; /* objects with key and reason; NULL: none */
+	struct key_table named;
+	uint64_t spared;
 };
 
 /* Call this from the `changed` callback of the agent. It stops the agent when
  * the route is finished. */
 void oneshot_changed(struct oneshot *o, const struct agent_route *r);
+
+/* Call this from the `plan` callback of the agent. */
+void oneshot_note_key(struct oneshot *o, const struct route_plan *p);
+/* Prints what `command` has restored, and names the keys in `not_copied`.
+ * Returns the exit code for the keys that were spared. */
+int oneshot_report(const struct oneshot *o, const struct cli_args *args,
+		   const char *command);
+void oneshot_free(struct oneshot *o);
 
 /* Fills *err and returns true when the route ended with an error. A route that
  * ended in HELD has none. */

@@ -58,10 +58,13 @@ static void print_text(struct out *out, const struct route_plan *p)
 static void print(const struct plan_out *o, struct out *out,
 		  const struct route_plan *p)
 {
+	struct route_plan line = *p;
+
+	line.reason = p->spared ? RECONCILE_SPARED : p->reason;
 	if (o->json) {
-		print_json(out, p);
+		print_json(out, &line);
 	} else {
-		print_text(out, p);
+		print_text(out, &line);
 	}
 }
 

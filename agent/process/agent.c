@@ -299,15 +299,3 @@ void agent_close(struct agent *a)
 	key_table_clear(&a->journaled);
 	kv_free(a);
 }
-
-/* ---- URIs ---- */
-
-int agent_check_uri(const struct store_registry *registry, const char *text,
-		    struct kv_err *err)
-{
-	struct store *named;
-	int status = store_name(registry, text, &named, err);
-
-	store_forget(named);
-	return status;
-}

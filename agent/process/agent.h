@@ -249,9 +249,4 @@ bool agent_has_as_of(struct agent_route *r, uint64_t ago_ms, const char **why);
 /* Logs the status of a route in one line. */
 void agent_log_status(const struct agent_route *r);
 
-/* Checks the scheme and the options of a store's URI without opening the store.
- */
-int agent_check_uri(const struct store_registry *registry, const char *text,
-		    struct kv_err *err) KV_MUSTCHECK;
-
 #endif /* KV_AGENT_H */

@@ -124,6 +124,7 @@ void plan_add(struct plan *p, const struct seed_decision *d)
 {
 	struct route_plan plan = {.verdict = d->out->verdict,
 				  .conflict = d->out->conflict,
+				  .spared = d->out->spared,
 				  .key = d->item->key,
 				  .source_key = d->item->source_key,
 				  .reason = d->item->refused};
@@ -188,6 +189,7 @@ static void decide_again(struct plan *p, struct plan_line *line,
 	count_row(p, in, &out);
 	line->plan.verdict = out.verdict;
 	line->plan.conflict = out.conflict;
+	line->plan.spared = out.spared;
 	line->plan.reason = pair->unreadable ? ENV_HIDDEN_KEPT
 			    : out.conflict   ? out.decision
 					     : mapped.refused;

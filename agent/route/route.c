@@ -7,6 +7,7 @@
 #include "agent/write/recheck.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
+#include "store/base/log.h"
 
 /* ---- the end ---- */
 
@@ -201,6 +202,24 @@ static int check_params(const struct route_params *p, struct kv_err *err)
 	return rv == KV_OK ? leases_check_params(p, err) : rv;
 }
 
+static void not_copied_cb(struct route_env *env, struct slice key, bool spared,
+			  const char *reason)
+{
+	struct route *r = kv_container_of(env, struct route, env);
+	struct route_plan line = {.verdict = spared ? RECONCILE_FOREIGN
+						    : RECONCILE_QUARANTINE,
+				  .spared = spared,
+				  .key = key,
+				  .reason = reason};
+
+	if (!r->p.follow && r->p.plan != NULL) {
+		r->p.plan(r, &line, r->p.ctx);
+	} else if (spared && env_quarantine_is_new(env, key, reason)) {
+		LOG_WARN("not copied", LOG_S("route", env->conf->name),
+			 LOG_B("key", key), LOG_S("reason", reason));
+	}
+}
+
 static void init_env(struct route *r)
 {
 	const struct store_caps *caps = store_capabilities(r->p.target);
@@ -215,6 +234,7 @@ static void init_env(struct route *r)
 	env->marks = r->p.marks;
 	env->journal = r->p.journal;
 	env->rejoins = r->p.rejoins;
+	env->logged.not_copied = not_copied_cb;
 	env->source = r->p.source;
 	env->target = r->p.target;
 	env->mapping = mapping_choose(

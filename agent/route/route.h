@@ -39,6 +39,7 @@
 #include "conf/conf.h"
 #include "state/state.h"
 #include "store/base/worker.h"
+#include "store/history.h"
 #include "store/store.h"
 
 struct route;
@@ -117,6 +118,7 @@ struct route_status {
 	struct state_dropped dropped; /* attributes that are not copied */
 	struct copy_progress progress;
 	struct copy_result copied;
+	struct store_moment past; /* what the source shows, if it is a view */
 	struct verify_status verify;
 	uint64_t scanned; /* keys that the reconcile has compared */
 	uint64_t written; /* keys written since start */
@@ -164,6 +166,7 @@ const char *health_level_name(enum health_level level);
 struct route_plan {
 	enum reconcile_verdict verdict;
 	bool conflict;
+	bool spared;		 /* see reconcile_out */
 	struct slice key;	 /* the target's */
 	struct slice source_key; /* n == 0: no source key maps to it */
 	const char *reason;	 /* of a quarantine or conflict; may be NULL */
@@ -208,7 +211,8 @@ struct route_params {
 	 * HELD or DONE. */
 	void (*changed)(struct route *r, void *ctx);
 	/* May be NULL. Called by a dry run for each key that a run would
-	 * change or list. */
+	 * change or list, and by a single pass for each key that it has
+	 * quarantined or spared. */
 	void (*plan)(struct route *r, const struct route_plan *p, void *ctx);
 	void *ctx;
 };

@@ -180,6 +180,7 @@ void route_status(const struct route *r, struct route_status *out)
 		lasting_text(&r->seed.lasting, out->lasting_text,
 			     sizeof out->lasting_text);
 	}
+	out->past = store_past(r->env.source);
 	out->dropped = r->env.pos.cp.dropped;
 	out->left_alone = r->env.lists.left;
 	out->conflicts_open = r->env.lists.yielded;

@@ -18,7 +18,7 @@
  *     that client's, even if its value equals the source's: the client may have
  *     registered itself there with the same value. The key is foreign. Only
  *     `delete: all` deletes it, and only a conflict that the source wins
- *     replaces its value.
+ *     replaces its value. A file or a folder never wins such a conflict.
  *
  * A directory that the application has at the target (store_pair.directory)
  * is not foreign, is never deleted, and gets a value without a conflict.
@@ -215,6 +215,20 @@ static struct reconcile_out write_verdict(const struct reconcile_in *in,
 	return out;
 }
 
+/* Leaves alone a key that belongs to another client. If the source lacks the
+ * key and the ledger has a row, the row becomes a tombstone. Without it, an
+ * older change that is reported again could put the key once the client has
+ * given it up. */
+static struct reconcile_out leave_to_client(const struct reconcile_in *in)
+{
+	if (in->source.present) {
+		return verdict(RECONCILE_FOREIGN, STATE_ROW_YIELDED);
+	}
+	return verdict(RECONCILE_FOREIGN, row_kind(in) == STATE_ROW_NONE
+					      ? STATE_ROW_NONE
+					      : STATE_ROW_GONE);
+}
+
 /* A conflict: the route's policy decides. */
 static struct reconcile_out by_policy(const struct reconcile_in *in,
 				      enum reconcile_verdict write)
@@ -233,6 +247,12 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 	case CONF_SOURCE_WINS:
 	case CONF_NEWEST:
 	default:
+		if (write == RECONCILE_PUT && in->spares_clients && !in->pair &&
+		    belongs_to_client(in)) {
+			out = leave_to_client(in);
+			out.spared = true;
+			return out;
+		}
 		out = write_verdict(in, write);
 		out.decision = "source wins";
 		out.repair = is_mirrored(in);
@@ -324,20 +344,6 @@ static struct reconcile_out decide_missing(const struct reconcile_in *in)
 		return decide_drift(in);
 	}
 	return write_verdict(in, RECONCILE_PUT);
-}
-
-/* Leaves alone a key that belongs to another client. If the source lacks the
- * key and the ledger has a row, the row becomes a tombstone. Without it, an
- * older change that is reported again could put the key once the client has
- * given it up. */
-static struct reconcile_out leave_to_client(const struct reconcile_in *in)
-{
-	if (in->source.present) {
-		return verdict(RECONCILE_FOREIGN, STATE_ROW_YIELDED);
-	}
-	return verdict(RECONCILE_FOREIGN, row_kind(in) == STATE_ROW_NONE
-					      ? STATE_ROW_NONE
-					      : STATE_ROW_GONE);
 }
 
 static struct reconcile_out decide_differ(const struct reconcile_in *in)

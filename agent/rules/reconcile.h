@@ -83,6 +83,10 @@ struct reconcile_in {
 	/* `leases: keep`: leased keys are put on the route's lease. When such a
 	 * key is absent at the target, its lease ran out; nobody deleted it. */
 	bool keep_leases;
+	/* The source cannot have leases, as it is a file or a folder. Its value
+	 * may be the stale copy of a leased key, so it never replaces a key
+	 * that is on another client's lease. */
+	bool spares_clients;
 	/* The target's server removes keys by itself, so a missing key is no
 	 * conflict: the containers and TTL znodes of a former primary. */
 	bool target_expires;
@@ -137,6 +141,9 @@ enum reconcile_verdict {
 	RECONCILE_HOLD	      /* a conflict, and the policy is `stop` */
 };
 
+/* The reason that is shown for a key that is `spared`. */
+#define RECONCILE_SPARED "a live client has it on a lease or session"
+
 struct reconcile_out {
 	enum reconcile_verdict verdict;
 	bool conflict;	      /* write it to the journal and count it */
@@ -148,6 +155,7 @@ struct reconcile_out {
 	 * again by the time it reads them. */
 	bool hand_over;
 	bool yields; /* with YIELD: to a route of higher rank */
+	bool spared; /* with FOREIGN: it differs, see spares_clients */
 	/* PUT and DELETE: the condition of the write. */
 	enum store_guard guard;
 	struct store_version expect;

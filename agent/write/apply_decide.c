@@ -230,6 +230,7 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	it->shared.offered = false;
 	it->target_at = a->read[APPLY_TARGET].page->at;
 	it->listed = LISTED_NOT;
+	it->spared = false;
 	it->hold = HOLD_END;
 	it->has_row = false;
 	it->target_index = 0;

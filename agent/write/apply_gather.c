@@ -41,6 +41,9 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 	q->source_index = it->source_index;
 	q->wall_ms = sched_wall(env->sched);
 	q->stale = it->has_row && it->row.kind == STATE_ROW_STALE;
+	if (env->logged.not_copied != NULL) {
+		env->logged.not_copied(env, q->key, false, q->reason);
+	}
 	if (!env_is_no_room(q->reason) &&
 	    env_quarantine_is_new(env, q->key, q->reason)) {
 		LOG_WARN("quarantined", LOG_S("route", env->conf->name),
@@ -165,6 +168,10 @@ void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 	}
 	if (it->listed == LISTED_FOREIGN) {
 		g->foreign[c->n_foreign++] = it->key;
+		if (it->spared && env->logged.not_copied != NULL) {
+			env->logged.not_copied(env, it->key, true,
+					       RECONCILE_SPARED);
+		}
 	} else if (env->lists.foreign > 0 &&
 		   (it->wrote ||
 		    (it->has_row && it->row.kind != STATE_ROW_NONE))) {

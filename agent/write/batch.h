@@ -118,6 +118,7 @@ struct batch_item {
 	uint64_t read_index;
 	bool read_absent;
 	enum item_listed listed;
+	bool spared; /* with LISTED_FOREIGN: see reconcile_out */
 
 	/* ---- deletes that wait for a person, see deletes.h */
 	enum item_hold hold;

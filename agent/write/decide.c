@@ -33,6 +33,9 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .new_target = env->history.new_target,
 	    .keep_leases = env->conf->leases == CONF_LEASES_KEEP,
 	    .takes_over = env->conf->way_back || env->adopt != NULL,
+	    /* After a switch, the old store's clients have no claim. */
+	    .spares_clients = !store_has_leases(env->source) &&
+			      !env->conf->way_back && !env->rejoins,
 	    .target_expires = env->conf->way_back &&
 			      store_capabilities(env->target)->hierarchical,
 	    .conflict = env->conf->conflict,
@@ -98,6 +101,7 @@ void decide_record(struct batch_item *it, const struct reconcile_in *in,
 	it->listed = out->verdict == RECONCILE_FOREIGN	    ? LISTED_FOREIGN
 		     : out->verdict == RECONCILE_QUARANTINE ? LISTED_QUARANTINED
 							    : LISTED_NOT;
+	it->spared = out->spared;
 	batch_item_set_row(it, out->row_kind, in->source.index,
 			   in->target.present ? &in->target : NULL);
 	if (out->row_kind == STATE_ROW_LEFT) {

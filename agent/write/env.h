@@ -70,6 +70,7 @@ struct env_open_intent {
 };
 
 struct adopt;
+struct route_env;
 
 /* How large batches are, and how fast they may go. Owner: env.c. */
 struct env_pace {
@@ -271,6 +272,11 @@ struct env_log {
 	struct env_log_limit no_room;
 	struct env_log_limit splits;
 	struct env_log_limit waits;
+	/* Or NULL; set by the route. Reports a key of the source that is
+	 * quarantined, or spared (see reconcile_out), possibly more than once.
+	 */
+	void (*not_copied)(struct route_env *env, struct slice key, bool spared,
+			   const char *reason);
 };
 
 struct route_env {

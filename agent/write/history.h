@@ -5,8 +5,8 @@
  * These functions write env->history, and the checkpoint's identities and
  * greatest indexes. The route runs the checks that find out.
  */
-#ifndef KV_HISTORY_H
-#define KV_HISTORY_H
+#ifndef KV_WRITE_HISTORY_H
+#define KV_WRITE_HISTORY_H
 
 #include "agent/write/env.h"
 
@@ -59,4 +59,4 @@ void history_mark(const struct env_history *h, struct state_checkpoint *cp);
 bool history_is_marked(const struct env_history *h,
 		       const struct state_checkpoint *cp);
 
-#endif /* KV_HISTORY_H */
+#endif /* KV_WRITE_HISTORY_H */

@@ -37,11 +37,12 @@ static char *append(char *text, const char *before, struct slice bytes)
 	return longer;
 }
 
-/* Does the option choose among the keys of the route's own tree? */
+/* Does the option choose among the keys of the route's own tree? The marks that
+ * count for a view of the past are the present ones. */
 static bool is_about_tree(const char *option)
 {
 	return strcmp(option, "raw_prefix") == 0 ||
-	       strcmp(option, "data") == 0 ||
+	       strcmp(option, "data") == 0 || strcmp(option, "at") == 0 ||
 	       strcmp(option, "ephemerals") == 0 || strcmp(option, "acls") == 0;
 }
 

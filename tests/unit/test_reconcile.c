@@ -1171,6 +1171,69 @@ static void test_hidden_source_keeps_the_row(void **state)
 	assert_int_equal(in.source.index, 9);
 }
 
+/* The source has 'a', and the target 'b' on another client's lease. */
+static void test_file_spares_clients(void **state)
+{
+	static const struct {
+		bool file, pair, absent, unleased;
+		enum state_row_kind row;
+		enum conf_conflict conflict;
+		enum reconcile_verdict verdict;
+		bool spared;
+	} cases[] = {
+	    {.verdict = RECONCILE_PUT},
+	    {.file = true, .verdict = RECONCILE_FOREIGN, .spared = true},
+	    {.file = true,
+	     .row = O,
+	     .verdict = RECONCILE_FOREIGN,
+	     .spared = true},
+	    {.file = true,
+	     .row = S,
+	     .verdict = RECONCILE_FOREIGN,
+	     .spared = true},
+	    {.file = true,
+	     .row = Y,
+	     .verdict = RECONCILE_FOREIGN,
+	     .spared = true},
+	    {.file = true, .unleased = true, .verdict = RECONCILE_PUT},
+	    {.file = true,
+	     .row = Y,
+	     .unleased = true,
+	     .verdict = RECONCILE_PUT},
+	    {.file = true, .pair = true, .verdict = RECONCILE_PUT},
+	    {.file = true, .absent = true, .verdict = RECONCILE_DELETE},
+	    {.file = true,
+	     .conflict = CONF_TARGET_WINS,
+	     .verdict = RECONCILE_YIELD},
+	    {.file = true, .conflict = CONF_STOP, .verdict = RECONCILE_HOLD},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(cases); i++) {
+		struct state_row row = {.kind = cases[i].row,
+					.source_index = 5,
+					.version_a = 3,
+					.hash = hash_of('a')};
+		struct reconcile_in in = {
+		    .source = side_with(cases[i].absent ? 0 : 'a', 11),
+		    .target = side_with('b', 12),
+		    .row = &row,
+		    .spares_clients = cases[i].file,
+		    .pair = cases[i].pair,
+		    .prefer_source = true,
+		    .conflict = cases[i].conflict,
+		    .delete_policy = CONF_DELETE_ALL};
+		struct reconcile_out out;
+
+		in.target.other_lease = !cases[i].unleased;
+		out = reconcile(&in);
+		assert_int_equal(out.verdict, cases[i].verdict);
+		assert_int_equal(out.spared, cases[i].spared);
+		assert_true(!out.spared ||
+			    (out.row_kind == Y && !out.conflict));
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -1182,6 +1245,7 @@ int main(void)
 	    cmocka_unit_test(test_unreadable_stays),
 	    cmocka_unit_test(test_unreadable_is_stale),
 	    cmocka_unit_test(test_hidden_source_keeps_the_row),
+	    cmocka_unit_test(test_file_spares_clients),
 	    cmocka_unit_test(test_table),
 	    cmocka_unit_test(test_rules_everywhere),
 	};
