@@ -110,8 +110,8 @@ groups:
           summary: Route {{ $labels.route }} has lost more than half of its keys.
           description: >-
             They were deleted at the source within ten minutes, and the target
-            has followed. If that was a mistake, restore the source from a
-            backup.
+            has followed. If that was a mistake, see "Somebody deleted the
+            wrong prefix" in deploy/docs/disaster-recovery.md.
           runbook: deploy/docs/monitoring.md#kvmirrormassdelete
 
       - alert: KvmirrorPaused

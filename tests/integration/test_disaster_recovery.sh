@@ -14,7 +14,7 @@ HERE=$(client_port src)
 THERE=$(client_port dst)
 # Which store a message names matters here, so the ports are compared.
 PLAIN="s/127.0.0.1:($HERE|2379)\//SOURCE\//g; s/127.0.0.1:($THERE|22379)\//TARGET\//g
-	s/(old store in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/"
+	s/(old store in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/"
 
 put() { check "put $*" ectl "$1" put "/app$2" "$3"; }
 keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d ' '; }
@@ -105,5 +105,33 @@ check "failover" "$KVMIRROR" failover app -c app.yaml
 check "finish" "$KVMIRROR" cutover app -c app.yaml --finish
 ectl dst get --prefix /.kvmirror/ | grep '"way_back":"finished"' >/dev/null ||
 	fail "the mark does not say that the old store was given up"
+
+note "somebody deletes the wrong prefix"
+proc_kill follower
+etcd_restart src
+shop() { check "$*" ectl src "$@"; }
+file_has() { "$KVMIRROR" store exists sqlite:backup.db "$1"; }
+items_at_target() { [ "$(ectl dst get --prefix /shop/item/ | wc -l)" = $((2 * $1)) ]; }
+shop txn < <(echo && seq 20 | sed 's|.*|put /shop/item/& &|' && printf '\n\n')
+shop put /shop/db host=db1
+block "$PAGE" "Keep a history" 1 yaml | sed "s/:2379/:$HERE/; s/:22379/:$THERE/" >shop.yaml
+play "$PAGE" "Keep a history" 1 console
+await 30 items_at_target 20
+shop del --prefix /shop/item/
+await 30 items_at_target 0
+shop put /shop/db host=db2
+shop put /shop/order/17 paid
+play "$PAGE" "Find the moment" 1 console
+play "$PAGE" "Compare and restore" 1 console
+await 30 items_at_target 20
+
+note "the source is wiped, and the backup route holds the deletes"
+await 30 file_has /item/9
+wipe src
+backup_is() { "$KVMIRROR" status backup -c shop.yaml | grep "^backup: $1" >/dev/null; }
+await 30 backup_is HELD
+check "restore" "$KVMIRROR" sync 'sqlite:backup.db?at=0s' "$SHOP"
+await 30 backup_is FOLLOWING
+equal "restored keys" 44 "$(ectl src get --prefix /shop/ | wc -l)"
 
 echo PASS

@@ -173,4 +173,34 @@ await 30 all is /down ""
 await 30 all is /late ""
 all is /other source || fail "/other went, too"
 stop
+
+note "a restore from a file leaves registrations alone, and names them"
+service two
+register two /r-live new
+register two /r-same 1
+BEFORE=$(all version /r-live)
+for pair in live:old same:1 gone:back; do
+	check "put" "$KVMIRROR" store put 'sqlite:file.db?history=1h' "/r-${pair%:*}" "${pair#*:}"
+done
+for uri in "$(etcd_uri e /t)" "$(zk_uri z /t)" "$(consul_uri c /t)"; do
+	restore=("$uri" --include '/r-*' --quiet)
+	refuse "plan for $uri" 1 "$KVMIRROR" sync sqlite:file.db "${restore[@]}" --state plan --dry-run
+	grep -q $'^foreign /r-live\ta live client' check.out || fail "$(cat check.out)"
+	# The second time, the ledger knows the key.
+	for source in sqlite:file.db sqlite:file.db 'sqlite:file.db?at=r4'; do
+		refuse "$source to $uri" 1 "$KVMIRROR" sync "$source" "${restore[@]}" \
+			--state "restore-${uri%%:*}" --delete all --json
+		equal "named" '[1,["/r-live"]]' \
+			"$(grep '^{"index' check.out | jq -c '[.left_to_clients, [.not_copied[].key]]')"
+		grep -q '^kvmirror: sync: /r-live was not copied' check.out || fail "$(cat check.out)"
+	done
+done
+refuse "repair" 1 "$KVMIRROR" diff 'sqlite:file.db?at=r4' "$(etcd_uri e /t)" --repair
+equal "/r-live" "$BEFORE" "$(all version /r-live)"
+all held /r-same || fail "/r-same was written"
+all is /r-gone back || fail "/r-gone was not restored"
+ends two
+await 30 all is /r-live ""
+check "without the client" "$KVMIRROR" sync sqlite:file.db "$(zk_uri z /t)" --state restore-zk
+is zk /r-live old || fail "/r-live was not restored"
 note done

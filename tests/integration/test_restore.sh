@@ -1,0 +1,91 @@
+#!/usr/bin/env bash
+# test_restore.sh: `store history`, and restores from a view of the past, between
+# SQLite files. test_disaster_recovery.sh and test_owners.sh restore to servers.
+. "$(dirname "$0")/../fixtures/lib.sh"
+need jq
+need sqlite3
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/state
+
+sql() { check "$2" sqlite3 -bail -cmd '.timeout 10000' "$1" "$2"; }
+fill() { sql "$1" "INSERT INTO kv(key, value) SELECT '$2' || value, 'v' FROM generate_series(1, $3)"; }
+live() { sqlite3 live.db "SELECT group_concat(key || '=' || value, ' ') FROM (SELECT * FROM kv ORDER BY key)"; }
+said() { grep -q -- "$1" check.out || fail "'$1' is not in: $(cat check.out)"; }
+lines() { "$KVMIRROR" store history "$@" | cut -f 2- | tr '\t' ' '; }
+# restore AT [OPTION...]
+restore() { check "restore $*" "$KVMIRROR" sync "sqlite:b.db?at=$1" sqlite:live.db "${@:2}"; }
+
+check "r2" "$KVMIRROR" store put 'sqlite:b.db?history=1h' /a 1
+sql b.db "INSERT INTO kv(key, value) VALUES('/b', '1')"
+sql b.db "UPDATE kv SET value = '2' WHERE key = '/a'"
+sql b.db "DELETE FROM kv WHERE key = '/b'"
+
+note "the history of a tree and of a key"
+equal "tree" $'r2 put /a\nr3 put /b\nr4 put /a\nr5 delete /b' "$(lines sqlite:b.db)"
+equal "key" $'r3 put /b\nr5 delete /b' "$(lines sqlite:b.db /b)"
+equal "encoded key" $'r3 put /b\nr5 delete /b' "$(lines sqlite:b.db /%62)"
+equal "JSON" '[2,1,"put","1"] [4,3,"put","2"]' "$("$KVMIRROR" store history sqlite:b.db /a --json |
+	jq -c '[.revision, .before, .action, (.value | @base64d)]' | paste -s -d ' ')"
+refuse "a key without changes" 1 "$KVMIRROR" store history sqlite:b.db /c
+refuse "no file" 2 "$KVMIRROR" store history sqlite:none.db
+
+note "restores are independent of each other"
+restore r3 --state ignored.db
+said 'restored revision 3, as of 2'
+equal "r3" "/a=1 /b=1" "$(live)"
+restore r5 --state ignored.db --json
+equal "JSON" 5 "$(grep '^{"index' check.out | jq .at.revision)"
+equal "r5 after r3" "/a=2 /b=1" "$(live)"
+restore r2 --delete all --dry-run
+said '^plan: 1 put, 1 delete'
+restore r2 --exclude /a --delete all --max-delete 100%
+equal "r2 with a filter" "/a=2" "$(live)"
+restore "$("$KVMIRROR" store history sqlite:b.db /b | head -n 1 | cut -f 1)"
+equal "a time from the history" "/a=1 /b=1" "$(live)"
+check "repair" "$KVMIRROR" diff 'sqlite:b.db?at=r5' sqlite:live.db --repair --delete all
+equal "repaired" "/a=2" "$(live)"
+[ ! -e ignored.db ] && [ ! -e state ] || fail "a restore has left a state file"
+refuse "no history" 2 "$KVMIRROR" store history sqlite:live.db
+said 'history='
+
+note "--delete all"
+fill live.db /new/ 100
+restore r5 --delete all
+equal "many newer keys" "/a=2" "$(live)"
+refuse "an empty view" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r1' sqlite:live.db --delete all
+said '--max-delete 100%'
+restore r1 --delete all --max-delete 100%
+equal "emptied" "" "$(live)"
+
+note "where a view makes no sense"
+echo "routes: [{name: a, source: 'sqlite:b.db?at=r2', target: 'sqlite:live.db'}]" >view.yaml
+for command in 'sync sqlite:b.db?at=r2 sqlite:live.db --follow' 'run -c view.yaml' \
+	'sync sqlite:live.db sqlite:b.db?at=r2' 'init sqlite:b.db?at=r2 sqlite:live.db'; do
+	read -r -a words <<<"$command"
+	refuse "$command" 2 "$KVMIRROR" "${words[@]}"
+	said 'read-only view'
+done
+
+note "large changes are one line, across pages, writes and other changes"
+fill b.db /item/ 3000
+sql b.db "DELETE FROM kv WHERE key GLOB '/item/1*';
+	INSERT INTO kv(key, value) VALUES('/c', '1');
+	DELETE FROM kv WHERE key = '/item/2';
+	DELETE FROM kv WHERE key GLOB '/item/*'"
+fill b.db /item/ 10
+sql b.db "DELETE FROM kv WHERE key GLOB '/item/*'"
+equal "runs" "r6-r3005 put /item/* 3000 keys; before: at=r5
+r3006-r6006 delete /item/* 3000 keys; before: at=r3005
+r4117 put /c
+r6007-r6016 put /item/* 10 keys; before: at=r6006
+r6017-r6026 delete /item/* 10 keys; before: at=r6016" "$(lines sqlite:b.db | tail -n +5)"
+restore r3005
+equal "all are back" 3001 "$(sqlite3 live.db 'SELECT count(*) FROM kv')"
+
+note "a view does not overwrite the store that took over from its file"
+echo "{state: s.db, routes: [{name: a, source: 'sqlite:b.db', target: 'sqlite:live.db'}]}" >a.yaml
+check "failover" "$KVMIRROR" failover a -c a.yaml --force
+refuse "cut" 2 "$KVMIRROR" sync 'sqlite:b.db?at=r2' sqlite:live.db
+said 'has been primary since'
+
+echo PASS
