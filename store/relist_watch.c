@@ -40,8 +40,9 @@ static struct watch *watch_of(const struct store_watch *w)
 
 static bool is_watched(const struct watch *s, struct slice key)
 {
-	return s->w->key.n > 0 ? slice_eq(key, s->w->key)
-			       : slice_below(key, s->w->dir);
+	return s->w->key.n > 0
+		   ? slice_eq(key, s->w->key)
+		   : !store_is_prefix_key(key) && slice_below(key, s->w->dir);
 }
 
 static void end_round(struct watch *s)
@@ -151,7 +152,9 @@ static void begin_round(struct watch *s)
 	const struct relist_listing *t = &s->r->table;
 	size_t n = 0;
 
-	s->end = s->r->origin.index;
+	/* Before a later index, others may have changed what is not listed yet.
+	 */
+	s->end = s->r->listed;
 	/* What on_known() has noted, unless the key is back. */
 	for (size_t i = 0; i < s->n; i++) {
 		if (relist_find(t, s->todo[i].key) == NULL) {
@@ -166,7 +169,9 @@ static void begin_round(struct watch *s)
 		if (!is_watched(s, key_of(e))) {
 			continue;
 		}
-		if (e->index > s->wait.index) {
+		if (e->index > s->end) {
+			s->skipped = true;
+		} else if (e->index > s->wait.index) {
 			add_todo(s, key_of(e), e->index, e->gone);
 			s->deletes += e->gone;
 		}

@@ -360,6 +360,9 @@ int store_check_attrs(const struct store *st, struct slice key,
 bool store_overlap(const struct store *a, const struct store *b);
 /* Do both use the same server or file, whatever their prefixes are? */
 bool store_same_place(const struct store *a, const struct store *b);
+/* Is the store a folder in which a file at this path would be a key? The file
+ * need not exist. */
+bool store_has_file(const struct store *st, const char *path);
 /* Is "host:port" one of the servers in the store's URI? */
 bool store_has_server(const struct store *st, const char *endpoint);
 /* The bytes that all stored keys of the tree begin with, such as "/app/".

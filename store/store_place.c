@@ -204,6 +204,25 @@ bool store_same_place(const struct store *a, const struct store *b)
 		   : common_server(a->ops, a->uri, b->uri);
 }
 
+bool store_has_file(const struct store *st, const char *path)
+{
+	struct uri file = {.path = (char *)(uintptr_t)path};
+	char *tree, *at;
+	bool inside;
+
+	if (st->ops->tree_path == NULL) {
+		return false;
+	}
+	tree = st->ops->tree_path(st->uri);
+	at = st->ops->tree_path(&file);
+	inside = tree != NULL && at != NULL &&
+		 slice_starts(slice_str(at), slice_str(tree)) &&
+		 strstr(at + strlen(tree) - 1, "/.git/") == NULL;
+	kv_free(tree);
+	kv_free(at);
+	return inside;
+}
+
 bool store_has_server(const struct store *st, const char *endpoint)
 {
 	for (size_t i = 0; i < st->uri->n_endpoints; i++) {

@@ -59,7 +59,7 @@ foreach(backend sqlite etcd etcd_auth consul consul_acl zk)
 endforeach()
 
 # A folder has no server, locks or leases.
-foreach(group open single scan write fan calls)
+foreach(group open single keys scan write watch fan calls)
   kv_test(conformance/dir/${group} conformance
     $<TARGET_FILE:conformance> dir ${group})
 endforeach()

@@ -321,6 +321,7 @@ static void a_watch_resumes_where_one_ended(void **state)
 	struct tail *t;
 	uint64_t at;
 
+	need(!store_capabilities(w->st)->local_indexes, "shared indexes");
 	tell(w, &s);
 	first = tail_open(w, w->st, S(""), 0);
 	tail_init(first);
