@@ -502,7 +502,6 @@ static void serve_scan(struct read *rd)
 	const struct store_scan *req = scan_of(rd);
 	struct store_page *page = rd->page;
 	size_t limit = req->limit == 0 ? PAGE_KEYS : req->limit, bytes = 0;
-	bool with_prefix = req->dir.n == 0 && store_carries_prefix_value(r->st);
 	size_t i =
 	    seek(t->at, t->n,
 		 slice_cmp(req->after, req->dir) > 0 ? req->after : req->dir);
@@ -520,8 +519,7 @@ static void serve_scan(struct read *rd)
 		struct store_pair *p;
 
 		if (e->gone || slice_eq(key, req->after) ||
-		    !(store_is_prefix_key(key) ? with_prefix
-					       : slice_below(key, req->dir))) {
+		    store_is_prefix_key(key) || !slice_below(key, req->dir)) {
 			continue;
 		}
 		bytes += key.n;

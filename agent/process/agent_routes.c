@@ -8,6 +8,7 @@
  * Each arrow of a close is a callback of the step before it.
  */
 #include "agent/process/agent_int.h"
+#include "agent/process/check.h"
 
 #include "agent/process/catch_up.h"
 #include "agent/process/empty_store.h"
@@ -234,7 +235,8 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 	if (status != KV_OK) {
 		return kv_wrap(err, "target");
 	}
-	return KV_OK;
+	return check_outside_folders(a->p.state_path, r->source, r->target,
+				     err);
 }
 
 static int open_route(struct agent_route *r, struct kv_err *err)

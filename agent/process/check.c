@@ -25,6 +25,32 @@ static int check_pair(struct pair_end *at, struct kv_err *err)
 		   : rv;
 }
 
+int check_outside_folders(const char *state, const struct store *source,
+			  const struct store *target, struct kv_err *err)
+{
+	const struct store *ends[2] = {source, target};
+	bool alike = strcmp(store_backend(source), store_backend(target)) == 0;
+
+	for (size_t i = 0; i < 4; i++) {
+		const struct store *folder = ends[i % 2];
+		/* Two folders may be inside each other, with filters. */
+		const char *file = i < 2   ? state
+				   : alike ? NULL
+					   : store_uri(ends[3 - i])->path;
+
+		if (file != NULL && file[0] != '\0' &&
+		    store_has_file(folder, file)) {
+			return kv_fail(err, KV_BAD_ARGUMENT,
+				       "the %s file %s is inside %s, where it "
+				       "would be a key; move it out of that "
+				       "folder",
+				       i < 2 ? "state" : "store's", file,
+				       store_uri(folder)->shown);
+		}
+	}
+	return KV_OK;
+}
+
 static int name_stores(const struct store_registry *registry,
 		       const struct conf *conf, const char *path,
 		       struct stores_of_conf *p, struct kv_err *err)
@@ -40,6 +66,10 @@ static int name_stores(const struct store_registry *registry,
 		rv = store_name(registry, r->source, &two[0], err);
 		if (rv == KV_OK) {
 			rv = store_name(registry, r->target, &two[1], err);
+		}
+		if (rv == KV_OK) {
+			rv = check_outside_folders(conf->state, two[0], two[1],
+						   err);
 		}
 		if (rv != KV_OK) {
 			(void)kv_wrap(err, "%s:%u: route '%s'", path, r->line,

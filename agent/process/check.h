@@ -21,4 +21,10 @@ int check_ha(const struct store_registry *registry, const struct conf *conf,
 	     const char *path, struct conf_mistakes *all,
 	     struct kv_err *err) KV_MUSTCHECK;
 
+/* Refuses a route whose state file (NULL: none), or whose SQLite file, is in
+ * the folder at one of its ends. */
+int check_outside_folders(const char *state, const struct store *source,
+			  const struct store *target,
+			  struct kv_err *err) KV_MUSTCHECK;
+
 #endif /* KV_CHECK_H */

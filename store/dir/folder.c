@@ -144,16 +144,15 @@ int folder_rename_new(int from_at, const char *from, int to_at, const char *to)
 	return renameat(from_at, from, to_at, to);
 }
 
-bool folder_prune(int at, const char *name)
+bool folder_prune(int at, const char *name, bool emptied)
 {
 	char beside[NAME_MAX + sizeof NAME_BESIDE];
 	int fd = folder_open_at(at, name);
 	bool removed = false;
 
 	if (fd >= 0) {
-		/* Where folders cannot be marked, all count as ours. */
-		bool ours =
-		    fgetxattr(fd, MADE_BY_US, NULL, 0) >= 0 || errno == ENOTSUP;
+		bool ours = fgetxattr(fd, MADE_BY_US, NULL, 0) >= 0 ||
+			    (errno == ENOTSUP && emptied);
 
 		(void)close(fd);
 		removed = ours && unlinkat(at, name, AT_REMOVEDIR) == 0;

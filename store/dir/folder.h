@@ -45,8 +45,9 @@ size_t folder_part(const char *path, size_t n);
 /* Creates a folder, marks it as ours, and opens it. -1: see errno. */
 int folder_make(const struct folder *f, int at, const char *name);
 /* Removes a folder if it is ours and empty. If the name is then free, the value
- * beside it takes the name back. True: something has changed. */
-bool folder_prune(int at, const char *name);
+ * beside it takes the name back. `emptied`: we have just deleted from it, which
+ * is enough where folders cannot be marked. True: something has changed. */
+bool folder_prune(int at, const char *name, bool emptied);
 /* Renames a file unless `to` exists. -1: see errno. */
 int folder_rename_new(int from_at, const char *from, int to_at, const char *to);
 

@@ -135,7 +135,7 @@ static void tidy(struct walk *w, const struct level *in, const char *name)
 	if (slice_starts(slice_str(name), slice_str(NAME_TEMPORARY))) {
 		w->disturbed |= unlinkat(in->fd, name, 0) == 0;
 	} else {
-		w->disturbed |= folder_prune(in->fd, name);
+		w->disturbed |= folder_prune(in->fd, name, false);
 	}
 	folder_unlock(w->f);
 }
@@ -149,7 +149,8 @@ static bool is_beside(struct walk *w, const struct level *in, const char *name)
 	look(w, in, plain);
 	if (w->e.kind == ENTRY_MISSING) {
 		tidy(w, in, plain);
-	} else if (w->e.kind == ENTRY_FILE) {
+	} else if (w->e.kind == ENTRY_FILE &&
+		   faccessat(in->fd, name, F_OK, 0) == 0) {
 		(void)report(w, in, name,
 			     "the file without " NAME_BESIDE " has its key");
 	}

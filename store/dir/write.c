@@ -307,7 +307,8 @@ static void clean_up(struct batch *b, const struct item *it)
 			       it->path + part);
 		at = folder_open(b->f, it->path, part);
 		if (at >= 0) {
-			gone = folder_prune(at, name) || type_of(at, name) == 0;
+			gone = folder_prune(at, name, true) ||
+			       type_of(at, name) == 0;
 			(void)close(at);
 		}
 		end = part;

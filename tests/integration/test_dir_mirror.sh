@@ -129,6 +129,13 @@ proc_stop sync
 refuse "a single pass" 1 "$KVMIRROR" sync "dir:$T/sync/current/config" "$(etcd_uri e /sync)" --delete all
 equal "keys" 60 "$(count /sync)"
 
+note "kvmirror's own files are not in the folder"
+fill own 1 v
+refuse "the state file" 2 "$KVMIRROR" sync dir:own sqlite:own.db --state own/state
+said "the state file"
+refuse "a store's file" 2 "$KVMIRROR" sync dir:own sqlite:own/copy.db
+said "own/copy.db is inside dir:own"
+
 note "a ConfigMap"
 fill map/..2026_01 2 old
 fill map/..2026_02 3 new

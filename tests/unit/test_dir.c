@@ -12,6 +12,7 @@ static void sh(const struct world *w, const char *command)
 
 	(void)snprintf(line, sizeof line, "cd %s && set -e && %s", w->dir,
 		       command);
+	/* NOLINTNEXTLINE(cert-env33-c): the commands are those of this file */
 	if (system(line) != 0) {
 		fail_msg("failed: %s", command);
 	}
