@@ -155,6 +155,17 @@ static int exec_sql(struct kvfile *f, const char *sql)
 	return sqlite3_exec(f->h, sql, NULL, NULL, NULL);
 }
 
+/* See SCHEMA_SHORTCUT. */
+static void tell_shortcut(sqlite3_context *ctx, int n KV_UNUSED,
+			  sqlite3_value **args KV_UNUSED)
+{
+	const struct kvfile *f = sqlite3_user_data(ctx);
+
+	if (!sqlite3_stmt_busy(f->stmts[KVFILE_INSERT])) {
+		sqlite3_result_int(ctx, 0);
+	}
+}
+
 static int set_pragmas(struct kvfile *f, struct kv_err *err)
 {
 	char sql[128];
@@ -168,7 +179,12 @@ static int set_pragmas(struct kvfile *f, struct kv_err *err)
 		       "PRAGMA cache_size=-%d; PRAGMA mmap_size=0;"
 		       "PRAGMA synchronous=FULL; PRAGMA trusted_schema=OFF",
 		       CACHE_KIB);
-	rc = exec_sql(f, sql);
+	rc = sqlite3_create_function(f->h, SCHEMA_SHORTCUT, 0,
+				     SQLITE_UTF8 | SQLITE_INNOCUOUS, f,
+				     tell_shortcut, NULL, NULL);
+	if (rc == SQLITE_OK) {
+		rc = exec_sql(f, sql);
+	}
 	return rc == SQLITE_OK ? KV_OK : kvfile_fail(f, rc, "opening", err);
 }
 
@@ -508,14 +524,16 @@ static int recheck_schema(struct kvfile *f, struct kv_err *err)
 	return KV_OK;
 }
 
-/* Runs a statement on the row of kv_times that belongs to this write. */
-static int run_on_time(struct kvfile *f, enum kvfile_stmt which)
+/* Runs a statement on this write's row of kv_times, and one that sets
+ * kv_history.clock. */
+static int run_on_time(struct kvfile *f, enum kvfile_stmt row,
+		       enum kvfile_stmt clock)
 {
-	if (f->first == 0) {
-		return SQLITE_OK;
-	}
-	(void)sqlite3_bind_int64(f->stmts[which], 1, (int64_t)f->first);
-	return run_stmt(f, which, NULL);
+	int rc;
+
+	(void)sqlite3_bind_int64(f->stmts[row], 1, (int64_t)f->first);
+	rc = run_stmt(f, row, NULL);
+	return rc == SQLITE_OK ? run_stmt(f, clock, NULL) : rc;
 }
 
 static int begin_transaction(struct kvfile *f, enum kvfile_mode mode,
@@ -603,7 +621,7 @@ int kvfile_begin(struct kvfile *f, enum kvfile_mode mode,
 		return rv;
 	}
 	f->first = head->index + 1;
-	rc = run_on_time(f, KVFILE_OPEN_TIME);
+	rc = run_on_time(f, KVFILE_OPEN_TIME, KVFILE_OURS);
 	if (rc != SQLITE_OK) {
 		rv = kvfile_fail(f, rc, "writing its history", err);
 		kvfile_end(f);
@@ -625,12 +643,11 @@ void kvfile_end(struct kvfile *f)
 
 int kvfile_commit(struct kvfile *f, struct kv_err *err)
 {
-	int rc = run_on_time(f, KVFILE_DROP_TIME);
+	int rc = f->first == 0
+		     ? SQLITE_OK
+		     : run_on_time(f, KVFILE_DROP_TIME, KVFILE_THEIRS);
 	int rv = KV_OK;
 
-	if (rc == SQLITE_OK) {
-		rc = run_on_time(f, KVFILE_CLOSE_TIME);
-	}
 	if (rc == SQLITE_OK) {
 		rc = POINT_FAILS("sqlite.commit")
 			 ? SQLITE_IOERR_FSYNC

@@ -72,10 +72,11 @@
 	X(SET_KEEP, "UPDATE kv_meta SET keep = ?1")                            \
 	/* From here on: only for files with history. */                       \
 	X(KEEP_MS, "SELECT keep_ms FROM kv_history")                           \
-	X(OPEN_TIME, "INSERT INTO kv_times VALUES(?1, " SCHEMA_STAMP ", -1)")  \
+	X(OPEN_TIME, "INSERT INTO kv_times VALUES(?1, " SCHEMA_STAMP ")")      \
 	X(DROP_TIME, "DELETE FROM kv_times WHERE first = ?1 AND NOT "          \
 		     "EXISTS(SELECT 1 FROM kv_log WHERE revision >= ?1)")      \
-	X(CLOSE_TIME, "UPDATE kv_times SET clock = 0 WHERE first = ?1")        \
+	X(OURS, "UPDATE kv_history SET clock = -1")                            \
+	X(THEIRS, "UPDATE kv_history SET clock = 0")                           \
 	X(TIME, "SELECT first, ms FROM kv_times WHERE first <= ?1 ORDER BY "   \
 		"first DESC LIMIT 1")                                          \
 	X(SPAN, "SELECT floor, (SELECT ms FROM kv_times ORDER BY first), "     \

@@ -143,10 +143,10 @@ int schema_set_history(sqlite3 *h, bool has, uint64_t keep_ms, uint64_t newest)
 	    "DROP TABLE kv_history; UPDATE kv_meta SET version = %d";
 	static const char change[] = "UPDATE kv_history SET keep_ms = %lld";
 	static const char rows[] =
-	    "INSERT INTO kv_history VALUES(1, %lld, %lld);"
+	    "INSERT INTO kv_history VALUES(1, %lld, %lld, 0);"
 	    "UPDATE sqlite_sequence SET seq = (SELECT floor FROM kv_history) "
 	    "WHERE name = 'kv_log';"
-	    "INSERT INTO kv_times SELECT floor, " SCHEMA_NOW ", 0 "
+	    "INSERT INTO kv_times SELECT floor, " SCHEMA_NOW " "
 	    "FROM kv_history; UPDATE kv_meta SET version = %d";
 	int rc;
 

@@ -26,17 +26,17 @@
  *
  *   kv_past(revision, key, value)   each version that was replaced or deleted,
  *                                   and each delete, whose value is NULL
- *   kv_times(first, ms, clock)      one row for each write: the revisions from
+ *   kv_times(first, ms)             one row for each write: the revisions from
  *                                   `first` on arrived at `ms`
- *   kv_history(keep_ms, floor)      one row; `floor` is the oldest revision
- *                                   that can be read
+ *   kv_history(keep_ms, floor, clock)   one row; `floor` is the oldest
+ *                                   revision that can be read
  *
  * At revision R, a key is what its last row up to R in kv_log or kv_past says.
  * So a new key needs no row in kv_past, and a first copy stays fast.
  *
- * `ms` never goes down. For a SQL statement, `clock` is what the clock really
- * said, which tells it from the next one. For a transaction of kvmirror it is
- * -1 until the commit, so that the triggers add no other row, and then 0.
+ * `ms` never goes down. `clock` is what the clock really said at the last SQL
+ * statement, which tells it from the next one. In a transaction of kvmirror it
+ * is -1, so that the triggers add no other row to kv_times, and afterwards 0.
  */
 #ifndef KV_SQLITE_SCHEMA_H
 #define KV_SQLITE_SCHEMA_H
@@ -56,11 +56,17 @@
 	"max((SELECT ms FROM kv_times ORDER BY first DESC LIMIT 1),\n " \
 	" " SCHEMA_NOW ")"
 
+/* When kvmirror inserts a new key, the triggers of the history have nothing to
+ * do, but to find that out from the tables would slow a first copy by a sixth.
+ * So its connection replaces this function by one that returns NULL during such
+ * an insert. It has to be one that every other program has, too. */
+#define SCHEMA_SHORTCUT "sqlite_source_id"
+
 struct schema_object {
 	const char *name;
 	const char *sql;
 };
-#define SCHEMA_HISTORY_OBJECTS 12
+#define SCHEMA_HISTORY_OBJECTS 13
 extern const struct schema_object schema_history[SCHEMA_HISTORY_OBJECTS];
 
 /* 1: the file has no table, index, trigger or view. 0: it has some. -1: an

@@ -5,23 +5,27 @@
 /* Copies the current version of a key into kv_past. This must happen before the
  * change, as a REPLACE calls no delete trigger. If the change is then ignored,
  * kv_past has a copy of a current version, which does no harm. */
-#define SAVE(row)                                                          \
-	" INSERT OR ROLLBACK INTO kv_past SELECT l.revision, l.key, "      \
-	"k.value\n"                                                        \
-	"  FROM kv_log l CROSS JOIN kv k ON CAST(k.key AS BLOB) = l.key\n" \
-	"  WHERE l.key = CAST(" row ".key AS BLOB) AND NOT EXISTS\n"       \
-	"  (SELECT 1 FROM kv_past WHERE revision = l.revision)"
+#define SAVE(row, value)                                                     \
+	" INSERT OR ROLLBACK INTO kv_past SELECT revision, key,\n  " value   \
+	"\n"                                                                 \
+	"  FROM kv_log WHERE key = CAST(" row ".key AS BLOB) AND NOT gone\n" \
+	"  ON CONFLICT(revision) DO NOTHING"
+#define SAVE_OLD SAVE("OLD", "OLD.value")
+#define SAVE_NEW                                                       \
+	SAVE("NEW", "(SELECT value FROM kv WHERE CAST(key AS BLOB) = " \
+		    "CAST(NEW.key AS BLOB))")
 
-#define LAST_CLOCK "(SELECT clock FROM kv_times ORDER BY first DESC LIMIT 1)"
+#define NO_SHORTCUT SCHEMA_SHORTCUT "() IS NOT NULL"
 
 /* clang-format off */
 const struct schema_object schema_history[SCHEMA_HISTORY_OBJECTS] = {
 	{"kv_history",
 	 "CREATE TABLE kv_history(id INTEGER PRIMARY KEY CHECK(id = 1), "
-	 "keep_ms INTEGER NOT NULL, floor INTEGER NOT NULL)"},
+	 "keep_ms INTEGER NOT NULL, floor INTEGER NOT NULL, "
+	 "clock INTEGER NOT NULL)"},
 	{"kv_times",
 	 "CREATE TABLE kv_times(first INTEGER PRIMARY KEY, "
-	 "ms INTEGER NOT NULL, clock INTEGER NOT NULL)"},
+	 "ms INTEGER NOT NULL)"},
 	{"kv_past",
 	 "CREATE TABLE kv_past(revision INTEGER PRIMARY KEY, "
 	 "key BLOB NOT NULL, value BLOB)"},
@@ -30,37 +34,45 @@ const struct schema_object schema_history[SCHEMA_HISTORY_OBJECTS] = {
 	{"kv_past_gone",
 	 "CREATE INDEX kv_past_gone ON kv_past(key) WHERE value IS NULL"},
 	{"kv_inserting",
-	 "CREATE TRIGGER kv_inserting BEFORE INSERT ON kv WHEN EXISTS\n"
-	 " (SELECT 1 FROM kv_log WHERE key = CAST(NEW.key AS BLOB)) BEGIN\n"
-	 SAVE("NEW") ";\n"
+	 "CREATE TRIGGER kv_inserting BEFORE INSERT ON kv\n"
+	 " WHEN " NO_SHORTCUT " BEGIN\n"
+	 SAVE_NEW ";\n"
 	 "END"},
 	{"kv_updating",
 	 "CREATE TRIGGER kv_updating BEFORE UPDATE OF key, value ON kv BEGIN\n"
-	 SAVE("OLD") ";\n"
+	 SAVE_OLD ";\n"
 	 "END"},
 	{"kv_renaming",
 	 "CREATE TRIGGER kv_renaming BEFORE UPDATE OF key ON kv BEGIN\n"
-	 SAVE("NEW") ";\n"
+	 SAVE_NEW ";\n"
 	 "END"},
 	{"kv_deleting",
 	 "CREATE TRIGGER kv_deleting BEFORE DELETE ON kv BEGIN\n"
-	 SAVE("OLD") ";\n"
+	 SAVE_OLD ";\n"
 	 "END"},
 	/* 'now' stays the same throughout a statement. One that OR FAIL has
 	 * stopped keeps its changes, but SQLite does not update sqlite_sequence
 	 * then, and could use a revision twice. */
 	{"kv_logged",
 	 "CREATE TRIGGER kv_logged AFTER INSERT ON kv_log\n"
-	 " WHEN NEW.gone OR " LAST_CLOCK " >= 0 BEGIN\n"
+	 " WHEN NEW.gone OR " NO_SHORTCUT " AND\n"
+	 " (SELECT clock FROM kv_history) >= 0 BEGIN\n"
 	 " INSERT OR ROLLBACK INTO kv_past SELECT NEW.revision, NEW.key, NULL\n"
 	 "  WHERE NEW.gone;\n"
-	 " INSERT OR ROLLBACK INTO kv_times SELECT NEW.revision,\n"
-	 "  " SCHEMA_STAMP ",\n"
-	 "  " SCHEMA_NOW "\n"
-	 "  WHERE " LAST_CLOCK "\n"
-	 "  NOT IN (-1, " SCHEMA_NOW ");\n"
 	 " UPDATE OR ROLLBACK sqlite_sequence SET seq = NEW.revision\n"
 	 "  WHERE name = 'kv_log';\n"
+	 " UPDATE OR ROLLBACK kv_history SET clock =\n"
+	 "  " SCHEMA_NOW "\n"
+	 "  WHERE id = 1 AND clock >= 0 AND clock <>\n"
+	 "  " SCHEMA_NOW ";\n"
+	 "END"},
+	/* The first change of a SQL statement. */
+	{"kv_clocked",
+	 "CREATE TRIGGER kv_clocked AFTER UPDATE OF clock ON kv_history\n"
+	 " WHEN NEW.clock > 0 BEGIN\n"
+	 " INSERT OR ROLLBACK INTO kv_times VALUES(\n"
+	 "  (SELECT max(revision) FROM kv_log),\n"
+	 "  " SCHEMA_STAMP ");\n"
 	 "END"},
 	/* Raises the floor past the writes that are too old, but only by a few
 	 * at a time, so that no write takes long. */

@@ -68,8 +68,9 @@ struct store *bench_store(struct bench *b, const char *uri)
 	struct store *st;
 	struct kv_err err = {0};
 
-	if (store_open(&b->registry, b->sched, uri, STORE_CREATE, &st, &err) !=
-	    KV_OK) {
+	if (store_open(&b->registry, b->sched, uri,
+		       strstr(uri, "?at=") == NULL ? STORE_CREATE : 0U, &st,
+		       &err) != KV_OK) {
 		bench_die("%s", err.text);
 	}
 	return st;

@@ -57,6 +57,8 @@
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)
+#   history  a first copy and a stream into a file with and without `history`,
+#            and a read with `at` among 10 x HISTORY_KEYS versions (history.sh)
 #
 # etcd writes to a disk and syncs. What runs beside it is disturbed as much as
 # its peer, so ratios mean something where absolute numbers do not. Of several
@@ -70,7 +72,7 @@
 # (2250, of 8000 bytes), THIN_RATE (625000 bytes a second);
 # GROW_KINDS (etcd zk consul sqlite), GROW_KEYS (100000 1000000; for Consul a
 # tenth); MANY_ROUTES (10000; the peer has a quarter); HA_KINDS (etcd zk
-# consul), HA_KEYS (100000), HA_TTL (15 seconds);
+# consul), HA_KEYS (100000), HA_TTL (15 seconds); HISTORY_KEYS (100000);
 # KVTEST_CONSUL (a consul; default: get-consul.sh fetches).
 # shellcheck disable=SC2034
 ROOT=$(cd "$(dirname "$0")/../.." && pwd)
@@ -102,6 +104,7 @@ MANY_ROUTES=${MANY_ROUTES:-10000}
 HA_KINDS=${HA_KINDS:-etcd zk consul}
 HA_KEYS=${HA_KEYS:-100000}
 HA_TTL=${HA_TTL:-15}
+HISTORY_KEYS=${HISTORY_KEYS:-100000}
 IDLE_SECONDS=20
 SCRAPES=50
 PROGRAM=
@@ -110,7 +113,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha}
+	zktarget consultarget consulseed consulstream far thin grow memory ha history}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -964,6 +967,8 @@ part_limit() {
 . "$ROOT/tests/bench/many.sh"
 # shellcheck source=tests/bench/ha.sh
 . "$ROOT/tests/bench/ha.sh"
+# shellcheck source=tests/bench/history.sh
+. "$ROOT/tests/bench/history.sh"
 
 need_etcd
 need awk realpath

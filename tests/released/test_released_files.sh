@@ -128,6 +128,30 @@ steering_holds() {
 	proc_stop agent || fail "run: SIGTERM ended with $?"
 }
 
+# A store gains history in place, and can lose it again.
+history_begins() {
+	local before revision
+
+	before=$("$KVMIRROR" store tree sqlite:target.db)
+	revision=$(revision target)
+	equal "file version" 1 "$(sql target.db 'SELECT version FROM kv_meta')"
+	check "put" "$KVMIRROR" store put 'sqlite:target.db?history=30d' /plain/big small
+	sql target.db 'DELETE FROM kv'
+	equal "the past" "$before" "$("$KVMIRROR" store tree "sqlite:target.db?at=r$revision")"
+	equal "file version" 2 "$(sql target.db 'SELECT version FROM kv_meta')"
+	check "put" "$KVMIRROR" store put 'sqlite:target.db?history=off' /plain/big small
+	equal "file version" 1 "$(sql target.db 'SELECT version FROM kv_meta')"
+}
+
+# file-2.sql is a dump of a version 2 file. It must stay readable as it is.
+version_2_opens() {
+	sql "$T/two.db" <"$HERE/file-2.sql"
+	equal "r2" 1 "$("$KVMIRROR" store get "sqlite:$T/two.db?at=r2" /a)"
+	check "put" "$KVMIRROR" store put "sqlite:$T/two.db" /a 3
+	equal "r3" 2 "$("$KVMIRROR" store get "sqlite:$T/two.db?at=r3" /a)"
+}
+
+version_2_opens
 for folder in "$HERE"/*/; do
 	released_unpack "${folder%/}" "$T/$(basename "$folder")"
 	goes_on
@@ -140,6 +164,7 @@ for folder in "$HERE"/*/; do
 	store_serves source
 	store_serves target
 	[ ! -e steered.db ] || steering_holds
+	history_begins
 done
 
 echo PASS

@@ -1,0 +1,57 @@
+# shellcheck shell=bash
+# history.sh: the part `history` of run.sh. It uses only files, so that no
+# server hides the cost.
+
+# history_row WHAT OURS PEER TARGET: the median of the rounds' ratios.
+history_row() {
+	local ratio
+
+	paste "$T/$2.n" "$T/$3.n" | awk '{ printf "%.3f\n", $1 / $2 }' >"$T/$2-ratio.n"
+	note "$2: $(xargs <"$T/$2-ratio.n")"
+	ratio=$(median "$T/$2-ratio.n")
+	row "$1" "$(median "$T/$2.n")" "$(median "$T/$3.n")" "$ratio" "$4" "$ratio $4"
+}
+
+# history_fill URI ROUND: gives every key a new value.
+history_fill() {
+	measure fill rate fill "$1" --keys "$HISTORY_KEYS" --size $((100 + $2)) --ops 1000
+}
+
+# history_sync NAME ROUND: updates a target without history, and one with it.
+history_sync() {
+	local kinds=(plain kept) kind option
+
+	(($2 % 2 == 0)) || kinds=(kept plain)
+	for kind in "${kinds[@]}"; do
+		option=
+		[ "$kind" = plain ] || option='?history=30d'
+		measure "$1-$kind" rate time --keys "$HISTORY_KEYS" -- "$KVMIRROR" sync --quiet \
+			"sqlite:$T/history/from" "sqlite:$T/history/$kind$option" \
+			--state "$T/history/$kind-state"
+	done
+}
+
+part_history() {
+	local round kept=sqlite:$T/history/kept
+
+	mkdir "$T/history"
+	history_fill "sqlite:$T/history/from" 0
+	for ((round = 0; round < ROUNDS; round++)); do
+		rm -f "$T"/history/{plain,kept}*
+		history_sync copy "$round"
+	done
+	for ((round = 1; round <= 10; round++)); do
+		history_fill "sqlite:$T/history/from" "$round"
+		history_sync change "$round"
+	done
+	# Every key has been replaced five times before this revision, and after it.
+	for ((round = 0; round < ROUNDS; round++)); do
+		measure read-now seconds read "$kept"
+		measure read-past seconds read "$kept?at=r$((6 * HISTORY_KEYS))"
+		[ "$(field keys "$LINE")" = "$HISTORY_KEYS" ] || fail "the view lacks keys"
+	done
+	history_row "history: first copy, keys/s (peer: none)" copy-kept copy-plain '>= 0.90'
+	history_row "  a stream of changes, keys/s" change-kept change-plain '>= 0.70'
+	history_row "  reading the past, s (peer: the present)" read-past read-now '<= 3'
+	rm -rf "$T/history"
+}
