@@ -138,6 +138,30 @@ static const struct backend sqlite_backend = {
     .harm = sqlite_harm,
 };
 
+static void sqlite_history_uri(void *env, unsigned fresh, const char *prefix,
+			       char *buf, size_t cap)
+{
+	size_t n;
+
+	sqlite_uri(env, fresh, prefix, buf, cap);
+	n = strlen(buf);
+	/* So short that some tests run while it is pruned. */
+	(void)snprintf(buf + n, cap - n, "%chistory=1s",
+		       *prefix == '\0' ? '?' : '&');
+}
+
+static const struct backend sqlite_history_backend = {
+    .name = "sqlite_history",
+    .ops = &store_sqlite_ops,
+    .set_up = sqlite_set_up,
+    .tear_down = sqlite_tear_down,
+    .uri = sqlite_history_uri,
+    .uri_nobody = sqlite_nobody,
+    .forget = sqlite_forget,
+    .wipe = sqlite_wipe,
+    .harm = sqlite_harm,
+};
+
 /* ---- dir: one folder a test, in a temporary one as for sqlite ------------ */
 
 static void dir_uri(void *env, unsigned fresh, const char *prefix, char *buf,
@@ -692,10 +716,11 @@ static const struct backend consul_acl_backend = CONSUL_ROW(
     .lose_part = consul_lose_part, .uri_no_notes = consul_uri_no_notes);
 
 const struct backend *const suite_backends[] = {
-    &sqlite_backend,	 &dir_backend,	 &etcd_backend,	     &etcds_backend,
-    &etcd_auth_backend,	 &etcd3_backend, &etcd35_backend,    &zk_backend,
-    &zk_general_backend, &zk34_backend,	 &zk_digest_backend, &zk3_backend,
-    &zk39_backend,	 &zks_backend,	 &consul_backend,    &consuls_backend,
-    &consul_acl_backend,
+    &sqlite_backend,  &dir_backend,	   &etcd_backend,
+    &etcds_backend,   &etcd_auth_backend,  &etcd3_backend,
+    &etcd35_backend,  &zk_backend,	   &zk_general_backend,
+    &zk34_backend,    &zk_digest_backend,  &zk3_backend,
+    &zk39_backend,    &zks_backend,	   &consul_backend,
+    &consuls_backend, &consul_acl_backend, &sqlite_history_backend,
 };
 const size_t suite_n_backends = KV_COUNT(suite_backends);

@@ -93,6 +93,19 @@ static int do_watch(struct test_loop *l, struct store *st)
 	return rv;
 }
 
+static void history_cb(struct store_history *req)
+{
+	note(req->data, req->err.status);
+}
+
+static int do_history(struct test_loop *l, struct store *st)
+{
+	struct outcome o = {false, KV_OK};
+	struct store_history req = {.cb = history_cb, .data = &o, .limit = 2};
+
+	return wait_for(l, &o, store_history(st, &req));
+}
+
 static int do_all(struct test_loop *l, const char *path)
 {
 	struct store_registry registry = {0};
@@ -102,7 +115,7 @@ static int do_all(struct test_loop *l, const char *path)
 	char uri[128];
 	int rv;
 
-	(void)snprintf(uri, sizeof uri, "sqlite:%s?prefix=/p", path);
+	(void)snprintf(uri, sizeof uri, "sqlite:%s?prefix=/p&history=1h", path);
 	rv = store_register(&registry, &store_sqlite_ops, &err);
 	if (rv == KV_OK) {
 		rv = store_open(&registry, l->sched, uri, STORE_CREATE, &st,
@@ -113,6 +126,7 @@ static int do_all(struct test_loop *l, const char *path)
 		keep_first(&rv, do_scan(l, st, false));
 		keep_first(&rv, do_scan(l, st, true));
 		keep_first(&rv, do_watch(l, st));
+		keep_first(&rv, do_history(l, st));
 		store_close(st, set_flag, &closed);
 		test_loop_until(l, &closed);
 	}
