@@ -64,6 +64,11 @@ foreach(group open single keys scan write watch fan calls)
     $<TARGET_FILE:conformance> dir ${group})
 endforeach()
 
+foreach(group single keys scan write watch lock fence)
+  kv_test(conformance/sqlite_history/${group} conformance
+    $<TARGET_FILE:conformance> sqlite_history ${group})
+endforeach()
+
 # ZooKeeper of Debian 13.
 foreach(group single scan write watch fan server lock lease share)
   kv_test(conformance/zk39/${group} conformance
