@@ -214,8 +214,7 @@ static void change_by_sql(sqlite3 *h, struct model *m, int value)
 	    "INSERT OR IGNORE INTO kv VALUES(?1, ?3), (?2, ?3)",
 	    "INSERT OR FAIL INTO kv VALUES(?1, ?3), (?2, ?3)",
 	    "INSERT INTO kv VALUES(?1, ?3), (?2, ?3)",
-	    "INSERT INTO kv VALUES(?1, ?3) ON CONFLICT DO UPDATE SET value = "
-	    "?3",
+	    "INSERT INTO kv VALUES(?1, ?3) ON CONFLICT DO UPDATE SET value=?3",
 	    "UPDATE OR REPLACE kv SET key = ?2 WHERE CAST(key AS TEXT) = ?1",
 	    "UPDATE OR IGNORE kv SET key = ?2, value = ?3 WHERE key = ?1",
 	    "UPDATE kv SET key = CAST(key AS BLOB) WHERE key = ?1",
