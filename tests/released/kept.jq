@@ -52,7 +52,9 @@ def lines($answers; $case):
 
 ($old | map(.case) | unique[]) as $case
 | lines($old; $case) as $was
-| lines($new; $case) as $is
+# A later version may have more backends.
+| (lines($new; $case)
+   | map(select($case != "backends" or IN(.name; $was[].name)))) as $is
 | if ($was | length) != ($is | length) then
     "\($case): had \($was | length) lines, has \($is | length)"
   else
