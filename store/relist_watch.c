@@ -62,7 +62,7 @@ static void answer(struct watch *s, struct store_batch *b)
 	if (b == NULL && s->err.status == KV_OK) {
 		(void)no_memory(&s->err);
 	}
-	if (s->err.status != KV_OK) {
+	if (b == NULL || s->err.status != KV_OK) {
 		store_batch_free(b);
 		req->err = s->err;
 	} else {

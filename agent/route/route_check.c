@@ -101,6 +101,13 @@ int route_check(const struct conf_route *conf, const struct store *source,
 			       "counters: keep needs ZooKeeper at both ends; "
 			       "remove the setting");
 	}
+	if (conf->drift == CONF_DRIFT_KEEP &&
+	    store_capabilities(source)->local_indexes) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "drift: keep needs a source that records when a "
+			       "key was changed, and a folder does not; remove "
+			       "the setting, or use conflict: target-wins");
+	}
 	rv = check_globs(conf->include, conf->n_include, "include", err);
 	if (rv == KV_OK) {
 		rv =

@@ -185,6 +185,8 @@ note "what is refused"
 check "init" "$KVMIRROR" init dir:repo/ "$(etcd_uri e /x)"
 cp check.out init.yaml
 check "its file" "$KVMIRROR" check init.yaml
+refuse "drift: keep" 2 "$KVMIRROR" sync dir:repo "$(etcd_uri e /x)" --drift keep
+said "a folder does not"
 configure bad dir:git.yaml /x
 refuse "a file" 2 "$KVMIRROR" check bad.yaml
 said "not a folder"
