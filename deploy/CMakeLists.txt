@@ -102,8 +102,8 @@ set(CPACK_DEBIAN_KVMIRROR_PACKAGE_NAME kvmirror)
 set(CPACK_DEBIAN_KVMIRROR_PACKAGE_SECTION admin)
 set(CPACK_DEBIAN_KVMIRROR_DESCRIPTION "keeps copies of key-value stores up to date
 kvmirror copies keys from one key-value store to another and keeps the copy
-up to date. It works between etcd, ZooKeeper, Consul and SQLite files, in
-any direction.")
+up to date. It works between etcd, ZooKeeper, Consul, SQLite files and
+folders, in any direction.")
 # What ZooKeeper's SASL needs: libsasl2 loads its mechanisms when they are used.
 set(CPACK_DEBIAN_KVMIRROR_PACKAGE_RECOMMENDS "libsasl2-modules, libsasl2-modules-gssapi-mit")
 set(CPACK_DEBIAN_LIB_PACKAGE_RECOMMENDS ${CPACK_DEBIAN_KVMIRROR_PACKAGE_RECOMMENDS})

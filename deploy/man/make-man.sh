@@ -21,7 +21,7 @@ kvmirror \- keeps copies of key\-value stores up to date
 [\fIARGUMENT\fR ...] [\fIOPTION\fR ...]
 .SH DESCRIPTION
 kvmirror copies keys from one key\-value store to another and keeps the copy up to
-date. It works between etcd, ZooKeeper, Consul and SQLite files, in any direction.
+date. It works between etcd, ZooKeeper, Consul, SQLite files and folders, in any direction.
 MAN
 	part commands.md 'Example|Commands|Exit codes|Signals'
 	part cutover.md 'Cutover'

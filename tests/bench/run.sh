@@ -53,6 +53,8 @@
 #            source in GROW_KINDS (grow.sh)
 #   memory   peak memory of a first copy with values of MEMORY_SIZES (1000 30000
 #            1000000) bytes (grow.sh)
+#   dir      a folder of DIR_FILES (10000 100000) files: time and memory as source
+#            and as target, and the delay of a change (dir.sh)
 #   thin     first copy through a thin line, beside what the values alone take
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
@@ -113,7 +115,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha history}
+	zktarget consultarget consulseed consulstream far thin grow memory ha history dir}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -967,6 +969,8 @@ part_limit() {
 . "$ROOT/tests/bench/many.sh"
 # shellcheck source=tests/bench/ha.sh
 . "$ROOT/tests/bench/ha.sh"
+# shellcheck source=tests/bench/dir.sh
+. "$ROOT/tests/bench/dir.sh"
 # shellcheck source=tests/bench/history.sh
 . "$ROOT/tests/bench/history.sh"
 

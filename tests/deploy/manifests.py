@@ -135,7 +135,7 @@ def other_rules(document, documents):
                 if selects(selector or {}, d["spec"]["template"]) and
                 d["metadata"].get("namespace") == document["metadata"].get("namespace")]
     ports = {p["name"]: p["containerPort"] for t in selected
-             for c in t["spec"]["containers"] for p in c["ports"]}
+             for c in t["spec"]["containers"] for p in c.get("ports") or []}
     yield "selects the pods of a Deployment", bool(selected)
     for endpoint in spec.get("podMetricsEndpoints") or []:
         yield "reads a port that the pod names", endpoint["port"] in ports
@@ -160,7 +160,7 @@ def rules(document, documents):
         yield "needs no claim", not any("persistentVolumeClaim" in v for v in pod["volumes"])
     for container in pod["containers"] + (pod.get("initContainers") or []):
         yield from container_rules(container, pod)
-        if kind == "Deployment":
+        if kind == "Deployment" and container is pod["containers"][0]:
             yield from service_rules(container)
 
 

@@ -83,12 +83,14 @@ for key in name source target; do
 	grep -q "missing property '$key'" "$T/check.out" || fail "no word of the $key"
 done
 refuse "two replicas without ha" 1 helm template kv "$CHART" -f "$T/small.values" --set replicas=2
-for size in small large two; do
+sed -n '/^# git.yaml$/,/^```/ { /^```/!p }' "$DEPLOY/docs/recipes.md" >"$T/git.values"
+for size in small large two git; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"
 	helm template kv "$CHART" -f "$T/$size.values" >"$T/$size.yaml" 2>"$T/helm.log" ||
 		fail "helm template, $size"
 	looked_at "$T/$size.yaml"
 done
+grep -q "name: git-sync" "$T/git.yaml" || fail "the pod lacks the extra container"
 # A list takes the place of the default; a map is merged with it.
 equal "tolerations" '[{"key": "dedicated", "operator": "Exists"}]' \
 	"$(manifests member "$T/large.yaml" tolerations)"

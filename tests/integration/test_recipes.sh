@@ -8,7 +8,8 @@ cd "$T" || exit 1
 
 awk '/^```/ { file = $0 == "```yaml" ? "line" NR ".yaml" : ""; next }
 	file { print >file }' "$PAGE"
-files=(line*.yaml)
+# The values for the chart are checked by deploy/test_manifests.sh.
+mapfile -t files < <(grep -L '^config:' line*.yaml)
 equal "configurations found" "$(grep -c '^routes:' "$PAGE")" "${#files[@]}"
 for file in "${files[@]}"; do
 	check "recipes.md, ${file%.yaml}" "$KVMIRROR" check -c "$file"

@@ -65,6 +65,8 @@ extraArgs: []
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
+# More containers for the agent's pod, such as git-sync: see deploy/docs/recipes.md.
+extraContainers: []
 podAnnotations: {}
 podLabels: {}
 nodeSelector: {}

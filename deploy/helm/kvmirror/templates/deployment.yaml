@@ -84,6 +84,9 @@ spec:
               port: health
             periodSeconds: 5
             failureThreshold: 2
+        {{- with .Values.extraContainers }}
+        {{- toYaml . | nindent 8 }}
+        {{- end }}
       volumes:
         - name: config
           configMap:
