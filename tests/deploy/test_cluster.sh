@@ -37,6 +37,15 @@ pod() {
 pod_is() { [ "$(pod "$1" "$2")" = "$3" ]; }
 RUNS='"\(.metadata.name) \(.status.containerStatuses[0].restartCount)"'
 rolled_out() { check "rollout of $1" kubectl rollout status "deploy/$1" --timeout=5m; }
+has_no_pods() {
+	kubectl get pods -o json | jq -e --arg name "$1" \
+		'all(.items[].metadata; (.name | startswith($name + "-")) and .ownerReferences | not)'
+}
+# Helm's own --wait can give up while the Deployment is still terminating.
+uninstall() {
+	check "uninstall" helm uninstall mirror
+	await 120 has_no_pods mirror-kvmirror
+}
 metric() {
 	curl -sS -m 20 "http://$IP:24080/metrics" |
 		awk -v n="$1" 'index($0, n) == 1 { s += $2 } END { print s + 0 }'
@@ -195,7 +204,7 @@ grep -q '^app: ' "$T/typed.out" || fail "status reached another agent: $(cat "$T
 step "helm test finds a mistake in the ConfigMap, and the state outlives the release"
 check "a mistake" kubectl patch configmap mirror-kvmirror -p '{"data": {"kvmirror.yaml": "frob: 1"}}'
 refuse "helm test" 1 helm test mirror
-check "uninstall" helm uninstall mirror --wait --cascade foreground
+uninstall
 check "delete meanwhile" ctl "$A" del /settings/key
 check "one pod again" helm install "${ONE[@]}" --set config.ha=null
 await 60 value_is /settings/key ''
@@ -231,7 +240,7 @@ rolled_out kvmirror
 await 30 spread kvmirror
 
 step "a new release finds the ledger in the target"
-check "uninstall" helm uninstall mirror --wait --cascade foreground
+uninstall
 check "delete meanwhile" ctl "$A" del /settings/owned-1
 typed "helm install"
 typed "helm test"
