@@ -17,6 +17,7 @@
 #include "agent/cli/out.h"
 #include "agent/cli/service.h"
 #include "agent/cutover/cutover.h"
+#include "agent/process/check.h"
 #include "state/summary.h"
 #include "store/base/hash.h"
 
@@ -445,9 +446,14 @@ static int start(struct run *run, struct kv_err *err)
 	    .ctx = run,
 	};
 	struct agent_route *r = NULL;
-	int status = agent_open(&p, &run->agent, err);
+	int status =
+	    check_state_outside(p.registry, p.state_path, run->conf->routes,
+				run->conf->n_routes, err);
 	size_t i;
 
+	if (status == KV_OK) {
+		status = agent_open(&p, &run->agent, err);
+	}
 	if (status == KV_OK) {
 		status = add_ways_back(run, run->conf, err);
 	}

@@ -15,6 +15,7 @@
 #include "agent/cli/plan_out.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
+#include "agent/process/check.h"
 #include "agent/report/report.h"
 #include "agent/write/dropped.h"
 
@@ -344,6 +345,9 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 		p.state_flags = STATE_MEMORY | STATE_SPILLS;
 	} else if (s->args->dry_run) {
 		status = plan_flags(s, &p.state_flags, err);
+	} else {
+		status = check_state_outside(cli->registry, s->state_path,
+					     &s->args->route, 1, err);
 	}
 	if (status == KV_OK) {
 		status = agent_open(&p, &s->agent, err);

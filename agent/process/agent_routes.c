@@ -8,9 +8,9 @@
  * Each arrow of a close is a callback of the step before it.
  */
 #include "agent/process/agent_int.h"
-#include "agent/process/check.h"
 
 #include "agent/process/catch_up.h"
+#include "agent/process/check.h"
 #include "agent/process/empty_store.h"
 #include "agent/read/adopt.h"
 #include "agent/route/fingerprint.h"

@@ -51,6 +51,28 @@ int check_outside_folders(const char *state, const struct store *source,
 	return KV_OK;
 }
 
+int check_state_outside(const struct store_registry *registry,
+			const char *state, const struct conf_route *routes,
+			size_t n, struct kv_err *err)
+{
+	int rv = KV_OK;
+
+	for (size_t i = 0; rv == KV_OK && i < n; i++) {
+		struct store *source = NULL, *target = NULL;
+		struct kv_err later = {0};
+
+		if (store_name(registry, routes[i].source, &source, &later) ==
+			KV_OK &&
+		    store_name(registry, routes[i].target, &target, &later) ==
+			KV_OK) {
+			rv = check_outside_folders(state, source, target, err);
+		}
+		store_forget(source);
+		store_forget(target);
+	}
+	return rv;
+}
+
 static int name_stores(const struct store_registry *registry,
 		       const struct conf *conf, const char *path,
 		       struct stores_of_conf *p, struct kv_err *err)

@@ -26,5 +26,10 @@ int check_ha(const struct store_registry *registry, const struct conf *conf,
 int check_outside_folders(const char *state, const struct store *source,
 			  const struct store *target,
 			  struct kv_err *err) KV_MUSTCHECK;
+/* The same for routes that are not open, before the state file is created. URIs
+ * that are not valid are left to be reported later. */
+int check_state_outside(const struct store_registry *registry,
+			const char *state, const struct conf_route *routes,
+			size_t n, struct kv_err *err) KV_MUSTCHECK;
 
 #endif /* KV_CHECK_H */

@@ -133,6 +133,10 @@ note "kvmirror's own files are not in the folder"
 fill own 1 v
 refuse "the state file" 2 "$KVMIRROR" sync dir:own sqlite:own.db --state own/state
 said "the state file"
+printf 'routes: [{name: own, source: "dir:own", target: "sqlite:own.db"}]\n' >own.yaml
+refuse "the state file of run" 2 "$KVMIRROR" run -c own.yaml --state own/state
+said "the state file"
+equal "files left behind" k1 "$(ls -A own)"
 refuse "a store's file" 2 "$KVMIRROR" sync dir:own sqlite:own/copy.db
 said "own/copy.db is inside dir:own"
 
