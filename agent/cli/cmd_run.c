@@ -446,11 +446,13 @@ static int start(struct run *run, struct kv_err *err)
 	    .ctx = run,
 	};
 	struct agent_route *r = NULL;
-	int status =
+	size_t i;
+	int status;
+
+	PRE(run->conf != NULL);
+	status =
 	    check_state_outside(p.registry, p.state_path, run->conf->routes,
 				run->conf->n_routes, err);
-	size_t i;
-
 	if (status == KV_OK) {
 		status = agent_open(&p, &run->agent, err);
 	}
