@@ -16,6 +16,7 @@
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
+#include "agent/process/host.h"
 #include "agent/process/journal_load.h"
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
@@ -476,6 +477,7 @@ static int repair(struct job *j)
 	    .stopping = stopping_cb,
 	    .ctx = &repair,
 	};
+	struct host host = {0};
 	struct agent_route *r;
 	int code;
 
@@ -483,10 +485,11 @@ static int repair(struct job *j)
 		j->conf->delete_policy = CONF_DELETE_NEVER;
 	}
 	kv_err_clear(&j->err);
-	if (agent_open(&p, &repair.shot.agent, &j->err) != KV_OK) {
+	if (host_open(&host, &p, &j->err) != KV_OK) {
 		(void)kv_wrap(&j->err, "diff: cannot repair");
 		return cli_error(&j->err);
 	}
+	repair.shot.agent = host.agent;
 	if (agent_add(repair.shot.agent, j->conf, &r, &j->err) != KV_OK) {
 		code = cli_error(&j->err);
 	} else {
@@ -494,11 +497,11 @@ static int repair(struct job *j)
 			       ANNOUNCE_PASS, j->state_path,
 			       announce_replaces_log(j->args, NULL));
 		agent_start(r);
-		agent_run(repair.shot.agent);
+		host_run(&host);
 		code = repair_report(&repair, j->args);
 		announce_restore_log(&repair.announce);
 	}
-	agent_close(repair.shot.agent);
+	host_close(&host);
 	oneshot_free(&repair.shot);
 	return code;
 }

@@ -18,6 +18,7 @@
 #include "agent/cli/service.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
+#include "agent/process/host.h"
 #include "state/summary.h"
 #include "store/base/hash.h"
 
@@ -37,7 +38,7 @@ struct run {
 	const struct cli *cli;
 	struct cli_args *args;
 	char *state_path;
-	struct agent *agent;
+	struct host host;
 	struct endpoint *endpoint;
 	struct conf_listen admin, health; /* at the start */
 	struct conf *conf; /* loaded at the start; the agent has its routes */
@@ -62,7 +63,7 @@ static int add_route(struct run *run, struct conf_route *conf,
 	int status;
 
 	(void)snprintf(name, sizeof(name), "%s", conf->name);
-	status = agent_add(run->agent, conf, out, err);
+	status = agent_add(run->host.agent, conf, out, err);
 	if (status != KV_OK) {
 		(void)kv_wrap(err, "%s:%u: route '%s'", run->args->conf, line,
 			      name);
@@ -74,7 +75,7 @@ static int add_route(struct run *run, struct conf_route *conf,
  * have. */
 static int add_ways_back(struct run *run, struct conf *conf, struct kv_err *err)
 {
-	int status = agent_add_ways_back(run->agent, conf, err);
+	int status = agent_add_ways_back(run->host.agent, conf, err);
 
 	return status == KV_OK ? status : kv_wrap(err, "%s", run->args->conf);
 }
@@ -127,11 +128,11 @@ static void start_fresh(struct run *run)
 
 		/* A cutover may have replaced the route. */
 		if (s->fresh != NULL &&
-		    agent_find(run->agent, s->name) == s->fresh) {
+		    agent_find(run->host.agent, s->name) == s->fresh) {
 			agent_start(s->fresh);
 		}
 	}
-	agent_update_shared(run->agent);
+	agent_update_shared(run->host.agent);
 	kv_free(run->steps);
 	run->steps = NULL;
 	run->n_steps = 0;
@@ -161,7 +162,7 @@ static void mark_leaving(struct run *run, const struct step *steps, size_t n)
 {
 	struct agent_route *r = NULL;
 
-	while ((r = agent_next(run->agent, r)) != NULL) {
+	while ((r = agent_next(run->host.agent, r)) != NULL) {
 		agent_set_leaving(r, steps != NULL);
 	}
 	for (size_t i = 0; steps != NULL && i < n; i++) {
@@ -184,7 +185,7 @@ static int open_fresh(struct run *run, struct conf *conf, struct step *steps,
 
 		(void)snprintf(steps[i].name, sizeof steps[i].name, "%s",
 			       r->name);
-		steps[i].old = agent_find(run->agent, r->name);
+		steps[i].old = agent_find(run->host.agent, r->name);
 		steps[i].same = steps[i].old != NULL &&
 				conf_route_eq(r, agent_conf(steps[i].old));
 	}
@@ -208,10 +209,10 @@ static int open_fresh(struct run *run, struct conf *conf, struct step *steps,
 
 static void close_gone(struct run *run)
 {
-	struct agent_route *r = agent_next(run->agent, NULL);
+	struct agent_route *r = agent_next(run->host.agent, NULL);
 
 	while (r != NULL) {
-		struct agent_route *next = agent_next(run->agent, r);
+		struct agent_route *next = agent_next(run->host.agent, r);
 
 		if (agent_is_leaving(r)) {
 			const char *name = agent_conf(r)->name;
@@ -220,7 +221,7 @@ static void close_gone(struct run *run)
 			run->leaving++;
 			/* It is freed in a later task. */
 			agent_remove(r, gone_cb, run);
-			removed = agent_find(run->agent, name) == NULL;
+			removed = agent_find(run->host.agent, name) == NULL;
 			LOG_INFO(removed ? "route removed" : "route changed",
 				 LOG_S("route", name));
 			note(run, removed ? "removed" : "restarted", r);
@@ -441,8 +442,6 @@ static int start(struct run *run, struct kv_err *err)
 	    .reload = true,
 	    .reload_asked = reload_asked_cb,
 	    .stopping = stopping_cb,
-	    .listen = listen_cb,
-	    .unlisten = unlisten_cb,
 	    .ctx = run,
 	};
 	struct agent_route *r = NULL;
@@ -454,7 +453,7 @@ static int start(struct run *run, struct kv_err *err)
 	    check_state_outside(p.registry, p.state_path, run->conf->routes,
 				run->conf->n_routes, err);
 	if (status == KV_OK) {
-		status = agent_open(&p, &run->agent, err);
+		status = host_open(&run->host, &p, err);
 	}
 	if (status == KV_OK) {
 		status = add_ways_back(run, run->conf, err);
@@ -466,7 +465,7 @@ static int start(struct run *run, struct kv_err *err)
 		return status;
 	}
 	if (!run->args->quiet) {
-		announce_start(&run->announce, run->agent, ANNOUNCE_RUN,
+		announce_start(&run->announce, run->host.agent, ANNOUNCE_RUN,
 			       run->state_path,
 			       announce_replaces_log(run->args, run->conf));
 	}
@@ -474,11 +473,11 @@ static int start(struct run *run, struct kv_err *err)
 		 LOG_S("file", run->args->conf),
 		 LOG_S("state", run->state_path),
 		 LOG_U("routes", run->conf->n_routes));
-	for (r = NULL; (r = agent_next(run->agent, r)) != NULL;) {
+	for (r = NULL; (r = agent_next(run->host.agent, r)) != NULL;) {
 		agent_start(r);
 	}
 	endpoint_ready(run->endpoint);
-	run->service.agent = run->agent;
+	run->service.agent = run->host.agent;
 	run->service.conf_path = run->args->watch ? run->args->conf : NULL;
 	run->service.reload = file_changed_cb;
 	run->service.ctx = run;
@@ -555,7 +554,10 @@ static bool await_state(const char *path)
 
 int cmd_run(const struct cli *cli, struct cli_args *args)
 {
-	struct run run = {.cli = cli, .args = args};
+	struct run run = {
+	    .cli = cli,
+	    .args = args,
+	    .host = {.listen = listen_cb, .unlisten = unlisten_cb}};
 	struct kv_err err = {0};
 	int code = CLI_OK, status;
 
@@ -567,15 +569,13 @@ int cmd_run(const struct cli *cli, struct cli_args *args)
 		code = cli_error(&err);
 	} else {
 		block_signals(false);
-		agent_run(run.agent);
+		host_run(&run.host);
 		LOG_INFO("stopped");
-		if (agent_state_lost(run.agent, &err)) {
+		if (agent_state_lost(run.host.agent, &err)) {
 			code = cli_error(&err);
 		}
 	}
-	if (run.agent != NULL) {
-		agent_close(run.agent);
-	}
+	host_close(&run.host);
 	conf_listen_clear(&run.admin);
 	conf_listen_clear(&run.health);
 	kv_free(run.steps);

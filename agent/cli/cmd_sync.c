@@ -16,13 +16,14 @@
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
+#include "agent/process/host.h"
 #include "agent/report/report.h"
 #include "agent/write/dropped.h"
 
 struct sync {
 	struct cli_args *args;
 	char *state_path; /* NULL in a restore */
-	struct agent *agent;
+	struct host host;
 	struct endpoint *endpoint; /* NULL without --follow */
 	struct out out;
 	struct announce announce;
@@ -64,7 +65,7 @@ static void plan_cb(struct agent_route *r, const struct route_plan *p,
 	progress_hide(&s->announce.line);
 	plan_out_line(&s->plan, p);
 	if (!out_ok(&s->out)) {
-		agent_stop(s->agent);
+		agent_stop(s->host.agent);
 	}
 }
 
@@ -235,11 +236,11 @@ static int report_done(struct sync *s)
 
 static int report(struct sync *s)
 {
-	int signum = agent_signal(s->agent);
+	int signum = agent_signal(s->host.agent);
 	struct kv_err err = {0};
 
 	if (oneshot_failed(&s->shot, &err) ||
-	    agent_state_lost(s->agent, &err)) {
+	    agent_state_lost(s->host.agent, &err)) {
 		(void)kv_wrap(&err, "sync");
 		cli_advise(&err);
 		return cli_error(&err);
@@ -334,8 +335,6 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	    .changed = changed_cb,
 	    .plan = plan_cb,
 	    .stopping = stopping_cb,
-	    .listen = listen_cb,
-	    .unlisten = unlisten_cb,
 	    .ctx = s,
 	};
 	struct agent_route *route;
@@ -350,25 +349,26 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 					     &s->args->route, 1, err);
 	}
 	if (status == KV_OK) {
-		status = agent_open(&p, &s->agent, err);
+		status = host_open(&s->host, &p, err);
 	}
 	if (status == KV_OK && p.dry_run &&
 	    (p.state_flags & STATE_MEMORY) != 0) {
-		status = agent_note_route(s->agent, s->args->route.name, err);
+		status =
+		    agent_note_route(s->host.agent, s->args->route.name, err);
 	}
 	if (status != KV_OK) {
 		return status;
 	}
-	s->shot = (struct oneshot){.agent = s->agent,
+	s->shot = (struct oneshot){.agent = s->host.agent,
 				   .follow = s->args->follow,
 				   .restores = s->args->restores,
 				   .timeout_ms = s->args->timeout_ms};
-	status = agent_add(s->agent, &s->args->route, &route, err);
+	status = agent_add(s->host.agent, &s->args->route, &route, err);
 	if (status != KV_OK) {
 		return status;
 	}
 	if (!s->args->quiet) {
-		announce_start(&s->announce, s->agent,
+		announce_start(&s->announce, s->host.agent,
 			       s->args->dry_run	 ? ANNOUNCE_PLAN
 			       : s->args->follow ? ANNOUNCE_FOLLOW
 						 : ANNOUNCE_PASS,
@@ -406,7 +406,9 @@ static int prepare(struct sync *s, const struct cli *cli, struct kv_err *err)
 
 int cmd_sync(const struct cli *cli, struct cli_args *args)
 {
-	struct sync s = {.args = args};
+	struct sync s = {
+	    .args = args,
+	    .host = {.listen = listen_cb, .unlisten = unlisten_cb}};
 	struct kv_err err = {0};
 	int code;
 
@@ -415,12 +417,10 @@ int cmd_sync(const struct cli *cli, struct cli_args *args)
 	if (prepare(&s, cli, &err) != KV_OK || start(&s, cli, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
-		agent_run(s.agent);
+		host_run(&s.host);
 		code = report(&s);
 	}
-	if (s.agent != NULL) {
-		agent_close(s.agent);
-	}
+	host_close(&s.host);
 	oneshot_free(&s.shot);
 	kv_free(s.state_path);
 	plan_out_free(&s.plan);

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "agent/cli/failover.h"
+#include "agent/process/host.h"
 #include "agent/process/journal_load.h"
 #include "agent/report/report.h"
 #include "store/base/shown.h"
@@ -12,7 +13,7 @@
 #define JOURNAL_MS 10000
 
 struct alone {
-	struct agent *agent;
+	struct host host;
 	const char *name;
 	struct sched_timer timer;
 	json_t *report; /* once the order has ended */
@@ -23,14 +24,14 @@ struct alone {
 static void poll_fire(struct sched_timer *t)
 {
 	struct alone *x = kv_container_of(t, struct alone, timer);
-	const struct agent_route *r = agent_find(x->agent, x->name);
+	const struct agent_route *r = agent_find(x->host.agent, x->name);
 
-	if (cutover_status(x->agent, x->name)->end == CUTOVER_RUNS) {
-		sched_timer_start(agent_sched(x->agent), t, POLL_MS);
+	if (cutover_status(x->host.agent, x->name)->end == CUTOVER_RUNS) {
+		sched_timer_start(agent_sched(x->host.agent), t, POLL_MS);
 		return;
 	}
-	x->report = r == NULL ? NULL : report_cutover(x->agent, x->name);
-	agent_stop(x->agent);
+	x->report = r == NULL ? NULL : report_cutover(x->host.agent, x->name);
+	agent_stop(x->host.agent);
 }
 
 static void stopping_cb(void *ctx)
@@ -54,7 +55,7 @@ static int open_agent(struct alone *x, const struct cli *cli,
 				 .stopping = stopping_cb,
 				 .ctx = x};
 	bool exists = access(path, F_OK) == 0;
-	int status = exists && !order->dry_run ? agent_open(&p, &x->agent, err)
+	int status = exists && !order->dry_run ? host_open(&x->host, &p, err)
 					       : KV_KEY_NOT_FOUND;
 
 	x->has_ha = conf->n_routes > 0 && conf->routes[0].ha_ttl_ms != 0;
@@ -70,12 +71,12 @@ static int open_agent(struct alone *x, const struct cli *cli,
 	if (status != KV_OK && exists && order->kind != CUTOVER_REJOIN &&
 	    !x->has_ha) {
 		p.state_flags = STATE_READ;
-		status = agent_open(&p, &x->agent, err);
+		status = host_open(&x->host, &p, err);
 	}
 	if (status != KV_OK) {
 		p.state_flags = STATE_MEMORY;
 		x->stateless = true;
-		status = agent_open(&p, &x->agent, err);
+		status = host_open(&x->host, &p, err);
 	}
 	return status;
 }
@@ -89,7 +90,8 @@ static void load_journal(struct alone *x, const struct agent_route *r,
 	struct kv_err err = {0};
 
 	(back ? conf_route_reverse : conf_route_copy)(agent_conf(r), &conf);
-	if (agent_load_journal(x->agent, &conf, JOURNAL_MS, &err) != KV_OK) {
+	if (agent_load_journal(x->host.agent, &conf, JOURNAL_MS, &err) !=
+	    KV_OK) {
 		(void)cli_complain(CLI_OK,
 				   "%s; what is reported about the new primary "
 				   "may be out of date",
@@ -103,12 +105,12 @@ static int begin(struct alone *x, struct conf *conf,
 {
 	struct agent_route *r;
 	char word[SHOWN_MAX];
-	int status = agent_add_ways_back(x->agent, conf, err);
+	int status = agent_add_ways_back(x->host.agent, conf, err);
 
 	for (size_t i = 0; status == KV_OK && i < conf->n_routes; i++) {
-		status = agent_add(x->agent, &conf->routes[i], &r, err);
+		status = agent_add(x->host.agent, &conf->routes[i], &r, err);
 	}
-	r = agent_find(x->agent, x->name);
+	r = agent_find(x->host.agent, x->name);
 	if (status == KV_OK && r == NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "the configuration has no route named %s",
@@ -136,8 +138,8 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 	    begin(&x, conf, order, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
-		sched_timer_start(agent_sched(x.agent), &x.timer, 0);
-		agent_run(x.agent);
+		sched_timer_start(agent_sched(x.host.agent), &x.timer, 0);
+		host_run(&x.host);
 		code =
 		    x.report == NULL
 			? cli_complain(
@@ -160,9 +162,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 			       "then stay in the old store as foreign keys\n");
 		}
 	}
-	if (x.agent != NULL) {
-		agent_close(x.agent);
-	}
+	host_close(&x.host);
 	json_decref(x.report);
 	conf_free(conf);
 	kv_free(path);

@@ -172,7 +172,7 @@ void cutover_step_later(struct cutover *c)
 {
 	if (!c->stopped) {
 		c->timer.fire = timer_fire;
-		sched_timer_start(c->agent->loop.sched, &c->timer, 0);
+		sched_timer_start(agent_sched(c->agent), &c->timer, 0);
 	}
 }
 
@@ -244,7 +244,7 @@ void cutover_begin_step(struct cutover *c, enum cutover_step next)
 	/* No writer stops before all routes of a group have passed LOOK. */
 	c->is_ready = true;
 	if (!cutover_all(c, is_ready)) {
-		sched_timer_start(c->agent->loop.sched, &c->timer, TICK_MS);
+		sched_timer_start(agent_sched(c->agent), &c->timer, TICK_MS);
 		return;
 	}
 	c->st.took_ms[c->st.step] += now - c->step_ms;
@@ -463,6 +463,6 @@ static void step(struct cutover *c)
 	}
 	if (c->ending == CUTOVER_RUNS && !sched_timer_running(&c->timer)) {
 		c->timer.fire = timer_fire;
-		sched_timer_start(c->agent->loop.sched, &c->timer, TICK_MS);
+		sched_timer_start(agent_sched(c->agent), &c->timer, TICK_MS);
 	}
 }

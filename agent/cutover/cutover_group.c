@@ -120,7 +120,7 @@ void cutover_switch_all(struct cutover *c)
 {
 	struct mark mark = {.there = true,
 			    .way = MARK_RUNNING,
-			    .time_ms = sched_wall(c->agent->loop.sched),
+			    .time_ms = sched_wall(agent_sched(c->agent)),
 			    .index = c->st.index};
 	struct cutover *o = c, *first = NULL, *unmarked = NULL;
 

@@ -551,7 +551,7 @@ void cutover_look(struct cutover *c)
 	if (leases_open_flags(c->agent->p.registry, conf, &flags, &err) !=
 		KV_OK ||
 	    sources_get(
-		&c->agent->sources, c->agent->p.registry, c->agent->loop.sched,
+		&c->agent->sources, c->agent->p.registry, agent_sched(c->agent),
 		old_side(c) == AGENT_SOURCE ? conf->source : conf->target,
 		flags.source, &c->source, &err) != KV_OK) {
 		cutover_abort(c, CUTOVER_FAILED, "%s", err.text);

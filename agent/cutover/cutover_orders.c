@@ -91,7 +91,7 @@ static struct cutover *new_cutover(struct agent_route *r,
 	    .name = c->name,
 	    .names = c->names,
 	    .order = *o,
-	    .began_ms = sched_wall(a->loop.sched),
+	    .began_ms = sched_wall(agent_sched(a)),
 	    .is_frozen = !o->freezes,
 	};
 	c->st.order.save = c->save;

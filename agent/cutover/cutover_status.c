@@ -33,7 +33,7 @@ const char *cutover_kind_name(enum cutover_kind kind)
 
 uint64_t cutover_now(const struct cutover *c)
 {
-	return sched_now(c->agent->loop.sched);
+	return sched_now(agent_sched(c->agent));
 }
 
 struct cutover *cutover_next(struct agent *a, const struct cutover *c)

@@ -34,7 +34,7 @@ static bool awaits_lead(struct cutover *c)
 	    agent_take_lead(r, false, &err) != KV_CANNOT_LOCK) {
 		return false;
 	}
-	sched_timer_start(c->agent->loop.sched, &c->timer, LEAD_POLL_MS);
+	sched_timer_start(agent_sched(c->agent), &c->timer, LEAD_POLL_MS);
 	return true;
 }
 
@@ -132,7 +132,7 @@ static void facts_done(struct cutover *c)
 	if (live != NULL && agent_state_number(live) != 0) {
 		agent_status(live, &now);
 		f->index = KV_MAX(f->index, f->index == 0 ? 0 : now.applied);
-		f->ms = sched_wall(c->agent->loop.sched) - now.lag_ms;
+		f->ms = sched_wall(agent_sched(c->agent)) - now.lag_ms;
 	}
 	f->ms = f->index == 0 ? 0 : f->ms;
 	mark.index = c->st.index = f->index;
@@ -267,8 +267,9 @@ static int open_rescue(struct cutover *c, uint64_t failed_ms,
 			    "%s exists, and is older than the failover", path);
 	}
 	if (status == KV_OK) {
-		status = rescue_open(c->agent->p.registry, c->agent->loop.sched,
-				     uri, rescue_moved, c, &c->rescue, err);
+		status =
+		    rescue_open(c->agent->p.registry, agent_sched(c->agent),
+				uri, rescue_moved, c, &c->rescue, err);
 	}
 	store_forget(named);
 	kv_free(path);

@@ -505,7 +505,7 @@ static bool open_store(struct old_store *w)
 	if (w->store == NULL &&
 	    (leases_open_flags(a->p.registry, &w->back->conf, &flags, &err) !=
 		 KV_OK ||
-	     sources_get(&a->sources, a->p.registry, a->loop.sched,
+	     sources_get(&a->sources, a->p.registry, agent_sched(a),
 			 w->back->conf.target, flags.target, &w->store,
 			 &err) != KV_OK)) {
 		fail(w, &err);
@@ -610,7 +610,7 @@ void old_store_open(struct agent_route *back)
 		->row.source_index;
 	w->env->way_back.row_saved = row_saved_cb;
 	w->env->way_back.row_saved_ctx = w;
-	w->empty = empty_open(a->loop.sched);
+	w->empty = empty_open(agent_sched(a));
 	w->timer.fire = step;
 	w->silence.fire = silence_fire;
 	w->job.work = job_work;

@@ -25,7 +25,7 @@ static void begin_round(struct sched_timer *t);
 
 static struct sched *sched_of(const struct keeper *k)
 {
-	return k->agent->loop.sched;
+	return agent_sched(k->agent);
 }
 
 static void close_stores(struct keeper *k)
@@ -658,7 +658,7 @@ int primary_ask(struct agent *a, const char *name, struct primary_ask *q,
 	cut = agent_need_cut(a, name);
 	keeper_wake(cut, a);
 	k = cut->keeper;
-	q->began_ms = sched_now(a->loop.sched);
+	q->began_ms = sched_now(agent_sched(a));
 	list_init(&q->link);
 	list_push_back(&k->asks, &q->link);
 	if (k->ask == NULL && is_reading(k)) {

@@ -33,7 +33,7 @@ static void plan(struct keeper *k, enum mark_side side, const struct mark *mark)
 {
 	const struct state_cut *was = &k->cut->row;
 	struct state_cut *next = &k->next;
-	uint64_t wall = sched_wall(k->agent->loop.sched);
+	uint64_t wall = sched_wall(agent_sched(k->agent));
 
 	*next = (struct state_cut){.name = k->cut->name, .discard = ""};
 	if (mark != NULL) {
@@ -263,7 +263,7 @@ void keeper_take(struct keeper *k, enum mark_side side, const struct mark *mark)
 	runs = k->next.cut_ms == 0 || state_cut_runs_back(&k->next);
 	k->reconcile_ms =
 	    runs && k->conf.ha_ttl_ms == 0 && (q == NULL || q->reconciles)
-		? sched_wall(k->agent->loop.sched)
+		? sched_wall(agent_sched(k->agent))
 		: 0;
 	run_job(k, save_work, save_done);
 }

@@ -1,7 +1,7 @@
-/* agent.c: opens and closes what all routes use: the loop, the worker, the
- * state file. agent_routes.c opens and closes the routes.
+/* agent.c: opens and closes what all routes use: the worker and the state file.
+ * agent_routes.c opens and closes the routes.
  *
- *   agent_open --> state file --> agent_run
+ *   agent_open --> worker --> agent_load --> state file
  *   agent_stop --> agent_remove for each route
  *              --> after the last one: worker_close --> state_close
  */
@@ -9,7 +9,6 @@
 #include "state/summary.h"
 
 #include <signal.h>
-#include <unistd.h>
 
 /* So many routes reconcile at once. With values of 1 MB each needs about 50
  * MiB. */
@@ -39,11 +38,7 @@ void agent_maybe_finish(struct agent *a)
 	a->worker_closing = true;
 	state_watch_stop(&a->state_watch);
 	turns_clear(&a->turns);
-	if (a->worker != NULL) {
-		worker_close(a->worker, worker_closed_cb, a);
-	} else {
-		worker_closed_cb(a);
-	}
+	worker_close(a->worker, worker_closed_cb, a);
 }
 
 /* ---- stop and signals ---- */
@@ -74,7 +69,7 @@ void agent_stop(struct agent *a)
 	if (a->p.stopping != NULL) {
 		a->p.stopping(a->p.ctx);
 	}
-	sched_post(a->loop.sched, &a->stop_task);
+	sched_post(a->p.sched, &a->stop_task);
 }
 
 static void log_all(struct agent *a)
@@ -86,10 +81,8 @@ static void log_all(struct agent *a)
 	}
 }
 
-static void signal_cb(void *ctx, int signum)
+void agent_take_signal(struct agent *a, int signum)
 {
-	struct agent *a = ctx;
-
 	if (signum == SIGUSR1) {
 		log_all(a);
 	} else if (signum == SIGHUP) {
@@ -100,14 +93,10 @@ static void signal_cb(void *ctx, int signum)
 		LOG_INFO("stopping", LOG_S("signal", strsignal(signum)));
 		a->signum = signum;
 		agent_stop(a);
-	} else {
-		/* A second signal: the user does not want to wait. The next
-		 * start settles what was not saved. */
-		_exit(128 + signum);
 	}
 }
 
-/* ---- open, run, close ---- */
+/* ---- open and free ---- */
 
 /* Removes the status that an earlier agent has saved. If that one was killed,
  * `kvmirror status` would show its last phase until this one saves its own. A
@@ -140,119 +129,87 @@ static void state_changed_cb(struct state_watch *w, const struct kv_err *err)
 	}
 }
 
-/* The job that opens the state file. An old file is brought up to date first,
- * which may take long. */
-struct open_job {
-	struct worker_job job;
-	struct agent *agent;
-	int status;
-	struct kv_err err;
-	struct usage_disk disk;
-	bool done;
-};
-
-static void open_work(struct worker_job *job)
+static void load_work(struct worker_job *job)
 {
-	struct open_job *o = kv_container_of(job, struct open_job, job);
-	struct agent *a = o->agent;
+	struct agent_load *load = kv_container_of(job, struct agent_load, job);
+	struct agent *a = load->agent;
+	struct kv_err *err = &load->err;
+	int status =
+	    state_open(a->p.state_path, a->p.state_flags, &a->state, err);
 
-	o->status =
-	    state_open(a->p.state_path, a->p.state_flags, &a->state, &o->err);
-	if (o->status == KV_OK) {
-		o->status = agent_load_cuts(a, &o->err);
+	if (status == KV_OK) {
+		status = agent_load_cuts(a, err);
 	}
-	if (o->status == KV_OK) {
-		o->status = agent_load_journaled(a, &o->err);
+	if (status == KV_OK) {
+		status = agent_load_journaled(a, err);
 	}
-	if (o->status == KV_OK && !a->p.idle) {
+	if (status == KV_OK && !a->p.idle) {
 		clear_saved_status(a);
 		if (a->usage.path != NULL) {
-			usage_read_disk(a->usage.path, &o->disk);
+			usage_read_disk(a->usage.path, &a->first_disk);
 		}
 	}
+	err->status = status;
 }
 
-static void open_done(struct worker_job *job)
+static void load_done(struct worker_job *job)
 {
-	kv_container_of(job, struct open_job, job)->done = true;
+	struct agent_load *load = kv_container_of(job, struct agent_load, job);
+	struct agent *a = load->agent;
+
+	a->usage.disk = a->first_disk;
+	if (load->err.status == KV_OK && !a->stopping) {
+		a->state_watch =
+		    (struct state_watch){.sched = a->p.sched,
+					 .state = a->state,
+					 .changed = state_changed_cb};
+		state_watch_start(&a->state_watch);
+		if (a->p.follow) {
+			a->sample_timer.fire = agent_sample_all;
+			agent_sample_all(&a->sample_timer);
+		}
+	}
+	load->done(load);
 }
 
-/* Opens the state file on the worker, and runs the loop until it is open. */
-static int open_state(struct agent *a, struct kv_err *err)
+void agent_load(struct agent *a, struct agent_load *load)
 {
-	struct open_job o = {.agent = a,
-			     .job = {.work = open_work, .done = open_done}};
-
-	worker_submit(a->worker, &o.job);
-	while (!o.done) {
-		(void)uv_run(&a->loop.uv, UV_RUN_ONCE);
-	}
-	a->usage.disk = o.disk;
-	if (o.status != KV_OK) {
-		*err = o.err;
-	}
-	return o.status;
+	PRE(a->state == NULL && !a->stopping);
+	kv_err_clear(&load->err);
+	load->agent = a;
+	load->job = (struct worker_job){.work = load_work, .done = load_done};
+	worker_submit(a->worker, &load->job);
 }
 
 int agent_open(const struct agent_params *p, struct agent **out,
 	       struct kv_err *err)
 {
-	static const int signums[] = {SIGTERM, SIGINT, SIGUSR1, SIGHUP};
-	struct agent *a = kv_calloc(1, sizeof(*a));
-	int status;
+	struct worker *worker = worker_open(p->sched, "state");
+	bool has_file = (p->state_flags & STATE_MEMORY) == 0;
+	struct agent *a;
 
 	*out = NULL;
+	if (worker == NULL) {
+		return kv_fail(err, KV_NO_MEMORY,
+			       "cannot start a thread for the state");
+	}
+	a = kv_calloc(1, sizeof *a);
 	a->p = *p;
+	a->worker = worker;
 	list_init(&a->routes);
 	list_init(&a->closing);
 	list_init(&a->passes);
 	list_init(&a->cuts);
 	list_init(&a->cutovers);
-	status = loop_open(&a->loop, err);
-	if (status != KV_OK) {
-		kv_free(a);
-		return status;
-	}
-	usage_init(&a->usage,
-		   (p->state_flags & STATE_MEMORY) != 0 ? NULL : p->state_path,
-		   a->loop.sched);
-	turns_init(&a->turns, a->loop.sched, RECONCILES_MAX);
-	a->worker = worker_open(a->loop.sched, "state");
-	if (a->worker == NULL) {
-		status = kv_fail(err, KV_NO_MEMORY,
-				 "cannot start a thread for the state");
-	}
-	if (status == KV_OK && p->listen != NULL) {
-		status = p->listen(a, p->ctx, err);
-	}
-	if (status == KV_OK) {
-		status = open_state(a, err);
-	}
-	if (status == KV_OK) {
-		a->state_watch =
-		    (struct state_watch){.sched = a->loop.sched,
-					 .state = a->state,
-					 .changed = state_changed_cb};
-		state_watch_start(&a->state_watch);
-		status = loop_signals(&a->loop, signums,
-				      KV_COUNT(signums) - !p->reload, signal_cb,
-				      a, err);
-	}
-	if (status != KV_OK) {
-		agent_close(a);
-		return status;
-	}
-	if (p->follow && !a->stopping) {
-		a->sample_timer.fire = agent_sample_all;
-		agent_sample_all(&a->sample_timer);
-	}
+	usage_init(&a->usage, has_file ? p->state_path : NULL, p->sched);
+	turns_init(&a->turns, p->sched, RECONCILES_MAX);
 	*out = a;
 	return KV_OK;
 }
 
 struct sched *agent_sched(struct agent *a)
 {
-	return a->loop.sched;
+	return a->p.sched;
 }
 
 int agent_note_route(struct agent *a, const char *name, struct kv_err *err)
@@ -264,11 +221,6 @@ int agent_note_route(struct agent *a, const char *name, struct kv_err *err)
 
 	PRE((a->p.state_flags & STATE_MEMORY) != 0);
 	return state_route_open(a->state, &fp, &route, &match, err);
-}
-
-void agent_run(struct agent *a)
-{
-	loop_run(&a->loop);
 }
 
 int agent_signal(const struct agent *a)
@@ -285,15 +237,9 @@ bool agent_state_lost(const struct agent *a, struct kv_err *err)
 	return true;
 }
 
-void agent_close(struct agent *a)
+void agent_free(struct agent *a)
 {
-	agent_stop(a);
-	loop_run(&a->loop);
-	if (a->p.unlisten != NULL) {
-		a->p.unlisten(a->p.ctx);
-	}
-	loop_close(&a->loop);
-	POST(a->state == NULL && a->worker == NULL);
+	PRE(a->stopping && a->state == NULL && a->worker == NULL);
 	a->p.hooks->closed(a);
 	agent_clear_cuts(a);
 	key_table_clear(&a->journaled);

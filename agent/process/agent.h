@@ -1,11 +1,14 @@
-/* agent.h: one process that runs any number of routes. It has the event loop,
- * the signals, the state file with its worker thread, and the stores of all
- * routes. `run`, `sync` and `diff --repair` use it.
+/* agent.h: runs any number of routes. It has the state file with its worker
+ * thread, and the stores of all routes. `run`, `sync` and `diff --repair` use
+ * it.
  *
- *   agent_open --> agent_add, agent_start (for each route) --> agent_run
- *   agent_run returns after agent_stop, SIGTERM or SIGINT --> agent_close
+ *   agent_open --> agent_load --> agent_add, agent_start (for each route)
+ *   agent_stop --> the scheduler has nothing left to run --> agent_free
  *
- * agent_add also works while the agent runs. All callbacks come on the loop.
+ * The caller provides the scheduler and the kinds of stores, and no call waits.
+ * host.h runs an agent on a real event loop; the simulation runs it on a
+ * simulated one. agent_add also works while routes run. All callbacks come on
+ * the loop.
  */
 #ifndef KV_AGENT_H
 #define KV_AGENT_H
@@ -38,6 +41,7 @@ struct agent_hooks {
 };
 
 struct agent_params {
+	struct sched *sched;
 	const struct store_registry *registry;
 	const struct agent_hooks *hooks; /* &cutover_hooks */
 	const char *state_path;
@@ -62,21 +66,26 @@ struct agent_params {
 		     void *ctx);
 	void (*reload_asked)(struct agent *a, void *ctx);
 	void (*stopping)(void *ctx); /* the first call of agent_stop */
-	/* `listen` is called when the agent has its loop and no state yet. The
-	 * loop turns while the state file is opened, so that what was started
-	 * here answers. After an error agent_open fails with it.
-	 * `unlisten` is called before the loop is closed: it must close the
-	 * handles that would keep the loop running. */
-	int (*listen)(struct agent *a, void *ctx, struct kv_err *err);
-	void (*unlisten)(void *ctx);
 	void *ctx;
 };
 
-/* Opens the state file and makes an agent without routes; end it with
- * agent_close. It runs the loop until the file is open. On failure *out is
- * NULL. Errors are those of state_open and loop_open. */
+/* Makes an agent without a state or routes. KV_NO_MEMORY: its thread cannot be
+ * started, and *out is NULL. */
 int agent_open(const struct agent_params *p, struct agent **out,
 	       struct kv_err *err) KV_MUSTCHECK;
+
+/* A request to open the state file. It must stay valid until `done`. */
+struct agent_load {
+	void (*done)(struct agent_load *load); /* [in] called once, later */
+	struct kv_err err; /* the result: errors are those of state_open */
+
+	/* Private. */
+	struct worker_job job;
+	struct agent *agent;
+};
+/* Opens the state file. An old file is brought up to date first, which may take
+ * long. Routes can be added once this has succeeded. */
+void agent_load(struct agent *a, struct agent_load *load);
 
 struct sched *agent_sched(struct agent *a);
 
@@ -125,23 +134,23 @@ void agent_start(struct agent_route *r);
  * closed, and `gone` (may be NULL) is called. `r` is invalid after that. */
 void agent_remove(struct agent_route *r, void (*gone)(void *ctx), void *ctx);
 
-/* Removes all routes and closes the state. May be called from any callback;
- * agent_run returns when everything has ended. */
+/* Removes all routes and closes the state. May be called from any callback. The
+ * agent has ended when it has no task, timer or request left. */
 void agent_stop(struct agent *a);
 
-/* Runs the loop until agent_stop is called, or SIGTERM or SIGINT comes. A
- * second signal ends the process at once. */
-void agent_run(struct agent *a);
-/* The signal that ended agent_run; 0: none. */
+/* SIGUSR1 logs the status of all routes, SIGHUP calls reload_asked, and any
+ * other signal stops the agent. */
+void agent_take_signal(struct agent *a, int signum);
+/* The signal that has stopped the agent; 0: none. */
 int agent_signal(const struct agent *a);
 
-/* Call this after agent_run. True: the state file was removed or replaced, as
- * *err says. What the routes did since then is not saved, even if they reported
- * success. */
+/* Call this when the agent has ended. True: the state file was removed or
+ * replaced, as *err says. What the routes did since then is not saved, even if
+ * they reported success. */
 bool agent_state_lost(const struct agent *a, struct kv_err *err);
 
-/* Stops the agent if it still runs, waits for the end, and frees it. */
-void agent_close(struct agent *a);
+/* Frees an agent that has ended. */
+void agent_free(struct agent *a);
 
 /* The route after `r`, in the order in which they were added; NULL: `r` was the
  * last one. With `r` NULL the first one. */

@@ -12,7 +12,7 @@
 
 int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
 {
-	uint64_t now = sched_now(r->agent->loop.sched);
+	uint64_t now = sched_now(r->agent->p.sched);
 	struct lead_status lead;
 	struct route_status st;
 
@@ -121,7 +121,7 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 		route_command(r->route, &c->order_of_route);
 		return KV_OK;
 	}
-	c->wall_ms = sched_wall(r->agent->loop.sched);
+	c->wall_ms = sched_wall(r->agent->p.sched);
 	c->job.work = save_work;
 	c->job.done = save_done;
 	if (!agent_state_job(r->agent, &c->job)) {
@@ -133,7 +133,7 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 
 bool agent_has_as_of(struct agent_route *r, uint64_t ago_ms, const char **why)
 {
-	uint64_t now = sched_now(r->agent->loop.sched);
+	uint64_t now = sched_now(r->agent->p.sched);
 	uint64_t when = now - KV_MIN(now, ago_ms);
 
 	*why = NULL;

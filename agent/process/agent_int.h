@@ -6,7 +6,6 @@
 #define KV_AGENT_INT_H
 
 #include "agent/process/agent.h"
-#include "agent/process/loop.h"
 #include "agent/process/recent.h"
 #include "agent/process/shared_stores.h"
 #include "agent/process/state_watch.h"
@@ -99,7 +98,6 @@ struct agent_cut {
 
 struct agent {
 	struct agent_params p;
-	struct loop loop;
 	struct worker *worker; /* runs all jobs of the state */
 	struct state *state;
 	struct state_watch state_watch;
@@ -107,6 +105,7 @@ struct agent {
 	struct turns turns;	 /* routes that may reconcile at once */
 	struct sources sources;
 	struct usage usage;
+	struct usage_disk first_disk;	 /* read on the worker, by agent_load */
 	struct sched_timer sample_timer; /* see agent_sample_all */
 	struct list routes;
 	struct buckets names, cut_names;

@@ -118,7 +118,7 @@ static void limit_fire(struct sched_timer *t)
 {
 	struct agent_lead *l = kv_container_of(t, struct agent_lead, limit);
 
-	sched_timer_start(l->agent->loop.sched, t, ONCE_MS);
+	sched_timer_start(l->agent->p.sched, t, ONCE_MS);
 	maybe_give_up(l, true);
 }
 
@@ -138,7 +138,7 @@ static void changed_cb(void *ctx)
 			 LOG_S("reason", s.error.text));
 		count_blame(&s.error, COUNT_TARGET);
 		count_error(&r->failures, &s.error,
-			    sched_wall(r->agent->loop.sched));
+			    sched_wall(r->agent->p.sched));
 	} else if (s.role == LEAD_STANDBY) {
 		LOG_INFO("standing by", LOG_S("route", r->conf.name));
 	}
@@ -207,7 +207,7 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 		return KV_OK;
 	}
 	uri = marks_uri(r->target, r->conf.meta_prefix);
-	status = sources_get(&a->sources, a->p.registry, a->loop.sched, uri, 0,
+	status = sources_get(&a->sources, a->p.registry, a->p.sched, uri, 0,
 			     &store, err);
 	kv_free(uri);
 	if (status != KV_OK) {
@@ -220,8 +220,8 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 	l->dir = journal_dir(r->conf.meta_prefix, r->conf.name, r->target);
 	l->limit.fire = limit_fire;
 	name_me(l->me, sizeof l->me);
-	p.place = (struct journal_place){a->loop.sched, a->worker, a->state,
-					 r->conf.name,	store,	   l->dir};
+	p.place = (struct journal_place){a->p.sched,   a->worker, a->state,
+					 r->conf.name, store,	  l->dir};
 	p.me = l->me;
 	p.mode = r->pass.ended != NULL ? LEAD_REPLACE : LEAD_WAIT;
 	if (p.ttl_ms == 0) {
@@ -244,8 +244,7 @@ void agent_start_lead(struct agent_route *r)
 {
 	set_journaled(r, true);
 	if (runs_once(r)) {
-		sched_timer_start(r->agent->loop.sched, &r->lead->limit,
-				  ONCE_MS);
+		sched_timer_start(r->agent->p.sched, &r->lead->limit, ONCE_MS);
 	}
 	lead_start(r->lead->lead);
 }

@@ -249,8 +249,7 @@ void agent_share_later(struct agent *a)
 	a->shared_is_known = false;
 	if (!a->stopping && !sched_timer_running(&a->share_timer)) {
 		a->share_timer.fire = share_fire;
-		sched_timer_start(a->loop.sched, &a->share_timer,
-				  SHARE_SOON_MS);
+		sched_timer_start(a->p.sched, &a->share_timer, SHARE_SOON_MS);
 	}
 }
 

@@ -137,7 +137,7 @@ void agent_remove(struct agent_route *r, void (*gone)(void *ctx), void *ctx)
 	list_remove(&r->link);
 	list_push_back(&r->agent->closing, &r->link);
 	r->close_task.run = close_run;
-	sched_post(r->agent->loop.sched, &r->close_task);
+	sched_post(r->agent->p.sched, &r->close_task);
 }
 
 static void changed_cb(struct route *route, void *ctx)
@@ -205,14 +205,14 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		flags.source |= STORE_HIDDEN;
 		flags.source |= r->pass.adopt->since != 0 ? STORE_WAY_BACK : 0;
 	}
-	status = sources_get(
-	    &a->sources, a->p.registry, a->loop.sched, r->conf.source,
-	    flags.source | (is_target_of_other(r) ? create : 0), &r->source,
-	    err);
+	status =
+	    sources_get(&a->sources, a->p.registry, a->p.sched, r->conf.source,
+			flags.source | (is_target_of_other(r) ? create : 0),
+			&r->source, err);
 	if (status != KV_OK) {
 		return kv_wrap(err, "source");
 	}
-	status = store_open(a->p.registry, a->loop.sched, r->conf.target,
+	status = store_open(a->p.registry, a->p.sched, r->conf.target,
 			    flags.target | create, &r->target, err);
 	/* A pass that writes nothing needs no marks. */
 	if (status == KV_OK && r->pass.adopt == NULL) {
@@ -229,7 +229,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 	if (status == KV_KEY_NOT_FOUND && a->p.dry_run) {
 		/* A run would make the file; a dry run reads an empty store. */
 		kv_err_clear(err);
-		r->target = empty_open(a->loop.sched);
+		r->target = empty_open(a->p.sched);
 		status = KV_OK;
 	}
 	if (status != KV_OK) {
@@ -244,7 +244,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	struct agent *a = r->agent;
 	bool rejoins = is_pass(r) && r->pass.adopt == NULL;
 	struct route_params p = {
-	    .sched = a->loop.sched,
+	    .sched = a->p.sched,
 	    .worker = a->worker,
 	    .state = a->state,
 	    .conf = &r->conf,
@@ -324,7 +324,7 @@ static bool can_wait(int status)
 
 static void wait_and_retry(struct agent_route *r)
 {
-	struct sched *s = r->agent->loop.sched;
+	struct sched *s = r->agent->p.sched;
 	uint64_t delay = backoff_next(&r->backoff, sched_random(s));
 
 	LOG_WARN("route cannot be opened, trying again",
@@ -389,7 +389,7 @@ static struct agent_route *new_route(struct agent *a, struct conf_route *conf)
 	r->uris[AGENT_TARGET] =
 	    fingerprint_plain_uri(a->p.registry, r->conf.target);
 	r->agent = a;
-	r->added_ms = sched_now(a->loop.sched);
+	r->added_ms = sched_now(a->p.sched);
 	agent_note_backends(r);
 	r->retry.fire = retry_fire;
 	r->backoff.max_ms = PATIENT_MAX_MS;

@@ -92,7 +92,7 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 		out->phase_since_ms = out->outage.since_ms;
 		out->error = lead.error;
 	} else if (lead.role == LEAD_STANDBY) {
-		uint64_t age = sched_now(r->agent->loop.sched) - r->added_ms;
+		uint64_t age = sched_now(r->agent->p.sched) - r->added_ms;
 
 		*out = (struct route_status){.name = out->name,
 					     .phase = ROUTE_STANDBY,
@@ -110,7 +110,7 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 
 void agent_status(const struct agent_route *r, struct route_status *out)
 {
-	uint64_t wall = sched_wall(r->agent->loop.sched);
+	uint64_t wall = sched_wall(r->agent->p.sched);
 
 	if (r->route != NULL) {
 		route_status(r->route, out);
@@ -143,7 +143,7 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 	*out = (struct route_status){
 	    .name = r->conf.name,
 	    .phase = r->refused ? ROUTE_FAILED : ROUTE_BACKOFF,
-	    .lag_ms = sched_now(r->agent->loop.sched) - r->added_ms,
+	    .lag_ms = sched_now(r->agent->p.sched) - r->added_ms,
 	    .error = r->error};
 	out->phase_since_ms = wall - KV_MIN(out->lag_ms, wall);
 	route_orders_status(&r->orders, wall, out);
@@ -184,7 +184,7 @@ const struct recent *agent_recent(struct agent_route *r)
 		r->recent.last.now_ms = r->added_ms;
 	}
 	recent_add(&r->recent, (struct recent_sample){
-				   .now_ms = sched_now(r->agent->loop.sched),
+				   .now_ms = sched_now(r->agent->p.sched),
 				   .written = st.written,
 				   .lag_ms = st.lag_ms});
 	return &r->recent;
@@ -200,7 +200,7 @@ void agent_sample_all(struct sched_timer *timer)
 		(void)agent_recent(r);
 	}
 	/* Many routes are sampled less often, to save CPU. */
-	sched_timer_start(a->loop.sched, timer, n > 1000 ? 5000 : 1000);
+	sched_timer_start(a->p.sched, timer, n > 1000 ? 5000 : 1000);
 }
 
 void agent_log_status(const struct agent_route *r)

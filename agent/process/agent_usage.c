@@ -1,5 +1,6 @@
 /* agent_usage.c: what the agent's process and its stores use, for metrics. */
 #include "agent/process/agent_int.h"
+#include "agent/process/loop.h"
 
 static const char *const side_names[] = {
     [AGENT_SOURCE] = "source", [AGENT_TARGET] = "target"};
@@ -36,12 +37,12 @@ void agent_note_backends(struct agent_route *r)
 
 const struct usage *agent_usage(struct agent *a)
 {
-	usage_refresh(&a->usage, a->loop.sched,
+	usage_refresh(&a->usage, a->p.sched,
 		      a->worker_closing ? NULL : a->worker);
 	return &a->usage;
 }
 
 uint64_t agent_busy_us(struct agent *a)
 {
-	return loop_busy_us(&a->loop);
+	return loop_busy_us(a->p.sched);
 }

@@ -1,6 +1,8 @@
 /* catch_up.c: see catch_up.h. A round ends by canceling the scope. */
 #include "agent/process/catch_up.h"
 
+#include <stdio.h>
+
 #include "agent/process/agent_int.h"
 #include "agent/read/change.h"
 #include "agent/rules/identity.h"
@@ -300,7 +302,7 @@ static struct catch_up *open_catch_up(struct agent_route *r)
 	c->env.mapping = route_env_of(r->route)->mapping;
 	c->upkeep = (struct upkeep){.env = &c->env, .run = &c->scope};
 	c->known.u = &c->upkeep;
-	scope_init(&c->scope, r->agent->loop.sched, &c->task);
+	scope_init(&c->scope, r->agent->p.sched, &c->task);
 	scope_cancel(&c->scope);
 	return c;
 }

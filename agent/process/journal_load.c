@@ -3,6 +3,7 @@
 
 #include "agent/journal/reader.h"
 #include "agent/process/agent_int.h"
+#include "agent/process/loop.h"
 
 struct load {
 	struct journal_place place;

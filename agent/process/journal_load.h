@@ -10,7 +10,7 @@
 int journal_load(const struct store_registry *registry,
 		 const struct conf_route *conf, struct state *state,
 		 uint64_t timeout_ms, struct kv_err *err) KV_MUSTCHECK;
-/* The same into the state of an idle agent, before agent_run. */
+/* The same into the state of an idle agent, before its loop runs. */
 int agent_load_journal(struct agent *a, const struct conf_route *conf,
 		       uint64_t timeout_ms, struct kv_err *err) KV_MUSTCHECK;
 

@@ -51,11 +51,21 @@ int loop_signals(struct loop *l, const int *signums, size_t n,
 	return KV_OK;
 }
 
-uint64_t loop_busy_us(struct loop *l)
+uint64_t loop_busy_us(struct sched *s)
 {
-	uint64_t idle = uv_metrics_idle_time(&l->uv);
+	uv_loop_t *uv = sched_uv(s);
+	const struct loop *l;
 
-	return (uv_hrtime() - l->opened_ns - idle) / 1000;
+	if (uv == NULL) {
+		return 0;
+	}
+	l = kv_container_of(uv, struct loop, uv);
+	return (uv_hrtime() - l->opened_ns - uv_metrics_idle_time(uv)) / 1000;
+}
+
+void loop_turn(struct loop *l)
+{
+	(void)uv_run(&l->uv, UV_RUN_ONCE);
 }
 
 void loop_run(struct loop *l)

@@ -32,9 +32,13 @@ int loop_open(struct loop *l, struct kv_err *err) KV_MUSTCHECK;
 int loop_signals(struct loop *l, const int *signums, size_t n,
 		 loop_signal_cb cb, void *ctx, struct kv_err *err) KV_MUSTCHECK;
 
-/* For how long the loop has been at work since it was opened, in microseconds.
- * The time in which it waits for events does not count. */
-uint64_t loop_busy_us(struct loop *l);
+/* For how long the loop of this scheduler has been at work since it was opened,
+ * in microseconds. The time in which it waits for events does not count. 0 for
+ * a scheduler without an event loop. */
+uint64_t loop_busy_us(struct sched *s);
+
+/* Waits for an event, and handles it. */
+void loop_turn(struct loop *l);
 
 /* Runs the loop until nothing is open but the signals. */
 void loop_run(struct loop *l);

@@ -62,7 +62,7 @@ void agent_save_trouble(const struct agent_route *r)
 	/* Without a time, the row does not count. */
 	if (agent_lead(r) == NULL || agent_role(r) == AGENT_STANDBY ||
 	    lead_status(agent_lead(r)).error.status != KV_OK) {
-		t->live.wall_ms = sched_wall(r->agent->loop.sched);
+		t->live.wall_ms = sched_wall(r->agent->p.sched);
 	}
 	(void)snprintf(t->live.phase, sizeof t->live.phase, "%s",
 		       route_phase_name(now.phase));

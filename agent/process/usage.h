@@ -6,7 +6,6 @@
 #ifndef KV_USAGE_H
 #define KV_USAGE_H
 
-#include "agent/process/loop.h"
 #include "store/base/worker.h"
 #include "store/measure.h"
 

@@ -1,5 +1,7 @@
 /* metrics_agent.c: the metrics of the agent as a whole: its version, its state
  * file, its loop, and requests to stores. */
+#include <stdio.h>
+
 #include "agent/report/build_info.h"
 #include "agent/report/metrics_int.h"
 

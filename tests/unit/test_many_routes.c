@@ -12,6 +12,7 @@
 #include <cmocka.h>
 
 #include "agent/cutover/cutover.h"
+#include "agent/process/host.h"
 #include "agent/process/trees.h"
 #include "store/etcd/etcd.h"
 #include "store/sqlite/sqlite.h"
@@ -27,7 +28,7 @@ struct world {
 	struct store_registry registry;
 	char dir[64];
 	char state[96];
-	struct agent *agent;
+	struct host host;
 	struct agent_route *routes[N_ROUTES];
 	unsigned n_gone;
 };
@@ -86,7 +87,7 @@ static int setup(void **state)
 	make_file(w);
 	p.registry = &w->registry;
 	p.state_path = w->state;
-	assert_int_equal(agent_open(&p, &w->agent, &err), KV_OK);
+	assert_int_equal(host_open(&w->host, &p, &err), KV_OK);
 	n_comparisons = 0;
 	*state = w;
 	return 0;
@@ -97,7 +98,7 @@ static int teardown(void **state)
 	struct world *w = *state;
 	char command[128];
 
-	agent_close(w->agent);
+	host_close(&w->host);
 	store_registry_free(&w->registry);
 	(void)snprintf(command, sizeof command, "rm -rf '%s'", w->dir);
 	assert_int_equal(system(command), 0); /* NOLINT(cert-env33-c) */
@@ -128,7 +129,7 @@ static void add_route(struct world *w, unsigned i, unsigned target)
 	assert_int_equal(conf_route_set(&conf, "name", name, &err), KV_OK);
 	set_store(w, &conf, "source", "source", i);
 	set_store(w, &conf, "target", "target", target);
-	if (agent_add(w->agent, &conf, &w->routes[i], &err) != KV_OK) {
+	if (agent_add(w->host.agent, &conf, &w->routes[i], &err) != KV_OK) {
 		fail_msg("%s", err.text);
 	}
 }
@@ -138,7 +139,7 @@ static void gone_cb(void *ctx)
 	struct world *w = ctx;
 
 	if (++w->n_gone == N_ROUTES / 2) {
-		agent_stop(w->agent);
+		agent_stop(w->host.agent);
 	}
 }
 
@@ -151,7 +152,7 @@ static void live_through(struct world *w)
 	for (unsigned i = N_ROUTES / 2; i < N_ROUTES; i++) {
 		agent_remove(w->routes[i], gone_cb, w);
 	}
-	agent_run(w->agent);
+	host_run(&w->host);
 	assert_int_equal(w->n_gone, N_ROUTES / 2);
 	assert_in_range(n_comparisons, N_ROUTES, COMPARISONS_MAX * N_ROUTES);
 }

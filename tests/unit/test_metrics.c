@@ -10,6 +10,7 @@
 #include <sqlite3.h>
 
 #include "agent/cutover/cutover.h"
+#include "agent/process/host.h"
 #include "agent/report/metrics.h"
 #include "agent/report/metrics_out.h"
 #include "store/sqlite/sqlite.h"
@@ -21,7 +22,7 @@ struct world {
 	struct store_registry registry;
 	char dir[64];
 	char state[96];
-	struct agent *agent;
+	struct host host;
 	struct sched_timer look;
 	/* Are the routes where the test wants them? Then the metrics are taken
 	 * and the agent stops. */
@@ -132,7 +133,7 @@ static void open_agent(struct world *w)
 				 .follow = true,
 				 .patient = true};
 
-	if (agent_open(&p, &w->agent, &err) != KV_OK) {
+	if (host_open(&w->host, &p, &err) != KV_OK) {
 		fail_msg("%s", err.text);
 	}
 }
@@ -157,7 +158,7 @@ static struct agent_route *add_filtered(struct world *w, const char *name,
 		assert_int_equal(
 		    conf_route_set(&conf, "exclude", exclude, &err), KV_OK);
 	}
-	if (agent_add(w->agent, &conf, &r, &err) != KV_OK) {
+	if (agent_add(w->host.agent, &conf, &r, &err) != KV_OK) {
 		fail_msg("%s", err.text);
 	}
 	return r;
@@ -175,7 +176,7 @@ static void take(struct world *w)
 						   .config_ms = 1500};
 
 	kv_free(w->text);
-	w->text = metrics_text(w->agent, &extra, &w->n);
+	w->text = metrics_text(w->host.agent, &extra, &w->n);
 	assert_int_equal(strlen(w->text), w->n);
 }
 
@@ -184,21 +185,20 @@ static void look(struct sched_timer *t)
 	struct world *w = kv_container_of(t, struct world, look);
 
 	if (!w->is_there(w)) {
-		sched_timer_start(agent_sched(w->agent), t, LOOK_MS);
+		sched_timer_start(agent_sched(w->host.agent), t, LOOK_MS);
 		return;
 	}
 	take(w);
-	agent_stop(w->agent);
+	agent_stop(w->host.agent);
 }
 
 static void run_until(struct world *w, bool (*is_there)(struct world *w))
 {
 	w->is_there = is_there;
 	w->look.fire = look;
-	sched_timer_start(agent_sched(w->agent), &w->look, 0);
-	agent_run(w->agent);
-	agent_close(w->agent);
-	w->agent = NULL;
+	sched_timer_start(agent_sched(w->host.agent), &w->look, 0);
+	host_run(&w->host);
+	host_close(&w->host);
 }
 
 static bool all_follow(struct world *w)
@@ -206,7 +206,7 @@ static bool all_follow(struct world *w)
 	struct agent_route *r = NULL;
 	struct route_status st;
 
-	while ((r = agent_next(w->agent, r)) != NULL) {
+	while ((r = agent_next(w->host.agent, r)) != NULL) {
 		agent_status(r, &st);
 		if (st.phase != ROUTE_FOLLOWING) {
 			return false;
@@ -291,7 +291,7 @@ static void test_all_there_from_the_start(void **state)
 	expect(w, "kvmirror_config_last_reload_successful", "1");
 	expect(w, "kvmirror_config_last_reload_success_timestamp_seconds",
 	       "1.5");
-	agent_close(w->agent);
+	host_close(&w->host);
 }
 
 static void test_counts_begin_with_the_process(void **state)
@@ -327,7 +327,7 @@ static void test_counts_begin_with_the_process(void **state)
 /* Puts a key at the source once the route follows; true when it has arrived. */
 static bool has_carried_a_change(struct world *w)
 {
-	const struct agent_route *r = agent_next(w->agent, NULL);
+	const struct agent_route *r = agent_next(w->host.agent, NULL);
 	struct route_status st;
 	sqlite3 *db;
 
@@ -373,7 +373,7 @@ static void command_done(struct agent_command *c)
 /* Asks for a reconcile once the route follows; true when it has ended. */
 static bool has_reconciled_again(struct world *w)
 {
-	struct agent_route *r = agent_next(w->agent, NULL);
+	struct agent_route *r = agent_next(w->host.agent, NULL);
 	struct kv_err err = {0};
 	struct route_counts c;
 
@@ -442,8 +442,8 @@ static bool has_failed(struct world *w)
 	struct route_counts c;
 	struct route_status st;
 
-	agent_counts(agent_next(w->agent, NULL), &c);
-	agent_status(agent_next(w->agent, NULL), &st);
+	agent_counts(agent_next(w->host.agent, NULL), &c);
+	agent_status(agent_next(w->host.agent, NULL), &st);
 	return c.error_ms != 0 && st.lag_ms > 0;
 }
 
