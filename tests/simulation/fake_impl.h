@@ -12,6 +12,9 @@ struct fake_store {
 	struct list reqs; /* outstanding, oldest first */
 	struct store *st;
 	struct fake_world *w;
+	size_t link_number; /* of `w` in sim_sched.worlds */
+	unsigned port;
+	struct slice prefix; /* see fake_kind.has_prefixes; in w->region */
 	uint64_t epoch;
 	uint64_t last_at; /* of the page before */
 	struct sim_event close_event;
@@ -28,7 +31,8 @@ struct fake_req {
 	struct fake_store *fs;
 	struct store_req *req;
 	enum fake_stage stage;
-	bool at_server; /* a write that was done or refused there */
+	bool has_waited; /* for fake_world.silence_ms */
+	bool at_server;	 /* a write that was done or refused there */
 };
 
 /* w->impl of a store_watch. */
@@ -59,6 +63,14 @@ struct fake_watch {
 	uint64_t queue_known;
 	bool announced;
 };
+
+/* The key as the world has it, for the key that the client names. */
+struct slice fake_stored_key(struct fake_world *w, struct slice prefix,
+			     struct slice key);
+/* The reverse. Empty: the key is outside the client's tree. */
+struct slice fake_client_key(const struct fake_store *fs, struct slice stored);
+/* fake_find for the key that the client names. */
+struct fake_key *fake_find_for(const struct fake_store *fs, struct slice key);
 
 void fake_origin(const struct fake_store *fs, struct store_origin *o);
 struct kv_err *fake_err(struct store_req *req);

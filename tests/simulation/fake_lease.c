@@ -130,7 +130,7 @@ static void end(struct fake_req *fr)
 	}
 }
 
-/* `dir` has the keys of a lock. A server has only one lock. */
+/* `dir` has the keys of a lock. */
 static bool is_locked(struct fake_world *w, struct slice dir)
 {
 	for (size_t i = 0; i < w->n_keys; i++) {
@@ -141,6 +141,20 @@ static bool is_locked(struct fake_world *w, struct slice dir)
 		}
 	}
 	return false;
+}
+
+/* Also if the lock's key was deleted, which a restore could bring back. */
+static void end_lock(struct fake_world *w, struct slice dir)
+{
+	struct fake_lease *l = w->leases;
+
+	while (l != NULL && !slice_eq(l->lock, dir)) {
+		l = l->next;
+	}
+	l = l == NULL ? NULL : fake_lease_find(w, l->id);
+	if (l != NULL) {
+		fake_lease_end(l);
+	}
 }
 
 static void lock(struct fake_req *fr, struct store_lock_req *req)
@@ -158,12 +172,9 @@ static void lock(struct fake_req *fr, struct store_lock_req *req)
 		(void)store_lock_taken(req, slice_of(NULL, 0));
 		return;
 	}
-	/* Also if its key was deleted, which a restore could bring back. */
-	l = fake_lease_find(w, w->lock_lease);
-	if (l != NULL) {
-		fake_lease_end(l);
-	}
+	end_lock(w, slice_str(text));
 	l = fake_lease_new(w, req->ttl_ms);
+	l->lock = region_dup(w->region, slice_str(text));
 	w->lock_lease = l->id;
 	(void)snprintf(text + n, sizeof text - (size_t)n, "/%llu",
 		       (unsigned long long)l->id);

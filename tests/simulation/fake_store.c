@@ -2,6 +2,7 @@
 #include "fake_impl.h"
 
 #include <stdio.h>
+#include <stdlib.h>
 
 static struct fake_store *store_of(const struct store *st)
 {
@@ -16,6 +17,36 @@ bool fake_roll(struct fake_world *w, unsigned per_mille)
 static uint64_t latency(struct fake_world *w)
 {
 	return sim_below(&w->rand, (uint64_t)w->kind.latency + 1);
+}
+
+struct slice fake_stored_key(struct fake_world *w, struct slice prefix,
+			     struct slice key)
+{
+	uint8_t *p;
+
+	if (prefix.n == 0) {
+		return key;
+	}
+	p = region_alloc(w->region, prefix.n + key.n);
+	memcpy(p, prefix.p, prefix.n);
+	memcpy(p + prefix.n, key.p, key.n);
+	return slice_of(p, prefix.n + key.n);
+}
+
+struct slice fake_client_key(const struct fake_store *fs, struct slice stored)
+{
+	if (fs->prefix.n == 0) {
+		return stored;
+	}
+	if (!slice_below(stored, fs->prefix)) {
+		return slice_str("");
+	}
+	return slice_of(stored.p + fs->prefix.n, stored.n - fs->prefix.n);
+}
+
+struct fake_key *fake_find_for(const struct fake_store *fs, struct slice key)
+{
+	return fake_find(fs->w, fake_stored_key(fs->w, fs->prefix, key));
 }
 
 void fake_origin(const struct fake_store *fs, struct store_origin *o)
@@ -62,7 +93,12 @@ static void scan_arrive(struct fake_req *fr);
 
 static void arrive(struct fake_req *fr)
 {
-	if (fr->req->kind == STORE_REQ_SCAN) {
+	uint64_t silence_ms = fr->fs->w->silence_ms;
+
+	if (silence_ms > 0 && !fr->has_waited && fake_is_down(fr->fs)) {
+		fr->has_waited = true;
+		fake_req_after(fr, silence_ms);
+	} else if (fr->req->kind == STORE_REQ_SCAN) {
 		scan_arrive(fr);
 	} else if (fr->req->kind == STORE_REQ_WRITE) {
 		fake_write_arrive(fr);
@@ -96,8 +132,14 @@ void fake_req_after(struct fake_req *fr, uint64_t ms)
 
 bool fake_is_down(const struct fake_store *fs)
 {
-	return fs->w->sched->now_ms <
-	       KV_MAX(fs->w->outage_until_ms, sched_of(fs)->cut_until_ms);
+	const struct sim_sched *s = sched_of(fs);
+	uint64_t until_ms = KV_MAX(fs->w->outage_until_ms, s->cut_until_ms);
+
+	if (s->links_cut_until_ms != NULL) {
+		until_ms =
+		    KV_MAX(until_ms, s->links_cut_until_ms[fs->link_number]);
+	}
+	return fs->w->sched->now_ms < until_ms || fs->port < fs->w->first_port;
 }
 
 void fake_answer(struct fake_req *fr)
@@ -424,7 +466,7 @@ static void add_pair(const struct fake_store *fs, struct store_page *page,
 		value = r->value;
 		attrs.n = 0;
 	}
-	p = store_page_add(page, cap, key, value);
+	p = store_page_add(page, cap, fake_client_key(fs, key), value);
 	PRE(p != NULL);
 	set = store_attrs_set(&page->arena, &p->attrs, attrs);
 	PRE(set);
@@ -452,7 +494,7 @@ static void scan_keys(const struct fake_store *fs,
 
 	w->counts->scans_of_keys++;
 	for (size_t i = 0; i < scan->n_keys; i++) {
-		const struct fake_key *k = fake_find(w, scan->keys[i]);
+		const struct fake_key *k = fake_find_for(fs, scan->keys[i]);
 		const struct fake_rev *r =
 		    k == NULL ? NULL : fake_at(w, k, page->at);
 
@@ -464,7 +506,7 @@ static void scan_keys(const struct fake_store *fs,
 
 static bool is_in(const struct store_scan *scan, struct slice key)
 {
-	return slice_below(key, scan->dir) &&
+	return key.n > 0 && slice_below(key, scan->dir) &&
 	       (scan->after.n == 0 || slice_cmp(key, scan->after) > 0);
 }
 
@@ -484,7 +526,7 @@ static void scan_tree(struct fake_store *fs, const struct store_scan *scan,
 		struct fake_key *k = w->keys[i];
 		const struct fake_rev *r = fake_at(w, k, page->at);
 
-		if (r == NULL || !is_in(scan, k->key) ||
+		if (r == NULL || !is_in(scan, fake_client_key(fs, k->key)) ||
 		    (hides && fake_is_meta(k->key))) {
 			continue;
 		}
@@ -581,18 +623,29 @@ static int op_open(struct store *st, struct kv_err *err)
 {
 	struct fake_store *fs = store_of(st);
 	struct sim_sched *s = sim_sched_of(st->sched);
+	const struct uri *u = st->uri;
+	const char *address = u->path != NULL ? "disk:0" : u->endpoints[0];
 
 	for (size_t i = 0; i < KV_COUNT(s->worlds); i++) {
 		struct fake_world *w = s->worlds[i];
 
-		if (w != NULL && strncmp(st->uri->endpoints[0], w->name,
-					 strlen(w->name)) == 0) {
+		if (w != NULL &&
+		    strncmp(address, w->name, strlen(w->name)) == 0) {
 			fs->w = w;
+			fs->link_number = i;
 		}
 	}
 	if (fs->w == NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT, "fake: no world %s",
-			       st->uri->endpoints[0]);
+			       address);
+	}
+	if (fs->w->kind.has_prefixes) {
+		fs->port =
+		    (unsigned)strtoul(strrchr(address, ':') + 1, NULL, 10);
+		fs->prefix = region_dup(fs->w->region,
+					u->path != NULL
+					    ? slice_str(u->path)
+					    : slice_of(u->prefix, u->prefix_n));
 	}
 	fs->st = st;
 	fs->epoch = 1;
@@ -672,3 +725,13 @@ const struct store_ops fake_store_ops = {
     .close = op_close,
     .check_key = op_check_key,
 };
+
+struct store_ops fake_file_ops(void)
+{
+	static const char *const file_schemes[] = {"sqlite", NULL};
+	struct store_ops ops = fake_store_ops;
+
+	ops.name = "sqlite";
+	ops.schemes = file_schemes;
+	return ops;
+}

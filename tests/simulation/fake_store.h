@@ -15,6 +15,9 @@
 #include "store/store_ops.h"
 
 extern const struct store_ops fake_store_ops;
+/* The same for the scheme `sqlite`. Each file is a tree of the world "disk",
+ * with the file's path as its prefix. */
+struct store_ops fake_file_ops(void);
 
 /* For fake_world.c: */
 

@@ -103,8 +103,13 @@ static void lose_history(struct fake_req *fr)
 	fake_fail(fr, KV_HISTORY_LOST, "compacted, or of another history");
 }
 
-static bool in_dir(const struct fake_watch *fw, struct slice key)
+static bool in_dir(const struct fake_watch *fw, struct slice stored)
 {
+	struct slice key = fake_client_key(fw->fs, stored);
+
+	if (key.n == 0) {
+		return false;
+	}
 	if (fw->w->key.n > 0) {
 		return slice_eq(fw->w->key, key);
 	}
@@ -218,7 +223,11 @@ static struct store_change *add_change(const struct fake_watch *fw,
 	bool set;
 
 	fake_split(whole, &value, &attrs);
-	c = store_batch_add(b, cap, key, value);
+	if (fake_is_meta(key)) {
+		value = whole;
+		attrs.n = 0;
+	}
+	c = store_batch_add(b, cap, fake_client_key(fw->fs, key), value);
 	PRE(c != NULL);
 	set = store_attrs_set(&b->arena, &c->attrs, attrs);
 	PRE(set);
@@ -398,7 +407,7 @@ static void check_complete(const struct fake_watch *fw)
 		    fake_at(w, k, fw->w->after) == NULL) {
 			continue;
 		}
-		if (known_find(fw, k->key) == NULL) {
+		if (known_find(fw, fake_client_key(fw->fs, k->key)) == NULL) {
 			FAKE_TRACE(w,
 				   "%s: %.*s was there at %llu, and is not "
 				   "known",
@@ -425,7 +434,7 @@ static void check_run(const struct fake_watch *fw)
 
 	for (size_t i = 0; is_of_run(fw) && i < fw->known->n; i++) {
 		struct slice key = fw->known->pairs[i].key;
-		const struct fake_key *k = fake_find(w, key);
+		const struct fake_key *k = fake_find_for(fw->fs, key);
 		bool was = false;
 
 		for (size_t n = 0; k != NULL && n < k->n; n++) {
@@ -468,8 +477,9 @@ static void queue_puts(struct fake_watch *fw, size_t *cap,
 		if (!r->present || !in_dir(fw, k->key)) {
 			continue;
 		}
-		known_add(now, now_cap, k->key, r->index);
-		p = known_find(fw, k->key);
+		known_add(now, now_cap, fake_client_key(fw->fs, k->key),
+			  r->index);
+		p = known_find(fw, fake_client_key(fw->fs, k->key));
 		if ((p != NULL && p->index == r->index) || drops(w)) {
 			continue;
 		}
@@ -499,7 +509,7 @@ static void queue_deletes(struct fake_watch *fw, size_t *cap)
 	fw->queue_known = fw->known == NULL ? 0 : fw->known->n;
 	for (size_t i = 0; i < fw->queue_known; i++) {
 		const struct fake_key *k =
-		    fake_find(w, fw->known->pairs[i].key);
+		    fake_find_for(fw->fs, fw->known->pairs[i].key);
 		struct store_change *c;
 
 		if (k != NULL && fake_now(k)->present) {
@@ -625,7 +635,8 @@ static void start_from_now(struct fake_watch *fw)
 		const struct fake_rev *r = fake_now(w->keys[i]);
 
 		if (r->present && in_dir(fw, w->keys[i]->key)) {
-			known_add(&fw->known, &fw->known_cap, w->keys[i]->key,
+			known_add(&fw->known, &fw->known_cap,
+				  fake_client_key(fw->fs, w->keys[i]->key),
 				  r->index);
 		}
 	}

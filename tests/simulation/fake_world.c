@@ -80,20 +80,27 @@ const struct fake_rev *fake_now(const struct fake_key *key)
 	return &key->revs[key->n - 1];
 }
 
-const struct fake_rev *fake_at(const struct fake_world *w,
-			       const struct fake_key *key, uint64_t index)
+const struct fake_rev *fake_then(const struct fake_key *key,
+				 struct fake_moment moment)
 {
 	for (size_t i = key->n; i > 0; i--) {
 		const struct fake_rev *r = &key->revs[i - 1];
 
-		if (r->era != w->era) {
+		if (r->era < moment.era) {
 			break;
 		}
-		if (r->start || r->index <= index) {
+		if (r->era == moment.era &&
+		    (r->start || r->index <= moment.index)) {
 			return r->present ? r : NULL;
 		}
 	}
 	return NULL;
+}
+
+const struct fake_rev *fake_at(const struct fake_world *w,
+			       const struct fake_key *key, uint64_t index)
+{
+	return fake_then(key, (struct fake_moment){w->era, index});
 }
 
 bool fake_is_meta(struct slice key)
@@ -231,12 +238,12 @@ static bool has_expired(const struct fake_world *w, const struct fake_rev *r)
 	return l != NULL && l->until_ms == 0;
 }
 
-/* Each key as it was at that index; 0: absent. */
-static void begin_era(struct fake_world *w, uint64_t index)
+/* Each key as it was at that moment. */
+static void begin_era(struct fake_world *w, struct fake_moment moment)
 {
 	for (size_t i = 0; i < w->n_keys; i++) {
 		const struct fake_rev *r =
-		    index == 0 ? NULL : fake_at(w, w->keys[i], index);
+		    moment.index == 0 ? NULL : fake_then(w->keys[i], moment);
 		struct fake_rev start = {.index = 0};
 
 		if (r != NULL && !has_expired(w, r)) {
@@ -252,11 +259,20 @@ static void begin_era(struct fake_world *w, uint64_t index)
 void fake_restore(struct fake_world *w, uint64_t index, bool new_identity)
 {
 	PRE(index == 0 || index >= w->born);
+	fake_restore_moment(w, (struct fake_moment){w->era, index},
+			    new_identity);
+}
+
+void fake_restore_moment(struct fake_world *w, struct fake_moment moment,
+			 bool new_identity)
+{
+	uint64_t index = moment.index;
+
 	FAKE_TRACE(w, "%s: era %u: index %llu goes back to %llu, %s identity",
 		   w->name, w->era + 1, (unsigned long long)w->index,
 		   (unsigned long long)index, new_identity ? "new" : "same");
 	kill_late_writes(w);
-	begin_era(w, index);
+	begin_era(w, moment);
 	w->index = KV_MAX(index, 1);
 	w->born = w->index;
 	w->compacted = w->index;
@@ -278,7 +294,7 @@ void fake_rewind(struct fake_world *w, uint64_t index)
 	FAKE_TRACE(w, "%s: era %u: as it was at %llu, and goes on at %llu",
 		   w->name, w->era + 1, (unsigned long long)index,
 		   (unsigned long long)w->index + 1);
-	begin_era(w, index);
+	begin_era(w, (struct fake_moment){w->era, index});
 	w->index++;
 	w->born = w->index;
 	w->compacted = w->index;

@@ -58,12 +58,19 @@ struct fake_tx {
 	size_t n, cap;
 };
 
+/* A moment in the history of a world. */
+struct fake_moment {
+	uint32_t era;
+	uint64_t index; /* 0: empty */
+};
+
 /* A lease of a client's, which ends by itself when it is not renewed. */
 struct fake_lease {
 	struct fake_world *w;
 	uint64_t id;
 	uint64_t ttl_ms;
 	uint64_t until_ms; /* 0: it has ended */
+	struct slice lock; /* the directory of its lock; empty: it has none */
 	struct sim_event event;
 	struct fake_lease *next; /* older */
 };
@@ -90,8 +97,10 @@ struct fake_kind {
 	/* It takes so long to confirm a silent watch; 0: no time. No progress
 	 * is told then that nobody wants. */
 	unsigned confirm_ms;
-	/* Keys have no prefix here, so all stores of a world see the same ones.
-	 * With this, those with a prefix do not see the meta keys. */
+	/* A store sees only the keys below its prefix, as at a real server. */
+	bool has_prefixes;
+	/* Otherwise all stores of a world see the same keys. With this, those
+	 * with a prefix do not see the meta keys. */
 	bool hides_meta;
 };
 
@@ -227,6 +236,10 @@ struct fake_world {
 
 	struct fake_lease *leases; /* the youngest first */
 	uint64_t outage_until_ms;
+	/* While the server is out of reach, a request fails only after this
+	 * time. */
+	uint64_t silence_ms;
+	unsigned first_port; /* it no longer answers at lower ones */
 	uint64_t no_space_until_ms;
 	uint64_t denied_until_ms;
 	struct list stores;	 /* open fake stores */
@@ -252,6 +265,10 @@ const struct fake_rev *fake_now(const struct fake_key *key);
 /* The one that was true at that index of the present era; NULL: absent. */
 const struct fake_rev *fake_at(const struct fake_world *w,
 			       const struct fake_key *key, uint64_t index);
+
+/* The same for a moment of any era. */
+const struct fake_rev *fake_then(const struct fake_key *key,
+				 struct fake_moment moment);
 
 /* What a key holds is kept as one: the value, FAKE_ATTRS, the attrs,
  * FAKE_LEASED. Where there is no FAKE_ATTRS in it, it has none; where
@@ -286,6 +303,10 @@ void fake_compact(struct fake_world *w, uint64_t index);
 /* Begins a new era from the state at `index` (0: empty); the present index goes
  * back to it. Connections break, late writes are dead. */
 void fake_restore(struct fake_world *w, uint64_t index, bool new_identity);
+
+/* The same from a backup that was made in any era. */
+void fake_restore_moment(struct fake_world *w, struct fake_moment moment,
+			 bool new_identity);
 
 /* Likewise, and nobody notices: the index goes on from where it is, and so do
  * the connections (a snapshot that is restored into a running Consul). */

@@ -5,6 +5,7 @@
 /* What comes with the operations of a write. */
 struct ties {
 	unsigned client;
+	struct slice prefix; /* of its keys */
 	uint64_t lease;	     /* that leased ops hang on */
 	struct slice record; /* empty, or the key of the lock that it needs */
 	uint64_t token;
@@ -201,9 +202,9 @@ static void plant_sure_gap(struct fake_world *w, struct store_write *req)
 	}
 }
 
-/* Status of the whole write. */
-static int perform_all(struct fake_world *w, struct store_op *ops, size_t n,
-		       bool loose, struct ties t)
+/* Status of the whole write. The ops have their keys as the world has them. */
+static int perform_stored(struct fake_world *w, struct store_op *ops, size_t n,
+			  bool loose, struct ties t)
 {
 	bool apart = leaves_out(w, n, loose);
 	int status = KV_OK;
@@ -256,6 +257,27 @@ static int perform_all(struct fake_world *w, struct store_op *ops, size_t n,
 	w->counts->loose_parts += status != KV_OK && apart;
 	if (w->applied != NULL) {
 		w->applied(w, NULL, NULL, w->ctx);
+	}
+	return status;
+}
+
+static int perform_all(struct fake_world *w, struct store_op *ops, size_t n,
+		       bool loose, struct ties t)
+{
+	struct slice *keys;
+	int status;
+
+	if (t.prefix.n == 0) {
+		return perform_stored(w, ops, n, loose, t);
+	}
+	keys = region_alloc(w->region, n * sizeof *keys);
+	for (size_t i = 0; i < n; i++) {
+		keys[i] = ops[i].key;
+		ops[i].key = fake_stored_key(w, t.prefix, keys[i]);
+	}
+	status = perform_stored(w, ops, n, loose, t);
+	for (size_t i = 0; i < n; i++) {
+		ops[i].key = keys[i];
 	}
 	return status;
 }
@@ -322,6 +344,7 @@ static struct ties ties_of(const struct store_write *req)
 	const struct fake_store *fs = st->impl;
 
 	return (struct ties){.client = fs->client,
+			     .prefix = fs->prefix,
 			     .lease = st->lease == NULL ? 0 : st->lease->lease,
 			     .record = st->fence == NULL ? req->record
 							 : st->fence->record,

@@ -16,6 +16,8 @@
 #include "sim_rand.h"
 #include "store/base/sched.h"
 
+#define SIM_WORLDS 4
+
 struct fake_world;
 
 /* Something of a fake store's that happens at a time. Embedded in its owner. */
@@ -43,10 +45,12 @@ struct sim_sched {
 	uint64_t steps;
 	const char *ran; /* what the last step ran, for the trace */
 	/* How a fake store finds its world by the name in its URI. */
-	struct fake_world *worlds[4];
+	struct fake_world *worlds[SIM_WORLDS];
 	/* Where each agent has a scheduler of its own: */
 	unsigned client;       /* names the stores that are opened now */
 	uint64_t cut_until_ms; /* it reaches no server until then */
+	/* The same for each of `worlds`, or NULL. */
+	const uint64_t *links_cut_until_ms;
 };
 
 #define SIM_PATIENCE 40
