@@ -2,6 +2,7 @@
 # chance of its own. See DESIGN section 6: after every run G1 to G6 are checked.
 add_library(sim_core STATIC beside.c fake_lease.c fake_store.c fake_watch.c
   fake_world.c fake_write.c lab.c sim_mem.c sim_region.c sim_sched.c)
+target_sources(sim_core PRIVATE seeds.c trace.c)
 target_link_libraries(sim_core PUBLIC kv_agent)
 
 add_executable(sim ha_agent.c ha_check.c ha_run.c
