@@ -1,6 +1,10 @@
 /* writer.c: writes a leader's journal, one segment after the other.
  *
- *   due --> worker: state_record_take --> piece, piece ... --> sweep, at times
+ *   due --> TAKE --> WRITE, WRITE ... --> a sweep, at times
+ *   closed, and nothing more can or must be written --> STOP
+ *
+ * A callback records that its work has ended, and wakes step(). That looks at
+ * the results, and begins the task that next_task() names.
  *
  * A piece that fails is written again under the same key, so the journal has no
  * gaps.
@@ -26,8 +30,6 @@
 #define UNSWEPT_MIN 256
 #define CHECK_MAX 128U /* pieces that one check asks for */
 
-static void step(struct journal *j);
-
 static uint64_t now_ms(const struct journal *j)
 {
 	return sched_now(j->place->sched);
@@ -38,6 +40,33 @@ static bool is_writing(const struct journal *j)
 	return j->stage == JOURNAL_OPEN || j->stage == JOURNAL_ENDS;
 }
 
+/* Does somebody wait for a segment that is not written yet? */
+static bool is_awaited(const struct journal *j)
+{
+	return j->syncs > j->synced;
+}
+
+static bool has_segment_of_term(const struct journal *j)
+{
+	return j->mark.end.term == j->term;
+}
+
+static void become_due(void *ctx)
+{
+	struct journal *j = ctx;
+
+	j->due = true;
+	scope_wake(&j->scope);
+}
+
+static void stop_writing(struct journal *j)
+{
+	PRE(is_writing(j));
+	j->stage = JOURNAL_LOST;
+	scope_cancel(&j->scope);
+	sched_post(j->place->sched, j->owner);
+}
+
 static void set_error(struct journal *j, const struct kv_err *err)
 {
 	if (err->status != KV_OK || j->err.status != KV_OK) {
@@ -46,19 +75,16 @@ static void set_error(struct journal *j, const struct kv_err *err)
 	}
 }
 
-static void fail(struct journal *j, const struct kv_err *err)
+static void retry_later(struct journal *j, const struct kv_err *err)
 {
 	if (!is_writing(j)) {
 		return;
 	}
 	set_error(j, err);
-	if (err->status == KV_CANNOT_LOCK && err == &j->write.err) {
-		journal_lose(j);
-		return;
-	}
-	sched_timer_start(
-	    j->place->sched, &j->timer,
-	    backoff_next(&j->backoff, sched_random(j->place->sched)));
+	scope_timer_start(
+	    &j->scope, &j->retry,
+	    backoff_next(&j->backoff, sched_random(j->place->sched)),
+	    become_due, j);
 }
 
 /* The target has all that the state had when the last job began. */
@@ -75,7 +101,7 @@ static void caught_up(struct journal *j)
 	}
 }
 
-/* ---- pieces ---- */
+/* ---- JOURNAL_WRITE ---- */
 
 static size_t piece_bytes(const struct journal *j)
 {
@@ -97,6 +123,7 @@ static void make_piece(struct journal *j)
 	struct piece *p = &j->piece;
 	size_t n = KV_MIN(s->n - j->sent, piece_bytes(j));
 
+	PRE(j->sent < s->n);
 	p->first = j->sent == 0;
 	p->last = j->sent + n == s->n;
 	p->base = s->base;
@@ -135,6 +162,8 @@ static void segment_written(struct journal *j)
 {
 	struct state_segment *s = &j->job.segment;
 
+	PRE(j->sent == s->n);
+	PRE(state_position_cmp(j->piece.mark.end, j->mark.end) > 0);
 	j->mark = j->piece.mark;
 	j->rows = s->rows;
 	j->moved_after_ms = now_ms(j) + (s->news ? MOVED_FIRST_MS : MOVED_MS);
@@ -164,29 +193,14 @@ static void start_over(struct journal *j)
 	j->syncs++;
 }
 
-static void piece_written(struct store_write *w)
+static void write_ended(struct store_write *w)
 {
 	struct journal *j = w->data;
 
-	j->busy = false;
-	if (w->err.status != KV_OK) {
-		fail(j, &w->err);
-	} else {
-		j->sent += j->piece.bytes.n;
-		j->piece.bytes.n = 0;
-		if (j->piece.last) {
-			segment_written(j);
-		}
-		if (IN(1, w->ops[0].index, j->index) &&
-		    j->stage == JOURNAL_OPEN) {
-			start_over(j);
-		}
-		j->index = w->ops[0].index;
-	}
-	step(j);
+	(void)scope_end(&j->task_work);
 }
 
-static void write_piece(struct journal *j)
+static void begin_write(struct journal *j)
 {
 	const char *dir = j->place->dir;
 	struct store_op *op = j->ops;
@@ -200,38 +214,77 @@ static void write_piece(struct journal *j)
 	op[0].value = piece_value(&j->piece, op[0].key, &j->arena);
 	op[1] = (struct store_op){.key = journal_key(dir, "head", &j->arena),
 				  .value = head_value(j)};
-	j->write = (struct store_write){
-	    .ops = op,
-	    .n_ops = j->piece.last && !slice_eq(op[1].value, slice_str(j->head))
-			 ? 2
-			 : 1,
-	    .lock_key = j->lock.key,
-	    .lock_token = j->lock.token,
-	    .cb = piece_written,
-	    .data = j};
-	j->busy = store_write(j->place->store, &j->write) == KV_OK;
-	if (!j->busy) {
-		fail(j, &j->write.err);
+	j->write = (struct store_write){.ops = op,
+					.n_ops = 1,
+					.lock_key = j->lock.key,
+					.lock_token = j->lock.token,
+					.cb = write_ended,
+					.data = j};
+	if (j->piece.last && !slice_eq(op[1].value, slice_str(j->head))) {
+		j->write.n_ops = 2;
+	}
+	if (store_write(j->place->store, &j->write) != KV_OK) {
+		write_ended(&j->write);
 	}
 }
 
-/* ---- jobs ---- */
+static void cancel_write(void *ctx)
+{
+	struct journal *j = ctx;
+
+	store_cancel(&j->write.req);
+}
+
+static void piece_written(struct journal *j)
+{
+	uint64_t index = j->ops[0].index;
+	bool target_went_back = IN(1, index, j->index);
+
+	j->index = index;
+	j->sent += j->piece.bytes.n;
+	j->piece.bytes.n = 0;
+	if (j->piece.last) {
+		segment_written(j);
+	}
+	if (target_went_back && j->stage == JOURNAL_OPEN) {
+		start_over(j);
+	}
+}
+
+static void conclude_write(struct journal *j)
+{
+	const struct kv_err *err = &j->write.err;
+
+	if (err->status == KV_OK) {
+		piece_written(j);
+	} else if (err->status == KV_CANNOT_LOCK && is_writing(j)) {
+		set_error(j, err);
+		stop_writing(j);
+	} else {
+		retry_later(j, err);
+	}
+}
+
+/* ---- jobs on the state's worker ---- */
 
 static struct journal *journal_of(struct worker_job *job)
 {
 	return kv_container_of(job, struct journal, job.job);
 }
 
-static void submit(struct journal *j, void (*work)(struct worker_job *job),
-		   void (*done)(struct worker_job *job))
+static void job_ended(struct worker_job *job)
+{
+	(void)scope_end(&journal_of(job)->task_work);
+}
+
+static void submit(struct journal *j, void (*work)(struct worker_job *job))
 {
 	/* Until this term has a segment, the file is as old as it was. */
-	if (j->mark.end.term == j->term) {
+	if (has_segment_of_term(j)) {
 		j->job.stamp.journal = j->mark.journal;
 		j->job.stamp.at = j->mark.end;
 	}
-	j->busy = true;
-	j->job.job = (struct worker_job){.work = work, .done = done};
+	j->job.job = (struct worker_job){.work = work, .done = job_ended};
 	worker_submit(j->place->worker, &j->job.job);
 }
 
@@ -250,6 +303,8 @@ static int save_stamp(struct journal *j)
 	return job->err.status;
 }
 
+/* ---- JOURNAL_TAKE ---- */
+
 static void take_work(struct worker_job *work)
 {
 	struct journal *j = journal_of(work);
@@ -267,29 +322,6 @@ static void take_work(struct worker_job *work)
 			      &job->segment, &job->err);
 }
 
-static void take_done(struct worker_job *work)
-{
-	struct journal *j = journal_of(work);
-	const struct state_segment *s = &j->job.segment;
-
-	j->busy = false;
-	j->sent = 0;
-	if (j->job.what == STATE_TAKE_BASE && s->p == NULL) {
-		j->needs_base = true;
-	}
-	if (j->job.err.status != KV_OK) {
-		fail(j, &j->job.err);
-	} else if (s->p == NULL) {
-		caught_up(j);
-	}
-	if (s->p == NULL && s->moved && is_writing(j)) {
-		sched_timer_start(j->place->sched, &j->moved_timer,
-				  j->moved_after_ms -
-				      KV_MIN(j->moved_after_ms, now_ms(j)));
-	}
-	step(j);
-}
-
 /* Has the journal grown to twice of what a base would need? */
 static bool is_overgrown(const struct journal *j)
 {
@@ -300,22 +332,59 @@ static bool is_overgrown(const struct journal *j)
 }
 
 /* A base takes long, so it is not begun while the route waits. */
-static void take(struct journal *j)
+static enum state_take what_to_take(const struct journal *j)
 {
-	bool awaited = j->syncs > j->synced;
+	if (j->needs_base) {
+		return STATE_TAKE_BASE;
+	}
+	if (is_awaited(j)) {
+		return STATE_TAKE_ALL;
+	}
+	if (is_overgrown(j)) {
+		return STATE_TAKE_BASE;
+	}
+	if (now_ms(j) >= j->moved_after_ms) {
+		return STATE_TAKE_ALL;
+	}
+	return STATE_TAKE_NEWS;
+}
 
-	j->job.what =
-	    j->needs_base || (!awaited && is_overgrown(j)) ? STATE_TAKE_BASE
-	    : awaited || now_ms(j) >= j->moved_after_ms	   ? STATE_TAKE_ALL
-							   : STATE_TAKE_NEWS;
+static void begin_take(struct journal *j)
+{
+	PRE(j->job.segment.p == NULL && j->piece.bytes.n == 0);
+	j->job.what = what_to_take(j);
 	j->job.wall_ms = sched_wall(j->place->sched);
 	j->job.syncs = j->syncs;
 	/* The intents of these notes are saved, so the segment has them, or
 	 * their results. */
 	j->job.notes = j->notes;
-	j->due = j->needs_base = false;
-	submit(j, take_work, take_done);
+	j->due = false;
+	j->needs_base = false;
+	j->sent = 0;
+	submit(j, take_work);
 }
+
+static void conclude_take(struct journal *j)
+{
+	const struct state_segment *s = &j->job.segment;
+
+	if (j->job.err.status != KV_OK) {
+		retry_later(j, &j->job.err);
+	} else if (s->p == NULL) {
+		caught_up(j);
+	}
+	if (s->p == NULL && j->job.what == STATE_TAKE_BASE) {
+		j->needs_base = true;
+	}
+	if (s->p == NULL && s->moved) {
+		uint64_t due_ms = KV_MAX(j->moved_after_ms, now_ms(j));
+
+		scope_timer_start(&j->scope, &j->moved, due_ms - now_ms(j),
+				  become_due, j);
+	}
+}
+
+/* ---- JOURNAL_STOP ---- */
 
 static void stop_work(struct worker_job *work)
 {
@@ -327,161 +396,90 @@ static void stop_work(struct worker_job *work)
 	(void)save_stamp(j); /* else the next start loads the journal */
 }
 
-static void stop_done(struct worker_job *work)
+static void begin_stop(struct journal *j)
 {
-	struct journal *j = journal_of(work);
+	submit(j, stop_work);
+}
 
+/* The owner may free the journal from here on. */
+static void become_closed(struct journal *j)
+{
+	PRE(j->closes && j->scope.canceled && scope_is_empty(&j->scope));
 	kv_free(j->job.segment.p);
 	kv_free(j->head);
 	arena_free(&j->arena);
 	arena_free(&j->check.arena);
 	j->stage = JOURNAL_CLOSED;
+	sched_unpost(&j->step);
 	sched_post(j->place->sched, j->owner);
 }
 
-/* ---- the step ---- */
+/* ---- the sweep ---- */
 
-static void swept(struct sweep *s)
+static void sweep_ended(struct sweep *s)
 {
+	struct journal *j = kv_container_of(s, struct journal, sweep);
+
 	if (s->err.status != KV_OK) { /* the next sweep finds them again */
 		LOG_DEBUG("old journal records not deleted",
 			  LOG_S("reason", s->err.text));
 	}
-	step(kv_container_of(s, struct journal, sweep));
+	(void)scope_end(&j->sweep_work);
 }
 
-static void start_sweep(struct journal *j)
+static void cancel_sweep(void *ctx)
 {
+	sweep_cancel(ctx);
+}
+
+static bool is_sweep_due(const struct journal *j)
+{
+	return j->needs_sweep && !scope_is_pending(&j->sweep_work) &&
+	       !scope_timer_running(&j->retry);
+}
+
+static void begin_sweep(struct journal *j)
+{
+	/* Otherwise `covered` counts the notes of another term. */
+	PRE(has_segment_of_term(j));
 	j->needs_sweep = false;
 	j->unswept = 0;
 	j->sweep = (struct sweep){.place = j->place,
 				  .lock = j->lock,
 				  .piece = j->base,
 				  .note = {j->term, j->mark.covered},
-				  .done = swept};
+				  .done = sweep_ended};
+	scope_begin(&j->scope, &j->sweep_work, cancel_sweep, &j->sweep);
 	sweep_start(&j->sweep);
 }
 
-static void stop_writing(struct journal *j)
+/* ---- the check ---- */
+
+static void check_ended(struct store_scan *scan)
 {
-	j->stage = JOURNAL_LOST;
-	sched_timer_stop(&j->timer);
-	sched_timer_stop(&j->moved_timer);
-	store_cancel(&j->write.req);
-	store_cancel(&j->check.scan.req);
-	sweep_cancel(&j->sweep);
-	sched_post(j->place->sched, j->owner);
+	struct journal_check *c = scan->data;
+
+	(void)scope_end(&c->work);
 }
 
-static void step(struct journal *j)
+static void cancel_check(void *ctx)
 {
-	bool waits = j->err.status != KV_OK && sched_timer_running(&j->timer);
+	struct journal_check *c = ctx;
 
-	if (j->stage == JOURNAL_ENDS && j->synced == j->syncs && !j->busy) {
-		j->job.stamp.exact = j->mark.end.term == j->term;
-		stop_writing(j);
-	}
-	if (j->stage == JOURNAL_LOST && j->closes && !j->busy &&
-	    !j->sweep.busy && !j->check.busy) {
-		submit(j, stop_work, stop_done);
-	}
-	if (!is_writing(j) || j->busy || waits) {
-		return;
-	}
-	if (j->job.segment.p != NULL) {
-		write_piece(j);
-	} else if (j->due || j->syncs > j->synced) {
-		take(j);
-	}
-	if (j->stage == JOURNAL_OPEN && j->needs_sweep && !j->sweep.busy) {
-		start_sweep(j);
-	}
-}
-
-static void become_due(struct journal *j)
-{
-	j->due = true;
-	step(j);
-}
-
-static void timer_fire(struct sched_timer *t)
-{
-	become_due(kv_container_of(t, struct journal, timer));
-}
-
-static void moved_fire(struct sched_timer *t)
-{
-	become_due(kv_container_of(t, struct journal, moved_timer));
-}
-
-/* ---- for the lead ---- */
-
-void journal_init(struct journal *j, const struct journal_place *place,
-		  const char *me, struct sched_task *owner)
-{
-	j->place = place;
-	j->me = me;
-	j->owner = owner;
-	j->timer.fire = timer_fire;
-	j->moved_timer.fire = moved_fire;
-	j->backoff.max_ms = RETRY_MAX_MS;
-	list_init(&j->waits);
-}
-
-/* A term is a time, so that it is also above those of a journal that was wiped.
- */
-void journal_open(struct journal *j, struct journal_lock lock,
-		  const struct journal_found *found)
-{
-	j->stage = JOURNAL_OPEN;
-	j->lock = lock;
-	j->was_loaded = found->loaded;
-	j->term = KV_MAX(sched_wall(j->place->sched), found->term + 1);
-	j->mark = found->mark;
-	if (!found->loaded) {
-		j->mark.journal =
-		    found->stamp.journal != 0 ? found->stamp.journal : j->term;
-	}
-	j->unswept = found->notes;
-	j->job.continues = found->loaded && !found->has_gap;
-	j->job.saved_stamp = j->job.stamp = found->stamp;
-	j->job.stamp.exact = false;
-	j->job.stamp.led = true;
-	journal_sync(j);
-}
-
-static void checked(struct store_scan *scan)
-{
-	struct journal *j = scan->data;
-	struct journal_check *c = &j->check;
-
-	c->busy = false;
-	/* Pieces before a newer base may have been swept meanwhile. */
-	if (scan->page != NULL && j->stage == JOURNAL_OPEN &&
-	    state_position_cmp(c->at, j->base) >= 0) {
-		c->at.seq += scan->n_keys - 1;
-		if (scan->page->n < scan->n_keys) {
-			start_over(j);
-		}
-	}
-	store_page_free(scan->page);
-	step(j);
+	store_cancel(&c->scan.req);
 }
 
 /* A restore takes away the pieces from some point on, and later ones may have
  * been written since. So each piece is asked for, together with the last one
  * that was found before. */
-void journal_check(struct journal *j)
+static void begin_check(struct journal *j)
 {
 	struct journal_check *c = &j->check;
 	uint32_t most = store_capabilities(j->place->store)->max_ops;
 	struct slice *keys;
 	size_t n;
 
-	if (j->stage != JOURNAL_OPEN || j->mark.end.term != j->term ||
-	    c->busy) {
-		return;
-	}
+	PRE(has_segment_of_term(j) && !c->begun);
 	if (c->at.term == 0) {
 		c->at = (struct state_position){j->term, 1};
 	}
@@ -500,29 +498,191 @@ void journal_check(struct journal *j)
 	c->scan = (struct store_scan){.keys = keys,
 				      .n_keys = n,
 				      .names_only = true,
-				      .cb = checked,
-				      .data = j};
-	c->busy = store_scan(j->place->store, &c->scan) == KV_OK;
+				      .cb = check_ended,
+				      .data = c};
+	c->due = false;
+	c->begun = true;
+	scope_begin(&j->scope, &c->work, cancel_check, c);
+	if (store_scan(j->place->store, &c->scan) != KV_OK) {
+		check_ended(&c->scan);
+	}
+}
+
+static void conclude_check(struct journal *j)
+{
+	struct journal_check *c = &j->check;
+	struct store_page *page = c->scan.page;
+	/* Pieces before a newer base may have been swept meanwhile. */
+	bool is_outdated = state_position_cmp(c->at, j->base) < 0;
+
+	c->begun = false;
+	if (page != NULL && j->stage == JOURNAL_OPEN && !is_outdated) {
+		c->at.seq += c->scan.n_keys - 1;
+		if (page->n < c->scan.n_keys) {
+			start_over(j);
+		}
+	}
+	store_page_free(page);
+}
+
+/* ---- the step ---- */
+
+/* clang-format off */
+static const struct {
+	void (*begin)(struct journal *j);
+	void (*cancel)(void *ctx);
+	void (*conclude)(struct journal *j);
+} tasks[] = {
+    [JOURNAL_TAKE]  = {begin_take,  NULL,         conclude_take},
+    [JOURNAL_WRITE] = {begin_write, cancel_write, conclude_write},
+    [JOURNAL_STOP]  = {begin_stop,  NULL,         become_closed},
+};
+/* clang-format on */
+
+static enum journal_task next_task(const struct journal *j)
+{
+	if (j->stage == JOURNAL_LOST && j->closes &&
+	    scope_is_empty(&j->scope)) {
+		return JOURNAL_STOP;
+	}
+	if (!is_writing(j) || scope_timer_running(&j->retry)) {
+		return JOURNAL_NO_TASK;
+	}
+	if (j->job.segment.p != NULL) {
+		return JOURNAL_WRITE;
+	}
+	if (j->due || is_awaited(j)) {
+		return JOURNAL_TAKE;
+	}
+	return JOURNAL_NO_TASK;
+}
+
+static void take_results(struct journal *j)
+{
+	enum journal_task task = j->task;
+
+	if (task != JOURNAL_NO_TASK && !scope_is_pending(&j->task_work)) {
+		j->task = JOURNAL_NO_TASK;
+		tasks[task].conclude(j);
+	}
+	if (j->check.begun && !scope_is_pending(&j->check.work)) {
+		conclude_check(j);
+	}
+}
+
+static void begin_next_task(struct journal *j)
+{
+	PRE(j->task == JOURNAL_NO_TASK);
+	if (j->stage == JOURNAL_ENDS && !is_awaited(j)) {
+		j->job.stamp.exact = has_segment_of_term(j);
+		stop_writing(j);
+	}
+	j->task = next_task(j);
+	if (j->task != JOURNAL_NO_TASK) {
+		scope_begin(&j->scope, &j->task_work, tasks[j->task].cancel, j);
+		tasks[j->task].begin(j);
+	}
+}
+
+/* The members of `job` belong to the worker during a job, so none is read. */
+static void check_invariants(const struct journal *j)
+{
+	POST(j->scope.canceled == (j->stage >= JOURNAL_LOST));
+	POST(j->closes || j->stage != JOURNAL_ENDS);
+	POST(j->synced <= j->syncs);
+	POST(state_position_cmp(j->base, j->mark.end) <= 0);
+	if (is_writing(j) && has_segment_of_term(j)) {
+		POST(j->mark.end.seq <= j->pieces);
+		POST(j->mark.covered <= j->notes);
+	}
+}
+
+static void step(struct sched_task *task)
+{
+	struct journal *j = kv_container_of(task, struct journal, step);
+
+	PRE(j->stage != JOURNAL_CLOSED);
+	take_results(j);
+	if (j->task == JOURNAL_NO_TASK) {
+		begin_next_task(j);
+	}
+	if (j->stage == JOURNAL_OPEN && is_sweep_due(j)) {
+		begin_sweep(j);
+	}
+	if (j->stage == JOURNAL_OPEN && j->check.due) {
+		begin_check(j);
+	}
+	check_invariants(j);
+}
+
+/* ---- for the lead ---- */
+
+void journal_init(struct journal *j, const struct journal_place *place,
+		  const char *me, struct sched_task *owner)
+{
+	j->place = place;
+	j->me = me;
+	j->owner = owner;
+	j->step.run = step;
+	scope_init(&j->scope, place->sched, &j->step);
+	j->backoff.max_ms = RETRY_MAX_MS;
+	list_init(&j->waits);
+}
+
+/* A term is a time, so that it is also above those of a journal that was wiped.
+ */
+void journal_open(struct journal *j, struct journal_lock lock,
+		  const struct journal_found *found)
+{
+	PRE(j->stage == JOURNAL_IDLE && lock.token != 0);
+	j->stage = JOURNAL_OPEN;
+	j->lock = lock;
+	j->was_loaded = found->loaded;
+	j->term = KV_MAX(sched_wall(j->place->sched), found->term + 1);
+	j->mark = found->mark;
+	if (!found->loaded) {
+		j->mark.journal =
+		    found->stamp.journal != 0 ? found->stamp.journal : j->term;
+	}
+	j->unswept = found->notes;
+	j->job.continues = found->loaded && !found->has_gap;
+	j->job.saved_stamp = j->job.stamp = found->stamp;
+	j->job.stamp.exact = false;
+	j->job.stamp.led = true;
+	journal_sync(j);
+	POST(j->term > j->mark.end.term);
+}
+
+void journal_check(struct journal *j)
+{
+	if (j->stage == JOURNAL_OPEN && has_segment_of_term(j) &&
+	    !j->check.begun) {
+		j->check.due = true;
+		scope_wake(&j->scope);
+	}
 }
 
 void journal_lose(struct journal *j)
 {
 	if (is_writing(j)) {
 		stop_writing(j);
-		step(j);
 	}
 }
 
 void journal_close(struct journal *j)
 {
+	PRE(!j->closes);
 	j->closes = true;
 	if (j->stage == JOURNAL_IDLE) {
-		j->stage = JOURNAL_CLOSED;
-	} else if (j->stage == JOURNAL_OPEN) {
+		scope_cancel(&j->scope);
+		become_closed(j);
+		return;
+	}
+	if (j->stage == JOURNAL_OPEN) {
 		j->stage = JOURNAL_ENDS;
 		j->syncs++;
 	}
-	step(j);
+	scope_wake(&j->scope);
 }
 
 /* ---- for the route ---- */
@@ -535,23 +695,24 @@ bool journal_was_loaded(const struct journal *j)
 void journal_touch(struct journal *j)
 {
 	if (j != NULL && j->stage == JOURNAL_OPEN &&
-	    !sched_timer_running(&j->timer)) {
-		sched_timer_start(j->place->sched, &j->timer, SOON_MS);
+	    !scope_timer_running(&j->soon)) {
+		scope_timer_start(&j->scope, &j->soon, SOON_MS, become_due, j);
 	}
 }
 
 void journal_sync(struct journal *j)
 {
 	if (j != NULL) {
+		PRE(!j->closes); /* the route is closed before its lead */
 		j->syncs++;
-		step(j);
+		scope_wake(&j->scope);
 	}
 }
 
 bool journal_is_behind(struct journal *j, struct journal_wait *w,
 		       struct sched_task *task)
 {
-	if (j == NULL || (j->stage == JOURNAL_OPEN && j->synced == j->syncs)) {
+	if (j == NULL || (j->stage == JOURNAL_OPEN && !is_awaited(j))) {
 		return false;
 	}
 	journal_leave(w);

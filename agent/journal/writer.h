@@ -5,6 +5,15 @@
 #include "agent/journal/reader.h"
 #include "agent/journal/sweep.h"
 #include "agent/rules/backoff.h"
+#include "store/base/scope.h"
+
+/* What a writer does, one at a time. A sweep and a check run beside it. */
+enum journal_task {
+	JOURNAL_NO_TASK,
+	JOURNAL_TAKE,  /* takes the next segment from the state file */
+	JOURNAL_WRITE, /* writes its next piece */
+	JOURNAL_STOP   /* stops recording, and saves the stamp */
+};
 
 struct journal {
 	const struct journal_place *place;
@@ -22,6 +31,12 @@ struct journal {
 	struct kv_err err; /* of the last attempt to write it */
 	struct journal_lock lock;
 
+	/* ---- what is under way; canceled from JOURNAL_LOST on */
+	struct sched_task step;
+	struct scope scope;
+	enum journal_task task; /* until the step has seen its result */
+	struct scope_work task_work;
+
 	/* ---- what the target has */
 	struct journal_mark mark;
 	uint64_t rows; /* see state_segment */
@@ -34,7 +49,7 @@ struct journal {
 	uint64_t unswept;	/* notes since the last sweep */
 
 	/* ---- when the next segment is taken */
-	struct sched_timer timer, moved_timer;
+	struct scope_timer soon, moved, retry;
 	struct backoff backoff;
 	bool due, needs_base;
 	uint64_t moved_after_ms; /* from when a new position is worth one */
@@ -42,7 +57,6 @@ struct journal {
 	struct list waits;
 
 	/* ---- the segment under way */
-	bool busy; /* with a job or a write */
 	struct journal_job {
 		struct worker_job job;
 		struct state_recorder *recorder;
@@ -60,12 +74,15 @@ struct journal {
 	struct arena arena;
 
 	struct sweep sweep;
+	struct scope_work sweep_work;
 	bool needs_sweep;
 	struct journal_check {
 		struct store_scan scan;
 		struct arena arena;
 		struct state_position at; /* the first piece to ask for */
-		bool busy;
+		struct scope_work work;
+		bool due;
+		bool begun; /* until the step has seen its result */
 	} check;
 };
 
