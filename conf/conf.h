@@ -71,6 +71,11 @@ struct conf_max_delete {
 	uint64_t n;
 };
 
+/* The most bytes in a route's name: requests to the agent must hold it. */
+#define CONF_NAME_MAX 1000
+/* The size of a buffer for any name, also that of a reverse route. */
+#define CONF_NAME_SIZE (CONF_NAME_MAX + sizeof "-back")
+
 /* One route, from the file or from the command line of `sync`. The table in
  * settings.c describes each setting. */
 struct conf_route {

@@ -340,6 +340,11 @@ static int set_name(char **out, const char *name, const char *text,
 {
 	const char *p;
 
+	if (strlen(text) > CONF_NAME_MAX) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s: must not be longer than %d bytes", name,
+			       CONF_NAME_MAX);
+	}
 	for (p = text; *p != '\0'; p++) {
 		if ((unsigned char)*p < 0x20 || *p == 0x7f) {
 			return kv_fail(

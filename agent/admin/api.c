@@ -217,17 +217,22 @@ char *api_decode(struct slice text, size_t *n)
 	return out;
 }
 
-/* Takes the name of the route out of the path. */
+/* Takes the name of the route out of the path, or from ?route=NAME: a browser
+ * cannot send a path with "." or ".." in it. */
 static bool take_route(struct api_call *c, const char *row, const char *path)
 {
 	const char *star = strchr(row, '*');
+	struct slice name;
 	size_t n = 0;
 
 	if (star == NULL) {
 		return true;
 	}
 	path += star - row;
-	c->route = api_decode(slice_of(path, strcspn(path, "/")), &n);
+	if (!web_arg(c->q, "route", &name)) {
+		name = slice_of(path, strcspn(path, "/"));
+	}
+	c->route = api_decode(name, &n);
 	return c->route != NULL && strlen(c->route) == n;
 }
 

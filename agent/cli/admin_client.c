@@ -235,6 +235,8 @@ static void set_options(struct admin_client *c, const char *url,
 {
 	curl_easy_reset(c->curl);
 	(void)curl_easy_setopt(c->curl, CURLOPT_URL, url);
+	/* A route may be named "..". */
+	(void)curl_easy_setopt(c->curl, CURLOPT_PATH_AS_IS, 1L);
 	(void)curl_easy_setopt(c->curl, CURLOPT_PROTOCOLS_STR, "http,https");
 	(void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
 	(void)curl_easy_setopt(c->curl, CURLOPT_USERAGENT,

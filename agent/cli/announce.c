@@ -135,9 +135,12 @@ static void say_route(struct announce *a, const char *name,
 
 	say_copy(a, name, &st->copied, rest);
 	if (list != NULL && a->state_path != NULL) {
+		char word[512];
+
 		(void)snprintf(line, sizeof line,
 			       "  see kvmirror status --state %s --list %s",
-			       SHELL_WORD(a->state_path), list);
+			       shell_word(a->state_path, word, sizeof word),
+			       list);
 		progress_say(&a->line, line);
 	}
 }

@@ -18,11 +18,12 @@
 #define TIME_MAX_MS 31536000000 /* a year */
 
 enum option_kind {
-	KIND_FLAG,  /* bool */
-	KIND_TEXT,  /* const char * */
-	KIND_COUNT, /* uint64_t */
-	KIND_TIME,  /* uint64_t, in milliseconds */
-	KIND_ROUTE  /* conf_route_set: see conf/settings.h */
+	KIND_FLAG,     /* bool */
+	KIND_TEXT,     /* const char * */
+	KIND_COUNT,    /* uint64_t */
+	KIND_TIME,     /* uint64_t, in milliseconds */
+	KIND_ARGUMENT, /* one more of the words that are no options */
+	KIND_ROUTE     /* conf_route_set: see conf/settings.h */
 };
 
 struct cli_option {
@@ -44,6 +45,9 @@ static const struct cli_option own_options[] = {
 	{"state", 0, "FILE", SYNC | RUN | DIFF | STATUS | CONTROL, KIND_TEXT, AT(state),
 	 "the state file (default: the one named in the configuration, or "
 	 "one in ~/.local/state/kvmirror)"},
+	{"route", 0, "ROUTE", DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER,
+	 KIND_ARGUMENT, 0,
+	 "the same as the argument ROUTE, for a name that begins with '-'"},
 	{"follow", 'f', NULL, SYNC, KIND_FLAG, AT(follow),
 	 "keep running and copy each change, until Ctrl-C or SIGTERM"},
 	{"watch", 0, NULL, RUN, KIND_FLAG, AT(watch),
@@ -403,6 +407,13 @@ static int take_option(struct cli_args *a, const struct cli_option *o,
 		return parse_count(o->name, text, at, err);
 	case KIND_TIME:
 		return parse_time(o->name, text, at, err);
+	case KIND_ARGUMENT:
+		if (a->n_args == CLI_ARGS_MAX) {
+			return kv_fail(err, KV_BAD_ARGUMENT,
+				       "--%s: given too often", o->name);
+		}
+		a->args[a->n_args++] = text;
+		return KV_OK;
 	case KIND_ROUTE:
 		break;
 	}
@@ -489,7 +500,7 @@ static int take_args(int argc, char **argv, struct cli_args *a,
 		     struct kv_err *err)
 {
 	const struct cli_command *c = a->command;
-	size_t n = (size_t)(argc - optind), i;
+	size_t words = (size_t)(argc - optind), n = words + a->n_args;
 
 	if (a->help) {
 		return KV_OK;
@@ -506,9 +517,10 @@ static int take_args(int argc, char **argv, struct cli_args *a,
 					       : "too many arguments",
 			       c->name, c->synopsis);
 	}
-	for (i = 0; i < n; i++) {
-		a->args[a->n_args++] = argv[optind + (int)i];
-	}
+	/* The values of --route are there already, and become the last. */
+	memmove(a->args + words, a->args, a->n_args * sizeof *a->args);
+	memcpy(a->args, argv + optind, words * sizeof *a->args);
+	a->n_args = n;
 	return KV_OK;
 }
 

@@ -77,7 +77,7 @@ static void print_json(struct job *j, const struct diff_entry *e)
 		json_add_key(object, "source_key", e->source_key);
 	}
 	if (j->label != NULL) {
-		json_add_text(object, "route", j->label);
+		json_add_name(object, "route", j->label);
 	}
 	side_json(object, "source", &e->source);
 	side_json(object, "target", &e->target);

@@ -30,7 +30,7 @@
 struct step {
 	struct agent_route *old;   /* runs with that name, or NULL */
 	struct agent_route *fresh; /* opened by this reload, or NULL */
-	char name[128];		   /* of `fresh` */
+	char name[CONF_NAME_SIZE]; /* of `fresh` */
 	bool same;		   /* `old` goes on: nothing changed */
 };
 

@@ -161,11 +161,11 @@ static int check_group(struct cutover **group, size_t n, struct kv_err *err)
 /* "a b c", for kv_free. */
 static char *join_names(struct agent_route *const *routes, size_t n)
 {
-	char *names = kv_strdup(SHELL_WORD(routes[0]->conf.name));
+	char *names = kv_strdup(LONG_SHELL_WORD(routes[0]->conf.name));
 
 	for (size_t i = 1; i < n; i++) {
 		char *more = kv_asprintf("%s %s", names,
-					 SHELL_WORD(routes[i]->conf.name));
+					 LONG_SHELL_WORD(routes[i]->conf.name));
 
 		kv_free(names);
 		names = more;

@@ -234,8 +234,7 @@ static int open_rescue(struct cutover *c, uint64_t failed_ms,
 	struct store *named = NULL;
 	char *path = c->save != NULL
 			 ? kv_strdup(c->save)
-			 : kv_asprintf("%s-saved-%s-%" PRIu64 ".sqlite", state,
-				       c->name, failed_ms / 1000);
+			 : rescue_path(state, c->name, failed_ms / 1000);
 	char *escaped, *uri;
 	struct stat file;
 	int status;

@@ -229,8 +229,7 @@ static void find_others(struct agent_route *r, struct route_sharing *s)
 		} else if (other->share_at != 0 &&
 			   shared_relate(r->target, other->target, o)) {
 			o->env = route_env_of(other->route);
-			(void)snprintf(o->name, sizeof o->name, "%s",
-				       other->conf.name);
+			o->name = other->conf.name;
 			s->n++;
 		}
 	}

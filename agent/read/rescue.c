@@ -2,6 +2,7 @@
 #include "agent/read/rescue.h"
 
 #include <inttypes.h>
+#include <limits.h>
 #include <stdio.h>
 
 #include "store/base/hash.h"
@@ -143,6 +144,35 @@ static void step(struct rescue *r)
 	if (!r->busy) {
 		(void)go_on(r, &r->scan.err);
 	}
+}
+
+static char *path_with(const char *state, const char *route, uint64_t seconds)
+{
+	return kv_asprintf("%s-saved-%s-%" PRIu64 ".sqlite", state, route,
+			   seconds);
+}
+
+/* SQLite keeps files with longer names beside a database. */
+static bool is_too_long(const char *path)
+{
+	const char *slash = strrchr(path, '/');
+	const char *name = slash == NULL ? path : slash + 1;
+
+	return strlen(name) + strlen("-journal") > NAME_MAX;
+}
+
+char *rescue_path(const char *state, const char *route, uint64_t seconds)
+{
+	char *path = path_with(state, route, seconds);
+
+	if (strchr(route, '/') != NULL || is_too_long(path)) {
+		struct kv_hash hash = kv_hash(slice_str(route));
+		char hex[KV_HASH_HEX_MAX];
+
+		kv_free(path);
+		path = path_with(state, kv_hash_hex(&hash, hex), seconds);
+	}
+	return path;
 }
 
 int rescue_open(const struct store_registry *registry, struct sched *sched,

@@ -21,6 +21,12 @@ struct rescue_result {
 	uint64_t keys;	   /* in the file, once finished */
 };
 
+/* The default file for the rejoin after a failover at that time, for kv_free:
+ * STATE-saved-ROUTE-SECONDS.sqlite. A hash replaces a ROUTE that cannot be part
+ * of a file's name. */
+char *rescue_path(const char *state, const char *route,
+		  uint64_t seconds) KV_MUSTCHECK;
+
 /* Opens or creates the file that `uri` names. `moved` is called on the loop
  * when there is room again, or the result has changed. Errors as for
  * store_open. */

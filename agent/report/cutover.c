@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/report/report_int.h"
+#include "agent/report/suggest.h"
 #include "store/base/shell_word.h"
 
 static void add_keys(json_t *object, const char *name,
@@ -67,22 +68,22 @@ static void next_of_failover(const struct cutover_status *st,
 		(void)snprintf(
 		    text, cap,
 		    "no problems found: kvmirror failover %s --rejoin",
-		    SHELL_WORD(st->name));
+		    LONG_SHELL_WORD(st->name));
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
 		(void)snprintf(text, cap,
 			       "the source still answers: use kvmirror cutover "
 			       "%s%s, or fail over with --force",
-			       SHELL_WORD(st->name), back);
+			       LONG_SHELL_WORD(st->name), back);
 	} else if (st->end == CUTOVER_LOOKED) {
 		(void)snprintf(text, cap,
 			       "to make %.300s primary: kvmirror failover %s%s",
-			       primary, SHELL_WORD(st->name), back);
+			       primary, LONG_SHELL_WORD(st->name), back);
 	} else if (st->order.kind == CUTOVER_FAILOVER) {
 		(void)snprintf(text, cap,
 			       "point the applications at %.250s. When the old "
 			       "store is back, keep them away from it, and run "
 			       "`kvmirror failover %s --rejoin`",
-			       primary, SHELL_WORD(st->name));
+			       primary, LONG_SHELL_WORD(st->name));
 	} else if (st->order.back) {
 		(void)snprintf(
 		    text, cap, "route %s mirrors its source as before%s",
@@ -93,7 +94,7 @@ static void next_of_failover(const struct cutover_status *st,
 		(void)snprintf(text, cap,
 			       "route %s copies changes to the old store; to "
 			       "fail back, run `kvmirror cutover %s --back`",
-			       st->to, SHELL_WORD(st->name));
+			       st->to, LONG_SHELL_WORD(st->name));
 	}
 }
 
@@ -180,18 +181,18 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		? NULL
 		: agent_uri(now, st->order.back ? AGENT_SOURCE : AGENT_TARGET);
 	json_t *object = json_object(), *steps;
-	char next[KV_ERR_TEXT_MAX];
+	char next[SUGGEST_MAX];
 
-	json_add_text(object, "route", st->name);
+	json_add_name(object, "route", st->name);
 	json_add_text(object, "kind", cutover_kind_name(st->order.kind));
 	json_add_text(object, "primary", target);
-	json_add_text(object, "from", st->from);
-	json_add_text(object, "to", st->to);
+	json_add_name(object, "from", st->from);
+	json_add_name(object, "to", st->to);
 	json_add_text(object, "step", cutover_step_name(st->step));
 	json_add_text(object, "result", cutover_end_name(st->end));
 	json_add_text(object, "reason",
 		      st->reason[0] == '\0' ? NULL : st->reason);
-	if (strcmp(st->names, SHELL_WORD(st->name)) != 0) {
+	if (strcmp(st->names, LONG_SHELL_WORD(st->name)) != 0) {
 		json_add_bool(object, "by_other_route", st->by_peer);
 	}
 	json_add_uint(object, "since_ms", st->began_ms);

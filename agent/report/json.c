@@ -21,16 +21,14 @@ void json_add_bool(json_t *object, const char *name, bool b)
 	json_object_set_new(object, name, json_boolean(b));
 }
 
-void json_add_text(json_t *object, const char *name, const char *text)
+void json_add_name(json_t *object, const char *name, const char *text)
 {
-	char whole[SUGGEST_MAX];
 	json_t *value;
 
 	if (text == NULL) {
 		json_object_set_new(object, name, json_null());
 		return;
 	}
-	text = suggest_complete(text, whole);
 	value = json_string(text);
 	if (value == NULL) { /* it is not UTF-8 */
 		size_t cap = 3 * strlen(text) + 4;
@@ -40,6 +38,14 @@ void json_add_text(json_t *object, const char *name, const char *text)
 		kv_free(printed);
 	}
 	json_object_set_new(object, name, value);
+}
+
+void json_add_text(json_t *object, const char *name, const char *text)
+{
+	char whole[SUGGEST_MAX];
+
+	json_add_name(object, name,
+		      text == NULL ? NULL : suggest_complete(text, whole));
 }
 
 void json_add_hash(json_t *object, const char *name, const struct kv_hash *hash)

@@ -31,7 +31,7 @@ static json_t *add_entry(struct page *g, struct slice key)
 {
 	json_t *entry = json_object();
 
-	json_add_text(entry, "route", g->p->name);
+	json_add_name(entry, "route", g->p->name);
 	json_add_key(entry, "key", key);
 	json_array_append_new(g->entries, entry);
 	g->last = key;

@@ -183,10 +183,11 @@ void left_out_cancel(struct left_out *b)
 
 static int64_t row_of(const char *route)
 {
-	char name[KV_ERR_TEXT_MAX];
+	char *name = kv_asprintf("left out: %s", route);
+	int64_t row = state_live_number(name);
 
-	(void)snprintf(name, sizeof name, "left out: %s", route);
-	return state_live_number(name);
+	kv_free(name);
+	return row;
 }
 
 int left_out_save(struct state *st, const char *route, uint64_t names,

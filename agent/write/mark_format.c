@@ -55,6 +55,26 @@ static json_t *take_escaped(char *bytes, size_t n)
 	return string;
 }
 
+/* Leaves out the bytes that JSON cannot hold, such as those of a character that
+ * was cut in two when a name was shortened. */
+static json_t *valid_part(const char *text)
+{
+	char *valid = kv_strdup(text);
+	size_t n = 0;
+	json_t *string;
+
+	while (*text != '\0') {
+		size_t length = slice_utf8_char(slice_str(text));
+
+		memcpy(valid + n, text, length);
+		n += length;
+		text += KV_MAX(length, 1);
+	}
+	string = json_stringn(valid, n);
+	kv_free(valid);
+	return string;
+}
+
 /* Describes one of the route's trees, as in "from". */
 static json_t *describe(const struct store *tree, const char *identity)
 {
@@ -130,11 +150,11 @@ char *mark_format(const struct marks *m, enum mark_side side,
 						  ? m->identity[old]
 						  : mark->identity);
 	json_t *all = json_pack(
-	    "{s:i, s:O, s:I, s:I, s:I, s:s, s:s, s:O}", "version", MARK_VERSION,
+	    "{s:i, s:O, s:I, s:I, s:I, s:s, s:o, s:O}", "version", MARK_VERSION,
 	    "prefix", json_object_get(own, "prefix"), "generation",
 	    (json_int_t)mark->generation, "time_ms", (json_int_t)mark->time_ms,
 	    "index", (json_int_t)mark->index, "way_back",
-	    mark_way_name(mark->way), "by", mark->by, "from", from);
+	    mark_way_name(mark->way), "by", valid_part(mark->by), "from", from);
 	char *text, *pair;
 
 	if (mark->way == MARK_PENDING) {
@@ -144,7 +164,8 @@ char *mark_format(const struct marks *m, enum mark_side side,
 		json_object_set_new(all, "group",
 				    json_loads(mark->group, 0, NULL));
 	}
-	text = all == NULL ? NULL : dump(all);
+	POST(all != NULL);
+	text = dump(all);
 	/* Two agents that switch the same route choose the same key. */
 	(void)json_object_del(from, "identity");
 	json_object_set(from, "to", json_object_get(own, "prefix"));

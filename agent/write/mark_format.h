@@ -20,8 +20,7 @@
 
 #include "agent/write/marks.h"
 
-/* The mark for `side` as text, for kv_free. *id names its pair of trees. NULL:
- * mark->by is not valid UTF-8. */
+/* The mark for `side` as text, for kv_free. *id names its pair of trees. */
 char *mark_format(const struct marks *m, enum mark_side side,
 		  const struct mark *mark, uint64_t *id) KV_MUSTCHECK;
 

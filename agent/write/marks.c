@@ -249,7 +249,7 @@ static void refuse(struct marks_check *c)
 		       mark->by);
 	(void)kv_fail(&c->err, KV_BAD_ARGUMENT,
 		      "nothing is written: %.90s has been primary since %s, "
-		      "according to %.190s; "
+		      "according to %.170s; "
 		      "to overwrite it from the old store, first run kvmirror "
 		      "cutover %s --forget",
 		      store_uri(m->tree[MARK_TARGET])->shown, when,
@@ -406,13 +406,6 @@ bool mark_write_start(struct mark_write *w)
 		/* A mark of a larger or smaller tree stays as it is. */
 		was->there = was->there && was->exact;
 		w->text = mark_format(m, w->side, &w->mark, &id);
-		if (w->text == NULL) {
-			(void)kv_fail(
-			    &w->err, KV_BAD_ARGUMENT,
-			    "cannot write the primary mark: the name of the "
-			    "route or host is not valid UTF-8");
-			return false;
-		}
 	}
 	if (!was->there) {
 		(void)snprintf(was->key, sizeof was->key,

@@ -74,6 +74,10 @@ void shared_keep_texts(struct shared_other *others, size_t n,
 		       struct arena *texts)
 {
 	for (size_t i = 0; i < n; i++) {
+		size_t size = strlen(others[i].name) + 1;
+
+		others[i].name =
+		    memcpy(arena_alloc(texts, size), others[i].name, size);
 		others[i].cut = slice_dup(texts, others[i].cut);
 		others[i].add = slice_dup(texts, others[i].add);
 	}

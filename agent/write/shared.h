@@ -28,7 +28,7 @@
 struct shared_other {
 	struct route_env *env; /* NULL: the route has ended */
 	int64_t route;	       /* its row in the state; 0: not known yet */
-	char name[64];
+	const char *name;
 	struct slice cut, add;
 };
 

@@ -277,6 +277,8 @@ static void put_field(struct line *l, const struct log_field *f)
 	case LOG_STR:
 		if (f->v.str == NULL) {
 			put_str(l, l->json ? "null" : "-");
+		} else if (strcmp(f->name, "route") == 0) {
+			put_value(l, slice_str(f->v.str));
 		} else {
 			put_value(l, rewritten(f->v.str, text));
 		}

@@ -8,7 +8,7 @@
 typedef const char *(*log_rewrite)(const char *text, char buf[LOG_REWRITE_MAX]);
 
 /* Passes each message and each string field through `fn`, on the thread that
- * logs. */
+ * logs. The field "route" is a name, and stays as it is. */
 void log_set_rewrite(log_rewrite fn);
 
 #endif /* KV_LOG_REWRITE_H */

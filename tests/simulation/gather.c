@@ -139,8 +139,7 @@ static struct route_sharing others_of(struct gather *g, size_t at)
 
 		if (i != at) {
 			o->env = route_env_of(g->routes[i].route);
-			(void)snprintf(o->name, sizeof o->name, "%s",
-				       g->routes[i].name);
+			o->name = g->routes[i].name;
 			s.n++;
 		}
 	}

@@ -133,7 +133,8 @@ static void test_others_outlive_a_reload(void **state KV_UNUSED)
 	struct state_others others;
 
 	next.route = 2;
-	*other = (struct shared_other){.env = &next, .cut = slice_str("/app")};
+	*other = (struct shared_other){
+	    .env = &next, .name = "next", .cut = slice_str("/app")};
 	shared_keep_texts(other, 1, &texts);
 	shared_link(&env, other, 1, 0, texts);
 	shared_others(&env, &job, &others);

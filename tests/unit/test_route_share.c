@@ -70,9 +70,7 @@ static void tell(struct route *first, struct route *second)
 		all[i].n_before = i;
 		if (all[i].others != NULL) {
 			all[i].others->env = route_env_of(both[1 - i]);
-			(void)snprintf(all[i].others->name,
-				       sizeof all[i].others->name, "%s",
-				       both[1 - i]->p.conf->name);
+			all[i].others->name = both[1 - i]->p.conf->name;
 		}
 	}
 	route_share(all, 2);
