@@ -180,6 +180,9 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 
 	c->now.index = source->index;
 	c->checkpoint = cp->index;
+	if (source->index < c->oldest.index) {
+		c->oldest = (struct lag_moment){0}; /* the source went back */
+	}
 	if (source->index < cp->index ||
 	    identity_judge(cp->source_identity, source->identity) ==
 		IDENTITY_OTHER) {

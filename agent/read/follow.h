@@ -122,7 +122,8 @@ void follow_close(struct follow *f);
 
 /* Asks the watch to answer as soon as everything up to `index` was handed out,
  * even if nothing changed. Without this, a quiet source may not answer for a
- * long time. `moved` is called when `position` gets there. */
+ * long time. `moved` is called when `position` gets there. The request ends
+ * with follow_abort. */
 void follow_want(struct follow *f, uint64_t index);
 /* Pulls nothing more, except the rest of a transaction that is partly in a
  * batch. What was pulled goes on to the target. follow_go_live or follow_open

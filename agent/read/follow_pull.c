@@ -402,6 +402,12 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 				       .asked_ctx = f};
 
 	PRE(f->watch == NULL && !f->pulling && mode != FOLLOW_OFF);
+	if (f->mode == FOLLOW_OFF) {
+		/* The route has started over, and its source may have gone
+		 * back: indexes from before mean nothing. */
+		f->want = 0;
+		f->settled_at = 0;
+	}
 	f->position = after;
 	p.asked = f->asked == NULL ? NULL : on_asked;
 	f->watch = store_watch_open(f->env->source, &p);
