@@ -177,24 +177,34 @@ int tail_pull(struct tail *t, uint64_t want)
 	return tail_take(t, c);
 }
 
+/* A failure shows the error's text. */
+static void pull_ok(struct tail *t, uint64_t want)
+{
+	struct call *c = start_next(t->w, t->watch, want);
+
+	call_wait(c);
+	expect_status(c, KV_OK);
+	(void)tail_take(t, c);
+}
+
 void tail_until(struct tail *t, uint64_t index)
 {
 	while (!t->seen_init || t->index < index) {
-		expect_code(tail_pull(t, index), KV_OK);
+		pull_ok(t, index);
 	}
 }
 
 void tail_count(struct tail *t, size_t n)
 {
 	while (!t->seen_init || t->n < n) {
-		expect_code(tail_pull(t, 0), KV_OK);
+		pull_ok(t, 0);
 	}
 }
 
 void tail_init(struct tail *t)
 {
 	assert_false(t->seen_init);
-	expect_code(tail_pull(t, 0), KV_OK);
+	pull_ok(t, 0);
 	assert_true(t->seen_init);
 }
 

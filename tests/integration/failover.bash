@@ -39,6 +39,7 @@ write() {
 	while read -r op key value; do
 		[ "$op" = put ] && op=PUT || op=DELETE
 		args+=(--next -sSf -m 20 -X "$op" -d "$value"
+			-H "X-Consul-Token: ${CONSUL_TOKEN[$1]:-}"
 			"http://$(consul_host "$1")/v1/kv$key")
 	done
 	curl --fail-early "${args[@]:1}" >/dev/null

@@ -572,6 +572,68 @@ static void a_page_is_asked_for_at_once(void **state)
 	tcp_proxy_end(&line);
 }
 
+/* ---- enable_key_list_policy ---------------------------------------------- */
+
+/* Such a server refuses the list of "wide" to a token that has "wide/". */
+static const char *with_list_policy(void *ctx, const char *request)
+{
+	struct world *w = ctx;
+
+	if (strstr(request, " /v1/kv/wide?keys") == NULL) {
+		return NULL;
+	}
+	w->refused++;
+	return "403 Forbidden\nPermission denied";
+}
+
+static void ignore_index(void *ctx KV_UNUSED, uint64_t index KV_UNUSED,
+			 uint64_t asked_ms KV_UNUSED)
+{
+}
+
+static void note_confirmed(void *ctx)
+{
+	*(bool *)ctx = true;
+}
+
+/* The tree has too many names for a short list, and another tree changes. */
+static void a_watch_is_confirmed_without_its_neighbours(void **state)
+{
+	bool confirmed = false, answered = false;
+	struct store_watch_params params = {.asked = ignore_index,
+					    .confirmed = note_confirmed,
+					    .asked_ctx = &confirmed};
+	struct store_next next = {.cb = ew_next_cb, .data = &answered};
+	struct store_watch *watch;
+	struct kv_err err;
+	struct world w;
+
+	(void)state;
+	world_open(&w);
+	w.relay.instead = with_list_policy;
+	world_store(&w, "/wide");
+	ew_fill(&w.e, w.st, "", 100, 1);
+	watch = store_watch_open(w.st, &params);
+	store_batch_free(ew_next(&w.e, watch, 0, &err));
+	CHECK_STATUS(err, KV_OK);
+	while (!confirmed) {
+		CHECK(consul_server_call(server, "PUT", "/v1/kv/elsewhere", "1",
+					 NULL) == 200);
+		answered = false;
+		CHECK(store_watch_next(watch, &next) == KV_OK);
+		while (!confirmed && !answered) {
+			(void)uv_run(&w.e.loop.uv, UV_RUN_ONCE);
+			CHECK(w.refused <= 1);
+		}
+		CHECK_STATUS(next.err, KV_OK);
+		store_batch_free(next.batch);
+	}
+	assert_int_equal(w.refused, 1);
+	store_watch_close(watch);
+	test_loop_until(&w.e.loop, &answered);
+	world_close(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -585,6 +647,7 @@ int main(void)
 	    cmocka_unit_test(a_limit_that_lets_nothing_through),
 	    cmocka_unit_test(all_arrives_behind_rpc_rate),
 	    cmocka_unit_test(a_page_is_asked_for_at_once),
+	    cmocka_unit_test(a_watch_is_confirmed_without_its_neighbours),
 	};
 
 	if (consul_server_program() == NULL) {

@@ -26,6 +26,8 @@ static void end_call(struct http_call *call)
 	}
 	buf_free(&call->path);
 	buf_free(&call->strict_path);
+	buf_free(&call->if_denied.path);
+	buf_free(&call->if_denied.strict_path);
 	buf_free(&call->body);
 }
 
@@ -383,6 +385,14 @@ void http_send(struct http_call *call)
 	}
 }
 
+/* Did memory run out while the request was put together? */
+static bool is_incomplete(const struct http_call *call)
+{
+	return call->path.failed || call->strict_path.failed ||
+	       call->if_denied.path.failed ||
+	       call->if_denied.strict_path.failed || call->body.failed;
+}
+
 void http_start(struct http_client *c, struct http_call *call)
 {
 	PRE(!call->going && call->done != NULL);
@@ -397,8 +407,7 @@ void http_start(struct http_client *c, struct http_call *call)
 	buf_end(&call->path);
 	list_init(&call->link);
 	list_init(&call->turn);
-	if (call->path.failed || call->strict_path.failed ||
-	    call->body.failed) {
+	if (is_incomplete(call)) {
 		(void)kv_fail(&call->err, KV_NO_MEMORY,
 			      "consul: no memory for a call");
 		http_fail_later(call);
@@ -529,6 +538,21 @@ static bool try_strict(struct http_call *call)
 	return attempt_again(call);
 }
 
+/* The token lacks the rights for the call: the paths of if_denied take over. */
+static bool try_if_denied(struct http_call *call)
+{
+	if (call->if_denied.path.n == 0 || !http_lacks_rights(call)) {
+		return false;
+	}
+	buf_free(&call->path);
+	buf_free(&call->strict_path);
+	call->path = call->if_denied.path;
+	call->strict_path = call->if_denied.strict_path;
+	call->if_denied.path = (struct consul_buf){0};
+	call->if_denied.strict_path = (struct consul_buf){0};
+	return attempt_again(call);
+}
+
 /* The probe was answered. If the server took the namespace, the transaction
  * follows; otherwise the call ends with the probe's error. The token need not
  * have rights to the probe's key. */
@@ -543,6 +567,13 @@ static bool try_after_probe(struct http_call *call)
 	}
 	call->code = 0;
 	return attempt_again(call);
+}
+
+/* True: the server's answer has led to another attempt. */
+static bool try_after_answer(struct http_call *call)
+{
+	return try_secrets(call) || try_strict(call) || try_if_denied(call) ||
+	       try_after_probe(call);
 }
 
 /* The first connection of an epoch that fails begins a new epoch, with the next
@@ -608,9 +639,7 @@ void http_finished(struct http_call *call, CURLcode rc)
 	} else if (rc == CURLE_OK && admit_refused(call)) {
 		return;
 	}
-	if (rc == CURLE_OK
-		? try_secrets(call) || try_strict(call) || try_after_probe(call)
-		: try_next(call)) {
+	if (rc == CURLE_OK ? try_after_answer(call) : try_next(call)) {
 		return;
 	}
 	mark_unknown(call);

@@ -128,6 +128,12 @@ struct http_call {
 	/* The same question for servers that refuse some names in `path`;
 	 * empty: no server refuses this one. */
 	struct consul_buf strict_path;
+	/* The two paths of a request that is sent instead if the token lacks
+	 * the rights for this one; empty: there is none. */
+	struct {
+		struct consul_buf path;
+		struct consul_buf strict_path;
+	} if_denied;
 	struct consul_buf body; /* not empty: the call is a PUT */
 	bool mutates;
 	bool gzip;	     /* the answer may be compressed */

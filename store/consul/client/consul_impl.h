@@ -110,11 +110,16 @@ void consul_list_path(const struct consul *c, struct http_call *call,
  * carry the prefix. */
 bool consul_tree_path(const struct consul *c, struct consul_buf *b,
 		      struct slice prefix, enum consul_read how);
-/* The path that reads the index of the whole KV store. It asks for a key below
- * the prefix that does not exist. The answer also shows that the token may read
- * there, if a URL can carry the whole prefix. */
+/* The path that reads the index of the whole KV store, by asking for a key that
+ * does not exist. The token must be allowed to read that key.
+ *
+ * `subject` is a key or directory that the caller's request is about, or empty.
+ * The call asks below it, because the token may have rights to nothing else:
+ * the primary mark, for example, is read through a store without a prefix. If
+ * that is denied, the call asks below the prefix, so that one hidden key does
+ * not make a whole request fail. */
 void consul_index_path(const struct consul *c, struct http_call *call,
-		       enum consul_read how);
+		       struct slice subject, enum consul_read how);
 
 /* How many bytes of a stored prefix a URL can carry. Servers redirect paths
  * that are not normalised and refuse unprintable bytes; from 1.21.6 on they

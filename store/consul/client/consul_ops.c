@@ -1,6 +1,7 @@
 /* consul_ops.c: how many operations a transaction takes. That depends on the
  * server's version. To find out, a store sends a read-only transaction with one
- * operation more than an old server accepts. */
+ * operation more than an old server accepts. The token needs no rights for it,
+ * because the server counts the operations first. */
 #include "store/consul/client/consul_impl.h"
 
 bool consul_tracks_leases(const struct consul *c)

@@ -7,6 +7,10 @@
 
 #include "store/consul/client/consul_impl.h"
 
+/* A longer key is not put into the URL that reads the index, because proxies
+ * limit the length of URLs. */
+#define SUBJECT_MAX 1024
+
 static const char no_such_key[] = "kvmirror-no-such-key";
 
 /* ---- keys ---------------------------------------------------------------- */
@@ -70,27 +74,35 @@ static bool is_dots(struct slice s, size_t i, bool strict)
 		s.p[i + 1] == '.');
 }
 
+/* Must a URL end before the byte at `i`? */
+static bool ends_url(struct slice s, size_t i, bool strict)
+{
+	uint8_t c = s.p[i];
+	bool begins_segment = i == 0 || s.p[i - 1] == '/';
+
+	if (c < 0x20 || c >= 0x7f || (strict && !is_strict(c))) {
+		return true;
+	}
+	if (begins_segment && (c == '/' || is_dots(s, i, strict))) {
+		return true;
+	}
+	if (c == '.') {
+		return i + 1 < s.n && s.p[i + 1] == '.';
+	}
+	return c == ' ' && i == 0;
+}
+
 size_t consul_url_part(struct slice prefix, bool strict)
 {
-	size_t i;
+	size_t n = 0;
 
-	for (i = 0; i < prefix.n; i++) {
-		uint8_t c = prefix.p[i];
-		uint8_t next = i + 1 < prefix.n ? prefix.p[i + 1] : 0;
-
-		if (c < 0x20 || c >= 0x7f || (strict && !is_strict(c)) ||
-		    (c == '/' &&
-		     (next == '/' || is_dots(prefix, i + 1, strict))) ||
-		    (c == '.' && next == '.') ||
-		    (i == 0 &&
-		     (c == '/' || c == ' ' || is_dots(prefix, 0, strict)))) {
-			break;
-		}
+	while (n < prefix.n && !ends_url(prefix, n, strict)) {
+		n++;
 	}
-	while (i > 0 && prefix.p[i - 1] == ' ') {
-		i--;
+	while (n > 0 && prefix.p[n - 1] == ' ') {
+		n--;
 	}
-	return i;
+	return n;
 }
 
 static void add_param(struct consul_buf *b, const char *name, const char *value)
@@ -211,38 +223,61 @@ bool consul_tree_path(const struct consul *c, struct consul_buf *b,
 	return true;
 }
 
+/* `n`: so many bytes of the stored name are in the path. */
 static void add_index(const struct consul *c, struct consul_buf *b,
-		      struct slice prefix, size_t n, enum consul_read how)
+		      struct slice name, size_t n, enum consul_read how)
 {
 	buf_str(b, "/v1/kv/");
-	buf_url(b, slice_of(prefix.p, n));
-	if (n > 0 && prefix.p[n - 1] != '/') {
+	buf_url(b, slice_of(name.p, n));
+	if (n > 0 && name.p[n - 1] != '/') {
 		buf_str(b, "/");
 	}
 	buf_str(b, no_such_key);
-	/* Outside of the prefix the token may have no rights. A list is then
+	/* Outside of the name the token may have no rights. A list is then
 	 * empty, but its answer has the index all the same. */
-	buf_str(b, n == prefix.n ? "?raw" : "?keys");
+	buf_str(b, n == name.n ? "?raw" : "?keys");
 	add_params(c, b, how);
 }
 
+/* The two paths that read the index below a stored name. */
+static void add_index_below(const struct consul *c, struct consul_buf *path,
+			    struct consul_buf *strict_path, struct slice name,
+			    enum consul_read how)
+{
+	size_t n = consul_url_part(name, false);
+	size_t strict = consul_url_part(name, true);
+
+	add_index(c, path, name, n, how);
+	if (strict < n) {
+		add_index(c, strict_path, name, strict, how);
+	}
+}
+
 void consul_index_path(const struct consul *c, struct http_call *call,
-		       enum consul_read how)
+		       struct slice subject, enum consul_read how)
 {
 	const struct uri *u = c->st->uri;
+	struct arena scratch = {0};
 	struct slice prefix = {0};
-	size_t n;
-	size_t strict;
+	struct slice name;
 
 	if (u->prefix_n > 1) {
 		prefix = slice_of(u->prefix + 1, u->prefix_n - 1);
 	}
-	n = consul_url_part(prefix, false);
-	strict = consul_url_part(prefix, true);
-	add_index(c, &call->path, prefix, n, how);
-	if (strict < n) {
-		add_index(c, &call->strict_path, prefix, strict, how);
+	if (subject.n == 0 || subject.n > SUBJECT_MAX) {
+		add_index_below(c, &call->path, &call->strict_path, prefix,
+				how);
+		return;
 	}
+	name = consul_stored(c, &scratch, subject);
+	if (name.p == NULL) {
+		call->path.failed = true;
+		return;
+	}
+	add_index_below(c, &call->path, &call->strict_path, name, how);
+	add_index_below(c, &call->if_denied.path, &call->if_denied.strict_path,
+			prefix, how);
+	arena_free(&scratch);
 }
 
 /* ---- answers ------------------------------------------------------------- */

@@ -540,11 +540,17 @@ static void on_index(struct http_call *call)
 	}
 }
 
+/* The directory that is listed, or the first of the named keys. */
+static struct slice subject_of(const struct store_scan *req)
+{
+	return req->keys != NULL && req->n_keys > 0 ? req->keys[0] : req->dir;
+}
+
 static void read_index(struct scan *s)
 {
 	struct http_call *call = &s->index_call;
 
-	consul_index_path(s->c, call,
+	consul_index_path(s->c, call, subject_of(s->req),
 			  s->req->local ? CONSUL_STALE : CONSUL_CONSISTENT);
 	call->done = on_index;
 	call->ctx = s;

@@ -362,7 +362,7 @@ void watch_round_start(struct consul_watch *cw, bool forced)
 		names_start(cw, true, on_names);
 		return;
 	}
-	consul_index_path(cw->c, &cw->call, CONSUL_CONSISTENT);
+	watch_index_path(cw, &cw->call);
 	cw->call.done = on_index;
 	cw->call.ctx = cw;
 	http_start(cw->c->http, &cw->call);

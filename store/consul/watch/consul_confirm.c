@@ -10,7 +10,8 @@
  * folded, so that the answer is short. If the tree has many names at its top,
  * its own name is listed instead, with its neighbours that begin in the same
  * way (`app/` and `apple/`). Their changes then look like the tree's, and cost
- * a round. */
+ * a round. Servers with enable_key_list_policy refuse that list unless the
+ * token has rights to the neighbours; the long list is used then. */
 #include "store/consul/watch/consul_watch.h"
 
 /* A list with more names than this is not short. */
@@ -41,6 +42,15 @@ static bool is_narrow(const struct consul_watch *cw)
 	return tops <= SHORT_LIST;
 }
 
+/* Is the tree's own name listed, rather than the names in it? */
+static bool lists_neighbours(const struct consul_watch *cw)
+{
+	if (cw->prefix.n == 0 || cw->one_key || cw->neighbours_denied) {
+		return false;
+	}
+	return !is_narrow(cw);
+}
+
 /* Does the watch wait for the server to report a change? */
 static bool is_waiting(const struct consul_watch *cw)
 {
@@ -55,6 +65,9 @@ static void on_tree_index(struct http_call *call)
 		    call->epoch == cw->epoch && is_waiting(cw);
 	uint64_t index = call->head.index;
 
+	if (http_lacks_rights(call)) {
+		cw->neighbours_denied = true;
+	}
 	http_call_reset(call);
 	if (!same || index == 0) { /* without an index it is not Consul's */
 		return;		   /* it will be asked again */
@@ -89,11 +102,11 @@ bool consul_confirm(struct store_watch *w)
 	}
 	call = &cw->confirm;
 	prefix = cw->prefix;
-	if (prefix.n > 0 && !cw->one_key && !is_narrow(cw)) {
+	if (lists_neighbours(cw)) {
 		prefix.n--; /* without the slash */
 	}
 	if (prefix.n == 0 && !is_narrow(cw)) {
-		consul_index_path(cw->c, call, CONSUL_CONSISTENT);
+		watch_index_path(cw, call);
 	} else {
 		consul_list_path(cw->c, call,
 				 &(struct consul_list){.prefix = prefix,

@@ -23,7 +23,7 @@ static void on_index(struct http_call *call)
 
 void quiet_check(struct consul_watch *cw)
 {
-	consul_index_path(cw->c, &cw->call, CONSUL_CONSISTENT);
+	watch_index_path(cw, &cw->call);
 	cw->call.done = on_index;
 	cw->call.ctx = cw;
 	http_start(cw->c->http, &cw->call);

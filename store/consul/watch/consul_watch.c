@@ -135,6 +135,12 @@ bool watch_same_epoch(struct consul_watch *cw, uint64_t epoch)
 	return false;
 }
 
+void watch_index_path(const struct consul_watch *cw, struct http_call *call)
+{
+	consul_index_path(cw->c, call, cw->one_key ? cw->w->key : cw->w->dir,
+			  CONSUL_CONSISTENT);
+}
+
 bool watch_take_index(struct consul_watch *cw, struct http_call *call)
 {
 	if (http_check(call, true) != KV_OK) {
@@ -538,7 +544,7 @@ static void on_first_index(struct http_call *call)
 
 static void start_first(struct consul_watch *cw)
 {
-	consul_index_path(cw->c, &cw->call, CONSUL_CONSISTENT);
+	watch_index_path(cw, &cw->call);
 	cw->call.done = on_first_index;
 	cw->call.ctx = cw;
 	http_start(cw->c->http, &cw->call);

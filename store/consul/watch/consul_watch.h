@@ -168,6 +168,8 @@ struct consul_watch {
 	struct http_call confirm;
 	uint64_t confirm_to; /* w->confirm when the call was made */
 	bool behind;	     /* the tree had a later index than the watch */
+	/* The token may not list the tree's neighbours. */
+	bool neighbours_denied;
 	/* length of the last list of names, as packed as it came */
 	uint64_t list_bytes;
 	uint64_t listed_ms; /* when it came */
@@ -270,6 +272,8 @@ void watch_ended(struct consul_watch *cw);
 /* True when an answer belongs to the watch's epoch; else the watch has failed.
  */
 bool watch_same_epoch(struct consul_watch *cw, uint64_t epoch);
+/* Sets the path of a call that reads the store's index. */
+void watch_index_path(const struct consul_watch *cw, struct http_call *call);
 /* Takes the store's index from an answer and resets the call. False: the answer
  * is an error, or not of this history; the pull has ended with that. */
 bool watch_take_index(struct consul_watch *cw, struct http_call *call);

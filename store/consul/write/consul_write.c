@@ -94,8 +94,13 @@ static void on_index(struct http_call *call)
 
 static void read_index(struct consul_writing *w)
 {
+	struct slice subject = {0};
+
+	if (w->req->n_ops > 0) {
+		subject = w->req->ops[0].key;
+	}
 	http_call_reset(&w->call);
-	consul_index_path(w->c, &w->call, CONSUL_CONSISTENT);
+	consul_index_path(w->c, &w->call, subject, CONSUL_CONSISTENT);
 	w->call.mutates = false;
 	w->call.need_epoch = 0;
 	w->call.done = on_index;

@@ -1,0 +1,163 @@
+# permissions.bash: the scenario of test_permissions_*.sh. kvmirror's user has the
+# permissions that the store's page in the manual grants, and no others. The tests
+# run the commands of that page, so the two cannot drift apart. Source it after
+# lib.sh.
+#
+# A test starts the servers `old` and `new`, sets PAGE, SOURCE (/app at `old`) and
+# TARGET (/copy at `new`), and defines these functions, which grant step by step:
+#
+#   grant_mirror     the permissions of a source and of a target
+#   grant_switch     those that the target also needs for a switch and for `ha`
+#   grant_way_back   those that the source also needs to be written to
+. "$(dirname "${BASH_SOURCE[0]}")/failover.bash"
+
+# manual N: the Nth paragraph of code in the section "Permissions" of PAGE.
+manual() {
+	awk -v wanted="$1" '
+		/^#+ / && !code { inside = $0 == "## Permissions" }
+		/^```/ { code = !code; begun = 0; next }
+		!inside || !code { next }
+		$0 == "" { begun = 0; next }
+		!begun { begun = 1; n++ }
+		n == wanted' "$FIXTURES/../../deploy/docs/$PAGE" | grep .
+}
+
+# typed N: runs that paragraph as a script, which ends at the first error.
+typed() {
+	manual "$1" >typed.sh || fail "$PAGE has no paragraph $1"
+	check "$(cat typed.sh)" bash -e typed.sh
+}
+
+change() { write "$1" || fail "write to $1"; }
+copied() { [ "$(dump old /app)" = "$(dump new /copy)" ]; }
+says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
+has_role() { ctl "$1" status "$2" --json | grep "\"role\":\"$3\"" >/dev/null; }
+one_follows() { in_phase a "$1" FOLLOWING || in_phase b "$1" FOLLOWING; }
+
+# switch ARGUMENT...: a command that must succeed, and have access to the marks.
+switch() {
+	check "$*" "$KVMIRROR" "$@" -c b/run.yaml
+	! grep -E 'cut: yes|cannot be (read|written)' check.out || fail "$*: no access to a mark"
+}
+
+# protected STORE PREFIX FROM TO: the store is primary. A sync without a state
+# file knows that from the mark alone, and leaves the applications' value.
+protected() {
+	local state=$T/unaware-$((++UNAWARE))
+
+	echo "put $2/k1 primary-$UNAWARE" | change "$1"
+	refuse "a sync to the primary" 2 "$KVMIRROR" sync "$3" "$4" --state "$state"
+	says "its mark /.kvmirror/primary/"
+	has "$1" "$2" "/k1 primary-$UNAWARE" || fail "the primary was overwritten"
+}
+UNAWARE=0
+new_is_protected() { protected new /copy "$SOURCE" "$TARGET"; }
+old_is_protected() { protected old /app "$TARGET" "$SOURCE"; }
+
+# is_mirrored_from STORE PREFIX N: a put, a new key and a delete are mirrored.
+is_mirrored_from() {
+	change "$1" <<-END
+		put $2/k2 round-$3
+		put $2/dir/round-$3 new
+		del $2/k$3
+	END
+	await 30 copied
+}
+
+with_sync() {
+	note "sync"
+	check "a first copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state sync.state
+	check "the copy" copied
+	printf 'put /app/k2 changed\ndel /app/k3\n' | change old
+	check "a second pass" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state sync.state
+	check "the changes" copied
+	check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET"
+}
+
+with_ha() {
+	local agent
+
+	note "ha"
+	for agent in a b; do
+		mkdir "$agent"
+		cat >"$agent/run.yaml" <<-END
+			state: $T/$agent/state
+			ha: {ttl: 10s}
+			routes:
+			  - {name: app, source: "$SOURCE", target: "$TARGET"}
+		END
+	done
+	start a
+	await 20 in_phase a app FOLLOWING
+	start b
+	await 20 has_role b app standby
+	is_mirrored_from old /app 4
+	check "wait at a standby" ctl b wait app
+
+	note "a take-over"
+	proc_stop a || fail "a: exit code $? after SIGTERM"
+	await 30 in_phase b app FOLLOWING
+	is_mirrored_from old /app 5
+	check "diff --owned" ctl b diff app --owned
+	start a
+	await 20 has_role a app standby
+}
+
+with_failover() {
+	note "failover, while the source can only be read"
+	switch failover app --force
+	new_is_protected
+	refuse "a rejoin" 1 ctl b failover app --rejoin
+	says "rejoin refused: .*grant access"
+}
+
+with_rejoin() {
+	note "rejoin"
+	echo "put /app/stray 1" | change old
+	switch failover app --rejoin --save saved.db
+	equal "the saved keys" "/k1 /stray" "$(sqlite3 saved.db 'SELECT key FROM kv ORDER BY key' | xargs)"
+	await 30 one_follows app-back
+	is_mirrored_from new /copy 6
+}
+
+with_cutover() {
+	note "cutover --back"
+	switch cutover app --back --quiet 0.1
+	old_is_protected
+	await 30 one_follows app
+	is_mirrored_from old /app 7
+
+	note "cutover"
+	switch cutover app --dry-run
+	switch cutover app --quiet 0.1
+	new_is_protected
+	await 30 one_follows app-back
+	is_mirrored_from new /copy 8
+	switch cutover app --finish
+	AGENTS=(a b)
+	stop_all
+	new_is_protected
+}
+
+# Without `ha`, --forget deletes the marks.
+with_forget() {
+	note "cutover --forget"
+	sed -i '/^ha:/d' b/run.yaml
+	switch cutover app --forget
+	check "a sync to the former primary" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$T/unaware-$((++UNAWARE))"
+	check "the copy" copied
+}
+
+# scenario: everything, each part with no more than it needs.
+scenario() {
+	puts /app/k 10 1 | change old
+	grant_mirror
+	with_sync
+	grant_switch
+	with_ha
+	with_failover
+	grant_way_back
+	with_rejoin
+	with_cutover
+	with_forget
+}

@@ -1,0 +1,47 @@
+#!/usr/bin/env bash
+# test_permissions_zk.sh: the ACLs in the manual are enough for sync, ha, cutover,
+# failover and rejoin. The scenario is in permissions.bash. The target is a 3.9,
+# which also refuses `exists` without the permission to read.
+. "$(dirname "$0")/../fixtures/lib.sh"
+. "$(dirname "$0")/permissions.bash"
+
+need openssl
+need_zk_next
+STORE_KIND=([old]=zk [new]=zk)
+ZK_LOGIN=([old]=admin:pw [new]=admin:pw)
+zk_start old
+zk_start new --next
+zk_do old <<<'closeoff /' || fail "the ACL of the root"
+zk_do new <<<$'null /copy\ncloseoff /' || fail "the ACL of the root"
+echo kvmirror:secret >digest
+PAGE=zookeeper.md
+SOURCE="$(zk_uri old /app)?digest=file:$T/digest"
+TARGET="$(zk_uri new /copy)?digest=file:$T/digest"
+typed 1
+HASH=$(cat check.out)
+
+# zk_cli NAME: zkCli.sh as the administrator, with commands from the standard input.
+zk_cli() {
+	{ echo "addauth digest ${ZK_LOGIN[$1]}" && cat; } >cli.in
+	# shellcheck disable=SC2086
+	check "$(cat cli.in)" java $ZK_JAVA_CHEAP -Dorg.slf4j.simpleLogger.defaultLogLevel=error \
+		-cp "${ZK_JARS[old]}:$JARS/commons-cli.jar" org.apache.zookeeper.ZooKeeperMain \
+		-server "$(zk_endpoints "$1")" <cli.in
+}
+at() {
+	manual "$2" >typed.in || fail "$PAGE has no paragraph $2"
+	zk_cli "$1" <<<"$(sed "s|HASH|$HASH|" typed.in)"
+}
+
+grant_mirror() { at old 2 && at new 3; }
+grant_switch() { at new 4; }
+grant_way_back() { at old 5; }
+scenario
+
+note "instead of /.kvmirror, the user gets the permission to create it"
+zk_do new <<<$'delall /.kvmirror\nleave / c' || fail "the ACL of the root"
+switch failover app --force
+new_is_protected
+with_forget
+
+echo PASS
