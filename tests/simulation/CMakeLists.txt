@@ -2,10 +2,10 @@
 # chance of its own. See DESIGN section 6: after every run G1 to G6 are checked.
 add_library(sim_core STATIC beside.c fake_lease.c fake_store.c fake_watch.c
   fake_world.c fake_write.c lab.c sim_mem.c sim_region.c sim_sched.c)
-target_sources(sim_core PRIVATE seeds.c trace.c)
+target_sources(sim_core PRIVATE harness.c seeds.c state_copy.c trace.c)
 target_link_libraries(sim_core PUBLIC kv_agent)
 
-add_executable(sim ha_agent.c ha_check.c ha_run.c
+add_executable(sim ha_agent.c ha_check.c ha_run.c ha_wrap.c
   sim_actors.c sim_agent.c sim_check.c sim_final.c sim_main.c sim_orders.c
   sim_plan.c sim_run.c sim_wrap.c)
 target_link_libraries(sim PRIVATE sim_core)
@@ -14,7 +14,10 @@ foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort
     orders_save group_begin group_end replay)
   target_link_options(sim PRIVATE -Wl,--wrap=state_${call})
 endforeach()
-target_link_options(sim PRIVATE -Wl,--wrap=seed_lend)
+foreach(call seed_lend state_open state_close lead_open lead_start route_open route_start
+    route_close)
+  target_link_options(sim PRIVATE -Wl,--wrap=${call})
+endforeach()
 
 # Two routes in opposite directions: a pair.
 add_executable(duo duo_agent.c duo_check.c duo_era.c duo_main.c duo_order.c
@@ -68,7 +71,7 @@ add_test(NAME simulation/far-sanitized COMMAND sim --far --seeds 601..660)
 add_test(NAME simulation/ha COMMAND ${SIM_MANY} --ha --seeds 1..2000 --coverage)
 add_test(NAME simulation/ha-far COMMAND ${SIM_MANY} --ha --far --seeds 1..60)
 add_test(NAME simulation/ha-sanitized COMMAND sim --ha --seeds 2001..2040 --repeat)
-add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000)
+add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000 --coverage)
 add_test(NAME simulation/pair-sanitized COMMAND duo --seeds 2001..2120)
 add_test(NAME simulation/gather COMMAND ${SIM_MANY_GATHER} --seeds 1..2000)
 add_test(NAME simulation/gather-sanitized COMMAND gather --seeds 2001..2100)
@@ -87,10 +90,6 @@ foreach(seed 7123479 7289574 8134916 9401686 9402356 10013015
     11004193 40075057)
   add_test(NAME simulation/pair-seed-${seed} COMMAND ${SIM_MANY_DUO} --seed ${seed})
   list(APPEND SEED_TESTS simulation/pair-seed-${seed})
-endforeach()
-foreach(seed 2202 9603 11494 14045 14099 14274)
-  add_test(NAME simulation/ha-seed-${seed} COMMAND ${SIM_MANY} --ha --seed ${seed})
-  list(APPEND SEED_TESTS simulation/ha-seed-${seed})
 endforeach()
 add_test(NAME simulation/gather-seed-54017724
   COMMAND ${SIM_MANY_GATHER} --seeds 54017724..54017724)

@@ -8,7 +8,7 @@
  *   duo_order.c  who had seen what, and which of two values is the newer one
  *   duo_era.c    stores that lose their data, or go back
  *   duo_plant.c  bugs that are planted
- *   duo_main.c   a run from its seed to its end; the command line
+ *   duo_main.c   a run from its seed to its end
  *
  *            users                                       users
  *              |                                           |
@@ -19,11 +19,9 @@
 #ifndef DUO_H
 #define DUO_H
 
-#include "agent/route/route.h"
-#include "fake_world.h"
-#include "sim_mem.h"
+#include "harness.h"
 #include "state/commit.h"
-#include "store/store_ops.h"
+#include "trace.h"
 
 #define DUO_KEYS_MAX 64
 
@@ -129,25 +127,8 @@ enum duo_plant {
 
 struct duo;
 
-/* One of the two routes, for callbacks. */
-struct duo_end {
-	struct duo *d;
-	size_t i;
-};
-
-enum duo_life { DUO_DOWN, DUO_UP, DUO_CLOSING };
-
 struct duo_agent {
-	enum duo_life life;
-	struct store_registry registry;
-	struct store_ops ops;
-	struct store *stores[2][2]; /* of each route: source, target */
-	struct worker *worker;
-	struct route *routes[2];
 	struct route_status status[2];
-	struct duo_end ends[2];
-	unsigned open_routes;
-	unsigned closing; /* what is still to be closed */
 	/* A route that was told to end alone, and comes back. */
 	bool reloads;
 	size_t reloaded;
@@ -171,13 +152,11 @@ struct duo_person {
 
 struct duo {
 	uint64_t seed;
-	bool verbose;
 	struct duo_plan plan;
 	struct sim_rand rand;
 	struct sim_rand
 	    era_rand; /* of its own: other seeds stay as they were */
 	struct sim_sched sched;
-	struct sim_mem *mem;
 	struct region *region;
 	struct duo_counts *counts;
 	struct fake_counts *faults;
@@ -188,27 +167,24 @@ struct duo {
 	size_t n_keys;
 	size_t last_key; /* that a user wrote */
 	uint64_t next_value;
+	struct harness harness;
 	struct duo_agent agent;
 	struct duo_person person;
-	struct state *state; /* outlives the agent */
-	uint8_t *old_state;
-	size_t old_state_n;
-	const uint8_t *template_bytes;
-	size_t template_n;
+	struct state_copy old_state;
+	struct slice fresh_state;
 	/* What went wrong so far does not excuse anything. */
 	bool strict;
-	enum duo_plant plant;
 	bool state_lost;
 	bool quiet; /* faults have ended */
 	uint64_t full_disk_until_ms;
 	uint64_t user_writes, agent_writes;
-	char failure[1024];
 };
 
-void duo_trace(struct duo *d, const char *fmt, ...) KV_PRINTF(2, 3);
-/* The first failure of a run is kept. */
-void duo_fail(struct duo *d, const char *fmt, ...) KV_PRINTF(2, 3);
-bool duo_failed(const struct duo *d);
+/* NULL: it is not open. */
+static inline struct route *duo_route(const struct duo *d, size_t i)
+{
+	return d->harness.routes[i].route;
+}
 
 /* duo_steer.c */
 void duo_steer_init(struct duo *d);
@@ -241,8 +217,6 @@ void duo_wrap_set(struct duo *d);
 
 /* duo_plant.c */
 void duo_plant_set(enum duo_plant plant);
-/* False: there is none of that name. */
-bool duo_plant_parse(const char *name, enum duo_plant *out);
 
 /* duo_era.c */
 void duo_new_era(struct duo *d);

@@ -1,10 +1,7 @@
 /* duo_agent.c: the agent under test: both routes, started, crashed, closed; and
  * its state, which alone outlives it. */
-#include <stdlib.h>
-
 #include "agent/route/route_int.h"
 #include "duo.h"
-#include "fake_store.h"
 
 /* ---- the state ----------------------------------------------------------- */
 
@@ -24,7 +21,7 @@ int __wrap_state_commit(struct state *st, const struct state_commit *c,
 static size_t number_of(const struct duo *d, int64_t route)
 {
 	for (size_t i = 0; i < 2; i++) {
-		const struct route *r = d->agent.routes[i];
+		const struct route *r = duo_route(d, i);
 
 		if (r != NULL && r->env.route == route) {
 			return i;
@@ -61,131 +58,78 @@ int __wrap_state_commit(struct state *st, const struct state_commit *c,
 	return rv;
 }
 
-static uint8_t *copy_state(struct duo *d, size_t *n)
-{
-	uint8_t *bytes, *copy;
-	struct kv_err err = {0};
-
-	if (state_dump(d->state, &bytes, n, &err) != KV_OK) {
-		duo_fail(d, "state_dump: %s", err.text);
-		return NULL;
-	}
-	copy = malloc(*n);
-	if (copy == NULL) {
-		abort();
-	}
-	memcpy(copy, bytes, *n);
-	kv_free(bytes);
-	return copy;
-}
-
-static void open_state(struct duo *d, const uint8_t *bytes, size_t n)
-{
-	struct kv_err err = {0};
-
-	PRE(d->state == NULL);
-	if (state_from_dump(bytes, n, &d->state, &err) != KV_OK) {
-		duo_fail(d, "state_from_dump: %s", err.text);
-	}
-}
-
 /* ---- start --------------------------------------------------------------- */
 
-static void changed(struct route *r, void *ctx)
+static void changed(struct route *r, void *ctx KV_UNUSED)
 {
-	struct duo *d = ctx;
 	struct route_status st;
 
 	route_status(r, &st);
-	duo_trace(
-	    d, "%s: phase %s%s%s%s%s%s", st.name, route_phase_name(st.phase),
-	    r->env.history.replaced ? " (replaced)" : "",
-	    st.held == NULL ? "" : ", held: ", st.held == NULL ? "" : st.held,
-	    st.error.status == KV_OK ? "" : ", error: ",
-	    st.error.status == KV_OK ? "" : st.error.text);
+	trace("%s: phase %s%s%s%s%s%s", st.name, route_phase_name(st.phase),
+	      r->env.history.replaced ? " (replaced)" : "",
+	      st.held == NULL ? "" : ", held: ", st.held == NULL ? "" : st.held,
+	      st.error.status == KV_OK ? "" : ", error: ",
+	      st.error.status == KV_OK ? "" : st.error.text);
 }
 
-static int open_stores(struct duo *d, struct kv_err *err)
+static bool open_stores(struct duo *d, size_t i)
 {
 	static const char *const uris[2] = {"fake://left:1", "fake://right:1"};
-	struct duo_agent *a = &d->agent;
 	unsigned flags = STORE_CREATE | (d->plan.attrs ? STORE_ATTRS : 0);
-	int rv;
+	struct harness *h = &d->harness;
 
-	a->registry = (struct store_registry){0};
-	a->ops = fake_store_ops;
-	/* Where keys may hang on somebody's lease, a pair reads a key before it
-	 * deletes it. */
-	a->ops.has_leases = d->plan.n_keys % 2 == 1;
-	rv = store_register(&a->registry, &a->ops, err);
-	for (size_t i = 0; i < 4 && rv == KV_OK; i++) {
-		size_t route = i / 2, end = i % 2;
-
-		rv = store_open(&a->registry, &d->sched.base,
-				uris[route == end ? 0 : 1], flags,
-				&a->stores[route][end], err);
-	}
-	return rv;
+	return harness_open_store(h, uris[i], flags, &h->routes[i].source) &&
+	       harness_open_store(h, uris[1 - i], flags, &h->routes[i].target);
 }
 
-static int open_route(struct duo *d, size_t i, struct kv_err *err)
+static bool open_route(struct duo *d, size_t i)
 {
-	struct duo_agent *a = &d->agent;
-	struct route_params p = {.sched = &d->sched.base,
-				 .worker = a->worker,
-				 .state = d->state,
-				 .conf = &d->conf[i],
-				 .source = a->stores[i][0],
-				 .target = a->stores[i][1],
+	struct route_params p = {.conf = &d->conf[i],
 				 .follow = true,
 				 .batch_ops = d->batch_ops[i],
 				 .window = d->window[i],
-				 .changed = changed,
-				 .ctx = d};
-	int rv;
+				 .changed = changed};
+	struct route_env *env;
 
-	rv = route_open(&p, &a->routes[i], err);
-	if (rv == KV_OK) {
-		/* As if it had been found already that the target is far away.
-		 */
-		a->routes[i]->env.pace.stream_ops =
-		    env_most_ops(&a->routes[i]->env);
+	if (!harness_open_route(&d->harness, i, p)) {
+		return false;
 	}
-	return rv;
+	/* As if it had been found already that the target is far away. */
+	env = &duo_route(d, i)->env;
+	env->pace.stream_ops = env_most_ops(env);
+	return true;
 }
 
 void duo_start(struct duo *d)
 {
-	struct duo_agent *a = &d->agent;
-	struct kv_err err = {0};
+	struct harness *h = &d->harness;
 	size_t first = (size_t)sim_below(&d->rand, 2);
 
-	PRE(a->life == DUO_DOWN);
-	if (d->state == NULL) {
-		open_state(d, d->template_bytes, d->template_n);
+	if (h->state == NULL) {
+		harness_load_state(h, d->fresh_state);
 	}
-	a->worker = worker_open(&d->sched.base, "state");
-	if (a->worker == NULL || open_stores(d, &err) != KV_OK ||
-	    open_route(d, first, &err) != KV_OK ||
-	    open_route(d, 1 - first, &err) != KV_OK) {
-		duo_fail(d, "start: %s", err.text);
+	/* Where keys may hang on somebody's lease, a pair reads a key before it
+	 * deletes it. */
+	h->ops.has_leases = d->plan.n_keys % 2 == 1;
+	if (!harness_start(h) || !open_stores(d, 0) || !open_stores(d, 1)) {
 		return;
 	}
-	route_pair(a->routes[0], a->routes[1], d->plan.prefer_left);
-	duo_trace(d, "agent: start");
+	if (!open_route(d, first) || !open_route(d, 1 - first)) {
+		return;
+	}
+	route_pair(duo_route(d, 0), duo_route(d, 1), d->plan.prefer_left);
+	trace("agent: start");
 	d->counts->starts++;
-	a->life = DUO_UP;
-	a->open_routes = 2;
-	route_start(a->routes[first]);
-	route_start(a->routes[1 - first]);
+	route_start(duo_route(d, first));
+	route_start(duo_route(d, 1 - first));
 	duo_look(d);
 }
 
 void duo_look(struct duo *d)
 {
 	for (size_t i = 0; i < 2; i++) {
-		if (d->agent.routes[i] != NULL) {
-			route_status(d->agent.routes[i], &d->agent.status[i]);
+		if (duo_route(d, i) != NULL) {
+			route_status(duo_route(d, i), &d->agent.status[i]);
 		}
 	}
 }
@@ -194,118 +138,37 @@ void duo_look(struct duo *d)
 
 void duo_crash(struct duo *d)
 {
-	uint8_t *bytes;
-	size_t n;
-	bool older = d->old_state != NULL && sim_chance(&d->rand, 1, 3);
+	bool older = d->old_state.bytes != NULL && sim_chance(&d->rand, 1, 3);
 
-	PRE(d->agent.life != DUO_DOWN);
 	d->counts->crashes++;
 	duo_steer_crash(d, older);
-	duo_trace(d, "agent: crash%s", older ? ", an older state" : "");
-	bytes = copy_state(d, &n);
-	for (size_t i = 0; i < 2; i++) {
-		fake_forget_agent(&d->worlds[i]);
-	}
-	sim_sched_forget_agent(&d->sched);
-	state_close(d->state);
-	d->state = NULL;
-	sim_mem_drop(d->mem);
-	d->agent = (struct duo_agent){.life = DUO_DOWN};
+	trace("agent: crash%s", older ? ", an older state" : "");
+	harness_crash(&d->harness);
+	d->agent = (struct duo_agent){0};
 	if (older) {
 		fake_settle(&d->worlds[0]);
 		fake_settle(&d->worlds[1]);
 		d->state_lost = true;
 		d->counts->older_states++;
-		open_state(d, d->old_state, d->old_state_n);
-	} else if (bytes != NULL) {
-		open_state(d, bytes, n);
+		harness_load_state(&d->harness,
+				   state_copy_bytes(&d->old_state));
 	}
-	free(bytes);
-	if (d->plan.older_state && !duo_failed(d) &&
+	if (d->plan.older_state && !run_failed() &&
 	    sim_chance(&d->rand, 1, 2)) {
-		free(d->old_state);
-		d->old_state = copy_state(d, &d->old_state_n);
+		state_copy_take(&d->old_state, d->harness.state);
 	}
 }
 
 /* ---- close --------------------------------------------------------------- */
 
-static void all_closed(struct duo *d)
-{
-	uint8_t *bytes;
-	size_t n;
-
-	bytes = copy_state(d, &n);
-	state_close(d->state);
-	d->state = NULL;
-	store_registry_free(&d->agent.registry);
-	d->agent = (struct duo_agent){.life = DUO_DOWN};
-	if (d->mem->n > 0) {
-		duo_fail(d, "leak: %zu blocks, %zu bytes after a close",
-			 d->mem->n, d->mem->bytes);
-		if (d->verbose) {
-			sim_mem_print(d->mem, 10);
-		}
-	}
-	if (!sim_sched_agent_gone(&d->sched)) {
-		duo_fail(d, "tasks, timers or events are left after a close");
-	}
-	if (bytes != NULL) {
-		open_state(d, bytes, n);
-	}
-	free(bytes);
-	duo_trace(d, "agent: closed");
-}
-
-static void part_closed(void *ctx)
-{
-	struct duo *d = ctx;
-
-	PRE(d->agent.closing > 0);
-	d->agent.closing--;
-}
-
-static void route_closed(void *ctx)
-{
-	const struct duo_end *end = ctx;
-	struct duo *d = end->d;
-	struct duo_agent *a = &d->agent;
-
-	PRE(a->open_routes > 0);
-	a->routes[end->i] = NULL;
-	if (--a->open_routes > 0) {
-		return;
-	}
-	a->closing = 5;
-	for (size_t i = 0; i < 4; i++) {
-		store_close(a->stores[i / 2][i % 2], part_closed, d);
-	}
-	worker_close(a->worker, part_closed, d);
-}
-
 void duo_close(struct duo *d)
 {
-	struct duo_agent *a = &d->agent;
-	struct route *routes[2] = {a->routes[0], a->routes[1]};
 	uint64_t drain =
 	    sim_chance(&d->rand, 1, 3) ? 0 : sim_range(&d->rand, 1, 10000);
 
-	PRE(a->life == DUO_UP);
-	duo_trace(d, "agent: close, drain %llu ms", (unsigned long long)drain);
+	trace("agent: close, drain %llu ms", (unsigned long long)drain);
 	d->counts->closes++;
-	a->life = DUO_CLOSING;
-	a->closing = 1000; /* until route_closed says what is left */
-	for (size_t i = 0; i < 2; i++) {
-		a->ends[i] = (struct duo_end){d, i};
-		route_close(routes[i], drain, route_closed, &a->ends[i]);
-	}
-}
-
-static void one_closed(void *ctx)
-{
-	const struct duo_end *end = ctx;
-
-	end->d->agent.routes[end->i] = NULL;
+	harness_close(&d->harness, drain);
 }
 
 void duo_reload(struct duo *d)
@@ -314,37 +177,36 @@ void duo_reload(struct duo *d)
 	size_t i = (size_t)sim_below(&d->era_rand, 2);
 	uint64_t drain = sim_below(&d->era_rand, 2) * 1000;
 
-	PRE(a->life == DUO_UP && !a->reloads);
-	duo_trace(d, "agent: route %zu is reloaded", i);
+	PRE(d->harness.life == LIFE_UP && !a->reloads);
+	trace("agent: route %zu is reloaded", i);
 	d->counts->reloads++;
 	a->reloads = true;
 	a->reloaded = i;
-	a->ends[i] = (struct duo_end){d, i};
-	route_await(a->routes[1 - i], d->conf[i].name);
-	route_close(a->routes[i], drain, one_closed, &a->ends[i]);
+	route_await(duo_route(d, 1 - i), d->conf[i].name);
+	harness_close_route(&d->harness, i, drain);
 }
 
 static void maybe_reloaded(struct duo *d)
 {
 	struct duo_agent *a = &d->agent;
-	struct kv_err err = {0};
 
-	if (!a->reloads || a->routes[a->reloaded] != NULL) {
+	if (!a->reloads || duo_route(d, a->reloaded) != NULL) {
 		return;
 	}
 	a->reloads = false;
-	if (open_route(d, a->reloaded, &err) != KV_OK) {
-		duo_fail(d, "reload: %s", err.text);
-		return;
+	if (open_route(d, a->reloaded)) {
+		route_pair(duo_route(d, 0), duo_route(d, 1),
+			   d->plan.prefer_left);
+		route_start(duo_route(d, a->reloaded));
 	}
-	route_pair(a->routes[0], a->routes[1], d->plan.prefer_left);
-	route_start(a->routes[a->reloaded]);
 }
 
 void duo_reap(struct duo *d)
 {
 	maybe_reloaded(d);
-	if (d->agent.life == DUO_CLOSING && d->agent.closing == 0) {
-		all_closed(d);
+	if (harness_has_closed(&d->harness)) {
+		harness_exit(&d->harness);
+		d->agent = (struct duo_agent){0};
+		trace("agent: closed");
 	}
 }

@@ -59,9 +59,8 @@ void duo_user_wrote(struct duo *d, size_t side, struct duo_key *k)
 	d->user_writes++;
 	d->counts->user_writes++;
 	d->counts->user_deletes += !now.present;
-	duo_trace(d, "%s %llu: user: %.*s = %.*s", d->worlds[side].name,
-		  (unsigned long long)d->worlds[side].index, KEY(k),
-		  VALUE(now));
+	trace("%s %llu: user: %.*s = %.*s", d->worlds[side].name,
+	      (unsigned long long)d->worlds[side].index, KEY(k), VALUE(now));
 	duo_order_user(d, side, k);
 }
 
@@ -70,8 +69,8 @@ static void check_number(struct duo *d, struct duo_key *k)
 {
 	k->writes++;
 	if (d->strict && k->writes > k->count[0] + k->count[1]) {
-		duo_fail(d, "%.*s: %u writes of kvmirror, and %u of users",
-			 KEY(k), k->writes, k->count[0] + k->count[1]);
+		run_fail("%.*s: %u writes of kvmirror, and %u of users", KEY(k),
+			 k->writes, k->count[0] + k->count[1]);
 	}
 }
 
@@ -86,30 +85,29 @@ void duo_applied(struct fake_world *w, struct fake_key *key,
 	}
 	k = duo_find(d, key->key);
 	if (k == NULL || k->outside) {
-		duo_fail(d, "a key was written that is nobody's: %.*s",
+		run_fail("a key was written that is nobody's: %.*s",
 			 (int)key->key.n, (const char *)key->key.p);
 		return;
 	}
 	if (op->guard == STORE_GUARD_NONE) {
-		duo_fail(d, "%.*s was written without a guard", KEY(k));
+		run_fail("%.*s was written without a guard", KEY(k));
 	}
 	duo_steer_wrote(d, w == &d->worlds[0] ? 1 : 0, key->key);
 	d->agent_writes++;
 	d->counts->agent_writes++;
-	duo_trace(d, "%s %llu: kvmirror: %.*s = %.*s (guard %llu)%s", w->name,
-		  (unsigned long long)w->index, KEY(k),
-		  VALUE(duo_now(w, k->name)), (unsigned long long)op->expect.a,
-		  w->late ? ", late" : "");
+	trace("%s %llu: kvmirror: %.*s = %.*s (guard %llu)%s", w->name,
+	      (unsigned long long)w->index, KEY(k), VALUE(duo_now(w, k->name)),
+	      (unsigned long long)op->expect.a, w->late ? ", late" : "");
 	duo_order_wrote(d, w == &d->worlds[0] ? 0 : 1, k);
 	check_number(d, k);
 }
 
-static void trace_row(struct duo *d, size_t route, const struct state_row *row)
+static void trace_row(size_t route, const struct state_row *row)
 {
-	duo_trace(d, "row %zu: %.*s kind %d index %llu version %llu", route,
-		  (int)row->key.n, (const char *)row->key.p, (int)row->kind,
-		  (unsigned long long)row->source_index,
-		  (unsigned long long)row->version_a);
+	trace("row %zu: %.*s kind %d index %llu version %llu", route,
+	      (int)row->key.n, (const char *)row->key.p, (int)row->kind,
+	      (unsigned long long)row->source_index,
+	      (unsigned long long)row->version_a);
 }
 
 void duo_saved(struct duo *d, size_t route, const struct state_commit *c)
@@ -121,10 +119,10 @@ void duo_saved(struct duo *d, size_t route, const struct state_commit *c)
 		for (size_t t = 0; t < c->n_reverse_rows; t++) {
 			if (slice_eq(c->reverse_rows[t].key, c->rows[i].key)) {
 				reverse = &c->reverse_rows[t];
-				trace_row(d, 1 - route, reverse);
+				trace_row(1 - route, reverse);
 			}
 		}
-		trace_row(d, route, &c->rows[i]);
+		trace_row(route, &c->rows[i]);
 		if (k != NULL) {
 			duo_order_saved(d, route, k, &c->rows[i], reverse);
 		}
@@ -164,12 +162,12 @@ static bool load_rows(struct duo *d, size_t route, struct state_row *rows)
 		names[i] = d->keys[i].name;
 	}
 	arena_init(&a);
-	if (state_summaries(d->state, &a, &routes, &n, &err) != KV_OK) {
+	if (state_summaries(d->harness.state, &a, &routes, &n, &err) != KV_OK) {
 		n = 0;
 	}
 	for (size_t i = 0; i < n; i++) {
 		if (strcmp(routes[i].name, d->conf[route].name) == 0 &&
-		    state_ledger_get(d->state, routes[i].route, names,
+		    state_ledger_get(d->harness.state, routes[i].route, names,
 				     d->n_keys, rows, &err) == KV_OK) {
 			found = true;
 		}
@@ -190,19 +188,19 @@ static void check_row(struct duo *d, size_t route, const struct duo_key *k,
 	if (!now.present) {
 		if (row->kind == STATE_ROW_OWNED ||
 		    row->kind == STATE_ROW_STALE) {
-			duo_fail(d, "%.*s is gone, and %s has a row of it",
-				 KEY(k), d->conf[route].name);
+			run_fail("%.*s is gone, and %s has a row of it", KEY(k),
+				 d->conf[route].name);
 		}
 		return;
 	}
 	hash = hash_of(now);
 	if (row->kind != STATE_ROW_OWNED || !kv_hash_eq(&row->hash, &hash)) {
-		duo_fail(d, "%.*s: the row of %s says another value", KEY(k),
+		run_fail("%.*s: the row of %s says another value", KEY(k),
 			 d->conf[route].name);
 	} else if (d->strict && row->version_a != 0 &&
 		   (row->version_a != fake_now(fk)->version.a ||
 		    row->version_b != fake_now(fk)->version.b)) {
-		duo_fail(d, "%.*s: the row of %s has version %llu, not %llu",
+		run_fail("%.*s: the row of %s has version %llu, not %llu",
 			 KEY(k), d->conf[route].name,
 			 (unsigned long long)row->version_a,
 			 (unsigned long long)fake_now(fk)->version.a);
@@ -215,7 +213,7 @@ void duo_check_rows(struct duo *d)
 
 	for (size_t i = 0; i < 2; i++) {
 		if (!load_rows(d, i, rows)) {
-			duo_fail(d, "the rows of %s cannot be read",
+			run_fail("the rows of %s cannot be read",
 				 d->conf[i].name);
 			return;
 		}

@@ -24,8 +24,8 @@ static uint64_t known_index(const struct duo *d, size_t side)
 	struct arena a;
 
 	arena_init(&a);
-	if (d->state == NULL ||
-	    state_summaries(d->state, &a, &routes, &n, &err) != KV_OK) {
+	if (d->harness.state == NULL ||
+	    state_summaries(d->harness.state, &a, &routes, &n, &err) != KV_OK) {
 		n = 0;
 	}
 	for (size_t i = 0; i < n; i++) {
@@ -49,14 +49,16 @@ static uint64_t known_index(const struct duo *d, size_t side)
 static bool was_probed(const struct duo *d, size_t side)
 {
 	for (size_t i = 0; i < 2; i++) {
-		const struct route *r = d->agent.routes[i];
+		const struct route *r = duo_route(d, i);
 		const struct fake_store *fs;
 
-		if (d->agent.life != DUO_UP || r == NULL || r->run.canceled ||
-		    r->stage <= STAGE_PREPARE) {
+		if (d->harness.life != LIFE_UP || r == NULL ||
+		    r->run.canceled || r->stage <= STAGE_PREPARE) {
 			return false;
 		}
-		fs = d->agent.stores[i][i == side ? 0 : 1]->impl;
+		fs = (i == side ? d->harness.routes[i].source
+				: d->harness.routes[i].target)
+			 ->impl;
 		if (fs->epoch != (i == side ? r->env.history.source_epoch
 					    : r->env.history.target_epoch)) {
 			return false;
@@ -97,7 +99,6 @@ void duo_new_era(struct duo *d)
 	/* Which of two values is the newer one, nobody can say any more; and an
 	 * older state could not tell the two histories apart. */
 	d->state_lost = true;
-	free(d->old_state);
-	d->old_state = NULL;
+	state_copy_clear(&d->old_state);
 	duo_keep_evidence(d);
 }

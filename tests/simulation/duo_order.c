@@ -166,13 +166,12 @@ static void judge(struct duo *d, const struct duo_key *k, size_t to,
 		  struct duo_value was)
 {
 	if (is_newer(over->known, carried->known)) {
-		duo_fail(d, "%.*s: an older change won at the %s", KEY(k),
+		run_fail("%.*s: an older change won at the %s", KEY(k),
 			 d->worlds[to].name);
 	} else if (!covers(carried->known, over->known) &&
 		   d->plan.prefer_left != (to == 1) &&
 		   !duo_same(was, k->base)) {
-		duo_fail(d,
-			 "%.*s: both sides had changed it, and the one that "
+		run_fail("%.*s: both sides had changed it, and the one that "
 			 "is not preferred won at the %s",
 			 KEY(k), d->worlds[to].name);
 	} else if (!covers(carried->known, over->known)) {
@@ -241,11 +240,11 @@ void duo_order_wrote(struct duo *d, size_t side, struct duo_key *k)
 
 	last(h)->by_us = true;
 	if (is_backup_over_newer(d, k, side, was)) {
-		duo_fail(d, "%.*s: a restored backup won at the %s", KEY(k),
+		run_fail("%.*s: a restored backup won at the %s", KEY(k),
 			 d->worlds[side].name);
 	}
 	if (from == SIZE_MAX) {
-		duo_fail(d, "%.*s: the %s never had what was written", KEY(k),
+		run_fail("%.*s: the %s never had what was written", KEY(k),
 			 d->worlds[1 - side].name);
 		return;
 	}

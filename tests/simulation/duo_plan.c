@@ -256,8 +256,7 @@ static void fill_disk(struct duo *d)
 
 	if (one_in(d, 2)) {
 		d->full_disk_until_ms = until;
-		duo_trace(d, "disk: full until %llu",
-			  (unsigned long long)until);
+		trace("disk: full until %llu", (unsigned long long)until);
 	}
 }
 
@@ -273,8 +272,8 @@ static void misfortune(struct duo *d)
 					    ? w->index
 					    : sim_range(&d->rand, w->compacted,
 							w->index));
-			duo_trace(d, "%s: compacted to %llu", w->name,
-				  (unsigned long long)w->compacted);
+			trace("%s: compacted to %llu", w->name,
+			      (unsigned long long)w->compacted);
 		}
 		break;
 	case 2:
@@ -284,16 +283,15 @@ static void misfortune(struct duo *d)
 				    d->sched.now_ms +
 				    sim_range(&d->rand, 10, 15000);
 			}
-			duo_trace(d, "%s: connections break", w->name);
+			trace("%s: connections break", w->name);
 			fake_cut(w);
 		}
 		break;
 	default:
-		if (d->plan.faults && d->agent.life == DUO_UP &&
+		if (d->plan.faults && d->harness.life == LIFE_UP &&
 		    !d->agent.reloads) {
-			duo_trace(d, "a reconcile is asked for");
-			route_reconcile(
-			    d->agent.routes[sim_below(&d->rand, 2)]);
+			trace("a reconcile is asked for");
+			route_reconcile(duo_route(d, sim_below(&d->rand, 2)));
 		}
 		break;
 	}
@@ -358,16 +356,15 @@ void duo_plan(struct duo *d)
 	for (unsigned i = 0; i < d->plan.fill; i++) {
 		user_tx(d, (size_t)sim_below(&d->rand, 2), 1);
 	}
-	duo_trace(d,
-		  "plan: keys=%u steps=%u strict=%d told=%d/%d atomic=%d/%d "
-		  "prefer=%s conflict=%s timeout=%u/%u disk=%d older=%d",
-		  d->plan.n_keys, d->plan.storm_steps, d->strict,
-		  d->worlds[0].kind.caps.told_deletes,
-		  d->worlds[1].kind.caps.told_deletes,
-		  d->worlds[0].kind.caps.atomic, d->worlds[1].kind.caps.atomic,
-		  d->plan.prefer_left ? "left" : "right",
-		  conf_conflict_name(d->conf[0].conflict),
-		  d->worlds[0].kind.caps.write_timeout_ms,
-		  d->worlds[1].kind.caps.write_timeout_ms, d->plan.full_disk,
-		  d->plan.older_state);
+	trace("plan: keys=%u steps=%u strict=%d told=%d/%d atomic=%d/%d "
+	      "prefer=%s conflict=%s timeout=%u/%u disk=%d older=%d",
+	      d->plan.n_keys, d->plan.storm_steps, d->strict,
+	      d->worlds[0].kind.caps.told_deletes,
+	      d->worlds[1].kind.caps.told_deletes,
+	      d->worlds[0].kind.caps.atomic, d->worlds[1].kind.caps.atomic,
+	      d->plan.prefer_left ? "left" : "right",
+	      conf_conflict_name(d->conf[0].conflict),
+	      d->worlds[0].kind.caps.write_timeout_ms,
+	      d->worlds[1].kind.caps.write_timeout_ms, d->plan.full_disk,
+	      d->plan.older_state);
 }

@@ -11,23 +11,6 @@ void duo_plant_set(enum duo_plant plant)
 	planted = plant;
 }
 
-bool duo_plant_parse(const char *name, enum duo_plant *out)
-{
-	static const char *const names[] = {
-#define X(name) #name,
-	    DUO_PLANT_MAP(X)
-#undef X
-	};
-
-	for (size_t i = 0; i < KV_COUNT(names); i++) {
-		if (strcmp(names[i], name) == 0) {
-			*out = (enum duo_plant)i;
-			return true;
-		}
-	}
-	return false;
-}
-
 void __real_reverse_hand_over(struct route_env *env, struct batch *b);
 void __wrap_reverse_hand_over(struct route_env *env, struct batch *b);
 

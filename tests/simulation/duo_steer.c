@@ -14,8 +14,8 @@ static void answered(struct route_command *c)
 	struct duo_order *o = kv_container_of(c, struct duo_order, command);
 	struct duo *d = o->d;
 
-	duo_trace(d, "person: route %zu: order %d: %s %s", o->i, (int)c->order,
-		  kv_status_name(c->err.status), c->err.text);
+	trace("person: route %zu: order %d: %s %s", o->i, (int)c->order,
+	      kv_status_name(c->err.status), c->err.text);
 	o->waits = false;
 	o->rests = c->err.status == KV_OK && c->order == ROUTE_ORDER_PAUSE;
 	o->resumed = c->err.status == KV_OK && c->order == ROUTE_ORDER_RESUME;
@@ -26,16 +26,16 @@ static void give(struct duo *d, size_t i, enum route_order order)
 {
 	struct duo_order *o = &d->person.orders[i];
 
-	duo_trace(d, "person: route %zu gets order %d", i, (int)order);
+	trace("person: route %zu gets order %d", i, (int)order);
 	*o = (struct duo_order){
 	    .d = d, .i = i, .command = {.order = order, .done = answered}};
 	o->waits = true;
-	route_command(d->agent.routes[i], &o->command);
+	route_command(duo_route(d, i), &o->command);
 }
 
 static bool can_steer(const struct duo *d, size_t i)
 {
-	return d->agent.life == DUO_UP && !d->agent.reloads &&
+	return d->harness.life == LIFE_UP && !d->agent.reloads &&
 	       !d->person.orders[i].waits;
 }
 
@@ -81,7 +81,7 @@ void duo_steer_crash(struct duo *d, bool older)
 void duo_steer_wrote(struct duo *d, size_t route, struct slice key)
 {
 	if (d->person.orders[route].rests && !d->worlds[1 - route].late) {
-		duo_fail(d, "%.*s was written by a paused route", (int)key.n,
+		run_fail("%.*s was written by a paused route", (int)key.n,
 			 (const char *)key.p);
 	}
 }

@@ -1,23 +1,20 @@
 /* gather.c: one seed of the simulation of routes that gather several sources in
- * one target, and its command line.
+ * one target.
  *
  *   storm: steps of the agent, users, faults, crashes
  *     --> rest: all routes follow; each key has the value of the first route
  *         whose source has it --> the same behind a reconcile, and no key of
  *         ours is listed as foreign --> close: nothing leaks
  *
- *   gather --seeds 1..2000     gather --seed 4711 --verbose
+ * Its options are those of seeds.h.
  */
-#include <stdarg.h>
 #include <stdio.h>
-#include <stdlib.h>
 
-#include "agent/route/route.h"
 #include "agent/write/shared.h"
-#include "fake_store.h"
-#include "store/base/log.h"
+#include "harness.h"
+#include "seeds.h"
 
-#define MOST 3
+#define MOST HARNESS_ROUTES
 #define KEYS 6
 #define STORM_STEPS 1500
 /* Less than the time after which a route tries again what it has yielded. */
@@ -32,63 +29,36 @@ static const char theirs[] = "/theirs";
 struct one {
 	char name[8];
 	struct conf_route conf;
-	struct store *source, *target;
-	struct route *route;
+};
+
+/* Counted over all seeds. X(name). */
+#define GATHER_COUNT_MAP(X) X(crashes) X(yielded) X(conflicts)
+
+struct gather_counts {
+#define X(name) uint64_t name;
+	GATHER_COUNT_MAP(X)
+#undef X
 };
 
 struct gather {
-	struct sim_mem mem;
-	struct region region;
+	struct region *region;
 	struct sim_sched sched;
 	struct sim_rand rand;
-	struct fake_counts counts;
+	struct gather_counts *counts;
+	struct fake_counts fake_counts;
 	struct fake_world worlds[MOST + 1]; /* the last one is the target */
 	size_t n;
 	bool faults;
-	bool verbose;
 	struct one routes[MOST];
-	struct state *state;
-	struct store_registry registry;
-	struct worker *worker;
-	bool up;
-	unsigned closing;
+	struct harness harness;
 	unsigned values;
-	char failure[256];
-	uint64_t crashes, conflicts, yielded;
 };
 
-static void fail(struct gather *g, const char *fmt, ...) KV_PRINTF(2, 3);
-static void fail(struct gather *g, const char *fmt, ...)
-{
-	va_list ap;
-
-	if (g->failure[0] == '\0') {
-		va_start(ap, fmt);
-		(void)vsnprintf(g->failure, sizeof g->failure, fmt, ap);
-		va_end(ap);
-	}
-}
-
-static void trace(void *ctx, const char *fmt, ...) KV_PRINTF(2, 3);
-static void trace(void *ctx, const char *fmt, ...)
-{
-	struct gather *g = ctx;
-	va_list ap;
-
-	printf("%7llu ms  ", (unsigned long long)g->sched.now_ms);
-	va_start(ap, fmt);
-	(void)vprintf(fmt, ap);
-	va_end(ap);
-	(void)putchar('\n');
-}
-
 static void applied(struct fake_world *w, struct fake_key *key,
-		    const struct store_op *op, void *ctx)
+		    const struct store_op *op, void *ctx KV_UNUSED)
 {
-	struct gather *g = ctx;
-
-	if (g->verbose && key != NULL) {
-		trace(g, "%s %llu: agent: %.*s = %.*s", w->name,
+	if (key != NULL) {
+		trace("%s %llu: agent: %.*s = %.*s", w->name,
 		      (unsigned long long)w->index, (int)key->key.n,
 		      (const char *)key->key.p,
 		      op->kind == STORE_OP_PUT ? (int)op->value.n : 6,
@@ -104,33 +74,30 @@ static struct fake_world *target(struct gather *g)
 
 /* ---- the agent -----------------------------------------------------------*/
 
-static int open_one(struct gather *g, size_t i, struct kv_err *err)
+static struct route *route_of(const struct gather *g, size_t i)
 {
-	struct one *o = &g->routes[i];
-	struct route_params p = {.sched = &g->sched.base,
-				 .worker = g->worker,
-				 .state = g->state,
-				 .conf = &o->conf,
+	return g->harness.routes[i].route;
+}
+
+static bool open_one(struct gather *g, size_t i)
+{
+	struct harness *h = &g->harness;
+	struct route_params p = {.conf = &g->routes[i].conf,
 				 .follow = true,
 				 .batch_ops = 3,
 				 .window = 2};
 	char uri[32];
-	int rv;
 
 	(void)snprintf(uri, sizeof uri, "fake://%s:1", names[i]);
-	rv = store_open(&g->registry, &g->sched.base, uri, 0, &o->source, err);
-	if (rv == KV_OK) {
-		rv = store_open(&g->registry, &g->sched.base, "fake://target:1",
-				0, &o->target, err);
-	}
-	p.source = o->source;
-	p.target = o->target;
-	return rv == KV_OK ? route_open(&p, &o->route, err) : rv;
+	return harness_open_store(h, uri, 0, &h->routes[i].source) &&
+	       harness_open_store(h, "fake://target:1", 0,
+				  &h->routes[i].target) &&
+	       harness_open_route(h, i, p);
 }
 
 static struct route_sharing others_of(struct gather *g, size_t at)
 {
-	struct route_sharing s = {.route = g->routes[at].route,
+	struct route_sharing s = {.route = route_of(g, at),
 				  .others = kv_calloc(g->n, sizeof *s.others),
 				  .n_before = at};
 
@@ -138,7 +105,7 @@ static struct route_sharing others_of(struct gather *g, size_t at)
 		struct shared_other *o = &s.others[s.n];
 
 		if (i != at) {
-			o->env = route_env_of(g->routes[i].route);
+			o->env = route_env_of(route_of(g, i));
 			o->name = g->routes[i].name;
 			s.n++;
 		}
@@ -146,97 +113,42 @@ static struct route_sharing others_of(struct gather *g, size_t at)
 	return s;
 }
 
+static bool is_up(const struct gather *g)
+{
+	return g->harness.life == LIFE_UP;
+}
+
 static void start(struct gather *g)
 {
-	struct route_sharing all[KV_COUNT(g->routes)];
-	struct kv_err err = {0};
-	int rv = store_register(&g->registry, &fake_store_ops, &err);
+	struct route_sharing all[MOST];
 
-	g->worker = worker_open(&g->sched.base, "state");
-	for (size_t i = 0; i < g->n && rv == KV_OK; i++) {
-		rv = open_one(g, i, &err);
-	}
-	for (size_t i = 0; i < g->n && rv == KV_OK; i++) {
-		all[i] = others_of(g, i);
-	}
-	if (rv != KV_OK) {
-		fail(g, "start: %s", err.text);
+	if (!harness_start(&g->harness)) {
 		return;
+	}
+	for (size_t i = 0; i < g->n; i++) {
+		if (!open_one(g, i)) {
+			return;
+		}
+	}
+	for (size_t i = 0; i < g->n; i++) {
+		all[i] = others_of(g, i);
 	}
 	route_share(all, g->n);
 	for (size_t i = 0; i < g->n; i++) {
-		route_start(g->routes[i].route);
+		route_start(route_of(g, i));
 	}
-	g->up = true;
-}
-
-static void forget(struct gather *g)
-{
-	for (size_t i = 0; i < g->n; i++) {
-		g->routes[i].source = NULL;
-		g->routes[i].target = NULL;
-		g->routes[i].route = NULL;
-	}
-	g->worker = NULL;
-	g->registry = (struct store_registry){0};
-	g->up = false;
-}
-
-static void crash(struct gather *g)
-{
-	struct kv_err err = {0};
-	uint8_t *bytes, *copy;
-	size_t n;
-
-	g->crashes++;
-	if (state_dump(g->state, &bytes, &n, &err) != KV_OK) {
-		fail(g, "dump: %s", err.text);
-		return;
-	}
-	copy = region_alloc(&g->region, n);
-	memcpy(copy, bytes, n);
-	for (size_t i = 0; i <= MOST; i++) {
-		fake_forget_agent(&g->worlds[i]);
-	}
-	sim_sched_forget_agent(&g->sched);
-	kv_free(bytes);
-	state_close(g->state);
-	sim_mem_drop(&g->mem);
-	forget(g);
-	if (state_from_dump(copy, n, &g->state, &err) != KV_OK) {
-		fail(g, "state: %s", err.text);
-	}
-}
-
-static void part_closed(void *ctx)
-{
-	((struct gather *)ctx)->closing--;
 }
 
 static void close_agent(struct gather *g)
 {
-	g->closing = (unsigned)g->n;
-	for (size_t i = 0; i < g->n; i++) {
-		route_close(g->routes[i].route, 5000, part_closed, g);
+	harness_close(&g->harness, 5000);
+	while (!harness_has_closed(&g->harness)) {
+		if (!sim_sched_step(&g->sched)) {
+			run_fail("the agent does not close");
+			return;
+		}
 	}
-	while (g->closing > 0 && sim_sched_step(&g->sched)) {
-	}
-	g->closing = 2 * (unsigned)g->n + 1;
-	for (size_t i = 0; i < g->n; i++) {
-		store_close(g->routes[i].source, part_closed, g);
-		store_close(g->routes[i].target, part_closed, g);
-	}
-	worker_close(g->worker, part_closed, g);
-	while (g->closing > 0 && sim_sched_step(&g->sched)) {
-	}
-	store_registry_free(&g->registry);
-	state_close(g->state);
-	g->state = NULL;
-	if (g->closing > 0 || g->mem.n > 0 ||
-	    !sim_sched_agent_gone(&g->sched)) {
-		fail(g, "%u parts, %zu blocks are left after a close",
-		     g->closing, g->mem.n);
-	}
+	harness_exit_for_good(&g->harness);
 }
 
 /* ---- users and faults ----------------------------------------------------*/
@@ -270,14 +182,16 @@ static void step(struct gather *g)
 
 static void storm(struct gather *g)
 {
-	for (unsigned i = 0; i < STORM_STEPS && g->failure[0] == '\0'; i++) {
+	for (unsigned i = 0; i < STORM_STEPS && !run_failed(); i++) {
 		if (sim_chance(&g->rand, 1, 20)) {
 			user(g);
 		}
-		if (!g->up && sim_chance(&g->rand, 1, 20)) {
+		if (!is_up(g) && sim_chance(&g->rand, 1, 20)) {
 			start(g);
-		} else if (g->up && g->faults && sim_chance(&g->rand, 1, 300)) {
-			crash(g);
+		} else if (is_up(g) && g->faults &&
+			   sim_chance(&g->rand, 1, 300)) {
+			g->counts->crashes++;
+			harness_crash(&g->harness);
 		}
 		step(g);
 	}
@@ -320,7 +234,7 @@ static bool rests(struct gather *g)
 	for (size_t i = 0; i < g->n; i++) {
 		struct route_status st;
 
-		route_status(g->routes[i].route, &st);
+		route_status(route_of(g, i), &st);
 		if (st.phase != ROUTE_FOLLOWING ||
 		    st.saved != g->worlds[i].index) {
 			return false;
@@ -342,12 +256,13 @@ static void expect_rest(struct gather *g, const char *when)
 	}
 	key = wrong_key(g);
 	if (key == NULL) {
-		fail(g, "%s: no rest", when);
+		run_fail("%s: no rest", when);
 		return;
 	}
-	fail(g, "%s: %s is %.*s at the target, and should be %.*s", when, key,
-	     (int)now(target(g), key).n, (const char *)now(target(g), key).p,
-	     (int)wanted(g, key).n, (const char *)wanted(g, key).p);
+	run_fail("%s: %s is %.*s at the target, and should be %.*s", when, key,
+		 (int)now(target(g), key).n,
+		 (const char *)now(target(g), key).p, (int)wanted(g, key).n,
+		 (const char *)wanted(g, key).p);
 }
 
 /* Keys of this agent's are foreign to none of its routes. */
@@ -356,17 +271,18 @@ static void check_lists(struct gather *g)
 	for (size_t i = 0; i < g->n; i++) {
 		struct route_status st;
 
-		route_status(g->routes[i].route, &st);
-		g->conflicts += st.counters.conflicts;
-		g->yielded += st.conflicts_open;
+		route_status(route_of(g, i), &st);
+		g->counts->conflicts += st.counters.conflicts;
+		g->counts->yielded += st.conflicts_open;
 		if (!g->faults && st.counters.conflicts > 0) {
-			fail(g, "route %s met %llu conflicts with its own kind",
-			     names[i],
-			     (unsigned long long)st.counters.conflicts);
+			run_fail(
+			    "route %s met %llu conflicts with its own kind",
+			    names[i],
+			    (unsigned long long)st.counters.conflicts);
 		}
 		if (st.foreign != 1) {
-			fail(g, "route %s lists %llu foreign keys, not 1",
-			     names[i], (unsigned long long)st.foreign);
+			run_fail("route %s lists %llu foreign keys, not 1",
+				 names[i], (unsigned long long)st.foreign);
 		}
 	}
 }
@@ -385,22 +301,22 @@ static void rest(struct gather *g)
 	for (size_t i = 0; i <= MOST; i++) {
 		g->worlds[i].faults = (struct fake_faults){0};
 	}
-	if (!g->up) {
+	if (!is_up(g)) {
 		start(g);
 	}
 	expect_rest(g, "at rest");
-	if (g->failure[0] != '\0') {
+	if (run_failed()) {
 		return;
 	}
 	run_for(g, 10000);
 	expect_rest(g, "when late writes are dead");
 	for (size_t i = 0; i < g->n; i++) {
-		route_reconcile(g->routes[i].route);
+		route_reconcile(route_of(g, i));
 	}
 	run_for(g, 1000);
 	expect_rest(g, "after a reconcile");
 	check_lists(g);
-	if (g->failure[0] == '\0') {
+	if (!run_failed()) {
 		close_agent(g);
 	}
 }
@@ -413,11 +329,10 @@ static void init_world(struct gather *g, size_t i)
 	struct store_caps *c = &w->kind.caps;
 	bool source = i < MOST;
 
-	fake_world_init(w, names[i], &g->sched, &g->region);
-	w->counts = &g->counts;
-	w->trace = g->verbose ? trace : NULL;
+	fake_world_init(w, names[i], &g->sched, g->region);
+	w->counts = &g->fake_counts;
+	w->trace = trace_is_on() ? trace_world : NULL;
 	w->applied = applied;
-	w->ctx = g;
 	w->kind.at = sim_chance(&g->rand, 1, 2);
 	w->kind.czxid = !source && sim_chance(&g->rand, 1, 2);
 	w->kind.watch_buffers = true;
@@ -445,11 +360,11 @@ static void set_up(struct gather *g, uint64_t seed)
 {
 	static const enum conf_conflict policies[] = {
 	    CONF_SOURCE_WINS, CONF_TARGET_WINS, CONF_STOP};
-	struct kv_err err = {0};
 	size_t policy;
 
 	sim_rand_init(&g->rand, seed, 1);
 	sim_sched_init(&g->sched, seed);
+	trace_set_clock(&g->sched);
 	g->n = (size_t)sim_range(&g->rand, 2, MOST);
 	g->faults = sim_chance(&g->rand, 1, 2);
 	/* With faults a value of ours may be taken for a user's. */
@@ -467,96 +382,38 @@ static void set_up(struct gather *g, uint64_t seed)
 		o->conf.max_delete.kind = CONF_FUSE_PERCENT;
 		o->conf.max_delete.n = 100;
 	}
-	if (g->verbose) {
-		trace(g, "%zu routes, conflict: %s%s", g->n,
-		      conf_conflict_name(policies[policy]),
-		      g->faults ? ", faults" : "");
-	}
+	trace("%zu routes, conflict: %s%s", g->n,
+	      conf_conflict_name(policies[policy]),
+	      g->faults ? ", faults" : "");
 	fake_begin(target(g));
 	fake_put(target(g), slice_str(theirs), slice_str("x"), FAKE_FOREIGN);
 	fake_end(target(g));
-	if (state_open("", STATE_MEMORY, &g->state, &err) != KV_OK) {
-		fail(g, "state: %s", err.text);
-	}
 }
 
-static bool run_seed(struct gather *g, uint64_t seed)
+static uint64_t run_seed(const struct seeds_run *run)
 {
-	bool ok;
+	static struct gather g;
 
-	set_up(g, seed);
-	storm(g);
-	if (g->failure[0] == '\0') {
-		rest(g);
+	g = (struct gather){.region = run->region, .counts = run->counts};
+	set_up(&g, run->number);
+	harness_init(&g.harness, &g.sched, run->mem);
+	harness_load_state(&g.harness, run->fresh_state);
+	storm(&g);
+	if (!run_failed()) {
+		rest(&g);
 	}
-	ok = g->failure[0] == '\0';
-	if (!ok) {
-		printf("seed %llu: %s\n  replay: gather --seed %llu "
-		       "--verbose\n",
-		       (unsigned long long)seed, g->failure,
-		       (unsigned long long)seed);
-		(void)fflush(stdout);
-		if (g->state != NULL) {
-			state_close(g->state);
-		}
-	}
-	sim_mem_drop(&g->mem);
-	region_reset(&g->region);
-	return ok;
-}
-
-static void log_to_trace(void *ctx, const char *line, size_t n)
-{
-	if (*(const bool *)ctx) {
-		(void)fwrite("        log  ", 1, 13, stdout);
-		(void)fwrite(line, 1, n, stdout);
-	}
-}
-
-static bool parse_seeds(const char *text, uint64_t *from, uint64_t *to)
-{
-	char *end;
-
-	*from = strtoull(text, &end, 10);
-	*to = *from;
-	if (strncmp(end, "..", 2) == 0) {
-		*to = strtoull(end + 2, &end, 10);
-	}
-	return *end == '\0' && *from > 0 && *from <= *to;
+	harness_free(&g.harness);
+	return seeds_outcome(&g.sched);
 }
 
 int main(int argc, char **argv)
 {
-	static struct gather g;
-	struct gather sums = {0};
-	uint64_t from, to, failed = 0;
-	bool verbose = argc == 4 && strcmp(argv[3], "--verbose") == 0;
+	static const char *const counters[] = {GATHER_COUNT_MAP(SEEDS_NAME)};
+	static const struct simulation gather = {.name = "gather",
+						 .run = run_seed,
+						 .counters = counters,
+						 .n_counters =
+						     KV_COUNT(counters)};
 
-	if (argc < 3 || strncmp(argv[1], "--seed", 6) != 0 ||
-	    !parse_seeds(argv[2], &from, &to)) {
-		fprintf(stderr, "usage: gather --seeds A..B | --seed N "
-				"[--verbose]\n");
-		return 2;
-	}
-	log_set_level(verbose ? LOG_LEVEL_DEBUG : LOG_LEVEL_ERROR);
-	log_set_sink(log_to_trace, &verbose);
-	for (uint64_t seed = from; seed <= to; seed++) {
-		struct region region = g.region;
-
-		memset(&g, 0, sizeof g);
-		g.region = region;
-		g.verbose = verbose;
-		sim_mem_init(&g.mem, false);
-		failed += run_seed(&g, seed) ? 0 : 1;
-		sums.crashes += g.crashes;
-		sums.conflicts += g.conflicts;
-		sums.yielded += g.yielded;
-	}
-	printf("%llu seeds, %llu failed; %llu crashes, %llu keys yielded, "
-	       "%llu conflicts\n",
-	       (unsigned long long)(to - from + 1), (unsigned long long)failed,
-	       (unsigned long long)sums.crashes,
-	       (unsigned long long)sums.yielded,
-	       (unsigned long long)sums.conflicts);
-	return failed == 0 ? 0 : 1;
+	return seeds_main(&gather, argc, argv);
 }

@@ -1,6 +1,7 @@
-/* ha.h: `sim --ha`: two or three agents take turns to run one route.
+/* ha.h: `sim --ha`: two or three real agents take turns to run one route.
  *
- *   ha_agent.c  an agent: its lead and its route; start, stop, kill
+ *   ha_agent.c  starts, stops and kills an agent
+ *   ha_wrap.c   stands between an agent and its state file, lead and route
  *   ha_run.c    what befalls the agents, and the end of a run
  *   ha_check.c  who leads, and what must hold when that changes
  *
@@ -11,31 +12,30 @@
 #ifndef HA_H
 #define HA_H
 
-#include "agent/journal/lead.h"
+#include "agent/process/agent.h"
 #include "sim.h"
 
 #define HA_AGENTS 3
-
-/* A copy of a state file. Without bytes there is no file. */
-struct ha_file {
-	uint8_t *bytes;
-	size_t n;
-};
 
 struct ha_agent {
 	struct sim *sim;
 	char name[2];
 	struct sim_sched sched;
 	struct sim_mem mem;
-	struct sim_agent parts;
-	struct store *meta;
-	struct lead *lead;
-	struct state *state; /* while it runs */
-	struct ha_file file, older;
+	struct state_copy file, older;
+	/* It is also CLOSING while it replaces a route that has lost the lead.
+	 */
+	enum life life;
+	bool exits; /* it was told to stop */
+	struct store_registry registry;
+	struct agent *agent;
+	struct agent_load load;
+	struct state *state;	   /* while the agent has it open */
+	struct route *route;	   /* from its start until it has closed */
+	void (*closed)(void *ctx); /* the agent's callback of route_close() */
+	void *closed_ctx;
 	struct lead_read read;
-	bool reads;   /* `read` is under way */
-	bool started; /* its route */
-	bool exits;   /* when it has closed; else it opens everything again */
+	bool reads; /* `read` is under way */
 	uint64_t frozen_until_ms;
 	bool knows_all;	  /* it led last, and has kept its state */
 	bool knows_pause; /* ... or had loaded the pause, see ha_damage() */
@@ -51,6 +51,7 @@ enum ha_setting {
 struct ha {
 	struct ha_agent agents[HA_AGENTS];
 	size_t n;
+	struct store_ops ops;
 	uint32_t ttl_ms;
 	char dir[64]; /* of the journal */
 	enum ha_setting setting;
@@ -71,14 +72,24 @@ struct ha {
 };
 
 /* ha_agent.c */
-/* What is allocated from now on belongs to this agent. NULL: to none. */
+/* The code that runs from now on, and what it allocates, belongs to this agent.
+ * NULL: to none. */
 void ha_enter(struct sim *sim, struct ha_agent *a);
 void ha_start(struct ha_agent *a);
 void ha_stop(struct ha_agent *a);
 void ha_kill(struct ha_agent *a);
-/* After each step of the agent: does what its lead asks for. */
-void ha_react(struct ha_agent *a);
-void ha_save(struct ha_agent *a, struct ha_file *to);
+/* Call this after each step of the agent: it may have ended. */
+void ha_reap(struct ha_agent *a);
+/* NULL: the agent has not added it yet, or is not up. */
+struct agent_route *ha_route_of(const struct ha_agent *a);
+
+/* ha_wrap.c */
+void ha_wrap_set(struct ha_agent *a);
+struct store_ops ha_store_ops(const struct sim *sim);
+/* The target sees the agent as another client from now on. Each lead is a
+ * client of its own, so that the checks can tell the terms of an agent apart.
+ */
+void ha_new_client(struct ha_agent *a);
 
 /* ha_run.c, for sim_run.c */
 void ha_init(struct sim *sim);
@@ -93,6 +104,8 @@ void ha_free(struct sim *sim);
 /* ha_check.c */
 void ha_applied(struct fake_world *w, struct fake_key *key,
 		const struct store_op *op, void *ctx);
+/* The agent starts a->route. */
+void ha_route_starts(struct ha_agent *a);
 /* Call this whenever an agent may have changed. */
 void ha_look(struct sim *sim);
 /* The agent must know of a pause that was answered. */

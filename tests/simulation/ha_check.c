@@ -120,11 +120,10 @@ void ha_check_journal(struct sim *sim)
 	}
 	base = KV_MAX(mark.base_bytes, 3 * sim->n_keys * 48);
 	if (sim->ha->setting == HA_ON && !whole) {
-		sim_fail(sim, "the journal has a gap");
+		run_fail("the journal has a gap");
 	} else if (bytes > 2 * (base + w->kind.caps.max_bytes) ||
 		   others > 300) {
-		sim_fail(sim,
-			 "the journal has %zu bytes and %zu other keys; its "
+		run_fail("the journal has %zu bytes and %zu other keys; its "
 			 "base has %llu bytes",
 			 bytes, others, (unsigned long long)mark.base_bytes);
 	}
@@ -144,27 +143,27 @@ void ha_applied(struct fake_world *w, struct fake_key *key,
 		return;
 	}
 	if (w->sender != w->holder && w->sender > ha->unfenced) {
-		sim_fail(sim, "client %u wrote %.*s, and %u has the lock",
-			 w->sender, KEY(key->key), w->holder);
+		run_fail("client %u wrote %.*s, and %u has the lock", w->sender,
+			 KEY(key->key), w->holder);
 	}
 	if (!fake_is_meta(key->key)) {
 		k = sim_key_of_target(sim, key->key);
 		if (k != NULL && op->kind == STORE_OP_DELETE && !k->shown &&
 		    k->held == source_revs(sim, k)) {
-			sim_fail(sim, "%.*s was held, and nobody released it",
+			run_fail("%.*s was held, and nobody released it",
 				 KEY(key->key));
 		}
 		check_applied(w, key, op, ctx);
 		return;
 	}
-	sim_trace(sim, "target %llu: client %u %s %.*s, %zu bytes%s",
-		  (unsigned long long)w->index, w->sender,
-		  op->kind == STORE_OP_PUT ? "puts" : "deletes", KEY(key->key),
-		  op->value.n, w->late ? ", late" : "");
+	trace("target %llu: client %u %s %.*s, %zu bytes%s",
+	      (unsigned long long)w->index, w->sender,
+	      op->kind == STORE_OP_PUT ? "puts" : "deletes", KEY(key->key),
+	      op->value.n, w->late ? ", late" : "");
 	ha->journal_writes++;
 	note_piece(sim, key);
 	if (op->guard == STORE_GUARD_ABSENT && key->revs[key->n - 2].present) {
-		sim_fail(sim, "the note %.*s exists already", KEY(key->key));
+		run_fail("the note %.*s exists already", KEY(key->key));
 	}
 }
 
@@ -188,7 +187,7 @@ void ha_check_pause(const struct ha_agent *a)
 
 	if (sim->person.rests && sim->person.rests_until_ms == 0 &&
 	    paused_ms(sim, a) == 0) {
-		sim_fail(sim, "agent %s does not know of the pause", a->name);
+		run_fail("agent %s does not know of the pause", a->name);
 	}
 }
 
@@ -205,8 +204,8 @@ void ha_damage(struct sim *sim)
 		struct ha_agent *a = &ha->agents[i];
 
 		a->knows_pause = pause != 0 && paused_ms(sim, a) == pause;
-		if (a->sched.client == ha->holder &&
-		    a->parts.life == AGENT_UP && !a->started) {
+		if (a->sched.client == ha->holder && a->life == LIFE_UP &&
+		    a->route == NULL) {
 			ha->lock = 0; /* it is loading: see note_holder() */
 		}
 	}
@@ -230,9 +229,8 @@ static void note_holder(struct sim *sim)
 	if (!ha->damaged || all) {
 		return;
 	}
-	sim_trace(sim, "the state goes back%s",
-		  pause ? ", with its pause" : "");
-	agent_went_back(sim, 0);
+	trace("the state goes back%s", pause ? ", with its pause" : "");
+	sim_agent_went_back(sim, 0);
 	sim->person.rests = sim->person.rests && (pause || !ha->pause_at_risk);
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		sim->keys[i].held = 0;
@@ -241,18 +239,27 @@ static void note_holder(struct sim *sim)
 
 /* ---- who leads ---- */
 
+void ha_route_starts(struct ha_agent *a)
+{
+	struct sim *sim = a->sim;
+
+	if (sim->ha->setting == HA_ENDING) {
+		sim->ha->setting = HA_OFF;
+	}
+}
+
 static void begin_term(struct sim *sim, struct ha_agent *leader)
 {
 	struct ha *ha = sim->ha;
 
-	sim_trace(sim, "agent %s leads", leader->name);
+	trace("agent %s leads", leader->name);
 	sim->counts->terms++;
 	for (size_t i = 0; i < ha->n; i++) {
 		ha->agents[i].knows_all = &ha->agents[i] == leader;
 	}
 	ha->hold = 0;
 	sim->last_saved = 0;
-	agent_forget_deletes(sim);
+	sim_agent_forget_deletes(sim);
 	check_disturb(sim);
 	check_checkpoint(sim);
 	ha_check_pause(leader);
@@ -275,7 +282,7 @@ void ha_look(struct sim *sim)
 		struct ha_agent *a = &ha->agents[i];
 
 		a->sched.now_ms = sim->sched.now_ms;
-		if (a->started &&
+		if (a->route != NULL &&
 		    (ha->setting == HA_OFF || a->sched.client == ha->holder)) {
 			leader = a;
 		}
@@ -290,17 +297,18 @@ void ha_look(struct sim *sim)
 	}
 	ha->leader = leader;
 	ha_enter(sim, leader);
-	sim->agent = leader == NULL ? (struct sim_agent){0} : leader->parts;
-	sim->state = leader == NULL ? NULL : leader->state;
+	sim->agent = (struct sim_agent){0};
+	sim->state = NULL;
 	if (leader == NULL) {
 		return;
 	}
-	agent_look(sim);
+	sim->agent.life = leader->life;
+	sim->agent.route = leader->route;
+	sim->state = leader->state;
+	sim_agent_look(sim);
 	if (ha->term != leader->sched.client) {
 		ha->term = leader->sched.client;
 		begin_term(sim, leader);
 	}
-	if (sim->agent.route != NULL) {
-		note_hold(sim);
-	}
+	note_hold(sim);
 }

@@ -5,11 +5,10 @@
  *   --> calm: a take-over against the clock --> convergence (sim_run.c)
  *   --> an idle leader --> a new agent loads the journal: its lists are right
  */
-#include <stdlib.h>
 #include <string.h>
 
-#include "fake_store.h"
 #include "ha.h"
+#include "state/records.h"
 
 #define PATIENCE_MS 300000
 
@@ -24,6 +23,7 @@ void ha_init(struct sim *sim)
 
 	ha->n = (size_t)sim_range(&sim->rand, 2, HA_AGENTS);
 	ha->ttl_ms = sim->conf.ha_ttl_ms;
+	ha->ops = ha_store_ops(sim);
 	ha->switches = one_in(sim, 5);
 	ha->damages = one_in(sim, 8);
 	ha->freezes = !one_in(sim, 3);
@@ -33,7 +33,7 @@ void ha_init(struct sim *sim)
 
 		a->sim = sim;
 		a->name[0] = (char)('A' + i);
-		sim_mem_init(&a->mem, sim->verbose);
+		sim_mem_init(&a->mem, trace_is_on());
 		sim_sched_init(&a->sched, sim_next(&sim->rand));
 		a->sched.hurry = 0;
 		a->sched.fifo = sim->sched.fifo;
@@ -46,18 +46,16 @@ void ha_init(struct sim *sim)
 
 void ha_free(struct sim *sim)
 {
+	ha_enter(sim, NULL);
 	for (size_t i = 0; i < sim->ha->n; i++) {
 		struct ha_agent *a = &sim->ha->agents[i];
 
-		if (a->state != NULL) {
-			state_close(a->state);
-		}
+		state_close(a->state);
 		sim_mem_drop(&a->mem);
-		free(a->file.bytes);
-		free(a->older.bytes);
+		state_copy_clear(&a->file);
+		state_copy_clear(&a->older);
 	}
 	sim->state = NULL;
-	ha_enter(sim, NULL);
 }
 
 /* Runs one thing, of an agent that is not frozen or of the servers. */
@@ -101,7 +99,7 @@ void ha_step(struct sim *sim)
 		s->steps++;
 		ha_enter(sim, next);
 		(void)sim_sched_step(&next->sched);
-		ha_react(next);
+		ha_reap(next);
 	}
 	ha->asked = sim->person.waits ? ha->asked : NULL;
 	ha_look(sim);
@@ -111,7 +109,7 @@ void ha_step(struct sim *sim)
 
 static bool is_down(const struct ha_agent *a)
 {
-	return a->parts.life == AGENT_DOWN;
+	return a->life == LIFE_DOWN;
 }
 
 static bool are_down(struct sim *sim)
@@ -127,12 +125,14 @@ static bool are_down(struct sim *sim)
 /* Its next start finds an older file, or none. */
 static void lose_file(struct ha_agent *a, bool older)
 {
-	sim_trace(a->sim, "agent %s: its state is %s", a->name,
-		  older && a->older.bytes != NULL ? "older" : "lost");
+	trace("agent %s: its state is %s", a->name,
+	      older && a->older.bytes != NULL ? "older" : "lost");
 	a->sim->counts->states_lost++;
-	free(a->file.bytes);
-	a->file = older ? a->older : (struct ha_file){0};
-	a->older = older ? (struct ha_file){0} : a->older;
+	state_copy_clear(&a->file);
+	if (older) {
+		a->file = a->older;
+		a->older = (struct state_copy){0};
+	}
 	a->knows_all = false;
 	a->knows_pause = false;
 }
@@ -159,11 +159,31 @@ static void end_all(struct sim *sim, bool kills)
 		}
 	}
 	if (!sim_run_until(sim, are_down, PATIENCE_MS)) {
-		sim_fail(sim, "the agents do not stop");
+		run_fail("the agents do not stop");
 	}
 }
 
-/* All agents end, and the first one starts with the other setting. */
+static bool has_run_with_ha(const struct ha_agent *a)
+{
+	const struct state_copy *file = &a->file;
+	const char *route = a->sim->conf.name;
+	struct state_stamp stamp = {0};
+	struct kv_err err = {0};
+	struct state *st;
+
+	if (file->bytes == NULL) {
+		return false;
+	}
+	st = state_copy_open(state_copy_bytes(file));
+	if (st != NULL && state_stamp_load(st, route, &stamp, &err) != KV_OK) {
+		run_fail("state_stamp_load: %s", err.text);
+	}
+	state_close(st);
+	return stamp.journal != 0;
+}
+
+/* All agents end, and the first one starts with the other setting. As the
+ * manual says, only a file that has run with `ha` can switch it off. */
 static void switch_ha(struct sim *sim)
 {
 	struct ha *ha = sim->ha;
@@ -172,11 +192,13 @@ static void switch_ha(struct sim *sim)
 		return;
 	}
 	end_all(sim, one_in(sim, 3));
+	if (ha->setting == HA_ON && !has_run_with_ha(&ha->agents[0])) {
+		return;
+	}
 	ha->setting = ha->setting == HA_ON ? HA_ENDING : HA_FIRST;
 	sim->counts->switched_on += ha->setting == HA_FIRST;
 	sim->counts->switched_off += ha->setting == HA_ENDING;
-	sim_trace(sim, "ha is switched %s",
-		  ha->setting == HA_FIRST ? "on" : "off");
+	trace("ha is switched %s", ha->setting == HA_FIRST ? "on" : "off");
 }
 
 /* Somebody deletes the meta prefix, with the lock. */
@@ -184,7 +206,7 @@ static void wipe_journal(struct sim *sim)
 {
 	struct fake_world *w = &sim->target;
 
-	sim_trace(sim, "target: the journal is wiped");
+	trace("target: the journal is wiped");
 	fake_begin(w);
 	for (size_t i = 0; i < w->n_keys; i++) {
 		if (fake_is_meta(w->keys[i]->key)) {
@@ -203,8 +225,8 @@ static void isolate(struct ha_agent *a)
 	    sim_range(&sim->rand, 100, 3 * (uint64_t)sim->ha->ttl_ms);
 	bool freezes = one_in(sim, 2);
 
-	sim_trace(sim, "agent %s: %s until %llu", a->name,
-		  freezes ? "frozen" : "cut off", (unsigned long long)until);
+	trace("agent %s: %s until %llu", a->name,
+	      freezes ? "frozen" : "cut off", (unsigned long long)until);
 	if (freezes) {
 		sim->counts->freezes++;
 		a->frozen_until_ms = until;
@@ -225,21 +247,30 @@ static void read_done(struct lead_read *q)
 static void command(struct ha_agent *a)
 {
 	struct sim *sim = a->sim;
+	struct agent_route *r = ha_route_of(a);
+	struct kv_err err = {0};
 
-	if (a->parts.life != AGENT_UP || a->lead == NULL) {
+	if (r == NULL || agent_lead(r) == NULL) {
 		return;
 	}
 	ha_enter(sim, a);
 	if (sim->ha->freezes && one_in(sim, 3)) {
-		sim_trace(sim, "agent %s: seizes the lead", a->name);
+		trace("agent %s: seizes the lead", a->name);
 		sim->counts->seizes++;
-		lead_seize(a->lead);
+		(void)!agent_take_lead(r, false, &err);
 	} else if (!a->reads) {
 		a->reads = true;
 		a->read = (struct lead_read){.done = read_done};
-		lead_read(a->lead, &a->read);
+		lead_read(agent_lead(r), &a->read);
 	}
 	ha_look(sim);
+}
+
+static void back_up(struct ha_agent *a)
+{
+	if (a->state != NULL) {
+		state_copy_take(&a->older, a->state);
+	}
 }
 
 static bool may_run(const struct ha *ha, const struct ha_agent *a)
@@ -280,7 +311,7 @@ void ha_storm(struct sim *sim)
 		end_all(sim, one_in(sim, 3));
 		plan_new_filter(sim);
 	} else if (p->older_state && ha->setting == HA_ON && one_in(sim, 150)) {
-		ha_save(a, &a->older);
+		back_up(a);
 	}
 }
 
@@ -298,14 +329,14 @@ static bool all_run(struct sim *sim)
 		if (is_down(a) && may_run(ha, a)) {
 			ha_start(a);
 		}
-		all = all && (!may_run(ha, a) || a->parts.life == AGENT_UP);
+		all = all && (!may_run(ha, a) || a->life == LIFE_UP);
 	}
 	return all && ha->leader != NULL && ha->setting != HA_FIRST;
 }
 
 static bool has_leader(struct sim *sim)
 {
-	return sim->agent.life == AGENT_UP;
+	return sim->agent.life == LIFE_UP;
 }
 
 static size_t count_held(struct sim *sim)
@@ -332,12 +363,12 @@ static void time_takeover(struct sim *sim)
 	}
 	(stops ? ha_stop : ha_kill)(ha->leader);
 	if (!sim_run_until(sim, has_leader, limit) || sim->sched.now_ms > end) {
-		sim_fail(sim, "no agent took over within %llu ms",
+		run_fail("no agent took over within %llu ms",
 			 (unsigned long long)limit);
 	}
 	sim->counts->timed_takeovers++;
-	if (!sim_failed(sim) && count_held(sim) != held) {
-		sim_fail(sim, "%zu deletes were held, and now %zu are", held,
+	if (!run_failed() && count_held(sim) != held) {
+		run_fail("%zu deletes were held, and now %zu are", held,
 			 count_held(sim));
 	}
 }
@@ -352,11 +383,11 @@ void ha_rest(struct sim *sim)
 	(void)all_run(sim);
 	sim_run_for(sim, 4 * (uint64_t)ha->ttl_ms);
 	if (!sim_run_until(sim, all_run, PATIENCE_MS)) {
-		sim_fail(sim, "no agent leads");
+		run_fail("no agent leads");
 	} else if (ha->setting == HA_ON && one_in(sim, 2)) {
 		sim_run_for(sim, 30000);
 		if (!has_leader(sim)) {
-			sim_fail(sim, "the lead was lost without a fault");
+			run_fail("the lead was lost without a fault");
 			return;
 		}
 		time_takeover(sim);
@@ -375,14 +406,14 @@ void ha_finish(struct sim *sim)
 		writes = ha->journal_writes;
 		sim_run_for(sim, 200000);
 		if (ha->journal_writes > writes + 1) {
-			sim_fail(
-			    sim, "an idle leader wrote %llu keys",
+			run_fail(
+			    "an idle leader wrote %llu keys",
 			    (unsigned long long)(ha->journal_writes - writes));
 		}
 	}
 	ha_check_journal(sim);
 	end_all(sim, false);
-	if (sim_failed(sim)) {
+	if (run_failed()) {
 		return;
 	}
 	if (ha->setting == HA_ON) {
@@ -391,7 +422,7 @@ void ha_finish(struct sim *sim)
 	ha->only_loads = true;
 	ha_start(first);
 	if (!sim_run_until(sim, has_leader, 1000)) {
-		sim_fail(sim, "a new agent does not load the journal");
+		run_fail("a new agent does not load the journal");
 	}
-	sim->agent = (struct sim_agent){.life = AGENT_DOWN};
+	sim->agent = (struct sim_agent){.life = LIFE_DOWN};
 }

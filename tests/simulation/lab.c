@@ -4,14 +4,25 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#define MUST(ok)                                                       \
-	do {                                                           \
-		if (!(ok)) {                                           \
-			(void)fprintf(stderr, "%s:%d: %s\n", __FILE__, \
-				      __LINE__, #ok);                  \
-			abort();                                       \
-		}                                                      \
-	} while (0)
+#include "trace.h"
+
+enum { THERE, BACK };
+
+/* Call this after each use of the harness. A failure ends the test. */
+static void look(struct lab *l)
+{
+	const struct harness *h = &l->harness;
+
+	if (run_failed()) {
+		(void)fprintf(stderr, "lab: %s\n", run_failure());
+		abort();
+	}
+	l->state = h->state;
+	l->from = h->routes[THERE].source;
+	l->to = h->routes[THERE].target;
+	l->route = h->routes[THERE].route;
+	l->back.route = h->routes[BACK].route;
+}
 
 /* ---- the worlds ---------------------------------------------------------- */
 
@@ -93,7 +104,14 @@ void lab_init(struct lab *l, const struct lab_kind *kind)
 	l->conf.max_delete.n = 100;
 	l->back.conf = l->conf;
 	l->back.conf.name = l->back_name;
-	MUST(state_open("", STATE_MEMORY, &l->state, &err) == KV_OK);
+	harness_init(&l->harness, &l->sched, &l->mem);
+	/* Where keys may hang on somebody's lease, a pair reads a key before it
+	 * deletes it. */
+	l->harness.ops.has_leases = !kind->pair;
+	if (state_open("", STATE_MEMORY, &l->harness.state, &err) != KV_OK) {
+		run_fail("state_open: %s", err.text);
+	}
+	look(l);
 }
 
 /* ---- the agent ----------------------------------------------------------- */
@@ -112,150 +130,60 @@ void lab_steps(struct lab *l, unsigned n)
 	}
 }
 
-static int open_store(struct lab *l, const char *uri, struct store **out)
+static bool open_route(struct lab *l, size_t i, struct conf_route *conf)
 {
-	unsigned flags = l->kind.leases ? STORE_LEASES : 0;
-	struct kv_err err = {0};
-
-	return *out != NULL ? KV_OK
-			    : store_open(&l->registry, &l->sched.base, uri,
-					 STORE_CREATE | flags, out, &err);
-}
-
-/* The way back, and that makes a pair. */
-static int open_back(struct lab *l, struct route_params p, struct kv_err *err)
-{
-	int rv = open_store(l, "fake://target:1", &l->back.from);
-
-	rv = rv == KV_OK ? open_store(l, "fake://source:1", &l->back.to) : rv;
-	if (rv != KV_OK) {
-		return rv;
-	}
-	p.conf = &l->back.conf;
-	p.source = l->back.from;
-	p.target = l->back.to;
-	rv = route_open(&p, &l->back.route, err);
-	if (rv == KV_OK) {
-		route_pair(l->route, l->back.route, true);
-	}
-	return rv;
-}
-
-static int open_route(struct lab *l)
-{
-	struct route_params p = {.sched = &l->sched.base,
-				 .state = l->state,
-				 .conf = &l->conf,
+	static const char *const uris[] = {"fake://source:1",
+					   "fake://target:1"};
+	unsigned flags = STORE_CREATE | (l->kind.leases ? STORE_LEASES : 0);
+	struct harness *h = &l->harness;
+	struct route_params p = {.conf = conf,
 				 .follow = true,
 				 .turns = l->turns,
 				 .batch_ops = 3,
 				 .window = 2};
-	struct kv_err err = {0};
-	int rv = KV_OK;
 
-	if (l->worker == NULL) {
-		l->worker = worker_open(&l->sched.base, "state");
-	}
-	if (l->registry.n == 0) {
-		l->ops = fake_store_ops;
-		/* Where keys may hang on somebody's lease, a pair reads a key
-		 * before it deletes it. */
-		l->ops.has_leases = !l->kind.pair;
-		rv = store_register(&l->registry, &l->ops, &err);
-	}
-	rv = rv == KV_OK ? open_store(l, "fake://source:1", &l->from) : rv;
-	rv = rv == KV_OK ? open_store(l, "fake://target:1", &l->to) : rv;
-	if (rv != KV_OK) {
-		return rv;
-	}
-	p.worker = l->worker;
-	p.source = l->from;
-	p.target = l->to;
-	rv = route_open(&p, &l->route, &err);
-	return rv == KV_OK && l->kind.pair ? open_back(l, p, &err) : rv;
+	return harness_open_store(h, uris[i], flags, &h->routes[i].source) &&
+	       harness_open_store(h, uris[1 - i], flags,
+				  &h->routes[i].target) &&
+	       harness_open_route(h, i, p);
 }
 
 void lab_start(struct lab *l)
 {
-	MUST(open_route(l) == KV_OK);
+	if (harness_start(&l->harness) && open_route(l, THERE, &l->conf) &&
+	    l->kind.pair) {
+		(void)open_route(l, BACK, &l->back.conf);
+	}
+	look(l);
+	if (l->kind.pair) {
+		route_pair(l->route, l->back.route, true);
+	}
 	route_start(l->route);
 	if (l->kind.pair) {
 		route_start(l->back.route);
 	}
 }
 
-/* The state alone outlives it. */
 void lab_crash(struct lab *l)
 {
-	struct kv_err err = {0};
-	uint8_t *bytes, *copy;
-	size_t n;
-
-	MUST(state_dump(l->state, &bytes, &n, &err) == KV_OK);
-	copy = region_dup(&l->region, slice_of(bytes, n)).p == NULL
-		   ? NULL
-		   : region_alloc(&l->region, n);
-	memcpy(copy, bytes, n);
-	fake_forget_agent(&l->source);
-	fake_forget_agent(&l->target);
-	sim_sched_forget_agent(&l->sched);
-	kv_free(bytes);
-	state_close(l->state);
-	sim_mem_drop(&l->mem);
-	l->registry = (struct store_registry){0};
-	l->from = NULL;
-	l->to = NULL;
-	l->worker = NULL;
-	l->route = NULL;
-	l->back = (struct lab_back){.conf = l->back.conf};
-	MUST(state_from_dump(copy, n, &l->state, &err) == KV_OK);
-}
-
-static void part_closed(void *ctx)
-{
-	struct lab *l = ctx;
-
-	l->closing--;
-}
-
-static void close_parts(struct lab *l)
-{
-	struct store *stores[] = {l->from, l->to, l->back.from, l->back.to};
-
-	l->closing = 1;
-	for (size_t i = 0; i < KV_COUNT(stores); i++) {
-		if (stores[i] != NULL) {
-			l->closing++;
-			store_close(stores[i], part_closed, l);
-		}
-	}
-	worker_close(l->worker, part_closed, l);
-}
-
-static void route_closed(void *ctx)
-{
-	struct lab *l = ctx;
-
-	if (--l->closing == 0) {
-		close_parts(l);
-	}
+	harness_crash(&l->harness);
+	look(l);
 }
 
 void lab_finish(struct lab *l)
 {
-	l->closing = l->kind.pair ? 2 : 1;
-	route_close(l->route, 5000, route_closed, l);
-	if (l->kind.pair) {
-		route_close(l->back.route, 5000, route_closed, l);
-	}
-	for (unsigned i = 0; i < LAB_STEPS_MAX && l->closing > 0; i++) {
+	struct harness *h = &l->harness;
+
+	harness_close(h, 5000);
+	for (unsigned i = 0; i < LAB_STEPS_MAX && !harness_has_closed(h); i++) {
 		lab_step(l);
 	}
-	MUST(l->closing == 0);
-	store_registry_free(&l->registry);
-	state_close(l->state);
-	MUST(sim_sched_agent_gone(&l->sched));
-	MUST(l->mem.n == 0);
+	if (harness_has_closed(h)) {
+		harness_exit_for_good(h);
+	} else {
+		run_fail("the agent does not close");
+	}
+	look(l);
 	region_reset(&l->region);
 	kv_mem_set_hooks(NULL);
 }

@@ -8,8 +8,7 @@
 #ifndef LAB_H
 #define LAB_H
 
-#include "agent/route/route.h"
-#include "fake_store.h"
+#include "harness.h"
 
 #define LAB_STEPS_MAX 20000
 
@@ -27,7 +26,6 @@ struct lab_kind {
 /* The route from the target to the source, of a pair. */
 struct lab_back {
 	struct conf_route conf;
-	struct store *from, *to;
 	struct route *route;
 };
 
@@ -40,15 +38,13 @@ struct lab {
 	struct lab_kind kind;
 	char name[8], back_name[8];
 	struct conf_route conf;
+	struct turns *turns; /* of the route; NULL: none */
+	struct harness harness;
+	/* Short names for what the harness has. */
 	struct state *state; /* outlives a crash */
-	struct store_registry registry;
-	struct store_ops ops;
 	struct store *from, *to;
-	struct worker *worker;
 	struct route *route;
 	struct lab_back back;
-	struct turns *turns; /* of the route; NULL: none */
-	unsigned closing;
 };
 
 /* Empty stores and an empty state; may be changed until lab_start. */

@@ -17,11 +17,10 @@
 #ifndef SIM_H
 #define SIM_H
 
-#include "agent/route/route.h"
 #include "agent/rules/mapping.h"
 #include "beside.h"
-#include "fake_world.h"
-#include "sim_mem.h"
+#include "harness.h"
+#include "trace.h"
 
 /* A key that the run knows of, at the source, the target or both. */
 struct sim_key {
@@ -41,7 +40,7 @@ struct sim_key {
 	bool owe_journal;     /* a conflict that the journal has to show */
 	bool resurrected;     /* came back with a restored target */
 	unsigned overwritten; /* somebody else's value was replaced by ours */
-	size_t forgotten;     /* see agent_forget_deletes() */
+	size_t forgotten;     /* see sim_agent_forget_deletes() */
 	bool shown;	      /* a person saw that its delete waits, and has
 				 released it */
 	size_t held; /* with --ha: its delete waited when the source's key had
@@ -152,13 +151,9 @@ struct sim_counts {
 #undef X
 };
 
-enum sim_life { AGENT_DOWN, AGENT_UP, AGENT_CLOSING };
-
+/* The agent as actors and checks see it. With --ha it is the one that leads. */
 struct sim_agent {
-	enum sim_life life;
-	struct store_registry registry;
-	struct store *source, *target;
-	struct worker *worker;
+	enum life life;
 	struct route *route;
 	struct route_status status; /* as of the last step */
 	bool dry_run;
@@ -166,7 +161,6 @@ struct sim_agent {
 	/* At a close with a drain: until when it may take (0: none), what had
 	 * been seen and saved, and how much had gone wrong until then. */
 	uint64_t drain_until_ms, drain_seen, drain_saved, drain_faults;
-	unsigned closing; /* what is still to be closed */
 };
 
 /* See sim_orders.c. */
@@ -184,7 +178,6 @@ struct sim_person {
 
 struct sim {
 	uint64_t seed;
-	bool verbose;
 	enum fake_plant plant;
 	bool far;      /* see draw_far() */
 	struct ha *ha; /* NULL: one agent, without `ha` */
@@ -205,16 +198,15 @@ struct sim {
 	size_t n_keys;
 	uint64_t next_value;
 
+	struct harness harness; /* not used with --ha */
 	struct sim_agent agent;
 	struct beside beside;
 	struct sim_person person;
-	struct state *state; /* the file: outlives the agent */
-	bool owes_commit;    /* PLANT_EARLY_REPORT: of the last group */
-	uint8_t *old_state;  /* an older copy of it, or NULL */
-	size_t old_state_n;
-	uint64_t old_state_stamp;      /* revisions at the target then */
-	const uint8_t *template_bytes; /* a fresh state */
-	size_t template_n;
+	struct state *state;	     /* that agent's */
+	bool owes_commit;	     /* PLANT_EARLY_REPORT: of the last group */
+	struct state_copy old_state; /* for a power cut */
+	uint64_t old_state_stamp;    /* revisions at the target then */
+	struct slice fresh_state;
 
 	/* checks */
 	bool quiet;		     /* faults have ended */
@@ -232,7 +224,7 @@ struct sim {
 	uint64_t last_saved;
 	uint64_t agent_deletes; /* keys of ours it deleted */
 	/* Further ones, which it may know of or not: see
-	 * agent_forget_deletes(). */
+	 * sim_agent_forget_deletes(). */
 	uint64_t unsure_deletes;
 	uint64_t others_deletes;
 	uint64_t seen_faults;
@@ -245,13 +237,7 @@ struct sim {
 	uint64_t reconciles_before;
 	bool converged;
 	bool writes_forbidden; /* a dry run */
-	char failure[1024];    /* "" : none */
 };
-
-void sim_trace(struct sim *sim, const char *fmt, ...) KV_PRINTF(2, 3);
-/* The first failure of a run is kept. */
-void sim_fail(struct sim *sim, const char *fmt, ...) KV_PRINTF(2, 3);
-bool sim_failed(const struct sim *sim);
 
 /* sim_plan.c */
 void plan_draw(struct sim *sim);
@@ -279,24 +265,18 @@ void actors_show_rewind(struct sim *sim);
 void actors_keep_evidence(struct sim *sim);
 
 /* sim_agent.c */
-void agent_start(struct sim *sim);
-void agent_crash(struct sim *sim, bool older);
-void agent_close(struct sim *sim);
+void sim_agent_init(struct sim *sim);
+void sim_agent_start(struct sim *sim);
+void sim_agent_crash(struct sim *sim, bool older);
+void sim_agent_close(struct sim *sim);
 /* After each step: has everything closed by now? */
-void agent_reap(struct sim *sim);
-void agent_remember_state(struct sim *sim);
-void agent_look(struct sim *sim); /* refreshes agent.status */
-/* Opens the source and the target of `a` on that scheduler. */
-bool agent_open_stores(struct sim *sim, struct sim_agent *a, struct sched *s,
-		       struct kv_err *err);
-/* The bytes of a state, from malloc. */
-uint8_t *agent_copy_state(struct sim *sim, struct state *st, size_t *n);
-/* For route_params.changed. */
-void agent_changed(struct route *r, void *ctx);
+void sim_agent_reap(struct sim *sim);
+void sim_agent_remember_state(struct sim *sim);
+void sim_agent_look(struct sim *sim); /* refreshes agent.status */
 /* What the agent knows of its deletes is what a crash leaves. */
-void agent_forget_deletes(struct sim *sim);
+void sim_agent_forget_deletes(struct sim *sim);
 /* The state is that of when the target had so many transactions. */
-void agent_went_back(struct sim *sim, size_t n_txs);
+void sim_agent_went_back(struct sim *sim, size_t n_txs);
 
 /* sim_check.c */
 void check_applied(struct fake_world *w, struct fake_key *key,
@@ -348,7 +328,7 @@ typedef bool (*until_fn)(struct sim *sim);
 /* False: the time is over first, or the run has failed. */
 bool sim_run_until(struct sim *sim, until_fn until, uint64_t ms);
 void sim_run_for(struct sim *sim, uint64_t ms);
-/* One seed. False: see sim->failure. */
-bool sim_run(struct sim *sim);
+/* One seed. */
+void sim_run(struct sim *sim);
 
 #endif /* SIM_H */

@@ -99,9 +99,9 @@ static void maybe_close(struct sim *sim, const struct sim_key *k)
 	if (sim->plan.closes && one_in(sim, 4) && !has_below(sim, k)) {
 		fake_close(&sim->source, k->source);
 		sim->counts->source_closes++;
-		sim_trace(sim, "source %llu: %.*s is closed off",
-			  (unsigned long long)sim->source.index,
-			  (int)k->source.n, (const char *)k->source.p);
+		trace("source %llu: %.*s is closed off",
+		      (unsigned long long)sim->source.index, (int)k->source.n,
+		      (const char *)k->source.p);
 	}
 }
 
@@ -118,10 +118,10 @@ static void put_source(struct sim *sim, struct sim_key *k)
 	}
 	fake_put(&sim->source, k->source, v.slice, FAKE_OWNER);
 	sim->source_gone = false;
-	sim_trace(sim, "source %llu: put %.*s = %.*s",
-		  (unsigned long long)sim->source.index, (int)k->source.n,
-		  (const char *)k->source.p, (int)v.slice.n,
-		  (const char *)v.slice.p);
+	trace("source %llu: put %.*s = %.*s",
+	      (unsigned long long)sim->source.index, (int)k->source.n,
+	      (const char *)k->source.p, (int)v.slice.n,
+	      (const char *)v.slice.p);
 	maybe_close(sim, k);
 }
 
@@ -132,9 +132,9 @@ static void delete_source(struct sim *sim, struct sim_key *k)
 	if (fk != NULL && fake_now(fk)->present) {
 		fake_delete(&sim->source, k->source, FAKE_OWNER);
 		sim->counts->source_deletes++;
-		sim_trace(sim, "source %llu: delete %.*s",
-			  (unsigned long long)sim->source.index,
-			  (int)k->source.n, (const char *)k->source.p);
+		trace("source %llu: delete %.*s",
+		      (unsigned long long)sim->source.index, (int)k->source.n,
+		      (const char *)k->source.p);
 	}
 }
 
@@ -216,7 +216,7 @@ static void lease_event(struct sim *sim)
 		end_source_lease(sim);
 	} else if (l != NULL && l->until_ms > 0 && one_in(sim, 4)) {
 		fake_lease_end(l);
-	} else if (sim->agent.life == AGENT_DOWN) {
+	} else if (sim->agent.life == LIFE_DOWN) {
 		/* For longer than its lease stands. */
 		sim->sched.now_ms += sim_lease_ms(sim) + 1;
 		sim->counts->long_absences++;
@@ -243,10 +243,9 @@ static void put_target(struct sim *sim, struct sim_key *k, struct slice value)
 	}
 	fake_put(&sim->target, k->target, value, FAKE_FOREIGN);
 	k->touched = true;
-	sim_trace(sim, "target %llu: somebody puts %.*s = %.*s",
-		  (unsigned long long)sim->target.index, (int)k->target.n,
-		  (const char *)k->target.p, (int)value.n,
-		  (const char *)value.p);
+	trace("target %llu: somebody puts %.*s = %.*s",
+	      (unsigned long long)sim->target.index, (int)k->target.n,
+	      (const char *)k->target.p, (int)value.n, (const char *)value.p);
 }
 
 static void foreign_put(struct sim *sim)
@@ -289,9 +288,9 @@ static void foreign_delete(struct sim *sim)
 	k->touched = true;
 	sim->others_deletes++;
 	sim->counts->foreign_deletes++;
-	sim_trace(sim, "target %llu: somebody deletes %.*s",
-		  (unsigned long long)sim->target.index, (int)k->target.n,
-		  (const char *)k->target.p);
+	trace("target %llu: somebody deletes %.*s",
+	      (unsigned long long)sim->target.index, (int)k->target.n,
+	      (const char *)k->target.p);
 	check_disturb(sim);
 }
 
@@ -311,12 +310,12 @@ static void compact(struct sim *sim)
 		to = sim_range(&sim->rand, w->compacted, w->index);
 	}
 	fake_compact(w, to);
-	if (w == &sim->source && sim->agent.life == AGENT_UP &&
+	if (w == &sim->source && sim->agent.life == LIFE_UP &&
 	    sim->agent.status.phase == ROUTE_RECONCILING) {
 		sim->counts->compactions_in_seed++;
 	}
-	sim_trace(sim, "%s: compacted to %llu", w->name,
-		  (unsigned long long)w->compacted);
+	trace("%s: compacted to %llu", w->name,
+	      (unsigned long long)w->compacted);
 }
 
 static void outage(struct sim *sim)
@@ -327,8 +326,8 @@ static void outage(struct sim *sim)
 		w->outage_until_ms =
 		    w->sched->now_ms + sim_range(&sim->rand, 10, 15000);
 	}
-	sim_trace(sim, "%s: connections break, down until %llu", w->name,
-		  (unsigned long long)w->outage_until_ms);
+	trace("%s: connections break, down until %llu", w->name,
+	      (unsigned long long)w->outage_until_ms);
 	fake_cut(w);
 }
 
@@ -339,8 +338,7 @@ static void fill_disk(struct sim *sim)
 
 	if (one_in(sim, 2)) {
 		sim->full_disk_until_ms = until;
-		sim_trace(sim, "disk: full until %llu",
-			  (unsigned long long)until);
+		trace("disk: full until %llu", (unsigned long long)until);
 	}
 }
 
@@ -380,7 +378,7 @@ static size_t probe_rows(struct sim *sim, struct arena *a,
 	struct kv_err err = {0};
 	size_t n = 0, found = 0;
 
-	if (sim->agent.life == AGENT_UP && r != NULL && r->check.running &&
+	if (sim->agent.life == LIFE_UP && r != NULL && r->check.running &&
 	    r->check.n > 0) {
 		*rows = r->check.rows;
 		return r->check.n;
@@ -401,7 +399,7 @@ static bool is_stamping(const struct sim *sim, const struct fake_world *w)
 {
 	const struct route *r = sim->agent.route;
 
-	return sim->agent.life == AGENT_UP && r != NULL &&
+	return sim->agent.life == LIFE_UP && r != NULL &&
 	       r->stage > STAGE_CHECK &&
 	       (w == &sim->source ? r->env.history.new_source
 				  : r->env.history.new_target);
@@ -471,11 +469,12 @@ static bool was_probed(const struct sim *sim, const struct fake_world *w)
 	const struct fake_store *fs;
 
 	/* A dry run saves nothing. */
-	if (a->life != AGENT_UP || a->route == NULL || a->dry_run ||
+	if (a->life != LIFE_UP || a->route == NULL || a->dry_run ||
 	    a->route->run.canceled || a->route->stage <= STAGE_PREPARE) {
 		return false;
 	}
-	fs = w == &sim->source ? a->source->impl : a->target->impl;
+	fs = w == &sim->source ? a->route->env.source->impl
+			       : a->route->env.target->impl;
 	return fs->epoch == (w == &sim->source
 				 ? a->route->env.history.source_epoch
 				 : a->route->env.history.target_epoch);
@@ -657,8 +656,7 @@ static bool rewind_target(struct sim *sim)
 	fake_rewind(&sim->target, to);
 	mark_resurrected(sim);
 	mark_changed(sim);
-	free(sim->old_state);
-	sim->old_state = NULL;
+	state_copy_clear(&sim->old_state);
 	sim->era_dirty = true;
 	check_disturb(sim);
 	sim->rewound = k;
@@ -689,8 +687,7 @@ static void new_era(struct sim *sim)
 		sim->source_gone = true;
 	}
 	/* An older state could not tell the two histories apart. */
-	free(sim->old_state);
-	sim->old_state = NULL;
+	state_copy_clear(&sim->old_state);
 	sim->era_dirty = true;
 	if (one_in(sim, 2)) {
 		overtake(sim, w, was);
@@ -742,7 +739,7 @@ static void misfortune(struct sim *sim)
 		}
 		break;
 	default:
-		if (sim->agent.life == AGENT_UP && !sim->agent.one_shot) {
+		if (sim->agent.life == LIFE_UP && !sim->agent.one_shot) {
 			route_reconcile(sim->agent.route);
 		}
 		break;

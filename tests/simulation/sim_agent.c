@@ -1,70 +1,61 @@
 /* sim_agent.c: the agent under test: started, crashed, closed; and its state
  * file, which alone outlives it. */
-#include <stdlib.h>
-#include <string.h>
-
 #include "agent/route/route_int.h"
-#include "fake_store.h"
 #include "sim.h"
 
-/* ---- the state file ------------------------------------------------------ */
-
-/* What stands in the file, as the next process will find it. */
-uint8_t *agent_copy_state(struct sim *sim, struct state *st, size_t *n)
+/* Call this whenever the harness has changed. */
+static void show_harness(struct sim *sim)
 {
-	uint8_t *bytes, *copy;
-	struct kv_err err = {0};
+	const struct harness *h = &sim->harness;
 
-	if (state_dump(st, &bytes, n, &err) != KV_OK) {
-		sim_fail(sim, "state_dump: %s", err.text);
-		return NULL;
+	if (h->life == LIFE_DOWN) {
+		sim->agent = (struct sim_agent){0};
+		sim->writes_forbidden = false;
 	}
-	copy = malloc(*n);
-	if (copy == NULL) {
-		abort();
-	}
-	memcpy(copy, bytes, *n);
-	kv_free(bytes);
-	return copy;
+	sim->agent.life = h->life;
+	sim->agent.route = h->routes[0].route;
+	sim->state = h->state;
 }
 
-static void open_state(struct sim *sim, const uint8_t *bytes, size_t n)
+static void route_closed(void *ctx)
 {
-	struct kv_err err = {0};
+	struct sim *sim = ctx;
 
-	PRE(sim->state == NULL);
-	if (state_from_dump(bytes, n, &sim->state, &err) != KV_OK) {
-		sim_fail(sim, "state_from_dump: %s", err.text);
-	}
+	show_harness(sim);
+	beside_end(&sim->beside);
+}
+
+void sim_agent_init(struct sim *sim)
+{
+	harness_init(&sim->harness, &sim->sched, sim->mem);
+	sim->harness.routes_closed = route_closed;
+	sim->harness.ctx = sim;
 }
 
 /* Kept for a power cut later on. */
-void agent_remember_state(struct sim *sim)
+void sim_agent_remember_state(struct sim *sim)
 {
 	/* A copy from before the agent has met a new era could not tell it from
 	 * the old one. */
 	if (sim->state == NULL || sim->era_dirty) {
 		return;
 	}
-	free(sim->old_state);
-	sim->old_state = agent_copy_state(sim, sim->state, &sim->old_state_n);
+	state_copy_take(&sim->old_state, sim->state);
 	sim->old_state_stamp = sim->target.n_txs;
-	sim_trace(sim, "agent: an older copy of the state is kept");
+	trace("agent: an older copy of the state is kept");
 }
 
 /* ---- start --------------------------------------------------------------- */
 
-void agent_changed(struct route *r, void *ctx)
+static void changed(struct route *r, void *ctx KV_UNUSED)
 {
-	struct sim *sim = ctx;
 	struct route_status st;
 
 	route_status(r, &st);
-	sim_trace(
-	    sim, "agent: phase %s%s%s%s%s", route_phase_name(st.phase),
-	    st.held == NULL ? "" : ", held: ", st.held == NULL ? "" : st.held,
-	    st.error.status == KV_OK ? "" : ", error: ",
-	    st.error.status == KV_OK ? "" : st.error.text);
+	trace("agent: phase %s%s%s%s%s", route_phase_name(st.phase),
+	      st.held == NULL ? "" : ", held: ", st.held == NULL ? "" : st.held,
+	      st.error.status == KV_OK ? "" : ", error: ",
+	      st.error.status == KV_OK ? "" : st.error.text);
 }
 
 static void plan_item(struct route *r, const struct route_plan *p, void *ctx)
@@ -74,23 +65,24 @@ static void plan_item(struct route *r, const struct route_plan *p, void *ctx)
 	(void)ctx;
 }
 
-bool agent_open_stores(struct sim *sim, struct sim_agent *a, struct sched *s,
-		       struct kv_err *err)
+static bool open_stores(struct sim *sim)
 {
-	unsigned flags = (sim->plan.attrs ? STORE_ATTRS : 0) |
-			 (sim->plan.leases ? STORE_LEASES : 0);
+	struct harness *h = &sim->harness;
+	unsigned both = (sim->plan.attrs ? STORE_ATTRS : 0) |
+			(sim->plan.leases ? STORE_LEASES : 0);
+	unsigned source = both | (sim->plan.skip ? STORE_LEASES : 0);
 
-	a->registry = (struct store_registry){0};
-	if (store_register(&a->registry, &fake_store_ops, err) != KV_OK ||
-	    store_open(&a->registry, s, sim->source_uri,
-		       flags | (sim->plan.skip ? STORE_LEASES : 0), &a->source,
-		       err) != KV_OK ||
-	    store_open(&a->registry, s, sim->target_uri, STORE_CREATE | flags,
-		       &a->target, err) != KV_OK) {
-		return false;
-	}
-	a->source->hub_batches = 1 + sim->seed % 6;
-	return true;
+	return harness_open_store(h, sim->source_uri, source,
+				  &h->routes[0].source) &&
+	       harness_open_store(h, sim->target_uri, both | STORE_CREATE,
+				  &h->routes[0].target);
+}
+
+static void tune(const struct sim *sim, struct route *r, struct store *source)
+{
+	source->hub_batches = 1 + sim->seed % 6;
+	/* As if it had been found already that the target is far away. */
+	r->env.pace.stream_ops = env_most_ops(&r->env);
 }
 
 static void draw_params(struct sim *sim, struct route_params *p)
@@ -99,55 +91,42 @@ static void draw_params(struct sim *sim, struct route_params *p)
 
 	a->dry_run = !sim->quiet && sim_chance(&sim->rand, 1, 25);
 	a->one_shot = sim->plan.one_shot || a->dry_run;
-	*p = (struct route_params){.sched = &sim->sched.base,
-				   .worker = a->worker,
-				   .state = sim->state,
-				   .conf = &sim->conf,
-				   .source = a->source,
-				   .target = a->target,
+	*p = (struct route_params){.conf = &sim->conf,
 				   .follow = !a->one_shot,
 				   .dry_run = a->dry_run,
 				   .timeout_ms = a->one_shot ? 30000 : 0,
 				   .batch_ops = sim->batch_ops,
 				   .window = sim->window,
-				   .changed = agent_changed,
-				   .plan = plan_item,
-				   .ctx = sim};
+				   .changed = changed,
+				   .plan = plan_item};
 	/* The last one-shot repairs what the stream cannot see. */
 	p->repair = a->one_shot && !a->dry_run &&
 		    (sim->quiet || sim_chance(&sim->rand, 1, 10));
 }
 
-void agent_start(struct sim *sim)
+void sim_agent_start(struct sim *sim)
 {
 	struct sim_agent *a = &sim->agent;
+	struct harness *h = &sim->harness;
 	struct route_params params;
-	struct kv_err err = {0};
 
-	PRE(a->life == AGENT_DOWN);
+	PRE(a->life == LIFE_DOWN);
 	if (sim->plan.new_filter && !sim->quiet &&
 	    sim_chance(&sim->rand, 1, 4)) {
 		plan_new_filter(sim);
 	}
-	if (sim->state == NULL) {
-		open_state(sim, sim->template_bytes, sim->template_n);
-	}
-	a->worker = worker_open(&sim->sched.base, "state");
-	if (a->worker == NULL ||
-	    !agent_open_stores(sim, a, &sim->sched.base, &err)) {
-		sim_fail(sim, "start: %s", err.text);
-		return;
+	if (h->state == NULL) {
+		harness_load_state(h, sim->fresh_state);
 	}
 	draw_params(sim, &params);
-	if (route_open(&params, &a->route, &err) != KV_OK) {
-		sim_fail(sim, "route_open: %s", err.text);
+	if (!harness_start(h) || !open_stores(sim) ||
+	    !harness_open_route(h, 0, params)) {
 		return;
 	}
-	/* As if it had been found already that the target is far away. */
-	a->route->env.pace.stream_ops = env_most_ops(&a->route->env);
-	sim_trace(sim, "agent: start%s%s%s", a->one_shot ? ", one-shot" : "",
-		  a->dry_run ? ", dry run" : "",
-		  params.repair ? ", repair" : "");
+	show_harness(sim);
+	tune(sim, a->route, h->routes[0].source);
+	trace("agent: start%s%s%s", a->one_shot ? ", one-shot" : "",
+	      a->dry_run ? ", dry run" : "", params.repair ? ", repair" : "");
 	sim->counts->starts++;
 	sim->counts->one_shots += a->one_shot;
 	sim->counts->dry_runs += a->dry_run;
@@ -158,17 +137,16 @@ void agent_start(struct sim *sim)
 		 * before this start. */
 		check_disturb(sim);
 	}
-	a->life = AGENT_UP;
-	beside_start(&sim->beside, a->source);
+	beside_start(&sim->beside, h->routes[0].source);
 	route_start(a->route);
-	agent_look(sim);
+	sim_agent_look(sim);
 }
 
-void agent_look(struct sim *sim)
+void sim_agent_look(struct sim *sim)
 {
 	struct sim_agent *a = &sim->agent;
 
-	if (a->life != AGENT_DOWN && a->route != NULL) {
+	if (a->life != LIFE_DOWN && a->route != NULL) {
 		route_status(a->route, &a->status);
 	}
 }
@@ -183,7 +161,7 @@ static void count_life(struct sim *sim)
 /* ---- crash --------------------------------------------------------------- */
 
 /* Keys that it wrote since the older state: it will not know them. */
-void agent_went_back(struct sim *sim, size_t n_txs)
+void sim_agent_went_back(struct sim *sim, size_t n_txs)
 {
 	sim->state_lost = true;
 	sim->counts->older_states++;
@@ -212,7 +190,7 @@ void agent_went_back(struct sim *sim, size_t n_txs)
 /* A delete that got no answer counts for the fuse when the key is found gone.
  * It is not known any more where the agent was killed after it had put the key
  * again, and before it had saved either. Whether it had is not looked at. */
-void agent_forget_deletes(struct sim *sim)
+void sim_agent_forget_deletes(struct sim *sim)
 {
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		struct sim_key *k = &sim->keys[i];
@@ -231,115 +209,45 @@ void agent_forget_deletes(struct sim *sim)
 	}
 }
 
-void agent_crash(struct sim *sim, bool older)
+void sim_agent_crash(struct sim *sim, bool older)
 {
-	struct sim_agent *a = &sim->agent;
-	uint8_t *bytes;
-	size_t n;
-
-	PRE(a->life != AGENT_DOWN);
 	count_life(sim);
 	sim->counts->crashes++;
-	older = older && sim->old_state != NULL;
+	older = older && sim->old_state.bytes != NULL;
 	orders_crash(sim, older);
-	sim_trace(sim, "agent: crash%s", older ? ", an older state" : "");
+	trace("agent: crash%s", older ? ", an older state" : "");
 	sim_wrap_end_group(sim, true);
 	check_checkpoint(sim);
-	bytes = agent_copy_state(sim, sim->state, &n);
 	beside_end(&sim->beside);
-	fake_forget_agent(&sim->source);
-	fake_forget_agent(&sim->target);
-	agent_forget_deletes(sim);
-	sim_sched_forget_agent(&sim->sched);
+	harness_crash(&sim->harness);
+	show_harness(sim);
+	sim_agent_forget_deletes(sim);
 	if (!list_empty(&sim->target.late_writes)) {
 		sim->counts->crashes_late_writes++;
 	}
-	state_close(sim->state);
-	sim->state = NULL;
-	sim_mem_drop(sim->mem);
-	*a = (struct sim_agent){.life = AGENT_DOWN};
 	check_disturb(sim);
 	if (older) {
 		/* The machine was away for longer than a write may take. */
 		fake_settle(&sim->target);
-		agent_went_back(sim, (size_t)sim->old_state_stamp);
-		open_state(sim, sim->old_state, sim->old_state_n);
-	} else if (bytes != NULL) {
-		open_state(sim, bytes, n);
+		sim_agent_went_back(sim, (size_t)sim->old_state_stamp);
+		harness_load_state(&sim->harness,
+				   state_copy_bytes(&sim->old_state));
+		show_harness(sim);
 	}
-	sim->writes_forbidden = false;
-	free(bytes);
 }
 
 /* ---- close --------------------------------------------------------------- */
 
-/* All is closed: nothing of the agent's may be left. */
-static void all_closed(struct sim *sim)
-{
-	struct sim_agent *a = &sim->agent;
-	uint8_t *bytes;
-	size_t n;
-
-	sim_wrap_end_group(sim, false);
-	check_checkpoint(sim);
-	check_drained(sim);
-	bytes = agent_copy_state(sim, sim->state, &n);
-	state_close(sim->state);
-	sim->state = NULL;
-	store_registry_free(&a->registry);
-	*a = (struct sim_agent){.life = AGENT_DOWN};
-	sim->writes_forbidden = false;
-	if (sim->mem->n > 0) {
-		sim_fail(sim, "leak: %zu blocks, %zu bytes after a close",
-			 sim->mem->n, sim->mem->bytes);
-		if (sim->verbose) {
-			sim_mem_print(sim->mem, 10);
-		}
-	}
-	if (!sim_sched_agent_gone(&sim->sched)) {
-		sim_fail(sim, "tasks, timers or events are left after a close");
-	}
-	if (bytes != NULL) {
-		open_state(sim, bytes, n);
-	}
-	free(bytes);
-	sim_trace(sim, "agent: closed");
-}
-
-static void part_closed(void *ctx)
-{
-	struct sim *sim = ctx;
-
-	PRE(sim->agent.closing > 0);
-	sim->agent.closing--;
-}
-
-static void route_closed(void *ctx)
-{
-	struct sim *sim = ctx;
-	struct sim_agent *a = &sim->agent;
-
-	a->route = NULL;
-	a->closing = 3;
-	beside_end(&sim->beside);
-	store_close(a->source, part_closed, sim);
-	store_close(a->target, part_closed, sim);
-	worker_close(a->worker, part_closed, sim);
-}
-
-void agent_close(struct sim *sim)
+void sim_agent_close(struct sim *sim)
 {
 	struct sim_agent *a = &sim->agent;
 	uint64_t drain =
 	    sim_chance(&sim->rand, 1, 3) ? 0 : sim_range(&sim->rand, 1, 10000);
 
-	PRE(a->life == AGENT_UP);
+	PRE(a->life == LIFE_UP);
 	count_life(sim);
-	sim_trace(sim, "agent: close, drain %llu ms",
-		  (unsigned long long)drain);
+	trace("agent: close, drain %llu ms", (unsigned long long)drain);
 	sim->counts->closes++;
-	a->life = AGENT_CLOSING;
-	a->closing = 1000; /* until route_closed says what is left */
 	a->drain_until_ms = 0;
 	/* The news of a failure may be on its way for a while; what would hold
 	 * the route ends the drain, and so does what waits for a write that may
@@ -356,12 +264,19 @@ void agent_close(struct sim *sim)
 		a->drain_saved = a->status.saved;
 		a->drain_faults = check_faults(sim);
 	}
-	route_close(a->route, drain, route_closed, sim);
+	harness_close(&sim->harness, drain);
+	show_harness(sim);
 }
 
-void agent_reap(struct sim *sim)
+void sim_agent_reap(struct sim *sim)
 {
-	if (sim->agent.life == AGENT_CLOSING && sim->agent.closing == 0) {
-		all_closed(sim);
+	if (!harness_has_closed(&sim->harness)) {
+		return;
 	}
+	sim_wrap_end_group(sim, false);
+	check_checkpoint(sim);
+	check_drained(sim);
+	harness_exit(&sim->harness);
+	show_harness(sim);
+	trace("agent: closed");
 }

@@ -80,7 +80,7 @@ static void check_order(struct sim *sim, struct sim_key *k,
 
 	if (fk == NULL) {
 		if (r->present) {
-			sim_fail(sim, "G2: %.*s = %.*s was never at the source",
+			run_fail("G2: %.*s = %.*s was never at the source",
 				 KEY(k), VALUE(r->value));
 		}
 		return;
@@ -91,14 +91,12 @@ static void check_order(struct sim *sim, struct sim_key *k,
 		k->pos = at;
 		k->touched = true;
 	} else if (find_rev(sim, fk, 0, r, &at)) {
-		sim_fail(sim,
-			 "G2: %.*s %s%.*s goes back: revision %zu, was at %zu",
+		run_fail("G2: %.*s %s%.*s goes back: revision %zu, was at %zu",
 			 KEY(k), r->present ? "= " : "deleted", VALUE(r->value),
 			 at, k->pos);
 	} else {
-		sim_fail(sim, "G2: %.*s %s%.*s was never so at the source",
-			 KEY(k), r->present ? "= " : "deleted",
-			 VALUE(r->value));
+		run_fail("G2: %.*s %s%.*s was never so at the source", KEY(k),
+			 r->present ? "= " : "deleted", VALUE(r->value));
 	}
 }
 
@@ -142,14 +140,13 @@ static void check_foreign(struct sim *sim, struct sim_key *k,
 	if (is_delete) {
 		if (sim->conf.delete_policy != CONF_DELETE_ALL &&
 		    !(wins && ever_ours(sim, k))) {
-			sim_fail(sim, "G3: foreign %.*s = %.*s was deleted",
-				 KEY(k), VALUE(was->value));
+			run_fail("G3: foreign %.*s = %.*s was deleted", KEY(k),
+				 VALUE(was->value));
 		}
 		return;
 	}
 	if (!wins) {
-		sim_fail(sim,
-			 "G3: foreign %.*s = %.*s was overwritten under %s",
+		run_fail("G3: foreign %.*s = %.*s was overwritten under %s",
 			 KEY(k), VALUE(was->value),
 			 conf_conflict_name(sim->conf.conflict));
 	}
@@ -258,16 +255,15 @@ static void check_tx(struct sim *sim, const struct fake_tx *tx,
 		}
 	}
 	if (shown != NULL && behind != NULL) {
-		sim_fail(sim,
-			 "G5: transaction %llu is torn: %.*s is there, %.*s "
+		run_fail("G5: transaction %llu is torn: %.*s is there, %.*s "
 			 "is not",
 			 (unsigned long long)tx->index, KEY(shown),
 			 KEY(behind));
 	} else if (*later != NULL && behind != NULL &&
 		   !sim->target.kind.goes_on) {
-		sim_fail(
-		    sim, "order: %.*s has overtaken %.*s of transaction %llu",
-		    KEY(*later), KEY(behind), (unsigned long long)tx->index);
+		run_fail("order: %.*s has overtaken %.*s of transaction %llu",
+			 KEY(*later), KEY(behind),
+			 (unsigned long long)tx->index);
 	} else if (shown != NULL) {
 		sim->counts->transactions_whole += tx->n > 1;
 		*later = shown;
@@ -306,7 +302,7 @@ static void check_delete(struct sim *sim, struct sim_key *k)
 
 	sim->agent_deletes++;
 	if (sim->conf.delete_policy == CONF_DELETE_NEVER) {
-		sim_fail(sim, "%.*s was deleted under delete: never", KEY(k));
+		run_fail("%.*s was deleted under delete: never", KEY(k));
 	}
 	/* (A filter that leaves a key out forgets that its delete got no
 	 * answer.) */
@@ -315,14 +311,14 @@ static void check_delete(struct sim *sim, struct sim_key *k)
 	    !sim->source.kind.runs && !sim->plan.new_filter &&
 	    !sim->plan.skip && sim->conf.delete_policy == CONF_DELETE_OWNED &&
 	    !sim->state_lost && sim->agent_deletes > m->n) {
-		sim_fail(sim, "fuse: %llu inferred deletes, %llu are allowed",
+		run_fail("fuse: %llu inferred deletes, %llu are allowed",
 			 (unsigned long long)sim->agent_deletes,
 			 (unsigned long long)m->n);
 	}
 	if (sim->source_gone && sim->source.index == 1 && fk != NULL &&
 	    m->kind == CONF_FUSE_DEFAULT && fk->revs[k->pos].start &&
 	    fk->revs[k->pos].era == sim->source.era) {
-		sim_fail(sim, "fuse: %.*s was deleted as the source was wiped",
+		run_fail("fuse: %.*s was deleted as the source was wiped",
 			 KEY(k));
 	}
 }
@@ -334,7 +330,7 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 	struct sim_key *k;
 
 	if (w != &sim->target) {
-		sim_fail(sim, "the agent wrote to the source");
+		run_fail("the agent wrote to the source");
 		return;
 	}
 	if (op == NULL) {
@@ -342,27 +338,27 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 		return;
 	}
 	k = sim_key_of_target(sim, key->key);
-	sim_trace(sim, "target %llu: agent %s %.*s%s%.*s (guard %llu)%s",
-		  (unsigned long long)w->index,
-		  op->kind == STORE_OP_PUT ? "puts" : "deletes", (int)op->key.n,
-		  (const char *)op->key.p,
-		  op->kind == STORE_OP_PUT ? " = " : "", VALUE(op->value),
-		  (unsigned long long)op->expect.a, w->late ? ", late" : "");
+	trace("target %llu: agent %s %.*s%s%.*s (guard %llu)%s",
+	      (unsigned long long)w->index,
+	      op->kind == STORE_OP_PUT ? "puts" : "deletes", (int)op->key.n,
+	      (const char *)op->key.p, op->kind == STORE_OP_PUT ? " = " : "",
+	      VALUE(op->value), (unsigned long long)op->expect.a,
+	      w->late ? ", late" : "");
 	if (k == NULL) {
-		sim_fail(sim, "G2: a key that nobody knows: %.*s",
-			 (int)op->key.n, (const char *)op->key.p);
+		run_fail("G2: a key that nobody knows: %.*s", (int)op->key.n,
+			 (const char *)op->key.p);
 		return;
 	}
 	if (op->guard == STORE_GUARD_NONE) {
-		sim_fail(sim, "%.*s was written without a guard", KEY(k));
+		run_fail("%.*s was written without a guard", KEY(k));
 	}
 	orders_written(sim, k);
 	if (sim->writes_forbidden && !w->late) {
-		sim_fail(sim, "%.*s was written in a dry run", KEY(k));
+		run_fail("%.*s was written in a dry run", KEY(k));
 	}
 	if (!sim->plan.new_filter && !sim_in_scope(sim, k) &&
 	    sim->conf.delete_policy != CONF_DELETE_ALL) {
-		sim_fail(sim, "%.*s is out of scope and was written", KEY(k));
+		run_fail("%.*s is out of scope and was written", KEY(k));
 	}
 	check_foreign(sim, k, &key->revs[key->n - 2],
 		      op->kind == STORE_OP_DELETE);
@@ -382,8 +378,8 @@ void check_expired(struct fake_world *w, struct fake_key *key, void *ctx)
 	if (w == &sim->target && k != NULL) {
 		k->expired = true;
 		sim->others_deletes++;
-		sim_trace(sim, "target %llu: %.*s expires",
-			  (unsigned long long)w->index, KEY(k));
+		trace("target %llu: %.*s expires", (unsigned long long)w->index,
+		      KEY(k));
 		check_disturb(sim);
 	}
 }
@@ -543,8 +539,7 @@ static void check_claim(struct sim *sim, uint64_t index,
 		    !reaches(sim, k, index) && !is_outgrown(sim, k, index) &&
 		    !is_quarantined(sim, k, true) &&
 		    !check_is_held_key(sim, k)) {
-			sim_fail(sim,
-				 "%s claims source index %llu, and the target "
+			run_fail("%s claims source index %llu, and the target "
 				 "does not have %.*s of then",
 				 who, (unsigned long long)index, KEY(k));
 		}
@@ -562,12 +557,12 @@ void check_checkpoint(struct sim *sim)
 
 	arena_init(&a);
 	if (state_summaries(sim->state, &a, &routes, &n, &err) != KV_OK) {
-		sim_fail(sim, "state_summaries: %s", err.text);
+		run_fail("state_summaries: %s", err.text);
 		n = 0;
 	}
 	if (n > 0 && state_intents_load(sim->state, routes[0].route, &a,
 					&intents, &ids, &m, &err) != KV_OK) {
-		sim_fail(sim, "state_intents_load: %s", err.text);
+		run_fail("state_intents_load: %s", err.text);
 		n = 0;
 	}
 	if (n > 0) {
@@ -609,9 +604,9 @@ void check_drained(struct sim *sim)
 	arena_init(&arena);
 	if (state_summaries(sim->state, &arena, &routes, &n, &err) != KV_OK ||
 	    n == 0) {
-		sim_fail(sim, "state_summaries: %s", err.text);
+		run_fail("state_summaries: %s", err.text);
 	} else if (routes[0].checkpoint.index < a->drain_seen) {
-		sim_fail(sim, "drained to %llu, and had seen %llu",
+		run_fail("drained to %llu, and had seen %llu",
 			 (unsigned long long)routes[0].checkpoint.index,
 			 (unsigned long long)a->drain_seen);
 	} else {
@@ -650,16 +645,16 @@ static void check_positions(struct sim *sim)
 	const struct route_status *st = &sim->agent.status;
 
 	if (st->saved > st->applied || st->applied > st->seen) {
-		sim_fail(
-		    sim, "positions: seen %llu, applied %llu, saved %llu (%s)",
-		    (unsigned long long)st->seen,
-		    (unsigned long long)st->applied,
-		    (unsigned long long)st->saved, route_phase_name(st->phase));
+		run_fail("positions: seen %llu, applied %llu, saved %llu (%s)",
+			 (unsigned long long)st->seen,
+			 (unsigned long long)st->applied,
+			 (unsigned long long)st->saved,
+			 route_phase_name(st->phase));
 	}
 	if (st->saved != sim->last_saved) {
 		if (st->saved < sim->last_saved && sim->source.era == 0 &&
 		    (st->saved > 0 || !may_doubt(sim))) {
-			sim_fail(sim, "saved went back from %llu to %llu",
+			run_fail("saved went back from %llu to %llu",
 				 (unsigned long long)sim->last_saved,
 				 (unsigned long long)st->saved);
 		}
@@ -714,11 +709,11 @@ void check_step(struct sim *sim)
 		check_disturb(sim);
 	}
 	check_note_hold(sim);
-	if (sim->agent.life == AGENT_DOWN || sim->agent.route == NULL) {
+	if (sim->agent.life == LIFE_DOWN || sim->agent.route == NULL) {
 		sim->in_sync = false;
 		return;
 	}
-	agent_look(sim);
+	sim_agent_look(sim);
 	note_phase(sim);
 	if (!sim->agent.dry_run) {
 		check_positions(sim);

@@ -215,7 +215,7 @@ static void check_quarantine(struct sim *sim, const struct lists *l,
 	    sim_shows(sim, s) && sim_in_scope(sim, k) && !is_carried(sim, k, s);
 
 	if (should != in_quarantine(l, k)) {
-		sim_fail(sim, "G6: %.*s %s quarantined", (int)k->source.n,
+		run_fail("G6: %.*s %s quarantined", (int)k->source.n,
 			 (const char *)k->source.p,
 			 should ? "is not" : "should not be");
 	}
@@ -248,7 +248,7 @@ static void check_foreign_list(struct sim *sim, const struct lists *l,
 			 (row == NULL || row->kind != STATE_ROW_OWNED);
 	}
 	if (should != in_foreign(l, k)) {
-		sim_fail(sim, "G6: %.*s %s listed as foreign", KEY(k),
+		run_fail("G6: %.*s %s listed as foreign", KEY(k),
 			 should ? "is not" : "should not be");
 	}
 }
@@ -266,8 +266,7 @@ static void check_row(struct sim *sim, const struct lists *l,
 		return;
 	}
 	if (!t->present) {
-		sim_fail(sim, "ledger: %.*s is owned and not at the target",
-			 KEY(k));
+		run_fail("ledger: %.*s is owned and not at the target", KEY(k));
 		return;
 	}
 	fake_split(t->value, &content.value, &content.attrs);
@@ -275,8 +274,7 @@ static void check_row(struct sim *sim, const struct lists *l,
 	hash = content_hash(content);
 	if (!kv_hash_eq(&hash, &row->hash) || row->version_a != t->version.a ||
 	    row->version_b != t->version.b) {
-		sim_fail(sim,
-			 "ledger: %.*s has version %llu in the ledger, %llu at "
+		run_fail("ledger: %.*s has version %llu in the ledger, %llu at "
 			 "the target%s",
 			 KEY(k), (unsigned long long)row->version_a,
 			 (unsigned long long)t->version.a,
@@ -291,7 +289,7 @@ static void check_journal(struct sim *sim, const struct lists *l)
 		struct sim_key *k = sim_key_of_target(sim, l->conflicts[i].key);
 
 		if (k == NULL || (!k->touched && !k->orphan)) {
-			sim_fail(sim, "G3: a conflict that was none: %.*s (%s)",
+			run_fail("G3: a conflict that was none: %.*s (%s)",
 				 (int)l->conflicts[i].key.n,
 				 (const char *)l->conflicts[i].key.p,
 				 l->conflicts[i].decision);
@@ -302,8 +300,7 @@ static void check_journal(struct sim *sim, const struct lists *l)
 	}
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		if (sim->keys[i].owe_journal) {
-			sim_fail(sim,
-				 "G3: the conflict at %.*s is not in the "
+			run_fail("G3: the conflict at %.*s is not in the "
 				 "journal",
 				 KEY(&sim->keys[i]));
 		}
@@ -317,7 +314,7 @@ void check_lists(struct sim *sim)
 
 	arena_init(&l.arena);
 	if (load(sim, &l, &err) != KV_OK) {
-		sim_fail(sim, "lists: %s", err.text);
+		run_fail("lists: %s", err.text);
 		goto out;
 	}
 	for (size_t i = 0; i < sim->n_keys; i++) {

@@ -36,7 +36,7 @@ static void note_held(struct sim *sim, bool may)
 	if (state_held_page(sim->state, sim->agent.route->env.route,
 			    slice_str(""), 10000, &arena, &rows, &n,
 			    &err) != KV_OK) {
-		sim_fail(sim, "held deletes: %s", err.text);
+		run_fail("held deletes: %s", err.text);
 	}
 	for (size_t i = 0; i < n; i++) {
 		struct sim_key *k = sim_key_of_target(sim, rows[i].key);
@@ -57,7 +57,7 @@ void orders_deleted(struct sim *sim, const struct state_deleted *d)
 	}
 	sim->counts->let_through++;
 	if (k == NULL || !k->shown) {
-		sim_fail(sim, "%.*s was released, and nobody had seen that",
+		run_fail("%.*s was released, and nobody had seen that",
 			 (int)d->key.n, (const char *)d->key.p);
 		return;
 	}
@@ -76,8 +76,8 @@ static void answered(struct route_command *c)
 	struct sim_person *p = kv_container_of(c, struct sim_person, order);
 	struct sim *sim = kv_container_of(p, struct sim, person);
 
-	sim_trace(sim, "person: %s: %s %s", names[c->order],
-		  kv_status_name(c->err.status), c->err.text);
+	trace("person: %s: %s %s", names[c->order],
+	      kv_status_name(c->err.status), c->err.text);
 	p->waits = false;
 	if (c->err.status == KV_OK) {
 		sim->counts->obeyed++;
@@ -93,13 +93,13 @@ static void answered(struct route_command *c)
 		if (c->order == ROUTE_ORDER_PAUSE ||
 		    c->order == ROUTE_ORDER_RESUME ||
 		    c->order == ROUTE_ORDER_RECONCILE) {
-			sim_fail(sim, "%s was refused: %s", names[c->order],
+			run_fail("%s was refused: %s", names[c->order],
 				 c->err.text);
 		}
 	}
 	if (c->order == ROUTE_ORDER_RELEASE && p->wrong &&
 	    c->err.status == KV_OK) {
-		sim_fail(sim, "a release by another id was obeyed");
+		run_fail("a release by another id was obeyed");
 	}
 }
 
@@ -127,15 +127,15 @@ static void give(struct sim *sim, enum route_order order)
 		p->rests = p->rests && order != ROUTE_ORDER_RESUME &&
 			   order != ROUTE_ORDER_PAUSE;
 	}
-	sim_trace(sim, "person: orders %s %llu", names[order],
-		  (unsigned long long)p->order.hold);
+	trace("person: orders %s %llu", names[order],
+	      (unsigned long long)p->order.hold);
 	p->waits = true;
 	route_command(sim->agent.route, &p->order);
 }
 
 static bool can_steer(const struct sim *sim)
 {
-	return sim->agent.life == AGENT_UP && !sim->agent.dry_run &&
+	return sim->agent.life == LIFE_UP && !sim->agent.dry_run &&
 	       !sim->agent.one_shot && !sim->person.waits;
 }
 
@@ -192,7 +192,7 @@ void orders_written(struct sim *sim, const struct sim_key *k)
 	if (p->rests && !sim->target.late &&
 	    (p->rests_until_ms == 0 ||
 	     sched_wall(&sim->sched.base) < p->rests_until_ms)) {
-		sim_fail(sim, "%.*s was written by a paused route",
-			 (int)k->target.n, (const char *)k->target.p);
+		run_fail("%.*s was written by a paused route", (int)k->target.n,
+			 (const char *)k->target.p);
 	}
 }

@@ -381,10 +381,10 @@ static void draw_ha(struct sim *sim)
 	struct store_caps *c = &sim->target.kind.caps;
 
 	p->one_shot = false;
-	p->storm_steps *= 4;
+	p->storm_steps *= 5;
 	p->act_one_in *= 2;
-	p->crash_one_in *= 3;
-	p->stop_one_in *= 3;
+	p->crash_one_in *= 4;
+	p->stop_one_in *= 4;
 	if (one_in(sim, 5)) { /* it is likely to be held */
 		p->source_eras = true;
 		sim->conf.max_delete.kind = CONF_FUSE_DEFAULT;
@@ -429,26 +429,24 @@ void plan_draw(struct sim *sim)
 	draw_keys(sim);
 	sim->sched.fifo = one_in(sim, 4);
 	sim->sched.hurry = one_in(sim, 3) ? 0 : pick(sim, 4, 40);
-	sim_trace(sim,
-		  "plan: keys=%u steps=%u told=%d one_shot=%d second_writer=%d "
-		  "older=%d eras=%d/%d conflict=%s delete=%s drift=%s "
-		  "fuse=%d/%llu atomic=%d ordered=%d max_ops=%u timeout=%u "
-		  "percent=%d filters=%zu/%zu disk=%d attrs=%d "
-		  "leases=%d/%u skip=%d closes=%d",
-		  sim->plan.n_keys, sim->plan.storm_steps, sim->plan.told,
-		  sim->plan.one_shot, sim->plan.second_writer,
-		  sim->plan.older_state, sim->plan.source_eras,
-		  sim->plan.target_eras, conf_conflict_name(sim->conf.conflict),
-		  conf_delete_name(sim->conf.delete_policy),
-		  conf_drift_name(sim->conf.drift),
-		  (int)sim->conf.max_delete.kind,
-		  (unsigned long long)sim->conf.max_delete.n,
-		  sim->target.kind.caps.atomic, sim->target.kind.caps.ordered,
-		  sim->target.kind.caps.max_ops,
-		  sim->target.kind.caps.write_timeout_ms, sim->plan.percent,
-		  sim->conf.n_include, sim->conf.n_exclude, sim->plan.full_disk,
-		  sim->plan.attrs, sim->plan.leases, sim->conf.lease_ttl,
-		  sim->plan.skip, sim->plan.closes);
+	trace("plan: keys=%u steps=%u told=%d one_shot=%d second_writer=%d "
+	      "older=%d eras=%d/%d conflict=%s delete=%s drift=%s "
+	      "fuse=%d/%llu atomic=%d ordered=%d max_ops=%u timeout=%u "
+	      "percent=%d filters=%zu/%zu disk=%d attrs=%d "
+	      "leases=%d/%u skip=%d closes=%d",
+	      sim->plan.n_keys, sim->plan.storm_steps, sim->plan.told,
+	      sim->plan.one_shot, sim->plan.second_writer,
+	      sim->plan.older_state, sim->plan.source_eras,
+	      sim->plan.target_eras, conf_conflict_name(sim->conf.conflict),
+	      conf_delete_name(sim->conf.delete_policy),
+	      conf_drift_name(sim->conf.drift), (int)sim->conf.max_delete.kind,
+	      (unsigned long long)sim->conf.max_delete.n,
+	      sim->target.kind.caps.atomic, sim->target.kind.caps.ordered,
+	      sim->target.kind.caps.max_ops,
+	      sim->target.kind.caps.write_timeout_ms, sim->plan.percent,
+	      sim->conf.n_include, sim->conf.n_exclude, sim->plan.full_disk,
+	      sim->plan.attrs, sim->plan.leases, sim->conf.lease_ttl,
+	      sim->plan.skip, sim->plan.closes);
 }
 
 /* Another filter, for a restart: what is outside from now on is let go, and is

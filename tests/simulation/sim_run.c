@@ -6,10 +6,6 @@
  *        --> a reconcile --> equal, foreign keys and drift as the policies say
  *        --> close: nothing leaks --> the state's lists are right (G6)
  */
-#include <stdarg.h>
-#include <stdio.h>
-#include <stdlib.h>
-
 #include "agent/route/route_int.h"
 #include "ha.h"
 #include "store/hub.h"
@@ -18,58 +14,13 @@
 #define REST_MS (UINT64_C(2) * 3600 * 1000)
 #define HELD_MS 90000
 
-void sim_trace(struct sim *sim, const char *fmt, ...)
-{
-	va_list ap;
-
-	if (!sim->verbose) {
-		return;
-	}
-	printf("%6llu %7llu ms  ", (unsigned long long)sim->sched.steps,
-	       (unsigned long long)sim->sched.now_ms);
-	va_start(ap, fmt);
-	(void)vprintf(fmt, ap);
-	va_end(ap);
-	(void)putchar('\n');
-}
-
-void sim_fail(struct sim *sim, const char *fmt, ...)
-{
-	va_list ap;
-
-	if (sim_failed(sim)) {
-		return;
-	}
-	va_start(ap, fmt);
-	(void)vsnprintf(sim->failure, sizeof sim->failure, fmt, ap);
-	va_end(ap);
-	sim_trace(sim, "FAILED: %s", sim->failure);
-}
-
-bool sim_failed(const struct sim *sim)
-{
-	return sim->failure[0] != '\0';
-}
-
-static void world_trace(void *ctx, const char *fmt, ...) KV_PRINTF(2, 3);
-static void world_trace(void *ctx, const char *fmt, ...)
-{
-	char line[256];
-	va_list ap;
-
-	va_start(ap, fmt);
-	(void)vsnprintf(line, sizeof line, fmt, ap);
-	va_end(ap);
-	sim_trace(ctx, "%s", line);
-}
-
 /* ---- steps --------------------------------------------------------------- */
 
 /* While the agent is down its lease may be all that waits: the clock would jump
  * to its end each time. */
 static bool stands_still(struct sim *sim)
 {
-	return sim->plan.leases && sim->agent.life == AGENT_DOWN &&
+	return sim->plan.leases && sim->agent.life == LIFE_DOWN &&
 	       !sim_chance(&sim->rand, 1, 16);
 }
 
@@ -79,7 +30,7 @@ static void count_shared(struct sim *sim)
 	const struct route *r = sim->agent.route;
 	const struct subscriber *sub;
 
-	if (sim->agent.life == AGENT_DOWN || r == NULL ||
+	if (sim->agent.life == LIFE_DOWN || r == NULL ||
 	    r->follow.watch == NULL) {
 		return;
 	}
@@ -94,7 +45,7 @@ static void watch_beside(struct sim *sim)
 	count_shared(sim);
 	beside_act(&sim->beside);
 	if (sim->beside.failure[0] != '\0') {
-		sim_fail(sim, "%s", sim->beside.failure);
+		run_fail("%s", sim->beside.failure);
 	}
 }
 
@@ -109,14 +60,14 @@ static void step(struct sim *sim)
 	} else if (!sim_sched_step(&sim->sched)) {
 		sim->sched.now_ms += 1000; /* nobody waits for anything */
 	}
-	agent_reap(sim);
+	sim_agent_reap(sim);
 	actors_keep_evidence(sim);
 	check_step(sim);
 }
 
 static bool is_done(const struct sim *sim)
 {
-	return sim->agent.life == AGENT_UP &&
+	return sim->agent.life == LIFE_UP &&
 	       sim->agent.status.phase == ROUTE_DONE;
 }
 
@@ -125,9 +76,8 @@ static void check_done(struct sim *sim)
 {
 	const struct route_status *st = &sim->agent.status;
 
-	sim_trace(sim, "agent: done, %s, index %llu",
-		  kv_status_name(st->exit_status),
-		  (unsigned long long)st->end_index);
+	trace("agent: done, %s, index %llu", kv_status_name(st->exit_status),
+	      (unsigned long long)st->end_index);
 	if (st->exit_status == KV_OK && st->held == NULL &&
 	    !sim->agent.dry_run && !sim->state_lost) {
 		check_end_index(sim, st->end_index);
@@ -139,27 +89,26 @@ static void storm_life(struct sim *sim)
 	const struct sim_plan *p = &sim->plan;
 	struct sim_rand *r = &sim->rand;
 
-	if (sim->agent.life == AGENT_DOWN) {
+	if (sim->agent.life == LIFE_DOWN) {
 		if (sim_chance(r, 1, 6)) {
-			agent_start(sim);
+			sim_agent_start(sim);
 		}
 	} else if (p->crash_one_in > 0 && sim_chance(r, 1, p->crash_one_in)) {
-		agent_crash(sim, p->older_state && sim_chance(r, 1, 3));
+		sim_agent_crash(sim, p->older_state && sim_chance(r, 1, 3));
 	} else if (is_done(sim)) {
 		check_done(sim);
-		agent_close(sim);
-	} else if (sim->agent.life == AGENT_UP && p->stop_one_in > 0 &&
+		sim_agent_close(sim);
+	} else if (sim->agent.life == LIFE_UP && p->stop_one_in > 0 &&
 		   sim_chance(r, 1, p->stop_one_in)) {
-		agent_close(sim);
+		sim_agent_close(sim);
 	} else if (p->older_state && sim_chance(r, 1, 60)) {
-		agent_remember_state(sim);
+		sim_agent_remember_state(sim);
 	}
 }
 
 static void storm(struct sim *sim)
 {
-	for (unsigned i = 0; i < sim->plan.storm_steps && !sim_failed(sim);
-	     i++) {
+	for (unsigned i = 0; i < sim->plan.storm_steps && !run_failed(); i++) {
 		if (sim_chance(&sim->rand, 1, sim->plan.act_one_in)) {
 			actors_act(sim);
 		}
@@ -176,8 +125,8 @@ bool sim_run_until(struct sim *sim, until_fn until, uint64_t ms)
 	uint64_t end = sim->sched.now_ms + ms;
 
 	for (unsigned i = 0; i < REST_STEPS && sim->sched.now_ms <= end; i++) {
-		if (sim_failed(sim) || until(sim)) {
-			return !sim_failed(sim);
+		if (run_failed() || until(sim)) {
+			return !run_failed();
 		}
 		step(sim);
 	}
@@ -197,7 +146,7 @@ void sim_run_for(struct sim *sim, uint64_t ms)
 
 static bool is_down(struct sim *sim)
 {
-	return sim->agent.life == AGENT_DOWN;
+	return sim->agent.life == LIFE_DOWN;
 }
 
 static bool mirrors(struct sim *sim, bool strict)
@@ -210,7 +159,7 @@ static bool mirrors(struct sim *sim, bool strict)
 
 static bool is_held(const struct sim *sim)
 {
-	return sim->agent.life == AGENT_UP &&
+	return sim->agent.life == LIFE_UP &&
 	       sim->agent.status.phase == ROUTE_HELD;
 }
 
@@ -250,8 +199,7 @@ static void fail_converge(struct sim *sim, bool strict, const char *when)
 	const struct route_status *st = &sim->agent.status;
 
 	(void)check_mirror(sim, strict, why, sizeof why);
-	sim_fail(sim,
-		 "G1: no convergence %s: %s; phase %s, seen %llu, applied "
+	run_fail("G1: no convergence %s: %s; phase %s, seen %llu, applied "
 		 "%llu, saved %llu, source %llu%s%s",
 		 when, why, route_phase_name(st->phase),
 		 (unsigned long long)st->seen, (unsigned long long)st->applied,
@@ -264,8 +212,8 @@ static void expect_equal(struct sim *sim, bool strict, const char *when)
 {
 	char why[256];
 
-	if (!sim_failed(sim) && !check_mirror(sim, strict, why, sizeof why)) {
-		sim_fail(sim, "G1: not equal %s: %s", when, why);
+	if (!run_failed() && !check_mirror(sim, strict, why, sizeof why)) {
+		run_fail("G1: not equal %s: %s", when, why);
 	}
 }
 
@@ -281,7 +229,7 @@ static bool held_to_the_end(struct sim *sim)
 		return false;
 	}
 	if (!check_held_ok(sim)) {
-		sim_fail(sim, "held without a reason: %s",
+		run_fail("held without a reason: %s",
 			 sim->agent.status.held == NULL
 			     ? "?"
 			     : sim->agent.status.held);
@@ -295,12 +243,12 @@ static void rest_following(struct sim *sim)
 	uint64_t grace = sim->target.kind.caps.write_timeout_ms +
 			 UINT64_C(1000) + 2 * sim_lease_ms(sim);
 
-	if (sim->agent.life == AGENT_DOWN) {
-		agent_start(sim);
+	if (sim->agent.life == LIFE_DOWN) {
+		sim_agent_start(sim);
 	}
 	sim->person.resumed = false;
 	if (!sim_run_until(sim, orders_end, REST_MS)) {
-		sim_fail(sim, "the route is not resumed");
+		run_fail("the route is not resumed");
 		return;
 	}
 	actors_touch(sim);
@@ -353,7 +301,7 @@ static void rest_following(struct sim *sim)
 	if (!sim_run_until(sim, is_reconciled, HELD_MS)) {
 		fail_converge(sim, true, "after the last reconcile");
 	}
-	sim->converged = !sim_failed(sim);
+	sim->converged = !run_failed();
 }
 
 static bool is_over(struct sim *sim)
@@ -368,15 +316,15 @@ static bool nothing_late(struct sim *sim)
 
 static void rest_one_shot(struct sim *sim)
 {
-	if (sim->agent.life == AGENT_UP) {
-		agent_close(sim);
+	if (sim->agent.life == LIFE_UP) {
+		sim_agent_close(sim);
 		(void)sim_run_until(sim, is_down, REST_MS);
 	}
 	(void)sim_run_until(sim, nothing_late, REST_MS);
-	if (sim_failed(sim)) {
+	if (run_failed()) {
 		return;
 	}
-	agent_start(sim);
+	sim_agent_start(sim);
 	if (!sim_run_until(sim, is_over, REST_MS)) {
 		fail_converge(sim, true, "of a one-shot");
 		return;
@@ -385,9 +333,9 @@ static void rest_one_shot(struct sim *sim)
 	if (sim->agent.status.exit_status == KV_OK &&
 	    sim->agent.status.held == NULL) {
 		expect_equal(sim, true, "after a one-shot");
-		sim->converged = !sim_failed(sim);
+		sim->converged = !run_failed();
 	} else if (!check_held_ok(sim)) {
-		sim_fail(sim, "the last one-shot ended with %s: %s%s",
+		run_fail("the last one-shot ended with %s: %s%s",
 			 kv_status_name(sim->agent.status.exit_status),
 			 sim->agent.status.error.text,
 			 sim->agent.status.held == NULL
@@ -413,20 +361,20 @@ static void add_counters(struct sim *sim)
 static void rest(struct sim *sim)
 {
 	actors_rest(sim);
-	sim_trace(sim, "---- the source rests");
+	trace("---- the source rests");
 	if (sim->ha != NULL) {
 		ha_rest(sim);
 	}
-	if (sim->agent.life == AGENT_CLOSING &&
+	if (sim->agent.life == LIFE_CLOSING &&
 	    !sim_run_until(sim, is_down, REST_MS)) {
-		sim_fail(sim, "the agent does not close");
+		run_fail("the agent does not close");
 	}
-	if (sim->agent.life == AGENT_UP && sim->agent.one_shot &&
+	if (sim->agent.life == LIFE_UP && sim->agent.one_shot &&
 	    !sim->plan.one_shot) {
-		agent_close(sim);
+		sim_agent_close(sim);
 		(void)sim_run_until(sim, is_down, REST_MS);
 	}
-	if (sim_failed(sim)) {
+	if (run_failed()) {
 		return;
 	}
 	if (sim->plan.one_shot) {
@@ -435,18 +383,18 @@ static void rest(struct sim *sim)
 		rest_following(sim);
 	}
 	add_counters(sim);
-	if (sim_failed(sim)) {
+	if (run_failed()) {
 		return;
 	}
 	if (sim->ha != NULL) {
 		ha_finish(sim);
 	} else {
-		agent_close(sim);
+		sim_agent_close(sim);
 	}
 	if (!sim_run_until(sim, is_down, REST_MS)) {
-		sim_fail(sim, "the agent does not close");
+		run_fail("the agent does not close");
 	}
-	if (sim->converged && !sim_failed(sim)) {
+	if (sim->converged && !run_failed()) {
 		check_lists(sim);
 		sim->counts->converged++;
 	}
@@ -457,6 +405,8 @@ static void rest(struct sim *sim)
 static void set_up(struct sim *sim)
 {
 	sim_sched_init(&sim->sched, sim->seed);
+	trace_set_clock(&sim->sched);
+	sim_agent_init(sim);
 	fake_world_init(&sim->source, "source", &sim->sched, sim->region);
 	fake_world_init(&sim->target, "target", &sim->sched, sim->region);
 	sim->sched.worlds[0] = &sim->source;
@@ -469,7 +419,8 @@ static void set_up(struct sim *sim)
 		sim->sched.worlds[i]->applied = check_applied;
 		sim->sched.worlds[i]->expired = check_expired;
 		sim->sched.worlds[i]->ctx = sim;
-		sim->sched.worlds[i]->trace = sim->verbose ? world_trace : NULL;
+		sim->sched.worlds[i]->trace =
+		    trace_is_on() ? trace_world : NULL;
 	}
 	if (sim->ha != NULL) {
 		ha_init(sim);
@@ -483,24 +434,17 @@ static void tear_down(struct sim *sim)
 	if (sim->ha != NULL) {
 		ha_free(sim);
 	}
-	if (sim->state != NULL) {
-		state_close(sim->state);
-		sim->state = NULL;
-	}
-	sim_mem_drop(sim->mem);
-	free(sim->old_state);
-	sim->old_state = NULL;
+	harness_free(&sim->harness);
+	state_copy_clear(&sim->old_state);
 	sim->counts->watches_beside += sim->beside.batches;
-	region_reset(sim->region);
 }
 
-bool sim_run(struct sim *sim)
+void sim_run(struct sim *sim)
 {
 	set_up(sim);
 	storm(sim);
-	if (!sim_failed(sim)) {
+	if (!run_failed()) {
 		rest(sim);
 	}
 	tear_down(sim);
-	return !sim_failed(sim);
 }

@@ -98,11 +98,11 @@ int __wrap_state_begin(struct state *st, int64_t route,
 		return rv;
 	}
 	for (size_t i = 0; i < n_intents; i++) {
-		sim_trace(current, "state: intent %lld: %s %.*s of %llu",
-			  (long long)*intent_id,
-			  intents[i].is_delete ? "delete" : "put",
-			  (int)intents[i].key.n, (const char *)intents[i].key.p,
-			  (unsigned long long)intents[i].source_index);
+		trace("state: intent %lld: %s %.*s of %llu",
+		      (long long)*intent_id,
+		      intents[i].is_delete ? "delete" : "put",
+		      (int)intents[i].key.n, (const char *)intents[i].key.p,
+		      (unsigned long long)intents[i].source_index);
 	}
 	if (n_intents > 0 && current->plant == PLANT_EARLY_CHECKPOINT) {
 		rv = save_early(st, route, intents, n_intents, *intent_id, err);
@@ -136,41 +136,37 @@ static int commit_traced(struct state *st, const struct state_commit *c,
 	if (current != NULL && current->plant == PLANT_PLAIN_ROWS) {
 		return commit_plain(st, c, err);
 	}
-	if (current == NULL || !current->verbose) {
+	if (current == NULL || !trace_is_on()) {
 		return __real_state_commit(st, c, err);
 	}
-	sim_trace(current,
-		  "state: commit of %zu rows, %zu conflicts, "
-		  "checkpoint %llu, fuse %llu%s",
-		  c->n_rows, c->n_conflicts,
-		  c->checkpoint == NULL
-		      ? 0ULL
-		      : (unsigned long long)c->checkpoint->index,
-		  c->checkpoint == NULL
-		      ? 0ULL
-		      : (unsigned long long)c->checkpoint->fuse_deletes,
-		  c->checkpoint != NULL && c->checkpoint->complete
-		      ? ""
-		      : " (not complete)");
+	trace("state: commit of %zu rows, %zu conflicts, "
+	      "checkpoint %llu, fuse %llu%s",
+	      c->n_rows, c->n_conflicts,
+	      c->checkpoint == NULL ? 0ULL
+				    : (unsigned long long)c->checkpoint->index,
+	      c->checkpoint == NULL
+		  ? 0ULL
+		  : (unsigned long long)c->checkpoint->fuse_deletes,
+	      c->checkpoint != NULL && c->checkpoint->complete
+		  ? ""
+		  : " (not complete)");
 	for (size_t i = 0; i < c->n_rows; i++) {
 		const struct state_row *r = &c->rows[i];
 
-		sim_trace(current,
-			  "state:   row %.*s kind %d source %llu "
-			  "version %llu",
-			  (int)r->key.n, (const char *)r->key.p, (int)r->kind,
-			  (unsigned long long)r->source_index,
-			  (unsigned long long)r->version_a);
+		trace("state:   row %.*s kind %d source %llu "
+		      "version %llu",
+		      (int)r->key.n, (const char *)r->key.p, (int)r->kind,
+		      (unsigned long long)r->source_index,
+		      (unsigned long long)r->version_a);
 	}
 	for (size_t i = 0; i < c->n_conflicts; i++) {
-		sim_trace(current, "state:   conflict %.*s, %s",
-			  (int)c->conflicts[i].key.n,
-			  (const char *)c->conflicts[i].key.p,
-			  c->conflicts[i].decision);
+		trace("state:   conflict %.*s, %s", (int)c->conflicts[i].key.n,
+		      (const char *)c->conflicts[i].key.p,
+		      c->conflicts[i].decision);
 	}
 	for (size_t i = 0; i < c->n_close_intents; i++) {
-		sim_trace(current, "state:   intent %lld closed",
-			  (long long)c->close_intents[i]);
+		trace("state:   intent %lld closed",
+		      (long long)c->close_intents[i]);
 	}
 	return __real_state_commit(st, c, err);
 }
@@ -307,10 +303,9 @@ int __wrap_state_replay(struct state *st, const struct state_replay *r,
 	if (is_full(err)) {
 		return KV_NO_SPACE;
 	}
-	sim_trace(sim, "state: replay of %zu segments, %zu notes, to %llx-%llx",
-		  r->n_segments, r->n_notes,
-		  (unsigned long long)r->stamp.at.term,
-		  (unsigned long long)r->stamp.at.seq);
+	trace("state: replay of %zu segments, %zu notes, to %llx-%llx",
+	      r->n_segments, r->n_notes, (unsigned long long)r->stamp.at.term,
+	      (unsigned long long)r->stamp.at.seq);
 	current = NULL;
 	rv = __real_state_replay(st, r, err);
 	current = sim;
