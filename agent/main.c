@@ -57,9 +57,6 @@ int main(int argc, char **argv)
 	 * Nobody asks for that count. The setting holds for the whole process,
 	 * so the program makes it, and not the library of stores. */
 	(void)sqlite3_config(SQLITE_CONFIG_MEMSTATUS, 0);
-	/* Once the journal of one statement has outgrown memory, the rest of
-	 * the transaction writes to a temporary file, at half the speed. */
-	(void)sqlite3_config(SQLITE_CONFIG_STMTJRNL_SPILL, 1 << 20);
 	kv_mem_on_failure(out_of_memory);
 	fill_closed_streams();
 	/* Writing to a closed pipe or connection then returns an error. */
