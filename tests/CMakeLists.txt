@@ -52,7 +52,8 @@ set(LONG_TESTS
   "^integration/test_(library|two_way|ensemble|ha_faults) 200"
   "^pairs/(carry|.*/(outage|crash))$ 150"
   "^unit/test_state_(crash|damage)$ 150"
-  "^conformance/.*/server$|^tsan/test_zk|^pairs/.*/line$|^released/test_ 60")
+  "^conformance/.*/server$|^tsan/test_zk|^pairs/.*/line$|^released/test_ 60"
+  "^integration/test_route_names$ 60")
 
 # These tests hardly use a CPU: they wait for leases and timeouts. Together they
 # would fill all of ctest's places and leave the CPUs idle. So they run one after

@@ -27,7 +27,7 @@ replace_data() {
 	[ $# = 0 ] || cp -a "$1" data-e
 	etcd_restart e
 }
-# stays_calm: the route passes a few barriers without comparing again.
+# stays_calm: the route copies a few changes without comparing again.
 stays_calm() {
 	local before i
 
@@ -76,6 +76,11 @@ proc_stop agent || fail "the agent ended with $?"
 
 note "wait at a standby, while a restored source is busy"
 sql() { sqlite3 -bail -cmd '.timeout 10000' source.db "$@" || fail "sqlite3 $*"; }
+# keep_writing: without a pause, so that the journal is never level with the source.
+keep_writing() {
+	proc_start writer sqlite3 -cmd '.timeout 10000' source.db \
+		".read \"|yes 'UPDATE kv SET value = value + 1;'\""
+}
 check "the source" "$KVMIRROR_RELEASE" store put sqlite:source.db /k 1
 sql '.backup source.old'
 sql "UPDATE sqlite_sequence SET seq = 1000000000; UPDATE kv SET value = '2'"
@@ -89,10 +94,12 @@ for name in leader standby; do
 	agent_start $name run -c $name.yaml
 	await 30 shows $name '.phase == "FOLLOWING" or .ha.phase == "FOLLOWING"'
 done
+keep_writing
+await 30 shows standby '.saved > 1000000010'
 check "wait" at standby wait app --timeout 60s
+proc_kill writer
 sql '.restore source.old'
-await 30 "$KVMIRROR_RELEASE" diff sqlite:source.db "$(etcd_uri e /copy)"
-proc_start writer bash -c 'while echo "UPDATE kv SET value = value + 1;"; do sleep 0.02; done |
-	sqlite3 -cmd ".timeout 10000" source.db'
+keep_writing
+await 30 shows standby '.saved < 1000000000'
 check "wait" at standby wait app --timeout 60s
 echo PASS
