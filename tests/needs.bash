@@ -13,7 +13,7 @@ protobuf-c-compiler protobuf-compiler libjansson-dev libcurl4-openssl-dev
 libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libcmocka-dev'
 
 # The tests of `run.sh --quick`: none of them starts a server.
-QUICK_TESTS='^unit/|^released/|^conformance/sqlite/'
+QUICK_TESTS='^unit/|^released/(store_calls|test_released_(cli|files))$|^conformance/sqlite/'
 QUICK_TESTS+='|^simulation/(fake|echo|replay|.*-sanitized)$'
 QUICK_TESTS+='|^gates/(includes|threads|memory|points|format|layout|links|knots)$'
 
@@ -96,6 +96,7 @@ needs_of() {
 	released/*)
 		echo asan:kvmirror asan:tests/released/all
 		apt sqlite3 jq
+		[[ $name != *etcd ]] || apt etcd-server etcd-client iproute2 util-linux
 		;;
 	page/*)
 		echo asan:kvmirror

@@ -1,5 +1,15 @@
 # cases.bash: what make.sh and the tests of a released version share.
 
+# rehome_marks FROM TO: the marks in new.db name the old store by its path, in
+# which they encode the folder.
+rehome_marks() {
+	local to
+
+	to=$(jq -rn --arg to "$2" '$to | @uri | gsub("%2F"; "/") | gsub("%3A"; ":") | gsub("~"; "%7E")')
+	check "marks" sqlite3 -bail new.db "UPDATE kv SET value = replace(value, '\"$1/', '\"$to/')
+		WHERE CAST(key AS TEXT) LIKE '/.kvmirror/%'"
+}
+
 # released_unpack FOLDER DIR: the released files in the new folder DIR, where
 # their stores then are; and on from there.
 released_unpack() {
@@ -13,6 +23,7 @@ released_unpack() {
 	for file in run.db sync.db steered.db; do
 		[ ! -e "$file" ] || check "rehome" "$REHOME" "$PWD" "$file"
 	done
+	[ ! -e new.db ] || rehome_marks /released "$PWD"
 }
 
 # Each command in its turn: `answer` is one whose standard output scripts read,
@@ -48,6 +59,13 @@ cases() {
 		code repair-held diff -c steered.yaml wiped --repair
 		code cutover-no-agent cutover moved -c steered.yaml
 		code ctl-no-agent ctl resume paused -c steered.yaml
+	fi
+
+	if [ -e history.db ]; then
+		answer history store history sqlite:history.db --json
+		answer history-key store history sqlite:history.db /changed --json
+		answer past store tree 'sqlite:history.db?at=r4' --json
+		code history-no-key store history sqlite:history.db /none
 	fi
 
 	# ---- diff: 1 when the sides differ

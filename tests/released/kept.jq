@@ -27,7 +27,8 @@ def lost($old; $new; $at):
   elif ($old | type) == "object" then
     ($old | keys[]) as $k
     | if ($new | has($k) | not) then "\($at).\($k): is gone"
-      elif ($k | is_free) and ($old[$k] | type) == ($new[$k] | type) then empty
+      elif (($k | is_free) or ("\($at).\($k)" | endswith(".health.since_ms")))
+        and ($old[$k] | type) == ($new[$k] | type) then empty
       else lost($old[$k]; $new[$k]; "\($at).\($k)")
       end
   elif ($old | is_named) and ($new | is_named) then

@@ -13,6 +13,8 @@
 #   steered.yaml, steered.db, old.db, new.db
 #                         since c38a5f5: routes that are held, paused or cut
 #                         over, their state, and their two stores
+#   history.db            since b13fbb8c: a backup with history, of file version 2
+#   etcd/                 since b13fbb8c: see make_etcd.sh, which is run afterwards
 #   codes, answers.json   what the commands of cases.bash said
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/cases.bash"
@@ -139,12 +141,26 @@ sql old.db "DELETE FROM kv WHERE CAST(key AS TEXT) LIKE '/wiped/%';
 sql new.db "UPDATE kv SET value = 'after the switch' WHERE key IN ('/moved/1', '/finished/1')"
 refuse "the hold" 1 "$KVMIRROR" diff -c steered.yaml wiped --repair
 
+# ---- a backup with history -----------------------------------------------------
+back_up() {
+	check "backup" "$KVMIRROR" sync sqlite:live.db 'sqlite:history.db?history=36500d' \
+		--state backup.db
+}
+check "live.db" "$KVMIRROR" store put sqlite:live.db /changed 1
+sql live.db "INSERT INTO kv VALUES('/deleted', x'00ff'), ('/same', '')"
+back_up
+sql live.db "UPDATE kv SET value = '2' WHERE key = '/changed'"
+back_up
+sql live.db "DELETE FROM kv WHERE key = '/deleted'; INSERT INTO kv VALUES('/added', '1')"
+back_up
+
 # ---- keeping it --------------------------------------------------------------
 sql run.db 'PRAGMA wal_checkpoint(TRUNCATE)' >/dev/null
 # The folder of the stores is another one wherever they are tried.
 check "rehome" "$REHOME" /released run.db sync.db steered.db
+rehome_marks "$T" /released
 mkdir -p "$FOLDER"
-for file in source target run sync old new steered; do
+for file in source target run sync old new steered history; do
 	[ ! -e "$file.db-wal" ] || fail "$file.db is still open"
 	gzip -9n <"$file.db" >"$FOLDER/$file.db.gz"
 done

@@ -7,12 +7,13 @@
  * folder that this machine does not have: it is told the one where its stores
  * lie here. Nothing else in it changes.
  *
- * Knows the layout of schema 4 and nothing of the program's code, which may
- * change: the column `stores` of table `route` is a run of fields
+ * Knows the layout of schemas 4 to 10 and nothing of the program's code, which
+ * may change: the column `stores` of table `route` is a run of fields
  * "LENGTH:NAME=LENGTH:VALUE" and a line feed; `sum` covers name, stores and
- * filters.
+ * filters. From schema 10 on, table `cut` has such a column, too.
  */
 #include <sqlite3.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -85,13 +86,16 @@ static void move_field(const char **p, const char *folder, char *out,
 	add(out, out_n, "\n", 1);
 }
 
+static void pack_number(uint8_t *at, uint64_t number)
+{
+	for (int i = 0; i < 8; i++) {
+		at[i] = (uint8_t)(number >> (8 * i));
+	}
+}
+
 static void pack(uint8_t *at, const void *text, int n)
 {
-	uint64_t sum = XXH3_64bits(text, (size_t)n);
-
-	for (int i = 0; i < 8; i++) {
-		at[i] = (uint8_t)(sum >> (8 * i));
-	}
+	pack_number(at, XXH3_64bits(text, (size_t)n));
 }
 
 /* Of a row "id, name, stores, filters". */
@@ -121,20 +125,73 @@ static void move_route(sqlite3 *db, sqlite3_stmt *row, const char *folder)
 	(void)sqlite3_finalize(s);
 }
 
-static void move_all(const char *path, const char *folder)
+/* Of a row with the columns of CUTS, which are in the order of the checksum. */
+#define CUTS                                                        \
+	"SELECT name, discard, cut_ms, finished_ms, source_index, " \
+	"generation, back + 2 * waiting, stores FROM cut WHERE stores <> ''"
+static void move_cut(sqlite3 *db, sqlite3_stmt *row, const char *folder)
+{
+	const char *p = (const char *)sqlite3_column_text(row, 7);
+	char stores[TEXT_MAX] = "";
+	uint8_t sums[8][8];
+	sqlite3_stmt *s;
+	size_t n = 0;
+
+	while (*p != '\0') {
+		move_field(&p, folder, stores, &n);
+	}
+	for (int i = 0; i < 2; i++) {
+		const unsigned char *text = sqlite3_column_text(row, i);
+
+		pack(sums[i], text, sqlite3_column_bytes(row, i));
+	}
+	for (int i = 2; i < 7; i++) {
+		pack_number(sums[i], (uint64_t)sqlite3_column_int64(row, i));
+	}
+	pack(sums[7], stores, (int)n);
+	check(db, sqlite3_prepare_v2(
+		      db, "UPDATE cut SET stores = ?, sum = ? WHERE name = ?",
+		      -1, &s, NULL));
+	check(db, sqlite3_bind_text(s, 1, stores, (int)n, SQLITE_STATIC));
+	check(db, sqlite3_bind_int64(
+		      s, 2, (int64_t)(XXH3_64bits(sums, sizeof sums) >> 32)));
+	check(db, sqlite3_bind_value(s, 3, sqlite3_column_value(row, 0)));
+	check(db, sqlite3_step(s));
+	(void)sqlite3_finalize(s);
+}
+
+static void move_rows(sqlite3 *db, const char *query, const char *folder,
+		      void (*move)(sqlite3 *db, sqlite3_stmt *row,
+				   const char *folder))
 {
 	sqlite3_stmt *s;
+
+	check(db, sqlite3_prepare_v2(db, query, -1, &s, NULL));
+	while (sqlite3_step(s) == SQLITE_ROW) {
+		move(db, s, folder);
+	}
+	check(db, sqlite3_finalize(s));
+}
+
+static bool cuts_name_stores(sqlite3 *db)
+{
+	return sqlite3_table_column_metadata(db, NULL, "cut", "stores", NULL,
+					     NULL, NULL, NULL,
+					     NULL) == SQLITE_OK;
+}
+
+static void move_all(const char *path, const char *folder)
+{
 	sqlite3 *db;
 
 	check(NULL, sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL));
-	check(db, sqlite3_prepare_v2(db,
-				     "SELECT id, name, stores, filters FROM "
-				     "route WHERE name IS NOT NULL",
-				     -1, &s, NULL));
-	while (sqlite3_step(s) == SQLITE_ROW) {
-		move_route(db, s, folder);
+	move_rows(db,
+		  "SELECT id, name, stores, filters FROM route "
+		  "WHERE name IS NOT NULL",
+		  folder, move_route);
+	if (cuts_name_stores(db)) {
+		move_rows(db, CUTS, folder, move_cut);
 	}
-	check(db, sqlite3_finalize(s));
 	check(db, sqlite3_close(db));
 }
 

@@ -125,6 +125,7 @@ steering_holds() {
 	check "switch back" "$KVMIRROR" cutover moved --back -c steered.yaml
 	check "release, by the old ID" "$KVMIRROR" ctl release wiped --hold "$hold" -c steered.yaml
 	await 30 "$KVMIRROR" diff -c steered.yaml wiped
+	check "no further marks" has_marks 2
 	proc_stop agent || fail "run: SIGTERM ended with $?"
 }
 
@@ -151,6 +152,20 @@ version_2_opens() {
 	equal "r3" 2 "$("$KVMIRROR" store get "sqlite:$T/two.db?at=r3" /a)"
 }
 
+# A backup with history goes on, and its past can be restored.
+history_goes_on() {
+	local past='sqlite:history.db?at=r4'
+
+	equal "file version" 2 "$(sql history.db 'SELECT version FROM kv_meta')"
+	check "put" "$KVMIRROR" store put sqlite:history.db /changed 3
+	equal "the versions of a key" "1 2 3" "$("$KVMIRROR" store history sqlite:history.db \
+		/changed --json | jq -r '.value | @base64d' | paste -sd' ')"
+	check "restore" "$KVMIRROR" sync "$past" sqlite:restored.db
+	equal "what was restored" "/changed=31 /deleted=00FF /same=" \
+		"$(sql restored.db "SELECT key || '=' || hex(value) FROM kv ORDER BY key" | paste -sd' ')"
+}
+
+export XDG_STATE_HOME=$T/state
 version_2_opens
 for folder in "$HERE"/*/; do
 	released_unpack "${folder%/}" "$T/$(basename "$folder")"
@@ -165,6 +180,7 @@ for folder in "$HERE"/*/; do
 	store_serves target
 	[ ! -e steered.db ] || steering_holds
 	history_begins
+	[ ! -e history.db ] || history_goes_on
 done
 
 echo PASS

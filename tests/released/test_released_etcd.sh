@@ -1,0 +1,118 @@
+#!/usr/bin/env bash
+# test_released_etcd.sh: primary marks and journals that a released version left
+# in its servers (make_etcd.sh says which) are obeyed, with that version's state
+# files and without them.
+. "$(dirname "$0")/etcd.bash"
+HERE=$(cd "$(dirname "$0")" && pwd)
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/state
+
+# restore FOLDER: both servers and the configurations, and no state files.
+restore() {
+	local server
+
+	rm -f switched.db* ha.db* agent.log
+	cp "$1"/*.yaml .
+	for server in old new; do
+		proc_kill $server
+		rm -rf data-$server
+		gzip -dc "$1/$server.snapshot.gz" >snapshot
+		check "restore" etcdctl snapshot restore snapshot --data-dir data-$server \
+			--name $server --initial-cluster "${ETCD_CLUSTER[$server]}" \
+			--initial-cluster-token "${ETCD_TOKEN[$server]}" \
+			--initial-advertise-peer-urls "${ETCD_CLUSTER[$server]#*=}"
+		etcd_launch $server
+	done
+	etcd_healthy old
+	etcd_healthy new
+}
+# versions PREFIX: the keys at the new store, with the revisions that wrote them.
+versions() { ectl new get --prefix "$1" -w json | jq -c '[.kvs[] | [.key, .mod_revision]]'; }
+stop() { proc_stop agent || fail "run: SIGTERM ended with $?"; }
+
+# A single copy in the old direction is refused.
+marks_protect() {
+	local name
+
+	for name in moved finished failed one two odd; do
+		refuse "sync of $name" 2 "$KVMIRROR" sync "$(etcd_uri old /$name)" "$(etcd_uri new /$name)"
+		grep -q "has been primary since" check.out || fail "no mark in: $(cat check.out)"
+	done
+}
+
+# Each route runs in the direction of its last switch.
+marks_steer() {
+	local name saved
+
+	for name in moved finished failed one two odd pending; do
+		put new /$name/2 'after the switch'
+	done
+	put old /returned/2 'after the return'
+	agent_start agent run -c switched.yaml
+	for name in moved one two "$ODD" pending; do
+		await 30 in_phase switched "$name-back" FOLLOWING
+		await 30 has_value old "/${name/$ODD/odd}/2" 'after the switch'
+		check "$name is cut" in_phase switched "$name" CUT
+	done
+	equal "pending marks" 0 "$(ectl new get --prefix /.kvmirror/primary | grep -c '"way_back":"pending"')"
+	await 30 has_value new /returned/2 'after the return'
+	await 30 shows switched finished '.phase == "CUT" and .primary.way_back == "finished"'
+	await 30 shows switched failed '.phase == "CUT" and .primary.way_back == "waiting"'
+	for name in finished failed; do
+		equal "$name: the primary" 'after the switch' "$(value new /$name/2)"
+		equal "$name: the old store" 2 "$(value old /$name/2)"
+	done
+
+	check "rejoin" at switched failover failed --rejoin --save "$T/switched.db-saved"
+	saved=$("$KVMIRROR" store get sqlite:switched.db-saved /1)
+	equal "the saved value" 'only at the old store' "$saved"
+	await 30 has_value old /failed/1 1
+	check "a group switches back" at switched cutover one two --back --quiet 0.1
+	put old /two/3 'after the return'
+	await 30 has_value new /two/3 'after the return'
+	stop
+}
+
+# journals_go_on HOLD: the next leader knows all that the last one knew.
+journals_go_on() {
+	local app=app/$ODD before
+
+	before=$(versions /app/)
+	: >agent.log
+	agent_start agent run -c ha.yaml
+	await 30 in_phase ha "$app" FOLLOWING
+	check "wait" at ha wait "$app" --timeout 2m
+	equal "nothing is written again" "$before" "$(versions /app/)"
+	await 30 shows ha "$app" '.keys == 41 and .foreign == 1 and .conflicts == 1 and .intents == 0'
+	equal "full comparisons" 0 "$(grep -cF "\"msg\":\"reconcile\",\"route\":\"$app\"" agent.log)"
+	check "delete" ectl old del /app/odd/landed
+	await 30 has_value new /app/odd/landed ''
+	equal "a foreign key" theirs "$(value new /app/odd/foreign)"
+
+	await 30 in_phase ha paused PAUSED
+	equal "the target of a paused route" 1 "$(value new /paused/1)"
+	check "resume" at ha ctl resume paused
+	await 30 has_value new /paused/1 'during the pause'
+
+	await 30 in_phase ha wiped HELD
+	equal "the keys of a held route" 40 "$(versions /wiped/ | jq length)"
+	check "release, by the old ID" at ha ctl release wiped --hold "$1"
+	await 30 at ha diff wiped
+	stop
+}
+
+for folder in "$HERE"/*/etcd; do
+	note "$folder, with its state files"
+	restore "$folder"
+	gzip -dc "$folder/switched.db.gz" >switched.db
+	gzip -dc "$folder/ha.db.gz" >ha.db
+	marks_steer
+	journals_go_on "$(cat "$folder/hold")"
+
+	note "$folder, without them"
+	restore "$folder"
+	marks_protect
+	marks_steer
+	journals_go_on "$(cat "$folder/hold")"
+done
+echo PASS
