@@ -34,6 +34,10 @@ struct journal;
  * all were fenced. */
 bool journal_was_loaded(const struct journal *j);
 
+/* Has this leader copied the route's state at least once? It cannot before the
+ * state has a row for the route, which a new route gets in its first LOAD. */
+bool journal_has_state(const struct journal *j);
+
 /* The state may have changed: copies it soon. */
 void journal_touch(struct journal *j);
 /* Copies the state now. The journal is behind until that is done. */

@@ -692,6 +692,11 @@ bool journal_was_loaded(const struct journal *j)
 	return j != NULL && j->was_loaded;
 }
 
+bool journal_has_state(const struct journal *j)
+{
+	return j != NULL && j->stage != JOURNAL_IDLE && has_segment_of_term(j);
+}
+
 void journal_touch(struct journal *j)
 {
 	if (j != NULL && j->stage == JOURNAL_OPEN &&

@@ -189,6 +189,15 @@ void route_command(struct route *r, struct route_command *c)
 	start_next(r);
 }
 
+/* Would the next leader know of the command that was saved? */
+static bool is_in_journal(struct route *r)
+{
+	if (r->env.journal == NULL) {
+		return true;
+	}
+	return !route_awaits_journal(r) && journal_has_state(r->env.journal);
+}
+
 static void answer_fire(void *ctx)
 {
 	route_maybe_answer(ctx, false);
@@ -205,13 +214,13 @@ void route_maybe_answer(struct route *r, bool last)
 	bool lost = r->env.counts.done.unknown > 0 || !s->no_intents;
 	/* The route that a reload replaces by this one may still write. */
 	bool started = r->stage != STAGE_IDLE;
-	bool shared; /* the next leader would know of the command */
+	bool shared;
 	struct kv_err err = {0};
 
 	if (s->now == NULL || scope_job_is_pending(&s->job)) {
 		return;
 	}
-	shared = !route_awaits_journal(r);
+	shared = is_in_journal(r);
 	if (shared && (s->now->order != ROUTE_ORDER_PAUSE ||
 		       (rests && started &&
 			!(lost && now < r->env.open.lands_until_ms)))) {
