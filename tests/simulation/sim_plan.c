@@ -381,10 +381,10 @@ static void draw_ha(struct sim *sim)
 	struct store_caps *c = &sim->target.kind.caps;
 
 	p->one_shot = false;
-	p->storm_steps *= 5;
+	p->storm_steps *= 4;
 	p->act_one_in *= 2;
-	p->crash_one_in *= 4;
-	p->stop_one_in *= 4;
+	p->crash_one_in *= 3;
+	p->stop_one_in *= 3;
 	if (one_in(sim, 5)) { /* it is likely to be held */
 		p->source_eras = true;
 		sim->conf.max_delete.kind = CONF_FUSE_DEFAULT;
