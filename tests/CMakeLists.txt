@@ -129,6 +129,13 @@ foreach(source ${UNIT_TESTS})
   kv_test(unit/${name} unit ${name})
 endforeach()
 
+# Calls that these tests make fail.
+foreach(call openat fstat fstatat faccessat realpath readdir pread write close
+    fsync syncfs mkdirat renameat renameat2 unlinkat fgetxattr fstatfs usleep
+    clock_gettime inotify_init1 inotify_add_watch)
+  target_link_options(test_dir_faults PRIVATE -Wl,--wrap=${call})
+endforeach()
+
 # The same tests of whatever has a thread, from a build with ThreadSanitizer
 # (which some kernels' address layout confuses: setarch -R).
 set(KVMIRROR_TSAN_DIR "" CACHE PATH "A build with -fsanitize=thread to test, too")

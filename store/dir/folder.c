@@ -81,6 +81,24 @@ bool folder_swapped(const struct folder *f)
 	       now.st_dev != open.st_dev || now.st_ino != open.st_ino;
 }
 
+bool folder_is_absent(int errnum)
+{
+	return errnum == ENOENT || errnum == ENOTDIR || errnum == ELOOP ||
+	       errnum == ENAMETOOLONG;
+}
+
+bool folder_type_of(int at, const char *name, mode_t *type)
+{
+	struct stat sb;
+
+	if (fstatat(at, name, &sb, AT_SYMLINK_NOFOLLOW) != 0) {
+		*type = 0;
+		return folder_is_absent(errno);
+	}
+	*type = sb.st_mode & S_IFMT;
+	return true;
+}
+
 int folder_open_at(int at, const char *name)
 {
 	return openat(at, name,
@@ -131,13 +149,16 @@ int folder_make(const struct folder *f, int at, const char *name)
 int folder_rename_new(int from_at, const char *from, int to_at, const char *to)
 {
 	int rc = renameat2(from_at, from, to_at, to, RENAME_NOREPLACE);
-	struct stat sb;
+	mode_t type;
 
 	if (rc == 0 || (errno != EINVAL && errno != ENOSYS)) {
 		return rc;
 	}
 	/* The file system cannot do it in one step. */
-	if (fstatat(to_at, to, &sb, AT_SYMLINK_NOFOLLOW) == 0) {
+	if (!folder_type_of(to_at, to, &type)) {
+		return -1;
+	}
+	if (type != 0) {
 		errno = EEXIST;
 		return -1;
 	}
@@ -149,6 +170,7 @@ bool folder_prune(int at, const char *name, bool emptied)
 	char beside[NAME_MAX + sizeof NAME_BESIDE];
 	int fd = folder_open_at(at, name);
 	bool removed = false;
+	mode_t type;
 
 	if (fd >= 0) {
 		bool ours = fgetxattr(fd, MADE_BY_US, NULL, 0) >= 0 ||
@@ -161,6 +183,9 @@ bool folder_prune(int at, const char *name, bool emptied)
 		}
 	}
 	(void)snprintf(beside, sizeof beside, "%s%s", name, NAME_BESIDE);
+	if (!folder_type_of(at, beside, &type) || type != S_IFREG) {
+		return removed; /* we have moved nothing but files aside */
+	}
 	return folder_rename_new(at, beside, at, name) == 0 || removed;
 }
 

@@ -32,6 +32,13 @@ void folder_leave(struct folder *f);
 /* Has the path stopped leading to the folder that is open? */
 bool folder_swapped(const struct folder *f);
 
+/* Does this errno value prove that a name is absent? Any other error says
+ * nothing about the name. */
+bool folder_is_absent(int errnum);
+/* Sets *type to the file type of a name, or to 0 if it is absent. A link is not
+ * followed. False: it is not known; see errno. */
+bool folder_type_of(int at, const char *name, mode_t *type) KV_MUSTCHECK;
+
 /* Like openat() for a folder that is not a link. */
 int folder_open_at(int at, const char *name);
 /* Opens the folder that the first n bytes of `path` name, with or without a '/'

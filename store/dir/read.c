@@ -23,50 +23,69 @@ static void fail(struct entry *e, int errnum)
 	e->errnum = errnum;
 	if (errnum == EACCES || errnum == EPERM) {
 		refuse(e, "permission denied");
-	} else if (errnum == ENOENT || errnum == ENOTDIR || errnum == ELOOP ||
-		   errnum == ENAMETOOLONG) {
+	} else if (folder_is_absent(errnum)) {
 		e->kind = ENTRY_MISSING;
 	} else {
 		e->kind = ENTRY_FAILED;
 	}
 }
 
-/* Replaces the path of a link by the one that it leads to. Returns NULL, or why
- * it is not followed. */
-static const char *follow(const struct folder *f, struct entry *e)
+/* Why the link `e` at the path `link` is not followed, or NULL. It leads to
+ * `to`, which has a '/' at the end. */
+static const char *why_not_follow(const struct folder *f, const struct entry *e,
+				  const char *link, const char *to)
 {
-	char link[2 * PATH_MAX], to[PATH_MAX + 1];
-	size_t root = strlen(f->real), n;
+	size_t root = strlen(f->real);
 
-	(void)snprintf(link, sizeof link, "%s%s", f->real, e->path);
-	if (realpath(link, to) == NULL || lstat(to, &e->sb) != 0) {
-		return "a link that leads nowhere";
-	}
-	n = strlen(to);
-	memcpy(to + n, "/", 2);
 	if (strncmp(to, f->real, root) != 0) {
 		return "a link that leads out of the folder";
 	}
 	if (strstr(to + root - 1, "/.git/") != NULL) {
 		return "a link into .git";
 	}
-	if (strncmp(to, link, n + 1) == 0) {
+	if (strncmp(to, link, strlen(to)) == 0) {
 		return "a link to a folder above it";
 	}
 	/* This also ends loops of several links. */
 	if (S_ISDIR(e->sb.st_mode) && e->behind_link) {
 		return "a link to a folder, inside a linked folder";
 	}
+	return NULL;
+}
+
+/* Replaces the path of a link by the one that it leads to. False: e->kind says
+ * why not. */
+static bool follow(const struct folder *f, struct entry *e)
+{
+	char link[2 * PATH_MAX], to[PATH_MAX + 1];
+	size_t root = strlen(f->real), n;
+	const char *why;
+
+	(void)snprintf(link, sizeof link, "%s%s", f->real, e->path);
+	if (realpath(link, to) == NULL || lstat(to, &e->sb) != 0) {
+		if (folder_is_absent(errno)) {
+			refuse(e, "a link that leads nowhere");
+		} else {
+			fail(e, errno);
+		}
+		return false;
+	}
+	n = strlen(to);
+	memcpy(to + n, "/", 2);
+	why = why_not_follow(f, e, link, to);
+	if (why != NULL) {
+		refuse(e, why);
+		return false;
+	}
 	to[n] = '\0';
 	memcpy(e->path, to + root, n - root + 1);
-	return NULL;
+	return true;
 }
 
 void entry_look(const struct folder *f, int at, const char *name,
 		struct entry *e)
 {
 	size_t n = strlen(e->path), length = strlen(name);
-	const char *why;
 
 	e->is_link = false;
 	if (n + 1 + length >= PATH_MAX) {
@@ -82,9 +101,10 @@ void entry_look(const struct folder *f, int at, const char *name,
 		return;
 	}
 	e->is_link = S_ISLNK(e->sb.st_mode);
-	if (e->is_link && (why = follow(f, e)) != NULL) {
-		refuse(e, why);
-	} else if (S_ISDIR(e->sb.st_mode)) {
+	if (e->is_link && !follow(f, e)) {
+		return;
+	}
+	if (S_ISDIR(e->sb.st_mode)) {
 		e->kind = ENTRY_FOLDER;
 		e->behind_link = e->behind_link || e->is_link;
 		if (faccessat(at, name, R_OK | X_OK, AT_EACCESS) != 0) {

@@ -142,16 +142,6 @@ static int stage(struct batch *b, struct item *it)
 
 /* ---- 2: guards, renames and unlinks -------------------------------------- */
 
-/* The file type of a name, or 0 if it is missing. */
-static mode_t type_of(int at, const char *name)
-{
-	struct stat sb;
-
-	return fstatat(at, name, &sb, AT_SYMLINK_NOFOLLOW) == 0
-		   ? sb.st_mode & S_IFMT
-		   : 0;
-}
-
 /* Checks the guard of a key that has the file `name`, or none if it is NULL. */
 static int check_guard(struct batch *b, const struct item *it, int at,
 		       const char *name)
@@ -212,13 +202,22 @@ static int place(struct batch *b, struct item *it, int at, const char *name,
 static int change(struct batch *b, struct item *it, int at, const char *name)
 {
 	char beside[NAME_MAX + sizeof NAME_BESIDE];
-	mode_t type = type_of(at, name);
+	mode_t type;
 	int rv;
 
 	(void)snprintf(beside, sizeof beside, "%s%s", name, NAME_BESIDE);
-	if (type == S_IFDIR || (type == 0 && type_of(at, beside) != 0)) {
-		name = beside;
-		type = type_of(at, name);
+	if (!folder_type_of(at, name, &type)) {
+		return fail(b, it, errno);
+	}
+	if (type == S_IFDIR || type == 0) {
+		bool is_folder = type == S_IFDIR;
+
+		if (!folder_type_of(at, beside, &type)) {
+			return fail(b, it, errno);
+		}
+		if (is_folder || type != 0) {
+			name = beside;
+		}
 	}
 	if (type != 0 && type != S_IFREG) {
 		return fail(b, it, ELOOP);
@@ -235,16 +234,16 @@ static int change(struct batch *b, struct item *it, int at, const char *name)
 	return rv;
 }
 
-/* Makes the folder `name` and opens it. A file of that name steps aside first:
- * it is the same key there, whether the folder exists or not. */
-static int make_folder(struct batch *b, int at, const char *name)
+/* Makes the folder `name` and opens it. `type` is of what has that name now. A
+ * file steps aside first: it is the same key there, whether the folder exists
+ * or not. */
+static int make_folder(struct batch *b, int at, const char *name, mode_t type)
 {
 	char beside[NAME_MAX + sizeof NAME_BESIDE];
 	int fd;
 
 	(void)snprintf(beside, sizeof beside, "%s%s", name, NAME_BESIDE);
-	if (type_of(at, name) == S_IFREG &&
-	    folder_rename_new(at, name, at, beside) != 0) {
+	if (type == S_IFREG && folder_rename_new(at, name, at, beside) != 0) {
 		errno = errno == EEXIST ? ENOTDIR : errno;
 		return -1;
 	}
@@ -265,14 +264,19 @@ static int apply(struct batch *b, struct item *it)
 	       it->path[part + (n = strcspn(it->path + part, "/"))] != '\0') {
 		char name[NAME_MAX + 1];
 		int above = at;
+		mode_t type;
 
 		(void)snprintf(name, sizeof name, "%.*s", (int)n,
 			       it->path + part);
-		rv = type_of(at, name) == S_IFLNK
-			 ? fail(b, it, ELOOP)
-			 : check_guard(b, it, at, NULL);
+		if (!folder_type_of(at, name, &type)) {
+			rv = fail(b, it, errno);
+		} else if (type == S_IFLNK) {
+			rv = fail(b, it, ELOOP);
+		} else {
+			rv = check_guard(b, it, at, NULL);
+		}
 		if (rv == KV_OK) {
-			at = make_folder(b, above, name);
+			at = make_folder(b, above, name, type);
 			rv = at < 0 ? fail(b, it, errno) : KV_OK;
 			(void)close(above);
 			part += n + 1;
@@ -307,8 +311,10 @@ static void clean_up(struct batch *b, const struct item *it)
 			       it->path + part);
 		at = folder_open(b->f, it->path, part);
 		if (at >= 0) {
+			mode_t type;
+
 			gone = folder_prune(at, name, true) ||
-			       type_of(at, name) == 0;
+			       (folder_type_of(at, name, &type) && type == 0);
 			(void)close(at);
 		}
 		end = part;

@@ -1,95 +1,8 @@
 /* test_dir.c: the store dir: as files on disk. What it has in common with other
  * stores is in tests/conformance. */
-#include "store/dir/dir.h"
 #include "store/dir/names.h"
 #include "tests/lib/sweep.h"
-#include "tests/unit/test_sqlite_world.h"
-
-/* Runs a command in the test's folder, where the store is `d`. */
-static void sh(const struct world *w, const char *command)
-{
-	char line[1024];
-
-	(void)snprintf(line, sizeof line, "cd %s && set -e && %s", w->dir,
-		       command);
-	/* NOLINTNEXTLINE(cert-env33-c): the commands are those of this file */
-	if (system(line) != 0) {
-		fail_msg("failed: %s", command);
-	}
-}
-
-/* Compares everything in `d` with a list of paths. */
-static void assert_files(const struct world *w, const char *paths)
-{
-	char command[768];
-
-	(void)snprintf(command, sizeof command,
-		       "has=$(find d -mindepth 1 -printf '%%P\\n' | LC_ALL=C "
-		       "sort | xargs); "
-		       "[ \"$has\" = '%s' ] || { echo \"has: $has\"; false; }",
-		       paths);
-	sh(w, command);
-}
-
-static void open_dir(struct world *w, const char *rest, unsigned flags)
-{
-	char uri[256];
-
-	world_close(w);
-	(void)snprintf(uri, sizeof uri, "dir:%s/%s", w->dir, rest);
-	if (store_open(&w->registry, w->loop.sched, uri, flags, &w->st,
-		       &w->err) != KV_OK) {
-		fail_msg("%s", w->err.text);
-	}
-}
-
-static int set_up(void **state)
-{
-	static struct world w;
-
-	world_set_up(&w);
-	assert_int_equal(store_register(&w.registry, &store_dir_ops, &w.err),
-			 KV_OK);
-	sh(&w, "mkdir d");
-	open_dir(&w, "d?quiet=20&poll=1h", STORE_CREATE);
-	*state = &w;
-	return 0;
-}
-
-static int tear_down(void **state)
-{
-	assert_int_equal(seteuid(getuid()), 0);
-	sh(*state, "chmod -R u+rwx .");
-	world_tear_down(*state);
-	return 0;
-}
-
-static int try(struct world *w, struct store_op op)
-{
-	return world_op(w, &op);
-}
-
-/* Compares the keys that a scan calls unreadable with a list. */
-static void assert_unreadable(struct world *w, const char *keys)
-{
-	struct store_scan req = {0};
-	struct store_page *page = world_scan(w, &req);
-	char text[512] = "";
-	int n = 0;
-
-	assert_non_null(page);
-	for (size_t i = 0; i < page->n; i++) {
-		const struct store_pair *p = &page->pairs[i];
-
-		if (p->unreadable) {
-			n += snprintf(text + n, sizeof text - (size_t)n,
-				      "%s%.*s", n == 0 ? "" : " ",
-				      (int)p->key.n, p->key.p);
-		}
-	}
-	store_page_free(page);
-	assert_string_equal(text, keys);
-}
+#include "tests/unit/test_dir_world.h"
 
 /* ---- names ---- */
 
@@ -168,6 +81,22 @@ static void keys_have_the_documented_names(void **state)
 			 KV_INVALID_KEY);
 }
 
+static void a_key_without_a_name_is_refused(void **state)
+{
+	struct world *w = *state;
+	char key[1024] = "/";
+
+	memset(key + 1, '%', 100); /* each takes three bytes when escaped */
+	key[101] = '~';
+	assert_int_equal(store_check(w->st, slice_str(key), 1, NULL),
+			 KV_INVALID_KEY);
+	for (size_t i = 0; i <= NAME_DEPTH_MAX; i++) {
+		memcpy(key + 2 * i, "/k", 3);
+	}
+	assert_int_equal(try(w, op_put(key, "v")), KV_INVALID_KEY);
+	assert_files(w, "");
+}
+
 /* ---- as a target ---- */
 
 static void a_value_makes_room_for_children(void **state)
@@ -220,6 +149,52 @@ static void a_target_is_tidied_after_a_crash(void **state)
 	assert_files(w, "a b");
 }
 
+static void a_value_beside_no_folder_is_still_its_key(void **state)
+{
+	struct world *w = *state;
+	struct store_op op = op_put("/a", "new");
+
+	sh(w, "printf old >d/a%value");
+	op.guard = STORE_GUARD_ABSENT;
+	assert_int_equal(try(w, op), KV_KEY_EXISTS);
+	(void)world_delete(w, "/a");
+	assert_files(w, "");
+}
+
+static void a_value_makes_no_room_at_the_cost_of_another(void **state)
+{
+	struct world *w = *state;
+
+	sh(w, "printf 1 >d/a; printf 2 >d/a%value");
+	assert_int_equal(try(w, op_put("/a/b", "3")), KV_DENIED);
+	sh(w, "[ $(cat d/a d/a%value) = 12 ]");
+}
+
+static void nothing_is_tidied_behind_a_link(void **state)
+{
+	struct world *w = *state;
+
+	sh(w, "mkdir d/real; touch d/real/.kvmirror-tmp-1; ln -s real d/link");
+	open_dir(w, "d?prefix=/link", STORE_CREATE);
+	assert_tree(w, "");
+	assert_files(w, "link real real/.kvmirror-tmp-1");
+}
+
+static void a_target_needs_its_parent_folder(void **state)
+{
+	struct world *w = *state;
+
+	sh(w, "mkdir disk");
+	open_dir(w, "disk/d", STORE_CREATE);
+	sh(w, "rmdir disk");
+	assert_int_equal(try(w, op_put("/a", "1")), KV_NOT_REACHABLE);
+	assert_int_equal(try(w, op_delete("/a")), KV_NOT_REACHABLE);
+	assert_int_equal(try_open(w, "disk/d", STORE_CREATE), KV_BAD_ARGUMENT);
+	sh(w, "[ ! -e disk ]; touch file; ln -s loop loop");
+	assert_int_equal(try_open(w, "file", STORE_CREATE), KV_BAD_ARGUMENT);
+	assert_int_equal(try_open(w, "loop", STORE_CREATE), KV_BAD_ARGUMENT);
+}
+
 static void nothing_is_written_through_a_link(void **state)
 {
 	struct world *w = *state;
@@ -266,6 +241,58 @@ static void odd_files_are_left_out_or_reported(void **state)
 	assert_unreadable(w, "/fifo /git /loop /out /up /x/y/x /y/x/y");
 	assert_tree(
 	    w, "/a=1 /fifo= /git= /in=1 /loop= /out= /up= /x/y/x= /y/x/y=");
+}
+
+static void names_of_no_key_are_left_out(void **state)
+{
+	struct world *w = *state;
+	struct store_page *page;
+
+	sh(w, "cd d; mkdir b%value s; touch s/%value b%value/k; "
+	      "for p in 1 2 3 4 5 6 7 8; do mkfifo $p; touch $p%value; done; "
+	      "deep=$(printf 'x/%.0s' $(seq 256)); mkdir -p $deep; "
+	      "touch $deep/k");
+	page = world_scan(w, &(struct store_scan){.names_only = true});
+	assert_non_null(page);
+	assert_int_equal(page->n, 8);
+	for (size_t i = 0; i < page->n; i++) {
+		assert_true(page->pairs[i].unreadable); /* the FIFOs */
+	}
+	store_page_free(page);
+	sh(w, "[ -e d/b%value/k ]");
+}
+
+static void an_unreadable_prefix_is_not_an_empty_one(void **state)
+{
+	static const char *const stores[] = {"d?prefix=/p", "d?prefix=/p/q"};
+	struct world *w = *state;
+
+	sh(w, "mkdir -p out/q; touch out/q/k; ln -s ../out d/p");
+	for (size_t i = 0; i < KV_COUNT(stores); i++) {
+		open_dir(w, stores[i], 0);
+		assert_null(world_scan(w, &(struct store_scan){0}));
+		assert_int_equal(w->err.status, KV_DENIED);
+	}
+}
+
+static void a_huge_file_is_neither_absent_nor_replaced(void **state)
+{
+	struct world *w = *state;
+	struct slice key = slice_str("/a");
+	struct store_op op = op_put("/a", "1");
+	struct store_page *page;
+
+	assert_int_equal(world_op(w, &op), KV_OK);
+	sh(w, "truncate -s 65M d/a");
+	assert_unreadable(w, "/a");
+	page = world_scan(w, &(struct store_scan){.keys = &key, .n_keys = 1});
+	assert_non_null(page);
+	assert_true(page->n == 1 && page->pairs[0].unreadable);
+	store_page_free(page);
+	op.guard = STORE_GUARD_VERSION;
+	op.expect = op.version;
+	assert_int_equal(try(w, op), KV_TOO_LARGE);
+	sh(w, "[ $(stat -c %s d/a) -gt 1 ]");
 }
 
 static void denied_files_are_unreadable(void **state)
@@ -386,20 +413,25 @@ static void any_allocation_may_fail(void **state KV_UNUSED)
 	sh(&w, "rmdir \"$PWD\""); /* it is empty again */
 }
 
-#define in_a_folder(test) \
-	cmocka_unit_test_setup_teardown(test, set_up, tear_down)
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(names_and_segments_correspond),
 	    in_a_folder(keys_have_the_documented_names),
+	    in_a_folder(a_key_without_a_name_is_refused),
 	    in_a_folder(a_value_makes_room_for_children),
 	    in_a_folder(only_our_own_folders_go),
 	    in_a_folder(a_target_is_tidied_after_a_crash),
+	    in_a_folder(a_value_beside_no_folder_is_still_its_key),
+	    in_a_folder(a_value_makes_no_room_at_the_cost_of_another),
+	    in_a_folder(nothing_is_tidied_behind_a_link),
+	    in_a_folder(a_target_needs_its_parent_folder),
 	    in_a_folder(nothing_is_written_through_a_link),
 	    in_a_folder(an_edit_that_keeps_size_and_time_is_noticed),
 	    in_a_folder(odd_files_are_left_out_or_reported),
+	    in_a_folder(names_of_no_key_are_left_out),
+	    in_a_folder(an_unreadable_prefix_is_not_an_empty_one),
+	    in_a_folder(a_huge_file_is_neither_absent_nor_replaced),
 	    in_a_folder(denied_files_are_unreadable),
 	    in_a_folder(a_swapped_link_is_followed),
 	    in_a_folder(a_config_map_is_followed),
