@@ -122,7 +122,7 @@ foreach(source ${UNIT_TESTS})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
   target_link_libraries(${name} PRIVATE kv_testlib)
-  if(name MATCHES "^test_(route_|silence)")
+  if(name MATCHES "^test_(route_|silence|journal_lead)")
     # Over the played stores of the simulation.
     target_link_libraries(${name} PRIVATE sim_core)
   endif()
@@ -130,6 +130,9 @@ foreach(source ${UNIT_TESTS})
 endforeach()
 
 # Calls that these tests make fail.
+foreach(call state_stamp_load state_stamp_save state_record_take)
+  target_link_options(test_journal_lead PRIVATE -Wl,--wrap=${call})
+endforeach()
 foreach(call openat fstat fstatat faccessat realpath readdir pread write close
     fsync syncfs mkdirat renameat renameat2 unlinkat fgetxattr fstatfs usleep
     clock_gettime inotify_init1 inotify_add_watch)

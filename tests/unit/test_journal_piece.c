@@ -67,6 +67,18 @@ static void damage_and_newer_versions_are_told_apart(void **state)
 	assert_int_equal(piece_parse(&pair, &p), RECORD_DAMAGED);
 }
 
+static void a_piece_without_its_numbers_is_damaged(void **state)
+{
+	struct arena arena = {0};
+	struct store_pair pair = {.key = slice_str(key)};
+	struct piece p;
+
+	(void)state;
+	pair.value = note_value(slice_str("short"), pair.key, &arena);
+	assert_int_equal(piece_parse(&pair, &p), RECORD_DAMAGED);
+	arena_free(&arena);
+}
+
 static void other_keys_are_no_records(void **state)
 {
 	struct state_position at;
@@ -89,6 +101,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(version_1_stays_readable),
 	    cmocka_unit_test(damage_and_newer_versions_are_told_apart),
+	    cmocka_unit_test(a_piece_without_its_numbers_is_damaged),
 	    cmocka_unit_test(other_keys_are_no_records),
 	};
 

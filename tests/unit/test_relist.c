@@ -18,7 +18,8 @@ static struct {
 	int versions[KEYS];
 	size_t value_size;
 	bool has_child; /* "/k0000/child" */
-	int list_error;
+	int list_error, read_error;
+	bool lists_twice;
 	unsigned listings;
 	int changes_when_read; /* 1 + the key that does, once */
 	uint64_t wall_ms;
@@ -45,6 +46,10 @@ static int list(struct store *st, struct relist_listing *out, bool watched,
 	(void)st;
 	(void)watched;
 	world.listings++;
+	if (world.lists_twice) {
+		ok = relist_add(out, key_of(1, buf),
+				(struct store_version){5, 0});
+	}
 	for (int i = KEYS - 1; ok && i >= 0; i--) {
 		struct store_version v = {
 		    (uint64_t)KV_MAX(world.versions[i], 0), 0};
@@ -71,6 +76,13 @@ static int read_key(struct store *st, struct store_pair *pair, bool names_only,
 	}
 	if (value == NULL) {
 		return kv_fail(err, KV_NO_MEMORY, "out of memory");
+	}
+	if (world.read_error != KV_OK) {
+		return kv_fail(err, world.read_error, "cannot read");
+	}
+	if (world.versions[i] == UNREADABLE) {
+		pair->unreadable = true;
+		return KV_OK;
 	}
 	if (world.changes_when_read == i + 1) {
 		world.changes_when_read = 0;
@@ -142,7 +154,9 @@ struct user {
 	struct store_batch *b; /* the last one */
 	struct store_page *page;
 	bool done;
-	/* It knows the keys 0 to 9. */
+	/* It knows the keys 0 to 9, and "/k0000/child" if it is told so. */
+	bool knows_child;
+	bool holds_known; /* the test posts `task` for the second page */
 	struct store_known known;
 	struct sched_task task;
 	void (*give)(void *ctx, int status, struct store_page *page);
@@ -165,6 +179,10 @@ static void give_known(struct sched_task *task)
 			page = NULL;
 		}
 	}
+	if (page != NULL && u->knows_child && u->from == 0) {
+		assert_non_null(store_page_add(
+		    page, &cap, slice_str("/k0000/child"), slice_str("")));
+	}
 	u->give(u->give_ctx, page == NULL ? KV_NO_MEMORY : KV_OK, page);
 }
 
@@ -178,7 +196,11 @@ static void next_known(struct store_known *known, struct slice after,
 	u->from = after.n == 0 ? 0 : 5;
 	u->give = page;
 	u->give_ctx = ctx;
-	sched_post(u->loop.sched, &u->task);
+	if (u->holds_known && u->from > 0) {
+		u->done = true;
+	} else {
+		sched_post(u->loop.sched, &u->task);
+	}
 }
 
 static uint64_t wall_ms(struct sched *s)
@@ -437,6 +459,195 @@ static void old_deletes_are_forgotten(void **state)
 	assert_int_equal(u->b->inferred_deletes, 10);
 }
 
+static uint64_t an_hour_later(struct sched *s)
+{
+	return uv_now(sched_uv(s)) + 3600000;
+}
+
+static void a_late_page_has_a_listing_of_its_own(void **state)
+{
+	struct user *u = *state;
+	char buf[16];
+
+	OK(scan(u, (struct store_scan){.limit = 5}));
+	world.versions[10] = 1;
+	u->clock.now_ms = an_hour_later;
+	OK(scan(u, (struct store_scan){.after = key_of(4, buf)}));
+	assert_int_equal(u->page->n, 6);
+}
+
+static void a_key_that_is_listed_twice_counts_once(void **state)
+{
+	struct user *u = *state;
+
+	world.lists_twice = true;
+	OK(scan(u, (struct store_scan){0}));
+	assert_int_equal(u->page->n, 10);
+}
+
+static void an_error_while_reading_ends_the_watch(void **state)
+{
+	struct user *u = *state;
+
+	OK(watch(u, 0, false));
+	world.versions[1] = 6;
+	world.read_error = KV_NOT_REACHABLE;
+	assert_int_equal(pull_moved(u), KV_NOT_REACHABLE);
+}
+
+static void a_failed_listing_is_not_vouched_for(void **state)
+{
+	struct user *u = *state;
+
+	OK(watch(u, 0, false));
+	world.list_error = KV_NOT_REACHABLE;
+	assert_int_equal(scan(u, (struct store_scan){0}), KV_NOT_REACHABLE);
+	assert_int_equal(scan(u, (struct store_scan){.origin_only = true}),
+			 KV_NOT_REACHABLE);
+}
+
+static void an_index_includes_what_has_moved(void **state)
+{
+	struct user *u = *state;
+
+	OK(watch(u, 0, false));
+	world.versions[1] = 6;
+	relist_moved(((struct impl *)u->st->impl)->relist);
+	OK(scan(u, (struct store_scan){.origin_only = true}));
+	assert_true(u->page->origin.index > u->b->index);
+}
+
+static void a_read_does_not_delete_what_is_unreadable(void **state)
+{
+	struct user *u = *state;
+	struct slice key = slice_str("/k0001");
+	uint64_t before;
+
+	world.versions[1] = UNREADABLE;
+	OK(scan(u, (struct store_scan){0}));
+	before = u->page->origin.index;
+	world.versions[1] = 0; /* as below a folder that cannot be entered */
+	OK(scan(u, (struct store_scan){.keys = &key, .n_keys = 1}));
+	assert_int_equal(u->page->origin.index, before);
+
+	/* Only a listing finds that a key has become unreadable. */
+	key = slice_str("/k0002");
+	world.versions[2] = UNREADABLE;
+	OK(scan(u, (struct store_scan){.keys = &key, .n_keys = 1}));
+	assert_true(u->page->pairs[0].unreadable);
+	assert_int_equal(u->page->origin.index, before);
+}
+
+static void a_key_below_a_readable_one_is_deleted(void **state)
+{
+	struct user *u = *state;
+
+	world.has_child = true;
+	OK(watch(u, 0, false));
+	world.has_child = false;
+	OK(pull_moved(u));
+	assert_int_equal(u->b->inferred_deletes, 1);
+}
+
+static void deletes_are_kept_until_the_watch_has_them(void **state)
+{
+	struct user *u = *state;
+
+	fill(KEYS, 1);
+	OK(watch(u, 0, false));
+	fill(3, 1);
+	do {
+		OK(pull_moved(u));
+	} while (u->b->partial);
+	world.versions[2] = 0;
+	OK(scan(u, (struct store_scan){0})); /* drops the old deletes */
+	OK(scan(u, (struct store_scan){0}));
+	assert_int_equal(u->page->n, 2);
+	OK(pull(u, 0));
+	assert_int_equal(u->b->n, 1);
+	assert_int_equal(u->b->inferred_deletes, 1);
+}
+
+static void a_known_key_below_an_unreadable_one_stays(void **state)
+{
+	struct user *u = *state;
+
+	u->knows_child = true;
+	world.versions[0] = UNREADABLE;
+	OK(watch(u, 1000, true));
+	OK(pull(u, 0));
+	assert_int_equal(u->b->n, 10);
+	assert_int_equal(u->b->inferred_deletes, 0);
+}
+
+static void known_keys_outside_the_watch_stay(void **state)
+{
+	struct user *u = *state;
+	struct store_watch_params p = {
+	    .dir = slice_str("/k0000"), .after = 1000, .known = &u->known};
+
+	fill(1, 1);
+	u->knows_child = true;
+	u->watch = store_watch_open(u->st, &p);
+	OK(pull(u, 0));
+	OK(pull(u, 0));
+	assert_int_equal(u->b->n, 1);
+	assert_true(slice_eq(u->b->changes[0].key, slice_str("/k0000/child")));
+}
+
+/* Resumes a watch, which then waits for the second page of known keys. */
+static void begin_to_compare(struct user *u, struct store_next *req)
+{
+	u->holds_known = true;
+	OK(watch(u, 1000, true));
+	*req = (struct store_next){.cb = pulled, .data = u};
+	OK(store_watch_next(u->watch, req));
+	await(u);
+}
+
+static void a_known_key_that_returns_is_not_deleted(void **state)
+{
+	struct user *u = *state;
+	struct store_next req;
+
+	world.versions[1] = 0;
+	begin_to_compare(u, &req);
+	world.versions[1] = 6;
+	OK(scan(u, (struct store_scan){0}));
+	sched_post(u->loop.sched, &u->task);
+	await(u);
+	OK(req.err.status);
+	assert_int_equal(req.batch->n, 10);
+	assert_int_equal(req.batch->inferred_deletes, 0);
+	store_batch_free(req.batch);
+}
+
+static void a_watch_can_close_while_it_compares(void **state)
+{
+	struct user *u = *state;
+	struct store_next req;
+
+	begin_to_compare(u, &req);
+	store_watch_close(u->watch);
+	await(u);
+	assert_int_equal(req.err.status, KV_CANCELED);
+	give_known(&u->task);
+}
+
+static void a_watch_can_close_while_it_reads(void **state)
+{
+	struct user *u = *state;
+	struct store_next req = {.cb = pulled, .data = u};
+
+	OK(watch(u, 0, false));
+	world.versions[1] = 6;
+	OK(scan(u, (struct store_scan){0}));
+	OK(store_watch_next(u->watch, &req));
+	store_watch_close(u->watch);
+	await(u);
+	assert_int_equal(req.err.status, KV_CANCELED);
+}
+
 /* A watch resumes after an index of an earlier store object. */
 static int resume(void *ctx)
 {
@@ -479,6 +690,19 @@ int main(void)
 	    TEST(a_key_that_changes_again_comes_later),
 	    TEST(what_cannot_be_listed_is_not_deleted),
 	    TEST(old_deletes_are_forgotten),
+	    TEST(a_late_page_has_a_listing_of_its_own),
+	    TEST(a_key_that_is_listed_twice_counts_once),
+	    TEST(an_error_while_reading_ends_the_watch),
+	    TEST(a_failed_listing_is_not_vouched_for),
+	    TEST(an_index_includes_what_has_moved),
+	    TEST(a_read_does_not_delete_what_is_unreadable),
+	    TEST(a_key_below_a_readable_one_is_deleted),
+	    TEST(deletes_are_kept_until_the_watch_has_them),
+	    TEST(a_known_key_below_an_unreadable_one_stays),
+	    TEST(known_keys_outside_the_watch_stay),
+	    TEST(a_known_key_that_returns_is_not_deleted),
+	    TEST(a_watch_can_close_while_it_compares),
+	    TEST(a_watch_can_close_while_it_reads),
 	    cmocka_unit_test(a_restart_compares_with_the_known_keys),
 	};
 
