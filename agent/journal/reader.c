@@ -1,7 +1,8 @@
-/* reader.c: see reader.h. */
+/* reader.c: see reader.h. A callback records that its work has ended, and wakes
+ * step(), which begins the next stage. */
 #include "agent/journal/reader.h"
 
-#include "store/base/log.h"
+#include "store/base/scope.h"
 
 /* Slices whose bytes are from kv_malloc. */
 struct blobs {
@@ -22,12 +23,23 @@ struct chain {
 	size_t part_n, part_cap;
 };
 
+enum stage {
+	STAGE_LOOK,   /* at the state file */
+	STAGE_SCAN,   /* one page of records */
+	STAGE_REPLAY, /* the records into the file */
+	STAGE_DONE
+};
+
 struct reader_work {
 	struct reader *reader;
-	struct worker_job job;
+	enum stage stage;
+	struct sched_task step;
+	struct scope scope;
+	struct scope_job job;
+	struct scope_work scan_work;
 	struct store_scan scan;
+	struct slice after; /* the next page begins after this key */
 	struct arena arena;
-	bool canceled;
 	bool has_route;	       /* the file has rows of it */
 	uint64_t target_index; /* of their checkpoint */
 	struct chain chain;
@@ -56,27 +68,11 @@ static void chain_clear(struct chain *c)
 	*c = (struct chain){0};
 }
 
-static void finish(struct reader_work *w)
-{
-	struct reader *r = w->reader;
-
-	chain_clear(&w->chain);
-	arena_free(&w->arena);
-	kv_free(w);
-	r->work = NULL;
-	r->done(r);
-}
-
-static struct reader_work *work_of(struct worker_job *job)
-{
-	return kv_container_of(job, struct reader_work, job);
-}
-
 /* ---- replaying ---- */
 
-static void replay_work(struct worker_job *job)
+static void replay_work(void *ctx)
 {
-	struct reader_work *w = work_of(job);
+	struct reader_work *w = ctx;
 	struct reader *r = w->reader;
 	struct journal_found *f = &r->found;
 	const struct chain *c = &w->chain;
@@ -97,11 +93,6 @@ static void replay_work(struct worker_job *job)
 	f->stamp = replay.stamp;
 }
 
-static void replay_done(struct worker_job *job)
-{
-	finish(work_of(job));
-}
-
 /* A file without a stamp has run without `ha`, before or after the journal. */
 static bool file_is_newer(const struct reader_work *w)
 {
@@ -120,26 +111,6 @@ static bool file_is_newer(const struct reader_work *w)
 	return state_position_cmp(f->stamp.at, f->mark.end) > 0 ||
 	       (f->has_gap && f->stamp.led &&
 		f->stamp.at.term == f->mark.end.term);
-}
-
-static void scan_from(struct reader_work *w, bool tails);
-
-static void all_read(struct reader_work *w)
-{
-	struct reader *r = w->reader;
-	const struct chain *c = &w->chain;
-
-	if (c->tails && (!c->anchored || r->found.has_gap)) {
-		scan_from(w, false);
-		return;
-	}
-	r->found.loaded = !file_is_newer(w);
-	if (!r->found.loaded || c->segments.n + c->notes.n == 0) {
-		finish(w);
-		return;
-	}
-	w->job = (struct worker_job){.work = replay_work, .done = replay_done};
-	worker_submit(r->place->worker, &w->job);
 }
 
 /* ---- records ---- */
@@ -262,64 +233,9 @@ static bool add_page(struct reader_work *w, const struct store_page *page)
 
 /* ---- reading ---- */
 
-static void scan_after(struct reader_work *w, struct slice after);
-
-static void scanned(struct store_scan *scan)
+static void look_work(void *ctx)
 {
-	struct reader_work *w = scan->data;
-	struct store_page *page = scan->page;
-	struct slice last = {0};
-
-	w->reader->err = scan->err;
-	if (page != NULL && add_page(w, page)) {
-		last = slice_dup(&w->arena, page->pairs[page->n - 1].key);
-	}
-	store_page_free(page);
-	if (w->reader->err.status != KV_OK) {
-		finish(w);
-	} else if (last.n > 0) {
-		scan_after(w, last);
-	} else {
-		all_read(w);
-	}
-}
-
-static void scan_after(struct reader_work *w, struct slice after)
-{
-	const struct journal_place *place = w->reader->place;
-
-	w->scan = (struct store_scan){
-	    .dir = journal_key(place->dir, "log", &w->arena),
-	    .after = after,
-	    .cb = scanned,
-	    .data = w};
-	if (w->canceled) {
-		(void)kv_fail(&w->scan.err, KV_CANCELED, "canceled");
-	}
-	if (w->canceled || store_scan(place->store, &w->scan) != KV_OK) {
-		w->reader->err = w->scan.err;
-		finish(w);
-	}
-}
-
-/* The piece of the stamp is read, too: it proves that the journal goes on from
- * there. Pieces are numbered from 1. */
-static void scan_from(struct reader_work *w, bool tails)
-{
-	struct journal_found *f = &w->reader->found;
-	struct state_position before = {f->stamp.at.term, f->stamp.at.seq - 1};
-
-	chain_clear(&w->chain);
-	w->chain.tails = tails;
-	*f = (struct journal_found){.stamp = f->stamp, .term = before.term};
-	scan_after(w, tails ? record_key(w->reader->place->dir, KIND_PIECE,
-					 before, &w->arena)
-			    : slice_of(NULL, 0));
-}
-
-static void look_work(struct worker_job *job)
-{
-	struct reader_work *w = work_of(job);
+	struct reader_work *w = ctx;
 	struct reader *r = w->reader;
 	struct state_summary *s;
 
@@ -333,14 +249,147 @@ static void look_work(struct worker_job *job)
 	}
 }
 
-static void look_done(struct worker_job *job)
+/* Forgets what was read. With `tails`, the piece of the stamp is read, too: it
+ * proves that the journal goes on from there. Pieces are numbered from 1. */
+static void rewind_chain(struct reader_work *w, bool tails)
 {
-	struct reader_work *w = work_of(job);
+	struct journal_found *f = &w->reader->found;
+	struct state_position before = {f->stamp.at.term, f->stamp.at.seq - 1};
 
-	if (w->reader->err.status != KV_OK) {
-		finish(w);
+	chain_clear(&w->chain);
+	w->chain.tails = tails;
+	*f = (struct journal_found){.stamp = f->stamp, .term = before.term};
+	w->after = slice_of(NULL, 0);
+	if (tails) {
+		w->after = record_key(w->reader->place->dir, KIND_PIECE, before,
+				      &w->arena);
+	}
+}
+
+static void scan_ended(struct store_scan *scan)
+{
+	struct reader_work *w = scan->data;
+
+	w->reader->err = scan->err;
+	(void)scope_end(&w->scan_work);
+}
+
+static void cancel_scan(void *ctx)
+{
+	struct reader_work *w = ctx;
+
+	store_cancel(&w->scan.req);
+}
+
+static void begin_scan(struct reader_work *w)
+{
+	const struct journal_place *place = w->reader->place;
+
+	w->scan = (struct store_scan){
+	    .dir = journal_key(place->dir, "log", &w->arena),
+	    .after = w->after,
+	    .cb = scan_ended,
+	    .data = w};
+	scope_begin(&w->scope, &w->scan_work, cancel_scan, w);
+	if (store_scan(place->store, &w->scan) != KV_OK) {
+		scan_ended(&w->scan);
+	}
+}
+
+/* True: another page follows. */
+static bool take_page(struct reader_work *w)
+{
+	struct store_page *page = w->scan.page;
+	bool more = add_page(w, page);
+
+	if (more) {
+		w->after = slice_dup(&w->arena, page->pairs[page->n - 1].key);
+	}
+	store_page_free(page);
+	return more;
+}
+
+static enum stage conclude_scan(struct reader_work *w)
+{
+	struct reader *r = w->reader;
+	const struct chain *c = &w->chain;
+
+	if (take_page(w)) {
+		return STAGE_SCAN;
+	}
+	if (r->err.status != KV_OK) {
+		return STAGE_DONE;
+	}
+	if (c->tails && (!c->anchored || r->found.has_gap)) {
+		rewind_chain(w, false);
+		return STAGE_SCAN;
+	}
+	r->found.loaded = !file_is_newer(w);
+	if (!r->found.loaded || c->segments.n + c->notes.n == 0) {
+		return STAGE_DONE;
+	}
+	return STAGE_REPLAY;
+}
+
+/* ---- the step ---- */
+
+/* Takes the result of the stage that has ended, and names the next one. */
+static enum stage conclude_stage(struct reader_work *w)
+{
+	const struct reader *r = w->reader;
+
+	if (r->err.status != KV_OK || w->stage == STAGE_REPLAY) {
+		return STAGE_DONE;
+	}
+	if (w->stage == STAGE_LOOK) {
+		rewind_chain(w, w->has_route && r->found.stamp.exact);
+		return STAGE_SCAN;
+	}
+	return conclude_scan(w);
+}
+
+static void job_ended(void *ctx KV_UNUSED)
+{
+	/* The scope has woken the step. */
+}
+
+static void submit(struct reader_work *w, void (*work)(void *ctx))
+{
+	scope_submit(&w->scope, &w->job, w->reader->place->worker, work,
+		     job_ended, w);
+}
+
+static void finish(struct reader_work *w)
+{
+	struct reader *r = w->reader;
+
+	PRE(scope_is_empty(&w->scope) && !sched_posted(&w->step));
+	chain_clear(&w->chain);
+	arena_free(&w->arena);
+	kv_free(w);
+	r->work = NULL;
+	r->done(r);
+}
+
+static void step(struct sched_task *task)
+{
+	struct reader_work *w = kv_container_of(task, struct reader_work, step);
+
+	if (!scope_is_empty(&w->scope)) {
+		return;
+	}
+	w->stage = conclude_stage(w);
+	if (w->stage == STAGE_SCAN && w->scope.canceled) {
+		(void)kv_fail(&w->reader->err, KV_CANCELED, "canceled");
+		w->stage = STAGE_DONE;
+	}
+	if (w->stage == STAGE_SCAN) {
+		begin_scan(w);
+	} else if (w->stage == STAGE_REPLAY) {
+		PRE(w->chain.anchored);
+		submit(w, replay_work);
 	} else {
-		scan_from(w, w->has_route && w->reader->found.stamp.exact);
+		finish(w);
 	}
 }
 
@@ -352,14 +401,15 @@ void reader_start(struct reader *r)
 	kv_err_clear(&r->err);
 	r->work = w;
 	w->reader = r;
-	w->job = (struct worker_job){.work = look_work, .done = look_done};
-	worker_submit(r->place->worker, &w->job);
+	w->stage = STAGE_LOOK;
+	w->step.run = step;
+	scope_init(&w->scope, r->place->sched, &w->step);
+	submit(w, look_work);
 }
 
 void reader_cancel(struct reader *r)
 {
 	if (r->work != NULL) {
-		r->work->canceled = true;
-		store_cancel(&r->work->scan.req);
+		scope_cancel(&r->work->scope);
 	}
 }

@@ -1,9 +1,8 @@
-/* sweep.c: see sweep.h. */
+/* sweep.c: see sweep.h. It lists a page, deletes what is obsolete in it, and
+ * lists the next one. A callback records its result, and wakes step(). */
 #include "agent/journal/sweep.h"
 
 #define DELETES_MAX 128
-
-static void go_on(struct sweep *s, const struct kv_err *err);
 
 static bool is_obsolete(struct sweep *s, struct slice key)
 {
@@ -20,7 +19,10 @@ static bool is_obsolete(struct sweep *s, struct slice key)
 
 static void deleted(struct store_write *w)
 {
-	go_on(w->data, &w->err);
+	struct sweep *s = w->data;
+
+	s->err = w->err;
+	(void)scope_end(&s->request);
 }
 
 /* Fills the next write. False: the page has nothing more to delete. */
@@ -54,60 +56,83 @@ static void listed(struct store_scan *scan)
 	store_page_free(s->page);
 	s->page = scan->page;
 	s->next = 0;
-	go_on(s, &scan->err);
+	s->err = scan->err;
+	(void)scope_end(&s->request);
 }
 
-/* Sends the next request. False: there is none, or s->err says why not. */
-static bool send_next(struct sweep *s)
+static void cancel_write(void *ctx)
 {
-	const struct store_page *page = s->page;
+	struct sweep *s = ctx;
 
-	arena_reset(&s->arena);
-	if (page != NULL && fill_write(s)) {
-		bool sent = store_write(s->place->store, &s->write) == KV_OK;
+	store_cancel(&s->write.req);
+}
 
-		s->err = s->write.err;
-		return sent;
+static void cancel_scan(void *ctx)
+{
+	struct sweep *s = ctx;
+
+	store_cancel(&s->scan.req);
+}
+
+static void begin_write(struct sweep *s)
+{
+	scope_begin(&s->scope, &s->request, cancel_write, s);
+	if (store_write(s->place->store, &s->write) != KV_OK) {
+		deleted(&s->write);
 	}
-	if (page != NULL && (!page->more || page->n == 0)) {
-		return false;
-	}
+}
+
+static void begin_scan(struct sweep *s)
+{
 	s->scan = (struct store_scan){.dir = slice_str(s->place->dir),
 				      .names_only = true,
 				      .cb = listed,
 				      .data = s};
-	if (page != NULL) {
-		s->scan.after = page->pairs[page->n - 1].key;
+	if (s->page != NULL) {
+		s->scan.after = s->page->pairs[s->page->n - 1].key;
 	}
+	scope_begin(&s->scope, &s->request, cancel_scan, s);
 	if (store_scan(s->place->store, &s->scan) != KV_OK) {
-		s->err = s->scan.err;
+		listed(&s->scan);
 	}
-	return s->err.status == KV_OK;
 }
 
-static void go_on(struct sweep *s, const struct kv_err *err)
+static void finish(struct sweep *s)
 {
-	s->err = *err;
-	if (s->err.status == KV_OK && !s->canceled && send_next(s)) {
-		return;
-	}
+	PRE(scope_is_empty(&s->scope) && !sched_posted(&s->step));
 	store_page_free(s->page);
 	arena_free(&s->arena);
-	s->busy = false;
 	s->done(s);
+}
+
+static void step(struct sched_task *task)
+{
+	struct sweep *s = kv_container_of(task, struct sweep, step);
+
+	if (!scope_is_empty(&s->scope)) {
+		return;
+	}
+	arena_reset(&s->arena);
+	if (s->err.status != KV_OK || s->scope.canceled) {
+		finish(s);
+	} else if (fill_write(s)) {
+		begin_write(s);
+	} else if (s->page->more && s->page->n > 0) {
+		begin_scan(s);
+	} else {
+		finish(s);
+	}
 }
 
 void sweep_start(struct sweep *s)
 {
-	s->busy = true;
-	go_on(s, &(struct kv_err){0});
+	PRE(s->lock.token != 0 && s->page == NULL);
+	s->step.run = step;
+	scope_init(&s->scope, s->place->sched, &s->step);
+	begin_scan(s);
 }
 
 void sweep_cancel(struct sweep *s)
 {
-	if (s->busy) {
-		s->canceled = true;
-		store_cancel(&s->scan.req);
-		store_cancel(&s->write.req);
-	}
+	scope_cancel(&s->scope);
 }

@@ -4,6 +4,7 @@
 #define KV_SWEEP_H
 
 #include "agent/journal/piece.h"
+#include "store/base/scope.h"
 
 /* The lock that each write to a journal depends on. */
 struct journal_lock {
@@ -18,12 +19,13 @@ struct sweep {
 	/* [in] The first piece and the first note that stay. */
 	struct state_position piece, note;
 	bool all;		       /* [in] nothing stays but the lock */
-	void (*done)(struct sweep *s); /* [in] may be called at once */
+	void (*done)(struct sweep *s); /* [in] called once, later */
 	struct kv_err err;
-	bool busy;
 
 	/* private */
-	bool canceled;
+	struct sched_task step;
+	struct scope scope;
+	struct scope_work request; /* the scan or the write */
 	struct store_scan scan;
 	struct store_page *page;
 	size_t next; /* in the page */
@@ -32,7 +34,7 @@ struct sweep {
 };
 
 void sweep_start(struct sweep *s);
-/* Asks for an early end, if it is busy. */
+/* Asks for an early end. Call it only before `done`. */
 void sweep_cancel(struct sweep *s);
 
 #endif /* KV_SWEEP_H */
