@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # history.sh: the part `history` of run.sh. It uses only files, so that no
-# server hides the cost.
+# server hides the cost. It compares CPU time, which depends less on other work
+# on the machine than a rate does.
 
 # history_row WHAT OURS PEER TARGET: the median of the rounds' ratios.
 history_row() {
@@ -25,14 +26,14 @@ history_sync() {
 	for kind in "${kinds[@]}"; do
 		option=
 		[ "$kind" = plain ] || option='?history=30d'
-		measure "$1-$kind" rate time --keys "$HISTORY_KEYS" -- "$KVMIRROR" sync --quiet \
+		measure "$1-$kind" cpu time --keys "$HISTORY_KEYS" -- "$KVMIRROR" sync --quiet \
 			"sqlite:$T/history/from" "sqlite:$T/history/$kind$option" \
 			--state "$T/history/$kind-state"
 	done
 }
 
 part_history() {
-	local round kept=sqlite:$T/history/kept
+	local round past kept=sqlite:$T/history/kept
 
 	mkdir "$T/history"
 	history_fill "sqlite:$T/history/from" 0
@@ -45,13 +46,15 @@ part_history() {
 		history_sync change "$round"
 	done
 	# Every key has been replaced five times before this revision, and after it.
+	past=$kept?at=r$((6 * HISTORY_KEYS))
+	measure view keys read "$past"
+	[ "$(field keys "$LINE")" = "$HISTORY_KEYS" ] || fail "the view lacks keys"
 	for ((round = 0; round < ROUNDS; round++)); do
-		measure read-now seconds read "$kept"
-		measure read-past seconds read "$kept?at=r$((6 * HISTORY_KEYS))"
-		[ "$(field keys "$LINE")" = "$HISTORY_KEYS" ] || fail "the view lacks keys"
+		measure read-now cpu time --keys "$HISTORY_KEYS" -- "$KVBENCH" read "$kept"
+		measure read-past cpu time --keys "$HISTORY_KEYS" -- "$KVBENCH" read "$past"
 	done
-	history_row "history: first copy, keys/s (peer: none)" copy-kept copy-plain '>= 0.90'
-	history_row "  a stream of changes, keys/s" change-kept change-plain '>= 0.70'
-	history_row "  reading the past, s (peer: the present)" read-past read-now '<= 3'
+	history_row "history: first copy, CPU s (peer: none)" copy-kept copy-plain '<= 1.35'
+	history_row "  a stream of changes, CPU s" change-kept change-plain '<= 1.75'
+	history_row "  reading the past, CPU s (peer: now)" read-past read-now '<= 3.3'
 	rm -rf "$T/history"
 }
