@@ -139,6 +139,15 @@ static int play_note(struct player *p, struct slice bytes)
 		   : add_intents(p, intents, n);
 }
 
+/* A new lease makes the file's checkpoint incomplete until its keys are written
+ * again. The journal may not know of that yet: its complete checkpoint is then
+ * about an earlier lease. */
+static bool keeps_lease(const struct state_replay *in,
+			const struct state_summary *own)
+{
+	return in->keeps_lease && own != NULL && own->checkpoint.complete;
+}
+
 static int play(struct player *p)
 {
 	const struct state_replay *in = p->in;
@@ -147,7 +156,7 @@ static int play(struct player *p)
 	int status = state_summary_of(p->st, in->name, &p->arena, &s, p->err);
 
 	p->route = s == NULL ? 0 : s->route;
-	if (status == KV_OK && !in->keeps_lease) {
+	if (status == KV_OK && !keeps_lease(in, s)) {
 		status = drop(p, SQL_LEASE_DROP);
 	}
 	for (size_t i = 0; status == KV_OK && i < in->n_segments; i++) {

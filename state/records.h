@@ -92,8 +92,8 @@ struct state_replay {
 	size_t n_segments;
 	const struct slice *notes; /* they become open intents */
 	size_t n_notes;
-	bool keeps_lease;
-	bool has_gap; /* segments are missing: the route must reconcile */
+	bool keeps_lease; /* the file's, if its checkpoint is complete */
+	bool has_gap;	  /* segments are missing: the route must reconcile */
 	struct state_stamp stamp; /* is saved */
 };
 

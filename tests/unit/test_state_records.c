@@ -283,6 +283,52 @@ static void a_moved_position_is_no_news(void **state)
 	world_tear_down(&w);
 }
 
+/* Replays a complete checkpoint into the leader's own file, and returns the
+ * lease that it has afterwards. `newer` is saved after the last segment. */
+static struct state_lease lease_after_replay(const struct state_lease *newer)
+{
+	struct state_lease lease = {"first", 5000};
+	struct state_checkpoint cp = {.index = 1, .complete = true};
+	struct state_commit c = {.checkpoint = &cp};
+	struct slice base;
+	struct state_replay in = {.name = "main",
+				  .segments = &base,
+				  .n_segments = 1,
+				  .keeps_lease = true};
+	struct state_summary *s;
+	struct state_recorder *r;
+	struct world w;
+
+	world_begin(&w);
+	c.route = w.route;
+	OK(&w, state_record(w.st, "main", false, &r, &w.err));
+	OK(&w, state_lease_save(w.st, w.route, &lease, &w.err));
+	OK(&w, state_commit(w.st, &c, &w.err));
+	base = take(&w, r, STATE_TAKE_BASE);
+	if (newer != NULL) {
+		OK(&w, state_lease_save(w.st, w.route, newer, &w.err));
+	}
+	state_record_stop(w.st, r);
+	OK(&w, state_replay(w.st, &in, &w.err));
+	OK(&w, state_summary_of(w.st, "main", &w.arena, &s, &w.err));
+	assert_true(s->checkpoint.complete);
+	OK(&w, state_lease_load(w.st, s->route, &lease, &w.err));
+	world_tear_down(&w);
+	return lease;
+}
+
+/* With it, the route would resume although no key is attached to it. */
+static void a_lease_that_is_newer_than_the_journal_is_dropped(void **state)
+{
+	struct state_lease kept = lease_after_replay(NULL);
+	struct state_lease dropped =
+	    lease_after_replay(&(struct state_lease){"second", 5000});
+
+	(void)state;
+	assert_string_equal(kept.id, "first");
+	assert_string_equal(dropped.id, "");
+}
+
 static void damaged_bytes_change_nothing_or_are_understood(void **state)
 {
 	struct state_recorder *r;
@@ -379,6 +425,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_replay_makes_the_same_rows),
 	    cmocka_unit_test(a_moved_position_is_no_news),
+	    cmocka_unit_test(a_lease_that_is_newer_than_the_journal_is_dropped),
 	    cmocka_unit_test(damaged_bytes_change_nothing_or_are_understood),
 	    cmocka_unit_test(version_1_stays_readable),
 	};
