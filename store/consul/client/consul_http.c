@@ -630,10 +630,12 @@ void http_finished(struct http_call *call, CURLcode rc)
 		call->client->served |= call->code == 200;
 		kv_err_clear(&call->err);
 		note_line(call);
+		loop_note_answer(call);
 	} else {
 		on_failure(call, rc, epoch);
 	}
 	drop_easy(call);
+	loop_set_limit(call->client);
 	if (rc == CURLE_OK && !http_is_limited(call)) {
 		http_speed_up(call);
 	} else if (rc == CURLE_OK && admit_refused(call)) {

@@ -55,6 +55,11 @@ struct http_socket; /* private to consul_loop.c */
  * than HTTP_WAITS_LONG calls wait, else HTTP_CONNECTIONS. */
 #define HTTP_CONNECTIONS 16
 #define HTTP_CONNECTIONS_MORE 32
+/* With TLS, so many connections are set up at a time. A server closes one that
+ * has sent no request within 5 s (https_handshake_timeout). Handshakes share
+ * the processor, so on a slow machine a large number would all be too late, at
+ * every attempt. */
+#define HTTP_HANDSHAKES 2
 /* A server that has just started may not know its tokens yet. So long after a
  * broken connection, a token that was good before does not count as refused. */
 #define HTTP_START_MS 15000

@@ -34,6 +34,7 @@ struct http_socket {
 	uint64_t opened;  /* the epoch when it was opened */
 	uint64_t epoch;	  /* the last epoch in which it was alive */
 	bool ended_by_us; /* we close it */
+	bool answered;	  /* it has brought an answer */
 	struct http_poll *poll;
 };
 
@@ -216,6 +217,15 @@ void loop_leave(const struct http_call *call)
 	}
 }
 
+void loop_note_answer(const struct http_call *call)
+{
+	struct http_socket *s = socket_of(call);
+
+	if (s != NULL) {
+		s->answered = true;
+	}
+}
+
 /* ---- finished transfers -------------------------------------------------- */
 
 /* Lets the reads fail whose epoch has ended. */
@@ -374,13 +384,31 @@ static int on_timer(CURLM *multi KV_UNUSED, long ms, void *ctx)
 
 /* ---- opening and closing */
 
+static long count_answered(const struct http_client *c)
+{
+	long n = 0;
+
+	for (struct list *l = c->sockets.next; l != &c->sockets; l = l->next) {
+		if (kv_container_of(l, struct http_socket, link)->answered) {
+			n++;
+		}
+	}
+	return n;
+}
+
 void loop_set_limit(struct http_client *c)
 {
+	long waits = (long)c->waits;
 	long others = admit_waits(c) < HTTP_WAITS_LONG ? HTTP_CONNECTIONS_MORE
 						       : HTTP_CONNECTIONS;
+	long limit = waits + others;
 
-	(void)curl_multi_setopt(c->multi, CURLMOPT_MAX_HOST_CONNECTIONS,
-				(long)c->waits + others);
+	if (c->servers.use_tls) {
+		long in_use = KV_MAX(count_answered(c), waits);
+
+		limit = KV_MIN(limit, in_use + HTTP_HANDSHAKES);
+	}
+	(void)curl_multi_setopt(c->multi, CURLMOPT_MAX_HOST_CONNECTIONS, limit);
 }
 
 static bool make_bases(struct http_client *c)

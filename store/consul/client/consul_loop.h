@@ -16,6 +16,9 @@ uint64_t loop_epoch_of(const struct http_call *call);
  * closes it later. */
 void loop_leave(const struct http_call *call);
 
+/* Notes that the call's connection has brought an answer. */
+void loop_note_answer(const struct http_call *call);
+
 /* http_finished: curl has ended the transfer; the call ends, or is tried again.
  * http_failed: the call could not begin, and ends. Its `done` may start other
  * calls. */
@@ -23,7 +26,7 @@ void http_finished(struct http_call *call, CURLcode rc);
 void http_failed(struct http_call *call);
 
 /* Sets how many connections curl may open: one for each call that waits at the
- * server, and some for all others. */
+ * server, and some for all others. With TLS, see HTTP_HANDSHAKES. */
 void loop_set_limit(struct http_client *c);
 
 /* Has the server closed the connection? */
