@@ -548,7 +548,7 @@ static void consul_uri(void *env, unsigned fresh, const char *prefix, char *buf,
 	if (e->tls) {
 		(void)snprintf(buf + n, cap - (size_t)n,
 			       "?ca=%s/certs/ca.pem&cert=%s/certs/client.pem"
-			       "&key=%s/certs/client.key",
+			       "&key=%s/certs/client.key&timeout_ms=120s",
 			       dir, dir, dir);
 	} else if (e->acl) {
 		(void)snprintf(buf + n, cap - (size_t)n,

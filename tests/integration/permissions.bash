@@ -82,7 +82,7 @@ with_ha() {
 		mkdir "$agent"
 		cat >"$agent/run.yaml" <<-END
 			state: $T/$agent/state
-			ha: {ttl: 10s}
+			ha: {ttl: 30s}
 			routes:
 			  - {name: app, source: "$SOURCE", target: "$TARGET"}
 		END

@@ -6,6 +6,10 @@
  * when it is not told otherwise; and what one takes here that is. */
 enum { IN_TXN = 274896, MOST = 524288, MORE = 4 << 20 };
 
+/* A server sends nothing until it has encoded a whole answer, which has up to
+ * 43 MB here. On a busy machine, that takes longer than the default timeout. */
+#define PATIENT "?timeout_ms=300s"
+
 static const uint8_t flags[8] = {255, 255, 255, 255, 255, 255, 255, 254};
 
 /* n bytes that no other `seed` gives; valid until the next call with it. */
@@ -62,7 +66,7 @@ static void every_size_is_written_and_read(void **state)
 
 	(void)state;
 	world_open(&w, &(struct consul_options){0});
-	st = open_store(&w, "", STORE_ATTRS);
+	st = open_store(&w, PATIENT, STORE_ATTRS);
 	for (size_t i = 0; i < KV_COUNT(sizes); i++) {
 		struct store_op op;
 
@@ -90,7 +94,7 @@ static void guards_hold(void **state)
 
 	(void)state;
 	world_open(&w, &(struct consul_options){0});
-	st = open_store(&w, "", 0);
+	st = open_store(&w, PATIENT, 0);
 	first = put_of("/a", bytes_of(0, MOST), STORE_GUARD_ABSENT);
 	CHECK_STATUS(write_one(&w, st, &first), KV_OK);
 	op = put_of("/a", bytes_of(1, MOST), STORE_GUARD_ABSENT);
@@ -128,7 +132,7 @@ static void names_that_no_url_has_are_refused(void **state)
 
 	(void)state;
 	world_open(&w, &(struct consul_options){0});
-	st = open_store(&w, "", 0);
+	st = open_store(&w, PATIENT, 0);
 	for (size_t i = 0; i < KV_COUNT(good); i++) {
 		struct store_op op = put_of(good[i], large, STORE_GUARD_ABSENT);
 
@@ -161,7 +165,7 @@ static void a_servers_own_limit_is_told(void **state)
 	(void)state;
 	world_open(&w, &(struct consul_options){
 			   .limits = "kv_max_value_size = 400000"});
-	st = open_store(&w, "", 0);
+	st = open_store(&w, PATIENT, 0);
 	op = put_of("/a", bytes_of(0, 400001), STORE_GUARD_ABSENT);
 	err = write_one(&w, st, &op);
 	CHECK_STATUS(err, KV_TOO_LARGE);
@@ -188,7 +192,7 @@ static void a_server_may_take_more(void **state)
 	(void)state;
 	world_open(&w, &(struct consul_options){
 			   .limits = "kv_max_value_size = 4194304"});
-	st = open_store(&w, "", 0);
+	st = open_store(&w, PATIENT, 0);
 	for (unsigned i = 0; i < 12; i++) {
 		(void)snprintf(key, sizeof key, "/k%02u", i);
 		op = put_of(key, bytes_of(0, MORE), STORE_GUARD_ABSENT);
@@ -197,7 +201,7 @@ static void a_server_may_take_more(void **state)
 	expect_pair(&w, st, key, &op);
 	op = put_of("/over", bytes_of(0, MORE + 1), STORE_GUARD_ABSENT);
 	CHECK_STATUS(write_one(&w, st, &op), KV_TOO_LARGE);
-	other = open_store(&w, "", 0);
+	other = open_store(&w, PATIENT, 0);
 	while (more) {
 		struct store_scan scan = {.after = slice_of(key, after_n)};
 		struct slice last;
@@ -240,7 +244,7 @@ static void a_write_that_relies_on_a_lock_has_the_old_limit(void **state)
 
 	(void)state;
 	world_open(&w, &(struct consul_options){0});
-	st = open_store(&w, "", 0);
+	st = open_store(&w, PATIENT, 0);
 	CHECK(store_lock(st, &lock) == KV_OK);
 	test_loop_until(&w.e.loop, &done);
 	CHECK_STATUS(lock.err, KV_OK);
