@@ -27,6 +27,7 @@ struct finish {
 static void answer_status(struct api *api, struct web_request *q,
 			  const char *name)
 {
+	cutover_heartbeat(api->agent, name);
 	api_json(q, 200, report_cutover(api->agent, name));
 }
 

@@ -19,7 +19,7 @@
  * all; see cutover_group.c.
  *
  * A failover, a rejoin and --forget are kinds of a cutover with fewer steps;
- * see failover.c.
+ * cutover_plan.c lists the stages of each.
  *
  * After an abort, a cancel or a crash before the mark is written, the route
  * keeps following. The agent runs the cutover; no client has to wait for it.
@@ -59,11 +59,15 @@ enum cutover_kind {
 
 #define CUTOVER_GROUP_MAX 64
 
+/* How long a failover, --finish and --forget wait for the lead. They must also
+ * work while the store that has the lock is dead. */
+#define CUTOVER_LEAD_MS 5000
+
 struct cutover_order {
 	enum cutover_kind kind;
 	bool force; /* fail over although the source answers */
-	const char
-	    *save; /* rejoin: the file for the old store's keys, or NULL */
+	/* Of a rejoin: the file for the old store's keys, or NULL. */
+	const char *save;
 	bool back;
 	bool dry_run; /* end after LOOK */
 	/* The client stops the writers with its --freeze command once FREEZE
@@ -146,6 +150,10 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 		  struct kv_err *err) KV_MUSTCHECK;
 /* The writers have been stopped, see cutover_order.freezes. */
 void cutover_frozen(struct agent *a, const char *name);
+/* The client of the route's cutover is still there. One that has set `freezes`
+ * must keep saying so until the writers are stopped, or the cutover is aborted.
+ */
+void cutover_heartbeat(struct agent *a, const char *name);
 
 /* What other clients have changed at the old store, see old_store.h. */
 struct old_store_status {
@@ -162,27 +170,16 @@ struct cutover_finish {
 	uint64_t waited_ms; /* since the first call, see agent_take_lead */
 	struct kv_err err;  /* result */
 	struct old_store_status old; /* result, valid during `done` */
-
-	/* Private. */
-	struct agent *agent;
-	struct list link;
-	uint64_t asked_ms;
-	uint64_t scan; /* the first scan of the old store after that */
-	void (*looked)(struct cutover_finish *f);
-	const char *name;
-	struct primary_ask ask;
 };
 int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 			 struct kv_err *err) KV_MUSTCHECK;
 
 /* The last cutover of the route since the agent began; NULL: there was none.
- * Valid until the loop turns. A client that has set `freezes` must keep
- * polling this until the writers are stopped, or the cutover is aborted. */
+ * Valid until the loop turns. */
 const struct cutover_status *cutover_status(struct agent *a, const char *name);
 
 /* The route's cutover, failover or rejoin that is in progress, or NULL. A dry
- * run does not count, and this call does not count as polling for `freezes`.
- */
+ * run does not count. */
 const struct cutover_status *cutover_in_progress(struct agent *a,
 						 const char *name);
 

@@ -5,12 +5,28 @@
 #include "agent/cutover/cutover_int.h"
 #include "store/base/shown.h"
 
-void cutover_leave_raise(struct cutover *c)
+/* It outlives a cutover that is aborted, as raising may take long. */
+struct cutover_raise {
+	struct route_raise raise;
+	struct cutover *cutover; /* NULL: nobody waits any more */
+};
+
+/* Does not wait any more until the counters are raised. */
+static void leave_raise(void *ctx)
 {
-	if (c->raise != NULL) {
-		c->raise->cutover = NULL;
-		c->raise = NULL;
+	struct cutover_counters *counters = ctx;
+
+	counters->raise->cutover = NULL;
+	counters->raise = NULL;
+	(void)scope_end(&counters->raising);
+}
+
+void cutover_reset_counters(struct cutover *c)
+{
+	if (c->counters.raise != NULL) {
+		leave_raise(&c->counters);
 	}
+	c->counters.raised = false;
 }
 
 static void describe_behind(struct cutover *c, const struct route_raise *raise)
@@ -34,6 +50,26 @@ static void describe_behind(struct cutover *c, const struct route_raise *raise)
 	    b->refused != NULL ? b->refused : "it is too far behind");
 }
 
+static void take_result(struct cutover *c, const struct route_raise *raise)
+{
+	uint64_t listed = KV_MIN(raise->n_behind, (uint64_t)CUTOVER_LISTED);
+
+	c->counters.raised = raise->err.status == KV_OK;
+	c->counters.no_ttl = raise->no_ttl;
+	cutover_clear_keys(&c->st.behind);
+	for (size_t i = 0; i < listed; i++) {
+		cutover_add_key(&c->st.behind, raise->behind[i].key, NULL);
+	}
+	c->st.behind.n = raise->n_behind;
+	describe_behind(c, raise);
+	if (!c->counters.raised) {
+		cutover_abort(
+		    c, CUTOVER_FAILED,
+		    "the counters of sequential names cannot be raised: %s",
+		    raise->err.text);
+	}
+}
+
 static void raised_cb(struct route_raise *raise)
 {
 	struct cutover_raise *r =
@@ -41,58 +77,52 @@ static void raised_cb(struct route_raise *raise)
 	struct cutover *c = r->cutover;
 
 	if (c != NULL) {
-		c->raise = NULL;
-		c->raised = raise->err.status == KV_OK;
-		cutover_clear_keys(&c->st.behind);
-		for (size_t i = 0;
-		     i < KV_MIN(raise->n_behind, (uint64_t)CUTOVER_LISTED);
-		     i++) {
-			cutover_add_key(&c->st.behind, raise->behind[i].key,
-					NULL);
-		}
-		c->st.behind.n = raise->n_behind;
-		c->no_ttl = raise->no_ttl;
-		describe_behind(c, raise);
-		if (!c->raised) {
-			cutover_abort(c, CUTOVER_FAILED,
-				      "the counters of sequential names cannot "
-				      "be raised: %s",
-				      raise->err.text);
-		}
-		cutover_step_later(c);
+		leave_raise(&c->counters);
+		take_result(c, raise);
 	}
 	kv_free(r);
 }
 
-bool cutover_has_raised(struct cutover *c)
+static int begin_raise(struct cutover *c, struct kv_err *err)
 {
 	const struct agent_cut *cut = agent_find_cut(c->agent, c->name);
-	struct kv_err err = {0};
+	struct cutover_raise *r = kv_calloc(1, sizeof *r);
 	int status;
 
-	if (c->raised || c->raise != NULL) {
-		if (!c->raised && c->st.step == CUTOVER_DRAIN &&
-		    cutover_is_late(c)) {
-			cutover_abort_late(c);
+	r->raise.done = raised_cb;
+	r->raise.dry_run = c->st.order.dry_run;
+	r->raise.since = cut == NULL ? 0 : cut->row.source_index;
+	r->cutover = c;
+	status = route_raise_counters(c->live->route, &r->raise, err);
+	if (status != KV_OK) {
+		kv_free(r);
+		return status;
+	}
+	c->counters.raise = r;
+	scope_begin(&c->scope, &c->counters.raising, leave_raise, &c->counters);
+	return KV_OK;
+}
+
+enum cutover_result cutover_check_counters(struct cutover *c)
+{
+	bool is_look = c->st.step == CUTOVER_LOOK;
+	struct kv_err err = {0};
+
+	if (!c->counters.raised && c->counters.raise == NULL) {
+		int status = begin_raise(c, &err);
+
+		if (status == KV_OK) {
+			return CUTOVER_WAIT;
 		}
-		return c->raised;
+		c->counters.raised = status == KV_CALL_NOT_SUPPORTED;
+		if (!c->counters.raised && is_look) {
+			return cutover_abort(c, CUTOVER_FAILED, "%s", err.text);
+		}
 	}
-	c->raise = kv_calloc(1, sizeof *c->raise);
-	c->raise->raise.done = raised_cb;
-	c->raise->raise.dry_run = c->st.order.dry_run;
-	c->raise->raise.since = cut == NULL ? 0 : cut->row.source_index;
-	c->raise->cutover = c;
-	status = route_raise_counters(c->live->route, &c->raise->raise, &err);
-	if (status == KV_OK) {
-		return false;
+	if (c->counters.raised) {
+		return CUTOVER_PROCEED;
 	}
-	kv_free(c->raise);
-	c->raise = NULL;
-	c->raised = status == KV_CALL_NOT_SUPPORTED;
-	if (!c->raised && c->st.step == CUTOVER_LOOK) {
-		cutover_abort(c, CUTOVER_FAILED, "%s", err.text);
-	} else if (!c->raised && cutover_is_late(c)) {
-		cutover_abort_late(c);
-	}
-	return c->raised;
+	/* DRAIN waits for them, or tries again, until the timeout. */
+	return !is_look && cutover_is_late(c) ? cutover_abort_late(c)
+					      : CUTOVER_WAIT;
 }

@@ -66,11 +66,11 @@ static bool is_etcd(const struct store *st)
 
 void cutover_describe_source(struct cutover *c)
 {
-	const struct left_out *left = &c->left_out;
+	const struct left_out *left = &c->look.left_out;
 	const char *uri = agent_uri(c->live, AGENT_SOURCE);
 	char text[KV_ERR_TEXT_MAX];
 
-	if (c->source_keys == 0) {
+	if (c->look.keys == 0) {
 		cutover_find(
 		    c, FINDING_EMPTY, 1,
 		    "the route mirrors no key of %.200s: %s%s", uri,
@@ -91,33 +91,38 @@ void cutover_describe_source(struct cutover *c)
 		      "key is excluded by the route's filter",
 		      "keys are excluded by the route's filter",
 		      "excluded keys are not copied");
-	if (dropped_text(&c->dropped, text, sizeof text) != NULL) {
-		cutover_find(c, FINDING_DROPPED, c->dropped.n, "%s", text);
+	if (dropped_text(&c->look.dropped, text, sizeof text) != NULL) {
+		cutover_find(c, FINDING_DROPPED, c->look.dropped.n, "%s", text);
 		(void)snprintf(c->st.found[FINDING_DROPPED].example,
-			       SLICE_PRINT_MAX, "%s", c->dropped.key);
+			       SLICE_PRINT_MAX, "%s", c->look.dropped.key);
 	}
+}
+
+static const char *usual_lease_life(const char *backend)
+{
+	if (strcmp(backend, "zookeeper") == 0) {
+		return "a session that is not closed lasts until its timeout, "
+		       "which is at most 40 s by default";
+	}
+	if (strcmp(backend, "consul") == 0) {
+		return "a session that is not renewed lasts up to twice its "
+		       "TTL, or as long as its node if it has no TTL";
+	}
+	return "a lease that is not renewed lasts until its TTL has passed";
 }
 
 /* How long leases last if their clients stop without ending them. */
 static const char *lease_life(const struct cutover *c, char *text, size_t cap)
 {
-	const char *backend = store_backend(c->live->source);
 	char left[DURATION_TEXT_MAX], timeout[DURATION_TEXT_MAX];
 
-	if (c->lease_left_ms == 0) {
-		return strcmp(backend, "zookeeper") == 0
-			   ? "a session that is not closed lasts until its "
-			     "timeout, which is at most 40 s by default"
-		       : strcmp(backend, "consul") == 0
-			   ? "a session that is not renewed lasts up to twice "
-			     "its TTL, or as long as its node if it has no TTL"
-			   : "a lease that is not renewed lasts until its TTL "
-			     "has passed";
+	if (c->look.lease_left_ms == 0) {
+		return usual_lease_life(store_backend(c->live->source));
 	}
 	(void)snprintf(text, cap,
 		       "unless they are revoked, the leases have up to %s left "
 		       "(--timeout is %s)",
-		       duration_about(left, sizeof left, c->lease_left_ms),
+		       duration_about(left, sizeof left, c->look.lease_left_ms),
 		       duration_text(c->st.order.timeout_ms, timeout));
 	return text;
 }
@@ -205,30 +210,33 @@ void cutover_describe_compared(struct cutover *c)
 		     " in the new one"
 		     ": clients that remember a revision, such as Kubernetes' "
 		     "controllers and kubelets, must be restarted",
-		     c->st.index, c->new_index);
+		     c->st.index, c->pass.source_index);
 }
 
-bool cutover_is_blocked(struct cutover *c)
+enum cutover_result cutover_check_findings(struct cutover *c)
 {
 	const struct finding *first = NULL;
 	unsigned others = 0;
 	char more[64] = "";
 
 	for (int kind = 0; kind < FINDING_KINDS; kind++) {
-		if (kinds[kind].blocks && c->st.found[kind].n > 0) {
-			others += first != NULL ? 1 : 0;
-			first = first != NULL ? first : &c->st.found[kind];
+		if (!kinds[kind].blocks || c->st.found[kind].n == 0) {
+			continue;
+		}
+		if (first == NULL) {
+			first = &c->st.found[kind];
+		} else {
+			others++;
 		}
 	}
 	if (first == NULL || c->st.order.accept) {
-		return false;
+		return CUTOVER_PROCEED;
 	}
 	if (others > 0) {
 		(void)snprintf(more, sizeof more, " (and %u more %s)", others,
 			       plural(others, "problem", "problems"));
 	}
-	cutover_abort(c, CUTOVER_ABORTED,
-		      "%.430s%s; --accept-differences switches anyway",
-		      first->text, more);
-	return true;
+	return cutover_abort(c, CUTOVER_ABORTED,
+			     "%.430s%s; --accept-differences switches anyway",
+			     first->text, more);
 }

@@ -1,7 +1,12 @@
 /* cutover_group.c: several routes that switch together. Each has a cutover of
- * its own, and cutover.c makes them wait for each other twice: at the end of
- * LOOK, and before the switch. This file then asks their keepers for the three
- * steps of primary_group.c. */
+ * its own, and they wait for each other twice: at the end of LOOK, and before
+ * the switch. They then take turns at the three steps of keeper_group.c:
+ *
+ *   the others pledge, one after the other --> one decides --> the others
+ * follow
+ *
+ * A single route is a group of one, which decides.
+ */
 #include "agent/cutover/cutover_int.h"
 #include "agent/write/mark_format.h"
 #include "store/base/point.h"
@@ -11,141 +16,214 @@ bool cutover_all(const struct cutover *c, bool (*is)(const struct cutover *c))
 	const struct cutover *o = c;
 
 	while (is(o)) {
-		if ((o = o->peer) == c) {
+		if ((o = o->group.peer) == c) {
 			return true;
 		}
 	}
 	return false;
 }
 
-void cutover_abort_peers(struct cutover *c)
+static bool is_alone(const struct cutover *c)
 {
-	/* A dry run goes on, to list the problems of all routes. */
-	for (struct cutover *o = c->peer; o != c && !c->st.order.dry_run;
-	     o = o->peer) {
-		if (o->ending == CUTOVER_RUNS) {
-			o->st.by_peer = true;
-			cutover_abort(o, CUTOVER_ABORTED, "route %s: %s",
-				      c->name, c->st.reason);
-		}
+	return c->group.peer == c;
+}
+
+static bool is_ready(const struct cutover *c)
+{
+	return c->group.is_ready;
+}
+
+enum cutover_result cutover_await_peers(struct cutover *c)
+{
+	c->group.is_ready = true;
+	return cutover_all(c, is_ready) ? CUTOVER_PROCEED : CUTOVER_WAIT;
+}
+
+/* ---- the commitment ---- */
+
+static void give_turn(struct cutover *c)
+{
+	c->group.has_turn = true;
+	scope_wake(&c->scope);
+}
+
+/* Sets group.trees. */
+static void name_others(struct cutover *c)
+{
+	for (const struct cutover *o = c->group.peer; o != c;
+	     o = o->group.peer) {
+		char *more = mark_add_to_group(
+		    c->group.trees, o->name, o->live->source, o->live->target);
+
+		kv_free(c->group.trees);
+		c->group.trees = more;
 	}
 }
 
-/* The switch is off, because of c. `unsure`: the first mark may have been
+/* A route that may not write its mark, or else the one that was named first. */
+static struct cutover *choose_decider(struct cutover *c)
+{
+	struct cutover *o = c, *first = NULL, *unmarked = NULL;
+
+	do {
+		if (o->group.is_named_first) {
+			first = o;
+		}
+		if (o->st.unmarked[0] != '\0') {
+			unmarked = o;
+		}
+	} while ((o = o->group.peer) != c);
+	POST(first != NULL);
+	return unmarked != NULL ? unmarked : first;
+}
+
+/* Above all that the keepers of the group have seen. */
+static uint64_t common_generation(const struct cutover *c)
+{
+	const struct cutover *o = c;
+	uint64_t generation = 0;
+
+	do {
+		uint64_t own = primary_next_generation(o->agent, o->name);
+
+		generation = KV_MAX(generation, own);
+	} while ((o = o->group.peer) != c);
+	return generation;
+}
+
+void cutover_commit_group(struct cutover *c)
+{
+	struct mark mark = {.there = true,
+			    .way = MARK_RUNNING,
+			    .time_ms = sched_wall(agent_sched(c->agent))};
+	struct cutover *decider = choose_decider(c), *o = c;
+
+	decider->group.decides = true;
+	if (!is_alone(c)) {
+		mark.generation = common_generation(c);
+		mark_set_first(&mark, decider->name);
+	}
+	do {
+		name_others(o);
+		mark.index = o->st.index;
+		mark.group = o->group.trees;
+		cutover_commit(o, &mark);
+		scope_wake(&o->scope);
+	} while ((o = o->group.peer) != c);
+	give_turn(decider->group.peer);
+}
+
+/* The switch is off, because of c. `unsure`: the deciding mark may have been
  * written all the same, so the keepers have to find out. */
-static void call_off(struct cutover *c, const struct kv_err *err, bool unsure)
+static enum cutover_result call_off(struct cutover *c, const struct kv_err *err,
+				    bool unsure)
 {
 	struct cutover *o = c;
 
 	do {
-		o->asking = false;
-		o->ending = CUTOVER_RUNS;
-		if (o->pledged != 0 && !unsure) {
-			primary_withdraw(o->agent, o->name, o->pledged);
+		PRE(o->committed && scope_is_empty(&o->scope));
+		o->committed = false;
+		if (o->group.pledged != 0 && !unsure) {
+			primary_withdraw(o->agent, o->name, o->group.pledged);
 		}
-	} while ((o = o->peer) != c);
-	cutover_fail(c, err);
+	} while ((o = o->group.peer) != c);
+	return cutover_fail(c, err);
 }
 
-static void first_switched(struct primary_ask *q)
+/* ---- the three steps ---- */
+
+/* Why the route cannot switch any more, or NULL. */
+static const char *find_obstacle(const struct cutover *c)
 {
-	struct cutover *first = kv_container_of(q, struct cutover, ask);
-
-	if (q->err.status != KV_OK) {
-		call_off(first, &q->err, q->unsure || first->agent->stopping);
-		return;
+	if (c->live == NULL) {
+		return "the route was removed or changed just before the "
+		       "switch";
 	}
-	for (struct cutover *o = first->peer; o != first; o = o->peer) {
-		o->ask.what = PRIMARY_SWITCH;
-		o->ask.decided = true;
-		o->ask.unmarked[0] = '\0';
-		o->ask.done = cutover_switched;
-		cutover_send_ask(o);
+	if (c->quiet.heard) {
+		return "the source changed just before the switch; stop all "
+		       "its "
+		       "writers, and try again";
 	}
-	cutover_switched(q);
+	return NULL;
 }
 
-/* Sends c's request: a pledge, or after the last of them the first switch. */
-static void send_next(struct cutover *c)
+enum cutover_result cutover_await_turn(struct cutover *c)
 {
 	struct cutover *o = c;
 	struct kv_err err = {0};
 
+	if (!c->group.has_turn) {
+		return CUTOVER_WAIT;
+	}
 	do {
-		if (o->live == NULL || o->heard) {
-			(void)kv_fail(
-			    &err, KV_KEY_MODIFIED, "%s",
-			    o->live == NULL
-				? "the route was removed or changed just "
-				  "before the switch"
-				: "the source changed just before the switch; "
-				  "stop all its writers, and try again");
-			call_off(o, &err, false);
-			return;
+		const char *obstacle = find_obstacle(o);
+
+		if (obstacle != NULL) {
+			(void)kv_fail(&err, KV_KEY_MODIFIED, "%s", obstacle);
+			return call_off(o, &err, false);
 		}
-	} while ((o = o->peer) != c);
-	c->pledged = c->ask.what == PRIMARY_PLEDGE ? c->ask.mark.generation : 0;
-	cutover_send_ask(c);
+	} while ((o = o->group.peer) != c);
+	return CUTOVER_PROCEED;
 }
 
-static void pledged_cb(struct primary_ask *q)
+void cutover_begin_pledge(struct cutover *c)
 {
-	struct cutover *c = kv_container_of(q, struct cutover, ask);
+	if (!c->group.decides) {
+		c->keeper.ask.what = PRIMARY_PLEDGE;
+		c->group.pledged = c->keeper.ask.mark.generation;
+		cutover_send(c);
+	}
+}
 
+enum cutover_result cutover_check_pledge(struct cutover *c)
+{
+	struct primary_ask *q = &c->keeper.ask;
+	struct cutover *next = c->group.peer;
+
+	if (c->group.decides) {
+		return CUTOVER_PROCEED;
+	}
 	if (q->err.status != KV_OK) {
-		call_off(c, &q->err, false);
-		return;
+		return call_off(c, &q->err, false);
 	}
 	POINT("cutover.pledged");
-	/* Chains the records, from the last pledge back to the first. */
+	/* Chains the records, so that the decider saves all of them. */
 	q->record.with = q->with;
 	q->with = NULL;
-	c->peer->ask.with = &q->record;
-	send_next(c->peer);
+	next->keeper.ask.with = &q->record;
+	give_turn(next);
+	return CUTOVER_PROCEED;
 }
 
-/* Sets c->group. */
-static void name_others(struct cutover *c)
+enum cutover_result cutover_await_decision(struct cutover *c)
 {
-	for (const struct cutover *o = c->peer; o != c; o = o->peer) {
-		char *more = mark_add_to_group(
-		    c->group, o->name, o->live->source, o->live->target);
+	bool may_switch = c->group.decides || c->keeper.ask.decided;
 
-		kv_free(c->group);
-		c->group = more;
+	return may_switch ? CUTOVER_PROCEED : CUTOVER_WAIT;
+}
+
+static void let_others_follow(struct cutover *c)
+{
+	for (struct cutover *o = c->group.peer; o != c; o = o->group.peer) {
+		struct primary_ask *q = &o->keeper.ask;
+
+		PRE(q->what == PRIMARY_PLEDGE && scope_is_empty(&o->scope));
+		q->what = PRIMARY_SWITCH;
+		q->decided = true;
+		q->unmarked[0] = '\0';
+		scope_wake(&o->scope);
 	}
 }
 
-void cutover_switch_all(struct cutover *c)
+enum cutover_result cutover_check_decision(struct cutover *c)
 {
-	struct mark mark = {.there = true,
-			    .way = MARK_RUNNING,
-			    .time_ms = sched_wall(agent_sched(c->agent)),
-			    .index = c->st.index};
-	struct cutover *o = c, *first = NULL, *unmarked = NULL;
+	const struct primary_ask *q = &c->keeper.ask;
 
-	if (c->peer == c) {
-		cutover_switch_to(c, &mark);
-		return;
+	if (c->group.decides && !is_alone(c)) {
+		if (q->err.status != KV_OK) {
+			return call_off(c, &q->err, q->unsure);
+		}
+		let_others_follow(c);
 	}
-	do {
-		name_others(o);
-		mark.generation =
-		    KV_MAX(mark.generation,
-			   primary_next_generation(o->agent, o->name));
-		first = o->is_first ? o : first;
-		unmarked = o->st.unmarked[0] != '\0' ? o : unmarked;
-	} while ((o = o->peer) != c);
-	first = unmarked != NULL ? unmarked : first;
-	PRE(first != NULL);
-	mark_set_first(&mark, first->name);
-	do {
-		mark.index = o->st.index;
-		mark.group = o->group;
-		cutover_plan_switch(o, &mark);
-		o->ask.what = o == first ? PRIMARY_SWITCH : PRIMARY_PLEDGE;
-		o->ask.done = o == first ? first_switched : pledged_cb;
-		o->asking = true; /* also while it waits for its turn */
-	} while ((o = o->peer) != c);
-	send_next(first->peer);
+	return cutover_check_switch(c);
 }

@@ -1,165 +1,225 @@
-/* cutover_int.h: the inside of a cutover.
+/* cutover_int.h: the inside of a cutover. README.md has a list of the files.
  *
- *   cutover.c           the steps, one after the other
- *   cutover_orders.c    the beginning, a cancel, the end of the agent
- *   cutover_status.c    what is reported
- *   cutover_look.c      who is still at the source, and may we write there?
- *   cutover_preview.c   the parts of LOOK, one after the other
- *   cutover_findings.c  what will not be the same, and whether it blocks
- *   cutover_counters.c  ZooKeeper's counters of sequential names
- *   cutover_verify.c    the comparison of both sides
- *   cutover_judge.c     which of its differences count
- *   cutover_switch.c    the ledger that is made, and the request to switch
- *   cutover_group.c     several routes that switch together
- *   cutover_finish.c    the end of the way back
- *   failover.c          the steps of a failover and of a rejoin
- */
+ * Each kind of command has a plan (cutover_plan.c): a table of stages, which
+ * the step function (cutover_step.c) takes one after the other. All that a
+ * stage begins is in the cutover's scope. A callback records its result, and
+ * wakes the step function. */
 #ifndef KV_CUTOVER_INT_H
 #define KV_CUTOVER_INT_H
 
 #include "agent/cutover/cutover.h"
+#include "agent/cutover/cutover_keys.h"
 #include "agent/process/agent_int.h"
 #include "agent/read/adopt.h"
 #include "agent/upkeep/left_out.h"
 #include "agent/write/env.h"
 #include "agent/write/key_table.h"
+#include "store/base/scope.h"
 
-/* It outlives a cutover that is aborted, as raising may take long. */
-struct cutover_raise {
-	struct route_raise raise;
-	struct cutover *cutover; /* NULL: nobody waits any more */
+struct cutover;
+
+/* ---- plans ---- */
+
+/* What the check of a stage has found. */
+enum cutover_result {
+	CUTOVER_WAIT,	 /* the stage goes on */
+	CUTOVER_PROCEED, /* the next one begins */
+	CUTOVER_REPEAT,	 /* back to the plan's `repeats_from` */
+	CUTOVER_OVER	 /* the command has succeeded, or was aborted */
 };
 
-/* How long a failover, --finish and --forget wait for the lead. They must also
- * work while the store that has the lock is dead. */
-#define CUTOVER_LEAD_MS 5000
+/* When a stage is checked. */
+enum cutover_waits {
+	AWAITS, /* when it is woken, and no work is under way */
+	POLLS	/* when it is woken, and at short intervals */
+};
+
+struct cutover_stage {
+	enum cutover_step step; /* what `status` shows */
+	enum cutover_waits waits;
+	void (*begin)(struct cutover *c); /* or NULL */
+	enum cutover_result (*check)(struct cutover *c);
+};
+
+struct cutover_plan {
+	const struct cutover_stage *stages;
+	size_t n;
+	enum cutover_step repeats_from; /* the first stage of this step */
+};
+
+/* ---- the parts of a cutover; the file that each names changes it ---- */
+
+/* cutover_group.c: the routes that switch together. */
+struct cutover_group {
+	struct cutover *peer; /* they form a ring; a single one is its own */
+	char *names;	      /* see cutover_status */
+	char *trees;	      /* see mark.group */
+	bool is_named_first;  /* in the command */
+	bool is_ready;	      /* it has passed LOOK */
+	bool decides;	      /* its mark is the switch of all */
+	bool has_turn;	      /* it sends the next request to a keeper */
+	uint64_t pledged;     /* the generation of its pending mark, or 0 */
+};
+
+/* cutover_switch.c: a request to the route's keeper. */
+struct cutover_ask {
+	struct primary_ask ask;
+	struct scope_work asking;
+	char *lock; /* see primary_ask */
+};
 
 /* How many keys of a page go into the write that tests our rights. */
 #define CUTOVER_TRIED 8
 
-/* The part of LOOK that comes next, once the source has been read. */
-enum cutover_preview {
-	PREVIEW_LEFT_OUT,
-	PREVIEW_LEASES,
-	PREVIEW_COUNTERS,
-	PREVIEW_BEFORE,
-	PREVIEW_AFTER,
-	PREVIEW_DISCARD,
-	PREVIEW_END
+/* cutover_look.c: what is at the old store. */
+struct cutover_look {
+	struct scope_work reading; /* one of the three requests */
+	struct store_scan scan;
+	struct store_write trial;
+	struct left_out left_out;
+	struct store_page *page; /* the last one; `trial` borrows its keys */
+	bool has_tried;		 /* `trial` was sent for this page */
+	struct store_op tried[CUTOVER_TRIED];
+	struct arena after; /* holds scan.after */
+	bool is_done;	    /* all pages were read */
+	uint64_t keys;	    /* that the filter lets through */
+	struct state_dropped dropped;
+	/* Of the clients that were listed; 0: unknown. */
+	uint64_t lease_left_ms;
 };
 
-/* What the judgement of a comparison has found. */
-struct cutover_judged {
+/* cutover_quiet.c: the writers at the source. Times are of sched_now(). */
+struct cutover_quiet {
+	uint64_t freeze_ms; /* when FREEZE began first */
+	uint64_t heard_ms; /* when the source last changed, or could begin to */
+	uint64_t changed_ms; /* when it really changed last; 0: never */
+	bool heard;	     /* ... since DRAIN began */
+	uint64_t client_ms;  /* of the last cutover_heartbeat */
+};
+
+/* cutover_quiet.c: the source's index, which the route has to reach. */
+struct cutover_index {
+	struct store_scan scan;
+	struct scope_work reading;
+	bool is_known; /* it is in st.index, and the route's watch wants it */
+};
+
+/* cutover_counters.c */
+struct cutover_counters {
+	struct cutover_raise *raise; /* or NULL */
+	struct scope_work raising;
+	bool raised; /* in this step */
+	bool no_ttl; /* the old store is known to have no TTL znodes */
+};
+
+/* cutover_pass.c: a run of the route that takes over. */
+struct cutover_pass {
+	struct agent_route *route; /* or NULL */
+	struct scope_work running; /* until its stores are closed */
+	enum { PASS_RUNS, PASS_ENDED, PASS_ORDERED } state;
+	struct kv_err err;
+	uint64_t source_index;
+	uint64_t target_index;
+	int64_t ledger; /* its number in the state */
+};
+
+/* cutover_verify.c */
+struct cutover_verify {
+	struct key_table moving; /* keys that changed during the preview */
+	bool gives_up;		 /* clients have stayed beyond the timeout */
+};
+
+/* cutover_judge.c */
+struct cutover_judge {
+	/* For the job: the ledger of the route that runs, how that route maps
+	 * keys, and whether its target is the old ZooKeeper. */
+	int64_t ledger;
+	enum mapping_mode mapping;
+	bool expires;
+	/* Its results. */
 	struct cutover_keys different;
 	struct finding unmirrored, foreign, stale, expired;
 	struct reread restore; /* the expired keys */
+
+	bool compares_again; /* the judgement wants another comparison */
+	uint64_t unheard;    /* 1 + env->watch.unheard at the last judgement */
+};
+
+/* cutover_ledger.c: the ledger that a pass makes. */
+struct cutover_ledger {
+	char *preview;	      /* the name of the preview's */
+	const char *prepared; /* one that an abort drops, or NULL */
+	const char *dropped;  /* for the job */
+};
+
+/* failover.c */
+struct cutover_failover {
+	bool repeats;		     /* the store is primary already */
+	struct failover_facts facts; /* the result of the job */
 };
 
 struct cutover {
 	struct list link; /* in agent.cutovers */
 	struct agent *agent;
 	struct cutover_status st;
-	char *name, *back, *names;
-	/* The routes that switch together form a ring. A single one is its own
-	 * peer. */
-	struct cutover *peer;
-	char *group; /* see mark.group */
-	bool has_ha;
-	bool is_first;	    /* in the command */
-	bool is_ready;	    /* it has passed LOOK */
-	uint64_t pledged;   /* the generation of its pending mark, or 0 */
-	char *save;	    /* see cutover_order */
-	char *lock;	    /* see primary_ask */
-	uint64_t lead_ms;   /* since when it waits for the lead, or 0 */
-	char *preview_name; /* of the preview's ledger */
-	/* The one that a planned cutover cuts, or ROUTE in a rejoin. NULL: it
+	char *name; /* ROUTE */
+	char *back; /* ROUTE-back */
+	char *save; /* see cutover_order */
+	/* The route that a planned cutover cuts, or ROUTE in a rejoin. NULL: it
 	 * was removed, or none is needed. */
 	struct agent_route *live;
-
-	struct primary_ask ask;
-	bool asking; /* `ask` is under way */
-	bool asked;  /* LOOK has read the marks */
-
-	/* The source, for the cutover's own requests. */
+	/* The old store, for the cutover's own requests. */
 	struct store *source;
-	struct store_scan scan;
-	struct store_write trial; /* its `data` is the page with the keys */
-	struct store_op tried[CUTOVER_TRIED];
-	bool scanning;	      /* `scan` or `trial` is under way */
-	bool more;	      /* LOOK: there are more pages */
-	uint64_t source_keys; /* that the filter lets through */
-	struct left_out left_out;
-	struct state_dropped dropped;
-	uint64_t
-	    lease_left_ms;  /* of the clients that were listed; 0: unknown */
-	struct arena after; /* holds scan.after */
 
-	struct sched_timer timer;
-	uint64_t step_ms;   /* sched_now() when the step began */
-	uint64_t freeze_ms; /* when FREEZE began first */
-	uint64_t heard_ms; /* when the source last changed, or could begin to */
-	uint64_t changed_ms;  /* when it really changed last; 0: never */
-	bool heard;	      /* ... since DRAIN began */
-	uint64_t asked_ms;    /* when somebody last asked for the status */
-	bool drained;	      /* st.index is known, and the watch wants it */
-	const char *prepared; /* a ledger that an abort drops, or NULL */
+	const struct cutover_plan *plan;
+	const struct cutover_stage *stage;
+	bool has_begun;	   /* the stage's `begin` was called */
+	uint64_t stage_ms; /* sched_now() when the stage began */
+	uint64_t step_ms;  /* ... and when st.step began */
+	struct sched_task step;
+	struct scope scope; /* canceled when it is over, or the agent stops */
+	struct scope_timer tick;
+	struct scope_job job;
+	struct kv_err job_err;
 
-	struct cutover_raise *raise; /* counters are being raised; or NULL */
-	bool raised;		     /* that is done, in this step */
-	bool gives_up; /* clients have stayed beyond the timeout */
-	bool looked;   /* the clients at the source are known */
-
-	enum cutover_preview preview;
-	uint64_t preview_ms;	 /* when that part began */
-	struct key_table moving; /* keys that changed during the preview */
-
-	bool no_ttl;	     /* the old store is known to have no TTL znodes */
-	bool expires;	     /* for the job: the target is the old ZooKeeper */
-	bool compares_again; /* the judgement wants another comparison */
-	uint64_t unheard;    /* 1 + env->watch.unheard at the last judgement */
-
-	struct adopt *adopt;
-	struct agent_route *pass;
-	void (*when_passed)(struct cutover *c);
-	uint64_t pass_index; /* of its target */
-	uint64_t new_index;  /* of its source */
-	struct rescue *rescue;
-
-	struct agent_job job;
-	bool job_busy;
-	void (*job_work)(struct cutover *c, struct state *st);
-	void (*job_done)(struct cutover *c);
-	struct kv_err err;
-	/* For the job: the numbers of both ledgers, and how the route that runs
-	 * maps keys. */
-	int64_t live_number, next_number;
-	enum mapping_mode mapping;
-	struct cutover_judged judged; /* its result */
-	void (*when_judged)(struct cutover *c);
-	struct failover_facts facts; /* the result of another job */
-	enum cutover_step after_prepare;
-	const char *discarded;
-
-	enum cutover_end ending; /* becomes st.end when nothing is pending */
+	/* The switch is requested: only its own failure can abort it now. */
+	bool committed;
+	enum cutover_end ending; /* becomes st.end when the scope is empty */
 	struct agent_command *cancel; /* answered at the end */
-	bool stopped;		      /* the agent ends */
+
+	struct cutover_group group;
+	struct cutover_ask keeper;
+	struct cutover_look look;
+	struct cutover_quiet quiet;
+	struct cutover_index index;
+	struct cutover_counters counters;
+	struct cutover_ledger ledger;
+	struct cutover_pass pass;
+	struct adopt *adopt; /* what the last pass has found */
+	struct cutover_verify verify;
+	struct cutover_judge judge;
+	struct cutover_failover failover;
+	struct rescue *rescue; /* of a rejoin, or NULL */
 };
 
-/* ---- cutover_status.c ---- */
+static inline uint64_t cutover_now(const struct cutover *c)
+{
+	return sched_now(agent_sched(c->agent));
+}
 
-uint64_t cutover_now(const struct cutover *c);
-/* The cutover after `c`, or with NULL the first one. NULL: no more. */
-struct cutover *cutover_next(struct agent *a, const struct cutover *c);
-/* The last cutover of the route, or NULL. */
-struct cutover *cutover_named(struct agent *a, const char *name);
-void cutover_add_key(struct cutover_keys *k, struct slice key,
-		     const char *kind);
-/* Takes the key off the list, if it is there. k->n stays. */
-void cutover_unlist_key(struct cutover_keys *k, struct slice key);
-void cutover_clear_keys(struct cutover_keys *k);
-/* The last three keys of the list, as "/a, /b". */
-const char *cutover_name_keys(const struct cutover_keys *k, char *text,
-			      size_t cap);
+/* The side of ROUTE that is primary afterwards. */
+static inline enum mark_side cutover_side(const struct cutover *c)
+{
+	return c->st.order.back ? MARK_SOURCE : MARK_TARGET;
+}
+
+/* Sets which routes st.from and st.to are. */
+static inline void cutover_set_direction(struct cutover *c, bool back)
+{
+	c->st.order.back = back;
+	c->st.from = back ? c->back : c->name;
+	c->st.to = back ? c->name : c->back;
+}
 
 /* ---- cutover_orders.c ---- */
 
@@ -172,42 +232,48 @@ bool cutover_cancel(struct agent_route *r, struct agent_command *c);
 void cutover_stop_all(struct agent *a);
 void cutover_free_all(struct agent *a);
 
-/* ---- cutover.c ---- */
+/* ---- cutover_step.c ---- */
 
+/* Takes the first stage of the plan soon. */
+void cutover_start(struct cutover *c, const struct cutover_plan *plan);
 /* Answers the command that has canceled the cutover, if there is one. */
 void cutover_answer_cancel(struct cutover *c);
-/* Ends the cutover as `how`. Nothing may be under way. */
-void cutover_succeed(struct cutover *c, enum cutover_end how);
-/* Sets which routes st.from and st.to are. */
-void cutover_set_direction(struct cutover *c, bool back);
-/* The side of ROUTE that is primary afterwards. */
-enum mark_side cutover_side(const struct cutover *c);
-void cutover_close_rescue(struct cutover *c);
-/* The route reports its changes to this cutover no more. */
-void cutover_stop_hearing(struct cutover *c);
-/* Gives c->source back, unless a request is under way there. */
-void cutover_leave_source(struct cutover *c);
 
-/* Cancels the requests at c->source. */
-void cutover_cancel_reads(struct cutover *c);
-/* Asks the source for its index, unless `drained` is set or that is under way.
+/* ---- cutover_plan.c ---- */
+
+const struct cutover_plan *cutover_plan_for(enum cutover_kind kind, bool ha);
+
+/* ---- cutover_status.c ---- */
+
+/* The cutover after `c`, or with NULL the first one. NULL: no more. */
+struct cutover *cutover_next(struct agent *a, const struct cutover *c);
+/* The last cutover of the route, or NULL. */
+struct cutover *cutover_named(struct agent *a, const char *name);
+
+/* ---- cutover_end.c ----
+ *
+ * These record how the cutover ends, and cancel its scope; the step function
+ * does the rest. A callback may therefore call them. They return CUTOVER_OVER.
  */
-void cutover_ask_index(struct cutover *c);
 
-/* Ends the cutover, and the route keeps running. The text is for the user. */
-void cutover_abort(struct cutover *c, enum cutover_end end, const char *fmt,
-		   ...) KV_PRINTF(3, 4);
+/* A dry run ends as CUTOVER_LOOKED, any other as CUTOVER_DONE. */
+enum cutover_result cutover_succeed(struct cutover *c);
+/* The route keeps running. The text is for the user. Does nothing if the
+ * cutover is committed, or over already. */
+enum cutover_result cutover_abort(struct cutover *c, enum cutover_end end,
+				  const char *fmt, ...) KV_PRINTF(3, 4);
 /* The same for an error. KV_KEY_MODIFIED is a refusal, not a failure. */
-void cutover_fail(struct cutover *c, const struct kv_err *err);
-/* Schedules the next step. */
-void cutover_step_later(struct cutover *c);
-void cutover_begin_step(struct cutover *c, enum cutover_step step);
+enum cutover_result cutover_fail(struct cutover *c, const struct kv_err *err);
+/* The same, and says what has taken too long. */
+enum cutover_result cutover_abort_late(struct cutover *c);
 /* Has the timeout passed? The comparison of both sides does not count. */
 bool cutover_is_late(const struct cutover *c);
-/* Aborts, and says what has taken too long. */
-void cutover_abort_late(struct cutover *c);
+/* Can it still be aborted? */
+bool cutover_is_abortable(const struct cutover *c);
+/* The route reports its changes to this cutover no more. */
+void cutover_stop_hearing(struct cutover *c);
 
-/* ---- cutover_look.c ---- */
+/* ---- cutover_check.c ---- */
 
 /* May the route be cut over? KV_KEY_MODIFIED: not now; KV_BAD_ARGUMENT: not as
  * it is configured. err is for the user. */
@@ -215,21 +281,9 @@ int cutover_check(struct cutover *c, struct kv_err *err) KV_MUSTCHECK;
 /* Then, for a planned cutover: is c->live healthy? */
 int cutover_check_live(const struct cutover *c,
 		       struct kv_err *err) KV_MUSTCHECK;
-/* Reads the source, tests our rights there, and sets `looked`. */
-void cutover_look(struct cutover *c);
-/* A request at the source has ended. True: so has the cutover. */
-bool cutover_read_ended(struct cutover *c);
-/* Finds out how long the leases of these keys have left, notes the finding, and
- * continues with the next step. */
-void cutover_look_at_leases(struct cutover *c, const struct cutover_keys *k);
 /* The configuration of the route that runs afterwards. */
 int cutover_next_conf(const struct cutover *c, struct conf_route *out,
 		      struct kv_err *err) KV_MUSTCHECK;
-
-/* ---- cutover_preview.c ---- */
-
-/* Does what can be done next in LOOK. Ends a dry run, or begins FREEZE. */
-void cutover_preview(struct cutover *c);
 
 /* ---- cutover_findings.c ---- */
 
@@ -237,76 +291,162 @@ void cutover_preview(struct cutover *c);
 void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
 		  const char *fmt, ...) KV_PRINTF(4, 5);
 /* These write the texts of the findings about the source, about its clients,
- * and from a comparison.
- */
+ * and from a comparison. */
 void cutover_describe_source(struct cutover *c);
 void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k);
 void cutover_describe_compared(struct cutover *c);
-/* Aborts the cutover if a finding blocks it. */
-bool cutover_is_blocked(struct cutover *c);
+/* Aborts the cutover if a finding blocks it, and proceeds otherwise. */
+enum cutover_result cutover_check_findings(struct cutover *c);
+
+/* ---- cutover_look.c ---- */
+
+/* Reads the old store, and tests our rights there. */
+void cutover_begin_look(struct cutover *c);
+enum cutover_result cutover_check_look(struct cutover *c);
+/* Finds the keys that the source's URI leaves out. */
+void cutover_begin_left_out(struct cutover *c);
+enum cutover_result cutover_check_left_out(struct cutover *c);
+/* Finds out how long the leases of the source's clients have left. */
+void cutover_begin_leases(struct cutover *c);
+enum cutover_result cutover_check_leases(struct cutover *c);
+/* The same for these keys, in two parts. The second one notes the finding. */
+void cutover_read_leases(struct cutover *c, const struct cutover_keys *k);
+void cutover_take_leases(struct cutover *c, const struct cutover_keys *k);
 
 /* ---- cutover_counters.c ---- */
 
-/* Raises the target's counters. True: they are raised, or there are none. Most
- * of the work is done in LOOK, while the writers still write. */
-bool cutover_has_raised(struct cutover *c);
-/* Does not wait any more until the counters are raised. */
-void cutover_leave_raise(struct cutover *c);
+/* Raises the target's counters, and proceeds when they are raised or there are
+ * none. Most of the work is done in LOOK, while the writers still write. */
+enum cutover_result cutover_check_counters(struct cutover *c);
+/* The next check raises them again. */
+void cutover_reset_counters(struct cutover *c);
+
+/* ---- cutover_quiet.c ---- */
+
+/* Waits until the route has passed the source's present index. */
+void cutover_begin_catch_up(struct cutover *c);
+enum cutover_result cutover_check_catch_up(struct cutover *c);
+/* Waits until the writers seem to have stopped. */
+void cutover_begin_freeze(struct cutover *c);
+enum cutover_result cutover_check_freeze(struct cutover *c);
+/* Waits until the target has everything. */
+void cutover_begin_drain(struct cutover *c);
+enum cutover_result cutover_check_drain(struct cutover *c);
+/* Waits until all routes of the group have been silent for the whole quiet
+ * period, and commits them to the switch. */
+void cutover_begin_silence(struct cutover *c);
+enum cutover_result cutover_check_silence(struct cutover *c);
+
+/* ---- cutover_ledger.c ---- */
+
+/* Runs `work` on the state's worker. It sets c->job_err. */
+void cutover_begin_job(struct cutover *c, void (*work)(void *c));
+/* Fails if the job has. */
+enum cutover_result cutover_check_job(struct cutover *c);
+/* Makes room for the ledger of the route that runs afterwards. */
+void cutover_prepare_ledger(struct cutover *c);
+/* The same for the preview's ledger. */
+void cutover_prepare_preview(struct cutover *c);
+/* Drops the ledger that was prepared. */
+void cutover_drop_ledger(struct cutover *c);
+
+/* ---- cutover_pass.c ---- */
+
+/* Runs the route `conf` once. `adopts`: it only makes its ledger, with
+ * c->adopt. Takes over `conf`. */
+void cutover_begin_pass(struct cutover *c, struct conf_route *conf,
+			bool adopts);
+/* For the step function: closes a pass that has ended. */
+void cutover_step_pass(struct cutover *c);
+/* Fails if the pass has. */
+enum cutover_result cutover_check_pass(struct cutover *c);
+/* Lists the keys of clients that the pass has found. */
+void cutover_take_clients(struct cutover *c, struct cutover_keys *out);
 
 /* ---- cutover_verify.c ---- */
 
-/* Compares both sides. In VERIFY, begins the step that follows from the result.
- */
-void cutover_compare(struct cutover *c);
-/* Runs the route `conf` once, and calls `done` unless that fails. `adopts`: it
- * only makes its ledger, with c->adopt. Takes over `conf`. */
-void cutover_run_pass(struct cutover *c, struct conf_route *conf, bool adopts,
-		      void (*done)(struct cutover *c));
-/* Lists the keys of clients that the pass has found. */
-void cutover_take_clients(struct cutover *c, struct cutover_keys *out);
-/* Ends the pass early, if there is one. */
-void cutover_stop_pass(struct cutover *c);
+/* Notes which keys change during the preview, and prepares its ledger. */
+void cutover_begin_preview(struct cutover *c);
+/* Compares both sides. */
+void cutover_begin_compare(struct cutover *c);
+enum cutover_result cutover_check_compare(struct cutover *c);
+/* Judges the preview's differences. */
+void cutover_end_preview(struct cutover *c);
+/* Repeats if the source has changed or still has clients. */
+enum cutover_result cutover_check_clients(struct cutover *c);
+/* Repeats or aborts, if the judgement asks for that. */
+enum cutover_result cutover_check_verdict(struct cutover *c);
 
 /* ---- cutover_judge.c ---- */
 
 /* Sorts the keys that differ into findings. */
-void cutover_judge(struct cutover *c, void (*done)(struct cutover *c));
+void cutover_begin_judge(struct cutover *c);
+enum cutover_result cutover_check_judge(struct cutover *c);
+/* Frees what the job has read and found. */
+void cutover_clear_judge(struct cutover *c);
 
 /* ---- cutover_switch.c ---- */
 
-/* Runs `work` on the state's worker, then `done` unless the agent ends. */
-void cutover_job(struct cutover *c,
-		 void (*work)(struct cutover *c, struct state *st),
-		 void (*done)(struct cutover *c));
-/* Has the keeper read the marks, and sets `asked`. */
-void cutover_ask(struct cutover *c);
-/* Drops any old ledger of the route that runs afterwards, and then
- * begins the step `next`. LOOK: for the
- * ledger of the preview. */
-void cutover_prepare(struct cutover *c, enum cutover_step next);
-/* Drops the ledger that was begun. */
-void cutover_discard(struct cutover *c, void (*done)(struct cutover *c));
-/* Has the keeper switch, with the way, index and time of `mark`; NULL: forget.
+/* Has the keeper read the marks, and follow a newer one. */
+void cutover_begin_marks(struct cutover *c);
+enum cutover_result cutover_check_marks(struct cutover *c);
+/* Plans the switch, with the way, index and time of `mark`; NULL: forget.
  * Nothing can abort the cutover any more. */
-void cutover_switch_to(struct cutover *c, const struct mark *mark);
-
-/* The parts of cutover_switch_to: fills in c->ask, and sends it. */
-void cutover_plan_switch(struct cutover *c, const struct mark *mark);
-void cutover_send_ask(struct cutover *c);
-/* The keeper has answered that request. */
-void cutover_switched(struct primary_ask *q);
+void cutover_commit(struct cutover *c, const struct mark *mark);
+/* Sends the planned request to the keeper. */
+void cutover_send(struct cutover *c);
+/* Ends the cutover as the keeper's answer says. */
+enum cutover_result cutover_check_switch(struct cutover *c);
 
 /* ---- cutover_group.c ---- */
 
 /* Is it true of every route of the group, c included? */
 bool cutover_all(const struct cutover *c, bool (*is)(const struct cutover *c));
-/* c has been aborted: so are the others. */
-void cutover_abort_peers(struct cutover *c);
-/* All routes are silent and verified: switches them. */
-void cutover_switch_all(struct cutover *c);
+/* No writer stops before all routes of the group have passed LOOK. */
+enum cutover_result cutover_await_peers(struct cutover *c);
+/* All routes are silent and verified: commits them to the switch. */
+void cutover_commit_group(struct cutover *c);
+/* Waits until the routes before this one have their pending marks. */
+enum cutover_result cutover_await_turn(struct cutover *c);
+/* Writes a pending mark, unless this route decides. */
+void cutover_begin_pledge(struct cutover *c);
+enum cutover_result cutover_check_pledge(struct cutover *c);
+/* Waits until the route that decides has switched. */
+enum cutover_result cutover_await_decision(struct cutover *c);
+/* cutover_check_switch, and lets the other routes follow or give up. */
+enum cutover_result cutover_check_decision(struct cutover *c);
 
 /* ---- failover.c ---- */
 
-void failover_step(struct cutover *c);
+/* Is the failover allowed? Then waits for the lead. */
+enum cutover_result failover_check_record(struct cutover *c);
+/* Finds out what the state knows of the new primary. */
+void failover_begin_facts(struct cutover *c);
+enum cutover_result failover_check_facts(struct cutover *c);
+/* Refuses if a cutover would do, and there is no --force. */
+enum cutover_result failover_check_force(struct cutover *c);
+void failover_begin_switch(struct cutover *c);
+
+void forget_begin_switch(struct cutover *c);
+/* With `ha`. */
+enum cutover_result forget_check_record(struct cutover *c);
+void forget_begin_outrank(struct cutover *c);
+
+/* ---- rejoin.c ---- */
+
+/* Does a store wait to rejoin? Repeats if it is not the expected one. */
+enum cutover_result rejoin_check_record(struct cutover *c);
+void rejoin_begin_look(struct cutover *c);
+enum cutover_result rejoin_check_look(struct cutover *c);
+/* Opens the file for the keys that the rejoin replaces. */
+enum cutover_result rejoin_open_file(struct cutover *c);
+/* Saves what only the old store has. */
+void rejoin_begin_save(struct cutover *c);
+enum cutover_result rejoin_check_save(struct cutover *c);
+/* Waits until all of that is on the disk. */
+enum cutover_result rejoin_await_file(struct cutover *c);
+/* Makes the old store equal to the primary. */
+void rejoin_begin_copy(struct cutover *c);
+void rejoin_begin_switch(struct cutover *c);
 
 #endif /* KV_CUTOVER_INT_H */

@@ -25,9 +25,23 @@ static bool has_version(const struct state_row *row)
 static bool may_have_expired(const struct cutover *c, struct slice key,
 			     const struct state_row *row)
 {
-	return c->expires && row->kind == STATE_ROW_OWNED &&
+	return c->judge.expires && row->kind == STATE_ROW_OWNED &&
 	       row->version_b <= c->adopt->since &&
-	       (!c->no_ttl || key_table_find(&c->adopt->empty, key) != NULL);
+	       (!c->counters.no_ttl ||
+		key_table_find(&c->adopt->empty, key) != NULL);
+}
+
+/* Does only one side have the key, which the route has never written? `extra`:
+ * that side is the target. */
+static bool is_foreign(const struct cutover *c, bool extra,
+		       const struct state_row *row)
+{
+	if (extra) {
+		return row->kind != STATE_ROW_OWNED;
+	}
+	/* On the way back: it was foreign at the first switch. */
+	return c->st.order.back && row->kind == STATE_ROW_LEFT &&
+	       !has_version(row);
 }
 
 /* Adds a key that differs to a finding. `there` and `row`: its name at the
@@ -36,18 +50,19 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 		     struct slice there, const char *kind,
 		     const struct state_row *row)
 {
-	struct cutover_judged *j = &c->judged;
+	struct cutover_judge *j = &c->judge;
 	bool extra = strcmp(kind, "extra") == 0;
 	bool quarantined = false;
 	int status;
 
-	if (c->adopt->preview && (key_table_find(&c->moving, key) != NULL ||
-				  (row->kind == STATE_ROW_OWNED &&
-				   row->source_index > c->adopt->settled))) {
+	if (c->adopt->preview &&
+	    (key_table_find(&c->verify.moving, key) != NULL ||
+	     (row->kind == STATE_ROW_OWNED &&
+	      row->source_index > c->adopt->settled))) {
 		return KV_OK;
 	}
-	status = state_quarantine_has(st, c->live_number, key, &quarantined,
-				      &c->err);
+	status = state_quarantine_has(st, c->judge.ledger, key, &quarantined,
+				      &c->job_err);
 	if (quarantined || row->kind == STATE_ROW_YIELDED) {
 		finding_add_key(&j->unmirrored, key);
 	} else if (strcmp(kind, "missing") == 0 &&
@@ -58,10 +73,7 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 		}
 	} else if (extra && row->kind == STATE_ROW_STALE) {
 		finding_add_key(&j->stale, key);
-	} else if (extra ? row->kind != STATE_ROW_OWNED
-			 : c->st.order.back && row->kind == STATE_ROW_LEFT &&
-			       !has_version(row)) {
-		/* On the way back: it was foreign at the first switch. */
+	} else if (is_foreign(c, extra, row)) {
 		finding_add_key(&j->foreign, key);
 	} else {
 		cutover_add_key(&j->different, key, kind);
@@ -77,13 +89,13 @@ static int judge_page(struct cutover *c, struct state *st,
 	int status;
 
 	for (size_t i = 0; i < u->n; i++) {
-		if (mapping_to_target(c->mapping, u->keys[i], arena, &keys[i],
-				      NULL) != KV_OK) {
+		if (mapping_to_target(c->judge.mapping, u->keys[i], arena,
+				      &keys[i], NULL) != KV_OK) {
 			keys[i] = u->keys[i]; /* it has no row in any case */
 		}
 	}
-	status =
-	    state_ledger_get(st, c->live_number, keys, u->n, rows, &c->err);
+	status = state_ledger_get(st, c->judge.ledger, keys, u->n, rows,
+				  &c->job_err);
 	for (size_t i = 0; status == KV_OK && i < u->n; i++) {
 		status = judge_key(c, st, u->keys[i], keys[i], u->kinds[i],
 				   &rows[i]);
@@ -99,8 +111,8 @@ static int read_foreign(struct cutover *c, struct state *st,
 {
 	struct slice *keys;
 	size_t n;
-	int status = state_foreign_page(st, c->next_number, *after, PAGE, arena,
-					&keys, &n, &c->err);
+	int status = state_foreign_page(st, c->pass.ledger, *after, PAGE, arena,
+					&keys, &n, &c->job_err);
 
 	u->n = 0;
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
@@ -117,8 +129,8 @@ static int read_left(struct cutover *c, struct state *st, struct slice *after,
 {
 	struct state_row *rows;
 	size_t n;
-	int status = state_ledger_page(st, c->next_number, *after, PAGE, arena,
-				       &rows, &n, &c->err);
+	int status = state_ledger_page(st, c->pass.ledger, *after, PAGE, arena,
+				       &rows, &n, &c->job_err);
 
 	u->n = 0;
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
@@ -162,8 +174,10 @@ static int judge_all(struct cutover *c, struct state *st,
 	return status;
 }
 
-static void judge_work(struct cutover *c, struct state *st)
+static void judge_work(void *ctx)
 {
+	struct cutover *c = ctx;
+	struct state *st = c->agent->state;
 	int status = KV_OK;
 
 	if (c->adopt->missing > 0) {
@@ -172,7 +186,7 @@ static void judge_work(struct cutover *c, struct state *st)
 	if (status == KV_OK && c->adopt->left + c->adopt->changed > 0) {
 		status = judge_all(c, st, read_left);
 	}
-	c->err.status = status;
+	c->job_err.status = status;
 }
 
 /* Has the route put the expired keys again, and decides whether VERIFY must be
@@ -180,42 +194,36 @@ static void judge_work(struct cutover *c, struct state *st)
  * during the comparison. */
 static void follow_up(struct cutover *c)
 {
-	struct cutover_judged *j = &c->judged;
+	struct cutover_judge *j = &c->judge;
 	struct route_env *env = route_env_of(c->live->route);
 	bool blocks = j->different.n > 0 && !c->st.order.accept;
 	struct reread_key *k;
 
-	c->compares_again = false;
 	while (!blocks && !c->st.order.dry_run &&
 	       (k = reread_due(&j->restore, UINT64_MAX)) != NULL) {
 		reread_add(&env->reread, k->key, k->source_key, 0);
 		reread_drop(&j->restore, k);
 		sched_post(env->sched, env->watch.task);
-		c->compares_again = true;
+		j->compares_again = true;
 	}
 	if (blocks && c->st.step == CUTOVER_VERIFY && !cutover_is_late(c) &&
 	    store_capabilities(env->source)->hierarchical &&
-	    (c->heard || c->unheard != env->watch.unheard + 1)) {
-		c->unheard = env->watch.unheard + 1;
-		c->compares_again = true;
+	    (c->quiet.heard || j->unheard != env->watch.unheard + 1)) {
+		j->unheard = env->watch.unheard + 1;
+		j->compares_again = true;
 		cutover_clear_keys(&j->different);
 	}
 }
 
-static void judge_done(struct cutover *c)
+/* Moves the job's results into the status. */
+static void take_findings(struct cutover *c)
 {
-	struct cutover_judged *j = &c->judged;
+	struct cutover_judge *j = &c->judge;
 	struct finding *found = c->st.found;
 
-	if (c->ending == CUTOVER_RUNS && c->err.status == KV_OK) {
-		follow_up(c);
-	}
-	reread_free(&j->restore);
 	if (j->expired.n > 0) {
 		found[FINDING_EXPIRED] = j->expired; /* kept once restored */
 	}
-	cutover_clear_keys(&c->st.different);
-	c->st.different = j->different;
 	found[FINDING_DIFFERENT] = (struct finding){0};
 	if (j->different.listed > 0) {
 		finding_add_key(&found[FINDING_DIFFERENT], j->different.key[0]);
@@ -223,27 +231,47 @@ static void judge_done(struct cutover *c)
 	found[FINDING_UNMIRRORED] = j->unmirrored;
 	found[FINDING_FOREIGN] = j->foreign;
 	found[FINDING_STALE] = j->stale;
-	*j = (struct cutover_judged){0};
-	if (c->err.status != KV_OK) {
-		cutover_abort(c, CUTOVER_FAILED, "%s", c->err.text);
-	}
-	if (c->ending == CUTOVER_RUNS) {
-		cutover_describe_compared(c);
-		c->when_judged(c);
-	} else {
-		cutover_step_later(c);
-	}
+	cutover_clear_keys(&c->st.different);
+	c->st.different = j->different;
+	j->different = (struct cutover_keys){0};
 }
 
-void cutover_judge(struct cutover *c, void (*done)(struct cutover *c))
+void cutover_begin_judge(struct cutover *c)
 {
 	const struct route_env *env = route_env_of(c->live->route);
+	bool is_hierarchical = store_capabilities(env->target)->hierarchical;
 
-	c->live_number = env->route;
-	c->mapping = env->mapping;
-	c->expires = env->conf->way_back &&
-		     store_capabilities(env->target)->hierarchical;
-	reread_init(&c->judged.restore);
-	c->when_judged = done;
-	cutover_job(c, judge_work, judge_done);
+	c->judge = (struct cutover_judge){.ledger = env->route,
+					  .mapping = env->mapping,
+					  .expires = env->conf->way_back &&
+						     is_hierarchical,
+					  .unheard = c->judge.unheard};
+	reread_init(&c->judge.restore);
+	cutover_begin_job(c, judge_work);
+}
+
+enum cutover_result cutover_check_judge(struct cutover *c)
+{
+	if (c->job_err.status == KV_OK) {
+		follow_up(c);
+	}
+	take_findings(c);
+	cutover_clear_judge(c);
+	if (cutover_check_job(c) == CUTOVER_OVER) {
+		return CUTOVER_OVER;
+	}
+	cutover_describe_compared(c);
+	return CUTOVER_PROCEED;
+}
+
+void cutover_clear_judge(struct cutover *c)
+{
+	struct cutover_judge *j = &c->judge;
+
+	cutover_clear_keys(&j->different);
+	if (j->restore.buckets != NULL) {
+		reread_free(&j->restore);
+		j->restore = (struct reread){0};
+	}
+	key_table_clear(&c->verify.moving);
 }

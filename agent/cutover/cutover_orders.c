@@ -1,5 +1,5 @@
 /* cutover_orders.c: begins and cancels cutovers, and ends them when their route
- * is removed or the agent stops. cutover.c has the steps. */
+ * is removed or the agent stops. cutover_step.c takes the steps. */
 #include "agent/cutover/cutover_int.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
@@ -15,36 +15,33 @@ static void free_cutover(struct cutover *c)
 {
 	struct cutover *before = c;
 
-	while (before->peer != c) {
-		before = before->peer;
+	PRE(c->plan == NULL || scope_is_empty(&c->scope));
+	PRE(c->source == NULL && c->rescue == NULL);
+	while (before->group.peer != c) {
+		before = before->group.peer;
 	}
-	before->peer = c->peer;
+	before->group.peer = c->group.peer;
 	list_remove(&c->link);
-	cutover_leave_raise(c);
-	sched_timer_stop(&c->timer);
+	sched_unpost(&c->step);
 	cutover_clear_keys(&c->st.clients);
 	cutover_clear_keys(&c->st.staying);
 	cutover_clear_keys(&c->st.behind);
 	cutover_clear_keys(&c->st.changing);
 	cutover_clear_keys(&c->st.different);
-	cutover_clear_keys(&c->judged.different);
-	if (c->judged.restore.buckets != NULL) {
-		reread_free(&c->judged.restore);
-	}
-	key_table_clear(&c->moving);
-	kv_free(c->preview_name);
+	cutover_clear_judge(c);
+	kv_free(c->ledger.preview);
 	clear_facts(&c->st.facts);
-	clear_facts(&c->facts);
+	clear_facts(&c->failover.facts);
 	kv_free(c->st.saved_file);
 	kv_free(c->save);
-	kv_free(c->lock);
-	arena_free(&c->after);
+	kv_free(c->keeper.lock);
+	arena_free(&c->look.after);
 	adopt_clear(c->adopt);
 	kv_free(c->adopt);
 	kv_free(c->name);
 	kv_free(c->back);
-	kv_free(c->names);
-	kv_free(c->group);
+	kv_free(c->group.names);
+	kv_free(c->group.trees);
 	kv_free(c);
 }
 
@@ -69,27 +66,26 @@ static struct cutover *new_cutover(struct agent_route *r,
 	struct cutover *c = kv_calloc(1, sizeof *c);
 
 	c->agent = a;
-	c->peer = c;
-	c->has_ha = r->conf.ha_ttl_ms != 0;
-	c->names = kv_strdup(names);
+	c->group.peer = c;
+	c->group.names = kv_strdup(names);
 	list_init(&c->link);
 	list_push_back(&a->cutovers, &c->link);
-	arena_init(&c->after);
+	arena_init(&c->look.after);
 	c->name = kv_strdup(r->conf.name);
 	c->back = kv_asprintf("%s-back", r->conf.name);
 	/* Its ledger is dropped, so no route may have this name. */
-	for (unsigned n = 1;
-	     c->preview_name == NULL || agent_find(a, c->preview_name) != NULL;
+	for (unsigned n = 1; c->ledger.preview == NULL ||
+			     agent_find(a, c->ledger.preview) != NULL;
 	     n++) {
-		kv_free(c->preview_name);
-		c->preview_name = kv_asprintf("%s:preview%u", c->name, n);
+		kv_free(c->ledger.preview);
+		c->ledger.preview = kv_asprintf("%s:preview%u", c->name, n);
 	}
 	c->adopt = kv_malloc(sizeof *c->adopt);
 	adopt_init(c->adopt);
 	c->save = o->save == NULL ? NULL : kv_strdup(o->save);
 	c->st = (struct cutover_status){
 	    .name = c->name,
-	    .names = c->names,
+	    .names = c->group.names,
 	    .order = *o,
 	    .began_ms = sched_wall(agent_sched(a)),
 	    .is_frozen = !o->freezes,
@@ -100,7 +96,6 @@ static struct cutover *new_cutover(struct agent_route *r,
 				     ? cut != NULL && cut->row.back
 				     : o->back);
 	c->live = o->kind == CUTOVER_PLANNED ? agent_find(a, c->st.from) : NULL;
-	c->step_ms = cutover_now(c);
 	return c;
 }
 
@@ -189,7 +184,7 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 	o->timeout_ms = KV_MAX(o->timeout_ms, o->quiet_ms);
 	if (old == NULL || old->st.end != CUTOVER_RUNS ||
 	    !is_same_order(&old->st.order, o) ||
-	    strcmp(old->names, names) != 0) {
+	    strcmp(old->group.names, names) != 0) {
 		for (size_t i = 0; status == KV_OK && i < n; i++) {
 			status =
 			    add_route(group, &made, routes[i], o, names, err);
@@ -209,24 +204,14 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 		if ((old = cutover_named(a, c->name)) != c) {
 			free_cutover(old);
 		}
-		c->peer = group[(i + 1) % made];
-		c->is_first = i == 0;
+		c->group.peer = group[(i + 1) % made];
+		c->group.is_named_first = i == 0;
 		LOG_INFO(cutover_kind_name(o->kind), LOG_S("route", c->name),
 			 LOG_S("from", c->st.from), LOG_S("to", c->st.to));
-		cutover_step_later(c);
+		cutover_start(c, cutover_plan_for(
+				     o->kind, routes[i]->conf.ha_ttl_ms != 0));
 	}
 	return status;
-}
-
-void cutover_frozen(struct agent *a, const char *name)
-{
-	for (struct cutover *c = cutover_named(a, name);
-	     c != NULL && !c->st.is_frozen; c = c->peer) {
-		c->st.is_frozen = true;
-		if (c->freeze_ms != 0) { /* else FREEZE sets both */
-			c->freeze_ms = c->heard_ms = cutover_now(c);
-		}
-	}
 }
 
 bool cutover_cancel(struct agent_route *r, struct agent_command *command)
@@ -235,8 +220,8 @@ bool cutover_cancel(struct agent_route *r, struct agent_command *command)
 
 	for (struct cutover *c = NULL; (c = cutover_next(a, c)) != NULL;) {
 		if ((c->live == r || strcmp(c->name, r->conf.name) == 0) &&
-		    c->st.end == CUTOVER_RUNS && c->ending == CUTOVER_RUNS &&
-		    c->cancel == NULL) {
+		    cutover_is_abortable(c)) {
+			PRE(c->cancel == NULL);
 			kv_err_clear(&command->err);
 			c->cancel = command;
 			cutover_abort(c, CUTOVER_ABORTED, "it was canceled");
@@ -270,17 +255,15 @@ void cutover_stop_all(struct agent *a)
 {
 	for (struct cutover *c = NULL; (c = cutover_next(a, c)) != NULL;) {
 		cutover_stop_hearing(c);
-		c->stopped = true;
 		c->live = NULL;
 		if (c->cancel != NULL) {
 			(void)kv_fail(&c->cancel->err, KV_CANCELED,
 				      "the agent is shutting down");
 			cutover_answer_cancel(c);
 		}
-		sched_timer_stop(&c->timer);
-		cutover_cancel_reads(c);
-		cutover_leave_source(c);
-		cutover_close_rescue(c);
+		if (!c->scope.canceled) {
+			scope_cancel(&c->scope);
+		}
 	}
 }
 

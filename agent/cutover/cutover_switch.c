@@ -1,183 +1,91 @@
-/* cutover_switch.c: prepares the ledger of the route that takes over, and asks
- * for the switch.
- *
- *   LOOK     a row `cut` names the ledger to be made: after a crash the next
- *            start drops it
- *   SWITCH   the keeper (primary.h) keeps that ledger, and switches
- */
+/* cutover_switch.c: a cutover's requests to the route's keeper (primary.h): to
+ * read the marks, and to switch. */
 #include "agent/cutover/cutover_int.h"
 #include "store/base/log.h"
 
-/* ---- jobs ---- */
-
-static void job_work(struct agent_job *job, struct state *st)
+static void answered_cb(struct primary_ask *q)
 {
-	struct cutover *c = kv_container_of(job, struct cutover, job);
-
-	kv_err_clear(&c->err);
-	c->job_work(c, st);
+	(void)scope_end(&kv_container_of(q, struct cutover_ask, ask)->asking);
 }
 
-static void job_done(struct agent_job *job)
+/* Any other request is canceled only when the agent stops, and the keeper then
+ * answers it. */
+static void cancel_ask(void *ctx)
 {
-	struct cutover *c = kv_container_of(job, struct cutover, job);
+	struct cutover *c = ctx;
 
-	c->job_busy = false;
-	if (!c->stopped && !c->agent->stopping) {
-		c->job_done(c);
+	if (c->keeper.ask.what == PRIMARY_LOOK) {
+		primary_abandon(c->agent, c->name, &c->keeper.ask);
+		(void)scope_end(&c->keeper.asking);
 	}
 }
 
-void cutover_job(struct cutover *c,
-		 void (*work)(struct cutover *c, struct state *st),
-		 void (*done)(struct cutover *c))
+void cutover_send(struct cutover *c)
 {
-	c->job.work = job_work;
-	c->job.done = job_done;
-	c->job_work = work;
-	c->job_done = done;
-	c->job_busy = agent_state_job(c->agent, &c->job);
-}
+	struct primary_ask *q = &c->keeper.ask;
 
-/* ---- the ledger that is made ---- */
-
-static void prepare_work(struct cutover *c, struct state *st)
-{
-	c->err.status =
-	    state_cut_discard(st, c->name, c->prepared, c->prepared, &c->err);
-	if (c->err.status == KV_OK) {
-		c->err.status = state_cut_sweep(st, &c->err);
+	PRE(q->what == PRIMARY_LOOK || (c->committed && !c->st.order.dry_run));
+	q->side = cutover_side(c);
+	q->done = answered_cb;
+	if (primary_ask(c->agent, c->name, q, &q->err) == KV_OK) {
+		scope_begin(&c->scope, &c->keeper.asking, cancel_ask, c);
 	}
 }
 
-static void prepare_done(struct cutover *c)
+/* ---- the marks ---- */
+
+void cutover_begin_marks(struct cutover *c)
 {
-	if (c->ending != CUTOVER_RUNS) {
-		cutover_step_later(c);
-	} else if (c->err.status != KV_OK) {
-		cutover_abort(c, CUTOVER_FAILED, "%s", c->err.text);
-	} else if (c->after_prepare == CUTOVER_LOOK) {
-		cutover_step_later(c);
-	} else {
-		cutover_begin_step(c, c->after_prepare);
-	}
+	enum cutover_kind kind = c->st.order.kind;
+	bool copies_back = kind == CUTOVER_PLANNED || kind == CUTOVER_REJOIN;
+
+	c->keeper.ask = (struct primary_ask){.what = PRIMARY_LOOK,
+					     .tries_old = copies_back};
+	cutover_send(c);
 }
 
-void cutover_prepare(struct cutover *c, enum cutover_step next)
+enum cutover_result cutover_check_marks(struct cutover *c)
 {
-	c->prepared = next == CUTOVER_LOOK ? c->preview_name : c->st.to;
-	c->after_prepare = next;
-	cutover_job(c, prepare_work, prepare_done);
-}
+	const struct primary_ask *q = &c->keeper.ask;
 
-static void discard_work(struct cutover *c, struct state *st)
-{
-	c->err.status =
-	    state_cut_discard(st, c->name, "", c->discarded, &c->err);
-	if (c->err.status == KV_OK) {
-		c->err.status = state_cut_sweep(st, &c->err);
-	}
-}
-
-void cutover_discard(struct cutover *c, void (*done)(struct cutover *c))
-{
-	const struct agent_route *next = agent_find(c->agent, c->prepared);
-
-	c->discarded = c->prepared;
-	c->prepared = NULL;
-	if (next != NULL && !next->cut) {
-		/* A switch made elsewhere has started it. */
-		kv_err_clear(&c->err);
-		done(c);
-	} else {
-		cutover_job(c, discard_work, done);
-	}
-}
-
-/* ---- the keeper ---- */
-
-/* The keeper has answered. True: the cutover goes on. */
-static bool is_answered(struct cutover *c, const struct primary_ask *q)
-{
-	c->asking = false;
 	memcpy(c->st.unmarked, q->unmarked, sizeof c->st.unmarked);
 	if (q->err.status != KV_OK) {
-		c->ending = CUTOVER_RUNS;
-		cutover_fail(c, &q->err);
+		return cutover_fail(c, &q->err);
 	}
-	return q->err.status == KV_OK && !c->stopped;
+	c->st.old_answers = q->old_answers;
+	return CUTOVER_PROCEED;
 }
 
-void cutover_send_ask(struct cutover *c)
+/* ---- the switch ---- */
+
+/* The mark is written only while this agent leads the route. */
+static void fence(struct cutover *c, const struct lead *lead)
 {
-	c->ask.side = cutover_side(c);
-	c->asking = true;
-	if (primary_ask(c->agent, c->name, &c->ask, &c->ask.err) != KV_OK) {
-		c->ask.done(&c->ask);
-	}
+	struct cutover_ask *k = &c->keeper;
+	struct slice key = lead_lock(lead, &k->ask.token);
+
+	k->lock = kv_asprintf("%.*s", (int)key.n, (const char *)key.p);
+	k->ask.lock = k->lock;
 }
 
-static void looked_cb(struct primary_ask *q)
-{
-	struct cutover *c = kv_container_of(q, struct cutover, ask);
-
-	if (is_answered(c, q)) {
-		c->asked = true;
-		c->st.old_answers = q->old_answers;
-		cutover_step_later(c);
-	}
-}
-
-void cutover_ask(struct cutover *c)
-{
-	c->ask = (struct primary_ask){.what = PRIMARY_LOOK,
-				      .tries_old =
-					  c->st.order.kind == CUTOVER_PLANNED ||
-					  c->st.order.kind == CUTOVER_REJOIN,
-				      .done = looked_cb};
-	cutover_send_ask(c);
-}
-
-void cutover_switched(struct primary_ask *q)
-{
-	struct cutover *c = kv_container_of(q, struct cutover, ask);
-
-	if (!is_answered(c, q)) {
-		return;
-	}
-	c->prepared = NULL;
-	c->st.took_ms[CUTOVER_SWITCH] += cutover_now(c) - c->step_ms;
-	if (c->st.order.kind == CUTOVER_PLANNED) {
-		c->st.stood_ms = cutover_now(c) - c->heard_ms;
-		LOG_INFO("cut over", LOG_S("route", c->st.from),
-			 LOG_S("to", c->st.to), LOG_U("index", c->st.index),
-			 LOG_U("keys", c->st.equal),
-			 LOG_U("writers_stood_ms", c->st.stood_ms));
-	} else {
-		LOG_INFO("switched", LOG_S("route", c->name),
-			 LOG_S("by", q->command));
-	}
-	cutover_succeed(c, CUTOVER_DONE);
-}
-
-void cutover_plan_switch(struct cutover *c, const struct mark *mark)
+void cutover_commit(struct cutover *c, const struct mark *mark)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
+	enum cutover_kind kind = c->st.order.kind;
+	struct primary_ask *q = &c->keeper.ask;
 
-	c->ask = (struct primary_ask){
-	    .what = mark == NULL ? PRIMARY_FORGET : PRIMARY_SWITCH,
-	    .mark = mark == NULL ? (struct mark){0} : *mark,
-	    .command = cutover_kind_name(c->st.order.kind),
-	    .reconciles =
-		c->st.order.kind == CUTOVER_FORGET || c->adopt->later > 0,
-	    .done = cutover_switched};
-	if (c->st.order.kind == CUTOVER_PLANNED &&
-	    agent_lead(c->live) != NULL) {
-		struct slice key =
-		    lead_lock(agent_lead(c->live), &c->ask.token);
-
-		c->lock = kv_asprintf("%.*s", (int)key.n, (const char *)key.p);
-		c->ask.lock = c->lock;
+	PRE(cutover_is_abortable(c) && c->st.step == CUTOVER_SWITCH);
+	PRE(scope_is_empty(&c->scope));
+	*q = (struct primary_ask){.what = PRIMARY_FORGET,
+				  .command = cutover_kind_name(kind),
+				  .reconciles = kind == CUTOVER_FORGET ||
+						c->adopt->later > 0};
+	if (mark != NULL) {
+		q->what = PRIMARY_SWITCH;
+		q->mark = *mark;
+	}
+	if (kind == CUTOVER_PLANNED && agent_lead(c->live) != NULL) {
+		fence(c, agent_lead(c->live));
 	}
 	if (c->adopt->later > 0) {
 		LOG_INFO("the target lacks keys of the source; the route will "
@@ -186,11 +94,38 @@ void cutover_plan_switch(struct cutover *c, const struct mark *mark)
 			 LOG_U("keys", c->adopt->later));
 	}
 	c->st.still_cut = r != NULL && r->conf.cut == CONF_CUT_YES;
-	c->ending = CUTOVER_DONE;
+	c->committed = true;
 }
 
-void cutover_switch_to(struct cutover *c, const struct mark *mark)
+static void log_switch(const struct cutover *c)
 {
-	cutover_plan_switch(c, mark);
-	cutover_send_ask(c);
+	if (c->st.order.kind == CUTOVER_PLANNED) {
+		LOG_INFO("cut over", LOG_S("route", c->st.from),
+			 LOG_S("to", c->st.to), LOG_U("index", c->st.index),
+			 LOG_U("keys", c->st.equal),
+			 LOG_U("writers_stood_ms", c->st.stood_ms));
+	} else {
+		LOG_INFO("switched", LOG_S("route", c->name),
+			 LOG_S("by", c->keeper.ask.command));
+	}
+}
+
+enum cutover_result cutover_check_switch(struct cutover *c)
+{
+	const struct primary_ask *q = &c->keeper.ask;
+	uint64_t now = cutover_now(c);
+
+	PRE(c->committed);
+	memcpy(c->st.unmarked, q->unmarked, sizeof c->st.unmarked);
+	if (q->err.status != KV_OK) {
+		c->committed = false;
+		return cutover_fail(c, &q->err);
+	}
+	c->ledger.prepared = NULL; /* it belongs to the route now */
+	c->st.took_ms[CUTOVER_SWITCH] += now - c->step_ms;
+	if (c->st.order.kind == CUTOVER_PLANNED) {
+		c->st.stood_ms = now - c->quiet.heard_ms;
+	}
+	log_switch(c);
+	return cutover_succeed(c);
 }

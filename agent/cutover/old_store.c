@@ -6,7 +6,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/cutover/cutover_int.h"
+#include "agent/cutover/cutover_keys.h"
+#include "agent/process/agent_int.h"
 #include "agent/process/empty_store.h"
 #include "agent/read/merge.h"
 #include "agent/route/route_lease.h"
@@ -16,11 +17,13 @@
 #include "agent/write/stray.h"
 #include "state/commit.h"
 #include "store/base/log.h"
+#include "store/base/scope.h"
 
 #define CHUNK 64	 /* keys that are read together */
 #define QUEUE_FULL 4096	 /* the watch and the scan pause at this length */
 #define ROUND_MS 1000	 /* between rounds, unless the queue is full */
 #define RETRY_MS 15000	 /* the longest wait after an error */
+#define LOAD_POLL_MS 100 /* while ROUTE-back loads its state */
 #define PATIENCE_MS 3000 /* --finish tolerates errors for this long */
 #define SILENCE_MS 20000 /* ... and a store that does not answer */
 
@@ -33,48 +36,59 @@ struct queue {
 	size_t n, cap;
 };
 
+/* The part of a round that is being judged. Its keys are read at the store
+ * first, and then in the ledger. */
+struct chunk {
+	enum { CHUNK_NONE, CHUNK_READS_STORE, CHUNK_READS_LEDGER } stage;
+	size_t pos, n;	   /* in `round` */
+	bool moved[CHUNK]; /* ROUTE-back has saved the key's row meanwhile */
+	struct named read;
+	struct scope_work reading;
+	struct scope_job job;
+	/* The job's results. */
+	struct arena arena;
+	struct state_row rows[CHUNK];
+	struct state_intent *intents;
+	struct state_conflict *conflicts;
+	int64_t *seqs;
+	size_t n_intents, n_conflicts;
+	struct kv_err err;
+};
+
 struct old_store {
 	struct agent_route *back;
 	struct route_env *env; /* of `back` */
 	int64_t route;	       /* its number in the state; 0: not known yet */
 	struct store *store, *empty;
-	struct sched_timer timer, silence;
+
+	struct sched_task step;
+	struct scope scope; /* canceled by old_store_close */
+	struct scope_timer timer, silence;
 	struct backoff backoff;
 	uint64_t retry_ms, round_ms; /* the next retry, and the next round */
 
 	struct store_watch *watch;
 	struct store_next next;
-	bool pulling;
+	struct scope_work pulling;
 
 	bool rescan;
-	struct merge *merge;
-	bool merge_paused, merge_closing;
+	struct merge *merge; /* NULL: there is none, or it is being closed */
+	struct scope_work scanning; /* until the merge is closed */
+	bool merge_paused;
 	/* LAST_ROUND judges what the scan has queued last. */
 	enum { FAILED, SCANNING, SCANNED, LAST_ROUND, COMPLETE } stage;
 	uint64_t scans;	   /* how many have begun */
-	struct list looks; /* struct cutover_finish, the oldest first */
+	struct list looks; /* struct old_store_look, the oldest first */
 
 	struct queue queue, round;
-	bool in_round, busy;
-	size_t pos, n;	   /* the chunk of `round` that is being judged */
-	bool moved[CHUNK]; /* ROUTE-back has saved the key's row meanwhile */
-	struct named read;
-	struct agent_job job;
-	struct {
-		struct arena arena;
-		struct state_row rows[CHUNK];
-		struct state_intent *intents;
-		struct state_conflict *conflicts;
-		int64_t *seqs;
-		size_t n_intents, n_conflicts;
-		struct kv_err err;
-	} state;     /* the job's */
+	bool in_round;
+	struct chunk chunk;
 	int64_t seq; /* of the last conflict that was counted */
 
 	struct key_table counted;
 	struct old_store_status found, shown;
 
-	void (*closed)(void *ctx); /* set while it closes */
+	void (*closed)(void *ctx);
 };
 
 static uint64_t now(const struct old_store *w)
@@ -82,9 +96,16 @@ static uint64_t now(const struct old_store *w)
 	return sched_now(w->env->sched);
 }
 
-static void step_later(struct old_store *w)
+static void wake(void *ctx)
 {
-	sched_timer_start(w->env->sched, &w->timer, 0);
+	struct old_store *w = ctx;
+
+	scope_wake(&w->scope);
+}
+
+static void wake_after(struct old_store *w, uint64_t ms)
+{
+	scope_timer_start(&w->scope, &w->timer, ms, wake, w);
 }
 
 /* ---- results ---- */
@@ -110,31 +131,32 @@ static void answer(struct old_store *w, uint64_t before_ms,
 	struct list *first;
 
 	while ((first = list_first(&w->looks)) != NULL) {
-		struct cutover_finish *f =
-		    kv_container_of(first, struct cutover_finish, link);
+		struct old_store_look *look =
+		    kv_container_of(first, struct old_store_look, link);
+		struct old_store_status *result = look->result;
 
-		if (f->asked_ms > before_ms ||
-		    (unchecked[0] == '\0' && f->scan > w->scans)) {
+		if (look->asked_ms > before_ms ||
+		    (unchecked[0] == '\0' && look->scan > w->scans)) {
 			break;
 		}
 		list_remove(first);
-		copy_status(&f->old, &w->shown);
-		(void)snprintf(f->old.unchecked, sizeof f->old.unchecked, "%s",
-			       unchecked);
-		f->looked(f);
+		copy_status(result, &w->shown);
+		(void)snprintf(result->unchecked, sizeof result->unchecked,
+			       "%s", unchecked);
+		look->done(look);
 	}
 }
 
-static void silence_fire(struct sched_timer *t)
+static void silence_fire(void *ctx)
 {
-	answer(kv_container_of(t, struct old_store, silence), UINT64_MAX,
-	       "it does not answer");
+	answer(ctx, UINT64_MAX, "it does not answer");
 }
 
 static void note_progress(struct old_store *w)
 {
-	if (w->closed == NULL && !list_empty(&w->looks)) {
-		sched_timer_start(w->env->sched, &w->silence, SILENCE_MS);
+	if (!list_empty(&w->looks)) {
+		scope_timer_start(&w->scope, &w->silence, SILENCE_MS,
+				  silence_fire, w);
 	}
 }
 
@@ -165,7 +187,7 @@ static void publish(struct old_store *w)
  * another scan has ended. */
 static void note_trouble(struct old_store *w, const struct kv_err *err)
 {
-	if (w->closed == NULL && strcmp(w->shown.unchecked, err->text) != 0) {
+	if (!w->scope.canceled && strcmp(w->shown.unchecked, err->text) != 0) {
 		LOG_WARN("the old store cannot be checked for changes",
 			 LOG_S("route", w->back->conf.name),
 			 LOG_S("error", err->text));
@@ -173,7 +195,7 @@ static void note_trouble(struct old_store *w, const struct kv_err *err)
 	memcpy(w->shown.unchecked, err->text, sizeof err->text);
 	w->retry_ms =
 	    now(w) + backoff_next(&w->backoff, sched_random(w->env->sched));
-	step_later(w);
+	wake(w);
 }
 
 static void fail(struct old_store *w, const struct kv_err *err)
@@ -220,7 +242,15 @@ static void enqueue(struct old_store *w, struct slice key)
 	mem_grow((void **)&q->keys, &q->cap, q->n + 1, sizeof *q->keys);
 	q->keys[q->n++] = slice_dup(&q->arena, key);
 	if (q->n == 1 || q->n == QUEUE_FULL) {
-		step_later(w);
+		wake(w);
+	}
+}
+
+static void close_watch(struct old_store *w)
+{
+	if (w->watch != NULL) {
+		store_watch_close(w->watch);
+		w->watch = NULL;
 	}
 }
 
@@ -229,19 +259,16 @@ static void next_cb(struct store_next *req)
 	struct old_store *w = req->data;
 	struct store_batch *b = req->batch;
 
-	w->pulling = false;
+	(void)scope_end(&w->pulling);
 	if (b == NULL) {
-		if (w->watch != NULL) {
-			store_watch_close(w->watch);
-			w->watch = NULL;
-		}
+		close_watch(w);
 		note_trouble(w, &req->err);
 		return;
 	}
 	w->rescan = w->rescan || b->init;
 	if (b->init && b->origin.index < w->env->way_back.cut_index) {
-		w->env->way_back.cut_index =
-		    0; /* the store was wiped or restored */
+		/* The store was wiped or restored. */
+		w->env->way_back.cut_index = 0;
 	}
 	for (size_t i = 0; i < b->n; i++) {
 		if (filter_pass(w->env->conf, b->changes[i].key)) {
@@ -249,7 +276,6 @@ static void next_cb(struct store_next *req)
 		}
 	}
 	store_batch_free(b);
-	step_later(w);
 }
 
 /* A saved row can settle a stray write without any event at the old store: the
@@ -257,10 +283,12 @@ static void next_cb(struct store_next *req)
 static void row_saved_cb(void *ctx, struct slice key)
 {
 	struct old_store *w = ctx;
+	struct chunk *c = &w->chunk;
 
-	for (size_t i = 0; w->busy && i < w->n; i++) {
-		w->moved[i] =
-		    w->moved[i] || slice_eq(w->round.keys[w->pos + i], key);
+	for (size_t i = 0; c->stage != CHUNK_NONE && i < c->n; i++) {
+		if (slice_eq(w->round.keys[c->pos + i], key)) {
+			c->moved[i] = true;
+		}
 	}
 	if (is_counted(key_table_find(&w->counted, key), NULL)) {
 		enqueue(w, key);
@@ -290,7 +318,7 @@ static void end_cb(void *ctx, const struct kv_err *err)
 		fail(w, err);
 	} else if (w->stage == SCANNING) {
 		w->stage = SCANNED;
-		step_later(w);
+		wake(w);
 	}
 }
 
@@ -298,9 +326,19 @@ static void merge_closed_cb(void *ctx)
 {
 	struct old_store *w = ctx;
 
-	w->merge = NULL;
-	w->merge_closing = w->merge_paused = false;
-	step_later(w);
+	w->merge_paused = false;
+	(void)scope_end(&w->scanning);
+}
+
+static void close_merge(void *ctx)
+{
+	struct old_store *w = ctx;
+	struct merge *merge = w->merge;
+
+	if (merge != NULL) {
+		w->merge = NULL;
+		merge_close(merge, merge_closed_cb, w);
+	}
 }
 
 /* With an empty source, the merge joins just the old store and the ledger. */
@@ -317,6 +355,7 @@ static void begin_scan(struct old_store *w)
 				 .end = end_cb,
 				 .ctx = w};
 
+	PRE(w->chunk.stage == CHUNK_NONE);
 	w->scans++;
 	key_table_clear(&w->counted);
 	cutover_clear_keys(&w->found.changed);
@@ -326,33 +365,65 @@ static void begin_scan(struct old_store *w)
 	w->in_round = w->rescan = false;
 	w->stage = SCANNING;
 	w->merge = merge_open(&p);
+	scope_begin(&w->scope, &w->scanning, close_merge, w);
 	merge_start(w->merge);
 }
 
 /* ---- judging them ---- */
 
-static void job_work(struct agent_job *job, struct state *st)
+static void cancel_read(void *read)
 {
-	struct old_store *w = kv_container_of(job, struct old_store, job);
-	struct kv_err *err = &w->state.err;
-	int64_t route = w->route, *ids;
-	int status = w->n == 0
-			 ? KV_OK
-			 : state_ledger_get(st, route, w->round.keys + w->pos,
-					    w->n, w->state.rows, err);
+	named_cancel(read);
+}
 
+static void read_cb(struct named *req)
+{
+	struct chunk *c = req->data;
+
+	(void)scope_end(&c->reading);
+}
+
+/* An empty chunk reads only the journal. */
+static void begin_chunk(struct old_store *w)
+{
+	struct chunk *c = &w->chunk;
+
+	PRE(c->stage == CHUNK_NONE && c->pos <= w->round.n);
+	c->stage = CHUNK_READS_STORE;
+	c->n = KV_MIN(w->round.n - c->pos, (size_t)CHUNK);
+	memset(c->moved, 0, sizeof c->moved);
+	c->read = (struct named){.store = w->store, .cb = read_cb, .data = c};
+	for (size_t i = 0; i < c->n; i++) {
+		named_add(&c->read, w->round.keys[c->pos + i]);
+	}
+	scope_begin(&w->scope, &c->reading, cancel_read, &c->read);
+	named_start(&c->read);
+}
+
+static void ledger_work(void *ctx)
+{
+	struct old_store *w = ctx;
+	struct chunk *c = &w->chunk;
+	struct state *st = w->env->state;
+	int64_t *ids;
+	int status = KV_OK;
+
+	kv_err_clear(&c->err);
+	if (c->n > 0) {
+		status = state_ledger_get(st, w->route, w->round.keys + c->pos,
+					  c->n, c->rows, &c->err);
+	}
 	if (status == KV_OK) {
-		status = state_intents_load(st, route, &w->state.arena,
-					    &w->state.intents, &ids,
-					    &w->state.n_intents, err);
+		status =
+		    state_intents_load(st, w->route, &c->arena, &c->intents,
+				       &ids, &c->n_intents, &c->err);
 	}
 	if (status == KV_OK) {
 		status = state_conflict_page(
-		    st, route, w->seq, STATE_JOURNAL_MAX, &w->state.arena,
-		    &w->state.conflicts, &w->state.seqs, &w->state.n_conflicts,
-		    err);
+		    st, w->route, w->seq, STATE_JOURNAL_MAX, &c->arena,
+		    &c->conflicts, &c->seqs, &c->n_conflicts, &c->err);
 	}
-	err->status = status;
+	c->err.status = status;
 }
 
 /* The ledger was read after the store. A write of ROUTE-back that the store has
@@ -360,16 +431,17 @@ static void job_work(struct agent_job *job, struct state *st)
  * replaced the row. */
 static void judge(struct old_store *w, size_t i)
 {
-	struct slice key = w->round.keys[w->pos + i];
-	struct decide_read read = {.target = named_find(&w->read, key),
-				   .row = &w->state.rows[i]};
+	const struct chunk *c = &w->chunk;
+	struct slice key = w->round.keys[c->pos + i];
+	struct decide_read read = {.target = named_find(&c->read, key),
+				   .row = &c->rows[i]};
 	struct reconcile_in in;
 	const char *kind;
 
 	decide_input(w->env, &read, &in);
 	kind = stray_kind(w->env, &in.target, in.row);
-	for (size_t k = 0; kind != NULL && k < w->state.n_intents; k++) {
-		const struct state_intent *it = &w->state.intents[k];
+	for (size_t k = 0; kind != NULL && k < c->n_intents; k++) {
+		const struct state_intent *it = &c->intents[k];
 
 		if (slice_eq(it->key, key) &&
 		    it->is_delete != in.target.present &&
@@ -377,26 +449,43 @@ static void judge(struct old_store *w, size_t i)
 			kind = NULL;
 		}
 	}
-	if (kind != NULL && w->moved[i]) {
+	if (kind != NULL && c->moved[i]) {
 		enqueue(w, key);
 	} else {
 		count(w, key, kind == NULL ? 0 : PRESENT, kind);
 	}
 }
 
+static void judge_chunk(struct old_store *w)
+{
+	const struct chunk *c = &w->chunk;
+
+	for (size_t i = 0; i < c->n; i++) {
+		judge(w, i);
+	}
+	for (size_t i = 0; i < c->n_conflicts; i++) {
+		w->seq = c->seqs[i];
+		if (strcmp(c->conflicts[i].decision, "source wins") == 0) {
+			count(w, c->conflicts[i].key, OVERWRITTEN,
+			      "overwritten");
+		}
+	}
+}
+
 static void end_chunk(struct old_store *w, const struct kv_err *err)
 {
-	w->busy = false;
-	w->pos += w->n;
-	named_free(&w->read);
-	arena_reset(&w->state.arena);
+	struct chunk *c = &w->chunk;
+
+	c->stage = CHUNK_NONE;
+	c->pos += c->n;
+	named_free(&c->read);
+	arena_reset(&c->arena);
 	if (err->status != KV_OK) {
 		fail(w, err);
 		return;
 	}
 	note_progress(w);
-	step_later(w);
-	w->in_round = w->pos < w->round.n;
+	w->in_round = c->pos < w->round.n;
 	if (w->in_round || w->stage < LAST_ROUND) {
 		return;
 	}
@@ -408,51 +497,27 @@ static void end_chunk(struct old_store *w, const struct kv_err *err)
 	}
 }
 
-static void job_done(struct agent_job *job)
+/* Takes the chunk's next step, if its last one has ended. */
+static void step_chunk(struct old_store *w)
 {
-	struct old_store *w = kv_container_of(job, struct old_store, job);
-	bool ok = w->state.err.status == KV_OK;
+	struct chunk *c = &w->chunk;
 
-	for (size_t i = 0; ok && i < w->n; i++) {
-		judge(w, i);
+	if (c->stage == CHUNK_NONE || scope_is_pending(&c->reading) ||
+	    scope_job_is_pending(&c->job)) {
+		return;
 	}
-	for (size_t i = 0; ok && i < w->state.n_conflicts; i++) {
-		const struct state_conflict *c = &w->state.conflicts[i];
-
-		w->seq = w->state.seqs[i];
-		if (strcmp(c->decision, "source wins") == 0) {
-			count(w, c->key, OVERWRITTEN, "overwritten");
+	if (c->read.err.status != KV_OK) {
+		end_chunk(w, &c->read.err);
+	} else if (c->stage == CHUNK_READS_STORE) {
+		c->stage = CHUNK_READS_LEDGER;
+		scope_submit(&w->scope, &c->job, w->env->worker, ledger_work,
+			     wake, w);
+	} else {
+		if (c->err.status == KV_OK) {
+			judge_chunk(w);
 		}
+		end_chunk(w, &c->err);
 	}
-	end_chunk(w, &w->state.err);
-}
-
-static void read_cb(struct named *req)
-{
-	struct old_store *w = req->data;
-
-	kv_err_clear(&w->state.err);
-	if (req->err.status == KV_OK &&
-	    !agent_state_job(w->back->agent, &w->job)) {
-		(void)kv_fail(&req->err, KV_CANCELED,
-			      "the agent is shutting down");
-	}
-	if (req->err.status != KV_OK) {
-		end_chunk(w, &req->err);
-	}
-}
-
-/* An empty chunk reads only the journal. */
-static void begin_chunk(struct old_store *w)
-{
-	w->n = KV_MIN(w->round.n - w->pos, (size_t)CHUNK);
-	w->busy = true;
-	memset(w->moved, 0, sizeof w->moved);
-	w->read = (struct named){.store = w->store, .cb = read_cb, .data = w};
-	for (size_t i = 0; i < w->n; i++) {
-		named_add(&w->read, w->round.keys[w->pos + i]);
-	}
-	named_start(&w->read);
 }
 
 static void begin_round(struct old_store *w)
@@ -473,10 +538,12 @@ static void begin_round(struct old_store *w)
 	}
 	q.n = n;
 	w->round = q;
-	w->pos = 0;
+	w->chunk.pos = 0;
 	w->in_round = true;
 	w->round_ms = now(w) + ROUND_MS;
-	w->stage = w->stage == SCANNED ? LAST_ROUND : w->stage;
+	if (w->stage == SCANNED) {
+		w->stage = LAST_ROUND;
+	}
 }
 
 /* ---- what comes next ---- */
@@ -521,7 +588,7 @@ static void pull(struct old_store *w)
 		    store_watch_open(w->store, &(struct store_watch_params){0});
 	}
 	w->next = (struct store_next){.cb = next_cb, .data = w};
-	w->pulling = true;
+	scope_begin(&w->scope, &w->pulling, NULL, NULL); /* see close_watch */
 	if (store_watch_next(w->watch, &w->next) != KV_OK) {
 		next_cb(&w->next);
 	}
@@ -529,14 +596,15 @@ static void pull(struct old_store *w)
 
 static void free_all(struct old_store *w)
 {
-	sched_timer_stop(&w->silence);
+	sched_unpost(&w->step);
+	named_free(&w->chunk.read);
 	if (w->store != NULL) {
 		sources_put(&w->back->agent->sources, w->store, NULL, NULL);
 	}
 	store_close(w->empty, NULL, NULL);
 	arena_free(&w->queue.arena);
 	arena_free(&w->round.arena);
-	arena_free(&w->state.arena);
+	arena_free(&w->chunk.arena);
 	kv_free(w->queue.keys);
 	kv_free(w->round.keys);
 	key_table_clear(&w->counted);
@@ -547,52 +615,72 @@ static void free_all(struct old_store *w)
 	kv_free(w);
 }
 
-static void step(struct sched_timer *t)
+static void step_scan(struct old_store *w)
 {
-	struct old_store *w = kv_container_of(t, struct old_store, timer);
-	uint64_t at = now(w);
+	bool has_ended = w->stage == FAILED || w->stage == COMPLETE;
 
-	if (w->merge != NULL && !w->merge_closing &&
-	    (w->stage != SCANNING || w->closed != NULL)) {
-		w->merge_closing = true;
-		merge_close(w->merge, merge_closed_cb, w);
-	}
-	if (w->closed != NULL) {
-		if (!w->pulling && !w->busy && w->merge == NULL) {
-			free_all(w);
-		}
-		return;
-	}
-	if (at < w->retry_ms || !knows_ledger(w)) {
-		sched_timer_start(w->env->sched, t,
-				  at < w->retry_ms ? w->retry_ms - at : 100);
-		return;
-	}
-	if (!open_store(w)) {
-		return;
-	}
-	if (w->rescan && w->merge == NULL && !w->busy &&
-	    (w->stage == FAILED || w->stage == COMPLETE)) {
+	if (w->rescan && has_ended && !scope_is_pending(&w->scanning) &&
+	    w->chunk.stage == CHUNK_NONE) {
 		begin_scan(w);
 	}
-	if (w->stage != FAILED && !w->in_round) {
-		if (w->stage == SCANNED || w->queue.n >= QUEUE_FULL ||
-		    (w->queue.n > 0 && at >= w->round_ms)) {
+}
+
+static void step_round(struct old_store *w)
+{
+	uint64_t at = now(w);
+	bool is_due = w->queue.n > 0 && at >= w->round_ms;
+
+	if (w->stage == FAILED) {
+		return;
+	}
+	if (!w->in_round) {
+		if (is_due || w->stage == SCANNED || w->queue.n >= QUEUE_FULL) {
 			begin_round(w);
 		} else if (w->queue.n > 0) {
-			sched_timer_start(w->env->sched, t, w->round_ms - at);
+			wake_after(w, w->round_ms - at);
 		}
 	}
-	if (w->stage != FAILED && w->in_round && !w->busy) {
+	if (w->in_round && w->chunk.stage == CHUNK_NONE) {
 		begin_chunk(w);
 	}
+}
+
+/* The scan and the watch go on while the queue has room. */
+static void fill_queue(struct old_store *w)
+{
 	if (w->stage == SCANNING && w->merge_paused &&
 	    w->queue.n < QUEUE_FULL) {
 		w->merge_paused = false;
 		merge_resume(w->merge);
 	}
-	if (!w->pulling && w->queue.n < QUEUE_FULL) {
+	if (!scope_is_pending(&w->pulling) && w->queue.n < QUEUE_FULL) {
 		pull(w);
+	}
+}
+
+static void step(struct sched_task *task)
+{
+	struct old_store *w = kv_container_of(task, struct old_store, step);
+	uint64_t at = now(w);
+
+	if (w->scope.canceled) {
+		if (scope_is_empty(&w->scope)) {
+			free_all(w);
+		}
+		return;
+	}
+	step_chunk(w);
+	if (w->stage != SCANNING) {
+		close_merge(w);
+	}
+	if (at < w->retry_ms) {
+		wake_after(w, w->retry_ms - at);
+	} else if (!knows_ledger(w)) {
+		wake_after(w, LOAD_POLL_MS);
+	} else if (open_store(w)) {
+		step_scan(w);
+		step_round(w);
+		fill_queue(w);
 	}
 }
 
@@ -611,15 +699,13 @@ void old_store_open(struct agent_route *back)
 	w->env->way_back.row_saved = row_saved_cb;
 	w->env->way_back.row_saved_ctx = w;
 	w->empty = empty_open(agent_sched(a));
-	w->timer.fire = step;
-	w->silence.fire = silence_fire;
-	w->job.work = job_work;
-	w->job.done = job_done;
+	w->step.run = step;
+	scope_init(&w->scope, agent_sched(a), &w->step);
 	w->backoff.max_ms = RETRY_MS;
 	list_init(&w->looks);
 	(void)snprintf(w->shown.unchecked, sizeof w->shown.unchecked,
 		       "the first check has not finished");
-	step_later(w);
+	wake(w);
 	back->old_store = w;
 }
 
@@ -628,12 +714,8 @@ void old_store_close(struct old_store *w, void (*closed)(void *back))
 	w->closed = closed;
 	w->env->way_back.row_saved = NULL;
 	answer(w, UINT64_MAX, "the reverse route was stopped");
-	if (w->watch != NULL) {
-		store_watch_close(w->watch);
-		w->watch = NULL;
-	}
-	named_cancel(&w->read);
-	step_later(w);
+	close_watch(w);
+	scope_cancel(&w->scope);
 }
 
 const struct old_store_status *old_store_status(const struct agent_route *r)
@@ -647,12 +729,13 @@ const struct old_store_status *old_store_status(const struct agent_route *r)
 	if (back == NULL) {
 		return NULL;
 	}
-	return back->old_store != NULL	  ? &back->old_store->shown
-	       : agent_lead(back) != NULL ? &standby
-					  : &closed;
+	if (back->old_store != NULL) {
+		return &back->old_store->shown;
+	}
+	return agent_lead(back) != NULL ? &standby : &closed;
 }
 
-bool old_store_look(struct agent_route *r, struct cutover_finish *f)
+bool old_store_look(struct agent_route *r, struct old_store_look *look)
 {
 	const struct agent_route *back = agent_way_back(r);
 	struct old_store *w = back == NULL ? NULL : back->old_store;
@@ -660,14 +743,14 @@ bool old_store_look(struct agent_route *r, struct cutover_finish *f)
 	if (w == NULL) {
 		return false;
 	}
-	f->asked_ms = now(w);
-	f->scan = w->scans + 1;
-	list_init(&f->link);
-	list_push_back(&w->looks, &f->link);
+	look->asked_ms = now(w);
+	look->scan = w->scans + 1;
+	list_init(&look->link);
+	list_push_back(&w->looks, &look->link);
 	w->rescan = true;
 	w->retry_ms = 0;
 	backoff_reset(&w->backoff);
 	note_progress(w);
-	step_later(w);
+	wake(w);
 	return true;
 }

@@ -29,9 +29,19 @@ void old_store_close(struct old_store *w, void (*closed)(void *back));
  * until the loop turns. */
 const struct old_store_status *old_store_status(const struct agent_route *r);
 
-/* Scans the old store of ROUTE, fills in f->old and calls f->looked, later.
- * False: no way back is running. */
+/* A request to scan the old store. Set the members marked [in]. */
+struct old_store_look {
+	struct old_store_status *result;	   /* [in] is filled in */
+	void (*done)(struct old_store_look *look); /* [in] called once, later */
+
+	/* private */
+	struct list link;
+	uint64_t asked_ms;
+	uint64_t scan; /* the first scan after that */
+};
+
+/* Scans the old store of ROUTE. False: no way back is running. */
 bool old_store_look(struct agent_route *r,
-		    struct cutover_finish *f) KV_MUSTCHECK;
+		    struct old_store_look *look) KV_MUSTCHECK;
 
 #endif /* KV_OLD_STORE_H */

@@ -3,7 +3,7 @@
  * stores (agent/write/marks.h), the record in the state file, and which of
  * ROUTE and ROUTE-back runs.
  *
- *   READ the marks --> a newer one was found ----------------> SAVE --> PLACES
+ *   READ the marks --> a newer one was found ----------------> SAVE --> routes
  *                  |-> a switch was requested --> WRITE its mark --^
  *                  `-> the record's mark is missing --> WRITE it again
  *
@@ -47,20 +47,11 @@ bool primary_status_of(const struct state_cut *row, struct primary_status *out);
 /* Has the route's direction been checked against the marks since the start? */
 bool agent_is_settled(const struct agent_route *r);
 
-/* A request to a keeper. Zero it and set the members marked [in]. */
+/* A request to a keeper. Zero it and set the members marked [in]. Except for
+ * FORGET, the keeper first follows a newer mark, if it finds one. */
 struct primary_ask {
-	/* [in] LOOK reads both marks, follows a newer one, and tests whether a
-	 * mark may be written at `side`. SWITCH makes `side` primary. FORGET
-	 * removes the marks and the record. PLEDGE writes a pending mark, and
-	 * INQUIRE finds out what became of one; see primary_group.c. */
-	enum {
-		PRIMARY_LOOK,
-		PRIMARY_SWITCH,
-		PRIMARY_FORGET,
-		PRIMARY_PLEDGE,
-		PRIMARY_INQUIRE
-	} what;
-	enum mark_side side; /* [in] */
+	enum primary_request what; /* [in] */
+	enum mark_side side;	   /* [in] */
 	/* [in] for SWITCH: way, index, and time_ms (0: now). */
 	struct mark mark;
 	const char *command; /* [in] for SWITCH, such as "failover" */
@@ -77,12 +68,13 @@ struct primary_ask {
 	 * lock of a lead is held, so that a take-over ends the cutover. */
 	const char *lock;
 	uint64_t token;
-	void (*done)(struct primary_ask *q); /* [in] called once, later */
+	/* [in] Called once, later. It must not call the keeper. */
+	void (*done)(struct primary_ask *q);
 
 	/* After an error of SWITCH, the direction is not the requested one.
 	 * KV_KEY_MODIFIED: somebody else has switched the route. */
 	struct kv_err err;
-	bool old_answers;
+	bool old_answers;		/* LOOK */
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	struct state_cut record; /* PLEDGE: as it will be after the switch */
 	bool switched; /* INQUIRE: the switch of `mark` has happened */

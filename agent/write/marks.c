@@ -214,28 +214,44 @@ void mark_read_cancel(struct mark_read *r)
 	}
 }
 
+struct direction_side mark_read_result(const struct mark_read *r)
+{
+	struct direction_side side = {.answer = DIRECTION_ANSWERED,
+				      .mark = &r->found,
+				      .record = &r->marks->record[r->side]};
+
+	PRE(!r->busy);
+	if (r->err.status != KV_OK) {
+		side.answer = DIRECTION_SILENT;
+	} else if (r->denied) {
+		side.answer = DIRECTION_DENIED;
+	}
+	return side;
+}
+
 /* ---- may the route write? ---- */
 
-static const struct mark *newer(const struct mark *read,
-				const struct mark *record)
+/* Applies the rule to what the check has read so far. */
+static struct direction_out judge(const struct marks_check *c)
 {
-	return record->there &&
-		       (!read->there || record->generation > read->generation ||
-			(record->generation == read->generation &&
-			 read->way == MARK_PENDING))
-		   ? record
-		   : read;
+	static const struct mark none;
+	const struct marks *m = c->marks;
+	struct direction_in in = {
+	    .side = {[MARK_SOURCE] = {DIRECTION_NOT_ASKED, &none,
+				      &m->record[MARK_SOURCE]},
+		     [MARK_TARGET] = {c->target_answer, &c->at_target,
+				      &m->record[MARK_TARGET]}},
+	    .awaits_rejoin = m->awaits_rejoin};
+
+	if (c->read.side == MARK_SOURCE) {
+		in.side[MARK_SOURCE] = mark_read_result(&c->read);
+	}
+	return direction(&in);
 }
 
-static bool outranks(const struct mark *a, const struct mark *b)
-{
-	return a->there && a->generation > b->generation;
-}
-
-static void refuse(struct marks_check *c)
+static void refuse(struct marks_check *c, const struct mark *mark)
 {
 	const struct marks *m = c->marks;
-	const struct mark *mark = &c->at_target;
 	const char *meta = meta_or_default(m->meta);
 	time_t seconds = (time_t)(mark->time_ms / 1000);
 	char when[32] = "", where[sizeof mark->key + sizeof mark->by + 256];
@@ -257,29 +273,24 @@ static void refuse(struct marks_check *c)
 		      SHELL_WORD(m->route));
 }
 
-/* `at_source`: the newest mark that is known there. */
-static void end_check(struct marks_check *c, const struct mark *at_source)
+static void end_check(struct marks_check *c)
 {
 	struct marks *m = c->marks;
-	const struct mark *newest =
-	    outranks(at_source, &c->at_target) ? at_source : &c->at_target;
+	struct direction_out out = judge(c);
 
 	m->checked = true;
-	m->cut = c->at_target.there && !outranks(at_source, &c->at_target);
-	if (newest->there && newest->way == MARK_PENDING) {
-		m->cut = true;
+	m->cut = out.flow != DIRECTION_RUNS;
+	if (out.flow == DIRECTION_UNDECIDED) {
 		(void)kv_fail(
 		    &c->err, KV_NOT_REACHABLE,
 		    "nothing is written: a cutover of several routes was "
 		    "interrupted, and the primary mark of route %s decides "
 		    "whether it has switched. An agent needs that route in its "
 		    "configuration, and must reach its stores",
-		    newest->first);
-	} else if (m->cut) {
-		refuse(c);
-	} else if (m->awaits_rejoin && at_source->there &&
-		   at_source->way == MARK_WAITING) {
-		m->cut = true;
+		    out.newest->first);
+	} else if (out.flow == DIRECTION_CUT) {
+		refuse(c, out.newest);
+	} else if (out.flow == DIRECTION_AWAITS_REJOIN) {
 		(void)kv_fail(
 		    &c->err, KV_BAD_ARGUMENT,
 		    "nothing is written: the target may have changes from "
@@ -300,13 +311,14 @@ static void source_read(struct mark_read *r)
 		c->cb(c);
 		return;
 	}
-	end_check(c, newer(&r->found, &c->marks->record[MARK_SOURCE]));
+	end_check(c);
 }
 
 static void target_read(struct mark_read *r)
 {
 	struct marks_check *c = r->data;
 	struct marks *m = c->marks;
+	enum direction_flow flow;
 
 	c->err = r->err;
 	count_blame(&c->err, COUNT_TARGET);
@@ -317,10 +329,12 @@ static void target_read(struct mark_read *r)
 		c->cb(c);
 		return;
 	}
-	c->at_target = *newer(&r->found, &m->record[MARK_TARGET]);
-	if (!c->at_target.there ||
-	    outranks(&m->record[MARK_SOURCE], &c->at_target)) {
-		end_check(c, &m->record[MARK_SOURCE]);
+	c->target_answer = mark_read_result(r).answer;
+	c->at_target = r->found;
+	/* The source is read only if its mark could overrule the target's. */
+	flow = judge(c).flow;
+	if (flow != DIRECTION_CUT && flow != DIRECTION_UNDECIDED) {
+		end_check(c);
 		return;
 	}
 	*r = (struct mark_read){

@@ -4,11 +4,7 @@
  * primary, at META_PREFIX/primary/ID. It names its own tree, and the tree that
  * it took over from. Marks are never removed automatically: the one with the
  * higher generation wins. The state file's record counts as a mark, too.
- *
- *   mark at the target  mark at the source         route source -> target
- *   none                any                        runs
- *   generation G        none, unreadable, or <= G  is cut: writes nothing
- *   generation G        above G                    runs
+ * agent/rules/direction.h has the rule.
  *
  * Every write of a route is guarded, so it can destroy an application's value
  * only after it has read that value's version. That is why a route checks the
@@ -17,46 +13,9 @@
 #ifndef KV_MARKS_H
 #define KV_MARKS_H
 
-#include "conf/conf.h"
-#include "store/store.h"
+#include "agent/rules/direction.h"
 
-enum mark_side { MARK_SOURCE, MARK_TARGET };
-
-static inline enum mark_side mark_other(enum mark_side side)
-{
-	return side == MARK_SOURCE ? MARK_TARGET : MARK_SOURCE;
-}
-
-/* Are changes copied back to the old store? */
-enum mark_way {
-	MARK_RUNNING, /* after a cutover or a rejoin */
-	MARK_WAITING, /* after a failover, until the old store rejoins */
-	MARK_FINISHED,
-	/* No switch yet: it depends on the mark of the route `first`. Until
-	 * that is known, neither direction runs. See primary_group.c. */
-	MARK_PENDING
-};
 const char *mark_way_name(enum mark_way way);
-
-#define MARK_KEY_MAX (CONF_META_MAX + 64)
-
-struct mark {
-	bool there;
-	uint64_t generation;
-	uint64_t time_ms; /* of the switch */
-	uint64_t index;	  /* of the old store at the switch; 0: unknown */
-	enum mark_way way;
-	char by[128];			   /* which command, on which host */
-	char identity[STORE_IDENTITY_MAX]; /* of the old store, or "" */
-	char first[128];		   /* of a pending mark */
-	/* For writing only: the trees that switch with it, or NULL. See
-	 * mark_add_to_group. */
-	const char *group;
-	/* It names exactly the route's two trees, not just overlapping ones. */
-	bool exact;
-	char key[MARK_KEY_MAX]; /* "": it is a record of the state file */
-	struct store_version version;
-};
 
 /* Where the marks of two trees are. The owner fills it in, by mark_side. */
 struct marks {
@@ -115,6 +74,9 @@ struct mark_read {
 };
 bool mark_read_start(struct mark_read *r) KV_MUSTCHECK;
 void mark_read_cancel(struct mark_read *r);
+/* What a read that has ended has found out, with the record of that side. It
+ * points into `r` and r->marks. */
+struct direction_side mark_read_result(const struct mark_read *r);
 
 /* May the route write? Sets marks->cut. */
 struct marks_check {
@@ -126,6 +88,7 @@ struct marks_check {
 
 	/* private */
 	struct mark_read read;
+	enum direction_answer target_answer;
 	struct mark at_target;
 };
 bool marks_check_start(struct marks_check *c) KV_MUSTCHECK;

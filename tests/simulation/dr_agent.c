@@ -202,7 +202,7 @@ static void rescue_moved(void *ctx)
 	}
 }
 
-/* As conf_route_reverse, and begin_pass in agent/cutover/failover.c. */
+/* As conf_route_reverse, and make_conf in agent/cutover/rejoin.c. */
 static void reverse(struct conf_route *c, enum dr_job job)
 {
 	c->name = back_name;

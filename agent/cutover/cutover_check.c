@@ -1,0 +1,270 @@
+/* cutover_check.c: may the command begin? These checks need no I/O. */
+#include <limits.h>
+#include <stdlib.h>
+
+#include "agent/cutover/cutover_int.h"
+#include "agent/route/route_lease.h"
+#include "store/base/duration.h"
+#include "store/base/shell_word.h"
+
+/* The most lag that a healthy route shows, even if the source's index is
+ * rarely read. */
+#define LAG_MS 60000
+
+int cutover_next_conf(const struct cutover *c, struct conf_route *out,
+		      struct kv_err *err)
+{
+	const struct agent_route *r = agent_find(c->agent, c->name);
+
+	if (r == NULL) {
+		return kv_fail(err, KV_CANCELED, "route %s no longer exists",
+			       c->name);
+	}
+	if (c->st.order.back) {
+		conf_route_copy(&r->conf, out);
+	} else {
+		conf_route_reverse(&r->conf, out);
+	}
+	return KV_OK;
+}
+
+/* Can the two routes change places at all? */
+static int check_direction(const struct cutover *c, struct kv_err *err)
+{
+	const struct agent_cut *cut = agent_find_cut(c->agent, c->name);
+
+	if (agent_is_way_back(c->agent, c->name)) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s is the reverse route of a cutover: run kvmirror "
+		    "cutover %s --back",
+		    c->name, SHELL_WORD(agent_base_name(c->agent, c->name)));
+	}
+	if (c->st.order.kind != CUTOVER_PLANNED) {
+		return KV_OK; /* the marks decide, in LOOK */
+	}
+	if (cut != NULL && cut->row.waiting) {
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "route %s has failed over, and the old store is out of "
+		    "date: run kvmirror failover %s --rejoin first",
+		    c->name, SHELL_WORD(c->name));
+	}
+	if (cut != NULL && cut->row.finished_ms != 0) {
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "route %s was cut over, and the cutover is finished; "
+		    "remove the route from the configuration",
+		    c->name);
+	}
+	if (c->st.order.back && cut == NULL) {
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "route %s was not cut over, so it cannot be switched back",
+		    c->name);
+	}
+	if (!c->st.order.back && cut != NULL) {
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "route %s was already cut over, and %s is running; use "
+		    "kvmirror cutover %s --back to switch back, or --finish to "
+		    "make the cutover final",
+		    c->name, cut->back, SHELL_WORD(c->name));
+	}
+	return KV_OK;
+}
+
+/* Would another route be in the way of the one that runs afterwards? */
+static int check_other(const struct cutover *c, const struct agent_route *r,
+		       struct store *const stores[2],
+		       const struct agent_route *o, struct kv_err *err)
+{
+	struct store *named = NULL;
+	int status =
+	    o->target != NULL
+		? KV_OK
+		: store_name(c->agent->p.registry, o->conf.target, &named, err);
+	const struct store *target = o->target != NULL ? o->target : named;
+
+	if (status == KV_OK && store_overlap(target, stores[MARK_TARGET])) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s shares its target with other routes, so kvmirror "
+		    "cannot tell which source a change should be copied back "
+		    "to; give each route its own prefix first",
+		    r->conf.name);
+	} else if (status == KV_OK && !o->cut &&
+		   route_leads_to(&o->conf, target, &r->conf,
+				  stores[MARK_SOURCE])) {
+		status = kv_fail(err, KV_BAD_ARGUMENT,
+				 "route %s writes to the source of route "
+				 "%s, and would overwrite the changes "
+				 "that are copied back: remove it first",
+				 o->conf.name, r->conf.name);
+	}
+	store_forget(named);
+	return status;
+}
+
+/* Can a route run in the other direction than `r`, which has these stores? */
+static int check_reversal(const struct cutover *c, const struct agent_route *r,
+			  struct store *const stores[2], struct kv_err *err)
+{
+	struct agent_route *o = NULL;
+	struct conf_route next;
+	int status = KV_OK;
+
+	if (!c->st.order.back && !agent_is_way_back(c->agent, c->back) &&
+	    agent_find(c->agent, c->back) != NULL) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the reverse route of %s would be named %s, but "
+			       "the configuration already has a route with "
+			       "that name: rename that route",
+			       c->name, c->back);
+	}
+	while (status == KV_OK && (o = agent_next(c->agent, o)) != NULL) {
+		if (strcmp(o->conf.name, c->name) != 0 &&
+		    strcmp(o->conf.name, c->back) != 0 &&
+		    !(o->cut && c->st.order.kind == CUTOVER_PLANNED)) {
+			status = check_other(c, r, stores, o, err);
+		}
+	}
+	if (status == KV_OK &&
+	    store_capabilities(stores[MARK_SOURCE])->read_only) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "source %s is read-only, so changes could not "
+			       "be copied back to it",
+			       agent_uri(r, AGENT_SOURCE));
+	}
+	if (status != KV_OK || cutover_next_conf(c, &next, err) != KV_OK) {
+		return err->status;
+	}
+	status =
+	    route_check(&next, stores[MARK_TARGET], stores[MARK_SOURCE], err);
+	if (status == KV_OK) {
+		status = leases_check(c->agent->p.registry, &next, err);
+	}
+	conf_route_clear(&next);
+	return status == KV_OK
+		   ? KV_OK
+		   : kv_wrap(err, "route %s cannot be reversed", r->conf.name);
+}
+
+/* Do the settings allow the order? `r` need not be open. */
+static int check_settings(const struct cutover *c, const struct agent_route *r,
+			  struct kv_err *err)
+{
+	const struct store_registry *registry = c->agent->p.registry;
+	enum cutover_kind kind = c->st.order.kind;
+	struct store *named[2] = {NULL, NULL};
+	int status =
+	    store_name(registry, r->conf.source, &named[MARK_SOURCE], err);
+
+	if (status == KV_OK) {
+		status = store_name(registry, r->conf.target,
+				    &named[MARK_TARGET], err);
+	}
+	if (status == KV_OK &&
+	    !marks_can_turn(named[MARK_SOURCE], named[MARK_TARGET])) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s has a folder at one end, and a %s needs two "
+		    "stores "
+		    "that keep a history; stop the writers, run kvmirror wait "
+		    "and kvmirror diff, then remove the route",
+		    r->conf.name, cutover_kind_name(kind));
+	}
+	if (status == KV_OK && kind != CUTOVER_FORGET && !r->cut &&
+	    agent_has_reverse(r, named[MARK_SOURCE], named[MARK_TARGET])) {
+		status = kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "route %s is part of a pair, which already mirrors both "
+		    "ways: applications can move without a %s",
+		    r->conf.name, cutover_kind_name(kind));
+	}
+	if (status == KV_OK &&
+	    (kind == CUTOVER_PLANNED ||
+	     (kind == CUTOVER_REJOIN && !c->st.order.back))) {
+		status = check_reversal(
+		    c, r,
+		    r->route != NULL ? (struct store *[]){r->source, r->target}
+				     : named,
+		    err);
+	}
+	store_forget(named[MARK_SOURCE]);
+	store_forget(named[MARK_TARGET]);
+	return status;
+}
+
+int cutover_check_live(const struct cutover *c, struct kv_err *err)
+{
+	const char *name = c->live->conf.name;
+	char behind[DURATION_TEXT_MAX];
+	struct route_status st;
+
+	agent_status(c->live, &st);
+	if (st.phase != ROUTE_FOLLOWING || st.paused) {
+		const char *why = st.held != NULL ? st.held : st.error.text;
+
+		if (st.paused) {
+			return kv_fail(err, KV_KEY_MODIFIED,
+				       "route %s is paused: kvmirror ctl "
+				       "resume %s",
+				       name, SHELL_WORD(name));
+		}
+		return kv_fail(err, KV_KEY_MODIFIED,
+			       "route %s must follow first (phase FOLLOWING), "
+			       "but is %s%s%.230s; if its source is dead or "
+			       "wiped, run kvmirror failover %s%s (see "
+			       "\"Disaster recovery\" in the manual)",
+			       name, route_phase_name(st.phase),
+			       why[0] == '\0' ? "" : ": ", why,
+			       SHELL_WORD(c->name),
+			       c->st.order.back ? " --back" : "");
+	}
+	if (st.lag_ms > LAG_MS) {
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "the target of route %s is %s behind; if its "
+		    "source is dead, run kvmirror failover %s%s",
+		    name, duration_about(behind, sizeof behind, st.lag_ms),
+		    SHELL_WORD(c->name), c->st.order.back ? " --back" : "");
+	}
+	return KV_OK;
+}
+
+/* `sync --follow` has no configuration that could have a way back. */
+static int refuse_sync(const struct cutover *c, struct kv_err *err)
+{
+	const char *state = c->agent->p.state_path;
+	char whole[PATH_MAX];
+
+	return kv_fail(
+	    err, KV_BAD_ARGUMENT,
+	    "`kvmirror sync` cannot run the reverse route. Stop it, and write "
+	    "a configuration file with `state: %s` and a route `name: %s` that "
+	    "has the same source, target and settings. `kvmirror run -c FILE` "
+	    "then continues where sync stopped, and supports a cutover or "
+	    "failover",
+	    realpath(state, whole) == NULL ? state : whole, c->name);
+}
+
+int cutover_check(struct cutover *c, struct kv_err *err)
+{
+	int status = check_direction(c, err);
+
+	if (status != KV_OK) {
+		return status;
+	}
+	if (!c->agent->p.reload) {
+		return refuse_sync(c, err);
+	}
+	if (c->st.order.kind != CUTOVER_PLANNED) {
+		return check_settings(c, agent_find(c->agent, c->name), err);
+	}
+	if (c->live == NULL) {
+		return kv_fail(err, KV_KEY_MODIFIED, "route %s is not running",
+			       c->st.from);
+	}
+	return check_settings(c, c->live, err);
+}

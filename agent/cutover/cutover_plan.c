@@ -1,0 +1,100 @@
+/* cutover_plan.c: the order of each command. A row is a stage: the step that
+ * `status` shows, when the stage is checked, what begins it, and what says
+ * whether it is done. Any check may abort the command. cutover_finish.c has
+ * --finish, which is no struct cutover. */
+#include "agent/cutover/cutover_int.h"
+
+static enum cutover_result end_dry_run(struct cutover *c)
+{
+	return c->st.order.dry_run ? cutover_succeed(c) : CUTOVER_PROCEED;
+}
+
+/* clang-format off */
+static const struct cutover_stage cutover_stages[] = {
+    /* LOOK finds whatever the later steps would, while the writers write. */
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_look,     cutover_check_look},
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_left_out, cutover_check_left_out},
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_leases,   cutover_check_leases},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_check_counters},
+    /* Its preview of VERIFY. A key that the source changes between the two
+     * catch-ups is no difference: the route has copied it, or has listed it. */
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_preview,  cutover_check_job},
+    {CUTOVER_LOOK,   POLLS,  cutover_begin_catch_up, cutover_check_catch_up},
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_compare,  cutover_check_compare},
+    {CUTOVER_LOOK,   POLLS,  cutover_begin_catch_up, cutover_check_catch_up},
+    {CUTOVER_LOOK,   AWAITS, cutover_end_preview,    cutover_check_judge},
+    {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_findings},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
+    {CUTOVER_LOOK,   AWAITS, cutover_prepare_ledger, cutover_check_job},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_await_peers},
+    /* Whenever the source changes again, the cutover repeats from here. */
+    {CUTOVER_FREEZE, POLLS,  cutover_begin_freeze,   cutover_check_freeze},
+    {CUTOVER_DRAIN,  POLLS,  cutover_begin_drain,    cutover_check_drain},
+    {CUTOVER_VERIFY, AWAITS, cutover_begin_compare,  cutover_check_compare},
+    {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_clients},
+    {CUTOVER_VERIFY, AWAITS, cutover_begin_judge,    cutover_check_judge},
+    {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_findings},
+    {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_verdict},
+    {CUTOVER_SWITCH, POLLS,  cutover_begin_silence,  cutover_check_silence},
+    /* It is committed. A single route passes the next three at once. */
+    {CUTOVER_SWITCH, AWAITS, NULL,                   cutover_await_turn},
+    {CUTOVER_SWITCH, AWAITS, cutover_begin_pledge,   cutover_check_pledge},
+    {CUTOVER_SWITCH, AWAITS, NULL,                   cutover_await_decision},
+    {CUTOVER_SWITCH, AWAITS, cutover_send,           cutover_check_decision},
+};
+
+static const struct cutover_stage failover_stages[] = {
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_record},
+    {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
+    {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  cutover_check_switch},
+};
+
+static const struct cutover_stage rejoin_stages[] = {
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_record},
+    {CUTOVER_LOOK,   AWAITS, rejoin_begin_look,      rejoin_check_look},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
+    /* The keeper may have followed a newer mark meanwhile. */
+    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_record},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_open_file},
+    {CUTOVER_LOOK,   AWAITS, cutover_prepare_ledger, cutover_check_job},
+    {CUTOVER_VERIFY, AWAITS, rejoin_begin_save,      rejoin_check_save},
+    {CUTOVER_DRAIN,  AWAITS, NULL,                   rejoin_await_file},
+    {CUTOVER_DRAIN,  AWAITS, rejoin_begin_copy,      cutover_check_pass},
+    {CUTOVER_SWITCH, AWAITS, rejoin_begin_switch,    cutover_check_switch},
+};
+
+static const struct cutover_stage forget_stages[] = {
+    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
+    {CUTOVER_SWITCH, AWAITS, forget_begin_switch,    cutover_check_switch},
+};
+
+/* Other agents would restore a deleted mark from their records, as after a
+ * wipe. So with `ha`, a newer mark at the source outranks it instead. */
+static const struct cutover_stage forget_ha_stages[] = {
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   forget_check_record},
+    {CUTOVER_SWITCH, AWAITS, forget_begin_outrank,   cutover_check_switch},
+};
+
+static const struct cutover_plan plans[] = {
+    [CUTOVER_PLANNED]  = {cutover_stages,  KV_COUNT(cutover_stages),  CUTOVER_FREEZE},
+    [CUTOVER_FAILOVER] = {failover_stages, KV_COUNT(failover_stages), CUTOVER_LOOK},
+    [CUTOVER_REJOIN]   = {rejoin_stages,   KV_COUNT(rejoin_stages),   CUTOVER_LOOK},
+    [CUTOVER_FORGET]   = {forget_stages,   KV_COUNT(forget_stages),   CUTOVER_LOOK},
+};
+/* clang-format on */
+
+const struct cutover_plan *cutover_plan_for(enum cutover_kind kind, bool ha)
+{
+	static const struct cutover_plan forget_ha = {
+	    forget_ha_stages, KV_COUNT(forget_ha_stages), CUTOVER_LOOK};
+
+	PRE((size_t)kind < KV_COUNT(plans));
+	return kind == CUTOVER_FORGET && ha ? &forget_ha : &plans[kind];
+}

@@ -1,0 +1,172 @@
+/* cutover_step.c: the step function of a cutover. It takes the stages of the
+ * plan (cutover_plan.c) for as long as none has to wait, and cleans up when the
+ * cutover is over. */
+#include "agent/cutover/cutover_int.h"
+#include "store/base/log.h"
+
+/* How often a stage that POLLS is checked. */
+#define TICK_MS 20
+
+/* ---- from stage to stage ---- */
+
+static void enter_step(struct cutover *c, enum cutover_step step)
+{
+	uint64_t now = cutover_now(c);
+
+	c->st.took_ms[c->st.step] += now - c->step_ms;
+	c->st.step = step;
+	c->step_ms = now;
+	LOG_INFO(cutover_kind_name(c->st.order.kind), LOG_S("route", c->name),
+		 LOG_S("step", cutover_step_name(step)));
+}
+
+static void go_to(struct cutover *c, const struct cutover_stage *stage)
+{
+	/* The last stage of each plan ends the command. */
+	PRE(stage < c->plan->stages + c->plan->n);
+	c->stage = stage;
+	c->has_begun = false;
+	c->stage_ms = cutover_now(c);
+	if (stage->step != c->st.step) {
+		enter_step(c, stage->step);
+	}
+}
+
+static void repeat(struct cutover *c)
+{
+	const struct cutover_stage *stage = c->plan->stages;
+
+	PRE(!c->committed);
+	while (stage->step != c->plan->repeats_from) {
+		stage++;
+	}
+	go_to(c, stage);
+}
+
+static void tick_fire(void *ctx)
+{
+	struct cutover *c = ctx;
+
+	scope_wake(&c->scope);
+}
+
+/* Begins the stage, or checks it. False: the cutover has to wait. */
+static bool advance(struct cutover *c)
+{
+	const struct cutover_stage *stage = c->stage;
+	enum cutover_result result;
+
+	if (!c->has_begun) {
+		c->has_begun = true;
+		if (stage->begin != NULL) {
+			stage->begin(c);
+		}
+		return true;
+	}
+	if (stage->waits == AWAITS && !scope_is_empty(&c->scope)) {
+		return false;
+	}
+	result = stage->check(c);
+	POST(result != CUTOVER_OVER || c->scope.canceled);
+	if (result == CUTOVER_PROCEED) {
+		go_to(c, stage + 1);
+	} else if (result == CUTOVER_REPEAT) {
+		repeat(c);
+	} else if (stage->waits == POLLS && !scope_timer_running(&c->tick)) {
+		scope_timer_start(&c->scope, &c->tick, TICK_MS, tick_fire, c);
+	}
+	return result != CUTOVER_WAIT;
+}
+
+/* A rejoin may look at the old store while the route is paused. */
+static void abort_if_paused(struct cutover *c)
+{
+	bool minds =
+	    c->st.order.kind == CUTOVER_PLANNED || c->st.step != CUTOVER_LOOK;
+	struct route_status st;
+
+	if (!minds || c->live == NULL || !cutover_is_abortable(c)) {
+		return;
+	}
+	agent_status(c->live, &st);
+	if (st.paused) {
+		cutover_abort(c, CUTOVER_ABORTED, "route %s was paused",
+			      c->live->conf.name);
+	}
+}
+
+static bool goes_on(const struct cutover *c)
+{
+	return !c->scope.canceled && !c->agent->stopping;
+}
+
+/* ---- the end ---- */
+
+void cutover_answer_cancel(struct cutover *c)
+{
+	struct agent_command *command = c->cancel;
+
+	c->cancel = NULL;
+	if (command != NULL) {
+		command->done(command);
+	}
+}
+
+static void close_stores(struct cutover *c)
+{
+	store_page_free(c->look.page);
+	c->look.page = NULL;
+	if (c->source != NULL) {
+		sources_put(&c->agent->sources, c->source, NULL, NULL);
+		c->source = NULL;
+	}
+	c->adopt->rescue = NULL;
+	rescue_close(c->rescue);
+	c->rescue = NULL;
+}
+
+/* All that the stages have begun has ended. If the agent is stopping, its next
+ * start drops the ledger. */
+static void clean_up(struct cutover *c)
+{
+	close_stores(c);
+	if (c->agent->stopping) {
+		return;
+	}
+	PRE(c->ending != CUTOVER_RUNS);
+	if (c->ledger.prepared != NULL) {
+		PRE(c->ending != CUTOVER_DONE);
+		cutover_drop_ledger(c);
+	}
+	if (scope_is_empty(&c->scope)) {
+		c->st.end = c->ending;
+		cutover_answer_cancel(c);
+	}
+}
+
+/* ---- the step ---- */
+
+static void step(struct sched_task *task)
+{
+	struct cutover *c = kv_container_of(task, struct cutover, step);
+
+	if (goes_on(c)) {
+		cutover_step_pass(c);
+	}
+	do {
+		abort_if_paused(c);
+	} while (goes_on(c) && advance(c));
+	if (c->scope.canceled && scope_is_empty(&c->scope)) {
+		clean_up(c);
+	}
+}
+
+void cutover_start(struct cutover *c, const struct cutover_plan *plan)
+{
+	c->step.run = step;
+	scope_init(&c->scope, agent_sched(c->agent), &c->step);
+	c->plan = plan;
+	c->step_ms = cutover_now(c);
+	go_to(c, plan->stages);
+	scope_wake(&c->scope);
+}

@@ -1,0 +1,280 @@
+/* keeper_read.c: reads the marks of a route's two stores, and asks
+ * agent/rules/direction.h what to do about them. */
+#include <stdio.h>
+
+#include "agent/cutover/keeper.h"
+#include "agent/route/fingerprint.h"
+#include "store/base/log.h"
+#include "store/base/shell_word.h"
+
+#define READ_MS 20000
+/* Once the needed side has answered, the other one gets this long. */
+#define OTHER_MS 5000
+#define DENIED_MS 300000 /* until a denied write is tried again */
+
+/* ---- the stores ---- */
+
+void keeper_close_stores(struct keeper *k)
+{
+	struct keeper_stores *s = &k->stores;
+
+	PRE(scope_is_empty(&k->scope));
+	agent_marks_close(&s->at);
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		store_forget(s->named[side]);
+		s->named[side] = NULL;
+	}
+	conf_route_clear(&s->conf);
+	kv_free(s->fingerprint);
+	s->fingerprint = NULL;
+}
+
+static int name_stores(struct keeper *k, const struct agent_route *r)
+{
+	const struct store_registry *registry = k->agent->p.registry;
+	struct keeper_stores *s = &k->stores;
+	char *filters = NULL;
+	int status;
+
+	conf_route_copy(&r->conf, &s->conf);
+	status = store_name(registry, s->conf.source, &s->named[MARK_SOURCE],
+			    &k->err);
+	if (status == KV_OK) {
+		status = store_name(registry, s->conf.target,
+				    &s->named[MARK_TARGET], &k->err);
+	}
+	if (status != KV_OK) {
+		return status;
+	}
+	agent_marks_init(&s->at, k->agent, &s->conf, s->named[MARK_SOURCE],
+			 s->named[MARK_TARGET]);
+	route_fingerprint(&s->conf, s->named[MARK_SOURCE],
+			  s->named[MARK_TARGET], &s->fingerprint, &filters);
+	kv_free(filters);
+	return KV_OK;
+}
+
+/* The route that runs knows the identities of its stores. */
+static void take_identities(struct keeper *k)
+{
+	bool back = state_cut_runs_back(&k->cut->row);
+	const struct agent_route *r =
+	    agent_find(k->agent, back ? k->cut->back : k->cut->name);
+
+	for (int side = MARK_SOURCE; r != NULL && side <= MARK_TARGET; side++) {
+		const char *identity =
+		    r->at.marks.identity[back ? 1 - side : side];
+
+		if (identity[0] != '\0') {
+			memcpy(k->stores.at.marks.identity[side], identity,
+			       STORE_IDENTITY_MAX);
+		}
+	}
+}
+
+int keeper_open_stores(struct keeper *k, const struct agent_route *r)
+{
+	struct keeper_stores *s = &k->stores;
+
+	if (s->fingerprint == NULL || !conf_route_eq(&s->conf, &r->conf)) {
+		int status;
+
+		keeper_close_stores(k);
+		status = name_stores(k, r);
+		if (status != KV_OK) {
+			return status;
+		}
+	}
+	agent_marks_update(&s->at, &s->conf);
+	take_identities(k);
+	return KV_OK;
+}
+
+/* ---- READ ---- */
+
+/* With `ha`, another agent may still run --forget. */
+static bool is_final(const struct keeper *k)
+{
+	return k->cut->row.finished_ms != 0 && !keeper_has_ha(k);
+}
+
+/* Only the needed side is read while writers wait for a switch, and after
+ * --finish. */
+static bool reads_side(const struct keeper *k, enum mark_side side)
+{
+	enum primary_request request = keeper_request(k);
+
+	if (side == k->needed) {
+		return true;
+	}
+	if (request == PRIMARY_KEEP) {
+		return !is_final(k);
+	}
+	return request != PRIMARY_SWITCH && request != PRIMARY_PLEDGE;
+}
+
+static void cancel_read(void *read)
+{
+	mark_read_cancel(read);
+}
+
+static void cancel_reads(void *ctx)
+{
+	struct keeper *k = ctx;
+
+	mark_read_cancel(&k->side[MARK_SOURCE].read);
+	mark_read_cancel(&k->side[MARK_TARGET].read);
+}
+
+static void read_cb(struct mark_read *r)
+{
+	struct keeper *k = r->data;
+
+	if (r->err.status == KV_CANCELED) {
+		(void)kv_fail(&r->err, KV_TIMED_OUT, "timed out");
+	}
+	if (scope_end(&k->side[r->side].reading) && r->side == k->needed) {
+		scope_timer_start(&k->scope, &k->timer, OTHER_MS, cancel_reads,
+				  k);
+	}
+}
+
+static void read_side(struct keeper *k, enum mark_side side)
+{
+	struct keeper_side *s = &k->side[side];
+
+	s->read = (struct mark_read){
+	    .marks = &k->stores.at.marks, .side = side, .data = k};
+	if (!reads_side(k, side)) {
+		return;
+	}
+	s->read.cb = read_cb;
+	scope_begin(&k->scope, &s->reading, cancel_read, &s->read);
+	if (!mark_read_start(&s->read)) {
+		read_cb(&s->read);
+	}
+}
+
+void keeper_begin_read(struct keeper *k)
+{
+	if (k->ask != NULL) {
+		k->needed = k->ask->side;
+	} else {
+		k->needed = k->cut->row.back ? MARK_SOURCE : MARK_TARGET;
+	}
+	scope_timer_start(&k->scope, &k->timer, READ_MS, cancel_reads, k);
+	read_side(k, MARK_SOURCE);
+	read_side(k, MARK_TARGET);
+}
+
+void keeper_start_over(struct keeper *k)
+{
+	PRE(k->ask == NULL);
+	k->again = true;
+	cancel_reads(k);
+}
+
+/* ---- what the marks say ---- */
+
+static bool was_read(const struct keeper_side *s)
+{
+	return s->read.cb != NULL;
+}
+
+static void note_answers(struct keeper *k)
+{
+	/* Both sides, since a switch may follow that changes which is old. */
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		struct keeper_side *s = &k->side[side];
+
+		if (was_read(s)) {
+			s->was_asked = true;
+			s->answers = s->read.err.status == KV_OK;
+		}
+	}
+	if (keeper_request(k) == PRIMARY_LOOK) {
+		k->ask->old_answers = k->side[mark_other(k->needed)].answers;
+	}
+}
+
+static void note_old_store(struct keeper *k)
+{
+	const struct state_cut *row = &k->cut->row;
+	enum mark_side old = row->back ? MARK_TARGET : MARK_SOURCE;
+	bool was_back = k->old_is_back;
+	char advice[KV_ERR_TEXT_MAX];
+
+	k->old_is_back = row->waiting && k->side[old].answers;
+	if (!k->old_is_back || was_back || k->agent->p.idle) {
+		return;
+	}
+	(void)snprintf(advice, sizeof advice,
+		       "run kvmirror failover %s --rejoin",
+		       SHELL_WORD(k->cut->name));
+	LOG_WARN("the old store answers after a failover: keep applications "
+		 "away from it",
+		 LOG_S("route", k->cut->name), LOG_S("advice", advice));
+}
+
+/* Can ROUTE and ROUTE-back change places? */
+static bool may_follow(const struct keeper *k)
+{
+	const struct agent_route *r = agent_find(k->agent, k->cut->name);
+	bool name_is_taken = !state_cut_runs_back(&k->cut->row) &&
+			     agent_find(k->agent, k->cut->back) != NULL;
+
+	if (r == NULL || is_final(k) || name_is_taken) {
+		return false;
+	}
+	return !agent_has_reverse(r, k->stores.named[MARK_SOURCE],
+				  k->stores.named[MARK_TARGET]);
+}
+
+static bool may_restore(const struct keeper *k)
+{
+	return !k->agent->p.idle &&
+	       (k->denied_ms == 0 || keeper_now(k) - k->denied_ms >= DENIED_MS);
+}
+
+static struct direction_side result_of(const struct keeper_side *s)
+{
+	struct direction_side result = mark_read_result(&s->read);
+
+	if (!was_read(s)) {
+		result.answer = DIRECTION_NOT_ASKED;
+	}
+	return result;
+}
+
+void keeper_decide(struct keeper *k)
+{
+	struct direction_in in = {
+	    .side = {[MARK_SOURCE] = result_of(&k->side[MARK_SOURCE]),
+		     [MARK_TARGET] = result_of(&k->side[MARK_TARGET])},
+	    .request = keeper_request(k),
+	    .needed = k->needed,
+	    .asked = k->ask == NULL ? NULL : &k->ask->mark,
+	    .owns_record = k->stores.at.record_of == k->cut,
+	    .own_generation = k->cut->row.generation,
+	    .may_follow = may_follow(k),
+	    .may_restore = may_restore(k),
+	    .verdict = k->group.verdict};
+	enum direction_action action;
+
+	PRE(was_read(&k->side[k->needed]));
+	note_answers(k);
+	note_old_store(k);
+	k->decision = direction(&in);
+	k->highest = KV_MAX(k->highest, k->decision.highest);
+	action = k->decision.action;
+	if (in.request == PRIMARY_KEEP) {
+		k->group.undecided = action == ACTION_INQUIRE ||
+				     action == ACTION_COMPLETE ||
+				     action == ACTION_WITHDRAW;
+	}
+}
+
+uint64_t keeper_next_generation(const struct keeper *k)
+{
+	return KV_MAX(sched_wall(agent_sched(k->agent)), k->highest + 1);
+}
