@@ -105,12 +105,14 @@ def main(root: Path, build: Path) -> int:
     files = {
         "circle": largest(circles, ""),
         "route_circle": largest(circles, "agent/route/"),
+        "cutover_circle": largest(circles, "agent/cutover/"),
     }
     agent = "".join(t for name, t in texts.items() if name.startswith("agent/"))
     code = re.sub(r"/\*.*?\*/", "", agent, flags=re.S)
     measures = {name: len(circle) for name, circle in files.items()} | {
         "route_fields": count_fields(code, "route"),
         "route_env_fields": count_fields(code, "route_env"),
+        "cutover_fields": count_fields(code, "cutover"),
         "stage_assignments": len(re.findall(r"\b(?:r|route)->stage\s*=(?!=)", code)),
         "lines": sum(text.count("\n") for text in texts.values()),
     }

@@ -40,10 +40,12 @@ good() {
 		# a comment
 		circle 3 # another one
 		route_circle 2
+		cutover_circle 2
 		route_fields 2
 		route_env_fields 1
+		cutover_fields 1
 		stage_assignments 1
-		lines 30
+		lines 36
 	END
 	put "$1/agent/route/route.h" <<-END
 		struct route {
@@ -55,6 +57,14 @@ good() {
 		};
 		#define STEP(r) if (r->stage == 0) r->stage = 1
 	END
+	put "$1/agent/cutover/cutover.h" <<-END
+		struct cutover {
+		int a;
+		};
+	END
+	calls "$1" agent/cutover/x.c y
+	calls "$1" agent/cutover/y.c x
+	calls "$1" agent/cutover/z.c x
 	calls "$1" agent/route/a.c b
 	calls "$1" agent/route/b.c a
 	calls "$1" agent/route/c.c a
@@ -65,6 +75,8 @@ good() {
 }
 bad_circle() { calls "$1" store/u.c v; }
 bad_route_circle() { calls "$1" agent/route/b.c c; }
+bad_cutover_circle() { calls "$1" agent/cutover/y.c z; }
+bad_cutover_field() { sed -i 's/^int a;/& int c;/' "$1/agent/cutover/cutover.h"; }
 bad_route_field() { sed -i 's/^int b;/& int c;/' "$1/agent/route/route.h"; }
 bad_env_field() { sed -i 's/^int a;/& int c;/' "$1/agent/route/route.h"; }
 bad_stage() { echo '#define AGAIN(r) r->stage = 0' >>"$1/agent/route/c.c"; }
