@@ -220,8 +220,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		if (is_pass(r)) {
 			r->at.marks.route = r->pass.route;
 		} else if (!a->p.reload && strcmp(r->conf.name, "sync") == 0) {
-			r->at.marks.route =
-			    "ROUTE"; /* it is in no configuration */
+			r->at.marks.route = ""; /* it is in no configuration */
 		}
 		r->at.marks.awaits_rejoin = a->p.reload && !is_pass(r);
 		agent_marks_update(&r->at, &r->conf);

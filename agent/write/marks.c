@@ -270,7 +270,7 @@ static void refuse(struct marks_check *c, const struct mark *mark)
 		      "cutover %s --forget",
 		      store_uri(m->tree[MARK_TARGET])->shown, when,
 		      mark->key[0] == '\0' ? "the state file" : where,
-		      SHELL_WORD(m->route));
+		      m->route[0] == '\0' ? "ROUTE" : SHELL_WORD(m->route));
 }
 
 static void end_check(struct marks_check *c)

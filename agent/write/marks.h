@@ -19,7 +19,8 @@ const char *mark_way_name(enum mark_way way);
 
 /* Where the marks of two trees are. The owner fills it in, by mark_side. */
 struct marks {
-	const char *route;	     /* for messages; not ROUTE-back */
+	/* For messages; not ROUTE-back. "": it is in no configuration. */
+	const char *route;
 	const char *meta;	     /* meta_prefix; NULL: the default */
 	const struct store *tree[2]; /* the route's stores; need not be open */
 	/* Opened with marks_uri(). If one is NULL when it is needed, `open` is
