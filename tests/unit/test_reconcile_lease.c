@@ -16,9 +16,10 @@ struct row_case {
 	char source, target;
 	char row; /* what we wrote; 0: no row */
 	bool stray;
-	bool touched; /* the target has another version than the row */
-	bool drop;    /* leases: drop (both sides read as plain) */
-	char intent;  /* of an open put */
+	bool touched;  /* the target has another version than the row */
+	bool restored; /* the target */
+	bool drop;     /* leases: drop (both sides read as plain) */
+	char intent;   /* of an open put */
 	enum conf_conflict conflict;
 	enum conf_drift drift;
 	/* expected */
@@ -56,6 +57,11 @@ static const struct row_case table[] = {
      .stray = true, .verdict = RECONCILE_FOREIGN},
     {"ours, taken over by somebody's lease", 'A', 'A', 'A', .stray = true,
      .touched = true, .verdict = RECONCILE_FOREIGN},
+    {"ours, on an older lease at a restored target", 'A', 'A', 'A',
+     .stray = true, .restored = true, .verdict = RECONCILE_PUT},
+    {"taken over by somebody's lease at a restored target", 'A', 'A', 'A',
+     .stray = true, .restored = true, .touched = true,
+     .verdict = RECONCILE_FOREIGN},
     {"nobody's, equal, on ours", 'A', 'A', 0, .verdict = RECONCILE_ADOPT},
     {"our own put, whose answer was lost, on an older lease", 'A', 'A', 0,
      .stray = true, .intent = 'A', .verdict = RECONCILE_PUT},
@@ -109,6 +115,7 @@ static void check(const struct row_case *c)
 	    .source = side(c->source, 5, 5),
 	    .target = side(c->target, 0, c->touched ? 10 : 9),
 	    .keep_leases = !c->drop,
+	    .new_target = c->restored,
 	    .conflict = c->conflict,
 	    .drift = c->drift,
 	};
