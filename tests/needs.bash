@@ -86,8 +86,10 @@ needs_of() {
 		servers_named <<<"$name"
 		;;
 	simulation/fake | simulation/echo) echo "asan:test_$name" ;;
-	simulation/replay | simulation/*-sanitized) echo asan:sim asan:duo asan:gather asan:dr ;;
-	simulation/*) echo release:sim release:duo release:gather release:dr ;;
+	simulation/walk-sanitized) echo asan:walk ;;
+	simulation/walk*) echo release:walk ;;
+	simulation/replay | simulation/*-sanitized) echo asan:sim asan:duo asan:gather ;;
+	simulation/*) echo release:sim release:duo release:gather ;;
 	integration/*) integration_needs "$name" ;;
 	pairs/*)
 		echo asan:pair asan:carry asan:kvmirror release:kvmirror

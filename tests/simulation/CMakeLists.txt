@@ -33,11 +33,6 @@ endforeach()
 add_executable(gather gather.c)
 target_link_libraries(gather PRIVATE sim_core)
 
-# Disaster recovery: a failover, and the rejoin after it.
-add_executable(dr dr_agent.c dr_main.c dr_world.c)
-target_link_libraries(dr PRIVATE sim_core)
-target_link_options(dr PRIVATE -Wl,--wrap=decide_conflict -Wl,--wrap=rescue_add)
-
 add_executable(test_fake test_fake.c)
 target_link_libraries(test_fake PRIVATE sim_core PkgConfig::CMOCKA)
 add_test(NAME simulation/fake COMMAND test_fake)
@@ -55,13 +50,11 @@ if(KVMIRROR_RELEASE_SIM)
   set(SIM_MANY ${KVMIRROR_RELEASE_SIM})
   get_filename_component(SIM_MANY_DUO ${KVMIRROR_RELEASE_SIM} DIRECTORY)
   set(SIM_MANY_GATHER ${SIM_MANY_DUO}/gather)
-  set(SIM_MANY_DR ${SIM_MANY_DUO}/dr)
   set(SIM_MANY_DUO ${SIM_MANY_DUO}/duo)
 else()
   set(SIM_MANY sim)
   set(SIM_MANY_DUO duo)
   set(SIM_MANY_GATHER gather)
-  set(SIM_MANY_DR dr)
 endif()
 add_test(NAME simulation/seeds-1 COMMAND ${SIM_MANY} --seeds 1..7000 --coverage)
 add_test(NAME simulation/seeds-2 COMMAND ${SIM_MANY} --seeds 7001..10000 --coverage)
@@ -75,8 +68,6 @@ add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000 --coverage
 add_test(NAME simulation/pair-sanitized COMMAND duo --seeds 2001..2120)
 add_test(NAME simulation/gather COMMAND ${SIM_MANY_GATHER} --seeds 1..2000)
 add_test(NAME simulation/gather-sanitized COMMAND gather --seeds 2001..2100)
-add_test(NAME simulation/failover COMMAND ${SIM_MANY_DR} --seeds 1..1000)
-add_test(NAME simulation/failover-sanitized COMMAND dr --seeds 1001..1060)
 add_test(NAME simulation/replay COMMAND sim --seeds 1..40 --repeat)
 
 # Seeds that each found a fault which few others show.
@@ -122,14 +113,9 @@ foreach(plant lost_ask blind_watch unknown_echo no_waiting forgotten_restore)
     COMMAND ${SIM_MANY_DUO} --seeds 1..20000 --plant ${plant} --expect-found)
   list(APPEND PLANT_TESTS simulation/pair-plant-${plant})
 endforeach()
-foreach(plant unread-mark blind-adopt unsaved)
-  add_test(NAME simulation/failover-plant-${plant}
-    COMMAND ${SIM_MANY_DR} --seeds 1..1000 --plant ${plant} --expect-found)
-  list(APPEND PLANT_TESTS simulation/failover-plant-${plant})
-endforeach()
 set_tests_properties(simulation/fake simulation/echo simulation/seeds-1 simulation/seeds-2
   simulation/seeds-sanitized simulation/far simulation/far-sanitized simulation/replay simulation/pair
   simulation/pair-sanitized simulation/gather simulation/gather-sanitized
-  simulation/failover simulation/failover-sanitized
   simulation/ha simulation/ha-far simulation/ha-sanitized
   ${PLANT_TESTS} ${SEED_TESTS} PROPERTIES LABELS simulation TIMEOUT ${HUNG_SECONDS})
+add_subdirectory(walk)

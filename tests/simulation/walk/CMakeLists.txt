@@ -1,0 +1,36 @@
+# A site runs the real command line on simulated machines: see site.h. Its files
+# replace those of the agent that have the same functions, and these calls.
+add_library(sim_site OBJECT site.c site_files.c site_http.c site_loop.c site_stack.c)
+target_link_libraries(sim_site PUBLIC sim_core kv_client)
+foreach(call __assert_fail access clock_gettime curl_easy_cleanup curl_easy_getinfo
+    curl_easy_init curl_easy_perform curl_easy_reset curl_easy_setopt fopen gethostname
+    getpid isatty log_set_level nanosleep point_reach sigaction sigprocmask sigtimedwait
+    state_close state_is_held state_open suggest_set suggest_set_files)
+  target_link_options(sim_site INTERFACE -Wl,--wrap=${call})
+endforeach()
+
+# An operator's random walk on a site: see walk.h.
+add_executable(walk walk_apps.c walk_check.c walk_command.c walk_faults.c walk_main.c
+  walk_marks.c walk_operator.c walk_plan.c walk_plant.c walk_risks.c walk_runbook.c
+  walk_status.c walk_time.c)
+target_link_libraries(walk PRIVATE sim_site)
+foreach(call agent_open_pass decide_conflict mark_write_start rescue_add)
+  target_link_options(walk PRIVATE -Wl,--wrap=${call})
+endforeach()
+
+if(KVMIRROR_RELEASE_SIM)
+  get_filename_component(WALK_MANY ${KVMIRROR_RELEASE_SIM} DIRECTORY)
+  string(APPEND WALK_MANY /walk/walk)
+else()
+  set(WALK_MANY walk)
+endif()
+kv_test(simulation/walk-1 simulation ${WALK_MANY} --seeds 1..1000 --coverage)
+kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage)
+kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat)
+
+# The seeds above pass, so one that fails here has found the planted bug.
+foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
+    unread-mark blind-adopt unsaved)
+  kv_test(simulation/walk-plant-${plant} simulation
+    ${WALK_MANY} --seeds 1..2000 --plant ${plant} --expect-found)
+endforeach()

@@ -1,0 +1,462 @@
+/* walk.h: an operator's random walk on a site (site.h), beside applications
+ * that write to the store that the last successful command has named.
+ *
+ *   walk_main.c     the command line, and a walk from its seed to its end
+ *   walk_plan.c     the servers, the machines and their configurations
+ *   walk_time.c     lets time pass; restarts agents; springs traps
+ *   walk_operator.c which command the operator types next
+ *   walk_command.c  types it, and draws the consequences of its exit code
+ *   walk_status.c   what `status` shows, and whether that is true
+ *   walk_runbook.c  the way back to a mirror that follows
+ *   walk_apps.c     the applications, and what became of their values
+ *   walk_faults.c   what goes wrong
+ *   walk_marks.c    the marks and records that exist
+ *   walk_risks.c    the kinds of event that expose known faults
+ *   walk_check.c    what must hold of each write, and of each switch
+ *   walk_plant.c    bugs that are planted on purpose
+ *
+ * A failure names one of these checks:
+ *
+ *   1. The primary has exactly what its applications left there.
+ *   2. Every acknowledged value that no application has replaced is in a store
+ *      or in a saved file, unless a fault itself destroyed it.
+ *   3. `status` names the primary that the operator was told, and exit codes
+ *      are true.
+ *   4. Health is not "fine" for long while the mirror lacks values.
+ *   5. With both stores up, documented commands lead back to a mirror that
+ *      follows.
+ *
+ * Checks 1 and 3 are waived once faults have destroyed every trace of the last
+ * switch. Check 2 never is.
+ */
+#ifndef WALK_H
+#define WALK_H
+
+#include <jansson.h>
+
+#include "site.h"
+
+#define WALK_TREES 2
+#define WALK_KEYS 12
+#define WALK_WORD 32
+/* One that the operator waits for, and one that is typed meanwhile. */
+#define WALK_COMMANDS 2
+/* After this time without trouble, every agent must know the direction. Routes
+ * read the marks once a minute, and retry at least as often. */
+#define WALK_SETTLE_MS 130000
+
+/* Counted over all seeds. X(name). */
+#define WALK_COUNT_MAP(X)     \
+	X(commands)           \
+	X(commands_refused)   \
+	X(commands_failed)    \
+	X(commands_meanwhile) \
+	X(advice_followed)    \
+	X(cutovers)           \
+	X(cutovers_back)      \
+	X(group_cutovers)     \
+	X(failovers)          \
+	X(failovers_alone)    \
+	X(rejoins)            \
+	X(finishes)           \
+	X(forgets)            \
+	X(pauses)             \
+	X(releases)           \
+	X(reloads)            \
+	X(outcomes_unknown)   \
+	X(traps_sprung)       \
+	X(agents_killed)      \
+	X(agents_stopped)     \
+	X(agents_frozen)      \
+	X(commands_killed)    \
+	X(links_cut)          \
+	X(outages)            \
+	X(mirrors_wiped)      \
+	X(mirrors_restored)   \
+	X(primaries_wiped)    \
+	X(states_lost)        \
+	X(states_restored)    \
+	X(stores_moved)       \
+	X(routes_renamed)     \
+	X(settings_changed)   \
+	X(values_written)     \
+	X(stray_writes)       \
+	X(late_changes)       \
+	X(values_saved)       \
+	X(claims_checked)     \
+	X(primaries_checked)  \
+	X(lacks_watched)      \
+	X(mirrors_following)
+
+struct walk_counts {
+#define X(name) uint64_t name;
+	WALK_COUNT_MAP(X)
+#undef X
+};
+
+/* See walk_risks.c. */
+enum risk {
+	RISK_FORGOTTEN_MARK,
+	RISK_FORGET_PRODUCTION,
+	RISK_NEW_ADDRESS,
+	RISK_SLOW_CLOCK,
+	RISK_DAMAGED_TARGET,
+	RISK_LATE_CHANGE,
+	RISK_LATE_MARK,
+	RISK_LOST_MARK,
+	RISK_LAST_COPY,
+	RISK_AFTER_FINISH,
+	RISK_SOURCE_GOES_BACK,
+	RISK_UNSAVED_CONFLICT,
+	RISK_UNNOTICED_RESTORE,
+	RISK_HA_DISAGREE,
+	RISK_HA_STANDBY,
+	RISKS
+};
+
+enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED };
+
+/* A mark in a store, or a record in a state file. */
+struct trace_of_switch {
+	uint64_t generation; /* 0: there is none, and the source is primary */
+	enum site_world primary;
+	enum way way;
+};
+
+/* A value that an application has written. Its text is "v" and its number. */
+struct value {
+	struct tree *tree;
+	size_t key;
+	bool is_owed;	     /* check 2 applies to it */
+	bool has_been_at[2]; /* by site_world */
+	/* It was written at the old store during a rejoin, and is owed only
+	 * until that has ended. */
+	bool races_rejoin;
+};
+
+struct tree_key {
+	uint64_t changed_ms; /* in either store */
+	bool has_stray;	     /* a client has ever written it at the mirror */
+};
+
+/* The last successful switch, as the operator saw it. */
+struct told_switch {
+	bool was_failover;
+	size_t first_value; /* the number of the first value after it */
+	struct fake_moment old_store;
+};
+
+/* The keys of one route, in both stores. */
+struct tree {
+	const char *name; /* its prefix is "/NAME", and route names begin so */
+	struct tree_key keys[WALK_KEYS];
+
+	/* What the operator believes. */
+	enum site_world primary;
+	struct told_switch last;
+	/* A command's outcome is unknown, so the applications wait. */
+	bool is_undecided;
+	bool writers_stopped; /* for a command that is running */
+
+	/* What has happened to it. */
+	struct trace_of_switch marks[2]; /* now, by site_world */
+	uint64_t written[2]; /* the highest generation there, until --forget */
+	bool is_rejoining;  /* a rejoin was begun, and may still be under way */
+	bool was_forgotten; /* marks and records were deleted */
+	bool is_waived;	    /* checks 1 and 3 */
+	bool primary_is_wiped; /* so the applications are down */
+	bool mirror_is_damaged;
+	/* Without its ledger, a route leaves keys that only the mirror has. */
+	bool may_have_leftovers;
+};
+
+/* What a machine's configuration says. */
+struct setup {
+	unsigned ports[2];	    /* by site_world */
+	unsigned names[WALK_TREES]; /* a route is called NAME or NAMEn */
+	const char *settings;	    /* of each route */
+};
+
+/* A machine, with the supervisor that restarts its agent. */
+struct node {
+	struct walk *w;
+	struct machine *machine;
+	struct setup setup;
+	bool wants_agent;
+	struct process *agent; /* the last one, or NULL */
+	bool was_told_to_stop;
+	struct sim_event restart;
+	struct slice *backups; /* of its state file */
+	size_t n_backups, cap_backups;
+};
+
+enum verb {
+	VERB_CUTOVER,
+	VERB_FAILOVER,
+	VERB_FORGET,
+	VERB_REJOIN,
+	VERB_FINISH,
+	VERB_PAUSE,
+	VERB_RESUME,
+	VERB_RELEASE,
+	VERB_RECONCILE,
+	VERB_CANCEL,
+	VERB_RELOAD
+};
+
+struct command {
+	enum verb verb;
+	struct node *node;
+	struct tree *trees[WALK_TREES]; /* several only for a cutover */
+	size_t n_trees;
+	bool back, force, accept, dry_run;
+	bool of_way_back; /* it names ROUTE-back */
+	char hold[WALK_WORD];
+
+	/* While it runs. */
+	struct process *process;
+	bool overlaps; /* with another command that switches */
+};
+
+/* A fault that waits for a certain moment of a command. */
+struct trap {
+	struct node *node; /* NULL: none is set */
+	unsigned points;   /* that the switch has yet to reach */
+	unsigned steps;	   /* to wait after that */
+	bool fails_point;  /* the fault is that the point fails */
+};
+
+struct walk {
+	struct site site;
+	struct sim_rand rand;
+	struct walk_counts *counts;
+	struct fake_counts fake_counts;
+
+	/* The plan. */
+	size_t n_trees, n_keys, n_nodes;
+	bool has_ha;
+	bool renames;		/* routes, which excludes cutovers of several */
+	unsigned fault_percent; /* of the operator's turns */
+
+	struct tree trees[WALK_TREES];
+	struct node nodes[SITE_MACHINES];
+	struct command commands[WALK_COMMANDS];
+	struct trap trap;
+
+	struct value *values;
+	size_t n_values, cap_values;
+	struct sim_event next_write;
+	unsigned writes_left;
+
+	uint64_t trouble_ms;   /* the last fault, start or switch */
+	bool has_switched;     /* or has tried to */
+	bool had_odd_settings; /* with which a mirror may differ for good */
+	bool risks_taken[RISKS];
+};
+
+static inline bool walk_one_in(struct walk *w, uint64_t n)
+{
+	return sim_chance(&w->rand, 1, n);
+}
+
+/* 0 .. n-1. */
+static inline size_t walk_pick(struct walk *w, size_t n)
+{
+	return (size_t)sim_below(&w->rand, n);
+}
+
+static inline uint64_t walk_now(const struct walk *w)
+{
+	return site_now(&w->site);
+}
+
+static inline enum site_world other_side(enum site_world side)
+{
+	return side == SITE_EAST ? SITE_WEST : SITE_EAST;
+}
+
+static inline enum site_world tree_mirror(const struct tree *t)
+{
+	return other_side(t->primary);
+}
+
+static inline bool node_has_agent(const struct node *n)
+{
+	return !process_has_ended(n->agent);
+}
+
+/* ---- walk_plan.c ---- */
+
+void plan_draw(struct walk *w);
+/* The settings of a route; NULL is never returned. */
+const char *plan_draw_settings(struct walk *w);
+void node_write_conf(struct node *n);
+const char *node_route_name(const struct node *n, const struct tree *t,
+			    char name[WALK_WORD]);
+
+/* ---- walk_time.c ---- */
+
+void walk_step(struct walk *w, uint64_t limit_ms);
+void walk_wait(struct walk *w, uint64_t ms);
+void walk_await(struct walk *w, const struct process *p);
+/* Has the supervisor keep an agent running, from `delay_ms` on. */
+void node_start(struct node *n, uint64_t delay_ms);
+/* Both end the agent; with n->wants_agent it is restarted after some time. */
+void node_kill(struct node *n);
+void node_stop(struct node *n);
+void node_keep_backup(struct node *n);
+/* For site.reached. The points of a switch bring a trap closer. */
+bool walk_reached(void *ctx, const char *point);
+/* Since when nothing has disturbed the agents; SITE_FOREVER if it still does.
+ */
+uint64_t walk_calm_since(const struct walk *w);
+
+/* ---- walk_operator.c ---- */
+
+void operator_take_turn(struct walk *w);
+/* Is the primary of any tree unknown? */
+bool walk_is_undecided(const struct walk *w);
+/* Starts a command while another one runs. */
+void operator_interfere(struct walk *w);
+
+/* ---- walk_command.c ---- */
+
+/* Can the command change which store is primary? */
+bool command_switches(const struct command *c);
+/* Starts it. NULL: it is too risky (walk_risks.c), or two commands run. */
+struct process *command_start(struct walk *w, const struct command *c);
+/* Starts it, and waits until no command runs. */
+void command_run(struct walk *w, const struct command *c);
+void commands_await(struct walk *w);
+/* Call this after each step: takes the results of commands that have ended. */
+void commands_reap(struct walk *w);
+/* The running command of this kind that names the tree, and is no dry run. */
+const struct command *command_on(const struct walk *w, const struct tree *t,
+				 enum verb verb);
+/* Does a command run that can change the tree's primary? */
+bool tree_is_switching(const struct walk *w, const struct tree *t);
+/* The operator now takes that store for the primary. */
+void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
+		      bool was_failover);
+/* For site.freeze. */
+bool command_freeze(void *ctx, const char *text);
+
+/* ---- walk_status.c ---- */
+
+/* What `status --json` of one agent shows of a tree's routes. */
+struct view {
+	bool is_known; /* the agent has answered, and has the route */
+	enum site_world primary;
+	enum way way;
+	bool is_fine;
+	/* Of the route that runs, which may be ROUTE-back. */
+	bool is_way_back, is_standby, is_paused;
+	char phase[WALK_WORD];
+	char hold[WALK_WORD];
+	char trouble[256];
+};
+
+/* Runs `status`, fills in a view for each tree, and applies check 3. */
+void status_look(struct node *n, struct view views[WALK_TREES]);
+/* Lets some minutes pass, and applies check 4. */
+void status_watch(struct walk *w);
+/* Does one of the things that the text of `status` advises, if there is any. */
+void status_follow_advice(struct node *n);
+
+/* ---- walk_runbook.c ---- */
+
+/* Repairs everything, and finds out which stores are primary. */
+void runbook_decide(struct walk *w);
+/* Check 5. */
+void runbook_recover(struct walk *w);
+
+/* ---- walk_apps.c ---- */
+
+/* What a key holds now; NULL: it is absent. */
+const struct fake_rev *tree_rev(const struct walk *w, const struct tree *t,
+				size_t key, enum site_world side);
+/* NULL: the key has never existed there. */
+const struct fake_key *tree_key(const struct walk *w, const struct tree *t,
+				size_t key, enum site_world side);
+/* The tree and the number of a stored key. NULL: it is in no tree. */
+struct tree *tree_of_key(struct walk *w, struct slice stored, size_t *key);
+/* The number of a revision's value; 0 for NULL or a delete. */
+size_t value_number(const struct fake_rev *r);
+bool value_is_saved(const struct walk *w, size_t number);
+bool value_exists(const struct walk *w, size_t number);
+/* Is the owed value of this key at `side` the only copy? */
+bool is_only_copy(const struct walk *w, const struct tree *t, size_t key,
+		  enum site_world side);
+/* Values that a fault has destroyed are owed no longer. */
+void values_write_off(struct walk *w);
+
+/* Writes a new value, or deletes the key, at the primary. */
+void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes);
+bool apps_may_write(struct walk *w, const struct tree *t);
+/* The applications make some writes from now on. */
+void apps_wake(struct walk *w);
+/* A client that was overlooked writes at a mirror. */
+void apps_stray(struct walk *w);
+
+/* ---- walk_faults.c ---- */
+
+/* One fault, which is likely to hit this node. */
+void fault_strike(struct node *n);
+void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms);
+void fault_lose_state(struct node *n);
+/* Ends all outages, cuts and freezes. */
+void faults_heal(struct walk *w);
+
+/* ---- walk_marks.c ---- */
+
+struct trace_of_switch mark_at(const struct walk *w, const struct tree *t,
+			       enum site_world side, struct fake_moment moment);
+/* Call this when a store's marks may have changed. */
+void marks_refresh(struct walk *w, enum site_world side);
+/* The mark that wins. */
+struct trace_of_switch tree_mark(const struct tree *t);
+/* Has a fault taken the newest mark from the primary? */
+bool tree_lacks_mark(const struct tree *t);
+/* The newest record of the tree in a copy of a state file. */
+struct trace_of_switch record_in(struct slice state, const struct tree *t);
+struct trace_of_switch node_record(const struct node *n, const struct tree *t);
+/* Does an agent run that takes the other store for the primary? */
+bool tree_has_unaware_agent(const struct walk *w, const struct tree *t);
+
+/* ---- walk_risks.c ---- */
+
+/* Switches kinds of event on: "NAME,NAME" or "all". False: a name is wrong. */
+bool risks_allow(const char *names);
+/* May an event of this kind happen? If so, a failure will mention it. */
+bool risk_take(struct walk *w, enum risk risk);
+/* "; after NAME, NAME", or "". */
+const char *risks_taken(const struct walk *w);
+/* Each takes the risks of one event. False: it must not happen. */
+bool risks_of_command(struct walk *w, const struct command *c);
+bool risks_of_restore(struct walk *w, enum site_world side,
+		      struct fake_moment to);
+bool risks_of_state(struct node *n, struct slice state);
+
+/* ---- walk_check.c ---- */
+
+void walk_fail(struct walk *w, int check, const char *fmt, ...) KV_PRINTF(3, 4);
+/* For fake_world.applied. */
+void check_each_write(struct fake_world *world, struct fake_key *key,
+		 const struct store_op *op, void *ctx);
+/* The first key in which the mirror differs, or WALK_KEYS. */
+size_t tree_first_difference(const struct walk *w, const struct tree *t);
+/* A cutover has exited with 0. Call this before tree_set_primary. */
+void check_cutover(struct walk *w, const struct tree *t);
+/* A failover to `side` has printed this. */
+void check_failover(struct walk *w, const struct tree *t, enum site_world side,
+		    const char *output);
+/* Call this after a fault: waives checks if no trace of a switch is left. */
+void check_traces(struct walk *w);
+
+/* ---- walk_plant.c ---- */
+
+extern const char *const plant_names[];
+extern const size_t n_plant_names;
+void plant_set(struct walk *w, unsigned plant);
+
+#endif /* WALK_H */

@@ -1,0 +1,269 @@
+/* walk_apps.c: the applications, and what has become of the values that they
+ * wrote. Each value is unique, so that it can be traced through both stores. */
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "walk.h"
+
+#define WRITES_MAX 10
+
+/* ---- keys and values ---- */
+
+static struct slice key_text(const struct tree *t, size_t key,
+			     char text[WALK_WORD])
+{
+	(void)snprintf(text, WALK_WORD, "/%s/%c", t->name, (char)('a' + key));
+	return slice_str(text);
+}
+
+const struct fake_key *tree_key(const struct walk *w, const struct tree *t,
+				size_t key, enum site_world side)
+{
+	char text[WALK_WORD];
+
+	return fake_find(&w->site.worlds[side], key_text(t, key, text));
+}
+
+const struct fake_rev *tree_rev(const struct walk *w, const struct tree *t,
+				size_t key, enum site_world side)
+{
+	const struct fake_key *k = tree_key(w, t, key, side);
+
+	return k != NULL && fake_now(k)->present ? fake_now(k) : NULL;
+}
+
+struct tree *tree_of_key(struct walk *w, struct slice stored, size_t *key)
+{
+	char text[WALK_WORD];
+
+	*key = (size_t)(stored.p[stored.n - 1] - 'a');
+	for (size_t i = 0; *key < w->n_keys && i < w->n_trees; i++) {
+		if (slice_eq(stored, key_text(&w->trees[i], *key, text))) {
+			return &w->trees[i];
+		}
+	}
+	return NULL;
+}
+
+size_t value_number(const struct fake_rev *r)
+{
+	if (r == NULL || !r->present) {
+		return 0;
+	}
+	return strtoul((const char *)r->value.p + 1, NULL, 10);
+}
+
+bool value_is_saved(const struct walk *w, size_t number)
+{
+	const struct fake_world *disk = &w->site.worlds[SITE_DISK];
+
+	for (size_t i = 0; i < disk->n_keys; i++) {
+		if (value_number(fake_now(disk->keys[i])) == number) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool is_at(const struct walk *w, size_t number, enum site_world side)
+{
+	const struct value *v = &w->values[number];
+
+	return value_number(tree_rev(w, v->tree, v->key, side)) == number;
+}
+
+bool value_exists(const struct walk *w, size_t number)
+{
+	return is_at(w, number, SITE_EAST) || is_at(w, number, SITE_WEST) ||
+	       value_is_saved(w, number);
+}
+
+bool is_only_copy(const struct walk *w, const struct tree *t, size_t key,
+		  enum site_world side)
+{
+	size_t number = value_number(tree_rev(w, t, key, side));
+
+	return number != 0 && w->values[number].is_owed &&
+	       !is_at(w, number, other_side(side)) &&
+	       !value_is_saved(w, number);
+}
+
+void values_write_off(struct walk *w)
+{
+	for (size_t i = 1; i < w->n_values; i++) {
+		if (w->values[i].is_owed && !value_exists(w, i)) {
+			trace("v%zu is destroyed, and not by kvmirror", i);
+			w->values[i].is_owed = false;
+		}
+	}
+}
+
+/* Numbers begin at 1. */
+static size_t new_value(struct walk *w, struct tree *t, size_t key)
+{
+	size_t number = KV_MAX(w->n_values, (size_t)1);
+
+	region_grow(&w->site.region, (void **)&w->values, &w->cap_values,
+		    number + 1, sizeof *w->values);
+	w->values[number] =
+	    (struct value){.tree = t, .key = key, .is_owed = true};
+	w->n_values = number + 1;
+	return number;
+}
+
+/* Puts that value; 0: deletes the key. */
+static void change(struct walk *w, struct tree *t, size_t key,
+		   enum site_world side, size_t number)
+{
+	struct fake_world *world = &w->site.worlds[side];
+	enum fake_writer who = side == t->primary ? FAKE_OWNER : FAKE_FOREIGN;
+	char name[WALK_WORD], text[WALK_WORD];
+
+	(void)snprintf(text, sizeof text, "v%zu", number);
+	fake_begin(world);
+	if (number == 0) {
+		fake_delete(world, key_text(t, key, name), who);
+	} else {
+		fake_put(world, key_text(t, key, name), slice_str(text), who);
+		w->values[number].has_been_at[side] = true;
+	}
+	fake_end(world);
+	t->keys[key].changed_ms = walk_now(w);
+	trace("%s %llu: %s %s %s %s", world->name,
+	      (unsigned long long)world->index,
+	      who == FAKE_OWNER ? "an application" : "a stray client",
+	      number == 0 ? "deletes" : "puts", name, number == 0 ? "" : text);
+}
+
+/* ---- at the primary ---- */
+
+void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes)
+{
+	for (size_t i = 1; i < w->n_values; i++) {
+		struct value *v = &w->values[i];
+
+		if (v->tree == t && v->key == key &&
+		    v->has_been_at[t->primary]) {
+			v->is_owed = false;
+		}
+	}
+	change(w, t, key, t->primary, deletes ? 0 : new_value(w, t, key));
+	w->counts->values_written++;
+}
+
+static bool is_down(const struct walk *w, enum site_world side)
+{
+	return walk_now(w) < w->site.worlds[side].outage_until_ms;
+}
+
+/* Do the changes of this primary reach an old store from which an agent still
+ * copies them back? */
+static bool may_echo(const struct walk *w, const struct tree *t)
+{
+	return tree_mark(t).way != WAY_WAITING && tree_has_unaware_agent(w, t);
+}
+
+bool apps_may_write(struct walk *w, const struct tree *t)
+{
+	if (t->is_undecided || t->writers_stopped || is_down(w, t->primary)) {
+		return false;
+	}
+	if (t->primary_is_wiped && !risk_take(w, RISK_SOURCE_GOES_BACK)) {
+		return false;
+	}
+	return !may_echo(w, t) || risk_take(w, RISK_LATE_CHANGE);
+}
+
+/* An unaware agent would create the key again from the stray write. */
+static bool may_delete(struct walk *w, const struct tree *t, size_t key)
+{
+	if (t->keys[key].has_stray && tree_has_unaware_agent(w, t)) {
+		return risk_take(w, RISK_LATE_CHANGE);
+	}
+	return tree_rev(w, t, key, t->primary) != NULL;
+}
+
+static void write_fire(struct sim_event *e)
+{
+	struct walk *w = kv_container_of(e, struct walk, next_write);
+	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	size_t key = walk_pick(w, w->n_keys);
+
+	if (apps_may_write(w, t)) {
+		apps_write(w, t, key,
+			   walk_one_in(w, 4) && may_delete(w, t, key));
+	}
+	/* Clients that a failover has left behind. */
+	if (tree_mark(t).way == WAY_WAITING && walk_one_in(w, 2)) {
+		apps_stray(w);
+	}
+	if (--w->writes_left > 0) {
+		sim_event_start(&w->site.clock, e, false,
+				walk_pick(w, walk_one_in(w, 2) ? 30 : 600));
+	}
+}
+
+void apps_wake(struct walk *w)
+{
+	w->writes_left = 1 + (unsigned)walk_pick(w, WRITES_MAX);
+	w->next_write.fire = write_fire;
+	w->next_write.what = "application";
+	sim_event_stop(&w->next_write);
+	sim_event_start(&w->site.clock, &w->next_write, false,
+			walk_pick(w, 200));
+}
+
+/* ---- at the mirror ---- */
+
+/* Has an application written the key's value since the last switch? */
+static bool is_rewritten(const struct walk *w, const struct tree *t, size_t key)
+{
+	const struct fake_rev *r = tree_rev(w, t, key, t->primary);
+
+	return r != NULL && r->writer == FAKE_OWNER &&
+	       value_number(r) >= t->last.first_value;
+}
+
+static bool may_stray(struct walk *w, const struct tree *t, size_t key)
+{
+	if (t->is_undecided || tree_is_switching(w, t) ||
+	    is_down(w, tree_mirror(t))) {
+		return false;
+	}
+	if (!tree_has_unaware_agent(w, t) || is_rewritten(w, t, key)) {
+		return true;
+	}
+	return risk_take(w, RISK_LATE_CHANGE);
+}
+
+/* Only a rejoin saves what it replaces. A route without a record of the
+ * failover waits for one only if its target has a mark. */
+static bool rejoin_must_save(const struct tree *t)
+{
+	return tree_mark(t).way == WAY_WAITING &&
+	       t->marks[SITE_WEST].generation != 0;
+}
+
+void apps_stray(struct walk *w)
+{
+	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	size_t key = walk_pick(w, w->n_keys), number = 0;
+
+	if (!may_stray(w, t, key)) {
+		return;
+	}
+	if (walk_one_in(w, 3)) {
+		/* An equal value is easily taken for the route's own. */
+		number = value_number(tree_rev(w, t, key, t->primary));
+	} else if (!walk_one_in(w, 4)) {
+		number = new_value(w, t, key);
+		w->values[number].is_owed = rejoin_must_save(t) ||
+					    risk_take(w, RISK_UNSAVED_CONFLICT);
+		w->values[number].races_rejoin = t->is_rejoining;
+	}
+	change(w, t, key, tree_mirror(t), number);
+	t->keys[key].has_stray = true;
+	t->may_have_leftovers = true;
+	w->counts->stray_writes++;
+	values_write_off(w);
+}

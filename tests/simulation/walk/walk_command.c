@@ -1,0 +1,312 @@
+/* walk_command.c: types a command, and acts on its exit code as the manual
+ * says:
+ *
+ *   0        the applications go to the store that the command has named
+ *   1 or 2   nothing has changed
+ *   3        the outcome is unknown, unless the message says otherwise; the
+ *            applications wait until `status` shows the direction
+ */
+#include "walk.h"
+
+#define QUIET "1s"
+#define TIMEOUT "20s"
+
+bool command_switches(const struct command *c)
+{
+	return !c->dry_run &&
+	       (c->verb == VERB_CUTOVER || c->verb == VERB_FAILOVER ||
+		c->verb == VERB_FORGET);
+}
+
+static bool names_tree(const struct command *c, const struct tree *t)
+{
+	return c->trees[0] == t || (c->n_trees > 1 && c->trees[1] == t);
+}
+
+const struct command *command_on(const struct walk *w, const struct tree *t,
+				 enum verb verb)
+{
+	for (size_t i = 0; i < WALK_COMMANDS; i++) {
+		const struct command *c = &w->commands[i];
+
+		if (c->process != NULL && c->verb == verb && !c->dry_run &&
+		    names_tree(c, t)) {
+			return c;
+		}
+	}
+	return NULL;
+}
+
+bool tree_is_switching(const struct walk *w, const struct tree *t)
+{
+	return command_on(w, t, VERB_CUTOVER) != NULL ||
+	       command_on(w, t, VERB_FAILOVER) != NULL ||
+	       command_on(w, t, VERB_FORGET) != NULL;
+}
+
+/* ---- typing it ---- */
+
+static const char *option(bool is_given, const char *text)
+{
+	return is_given ? text : "";
+}
+
+static struct process *spawn_ctl(const struct command *c, const char *word,
+				 const char *route)
+{
+	return site_spawn(c->node->machine, "ctl %s %s%s%s%s", word, route,
+			  option(c->of_way_back, "-back"),
+			  option(c->hold[0] != '\0', " --hold "), c->hold);
+}
+
+static struct process *spawn(const struct command *c, bool freezes)
+{
+	static const char *const ctl_words[] = {[VERB_PAUSE] = "pause",
+						[VERB_RESUME] = "resume",
+						[VERB_RELEASE] = "release",
+						[VERB_RECONCILE] = "reconcile",
+						[VERB_CANCEL] = "cancel"};
+	struct machine *m = c->node->machine;
+	const char *back = option(c->back, " --back");
+	const char *dry_run = option(c->dry_run, " --dry-run");
+	const char *accept = option(c->accept, " --accept-differences");
+	char route[WALK_WORD], second[WALK_WORD] = "";
+
+	(void)node_route_name(c->node, c->trees[0], route);
+	if (c->n_trees > 1) {
+		(void)node_route_name(c->node, c->trees[1], second);
+	}
+	switch (c->verb) {
+	case VERB_CUTOVER:
+		return site_spawn(m,
+				  "cutover %s %s%s%s%s%s --quiet " QUIET
+				  " --timeout " TIMEOUT,
+				  route, second, back, dry_run, accept,
+				  option(freezes, " --freeze stop"));
+	case VERB_FAILOVER:
+		return site_spawn(m, "failover %s%s%s%s", route, back, dry_run,
+				  option(c->force, " --force"));
+	case VERB_REJOIN:
+		return site_spawn(m, "failover %s --rejoin%s", route, dry_run);
+	case VERB_FINISH:
+		return site_spawn(m, "cutover %s --finish%s", route, accept);
+	case VERB_FORGET:
+		return site_spawn(m, "cutover %s --forget", route);
+	case VERB_RELOAD:
+		return site_spawn(m, "ctl reload");
+	default:
+		return spawn_ctl(c, ctl_words[c->verb], route);
+	}
+}
+
+static void stop_writers(const struct command *c)
+{
+	for (size_t i = 0; i < c->n_trees; i++) {
+		c->trees[i]->writers_stopped = true;
+	}
+}
+
+bool command_freeze(void *ctx, const char *text KV_UNUSED)
+{
+	struct walk *w = ctx;
+
+	if (walk_one_in(w, 2)) {
+		return false;
+	}
+	for (size_t i = 0; i < WALK_COMMANDS; i++) {
+		if (w->commands[i].process != NULL &&
+		    w->commands[i].process == site_current()) {
+			trace("--freeze has stopped the writers");
+			stop_writers(&w->commands[i]);
+		}
+	}
+	return true;
+}
+
+/* Does the command write or delete marks? */
+static bool changes_marks(const struct command *c)
+{
+	return command_switches(c) || (!c->dry_run && (c->verb == VERB_REJOIN ||
+						       c->verb == VERB_FINISH));
+}
+
+/* Of two switches at once, the exit codes cannot tell which came last. */
+static void note_overlap(struct command *c, struct command *other)
+{
+	if (other->process != NULL && changes_marks(c) &&
+	    changes_marks(other)) {
+		c->overlaps = true;
+		other->overlaps = true;
+		stop_writers(c);
+		stop_writers(other);
+	}
+}
+
+static void note_start(struct walk *w, const struct command *c)
+{
+	struct tree *t = c->trees[0];
+
+	w->counts->commands++;
+	w->has_switched = w->has_switched || changes_marks(c);
+	if (c->verb == VERB_REJOIN && !c->dry_run) {
+		t->is_rejoining = true;
+	}
+	if (c->verb == VERB_FORGET) {
+		t->was_forgotten = t->was_forgotten || !w->has_ha;
+		t->may_have_leftovers = true;
+	}
+}
+
+struct process *command_start(struct walk *w, const struct command *typed)
+{
+	size_t slot = w->commands[0].process == NULL ? 0 : 1;
+	struct command *c = &w->commands[slot];
+	/* Otherwise they are stopped before the command. */
+	bool writers_go_on = typed->verb != VERB_FORGET && !walk_one_in(w, 3);
+
+	if (c->process != NULL || !risks_of_command(w, typed)) {
+		return NULL;
+	}
+	*c = *typed;
+	note_overlap(c, &w->commands[1 - slot]);
+	if (command_switches(c) && !writers_go_on) {
+		stop_writers(c);
+	}
+	note_start(w, c);
+	c->process = spawn(c, writers_go_on && !c->dry_run);
+	return c->process;
+}
+
+void commands_await(struct walk *w)
+{
+	for (size_t i = 0; i < WALK_COMMANDS && !run_failed();) {
+		if (w->commands[i].process == NULL) {
+			i++;
+		} else {
+			walk_await(w, w->commands[i].process);
+			commands_reap(w);
+			i = 0;
+		}
+	}
+}
+
+void command_run(struct walk *w, const struct command *c)
+{
+	(void)command_start(w, c);
+	commands_await(w);
+}
+
+/* ---- its result ---- */
+
+void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
+		      bool was_failover)
+{
+	const struct fake_world *old = &w->site.worlds[other_side(side)];
+
+	if (side == t->primary) {
+		t->last.was_failover = t->last.was_failover || was_failover;
+		return;
+	}
+	trace("the applications of %s move to %s", t->name,
+	      w->site.worlds[side].name);
+	t->primary = side;
+	t->last = (struct told_switch){.was_failover = was_failover,
+				       .first_value = w->n_values,
+				       .old_store = {old->era, old->index}};
+	t->mirror_is_damaged = t->primary_is_wiped;
+	t->primary_is_wiped = false;
+	t->is_waived = false;
+	for (size_t key = 0; key < w->n_keys; key++) {
+		t->keys[key].changed_ms = walk_now(w);
+	}
+}
+
+static void take_switch(struct walk *w, const struct command *c, struct tree *t)
+{
+	enum site_world side =
+	    c->back || c->verb == VERB_FORGET ? SITE_EAST : SITE_WEST;
+	bool is_sure = !t->is_undecided && !c->overlaps;
+
+	if (c->verb == VERB_CUTOVER && is_sure && !c->accept) {
+		check_cutover(w, t);
+	}
+	if (c->verb == VERB_FAILOVER && is_sure) {
+		check_failover(w, t, side, c->process->output);
+	}
+	if (c->verb != VERB_CUTOVER || c->accept) {
+		t->may_have_leftovers = true;
+	}
+	tree_set_primary(w, t, side, c->verb != VERB_CUTOVER);
+}
+
+static void count_success(struct walk_counts *n, const struct command *c)
+{
+	n->cutovers += c->verb == VERB_CUTOVER;
+	n->cutovers_back += c->verb == VERB_CUTOVER && c->back;
+	n->group_cutovers += c->n_trees > 1;
+	n->failovers += c->verb == VERB_FAILOVER;
+	n->failovers_alone += c->verb == VERB_FAILOVER && c->process->ran_loop;
+	n->rejoins += c->verb == VERB_REJOIN;
+	n->finishes += c->verb == VERB_FINISH;
+	n->forgets += c->verb == VERB_FORGET;
+	n->pauses += c->verb == VERB_PAUSE;
+	n->releases += c->verb == VERB_RELEASE;
+	n->reloads += c->verb == VERB_RELOAD;
+}
+
+static bool outcome_is_unknown(const struct command *c)
+{
+	const struct process *p = c->process;
+
+	if (c->overlaps) {
+		return true;
+	}
+	if (p->code < 3 || !(p->has_posted || p->ran_loop)) {
+		return false;
+	}
+	return strstr(p->output, "start the writers again") == NULL;
+}
+
+static void take_result(struct walk *w, struct command *c)
+{
+	int code = c->process->code;
+
+	w->counts->commands_refused += code == 1;
+	w->counts->commands_failed += code == 3;
+	if (code == 0 && !c->dry_run) {
+		count_success(w->counts, c);
+	}
+	for (size_t i = 0; command_switches(c) && i < c->n_trees; i++) {
+		struct tree *t = c->trees[i];
+
+		if (code == 0) {
+			take_switch(w, c, t);
+		}
+		if (outcome_is_unknown(c)) {
+			trace("the primary of %s is unknown", t->name);
+			w->counts->outcomes_unknown++;
+			t->is_undecided = true;
+		}
+	}
+	if (changes_marks(c)) {
+		w->trouble_ms = walk_now(w);
+	}
+}
+
+void commands_reap(struct walk *w)
+{
+	for (size_t i = 0; i < WALK_COMMANDS; i++) {
+		struct command *c = &w->commands[i];
+
+		if (c->process == NULL || !process_has_ended(c->process)) {
+			continue;
+		}
+		take_result(w, c);
+		c->process = NULL;
+		for (size_t k = 0; k < c->n_trees; k++) {
+			if (!tree_is_switching(w, c->trees[k])) {
+				c->trees[k]->writers_stopped = false;
+			}
+		}
+	}
+}

@@ -1,0 +1,367 @@
+/* walk_faults.c: what goes wrong with processes, links, stores, state files
+ * and configurations. */
+#include <signal.h>
+
+#include "walk.h"
+
+static enum site_world any_side(struct walk *w)
+{
+	return walk_one_in(w, 2) ? SITE_EAST : SITE_WEST;
+}
+
+/* From a hiccup to longer than every timeout. */
+static uint64_t draw_end(struct walk *w)
+{
+	static const size_t longest_ms[] = {500, 8000, 25000, 100000};
+
+	return walk_now(w) + 1 + walk_pick(w, longest_ms[walk_pick(w, 4)]);
+}
+
+static void allow_leftovers(struct walk *w)
+{
+	for (size_t i = 0; i < w->n_trees; i++) {
+		w->trees[i].may_have_leftovers = true;
+	}
+}
+
+/* ---- processes ---- */
+
+static void kill_agent(struct node *n)
+{
+	n->w->counts->agents_killed += node_has_agent(n);
+	node_kill(n);
+}
+
+/* The machine is gone, and its agent stays down. */
+static void lose_agent(struct node *n)
+{
+	n->wants_agent = false;
+	kill_agent(n);
+}
+
+static void stop_agent(struct node *n)
+{
+	n->w->counts->agents_stopped += node_has_agent(n);
+	node_stop(n);
+}
+
+static void freeze(struct walk *w, struct process *p)
+{
+	p->frozen_until_ms = draw_end(w);
+	trace("%s/%u: is frozen until %llu ms", p->machine->name, p->pid,
+	      (unsigned long long)p->frozen_until_ms);
+}
+
+static void freeze_agent(struct node *n)
+{
+	if (node_has_agent(n)) {
+		n->w->counts->agents_frozen++;
+		freeze(n->w, n->agent);
+	}
+}
+
+static void hit_command(struct node *n)
+{
+	struct process *p = n->w->commands[0].process;
+
+	if (process_has_ended(p)) {
+		kill_agent(n);
+	} else if (walk_one_in(n->w, 3)) {
+		freeze(n->w, p);
+	} else {
+		n->w->counts->commands_killed++;
+		process_kill(p);
+	}
+}
+
+/* ---- links ---- */
+
+void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms)
+{
+	struct fake_world *world = &w->site.worlds[side];
+
+	trace("%s: is down until %lld ms", world->name, (long long)until_ms);
+	w->counts->outages++;
+	world->outage_until_ms = until_ms;
+	fake_cut(world);
+}
+
+static void outage(struct node *n)
+{
+	enum site_world side = any_side(n->w);
+
+	fault_outage(n->w, side, draw_end(n->w));
+}
+
+static void cut_link(struct node *n)
+{
+	struct walk *w = n->w;
+	enum site_world side = any_side(w);
+	uint64_t until_ms = walk_one_in(w, 5) ? SITE_FOREVER : draw_end(w);
+
+	trace("%s: does not reach %s until %lld ms", n->machine->name,
+	      w->site.worlds[side].name, (long long)until_ms);
+	w->counts->links_cut++;
+	machine_cut_link(n->machine, side, until_ms);
+}
+
+static void end_by_now(const struct walk *w, uint64_t *until_ms)
+{
+	*until_ms = KV_MIN(*until_ms, walk_now(w));
+}
+
+void faults_heal(struct walk *w)
+{
+	trace("all stores and links are up, and nothing is frozen");
+	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
+		end_by_now(w, &w->site.worlds[side].outage_until_ms);
+		for (size_t i = 0; i < w->n_nodes; i++) {
+			end_by_now(
+			    w, &w->nodes[i].machine->links_cut_until_ms[side]);
+		}
+	}
+	for (size_t i = 0; i < w->site.n_running; i++) {
+		end_by_now(w, &w->site.running[i]->frozen_until_ms);
+	}
+}
+
+/* ---- stores ---- */
+
+static void compact(struct node *n)
+{
+	struct fake_world *world = &n->w->site.worlds[any_side(n->w)];
+
+	trace("%s: is compacted", world->name);
+	fake_compact(world, world->index);
+}
+
+/* Any earlier moment, or the index 0 for a wipe. */
+static struct fake_moment draw_moment(struct walk *w,
+				      const struct fake_world *world)
+{
+	const struct fake_tx *tx;
+
+	if (world->n_txs == 0 || walk_one_in(w, 3)) {
+		return (struct fake_moment){0};
+	}
+	tx = &world->txs[walk_pick(w, world->n_txs)];
+	return (struct fake_moment){tx->era, tx->index};
+}
+
+static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
+{
+	marks_refresh(w, side);
+	values_write_off(w);
+	allow_leftovers(w);
+	for (size_t i = 0; i < w->n_trees; i++) {
+		struct tree *t = &w->trees[i];
+
+		if (side == t->primary) {
+			t->primary_is_wiped = t->primary_is_wiped || is_wipe;
+			w->counts->primaries_wiped += is_wipe;
+		} else {
+			t->mirror_is_damaged = true;
+			w->counts->mirrors_wiped += is_wipe;
+			w->counts->mirrors_restored += !is_wipe;
+		}
+		for (size_t key = 0; key < w->n_keys; key++) {
+			t->keys[key].changed_ms = walk_now(w);
+		}
+	}
+	check_traces(w);
+}
+
+/* As a snapshot that is restored into a running Consul. */
+static bool may_rewind(struct walk *w, const struct fake_world *world,
+		       struct fake_moment to)
+{
+	return world->kind.keeps_equal && to.index >= world->born &&
+	       to.era == world->era && risk_take(w, RISK_UNNOTICED_RESTORE);
+}
+
+static void restore(struct walk *w, enum site_world side)
+{
+	struct fake_world *world = &w->site.worlds[side];
+	struct fake_moment to = draw_moment(w, world);
+	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
+
+	if (!risks_of_restore(w, side, to)) {
+		return;
+	}
+	trace("%s: goes back to index %llu of era %u%s", world->name,
+	      (unsigned long long)to.index, to.era,
+	      gets_identity ? ", with a new identity" : "");
+	if (may_rewind(w, world, to)) {
+		fake_rewind(world, to.index);
+	} else {
+		fake_restore_moment(world, to, gets_identity);
+	}
+	note_restore(w, side, to.index == 0);
+}
+
+static void restore_store(struct node *n)
+{
+	restore(n->w, any_side(n->w));
+}
+
+/* ---- state files ---- */
+
+/* An empty `state` removes the file. */
+static bool replace_state(struct node *n, struct slice state)
+{
+	const struct process *holder = n->machine->holder;
+
+	if ((holder != NULL && holder != n->agent) ||
+	    !risks_of_state(n, state)) {
+		return false;
+	}
+	node_kill(n);
+	n->machine->state = state;
+	allow_leftovers(n->w);
+	check_traces(n->w);
+	return true;
+}
+
+void fault_lose_state(struct node *n)
+{
+	if (replace_state(n, (struct slice){0})) {
+		trace("%s: the state file is gone", n->machine->name);
+		n->w->counts->states_lost++;
+	}
+}
+
+static void restore_state(struct node *n)
+{
+	size_t i;
+
+	if (n->n_backups == 0) {
+		node_keep_backup(n);
+		return;
+	}
+	i = walk_pick(n->w, n->n_backups);
+	if (replace_state(n, n->backups[i])) {
+		trace("%s: the state file goes back to backup %zu",
+		      n->machine->name, i + 1);
+		n->w->counts->states_restored++;
+	}
+}
+
+/* ---- configurations ---- */
+
+static void reload(struct node *n)
+{
+	node_write_conf(n);
+	if (node_has_agent(n)) {
+		process_signal(n->agent, SIGHUP);
+	}
+}
+
+/* All agents end before any has the new addresses and names of `from`. */
+static void roll_out(struct walk *w, const struct node *from)
+{
+	struct setup setup = from->setup;
+
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		struct node *n = &w->nodes[i];
+
+		node_kill(n);
+		setup.settings = n->setup.settings;
+		n->setup = setup;
+		node_write_conf(n);
+	}
+}
+
+static bool has_command(const struct walk *w)
+{
+	return w->commands[0].process != NULL || w->commands[1].process != NULL;
+}
+
+/* The store moves, or is rebuilt elsewhere, or one machine gets another address
+ * of it. */
+static void move_store(struct node *n)
+{
+	struct walk *w = n->w;
+	enum site_world side = any_side(w);
+	bool is_alias = walk_one_in(w, 3);
+
+	if ((is_alias || w->has_switched) && !risk_take(w, RISK_NEW_ADDRESS)) {
+		return;
+	}
+	w->counts->stores_moved++;
+	allow_leftovers(w);
+	n->setup.ports[side]++;
+	if (is_alias) {
+		reload(n);
+		return;
+	}
+	trace("%s: has moved", w->site.worlds[side].name);
+	w->site.worlds[side].first_port = n->setup.ports[side];
+	if (walk_one_in(w, 2)) {
+		restore(w, side);
+	}
+	roll_out(w, n);
+}
+
+static void rename_route(struct node *n)
+{
+	struct walk *w = n->w;
+
+	if (!w->renames) {
+		return;
+	}
+	w->counts->routes_renamed++;
+	allow_leftovers(w);
+	n->setup.names[walk_pick(w, w->n_trees)] = (unsigned)walk_pick(w, 3);
+	if (walk_one_in(w, 2) &&
+	    (!w->has_ha || risk_take(w, RISK_HA_DISAGREE))) {
+		reload(n);
+	} else {
+		roll_out(w, n);
+	}
+}
+
+static void change_settings(struct node *n)
+{
+	n->w->counts->settings_changed++;
+	n->setup.settings = plan_draw_settings(n->w);
+	reload(n);
+}
+
+/* ---- one of them ---- */
+
+struct fault {
+	void (*strike)(struct node *n);
+	unsigned weight, weight_in_command;
+};
+
+static const struct fault faults[] = {
+    {kill_agent, 3, 8},	      {lose_agent, 1, 2},      {stop_agent, 1, 3},
+    {freeze_agent, 2, 5},     {hit_command, 0, 3},     {outage, 2, 4},
+    {cut_link, 2, 5},	      {compact, 1, 1},	       {restore_store, 8, 2},
+    {fault_lose_state, 3, 3}, {restore_state, 3, 3},   {move_store, 2, 0},
+    {rename_route, 2, 1},     {change_settings, 2, 2},
+};
+
+static unsigned weight_of(const struct walk *w, const struct fault *f)
+{
+	return has_command(w) ? f->weight_in_command : f->weight;
+}
+
+void fault_strike(struct node *n)
+{
+	struct walk *w = n->w;
+	const struct fault *f = faults;
+	size_t dice = 0;
+
+	for (size_t i = 0; i < KV_COUNT(faults); i++) {
+		dice += weight_of(w, &faults[i]);
+	}
+	for (dice = walk_pick(w, dice); dice >= weight_of(w, f); f++) {
+		dice -= weight_of(w, f);
+	}
+	if (walk_one_in(w, 5)) {
+		n = &w->nodes[walk_pick(w, w->n_nodes)];
+	}
+	w->trouble_ms = walk_now(w);
+	f->strike(n);
+}

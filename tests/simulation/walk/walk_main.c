@@ -1,0 +1,79 @@
+/* walk_main.c: the command line of the walk (see seeds.h), and one walk.
+ *
+ *   --with NAME,NAME   also draws events that expose known faults; see
+ *                      walk_risks.c. `--with all` draws every kind.
+ */
+#include <stdlib.h>
+
+#include "../seeds.h"
+#include "walk.h"
+
+#define TURNS_MIN 4
+#define TURNS_MAX 24
+
+/* Every agent must stop when it is told to, and leave nothing behind. */
+static void stop_agents(struct walk *w)
+{
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		w->nodes[i].wants_agent = false;
+		node_stop(&w->nodes[i]);
+	}
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		walk_await(w, w->nodes[i].agent);
+	}
+}
+
+static void take_walk(struct walk *w)
+{
+	uint64_t turns = sim_range(&w->rand, TURNS_MIN, TURNS_MAX);
+
+	plan_draw(w);
+	for (; turns > 0 && !run_failed(); turns--) {
+		operator_take_turn(w);
+	}
+	if (!run_failed()) {
+		runbook_recover(w);
+	}
+	if (!run_failed()) {
+		stop_agents(w);
+	}
+}
+
+static uint64_t run(const struct seeds_run *seed)
+{
+	static struct walk walk;
+	struct walk *w = memset(&walk, 0, sizeof walk);
+	uint64_t outcome;
+
+	w->counts = seed->counts;
+	sim_rand_init(&w->rand, seed->number, 4);
+	w->site.reached = walk_reached;
+	w->site.freeze = command_freeze;
+	w->site.ctx = w;
+	site_open(&w->site, seed->number, &w->fake_counts);
+	plant_set(w, seed->plant);
+	take_walk(w);
+	outcome = seeds_outcome(&w->site.clock);
+	site_close(&w->site);
+	return outcome;
+}
+
+static int take_option(const char *option, const char *next)
+{
+	return strcmp(option, "--with") == 0 && risks_allow(next) ? 2 : 0;
+}
+
+int main(int argc, char **argv)
+{
+	static const char *const counters[] = {WALK_COUNT_MAP(SEEDS_NAME)};
+	const struct simulation walk = {.name = "walk",
+					.run = run,
+					.plants = plant_names,
+					.n_plants = n_plant_names,
+					.counters = counters,
+					.n_counters = KV_COUNT(counters),
+					.option = take_option,
+					.usage = "[--with all|NAME,NAME]"};
+
+	return seeds_main(&walk, argc, argv);
+}

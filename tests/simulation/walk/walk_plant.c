@@ -1,0 +1,122 @@
+/* walk_plant.c: bugs that are planted on purpose, to see that the walk finds
+ * them. Each changes what the product's code passes to another of its parts. */
+#include "agent/process/agent_int.h"
+#include "agent/read/rescue.h"
+#include "agent/write/decide.h"
+#include "site_int.h"
+#include "walk.h"
+
+/* X(constant, name) */
+#define PLANT_MAP(X)                                                     \
+	X(NO_BUG, "none")                                                \
+	/* In agent/cutover: */                                          \
+	/* A failover starts the reverse route without a rejoin. */      \
+	X(NO_REJOIN, "no-rejoin")                                        \
+	/* A new mark does not outrank the other store's. */             \
+	X(LOW_GENERATION, "low-generation")                              \
+	/* A switch whose mark may have been written is given up. */     \
+	X(UNSURE_GIVEN_UP, "unsure-given-up")                            \
+	/* Of several routes, the later ones get no pending mark. */     \
+	X(NO_PLEDGE, "no-pledge")                                        \
+	/* The second pass of a rejoin overwrites what was not saved. */ \
+	X(REJOIN_OVERWRITES, "rejoin-overwrites")                        \
+	/* Elsewhere: */                                                 \
+	/* The marks are not read before a conflict is resolved. */      \
+	X(UNREAD_MARK, "unread-mark")                                    \
+	/* Nor before other decisions about another client's value. */   \
+	X(BLIND_ADOPT, "blind-adopt")                                    \
+	/* A rejoin does not save one of the keys. */                    \
+	X(UNSAVED, "unsaved")
+
+#define CONSTANT(constant, name) constant,
+enum plant { PLANT_MAP(CONSTANT) };
+
+#define NAME(constant, name) name,
+const char *const plant_names[] = {PLANT_MAP(NAME)};
+const size_t n_plant_names = KV_COUNT(plant_names);
+
+static enum plant planted;
+static struct walk *walk;
+
+void plant_set(struct walk *w, unsigned plant)
+{
+	planted = (enum plant)plant;
+	walk = w;
+}
+
+/* ---- marks ---- */
+
+static void (*keepers_cb)(struct mark_write *w);
+
+static void hide_doubt(struct mark_write *w)
+{
+	if (w->err.status == KV_UNKNOWN_OUTCOME) {
+		w->err.status = KV_NOT_REACHABLE;
+	}
+	keepers_cb(w);
+}
+
+static void plant_in_mark(struct mark_write *w)
+{
+	if (planted == NO_REJOIN && w->mark.way == MARK_WAITING) {
+		w->mark.way = MARK_RUNNING;
+	} else if (planted == LOW_GENERATION && w->side == MARK_SOURCE) {
+		w->mark.generation = 1;
+	} else if (planted == NO_PLEDGE && w->mark.way == MARK_PENDING) {
+		w->what = MARK_TRY;
+	} else if (planted == UNSURE_GIVEN_UP) {
+		keepers_cb = w->cb;
+		w->cb = hide_doubt;
+	}
+}
+
+/* It also makes the moment at which a mark is sent a point for traps. */
+WRAPPED(bool, mark_write_start, struct mark_write *w);
+bool __wrap_mark_write_start(struct mark_write *w)
+{
+	if (w->what != MARK_TRY) {
+		(void)walk_reached(walk, "mark.sent");
+	}
+	if (w->what == MARK_PUT) {
+		plant_in_mark(w);
+	}
+	return __real_mark_write_start(w);
+}
+
+/* ---- a rejoin ---- */
+
+WRAPPED(int, agent_open_pass, struct agent *a, struct conf_route *conf,
+	const struct agent_pass *pass, struct agent_route **out,
+	struct kv_err *err);
+int __wrap_agent_open_pass(struct agent *a, struct conf_route *conf,
+			   const struct agent_pass *pass,
+			   struct agent_route **out, struct kv_err *err)
+{
+	if (planted == REJOIN_OVERWRITES && pass->adopt == NULL) {
+		conf->conflict = CONF_SOURCE_WINS;
+	}
+	return __real_agent_open_pass(a, conf, pass, out, err);
+}
+
+WRAPPED(void, rescue_add, struct rescue *r, struct slice key,
+	struct slice value);
+void __wrap_rescue_add(struct rescue *r, struct slice key, struct slice value)
+{
+	if (planted != UNSAVED || !slice_eq(key, slice_str("/b"))) {
+		__real_rescue_add(r, key, value);
+	}
+}
+
+/* ---- the old direction ---- */
+
+WRAPPED(void, decide_conflict, struct batch_item *it,
+	const struct reconcile_in *in, const struct reconcile_out *out);
+void __wrap_decide_conflict(struct batch_item *it,
+			    const struct reconcile_in *in,
+			    const struct reconcile_out *out)
+{
+	__real_decide_conflict(it, in, out);
+	if (planted == (out->conflict ? UNREAD_MARK : BLIND_ADOPT)) {
+		it->needs_marks = false;
+	}
+}

@@ -1,0 +1,222 @@
+/* walk_runbook.c: what a careful operator does once the trouble is over, by the
+ * manual alone. Check 5 is that this leads to a mirror that follows. */
+#include <stdio.h>
+
+#include "walk.h"
+
+#define ROUNDS 8
+#define ROUND_MS 8000
+#define COPY_MS 2000
+
+/* ---- which store is primary? ---- */
+
+static struct node *ensure_agent(struct walk *w)
+{
+	struct node *n = &w->nodes[walk_pick(w, w->n_nodes)];
+
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		if (w->nodes[i].wants_agent) {
+			return &w->nodes[i];
+		}
+	}
+	for (size_t i = 0; i < w->n_trees; i++) {
+		w->trees[i].may_have_leftovers |= w->n_nodes > 1;
+	}
+	node_start(n, 0);
+	return n;
+}
+
+/* A mark that is written meanwhile starts the wait again. */
+static void await_settled(struct walk *w)
+{
+	uint64_t limit_ms = walk_now(w) + 10 * (uint64_t)WALK_SETTLE_MS;
+
+	faults_heal(w);
+	while (!run_failed() &&
+	       walk_now(w) < walk_calm_since(w) + WALK_SETTLE_MS) {
+		walk_wait(w, walk_calm_since(w) + WALK_SETTLE_MS - walk_now(w));
+		if (walk_now(w) > limit_ms) {
+			walk_fail(w, 5, "the marks keep changing");
+		}
+	}
+}
+
+static void look_everywhere(struct walk *w)
+{
+	struct view views[WALK_TREES];
+
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		if (node_has_agent(&w->nodes[i])) {
+			status_look(&w->nodes[i], views);
+		}
+	}
+}
+
+void runbook_decide(struct walk *w)
+{
+	struct node *n = ensure_agent(w);
+	struct view views[WALK_TREES];
+
+	trace("the operator waits until status shows the direction");
+	await_settled(w);
+	status_look(n, views);
+	for (size_t i = 0; i < w->n_trees && !run_failed(); i++) {
+		struct tree *t = &w->trees[i];
+
+		if (!views[i].is_known) {
+			walk_fail(w, 5, "status does not show %s", t->name);
+		} else if (t->is_undecided || t->is_waived) {
+			t->may_have_leftovers = true;
+			tree_set_primary(w, t, views[i].primary, false);
+			t->is_undecided = false;
+		}
+	}
+	look_everywhere(w);
+}
+
+/* ---- back to a mirror that follows ---- */
+
+/* All agents get the same configuration, with the default settings. Without
+ * `ha`, only one of them goes on. */
+static void tidy_up(struct walk *w, struct node *first)
+{
+	struct setup setup = first->setup;
+
+	setup.settings = "";
+	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
+		w->site.worlds[side].faults = (struct fake_faults){0};
+	}
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		struct node *n = &w->nodes[i];
+
+		if (n != first && !w->has_ha) {
+			n->wants_agent = false;
+			node_stop(n);
+		} else if (memcmp(&n->setup, &setup,
+				  offsetof(struct setup, settings)) != 0 ||
+			   n->setup.settings[0] != '\0') {
+			n->setup = setup;
+			node_write_conf(n);
+			node_stop(n);
+		}
+	}
+}
+
+static bool has_stray(const struct walk *w, const struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		if (t->keys[key].has_stray) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A new value must arrive, too. */
+static bool follows(struct walk *w, struct tree *t, const struct view *v)
+{
+	size_t key;
+
+	if (strcmp(v->phase, "FOLLOWING") != 0 || !apps_may_write(w, t)) {
+		return false;
+	}
+	apps_write(w, t, walk_pick(w, w->n_keys), false);
+	walk_wait(w, COPY_MS);
+	key = tree_first_difference(w, t);
+	if (key != WALK_KEYS) {
+		trace("the mirror differs in /%s/%c", t->name, (char)('a' + key));
+	}
+	return key == WALK_KEYS;
+}
+
+/* The command that the manual gives for what `status` shows. False: none. */
+static bool find_remedy(const struct walk *w, const struct view *v,
+			struct command *c)
+{
+	const struct tree *t = c->trees[0];
+
+	if (v->way == WAY_WAITING) {
+		c->verb = VERB_REJOIN;
+	} else if (t->primary_is_wiped) {
+		c->verb = VERB_FAILOVER;
+		c->back = t->primary == SITE_WEST;
+		c->force = v->hold[0] == '\0';
+	} else if (v->is_paused) {
+		c->verb = VERB_RESUME;
+	} else if (v->hold[0] != '\0') {
+		c->verb = VERB_RELEASE;
+		(void)snprintf(c->hold, sizeof c->hold, "%s", v->hold);
+	} else if (has_stray(w, t) || w->had_odd_settings) {
+		c->verb = VERB_RECONCILE;
+	} else {
+		return false;
+	}
+	return true;
+}
+
+/* One round for one tree. True: nothing is left to do. */
+static bool recover(struct node *n, struct tree *t, const struct view *v)
+{
+	struct walk *w = n->w;
+	struct command c = {.node = n,
+			    .trees = {t},
+			    .n_trees = 1,
+			    .of_way_back = v->is_way_back};
+
+	if (!v->is_known) {
+		return false;
+	}
+	if (v->way == WAY_FINISHED && !t->primary_is_wiped) {
+		return true; /* the operator has given up the mirror */
+	}
+	if (follows(w, t, v)) {
+		w->counts->mirrors_following++;
+		return true;
+	}
+	if (!find_remedy(w, v, &c)) {
+		return false;
+	}
+	if (!risks_of_command(w, &c)) {
+		return true; /* the remedy would expose a known fault */
+	}
+	command_run(w, &c);
+	if (c.verb == VERB_REJOIN) {
+		t->primary_is_wiped = false; /* the old values are saved */
+	}
+	return false;
+}
+
+void runbook_recover(struct walk *w)
+{
+	struct view views[WALK_TREES] = {{0}};
+	bool is_done[WALK_TREES] = {false};
+	size_t left = w->n_trees;
+	struct node *n;
+
+	runbook_decide(w);
+	n = ensure_agent(w);
+	trace("the operator tidies up");
+	tidy_up(w, n);
+	for (unsigned round = 0; round < ROUNDS && left > 0 && !run_failed();
+	     round++) {
+		walk_wait(w, (round + 1) * (uint64_t)ROUND_MS);
+		if (walk_is_undecided(w)) {
+			runbook_decide(w);
+		}
+		status_look(n, views);
+		for (size_t i = 0; i < w->n_trees; i++) {
+			if (!is_done[i] &&
+			    recover(n, &w->trees[i], &views[i])) {
+				is_done[i] = true;
+				left--;
+			}
+		}
+	}
+	for (size_t i = 0; i < w->n_trees; i++) {
+		if (!is_done[i]) {
+			walk_fail(
+			    w, 5, "the mirror of %s does not follow: %s %s",
+			    w->trees[i].name, views[i].phase, views[i].trouble);
+		}
+	}
+}

@@ -1,0 +1,272 @@
+/* walk_status.c: the operator reads `kvmirror status`. Checks 3 and 4 compare
+ * that with the truth. */
+#include <stdio.h>
+
+#include "agent/report/json.h"
+#include "walk.h"
+
+/* Health may be "fine" for this long while the mirror lacks a value: a route
+ * is allowed a minute of lag, and needs some time to notice trouble. */
+#define LOOKS 4
+#define BETWEEN_LOOKS_MS 50000
+
+#define ADVICE_MAX 8
+
+/* ---- status --json ---- */
+
+static const json_t *find_route(const json_t *status, const char *name,
+				const char *suffix)
+{
+	const json_t *route;
+	char whole[2 * WALK_WORD];
+	size_t i;
+
+	(void)snprintf(whole, sizeof whole, "%s%s", name, suffix);
+	json_array_foreach(json_object_get(status, "routes"), i, route)
+	{
+		if (strcmp(json_text_of(route, "name"), whole) == 0) {
+			return route;
+		}
+	}
+	return NULL;
+}
+
+/* Is the member `name` of the member `part` this text? */
+static bool shows(const json_t *route, const char *part, const char *name,
+		  const char *text)
+{
+	return strcmp(json_text_of(json_object_get(route, part), name), text) ==
+	       0;
+}
+
+static void read_running_route(const json_t *route, struct view *v)
+{
+	const json_t *ha = json_object_get(route, "ha");
+
+	v->is_standby = shows(route, "ha", "role", "standby");
+	v->is_paused = json_is_object(json_object_get(route, "paused"));
+	v->is_fine = v->is_fine && shows(route, "health", "level", "fine");
+	(void)snprintf(v->phase, sizeof v->phase, "%s",
+		       json_text_of(v->is_standby ? ha : route, "phase"));
+	(void)snprintf(v->hold, sizeof v->hold, "%s",
+		       json_text_of(route, "hold"));
+	(void)snprintf(
+	    v->trouble, sizeof v->trouble, "%s",
+	    json_text_of(json_object_get(route, "health"), "reason"));
+}
+
+static struct view read_view(const json_t *status, const char *name)
+{
+	const json_t *route = find_route(status, name, "");
+	const json_t *back = find_route(status, name, "-back");
+	struct view v = {.is_known = route != NULL,
+			 .is_way_back = back != NULL};
+
+	v.primary =
+	    shows(route, "primary", "side", "target") ? SITE_WEST : SITE_EAST;
+	if (shows(route, "primary", "way_back", "waiting")) {
+		v.way = WAY_WAITING;
+	} else if (shows(route, "primary", "way_back", "finished")) {
+		v.way = WAY_FINISHED;
+	}
+	v.is_fine = shows(route, "health", "level", "fine");
+	read_running_route(back != NULL ? back : route, &v);
+	return v;
+}
+
+static bool is_settled(const struct walk *w)
+{
+	uint64_t since_ms = walk_calm_since(w);
+
+	return since_ms != SITE_FOREVER &&
+	       walk_now(w) >= since_ms + WALK_SETTLE_MS;
+}
+
+static void check_view(struct node *n, const struct tree *t,
+		       const struct view *v)
+{
+	struct walk *w = n->w;
+
+	trace("%s: status shows %s %s, primary %s, way %d, %s%s",
+	      n->machine->name, t->name, v->phase,
+	      w->site.worlds[v->primary].name, (int)v->way,
+	      v->is_fine ? "fine" : "not fine: ", v->trouble);
+	if (!is_settled(w) || t->is_undecided || t->is_waived) {
+		return;
+	}
+	w->counts->primaries_checked++;
+	if (v->primary != t->primary) {
+		walk_fail(w, 3,
+			  "the operator was told that %s is the primary of %s, "
+			  "but status on %s names the other store",
+			  w->site.worlds[t->primary].name, t->name,
+			  n->machine->name);
+	}
+}
+
+void status_look(struct node *n, struct view views[WALK_TREES])
+{
+	struct walk *w = n->w;
+	struct process *p = site_spawn(n->machine, "status --json");
+	char name[WALK_WORD];
+	json_t *status;
+
+	walk_await(w, p);
+	status = json_loads(p->output, 0, NULL);
+	for (size_t i = 0; i < w->n_trees; i++) {
+		views[i] =
+		    read_view(status, node_route_name(n, &w->trees[i], name));
+		if (views[i].is_known) {
+			check_view(n, &w->trees[i], &views[i]);
+		}
+	}
+	json_decref(status);
+}
+
+/* ---- health ---- */
+
+/* A key whose value the mirror has lacked since then; WALK_KEYS: none. Another
+ * client's write at the mirror goes unnoticed until the next comparison. */
+static size_t lacking_key(const struct walk *w, const struct tree *t,
+			  uint64_t since_ms)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		size_t value = value_number(tree_rev(w, t, key, t->primary));
+		size_t copy = value_number(tree_rev(w, t, key, tree_mirror(t)));
+
+		if (value != 0 && value != copy && !t->keys[key].has_stray &&
+		    t->keys[key].changed_ms <= since_ms) {
+			return key;
+		}
+	}
+	return WALK_KEYS;
+}
+
+static bool claims_health(struct walk *w, const struct view *v)
+{
+	if (!v->is_known || !v->is_fine || v->way == WAY_FINISHED) {
+		return false;
+	}
+	return !v->is_standby || risk_take(w, RISK_HA_STANDBY);
+}
+
+static void check_health(struct walk *w, const struct tree *t,
+			 uint64_t since_ms,
+			 const unsigned fine_looks[SITE_MACHINES])
+{
+	size_t key = lacking_key(w, t, since_ms);
+
+	if (key == WALK_KEYS || t->is_undecided || t->is_waived) {
+		return;
+	}
+	w->counts->lacks_watched++;
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		if (fine_looks[i] == LOOKS) {
+			walk_fail(w, 4,
+				  "health on %s stays fine while the mirror "
+				  "lacks the value of /%s/%c",
+				  w->nodes[i].machine->name, t->name,
+				  (char)('a' + key));
+		}
+	}
+}
+
+void status_watch(struct walk *w)
+{
+	unsigned fine_looks[WALK_TREES][SITE_MACHINES] = {{0}};
+	struct view views[WALK_TREES];
+	uint64_t since_ms;
+
+	walk_wait(w, 5000); /* for the applications */
+	since_ms = walk_now(w);
+	for (unsigned look = 0; look < LOOKS && !run_failed(); look++) {
+		walk_wait(w, look == 0 ? 0 : BETWEEN_LOOKS_MS);
+		for (size_t i = 0; i < w->n_nodes; i++) {
+			if (!node_has_agent(&w->nodes[i])) {
+				continue;
+			}
+			status_look(&w->nodes[i], views);
+			for (size_t k = 0; k < w->n_trees; k++) {
+				fine_looks[k][i] += claims_health(w, &views[k]);
+			}
+		}
+	}
+	for (size_t k = 0; k < w->n_trees; k++) {
+		check_health(w, &w->trees[k], since_ms, fine_looks[k]);
+	}
+}
+
+/* ---- advice ---- */
+
+/* Takes a word that is no option: a command's name, or a route's. */
+static void take_name(struct walk *w, const char *word, struct command *c)
+{
+	static const struct {
+		const char *word;
+		enum verb verb;
+	} verbs[] = {{"cutover", VERB_CUTOVER}, {"failover", VERB_FAILOVER},
+		     {"--rejoin", VERB_REJOIN}, {"--finish", VERB_FINISH},
+		     {"--forget", VERB_FORGET}, {"resume", VERB_RESUME},
+		     {"release", VERB_RELEASE}, {"reconcile", VERB_RECONCILE},
+		     {"cancel", VERB_CANCEL}};
+
+	for (size_t i = 0; i < KV_COUNT(verbs); i++) {
+		if (strcmp(word, verbs[i].word) == 0) {
+			c->verb = verbs[i].verb;
+		}
+	}
+	for (size_t i = 0; i < w->n_trees; i++) {
+		if (strncmp(word, w->trees[i].name, strlen(w->trees[i].name)) ==
+		    0) {
+			c->trees[0] = &w->trees[i];
+			c->of_way_back = strstr(word, "-back") != NULL;
+		}
+	}
+}
+
+/* Reads the command that begins at `text`. False: it changes nothing. */
+static bool parse_advice(struct node *n, const char *text, struct command *c)
+{
+	char line[256], *rest = NULL;
+	const char *before = "";
+
+	(void)snprintf(line, sizeof line, "%.*s", (int)strcspn(text, "\n`;,()"),
+		       text);
+	*c = (struct command){.verb = VERB_RELOAD, .node = n, .n_trees = 1};
+	for (const char *word = strtok_r(line, " ", &rest); word != NULL;
+	     word = strtok_r(NULL, " ", &rest)) {
+		take_name(n->w, word, c);
+		c->back = c->back || strcmp(word, "--back") == 0;
+		c->force = c->force || strcmp(word, "--force") == 0;
+		if (strcmp(before, "--hold") == 0) {
+			(void)snprintf(c->hold, sizeof c->hold, "%s", word);
+		}
+		before = word;
+	}
+	return c->verb != VERB_RELOAD && c->trees[0] != NULL;
+}
+
+void status_follow_advice(struct node *n)
+{
+	struct walk *w = n->w;
+	struct process *p = site_spawn(n->machine, "status");
+	struct command advice[ADVICE_MAX];
+	size_t count = 0;
+
+	walk_await(w, p);
+	if (strstr(p->output, "remove this one") != NULL) {
+		trace("the operator removes the state file, as advised");
+		w->counts->advice_followed++;
+		fault_lose_state(n);
+		return;
+	}
+	for (const char *at = strstr(p->output, "kvmirror ");
+	     at != NULL && count < ADVICE_MAX;
+	     at = strstr(at + 1, "kvmirror ")) {
+		count += parse_advice(n, at, &advice[count]);
+	}
+	if (count > 0) {
+		w->counts->advice_followed++;
+		command_run(w, &advice[walk_pick(w, count)]);
+	}
+}

@@ -1,0 +1,209 @@
+/* walk_time.c: lets time pass. Meanwhile commands end, supervisors restart
+ * their agents, and a trap may spring. */
+#include <signal.h>
+
+#include "walk.h"
+
+/* No command or stop of an agent may take longer, once nothing is frozen. */
+#define HUNG_MS 900000
+#define RESTART_MS_MAX 5000
+
+/* ---- supervisors ---- */
+
+static void restart_fire(struct sim_event *e)
+{
+	struct node *n = kv_container_of(e, struct node, restart);
+
+	if (n->wants_agent && !node_has_agent(n)) {
+		n->was_told_to_stop = false;
+		n->agent = site_spawn(n->machine, "run");
+		n->w->trouble_ms = walk_now(n->w);
+	}
+}
+
+void node_start(struct node *n, uint64_t delay_ms)
+{
+	n->wants_agent = true;
+	n->restart.fire = restart_fire;
+	n->restart.what = "restart";
+	sim_event_stop(&n->restart);
+	sim_event_start(&n->w->site.clock, &n->restart, false, delay_ms);
+}
+
+/* A mark that a dead agent has sent may arrive seconds later. */
+static void maybe_land_late_writes(struct node *n)
+{
+	struct walk *w = n->w;
+	struct fake_world *east = &w->site.worlds[SITE_EAST];
+	struct fake_world *west = &w->site.worlds[SITE_WEST];
+	bool any =
+	    !list_empty(&east->late_writes) || !list_empty(&west->late_writes);
+	bool switches = false;
+
+	for (size_t i = 0; i < w->n_trees; i++) {
+		switches = switches || tree_is_switching(w, &w->trees[i]);
+	}
+	if (any && switches && !risk_take(w, RISK_LATE_MARK)) {
+		fake_settle(east);
+		fake_settle(west);
+	}
+}
+
+static void supervise(struct node *n)
+{
+	const struct process *agent = n->agent;
+
+	if (agent == NULL || !process_has_ended(agent)) {
+		return;
+	}
+	/* It gives up if a command keeps its state file for too long. */
+	if (agent->code != PROCESS_KILLED && n->machine->holder == NULL &&
+	    (agent->code != 0 || !n->was_told_to_stop)) {
+		walk_fail(n->w, 3, "an agent has exited with %d: %s",
+			  agent->code, agent->output);
+	}
+	n->agent = NULL;
+	n->w->trouble_ms = walk_now(n->w);
+	maybe_land_late_writes(n);
+	if (n->wants_agent) {
+		node_start(n, walk_pick(n->w, RESTART_MS_MAX));
+	}
+}
+
+void node_kill(struct node *n)
+{
+	if (node_has_agent(n)) {
+		process_kill(n->agent);
+		supervise(n);
+	}
+}
+
+void node_stop(struct node *n)
+{
+	if (node_has_agent(n)) {
+		n->was_told_to_stop = true;
+		process_signal(n->agent, SIGTERM);
+		supervise(n);
+	}
+}
+
+void node_keep_backup(struct node *n)
+{
+	struct slice state = machine_copy_state(n->machine);
+
+	if (state.n > 0) {
+		region_grow(&n->w->site.region, (void **)&n->backups,
+			    &n->cap_backups, n->n_backups + 1,
+			    sizeof *n->backups);
+		n->backups[n->n_backups++] = state;
+		trace("%s: backup %zu of the state file", n->machine->name,
+		      n->n_backups);
+	}
+}
+
+/* ---- traps ---- */
+
+static bool is_of_switch(const char *point)
+{
+	return strncmp(point, "cutover.", 8) == 0 ||
+	       strncmp(point, "rejoin.", 7) == 0 ||
+	       strncmp(point, "mark.", 5) == 0;
+}
+
+bool walk_reached(void *ctx, const char *point)
+{
+	struct walk *w = ctx;
+	struct trap *trap = &w->trap;
+
+	if (!is_of_switch(point)) {
+		return false;
+	}
+	trace("the point %s", point);
+	if (trap->node == NULL || trap->points == 0) {
+		return false;
+	}
+	trap->points--;
+	if (trap->points == 0 && trap->fails_point) {
+		trap->node = NULL;
+		return true;
+	}
+	return false;
+}
+
+static void maybe_spring_trap(struct walk *w)
+{
+	struct node *n = w->trap.node;
+
+	if (n == NULL || w->trap.points > 0) {
+		return;
+	}
+	if (w->trap.steps > 0) {
+		w->trap.steps--;
+		return;
+	}
+	w->trap.node = NULL;
+	w->counts->traps_sprung++;
+	if (walk_one_in(w, 5)) {
+		operator_interfere(w);
+	} else if (walk_one_in(w, 5)) {
+		apps_stray(w);
+	} else {
+		fault_strike(n);
+	}
+}
+
+/* ---- time ---- */
+
+void walk_step(struct walk *w, uint64_t limit_ms)
+{
+	site_step(&w->site, limit_ms);
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		supervise(&w->nodes[i]);
+	}
+	commands_reap(w);
+	maybe_spring_trap(w);
+}
+
+void walk_wait(struct walk *w, uint64_t ms)
+{
+	uint64_t end_ms = walk_now(w) + ms;
+
+	while (walk_now(w) < end_ms && !run_failed()) {
+		walk_step(w, end_ms);
+	}
+}
+
+void walk_await(struct walk *w, const struct process *p)
+{
+	uint64_t end_ms = walk_now(w) + HUNG_MS;
+
+	while (!process_has_ended(p) && !run_failed()) {
+		if (walk_now(w) < end_ms) {
+			walk_step(w, end_ms);
+		} else if (walk_calm_since(w) == SITE_FOREVER) {
+			/* It may rightly wait for a store that is down. */
+			faults_heal(w);
+			end_ms += HUNG_MS;
+		} else {
+			walk_fail(w, 5, "`%s` does not end", p->argv[1]);
+		}
+	}
+}
+
+uint64_t walk_calm_since(const struct walk *w)
+{
+	uint64_t since = w->trouble_ms;
+
+	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
+		since = KV_MAX(since, w->site.worlds[side].outage_until_ms);
+		for (size_t i = 0; i < w->n_nodes; i++) {
+			since = KV_MAX(
+			    since,
+			    w->nodes[i].machine->links_cut_until_ms[side]);
+		}
+	}
+	for (size_t i = 0; i < w->site.n_running; i++) {
+		since = KV_MAX(since, w->site.running[i]->frozen_until_ms);
+	}
+	return since > walk_now(w) ? SITE_FOREVER : since;
+}
