@@ -447,19 +447,33 @@ static bool expects_news(const struct keeper *k)
 	       (keeper_has_ha(k) && row->cut_ms != 0);
 }
 
+/* Is there a mark to keep, or a paused route that would miss a new one? */
+static bool has_work(const struct keeper *k, const struct agent_route *r)
+{
+	struct route_status st;
+
+	if (k->group.undecided || agent_cut_mark(k->cut).there) {
+		return true;
+	}
+	agent_status(r, &st);
+	return st.paused;
+}
+
 static enum keeper_stage after_answer(struct keeper *k)
 {
+	const struct agent_route *r = agent_find(k->agent, k->cut->name);
+
 	if (!list_empty(&k->asks)) {
 		return rest(k, 0);
 	}
-	if (agent_find(k->agent, k->cut->name) == NULL) {
+	if (r == NULL) {
 		return KEEPER_IDLE;
 	}
 	if (k->again) {
 		return rest(k, 0);
 	}
-	if (!k->group.undecided && !agent_cut_mark(k->cut).there) {
-		return KEEPER_IDLE; /* there is nothing to keep */
+	if (!has_work(k, r)) {
+		return KEEPER_IDLE;
 	}
 	return rest(k, expects_news(k) ? WAITING_ROUND_MS : ROUND_MS);
 }

@@ -143,17 +143,17 @@ void agent_remove(struct agent_route *r, void (*gone)(void *ctx), void *ctx)
 static void changed_cb(struct route *route, void *ctx)
 {
 	struct agent_route *r = ctx;
+	struct route_status st;
 
+	route_status(route, &st);
 	if (is_pass(r)) {
-		struct route_status st;
-
-		route_status(route, &st);
 		if (st.phase == ROUTE_DONE && !r->removed) {
 			r->pass.ended(r->pass.ctx);
 		}
 		return;
 	}
-	if (r->at.marks.cut && !r->removed) {
+	/* A paused route does not read the marks itself. */
+	if ((r->at.marks.cut || st.paused) && !r->removed) {
 		r->agent->p.hooks->check_marks(r);
 	}
 	if (r->agent->p.changed != NULL) {
