@@ -102,6 +102,7 @@ struct cutover_index {
 	struct store_scan scan;
 	struct scope_work reading;
 	bool is_known; /* it is in st.index, and the route's watch wants it */
+	uint64_t not_before_ms; /* of the next request, after an error */
 };
 
 /* cutover_counters.c */

@@ -11,6 +11,8 @@
 #define EARLY 5
 /* In LOOK no writer waits yet, so a short --timeout need not apply. */
 #define CATCH_UP_MS ((uint64_t)30000)
+/* A source that has failed is not asked again at once. */
+#define ASK_AGAIN_MS 100
 
 /* ---- the source's index ---- */
 
@@ -20,6 +22,7 @@ static void index_cb(struct store_scan *scan)
 	bool goes_on = scope_end(&c->index.reading);
 
 	if (scan->page == NULL) {
+		c->index.not_before_ms = cutover_now(c) + ASK_AGAIN_MS;
 		return;
 	}
 	c->st.index = scan->page->origin.index;
@@ -36,12 +39,13 @@ static void cancel_scan(void *scan)
 }
 
 /* Asks the source for its index, unless that is known or under way. After an
- * error, the next check asks again. */
+ * error, a later check asks again. */
 static void ask_index(struct cutover *c)
 {
 	struct cutover_index *index = &c->index;
 
-	if (index->is_known || scope_is_pending(&index->reading)) {
+	if (index->is_known || scope_is_pending(&index->reading) ||
+	    cutover_now(c) < index->not_before_ms) {
 		return;
 	}
 	index->scan = (struct store_scan){.names_only = true,
@@ -169,9 +173,17 @@ enum cutover_result cutover_check_freeze(struct cutover *c)
 
 /* ---- DRAIN ---- */
 
+/* A delete that waits for the fuse is not in the target yet. After the switch,
+ * its key would be live again. */
 static bool has_everything(const struct cutover *c)
 {
-	return c->index.is_known && route_has(c->live->route, c->st.index);
+	struct route_status st;
+
+	if (!c->index.is_known || !route_has(c->live->route, c->st.index)) {
+		return false;
+	}
+	agent_status(c->live, &st);
+	return st.held_keys == 0;
 }
 
 /* Proceeds when the target has everything, and repeats if the source changes.

@@ -78,8 +78,9 @@ static bool advance(struct cutover *c)
 	return result != CUTOVER_WAIT;
 }
 
-/* A rejoin may look at the old store while the route is paused. */
-static void abort_if_paused(struct cutover *c)
+/* A route that is paused or holds deletes cannot bring its target up to date.
+ * A rejoin may look at the old store all the same. */
+static void abort_if_halted(struct cutover *c)
 {
 	bool minds =
 	    c->st.order.kind == CUTOVER_PLANNED || c->st.step != CUTOVER_LOOK;
@@ -92,6 +93,9 @@ static void abort_if_paused(struct cutover *c)
 	if (st.paused) {
 		cutover_abort(c, CUTOVER_ABORTED, "route %s was paused",
 			      c->live->conf.name);
+	} else if (st.held != NULL) {
+		cutover_abort(c, CUTOVER_ABORTED, "route %s is HELD: %s",
+			      c->live->conf.name, st.held);
 	}
 }
 
@@ -154,7 +158,7 @@ static void step(struct sched_task *task)
 		cutover_step_pass(c);
 	}
 	do {
-		abort_if_paused(c);
+		abort_if_halted(c);
 	} while (goes_on(c) && advance(c));
 	if (c->scope.canceled && scope_is_empty(&c->scope)) {
 		clean_up(c);
