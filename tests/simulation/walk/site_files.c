@@ -59,8 +59,8 @@ static struct state **slot_of(struct process *p, const struct state *st)
 	return p->states[0] == st ? &p->states[0] : &p->states[1];
 }
 
-static int open_state(struct process *p, const char *path, unsigned flags, struct state **out,
-		      struct kv_err *err)
+static int open_state(struct process *p, const char *path, unsigned flags,
+		      struct state **out, struct kv_err *err)
 {
 	struct machine *m = p->machine;
 	bool is_file = (flags & STATE_MEMORY) == 0;

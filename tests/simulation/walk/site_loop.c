@@ -122,7 +122,8 @@ int __wrap_nanosleep(const struct timespec *t, struct timespec *left)
 	if (p == NULL) {
 		return __real_nanosleep(t, left);
 	}
-	process_wait(PROCESS_SLEEPS, site_now(p->machine->site) + oversleep(p, ms));
+	process_wait(PROCESS_SLEEPS,
+		     site_now(p->machine->site) + oversleep(p, ms));
 	return 0;
 }
 

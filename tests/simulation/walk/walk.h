@@ -221,6 +221,7 @@ struct command {
 /* A fault that waits for a certain moment of a command. */
 struct trap {
 	struct node *node; /* NULL: none is set */
+	const char *point; /* only points that begin so count */
 	unsigned points;   /* that the switch has yet to reach */
 	unsigned steps;	   /* to wait after that */
 	bool fails_point;  /* the fault is that the point fails */
@@ -248,8 +249,11 @@ struct walk {
 	struct sim_event next_write;
 	unsigned writes_left;
 
-	uint64_t trouble_ms;   /* the last fault, start or switch */
-	bool has_switched;     /* or has tried to */
+	uint64_t trouble_ms; /* the last fault, start or switch */
+	bool has_switched;   /* or has tried to */
+	/* The last command that may have switched was a cutover of both trees,
+	 * which had the same primary before. */
+	bool switched_together;
 	bool had_odd_settings; /* with which a mirror may differ for good */
 	bool risks_taken[RISKS];
 };
@@ -442,7 +446,7 @@ bool risks_of_state(struct node *n, struct slice state);
 void walk_fail(struct walk *w, int check, const char *fmt, ...) KV_PRINTF(3, 4);
 /* For fake_world.applied. */
 void check_each_write(struct fake_world *world, struct fake_key *key,
-		 const struct store_op *op, void *ctx);
+		      const struct store_op *op, void *ctx);
 /* The first key in which the mirror differs, or WALK_KEYS. */
 size_t tree_first_difference(const struct walk *w, const struct tree *t);
 /* A cutover has exited with 0. Call this before tree_set_primary. */

@@ -257,8 +257,8 @@ void apps_stray(struct walk *w)
 		number = value_number(tree_rev(w, t, key, t->primary));
 	} else if (!walk_one_in(w, 4)) {
 		number = new_value(w, t, key);
-		w->values[number].is_owed = rejoin_must_save(t) ||
-					    risk_take(w, RISK_UNSAVED_CONFLICT);
+		w->values[number].is_owed =
+		    rejoin_must_save(t) || risk_take(w, RISK_UNSAVED_CONFLICT);
 		w->values[number].races_rejoin = t->is_rejoining;
 	}
 	change(w, t, key, tree_mirror(t), number);

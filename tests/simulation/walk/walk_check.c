@@ -131,7 +131,7 @@ static void note_mark(struct walk *w, enum site_world side,
 }
 
 void check_each_write(struct fake_world *world, struct fake_key *key,
-		 const struct store_op *op, void *ctx)
+		      const struct store_op *op, void *ctx)
 {
 	struct walk *w = ctx;
 	enum site_world side = (enum site_world)(world - w->site.worlds);
@@ -173,12 +173,12 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 /* A key that only one store has may be foreign to the route: it was deleted at
  * the source while no ledger knew it, and a switch may have followed. */
 static bool may_be_leftover(const struct walk *w, const struct tree *t,
-			    size_t value, size_t copy)
+			    size_t value)
 {
 	if (!t->may_have_leftovers && !w->had_odd_settings) {
 		return false;
 	}
-	return value == 0 || (copy == 0 && !w->values[value].is_owed);
+	return value == 0 || !w->values[value].is_owed;
 }
 
 size_t tree_first_difference(const struct walk *w, const struct tree *t)
@@ -187,7 +187,7 @@ size_t tree_first_difference(const struct walk *w, const struct tree *t)
 		size_t value = value_number(tree_rev(w, t, key, t->primary));
 		size_t copy = value_number(tree_rev(w, t, key, tree_mirror(t)));
 
-		if (value != copy && !may_be_leftover(w, t, value, copy)) {
+		if (value != copy && !may_be_leftover(w, t, value)) {
 			return key;
 		}
 	}

@@ -148,6 +148,11 @@ static void note_start(struct walk *w, const struct command *c)
 
 	w->counts->commands++;
 	w->has_switched = w->has_switched || changes_marks(c);
+	if (command_switches(c)) {
+		w->switched_together = c->n_trees > 1 && !c->overlaps &&
+				       !walk_is_undecided(w) &&
+				       t->primary == c->trees[1]->primary;
+	}
 	if (c->verb == VERB_REJOIN && !c->dry_run) {
 		t->is_rejoining = true;
 	}

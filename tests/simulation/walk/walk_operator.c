@@ -119,16 +119,25 @@ static struct command fitting_command(struct walk *w)
 	return c;
 }
 
+/* Half of the traps wait for the few moments around the write of a mark. */
 static void set_trap(struct walk *w, struct node *n)
 {
 	static const size_t most_steps[] = {1, 4, 20, 200};
 
+	if (walk_one_in(w, 2)) {
+		w->trap = (struct trap){
+		    .node = n,
+		    .point = "mark.sent",
+		    .points = 1 + (unsigned)walk_pick(w, w->n_trees),
+		    .steps = (unsigned)walk_pick(w, 4)};
+		return;
+	}
 	w->trap = (struct trap){
 	    .node = n,
-	    .points =
-		(unsigned)walk_pick(w, walk_one_in(w, 2) ? 4 : POINTS_MAX),
+	    .point = "",
+	    .points = (unsigned)walk_pick(w, POINTS_MAX),
 	    .steps = (unsigned)walk_pick(w, most_steps[walk_pick(w, 4)]),
-	    .fails_point = walk_one_in(w, 20)};
+	    .fails_point = walk_one_in(w, 10)};
 }
 
 static void type_command(struct walk *w, struct command c)

@@ -31,12 +31,15 @@ static const struct {
 			"the record"},
     [RISK_LAST_COPY] =
 	{"last-copy", "release or --finish gives up the only copy of a value"},
-    [RISK_AFTER_FINISH] = {"after-finish", "a failover on a machine that does not know of --finish"},
+    [RISK_AFTER_FINISH] =
+	{"after-finish",
+	 "a failover on a machine that does not know of --finish"},
     [RISK_SOURCE_GOES_BACK] = {"source-goes-back",
 			       "the primary is restored from a backup, or is "
 			       "used on after a wipe"},
     [RISK_UNSAVED_CONFLICT] = {"unsaved-conflict",
-			       "a client writes a value that matters at a mirror that no rejoin will save"},
+			       "a client writes a value that matters at a "
+			       "mirror that no rejoin will save"},
     [RISK_UNNOTICED_RESTORE] = {"unnoticed-restore",
 				"a mirror is restored, and its index goes on"},
     [RISK_HA_DISAGREE] = {"ha-disagree",

@@ -71,6 +71,11 @@ void runbook_decide(struct walk *w)
 			t->is_undecided = false;
 		}
 	}
+	if (w->switched_together &&
+	    w->trees[0].primary != w->trees[1].primary) {
+		walk_fail(w, 3,
+			  "a cutover of two routes has switched only one");
+	}
 	look_everywhere(w);
 }
 
@@ -124,7 +129,8 @@ static bool follows(struct walk *w, struct tree *t, const struct view *v)
 	walk_wait(w, COPY_MS);
 	key = tree_first_difference(w, t);
 	if (key != WALK_KEYS) {
-		trace("the mirror differs in /%s/%c", t->name, (char)('a' + key));
+		trace("the mirror differs in /%s/%c", t->name,
+		      (char)('a' + key));
 	}
 	return key == WALK_KEYS;
 }

@@ -119,7 +119,8 @@ bool walk_reached(void *ctx, const char *point)
 		return false;
 	}
 	trace("the point %s", point);
-	if (trap->node == NULL || trap->points == 0) {
+	if (trap->node == NULL || trap->points == 0 ||
+	    strncmp(point, trap->point, strlen(trap->point)) != 0) {
 		return false;
 	}
 	trap->points--;
