@@ -237,6 +237,24 @@ static int end_after_restart(struct watch *w)
 	return CLI_OK;
 }
 
+/* The result in the agent's answer is that of another command. */
+static int end_superseded(struct watch *w)
+{
+	watch_show_result(w, "failed",
+			  "another command has been started since");
+	return cli_complain(CLI_FAILED,
+			    "the result is unknown, because another command "
+			    "has been started for the route since; %s",
+			    w->args->dry_run ? "repeat the dry run"
+					     : KEEP_STOPPED);
+}
+
+static bool is_running(struct watch *w)
+{
+	return !watch_is_superseded(w) && watch_has(w, "running") &&
+	       !watch_has(w, "");
+}
+
 static int wait_for_end(struct watch *w)
 {
 	struct kv_err err = {0};
@@ -256,8 +274,7 @@ static int wait_for_end(struct watch *w)
 	if (w->args->n_args > 1) {
 		status = refresh(w, true, &err);
 	}
-	while (status == KV_OK && watch_has(w, "running") &&
-	       !watch_has(w, "")) {
+	while (status == KV_OK && is_running(w)) {
 		w->must_cancel = w->must_cancel || interrupted != 0;
 		if (!w->must_cancel) {
 			watch_show_steps(w);
@@ -269,9 +286,13 @@ static int wait_for_end(struct watch *w)
 		status = refresh(w, false, &err);
 	}
 	freezer_end(&w->freezer);
-	return status != KV_OK	  ? cli_error(&err)
-	       : watch_has(w, "") ? end_after_restart(w)
-				  : watch_show_end(w);
+	if (status != KV_OK) {
+		return cli_error(&err);
+	}
+	if (watch_is_superseded(w)) {
+		return end_superseded(w);
+	}
+	return watch_has(w, "") ? end_after_restart(w) : watch_show_end(w);
 }
 
 static json_t *order_of(const struct watch *w)

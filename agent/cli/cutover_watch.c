@@ -28,6 +28,22 @@ bool watch_has(const struct watch *w, const char *result)
 	return watch_find(w, result) < w->args->n_args;
 }
 
+bool watch_is_superseded(struct watch *w)
+{
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		const json_t *c = watch_cutover(w, i);
+		uint64_t since_ms = json_number_of(c, "since_ms");
+
+		if (w->since_ms[i] == 0) {
+			w->since_ms[i] = since_ms;
+		}
+		if (json_is_object(c) && since_ms != w->since_ms[i]) {
+			return true;
+		}
+	}
+	return false;
+}
+
 size_t watch_step(const struct watch *w)
 {
 	size_t step = 0;
