@@ -254,6 +254,7 @@ struct walk {
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
+	bool had_two_writers;  /* agents without `ha`, at the same time */
 	bool had_odd_settings; /* with which a mirror may differ for good */
 	bool risks_taken[RISKS];
 };

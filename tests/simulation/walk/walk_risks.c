@@ -37,9 +37,9 @@ static const struct {
     [RISK_SOURCE_GOES_BACK] = {"source-goes-back",
 			       "the primary is restored from a backup, or is "
 			       "used on after a wipe"},
-    [RISK_UNSAVED_CONFLICT] = {"unsaved-conflict",
-			       "a client writes a value that matters at a "
-			       "mirror that no rejoin will save"},
+    [RISK_UNSAVED_CONFLICT] =
+	{"unsaved-conflict",
+	 "a route meets another writer's value that exists nowhere else"},
     [RISK_UNNOTICED_RESTORE] = {"unnoticed-restore",
 				"a mirror is restored, and its index goes on"},
     [RISK_HA_DISAGREE] = {"ha-disagree",
@@ -204,6 +204,7 @@ static bool risks_at_primary(struct walk *w, const struct tree *t,
 {
 	return passes(w, to.index > 0, RISK_SOURCE_GOES_BACK) &&
 	       passes(w, may_be_finished(w, t), RISK_LAST_COPY) &&
+	       passes(w, w->had_two_writers, RISK_UNSAVED_CONFLICT) &&
 	       passes(w, !all_have_record(w, t), RISK_LOST_MARK);
 }
 

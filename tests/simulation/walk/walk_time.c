@@ -10,11 +10,21 @@
 
 /* ---- supervisors ---- */
 
+static void note_second_writer(struct walk *w)
+{
+	for (size_t i = 0; !w->has_ha && i < w->n_nodes; i++) {
+		if (node_has_agent(&w->nodes[i])) {
+			w->had_two_writers = true;
+		}
+	}
+}
+
 static void restart_fire(struct sim_event *e)
 {
 	struct node *n = kv_container_of(e, struct node, restart);
 
 	if (n->wants_agent && !node_has_agent(n)) {
+		note_second_writer(n->w);
 		n->was_told_to_stop = false;
 		n->agent = site_spawn(n->machine, "run");
 		n->w->trouble_ms = walk_now(n->w);
