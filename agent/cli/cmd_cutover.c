@@ -167,6 +167,9 @@ static int refresh(struct watch *w, bool at_once, struct kv_err *err)
 			w->must_cancel = true;
 		}
 		if (cli_now_ms() - w->heard_ms > AWAY_MS) {
+			/* Whatever the last error was, the outcome is unknown.
+			 */
+			err->status = KV_UNKNOWN_OUTCOME;
 			return kv_wrap(err,
 				       "the cutover may still be running%s",
 				       w->told ? "; " KEEP_STOPPED
