@@ -224,6 +224,7 @@ struct trap {
 	const char *point; /* only points that begin so count */
 	unsigned points;   /* that the switch has yet to reach */
 	unsigned steps;	   /* to wait after that */
+	bool strikes_hard; /* see fault_strike_hard */
 	bool fails_point;  /* the fault is that the point fails */
 };
 
@@ -407,6 +408,8 @@ void apps_stray(struct walk *w);
 
 /* One fault, which is likely to hit this node. */
 void fault_strike(struct node *n);
+/* The node loses its agent, or both stores for longer than a command waits. */
+void fault_strike_hard(struct node *n);
 void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms);
 void fault_lose_state(struct node *n);
 /* Ends all outages, cuts and freezes. */

@@ -93,16 +93,21 @@ static void outage(struct node *n)
 	fault_outage(n->w, side, draw_end(n->w));
 }
 
+static void cut_link_until(struct node *n, enum site_world side,
+			   uint64_t until_ms)
+{
+	trace("%s: does not reach %s until %lld ms", n->machine->name,
+	      n->w->site.worlds[side].name, (long long)until_ms);
+	n->w->counts->links_cut++;
+	machine_cut_link(n->machine, side, until_ms);
+}
+
 static void cut_link(struct node *n)
 {
 	struct walk *w = n->w;
 	enum site_world side = any_side(w);
-	uint64_t until_ms = walk_one_in(w, 5) ? SITE_FOREVER : draw_end(w);
 
-	trace("%s: does not reach %s until %lld ms", n->machine->name,
-	      w->site.worlds[side].name, (long long)until_ms);
-	w->counts->links_cut++;
-	machine_cut_link(n->machine, side, until_ms);
+	cut_link_until(n, side, walk_one_in(w, 5) ? SITE_FOREVER : draw_end(w));
 }
 
 static void end_by_now(const struct walk *w, uint64_t *until_ms)
@@ -364,4 +369,18 @@ void fault_strike(struct node *n)
 	}
 	w->trouble_ms = walk_now(w);
 	f->strike(n);
+}
+
+void fault_strike_hard(struct node *n)
+{
+	struct walk *w = n->w;
+	uint64_t until_ms = walk_now(w) + 15000 + walk_pick(w, 60000);
+
+	w->trouble_ms = walk_now(w);
+	if (walk_one_in(w, 2)) {
+		kill_agent(n);
+		return;
+	}
+	cut_link_until(n, SITE_EAST, until_ms);
+	cut_link_until(n, SITE_WEST, until_ms);
 }

@@ -119,31 +119,31 @@ static struct command fitting_command(struct walk *w)
 	return c;
 }
 
-/* Half of the traps wait for the few moments around the write of a mark. */
-static void set_trap(struct walk *w, struct node *n)
+/* Half of the traps wait for the few moments around the write of a mark. Each
+ * number is drawn in a statement of its own, so that the order is fixed. */
+static void set_trap(struct walk *w, const struct command *c)
 {
 	static const size_t most_steps[] = {1, 4, 20, 200};
+	struct trap *trap = &w->trap;
 
+	*trap = (struct trap){.node = c->node, .point = ""};
 	if (walk_one_in(w, 2)) {
-		w->trap = (struct trap){
-		    .node = n,
-		    .point = "mark.sent",
-		    .points = 1 + (unsigned)walk_pick(w, w->n_trees),
-		    .steps = (unsigned)walk_pick(w, 4)};
-		return;
+		trap->point = "mark.sent";
+		trap->points = 1 + (unsigned)walk_pick(w, 2 * c->n_trees - 1);
+		trap->steps = (unsigned)walk_pick(w, 4);
+		trap->strikes_hard = walk_one_in(w, 2);
+	} else {
+		trap->points = (unsigned)walk_pick(w, POINTS_MAX);
+		trap->steps =
+		    (unsigned)walk_pick(w, most_steps[walk_pick(w, 4)]);
+		trap->fails_point = walk_one_in(w, 10);
 	}
-	w->trap = (struct trap){
-	    .node = n,
-	    .point = "",
-	    .points = (unsigned)walk_pick(w, POINTS_MAX),
-	    .steps = (unsigned)walk_pick(w, most_steps[walk_pick(w, 4)]),
-	    .fails_point = walk_one_in(w, 10)};
 }
 
 static void type_command(struct walk *w, struct command c)
 {
 	if (walk_pick(w, 100) < w->fault_percent + 20) {
-		set_trap(w, c.node);
+		set_trap(w, &c);
 	}
 	command_run(w, &c);
 	w->trap.node = NULL;

@@ -154,7 +154,9 @@ static void maybe_spring_trap(struct walk *w)
 	}
 	w->trap.node = NULL;
 	w->counts->traps_sprung++;
-	if (walk_one_in(w, 5)) {
+	if (w->trap.strikes_hard) {
+		fault_strike_hard(n);
+	} else if (walk_one_in(w, 5)) {
 		operator_interfere(w);
 	} else if (walk_one_in(w, 5)) {
 		apps_stray(w);
