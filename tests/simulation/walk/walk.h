@@ -106,6 +106,7 @@ enum risk {
 	RISK_LOST_MARK,
 	RISK_LAST_COPY,
 	RISK_AFTER_FINISH,
+	RISK_STALE_FINISH,
 	RISK_SOURCE_GOES_BACK,
 	RISK_UNSAVED_CONFLICT,
 	RISK_UNNOTICED_RESTORE,
@@ -123,7 +124,8 @@ struct trace_of_switch {
 	enum way way;
 };
 
-/* A value that an application has written. Its text is "v" and its number. */
+/* A value that an application has written. Its text is "v" and its number.
+ * The number 0 stands for no value, and is never owed. */
 struct value {
 	struct tree *tree;
 	size_t key;

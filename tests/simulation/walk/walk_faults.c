@@ -310,13 +310,15 @@ static void move_store(struct node *n)
 static void rename_route(struct node *n)
 {
 	struct walk *w = n->w;
+	unsigned *name;
 
 	if (!w->renames) {
 		return;
 	}
 	w->counts->routes_renamed++;
 	allow_leftovers(w);
-	n->setup.names[walk_pick(w, w->n_trees)] = (unsigned)walk_pick(w, 3);
+	name = &n->setup.names[walk_pick(w, w->n_trees)];
+	*name = (*name + 1) % 3;
 	if (walk_one_in(w, 2) &&
 	    (!w->has_ha || risk_take(w, RISK_HA_DISAGREE))) {
 		reload(n);

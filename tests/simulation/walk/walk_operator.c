@@ -29,11 +29,11 @@ static struct node *usual_node(struct walk *w)
 
 static struct command plain_command(struct walk *w, enum verb verb)
 {
-	return (struct command){.verb = verb,
-				.node = walk_one_in(w, 8) ? any_node(w)
-							  : usual_node(w),
-				.trees = {&w->trees[walk_pick(w, w->n_trees)]},
-				.n_trees = 1};
+	struct command c = {.verb = verb, .n_trees = 1};
+
+	c.node = walk_one_in(w, 8) ? any_node(w) : usual_node(w);
+	c.trees[0] = &w->trees[walk_pick(w, w->n_trees)];
+	return c;
 }
 
 static void maybe_add_second_route(struct walk *w, struct command *c)

@@ -34,6 +34,8 @@ static const struct {
     [RISK_AFTER_FINISH] =
 	{"after-finish",
 	 "a failover on a machine that does not know of --finish"},
+    [RISK_STALE_FINISH] =
+	{"stale-finish", "--finish at an agent that has missed a switch back"},
     [RISK_SOURCE_GOES_BACK] = {"source-goes-back",
 			       "the primary is restored from a backup, or is "
 			       "used on after a wipe"},
@@ -152,6 +154,13 @@ static bool may_be_finished(const struct walk *w, const struct tree *t)
 	       command_on(w, t, VERB_FINISH) != NULL;
 }
 
+static bool may_be_stale(const struct walk *w, const struct command *c,
+			 const struct tree *t)
+{
+	return t->is_undecided || tree_is_switching(w, t) ||
+	       node_record(c->node, t).primary != t->primary;
+}
+
 static bool risks_of_forget(struct walk *w, const struct command *c,
 			    const struct tree *t)
 {
@@ -174,7 +183,8 @@ bool risks_of_command(struct walk *w, const struct command *c)
 		       passes(w, may_be_finished(w, t), RISK_AFTER_FINISH);
 	case VERB_FINISH:
 		return passes(w, is_behind_marks(c, t), RISK_SLOW_CLOCK) &&
-		       passes(w, t->primary_is_wiped, RISK_LAST_COPY);
+		       passes(w, t->primary_is_wiped, RISK_LAST_COPY) &&
+		       passes(w, may_be_stale(w, c, t), RISK_STALE_FINISH);
 	case VERB_FORGET:
 		return risks_of_forget(w, c, t);
 	case VERB_RELEASE:

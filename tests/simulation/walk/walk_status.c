@@ -134,7 +134,8 @@ static size_t lacking_key(const struct walk *w, const struct tree *t,
 		size_t value = value_number(tree_rev(w, t, key, t->primary));
 		size_t copy = value_number(tree_rev(w, t, key, tree_mirror(t)));
 
-		if (value != 0 && value != copy && !t->keys[key].has_stray &&
+		if (w->values[value].is_owed && value != copy &&
+		    !t->keys[key].has_stray &&
 		    t->keys[key].changed_ms <= since_ms) {
 			return key;
 		}

@@ -34,6 +34,7 @@ static void restart_fire(struct sim_event *e)
 void node_start(struct node *n, uint64_t delay_ms)
 {
 	n->wants_agent = true;
+	n->w->trouble_ms = walk_now(n->w);
 	n->restart.fire = restart_fire;
 	n->restart.what = "restart";
 	sim_event_stop(&n->restart);
