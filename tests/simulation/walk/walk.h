@@ -97,6 +97,7 @@ struct walk_counts {
 /* See walk_risks.c. */
 enum risk {
 	RISK_FORGOTTEN_MARK,
+	RISK_FORGOTTEN_RECORD,
 	RISK_FORGET_PRODUCTION,
 	RISK_NEW_ADDRESS,
 	RISK_SLOW_CLOCK,
@@ -400,7 +401,6 @@ void values_write_off(struct walk *w);
 
 /* Writes a new value, or deletes the key, at the primary. */
 void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes);
-bool apps_may_write(struct walk *w, const struct tree *t);
 /* The applications make some writes from now on. */
 void apps_wake(struct walk *w);
 /* A client that was overlooked writes at a mirror. */
@@ -419,6 +419,7 @@ void faults_heal(struct walk *w);
 
 /* ---- walk_marks.c ---- */
 
+bool is_mark_key(struct slice key);
 struct trace_of_switch mark_at(const struct walk *w, const struct tree *t,
 			       enum site_world side, struct fake_moment moment);
 /* Call this when a store's marks may have changed. */

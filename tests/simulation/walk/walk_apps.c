@@ -163,7 +163,7 @@ static bool may_echo(const struct walk *w, const struct tree *t)
 	return tree_mark(t).way != WAY_WAITING && tree_has_unaware_agent(w, t);
 }
 
-bool apps_may_write(struct walk *w, const struct tree *t)
+static bool may_write(struct walk *w, const struct tree *t)
 {
 	if (t->is_undecided || t->writers_stopped || is_down(w, t->primary)) {
 		return false;
@@ -189,7 +189,7 @@ static void write_fire(struct sim_event *e)
 	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	size_t key = walk_pick(w, w->n_keys);
 
-	if (apps_may_write(w, t)) {
+	if (may_write(w, t)) {
 		apps_write(w, t, key,
 			   walk_one_in(w, 4) && may_delete(w, t, key));
 	}

@@ -137,7 +137,7 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 	enum site_world side = (enum site_world)(world - w->site.worlds);
 	struct write x = {.stored = key};
 
-	if (key == NULL || slice_below(key->key, slice_str("/.kvmirror/ha"))) {
+	if (key == NULL || (fake_is_meta(key->key) && !is_mark_key(key->key))) {
 		return;
 	}
 	trace("%s %llu: process %u %s %.*s %.*s%s", world->name,
@@ -145,7 +145,7 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 	      op->kind == STORE_OP_PUT ? "puts" : "deletes", SHOWN(key->key),
 	      SHOWN(op->kind == STORE_OP_PUT ? op->value : slice_str("")),
 	      world->late ? ", late" : "");
-	if (fake_is_meta(key->key)) {
+	if (is_mark_key(key->key)) {
 		note_mark(w, side, op);
 		return;
 	}

@@ -140,17 +140,28 @@ static void compact(struct node *n)
 	fake_compact(world, world->index);
 }
 
-/* Any earlier moment, or the index 0 for a wipe. */
+static bool changes_mark(const struct fake_tx *tx)
+{
+	return tx->n > 0 && is_mark_key(tx->events[0].key->key);
+}
+
+/* Any earlier moment, or the index 0 for a wipe. Backups are often made right
+ * after a switch. */
 static struct fake_moment draw_moment(struct walk *w,
 				      const struct fake_world *world)
 {
-	const struct fake_tx *tx;
+	size_t i;
 
 	if (world->n_txs == 0 || walk_one_in(w, 3)) {
 		return (struct fake_moment){0};
 	}
-	tx = &world->txs[walk_pick(w, world->n_txs)];
-	return (struct fake_moment){tx->era, tx->index};
+	i = walk_pick(w, world->n_txs);
+	if (walk_one_in(w, 2)) {
+		while (i > 0 && !changes_mark(&world->txs[i])) {
+			i--;
+		}
+	}
+	return (struct fake_moment){world->txs[i].era, world->txs[i].index};
 }
 
 static void note_restore(struct walk *w, enum site_world side, bool is_wipe)

@@ -13,6 +13,11 @@ static bool has_text(const json_t *object, const char *name, const char *text)
 
 /* ---- marks ---- */
 
+bool is_mark_key(struct slice key)
+{
+	return slice_below(key, slice_str("/.kvmirror/primary"));
+}
+
 static bool is_of_tree(const json_t *mark, const struct tree *t)
 {
 	const char *prefix = json_string_value(json_object_get(mark, "prefix"));
@@ -56,9 +61,7 @@ struct trace_of_switch mark_at(const struct walk *w, const struct tree *t,
 	for (size_t i = 0; moment.index > 0 && i < world->n_keys; i++) {
 		const struct fake_key *k = world->keys[i];
 		const struct fake_rev *r =
-		    slice_below(k->key, slice_str("/.kvmirror/primary"))
-			? fake_then(k, moment)
-			: NULL;
+		    is_mark_key(k->key) ? fake_then(k, moment) : NULL;
 
 		if (r != NULL) {
 			newest = newer(newest, parse_mark(r->value, t, side));

@@ -9,9 +9,12 @@ static const struct {
 	const char *name;
 	const char *event;
 } risks[RISKS] = {
-    [RISK_FORGOTTEN_MARK] = {"forgotten-mark",
-			     "a mark or record outlives --forget, in a backup "
-			     "or on another machine"},
+    [RISK_FORGOTTEN_MARK] =
+	{"forgotten-mark",
+	 "a backup of a store brings back a mark after --forget"},
+    [RISK_FORGOTTEN_RECORD] =
+	{"forgotten-record",
+	 "a record outlives --forget, in a backup or on another machine"},
     [RISK_FORGET_PRODUCTION] = {"forget-production",
 				"--forget while the target has newer values"},
     [RISK_NEW_ADDRESS] = {"new-address",
@@ -166,7 +169,7 @@ static bool risks_of_forget(struct walk *w, const struct command *c,
 {
 	return passes(w, has_only_copy(w, t, SITE_WEST),
 		      RISK_FORGET_PRODUCTION) &&
-	       passes(w, others_remember(w, c, t), RISK_FORGOTTEN_MARK);
+	       passes(w, others_remember(w, c, t), RISK_FORGOTTEN_RECORD);
 }
 
 bool risks_of_command(struct walk *w, const struct command *c)
@@ -256,7 +259,7 @@ bool risks_of_state(struct node *n, struct slice state)
 		bool revives_record =
 		    t->was_forgotten && record_in(state, t).generation != 0;
 
-		if (!passes(w, revives_record, RISK_FORGOTTEN_MARK) ||
+		if (!passes(w, revives_record, RISK_FORGOTTEN_RECORD) ||
 		    !passes(w, tree_lacks_mark(t), RISK_LOST_MARK)) {
 			return false;
 		}

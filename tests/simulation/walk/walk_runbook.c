@@ -122,7 +122,8 @@ static bool follows(struct walk *w, struct tree *t, const struct view *v)
 {
 	size_t key;
 
-	if (strcmp(v->phase, "FOLLOWING") != 0 || !apps_may_write(w, t)) {
+	if (strcmp(v->phase, "FOLLOWING") != 0 || t->is_undecided ||
+	    t->primary_is_wiped) {
 		return false;
 	}
 	apps_write(w, t, walk_pick(w, w->n_keys), false);
