@@ -182,7 +182,9 @@ static void facts_work(void *ctx)
 
 void failover_begin_facts(struct cutover *c)
 {
-	if (!c->failover.repeats) {
+	/* A store that has yet to rejoin mirrors nothing. Any ledger of it is
+	 * what an interrupted rejoin has left in the journal. */
+	if (!c->failover.repeats && !record_of(c)->waiting) {
 		cutover_begin_job(c, facts_work);
 	}
 }
