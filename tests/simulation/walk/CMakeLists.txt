@@ -34,3 +34,12 @@ foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrit
   kv_test(simulation/walk-plant-${plant} simulation
     ${WALK_MANY} --seeds 1..2000 --plant ${plant} --expect-found)
 endforeach()
+
+# Known faults must be found when their events are allowed: see walk_risks.c. A
+# run ends at the first seed that fails.
+foreach(risk forgotten-mark new-address slow-clock damaged-target)
+  kv_test(simulation/walk-finds-${risk} simulation
+    ${WALK_MANY} --seeds 1..2000 --with ${risk})
+  set_tests_properties(simulation/walk-finds-${risk} PROPERTIES
+    PASS_REGULAR_EXPRESSION "check [1-5]: [^\n]* after ${risk}")
+endforeach()

@@ -111,8 +111,6 @@ enum risk {
 	RISK_SOURCE_GOES_BACK,
 	RISK_UNSAVED_CONFLICT,
 	RISK_UNNOTICED_RESTORE,
-	RISK_HA_DISAGREE,
-	RISK_HA_STANDBY,
 	RISKS
 };
 
@@ -258,7 +256,7 @@ struct walk {
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
-	bool had_two_writers;  /* agents without `ha`, at the same time */
+	bool had_two_writers;  /* of one tree, at the same time */
 	bool had_odd_settings; /* with which a mirror may differ for good */
 	bool risks_taken[RISKS];
 };
@@ -359,7 +357,7 @@ struct view {
 	enum way way;
 	bool is_fine;
 	/* Of the route that runs, which may be ROUTE-back. */
-	bool is_way_back, is_standby, is_paused;
+	bool is_way_back, is_paused;
 	char phase[WALK_WORD];
 	char hold[WALK_WORD];
 	char trouble[256];

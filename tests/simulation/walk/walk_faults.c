@@ -330,8 +330,9 @@ static void rename_route(struct node *n)
 	allow_leftovers(w);
 	name = &n->setup.names[walk_pick(w, w->n_trees)];
 	*name = (*name + 1) % 3;
-	if (walk_one_in(w, 2) &&
-	    (!w->has_ha || risk_take(w, RISK_HA_DISAGREE))) {
+	if (walk_one_in(w, 2)) {
+		/* With `ha`, each name has a lock of its own. */
+		w->had_two_writers = w->had_two_writers || w->has_ha;
 		reload(n);
 	} else {
 		roll_out(w, n);

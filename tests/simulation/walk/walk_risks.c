@@ -33,7 +33,8 @@ static const struct {
 			"the primary loses its mark while a state file lacks "
 			"the record"},
     [RISK_LAST_COPY] =
-	{"last-copy", "release or --finish gives up the only copy of a value"},
+	{"last-copy",
+	 "release, --rejoin or --finish gives up the only copy of a value"},
     [RISK_AFTER_FINISH] =
 	{"after-finish",
 	 "a failover on a machine that does not know of --finish"},
@@ -47,10 +48,6 @@ static const struct {
 	 "a route meets another writer's value that exists nowhere else"},
     [RISK_UNNOTICED_RESTORE] = {"unnoticed-restore",
 				"a mirror is restored, and its index goes on"},
-    [RISK_HA_DISAGREE] = {"ha-disagree",
-			  "agents with `ha` have different names for a route"},
-    [RISK_HA_STANDBY] = {"ha-standby",
-			 "the operator trusts a standby's health"},
 };
 
 static bool allowed[RISKS];
@@ -216,7 +213,8 @@ static bool risks_at_primary(struct walk *w, const struct tree *t,
 			     struct fake_moment to)
 {
 	return passes(w, to.index > 0, RISK_SOURCE_GOES_BACK) &&
-	       passes(w, may_be_finished(w, t), RISK_LAST_COPY) &&
+	       passes(w, may_be_finished(w, t) || t->is_rejoining,
+		      RISK_LAST_COPY) &&
 	       passes(w, w->had_two_writers, RISK_UNSAVED_CONFLICT) &&
 	       passes(w, !all_have_record(w, t), RISK_LOST_MARK);
 }

@@ -42,12 +42,12 @@ static bool shows(const json_t *route, const char *part, const char *name,
 static void read_running_route(const json_t *route, struct view *v)
 {
 	const json_t *ha = json_object_get(route, "ha");
+	bool is_standby = shows(route, "ha", "role", "standby");
 
-	v->is_standby = shows(route, "ha", "role", "standby");
 	v->is_paused = json_is_object(json_object_get(route, "paused"));
 	v->is_fine = v->is_fine && shows(route, "health", "level", "fine");
 	(void)snprintf(v->phase, sizeof v->phase, "%s",
-		       json_text_of(v->is_standby ? ha : route, "phase"));
+		       json_text_of(is_standby ? ha : route, "phase"));
 	(void)snprintf(v->hold, sizeof v->hold, "%s",
 		       json_text_of(route, "hold"));
 	(void)snprintf(
@@ -143,12 +143,9 @@ static size_t lacking_key(const struct walk *w, const struct tree *t,
 	return WALK_KEYS;
 }
 
-static bool claims_health(struct walk *w, const struct view *v)
+static bool claims_health(const struct view *v)
 {
-	if (!v->is_known || !v->is_fine || v->way == WAY_FINISHED) {
-		return false;
-	}
-	return !v->is_standby || risk_take(w, RISK_HA_STANDBY);
+	return v->is_known && v->is_fine && v->way != WAY_FINISHED;
 }
 
 static void check_health(struct walk *w, const struct tree *t,
@@ -188,7 +185,7 @@ void status_watch(struct walk *w)
 			}
 			status_look(&w->nodes[i], views);
 			for (size_t k = 0; k < w->n_trees; k++) {
-				fine_looks[k][i] += claims_health(w, &views[k]);
+				fine_looks[k][i] += claims_health(&views[k]);
 			}
 		}
 	}
