@@ -109,7 +109,8 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *t)
  * times does so less often, which saves much of the simulation's time. */
 static uint64_t oversleep(struct process *p, uint64_t ms)
 {
-	return ms * KV_MIN(1 + p->sleeps++ / 4, 10U);
+	p->sleeps++;
+	return ms * KV_MIN(1 + (p->sleeps - 1) / 4, 10U);
 }
 
 WRAPPED(int, nanosleep, const struct timespec *t, struct timespec *left);

@@ -41,14 +41,16 @@ static bool revives_copy(const struct write *x)
 	       deleted->writer == FAKE_AGENT;
 }
 
-/* A failover does not wait for the old direction. A change that the old store
- * had by then may still arrive, where no application has written since. */
+/* A failover does not wait for the old direction, and no command waits for a
+ * second agent. A change that the old store had by then may still arrive, where
+ * no application has written since. */
 static bool is_late_change(const struct walk *w, const struct write *x)
 {
 	const struct tree *t = x->tree;
 	const struct fake_key *old = tree_key(w, t, x->key, tree_mirror(t));
+	bool has_waited = !t->last.was_failover && !w->had_two_writers;
 
-	if (!t->last.was_failover || x->old_value >= t->last.first_value) {
+	if (has_waited || x->old_value >= t->last.first_value) {
 		return false;
 	}
 	if (x->new_value == 0) {
@@ -110,7 +112,7 @@ static void check_not_lost(struct walk *w, const struct write *x)
 static void note_mark(struct walk *w, enum site_world side,
 		      const struct store_op *op)
 {
-	struct trace_of_switch before[WALK_TREES];
+	struct trace_of_switch before[WALK_TREES] = {{0}};
 
 	for (size_t i = 0; i < w->n_trees; i++) {
 		before[i] = w->trees[i].marks[side];

@@ -149,8 +149,10 @@ void plan_draw(struct walk *w)
 	draw_server(w, &w->site.worlds[SITE_EAST]);
 	draw_server(w, &w->site.worlds[SITE_WEST]);
 	list_init(&w->next_write.link);
-	for (size_t i = 0; i < w->n_trees; i++) {
+	for (size_t i = 0; i < WALK_TREES; i++) {
 		w->trees[i].name = names[i];
+	}
+	for (size_t i = 0; i < w->n_trees; i++) {
 		for (size_t key = 0; key < w->n_keys; key++) {
 			apps_write(w, &w->trees[i], key, false);
 		}
