@@ -14,7 +14,7 @@ libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libcmocka-dev'
 
 # The tests of `run.sh --quick`: none of them starts a server.
 QUICK_TESTS='^unit/|^released/(store_calls|test_released_(cli|files))$|^conformance/sqlite/'
-QUICK_TESTS+='|^simulation/(fake|echo|replay|.*-sanitized)$'
+QUICK_TESTS+='|^simulation/(fake|echo|replay|stories-.*|.*-sanitized)$'
 QUICK_TESTS+='|^gates/(includes|threads|memory|points|format|layout|links|knots)$'
 
 apt() { printf 'apt:%s\n' "$@"; }
@@ -86,6 +86,7 @@ needs_of() {
 		servers_named <<<"$name"
 		;;
 	simulation/fake | simulation/echo) echo "asan:test_$name" ;;
+	simulation/stories-*) echo "asan:$name" ;;
 	simulation/walk-sanitized) echo asan:walk ;;
 	simulation/walk*) echo release:walk ;;
 	simulation/replay | simulation/*-sanitized) echo asan:sim asan:duo asan:gather ;;

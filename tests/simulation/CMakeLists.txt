@@ -119,3 +119,4 @@ set_tests_properties(simulation/fake simulation/echo simulation/seeds-1 simulati
   simulation/ha simulation/ha-far simulation/ha-sanitized
   ${PLANT_TESTS} ${SEED_TESTS} PROPERTIES LABELS simulation TIMEOUT ${HUNG_SECONDS})
 add_subdirectory(walk)
+add_subdirectory(stories)

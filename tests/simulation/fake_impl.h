@@ -87,6 +87,8 @@ bool fake_roll(struct fake_world *w, unsigned per_mille);
 uint32_t fake_room_behind(const struct store_write *ahead, bool deletes);
 void fake_write_arrive(struct fake_req *fr);
 void fake_write_lost(struct fake_req *fr, int surely, const char *why);
+/* Fails the write, and those behind it. */
+void fake_write_refuse(struct fake_req *fr, int status, const char *why);
 /* When the clock jumps, events that are due run in any order. Call this before
  * a request is served: it must not overtake a late write whose time is over. */
 void fake_land_overdue(struct fake_world *w);

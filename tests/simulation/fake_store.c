@@ -91,10 +91,58 @@ static void complete(struct fake_req *fr)
 
 static void scan_arrive(struct fake_req *fr);
 
+static int ask_screen(const struct fake_req *fr)
+{
+	struct fake_world *w = fr->fs->w;
+	enum fake_access access = FAKE_WATCHES;
+	struct slice key = slice_str("");
+
+	if (fr->req->kind == STORE_REQ_SCAN) {
+		const struct store_scan *scan =
+		    kv_container_of(fr->req, struct store_scan, req);
+
+		access = FAKE_READS;
+		key = scan->n_keys > 0 ? scan->keys[0] : scan->dir;
+	} else if (fr->req->kind == STORE_REQ_WRITE) {
+		const struct store_write *write =
+		    kv_container_of(fr->req, struct store_write, req);
+
+		access = FAKE_WRITES;
+		key = write->n_ops > 0 ? write->ops[0].key : write->note_key;
+	} else if (fr->req->kind != STORE_REQ_NEXT) {
+		return KV_OK;
+	}
+	if (key.n == 0) {
+		return w->screen(w, access, fr->fs->prefix);
+	}
+	return w->screen(w, access, fake_stored_key(w, fr->fs->prefix, key));
+}
+
+/* Has fake_world.screen held the request up, or refused it? */
+static bool is_screened_out(struct fake_req *fr)
+{
+	int status = fr->fs->w->screen == NULL ? KV_OK : ask_screen(fr);
+
+	if (status == KV_OK) {
+		return false;
+	}
+	if (status == FAKE_STALLS) {
+		fake_req_after(fr, 50);
+	} else if (fr->req->kind == STORE_REQ_WRITE) {
+		fake_write_refuse(fr, status, "the write has failed");
+	} else {
+		fake_fail(fr, status, "the read has failed");
+	}
+	return true;
+}
+
 static void arrive(struct fake_req *fr)
 {
 	uint64_t silence_ms = fr->fs->w->silence_ms;
 
+	if (is_screened_out(fr)) {
+		return;
+	}
 	if (silence_ms > 0 && !fr->has_waited && fake_is_down(fr->fs)) {
 		fr->has_waited = true;
 		fake_req_after(fr, silence_ms);

@@ -202,6 +202,12 @@ enum fake_plant {
  * time before the timeout if its fate is drawn, else after half of it. */
 enum fake_fate { FATE_DRAWN, FATE_NEVER, FATE_DONE, FATE_LATER };
 
+enum fake_access { FAKE_READS, FAKE_WRITES, FAKE_WATCHES };
+
+/* An answer of fake_world.screen: the request is held up, and screened again a
+ * little later. */
+#define FAKE_STALLS (-1)
+
 struct fake_world {
 	const char *name; /* "source", "target" */
 	struct sim_sched *sched;
@@ -250,6 +256,12 @@ struct fake_world {
 			const struct store_op *op, void *ctx);
 	/* May be NULL. The key went with its lease. */
 	void (*expired)(struct fake_world *w, struct fake_key *key, void *ctx);
+	/* May be NULL. Sees each request that arrives, with its first key or
+	 * its directory. Returns KV_OK, the error that the request gets, or
+	 * FAKE_STALLS. A write that gets KV_UNKNOWN_OUTCOME meets its `fate`.
+	 */
+	int (*screen)(struct fake_world *w, enum fake_access access,
+		      struct slice key);
 	void *ctx;
 	void (*trace)(void *ctx, const char *fmt, ...) KV_PRINTF(2, 3);
 };

@@ -495,6 +495,15 @@ void fake_write_lost(struct fake_req *fr, int surely, const char *why)
 	fail_behind(fr);
 }
 
+void fake_write_refuse(struct fake_req *fr, int status, const char *why)
+{
+	if (status == KV_UNKNOWN_OUTCOME) {
+		meet_fate(fr->fs->w, write_of(fr));
+	}
+	fail_write(fr, status, why);
+	fail_behind(fr);
+}
+
 void fake_write_orphan(struct fake_req *fr)
 {
 	if (fr->stage == FAKE_SENT && !fr->at_server) {
@@ -640,9 +649,7 @@ void fake_write_arrive(struct fake_req *fr)
 		return;
 	}
 	if (fake_roll(w, w->faults.lost_write)) {
-		meet_fate(w, req);
-		fail_write(fr, KV_UNKNOWN_OUTCOME, "no answer");
-		fail_behind(fr);
+		fake_write_refuse(fr, KV_UNKNOWN_OUTCOME, "no answer");
 		return;
 	}
 	if (fake_roll(w, w->faults.cut)) {

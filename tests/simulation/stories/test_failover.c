@@ -1,0 +1,300 @@
+/* test_failover.c: a failover needs little, and a rejoin overwrites nothing
+ * that it has not saved. */
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include "story.h"
+
+/* The old store returns with a value of /app/b that was never copied. */
+static void fail_over(const char *conf)
+{
+	begin_mirror(conf);
+	take_down(east);
+	put(east, "/app/b", "uncopied");
+	run(host_a, "failover app", 0, "");
+	repair(east);
+}
+
+static bool is_saved(const char *value)
+{
+	return count_keys(disk, "/b", value) == 1;
+}
+
+/* After a rejoin that has failed, the old store is as it was, and the next
+ * attempt succeeds. */
+static void expect_second_rejoin_to_save(const char *value)
+{
+	assert_true(has(east, "/app/b", value));
+	repair(east);
+	repair(west);
+	repair(disk);
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(is_saved(value));
+	assert_true(has(east, "/app/b", "1"));
+	mirrors_from(host_a, "app", west);
+}
+
+/* ---- failover ---- */
+
+static const char *too_large(void)
+{
+	static char value[2000];
+
+	return memset(value, 'x', sizeof value - 1);
+}
+
+static void a_store_that_has_not_rejoined_needs_force(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	take_down(west);
+	run(host_a, "failover app --back", 1, "has not rejoined");
+	assert_int_equal(count_marks(east, ""), 0);
+	run(host_a, "failover app --back --force", 0, "");
+	assert_ptr_equal(primary_of(host_a, "app"), east);
+}
+
+static void
+the_old_store_of_a_finished_cutover_is_refused(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --finish", 0, "");
+	take_down(west);
+	run(host_a, "failover app --back --force", 1, "is finished");
+	assert_int_equal(count_marks(east, ""), 0);
+}
+
+static void
+a_full_state_file_does_not_prevent_a_failover(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	take_down(east);
+	fill_state(host_a);
+	run(host_a, "failover app", 0, "");
+	assert_int_equal(count_marks(west, "waiting"), 1);
+	assert_ptr_equal(primary_of(host_a, "app"), west);
+}
+
+static void a_failover_lists_the_deletes_that_were_held(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	begin_mirror(APP_WITH("max_delete: 1"));
+	erase(east, "/app/a");
+	erase(east, "/app/b");
+	pass_time(10 * SECONDS);
+	run(host_a, "failover app --dry-run", 0, "/b");
+	damage_state(host_a, "held");
+	run(host_a, "failover app", 0, "");
+	assert_true(has(west, "/app/b", "1"));
+}
+
+static void a_failover_lists_the_keys_that_are_missing_or_will_expire(
+    void **state KV_UNUSED)
+{
+	west->kind.caps.max_value = 1000;
+	east->kind.caps.leases = west->kind.caps.leases = true;
+	put(east, "/app/leased", "1^"); /* see FAKE_LEASED */
+	put(east, "/app/large", too_large());
+	begin_mirror(APP_WITH("leases: keep"));
+	take_down(east);
+	run(host_a, "failover app --dry-run", 0, "/leased");
+	run(host_a, "failover app --dry-run", 0, "/large");
+}
+
+/* ---- rejoin ---- */
+
+static void
+a_write_after_the_saving_pass_is_not_overwritten(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	fail_over(APP);
+	rejoin = start(host_a, "failover app --rejoin");
+	await_point("rejoin.saved");
+	put(east, "/app/b", "stray");
+	ends(rejoin, 3, "cannot make the old store equal");
+	expect_second_rejoin_to_save("stray");
+	assert_true(is_saved("uncopied"));
+}
+
+static void
+a_failed_saving_pass_does_not_count_as_passed(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	fail_over(APP);
+	refuse(west, FAKE_READS, "/app", KV_DENIED);
+	rejoin = start(host_a, "failover app --rejoin");
+	ends(rejoin, 3, "cannot compare source and target");
+	expect_second_rejoin_to_save("uncopied");
+}
+
+static void a_file_that_is_full_stops_the_rejoin(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	refuse(disk, FAKE_WRITES, "", KV_NO_SPACE);
+	run(host_a, "failover app --rejoin", 3, "cannot save");
+	expect_second_rejoin_to_save("uncopied");
+}
+
+static void a_file_that_cannot_be_read_stops_the_rejoin(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	refuse(disk, FAKE_READS, "", KV_BROKEN);
+	run(host_a, "failover app --rejoin", 3, "cannot save");
+	expect_second_rejoin_to_save("uncopied");
+}
+
+static void a_file_that_refuses_at_once_stops_the_rejoin(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	disk->faults.refused = 1000;
+	run(host_a, "failover app --rejoin", 3, "cannot save");
+	disk->faults.refused = 0;
+	expect_second_rejoin_to_save("uncopied");
+}
+
+static void
+nothing_is_overwritten_until_the_file_is_complete(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	fail_over(APP);
+	stall(disk, FAKE_WRITES, "");
+	rejoin = start(host_a, "failover app --rejoin");
+	pass_time(10 * SECONDS);
+	assert_true(has(east, "/app/b", "uncopied"));
+	repair(disk);
+	ends(rejoin, 0, "");
+	assert_true(is_saved("uncopied"));
+}
+
+static void a_slow_file_gets_every_key_first(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	fail_over(APP);
+	put_many(east, "/app/stray", 1100);
+	stall(disk, FAKE_WRITES, "");
+	rejoin = start(host_a, "failover app --rejoin");
+	pass_time(10 * SECONDS);
+	assert_int_equal(count_keys(east, "/app/stray", ""), 1100);
+	repair(disk);
+	ends(rejoin, 0, "");
+	assert_int_equal(count_keys(disk, "/stray", ""), 1100);
+	assert_int_equal(count_keys(east, "/app/stray", ""), 0);
+}
+
+static void the_store_of_a_route_is_no_place_to_save(void **state KV_UNUSED)
+{
+	fail_over(APP "- {name: backup, source: 'fake://west:1/cfg', "
+		      "target: 'sqlite:/nonexistent/backup.db'}\n");
+	run(host_a, "failover app --rejoin --save /nonexistent/backup.db", 3,
+	    "is a store of route backup");
+	expect_second_rejoin_to_save("uncopied");
+}
+
+/* This file is a real one, and only its time counts. */
+static void
+a_file_from_before_the_failover_is_no_place_to_save(void **state KV_UNUSED)
+{
+	const struct timespec long_ago[2] = {{.tv_sec = 1}, {.tv_sec = 1}};
+	FILE *file = tmpfile();
+	char command[64];
+
+	assert_non_null(file);
+	assert_int_equal(write(fileno(file), "x", 1), 1);
+	assert_int_equal(futimens(fileno(file), long_ago), 0);
+	(void)snprintf(command, sizeof command,
+		       "failover app --rejoin --save /dev/fd/%d", fileno(file));
+	fail_over(APP);
+	run(host_a, command, 3, "is older than the failover");
+	(void)fclose(file);
+	expect_second_rejoin_to_save("uncopied");
+}
+
+static void
+a_saving_pass_that_starts_over_saves_each_key_once(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	west->kind.caps.scan_page = 2;
+	fail_over(APP);
+	put_many(east, "/app/stray", 20);
+	put_many(west, "/app/z", 20);
+	rejoin = start(host_a, "failover app --rejoin");
+	for (int page = 0; page < 6; page++) {
+		await_point("merge.page");
+	}
+	take_down(west);
+	pass_time(1 * SECONDS);
+	repair(west);
+	ends(rejoin, 0, "");
+	assert_int_equal(count_keys(disk, "/stray", ""), 20);
+	assert_true(is_saved("uncopied"));
+}
+
+static void
+an_old_store_that_denies_writes_does_not_rejoin(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	refuse(east, FAKE_WRITES, "/app", KV_DENIED);
+	run(host_a, "failover app --rejoin", 1, "may not write to");
+	expect_second_rejoin_to_save("uncopied");
+}
+
+static void a_route_that_is_removed_does_not_rejoin(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	fail_over(APP);
+	stall(disk, FAKE_WRITES, "");
+	rejoin = start(host_a, "failover app --rejoin");
+	AWAIT(refusals(disk) > 0);
+	reload(host_a, CFG);
+	pass_time(1 * SECONDS);
+	repair(disk);
+	ends(rejoin, 1, "was removed or changed");
+	reload(host_a, APP);
+	pass_time(1 * SECONDS);
+	expect_second_rejoin_to_save("uncopied");
+}
+
+/* The agent's record says that west is primary. */
+static void a_rejoin_follows_a_newer_failover(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	agent_on(host_a)->frozen_until_ms = story_now() + 5 * SECONDS;
+	run(host_b, "failover app --back --force", 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(has(east, "/app/b", "uncopied"));
+	mirrors_from(host_a, "app", east);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest stories[] = {
+	    STORY(a_store_that_has_not_rejoined_needs_force),
+	    STORY(the_old_store_of_a_finished_cutover_is_refused),
+	    STORY(a_full_state_file_does_not_prevent_a_failover),
+	    STORY(a_failover_lists_the_deletes_that_were_held),
+	    STORY(a_failover_lists_the_keys_that_are_missing_or_will_expire),
+	    STORY(a_write_after_the_saving_pass_is_not_overwritten),
+	    STORY(a_failed_saving_pass_does_not_count_as_passed),
+	    STORY(a_file_that_is_full_stops_the_rejoin),
+	    STORY(a_file_that_cannot_be_read_stops_the_rejoin),
+	    STORY(a_file_that_refuses_at_once_stops_the_rejoin),
+	    STORY(nothing_is_overwritten_until_the_file_is_complete),
+	    STORY(a_slow_file_gets_every_key_first),
+	    STORY(the_store_of_a_route_is_no_place_to_save),
+	    STORY(a_file_from_before_the_failover_is_no_place_to_save),
+	    STORY(a_saving_pass_that_starts_over_saves_each_key_once),
+	    STORY(an_old_store_that_denies_writes_does_not_rejoin),
+	    STORY(a_route_that_is_removed_does_not_rejoin),
+	    STORY(a_rejoin_follows_a_newer_failover),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(stories, NULL, NULL);
+}

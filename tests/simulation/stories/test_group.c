@@ -1,0 +1,328 @@
+/* test_group.c: of several routes, either all switch or none. The mark of app
+ * decides, after cfg has got a pending one. */
+#include "state/summary.h"
+#include "story.h"
+
+/* The marks of this cfg can be refused apart from those of app. */
+#define OWN_CFG ROUTE("cfg", ", meta_prefix: /.kvmirror/cfg")
+#define APP_AND_OWN_CFG APP OWN_CFG
+#define CFG_MARKS "/.kvmirror/cfg/primary"
+
+static void all_mirror_from(struct machine *m, struct fake_world *w)
+{
+	mirrors_from(m, "app", w);
+	mirrors_from(m, "cfg", w);
+	AWAIT(count_keys(west, "/primary/", "pending") == 0);
+}
+
+static struct process *cut_over_until(const char *point)
+{
+	struct process *cutover = start(host_a, "cutover app cfg");
+
+	await_point(point);
+	return cutover;
+}
+
+/* ---- the command fails ---- */
+
+static void a_difference_in_one_route_aborts_all(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	put(west, "/cfg/b", "damaged");
+	run(host_a, "cutover app cfg", 1, "1 key differs");
+	all_mirror_from(host_a, east);
+}
+
+static void
+none_switches_if_a_pending_mark_cannot_be_written(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP_AND_OWN_CFG);
+	cutover = cut_over_until("cutover.switch");
+	refuse(west, FAKE_WRITES, CFG_MARKS, KV_TIMED_OUT);
+	ends(cutover, 3, "");
+	all_mirror_from(host_a, east);
+}
+
+static void
+none_switches_if_the_deciding_mark_cannot_be_written(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP_AND_OWN_CFG);
+	cutover = cut_over_until("cutover.pledged");
+	refuse(west, FAKE_WRITES, MARKS, KV_TIMED_OUT);
+	ends(cutover, 3, "");
+	pass_time(1 * SECONDS);
+	assert_int_equal(count_keys(west, CFG_MARKS, ""), 0);
+	all_mirror_from(host_a, east);
+}
+
+static void none_switches_if_a_source_changes_meanwhile(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP_AND_CFG);
+	cutover = cut_over_until("cutover.switch");
+	stall(west, FAKE_WRITES, MARKS);
+	put(east, "/app/b", "late");
+	pass_time(1 * SECONDS);
+	repair(west);
+	ends(cutover, 1, "changed just before the switch");
+	all_mirror_from(host_a, east);
+}
+
+static void
+none_switches_if_a_route_is_reloaded_meanwhile(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP_AND_CFG);
+	cutover = cut_over_until("cutover.switch");
+	stall(west, FAKE_WRITES, MARKS);
+	reload(host_a, APP_WITH("delete: never") ROUTE("cfg", ""));
+	pass_time(1 * SECONDS);
+	repair(west);
+	ends(cutover, 1, "changed just before the switch");
+	all_mirror_from(host_a, east);
+}
+
+/* ---- it succeeds all the same ---- */
+
+static void
+all_switch_if_a_pending_mark_cannot_be_replaced(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP_AND_OWN_CFG);
+	cutover = cut_over_until("cutover.marked");
+	refuse(west, FAKE_WRITES, CFG_MARKS, KV_TIMED_OUT);
+	ends(cutover, 0, "not written yet");
+	assert_ptr_equal(primary_of(host_a, "cfg"), west);
+	repair(west);
+	all_mirror_from(host_a, west);
+}
+
+/* The keeper of cfg reads its own pending mark while db holds the group up. */
+static void a_pending_mark_stays_while_the_command_runs(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	put(east, "/db/a", "1");
+	begin_mirror(APP_AND_OWN_CFG ROUTE("db", ""));
+	run(host_a, "cutover app cfg db", 0, "");
+	cutover = start(host_a, "cutover app cfg db --back");
+	await_point("cutover.pledged");
+	stall(east, FAKE_WRITES, MARKS);
+	pass_time(20 * SECONDS);
+	assert_int_equal(count_keys(east, CFG_MARKS, "pending"), 1);
+	repair(east);
+	ends(cutover, 0, "");
+	all_mirror_from(host_a, east);
+}
+
+/* Otherwise the mark of app would switch it alone. */
+static void a_route_that_may_not_write_its_mark_decides(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_OWN_CFG);
+	refuse(west, FAKE_WRITES, CFG_MARKS, KV_DENIED);
+	(void)start(host_a, "cutover app cfg");
+	AWAIT(count_marks(west, "") == 1);
+	kill_agent(host_a);
+	start_agent(host_a);
+	all_mirror_from(host_a, east);
+	run(host_a, "cutover app cfg", 0, "cannot be written");
+	all_mirror_from(host_a, west);
+}
+
+static void
+all_switch_if_two_routes_may_not_write_their_marks(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
+	(void)cut_over_until("cutover.switched");
+	kill_agent(host_a);
+	start_agent(host_a);
+	all_mirror_from(host_a, west);
+}
+
+/* ---- the agent is killed ---- */
+
+static void
+a_stray_key_is_copied_although_the_agent_is_killed(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	run(host_a, "cutover app cfg", 0, "");
+	put(east, "/cfg/stray", "1");
+	(void)start(host_a, "cutover app cfg --back");
+	await_point("cutover.switched");
+	kill_agent(host_a);
+	start_agent(host_a);
+	AWAIT(has(west, "/cfg/stray", "1"));
+}
+
+static bool has_ledger(const struct machine *m, const char *route)
+{
+	struct state_summary *summary = NULL;
+	struct arena arena = {0};
+	bool is_found = state_summary_of(m->holder->held, route, &arena,
+					 &summary, NULL) == KV_OK &&
+			summary != NULL;
+
+	arena_free(&arena);
+	return is_found;
+}
+
+/* After a later switch, cfg-back would take it for the truth. */
+static void the_ledger_of_a_withdrawn_switch_is_dropped(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	(void)cut_over_until("cutover.pledged");
+	assert_true(has_ledger(host_a, "cfg-back"));
+	kill_agent(host_a);
+	start_agent(host_a);
+	all_mirror_from(host_a, east);
+	assert_false(has_ledger(host_a, "cfg-back"));
+}
+
+/* ---- its state file is lost, too ---- */
+
+static void lose_agent_at(const char *point)
+{
+	(void)cut_over_until(point);
+	kill_agent(host_a);
+	lose_state(host_a);
+}
+
+static void
+a_pending_mark_is_withdrawn_before_the_decision(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	lose_agent_at("cutover.pledged");
+	start_agent(host_a);
+	all_mirror_from(host_a, east);
+}
+
+static void
+a_pending_mark_is_completed_after_the_decision(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	lose_agent_at("cutover.marked");
+	start_agent(host_a);
+	all_mirror_from(host_a, west);
+}
+
+/* --finish gives the deciding mark another generation. */
+static void a_pending_mark_is_completed_after_a_finish(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	lose_agent_at("cutover.marked");
+	machine_write_conf(host_a, APP);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+	run(host_a, "cutover app --finish --accept-differences", 0, "");
+	reload(host_a, APP_AND_CFG);
+	mirrors_from(host_a, "cfg", west);
+}
+
+static void expect_cfg_to_wait(void)
+{
+	put(east, "/cfg/b", "stray");
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/cfg/b", "1"));
+	assert_int_equal(count_keys(west, CFG_MARKS, "pending"), 1);
+}
+
+static void
+a_pending_mark_waits_for_the_store_that_decides(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_OWN_CFG);
+	lose_agent_at("cutover.marked");
+	refuse(west, FAKE_READS, MARKS, KV_TIMED_OUT);
+	start_agent(host_a);
+	expect_cfg_to_wait();
+	repair(west);
+	all_mirror_from(host_a, west);
+}
+
+static void
+a_pending_mark_waits_for_the_route_that_decides(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_OWN_CFG);
+	lose_agent_at("cutover.marked");
+	machine_write_conf(host_a, "routes:\n" OWN_CFG);
+	start_agent(host_a);
+	expect_cfg_to_wait();
+	reload(host_a, APP_AND_OWN_CFG);
+	all_mirror_from(host_a, west);
+}
+
+/* ---- with `ha` ---- */
+
+static void the_next_leader_withdraws_a_pending_mark(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP_AND_CFG);
+	start_agent(host_b);
+	lose_agent_at("cutover.pledged");
+	all_mirror_from(host_b, east);
+}
+
+/* The leader of app does not have cfg, and so never looks at its mark. */
+static void the_leader_of_a_pending_route_takes_the_lead_of_the_first(
+    void **state KV_UNUSED)
+{
+	begin_mirror(HA APP_AND_CFG);
+	lose_agent_at("cutover.pledged");
+	machine_write_conf(host_a, HA APP);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
+	start_agent(host_b);
+	all_mirror_from(host_b, east);
+}
+
+static void
+a_standby_leaves_the_pending_mark_of_the_leader_alone(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(HA APP_AND_CFG);
+	run(host_a, "cutover app cfg", 0, "");
+	start_agent(host_b);
+	pass_time(10 * SECONDS);
+	cutover = start(host_a, "cutover app cfg --back");
+	await_point("cutover.pledged");
+	agent_on(host_a)->frozen_until_ms = story_now() + 4 * SECONDS;
+	pass_time(4 * SECONDS);
+	assert_int_equal(count_marks(east, "pending"), 1);
+	ends(cutover, 0, "");
+	all_mirror_from(host_a, east);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest stories[] = {
+	    STORY(a_difference_in_one_route_aborts_all),
+	    STORY(none_switches_if_a_pending_mark_cannot_be_written),
+	    STORY(none_switches_if_the_deciding_mark_cannot_be_written),
+	    STORY(none_switches_if_a_source_changes_meanwhile),
+	    STORY(none_switches_if_a_route_is_reloaded_meanwhile),
+	    STORY(all_switch_if_a_pending_mark_cannot_be_replaced),
+	    STORY(a_pending_mark_stays_while_the_command_runs),
+	    STORY(a_route_that_may_not_write_its_mark_decides),
+	    STORY(all_switch_if_two_routes_may_not_write_their_marks),
+	    STORY(a_stray_key_is_copied_although_the_agent_is_killed),
+	    STORY(the_ledger_of_a_withdrawn_switch_is_dropped),
+	    STORY(a_pending_mark_is_withdrawn_before_the_decision),
+	    STORY(a_pending_mark_is_completed_after_the_decision),
+	    STORY(a_pending_mark_is_completed_after_a_finish),
+	    STORY(a_pending_mark_waits_for_the_store_that_decides),
+	    STORY(a_pending_mark_waits_for_the_route_that_decides),
+	    STORY(the_next_leader_withdraws_a_pending_mark),
+	    STORY(the_leader_of_a_pending_route_takes_the_lead_of_the_first),
+	    STORY(a_standby_leaves_the_pending_mark_of_the_leader_alone),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(stories, NULL, NULL);
+}

@@ -1,0 +1,323 @@
+/* test_marks.c: the write of the primary mark is the switch, whatever becomes
+ * of its answer, of the state file or of the lead. */
+#include "story.h"
+
+/* Returns when the cutover is about to write its mark. */
+static struct process *cut_over_until_mark(void)
+{
+	struct process *cutover = start(host_a, "cutover app");
+
+	await_point("cutover.switch");
+	return cutover;
+}
+
+/* ---- a write without an answer ---- */
+
+static void
+a_mark_that_may_be_written_outlasts_an_outage(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	lose_mark_write(west, FATE_DONE);
+	take_down(west);
+	pass_time(30 * SECONDS);
+	repair(west);
+	ends(cutover, 0, "");
+	mirrors_from(host_a, "app", west);
+}
+
+static void a_mark_that_may_be_written_outlasts_a_reload(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	lose_mark_write(west, FATE_DONE);
+	reload(host_a, CFG);
+	pass_time(20 * SECONDS);
+	reload(host_a, APP);
+	ends(cutover, 0, "");
+	mirrors_from(host_a, "app", west);
+}
+
+static void
+a_mark_that_may_be_written_outlasts_a_full_state_file(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	west->kind.caps.write_timeout_ms = 6 * SECONDS;
+	cutover = cut_over_until_mark();
+	lose_mark_write(west, FATE_LATER);
+	fill_state(host_a);
+	ends(cutover, 0, "");
+	repair_state(host_a);
+	mirrors_from(host_a, "app", west);
+}
+
+static void
+a_mark_that_is_surely_not_written_is_given_up(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	refuse(west, FAKE_WRITES, MARKS, KV_TIMED_OUT);
+	ends(cutover, 3, "start the writers again");
+	repair(west);
+	mirrors_from(host_a, "app", east);
+}
+
+/* ---- a full state file ---- */
+
+static void
+no_mark_is_written_if_the_new_ledger_cannot_be_kept(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = start(host_a, "cutover app");
+	await_point("cutover.verified");
+	pass_time(1 * SECONDS);
+	fill_state(host_a);
+	ends(cutover, 3, "no space for state file");
+	assert_int_equal(count_marks(west, ""), 0);
+	repair_state(host_a);
+	mirrors_from(host_a, "app", east);
+}
+
+static void a_written_mark_counts_without_its_record(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	fill_state(host_a);
+	ends(cutover, 0, "");
+	kill_agent(host_a);
+	repair_state(host_a);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+}
+
+/* ---- marks that are denied ---- */
+
+static void switches_without_mark(enum fake_access denied, const char *warning)
+{
+	begin_mirror(APP);
+	refuse(west, denied, MARKS, KV_DENIED);
+	run(host_a, "cutover app", 0, warning);
+	assert_int_equal(count_marks(west, ""), 0);
+	kill_agent(host_a);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+	run(host_a, "status", 0, warning);
+	repair(west);
+	AWAIT(count_marks(west, "running") == 1);
+}
+
+static void
+the_record_replaces_a_mark_that_may_not_be_written(void **state KV_UNUSED)
+{
+	switches_without_mark(FAKE_WRITES, "cannot be written");
+}
+
+static void
+the_record_replaces_a_mark_that_may_not_be_read(void **state KV_UNUSED)
+{
+	switches_without_mark(FAKE_READS, "cannot be read");
+}
+
+static void there_is_no_switch_without_mark_and_record(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
+	cutover = cut_over_until_mark();
+	fill_state(host_a);
+	ends(cutover, 3, "no space for state file");
+	repair_state(host_a);
+	mirrors_from(host_a, "app", east);
+}
+
+static void a_failover_without_an_agent_needs_its_mark(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	take_down(east);
+	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
+	run(host_b, "failover app", 1, "no agent is running to record");
+}
+
+/* ---- --forget ---- */
+
+static void forget_fails_if_the_mark_cannot_be_deleted(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
+	run(host_a, "cutover app --forget", 3, "");
+	mirrors_from(host_a, "app", west);
+}
+
+/* Otherwise the old name's record would bring the mark back. */
+static void forget_covers_the_record_of_an_earlier_name(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	machine_write_conf(
+	    host_a, "routes:\n- {name: renamed, source: 'fake://east:1/app', "
+		    "target: 'fake://west:1/app'}\n");
+	start_agent(host_a);
+	pass_time(5 * SECONDS);
+	run(host_a, "cutover renamed --forget", 0, "");
+	pass_time(5 * SECONDS);
+	kill_agent(host_a);
+	machine_write_conf(host_a, APP);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
+	assert_int_equal(count_marks(west, ""), 0);
+}
+
+/* ---- a switch that is made elsewhere ---- */
+
+static void a_paused_route_follows_a_failover(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "ctl pause app", 0, "");
+	pass_time(60 * SECONDS);
+	run(host_b, "failover app --force", 0, "");
+	pass_time(30 * SECONDS);
+	assert_ptr_equal(primary_of(host_a, "app"), west);
+}
+
+static void a_route_that_starts_paused_finds_the_mark(void **state KV_UNUSED)
+{
+	struct slice backup;
+
+	begin_mirror(APP);
+	run(host_a, "ctl pause app", 0, "");
+	backup = machine_copy_state(host_a);
+	run(host_a, "failover app --force", 0, "");
+	kill_agent(host_a);
+	host_a->state = backup;
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	assert_ptr_equal(primary_of(host_a, "app"), west);
+}
+
+static void
+a_cutover_does_not_replace_the_mark_of_a_failover(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	agent_on(host_a)->frozen_until_ms = story_now() + 5 * SECONDS;
+	run(host_b, "failover app --force", 0, "");
+	ends(cutover, 1, "switched meanwhile");
+	assert_int_equal(count_marks(west, "waiting"), 1);
+}
+
+static void
+marks_that_cannot_be_read_are_not_taken_for_absent(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	put(east, "/app/stray", "1");
+	refuse(west, FAKE_READS, MARKS, KV_TIMED_OUT);
+	start_agent(host_b);
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/stray", NULL));
+	repair(west);
+	AWAIT(primary_of(host_b, "app") == west);
+}
+
+/* ---- with `ha` ---- */
+
+static void
+an_agent_that_has_lost_the_lead_writes_no_mark(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	cutover = cut_over_until_mark();
+	stall(west, FAKE_WRITES, MARKS);
+	AWAIT(refusals(west) > 0);
+	agent_on(host_a)->frozen_until_ms = story_now() + 20 * SECONDS;
+	repair(west);
+	mirrors_from(host_b, "app", east);
+	ends(cutover, 1, "lost the lead");
+	assert_int_equal(count_marks(west, ""), 0);
+}
+
+/* The first write lands after the next read, and the second one finds that the
+ * lead is lost. */
+static void
+a_mark_that_landed_before_the_lead_was_lost_counts(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(HA APP);
+	west->kind.caps.write_timeout_ms = 6 * SECONDS;
+	cutover = cut_over_until_mark();
+	lose_mark_write(west, FATE_LATER);
+	stall(west, FAKE_WRITES, MARKS);
+	AWAIT(count_marks(west, "running") == 1);
+	fake_lease_end(fake_lease_find(west, west->lock_lease));
+	repair(west);
+	ends(cutover, 0, "");
+	mirrors_from(host_a, "app", west);
+}
+
+static void
+a_cutover_needs_room_for_the_journal_at_the_old_store(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	refuse(east, FAKE_WRITES, "/.kvmirror", KV_DENIED);
+	run(host_a, "cutover app", 1, "keeps its journal below");
+	mirrors_from(host_a, "app", east);
+}
+
+static void forget_with_ha_needs_the_target_too(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	run(host_a, "cutover app", 0, "");
+	take_down(west);
+	run(host_a, "cutover app --forget", 3, "does not answer");
+	assert_int_equal(count_marks(east, ""), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest stories[] = {
+	    STORY(a_mark_that_may_be_written_outlasts_an_outage),
+	    STORY(a_mark_that_may_be_written_outlasts_a_reload),
+	    STORY(a_mark_that_may_be_written_outlasts_a_full_state_file),
+	    STORY(a_mark_that_is_surely_not_written_is_given_up),
+	    STORY(no_mark_is_written_if_the_new_ledger_cannot_be_kept),
+	    STORY(a_written_mark_counts_without_its_record),
+	    STORY(the_record_replaces_a_mark_that_may_not_be_written),
+	    STORY(the_record_replaces_a_mark_that_may_not_be_read),
+	    STORY(there_is_no_switch_without_mark_and_record),
+	    STORY(a_failover_without_an_agent_needs_its_mark),
+	    STORY(forget_fails_if_the_mark_cannot_be_deleted),
+	    STORY(forget_covers_the_record_of_an_earlier_name),
+	    STORY(a_paused_route_follows_a_failover),
+	    STORY(a_route_that_starts_paused_finds_the_mark),
+	    STORY(a_cutover_does_not_replace_the_mark_of_a_failover),
+	    STORY(marks_that_cannot_be_read_are_not_taken_for_absent),
+	    STORY(an_agent_that_has_lost_the_lead_writes_no_mark),
+	    STORY(a_mark_that_landed_before_the_lead_was_lost_counts),
+	    STORY(a_cutover_needs_room_for_the_journal_at_the_old_store),
+	    STORY(forget_with_ha_needs_the_target_too),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(stories, NULL, NULL);
+}
