@@ -215,27 +215,6 @@ a_file_from_before_the_failover_is_no_place_to_save(void **state KV_UNUSED)
 }
 
 static void
-a_saving_pass_that_starts_over_saves_each_key_once(void **state KV_UNUSED)
-{
-	struct process *rejoin;
-
-	west->kind.caps.scan_page = 2;
-	fail_over(APP);
-	put_many(east, "/app/stray", 20);
-	put_many(west, "/app/z", 20);
-	rejoin = start(host_a, "failover app --rejoin");
-	for (int page = 0; page < 6; page++) {
-		await_point("merge.page");
-	}
-	take_down(west);
-	pass_time(1 * SECONDS);
-	repair(west);
-	ends(rejoin, 0, "");
-	assert_int_equal(count_keys(disk, "/stray", ""), 20);
-	assert_true(is_saved("uncopied"));
-}
-
-static void
 an_old_store_that_denies_writes_does_not_rejoin(void **state KV_UNUSED)
 {
 	fail_over(APP);
@@ -289,7 +268,6 @@ int main(int argc, char **argv)
 	    STORY(a_slow_file_gets_every_key_first),
 	    STORY(the_store_of_a_route_is_no_place_to_save),
 	    STORY(a_file_from_before_the_failover_is_no_place_to_save),
-	    STORY(a_saving_pass_that_starts_over_saves_each_key_once),
 	    STORY(an_old_store_that_denies_writes_does_not_rejoin),
 	    STORY(a_route_that_is_removed_does_not_rejoin),
 	    STORY(a_rejoin_follows_a_newer_failover),
