@@ -62,7 +62,7 @@ int conf_add_way_back(struct conf *c, const char *name, struct kv_err *err)
 		    "over, and its reverse route has that name; rename "
 		    "the other route, or remove the reverse route with "
 		    "kvmirror cutover %s --finish",
-		    taken->line, taken->name, name, SHELL_WORD(name));
+		    taken->line, taken->name, name, ROUTE_WORD(name));
 	}
 	c->routes = kv_realloc(c->routes, (c->n_routes + 1) * sizeof back);
 	c->routes[c->n_routes++] = back;

@@ -131,7 +131,7 @@ void api_synced(struct api_call *c)
 		    c->q, 409,
 		    "route %s has failed over and copies nothing; when the old "
 		    "store is back, run kvmirror failover %s --rejoin",
-		    c->route, SHELL_WORD(c->route));
+		    c->route, ROUTE_WORD(c->route));
 	} else if (st.phase == ROUTE_CUT) {
 		api_error(c->q, 409,
 			  "route %s was cut over: changes at its source are no "

@@ -39,7 +39,7 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 			out_text(o,
 				 "route %s has failed over; nothing is copied "
 				 "until `kvmirror failover %s --rejoin`\n",
-				 cuts[i].name, LONG_SHELL_WORD(cuts[i].name));
+				 cuts[i].name, LONG_ROUTE_WORD(cuts[i].name));
 			continue;
 		}
 		if (cuts[i].finished_ms == 0) {

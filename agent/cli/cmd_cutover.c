@@ -270,7 +270,7 @@ static int wait_for_end(struct watch *w)
 		out_text(&w->out,
 			 "Ctrl-C may not reach this command; to "
 			 "cancel the cutover, run: kvmirror ctl cancel %s\n",
-			 LONG_SHELL_WORD(w->args->args[0]));
+			 LONG_ROUTE_WORD(w->args->args[0]));
 		out_flush(&w->out);
 	}
 	w->heard_ms = cli_now_ms();

@@ -156,7 +156,7 @@ static void print_quarantine(struct out *o, const json_t *r)
 	out_text(o,
 		 "  to see the keys in quarantine: kvmirror status %s --list "
 		 "quarantine\n",
-		 LONG_SHELL_WORD(word(r, "name")));
+		 LONG_ROUTE_WORD(word(r, "name")));
 }
 
 /* The line to type when deletes are held. */
@@ -168,7 +168,7 @@ static void print_release(struct out *o, const json_t *r)
 	}
 	out_text(
 	    o, "  to allow these deletes: kvmirror ctl release %s --hold %s\n",
-	    LONG_SHELL_WORD(word(r, "name")), text(r, "hold"));
+	    LONG_ROUTE_WORD(word(r, "name")), text(r, "hold"));
 }
 
 /* The next step after a failover. */
@@ -191,7 +191,7 @@ static void print_rejoin(struct out *o, const struct cli_args *a,
 	    json_is_true(answers)    ? "the old store is back:"
 	    : json_is_false(answers) ? "the old store is down; when it is back,"
 				     : "when the old store is back,",
-	    LONG_SHELL_WORD(word(r, "name")),
+	    LONG_ROUTE_WORD(word(r, "name")),
 	    /* needed without an agent */
 	    a->admin == NULL && a->conf == NULL && !json_is_boolean(answers)
 		? " -c FILE"
@@ -244,7 +244,7 @@ static void print_cutover(struct out *o, const json_t *r)
 			 "  a cutover is in progress since %s; to cancel it: "
 			 "kvmirror ctl cancel %s\n",
 			 time_text(number(command, "since_ms"), when),
-			 LONG_SHELL_WORD(word(r, "name")));
+			 LONG_ROUTE_WORD(word(r, "name")));
 	}
 }
 

@@ -38,7 +38,7 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 		    err, KV_BAD_ARGUMENT,
 		    "route %s is the reverse route of a cutover: run kvmirror "
 		    "cutover %s --back",
-		    c->name, SHELL_WORD(agent_base_name(c->agent, c->name)));
+		    c->name, ROUTE_WORD(agent_base_name(c->agent, c->name)));
 	}
 	if (c->st.order.kind != CUTOVER_PLANNED) {
 		return KV_OK; /* the marks decide, in LOOK */
@@ -48,7 +48,7 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 		    err, KV_KEY_MODIFIED,
 		    "route %s has failed over, and the old store is out of "
 		    "date: run kvmirror failover %s --rejoin first",
-		    c->name, SHELL_WORD(c->name));
+		    c->name, ROUTE_WORD(c->name));
 	}
 	if (cut != NULL && cut->row.finished_ms != 0) {
 		return kv_fail(
@@ -69,7 +69,7 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 		    "route %s was already cut over, and %s is running; use "
 		    "kvmirror cutover %s --back to switch back, or --finish to "
 		    "make the cutover final",
-		    c->name, cut->back, SHELL_WORD(c->name));
+		    c->name, cut->back, ROUTE_WORD(c->name));
 	}
 	return KV_OK;
 }
@@ -210,7 +210,7 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 			return kv_fail(err, KV_KEY_MODIFIED,
 				       "route %s is paused: kvmirror ctl "
 				       "resume %s",
-				       name, SHELL_WORD(name));
+				       name, ROUTE_WORD(name));
 		}
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s must follow first (phase FOLLOWING), "
@@ -219,7 +219,7 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 			       "\"Disaster recovery\" in the manual)",
 			       name, route_phase_name(st.phase),
 			       why[0] == '\0' ? "" : ": ", why,
-			       SHELL_WORD(c->name),
+			       ROUTE_WORD(c->name),
 			       c->st.order.back ? " --back" : "");
 	}
 	if (st.lag_ms > LAG_MS) {
@@ -228,7 +228,7 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 		    "the target of route %s is %s behind; if its "
 		    "source is dead, run kvmirror failover %s%s",
 		    name, duration_about(behind, sizeof behind, st.lag_ms),
-		    SHELL_WORD(c->name), c->st.order.back ? " --back" : "");
+		    ROUTE_WORD(c->name), c->st.order.back ? " --back" : "");
 	}
 	return KV_OK;
 }

@@ -187,7 +187,7 @@ void cutover_describe_compared(struct cutover *c)
 	    "overwrites its changes with the source's values",
 	    different->n, plural(different->n, "key differs", "keys differ"),
 	    cutover_name_keys(different, keys, sizeof keys),
-	    SHELL_WORD(c->st.from));
+	    ROUTE_WORD(c->st.from));
 	describe_keys(
 	    c, FINDING_FOREIGN, "foreign key exists in only one store",
 	    "foreign keys exist in only one store",

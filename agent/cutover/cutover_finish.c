@@ -46,7 +46,7 @@ static int check_direction(struct agent *a, const char *name,
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s is being switched back; cancel that "
 			       "first: kvmirror ctl cancel %s",
-			       name, SHELL_WORD(name));
+			       name, ROUTE_WORD(name));
 	}
 	return KV_OK;
 }

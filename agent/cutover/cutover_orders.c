@@ -119,7 +119,7 @@ static int add_route(struct cutover **group, size_t *n, struct agent_route *r,
 		    err, KV_KEY_MODIFIED,
 		    "another cutover or failover of route %s, or a dry run, is "
 		    "in progress; wait for it, or run kvmirror ctl cancel %s",
-		    r->conf.name, SHELL_WORD(r->conf.name));
+		    r->conf.name, ROUTE_WORD(r->conf.name));
 	}
 	c = new_cutover(r, o, names);
 	group[(*n)++] = c;
@@ -156,11 +156,11 @@ static int check_group(struct cutover **group, size_t n, struct kv_err *err)
 /* "a b c", for kv_free. */
 static char *join_names(struct agent_route *const *routes, size_t n)
 {
-	char *names = kv_strdup(LONG_SHELL_WORD(routes[0]->conf.name));
+	char *names = kv_strdup(LONG_ROUTE_WORD(routes[0]->conf.name));
 
 	for (size_t i = 1; i < n; i++) {
 		char *more = kv_asprintf("%s %s", names,
-					 LONG_SHELL_WORD(routes[i]->conf.name));
+					 LONG_ROUTE_WORD(routes[i]->conf.name));
 
 		kv_free(names);
 		names = more;

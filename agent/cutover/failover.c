@@ -69,7 +69,7 @@ enum cutover_result failover_check_record(struct cutover *c)
 		    c, CUTOVER_ABORTED,
 		    "the %s of route %s is primary already; if it is "
 		    "dead, run kvmirror failover %s%s",
-		    back ? "source" : "target", c->name, SHELL_WORD(c->name),
+		    back ? "source" : "target", c->name, ROUTE_WORD(c->name),
 		    back ? "" : " --back");
 	}
 	if (now.way == MARK_WAITING && !c->st.order.force) {
@@ -90,7 +90,7 @@ enum cutover_result failover_check_force(struct cutover *c)
 		    "the source still answers: `kvmirror cutover "
 		    "%s%s` switches without losing a change; use "
 		    "--force to fail over anyway",
-		    SHELL_WORD(c->name), c->st.order.back ? " --back" : "");
+		    ROUTE_WORD(c->name), c->st.order.back ? " --back" : "");
 	}
 	return CUTOVER_PROCEED;
 }

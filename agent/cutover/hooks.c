@@ -34,7 +34,7 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 			       "route %s is busy with the command '%s'; wait "
 			       "for it, or run kvmirror ctl cancel %s",
 			       name, cutover_kind_name(now->order.kind),
-			       SHELL_WORD(name));
+			       ROUTE_WORD(name));
 	}
 	if (cut->finished_ms != 0) {
 		return kv_fail(err, KV_KEY_MODIFIED,
@@ -47,12 +47,12 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 			       "route %s has failed over and copies nothing; "
 			       "when the old store is back, run kvmirror "
 			       "failover %s --rejoin",
-			       name, SHELL_WORD(name));
+			       name, ROUTE_WORD(name));
 	}
 	return kv_fail(err, KV_KEY_MODIFIED,
 		       "route %s was cut over and will not write again; to "
 		       "switch back, run kvmirror cutover %s --back",
-		       name, SHELL_WORD(name));
+		       name, ROUTE_WORD(name));
 }
 
 static bool command(struct agent_route *r, struct agent_command *c,

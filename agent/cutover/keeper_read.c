@@ -210,7 +210,7 @@ static void note_old_store(struct keeper *k)
 	}
 	(void)snprintf(advice, sizeof advice,
 		       "run kvmirror failover %s --rejoin",
-		       SHELL_WORD(k->cut->name));
+		       ROUTE_WORD(k->cut->name));
 	LOG_WARN("the old store answers after a failover: keep applications "
 		 "away from it",
 		 LOG_S("route", k->cut->name), LOG_S("advice", advice));

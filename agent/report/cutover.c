@@ -68,22 +68,22 @@ static void next_of_failover(const struct cutover_status *st,
 		(void)snprintf(
 		    text, cap,
 		    "no problems found: kvmirror failover %s --rejoin",
-		    LONG_SHELL_WORD(st->name));
+		    LONG_ROUTE_WORD(st->name));
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
 		(void)snprintf(text, cap,
 			       "the source still answers: use kvmirror cutover "
 			       "%s%s, or fail over with --force",
-			       LONG_SHELL_WORD(st->name), back);
+			       LONG_ROUTE_WORD(st->name), back);
 	} else if (st->end == CUTOVER_LOOKED) {
 		(void)snprintf(text, cap,
 			       "to make %.300s primary: kvmirror failover %s%s",
-			       primary, LONG_SHELL_WORD(st->name), back);
+			       primary, LONG_ROUTE_WORD(st->name), back);
 	} else if (st->order.kind == CUTOVER_FAILOVER) {
 		(void)snprintf(text, cap,
 			       "point the applications at %.250s. When the old "
 			       "store is back, keep them away from it, and run "
 			       "`kvmirror failover %s --rejoin`",
-			       primary, LONG_SHELL_WORD(st->name));
+			       primary, LONG_ROUTE_WORD(st->name));
 	} else if (st->order.back) {
 		(void)snprintf(
 		    text, cap, "route %s mirrors its source as before%s",
@@ -94,7 +94,7 @@ static void next_of_failover(const struct cutover_status *st,
 		(void)snprintf(text, cap,
 			       "route %s copies changes to the old store; to "
 			       "fail back, run `kvmirror cutover %s --back`",
-			       st->to, LONG_SHELL_WORD(st->name));
+			       st->to, LONG_ROUTE_WORD(st->name));
 	}
 }
 
@@ -192,7 +192,7 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	json_add_text(object, "result", cutover_end_name(st->end));
 	json_add_text(object, "reason",
 		      st->reason[0] == '\0' ? NULL : st->reason);
-	if (strcmp(st->names, LONG_SHELL_WORD(st->name)) != 0) {
+	if (strcmp(st->names, LONG_ROUTE_WORD(st->name)) != 0) {
 		json_add_bool(object, "by_other_route", st->by_peer);
 	}
 	json_add_uint(object, "since_ms", st->began_ms);

@@ -1,7 +1,7 @@
 /* suggest.h: makes the commands that messages suggest work as printed.
  *
  * A message names a command with its route, as in "run kvmirror ctl resume
- * app", quoted by SHELL_WORD. Where text leaves the process (standard output,
+ * app", quoted by ROUTE_WORD. Where text leaves the process (standard output,
  * errors, the log, JSON), suggest_complete adds the options that select the
  * agent.
  */

@@ -316,7 +316,7 @@ static void end_one_shot(struct route *r)
 	    "the route is paused, and writes nothing until it is resumed: "
 	    "start it with run or sync --follow, then run kvmirror ctl resume "
 	    "%s",
-	    SHELL_WORD(r->env.conf->name));
+	    ROUTE_WORD(r->env.conf->name));
 	held_set(&r->held, text);
 	route_done(r, KV_OK);
 }

@@ -270,7 +270,7 @@ static void refuse(struct marks_check *c, const struct mark *mark)
 		      "cutover %s --forget",
 		      store_uri(m->tree[MARK_TARGET])->shown, when,
 		      mark->key[0] == '\0' ? "the state file" : where,
-		      m->route[0] == '\0' ? "ROUTE" : SHELL_WORD(m->route));
+		      m->route[0] == '\0' ? "ROUTE" : ROUTE_WORD(m->route));
 }
 
 static void end_check(struct marks_check *c)
@@ -295,7 +295,7 @@ static void end_check(struct marks_check *c)
 		    &c->err, KV_BAD_ARGUMENT,
 		    "nothing is written: the target may have changes from "
 		    "before a failover; run kvmirror failover %s --rejoin",
-		    SHELL_WORD(m->route));
+		    ROUTE_WORD(m->route));
 	}
 	c->cb(c);
 }

@@ -21,7 +21,7 @@ const char *shell_route(const char *name, char *buf, size_t cap);
 
 /* shell_route, valid until the end of the block. The short form leaves room in
  * an error text for the rest of the command. */
-#define SHELL_WORD(route) shell_route(route, (char[104]){0}, 104)
-#define LONG_SHELL_WORD(route) shell_route(route, (char[2048]){0}, 2048)
+#define ROUTE_WORD(route) shell_route(route, (char[104]){0}, 104)
+#define LONG_ROUTE_WORD(route) shell_route(route, (char[2048]){0}, 2048)
 
 #endif /* KV_SHELL_WORD_H */
