@@ -158,6 +158,7 @@ static enum keeper_stage after_rest(struct keeper *k)
 	if (first != NULL) {
 		k->ask = kv_container_of(first, struct primary_ask, link);
 	} else if (k->cut->forgotten) {
+		k->next.marked = false;
 		return save(k, MARK_SOURCE, NULL);
 	}
 	if (r == NULL) {
@@ -465,6 +466,10 @@ static enum keeper_stage after_answer(struct keeper *k)
 
 	if (!list_empty(&k->asks)) {
 		return rest(k, 0);
+	}
+	/* It was forgotten during this round, or could not be removed. */
+	if (k->cut->forgotten) {
+		return rest(k, WAITING_ROUND_MS);
 	}
 	if (r == NULL) {
 		return KEEPER_IDLE;
