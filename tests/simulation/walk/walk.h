@@ -80,6 +80,8 @@
 	X(routes_renamed)     \
 	X(settings_changed)   \
 	X(values_written)     \
+	X(sessions)           \
+	X(waits_checked)      \
 	X(stray_writes)       \
 	X(late_changes)       \
 	X(values_saved)       \
@@ -238,6 +240,7 @@ struct walk {
 	/* The plan. */
 	size_t n_trees, n_keys, n_nodes;
 	bool has_ha;
+	bool has_sessions;	/* clients hold keys on leases */
 	bool renames;		/* routes, which excludes cutovers of several */
 	unsigned fault_percent; /* of the operator's turns */
 
@@ -367,6 +370,8 @@ struct view {
 void status_look(struct node *n, struct view views[WALK_TREES]);
 /* Lets some minutes pass, and applies check 4. */
 void status_watch(struct walk *w);
+/* Runs `wait`, and applies check 3. */
+void status_wait(struct node *n);
 /* Does one of the things that the text of `status` advises, if there is any. */
 void status_follow_advice(struct node *n);
 
@@ -401,6 +406,9 @@ void values_write_off(struct walk *w);
 void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes);
 /* The applications make some writes from now on. */
 void apps_wake(struct walk *w);
+void apps_end_sessions(struct walk *w, const struct tree *t);
+/* Is it the key that clients hold on a lease? No check applies to it. */
+bool is_session_key(struct slice key);
 /* A client that was overlooked writes at a mirror. */
 void apps_stray(struct walk *w);
 

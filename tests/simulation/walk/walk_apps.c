@@ -183,13 +183,60 @@ static bool may_delete(struct walk *w, const struct tree *t, size_t key)
 	return tree_rev(w, t, key, t->primary) != NULL;
 }
 
+/* ---- sessions ---- */
+
+#define SESSION_KEY "/session"
+
+bool is_session_key(struct slice key)
+{
+	size_t n = strlen(SESSION_KEY);
+
+	return key.n > n && memcmp(key.p + key.n - n, SESSION_KEY, n) == 0;
+}
+
+static void set_session(struct walk *w, const struct tree *t,
+			enum site_world side, bool is_open)
+{
+	static const char leased[] = {'s', FAKE_LEASED, '\0'};
+	struct fake_world *world = &w->site.worlds[side];
+	char name[WALK_WORD];
+	const struct fake_key *k;
+
+	(void)snprintf(name, sizeof name, "/%s" SESSION_KEY, t->name);
+	k = fake_find(world, slice_str(name));
+	if (!is_open && (k == NULL || fake_now(k)->writer != FAKE_OWNER)) {
+		return;
+	}
+	fake_begin(world);
+	if (is_open) {
+		fake_put(world, slice_str(name), slice_str(leased), FAKE_OWNER);
+	} else {
+		fake_delete(world, slice_str(name), FAKE_LEASE);
+	}
+	fake_end(world);
+	trace("%s: the session of %s %s", world->name, name,
+	      is_open ? "begins" : "ends");
+	w->counts->sessions += is_open;
+}
+
+void apps_end_sessions(struct walk *w, const struct tree *t)
+{
+	set_session(w, t, SITE_EAST, false);
+	set_session(w, t, SITE_WEST, false);
+}
+
+/* ---- when they write ---- */
+
 static void write_fire(struct sim_event *e)
 {
 	struct walk *w = kv_container_of(e, struct walk, next_write);
 	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	size_t key = walk_pick(w, w->n_keys);
 
-	if (may_write(w, t)) {
+	if (w->has_sessions && walk_one_in(w, 6)) {
+		set_session(w, t, t->primary,
+			    may_write(w, t) && walk_one_in(w, 2));
+	} else if (may_write(w, t)) {
 		apps_write(w, t, key,
 			   walk_one_in(w, 4) && may_delete(w, t, key));
 	}

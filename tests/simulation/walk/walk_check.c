@@ -151,6 +151,9 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 		note_mark(w, side, op);
 		return;
 	}
+	if (is_session_key(key->key)) {
+		return;
+	}
 	x.tree = tree_of_key(w, key->key, &x.key);
 	if (x.tree == NULL) {
 		walk_fail(w, 1, "%.*s is nobody's key", SHOWN(key->key));

@@ -103,6 +103,9 @@ static void stop_writers(const struct command *c)
 {
 	for (size_t i = 0; i < c->n_trees; i++) {
 		c->trees[i]->writers_stopped = true;
+		if (!walk_one_in(c->node->w, 5)) {
+			apps_end_sessions(c->node->w, c->trees[i]);
+		}
 	}
 }
 

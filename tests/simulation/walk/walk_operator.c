@@ -211,7 +211,9 @@ static void act(struct walk *w)
 		type_command(w, random_command(w));
 	} else if (dice < 80) {
 		status_follow_advice(usual_node(w));
-	} else if (dice < 88) {
+	} else if (dice < 85) {
+		status_wait(usual_node(w));
+	} else if (dice < 90) {
 		start_agent(w);
 	} else if (dice < 96) {
 		faults_heal(w);

@@ -17,6 +17,7 @@ static void draw_kind(struct walk *w, struct fake_world *world)
 	struct store_caps *c = &k->caps;
 
 	c->told_deletes = !walk_one_in(w, 3);
+	c->leases = true;
 	c->resumable = c->told_deletes;
 	c->max_ops = 4 + (uint32_t)walk_pick(w, 12);
 	c->scan_page = 2 + (uint32_t)walk_pick(w, 20);
@@ -61,6 +62,9 @@ const char *plan_draw_settings(struct walk *w)
 					  ", conflict: stop", ", drift: keep",
 					  ", delete: never"};
 
+	if (w->has_sessions && !walk_one_in(w, 3)) {
+		return walk_one_in(w, 2) ? ", leases: keep" : ", leases: skip";
+	}
 	if (!walk_one_in(w, 6)) {
 		return usual[walk_pick(w, KV_COUNT(usual))];
 	}
@@ -143,6 +147,7 @@ void plan_draw(struct walk *w)
 	w->n_keys = 2 + walk_pick(w, walk_one_in(w, 2) ? 3 : WALK_KEYS - 1);
 	w->n_nodes = 1 + walk_pick(w, SITE_MACHINES);
 	w->has_ha = walk_one_in(w, 3);
+	w->has_sessions = walk_one_in(w, 4);
 	w->renames = walk_one_in(w, w->n_trees == 1 ? 2 : 5);
 	w->fault_percent = fault_percents[walk_pick(w, 3)];
 	w->site.clock.fifo = walk_one_in(w, 2);

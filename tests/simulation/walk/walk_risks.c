@@ -22,8 +22,9 @@ static const struct {
 			  "on one machine only"},
     [RISK_SLOW_CLOCK] = {"slow-clock",
 			 "a switch on a machine whose clock is behind a mark"},
-    [RISK_DAMAGED_TARGET] = {"damaged-target",
-			     "a failover to a store that has lost data"},
+    [RISK_DAMAGED_TARGET] =
+	{"damaged-target",
+	 "a failover to a store that has lost data, or a wait for it"},
     [RISK_LATE_CHANGE] = {"late-change",
 			  "the old store changes before every agent has "
 			  "noticed the switch"},

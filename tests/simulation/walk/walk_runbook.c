@@ -88,6 +88,9 @@ static void tidy_up(struct walk *w, struct node *first)
 	struct setup setup = first->setup;
 
 	setup.settings = "";
+	for (size_t i = 0; i < w->n_trees; i++) {
+		apps_end_sessions(w, &w->trees[i]);
+	}
 	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
 		w->site.worlds[side].faults = (struct fake_faults){0};
 	}

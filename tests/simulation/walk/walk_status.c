@@ -194,6 +194,37 @@ void status_watch(struct walk *w)
 	}
 }
 
+/* ---- wait ---- */
+
+void status_wait(struct node *n)
+{
+	struct walk *w = n->w;
+	const struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	uint64_t since_ms = walk_now(w);
+	char name[WALK_WORD];
+	struct process *p = site_spawn(n->machine, "wait %s%s --timeout 5s",
+				       node_route_name(n, t, name),
+				       t->primary == SITE_WEST ? "-back" : "");
+	size_t key;
+
+	walk_await(w, p);
+	if (p->code != 0 || t->is_undecided || t->is_waived ||
+	    w->had_odd_settings) {
+		return;
+	}
+	if (t->mirror_is_damaged && !risk_take(w, RISK_DAMAGED_TARGET)) {
+		return;
+	}
+	w->counts->waits_checked++;
+	key = lacking_key(w, t, since_ms - 1);
+	if (key != WALK_KEYS) {
+		walk_fail(w, 3,
+			  "wait has succeeded, but the mirror lacks the value "
+			  "of /%s/%c",
+			  t->name, (char)('a' + key));
+	}
+}
+
 /* ---- advice ---- */
 
 /* Takes a word that is no option: a command's name, or a route's. */
