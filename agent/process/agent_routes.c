@@ -153,11 +153,21 @@ static void changed_cb(struct route *route, void *ctx)
 		return;
 	}
 	/* A paused route does not read the marks itself. */
-	if ((r->at.marks.cut || st.paused) && !r->removed) {
+	if (st.paused && !r->removed) {
 		r->agent->p.hooks->check_marks(r);
 	}
 	if (r->agent->p.changed != NULL) {
 		r->agent->p.changed(r, r->agent->p.ctx);
+	}
+}
+
+static void found_cut_cb(struct marks *m)
+{
+	struct agent_route *r =
+	    kv_container_of(m, struct agent_route, at.marks);
+
+	if (!is_pass(r) && !r->removed) {
+		r->agent->p.hooks->check_marks(r);
 	}
 }
 
@@ -222,6 +232,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		} else if (!a->p.reload && strcmp(r->conf.name, "sync") == 0) {
 			r->at.marks.route = ""; /* it is in no configuration */
 		}
+		r->at.marks.found_cut = found_cut_cb;
 		r->at.marks.awaits_rejoin = a->p.reload && !is_pass(r);
 		agent_marks_update(&r->at, &r->conf);
 	}

@@ -297,6 +297,9 @@ static void end_check(struct marks_check *c)
 		    "before a failover; run kvmirror failover %s --rejoin",
 		    ROUTE_WORD(m->route));
 	}
+	if (m->cut && m->found_cut != NULL) {
+		m->found_cut(m);
+	}
 	c->cb(c);
 }
 

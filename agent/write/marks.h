@@ -30,6 +30,8 @@ struct marks {
 	/* The route is also cut while the source's mark says that the target
 	 * has yet to rejoin. */
 	bool awaits_rejoin;
+	/* Called whenever a check finds that the route is cut. May be NULL. */
+	void (*found_cut)(struct marks *m);
 	char identity[2][STORE_IDENTITY_MAX]; /* of `tree`; "": unknown */
 	struct mark record[2];
 	bool checked; /* marks_check has had a result */
