@@ -251,6 +251,52 @@ static void a_rejoin_follows_a_newer_failover(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
+/* ---- what a command claims ---- */
+
+static void
+a_command_does_not_report_the_result_of_the_next_one(void **state KV_UNUSED)
+{
+	struct process *failover;
+
+	begin_mirror(APP);
+	take_down(east);
+	failover = start(host_a, "failover app");
+	await_point("cutover.switch");
+	failover->frozen_until_ms = SITE_FOREVER;
+	AWAIT(primary_of(host_a, "app") == west);
+	pass_time(1 * SECONDS);
+	run(host_a, "failover app --rejoin", 1, "does not answer yet");
+	failover->frozen_until_ms = 0;
+	ends(failover, 3, "the result is unknown");
+}
+
+static void
+a_switch_whose_route_has_been_renamed_exits_with_3(void **state KV_UNUSED)
+{
+	struct process *failover;
+
+	begin_mirror(APP);
+	failover = start(host_a, "failover app --force");
+	await_point("cutover.marked");
+	kill_agent(host_a);
+	machine_write_conf(host_a, CFG);
+	start_agent(host_a);
+	ends(failover, 3, "may still be running");
+}
+
+/* The saving pass leaves a journal with a checkpoint in the old store. */
+static void
+a_store_is_not_complete_after_an_interrupted_rejoin(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	run(host_a, "failover app --force", 0, "failed over");
+	put(west, "/app/b", "new");
+	(void)start(host_a, "failover app --rejoin");
+	await_point("rejoin.saved");
+	kill_agent(host_a);
+	run(host_b, "failover app --back --force", 0, "unknown how complete");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -271,6 +317,9 @@ int main(int argc, char **argv)
 	    STORY(an_old_store_that_denies_writes_does_not_rejoin),
 	    STORY(a_route_that_is_removed_does_not_rejoin),
 	    STORY(a_rejoin_follows_a_newer_failover),
+	    STORY(a_command_does_not_report_the_result_of_the_next_one),
+	    STORY(a_switch_whose_route_has_been_renamed_exits_with_3),
+	    STORY(a_store_is_not_complete_after_an_interrupted_rejoin),
 	};
 
 	story_take_arguments(argc, argv);

@@ -299,6 +299,19 @@ a_standby_leaves_the_pending_mark_of_the_leader_alone(void **state KV_UNUSED)
 	all_mirror_from(host_a, east);
 }
 
+/* The route is in BACKOFF before and after it finds the mark. */
+static void a_pending_mark_is_decided_after_a_start_without_its_store(
+    void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	lose_agent_at("cutover.marked");
+	take_down(west);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	repair(west);
+	all_mirror_from(host_a, west);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -321,6 +334,7 @@ int main(int argc, char **argv)
 	    STORY(the_next_leader_withdraws_a_pending_mark),
 	    STORY(the_leader_of_a_pending_route_takes_the_lead_of_the_first),
 	    STORY(a_standby_leaves_the_pending_mark_of_the_leader_alone),
+	    STORY(a_pending_mark_is_decided_after_a_start_without_its_store),
 	};
 
 	story_take_arguments(argc, argv);

@@ -169,6 +169,8 @@ struct tree {
 	bool is_waived;	    /* checks 1 and 3 */
 	bool primary_is_wiped; /* so the applications are down */
 	bool mirror_is_damaged;
+	/* It kept its identity, and other writes may bring its index back. */
+	bool damage_may_be_hidden;
 	/* Without its ledger, a route leaves keys that only the mirror has. */
 	bool may_have_leftovers;
 };
@@ -448,6 +450,8 @@ bool risks_allow(const char *names);
 bool risk_take(struct walk *w, enum risk risk);
 /* "; after NAME, NAME", or "". */
 const char *risks_taken(const struct walk *w);
+/* Is a known fault a reason why the route may not have repaired its mirror? */
+bool risks_excuse_mirror(struct walk *w, const struct tree *t);
 /* Each takes the risks of one event. False: it must not happen. */
 bool risks_of_command(struct walk *w, const struct command *c);
 bool risks_of_restore(struct walk *w, enum site_world side,

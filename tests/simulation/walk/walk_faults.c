@@ -164,7 +164,8 @@ static struct fake_moment draw_moment(struct walk *w,
 	return (struct fake_moment){world->txs[i].era, world->txs[i].index};
 }
 
-static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
+static void note_restore(struct walk *w, enum site_world side, bool is_wipe,
+			 bool has_new_identity)
 {
 	marks_refresh(w, side);
 	values_write_off(w);
@@ -177,6 +178,8 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
 			w->counts->primaries_wiped += is_wipe;
 		} else {
 			t->mirror_is_damaged = true;
+			t->damage_may_be_hidden =
+			    !has_new_identity && w->n_trees > 1;
 			w->counts->mirrors_wiped += is_wipe;
 			w->counts->mirrors_restored += !is_wipe;
 		}
@@ -212,7 +215,7 @@ static void restore(struct walk *w, enum site_world side)
 	} else {
 		fake_restore_moment(world, to, gets_identity);
 	}
-	note_restore(w, side, to.index == 0);
+	note_restore(w, side, to.index == 0, gets_identity);
 }
 
 static void restore_store(struct node *n)

@@ -47,8 +47,9 @@ static const struct {
     [RISK_UNSAVED_CONFLICT] =
 	{"unsaved-conflict",
 	 "a route meets another writer's value that exists nowhere else"},
-    [RISK_UNNOTICED_RESTORE] = {"unnoticed-restore",
-				"a mirror is restored, and its index goes on"},
+    [RISK_UNNOTICED_RESTORE] =
+	{"unnoticed-restore",
+	 "a mirror is restored, and its index goes on or soon catches up"},
 };
 
 static bool allowed[RISKS];
@@ -149,8 +150,14 @@ static bool is_behind_marks(const struct command *c, const struct tree *t)
 	       KV_MAX(t->written[SITE_EAST], t->written[SITE_WEST]);
 }
 
+/* While the primary is down, only a state file records --finish. */
 static bool may_be_finished(const struct walk *w, const struct tree *t)
 {
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		if (node_record(&w->nodes[i], t).way == WAY_FINISHED) {
+			return true;
+		}
+	}
 	return tree_mark(t).way == WAY_FINISHED ||
 	       command_on(w, t, VERB_FINISH) != NULL;
 }
@@ -195,6 +202,14 @@ bool risks_of_command(struct walk *w, const struct command *c)
 	default:
 		return true;
 	}
+}
+
+/* ---- checks ---- */
+
+bool risks_excuse_mirror(struct walk *w, const struct tree *t)
+{
+	return t->mirror_is_damaged && t->damage_may_be_hidden &&
+	       !risk_take(w, RISK_UNNOTICED_RESTORE);
 }
 
 /* ---- faults ---- */

@@ -140,8 +140,7 @@ static bool follows(struct walk *w, struct tree *t, const struct view *v)
 }
 
 /* The command that the manual gives for what `status` shows. False: none. */
-static bool find_remedy(const struct walk *w, const struct view *v,
-			struct command *c)
+static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 {
 	const struct tree *t = c->trees[0];
 
@@ -156,7 +155,8 @@ static bool find_remedy(const struct walk *w, const struct view *v,
 	} else if (v->hold[0] != '\0') {
 		c->verb = VERB_RELEASE;
 		(void)snprintf(c->hold, sizeof c->hold, "%s", v->hold);
-	} else if (has_stray(w, t) || w->had_odd_settings) {
+	} else if (has_stray(w, t) || w->had_odd_settings ||
+		   risks_excuse_mirror(w, t)) {
 		c->verb = VERB_RECONCILE;
 	} else {
 		return false;

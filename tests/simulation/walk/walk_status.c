@@ -154,7 +154,8 @@ static void check_health(struct walk *w, const struct tree *t,
 {
 	size_t key = lacking_key(w, t, since_ms);
 
-	if (key == WALK_KEYS || t->is_undecided || t->is_waived) {
+	if (key == WALK_KEYS || t->is_undecided || t->is_waived ||
+	    risks_excuse_mirror(w, t)) {
 		return;
 	}
 	w->counts->lacks_watched++;
