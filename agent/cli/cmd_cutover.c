@@ -27,6 +27,8 @@
 #define PROBE_MS 5000
 /* So long the agent may be away: it may be starting again. */
 #define AWAY_MS 30000
+/* A command that takes the lead elsewhere switches within this time. */
+#define CONTEST_MS 3000
 
 static volatile sig_atomic_t interrupted;
 static const char *last_words; /* for the second signal */
@@ -252,6 +254,44 @@ static int end_superseded(struct watch *w)
 					     : KEEP_STOPPED);
 }
 
+static int end_overtaken(struct watch *w, const char *reason)
+{
+	watch_show_result(w, "failed", reason);
+	return cli_complain(CLI_FAILED, "cutover failed: %s; " KEEP_STOPPED,
+			    reason);
+}
+
+/* The cutover was aborted, perhaps because another process has switched the
+ * route. The writers may return to the old store only if none has. */
+static int end_contested(struct watch *w)
+{
+	uint64_t since_ms = cli_now_ms();
+	struct kv_err err = {0};
+	bool cut = false;
+
+	while (!watch_has_switched(w)) {
+		uint64_t waited_ms = cli_now_ms() - since_ms;
+
+		if (waited_ms >= CONTEST_MS && is_settled(w, &cut)) {
+			return watch_show_end(w);
+		}
+		if (waited_ms >= AWAY_MS) {
+			return end_overtaken(
+			    w, "another agent has taken the route over, and "
+			       "this one cannot read the primary marks");
+		}
+		if (refresh(w, false, &err) != KV_OK) {
+			return cli_error(&err);
+		}
+		if (watch_is_superseded(w) || watch_has(w, "")) {
+			return end_overtaken(
+			    w, "the agent no longer reports its result");
+		}
+	}
+	return end_overtaken(
+	    w, "another command has switched the route meanwhile");
+}
+
 static bool is_running(struct watch *w)
 {
 	return !watch_is_superseded(w) && watch_has(w, "running") &&
@@ -295,7 +335,10 @@ static int wait_for_end(struct watch *w)
 	if (watch_is_superseded(w)) {
 		return end_superseded(w);
 	}
-	return watch_has(w, "") ? end_after_restart(w) : watch_show_end(w);
+	if (watch_has(w, "")) {
+		return end_after_restart(w);
+	}
+	return watch_is_contested(w) ? end_contested(w) : watch_show_end(w);
 }
 
 static json_t *order_of(const struct watch *w)

@@ -36,8 +36,36 @@ bool watch_is_superseded(struct watch *w)
 
 		if (w->since_ms[i] == 0) {
 			w->since_ms[i] = since_ms;
+			w->generations[i] =
+			    json_number_of(w->answers[i], "generation");
 		}
 		if (json_is_object(c) && since_ms != w->since_ms[i]) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool watch_is_contested(const struct watch *w)
+{
+	if (w->kind != CUTOVER_PLANNED || w->args->dry_run ||
+	    watch_has(w, "done")) {
+		return false;
+	}
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		if (json_is_true(
+			json_object_get(watch_cutover(w, i), "contested"))) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool watch_has_switched(const struct watch *w)
+{
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		if (json_number_of(w->answers[i], "generation") !=
+		    w->generations[i]) {
 			return true;
 		}
 	}

@@ -17,9 +17,11 @@ struct watch {
 	char *save; /* --save, as an absolute path */
 	struct admin_client client;
 	struct out out;
-	json_t *answers[CLI_ARGS_MAX];	 /* the last one for each route */
-	uint64_t since_ms[CLI_ARGS_MAX]; /* see watch_is_superseded */
-	size_t shown;			 /* steps that a person has read of */
+	json_t *answers[CLI_ARGS_MAX]; /* the last one for each route */
+	/* From the first answer: when the command began, and the generation of
+	 * the route's last switch. */
+	uint64_t since_ms[CLI_ARGS_MAX], generations[CLI_ARGS_MAX];
+	size_t shown; /* steps that a person has read of */
 	struct freezer freezer;
 	uint64_t freeze_ms; /* when it was started */
 	bool told; /* the writers were told to stop, or --freeze was started */
@@ -37,6 +39,10 @@ bool watch_has(const struct watch *w, const char *result);
 /* The agent reports only the last command of a route. Is that another one than
  * in the first answer? Call this after each answer. */
 bool watch_is_superseded(struct watch *w);
+/* Was it aborted for a reason that another process's switch would explain? */
+bool watch_is_contested(const struct watch *w);
+/* Has a route switched since the first answer? */
+bool watch_has_switched(const struct watch *w);
 /* The step that all routes have reached. */
 size_t watch_step(const struct watch *w);
 /* Has something aborted one of the routes, and so all of them? */

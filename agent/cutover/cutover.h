@@ -112,6 +112,9 @@ struct cutover_status {
 	enum cutover_end end;
 	char reason[KV_ERR_TEXT_MAX];
 	bool by_peer; /* the reason is that of another route of the group */
+	/* Another process may be switching the route, and may have caused the
+	 * abort. */
+	bool is_contested;
 	uint64_t began_ms; /* wall clock */
 	uint64_t took_ms[CUTOVER_STEPS];
 	uint64_t index; /* the source's, after the quiet period */

@@ -127,6 +127,9 @@ static enum cutover_result call_off(struct cutover *c, const struct kv_err *err,
 			primary_withdraw(o->agent, o->name, o->group.pledged);
 		}
 	} while ((o = o->group.peer) != c);
+	if (c->keeper.ask.err.status == KV_KEY_MODIFIED) {
+		c->st.is_contested = true;
+	}
 	return cutover_fail(c, err);
 }
 

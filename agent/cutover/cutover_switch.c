@@ -119,6 +119,7 @@ enum cutover_result cutover_check_switch(struct cutover *c)
 	memcpy(c->st.unmarked, q->unmarked, sizeof c->st.unmarked);
 	if (q->err.status != KV_OK) {
 		c->committed = false;
+		c->st.is_contested = q->err.status == KV_KEY_MODIFIED;
 		return cutover_fail(c, &q->err);
 	}
 	c->ledger.prepared = NULL; /* it belongs to the route now */

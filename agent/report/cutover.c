@@ -195,6 +195,7 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	if (strcmp(st->names, LONG_ROUTE_WORD(st->name)) != 0) {
 		json_add_bool(object, "by_other_route", st->by_peer);
 	}
+	json_add_bool(object, "contested", st->is_contested);
 	json_add_uint(object, "since_ms", st->began_ms);
 	json_add_bool(object, "frozen", st->is_frozen);
 	steps = json_add_object(object, "took_ms");
@@ -233,6 +234,7 @@ json_t *report_cutover(struct agent *a, const char *name)
 {
 	const struct agent_route *r = agent_find(a, name);
 	const struct cutover_status *st = cutover_status(a, name);
+	struct primary_status primary;
 	struct route_status route;
 	json_t *object = json_object();
 
@@ -242,6 +244,9 @@ json_t *report_cutover(struct agent *a, const char *name)
 	json_add_text(object, "phase",
 		      r == NULL ? NULL : route_phase_name(route.phase));
 	json_add_bool(object, "settled", r != NULL && agent_is_settled(r));
+	if (r != NULL && agent_primary(r, &primary)) {
+		json_add_uint(object, "generation", primary.generation);
+	}
 	if (st == NULL) {
 		json_add_text(object, "cutover", NULL);
 	} else {

@@ -218,7 +218,7 @@ a_cutover_does_not_replace_the_mark_of_a_failover(void **state KV_UNUSED)
 	cutover = cut_over_until_mark();
 	agent_on(host_a)->frozen_until_ms = story_now() + 5 * SECONDS;
 	run(host_b, "failover app --force", 0, "");
-	ends(cutover, 1, "switched meanwhile");
+	ends(cutover, 3, "keep the writers stopped");
 	assert_int_equal(count_marks(west, "waiting"), 1);
 }
 
@@ -293,6 +293,19 @@ static void forget_with_ha_needs_the_target_too(void **state KV_UNUSED)
 	assert_int_equal(count_marks(east, ""), 0);
 }
 
+static void
+a_cutover_that_loses_the_lead_to_a_failover_says_so(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	cutover = start(host_a, "cutover app --quiet 30s");
+	await_point("cutover.verified");
+	run(host_b, "failover app --force", 0, "failed over");
+	ends(cutover, 3, "another command has switched the route");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -316,6 +329,7 @@ int main(int argc, char **argv)
 	    STORY(a_mark_that_landed_before_the_lead_was_lost_counts),
 	    STORY(a_cutover_needs_room_for_the_journal_at_the_old_store),
 	    STORY(forget_with_ha_needs_the_target_too),
+	    STORY(a_cutover_that_loses_the_lead_to_a_failover_says_so),
 	};
 
 	story_take_arguments(argc, argv);
