@@ -258,5 +258,6 @@ enum cutover_result forget_check_record(struct cutover *c)
 void forget_begin_outrank(struct cutover *c)
 {
 	cutover_commit(c, &(struct mark){.way = MARK_RUNNING});
+	c->keeper.ask.needs_mark = true;
 	cutover_send(c);
 }

@@ -102,6 +102,14 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 	if (q->what == PRIMARY_PLEDGE) {
 		return succeed(k);
 	}
+	if (q->needs_mark) {
+		(void)kv_fail(&k->err, KV_KEY_MODIFIED,
+			      "%.300s, and the other agents could not learn of "
+			      "the switch without it: grant access there, and "
+			      "repeat the command",
+			      q->unmarked);
+		return KEEPER_ANSWER;
+	}
 	if (k->agent->p.idle) {
 		(void)kv_fail(
 		    &k->err, KV_KEY_MODIFIED,

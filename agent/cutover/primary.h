@@ -64,6 +64,8 @@ struct primary_ask {
 	/* [in] for LOOK: with `ha`, fail unless the other side takes a journal.
 	 */
 	bool tries_old;
+	/* [in] for SWITCH: fail unless the mark can be written. */
+	bool needs_mark;
 	/* [in] or NULL. Unless `decided`, the mark is written only while this
 	 * lock of a lead is held, so that a take-over ends the cutover. */
 	const char *lock;

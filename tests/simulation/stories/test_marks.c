@@ -306,6 +306,19 @@ a_cutover_that_loses_the_lead_to_a_failover_says_so(void **state KV_UNUSED)
 	ends(cutover, 3, "another command has switched the route");
 }
 
+static void forget_with_ha_needs_its_mark_at_the_source(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	run(host_a, "failover app --force", 0, "failed over");
+	refuse(east, FAKE_WRITES, MARKS, KV_DENIED);
+	run(host_a, "cutover app --forget", 1, "grant access");
+	assert_ptr_equal(primary_of(host_a, "app"), west);
+	repair(east);
+	run(host_a, "cutover app --forget", 0, "forgotten");
+	mirrors_from(host_b, "app", east);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -330,6 +343,7 @@ int main(int argc, char **argv)
 	    STORY(a_cutover_needs_room_for_the_journal_at_the_old_store),
 	    STORY(forget_with_ha_needs_the_target_too),
 	    STORY(a_cutover_that_loses_the_lead_to_a_failover_says_so),
+	    STORY(forget_with_ha_needs_its_mark_at_the_source),
 	};
 
 	story_take_arguments(argc, argv);
