@@ -19,7 +19,9 @@ void cutover_print_looked(struct out *o, const json_t *c)
 			 "yes` afterwards\n",
 			 json_text_of(c, "unmarked"));
 	}
-	if (json_is_null(may_write)) {
+	/* Without a reason, the cutover has ended before that test. */
+	if (json_is_null(may_write) &&
+	    json_text_of(c, "may_write_reason")[0] != '\0') {
 		out_text(o,
 			 "look: could not check whether route %s will have "
 			 "write access: %s\n",

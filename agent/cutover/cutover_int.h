@@ -227,8 +227,9 @@ static inline void cutover_set_direction(struct cutover *c, bool back)
 /* The route is being removed: a cutover of it ends. */
 void cutover_lose(struct agent_route *r);
 /* Cancels the route's cutover, and answers the command when that has ended.
- * False: none is running. */
-bool cutover_cancel(struct agent_route *r, struct agent_command *c);
+ * If it is too late for that, sets `err` instead. False: none is running. */
+bool cutover_cancel(struct agent_route *r, struct agent_command *c,
+		    struct kv_err *err);
 /* The agent stops: no cutover takes another step. */
 void cutover_stop_all(struct agent *a);
 void cutover_free_all(struct agent *a);

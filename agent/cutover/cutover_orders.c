@@ -214,19 +214,31 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 	return status;
 }
 
-bool cutover_cancel(struct agent_route *r, struct agent_command *command)
+bool cutover_cancel(struct agent_route *r, struct agent_command *command,
+		    struct kv_err *err)
 {
 	struct agent *a = r->agent;
 
 	for (struct cutover *c = NULL; (c = cutover_next(a, c)) != NULL;) {
-		if ((c->live == r || strcmp(c->name, r->conf.name) == 0) &&
-		    cutover_is_abortable(c)) {
-			PRE(c->cancel == NULL);
-			kv_err_clear(&command->err);
-			c->cancel = command;
-			cutover_abort(c, CUTOVER_ABORTED, "it was canceled");
+		bool is_of_route =
+		    c->live == r || strcmp(c->name, r->conf.name) == 0;
+
+		if (!is_of_route || c->scope.canceled) {
+			continue;
+		}
+		if (c->committed) {
+			(void)kv_fail(
+			    err, KV_KEY_MODIFIED,
+			    "it is too late to cancel: the %s of route %s is "
+			    "switching; `kvmirror status` will show the result",
+			    cutover_kind_name(c->st.order.kind), c->name);
 			return true;
 		}
+		PRE(c->cancel == NULL);
+		kv_err_clear(&command->err);
+		c->cancel = command;
+		cutover_abort(c, CUTOVER_ABORTED, "it was canceled");
+		return true;
 	}
 	return false;
 }

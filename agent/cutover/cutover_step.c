@@ -79,6 +79,7 @@ static bool advance(struct cutover *c)
 }
 
 /* A route that is paused or holds deletes cannot bring its target up to date.
+ * A hold has no reason until its deletes are judged, and may still end then.
  * A rejoin may look at the old store all the same. */
 static void abort_if_halted(struct cutover *c)
 {
@@ -93,7 +94,7 @@ static void abort_if_halted(struct cutover *c)
 	if (st.paused) {
 		cutover_abort(c, CUTOVER_ABORTED, "route %s was paused",
 			      c->live->conf.name);
-	} else if (st.held != NULL) {
+	} else if (st.held != NULL && st.held[0] != '\0') {
 		cutover_abort(c, CUTOVER_ABORTED, "route %s is HELD: %s",
 			      c->live->conf.name, st.held);
 	}

@@ -58,8 +58,10 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 static bool command(struct agent_route *r, struct agent_command *c,
 		    struct kv_err *err)
 {
-	return (c->order == ROUTE_ORDER_CANCEL && cutover_cancel(r, c)) ||
-	       (r->cut && refuse_command(r, err) != KV_OK);
+	if (c->order == ROUTE_ORDER_CANCEL && cutover_cancel(r, c, err)) {
+		return true;
+	}
+	return r->cut && refuse_command(r, err) != KV_OK;
 }
 
 static void closing(struct agent_route *r, void (*done)(void *r))

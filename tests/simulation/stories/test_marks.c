@@ -319,6 +319,18 @@ static void forget_with_ha_needs_its_mark_at_the_source(void **state KV_UNUSED)
 	mirrors_from(host_b, "app", east);
 }
 
+static void a_cancel_that_comes_too_late_fails(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	stall(west, FAKE_WRITES, MARKS);
+	run(host_a, "ctl cancel app", 3, "too late");
+	repair(west);
+	ends(cutover, 0, "switched");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -344,6 +356,7 @@ int main(int argc, char **argv)
 	    STORY(forget_with_ha_needs_the_target_too),
 	    STORY(a_cutover_that_loses_the_lead_to_a_failover_says_so),
 	    STORY(forget_with_ha_needs_its_mark_at_the_source),
+	    STORY(a_cancel_that_comes_too_late_fails),
 	};
 
 	story_take_arguments(argc, argv);
