@@ -133,9 +133,9 @@ endforeach()
 foreach(call state_stamp_load state_stamp_save state_record_take)
   target_link_options(test_journal_lead PRIVATE -Wl,--wrap=${call})
 endforeach()
-foreach(call openat fstat fstatat faccessat realpath readdir pread write close
-    fsync syncfs mkdirat renameat renameat2 unlinkat fgetxattr fstatfs usleep
-    clock_gettime inotify_init1 inotify_add_watch)
+foreach(call openat stat fstat fstatat faccessat realpath readdir pread write
+    close fsync syncfs mkdirat renameat renameat2 unlinkat fgetxattr fstatfs
+    usleep clock_gettime inotify_init1 inotify_add_watch)
   target_link_options(test_dir_faults PRIVATE -Wl,--wrap=${call})
 endforeach()
 

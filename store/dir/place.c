@@ -29,6 +29,22 @@ static bool from_root(const char *path, char out[PATH_MAX])
 	return n < PATH_MAX;
 }
 
+/* Is the path wrong, or has the file system failed? */
+static int status_of_path(int errnum)
+{
+	switch (errnum) {
+	case EACCES:
+		return KV_DENIED;
+	case ELOOP:
+	case ENAMETOOLONG:
+	case ENOENT:
+	case ENOTDIR:
+		return KV_BAD_ARGUMENT;
+	default:
+		return KV_NOT_REACHABLE;
+	}
+}
+
 int dir_place_find(const char *path, bool create, char **absolute,
 		   struct kv_err *err)
 {
@@ -41,9 +57,8 @@ int dir_place_find(const char *path, bool create, char **absolute,
 			       path);
 	}
 	if ((!found && errno != ENOENT) || !from_root(path, whole)) {
-		return kv_fail(err,
-			       errno == EACCES ? KV_DENIED : KV_BAD_ARGUMENT,
-			       "%s: %s", path, strerror(errno));
+		return kv_fail(err, status_of_path(errno), "%s: %s", path,
+			       strerror(errno));
 	}
 	if (found && !S_ISDIR(sb.st_mode)) {
 		return kv_fail(err, KV_BAD_ARGUMENT, "%s: not a folder", path);

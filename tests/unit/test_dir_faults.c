@@ -65,6 +65,7 @@ static bool fails(const char *call, const char *name)
 
 #define WRAPPED(call) __typeof__(call) __real_##call, __wrap_##call
 WRAPPED(openat);
+WRAPPED(stat);
 WRAPPED(fstat);
 WRAPPED(fstatat);
 WRAPPED(faccessat);
@@ -91,6 +92,11 @@ int __wrap_openat(int at, const char *name, int flags, ...)
 {
 	return fails("openat", name) ? -1
 				     : __real_openat(at, name, flags, 0600);
+}
+
+int __wrap_stat(const char *path, struct stat *sb)
+{
+	return fails("stat", "") ? -1 : __real_stat(path, sb);
 }
 
 static int with_ctime(int result, struct stat *sb)
@@ -351,6 +357,15 @@ static void expect_truth_or_error(struct world *w, struct store_scan req,
 		} while (was_hit());
 		assert_true(skip > 10);
 	}
+}
+
+static void an_io_error_at_the_folder_is_no_bad_path(void **state)
+{
+	plan_error("stat", 0, EIO);
+	assert_int_equal(try_open(*state, "d", 0), KV_NOT_REACHABLE);
+	assert_true(was_hit());
+	sh(*state, "touch file");
+	assert_int_equal(try_open(*state, "file/d", 0), KV_BAD_ARGUMENT);
 }
 
 static void an_io_error_hides_no_key(void **state)
@@ -713,6 +728,7 @@ static void the_files_of_another_writer_are_left_alone(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    TEST(an_io_error_at_the_folder_is_no_bad_path),
 	    TEST(an_io_error_hides_no_key),
 	    TEST(an_edit_shows_in_the_ctime_alone),
 	    TEST(an_edit_within_one_tick_is_noticed),
