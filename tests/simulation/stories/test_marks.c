@@ -316,6 +316,7 @@ static void forget_with_ha_needs_its_mark_at_the_source(void **state KV_UNUSED)
 	assert_ptr_equal(primary_of(host_a, "app"), west);
 	repair(east);
 	run(host_a, "cutover app --forget", 0, "forgotten");
+	AWAIT(primary_of(host_b, "app") == east);
 	mirrors_from(host_b, "app", east);
 }
 
