@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/base/err_text.h"
 #include "store/base/shown.h"
 
 #define AGAIN_MS 20
@@ -65,7 +66,7 @@ void api_error(struct web_request *q, unsigned status, const char *fmt, ...)
 	va_list args;
 
 	va_start(args, fmt);
-	(void)vsnprintf(text, sizeof text, fmt, args);
+	err_text_format(text, fmt, args);
 	va_end(args);
 	json_add_text(object, "error", text);
 	api_json(q, status, object);

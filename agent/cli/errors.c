@@ -8,6 +8,7 @@
 #include "agent/cli/out.h"
 #include "agent/report/suggest.h"
 #include "agent/route/login_hint.h"
+#include "store/base/err_text.h"
 
 int cli_exit_code(int status)
 {
@@ -77,7 +78,7 @@ int cli_complain(int code, const char *fmt, ...)
 	va_list args;
 
 	va_start(args, fmt);
-	(void)vsnprintf(text, sizeof(text), fmt, args);
+	err_text_format(text, fmt, args);
 	va_end(args);
 	print_line(text);
 	return code;

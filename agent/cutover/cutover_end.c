@@ -4,6 +4,7 @@
 
 #include "agent/cutover/cutover_int.h"
 #include "store/base/duration.h"
+#include "store/base/err_text.h"
 #include "store/base/log.h"
 
 /* DRAIN gets this long, even if the last change came just in time. */
@@ -36,7 +37,7 @@ static void KV_PRINTF(2, 3) set_reason(struct cutover *c, const char *fmt, ...)
 	va_list args;
 
 	va_start(args, fmt);
-	(void)vsnprintf(c->st.reason, sizeof c->st.reason, fmt, args);
+	err_text_format(c->st.reason, fmt, args);
 	va_end(args);
 }
 
@@ -76,7 +77,7 @@ enum cutover_result cutover_abort(struct cutover *c, enum cutover_end how,
 		return CUTOVER_OVER;
 	}
 	va_start(args, fmt);
-	(void)vsnprintf(c->st.reason, sizeof c->st.reason, fmt, args);
+	err_text_format(c->st.reason, fmt, args);
 	va_end(args);
 	abort_route(c, how);
 	/* A dry run goes on, to list the problems of all routes. */

@@ -6,6 +6,8 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "store/base/err_text.h"
+
 const char *kv_status_text(int status)
 {
 	switch (status) {
@@ -45,11 +47,8 @@ enum kv_class kv_status_class(int status)
 	}
 }
 
-/* The text is first written to a buffer, as err->text may be one of the
- * arguments. */
 int kv_fail(struct kv_err *err, int status, const char *fmt, ...)
 {
-	char text[KV_ERR_TEXT_MAX];
 	va_list args;
 
 	PRE(status != KV_OK);
@@ -57,39 +56,31 @@ int kv_fail(struct kv_err *err, int status, const char *fmt, ...)
 		return status;
 	}
 	va_start(args, fmt);
-	if (vsnprintf(text, sizeof text, fmt, args) < 0) {
-		text[0] = '\0';
-	}
+	err_text_format(err->text, fmt, args);
 	va_end(args);
 	err->status = status;
-	memcpy(err->text, text, strlen(text) + 1);
 	return status;
 }
 
-/* Appends to a text of at most `cap` bytes. What does not fit is cut. */
-static void append_text(char *text, size_t cap, const char *more)
+static void KV_PRINTF(2, 3) set_text(struct kv_err *err, const char *fmt, ...)
 {
-	size_t n = strlen(text);
-	size_t take = KV_MIN(strlen(more), cap - 1 - n);
+	va_list args;
 
-	memcpy(text + n, more, take);
-	text[n + take] = '\0';
+	va_start(args, fmt);
+	err_text_format(err->text, fmt, args);
+	va_end(args);
 }
 
 int kv_wrap(struct kv_err *err, const char *fmt, ...)
 {
-	char text[KV_ERR_TEXT_MAX];
+	char context[KV_ERR_TEXT_MAX];
 	va_list args;
 
 	PRE(err != NULL);
 	va_start(args, fmt);
-	if (vsnprintf(text, sizeof text, fmt, args) < 0) {
-		text[0] = '\0';
-	}
+	err_text_format(context, fmt, args);
 	va_end(args);
-	append_text(text, sizeof text, ": ");
-	append_text(text, sizeof text, err->text);
-	memcpy(err->text, text, strlen(text) + 1);
+	set_text(err, "%s: %s", context, err->text);
 	return err->status;
 }
 

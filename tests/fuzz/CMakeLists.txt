@@ -60,7 +60,8 @@ file(GLOB_RECURSE FUZZ_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/*.h
   ${PROJECT_SOURCE_DIR}/conf/*.h ${PROJECT_SOURCE_DIR}/agent/rules/*.h
   ${CMAKE_CURRENT_SOURCE_DIR}/*.h)
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bin)
-set(BASE store/base/mem.c store/base/slice.c store/base/status.c)
+set(BASE store/base/err_text.c store/base/mem.c store/base/slice.c
+  store/base/status.c)
 fuzz_test(fuzz_zk_frame ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_frame.c)
 fuzz_test(fuzz_zk_conn ${FUZZ_RUNS} ${BASE} store/base/sched.c

@@ -149,6 +149,38 @@ static void errors(void **state KV_UNUSED)
 	assert_string_equal(err.text, "");
 }
 
+static void
+test_a_long_name_does_not_crowd_out_the_reason(void **state KV_UNUSED)
+{
+	static const char letter[] = "\xe3\x81\x82";
+	char name[1000] = "";
+	struct kv_err err = {0};
+
+	for (size_t n = 0; n + sizeof letter <= sizeof name;
+	     n += strlen(letter)) {
+		memcpy(name + n, letter, sizeof letter);
+		(void)kv_fail(&err, KV_DENIED,
+			      "route %s is cut, and %s-back runs", name, name);
+		(void)kv_wrap(&err, "cutover %s", name);
+		assert_non_null(strstr(err.text, " is cut, and "));
+		assert_non_null(strstr(err.text, "-back runs"));
+		assert_true(slice_is_utf8(slice_str(err.text)));
+	}
+}
+
+static void test_many_words_are_cut_between_two_letters(void **state KV_UNUSED)
+{
+	char words[KV_ERR_TEXT_MAX + 1] = "";
+	struct kv_err err = {0};
+
+	for (size_t n = 0; n < KV_ERR_TEXT_MAX; n += 4) {
+		memcpy(words + n, " \xe3\x81\x82", 5);
+	}
+	(void)kv_fail(&err, KV_DENIED, "%s", words);
+	assert_int_equal(strlen(err.text), KV_ERR_TEXT_MAX - 3);
+	assert_true(slice_is_utf8(slice_str(err.text)));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -160,6 +192,8 @@ int main(void)
 	    cmocka_unit_test(hashes),
 	    cmocka_unit_test(statuses),
 	    cmocka_unit_test(errors),
+	    cmocka_unit_test(test_a_long_name_does_not_crowd_out_the_reason),
+	    cmocka_unit_test(test_many_words_are_cut_between_two_letters),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
