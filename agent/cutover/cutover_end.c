@@ -146,6 +146,12 @@ enum cutover_result cutover_abort_late(struct cutover *c)
 		    time,
 		    cutover_name_keys(&c->st.changing, keys, sizeof keys));
 	}
+	if (c->live->route != NULL && route_write_may_land(c->live->route)) {
+		return cutover_abort(c, CUTOVER_ABORTED,
+				     "after %s a write that the target has not "
+				     "answered may still change it; try again",
+				     time);
+	}
 	return cutover_abort(
 	    c, CUTOVER_ABORTED,
 	    "after %s the target has not caught up with the source", time);

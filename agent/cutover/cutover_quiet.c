@@ -174,7 +174,8 @@ enum cutover_result cutover_check_freeze(struct cutover *c)
 /* ---- DRAIN ---- */
 
 /* A delete that waits for the fuse is not in the target yet. After the switch,
- * its key would be live again. */
+ * its key would be live again. A write that lands after the switch could revive
+ * a key that an application has deleted by then. */
 static bool has_everything(const struct cutover *c)
 {
 	struct route_status st;
@@ -183,7 +184,7 @@ static bool has_everything(const struct cutover *c)
 		return false;
 	}
 	agent_status(c->live, &st);
-	return st.held_keys == 0;
+	return st.held_keys == 0 && !route_write_may_land(c->live->route);
 }
 
 /* Proceeds when the target has everything, and repeats if the source changes.

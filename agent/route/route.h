@@ -333,6 +333,9 @@ void route_want(struct route *r, uint64_t index);
 bool route_has(const struct route *r, uint64_t index);
 /* The same, but later changes may be on their way. */
 bool route_has_passed(const struct route *r, uint64_t index);
+/* A write whose answer was lost, in this run or the last, may land until the
+ * target's server has given it up. Is there one? */
+bool route_write_may_land(const struct route *r);
 /* Has the route handled all that the source had at that time of sched_now()? If
  * that is not known yet, this asks the source: call again soon. */
 bool route_has_as_of(struct route *r, uint64_t when_ms);

@@ -203,15 +203,19 @@ static void answer_fire(void *ctx)
 	route_maybe_answer(ctx, false);
 }
 
-/* A pause is answered when the target can no longer change. A write whose
- * answer was lost, in this run or the last, may land until the target's server
- * has given it up. */
+bool route_write_may_land(const struct route *r)
+{
+	bool lost = r->env.counts.done.unknown > 0 || !r->steer.no_intents;
+
+	return lost && sched_now(r->env.sched) < r->env.open.lands_until_ms;
+}
+
+/* A pause is answered when the target can no longer change. */
 void route_maybe_answer(struct route *r, bool last)
 {
 	struct route_steer *s = &r->steer;
 	uint64_t now = sched_now(r->env.sched);
 	bool rests = last || (!r->run.canceled && !r->u.draining);
-	bool lost = r->env.counts.done.unknown > 0 || !s->no_intents;
 	/* The route that a reload replaces by this one may still write. */
 	bool started = r->stage != STAGE_IDLE;
 	bool shared;
@@ -222,8 +226,7 @@ void route_maybe_answer(struct route *r, bool last)
 	}
 	shared = is_in_journal(r);
 	if (shared && (s->now->order != ROUTE_ORDER_PAUSE ||
-		       (rests && started &&
-			!(lost && now < r->env.open.lands_until_ms)))) {
+		       (rests && started && !route_write_may_land(r)))) {
 		answer_ok(r);
 	} else if (!shared && (last || now >= s->answer_ms)) {
 		(void)kv_fail(&err, KV_TIMED_OUT,

@@ -200,6 +200,24 @@ deletes_that_are_held_after_the_first_step_block(void **state KV_UNUSED)
 	assert_int_equal(count_marks(west, ""), 0);
 }
 
+/* The write would revive the key at the new primary. */
+static void a_write_that_may_still_land_is_awaited(void **state KV_UNUSED)
+{
+	west->kind.caps.write_timeout_ms = 40 * SECONDS;
+	begin_mirror(APP);
+	west->fate = FATE_LATER;
+	refuse(west, FAKE_WRITES, "/app/new", KV_UNKNOWN_OUTCOME);
+	put(east, "/app/new", "1");
+	AWAIT(refusals(west) > 0);
+	repair(west);
+	AWAIT(has(west, "/app/new", "1"));
+	run(host_a, "cutover app --timeout 6s", 1, "may still change it");
+	run(host_a, "cutover app", 0, "");
+	erase(west, "/app/new");
+	pass_time(40 * SECONDS);
+	assert_true(has(west, "/app/new", NULL));
+}
+
 static void a_target_that_takes_no_writes_blocks(void **state KV_UNUSED)
 {
 	struct process *cutover;
@@ -309,6 +327,7 @@ int main(int argc, char **argv)
 	    STORY(a_freeze_command_that_hangs_is_no_freeze),
 	    STORY(a_freeze_command_that_is_killed_is_no_freeze),
 	    STORY(deletes_that_are_held_after_the_first_step_block),
+	    STORY(a_write_that_may_still_land_is_awaited),
 	    STORY(a_target_that_takes_no_writes_blocks),
 	    STORY(a_route_that_lags_does_not_get_past_the_preview),
 	    STORY(a_source_that_refuses_at_once_is_not_flooded),
