@@ -49,6 +49,7 @@ struct keeper_switch {
 	struct state_cut record;
 	uint64_t reconcile_ms; /* an order for the route that runs afterwards */
 	bool marked;	       /* it is in a store already */
+	bool moves_pause;      /* to that route, from the one that ends */
 	/* Routes that must end before the others start. */
 	struct scope_work closing[2];
 };

@@ -86,6 +86,41 @@ void keeper_plan_switch(struct keeper *k, enum mark_side side,
 	if (runs && !keeper_has_ha(k) && (q == NULL || q->reconciles)) {
 		next->reconcile_ms = sched_wall(agent_sched(k->agent));
 	}
+	/* Whoever has paused this agent has not asked for this switch. With
+	 * `ha`, a pause is not the agent's own, but is in the journal. */
+	next->moves_pause = q == NULL && mark != NULL && !keeper_has_ha(k);
+}
+
+/* The route that runs by this record, at once or after a rejoin. */
+static const char *route_to_run(const struct keeper *k,
+				const struct state_cut *record)
+{
+	return record->cut_ms == 0 || record->back ? k->cut->name
+						   : k->cut->back;
+}
+
+static int move_pause(struct keeper *k)
+{
+	struct state *st = k->agent->state;
+	const char *from = route_to_run(k, &k->cut->row);
+	const char *to = route_to_run(k, &k->next.record);
+	struct state_orders old, next;
+
+	if (!k->next.moves_pause || from == to) {
+		return KV_OK;
+	}
+	if (state_orders_load(st, from, &old, &k->err) != KV_OK ||
+	    old.paused_ms == 0 ||
+	    state_orders_load(st, to, &next, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	next.paused_ms = old.paused_ms;
+	next.until_ms = old.until_ms;
+	old.paused_ms = old.until_ms = 0;
+	if (state_orders_save(st, to, &next, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	return state_orders_save(st, from, &old, &k->err);
 }
 
 /* Saves the order to reconcile, if the switch needs one. */
@@ -149,6 +184,9 @@ static void save_work(void *ctx)
 	struct keeper *k = ctx;
 
 	k->err.status = save_order(k);
+	if (k->err.status == KV_OK) {
+		k->err.status = move_pause(k);
+	}
 	if (k->err.status == KV_OK) {
 		k->err.status = state_cut_save(k->agent->state, &k->next.record,
 					       NULL, &k->err);

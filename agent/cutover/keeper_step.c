@@ -156,6 +156,7 @@ static enum keeper_stage after_rest(struct keeper *k)
 {
 	const struct agent_route *r = agent_find(k->agent, k->cut->name);
 	struct list *first = list_first(&k->asks);
+	bool is_unsure;
 
 	if (scope_timer_running(&k->timer)) {
 		return KEEPER_NONE;
@@ -169,11 +170,15 @@ static enum keeper_stage after_rest(struct keeper *k)
 		k->next.marked = false;
 		return save(k, MARK_SOURCE, NULL);
 	}
+	is_unsure = k->ask != NULL && k->ask->unsure;
+	if (r == NULL && is_unsure && k->stores.fingerprint != NULL) {
+		return KEEPER_READ; /* the stores of the last round can tell */
+	}
 	if (r == NULL) {
 		(void)kv_fail(&k->err, KV_CANCELED, "route %s no longer exists",
 			      k->cut->name);
 		/* A reload may bring it back. */
-		return k->ask != NULL && k->ask->unsure ? retry(k) : give_up(k);
+		return is_unsure ? retry(k) : give_up(k);
 	}
 	return keeper_open_stores(k, r) == KV_OK ? KEEPER_READ : retry(k);
 }

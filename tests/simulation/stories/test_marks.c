@@ -36,10 +36,21 @@ static void a_mark_that_may_be_written_outlasts_a_reload(void **state KV_UNUSED)
 	cutover = cut_over_until_mark();
 	lose_mark_write(west, FATE_DONE);
 	reload(host_a, CFG);
-	pass_time(20 * SECONDS);
-	reload(host_a, APP);
 	ends(cutover, 0, "");
+	reload(host_a, APP);
 	mirrors_from(host_a, "app", west);
+}
+
+static void a_leader_that_loses_the_route_writes_no_mark(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(HA APP);
+	cutover = cut_over_until_mark();
+	lose_mark_write(west, FATE_NEVER);
+	reload(host_a, HA CFG);
+	ends(cutover, 3, "");
+	assert_int_equal(count_marks(west, ""), 0);
 }
 
 static void
@@ -194,6 +205,40 @@ static void a_paused_route_follows_a_failover(void **state KV_UNUSED)
 	assert_ptr_equal(primary_of(host_a, "app"), west);
 }
 
+static void a_pause_outlasts_a_cutover_elsewhere(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "ctl pause app", 0, "");
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	run(host_b, "cutover app", 0, "");
+	kill_agent(host_b);
+	AWAIT(primary_of(host_a, "app") == west);
+	put(west, "/app/a", "2");
+	pass_time(30 * SECONDS);
+	assert_true(has(east, "/app/a", "1"));
+	run(host_a, "ctl resume app-back", 0, "");
+	AWAIT(has(east, "/app/a", "2"));
+	run(host_a, "cutover app --back", 0, "");
+	mirrors_from(host_a, "app", east);
+}
+
+static void a_pause_outlasts_a_rejoin_elsewhere(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "ctl pause app", 0, "");
+	run(host_b, "failover app --force", 0, "");
+	AWAIT(primary_of(host_a, "app") == west);
+	start_agent(host_b);
+	run(host_b, "failover app --rejoin", 0, "");
+	kill_agent(host_b);
+	put(west, "/app/a", "2");
+	pass_time(30 * SECONDS);
+	assert_true(has(east, "/app/a", "1"));
+	run(host_a, "ctl resume app-back", 0, "");
+	AWAIT(has(east, "/app/a", "2"));
+}
+
 static void a_route_that_starts_paused_finds_the_mark(void **state KV_UNUSED)
 {
 	struct slice backup;
@@ -337,6 +382,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest stories[] = {
 	    STORY(a_mark_that_may_be_written_outlasts_an_outage),
 	    STORY(a_mark_that_may_be_written_outlasts_a_reload),
+	    STORY(a_leader_that_loses_the_route_writes_no_mark),
 	    STORY(a_mark_that_may_be_written_outlasts_a_full_state_file),
 	    STORY(a_mark_that_is_surely_not_written_is_given_up),
 	    STORY(no_mark_is_written_if_the_new_ledger_cannot_be_kept),
@@ -348,6 +394,8 @@ int main(int argc, char **argv)
 	    STORY(forget_fails_if_the_mark_cannot_be_deleted),
 	    STORY(forget_covers_the_record_of_an_earlier_name),
 	    STORY(a_paused_route_follows_a_failover),
+	    STORY(a_pause_outlasts_a_cutover_elsewhere),
+	    STORY(a_pause_outlasts_a_rejoin_elsewhere),
 	    STORY(a_route_that_starts_paused_finds_the_mark),
 	    STORY(a_cutover_does_not_replace_the_mark_of_a_failover),
 	    STORY(marks_that_cannot_be_read_are_not_taken_for_absent),
