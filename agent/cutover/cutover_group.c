@@ -2,8 +2,7 @@
  * its own, and they wait for each other twice: at the end of LOOK, and before
  * the switch. They then take turns at the three steps of keeper_group.c:
  *
- *   the others pledge, one after the other --> one decides --> the others
- * follow
+ *   the others pledge, in turn --> one decides --> the others follow
  *
  * A single route is a group of one, which decides.
  */
@@ -144,8 +143,7 @@ static const char *find_obstacle(const struct cutover *c)
 	}
 	if (c->quiet.heard) {
 		return "the source changed just before the switch; stop all "
-		       "its "
-		       "writers, and try again";
+		       "its writers, and try again";
 	}
 	return NULL;
 }

@@ -79,6 +79,7 @@ static const struct cutover_stage forget_stages[] = {
 static const struct cutover_stage forget_ha_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   POLLS,  NULL,                   forget_check_record},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_SWITCH, AWAITS, forget_begin_outrank,   cutover_check_switch},
 };
 

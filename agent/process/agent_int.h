@@ -113,7 +113,7 @@ struct agent {
 	struct list closing;  /* removed routes that have not ended yet */
 	struct list passes;   /* see struct agent_pass */
 	struct list cuts;     /* struct agent_cut, as they are saved */
-	struct list cutovers; /* the last one of each route, see cutover.c */
+	struct list cutovers; /* the last one of each route, see cutover.h */
 	/* By a route's name; `a`: its rows may be older than a journal. */
 	struct key_table journaled;
 	unsigned next_rank; /* of the next route that is added */
