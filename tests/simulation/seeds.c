@@ -162,6 +162,18 @@ static bool run_in_child(struct seeds *s, uint64_t number)
 	return WIFEXITED(status) && WEXITSTATUS(status) == EXIT_SUCCESS;
 }
 
+/* A seed that fails anyway has not found the planted bug. */
+static bool fails_without_plant(struct seeds *s, uint64_t number)
+{
+	unsigned plant = s->opt.plant;
+	bool ok;
+
+	s->opt.plant = 0;
+	ok = run_in_child(s, number);
+	s->opt.plant = plant;
+	return !ok;
+}
+
 static void run_all(struct seeds *s)
 {
 	const struct options *o = &s->opt;
@@ -172,6 +184,9 @@ static void run_all(struct seeds *s)
 	for (uint64_t number = o->from; number <= o->to; number++) {
 		bool ok = forks ? run_in_child(s, number) : run_here(s, number);
 
+		if (!ok && o->expect_found && o->plant != 0) {
+			ok = fails_without_plant(s, number);
+		}
 		s->ran++;
 		s->failed += !ok;
 		if (!ok && (!survives || o->expect_found)) {

@@ -14,7 +14,8 @@ add_executable(walk walk_apps.c walk_check.c walk_command.c walk_faults.c walk_m
   walk_marks.c walk_operator.c walk_plan.c walk_plant.c walk_risks.c walk_runbook.c
   walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site)
-foreach(call agent_open_pass decide_conflict mark_write_start rescue_add)
+foreach(call agent_open_pass decide_conflict mark_write_start rescue_add
+    route_command route_health)
   target_link_options(walk PRIVATE -Wl,--wrap=${call})
 endforeach()
 
@@ -28,9 +29,8 @@ kv_test(simulation/walk-1 simulation ${WALK_MANY} --seeds 1..1000 --coverage)
 kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage)
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat)
 
-# The seeds above pass, so one that fails here has found the planted bug.
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
-    unread-mark blind-adopt unsaved)
+    unread-mark blind-adopt unsaved always-fine no-resume)
   kv_test(simulation/walk-plant-${plant} simulation
     ${WALK_MANY} --seeds 1..2000 --plant ${plant} --expect-found)
 endforeach()

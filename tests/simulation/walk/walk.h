@@ -88,6 +88,7 @@
 	X(claims_checked)     \
 	X(primaries_checked)  \
 	X(lacks_watched)      \
+	X(remedies_left_out)  \
 	X(mirrors_following)
 
 struct walk_counts {
@@ -145,6 +146,7 @@ struct tree_key {
 /* The last successful switch, as the operator saw it. */
 struct told_switch {
 	bool was_failover;
+	uint64_t time_ms;
 	size_t first_value; /* the number of the first value after it */
 	struct fake_moment old_store;
 };
@@ -413,6 +415,8 @@ void apps_end_sessions(struct walk *w, const struct tree *t);
 bool is_session_key(struct slice key);
 /* A client that was overlooked writes at a mirror. */
 void apps_stray(struct walk *w);
+/* A client writes a value to both stores, and then another to the mirror. */
+void apps_straddle(struct walk *w, struct tree *t);
 
 /* ---- walk_faults.c ---- */
 
@@ -421,6 +425,8 @@ void fault_strike(struct node *n);
 /* The node loses its agent, or both stores for longer than a command waits. */
 void fault_strike_hard(struct node *n);
 void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms);
+/* The store is wiped, or goes back to a backup. */
+void fault_restore(struct walk *w, enum site_world side);
 void fault_lose_state(struct node *n);
 /* Ends all outages, cuts and freezes. */
 void faults_heal(struct walk *w);

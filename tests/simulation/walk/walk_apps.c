@@ -291,26 +291,62 @@ static bool rejoin_must_save(const struct tree *t)
 	       t->marks[SITE_WEST].generation != 0;
 }
 
-void apps_stray(struct walk *w)
+static size_t new_stray_value(struct walk *w, struct tree *t, size_t key)
 {
-	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
-	size_t key = walk_pick(w, w->n_keys), number = 0;
+	size_t number = new_value(w, t, key);
 
-	if (!may_stray(w, t, key)) {
-		return;
-	}
-	if (walk_one_in(w, 3)) {
-		/* An equal value is easily taken for the route's own. */
-		number = value_number(tree_rev(w, t, key, t->primary));
-	} else if (!walk_one_in(w, 4)) {
-		number = new_value(w, t, key);
-		w->values[number].is_owed =
-		    rejoin_must_save(t) || risk_take(w, RISK_UNSAVED_CONFLICT);
-		w->values[number].races_rejoin = t->is_rejoining;
-	}
+	w->values[number].is_owed =
+	    rejoin_must_save(t) || risk_take(w, RISK_UNSAVED_CONFLICT);
+	w->values[number].races_rejoin = t->is_rejoining;
+	return number;
+}
+
+static void write_stray(struct walk *w, struct tree *t, size_t key,
+			size_t number)
+{
 	change(w, t, key, tree_mirror(t), number);
 	t->keys[key].has_stray = true;
 	t->may_have_leftovers = true;
 	w->counts->stray_writes++;
 	values_write_off(w);
+}
+
+/* An equal value is easily taken for the route's own. */
+static void write_equal_stray(struct walk *w, struct tree *t, size_t key)
+{
+	write_stray(w, t, key, value_number(tree_rev(w, t, key, t->primary)));
+}
+
+void apps_stray(struct walk *w)
+{
+	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
+	size_t key = walk_pick(w, w->n_keys);
+
+	if (!may_stray(w, t, key)) {
+		return;
+	}
+	if (walk_one_in(w, 3)) {
+		write_equal_stray(w, t, key);
+	} else if (walk_one_in(w, 4)) {
+		write_stray(w, t, key, 0);
+	} else {
+		write_stray(w, t, key, new_stray_value(w, t, key));
+	}
+}
+
+void apps_straddle(struct walk *w, struct tree *t)
+{
+	size_t key = walk_pick(w, w->n_keys);
+
+	if (!may_write(w, t)) {
+		return;
+	}
+	apps_write(w, t, key, false);
+	if (may_stray(w, t, key)) {
+		write_equal_stray(w, t, key);
+	}
+	walk_wait(w, walk_pick(w, 1000));
+	if (may_stray(w, t, key)) {
+		write_stray(w, t, key, new_stray_value(w, t, key));
+	}
 }

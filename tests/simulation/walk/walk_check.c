@@ -21,6 +21,9 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...)
 
 /* ---- each write ---- */
 
+/* So long after a switch, an agent may not have noticed it. */
+#define LATE_MS 60000
+
 /* One write of kvmirror to a key of a tree. */
 struct write {
 	struct tree *tree;
@@ -50,7 +53,8 @@ static bool is_late_change(const struct walk *w, const struct write *x)
 	const struct fake_key *old = tree_key(w, t, x->key, tree_mirror(t));
 	bool has_waited = !t->last.was_failover && !w->had_two_writers;
 
-	if (has_waited || x->old_value >= t->last.first_value) {
+	if (has_waited || walk_now(w) > t->last.time_ms + LATE_MS ||
+	    x->old_value >= t->last.first_value) {
 		return false;
 	}
 	if (x->new_value == 0) {
@@ -183,7 +187,7 @@ static bool may_be_leftover(const struct walk *w, const struct tree *t,
 	if (!t->may_have_leftovers && !w->had_odd_settings) {
 		return false;
 	}
-	return value == 0 || !w->values[value].is_owed;
+	return value == 0 || !is_owed(w, value);
 }
 
 size_t tree_first_difference(const struct walk *w, const struct tree *t)

@@ -219,6 +219,7 @@ void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
 	      w->site.worlds[side].name);
 	t->primary = side;
 	t->last = (struct told_switch){.was_failover = was_failover,
+				       .time_ms = walk_now(w),
 				       .first_value = w->n_values,
 				       .old_store = {old->era, old->index}};
 	t->mirror_is_damaged = t->primary_is_wiped;

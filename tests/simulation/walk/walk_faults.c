@@ -198,7 +198,7 @@ static bool may_rewind(struct walk *w, const struct fake_world *world,
 	       to.era == world->era && risk_take(w, RISK_UNNOTICED_RESTORE);
 }
 
-static void restore(struct walk *w, enum site_world side)
+void fault_restore(struct walk *w, enum site_world side)
 {
 	struct fake_world *world = &w->site.worlds[side];
 	struct fake_moment to = draw_moment(w, world);
@@ -207,6 +207,7 @@ static void restore(struct walk *w, enum site_world side)
 	if (!risks_of_restore(w, side, to)) {
 		return;
 	}
+	w->trouble_ms = walk_now(w);
 	trace("%s: goes back to index %llu of era %u%s", world->name,
 	      (unsigned long long)to.index, to.era,
 	      gets_identity ? ", with a new identity" : "");
@@ -220,7 +221,7 @@ static void restore(struct walk *w, enum site_world side)
 
 static void restore_store(struct node *n)
 {
-	restore(n->w, any_side(n->w));
+	fault_restore(n->w, any_side(n->w));
 }
 
 /* ---- state files ---- */
@@ -316,7 +317,7 @@ static void move_store(struct node *n)
 	trace("%s: has moved", w->site.worlds[side].name);
 	w->site.worlds[side].first_port = n->setup.ports[side];
 	if (walk_one_in(w, 2)) {
-		restore(w, side);
+		fault_restore(w, side);
 	}
 	roll_out(w, n);
 }

@@ -147,6 +147,13 @@ static void type_command(struct walk *w, struct command c)
 	}
 	command_run(w, &c);
 	w->trap.node = NULL;
+	if (c.verb == VERB_FAILOVER && tree_has_unaware_agent(w, c.trees[0]) &&
+	    walk_one_in(w, 2)) {
+		apps_straddle(w, c.trees[0]);
+	}
+	if (c.verb == VERB_FORGET && walk_one_in(w, 2)) {
+		fault_restore(w, tree_mirror(c.trees[0]));
+	}
 	if (walk_one_in(w, 2)) {
 		apps_wake(w);
 	}

@@ -26,7 +26,11 @@
 	/* Nor before other decisions about another client's value. */   \
 	X(BLIND_ADOPT, "blind-adopt")                                    \
 	/* A rejoin does not save one of the keys. */                    \
-	X(UNSAVED, "unsaved")
+	X(UNSAVED, "unsaved")                                            \
+	/* Health is "fine", whatever the route does. */                 \
+	X(ALWAYS_FINE, "always-fine")                                    \
+	/* A paused route cannot be resumed. */                          \
+	X(NO_RESUME, "no-resume")
 
 #define CONSTANT(constant, name) constant,
 enum plant { PLANT_MAP(CONSTANT) };
@@ -119,4 +123,28 @@ void __wrap_decide_conflict(struct batch_item *it,
 	if (planted == (out->conflict ? UNREAD_MARK : BLIND_ADOPT)) {
 		it->needs_marks = false;
 	}
+}
+
+/* ---- what the operator sees, and orders ---- */
+
+WRAPPED(struct route_health, route_health, const struct route_status *s,
+	uint64_t now_ms);
+struct route_health __wrap_route_health(const struct route_status *s,
+					uint64_t now_ms)
+{
+	struct route_health health = __real_route_health(s, now_ms);
+
+	if (planted == ALWAYS_FINE) {
+		health.level = HEALTH_FINE;
+	}
+	return health;
+}
+
+WRAPPED(void, route_command, struct route *r, struct route_command *c);
+void __wrap_route_command(struct route *r, struct route_command *c)
+{
+	if (planted == NO_RESUME && c->order == ROUTE_ORDER_RESUME) {
+		c->order = ROUTE_ORDER_PAUSE;
+	}
+	__real_route_command(r, c);
 }

@@ -193,6 +193,9 @@ bool risks_of_command(struct walk *w, const struct command *c)
 		return passes(w, is_behind_marks(c, t), RISK_SLOW_CLOCK) &&
 		       passes(w, t->primary_is_wiped, RISK_LAST_COPY) &&
 		       passes(w, may_be_stale(w, c, t), RISK_STALE_FINISH);
+	case VERB_REJOIN:
+		return passes(w, tree_has_unaware_agent(w, t),
+			      RISK_LATE_CHANGE);
 	case VERB_FORGET:
 		return risks_of_forget(w, c, t);
 	case VERB_RELEASE:

@@ -187,6 +187,7 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 		return false;
 	}
 	if (!risks_of_command(w, &c)) {
+		w->counts->remedies_left_out++;
 		return true; /* the remedy would expose a known fault */
 	}
 	command_run(w, &c);
