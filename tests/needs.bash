@@ -66,7 +66,7 @@ needs_of() {
 	case $1 in
 	unit/*)
 		echo "asan:$name"
-		apt libsasl2-modules openssl sqlite3
+		apt libsasl2-modules libsasl2-modules-gssapi-mit openssl sqlite3
 		;;
 	fuzz/*)
 		echo "asan:$name"

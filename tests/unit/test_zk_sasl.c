@@ -280,7 +280,12 @@ static unsigned close_while_it_hangs(const char *dir, unsigned logins)
 						    &w.err),
 				 KV_OK);
 	}
-	test_loop_until(&w.loop, &kdc.is_asked);
+	while (!kdc.is_asked && !w.stepped) {
+		(void)uv_run(&w.loop.uv, UV_RUN_ONCE);
+	}
+	if (w.stepped) {
+		fail_msg("the login has ended early: %s", w.err.text);
+	}
 	for (unsigned i = 0; i < logins; i++) {
 		zk_sasl_login_close(all[i]);
 	}
