@@ -422,7 +422,8 @@ void apps_straddle(struct walk *w, struct tree *t);
 
 /* One fault, which is likely to hit this node. */
 void fault_strike(struct node *n);
-/* The node loses its agent, or both stores for longer than a command waits. */
+/* The node loses its agent, perhaps with its state file, or loses both stores
+ * for longer than a command waits. */
 void fault_strike_hard(struct node *n);
 void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms);
 /* The store is wiped, or goes back to a backup. */

@@ -284,11 +284,13 @@ static bool may_stray(struct walk *w, const struct tree *t, size_t key)
 }
 
 /* Only a rejoin saves what it replaces. A route without a record of the
- * failover waits for one only if its target has a mark. */
+ * failover waits for one only if its target still has its last mark. */
 static bool rejoin_must_save(const struct tree *t)
 {
-	return tree_mark(t).way == WAY_WAITING &&
-	       t->marks[SITE_WEST].generation != 0;
+	uint64_t generation = t->marks[SITE_WEST].generation;
+
+	return tree_mark(t).way == WAY_WAITING && generation != 0 &&
+	       generation >= t->written[SITE_WEST];
 }
 
 static size_t new_stray_value(struct walk *w, struct tree *t, size_t key)

@@ -397,6 +397,9 @@ void fault_strike_hard(struct node *n)
 	w->trouble_ms = walk_now(w);
 	if (walk_one_in(w, 2)) {
 		kill_agent(n);
+		if (!node_has_agent(n) && walk_one_in(w, 2)) {
+			fault_lose_state(n);
+		}
 		return;
 	}
 	cut_link_until(n, SITE_EAST, until_ms);

@@ -127,7 +127,12 @@ static void set_trap(struct walk *w, const struct command *c)
 	struct trap *trap = &w->trap;
 
 	*trap = (struct trap){.node = c->node, .point = ""};
-	if (walk_one_in(w, 2)) {
+	if (c->n_trees > 1 && walk_one_in(w, 3)) {
+		/* One route has switched, and the other has yet to. */
+		trap->point = "cutover.marked";
+		trap->points = 1;
+		trap->strikes_hard = true;
+	} else if (walk_one_in(w, 2)) {
 		trap->point = "mark.sent";
 		trap->points = 1 + (unsigned)walk_pick(w, 2 * c->n_trees - 1);
 		trap->steps = (unsigned)walk_pick(w, 4);
