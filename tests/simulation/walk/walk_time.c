@@ -49,12 +49,16 @@ static void maybe_land_late_writes(struct node *n)
 	struct fake_world *west = &w->site.worlds[SITE_WEST];
 	bool any =
 	    !list_empty(&east->late_writes) || !list_empty(&west->late_writes);
-	bool switches = false;
+	bool writes_mark = false;
 
 	for (size_t i = 0; i < w->n_trees; i++) {
-		switches = switches || tree_is_switching(w, &w->trees[i]);
+		const struct tree *t = &w->trees[i];
+
+		writes_mark = writes_mark || tree_is_switching(w, t) ||
+			      command_on(w, t, VERB_REJOIN) != NULL ||
+			      command_on(w, t, VERB_FINISH) != NULL;
 	}
-	if (any && switches && !risk_take(w, RISK_LATE_MARK)) {
+	if (any && writes_mark && !risk_take(w, RISK_LATE_MARK)) {
 		fake_settle(east);
 		fake_settle(west);
 	}
