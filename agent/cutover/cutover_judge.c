@@ -25,10 +25,14 @@ static bool has_version(const struct state_row *row)
 static bool may_have_expired(const struct cutover *c, struct slice key,
 			     const struct state_row *row)
 {
-	return c->judge.expires && row->kind == STATE_ROW_OWNED &&
-	       row->version_b <= c->adopt->since &&
-	       (!c->counters.no_ttl ||
-		key_table_find(&c->adopt->empty, key) != NULL);
+	if (!c->judge.expires || row->kind != STATE_ROW_OWNED) {
+		return false;
+	}
+	if (row->version_b > c->adopt->since) {
+		return false;
+	}
+	return !c->counters.no_ttl ||
+	       key_table_find(&c->adopt->empty, key) != NULL;
 }
 
 /* Does only one side have the key, which the route has never written? `extra`:
@@ -189,6 +193,16 @@ static void judge_work(void *ctx)
 	c->job_err.status = status;
 }
 
+/* May the source's server have removed keys while they were compared? */
+static bool may_have_lost_keys(const struct cutover *c,
+			       const struct route_env *env)
+{
+	if (!store_capabilities(env->source)->hierarchical) {
+		return false;
+	}
+	return c->quiet.heard || c->judge.unheard != env->watch.unheard + 1;
+}
+
 /* Has the route put the expired keys again, and decides whether VERIFY must be
  * repeated: for those, or because the source's server may have removed keys
  * during the comparison. */
@@ -207,8 +221,7 @@ static void follow_up(struct cutover *c)
 		j->compares_again = true;
 	}
 	if (blocks && c->st.step == CUTOVER_VERIFY && !cutover_is_late(c) &&
-	    store_capabilities(env->source)->hierarchical &&
-	    (c->quiet.heard || j->unheard != env->watch.unheard + 1)) {
+	    may_have_lost_keys(c, env)) {
 		j->unheard = env->watch.unheard + 1;
 		j->compares_again = true;
 		cutover_clear_keys(&j->different);

@@ -1,111 +1,32 @@
 /* old_store.c: see old_store.h. Callbacks record what has happened, and step()
  * starts whatever can be started. A round judges the keys that were queued when
  * it began. */
-#include "agent/cutover/old_store.h"
-
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "agent/cutover/cutover_keys.h"
+#include "agent/cutover/old_store_int.h"
 #include "agent/process/agent_int.h"
 #include "agent/process/empty_store.h"
-#include "agent/read/merge.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
 #include "agent/write/decide.h"
-#include "agent/write/named.h"
 #include "agent/write/stray.h"
-#include "state/commit.h"
 #include "store/base/log.h"
-#include "store/base/scope.h"
 
-#define CHUNK 64	 /* keys that are read together */
-#define QUEUE_FULL 4096	 /* the watch and the scan pause at this length */
 #define ROUND_MS 1000	 /* between rounds, unless the queue is full */
 #define RETRY_MS 15000	 /* the longest wait after an error */
 #define LOAD_POLL_MS 100 /* while ROUTE-back loads its state */
 #define PATIENCE_MS 3000 /* --finish tolerates errors for this long */
 #define SILENCE_MS 20000 /* ... and a store that does not answer */
 
-/* key_entry.a of a key that is counted. OVERWRITTEN is final. */
-enum { PRESENT = 1, OVERWRITTEN };
-
-struct queue {
-	struct arena arena;
-	struct slice *keys;
-	size_t n, cap;
-};
-
-/* The part of a round that is being judged. Its keys are read at the store
- * first, and then in the ledger. */
-struct chunk {
-	enum { CHUNK_NONE, CHUNK_READS_STORE, CHUNK_READS_LEDGER } stage;
-	size_t pos, n;	   /* in `round` */
-	bool moved[CHUNK]; /* ROUTE-back has saved the key's row meanwhile */
-	struct named read;
-	struct scope_work reading;
-	struct scope_job job;
-	/* The job's results. */
-	struct arena arena;
-	struct state_row rows[CHUNK];
-	struct state_intent *intents;
-	struct state_conflict *conflicts;
-	int64_t *seqs;
-	size_t n_intents, n_conflicts;
-	struct kv_err err;
-};
-
-struct old_store {
-	struct agent_route *back;
-	struct route_env *env; /* of `back` */
-	int64_t route;	       /* its number in the state; 0: not known yet */
-	struct store *store, *empty;
-
-	struct sched_task step;
-	struct scope scope; /* canceled by old_store_close */
-	struct scope_timer timer, silence;
-	struct backoff backoff;
-	uint64_t retry_ms, round_ms; /* the next retry, and the next round */
-
-	struct store_watch *watch;
-	struct store_next next;
-	struct scope_work pulling;
-
-	bool rescan;
-	struct merge *merge; /* NULL: there is none, or it is being closed */
-	struct scope_work scanning; /* until the merge is closed */
-	bool merge_paused;
-	/* LAST_ROUND judges what the scan has queued last. */
-	enum { FAILED, SCANNING, SCANNED, LAST_ROUND, COMPLETE } stage;
-	uint64_t scans;	   /* how many have begun */
-	struct list looks; /* struct old_store_look, the oldest first */
-
-	struct queue queue, round;
-	bool in_round;
-	struct chunk chunk;
-	int64_t seq; /* of the last conflict that was counted */
-
-	struct key_table counted;
-	struct old_store_status found, shown;
-
-	void (*closed)(void *ctx);
-};
-
 static uint64_t now(const struct old_store *w)
 {
 	return sched_now(w->env->sched);
 }
 
-static void wake(void *ctx)
-{
-	struct old_store *w = ctx;
-
-	scope_wake(&w->scope);
-}
-
 static void wake_after(struct old_store *w, uint64_t ms)
 {
-	scope_timer_start(&w->scope, &w->timer, ms, wake, w);
+	scope_timer_start(&w->scope, &w->timer, ms, old_store_wake, w);
 }
 
 /* ---- results ---- */
@@ -195,7 +116,7 @@ static void note_trouble(struct old_store *w, const struct kv_err *err)
 	memcpy(w->shown.unchecked, err->text, sizeof err->text);
 	w->retry_ms =
 	    now(w) + backoff_next(&w->backoff, sched_random(w->env->sched));
-	wake(w);
+	old_store_wake(w);
 }
 
 static void fail(struct old_store *w, const struct kv_err *err)
@@ -206,45 +127,7 @@ static void fail(struct old_store *w, const struct kv_err *err)
 	answer(w, now(w) - KV_MIN(now(w), (uint64_t)PATIENCE_MS), err->text);
 }
 
-static bool is_counted(const struct key_entry *e, const void *ctx)
-{
-	(void)ctx;
-	return e != NULL && e->a != 0;
-}
-
-/* Counts the key as `how`, or with 0 no longer. */
-static void count(struct old_store *w, struct slice key, uint64_t how,
-		  const char *kind)
-{
-	struct cutover_keys *k = &w->found.changed;
-	const struct key_entry *was = key_table_find(&w->counted, key);
-	struct key_entry *e;
-
-	if (is_counted(was, NULL) ? was->a == OVERWRITTEN : how == 0) {
-		return;
-	}
-	e = key_table_add(&w->counted, key, is_counted, NULL);
-	cutover_unlist_key(k, key);
-	k->n -= e->a != 0 ? 1 : 0;
-	e->a = how;
-	w->found.overwritten += how == OVERWRITTEN ? 1 : 0;
-	if (how != 0) {
-		cutover_add_key(k, key, kind);
-	}
-}
-
 /* ---- which keys to look at ---- */
-
-static void enqueue(struct old_store *w, struct slice key)
-{
-	struct queue *q = &w->queue;
-
-	mem_grow((void **)&q->keys, &q->cap, q->n + 1, sizeof *q->keys);
-	q->keys[q->n++] = slice_dup(&q->arena, key);
-	if (q->n == 1 || q->n == QUEUE_FULL) {
-		wake(w);
-	}
-}
 
 static void close_watch(struct old_store *w)
 {
@@ -272,27 +155,10 @@ static void next_cb(struct store_next *req)
 	}
 	for (size_t i = 0; i < b->n; i++) {
 		if (filter_pass(w->env->conf, b->changes[i].key)) {
-			enqueue(w, b->changes[i].key);
+			old_store_enqueue(w, b->changes[i].key);
 		}
 	}
 	store_batch_free(b);
-}
-
-/* A saved row can settle a stray write without any event at the old store: the
- * primary may have been given the same value. */
-static void row_saved_cb(void *ctx, struct slice key)
-{
-	struct old_store *w = ctx;
-	struct chunk *c = &w->chunk;
-
-	for (size_t i = 0; c->stage != CHUNK_NONE && i < c->n; i++) {
-		if (slice_eq(w->round.keys[c->pos + i], key)) {
-			c->moved[i] = true;
-		}
-	}
-	if (is_counted(key_table_find(&w->counted, key), NULL)) {
-		enqueue(w, key);
-	}
 }
 
 static bool item_cb(void *ctx, const struct merge_item *item)
@@ -304,7 +170,7 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	note_progress(w);
 	decide_input(w->env, &read, &in);
 	if (!item->outside && stray_kind(w->env, &in.target, in.row) != NULL) {
-		enqueue(w, item->key);
+		old_store_enqueue(w, item->key);
 	}
 	w->merge_paused = w->queue.n >= QUEUE_FULL;
 	return !w->merge_paused;
@@ -318,7 +184,7 @@ static void end_cb(void *ctx, const struct kv_err *err)
 		fail(w, err);
 	} else if (w->stage == SCANNING) {
 		w->stage = SCANNED;
-		wake(w);
+		old_store_wake(w);
 	}
 }
 
@@ -369,108 +235,7 @@ static void begin_scan(struct old_store *w)
 	merge_start(w->merge);
 }
 
-/* ---- judging them ---- */
-
-static void cancel_read(void *read)
-{
-	named_cancel(read);
-}
-
-static void read_cb(struct named *req)
-{
-	struct chunk *c = req->data;
-
-	(void)scope_end(&c->reading);
-}
-
-/* An empty chunk reads only the journal. */
-static void begin_chunk(struct old_store *w)
-{
-	struct chunk *c = &w->chunk;
-
-	PRE(c->stage == CHUNK_NONE && c->pos <= w->round.n);
-	c->stage = CHUNK_READS_STORE;
-	c->n = KV_MIN(w->round.n - c->pos, (size_t)CHUNK);
-	memset(c->moved, 0, sizeof c->moved);
-	c->read = (struct named){.store = w->store, .cb = read_cb, .data = c};
-	for (size_t i = 0; i < c->n; i++) {
-		named_add(&c->read, w->round.keys[c->pos + i]);
-	}
-	scope_begin(&w->scope, &c->reading, cancel_read, &c->read);
-	named_start(&c->read);
-}
-
-static void ledger_work(void *ctx)
-{
-	struct old_store *w = ctx;
-	struct chunk *c = &w->chunk;
-	struct state *st = w->env->state;
-	int64_t *ids;
-	int status = KV_OK;
-
-	kv_err_clear(&c->err);
-	if (c->n > 0) {
-		status = state_ledger_get(st, w->route, w->round.keys + c->pos,
-					  c->n, c->rows, &c->err);
-	}
-	if (status == KV_OK) {
-		status =
-		    state_intents_load(st, w->route, &c->arena, &c->intents,
-				       &ids, &c->n_intents, &c->err);
-	}
-	if (status == KV_OK) {
-		status = state_conflict_page(
-		    st, w->route, w->seq, STATE_JOURNAL_MAX, &c->arena,
-		    &c->conflicts, &c->seqs, &c->n_conflicts, &c->err);
-	}
-	c->err.status = status;
-}
-
-/* The ledger was read after the store. A write of ROUTE-back that the store has
- * shown is therefore in the key's row or in an intent, unless a later write has
- * replaced the row. */
-static void judge(struct old_store *w, size_t i)
-{
-	const struct chunk *c = &w->chunk;
-	struct slice key = w->round.keys[c->pos + i];
-	struct decide_read read = {.target = named_find(&c->read, key),
-				   .row = &c->rows[i]};
-	struct reconcile_in in;
-	const char *kind;
-
-	decide_input(w->env, &read, &in);
-	kind = stray_kind(w->env, &in.target, in.row);
-	for (size_t k = 0; kind != NULL && k < c->n_intents; k++) {
-		const struct state_intent *it = &c->intents[k];
-
-		if (slice_eq(it->key, key) &&
-		    it->is_delete != in.target.present &&
-		    (it->is_delete || kv_hash_eq(&it->hash, &in.target.hash))) {
-			kind = NULL;
-		}
-	}
-	if (kind != NULL && c->moved[i]) {
-		enqueue(w, key);
-	} else {
-		count(w, key, kind == NULL ? 0 : PRESENT, kind);
-	}
-}
-
-static void judge_chunk(struct old_store *w)
-{
-	const struct chunk *c = &w->chunk;
-
-	for (size_t i = 0; i < c->n; i++) {
-		judge(w, i);
-	}
-	for (size_t i = 0; i < c->n_conflicts; i++) {
-		w->seq = c->seqs[i];
-		if (strcmp(c->conflicts[i].decision, "source wins") == 0) {
-			count(w, c->conflicts[i].key, OVERWRITTEN,
-			      "overwritten");
-		}
-	}
-}
+/* ---- rounds ---- */
 
 static void end_chunk(struct old_store *w, const struct kv_err *err)
 {
@@ -509,12 +274,10 @@ static void step_chunk(struct old_store *w)
 	if (c->read.err.status != KV_OK) {
 		end_chunk(w, &c->read.err);
 	} else if (c->stage == CHUNK_READS_STORE) {
-		c->stage = CHUNK_READS_LEDGER;
-		scope_submit(&w->scope, &c->job, w->env->worker, ledger_work,
-			     wake, w);
+		old_store_read_ledger(w);
 	} else {
 		if (c->err.status == KV_OK) {
-			judge_chunk(w);
+			old_store_judge_chunk(w);
 		}
 		end_chunk(w, &c->err);
 	}
@@ -641,7 +404,7 @@ static void step_round(struct old_store *w)
 		}
 	}
 	if (w->in_round && w->chunk.stage == CHUNK_NONE) {
-		begin_chunk(w);
+		old_store_begin_chunk(w);
 	}
 }
 
@@ -696,7 +459,7 @@ void old_store_open(struct agent_route *back)
 	w->env->way_back.cut_index =
 	    agent_find_record(a, agent_base_name(a, back->conf.name))
 		->row.source_index;
-	w->env->way_back.row_saved = row_saved_cb;
+	w->env->way_back.row_saved = old_store_row_saved_cb;
 	w->env->way_back.row_saved_ctx = w;
 	w->empty = empty_open(agent_sched(a));
 	w->step.run = step;
@@ -705,7 +468,7 @@ void old_store_open(struct agent_route *back)
 	list_init(&w->looks);
 	(void)snprintf(w->shown.unchecked, sizeof w->shown.unchecked,
 		       "the first check has not finished");
-	wake(w);
+	old_store_wake(w);
 	back->old_store = w;
 }
 
@@ -751,6 +514,6 @@ bool old_store_look(struct agent_route *r, struct old_store_look *look)
 	w->retry_ms = 0;
 	backoff_reset(&w->backoff);
 	note_progress(w);
-	wake(w);
+	old_store_wake(w);
 	return true;
 }

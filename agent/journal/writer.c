@@ -28,7 +28,6 @@
 /* ZooKeeper lists at most 1 MB of names in one directory. */
 #define PIECES_MAX 10000
 #define UNSWEPT_MIN 256
-#define CHECK_MAX 128U /* pieces that one check asks for */
 
 static uint64_t now_ms(const struct journal *j)
 {
@@ -453,78 +452,6 @@ static void begin_sweep(struct journal *j)
 	sweep_start(&j->sweep);
 }
 
-/* ---- the check ---- */
-
-static void check_ended(struct store_scan *scan)
-{
-	struct journal_check *c = scan->data;
-
-	(void)scope_end(&c->work);
-}
-
-static void cancel_check(void *ctx)
-{
-	struct journal_check *c = ctx;
-
-	store_cancel(&c->scan.req);
-}
-
-/* A restore takes away the pieces from some point on, and later ones may have
- * been written since. So each piece is asked for, together with the last one
- * that was found before. */
-static void begin_check(struct journal *j)
-{
-	struct journal_check *c = &j->check;
-	uint32_t most = store_capabilities(j->place->store)->max_ops;
-	struct slice *keys;
-	size_t n;
-
-	PRE(has_segment_of_term(j) && !c->begun);
-	if (c->at.term == 0) {
-		c->at = (struct state_position){j->term, 1};
-	}
-	if (state_position_cmp(c->at, j->base) < 0) {
-		c->at = j->base;
-	}
-	n = KV_MIN(j->mark.end.seq - c->at.seq + 1,
-		   IN(1, most, CHECK_MAX) ? most : CHECK_MAX);
-	arena_reset(&c->arena);
-	keys = arena_alloc(&c->arena, n * sizeof *keys);
-	for (size_t i = 0; i < n; i++) {
-		struct state_position at = {j->term, c->at.seq + i};
-
-		keys[i] = record_key(j->place->dir, KIND_PIECE, at, &c->arena);
-	}
-	c->scan = (struct store_scan){.keys = keys,
-				      .n_keys = n,
-				      .names_only = true,
-				      .cb = check_ended,
-				      .data = c};
-	c->due = false;
-	c->begun = true;
-	scope_begin(&j->scope, &c->work, cancel_check, c);
-	if (store_scan(j->place->store, &c->scan) != KV_OK) {
-		check_ended(&c->scan);
-	}
-}
-
-static void conclude_check(struct journal *j)
-{
-	struct journal_check *c = &j->check;
-	struct store_page *page = c->scan.page;
-	/* Pieces before a newer base may have been swept meanwhile. */
-	bool is_outdated = state_position_cmp(c->at, j->base) < 0;
-
-	c->begun = false;
-	if (page != NULL && j->stage == JOURNAL_OPEN && !is_outdated) {
-		c->at.seq += c->scan.n_keys - 1;
-		if (page->n < c->scan.n_keys) {
-			start_over(j);
-		}
-	}
-	store_page_free(page);
-}
-
 /* ---- the step ---- */
 
 /* clang-format off */
@@ -565,8 +492,9 @@ static void take_results(struct journal *j)
 		j->task = JOURNAL_NO_TASK;
 		tasks[task].conclude(j);
 	}
-	if (j->check.begun && !scope_is_pending(&j->check.work)) {
-		conclude_check(j);
+	if (j->check.begun && !scope_is_pending(&j->check.work) &&
+	    !journal_conclude_check(j)) {
+		start_over(j);
 	}
 }
 
@@ -610,7 +538,8 @@ static void step(struct sched_task *task)
 		begin_sweep(j);
 	}
 	if (j->stage == JOURNAL_OPEN && j->check.due) {
-		begin_check(j);
+		PRE(has_segment_of_term(j));
+		journal_begin_check(j);
 	}
 	check_invariants(j);
 }

@@ -100,4 +100,10 @@ void journal_lose(struct journal *j);
 /* Writes the rest, unless it is lost. It may be freed in JOURNAL_CLOSED. */
 void journal_close(struct journal *j);
 
+/* ---- writer_check.c, for the writer's step ---- */
+
+void journal_begin_check(struct journal *j);
+/* Takes the result of a check that has ended. False: pieces are missing. */
+bool journal_conclude_check(struct journal *j) KV_MUSTCHECK;
+
 #endif /* KV_WRITER_H */

@@ -218,25 +218,26 @@ void route_maybe_answer(struct route *r, bool last)
 	bool rests = last || (!r->run.canceled && !r->u.draining);
 	/* The route that a reload replaces by this one may still write. */
 	bool started = r->stage != STAGE_IDLE;
-	bool shared;
+	bool is_overdue = last || now >= s->answer_ms;
+	bool shared, has_effect;
 	struct kv_err err = {0};
 
 	if (s->now == NULL || scope_job_is_pending(&s->job)) {
 		return;
 	}
 	shared = is_in_journal(r);
-	if (shared && (s->now->order != ROUTE_ORDER_PAUSE ||
-		       (rests && started && !route_write_may_land(r)))) {
+	has_effect = s->now->order != ROUTE_ORDER_PAUSE ||
+		     (rests && started && !route_write_may_land(r));
+	if (shared && has_effect) {
 		answer_ok(r);
-	} else if (!shared && (last || now >= s->answer_ms)) {
+	} else if (!shared && is_overdue) {
 		(void)kv_fail(&err, KV_TIMED_OUT,
 			      "route %s: the command is not in the journal at "
 			      "the target, so the next leader may not know of "
 			      "it; repeat it when the target is reachable",
 			      r->p.conf->name);
 		answer(r, &err);
-	} else if (shared && (last || now >= s->answer_ms ||
-			      (rests && !route_is_paused(r)))) {
+	} else if (shared && (is_overdue || (rests && !route_is_paused(r)))) {
 		(void)kv_fail(&err, KV_TIMED_OUT,
 			      "route %s: the pause is saved, but an earlier "
 			      "write has not been answered and may still "

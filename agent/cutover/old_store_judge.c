@@ -1,0 +1,174 @@
+/* old_store_judge.c: reads a chunk of queued keys at the old store and in the
+ * ledger, and counts those that another client has changed. */
+#include "agent/cutover/old_store_int.h"
+#include "agent/write/decide.h"
+#include "agent/write/stray.h"
+#include "state/commit.h"
+
+/* key_entry.a of a key that is counted. OVERWRITTEN is final. */
+enum { PRESENT = 1, OVERWRITTEN };
+
+static bool is_counted(const struct key_entry *e, const void *ctx)
+{
+	(void)ctx;
+	return e != NULL && e->a != 0;
+}
+
+/* Counts the key as `how`, or with 0 no longer. */
+static void count(struct old_store *w, struct slice key, uint64_t how,
+		  const char *kind)
+{
+	struct cutover_keys *k = &w->found.changed;
+	const struct key_entry *was = key_table_find(&w->counted, key);
+	struct key_entry *e;
+
+	if (is_counted(was, NULL) ? was->a == OVERWRITTEN : how == 0) {
+		return;
+	}
+	e = key_table_add(&w->counted, key, is_counted, NULL);
+	cutover_unlist_key(k, key);
+	k->n -= e->a != 0 ? 1 : 0;
+	e->a = how;
+	w->found.overwritten += how == OVERWRITTEN ? 1 : 0;
+	if (how != 0) {
+		cutover_add_key(k, key, kind);
+	}
+}
+
+void old_store_enqueue(struct old_store *w, struct slice key)
+{
+	struct queue *q = &w->queue;
+
+	mem_grow((void **)&q->keys, &q->cap, q->n + 1, sizeof *q->keys);
+	q->keys[q->n++] = slice_dup(&q->arena, key);
+	if (q->n == 1 || q->n == QUEUE_FULL) {
+		old_store_wake(w);
+	}
+}
+
+/* A saved row can settle a stray write without any event at the old store: the
+ * primary may have been given the same value. */
+void old_store_row_saved_cb(void *ctx, struct slice key)
+{
+	struct old_store *w = ctx;
+	struct chunk *c = &w->chunk;
+
+	for (size_t i = 0; c->stage != CHUNK_NONE && i < c->n; i++) {
+		if (slice_eq(w->round.keys[c->pos + i], key)) {
+			c->moved[i] = true;
+		}
+	}
+	if (is_counted(key_table_find(&w->counted, key), NULL)) {
+		old_store_enqueue(w, key);
+	}
+}
+
+static void cancel_read(void *read)
+{
+	named_cancel(read);
+}
+
+static void read_cb(struct named *req)
+{
+	struct chunk *c = req->data;
+
+	(void)scope_end(&c->reading);
+}
+
+/* An empty chunk reads only the journal. */
+void old_store_begin_chunk(struct old_store *w)
+{
+	struct chunk *c = &w->chunk;
+
+	PRE(c->stage == CHUNK_NONE && c->pos <= w->round.n);
+	c->stage = CHUNK_READS_STORE;
+	c->n = KV_MIN(w->round.n - c->pos, (size_t)CHUNK);
+	memset(c->moved, 0, sizeof c->moved);
+	c->read = (struct named){.store = w->store, .cb = read_cb, .data = c};
+	for (size_t i = 0; i < c->n; i++) {
+		named_add(&c->read, w->round.keys[c->pos + i]);
+	}
+	scope_begin(&w->scope, &c->reading, cancel_read, &c->read);
+	named_start(&c->read);
+}
+
+static void ledger_work(void *ctx)
+{
+	struct old_store *w = ctx;
+	struct chunk *c = &w->chunk;
+	struct state *st = w->env->state;
+	int64_t *ids;
+	int status = KV_OK;
+
+	kv_err_clear(&c->err);
+	if (c->n > 0) {
+		status = state_ledger_get(st, w->route, w->round.keys + c->pos,
+					  c->n, c->rows, &c->err);
+	}
+	if (status == KV_OK) {
+		status =
+		    state_intents_load(st, w->route, &c->arena, &c->intents,
+				       &ids, &c->n_intents, &c->err);
+	}
+	if (status == KV_OK) {
+		status = state_conflict_page(
+		    st, w->route, w->seq, STATE_JOURNAL_MAX, &c->arena,
+		    &c->conflicts, &c->seqs, &c->n_conflicts, &c->err);
+	}
+	c->err.status = status;
+}
+
+void old_store_read_ledger(struct old_store *w)
+{
+	struct chunk *c = &w->chunk;
+
+	c->stage = CHUNK_READS_LEDGER;
+	scope_submit(&w->scope, &c->job, w->env->worker, ledger_work,
+		     old_store_wake, w);
+}
+
+/* The ledger was read after the store. A write of ROUTE-back that the store has
+ * shown is therefore in the key's row or in an intent, unless a later write has
+ * replaced the row. */
+static void judge(struct old_store *w, size_t i)
+{
+	const struct chunk *c = &w->chunk;
+	struct slice key = w->round.keys[c->pos + i];
+	struct decide_read read = {.target = named_find(&c->read, key),
+				   .row = &c->rows[i]};
+	struct reconcile_in in;
+	const char *kind;
+
+	decide_input(w->env, &read, &in);
+	kind = stray_kind(w->env, &in.target, in.row);
+	for (size_t k = 0; kind != NULL && k < c->n_intents; k++) {
+		const struct state_intent *it = &c->intents[k];
+
+		if (slice_eq(it->key, key) &&
+		    it->is_delete != in.target.present &&
+		    (it->is_delete || kv_hash_eq(&it->hash, &in.target.hash))) {
+			kind = NULL;
+		}
+	}
+	if (kind != NULL && c->moved[i]) {
+		old_store_enqueue(w, key);
+	} else {
+		count(w, key, kind == NULL ? 0 : PRESENT, kind);
+	}
+}
+
+void old_store_judge_chunk(struct old_store *w)
+{
+	const struct chunk *c = &w->chunk;
+
+	for (size_t i = 0; i < c->n; i++) {
+		judge(w, i);
+	}
+	for (size_t i = 0; i < c->n_conflicts; i++) {
+		w->seq = c->seqs[i];
+		if (strcmp(c->conflicts[i].decision, "source wins") == 0) {
+			count(w, c->conflicts[i].key, OVERWRITTEN,
+			      "overwritten");
+		}
+	}
+}

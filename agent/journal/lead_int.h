@@ -1,0 +1,121 @@
+/* lead_int.h: the inside of a lead, shared by lead.c and its two parts. */
+#ifndef KV_LEAD_INT_H
+#define KV_LEAD_INT_H
+
+#include "agent/journal/lead.h"
+#include "agent/journal/writer.h"
+
+enum call { NO_CALL, CALL_LOCK, CALL_UNLOCK };
+
+enum task {
+	NO_TASK,
+	TASK_HEAD,   /* reads `head` */
+	TASK_READ,   /* brings the state file up to date */
+	TASK_LOAD,   /* the same for a take-over, with the notes */
+	TASK_SWEEP,  /* deletes the journal */
+	TASK_UNSTAMP /* deletes the state file's stamp */
+};
+
+struct lead {
+	struct lead_params p;
+	bool started;
+	enum lead_role role;
+	char leader[128];
+	struct journal journal;
+	struct arena keys;
+
+	/* ---- what is under way */
+	struct sched_task step;
+	struct scope run;  /* canceled by lead_close() */
+	struct scope life; /* the unlock and the close's timer outlast that */
+	/* These two stay set until the step has seen the result. */
+	enum call call;
+	enum task task;
+	struct scope_work call_work, task_work, journal_work;
+	struct scope_timer retry;
+	struct backoff backoff;
+
+	/* ---- the lock */
+	struct journal_lock lock; /* token 0: it is not held */
+	struct store_lock_req req;
+	bool seizes, waited, yielded;
+	uint64_t doubts_until_ms; /* see may_be_restored() */
+	bool releases;		  /* the lock is to be given up */
+	struct kv_err lock_err;
+	bool lock_is_lost;
+	struct kv_err lost_why;
+
+	/* ---- reading `head`, then the journal */
+	struct scope_timer poll;
+	uint64_t poll_ms;
+	bool poll_fired, head_due;
+	struct slice head_key;
+	struct store_scan head;
+	struct store_version head_read; /* when the journal was last read */
+	struct reader reader;
+	struct kv_err read_err;
+	struct list reads, serving; /* of struct lead_read */
+
+	/* ---- LEAD_END */
+	struct sweep sweep;
+	struct worker_job unstamp;
+	struct kv_err unstamp_err;
+	bool ended;
+
+	/* ---- the owner */
+	struct lead_status told; /* what it knows */
+	struct scope_timer close_timer;
+	bool close_is_overdue;
+	void (*closed)(void *ctx);
+	void *closed_ctx;
+};
+
+static inline bool lead_is_closing(const struct lead *l)
+{
+	return l->run.canceled;
+}
+
+static inline void lead_wake(void *ctx)
+{
+	struct lead *l = ctx;
+
+	scope_wake(&l->run);
+}
+
+static inline void lead_retry_later(struct lead *l)
+{
+	scope_timer_start(
+	    &l->run, &l->retry,
+	    backoff_next(&l->backoff, sched_random(l->p.place.sched)),
+	    lead_wake, l);
+}
+
+static inline void lead_set_role(struct lead *l, enum lead_role role)
+{
+	if (l->role != LEAD_LOST) {
+		l->role = role;
+	}
+}
+
+/* ---- lead_lock.c ---- */
+
+/* Begins `call`, which may be NO_CALL. */
+void lead_begin_call(struct lead *l, enum call call);
+/* Takes the result of the call that has ended. */
+void lead_conclude_call(struct lead *l);
+void lead_cancel_call(void *ctx);
+/* Lets another agent have the lock, and does not ask for it for a while. */
+void lead_step_aside(struct lead *l);
+/* Sets `close_is_overdue` if a close has to wait for too long. */
+void lead_start_close_timer(struct lead *l);
+
+/* ---- lead_tasks.c ---- */
+
+/* Begins `task`, which may be NO_TASK. */
+void lead_begin_task(struct lead *l, enum task task);
+/* Takes the result of the task that has ended, and begins its successor. */
+void lead_conclude_task(struct lead *l);
+/* Answers and removes each struct lead_read of the list. */
+void lead_answer_all(struct list *reads, const struct kv_err *err);
+
+#endif /* KV_LEAD_INT_H */

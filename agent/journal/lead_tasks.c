@@ -1,0 +1,307 @@
+/* lead_tasks.c: what a lead does with the journal before and instead of a
+ * term: it reads, loads or deletes it. */
+#include <jansson.h>
+#include <stdio.h>
+
+#include "agent/journal/lead_int.h"
+#include "store/base/log.h"
+
+/* ---- TASK_HEAD and TASK_READ ---- */
+
+void lead_answer_all(struct list *reads, const struct kv_err *err)
+{
+	struct list *first;
+
+	while ((first = list_pop_front(reads)) != NULL) {
+		struct lead_read *q =
+		    kv_container_of(first, struct lead_read, link);
+
+		q->err = *err;
+		q->done(q);
+	}
+}
+
+/* A read answers only those who had asked before it began. */
+static void serve_reads(struct lead *l)
+{
+	l->head_due = false;
+	list_splice_back(&l->serving, &l->reads);
+}
+
+static void end_read(struct lead *l, const struct kv_err *err)
+{
+	l->read_err = *err;
+	if (err->status != KV_OK) {
+		l->head_read = (struct store_version){0};
+	}
+	lead_answer_all(&l->serving, err);
+}
+
+static void head_ended(struct store_scan *scan)
+{
+	struct lead *l = scan->data;
+
+	(void)scope_end(&l->task_work);
+}
+
+static void begin_head(struct lead *l)
+{
+	serve_reads(l);
+	l->head = (struct store_scan){
+	    .keys = &l->head_key, .n_keys = 1, .cb = head_ended, .data = l};
+	if (store_scan(l->p.place.store, &l->head) != KV_OK) {
+		head_ended(&l->head);
+	}
+}
+
+static void cancel_head(void *ctx)
+{
+	struct lead *l = ctx;
+
+	store_cancel(&l->head.req);
+}
+
+static void note_head(struct lead *l, const struct store_pair *pair)
+{
+	json_t *head =
+	    json_loadb((const char *)pair->value.p, pair->value.n, 0, NULL);
+	const char *name = json_string_value(json_object_get(head, "leader"));
+
+	(void)snprintf(l->leader, sizeof l->leader, "%s",
+		       name == NULL ? "" : name);
+	json_decref(head);
+	l->head_read = pair->version;
+}
+
+static enum task conclude_head(struct lead *l)
+{
+	const struct store_scan *scan = &l->head;
+	struct store_version was = l->head_read;
+	bool is_wanted;
+
+	if (scan->page != NULL && scan->page->n > 0) {
+		note_head(l, &scan->page->pairs[0]);
+	}
+	store_page_free(scan->page);
+	is_wanted =
+	    !store_version_eq(was, l->head_read) || !list_empty(&l->serving);
+	if (is_wanted && scan->err.status == KV_OK && !lead_is_closing(l)) {
+		return TASK_READ;
+	}
+	end_read(l, &scan->err);
+	return NO_TASK;
+}
+
+static void reader_ended(struct reader *r)
+{
+	struct lead *l = kv_container_of(r, struct lead, reader);
+
+	(void)scope_end(&l->task_work);
+}
+
+static void begin_read(struct lead *l)
+{
+	l->reader = (struct reader){.place = &l->p.place,
+				    .takes_over = l->task == TASK_LOAD,
+				    .keeps_file = l->p.mode == LEAD_REPLACE,
+				    .done = reader_ended};
+	reader_start(&l->reader);
+}
+
+static void cancel_read(void *ctx)
+{
+	struct lead *l = ctx;
+
+	reader_cancel(&l->reader);
+}
+
+static enum task conclude_read(struct lead *l)
+{
+	end_read(l, &l->reader.err);
+	return NO_TASK;
+}
+
+/* ---- TASK_LOAD ---- */
+
+static void begin_load(struct lead *l)
+{
+	PRE(l->role == LEAD_LOADING && !l->releases);
+	serve_reads(l);
+	begin_read(l);
+}
+
+static void begin_term(struct lead *l, const struct journal_found *found)
+{
+	const char *route = l->p.place.route;
+
+	if (store_fence(l->p.target, l->p.place.store, l->lock.key,
+			l->lock.token, &l->read_err) != KV_OK) {
+		lead_step_aside(l);
+		return;
+	}
+	if (found->has_gap && l->p.mode == LEAD_WAIT) {
+		LOG_WARN("records of the journal are missing or damaged",
+			 LOG_S("route", route));
+	}
+	LOG_INFO("leading", LOG_S("route", route),
+		 LOG_S("state", found->loaded ? "from the journal"
+					      : "from the state file"));
+	journal_open(&l->journal, l->lock, found);
+	(void)snprintf(l->leader, sizeof l->leader, "%s", l->p.me);
+	lead_set_role(l, LEAD_LEADER);
+}
+
+/* A target that was just out of reach may be back from a backup, which a
+ * standby cannot tell if it had not read the end of the journal yet. */
+static bool may_be_restored(const struct lead *l)
+{
+	return sched_now(l->p.place.sched) < l->doubts_until_ms &&
+	       !l->req.seize && strcmp(l->leader, l->p.me) != 0;
+}
+
+/* The journal is gone, or may have gone back. If the last leader is alive, its
+ * state file is the better one, so a former standby lets it go first, once. */
+static bool must_yield(const struct lead *l, const struct journal_found *found)
+{
+	if (!l->waited || l->yielded || found->stamp.led) {
+		return false;
+	}
+	return !found->loaded || may_be_restored(l);
+}
+
+/* Would this agent fail in the same way if it tried again? */
+static bool is_persistent(int status)
+{
+	return kv_status_class(status) == KV_CLASS_FATAL ||
+	       status == KV_NO_SPACE;
+}
+
+static enum task conclude_load(struct lead *l)
+{
+	const struct reader *r = &l->reader;
+
+	end_read(l, &r->err);
+	if (l->role != LEAD_LOADING || lead_is_closing(l)) {
+		return NO_TASK;
+	}
+	if (is_persistent(r->err.status)) {
+		lead_step_aside(l); /* another agent may be able to load it */
+	} else if (r->err.status != KV_OK) {
+		lead_retry_later(l);
+	} else if (l->p.mode == LEAD_END) {
+		return TASK_SWEEP;
+	} else if (must_yield(l, &r->found)) {
+		l->yielded = true;
+		lead_step_aside(l);
+	} else {
+		begin_term(l, &r->found);
+	}
+	return NO_TASK;
+}
+
+/* ---- TASK_SWEEP and TASK_UNSTAMP ---- */
+
+static void sweep_ended(struct sweep *s)
+{
+	struct lead *l = kv_container_of(s, struct lead, sweep);
+
+	(void)scope_end(&l->task_work);
+}
+
+static void begin_sweep(struct lead *l)
+{
+	/* The state file has all that the journal has. */
+	PRE(l->p.mode == LEAD_END && l->read_err.status == KV_OK);
+	l->sweep = (struct sweep){.place = &l->p.place,
+				  .lock = l->lock,
+				  .all = true,
+				  .done = sweep_ended};
+	sweep_start(&l->sweep);
+}
+
+/* The stamp goes last: as long as it is there, each start tries again. A
+ * journal that stays behind would mislead the agents when `ha` is switched on
+ * again. */
+static enum task conclude_sweep(struct lead *l)
+{
+	const struct kv_err *err = &l->sweep.err;
+
+	if (err->status == KV_OK) {
+		LOG_INFO("ha is off: the journal is deleted",
+			 LOG_S("route", l->p.place.route));
+		return TASK_UNSTAMP;
+	}
+	if (is_persistent(err->status) ||
+	    kv_status_class(err->status) == KV_CLASS_KEY) {
+		LOG_WARN("ha is off, but the journal could not be deleted",
+			 LOG_S("route", l->p.place.route),
+			 LOG_S("reason", err->text));
+		return TASK_UNSTAMP;
+	}
+	lead_retry_later(l);
+	return NO_TASK;
+}
+
+static void unstamp_work(struct worker_job *job)
+{
+	struct lead *l = kv_container_of(job, struct lead, unstamp);
+
+	l->unstamp_err.status =
+	    state_stamp_save(l->p.place.state, l->p.place.route,
+			     &(struct state_stamp){0}, &l->unstamp_err);
+}
+
+static void unstamp_ended(struct worker_job *job)
+{
+	struct lead *l = kv_container_of(job, struct lead, unstamp);
+
+	(void)scope_end(&l->task_work);
+}
+
+static void begin_unstamp(struct lead *l)
+{
+	kv_err_clear(&l->unstamp_err);
+	l->unstamp =
+	    (struct worker_job){.work = unstamp_work, .done = unstamp_ended};
+	worker_submit(l->p.place.worker, &l->unstamp);
+}
+
+static enum task conclude_unstamp(struct lead *l)
+{
+	l->read_err = l->unstamp_err;
+	l->ended = l->unstamp_err.status == KV_OK;
+	lead_step_aside(l);
+	return NO_TASK;
+}
+
+/* ---- the table ---- */
+
+/* A close lets a sweep finish, as half a journal looks like a damaged one. */
+/* clang-format off */
+static const struct {
+	void (*begin)(struct lead *l);
+	void (*cancel)(void *ctx);
+	enum task (*conclude)(struct lead *l); /* names the task that follows */
+} tasks[] = {
+    [TASK_HEAD]    = {begin_head,    cancel_head, conclude_head},
+    [TASK_READ]    = {begin_read,    cancel_read, conclude_read},
+    [TASK_LOAD]    = {begin_load,    cancel_read, conclude_load},
+    [TASK_SWEEP]   = {begin_sweep,   NULL,        conclude_sweep},
+    [TASK_UNSTAMP] = {begin_unstamp, NULL,        conclude_unstamp},
+};
+/* clang-format on */
+
+void lead_begin_task(struct lead *l, enum task task)
+{
+	PRE(!scope_is_pending(&l->task_work));
+	l->task = task;
+	if (task != NO_TASK) {
+		scope_begin(&l->run, &l->task_work, tasks[task].cancel, l);
+		tasks[task].begin(l);
+	}
+}
+
+void lead_conclude_task(struct lead *l)
+{
+	lead_begin_task(l, tasks[l->task].conclude(l));
+}
