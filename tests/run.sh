@@ -220,8 +220,9 @@ run_tests() {
 	mkdir -p "$dir/test-tmp"
 	say "testing"
 	# Most tests wait most of the time: for servers, and for leases to end.
-	# Each CPU gets four, and one of WAITING_TESTS in CMakeLists.txt.
-	(cd "$dir" && ctest -j $((5 * JOBS)) --output-on-failure --no-tests=error \
+	# Each CPU gets three, and one of WAITING_TESTS in CMakeLists.txt. More
+	# only prolong each test, and with it its polling and its idle servers.
+	(cd "$dir" && ctest -j $((4 * JOBS)) --output-on-failure --no-tests=error \
 		"$@") 2>&1 | tee "$dir/ctest.log" | grep -v '^      *Start ' ||
 		code=$?
 	say "skipped"

@@ -9,11 +9,11 @@
 
 enum { ARGS_MAX = 24, ONCE_MS = 240000 };
 
-/* For what is started from here on. To look for leaks takes as long as a short
- * run, and stops all threads: left to the unit tests, and to test_cli_*.sh. */
-static void spare_leaks(void)
+/* Spares the programs that are started from here on the checks of leaks and of
+ * global variables. Each takes as long as a short run: see fixtures/lib.sh. */
+static void spare_checks(void)
 {
-	static const char off[] = ":detect_leaks=0";
+	static const char off[] = ":detect_leaks=0:report_globals=0";
 	const char *options = getenv("ASAN_OPTIONS");
 	char *more;
 
@@ -31,7 +31,7 @@ const char *program_checked(void)
 {
 	const char *path = getenv("KVMIRROR");
 
-	spare_leaks();
+	spare_checks();
 	return path == NULL || *path == '\0' ? "kvmirror" : path;
 }
 

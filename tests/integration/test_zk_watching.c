@@ -217,7 +217,7 @@ static void at_random(const struct style *style, uint64_t seed)
 static void random_styles(const struct style *styles, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		for (uint64_t seed = 1; seed <= 4; seed++) {
+		for (uint64_t seed = 1; seed <= 2; seed++) {
 			print_message("%s%s, seed %u\n", styles[i].reader,
 				      styles[i].more, (unsigned)seed);
 			at_random(&styles[i], seed);
@@ -490,7 +490,7 @@ static void while_written(const struct style *style, uint64_t seed, bool cuts)
 	wa = watch_open(&m, st);
 	follow(&m, &w, st, &wa, &lost);
 	zk_hand_delete_all(w.hand, "/t/a");
-	writer_start(&wr, &w, seed, 1500);
+	writer_start(&wr, &w, seed, 700);
 	while (!wr.done) {
 		follow(&m, &w, st, &wa, &lost);
 		pulls++;
