@@ -27,7 +27,8 @@
 #define PROBE_MS 5000
 /* So long the agent may be away: it may be starting again. */
 #define AWAY_MS 30000
-/* A command that takes the lead elsewhere switches within this time. */
+/* A failover that takes the lead elsewhere switches within this time. A second
+ * cutover takes longer, and is not waited for. */
 #define CONTEST_MS 3000
 
 static volatile sig_atomic_t interrupted;

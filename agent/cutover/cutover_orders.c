@@ -251,7 +251,9 @@ void cutover_lose(struct agent_route *r)
 		if (c->live == r) {
 			cutover_stop_hearing(c);
 			c->live = NULL;
-			c->st.is_contested = !agent_is_leaving(r);
+			if (cutover_is_abortable(c)) {
+				c->st.is_contested = !agent_is_leaving(r);
+			}
 			cutover_abort(
 			    c, CUTOVER_ABORTED,
 			    !agent_leads(r)

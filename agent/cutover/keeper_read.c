@@ -223,8 +223,13 @@ static bool may_follow(const struct keeper *k)
 	bool name_is_taken = !state_cut_runs_back(&k->cut->row) &&
 			     agent_find(k->agent, k->cut->back) != NULL;
 
-	if (r == NULL || is_final(k) || name_is_taken) {
+	if (is_final(k) || name_is_taken) {
 		return false;
+	}
+	/* A reload has removed the route. A request must not replace a newer
+	 * mark all the same, and has to recognize its own. */
+	if (r == NULL) {
+		return k->ask != NULL;
 	}
 	return !agent_has_reverse(r, k->stores.named[MARK_SOURCE],
 				  k->stores.named[MARK_TARGET]);

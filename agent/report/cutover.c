@@ -125,6 +125,12 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 			       must_end ? ", but these clients must be stopped "
 					  "along with the writers"
 					: "");
+	} else if (agent_find(a, st->name) == NULL) {
+		(void)snprintf(text, cap,
+			       "point the applications at the new primary and "
+			       "start them; nothing is mirrored until route %s "
+			       "is in the configuration again",
+			       st->name);
 	} else if (st->order.back) {
 		(void)snprintf(
 		    text, cap,

@@ -36,9 +36,46 @@ static void a_mark_that_may_be_written_outlasts_a_reload(void **state KV_UNUSED)
 	cutover = cut_over_until_mark();
 	lose_mark_write(west, FATE_DONE);
 	reload(host_a, CFG);
-	ends(cutover, 0, "");
+	ends(cutover, 0, "app-back is not running");
+	assert_non_null(strstr(cutover->output, "nothing is mirrored"));
 	reload(host_a, APP);
 	mirrors_from(host_a, "app", west);
+}
+
+static void a_leader_recognizes_its_mark_after_a_reload(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(HA APP);
+	cutover = cut_over_until_mark();
+	lose_mark_write(west, FATE_DONE);
+	reload(host_a, HA CFG);
+	ends(cutover, 0, "switched");
+	reload(host_a, HA APP);
+	mirrors_from(host_a, "app", west);
+}
+
+static void
+a_removed_route_does_not_replace_a_newer_mark(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	cutover = cut_over_until_mark();
+	lose_mark_write(west, FATE_NEVER);
+	machine_cut_link(host_a, SITE_WEST, SITE_FOREVER);
+	reload(host_a, "routes:\n- {name: cfg, source: 'fake://east:1/cfg', "
+		       "target: 'fake://east:1/copy'}\n");
+	run(host_b, "failover app --force", 0, "failed over");
+	machine_cut_link(host_a, SITE_WEST, 0);
+	ends(cutover, 3, "keep the writers stopped");
+	assert_int_equal(count_marks(west, "waiting"), 1);
+}
+
+static void a_cutover_that_succeeds_is_not_contested(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app --json", 0, "\"contested\":false");
 }
 
 static void a_leader_that_loses_the_route_writes_no_mark(void **state KV_UNUSED)
@@ -382,6 +419,9 @@ int main(int argc, char **argv)
 	const struct CMUnitTest stories[] = {
 	    STORY(a_mark_that_may_be_written_outlasts_an_outage),
 	    STORY(a_mark_that_may_be_written_outlasts_a_reload),
+	    STORY(a_leader_recognizes_its_mark_after_a_reload),
+	    STORY(a_removed_route_does_not_replace_a_newer_mark),
+	    STORY(a_cutover_that_succeeds_is_not_contested),
 	    STORY(a_leader_that_loses_the_route_writes_no_mark),
 	    STORY(a_mark_that_may_be_written_outlasts_a_full_state_file),
 	    STORY(a_mark_that_is_surely_not_written_is_given_up),
