@@ -34,6 +34,9 @@ static void all_at_once(struct suite *s)
 {
 	mirrored(s, 200);
 	suite_follow(s, NULL);
+	/* ZooKeeper reports no deletes that come before the watch is set. */
+	suite_put(s, SOURCE, "/k1", "watched");
+	AWAIT(s, suite_is(s, TARGET, "/k1", "watched"));
 	place_clear(s->place[SOURCE], s->prefix[SOURCE]);
 	if (source_tells_deletes(s)) {
 		AWAIT(s, suite_count(s, TARGET) == 0);
