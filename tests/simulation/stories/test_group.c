@@ -282,8 +282,7 @@ static void the_leader_of_a_pending_route_takes_the_lead_of_the_first(
 }
 
 /* The mark of app has landed, but the agent has no route left to follow it. */
-static void
-a_pending_mark_stays_if_the_decision_is_in_doubt(void **state KV_UNUSED)
+static void an_unanswered_decision_outlasts_a_reload(void **state KV_UNUSED)
 {
 	struct process *cutover;
 
@@ -291,7 +290,7 @@ a_pending_mark_stays_if_the_decision_is_in_doubt(void **state KV_UNUSED)
 	cutover = cut_over_until("cutover.pledged");
 	lose_mark_write(west, FATE_DONE);
 	reload(host_a, HA CFG);
-	ends(cutover, 3, "writers stopped");
+	ends(cutover, 0, "cfg-back is running");
 	pass_time(10 * SECONDS);
 	reload(host_a, HA APP_AND_CFG);
 	all_mirror_from(host_a, west);
@@ -349,7 +348,7 @@ int main(int argc, char **argv)
 	    STORY(a_pending_mark_waits_for_the_route_that_decides),
 	    STORY(the_next_leader_withdraws_a_pending_mark),
 	    STORY(the_leader_of_a_pending_route_takes_the_lead_of_the_first),
-	    STORY(a_pending_mark_stays_if_the_decision_is_in_doubt),
+	    STORY(an_unanswered_decision_outlasts_a_reload),
 	    STORY(a_standby_leaves_the_pending_mark_of_the_leader_alone),
 	    STORY(a_pending_mark_is_decided_after_a_start_without_its_store),
 	};
