@@ -369,13 +369,23 @@ static json_t *order_of(const struct watch *w)
 			 "timeout", timeout, "with", with);
 }
 
+/* --finish and --forget go with no other option of a cutover. */
+static bool has_clashing_options(const struct cli_args *a)
+{
+	if (a->finish && a->forget) {
+		return true;
+	}
+	if (!a->finish && !a->forget) {
+		return false;
+	}
+	return a->back || a->dry_run || a->freeze != NULL;
+}
+
 static int check_options(const struct watch *w, struct kv_err *err)
 {
 	const struct cli_args *a = w->args;
 
-	if ((a->finish || a->forget) &&
-	    (a->back || a->dry_run || a->freeze != NULL ||
-	     a->finish == a->forget)) {
+	if (has_clashing_options(a)) {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "cutover: %s cannot be combined with other cutover options",

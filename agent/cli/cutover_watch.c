@@ -246,17 +246,30 @@ static void show_failure(struct watch *w)
 	}
 }
 
+struct outcome {
+	const char *result;
+	int code;
+};
+
+/* Of all routes together. It is a failure if only some have switched. */
+static struct outcome outcome_of(const struct watch *w)
+{
+	bool is_aborted = watch_has(w, "aborted");
+
+	if (watch_has(w, "failed") || (is_aborted && watch_has(w, "done"))) {
+		return (struct outcome){"failed", CLI_FAILED};
+	}
+	if (is_aborted) {
+		return (struct outcome){"aborted", CLI_DIFFERENT};
+	}
+	return (struct outcome){w->args->dry_run ? "looked" : "done", CLI_OK};
+}
+
 int watch_show_end(struct watch *w)
 {
 	size_t n = w->args->n_args;
-	const char *result = watch_has(w, "failed") ? "failed"
-			     : watch_has(w, "aborted")
-				 ? (watch_has(w, "done") ? "failed" : "aborted")
-			     : w->args->dry_run ? "looked"
-						: "done";
-	int code = strcmp(result, "failed") == 0    ? CLI_FAILED
-		   : strcmp(result, "aborted") == 0 ? CLI_DIFFERENT
-						    : CLI_OK;
+	struct outcome outcome = outcome_of(w);
+	int code = outcome.code;
 
 	if (w->kind != CUTOVER_PLANNED) {
 		return failover_show(&w->out, w->args, watch_cutover(w, 0));
@@ -270,8 +283,8 @@ int watch_show_end(struct watch *w)
 		for (size_t i = 0; i < n; i++) {
 			(void)json_array_append(routes, watch_cutover(w, i));
 		}
-		out_json(&w->out, json_pack("{s:s, s:o}", "result", result,
-					    "routes", routes));
+		out_json(&w->out, json_pack("{s:s, s:o}", "result",
+					    outcome.result, "routes", routes));
 	} else if (code == CLI_OK) {
 		show_success(w);
 	}

@@ -50,8 +50,10 @@ static void free_cutover(struct cutover *c)
 static bool is_same_order(const struct cutover_order *now,
 			  const struct cutover_order *o)
 {
-	return now->kind == o->kind && now->force == o->force &&
-	       (now->back == o->back || o->kind == CUTOVER_REJOIN) &&
+	/* A rejoin finds its direction by itself. */
+	bool same_way = now->back == o->back || o->kind == CUTOVER_REJOIN;
+
+	return now->kind == o->kind && now->force == o->force && same_way &&
 	       now->dry_run == o->dry_run && now->freezes == o->freezes &&
 	       now->accept == o->accept && now->quiet_ms == o->quiet_ms &&
 	       now->timeout_ms == o->timeout_ms;

@@ -25,6 +25,15 @@ static void add_keys(json_t *object, const char *name,
 	}
 }
 
+static const char *level_of(const struct cutover_status *st,
+			    enum finding_kind kind)
+{
+	if (!finding_blocks(kind)) {
+		return "warning";
+	}
+	return st->order.accept ? "accepted" : "blocking";
+}
+
 static void add_findings(json_t *object, const struct cutover_status *st)
 {
 	json_t *list = json_add_array(object, "findings");
@@ -38,10 +47,7 @@ static void add_findings(json_t *object, const struct cutover_status *st)
 		}
 		entry = json_object();
 		json_add_text(entry, "kind", finding_name(kind));
-		json_add_text(entry, "level",
-			      !finding_blocks(kind) ? "warning"
-			      : st->order.accept    ? "accepted"
-						    : "blocking");
+		json_add_text(entry, "level", level_of(st, kind));
 		json_add_uint(entry, "count", f->n);
 		json_add_text(entry, "example",
 			      f->example[0] == '\0' ? NULL : f->example);
@@ -179,13 +185,20 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 	}
 }
 
+/* Its URI. NULL: a reload has removed the route. */
+static const char *new_primary(struct agent *a, const struct cutover_status *st)
+{
+	const struct agent_route *r = agent_find(a, st->name);
+
+	if (r == NULL) {
+		return NULL;
+	}
+	return agent_uri(r, st->order.back ? AGENT_SOURCE : AGENT_TARGET);
+}
+
 static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 {
-	const struct agent_route *now = agent_find(a, st->name);
-	const char *target =
-	    now == NULL
-		? NULL
-		: agent_uri(now, st->order.back ? AGENT_SOURCE : AGENT_TARGET);
+	const char *target = new_primary(a, st);
 	json_t *object = json_object(), *steps;
 	char next[SUGGEST_MAX];
 
