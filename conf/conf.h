@@ -53,6 +53,10 @@ enum conf_repair { CONF_REPAIR_NO, CONF_REPAIR_YES };
 #define CONF_VERIFY_RATE 2000
 #define CONF_VERIFY_EVERY_MIN_MS 1000
 #define CONF_VERIFY_EVERY_MAX_MS (UINT64_C(366) * 24 * 3600 * 1000)
+#define CONF_KEEP_MS (UINT64_C(30) * 24 * 3600 * 1000)
+#define CONF_KEEP_MIN_MS 1000
+#define CONF_KEEP_MAX_MS (UINT64_C(3650) * 24 * 3600 * 1000)
+#define CONF_KEEP_OFF UINT64_MAX
 #define CONF_HA_TTL_MS 15000
 #define CONF_HA_TTL_MIN_MS 2000
 #define CONF_HA_TTL_MAX_MS 600000
@@ -98,6 +102,7 @@ struct conf_route {
 	enum conf_repair verify_repair;
 	enum conf_escape escape;
 	enum conf_drift drift;
+	uint64_t keep_replaced; /* see conf_keep_ms; 0: the default */
 	enum conf_leases leases;
 	unsigned lease_ttl; /* seconds; 0: the default */
 	enum conf_prefix_value prefix_value;
@@ -116,6 +121,16 @@ struct conf_route {
 	bool has_mistake; /* see conf_check */
 	bool way_back;	  /* not a setting: made by conf_route_reverse */
 };
+
+/* How long the route keeps the values that it has replaced; 0: it saves none.
+ */
+static inline uint64_t conf_keep_ms(const struct conf_route *r)
+{
+	if (r->keep_replaced == CONF_KEEP_OFF) {
+		return 0;
+	}
+	return r->keep_replaced == 0 ? CONF_KEEP_MS : r->keep_replaced;
+}
 
 struct conf {
 	char *state; /* path of the state file; NULL: not given */

@@ -122,6 +122,7 @@ static bool same_setting(const struct conf_route *a, const struct conf_route *b,
 	case CONF_BYTES:
 	case CONF_COUNT:
 	case CONF_TIME:
+	case CONF_KEEP_TIME:
 		return memcmp(at_a, at_b, sizeof(uint64_t)) == 0;
 	case CONF_GLOBS:
 		return globs_eq(a, b, s);
@@ -149,7 +150,8 @@ static void copy_value(struct conf_route *to, const struct conf_route *from,
 	size_t n = s->kind == CONF_CHOICE ? sizeof(unsigned) : sizeof(uint64_t);
 
 	PRE(s->kind == CONF_CHOICE || s->kind == CONF_BYTES ||
-	    s->kind == CONF_COUNT || s->kind == CONF_TIME);
+	    s->kind == CONF_COUNT || s->kind == CONF_TIME ||
+	    s->kind == CONF_KEEP_TIME);
 	memcpy((char *)to + s->offset, (const char *)from + s->offset, n);
 }
 
@@ -306,6 +308,29 @@ static int set_time(uint64_t *out, const char *name, const char *text,
 	return duration_parse(name, text, &bounds, out, err);
 }
 
+/* A plain number is refused: 30 would be seconds where days are meant. */
+static int set_keep_time(uint64_t *out, const char *name, const char *text,
+			 struct kv_err *err)
+{
+	static const struct duration_bounds bounds = {
+	    .min_ms = CONF_KEEP_MIN_MS, .max_ms = CONF_KEEP_MAX_MS};
+	bool has_unit = text[strspn(text, "0123456789.")] != '\0';
+	char word[SHOWN_MAX];
+
+	if (strcasecmp(text, "off") == 0) {
+		*out = CONF_KEEP_OFF;
+		return KV_OK;
+	}
+	if (has_unit &&
+	    duration_parse(name, text, &bounds, out, err) == KV_OK) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "%s: %s, expected off, or a time from 1s to 3650d with "
+		       "its unit, such as 30d",
+		       name, shown_word(text, word));
+}
+
 static int set_lease_ttl(unsigned *out, const char *name, const char *text,
 			 struct kv_err *err)
 {
@@ -435,6 +460,8 @@ int conf_route_set(struct conf_route *r, const char *name, const char *text,
 		return set_count(at, name, text, err);
 	case CONF_TIME:
 		return set_time(at, name, text, err);
+	case CONF_KEEP_TIME:
+		return set_keep_time(at, name, text, err);
 	case CONF_LEASE_TIME:
 		return set_lease_ttl(at, name, text, err);
 	case CONF_GLOBS:

@@ -64,6 +64,10 @@ const struct conf_setting conf_settings[] = {
 	 .flags = CONF_RECONCILES | CONF_SAVED, .arg = "HOW",
 	 .help = "what to do if a copied key was changed only at the target:"
 		 " repair (treat it as a conflict; default) or keep"},
+	{"keep_replaced", "keep-replaced", CONF_KEEP_TIME, AT(keep_replaced),
+	 .flags = CONF_LIVE, .arg = "TIME",
+	 .help = "how long to keep values that were saved before they were "
+		 "overwritten or deleted (default 30d); off saves none"},
 	{"leases", "leases", CONF_CHOICE, AT(leases), .words = leases,
 	 .flags = CONF_RECONCILES, .arg = "HOW",
 	 .help = "how to copy keys that have a lease or session: drop (as "

@@ -21,6 +21,7 @@ enum conf_kind {
 	CONF_BYTES,	 /* uint64_t: bytes a second */
 	CONF_COUNT,	 /* uint64_t: how many a second */
 	CONF_TIME,	 /* uint64_t: milliseconds */
+	CONF_KEEP_TIME,	 /* uint64_t: milliseconds, or CONF_KEEP_OFF */
 	CONF_LEASE_TIME, /* unsigned: seconds */
 	CONF_GLOBS	 /* char **: a list, whose length is at `count` */
 };
@@ -30,7 +31,7 @@ enum {
 	CONF_REQUIRED = 1,
 	/* A change of it does not restart the route, which takes the new value
 	 * over: see agent_take_live(). Only for CONF_CHOICE, CONF_BYTES,
-	 * CONF_COUNT and CONF_TIME. */
+	 * CONF_COUNT, CONF_TIME and CONF_KEEP_TIME. */
 	CONF_LIVE = 2,
 	/* After a change of it both sides are compared. Only for CONF_CHOICE
 	 * and CONF_GLOBS. */

@@ -3,9 +3,9 @@
  *
  * The counters are saved as one text, "puts=1 deletes=2 ...", and read by their
  * names. So counters can be added or removed without another schema. The
- * source's run, the hold and the dropped attributes follow them; a version that
- * does not know these ignores them. The text ends with "example KEY", where
- * every version stops reading numbers. */
+ * source's run, the hold, the replaced values and the dropped attributes follow
+ * them; a version that does not know these ignores them. The text ends with
+ * "example KEY", where every version stops reading numbers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -24,11 +24,17 @@
 	X(reconciling) \
 	X(keys) X(replaced) X(cause) X(needs_count) X(needs_percent)
 #define HOLD_NUMBERS (sizeof(struct state_hold) / sizeof(uint64_t))
+/* Likewise, those of struct state_replaced, as replaced_NAME. */
+#define REPLACED_MAP(X) \
+	X(values) X(file_ms) X(file_values) X(rollback_ms) X(earlier_history)
+#define REPLACED_NUMBERS (sizeof(struct state_replaced) / sizeof(uint64_t))
 
 #define X(name, help) +sizeof(#name) + 22
 static_assert(COUNTERS_MAX >
 		  1 STATE_COUNTER_MAP(X) +
 		      (5 + HOLD_NUMBERS) * (sizeof "hold_needs_percent" + 22) +
+		      REPLACED_NUMBERS *
+			  (sizeof "replaced_earlier_history" + 22) +
 		      sizeof EXAMPLE + SLICE_PRINT_MAX,
 	      "the counters fit");
 #undef X
@@ -49,6 +55,13 @@ void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 		p += sprintf(p, "hold_" #name "=%" PRIu64 " ", cp->hold.name); \
 	}
 	HOLD_MAP(X)
+#undef X
+#define X(name)                                                    \
+	if (cp->replaced.name != 0) {                              \
+		p += sprintf(p, "replaced_" #name "=%" PRIu64 " ", \
+			     cp->replaced.name);                   \
+	}
+	REPLACED_MAP(X)
 #undef X
 	if (cp->keeps_drift && !cp->complete) {
 		p += sprintf(p, "keeps_drift=1 ");
@@ -95,6 +108,12 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 		cp->hold.member = value;                   \
 	}
 	HOLD_MAP(X)
+#undef X
+#define X(member)                                              \
+	if (slice_eq(given, slice_str("replaced_" #member))) { \
+		cp->replaced.member = value;                   \
+	}
+	REPLACED_MAP(X)
 #undef X
 }
 

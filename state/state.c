@@ -494,6 +494,11 @@ int state_from_dump(const uint8_t *bytes, size_t n, struct state **out,
 	return finish(st, open_dump(st, bytes, n, err), out);
 }
 
+const char *state_path_of(const struct state *st)
+{
+	return st->path;
+}
+
 void state_close(struct state *st)
 {
 	if (st == NULL) {

@@ -7,6 +7,7 @@
  *   orders.h    commands and switches that survive a restart
  *   records.h   a route's state as bytes, for the journal of `ha`
  *   scratch.h   temporary tables: the backlog and sorted pairs
+ *   saved_files.h  the files of replaced values beside it
  *   summary.h   what `status` shows
  *
  * The following rules apply to all of them.
@@ -57,6 +58,8 @@ enum {
 int state_open(const char *path, unsigned flags, struct state **out,
 	       struct kv_err *err) KV_MUSTCHECK;
 void state_close(struct state *st);
+/* The path that it was opened with. */
+const char *state_path_of(const struct state *st);
 
 /* Makes a consistent copy of the file at `path`, with its schema unchanged and
  * mode 0600. It gets the name `to` when it is complete. If `to` is NULL, it is
@@ -183,6 +186,18 @@ struct state_hold {
 	uint64_t needs_percent;
 };
 
+/* The values that a route has saved before it replaced them (saved_files.h).
+ * All members are numbers, as they are saved by name. */
+struct state_replaced {
+	uint64_t values;      /* ever */
+	uint64_t file_ms;     /* the time in the name of the last file */
+	uint64_t file_values; /* in that file */
+	/* When values were last saved because the source had gone back. */
+	uint64_t rollback_ms;
+	/* The ledger may have rows of an earlier history of the source. */
+	uint64_t earlier_history;
+};
+
 struct state_checkpoint {
 	/* All changes up to this index are in the target; 0: no first copy has
 	 * finished. */
@@ -212,6 +227,7 @@ struct state_checkpoint {
 	uint64_t fuse_deletes;
 	uint64_t fuse_older[STATE_FUSE_OLDER];
 	struct state_hold hold;
+	struct state_replaced replaced;
 	struct state_counters counters;
 	struct state_dropped dropped;
 	/* Without `complete`: only a changed setting calls for the reconcile,

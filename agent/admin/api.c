@@ -130,6 +130,7 @@ static const struct api_path paths[] = {
 	{"GET", ROUTE "/foreign", API_READ, api_list},
 	{"GET", ROUTE "/held", API_READ, api_list},
 	{"GET", ROUTE "/differences", API_READ, api_list},
+	{"GET", ROUTE "/replaced", API_READ, api_list},
 	{"GET", ROUTE "/key", API_READ, api_key},
 	{"GET", ROUTE "/cutover", API_READ, api_cutover_status},
 	{"POST", ROUTE "/cutover", API_COMMAND, api_cutover},

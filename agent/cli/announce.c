@@ -40,10 +40,15 @@ static bool wants_in_pass(const char *msg)
 	    "the value of the prefix itself is left out; "
 	    "set prefix_value: copy to copy it";
 	static const char *const said[] = {
-	    "conflict",	  "quarantined",
-	    "trouble",	  "held",
-	    "left out",	  "leased keys are copied as persistent keys",
-	    prefix_value, "attributes are dropped"};
+	    "conflict",
+	    "quarantined",
+	    "trouble",
+	    "held",
+	    "left out",
+	    "leased keys are copied as persistent keys",
+	    prefix_value,
+	    "attributes are dropped",
+	    "replaced values are saved"};
 
 	return !is_one_of(msg, said, KV_COUNT(said));
 }

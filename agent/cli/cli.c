@@ -92,7 +92,8 @@ static const struct cli_option own_options[] = {
 	{"list", 0, "WHAT", STATUS, KIND_TEXT, AT(list),
 	 "list keys, one per line: conflicts, quarantine (could not be "
 	 "copied), foreign (written by other clients), held (deletes "
-	 "awaiting approval) or differences (found by verify)"},
+	 "awaiting approval), differences (found by verify) or replaced "
+	 "(values saved before they were overwritten or deleted)"},
 	{"key", 0, "KEY", STATUS, KIND_TEXT, AT(key),
 	 "explain the state of one key, such as /a/b"},
 	{"hold", 0, "ID", CTL, KIND_TEXT, AT(hold),

@@ -24,7 +24,7 @@ static const struct {
 	const char *option;
 	const char *words;
 } choices[] = {
-    {"list", "conflicts quarantine foreign held differences"},
+    {"list", "conflicts quarantine foreign held differences replaced"},
     {"log-level", "debug info warn error"},
     {"log-format", "text json"},
 };

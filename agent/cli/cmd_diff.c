@@ -14,6 +14,7 @@
 #include "agent/cli/oneshot.h"
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
+#include "agent/cli/state_path.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/host.h"
@@ -461,6 +462,7 @@ static int repair(struct job *j)
 {
 	struct repair repair = {.shot = {.timeout_ms = j->args->timeout_ms,
 					 .restores = j->args->restores}};
+	char *saves_beside = state_path_of_restores();
 	struct agent_params p = {
 	    .hooks = &cutover_hooks,
 	    .registry = j->cli->registry,
@@ -469,6 +471,7 @@ static int repair(struct job *j)
 		has_state(j)
 		    ? 0
 		    : STATE_MEMORY | (j->args->restores ? STATE_SPILLS : 0),
+	    .saves_beside = saves_beside,
 	    .repair = true,
 	    .keep_others = j->args->conf == NULL,
 	    .timeout_ms = j->args->timeout_ms,
@@ -486,6 +489,7 @@ static int repair(struct job *j)
 	}
 	kv_err_clear(&j->err);
 	if (host_open(&host, &p, &j->err) != KV_OK) {
+		kv_free(saves_beside);
 		(void)kv_wrap(&j->err, "diff: cannot repair");
 		return cli_error(&j->err);
 	}
@@ -499,10 +503,12 @@ static int repair(struct job *j)
 		agent_start(r);
 		host_run(&host);
 		code = repair_report(&repair, j->args);
+		oneshot_report_replaced(&repair.shot, "diff: repair");
 		announce_restore_log(&repair.announce);
 	}
 	host_close(&host);
 	oneshot_free(&repair.shot);
+	kv_free(saves_beside);
 	return code;
 }
 

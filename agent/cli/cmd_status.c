@@ -217,10 +217,11 @@ static int check_args(struct status *s)
 			       "state file, not both");
 	}
 	if (a->list != NULL && !report_has_list(a->list)) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "status: --list %s, expected conflicts, "
-			       "quarantine, foreign, held or differences",
-			       shown_word(a->list, word));
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "status: --list %s, expected conflicts, "
+		    "quarantine, foreign, held, differences or replaced",
+		    shown_word(a->list, word));
 	}
 	if (a->list != NULL && a->key != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,

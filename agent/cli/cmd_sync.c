@@ -13,6 +13,7 @@
 #include "agent/cli/oneshot.h"
 #include "agent/cli/out.h"
 #include "agent/cli/plan_out.h"
+#include "agent/cli/state_path.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
@@ -22,7 +23,8 @@
 
 struct sync {
 	struct cli_args *args;
-	char *state_path; /* NULL in a restore */
+	char *state_path;   /* NULL in a restore */
+	char *saves_beside; /* in a restore, or NULL */
 	struct host host;
 	struct endpoint *endpoint; /* NULL without --follow */
 	struct out out;
@@ -110,6 +112,9 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(object, "yielded", st->conflicts_open);
 	json_add_text(object, "held", st->held);
 	json_add_text(object, "state", s->state_path);
+	(void)json_object_set(object, "replaced",
+			      s->shot.replaced != NULL ? s->shot.replaced
+						       : json_null());
 	add_restore_json(s, object);
 	if (s->args->dry_run) {
 		plan_out_sum_json(&s->plan, object);
@@ -342,6 +347,7 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 
 	if (s->args->restores) {
 		p.state_flags = STATE_MEMORY | STATE_SPILLS;
+		p.saves_beside = s->saves_beside = state_path_of_restores();
 	} else if (s->args->dry_run) {
 		status = plan_flags(s, &p.state_flags, err);
 	} else {
@@ -419,10 +425,13 @@ int cmd_sync(const struct cli *cli, struct cli_args *args)
 	} else {
 		host_run(&s.host);
 		code = report(&s);
+		out_flush(&s.out);
+		oneshot_report_replaced(&s.shot, "sync");
 	}
 	host_close(&s.host);
 	oneshot_free(&s.shot);
 	kv_free(s.state_path);
+	kv_free(s.saves_beside);
 	plan_out_free(&s.plan);
 	return out_finish(&s.out, code);
 }

@@ -6,6 +6,8 @@
 #include <stdio.h>
 
 #include "agent/cli/out.h"
+#include "agent/cli/summary.h"
+#include "agent/report/report.h"
 #include "store/base/shown.h"
 
 #define QUARANTINED_MAX 1000
@@ -19,6 +21,19 @@ static void keep_status(struct oneshot *o, const struct route_status *st)
 		(void)snprintf(o->held, sizeof(o->held), "%s", st->held);
 		o->last.held = o->held;
 	}
+}
+
+static void keep_replaced(struct oneshot *o, const struct agent_route *r)
+{
+	struct report_replaced replaced = {.values = o->last.saved_values,
+					   .known = &o->last.replaced,
+					   .state =
+					       agent_saves_beside(o->agent),
+					   .route = agent_conf(r)->name,
+					   .target = agent_conf(r)->target};
+
+	json_decref(o->replaced);
+	o->replaced = report_replaced(&replaced);
 }
 
 /* Has the route been in BACKOFF for timeout_ms without progress? Then a disk is
@@ -66,6 +81,7 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 	}
 	agent_status(r, &st);
 	keep_status(o, &st);
+	keep_replaced(o, r);
 	o->worked = o->worked || st.phase == ROUTE_FOLLOWING || st.written > 0;
 	if (agent_signal(o->agent) == 0 && is_over(o)) {
 		o->done = true;
@@ -131,8 +147,33 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	    plural(o->spared, "key differs and is", "keys differ and are"));
 }
 
+void oneshot_report_replaced(const struct oneshot *o, const char *command)
+{
+	uint64_t n = json_number_of(o->replaced, "values");
+	uint64_t last = json_number_of(o->replaced, "file_values");
+	char values[64], which[96] = "";
+
+	if (json_text_of(o->replaced, "restore")[0] == '\0') {
+		return;
+	}
+	if (last < n) {
+		(void)snprintf(which, sizeof which, "the last %" PRIu64, last);
+	} else {
+		(void)snprintf(which, sizeof which, "%s",
+			       plural(n, "it", "them"));
+	}
+	(void)cli_complain(
+	    CLI_OK,
+	    "%s: %s of the target %s saved and replaced; to bring %s back, "
+	    "run:",
+	    command, summary_count(values, sizeof values, n, "value", "values"),
+	    plural(n, "was", "were"), which);
+	(void)fprintf(stderr, "  %s\n", json_text_of(o->replaced, "restore"));
+}
+
 void oneshot_free(struct oneshot *o)
 {
+	json_decref(o->replaced);
 	json_decref(o->not_copied);
 	key_table_clear(&o->named);
 }

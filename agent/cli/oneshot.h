@@ -31,6 +31,7 @@ struct oneshot {
 	json_t *not_copied; /* objects with key and reason; NULL: none */
 	struct key_table named;
 	uint64_t spared;
+	json_t *replaced; /* see report_replaced; of this run */
 };
 
 /* Call this from the `changed` callback of the agent. It stops the agent when
@@ -43,6 +44,9 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p);
  * Returns the exit code for the keys that were spared. */
 int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		   const char *command);
+/* Says how many values the run has replaced, and how to bring them back. Call
+ * it last, however the run has ended. */
+void oneshot_report_replaced(const struct oneshot *o, const char *command);
 void oneshot_free(struct oneshot *o);
 
 /* Fills *err and returns true when the route ended with an error. A route that

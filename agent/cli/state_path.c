@@ -158,6 +158,17 @@ int state_path_of_pair(const struct store_registry *registry,
 	return status;
 }
 
+char *state_path_of_restores(void)
+{
+	char *folder = NULL, *path = NULL;
+
+	if (default_folder(&folder, NULL) == KV_OK) {
+		path = kv_asprintf("%s/restore", folder);
+	}
+	kv_free(folder);
+	return path;
+}
+
 char *state_path_named(const char *conf_path, const char *state)
 {
 	const char *slash = strrchr(conf_path, '/');

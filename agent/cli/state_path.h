@@ -40,4 +40,8 @@ char *state_path_named(const char *conf_path, const char *state) KV_MUSTCHECK;
 int state_path_of_conf(const char *conf_path, bool seeks, char **out,
 		       struct kv_err *err) KV_MUSTCHECK;
 
+/* A restore from a view has no state file. It names its saved files after this
+ * path in the default folder. For kv_free; NULL: there is no such folder. */
+char *state_path_of_restores(void) KV_MUSTCHECK;
+
 #endif /* KV_STATE_PATH_H */

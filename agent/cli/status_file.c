@@ -337,6 +337,7 @@ int status_show_file(struct status *s, const char *path)
 		json_decref(f.agent);
 		return status;
 	}
+	f.saved.conf = s->conf;
 	index_names(&f);
 	status = s->conf != NULL ? show_configured(&f) : show_all(&f);
 	if (status == KV_OK && s->conf != NULL && s->only == NULL &&

@@ -159,6 +159,25 @@ static void print_quarantine(struct out *o, const json_t *r)
 		 LONG_ROUTE_WORD(word(r, "name")));
 }
 
+/* How many values were saved, and the line that restores the last of them. */
+static void print_replaced(struct out *o, const json_t *replaced)
+{
+	char values[SUMMARY_MAX], when[32], label[2 * SUMMARY_MAX];
+
+	if (!json_is_object(replaced)) {
+		return;
+	}
+	out_text(o, "  %s saved before being replaced\n",
+		 summary_count(values, sizeof values,
+			       number(replaced, "values"), "value", "values"));
+	(void)snprintf(label, sizeof label, "to bring back the %s of %s",
+		       summary_count(values, sizeof values,
+				     number(replaced, "file_values"), "value",
+				     "values"),
+		       time_text(number(replaced, "file_ms"), when));
+	print_line(o, "  ", label, replaced, "restore");
+}
+
 /* The line to type when deletes are held. */
 static void print_release(struct out *o, const json_t *r)
 {
@@ -509,6 +528,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 	print_progress(o, json_object_get(r, "progress"));
 	print_counts(o, r);
 	print_quarantine(o, r);
+	print_replaced(o, json_object_get(r, "replaced"));
 	print_verify(o, r);
 	print_line(o, "  ", "held", r, "held");
 	print_release(o, r);
@@ -604,9 +624,9 @@ static const char *hash_text(const json_t *entry, const char *name)
 
 void status_print_entry(struct out *o, const char *list, const json_t *entry)
 {
-	bool has_time = strcmp(list, "conflicts") == 0 ||
-			strcmp(list, "held") == 0 ||
-			strcmp(list, "differences") == 0;
+	bool has_time =
+	    strcmp(list, "conflicts") == 0 || strcmp(list, "held") == 0 ||
+	    strcmp(list, "replaced") == 0 || strcmp(list, "differences") == 0;
 	char when[32];
 
 	if (has_time) {
@@ -625,6 +645,8 @@ void status_print_entry(struct out *o, const char *list, const json_t *entry)
 			     : "");
 	} else if (strcmp(list, "differences") == 0) {
 		out_text(o, "\t%s", word(entry, "kind"));
+	} else if (strcmp(list, "replaced") == 0) {
+		out_text(o, "\t%s", word(entry, "file"));
 	} else if (is_true(entry, "foreign")) {
 		out_text(o, "\tforeign");
 	}

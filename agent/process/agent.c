@@ -51,6 +51,7 @@ static void stop_run(struct sched_task *task)
 	a->p.hooks->stop(a);
 	sched_timer_stop(&a->share_timer);
 	sched_timer_stop(&a->sample_timer);
+	agent_prune_stop(a);
 	while ((elem = list_first(&a->passes)) != NULL ||
 	       (elem = list_first(&a->routes)) != NULL) {
 		agent_remove(kv_container_of(elem, struct agent_route, link),
@@ -196,6 +197,13 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	a = kv_calloc(1, sizeof *a);
 	a->p = *p;
 	a->worker = worker;
+	if (!p->dry_run && !p->idle) {
+		a->saves = (struct replaced_place){
+		    .registry = p->registry,
+		    .state =
+			p->state_path != NULL ? p->state_path : p->saves_beside,
+		    .is_optional = !has_file};
+	}
 	list_init(&a->routes);
 	list_init(&a->closing);
 	list_init(&a->passes);
@@ -210,6 +218,11 @@ int agent_open(const struct agent_params *p, struct agent **out,
 struct sched *agent_sched(struct agent *a)
 {
 	return a->p.sched;
+}
+
+const char *agent_saves_beside(const struct agent *a)
+{
+	return a->saves.state;
 }
 
 int agent_note_route(struct agent *a, const char *name, struct kv_err *err)

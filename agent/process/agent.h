@@ -46,6 +46,9 @@ struct agent_params {
 	const struct agent_hooks *hooks; /* &cutover_hooks */
 	const char *state_path;
 	unsigned state_flags; /* for state_open */
+	/* Replaced values are saved beside this path if `state_path` is NULL.
+	 * It may be NULL, too. */
+	const char *saves_beside;
 	/* For every route, see route_params. */
 	bool follow;
 	bool dry_run;
@@ -162,6 +165,8 @@ const struct conf_route *agent_conf(const struct agent_route *r);
 /* The URI of its source or target, without secrets. */
 enum agent_side { AGENT_SOURCE, AGENT_TARGET };
 const char *agent_uri(const struct agent_route *r, enum agent_side side);
+/* What the files of replaced values are named after, or NULL. */
+const char *agent_saves_beside(const struct agent *a);
 /* As route_status. A route whose stores are not open yet is in BACKOFF, with
  * the reason; or FAILED, see agent_route.refused. */
 void agent_status(const struct agent_route *r, struct route_status *out);

@@ -6,6 +6,7 @@
 #define KV_AGENT_INT_H
 
 #include "agent/process/agent.h"
+#include "agent/process/prune.h"
 #include "agent/process/recent.h"
 #include "agent/process/shared_stores.h"
 #include "agent/process/state_watch.h"
@@ -102,7 +103,9 @@ struct agent {
 	struct state *state;
 	struct state_watch state_watch;
 	struct kv_err state_err; /* see agent_state_lost */
-	struct turns turns;	 /* routes that may reconcile at once */
+	struct replaced_place saves;
+	struct prune prune;
+	struct turns turns; /* routes that may reconcile at once */
 	struct sources sources;
 	struct usage usage;
 	struct usage_disk first_disk;	 /* read on the worker, by agent_load */

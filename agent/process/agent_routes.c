@@ -277,6 +277,9 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	int status = !is_pass(r) ? agent_check_cut(a, &r->conf, err) : KV_OK;
 
 	r->refused = status != KV_OK;
+	if (!is_pass(r)) { /* a rejoin has saved all that it replaces */
+		p.saves = a->saves;
+	}
 	if (status == KV_OK) {
 		/* The index lists files by inode. They may have appeared since
 		 * the last attempt, and opening may create them. */
@@ -451,6 +454,7 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		agent_remove(r, NULL, NULL);
 		return status;
 	}
+	agent_prune_soon(a);
 	*out = r;
 	return KV_OK;
 }
@@ -498,6 +502,7 @@ void agent_take_live(struct agent_route *r, const struct conf_route *fresh)
 {
 	if (conf_route_take_live(&r->conf, &r->file, fresh)) {
 		settings_changed(r);
+		agent_prune_soon(r->agent);
 	}
 }
 

@@ -3,27 +3,24 @@
 
 #include <inttypes.h>
 #include <limits.h>
-#include <stdio.h>
 
+#include "agent/write/saving.h"
 #include "store/base/hash.h"
 
 #define BATCH_KEYS 512
-#define BATCH_BYTES ((size_t)512 * 1024)
-#define SUFFIX_BYTES 17 /* "~" and a hash */
 
 struct pairs {
 	struct arena arena;
-	struct slice keys[BATCH_KEYS], values[BATCH_KEYS];
+	struct saved_pair pairs[BATCH_KEYS];
 	size_t n, bytes;
 };
 
 struct rescue {
 	struct store *file;
 	struct pairs batches[2], *filling, *saving;
-	struct store_scan scan;
-	struct store_write write;
-	struct store_op ops[BATCH_KEYS];
-	bool busy; /* `scan` or `write` is under way */
+	struct saving save;
+	struct store_scan count;
+	bool busy; /* one of these two is under way */
 	bool finishing;
 	struct rescue_result result;
 	void (*moved)(void *ctx); /* NULL: it is being closed */
@@ -53,58 +50,13 @@ static bool go_on(struct rescue *r, const struct kv_err *err)
 	return err->status == KV_OK;
 }
 
-static void written_cb(struct store_write *w)
+static void saved_cb(struct saving *s)
 {
-	struct rescue *r = w->data;
+	struct rescue *r = kv_container_of(s, struct rescue, save);
 
-	if (go_on(r, &w->err)) {
+	if (go_on(r, &s->err)) {
 		step(r);
 		r->moved(r->ctx);
-	}
-}
-
-/* rescue_add has left room for the suffix after the key. */
-static struct slice with_suffix(struct slice key, struct slice value)
-{
-	uint64_t hash;
-
-	memcpy(&hash, kv_hash(value).b, sizeof hash);
-	(void)snprintf((char *)key.p + key.n, SUFFIX_BYTES + 1, "~%016" PRIx64,
-		       hash);
-	return slice_of(key.p, key.n + SUFFIX_BYTES);
-}
-
-static void read_cb(struct store_scan *scan)
-{
-	struct rescue *r = scan->data;
-	struct store_page *page = scan->page;
-	const struct pairs *b = r->saving;
-	size_t n = 0, at = 0;
-
-	for (size_t i = 0; page != NULL && i < b->n; i++) {
-		bool there =
-		    at < page->n && slice_eq(page->pairs[at].key, b->keys[i]);
-
-		if (!there || !slice_eq(page->pairs[at].value, b->values[i])) {
-			r->ops[n++] = (struct store_op){
-			    .kind = STORE_OP_PUT,
-			    .guard =
-				there ? STORE_GUARD_NONE : STORE_GUARD_ABSENT,
-			    .key = there ? with_suffix(b->keys[i], b->values[i])
-					 : b->keys[i],
-			    .value = b->values[i]};
-		}
-		at += there ? 1 : 0;
-	}
-	store_page_free(page);
-	if (!go_on(r, &scan->err)) {
-		return;
-	}
-	r->write = (struct store_write){
-	    .ops = r->ops, .n_ops = n, .cb = written_cb, .data = r};
-	r->busy = n > 0 && store_write(r->file, &r->write) == KV_OK;
-	if (!r->busy) {
-		written_cb(&r->write);
 	}
 }
 
@@ -132,17 +84,23 @@ static void step(struct rescue *r)
 	r->filling = r->saving;
 	r->saving = b;
 	clear(r->filling);
-	r->scan = b->n > 0 ? (struct store_scan){.keys = b->keys,
-						 .n_keys = b->n,
-						 .cb = read_cb}
-			   : (struct store_scan){.names_only = true,
-						 .limit = 1,
-						 .count = true,
-						 .cb = counted_cb};
-	r->scan.data = r;
-	r->busy = store_scan(r->file, &r->scan) == KV_OK;
-	if (!r->busy) {
-		(void)go_on(r, &r->scan.err);
+	r->busy = true;
+	if (b->n > 0) {
+		r->save = (struct saving){.file = r->file,
+					  .later = "",
+					  .pairs = b->pairs,
+					  .n = b->n,
+					  .cb = saved_cb};
+		saving_start(&r->save);
+		return;
+	}
+	r->count = (struct store_scan){.names_only = true,
+				       .limit = 1,
+				       .count = true,
+				       .cb = counted_cb,
+				       .data = r};
+	if (store_scan(r->file, &r->count) != KV_OK) {
+		(void)go_on(r, &r->count.err);
 	}
 }
 
@@ -214,19 +172,14 @@ void rescue_close(struct rescue *r)
 void rescue_add(struct rescue *r, struct slice key, struct slice value)
 {
 	struct pairs *b = r->filling;
-	uint8_t *copy;
 
-	if (b->n > 0 && slice_cmp(key, b->keys[b->n - 1]) <= 0) {
+	if (b->n > 0 && slice_cmp(key, b->pairs[b->n - 1].key) <= 0) {
 		clear(b); /* these keys come again */
 	}
 	PRE(b->n < BATCH_KEYS);
-	copy = arena_alloc(&b->arena, value.n + key.n + SUFFIX_BYTES + 1);
-	if (value.n > 0) {
-		memcpy(copy, value.p, value.n);
-	}
-	memcpy(copy + value.n, key.p, key.n);
-	b->values[b->n] = slice_of(copy, value.n);
-	b->keys[b->n++] = slice_of(copy + value.n, key.n);
+	b->pairs[b->n++] =
+	    (struct saved_pair){.key = slice_dup(&b->arena, key),
+				.value = slice_dup(&b->arena, value)};
 	b->bytes += key.n + value.n;
 	step(r);
 }
@@ -234,7 +187,7 @@ void rescue_add(struct rescue *r, struct slice key, struct slice value)
 bool rescue_is_full(const struct rescue *r)
 {
 	return r != NULL && (r->filling->n == BATCH_KEYS ||
-			     r->filling->bytes >= BATCH_BYTES);
+			     r->filling->bytes >= SAVING_BYTES);
 }
 
 void rescue_finish(struct rescue *r)

@@ -139,16 +139,20 @@ static void add_write(struct seed *s, const struct merge_item *mi,
 		      const struct reconcile_out *out)
 {
 	size_t size = mi->key.n + content_size(content_of_pair(mi->source));
+	const struct store_pair *replaced =
+	    decide_rescues(s->env, in, out) ? mi->target : NULL;
+	size_t old_size = replaced == NULL ? 0 : replaced->value.n;
 	struct batch_item *it;
 
 	if (s->writes != NULL &&
-	    (s->writes->bytes + size > SEED_BYTES ||
+	    (s->writes->bytes + size + old_size > SEED_BYTES ||
 	     !batch_fits(s->writes, s->env, s->env->pace.batch_ops, 1, size))) {
 		seed_seal(s, &s->writes);
 	}
 	it = new_write(s, mi, &in->source.hash);
 	it->source_version = in->source.version;
-	decide_write(it, out);
+	s->writes->bytes += old_size;
+	decide_write(s->writes, it, out, replaced);
 	decide_conflict(it, in, out);
 }
 
@@ -392,6 +396,19 @@ static void add_read_for_value(struct seed *s, const struct merge_item *mi,
 	add_read(s, mi);
 }
 
+/* Does the verdict need a value that the scan did not read: the source's to
+ * write it, or the target's to save it? */
+static bool lacks_value(const struct seed *s, const struct merge_item *mi,
+			const struct reconcile_in *in,
+			const struct reconcile_out *out)
+{
+	if (!bare_is_enough(mi, out)) {
+		return true;
+	}
+	return out->verdict == RECONCILE_PUT && mi->target_is_bare &&
+	       decide_rescues(s->env, in, out);
+}
+
 bool seed_item(void *ctx, const struct merge_item *item)
 {
 	struct seed *s = ctx;
@@ -442,7 +459,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 			adopt_judge(s->env->adopt, s->env->conf, item, &in,
 				    &out);
 			apply_verdict(s, item, &in, &out);
-		} else if (!bare_is_enough(item, &out)) {
+		} else if (lacks_value(s, item, &in, &out)) {
 			add_read_for_value(s, item, &in);
 		} else {
 			apply_verdict(s, item, &in, &out);

@@ -45,6 +45,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	    *saved = json_object_get(p->leaders, agent_conf(r)->name);
 	struct report_status s = {.source = agent_uri(r, AGENT_SOURCE),
 				  .target = agent_uri(r, AGENT_TARGET),
+				  .whole_target = agent_conf(r)->target,
 				  .updated_ms = sched_wall(agent_sched(a)),
 				  .state = p->state,
 				  .limits = agent_conf(r),

@@ -1,16 +1,19 @@
 /* list.c: pages of the lists of a route: conflicts, quarantined keys, foreign
- * keys, deletes that wait for a person, differences that verify has found.
+ * keys, deletes that wait for a person, differences that verify has found,
+ * and values that were saved before they were replaced.
  *
  *   `after` --> where the page begins --> rows of the state file --> an object
  *   each --> the last one's place becomes `next`
  *
- * Conflicts are in the order of their numbers, the others in the order of their
- * keys. So a page stays right when entries come and go between two calls.
+ * Conflicts are in the order of their numbers, replaced values in that of
+ * their files and keys, the others in the order of their keys. So a page stays
+ * right when entries come and go between two calls.
  */
 #include <inttypes.h>
 #include <stdlib.h>
 
 #include "agent/report/report_int.h"
+#include "state/saved_files.h"
 #include "store/base/base64.h"
 
 /* One call of report_list. */
@@ -134,6 +137,63 @@ static int read_conflicts(struct page *g, struct kv_err *err)
 	return status;
 }
 
+/* A place among the replaced values is the time of a file, and a key in it. */
+#define PLACE_DIGITS 20
+
+static struct slice place_in(struct page *g, const struct saved_file *f,
+			     struct slice key)
+{
+	char *place = arena_alloc(&g->arena, PLACE_DIGITS + key.n + 1);
+
+	(void)snprintf(place, PLACE_DIGITS + 1, "%020" PRIu64, f->time_ms);
+	memcpy(place + PLACE_DIGITS, key.p, key.n);
+	return slice_of(place, PLACE_DIGITS + key.n);
+}
+
+static int read_saved_file(struct page *g, const struct saved_file *f,
+			   struct kv_err *err)
+{
+	struct slice start = place_in(g, f, slice_str(""));
+	struct slice after = slice_str(""), *keys = NULL;
+	size_t n = 0;
+	int status;
+
+	if (slice_starts(g->after, start)) {
+		after = slice_of(g->after.p + start.n, g->after.n - start.n);
+	} else if (slice_cmp(start, g->after) < 0) {
+		return KV_OK; /* an earlier page had all of it */
+	}
+	status = saved_file_keys(f->path, after, g->p->limit - g->n, &g->arena,
+				 &keys, &n, err);
+	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		json_t *entry = add_entry(g, keys[i]);
+
+		json_add_uint(entry, "time_ms", f->time_ms);
+		json_add_name(entry, "file", f->path);
+		g->last = place_in(g, f, keys[i]);
+		g->n++;
+	}
+	return status;
+}
+
+static int read_replaced(struct page *g, struct kv_err *err)
+{
+	const char *state = state_path_of(g->state);
+	char *route = saved_file_route(state, g->p->name);
+	struct saved_file *files = NULL;
+	size_t n = 0;
+	int status = saved_files_list(state, &g->arena, &files, &n, err);
+
+	for (size_t i = 0; status == KV_OK && i < n && g->n < g->p->limit;
+	     i++) {
+		if (strcmp(files[i].route, route) == 0) {
+			status = read_saved_file(g, &files[i], err);
+		}
+	}
+	kv_free(route);
+	return status;
+}
+
 static const struct list_kind {
 	const char *name;
 	int (*read)(struct page *g, struct kv_err *err);
@@ -144,6 +204,7 @@ static const struct list_kind {
     {"foreign", read_foreign, false},
     {"held", read_held, false},
     {"differences", read_differences, false},
+    {"replaced", read_replaced, false},
 };
 
 static const struct list_kind *find_kind(const char *name)

@@ -58,6 +58,7 @@ struct figures {
 	uint64_t foreign;
 	uint64_t yielded;
 	uint64_t held;
+	uint64_t rollback_ms;
 	uint64_t written_bytes;
 	uint64_t copy_keys;
 	uint64_t copy_total;
@@ -187,6 +188,8 @@ static const struct row rows[] = {
 	NEXT("side=\"target\"", counts.sides[COUNT_TARGET]),
 	NEXT("side=\"agent\"", counts.sides[COUNT_AGENT]),
 	COUNTER("mass_deletes_total", "Times that the route lost more than half of its keys within ten minutes.", counts.mass_deletes),
+	COUNTER("saved_values_total", "Values of the target that were saved before they were overwritten or deleted.", counts.saved_values),
+	SECONDS("rollback_timestamp_seconds", "When values were last replaced because the source went back or was replaced; 0 if never.", rollback_ms),
 	FIRST("verify_differences", GAUGE, "Keys that verify found to differ.", "kind=\"missing\"", verify.n[STATE_MISSING]),
 	NEXT("kind=\"extra\"", verify.n[STATE_EXTRA]),
 	NEXT("kind=\"changed\"", verify.n[STATE_CHANGED]),
@@ -252,6 +255,7 @@ static void fill(struct figures *f, const struct agent_route *r)
 	f->foreign = st.foreign;
 	f->yielded = st.conflicts_open;
 	f->held = st.held_keys;
+	f->rollback_ms = st.replaced.rollback_ms;
 	f->written_bytes = st.written_bytes;
 	f->copy_keys = st.progress.keys;
 	f->copy_total = st.progress.total;

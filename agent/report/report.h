@@ -39,6 +39,17 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 /* Adds the members about attributes that a route does not copy. */
 void report_dropped(json_t *object, const struct state_dropped *d);
 
+struct report_replaced {
+	uint64_t values; /* how many were saved */
+	const struct state_replaced *known;
+	const char *state; /* what the files are named after, or NULL */
+	const char *route;
+	const char *target; /* a URI, or NULL */
+};
+/* The member `replaced`: the count, and the last file with the command that
+ * restores it. null: no value was saved. */
+json_t *report_replaced(const struct report_replaced *r) KV_MUSTCHECK;
+
 /* {"phase":"FOLLOWING","cutover":{...}}: the last cutover of the route since
  * the agent began; null: there was none. */
 json_t *report_cutover(struct agent *a, const char *name) KV_MUSTCHECK;
@@ -57,6 +68,7 @@ struct report_file {
 	size_t n;
 	struct state_cut *cuts; /* routes that were cut over */
 	size_t n_cuts;
+	const struct conf *conf;     /* NULL, or set by the caller */
 	const struct kv_err *unread; /* only for report_leader */
 };
 

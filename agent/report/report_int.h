@@ -15,6 +15,7 @@ struct report_status {
 	struct route_status route;
 	const char *phase; /* also STOPPED, and others that no route has */
 	const char *source, *target; /* URIs without secrets */
+	const char *whole_target;    /* with its options, if they are known */
 	uint64_t error_ms;	     /* 0: not known */
 	uint64_t updated_ms;
 	const char *state;

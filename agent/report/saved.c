@@ -109,6 +109,7 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->written = st->written_bytes = REPORT_UNKNOWN;
 	st->counters = r->checkpoint.counters;
 	st->dropped = r->checkpoint.dropped;
+	st->replaced = r->checkpoint.replaced;
 	st->stopped = !f->in_use;
 	(void)snprintf(st->error.text, sizeof st->error.text, "%s",
 		       error_of(f, r));
@@ -200,6 +201,18 @@ static void show_as_standby(struct report_status *s, const char *phase,
 	}
 }
 
+/* NULL: the configuration is not known, or does not have the route. */
+static const char *configured_target(const struct report_file *f,
+				     const struct state_summary *r)
+{
+	const struct conf_route *route = NULL;
+
+	if (f->conf != NULL && r->checkpoint.replaced.values > 0) {
+		route = conf_find_route(f->conf, r->name);
+	}
+	return route == NULL ? NULL : route->target;
+}
+
 int report_saved(struct report_file *f, const struct state_summary *r,
 		 bool removed, json_t **out, struct kv_err *err)
 {
@@ -255,6 +268,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	st->refused = counts.classes[STATE_CLASS_OTHER];
 	s.source = source;
 	s.target = target;
+	s.whole_target = configured_target(f, r);
 	st->health = health_of(f, &s, removed);
 	if (standby && cut->cut_ms == 0) {
 		show_as_standby(&s, now.live.phase, f->unread, f->opened_ms);

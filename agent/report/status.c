@@ -216,6 +216,18 @@ static void add_health(json_t *object, const struct route_status *s)
 	add_number(part, "since_ms", h->since_ms);
 }
 
+static void add_replaced(json_t *object, const struct report_status *s)
+{
+	struct report_replaced r = {
+	    .values = s->route.replaced.values,
+	    .known = &s->route.replaced,
+	    .state = s->state,
+	    .route = s->route.name,
+	    .target = s->whole_target != NULL ? s->whole_target : s->target};
+
+	(void)json_object_set_new(object, "replaced", report_replaced(&r));
+}
+
 /* The present error, and the present or last outage. */
 static void add_errors(json_t *object, const struct report_status *s)
 {
@@ -257,6 +269,7 @@ json_t *status_json(const struct report_status *s)
 	add_counts(object, r);
 	json_add_text(object, "held", r->held);
 	add_hold(object, r->hold);
+	add_replaced(object, s);
 	add_errors(object, s);
 	json_add_bool(object, "seeded", r->seeded);
 	add_number(object, "intents", r->intents);

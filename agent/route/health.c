@@ -12,7 +12,7 @@
 #define PATIENCE_MS (10ULL * 60 * 1000)
 /* A pause without an end has probably been forgotten after this time. */
 #define FORGOTTEN_MS (2ULL * 3600 * 1000)
-/* A loss of most keys is shown for so long. */
+/* A loss of most keys, or of newer values, is shown for so long. */
 #define LOSS_SHOWN_MS (3600ULL * 1000)
 
 const char *health_level_name(enum health_level level)
@@ -99,6 +99,7 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 		      struct route_health *h)
 {
 	const uint64_t *n = s->verify.n;
+	uint64_t rollback_ms = s->replaced.rollback_ms;
 	uint64_t differ = n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED];
 
 	find(h, differ > 0, HEALTH_NEEDS_PERSON, 0,
@@ -106,6 +107,10 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	find(h, s->lost_ms != 0 && now_ms < s->lost_ms + LOSS_SHOWN_MS,
 	     HEALTH_DEGRADED, s->lost_ms,
 	     "more than half of the keys were deleted within ten minutes");
+	find(h, rollback_ms != 0 && now_ms < rollback_ms + LOSS_SHOWN_MS,
+	     HEALTH_DEGRADED, rollback_ms,
+	     "the source went back or was replaced; the target's previous "
+	     "values were saved and replaced");
 	find(h, s->quarantine > 0, HEALTH_DEGRADED, 0,
 	     "%" PRIu64 " key%s in quarantine", KEYS(s->quarantine));
 	find(h, s->conflicts_open > 0, HEALTH_DEGRADED, 0,

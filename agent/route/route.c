@@ -241,6 +241,7 @@ static void init_env(struct route *r)
 	    r->p.conf->escape == CONF_ESCAPE_PERCENT,
 	    store_capabilities(r->p.source)->hierarchical, caps->hierarchical);
 	env_init(env, r->p.batch_ops);
+	env->disk.replaced = replaced_open(env, &r->p.saves);
 }
 
 static void init_upkeep(struct route *r)

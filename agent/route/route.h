@@ -36,6 +36,7 @@
 #include "agent/upkeep/results.h"
 #include "agent/write/counts.h"
 #include "agent/write/marks.h"
+#include "agent/write/replaced.h"
 #include "conf/conf.h"
 #include "state/state.h"
 #include "store/base/worker.h"
@@ -116,6 +117,8 @@ struct route_status {
 	uint64_t lasting;
 	char lasting_text[KV_ERR_TEXT_MAX];
 	struct state_dropped dropped; /* attributes that are not copied */
+	struct state_replaced replaced;
+	uint64_t saved_values; /* of those, since the start */
 	struct copy_progress progress;
 	struct copy_result copied;
 	struct store_moment past; /* what the source shows, if it is a view */
@@ -192,6 +195,7 @@ struct route_params {
 	struct marks *marks;
 	/* Or NULL. Borrowed; start the route only when its lead is taken. */
 	struct journal *journal;
+	struct replaced_place saves;
 	bool rejoins; /* its deletes do not count for the fuse's hour */
 	/* Without `follow`: end in DONE with KV_TIMED_OUT, or the last error,
 	 * when nothing was read, written or confirmed for so long. With

@@ -182,6 +182,8 @@ void route_status(const struct route *r, struct route_status *out)
 	}
 	out->past = store_past(r->env.source);
 	out->dropped = r->env.pos.cp.dropped;
+	out->replaced = r->env.pos.cp.replaced;
+	out->saved_values = r->env.counts.saved_values;
 	out->left_alone = r->env.lists.left;
 	out->conflicts_open = r->env.lists.yielded;
 	out->leased = r->live.details.leased;

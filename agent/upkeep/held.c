@@ -232,6 +232,7 @@ static void act_on_judgement(struct held *h)
 		judge_later(h);
 	}
 	h->unknown = false;
+	replaced_end(u->env->disk.replaced, REPLACED_RELEASE);
 	upkeep_want(u)->status_changed = true;
 	u->wants.ends_stage = !u->env->follows;
 }

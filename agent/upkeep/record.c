@@ -56,6 +56,7 @@ uint64_t record_refused(const struct record *c)
 static void note_refusals(struct record *c)
 {
 	uint64_t denied = c->u->env->lists.classes[STATE_CLASS_DENIED];
+	const char *unsaved = replaced_trouble(c->u->env->disk.replaced);
 	struct kv_err err;
 
 	if (c->u->env->counts.written != c->written) {
@@ -81,6 +82,8 @@ static void note_refusals(struct record *c)
 		(void)kv_fail(&err, KV_DENIED,
 			      "target: all writes are denied; give kvmirror's "
 			      "user the right to write");
+	} else if (unsaved != NULL) {
+		env_explain_unsaved(unsaved, &err);
 	} else {
 		(void)kv_fail(&err, KV_NO_SPACE,
 			      "target: no room for new values; free some space "

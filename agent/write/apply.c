@@ -3,6 +3,7 @@
  *
  *   LOOKUP   apply_lookup.c
  *   CONFIRM  apply_confirm.c
+ *   RESCUE   apply_rescue.c
  *   WRITE    apply_write.c; apply_turn.c keeps the order of batches
  *   READ     apply_read.c reads both stores, apply_decide.c decides
  *   MARKS    here, after a READ or a scan that met another writer (marks.h)
@@ -288,6 +289,8 @@ static void start_step(struct apply *a)
 		apply_confirm_start(a);
 	} else if (apply_is_behind(a) && ready + n[ITEM_DONE] < a->batch->n) {
 		a->waiting = true;
+	} else if (n[ITEM_WRITE] > 0 && apply_rescue_needed(a)) {
+		apply_rescue_start(a);
 	} else if (n[ITEM_WRITE] > 0 && apply_journal_needed(a)) {
 		apply_journal_start(a);
 	} else if (n[ITEM_READ] > APPLY_READ_KEYS && n[ITEM_READ] > ready) {

@@ -4,6 +4,8 @@
  *   LOOKUP   read its row of the ledger, and save an intent: what is about to
  *            be written, so that a start after a crash knows it
  *   CONFIRM  a list of the source lacks the key: read it there by name
+ *   RESCUE   the write would destroy a value that is not superseded: save that
+ *            value first
  *   WRITE    write it with a guard: the target refuses if somebody else has
  *            changed the key
  *   READ     the guard failed, or the answer was lost: read both stores, and
@@ -30,6 +32,7 @@
 #include "agent/write/batch.h"
 #include "agent/write/dropped.h"
 #include "agent/write/named.h"
+#include "agent/write/replaced.h"
 
 struct apply;
 
@@ -62,6 +65,7 @@ enum apply_request {
 	REQUEST_LOOKUP,	 /* the job of LOOKUP */
 	REQUEST_CONFIRM, /* the read of CONFIRM, at the source */
 	REQUEST_MARKS,	 /* a check of the primary marks */
+	REQUEST_RESCUE,	 /* values are saved before they are replaced */
 	REQUEST_JOURNAL, /* a save of conflicts, before their write */
 	REQUEST_BUDGET,	 /* a write waits for its share of the limits */
 	REQUEST_WRITE,	 /* a write is sent and not answered yet */
@@ -154,6 +158,9 @@ struct apply {
 	struct slice *claim_keys;
 	struct state_claim *claims;
 	size_t n_claims;
+
+	/* ---- RESCUE; its pairs are those of `op_items` */
+	struct replaced_request rescue;
 
 	/* ---- WRITE */
 	struct budget_turn turn;

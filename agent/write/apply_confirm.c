@@ -18,7 +18,7 @@ void apply_judge_absent(struct apply *a, struct batch_item *it)
 {
 	switch (delete_judge(a->env, it->why, true)) {
 	case DELETE_GO:
-		apply_write_by_row(it);
+		apply_write_by_row(a, it);
 		break;
 	case DELETE_HOLD:
 		it->hold = HOLD_ADD;

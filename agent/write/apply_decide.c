@@ -72,6 +72,18 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, target);
 }
 
+static void set_write(struct apply *a, struct batch_item *it,
+		      const struct reconcile_out *out,
+		      const struct reconcile_in *in)
+{
+	const struct store_pair *replaced = NULL;
+
+	if (decide_rescues(a->env, in, out)) {
+		replaced = named_find(&a->read[APPLY_TARGET], it->key);
+	}
+	decide_write(a->batch, it, out, replaced);
+}
+
 /* The verdict is PUT: write the source's value. */
 static void set_put(struct apply *a, struct batch_item *it,
 		    const struct reconcile_out *out,
@@ -94,7 +106,7 @@ static void set_put(struct apply *a, struct batch_item *it,
 	PRE(pair != NULL);
 	batch_set(a->batch, it, content_of_pair(pair), false, pair->index);
 	it->source_version = pair->version;
-	decide_write(it, out);
+	set_write(a, it, out, in);
 }
 
 /* The verdict is HOLD: a conflict under `conflict: stop` stops the batch. */
@@ -176,7 +188,7 @@ static void set_delete(struct apply *a, struct batch_item *it,
 	if (!it->is_delete) {
 		batch_set(a->batch, it, content_none(), true, it->source_index);
 	}
-	decide_write(it, out);
+	set_write(a, it, out, in);
 }
 
 /* The verdict is NOTHING: the target needs no write. */

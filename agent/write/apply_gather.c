@@ -19,7 +19,8 @@ static enum state_class class_of(const struct route_env *env,
 	if (begins(it->refused, ENV_NO_RIGHT)) {
 		return STATE_CLASS_DENIED;
 	}
-	if (begins(it->refused, ENV_NO_ROOM)) {
+	if (begins(it->refused, ENV_NO_ROOM) ||
+	    begins(it->refused, ENV_UNSAVED)) {
 		return STATE_CLASS_OTHER;
 	}
 	if (begins(it->refused, ENV_HIDDEN) ||

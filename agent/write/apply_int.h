@@ -47,8 +47,8 @@ void apply_lookup_start(struct apply *a);
 void apply_prepare_claims(struct apply *a);
 /* Two ends of a change that the ledger's row decides. The first writes it,
  * guarded by the version in the row if the key is ours, and else by the key's
- * absence. */
-void apply_write_by_row(struct batch_item *it);
+ * absence. If the target's value may have to be saved, it is read instead. */
+void apply_write_by_row(const struct apply *a, struct batch_item *it);
 /* The target cannot have the source's newer value: the key is quarantined. The
  * target keeps our older value, and the row is marked as STALE. */
 void apply_quarantine_by_row(struct batch_item *it);
@@ -59,11 +59,19 @@ void apply_confirm_start(struct apply *a);
 /* The source was read by name and lacks the item's key: sets its next step. */
 void apply_judge_absent(struct apply *a, struct batch_item *it);
 
+/* ---- apply_rescue.c: the step RESCUE */
+
+/* Would a write destroy a value that has yet to be saved? */
+bool apply_rescue_needed(const struct apply *a);
+void apply_rescue_start(struct apply *a);
+
 /* ---- apply_write.c: the step WRITE */
 
 /* Can the item be written at once? */
 bool apply_is_ready(const struct apply *a, const struct batch_item *it);
 void apply_write_start(struct apply *a);
+/* The item's write is not carried out: quarantines its key. */
+void apply_refuse(struct apply *a, struct batch_item *it, const char *reason);
 /* Takes back a write that still waits for its share of the limits. */
 void apply_write_withdraw(struct apply *a);
 

@@ -17,9 +17,17 @@
 /* So few keys are looked up without waking the worker's thread. */
 #define LOOKUP_FEW 16
 
-void apply_write_by_row(struct batch_item *it)
+void apply_write_by_row(const struct apply *a, struct batch_item *it)
 {
+	const struct route_env *env = a->env;
+
+	if (row_is_ours(&it->row) && replaced_is_on(env->disk.replaced) &&
+	    !superseded_by_row(env_superseded(env), &it->row)) {
+		it->step = ITEM_READ;
+		return;
+	}
 	it->step = ITEM_WRITE;
+	it->rescues = false;
 	if (row_is_ours(&it->row)) {
 		it->guard = STORE_GUARD_VERSION;
 		it->expect.a = it->row.version_a;
@@ -93,7 +101,7 @@ static void delete_by_row(struct apply *a, struct batch_item *it)
 	} else if (delete_is_inferred(it->why)) {
 		it->step = ITEM_CONFIRM;
 	} else {
-		apply_write_by_row(it);
+		apply_write_by_row(a, it);
 	}
 }
 
@@ -169,7 +177,7 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 	} else if (it->is_delete) {
 		delete_by_row(a, it);
 	} else {
-		apply_write_by_row(it);
+		apply_write_by_row(a, it);
 	}
 }
 

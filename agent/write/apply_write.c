@@ -109,6 +109,22 @@ static void keep_stale(struct batch_item *it)
 	}
 }
 
+void apply_refuse(struct apply *a, struct batch_item *it, const char *reason)
+{
+	if (it->tries.earlier == WRITES_OPEN) {
+		/* An earlier write of the key may still land. What the target
+		 * keeps is known only after that. */
+		it->step = ITEM_WAIT;
+		it->wait_until_ms = a->env->open.lands_until_ms;
+		return;
+	}
+	it->refused =
+	    arena_memdup(&a->batch->arena, reason, strlen(reason) + 1);
+	it->listed = LISTED_QUARANTINED;
+	keep_stale(it);
+	batch_item_done(it);
+}
+
 /* The target refuses this key for good, or until it has room: the key is
  * quarantined. The reason is the store's own message if it has one. */
 static void op_refused(struct apply *a, struct batch_item *it, int status)
@@ -122,23 +138,12 @@ static void op_refused(struct apply *a, struct batch_item *it, int status)
 			       : kv_status_text(status);
 	struct kv_err reason;
 
-	if (it->tries.earlier == WRITES_OPEN) {
-		/* An earlier write of the key may still land. What the target
-		 * keeps is known only after that. */
-		it->step = ITEM_WAIT;
-		it->wait_until_ms = a->env->open.lands_until_ms;
-		return;
-	}
 	(void)kv_fail(&reason, status, "%s%s%s", what == NULL ? "" : what,
 		      what == NULL ? "" : ": ", text);
-	if (what != NULL) {
+	if (what != NULL && it->tries.earlier != WRITES_OPEN) {
 		env_count_no_room(a->env, status, what, text);
 	}
-	it->refused = arena_memdup(&a->batch->arena, reason.text,
-				   strlen(reason.text) + 1);
-	it->listed = LISTED_QUARANTINED;
-	keep_stale(it);
-	batch_item_done(it);
+	apply_refuse(a, it, reason.text);
 }
 
 /* Does the target deny the write of single keys, so that the others can go on?
@@ -354,6 +359,7 @@ static void write_cb(struct store_write *req)
 
 static void op_fill(struct store_op *op, const struct batch_item *it)
 {
+	PRE(!it->rescues);
 	memset(op, 0, sizeof *op);
 	op->kind = it->is_delete ? STORE_OP_DELETE : STORE_OP_PUT;
 	op->guard = it->guard;
@@ -454,14 +460,14 @@ static int check_place(struct route_env *env, struct kv_err *err)
 {
 	uint64_t now = sched_now(env->sched);
 
-	if (env->placed_ms != 0 && now - env->placed_ms < PLACE_MS) {
+	if (env->disk.placed_ms != 0 && now - env->disk.placed_ms < PLACE_MS) {
 		return KV_OK;
 	}
-	env->placed_ms = 0;
+	env->disk.placed_ms = 0;
 	if (state_check_place(env->state, err) != KV_OK) {
 		return err->status;
 	}
-	env->placed_ms = now;
+	env->disk.placed_ms = now;
 	return KV_OK;
 }
 

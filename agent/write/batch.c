@@ -21,6 +21,7 @@ void batch_free(struct batch *b)
 	}
 	PRE(list_empty(&b->link));
 	arena_free(&b->arena);
+	arena_free(&b->replaced);
 	kv_free(b->items);
 	kv_free(b->slots);
 	kv_free(b->intent_ids);
@@ -143,6 +144,7 @@ void batch_copy_item(struct batch *b, const struct batch_item *it)
 			 it->source_index, &found);
 
 	PRE(!found || to->relevance == ITEM_BLANK);
+	PRE(it->step != ITEM_WRITE || !it->rescues);
 	copy.key = to->key;
 	copy.source_key = to->source_key;
 	copy.content = to->content;

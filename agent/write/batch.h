@@ -95,6 +95,9 @@ struct batch_item {
 	enum store_guard guard;	     /* WRITE, like the next two */
 	struct store_version expect; /* for STORE_GUARD_VERSION */
 	bool unbind;		     /* see store_op */
+	/* WRITE: the target's value, `replaced`, has yet to be saved. */
+	bool rescues;
+	struct slice replaced;
 
 	/* ---- what the ledger says */
 	/* First the ledger's row; in the end the one to be saved, if has_row. A
@@ -156,6 +159,7 @@ struct batch_item {
 struct batch {
 	struct list link; /* for whoever keeps the batch before it starts */
 	struct arena arena;
+	struct arena replaced; /* the bytes of batch_item.replaced */
 	struct batch_item *items;
 	size_t n;
 	size_t cap;

@@ -78,9 +78,12 @@ struct route_counts {
 	struct state_counters done;
 	uint64_t written; /* keys */
 	uint64_t written_bytes;
-	uint64_t no_room; /* puts that the target had no room for */
-	uint64_t batches; /* writes that the target has answered */
-	uint64_t scanned; /* keys that reconciles have compared */
+	/* Writes that wait for room: at the target, or for the value that they
+	 * would replace. */
+	uint64_t no_room;
+	uint64_t saved_values; /* see replaced.h */
+	uint64_t batches;      /* writes that the target has answered */
+	uint64_t scanned;      /* keys that reconciles have compared */
 	uint64_t conflicts[COUNT_DECISIONS];
 	uint64_t reconciles[COUNT_WHYS]; /* finished */
 	uint64_t errors[COUNT_ERRORS];

@@ -1,6 +1,8 @@
 /* decide.c: see decide.h. */
 #include "agent/write/decide.h"
 
+#include "agent/write/replaced.h"
+
 static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)
 {
 	struct reconcile_side side = {.present = pair != NULL, .index = at};
@@ -87,8 +89,36 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 	it->conflict_target = in->target;
 }
 
-void decide_write(struct batch_item *it, const struct reconcile_out *out)
+bool decide_rescues(const struct route_env *env, const struct reconcile_in *in,
+		    const struct reconcile_out *out)
 {
+	bool writes =
+	    out->verdict == RECONCILE_PUT || out->verdict == RECONCILE_DELETE;
+
+	return writes && in->target.present &&
+	       replaced_is_on(env->disk.replaced) &&
+	       !superseded(env_superseded(env), in, out);
+}
+
+/* A put may change only the attributes or the lease, and a directory has no
+ * value to lose. */
+static bool destroys_value(const struct batch_item *it,
+			   const struct store_pair *old)
+{
+	if (old->directory && old->value.n == 0) {
+		return false;
+	}
+	return it->is_delete || !slice_eq(it->content.value, old->value);
+}
+
+void decide_write(struct batch *b, struct batch_item *it,
+		  const struct reconcile_out *out,
+		  const struct store_pair *replaced)
+{
+	it->rescues = replaced != NULL && destroys_value(it, replaced);
+	if (it->rescues) {
+		it->replaced = slice_dup(&b->replaced, replaced->value);
+	}
 	it->step = ITEM_WRITE;
 	it->guard = out->guard;
 	it->expect = out->expect;

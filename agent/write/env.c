@@ -4,6 +4,7 @@
 #include "agent/write/deletes.h"
 #include "agent/write/history.h"
 #include "agent/write/position.h"
+#include "agent/write/replaced.h"
 #include "store/base/log.h"
 
 /* The limits of a batch, even if the target would accept more. */
@@ -93,7 +94,8 @@ bool env_conflict_is_new(struct route_env *env, struct slice key,
 bool env_is_no_room(const char *reason)
 {
 	return strncmp(reason, ENV_NO_ROOM, strlen(ENV_NO_ROOM)) == 0 ||
-	       strncmp(reason, ENV_NO_RIGHT, strlen(ENV_NO_RIGHT)) == 0;
+	       strncmp(reason, ENV_NO_RIGHT, strlen(ENV_NO_RIGHT)) == 0 ||
+	       strncmp(reason, ENV_UNSAVED, strlen(ENV_UNSAVED)) == 0;
 }
 
 bool env_quarantine_is_new(struct route_env *env, struct slice key,
@@ -147,6 +149,48 @@ void env_count_no_room(struct route_env *env, int status, const char *what,
 			 LOG_S("side", "target"), LOG_U("puts", n),
 			 LOG_S("reason", why));
 	}
+}
+
+void env_explain_unsaved(const char *why, struct kv_err *err)
+{
+	(void)kv_fail(err, KV_NO_SPACE,
+		      ENV_UNSAVED ": %.330s; free some space, shorten "
+				  "keep_replaced, or set it to off to replace "
+				  "values without saving them",
+		      why);
+}
+
+void env_count_unsaved(struct route_env *env, const char *why,
+		       struct kv_err *reason)
+{
+	uint64_t n = env_log_due(env, &env->logged.no_room, 1);
+	uint64_t *waiting = &env->lists.classes[STATE_CLASS_OTHER];
+
+	env_explain_unsaved(why, reason);
+	env->counts.no_room++;
+	count_error(&env->counts, reason, sched_wall(env->sched));
+	*waiting = KV_MAX(*waiting, 1U);
+	if (n > 0) {
+		LOG_WARN("keys are not written",
+			 LOG_S("route", env->conf->name), LOG_U("keys", n),
+			 LOG_S("reason", reason->text));
+	}
+}
+
+bool env_source_went_back(const struct route_env *env)
+{
+	return env->history.new_source && env->history.replaced &&
+	       !store_capabilities(env->source)->local_indexes;
+}
+
+struct superseded_route env_superseded(const struct route_env *env)
+{
+	bool keeps_deleted = env->conf->delete_policy == CONF_DELETE_NEVER;
+
+	return (struct superseded_route){
+	    .has_no_history = store_capabilities(env->source)->local_indexes,
+	    .stale_is_kept = keeps_deleted && env->lists.held == 0 &&
+			     !env->pos.cp.replaced.earlier_history};
 }
 
 uint32_t env_most_ops(const struct route_env *env)
@@ -262,6 +306,9 @@ void env_lists_emptied(struct route_env *env)
 void env_reconciled(struct route_env *env, uint64_t index, bool exact,
 		    uint64_t run)
 {
+	if (env->follows) {
+		replaced_end(env->disk.replaced, REPLACED_PASS);
+	}
 	revived_end(env);
 	delete_reconcile_ends(env);
 	history_reconciled(env);
@@ -272,6 +319,7 @@ void env_reconciled(struct route_env *env, uint64_t index, bool exact,
 
 void env_clear(struct route_env *env)
 {
+	replaced_close(env->disk.replaced);
 	budget_clear(&env->pace.keys_out);
 	budget_clear(&env->pace.bytes_out);
 	budget_clear(&env->pace.bytes_in);

@@ -30,6 +30,7 @@
 #include "agent/journal/journal.h"
 #include "agent/rules/content.h"
 #include "agent/rules/mapping.h"
+#include "agent/rules/superseded.h"
 #include "agent/write/budget.h"
 #include "agent/write/counts.h"
 #include "agent/write/key_table.h"
@@ -70,6 +71,7 @@ struct env_open_intent {
 };
 
 struct adopt;
+struct replaced;
 struct route_env;
 
 /* How large batches are, and how fast they may go. Owner: env.c. */
@@ -145,8 +147,9 @@ struct env_position {
 	/* The checkpoint that the next commit saves. Everything up to cp.index
 	 * is at the target. Some of its members have other owners: the
 	 * identities and greatest indexes (history.c), what the fuse remembers
-	 * (deletes.c), `dropped` (dropped.c), `keeps_drift` (the route) and the
-	 * counters (ENV_COUNT). */
+	 * (deletes.c), `dropped` (dropped.c), `replaced` (replaced.c,
+	 * history.c), `keeps_drift` (the route) and the counters (ENV_COUNT).
+	 */
 	struct state_checkpoint cp;
 	/* Everything up to here is at the target, except for keys that are
 	 * parked (see apply.h). */
@@ -265,6 +268,14 @@ struct env_way_back {
 	void *row_saved_ctx;
 };
 
+/* What must be on the disk before a write is sent. */
+struct env_disk {
+	struct replaced *replaced; /* or NULL; constant */
+	/* When the state file was last found in its place. Owner:
+	 * apply_write.c. */
+	uint64_t placed_ms;
+};
+
 /* What was logged, so that it is not repeated too often. Owner: env.c. */
 struct env_log {
 	struct env_logged conflicts; /* those that stopped the route */
@@ -316,9 +327,7 @@ struct route_env {
 	struct reread reread;
 	/* Batches of keys to read again. Owner: recheck.c. */
 	struct list rechecks;
-	/* When the state file was last found in its place. Owner:
-	 * apply_write.c. */
-	uint64_t placed_ms;
+	struct env_disk disk;
 
 	/* Each counter is raised where its event happens. */
 	struct route_counts counts;
@@ -392,6 +401,11 @@ static inline bool env_has_current_indexes(const struct route_env *env)
 	return !env->history.new_source || env->history.stamped;
 }
 
+/* Is it certain that the source went back or was replaced, and has no reconcile
+ * ended since? */
+bool env_source_went_back(const struct route_env *env);
+struct superseded_route env_superseded(const struct route_env *env);
+
 /* ---- mapped keys ------------------------------------------------------- */
 
 /* What a source key becomes at the target. */
@@ -423,7 +437,9 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 /* ... when the target has no room for it, or does not let it be written. */
 #define ENV_NO_ROOM "no room at the target"
 #define ENV_NO_RIGHT "no right to write it at the target"
-/* Does the reason begin with one of these two? Such a key may become writable
+/* ... when the value that it would replace cannot be saved. */
+#define ENV_UNSAVED "the target's value cannot be saved"
+/* Does the reason begin with one of these three? Such a key may become writable
  * without a change at the source. */
 bool env_is_no_room(const char *reason);
 
@@ -450,6 +466,13 @@ uint64_t env_log_due(struct route_env *env, struct env_log_limit *limit,
  * `what` and `why` at times. */
 void env_count_no_room(struct route_env *env, int status, const char *what,
 		       const char *why);
+
+/* The same for a write that is not sent, because the value that it would
+ * replace cannot be saved. Sets *reason to the text for the quarantine. */
+void env_count_unsaved(struct route_env *env, const char *why,
+		       struct kv_err *reason);
+/* Sets *err to that text, with what to do about it. */
+void env_explain_unsaved(const char *why, struct kv_err *err);
 
 /* Counts a batch that did not go to the target in one write, and logs it at
  * times. */

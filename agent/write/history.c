@@ -70,6 +70,9 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 	set_identity(cp->source_identity, source->identity);
 	set_identity(cp->target_identity, target->identity);
 	history_mark(h, cp);
+	if (h->new_source && !store_capabilities(env->source)->local_indexes) {
+		cp->replaced.earlier_history = 1;
+	}
 	if (h->new_source) {
 		cp->source_index = 0;
 		position_reset(env);

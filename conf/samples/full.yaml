@@ -111,6 +111,10 @@ routes:
     #   keep    leave it until the source changes the key
     drift: repair
 
+    # How long to keep values that were saved before they were overwritten or
+    # deleted, in files beside the state file. With "off", none are saved.
+    keep_replaced: 30d
+
     # How to copy source keys that have a lease or session:
     #   drop  as ordinary keys, deleted when the originals expire (default)
     #   keep  attached to kvmirror's lease at the target, so that they also

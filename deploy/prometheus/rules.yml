@@ -114,6 +114,20 @@ groups:
             wrong prefix" in deploy/docs/disaster-recovery.md.
           runbook: deploy/docs/monitoring.md#kvmirrormassdelete
 
+      - alert: KvmirrorRollback
+        expr: >-
+          kvmirror_route_rollback_timestamp_seconds > 0
+          and time() - kvmirror_route_rollback_timestamp_seconds < 3600
+        labels:
+          severity: critical
+        annotations:
+          summary: The source of route {{ $labels.route }} went back or was replaced.
+          description: >-
+            The target had other values, which were saved and replaced. To see
+            the command that brings them back, run kvmirror status
+            {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
+          runbook: deploy/docs/monitoring.md#kvmirrorrollback
+
       - alert: KvmirrorPaused
         expr: kvmirror_route_phase{phase="paused"} == 1
         for: 2h

@@ -19,6 +19,7 @@
  * complete:
  *
  *   apply.intent_saved    a batch's intents are saved, its write is not sent
+ *   apply.rescued         values are saved, and their write is not sent
  *   apply.write_sent      the target's backend has the write, and no answer
  *   apply.write_answered  the target has answered, nothing of it is saved
  *   apply.save            rows and checkpoint of a batch are about to be saved

@@ -61,6 +61,8 @@
 #            take-over, and what a standby costs (ha.sh)
 #   history  a first copy and a stream into a file with and without `history`,
 #            and a read with `at` among 10 x HISTORY_KEYS versions (history.sh)
+#   replaced REPLACED_KEYS (100000) keys from a file to an empty etcd, to their old
+#            copies, and onto other values, with and without saving (replaced.sh)
 #
 # etcd writes to a disk and syncs. What runs beside it is disturbed as much as
 # its peer, so ratios mean something where absolute numbers do not. Of several
@@ -107,6 +109,7 @@ HA_KINDS=${HA_KINDS:-etcd zk consul}
 HA_KEYS=${HA_KEYS:-100000}
 HA_TTL=${HA_TTL:-15}
 HISTORY_KEYS=${HISTORY_KEYS:-100000}
+REPLACED_KEYS=${REPLACED_KEYS:-100000}
 IDLE_SECONDS=20
 SCRAPES=50
 PROGRAM=
@@ -115,7 +118,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha history dir}
+	zktarget consultarget consulseed consulstream far thin grow memory ha history replaced dir}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -973,6 +976,8 @@ part_limit() {
 . "$ROOT/tests/bench/dir.sh"
 # shellcheck source=tests/bench/history.sh
 . "$ROOT/tests/bench/history.sh"
+# shellcheck source=tests/bench/replaced.sh
+. "$ROOT/tests/bench/replaced.sh"
 
 need_etcd
 need awk realpath

@@ -43,6 +43,26 @@ tests:
           - labels: ALERTS{alertname="KvmirrorPaused",alertstate="firing",instance="a",phase="paused",route="paused",severity="warning"}
             value: 1
 
+  - name: a source was restored from an old backup
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{instance="a"}
+        values: 1x70
+      - series: kvmirror_route_rollback_timestamp_seconds{instance="a",route="r"}
+        values: 0x4 300x65
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 4m
+        exp_samples: []
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 5m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorRollback",alertstate="firing",instance="a",route="r",severity="critical"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 66m
+        exp_samples: []
+
   # The route tries again and again, and its lag grows by a second each second.
   - name: all stores are down for ten minutes
     interval: 1m

@@ -41,6 +41,7 @@ plain() {
 		s/(seen|applied|saved) [0-9]+/\1 N/g
 		s/^(  (source|target): .*127\.0\.0\.1):[0-9]+/\1:PORT/
 		s/(source|target)=[0-9a-f]{16}\b/\1=KEYED/g
+		s/sqlite:\S*-replaced\.sqlite (etcd:..127\.0\.0\.1):[0-9]+/sqlite:SAVED \1:PORT/
 		s/state(:?) .*\/(sync-)[0-9a-f]{32}/state\1 \2/; /^$/d
 		/^Ctrl-C may not reach/d' # the manual shows a terminal
 }

@@ -48,6 +48,7 @@ static void loaded(struct agent_load *load)
 	conf_route_copy(&sim->conf, &conf);
 	conf.source = kv_strdup(sim->source_uri);
 	conf.target = kv_strdup(sim->target_uri);
+	conf.keep_replaced = CONF_KEEP_OFF; /* it has no store for files */
 	if (agent_add(a->agent, &conf, &r, &err) != KV_OK) {
 		run_fail("agent_add: %s", err.text);
 		return;

@@ -30,6 +30,8 @@ static void table(void **state)
 	    {{FOLLOWS, .quarantine = 1, .verify.n = {0, 1, 1}}, HEALTH_NEEDS_PERSON, "differences in 2", NOW},
 	    {{FOLLOWS, .lost_ms = AGO(59)}, HEALTH_DEGRADED, "half", AGO(59)},
 	    {{FOLLOWS, .lost_ms = AGO(60)}, HEALTH_FINE, "", NOW},
+	    {{FOLLOWS, .replaced.rollback_ms = AGO(59)}, HEALTH_DEGRADED, "went back", AGO(59)},
+	    {{FOLLOWS, .replaced = {.values = 9, .rollback_ms = AGO(60)}}, HEALTH_FINE, "", NOW},
 	    {{FOLLOWS, .stopped = true, .phase_since_ms = AGO(3)}, HEALTH_NEEDS_PERSON, "no agent", AGO(3)},
 	    /* In the moment of a retry. */
 	    {{FOLLOWS, .outage = {AGO(11), 0, {KV_TIMED_OUT, "slow"}}}, HEALTH_NEEDS_PERSON, "slow", AGO(11)},

@@ -4,7 +4,8 @@ add_library(sim_site OBJECT site.c site_files.c site_http.c site_loop.c site_sta
 target_link_libraries(sim_site PUBLIC sim_core kv_client)
 foreach(call __assert_fail access clock_gettime curl_easy_cleanup curl_easy_getinfo
     curl_easy_init curl_easy_perform curl_easy_reset curl_easy_setopt fopen gethostname
-    getpid isatty log_set_level nanosleep point_reach sigaction sigprocmask sigtimedwait
+    getpid isatty log_set_level nanosleep point_reach saved_files_list saved_files_room
+    sigaction sigprocmask sigtimedwait
     state_close state_is_held state_open suggest_set suggest_set_files)
   target_link_options(sim_site INTERFACE -Wl,--wrap=${call})
 endforeach()
@@ -14,8 +15,8 @@ add_executable(walk walk_apps.c walk_check.c walk_command.c walk_faults.c walk_m
   walk_marks.c walk_operator.c walk_plan.c walk_plant.c walk_risks.c walk_runbook.c
   walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site)
-foreach(call agent_open_pass decide_conflict mark_write_start rescue_add
-    route_command route_health)
+foreach(call agent_open_pass decide_conflict decide_write mark_write_start rescue_add
+    route_command route_health route_open)
   target_link_options(walk PRIVATE -Wl,--wrap=${call})
 endforeach()
 
@@ -30,10 +31,13 @@ kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage)
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat)
 
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
-    unread-mark blind-adopt unsaved always-fine no-resume)
+    unread-mark blind-adopt unsaved unrescued always-fine no-resume)
   kv_test(simulation/walk-plant-${plant} simulation
     ${WALK_MANY} --seeds 1..2000 --plant ${plant} --expect-found)
 endforeach()
+
+# Even a route that runs in the wrong direction destroys no value.
+kv_test(simulation/walk-wrong-way simulation ${WALK_MANY} --seeds 1..300 --plant wrong-way)
 
 # Known faults must be found when their events are allowed: see walk_risks.c. A
 # run ends at the first seed that fails.

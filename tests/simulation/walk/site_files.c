@@ -7,6 +7,7 @@
 #include <unistd.h>
 
 #include "site_int.h"
+#include "state/saved_files.h"
 #include "state/summary.h"
 
 #define CONF_MAX 4096
@@ -156,6 +157,29 @@ int __wrap_access(const char *path, int mode)
 	}
 	errno = ENOENT;
 	return -1;
+}
+
+/* ---- saved files: they are keys of SITE_DISK, and never expire ---- */
+
+WRAPPED(int, saved_files_list, const char *state, struct arena *arena,
+	struct saved_file **files, size_t *n, struct kv_err *err);
+int __wrap_saved_files_list(const char *state KV_UNUSED,
+			    struct arena *arena KV_UNUSED,
+			    struct saved_file **files, size_t *n,
+			    struct kv_err *err KV_UNUSED)
+{
+	*files = NULL;
+	*n = 0;
+	return KV_OK;
+}
+
+WRAPPED(int, saved_files_room, const char *state, uint64_t *bytes,
+	struct kv_err *err);
+int __wrap_saved_files_room(const char *state KV_UNUSED, uint64_t *bytes,
+			    struct kv_err *err KV_UNUSED)
+{
+	*bytes = UINT64_MAX;
+	return KV_OK;
 }
 
 /* ---- the configuration, and STATE-admin ---- */

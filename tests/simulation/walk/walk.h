@@ -111,8 +111,6 @@ enum risk {
 	RISK_LAST_COPY,
 	RISK_AFTER_FINISH,
 	RISK_STALE_FINISH,
-	RISK_SOURCE_GOES_BACK,
-	RISK_UNSAVED_CONFLICT,
 	RISK_UNNOTICED_RESTORE,
 	RISKS
 };
@@ -133,9 +131,6 @@ struct value {
 	size_t key;
 	bool is_owed;	     /* check 2 applies to it */
 	bool has_been_at[2]; /* by site_world */
-	/* It was written at the old store during a rejoin, and is owed only
-	 * until that has ended. */
-	bool races_rejoin;
 };
 
 struct tree_key {
@@ -263,8 +258,9 @@ struct walk {
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
-	bool had_two_writers;  /* of one tree, at the same time */
-	bool had_odd_settings; /* with which a mirror may differ for good */
+	bool had_two_writers;	 /* of one tree, at the same time */
+	bool had_odd_settings;	 /* with which a mirror may differ for good */
+	bool checks_only_values; /* check 2, as a planted bug breaks others */
 	bool risks_taken[RISKS];
 };
 

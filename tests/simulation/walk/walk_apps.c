@@ -137,16 +137,22 @@ static void change(struct walk *w, struct tree *t, size_t key,
 
 /* ---- at the primary ---- */
 
-void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes)
+/* A client replaces the key at that side, and so gives up its values there. */
+static void supersede(struct walk *w, const struct tree *t, size_t key,
+		      enum site_world side)
 {
 	for (size_t i = 1; i < w->n_values; i++) {
 		struct value *v = &w->values[i];
 
-		if (v->tree == t && v->key == key &&
-		    v->has_been_at[t->primary]) {
+		if (v->tree == t && v->key == key && v->has_been_at[side]) {
 			v->is_owed = false;
 		}
 	}
+}
+
+void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes)
+{
+	supersede(w, t, key, t->primary);
 	change(w, t, key, t->primary, deletes ? 0 : new_value(w, t, key));
 	w->counts->values_written++;
 }
@@ -166,9 +172,6 @@ static bool may_echo(const struct walk *w, const struct tree *t)
 static bool may_write(struct walk *w, const struct tree *t)
 {
 	if (t->is_undecided || t->writers_stopped || is_down(w, t->primary)) {
-		return false;
-	}
-	if (t->primary_is_wiped && !risk_take(w, RISK_SOURCE_GOES_BACK)) {
 		return false;
 	}
 	return !may_echo(w, t) || risk_take(w, RISK_LATE_CHANGE);
@@ -283,29 +286,14 @@ static bool may_stray(struct walk *w, const struct tree *t, size_t key)
 	return risk_take(w, RISK_LATE_CHANGE);
 }
 
-/* Only a rejoin saves what it replaces. A route without a record of the
- * failover waits for one only if its target still has its last mark. */
-static bool rejoin_must_save(const struct tree *t)
-{
-	uint64_t generation = t->marks[SITE_WEST].generation;
-
-	return tree_mark(t).way == WAY_WAITING && generation != 0 &&
-	       generation >= t->written[SITE_WEST];
-}
-
-static size_t new_stray_value(struct walk *w, struct tree *t, size_t key)
-{
-	size_t number = new_value(w, t, key);
-
-	w->values[number].is_owed =
-	    rejoin_must_save(t) || risk_take(w, RISK_UNSAVED_CONFLICT);
-	w->values[number].races_rejoin = t->is_rejoining;
-	return number;
-}
-
 static void write_stray(struct walk *w, struct tree *t, size_t key,
 			size_t number)
 {
+	/* A route that runs the wrong way takes this client for an application.
+	 */
+	if (w->checks_only_values) {
+		supersede(w, t, key, tree_mirror(t));
+	}
 	change(w, t, key, tree_mirror(t), number);
 	t->keys[key].has_stray = true;
 	t->may_have_leftovers = true;
@@ -332,7 +320,7 @@ void apps_stray(struct walk *w)
 	} else if (walk_one_in(w, 4)) {
 		write_stray(w, t, key, 0);
 	} else {
-		write_stray(w, t, key, new_stray_value(w, t, key));
+		write_stray(w, t, key, new_value(w, t, key));
 	}
 }
 
@@ -349,6 +337,6 @@ void apps_straddle(struct walk *w, struct tree *t)
 	}
 	walk_wait(w, walk_pick(w, 1000));
 	if (may_stray(w, t, key)) {
-		write_stray(w, t, key, new_stray_value(w, t, key));
+		write_stray(w, t, key, new_value(w, t, key));
 	}
 }

@@ -12,6 +12,9 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...)
 	char text[512];
 	va_list args;
 
+	if (w->checks_only_values && check != 2) {
+		return;
+	}
 	va_start(args, fmt);
 	(void)vsnprintf(text, sizeof text, fmt, args);
 	va_end(args);
@@ -91,18 +94,9 @@ static void check_primary(struct walk *w, const struct write *x)
 	}
 }
 
-/* What a client writes behind the passes of a rejoin is ordinary drift. */
-static bool is_owed(const struct walk *w, size_t number)
-{
-	const struct value *v = &w->values[number];
-
-	return v->is_owed &&
-	       !(v->races_rejoin && tree_mark(v->tree).way != WAY_WAITING);
-}
-
 static void check_not_lost(struct walk *w, const struct write *x)
 {
-	if (x->old_value == 0 || !is_owed(w, x->old_value)) {
+	if (x->old_value == 0 || !w->values[x->old_value].is_owed) {
 		return;
 	}
 	if (value_is_saved(w, x->old_value)) {
@@ -187,7 +181,7 @@ static bool may_be_leftover(const struct walk *w, const struct tree *t,
 	if (!t->may_have_leftovers && !w->had_odd_settings) {
 		return false;
 	}
-	return value == 0 || !is_owed(w, value);
+	return value == 0 || !w->values[value].is_owed;
 }
 
 size_t tree_first_difference(const struct walk *w, const struct tree *t)

@@ -31,7 +31,7 @@ static void take_walk(struct walk *w)
 	for (; turns > 0 && !run_failed(); turns--) {
 		operator_take_turn(w);
 	}
-	if (!run_failed()) {
+	if (!run_failed() && !w->checks_only_values) {
 		runbook_recover(w);
 	}
 	if (!run_failed()) {

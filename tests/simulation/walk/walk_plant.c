@@ -7,29 +7,34 @@
 #include "walk.h"
 
 /* X(constant, name) */
-#define PLANT_MAP(X)                                                     \
-	X(NO_BUG, "none")                                                \
-	/* In agent/cutover: */                                          \
-	/* A failover starts the reverse route without a rejoin. */      \
-	X(NO_REJOIN, "no-rejoin")                                        \
-	/* A new mark does not outrank the other store's. */             \
-	X(LOW_GENERATION, "low-generation")                              \
-	/* A switch whose mark may have been written is given up. */     \
-	X(UNSURE_GIVEN_UP, "unsure-given-up")                            \
-	/* Of several routes, the later ones get no pending mark. */     \
-	X(NO_PLEDGE, "no-pledge")                                        \
-	/* The second pass of a rejoin overwrites what was not saved. */ \
-	X(REJOIN_OVERWRITES, "rejoin-overwrites")                        \
-	/* Elsewhere: */                                                 \
-	/* The marks are not read before a conflict is resolved. */      \
-	X(UNREAD_MARK, "unread-mark")                                    \
-	/* Nor before other decisions about another client's value. */   \
-	X(BLIND_ADOPT, "blind-adopt")                                    \
-	/* A rejoin does not save one of the keys. */                    \
-	X(UNSAVED, "unsaved")                                            \
-	/* Health is "fine", whatever the route does. */                 \
-	X(ALWAYS_FINE, "always-fine")                                    \
-	/* A paused route cannot be resumed. */                          \
+#define PLANT_MAP(X)                                                        \
+	X(NO_BUG, "none")                                                   \
+	/* In agent/cutover: */                                             \
+	/* A failover starts the reverse route without a rejoin. */         \
+	X(NO_REJOIN, "no-rejoin")                                           \
+	/* A new mark does not outrank the other store's. */                \
+	X(LOW_GENERATION, "low-generation")                                 \
+	/* A switch whose mark may have been written is given up. */        \
+	X(UNSURE_GIVEN_UP, "unsure-given-up")                               \
+	/* Of several routes, the later ones get no pending mark. */        \
+	X(NO_PLEDGE, "no-pledge")                                           \
+	/* The second pass of a rejoin overwrites what was not saved. */    \
+	X(REJOIN_OVERWRITES, "rejoin-overwrites")                           \
+	/* Elsewhere: */                                                    \
+	/* The marks are not read before a conflict is resolved. */         \
+	X(UNREAD_MARK, "unread-mark")                                       \
+	/* Nor before other decisions about another client's value. */      \
+	X(BLIND_ADOPT, "blind-adopt")                                       \
+	/* A rejoin does not save one of the keys. */                       \
+	X(UNSAVED, "unsaved")                                               \
+	/* A route does not save the value of one key. */                   \
+	X(UNRESCUED, "unrescued")                                           \
+	/* The marks are never read, so routes run the wrong way. It breaks \
+	 * no promise of check 2. */                                        \
+	X(WRONG_WAY, "wrong-way")                                           \
+	/* Health is "fine", whatever the route does. */                    \
+	X(ALWAYS_FINE, "always-fine")                                       \
+	/* A paused route cannot be resumed. */                             \
 	X(NO_RESUME, "no-resume")
 
 #define CONSTANT(constant, name) constant,
@@ -44,6 +49,7 @@ static struct walk *walk;
 
 void plant_set(struct walk *w, unsigned plant)
 {
+	w->checks_only_values = plant == WRONG_WAY;
 	planted = (enum plant)plant;
 	walk = w;
 }
@@ -111,7 +117,34 @@ void __wrap_rescue_add(struct rescue *r, struct slice key, struct slice value)
 	}
 }
 
+/* ---- saving ---- */
+
+WRAPPED(void, decide_write, struct batch *b, struct batch_item *it,
+	const struct reconcile_out *out, const struct store_pair *replaced);
+void __wrap_decide_write(struct batch *b, struct batch_item *it,
+			 const struct reconcile_out *out,
+			 const struct store_pair *replaced)
+{
+	bool skips = planted == UNRESCUED && slice_eq(it->key, slice_str("/b"));
+
+	__real_decide_write(b, it, out, skips ? NULL : replaced);
+}
+
 /* ---- the old direction ---- */
+
+WRAPPED(int, route_open, const struct route_params *p, struct route **out,
+	struct kv_err *err);
+int __wrap_route_open(const struct route_params *p, struct route **out,
+		      struct kv_err *err)
+{
+	struct route_params blind = *p;
+
+	if (planted == WRONG_WAY && p->marks != NULL && p->follow) {
+		p->marks->checked = true;
+		blind.marks = NULL;
+	}
+	return __real_route_open(&blind, out, err);
+}
 
 WRAPPED(void, decide_conflict, struct batch_item *it,
 	const struct reconcile_in *in, const struct reconcile_out *out);

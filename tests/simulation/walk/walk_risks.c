@@ -41,12 +41,6 @@ static const struct {
 	 "a failover on a machine that does not know of --finish"},
     [RISK_STALE_FINISH] =
 	{"stale-finish", "--finish at an agent that has missed a switch back"},
-    [RISK_SOURCE_GOES_BACK] = {"source-goes-back",
-			       "the primary is restored from a backup, or is "
-			       "used on after a wipe"},
-    [RISK_UNSAVED_CONFLICT] =
-	{"unsaved-conflict",
-	 "a route meets another writer's value that exists nowhere else"},
     [RISK_UNNOTICED_RESTORE] =
 	{"unnoticed-restore",
 	 "a mirror is restored, and its index goes on or soon catches up"},
@@ -228,13 +222,10 @@ static bool all_have_record(const struct walk *w, const struct tree *t)
 	return true;
 }
 
-static bool risks_at_primary(struct walk *w, const struct tree *t,
-			     struct fake_moment to)
+static bool risks_at_primary(struct walk *w, const struct tree *t)
 {
-	return passes(w, to.index > 0, RISK_SOURCE_GOES_BACK) &&
-	       passes(w, may_be_finished(w, t) || t->is_rejoining,
+	return passes(w, may_be_finished(w, t) || t->is_rejoining,
 		      RISK_LAST_COPY) &&
-	       passes(w, w->had_two_writers, RISK_UNSAVED_CONFLICT) &&
 	       passes(w, !all_have_record(w, t), RISK_LOST_MARK);
 }
 
@@ -259,7 +250,7 @@ bool risks_of_restore(struct walk *w, enum site_world side,
 		if (!passes(w, is_open, RISK_LOST_MARK)) {
 			return false;
 		}
-		if (side == t->primary ? !risks_at_primary(w, t, to)
+		if (side == t->primary ? !risks_at_primary(w, t)
 				       : !risks_at_mirror(w, t, to)) {
 			return false;
 		}

@@ -1,0 +1,124 @@
+/* prune.c: see prune.h. */
+#include "agent/process/agent_int.h"
+#include "state/saved_files.h"
+#include "store/base/log.h"
+
+#define INTERVAL_MAX_MS ((uint64_t)3600 * 1000)
+
+static void prune_file(const struct prune *p, const struct saved_file *f)
+{
+	const struct key_entry *route =
+	    key_table_find(&p->routes, slice_str(f->route));
+	struct kv_err err = {0};
+
+	if (route == NULL || f->written_ms + route->a > p->wall_ms) {
+		return;
+	}
+	if (saved_file_remove(f->path, &err) == KV_OK) {
+		LOG_INFO("replaced values have expired",
+			 LOG_S("file", f->path));
+	} else {
+		LOG_WARN("expired values are not removed",
+			 LOG_S("reason", err.text));
+	}
+}
+
+static void prune_work(struct worker_job *job)
+{
+	const struct agent *a = kv_container_of(job, struct agent, prune.job);
+	struct arena arena = {0};
+	struct saved_file *files;
+	size_t n;
+
+	/* If the directory cannot be read, a save reports that. */
+	if (saved_files_list(a->saves.state, &arena, &files, &n, NULL) ==
+	    KV_OK) {
+		for (size_t i = 0; i < n; i++) {
+			prune_file(&a->prune, &files[i]);
+		}
+	}
+	arena_free(&arena);
+}
+
+static void prune_done(struct worker_job *job)
+{
+	struct agent *a = kv_container_of(job, struct agent, prune.job);
+	struct prune *p = &a->prune;
+
+	p->is_busy = false;
+	key_table_clear(&p->routes);
+	if (!a->stopping) {
+		sched_timer_start(a->p.sched, &p->timer,
+				  p->is_due ? 0 : p->shortest_ms);
+	}
+}
+
+static void note_route(struct agent *a, const char *name, uint64_t keep_ms)
+{
+	char *word = saved_file_route(a->saves.state, name);
+	struct key_entry *e =
+	    key_table_add(&a->prune.routes, slice_str(word), NULL, NULL);
+
+	e->a = KV_MAX(e->a, keep_ms);
+	kv_free(word);
+}
+
+/* A route's setting also applies to the files of its way back, which may have
+ * ended long ago. */
+static void note_routes(struct agent *a)
+{
+	struct agent_route *r = NULL;
+
+	a->prune.shortest_ms = INTERVAL_MAX_MS;
+	while ((r = agent_next(a, r)) != NULL) {
+		uint64_t keep_ms = conf_keep_ms(&r->conf);
+		char *back;
+
+		if (keep_ms == 0) {
+			continue;
+		}
+		note_route(a, r->conf.name, keep_ms);
+		back = kv_asprintf("%s-back", r->conf.name);
+		if (agent_find(a, back) == NULL) {
+			note_route(a, back, keep_ms);
+		}
+		kv_free(back);
+		a->prune.shortest_ms = KV_MIN(a->prune.shortest_ms, keep_ms);
+	}
+}
+
+static void prune_fire(struct sched_timer *timer)
+{
+	struct agent *a = kv_container_of(timer, struct agent, prune.timer);
+	struct prune *p = &a->prune;
+
+	if (a->stopping) {
+		return;
+	}
+	note_routes(a);
+	p->is_busy = true;
+	p->is_due = false;
+	p->wall_ms = sched_wall(a->p.sched);
+	p->job = (struct worker_job){.work = prune_work, .done = prune_done};
+	worker_submit(a->worker, &p->job);
+}
+
+void agent_prune_soon(struct agent *a)
+{
+	struct prune *p = &a->prune;
+
+	if (a->saves.registry == NULL || a->saves.state == NULL ||
+	    a->stopping) {
+		return;
+	}
+	p->is_due = true;
+	p->timer.fire = prune_fire;
+	if (!p->is_busy) {
+		sched_timer_start(a->p.sched, &p->timer, 0);
+	}
+}
+
+void agent_prune_stop(struct agent *a)
+{
+	sched_timer_stop(&a->prune.timer);
+}

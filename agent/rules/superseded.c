@@ -1,0 +1,79 @@
+/* superseded.c: see superseded.h. */
+#include "agent/rules/superseded.h"
+
+/* A reconcile takes the index from rows and intents of an earlier history. */
+static bool is_of_this_history(struct superseded_route route, uint64_t index)
+{
+	return index != 0 || route.has_no_history;
+}
+
+bool superseded_by_row(struct superseded_route route,
+		       const struct state_row *row)
+{
+	bool is_current = row->kind == STATE_ROW_OWNED ||
+			  (row->kind == STATE_ROW_STALE && route.stale_is_kept);
+
+	return is_current && is_of_this_history(route, row->source_index);
+}
+
+static bool is_value_of_row(const struct reconcile_in *in)
+{
+	const struct state_row *row = in->row;
+	struct store_version version = {row->version_a, row->version_b};
+
+	if (kv_hash_eq(&row->hash, &in->target.hash)) {
+		return true;
+	}
+	/* The hash of a leased key depends on the setting `leases`. */
+	return row->leased && !in->new_target &&
+	       store_version_eq(in->target.version, version);
+}
+
+static bool is_value_of_intent(struct superseded_route route,
+			       const struct reconcile_in *in)
+{
+	for (size_t i = 0; i < in->n_intents; i++) {
+		const struct state_intent *intent = &in->intents[i];
+
+		if (!intent->is_delete &&
+		    kv_hash_eq(&intent->hash, &in->target.hash) &&
+		    is_of_this_history(route, intent->source_index)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Has another route left the value behind, because its source deleted it? */
+static bool is_given_up(const struct reconcile_in *in)
+{
+	for (const struct state_put *p = in->others; p != NULL; p = p->next) {
+		if (kv_hash_eq(&p->hash, &in->target.hash)) {
+			return in->given;
+		}
+	}
+	return false;
+}
+
+static bool may_have_gone_back(struct superseded_route route,
+			       const struct reconcile_in *in)
+{
+	if (in->pair && in->replaced) {
+		return true;
+	}
+	return in->new_source && !route.has_no_history;
+}
+
+bool superseded(struct superseded_route route, const struct reconcile_in *in,
+		const struct reconcile_out *out)
+{
+	PRE(in->target.present);
+	if (out->conflict || may_have_gone_back(route, in)) {
+		return false;
+	}
+	if (in->row != NULL && superseded_by_row(route, in->row) &&
+	    is_value_of_row(in)) {
+		return true;
+	}
+	return is_value_of_intent(route, in) || is_given_up(in);
+}

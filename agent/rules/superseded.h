@@ -1,0 +1,32 @@
+/* superseded.h: may a write destroy the target's value without saving it?
+ *
+ * Only if the value is superseded: the route wrote or adopted it, and the
+ * source has since changed or deleted the key, within the same history and
+ * without a hold. Whatever cannot be proved is not superseded. These functions
+ * are pure.
+ */
+#ifndef KV_SUPERSEDED_H
+#define KV_SUPERSEDED_H
+
+#include "agent/rules/reconcile.h"
+
+/* What the route as a whole contributes to the proof. */
+struct superseded_route {
+	/* The source is a folder. It has no history that could go back, so each
+	 * of its changes counts. */
+	bool has_no_history;
+	/* Rows of kind STALE are copies that `delete: never` has kept.
+	 * Otherwise they may stand for a hold, or for an earlier history. */
+	bool stale_is_kept;
+};
+
+/* For a change of the source's present history, if the target has the value
+ * that the row describes. */
+bool superseded_by_row(struct superseded_route route,
+		       const struct state_row *row);
+
+/* For a key that the target has, and a verdict that writes it. */
+bool superseded(struct superseded_route route, const struct reconcile_in *in,
+		const struct reconcile_out *out);
+
+#endif /* KV_SUPERSEDED_H */

@@ -1,0 +1,51 @@
+/* saving.h: puts values into an SQLite store before they are destroyed
+ * elsewhere. A rejoin (agent/read/rescue.h) and a route (replaced.h) both save
+ * in this way.
+ *
+ *   read the keys in the file --> write those that it lacks --> cb
+ *
+ * Nothing in the file is ever overwritten. If it has a key with another value,
+ * the new value is put at LATER KEY~HASH. When `cb` reports success, the values
+ * are on the disk.
+ */
+#ifndef KV_SAVING_H
+#define KV_SAVING_H
+
+#include "conf/conf.h"
+#include "store/store.h"
+
+/* The limits of one request. A single pair may have more bytes. */
+#define SAVING_KEYS 1000
+#define SAVING_BYTES ((size_t)512 * 1024)
+
+/* A file has no prefix, so STORE_PREFIX_KEY gets this name there. */
+#define SAVING_PREFIX_KEY CONF_META_DEFAULT "/prefix-value"
+
+struct saved_pair {
+	struct slice key, value;
+};
+
+/* Zero it, and set the members marked [in]. */
+struct saving {
+	struct store *file;	      /* [in] */
+	const char *later;	      /* [in] a prefix, or "" */
+	struct saved_pair *pairs;     /* [in] borrowed; they are sorted */
+	size_t n;		      /* [in] 1 to SAVING_KEYS */
+	void (*cb)(struct saving *s); /* [in] called once, perhaps at once */
+	struct kv_err err;
+	size_t written; /* values that the file did not have */
+
+	/* private */
+	struct arena arena;
+	struct store_scan scan;
+	struct store_write write;
+};
+
+/* Opens the store file at `path`, which the first write creates. */
+int saving_open(const struct store_registry *registry, struct sched *sched,
+		const char *path, struct store **file,
+		struct kv_err *err) KV_MUSTCHECK;
+
+void saving_start(struct saving *s);
+
+#endif /* KV_SAVING_H */

@@ -1,0 +1,47 @@
+/* saved_files.h: the files beside a state file that hold replaced values
+ * (agent/write/replaced.h). Each is an SQLite store with the name
+ *
+ *   STATE-saved-ROUTE-20261227T010203.456Z-replaced.sqlite
+ *
+ * The file of a rejoin has another ending, so these functions never see it.
+ * Except for the names, they block. */
+#ifndef KV_STATE_SAVED_FILES_H
+#define KV_STATE_SAVED_FILES_H
+
+#include "state/state.h"
+
+/* ROUTE in these names, for kv_free: the route's name, or its hash if the name
+ * cannot be part of a file's. `state` is the path of the state file. */
+char *saved_file_route(const char *state, const char *route) KV_MUSTCHECK;
+/* The absolute path of the file that was begun at `time_ms`, for kv_free. */
+char *saved_file_path(const char *state, const char *route,
+		      uint64_t time_ms) KV_MUSTCHECK;
+
+struct saved_file {
+	const char *path;
+	const char *route;   /* see saved_file_route */
+	uint64_t time_ms;    /* in its name */
+	uint64_t written_ms; /* when it was last changed */
+	uint64_t bytes;
+};
+
+/* Lists the files of all routes into the arena, the oldest first. A missing
+ * directory has none. */
+int saved_files_list(const char *state, struct arena *arena,
+		     struct saved_file **files, size_t *n,
+		     struct kv_err *err) KV_MUSTCHECK;
+
+/* How many more bytes the files may take: together they get at most half of the
+ * space that would be free without them. Creates the directory if it is
+ * missing. */
+int saved_files_room(const char *state, uint64_t *bytes,
+		     struct kv_err *err) KV_MUSTCHECK;
+
+/* Reads up to `limit` keys that follow `after`, in bytewise order. */
+int saved_file_keys(const char *path, struct slice after, size_t limit,
+		    struct arena *arena, struct slice **keys, size_t *n,
+		    struct kv_err *err) KV_MUSTCHECK;
+
+int saved_file_remove(const char *path, struct kv_err *err) KV_MUSTCHECK;
+
+#endif /* KV_STATE_SAVED_FILES_H */

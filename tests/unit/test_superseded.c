@@ -1,0 +1,158 @@
+/* test_superseded.c: which values may be destroyed without being saved. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+#include "agent/rules/superseded.h"
+
+/* The route has copied "old", and the source has changed the key since. */
+struct key {
+	struct superseded_route route;
+	struct state_row row;
+	struct reconcile_in in;
+	struct reconcile_out out;
+};
+
+static void set_up(struct key *k)
+{
+	struct kv_hash old = kv_hash(slice_str("old"));
+
+	*k = (struct key){
+	    .row = {.kind = STATE_ROW_OWNED,
+		    .source_index = 5,
+		    .version_a = 3,
+		    .hash = old},
+	    .in.target = {.present = true, .version = {3, 0}, .hash = old},
+	    .out.verdict = RECONCILE_PUT};
+	k->in.row = &k->row;
+}
+
+static bool is_superseded(const struct key *k)
+{
+	return superseded(k->route, &k->in, &k->out);
+}
+
+static void only_the_routes_own_value_is(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up(&k);
+	assert_true(is_superseded(&k));
+	k.out.conflict = true;
+	assert_false(is_superseded(&k));
+
+	set_up(&k);
+	k.in.target.hash = kv_hash(slice_str("theirs"));
+	assert_false(is_superseded(&k));
+
+	set_up(&k);
+	k.in.row = NULL;
+	assert_false(is_superseded(&k));
+}
+
+static void a_row_proves_it_only_if_it_is_current(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up(&k);
+	for (k.row.kind = STATE_ROW_NONE; k.row.kind <= STATE_ROW_LEFT;
+	     k.row.kind++) {
+		bool is_owned = k.row.kind == STATE_ROW_OWNED;
+
+		k.route.stale_is_kept = false;
+		assert_int_equal(is_superseded(&k), is_owned);
+		k.route.stale_is_kept = true;
+		assert_int_equal(is_superseded(&k),
+				 is_owned || k.row.kind == STATE_ROW_STALE);
+	}
+}
+
+static void another_history_supersedes_nothing(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up(&k);
+	k.in.new_source = true;
+	assert_false(is_superseded(&k));
+
+	/* That reconcile has ended, and the delete comes later. */
+	set_up(&k);
+	k.row.source_index = 0;
+	assert_false(is_superseded(&k));
+
+	set_up(&k);
+	k.in.replaced = k.in.new_target = true;
+	assert_true(is_superseded(&k));
+	k.in.pair = true;
+	assert_false(is_superseded(&k));
+}
+
+static void a_folder_never_goes_back(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up(&k);
+	k.route.has_no_history = k.in.new_source = true;
+	k.row.source_index = 0;
+	assert_true(is_superseded(&k));
+	k.row.kind = STATE_ROW_STALE; /* its delete was held */
+	assert_false(is_superseded(&k));
+}
+
+static void an_unanswered_write_is_the_routes_own(void **state KV_UNUSED)
+{
+	struct state_intent intent = {.source_index = 6,
+				      .hash = kv_hash(slice_str("sent"))};
+	struct key k;
+
+	set_up(&k);
+	k.in.intents = &intent;
+	k.in.n_intents = 1;
+	k.in.target.hash = intent.hash;
+	assert_true(is_superseded(&k));
+	intent.source_index = 0;
+	assert_false(is_superseded(&k));
+}
+
+static void a_leased_key_is_known_by_its_version(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up(&k);
+	k.row.leased = true;
+	k.in.target.hash = kv_hash(slice_str("read without its lease"));
+	assert_true(is_superseded(&k));
+	k.in.new_target = true;
+	assert_false(is_superseded(&k));
+}
+
+static void another_routes_value_is_once_given_up(void **state KV_UNUSED)
+{
+	struct state_put theirs = {.hash = kv_hash(slice_str("theirs"))};
+	struct key k;
+
+	set_up(&k);
+	k.in.others = &theirs;
+	k.in.target.hash = theirs.hash;
+	assert_false(is_superseded(&k));
+	k.in.given = true;
+	assert_true(is_superseded(&k));
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(only_the_routes_own_value_is),
+	    cmocka_unit_test(a_row_proves_it_only_if_it_is_current),
+	    cmocka_unit_test(another_history_supersedes_nothing),
+	    cmocka_unit_test(a_folder_never_goes_back),
+	    cmocka_unit_test(an_unanswered_write_is_the_routes_own),
+	    cmocka_unit_test(a_leased_key_is_known_by_its_version),
+	    cmocka_unit_test(another_routes_value_is_once_given_up),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
