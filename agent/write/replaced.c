@@ -39,7 +39,7 @@ struct replaced {
 	struct kv_err err;  /* of the last group */
 
 	/* ---- the group of requests under way */
-	enum { IDLE, MEASURES, SAVES } stage;
+	enum { IDLE, MEASURES, SAVES } activity;
 	struct list group;
 	enum replaced_occasion occasion;
 	struct saved_pair *pairs;
@@ -216,7 +216,7 @@ static void answer_group(struct replaced *r, const struct kv_err *err)
 {
 	struct list *first;
 
-	r->stage = IDLE;
+	r->activity = IDLE;
 	r->err = *err;
 	while ((first = list_pop_front(&r->group)) != NULL) {
 		request_of(first)->err = *err;
@@ -280,7 +280,7 @@ static void begin_save(struct replaced *r)
 		fail_group(r, &err);
 		return;
 	}
-	r->stage = SAVES;
+	r->activity = SAVES;
 	r->room -= r->bytes;
 	r->saving = (struct saving){.file = r->store,
 				    .later = REPLACED_LATER,
@@ -357,7 +357,7 @@ static void begin_group(struct replaced *r)
 	} else if (r->store != NULL && r->bytes <= r->room) {
 		begin_save(r);
 	} else {
-		r->stage = MEASURES;
+		r->activity = MEASURES;
 		scope_submit(&r->scope, &r->measuring, r->env->worker,
 			     measure_work, wake, r);
 	}
@@ -367,12 +367,12 @@ static void step(struct sched_task *task)
 {
 	struct replaced *r = kv_container_of(task, struct replaced, step);
 
-	if (r->stage == MEASURES && !scope_job_is_pending(&r->measuring)) {
+	if (r->activity == MEASURES && !scope_job_is_pending(&r->measuring)) {
 		conclude_measure(r);
-	} else if (r->stage == SAVES && !scope_is_pending(&r->saves)) {
+	} else if (r->activity == SAVES && !scope_is_pending(&r->saves)) {
 		conclude_save(r);
 	}
-	while (r->stage == IDLE && !list_empty(&r->queue)) {
+	while (r->activity == IDLE && !list_empty(&r->queue)) {
 		begin_group(r);
 	}
 }
@@ -402,7 +402,7 @@ void replaced_close(struct replaced *r)
 	if (r == NULL) {
 		return;
 	}
-	PRE(r->stage == IDLE && list_empty(&r->queue));
+	PRE(r->activity == IDLE && list_empty(&r->queue));
 	close_file(r);
 	scope_cancel(&r->scope);
 	sched_unpost(&r->step);

@@ -18,6 +18,7 @@ PLAIN="s/127.0.0.1:($HERE|2379)\//SOURCE\//g; s/127.0.0.1:($THERE|22379)\//TARGE
 
 put() { check "put $*" ectl "$1" put "/app$2" "$3"; }
 keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d ' '; }
+revision_of() { ectl "$1" get /app/ -w json | jq .header.revision; }
 has() { [ "$(keys "$1")" = "$2" ]; }
 both_have() { await 30 has src "$1" && await 30 has dst "$1"; }
 reports() { "$KVMIRROR" status -c app.yaml | grep "^$1" >/dev/null; }
@@ -45,8 +46,11 @@ both_have "color=blue db=host=db1 size=3"
 
 note "the source is wiped, and refilled"
 wipe src
+revision=$(revision_of dst)
 play "$PAGE" "Refill the source" 1 console
 both_have "color=blue db=host=db1 size=3"
+# A held key is read before it is written, because its value may have to be saved.
+equal "the target's revision after a refill with equal values" "$revision" "$(revision_of dst)"
 
 note "the source dies, rejoins, and becomes primary again"
 dies_after_writing src app /order/17 paid
