@@ -143,6 +143,10 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     "CREATE TABLE stamp(name TEXT PRIMARY KEY, journal INTEGER NOT NULL,"
     " term INTEGER NOT NULL, seq INTEGER NOT NULL, exact INTEGER NOT NULL,"
     " led INTEGER NOT NULL, sum INTEGER NOT NULL) WITHOUT ROWID;",
+
+    /* No table changes, but older versions must refuse the file. They would
+     * misread new kinds of rows in `cut`, and let a route in doubt write. */
+    "",
 };
 
 int schema_version(struct state *st, int64_t *version, struct kv_err *err)
