@@ -54,6 +54,13 @@ static inline bool state_cut_runs_back(const struct state_cut *c)
 	return c->cut_ms != 0 && c->finished_ms == 0 && !c->waiting;
 }
 
+/* Does it record that --forget has undone all switches below its generation?
+ * Such a row makes neither store primary. Since schema 11. */
+static inline bool state_cut_is_forgotten(const struct state_cut *c)
+{
+	return c->generation != 0 && c->cut_ms == 0 && !c->back;
+}
+
 /* Loads all of them into the arena. */
 int state_cuts_load(struct state *st, struct arena *arena,
 		    struct state_cut **cuts, size_t *n,

@@ -426,6 +426,21 @@ static int find_agent(struct watch *w, bool optional, struct kv_err *err)
 	return status;
 }
 
+/* An agent elsewhere may still rely on a look at the marks from before the
+ * switch. When the command returns, none does. */
+static void outwait_other_agents(struct watch *w)
+{
+	uint64_t end_ms = cli_now_ms() + MARKS_TRUST_MS;
+
+	if (w->kind == CUTOVER_REJOIN || w->args->dry_run) {
+		return;
+	}
+	out_flush(&w->out);
+	for (uint64_t now = cli_now_ms(); now < end_ms; now = cli_now_ms()) {
+		cli_sleep_ms(end_ms - now);
+	}
+}
+
 static int run(struct watch *w)
 {
 	const struct cli_args *a = w->args;
@@ -465,7 +480,11 @@ static int run(struct watch *w)
 
 		return w->client.code == 409 ? CLI_DIFFERENT : code;
 	}
-	return wait_for_end(w);
+	status = wait_for_end(w);
+	if (status == CLI_OK) {
+		outwait_other_agents(w);
+	}
+	return status;
 }
 
 static int command(const struct cli *cli, const struct cli_args *args,

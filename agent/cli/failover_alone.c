@@ -21,17 +21,29 @@ struct alone {
 	bool stateless; /* what it does is recorded in no state file */
 };
 
+static void stop_fire(struct sched_timer *t)
+{
+	agent_stop(kv_container_of(t, struct alone, timer)->host.agent);
+}
+
 static void poll_fire(struct sched_timer *t)
 {
 	struct alone *x = kv_container_of(t, struct alone, timer);
 	const struct agent_route *r = agent_find(x->host.agent, x->name);
+	const struct cutover_status *st =
+	    cutover_status(x->host.agent, x->name);
 
-	if (cutover_status(x->host.agent, x->name)->end == CUTOVER_RUNS) {
+	if (st->end == CUTOVER_RUNS) {
 		sched_timer_start(agent_sched(x->host.agent), t, POLL_MS);
 		return;
 	}
 	x->report = r == NULL ? NULL : report_cutover(x->host.agent, x->name);
-	agent_stop(x->host.agent);
+	/* An agent elsewhere may still rely on a look at the marks from before
+	 * the switch. Meanwhile, the old store gets its notice. */
+	t->fire = stop_fire;
+	sched_timer_start(
+	    agent_sched(x->host.agent), t,
+	    st->end == CUTOVER_DONE && !st->order.dry_run ? MARKS_TRUST_MS : 0);
 }
 
 static void stopping_cb(void *ctx)

@@ -40,8 +40,9 @@ struct keeper_stores {
 struct keeper_side {
 	struct mark_read read;
 	struct scope_work reading;
-	bool was_asked; /* in any round */
-	bool answers;	/* at its last read */
+	bool was_asked;	    /* in any round */
+	bool answers;	    /* at its last read */
+	uint64_t notify_ms; /* no notice is written there before this time */
 };
 
 /* The switch that SAVE, CLOSE and START carry out. */
@@ -50,6 +51,9 @@ struct keeper_switch {
 	uint64_t reconcile_ms; /* an order for the route that runs afterwards */
 	bool marked;	       /* it is in a store already */
 	bool moves_pause;      /* to that route, from the one that ends */
+	/* The old record under another name, if the route has other stores now.
+	 */
+	struct agent_cut *former;
 	/* Routes that must end before the others start. */
 	struct scope_work closing[2];
 };
@@ -88,11 +92,12 @@ struct keeper {
 	struct kv_err err; /* of the job, and then of the round */
 
 	/* What the rounds have found out. */
-	bool settled;	  /* one has ended */
-	uint64_t highest; /* of all generations seen */
-	bool old_is_back; /* after a failover; the log has said so */
+	bool settled;	   /* one has ended */
+	bool has_switched; /* by a request */
+	uint64_t highest;  /* of all generations seen */
+	bool old_is_back;  /* after a failover; the log has said so */
 	char unmarked[KV_ERR_TEXT_MAX];
-	uint64_t denied_ms; /* the last denied write of the mark; 0: none */
+	uint64_t restore_ms; /* no missing mark is written before this time */
 	struct keeper_group group;
 };
 
@@ -144,7 +149,7 @@ void keeper_begin_write(struct keeper *k);
 /* Says why the side of k->decision has no mark. `verb` is "read" or
  * "written", and `text` has KV_ERR_TEXT_MAX bytes. */
 void keeper_note_unmarked(const struct keeper *k, const char *verb, char *text);
-/* Notes the result of a write that nobody has asked for. */
+/* Notes the result of a notice, or of a write that nobody has asked for. */
 void keeper_note_written(struct keeper *k);
 /* Sets k->err: the old store does not take the journal of `ha`. */
 void keeper_refuse_journal(struct keeper *k);
@@ -155,6 +160,9 @@ void keeper_refuse_journal(struct keeper *k);
  * never a switch. */
 void keeper_plan_switch(struct keeper *k, enum mark_side side,
 			const struct mark *mark);
+/* If the route's stores are no longer those of its record, sets k->next to what
+ * becomes of the record, and returns true. */
+bool keeper_plan_new_stores(struct keeper *k);
 void keeper_begin_prepare(struct keeper *k);
 void keeper_begin_drop_back(struct keeper *k);
 void keeper_begin_save(struct keeper *k);

@@ -6,6 +6,7 @@
  *   START    They are started. Then the obsolete ledger is dropped.
  */
 #include "agent/cutover/keeper.h"
+#include "agent/route/fingerprint.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -37,10 +38,14 @@ static struct state_cut record_of(const struct keeper *k, enum mark_side side,
 	}
 	PRE(mark->way != MARK_PENDING);
 	record.generation = mark->generation;
+	record.stores = k->stores.fingerprint;
+	if (mark->way == MARK_FORGOTTEN) {
+		POST(state_cut_is_forgotten(&record));
+		return record;
+	}
 	record.back = side == MARK_SOURCE;
 	record.waiting = mark->way == MARK_WAITING;
 	record.source_index = mark->index;
-	record.stores = k->stores.fingerprint;
 	if (!record.back || record.waiting) {
 		record.cut_ms = KV_MAX(mark->time_ms, (uint64_t)1);
 	}
@@ -73,11 +78,14 @@ void keeper_plan_switch(struct keeper *k, enum mark_side side,
 	bool runs;
 
 	plan_record(k, side, mark);
+	next->former = NULL;
 	if (q != NULL) {
 		next->record.with = q->with;
 		next->marked = next->marked || q->decided;
 	}
 	k->group.undecided = false;
+	k->has_switched = k->has_switched || q != NULL;
+	k->again = true; /* the other store needs its notice */
 	/* After a switch that was made elsewhere, or is forgotten, the ledger
 	 * of the route that runs may be of any age. With `ha`, the journal has
 	 * the ledger and its orders; but see is_forgotten_with_ha. */
@@ -90,6 +98,51 @@ void keeper_plan_switch(struct keeper *k, enum mark_side side,
 	 * `ha`, a pause is not the agent's own, but is in the journal. */
 	next->moves_pause = q == NULL && mark != NULL && !keeper_has_ha(k);
 }
+
+/* ---- the record after a change of the configuration ---- */
+
+/* Does the record stay with the route, although a store was replaced? */
+static bool keeps_primary(const struct keeper *k)
+{
+	const struct state_cut *row = &k->cut->row;
+
+	if (row->finished_ms != 0 || state_cut_is_forgotten(row)) {
+		return false;
+	}
+	return fingerprint_same_side(slice_str(row->stores),
+				     slice_str(k->stores.fingerprint),
+				     row->back ? "source" : "target");
+}
+
+bool keeper_plan_new_stores(struct keeper *k)
+{
+	const struct state_cut *row = &k->cut->row;
+	const char *stores = k->stores.fingerprint;
+	struct keeper_switch *next = &k->next;
+
+	if (row->stores == NULL || strcmp(row->stores, stores) == 0) {
+		return false;
+	}
+	*next = (struct keeper_switch){.record = *row, .marked = true};
+	next->record.stores = stores;
+	k->again = true;
+	if (fingerprint_same(slice_str(row->stores), slice_str(stores))) {
+		return true; /* members of a cluster come and go */
+	}
+	if (keeps_primary(k)) {
+		next->record.waiting = row->cut_ms != 0;
+	} else {
+		next->former = agent_copy_to_former(k->agent, k->cut);
+		next->record = record_of(k, MARK_SOURCE, NULL);
+		next->record.with = &next->former->row;
+	}
+	if (state_cut_runs_back(row)) {
+		next->record.discard = k->cut->back;
+	}
+	return true;
+}
+
+/* ---- orders that go with a switch ---- */
 
 /* The route that runs by this record, at once or after a rejoin. */
 static const char *route_to_run(const struct keeper *k,
@@ -263,7 +316,7 @@ static void reopen_routes(struct keeper *k, struct agent_route *r, bool was_cut,
 	unsigned rank = r->rank;
 
 	conf_route_copy(&r->conf, &forward);
-	if (was_cut && cut->row.cut_ms == 0) {
+	if (was_cut && cut->row.cut_ms == 0 && k->next.former == NULL) {
 		forward.cut = CONF_CUT_NO;
 	}
 	if (runs_back) {

@@ -10,7 +10,6 @@
 #define READ_MS 20000
 /* Once the needed side has answered, the other one gets this long. */
 #define OTHER_MS 5000
-#define DENIED_MS 300000 /* until a denied write is tried again */
 
 /* ---- the stores ---- */
 
@@ -92,25 +91,13 @@ int keeper_open_stores(struct keeper *k, const struct agent_route *r)
 
 /* ---- READ ---- */
 
-/* With `ha`, another agent may still run --forget. */
-static bool is_final(const struct keeper *k)
-{
-	return k->cut->row.finished_ms != 0 && !keeper_has_ha(k);
-}
-
-/* Only the needed side is read while writers wait for a switch, and after
- * --finish. */
+/* Only the needed side is read while writers wait for a switch. */
 static bool reads_side(const struct keeper *k, enum mark_side side)
 {
 	enum primary_request request = keeper_request(k);
 
-	if (side == k->needed) {
-		return true;
-	}
-	if (request == PRIMARY_KEEP) {
-		return !is_final(k);
-	}
-	return request != PRIMARY_SWITCH && request != PRIMARY_PLEDGE;
+	return side == k->needed ||
+	       (request != PRIMARY_SWITCH && request != PRIMARY_PLEDGE);
 }
 
 static void cancel_read(void *read)
@@ -223,7 +210,7 @@ static bool may_follow(const struct keeper *k)
 	bool name_is_taken = !state_cut_runs_back(&k->cut->row) &&
 			     agent_find(k->agent, k->cut->back) != NULL;
 
-	if (is_final(k) || name_is_taken) {
+	if (name_is_taken) {
 		return false;
 	}
 	/* A reload has removed the route. A request must not replace a newer
@@ -237,32 +224,33 @@ static bool may_follow(const struct keeper *k)
 
 static bool may_restore(const struct keeper *k)
 {
-	return !k->agent->p.idle &&
-	       (k->denied_ms == 0 || keeper_now(k) - k->denied_ms >= DENIED_MS);
+	return !k->agent->p.idle && keeper_now(k) >= k->restore_ms;
 }
 
-static struct direction_side result_of(const struct keeper_side *s)
+static bool may_notify(const struct keeper *k, enum mark_side side)
 {
-	struct direction_side result = mark_read_result(&s->read);
-
-	if (!was_read(s)) {
-		result.answer = DIRECTION_NOT_ASKED;
+	/* A command without an agent writes only the notices of its switch. */
+	if (k->agent->p.idle && k->ask == NULL && !k->has_switched) {
+		return false;
 	}
-	return result;
+	return keeper_now(k) >= k->side[side].notify_ms;
 }
 
 void keeper_decide(struct keeper *k)
 {
 	struct direction_in in = {
-	    .side = {[MARK_SOURCE] = result_of(&k->side[MARK_SOURCE]),
-		     [MARK_TARGET] = result_of(&k->side[MARK_TARGET])},
+	    .side = {[MARK_SOURCE] =
+			 mark_read_result(&k->side[MARK_SOURCE].read),
+		     [MARK_TARGET] =
+			 mark_read_result(&k->side[MARK_TARGET].read)},
 	    .request = keeper_request(k),
 	    .needed = k->needed,
 	    .asked = k->ask == NULL ? NULL : &k->ask->mark,
 	    .owns_record = k->stores.at.record_of == k->cut,
-	    .own_generation = k->cut->row.generation,
 	    .may_follow = may_follow(k),
 	    .may_restore = may_restore(k),
+	    .may_notify = {may_notify(k, MARK_SOURCE),
+			   may_notify(k, MARK_TARGET)},
 	    .verdict = k->group.verdict};
 	enum direction_action action;
 
@@ -281,5 +269,12 @@ void keeper_decide(struct keeper *k)
 
 uint64_t keeper_next_generation(const struct keeper *k)
 {
-	return KV_MAX(sched_wall(agent_sched(k->agent)), k->highest + 1);
+	uint64_t highest = k->highest;
+
+	for (const struct agent_cut *cut = NULL;
+	     (cut = agent_next_cut(k->agent, cut)) != NULL;) {
+		highest = KV_MAX(highest, cut->row.generation);
+	}
+	/* The clock lets versions that know no notices order the marks. */
+	return KV_MAX(sched_wall(agent_sched(k->agent)), highest + 1);
 }

@@ -164,6 +164,10 @@ static enum keeper_stage after_rest(struct keeper *k)
 	PRE(k->ask == NULL);
 	k->again = false;
 	kv_err_clear(&k->err);
+	if (r != NULL && keeper_open_stores(k, r) == KV_OK &&
+	    keeper_plan_new_stores(k)) {
+		return KEEPER_SAVE;
+	}
 	if (first != NULL) {
 		k->ask = kv_container_of(first, struct primary_ask, link);
 	} else if (k->cut->forgotten) {
@@ -180,7 +184,7 @@ static enum keeper_stage after_rest(struct keeper *k)
 		/* A reload may bring it back. */
 		return is_unsure ? retry(k) : give_up(k);
 	}
-	return keeper_open_stores(k, r) == KV_OK ? KEEPER_READ : retry(k);
+	return k->err.status == KV_OK ? KEEPER_READ : retry(k);
 }
 
 /* ---- READ ---- */
@@ -202,6 +206,20 @@ static enum keeper_stage lack_answer(struct keeper *k)
 	return retry(k);
 }
 
+static void log_news(const struct keeper *k, const struct mark *news)
+{
+	if (news->way == MARK_FORGOTTEN) {
+		LOG_WARN("the switch of the route was forgotten elsewhere",
+			 LOG_S("route", k->cut->name), LOG_S("by", news->by));
+		return;
+	}
+	LOG_WARN("the route was switched elsewhere; following the primary mark",
+		 LOG_S("route", k->cut->name),
+		 LOG_S("primary",
+		       store_uri(k->stores.named[k->decision.side])->shown),
+		 LOG_S("by", news->by));
+}
+
 /* The round serves its request no more. A LOOK or INQUIRE gets another one. */
 static void yield_to_news(struct keeper *k, const struct mark *news)
 {
@@ -210,12 +228,9 @@ static void yield_to_news(struct keeper *k, const struct mark *news)
 	struct kv_err err = {0};
 
 	k->ask = NULL;
-	LOG_WARN("the route was switched elsewhere; following the primary mark",
-		 LOG_S("route", k->cut->name),
-		 LOG_S("primary",
-		       store_uri(k->stores.named[k->decision.side])->shown),
-		 LOG_S("by", news->by));
-	if (request == PRIMARY_SWITCH || request == PRIMARY_PLEDGE) {
+	log_news(k, news);
+	if (request == PRIMARY_SWITCH || request == PRIMARY_PLEDGE ||
+	    request == PRIMARY_FORGET) {
 		(void)kv_fail(&err, KV_KEY_MODIFIED,
 			      "the route was switched meanwhile by %s; see "
 			      "kvmirror status",
@@ -229,15 +244,34 @@ static enum keeper_stage follow_news(struct keeper *k)
 	const struct mark *news = k->decision.mark;
 	/* An earlier round has written it, but did not get the answer. */
 	bool is_requested = keeper_request(k) == PRIMARY_SWITCH &&
-			    news->generation == k->ask->mark.generation;
+			    news->generation == k->ask->mark.generation &&
+			    news->way == k->ask->mark.way &&
+			    k->decision.side == k->ask->side;
 
 	if (!is_requested) {
 		yield_to_news(k, news);
 	}
 	k->unmarked[0] = '\0';
 	k->next.marked = true;
-	k->again = true;
 	return save(k, k->decision.side, news);
+}
+
+/* Completes the requested mark or notice. It stays the same in later rounds,
+ * which recognize it by its generation. */
+static void complete_request(struct keeper *k)
+{
+	struct mark *mark = &k->ask->mark;
+
+	mark->there = true;
+	if (k->ask->what == PRIMARY_FORGET) {
+		mark->way = MARK_FORGOTTEN;
+	}
+	if (mark->time_ms == 0) {
+		mark->time_ms = sched_wall(agent_sched(k->agent));
+	}
+	if (mark->generation == 0) {
+		mark->generation = keeper_next_generation(k);
+	}
 }
 
 /* Other routes between these stores may have a record, too. */
@@ -254,24 +288,25 @@ static enum keeper_stage forget_records(struct keeper *k)
 			keeper_wake(keeper_need(k->agent, other));
 		}
 	}
-	k->next.marked = false;
-	return save(k, MARK_SOURCE, NULL);
+	complete_request(k);
+	/* A notice outranks the old record, even if the new one is lost. */
+	k->next.marked = k->side[MARK_SOURCE].read.found.notice.generation ==
+			 k->ask->mark.generation;
+	return save(k, MARK_SOURCE, k->decision.mark);
 }
 
-/* Completes the requested mark. It stays the same in later rounds, which
- * recognize it by its generation. */
-static enum keeper_stage prepare(struct keeper *k)
+static enum keeper_stage refuse_unknown(struct keeper *k)
 {
-	struct mark *mark = &k->ask->mark;
+	enum mark_side side = k->decision.side;
 
-	mark->there = true;
-	if (mark->time_ms == 0) {
-		mark->time_ms = sched_wall(agent_sched(k->agent));
+	marks_refuse_unknown(
+	    &k->stores.at.marks, side,
+	    &k->side[side].read.found.not_understood[MARK_PRIMARY], &k->err);
+	if (k->ask == NULL) {
+		memcpy(k->unmarked, k->err.text, sizeof k->unmarked);
 	}
-	if (mark->generation == 0) {
-		mark->generation = keeper_next_generation(k);
-	}
-	return KEEPER_PREPARE;
+	k->err.status = KV_KEY_MODIFIED;
+	return KEEPER_ANSWER;
 }
 
 static enum keeper_stage after_read(struct keeper *k)
@@ -292,6 +327,8 @@ static enum keeper_stage after_read(struct keeper *k)
 		keeper_note_unmarked(k, "read",
 				     q == NULL ? k->unmarked : q->unmarked);
 		return succeed(k);
+	case ACTION_NOT_UNDERSTOOD:
+		return refuse_unknown(k);
 	case ACTION_IN_PLACE:
 		k->unmarked[0] = '\0';
 		return succeed(k);
@@ -304,11 +341,17 @@ static enum keeper_stage after_read(struct keeper *k)
 	case ACTION_RESTORE:
 	case ACTION_COMPLETE:
 	case ACTION_TRY:
+		return write_decided(k);
 	case ACTION_DELETE:
+	case ACTION_NOTIFY:
+		if (q != NULL) {
+			complete_request(k);
+		}
 		return write_decided(k);
 	case ACTION_MARK:
 	case ACTION_OMIT_MARK:
-		return prepare(k);
+		complete_request(k);
+		return KEEPER_PREPARE;
 	case ACTION_FORGET_RECORD:
 		return forget_records(k);
 	case ACTION_REPORT_SWITCHED:
@@ -404,6 +447,10 @@ static enum keeper_stage after_write(struct keeper *k)
 	if (request == PRIMARY_KEEP) {
 		keeper_note_written(k);
 		return succeed(k);
+	}
+	if (k->decision.action == ACTION_NOTIFY && (written || denied)) {
+		keeper_note_written(k);
+		return rest(k, 0); /* --forget goes on */
 	}
 	if (request == PRIMARY_FORGET || !(written || denied)) {
 		return after_failed_write(k);

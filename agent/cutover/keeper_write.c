@@ -1,10 +1,14 @@
-/* keeper_write.c: the keeper's write of a mark, and the words for one that is
- * denied. */
+/* keeper_write.c: the keeper's write of a mark or a notice, and the words
+ * for one that is denied. */
 #include <stdio.h>
 #include <unistd.h>
 
 #include "agent/cutover/keeper.h"
 #include "store/base/log.h"
+
+/* Until a write that nobody has asked for is tried again. */
+#define DENIED_MS 300000
+#define FAILED_MS 2000
 
 void keeper_plan_trial(struct keeper *k, enum mark_side side)
 {
@@ -27,6 +31,7 @@ static void plan_requested(struct mark_write *w, const struct primary_ask *q)
 void keeper_plan_write(struct keeper *k)
 {
 	const struct direction_out *d = &k->decision;
+	const struct mark_findings *found = &k->side[d->side].read.found;
 	struct mark_write *w = &k->write;
 
 	if (d->action == ACTION_TRY) {
@@ -34,13 +39,16 @@ void keeper_plan_write(struct keeper *k)
 		return;
 	}
 	/* The write is guarded by what the round has read. */
-	*w = (struct mark_write){.what = MARK_PUT,
-				 .side = d->side,
-				 .previous = k->side[d->side].read.found};
+	*w = (struct mark_write){
+	    .what = MARK_PUT, .side = d->side, .previous = found->mark};
 	if (d->action == ACTION_MARK) {
 		plan_requested(w, k->ask);
 	} else if (d->action == ACTION_RESTORE) {
 		w->mark = agent_cut_mark(k->cut);
+	} else if (d->action == ACTION_NOTIFY) {
+		w->previous = found->notice;
+		w->mark = *d->mark;
+		w->mark.kind = MARK_NOTICE;
 	} else if (d->action == ACTION_COMPLETE) {
 		w->mark = *d->mark;
 		w->mark.way = MARK_RUNNING;
@@ -86,9 +94,7 @@ void keeper_begin_write(struct keeper *k)
 
 static const char *meta_of(const struct keeper *k)
 {
-	const char *meta = k->stores.conf.meta_prefix;
-
-	return meta == NULL ? CONF_META_DEFAULT : meta;
+	return mark_meta(k->stores.conf.meta_prefix);
 }
 
 static const char *shown_store(const struct keeper *k, enum mark_side side)
@@ -103,6 +109,17 @@ void keeper_note_unmarked(const struct keeper *k, const char *verb, char *text)
 		       meta_of(k), verb, shown_store(k, k->decision.side));
 }
 
+/* When the write may be repeated. */
+static uint64_t next_try_ms(const struct keeper *k)
+{
+	int status = k->write.err.status;
+
+	if (status == KV_OK || status == KV_CANCELED) {
+		return 0;
+	}
+	return keeper_now(k) + (status == KV_DENIED ? DENIED_MS : FAILED_MS);
+}
+
 void keeper_note_written(struct keeper *k)
 {
 	const struct mark_write *w = &k->write;
@@ -110,13 +127,20 @@ void keeper_note_written(struct keeper *k)
 	if (w->what != MARK_PUT) {
 		return;
 	}
+	if (w->mark.kind == MARK_NOTICE) {
+		k->side[w->side].notify_ms = next_try_ms(k);
+		k->again = true;
+		return;
+	}
+	k->restore_ms = next_try_ms(k);
+	/* The next round writes the notice, or follows a mark that was pending.
+	 */
+	k->again =
+	    w->err.status == KV_OK || k->decision.action == ACTION_RESTORE;
 	if (w->err.status == KV_DENIED) {
-		k->denied_ms = keeper_now(k);
 		keeper_note_unmarked(k, "written", k->unmarked);
 	} else if (w->err.status == KV_OK) {
 		k->unmarked[0] = '\0';
-		/* The next round follows a mark that was pending. */
-		k->again = k->again || k->group.undecided;
 		LOG_INFO("missing primary mark written",
 			 LOG_S("route", k->cut->name));
 	}

@@ -31,6 +31,11 @@ int primary_ask(struct agent *a, const char *name, struct primary_ask *q,
 	if (k->ask == NULL && k->stage == KEEPER_READ) {
 		keeper_start_over(k);
 	}
+	/* Nor does it wait for a notice, whose store may just have died. */
+	if (k->ask == NULL && k->stage == KEEPER_WRITE &&
+	    k->decision.action == ACTION_NOTIFY) {
+		mark_write_cancel(&k->write);
+	}
 	return KV_OK;
 }
 
@@ -94,7 +99,7 @@ bool primary_status_of(const struct state_cut *row, struct primary_status *out)
 				       .way = mark.way,
 				       .since_ms = mark.time_ms,
 				       .generation = mark.generation};
-	return mark.there;
+	return mark.there && mark.way != MARK_FORGOTTEN;
 }
 
 bool agent_primary(const struct agent_route *r, struct primary_status *out)

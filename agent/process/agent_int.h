@@ -112,11 +112,12 @@ struct agent {
 	struct sched_timer sample_timer; /* see agent_sample_all */
 	struct list routes;
 	struct buckets names, cut_names;
-	struct trees trees;   /* also has passes and closing routes */
-	struct list closing;  /* removed routes that have not ended yet */
-	struct list passes;   /* see struct agent_pass */
-	struct list cuts;     /* struct agent_cut, as they are saved */
-	struct list cutovers; /* the last one of each route, see cutover.h */
+	struct trees trees;	/* also has passes and closing routes */
+	struct list closing;	/* removed routes that have not ended yet */
+	struct list passes;	/* see struct agent_pass */
+	struct list cuts;	/* struct agent_cut, as they are saved */
+	struct list mark_polls; /* see agent/upkeep/mark_poll.h */
+	struct list cutovers;	/* the last one of each route, see cutover.h */
 	/* By a route's name; `a`: its rows may be older than a journal. */
 	struct key_table journaled;
 	unsigned next_rank; /* of the next route that is added */
@@ -165,6 +166,10 @@ struct agent_cut *agent_find_record(struct agent *a, const char *name);
 /* The same, but makes an empty one if there is none. */
 struct agent_cut *agent_need_cut(struct agent *a,
 				 const char *name) KV_MUSTCHECK;
+/* Copies a record to a name that no route has, since its route has other stores
+ * now. It still counts for any route between its own stores. */
+struct agent_cut *agent_copy_to_former(struct agent *a,
+				       const struct agent_cut *cut);
 /* NULL: the route is not cut. */
 struct agent_cut *agent_find_cut(struct agent *a, const char *name);
 /* The record after `cut`, or with NULL the first one. NULL: no more. */

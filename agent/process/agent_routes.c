@@ -161,7 +161,7 @@ static void changed_cb(struct route *route, void *ctx)
 	}
 }
 
-static void found_cut_cb(struct marks *m)
+static void found_news_cb(struct marks *m)
 {
 	struct agent_route *r =
 	    kv_container_of(m, struct agent_route, at.marks);
@@ -232,8 +232,10 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		} else if (!a->p.reload && strcmp(r->conf.name, "sync") == 0) {
 			r->at.marks.route = ""; /* it is in no configuration */
 		}
-		r->at.marks.found_cut = found_cut_cb;
+		r->at.marks.found_news = found_news_cb;
 		r->at.marks.awaits_rejoin = a->p.reload && !is_pass(r);
+		r->at.marks.is_way_back =
+		    !is_pass(r) && agent_is_way_back(a, r->conf.name);
 		agent_marks_update(&r->at, &r->conf);
 	}
 	if (status == KV_KEY_NOT_FOUND && a->p.dry_run) {

@@ -6,10 +6,15 @@
  *        its way back: agent_add_ways_back puts it into the configuration
  *        any route between the same stores: the record counts as a mark
  */
+#include <inttypes.h>
+
 #include "agent/process/agent_int.h"
 #include "agent/route/fingerprint.h"
 #include "state/summary.h"
 #include "store/base/log.h"
+
+/* Part of the name of a record whose route has other stores now. */
+#define FORMER " as of generation "
 
 struct agent_cut *agent_next_cut(struct agent *a, const struct agent_cut *cut)
 {
@@ -74,6 +79,17 @@ struct agent_route *agent_way_back(const struct agent_route *r)
 		   : NULL;
 }
 
+static enum mark_way way_of(const struct state_cut *row)
+{
+	if (state_cut_is_forgotten(row)) {
+		return MARK_FORGOTTEN;
+	}
+	if (row->finished_ms != 0) {
+		return MARK_FINISHED;
+	}
+	return row->waiting ? MARK_WAITING : MARK_RUNNING;
+}
+
 struct mark agent_row_mark(const struct state_cut *row)
 {
 	uint64_t time_ms = row->cut_ms != 0 ? row->cut_ms : row->generation;
@@ -82,11 +98,8 @@ struct mark agent_row_mark(const struct state_cut *row)
 			     .generation = row->generation,
 			     .time_ms = time_ms,
 			     .index = row->source_index,
-			     .way = row->finished_ms != 0 ? MARK_FINISHED
-				    : row->waiting	  ? MARK_WAITING
-							  : MARK_RUNNING,
-			     .by = "a record in the state file",
-			     .exact = true};
+			     .way = way_of(row),
+			     .by = "a record in the state file"};
 }
 
 struct mark agent_cut_mark(const struct agent_cut *cut)
@@ -149,6 +162,9 @@ void agent_marks_init(struct agent_marks *at, struct agent *a,
 	    .agent = a,
 	    .marks = {.route = agent_base_name(a, conf->name),
 		      .meta = conf->meta_prefix,
+		      .conf = conf,
+		      .sched = a->p.sched,
+		      .polls = &a->mark_polls,
 		      .tree = {source, target},
 		      .open = open_marks}};
 }
@@ -249,6 +265,22 @@ struct agent_cut *agent_need_cut(struct agent *a, const char *name)
 	return cut;
 }
 
+struct agent_cut *agent_copy_to_former(struct agent *a,
+				       const struct agent_cut *cut)
+{
+	char *name = kv_asprintf("%s" FORMER "%" PRIu64, cut->name,
+				 agent_cut_mark(cut).generation);
+	struct agent_cut *copy = agent_need_cut(a, name);
+
+	PRE(cut->row.stores != NULL);
+	kv_free(name);
+	kv_free((char *)copy->row.stores);
+	copy->row = cut->row;
+	copy->row.name = copy->name;
+	copy->row.stores = kv_strdup(cut->row.stores);
+	return copy;
+}
+
 void agent_clear_cuts(struct agent *a)
 {
 	struct agent_cut *cut;
@@ -330,7 +362,8 @@ int agent_add_ways_back(struct agent *a, struct conf *conf, struct kv_err *err)
 
 		if (state_cut_runs_back(&cut->row) && configured) {
 			status = conf_add_way_back(conf, cut->name, err);
-		} else if (state_cut_runs_back(&cut->row)) {
+		} else if (state_cut_runs_back(&cut->row) &&
+			   strstr(cut->name, FORMER) == NULL) {
 			LOG_WARN(
 			    "the reverse route is not running: its original "
 			    "route is no longer in the configuration",

@@ -288,6 +288,34 @@ bool fingerprint_same(struct slice saved, struct slice now)
 	return same_stores(saved, now, false);
 }
 
+static bool is_named(const struct field *f, const char *name)
+{
+	return slice_eq(f->name, slice_str(name));
+}
+
+/* The fields of one store; empty: the text does not have that side. */
+static struct slice side_of(struct slice text, const char *side)
+{
+	struct slice begin = text, end;
+	struct field f;
+
+	while (take_field(&text, &f) && !is_named(&f, side)) {
+		begin = text;
+	}
+	end = text;
+	while (take_field(&text, &f) && !is_named(&f, "target") &&
+	       !is_named(&f, "escape")) {
+		end = text;
+	}
+	return slice_of(begin.p, begin.n - end.n);
+}
+
+bool fingerprint_same_side(struct slice saved, struct slice now,
+			   const char *side)
+{
+	return same_stores(side_of(saved, side), side_of(now, side), false);
+}
+
 bool fingerprint_same_in_target(struct slice saved, struct slice now)
 {
 	return same_stores(saved, now, true);

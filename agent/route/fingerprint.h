@@ -42,8 +42,12 @@ char *fingerprint_plain_uri(const struct store_registry *registry,
 /* Do two `stores` texts, the saved one first, name the same stores? */
 bool fingerprint_same(struct slice saved, struct slice now);
 
-/* The same for a text that was read from the target itself, which another agent
- * may reach at other addresses. */
+/* The same for one of their stores. `side` is "source" or "target". */
+bool fingerprint_same_side(struct slice saved, struct slice now,
+			   const char *side);
+
+/* As fingerprint_same, for a text that was read from the target itself, which
+ * another agent may reach at other addresses. */
 bool fingerprint_same_in_target(struct slice saved, struct slice now);
 
 /* Do two `filters` texts have the same rules for keys that were changed at the

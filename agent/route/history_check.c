@@ -321,6 +321,9 @@ static void check_marks(struct history_check *c)
 					    : saved[side]);
 	}
 	c->marks = (struct marks_check){.marks = marks, .cb = marks_checked};
+	if (c->read[SOURCE].page != NULL) {
+		c->marks.source = MARKS_NEED_SOURCE;
+	}
 	if (!marks_check_start(&c->marks)) {
 		marks_checked(&c->marks);
 	}

@@ -1,6 +1,14 @@
 /* direction.c: see direction.h. */
 #include "agent/rules/direction.h"
 
+static const struct mark none;
+
+/* A mark, notice or record, and the side that it makes primary. */
+struct claim {
+	enum mark_side side;
+	const struct mark *mark;
+};
+
 struct choice {
 	enum direction_action action;
 	enum mark_side side;
@@ -12,10 +20,15 @@ static bool is_pending(const struct mark *m)
 	return m->there && m->way == MARK_PENDING;
 }
 
+static bool is_forgotten(const struct mark *m)
+{
+	return m->there && m->way == MARK_FORGOTTEN;
+}
+
 /* Does it record a switch that has happened? */
 static bool is_switch(const struct mark *m)
 {
-	return m->there && m->way != MARK_PENDING;
+	return m->there && !is_pending(m) && !is_forgotten(m);
 }
 
 static uint64_t generation_of(const struct mark *m)
@@ -23,39 +36,114 @@ static uint64_t generation_of(const struct mark *m)
 	return m->there ? m->generation : 0;
 }
 
+/* Within one generation: a record is saved before its pending mark is replaced,
+ * and --forget voids only what is older. */
 static bool outranks(const struct mark *a, const struct mark *b)
 {
-	return a->there && a->generation > generation_of(b);
+	if (!a->there || !b->there) {
+		return a->there;
+	}
+	if (a->generation != b->generation) {
+		return a->generation > b->generation;
+	}
+	return is_switch(a) && !is_switch(b);
 }
 
-static uint64_t highest_at(const struct direction_side *s)
+/* Of equal ones, the first. */
+static const struct mark *newer(const struct mark *a, const struct mark *b)
 {
-	return KV_MAX(generation_of(s->mark), generation_of(s->record));
+	return outranks(b, a) ? b : a;
+}
+
+static struct claim newer_claim(struct claim a, struct claim b)
+{
+	return outranks(b.mark, a.mark) ? b : a;
+}
+
+/* ---- what is known of the route's own two trees ---- */
+
+static const struct mark *mark_at(const struct direction_in *in,
+				  enum mark_side side)
+{
+	return &in->side[side].found->mark;
+}
+
+static const struct mark *notice_at(const struct direction_in *in,
+				    enum mark_side side)
+{
+	return &in->side[side].found->notice;
+}
+
+static struct claim best_record(const struct direction_in *in)
+{
+	return newer_claim(
+	    (struct claim){MARK_SOURCE, in->side[MARK_SOURCE].record},
+	    (struct claim){MARK_TARGET, in->side[MARK_TARGET].record});
+}
+
+/* The last switch or --forget. Of equal ones, a record wins over a mark, a mark
+ * over a notice, and the source over the target. */
+static struct claim last_decision(const struct direction_in *in)
+{
+	struct claim last = best_record(in);
+
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		if (!is_pending(mark_at(in, s))) {
+			last = newer_claim(last,
+					   (struct claim){s, mark_at(in, s)});
+		}
+	}
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		last = newer_claim(
+		    last, (struct claim){s, notice_at(in, mark_other(s))});
+	}
+	return last;
+}
+
+/* Has --forget made it void? */
+static bool is_void(const struct direction_in *in, const struct mark *m)
+{
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		const struct mark *record = in->side[s].record;
+		const struct mark *notice = notice_at(in, s);
+
+		if (is_forgotten(record) && !outranks(m, record)) {
+			return true;
+		}
+		if (is_forgotten(notice) && !outranks(m, notice)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 /* ---- which direction runs ---- */
 
-/* The mark or the record, whichever counts at this side. */
-static const struct mark *newest_at(const struct direction_side *s)
+/* The newest reason why this side is primary. */
+static const struct mark *newest_for(const struct direction_in *in,
+				     enum mark_side side)
 {
-	if (!s->record->there) {
-		return s->mark;
+	const struct mark *own = mark_at(in, side);
+
+	own = newer(own, notice_at(in, mark_other(side)));
+	own = newer(own, in->side[side].record);
+	if (is_void(in, own)) {
+		own = &none;
 	}
-	if (!s->mark->there || outranks(s->record, s->mark)) {
-		return s->record;
-	}
-	/* The record of a group's switch is saved before its pending marks are
-	 * replaced. */
-	if (is_pending(s->mark) && !outranks(s->mark, s->record)) {
-		return s->record;
-	}
-	return s->mark;
+	return newer(own, &in->side[side].found->near);
+}
+
+/* What could say that the target is primary, if it were understood. */
+static const struct mark *find_not_understood(const struct direction_in *in)
+{
+	return newer(&in->side[MARK_TARGET].found->not_understood[MARK_PRIMARY],
+		     &in->side[MARK_SOURCE].found->not_understood[MARK_NOTICE]);
 }
 
 static void find_flow(const struct direction_in *in, struct direction_out *out)
 {
-	const struct mark *source = newest_at(&in->side[MARK_SOURCE]);
-	const struct mark *target = newest_at(&in->side[MARK_TARGET]);
+	const struct mark *source = newest_for(in, MARK_SOURCE);
+	const struct mark *target = newest_for(in, MARK_TARGET);
 	bool source_wins = outranks(source, target);
 
 	out->newest = source_wins ? source : target;
@@ -63,65 +151,63 @@ static void find_flow(const struct direction_in *in, struct direction_out *out)
 		out->flow = DIRECTION_UNDECIDED;
 	} else if (target->there && !source_wins) {
 		out->flow = DIRECTION_CUT;
+	} else if (find_not_understood(in)->there) {
+		out->flow = DIRECTION_NOT_UNDERSTOOD;
+		out->newest = find_not_understood(in);
+	} else if (in->needs_switch && !source->there) {
+		out->flow = DIRECTION_LACKS_SWITCH;
 	} else if (in->awaits_rejoin && source->there &&
 		   source->way == MARK_WAITING) {
 		out->flow = DIRECTION_AWAITS_REJOIN;
-		out->newest = source;
 	} else {
 		out->flow = DIRECTION_RUNS;
 	}
 }
 
-/* ---- a switch that was made elsewhere ---- */
-
-/* Makes `m` the choice if it is a newer switch of exactly these two trees. */
-static void consider(struct choice *best, enum mark_side side,
-		     const struct mark *m)
+/* A stranger's mark is out of date once its tree has handed over, or a newer
+ * decision has been made about the route's own trees. */
+static const struct mark *stranger_at(const struct direction_in *in,
+				      enum mark_side side)
 {
-	if (is_switch(m) && m->exact &&
-	    (best->mark == NULL || outranks(m, best->mark))) {
-		best->side = side;
-		best->mark = m;
+	const struct mark_findings *found = in->side[side].found;
+	const struct mark *stranger = &found->stranger;
+	const struct mark *last = last_decision(in).mark;
+
+	if (found->handed_over > stranger->generation) {
+		return &none;
 	}
+	if (last->there && last->generation >= stranger->generation) {
+		return &none;
+	}
+	return stranger;
 }
 
-/* Finds a switch that is newer than the route's own record. Of equal ones, a
- * record wins over a mark, and the source over the target. */
+/* ---- a switch that was made elsewhere ---- */
+
+/* Finds a decision that is newer than the route's own record. */
 static bool find_news(const struct direction_in *in, struct choice *news)
 {
-	const struct direction_side *source = &in->side[MARK_SOURCE];
-	const struct direction_side *target = &in->side[MARK_TARGET];
-	const struct mark *known = NULL;
+	struct claim last = last_decision(in);
+	bool is_known = in->owns_record && last.mark == best_record(in).mark;
 
-	*news = (struct choice){.action = ACTION_FOLLOW};
-	consider(news, MARK_SOURCE, source->record);
-	consider(news, MARK_TARGET, target->record);
-	if (in->owns_record) {
-		known = news->mark;
-	}
-	consider(news, MARK_SOURCE, source->mark);
-	consider(news, MARK_TARGET, target->mark);
-	return in->may_follow && news->mark != known;
+	*news = (struct choice){ACTION_FOLLOW, last.side, last.mark};
+	return in->may_follow && last.mark->there && !is_known;
 }
 
 /* ---- pending marks ---- */
 
-/* Finds a pending mark that no record has decided, and what to do about it. */
+/* Finds a pending mark that nothing has decided, and what to do about it. */
 static bool find_pending(const struct direction_in *in, struct choice *pending)
 {
-	const struct direction_side *source = &in->side[MARK_SOURCE];
-	const struct direction_side *target = &in->side[MARK_TARGET];
-	enum mark_side side =
-	    outranks(source->mark, target->mark) ? MARK_SOURCE : MARK_TARGET;
-	const struct mark *m = in->side[side].mark;
+	struct claim newest =
+	    newer_claim((struct claim){MARK_TARGET, mark_at(in, MARK_TARGET)},
+			(struct claim){MARK_SOURCE, mark_at(in, MARK_SOURCE)});
+	const struct mark *m = newest.mark;
 
-	if (!is_pending(m) || !m->exact) {
+	if (!is_pending(m) || !outranks(m, last_decision(in).mark)) {
 		return false;
 	}
-	if (!outranks(m, source->record) || !outranks(m, target->record)) {
-		return false;
-	}
-	*pending = (struct choice){.side = side, .mark = m};
+	*pending = (struct choice){.side = newest.side, .mark = m};
 	if (in->verdict.generation != m->generation) {
 		pending->action = ACTION_INQUIRE;
 	} else if (in->verdict.switched) {
@@ -141,31 +227,74 @@ static bool completes(const struct mark *m, const struct mark *pending)
 
 /* ---- the requests ---- */
 
-static enum direction_action to_keep(const struct direction_in *in)
+/* Is a notice of this generation to be written at the side now? */
+static bool needs_notice(const struct direction_in *in, enum mark_side side,
+			 uint64_t generation)
+{
+	const struct mark *notice = notice_at(in, side);
+
+	if (in->side[side].answer != DIRECTION_ANSWERED ||
+	    !in->may_notify[side]) {
+		return false;
+	}
+	return !notice->there || notice->generation < generation;
+}
+
+/* What the record asks of the store that it makes primary. */
+static enum direction_action to_keep_mark(const struct direction_in *in)
 {
 	const struct direction_side *s = &in->side[in->needed];
-	bool expects_mark = in->owns_record && s->record->there;
+	const struct mark *mark = &s->found->mark;
 
 	if (s->answer == DIRECTION_SILENT) {
 		return ACTION_NO_ANSWER;
 	}
-	if (expects_mark && s->answer == DIRECTION_DENIED) {
+	if (!in->owns_record || !is_switch(s->record)) {
+		return ACTION_NONE;
+	}
+	if (s->answer == DIRECTION_DENIED) {
 		return ACTION_UNREADABLE;
 	}
-	if (is_switch(s->mark) && s->mark->generation >= in->own_generation) {
+	if (is_switch(mark) && mark->generation >= s->record->generation) {
 		return ACTION_IN_PLACE;
 	}
-	return expects_mark && in->may_restore ? ACTION_RESTORE : ACTION_NONE;
+	if (s->found->not_understood[MARK_PRIMARY].there) {
+		return ACTION_NOT_UNDERSTOOD;
+	}
+	return in->may_restore ? ACTION_RESTORE : ACTION_NONE;
+}
+
+/* The mark comes first, and then the notices. */
+static struct choice to_keep(const struct direction_in *in)
+{
+	const struct mark *record = in->side[in->needed].record;
+	struct choice for_mark = {to_keep_mark(in), in->needed, NULL};
+
+	if (for_mark.action == ACTION_RESTORE || !in->owns_record ||
+	    !record->there) {
+		return for_mark;
+	}
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		bool gets_notice = s != in->needed || is_forgotten(record);
+
+		if (gets_notice && needs_notice(in, s, record->generation)) {
+			return (struct choice){ACTION_NOTIFY, s, record};
+		}
+	}
+	return for_mark;
 }
 
 static enum direction_action to_look(const struct direction_in *in)
 {
-	enum direction_answer answer = in->side[in->needed].answer;
+	const struct direction_side *s = &in->side[in->needed];
 
-	if (answer == DIRECTION_SILENT) {
+	if (s->answer == DIRECTION_SILENT) {
 		return ACTION_NO_ANSWER;
 	}
-	return answer == DIRECTION_DENIED ? ACTION_UNREADABLE : ACTION_TRY;
+	if (s->found->not_understood[MARK_PRIMARY].there) {
+		return ACTION_NOT_UNDERSTOOD;
+	}
+	return s->answer == DIRECTION_DENIED ? ACTION_UNREADABLE : ACTION_TRY;
 }
 
 static enum direction_action to_switch(const struct direction_in *in)
@@ -183,35 +312,53 @@ static enum direction_action to_report(const struct direction_in *in)
 {
 	const struct direction_side *s = &in->side[in->needed];
 
-	if (completes(s->record, in->asked) || completes(s->mark, in->asked)) {
+	if (completes(s->record, in->asked) ||
+	    completes(&s->found->mark, in->asked) ||
+	    completes(notice_at(in, mark_other(in->needed)), in->asked)) {
 		return ACTION_REPORT_SWITCHED;
 	}
 	return s->answer == DIRECTION_SILENT ? ACTION_NO_ANSWER
 					     : ACTION_REPORT_NOT_SWITCHED;
 }
 
-/* Deletes the older mark first, so that a kill in between changes nothing. */
+/* The marks go first, so that nothing has changed if that is denied. The older
+ * one goes before the newer one, so that a kill in between changes nothing. */
 static struct choice to_forget(const struct direction_in *in)
 {
-	const struct direction_side *source = &in->side[MARK_SOURCE];
-	const struct direction_side *target = &in->side[MARK_TARGET];
+	const struct mark *source = mark_at(in, MARK_SOURCE);
+	const struct mark *target = mark_at(in, MARK_TARGET);
+	bool has_begun = in->asked->there;
+	struct choice news;
 
-	if (source->answer == DIRECTION_SILENT) {
-		return (struct choice){ACTION_NO_ANSWER, MARK_SOURCE, NULL};
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		if (in->side[s].answer == DIRECTION_SILENT) {
+			return (struct choice){ACTION_NO_ANSWER, s, NULL};
+		}
 	}
-	if (target->answer == DIRECTION_SILENT) {
-		return (struct choice){ACTION_NO_ANSWER, MARK_TARGET, NULL};
+	if (has_begun && find_news(in, &news) &&
+	    outranks(news.mark, in->asked)) {
+		return news;
 	}
-	if (source->mark->there &&
-	    (!target->mark->there || outranks(target->mark, source->mark))) {
-		return (struct choice){ACTION_DELETE, MARK_SOURCE,
-				       source->mark};
+	if (source->there && (!target->there || outranks(target, source))) {
+		return (struct choice){ACTION_DELETE, MARK_SOURCE, source};
 	}
-	if (target->mark->there) {
-		return (struct choice){ACTION_DELETE, MARK_TARGET,
-				       target->mark};
+	if (target->there) {
+		return (struct choice){ACTION_DELETE, MARK_TARGET, target};
 	}
-	return (struct choice){ACTION_FORGET_RECORD, MARK_SOURCE, NULL};
+	/* Without any switch, the stores get no key. */
+	if (!has_begun && !last_decision(in).mark->there &&
+	    !stranger_at(in, MARK_TARGET)->there) {
+		return (struct choice){ACTION_FORGET_RECORD, MARK_SOURCE, NULL};
+	}
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		uint64_t generation =
+		    has_begun ? in->asked->generation : UINT64_MAX;
+
+		if (needs_notice(in, s, generation)) {
+			return (struct choice){ACTION_NOTIFY, s, in->asked};
+		}
+	}
+	return (struct choice){ACTION_FORGET_RECORD, MARK_SOURCE, in->asked};
 }
 
 static struct choice choose(const struct direction_in *in)
@@ -228,8 +375,9 @@ static struct choice choose(const struct direction_in *in)
 		return found;
 	}
 	if (in->request == PRIMARY_KEEP) {
-		asked.action = to_keep(in);
-	} else if (in->request == PRIMARY_LOOK) {
+		return to_keep(in);
+	}
+	if (in->request == PRIMARY_LOOK) {
 		asked.action = to_look(in);
 	} else if (in->request == PRIMARY_INQUIRE) {
 		asked.action = to_report(in);
@@ -239,10 +387,17 @@ static struct choice choose(const struct direction_in *in)
 	return asked;
 }
 
+static uint64_t highest_at(const struct direction_side *s)
+{
+	return KV_MAX(s->found->highest, generation_of(s->record));
+}
+
 struct direction_out direction(const struct direction_in *in)
 {
 	struct choice choice = choose(in);
 	struct direction_out out = {
+	    .stranger = stranger_at(in, MARK_TARGET),
+	    .has_news = outranks(last_decision(in).mark, best_record(in).mark),
 	    .highest = KV_MAX(highest_at(&in->side[MARK_SOURCE]),
 			      highest_at(&in->side[MARK_TARGET])),
 	    .action = choice.action,
@@ -250,6 +405,7 @@ struct direction_out direction(const struct direction_in *in)
 	    .mark = choice.mark};
 
 	find_flow(in, &out);
-	POST(out.flow == DIRECTION_RUNS || out.newest->there);
+	POST(out.flow == DIRECTION_RUNS || out.flow == DIRECTION_LACKS_SWITCH ||
+	     out.newest->there);
 	return out;
 }

@@ -1,17 +1,19 @@
 /* direction.h: which direction runs between two stores, and which primary mark
- * is to be written. There is no I/O and no clock here.
+ * or notice is to be written. There is no I/O and no clock here.
  *
- * At each side, the newer one of the store's mark and the state file's record
- * counts:
+ * Three things can say that a store is primary: its own mark, a notice in the
+ * other store, and the record in the state file. The newest of them counts:
  *
- *   at the target  at the source               route source -> target
- *   none           any                         runs
- *   generation G   none, unreadable, or <= G   is cut: writes nothing
- *   generation G   above G                     runs
+ *   for the target  for the source              route source -> target
+ *   none            any                         runs
+ *   generation G    none, unreadable, or <= G   is cut: writes nothing
+ *   generation G    above G                     runs
  *
- * If the newest of them is pending, neither direction runs.
+ * If the newest of all is pending, neither direction runs. A notice or record
+ * of --forget voids all older ones of the same two trees. A mark at the target
+ * or a notice at the source that is not understood cuts the route.
  *
- * A route (agent/write/marks.h) uses only `flow`. Its keeper
+ * A route (agent/write/marks.h) uses `flow` and `stranger`. Its keeper
  * (agent/cutover/primary.h) carries out `action`.
  */
 #ifndef KV_DIRECTION_H
@@ -27,13 +29,13 @@ enum direction_answer {
 	DIRECTION_SILENT /* any other error */
 };
 
-/* Neither pointer is NULL: see mark.there. */
+/* Neither pointer is NULL. */
 struct direction_side {
 	enum direction_answer answer;
-	/* The newest one that was read. A read may have found one before it was
-	 * denied or failed. */
-	const struct mark *mark;
-	const struct mark *record; /* if it makes this side primary */
+	/* A read may have found something before it was denied or failed. */
+	const struct mark_findings *found;
+	/* If it makes this side primary. One of --forget is at either side. */
+	const struct mark *record;
 };
 
 /* What a keeper is asked to do. */
@@ -43,7 +45,7 @@ enum primary_request {
 	/* Tests whether a mark may be written at the side. */
 	PRIMARY_LOOK,
 	PRIMARY_SWITCH, /* makes the side primary */
-	PRIMARY_FORGET, /* removes the marks and the record */
+	PRIMARY_FORGET, /* replaces the marks by notices that outrank them */
 	PRIMARY_PLEDGE, /* writes a pending mark */
 	PRIMARY_INQUIRE /* finds out what became of another route's pledge */
 };
@@ -58,19 +60,23 @@ struct direction_in {
 	struct direction_side side[2]; /* by enum mark_side */
 	/* The route does not write to a target that has yet to rejoin. */
 	bool awaits_rejoin;
+	/* The route is a way back: it runs only while a switch makes its source
+	 * primary. */
+	bool needs_switch;
 
 	/* The rest matters only to `action`. */
 	enum primary_request request;
 	/* The side of the request. For KEEP: the one that the route's own
 	 * record makes primary. */
 	enum mark_side needed;
-	/* SWITCH: the mark to be written. INQUIRE: the pending one. */
+	/* SWITCH: the mark to be written. INQUIRE: the pending one. FORGET: the
+	 * notice, which is there from the first write on. */
 	const struct mark *asked;
 	/* The best record may be that of another route between these stores. */
 	bool owns_record;
-	uint64_t own_generation; /* of the route's own record */
-	bool may_follow;	 /* the route can change places */
-	bool may_restore;	 /* a missing mark may be written now */
+	bool may_follow;    /* the route can change places */
+	bool may_restore;   /* a missing mark may be written now */
+	bool may_notify[2]; /* so may a missing notice, at this side */
 	struct direction_verdict verdict;
 };
 
@@ -79,14 +85,18 @@ enum direction_flow {
 	DIRECTION_RUNS,
 	DIRECTION_CUT,		 /* the target is primary */
 	DIRECTION_AWAITS_REJOIN, /* the source is, after a failover */
-	DIRECTION_UNDECIDED	 /* the newest mark is pending */
+	DIRECTION_UNDECIDED,	 /* the newest mark is pending */
+	DIRECTION_NOT_UNDERSTOOD,
+	DIRECTION_LACKS_SWITCH /* see needs_switch */
 };
 
 enum direction_action {
 	/* For several requests. */
-	ACTION_NO_ANSWER,  /* nothing can be done without `side` */
-	ACTION_FOLLOW,	   /* record the newer `mark`; `side` is primary */
-	ACTION_UNREADABLE, /* the mark at `side` may not be read */
+	ACTION_NO_ANSWER,      /* nothing can be done without `side` */
+	ACTION_FOLLOW,	       /* record the newer `mark`; `side` is primary */
+	ACTION_UNREADABLE,     /* the mark at `side` may not be read */
+	ACTION_NOT_UNDERSTOOD, /* a mark at `side` is not understood */
+	ACTION_NOTIFY,	       /* write `mark` as a notice at `side` */
 	/* KEEP */
 	ACTION_NONE,
 	ACTION_IN_PLACE, /* `side` has the mark that the record expects */
@@ -101,7 +111,7 @@ enum direction_action {
 	ACTION_OMIT_MARK, /* only the state file can record the switch */
 	/* FORGET */
 	ACTION_DELETE,	      /* delete the mark at `side` */
-	ACTION_FORGET_RECORD, /* no mark is left */
+	ACTION_FORGET_RECORD, /* save `mark`; NULL: no record */
 	/* INQUIRE */
 	ACTION_REPORT_SWITCHED,
 	ACTION_REPORT_NOT_SWITCHED
@@ -110,8 +120,12 @@ enum direction_action {
 /* Its pointers are among those of the input. */
 struct direction_out {
 	enum direction_flow flow;
-	const struct mark *newest; /* the reason for `flow`, unless it runs */
-	uint64_t highest;	   /* of all generations; 0: there is none */
+	const struct mark *newest; /* the reason for `flow`, if there is one */
+	/* The target may have taken over from the source, which had another
+	 * name then. See mark.there. */
+	const struct mark *stranger;
+	bool has_news;	  /* the stores know more than the record */
+	uint64_t highest; /* of all generations; 0: there is none */
 
 	enum direction_action action;
 	enum mark_side side;

@@ -165,7 +165,7 @@ static bool begins_otherwise(const char *glob, struct slice begin)
 	return false;
 }
 
-bool filter_leaves_out(const struct conf_route *route, struct slice begin)
+bool filter_leaves_out_below(const struct conf_route *route, struct slice begin)
 {
 	bool out = route->n_include > 0;
 
@@ -178,6 +178,16 @@ bool filter_leaves_out(const struct conf_route *route, struct slice begin)
 		out = ends_in_stars(route->exclude[i]) &&
 		      glob_match(route->exclude[i], begin);
 	}
-	return out && (begin.n == 1 || begin.p[begin.n - 1] != '/' ||
-		       !filter_pass(route, slice_of(begin.p, begin.n - 1)));
+	return out;
+}
+
+bool filter_leaves_out(const struct conf_route *route, struct slice begin)
+{
+	bool names_parent = begin.n > 1 && begin.p[begin.n - 1] == '/';
+
+	if (names_parent &&
+	    filter_pass(route, slice_of(begin.p, begin.n - 1))) {
+		return false;
+	}
+	return filter_leaves_out_below(route, begin);
 }

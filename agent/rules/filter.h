@@ -27,8 +27,11 @@ bool filter_is_meta(const struct conf_route *route, struct slice source_key);
 
 /* Is it certain that the route carries no key that begins with these bytes? An
  * `exclude` that ends in two stars proves it, or an `include` of which each
- * pattern begins with other bytes. Where the bytes end in '/', the key without
- * that '/' must be left out, too. */
+ * pattern begins with other bytes. */
+bool filter_leaves_out_below(const struct conf_route *route,
+			     struct slice begin);
+/* The same, but where the bytes end in '/', the key without that '/' must be
+ * left out, too. */
 bool filter_leaves_out(const struct conf_route *route, struct slice begin);
 
 /* Is this key of the source treated as if it did not exist? Yes for a leased

@@ -1,5 +1,6 @@
-/* mark.h: what a primary mark says. agent/write/marks.h reads and writes marks,
- * and direction.h decides what follows from them. */
+/* mark.h: what a primary mark says. A notice and a record of the state file say
+ * the same, and use the same struct. agent/write/marks.h reads and writes marks
+ * and notices, and direction.h decides what follows from them. */
 #ifndef KV_MARK_H
 #define KV_MARK_H
 
@@ -21,7 +22,16 @@ enum mark_way {
 	/* No switch yet: it depends on the mark of the route `first`. Until
 	 * that is known, neither direction runs. See
 	 * agent/cutover/keeper_group.c. */
-	MARK_PENDING
+	MARK_PENDING,
+	/* No switch any more: --forget has undone all older ones. Only in a
+	 * notice or a record. */
+	MARK_FORGOTTEN
+};
+
+/* A store has a directory for each. */
+enum mark_kind {
+	MARK_PRIMARY, /* this store has taken over from another one */
+	MARK_NOTICE   /* another store has taken over from this one */
 };
 
 #define MARK_KEY_MAX (CONF_META_MAX + 64)
@@ -35,13 +45,28 @@ struct mark {
 	char by[128];			   /* which command, on which host */
 	char identity[STORE_IDENTITY_MAX]; /* of the old store, or "" */
 	char first[128];		   /* of a pending mark */
+	char from[128];			   /* the other tree, for messages */
 	/* For writing only: the trees that switch with it, or NULL. See
 	 * mark_add_to_group. */
 	const char *group;
-	/* It names exactly the route's two trees, not just overlapping ones. */
-	bool exact;
+	enum mark_kind kind;
 	char key[MARK_KEY_MAX]; /* "": it is a record of the state file */
 	struct store_version version;
+};
+
+/* What one of a route's stores has. Of each sort, the newest one is kept. */
+struct mark_findings {
+	/* These two name exactly the route's trees. */
+	struct mark mark;
+	struct mark notice;
+	struct mark near; /* a mark of trees that overlap the route's */
+	/* A mark whose old store may be the route's other store, under another
+	 * name. */
+	struct mark stranger;
+	/* The generation at which this tree has handed over to any other. */
+	uint64_t handed_over;
+	struct mark not_understood[2]; /* by mark_kind; it has only a key */
+	uint64_t highest;	       /* of all generations in the store */
 };
 
 #endif /* KV_MARK_H */

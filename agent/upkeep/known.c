@@ -229,13 +229,17 @@ static bool omits(struct store_known *list, struct slice key)
 	return filter_is_meta(k->u->env->conf, key);
 }
 
-/* Is the source's primary mark among the source's keys? */
+/* Is a primary mark or a notice among the source's keys? */
 static bool has_mark_in_tree(const struct known *k)
 {
-	return k->u->env->marks != NULL &&
-	       k->u->env->marks->record[MARK_SOURCE].there &&
-	       (k->u->env->conf->meta_at[MARK_SOURCE].own != 0 ||
-		k->u->env->conf->meta_at[MARK_SOURCE].usual != 0);
+	const struct marks *marks = k->u->env->marks;
+	const struct conf_route *conf = k->u->env->conf;
+
+	if (marks == NULL || !marks_have_record(marks)) {
+		return false;
+	}
+	return conf->meta_at[MARK_SOURCE].own != 0 ||
+	       conf->meta_at[MARK_SOURCE].usual != 0;
 }
 
 /* Does the list name every key that the source had at the index `after`? */

@@ -17,25 +17,44 @@ static void cancel(void *check)
 	marks_check_cancel(check);
 }
 
-static void check(void *ctx)
+static void check(struct mark_watch *m, enum marks_source source)
 {
-	struct mark_watch *m = ctx;
-
-	mark_watch_start(m);
 	if (m->u->draining || scope_is_pending(&m->checking)) {
 		return;
 	}
-	m->check =
-	    (struct marks_check){.marks = m->u->env->marks, .cb = checked_cb};
+	m->check = (struct marks_check){
+	    .marks = m->u->env->marks, .source = source, .cb = checked_cb};
 	scope_begin(m->u->run, &m->checking, cancel, &m->check);
 	if (!marks_check_start(&m->check)) {
 		checked_cb(&m->check);
 	}
 }
 
+static void check_both(void *ctx)
+{
+	struct mark_watch *m = ctx;
+
+	scope_timer_start(m->u->run, &m->timer, MARKS_MS, check_both, m);
+	check(m, MARKS_TRY_SOURCE);
+}
+
+static void marks_changed(struct mark_poll_user *u)
+{
+	check(kv_container_of(u, struct mark_watch, poll), MARKS_SKIP_SOURCE);
+}
+
 void mark_watch_start(struct mark_watch *m)
 {
-	if (m->u->env->marks != NULL) {
-		scope_timer_start(m->u->run, &m->timer, MARKS_MS, check, m);
+	struct marks *marks = m->u->env->marks;
+
+	if (marks == NULL) {
+		return;
+	}
+	scope_timer_start(m->u->run, &m->timer, MARKS_MS, check_both, m);
+	/* A file is near enough to be read when a change needs it. */
+	if (store_uri(marks->tree[MARK_TARGET])->path == NULL) {
+		m->poll.marks = marks;
+		m->poll.changed = marks_changed;
+		mark_poll_join(&m->poll, m->u->run);
 	}
 }

@@ -1,14 +1,16 @@
-/* mark_watch.h: checks once a minute whether the route's target has become
- * primary (agent/write/marks.h). The other checks are part of history_check.c
- * and apply.c. */
+/* mark_watch.h: checks whether the route's target has become primary
+ * (agent/write/marks.h): when the target's marks change, and once a minute in
+ * both stores. The other checks are part of history_check.c and apply.c. */
 #ifndef KV_UPKEEP_MARK_WATCH_H
 #define KV_UPKEEP_MARK_WATCH_H
 
+#include "agent/upkeep/mark_poll.h"
 #include "agent/upkeep/upkeep.h"
 
 struct mark_watch {
 	struct upkeep *u;
 	struct scope_timer timer;
+	struct mark_poll_user poll;
 	struct marks_check check;
 	struct scope_work checking;
 };

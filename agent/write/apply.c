@@ -6,7 +6,8 @@
  *   RESCUE   apply_rescue.c
  *   WRITE    apply_write.c; apply_turn.c keeps the order of batches
  *   READ     apply_read.c reads both stores, apply_decide.c decides
- *   MARKS    here, after a READ or a scan that met another writer (marks.h)
+ *   MARKS    here: after a READ or a scan that met another writer, and before
+ *            a WRITE if the last look at the marks has expired (marks.h)
  *   WAIT     here; apply_defer.c moves keys that wait to the park
  *   SAVE     apply_save.c
  *
@@ -183,6 +184,14 @@ static bool needs_marks(const struct apply *a)
 	return false;
 }
 
+/* On a very slow link, even an answer that has just come is not fresh. It is
+ * still newer than the changes of the batch. */
+static bool marks_have_expired(const struct apply *a)
+{
+	return a->env->marks != NULL && !a->has_checked_marks &&
+	       !marks_are_fresh(a->env->marks);
+}
+
 static void marks_checked(struct marks_check *c)
 {
 	struct apply *a = kv_container_of(c, struct apply, marks);
@@ -195,6 +204,7 @@ static void marks_checked(struct marks_check *c)
 	for (size_t i = 0; i < a->batch->n; i++) {
 		a->batch->items[i].needs_marks = false;
 	}
+	a->has_checked_marks = true;
 	apply_step(a);
 }
 
@@ -229,6 +239,7 @@ static void end_abort(struct apply *a)
 	a->aborting = false;
 	a->gave_up = false;
 	a->troubled = false;
+	a->has_checked_marks = false;
 	a->waiting = false;
 	a->stopped = false;
 	a->events->aborted(a);
@@ -280,7 +291,9 @@ static void start_step(struct apply *a)
 {
 	size_t n[ITEM_DONE + 1] = {0};
 	size_t ready = 0;
+	bool needs_look = marks_have_expired(a);
 
+	a->has_checked_marks = false;
 	for (size_t i = 0; i < a->batch->n; i++) {
 		n[a->batch->items[i].step]++;
 		ready += apply_is_ready(a, &a->batch->items[i]) ? 1 : 0;
@@ -298,6 +311,8 @@ static void start_step(struct apply *a)
 		 * a large write was lost. They are read first: a write after
 		 * each portion would take as many trips again. */
 		apply_read_start(a);
+	} else if (ready > 0 && needs_look) {
+		marks_start(a);
 	} else if (ready > 0) {
 		apply_write_start(a);
 	} else if (n[ITEM_READ] > 0) {
@@ -349,6 +364,7 @@ void apply_start(struct apply *a, struct batch *b)
 	PRE(apply_is_idle(a) && a->request == REQUEST_NONE);
 	a->batch = b;
 	a->troubled = false;
+	a->has_checked_marks = false;
 	a->waiting = false;
 	a->stopped = false;
 	a->limit = UINT32_MAX;

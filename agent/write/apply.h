@@ -183,6 +183,7 @@ struct apply {
 	uint64_t read_ms; /* when the reads started */
 
 	struct marks_check marks;
+	bool has_checked_marks;		  /* just now, for the next step */
 	struct journal_wait journal_wait; /* before WRITE */
 
 	/* ---- SAVE */

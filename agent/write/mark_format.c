@@ -5,12 +5,19 @@
 #include <inttypes.h>
 #include <jansson.h>
 #include <stdio.h>
+#include <stdlib.h>
 
+#include "agent/rules/filter.h"
 #include "agent/rules/identity.h"
 #include "store/base/hash.h"
 #include "store/base/path.h"
 
 #define MARK_VERSION 1
+/* Leaves room for the generations above it. */
+#define GENERATION_MAX ((json_int_t)1 << 62)
+
+/* The member that describes the other tree, by mark_kind. */
+static const char *const other_member[] = {"from", "other"};
 
 /* Options that tell apart stores at the same servers. */
 static const char *const places[] = {"dc", "namespace", "partition"};
@@ -18,7 +25,7 @@ static const char *const places[] = {"dc", "namespace", "partition"};
 const char *mark_way_name(enum mark_way way)
 {
 	static const char *const names[] = {"running", "waiting", "finished",
-					    "pending"};
+					    "pending", "forgotten"};
 
 	PRE((size_t)way < KV_COUNT(names));
 	return names[way];
@@ -42,6 +49,25 @@ char *mark_escape(struct slice bytes)
 	}
 	text[n] = '\0';
 	return text;
+}
+
+/* Undoes mark_escape in place, and returns the number of bytes. */
+static size_t unescape(char *text)
+{
+	size_t n = 0;
+
+	for (const char *p = text; *p != '\0'; p++) {
+		if (p[0] == '%' && isxdigit((unsigned char)p[1]) &&
+		    isxdigit((unsigned char)p[2])) {
+			char digits[] = {p[1], p[2], '\0'};
+
+			text[n++] = (char)strtoul(digits, NULL, 16);
+			p += 2;
+		} else {
+			text[n++] = *p;
+		}
+	}
+	return n;
 }
 
 /* Encodes the bytes, and frees them. */
@@ -154,7 +180,8 @@ char *mark_format(const struct marks *m, enum mark_side side,
 	    "prefix", json_object_get(own, "prefix"), "generation",
 	    (json_int_t)mark->generation, "time_ms", (json_int_t)mark->time_ms,
 	    "index", (json_int_t)mark->index, "way_back",
-	    mark_way_name(mark->way), "by", valid_part(mark->by), "from", from);
+	    mark_way_name(mark->way), "by", valid_part(mark->by),
+	    other_member[mark->kind], from);
 	char *text, *pair;
 
 	if (mark->way == MARK_PENDING) {
@@ -212,32 +239,41 @@ static bool overlap(const json_t *a, const json_t *b)
 	return is_within(a, b) || is_within(b, a);
 }
 
-/* Does `from` name the store `tree`, which `described` describes? */
-static bool names_store(const json_t *from, const json_t *described,
-			const struct store *tree)
+static bool has_prefix(const json_t *tree)
+{
+	return json_is_string(json_object_get(tree, "prefix"));
+}
+
+static bool is_same_kind_of_place(const json_t *a, const json_t *b)
+{
+	for (size_t i = 0; i < KV_COUNT(places); i++) {
+		if (!same_text(a, b, places[i])) {
+			return false;
+		}
+	}
+	return same_text(a, b, "backend");
+}
+
+static bool has_same(const json_t *a, const json_t *b, const char *name)
+{
+	return text_of(a, name)[0] != '\0' && same_text(a, b, name);
+}
+
+/* Has `named` an address of the store `tree`, which `described` describes? */
+static bool shares_address(const json_t *named, const json_t *described,
+			   const struct store *tree)
 {
 	const json_t *server;
 	size_t i;
 
-	for (i = 0; i < KV_COUNT(places); i++) {
-		if (!same_text(from, described, places[i])) {
-			return false;
-		}
-	}
-	if (!same_text(from, described, "backend")) {
-		return false;
-	}
-	json_array_foreach(json_object_get(from, "servers"), i, server)
+	json_array_foreach(json_object_get(named, "servers"), i, server)
 	{
 		if (json_is_string(server) &&
 		    store_has_server(tree, json_string_value(server))) {
 			return true;
 		}
 	}
-	return (text_of(from, "path")[0] != '\0' &&
-		same_text(from, described, "path")) ||
-	       (text_of(from, "identity")[0] != '\0' &&
-		same_text(from, described, "identity"));
+	return has_same(named, described, "path");
 }
 
 static void take_printable(char *to, size_t cap, const char *text)
@@ -260,46 +296,212 @@ void mark_set_first(struct mark *mark, const char *route)
 	}
 }
 
-static void take_mark(const json_t *mark, struct mark *out)
+static enum mark_way way_of(const json_t *mark, enum mark_kind kind)
 {
-	const char *way = text_of(mark, "way_back");
+	const char *word = text_of(mark, "way_back");
+
+	if (strcmp(word, "running") == 0) {
+		return MARK_RUNNING;
+	}
+	if (strcmp(word, "finished") == 0) {
+		return MARK_FINISHED;
+	}
+	if (kind == MARK_PRIMARY && strcmp(word, "pending") == 0) {
+		return MARK_PENDING;
+	}
+	if (kind == MARK_NOTICE && strcmp(word, "forgotten") == 0) {
+		return MARK_FORGOTTEN;
+	}
+	/* Nothing runs after a word that this version does not know. */
+	return MARK_WAITING;
+}
+
+/* Writes a tree like a URI, with the first of its servers. */
+static void take_place(char *to, size_t cap, const json_t *tree)
+{
+	const char *server = json_string_value(
+	    json_array_get(json_object_get(tree, "servers"), 0));
+	const char *prefix = text_of(tree, "prefix");
+	char *text;
+
+	if (server == NULL) {
+		text = kv_asprintf("%s:%s?prefix=%s", text_of(tree, "backend"),
+				   text_of(tree, "path"), prefix);
+	} else {
+		text = kv_asprintf("%s://%s%s%s", text_of(tree, "backend"),
+				   server, prefix[0] == '/' ? "" : "/", prefix);
+	}
+	take_printable(to, cap, text);
+	kv_free(text);
+}
+
+static void take_mark(const json_t *mark, enum mark_kind kind, struct mark *out)
+{
+	const json_t *other = json_object_get(mark, other_member[kind]);
 
 	out->there = true;
+	out->kind = kind;
 	out->generation = number_of(mark, "generation");
 	out->time_ms = number_of(mark, "time_ms");
 	out->index = number_of(mark, "index");
-	/* Nothing runs after a word that this version does not know. */
-	out->way = strcmp(way, "running") == 0	  ? MARK_RUNNING
-		   : strcmp(way, "finished") == 0 ? MARK_FINISHED
-		   : strcmp(way, "pending") == 0  ? MARK_PENDING
-						  : MARK_WAITING;
+	out->way = way_of(mark, kind);
 	take_printable(out->by, sizeof out->by, text_of(mark, "by"));
 	take_printable(out->first, sizeof out->first, text_of(mark, "first"));
+	take_place(out->from, sizeof out->from, other);
 	(void)snprintf(out->identity, sizeof out->identity, "%s",
-		       text_of(json_object_get(mark, "from"), "identity"));
+		       text_of(other, "identity"));
 }
 
-void mark_parse(const struct marks *m, enum mark_side side, struct slice value,
-		struct mark *out)
+/* ---- what it has to do with a route ---- */
+
+struct reading {
+	const struct marks *m;
+	enum mark_side side; /* where it was found */
+	enum mark_kind kind;
+	/* As the value describes them: its own tree, and the other one. */
+	const json_t *here, *there;
+	/* The route's tree at that side, and its other one. */
+	const json_t *own, *other;
+};
+
+static bool is_understood(const struct reading *r)
 {
-	enum mark_side old = mark_other(side);
-	json_t *mark = json_loadb(value.n == 0 ? "" : (const char *)value.p,
-				  value.n, 0, NULL);
+	const json_t *generation = json_object_get(r->here, "generation");
+
+	if (number_of(r->here, "version") != MARK_VERSION) {
+		return false;
+	}
+	if (!json_is_integer(generation) ||
+	    json_integer_value(generation) > GENERATION_MAX) {
+		return false;
+	}
+	return has_prefix(r->here) && has_prefix(r->there) &&
+	       text_of(r->there, "backend")[0] != '\0';
+}
+
+/* Do the route's filters leave out all keys of the value's own tree? */
+static bool is_left_out(const struct reading *r)
+{
+	const struct conf_route *conf = r->m->conf;
+	const char *inner = text_of(r->here, "prefix");
+	size_t outer_n = strlen(text_of(r->own, "prefix"));
+	char *begin;
+	size_t n;
+	bool left_out;
+
+	if (conf == NULL || !is_within(r->here, r->own) || outer_n == 0 ||
+	    inner[outer_n - 1] != '/') {
+		return false;
+	}
+	/* The filters are about the source's names. */
+	if (conf->escape != CONF_ESCAPE_NONE &&
+	    strchr(inner + outer_n, '%') != NULL) {
+		return false;
+	}
+	begin = kv_strdup(inner + outer_n - 1);
+	n = unescape(begin);
+	left_out = filter_leaves_out_below(conf, slice_of(begin, n));
+	kv_free(begin);
+	return left_out;
+}
+
+/* Can the value be about the route's trees? Members that are missing, or that
+ * have another form, rule nothing out. */
+static bool may_concern_route(const struct reading *r)
+{
+	const char *backend = text_of(r->there, "backend");
+
+	if (has_prefix(r->here) && !overlap(r->here, r->own)) {
+		return false;
+	}
+	if (has_prefix(r->there) && !overlap(r->there, r->other)) {
+		return false;
+	}
+	return backend[0] == '\0' || same_text(r->there, r->other, "backend");
+}
+
+static bool names_other_store(const struct reading *r)
+{
+	/* Clusters that were set up alike have equal identities. A notice about
+	 * one of them must not turn round the source's route to another. */
+	bool trusts_identity =
+	    r->kind == MARK_PRIMARY || r->side == MARK_TARGET;
+
+	if (!is_same_kind_of_place(r->there, r->other)) {
+		return false;
+	}
+	if (trusts_identity && has_same(r->there, r->other, "identity")) {
+		return true;
+	}
+	return shares_address(r->there, r->other,
+			      r->m->tree[mark_other(r->side)]);
+}
+
+static bool names_both_trees(const struct reading *r)
+{
+	return same_text(r->here, r->own, "prefix") &&
+	       same_text(r->there, r->other, "prefix") && names_other_store(r);
+}
+
+/* A mark never cuts a route that reads the mark's own tree. */
+static bool has_other_tree_within(const struct reading *r)
+{
+	return store_same_place(r->m->tree[MARK_SOURCE],
+				r->m->tree[MARK_TARGET]) &&
+	       is_within(r->other, r->here);
+}
+
+static enum mark_relation relate(const struct reading *r,
+				 const struct mark *mark)
+{
+	if (mark->there && names_both_trees(r)) {
+		return MARK_EXACT;
+	}
+	if (mark->there && r->kind == MARK_NOTICE) {
+		bool is_handed_over =
+		    mark->way != MARK_FORGOTTEN && is_within(r->own, r->here);
+
+		return is_handed_over ? MARK_HANDED_OVER : MARK_UNRELATED;
+	}
+	if (!may_concern_route(r)) {
+		return MARK_UNRELATED;
+	}
+	if (has_prefix(r->here) &&
+	    (is_left_out(r) || has_other_tree_within(r))) {
+		return MARK_UNRELATED;
+	}
+	if (!mark->there) {
+		return MARK_NOT_UNDERSTOOD;
+	}
+	return names_other_store(r) ? MARK_NEAR : MARK_STRANGER;
+}
+
+enum mark_relation mark_parse(const struct marks *m, enum mark_side side,
+			      enum mark_kind kind, struct slice value,
+			      struct mark *out)
+{
+	enum mark_side far = mark_other(side);
+	json_t *stored = json_loadb(value.n == 0 ? "" : (const char *)value.p,
+				    value.n, 0, NULL);
 	json_t *own = describe(m->tree[side], "");
-	json_t *other = describe(m->tree[old], m->identity[old]);
-	const json_t *from = json_object_get(mark, "from");
+	json_t *other = describe(m->tree[far], m->identity[far]);
+	struct reading r = {.m = m,
+			    .side = side,
+			    .kind = kind,
+			    .here = stored,
+			    .there =
+				json_object_get(stored, other_member[kind]),
+			    .own = own,
+			    .other = other};
+	enum mark_relation relation;
 
 	*out = (struct mark){0};
-	/* A mark never cuts a route that reads the mark's own tree. */
-	if (from != NULL && overlap(mark, own) && overlap(from, other) &&
-	    names_store(from, other, m->tree[old]) &&
-	    !(store_same_place(m->tree[old], m->tree[side]) &&
-	      is_within(other, mark))) {
-		take_mark(mark, out);
-		out->exact = same_text(mark, own, "prefix") &&
-			     same_text(from, other, "prefix");
+	if (is_understood(&r)) {
+		take_mark(stored, kind, out);
 	}
-	json_decref(mark);
+	relation = relate(&r, out);
+	json_decref(stored);
 	json_decref(own);
 	json_decref(other);
+	return relation;
 }

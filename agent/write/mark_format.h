@@ -1,4 +1,5 @@
-/* mark_format.h: a primary mark as JSON; see marks.h. Version 1:
+/* mark_format.h: primary marks and notices as JSON; see marks.h. A mark of
+ * version 1:
  *
  *   {"version":1, "prefix":"/app/", "generation":1798268298673,
  *    "time_ms":1798268298673, "index":161, "way_back":"running",
@@ -14,13 +15,17 @@
  * The marks of a cutover of several routes have "group": an array of the other
  * new trees, each like `from`, with its "route" and its own "from". A mark with
  * "way_back":"pending" has "first", the name of a route.
+ *
+ * A notice has "other" in place of "from": the tree that has taken over. With
+ * "way_back":"forgotten", neither of the two trees has.
  */
 #ifndef KV_MARK_FORMAT_H
 #define KV_MARK_FORMAT_H
 
 #include "agent/write/marks.h"
 
-/* The mark for `side` as text, for kv_free. *id names its pair of trees. */
+/* The mark or notice for `side` as text, for kv_free. *id names its pair of
+ * trees. */
 char *mark_format(const struct marks *m, enum mark_side side,
 		  const struct mark *mark, uint64_t *id) KV_MUSTCHECK;
 
@@ -34,10 +39,24 @@ char *mark_add_to_group(const char *group, const char *route,
  * or not ASCII. */
 void mark_set_first(struct mark *mark, const char *route);
 
-/* Reads a value that was found at `side`. out->there: it is a mark, and says
- * that `side` has taken over from the other one. */
-void mark_parse(const struct marks *m, enum mark_side side, struct slice value,
-		struct mark *out);
+/* What a stored mark or notice has to do with a route. */
+enum mark_relation {
+	MARK_UNRELATED,
+	MARK_EXACT, /* it names the route's two trees */
+	MARK_NEAR,  /* a mark that names trees which overlap them */
+	/* A mark of an overlapping tree. Its old store has the backend of the
+	 * route's other store and an overlapping prefix, but another name. */
+	MARK_STRANGER,
+	/* A notice that the route's tree has handed over to a third one. */
+	MARK_HANDED_OVER,
+	MARK_NOT_UNDERSTOOD /* and it may be about the route's trees */
+};
+
+/* Reads a value that was found at `side`. `out` is all zero if the value is not
+ * understood. */
+enum mark_relation mark_parse(const struct marks *m, enum mark_side side,
+			      enum mark_kind kind, struct slice value,
+			      struct mark *out);
 
 /* Percent-encodes all but letters, digits and "/._-:". For kv_free. */
 char *mark_escape(struct slice bytes) KV_MUSTCHECK;

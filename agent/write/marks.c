@@ -1,4 +1,5 @@
-/* marks.c: see marks.h.
+/* marks.c: where the marks and notices are, and how one side's are read and
+ * written. marks_check.c decides whether a route may write.
  *
  * The marks' store is opened one level above the meta prefix. The meta prefix
  * is then a parent that kvmirror makes, so that in ZooKeeper it disappears with
@@ -7,22 +8,11 @@
 
 #include <inttypes.h>
 #include <stdio.h>
-#include <time.h>
 
-#include "agent/write/counts.h"
 #include "agent/write/mark_format.h"
-#include "store/base/shell_word.h"
 
-static const char *meta_or_default(const char *meta)
-{
-	return meta == NULL ? CONF_META_DEFAULT : meta;
-}
-
-/* The last segment of the meta prefix, with its slash. */
-static const char *meta_leaf(const char *meta)
-{
-	return strrchr(meta_or_default(meta), '/');
-}
+/* The key with which MARK_TRY tests the right to write. It has no value. */
+#define TRIAL_ID 0
 
 /* ---- where they are ---- */
 
@@ -49,9 +39,9 @@ static bool is_about_tree(const char *option)
 char *marks_uri(const struct store *tree, const char *meta)
 {
 	const struct uri *u = store_uri(tree);
-	const char *whole = meta_or_default(meta);
+	const char *whole = mark_meta(meta);
 	struct slice parent =
-	    slice_of(whole, (size_t)(meta_leaf(meta) - whole));
+	    slice_of(whole, (size_t)(mark_meta_leaf(meta) - whole));
 	char *text = kv_asprintf("%s:", u->scheme);
 
 	if (u->path != NULL) {
@@ -86,7 +76,7 @@ int marks_check_trees(const struct conf_route *conf, const struct store *source,
 		      const struct store *target, struct kv_err *err)
 {
 	const struct store *trees[] = {source, target};
-	struct slice meta = slice_str(meta_or_default(conf->meta_prefix));
+	struct slice meta = slice_str(mark_meta(conf->meta_prefix));
 
 	for (size_t i = 0; i < KV_COUNT(trees); i++) {
 		const struct uri *u = store_uri(trees[i]);
@@ -97,8 +87,7 @@ int marks_check_trees(const struct conf_route *conf, const struct store *source,
 				       "%s is inside %s, where kvmirror keeps "
 				       "its own records; choose another prefix "
 				       "or another meta_prefix",
-				       u->shown,
-				       meta_or_default(conf->meta_prefix));
+				       u->shown, mark_meta(conf->meta_prefix));
 		}
 	}
 	return KV_OK;
@@ -135,65 +124,94 @@ static bool is_open(struct marks *m, enum mark_side side, struct kv_err *err)
 	return m->store[side] != NULL || m->open(m, side, err) == KV_OK;
 }
 
+static void make_key(const struct marks *m, enum mark_kind kind, uint64_t id,
+		     char key[MARK_KEY_MAX])
+{
+	(void)snprintf(key, MARK_KEY_MAX, "%s/%s/%016" PRIx64,
+		       mark_meta_leaf(m->meta), mark_directory(kind), id);
+}
+
 /* ---- reading one side ---- */
 
-static void take_page(struct mark_read *r, const struct store_page *page)
+static bool is_trial(const struct marks *m, const struct store_pair *pair)
 {
-	for (size_t i = 0; i < page->n; i++) {
-		const struct store_pair *p = &page->pairs[i];
-		struct mark mark = {0};
+	char key[MARK_KEY_MAX];
 
-		r->denied = r->denied || p->unreadable;
-		if (!p->unreadable && p->key.n < sizeof mark.key) {
-			mark_parse(r->marks, r->side, p->value, &mark);
-		}
-		if (mark.there && (!r->found.there ||
-				   mark.generation > r->found.generation)) {
-			r->found = mark;
-			memcpy(r->found.key, p->key.p, p->key.n);
-			r->found.version = p->version;
-		}
+	make_key(m, MARK_PRIMARY, TRIAL_ID, key);
+	return pair->value.n == 0 && slice_eq(pair->key, slice_str(key));
+}
+
+static void keep_newer(struct mark *kept, const struct mark *mark,
+		       const struct store_pair *pair)
+{
+	if (kept->there && kept->generation >= mark->generation) {
+		return;
+	}
+	*kept = *mark;
+	kept->there = true;
+	memcpy(kept->key, pair->key.p,
+	       KV_MIN(pair->key.n, sizeof kept->key - 1));
+	kept->version = pair->version;
+}
+
+static void take_pair(struct mark_scan *s, const struct store_pair *pair)
+{
+	struct mark_read *r = s->data;
+	struct mark_findings *found = &r->found;
+	enum mark_relation relation;
+	struct mark mark;
+
+	if (is_trial(r->marks, pair)) {
+		return;
+	}
+	relation = mark_parse(r->marks, r->side, s->kind, pair->value, &mark);
+	found->highest = KV_MAX(found->highest, mark.generation);
+	switch (relation) {
+	case MARK_EXACT:
+		keep_newer(s->kind == MARK_PRIMARY ? &found->mark
+						   : &found->notice,
+			   &mark, pair);
+		break;
+	case MARK_NEAR:
+		keep_newer(&found->near, &mark, pair);
+		break;
+	case MARK_STRANGER:
+		keep_newer(&found->stranger, &mark, pair);
+		break;
+	case MARK_HANDED_OVER:
+		found->handed_over =
+		    KV_MAX(found->handed_over, mark.generation);
+		break;
+	case MARK_NOT_UNDERSTOOD:
+		mark.kind = s->kind;
+		keep_newer(&found->not_understood[s->kind], &mark, pair);
+		break;
+	case MARK_UNRELATED:
+	default:
+		break;
 	}
 }
 
-static bool read_page(struct mark_read *r, struct slice after);
-
-static void page_cb(struct store_scan *scan)
+static bool is_reading(const struct mark_read *r)
 {
-	struct mark_read *r = scan->data;
-	struct store_page *page = scan->page;
-
-	store_page_free(r->last);
-	r->last = page; /* the next scan borrows its last key */
-	r->busy = false;
-	if (scan->err.status == KV_DENIED) {
-		r->denied = true;
-	} else if (page == NULL) {
-		r->err = scan->err;
-	} else {
-		bool more = page->more && page->n > 0;
-
-		take_page(r, page);
-		if (more && r->canceled) {
-			(void)kv_fail(&r->err, KV_CANCELED, "canceled");
-		} else if (more && read_page(r, page->pairs[page->n - 1].key)) {
-			return;
-		}
-	}
-	store_page_free(r->last);
-	r->last = NULL;
-	r->cb(r);
+	return r->scans[MARK_PRIMARY].busy || r->scans[MARK_NOTICE].busy;
 }
 
-static bool read_page(struct mark_read *r, struct slice after)
+static void note_error(struct mark_read *r, const struct mark_scan *s)
 {
-	r->scan = (struct store_scan){
-	    .dir = slice_str(r->dir), .after = after, .cb = page_cb, .data = r};
-	r->busy = store_scan(r->marks->store[r->side], &r->scan) == KV_OK;
-	if (!r->busy) {
-		r->err = r->scan.err;
+	if (r->err.status == KV_OK) {
+		r->err = s->err;
 	}
-	return r->busy;
+}
+
+static void scanned_cb(struct mark_scan *s)
+{
+	struct mark_read *r = s->data;
+
+	note_error(r, s);
+	if (!is_reading(r)) {
+		r->cb(r);
+	}
 }
 
 bool mark_read_start(struct mark_read *r)
@@ -201,168 +219,44 @@ bool mark_read_start(struct mark_read *r)
 	if (!is_open(r->marks, r->side, &r->err)) {
 		return false;
 	}
-	(void)snprintf(r->dir, sizeof r->dir, "%s/primary",
-		       meta_leaf(r->marks->meta));
-	return read_page(r, slice_of(NULL, 0));
+	for (enum mark_kind kind = MARK_PRIMARY; kind <= MARK_NOTICE; kind++) {
+		struct mark_scan *s = &r->scans[kind];
+
+		*s = (struct mark_scan){.store = r->marks->store[r->side],
+					.meta = r->marks->meta,
+					.kind = kind,
+					.each = take_pair,
+					.cb = scanned_cb,
+					.data = r};
+		if (!mark_scan_start(s)) {
+			note_error(r, s);
+		}
+	}
+	return is_reading(r);
 }
 
 void mark_read_cancel(struct mark_read *r)
 {
-	if (r->busy) {
-		r->canceled = true;
-		store_cancel(&r->scan.req);
-	}
+	mark_scan_cancel(&r->scans[MARK_PRIMARY]);
+	mark_scan_cancel(&r->scans[MARK_NOTICE]);
 }
 
+/* Notices that may not be read count as absent, and change nothing else. */
 struct direction_side mark_read_result(const struct mark_read *r)
 {
 	struct direction_side side = {.answer = DIRECTION_ANSWERED,
-				      .mark = &r->found,
+				      .found = &r->found,
 				      .record = &r->marks->record[r->side]};
 
-	PRE(!r->busy);
-	if (r->err.status != KV_OK) {
+	PRE(!is_reading(r));
+	if (r->cb == NULL) {
+		side.answer = DIRECTION_NOT_ASKED;
+	} else if (r->err.status != KV_OK) {
 		side.answer = DIRECTION_SILENT;
-	} else if (r->denied) {
+	} else if (r->scans[MARK_PRIMARY].denied) {
 		side.answer = DIRECTION_DENIED;
 	}
 	return side;
-}
-
-/* ---- may the route write? ---- */
-
-/* Applies the rule to what the check has read so far. */
-static struct direction_out judge(const struct marks_check *c)
-{
-	static const struct mark none;
-	const struct marks *m = c->marks;
-	struct direction_in in = {
-	    .side = {[MARK_SOURCE] = {DIRECTION_NOT_ASKED, &none,
-				      &m->record[MARK_SOURCE]},
-		     [MARK_TARGET] = {c->target_answer, &c->at_target,
-				      &m->record[MARK_TARGET]}},
-	    .awaits_rejoin = m->awaits_rejoin};
-
-	if (c->read.side == MARK_SOURCE) {
-		in.side[MARK_SOURCE] = mark_read_result(&c->read);
-	}
-	return direction(&in);
-}
-
-static void refuse(struct marks_check *c, const struct mark *mark)
-{
-	const struct marks *m = c->marks;
-	const char *meta = meta_or_default(m->meta);
-	time_t seconds = (time_t)(mark->time_ms / 1000);
-	char when[32] = "", where[sizeof mark->key + sizeof mark->by + 256];
-	struct tm tm;
-
-	if (gmtime_r(&seconds, &tm) != NULL) {
-		(void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
-	}
-	(void)snprintf(where, sizeof where, "its mark %.*s%s (%s)",
-		       (int)(meta_leaf(m->meta) - meta), meta, mark->key,
-		       mark->by);
-	(void)kv_fail(&c->err, KV_BAD_ARGUMENT,
-		      "nothing is written: %.90s has been primary since %s, "
-		      "according to %.170s; "
-		      "to overwrite it from the old store, first run kvmirror "
-		      "cutover %s --forget",
-		      store_uri(m->tree[MARK_TARGET])->shown, when,
-		      mark->key[0] == '\0' ? "the state file" : where,
-		      m->route[0] == '\0' ? "ROUTE" : ROUTE_WORD(m->route));
-}
-
-static void end_check(struct marks_check *c)
-{
-	struct marks *m = c->marks;
-	struct direction_out out = judge(c);
-
-	m->checked = true;
-	m->cut = out.flow != DIRECTION_RUNS;
-	if (out.flow == DIRECTION_UNDECIDED) {
-		(void)kv_fail(
-		    &c->err, KV_NOT_REACHABLE,
-		    "nothing is written: a cutover of several routes was "
-		    "interrupted, and the primary mark of route %s decides "
-		    "whether it has switched. An agent needs that route in its "
-		    "configuration, and must reach its stores",
-		    out.newest->first);
-	} else if (out.flow == DIRECTION_CUT) {
-		refuse(c, out.newest);
-	} else if (out.flow == DIRECTION_AWAITS_REJOIN) {
-		(void)kv_fail(
-		    &c->err, KV_BAD_ARGUMENT,
-		    "nothing is written: the target may have changes from "
-		    "before a failover; run kvmirror failover %s --rejoin",
-		    ROUTE_WORD(m->route));
-	}
-	if (m->cut && m->found_cut != NULL) {
-		m->found_cut(m);
-	}
-	c->cb(c);
-}
-
-/* While the source cannot be read, the target's mark counts. */
-static void source_read(struct mark_read *r)
-{
-	struct marks_check *c = r->data;
-
-	if (r->canceled || r->err.status == KV_NO_MEMORY) {
-		(void)kv_fail(&c->err, r->canceled ? KV_CANCELED : KV_NO_MEMORY,
-			      "the source's primary mark was not read");
-		c->cb(c);
-		return;
-	}
-	end_check(c);
-}
-
-static void target_read(struct mark_read *r)
-{
-	struct marks_check *c = r->data;
-	struct marks *m = c->marks;
-	enum direction_flow flow;
-
-	c->err = r->err;
-	count_blame(&c->err, COUNT_TARGET);
-	if (r->canceled) {
-		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
-	}
-	if (c->err.status != KV_OK) {
-		c->cb(c);
-		return;
-	}
-	c->target_answer = mark_read_result(r).answer;
-	c->at_target = r->found;
-	/* The source is read only if its mark could overrule the target's. */
-	flow = judge(c).flow;
-	if (flow != DIRECTION_CUT && flow != DIRECTION_UNDECIDED) {
-		end_check(c);
-		return;
-	}
-	*r = (struct mark_read){
-	    .marks = m, .side = MARK_SOURCE, .cb = source_read, .data = c};
-	if (!mark_read_start(r)) {
-		source_read(r);
-	}
-}
-
-bool marks_check_start(struct marks_check *c)
-{
-	c->read = (struct mark_read){.marks = c->marks,
-				     .side = MARK_TARGET,
-				     .cb = target_read,
-				     .data = c};
-	if (mark_read_start(&c->read)) {
-		return true;
-	}
-	c->err = c->read.err;
-	return false;
-}
-
-void marks_check_cancel(struct marks_check *c)
-{
-	mark_read_cancel(&c->read);
 }
 
 /* ---- writing ---- */
@@ -414,20 +308,16 @@ bool mark_write_start(struct mark_write *w)
 {
 	struct marks *m = w->marks;
 	struct mark *was = &w->previous;
-	uint64_t id = 0;
+	uint64_t id = TRIAL_ID;
 
 	if (!is_open(m, w->side, &w->err)) {
 		return false;
 	}
 	if (w->what == MARK_PUT) {
-		/* A mark of a larger or smaller tree stays as it is. */
-		was->there = was->there && was->exact;
 		w->text = mark_format(m, w->side, &w->mark, &id);
 	}
 	if (!was->there) {
-		(void)snprintf(was->key, sizeof was->key,
-			       "%s/primary/%016" PRIx64, meta_leaf(m->meta),
-			       id);
+		make_key(m, w->mark.kind, id, was->key);
 	}
 	w->op = (struct store_op){
 	    .kind = w->what == MARK_DELETE ? STORE_OP_DELETE : STORE_OP_PUT,

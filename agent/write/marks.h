@@ -2,18 +2,26 @@
  *
  * A cutover or a failover writes one small JSON value to the store that becomes
  * primary, at META_PREFIX/primary/ID. It names its own tree, and the tree that
- * it took over from. Marks are never removed automatically: the one with the
- * higher generation wins. The state file's record counts as a mark, too.
- * agent/rules/direction.h has the rule.
+ * it took over from. The other store gets a notice of the same switch, at
+ * META_PREFIX/notices/ID. The highest generation wins, and the state file's
+ * record counts, too. agent/rules/direction.h has the rule.
  *
  * Every write of a route is guarded, so it can destroy an application's value
  * only after it has read that value's version. That is why a route checks the
- * marks after such a read (apply.c), and the fast path needs no request.
+ * marks after such a read (apply.c).
+ *
+ * Any other write needs only a recent look at the target's marks, which
+ * agent/upkeep/mark_poll.h provides in the background. A command that has
+ * switched waits until all earlier looks have expired.
  */
 #ifndef KV_MARKS_H
 #define KV_MARKS_H
 
 #include "agent/rules/direction.h"
+#include "agent/write/mark_scan.h"
+
+/* So long after a route has asked for the marks, it may act on the answer. */
+#define MARKS_TRUST_MS 2000
 
 const char *mark_way_name(enum mark_way way);
 
@@ -21,7 +29,10 @@ const char *mark_way_name(enum mark_way way);
 struct marks {
 	/* For messages; not ROUTE-back. "": it is in no configuration. */
 	const char *route;
-	const char *meta;	     /* meta_prefix; NULL: the default */
+	const char *meta;	       /* meta_prefix; NULL: the default */
+	const struct conf_route *conf; /* for its filters; may be NULL */
+	struct sched *sched;
+	struct list *polls;	     /* of the whole process, see mark_poll.h */
 	const struct store *tree[2]; /* the route's stores; need not be open */
 	/* Opened with marks_uri(). If one is NULL when it is needed, `open` is
 	 * called to set it. The owner closes them. */
@@ -30,13 +41,31 @@ struct marks {
 	/* The route is also cut while the source's mark says that the target
 	 * has yet to rejoin. */
 	bool awaits_rejoin;
-	/* Called whenever a check finds that the route is cut. May be NULL. */
-	void (*found_cut)(struct marks *m);
+	bool is_way_back; /* it runs only by virtue of a switch */
+	/* Called whenever a check finds that the route is cut, or that the
+	 * stores know more than the record. May be NULL. */
+	void (*found_news)(struct marks *m);
 	char identity[2][STORE_IDENTITY_MAX]; /* of `tree`; "": unknown */
 	struct mark record[2];
 	bool checked; /* marks_check has had a result */
-	bool cut;     /* the last one */
+
+	/* The last result. */
+	bool cut;
+	bool is_denied; /* the target's marks may not be read */
+	/* The target may have taken over from this source, which had another
+	 * name then. */
+	struct mark stranger;
+	/* No mark cut the route at this time of sched_now(); 0: one does. */
+	uint64_t clear_ms;
 };
+
+static inline bool marks_have_record(const struct marks *m)
+{
+	return m->record[MARK_SOURCE].there || m->record[MARK_TARGET].there;
+}
+
+/* May the route write without another check? */
+bool marks_are_fresh(const struct marks *m);
 
 /* The URI at which the marks of `tree` are read and written, for kv_free. */
 char *marks_uri(const struct store *tree, const char *meta) KV_MUSTCHECK;
@@ -58,52 +87,61 @@ void marks_hide(struct conf_route *conf, const struct store *source,
  * struct and sets the members marked [in]. False from a start function: `cb`
  * is not called, and `err` says why. */
 
-/* Finds the newest mark at one side that names the other side. */
+/* Finds the marks and notices at one side that concern the route. */
 struct mark_read {
 	struct marks *marks;		 /* [in] */
 	enum mark_side side;		 /* [in] */
 	void (*cb)(struct mark_read *r); /* [in] */
 	void *data;			 /* [in] */
 	struct kv_err err;		 /* KV_DENIED is no error here */
-	bool denied;			 /* then no mark is found */
-	struct mark found;
-	bool busy;
+	struct mark_findings found;
 
 	/* private */
-	bool canceled;
-	char dir[MARK_KEY_MAX];
-	struct store_scan scan;
-	struct store_page *last;
+	struct mark_scan scans[2]; /* by mark_kind */
 };
 bool mark_read_start(struct mark_read *r) KV_MUSTCHECK;
 void mark_read_cancel(struct mark_read *r);
 /* What a read that has ended has found out, with the record of that side. It
- * points into `r` and r->marks. */
+ * points into `r` and r->marks. A read without `cb` was never started. */
 struct direction_side mark_read_result(const struct mark_read *r);
 
-/* May the route write? Sets marks->cut. */
+/* What a check reads of the source, if the target lets the route run. */
+enum marks_source {
+	MARKS_SKIP_SOURCE,
+	MARKS_TRY_SOURCE, /* its errors are ignored */
+	MARKS_NEED_SOURCE
+};
+
+/* May the route write? Sets the last result in `marks`. */
 struct marks_check {
 	struct marks *marks;		   /* [in] */
+	enum marks_source source;	   /* [in] */
 	void (*cb)(struct marks_check *c); /* [in] */
 	/* KV_BAD_ARGUMENT with marks->cut: it may not. Any other error: that is
 	 * not known. A pending mark sets marks->cut, too. */
 	struct kv_err err;
 
 	/* private */
-	struct mark_read read;
-	enum direction_answer target_answer;
-	struct mark at_target;
+	uint64_t began_ms;
+	bool canceled;
+	struct mark_read *reads; /* by mark_side, while it is under way */
 };
 bool marks_check_start(struct marks_check *c) KV_MUSTCHECK;
 void marks_check_cancel(struct marks_check *c);
 
-/* Writes or removes the mark at one side, guarded by what was read there. */
+/* Sets `err` to KV_BAD_ARGUMENT, with the advice to remove a mark or notice at
+ * `side` that is not understood. */
+void marks_refuse_unknown(const struct marks *m, enum mark_side side,
+			  const struct mark *mark, struct kv_err *err);
+
+/* Writes or removes a mark or notice at one side, guarded by what was read
+ * there. */
 struct mark_write {
 	struct marks *marks; /* [in] */
 	enum mark_side side; /* [in] */
 	/* [in] TRY only finds out whether the user may write a mark. */
 	enum { MARK_PUT, MARK_DELETE, MARK_TRY } what;
-	struct mark mark;		  /* [in] for MARK_PUT */
+	struct mark mark;		  /* [in] for MARK_PUT, with its kind */
 	struct mark previous;		  /* [in] */
 	struct slice lock_key;		  /* [in] see store_write */
 	uint64_t lock_token;		  /* [in] */

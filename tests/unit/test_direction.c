@@ -1,5 +1,5 @@
-/* Which direction runs, and which mark is written: some stories, and the rules
- * that hold for every combination of marks, records, answers and requests. */
+/* Which direction runs, and what is written: some stories, and the rules that
+ * hold for any marks, notices, records, answers and requests. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -15,24 +15,37 @@
 #define DENIED DIRECTION_DENIED
 #define SILENT DIRECTION_SILENT
 
-#define MARK(g, w)                                  \
-	(&(const struct mark){.there = true,        \
-			      .exact = true,        \
-			      .generation = (g),    \
-			      .time_ms = 100 + (g), \
-			      .way = (w)})
+#define MARK(g, w)                                                      \
+	{                                                               \
+		.there = true, .generation = (g), .time_ms = 100 + (g), \
+		.way = (w)                                              \
+	}
 #define RUNNING(g) MARK(g, MARK_RUNNING)
 #define WAITING(g) MARK(g, MARK_WAITING)
 #define PENDING(g) MARK(g, MARK_PENDING)
+#define FORGOTTEN(g) MARK(g, MARK_FORGOTTEN)
 
-static const struct mark none;
-#define NONE (&none)
+/* A store, and the record if that makes it primary. */
+struct side {
+	enum direction_answer answer;
+	struct mark_findings has;
+	struct mark record;
+};
+
+static void set_sides(struct direction_in *in, const struct side *source,
+		      const struct side *target)
+{
+	in->side[S] = (struct direction_side){source->answer, &source->has,
+					      &source->record};
+	in->side[T] = (struct direction_side){target->answer, &target->has,
+					      &target->record};
+}
 
 /* ---- stories ---- */
 
 struct story {
 	const char *what;
-	struct direction_side source, target;
+	struct side source, target;
 	enum primary_request request; /* its side is the target */
 	enum direction_flow flow;
 	enum direction_action action;
@@ -42,67 +55,105 @@ struct story {
 /* clang-format off */
 static const struct story stories[] = {
     {"there was never a switch",
-     {ANSWERED, NONE, NONE}, {ANSWERED, NONE, NONE},
+     {.answer = ANSWERED}, {.answer = ANSWERED},
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_NONE, T},
-    {"after a cutover",
-     {ANSWERED, NONE, NONE}, {ANSWERED, RUNNING(1), RUNNING(1)},
+    {"right after a cutover",
+     {.answer = ANSWERED},
+     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     PRIMARY_KEEP, DIRECTION_CUT, ACTION_NOTIFY, S},
+    {"... and when the old store has its notice",
+     {ANSWERED, .has.notice = RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_IN_PLACE, T},
     {"the state file is lost",
-     {ANSWERED, NONE, NONE}, {ANSWERED, RUNNING(1), NONE},
+     {.answer = ANSWERED}, {ANSWERED, .has.mark = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_FOLLOW, T},
     {"the primary is wiped",
-     {ANSWERED, NONE, NONE}, {ANSWERED, NONE, RUNNING(1)},
+     {.answer = ANSWERED}, {ANSWERED, .record = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_RESTORE, T},
+    {"both, and only the notice is left",
+     {ANSWERED, .has.notice = RUNNING(1)}, {.answer = ANSWERED},
+     PRIMARY_KEEP, DIRECTION_CUT, ACTION_FOLLOW, T},
     {"the primary is dead",
-     {ANSWERED, NONE, NONE}, {SILENT, NONE, RUNNING(1)},
+     {ANSWERED, .has.notice = RUNNING(1)}, {SILENT, .record = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_NO_ANSWER, T},
     {"only the state file may know of the switch",
-     {ANSWERED, NONE, NONE}, {DENIED, NONE, RUNNING(1)},
+     {.answer = DENIED}, {DENIED, .record = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_UNREADABLE, T},
     {"another agent has switched back",
-     {ANSWERED, RUNNING(2), NONE}, {ANSWERED, RUNNING(1), RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(2)},
+     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, S},
+    {"... and then the source has died",
+     {.answer = SILENT},
+     {ANSWERED, .has = {.mark = RUNNING(1), .notice = RUNNING(2)}},
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, S},
     {"another agent has failed back",
-     {ANSWERED, WAITING(2), NONE}, {ANSWERED, RUNNING(1), RUNNING(1)},
+     {ANSWERED, .has.mark = WAITING(2)},
+     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
      PRIMARY_SWITCH, DIRECTION_AWAITS_REJOIN, ACTION_FOLLOW, S},
     {"a group's cutover was interrupted",
-     {ANSWERED, NONE, NONE}, {ANSWERED, PENDING(1), NONE},
+     {.answer = ANSWERED}, {ANSWERED, .has.mark = PENDING(1)},
      PRIMARY_KEEP, DIRECTION_UNDECIDED, ACTION_INQUIRE, T},
     {"... after the records were saved",
-     {ANSWERED, NONE, NONE}, {ANSWERED, PENDING(1), RUNNING(1)},
+     {.answer = ANSWERED},
+     {ANSWERED, .has.mark = PENDING(1), .record = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_RESTORE, T},
     {"a failover needs no source",
-     {SILENT, NONE, NONE}, {ANSWERED, NONE, NONE},
+     {.answer = SILENT}, {.answer = ANSWERED},
      PRIMARY_SWITCH, DIRECTION_RUNS, ACTION_MARK, T},
     {"a switch without the right to read marks",
-     {ANSWERED, NONE, NONE}, {DENIED, NONE, NONE},
+     {.answer = ANSWERED}, {.answer = DENIED},
      PRIMARY_SWITCH, DIRECTION_RUNS, ACTION_OMIT_MARK, T},
     {"--forget needs both stores",
-     {SILENT, NONE, NONE}, {ANSWERED, RUNNING(1), RUNNING(1)},
+     {.answer = SILENT},
+     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
      PRIMARY_FORGET, DIRECTION_CUT, ACTION_NO_ANSWER, S},
     {"--forget deletes the older mark first",
-     {ANSWERED, RUNNING(2), RUNNING(2)}, {ANSWERED, RUNNING(1), NONE},
+     {ANSWERED, .has.mark = RUNNING(2), .record = RUNNING(2)},
+     {ANSWERED, .has.mark = RUNNING(1)},
      PRIMARY_FORGET, DIRECTION_RUNS, ACTION_DELETE, T},
+    {"--forget leaves the mark of other trees, and writes nothing",
+     {.answer = ANSWERED}, {ANSWERED, .has.near = RUNNING(1)},
+     PRIMARY_FORGET, DIRECTION_CUT, ACTION_FORGET_RECORD, S},
+    {"a backup brings back a forgotten mark",
+     {ANSWERED, .has.notice = FORGOTTEN(2)},
+     {ANSWERED, .has.mark = RUNNING(1), .record = FORGOTTEN(2)},
+     PRIMARY_KEEP, DIRECTION_RUNS, ACTION_NOTIFY, T},
+    {"a backup brings back a forgotten record",
+     {ANSWERED, .has.notice = FORGOTTEN(2)},
+     {SILENT, .record = RUNNING(1)},
+     PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, T},
+    {"a mark is damaged",
+     {.answer = ANSWERED},
+     {ANSWERED, .has.not_understood[MARK_PRIMARY].there = true},
+     PRIMARY_LOOK, DIRECTION_NOT_UNDERSTOOD, ACTION_NOT_UNDERSTOOD, T},
+    {"a notice is damaged",
+     {ANSWERED, .has.not_understood[MARK_NOTICE].there = true},
+     {.answer = ANSWERED},
+     PRIMARY_KEEP, DIRECTION_NOT_UNDERSTOOD, ACTION_NONE, T},
 };
 /* clang-format on */
 
 static void test_stories(void **state)
 {
+	static const struct mark unnumbered = {.way = MARK_RUNNING};
+
 	(void)state;
 	for (size_t i = 0; i < KV_COUNT(stories); i++) {
 		const struct story *s = &stories[i];
-		struct direction_in in = {
-		    .side = {[S] = s->source, [T] = s->target},
-		    .awaits_rejoin = true,
-		    .request = s->request,
-		    .needed = T,
-		    .asked = RUNNING(9),
-		    .owns_record = true,
-		    .own_generation = s->target.record->generation,
-		    .may_follow = true,
-		    .may_restore = true};
-		struct direction_out out = direction(&in);
+		struct direction_in in = {.awaits_rejoin = true,
+					  .request = s->request,
+					  .needed = T,
+					  .asked = &unnumbered,
+					  .owns_record = true,
+					  .may_follow = true,
+					  .may_restore = true,
+					  .may_notify = {true, true}};
+		struct direction_out out;
 
+		set_sides(&in, &s->source, &s->target);
+		out = direction(&in);
 		if (out.flow != s->flow || out.action != s->action ||
 		    out.side != s->side) {
 			fail_msg("%s: flow %d, action %d at side %d", s->what,
@@ -111,70 +162,116 @@ static void test_stories(void **state)
 	}
 }
 
-/* ---- every combination ---- */
-
-/* Only the order of generations matters, and there are at most three of them:
- * two marks and a record. A record of schema 8 has generation 0. */
-#define GENERATIONS 3
-#define WAYS 4
-
-/* By side, so that a pointer tells where it is from. The first is absent. */
-static struct mark marks[2][1 + GENERATIONS * WAYS * 2];
-/* A record is exact, and never pending. */
-static struct mark records[1 + (GENERATIONS + 1) * (WAYS - 1)];
-static unsigned long seen[ACTION_REPORT_NOT_SWITCHED + 1];
-
-static void make_marks(void)
+static bool is_in_doubt(struct side source, struct side target)
 {
-	size_t n_marks = 1, n_records = 1;
+	struct direction_in in = {0};
 
-	for (uint64_t g = 0; g <= GENERATIONS; g++) {
-		for (int way = 0; way < WAYS; way++) {
-			struct mark m = *MARK(g, (enum mark_way)way);
+	source.answer = target.answer = ANSWERED;
+	target.has.stranger = (struct mark)RUNNING(5);
+	set_sides(&in, &source, &target);
+	return direction(&in).stranger->there;
+}
 
-			if (way != MARK_PENDING) {
-				records[n_records++] = m;
-			}
-			for (int exact = 0; g > 0 && exact <= 1; exact++) {
-				m.exact = exact == 1;
-				marks[S][n_marks] = m;
-				marks[T][n_marks++] = m;
-			}
+static void a_stranger_counts_until_something_newer_does(void **state)
+{
+	const struct side empty = {0};
+
+	(void)state;
+	assert_true(is_in_doubt(empty, empty));
+	assert_true(is_in_doubt((struct side){.has.mark = RUNNING(4)}, empty));
+	assert_true(is_in_doubt(empty, (struct side){.has.handed_over = 4}));
+	assert_false(is_in_doubt(empty, (struct side){.has.handed_over = 6}));
+	assert_false(is_in_doubt((struct side){.has.mark = RUNNING(6)}, empty));
+	assert_false(is_in_doubt((struct side){.record = RUNNING(6)}, empty));
+	assert_false(
+	    is_in_doubt(empty, (struct side){.has.notice = RUNNING(6)}));
+}
+
+/* ---- any situation ---- */
+
+#define SITUATIONS 50000
+/* Only their order matters. A record of schema 8 has generation 0. */
+#define GENERATIONS 4
+
+static uint64_t seed;
+
+static unsigned pick(unsigned n)
+{
+	seed = seed * 6364136223846793005U + 1442695040888963407U;
+	return (unsigned)((seed >> 33) % n);
+}
+
+/* `special` is the way that this sort of mark has beside the usual three. */
+static struct mark any_mark(enum mark_way special)
+{
+	unsigned way = pick(4);
+	uint64_t generation = 1 + pick(GENERATIONS);
+	struct mark mark =
+	    MARK(generation, way == 3 ? special : (enum mark_way)way);
+
+	return pick(2) == 0 ? mark : (struct mark){0};
+}
+
+static void draw(struct side sides[2])
+{
+	static const enum direction_answer answers[] = {ANSWERED, ANSWERED,
+							DENIED, SILENT};
+	struct mark record = any_mark(MARK_FORGOTTEN);
+	bool is_forgotten = record.way == MARK_FORGOTTEN;
+
+	for (int side = S; side <= T; side++) {
+		struct side *s = &sides[side];
+
+		*s = (struct side){.answer = answers[pick(4)]};
+		s->has.mark = any_mark(MARK_PENDING);
+		s->has.notice = any_mark(MARK_FORGOTTEN);
+		if (pick(4) == 0) {
+			s->has.near = any_mark(MARK_PENDING);
 		}
 	}
-	assert_int_equal(n_marks, KV_COUNT(marks[S]));
-	assert_int_equal(n_records, KV_COUNT(records));
+	if (!is_forgotten && pick(8) == 0) {
+		record.generation = 0;
+	}
+	sides[pick(2)].record = record;
 }
 
 static void print_mark(const char *what, const struct mark *m)
 {
 	if (m->there) {
-		print_error("  %s: generation %d, way %d, exact %d\n", what,
-			    (int)m->generation, m->way, m->exact);
+		print_error("  %s: generation %d, way %d\n", what,
+			    (int)m->generation, m->way);
 	}
 }
 
-static void report(const struct direction_in *in, const char *rule)
+static void report(const struct side sides[2], const char *rule)
 {
-	struct direction_out out = direction(in);
-
 	for (int side = S; side <= T; side++) {
-		print_error("side %d: answer %d\n", side,
-			    in->side[side].answer);
-		print_mark("mark", in->side[side].mark);
-		print_mark("record", in->side[side].record);
+		print_error("side %d: answer %d\n", side, sides[side].answer);
+		print_mark("mark", &sides[side].has.mark);
+		print_mark("near", &sides[side].has.near);
+		print_mark("notice", &sides[side].has.notice);
+		print_mark("record", &sides[side].record);
 	}
-	print_error("request %d at side %d: flow %d, action %d at side %d\n",
-		    in->request, in->needed, out.flow, out.action, out.side);
 	fail_msg("not true: %s", rule);
 }
 
-#define RULE(condition)                         \
-	do {                                    \
-		if (!(condition)) {             \
-			report(in, #condition); \
-		}                               \
+#define RULE(condition)                            \
+	do {                                       \
+		if (!(condition)) {                \
+			report(sides, #condition); \
+		}                                  \
 	} while (0)
+
+static void for_any(void (*check)(struct side sides[2]))
+{
+	struct side sides[2];
+
+	seed = 1;
+	for (unsigned i = 0; i < SITUATIONS; i++) {
+		draw(sides);
+		check(sides);
+	}
+}
 
 /* -1: it is not there. */
 static int rank(const struct mark *m)
@@ -182,322 +279,307 @@ static int rank(const struct mark *m)
 	return m->there ? (int)m->generation : -1;
 }
 
-static bool is_real(const struct mark *m)
+static int rank_if(const struct mark *m, enum mark_way way)
 {
-	return m->there && m->way != MARK_PENDING;
+	return m->way == way ? rank(m) : -1;
 }
 
-/* Of a switch that the route could follow; otherwise -1. */
 static int switch_rank(const struct mark *m)
 {
-	return is_real(m) && m->exact ? rank(m) : -1;
+	return m->way == MARK_PENDING || m->way == MARK_FORGOTTEN ? -1
+								  : rank(m);
 }
 
-static int rank_at(const struct direction_in *in, enum mark_side side)
+static int forgotten_rank(const struct side sides[2])
 {
-	return KV_MAX(rank(in->side[side].mark), rank(in->side[side].record));
+	int best = -1;
+
+	for (int side = S; side <= T; side++) {
+		best =
+		    KV_MAX(best, rank_if(&sides[side].record, MARK_FORGOTTEN));
+		best = KV_MAX(best,
+			      rank_if(&sides[side].has.notice, MARK_FORGOTTEN));
+	}
+	return best;
 }
 
-static int record_rank(const struct direction_in *in)
+/* Of the newest switch of the two trees to this side that is not forgotten. */
+static int rank_for(const struct side sides[2], enum mark_side side)
 {
-	return KV_MAX(rank(in->side[S].record), rank(in->side[T].record));
+	int best = switch_rank(&sides[side].has.mark);
+
+	best = KV_MAX(best, switch_rank(&sides[side].record));
+	best = KV_MAX(best, switch_rank(&sides[mark_other(side)].has.notice));
+	return best < forgotten_rank(sides) ? -1 : best;
+}
+
+static bool has_only_switches(const struct side sides[2])
+{
+	for (int side = S; side <= T; side++) {
+		if (sides[side].has.near.there ||
+		    sides[side].has.mark.way == MARK_PENDING) {
+			return false;
+		}
+	}
+	return true;
 }
 
 /* ---- ... which direction runs ---- */
 
-static enum direction_flow flow_back(const struct direction_in *in)
+static enum direction_flow flow(const struct side *from, const struct side *to,
+				bool is_way_back)
 {
-	struct direction_in back = {.side = {in->side[T], in->side[S]}};
+	struct direction_in in = {.needs_switch = is_way_back};
 
-	return direction(&back).flow;
+	set_sides(&in, from, to);
+	return direction(&in).flow;
 }
 
-static void check_flow(const struct direction_in *in)
+static void check_flow(struct side sides[2])
 {
-	struct direction_out out = direction(in);
-	int source = rank_at(in, S), target = rank_at(in, T);
-	const struct direction_side *top = &in->side[source > target ? S : T];
-	bool is_pending = top->mark->there && !is_real(top->mark) &&
-			  rank(top->mark) > rank(top->record);
-	bool mark_counts =
-	    is_real(top->mark) && rank(top->mark) >= rank(top->record);
-	const struct mark *newest = mark_counts ? top->mark : top->record;
+	int source = rank_for(sides, S), target = rank_for(sides, T);
+	bool runs = flow(&sides[S], &sides[T], false) == DIRECTION_RUNS;
+	bool runs_back = flow(&sides[T], &sides[S], true) == DIRECTION_RUNS;
 
-	RULE((int)out.highest == KV_MAX(KV_MAX(source, target), 0));
-	if (is_pending) {
-		RULE(out.flow == DIRECTION_UNDECIDED &&
-		     out.newest == top->mark);
-	} else if (target >= 0 && target >= source) {
-		RULE(out.flow == DIRECTION_CUT && out.newest == newest);
-	} else if (in->awaits_rejoin && newest->way == MARK_WAITING) {
-		RULE(out.flow == DIRECTION_AWAITS_REJOIN);
-	} else {
-		RULE(out.flow == DIRECTION_RUNS);
+	RULE(!runs || !runs_back);
+	if (has_only_switches(sides)) {
+		RULE(runs == (target < 0 || source > target));
+		RULE(runs_back == (target > source));
 	}
-	/* After any switch, at most one direction runs. */
-	if (source >= 0 || target >= 0) {
-		RULE(out.flow != DIRECTION_RUNS ||
-		     flow_back(in) != DIRECTION_RUNS);
+	/* --forget has no power over the mark of other trees. */
+	if (sides[T].has.near.there && source < 0 && !sides[S].has.near.there) {
+		RULE(!runs);
 	}
+}
+
+static void the_newest_switch_decides(void **state)
+{
+	(void)state;
+	for_any(check_flow);
 }
 
 /* ---- ... what the keeper does ---- */
 
-static void check_forget(const struct direction_in *in,
-			 const struct direction_out *out)
+static enum mark_side side_of_record(const struct side sides[2])
 {
-	const struct mark *other = in->side[mark_other(out->side)].mark;
-
-	if (in->side[S].answer == SILENT || in->side[T].answer == SILENT) {
-		RULE(out->action == ACTION_NO_ANSWER);
-		RULE(in->side[out->side].answer == SILENT);
-	} else if (in->side[S].mark->there || in->side[T].mark->there) {
-		RULE(out->action == ACTION_DELETE && out->mark->there);
-		RULE(out->mark == in->side[out->side].mark);
-		/* What remains after a kill names the same primary. */
-		RULE(!other->there || rank(other) >= rank(out->mark));
-	} else {
-		RULE(out->action == ACTION_FORGET_RECORD);
-	}
+	return sides[S].record.there ? S : T;
 }
 
-/* True: a pending mark is newer than all else, and takes the round. */
-static bool check_pending(const struct direction_in *in,
-			  const struct direction_out *out)
+static struct direction_out decide(const struct side sides[2],
+				   enum primary_request request,
+				   const struct mark *asked)
 {
-	enum mark_side side =
-	    rank(in->side[S].mark) > rank(in->side[T].mark) ? S : T;
-	const struct mark *m = in->side[side].mark;
+	struct direction_in in = {.request = request,
+				  .needed = side_of_record(sides),
+				  .asked = asked,
+				  .owns_record = true,
+				  .may_follow = true,
+				  .may_restore = true,
+				  .may_notify = {true, true}};
 
-	if (in->request != PRIMARY_KEEP || m->way != MARK_PENDING ||
-	    !m->exact || rank(m) <= record_rank(in)) {
+	set_sides(&in, &sides[S], &sides[T]);
+	return direction(&in);
+}
+
+/* False: the action changes nothing. */
+static bool carry_out(struct side sides[2], const struct direction_out *out)
+{
+	struct side *at = &sides[out->side];
+	struct mark mark = out->mark == NULL ? at->record : *out->mark;
+
+	switch (out->action) {
+	case ACTION_FOLLOW:
+		RULE(rank(&mark) >= rank(&sides[side_of_record(sides)].record));
+		sides[mark_other(out->side)].record = (struct mark){0};
+		at->record = mark;
+		return true;
+	case ACTION_RESTORE:
+		RULE(at->answer == ANSWERED && switch_rank(&mark) >= 0);
+		RULE(rank(&mark) >= rank(&at->has.mark));
+		at->has.mark = mark;
+		return true;
+	case ACTION_NOTIFY:
+		RULE(at->answer == ANSWERED);
+		RULE(rank(&mark) > rank(&at->has.notice));
+		at->has.notice = mark;
+		return true;
+	case ACTION_DELETE:
+		RULE(out->mark == &at->has.mark);
+		at->has.mark = (struct mark){0};
+		return true;
+	default:
 		return false;
 	}
-	RULE(out->mark == m && out->side == side);
-	RULE(out->flow == DIRECTION_UNDECIDED);
-	if (in->verdict.generation != m->generation) {
-		RULE(out->action == ACTION_INQUIRE);
-	} else {
-		RULE(out->action == (in->verdict.switched ? ACTION_COMPLETE
-							  : ACTION_WITHDRAW));
+}
+
+/* Returns the decision with which the rounds end. */
+static struct direction_out take_rounds(struct side sides[2],
+					enum primary_request request,
+					const struct mark *asked)
+{
+	struct direction_out out = decide(sides, request, asked);
+
+	for (unsigned round = 0; carry_out(sides, &out); round++) {
+		RULE(round < 5);
+		out = decide(sides, request, asked);
 	}
-	return true;
+	return out;
 }
 
-/* True: there is a switch that the route's own record does not have. */
-static bool check_news(const struct direction_in *in,
-		       const struct direction_out *out)
+static void check_keep(struct side sides[2])
 {
-	int read = KV_MAX(switch_rank(in->side[S].mark),
-			  switch_rank(in->side[T].mark));
-	int newest = KV_MAX(read, record_rank(in));
-	int known = in->owns_record ? record_rank(in) : -1;
-	const struct direction_side *at = &in->side[out->side];
+	int last = KV_MAX(rank_for(sides, S), rank_for(sides, T));
+	struct direction_out out = take_rounds(sides, PRIMARY_KEEP, NULL);
+	enum mark_side primary = side_of_record(sides);
+	const struct side *old = &sides[mark_other(primary)];
 
-	if (!in->may_follow || newest <= known) {
-		return false;
-	}
-	RULE(out->action == ACTION_FOLLOW && switch_rank(out->mark) == newest);
-	RULE(out->mark == (read > record_rank(in) ? at->mark : at->record));
-	return true;
-}
-
-static void check_keep(const struct direction_in *in,
-		       enum direction_action action)
-{
-	const struct direction_side *at = &in->side[in->needed];
-	bool is_own = in->owns_record && at->record->there;
-	bool is_marked =
-	    is_real(at->mark) && at->mark->generation >= in->own_generation;
-
-	if (at->answer == SILENT) {
-		RULE(action == ACTION_NO_ANSWER);
-	} else if (at->answer == DENIED && is_own) {
-		RULE(action == ACTION_UNREADABLE);
-	} else if (is_marked) {
-		RULE(action == ACTION_IN_PLACE);
-	} else {
-		RULE(action == (is_own && in->may_restore ? ACTION_RESTORE
-							  : ACTION_NONE));
-	}
-}
-
-static bool is_completed_by(const struct mark *pending, const struct mark *m)
-{
-	return is_real(m) && (m->generation == pending->generation ||
-			      m->time_ms == pending->time_ms);
-}
-
-static void check_request(const struct direction_in *in,
-			  enum direction_action action)
-{
-	const struct direction_side *at = &in->side[in->needed];
-	bool inquires = in->request == PRIMARY_INQUIRE;
-
-	if (inquires && (is_completed_by(in->asked, at->mark) ||
-			 is_completed_by(in->asked, at->record))) {
-		RULE(action == ACTION_REPORT_SWITCHED);
-	} else if (at->answer == SILENT && in->asked->way != MARK_FINISHED) {
-		RULE(action == ACTION_NO_ANSWER);
-	} else if (inquires) {
-		RULE(action == ACTION_REPORT_NOT_SWITCHED);
-	} else if (in->request == PRIMARY_LOOK) {
-		RULE(action ==
-		     (at->answer == DENIED ? ACTION_UNREADABLE : ACTION_TRY));
-	} else {
-		RULE(action ==
-		     (at->answer == ANSWERED ? ACTION_MARK : ACTION_OMIT_MARK));
-	}
-}
-
-static void check_action(const struct direction_in *in)
-{
-	struct direction_out out = direction(in);
-
-	seen[out.action]++;
-	if (in->request == PRIMARY_FORGET) {
-		check_forget(in, &out);
+	if (out.action == ACTION_INQUIRE) {
+		RULE(out.mark->way == MARK_PENDING && rank(out.mark) > last);
 		return;
 	}
-	if (check_pending(in, &out) || check_news(in, &out)) {
+	RULE(!out.has_news && switch_rank(&sides[primary].record) == last);
+	if (last >= 0 && sides[primary].answer == ANSWERED) {
+		RULE(switch_rank(&sides[primary].has.mark) == last);
+	}
+	if (old->answer == ANSWERED) {
+		RULE(rank(&old->has.notice) == rank(&sides[primary].record));
+	}
+}
+
+static void keeping_makes_all_three_remember(void **state)
+{
+	(void)state;
+	for_any(check_keep);
+}
+
+static void check_forget(struct side sides[2])
+{
+	static const struct mark notice = FORGOTTEN(GENERATIONS + 1);
+	struct side before[2] = {sides[S], sides[T]};
+	struct direction_out out = take_rounds(sides, PRIMARY_FORGET, &notice);
+
+	if (sides[S].answer == SILENT || sides[T].answer == SILENT) {
+		RULE(out.action == ACTION_NO_ANSWER);
+		RULE(rank(&sides[T].has.mark) == rank(&before[T].has.mark));
 		return;
 	}
-	RULE(out.side == in->needed);
-	if (in->request == PRIMARY_KEEP) {
-		check_keep(in, out.action);
-	} else {
-		check_request(in, out.action);
-	}
-}
+	RULE(out.action == ACTION_FORGET_RECORD && out.mark == &notice);
+	RULE(!sides[S].has.mark.there && !sides[T].has.mark.there);
+	/* Either store and the state file may now go back to a backup. */
+	for (int kept = S; kept <= T; kept++) {
+		struct side later[2] = {before[S], before[T]};
 
-/* ---- ... and the loops ---- */
-
-/* Each request, with every value of the inputs that only it has. */
-struct request {
-	enum primary_request request;
-	const struct mark *asked;
-	bool may_restore;
-	struct direction_verdict verdict;
-};
-
-static const struct mark same_time = {
-    .there = true, .generation = 9, .time_ms = 102, .way = MARK_PENDING};
-static const struct mark same_generation = {
-    .there = true, .generation = 2, .time_ms = 9, .way = MARK_PENDING};
-
-static const struct request requests[] = {
-    {PRIMARY_KEEP, NONE, false, {0, false}},
-    {PRIMARY_KEEP, NONE, false, {2, true}},
-    {PRIMARY_KEEP, NONE, false, {2, false}},
-    {PRIMARY_KEEP, NONE, true, {0, false}},
-    {PRIMARY_KEEP, NONE, true, {2, true}},
-    {PRIMARY_KEEP, NONE, true, {2, false}},
-    {PRIMARY_LOOK, NONE, false, {0, false}},
-    {PRIMARY_SWITCH, RUNNING(9), false, {0, false}},
-    {PRIMARY_SWITCH, WAITING(9), false, {0, false}},
-    {PRIMARY_SWITCH, MARK(9, MARK_FINISHED), false, {0, false}},
-    {PRIMARY_PLEDGE, RUNNING(9), false, {0, false}},
-    {PRIMARY_FORGET, NONE, false, {0, false}},
-    {PRIMARY_INQUIRE, &same_time, false, {0, false}},
-    {PRIMARY_INQUIRE, &same_generation, false, {0, false}},
-};
-
-static void each_request(struct direction_in *in)
-{
-	for (size_t i = 0; i < KV_COUNT(requests); i++) {
-		in->request = requests[i].request;
-		in->asked = requests[i].asked;
-		in->may_restore = requests[i].may_restore;
-		in->verdict = requests[i].verdict;
-		for (int may_follow = 0; may_follow <= 1; may_follow++) {
-			in->may_follow = may_follow == 1;
-			check_action(in);
+		later[kept].has = sides[kept].has;
+		if (sides[kept].answer == ANSWERED &&
+		    !later[T].has.near.there && !later[S].has.near.there) {
+			RULE(flow(&later[S], &later[T], false) ==
+			     DIRECTION_RUNS);
+			RULE(flow(&later[T], &later[S], false) ==
+			     DIRECTION_RUNS);
 		}
 	}
 }
 
-static void each_route(struct direction_in *in)
+static void what_is_forgotten_does_not_return(void **state)
 {
-	in->request = PRIMARY_KEEP;
-	in->awaits_rejoin = false;
-	check_flow(in);
-	in->awaits_rejoin = true;
-	check_flow(in);
-	for (int side = S; side <= T; side++) {
-		in->needed = (enum mark_side)side;
-		if (in->side[side].answer == DIRECTION_NOT_ASKED) {
-			continue; /* a keeper always reads this side */
-		}
-		/* If the best record is another route's, its own is older. */
-		in->owns_record = false;
-		in->own_generation = 0;
-		each_request(in);
-		if (record_rank(in) >= 0) {
-			in->owns_record = true;
-			in->own_generation = (uint64_t)record_rank(in);
-			each_request(in);
-		}
-	}
+	(void)state;
+	for_any(check_forget);
 }
 
-/* At most one side has a record. */
-static void each_record(struct direction_in *in)
+static void check_switch(struct side sides[2])
 {
-	in->side[S].record = in->side[T].record = NONE;
-	each_route(in);
-	for (int side = S; side <= T; side++) {
-		for (size_t i = 1; i < KV_COUNT(records); i++) {
-			in->side[side].record = &records[i];
-			each_route(in);
-		}
-		in->side[side].record = NONE;
+	static const struct mark running = RUNNING(9);
+	static const struct mark finished = MARK(9, MARK_FINISHED);
+	int last = KV_MAX(rank_for(sides, S), rank_for(sides, T));
+	enum direction_answer answer = sides[side_of_record(sides)].answer;
+	struct direction_out out = decide(sides, PRIMARY_SWITCH, &running);
+
+	if (last > switch_rank(&sides[side_of_record(sides)].record)) {
+		RULE(out.action == ACTION_FOLLOW && rank(out.mark) == last);
 	}
+	if (out.action == ACTION_FOLLOW) {
+		return;
+	}
+	RULE((out.action == ACTION_MARK) == (answer == ANSWERED));
+	RULE((out.action == ACTION_NO_ANSWER) == (answer == SILENT));
+	out = decide(sides, PRIMARY_SWITCH, &finished);
+	RULE((out.action == ACTION_OMIT_MARK) == (answer != ANSWERED));
+	out = decide(sides, PRIMARY_LOOK, NULL);
+	RULE((out.action == ACTION_TRY) == (answer == ANSWERED));
+	RULE((out.action == ACTION_UNREADABLE) == (answer == DENIED));
 }
 
-/* Lists what a read can end with, and returns how many there are. */
-static size_t list_reads(enum mark_side side, struct direction_side *reads)
+static void a_switch_yields_to_a_newer_one(void **state)
 {
-	static const enum direction_answer answers[] = {ANSWERED, DENIED,
-							SILENT};
-	size_t n = 0;
-
-	reads[n++] = (struct direction_side){DIRECTION_NOT_ASKED, NONE, NONE};
-	for (size_t a = 0; a < KV_COUNT(answers); a++) {
-		for (size_t m = 0; m < KV_COUNT(marks[side]); m++) {
-			reads[n++] = (struct direction_side){
-			    answers[a], &marks[side][m], NONE};
-		}
-	}
-	return n;
+	(void)state;
+	for_any(check_switch);
 }
 
-static void test_every_combination(void **state)
+/* ---- pending marks ---- */
+
+static enum direction_action with_verdict(struct direction_verdict verdict)
 {
-	struct direction_side reads[2][1 + 3 * KV_COUNT(marks[S])];
-	size_t n;
+	const struct side source = {.answer = ANSWERED};
+	const struct side target = {ANSWERED, .has.mark = PENDING(2)};
+	struct direction_in in = {.needed = T, .verdict = verdict};
+
+	set_sides(&in, &source, &target);
+	return direction(&in).action;
+}
+
+static void only_its_own_verdict_decides_a_pending_mark(void **state)
+{
+	(void)state;
+	assert_int_equal(with_verdict((struct direction_verdict){1, true}),
+			 ACTION_INQUIRE);
+	assert_int_equal(with_verdict((struct direction_verdict){2, true}),
+			 ACTION_COMPLETE);
+	assert_int_equal(with_verdict((struct direction_verdict){2, false}),
+			 ACTION_WITHDRAW);
+}
+
+static enum direction_action inquire(struct side source, struct side target)
+{
+	static const struct mark pending = PENDING(2);
+	struct direction_in in = {
+	    .request = PRIMARY_INQUIRE, .needed = T, .asked = &pending};
+
+	set_sides(&in, &source, &target);
+	return direction(&in).action;
+}
+
+static void any_trace_shows_that_a_group_has_switched(void **state)
+{
+	const struct side up = {.answer = ANSWERED}, down = {.answer = SILENT};
+	struct side finished = {ANSWERED, .has.mark = RUNNING(2)};
 
 	(void)state;
-	make_marks();
-	n = list_reads(S, reads[S]);
-	assert_int_equal(list_reads(T, reads[T]), n);
-	for (size_t s = 0; s < n; s++) {
-		for (size_t t = 0; t < n; t++) {
-			struct direction_in in = {
-			    .side = {reads[S][s], reads[T][t]}};
-
-			each_record(&in);
-		}
-	}
-	for (size_t action = 0; action < KV_COUNT(seen); action++) {
-		assert_int_not_equal(seen[action], 0);
-	}
+	finished.has.mark.generation = 3;
+	assert_int_equal(inquire(up, up), ACTION_REPORT_NOT_SWITCHED);
+	assert_int_equal(inquire(up, down), ACTION_NO_ANSWER);
+	assert_int_equal(inquire(up, finished), ACTION_REPORT_SWITCHED);
+	assert_int_equal(
+	    inquire(up, (struct side){ANSWERED, .has.mark = RUNNING(1)}),
+	    ACTION_REPORT_NOT_SWITCHED);
+	assert_int_equal(
+	    inquire(up, (struct side){SILENT, .record = RUNNING(2)}),
+	    ACTION_REPORT_SWITCHED);
+	assert_int_equal(
+	    inquire((struct side){ANSWERED, .has.notice = RUNNING(2)}, down),
+	    ACTION_REPORT_SWITCHED);
 }
 
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_stories),
-	    cmocka_unit_test(test_every_combination),
+	    cmocka_unit_test(a_stranger_counts_until_something_newer_does),
+	    cmocka_unit_test(the_newest_switch_decides),
+	    cmocka_unit_test(keeping_makes_all_three_remember),
+	    cmocka_unit_test(what_is_forgotten_does_not_return),
+	    cmocka_unit_test(a_switch_yields_to_a_newer_one),
+	    cmocka_unit_test(only_its_own_verdict_decides_a_pending_mark),
+	    cmocka_unit_test(any_trace_shows_that_a_group_has_switched),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,5 +1,5 @@
-/* test_mark_format.c: which routes a primary mark applies to, and that a mark
- * of version 1 stays readable. */
+/* test_mark_format.c: which routes a primary mark or a notice applies to, and
+ * that version 1 stays readable. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -17,6 +17,16 @@ static const char version_1[] =
     "\"index\":161,\"way_back\":\"waiting\",\"by\":\"failover app on host1\","
     "\"from\":{\"backend\":\"etcd\",\"prefix\":\"/app/\","
     "\"servers\":[\"e1:2379\",\"e2:2379\"],\"identity\":\"cdf818194e3a8c32\"}}";
+
+/* The same switch, as etcd://e1,e2/app has it. */
+static const char notice_1[] =
+    "{\"version\":1,\"prefix\":\"/app/\",\"generation\":12,\"time_ms\":11,"
+    "\"index\":161,\"way_back\":\"waiting\",\"by\":\"failover app on host1\","
+    "\"other\":{\"backend\":\"zookeeper\",\"prefix\":\"/app/\","
+    "\"servers\":[\"z1:2181\"],\"identity\":\"alike\"}}";
+
+#define OLD "etcd://e1:2379/app"
+#define NEW "zk://z1:2181/app"
 
 struct route_ends {
 	struct store_registry registry;
@@ -43,19 +53,40 @@ static void forget_route(struct route_ends *r)
 	store_registry_free(&r->registry);
 }
 
+/* What the last call of read_as or read_notice has found. */
+static struct mark found;
+
 /* What a route makes of a value at its target. */
-static struct mark read_as(const char *value, const char *source,
-			   const char *target, const char *identity)
+static enum mark_relation read_as(const char *value, const char *source,
+				  const char *target, const char *identity)
 {
 	struct route_ends r;
-	struct mark mark;
+	enum mark_relation relation;
 
 	name_route(&r, source, target);
 	(void)snprintf(r.marks.identity[MARK_SOURCE], STORE_IDENTITY_MAX, "%s",
 		       identity);
-	mark_parse(&r.marks, MARK_TARGET, slice_str(value), &mark);
+	relation = mark_parse(&r.marks, MARK_TARGET, MARK_PRIMARY,
+			      slice_str(value), &found);
 	forget_route(&r);
-	return mark;
+	return relation;
+}
+
+/* What a route makes of notice_1 at one side. Its other store has the identity
+ * that the notice names. */
+static enum mark_relation read_notice(enum mark_side side, const char *source,
+				      const char *target)
+{
+	struct route_ends r;
+	enum mark_relation relation;
+
+	name_route(&r, source, target);
+	(void)snprintf(r.marks.identity[mark_other(side)], STORE_IDENTITY_MAX,
+		       "alike");
+	relation = mark_parse(&r.marks, side, MARK_NOTICE, slice_str(notice_1),
+			      &found);
+	forget_route(&r);
+	return relation;
 }
 
 /* The mark that a switch of the route writes, for kv_free. */
@@ -73,63 +104,100 @@ static char *written_by(const char *source, const char *target)
 	return text;
 }
 
+static void assert_found_version_1(void)
+{
+	assert_int_equal(found.generation, 12);
+	assert_int_equal(found.time_ms, 11);
+	assert_int_equal(found.index, 161);
+	assert_int_equal(found.way, MARK_WAITING);
+	assert_string_equal(found.by, "failover app on host1");
+}
+
 static void version_1_is_read(void **state)
 {
-	struct mark m =
-	    read_as(version_1, "etcd://e1:2379/app", "zk://z1:2181/app", "");
-
 	(void)state;
-	assert_true(m.there && m.exact);
-	assert_int_equal(m.generation, 12);
-	assert_int_equal(m.time_ms, 11);
-	assert_int_equal(m.index, 161);
-	assert_int_equal(m.way, MARK_WAITING);
-	assert_string_equal(m.by, "failover app on host1");
+	assert_int_equal(read_as(version_1, OLD, NEW, ""), MARK_EXACT);
+	assert_found_version_1();
+	assert_string_equal(found.from, OLD "/");
+	assert_int_equal(read_notice(MARK_SOURCE, OLD, NEW), MARK_EXACT);
+	assert_found_version_1();
 }
 
 static void it_applies_to_routes_from_the_old_store(void **state)
 {
 	static const struct {
 		const char *source, *target, *identity;
-		bool applies;
+		enum mark_relation relation;
 	} cases[] = {
-	    {"etcd://e3:2379,e2:2379/app", "zk://z1:2181/app", "", true},
-	    {"etcds://e1:2379/app", "zk://z1:2181/app", "", true},
-	    {"etcd://e1:2379/app/sub", "zk://z1:2181/app/sub", "", true},
-	    {"etcd://e1:2379/", "zk://z1:2181/", "", true},
-	    {"etcd://moved:2379/app", "zk://z1:2181/app", "cdf818194e3a8c32",
-	     true},
-	    {"etcd://other:2379/app", "zk://z1:2181/app", "1111111111111111",
-	     false},
-	    {"etcd://e1:2380/app", "zk://z1:2181/app", "", false},
-	    {"etcd://e1:2379/apple", "zk://z1:2181/app", "", false},
-	    {"etcd://e1:2379/app", "zk://z1:2181/apple", "", false},
-	    {"consul://e1:2379/app", "zk://z1:2181/app", "", false},
+	    {"etcd://e3:2379,e2:2379/app", NEW, "", MARK_EXACT},
+	    {"etcds://e1:2379/app", NEW, "", MARK_EXACT},
+	    {OLD "/sub", NEW "/sub", "", MARK_NEAR},
+	    {"etcd://e1:2379/", "zk://z1:2181/", "", MARK_NEAR},
+	    {"etcd://moved:2379/app", NEW, "cdf818194e3a8c32", MARK_EXACT},
+	    {"etcd://other:2379/app", NEW, "1111111111111111", MARK_STRANGER},
+	    {"etcd://e1:2380/app/sub", NEW, "", MARK_STRANGER},
+	    {"etcd://e1:2379/apple", NEW, "", MARK_UNRELATED},
+	    {OLD, "zk://z1:2181/apple", "", MARK_UNRELATED},
+	    {"consul://e1:2379/app", NEW, "", MARK_UNRELATED},
 	};
 
 	(void)state;
 	for (size_t i = 0; i < KV_COUNT(cases); i++) {
 		if (read_as(version_1, cases[i].source, cases[i].target,
-			    cases[i].identity)
-			.there != cases[i].applies) {
+			    cases[i].identity) != cases[i].relation) {
 			fail_msg("%s to %s", cases[i].source, cases[i].target);
 		}
 	}
 }
 
+static void a_notice_cuts_only_by_its_address(void **state)
+{
+	(void)state;
+	assert_int_equal(read_notice(MARK_SOURCE, OLD, "zk://z2:2181/app"),
+			 MARK_HANDED_OVER);
+	assert_int_equal(read_notice(MARK_TARGET, "zk://z2:2181/app", OLD),
+			 MARK_EXACT);
+	assert_int_equal(read_notice(MARK_SOURCE, "etcd://e1:2379/", NEW),
+			 MARK_UNRELATED);
+}
+
+static enum mark_relation read_excluding(const char *pattern)
+{
+	char *patterns[] = {(char *)pattern};
+	struct conf_route conf = {.exclude = patterns, .n_exclude = 1};
+	char *text = written_by(OLD "/a%20b", NEW "/a%20b");
+	struct route_ends r;
+	enum mark_relation relation;
+
+	name_route(&r, OLD, NEW);
+	r.marks.conf = &conf;
+	relation = mark_parse(&r.marks, MARK_TARGET, MARK_PRIMARY,
+			      slice_str(text), &found);
+	forget_route(&r);
+	kv_free(text);
+	return relation;
+}
+
+static void a_tree_that_is_left_out_does_not_count(void **state)
+{
+	(void)state;
+	assert_int_equal(read_excluding("/a b/**"), MARK_UNRELATED);
+	assert_int_equal(read_excluding("/a b/c/**"), MARK_NEAR);
+	assert_int_equal(read_excluding("/a b/*"), MARK_NEAR);
+}
+
 static void datacenters_differ_and_secrets_stay_out(void **state)
 {
-	char *text = written_by("consul://c:8500/app?dc=one&token=env:SECRET",
-				"consul://c:8500/app?dc=two");
+	static const char two[] = "consul://c:8500/app?dc=two";
+	char *text =
+	    written_by("consul://c:8500/app?dc=one&token=env:SECRET", two);
 
 	(void)state;
 	assert_null(strstr(text, "SECRET"));
-	assert_true(read_as(text, "consul://c:8500/app?dc=one",
-			    "consul://c:8500/app?dc=two", "")
-			.there);
-	assert_false(read_as(text, "consul://c:8500/app?dc=three",
-			     "consul://c:8500/app?dc=two", "")
-			 .there);
+	assert_int_equal(read_as(text, "consul://c:8500/app?dc=one", two, ""),
+			 MARK_EXACT);
+	assert_int_equal(read_as(text, "consul://c:8500/app?dc=three", two, ""),
+			 MARK_STRANGER);
 	kv_free(text);
 }
 
@@ -138,14 +206,40 @@ static void a_mark_does_not_cut_its_own_tree(void **state)
 	char *text = written_by("etcd://e:2379/a", "etcd://e:2379/b");
 
 	(void)state;
-	assert_true(
-	    read_as(text, "etcd://e:2379/a", "etcd://e:2379/b", "").there);
-	assert_false(
-	    read_as(text, "etcd://e:2379/b", "etcd://e:2379/a", "").there);
+	assert_int_equal(
+	    read_as(text, "etcd://e:2379/a", "etcd://e:2379/b", ""),
+	    MARK_EXACT);
+	assert_int_equal(
+	    read_as(text, "etcd://e:2379/b", "etcd://e:2379/a", ""),
+	    MARK_UNRELATED);
 	kv_free(text);
 }
 
-/* A value that is cut short is no mark, and no damage makes one unprintable. */
+static void what_is_not_understood_may_mean_the_route(void **state)
+{
+	static const struct {
+		const char *value;
+		enum mark_relation relation;
+	} cases[] = {
+	    {"{}", MARK_NOT_UNDERSTOOD},
+	    {"[1]", MARK_NOT_UNDERSTOOD},
+	    {"{\"version\":2,\"trees\":[]}", MARK_NOT_UNDERSTOOD},
+	    {"{\"version\":2,\"prefix\":\"/app/x/\"}", MARK_NOT_UNDERSTOOD},
+	    {"{\"version\":2,\"prefix\":\"/other/\"}", MARK_UNRELATED},
+	    {"{\"version\":2,\"from\":{\"backend\":\"consul\"}}",
+	     MARK_UNRELATED},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(cases); i++) {
+		if (read_as(cases[i].value, OLD, NEW, "") !=
+		    cases[i].relation) {
+			fail_msg("%s", cases[i].value);
+		}
+	}
+}
+
+/* A value that is cut short protects, and no damage makes one unprintable. */
 static void damaged_values_are_harmless(void **state)
 {
 	static const char bytes[] = "\"{}[]:,\\-9\x1b\xff";
@@ -153,16 +247,14 @@ static void damaged_values_are_harmless(void **state)
 
 	(void)state;
 	for (size_t at = 0; at < sizeof version_1 - 1; at++) {
-		struct mark m;
-
 		memcpy(text, version_1, sizeof text);
 		text[at] = bytes[at % (sizeof bytes - 1)];
-		m = read_as(text, "etcd://e1:2379/app", "zk://z1:2181/app", "");
-		assert_null(strpbrk(m.by, "\x1b\xff"));
+		(void)read_as(text, OLD, NEW, "");
+		assert_null(strpbrk(found.by, "\x1b\xff"));
+		assert_null(strpbrk(found.from, "\x1b\xff"));
 		text[at] = '\0';
-		assert_false(
-		    read_as(text, "etcd://e1:2379/app", "zk://z1:2181/app", "")
-			.there);
+		assert_int_equal(read_as(text, OLD, NEW, ""),
+				 MARK_NOT_UNDERSTOOD);
 	}
 }
 
@@ -171,6 +263,9 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(version_1_is_read),
 	    cmocka_unit_test(it_applies_to_routes_from_the_old_store),
+	    cmocka_unit_test(a_notice_cuts_only_by_its_address),
+	    cmocka_unit_test(a_tree_that_is_left_out_does_not_count),
+	    cmocka_unit_test(what_is_not_understood_may_mean_the_route),
 	    cmocka_unit_test(datacenters_differ_and_secrets_stay_out),
 	    cmocka_unit_test(a_mark_does_not_cut_its_own_tree),
 	    cmocka_unit_test(damaged_values_are_harmless),

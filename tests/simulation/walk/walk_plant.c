@@ -87,7 +87,7 @@ bool __wrap_mark_write_start(struct mark_write *w)
 	if (w->what != MARK_TRY) {
 		(void)walk_reached(walk, "mark.sent");
 	}
-	if (w->what == MARK_PUT) {
+	if (w->what == MARK_PUT && w->mark.kind == MARK_PRIMARY) {
 		plant_in_mark(w);
 	}
 	return __real_mark_write_start(w);
