@@ -33,6 +33,8 @@ enum conf_conflict {
 enum conf_delete { CONF_DELETE_OWNED, CONF_DELETE_NEVER, CONF_DELETE_ALL };
 enum conf_escape { CONF_ESCAPE_NONE, CONF_ESCAPE_PERCENT };
 enum conf_drift { CONF_DRIFT_REPAIR, CONF_DRIFT_KEEP };
+/* A source that went back or was replaced: copied, or left to a person. */
+enum conf_rollback { CONF_ROLLBACK_FOLLOW, CONF_ROLLBACK_HOLD };
 /* A key with a lease or session at the source: copied as a plain key, copied
  * and bound to a lease of kvmirror, or not copied. */
 enum conf_leases { CONF_LEASES_DROP, CONF_LEASES_KEEP, CONF_LEASES_SKIP };
@@ -102,6 +104,7 @@ struct conf_route {
 	enum conf_repair verify_repair;
 	enum conf_escape escape;
 	enum conf_drift drift;
+	enum conf_rollback rollback;
 	uint64_t keep_replaced; /* see conf_keep_ms; 0: the default */
 	enum conf_leases leases;
 	unsigned lease_ttl; /* seconds; 0: the default */

@@ -3,9 +3,9 @@
  *
  * The counters are saved as one text, "puts=1 deletes=2 ...", and read by their
  * names. So counters can be added or removed without another schema. The
- * source's run, the hold, the replaced values and the dropped attributes follow
- * them; a version that does not know these ignores them. The text ends with
- * "example KEY", where every version stops reading numbers. */
+ * source's run, the hold, the replaced values, the doubt and the dropped
+ * attributes follow them; a version that does not know these ignores them. The
+ * text ends with "example KEY", where every version stops reading numbers. */
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +28,18 @@
 #define REPLACED_MAP(X) \
 	X(values) X(file_ms) X(file_values) X(rollback_ms) X(earlier_history)
 #define REPLACED_NUMBERS (sizeof(struct state_replaced) / sizeof(uint64_t))
+/* Likewise, those of struct state_doubt, as doubt_NAME. */
+#define DOUBT_MAP(X)                                              \
+	X(known)                                                  \
+	X(cause)                                                  \
+	X(hold)                                                   \
+	X(overwrites)                                             \
+	X(deletes)                                                \
+	X(released)                                               \
+	X(mark)                                                   \
+	X(mark_ms) X(accepted_mark) X(accepted_mark_ms) X(source) \
+	    X(source_index) X(accepted_source)
+#define DOUBT_NUMBERS (sizeof(struct state_doubt) / sizeof(uint64_t))
 
 #define X(name, help) +sizeof(#name) + 22
 static_assert(COUNTERS_MAX >
@@ -35,6 +47,7 @@ static_assert(COUNTERS_MAX >
 		      (5 + HOLD_NUMBERS) * (sizeof "hold_needs_percent" + 22) +
 		      REPLACED_NUMBERS *
 			  (sizeof "replaced_earlier_history" + 22) +
+		      DOUBT_NUMBERS * (sizeof "doubt_accepted_mark_ms" + 22) +
 		      sizeof EXAMPLE + SLICE_PRINT_MAX,
 	      "the counters fit");
 #undef X
@@ -62,6 +75,13 @@ void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 			     cp->replaced.name);                   \
 	}
 	REPLACED_MAP(X)
+#undef X
+#define X(name)                                                 \
+	if (cp->doubt.name != 0) {                              \
+		p += sprintf(p, "doubt_" #name "=%" PRIu64 " ", \
+			     cp->doubt.name);                   \
+	}
+	DOUBT_MAP(X)
 #undef X
 	if (cp->keeps_drift && !cp->complete) {
 		p += sprintf(p, "keeps_drift=1 ");
@@ -114,6 +134,12 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 		cp->replaced.member = value;                   \
 	}
 	REPLACED_MAP(X)
+#undef X
+#define X(member)                                           \
+	if (slice_eq(given, slice_str("doubt_" #member))) { \
+		cp->doubt.member = value;                   \
+	}
+	DOUBT_MAP(X)
 #undef X
 }
 
@@ -560,7 +586,9 @@ static int summary_complete(struct state *st, struct state_summary *s,
 {
 	int status = state_checkpoint_load(st, s->route, &s->checkpoint, err);
 
-	if (s->held == 0 || !s->checkpoint.complete) {
+	if (s->checkpoint.doubt.hold != 0) {
+		s->hold = s->checkpoint.doubt.hold;
+	} else if (s->held == 0 || !s->checkpoint.complete) {
 		s->hold = 0;
 	}
 	return status == KV_OK ? state_orders_load(st, s->name, &s->orders, err)

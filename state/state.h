@@ -198,6 +198,41 @@ struct state_replaced {
 	uint64_t earlier_history;
 };
 
+/* Why a route is in doubt. The numbers are saved. */
+enum state_doubt_cause {
+	STATE_DOUBT_NONE,
+	STATE_DOUBT_MARK,    /* its target took over from a similar store */
+	STATE_DOUBT_ROLLBACK /* its source went back, or was replaced */
+};
+
+/* A route in doubt writes nothing until a person releases it, see
+ * agent/rules/doubt.h. All members are numbers, as they are saved by name. */
+struct state_doubt {
+	uint64_t known; /* 0 in a checkpoint of an older version */
+	uint64_t cause; /* enum state_doubt_cause */
+	/* The ID that a release has to name; 0: the keys are not counted yet.
+	 */
+	uint64_t hold;
+	/* What a reconcile would do to the target's keys. */
+	uint64_t overwrites;
+	uint64_t deletes;
+	/* A release, which lasts until the next reconcile has ended. */
+	uint64_t released;
+
+	/* The generation and time of the primary mark that is the cause, and of
+	 * the last one that was accepted. */
+	uint64_t mark;
+	uint64_t mark_ms;
+	uint64_t accepted_mark;
+	uint64_t accepted_mark_ms;
+
+	/* The source after it went back: a hash of its identity, or 0, and its
+	 * index. `accepted_source` lasts until the next reconcile has ended. */
+	uint64_t source;
+	uint64_t source_index;
+	uint64_t accepted_source;
+};
+
 struct state_checkpoint {
 	/* All changes up to this index are in the target; 0: no first copy has
 	 * finished. */
@@ -228,6 +263,7 @@ struct state_checkpoint {
 	uint64_t fuse_older[STATE_FUSE_OLDER];
 	struct state_hold hold;
 	struct state_replaced replaced;
+	struct state_doubt doubt;
 	struct state_counters counters;
 	struct state_dropped dropped;
 	/* Without `complete`: only a changed setting calls for the reconcile,

@@ -97,7 +97,7 @@ static const struct cli_option own_options[] = {
 	{"key", 0, "KEY", STATUS, KIND_TEXT, AT(key),
 	 "explain the state of one key, such as /a/b"},
 	{"hold", 0, "ID", CTL, KIND_TEXT, AT(hold),
-	 "release: the ID of the held deletes, as shown by `kvmirror status`"},
+	 "release: the ID of the hold, as shown by `kvmirror status`"},
 	{"max-writes", 0, "N", CTL, KIND_TEXT, AT(max_writes),
 	 "limit: write at most N keys per second; 0 means no limit"},
 	{"max-bytes", 0, "N", CTL, KIND_TEXT, AT(max_bytes),

@@ -100,7 +100,7 @@ static int check_args(const struct cli_args *a, const struct order *order,
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "ctl release: --hold ID is missing; `kvmirror status` "
-		    "shows the held deletes and the full command");
+		    "shows what is held and the full command");
 	}
 	return KV_OK;
 }

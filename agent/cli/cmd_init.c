@@ -27,6 +27,10 @@ static const char head[] =
 
 static const char tail[] =
     "\n"
+    "    # What to do if the source goes back to a backup or is replaced:\n"
+    "    # hold (write nothing until you decide) or follow.\n"
+    "    rollback: hold\n"
+    "\n"
     "    # What to do if another client wrote a different value at the "
     "target:\n"
     "    # source-wins, target-wins or stop.\n"

@@ -76,8 +76,7 @@ static void print_facts(struct out *o, const json_t *c)
 			 json_text_of(c, "primary"),
 			 !json_is_true(json_object_get(c, "state_known"))
 			     ? "no state file knows the route"
-			 : json_number_of(json_object_get(c, "held"), "count") >
-				 0
+			 : json_is_true(json_object_get(c, "source_went_back"))
 			     ? "the old store was wiped or rolled back"
 			     : "the first copy has not finished");
 	}

@@ -178,16 +178,32 @@ static void print_replaced(struct out *o, const json_t *replaced)
 	print_line(o, "  ", label, replaced, "restore");
 }
 
-/* The line to type when deletes are held. */
+/* What a release of the route does. */
+static const char *release_effect(const json_t *r)
+{
+	const char *cause = text(json_object_get(r, "doubt"), "cause");
+
+	if (cause == NULL) {
+		return "to allow these deletes";
+	}
+	if (strcmp(cause, "mark") == 0) {
+		return "warning: a release overwrites what applications have "
+		       "written to the target; only if the source is not the "
+		       "old store";
+	}
+	return "to make the target equal to this source";
+}
+
+/* The line to type when deletes are held, or the route is in doubt. */
 static void print_release(struct out *o, const json_t *r)
 {
 	if (text(r, "hold") == NULL || is_phase(r, "STOPPED") ||
 	    is_phase(r, "UNCONFIGURED")) {
 		return; /* nothing waits, or no agent could do it */
 	}
-	out_text(
-	    o, "  to allow these deletes: kvmirror ctl release %s --hold %s\n",
-	    LONG_ROUTE_WORD(word(r, "name")), text(r, "hold"));
+	out_text(o, "  %s: kvmirror ctl release %s --hold %s\n",
+		 release_effect(r), LONG_ROUTE_WORD(word(r, "name")),
+		 text(r, "hold"));
 }
 
 /* The next step after a failover. */

@@ -96,6 +96,8 @@ enum cutover_rights { CUTOVER_NOT_TRIED, CUTOVER_MAY_WRITE, CUTOVER_DENIED };
 /* What the state file knows of the store that a failover makes primary. */
 struct failover_facts {
 	bool known; /* it has a ledger of the route */
+	bool is_in_doubt;
+	bool source_went_back; /* and the route is held for that reason */
 	/* The store has all that the old one had up to here; 0: unknown. */
 	uint64_t index, ms;
 	struct cutover_keys held, quarantined;

@@ -168,12 +168,15 @@ static void facts_work(void *ctx)
 
 	if (state_summary_of(st, c->st.from, &arena, &s, NULL) == KV_OK &&
 	    s != NULL && list_facts(st, s, &arena, f, NULL) == KV_OK) {
-		/* The index of a wiped source says nothing about the keys whose
-		 * deletes are held. */
-		bool is_wiped = s->held > 0 && s->checkpoint.hold.replaced != 0;
+		const struct state_checkpoint *cp = &s->checkpoint;
 
 		f->known = true;
-		f->index = is_wiped ? 0 : s->checkpoint.index;
+		f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
+		f->source_went_back = cp->doubt.cause == STATE_DOUBT_ROLLBACK ||
+				      (s->held > 0 && cp->hold.replaced != 0);
+		/* The index of such a source says nothing about the keys that
+		 * are held. */
+		f->index = f->source_went_back ? 0 : cp->index;
 		f->ms =
 		    s->live.wall_ms - KV_MIN(s->live.lag_ms, s->live.wall_ms);
 	}
@@ -194,6 +197,7 @@ enum cutover_result failover_check_facts(struct cutover *c)
 	const struct agent_route *live = agent_find(c->agent, c->st.from);
 	struct failover_facts *f = &c->st.facts;
 	struct route_status now = {0};
+	bool is_held;
 
 	if (c->failover.repeats) {
 		return CUTOVER_PROCEED;
@@ -210,8 +214,8 @@ enum cutover_result failover_check_facts(struct cutover *c)
 		f->ms = 0;
 	}
 	c->st.index = f->index;
-	c->st.needs_force =
-	    c->st.old_answers && f->held.n == 0 && now.phase != ROUTE_HELD;
+	is_held = f->held.n > 0 || f->is_in_doubt || now.phase == ROUTE_HELD;
+	c->st.needs_force = c->st.old_answers && !is_held;
 	return CUTOVER_PROCEED;
 }
 

@@ -200,6 +200,12 @@ static bool is_target_of_other(struct agent_route *r)
 	return false;
 }
 
+/* False for the route of `kvmirror sync`. */
+static bool is_configured(const struct agent_route *r)
+{
+	return r->agent->p.reload || strcmp(r->conf.name, "sync") != 0;
+}
+
 static int open_stores(struct agent_route *r, struct kv_err *err)
 {
 	struct agent *a = r->agent;
@@ -229,8 +235,8 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		agent_marks_init(&r->at, a, &r->conf, r->source, r->target);
 		if (is_pass(r)) {
 			r->at.marks.route = r->pass.route;
-		} else if (!a->p.reload && strcmp(r->conf.name, "sync") == 0) {
-			r->at.marks.route = ""; /* it is in no configuration */
+		} else if (!is_configured(r)) {
+			r->at.marks.route = "";
 		}
 		r->at.marks.found_news = found_news_cb;
 		r->at.marks.awaits_rejoin = a->p.reload && !is_pass(r);
@@ -264,6 +270,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	    .dry_run = a->p.dry_run,
 	    .repair = a->p.repair || rejoins,
 	    .rejoins = rejoins,
+	    .holds_at_mark = is_configured(r),
 	    .adopt = r->pass.adopt,
 	    /* If its ledger is of other stores, the way back must fail. */
 	    .keep_others =

@@ -231,6 +231,9 @@ static const char *find_obstacle(const struct catch_up *c)
 	if (s->live.error[0] != '\0') {
 		return s->live.error;
 	}
+	if (s->checkpoint.doubt.hold != 0) {
+		return "the route is in doubt, and waits for a person";
+	}
 	if (s->live.held[0] != '\0' && s->held == 0) {
 		return s->live.held; /* a conflict has stopped it */
 	}

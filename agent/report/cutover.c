@@ -173,6 +173,8 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 	if (st->order.kind == CUTOVER_FAILOVER) {
 		json_add_bool(object, "source_answers", st->old_answers);
 		json_add_bool(object, "state_known", st->facts.known);
+		json_add_bool(object, "source_went_back",
+			      st->facts.source_went_back);
 		add_known(object, "complete_index", st->facts.index);
 		add_known(object, "complete_ms", st->facts.ms);
 		add_keys(object, "held", &st->facts.held);

@@ -137,7 +137,7 @@ static const struct row rows[] = {
 	GAUGE("foreign_keys", "Keys that exist only at the target and that the route did not write.", foreign),
 	GAUGE("yielded_keys", "Keys for which the target's version was kept.",
 	      yielded),
-	GAUGE("held_keys", "Keys whose deletes are held until an operator releases them.", held),
+	GAUGE("held_keys", "Keys whose deletes are held until an operator releases them, or that a route in doubt would overwrite or delete.", held),
 	FIRST("quarantined_keys", GAUGE, "Keys that currently cannot be copied.",
 	      "reason=\"size\"", quarantine[SHOWN_SIZE]),
 	NEXT("reason=\"name\"", quarantine[SHOWN_NAME]),
@@ -254,7 +254,8 @@ static void fill(struct figures *f, const struct agent_route *r)
 	f->keys = st.keys;
 	f->foreign = st.foreign;
 	f->yielded = st.conflicts_open;
-	f->held = st.held_keys;
+	f->held = st.doubt.hold != 0 ? st.doubt.overwrites + st.doubt.deletes
+				     : st.held_keys;
 	f->rollback_ms = st.replaced.rollback_ms;
 	f->written_bytes = st.written_bytes;
 	f->copy_keys = st.progress.keys;

@@ -110,6 +110,7 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->counters = r->checkpoint.counters;
 	st->dropped = r->checkpoint.dropped;
 	st->replaced = r->checkpoint.replaced;
+	st->doubt = r->checkpoint.doubt;
 	st->stopped = !f->in_use;
 	(void)snprintf(st->error.text, sizeof st->error.text, "%s",
 		       error_of(f, r));

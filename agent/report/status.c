@@ -64,6 +64,21 @@ static void add_hold(json_t *object, uint64_t hold)
 	json_add_text(object, "hold", hold == 0 ? NULL : text);
 }
 
+static void add_doubt(json_t *object, const struct state_doubt *d)
+{
+	json_t *part;
+
+	if (d->hold == 0) {
+		(void)json_object_set_new(object, "doubt", json_null());
+		return;
+	}
+	part = json_add_object(object, "doubt");
+	json_add_text(part, "cause",
+		      d->cause == STATE_DOUBT_MARK ? "mark" : "rollback");
+	add_number(part, "overwrites", d->overwrites);
+	add_number(part, "deletes", d->deletes);
+}
+
 static void add_orders(json_t *object, const struct route_status *s)
 {
 	json_t *part;
@@ -269,6 +284,7 @@ json_t *status_json(const struct report_status *s)
 	add_counts(object, r);
 	json_add_text(object, "held", r->held);
 	add_hold(object, r->hold);
+	add_doubt(object, &r->doubt);
 	add_replaced(object, s);
 	add_errors(object, s);
 	json_add_bool(object, "seeded", r->seeded);

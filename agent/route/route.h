@@ -15,7 +15,8 @@
  *                tries again slowly
  *   HELD         some deletes wait for a person; everything else goes on.
  *                Under `conflict: stop` a conflict stops the whole route, which
- *                checks again later whether it may go on
+ *                checks again later whether it may go on. So does a doubt, see
+ *                agent/rules/doubt.h
  *   PAUSED       a person has paused the route: it stands still and writes
  *                nothing until it is resumed
  *   CUT          the route was cut over: it never writes again. The agent shows
@@ -131,9 +132,11 @@ struct route_status {
 	 * is none. See upkeep/lag.h. */
 	uint64_t lag_ms;
 	const char *held; /* reason, or NULL */
-	/* The deletes that wait: the id is another one as soon as others wait,
-	 * or more. 0: none wait, or they are being counted anew. */
+	/* The doubt, or else the deletes that wait: the id is another one as
+	 * soon as others wait, or more. 0: none wait, or they are being counted
+	 * anew. */
 	uint64_t hold;
+	struct state_doubt doubt; /* the route is in doubt if doubt.hold != 0 */
 	bool paused; /* by a person; also true while the phase is another one */
 	uint64_t paused_since_ms;
 	uint64_t paused_until_ms; /* 0: until it is resumed */
@@ -193,6 +196,9 @@ struct route_params {
 	 * target is primary. Borrowed; the route notes the stores' identities
 	 * in it. */
 	struct marks *marks;
+	/* A mark that may name the source under another address puts the route
+	 * in doubt. false: it warns, saves what it replaces, and goes on. */
+	bool holds_at_mark;
 	/* Or NULL. Borrowed; start the route only when its lead is taken. */
 	struct journal *journal;
 	struct replaced_place saves;
@@ -269,7 +275,7 @@ enum route_order {
 	/* Compare both stores as a whole. A paused route does so when it is
 	 * resumed. */
 	ROUTE_ORDER_RECONCILE,
-	/* Carry out the deletes that wait, once. */
+	/* End the doubt, or else carry out the deletes that wait, once. */
 	ROUTE_ORDER_RELEASE,
 	/* Compare both stores while the route follows, see upkeep/verify.h. */
 	ROUTE_ORDER_VERIFY,

@@ -7,6 +7,7 @@
  *   route_trouble.c    errors and restarts
  *   route_load.c       LOAD: reads what the state knows of the route
  *   route_start.c      after CHECK: resume, or reconcile?
+ *   route_doubt.c      COUNT and DOUBT: a route that waits for a person
  *   route_recover.c    RECOVER: settles writes that an earlier run left open
  *   route_reconcile.c  PREPARE to FINISH: compares both stores as a whole
  *   route_meanwhile.c  copies changes while the scan is under way
@@ -79,7 +80,7 @@ struct route_load {
 
 /* See route_reconcile.c. */
 struct route_scan {
-	struct scope_job job; /* of PREPARE and FINISH */
+	struct scope_job job; /* of DOUBT, PREPARE and FINISH */
 	struct state_checkpoint cp;
 	struct env_history history;
 	bool needs_deleted; /* see revived_load */
@@ -89,6 +90,9 @@ struct route_scan {
 	uint64_t keys;	    /* of the ledger as it began */
 	uint64_t end_index; /* the source's as it ended */
 	struct scope_timer meanwhile_timer;
+	/* A scan that writes nothing: the keys that it would destroy. */
+	uint64_t overwrites;
+	uint64_t deletes;
 };
 
 /* An error has stopped something (upkeep.trouble). The timer starts the next
@@ -128,6 +132,7 @@ struct route_steer {
 	int64_t route;		   /* env.route when the job began */
 	uint64_t wall_ms;
 	struct state_orders next; /* its result */
+	bool ends_doubt;	  /* the same */
 	struct kv_err err;
 	struct scope_timer answer_timer; /* see route_maybe_answer() */
 	uint64_t answer_ms;		 /* the latest time for that answer */
@@ -281,9 +286,12 @@ void route_restart_later(struct route *r, const struct kv_err *err,
 			 const char *why);
 /* A store was replaced: restarts the other route of a pair, too. */
 void route_restart_reverse(struct route *r);
-/* Stops the route because of a conflict under `stop`. It restarts after some
- * time to see whether the conflict is still there. A one-shot ends. */
+/* Stops the route because of a conflict under `stop`, or a doubt. It restarts
+ * after some time to see whether the cause is still there. A one-shot ends. */
 void route_stop_at_conflict(struct route *r, const char *reason);
+/* Restarts a route that writes, if a check of the marks has given it a cause
+ * for doubt. True: it has. */
+bool route_stop_at_new_mark(struct route *r);
 /* Ends the route in DONE with this status: a one-shot, or a route whose stores
  * have never answered. route_close still has to free it. */
 void route_done(struct route *r, int status);
@@ -301,6 +309,19 @@ void route_history_checked(struct history_check *check);
 /* Takes over the result of the stage CHECK, and fills in what follows from it.
  */
 void route_conclude_check(struct route *r, struct stage_facts *f);
+
+/* ---- route_doubt.c ---- */
+
+/* After CHECK: is the route in doubt? */
+void route_judge_doubt(struct route *r, struct stage_facts *f);
+/* Makes r->held agree with the checkpoint's doubt. */
+void route_show_doubt(struct route *r);
+void route_begin_count(struct route *r);
+/* For each decision of a scan that writes nothing. */
+void route_count_decision(struct route *r, const struct seed_decision *d);
+/* That scan has ended. True: a run would be held. */
+bool route_end_count(struct route *r);
+void route_begin_doubt(struct route *r);
 
 /* ---- route_recover.c ---- */
 

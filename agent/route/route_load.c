@@ -56,14 +56,21 @@ static int check_others(struct route *r, struct route_load *l)
 	int rv = state_summary_of(r->env.state, r->p.conf->name, &l->arena, &s,
 				  &l->err);
 
-	if (rv == KV_OK && s != NULL && s->stores[0] != '\0' &&
-	    !l->same_stores(slice_str(s->stores), ours)) {
-		rv = kv_fail(&l->err, KV_BAD_ARGUMENT,
-			     "the state file belongs to a different source, "
-			     "target or --escape; use a separate --state file "
-			     "(or remove this one to start over)");
+	if (rv != KV_OK || s == NULL || s->stores[0] == '\0' ||
+	    l->same_stores(slice_str(s->stores), ours)) {
+		return rv;
 	}
-	return rv;
+	/* This state file may be all that protects the primary. */
+	if (r->p.conf->way_back) {
+		return kv_fail(
+		    &l->err, KV_BAD_ARGUMENT,
+		    "the route was switched with a different source, "
+		    "target or escape setting; put these back into "
+		    "the configuration, and keep the state file");
+	}
+	return kv_fail(&l->err, KV_BAD_ARGUMENT,
+		       "the state file belongs to a different source, target "
+		       "or --escape; use a separate --state file");
 }
 
 /* Finds the row of the route in the state, or makes it. */
@@ -238,6 +245,7 @@ static void take_over(struct route *r, struct route_load *l)
 	lag_loaded(&r->lag, &l->before);
 	verifier_loaded(&r->verify);
 	route_steer_loaded(r);
+	route_show_doubt(r);
 	if (l->match == STATE_ROUTE_STORES) {
 		LOG_WARN("the stores are not the same as before: starting a "
 			 "new ledger",

@@ -142,7 +142,9 @@ static void end_dry_run(struct route *r)
 					.yielded = r->plan.yielded};
 	char reason[KV_ERR_TEXT_MAX];
 
-	if (r->seed.stop_reason[0] != '\0') {
+	if (route_end_count(r)) {
+		route_done(r, KV_OK);
+	} else if (r->seed.stop_reason[0] != '\0') {
 		route_stop_at_conflict(r, r->seed.stop_reason);
 	} else if (scan_deletes_must_wait(r, reason, sizeof reason) &&
 		   held_cause(&r->held, confirmed, reason, sizeof reason) !=
@@ -194,6 +196,11 @@ static void on_seed_end(struct seed *s)
 {
 	struct route *r = s->ctx;
 
+	if (r->stage == STAGE_COUNT) {
+		(void)route_end_count(r);
+		route_work_done(r, STAGE_COUNT);
+		return;
+	}
 	r->scan.end_index = seed_source_end(s);
 	r->held.source_empty = seed_source_count(s) == 0;
 	if (s->stopped) {
@@ -238,6 +245,10 @@ static void on_decision(struct seed *s, const struct seed_decision *d)
 {
 	struct route *r = s->ctx;
 
+	route_count_decision(r, d);
+	if (r->stage == STAGE_COUNT) {
+		return;
+	}
 	plan_add(&r->plan, d);
 	if (plan_is_full(&r->plan)) {
 		s->waits_for_owner = true;

@@ -39,6 +39,12 @@ static const char *reconcile_reason(const struct route *r)
 	if (r->load.match == STATE_ROUTE_FILTERS) {
 		return "the filters or the policies changed";
 	}
+	if (cp->doubt.cause != STATE_DOUBT_NONE) {
+		return "the route is in doubt, and counts what it would change";
+	}
+	if (cp->doubt.released != 0 || r->load.cp.doubt.cause != 0) {
+		return "the route was in doubt";
+	}
 	if (r->env.lists.held > 0 &&
 	    r->p.conf->delete_policy == CONF_DELETE_ALL) {
 		return "deletes of foreign keys may be held, and are checked "
@@ -161,6 +167,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	if (f->must_mark) {
 		return;
 	}
+	route_judge_doubt(r, f);
 	why = reconcile_reason(r);
 	r->turn.begin = turn_begins;
 	f->reconciles = why != NULL;
@@ -246,7 +253,7 @@ void route_history_checked(struct history_check *check)
 	} else if (check->new_source || check->new_target ||
 		   check->doubt_source || check->doubt_target) {
 		restart_after_check(r);
-	} else {
+	} else if (!route_stop_at_new_mark(r)) {
 		resume(r);
 	}
 }

@@ -142,7 +142,9 @@ static void add_commands(const struct route *r, struct route_status *out)
 		out->command = "pause"; /* what is under way is finished */
 		out->command_since_ms = s->wall_ms;
 	}
-	if (r->env.pos.cp.complete && r->env.lists.held > 0) {
+	if (r->env.pos.cp.doubt.hold != 0) {
+		out->hold = r->env.pos.cp.doubt.hold;
+	} else if (r->env.pos.cp.complete && r->env.lists.held > 0) {
 		out->hold = r->env.lists.hold;
 	}
 }
@@ -183,6 +185,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->past = store_past(r->env.source);
 	out->dropped = r->env.pos.cp.dropped;
 	out->replaced = r->env.pos.cp.replaced;
+	out->doubt = r->env.pos.cp.doubt;
 	out->saved_values = r->env.counts.saved_values;
 	out->left_alone = r->env.lists.left;
 	out->conflicts_open = r->env.lists.yielded;

@@ -3,7 +3,8 @@
  *   PAUSE      finishes what is under way, then LOAD and PAUSED
  *   RESUME     LOAD: continues at its checkpoint, as after a start
  *   RECONCILE  LOAD: reconcile_reason() finds the command
- *   RELEASE    upkeep/held.c applies the released deletes
+ *   RELEASE    upkeep/held.c applies the released deletes; a route that was in
+ *              doubt goes to LOAD
  *   VERIFY     upkeep/verify.c begins when the route follows
  *   CANCEL     takes RECONCILE, RELEASE or VERIFY back
  *
@@ -15,6 +16,7 @@
 
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
+#include "state/commit.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
 
@@ -88,6 +90,33 @@ int route_save_order(struct state *st, const char *name,
 	return rv == KV_OK ? state_orders_save(st, name, o, err) : rv;
 }
 
+/* Releases the route's doubt if it has one, and otherwise its held deletes. */
+static int save_release(struct state *st, const char *name,
+			struct route_steer *s)
+{
+	struct state_checkpoint cp;
+	struct state_commit c = {.route = s->route, .checkpoint = &cp};
+	int rv = state_checkpoint_load(st, s->route, &cp, &s->err);
+
+	if (rv != KV_OK) {
+		return rv;
+	}
+	if (cp.doubt.hold == 0) {
+		return state_held_release(st, s->route, name, s->now->hold,
+					  s->wall_ms, &s->next, &s->err);
+	}
+	if (cp.doubt.hold != s->now->hold) {
+		return kv_fail(&s->err, KV_KEY_MODIFIED,
+			       "nothing is released: the route is held under "
+			       "another ID; review its status, and release it "
+			       "with the ID that is shown there");
+	}
+	doubt_release(&cp.doubt);
+	s->ends_doubt = true;
+	rv = state_orders_load(st, name, &s->next, &s->err);
+	return rv == KV_OK ? state_commit(st, &c, &s->err) : rv;
+}
+
 static void save_work(void *ctx)
 {
 	struct route *r = ctx;
@@ -100,8 +129,7 @@ static void save_work(void *ctx)
 		return; /* refused */
 	}
 	if (c->order == ROUTE_ORDER_RELEASE && s->route != 0) {
-		s->err.status = state_held_release(
-		    st, s->route, name, c->hold, s->wall_ms, &s->next, &s->err);
+		s->err.status = save_release(st, name, s);
 		return;
 	}
 	if (c->order == ROUTE_ORDER_CANCEL && s->route != 0) {
@@ -120,6 +148,10 @@ static void save_work(void *ctx)
 static void maybe_refuse(const struct route *r, const struct route_command *c,
 			 struct kv_err *err)
 {
+	if (r->held.is_doubt) {
+		return; /* nothing has started, and a release is checked later
+			 */
+	}
 	if (c->order == ROUTE_ORDER_RELEASE && r->held.is_held &&
 	    r->env.lists.held == 0) {
 		(void)kv_fail(
@@ -152,6 +184,7 @@ static void start_next(struct route *r)
 	}
 	s->now = kv_container_of(first, struct route_command, link);
 	s->wall_ms = sched_wall(r->env.sched);
+	s->ends_doubt = false;
 	kv_err_clear(&s->err);
 	maybe_refuse(r, s->now, &s->err);
 	s->route = r->env.route;
@@ -385,6 +418,22 @@ static void reconcile_route(struct route *r)
 	}
 }
 
+/* LOAD finds the release of a doubt. */
+static void release_route(struct route *r)
+{
+	if (!r->steer.ends_doubt) {
+		held_judge_again(&r->held);
+		return;
+	}
+	LOG_INFO("released", LOG_S("route", r->p.conf->name));
+	r->env.pos.cp.doubt.hold = 0;
+	held_clear_doubt(&r->held);
+	if (r->restart.after == STAGE_HELD) {
+		r->restart.after = STAGE_WAIT;
+	}
+	route_stop(r);
+}
+
 static void obey(struct route *r, enum route_order order)
 {
 	await_end(r);
@@ -409,7 +458,7 @@ static void obey(struct route *r, enum route_order order)
 		break;
 	case ROUTE_ORDER_RELEASE:
 	default:
-		held_judge_again(&r->held);
+		release_route(r);
 		break;
 	}
 }

@@ -125,6 +125,16 @@ static void stop_at_mark(struct route *r, const struct kv_err *err)
 	}
 }
 
+bool route_stop_at_new_mark(struct route *r)
+{
+	if (r->u.mode < UPKEEP_RECONCILES || !env_meets_new_mark(&r->env)) {
+		return false;
+	}
+	route_restart(r, "the target has a new primary mark");
+	route_stop(r); /* also if it is being closed */
+	return true;
+}
+
 /* Waits before the next check, or gives up. */
 static void back_off(struct route *r, const struct kv_err *err)
 {
@@ -169,6 +179,9 @@ void route_trouble(struct route *r, const struct kv_err *err)
 	if (r->env.marks != NULL && r->env.marks->cut &&
 	    err->status == KV_BAD_ARGUMENT) {
 		stop_at_mark(r, &hinted);
+		return;
+	}
+	if (route_stop_at_new_mark(r)) {
 		return;
 	}
 	r->trouble.error = hinted;

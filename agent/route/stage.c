@@ -15,6 +15,12 @@ static enum route_stage after_check(const struct stage_facts *f)
 	if (f->awaits_turn) {
 		return STAGE_TURN;
 	}
+	if (f->is_in_doubt && !f->dry_run) {
+		return STAGE_COUNT;
+	}
+	if (f->accepts_marks && !f->reconciles) {
+		return STAGE_DOUBT; /* PREPARE would save that, too */
+	}
 	return f->reconciles ? STAGE_PREPARE : STAGE_RECOVER;
 }
 
@@ -41,6 +47,8 @@ static enum route_stage after_work(const struct stage_facts *f)
 	case STAGE_LEASE:
 	case STAGE_TURN:
 		return STAGE_CHECK; /* the last check is out of date */
+	case STAGE_COUNT:
+		return STAGE_DOUBT;
 	case STAGE_PREPARE:
 		return f->dry_run ? STAGE_SEED : STAGE_RECOVER;
 	case STAGE_RECOVER:
@@ -71,6 +79,7 @@ static enum route_stage after_work(const struct stage_facts *f)
 					   : STAGE_RELEASE;
 	case STAGE_COUNTERS:
 		return STAGE_RELEASE;
+	case STAGE_DOUBT:
 	case STAGE_RELEASE:
 	case STAGE_FOLLOW:
 	case STAGE_HELD:

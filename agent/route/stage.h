@@ -4,6 +4,8 @@
  *   WAIT -> LOAD -+-> PAUSED -> WAIT
  *                 `-> CHECK -+-> LEASE -> CHECK
  *                            +-> TURN -> CHECK
+ *                            +-> COUNT -> DOUBT -> HELD    (it is in doubt)
+ *                            +-> DOUBT -> WAIT             (after an upgrade)
  *                            +-> RECOVER -> FOLLOW         (it resumes)
  *                            `-> PREPARE -> RECOVER -> WATCH -> SEED
  *
@@ -28,6 +30,8 @@ enum route_stage {
 	STAGE_CHECK,   /* checks the history of both stores */
 	STAGE_LEASE,   /* gets the lease at the target */
 	STAGE_TURN,    /* waits while other routes reconcile */
+	STAGE_COUNT,   /* in doubt: counts what a reconcile would destroy */
+	STAGE_DOUBT,   /* saves the doubt, or that there is none */
 	STAGE_RECOVER, /* settles writes that an earlier run left open */
 	STAGE_PREPARE, /* a reconcile begins: empties the lists in the state */
 	STAGE_WATCH,   /* opens the watch before the first page is read */
@@ -39,7 +43,7 @@ enum route_stage {
 	STAGE_COUNTERS, /* one-shot: raises the counters of sequential names */
 	STAGE_RELEASE,	/* one-shot: checks once whether held deletes may go */
 	STAGE_FOLLOW,	/* copies each change of the source to the target */
-	STAGE_HELD,	/* a conflict under `stop`: nothing is copied */
+	STAGE_HELD, /* a doubt, or a conflict under `stop`: nothing is copied */
 	STAGE_DONE,
 	STAGE_NONE /* as a result of next_stage: no stage begins */
 };
@@ -67,6 +71,9 @@ struct stage_facts {
 	/* The results of CHECK. */
 	bool needs_lease;
 	bool must_mark; /* LOAD has yet to save that a store was replaced */
+	bool is_in_doubt;
+	bool
+	    accepts_marks; /* an older version's checkpoint has yet to say so */
 	bool reconciles;
 	bool awaits_turn;
 

@@ -32,6 +32,7 @@ static void begin_turn(struct route *r)
 static void begin_held(struct route *r)
 {
 	route_retry_after(r, held_delay_ms(&r->held));
+	mark_watch_start(&r->marks);
 	if (r->p.changed != NULL) {
 		r->p.changed(r, r->p.ctx);
 	}
@@ -80,6 +81,8 @@ static const struct {
     [STAGE_CHECK]    = {begin_check,         ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_LEASE]    = {begin_lease,         ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_TURN]     = {begin_turn,          ROUTE_PROBING,     UPKEEP_WAITS},
+    [STAGE_COUNT]    = {route_begin_count,   ROUTE_PROBING,     UPKEEP_STARTS},
+    [STAGE_DOUBT]    = {route_begin_doubt,   ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_RECOVER]  = {route_begin_recover, ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_PREPARE]  = {route_begin_prepare, ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_WATCH]    = {route_begin_watch,   ROUTE_RECONCILING, UPKEEP_RECONCILES},
@@ -130,6 +133,9 @@ static void show_phase(struct route *r)
 		phase = ROUTE_PROBING;
 	} else if (phase == ROUTE_LOADING && route_is_paused(r)) {
 		phase = ROUTE_PAUSED;
+	} else if (r->held.is_doubt && r->p.follow && !route_is_paused(r) &&
+		   r->stage != STAGE_DONE) {
+		phase = ROUTE_HELD; /* also while it is checked again */
 	}
 	route_set_phase(r, phase);
 }
@@ -182,6 +188,7 @@ static bool is_drained(struct route *r)
 /* Cancels the stage if it cannot continue, or has nothing left to do. */
 static void maybe_stop(struct route *r)
 {
+	(void)route_stop_at_new_mark(r);
 	if (r->u.mode >= UPKEEP_RECONCILES && lease_is_needed(&r->lease)) {
 		route_restart(
 		    r,

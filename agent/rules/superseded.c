@@ -13,7 +13,8 @@ bool superseded_by_row(struct superseded_route route,
 	bool is_current = row->kind == STATE_ROW_OWNED ||
 			  (row->kind == STATE_ROW_STALE && route.stale_is_kept);
 
-	return is_current && is_of_this_history(route, row->source_index);
+	return is_current && !route.was_held &&
+	       is_of_this_history(route, row->source_index);
 }
 
 static bool is_value_of_row(const struct reconcile_in *in)
@@ -68,7 +69,7 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		const struct reconcile_out *out)
 {
 	PRE(in->target.present);
-	if (out->conflict || may_have_gone_back(route, in)) {
+	if (out->conflict || route.was_held || may_have_gone_back(route, in)) {
 		return false;
 	}
 	if (in->row != NULL && superseded_by_row(route, in->row) &&

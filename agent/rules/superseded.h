@@ -18,6 +18,8 @@ struct superseded_route {
 	/* Rows of kind STALE are copies that `delete: never` has kept.
 	 * Otherwise they may stand for a hold, or for an earlier history. */
 	bool stale_is_kept;
+	/* The route carries out the release of a doubt. */
+	bool was_held;
 };
 
 /* For a change of the source's present history, if the target has the value

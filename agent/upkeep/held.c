@@ -20,6 +20,14 @@ void held_set(struct held *h, const char *reason)
 	(void)snprintf(h->reason, sizeof h->reason, "%s", reason);
 }
 
+void held_clear_doubt(struct held *h)
+{
+	h->is_doubt = false;
+	h->is_held = false;
+	h->reason[0] = '\0';
+	backoff_reset(&h->backoff);
+}
+
 /* No delete waits any more. */
 static void end_hold(struct held *h)
 {

@@ -19,8 +19,9 @@ struct held {
 	struct apply *once; /* applies the deletes of a one-shot */
 	bool source_empty;  /* the last scan found no key at the source */
 
-	/* Deletes are held, or a conflict has stopped the route. */
+	/* Deletes are held, or a conflict or a doubt has stopped the route. */
 	bool is_held;
+	bool is_doubt;
 	char reason[KV_ERR_TEXT_MAX];
 	struct backoff backoff;
 	struct scope_timer timer;
@@ -47,6 +48,8 @@ struct held {
 void held_clear(struct held *h);
 /* Notes why the route is HELD, and logs the reason if it is new. */
 void held_set(struct held *h, const char *reason);
+/* The route is not in doubt any more. */
+void held_clear_doubt(struct held *h);
 /* How long to wait before the cause is checked again. The time grows. */
 uint64_t held_delay_ms(struct held *h);
 /* Like delete_must_wait(), for keys whose absence a read by name has confirmed.

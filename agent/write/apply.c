@@ -188,6 +188,9 @@ static bool needs_marks(const struct apply *a)
  * still newer than the changes of the batch. */
 static bool marks_have_expired(const struct apply *a)
 {
+	if (env_meets_new_mark(a->env)) {
+		return true; /* the route is about to stop */
+	}
 	return a->env->marks != NULL && !a->has_checked_marks &&
 	       !marks_are_fresh(a->env->marks);
 }
@@ -197,6 +200,10 @@ static void marks_checked(struct marks_check *c)
 	struct apply *a = kv_container_of(c, struct apply, marks);
 
 	a->request = REQUEST_NONE;
+	if (c->err.status == KV_OK && env_meets_new_mark(a->env)) {
+		(void)kv_fail(&c->err, KV_KEY_MODIFIED,
+			      "the target has a new primary mark");
+	}
 	if (c->err.status != KV_OK) {
 		apply_trouble(a, &c->err);
 		return;

@@ -131,9 +131,12 @@ void delete_judge_list(struct route_env *env, uint64_t missing)
 bool delete_judge_scan(struct route_env *env, const struct delete_load *load,
 		       char *reason, size_t cap)
 {
-	env->fuse.tripped =
-	    env->fuse.tripped ||
-	    delete_must_wait(env, load, reason, cap) != STATE_HOLD_NONE;
+	env->fuse.is_released = doubt_allows_deletes(
+	    &env->pos.cp.doubt, load->ours + load->foreign);
+	if (!env->fuse.tripped && !env->fuse.is_released) {
+		env->fuse.tripped =
+		    delete_must_wait(env, load, reason, cap) != STATE_HOLD_NONE;
+	}
 	return env->fuse.tripped;
 }
 
@@ -192,7 +195,7 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 /* Deletes of foreign keys count only if the user has set `max_delete`. */
 void delete_count(struct route_env *env, enum delete_why why, bool ours)
 {
-	if (why == DELETE_RELEASED || env->rejoins) {
+	if (why == DELETE_RELEASED || env->fuse.is_released || env->rejoins) {
 		return;
 	}
 	if (ours || env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {

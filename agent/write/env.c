@@ -183,12 +183,25 @@ bool env_source_went_back(const struct route_env *env)
 	       !store_capabilities(env->source)->local_indexes;
 }
 
+const struct mark *env_stranger(const struct route_env *env)
+{
+	static const struct mark none;
+
+	return env->marks == NULL ? &none : &env->marks->stranger;
+}
+
+bool env_meets_new_mark(const struct route_env *env)
+{
+	return doubt_is_new_mark(&env->pos.cp.doubt, env_stranger(env));
+}
+
 struct superseded_route env_superseded(const struct route_env *env)
 {
 	bool keeps_deleted = env->conf->delete_policy == CONF_DELETE_NEVER;
 
 	return (struct superseded_route){
 	    .has_no_history = store_capabilities(env->source)->local_indexes,
+	    .was_held = env->pos.cp.doubt.released != 0,
 	    .stale_is_kept = keeps_deleted && env->lists.held == 0 &&
 			     !env->pos.cp.replaced.earlier_history};
 }
@@ -312,6 +325,7 @@ void env_reconciled(struct route_env *env, uint64_t index, bool exact,
 	revived_end(env);
 	delete_reconcile_ends(env);
 	history_reconciled(env);
+	doubt_reconciled(&env->pos.cp.doubt);
 	position_reconciled(env, index, exact, run);
 	env->logged.conflicts.n = 0;
 	ENV_COUNT(env, reconciles);

@@ -29,6 +29,7 @@
 
 #include "agent/journal/journal.h"
 #include "agent/rules/content.h"
+#include "agent/rules/doubt.h"
 #include "agent/rules/mapping.h"
 #include "agent/rules/superseded.h"
 #include "agent/write/budget.h"
@@ -148,7 +149,8 @@ struct env_position {
 	 * is at the target. Some of its members have other owners: the
 	 * identities and greatest indexes (history.c), what the fuse remembers
 	 * (deletes.c), `dropped` (dropped.c), `replaced` (replaced.c,
-	 * history.c), `keeps_drift` (the route) and the counters (ENV_COUNT).
+	 * history.c), `doubt` and `keeps_drift` (the route) and the counters
+	 * (ENV_COUNT).
 	 */
 	struct state_checkpoint cp;
 	/* Everything up to here is at the target, except for keys that are
@@ -181,6 +183,8 @@ struct env_fuse {
 	/* The list of the source that is being worked on lacks too many keys:
 	 * their deletes wait for a person. */
 	bool tripped;
+	/* The release of a doubt has allowed the deletes of this reconcile. */
+	bool is_released;
 };
 
 /* Writes whose answer was lost. Owner: open_writes.c. */
@@ -404,6 +408,10 @@ static inline bool env_has_current_indexes(const struct route_env *env)
 /* Is it certain that the source went back or was replaced, and has no reconcile
  * ended since? */
 bool env_source_went_back(const struct route_env *env);
+/* See `stranger` in struct marks; never NULL. */
+const struct mark *env_stranger(const struct route_env *env);
+/* Has the route yet to accept that mark? Then it must not write. */
+bool env_meets_new_mark(const struct route_env *env);
 struct superseded_route env_superseded(const struct route_env *env);
 
 /* ---- mapped keys ------------------------------------------------------- */

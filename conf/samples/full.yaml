@@ -111,6 +111,11 @@ routes:
     #   keep    leave it until the source changes the key
     drift: repair
 
+    # What to do if the source went back to an older state or was replaced:
+    #   follow  make the target equal to it (default)
+    #   hold    write nothing until you run "kvmirror ctl release"
+    rollback: hold
+
     # How long to keep values that were saved before they were overwritten or
     # deleted, in files beside the state file. With "off", none are saved.
     keep_replaced: 30d

@@ -85,8 +85,9 @@ groups:
           summary: Route {{ $labels.route }} is waiting for your decision.
           description: >-
             Either many keys are missing from the source and their deletes need
-            your approval, or a conflict has stopped the route. kvmirror status
-            shows the cause and the command to run.
+            your approval, or the route has stopped because of a conflict or
+            because the target may have newer data. kvmirror status shows the
+            cause and the command to run.
           runbook: deploy/docs/monitoring.md#kvmirrorheld
 
       - alert: KvmirrorFailed

@@ -124,7 +124,7 @@ class PlayedAgent:
             if body.get("hold") != r["hold"]:
                 return 409, {"error": "the hold is another by now: look again"}
             r.update(phase="FOLLOWING", hold=None, held=None, held_keys=0,
-                     health=health())
+                     doubt=None, health=health())
         elif what == "reconcile":
             r.update(command={"name": "reconcile", "since_ms": now_ms()})
         elif what == "cancel":

@@ -187,6 +187,40 @@ class OneRoute(Played):
             ("/api/v1/routes/it's held/release", {"hold": "77"})])
         self.assertEqual(self.texts("#r-hold"), [])
 
+    def test_doubt(self) -> None:
+        doubt = {"cause": "mark", "overwrites": 30, "deletes": 2}
+        self.open(route("a", "HELD", hold="77", held=MARKUP, doubt=doubt),
+                  at="#route=a")
+        self.see("#hold-size", "30 keys would be overwritten and 2 deleted")
+        self.see("#hold-why", MARKUP)
+        self.see("#r-means", "Nothing is written")
+        self.see("#doubt-keep-line", "kvmirror failover a --rejoin --state")
+        self.see("#doubt-release", "Warning")
+        self.see("#doubt-line", "kvmirror ctl release a --hold 77")
+        self.assertEqual(self.texts("#hold-deletes"), [])
+        doubt["cause"] = "rollback"
+        self.see("#doubt-keep-line", "kvmirror failover a --state")
+        self.click("#hold-doubt [data-order=release]")
+        self.see("#ask-text", "30 keys would be overwritten and 2 deleted at etcd:")
+        self.type("#token", TOKEN + Keys.ENTER)
+        self.see("#r-state", "Following")
+        self.assertEqual(self.agent.commands,
+                         [("/api/v1/routes/a/release", {"hold": "77"})])
+
+    def test_replaced(self) -> None:
+        replaced = {"values": 31, "file_values": 30, "file_ms": now_ms(),
+                    "file": "/x.sqlite", "restore": "kvmirror sync " + MARKUP}
+        self.agent.lists["a", "replaced"] = [
+            {"key": "/db", "time_ms": now_ms(), "file": "/x.sqlite"}]
+        self.open(route("a", replaced=replaced), at="#route=a&list=replaced")
+        self.see("#replaced-size", "31 values saved")
+        self.see("#replaced-text", "the 30 values")
+        self.see("#replaced-line", "kvmirror sync " + MARKUP)
+        self.see("#route", "/db")
+        self.see("#route", "/x.sqlite")
+        replaced.update(file=None, restore=None)  # the file has expired
+        self.until("no box", lambda: self.texts("#r-replaced") == [])
+
     def test_another_hold(self):
         self.open(self.held(120), at="#route=it%27s%20held")
         self.click("[data-order=release]")

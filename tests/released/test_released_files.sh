@@ -165,7 +165,30 @@ history_goes_on() {
 		"$(sql restored.db "SELECT key || '=' || hex(value) FROM kv ORDER BY key" | paste -sd' ')"
 }
 
+# takes_over_from FILE: the target of the route `plain` gets a mark that names a
+# store like the route's source.
+takes_over_from() {
+	printf 'state: %s.state\nroutes:\n- {name: other, source: "%s", target: "%s"}\n' \
+		"$1" "sqlite:$1.db?prefix=/plain" 'sqlite:target.db?prefix=/plain' >"$1.yaml"
+	check "failover" "$KVMIRROR" failover other -c "$1.yaml" --force
+}
+
+# Such a mark holds a route only if it appears after the first start.
+marks_are_accepted_once() {
+	released_unpack "$HERE/b13fbb8c" "$T/marked"
+	takes_over_from first
+	agent_start agent run -c run.yaml
+	await 30 is_phase plain FOLLOWING
+	proc_stop agent || fail "run: SIGTERM ended with $?"
+	takes_over_from second
+	agent_start agent run -c run.yaml
+	await 30 is_phase plain HELD
+	equal "the cause" '"mark"' "$(count plain doubt.cause)"
+	proc_stop agent || fail "run: SIGTERM ended with $?"
+}
+
 export XDG_STATE_HOME=$T/state
+marks_are_accepted_once
 version_2_opens
 for folder in "$HERE"/*/; do
 	released_unpack "${folder%/}" "$T/$(basename "$folder")"

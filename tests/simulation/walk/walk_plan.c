@@ -56,8 +56,12 @@ static void draw_server(struct walk *w, struct fake_world *world)
 
 const char *plan_draw_settings(struct walk *w)
 {
-	static const char *const usual[] = {"", "", ", max_delete: 1",
-					    ", delete: all"};
+	static const char *const usual[] = {"",
+					    "",
+					    ", max_delete: 1",
+					    ", delete: all",
+					    ", rollback: hold",
+					    ", rollback: hold, delete: all"};
 	static const char *const odd[] = {", conflict: target-wins",
 					  ", conflict: stop", ", drift: keep",
 					  ", delete: never"};

@@ -15,8 +15,6 @@ static const struct {
     [RISK_FORGOTTEN_RECORD] =
 	{"forgotten-record",
 	 "a record outlives --forget, in a backup or on another machine"},
-    [RISK_FORGET_PRODUCTION] = {"forget-production",
-				"--forget while the target has newer values"},
     [RISK_NEW_ADDRESS] = {"new-address",
 			  "a store gets another address after a switch, or "
 			  "on one machine only"},
@@ -34,8 +32,7 @@ static const struct {
 			"the primary loses its mark while a state file lacks "
 			"the record"},
     [RISK_LAST_COPY] =
-	{"last-copy",
-	 "release, --rejoin or --finish gives up the only copy of a value"},
+	{"last-copy", "--rejoin or --finish gives up the only copy of a value"},
     [RISK_AFTER_FINISH] =
 	{"after-finish",
 	 "a failover on a machine that does not know of --finish"},
@@ -112,17 +109,6 @@ static bool passes(struct walk *w, bool applies, enum risk risk)
 
 /* ---- commands ---- */
 
-static bool has_only_copy(const struct walk *w, const struct tree *t,
-			  enum site_world side)
-{
-	for (size_t key = 0; key < w->n_keys; key++) {
-		if (is_only_copy(w, t, key, side)) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Could another machine know of the switch, now or by the end of --forget? */
 static bool others_remember(const struct walk *w, const struct command *c,
 			    const struct tree *t)
@@ -166,9 +152,7 @@ static bool may_be_stale(const struct walk *w, const struct command *c,
 static bool risks_of_forget(struct walk *w, const struct command *c,
 			    const struct tree *t)
 {
-	return passes(w, has_only_copy(w, t, SITE_WEST),
-		      RISK_FORGET_PRODUCTION) &&
-	       passes(w, others_remember(w, c, t), RISK_FORGOTTEN_RECORD);
+	return passes(w, others_remember(w, c, t), RISK_FORGOTTEN_RECORD);
 }
 
 bool risks_of_command(struct walk *w, const struct command *c)
@@ -192,10 +176,6 @@ bool risks_of_command(struct walk *w, const struct command *c)
 			      RISK_LATE_CHANGE);
 	case VERB_FORGET:
 		return risks_of_forget(w, c, t);
-	case VERB_RELEASE:
-		return passes(
-		    w, t->is_undecided || has_only_copy(w, t, tree_mirror(t)),
-		    RISK_LAST_COPY);
 	default:
 		return true;
 	}

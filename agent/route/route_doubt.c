@@ -1,0 +1,199 @@
+/* route_doubt.c: a route in doubt (agent/rules/doubt.h) writes nothing to the
+ * target.
+ *
+ *   CHECK   finds the cause
+ *   COUNT   compares both stores like a dry run
+ *   DOUBT   saves the cause and the counts
+ *   HELD    waits for a release (route_steer.c), and begins again from time to
+ *           time
+ *
+ * Of the checkpoint, only the doubt is saved meanwhile. */
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "agent/route/route_int.h"
+#include "agent/write/reverse.h"
+#include "state/commit.h"
+#include "store/base/log.h"
+#include "store/base/shell_word.h"
+
+/* ---- what the status says ---- */
+
+static void explain_mark(const struct route *r, const char *counts, char *text,
+			 size_t cap)
+{
+	const struct mark *mark = env_stranger(&r->env);
+	const char *route =
+	    r->env.marks != NULL ? r->env.marks->route : r->p.conf->name;
+
+	(void)snprintf(text, cap,
+		       "the target has taken over from %.120s, and the source "
+		       "may be that old store under another name; %s; if it is "
+		       "the old store, run kvmirror failover %s --rejoin",
+		       mark->there ? mark->from : "another store", counts,
+		       ROUTE_WORD(route));
+}
+
+static void explain(const struct route *r, char *text, size_t cap)
+{
+	const struct state_doubt *d = &r->env.pos.cp.doubt;
+	char counts[128];
+
+	(void)snprintf(counts, sizeof counts,
+		       "nothing is written, because the route would overwrite "
+		       "%" PRIu64 " key%s and delete %" PRIu64,
+		       d->overwrites, d->overwrites == 1 ? "" : "s",
+		       d->deletes);
+	if (d->cause == STATE_DOUBT_MARK) {
+		explain_mark(r, counts, text, cap);
+		return;
+	}
+	(void)snprintf(
+	    text, cap,
+	    "the source went back or was replaced (rollback: hold); %s%s",
+	    counts,
+	    r->p.follow
+		? ""
+		: "; check the source, or copy it with --rollback follow");
+}
+
+void route_show_doubt(struct route *r)
+{
+	char reason[KV_ERR_TEXT_MAX];
+
+	if (r->env.pos.cp.doubt.hold != 0) {
+		explain(r, reason, sizeof reason);
+		held_set(&r->held, reason);
+		r->held.is_doubt = true;
+	} else if (r->held.is_doubt) {
+		held_clear_doubt(&r->held);
+	}
+}
+
+/* ---- CHECK ---- */
+
+static bool has_run(const struct state_checkpoint *cp)
+{
+	return cp->index > 0 || cp->counters.reconciles > 0 ||
+	       cp->hold.reconciling != 0;
+}
+
+static void warn_of_mark(const struct route *r, const struct mark *mark)
+{
+	LOG_WARN("the target has taken over from another store, and the source "
+		 "may be that old store under another name",
+		 LOG_S("route", r->p.conf->name),
+		 LOG_S("old_store", mark->from), LOG_S("by", mark->by));
+}
+
+void route_judge_doubt(struct route *r, struct stage_facts *f)
+{
+	struct state_checkpoint *cp = &r->env.pos.cp;
+	/* A person has just asked for a pass of a cutover or a rejoin. */
+	bool may_hold =
+	    r->env.state != NULL && r->p.adopt == NULL && !r->p.rejoins;
+	struct doubt_facts facts = {
+	    .stranger = env_stranger(&r->env),
+	    .holds_at_mark = may_hold && r->p.holds_at_mark,
+	    .has_run = has_run(cp),
+	    .holds_rollback = may_hold && env_source_went_back(&r->env) &&
+			      r->p.conf->rollback == CONF_ROLLBACK_HOLD,
+	    .source = &r->check.source};
+
+	doubt_judge(&cp->doubt, &facts);
+	if (facts.stranger->there && !facts.holds_at_mark && !r->p.rejoins) {
+		warn_of_mark(r, facts.stranger);
+	}
+	route_show_doubt(r);
+	f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
+	f->accepts_marks = facts.holds_at_mark && r->env.marks != NULL &&
+			   r->load.cp.doubt.known == 0;
+	r->scan.cp.doubt = cp->doubt;
+	r->scan.overwrites = 0;
+	r->scan.deletes = 0;
+}
+
+/* ---- COUNT ---- */
+
+void route_begin_count(struct route *r)
+{
+	reverse_rests(&r->env, r->load.intents, r->load.n);
+	env_limit(&r->env, true);
+	route_give_intents_to_scan(r);
+	seed_start(&r->seed, true);
+}
+
+void route_count_decision(struct route *r, const struct seed_decision *d)
+{
+	const struct reconcile_in *in = d->in;
+	bool differs = in->target.present &&
+		       !kv_hash_eq(&in->source.hash, &in->target.hash);
+
+	if (d->out->verdict == RECONCILE_PUT && differs) {
+		r->scan.overwrites++;
+	} else if (d->out->verdict == RECONCILE_DELETE) {
+		r->scan.deletes++;
+	}
+}
+
+bool route_end_count(struct route *r)
+{
+	struct state_doubt *d = &r->scan.cp.doubt;
+
+	if (d->cause == STATE_DOUBT_NONE) {
+		return false;
+	}
+	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
+		      sched_wall(r->env.sched));
+	if (r->p.dry_run) {
+		r->env.pos.cp.doubt = *d;
+		route_show_doubt(r);
+	}
+	return d->hold != 0;
+}
+
+/* ---- DOUBT ---- */
+
+static void save_work(void *ctx)
+{
+	struct route *r = ctx;
+	struct state_checkpoint cp;
+	struct state_commit c = {.route = r->env.route, .checkpoint = &cp};
+	struct kv_err *err = &r->scan.err;
+
+	err->status = state_checkpoint_load(r->env.state, c.route, &cp, err);
+	/* If it differs, a release has come in between, and restarts the route.
+	 */
+	if (err->status == KV_OK &&
+	    memcmp(&cp.doubt, &r->load.cp.doubt, sizeof cp.doubt) == 0) {
+		cp.doubt = r->scan.cp.doubt;
+		err->status = state_commit(r->env.state, &c, err);
+	}
+}
+
+static void save_done(void *ctx)
+{
+	struct route *r = ctx;
+	char reason[KV_ERR_TEXT_MAX];
+
+	route_end_work(r, &r->scan.err);
+	if (r->scan.err.status != KV_OK || r->run.canceled) {
+		return;
+	}
+	r->env.pos.cp.doubt = r->scan.cp.doubt;
+	route_show_doubt(r);
+	live_save_soon(&r->live);
+	if (r->held.is_doubt) {
+		explain(r, reason, sizeof reason);
+		route_stop_at_conflict(r, reason);
+	} else {
+		route_stop(r);
+	}
+}
+
+void route_begin_doubt(struct route *r)
+{
+	kv_err_clear(&r->scan.err);
+	scope_submit(&r->run, &r->scan.job, r->env.worker, save_work, save_done,
+		     r);
+}
