@@ -29,16 +29,18 @@
 	X(values) X(file_ms) X(file_values) X(rollback_ms) X(earlier_history)
 #define REPLACED_NUMBERS (sizeof(struct state_replaced) / sizeof(uint64_t))
 /* Likewise, those of struct state_doubt, as doubt_NAME. */
-#define DOUBT_MAP(X)                                              \
-	X(known)                                                  \
-	X(cause)                                                  \
-	X(hold)                                                   \
-	X(overwrites)                                             \
-	X(deletes)                                                \
-	X(released)                                               \
-	X(mark)                                                   \
-	X(mark_ms) X(accepted_mark) X(accepted_mark_ms) X(source) \
-	    X(source_index) X(accepted_source)
+#define DOUBT_MAP(X)        \
+	X(known)            \
+	X(cause)            \
+	X(hold)             \
+	X(overwrites)       \
+	X(deletes)          \
+	X(released)         \
+	X(mark)             \
+	X(mark_ms)          \
+	X(accepted_mark)    \
+	X(accepted_mark_ms) \
+	X(source) X(source_index) X(accepted_source) X(forgotten)
 #define DOUBT_NUMBERS (sizeof(struct state_doubt) / sizeof(uint64_t))
 
 #define X(name, help) +sizeof(#name) + 22

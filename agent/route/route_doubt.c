@@ -94,6 +94,7 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 	    r->env.state != NULL && r->p.adopt == NULL && !r->p.rejoins;
 	struct doubt_facts facts = {
 	    .stranger = env_stranger(&r->env),
+	    .forgotten = r->env.marks != NULL ? r->env.marks->forgotten : 0,
 	    .holds_at_mark = may_hold && r->p.holds_at_mark,
 	    .has_run = has_run(cp),
 	    .holds_rollback = may_hold && env_source_went_back(&r->env) &&

@@ -43,7 +43,7 @@ static const char *reconcile_reason(const struct route *r)
 		return "the route is in doubt, and counts what it would change";
 	}
 	if (cp->doubt.released != 0 || r->load.cp.doubt.cause != 0) {
-		return "the route was in doubt";
+		return "the route was in doubt, or its switch was forgotten";
 	}
 	if (r->env.lists.held > 0 &&
 	    r->p.conf->delete_policy == CONF_DELETE_ALL) {

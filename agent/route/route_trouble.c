@@ -130,7 +130,7 @@ bool route_stop_at_new_mark(struct route *r)
 	if (r->u.mode < UPKEEP_RECONCILES || !env_meets_new_mark(&r->env)) {
 		return false;
 	}
-	route_restart(r, "the target has a new primary mark");
+	route_restart(r, "the primary marks have changed");
 	route_stop(r); /* also if it is being closed */
 	return true;
 }

@@ -117,6 +117,19 @@ static bool is_void(const struct direction_in *in, const struct mark *m)
 	return false;
 }
 
+/* With `ha`, --forget is a switch to the source. No other switch has a way back
+ * that runs from no index. */
+static uint64_t last_forget(const struct direction_in *in)
+{
+	struct claim last = last_decision(in);
+	bool is_outranking = last.mark->there && last.side == MARK_SOURCE &&
+			     last.mark->way == MARK_RUNNING &&
+			     last.mark->index == 0;
+
+	return is_forgotten(last.mark) || is_outranking ? last.mark->generation
+							: 0;
+}
+
 /* ---- which direction runs ---- */
 
 /* The newest reason why this side is primary. */
@@ -397,6 +410,7 @@ struct direction_out direction(const struct direction_in *in)
 	struct choice choice = choose(in);
 	struct direction_out out = {
 	    .stranger = stranger_at(in, MARK_TARGET),
+	    .forgotten = last_forget(in),
 	    .has_news = outranks(last_decision(in).mark, best_record(in).mark),
 	    .highest = KV_MAX(highest_at(&in->side[MARK_SOURCE]),
 			      highest_at(&in->side[MARK_TARGET])),

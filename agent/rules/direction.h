@@ -124,6 +124,8 @@ struct direction_out {
 	/* The target may have taken over from the source, which had another
 	 * name then. See mark.there. */
 	const struct mark *stranger;
+	/* The generation of --forget, if no switch has followed it; or 0. */
+	uint64_t forgotten;
 	bool has_news;	  /* the stores know more than the record */
 	uint64_t highest; /* of all generations; 0: there is none */
 

@@ -26,6 +26,16 @@ bool doubt_is_new_mark(const struct state_doubt *d, const struct mark *mark)
 	       !is_same_switch(mark, d->accepted_mark, d->accepted_mark_ms);
 }
 
+/* An older version has run the route beside the marks that are there. */
+static void inherit(struct state_doubt *d, const struct doubt_facts *f)
+{
+	d->forgotten = f->forgotten;
+	if (f->stranger->there) {
+		d->accepted_mark = f->stranger->generation;
+		d->accepted_mark_ms = f->stranger->time_ms;
+	}
+}
+
 static void judge_mark(struct state_doubt *d, const struct mark *mark)
 {
 	if (d->cause != STATE_DOUBT_MARK ||
@@ -78,12 +88,14 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 {
 	const struct mark *mark = f->stranger;
 
-	/* An older version has run the route beside this mark. */
-	if (d->known == 0 && f->has_run && mark->there) {
-		d->accepted_mark = mark->generation;
-		d->accepted_mark_ms = mark->time_ms;
+	if (d->known == 0 && f->has_run) {
+		inherit(d, f);
 	}
 	d->known = 1;
+	if (f->forgotten > d->forgotten) {
+		d->forgotten = f->forgotten;
+		d->released = 1;
+	}
 	if (doubt_is_new_mark(d, mark)) {
 		judge_mark(d, mark);
 		if (f->holds_at_mark) {
@@ -141,5 +153,6 @@ void doubt_reconciled(struct state_doubt *d)
 	PRE(d->cause == STATE_DOUBT_NONE);
 	*d = (struct state_doubt){.known = d->known,
 				  .accepted_mark = d->accepted_mark,
-				  .accepted_mark_ms = d->accepted_mark_ms};
+				  .accepted_mark_ms = d->accepted_mark_ms,
+				  .forgotten = d->forgotten};
 }

@@ -10,8 +10,9 @@
  *                                                       |
  *                          doubt_reconciled <-- a reconcile
  *
- * A release accepts one cause: that mark, or that history of the source. These
- * functions are pure; they change only the struct state_doubt.
+ * A release accepts one cause: that mark, or that history of the source.
+ * `cutover --forget` counts as a release, too: the target's values may be the
+ * primary's. These functions are pure; they change only the struct state_doubt.
  */
 #ifndef KV_RULES_DOUBT_H
 #define KV_RULES_DOUBT_H
@@ -22,6 +23,7 @@
 /* What a check of both stores has found. */
 struct doubt_facts {
 	const struct mark *stranger; /* see struct marks */
+	uint64_t forgotten;	     /* the same */
 	bool holds_at_mark; /* otherwise the route releases that cause itself */
 	bool has_run;	    /* it has a checkpoint */
 	bool holds_rollback; /* the source went back, under `rollback: hold` */

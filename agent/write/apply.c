@@ -202,7 +202,7 @@ static void marks_checked(struct marks_check *c)
 	a->request = REQUEST_NONE;
 	if (c->err.status == KV_OK && env_meets_new_mark(a->env)) {
 		(void)kv_fail(&c->err, KV_KEY_MODIFIED,
-			      "the target has a new primary mark");
+			      "the primary marks have changed");
 	}
 	if (c->err.status != KV_OK) {
 		apply_trouble(a, &c->err);

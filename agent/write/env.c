@@ -192,7 +192,11 @@ const struct mark *env_stranger(const struct route_env *env)
 
 bool env_meets_new_mark(const struct route_env *env)
 {
-	return doubt_is_new_mark(&env->pos.cp.doubt, env_stranger(env));
+	const struct state_doubt *d = &env->pos.cp.doubt;
+
+	return env->marks != NULL &&
+	       (doubt_is_new_mark(d, &env->marks->stranger) ||
+		env->marks->forgotten > d->forgotten);
 }
 
 struct superseded_route env_superseded(const struct route_env *env)

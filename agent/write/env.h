@@ -410,7 +410,8 @@ static inline bool env_has_current_indexes(const struct route_env *env)
 bool env_source_went_back(const struct route_env *env);
 /* See `stranger` in struct marks; never NULL. */
 const struct mark *env_stranger(const struct route_env *env);
-/* Has the route yet to accept that mark? Then it must not write. */
+/* Has the route yet to accept that mark, or to take note of a --forget? Then it
+ * must not write. */
 bool env_meets_new_mark(const struct route_env *env);
 struct superseded_route env_superseded(const struct route_env *env);
 

@@ -55,6 +55,7 @@ struct marks {
 	/* The target may have taken over from this source, which had another
 	 * name then. */
 	struct mark stranger;
+	uint64_t forgotten; /* see struct direction_out */
 	/* No mark cut the route at this time of sched_now(); 0: one does. */
 	uint64_t clear_ms;
 };

@@ -190,6 +190,7 @@ static void take_result(struct marks_check *c)
 	m->is_denied =
 	    mark_read_result(&c->reads[MARK_TARGET]).answer == DIRECTION_DENIED;
 	m->stranger = *out.stranger;
+	m->forgotten = out.forgotten;
 	if (m->cut) {
 		m->clear_ms = 0;
 		refuse(c, &out);

@@ -289,6 +289,33 @@ static void an_idle_route_finds_the_mark(void **state KV_UNUSED)
 	assert_int_equal(count_keys(disk, "/b", "1"), 1);
 }
 
+/* ---- --forget ---- */
+
+static void forget_with(const char *conf)
+{
+	begin_mirror(conf);
+	run(host_a, "failover app --force", 0, "failed over");
+	put(east, "/app/a", "stray");
+	run(host_a, "cutover app --forget", 0, "");
+	AWAIT(has(west, "/app/a", "stray"));
+	assert_int_equal(count_keys(disk, "/a", "1"), 1);
+
+	await_phase(host_a, "FOLLOWING");
+	put(east, "/app/b", "2");
+	AWAIT(has(west, "/app/b", "2"));
+	assert_int_equal(count_keys(disk, "/b", ""), 0);
+}
+
+static void forget_saves_the_routes_own_copies(void **state KV_UNUSED)
+{
+	forget_with(APP);
+}
+
+static void forget_saves_them_with_ha(void **state KV_UNUSED)
+{
+	forget_with(HA APP);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -303,6 +330,8 @@ int main(int argc, char **argv)
 	    STORY(the_journal_has_the_doubt_and_its_release),
 	    STORY(a_similar_mark_waits_for_a_release),
 	    STORY(an_idle_route_finds_the_mark),
+	    STORY(forget_saves_the_routes_own_copies),
+	    STORY(forget_saves_them_with_ha),
 	};
 
 	story_take_arguments(argc, argv);

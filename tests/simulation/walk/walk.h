@@ -128,7 +128,10 @@ struct trace_of_switch {
 struct value {
 	struct tree *tree;
 	size_t key;
-	bool is_owed;	     /* check 2 applies to it */
+	bool is_owed; /* check 2 applies to it */
+	/* Only the mirror had its key when a ledger was lost, so it is foreign.
+	 */
+	bool is_orphan;
 	bool has_been_at[2]; /* by site_world */
 };
 
@@ -395,9 +398,8 @@ struct tree *tree_of_key(struct walk *w, struct slice stored, size_t *key);
 size_t value_number(const struct fake_rev *r);
 bool value_is_saved(const struct walk *w, size_t number);
 bool value_exists(const struct walk *w, size_t number);
-/* Is the owed value of this key at `side` the only copy? */
-bool is_only_copy(const struct walk *w, const struct tree *t, size_t key,
-		  enum site_world side);
+/* Call this when a ledger is lost. */
+void values_note_orphans(struct walk *w);
 /* Values that a fault has destroyed are owed no longer. */
 void values_write_off(struct walk *w);
 

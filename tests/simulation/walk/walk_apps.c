@@ -78,14 +78,17 @@ bool value_exists(const struct walk *w, size_t number)
 	       value_is_saved(w, number);
 }
 
-bool is_only_copy(const struct walk *w, const struct tree *t, size_t key,
-		  enum site_world side)
+void values_note_orphans(struct walk *w)
 {
-	size_t number = value_number(tree_rev(w, t, key, side));
+	for (size_t i = 1; i < w->n_values; i++) {
+		struct value *v = &w->values[i];
+		const struct tree *t = v->tree;
 
-	return number != 0 && w->values[number].is_owed &&
-	       !is_at(w, number, other_side(side)) &&
-	       !value_is_saved(w, number);
+		if (is_at(w, i, tree_mirror(t)) &&
+		    value_number(tree_rev(w, t, v->key, t->primary)) == 0) {
+			v->is_orphan = true;
+		}
+	}
 }
 
 void values_write_off(struct walk *w)

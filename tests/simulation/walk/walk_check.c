@@ -174,14 +174,16 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 /* ---- switches ---- */
 
 /* A key that only one store has may be foreign to the route: it was deleted at
- * the source while no ledger knew it, and a switch may have followed. */
+ * the source, or the source lost it, while no ledger knew it, and a switch may
+ * have followed. */
 static bool may_be_leftover(const struct walk *w, const struct tree *t,
 			    size_t value)
 {
 	if (!t->may_have_leftovers && !w->had_odd_settings) {
 		return false;
 	}
-	return value == 0 || !w->values[value].is_owed;
+	return value == 0 || !w->values[value].is_owed ||
+	       w->values[value].is_orphan;
 }
 
 size_t tree_first_difference(const struct walk *w, const struct tree *t)

@@ -238,6 +238,7 @@ static bool replace_state(struct node *n, struct slice state)
 	node_kill(n);
 	n->machine->state = state;
 	allow_leftovers(n->w);
+	values_note_orphans(n->w);
 	check_traces(n->w);
 	return true;
 }
