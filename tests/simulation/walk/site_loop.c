@@ -110,6 +110,9 @@ int __wrap_clock_gettime(clockid_t clock, struct timespec *t)
 static uint64_t oversleep(struct process *p, uint64_t ms)
 {
 	p->sleeps++;
+	if (ms > 1000) {
+		return ms; /* it is no poll */
+	}
 	return ms * KV_MIN(1 + (p->sleeps - 1) / 4, 10U);
 }
 

@@ -26,8 +26,8 @@
  *   5. With both stores up, documented commands lead back to a mirror that
  *      follows.
  *
- * Checks 1 and 3 are waived once faults have destroyed every trace of the last
- * switch. Check 2 never is.
+ * Checks 1 and 3 are waived once faults have left a machine without any trace
+ * of the last switch. Check 2 never is.
  */
 #ifndef WALK_H
 #define WALK_H
@@ -99,24 +99,18 @@ struct walk_counts {
 
 /* See walk_risks.c. */
 enum risk {
-	RISK_FORGOTTEN_MARK,
-	RISK_FORGOTTEN_RECORD,
 	RISK_NEW_ADDRESS,
-	RISK_SLOW_CLOCK,
 	RISK_DAMAGED_TARGET,
-	RISK_LATE_CHANGE,
 	RISK_LATE_MARK,
-	RISK_LOST_MARK,
 	RISK_LAST_COPY,
-	RISK_AFTER_FINISH,
 	RISK_STALE_FINISH,
 	RISK_UNNOTICED_RESTORE,
 	RISKS
 };
 
-enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED };
+enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
 
-/* A mark in a store, or a record in a state file. */
+/* A mark or a notice in a store, or a record in a state file. */
 struct trace_of_switch {
 	uint64_t generation; /* 0: there is none, and the source is primary */
 	enum site_world primary;
@@ -162,10 +156,10 @@ struct tree {
 
 	/* What has happened to it. */
 	struct trace_of_switch marks[2]; /* now, by site_world */
-	uint64_t written[2]; /* the highest generation there, until --forget */
-	bool is_rejoining;  /* a rejoin was begun, and may still be under way */
-	bool was_forgotten; /* marks and records were deleted */
-	bool is_waived;	    /* checks 1 and 3 */
+	struct trace_of_switch notices[2];
+	struct trace_of_switch newest; /* of all that the stores ever had */
+	bool is_rejoining; /* a rejoin was begun, and may still be under way */
+	bool is_waived;	   /* checks 1 and 3 */
 	bool primary_is_wiped; /* so the applications are down */
 	bool mirror_is_damaged;
 	/* It kept its identity, and other writes may bring its index back. */
@@ -219,7 +213,9 @@ struct command {
 
 	/* While it runs. */
 	struct process *process;
-	bool overlaps; /* with another command that switches */
+	bool overlaps;	  /* with another command that switches */
+	bool is_behind;	  /* see node_is_behind */
+	bool saw_restore; /* of either store, which voids what it has checked */
 };
 
 /* A fault that waits for a certain moment of a command. */
@@ -431,15 +427,18 @@ void faults_heal(struct walk *w);
 
 /* ---- walk_marks.c ---- */
 
+/* Is it the key of a mark or a notice? */
 bool is_mark_key(struct slice key);
-struct trace_of_switch mark_at(const struct walk *w, const struct tree *t,
-			       enum site_world side, struct fake_moment moment);
-/* Call this when a store's marks may have changed. */
+/* Call this when a store's marks or notices may have changed. */
 void marks_refresh(struct walk *w, enum site_world side);
-/* The mark that wins. */
+/* The mark or notice that wins. */
 struct trace_of_switch tree_mark(const struct tree *t);
-/* Has a fault taken the newest mark from the primary? */
-bool tree_lacks_mark(const struct tree *t);
+/* Can every machine still learn of the newest switch or --forget? */
+bool tree_has_trace(const struct walk *w, const struct tree *t);
+/* Are the node's clock, its record and the store at `side` all behind that
+ * switch? Without the other store, it cannot choose a higher generation. */
+bool node_is_behind(const struct node *n, const struct tree *t,
+		    enum site_world side);
 /* The newest record of the tree in a copy of a state file. */
 struct trace_of_switch record_in(struct slice state, const struct tree *t);
 struct trace_of_switch node_record(const struct node *n, const struct tree *t);
@@ -458,9 +457,7 @@ const char *risks_taken(const struct walk *w);
 bool risks_excuse_mirror(struct walk *w, const struct tree *t);
 /* Each takes the risks of one event. False: it must not happen. */
 bool risks_of_command(struct walk *w, const struct command *c);
-bool risks_of_restore(struct walk *w, enum site_world side,
-		      struct fake_moment to);
-bool risks_of_state(struct node *n, struct slice state);
+bool risks_of_restore(struct walk *w, enum site_world side);
 
 /* ---- walk_check.c ---- */
 

@@ -165,28 +165,10 @@ static bool is_down(const struct walk *w, enum site_world side)
 	return walk_now(w) < w->site.worlds[side].outage_until_ms;
 }
 
-/* Do the changes of this primary reach an old store from which an agent still
- * copies them back? */
-static bool may_echo(const struct walk *w, const struct tree *t)
+static bool may_write(const struct walk *w, const struct tree *t)
 {
-	return tree_mark(t).way != WAY_WAITING && tree_has_unaware_agent(w, t);
-}
-
-static bool may_write(struct walk *w, const struct tree *t)
-{
-	if (t->is_undecided || t->writers_stopped || is_down(w, t->primary)) {
-		return false;
-	}
-	return !may_echo(w, t) || risk_take(w, RISK_LATE_CHANGE);
-}
-
-/* An unaware agent would create the key again from the stray write. */
-static bool may_delete(struct walk *w, const struct tree *t, size_t key)
-{
-	if (t->keys[key].has_stray && tree_has_unaware_agent(w, t)) {
-		return risk_take(w, RISK_LATE_CHANGE);
-	}
-	return tree_rev(w, t, key, t->primary) != NULL;
+	return !t->is_undecided && !t->writers_stopped &&
+	       !is_down(w, t->primary);
 }
 
 /* ---- sessions ---- */
@@ -243,8 +225,9 @@ static void write_fire(struct sim_event *e)
 		set_session(w, t, t->primary,
 			    may_write(w, t) && walk_one_in(w, 2));
 	} else if (may_write(w, t)) {
-		apps_write(w, t, key,
-			   walk_one_in(w, 4) && may_delete(w, t, key));
+		bool exists = tree_rev(w, t, key, t->primary) != NULL;
+
+		apps_write(w, t, key, walk_one_in(w, 4) && exists);
 	}
 	/* Clients that a failover has left behind. */
 	if (tree_mark(t).way == WAY_WAITING && walk_one_in(w, 2)) {
@@ -268,25 +251,10 @@ void apps_wake(struct walk *w)
 
 /* ---- at the mirror ---- */
 
-/* Has an application written the key's value since the last switch? */
-static bool is_rewritten(const struct walk *w, const struct tree *t, size_t key)
+static bool may_stray(const struct walk *w, const struct tree *t)
 {
-	const struct fake_rev *r = tree_rev(w, t, key, t->primary);
-
-	return r != NULL && r->writer == FAKE_OWNER &&
-	       value_number(r) >= t->last.first_value;
-}
-
-static bool may_stray(struct walk *w, const struct tree *t, size_t key)
-{
-	if (t->is_undecided || tree_is_switching(w, t) ||
-	    is_down(w, tree_mirror(t))) {
-		return false;
-	}
-	if (!tree_has_unaware_agent(w, t) || is_rewritten(w, t, key)) {
-		return true;
-	}
-	return risk_take(w, RISK_LATE_CHANGE);
+	return !t->is_undecided && !tree_is_switching(w, t) &&
+	       !is_down(w, tree_mirror(t));
 }
 
 static void write_stray(struct walk *w, struct tree *t, size_t key,
@@ -294,7 +262,7 @@ static void write_stray(struct walk *w, struct tree *t, size_t key,
 {
 	/* A route that runs the wrong way takes this client for an application.
 	 */
-	if (w->checks_only_values) {
+	if (w->checks_only_values || t->is_waived) {
 		supersede(w, t, key, tree_mirror(t));
 	}
 	change(w, t, key, tree_mirror(t), number);
@@ -315,7 +283,7 @@ void apps_stray(struct walk *w)
 	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
 	size_t key = walk_pick(w, w->n_keys);
 
-	if (!may_stray(w, t, key)) {
+	if (!may_stray(w, t)) {
 		return;
 	}
 	if (walk_one_in(w, 3)) {
@@ -335,11 +303,11 @@ void apps_straddle(struct walk *w, struct tree *t)
 		return;
 	}
 	apps_write(w, t, key, false);
-	if (may_stray(w, t, key)) {
+	if (may_stray(w, t)) {
 		write_equal_stray(w, t, key);
 	}
 	walk_wait(w, walk_pick(w, 1000));
-	if (may_stray(w, t, key)) {
+	if (may_stray(w, t)) {
 		write_stray(w, t, key, new_value(w, t, key));
 	}
 }

@@ -107,8 +107,7 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 }
 
-static void note_mark(struct walk *w, enum site_world side,
-		      const struct store_op *op)
+static void note_mark(struct walk *w, enum site_world side)
 {
 	struct trace_of_switch before[WALK_TREES] = {{0}};
 
@@ -119,12 +118,8 @@ static void note_mark(struct walk *w, enum site_world side,
 	for (size_t i = 0; i < w->n_trees; i++) {
 		struct tree *t = &w->trees[i];
 
-		if (t->marks[side].generation == before[i].generation) {
-			continue;
-		}
-		t->is_rejoining = false;
-		if (op->kind == STORE_OP_DELETE) {
-			t->written[side] = t->marks[side].generation;
+		if (t->marks[side].generation != before[i].generation) {
+			t->is_rejoining = false;
 		}
 	}
 	w->trouble_ms = walk_now(w);
@@ -146,7 +141,7 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 	      SHOWN(op->kind == STORE_OP_PUT ? op->value : slice_str("")),
 	      world->late ? ", late" : "");
 	if (is_mark_key(key->key)) {
-		note_mark(w, side, op);
+		note_mark(w, side);
 		return;
 	}
 	if (is_session_key(key->key)) {
@@ -269,13 +264,8 @@ void check_traces(struct walk *w)
 {
 	for (size_t i = 0; i < w->n_trees; i++) {
 		struct tree *t = &w->trees[i];
-		bool has_trace = !tree_lacks_mark(t);
 
-		for (size_t k = 0; !has_trace && k < w->n_nodes; k++) {
-			has_trace = node_record(&w->nodes[k], t).generation >=
-				    t->written[t->primary];
-		}
-		if (!has_trace && !t->is_waived) {
+		if (!t->is_waived && !tree_has_trace(w, t)) {
 			trace("no trace of the last switch of %s is left",
 			      t->name);
 			t->is_waived = true;

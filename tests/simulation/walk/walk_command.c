@@ -160,7 +160,6 @@ static void note_start(struct walk *w, const struct command *c)
 		t->is_rejoining = true;
 	}
 	if (c->verb == VERB_FORGET) {
-		t->was_forgotten = t->was_forgotten || !w->has_ha;
 		t->may_have_leftovers = true;
 	}
 }
@@ -181,6 +180,9 @@ struct process *command_start(struct walk *w, const struct command *typed)
 		stop_writers(c);
 	}
 	note_start(w, c);
+	c->is_behind = c->verb == VERB_FAILOVER &&
+		       node_is_behind(c->node, c->trees[0],
+				      c->back ? SITE_EAST : SITE_WEST);
 	c->process = spawn(c, writers_go_on && !c->dry_run);
 	return c->process;
 }
@@ -234,7 +236,7 @@ static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 {
 	enum site_world side =
 	    c->back || c->verb == VERB_FORGET ? SITE_EAST : SITE_WEST;
-	bool is_sure = !t->is_undecided && !c->overlaps;
+	bool is_sure = !t->is_undecided && !c->overlaps && !c->saw_restore;
 
 	if (c->verb == VERB_CUTOVER && is_sure && !c->accept) {
 		check_cutover(w, t);
@@ -246,6 +248,8 @@ static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 		t->may_have_leftovers = true;
 	}
 	tree_set_primary(w, t, side, c->verb != VERB_CUTOVER);
+	t->is_waived = t->is_waived || c->is_behind;
+	check_traces(w); /* a fault may have struck while the command ran */
 }
 
 static void count_success(struct walk_counts *n, const struct command *c)

@@ -170,6 +170,9 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe,
 	marks_refresh(w, side);
 	values_write_off(w);
 	allow_leftovers(w);
+	for (size_t i = 0; i < WALK_COMMANDS; i++) {
+		w->commands[i].saw_restore = true;
+	}
 	for (size_t i = 0; i < w->n_trees; i++) {
 		struct tree *t = &w->trees[i];
 
@@ -204,7 +207,7 @@ void fault_restore(struct walk *w, enum site_world side)
 	struct fake_moment to = draw_moment(w, world);
 	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
 
-	if (!risks_of_restore(w, side, to)) {
+	if (!risks_of_restore(w, side)) {
 		return;
 	}
 	w->trouble_ms = walk_now(w);
@@ -231,8 +234,7 @@ static bool replace_state(struct node *n, struct slice state)
 {
 	const struct process *holder = n->machine->holder;
 
-	if ((holder != NULL && holder != n->agent) ||
-	    !risks_of_state(n, state)) {
+	if (holder != NULL && holder != n->agent) {
 		return false;
 	}
 	node_kill(n);

@@ -1,6 +1,6 @@
-/* walk_marks.c: the traces that a switch leaves: marks in the stores, and
- * records in the state files. The operator knows nothing of them. They decide
- * which events are risky, and when checks are waived. */
+/* walk_marks.c: the traces that a switch leaves: marks and notices in the
+ * stores, and records in the state files. The operator knows nothing of them.
+ * They decide which events are risky, and when checks are waived. */
 #include "state/orders.h"
 #include "walk.h"
 
@@ -13,9 +13,15 @@ static bool has_text(const json_t *object, const char *name, const char *text)
 
 /* ---- marks ---- */
 
+static bool is_notice_key(struct slice key)
+{
+	return slice_below(key, slice_str("/.kvmirror/notices"));
+}
+
 bool is_mark_key(struct slice key)
 {
-	return slice_below(key, slice_str("/.kvmirror/primary"));
+	return is_notice_key(key) ||
+	       slice_below(key, slice_str("/.kvmirror/primary"));
 }
 
 static bool is_of_tree(const json_t *mark, const struct tree *t)
@@ -26,6 +32,7 @@ static bool is_of_tree(const json_t *mark, const struct tree *t)
 	       strncmp(prefix + 1, t->name, strlen(t->name)) == 0;
 }
 
+/* `side` is the store that it makes primary. */
 static struct trace_of_switch
 parse_mark(struct slice text, const struct tree *t, enum site_world side)
 {
@@ -40,6 +47,9 @@ parse_mark(struct slice text, const struct tree *t, enum site_world side)
 			found.way = WAY_WAITING;
 		} else if (has_text(mark, "way_back", "finished")) {
 			found.way = WAY_FINISHED;
+		} else if (has_text(mark, "way_back", "forgotten")) {
+			found.way = WAY_FORGOTTEN;
+			found.primary = SITE_EAST;
 		}
 	}
 	json_decref(mark);
@@ -52,46 +62,40 @@ static struct trace_of_switch newer(struct trace_of_switch a,
 	return b.generation > a.generation ? b : a;
 }
 
-struct trace_of_switch mark_at(const struct walk *w, const struct tree *t,
-			       enum site_world side, struct fake_moment moment)
+static void refresh(struct tree *t, const struct fake_world *world,
+		    enum site_world side)
 {
-	const struct fake_world *world = &w->site.worlds[side];
-	struct trace_of_switch newest = {0};
-
-	for (size_t i = 0; moment.index > 0 && i < world->n_keys; i++) {
+	t->marks[side] = t->notices[side] = (struct trace_of_switch){0};
+	for (size_t i = 0; i < world->n_keys; i++) {
 		const struct fake_key *k = world->keys[i];
-		const struct fake_rev *r =
-		    is_mark_key(k->key) ? fake_then(k, moment) : NULL;
+		const struct fake_rev *r = fake_now(k);
 
-		if (r != NULL) {
-			newest = newer(newest, parse_mark(r->value, t, side));
+		if (!r->present || !is_mark_key(k->key)) {
+			continue;
+		}
+		if (is_notice_key(k->key)) {
+			t->notices[side] =
+			    newer(t->notices[side],
+				  parse_mark(r->value, t, other_side(side)));
+		} else {
+			t->marks[side] = newer(t->marks[side],
+					       parse_mark(r->value, t, side));
 		}
 	}
-	return newest;
+	t->newest = newer(t->newest, newer(t->marks[side], t->notices[side]));
 }
 
 void marks_refresh(struct walk *w, enum site_world side)
 {
-	const struct fake_world *world = &w->site.worlds[side];
-	struct fake_moment now = {world->era, world->index};
-
 	for (size_t i = 0; i < w->n_trees; i++) {
-		struct tree *t = &w->trees[i];
-
-		t->marks[side] = mark_at(w, t, side, now);
-		t->written[side] =
-		    KV_MAX(t->written[side], t->marks[side].generation);
+		refresh(&w->trees[i], &w->site.worlds[side], side);
 	}
 }
 
 struct trace_of_switch tree_mark(const struct tree *t)
 {
-	return newer(t->marks[SITE_WEST], t->marks[SITE_EAST]);
-}
-
-bool tree_lacks_mark(const struct tree *t)
-{
-	return t->marks[t->primary].generation < t->written[t->primary];
+	return newer(newer(t->marks[SITE_WEST], t->marks[SITE_EAST]),
+		     newer(t->notices[SITE_WEST], t->notices[SITE_EAST]));
 }
 
 /* ---- records ---- */
@@ -102,7 +106,10 @@ static struct trace_of_switch parse_record(const struct state_cut *row)
 					 .primary =
 					     row->back ? SITE_EAST : SITE_WEST};
 
-	if (row->waiting) {
+	if (state_cut_is_forgotten(row)) {
+		record.way = WAY_FORGOTTEN;
+		record.primary = SITE_EAST;
+	} else if (row->waiting) {
 		record.way = WAY_WAITING;
 	} else if (row->finished_ms != 0) {
 		record.way = WAY_FINISHED;
@@ -150,6 +157,30 @@ struct trace_of_switch node_record(const struct node *n, const struct tree *t)
 
 	return m->holder == NULL ? record_in(m->state, t)
 				 : read_record(m->holder->held, t);
+}
+
+bool tree_has_trace(const struct walk *w, const struct tree *t)
+{
+	bool all_have_record = true;
+
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		if (node_record(&w->nodes[i], t).generation <
+		    t->newest.generation) {
+			all_have_record = false;
+		}
+	}
+	return all_have_record ||
+	       tree_mark(t).generation >= t->newest.generation;
+}
+
+bool node_is_behind(const struct node *n, const struct tree *t,
+		    enum site_world side)
+{
+	uint64_t known = newer(t->marks[side], t->notices[side]).generation;
+
+	known = KV_MAX(known, node_record(n, t).generation);
+	return known < t->newest.generation &&
+	       machine_wall_ms(n->machine) <= t->newest.generation;
 }
 
 bool tree_has_unaware_agent(const struct walk *w, const struct tree *t)

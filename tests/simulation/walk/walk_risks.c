@@ -9,33 +9,16 @@ static const struct {
 	const char *name;
 	const char *event;
 } risks[RISKS] = {
-    [RISK_FORGOTTEN_MARK] =
-	{"forgotten-mark",
-	 "a backup of a store brings back a mark after --forget"},
-    [RISK_FORGOTTEN_RECORD] =
-	{"forgotten-record",
-	 "a record outlives --forget, in a backup or on another machine"},
     [RISK_NEW_ADDRESS] = {"new-address",
 			  "a store gets another address after a switch, or "
 			  "on one machine only"},
-    [RISK_SLOW_CLOCK] = {"slow-clock",
-			 "a switch on a machine whose clock is behind a mark"},
     [RISK_DAMAGED_TARGET] =
 	{"damaged-target",
 	 "a failover to a store that has lost data, or a wait for it"},
-    [RISK_LATE_CHANGE] = {"late-change",
-			  "the old store changes before every agent has "
-			  "noticed the switch"},
     [RISK_LATE_MARK] = {"late-mark",
 			"a mark arrives after the agent that sent it has died"},
-    [RISK_LOST_MARK] = {"lost-mark",
-			"the primary loses its mark while a state file lacks "
-			"the record"},
     [RISK_LAST_COPY] =
 	{"last-copy", "--rejoin or --finish gives up the only copy of a value"},
-    [RISK_AFTER_FINISH] =
-	{"after-finish",
-	 "a failover on a machine that does not know of --finish"},
     [RISK_STALE_FINISH] =
 	{"stale-finish", "--finish at an agent that has missed a switch back"},
     [RISK_UNNOTICED_RESTORE] =
@@ -109,27 +92,6 @@ static bool passes(struct walk *w, bool applies, enum risk risk)
 
 /* ---- commands ---- */
 
-/* Could another machine know of the switch, now or by the end of --forget? */
-static bool others_remember(const struct walk *w, const struct command *c,
-			    const struct tree *t)
-{
-	for (size_t i = 0; !w->has_ha && i < w->n_nodes; i++) {
-		const struct node *n = &w->nodes[i];
-
-		if (n != c->node && (n->wants_agent || node_has_agent(n) ||
-				     node_record(n, t).generation != 0)) {
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool is_behind_marks(const struct command *c, const struct tree *t)
-{
-	return machine_wall_ms(c->node->machine) <=
-	       KV_MAX(t->written[SITE_EAST], t->written[SITE_WEST]);
-}
-
 /* While the primary is down, only a state file records --finish. */
 static bool may_be_finished(const struct walk *w, const struct tree *t)
 {
@@ -149,12 +111,6 @@ static bool may_be_stale(const struct walk *w, const struct command *c,
 	       node_record(c->node, t).primary != t->primary;
 }
 
-static bool risks_of_forget(struct walk *w, const struct command *c,
-			    const struct tree *t)
-{
-	return passes(w, others_remember(w, c, t), RISK_FORGOTTEN_RECORD);
-}
-
 bool risks_of_command(struct walk *w, const struct command *c)
 {
 	const struct tree *t = c->trees[0];
@@ -164,18 +120,10 @@ bool risks_of_command(struct walk *w, const struct command *c)
 	}
 	switch (c->verb) {
 	case VERB_FAILOVER:
-		return passes(w, is_behind_marks(c, t), RISK_SLOW_CLOCK) &&
-		       passes(w, t->mirror_is_damaged, RISK_DAMAGED_TARGET) &&
-		       passes(w, may_be_finished(w, t), RISK_AFTER_FINISH);
+		return passes(w, t->mirror_is_damaged, RISK_DAMAGED_TARGET);
 	case VERB_FINISH:
-		return passes(w, is_behind_marks(c, t), RISK_SLOW_CLOCK) &&
-		       passes(w, t->primary_is_wiped, RISK_LAST_COPY) &&
+		return passes(w, t->primary_is_wiped, RISK_LAST_COPY) &&
 		       passes(w, may_be_stale(w, c, t), RISK_STALE_FINISH);
-	case VERB_REJOIN:
-		return passes(w, tree_has_unaware_agent(w, t),
-			      RISK_LATE_CHANGE);
-	case VERB_FORGET:
-		return risks_of_forget(w, c, t);
 	default:
 		return true;
 	}
@@ -191,64 +139,14 @@ bool risks_excuse_mirror(struct walk *w, const struct tree *t)
 
 /* ---- faults ---- */
 
-static bool all_have_record(const struct walk *w, const struct tree *t)
-{
-	for (size_t i = 0; i < w->n_nodes; i++) {
-		if (node_record(&w->nodes[i], t).generation <
-		    t->written[t->primary]) {
-			return false;
-		}
-	}
-	return true;
-}
-
-static bool risks_at_primary(struct walk *w, const struct tree *t)
-{
-	return passes(w, may_be_finished(w, t) || t->is_rejoining,
-		      RISK_LAST_COPY) &&
-	       passes(w, !all_have_record(w, t), RISK_LOST_MARK);
-}
-
-static bool risks_at_mirror(struct walk *w, const struct tree *t,
-			    struct fake_moment to)
-{
-	bool revives_mark = t->was_forgotten &&
-			    mark_at(w, t, tree_mirror(t), to).generation != 0;
-
-	return passes(w, revives_mark, RISK_FORGOTTEN_MARK) &&
-	       passes(w, tree_has_unaware_agent(w, t), RISK_LATE_CHANGE);
-}
-
-bool risks_of_restore(struct walk *w, enum site_world side,
-		      struct fake_moment to)
+bool risks_of_restore(struct walk *w, enum site_world side)
 {
 	for (size_t i = 0; i < w->n_trees; i++) {
 		const struct tree *t = &w->trees[i];
-		/* Either store may be the primary by now. */
-		bool is_open = t->is_undecided || tree_is_switching(w, t);
+		bool is_last_copy = side == t->primary &&
+				    (may_be_finished(w, t) || t->is_rejoining);
 
-		if (!passes(w, is_open, RISK_LOST_MARK)) {
-			return false;
-		}
-		if (side == t->primary ? !risks_at_primary(w, t)
-				       : !risks_at_mirror(w, t, to)) {
-			return false;
-		}
-	}
-	return true;
-}
-
-bool risks_of_state(struct node *n, struct slice state)
-{
-	struct walk *w = n->w;
-
-	for (size_t i = 0; i < w->n_trees; i++) {
-		const struct tree *t = &w->trees[i];
-		bool revives_record =
-		    t->was_forgotten && record_in(state, t).generation != 0;
-
-		if (!passes(w, revives_record, RISK_FORGOTTEN_RECORD) ||
-		    !passes(w, tree_lacks_mark(t), RISK_LOST_MARK)) {
+		if (!passes(w, is_last_copy, RISK_LAST_COPY)) {
 			return false;
 		}
 	}

@@ -1,0 +1,371 @@
+/* test_notices.c: the direction outlasts backups, clocks, damaged marks and
+ * changed configurations, and the old direction stops at once. */
+#include "story.h"
+
+#define NOTICES "/.kvmirror/notices"
+#define HOUR (3600 * SECONDS)
+
+#define APP_BETWEEN(source, target) \
+	"routes:\n- {name: app, source: '" source "', target: '" target "'}\n"
+#define INNER                                                 \
+	"- {name: inner, source: 'fake://east:1/app/inner', " \
+	"target: 'fake://west:1/app/inner'}\n"
+
+static struct fake_moment back_up(const struct fake_world *w)
+{
+	return (struct fake_moment){w->era, w->index};
+}
+
+static void restart_without_state(struct machine *m)
+{
+	kill_agent(m);
+	lose_state(m);
+	start_agent(m);
+}
+
+/* ---- notices ---- */
+
+static void without_a_switch_the_stores_get_no_key(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app --forget", 0, "");
+	run(host_b, "failover app --dry-run", 0, "");
+	mirrors_from(host_a, "app", east);
+	assert_int_equal(count_keys(east, "/.kvmirror", ""), 0);
+	assert_int_equal(count_keys(west, "/.kvmirror", ""), 0);
+}
+
+static void a_notice_outlasts_the_mark_and_the_record(void **state KV_UNUSED)
+{
+	struct fake_moment before;
+
+	begin_mirror(APP);
+	before = back_up(west);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	fake_restore_moment(west, before, false);
+	put(west, "/app/a", "2");
+	start_agent(host_b);
+	mirrors_from(host_b, "app", west);
+	assert_true(has(west, "/app/a", "2"));
+	assert_int_equal(count_marks(west, "running"), 1);
+}
+
+static void a_dead_store_gets_its_notice_when_it_returns(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	take_down(east);
+	run(host_a, "failover app", 0, "");
+	repair(east);
+	AWAIT(count_keys(east, NOTICES, "waiting") == 1);
+	run(host_a, "failover app --rejoin", 0, "");
+	AWAIT(count_keys(east, NOTICES, "running") == 1);
+	run(host_a, "cutover app --finish", 0, "");
+	AWAIT(count_keys(east, NOTICES, "finished") == 1);
+}
+
+static void a_command_without_an_agent_writes_a_notice(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	run(host_b, "failover app --force", 0, "");
+	assert_int_equal(count_keys(east, NOTICES, "waiting"), 1);
+}
+
+static void a_notice_that_is_denied_changes_nothing(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	refuse(east, FAKE_WRITES, NOTICES, KV_DENIED);
+	run(host_a, "cutover app", 0, "");
+	mirrors_from(host_a, "app", west);
+	pass_time(60 * SECONDS);
+	assert_int_equal(refusals(east), 1);
+	run(host_a, "cutover app --forget", 0, "");
+	mirrors_from(host_a, "app", east);
+}
+
+static void a_source_without_an_answer_may_have_a_notice(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	put(east, "/app/a", "2");
+	refuse(east, FAKE_READS, NOTICES, KV_TIMED_OUT);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/a", "1"));
+	refuse(east, FAKE_READS, NOTICES, KV_DENIED);
+	AWAIT(has(west, "/app/a", "2"));
+}
+
+static void a_slow_clock_does_not_lose_a_failover(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --back", 0, "");
+	kill_agent(host_a);
+	take_down(east);
+	host_b->clock_ahead_ms = -(int64_t)HOUR;
+	run(host_b, "failover app", 0, "");
+	repair(east);
+	start_agent(host_a);
+	AWAIT(primary_of(host_a, "app") == west);
+}
+
+/* No notice helps here, so the agent must have recorded the source's mark. */
+static void an_outage_changes_no_direction(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	refuse(west, FAKE_WRITES, NOTICES, KV_DENIED);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --back", 0, "");
+	restart_without_state(host_a);
+	mirrors_from(host_a, "app", east);
+	pass_time(5 * SECONDS);
+	take_down(east);
+	pass_time(150 * SECONDS);
+	assert_ptr_equal(primary_of(host_a, "app"), east);
+}
+
+/* ---- --forget ---- */
+
+static void a_forgotten_mark_does_not_return(void **state KV_UNUSED)
+{
+	struct fake_moment rehearsal;
+
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	rehearsal = back_up(west);
+	run(host_a, "cutover app --forget", 0, "");
+	assert_int_equal(count_marks(west, ""), 0);
+	put(east, "/app/a", "production");
+	kill_agent(host_a);
+	fake_restore_moment(west, rehearsal, false);
+	start_agent(host_b);
+	mirrors_from(host_b, "app", east);
+	AWAIT(has(west, "/app/a", "production"));
+	AWAIT(count_keys(west, NOTICES, "forgotten") == 1);
+	run(host_b, "cutover app", 0, "");
+	mirrors_from(host_b, "app", west);
+}
+
+static void forget_ends_the_way_back_elsewhere(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_b, "cutover app --forget", 0, "");
+	put(west, "/app/a", "stray");
+	erase(west, "/app/b");
+	mirrors_from(host_a, "app", east);
+	assert_true(has(east, "/app/a", "1") && has(east, "/app/b", "1"));
+	assert_int_equal(count_marks(west, ""), 0);
+}
+
+/* Fails over the tree /app/inner, which lies within that of the route app. */
+static void fail_over_inner_tree(void)
+{
+	put(east, "/app/inner/a", "1");
+	put(west, "/app/inner/a", "2");
+	machine_write_conf(host_b, "routes:\n" INNER);
+	run(host_b, "failover inner --force", 0, "");
+}
+
+static void forget_leaves_the_marks_of_other_routes(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	fail_over_inner_tree();
+	run(host_a, "cutover app --forget", 0, "");
+	assert_int_equal(count_marks(west, ""), 1);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "exclude its tree");
+	assert_true(has(west, "/app/inner/a", "2"));
+}
+
+static void a_mark_of_an_excluded_tree_cuts_nothing(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("exclude: ['/inner/**']"));
+	fail_over_inner_tree();
+	pass_time(90 * SECONDS);
+	mirrors_from(host_a, "app", east);
+}
+
+/* ---- what is not understood ---- */
+
+static void a_damaged_mark_cuts_until_it_is_deleted(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	put(west, MARKS "/x", "{\"version\":1,\"prefix\":");
+	pass_time(5 * SECONDS);
+	put(east, "/app/a", "2");
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/a", "1"));
+	run(host_a, "status", 0,
+	    "kvmirror store delete 'fake://west:1?prefix=/' " MARKS "/x");
+	run(host_b, "failover app --force", 1, "kvmirror store delete");
+	erase(west, MARKS "/x");
+	AWAIT(has(west, "/app/a", "2"));
+}
+
+static void the_key_that_tests_a_right_is_no_mark(void **state KV_UNUSED)
+{
+	put(west, MARKS "/0000000000000000", "");
+	begin_mirror(APP);
+	mirrors_from(host_a, "app", east);
+}
+
+/* ---- a record belongs to two trees ---- */
+
+static void a_replaced_old_store_waits_for_a_rejoin(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	put(west, "/app/a", "2");
+	put(east, "/rebuilt/a", "1");
+	reload(host_a,
+	       APP_BETWEEN("fake://east:1/rebuilt", "fake://west:1/app"));
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "failover app --rejoin");
+	assert_true(has(west, "/app/a", "2") && has(east, "/rebuilt/a", "1"));
+	run(host_a, "failover app --rejoin", 0, "");
+	put(west, "/app/b", "2");
+	AWAIT(has(east, "/rebuilt/a", "2") && has(east, "/rebuilt/b", "2"));
+}
+
+static void a_route_with_other_stores_is_a_new_one(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	refuse(west, FAKE_WRITES, MARKS, KV_DENIED);
+	refuse(east, FAKE_WRITES, NOTICES, KV_DENIED);
+	run(host_a, "cutover app", 0, "");
+	put(west, "/cfg/only", "1");
+	reload(host_a, APP_BETWEEN("fake://east:1/cfg", "fake://west:1/cfg"));
+	AWAIT(has(west, "/cfg/a", "1"));
+	assert_true(has(east, "/cfg/only", NULL));
+	/* The record still counts for its own trees. */
+	kill_agent(host_a);
+	machine_write_conf(host_a, APP);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+}
+
+static void a_record_follows_the_members_of_a_cluster(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	reload(host_a,
+	       APP_BETWEEN("fake://east:1,east:2/app", "fake://west:1/app"));
+	mirrors_from(host_a, "app", west);
+	reload(host_a, APP_BETWEEN("fake://east:2/app", "fake://west:1/app"));
+	pass_time(5 * SECONDS);
+	mirrors_from(host_a, "app", west);
+}
+
+/* ---- the old direction stops at once ---- */
+
+static void clear_old_store(void)
+{
+	erase(east, "/app/a");
+	put(east, "/app/b", "2");
+}
+
+static void assert_primary_is_untouched(void)
+{
+	AWAIT(primary_of(host_a, "app") == west);
+	assert_true(has(west, "/app/a", "1") && has(west, "/app/b", "1"));
+}
+
+static void no_change_follows_a_failover_elsewhere(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_b, "failover app --force", 0, "");
+	clear_old_store();
+	assert_primary_is_untouched();
+}
+
+static void no_change_follows_while_the_poll_fails(void **state KV_UNUSED)
+{
+	struct process *failover;
+
+	begin_mirror(APP);
+	failover = start(host_b, "failover app --force");
+	AWAIT(count_marks(west, "waiting") == 1);
+	refuse(west, FAKE_READS, MARKS, KV_TIMED_OUT);
+	ends(failover, 0, "");
+	clear_old_store();
+	pass_time(5 * SECONDS);
+	repair(west);
+	assert_primary_is_untouched();
+}
+
+static void no_change_follows_from_a_frozen_agent(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	agent_on(host_a)->frozen_until_ms = story_now() + 4 * SECONDS;
+	run(host_b, "failover app --force", 0, "");
+	clear_old_store();
+	pass_time(5 * SECONDS);
+	assert_primary_is_untouched();
+}
+
+static void no_change_follows_a_cutover_elsewhere(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	cutover = start(host_b, "cutover app");
+	AWAIT(count_marks(west, "running") == 1);
+	stall(west, FAKE_READS, MARKS);
+	ends(cutover, 0, "");
+	clear_old_store();
+	pass_time(5 * SECONDS);
+	repair(west);
+	assert_primary_is_untouched();
+}
+
+/* Only a route's own check reads the notices, and not the poll. */
+static void an_ordinary_change_needs_no_look(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	pass_time(5 * SECONDS);
+	refuse(west, FAKE_READS, NOTICES, KV_OK);
+	for (unsigned i = 0; i < 10; i++) {
+		pass_time(3100);
+		mirrors_from(host_a, "app", east);
+	}
+	assert_int_equal(refusals(west), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(without_a_switch_the_stores_get_no_key),
+	    STORY(a_notice_outlasts_the_mark_and_the_record),
+	    STORY(a_dead_store_gets_its_notice_when_it_returns),
+	    STORY(a_command_without_an_agent_writes_a_notice),
+	    STORY(a_notice_that_is_denied_changes_nothing),
+	    STORY(a_source_without_an_answer_may_have_a_notice),
+	    STORY(a_slow_clock_does_not_lose_a_failover),
+	    STORY(an_outage_changes_no_direction),
+	    STORY(a_forgotten_mark_does_not_return),
+	    STORY(forget_ends_the_way_back_elsewhere),
+	    STORY(forget_leaves_the_marks_of_other_routes),
+	    STORY(a_mark_of_an_excluded_tree_cuts_nothing),
+	    STORY(a_damaged_mark_cuts_until_it_is_deleted),
+	    STORY(the_key_that_tests_a_right_is_no_mark),
+	    STORY(a_replaced_old_store_waits_for_a_rejoin),
+	    STORY(a_route_with_other_stores_is_a_new_one),
+	    STORY(a_record_follows_the_members_of_a_cluster),
+	    STORY(no_change_follows_a_failover_elsewhere),
+	    STORY(no_change_follows_while_the_poll_fails),
+	    STORY(no_change_follows_from_a_frozen_agent),
+	    STORY(no_change_follows_a_cutover_elsewhere),
+	    STORY(an_ordinary_change_needs_no_look),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
