@@ -12,9 +12,11 @@ etcd_start src
 etcd_start dst
 HERE=$(client_port src)
 THERE=$(client_port dst)
-# Which store a message names matters here, so the ports are compared.
+# Which store a message names matters here, so the ports are compared. The number
+# of notices that a store gets, and so its revision, depends on timing.
 PLAIN="s/127.0.0.1:($HERE|2379)\//SOURCE\//g; s/127.0.0.1:($THERE|22379)\//TARGET\//g
-	s/(old store in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/"
+	s/(old store in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
+	s/and [0-9]+ in the new one/and N in the new one/"
 
 put() { check "put $*" ectl "$1" put "/app$2" "$3"; }
 keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d ' '; }
@@ -93,7 +95,7 @@ await 30 reports "app: FOLLOWING"
 play "$PAGE" Rehearse 1 console
 both_have "color=blue db=host=db3 order/17=paid size=4"
 for store in src dst; do
-	equal "marks at $store" "" "$(ectl "$store" get --prefix /.kvmirror/)"
+	equal "marks at $store" "" "$(ectl "$store" get --prefix /.kvmirror/primary/)"
 done
 
 note "the source is wiped, and the target takes over"
