@@ -118,6 +118,7 @@ static void report_json(struct sync *s, uint64_t index)
 	add_restore_json(s, object);
 	if (s->args->dry_run) {
 		plan_out_sum_json(&s->plan, object);
+		json_add_uint(object, "would_save", st->would_save);
 	}
 	out_json(&s->out, object);
 }
@@ -153,6 +154,7 @@ static void print_plan(struct sync *s)
 	} else {
 		object = json_object();
 		plan_out_sum_json(&s->plan, object);
+		json_add_uint(object, "would_save", st->would_save);
 		json_add_text(object, "held", NULL);
 		report_dropped(object, &st->dropped);
 		add_restore_json(s, object);
@@ -175,6 +177,13 @@ static int report_plan(struct sync *s)
 	code = oneshot_report(&s->shot, s->args, "sync");
 	if (st->held != NULL) {
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s", st->held);
+	}
+	if (st->would_save > 0 && !s->args->quiet && !s->args->json) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "sync: %s of the target would be saved and replaced",
+		    summary_count(keys, sizeof keys, st->would_save, "value",
+				  "values"));
 	}
 	if (quarantine > 0) {
 		return cli_complain(CLI_DIFFERENT, "sync: %s cannot be copied",

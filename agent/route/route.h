@@ -120,6 +120,7 @@ struct route_status {
 	struct state_dropped dropped; /* attributes that are not copied */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */
+	uint64_t would_save;   /* the same of a dry run */
 	struct copy_progress progress;
 	struct copy_result copied;
 	struct store_moment past; /* what the source shows, if it is a view */

@@ -112,6 +112,7 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 	r->scan.cp.doubt = cp->doubt;
 	r->scan.overwrites = 0;
 	r->scan.deletes = 0;
+	r->scan.rescues = 0;
 }
 
 /* ---- COUNT ---- */
@@ -134,6 +135,12 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 		r->scan.overwrites++;
 	} else if (d->out->verdict == RECONCILE_DELETE) {
 		r->scan.deletes++;
+	} else {
+		return;
+	}
+	if (in->target.present &&
+	    !superseded(env_superseded(&r->env), in, d->out)) {
+		r->scan.rescues++;
 	}
 }
 

@@ -93,6 +93,7 @@ struct route_scan {
 	/* A scan that writes nothing: the keys that it would destroy. */
 	uint64_t overwrites;
 	uint64_t deletes;
+	uint64_t rescues; /* of these, the values that are not superseded */
 };
 
 /* An error has stopped something (upkeep.trouble). The timer starts the next

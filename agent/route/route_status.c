@@ -187,6 +187,9 @@ void route_status(const struct route *r, struct route_status *out)
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;
 	out->saved_values = r->env.counts.saved_values;
+	if (r->p.dry_run && conf_keep_ms(r->p.conf) != 0) {
+		out->would_save = r->scan.rescues;
+	}
 	out->left_alone = r->env.lists.left;
 	out->conflicts_open = r->env.lists.yielded;
 	out->leased = r->live.details.leased;

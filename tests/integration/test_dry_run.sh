@@ -21,7 +21,7 @@ sync_all() {
 
 	"$KVMIRROR" sync sqlite:a.db sqlite:b.db --state state --json --quiet \
 		--log-level error "${@:2}" >out.json 2>out.err || code=$?
-	grep '^kvmirror: ' out.err >last
+	grep '^kvmirror: ' out.err | grep -v 'saved and replaced' >last
 	printf -v "$1" %s "$code"
 }
 planned() {
@@ -45,6 +45,9 @@ agrees() {
 	rows >after
 	equal "$what: exit code" "$planned" "$done"
 	diff plan.last last || fail "$what: another last word"
+	[ "$holds" != 0 ] ||
+		equal "$what: saved" "$(jq 'select(.plan).would_save' plan.json)" \
+			"$(jq '.replaced.values // 0' out.json)"
 	equal "$what: deleted" "$(planned delete)" \
 		"$(LC_ALL=C comm -23 <(names before) <(names after))"
 	equal "$what: written" "$(planned put)" \

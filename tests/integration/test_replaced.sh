@@ -37,6 +37,9 @@ for target in e z f; do
 	route e "/wrong-$target" "$target" /production
 	[ "$target" != f ] || TARGET='sqlite:f.db?prefix=/production'
 	before=$(target_dump)
+	check "dry run" once --delete all --dry-run
+	grep -q '30 values of the target would be saved' "$T/check.out" ||
+		fail "no count in the plan: $(cat "$T/check.out")"
 	check "sync" once --delete all --quiet
 	grep -q '30 values of the target were saved and replaced' "$T/check.out" ||
 		fail "no count: $(cat "$T/check.out")"
@@ -56,6 +59,7 @@ route e /plain z /plain
 check "first copy" once
 store_fill e /plain 1 50 two
 source_del /k100
+equal "the plan" 0 "$(once --dry-run --json | tail -n 1 | jq .would_save)"
 check "second run" once --json
 equal "its result" null "$(grep '^{"index' "$T/check.out" | jq .replaced)"
 follow
