@@ -7,6 +7,7 @@
  *   {"finish":true}    ends the way back
  *   {"failover":true,"force":false}
  *   {"rejoin":true,"save":"FILE"}
+ *   {"checks_file":true} ... and {"file_seen":"ID"} when that file is complete
  *   {"forget":true}
  */
 #include "agent/admin/api.h"
@@ -131,6 +132,7 @@ static int begin(struct agent *a, struct agent_route *r, const json_t *body,
 					    : CUTOVER_PLANNED;
 	o.force = is_set(body, "force");
 	o.save = json_string_value(save);
+	o.checks_file = is_set(body, "checks_file");
 	if (save != NULL && !json_is_null(save) &&
 	    (o.save == NULL || o.save[0] != '/')) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
@@ -153,9 +155,10 @@ static int begin(struct agent *a, struct agent_route *r, const json_t *body,
 void api_cutover(struct api_call *c)
 {
 	static const char *const members[] = {
-	    "back?",   "dry_run?", "freezes?", "accept?",   "quiet",
-	    "timeout", "frozen?",  "finish?",  "failover?", "force?",
-	    "rejoin?", "save",	   "forget?",  "with",	    NULL};
+	    "back?",	 "dry_run?", "freezes?", "accept?",   "quiet",
+	    "timeout",	 "frozen?",  "finish?",	 "failover?", "force?",
+	    "rejoin?",	 "save",     "forget?",	 "with",      "checks_file?",
+	    "file_seen", NULL};
 	struct agent_route *r = api_route(c);
 	json_t *body = r == NULL ? NULL : api_body(c->q, members);
 	struct kv_err err = {0};
@@ -168,13 +171,16 @@ void api_cutover(struct api_call *c)
 		api_error(c->q, 400, "with: finish one route at a time");
 	} else if (is_set(body, "finish")) {
 		finish(c, r, is_set(body, "accept"));
-	} else if (!is_set(body, "frozen") &&
-		   begin(c->api->agent, r, body, &err) != KV_OK) {
+	} else if (is_set(body, "frozen")) {
+		cutover_frozen(c->api->agent, c->route);
+		answer_status(c->api, c->q, c->route);
+	} else if (json_object_get(body, "file_seen") != NULL) {
+		cutover_file_seen(c->api->agent, c->route,
+				  json_text_of(body, "file_seen"));
+		answer_status(c->api, c->q, c->route);
+	} else if (begin(c->api->agent, r, body, &err) != KV_OK) {
 		api_fail_command(c, &err);
 	} else {
-		if (is_set(body, "frozen")) {
-			cutover_frozen(c->api->agent, c->route);
-		}
 		answer_status(c->api, c->q, c->route);
 	}
 	json_decref(body);

@@ -67,7 +67,7 @@ static const struct cli_option own_options[] = {
 	{"back", 0, NULL, FAILOVER, KIND_FLAG, AT(back),
 	 "the target is primary and dead: make the source primary again"},
 	{"force", 0, NULL, FAILOVER, KIND_FLAG, AT(force),
-	 "fail over even though the old store still answers"},
+	 "fail over although the old store answers or the new one lacks keys; rejoin although the primary lacks keys"},
 	{"rejoin", 0, NULL, FAILOVER, KIND_FLAG, AT(rejoin),
 	 "make the old store a mirror of the new primary, after saving the "
 	 "values that only it has"},

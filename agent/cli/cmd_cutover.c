@@ -124,6 +124,31 @@ static void freeze(struct watch *w)
 	}
 }
 
+/* ---- the file of a rejoin ---- */
+
+/* An agent on this host may still see other files than we do. The default file
+ * needs no check, as it is beside the state file. */
+static bool checks_file(const struct watch *w)
+{
+	return w->save != NULL && w->client.socket != NULL;
+}
+
+/* Tells the agent which file we see, once it has written it. */
+static void look_for_file(struct watch *w)
+{
+	const char *path = json_text_of(watch_cutover(w, 0), "saved_file");
+	char id[PATH_FILE_ID_MAX];
+	struct kv_err err = {0};
+
+	if (checks_file(w) && path[0] != '\0' && !w->must_cancel &&
+	    !w->has_checked_file) {
+		w->has_checked_file = call(w, 0, "cutover",
+					   json_pack("{s:s}", "file_seen",
+						     path_file_id(path, id)),
+					   NULL, &err) == KV_OK;
+	}
+}
+
 /* One route cancels its group, except in a dry run. The agent refuses if the
  * cutover has ended or is switching. */
 static void cancel(struct watch *w)
@@ -324,6 +349,7 @@ static int wait_for_end(struct watch *w)
 			watch_show_steps(w);
 		}
 		freeze(w);
+		look_for_file(w);
 		if (w->must_cancel && !w->canceled) {
 			cancel(w);
 		}
@@ -349,10 +375,11 @@ static json_t *order_of(const struct watch *w)
 	json_t *with = a->n_args > 1 ? json_array() : NULL;
 
 	if (w->kind != CUTOVER_PLANNED) {
-		return json_pack("{s:b, s:b, s:b, s:b, s:s?}",
+		return json_pack("{s:b, s:b, s:b, s:b, s:s?, s:o*}",
 				 cutover_kind_name(w->kind), 1, "back", a->back,
 				 "dry_run", a->dry_run, "force", a->force,
-				 "save", w->save);
+				 "save", w->save, "checks_file",
+				 checks_file(w) ? json_true() : NULL);
 	}
 	(void)snprintf(quiet, sizeof quiet, "%" PRIu64 "ms", a->quiet_ms);
 	(void)snprintf(timeout, sizeof timeout, "%" PRIu64 "ms", a->timeout_ms);

@@ -14,7 +14,8 @@ struct watch {
 	const struct cli *cli;
 	const struct cli_args *args;
 	enum cutover_kind kind;
-	char *save; /* --save, as an absolute path */
+	char *save;	       /* --save, as an absolute path */
+	bool has_checked_file; /* the agent knows whether we see it */
 	struct admin_client client;
 	struct out out;
 	json_t *answers[CLI_ARGS_MAX]; /* the last one for each route */

@@ -87,19 +87,38 @@ static void print_facts(struct out *o, const json_t *c)
 		   "on kvmirror's own lease, and will expire");
 }
 
+/* What a rejoin has done to the old store, or would do. */
+static void print_rejoin(struct out *o, const json_t *c, bool done)
+{
+	const char *file = json_text_of(c, "saved_file");
+	uint64_t saved = json_number_of(c, "saved_keys");
+
+	if (!done) {
+		print_list(o, c, "overwritten",
+			   "to be saved and overwritten at the old store");
+		print_list(o, c, "deleted",
+			   "to be saved and deleted at the old store");
+	}
+	if (file[0] != '\0') {
+		out_text(o, "saved %" PRIu64 " %s of the old store in %s\n",
+			 saved, plural(saved, "key", "keys"), file);
+	}
+	print_list(
+	    o, c, "clients",
+	    "left alone, because they belong to other clients' sessions");
+}
+
 int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 {
 	const char *kind = json_text_of(c, "kind"),
 		   *result = json_text_of(c, "result");
-	const char *reason = json_text_of(c, "reason"),
-		   *file = json_text_of(c, "saved_file");
+	const char *reason = json_text_of(c, "reason");
 	bool done = strcmp(result, "done") == 0,
 	     ok = done || strcmp(result, "looked") == 0;
 	bool fails_over = strcmp(kind, "failover") == 0;
 	int code = ok				    ? CLI_OK
 		   : strcmp(result, "aborted") == 0 ? CLI_DIFFERENT
 						    : CLI_FAILED;
-	uint64_t saved = json_number_of(c, "saved_keys");
 
 	if (args->json) {
 		out_json(o, json_incref(c));
@@ -109,12 +128,8 @@ int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 			   json_is_true(json_object_get(c, "state_known")))) {
 		print_facts(o, c);
 	}
-	if (file[0] != '\0') {
-		out_text(o, "saved %" PRIu64 " %s of the old store in %s\n",
-			 saved, plural(saved, "key", "keys"), file);
-		print_list(o, c, "clients",
-			   "left alone, because they belong to other clients' "
-			   "sessions");
+	if (strcmp(kind, "rejoin") == 0) {
+		print_rejoin(o, c, done);
 	}
 	if (!ok) {
 		out_flush(o);

@@ -65,9 +65,12 @@ enum cutover_kind {
 
 struct cutover_order {
 	enum cutover_kind kind;
-	bool force; /* fail over although the source answers */
+	bool force; /* fail over or rejoin although that may lose data */
 	/* Of a rejoin: the file for the old store's keys, or NULL. */
 	const char *save;
+	/* The client looks for that file once it is complete, and the rejoin
+	 * waits for cutover_file_seen. */
+	bool checks_file;
 	bool back;
 	bool dry_run; /* end after LOOK */
 	/* The client stops the writers with its --freeze command once FREEZE
@@ -143,6 +146,9 @@ struct cutover_status {
 	char *saved_file; /* of a rejoin, or NULL */
 	bool is_saved;	  /* the file is complete */
 	uint64_t saved;	  /* keys in it */
+	bool is_seen;	  /* the client has found it */
+	/* What a rejoin does to the old store. */
+	struct cutover_keys overwritten, deleted;
 };
 
 /* Begins a cutover of the `n` routes, which switch together. Only a planned
@@ -155,6 +161,9 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 		  struct kv_err *err) KV_MUSTCHECK;
 /* The writers have been stopped, see cutover_order.freezes. */
 void cutover_frozen(struct agent *a, const char *name);
+/* The client has looked for the saved file, see cutover_order.checks_file. `id`
+ * is the path_file_id of what it has found. */
+void cutover_file_seen(struct agent *a, const char *name, const char *id);
 /* The client of the route's cutover is still there. One that has set `freezes`
  * must keep saying so until the writers are stopped, or the cutover is aborted.
  */

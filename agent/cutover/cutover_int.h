@@ -362,8 +362,9 @@ void cutover_begin_pass(struct cutover *c, struct conf_route *conf,
 void cutover_step_pass(struct cutover *c);
 /* Fails if the pass has. */
 enum cutover_result cutover_check_pass(struct cutover *c);
-/* Lists the keys of clients that the pass has found. */
-void cutover_take_clients(struct cutover *c, struct cutover_keys *out);
+/* Copies a list of keys that the pass has found. */
+void cutover_take_keys(const struct adopt_keys *found,
+		       struct cutover_keys *out);
 
 /* ---- cutover_verify.c ---- */
 
@@ -440,15 +441,24 @@ void forget_begin_outrank(struct cutover *c);
 enum cutover_result rejoin_check_record(struct cutover *c);
 void rejoin_begin_look(struct cutover *c);
 enum cutover_result rejoin_check_look(struct cutover *c);
-/* Opens the file for the keys that the rejoin replaces. */
-enum cutover_result rejoin_open_file(struct cutover *c);
+/* Finds out what the rejoin would overwrite and delete. */
+void rejoin_begin_preview(struct cutover *c);
+/* Refuses if the primary seems to have lost its keys, without --force. */
+enum cutover_result rejoin_check_preview(struct cutover *c);
 /* Saves what only the old store has. */
 void rejoin_begin_save(struct cutover *c);
 enum cutover_result rejoin_check_save(struct cutover *c);
-/* Waits until all of that is on the disk. */
-enum cutover_result rejoin_await_file(struct cutover *c);
 /* Makes the old store equal to the primary. */
 void rejoin_begin_copy(struct cutover *c);
 void rejoin_begin_switch(struct cutover *c);
+
+/* ---- rejoin_file.c ---- */
+
+/* Opens the file for the keys that the rejoin replaces. */
+enum cutover_result rejoin_open_file(struct cutover *c);
+/* Waits until all of them are on the disk. */
+enum cutover_result rejoin_await_file(struct cutover *c);
+/* Waits until the client has found the file, see cutover_order.checks_file. */
+enum cutover_result rejoin_await_client(struct cutover *c);
 
 #endif /* KV_CUTOVER_INT_H */

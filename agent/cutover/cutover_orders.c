@@ -28,6 +28,8 @@ static void free_cutover(struct cutover *c)
 	cutover_clear_keys(&c->st.behind);
 	cutover_clear_keys(&c->st.changing);
 	cutover_clear_keys(&c->st.different);
+	cutover_clear_keys(&c->st.overwritten);
+	cutover_clear_keys(&c->st.deleted);
 	cutover_clear_judge(c);
 	kv_free(c->ledger.preview);
 	clear_facts(&c->st.facts);
@@ -56,7 +58,8 @@ static bool is_same_order(const struct cutover_order *now,
 	return now->kind == o->kind && now->force == o->force && same_way &&
 	       now->dry_run == o->dry_run && now->freezes == o->freezes &&
 	       now->accept == o->accept && now->quiet_ms == o->quiet_ms &&
-	       now->timeout_ms == o->timeout_ms;
+	       now->timeout_ms == o->timeout_ms &&
+	       now->checks_file == o->checks_file;
 }
 
 static struct cutover *new_cutover(struct agent_route *r,

@@ -124,11 +124,11 @@ enum cutover_result cutover_check_pass(struct cutover *c)
 			     "cannot compare source and target: %s", err->text);
 }
 
-void cutover_take_clients(struct cutover *c, struct cutover_keys *out)
+void cutover_take_keys(const struct adopt_keys *found, struct cutover_keys *out)
 {
 	cutover_clear_keys(out);
-	for (size_t i = 0; i < KV_MIN(c->adopt->clients, ADOPT_CLIENTS); i++) {
-		cutover_add_key(out, c->adopt->client[i], NULL);
+	for (size_t i = 0; i < KV_MIN(found->n, ADOPT_LISTED); i++) {
+		cutover_add_key(out, found->key[i], NULL);
 	}
-	out->n = c->adopt->clients;
+	out->n = found->n;
 }

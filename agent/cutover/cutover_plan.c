@@ -58,6 +58,9 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_record},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_look,      rejoin_check_look},
+    {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
+    {CUTOVER_LOOK,   AWAITS, rejoin_begin_preview,   rejoin_check_preview},
+    {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     /* The keeper may have followed a newer mark meanwhile. */
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_record},
@@ -65,6 +68,7 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_ledger, cutover_check_job},
     {CUTOVER_VERIFY, AWAITS, rejoin_begin_save,      rejoin_check_save},
     {CUTOVER_DRAIN,  AWAITS, NULL,                   rejoin_await_file},
+    {CUTOVER_DRAIN,  POLLS,  NULL,                   rejoin_await_client},
     {CUTOVER_DRAIN,  AWAITS, rejoin_begin_copy,      cutover_check_pass},
     {CUTOVER_SWITCH, AWAITS, rejoin_begin_switch,    cutover_check_switch},
 };

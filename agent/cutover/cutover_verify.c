@@ -78,7 +78,7 @@ enum cutover_result cutover_check_clients(struct cutover *c)
 		cutover_take_leases(c, staying);
 		return cutover_abort_late(c);
 	}
-	cutover_take_clients(c, staying);
+	cutover_take_keys(&c->adopt->clients, staying);
 	if (staying->n > 0 && cutover_is_late(c)) {
 		/* The message says how long their leases have left. */
 		c->verify.gives_up = true;

@@ -1,12 +1,15 @@
-/* rejoin.c: the stages of a rejoin. The first pass saves what only the old
- * store has, and the second one makes the old store equal to the primary. */
+/* rejoin.c: the stages of a rejoin. It makes three passes: a preview, one that
+ * saves what only the old store has, and one that makes the old store equal to
+ * the primary. */
+#include <inttypes.h>
 #include <stdio.h>
-#include <sys/stat.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "agent/write/mark_format.h"
-#include "store/base/path.h"
-#include "store/base/point.h"
+#include "store/base/shell_word.h"
+#include "store/base/shown.h"
+
+/* A primary that has none of so many keys is taken for the wrong store. */
+#define UNRELATED_KEYS 10
 
 static const struct state_cut *record_of(const struct cutover *c)
 {
@@ -55,119 +58,9 @@ enum cutover_result rejoin_check_look(struct cutover *c)
 	return c->look.is_done ? CUTOVER_PROCEED : cutover_check_look(c);
 }
 
-/* ---- the file ---- */
+/* ---- the passes ---- */
 
-/* The file has room again, is complete, or has failed. */
-static void rescue_moved(void *ctx)
-{
-	struct cutover *c = ctx;
-	const struct kv_err *err = &rescue_result(c->rescue)->err;
-	const struct agent_route *pass = c->pass.route;
-
-	if (err->status != KV_OK) {
-		cutover_abort(c, CUTOVER_FAILED,
-			      "cannot save the old store's keys: %s",
-			      err->text);
-	} else if (pass != NULL && !pass->removed) {
-		route_go_on(pass->route);
-	}
-	scope_wake(&c->scope);
-}
-
-/* Fails if the store `uri` of route `r` is the file. */
-static int check_store(const struct agent_route *r, const char *uri,
-		       const struct store *file, const char *path,
-		       struct kv_err *err)
-{
-	struct store *used;
-	int status = store_name(r->agent->p.registry, uri, &used, err);
-
-	if (status == KV_OK && store_same_place(used, file)) {
-		status =
-		    kv_fail(err, KV_BAD_ARGUMENT, "%s is a store of route %s",
-			    path, r->conf.name);
-	}
-	store_forget(used);
-	return status;
-}
-
-static int check_unused(struct agent *a, const char *uri, const char *path,
-			struct kv_err *err)
-{
-	struct agent_route *r = NULL;
-	struct store *file = NULL;
-	int status = store_name(a->p.registry, uri, &file, err);
-
-	while (status == KV_OK && (r = agent_next(a, r)) != NULL) {
-		status = check_store(r, r->conf.source, file, path, err);
-		if (status == KV_OK) {
-			status =
-			    check_store(r, r->conf.target, file, path, err);
-		}
-	}
-	store_forget(file);
-	return status;
-}
-
-static bool is_older(const char *path, uint64_t seconds)
-{
-	struct stat file;
-
-	return stat(path, &file) == 0 && file.st_size > 0 &&
-	       (uint64_t)file.st_mtime < seconds;
-}
-
-/* The default name of the file depends on the failover, so that a second
- * attempt finds it again. */
-static int open_rescue(struct cutover *c, uint64_t failed_ms,
-		       struct kv_err *err)
-{
-	struct agent *a = c->agent;
-	char *path = c->save != NULL ? kv_strdup(c->save)
-				     : rescue_path(a->p.state_path, c->name,
-						   failed_ms / 1000);
-	char *escaped, *uri;
-	int status;
-
-	c->st.saved_file = path_absolute(path);
-	escaped = mark_escape(slice_str(c->st.saved_file));
-	uri = kv_asprintf("sqlite:%s", escaped);
-	status = check_unused(a, uri, path, err);
-	if (status == KV_OK && is_older(path, failed_ms / 1000)) {
-		status =
-		    kv_fail(err, KV_BAD_ARGUMENT,
-			    "%s exists, and is older than the failover", path);
-	}
-	if (status == KV_OK) {
-		status = rescue_open(a->p.registry, agent_sched(a), uri,
-				     rescue_moved, c, &c->rescue, err);
-	}
-	kv_free(path);
-	kv_free(escaped);
-	kv_free(uri);
-	return status;
-}
-
-enum cutover_result rejoin_open_file(struct cutover *c)
-{
-	struct kv_err err = {0};
-
-	PRE(record_of(c)->waiting && c->rescue == NULL);
-	if (open_rescue(c, agent_row_mark(record_of(c)).time_ms, &err) !=
-	    KV_OK) {
-		return cutover_abort(
-		    c, CUTOVER_FAILED,
-		    "cannot save the old store's keys: %.300s; name another "
-		    "file with --save",
-		    err.text);
-	}
-	return CUTOVER_PROCEED;
-}
-
-/* ---- the two passes ---- */
-
-/* Both run under the name of the route that runs afterwards. False: the rejoin
- * is aborted. */
+/* Each runs the route that runs afterwards. False: the rejoin is aborted. */
 static bool make_conf(struct cutover *c, struct conf_route *conf)
 {
 	struct kv_err err = {0};
@@ -178,11 +71,64 @@ static bool make_conf(struct cutover *c, struct conf_route *conf)
 	}
 	conf->delete_policy = CONF_DELETE_OWNED;
 	conf->max_delete = (struct conf_max_delete){CONF_FUSE_PERCENT, 100};
-	/* A value that was written since the first pass is not saved. */
+	/* A value that was written since the saving pass is not saved. */
 	conf->conflict = CONF_STOP;
 	conf->drift = CONF_DRIFT_REPAIR;
 	conf->counters = CONF_COUNTERS_DROP;
 	return true;
+}
+
+void rejoin_begin_preview(struct cutover *c)
+{
+	struct conf_route conf;
+
+	if (!make_conf(c, &conf)) {
+		return;
+	}
+	kv_free(conf.name);
+	conf.name = kv_strdup(c->ledger.prepared);
+	conf.ha_ttl_ms = 0; /* it leaves no journal */
+	adopt_clear(c->adopt);
+	c->adopt->before_rejoin = true;
+	cutover_begin_pass(c, &conf, true);
+}
+
+/* How the primary shows that it has lost its data, or NULL. */
+static const char *sign_of_loss(const struct adopt_rejoin *found)
+{
+	if (found->at_source == 0 && found->deleted.n > 0) {
+		return "is empty";
+	}
+	if (found->at_both == 0 && found->deleted.n >= UNRELATED_KEYS) {
+		return "has none of the old store's keys";
+	}
+	return NULL;
+}
+
+enum cutover_result rejoin_check_preview(struct cutover *c)
+{
+	const struct adopt_rejoin *found = &c->adopt->rejoin;
+	const char *sign = sign_of_loss(found);
+
+	if (cutover_check_pass(c) == CUTOVER_OVER) {
+		return CUTOVER_OVER;
+	}
+	c->st.equal = c->adopt->equal;
+	cutover_take_keys(&c->adopt->clients, &c->st.clients);
+	cutover_take_keys(&found->overwritten, &c->st.overwritten);
+	cutover_take_keys(&found->deleted, &c->st.deleted);
+	if (sign == NULL || c->st.order.force) {
+		return CUTOVER_PROCEED;
+	}
+	return cutover_abort(
+	    c, CUTOVER_ABORTED,
+	    "the primary %s, so a rejoin would delete %" PRIu64
+	    " %s from the old store. If the primary has lost its data, make "
+	    "the old "
+	    "store primary with `kvmirror failover %s%s --force`. To rejoin "
+	    "anyway, add --force",
+	    sign, found->deleted.n, plural(found->deleted.n, "key", "keys"),
+	    ROUTE_WORD(c->name), c->st.order.back ? "" : " --back");
 }
 
 void rejoin_begin_save(struct cutover *c)
@@ -191,6 +137,7 @@ void rejoin_begin_save(struct cutover *c)
 
 	if (make_conf(c, &conf)) {
 		adopt_clear(c->adopt);
+		c->adopt->before_rejoin = true;
 		c->adopt->rescue = c->rescue;
 		cutover_begin_pass(c, &conf, true);
 	}
@@ -198,25 +145,11 @@ void rejoin_begin_save(struct cutover *c)
 
 enum cutover_result rejoin_check_save(struct cutover *c)
 {
-	if (cutover_check_pass(c) == CUTOVER_OVER) {
+	/* The primary may have been wiped since the preview. */
+	if (rejoin_check_preview(c) == CUTOVER_OVER) {
 		return CUTOVER_OVER;
 	}
-	c->st.equal = c->adopt->equal;
-	cutover_take_clients(c, &c->st.clients);
 	rescue_finish(c->rescue);
-	return CUTOVER_PROCEED;
-}
-
-enum cutover_result rejoin_await_file(struct cutover *c)
-{
-	const struct rescue_result *file = rescue_result(c->rescue);
-
-	if (!file->finished) {
-		return CUTOVER_WAIT;
-	}
-	POINT("rejoin.saved");
-	c->st.saved = file->keys;
-	c->st.is_saved = true;
 	return CUTOVER_PROCEED;
 }
 

@@ -1,6 +1,8 @@
 /* adopt.c: see adopt.h. */
 #include "agent/read/adopt.h"
 
+#include "store/store_ops.h"
+
 void adopt_init(struct adopt *a)
 {
 	memset(a, 0, sizeof *a);
@@ -13,12 +15,12 @@ void adopt_clear(struct adopt *a)
 	adopt_init(a);
 }
 
-static void note_client(struct adopt *a, struct slice key)
+static void note_key(struct adopt *a, struct adopt_keys *keys, struct slice key)
 {
-	if (a->clients < ADOPT_CLIENTS) {
-		a->client[a->clients] = slice_dup(&a->arena, key);
+	if (keys->n < ADOPT_LISTED) {
+		keys->key[keys->n] = slice_dup(&a->arena, key);
 	}
-	a->clients++;
+	keys->n++;
 }
 
 static const struct reconcile_out leave = {.verdict = RECONCILE_KEEP,
@@ -28,10 +30,20 @@ static const struct reconcile_out list = {.verdict = RECONCILE_FOREIGN,
 static const struct reconcile_out nothing = {.verdict = RECONCILE_NOTHING,
 					     .row_kind = STATE_ROW_NONE};
 
+static bool has_data(const struct reconcile_side *side, struct slice key)
+{
+	return side->present && !side->hidden && !side->directory &&
+	       !store_is_prefix_key(key);
+}
+
 /* As adopt_judge, before a rejoin. */
 static void judge_rescue(struct adopt *a, const struct merge_item *item,
 			 struct reconcile_in *in, struct reconcile_out *out)
 {
+	if (has_data(&in->source, item->key)) {
+		a->rejoin.at_source++;
+		a->rejoin.at_both += in->target.present ? 1 : 0;
+	}
 	if (!in->target.present || in->target.unreadable || in->target.hidden ||
 	    in->source.hidden) {
 		*out = nothing;
@@ -39,7 +51,7 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 	}
 	if (in->target.leased || in->target.other_lease) {
 		*out = in->source.present ? leave : list;
-		note_client(a, item->key);
+		note_key(a, &a->clients, item->key);
 		return;
 	}
 	if (out->row_kind == STATE_ROW_OWNED &&
@@ -51,7 +63,12 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 	*out = (struct reconcile_out){.verdict = RECONCILE_KEEP,
 				      .row_kind = STATE_ROW_STALE};
 	in->source.index = 0;
-	rescue_add(a->rescue, item->key, item->target->value);
+	note_key(
+	    a, in->source.present ? &a->rejoin.overwritten : &a->rejoin.deleted,
+	    item->key);
+	if (a->rescue != NULL) {
+		rescue_add(a->rescue, item->key, item->target->value);
+	}
 }
 
 void adopt_judge(struct adopt *a, const struct conf_route *conf,
@@ -61,7 +78,7 @@ void adopt_judge(struct adopt *a, const struct conf_route *conf,
 	bool leased = in->target.leased || in->target.other_lease;
 	bool both = in->source.present && in->target.present;
 
-	if (a->rescue != NULL) {
+	if (a->before_rejoin) {
 		judge_rescue(a, item, in, out);
 		return;
 	}
@@ -95,7 +112,7 @@ void adopt_judge(struct adopt *a, const struct conf_route *conf,
 	}
 	if (leased) {
 		*out = in->source.present ? leave : list;
-		note_client(a, item->key);
+		note_key(a, &a->clients, item->key);
 		return;
 	}
 	switch (out->verdict) {

@@ -29,8 +29,21 @@
 #include "agent/rules/reconcile.h"
 #include "agent/write/key_table.h"
 
-/* The most keys of clients that are listed. */
-#define ADOPT_CLIENTS 20
+/* The most keys of one kind that are listed. */
+#define ADOPT_LISTED 20
+
+struct adopt_keys {
+	uint64_t n;
+	struct slice key[ADOPT_LISTED]; /* the first of them, in the arena */
+};
+
+/* What a rejoin will do. The source is the primary. */
+struct adopt_rejoin {
+	struct adopt_keys overwritten, deleted;
+	/* Neither counts directories, which a wiped store may have again. */
+	uint64_t at_source; /* keys */
+	uint64_t at_both;
+};
 
 struct adopt {
 	/* The source's index at the first switch; 0: this is not the way back.
@@ -40,8 +53,10 @@ struct adopt {
 	 * that changed after the index `settled`, are not compared. */
 	bool preview;
 	uint64_t settled;
-	struct rescue *rescue; /* or NULL */
-	uint64_t equal;	       /* keys that both sides have */
+	bool before_rejoin;
+	struct rescue *rescue; /* NULL in the preview of a rejoin */
+	struct adopt_rejoin rejoin;
+	uint64_t equal; /* keys that both sides have */
 	/* Keys that only the source has: rows of kind LEFT without a version.
 	 */
 	uint64_t left;
@@ -50,8 +65,7 @@ struct adopt {
 	uint64_t later;	  /* of `left`: to be copied after the switch */
 	/* At the target these are on leases or sessions of clients, which the
 	 * route of the other direction copies as plain keys. */
-	uint64_t clients;
-	struct slice client[ADOPT_CLIENTS]; /* some of them, in the arena */
+	struct adopt_keys clients;
 	struct arena arena;
 	/* On the way back: the missing keys whose value is empty. */
 	struct key_table empty;

@@ -71,10 +71,10 @@ static void next_of_failover(const struct cutover_status *st,
 				  : "");
 	} else if (st->end == CUTOVER_LOOKED &&
 		   st->order.kind == CUTOVER_REJOIN) {
-		(void)snprintf(
-		    text, cap,
-		    "no problems found: kvmirror failover %s --rejoin",
-		    LONG_ROUTE_WORD(st->name));
+		(void)snprintf(text, cap,
+			       "to rejoin: kvmirror failover %s --rejoin%s",
+			       LONG_ROUTE_WORD(st->name),
+			       st->order.force ? " --force" : "");
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
 		(void)snprintf(text, cap,
 			       "the source still answers: use kvmirror cutover "
@@ -184,6 +184,8 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		json_add_text(object, "saved_file",
 			      st->is_saved ? st->saved_file : NULL);
 		json_add_uint(object, "saved_keys", st->saved);
+		add_keys(object, "overwritten", &st->overwritten);
+		add_keys(object, "deleted", &st->deleted);
 	}
 }
 

@@ -2,8 +2,11 @@
 #include "store/base/path.h"
 
 #include <limits.h>
+#include <stdint.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/stat.h>
 
 #include "store/base/mem.h"
 
@@ -31,4 +34,16 @@ char *path_absolute(const char *path)
 	}
 	kv_free(folder);
 	return out;
+}
+
+const char *path_file_id(const char *path, char id[PATH_FILE_ID_MAX])
+{
+	struct stat file;
+
+	id[0] = '\0';
+	if (stat(path, &file) == 0) {
+		(void)snprintf(id, PATH_FILE_ID_MAX, "%ju:%ju",
+			       (uintmax_t)file.st_dev, (uintmax_t)file.st_ino);
+	}
+	return id;
 }

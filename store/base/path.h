@@ -8,4 +8,10 @@
  * folder does not exist, the result is `path` as it is. */
 char *path_absolute(const char *path) KV_MUSTCHECK;
 
+#define PATH_FILE_ID_MAX 48
+
+/* Writes a text that identifies the file on this host, and returns `id`. It is
+ * "" if the file cannot be seen. */
+const char *path_file_id(const char *path, char id[PATH_FILE_ID_MAX]);
+
 #endif /* KV_PATH_H */

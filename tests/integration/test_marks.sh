@@ -109,7 +109,9 @@ proc_wait typed
 equal "killed" 3 "$?"
 is_value a.db /b last || fail "the old store was changed"
 put a.db /b "very last"
+chmod 644 saved.db
 check "rejoin" ctl failover app --rejoin --save saved.db
+equal "the file's mode" 600 "$(stat -c %a saved.db)"
 says "saved 1503 keys .*/saved.db"
 equal "the old store" "/a=newer /b=1 /c=1 " "$(keys a.db)"
 store tree saved.db | grep -v ^/many/ | sed 's/~[0-9a-f]*/~/' | tr '\t\n' '= ' >saved

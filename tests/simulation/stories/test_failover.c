@@ -104,6 +104,78 @@ static void a_failover_lists_the_keys_that_are_missing_or_will_expire(
 
 /* ---- rejoin ---- */
 
+static void a_dry_run_shows_what_a_rejoin_replaces(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	put(east, "/app/d", "uncopied");
+	run(host_a, "failover app --rejoin --dry-run", 0,
+	    "overwritten at the old store: 1 key, such as /b\n"
+	    "to be saved and deleted at the old store: 1 key, such as /d\n");
+	assert_true(has(east, "/app/d", "uncopied"));
+	assert_int_equal(count_keys(disk, "", ""), 0);
+	expect_second_rejoin_to_save("uncopied");
+}
+
+static void empty_west(void)
+{
+	erase(west, "/app/a");
+	erase(west, "/app/b");
+	erase(west, "/app/c");
+}
+
+static void a_rejoin_to_an_empty_primary_needs_force(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	empty_west();
+	run(host_a, "failover app --rejoin --dry-run", 1,
+	    "the primary is empty");
+	run(host_a, "failover app --rejoin", 1, "failover app --back --force");
+	assert_int_equal(count_keys(east, "/app/", ""), 3);
+	run(host_a, "failover app --rejoin --force", 0, "saved 3 keys");
+	assert_int_equal(count_keys(east, "/app/", ""), 0);
+}
+
+static void a_rejoin_to_an_unrelated_primary_needs_force(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	empty_west();
+	put(west, "/app/new", "1");
+	put_many(east, "/app/old", 6);
+	run(host_a, "failover app --rejoin --dry-run", 0, "9 keys");
+	put(east, "/app/tenth", "1");
+	run(host_a, "failover app --rejoin", 1,
+	    "has none of the old store's keys");
+	put(west, "/app/a", "2");
+	run(host_a, "failover app --rejoin", 0, "saved 10 keys");
+}
+
+/* The simulated disk has no file that the command could find. */
+static void
+a_file_that_the_command_cannot_see_stops_the_rejoin(void **state KV_UNUSED)
+{
+	fail_over(APP);
+	run(host_a, "failover app --rejoin --save /nonexistent/saved.db", 1,
+	    "cannot see the file");
+	assert_true(has(east, "/app/b", "uncopied"));
+	run(host_a, "failover app --rejoin", 0, "rejoined");
+}
+
+static void a_rejoin_stops_if_nobody_looks_for_the_file(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	fail_over(APP);
+	stall(disk, FAKE_WRITES, "");
+	rejoin =
+	    start(host_a, "failover app --rejoin --save /nonexistent/saved.db");
+	AWAIT(refusals(disk) > 0);
+	process_kill(rejoin);
+	repair(disk);
+	pass_time(60 * SECONDS);
+	assert_true(has(east, "/app/b", "uncopied"));
+	run(host_a, "failover app --rejoin", 0, "rejoined");
+}
+
 static void
 a_write_after_the_saving_pass_is_not_overwritten(void **state KV_UNUSED)
 {
@@ -305,6 +377,11 @@ int main(int argc, char **argv)
 	    STORY(a_full_state_file_does_not_prevent_a_failover),
 	    STORY(a_failover_lists_the_deletes_that_were_held),
 	    STORY(a_failover_lists_the_keys_that_are_missing_or_will_expire),
+	    STORY(a_dry_run_shows_what_a_rejoin_replaces),
+	    STORY(a_rejoin_to_an_empty_primary_needs_force),
+	    STORY(a_rejoin_to_an_unrelated_primary_needs_force),
+	    STORY(a_file_that_the_command_cannot_see_stops_the_rejoin),
+	    STORY(a_rejoin_stops_if_nobody_looks_for_the_file),
 	    STORY(a_write_after_the_saving_pass_is_not_overwritten),
 	    STORY(a_failed_saving_pass_does_not_count_as_passed),
 	    STORY(a_file_that_is_full_stops_the_rejoin),
