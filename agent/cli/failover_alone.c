@@ -7,6 +7,7 @@
 #include "agent/process/host.h"
 #include "agent/process/journal_load.h"
 #include "agent/report/report.h"
+#include "store/base/options.h"
 #include "store/base/shown.h"
 
 #define POLL_MS 20
@@ -112,6 +113,40 @@ static void load_journal(struct alone *x, const struct agent_route *r,
 	conf_route_clear(&conf);
 }
 
+/* A failover needs only the secrets of the store that becomes primary. Others
+ * may be lost, and a store without its secret counts as one that does not
+ * answer. */
+static int load_conf(const struct cli *cli, const struct cli_args *args,
+		     const struct cutover_order *order, struct conf **conf,
+		     struct kv_err *err)
+{
+	const struct conf_route *r;
+	struct store *needed = NULL;
+	int status;
+
+	if (order->kind != CUTOVER_FAILOVER) {
+		return cli_load_conf(cli, args->conf, conf, err);
+	}
+	options_defer_reading(true);
+	status = cli_load_conf(cli, args->conf, conf, err);
+	r = status == KV_OK ? conf_find_route(*conf, args->args[0]) : NULL;
+	if (r == NULL) {
+		return status;
+	}
+	options_defer_reading(false);
+	status = store_name(cli->registry, order->back ? r->source : r->target,
+			    &needed, err);
+	options_defer_reading(true);
+	store_forget(needed);
+	if (status != KV_OK) {
+		conf_hide(*conf, err);
+		return kv_wrap(err, "%s:%u: route '%s': %s", args->conf,
+			       r->line, r->name,
+			       order->back ? "source" : "target");
+	}
+	return KV_OK;
+}
+
 static int begin(struct alone *x, struct conf *conf,
 		 const struct cutover_order *order, struct kv_err *err)
 {
@@ -144,7 +179,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 	int code;
 
 	log_set_level(LOG_LEVEL_ERROR); /* the result says it all */
-	if (cli_load_conf(cli, args->conf, &conf, &err) != KV_OK ||
+	if (load_conf(cli, args, order, &conf, &err) != KV_OK ||
 	    cli_state_path(cli, args, conf, &path, &err) != KV_OK ||
 	    open_agent(&x, cli, conf, path, order, &err) != KV_OK ||
 	    begin(&x, conf, order, &err) != KV_OK) {
@@ -175,6 +210,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 		}
 	}
 	host_close(&x.host);
+	options_defer_reading(false);
 	json_decref(x.report);
 	conf_free(conf);
 	kv_free(path);

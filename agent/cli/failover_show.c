@@ -56,6 +56,58 @@ static void print_list(struct out *o, const json_t *c, const char *name,
 	}
 }
 
+static uint64_t count_of(const json_t *c, const char *list)
+{
+	return json_number_of(json_object_get(c, list), "count");
+}
+
+static bool is_counted(const json_t *c)
+{
+	return json_is_integer(json_object_get(c, "found_keys"));
+}
+
+static const char *why_unknown(const json_t *c)
+{
+	if (json_text_of(c, "read_error")[0] != '\0') {
+		return "it cannot be read";
+	}
+	if (json_is_true(json_object_get(c, "was_primary"))) {
+		return "it is primary already";
+	}
+	if (!json_is_true(json_object_get(c, "state_known"))) {
+		return "no state file knows the route";
+	}
+	if (count_of(c, "changed") > 0) {
+		return "it was restored, or another client has written to it";
+	}
+	if (json_is_true(json_object_get(c, "source_went_back"))) {
+		return "the old store was wiped or rolled back";
+	}
+	if (is_counted(c) && json_number_of(c, "found_keys") == 0) {
+		return "it is empty";
+	}
+	return "the first copy has not finished";
+}
+
+/* What was found at the new primary. */
+static void print_count(struct out *o, const json_t *c)
+{
+	uint64_t found = json_number_of(c, "found_keys");
+
+	if (is_counted(c)) {
+		out_text(o, "it has %" PRIu64 " %s\n", found,
+			 plural(found, "key", "keys"));
+	}
+	print_list(o, c, "missing", "copied to it, but missing");
+	print_list(o, c, "changed", "copied to it, but with another value now");
+	if (json_text_of(c, "write_error")[0] != '\0') {
+		out_text(o,
+			 "warning: it refuses kvmirror's writes, and may "
+			 "refuse those of the applications: %s\n",
+			 json_text_of(c, "write_error"));
+	}
+}
+
 static void print_facts(struct out *o, const json_t *c)
 {
 	uint64_t index = json_number_of(c, "complete_index");
@@ -71,15 +123,13 @@ static void print_facts(struct out *o, const json_t *c)
 			 "%s is complete up to index %" PRIu64
 			 " of the old store, as of %s\n",
 			 json_text_of(c, "primary"), index, when);
+	} else if (count_of(c, "missing") > 0) {
+		out_text(o, "%s is incomplete\n", json_text_of(c, "primary"));
 	} else {
 		out_text(o, "it is unknown how complete %s is: %s\n",
-			 json_text_of(c, "primary"),
-			 !json_is_true(json_object_get(c, "state_known"))
-			     ? "no state file knows the route"
-			 : json_is_true(json_object_get(c, "source_went_back"))
-			     ? "the old store was wiped or rolled back"
-			     : "the first copy has not finished");
+			 json_text_of(c, "primary"), why_unknown(c));
 	}
+	print_count(o, c);
 	print_list(o, c, "held", "held deletes, which a failover drops");
 	print_list(o, c, "quarantined",
 		   "quarantined, so missing or out of date");
@@ -119,13 +169,14 @@ int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 	int code = ok				    ? CLI_OK
 		   : strcmp(result, "aborted") == 0 ? CLI_DIFFERENT
 						    : CLI_FAILED;
+	bool has_facts = (ok && reason[0] == '\0') || is_counted(c) ||
+			 json_is_true(json_object_get(c, "state_known"));
 
 	if (args->json) {
 		out_json(o, json_incref(c));
 		return code;
 	}
-	if (fails_over && ((ok && reason[0] == '\0') ||
-			   json_is_true(json_object_get(c, "state_known")))) {
+	if (fails_over && has_facts) {
 		print_facts(o, c);
 	}
 	if (strcmp(kind, "rejoin") == 0) {

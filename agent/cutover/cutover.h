@@ -96,7 +96,19 @@ struct cutover_keys {
  * with a write whose guards fail. */
 enum cutover_rights { CUTOVER_NOT_TRIED, CUTOVER_MAY_WRITE, CUTOVER_DENIED };
 
-/* What the state file knows of the store that a failover makes primary. */
+/* What the store that a failover makes primary really has. */
+struct failover_count {
+	bool is_done;
+	uint64_t keys; /* that the route's filter lets through */
+	/* Of the ledger's keys, except those on leases. */
+	uint64_t expected;
+	struct cutover_keys missing, changed;
+	char unread[KV_ERR_TEXT_MAX]; /* why it is not done, or "" */
+	char
+	    refusal[KV_ERR_TEXT_MAX]; /* the store's answer to a write, or "" */
+};
+
+/* What the state file knows of that store. */
 struct failover_facts {
 	bool known; /* it has a ledger of the route */
 	bool is_in_doubt;
@@ -141,8 +153,12 @@ struct cutover_status {
 	struct finding found[FINDING_KINDS];
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	bool old_answers;		/* in LOOK */
-	bool needs_force;
+	bool needs_force;		/* because the old store answers */
+	/* Why the new primary's contents need --force, or "". */
+	char damage[KV_ERR_TEXT_MAX];
+	bool was_primary; /* before the failover */
 	struct failover_facts facts;
+	struct failover_count count;
 	char *saved_file; /* of a rejoin, or NULL */
 	bool is_saved;	  /* the file is complete */
 	uint64_t saved;	  /* keys in it */

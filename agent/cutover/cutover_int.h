@@ -157,6 +157,23 @@ struct cutover_ledger {
 struct cutover_failover {
 	bool repeats;		     /* the store is primary already */
 	struct failover_facts facts; /* the result of the job */
+	int64_t ledger;		     /* likewise; 0: there is none */
+};
+
+/* failover_count.c: what is at the new primary. */
+struct cutover_count {
+	enum { COUNT_READS, COUNT_COMPARES, COUNT_TRIES } doing;
+	struct scope_work reading; /* either request */
+	struct scope_timer patience;
+	struct store_scan scan;
+	struct store_page *page;
+	struct arena after; /* holds scan.after */
+	struct store_write trial;
+	struct store_op tried[CUTOVER_TRIED];
+	struct failover_count found; /* so far; the job changes it */
+	/* Rows of later changes are not compared, as the route may be writing.
+	 */
+	uint64_t last_index;
 };
 
 struct cutover {
@@ -169,7 +186,8 @@ struct cutover {
 	/* The route that a planned cutover cuts, or ROUTE in a rejoin. NULL: it
 	 * was removed, or none is needed. */
 	struct agent_route *live;
-	/* The old store, for the cutover's own requests. */
+	/* For the cutover's own requests: the old store, or in a failover the
+	 * new one. */
 	struct store *source;
 
 	const struct cutover_plan *plan;
@@ -200,6 +218,7 @@ struct cutover {
 	struct cutover_verify verify;
 	struct cutover_judge judge;
 	struct cutover_failover failover;
+	struct cutover_count count;
 	struct rescue *rescue; /* of a rejoin, or NULL */
 };
 
@@ -305,6 +324,16 @@ enum cutover_result cutover_check_findings(struct cutover *c);
 /* Reads the old store, and tests our rights there. */
 void cutover_begin_look(struct cutover *c);
 enum cutover_result cutover_check_look(struct cutover *c);
+/* Fills `w` and `ops` with a write that tests our rights, and that the store
+ * will refuse. It borrows from the page. False: the page has too few keys. */
+bool cutover_plan_trial(const struct conf_route *conf,
+			const struct store_page *page,
+			struct store_op ops[CUTOVER_TRIED],
+			struct store_write *w);
+/* Aborts the command, because that write was carried out. */
+enum cutover_result cutover_abort_tried(struct cutover *c,
+					const struct store_write *w,
+					const char *where);
 /* Finds the keys that the source's URI leaves out. */
 void cutover_begin_left_out(struct cutover *c);
 enum cutover_result cutover_check_left_out(struct cutover *c);
@@ -426,7 +455,8 @@ enum cutover_result failover_check_record(struct cutover *c);
 /* Finds out what the state knows of the new primary. */
 void failover_begin_facts(struct cutover *c);
 enum cutover_result failover_check_facts(struct cutover *c);
-/* Refuses if a cutover would do, and there is no --force. */
+/* Without --force, refuses if a cutover would do, or the store lacks its keys.
+ */
 enum cutover_result failover_check_force(struct cutover *c);
 void failover_begin_switch(struct cutover *c);
 
@@ -434,6 +464,12 @@ void forget_begin_switch(struct cutover *c);
 /* With `ha`. */
 enum cutover_result forget_check_record(struct cutover *c);
 void forget_begin_outrank(struct cutover *c);
+
+/* ---- failover_count.c ---- */
+
+/* Reads the new primary, compares it with the ledger, and tests our rights. */
+void failover_begin_count(struct cutover *c);
+enum cutover_result failover_check_count(struct cutover *c);
 
 /* ---- rejoin.c ---- */
 

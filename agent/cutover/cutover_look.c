@@ -97,24 +97,32 @@ static enum cutover_result note_denied(struct cutover *c,
 	return CUTOVER_PROCEED;
 }
 
+enum cutover_result cutover_abort_tried(struct cutover *c,
+					const struct store_write *w,
+					const char *where)
+{
+	char name[SLICE_PRINT_MAX];
+
+	return cutover_abort(
+	    c, CUTOVER_ABORTED,
+	    "another client deleted %zu %s at the %s while write "
+	    "permission was being tested, and the test wrote %s back, "
+	    "such as %s: repeat the delete",
+	    w->n_ops - 1, plural(w->n_ops - 1, "key", "keys"), where,
+	    plural(w->n_ops - 1, "it", "them"),
+	    slice_print(w->ops[1].key, name, sizeof name));
+}
+
 static enum cutover_result check_trial(struct cutover *c)
 {
 	const struct store_write *w = &c->look.trial;
 	bool changed = false;
-	char name[SLICE_PRINT_MAX];
 
 	if (w->err.status == KV_DENIED) {
 		return note_denied(c, &w->err);
 	}
 	if (w->err.status == KV_OK) {
-		return cutover_abort(
-		    c, CUTOVER_ABORTED,
-		    "another client deleted %zu %s at the source while write "
-		    "permission was being tested, and the test wrote %s back, "
-		    "such as %s: repeat the delete",
-		    w->n_ops - 1, plural(w->n_ops - 1, "key", "keys"),
-		    plural(w->n_ops - 1, "it", "them"),
-		    slice_print(w->ops[1].key, name, sizeof name));
+		return cutover_abort_tried(c, w, "source");
 	}
 	for (size_t i = 0; i < w->n_ops; i++) {
 		changed = changed || w->ops[i].status == KV_KEY_MODIFIED;
@@ -140,7 +148,7 @@ static void tried_cb(struct store_write *w)
 
 /* Finds the keys of the page that have not changed for longest, the oldest one
  * first. Returns how many. */
-static size_t find_oldest(const struct cutover *c,
+static size_t find_oldest(const struct conf_route *conf,
 			  const struct store_page *page,
 			  const struct store_pair *oldest[CUTOVER_TRIED])
 {
@@ -153,7 +161,7 @@ static size_t find_oldest(const struct cutover *c,
 		/* The prefix's own key is never created. */
 		if (store_is_prefix_key(p->key) || p->unreadable || p->leased ||
 		    p->other_lease || p->value.n + p->attrs.n > TRIED_BYTES ||
-		    !filter_pass(&c->live->conf, p->key)) {
+		    !filter_pass(conf, p->key)) {
 			continue;
 		}
 		while (at > 0 && p->index < oldest[at - 1]->index) {
@@ -176,29 +184,43 @@ static size_t find_oldest(const struct cutover *c,
  *   - and that none of the others, at least two, exists.
  * The oldest keys are used because those of a queue come and go. In ZooKeeper,
  * the first key tests the right to change znodes, and the others the right to
- * create them. False: nothing was sent. */
-static bool try_to_write(struct cutover *c)
+ * create them. */
+bool cutover_plan_trial(const struct conf_route *conf,
+			const struct store_page *page,
+			struct store_op ops[CUTOVER_TRIED],
+			struct store_write *w)
 {
-	struct cutover_look *look = &c->look;
 	const struct store_pair *oldest[CUTOVER_TRIED];
-	size_t n = find_oldest(c, look->page, oldest);
+	size_t n = find_oldest(conf, page, oldest);
 
-	if (n < 3 || c->st.rights == CUTOVER_DENIED) {
+	if (n < 3) {
 		return false;
 	}
 	for (size_t i = 0; i < n; i++) {
-		look->tried[i] = (struct store_op){.kind = STORE_OP_PUT,
-						   .guard = STORE_GUARD_ABSENT,
-						   .expect = oldest[i]->version,
-						   .key = oldest[i]->key,
-						   .value = oldest[i]->value,
-						   .attrs = oldest[i]->attrs};
+		ops[i] = (struct store_op){.kind = STORE_OP_PUT,
+					   .guard = STORE_GUARD_ABSENT,
+					   .expect = oldest[i]->version,
+					   .key = oldest[i]->key,
+					   .value = oldest[i]->value,
+					   .attrs = oldest[i]->attrs};
 	}
-	look->tried[0].guard = STORE_GUARD_VERSION;
-	look->trial = (struct store_write){.ops = look->tried,
-					   .n_ops = n,
-					   .epoch = look->page->origin.epoch,
-					   .cb = tried_cb};
+	ops[0].guard = STORE_GUARD_VERSION;
+	*w = (struct store_write){
+	    .ops = ops, .n_ops = n, .epoch = page->origin.epoch};
+	return true;
+}
+
+/* False: nothing was sent. */
+static bool try_to_write(struct cutover *c)
+{
+	struct cutover_look *look = &c->look;
+
+	if (c->st.rights == CUTOVER_DENIED ||
+	    !cutover_plan_trial(&c->live->conf, look->page, look->tried,
+				&look->trial)) {
+		return false;
+	}
+	look->trial.cb = tried_cb;
 	if (store_write(c->source, &look->trial) == KV_OK) {
 		scope_begin(&c->scope, &look->reading, cancel_request,
 			    &look->trial.req);

@@ -11,6 +11,12 @@ static void clear_facts(struct failover_facts *f)
 	cutover_clear_keys(&f->expiring);
 }
 
+static void clear_count(struct failover_count *count)
+{
+	cutover_clear_keys(&count->missing);
+	cutover_clear_keys(&count->changed);
+}
+
 static void free_cutover(struct cutover *c)
 {
 	struct cutover *before = c;
@@ -34,6 +40,9 @@ static void free_cutover(struct cutover *c)
 	kv_free(c->ledger.preview);
 	clear_facts(&c->st.facts);
 	clear_facts(&c->failover.facts);
+	clear_count(&c->st.count);
+	clear_count(&c->count.found);
+	arena_free(&c->count.after);
 	kv_free(c->st.saved_file);
 	kv_free(c->save);
 	kv_free(c->keeper.lock);

@@ -49,6 +49,7 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_record},
     {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
+    {CUTOVER_LOOK,   AWAITS, failover_begin_count,   failover_check_count},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
     {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  cutover_check_switch},

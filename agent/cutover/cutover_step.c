@@ -121,6 +121,8 @@ static void close_stores(struct cutover *c)
 {
 	store_page_free(c->look.page);
 	c->look.page = NULL;
+	store_page_free(c->count.page);
+	c->count.page = NULL;
 	if (c->source != NULL) {
 		sources_put(&c->agent->sources, c->source, NULL, NULL);
 		c->source = NULL;

@@ -1,5 +1,5 @@
 /* failover.c: the stages of a failover and of --forget. Neither needs a running
- * route, or touches the applications' keys. */
+ * route, or changes the applications' keys. */
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
@@ -79,12 +79,22 @@ enum cutover_result failover_check_record(struct cutover *c)
 		    "failover, and lacks all changes since then; use "
 		    "--force to make it primary anyway");
 	}
+	c->st.was_primary = is_primary;
 	return await_lead(c);
 }
 
 enum cutover_result failover_check_force(struct cutover *c)
 {
-	if (c->st.needs_force && !c->st.order.force) {
+	if (c->st.order.force) {
+		return CUTOVER_PROCEED;
+	}
+	if (c->st.damage[0] != '\0') {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "the %s %s; use --force to make it primary anyway",
+		    c->st.order.back ? "source" : "target", c->st.damage);
+	}
+	if (c->st.needs_force) {
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
 		    "the source still answers: `kvmirror cutover "
@@ -170,6 +180,7 @@ static void facts_work(void *ctx)
 	    s != NULL && list_facts(st, s, &arena, f, NULL) == KV_OK) {
 		const struct state_checkpoint *cp = &s->checkpoint;
 
+		c->failover.ledger = s->route;
 		f->known = true;
 		f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
 		f->source_went_back = cp->doubt.cause == STATE_DOUBT_ROLLBACK ||
@@ -186,8 +197,12 @@ static void facts_work(void *ctx)
 void failover_begin_facts(struct cutover *c)
 {
 	/* A store that has yet to rejoin mirrors nothing. Any ledger of it is
-	 * what an interrupted rejoin has left in the journal. */
-	if (!c->failover.repeats && !record_of(c)->waiting) {
+	 * what an interrupted rejoin has left in the journal. Nor does a ledger
+	 * describe a store that applications have written to since. */
+	bool is_mirror = !c->st.was_primary && !record_of(c)->waiting &&
+			 record_of(c)->finished_ms == 0;
+
+	if (!c->failover.repeats && is_mirror) {
 		cutover_begin_job(c, facts_work);
 	}
 }

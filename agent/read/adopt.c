@@ -36,7 +36,6 @@ static bool has_data(const struct reconcile_side *side, struct slice key)
 	       !store_is_prefix_key(key);
 }
 
-/* As adopt_judge, before a rejoin. */
 static void judge_rescue(struct adopt *a, const struct merge_item *item,
 			 struct reconcile_in *in, struct reconcile_out *out)
 {
@@ -71,17 +70,13 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 	}
 }
 
-void adopt_judge(struct adopt *a, const struct conf_route *conf,
-		 const struct merge_item *item, struct reconcile_in *in,
-		 struct reconcile_out *out)
+static void judge_cutover(struct adopt *a, const struct conf_route *conf,
+			  const struct merge_item *item,
+			  struct reconcile_in *in, struct reconcile_out *out)
 {
 	bool leased = in->target.leased || in->target.other_lease;
 	bool both = in->source.present && in->target.present;
 
-	if (a->before_rejoin) {
-		judge_rescue(a, item, in, out);
-		return;
-	}
 	if (in->source.hidden &&
 	    !(in->source.directory && both && item->target->value.n > 0)) {
 		/* The route that takes over will not see it. */
@@ -151,5 +146,16 @@ void adopt_judge(struct adopt *a, const struct conf_route *conf,
 	if (in->source.present && !both && a->since != 0) {
 		in->source.index = 0;
 		a->later++;
+	}
+}
+
+void adopt_judge(struct adopt *a, const struct conf_route *conf,
+		 const struct merge_item *item, struct reconcile_in *in,
+		 struct reconcile_out *out)
+{
+	if (a->before_rejoin) {
+		judge_rescue(a, item, in, out);
+	} else {
+		judge_cutover(a, conf, item, in, out);
 	}
 }

@@ -75,15 +75,23 @@ static void next_of_failover(const struct cutover_status *st,
 			       "to rejoin: kvmirror failover %s --rejoin%s",
 			       LONG_ROUTE_WORD(st->name),
 			       st->order.force ? " --force" : "");
+	} else if (st->end == CUTOVER_LOOKED && st->damage[0] != '\0') {
+		(void)snprintf(text, cap,
+			       "the %s %.300s; to make it primary anyway: "
+			       "kvmirror failover %s%s --force",
+			       st->order.back ? "source" : "target", st->damage,
+			       LONG_ROUTE_WORD(st->name), back);
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
 		(void)snprintf(text, cap,
 			       "the source still answers: use kvmirror cutover "
 			       "%s%s, or fail over with --force",
 			       LONG_ROUTE_WORD(st->name), back);
 	} else if (st->end == CUTOVER_LOOKED) {
-		(void)snprintf(text, cap,
-			       "to make %.300s primary: kvmirror failover %s%s",
-			       primary, LONG_ROUTE_WORD(st->name), back);
+		(void)snprintf(
+		    text, cap,
+		    "to make %.300s primary: kvmirror failover %s%s%s", primary,
+		    LONG_ROUTE_WORD(st->name), back,
+		    st->order.force ? " --force" : "");
 	} else if (st->order.kind == CUTOVER_FAILOVER) {
 		(void)snprintf(text, cap,
 			       "point the applications at %.250s. When the old "
@@ -168,6 +176,22 @@ static void add_known(json_t *object, const char *name, uint64_t n)
 	}
 }
 
+static void add_count(json_t *object, const struct failover_count *count)
+{
+	if (count->is_done) {
+		json_add_uint(object, "found_keys", count->keys);
+	} else {
+		json_add_text(object, "found_keys", NULL);
+	}
+	json_add_uint(object, "expected_keys", count->expected);
+	add_keys(object, "missing", &count->missing);
+	add_keys(object, "changed", &count->changed);
+	json_add_text(object, "read_error",
+		      count->unread[0] == '\0' ? NULL : count->unread);
+	json_add_text(object, "write_error",
+		      count->refusal[0] == '\0' ? NULL : count->refusal);
+}
+
 static void add_failover(json_t *object, const struct cutover_status *st)
 {
 	if (st->order.kind == CUTOVER_FAILOVER) {
@@ -180,6 +204,8 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		add_keys(object, "held", &st->facts.held);
 		add_keys(object, "quarantined", &st->facts.quarantined);
 		add_keys(object, "expiring", &st->facts.expiring);
+		json_add_bool(object, "was_primary", st->was_primary);
+		add_count(object, &st->count);
 	} else if (st->order.kind == CUTOVER_REJOIN) {
 		json_add_text(object, "saved_file",
 			      st->is_saved ? st->saved_file : NULL);

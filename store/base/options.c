@@ -65,6 +65,13 @@ static bool is_credential_name(const char *name)
 	return name[0] != '\0' && strchr(name, '/') == NULL;
 }
 
+static bool defers_reading;
+
+void options_defer_reading(bool on)
+{
+	defers_reading = on;
+}
+
 bool option_is_for_a_service(const char *value)
 {
 	return strncmp(value, "cred:", 5) == 0 &&
@@ -482,7 +489,8 @@ static int check_one(const struct option_row *rows,
 			       "write env:NAME, file:PATH or cred:NAME",
 			       row->name);
 	}
-	if (option_is_for_a_service(given->value)) {
+	if (option_is_for_a_service(given->value) ||
+	    (defers_reading && is_reference(given->value))) {
 		return KV_OK; /* read when the store is opened */
 	}
 	rv = resolve(row, given->value, &text, err);
@@ -521,6 +529,9 @@ int options_check(const struct option_row *rows,
 bool options_can_be_read(const struct option_row *rows,
 			 const struct option_value *given, size_t n)
 {
+	if (defers_reading) {
+		return false;
+	}
 	for (size_t i = 0; i < n; i++) {
 		if (option_is_for_a_service(given[i].value) &&
 		    !find_row(rows, given[i].name)->secret) {

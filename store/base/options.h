@@ -80,6 +80,10 @@ int options_check(const struct option_row *rows,
  * there only for the service that it is passed to, not for whoever checks a
  * configuration in a shell. */
 bool option_is_for_a_service(const char *value);
+/* While this is on, naming a store reads no file or variable that its URI
+ * refers to. Only opening it does. For a process that must work although some
+ * of its secrets are lost. Call it while no other thread uses stores. */
+void options_defer_reading(bool on);
 /* Can all options that are no secrets be read here? PRE: options_check() has
  * passed. */
 bool options_can_be_read(const struct option_row *rows,

@@ -183,6 +183,22 @@ put b.db /a newer
 mv a.away a.db
 refuse "sync" 2 "$KVMIRROR" sync sqlite:a.db sqlite:b.db --state sync.state
 
+note "a failover needs only the secrets of the store that becomes primary"
+begin secrets
+put b.db /a 1
+free_ports 1
+LOST="etcd://127.0.0.1:${PORTS[0]}"
+cat >run.yaml <<-END
+	state: run.state
+	routes:
+	  - {name: app, source: "$LOST/app?user=u&password=file:gone", target: "sqlite:b.db"}
+	  - {name: other, source: "sqlite:a.db", target: "$LOST/other?user=u&password=env:GONE"}
+END
+refuse "the target's secret" 2 ctl failover other --force
+says "route 'other': target: option password"
+check "failover" ctl failover app
+is_marked b.db || fail "the target has no mark"
+
 note "a shared target refuses the rejoin, not the failover; a pair has no primary"
 begin shared
 put c.db /other 1

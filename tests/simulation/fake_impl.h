@@ -31,8 +31,9 @@ struct fake_req {
 	struct fake_store *fs;
 	struct store_req *req;
 	enum fake_stage stage;
-	bool has_waited; /* for fake_world.silence_ms */
-	bool at_server;	 /* a write that was done or refused there */
+	bool has_waited;  /* for fake_world.silence_ms */
+	bool at_server;	  /* a write that was done or refused there */
+	bool is_canceled; /* but its real result may be faster */
 };
 
 /* w->impl of a store_watch. */

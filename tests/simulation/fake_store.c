@@ -118,6 +118,15 @@ static int ask_screen(const struct fake_req *fr)
 	return w->screen(w, access, fake_stored_key(w, fr->fs->prefix, key));
 }
 
+static void end_canceled(struct fake_req *fr)
+{
+	if (fr->req->kind == STORE_REQ_WRITE) {
+		fake_write_lost(fr, KV_CANCELED, "canceled");
+	} else {
+		fake_fail(fr, KV_CANCELED, "canceled");
+	}
+}
+
 /* Has fake_world.screen held the request up, or refused it? */
 static bool is_screened_out(struct fake_req *fr)
 {
@@ -126,7 +135,9 @@ static bool is_screened_out(struct fake_req *fr)
 	if (status == KV_OK) {
 		return false;
 	}
-	if (status == FAKE_STALLS) {
+	if (status == FAKE_STALLS && fr->is_canceled) {
+		end_canceled(fr);
+	} else if (status == FAKE_STALLS) {
 		fake_req_after(fr, 50);
 	} else if (fr->req->kind == STORE_REQ_WRITE) {
 		fake_write_refuse(fr, status, "the write has failed");
@@ -473,11 +484,9 @@ static void op_cancel(struct store *st, struct store_req *req)
 	if (req->kind == STORE_REQ_NEXT) {
 		fake_watch_end(fr, KV_CANCELED, "canceled");
 	} else if (sim_chance(&w->rand, 1, 3)) {
-		return; /* the real result will be faster */
-	} else if (req->kind == STORE_REQ_WRITE) {
-		fake_write_lost(fr, KV_CANCELED, "canceled");
+		fr->is_canceled = true;
 	} else {
-		fake_fail(fr, KV_CANCELED, "canceled");
+		end_canceled(fr);
 	}
 }
 

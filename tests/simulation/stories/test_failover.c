@@ -102,6 +102,107 @@ static void a_failover_lists_the_keys_that_are_missing_or_will_expire(
 	run(host_a, "failover app --dry-run", 0, "/large");
 }
 
+/* ---- what the target really has ---- */
+
+static void empty_west(void)
+{
+	erase(west, "/app/a");
+	erase(west, "/app/b");
+	erase(west, "/app/c");
+}
+
+/* Nothing repairs the target afterwards. */
+static void lose_source(void)
+{
+	begin_mirror(APP);
+	take_down(east);
+}
+
+static void a_target_that_lacks_most_keys_needs_force(void **state KV_UNUSED)
+{
+	lose_source();
+	run(host_a, "failover app --dry-run", 0, "is complete up to");
+	erase(west, "/app/a");
+	run(host_a, "failover app --dry-run", 0,
+	    "is incomplete\nit has 2 keys\n"
+	    "copied to it, but missing: 1 key, such as /a\nto make");
+	erase(west, "/app/b");
+	run(host_a, "failover app --dry-run", 0, "failover app --force");
+	run(host_a, "failover app", 1, "lacks 2 of the 3 keys");
+	assert_int_equal(count_marks(west, ""), 0);
+	run(host_a, "failover app --force", 0, "is incomplete");
+}
+
+static void an_empty_target_needs_force_without_a_ledger(void **state KV_UNUSED)
+{
+	lose_source();
+	kill_agent(host_a);
+	empty_west();
+	run(host_b, "failover app", 1, "the target is empty");
+	run(host_b, "failover app --force", 0, "it has 0 keys");
+}
+
+static void a_target_with_other_values_is_not_complete(void **state KV_UNUSED)
+{
+	lose_source();
+	put(west, "/app/b", "older");
+	run(host_a, "failover app", 0, "unknown how complete");
+}
+
+static void every_page_of_the_target_is_compared(void **state KV_UNUSED)
+{
+	put_many(east, "/app/many", 1200);
+	lose_source();
+	run(host_a, "failover app --dry-run", 0, "is complete up to");
+	erase(west, "/app/many00600");
+	erase(west, "/app/many01199");
+	run(host_a, "failover app", 0,
+	    "it has 1201 keys\ncopied to it, but missing: 2 keys");
+}
+
+static void a_target_that_cannot_be_read_needs_force(void **state KV_UNUSED)
+{
+	lose_source();
+	stall(west, FAKE_READS, "/app");
+	run(host_a, "failover app", 1, "the target cannot be read");
+	run(host_a, "failover app --force", 0, "unknown how complete");
+}
+
+static void a_target_that_refuses_writes_is_reported(void **state KV_UNUSED)
+{
+	lose_source();
+	refuse(west, FAKE_WRITES, "/app", KV_DENIED);
+	run(host_a, "failover app", 0, "it refuses kvmirror's writes");
+}
+
+/* ---- nested targets ---- */
+
+#define INNER                                                   \
+	"- {name: inner, source: 'fake://east:1/cfg', target: " \
+	"'fake://west:1/app/in'}\n"
+
+static void nested_targets_that_are_kept_apart_rejoin(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("exclude: [/in, '/in/**']") INNER);
+	run(host_a, "wait inner", 0, "");
+	take_down(east);
+	run(host_a, "failover app", 0, "it has 3 keys");
+	run(host_a, "failover inner", 0, "it has 3 keys");
+	repair(east);
+	run(host_a, "failover app --rejoin", 0, "saved 0 keys");
+	run(host_a, "failover inner --rejoin", 0, "saved 0 keys");
+	put(west, "/app/in/a", "2");
+	AWAIT(has(east, "/cfg/a", "2"));
+	mirrors_from(host_a, "app", west);
+	assert_int_equal(count_keys(east, "/app/in", ""), 0);
+}
+
+static void nested_targets_that_overlap_do_not_rejoin(void **state KV_UNUSED)
+{
+	fail_over(APP INNER);
+	run(host_a, "failover app --rejoin", 2, "shares its target");
+}
+
 /* ---- rejoin ---- */
 
 static void a_dry_run_shows_what_a_rejoin_replaces(void **state KV_UNUSED)
@@ -114,13 +215,6 @@ static void a_dry_run_shows_what_a_rejoin_replaces(void **state KV_UNUSED)
 	assert_true(has(east, "/app/d", "uncopied"));
 	assert_int_equal(count_keys(disk, "", ""), 0);
 	expect_second_rejoin_to_save("uncopied");
-}
-
-static void empty_west(void)
-{
-	erase(west, "/app/a");
-	erase(west, "/app/b");
-	erase(west, "/app/c");
 }
 
 static void a_rejoin_to_an_empty_primary_needs_force(void **state KV_UNUSED)
@@ -377,6 +471,14 @@ int main(int argc, char **argv)
 	    STORY(a_full_state_file_does_not_prevent_a_failover),
 	    STORY(a_failover_lists_the_deletes_that_were_held),
 	    STORY(a_failover_lists_the_keys_that_are_missing_or_will_expire),
+	    STORY(a_target_that_lacks_most_keys_needs_force),
+	    STORY(an_empty_target_needs_force_without_a_ledger),
+	    STORY(a_target_with_other_values_is_not_complete),
+	    STORY(every_page_of_the_target_is_compared),
+	    STORY(a_target_that_cannot_be_read_needs_force),
+	    STORY(a_target_that_refuses_writes_is_reported),
+	    STORY(nested_targets_that_are_kept_apart_rejoin),
+	    STORY(nested_targets_that_overlap_do_not_rejoin),
 	    STORY(a_dry_run_shows_what_a_rejoin_replaces),
 	    STORY(a_rejoin_to_an_empty_primary_needs_force),
 	    STORY(a_rejoin_to_an_unrelated_primary_needs_force),
