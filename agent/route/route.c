@@ -336,7 +336,11 @@ void route_go_on(struct route *r)
 
 bool route_has_as_of(struct route *r, uint64_t when_ms)
 {
-	return lag_has_as_of(&r->lag, when_ms);
+	/* Both ask their store, so that the two questions overlap. */
+	bool has_caught_up = lag_has_as_of(&r->lag, when_ms);
+	bool is_intact = target_watch_has_checked(&r->target, when_ms);
+
+	return has_caught_up && is_intact;
 }
 
 int route_raise_counters(struct route *r, struct route_raise *raise,

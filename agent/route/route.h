@@ -348,7 +348,8 @@ bool route_has_passed(const struct route *r, uint64_t index);
  * target's server has given it up. Is there one? */
 bool route_write_may_land(const struct route *r);
 /* Has the route handled all that the source had at that time of sched_now()? If
- * that is not known yet, this asks the source: call again soon. */
+ * that is not known yet, this asks the source, and checks that the target was
+ * not replaced: call again soon. */
 bool route_has_as_of(struct route *r, uint64_t when_ms);
 
 /* Lets a pass continue that waits for its struct rescue; see adopt.h. */

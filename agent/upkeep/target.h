@@ -21,9 +21,13 @@ struct target_watch {
 	struct store_scan scan;
 	struct scope_work asking;
 	uint64_t index; /* the latest known one when the target was asked */
+	uint64_t asked_ms;
+	uint64_t answered_ms; /* asked_ms of the last question with an answer */
 };
 
 /* Call this when the route begins to follow. */
 void target_watch_follow(struct target_watch *t);
+/* Has the target been checked since `when_ms`? If not, it is asked now. */
+bool target_watch_has_checked(struct target_watch *t, uint64_t when_ms);
 
 #endif /* KV_UPKEEP_TARGET_H */
