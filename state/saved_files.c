@@ -77,6 +77,18 @@ char *saved_file_path(const char *state, const char *route, uint64_t time_ms)
 	return path;
 }
 
+char *saved_file_pattern(const char *state, const char *route)
+{
+	char *directory = directory_of(state);
+	char *word = saved_file_route(state, route);
+	char *pattern = kv_asprintf("%s%s" MIDDLE "%s-*" ENDING, directory,
+				    base_name(state), word);
+
+	kv_free(directory);
+	kv_free(word);
+	return pattern;
+}
+
 /* Reads what follows ROUTE. False: it is not the tail of such a name. */
 static bool parse_tail(const char *tail, uint64_t *time_ms)
 {

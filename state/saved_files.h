@@ -16,6 +16,9 @@ char *saved_file_route(const char *state, const char *route) KV_MUSTCHECK;
 /* The absolute path of the file that was begun at `time_ms`, for kv_free. */
 char *saved_file_path(const char *state, const char *route,
 		      uint64_t time_ms) KV_MUSTCHECK;
+/* The absolute path of all the route's files, with a * for the time. For
+ * kv_free. */
+char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 
 struct saved_file {
 	const char *path;

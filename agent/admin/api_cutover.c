@@ -5,6 +5,8 @@
  *   {"with":["B","C"]} these routes switch together with NAME
  *   {"freezes":true}   ... and {"frozen":true} when the writers are stopped
  *   {"finish":true}    ends the way back
+ *   {"check_finish":true} is its dry run. Older agents refuse this request, but
+ *                      would ignore a "dry_run" beside "finish".
  *   {"failover":true,"force":false}
  *   {"rejoin":true,"save":"FILE"}
  *   {"checks_file":true} ... and {"file_seen":"ID"} when that file is complete
@@ -55,7 +57,18 @@ static void finish_done(struct cutover_finish *f)
 	kv_free(x);
 }
 
-static void finish(struct api_call *c, struct agent_route *r, bool accept)
+static bool is_set(const json_t *body, const char *name)
+{
+	return json_is_true(json_object_get(body, name));
+}
+
+static bool is_finish(const json_t *body)
+{
+	return is_set(body, "finish") || is_set(body, "check_finish");
+}
+
+static void finish(struct api_call *c, struct agent_route *r,
+		   const json_t *body)
 {
 	struct finish *x = kv_calloc(1, sizeof *x);
 	struct kv_err err = {0};
@@ -63,7 +76,9 @@ static void finish(struct api_call *c, struct agent_route *r, bool accept)
 	x->api = c->api;
 	x->q = c->q;
 	x->finish.done = finish_done;
-	x->finish.accept = accept;
+	x->finish.accept = is_set(body, "accept");
+	x->finish.dry_run =
+	    is_set(body, "check_finish") || is_set(body, "dry_run");
 	x->finish.waited_ms = api_waited_ms(c);
 	x->route = c->route; /* ours from here on */
 	c->route = NULL;
@@ -72,11 +87,6 @@ static void finish(struct api_call *c, struct agent_route *r, bool accept)
 		kv_free(x->route);
 		kv_free(x);
 	}
-}
-
-static bool is_set(const json_t *body, const char *name)
-{
-	return json_is_true(json_object_get(body, name));
 }
 
 /* Adds the routes of "with" to the one that is in `routes`. */
@@ -111,6 +121,17 @@ static int take_others(struct agent *a, const json_t *with,
 	return KV_OK;
 }
 
+static enum cutover_kind kind_of(const json_t *body)
+{
+	if (is_set(body, "forget")) {
+		return CUTOVER_FORGET;
+	}
+	if (is_set(body, "rejoin")) {
+		return CUTOVER_REJOIN;
+	}
+	return is_set(body, "failover") ? CUTOVER_FAILOVER : CUTOVER_PLANNED;
+}
+
 static int begin(struct agent *a, struct agent_route *r, const json_t *body,
 		 struct kv_err *err)
 {
@@ -126,10 +147,7 @@ static int begin(struct agent *a, struct agent_route *r, const json_t *body,
 	const json_t *save = json_object_get(body, "save");
 	int status = api_take_time(body, "quiet", &bounds, &o.quiet_ms, err);
 
-	o.kind = is_set(body, "forget")	    ? CUTOVER_FORGET
-		 : is_set(body, "rejoin")   ? CUTOVER_REJOIN
-		 : is_set(body, "failover") ? CUTOVER_FAILOVER
-					    : CUTOVER_PLANNED;
+	o.kind = kind_of(body);
 	o.force = is_set(body, "force");
 	o.save = json_string_value(save);
 	o.checks_file = is_set(body, "checks_file");
@@ -137,9 +155,6 @@ static int begin(struct agent *a, struct agent_route *r, const json_t *body,
 	    (o.save == NULL || o.save[0] != '/')) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "save: expected an absolute path");
-	}
-	if (o.kind == CUTOVER_FORGET && o.dry_run) {
-		return kv_fail(err, KV_BAD_ARGUMENT, "forget has no dry run");
 	}
 	if (status == KV_OK) {
 		status =
@@ -155,10 +170,11 @@ static int begin(struct agent *a, struct agent_route *r, const json_t *body,
 void api_cutover(struct api_call *c)
 {
 	static const char *const members[] = {
-	    "back?",	 "dry_run?", "freezes?", "accept?",   "quiet",
-	    "timeout",	 "frozen?",  "finish?",	 "failover?", "force?",
-	    "rejoin?",	 "save",     "forget?",	 "with",      "checks_file?",
-	    "file_seen", NULL};
+	    "back?",	     "dry_run?", "freezes?",	 "accept?",
+	    "quiet",	     "timeout",	 "frozen?",	 "finish?",
+	    "failover?",     "force?",	 "rejoin?",	 "save",
+	    "forget?",	     "with",	 "checks_file?", "file_seen",
+	    "check_finish?", NULL};
 	struct agent_route *r = api_route(c);
 	json_t *body = r == NULL ? NULL : api_body(c->q, members);
 	struct kv_err err = {0};
@@ -166,11 +182,11 @@ void api_cutover(struct api_call *c)
 	if (body == NULL) {
 		return;
 	}
-	if (is_set(body, "finish") &&
+	if (is_finish(body) &&
 	    json_array_size(json_object_get(body, "with")) > 0) {
 		api_error(c->q, 400, "with: finish one route at a time");
-	} else if (is_set(body, "finish")) {
-		finish(c, r, is_set(body, "accept"));
+	} else if (is_finish(body)) {
+		finish(c, r, body);
 	} else if (is_set(body, "frozen")) {
 		cutover_frozen(c->api->agent, c->route);
 		answer_status(c->api, c->q, c->route);

@@ -132,6 +132,12 @@ void api_synced(struct api_call *c)
 		    "route %s has failed over and copies nothing; when the old "
 		    "store is back, run kvmirror failover %s --rejoin",
 		    c->route, ROUTE_WORD(c->route));
+	} else if (agent_runs_back(r)) {
+		api_error(c->q, 409,
+			  "route %s was cut over: changes at its source are no "
+			  "longer copied to its target; wait for the reverse "
+			  "route %s-back instead",
+			  c->route, c->route);
 	} else if (st.phase == ROUTE_CUT) {
 		api_error(c->q, 409,
 			  "route %s was cut over: changes at its source are no "

@@ -55,7 +55,7 @@ static const struct cli_option own_options[] = {
 	{"dry-run", 'n', NULL, SYNC, KIND_FLAG, AT(dry_run),
 	 "print what would be done, without writing anything"},
 	{"dry-run", 'n', NULL, CUTOVER | FAILOVER, KIND_FLAG, AT(dry_run),
-	 "check for problems, without switching"},
+	 "check for problems and show what would change, without changing anything"},
 	{"back", 0, NULL, CUTOVER, KIND_FLAG, AT(back),
 	 "switch back to the original store"},
 	{"finish", 0, NULL, CUTOVER, KIND_FLAG, AT(finish),
@@ -67,7 +67,8 @@ static const struct cli_option own_options[] = {
 	{"back", 0, NULL, FAILOVER, KIND_FLAG, AT(back),
 	 "the target is primary and dead: make the source primary again"},
 	{"force", 0, NULL, FAILOVER, KIND_FLAG, AT(force),
-	 "fail over although the old store answers or the new one lacks keys; rejoin although the primary lacks keys"},
+	 "fail over although the old store answers, the new one lacks keys or "
+	 "the cutover is finished; rejoin although the primary lacks keys"},
 	{"rejoin", 0, NULL, FAILOVER, KIND_FLAG, AT(rejoin),
 	 "make the old store a mirror of the new primary, after saving the "
 	 "values that only it has"},
@@ -82,7 +83,7 @@ static const struct cli_option own_options[] = {
 	{"accept-differences", 0, NULL, CUTOVER, KIND_FLAG, AT(accept),
 	 "continue even if some keys are quarantined or keep the target's "
 	 "value; with --finish, even if the old store has changed or does not "
-	 "answer"},
+	 "answer, or the primary lacks keys"},
 	{"owned", 0, NULL, DIFF, KIND_FLAG, AT(owned),
 	 "ignore keys that other clients wrote at the target, and keys that "
 	 "could not be copied; requires the state file"},

@@ -60,6 +60,9 @@ struct cli_args {
 	bool back;
 	bool finish;
 	bool forget;
+	/* The dry run before a command for several routes: it prints nothing
+	 * unless it fails. */
+	bool is_precheck;
 	bool force;
 	bool rejoin;
 	const char *save;

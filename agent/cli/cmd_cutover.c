@@ -28,7 +28,7 @@
 /* So long the agent may be away: it may be starting again. */
 #define AWAY_MS 30000
 /* A failover that takes the lead elsewhere switches within this time. A second
- * cutover takes longer, and is not waited for. */
+ * cutover takes longer, so that its outcome remains unknown. */
 #define CONTEST_MS 3000
 
 static volatile sig_atomic_t interrupted;
@@ -226,6 +226,13 @@ static bool is_settled(const struct watch *w, bool *cut)
 	return true;
 }
 
+/* A mark that the dead agent has sent may still be on its way. The mark that
+ * decides for a group is sent after those of all other routes. */
+static bool may_still_switch(const struct watch *w)
+{
+	return !w->args->dry_run && !watch_any(w, "died_before_switch");
+}
+
 /* The agent has begun anew, and knows of no cutover. If it was killed in the
  * switch, it learns the direction from the marks. */
 static int end_after_restart(struct watch *w)
@@ -250,6 +257,12 @@ static int end_after_restart(struct watch *w)
 			    "the agent was restarted, and cannot read the "
 			    "primary marks yet; " KEEP_STOPPED);
 		}
+	}
+	if (cut == w->args->back && may_still_switch(w)) {
+		watch_show_result(w, "failed", "the agent has exited");
+		return cli_complain(CLI_FAILED,
+				    "the result is unknown: the agent was "
+				    "restarted; " MARK_MAY_ARRIVE);
 	}
 	if (cut == w->args->back) {
 		watch_show_result(w, "aborted", "the agent has exited");
@@ -287,24 +300,36 @@ static int end_overtaken(struct watch *w, const char *reason)
 			    reason);
 }
 
+static int end_taken_over(struct watch *w)
+{
+	char *reason = kv_asprintf(
+	    "%s, and a command at another agent may still switch the route",
+	    watch_reason(w));
+
+	watch_show_result(w, "failed", reason);
+	(void)cli_complain(CLI_FAILED,
+			   "cutover failed: %s; keep the writers stopped until "
+			   "`kvmirror status` at the leader shows the "
+			   "direction, and no cutover in progress",
+			   reason);
+	kv_free(reason);
+	return CLI_FAILED;
+}
+
 /* The cutover was aborted, perhaps because another process has switched the
- * route. The writers may return to the old store only if none has. */
+ * route, or is about to. The writers may return to the old store only if this
+ * agent has the lead again, and has found no newer mark. */
 static int end_contested(struct watch *w)
 {
 	uint64_t since_ms = cli_now_ms();
 	struct kv_err err = {0};
-	bool cut = false;
 
 	while (!watch_has_switched(w)) {
-		uint64_t waited_ms = cli_now_ms() - since_ms;
-
-		if (waited_ms >= CONTEST_MS && is_settled(w, &cut)) {
+		if (watch_all(w, "leads")) {
 			return watch_show_end(w);
 		}
-		if (waited_ms >= AWAY_MS) {
-			return end_overtaken(
-			    w, "another agent has taken the route over, and "
-			       "this one cannot read the primary marks");
+		if (cli_now_ms() - since_ms >= CONTEST_MS) {
+			return end_taken_over(w);
 		}
 		if (refresh(w, false, &err) != KV_OK) {
 			return cli_error(&err);
@@ -396,7 +421,7 @@ static json_t *order_of(const struct watch *w)
 			 "timeout", timeout, "with", with);
 }
 
-/* --finish and --forget go with no other option of a cutover. */
+/* --finish and --forget stop no writers, and have one direction. */
 static bool has_clashing_options(const struct cli_args *a)
 {
 	if (a->finish && a->forget) {
@@ -405,7 +430,7 @@ static bool has_clashing_options(const struct cli_args *a)
 	if (!a->finish && !a->forget) {
 		return false;
 	}
-	return a->back || a->dry_run || a->freeze != NULL;
+	return a->back || a->freeze != NULL;
 }
 
 static int check_options(const struct watch *w, struct kv_err *err)
@@ -413,10 +438,11 @@ static int check_options(const struct watch *w, struct kv_err *err)
 	const struct cli_args *a = w->args;
 
 	if (has_clashing_options(a)) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "cutover: %s cannot be combined with other cutover options",
-		    a->finish ? "--finish" : "--forget");
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "cutover: %s cannot be combined with --back, "
+			       "--freeze or %s",
+			       a->finish ? "--finish" : "--forget",
+			       a->finish ? "--forget" : "--finish");
 	}
 	if (a->save != NULL && (!a->rejoin || a->save[0] == '\0')) {
 		return kv_fail(
@@ -534,53 +560,69 @@ static int command(const struct cli *cli, const struct cli_args *args,
 	return out_finish(&w.out, code);
 }
 
-/* --finish and --forget take one route after the other, and cannot be undone.
- * So a wrong name must show before the first is done. */
-static int check_names(const struct cli *cli, const struct cli_args *args,
-		       struct kv_err *err)
+/* --finish or --forget for one of the routes. */
+static int command_for(const struct cli *cli, const struct cli_args *args,
+		       size_t route)
 {
-	struct watch w = {.cli = cli, .args = args};
-	struct conf *conf = NULL;
-	char word[SHOWN_MAX];
-	bool has_agent = find_agent(&w, true, err) == KV_OK;
-	int status = KV_OK;
+	struct cli_args one = *args;
 
-	if (!has_agent && args->conf != NULL) {
-		kv_err_clear(err);
-		status = cli_load_conf(cli, args->conf, &conf, err);
-	}
-	for (size_t i = 0; status == KV_OK && i < args->n_args; i++) {
-		const char *name = args->args[i];
+	one.n_args = 1;
+	one.args[0] = args->args[route];
+	return command(cli, &one,
+		       args->forget ? CUTOVER_FORGET : CUTOVER_PLANNED);
+}
 
-		if (has_agent) {
-			status =
-			    call(&w, i, "cutover", NULL, &w.answers[0], err);
-		} else if (conf != NULL &&
-			   conf_find_route(conf, name) == NULL) {
-			status = kv_fail(err, KV_BAD_ARGUMENT,
-					 "%s has no route named %s", args->conf,
-					 shown_word(name, word));
+/* Reports the problems of all routes, and returns the highest exit code. */
+static int check_each(const struct cli *cli, const struct cli_args *args)
+{
+	int worst = CLI_OK;
+
+	for (size_t i = 0; i < args->n_args; i++) {
+		int code = command_for(cli, args, i);
+
+		if (interrupted != 0 && i + 1 < args->n_args) {
+			return cli_complain(CLI_DIFFERENT, "interrupted");
 		}
-		if (status == KV_OK && has_agent && args->finish &&
-		    strcmp(json_text_of(w.answers[0], "phase"), "CUT") != 0) {
-			status = kv_fail(err, KV_KEY_MODIFIED,
-					 "route %s was not cut over, so no "
-					 "route was finished",
-					 name);
+		worst = KV_MAX(worst, code);
+	}
+	return worst;
+}
+
+/* Neither command can be undone, so all routes pass a dry run before the first
+ * is changed. */
+static int change_each(const struct cli *cli, const struct cli_args *args)
+{
+	struct cli_args check = *args;
+	int code = CLI_OK;
+
+	check.dry_run = true;
+	check.is_precheck = true;
+	if (args->n_args > 1) {
+		code = check_each(cli, &check);
+	}
+	if (code != CLI_OK || interrupted != 0) {
+		return cli_complain(KV_MAX(code, CLI_DIFFERENT),
+				    "no route was changed");
+	}
+	for (size_t i = 0; code == CLI_OK && i < args->n_args; i++) {
+		code = command_for(cli, args, i);
+		if (code == CLI_DIFFERENT && i > 0) {
+			code = CLI_FAILED; /* 1 says that nothing has changed */
+		}
+		if ((code != CLI_OK || interrupted != 0) &&
+		    i + 1 < args->n_args) {
+			code = cli_complain(code == CLI_OK ? CLI_FAILED : code,
+					    "stopped at route %s; the routes "
+					    "after it are unchanged",
+					    args->args[i]);
 		}
 	}
-	conf_free(conf);
-	json_decref(w.answers[0]);
-	admin_client_close(&w.client);
-	return status;
+	return code;
 }
 
 int cmd_cutover(const struct cli *cli, struct cli_args *args)
 {
-	struct cli_args one = *args;
-	struct kv_err err = {0};
 	char word[SHOWN_MAX];
-	int code = CLI_OK;
 
 	for (size_t i = 0; i < args->n_args; i++) {
 		for (size_t k = 0; k < i; k++) {
@@ -595,26 +637,7 @@ int cmd_cutover(const struct cli *cli, struct cli_args *args)
 	if (!args->finish && !args->forget) {
 		return command(cli, args, CUTOVER_PLANNED);
 	}
-	if (args->n_args > 1 && check_names(cli, args, &err) != KV_OK) {
-		code = cli_error(&err);
-		return err.status == KV_KEY_MODIFIED ? CLI_DIFFERENT : code;
-	}
-	one.n_args = 1;
-	for (size_t i = 0;
-	     code == CLI_OK && interrupted == 0 && i < args->n_args; i++) {
-		one.args[0] = args->args[i];
-		code = command(cli, &one,
-			       args->forget ? CUTOVER_FORGET : CUTOVER_PLANNED);
-		if ((code != CLI_OK || interrupted != 0) &&
-		    i + 1 < args->n_args) {
-			code =
-			    cli_complain(code == CLI_OK ? CLI_DIFFERENT : code,
-					 "stopped at route %s; the routes "
-					 "after it are unchanged",
-					 one.args[0]);
-		}
-	}
-	return code;
+	return args->dry_run ? check_each(cli, args) : change_each(cli, args);
 }
 
 int cmd_failover(const struct cli *cli, struct cli_args *args)

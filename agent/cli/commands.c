@@ -175,9 +175,9 @@ static const struct cli_command commands[] = {
 	 "interrupted before the switch, the route keeps running unchanged.\n",
 	 .exit_codes =
 	 "  0  success\n"
-	 "  1  aborted; the route keeps running\n"
+	 "  1  aborted or refused; the command has not switched, and will not\n"
 	 "  2  invalid command line, or the route cannot be reversed\n"
-	 "  3  the cutover failed, or the agent did not answer\n"},
+	 "  3  the cutover failed, or its result is unknown\n"},
 	{"failover", FAILOVER, 1, 1, cmd_failover,
 	 .synopsis = "ROUTE [options]",
 	 .summary = "make the target primary when the source is dead",
@@ -197,7 +197,7 @@ static const struct cli_command commands[] = {
 	 "  0  success\n"
 	 "  1  refused, for example because the source still answers\n"
 	 "  2  invalid command line, or the route cannot be reversed\n"
-	 "  3  the failover failed, or the agent did not answer\n"},
+	 "  3  the failover failed, or its result is unknown\n"},
 	{"health", HEALTH, 0, 0, cmd_health,
 	 .synopsis = "[options]",
 	 .summary = "check that an agent is alive",

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "agent/report/json.h"
+#include "store/base/shown.h"
 
 static void print_keys(struct out *o, const json_t *old)
 {
@@ -26,7 +27,8 @@ static void print_keys(struct out *o, const json_t *old)
 	out_flush(o);
 }
 
-static void print_finished(struct out *o, const json_t *old, const char *route)
+static void print_finished(struct out *o, const json_t *old, const char *route,
+			   bool dry_run)
 {
 	uint64_t n = json_number_of(old, "changed");
 
@@ -42,10 +44,43 @@ static void print_finished(struct out *o, const json_t *old, const char *route)
 			 "writes by other clients: %s\n",
 			 json_text_of(old, "unchecked"));
 	}
+	if (dry_run) {
+		out_text(o,
+			 "route %s can be finished; repeat the command without "
+			 "--dry-run to give up the old store\n",
+			 route);
+		return;
+	}
 	out_text(o,
 		 "finished: changes are no longer copied back; remove route %s "
 		 "from the configuration\n",
 		 route);
+}
+
+static const char *result_of(const struct cli_args *args, int status)
+{
+	if (status != KV_OK) {
+		return "aborted";
+	}
+	return args->dry_run ? "looked" : "finished";
+}
+
+static void print_result(struct out *o, const struct cli_args *args,
+			 const char *route, json_t *old,
+			 const struct kv_err *err)
+{
+	if (args->json) {
+		out_json(o, json_pack("{s:s, s:s, s:s?, s:O?}", "route", route,
+				      "result", result_of(args, err->status),
+				      "reason",
+				      err->status == KV_OK ? NULL : err->text,
+				      "old_store", old));
+		return;
+	}
+	print_keys(o, old);
+	if (err->status == KV_OK) {
+		print_finished(o, old, route, args->dry_run);
+	}
 }
 
 int cutover_finish_route(struct admin_client *client, struct out *o,
@@ -54,28 +89,24 @@ int cutover_finish_route(struct admin_client *client, struct out *o,
 	char *path = admin_route_path(route, "cutover");
 	json_t *answer = NULL, *old;
 	struct kv_err err = {0};
+	char word[SHOWN_MAX];
 	int code = CLI_OK;
 	int status = admin_client_post(
 	    client, path,
-	    json_pack("{s:b, s:b}", "finish", 1, "accept", args->accept),
+	    json_pack("{s:b, s:b}", args->dry_run ? "check_finish" : "finish",
+		      1, "accept", args->accept),
 	    &answer, &err);
 
 	old = json_object_get(status == KV_OK ? answer : client->refusal,
 			      "old_store");
-	if (!args->json) {
-		print_keys(o, old);
-	} else if (status == KV_OK || client->code == 409) {
-		out_json(o,
-			 json_pack("{s:s, s:s, s:s?, s:O?}", "route", route,
-				   "result",
-				   status == KV_OK ? "finished" : "aborted",
-				   "reason", status == KV_OK ? NULL : err.text,
-				   "old_store", old));
+	if (client->code == 409 || (status == KV_OK && !args->is_precheck)) {
+		print_result(o, args, route, old, &err);
+	}
+	if (status != KV_OK && args->is_precheck) {
+		(void)kv_wrap(&err, "route %s", shown_word(route, word));
 	}
 	if (status != KV_OK) {
 		code = cli_error(&err);
-	} else if (!args->json) {
-		print_finished(o, old, route);
 	}
 	json_decref(answer);
 	kv_free(path);

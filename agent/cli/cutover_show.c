@@ -33,6 +33,7 @@ void cutover_print_looked(struct out *o, const json_t *c)
 		out_text(o, "look: %s: %s\n", json_text_of(f, "level"),
 			 json_text_of(f, "text"));
 	}
+	failover_print_old_only(o, c, "look: warning: ");
 }
 
 void cutover_print_behind(struct out *o, const json_t *c)

@@ -28,6 +28,52 @@ bool watch_has(const struct watch *w, const char *result)
 	return watch_find(w, result) < w->args->n_args;
 }
 
+static size_t count_true(const struct watch *w, const char *member)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		n += json_is_true(json_object_get(w->answers[i], member)) ? 1
+									  : 0;
+	}
+	return n;
+}
+
+bool watch_any(const struct watch *w, const char *member)
+{
+	return count_true(w, member) > 0;
+}
+
+bool watch_all(const struct watch *w, const char *member)
+{
+	return count_true(w, member) == w->args->n_args;
+}
+
+/* Is this member true in the cutover of any route? */
+static bool any_cutover(const struct watch *w, const char *member)
+{
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		if (json_is_true(
+			json_object_get(watch_cutover(w, i), member))) {
+			return true;
+		}
+	}
+	return false;
+}
+
+const char *watch_reason(const struct watch *w)
+{
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		const char *reason =
+		    json_text_of(watch_cutover(w, i), "reason");
+
+		if (reason[0] != '\0') {
+			return reason;
+		}
+	}
+	return "";
+}
+
 bool watch_is_superseded(struct watch *w)
 {
 	for (size_t i = 0; i < w->args->n_args; i++) {
@@ -52,13 +98,7 @@ bool watch_is_contested(const struct watch *w)
 	    watch_has(w, "done")) {
 		return false;
 	}
-	for (size_t i = 0; i < w->args->n_args; i++) {
-		if (json_is_true(
-			json_object_get(watch_cutover(w, i), "contested"))) {
-			return true;
-		}
-	}
-	return false;
+	return any_cutover(w, "contested");
 }
 
 bool watch_has_switched(const struct watch *w)
@@ -90,12 +130,7 @@ size_t watch_step(const struct watch *w)
 
 bool watch_is_off(const struct watch *w)
 {
-	for (size_t i = 0; i < w->args->n_args; i++) {
-		if (json_text_of(watch_cutover(w, i), "reason")[0] != '\0') {
-			return true;
-		}
-	}
-	return false;
+	return watch_reason(w)[0] != '\0';
 }
 
 /* ---- what a person reads ---- */
@@ -288,7 +323,12 @@ int watch_show_end(struct watch *w)
 	} else if (code == CLI_OK) {
 		show_success(w);
 	}
-	if (code != CLI_OK && (!w->args->json || w->told)) {
+	if (any_cutover(w, "outcome_unknown")) {
+		out_flush(&w->out);
+		(void)cli_complain(
+		    code, "the result is unknown: %s; " MARK_MAY_ARRIVE,
+		    watch_reason(w));
+	} else if (code != CLI_OK && (!w->args->json || w->told)) {
 		show_failure(w);
 	}
 	return code;

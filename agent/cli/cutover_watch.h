@@ -9,6 +9,10 @@
 
 #define KEEP_STOPPED \
 	"keep the writers stopped until `kvmirror status` shows the direction"
+#define MARK_MAY_ARRIVE                                                        \
+	"the primary mark may still arrive. Keep the writers stopped and "     \
+	"repeat the command, or see in two minutes which direction `kvmirror " \
+	"status` shows"
 
 struct watch {
 	const struct cli *cli;
@@ -37,6 +41,11 @@ json_t *watch_cutover(const struct watch *w, size_t route);
 size_t watch_find(const struct watch *w, const char *result);
 /* Has any route this result? */
 bool watch_has(const struct watch *w, const char *result);
+/* Is this member true in the answer for any route, or for all? */
+bool watch_any(const struct watch *w, const char *member);
+bool watch_all(const struct watch *w, const char *member);
+/* Why it was aborted; borrowed. */
+const char *watch_reason(const struct watch *w);
 /* The agent reports only the last command of a route. Is that another one than
  * in the first answer? Call this after each answer. */
 bool watch_is_superseded(struct watch *w);

@@ -53,7 +53,8 @@ static void stopping_cb(void *ctx)
 }
 
 /* Uses as much of the state file as it can. A frozen agent may hold it, and it
- * may be missing or damaged. Only a rejoin has to write to a state. */
+ * may be missing or damaged. A command that compares both stores has to write
+ * to a state, if only to one in memory. */
 static int open_agent(struct alone *x, const struct cli *cli,
 		      const struct conf *conf, const char *path,
 		      const struct cutover_order *order, struct kv_err *err)
@@ -81,7 +82,7 @@ static int open_agent(struct alone *x, const struct cli *cli,
 		return kv_wrap(err, "an agent is running, but does not answer; "
 				    "try again, or stop it first");
 	}
-	if (status != KV_OK && exists && order->kind != CUTOVER_REJOIN &&
+	if (status != KV_OK && exists && order->kind == CUTOVER_FAILOVER &&
 	    !x->has_ha) {
 		p.state_flags = STATE_READ;
 		status = host_open(&x->host, &p, err);

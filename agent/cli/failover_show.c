@@ -5,7 +5,9 @@
 #include "agent/cli/failover.h"
 #include "store/base/shown.h"
 
-void failover_print_keys(struct out *o, const json_t *list)
+/* Prints `lead`, and up to `most` keys of the list. */
+static void print_keys(struct out *o, const json_t *list, const char *lead,
+		       size_t most)
 {
 	const json_t *entry;
 	struct arena arena;
@@ -14,12 +16,40 @@ void failover_print_keys(struct out *o, const json_t *list)
 	arena_init(&arena);
 	json_array_foreach(json_object_get(list, "keys"), i, entry)
 	{
-		if (i < 3) {
-			out_text(o, "%s", i == 0 ? ", such as " : ", ");
+		if (i < most) {
+			out_text(o, "%s", i == 0 ? lead : ", ");
 			out_key(o, json_get_key(entry, "key", &arena));
 		}
 	}
 	arena_free(&arena);
+}
+
+void failover_print_keys(struct out *o, const json_t *list)
+{
+	print_keys(o, list, ", such as ", 3);
+}
+
+void failover_print_old_only(struct out *o, const json_t *c, const char *lead)
+{
+	const json_t *list = json_object_get(c, "old_only");
+	uint64_t n = json_number_of(list, "count");
+
+	if (json_is_null(list)) {
+		out_text(o,
+			 "%sit is unknown which keys only the source has; any "
+			 "that were deleted at the target become live again\n",
+			 lead);
+	} else if (n > 0) {
+		out_text(o,
+			 "%s%" PRIu64 " %s, even if %s deleted at the target",
+			 lead, n,
+			 plural(n, "key that only the source has becomes live",
+				"keys that only the source has become live"),
+			 plural(n, "it was", "they were"));
+		print_keys(o, list, n > CUTOVER_LISTED ? ", such as " : ": ",
+			   CUTOVER_LISTED);
+		out_text(o, "\n");
+	}
 }
 
 void failover_print_unmarked(struct out *o, const struct cli_args *args,
@@ -70,9 +100,6 @@ static const char *why_unknown(const json_t *c)
 {
 	if (json_text_of(c, "read_error")[0] != '\0') {
 		return "it cannot be read";
-	}
-	if (json_is_true(json_object_get(c, "was_primary"))) {
-		return "it is primary already";
 	}
 	if (!json_is_true(json_object_get(c, "state_known"))) {
 		return "no state file knows the route";
@@ -130,6 +157,7 @@ static void print_facts(struct out *o, const json_t *c)
 			 json_text_of(c, "primary"), why_unknown(c));
 	}
 	print_count(o, c);
+	failover_print_old_only(o, c, "warning: ");
 	print_list(o, c, "held", "held deletes, which a failover drops");
 	print_list(o, c, "quarantined",
 		   "quarantined, so missing or out of date");
@@ -158,20 +186,90 @@ static void print_rejoin(struct out *o, const json_t *c, bool done)
 	    "left alone, because they belong to other clients' sessions");
 }
 
+static bool has_text(const json_t *c, const char *name, const char *text)
+{
+	return strcmp(json_text_of(c, name), text) == 0;
+}
+
+/* What the route does to its target after --forget. */
+static void print_forget(struct out *o, const json_t *c)
+{
+	bool overwrites =
+	    has_text(c, "conflict", conf_conflict_name(CONF_SOURCE_WINS));
+	bool deletes =
+	    !has_text(c, "delete", conf_delete_name(CONF_DELETE_NEVER));
+	const char *files = json_text_of(c, "saved_files");
+
+	if (count_of(c, "overwritten") == 0) {
+		out_text(o, "no value at the target will be overwritten\n");
+	}
+	print_list(o, c, "overwritten",
+		   overwrites ? "to be overwritten at the target"
+			      : "different at the target, and subject to the "
+				"route's conflict policy");
+	if (has_text(c, "delete", conf_delete_name(CONF_DELETE_ALL))) {
+		print_list(o, c, "deleted", "to be deleted at the target");
+	} else if (deletes) {
+		print_list(o, c, "deleted",
+			   "only at the target, and to be deleted if the route "
+			   "has written them");
+	}
+	if (count_of(c, "overwritten") == 0 &&
+	    (!deletes || count_of(c, "deleted") == 0)) {
+		return;
+	}
+	if (files[0] == '\0') {
+		out_text(o, "warning: these values are not saved, because "
+			    "keep_replaced is off\n");
+	} else {
+		out_text(o,
+			 "what applications have written there is saved first, "
+			 "in %s\n",
+			 files);
+	}
+}
+
+static int exit_code_of(const json_t *c)
+{
+	if (has_text(c, "result", "done") || has_text(c, "result", "looked")) {
+		return CLI_OK;
+	}
+	return has_text(c, "result", "aborted") ? CLI_DIFFERENT : CLI_FAILED;
+}
+
+static int complain(const struct cli_args *args, const json_t *c, int code)
+{
+	const char *kind = json_text_of(c, "kind");
+	const char *reason = json_text_of(c, "reason");
+	const char *verb = code == CLI_DIFFERENT ? "refused" : "failed";
+
+	if (json_is_true(json_object_get(c, "outcome_unknown"))) {
+		return cli_complain(
+		    code,
+		    "the result of the %s is unknown: %s; the primary mark may "
+		    "still arrive, so repeat the command",
+		    kind, reason);
+	}
+	if (args->is_precheck) {
+		return cli_complain(code, "%s %s: route %s: %s", kind, verb,
+				    json_text_of(c, "route"), reason);
+	}
+	return cli_complain(code, "%s %s: %s", kind, verb, reason);
+}
+
 int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 {
-	const char *kind = json_text_of(c, "kind"),
-		   *result = json_text_of(c, "result");
 	const char *reason = json_text_of(c, "reason");
-	bool done = strcmp(result, "done") == 0,
-	     ok = done || strcmp(result, "looked") == 0;
-	bool fails_over = strcmp(kind, "failover") == 0;
-	int code = ok				    ? CLI_OK
-		   : strcmp(result, "aborted") == 0 ? CLI_DIFFERENT
-						    : CLI_FAILED;
-	bool has_facts = (ok && reason[0] == '\0') || is_counted(c) ||
+	int code = exit_code_of(c);
+	bool done = has_text(c, "result", "done");
+	bool fails_over = has_text(c, "kind", "failover");
+	bool has_facts = (code == CLI_OK && reason[0] == '\0') ||
+			 is_counted(c) ||
 			 json_is_true(json_object_get(c, "state_known"));
 
+	if (args->is_precheck && code == CLI_OK) {
+		return code;
+	}
 	if (args->json) {
 		out_json(o, json_incref(c));
 		return code;
@@ -179,14 +277,15 @@ int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 	if (fails_over && has_facts) {
 		print_facts(o, c);
 	}
-	if (strcmp(kind, "rejoin") == 0) {
+	if (has_text(c, "kind", "rejoin")) {
 		print_rejoin(o, c, done);
 	}
-	if (!ok) {
+	if (code != CLI_OK) {
 		out_flush(o);
-		return cli_complain(
-		    code, "%s %s: %s", kind,
-		    code == CLI_DIFFERENT ? "refused" : "failed", reason);
+		return complain(args, c, code);
+	}
+	if (args->forget && json_object_get(c, "overwritten") != NULL) {
+		print_forget(o, c);
 	}
 	if (reason[0] != '\0') {
 		out_text(o, "%s\n", reason);

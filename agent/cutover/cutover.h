@@ -103,6 +103,8 @@ struct failover_count {
 	/* Of the ledger's keys, except those on leases. */
 	uint64_t expected;
 	struct cutover_keys missing, changed;
+	/* With `back`: the ledger has told cutover_status.old_only. */
+	bool knows_old_only;
 	char unread[KV_ERR_TEXT_MAX]; /* why it is not done, or "" */
 	char
 	    refusal[KV_ERR_TEXT_MAX]; /* the store's answer to a write, or "" */
@@ -119,6 +121,14 @@ struct failover_facts {
 	struct cutover_keys expiring; /* on kvmirror's own lease */
 };
 
+/* What decides the fate of the keys that differ, after --forget. */
+struct forget_facts {
+	bool is_known; /* both stores were compared */
+	enum conf_conflict conflict;
+	enum conf_delete deletes;
+	char *saved_files; /* a pattern; NULL: no value is saved */
+};
+
 struct cutover_status {
 	const char *name;  /* ROUTE */
 	const char *names; /* the routes that switch together, for a shell */
@@ -132,6 +142,9 @@ struct cutover_status {
 	/* Another process may be switching the route, and may have caused the
 	 * abort. */
 	bool is_contested;
+	/* It has failed, but its mark may have been written, or may still be.
+	 */
+	bool is_unsure;
 	uint64_t began_ms; /* wall clock */
 	uint64_t took_ms[CUTOVER_STEPS];
 	uint64_t index; /* the source's, after the quiet period */
@@ -150,6 +163,8 @@ struct cutover_status {
 	struct cutover_keys behind;
 	struct cutover_keys changing; /* since FREEZE began, the latest */
 	struct cutover_keys different;
+	/* With `back`: the keys that only the store that takes over has. */
+	struct cutover_keys old_only;
 	struct finding found[FINDING_KINDS];
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	bool old_answers;		/* in LOOK */
@@ -163,8 +178,10 @@ struct cutover_status {
 	bool is_saved;	  /* the file is complete */
 	uint64_t saved;	  /* keys in it */
 	bool is_seen;	  /* the client has found it */
-	/* What a rejoin does to the old store. */
+	/* What a rejoin does to the old store, or --forget at most to the
+	 * target. */
 	struct cutover_keys overwritten, deleted;
+	struct forget_facts forget;
 };
 
 /* Begins a cutover of the `n` routes, which switch together. Only a planned
@@ -192,11 +209,13 @@ struct old_store_status {
 	char unchecked[KV_ERR_TEXT_MAX]; /* why there may be more, or "" */
 };
 
-/* Checks the old store, and ends ROUTE-back. `done` is called once, later;
+/* Checks both stores, and ends ROUTE-back. `done` is called once, later;
  * err->status KV_OK: it is saved. */
 struct cutover_finish {
 	void (*done)(struct cutover_finish *f);
-	bool accept;	    /* finish although `old` is not clean */
+	/* Finish although `old` is not clean, or the primary lacks keys. */
+	bool accept;
+	bool dry_run;
 	uint64_t waited_ms; /* since the first call, see agent_take_lead */
 	struct kv_err err;  /* result */
 	struct old_store_status old; /* result, valid during `done` */
@@ -207,6 +226,10 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 /* The last cutover of the route since the agent began; NULL: there was none.
  * Valid until the loop turns. */
 const struct cutover_status *cutover_status(struct agent *a, const char *name);
+
+/* Has the agent's start found proof that the last agent died in a cutover of
+ * the route, and before it had sent the mark? */
+bool cutover_died_unsent(struct agent *a, const char *name);
 
 /* The route's cutover, failover or rejoin that is in progress, or NULL. A dry
  * run does not count. */

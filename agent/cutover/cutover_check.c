@@ -2,6 +2,7 @@
 #include <limits.h>
 #include <stdlib.h>
 
+#include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
@@ -29,40 +30,42 @@ int cutover_next_conf(const struct cutover *c, struct conf_route *out,
 	return KV_OK;
 }
 
+/* The command has named ROUTE-back. */
+static int refuse_way_back(const struct cutover *c, struct kv_err *err)
+{
+	static const char *const meant[][2] = {
+	    [CUTOVER_PLANNED] = {"cutover", "--back"},
+	    [CUTOVER_FAILOVER] = {"failover", "--back"},
+	    [CUTOVER_REJOIN] = {"failover", "--rejoin"},
+	    [CUTOVER_FORGET] = {"cutover", "--forget"}};
+	const char *const *words = meant[c->st.order.kind];
+
+	return cutover_refuse_way_back(c->agent, c->name, words[0], words[1],
+				       err);
+}
+
 /* Can the two routes change places at all? */
 static int check_direction(const struct cutover *c, struct kv_err *err)
 {
 	const struct agent_cut *cut = agent_find_cut(c->agent, c->name);
 
 	if (agent_is_way_back(c->agent, c->name)) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "route %s is the reverse route of a cutover: run kvmirror "
-		    "cutover %s --back",
-		    c->name, ROUTE_WORD(agent_base_name(c->agent, c->name)));
+		return refuse_way_back(c, err);
 	}
 	if (c->st.order.kind != CUTOVER_PLANNED) {
 		return KV_OK; /* the marks decide, in LOOK */
 	}
 	if (cut != NULL && cut->row.waiting) {
-		return kv_fail(
-		    err, KV_KEY_MODIFIED,
-		    "route %s has failed over, and the old store is out of "
-		    "date: run kvmirror failover %s --rejoin first",
-		    c->name, ROUTE_WORD(c->name));
+		return cutover_refuse(c->agent, c->name, CUTOVER_FAILED_OVER,
+				      err);
 	}
 	if (cut != NULL && cut->row.finished_ms != 0) {
-		return kv_fail(
-		    err, KV_KEY_MODIFIED,
-		    "route %s was cut over, and the cutover is finished; "
-		    "remove the route from the configuration",
-		    c->name);
+		return cutover_refuse(c->agent, c->name, CUTOVER_FINISHED, err);
 	}
 	if (c->st.order.back && cut == NULL) {
-		return kv_fail(
-		    err, KV_KEY_MODIFIED,
-		    "route %s was not cut over, so it cannot be switched back",
-		    c->name);
+		return cutover_refuse(
+		    c->agent, c->name,
+		    "was not cut over, so it cannot be switched back", err);
 	}
 	if (!c->st.order.back && cut != NULL) {
 		return kv_fail(
@@ -240,6 +243,13 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 				       "route %s is paused: kvmirror ctl "
 				       "resume %s",
 				       name, ROUTE_WORD(name));
+		}
+		if (st.phase == ROUTE_RECONCILING && why[0] == '\0') {
+			return kv_fail(
+			    err, KV_KEY_MODIFIED,
+			    "route %s must follow first (phase FOLLOWING), but "
+			    "is RECONCILING; run kvmirror wait %s",
+			    name, ROUTE_WORD(name));
 		}
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s must follow first (phase FOLLOWING), "

@@ -1,30 +1,44 @@
 /* cutover_finish.c: `cutover --finish`, which ends the way back. It is the last
  * chance to notice a client that still writes to the old store, because the
- * ledger that shows such writes is dropped with ROUTE-back.
+ * ledger that shows such writes is dropped with ROUTE-back. And the old store
+ * must not be given up while it may have the only copy.
  *
- *   agent_finish_cutover: check --> scan the old store
- *   step: check again --> the keeper writes the mark --> `done`
+ *   read the marks --> scan the old store --> count the primary's keys
+ *                  --> the keeper writes the mark --> `done`
  */
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "agent/cutover/cutover_keys.h"
+#include "agent/cutover/cutover_advice.h"
+#include "agent/cutover/cutover_int.h"
+#include "agent/cutover/key_count.h"
 #include "agent/cutover/old_store.h"
-#include "agent/process/agent_int.h"
 #include "store/base/log.h"
-#include "store/base/scope.h"
 #include "store/base/shell_word.h"
+#include "store/base/shown.h"
+
+enum finish_stage {
+	FINISH_MARKS,
+	FINISH_OLD_STORE,
+	FINISH_PRIMARY,
+	FINISH_SWITCH,
+	FINISH_OVER
+};
 
 struct finishing {
+	struct list link; /* in agent.finishes */
 	struct cutover_finish *request;
 	struct agent *agent;
 	const struct agent_cut *cut;
-	enum { FINISH_LOOK, FINISH_SWITCH } stage;
+	enum finish_stage stage;
 	struct sched_task step;
-	/* Never canceled: both requests are answered when the agent stops. */
+	/* Canceled when the agent stops. The keeper and the old store's watch
+	 * then answer by themselves. */
 	struct scope scope;
 	struct scope_work waiting;
 	struct old_store_look look;
+	uint64_t mirrored; /* keys of ROUTE-back, when the count began */
+	struct key_count count;
 	struct primary_ask ask;
 };
 
@@ -36,19 +50,91 @@ static int check_direction(struct agent *a, const char *name,
 	const struct agent_cut *cut = agent_find_cut(a, name);
 	const struct cutover_status *st = cutover_status(a, name);
 
+	if (agent_is_way_back(a, name)) {
+		return cutover_refuse_way_back(a, name, "cutover", "--finish",
+					       err);
+	}
 	if (cut == NULL || cut->row.back) {
-		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s was not cut over: there is nothing to "
-			       "finish",
-			       name);
+		return cutover_refuse(a, name,
+				      "was not cut over, or has switched back, "
+				      "so there is nothing to finish",
+				      err);
 	}
 	if (st != NULL && st->end == CUTOVER_RUNS) {
 		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s is being switched back; cancel that "
-			       "first: kvmirror ctl cancel %s",
-			       name, ROUTE_WORD(name));
+			       "route %s is busy with the command '%s'; wait "
+			       "for it, or run kvmirror ctl cancel %s",
+			       name, cutover_kind_name(st->order.kind),
+			       ROUTE_WORD(name));
 	}
 	return KV_OK;
+}
+
+/* The status of ROUTE-back; all zeros if there is none. */
+static struct route_status way_back_status(const struct finishing *x)
+{
+	const struct agent_route *back = agent_find(x->agent, x->cut->back);
+	struct route_status st = {0};
+
+	if (back != NULL && state_cut_runs_back(&x->cut->row)) {
+		agent_status(back, &st);
+	}
+	return st;
+}
+
+static int refuse_silent_primary(const struct finishing *x,
+				 const struct kv_err *why, struct kv_err *err)
+{
+	return kv_fail(
+	    err, KV_KEY_MODIFIED,
+	    "not finished: the primary cannot be read (%.200s), so the old "
+	    "store may have the only copy. Try again when it answers; if it is "
+	    "dead, run kvmirror failover %s --back%s",
+	    why->text, ROUTE_WORD(x->cut->name),
+	    state_cut_runs_back(&x->cut->row) ? "" : " --force");
+}
+
+/* No release can end the hold while the old store is dead. */
+static int check_hold(const struct finishing *x, struct kv_err *err)
+{
+	const struct cutover_finish *f = x->request;
+	bool gives_up_dead_store = f->accept && f->old.unchecked[0] != '\0';
+
+	if (way_back_status(x).held == NULL || gives_up_dead_store) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_KEY_MODIFIED,
+		       "not finished: route %s is HELD, so the old store may "
+		       "have the only copy of some keys; `kvmirror status` "
+		       "shows why, and how to release it. If the primary has "
+		       "lost its data, run kvmirror failover %s --back",
+		       x->cut->back, ROUTE_WORD(x->cut->name));
+}
+
+/* So many keys show that the primary was not wiped. ROUTE-back may not have
+ * noticed that yet. */
+static uint64_t enough_keys(const struct finishing *x)
+{
+	return x->cut->row.waiting ? 1 : (x->mirrored + 1) / 2;
+}
+
+static int check_primary(const struct finishing *x, struct kv_err *err)
+{
+	uint64_t n = x->count.keys;
+
+	if (x->count.err.status != KV_OK) {
+		return refuse_silent_primary(x, &x->count.err, err);
+	}
+	if (n >= enough_keys(x) || x->request->accept) {
+		return KV_OK;
+	}
+	return kv_fail(
+	    err, KV_KEY_MODIFIED,
+	    "not finished: the primary has %" PRIu64
+	    " %s, and seems to have been wiped, so the old store may have the "
+	    "only copy. To make it primary again, run kvmirror failover %s "
+	    "--back --force. To finish anyway, add --accept-differences",
+	    n, plural(n, "key", "keys"), ROUTE_WORD(x->cut->name));
 }
 
 static int check_old_store(const struct cutover_finish *f, struct kv_err *err)
@@ -96,59 +182,136 @@ static const char *why_unchecked(const struct agent_route *r,
 
 /* ---- the stages ---- */
 
+static void answered_cb(struct primary_ask *q)
+{
+	(void)scope_end(&kv_container_of(q, struct finishing, ask)->waiting);
+}
+
+static void ask_keeper(struct finishing *x)
+{
+	x->ask.side = MARK_TARGET;
+	x->ask.done = answered_cb;
+	if (primary_ask(x->agent, x->cut->name, &x->ask, &x->ask.err) ==
+	    KV_OK) {
+		scope_begin(&x->scope, &x->waiting, NULL, NULL);
+	}
+}
+
+/* The keeper follows a switch that this agent has missed. */
+static void begin_marks(struct finishing *x, struct agent_route *r KV_UNUSED)
+{
+	x->ask = (struct primary_ask){.what = PRIMARY_LOOK};
+	ask_keeper(x);
+}
+
+static int check_marks(const struct finishing *x, struct kv_err *err)
+{
+	if (x->ask.err.status == KV_KEY_MODIFIED) {
+		*err = x->ask.err; /* the keeper's refusal says what to do */
+		return err->status;
+	}
+	if (x->ask.err.status != KV_OK) {
+		return refuse_silent_primary(x, &x->ask.err, err);
+	}
+	return KV_OK;
+}
+
 static void looked_cb(struct old_store_look *look)
 {
 	(void)scope_end(
 	    &kv_container_of(look, struct finishing, look)->waiting);
 }
 
-/* False: there is no way back to ask. */
-static bool begin_look(struct finishing *x, struct agent_route *r)
+static void begin_old_store(struct finishing *x, struct agent_route *r)
 {
 	struct old_store_status *old = &x->request->old;
 
-	x->stage = FINISH_LOOK;
 	x->look = (struct old_store_look){.result = old, .done = looked_cb};
-	if (!old_store_look(r, &x->look)) {
+	if (old_store_look(r, &x->look)) {
+		scope_begin(&x->scope, &x->waiting, NULL, NULL);
+	} else {
 		(void)snprintf(old->unchecked, sizeof old->unchecked, "%s",
 			       why_unchecked(r, &x->cut->row));
-		return false;
 	}
-	scope_begin(&x->scope, &x->waiting, NULL, NULL);
-	return true;
 }
 
-static void switched_cb(struct primary_ask *q)
+/* This comes last, as the scan of the old store may take long. */
+static void begin_primary(struct finishing *x, struct agent_route *r)
 {
-	(void)scope_end(&kv_container_of(q, struct finishing, ask)->waiting);
+	x->mirrored = way_back_status(x).keys;
+	key_count_begin(&x->count, r, enough_keys(x), &x->scope);
 }
 
-/* Has the keeper write the mark, unless something is in the way. */
-static int begin_switch(struct finishing *x, struct kv_err *err)
+static int check_stores(const struct finishing *x, struct kv_err *err)
+{
+	if (check_hold(x, err) != KV_OK || check_primary(x, err) != KV_OK) {
+		return err->status;
+	}
+	if (x->request->accept || !state_cut_runs_back(&x->cut->row)) {
+		return KV_OK;
+	}
+	return check_old_store(x->request, err);
+}
+
+/* The mark moves no writers. So it has the lowest generation that replaces the
+ * present one, and does not outrank a switch back that cannot be read now. */
+static void begin_switch(struct finishing *x, struct agent_route *r KV_UNUSED)
 {
 	const struct state_cut *row = &x->cut->row;
-	int status = check_direction(x->agent, x->cut->name, err);
 
-	if (status == KV_OK && !x->request->accept &&
-	    state_cut_runs_back(row)) {
-		status = check_old_store(x->request, err);
+	x->ask =
+	    (struct primary_ask){.what = PRIMARY_SWITCH,
+				 .mark = {.way = MARK_FINISHED,
+					  .generation = row->generation + 1,
+					  .time_ms = row->cut_ms,
+					  .index = row->source_index},
+				 .command = "cutover --finish"};
+	ask_keeper(x);
+}
+
+static int check_switch(const struct finishing *x, struct kv_err *err)
+{
+	*err = x->ask.err;
+	if (err->status != KV_OK && x->ask.unsure) {
+		err->status = KV_UNKNOWN_OUTCOME;
 	}
-	if (status != KV_OK) {
-		return status;
+	return err->status;
+}
+
+static const struct {
+	void (*begin)(struct finishing *x, struct agent_route *r);
+	int (*check)(const struct finishing *x,
+		     struct kv_err *err); /* or NULL */
+} stages[] = {
+    [FINISH_MARKS] = {begin_marks, check_marks},
+    [FINISH_OLD_STORE] = {begin_old_store, NULL},
+    [FINISH_PRIMARY] = {begin_primary, check_stores},
+    [FINISH_SWITCH] = {begin_switch, check_switch},
+};
+
+/* ---- the step ---- */
+
+/* The work of the stage has ended. Until the switch, anything may have happened
+ * to the route meanwhile. */
+static int check_stage(const struct finishing *x, struct kv_err *err)
+{
+	const char *name = x->cut->name;
+
+	if (x->stage != FINISH_SWITCH) {
+		if (x->scope.canceled) {
+			return kv_fail(err, KV_CANCELED,
+				       "the agent is shutting down");
+		}
+		if (agent_find(x->agent, name) == NULL) {
+			return kv_fail(err, KV_KEY_MODIFIED,
+				       "route %s no longer exists", name);
+		}
+		if (check_direction(x->agent, name, err) != KV_OK) {
+			return err->status;
+		}
 	}
-	x->stage = FINISH_SWITCH;
-	x->ask = (struct primary_ask){.what = PRIMARY_SWITCH,
-				      .side = MARK_TARGET,
-				      .mark = {.way = MARK_FINISHED,
-					       .time_ms = row->cut_ms,
-					       .index = row->source_index},
-				      .command = "cutover --finish",
-				      .done = switched_cb};
-	status = primary_ask(x->agent, x->cut->name, &x->ask, err);
-	if (status == KV_OK) {
-		scope_begin(&x->scope, &x->waiting, NULL, NULL);
-	}
-	return status;
+	return stages[x->stage].check == NULL ? KV_OK
+					      : stages[x->stage].check(x, err);
 }
 
 static void end(struct finishing *x)
@@ -156,13 +319,15 @@ static void end(struct finishing *x)
 	struct cutover_finish *f = x->request;
 	struct cutover_keys changed = f->old.changed; /* `done` may free f */
 
-	PRE(scope_is_empty(&x->scope) && !sched_posted(&x->step));
-	if (f->err.status == KV_OK) {
+	PRE(scope_is_empty(&x->scope));
+	if (f->err.status == KV_OK && !f->dry_run) {
 		LOG_INFO("cutover finished, the reverse route is removed",
 			 LOG_S("route", x->cut->name),
 			 LOG_U("changed_at_old_store", f->old.changed.n),
 			 LOG_S("unchecked", f->old.unchecked));
 	}
+	sched_unpost(&x->step);
+	list_remove(&x->link);
 	kv_free(x);
 	f->done(f);
 	cutover_clear_keys(&changed);
@@ -171,13 +336,26 @@ static void end(struct finishing *x)
 static void step(struct sched_task *task)
 {
 	struct finishing *x = kv_container_of(task, struct finishing, step);
-	struct kv_err *err = &x->request->err;
+	enum finish_stage stop =
+	    x->request->dry_run ? FINISH_SWITCH : FINISH_OVER;
 
-	if (x->stage == FINISH_SWITCH) {
-		*err = x->ask.err;
-		end(x);
-	} else if (begin_switch(x, err) != KV_OK) {
-		end(x);
+	while (scope_is_empty(&x->scope)) {
+		if (check_stage(x, &x->request->err) != KV_OK ||
+		    x->stage + 1 == stop) {
+			end(x);
+			return;
+		}
+		x->stage++;
+		stages[x->stage].begin(x, agent_find(x->agent, x->cut->name));
+	}
+}
+
+void finish_stop_all(struct agent *a)
+{
+	for (struct list *l = a->finishes.next; l != &a->finishes;
+	     l = l->next) {
+		scope_cancel(
+		    &kv_container_of(l, struct finishing, link)->scope);
 	}
 }
 
@@ -185,11 +363,15 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 			 struct kv_err *err)
 {
 	struct agent_route *back = agent_way_back(r);
+	struct agent *a = r->agent;
 	struct finishing *x;
-	int status = check_direction(r->agent, r->conf.name, err);
+	int status = check_direction(a, r->conf.name, err);
 
 	if (status != KV_OK) {
 		return status;
+	}
+	if (a->stopping) {
+		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
 	}
 	if (back != NULL && f->waited_ms < CUTOVER_LEAD_MS &&
 	    agent_take_lead(back, false, err) == KV_CANNOT_LOCK) {
@@ -197,14 +379,14 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	}
 	kv_err_clear(err);
 	x = kv_calloc(1, sizeof *x);
+	list_init(&x->link);
+	list_push_back(&a->finishes, &x->link);
 	x->request = f;
-	x->agent = r->agent;
-	x->cut = agent_find_cut(r->agent, r->conf.name);
+	x->agent = a;
+	x->cut = agent_find_cut(a, r->conf.name);
 	x->step.run = step;
-	scope_init(&x->scope, agent_sched(r->agent), &x->step);
-	status = begin_look(x, r) ? KV_OK : begin_switch(x, err);
-	if (status != KV_OK) {
-		kv_free(x);
-	}
-	return status;
+	scope_init(&x->scope, agent_sched(a), &x->step);
+	stages[FINISH_MARKS].begin(x, r);
+	POST(!scope_is_empty(&x->scope));
+	return KV_OK;
 }

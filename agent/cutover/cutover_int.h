@@ -138,7 +138,7 @@ struct cutover_judge {
 	enum mapping_mode mapping;
 	bool expires;
 	/* Its results. */
-	struct cutover_keys different;
+	struct cutover_keys different, old_only;
 	struct finding unmirrored, foreign, stale, expired;
 	struct reread restore; /* the expired keys */
 
@@ -158,6 +158,7 @@ struct cutover_failover {
 	bool repeats;		     /* the store is primary already */
 	struct failover_facts facts; /* the result of the job */
 	int64_t ledger;		     /* likewise; 0: there is none */
+	bool is_seeded; /* likewise: the route's first comparison has ended */
 };
 
 /* failover_count.c: what is at the new primary. */
@@ -168,9 +169,13 @@ struct cutover_count {
 	struct store_scan scan;
 	struct store_page *page;
 	struct arena after; /* holds scan.after */
+	/* For each pair of the page, in `after`: it counts, is on no lease, and
+	 * the job has not found it mirrored. */
+	bool *is_extra;
 	struct store_write trial;
 	struct store_op tried[CUTOVER_TRIED];
 	struct failover_count found; /* so far; the job changes it */
+	struct cutover_keys extra;   /* so far */
 	/* Rows of later changes are not compared, as the route may be writing.
 	 */
 	uint64_t last_index;
@@ -252,6 +257,11 @@ bool cutover_cancel(struct agent_route *r, struct agent_command *c,
 /* The agent stops: no cutover takes another step. */
 void cutover_stop_all(struct agent *a);
 void cutover_free_all(struct agent *a);
+
+/* ---- cutover_finish.c ---- */
+
+/* The agent stops: each --finish that is under way ends soon. */
+void finish_stop_all(struct agent *a);
 
 /* ---- cutover_step.c ---- */
 
@@ -387,6 +397,10 @@ void cutover_drop_ledger(struct cutover *c);
  * c->adopt. Takes over `conf`. */
 void cutover_begin_pass(struct cutover *c, struct conf_route *conf,
 			bool adopts);
+/* The same with the preview's ledger, to list what `conf` would replace at its
+ * target. */
+void cutover_begin_overwrite_preview(struct cutover *c,
+				     struct conf_route *conf);
 /* For the step function: closes a pass that has ended. */
 void cutover_step_pass(struct cutover *c);
 /* Fails if the pass has. */
@@ -397,8 +411,8 @@ void cutover_take_keys(const struct adopt_keys *found,
 
 /* ---- cutover_verify.c ---- */
 
-/* Notes which keys change during the preview, and prepares its ledger. */
-void cutover_begin_preview(struct cutover *c);
+/* Notes from now on which keys change during the preview. */
+enum cutover_result cutover_open_preview(struct cutover *c);
 /* Compares both sides. */
 void cutover_begin_compare(struct cutover *c);
 enum cutover_result cutover_check_compare(struct cutover *c);
@@ -464,6 +478,12 @@ void forget_begin_switch(struct cutover *c);
 /* With `ha`. */
 enum cutover_result forget_check_record(struct cutover *c);
 void forget_begin_outrank(struct cutover *c);
+
+/* ---- forget_preview.c ---- */
+
+/* Finds out what the route will overwrite and delete afterwards. */
+void forget_begin_preview(struct cutover *c);
+enum cutover_result forget_check_preview(struct cutover *c);
 
 /* ---- failover_count.c ---- */
 

@@ -65,6 +65,9 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 	      row->source_index > c->adopt->settled))) {
 		return KV_OK;
 	}
+	if (extra && c->st.order.back) {
+		cutover_add_key(&j->old_only, key, NULL);
+	}
 	status = state_quarantine_has(st, c->judge.ledger, key, &quarantined,
 				      &c->job_err);
 	if (quarantined || row->kind == STATE_ROW_YIELDED) {
@@ -247,6 +250,9 @@ static void take_findings(struct cutover *c)
 	cutover_clear_keys(&c->st.different);
 	c->st.different = j->different;
 	j->different = (struct cutover_keys){0};
+	cutover_clear_keys(&c->st.old_only);
+	c->st.old_only = j->old_only;
+	j->old_only = (struct cutover_keys){0};
 }
 
 void cutover_begin_judge(struct cutover *c)
@@ -282,6 +288,7 @@ void cutover_clear_judge(struct cutover *c)
 	struct cutover_judge *j = &c->judge;
 
 	cutover_clear_keys(&j->different);
+	cutover_clear_keys(&j->old_only);
 	if (j->restore.buckets != NULL) {
 		reread_free(&j->restore);
 		j->restore = (struct reread){0};

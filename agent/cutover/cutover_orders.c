@@ -34,6 +34,7 @@ static void free_cutover(struct cutover *c)
 	cutover_clear_keys(&c->st.behind);
 	cutover_clear_keys(&c->st.changing);
 	cutover_clear_keys(&c->st.different);
+	cutover_clear_keys(&c->st.old_only);
 	cutover_clear_keys(&c->st.overwritten);
 	cutover_clear_keys(&c->st.deleted);
 	cutover_clear_judge(c);
@@ -42,7 +43,9 @@ static void free_cutover(struct cutover *c)
 	clear_facts(&c->failover.facts);
 	clear_count(&c->st.count);
 	clear_count(&c->count.found);
+	cutover_clear_keys(&c->count.extra);
 	arena_free(&c->count.after);
+	kv_free(c->st.forget.saved_files);
 	kv_free(c->st.saved_file);
 	kv_free(c->save);
 	kv_free(c->keeper.lock);

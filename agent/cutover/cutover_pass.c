@@ -64,6 +64,17 @@ void cutover_begin_pass(struct cutover *c, struct conf_route *conf, bool adopts)
 	}
 }
 
+void cutover_begin_overwrite_preview(struct cutover *c, struct conf_route *conf)
+{
+	kv_free(conf->name);
+	conf->name = kv_strdup(c->ledger.prepared);
+	conf->ha_ttl_ms = 0;		     /* it leaves no journal */
+	conf->counters = CONF_COUNTERS_DROP; /* it writes nothing */
+	adopt_clear(c->adopt);
+	c->adopt->overwrites = true;
+	cutover_begin_pass(c, conf, true);
+}
+
 static void order_work(void *ctx)
 {
 	struct cutover *c = ctx;

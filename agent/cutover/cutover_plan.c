@@ -13,13 +13,15 @@ static enum cutover_result end_dry_run(struct cutover *c)
 static const struct cutover_stage cutover_stages[] = {
     /* LOOK finds whatever the later steps would, while the writers write. */
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
+    /* Early, since a half-made ledger shows that no mark was sent. */
+    {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_look,     cutover_check_look},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_left_out, cutover_check_left_out},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_leases,   cutover_check_leases},
     {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_check_counters},
     /* Its preview of VERIFY. A key that the source changes between the two
      * catch-ups is no difference: the route has copied it, or has listed it. */
-    {CUTOVER_LOOK,   AWAITS, cutover_begin_preview,  cutover_check_job},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_open_preview},
     {CUTOVER_LOOK,   POLLS,  cutover_begin_catch_up, cutover_check_catch_up},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_compare,  cutover_check_compare},
     {CUTOVER_LOOK,   POLLS,  cutover_begin_catch_up, cutover_check_catch_up},
@@ -75,6 +77,9 @@ static const struct cutover_stage rejoin_stages[] = {
 };
 
 static const struct cutover_stage forget_stages[] = {
+    {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
+    {CUTOVER_LOOK,   AWAITS, forget_begin_preview,   forget_check_preview},
+    {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_SWITCH, AWAITS, forget_begin_switch,    cutover_check_switch},
 };
@@ -82,6 +87,9 @@ static const struct cutover_stage forget_stages[] = {
 /* Other agents would restore a deleted mark from their records, as after a
  * wipe. So with `ha`, a newer mark at the source outranks it instead. */
 static const struct cutover_stage forget_ha_stages[] = {
+    {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
+    {CUTOVER_LOOK,   AWAITS, forget_begin_preview,   forget_check_preview},
+    {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   POLLS,  NULL,                   forget_check_record},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},

@@ -53,6 +53,14 @@ const struct cutover_status *cutover_status(struct agent *a, const char *name)
 	return c == NULL ? NULL : &c->st;
 }
 
+/* A ledger is half made until the keeper is about to write the mark. */
+bool cutover_died_unsent(struct agent *a, const char *name)
+{
+	const struct agent_cut *cut = agent_find_record(a, name);
+
+	return cut != NULL && cut->was_interrupted;
+}
+
 const struct cutover_status *cutover_in_progress(struct agent *a,
 						 const char *name)
 {

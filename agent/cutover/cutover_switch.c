@@ -110,6 +110,21 @@ static void log_switch(const struct cutover *c)
 	}
 }
 
+/* A refusal promises that the route has not switched, and will not. */
+static enum cutover_result fail_switch(struct cutover *c)
+{
+	const struct primary_ask *q = &c->keeper.ask;
+
+	c->committed = false;
+	c->st.is_contested =
+	    q->err.status == KV_KEY_MODIFIED || q->is_overtaken;
+	c->st.is_unsure = q->unsure;
+	if (q->unsure || q->is_overtaken) {
+		return cutover_abort(c, CUTOVER_FAILED, "%s", q->err.text);
+	}
+	return cutover_fail(c, &q->err);
+}
+
 enum cutover_result cutover_check_switch(struct cutover *c)
 {
 	const struct primary_ask *q = &c->keeper.ask;
@@ -118,9 +133,7 @@ enum cutover_result cutover_check_switch(struct cutover *c)
 	PRE(c->committed);
 	memcpy(c->st.unmarked, q->unmarked, sizeof c->st.unmarked);
 	if (q->err.status != KV_OK) {
-		c->committed = false;
-		c->st.is_contested = q->err.status == KV_KEY_MODIFIED;
-		return cutover_fail(c, &q->err);
+		return fail_switch(c);
 	}
 	c->ledger.prepared = NULL; /* it belongs to the route now */
 	c->st.took_ms[CUTOVER_SWITCH] += now - c->step_ms;

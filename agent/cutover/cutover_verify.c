@@ -55,11 +55,11 @@ static void on_heard(void *ctx, struct slice key)
 	(void)key_table_add(&c->verify.moving, key, NULL, NULL);
 }
 
-void cutover_begin_preview(struct cutover *c)
+enum cutover_result cutover_open_preview(struct cutover *c)
 {
 	route_hear(c->live->route, on_heard, c);
 	route_env_of(c->live->route)->watch.hears_all = true;
-	cutover_prepare_preview(c);
+	return CUTOVER_PROCEED;
 }
 
 void cutover_end_preview(struct cutover *c)

@@ -2,6 +2,7 @@
  * route, or changes the applications' keys. */
 #include <stdio.h>
 
+#include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "state/summary.h"
 #include "store/base/shell_word.h"
@@ -55,12 +56,11 @@ enum cutover_result failover_check_record(struct cutover *c)
 	if (has_switched && is_primary && now.way == MARK_WAITING) {
 		return repeat_failover(c);
 	}
-	if (now.way == MARK_FINISHED) {
-		return cutover_abort(
-		    c, CUTOVER_ABORTED,
-		    "the cutover of route %s is finished, and the "
-		    "old store is out of date",
-		    c->name);
+	if (now.way == MARK_FINISHED && !(back && c->st.order.force)) {
+		struct kv_err err = {0};
+
+		(void)cutover_refuse(c->agent, c->name, CUTOVER_FINISHED, &err);
+		return cutover_fail(c, &err);
 	}
 	/* A store that does not answer may have a newer mark, which only a new
 	 * switch outranks. */
@@ -75,9 +75,10 @@ enum cutover_result failover_check_record(struct cutover *c)
 	if (now.way == MARK_WAITING && !c->st.order.force) {
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
-		    "that store has not rejoined since the last "
-		    "failover, and lacks all changes since then; use "
-		    "--force to make it primary anyway");
+		    "the %s has not rejoined since the last failover, and "
+		    "lacks all changes since then; run kvmirror failover %s "
+		    "--rejoin first, or use --force to make it primary anyway",
+		    back ? "source" : "target", ROUTE_WORD(c->name));
 	}
 	c->st.was_primary = is_primary;
 	return await_lead(c);
@@ -97,10 +98,10 @@ enum cutover_result failover_check_force(struct cutover *c)
 	if (c->st.needs_force) {
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
-		    "the source still answers: `kvmirror cutover "
-		    "%s%s` switches without losing a change; use "
-		    "--force to fail over anyway",
-		    ROUTE_WORD(c->name), c->st.order.back ? " --back" : "");
+		    "the %s still answers: `kvmirror cutover %s%s` switches "
+		    "without losing a change; use --force to fail over anyway",
+		    c->st.order.back ? "target" : "source", ROUTE_WORD(c->name),
+		    c->st.order.back ? " --back" : "");
 	}
 	return CUTOVER_PROCEED;
 }
@@ -181,6 +182,7 @@ static void facts_work(void *ctx)
 		const struct state_checkpoint *cp = &s->checkpoint;
 
 		c->failover.ledger = s->route;
+		c->failover.is_seeded = s->checkpoint.index != 0;
 		f->known = true;
 		f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
 		f->source_went_back = cp->doubt.cause == STATE_DOUBT_ROLLBACK ||
@@ -260,8 +262,10 @@ void forget_begin_switch(struct cutover *c)
 
 enum cutover_result forget_check_record(struct cutover *c)
 {
-	(void)snprintf(c->st.reason, sizeof c->st.reason,
-		       "forgotten: the source is primary");
+	if (!c->st.order.dry_run) {
+		(void)snprintf(c->st.reason, sizeof c->st.reason,
+			       "forgotten: the source is primary");
+	}
 	if (record_of(c)->cut_ms == 0) {
 		return cutover_succeed(c);
 	}

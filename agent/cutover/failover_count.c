@@ -81,12 +81,21 @@ static bool is_expected(const struct state_row *row)
 	       (row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE);
 }
 
+/* Had the route's source the key, when the route last heard of it? */
+static bool is_at_source(const struct state_row *row)
+{
+	return row->kind != STATE_ROW_STALE;
+}
+
 static void compare_row(struct comparison *x, const struct state_row *row)
 {
 	struct failover_count *found = &x->count->found;
 	const struct store_pair *pair = find_pair(x, row->key);
 	struct kv_hash hash = {{0}};
 
+	if (pair != NULL && is_at_source(row)) {
+		x->count->is_extra[x->at] = false;
+	}
 	if (!is_expected(row) || row->source_index > x->count->last_index) {
 		return;
 	}
@@ -117,6 +126,27 @@ static bool is_beyond(const struct store_page *page, struct slice key)
 	       slice_cmp(key, page->pairs[page->n - 1].key) > 0;
 }
 
+/* Lists the page's keys that the route has not written. */
+static void list_extra(struct comparison *x)
+{
+	struct cutover_count *count = x->count;
+
+	for (size_t i = 0; i < count->page->n; i++) {
+		const struct store_pair *pair = &count->page->pairs[i];
+		struct kv_hash hash;
+
+		if (!count->is_extra[i]) {
+			continue;
+		}
+		hash = content_hash(content_of_pair(pair));
+		if (key_table_find(&x->intended,
+				   outcome_of(&x->arena, pair->key, &hash)) ==
+		    NULL) {
+			cutover_add_key(&count->extra, pair->key, NULL);
+		}
+	}
+}
+
 /* Compares the rows in the page's range of keys. */
 static void compare_work(void *ctx)
 {
@@ -145,6 +175,7 @@ static void compare_work(void *ctx)
 			compare_row(&x, &rows[i]);
 		}
 	}
+	list_extra(&x);
 	c->job_err.status = status;
 	key_table_clear(&x.intended);
 	arena_free(&x.arena);
@@ -255,10 +286,22 @@ static bool bears_out_ledger(const struct cutover *c)
 	       found->missing.n == 0 && found->changed.n == 0;
 }
 
+/* Until the first comparison has ended, the ledger lacks mirrored keys too. */
+static bool can_tell_extra(const struct cutover *c)
+{
+	return c->st.count.is_done && c->failover.ledger != 0 &&
+	       c->failover.is_seeded;
+}
+
 static enum cutover_result conclude(struct cutover *c)
 {
 	c->st.count = c->count.found;
 	c->count.found = (struct failover_count){0};
+	if (c->st.order.back && can_tell_extra(c)) {
+		c->st.count.knows_old_only = true;
+		c->st.old_only = c->count.extra;
+		c->count.extra = (struct cutover_keys){0};
+	}
 	describe_damage(c);
 	if (!bears_out_ledger(c)) {
 		c->st.facts.index = 0;
@@ -310,12 +353,14 @@ void failover_begin_count(struct cutover *c)
 static void count_page(struct cutover_count *count,
 		       const struct conf_route *conf)
 {
+	count->is_extra =
+	    arena_alloc(&count->after, (count->page->n + 1) * sizeof(bool));
 	for (size_t i = 0; i < count->page->n; i++) {
 		const struct store_pair *p = &count->page->pairs[i];
+		bool counts = !p->directory && filter_pass(conf, p->key);
 
-		if (!p->directory && filter_pass(conf, p->key)) {
-			count->found.keys++;
-		}
+		count->found.keys += counts ? 1 : 0;
+		count->is_extra[i] = counts && !p->leased && !p->other_lease;
 	}
 }
 

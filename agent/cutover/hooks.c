@@ -1,4 +1,5 @@
 /* hooks.c: the only way from the process to this folder. */
+#include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/old_store.h"
 #include "store/base/shell_word.h"
@@ -26,7 +27,7 @@ static void starting(struct agent_route *r)
 static int refuse_command(const struct agent_route *r, struct kv_err *err)
 {
 	const char *name = r->conf.name;
-	const struct state_cut *cut = &agent_find_record(r->agent, name)->row;
+	const struct agent_cut *cut = agent_find_record(r->agent, name);
 	const struct cutover_status *now = cutover_in_progress(r->agent, name);
 
 	if (now != NULL) {
@@ -36,23 +37,17 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 			       name, cutover_kind_name(now->order.kind),
 			       ROUTE_WORD(name));
 	}
-	if (cut->finished_ms != 0) {
-		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s was cut over and will not write "
-			       "again; remove it from the configuration",
-			       name);
+	if (cut->row.finished_ms != 0) {
+		return cutover_refuse(r->agent, name, CUTOVER_FINISHED, err);
 	}
-	if (cut->waiting) {
-		return kv_fail(err, KV_KEY_MODIFIED,
-			       "route %s has failed over and copies nothing; "
-			       "when the old store is back, run kvmirror "
-			       "failover %s --rejoin",
-			       name, ROUTE_WORD(name));
+	if (cut->row.waiting) {
+		return cutover_refuse(r->agent, name, CUTOVER_FAILED_OVER, err);
 	}
 	return kv_fail(err, KV_KEY_MODIFIED,
-		       "route %s was cut over and will not write again; to "
-		       "switch back, run kvmirror cutover %s --back",
-		       name, ROUTE_WORD(name));
+		       "route %s was cut over and will not write again; name "
+		       "the reverse route %s instead, or, to switch back, run "
+		       "kvmirror cutover %s --back",
+		       name, cut->back, ROUTE_WORD(name));
 }
 
 static bool command(struct agent_route *r, struct agent_command *c,
@@ -76,6 +71,7 @@ static void closing(struct agent_route *r, void (*done)(void *r))
 static void stop(struct agent *a)
 {
 	cutover_stop_all(a);
+	finish_stop_all(a);
 	primary_stop_all(a);
 }
 

@@ -235,6 +235,7 @@ static void yield_to_news(struct keeper *k, const struct mark *news)
 			      "the route was switched meanwhile by %s; see "
 			      "kvmirror status",
 			      news->by);
+		q->is_overtaken = true;
 		keeper_answer(q, &err);
 	}
 }
@@ -398,6 +399,7 @@ static enum keeper_stage after_failed_write(struct keeper *k)
 		return KEEPER_ANSWER;
 	}
 	q->lost_lock = status == KV_CANNOT_LOCK;
+	q->is_overtaken = status == KV_KEY_EXISTS || status == KV_KEY_MODIFIED;
 	if (status == KV_UNKNOWN_OUTCOME && q->what == PRIMARY_SWITCH &&
 	    !q->decided) {
 		q->unsure = true;

@@ -40,6 +40,15 @@ static inline bool agent_awaits_rejoin(const struct agent_route *r)
 	return agent_primary(r, &st) && st.way == MARK_WAITING;
 }
 
+/* Was the route cut over, so that ROUTE-back runs in its place? */
+static inline bool agent_runs_back(const struct agent_route *r)
+{
+	struct primary_status st;
+
+	return agent_primary(r, &st) && st.side == MARK_TARGET &&
+	       st.way == MARK_RUNNING;
+}
+
 /* As agent_primary, from a record of the state file alone. False: it records no
  * switch. */
 bool primary_status_of(const struct state_cut *row, struct primary_status *out);
@@ -79,8 +88,9 @@ struct primary_ask {
 	bool old_answers;		/* LOOK */
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	struct state_cut record; /* PLEDGE: as it will be after the switch */
-	bool switched; /* INQUIRE: the switch of `mark` has happened */
-	bool unsure;   /* SWITCH: its mark may have been written */
+	bool switched;	   /* INQUIRE: the switch of `mark` has happened */
+	bool unsure;	   /* SWITCH: its mark may have been written */
+	bool is_overtaken; /* SWITCH: by a switch that was made elsewhere */
 
 	/* private */
 	struct list link;

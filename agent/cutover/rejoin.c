@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "store/base/shell_word.h"
 #include "store/base/shown.h"
@@ -21,12 +22,18 @@ static const struct state_cut *record_of(const struct cutover *c)
 enum cutover_result rejoin_check_record(struct cutover *c)
 {
 	struct primary_status now;
+	struct kv_err err = {0};
 
+	if (agent_find(c->agent, c->name) == NULL) {
+		return cutover_abort(c, CUTOVER_ABORTED,
+				     "route %s no longer exists", c->name);
+	}
 	if (!primary_status_of(record_of(c), &now) ||
-	    now.way == MARK_FINISHED || agent_find(c->agent, c->name) == NULL) {
-		return cutover_abort(
-		    c, CUTOVER_ABORTED,
-		    "route %s does not wait for a store to rejoin", c->name);
+	    now.way == MARK_FINISHED) {
+		(void)cutover_refuse(c->agent, c->name,
+				     "does not wait for a store to rejoin",
+				     &err);
+		return cutover_fail(c, &err);
 	}
 	if (now.side != cutover_side(c)) {
 		cutover_set_direction(c, now.side == MARK_SOURCE);
@@ -82,19 +89,13 @@ void rejoin_begin_preview(struct cutover *c)
 {
 	struct conf_route conf;
 
-	if (!make_conf(c, &conf)) {
-		return;
+	if (make_conf(c, &conf)) {
+		cutover_begin_overwrite_preview(c, &conf);
 	}
-	kv_free(conf.name);
-	conf.name = kv_strdup(c->ledger.prepared);
-	conf.ha_ttl_ms = 0; /* it leaves no journal */
-	adopt_clear(c->adopt);
-	c->adopt->before_rejoin = true;
-	cutover_begin_pass(c, &conf, true);
 }
 
 /* How the primary shows that it has lost its data, or NULL. */
-static const char *sign_of_loss(const struct adopt_rejoin *found)
+static const char *sign_of_loss(const struct adopt_replaced *found)
 {
 	if (found->at_source == 0 && found->deleted.n > 0) {
 		return "is empty";
@@ -107,7 +108,7 @@ static const char *sign_of_loss(const struct adopt_rejoin *found)
 
 enum cutover_result rejoin_check_preview(struct cutover *c)
 {
-	const struct adopt_rejoin *found = &c->adopt->rejoin;
+	const struct adopt_replaced *found = &c->adopt->replaced;
 	const char *sign = sign_of_loss(found);
 
 	if (cutover_check_pass(c) == CUTOVER_OVER) {
@@ -124,8 +125,8 @@ enum cutover_result rejoin_check_preview(struct cutover *c)
 	    c, CUTOVER_ABORTED,
 	    "the primary %s, so a rejoin would delete %" PRIu64
 	    " %s from the old store. If the primary has lost its data, make "
-	    "the old "
-	    "store primary with `kvmirror failover %s%s --force`. To rejoin "
+	    "the old store primary with `kvmirror failover %s%s --force`. To "
+	    "rejoin "
 	    "anyway, add --force",
 	    sign, found->deleted.n, plural(found->deleted.n, "key", "keys"),
 	    ROUTE_WORD(c->name), c->st.order.back ? "" : " --back");
@@ -137,7 +138,7 @@ void rejoin_begin_save(struct cutover *c)
 
 	if (make_conf(c, &conf)) {
 		adopt_clear(c->adopt);
-		c->adopt->before_rejoin = true;
+		c->adopt->overwrites = true;
 		c->adopt->rescue = c->rescue;
 		cutover_begin_pass(c, &conf, true);
 	}

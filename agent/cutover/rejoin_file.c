@@ -187,13 +187,12 @@ void cutover_file_seen(struct agent *a, const char *name, const char *id)
 	c->st.is_seen = id[0] != '\0' &&
 			strcmp(id, path_file_id(c->st.saved_file, own)) == 0;
 	if (!c->st.is_seen) {
-		cutover_abort(c, CUTOVER_ABORTED,
-			      "this command cannot see the file %.200s that "
-			      "the agent has "
-			      "written, so the old store is unchanged. A "
-			      "service may have a "
-			      "private /tmp: leave out --save, or name a "
-			      "folder that both can see",
-			      c->st.saved_file);
+		cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "this command cannot see the file %.200s that the agent "
+		    "has written, so the old store is unchanged. A service may "
+		    "have a private /tmp: leave out --save, or name a "
+		    "folder that both can see",
+		    c->st.saved_file);
 	}
 }

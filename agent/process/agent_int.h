@@ -93,7 +93,9 @@ struct agent_cut {
 	char *back; /* of the route in the other direction: NAME-back */
 	/* As it is saved; owns `stores`. It may record no switch at all. */
 	struct state_cut row;
-	bool forgotten;	       /* its keeper is about to remove the record */
+	bool forgotten; /* its keeper is about to remove the record */
+	/* The agent's start has found the half-made ledger of a command. */
+	bool was_interrupted;
 	struct keeper *keeper; /* or NULL; see primary.h */
 };
 
@@ -118,6 +120,7 @@ struct agent {
 	struct list cuts;	/* struct agent_cut, as they are saved */
 	struct list mark_polls; /* see agent/upkeep/mark_poll.h */
 	struct list cutovers;	/* the last one of each route, see cutover.h */
+	struct list finishes;	/* `cutover --finish` that are under way */
 	/* By a route's name; `a`: its rows may be older than a journal. */
 	struct key_table journaled;
 	unsigned next_rank; /* of the next route that is added */

@@ -318,6 +318,7 @@ static int load_cut(struct agent *a, const struct state_cut *row,
 	int status = KV_OK;
 
 	if (row->discard[0] != '\0' && (a->p.state_flags & STATE_READ) == 0) {
+		agent_need_cut(a, row->name)->was_interrupted = true;
 		status = state_cut_discard(a->state, row->name, "",
 					   row->discard, err);
 		status =

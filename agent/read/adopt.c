@@ -40,8 +40,8 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 			 struct reconcile_in *in, struct reconcile_out *out)
 {
 	if (has_data(&in->source, item->key)) {
-		a->rejoin.at_source++;
-		a->rejoin.at_both += in->target.present ? 1 : 0;
+		a->replaced.at_source++;
+		a->replaced.at_both += in->target.present ? 1 : 0;
 	}
 	if (!in->target.present || in->target.unreadable || in->target.hidden ||
 	    in->source.hidden) {
@@ -62,9 +62,10 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 	*out = (struct reconcile_out){.verdict = RECONCILE_KEEP,
 				      .row_kind = STATE_ROW_STALE};
 	in->source.index = 0;
-	note_key(
-	    a, in->source.present ? &a->rejoin.overwritten : &a->rejoin.deleted,
-	    item->key);
+	note_key(a,
+		 in->source.present ? &a->replaced.overwritten
+				    : &a->replaced.deleted,
+		 item->key);
 	if (a->rescue != NULL) {
 		rescue_add(a->rescue, item->key, item->target->value);
 	}
@@ -153,7 +154,7 @@ void adopt_judge(struct adopt *a, const struct conf_route *conf,
 		 const struct merge_item *item, struct reconcile_in *in,
 		 struct reconcile_out *out)
 {
-	if (a->before_rejoin) {
+	if (a->overwrites) {
 		judge_rescue(a, item, in, out);
 	} else {
 		judge_cutover(a, conf, item, in, out);

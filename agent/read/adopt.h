@@ -37,8 +37,8 @@ struct adopt_keys {
 	struct slice key[ADOPT_LISTED]; /* the first of them, in the arena */
 };
 
-/* What a rejoin will do. The source is the primary. */
-struct adopt_rejoin {
+/* What the route replaces if it makes its target equal to its source. */
+struct adopt_replaced {
 	struct adopt_keys overwritten, deleted;
 	/* Neither counts directories, which a wiped store may have again. */
 	uint64_t at_source; /* keys */
@@ -53,9 +53,9 @@ struct adopt {
 	 * that changed after the index `settled`, are not compared. */
 	bool preview;
 	uint64_t settled;
-	bool before_rejoin;
-	struct rescue *rescue; /* NULL in the preview of a rejoin */
-	struct adopt_rejoin rejoin;
+	bool overwrites;       /* before a rejoin or --forget */
+	struct rescue *rescue; /* NULL in their previews */
+	struct adopt_replaced replaced;
 	uint64_t equal; /* keys that both sides have */
 	/* Keys that only the source has: rows of kind LEFT without a version.
 	 */

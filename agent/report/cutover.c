@@ -62,7 +62,12 @@ static void next_of_failover(const struct cutover_status *st,
 {
 	const char *back = st->order.back ? " --back" : "";
 
-	if (st->order.kind == CUTOVER_FORGET) {
+	if (st->order.kind == CUTOVER_FORGET && st->end == CUTOVER_LOOKED) {
+		(void)snprintf(
+		    text, cap,
+		    "to make the source primary: kvmirror cutover %s --forget",
+		    LONG_ROUTE_WORD(st->name));
+	} else if (st->order.kind == CUTOVER_FORGET) {
 		(void)snprintf(
 		    text, cap,
 		    "route %s copies its source to its target again%s",
@@ -83,8 +88,9 @@ static void next_of_failover(const struct cutover_status *st,
 			       LONG_ROUTE_WORD(st->name), back);
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
 		(void)snprintf(text, cap,
-			       "the source still answers: use kvmirror cutover "
+			       "the %s still answers: use kvmirror cutover "
 			       "%s%s, or fail over with --force",
+			       st->order.back ? "target" : "source",
 			       LONG_ROUTE_WORD(st->name), back);
 	} else if (st->end == CUTOVER_LOOKED) {
 		(void)snprintf(
@@ -212,6 +218,29 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		json_add_uint(object, "saved_keys", st->saved);
 		add_keys(object, "overwritten", &st->overwritten);
 		add_keys(object, "deleted", &st->deleted);
+	} else if (st->order.kind == CUTOVER_FORGET && st->forget.is_known) {
+		add_keys(object, "overwritten", &st->overwritten);
+		add_keys(object, "deleted", &st->deleted);
+		json_add_text(object, "conflict",
+			      conf_conflict_name(st->forget.conflict));
+		json_add_text(object, "delete",
+			      conf_delete_name(st->forget.deletes));
+		json_add_text(object, "saved_files", st->forget.saved_files);
+	}
+}
+
+/* It is null if a failover cannot tell. */
+static void add_old_only(json_t *object, const struct cutover_status *st)
+{
+	bool fails_over = st->order.kind == CUTOVER_FAILOVER;
+
+	if (!st->order.back) {
+		return;
+	}
+	if (fails_over && !st->count.knows_old_only) {
+		json_add_text(object, "old_only", NULL);
+	} else if (fails_over || st->order.kind == CUTOVER_PLANNED) {
+		add_keys(object, "old_only", &st->old_only);
 	}
 }
 
@@ -245,6 +274,7 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		json_add_bool(object, "by_other_route", st->by_peer);
 	}
 	json_add_bool(object, "contested", st->is_contested);
+	json_add_bool(object, "outcome_unknown", st->is_unsure);
 	json_add_uint(object, "since_ms", st->began_ms);
 	json_add_bool(object, "frozen", st->is_frozen);
 	steps = json_add_object(object, "took_ms");
@@ -273,10 +303,19 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		      st->unmarked[0] == '\0' ? NULL : st->unmarked);
 	add_findings(object, st);
 	add_failover(object, st);
+	add_old_only(object, st);
 	json_add_text(object, "next",
 		      next_of(a, st, target == NULL ? "the target" : target,
 			      next, sizeof next));
 	return object;
+}
+
+static bool leads(struct agent *a, const char *name)
+{
+	const struct agent_route *r = agent_find(a, name);
+
+	return r != NULL && agent_role(r) == AGENT_LEADER &&
+	       agent_is_settled(r);
 }
 
 json_t *report_cutover(struct agent *a, const char *name)
@@ -293,6 +332,9 @@ json_t *report_cutover(struct agent *a, const char *name)
 	json_add_text(object, "phase",
 		      r == NULL ? NULL : route_phase_name(route.phase));
 	json_add_bool(object, "settled", r != NULL && agent_is_settled(r));
+	json_add_bool(object, "leads", st != NULL && leads(a, st->from));
+	json_add_bool(object, "died_before_switch",
+		      st == NULL && cutover_died_unsent(a, name));
 	if (r != NULL && agent_primary(r, &primary)) {
 		json_add_uint(object, "generation", primary.generation);
 	}

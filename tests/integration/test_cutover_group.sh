@@ -161,10 +161,14 @@ note "killed before the first mark: none switches"
 for point in switch pledged pledged:2 switch:3; do
 	killed "cutover.$point" old --freeze true
 	[ "$point" != switch:3 ] || equal "pending marks" 2 "$(pending)"
-	[ "$point" != pledged:2 ] || rm run.state*
+	code=1 advice="start the writers again"
+	if [ "$point" = pledged:2 ]; then
+		rm run.state* # it had the proof that no mark was sent
+		code=3 advice="Keep the writers stopped"
+	fi
 	start
-	ends "killed at $point" 1
-	says "start the writers again" typed.log
+	ends "killed at $point" "$code"
+	says "$advice" typed.log
 	await 20 none_pending
 	equal "no way back is left" "${ALL[*]}" "$(ctl status --json | jq -r '[.routes[].name] - ["fan"] | join(" ")')"
 done

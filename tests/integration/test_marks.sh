@@ -146,7 +146,8 @@ rm run.state*
 start
 await 20 is_phase renamed CUT
 is_value b.db /a newest || fail "the primary was overwritten"
-refuse "no way back" 1 ctl failover renamed --back --force
+refuse "no way back" 1 ctl failover renamed --back
+says "failover renamed --back --force"
 stop
 
 note "after failover --back, the returning target is not overwritten either"

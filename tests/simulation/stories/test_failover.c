@@ -55,14 +55,20 @@ static void a_store_that_has_not_rejoined_needs_force(void **state KV_UNUSED)
 }
 
 static void
-the_old_store_of_a_finished_cutover_is_refused(void **state KV_UNUSED)
+the_old_store_of_a_finished_cutover_needs_force(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	run(host_a, "cutover app", 0, "");
 	run(host_a, "cutover app --finish", 0, "");
 	take_down(west);
-	run(host_a, "failover app --back --force", 1, "is finished");
+	run(host_a, "failover app --back", 1, "is finished");
 	assert_int_equal(count_marks(east, ""), 0);
+	run(host_a, "failover app --back --force", 0, "failed over");
+	put(east, "/app/b", "2");
+	repair(west);
+	run(host_a, "failover app --rejoin", 0, "rejoined");
+	assert_true(has(west, "/app/b", "2"));
+	mirrors_from(host_a, "app", east);
 }
 
 static void
@@ -225,6 +231,8 @@ static void a_rejoin_to_an_empty_primary_needs_force(void **state KV_UNUSED)
 	    "the primary is empty");
 	run(host_a, "failover app --rejoin", 1, "failover app --back --force");
 	assert_int_equal(count_keys(east, "/app/", ""), 3);
+	run(host_a, "failover app --back --force --dry-run", 0,
+	    "it has 3 keys");
 	run(host_a, "failover app --rejoin --force", 0, "saved 3 keys");
 	assert_int_equal(count_keys(east, "/app/", ""), 0);
 }
@@ -463,11 +471,72 @@ a_store_is_not_complete_after_an_interrupted_rejoin(void **state KV_UNUSED)
 	run(host_b, "failover app --back --force", 0, "unknown how complete");
 }
 
+/* ---- keys that only the old store has ---- */
+
+/* The new way back cannot know that it has to delete /app/b. */
+static void delete_while_the_state_is_lost(void)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	lose_state(host_a);
+	erase(west, "/app/b");
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+	run(host_a, "wait app-back", 0, "");
+}
+
+#define REVIVES_B                                                              \
+	"1 key that only the source has becomes live, even if it was deleted " \
+	"at the target: /b\n"
+
+static void
+a_cutover_back_names_the_keys_that_it_revives(void **state KV_UNUSED)
+{
+	delete_while_the_state_is_lost();
+	run(host_a, "cutover app --back --dry-run", 0, REVIVES_B);
+	run(host_a, "cutover app --back", 0, REVIVES_B "freeze:");
+}
+
+static void
+a_failover_back_names_the_keys_that_it_revives(void **state KV_UNUSED)
+{
+	delete_while_the_state_is_lost();
+	take_down(west);
+	run(host_a, "failover app --back --dry-run", 0, REVIVES_B);
+	kill_agent(host_a);
+	run(host_b, "failover app --back", 0,
+	    "it is unknown which keys only the source has");
+}
+
+static void
+a_switch_back_of_equal_stores_revives_nothing(void **state KV_UNUSED)
+{
+	static const char none[] = "\"old_only\":{\"count\":0";
+
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	erase(west, "/app/b");
+	mirrors_from(host_a, "app", west);
+	run(host_a, "cutover app --back --dry-run --json", 0, none);
+	run(host_a, "failover app --back --dry-run --json", 0, none);
+}
+
+/* ---- wait ---- */
+
+static void wait_notices_a_target_that_was_wiped(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	fake_restore_moment(west, (struct fake_moment){0}, true);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/a", "1"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(a_store_that_has_not_rejoined_needs_force),
-	    STORY(the_old_store_of_a_finished_cutover_is_refused),
+	    STORY(the_old_store_of_a_finished_cutover_needs_force),
 	    STORY(a_full_state_file_does_not_prevent_a_failover),
 	    STORY(a_failover_lists_the_deletes_that_were_held),
 	    STORY(a_failover_lists_the_keys_that_are_missing_or_will_expire),
@@ -499,6 +568,10 @@ int main(int argc, char **argv)
 	    STORY(a_command_does_not_report_the_result_of_the_next_one),
 	    STORY(a_switch_whose_route_has_been_renamed_exits_with_3),
 	    STORY(a_store_is_not_complete_after_an_interrupted_rejoin),
+	    STORY(a_cutover_back_names_the_keys_that_it_revives),
+	    STORY(a_failover_back_names_the_keys_that_it_revives),
+	    STORY(a_switch_back_of_equal_stores_revives_nothing),
+	    STORY(wait_notices_a_target_that_was_wiped),
 	};
 
 	story_take_arguments(argc, argv);

@@ -1,5 +1,7 @@
 /* test_finish.c: --finish is the last chance to notice a client that still
- * writes to the old store. */
+ * writes to the old store, and never gives up the only copy. */
+#include <signal.h>
+
 #include "story.h"
 
 #define FINISH "cutover app --finish"
@@ -143,9 +145,157 @@ static void a_switch_back_that_begins_meanwhile_blocks(void **state KV_UNUSED)
 	back = start(host_a, "cutover app --back");
 	pass_time(1 * SECONDS);
 	repair(east);
-	ends(finish, 1, "is being switched back");
+	ends(finish, 1, "is busy with the command 'cutover'");
 	ends(back, 0, "");
 	mirrors_from(host_a, "app", east);
+}
+
+/* ---- a primary that may have lost its data ---- */
+
+#define ANYWAY FINISH " --accept-differences"
+
+static void empty_west(void)
+{
+	erase(west, "/app/a");
+	erase(west, "/app/b");
+	erase(west, "/app/c");
+}
+
+static void a_dead_primary_blocks(void **state KV_UNUSED)
+{
+	cut_over();
+	take_down(west);
+	run(host_a, ANYWAY, 1, "failover app --back");
+	run(host_a, "failover app --back", 0, "failed over");
+}
+
+static void a_primary_that_dies_during_the_scan_blocks(void **state KV_UNUSED)
+{
+	struct process *finish;
+
+	cut_over();
+	stall(east, FAKE_READS, "/app");
+	finish = start(host_a, FINISH);
+	AWAIT(refusals(east) > 0);
+	take_down(west);
+	repair(east);
+	ends(finish, 1, "the primary cannot be read");
+	repair(west);
+	expect_way_back();
+}
+
+static void
+a_held_way_back_blocks_unless_the_old_store_is_dead(void **state KV_UNUSED)
+{
+	infer_deletes(west);
+	begin_mirror(APP_WITH("max_delete: 1"));
+	put(east, "/app/d", "1");
+	run(host_a, "cutover app", 0, "");
+	erase(west, "/app/a");
+	erase(west, "/app/b");
+	pass_time(30 * SECONDS);
+	run(host_a, FINISH, 1, "route app-back is HELD");
+	run(host_a, ANYWAY, 1, "route app-back is HELD");
+	take_down(east);
+	run(host_a, ANYWAY, 0, "finished");
+}
+
+static void a_wipe_that_the_way_back_has_missed_blocks(void **state KV_UNUSED)
+{
+	cut_over();
+	run(host_a, "ctl pause app-back", 0, "");
+	empty_west();
+	run(host_a, FINISH, 1, "the primary has 1 key");
+	run(host_a, ANYWAY, 0, "finished");
+}
+
+static void an_empty_primary_blocks_after_a_failover(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	take_down(east);
+	run(host_a, "failover app", 0, "");
+	run(host_a, FINISH " --dry-run", 0, "can be finished");
+	empty_west();
+	run(host_a, FINISH, 1, "the primary has 0 keys");
+}
+
+static void every_page_of_the_primary_counts(void **state KV_UNUSED)
+{
+	put_many(east, "/app/many", 2500);
+	cut_over();
+	run(host_a, FINISH, 0, "finished");
+}
+
+static void an_agent_can_stop_while_it_counts(void **state KV_UNUSED)
+{
+	struct process *finish;
+
+	cut_over();
+	run(host_a, "ctl pause app-back", 0, "");
+	stall(west, FAKE_READS, "/app");
+	finish = start(host_a, FINISH);
+	AWAIT(refusals(west) > 0);
+	process_signal(agent_on(host_a), SIGTERM);
+	ends(agent_on(host_a), 0, "");
+	ends(finish, 3, "");
+	assert_int_equal(count_marks(west, "finished"), 0);
+}
+
+/* ---- a switch back that the agent has missed ---- */
+
+static void fail_back_elsewhere(void)
+{
+	cut_over();
+	agent_on(host_a)->frozen_until_ms = story_now() + 10 * SECONDS;
+	take_down(west);
+	run(host_b, "failover app --back", 0, "failed over");
+}
+
+static void a_missed_switch_back_blocks(void **state KV_UNUSED)
+{
+	fail_back_elsewhere();
+	repair(west);
+	run(host_a, ANYWAY, 1, "failover app --rejoin");
+	assert_int_equal(count_marks(west, "finished"), 0);
+}
+
+static void a_switch_back_that_cannot_be_read_still_wins(void **state KV_UNUSED)
+{
+	fail_back_elsewhere();
+	take_down(east);
+	repair(west);
+	run(host_a, ANYWAY, 0, "finished");
+	kill_agent(host_a);
+	repair(east);
+	start_agent(host_b);
+	pass_time(30 * SECONDS);
+	run(host_b, "failover app --rejoin", 0, "rejoined");
+	mirrors_from(host_b, "app", east);
+}
+
+/* ---- dry runs, and several routes ---- */
+
+static void a_dry_run_finishes_nothing(void **state KV_UNUSED)
+{
+	cut_over();
+	run(host_a, FINISH " --dry-run", 0, "can be finished");
+	run(host_a, FINISH " --dry-run --json", 0, "\"result\":\"looked\"");
+	put(east, "/app/b", "stray");
+	run(host_a, FINISH " --dry-run", 1, "changed 1 key");
+	expect_way_back();
+}
+
+static void no_route_is_finished_unless_all_can_be(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	run(host_a, "cutover app cfg", 0, "");
+	put(east, "/cfg/b", "stray");
+	run(host_a, "cutover app cfg --finish", 1, "route 'cfg': not finished");
+	run(host_a, "cutover app typo --finish", 2, "no route was changed");
+	expect_way_back();
+	run(host_a, "cutover app cfg --finish --accept-differences", 0,
+	    "remove route cfg");
+	assert_int_equal(count_marks(west, "finished"), 2);
 }
 
 int main(int argc, char **argv)
@@ -162,6 +312,17 @@ int main(int argc, char **argv)
 	    STORY(a_state_file_that_cannot_be_read_blocks),
 	    STORY(a_way_back_that_is_stopped_meanwhile_blocks),
 	    STORY(a_switch_back_that_begins_meanwhile_blocks),
+	    STORY(a_dead_primary_blocks),
+	    STORY(a_primary_that_dies_during_the_scan_blocks),
+	    STORY(a_held_way_back_blocks_unless_the_old_store_is_dead),
+	    STORY(a_wipe_that_the_way_back_has_missed_blocks),
+	    STORY(an_empty_primary_blocks_after_a_failover),
+	    STORY(every_page_of_the_primary_counts),
+	    STORY(an_agent_can_stop_while_it_counts),
+	    STORY(a_missed_switch_back_blocks),
+	    STORY(a_switch_back_that_cannot_be_read_still_wins),
+	    STORY(a_dry_run_finishes_nothing),
+	    STORY(no_route_is_finished_unless_all_can_be),
 	};
 
 	story_take_arguments(argc, argv);

@@ -256,6 +256,7 @@ static void a_pause_outlasts_a_cutover_elsewhere(void **state KV_UNUSED)
 	assert_true(has(east, "/app/a", "1"));
 	run(host_a, "ctl resume app-back", 0, "");
 	AWAIT(has(east, "/app/a", "2"));
+	run(host_a, "wait app-back", 0, "");
 	run(host_a, "cutover app --back", 0, "");
 	mirrors_from(host_a, "app", east);
 }
@@ -334,7 +335,7 @@ an_agent_that_has_lost_the_lead_writes_no_mark(void **state KV_UNUSED)
 	agent_on(host_a)->frozen_until_ms = story_now() + 20 * SECONDS;
 	repair(west);
 	mirrors_from(host_b, "app", east);
-	ends(cutover, 1, "lost the lead");
+	ends(cutover, 3, "lost the lead");
 	assert_int_equal(count_marks(west, ""), 0);
 }
 
@@ -371,7 +372,7 @@ static void forget_with_ha_needs_the_target_too(void **state KV_UNUSED)
 	begin_mirror(HA APP);
 	run(host_a, "cutover app", 0, "");
 	take_down(west);
-	run(host_a, "cutover app --forget", 3, "does not answer");
+	run(host_a, "cutover app --forget", 3, "both stores must answer");
 	assert_int_equal(count_marks(east, ""), 0);
 }
 

@@ -88,7 +88,6 @@
 	X(claims_checked)     \
 	X(primaries_checked)  \
 	X(lacks_watched)      \
-	X(remedies_left_out)  \
 	X(mirrors_following)
 
 struct walk_counts {
@@ -98,15 +97,7 @@ struct walk_counts {
 };
 
 /* See walk_risks.c. */
-enum risk {
-	RISK_NEW_ADDRESS,
-	RISK_DAMAGED_TARGET,
-	RISK_LATE_MARK,
-	RISK_LAST_COPY,
-	RISK_STALE_FINISH,
-	RISK_UNNOTICED_RESTORE,
-	RISKS
-};
+enum risk { RISK_NEW_ADDRESS, RISK_UNNOTICED_RESTORE, RISKS };
 
 enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
 
@@ -158,9 +149,8 @@ struct tree {
 	struct trace_of_switch marks[2]; /* now, by site_world */
 	struct trace_of_switch notices[2];
 	struct trace_of_switch newest; /* of all that the stores ever had */
-	bool is_rejoining; /* a rejoin was begun, and may still be under way */
-	bool is_waived;	   /* checks 1 and 3 */
-	bool primary_is_wiped; /* so the applications are down */
+	bool is_waived;		       /* checks 1 and 3 */
+	bool primary_is_wiped;	       /* so the applications are down */
 	bool mirror_is_damaged;
 	/* It kept its identity, and other writes may bring its index back. */
 	bool damage_may_be_hidden;
@@ -331,7 +321,7 @@ void operator_interfere(struct walk *w);
 
 /* Can the command change which store is primary? */
 bool command_switches(const struct command *c);
-/* Starts it. NULL: it is too risky (walk_risks.c), or two commands run. */
+/* Starts it. NULL: two commands run. */
 struct process *command_start(struct walk *w, const struct command *c);
 /* Starts it, and waits until no command runs. */
 void command_run(struct walk *w, const struct command *c);
@@ -455,9 +445,6 @@ bool risk_take(struct walk *w, enum risk risk);
 const char *risks_taken(const struct walk *w);
 /* Is a known fault a reason why the route may not have repaired its mirror? */
 bool risks_excuse_mirror(struct walk *w, const struct tree *t);
-/* Each takes the risks of one event. False: it must not happen. */
-bool risks_of_command(struct walk *w, const struct command *c);
-bool risks_of_restore(struct walk *w, enum site_world side);
 
 /* ---- walk_check.c ---- */
 

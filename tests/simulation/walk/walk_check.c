@@ -107,24 +107,6 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 }
 
-static void note_mark(struct walk *w, enum site_world side)
-{
-	struct trace_of_switch before[WALK_TREES] = {{0}};
-
-	for (size_t i = 0; i < w->n_trees; i++) {
-		before[i] = w->trees[i].marks[side];
-	}
-	marks_refresh(w, side);
-	for (size_t i = 0; i < w->n_trees; i++) {
-		struct tree *t = &w->trees[i];
-
-		if (t->marks[side].generation != before[i].generation) {
-			t->is_rejoining = false;
-		}
-	}
-	w->trouble_ms = walk_now(w);
-}
-
 void check_each_write(struct fake_world *world, struct fake_key *key,
 		      const struct store_op *op, void *ctx)
 {
@@ -141,7 +123,8 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 	      SHOWN(op->kind == STORE_OP_PUT ? op->value : slice_str("")),
 	      world->late ? ", late" : "");
 	if (is_mark_key(key->key)) {
-		note_mark(w, side);
+		marks_refresh(w, side);
+		w->trouble_ms = walk_now(w);
 		return;
 	}
 	if (is_session_key(key->key)) {

@@ -69,6 +69,7 @@ static struct process *spawn(const struct command *c, bool freezes)
 	struct machine *m = c->node->machine;
 	const char *back = option(c->back, " --back");
 	const char *dry_run = option(c->dry_run, " --dry-run");
+	const char *force = option(c->force, " --force");
 	const char *accept = option(c->accept, " --accept-differences");
 	char route[WALK_WORD], second[WALK_WORD] = "";
 
@@ -85,13 +86,15 @@ static struct process *spawn(const struct command *c, bool freezes)
 				  option(freezes, " --freeze stop"));
 	case VERB_FAILOVER:
 		return site_spawn(m, "failover %s%s%s%s", route, back, dry_run,
-				  option(c->force, " --force"));
+				  force);
 	case VERB_REJOIN:
-		return site_spawn(m, "failover %s --rejoin%s", route, dry_run);
+		return site_spawn(m, "failover %s --rejoin%s%s", route, dry_run,
+				  force);
 	case VERB_FINISH:
-		return site_spawn(m, "cutover %s --finish%s", route, accept);
+		return site_spawn(m, "cutover %s --finish%s%s", route, dry_run,
+				  accept);
 	case VERB_FORGET:
-		return site_spawn(m, "cutover %s --forget", route);
+		return site_spawn(m, "cutover %s --forget%s", route, dry_run);
 	case VERB_RELOAD:
 		return site_spawn(m, "ctl reload");
 	default:
@@ -156,10 +159,7 @@ static void note_start(struct walk *w, const struct command *c)
 				       !walk_is_undecided(w) &&
 				       t->primary == c->trees[1]->primary;
 	}
-	if (c->verb == VERB_REJOIN && !c->dry_run) {
-		t->is_rejoining = true;
-	}
-	if (c->verb == VERB_FORGET) {
+	if (c->verb == VERB_FORGET && !c->dry_run) {
 		t->may_have_leftovers = true;
 	}
 }
@@ -171,7 +171,7 @@ struct process *command_start(struct walk *w, const struct command *typed)
 	/* Otherwise they are stopped before the command. */
 	bool writers_go_on = typed->verb != VERB_FORGET && !walk_one_in(w, 3);
 
-	if (c->process != NULL || !risks_of_command(w, typed)) {
+	if (c->process != NULL) {
 		return NULL;
 	}
 	*c = *typed;

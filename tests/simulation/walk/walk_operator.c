@@ -50,6 +50,11 @@ static bool takes_way_back(enum verb verb)
 	       verb == VERB_RECONCILE;
 }
 
+static bool takes_dry_run(enum verb verb)
+{
+	return verb <= VERB_FINISH; /* the others are those of `ctl` */
+}
+
 static struct command random_command(struct walk *w)
 {
 	static const enum verb verbs[] = {
@@ -62,14 +67,14 @@ static struct command random_command(struct walk *w)
 	if (c.verb == VERB_CUTOVER || c.verb == VERB_FAILOVER) {
 		c.back = walk_one_in(w, 2);
 	}
-	if (c.verb == VERB_CUTOVER || c.verb == VERB_FAILOVER ||
-	    c.verb == VERB_REJOIN) {
+	if (takes_dry_run(c.verb)) {
 		c.dry_run = walk_one_in(w, 5);
 	}
 	if (c.verb == VERB_CUTOVER) {
 		maybe_add_second_route(w, &c);
 	}
-	c.force = c.verb == VERB_FAILOVER && walk_one_in(w, 2);
+	c.force = (c.verb == VERB_FAILOVER || c.verb == VERB_REJOIN) &&
+		  walk_one_in(w, 2);
 	c.accept = (c.verb == VERB_CUTOVER || c.verb == VERB_FINISH) &&
 		   walk_one_in(w, 5);
 	c.of_way_back =

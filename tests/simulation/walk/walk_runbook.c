@@ -139,17 +139,29 @@ static bool follows(struct walk *w, struct tree *t, const struct view *v)
 	return key == WALK_KEYS;
 }
 
+static bool is_empty(const struct walk *w, const struct tree *t,
+		     enum site_world side)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		if (value_number(tree_rev(w, t, key, side)) != 0) {
+			return false;
+		}
+	}
+	return true;
+}
+
 /* The command that the manual gives for what `status` shows. False: none. */
 static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 {
 	const struct tree *t = c->trees[0];
 
-	if (v->way == WAY_WAITING) {
+	if (v->way == WAY_WAITING && !t->primary_is_wiped) {
 		c->verb = VERB_REJOIN;
+		c->force = is_empty(w, t, t->primary);
 	} else if (t->primary_is_wiped) {
 		c->verb = VERB_FAILOVER;
 		c->back = t->primary == SITE_WEST;
-		c->force = v->hold[0] == '\0';
+		c->force = v->hold[0] == '\0' || t->mirror_is_damaged;
 	} else if (v->is_paused) {
 		c->verb = VERB_RESUME;
 	} else if (v->hold[0] != '\0') {
@@ -186,14 +198,7 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 	if (!find_remedy(w, v, &c)) {
 		return false;
 	}
-	if (!risks_of_command(w, &c)) {
-		w->counts->remedies_left_out++;
-		return true; /* the remedy would expose a known fault */
-	}
 	command_run(w, &c);
-	if (c.verb == VERB_REJOIN) {
-		t->primary_is_wiped = false; /* the old values are saved */
-	}
 	return false;
 }
 

@@ -213,7 +213,9 @@ void status_wait(struct node *n)
 	    w->had_odd_settings) {
 		return;
 	}
-	if (t->mirror_is_damaged && !risk_take(w, RISK_DAMAGED_TARGET)) {
+	/* A standby answers from the journal, and the leader checks its target
+	 * only once a minute. */
+	if ((t->mirror_is_damaged && w->has_ha) || risks_excuse_mirror(w, t)) {
 		return;
 	}
 	w->counts->waits_checked++;

@@ -41,29 +41,6 @@ void node_start(struct node *n, uint64_t delay_ms)
 	sim_event_start(&n->w->site.clock, &n->restart, false, delay_ms);
 }
 
-/* A mark that a dead agent has sent may arrive seconds later. */
-static void maybe_land_late_writes(struct node *n)
-{
-	struct walk *w = n->w;
-	struct fake_world *east = &w->site.worlds[SITE_EAST];
-	struct fake_world *west = &w->site.worlds[SITE_WEST];
-	bool any =
-	    !list_empty(&east->late_writes) || !list_empty(&west->late_writes);
-	bool writes_mark = false;
-
-	for (size_t i = 0; i < w->n_trees; i++) {
-		const struct tree *t = &w->trees[i];
-
-		writes_mark = writes_mark || tree_is_switching(w, t) ||
-			      command_on(w, t, VERB_REJOIN) != NULL ||
-			      command_on(w, t, VERB_FINISH) != NULL;
-	}
-	if (any && writes_mark && !risk_take(w, RISK_LATE_MARK)) {
-		fake_settle(east);
-		fake_settle(west);
-	}
-}
-
 static void supervise(struct node *n)
 {
 	const struct process *agent = n->agent;
@@ -79,7 +56,6 @@ static void supervise(struct node *n)
 	}
 	n->agent = NULL;
 	n->w->trouble_ms = walk_now(n->w);
-	maybe_land_late_writes(n);
 	if (n->wants_agent) {
 		node_start(n, walk_pick(n->w, RESTART_MS_MAX));
 	}

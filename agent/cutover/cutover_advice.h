@@ -1,0 +1,22 @@
+/* cutover_advice.h: what a refusal says about the state of a route's switch. */
+#ifndef KV_CUTOVER_ADVICE_H
+#define KV_CUTOVER_ADVICE_H
+
+#include "agent/process/agent.h"
+
+/* Problems that several commands have. */
+#define CUTOVER_FINISHED "was cut over, and the cutover is finished"
+#define CUTOVER_FAILED_OVER "has failed over and copies nothing"
+
+/* Refuses a command that does not fit the state of route `name`: "route NAME
+ * PROBLEM; ", and the command that does fit. Returns KV_KEY_MODIFIED. */
+int cutover_refuse(struct agent *a, const char *name, const char *problem,
+		   struct kv_err *err);
+
+/* Refuses a command that names ROUTE-back, and names `command` with ROUTE and
+ * `option` instead. Returns KV_BAD_ARGUMENT. */
+int cutover_refuse_way_back(struct agent *a, const char *back,
+			    const char *command, const char *option,
+			    struct kv_err *err);
+
+#endif /* KV_CUTOVER_ADVICE_H */
