@@ -79,7 +79,7 @@ add_custom_command(OUTPUT ${PAGE_SOURCE}
     -DOUT=${PAGE_SOURCE} -P ${PROJECT_SOURCE_DIR}/agent/admin/page.cmake
   DEPENDS agent/admin/page.html agent/admin/page.cmake)
 # The agent without its main: what tests link.
-kv_library(kv_agent agent/*.c agent/*/*.c EXCEPT "/main\\.c$")
+kv_library(kv_agent agent/*.c agent/*/*.c agent/*/*/*.c EXCEPT "/main\\.c$")
 target_sources(kv_agent PRIVATE ${PAGE_SOURCE})
 target_link_libraries(kv_agent PUBLIC kv_store kv_state kv_conf PkgConfig::JANSSON
   PkgConfig::CURL PkgConfig::MICROHTTPD PkgConfig::GNUTLS)
