@@ -244,20 +244,22 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 				       "resume %s",
 				       name, ROUTE_WORD(name));
 		}
-		if (st.phase == ROUTE_RECONCILING && why[0] == '\0') {
+		if (why[0] == '\0') {
 			return kv_fail(
 			    err, KV_KEY_MODIFIED,
 			    "route %s must follow first (phase FOLLOWING), but "
-			    "is RECONCILING; run kvmirror wait %s",
-			    name, ROUTE_WORD(name));
+			    "is %s; run kvmirror wait %s, or, if its source is "
+			    "dead or wiped, kvmirror failover %s%s",
+			    name, route_phase_name(st.phase), ROUTE_WORD(name),
+			    ROUTE_WORD(c->name),
+			    c->st.order.back ? " --back" : "");
 		}
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s must follow first (phase FOLLOWING), "
-			       "but is %s%s%.230s; if its source is dead or "
+			       "but is %s: %.230s; if its source is dead or "
 			       "wiped, run kvmirror failover %s%s (see "
 			       "\"Disaster recovery\" in the manual)",
-			       name, route_phase_name(st.phase),
-			       why[0] == '\0' ? "" : ": ", why,
+			       name, route_phase_name(st.phase), why,
 			       ROUTE_WORD(c->name),
 			       c->st.order.back ? " --back" : "");
 	}

@@ -3,7 +3,7 @@
 # mark stops, how an agent finds its direction in the marks, and what a failover
 # or a rejoin refuses.
 . "$(dirname "$0")/../fixtures/lib.sh"
-need jq sqlite3
+need curl jq sqlite3
 
 cd "$T" || exit 1
 # What is asked again and again runs without sanitizers.
@@ -138,6 +138,9 @@ has b.db /a newer
 
 note "so does a route that is renamed after --finish"
 check "cutover" ctl cutover app --quiet 0.1
+check "a dry run through the API" curl -fsS --unix-socket "$(cat run.state-admin)" \
+	--json '{"finish":true,"dry_run":true}' http://localhost/api/v1/routes/app/cutover
+await 20 is_phase app-back FOLLOWING
 check "finish" ctl cutover app --finish
 stop
 put b.db /a newest
