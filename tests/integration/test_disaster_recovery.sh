@@ -15,7 +15,7 @@ THERE=$(client_port dst)
 # Which store a message names matters here, so the ports are compared. The number
 # of notices that a store gets, and so its revision, depends on timing.
 PLAIN="s/127.0.0.1:($HERE|2379)\//SOURCE\//g; s/127.0.0.1:($THERE|22379)\//TARGET\//g
-	s/(old store in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
+	s/(old store in |saved first, in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
 	s/and [0-9]+ in the new one/and N in the new one/"
 
 put() { check "put $*" ectl "$1" put "/app$2" "$3"; }
