@@ -1,5 +1,6 @@
 /* keeper_step.c: the step function of a keeper. A keeper works in rounds. Each
- * begins by reading the marks, and does at most one thing about them.
+ * begins by reading the marks, and does at most one thing about them. If the
+ * route's stores have changed, a SAVE of its record comes first.
  *
  *   REST -> READ -+-> PREPARE ---> WRITE -+-> SAVE -> CLOSE -> START -> ANSWER
  *                 +-> DROP_BACK -> WRITE  +-> ANSWER

@@ -1,11 +1,11 @@
 /* primary.h: which store of a route is primary. Each route that has had a
- * switch gets a keeper, which keeps three things in agreement: the marks in the
- * stores (agent/write/marks.h), the record in the state file, and which of
- * ROUTE and ROUTE-back runs.
+ * switch gets a keeper, which keeps three things in agreement: the marks and
+ * notices in the stores (agent/write/marks.h), the record in the state file,
+ * and which of ROUTE and ROUTE-back runs.
  *
  *   READ the marks --> a newer one was found ----------------> SAVE --> routes
  *                  |-> a switch was requested --> WRITE its mark --^
- *                  `-> the record's mark is missing --> WRITE it again
+ *                  `-> the record's mark or notice is missing --> WRITE it
  *
  * Every switch takes this path, whether it was requested here or another
  * process has made it. Only an agent with a configuration file has keepers.
