@@ -155,7 +155,8 @@ struct cutover_ledger {
 
 /* failover.c */
 struct cutover_failover {
-	bool repeats;		     /* the store is primary already */
+	bool repeats; /* the store is primary already */
+	bool adopts;  /* a rejoin takes over the mark that has caused a doubt */
 	struct failover_facts facts; /* the result of the job */
 	int64_t ledger;		     /* likewise; 0: there is none */
 	bool is_seeded; /* likewise: the route's first comparison has ended */
@@ -495,6 +496,7 @@ enum cutover_result failover_check_count(struct cutover *c);
 
 /* Does a store wait to rejoin? Repeats if it is not the expected one. */
 enum cutover_result rejoin_check_record(struct cutover *c);
+void rejoin_begin_adopt(struct cutover *c);
 void rejoin_begin_look(struct cutover *c);
 enum cutover_result rejoin_check_look(struct cutover *c);
 /* Finds out what the rejoin would overwrite and delete. */

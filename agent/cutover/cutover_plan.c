@@ -65,6 +65,7 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_preview,   rejoin_check_preview},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
+    {CUTOVER_LOOK,   AWAITS, rejoin_begin_adopt,     cutover_check_marks},
     /* The keeper may have followed a newer mark meanwhile. */
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_record},
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_open_file},

@@ -247,6 +247,7 @@ void keeper_decide(struct keeper *k)
 	    .needed = k->needed,
 	    .asked = k->ask == NULL ? NULL : &k->ask->mark,
 	    .owns_record = k->stores.at.record_of == k->cut,
+	    .adopts = k->ask != NULL && k->ask->adopts,
 	    .may_follow = may_follow(k),
 	    .may_restore = may_restore(k),
 	    .may_notify = {may_notify(k, MARK_SOURCE),
@@ -260,6 +261,10 @@ void keeper_decide(struct keeper *k)
 	k->decision = direction(&in);
 	k->highest = KV_MAX(k->highest, k->decision.highest);
 	action = k->decision.action;
+	for (int side = MARK_SOURCE; k->ask != NULL && side <= MARK_TARGET;
+	     side++) {
+		k->ask->has_stranger[side] = k->decision.stranger[side]->there;
+	}
 	if (in.request == PRIMARY_KEEP) {
 		k->group.undecided = action == ACTION_INQUIRE ||
 				     action == ACTION_COMPLETE ||

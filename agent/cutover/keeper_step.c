@@ -258,6 +258,19 @@ static enum keeper_stage follow_news(struct keeper *k)
 	return save(k, k->decision.side, news);
 }
 
+/* The request gets another round afterwards. */
+static enum keeper_stage adopt_stranger(struct keeper *k)
+{
+	struct mark mark = *k->decision.mark;
+
+	LOG_INFO("the route takes over a primary mark",
+		 LOG_S("route", k->cut->name), LOG_S("from", mark.from));
+	mark.way = MARK_WAITING;
+	k->ask = NULL;
+	k->next.marked = true;
+	return save(k, k->decision.side, &mark);
+}
+
 /* Completes the requested mark or notice. It stays the same in later rounds,
  * which recognize it by its generation. */
 static void complete_request(struct keeper *k)
@@ -325,6 +338,8 @@ static enum keeper_stage after_read(struct keeper *k)
 		return lack_answer(k);
 	case ACTION_FOLLOW:
 		return follow_news(k);
+	case ACTION_ADOPT:
+		return adopt_stranger(k);
 	case ACTION_UNREADABLE:
 		keeper_note_unmarked(k, "read",
 				     q == NULL ? k->unmarked : q->unmarked);

@@ -73,6 +73,9 @@ struct primary_ask {
 	/* [in] for LOOK: with `ha`, fail unless the other side takes a journal.
 	 */
 	bool tries_old;
+	/* [in] for LOOK: a stranger's mark at the side becomes the route's own
+	 * record, so that the other store can rejoin. */
+	bool adopts;
 	/* [in] for SWITCH: fail unless the mark can be written. */
 	bool needs_mark;
 	/* [in] or NULL. Unless `decided`, the mark is written only while this
@@ -86,6 +89,7 @@ struct primary_ask {
 	 * KV_KEY_MODIFIED: somebody else has switched the route. */
 	struct kv_err err;
 	bool old_answers;		/* LOOK */
+	bool has_stranger[2];		/* LOOK: see mark_findings */
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	struct state_cut record; /* PLEDGE: as it will be after the switch */
 	bool switched;	   /* INQUIRE: the switch of `mark` has happened */

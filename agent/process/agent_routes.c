@@ -272,9 +272,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	    .rejoins = rejoins,
 	    .holds_at_mark = is_configured(r),
 	    .adopt = r->pass.adopt,
-	    /* If its ledger is of other stores, the way back must fail. */
-	    .keep_others =
-		a->p.keep_others || agent_is_way_back(a, r->conf.name),
+	    .keep_others = a->p.keep_others,
 	    /* Writers are waiting for a pass, so it skips the queue of
 	     * reconciles and has a timeout. */
 	    .turns = !is_pass(r) ? &a->turns : NULL,

@@ -203,7 +203,9 @@ struct route_params {
 	/* Or NULL. Borrowed; start the route only when its lead is taken. */
 	struct journal *journal;
 	struct replaced_place saves;
-	bool rejoins; /* its deletes do not count for the fuse's hour */
+	/* Its deletes do not count for the fuse's hour, and it fails if its
+	 * source goes back. */
+	bool rejoins;
 	/* Without `follow`: end in DONE with KV_TIMED_OUT, or the last error,
 	 * when nothing was read, written or confirmed for so long. With
 	 * `follow` this holds only until both stores have answered once.

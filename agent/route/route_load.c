@@ -60,14 +60,6 @@ static int check_others(struct route *r, struct route_load *l)
 	    l->same_stores(slice_str(s->stores), ours)) {
 		return rv;
 	}
-	/* This state file may be all that protects the primary. */
-	if (r->p.conf->way_back) {
-		return kv_fail(
-		    &l->err, KV_BAD_ARGUMENT,
-		    "the route was switched with a different source, "
-		    "target or escape setting; put these back into "
-		    "the configuration, and keep the state file");
-	}
 	return kv_fail(&l->err, KV_BAD_ARGUMENT,
 		       "the state file belongs to a different source, target "
 		       "or --escape; use a separate --state file");

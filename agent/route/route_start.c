@@ -233,6 +233,17 @@ static void resume(struct route *r)
 	route_meanwhile_send(r);
 }
 
+/* The rejoin has not saved the values that the primary had, too. */
+static void give_up_rejoin(struct route *r)
+{
+	struct kv_err err = {0};
+
+	(void)kv_fail(&err, KV_HISTORY_LOST,
+		      "the primary may have gone back since the old store's "
+		      "values were saved");
+	route_give_up(r, &err);
+}
+
 void route_history_checked(struct history_check *check)
 {
 	struct route *r = check->ctx;
@@ -243,6 +254,10 @@ void route_history_checked(struct history_check *check)
 	}
 	if (check->err.status != KV_OK) {
 		route_trouble(r, &check->err);
+		return;
+	}
+	if (r->p.rejoins && (check->new_source || check->doubt_source)) {
+		give_up_rejoin(r);
 		return;
 	}
 	r->u.trouble = false;

@@ -68,10 +68,20 @@ static const struct mark *mark_at(const struct direction_in *in,
 	return &in->side[side].found->mark;
 }
 
+/* A backup is often restored at a new address, and its mark cannot tell. So a
+ * forgotten rehearsal counts for any store with a mark, unless this side has a
+ * notice about that very store. */
 static const struct mark *notice_at(const struct direction_in *in,
 				    enum mark_side side)
 {
-	return &in->side[side].found->notice;
+	const struct mark_findings *found = in->side[side].found;
+	const struct mark *mark = mark_at(in, mark_other(side));
+
+	if (!found->notice.there && mark->there &&
+	    outranks(&found->forgotten, mark)) {
+		return &found->forgotten;
+	}
+	return &found->notice;
 }
 
 static struct claim best_record(const struct direction_in *in)
@@ -207,6 +217,15 @@ static bool find_news(const struct direction_in *in, struct choice *news)
 	return in->may_follow && last.mark->there && !is_known;
 }
 
+/* Finds the mark that a rejoin takes for that of the route's own switch. */
+static bool find_stranger(const struct direction_in *in, struct choice *found)
+{
+	const struct mark *stranger = stranger_at(in, in->needed);
+
+	*found = (struct choice){ACTION_ADOPT, in->needed, stranger};
+	return in->adopts && in->may_follow && stranger->there;
+}
+
 /* ---- pending marks ---- */
 
 /* Finds a pending mark that nothing has decided, and what to do about it. */
@@ -244,7 +263,7 @@ static bool completes(const struct mark *m, const struct mark *pending)
 static bool needs_notice(const struct direction_in *in, enum mark_side side,
 			 uint64_t generation)
 {
-	const struct mark *notice = notice_at(in, side);
+	const struct mark *notice = &in->side[side].found->notice;
 
 	if (in->side[side].answer != DIRECTION_ANSWERED ||
 	    !in->may_notify[side]) {
@@ -384,7 +403,7 @@ static struct choice choose(const struct direction_in *in)
 	if (in->request == PRIMARY_KEEP && find_pending(in, &found)) {
 		return found;
 	}
-	if (find_news(in, &found)) {
+	if (find_news(in, &found) || find_stranger(in, &found)) {
 		return found;
 	}
 	if (in->request == PRIMARY_KEEP) {
@@ -409,7 +428,8 @@ struct direction_out direction(const struct direction_in *in)
 {
 	struct choice choice = choose(in);
 	struct direction_out out = {
-	    .stranger = stranger_at(in, MARK_TARGET),
+	    .stranger = {stranger_at(in, MARK_SOURCE),
+			 stranger_at(in, MARK_TARGET)},
 	    .forgotten = last_forget(in),
 	    .has_news = outranks(last_decision(in).mark, best_record(in).mark),
 	    .highest = KV_MAX(highest_at(&in->side[MARK_SOURCE]),

@@ -74,6 +74,7 @@ struct direction_in {
 	const struct mark *asked;
 	/* The best record may be that of another route between these stores. */
 	bool owns_record;
+	bool adopts;	    /* LOOK: see ACTION_ADOPT */
 	bool may_follow;    /* the route can change places */
 	bool may_restore;   /* a missing mark may be written now */
 	bool may_notify[2]; /* so may a missing notice, at this side */
@@ -105,7 +106,8 @@ enum direction_action {
 	ACTION_COMPLETE, /* replace it by a real one */
 	ACTION_WITHDRAW, /* delete it */
 	/* LOOK */
-	ACTION_TRY, /* test the right to write at `side` */
+	ACTION_TRY,   /* test the right to write at `side` */
+	ACTION_ADOPT, /* record the stranger's `mark` as a failover to `side` */
 	/* SWITCH and PLEDGE */
 	ACTION_MARK,	  /* write the requested mark at `side` */
 	ACTION_OMIT_MARK, /* only the state file can record the switch */
@@ -121,9 +123,9 @@ enum direction_action {
 struct direction_out {
 	enum direction_flow flow;
 	const struct mark *newest; /* the reason for `flow`, if there is one */
-	/* The target may have taken over from the source, which had another
+	/* This side may have taken over from the other one, which had another
 	 * name then. See mark.there. */
-	const struct mark *stranger;
+	const struct mark *stranger[2];
 	/* The generation of --forget, if no switch has followed it; or 0. */
 	uint64_t forgotten;
 	bool has_news;	  /* the stores know more than the record */

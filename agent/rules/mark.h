@@ -59,6 +59,9 @@ struct mark_findings {
 	/* These two name exactly the route's trees. */
 	struct mark mark;
 	struct mark notice;
+	/* A notice of --forget whose other store may be the route's, under
+	 * another name. */
+	struct mark forgotten;
 	struct mark near; /* a mark of trees that overlap the route's */
 	/* A mark whose old store may be the route's other store, under another
 	 * name. */

@@ -437,10 +437,24 @@ static bool names_other_store(const struct reading *r)
 			      r->m->tree[mark_other(r->side)]);
 }
 
-static bool names_both_trees(const struct reading *r)
+static bool has_both_prefixes(const struct reading *r)
 {
 	return same_text(r->here, r->own, "prefix") &&
-	       same_text(r->there, r->other, "prefix") && names_other_store(r);
+	       same_text(r->there, r->other, "prefix");
+}
+
+/* Of a notice that does not name the route's two trees. */
+static enum mark_relation relate_notice(const struct reading *r,
+					const struct mark *notice)
+{
+	if (notice->way != MARK_FORGOTTEN) {
+		return is_within(r->own, r->here) ? MARK_HANDED_OVER
+						  : MARK_UNRELATED;
+	}
+	if (has_both_prefixes(r) && same_text(r->there, r->other, "backend")) {
+		return MARK_STRANGER;
+	}
+	return MARK_UNRELATED;
 }
 
 /* A mark never cuts a route that reads the mark's own tree. */
@@ -454,14 +468,11 @@ static bool has_other_tree_within(const struct reading *r)
 static enum mark_relation relate(const struct reading *r,
 				 const struct mark *mark)
 {
-	if (mark->there && names_both_trees(r)) {
+	if (mark->there && has_both_prefixes(r) && names_other_store(r)) {
 		return MARK_EXACT;
 	}
 	if (mark->there && r->kind == MARK_NOTICE) {
-		bool is_handed_over =
-		    mark->way != MARK_FORGOTTEN && is_within(r->own, r->here);
-
-		return is_handed_over ? MARK_HANDED_OVER : MARK_UNRELATED;
+		return relate_notice(r, mark);
 	}
 	if (!may_concern_route(r)) {
 		return MARK_UNRELATED;

@@ -44,8 +44,9 @@ enum mark_relation {
 	MARK_UNRELATED,
 	MARK_EXACT, /* it names the route's two trees */
 	MARK_NEAR,  /* a mark that names trees which overlap them */
-	/* A mark of an overlapping tree. Its old store has the backend of the
-	 * route's other store and an overlapping prefix, but another name. */
+	/* A mark of an overlapping tree, or a notice of --forget of the same
+	 * one. Its other store has the backend of the route's other store and
+	 * such a prefix too, but another name. */
 	MARK_STRANGER,
 	/* A notice that the route's tree has handed over to a third one. */
 	MARK_HANDED_OVER,

@@ -176,7 +176,9 @@ static void take_pair(struct mark_scan *s, const struct store_pair *pair)
 		keep_newer(&found->near, &mark, pair);
 		break;
 	case MARK_STRANGER:
-		keep_newer(&found->stranger, &mark, pair);
+		keep_newer(s->kind == MARK_PRIMARY ? &found->stranger
+						   : &found->forgotten,
+			   &mark, pair);
 		break;
 	case MARK_HANDED_OVER:
 		found->handed_over =

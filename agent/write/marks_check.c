@@ -189,7 +189,7 @@ static void take_result(struct marks_check *c)
 	m->cut = out.flow != DIRECTION_RUNS;
 	m->is_denied =
 	    mark_read_result(&c->reads[MARK_TARGET]).answer == DIRECTION_DENIED;
-	m->stranger = *out.stranger;
+	m->stranger = *out.stranger[MARK_TARGET];
 	m->forgotten = out.forgotten;
 	if (m->cut) {
 		m->clear_ms = 0;
@@ -248,7 +248,7 @@ static void target_read(struct mark_read *r)
 	out = judge(c);
 	/* The source may overrule whatever the target has against the route. */
 	if (c->source == MARKS_SKIP_SOURCE && out.flow == DIRECTION_RUNS &&
-	    !out.stranger->there) {
+	    !out.stranger[MARK_TARGET]->there) {
 		take_result(c);
 	} else if (!start_read(c, MARK_SOURCE, source_read)) {
 		source_read(&c->reads[MARK_SOURCE]);

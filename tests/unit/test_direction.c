@@ -124,6 +124,14 @@ static const struct story stories[] = {
      {ANSWERED, .has.notice = FORGOTTEN(2)},
      {SILENT, .record = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, T},
+    {"... with its store at another address",
+     {ANSWERED, .has.forgotten = FORGOTTEN(2)},
+     {ANSWERED, .has.mark = RUNNING(1)},
+     PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, T},
+    {"a rehearsal with a third store was forgotten",
+     {ANSWERED, .has = {.notice = RUNNING(1), .forgotten = FORGOTTEN(2)}},
+     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     PRIMARY_KEEP, DIRECTION_CUT, ACTION_IN_PLACE, T},
     {"a mark is damaged",
      {.answer = ANSWERED},
      {ANSWERED, .has.not_understood[MARK_PRIMARY].there = true},
@@ -169,7 +177,7 @@ static bool is_in_doubt(struct side source, struct side target)
 	source.answer = target.answer = ANSWERED;
 	target.has.stranger = (struct mark)RUNNING(5);
 	set_sides(&in, &source, &target);
-	return direction(&in).stranger->there;
+	return direction(&in).stranger[T]->there;
 }
 
 static void a_stranger_counts_until_something_newer_does(void **state)

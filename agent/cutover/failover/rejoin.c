@@ -19,6 +19,32 @@ static const struct state_cut *record_of(const struct cutover *c)
 
 /* ---- LOOK ---- */
 
+/* The store that is not primary, by the record. */
+static enum mark_side mirror_side(const struct state_cut *record)
+{
+	return record->cut_ms != 0 && !record->back ? MARK_SOURCE : MARK_TARGET;
+}
+
+/* Has the mirror taken over from a store that may be the primary, under another
+ * name? A route that was released from that doubt runs, and says no. */
+static bool is_in_doubt(const struct cutover *c)
+{
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	struct route_status st;
+
+	if (!c->keeper.ask.has_stranger[mirror_side(record_of(c))]) {
+		return false;
+	}
+	if (agent_way_back(r) != NULL) {
+		r = agent_way_back(r);
+	}
+	if (r->route == NULL || !agent_leads(r)) {
+		return true;
+	}
+	agent_status(r, &st);
+	return st.doubt.cause == STATE_DOUBT_MARK;
+}
+
 enum cutover_result rejoin_check_record(struct cutover *c)
 {
 	struct primary_status now;
@@ -28,8 +54,12 @@ enum cutover_result rejoin_check_record(struct cutover *c)
 		return cutover_abort(c, CUTOVER_ABORTED,
 				     "route %s no longer exists", c->name);
 	}
-	if (!primary_status_of(record_of(c), &now) ||
-	    now.way == MARK_FINISHED) {
+	c->failover.adopts = is_in_doubt(c);
+	if (c->failover.adopts) {
+		now = (struct primary_status){.side = mirror_side(record_of(c)),
+					      .way = MARK_WAITING};
+	} else if (!primary_status_of(record_of(c), &now) ||
+		   now.way == MARK_FINISHED) {
 		(void)cutover_refuse(c->agent, c->name,
 				     "does not wait for a store to rejoin",
 				     &err);
@@ -49,6 +79,17 @@ enum cutover_result rejoin_check_record(struct cutover *c)
 				     "the old store does not answer yet");
 	}
 	return CUTOVER_PROCEED;
+}
+
+/* From now on, the route is as after a failover of its own. */
+void rejoin_begin_adopt(struct cutover *c)
+{
+	if (c->failover.adopts) {
+		c->live = NULL; /* the keeper closes it */
+		c->keeper.ask =
+		    (struct primary_ask){.what = PRIMARY_LOOK, .adopts = true};
+		cutover_send(c);
+	}
 }
 
 /* A rejoin that repeats looks only once. */

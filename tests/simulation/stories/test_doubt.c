@@ -259,6 +259,7 @@ static void a_similar_mark_waits_for_a_release(void **state KV_UNUSED)
 	await_phase(host_a, "FOLLOWING");
 	assert_true(has(west, "/app/a", "1"));
 	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
+	run(host_a, "failover app --rejoin", 1, "does not wait");
 	kill_agent(host_a);
 	start_agent(host_a);
 	mirrors_from(host_a, "app", east);

@@ -292,6 +292,19 @@ a_write_after_the_saving_pass_is_not_overwritten(void **state KV_UNUSED)
 	assert_true(is_saved("uncopied"));
 }
 
+/* The saving pass has left out the values that both stores had. */
+static void a_rejoin_stops_if_the_primary_goes_back(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	fail_over(APP);
+	rejoin = start(host_a, "failover app --rejoin");
+	await_point("rejoin.saved");
+	fake_restore_moment(west, (struct fake_moment){0}, true);
+	ends(rejoin, 3, "may have gone back");
+	assert_true(has(east, "/app/b", "1"));
+}
+
 static void
 a_failed_saving_pass_does_not_count_as_passed(void **state KV_UNUSED)
 {
@@ -554,6 +567,7 @@ int main(int argc, char **argv)
 	    STORY(a_file_that_the_command_cannot_see_stops_the_rejoin),
 	    STORY(a_rejoin_stops_if_nobody_looks_for_the_file),
 	    STORY(a_write_after_the_saving_pass_is_not_overwritten),
+	    STORY(a_rejoin_stops_if_the_primary_goes_back),
 	    STORY(a_failed_saving_pass_does_not_count_as_passed),
 	    STORY(a_file_that_is_full_stops_the_rejoin),
 	    STORY(a_file_that_cannot_be_read_stops_the_rejoin),

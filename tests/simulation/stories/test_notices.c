@@ -7,6 +7,7 @@
 
 #define APP_BETWEEN(source, target) \
 	"routes:\n- {name: app, source: '" source "', target: '" target "'}\n"
+#define MOVED APP_BETWEEN("fake://east:2/app", "fake://west:1/app")
 #define INNER                                                 \
 	"- {name: inner, source: 'fake://east:1/app/inner', " \
 	"target: 'fake://west:1/app/inner'}\n"
@@ -148,6 +149,22 @@ static void a_forgotten_mark_does_not_return(void **state KV_UNUSED)
 	mirrors_from(host_b, "app", west);
 }
 
+static void nor_does_it_at_another_address(void **state KV_UNUSED)
+{
+	struct fake_moment rehearsal;
+
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	rehearsal = back_up(west);
+	run(host_a, "cutover app --forget", 0, "");
+	kill_agent(host_a);
+	fake_restore_moment(west, rehearsal, true);
+	machine_write_conf(
+	    host_b, APP_BETWEEN("fake://east:1/app", "fake://west:2/app"));
+	start_agent(host_b);
+	mirrors_from(host_b, "app", east);
+}
+
 static void forget_ends_the_way_back_elsewhere(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
@@ -248,6 +265,52 @@ static void a_route_with_other_stores_is_a_new_one(void **state KV_UNUSED)
 	machine_write_conf(host_a, APP);
 	start_agent(host_a);
 	mirrors_from(host_a, "app", west);
+}
+
+static void the_way_back_follows_a_primary_that_moves(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	put(east, "/app/stray", "1");
+	reload(host_a, APP_BETWEEN("fake://east:1/app", "fake://west:2/app"));
+	pass_time(5 * SECONDS);
+	mirrors_from(host_a, "app", west);
+	assert_true(has(west, "/app/stray", NULL));
+}
+
+/* The old store has a new identity and address, and the record is lost. */
+static void lose_sight_of_old_store(const char *conf)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	put(west, "/app/a", "2");
+	fake_restore_moment(east, (struct fake_moment){0}, true);
+	put(east, "/app/a", "1");
+	machine_write_conf(host_b, conf);
+}
+
+static void rejoins_from_doubt(const char *conf)
+{
+	lose_sight_of_old_store(conf);
+	start_agent(host_b);
+	pass_time(20 * SECONDS);
+	run(host_b, "failover app --rejoin --dry-run", 0, "");
+	run(host_b, "status", 0, "HELD");
+	run(host_b, "failover app --rejoin", 0, "rejoined");
+	mirrors_from(host_b, "app", west);
+	assert_true(has(east, "/app/a", "2") && has(west, "/app/a", "2"));
+	assert_int_equal(count_keys(disk, "/a", "1"), 1);
+}
+
+static void a_route_in_doubt_can_rejoin(void **state KV_UNUSED)
+{
+	rejoins_from_doubt(MOVED);
+}
+
+static void a_route_in_doubt_can_rejoin_with_ha(void **state KV_UNUSED)
+{
+	rejoins_from_doubt(HA MOVED);
 }
 
 static void a_record_follows_the_members_of_a_cluster(void **state KV_UNUSED)
@@ -351,6 +414,7 @@ int main(int argc, char **argv)
 	    STORY(a_slow_clock_does_not_lose_a_failover),
 	    STORY(an_outage_changes_no_direction),
 	    STORY(a_forgotten_mark_does_not_return),
+	    STORY(nor_does_it_at_another_address),
 	    STORY(forget_ends_the_way_back_elsewhere),
 	    STORY(forget_leaves_the_marks_of_other_routes),
 	    STORY(a_mark_of_an_excluded_tree_cuts_nothing),
@@ -358,6 +422,9 @@ int main(int argc, char **argv)
 	    STORY(the_key_that_tests_a_right_is_no_mark),
 	    STORY(a_replaced_old_store_waits_for_a_rejoin),
 	    STORY(a_route_with_other_stores_is_a_new_one),
+	    STORY(the_way_back_follows_a_primary_that_moves),
+	    STORY(a_route_in_doubt_can_rejoin),
+	    STORY(a_route_in_doubt_can_rejoin_with_ha),
 	    STORY(a_record_follows_the_members_of_a_cluster),
 	    STORY(no_change_follows_a_failover_elsewhere),
 	    STORY(no_change_follows_while_the_poll_fails),

@@ -97,7 +97,7 @@ struct walk_counts {
 };
 
 /* See walk_risks.c. */
-enum risk { RISK_NEW_ADDRESS, RISK_UNNOTICED_RESTORE, RISKS };
+enum risk { RISK_UNNOTICED_RESTORE, RISKS };
 
 enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
 
@@ -241,8 +241,10 @@ struct walk {
 	struct sim_event next_write;
 	unsigned writes_left;
 
-	uint64_t trouble_ms; /* the last fault, start or switch */
-	bool has_switched;   /* or has tried to */
+	uint64_t trouble_ms;	 /* the last fault, start or switch */
+	bool has_switched;	 /* or has tried to */
+	bool has_new_address[2]; /* on any machine, by site_world */
+	bool had_alias;		 /* on one machine only */
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
@@ -349,6 +351,8 @@ struct view {
 	bool is_fine;
 	/* Of the route that runs, which may be ROUTE-back. */
 	bool is_way_back, is_paused;
+	/* It is held, as its target may be primary. `primary` is that store. */
+	bool is_in_doubt;
 	char phase[WALK_WORD];
 	char hold[WALK_WORD];
 	char trouble[256];

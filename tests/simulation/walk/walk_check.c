@@ -202,7 +202,7 @@ static bool is_complete(const struct walk *w, const struct tree *t,
 		size_t has = value_number(tree_rev(w, t, key, side));
 
 		if (had != 0 && w->values[had].is_owed && has < had &&
-		    !t->keys[key].has_stray) {
+		    !w->values[had].is_orphan && !t->keys[key].has_stray) {
 			return false;
 		}
 	}

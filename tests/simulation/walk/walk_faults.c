@@ -304,9 +304,9 @@ static void move_store(struct node *n)
 	enum site_world side = any_side(w);
 	bool is_alias = walk_one_in(w, 3);
 
-	if ((is_alias || w->has_switched) && !risk_take(w, RISK_NEW_ADDRESS)) {
-		return;
-	}
+	w->has_new_address[side] = true;
+	w->had_alias = w->had_alias || is_alias;
+	check_traces(w);
 	w->counts->stores_moved++;
 	allow_leftovers(w);
 	n->setup.ports[side]++;

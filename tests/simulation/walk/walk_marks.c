@@ -161,8 +161,19 @@ struct trace_of_switch node_record(const struct node *n, const struct tree *t)
 
 bool tree_has_trace(const struct walk *w, const struct tree *t)
 {
+	enum site_world primary = t->newest.primary;
 	bool all_have_record = true;
 
+	/* A notice about another address does not replace a machine's own. */
+	if (w->had_alias && t->newest.way == WAY_FORGOTTEN &&
+	    t->notices[SITE_WEST].generation < t->newest.generation) {
+		return false;
+	}
+	/* Notices and records name the primary by its address. */
+	if (w->has_new_address[primary]) {
+		return newer(t->marks[primary], t->notices[primary])
+			   .generation >= t->newest.generation;
+	}
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		if (node_record(&w->nodes[i], t).generation <
 		    t->newest.generation) {

@@ -9,9 +9,6 @@ static const struct {
 	const char *name;
 	const char *event;
 } risks[RISKS] = {
-    [RISK_NEW_ADDRESS] = {"new-address",
-			  "a store gets another address after a switch, or "
-			  "on one machine only"},
     [RISK_UNNOTICED_RESTORE] =
 	{"unnoticed-restore",
 	 "a mirror is restored, and its index goes on or soon catches up"},

@@ -56,6 +56,7 @@ void runbook_decide(struct walk *w)
 {
 	struct node *n = ensure_agent(w);
 	struct view views[WALK_TREES];
+	bool is_waived = w->trees[0].is_waived || w->trees[1].is_waived;
 
 	trace("the operator waits until status shows the direction");
 	await_settled(w);
@@ -71,7 +72,7 @@ void runbook_decide(struct walk *w)
 			t->is_undecided = false;
 		}
 	}
-	if (w->switched_together &&
+	if (w->switched_together && !is_waived &&
 	    w->trees[0].primary != w->trees[1].primary) {
 		walk_fail(w, 3,
 			  "a cutover of two routes has switched only one");
@@ -155,7 +156,7 @@ static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 {
 	const struct tree *t = c->trees[0];
 
-	if (v->way == WAY_WAITING && !t->primary_is_wiped) {
+	if ((v->way == WAY_WAITING || v->is_in_doubt) && !t->primary_is_wiped) {
 		c->verb = VERB_REJOIN;
 		c->force = is_empty(w, t, t->primary);
 	} else if (t->primary_is_wiped) {

@@ -45,6 +45,7 @@ static void read_running_route(const json_t *route, struct view *v)
 	bool is_standby = shows(route, "ha", "role", "standby");
 
 	v->is_paused = json_is_object(json_object_get(route, "paused"));
+	v->is_in_doubt = shows(route, "doubt", "cause", "mark");
 	v->is_fine = v->is_fine && shows(route, "health", "level", "fine");
 	(void)snprintf(v->phase, sizeof v->phase, "%s",
 		       json_text_of(is_standby ? ha : route, "phase"));
@@ -71,6 +72,9 @@ static struct view read_view(const json_t *status, const char *name)
 	}
 	v.is_fine = shows(route, "health", "level", "fine");
 	read_running_route(back != NULL ? back : route, &v);
+	if (v.is_in_doubt) {
+		v.primary = other_side(v.primary);
+	}
 	return v;
 }
 
@@ -92,6 +96,11 @@ static void check_view(struct node *n, const struct tree *t,
 	      w->site.worlds[v->primary].name, (int)v->way,
 	      v->is_fine ? "fine" : "not fine: ", v->trouble);
 	if (!is_settled(w) || t->is_undecided || t->is_waived) {
+		return;
+	}
+	/* A machine with other addresses may not learn of a switch. That does
+	 * no harm as long as it copies nothing. */
+	if (w->had_alias && v->way != WAY_RUNNING) {
 		return;
 	}
 	w->counts->primaries_checked++;
@@ -298,7 +307,15 @@ void status_follow_advice(struct node *n)
 		count += parse_advice(n, at, &advice[count]);
 	}
 	if (count > 0) {
+		struct command *c = &advice[walk_pick(w, count)];
+
+		if (c->verb == VERB_RELEASE &&
+		    strstr(p->output, "warning: a release overwrites") !=
+			NULL) {
+			trace("the operator ignores the warning");
+			c->trees[0]->is_waived = true;
+		}
 		w->counts->advice_followed++;
-		command_run(w, &advice[walk_pick(w, count)]);
+		command_run(w, c);
 	}
 }
