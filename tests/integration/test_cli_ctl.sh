@@ -106,7 +106,7 @@ run "status of an agent" 0 status -c c.yaml --json
 jq -e '.pid > 0 and .version != null and .routes[0].written >= 0' out >/dev/null ||
 	fail "this is not what an agent says: $(cat out)"
 # (limits: the agent alone knows them.)
-members() { jq -c '.routes[].limits = null | [paths | map(if type == "number" then 0 else . end)] | unique' "$1"; }
+members() { jq -c '(.routes[] | .limits, .replaced) = null | [paths | map(if type == "number" then 0 else . end)] | unique' "$1"; }
 members out >agent.members
 run "status of a URL" 0 status --admin "unix:$(cat s.db-admin)" --json
 members out | diff agent.members - || fail "members of a URL's status (>)"

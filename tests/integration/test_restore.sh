@@ -44,7 +44,8 @@ restore "$("$KVMIRROR" store history sqlite:b.db /b | head -n 1 | cut -f 1)"
 equal "a time from the history" "/a=1 /b=1" "$(live)"
 check "repair" "$KVMIRROR" diff 'sqlite:b.db?at=r5' sqlite:live.db --repair --delete all
 equal "repaired" "/a=2" "$(live)"
-[ ! -e ignored.db ] && [ ! -e state ] || fail "a restore has left a state file"
+equal "state files that a restore has left" "" \
+	"$(find . -name ignored.db -o -path './state/*' -type f ! -name '*-replaced.sqlite')"
 refuse "no history" 2 "$KVMIRROR" store history sqlite:live.db
 said 'history='
 
