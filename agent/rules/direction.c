@@ -36,8 +36,17 @@ static uint64_t generation_of(const struct mark *m)
 	return m->there ? m->generation : 0;
 }
 
-/* Within one generation: a record is saved before its pending mark is replaced,
- * and --forget voids only what is older. */
+/* Orders the ways within one generation. A record is saved before its pending
+ * mark is replaced, --forget voids only what is older, and a way back that has
+ * stopped at one agent must not run at another. */
+static int weight_of(const struct mark *m)
+{
+	if (!is_switch(m)) {
+		return 0;
+	}
+	return m->way == MARK_RUNNING ? 1 : 2;
+}
+
 static bool outranks(const struct mark *a, const struct mark *b)
 {
 	if (!a->there || !b->there) {
@@ -46,7 +55,7 @@ static bool outranks(const struct mark *a, const struct mark *b)
 	if (a->generation != b->generation) {
 		return a->generation > b->generation;
 	}
-	return is_switch(a) && !is_switch(b);
+	return weight_of(a) > weight_of(b);
 }
 
 /* Of equal ones, the first. */
@@ -167,7 +176,10 @@ static void find_flow(const struct direction_in *in, struct direction_out *out)
 {
 	const struct mark *source = newest_for(in, MARK_SOURCE);
 	const struct mark *target = newest_for(in, MARK_TARGET);
-	bool source_wins = outranks(source, target);
+	/* Of two switches with one generation, the target's counts. */
+	bool is_tie = is_switch(source) && is_switch(target) &&
+		      source->generation == target->generation;
+	bool source_wins = !is_tie && outranks(source, target);
 
 	out->newest = source_wins ? source : target;
 	if (is_pending(out->newest)) {

@@ -168,7 +168,7 @@ char *mark_add_to_group(const char *group, const char *route,
 }
 
 char *mark_format(const struct marks *m, enum mark_side side,
-		  const struct mark *mark, uint64_t *id)
+		  const struct mark *mark)
 {
 	enum mark_side old = mark_other(side);
 	json_t *own = describe(m->tree[side], "");
@@ -182,7 +182,7 @@ char *mark_format(const struct marks *m, enum mark_side side,
 	    "index", (json_int_t)mark->index, "way_back",
 	    mark_way_name(mark->way), "by", valid_part(mark->by),
 	    other_member[mark->kind], from);
-	char *text, *pair;
+	char *text;
 
 	if (mark->way == MARK_PENDING) {
 		json_object_set_new(all, "first", json_string(mark->first));
@@ -193,16 +193,26 @@ char *mark_format(const struct marks *m, enum mark_side side,
 	}
 	POST(all != NULL);
 	text = dump(all);
-	/* Two agents that switch the same route choose the same key. */
-	(void)json_object_del(from, "identity");
-	json_object_set(from, "to", json_object_get(own, "prefix"));
-	pair = dump(from);
-	memcpy(id, kv_hash(slice_str(pair)).b, sizeof *id);
-	kv_free(pair);
 	json_decref(all);
 	json_decref(from);
 	json_decref(own);
 	return text;
+}
+
+uint64_t mark_id(const struct marks *m, enum mark_side side)
+{
+	json_t *own = describe(m->tree[side], "");
+	json_t *pair = describe(m->tree[mark_other(side)], "");
+	char *text;
+	uint64_t id;
+
+	json_object_set(pair, "to", json_object_get(own, "prefix"));
+	text = dump(pair);
+	memcpy(&id, kv_hash(slice_str(text)).b, sizeof id);
+	kv_free(text);
+	json_decref(pair);
+	json_decref(own);
+	return id;
 }
 
 /* ---- reading ---- */

@@ -24,10 +24,11 @@
 
 #include "agent/write/marks.h"
 
-/* The mark or notice for `side` as text, for kv_free. *id names its pair of
- * trees. */
+/* The mark or notice for `side` as text, for kv_free. */
 char *mark_format(const struct marks *m, enum mark_side side,
-		  const struct mark *mark, uint64_t *id) KV_MUSTCHECK;
+		  const struct mark *mark) KV_MUSTCHECK;
+/* The ID in its key. Two agents that switch the same route get the same. */
+uint64_t mark_id(const struct marks *m, enum mark_side side);
 
 /* Makes the text for mark.group: the trees of `group`, which may be NULL, and
  * those of one more route. For kv_free. */

@@ -133,12 +133,13 @@ static void make_key(const struct marks *m, enum mark_kind kind, uint64_t id,
 
 /* ---- reading one side ---- */
 
-static bool is_trial(const struct marks *m, const struct store_pair *pair)
+static bool has_id(const struct mark_read *r, enum mark_kind kind,
+		   const struct store_pair *pair, uint64_t id)
 {
 	char key[MARK_KEY_MAX];
 
-	make_key(m, MARK_PRIMARY, TRIAL_ID, key);
-	return pair->value.n == 0 && slice_eq(pair->key, slice_str(key));
+	make_key(r->marks, kind, id, key);
+	return slice_eq(pair->key, slice_str(key));
 }
 
 static void keep_newer(struct mark *kept, const struct mark *mark,
@@ -161,10 +162,15 @@ static void take_pair(struct mark_scan *s, const struct store_pair *pair)
 	enum mark_relation relation;
 	struct mark mark;
 
-	if (is_trial(r->marks, pair)) {
+	if (pair->value.n == 0 && has_id(r, MARK_PRIMARY, pair, TRIAL_ID)) {
 		return;
 	}
 	relation = mark_parse(r->marks, r->side, s->kind, pair->value, &mark);
+	/* An agent that knows the other store by another address may have
+	 * replaced the value, but it has kept the key. */
+	if (mark.there && has_id(r, s->kind, pair, r->id)) {
+		relation = MARK_EXACT;
+	}
 	found->highest = KV_MAX(found->highest, mark.generation);
 	switch (relation) {
 	case MARK_EXACT:
@@ -221,6 +227,7 @@ bool mark_read_start(struct mark_read *r)
 	if (!is_open(r->marks, r->side, &r->err)) {
 		return false;
 	}
+	r->id = mark_id(r->marks, r->side);
 	for (enum mark_kind kind = MARK_PRIMARY; kind <= MARK_NOTICE; kind++) {
 		struct mark_scan *s = &r->scans[kind];
 
@@ -316,7 +323,8 @@ bool mark_write_start(struct mark_write *w)
 		return false;
 	}
 	if (w->what == MARK_PUT) {
-		w->text = mark_format(m, w->side, &w->mark, &id);
+		w->text = mark_format(m, w->side, &w->mark);
+		id = mark_id(m, w->side);
 	}
 	if (!was->there) {
 		make_key(m, w->mark.kind, id, was->key);

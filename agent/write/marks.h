@@ -98,6 +98,7 @@ struct mark_read {
 	struct mark_findings found;
 
 	/* private */
+	uint64_t id;		   /* in the keys that the route would write */
 	struct mark_scan scans[2]; /* by mark_kind */
 };
 bool mark_read_start(struct mark_read *r) KV_MUSTCHECK;

@@ -94,11 +94,10 @@ static char *written_by(const char *source, const char *target)
 {
 	struct mark mark = {.generation = 1};
 	struct route_ends r;
-	uint64_t id;
 	char *text;
 
 	name_route(&r, source, target);
-	text = mark_format(&r.marks, MARK_TARGET, &mark, &id);
+	text = mark_format(&r.marks, MARK_TARGET, &mark);
 	assert_non_null(text);
 	forget_route(&r);
 	return text;

@@ -302,7 +302,7 @@ static void a_rejoin_stops_if_the_primary_goes_back(void **state KV_UNUSED)
 	await_point("rejoin.saved");
 	fake_restore_moment(west, (struct fake_moment){0}, true);
 	ends(rejoin, 3, "may have gone back");
-	assert_true(has(east, "/app/b", "1"));
+	assert_true(has(east, "/app/a", "1"));
 }
 
 static void

@@ -313,6 +313,25 @@ static void a_route_in_doubt_can_rejoin_with_ha(void **state KV_UNUSED)
 	rejoins_from_doubt(HA MOVED);
 }
 
+/* The other agent has recognized the old store by its identity. */
+static void a_mark_is_known_by_its_key(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	machine_write_conf(host_b, MOVED);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	run(host_a, "failover app --force", 0, "");
+	kill_agent(host_a);
+	pass_time(5 * SECONDS);
+	run(host_b, "failover app --rejoin", 0, "");
+	kill_agent(host_b);
+	assert_int_equal(count_marks(west, ""), 1);
+	assert_int_equal(count_marks(west, "east:2"), 1);
+	fake_restore_moment(east, (struct fake_moment){0}, true);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", west);
+}
+
 static void a_record_follows_the_members_of_a_cluster(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
@@ -425,6 +444,7 @@ int main(int argc, char **argv)
 	    STORY(the_way_back_follows_a_primary_that_moves),
 	    STORY(a_route_in_doubt_can_rejoin),
 	    STORY(a_route_in_doubt_can_rejoin_with_ha),
+	    STORY(a_mark_is_known_by_its_key),
 	    STORY(a_record_follows_the_members_of_a_cluster),
 	    STORY(no_change_follows_a_failover_elsewhere),
 	    STORY(no_change_follows_while_the_poll_fails),

@@ -390,6 +390,10 @@ bool value_is_saved(const struct walk *w, size_t number);
 bool value_exists(const struct walk *w, size_t number);
 /* Call this when a ledger is lost. */
 void values_note_orphans(struct walk *w);
+/* A cutover has left these values at its new primary, and copies none back. */
+void values_note_left_alone(struct walk *w, const struct tree *t);
+/* From now on, a route may take the mirror's clients for applications. */
+void tree_waive(struct walk *w, struct tree *t);
 /* Values that a fault has destroyed are owed no longer. */
 void values_write_off(struct walk *w);
 

@@ -91,6 +91,18 @@ void values_note_orphans(struct walk *w)
 	}
 }
 
+void values_note_left_alone(struct walk *w, const struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		size_t value =
+		    value_number(tree_rev(w, t, key, tree_mirror(t)));
+
+		if (value != 0 && !is_at(w, value, t->primary)) {
+			w->values[value].is_orphan = true;
+		}
+	}
+}
+
 void values_write_off(struct walk *w)
 {
 	for (size_t i = 1; i < w->n_values; i++) {
@@ -149,6 +161,19 @@ static void supersede(struct walk *w, const struct tree *t, size_t key,
 
 		if (v->tree == t && v->key == key && v->has_been_at[side]) {
 			v->is_owed = false;
+		}
+	}
+}
+
+void tree_waive(struct walk *w, struct tree *t)
+{
+	t->is_waived = true;
+	for (size_t key = 0; key < w->n_keys; key++) {
+		size_t value = value_number(tree_rev(w, t, key, t->primary));
+
+		if (t->keys[key].has_stray &&
+		    w->values[value].has_been_at[tree_mirror(t)]) {
+			w->values[value].is_owed = false;
 		}
 	}
 }

@@ -94,6 +94,19 @@ static void check_primary(struct walk *w, const struct write *x)
 	}
 }
 
+/* A restore has let an application's value get the version of a copy. */
+static bool has_version_of_copy(const struct write *x)
+{
+	for (const struct fake_rev *r = x->stored->revs; r < x->before; r++) {
+		if (r->writer == FAKE_AGENT && r->era != x->before->era &&
+		    x->before->writer != FAKE_AGENT &&
+		    store_version_eq(r->version, x->before->version)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void check_not_lost(struct walk *w, const struct write *x)
 {
 	if (x->old_value == 0 || !w->values[x->old_value].is_owed) {
@@ -101,6 +114,9 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 	if (value_is_saved(w, x->old_value)) {
 		w->counts->values_saved++;
+	} else if (has_version_of_copy(x) &&
+		   !risk_take(w, RISK_UNNOTICED_RESTORE)) {
+		values_write_off(w);
 	} else if (!value_exists(w, x->old_value)) {
 		walk_fail(w, 2, "the only copy of %.*s = v%zu is destroyed",
 			  SHOWN(x->stored->key), x->old_value);
@@ -251,7 +267,7 @@ void check_traces(struct walk *w)
 		if (!t->is_waived && !tree_has_trace(w, t)) {
 			trace("no trace of the last switch of %s is left",
 			      t->name);
-			t->is_waived = true;
+			tree_waive(w, t);
 		}
 	}
 }

@@ -247,8 +247,13 @@ static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 	if (c->verb != VERB_CUTOVER || c->accept) {
 		t->may_have_leftovers = true;
 	}
+	if (c->verb == VERB_CUTOVER) {
+		values_note_left_alone(w, t);
+	}
 	tree_set_primary(w, t, side, c->verb != VERB_CUTOVER);
-	t->is_waived = t->is_waived || c->is_behind;
+	if (c->is_behind) {
+		tree_waive(w, t);
+	}
 	check_traces(w); /* a fault may have struck while the command ran */
 }
 

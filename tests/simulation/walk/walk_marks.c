@@ -162,6 +162,9 @@ struct trace_of_switch node_record(const struct node *n, const struct tree *t)
 bool tree_has_trace(const struct walk *w, const struct tree *t)
 {
 	enum site_world primary = t->newest.primary;
+	/* After --finish, a record does not stay with a route that changes. */
+	bool is_new_route = t->newest.way == WAY_FINISHED &&
+			    w->has_new_address[other_side(primary)];
 	bool all_have_record = true;
 
 	/* A notice about another address does not replace a machine's own. */
@@ -170,7 +173,7 @@ bool tree_has_trace(const struct walk *w, const struct tree *t)
 		return false;
 	}
 	/* Notices and records name the primary by its address. */
-	if (w->has_new_address[primary]) {
+	if (w->has_new_address[primary] || is_new_route) {
 		return newer(t->marks[primary], t->notices[primary])
 			   .generation >= t->newest.generation;
 	}
@@ -188,10 +191,14 @@ bool node_is_behind(const struct node *n, const struct tree *t,
 		    enum site_world side)
 {
 	uint64_t known = newer(t->marks[side], t->notices[side]).generation;
+	uint64_t newest = t->newest.generation;
 
+	for (size_t i = 0; i < n->w->n_nodes; i++) {
+		newest =
+		    KV_MAX(newest, node_record(&n->w->nodes[i], t).generation);
+	}
 	known = KV_MAX(known, node_record(n, t).generation);
-	return known < t->newest.generation &&
-	       machine_wall_ms(n->machine) <= t->newest.generation;
+	return known < newest && machine_wall_ms(n->machine) <= newest;
 }
 
 bool tree_has_unaware_agent(const struct walk *w, const struct tree *t)

@@ -11,7 +11,7 @@ static const struct {
 } risks[RISKS] = {
     [RISK_UNNOTICED_RESTORE] =
 	{"unnoticed-restore",
-	 "a mirror is restored, and its index goes on or soon catches up"},
+	 "a store is restored, and its index goes on or soon catches up"},
 };
 
 static bool allowed[RISKS];

@@ -144,7 +144,7 @@ static size_t lacking_key(const struct walk *w, const struct tree *t,
 		size_t copy = value_number(tree_rev(w, t, key, tree_mirror(t)));
 
 		if (w->values[value].is_owed && value != copy &&
-		    !t->keys[key].has_stray &&
+		    !w->values[value].is_orphan && !t->keys[key].has_stray &&
 		    t->keys[key].changed_ms <= since_ms) {
 			return key;
 		}
@@ -313,7 +313,7 @@ void status_follow_advice(struct node *n)
 		    strstr(p->output, "warning: a release overwrites") !=
 			NULL) {
 			trace("the operator ignores the warning");
-			c->trees[0]->is_waived = true;
+			tree_waive(w, c->trees[0]);
 		}
 		w->counts->advice_followed++;
 		command_run(w, c);
