@@ -295,12 +295,6 @@ void status_follow_advice(struct node *n)
 	size_t count = 0;
 
 	walk_await(w, p);
-	if (strstr(p->output, "remove this one") != NULL) {
-		trace("the operator removes the state file, as advised");
-		w->counts->advice_followed++;
-		fault_lose_state(n);
-		return;
-	}
 	for (const char *at = strstr(p->output, "kvmirror ");
 	     at != NULL && count < ADVICE_MAX;
 	     at = strstr(at + 1, "kvmirror ")) {
