@@ -1,7 +1,7 @@
 /* superseded.c: see superseded.h. */
 #include "agent/rules/superseded.h"
 
-/* A reconcile takes the index from rows and intents of an earlier history. */
+/* A reconcile takes the index from rows of an earlier history. */
 static bool is_of_this_history(struct superseded_route route, uint64_t index)
 {
 	return index != 0 || route.has_no_history;
@@ -30,6 +30,14 @@ static bool is_value_of_row(const struct reconcile_in *in)
 	       store_version_eq(in->target.version, version);
 }
 
+/* The check of the history knows only the ledger's rows. It misses a source
+ * that went back no further than to the change before an open write. */
+static bool has_changed_since(struct superseded_route route,
+			      const struct reconcile_in *in, uint64_t index)
+{
+	return route.has_no_history || (index != 0 && in->source.index > index);
+}
+
 static bool is_value_of_intent(struct superseded_route route,
 			       const struct reconcile_in *in)
 {
@@ -38,7 +46,7 @@ static bool is_value_of_intent(struct superseded_route route,
 
 		if (!intent->is_delete &&
 		    kv_hash_eq(&intent->hash, &in->target.hash) &&
-		    is_of_this_history(route, intent->source_index)) {
+		    has_changed_since(route, in, intent->source_index)) {
 			return true;
 		}
 	}

@@ -112,6 +112,9 @@ static void an_unanswered_write_is_the_routes_own(void **state KV_UNUSED)
 	k.in.intents = &intent;
 	k.in.n_intents = 1;
 	k.in.target.hash = intent.hash;
+	k.in.source.index = 5; /* the source went back */
+	assert_false(is_superseded(&k));
+	k.in.source.index = 7;
 	assert_true(is_superseded(&k));
 	intent.source_index = 0;
 	assert_false(is_superseded(&k));
