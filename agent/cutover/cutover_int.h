@@ -337,7 +337,8 @@ void cutover_begin_look(struct cutover *c);
 enum cutover_result cutover_check_look(struct cutover *c);
 /* Fills `w` and `ops` with a write that tests our rights, and that the store
  * will refuse. It borrows from the page. False: the page has too few keys. */
-bool cutover_plan_trial(const struct conf_route *conf,
+bool cutover_plan_trial(const struct store *store,
+			const struct conf_route *conf,
 			const struct store_page *page,
 			struct store_op ops[CUTOVER_TRIED],
 			struct store_write *w);

@@ -180,12 +180,14 @@ static size_t find_oldest(const struct conf_route *conf,
 
 /* Tests our rights with a write of some of the page's keys that have no lease.
  * A server checks the rights first, and then refuses the write, which requires
- *   - that the oldest key still has its version,
+ *   - that the oldest key has a version that it never gets, or in ZooKeeper
+ *     that it still has its own,
  *   - and that none of the others, at least two, exists.
  * The oldest keys are used because those of a queue come and go. In ZooKeeper,
  * the first key tests the right to change znodes, and the others the right to
  * create them. */
-bool cutover_plan_trial(const struct conf_route *conf,
+bool cutover_plan_trial(const struct store *store,
+			const struct conf_route *conf,
 			const struct store_page *page,
 			struct store_op ops[CUTOVER_TRIED],
 			struct store_write *w)
@@ -205,6 +207,11 @@ bool cutover_plan_trial(const struct conf_route *conf,
 					   .attrs = oldest[i]->attrs};
 	}
 	ops[0].guard = STORE_GUARD_VERSION;
+	/* Clients may delete all the others meanwhile. ZooKeeper would not get
+	 * as far as these if the first guard failed. */
+	if (!store_capabilities(store)->hierarchical) {
+		ops[0].expect.a = INT64_MAX;
+	}
 	*w = (struct store_write){
 	    .ops = ops, .n_ops = n, .epoch = page->origin.epoch};
 	return true;
@@ -216,8 +223,8 @@ static bool try_to_write(struct cutover *c)
 	struct cutover_look *look = &c->look;
 
 	if (c->st.rights == CUTOVER_DENIED ||
-	    !cutover_plan_trial(&c->live->conf, look->page, look->tried,
-				&look->trial)) {
+	    !cutover_plan_trial(c->source, &c->live->conf, look->page,
+				look->tried, &look->trial)) {
 		return false;
 	}
 	look->trial.cb = tried_cb;

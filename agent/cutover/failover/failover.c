@@ -266,7 +266,8 @@ enum cutover_result forget_check_record(struct cutover *c)
 		(void)snprintf(c->st.reason, sizeof c->st.reason,
 			       "forgotten: the source is primary");
 	}
-	if (record_of(c)->cut_ms == 0) {
+	if (record_of(c)->cut_ms == 0 &&
+	    !c->keeper.ask.has_stranger[MARK_TARGET]) {
 		return cutover_succeed(c);
 	}
 	if (!c->st.old_answers) {

@@ -243,7 +243,7 @@ static bool try_to_write(struct cutover *c, const struct conf_route *conf)
 	struct cutover_count *count = &c->count;
 
 	if (count->scan.after.n > 0 || c->st.was_primary ||
-	    !cutover_plan_trial(conf, count->page, count->tried,
+	    !cutover_plan_trial(c->source, conf, count->page, count->tried,
 				&count->trial)) {
 		return false;
 	}

@@ -308,9 +308,25 @@ static void the_next_leader_copies_a_stray_key(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/stray", "1"));
 }
 
+static void the_test_of_rights_revives_no_key(void **state KV_UNUSED)
+{
+	struct process *dry_run;
+
+	begin_mirror(APP);
+	stall(east, FAKE_WRITES, "/app");
+	dry_run = start(host_a, "cutover app --dry-run");
+	AWAIT(refusals(east) > 0);
+	erase(east, "/app/b");
+	erase(east, "/app/c");
+	repair(east);
+	ends(dry_run, 0, "");
+	assert_true(has(east, "/app/b", NULL));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
+	    STORY(the_test_of_rights_revives_no_key),
 	    STORY(a_difference_after_1000_harmless_ones_blocks),
 	    STORY(a_missing_key_after_1000_harmless_ones_blocks),
 	    STORY(a_difference_that_arises_after_the_preview_blocks),

@@ -313,6 +313,26 @@ static void a_route_in_doubt_can_rejoin_with_ha(void **state KV_UNUSED)
 	rejoins_from_doubt(HA MOVED);
 }
 
+static void forget_ends_a_doubt(const char *conf)
+{
+	lose_sight_of_old_store(conf);
+	start_agent(host_b);
+	pass_time(20 * SECONDS);
+	run(host_b, "cutover app --forget", 0, "");
+	mirrors_from(host_b, "app", east);
+	assert_int_equal(count_keys(disk, "/a", "2"), 1);
+}
+
+static void forget_ends_a_doubt_without_ha(void **state KV_UNUSED)
+{
+	forget_ends_a_doubt(MOVED);
+}
+
+static void forget_ends_a_doubt_with_ha(void **state KV_UNUSED)
+{
+	forget_ends_a_doubt(HA MOVED);
+}
+
 /* The other agent has recognized the old store by its identity. */
 static void a_mark_is_known_by_its_key(void **state KV_UNUSED)
 {
@@ -444,6 +464,8 @@ int main(int argc, char **argv)
 	    STORY(the_way_back_follows_a_primary_that_moves),
 	    STORY(a_route_in_doubt_can_rejoin),
 	    STORY(a_route_in_doubt_can_rejoin_with_ha),
+	    STORY(forget_ends_a_doubt_without_ha),
+	    STORY(forget_ends_a_doubt_with_ha),
 	    STORY(a_mark_is_known_by_its_key),
 	    STORY(a_record_follows_the_members_of_a_cluster),
 	    STORY(no_change_follows_a_failover_elsewhere),

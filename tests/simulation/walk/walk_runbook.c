@@ -67,8 +67,14 @@ void runbook_decide(struct walk *w)
 		if (!views[i].is_known) {
 			walk_fail(w, 5, "status does not show %s", t->name);
 		} else if (t->is_undecided || t->is_waived) {
+			/* A backup may bring back the switch that was lost. */
+			bool stays_waived =
+			    t->is_waived &&
+			    t->newest.primary != views[i].primary;
+
 			t->may_have_leftovers = true;
 			tree_set_primary(w, t, views[i].primary, false);
+			t->is_waived = t->is_waived || stays_waived;
 			t->is_undecided = false;
 		}
 	}
