@@ -15,6 +15,7 @@ static void clear_count(struct failover_count *count)
 {
 	cutover_clear_keys(&count->missing);
 	cutover_clear_keys(&count->changed);
+	cutover_clear_keys(&count->left_alone);
 }
 
 static void free_cutover(struct cutover *c)

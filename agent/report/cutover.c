@@ -192,6 +192,7 @@ static void add_count(json_t *object, const struct failover_count *count)
 	json_add_uint(object, "expected_keys", count->expected);
 	add_keys(object, "missing", &count->missing);
 	add_keys(object, "changed", &count->changed);
+	add_keys(object, "left_alone", &count->left_alone);
 	json_add_text(object, "read_error",
 		      count->unread[0] == '\0' ? NULL : count->unread);
 	json_add_text(object, "write_error",

@@ -96,6 +96,9 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	if (pair != NULL && is_at_source(row)) {
 		x->count->is_extra[x->at] = false;
 	}
+	if (row->kind == STATE_ROW_LEFT && !row->leased) {
+		cutover_add_key(&found->left_alone, row->key, NULL);
+	}
 	if (!is_expected(row) || row->source_index > x->count->last_index) {
 		return;
 	}

@@ -545,6 +545,17 @@ static void wait_notices_a_target_that_was_wiped(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "1"));
 }
 
+static void
+a_failover_back_names_the_keys_that_were_never_copied(void **state KV_UNUSED)
+{
+	put(west, "/app/foreign", "1");
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	take_down(west);
+	run(host_a, "failover app --back", 0,
+	    "so missing or out of date: 1 key, such as /foreign");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -586,6 +597,7 @@ int main(int argc, char **argv)
 	    STORY(a_failover_back_names_the_keys_that_it_revives),
 	    STORY(a_switch_back_of_equal_stores_revives_nothing),
 	    STORY(wait_notices_a_target_that_was_wiped),
+	    STORY(a_failover_back_names_the_keys_that_were_never_copied),
 	};
 
 	story_take_arguments(argc, argv);

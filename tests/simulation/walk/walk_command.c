@@ -228,6 +228,15 @@ void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
 	t->primary_is_wiped = false;
 	t->is_waived = false;
 	for (size_t key = 0; key < w->n_keys; key++) {
+		size_t value = value_number(tree_rev(w, t, key, side));
+		size_t had =
+		    value_number(tree_rev(w, t, key, other_side(side)));
+
+		/* A cutover leaves a foreign key where it is. */
+		if (!was_failover && value != 0 && had == 0 &&
+		    t->may_have_leftovers) {
+			w->values[value].is_orphan = true;
+		}
 		t->keys[key].changed_ms = walk_now(w);
 	}
 }
