@@ -216,6 +216,12 @@ refuse "a pair" 2 ctl failover east --force
 check "failover" ctl failover app --force
 refuse "rejoin" 2 ctl failover app --rejoin
 says "shares its target"
+# Its source could be the old store under another name.
+await 20 is_phase other HELD
+hold_of() { ctl status "$1" --json | jq -r '.routes[0].hold // empty'; }
+has_hold() { [ -n "$(hold_of "$1")" ]; }
+await 20 has_hold other
+check "release" ctl ctl release other --hold "$(hold_of other)"
 put c.db /other 2
 has b.db /other 2
 stop
