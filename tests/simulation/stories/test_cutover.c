@@ -126,11 +126,13 @@ static void an_old_store_that_denies_writes_blocks(void **state KV_UNUSED)
 	expect_no_switch();
 }
 
+/* Only in a store like ZooKeeper can the test succeed. */
 static void
 keys_that_the_test_has_brought_back_are_reported(void **state KV_UNUSED)
 {
 	struct process *cutover;
 
+	east->kind.caps.hierarchical = true;
 	begin_mirror(APP);
 	stall(east, FAKE_WRITES, "/app");
 	cutover = start(host_a, "cutover app");

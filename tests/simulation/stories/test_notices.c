@@ -428,6 +428,40 @@ static void no_change_follows_a_cutover_elsewhere(void **state KV_UNUSED)
 	assert_primary_is_untouched();
 }
 
+/* Returns while the old agent's look at the marks is still fresh. */
+static struct process *fail_over_until_mark(void)
+{
+	struct process *failover;
+
+	begin_mirror(APP);
+	pass_time(5 * SECONDS);
+	failover = start(host_b, "failover app --force");
+	AWAIT(count_marks(west, "waiting") == 1);
+	return failover;
+}
+
+static void an_early_write_at_the_primary_is_safe(void **state KV_UNUSED)
+{
+	struct process *failover = fail_over_until_mark();
+
+	put(west, "/app/a", "early");
+	put(east, "/app/a", "late");
+	ends(failover, 0, "");
+	assert_true(has(west, "/app/a", "early"));
+}
+
+static void an_equal_early_write_is_not_adopted(void **state KV_UNUSED)
+{
+	struct process *failover = fail_over_until_mark();
+
+	put(west, "/app/a", "early");
+	put(east, "/app/a", "early");
+	pass_time(100);
+	put(east, "/app/a", "late");
+	ends(failover, 0, "");
+	assert_true(has(west, "/app/a", "early"));
+}
+
 /* Only a route's own check reads the notices, and not the poll. */
 static void an_ordinary_change_needs_no_look(void **state KV_UNUSED)
 {
@@ -472,6 +506,8 @@ int main(int argc, char **argv)
 	    STORY(no_change_follows_while_the_poll_fails),
 	    STORY(no_change_follows_from_a_frozen_agent),
 	    STORY(no_change_follows_a_cutover_elsewhere),
+	    STORY(an_early_write_at_the_primary_is_safe),
+	    STORY(an_equal_early_write_is_not_adopted),
 	    STORY(an_ordinary_change_needs_no_look),
 	};
 

@@ -15,7 +15,7 @@ add_executable(walk walk_apps.c walk_check.c walk_command.c walk_faults.c walk_m
   walk_marks.c walk_operator.c walk_plan.c walk_plant.c walk_risks.c walk_runbook.c
   walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site)
-foreach(call agent_open_pass decide_conflict decide_write mark_write_start rescue_add
+foreach(call agent_open_pass decide_write mark_write_start marks_are_fresh rescue_add
     route_command route_health route_open)
   target_link_options(walk PRIVATE -Wl,--wrap=${call})
 endforeach()
@@ -31,7 +31,7 @@ kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage)
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat)
 
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
-    unread-mark blind-adopt unsaved unrescued always-fine no-resume)
+    stale-look unsaved unrescued always-fine no-resume)
   kv_test(simulation/walk-plant-${plant} simulation
     ${WALK_MANY} --seeds 1..2000 --plant ${plant} --expect-found)
 endforeach()
@@ -41,7 +41,7 @@ kv_test(simulation/walk-wrong-way simulation ${WALK_MANY} --seeds 1..300 --plant
 
 # Known faults must be found when their events are allowed: see walk_risks.c. A
 # run ends at the first seed that fails.
-foreach(risk forgotten-mark new-address slow-clock damaged-target)
+foreach(risk unnoticed-restore)
   kv_test(simulation/walk-finds-${risk} simulation
     ${WALK_MANY} --seeds 1..2000 --with ${risk})
   set_tests_properties(simulation/walk-finds-${risk} PROPERTIES

@@ -416,6 +416,8 @@ void fault_strike(struct node *n);
 /* The node loses its agent, perhaps with its state file, or loses both stores
  * for longer than a command waits. */
 void fault_strike_hard(struct node *n);
+/* Freezes the agents of all other nodes. */
+void fault_freeze_others(const struct node *n);
 void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms);
 /* The store is wiped, or goes back to a backup. */
 void fault_restore(struct walk *w, enum site_world side);

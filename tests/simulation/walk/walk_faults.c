@@ -60,6 +60,18 @@ static void freeze_agent(struct node *n)
 	}
 }
 
+void fault_freeze_others(const struct node *n)
+{
+	struct walk *w = n->w;
+
+	w->trouble_ms = walk_now(w);
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		if (&w->nodes[i] != n) {
+			freeze_agent(&w->nodes[i]);
+		}
+	}
+}
+
 static void hit_command(struct node *n)
 {
 	struct process *p = n->w->commands[0].process;

@@ -101,6 +101,9 @@ static void prepare_failover(struct walk *w, struct command *c)
 		c->node = any_node(w);
 	}
 	walk_wait(w, walk_pick(w, walk_one_in(w, 2) ? 100 : 5000));
+	if (c->force && walk_one_in(w, 2)) {
+		fault_freeze_others(c->node);
+	}
 }
 
 static struct command fitting_command(struct walk *w)
@@ -159,6 +162,7 @@ static void type_command(struct walk *w, struct command c)
 	w->trap.node = NULL;
 	if (c.verb == VERB_FAILOVER && tree_has_unaware_agent(w, c.trees[0]) &&
 	    walk_one_in(w, 2)) {
+		apps_stray(w);
 		apps_straddle(w, c.trees[0]);
 	}
 	if (c.verb == VERB_FORGET && walk_one_in(w, 2)) {

@@ -21,10 +21,8 @@
 	/* The second pass of a rejoin overwrites what was not saved. */    \
 	X(REJOIN_OVERWRITES, "rejoin-overwrites")                           \
 	/* Elsewhere: */                                                    \
-	/* The marks are not read before a conflict is resolved. */         \
-	X(UNREAD_MARK, "unread-mark")                                       \
-	/* Nor before other decisions about another client's value. */      \
-	X(BLIND_ADOPT, "blind-adopt")                                       \
+	/* A look at the marks never expires. */                            \
+	X(STALE_LOOK, "stale-look")                                         \
 	/* A rejoin does not save one of the keys. */                       \
 	X(UNSAVED, "unsaved")                                               \
 	/* A route does not save the value of one key. */                   \
@@ -146,16 +144,10 @@ int __wrap_route_open(const struct route_params *p, struct route **out,
 	return __real_route_open(&blind, out, err);
 }
 
-WRAPPED(void, decide_conflict, struct batch_item *it,
-	const struct reconcile_in *in, const struct reconcile_out *out);
-void __wrap_decide_conflict(struct batch_item *it,
-			    const struct reconcile_in *in,
-			    const struct reconcile_out *out)
+WRAPPED(bool, marks_are_fresh, const struct marks *m);
+bool __wrap_marks_are_fresh(const struct marks *m)
 {
-	__real_decide_conflict(it, in, out);
-	if (planted == (out->conflict ? UNREAD_MARK : BLIND_ADOPT)) {
-		it->needs_marks = false;
-	}
+	return planted == STALE_LOOK || __real_marks_are_fresh(m);
 }
 
 /* ---- what the operator sees, and orders ---- */

@@ -52,6 +52,17 @@ static void look_everywhere(struct walk *w)
 	}
 }
 
+/* The operator goes by what `status` shows. */
+static void take_primary(struct walk *w, struct tree *t, enum site_world side)
+{
+	/* A backup may bring back the switch that was lost. */
+	bool stays_waived = t->is_waived && t->newest.primary != side;
+
+	t->may_have_leftovers = true;
+	tree_set_primary(w, t, side, false);
+	t->is_waived = t->is_waived || stays_waived;
+}
+
 void runbook_decide(struct walk *w)
 {
 	struct node *n = ensure_agent(w);
@@ -67,14 +78,7 @@ void runbook_decide(struct walk *w)
 		if (!views[i].is_known) {
 			walk_fail(w, 5, "status does not show %s", t->name);
 		} else if (t->is_undecided || t->is_waived) {
-			/* A backup may bring back the switch that was lost. */
-			bool stays_waived =
-			    t->is_waived &&
-			    t->newest.primary != views[i].primary;
-
-			t->may_have_leftovers = true;
-			tree_set_primary(w, t, views[i].primary, false);
-			t->is_waived = t->is_waived || stays_waived;
+			take_primary(w, t, views[i].primary);
 			t->is_undecided = false;
 		}
 	}
@@ -194,6 +198,9 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 
 	if (!v->is_known) {
 		return false;
+	}
+	if (t->is_waived && v->primary != t->primary) {
+		take_primary(w, t, v->primary);
 	}
 	if (v->way == WAY_FINISHED && !t->primary_is_wiped) {
 		return true; /* the operator has given up the mirror */

@@ -90,6 +90,8 @@ static void check_view(struct node *n, const struct tree *t,
 		       const struct view *v)
 {
 	struct walk *w = n->w;
+	bool has_new_address =
+	    w->has_new_address[SITE_EAST] || w->has_new_address[SITE_WEST];
 
 	trace("%s: status shows %s %s, primary %s, way %d, %s%s",
 	      n->machine->name, t->name, v->phase,
@@ -100,7 +102,7 @@ static void check_view(struct node *n, const struct tree *t,
 	}
 	/* A machine with other addresses may not learn of a switch. That does
 	 * no harm as long as it copies nothing. */
-	if (w->had_alias && v->way != WAY_RUNNING) {
+	if (has_new_address && (v->way != WAY_RUNNING || v->is_paused)) {
 		return;
 	}
 	w->counts->primaries_checked++;
