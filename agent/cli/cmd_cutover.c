@@ -28,7 +28,7 @@
 /* So long the agent may be away: it may be starting again. */
 #define AWAY_MS 30000
 /* A failover that takes the lead elsewhere switches within this time. A second
- * cutover takes longer, so that its outcome remains unknown. */
+ * cutover takes longer, and is not waited for. */
 #define CONTEST_MS 3000
 
 static volatile sig_atomic_t interrupted;
@@ -300,36 +300,27 @@ static int end_overtaken(struct watch *w, const char *reason)
 			    reason);
 }
 
-static int end_taken_over(struct watch *w)
-{
-	char *reason = kv_asprintf(
-	    "%s, and a command at another agent may still switch the route",
-	    watch_reason(w));
-
-	watch_show_result(w, "failed", reason);
-	(void)cli_complain(CLI_FAILED,
-			   "cutover failed: %s; keep the writers stopped until "
-			   "`kvmirror status` at the leader shows the "
-			   "direction, and no cutover in progress",
-			   reason);
-	kv_free(reason);
-	return CLI_FAILED;
-}
-
 /* The cutover was aborted, perhaps because another process has switched the
- * route, or is about to. The writers may return to the old store only if this
- * agent has the lead again, and has found no newer mark. */
+ * route. The writers may return to the old store only if none has. */
 static int end_contested(struct watch *w)
 {
 	uint64_t since_ms = cli_now_ms();
 	struct kv_err err = {0};
 
 	while (!watch_has_switched(w)) {
+		uint64_t waited_ms = cli_now_ms() - since_ms;
+		bool cut = false;
+
 		if (watch_all(w, "leads")) {
 			return watch_show_end(w);
 		}
-		if (cli_now_ms() - since_ms >= CONTEST_MS) {
-			return end_taken_over(w);
+		if (waited_ms >= CONTEST_MS && is_settled(w, &cut)) {
+			return watch_show_end(w);
+		}
+		if (waited_ms >= AWAY_MS) {
+			return end_overtaken(
+			    w, "another agent has taken the route over, and "
+			       "this one cannot read the primary marks");
 		}
 		if (refresh(w, false, &err) != KV_OK) {
 			return cli_error(&err);

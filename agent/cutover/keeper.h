@@ -92,7 +92,7 @@ struct keeper {
 	struct kv_err err; /* of the job, and then of the round */
 
 	/* What the rounds have found out. */
-	bool settled;	   /* one has ended */
+	bool settled;	   /* one has ended since the lead was lost */
 	bool has_switched; /* by a request */
 	uint64_t highest;  /* of all generations seen */
 	bool old_is_back;  /* after a failover; the log has said so */

@@ -6,10 +6,15 @@ void primary_wake(struct agent_route *r)
 {
 	struct agent *a = r->agent;
 	const char *name = agent_base_name(a, r->conf.name);
+	struct keeper *k;
 
-	if (a->p.reload && !a->p.idle) {
-		keeper_wake(keeper_need(a, agent_need_cut(a, name)));
+	if (!a->p.reload || a->p.idle) {
+		return;
 	}
+	k = keeper_need(a, agent_need_cut(a, name));
+	/* The agent that leads may have switched the route. */
+	k->settled = k->settled && agent_leads(r);
+	keeper_wake(k);
 }
 
 int primary_ask(struct agent *a, const char *name, struct primary_ask *q,

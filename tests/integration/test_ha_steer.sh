@@ -129,7 +129,7 @@ note "a command at the standby ends the leader's cutover"
 proc_start typed "$CLI" cutover r -c $L.yaml --quiet 60
 await 20 grep -q '^freeze' typed.log
 check "cancel" at $S ctl cancel r
-refuse "the cutover" 3 proc_wait typed
+refuse "the cutover" 1 proc_wait typed
 check "it says why" grep -q "lost the lead" typed.log
 roles r
 
@@ -140,7 +140,7 @@ proc_start typed "$CLI" cutover r -c $S.yaml --quiet 0.1
 await 20 grep -q '^State:.T' "/proc/$(proc_pid $S)/status"
 check "cancel" at $L ctl cancel r
 proc_thaw $S
-refuse "the cutover" 3 proc_wait typed
+refuse "the cutover" 1 proc_wait typed
 equal "marks" "" "$(ectl t get --prefix /.kvmirror/primary)"
 fresh $S
 roles r

@@ -335,7 +335,7 @@ an_agent_that_has_lost_the_lead_writes_no_mark(void **state KV_UNUSED)
 	agent_on(host_a)->frozen_until_ms = story_now() + 20 * SECONDS;
 	repair(west);
 	mirrors_from(host_b, "app", east);
-	ends(cutover, 3, "lost the lead");
+	ends(cutover, 1, "lost the lead");
 	assert_int_equal(count_marks(west, ""), 0);
 }
 

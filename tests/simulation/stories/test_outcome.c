@@ -94,17 +94,17 @@ a_cutover_that_records_nothing_may_have_switched(void **state KV_UNUSED)
 
 /* ---- another command ---- */
 
-static void a_second_cutover_may_still_switch(void **state KV_UNUSED)
+static void a_standby_that_cannot_look_knows_no_result(void **state KV_UNUSED)
 {
-	struct process *first, *second;
+	struct process *cutover;
 
 	begin_mirror(HA APP);
 	start_agent(host_b);
-	first = start(host_a, "cutover app --quiet 30s");
+	cutover = start(host_a, "cutover app --quiet 30s");
 	await_point("cutover.verified");
-	second = start(host_b, "cutover app --quiet 30s");
-	ends(first, 3, "keep the writers stopped");
-	ends(second, 0, "switched");
+	stall(west, FAKE_READS, MARKS);
+	run(host_b, "ctl cancel app", 0, "");
+	ends(cutover, 3, "keep the writers stopped");
 }
 
 static void an_agent_that_leads_again_knows_the_result(void **state KV_UNUSED)
@@ -156,7 +156,7 @@ int main(int argc, char **argv)
 	    STORY(a_lost_state_file_proves_nothing),
 	    STORY(a_failover_without_an_agent_may_have_switched),
 	    STORY(a_cutover_that_records_nothing_may_have_switched),
-	    STORY(a_second_cutover_may_still_switch),
+	    STORY(a_standby_that_cannot_look_knows_no_result),
 	    STORY(an_agent_that_leads_again_knows_the_result),
 	    STORY(a_failover_that_is_overtaken_is_no_refusal),
 	    STORY(a_mark_that_is_in_the_way_is_no_reason_to_go_back),
