@@ -152,7 +152,7 @@ static void no_verdict_writes(void **state)
 		    a.left != (t->counted == 'l') ||
 		    a.missing != (t->counted == 'm') ||
 		    a.changed != (t->counted == 'c') ||
-		    a.clients != (t->counted == 'C')) {
+		    a.clients.n != (t->counted == 'C')) {
 			fail_msg("%s: %s, row %d", t->what,
 				 reconcile_verdict_name(out.verdict),
 				 (int)out.row_kind);
