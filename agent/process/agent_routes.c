@@ -439,9 +439,13 @@ int agent_add(struct agent *a, struct conf_route *conf,
 	int status;
 
 	r->cut = agent_find_cut(a, r->conf.name) != NULL;
-	status = a->p.idle ? KV_OK
-		 : r->cut  ? refuse_cut(a, r->conf.name, err)
-			   : open_route(r, err);
+	if (a->p.idle) {
+		status = KV_OK;
+	} else if (r->cut) {
+		status = refuse_cut(a, r->conf.name, err);
+	} else {
+		status = open_route(r, err);
+	}
 	if (status != KV_OK && !(a->p.patient && can_wait(status))) {
 		free_conf(r);
 		kv_free(r);

@@ -208,6 +208,20 @@ bool agent_cut_matches(const struct agent_cut *cut,
 	return false;
 }
 
+/* Is the record `m` of `cut` to be preferred to `best`? Records of schema 8 all
+ * have generation 0. */
+static bool is_better(const struct agent_marks *at, const struct agent_cut *cut,
+		      const struct mark *m, const struct mark *best)
+{
+	if (m->generation != best->generation) {
+		return m->generation > best->generation;
+	}
+	if (m->time_ms != best->time_ms) {
+		return m->time_ms > best->time_ms;
+	}
+	return strcmp(cut->name, at->marks.route) == 0;
+}
+
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 {
 	const struct agent_cut *best = NULL;
@@ -217,14 +231,9 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	for (struct agent_cut *cut = NULL;
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
 		struct mark m = agent_cut_mark(cut);
-		/* Records of schema 8 all have generation 0. */
-		bool tie = m.generation == newest.generation;
 
 		if (agent_cut_matches(cut, conf, &at->marks, &side) &&
-		    (m.generation > newest.generation ||
-		     (tie && m.time_ms > newest.time_ms) ||
-		     (tie && m.time_ms == newest.time_ms &&
-		      strcmp(cut->name, at->marks.route) == 0))) {
+		    is_better(at, cut, &m, &newest)) {
 			best = cut;
 			newest = m;
 			primary = side;

@@ -117,6 +117,9 @@ struct value {
 	/* Only the mirror had its key when a ledger was lost, so it is foreign.
 	 */
 	bool is_orphan;
+	/* The primary's index when it had the value, and was restored without a
+	 * new identity. 0: that has not happened. */
+	uint64_t restored_at;
 	bool has_been_at[2]; /* by site_world */
 };
 
@@ -390,6 +393,8 @@ bool value_is_saved(const struct walk *w, size_t number);
 bool value_exists(const struct walk *w, size_t number);
 /* Call this when a ledger is lost. */
 void values_note_orphans(struct walk *w);
+/* Sets value.restored_at, before the restore. */
+void values_note_restore(struct walk *w, enum site_world side);
 /* A cutover has left these values at its new primary, and copies none back. */
 void values_note_left_alone(struct walk *w, const struct tree *t);
 /* From now on, a route may take the mirror's clients for applications. */

@@ -91,6 +91,15 @@ void values_note_orphans(struct walk *w)
 	}
 }
 
+void values_note_restore(struct walk *w, enum site_world side)
+{
+	for (size_t i = 1; i < w->n_values; i++) {
+		if (w->values[i].tree->primary == side && is_at(w, i, side)) {
+			w->values[i].restored_at = w->site.worlds[side].index;
+		}
+	}
+}
+
 void values_note_left_alone(struct walk *w, const struct tree *t)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {

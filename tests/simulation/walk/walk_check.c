@@ -107,6 +107,16 @@ static bool has_version_of_copy(const struct write *x)
 	return false;
 }
 
+/* A primary without a history has lost the value in a restore, and its index
+ * has caught up. That looks like ordinary changes. */
+static bool seems_superseded(const struct walk *w, const struct write *x)
+{
+	const struct fake_world *primary = &w->site.worlds[x->tree->primary];
+	uint64_t restored_at = w->values[x->old_value].restored_at;
+
+	return !primary->kind.at && IN(1, restored_at, primary->index);
+}
+
 static void check_not_lost(struct walk *w, const struct write *x)
 {
 	if (x->old_value == 0 || !w->values[x->old_value].is_owed) {
@@ -114,7 +124,7 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 	if (value_is_saved(w, x->old_value)) {
 		w->counts->values_saved++;
-	} else if (has_version_of_copy(x) &&
+	} else if ((has_version_of_copy(x) || seems_superseded(w, x)) &&
 		   !risk_take(w, RISK_UNNOTICED_RESTORE)) {
 		values_write_off(w);
 	} else if (!value_exists(w, x->old_value)) {

@@ -219,10 +219,8 @@ void fault_restore(struct walk *w, enum site_world side)
 	struct fake_moment to = draw_moment(w, world);
 	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
 
-	/* A backup from before an earlier restore can look like new changes. */
-	if (to.index > world->index && !gets_identity &&
-	    !risk_take(w, RISK_UNNOTICED_RESTORE)) {
-		return;
+	if (!gets_identity) {
+		values_note_restore(w, side);
 	}
 	w->trouble_ms = walk_now(w);
 	trace("%s: goes back to index %llu of era %u%s", world->name,
