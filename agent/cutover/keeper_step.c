@@ -517,13 +517,20 @@ static void begin_answer(struct keeper *k)
 	}
 }
 
-/* May the old store return, or another agent switch the route? */
+/* May a store return, or another agent switch the route? */
 static bool expects_news(const struct keeper *k)
 {
 	const struct state_cut *row = &k->cut->row;
+	bool both_answer =
+	    k->side[MARK_SOURCE].answers && k->side[MARK_TARGET].answers;
 
-	return row->waiting || k->group.undecided ||
-	       (keeper_has_ha(k) && row->cut_ms != 0);
+	if (row->waiting || k->group.undecided) {
+		return true;
+	}
+	if (!both_answer && row->finished_ms == 0) {
+		return true; /* it may lack its mark or notice */
+	}
+	return keeper_has_ha(k) && row->cut_ms != 0;
 }
 
 /* Is there a mark to keep, or a paused route that would miss a new one? */

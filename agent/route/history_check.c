@@ -255,7 +255,7 @@ static void judge_answers(struct history_check *c)
 	}
 	/* `unbroken`: the source itself says that its history went on. */
 	if (c->canceled || c->n == 0 || newest || c->new_source ||
-	    c->doubt_source || c->env->history.new_source || !cp->complete ||
+	    c->doubt_source || c->env->history.new_source ||
 	    c->read[SOURCE].page->unbroken) {
 		finish(c);
 	} else {

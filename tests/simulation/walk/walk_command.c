@@ -260,6 +260,12 @@ static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 		values_note_left_alone(w, t);
 	}
 	tree_set_primary(w, t, side, c->verb != VERB_CUTOVER);
+	/* A group's later routes may have only a pending mark so far. */
+	if (is_sure && c->n_trees > 1 && t->newest.primary != side) {
+		t->newest.generation++;
+		t->newest.primary = side;
+		t->newest.way = WAY_RUNNING;
+	}
 	if (c->is_behind) {
 		tree_waive(w, t);
 	}

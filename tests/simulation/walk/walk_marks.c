@@ -162,9 +162,11 @@ struct trace_of_switch node_record(const struct node *n, const struct tree *t)
 bool tree_has_trace(const struct walk *w, const struct tree *t)
 {
 	enum site_world primary = t->newest.primary;
-	/* After --finish, a record does not stay with a route that changes. */
-	bool is_new_route = t->newest.way == WAY_FINISHED &&
-			    w->has_new_address[other_side(primary)];
+	/* Such a record does not stay with a route that changes. */
+	bool has_ended =
+	    t->newest.way == WAY_FINISHED || t->newest.way == WAY_FORGOTTEN;
+	bool is_new_route =
+	    has_ended && w->has_new_address[other_side(primary)];
 	bool all_have_record = true;
 
 	/* A notice about another address does not replace a machine's own. */
