@@ -201,7 +201,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 			 "no agent answered; an agent that runs or starts "
 			 "later %s\n",
 			 order->kind == CUTOVER_FORGET && !x.has_ha
-			     ? "with another state file may restore the mark"
+			     ? "learns of this from the notices"
 			     : "learns of this from the primary mark");
 		if (x.stateless && !x.has_ha && order->kind == CUTOVER_REJOIN) {
 			out_text(

@@ -154,7 +154,8 @@ struct cutover_status {
 	uint64_t left;	/* keys that only the target has */
 	/* How long the writers were stopped, counted from the last change. */
 	uint64_t stood_ms;
-	bool still_cut; /* after `back`: the configuration says `cut: yes` */
+	bool cut_by_other; /* after --forget: by the mark of another route */
+	bool still_cut;	   /* after `back`: the configuration says `cut: yes` */
 	bool is_frozen; /* FREEZE: cutover_frozen was called, or need not be */
 	enum cutover_rights rights;
 	char rights_reason[KV_ERR_TEXT_MAX]; /* unless CUTOVER_MAY_WRITE */

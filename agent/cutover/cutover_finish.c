@@ -238,7 +238,11 @@ static void begin_old_store(struct finishing *x, struct agent_route *r)
 /* This comes last, as the scan of the old store may take long. */
 static void begin_primary(struct finishing *x, struct agent_route *r)
 {
-	x->mirrored = way_back_status(x).keys;
+	struct route_status back = way_back_status(x);
+
+	/* Without its old ledger, the way back takes copies for foreign keys.
+	 */
+	x->mirrored = back.keys + back.foreign;
 	key_count_begin(&x->count, r, enough_keys(x), &x->scope);
 }
 

@@ -258,17 +258,25 @@ static enum keeper_stage follow_news(struct keeper *k)
 	return save(k, k->decision.side, news);
 }
 
-/* The request gets another round afterwards. */
-static enum keeper_stage adopt_stranger(struct keeper *k)
+/* The route waits for a rejoin. A request gets another round afterwards. */
+static enum keeper_stage adopt_mark(struct keeper *k)
 {
 	struct mark mark = *k->decision.mark;
 
-	LOG_INFO("the route takes over a primary mark",
+	LOG_INFO("the route takes a primary mark for that of a failover",
 		 LOG_S("route", k->cut->name), LOG_S("from", mark.from));
 	mark.way = MARK_WAITING;
 	k->ask = NULL;
 	k->next.marked = true;
 	return save(k, k->decision.side, &mark);
+}
+
+/* The time of the switch that made the target primary, or else of the last. */
+static uint64_t last_switch_ms(const struct keeper *k)
+{
+	const struct mark *mark = &k->side[MARK_TARGET].read.found.mark;
+
+	return mark->there ? mark->time_ms : k->decision.newest->time_ms;
 }
 
 /* Completes the requested mark or notice. It stays the same in later rounds,
@@ -277,10 +285,11 @@ static void complete_request(struct keeper *k)
 {
 	struct mark *mark = &k->ask->mark;
 
-	mark->there = true;
-	if (k->ask->what == PRIMARY_FORGET) {
+	if (k->ask->what == PRIMARY_FORGET && !mark->there) {
 		mark->way = MARK_FORGOTTEN;
+		mark->undone_ms = last_switch_ms(k);
 	}
+	mark->there = true;
 	if (mark->time_ms == 0) {
 		mark->time_ms = sched_wall(agent_sched(k->agent));
 	}
@@ -304,6 +313,8 @@ static enum keeper_stage forget_records(struct keeper *k)
 		}
 	}
 	complete_request(k);
+	k->ask->stays_cut =
+	    k->decision.newest == &k->side[MARK_TARGET].read.found.near;
 	/* A notice outranks the old record, even if the new one is lost. */
 	k->next.marked = k->side[MARK_SOURCE].read.found.notice.generation ==
 			 k->ask->mark.generation;
@@ -313,10 +324,12 @@ static enum keeper_stage forget_records(struct keeper *k)
 static enum keeper_stage refuse_unknown(struct keeper *k)
 {
 	enum mark_side side = k->decision.side;
+	const struct mark *mark = k->decision.mark;
 
-	marks_refuse_unknown(
-	    &k->stores.at.marks, side,
-	    &k->side[side].read.found.not_understood[MARK_PRIMARY], &k->err);
+	if (mark == NULL) {
+		mark = &k->side[side].read.found.not_understood[MARK_PRIMARY];
+	}
+	marks_refuse_unknown(&k->stores.at.marks, side, mark, &k->err);
 	if (k->ask == NULL) {
 		memcpy(k->unmarked, k->err.text, sizeof k->unmarked);
 	}
@@ -339,7 +352,7 @@ static enum keeper_stage after_read(struct keeper *k)
 	case ACTION_FOLLOW:
 		return follow_news(k);
 	case ACTION_ADOPT:
-		return adopt_stranger(k);
+		return adopt_mark(k);
 	case ACTION_UNREADABLE:
 		keeper_note_unmarked(k, "read",
 				     q == NULL ? k->unmarked : q->unmarked);

@@ -222,6 +222,37 @@ static bool is_better(const struct agent_marks *at, const struct agent_cut *cut,
 	return strcmp(cut->name, at->marks.route) == 0;
 }
 
+static bool is_former(const struct agent_cut *cut)
+{
+	return strstr(cut->name, FORMER) != NULL;
+}
+
+/* Does it say that the route's source has handed over to its earlier target? */
+static bool is_former_of(const struct agent_cut *cut,
+			 const struct conf_route *conf, const struct marks *m)
+{
+	const struct state_cut *row = &cut->row;
+	size_t n = strlen(conf->name);
+	char *stores, *filters;
+	bool keeps_source;
+
+	if (strncmp(cut->name, conf->name, n) != 0 ||
+	    strncmp(cut->name + n, FORMER, strlen(FORMER)) != 0) {
+		return false;
+	}
+	if (row->cut_ms == 0 || row->back || row->finished_ms != 0 ||
+	    row->stores == NULL) {
+		return false;
+	}
+	route_fingerprint(conf, m->tree[MARK_SOURCE], m->tree[MARK_TARGET],
+			  &stores, &filters);
+	keeps_source = fingerprint_same_side(slice_str(row->stores),
+					     slice_str(stores), "source");
+	kv_free(stores);
+	kv_free(filters);
+	return keeps_source;
+}
+
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 {
 	const struct agent_cut *best = NULL;
@@ -232,6 +263,10 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
 		struct mark m = agent_cut_mark(cut);
 
+		if (m.generation >= at->marks.former.generation &&
+		    is_former_of(cut, conf, &at->marks)) {
+			at->marks.former = m;
+		}
 		if (agent_cut_matches(cut, conf, &at->marks, &side) &&
 		    is_better(at, cut, &m, &newest)) {
 			best = cut;
@@ -372,8 +407,7 @@ int agent_add_ways_back(struct agent *a, struct conf *conf, struct kv_err *err)
 
 		if (state_cut_runs_back(&cut->row) && configured) {
 			status = conf_add_way_back(conf, cut->name, err);
-		} else if (state_cut_runs_back(&cut->row) &&
-			   strstr(cut->name, FORMER) == NULL) {
+		} else if (state_cut_runs_back(&cut->row) && !is_former(cut)) {
 			LOG_WARN(
 			    "the reverse route is not running: its original "
 			    "route is no longer in the configuration",

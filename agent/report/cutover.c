@@ -67,6 +67,12 @@ static void next_of_failover(const struct cutover_status *st,
 		    text, cap,
 		    "to make the source primary: kvmirror cutover %s --forget",
 		    LONG_ROUTE_WORD(st->name));
+	} else if (st->cut_by_other) {
+		(void)snprintf(text, cap,
+			       "route %s still writes nothing, because another "
+			       "route has switched a tree that overlaps its "
+			       "target; see kvmirror status",
+			       st->name);
 	} else if (st->order.kind == CUTOVER_FORGET) {
 		(void)snprintf(
 		    text, cap,

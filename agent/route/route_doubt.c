@@ -19,6 +19,14 @@
 
 /* ---- what the status says ---- */
 
+/* See marks.former. */
+static bool is_about_former_target(const struct route *r)
+{
+	const struct mark *mark = env_stranger(&r->env);
+
+	return mark->there && mark->key[0] == '\0';
+}
+
 static void explain_mark(const struct route *r, const char *counts, char *text,
 			 size_t cap)
 {
@@ -26,6 +34,16 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 	const char *route =
 	    r->env.marks != NULL ? r->env.marks->route : r->p.conf->name;
 
+	if (is_about_former_target(r)) {
+		(void)snprintf(text, cap,
+			       "the source has handed over to the route's "
+			       "previous target, "
+			       "and this target may be that store at a new "
+			       "address; %s; if "
+			       "it is, run kvmirror failover %s --rejoin",
+			       counts, ROUTE_WORD(route));
+		return;
+	}
 	(void)snprintf(text, cap,
 		       "the target has taken over from %.120s, and the source "
 		       "may be that old store under another name; %s; if it is "
@@ -153,6 +171,11 @@ bool route_end_count(struct route *r)
 	}
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
+	/* A target without values of its own is simply a new one. */
+	if (d->cause == STATE_DOUBT_MARK && is_about_former_target(r) &&
+	    d->overwrites + d->deletes == 0) {
+		doubt_release(d);
+	}
 	if (r->p.dry_run) {
 		r->env.pos.cp.doubt = *d;
 		route_show_doubt(r);

@@ -77,17 +77,27 @@ static const struct mark *mark_at(const struct direction_in *in,
 	return &in->side[side].found->mark;
 }
 
-/* A backup is often restored at a new address, and its mark cannot tell. So a
- * forgotten rehearsal counts for any store with a mark, unless this side has a
- * notice about that very store. */
-static const struct mark *notice_at(const struct direction_in *in,
-				    enum mark_side side)
+/* Has this side forgotten a switch to some store since the other side got its
+ * mark, and no notice of the other side itself? A backup is often restored at a
+ * new address, and its mark cannot tell. */
+static bool may_have_forgotten(const struct direction_in *in,
+			       enum mark_side side)
 {
 	const struct mark_findings *found = in->side[side].found;
 	const struct mark *mark = mark_at(in, mark_other(side));
 
-	if (!found->notice.there && mark->there &&
-	    outranks(&found->forgotten, mark)) {
+	return !found->notice.there && mark->there &&
+	       outranks(&found->forgotten, mark);
+}
+
+static const struct mark *notice_at(const struct direction_in *in,
+				    enum mark_side side)
+{
+	const struct mark_findings *found = in->side[side].found;
+	uint64_t switch_ms = mark_at(in, mark_other(side))->time_ms;
+
+	if (may_have_forgotten(in, side) &&
+	    found->forgotten.undone_ms == switch_ms) {
 		return &found->forgotten;
 	}
 	return &found->notice;
@@ -226,6 +236,12 @@ static bool find_news(const struct direction_in *in, struct choice *news)
 	bool is_known = in->owns_record && last.mark == best_record(in).mark;
 
 	*news = (struct choice){ACTION_FOLLOW, last.side, last.mark};
+	/* It may be from an earlier rehearsal, so no way back may start. */
+	if (last.mark == mark_at(in, last.side) &&
+	    last.mark->way == MARK_RUNNING &&
+	    may_have_forgotten(in, mark_other(last.side))) {
+		news->action = ACTION_ADOPT;
+	}
 	return in->may_follow && last.mark->there && !is_known;
 }
 
@@ -365,6 +381,21 @@ static enum direction_action to_report(const struct direction_in *in)
 					     : ACTION_REPORT_NOT_SWITCHED;
 }
 
+/* It would keep the route cut, or be in the way of a notice. */
+static bool find_not_understood_to_forget(const struct direction_in *in,
+					  struct choice *found)
+{
+	const struct mark *at_target =
+	    &in->side[MARK_TARGET].found->not_understood[MARK_NOTICE];
+	const struct mark *mark = newer(find_not_understood(in), at_target);
+	bool is_at_target = mark == at_target || mark->kind == MARK_PRIMARY;
+
+	*found =
+	    (struct choice){ACTION_NOT_UNDERSTOOD,
+			    is_at_target ? MARK_TARGET : MARK_SOURCE, mark};
+	return mark->there;
+}
+
 /* The marks go first, so that nothing has changed if that is denied. The older
  * one goes before the newer one, so that a kill in between changes nothing. */
 static struct choice to_forget(const struct direction_in *in)
@@ -378,6 +409,9 @@ static struct choice to_forget(const struct direction_in *in)
 		if (in->side[s].answer == DIRECTION_SILENT) {
 			return (struct choice){ACTION_NO_ANSWER, s, NULL};
 		}
+	}
+	if (find_not_understood_to_forget(in, &news)) {
+		return news;
 	}
 	if (has_begun && find_news(in, &news) &&
 	    outranks(news.mark, in->asked)) {

@@ -107,7 +107,7 @@ enum direction_action {
 	ACTION_WITHDRAW, /* delete it */
 	/* LOOK */
 	ACTION_TRY,   /* test the right to write at `side` */
-	ACTION_ADOPT, /* record the stranger's `mark` as a failover to `side` */
+	ACTION_ADOPT, /* record `mark` as a failover to `side` */
 	/* SWITCH and PLEDGE */
 	ACTION_MARK,	  /* write the requested mark at `side` */
 	ACTION_OMIT_MARK, /* only the state file can record the switch */

@@ -106,6 +106,7 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 	if (d->cause == STATE_DOUBT_MARK ||
 	    (d->cause == STATE_DOUBT_ROLLBACK && !f->holds_rollback)) {
 		set_cause(d, STATE_DOUBT_NONE);
+		d->released = 1; /* the source may have changed meanwhile */
 	}
 	if (f->holds_rollback) {
 		judge_rollback(d, f->source);

@@ -40,7 +40,9 @@ struct mark {
 	bool there;
 	uint64_t generation;
 	uint64_t time_ms; /* of the switch */
-	uint64_t index;	  /* of the old store at the switch; 0: unknown */
+	/* Of --forget: time_ms of the switch that it has undone; 0: unknown. */
+	uint64_t undone_ms;
+	uint64_t index; /* of the old store at the switch; 0: unknown */
 	enum mark_way way;
 	char by[128];			   /* which command, on which host */
 	char identity[STORE_IDENTITY_MAX]; /* of the old store, or "" */

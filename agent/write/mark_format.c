@@ -187,6 +187,10 @@ char *mark_format(const struct marks *m, enum mark_side side,
 	if (mark->way == MARK_PENDING) {
 		json_object_set_new(all, "first", json_string(mark->first));
 	}
+	if (mark->undone_ms != 0) {
+		json_object_set_new(all, "undone_ms",
+				    json_integer((json_int_t)mark->undone_ms));
+	}
 	if (mark->group != NULL) {
 		json_object_set_new(all, "group",
 				    json_loads(mark->group, 0, NULL));
@@ -353,6 +357,7 @@ static void take_mark(const json_t *mark, enum mark_kind kind, struct mark *out)
 	out->kind = kind;
 	out->generation = number_of(mark, "generation");
 	out->time_ms = number_of(mark, "time_ms");
+	out->undone_ms = number_of(mark, "undone_ms");
 	out->index = number_of(mark, "index");
 	out->way = way_of(mark, kind);
 	take_printable(out->by, sizeof out->by, text_of(mark, "by"));
@@ -457,6 +462,10 @@ static bool has_both_prefixes(const struct reading *r)
 static enum mark_relation relate_notice(const struct reading *r,
 					const struct mark *notice)
 {
+	/* A failover may be a rehearsal, until the old store has rejoined. */
+	if (notice->way == MARK_WAITING) {
+		return MARK_UNRELATED;
+	}
 	if (notice->way != MARK_FORGOTTEN) {
 		return is_within(r->own, r->here) ? MARK_HANDED_OVER
 						  : MARK_UNRELATED;

@@ -17,7 +17,8 @@
  * "way_back":"pending" has "first", the name of a route.
  *
  * A notice has "other" in place of "from": the tree that has taken over. With
- * "way_back":"forgotten", neither of the two trees has.
+ * "way_back":"forgotten", neither of the two trees has, and "undone_ms" may be
+ * the "time_ms" of the switch that was forgotten.
  */
 #ifndef KV_MARK_FORMAT_H
 #define KV_MARK_FORMAT_H

@@ -227,6 +227,9 @@ bool mark_read_start(struct mark_read *r)
 	if (!is_open(r->marks, r->side, &r->err)) {
 		return false;
 	}
+	if (r->side == MARK_TARGET) {
+		r->found.stranger = r->marks->former;
+	}
 	r->id = mark_id(r->marks, r->side);
 	for (enum mark_kind kind = MARK_PRIMARY; kind <= MARK_NOTICE; kind++) {
 		struct mark_scan *s = &r->scans[kind];

@@ -47,6 +47,10 @@ struct marks {
 	void (*found_news)(struct marks *m);
 	char identity[2][STORE_IDENTITY_MAX]; /* of `tree`; "": unknown */
 	struct mark record[2];
+	/* The record that the route had before its target was changed, if the
+	 * source was the old store then. It counts like a stranger's mark: the
+	 * target may be that primary, at a new address. */
+	struct mark former;
 	bool checked; /* marks_check has had a result */
 
 	/* The last result. */

@@ -38,6 +38,7 @@
  *   cutover.pledged       one of several routes has its pending mark
  *   cutover.marked        it is written, and the state does not know yet
  *   cutover.switched      the state knows, and the route still runs
+ *   rejoin.previewed      both stores were compared, and nothing is saved yet
  *   rejoin.saved          the old store's keys are saved, and it is unchanged
  *   lease.taken           the store has its lease
  *   lock.taken            a lock is held

@@ -185,6 +185,19 @@ await 60 same
 equal "the value" '/k1 theirs' "$(saved "$(files)")"
 follow_stop
 
+note "after --forget, the route's own copies are saved too"
+store_fill f /forgot 1 3 copied
+route f /forgot z /forgot
+printf 'state: %s\nroutes: [{name: r, source: "%s", target: "%s"}]\n' "$STATE" "$SOURCE" "$TARGET" >forgot.yaml
+agent_start forgot run -c forgot.yaml
+await 30 same
+check "cutover" kvmirror cutover r -c forgot.yaml --quiet 100ms
+source_put /k1 stray
+check "forget" kvmirror cutover r -c forgot.yaml --forget
+await 30 same
+equal "the value" '/k1 copied-1' "$(saved "$(files)")"
+proc_stop forgot
+
 note "a folder's changes supersede, also after a restart"
 mkdir folder
 for name in a b c d; do echo -n one >"folder/$name"; done

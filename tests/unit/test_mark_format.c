@@ -18,10 +18,10 @@ static const char version_1[] =
     "\"from\":{\"backend\":\"etcd\",\"prefix\":\"/app/\","
     "\"servers\":[\"e1:2379\",\"e2:2379\"],\"identity\":\"cdf818194e3a8c32\"}}";
 
-/* The same switch, as etcd://e1,e2/app has it. */
+/* The same switch after the rejoin, as etcd://e1,e2/app has it. */
 static const char notice_1[] =
     "{\"version\":1,\"prefix\":\"/app/\",\"generation\":12,\"time_ms\":11,"
-    "\"index\":161,\"way_back\":\"waiting\",\"by\":\"failover app on host1\","
+    "\"index\":161,\"way_back\":\"running\",\"by\":\"failover app on host1\","
     "\"other\":{\"backend\":\"zookeeper\",\"prefix\":\"/app/\","
     "\"servers\":[\"z1:2181\"],\"identity\":\"alike\"}}";
 
@@ -103,12 +103,12 @@ static char *written_by(const char *source, const char *target)
 	return text;
 }
 
-static void assert_found_version_1(void)
+static void assert_found_version_1(enum mark_way way)
 {
 	assert_int_equal(found.generation, 12);
 	assert_int_equal(found.time_ms, 11);
 	assert_int_equal(found.index, 161);
-	assert_int_equal(found.way, MARK_WAITING);
+	assert_int_equal(found.way, way);
 	assert_string_equal(found.by, "failover app on host1");
 }
 
@@ -116,10 +116,10 @@ static void version_1_is_read(void **state)
 {
 	(void)state;
 	assert_int_equal(read_as(version_1, OLD, NEW, ""), MARK_EXACT);
-	assert_found_version_1();
+	assert_found_version_1(MARK_WAITING);
 	assert_string_equal(found.from, OLD "/");
 	assert_int_equal(read_notice(MARK_SOURCE, OLD, NEW), MARK_EXACT);
-	assert_found_version_1();
+	assert_found_version_1(MARK_RUNNING);
 }
 
 static void it_applies_to_routes_from_the_old_store(void **state)

@@ -6,6 +6,7 @@
 
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
+#include "store/base/point.h"
 #include "store/base/shell_word.h"
 #include "store/base/shown.h"
 
@@ -177,6 +178,7 @@ void rejoin_begin_save(struct cutover *c)
 {
 	struct conf_route conf;
 
+	POINT("rejoin.previewed");
 	if (make_conf(c, &conf)) {
 		adopt_clear(c->adopt);
 		c->adopt->overwrites = true;

@@ -165,6 +165,34 @@ static void nor_does_it_at_another_address(void **state KV_UNUSED)
 	mirrors_from(host_b, "app", east);
 }
 
+static void forget_undoes_no_switch_to_another_store(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	refuse(east, FAKE_WRITES, NOTICES, KV_DENIED);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	repair(east);
+	put(west, "/app/a", "production");
+	put(east, NOTICES "/other",
+	    "{\"version\":1,\"prefix\":\"/app/\",\"generation\":1900000000000,"
+	    "\"way_back\":\"forgotten\",\"undone_ms\":1,\"other\":{\"backend\":"
+	    "\"fake\",\"prefix\":\"/app/\",\"servers\":[\"north:1\"]}}");
+	start_agent(host_b);
+	pass_time(30 * SECONDS);
+	run(host_b, "status", 0, "failover app --rejoin");
+	assert_true(has(west, "/app/a", "production"));
+	assert_true(has(east, "/app/a", "1"));
+}
+
+static void forget_refuses_what_it_does_not_understand(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	put(west, NOTICES "/x", "{");
+	run(host_a, "cutover app --forget", 1, "?prefix=/' " NOTICES "/x");
+	assert_int_equal(count_marks(west, "running"), 1);
+}
+
 static void forget_ends_the_way_back_elsewhere(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
@@ -192,7 +220,7 @@ static void forget_leaves_the_marks_of_other_routes(void **state KV_UNUSED)
 	run(host_a, "cutover app", 0, "");
 	kill_agent(host_a);
 	fail_over_inner_tree();
-	run(host_a, "cutover app --forget", 0, "");
+	run(host_a, "cutover app --forget", 0, "still writes nothing");
 	assert_int_equal(count_marks(west, ""), 1);
 	start_agent(host_a);
 	pass_time(30 * SECONDS);
@@ -276,6 +304,36 @@ static void the_way_back_follows_a_primary_that_moves(void **state KV_UNUSED)
 	pass_time(5 * SECONDS);
 	mirrors_from(host_a, "app", west);
 	assert_true(has(west, "/app/stray", NULL));
+}
+
+/* Afterwards the target is empty, and has a new address. */
+static void replace_primary(void)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	fake_restore_moment(west, (struct fake_moment){0}, true);
+	machine_write_conf(
+	    host_a, APP_BETWEEN("fake://east:1/app", "fake://west:2/app"));
+}
+
+static void a_primary_that_moves_without_its_mark_waits(void **state KV_UNUSED)
+{
+	replace_primary();
+	put(west, "/app/a", "production");
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "may be that store at a new address");
+	run(host_a, "failover app --rejoin", 0, "");
+	mirrors_from(host_a, "app", west);
+	assert_true(has(east, "/app/a", "production"));
+}
+
+static void an_empty_target_is_a_new_one(void **state KV_UNUSED)
+{
+	replace_primary();
+	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
 }
 
 /* The old store has a new identity and address, and the record is lost. */
@@ -488,6 +546,8 @@ int main(int argc, char **argv)
 	    STORY(an_outage_changes_no_direction),
 	    STORY(a_forgotten_mark_does_not_return),
 	    STORY(nor_does_it_at_another_address),
+	    STORY(forget_undoes_no_switch_to_another_store),
+	    STORY(forget_refuses_what_it_does_not_understand),
 	    STORY(forget_ends_the_way_back_elsewhere),
 	    STORY(forget_leaves_the_marks_of_other_routes),
 	    STORY(a_mark_of_an_excluded_tree_cuts_nothing),
@@ -496,6 +556,8 @@ int main(int argc, char **argv)
 	    STORY(a_replaced_old_store_waits_for_a_rejoin),
 	    STORY(a_route_with_other_stores_is_a_new_one),
 	    STORY(the_way_back_follows_a_primary_that_moves),
+	    STORY(a_primary_that_moves_without_its_mark_waits),
+	    STORY(an_empty_target_is_a_new_one),
 	    STORY(a_route_in_doubt_can_rejoin),
 	    STORY(a_route_in_doubt_can_rejoin_with_ha),
 	    STORY(forget_ends_a_doubt_without_ha),

@@ -1,0 +1,125 @@
+/* test_saving.c: a value that is not superseded is in a file before it goes. */
+#include "story.h"
+
+#define NOTHING ((struct fake_moment){0})
+
+static bool is_saved(const char *key, const char *value)
+{
+	return count_keys(disk, key, value) == 1;
+}
+
+static void a_value_stays_while_it_cannot_be_saved(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	refuse(disk, FAKE_WRITES, "", KV_BROKEN);
+	put(west, "/app/a", "theirs");
+	put(east, "/app/a", "2");
+	pass_time(60 * SECONDS);
+	assert_true(refusals(disk) > 0 && has(west, "/app/a", "theirs"));
+	repair(disk);
+	run(host_a, "ctl reconcile app", 0, "");
+	AWAIT(has(west, "/app/a", "2"));
+	assert_true(is_saved("/a", "theirs"));
+}
+
+static void a_copy_from_an_earlier_history_is_saved(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("delete: never"));
+	put(east, "/app/kept", "newer");
+	AWAIT(has(west, "/app/kept", "newer"));
+	fake_restore_moment(east, NOTHING, true);
+	mirrors_from(host_a, "app", east);
+	put(east, "/app/kept", "other");
+	AWAIT(has(west, "/app/kept", "other"));
+	assert_true(is_saved("/kept", "newer"));
+}
+
+/* The source's index has caught up, and the first copy is not finished. */
+static void a_wipe_during_the_first_copy_is_noticed(void **state KV_UNUSED)
+{
+	put(east, "/app/a", "1");
+	put_many(east, "/app/k", 60);
+	machine_write_conf(host_a, APP_WITH("max_writes: 10"));
+	start_agent(host_a);
+	AWAIT(has(west, "/app/k00030", "1"));
+	kill_agent(host_a);
+	fake_restore_moment(east, NOTHING, false);
+	put_many(east, "/other/", 100);
+	put(east, "/app/a", "2");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", "2"));
+	assert_true(is_saved("/a", "1"));
+}
+
+/* The route is in doubt, and the source has lost a key meanwhile. */
+static void fail_over_under_another_name(void)
+{
+	begin_mirror(APP);
+	machine_write_conf(
+	    host_b, "routes:\n- {name: app, source: 'fake://east:2/app', "
+		    "target: 'fake://west:1/app'}\n");
+	machine_cut_link(host_b, SITE_EAST, SITE_FOREVER);
+	run(host_b, "failover app", 0, "");
+	machine_cut_link(host_b, SITE_EAST, 0);
+	erase(east, "/app/b");
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "HELD");
+}
+
+static void a_doubt_that_ends_by_itself_saves(void **state KV_UNUSED)
+{
+	fail_over_under_another_name();
+	machine_write_conf(host_b,
+			   "routes:\n- {name: dr, source: 'fake://west:1/app', "
+			   "target: 'fake://east:1/dr'}\n");
+	put(east, "/dr/a", "1");
+	run(host_b, "failover dr --force", 0, "");
+	pass_time(400 * SECONDS);
+	assert_true(has(west, "/app/b", "1")); /* it may be a rehearsal */
+	run(host_b, "cutover dr --forget", 0, "");
+	start_agent(host_b);
+	run(host_b, "wait dr", 0, "");
+	run(host_b, "cutover dr", 0, "");
+	pass_time(400 * SECONDS);
+	assert_true(has(west, "/app/b", NULL) && is_saved("/b", "1"));
+}
+
+static void finish_needs_no_ledger_to_notice_a_wipe(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	kill_agent(host_a);
+	lose_state(host_a);
+	fake_restore_moment(west, NOTHING, true);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	run(host_a, "cutover app --finish", 1, "seems to have been wiped");
+}
+
+static void a_rejoin_looks_again_after_its_preview(void **state KV_UNUSED)
+{
+	struct process *rejoin;
+
+	begin_mirror(APP);
+	run(host_a, "failover app --force", 0, "");
+	rejoin = start(host_a, "failover app --rejoin");
+	await_point("rejoin.previewed");
+	fake_restore_moment(west, NOTHING, false);
+	ends(rejoin, 1, "is empty");
+	assert_true(has(east, "/app/a", "1"));
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(a_value_stays_while_it_cannot_be_saved),
+	    STORY(a_copy_from_an_earlier_history_is_saved),
+	    STORY(a_wipe_during_the_first_copy_is_noticed),
+	    STORY(a_doubt_that_ends_by_itself_saves),
+	    STORY(finish_needs_no_ledger_to_notice_a_wipe),
+	    STORY(a_rejoin_looks_again_after_its_preview),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
