@@ -371,6 +371,20 @@ static void a_route_in_doubt_can_rejoin_with_ha(void **state KV_UNUSED)
 	rejoins_from_doubt(HA MOVED);
 }
 
+static void a_route_in_doubt_can_fail_back(void **state KV_UNUSED)
+{
+	lose_sight_of_old_store(MOVED);
+	erase(west, "/app/a");
+	erase(west, "/app/b");
+	erase(west, "/app/c");
+	start_agent(host_b);
+	pass_time(20 * SECONDS);
+	run(host_b, "failover app --rejoin", 1, "failover app --back --force");
+	run(host_b, "failover app --back --force", 0, "");
+	run(host_b, "failover app --rejoin", 0, "");
+	mirrors_from(host_b, "app", east);
+}
+
 static void forget_ends_a_doubt(const char *conf)
 {
 	lose_sight_of_old_store(conf);
@@ -560,6 +574,7 @@ int main(int argc, char **argv)
 	    STORY(an_empty_target_is_a_new_one),
 	    STORY(a_route_in_doubt_can_rejoin),
 	    STORY(a_route_in_doubt_can_rejoin_with_ha),
+	    STORY(a_route_in_doubt_can_fail_back),
 	    STORY(forget_ends_a_doubt_without_ha),
 	    STORY(forget_ends_a_doubt_with_ha),
 	    STORY(a_mark_is_known_by_its_key),
