@@ -157,6 +157,11 @@ void oneshot_report_replaced(const struct oneshot *o, const char *command)
 		return;
 	}
 	if (last < n) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "%s: earlier runs have saved values too, in other files; "
+		    "`status --list replaced` names them",
+		    command);
 		(void)snprintf(which, sizeof which, "the last %" PRIu64, last);
 	} else {
 		(void)snprintf(which, sizeof which, "%s",

@@ -154,6 +154,7 @@ struct cutover_status {
 	uint64_t left;	/* keys that only the target has */
 	/* How long the writers were stopped, counted from the last change. */
 	uint64_t stood_ms;
+	bool lacks_notice; /* after --forget: it was denied at the source */
 	bool cut_by_other; /* after --forget: by the mark of another route */
 	bool still_cut;	   /* after `back`: the configuration says `cut: yes` */
 	bool is_frozen; /* FREEZE: cutover_frozen was called, or need not be */

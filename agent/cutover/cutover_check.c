@@ -203,8 +203,9 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 		    "route %s has a folder at one end, and a %s needs two "
 		    "stores "
 		    "that keep a history; stop the writers, run kvmirror wait "
-		    "and kvmirror diff, then remove the route",
-		    r->conf.name, cutover_kind_name(kind));
+		    "%s, compare both sides, and remove the route",
+		    r->conf.name, cutover_kind_name(kind),
+		    ROUTE_WORD(r->conf.name));
 	}
 	if (status == KV_OK && kind != CUTOVER_FORGET && !r->cut &&
 	    agent_has_reverse(r, named[MARK_SOURCE], named[MARK_TARGET])) {

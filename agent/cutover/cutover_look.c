@@ -113,6 +113,17 @@ enum cutover_result cutover_abort_tried(struct cutover *c,
 	    slice_print(w->ops[1].key, name, sizeof name));
 }
 
+/* Has the server got as far as the guards? See cutover_plan_trial. */
+static bool has_failed_as_planned(const struct cutover *c,
+				  const struct store_write *w, bool changed)
+{
+	if (store_capabilities(c->source)->hierarchical) {
+		return w->err.status == KV_KEY_EXISTS && !changed;
+	}
+	return w->err.status == KV_KEY_EXISTS ||
+	       w->err.status == KV_KEY_MODIFIED;
+}
+
 static enum cutover_result check_trial(struct cutover *c)
 {
 	const struct store_write *w = &c->look.trial;
@@ -127,7 +138,7 @@ static enum cutover_result check_trial(struct cutover *c)
 	for (size_t i = 0; i < w->n_ops; i++) {
 		changed = changed || w->ops[i].status == KV_KEY_MODIFIED;
 	}
-	if (w->err.status == KV_KEY_EXISTS && !changed) {
+	if (has_failed_as_planned(c, w, changed)) {
 		c->st.rights = CUTOVER_MAY_WRITE;
 		c->st.rights_reason[0] = '\0';
 	} else if (c->st.rights == CUTOVER_NOT_TRIED) {

@@ -135,6 +135,7 @@ enum cutover_result cutover_check_switch(struct cutover *c)
 	if (q->err.status != KV_OK) {
 		return fail_switch(c);
 	}
+	c->st.lacks_notice = q->lacks_notice;
 	c->st.cut_by_other = q->stays_cut;
 	c->ledger.prepared = NULL; /* it belongs to the route now */
 	c->st.took_ms[CUTOVER_SWITCH] += now - c->step_ms;

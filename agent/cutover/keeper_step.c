@@ -298,6 +298,12 @@ static void complete_request(struct keeper *k)
 	}
 }
 
+static bool has_forget_notice(const struct keeper *k, enum mark_side side)
+{
+	return k->side[side].read.found.notice.generation ==
+	       k->ask->mark.generation;
+}
+
 /* Other routes between these stores may have a record, too. */
 static enum keeper_stage forget_records(struct keeper *k)
 {
@@ -313,11 +319,12 @@ static enum keeper_stage forget_records(struct keeper *k)
 		}
 	}
 	complete_request(k);
+	k->ask->lacks_notice =
+	    k->decision.mark != NULL && !has_forget_notice(k, MARK_SOURCE);
 	k->ask->stays_cut =
 	    k->decision.newest == &k->side[MARK_TARGET].read.found.near;
 	/* A notice outranks the old record, even if the new one is lost. */
-	k->next.marked = k->side[MARK_SOURCE].read.found.notice.generation ==
-			 k->ask->mark.generation;
+	k->next.marked = has_forget_notice(k, MARK_SOURCE);
 	return save(k, MARK_SOURCE, k->decision.mark);
 }
 

@@ -92,6 +92,7 @@ struct primary_ask {
 	bool has_stranger[2];		/* LOOK: see mark_findings */
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	struct state_cut record; /* PLEDGE: as it will be after the switch */
+	bool lacks_notice;	 /* FORGET: it was denied at the source */
 	bool stays_cut;		 /* FORGET: by the mark of overlapping trees */
 	bool switched;	   /* INQUIRE: the switch of `mark` has happened */
 	bool unsure;	   /* SWITCH: its mark may have been written */

@@ -56,6 +56,12 @@ static void add_findings(json_t *object, const struct cutover_status *st)
 	}
 }
 
+#define NO_NOTICE                                                          \
+	"; warning: the source has denied its notice, so keep the state "  \
+	"file: "                                                           \
+	"without it, a backup of the target from before now would become " \
+	"primary again"
+
 /* What a person does after a failover, a rejoin or --forget. */
 static void next_of_failover(const struct cutover_status *st,
 			     const char *primary, char *text, size_t cap)
@@ -76,10 +82,11 @@ static void next_of_failover(const struct cutover_status *st,
 	} else if (st->order.kind == CUTOVER_FORGET) {
 		(void)snprintf(
 		    text, cap,
-		    "route %s copies its source to its target again%s",
+		    "route %s copies its source to its target again%s%s",
 		    st->name,
 		    st->still_cut ? "; remove `cut: yes` from its configuration"
-				  : "");
+				  : "",
+		    st->lacks_notice ? NO_NOTICE : "");
 	} else if (st->end == CUTOVER_LOOKED &&
 		   st->order.kind == CUTOVER_REJOIN) {
 		(void)snprintf(text, cap,

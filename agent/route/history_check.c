@@ -166,12 +166,44 @@ static void fail_at_source(struct history_check *c, const struct kv_err *err)
 	finish(c);
 }
 
+/* Of the newest keys, some are gone, and only older ones are as the ledger has
+ * them. They were deleted, or the source has gone back to just before them. */
+static void note_unproven(struct history_check *c)
+{
+	struct index_range *known = &c->env->history.unproven;
+	struct index_range found = {0};
+
+	for (size_t i = 0; i < c->n && found.after == 0; i++) {
+		uint64_t index = c->rows[i].source_index;
+		const struct store_pair *pair =
+		    named_find(&c->read[SOURCE], c->source_keys[i]);
+
+		if (pair == NULL) {
+			found.until = KV_MAX(found.until, index);
+		} else if (pair->index == index) {
+			found.after = index;
+		}
+	}
+	if (found.until <= found.after) {
+		return;
+	}
+	/* The keys of an earlier check may not be deleted yet. */
+	if (known->until > found.after) {
+		found.after = KV_MIN(found.after, known->after);
+		found.until = KV_MAX(found.until, known->until);
+	}
+	*known = found;
+}
+
 /* For a source that cannot read its past. It has the same history if one of the
  * keys is as the ledger has it, or if every one has a later change. Older keys
  * of the ledger would prove nothing: a backup has them, too. */
 static void judge_by_other_keys(struct history_check *c)
 {
 	c->doubt_source = c->matches == 0 && c->moved < c->n;
+	if (c->matches > 0) {
+		note_unproven(c);
+	}
 	finish(c);
 }
 

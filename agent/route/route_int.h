@@ -54,9 +54,11 @@ struct route_load {
 	bool (*same_stores)(struct slice saved, struct slice now);
 	const char *reverse_name, *reverse_stores; /* NULL: it is in no pair */
 	struct env_history history;
+	bool holds_rollback; /* if its source is replaced */
 
 	int64_t route;
 	struct state_checkpoint cp;
+	bool has_other_source;	/* than its last ledger */
 	enum state_match match; /* are the saved fingerprints the same? */
 	/* Writes that an earlier run left open, in the order of the state;
 	 * `ids` and `rows` (of the ledger) belong to them one by one. */

@@ -65,6 +65,27 @@ static int check_others(struct route *r, struct route_load *l)
 		       "or --escape; use a separate --state file");
 }
 
+/* A backup is often restored at a new address. The old ledger is dropped then,
+ * so this is the only moment at which the route can tell. */
+static void note_other_source(struct route *r, struct route_load *l)
+{
+	struct slice ours = slice_str(l->stores), saved;
+	struct state_summary *s = NULL;
+
+	if (state_summary_of(r->env.state, r->p.conf->name, &l->arena, &s,
+			     NULL) != KV_OK ||
+	    s == NULL || s->stores[0] == '\0') {
+		return;
+	}
+	saved = slice_str(s->stores);
+	if (fingerprint_same_side(saved, ours, "target") &&
+	    !fingerprint_same_side(saved, ours, "source")) {
+		l->has_other_source = true;
+		l->history.new_source = true;
+		l->history.replaced = true;
+	}
+}
+
 /* Finds the row of the route in the state, or makes it. */
 static int load_route_row(struct route *r, struct route_load *l)
 {
@@ -79,6 +100,9 @@ static int load_route_row(struct route *r, struct route_load *l)
 
 	if (rv != KV_OK) {
 		return rv;
+	}
+	if (!r->p.dry_run && l->holds_rollback) {
+		note_other_source(r, l);
 	}
 	if (!r->p.dry_run) {
 		return state_route_open(r->env.state, &fp, &l->route, &l->match,
@@ -244,6 +268,9 @@ static void take_over(struct route *r, struct route_load *l)
 			 LOG_S("route", r->p.conf->name));
 		l->match = STATE_ROUTE_NEW;
 	}
+	if (l->has_other_source) {
+		history_note_replaced(&r->env, true, false);
+	}
 	if (l->found_replaced) {
 		route_restart_reverse(r);
 	}
@@ -296,6 +323,9 @@ void route_begin_load(struct route *r)
 	l->same_stores = journal_was_loaded(r->env.journal)
 			     ? fingerprint_same_in_target
 			     : fingerprint_same;
+	l->holds_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
+			    r->p.adopt == NULL &&
+			    !store_capabilities(r->env.source)->local_indexes;
 	l->job_filters = copy_text(&l->arena, l->filters);
 	if (reverse != NULL) {
 		l->reverse_name = copy_text(&l->arena, reverse->p.conf->name);

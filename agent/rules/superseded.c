@@ -8,11 +8,16 @@ static bool is_of_this_history(struct superseded_route route, uint64_t index)
 }
 
 bool superseded_by_row(struct superseded_route route,
-		       const struct state_row *row)
+		       const struct state_row *row, bool is_delete)
 {
 	bool is_current = row->kind == STATE_ROW_OWNED ||
 			  (row->kind == STATE_ROW_STALE && route.stale_is_kept);
 
+	if (is_delete && !route.has_no_history &&
+	    IN(route.unproven.after + 1, row->source_index,
+	       route.unproven.until)) {
+		return false;
+	}
 	return is_current && !route.was_held &&
 	       is_of_this_history(route, row->source_index);
 }
@@ -80,7 +85,8 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	if (out->conflict || route.was_held || may_have_gone_back(route, in)) {
 		return false;
 	}
-	if (in->row != NULL && superseded_by_row(route, in->row) &&
+	if (in->row != NULL &&
+	    superseded_by_row(route, in->row, !in->source.present) &&
 	    is_value_of_row(in)) {
 		return true;
 	}

@@ -10,6 +10,11 @@
 
 #include "agent/rules/reconcile.h"
 
+/* The source indexes above `after`, up to `until`. */
+struct index_range {
+	uint64_t after, until;
+};
+
 /* What the route as a whole contributes to the proof. */
 struct superseded_route {
 	/* The source is a folder. It has no history that could go back, so each
@@ -18,6 +23,9 @@ struct superseded_route {
 	/* Rows of kind STALE are copies that `delete: never` has kept.
 	 * Otherwise they may stand for a hold, or for an earlier history. */
 	bool stale_is_kept;
+	/* The source may have lost the changes with these indexes in a restore.
+	 * That it lacks their keys proves no delete. */
+	struct index_range unproven;
 	/* The route carries out the release of a doubt. */
 	bool was_held;
 };
@@ -25,7 +33,7 @@ struct superseded_route {
 /* For a change of the source's present history, if the target has the value
  * that the row describes. */
 bool superseded_by_row(struct superseded_route route,
-		       const struct state_row *row);
+		       const struct state_row *row, bool is_delete);
 
 /* For a key that the target has, and a verdict that writes it. */
 bool superseded(struct superseded_route route, const struct reconcile_in *in,

@@ -22,7 +22,7 @@ void apply_write_by_row(const struct apply *a, struct batch_item *it)
 	const struct route_env *env = a->env;
 
 	if (row_is_ours(&it->row) && replaced_is_on(env->disk.replaced) &&
-	    !superseded_by_row(env_superseded(env), &it->row)) {
+	    !superseded_by_row(env_superseded(env), &it->row, it->is_delete)) {
 		it->step = ITEM_READ;
 		return;
 	}

@@ -116,6 +116,7 @@ struct env_history {
 	/* One of the two surely has another history, and the ledger may hold
 	 * rows of both. False: there is at most a doubt. */
 	bool replaced;
+	struct index_range unproven; /* see superseded_route */
 	/* The target may have been restored since the last reconcile. */
 	bool restored;
 	/* The scan of a reconcile is over: each row of the ledger has an index

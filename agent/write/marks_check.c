@@ -89,7 +89,7 @@ static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 		return kv_strdup("that mark is of a route with other prefixes: "
 				 "exclude its tree, or switch that route back");
 	}
-	return kv_asprintf("to overwrite it from the old store, first run "
+	return kv_asprintf("only if that was a rehearsal, undo it with "
 			   "kvmirror cutover %s --forget",
 			   m->route[0] == '\0' ? "ROUTE"
 					       : ROUTE_WORD(m->route));

@@ -316,12 +316,12 @@ static void the_test_of_rights_revives_no_key(void **state KV_UNUSED)
 
 	begin_mirror(APP);
 	stall(east, FAKE_WRITES, "/app");
-	dry_run = start(host_a, "cutover app --dry-run");
+	dry_run = start(host_a, "cutover app --dry-run --json");
 	AWAIT(refusals(east) > 0);
 	erase(east, "/app/b");
 	erase(east, "/app/c");
 	repair(east);
-	ends(dry_run, 0, "");
+	ends(dry_run, 0, "\"may_write\":true");
 	assert_true(has(east, "/app/b", NULL));
 }
 

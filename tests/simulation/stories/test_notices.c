@@ -73,7 +73,7 @@ static void a_command_without_an_agent_writes_a_notice(void **state KV_UNUSED)
 	assert_int_equal(count_keys(east, NOTICES, "waiting"), 1);
 }
 
-static void a_notice_that_is_denied_changes_nothing(void **state KV_UNUSED)
+static void a_notice_that_is_denied_stops_nothing(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	refuse(east, FAKE_WRITES, NOTICES, KV_DENIED);
@@ -81,7 +81,7 @@ static void a_notice_that_is_denied_changes_nothing(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", west);
 	pass_time(60 * SECONDS);
 	assert_int_equal(refusals(east), 1);
-	run(host_a, "cutover app --forget", 0, "");
+	run(host_a, "cutover app --forget", 0, "has denied its notice");
 	mirrors_from(host_a, "app", east);
 }
 
@@ -554,7 +554,7 @@ int main(int argc, char **argv)
 	    STORY(a_notice_outlasts_the_mark_and_the_record),
 	    STORY(a_dead_store_gets_its_notice_when_it_returns),
 	    STORY(a_command_without_an_agent_writes_a_notice),
-	    STORY(a_notice_that_is_denied_changes_nothing),
+	    STORY(a_notice_that_is_denied_stops_nothing),
 	    STORY(a_source_without_an_answer_may_have_a_notice),
 	    STORY(a_slow_clock_does_not_lose_a_failover),
 	    STORY(an_outage_changes_no_direction),

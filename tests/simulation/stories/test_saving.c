@@ -51,6 +51,47 @@ static void a_wipe_during_the_first_copy_is_noticed(void **state KV_UNUSED)
 	assert_true(is_saved("/a", "1"));
 }
 
+/* The source cannot read its past, and its index has caught up. */
+static void the_newest_keys_may_have_been_lost(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	infer_deletes(east);
+	begin_mirror(APP);
+	backup = east->index;
+	put(east, "/app/new", "only");
+	AWAIT(has(west, "/app/new", "only"));
+	pass_time(5 * SECONDS);
+	kill_agent(host_a);
+	fake_restore(east, backup, false);
+	put_many(east, "/other/", 10);
+	erase(east, "/app/a");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/new", NULL) && has(west, "/app/a", NULL));
+	assert_true(is_saved("/new", "only"));
+	assert_false(is_saved("/a", "1"));
+}
+
+static void a_source_at_a_new_address_may_be_a_backup(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("rollback: hold"));
+	kill_agent(host_a);
+	put(east, "/app/a", "older");
+	machine_write_conf(
+	    host_a, "routes:\n- {name: app, source: 'fake://east:2/app', "
+		    "target: 'fake://west:1/app', rollback: hold}\n");
+	for (unsigned i = 0; i < 2; i++) {
+		start_agent(host_a);
+		pass_time(30 * SECONDS);
+		run(host_a, "status", 0, "went back or was replaced");
+		assert_true(has(west, "/app/a", "1"));
+		kill_agent(host_a);
+	}
+	put(east, "/app/a", "1");
+	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
+}
+
 /* The route is in doubt, and the source has lost a key meanwhile. */
 static void fail_over_under_another_name(void)
 {
@@ -115,6 +156,8 @@ int main(int argc, char **argv)
 	    STORY(a_value_stays_while_it_cannot_be_saved),
 	    STORY(a_copy_from_an_earlier_history_is_saved),
 	    STORY(a_wipe_during_the_first_copy_is_noticed),
+	    STORY(the_newest_keys_may_have_been_lost),
+	    STORY(a_source_at_a_new_address_may_be_a_backup),
 	    STORY(a_doubt_that_ends_by_itself_saves),
 	    STORY(finish_needs_no_ledger_to_notice_a_wipe),
 	    STORY(a_rejoin_looks_again_after_its_preview),

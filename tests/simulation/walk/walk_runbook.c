@@ -172,7 +172,8 @@ static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 	} else if (t->primary_is_wiped) {
 		c->verb = VERB_FAILOVER;
 		c->back = t->primary == SITE_WEST;
-		c->force = v->hold[0] == '\0' || t->mirror_is_damaged;
+		c->force = v->hold[0] == '\0' || v->is_in_doubt ||
+			   t->mirror_is_damaged;
 	} else if (v->is_paused) {
 		c->verb = VERB_RESUME;
 	} else if (v->hold[0] != '\0') {
