@@ -212,12 +212,30 @@ static void note_error(struct mark_read *r, const struct mark_scan *s)
 	}
 }
 
+/* A stored mark says more than marks.former, but must not rank below it. */
+static void add_former(struct mark_read *r)
+{
+	const struct mark *former = &r->marks->former;
+	struct mark *stranger = &r->found.stranger;
+
+	if (r->side != MARK_TARGET || !former->there) {
+		return;
+	}
+	if (stranger->there) {
+		stranger->generation =
+		    KV_MAX(stranger->generation, former->generation);
+	} else {
+		*stranger = *former;
+	}
+}
+
 static void scanned_cb(struct mark_scan *s)
 {
 	struct mark_read *r = s->data;
 
 	note_error(r, s);
 	if (!is_reading(r)) {
+		add_former(r);
 		r->cb(r);
 	}
 }
@@ -226,9 +244,6 @@ bool mark_read_start(struct mark_read *r)
 {
 	if (!is_open(r->marks, r->side, &r->err)) {
 		return false;
-	}
-	if (r->side == MARK_TARGET) {
-		r->found.stranger = r->marks->former;
 	}
 	r->id = mark_id(r->marks, r->side);
 	for (enum mark_kind kind = MARK_PRIMARY; kind <= MARK_NOTICE; kind++) {

@@ -48,12 +48,14 @@ static int load_intents(struct cutover *c, struct comparison *x)
 			       &intents, &ids, &n, &c->job_err);
 
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
+		struct slice outcome =
+		    outcome_of(&x->arena, intents[i].key, &intents[i].hash);
+
 		if (!intents[i].to_reread) {
-			(void)key_table_add(&x->intended,
-					    outcome_of(&x->arena,
-						       intents[i].key,
-						       &intents[i].hash),
-					    NULL, NULL);
+			struct key_entry *e =
+			    key_table_add(&x->intended, outcome, NULL, NULL);
+
+			e->a = KV_MAX(e->a, intents[i].source_index);
 		}
 	}
 	return status;
@@ -87,6 +89,16 @@ static bool is_at_source(const struct state_row *row)
 	return row->kind != STATE_ROW_STALE;
 }
 
+/* May a write of a later change than the row's have left this content? */
+static bool is_intended(struct comparison *x, const struct state_row *row,
+			const struct kv_hash *hash)
+{
+	const struct key_entry *e =
+	    key_table_find(&x->intended, outcome_of(&x->arena, row->key, hash));
+
+	return e != NULL && (e->a == 0 || e->a >= row->source_index);
+}
+
 static void compare_row(struct comparison *x, const struct state_row *row)
 {
 	struct failover_count *found = &x->count->found;
@@ -110,8 +122,7 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	    (row->kind == STATE_ROW_STALE || kv_hash_eq(&hash, &row->hash))) {
 		return;
 	}
-	if (key_table_find(&x->intended,
-			   outcome_of(&x->arena, row->key, &hash)) == NULL) {
+	if (!is_intended(x, row, &hash)) {
 		cutover_add_key(pair == NULL ? &found->missing
 					     : &found->changed,
 				row->key, NULL);

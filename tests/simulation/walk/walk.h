@@ -283,6 +283,11 @@ static inline enum site_world tree_mirror(const struct tree *t)
 	return other_side(t->primary);
 }
 
+static inline bool walk_has_new_address(const struct walk *w)
+{
+	return w->has_new_address[SITE_EAST] || w->has_new_address[SITE_WEST];
+}
+
 static inline bool node_has_agent(const struct node *n)
 {
 	return !process_has_ended(n->agent);

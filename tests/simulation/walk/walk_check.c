@@ -107,13 +107,33 @@ static bool has_version_of_copy(const struct write *x)
 	return false;
 }
 
-/* A primary without a history has lost the value in a restore, and its index
- * has caught up. That looks like ordinary changes. */
+/* Has a key been written at the same index as before a restore? */
+static bool has_reused_index(const struct walk *w, const struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		const struct fake_key *k = tree_key(w, t, key, t->primary);
+		const struct fake_rev *now = k == NULL ? NULL : fake_now(k);
+
+		for (size_t i = 0; k != NULL && i < k->n; i++) {
+			if (k->revs[i].index == now->index &&
+			    value_number(&k->revs[i]) != value_number(now)) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
+/* The primary has lost the value in a restore, and its index has caught up.
+ * Unless its history shows that, it looks like ordinary changes. */
 static bool seems_superseded(const struct walk *w, const struct write *x)
 {
 	const struct fake_world *primary = &w->site.worlds[x->tree->primary];
 	uint64_t restored_at = w->values[x->old_value].restored_at;
 
+	if (restored_at != 0 && has_reused_index(w, x->tree)) {
+		return true;
+	}
 	return !primary->kind.at && IN(1, restored_at, primary->index);
 }
 

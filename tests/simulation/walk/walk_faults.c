@@ -177,7 +177,7 @@ static struct fake_moment draw_moment(struct walk *w,
 }
 
 static void note_restore(struct walk *w, enum site_world side, bool is_wipe,
-			 bool has_new_identity)
+			 bool has_new_identity, bool is_ahead)
 {
 	marks_refresh(w, side);
 	values_write_off(w);
@@ -194,7 +194,7 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe,
 		} else {
 			t->mirror_is_damaged = true;
 			t->damage_may_be_hidden =
-			    !has_new_identity && w->n_trees > 1;
+			    !has_new_identity && (w->n_trees > 1 || is_ahead);
 			w->counts->mirrors_wiped += is_wipe;
 			w->counts->mirrors_restored += !is_wipe;
 		}
@@ -218,6 +218,8 @@ void fault_restore(struct walk *w, enum site_world side)
 	struct fake_world *world = &w->site.worlds[side];
 	struct fake_moment to = draw_moment(w, world);
 	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
+	/* The backup is from before an earlier restore. */
+	bool is_ahead = to.index >= world->index;
 
 	if (!gets_identity) {
 		values_note_restore(w, side);
@@ -231,7 +233,7 @@ void fault_restore(struct walk *w, enum site_world side)
 	} else {
 		fake_restore_moment(world, to, gets_identity);
 	}
-	note_restore(w, side, to.index == 0, gets_identity);
+	note_restore(w, side, to.index == 0, gets_identity, is_ahead);
 }
 
 static void restore_store(struct node *n)

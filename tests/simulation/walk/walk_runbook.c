@@ -55,8 +55,10 @@ static void look_everywhere(struct walk *w)
 /* The operator goes by what `status` shows. */
 static void take_primary(struct walk *w, struct tree *t, enum site_world side)
 {
-	/* A backup may bring back the switch that was lost. */
-	bool stays_waived = t->is_waived && t->newest.primary != side;
+	/* A backup may bring back a switch that was lost. A paused route with
+	 * other addresses learns of one only when it runs. */
+	bool may_not_know = t->is_waived || walk_has_new_address(w);
+	bool stays_waived = may_not_know && t->newest.primary != side;
 
 	t->may_have_leftovers = true;
 	tree_set_primary(w, t, side, false);

@@ -90,8 +90,6 @@ static void check_view(struct node *n, const struct tree *t,
 		       const struct view *v)
 {
 	struct walk *w = n->w;
-	bool has_new_address =
-	    w->has_new_address[SITE_EAST] || w->has_new_address[SITE_WEST];
 
 	trace("%s: status shows %s %s, primary %s, way %d, %s%s",
 	      n->machine->name, t->name, v->phase,
@@ -102,7 +100,8 @@ static void check_view(struct node *n, const struct tree *t,
 	}
 	/* A machine with other addresses may not learn of a switch. That does
 	 * no harm as long as it copies nothing. */
-	if (has_new_address && (v->way != WAY_RUNNING || v->is_paused)) {
+	if (walk_has_new_address(w) &&
+	    (v->way != WAY_RUNNING || v->is_paused)) {
 		return;
 	}
 	w->counts->primaries_checked++;
