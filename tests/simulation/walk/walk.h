@@ -83,7 +83,6 @@
 	X(sessions)           \
 	X(waits_checked)      \
 	X(stray_writes)       \
-	X(late_changes)       \
 	X(values_saved)       \
 	X(claims_checked)     \
 	X(primaries_checked)  \

@@ -24,7 +24,7 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...)
 
 /* ---- each write ---- */
 
-/* So long after a switch, an agent may not have noticed it. */
+/* So long after a switch, a write that was under way may still land. */
 #define LATE_MS 60000
 
 /* One write of kvmirror to a key of a tree. */
@@ -47,9 +47,9 @@ static bool revives_copy(const struct write *x)
 	       deleted->writer == FAKE_AGENT;
 }
 
-/* A failover does not wait for the old direction, and no command waits for a
- * second agent. A change that the old store had by then may still arrive, where
- * no application has written since. */
+/* A failover does not wait for the old direction's last write, nor does any
+ * command for that of a second agent. A change that the old store had by then
+ * may still arrive, where no application has written since. */
 static bool is_late_change(const struct walk *w, const struct write *x)
 {
 	const struct tree *t = x->tree;
@@ -84,8 +84,9 @@ static void check_primary(struct walk *w, const struct write *x)
 		return;
 	}
 	if (is_late_change(w, x)) {
-		w->counts->late_changes++;
-	} else if (x->new_value == 0) {
+		return;
+	}
+	if (x->new_value == 0) {
 		walk_fail(w, 1, "%.*s = v%zu is deleted at the primary",
 			  SHOWN(x->stored->key), x->old_value);
 	} else {
