@@ -67,6 +67,9 @@ marks_steer() {
 	saved=$("$KVMIRROR" store get sqlite:switched.db-saved /1)
 	equal "the saved value" 'only at the old store' "$saved"
 	await 30 has_value old /failed/1 1
+	for name in one-back two-back; do
+		await 60 shows switched "$name" '.lag_ms < 5000'
+	done
 	check "a group switches back" at switched cutover one two --back --quiet 0.1
 	put old /two/3 'after the return'
 	await 30 has_value new /two/3 'after the return'
