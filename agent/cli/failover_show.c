@@ -128,7 +128,8 @@ static void print_count(struct out *o, const json_t *c)
 	print_list(o, c, "missing", "copied to it, but missing");
 	print_list(o, c, "changed", "copied to it, but with another value now");
 	print_list(o, c, "left_alone",
-		   "left alone since a cutover, so missing or out of date");
+		   "left alone since a cutover or a conflict, so missing or "
+		   "out of date");
 	if (json_text_of(c, "write_error")[0] != '\0') {
 		out_text(o,
 			 "warning: it refuses kvmirror's writes, and may "

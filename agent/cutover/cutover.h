@@ -103,7 +103,7 @@ struct failover_count {
 	/* Of the ledger's keys, except those on leases. */
 	uint64_t expected;
 	struct cutover_keys missing, changed;
-	/* Keys that the route has left alone since a cutover. */
+	/* Keys that the route has left alone since a cutover or a conflict. */
 	struct cutover_keys left_alone;
 	/* With `back`: the ledger has told cutover_status.old_only. */
 	bool knows_old_only;

@@ -280,6 +280,13 @@ uint64_t keeper_next_generation(const struct keeper *k)
 	     (cut = agent_next_cut(k->agent, cut)) != NULL;) {
 		highest = KV_MAX(highest, cut->row.generation);
 	}
+	/* Equal generations in both stores would stop both directions, and a
+	 * machine whose clock is behind may read only one store. So it skips
+	 * the generation of a --finish, and each side has its own parity. */
+	highest++;
+	if (k->ask != NULL && highest % 2 != (uint64_t)k->ask->side) {
+		highest++;
+	}
 	/* The clock lets versions that know no notices order the marks. */
 	return KV_MAX(sched_wall(agent_sched(k->agent)), highest + 1);
 }

@@ -76,6 +76,12 @@ static const struct store_pair *find_pair(struct comparison *x,
 	return NULL;
 }
 
+static bool is_left_alone(const struct state_row *row)
+{
+	return !row->leased &&
+	       (row->kind == STATE_ROW_LEFT || row->kind == STATE_ROW_YIELDED);
+}
+
 /* A key on a lease may have expired. */
 static bool is_expected(const struct state_row *row)
 {
@@ -108,7 +114,7 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	if (pair != NULL && is_at_source(row)) {
 		x->count->is_extra[x->at] = false;
 	}
-	if (row->kind == STATE_ROW_LEFT && !row->leased) {
+	if (is_left_alone(row)) {
 		cutover_add_key(&found->left_alone, row->key, NULL);
 	}
 	if (!is_expected(row) || row->source_index > x->count->last_index) {

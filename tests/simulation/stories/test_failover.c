@@ -292,6 +292,31 @@ a_write_after_the_saving_pass_is_not_overwritten(void **state KV_UNUSED)
 	assert_true(is_saved("uncopied"));
 }
 
+static void a_failover_names_what_the_target_has_won(void **state KV_UNUSED)
+{
+	put(west, "/app/b", "theirs");
+	begin_mirror(APP_WITH("conflict: target-wins"));
+	run(host_a, "failover app --force", 0,
+	    "so missing or out of date: 1 key, such as /b");
+}
+
+/* Each machine reads only one store, and both clocks are behind. */
+static void a_failover_back_outranks_an_unseen_finish(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	refuse(east, FAKE_WRITES, "/.kvmirror/notices", KV_DENIED);
+	run(host_a, "cutover app --finish", 0, "");
+	kill_agent(host_a);
+	take_down(west);
+	host_b->clock_ahead_ms = -3600 * (int64_t)SECONDS;
+	run(host_b, "failover app --back", 0, "");
+	repair(west);
+	start_agent(host_b);
+	run(host_b, "failover app --rejoin", 0, "");
+	mirrors_from(host_b, "app", east);
+}
+
 /* The saving pass has left out the values that both stores had. */
 static void a_rejoin_stops_if_the_primary_goes_back(void **state KV_UNUSED)
 {
@@ -578,6 +603,8 @@ int main(int argc, char **argv)
 	    STORY(a_file_that_the_command_cannot_see_stops_the_rejoin),
 	    STORY(a_rejoin_stops_if_nobody_looks_for_the_file),
 	    STORY(a_write_after_the_saving_pass_is_not_overwritten),
+	    STORY(a_failover_names_what_the_target_has_won),
+	    STORY(a_failover_back_outranks_an_unseen_finish),
 	    STORY(a_rejoin_stops_if_the_primary_goes_back),
 	    STORY(a_failed_saving_pass_does_not_count_as_passed),
 	    STORY(a_file_that_is_full_stops_the_rejoin),

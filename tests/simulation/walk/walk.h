@@ -471,6 +471,8 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...) KV_PRINTF(3, 4);
 /* For fake_world.applied. */
 void check_each_write(struct fake_world *world, struct fake_key *key,
 		      const struct store_op *op, void *ctx);
+/* Has the primary a key at the same index as before a restore? */
+bool tree_has_reused_index(const struct walk *w, const struct tree *t);
 /* The first key in which the mirror differs, or WALK_KEYS. */
 size_t tree_first_difference(const struct walk *w, const struct tree *t);
 /* A cutover has exited with 0. Call this before tree_set_primary. */

@@ -71,9 +71,16 @@ static bool is_late_change(const struct walk *w, const struct write *x)
 /* The operator has yet to hear of a switch that has happened. */
 static bool is_handing_over(const struct walk *w, const struct tree *t)
 {
-	return tree_is_switching(w, t) && t->writers_stopped &&
-	       (tree_mark(t).primary != t->primary ||
-		command_on(w, t, VERB_FORGET) != NULL);
+	const struct command *cutover = command_on(w, t, VERB_CUTOVER);
+
+	if (!tree_is_switching(w, t) || !t->writers_stopped) {
+		return false;
+	}
+	if (cutover != NULL && cutover->overlaps) {
+		return true; /* it may have switched there and back */
+	}
+	return tree_mark(t).primary != t->primary ||
+	       command_on(w, t, VERB_FORGET) != NULL;
 }
 
 static void check_primary(struct walk *w, const struct write *x)
@@ -108,8 +115,7 @@ static bool has_version_of_copy(const struct write *x)
 	return false;
 }
 
-/* Has a key been written at the same index as before a restore? */
-static bool has_reused_index(const struct walk *w, const struct tree *t)
+bool tree_has_reused_index(const struct walk *w, const struct tree *t)
 {
 	for (size_t key = 0; key < w->n_keys; key++) {
 		const struct fake_key *k = tree_key(w, t, key, t->primary);
@@ -132,7 +138,7 @@ static bool seems_superseded(const struct walk *w, const struct write *x)
 	const struct fake_world *primary = &w->site.worlds[x->tree->primary];
 	uint64_t restored_at = w->values[x->old_value].restored_at;
 
-	if (restored_at != 0 && has_reused_index(w, x->tree)) {
+	if (restored_at != 0 && tree_has_reused_index(w, x->tree)) {
 		return true;
 	}
 	return !primary->kind.at && IN(1, restored_at, primary->index);
@@ -279,6 +285,9 @@ void check_failover(struct walk *w, const struct tree *t, enum site_world side,
 
 	if (at == NULL || w->had_odd_settings || t->is_waived) {
 		return;
+	}
+	if (strstr(output, "left alone since") != NULL) {
+		return; /* it has named the exceptions */
 	}
 	index = strtoull(at + strlen(claim), NULL, 10);
 	w->counts->claims_checked++;

@@ -174,6 +174,11 @@ bool tree_has_trace(const struct walk *w, const struct tree *t)
 	    t->notices[SITE_WEST].generation < t->newest.generation) {
 		return false;
 	}
+	/* Only the last rehearsal is recognized at another address. */
+	if (is_new_route && t->newest.way == WAY_FORGOTTEN &&
+	    t->marks[SITE_WEST].generation != 0) {
+		return false;
+	}
 	/* Notices and records name the primary by its address. */
 	if (w->has_new_address[primary] || is_new_route) {
 		return newer(t->marks[primary], t->notices[primary])

@@ -74,6 +74,8 @@ const char *risks_taken(const struct walk *w)
 
 bool risks_excuse_mirror(struct walk *w, const struct tree *t)
 {
-	return t->mirror_is_damaged && t->damage_may_be_hidden &&
+	bool may_be_hidden = t->mirror_is_damaged && t->damage_may_be_hidden;
+
+	return (may_be_hidden || tree_has_reused_index(w, t)) &&
 	       !risk_take(w, RISK_UNNOTICED_RESTORE);
 }
