@@ -95,9 +95,11 @@ static void filter_log(const struct announce *a)
 
 bool announce_replaces_log(const struct cli_args *args, const struct conf *conf)
 {
-	return args->log_level == NULL && args->log_format == NULL &&
-	       (conf == NULL ||
-		(conf->log_level == LOG_LEVEL_INFO && !conf->log_format_given));
+	if (args->log_level != NULL || args->log_format != NULL) {
+		return false;
+	}
+	return conf == NULL ||
+	       (conf->log_level == LOG_LEVEL_INFO && !conf->log_format_given);
 }
 
 /* What all routes do at the moment. */
@@ -273,8 +275,10 @@ static void look_at(const struct announce *a, const struct route_status *st,
 static bool is_news(const struct announce *a, const struct copy_result *c,
 		    uint64_t now)
 {
-	return c->n > 0 && c->ended_ms >= a->until_ms && c->ended_ms < now &&
-	       (c->n == 1 || c->put + c->deleted > 0);
+	bool has_just_ended =
+	    c->n > 0 && c->ended_ms >= a->until_ms && c->ended_ms < now;
+
+	return has_just_ended && (c->n == 1 || c->put + c->deleted > 0);
 }
 
 /* Announces the copies that have ended before `now`. */

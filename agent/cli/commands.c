@@ -305,12 +305,16 @@ bool cli_resembles(const char *word, const char *known)
 	while (word[i] != '\0' && word[i] == known[i]) {
 		i++;
 	}
+	if (shown_name(word, known)) {
+		return true;
+	}
+	if (word[i] == '\0' || known[i] == '\0') {
+		return false;
+	}
 	/* shown_name counts two swapped letters as two errors, which is too
 	 * many for a short name. */
-	return shown_name(word, known) ||
-	       (word[i] != '\0' && known[i] != '\0' &&
-		word[i] == known[i + 1] && word[i + 1] == known[i] &&
-		strcmp(word + i + 2, known + i + 2) == 0);
+	return word[i] == known[i + 1] && word[i + 1] == known[i] &&
+	       strcmp(word + i + 2, known + i + 2) == 0;
 }
 
 static int unknown_command(const char *name, struct kv_err *err)

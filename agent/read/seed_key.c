@@ -372,11 +372,15 @@ static bool scan_is_too_old(const struct seed *s, const struct merge_item *item)
 		return item->target == NULL &&
 		       env_open_put_until(s->env, item->key) > 0;
 	}
-	return reverse != NULL &&
-	       (key_table_find(&reverse->pair.open_keys, item->source_key) !=
-		    NULL ||
-		(s->env->history.new_source && item->row != NULL &&
-		 item->row->source_index > item->source_at));
+	if (reverse == NULL) {
+		return false;
+	}
+	if (key_table_find(&reverse->pair.open_keys, item->source_key) !=
+	    NULL) {
+		return true;
+	}
+	return s->env->history.new_source && item->row != NULL &&
+	       item->row->source_index > item->source_at;
 }
 
 /* The decision needs a value that the scan did not read. The key is read again,

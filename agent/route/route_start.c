@@ -89,13 +89,14 @@ static const char *reconcile_reason(const struct route *r)
 static enum count_why why_class_of(const struct route *r)
 {
 	const struct route_env *env = &r->env;
+	bool doubts_source = env->history.new_source && !r->check.source_forgot;
+	bool doubts_target = env->history.new_target || r->check.doubt_target;
 
 	if (env->pos.cp.counters.reconciles == 0) {
 		return COUNT_WHY_FIRST_COPY;
 	}
-	if ((env->history.new_source && !r->check.source_forgot) ||
-	    env->history.new_target || env->history.replaced ||
-	    r->check.doubt_target || r->trouble.history_lost) {
+	if (doubts_source || doubts_target || env->history.replaced ||
+	    r->trouble.history_lost) {
 		return COUNT_WHY_HISTORY_LOST;
 	}
 	if (r->load.match == STATE_ROUTE_FILTERS) {
@@ -148,9 +149,9 @@ static bool keeps_drift(const struct route *r)
 {
 	const struct route_env *env = &r->env;
 	bool changed = !env->pos.cp.complete && env->pos.cp.keeps_drift;
+	bool has_no_reason = r->restart.reconciles && r->restart.why == NULL;
 	bool asked = !r->p.follow || r->p.repair ||
-		     r->u.orders.reconcile_ms != 0 ||
-		     (r->restart.reconciles && r->restart.why == NULL);
+		     r->u.orders.reconcile_ms != 0 || has_no_reason;
 
 	return changed && !asked && !env->history.new_source &&
 	       !env->history.new_target &&

@@ -101,14 +101,20 @@ static const struct {
 
 /* ---- the phase that `status` shows ---- */
 
+static bool retries_denied_write(const struct route *r)
+{
+	const struct record *c = &r->record;
+
+	return r->phase == ROUTE_FAILED && record_in_outage(c) &&
+	       c->outage.error.status == KV_DENIED &&
+	       !follow_is_idle(&r->follow);
+}
+
 static enum route_phase phase_of_following(const struct route *r)
 {
 	const struct record *c = &r->record;
 
-	if (record_is_denied(c) ||
-	    (r->phase == ROUTE_FAILED && record_in_outage(c) &&
-	     c->outage.error.status == KV_DENIED &&
-	     !follow_is_idle(&r->follow))) {
+	if (record_is_denied(c) || retries_denied_write(r)) {
 		return ROUTE_FAILED; /* a retry proves nothing yet */
 	}
 	if (r->held.unknown) {
@@ -179,10 +185,12 @@ static void take_wants(struct route *r)
  * write do not count: their intents are saved, and LOAD settles them. */
 static bool is_drained(struct route *r)
 {
-	return r->u.trouble || follow_only_waits(&r->follow) ||
-	       reverse_is_stuck(&r->env) ||
-	       (follow_is_idle(&r->follow) &&
-		r->follow.moved_to <= r->env.pos.saved);
+	if (r->u.trouble || follow_only_waits(&r->follow) ||
+	    reverse_is_stuck(&r->env)) {
+		return true;
+	}
+	return follow_is_idle(&r->follow) &&
+	       r->follow.moved_to <= r->env.pos.saved;
 }
 
 /* Cancels the stage if it cannot continue, or has nothing left to do. */

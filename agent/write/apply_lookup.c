@@ -118,13 +118,14 @@ static bool is_too_old(const struct route_env *env, const struct batch_item *it)
 {
 	bool from_list = it->content.unreadable || it->why >= DELETE_SKIPPED;
 	uint64_t known = it->row.source_index;
+	bool row_is_as_new = it->source_index < known ||
+			     (it->source_index == known && !from_list);
 
 	if (it->released) {
 		return false;
 	}
 	if (it->row.kind != STATE_ROW_NONE && env_has_current_indexes(env) &&
-	    (it->source_index < known ||
-	     (it->source_index == known && !from_list))) {
+	    row_is_as_new) {
 		return true;
 	}
 	return env_is_overtaken(env, it->source_key, it->source_index,
