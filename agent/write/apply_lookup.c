@@ -305,7 +305,8 @@ static void take_lookup(struct apply *a)
 			compare_row(a, it, found);
 		}
 		if (found != NULL && wants_claim(a, it)) {
-			shared_decide(it, scanned, found, &a->claims[claim++]);
+			shared_decide(a->env, it, scanned, found,
+				      &a->claims[claim++]);
 		}
 		/* Only an item that is written at once keeps its intent. If it
 		 * is read first, and the target has its value, somebody else

@@ -147,10 +147,14 @@ void shared_note_row(struct batch_item *it, const struct state_row *row)
 }
 
 /* The key is another route's: nothing is written, and only the row is saved. */
-static void leave_alone(struct batch_item *it, const struct state_row *row)
+static void leave_alone(const struct route_env *env, struct batch_item *it,
+			const struct state_row *row)
 {
-	uint64_t index = KV_MAX(it->source_index, row->source_index);
+	uint64_t index = it->source_index;
 
+	if (env_has_current_indexes(env)) {
+		index = KV_MAX(index, row->source_index);
+	}
 	it->conflict = false;
 	it->listed = LISTED_NOT;
 	it->hold = HOLD_END;
@@ -172,8 +176,9 @@ static bool source_lacks(const struct batch_item *it, bool scanned)
 						: it->is_delete;
 }
 
-void shared_decide(struct batch_item *it, bool scanned,
-		   const struct state_row *row, const struct state_claim *claim)
+void shared_decide(const struct route_env *env, struct batch_item *it,
+		   bool scanned, const struct state_row *row,
+		   const struct state_claim *claim)
 {
 	if (it->relevance != ITEM_RELEVANT || it->step == ITEM_READ) {
 		return; /* READ takes the others into account itself */
@@ -187,7 +192,7 @@ void shared_decide(struct batch_item *it, bool scanned,
 	if (claim->holder != 0 ||
 	    (source_lacks(it, scanned) && !it->shared.was_ours &&
 	     it->tries.n_intents == 0)) {
-		leave_alone(it, row);
+		leave_alone(env, it, row);
 		return;
 	}
 	it->row = *row;

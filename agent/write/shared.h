@@ -69,8 +69,8 @@ void shared_others(const struct route_env *env, struct arena *arena,
 void shared_note_row(struct batch_item *it, const struct state_row *row);
 /* LOOKUP: changes the item's next step if another route has the key, or would
  * take it. `scanned`: a scan has decided the item by what both stores had. */
-void shared_decide(struct batch_item *it, bool scanned,
-		   const struct state_row *row,
+void shared_decide(const struct route_env *env, struct batch_item *it,
+		   bool scanned, const struct state_row *row,
 		   const struct state_claim *claim);
 
 /* READ: fills in the members of `in` that speak of other routes. *given must

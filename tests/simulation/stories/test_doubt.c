@@ -317,6 +317,35 @@ static void forget_saves_them_with_ha(void **state KV_UNUSED)
 	forget_with(HA APP);
 }
 
+/* ---- a shared target ---- */
+
+#define FIRST                                                   \
+	"- {name: first, source: 'fake://east:1/cfg', target: " \
+	"'fake://west:1/app'}\n"
+
+/* The index of a yielded key must be one of the source's new history. */
+static void a_yielded_key_survives_a_rollback(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	reload(host_a, "routes:\n" FIRST ROUTE("app", ""));
+	pass_time(30 * SECONDS);
+	backup = east->index;
+	for (unsigned i = 0; i < 10; i++) {
+		put(east, "/app/a", "lost");
+	}
+	pass_time(30 * SECONDS);
+	fake_restore(east, backup, true);
+	put(east, "/app/a", "2");
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/a", "1"));
+	reload(host_a, APP);
+	pass_time(30 * SECONDS);
+	put(east, "/app/a", "3");
+	AWAIT(has(west, "/app/a", "3"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -333,6 +362,7 @@ int main(int argc, char **argv)
 	    STORY(an_idle_route_finds_the_mark),
 	    STORY(forget_saves_the_routes_own_copies),
 	    STORY(forget_saves_them_with_ha),
+	    STORY(a_yielded_key_survives_a_rollback),
 	};
 
 	story_take_arguments(argc, argv);
