@@ -35,13 +35,15 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 	    r->env.marks != NULL ? r->env.marks->route : r->p.conf->name;
 
 	if (is_about_former_target(r)) {
+		/* A standby may lack the record that shows it. */
 		(void)snprintf(text, cap,
 			       "the source has handed over to the route's "
-			       "previous target, "
-			       "and this target may be that store at a new "
-			       "address; %s; if "
-			       "it is, run kvmirror failover %s --rejoin",
-			       counts, ROUTE_WORD(route));
+			       "previous target, and this target may be that "
+			       "store at a new address; %s; if it is, run "
+			       "kvmirror failover %s --rejoin%s",
+			       counts, ROUTE_WORD(route),
+			       r->p.conf->ha_ttl_ms != 0 ? " (at the leader)"
+							 : "");
 		return;
 	}
 	(void)snprintf(text, cap,

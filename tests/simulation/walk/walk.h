@@ -243,10 +243,11 @@ struct walk {
 	struct sim_event next_write;
 	unsigned writes_left;
 
-	uint64_t trouble_ms;	 /* the last fault, start or switch */
-	bool has_switched;	 /* or has tried to */
-	bool has_new_address[2]; /* on any machine, by site_world */
-	bool had_alias;		 /* on one machine only */
+	uint64_t trouble_ms;	  /* the last fault, start or switch */
+	bool has_switched;	  /* or has tried to */
+	bool has_new_address[2];  /* on any machine, by site_world */
+	bool has_old_identity[2]; /* after a restore, by site_world */
+	bool had_alias;		  /* on one machine only */
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
@@ -357,12 +358,12 @@ struct view {
 	enum way way;
 	bool is_fine;
 	/* Of the route that runs, which may be ROUTE-back. */
-	bool is_way_back, is_paused;
+	bool is_way_back, is_paused, is_standby;
 	/* It is held, as its target may be primary. `primary` is that store. */
 	bool is_in_doubt;
 	char phase[WALK_WORD];
 	char hold[WALK_WORD];
-	char trouble[256];
+	char trouble[512];
 };
 
 /* Runs `status`, fills in a view for each tree, and applies check 3. */
@@ -473,6 +474,8 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 		      const struct store_op *op, void *ctx);
 /* Has the primary a key at the same index as before a restore? */
 bool tree_has_reused_index(const struct walk *w, const struct tree *t);
+/* Does the mirror lack a change that has an index from before a restore? */
+bool tree_lacks_reused_index(const struct walk *w, const struct tree *t);
 /* The first key in which the mirror differs, or WALK_KEYS. */
 size_t tree_first_difference(const struct walk *w, const struct tree *t);
 /* A cutover has exited with 0. Call this before tree_set_primary. */

@@ -190,6 +190,24 @@ static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 	return true;
 }
 
+/* The node whose agent leads the tree's route, or else `n`. */
+static struct node *find_leader(struct node *n, const struct tree *t)
+{
+	struct walk *w = n->w;
+	struct view views[WALK_TREES];
+	const struct view *v = &views[t - w->trees];
+
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		if (node_has_agent(&w->nodes[i])) {
+			status_look(&w->nodes[i], views);
+			if (v->is_known && !v->is_standby) {
+				return &w->nodes[i];
+			}
+		}
+	}
+	return n;
+}
+
 /* One round for one tree. True: nothing is left to do. */
 static bool recover(struct node *n, struct tree *t, const struct view *v)
 {
@@ -214,6 +232,9 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 	}
 	if (!find_remedy(w, v, &c)) {
 		return false;
+	}
+	if (strstr(v->trouble, "(at the leader)") != NULL) {
+		c.node = find_leader(n, t);
 	}
 	command_run(w, &c);
 	return false;

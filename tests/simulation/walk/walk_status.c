@@ -44,6 +44,7 @@ static void read_running_route(const json_t *route, struct view *v)
 	const json_t *ha = json_object_get(route, "ha");
 	bool is_standby = shows(route, "ha", "role", "standby");
 
+	v->is_standby = is_standby;
 	v->is_paused = json_is_object(json_object_get(route, "paused"));
 	v->is_in_doubt = shows(route, "doubt", "cause", "mark");
 	v->is_fine = v->is_fine && shows(route, "health", "level", "fine");
@@ -86,6 +87,11 @@ static bool is_settled(const struct walk *w)
 	       walk_now(w) >= since_ms + WALK_SETTLE_MS;
 }
 
+static bool copies_nothing(const struct view *v)
+{
+	return v->way != WAY_RUNNING || v->is_paused || v->is_in_doubt;
+}
+
 static void check_view(struct node *n, const struct tree *t,
 		       const struct view *v)
 {
@@ -100,8 +106,7 @@ static void check_view(struct node *n, const struct tree *t,
 	}
 	/* A machine with other addresses may not learn of a switch. That does
 	 * no harm as long as it copies nothing. */
-	if (walk_has_new_address(w) &&
-	    (v->way != WAY_RUNNING || v->is_paused)) {
+	if (walk_has_new_address(w) && copies_nothing(v)) {
 		return;
 	}
 	w->counts->primaries_checked++;
