@@ -230,6 +230,28 @@ size_t tree_first_difference(const struct walk *w, const struct tree *t)
 	return WALK_KEYS;
 }
 
+bool tree_lacks_reused_index(const struct walk *w, const struct tree *t)
+{
+	const struct fake_world *primary = &w->site.worlds[t->primary];
+	size_t key = tree_first_difference(w, t);
+	const struct fake_key *k;
+
+	if (key == WALK_KEYS || !w->has_old_identity[t->primary]) {
+		return false;
+	}
+	k = tree_key(w, t, key, t->primary);
+	if (k == NULL || fake_now(k)->start) {
+		return false;
+	}
+	for (size_t i = 0; i < primary->n_txs; i++) {
+		if (primary->txs[i].index == fake_now(k)->index &&
+		    primary->txs[i].era != fake_now(k)->era) {
+			return true;
+		}
+	}
+	return false;
+}
+
 void check_cutover(struct walk *w, const struct tree *t)
 {
 	size_t key = tree_first_difference(w, t);

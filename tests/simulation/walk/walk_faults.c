@@ -219,9 +219,11 @@ void fault_restore(struct walk *w, enum site_world side)
 	struct fake_moment to = draw_moment(w, world);
 	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
 	/* The backup is from before an earlier restore. */
-	bool is_ahead = to.index >= world->index;
+	bool is_ahead =
+	    to.index >= world->index || (to.index > 0 && to.era != world->era);
 
 	if (!gets_identity) {
+		w->has_old_identity[side] = true;
 		values_note_restore(w, side);
 	}
 	w->trouble_ms = walk_now(w);

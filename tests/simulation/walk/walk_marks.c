@@ -159,14 +159,26 @@ struct trace_of_switch node_record(const struct node *n, const struct tree *t)
 				 : read_record(m->holder->held, t);
 }
 
+/* --finish does not wait for its mark, so only a record may show it. */
+static bool has_ended(const struct walk *w, const struct tree *t)
+{
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		struct trace_of_switch record = node_record(&w->nodes[i], t);
+
+		if (record.way == WAY_FINISHED &&
+		    record.generation >= t->newest.generation) {
+			return true;
+		}
+	}
+	return t->newest.way == WAY_FINISHED || t->newest.way == WAY_FORGOTTEN;
+}
+
 bool tree_has_trace(const struct walk *w, const struct tree *t)
 {
 	enum site_world primary = t->newest.primary;
 	/* Such a record does not stay with a route that changes. */
-	bool has_ended =
-	    t->newest.way == WAY_FINISHED || t->newest.way == WAY_FORGOTTEN;
 	bool is_new_route =
-	    has_ended && w->has_new_address[other_side(primary)];
+	    w->has_new_address[other_side(primary)] && has_ended(w, t);
 	bool all_have_record = true;
 
 	/* A notice about another address does not replace a machine's own. */
