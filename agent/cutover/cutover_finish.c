@@ -37,7 +37,7 @@ struct finishing {
 	struct scope scope;
 	struct scope_work waiting;
 	struct old_store_look look;
-	uint64_t mirrored; /* keys of ROUTE-back, when the count began */
+	uint64_t enough; /* see enough_keys */
 	struct key_count count;
 	struct primary_ask ask;
 };
@@ -115,7 +115,14 @@ static int check_hold(const struct finishing *x, struct kv_err *err)
  * noticed that yet. */
 static uint64_t enough_keys(const struct finishing *x)
 {
-	return x->cut->row.waiting ? 1 : (x->mirrored + 1) / 2;
+	struct route_status back = way_back_status(x);
+	uint64_t strays = KV_MIN(back.foreign, x->request->old.changed.n);
+	/* Without its old ledger, the way back takes copies for foreign keys.
+	 */
+	uint64_t half = (back.keys + back.foreign - strays + 1) / 2;
+
+	/* Until it has compared both stores, it may know of no key at all. */
+	return back.seeded ? half : KV_MAX(half, (uint64_t)1);
 }
 
 static int check_primary(const struct finishing *x, struct kv_err *err)
@@ -125,7 +132,7 @@ static int check_primary(const struct finishing *x, struct kv_err *err)
 	if (x->count.err.status != KV_OK) {
 		return refuse_silent_primary(x, &x->count.err, err);
 	}
-	if (n >= enough_keys(x) || x->request->accept) {
+	if (n >= x->enough || x->request->accept) {
 		return KV_OK;
 	}
 	return kv_fail(
@@ -238,12 +245,8 @@ static void begin_old_store(struct finishing *x, struct agent_route *r)
 /* This comes last, as the scan of the old store may take long. */
 static void begin_primary(struct finishing *x, struct agent_route *r)
 {
-	struct route_status back = way_back_status(x);
-
-	/* Without its old ledger, the way back takes copies for foreign keys.
-	 */
-	x->mirrored = back.keys + back.foreign;
-	key_count_begin(&x->count, r, enough_keys(x), &x->scope);
+	x->enough = enough_keys(x);
+	key_count_begin(&x->count, r, x->enough, &x->scope);
 }
 
 static int check_stores(const struct finishing *x, struct kv_err *err)

@@ -298,10 +298,38 @@ static void no_route_is_finished_unless_all_can_be(void **state KV_UNUSED)
 	assert_int_equal(count_marks(west, "finished"), 2);
 }
 
+static void stray_keys_are_no_sign_of_a_wiped_primary(void **state KV_UNUSED)
+{
+	cut_over();
+	put_many(east, "/app/stray", 5);
+	run(host_a, "ctl reconcile app-back", 0, "");
+	pass_time(30 * SECONDS);
+	run(host_a, FINISH, 1, "changed 5 keys");
+}
+
+static void a_way_back_without_a_ledger_needs_a_key(void **state KV_UNUSED)
+{
+	struct process *p;
+
+	cut_over();
+	kill_agent(host_a);
+	lose_state(host_a);
+	fake_restore_moment(west, (struct fake_moment){0}, true);
+	start_agent(host_a);
+	do {
+		pass_time(1);
+		p = start(host_a, FINISH);
+		AWAIT(process_has_ended(p));
+	} while (strstr(p->output, "was not cut over") != NULL);
+	ends(p, 1, "seems to have been wiped");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(a_write_that_the_watch_has_missed_is_found),
+	    STORY(stray_keys_are_no_sign_of_a_wiped_primary),
+	    STORY(a_way_back_without_a_ledger_needs_a_key),
 	    STORY(a_write_that_the_way_back_has_overwritten_is_found),
 	    STORY(more_writes_than_the_queue_holds_are_all_found),
 	    STORY(only_a_scan_that_begins_after_the_command_counts),
