@@ -271,12 +271,24 @@ static enum keeper_stage adopt_mark(struct keeper *k)
 	return save(k, k->decision.side, &mark);
 }
 
-/* The time of the switch that made the target primary, or else of the last. */
+/* The time of the switch that made the target primary, or else of the last. A
+ * repeated --forget undoes the same switch again. */
 static uint64_t last_switch_ms(const struct keeper *k)
 {
 	const struct mark *mark = &k->side[MARK_TARGET].read.found.mark;
 
-	return mark->there ? mark->time_ms : k->decision.newest->time_ms;
+	if (mark->there) {
+		return mark->time_ms;
+	}
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		const struct mark *notice = &k->side[side].read.found.notice;
+
+		if (notice->there && notice->way == MARK_FORGOTTEN &&
+		    !k->decision.newest->there) {
+			return notice->undone_ms;
+		}
+	}
+	return k->decision.newest->time_ms;
 }
 
 /* Completes the requested mark or notice. It stays the same in later rounds,

@@ -77,8 +77,8 @@ static void next_of_failover(const struct cutover_status *st,
 		(void)snprintf(text, cap,
 			       "route %s still writes nothing, because another "
 			       "route has switched a tree that overlaps its "
-			       "target; see kvmirror status",
-			       st->name);
+			       "target; see kvmirror status%s",
+			       st->name, st->lacks_notice ? NO_NOTICE : "");
 	} else if (st->order.kind == CUTOVER_FORGET) {
 		(void)snprintf(
 		    text, cap,
