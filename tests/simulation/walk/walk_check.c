@@ -115,20 +115,38 @@ static bool has_version_of_copy(const struct write *x)
 	return false;
 }
 
-bool tree_has_reused_index(const struct walk *w, const struct tree *t)
+/* Did an earlier history have another value at the index of this revision? */
+static bool reuses_index(const struct fake_key *k, const struct fake_rev *rev)
 {
-	for (size_t key = 0; key < w->n_keys; key++) {
-		const struct fake_key *k = tree_key(w, t, key, t->primary);
-		const struct fake_rev *now = k == NULL ? NULL : fake_now(k);
+	for (const struct fake_rev *r = k->revs; r < rev; r++) {
+		if (r->index == rev->index &&
+		    value_number(r) != value_number(rev)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool has_reused_index(const struct walk *w, const struct tree *t,
+			     enum site_world side)
+{
+	for (size_t key = 0; w->has_old_identity[side] && key < w->n_keys;
+	     key++) {
+		const struct fake_key *k = tree_key(w, t, key, side);
 
 		for (size_t i = 0; k != NULL && i < k->n; i++) {
-			if (k->revs[i].index == now->index &&
-			    value_number(&k->revs[i]) != value_number(now)) {
+			if (k->revs[i].era == fake_now(k)->era &&
+			    reuses_index(k, &k->revs[i])) {
 				return true;
 			}
 		}
 	}
 	return false;
+}
+
+bool tree_has_reused_index(const struct walk *w, const struct tree *t)
+{
+	return has_reused_index(w, t, t->primary);
 }
 
 /* The primary has lost the value in a restore, and its index has caught up.
@@ -310,6 +328,10 @@ void check_failover(struct walk *w, const struct tree *t, enum site_world side,
 	}
 	if (strstr(output, "left alone since") != NULL) {
 		return; /* it has named the exceptions */
+	}
+	if (has_reused_index(w, t, other_side(side)) &&
+	    !risk_take(w, RISK_UNNOTICED_RESTORE)) {
+		return;
 	}
 	index = strtoull(at + strlen(claim), NULL, 10);
 	w->counts->claims_checked++;

@@ -167,8 +167,11 @@ static bool is_empty(const struct walk *w, const struct tree *t,
 static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 {
 	const struct tree *t = c->trees[0];
+	/* If the applications never moved, a release ends a doubt. */
+	bool has_switched = v->way == WAY_WAITING ||
+			    (v->is_in_doubt && v->primary == t->primary);
 
-	if ((v->way == WAY_WAITING || v->is_in_doubt) && !t->primary_is_wiped) {
+	if (has_switched && !t->primary_is_wiped) {
 		c->verb = VERB_REJOIN;
 		c->force = is_empty(w, t, t->primary);
 	} else if (t->primary_is_wiped) {

@@ -315,6 +315,13 @@ void status_follow_advice(struct node *n)
 			trace("the operator ignores the warning");
 			tree_waive(w, c->trees[0]);
 		}
+		/* The advice is only for a source that is the old store. */
+		if (c->verb == VERB_REJOIN &&
+		    c->trees[0]->primary == SITE_EAST &&
+		    strstr(p->output, "the target may have taken over") !=
+			NULL) {
+			return;
+		}
 		w->counts->advice_followed++;
 		command_run(w, c);
 	}
