@@ -38,6 +38,7 @@
 	X(released)         \
 	X(mark)             \
 	X(mark_ms)          \
+	X(mark_is_record)   \
 	X(accepted_mark)    \
 	X(accepted_mark_ms) \
 	X(source) X(source_index) X(accepted_source) X(forgotten)

@@ -225,7 +225,8 @@ struct state_doubt {
 	uint64_t mark_ms;
 	uint64_t accepted_mark;
 	uint64_t accepted_mark_ms;
-	uint64_t forgotten; /* the generation of the last --forget */
+	uint64_t mark_is_record; /* of a state file; no store has the mark */
+	uint64_t forgotten;	 /* the generation of the last --forget */
 
 	/* The source after it went back: a hash of its identity, or 0, and its
 	 * index. `accepted_source` lasts until the next reconcile has ended. */

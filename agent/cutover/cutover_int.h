@@ -496,6 +496,9 @@ enum cutover_result failover_check_count(struct cutover *c);
 /* ---- rejoin.c ---- */
 
 /* Does a store wait to rejoin? Repeats if it is not the expected one. */
+/* Has the mirror taken over from a store that may be the primary, under another
+ * name? A route that was released from that doubt runs, and says no. */
+bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror);
 enum cutover_result rejoin_check_record(struct cutover *c);
 void rejoin_begin_adopt(struct cutover *c);
 void rejoin_begin_look(struct cutover *c);

@@ -53,8 +53,9 @@ static int name_stores(struct keeper *k, const struct agent_route *r)
 	return KV_OK;
 }
 
-/* The route that runs knows the identities of its stores. */
-static void take_identities(struct keeper *k)
+/* The route that runs knows the identities of its stores, and may have a former
+ * record from the journal. */
+static void learn_from_route(struct keeper *k)
 {
 	bool back = state_cut_runs_back(&k->cut->row);
 	const struct agent_route *r =
@@ -68,6 +69,9 @@ static void take_identities(struct keeper *k)
 			memcpy(k->stores.at.marks.identity[side], identity,
 			       STORE_IDENTITY_MAX);
 		}
+	}
+	if (r != NULL && !back) {
+		marks_note_former(&k->stores.at.marks, &r->at.marks.former);
 	}
 }
 
@@ -85,7 +89,7 @@ int keeper_open_stores(struct keeper *k, const struct agent_route *r)
 		}
 	}
 	agent_marks_update(&s->at, &s->conf);
-	take_identities(k);
+	learn_from_route(k);
 	return KV_OK;
 }
 

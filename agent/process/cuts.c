@@ -7,6 +7,7 @@
  *        any route between the same stores: the record counts as a mark
  */
 #include <inttypes.h>
+#include <stdio.h>
 
 #include "agent/process/agent_int.h"
 #include "agent/route/fingerprint.h"
@@ -227,30 +228,79 @@ static bool is_former(const struct agent_cut *cut)
 	return strstr(cut->name, FORMER) != NULL;
 }
 
-/* Does it say that the route's source has handed over to its earlier target? */
-static bool is_former_of(const struct agent_cut *cut,
-			 const struct conf_route *conf, const struct marks *m)
+/* Was it the record of a route of this name, before a store was changed? */
+static bool is_former_of(const struct agent_cut *cut, const char *name)
 {
-	const struct state_cut *row = &cut->row;
-	size_t n = strlen(conf->name);
-	char *stores, *filters;
-	bool keeps_source;
+	size_t n = strlen(name);
 
-	if (strncmp(cut->name, conf->name, n) != 0 ||
-	    strncmp(cut->name + n, FORMER, strlen(FORMER)) != 0) {
+	return strncmp(cut->name, name, n) == 0 &&
+	       strncmp(cut->name + n, FORMER, strlen(FORMER)) == 0;
+}
+
+/* May it be a record of this route, from before a store got a new address? The
+ * route may have been renamed in the same edit. `stores`: its fingerprint. */
+static bool may_be_of_route(struct agent *a, const struct agent_cut *cut,
+			    const char *name, struct slice stores)
+{
+	struct slice saved;
+
+	if (cut->row.stores == NULL || agent_find(a, cut->name) != NULL) {
 		return false;
 	}
-	if (row->cut_ms == 0 || row->back || row->finished_ms != 0 ||
-	    row->stores == NULL) {
-		return false;
+	saved = slice_str(cut->row.stores);
+	if (is_former_of(cut, name)) {
+		return fingerprint_same_side(saved, stores, "source");
 	}
-	route_fingerprint(conf, m->tree[MARK_SOURCE], m->tree[MARK_TARGET],
-			  &stores, &filters);
-	keeps_source = fingerprint_same_side(slice_str(row->stores),
-					     slice_str(stores), "source");
+	return fingerprint_one_has_moved(saved, stores);
+}
+
+static bool makes_target_primary(const struct state_cut *row)
+{
+	return row->cut_ms != 0 && !row->back && row->finished_ms == 0;
+}
+
+/* Sets m->from to the record's source, unless that is the route's. */
+static void name_other_source(const struct agent_cut *cut, const char *stores,
+			      struct mark *m)
+{
+	char *uri;
+
+	if (fingerprint_same_side(slice_str(cut->row.stores), slice_str(stores),
+				  "source")) {
+		return;
+	}
+	uri = fingerprint_uri(cut->row.stores, "source");
+	(void)snprintf(m->from, sizeof m->from, "%s", uri);
+	kv_free(uri);
+}
+
+/* Sets marks.former, if the newest such record makes the target primary. */
+static void find_former(struct agent_marks *at, const struct conf_route *conf)
+{
+	const struct agent_cut *newest = NULL;
+	char *stores, *filters;
+	struct mark former;
+
+	route_fingerprint(conf, at->marks.tree[MARK_SOURCE],
+			  at->marks.tree[MARK_TARGET], &stores, &filters);
+	for (const struct agent_cut *cut = NULL;
+	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
+		bool is_newer = newest == NULL ||
+				cut->row.generation >= newest->row.generation;
+
+		if (is_newer && may_be_of_route(at->agent, cut, conf->name,
+						slice_str(stores))) {
+			newest = cut;
+		}
+	}
+	if (newest != NULL && makes_target_primary(&newest->row)) {
+		former = agent_cut_mark(newest);
+		former.is_of_other_route = !is_former_of(newest, conf->name);
+		name_other_source(newest, stores, &former);
+		marks_note_former(&at->marks, &former);
+	}
 	kv_free(stores);
 	kv_free(filters);
-	return keeps_source;
 }
 
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
@@ -263,10 +313,6 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
 		struct mark m = agent_cut_mark(cut);
 
-		if (m.generation >= at->marks.former.generation &&
-		    is_former_of(cut, conf, &at->marks)) {
-			at->marks.former = m;
-		}
 		if (agent_cut_matches(cut, conf, &at->marks, &side) &&
 		    is_better(at, cut, &m, &newest)) {
 			best = cut;
@@ -277,6 +323,9 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	at->record_of = best;
 	at->marks.record[primary] = newest;
 	at->marks.record[mark_other(primary)] = (struct mark){0};
+	if (agent_next_cut(at->agent, NULL) != NULL) {
+		find_former(at, conf);
+	}
 }
 
 void agent_update_records(struct agent *a)

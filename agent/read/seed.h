@@ -99,8 +99,10 @@ struct seed {
 
 	/* Counters of this pass, in keys. */
 	uint64_t scanned;
-	uint64_t bare;		  /* scanned without a value that was needed */
-	uint64_t deletes;	  /* mirrored, missing at the source */
+	uint64_t
+	    at_target;	  /* of these, keys of the route that the target has */
+	uint64_t bare;	  /* scanned without a value that was needed */
+	uint64_t deletes; /* mirrored, missing at the source */
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	struct lasting lasting;
 	struct dropped dropped; /* goes on counting after the scan */

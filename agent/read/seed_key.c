@@ -428,6 +428,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	}
 	s->scanned++;
 	s->env->counts.scanned++;
+	s->at_target += item->target != NULL && !item->outside;
 	if ((item->target != NULL || item->left_out) && s->writes != NULL) {
 		s->writes->in_gap = false;
 	}

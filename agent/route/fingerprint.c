@@ -316,6 +316,36 @@ bool fingerprint_same_side(struct slice saved, struct slice now,
 	return same_stores(side_of(saved, side), side_of(now, side), false);
 }
 
+/* Takes the next field that is no part of an address. */
+static bool take_unless_address(struct slice *text, struct field *f)
+{
+	while (take_field(text, f)) {
+		if (!is_endpoint(f) && !is_named(f, "path")) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool same_but_for_addresses(struct slice saved, struct slice now)
+{
+	struct field a, b;
+
+	while (take_unless_address(&saved, &a)) {
+		if (!take_unless_address(&now, &b) || !same_field(&a, &b)) {
+			return false;
+		}
+	}
+	return !take_unless_address(&now, &b);
+}
+
+bool fingerprint_one_has_moved(struct slice saved, struct slice now)
+{
+	return same_but_for_addresses(saved, now) &&
+	       fingerprint_same_side(saved, now, "source") !=
+		   fingerprint_same_side(saved, now, "target");
+}
+
 bool fingerprint_same_in_target(struct slice saved, struct slice now)
 {
 	return same_stores(saved, now, true);

@@ -46,6 +46,9 @@ bool fingerprint_same(struct slice saved, struct slice now);
 bool fingerprint_same_side(struct slice saved, struct slice now,
 			   const char *side);
 
+/* Is one store the same, and has only the address of the other one changed? */
+bool fingerprint_one_has_moved(struct slice saved, struct slice now);
+
 /* As fingerprint_same, for a text that was read from the target itself, which
  * another agent may reach at other addresses. */
 bool fingerprint_same_in_target(struct slice saved, struct slice now);

@@ -24,7 +24,7 @@ static bool is_about_former_target(const struct route *r)
 {
 	const struct mark *mark = env_stranger(&r->env);
 
-	return mark->there && mark->key[0] == '\0';
+	return mark_is_record(mark) && mark->from[0] == '\0';
 }
 
 static void explain_mark(const struct route *r, const char *counts, char *text,
@@ -33,25 +33,26 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 	const struct mark *mark = env_stranger(&r->env);
 	const char *route =
 	    r->env.marks != NULL ? r->env.marks->route : r->p.conf->name;
+	/* A standby may lack the record. */
+	bool needs_leader = mark_is_record(mark) && r->p.conf->ha_ttl_ms != 0;
+	const char *where = needs_leader ? " (at the leader)" : "";
 
 	if (is_about_former_target(r)) {
-		/* A standby may lack the record that shows it. */
 		(void)snprintf(text, cap,
 			       "the source has handed over to the route's "
 			       "previous target, and this target may be that "
 			       "store at a new address; %s; if it is, run "
 			       "kvmirror failover %s --rejoin%s",
-			       counts, ROUTE_WORD(route),
-			       r->p.conf->ha_ttl_ms != 0 ? " (at the leader)"
-							 : "");
+			       counts, ROUTE_WORD(route), where);
 		return;
 	}
 	(void)snprintf(text, cap,
-		       "the target has taken over from %.120s, and the source "
+		       "the target %s taken over from %.120s, and the source "
 		       "may be that old store under another name; %s; if it is "
-		       "the old store, run kvmirror failover %s --rejoin",
+		       "the old store, run kvmirror failover %s --rejoin%s",
+		       mark->way == MARK_PENDING ? "may have" : "has",
 		       mark->there ? mark->from : "another store", counts,
-		       ROUTE_WORD(route));
+		       ROUTE_WORD(route), where);
 }
 
 static void explain(const struct route *r, char *text, size_t cap)
@@ -75,6 +76,16 @@ static void explain(const struct route *r, char *text, size_t cap)
 	    r->p.follow
 		? ""
 		: "; check the source, or copy it with --rollback follow");
+}
+
+void route_recall_doubt(struct route *r)
+{
+	struct mark record = doubt_record(&r->env.pos.cp.doubt);
+
+	if (r->env.marks != NULL) {
+		marks_note_former(r->env.marks, &record);
+	}
+	route_show_doubt(r);
 }
 
 void route_show_doubt(struct route *r)
@@ -173,9 +184,9 @@ bool route_end_count(struct route *r)
 	}
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
-	/* A target without values of its own is simply a new one. */
+	/* An empty target is simply a new one. */
 	if (d->cause == STATE_DOUBT_MARK && is_about_former_target(r) &&
-	    d->overwrites + d->deletes == 0) {
+	    r->seed.at_target == 0) {
 		doubt_release(d);
 	}
 	if (r->p.dry_run) {

@@ -319,6 +319,8 @@ void route_conclude_check(struct route *r, struct stage_facts *f);
 void route_judge_doubt(struct route *r, struct stage_facts *f);
 /* Makes r->held agree with the checkpoint's doubt. */
 void route_show_doubt(struct route *r);
+/* Call this when the checkpoint is loaded. */
+void route_recall_doubt(struct route *r);
 void route_begin_count(struct route *r);
 /* For each decision of a scan that writes nothing. */
 void route_count_decision(struct route *r, const struct seed_decision *d);

@@ -261,7 +261,7 @@ static void take_over(struct route *r, struct route_load *l)
 	lag_loaded(&r->lag, &l->before);
 	verifier_loaded(&r->verify);
 	route_steer_loaded(r);
-	route_show_doubt(r);
+	route_recall_doubt(r);
 	if (l->match == STATE_ROUTE_STORES) {
 		LOG_WARN("the stores are not the same as before: starting a "
 			 "new ledger",

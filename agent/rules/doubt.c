@@ -26,14 +26,21 @@ bool doubt_is_new_mark(const struct state_doubt *d, const struct mark *mark)
 	       !is_same_switch(mark, d->accepted_mark, d->accepted_mark_ms);
 }
 
-/* An older version has run the route beside the marks that are there. */
-static void inherit(struct state_doubt *d, const struct doubt_facts *f)
+static void accept_mark(struct state_doubt *d, const struct mark *mark)
 {
-	d->forgotten = f->forgotten;
-	if (f->stranger->there) {
-		d->accepted_mark = f->stranger->generation;
-		d->accepted_mark_ms = f->stranger->time_ms;
+	if (doubt_is_new_mark(d, mark)) {
+		d->accepted_mark = mark->generation;
+		d->accepted_mark_ms = mark->time_ms;
 	}
+}
+
+struct mark doubt_record(const struct state_doubt *d)
+{
+	return (struct mark){.there = d->cause == STATE_DOUBT_MARK &&
+				      d->mark_is_record != 0,
+			     .generation = d->mark,
+			     .time_ms = d->mark_ms,
+			     .way = MARK_WAITING};
 }
 
 static void judge_mark(struct state_doubt *d, const struct mark *mark)
@@ -44,6 +51,7 @@ static void judge_mark(struct state_doubt *d, const struct mark *mark)
 	}
 	d->mark = mark->generation;
 	d->mark_ms = mark->time_ms;
+	d->mark_is_record = mark_is_record(mark);
 }
 
 /* ---- a source that went back ---- */
@@ -88,8 +96,16 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 {
 	const struct mark *mark = f->stranger;
 
+	/* An older version has run the route beside the marks that are there.
+	 */
 	if (d->known == 0 && f->has_run) {
-		inherit(d, f);
+		d->forgotten = f->forgotten;
+		accept_mark(d, mark);
+	}
+	/* A route that has run is no other route under a new name. */
+	if (mark->is_of_other_route && f->has_run &&
+	    d->cause != STATE_DOUBT_MARK) {
+		accept_mark(d, mark);
 	}
 	d->known = 1;
 	if (f->forgotten > d->forgotten) {

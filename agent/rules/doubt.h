@@ -33,6 +33,10 @@ struct doubt_facts {
 /* Is the mark there, and not accepted? */
 bool doubt_is_new_mark(const struct state_doubt *d, const struct mark *mark);
 
+/* The record that is the cause, if one is. An agent that takes over the journal
+ * may not have it in its own state file. */
+struct mark doubt_record(const struct state_doubt *d);
+
 /* Sets d->cause. */
 void doubt_judge(struct state_doubt *d, const struct doubt_facts *f);
 /* A comparison has counted the keys that a reconcile would overwrite and

@@ -54,7 +54,13 @@ struct mark {
 	enum mark_kind kind;
 	char key[MARK_KEY_MAX]; /* "": it is a record of the state file */
 	struct store_version version;
+	bool is_of_other_route; /* a record under another name */
 };
+
+static inline bool mark_is_record(const struct mark *m)
+{
+	return m->there && m->key[0] == '\0';
+}
 
 /* What one of a route's stores has. Of each sort, the newest one is kept. */
 struct mark_findings {

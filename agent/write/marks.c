@@ -212,6 +212,14 @@ static void note_error(struct mark_read *r, const struct mark_scan *s)
 	}
 }
 
+void marks_note_former(struct marks *m, const struct mark *record)
+{
+	if (record->there &&
+	    (!m->former.there || record->generation > m->former.generation)) {
+		m->former = *record;
+	}
+}
+
 /* A stored mark says more than marks.former, but must not rank below it. */
 static void add_former(struct mark_read *r)
 {

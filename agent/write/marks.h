@@ -47,9 +47,8 @@ struct marks {
 	void (*found_news)(struct marks *m);
 	char identity[2][STORE_IDENTITY_MAX]; /* of `tree`; "": unknown */
 	struct mark record[2];
-	/* The record that the route had before its target was changed, if the
-	 * source was the old store then. It counts like a stranger's mark: the
-	 * target may be that primary, at a new address. */
+	/* The record of a switch that may be the route's own, from before one
+	 * of its stores got a new address. It counts like a stranger's mark. */
 	struct mark former;
 	bool checked; /* marks_check has had a result */
 
@@ -68,6 +67,9 @@ static inline bool marks_have_record(const struct marks *m)
 {
 	return m->record[MARK_SOURCE].there || m->record[MARK_TARGET].there;
 }
+
+/* Makes `record` the former one, unless that is newer. */
+void marks_note_former(struct marks *m, const struct mark *record);
 
 /* May the route write without another check? */
 bool marks_are_fresh(const struct marks *m);

@@ -54,7 +54,7 @@ enum cutover_result failover_check_record(struct cutover *c)
 	bool is_primary = has_switched ? now.side == cutover_side(c) : back;
 
 	/* The other store may have taken over since, under another name. */
-	if (c->keeper.ask.has_stranger[mark_other(cutover_side(c))]) {
+	if (rejoin_is_in_doubt(c, mark_other(cutover_side(c)))) {
 		is_primary = false;
 	}
 	if (has_switched && is_primary && now.way == MARK_WAITING) {

@@ -26,14 +26,12 @@ static enum mark_side mirror_side(const struct state_cut *record)
 	return record->cut_ms != 0 && !record->back ? MARK_SOURCE : MARK_TARGET;
 }
 
-/* Has the mirror taken over from a store that may be the primary, under another
- * name? A route that was released from that doubt runs, and says no. */
-static bool is_in_doubt(const struct cutover *c)
+bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
 	struct route_status st;
 
-	if (!c->keeper.ask.has_stranger[mirror_side(record_of(c))]) {
+	if (!c->keeper.ask.has_stranger[mirror]) {
 		return false;
 	}
 	if (agent_way_back(r) != NULL) {
@@ -55,7 +53,7 @@ enum cutover_result rejoin_check_record(struct cutover *c)
 		return cutover_abort(c, CUTOVER_ABORTED,
 				     "route %s no longer exists", c->name);
 	}
-	c->failover.adopts = is_in_doubt(c);
+	c->failover.adopts = rejoin_is_in_doubt(c, mirror_side(record_of(c)));
 	if (c->failover.adopts) {
 		now = (struct primary_status){.side = mirror_side(record_of(c)),
 					      .way = MARK_WAITING};

@@ -1,5 +1,7 @@
 /* test_notices.c: the direction outlasts backups, clocks, damaged marks and
  * changed configurations, and the old direction stops at once. */
+#include <stdio.h>
+
 #include "story.h"
 
 #define NOTICES "/.kvmirror/notices"
@@ -329,11 +331,90 @@ static void a_primary_that_moves_without_its_mark_waits(void **state KV_UNUSED)
 	assert_true(has(east, "/app/a", "production"));
 }
 
+static void expect_no_write(struct machine *m)
+{
+	uint64_t keys = count_keys(west, "/app/", "");
+
+	start_agent(m);
+	pass_time(30 * SECONDS);
+	run(m, "status", 0, "--rejoin");
+	assert_int_equal(count_keys(west, "/app/", ""), keys);
+}
+
+static void so_does_one_that_only_lacks_keys(void **state KV_UNUSED)
+{
+	replace_primary();
+	put(west, "/app/a", "1");
+	expect_no_write(host_a);
+}
+
+static void rename_and_move(const char *source, const char *target)
+{
+	char conf[128];
+
+	replace_primary();
+	put(west, "/app/a", "production");
+	fake_restore_moment(east, (struct fake_moment){0}, true);
+	put(east, "/app/old", "1");
+	(void)snprintf(conf, sizeof conf,
+		       "routes:\n- {name: dr, source: 'fake://%s/app', "
+		       "target: 'fake://%s/app'}\n",
+		       source, target);
+	machine_write_conf(host_a, conf);
+	expect_no_write(host_a);
+	run(host_a, "failover dr --rejoin", 0, "");
+	assert_true(has(east, "/app/a", "production"));
+}
+
+static void so_does_a_renamed_route_with_a_moved_target(void **state KV_UNUSED)
+{
+	rename_and_move("east:1", "west:2");
+}
+
+static void so_does_a_renamed_route_with_a_moved_source(void **state KV_UNUSED)
+{
+	rename_and_move("east:2", "west:1");
+}
+
+static void so_does_a_leader_without_the_record(void **state KV_UNUSED)
+{
+	replace_primary();
+	put(west, "/app/a", "production");
+	machine_write_conf(
+	    host_a, HA APP_BETWEEN("fake://east:1/app", "fake://west:2/app"));
+	machine_write_conf(
+	    host_b, HA APP_BETWEEN("fake://east:1/app", "fake://west:2/app"));
+	expect_no_write(host_a);
+	kill_agent(host_a);
+	expect_no_write(host_b);
+	run(host_b, "failover app --rejoin", 0, "");
+	mirrors_from(host_b, "app", west);
+	assert_true(has(east, "/app/a", "production"));
+}
+
+static void a_second_forget_protects_like_the_first(void **state KV_UNUSED)
+{
+	struct fake_moment rehearsal;
+
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	rehearsal = back_up(west);
+	run(host_a, "cutover app --forget", 0, "");
+	run(host_a, "cutover app --forget", 0, "");
+	kill_agent(host_a);
+	fake_restore_moment(west, rehearsal, true);
+	machine_write_conf(
+	    host_a, APP_BETWEEN("fake://east:1/app", "fake://west:2/app"));
+	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
+}
+
 static void an_empty_target_is_a_new_one(void **state KV_UNUSED)
 {
 	replace_primary();
 	start_agent(host_a);
 	mirrors_from(host_a, "app", east);
+	run(host_a, "failover app --back", 1, "primary already");
 }
 
 /* The old store has a new identity and address, and the record is lost. */
@@ -571,6 +652,11 @@ int main(int argc, char **argv)
 	    STORY(a_route_with_other_stores_is_a_new_one),
 	    STORY(the_way_back_follows_a_primary_that_moves),
 	    STORY(a_primary_that_moves_without_its_mark_waits),
+	    STORY(so_does_one_that_only_lacks_keys),
+	    STORY(so_does_a_renamed_route_with_a_moved_target),
+	    STORY(so_does_a_renamed_route_with_a_moved_source),
+	    STORY(so_does_a_leader_without_the_record),
+	    STORY(a_second_forget_protects_like_the_first),
 	    STORY(an_empty_target_is_a_new_one),
 	    STORY(a_route_in_doubt_can_rejoin),
 	    STORY(a_route_in_doubt_can_rejoin_with_ha),
