@@ -94,7 +94,10 @@ void values_note_orphans(struct walk *w)
 void values_note_restore(struct walk *w, enum site_world side)
 {
 	for (size_t i = 1; i < w->n_values; i++) {
-		if (w->values[i].tree->primary == side && is_at(w, i, side)) {
+		const struct tree *t = w->values[i].tree;
+		bool may_be_source = t->primary == side || t->is_undecided;
+
+		if (may_be_source && is_at(w, i, side)) {
 			w->values[i].restored_at = w->site.worlds[side].index;
 		}
 	}

@@ -29,6 +29,7 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...)
 
 /* One write of kvmirror to a key of a tree. */
 struct write {
+	enum site_world side;
 	struct tree *tree;
 	size_t key;
 	const struct fake_key *stored;
@@ -149,17 +150,17 @@ bool tree_has_reused_index(const struct walk *w, const struct tree *t)
 	return has_reused_index(w, t, t->primary);
 }
 
-/* The primary has lost the value in a restore, and its index has caught up.
+/* The source has lost the value in a restore, and its index has caught up.
  * Unless its history shows that, it looks like ordinary changes. */
 static bool seems_superseded(const struct walk *w, const struct write *x)
 {
-	const struct fake_world *primary = &w->site.worlds[x->tree->primary];
+	const struct fake_world *source = &w->site.worlds[other_side(x->side)];
 	uint64_t restored_at = w->values[x->old_value].restored_at;
 
 	if (restored_at != 0 && tree_has_reused_index(w, x->tree)) {
 		return true;
 	}
-	return !primary->kind.at && IN(1, restored_at, primary->index);
+	return !source->kind.at && IN(1, restored_at, source->index);
 }
 
 static void check_not_lost(struct walk *w, const struct write *x)
@@ -183,7 +184,7 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 {
 	struct walk *w = ctx;
 	enum site_world side = (enum site_world)(world - w->site.worlds);
-	struct write x = {.stored = key};
+	struct write x = {.side = side, .stored = key};
 
 	if (key == NULL || (fake_is_meta(key->key) && !is_mark_key(key->key))) {
 		return;
