@@ -75,7 +75,8 @@ json_t *api_body(struct web_request *q, const char *const *members)
 
 void api_reload(struct api_call *c)
 {
-	json_t *answer = json_pack("{s:b, s:{}}", "ok", 1, "routes");
+	json_t *answer =
+	    json_pack("{s:b, s:{}, s:{}}", "ok", 1, "routes", "store_change");
 	struct kv_err err = {0};
 
 	if (c->api->reload == NULL) {

@@ -369,8 +369,12 @@ char *admin_route_path(const char *route, const char *what)
 {
 	char *path =
 	    append_escaped(kv_strdup("/api/v1/routes/"), slice_str(route));
-	char *longer = kv_asprintf("%s/%s", path, what);
+	char *longer;
 
+	if (what == NULL) {
+		return path;
+	}
+	longer = kv_asprintf("%s/%s", path, what);
 	kv_free(path);
 	return longer;
 }

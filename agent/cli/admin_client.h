@@ -66,7 +66,7 @@ int admin_client_get(struct admin_client *c, const char *path, json_t **out,
 int admin_client_post(struct admin_client *c, const char *path, json_t *body,
 		      json_t **out, struct kv_err *err) KV_MUSTCHECK;
 
-/* "/api/v1/routes/ROUTE/WHAT". Free it with kv_free. */
+/* "/api/v1/routes/ROUTE/WHAT"; `what` may be NULL. Free it with kv_free. */
 char *admin_route_path(const char *route, const char *what) KV_MUSTCHECK;
 /* Adds "&NAME=VALUE", or "?NAME=VALUE", to a path and frees `path`. */
 char *admin_with(char *path, const char *name, struct slice value) KV_MUSTCHECK;

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/cli/admin_client.h"
+#include "agent/cli/ctl_reload.h"
 #include "agent/cli/out.h"
 #include "agent/cli/status_int.h"
 #include "state/state.h"
@@ -174,27 +175,6 @@ static int give_order(struct admin_client *c, const struct cli_args *a,
 	return status;
 }
 
-static void show_reload(struct out *o, const json_t *answer)
-{
-	json_t *routes = json_object_get(answer, "routes"), *names, *name;
-	const char *what;
-	size_t i;
-
-	out_text(o, "%s has %schanged%s\n",
-		 json_string_value(json_object_get(answer, "file")),
-		 json_is_true(json_object_get(answer, "file_changed")) ? ""
-								       : "not ",
-		 json_object_size(routes) == 0 ? "; no route is affected" : "");
-	json_object_foreach(routes, what, names)
-	{
-		json_array_foreach(names, i, name)
-		{
-			out_text(o, "  %s: %s\n", what,
-				 json_string_value(name));
-		}
-	}
-}
-
 static void show_answer(struct out *o, const struct cli_args *a,
 			const json_t *answer)
 {
@@ -208,7 +188,7 @@ static void show_answer(struct out *o, const struct cli_args *a,
 		status_print_limits(o, route);
 		status_print_left_out(o, route);
 	} else if (json_is_string(json_object_get(answer, "file"))) {
-		show_reload(o, answer);
+		reload_show(o, answer);
 	}
 }
 
@@ -276,6 +256,7 @@ int cmd_ctl(const struct cli *cli, struct cli_args *args)
 		   give_order(&c, args, order, &answer, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
+		reload_await_stores(&c, answer);
 		show_answer(&o, args, answer);
 	}
 	json_decref(answer);

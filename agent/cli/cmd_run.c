@@ -119,6 +119,27 @@ static void note(struct run *run, const char *what, const struct agent_route *r)
 				    json_string(agent_conf(r)->name));
 }
 
+/* Notes for `ctl reload` which stores of a route it has changed. The route has
+ * yet to find out what they are. */
+static void note_stores(struct run *run, const struct step *s)
+{
+	bool source, target;
+
+	if (run->answer == NULL || s->old == NULL || s->fresh == NULL) {
+		return;
+	}
+	source = agent_store_differs(s->old, s->fresh, AGENT_SOURCE);
+	target = agent_store_differs(s->old, s->fresh, AGENT_TARGET);
+	if (source || target) {
+		(void)json_object_set_new(
+		    json_object_get(run->answer, "store_change"),
+		    agent_conf(s->fresh)->name,
+		    json_pack("{s:s?, s:s?}", "source",
+			      source ? "unknown" : NULL, "target",
+			      target ? "unknown" : NULL));
+	}
+}
+
 /* Starts the routes that the reload has opened. All that it removed or changed
  * are closed. */
 static void start_fresh(struct run *run)
@@ -248,6 +269,9 @@ static void apply_steps(struct run *run, struct step *steps,
 	size_t n = conf->n_routes;
 
 	ERGO(n > 0, steps != NULL);
+	for (size_t i = 0; i < n; i++) {
+		note_stores(run, &steps[i]);
+	}
 	close_gone(run);
 	for (size_t i = 0; i < n; i++) {
 		agent_rank(steps[i].same ? steps[i].old : steps[i].fresh,

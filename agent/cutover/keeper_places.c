@@ -114,13 +114,30 @@ static bool keeps_primary(const struct keeper *k)
 				     row->back ? "source" : "target");
 }
 
+/* Are the stores that have a new address those of the record? Only the ledger
+ * of a way back can show that. */
+static enum sameness proof_of_stores(const struct keeper *k)
+{
+	const struct agent_route *back = agent_find(k->agent, k->cut->back);
+
+	if (!k->stores.at.marks.record_needs_proof) {
+		return SAMENESS_NEW;
+	}
+	if (back == NULL || back->at.marks.proof == SAMENESS_UNCHANGED) {
+		return SAMENESS_UNKNOWN;
+	}
+	return back->at.marks.proof;
+}
+
 bool keeper_plan_new_stores(struct keeper *k)
 {
+	enum sameness proof = proof_of_stores(k);
 	const struct state_cut *row = &k->cut->row;
 	const char *stores = k->stores.fingerprint;
 	struct keeper_switch *next = &k->next;
 
-	if (row->stores == NULL || strcmp(row->stores, stores) == 0) {
+	if (row->stores == NULL || strcmp(row->stores, stores) == 0 ||
+	    proof == SAMENESS_UNKNOWN) {
 		return false;
 	}
 	*next = (struct keeper_switch){.record = *row, .marked = true};
@@ -128,6 +145,9 @@ bool keeper_plan_new_stores(struct keeper *k)
 	k->again = true;
 	if (fingerprint_same(slice_str(row->stores), slice_str(stores))) {
 		return true; /* members of a cluster come and go */
+	}
+	if (proof == SAMENESS_SAME) {
+		return true;
 	}
 	if (keeps_primary(k)) {
 		next->record.waiting = row->cut_ms != 0;

@@ -228,13 +228,19 @@ static bool may_follow(const struct keeper *k)
 
 static bool may_restore(const struct keeper *k)
 {
-	return !k->agent->p.idle && keeper_now(k) >= k->restore_ms;
+	if (k->agent->p.idle || k->stores.at.marks.record_needs_proof) {
+		return false;
+	}
+	return keeper_now(k) >= k->restore_ms;
 }
 
 static bool may_notify(const struct keeper *k, enum mark_side side)
 {
 	/* A command without an agent writes only the notices of its switch. */
 	if (k->agent->p.idle && k->ask == NULL && !k->has_switched) {
+		return false;
+	}
+	if (k->ask == NULL && k->stores.at.marks.record_needs_proof) {
 		return false;
 	}
 	return keeper_now(k) >= k->side[side].notify_ms;

@@ -165,6 +165,10 @@ const struct conf_route *agent_conf(const struct agent_route *r);
 /* The URI of its source or target, without secrets. */
 enum agent_side { AGENT_SOURCE, AGENT_TARGET };
 const char *agent_uri(const struct agent_route *r, enum agent_side side);
+/* Do two open routes have different trees at this side, or no server in common?
+ * False if either is not open. */
+bool agent_store_differs(const struct agent_route *a,
+			 const struct agent_route *b, enum agent_side side);
 /* What the files of replaced values are named after, or NULL. */
 const char *agent_saves_beside(const struct agent *a);
 /* As route_status. A route whose stores are not open yet is in BACKOFF, with

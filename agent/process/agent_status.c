@@ -155,6 +155,16 @@ const char *agent_uri(const struct agent_route *r, enum agent_side side)
 	return r->uris[side];
 }
 
+bool agent_store_differs(const struct agent_route *a,
+			 const struct agent_route *b, enum agent_side side)
+{
+	if (a->route == NULL || b->route == NULL) {
+		return false;
+	}
+	return !route_has_same_store(
+	    a->route, b->route, side == AGENT_SOURCE ? "source" : "target");
+}
+
 int64_t agent_state_number(const struct agent_route *r)
 {
 	return r->route == NULL ? 0 : route_env_of(r->route)->route;

@@ -181,32 +181,62 @@ void agent_marks_close(struct agent_marks *at)
 	*at = (struct agent_marks){0};
 }
 
+enum record_fit {
+	FIT_NONE,
+	FIT_SURE,
+	FIT_IF_MOVED /* a store has a new address; see marks.proof */
+};
+
+/* `turned`: the route runs in the direction of the record's way back. */
+static enum record_fit fit_one_way(const struct agent_cut *cut,
+				   const struct conf_route *conf,
+				   const struct marks *m, bool turned)
+{
+	bool is_own = strcmp(conf->name, turned ? cut->back : cut->name) == 0;
+	enum record_fit fit = FIT_NONE;
+	char *stores, *filters;
+	struct slice saved;
+
+	if (cut->row.stores == NULL) {
+		return is_own ? FIT_SURE : FIT_NONE;
+	}
+	saved = slice_str(cut->row.stores);
+	route_fingerprint(conf, m->tree[turned], m->tree[!turned], &stores,
+			  &filters);
+	if (fingerprint_same(saved, slice_str(stores))) {
+		fit = FIT_SURE;
+	} else if (is_own && state_cut_runs_back(&cut->row) &&
+		   fingerprint_same_trees(saved, slice_str(stores))) {
+		fit = FIT_IF_MOVED;
+	}
+	kv_free(stores);
+	kv_free(filters);
+	return fit;
+}
+
+/* Sets *side like agent_cut_matches. */
+static enum record_fit fit_of(const struct agent_cut *cut,
+			      const struct conf_route *conf,
+			      const struct marks *m, enum mark_side *side)
+{
+	for (int turned = 0; agent_cut_mark(cut).there && turned <= 1;
+	     turned++) {
+		enum record_fit fit = fit_one_way(cut, conf, m, turned == 1);
+
+		if (fit != FIT_NONE) {
+			*side = cut->row.back == (turned == 0) ? MARK_SOURCE
+							       : MARK_TARGET;
+			return fit;
+		}
+	}
+	return FIT_NONE;
+}
+
 bool agent_cut_matches(const struct agent_cut *cut,
 		       const struct conf_route *conf, const struct marks *m,
 		       enum mark_side *side)
 {
-	for (int turned = 0; agent_cut_mark(cut).there && turned <= 1;
-	     turned++) {
-		bool same =
-		    strcmp(conf->name, turned ? cut->back : cut->name) == 0;
-		char *stores, *filters;
-
-		if (cut->row.stores != NULL) {
-			route_fingerprint(conf, m->tree[turned],
-					  m->tree[1 - turned], &stores,
-					  &filters);
-			same = fingerprint_same(slice_str(cut->row.stores),
-						slice_str(stores));
-			kv_free(stores);
-			kv_free(filters);
-		}
-		if (same) {
-			*side = cut->row.back == (turned == 0) ? MARK_SOURCE
-							       : MARK_TARGET;
-			return true;
-		}
-	}
-	return false;
+	return fit_of(cut, conf, m, side) != FIT_NONE;
 }
 
 /* Is the record `m` of `cut` to be preferred to `best`? Records of schema 8 all
@@ -308,19 +338,22 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	const struct agent_cut *best = NULL;
 	enum mark_side side, primary = MARK_TARGET;
 	struct mark newest = {0};
+	bool needs_proof = false;
 
 	for (struct agent_cut *cut = NULL;
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
 		struct mark m = agent_cut_mark(cut);
+		enum record_fit fit = fit_of(cut, conf, &at->marks, &side);
 
-		if (agent_cut_matches(cut, conf, &at->marks, &side) &&
-		    is_better(at, cut, &m, &newest)) {
+		needs_proof = needs_proof || fit == FIT_IF_MOVED;
+		if (fit != FIT_NONE && is_better(at, cut, &m, &newest)) {
 			best = cut;
 			newest = m;
 			primary = side;
 		}
 	}
 	at->record_of = best;
+	at->marks.record_needs_proof = needs_proof;
 	at->marks.record[primary] = newest;
 	at->marks.record[mark_other(primary)] = (struct mark){0};
 	if (agent_next_cut(at->agent, NULL) != NULL) {

@@ -266,6 +266,20 @@ static void add_errors(json_t *object, const struct report_status *s)
 	json_add_text(part, "error", o->error.text);
 }
 
+static void add_store_change(json_t *object, const enum sameness sameness[2])
+{
+	json_t *part;
+
+	if (sameness[0] == SAMENESS_UNCHANGED &&
+	    sameness[1] == SAMENESS_UNCHANGED) {
+		json_add_text(object, "store_change", NULL);
+		return;
+	}
+	part = json_add_object(object, "store_change");
+	json_add_text(part, "source", sameness_name(sameness[0]));
+	json_add_text(part, "target", sameness_name(sameness[1]));
+}
+
 json_t *status_json(const struct report_status *s)
 {
 	const struct route_status *r = &s->route;
@@ -278,6 +292,7 @@ json_t *status_json(const struct report_status *s)
 	add_ha(object, s);
 	json_add_text(object, "source", s->source);
 	json_add_text(object, "target", s->target);
+	add_store_change(object, r->sameness);
 	add_primary(object, s);
 	report_old_store(object, s->old_store);
 	add_positions(object, r);

@@ -263,14 +263,12 @@ static bool same_field(const struct field *saved, const struct field *now)
 		 same_path(saved->value, now->value)));
 }
 
-static bool same_stores(struct slice saved, struct slice now, bool any_target)
+bool fingerprint_same(struct slice saved, struct slice now)
 {
-	struct field a = {0};
-	struct field b;
+	struct field a, b;
 
 	while (saved.n > 0 && now.n > 0) {
-		if (!share_endpoint(saved, now) &&
-		    !(any_target && slice_eq(a.name, slice_str("target")))) {
+		if (!share_endpoint(saved, now)) {
 			return false;
 		}
 		saved = skip_endpoints(saved);
@@ -281,11 +279,6 @@ static bool same_stores(struct slice saved, struct slice now, bool any_target)
 		}
 	}
 	return saved.n == 0 && now.n == 0;
-}
-
-bool fingerprint_same(struct slice saved, struct slice now)
-{
-	return same_stores(saved, now, false);
 }
 
 static bool is_named(const struct field *f, const char *name)
@@ -313,7 +306,7 @@ static struct slice side_of(struct slice text, const char *side)
 bool fingerprint_same_side(struct slice saved, struct slice now,
 			   const char *side)
 {
-	return same_stores(side_of(saved, side), side_of(now, side), false);
+	return fingerprint_same(side_of(saved, side), side_of(now, side));
 }
 
 /* Takes the next field that is no part of an address. */
@@ -327,7 +320,7 @@ static bool take_unless_address(struct slice *text, struct field *f)
 	return false;
 }
 
-static bool same_but_for_addresses(struct slice saved, struct slice now)
+bool fingerprint_same_trees(struct slice saved, struct slice now)
 {
 	struct field a, b;
 
@@ -341,14 +334,9 @@ static bool same_but_for_addresses(struct slice saved, struct slice now)
 
 bool fingerprint_one_has_moved(struct slice saved, struct slice now)
 {
-	return same_but_for_addresses(saved, now) &&
+	return fingerprint_same_trees(saved, now) &&
 	       fingerprint_same_side(saved, now, "source") !=
 		   fingerprint_same_side(saved, now, "target");
-}
-
-bool fingerprint_same_in_target(struct slice saved, struct slice now)
-{
-	return same_stores(saved, now, true);
 }
 
 /* Returns the value of the first field with this name; empty: there is none. */
@@ -362,6 +350,13 @@ static struct slice value_of(struct slice text, const char *name)
 		}
 	}
 	return slice_str("");
+}
+
+char *fingerprint_saved_path(const char *stores, const char *side)
+{
+	struct slice path = value_of(side_of(slice_str(stores), side), "path");
+
+	return kv_asprintf("%.*s", (int)path.n, (const char *)path.p);
 }
 
 bool fingerprint_same_policies(struct slice saved, struct slice now)

@@ -2,7 +2,8 @@
  * ledger. At the next start the texts are compared:
  *
  *   stores    both stores with their prefixes, and --escape. If this text
- *             differs, the ledger is dropped: it belongs to other stores
+ *             differs, the ledger is dropped, unless only an address has
+ *             changed and the store is the same (route_recognize.c)
  *   filters   filters, policies, and options of the stores that leave keys out.
  *             If this text differs, the route reconciles
  *
@@ -33,6 +34,9 @@ void route_fingerprint(const struct conf_route *conf,
  * text does not have that side. */
 char *fingerprint_uri(const char *stores, const char *side) KV_MUSTCHECK;
 
+/* Returns the path of one store of a `stores` text, or "", for kv_free. */
+char *fingerprint_saved_path(const char *stores, const char *side) KV_MUSTCHECK;
+
 /* Returns a store's URI as fingerprint_uri does, from the URI in the
  * configuration: without options such as a password. Free the result with
  * kv_free. NULL: it is not a valid URI. */
@@ -46,12 +50,11 @@ bool fingerprint_same(struct slice saved, struct slice now);
 bool fingerprint_same_side(struct slice saved, struct slice now,
 			   const char *side);
 
+/* Do the two texts differ at most in the stores' servers or paths? */
+bool fingerprint_same_trees(struct slice saved, struct slice now);
+
 /* Is one store the same, and has only the address of the other one changed? */
 bool fingerprint_one_has_moved(struct slice saved, struct slice now);
-
-/* As fingerprint_same, for a text that was read from the target itself, which
- * another agent may reach at other addresses. */
-bool fingerprint_same_in_target(struct slice saved, struct slice now);
 
 /* Do two `filters` texts have the same rules for keys that were changed at the
  * target? */

@@ -34,6 +34,7 @@
 #include "agent/journal/journal.h"
 #include "agent/route/turns.h"
 #include "agent/rules/reconcile.h"
+#include "agent/rules/sameness.h"
 #include "agent/upkeep/results.h"
 #include "agent/write/counts.h"
 #include "agent/write/marks.h"
@@ -159,6 +160,9 @@ struct route_status {
 	bool stopped;	    /* read from a state file that no agent runs on */
 	bool awaits_rejoin; /* CUT by a failover */
 	uint64_t stray;	    /* CUT: keys that others changed at the old store */
+	/* Of the source and the target, if the configuration has changed them
+	 * since the ledger was made. */
+	enum sameness sameness[2];
 	struct route_health health;
 };
 
@@ -249,6 +253,11 @@ int route_check(const struct conf_route *conf, const struct store *source,
 bool route_leads_to(const struct conf_route *writer, const struct store *target,
 		    const struct conf_route *reader,
 		    const struct store *source);
+
+/* Do both name the same store as their "source" or "target"? See fingerprint.h.
+ */
+bool route_has_same_store(const struct route *a, const struct route *b,
+			  const char *side);
 
 /* Starts a route that route_open made. Results come through `changed` and
  * route_status. */

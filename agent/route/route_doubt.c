@@ -103,7 +103,7 @@ void route_show_doubt(struct route *r)
 
 /* ---- CHECK ---- */
 
-static bool has_run(const struct state_checkpoint *cp)
+bool route_has_run(const struct state_checkpoint *cp)
 {
 	return cp->index > 0 || cp->counters.reconciles > 0 ||
 	       cp->hold.reconciling != 0;
@@ -127,7 +127,7 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 	    .stranger = env_stranger(&r->env),
 	    .forgotten = r->env.marks != NULL ? r->env.marks->forgotten : 0,
 	    .holds_at_mark = may_hold && r->p.holds_at_mark,
-	    .has_run = has_run(cp),
+	    .has_run = route_has_run(cp),
 	    .holds_rollback = may_hold && env_source_went_back(&r->env) &&
 			      r->p.conf->rollback == CONF_ROLLBACK_HOLD,
 	    .source = &r->check.source};

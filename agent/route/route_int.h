@@ -51,10 +51,17 @@ struct route_load {
 	size_t filters_n;
 	/* Copies for the job. */
 	const char *job_filters;
-	bool (*same_stores)(struct slice saved, struct slice now);
+	bool is_from_journal;			   /* the ledger */
 	const char *reverse_name, *reverse_stores; /* NULL: it is in no pair */
 	struct env_history history;
 	bool holds_rollback; /* if its source is replaced */
+
+	/* Stores with a new address, by mark_side; see route_recognize.c. */
+	enum sameness sameness[2];
+	bool has_left_old_path[2];
+	char identity[2][STORE_IDENTITY_MAX];
+	struct state_row *sample;
+	size_t n_sample;
 
 	int64_t route;
 	struct state_checkpoint cp;
@@ -78,6 +85,14 @@ struct route_load {
 	/* A store was replaced, which the state did not know before. */
 	bool found_replaced;
 	struct kv_err err;
+};
+
+/* See route_recognize.c. */
+struct route_recognition {
+	struct scope_work work;
+	enum mark_side side; /* that is being read */
+	struct named read;
+	struct sameness_evidence evidence;
 };
 
 /* See route_reconcile.c. */
@@ -175,12 +190,14 @@ struct route {
 	struct journal_wait journal_wait;
 	enum route_phase phase;
 	struct route_shown shown;
+	enum sameness sameness[2]; /* as of the last LOAD */
 	struct route_trouble trouble;
 	struct route_restart restart;
 	struct route_steer steer;
 
 	/* What the stages use. The last seven are in `run` as `machines`. */
 	struct route_load load;
+	struct route_recognition recognition;
 	struct route_scan scan;
 	struct turn turn; /* kept from PREPARE to FINISH */
 	struct history_check check;
@@ -305,6 +322,17 @@ void route_end_turn(struct route *r);
 
 void route_begin_load(struct route *r);
 
+/* ---- route_recognize.c ---- */
+
+/* In the job of LOAD: sets l->sameness. If a store is unknown, also sets
+ * l->route to the saved one, and takes the sample. */
+int route_compare_addresses(struct state *st, struct route_load *l,
+			    const struct state_summary *saved);
+void route_begin_recognize(struct route *r);
+/* The ledger is that of the present stores. Sets marks.proof if it is needed,
+ * and `err` if the route must not go on. */
+void route_prove_record(struct route *r, struct kv_err *err);
+
 /* ---- route_start.c ---- */
 
 /* The callback of every check of the history. */
@@ -315,6 +343,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f);
 
 /* ---- route_doubt.c ---- */
 
+bool route_has_run(const struct state_checkpoint *cp);
 /* After CHECK: is the route in doubt? */
 void route_judge_doubt(struct route *r, struct stage_facts *f);
 /* Makes r->held agree with the checkpoint's doubt. */

@@ -47,71 +47,102 @@ static int save_replaced(struct state *st, struct route_load *l,
 	return state_commit(st, &c, &l->err);
 }
 
-/* Fails if the state has a ledger under the route's name that was made with
- * other stores (params.keep_others). */
-static int check_others(struct route *r, struct route_load *l)
+/* Is the saved ledger that of the route's stores? */
+static bool is_of_these_stores(const struct route_load *l,
+			       const struct state_summary *saved)
 {
-	struct slice ours = slice_str(l->stores);
-	struct state_summary *s;
-	int rv = state_summary_of(r->env.state, r->p.conf->name, &l->arena, &s,
-				  &l->err);
+	struct slice text = slice_str(saved->stores),
+		     ours = slice_str(l->stores);
 
-	if (rv != KV_OK || s == NULL || s->stores[0] == '\0' ||
-	    l->same_stores(slice_str(s->stores), ours)) {
-		return rv;
+	if (fingerprint_same(text, ours)) {
+		return true;
 	}
-	return kv_fail(&l->err, KV_BAD_ARGUMENT,
-		       "the state file belongs to a different source, target "
-		       "or --escape; use a separate --state file");
+	return fingerprint_same_trees(text, ours) &&
+	       !sameness_of_either(l->sameness, SAMENESS_NEW);
 }
 
 /* A backup is often restored at a new address. The old ledger is dropped then,
  * so this is the only moment at which the route can tell. */
-static void note_other_source(struct route *r, struct route_load *l)
+static void note_other_source(struct route_load *l)
 {
-	struct slice ours = slice_str(l->stores), saved;
-	struct state_summary *s = NULL;
+	bool keeps_target = l->sameness[MARK_TARGET] != SAMENESS_NEW;
 
-	if (state_summary_of(r->env.state, r->p.conf->name, &l->arena, &s,
-			     NULL) != KV_OK ||
-	    s == NULL || s->stores[0] == '\0') {
-		return;
-	}
-	saved = slice_str(s->stores);
-	if (fingerprint_same_side(saved, ours, "target") &&
-	    !fingerprint_same_side(saved, ours, "source")) {
+	if (l->holds_rollback && keeps_target &&
+	    l->sameness[MARK_SOURCE] == SAMENESS_NEW) {
 		l->has_other_source = true;
 		l->history.new_source = true;
 		l->history.replaced = true;
 	}
 }
 
+/* For state_fingerprint.same_stores. */
+static bool is_recognized(struct slice saved KV_UNUSED,
+			  struct slice now KV_UNUSED)
+{
+	return true;
+}
+
 /* Finds the row of the route in the state, or makes it. */
 static int load_route_row(struct route *r, struct route_load *l)
 {
+	struct state *st = r->env.state;
 	struct state_fingerprint fp = {.name = r->p.conf->name,
 				       .stores = l->stores,
 				       .filters = l->job_filters,
-				       .same_stores = l->same_stores,
+				       .same_stores = fingerprint_same,
 				       .same_policies =
 					   fingerprint_same_policies};
-	struct state_summary *s;
-	int rv = r->p.keep_others ? check_others(r, l) : KV_OK;
+	struct state_summary *saved = NULL;
+	bool is_other;
 
-	if (rv != KV_OK) {
-		return rv;
+	if (state_summary_of(st, fp.name, &l->arena, &saved, &l->err) !=
+	    KV_OK) {
+		return l->err.status;
 	}
-	if (!r->p.dry_run && l->holds_rollback) {
-		note_other_source(r, l);
+	if (saved != NULL && saved->stores[0] == '\0') {
+		saved = NULL;
 	}
-	if (!r->p.dry_run) {
-		return state_route_open(r->env.state, &fp, &l->route, &l->match,
-					&l->err);
+	if (saved != NULL && route_compare_addresses(st, l, saved) != KV_OK) {
+		return l->err.status;
+	}
+	if (sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
+		l->match = STATE_ROUTE_SAME; /* until RECOGNIZE knows better */
+		return KV_OK;
+	}
+	is_other = saved != NULL && !is_of_these_stores(l, saved);
+	if (is_other && r->p.keep_others) {
+		return kv_fail(
+		    &l->err, KV_BAD_ARGUMENT,
+		    "the state file belongs to a different source, target "
+		    "or --escape; use a separate --state file");
 	}
 	/* A dry run changes nothing, and makes no row either. */
-	rv = state_summary_of(r->env.state, fp.name, &l->arena, &s, &l->err);
-	l->route = rv == KV_OK && s != NULL ? s->route : 0;
-	return rv;
+	if (r->p.dry_run) {
+		l->route = saved == NULL || is_other ? 0 : saved->route;
+		return KV_OK;
+	}
+	if (is_other) {
+		note_other_source(l);
+	} else if (sameness_of_either(l->sameness, SAMENESS_SAME)) {
+		fp.same_stores = is_recognized;
+	}
+	return state_route_open(st, &fp, &l->route, &l->match, &l->err);
+}
+
+/* The identity of a folder is its path. */
+static void follow_folders(const struct route *r, struct route_load *l)
+{
+	const struct store *stores[] = {r->env.source, r->env.target};
+	char *saved[] = {l->cp.source_identity, l->cp.target_identity};
+
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		if (l->identity[s][0] != '\0' &&
+		    l->sameness[s] == SAMENESS_SAME &&
+		    fingerprint_is_folder(store_uri(stores[s])) &&
+		    !identity_is_unsure(saved[s])) {
+			memcpy(saved[s], l->identity[s], STORE_IDENTITY_MAX);
+		}
+	}
 }
 
 /* Reads the writes that were left open, with the ledger's rows of their keys.
@@ -151,11 +182,17 @@ static int find_reverse(struct route *r, struct route_load *l,
 	struct state_summary *s = NULL;
 	int rv = state_summary_of(r->env.state, l->reverse_name, &l->arena, &s,
 				  &l->err);
-	bool same = rv == KV_OK && s != NULL &&
-		    fingerprint_same(slice_str(s->stores),
-				     slice_str(l->reverse_stores));
+	/* It may have yet to recognize a store that has moved. */
+	bool (*is_same)(struct slice saved, struct slice now) =
+	    sameness_of_either(l->sameness, SAMENESS_SAME)
+		? fingerprint_same_trees
+		: fingerprint_same;
 
-	*out = same ? s : NULL;
+	*out = NULL;
+	if (rv == KV_OK && s != NULL &&
+	    is_same(slice_str(s->stores), slice_str(l->reverse_stores))) {
+		*out = s;
+	}
 	return rv;
 }
 
@@ -220,6 +257,7 @@ static void load_work(void *ctx)
 	     find_reverse(r, l, &reverse) != KV_OK)) {
 		return;
 	}
+	follow_folders(r, l);
 	if (reverse != NULL &&
 	    (l->match == STATE_ROUTE_SAME || l->match == STATE_ROUTE_FILTERS)) {
 		join_knowledge(&l->cp, &reverse->checkpoint);
@@ -286,8 +324,13 @@ static void load_done(void *ctx)
 	}
 	r->lease.saved = l->lease;
 	r->env.leases.keys = l->details.leased;
+	memcpy(r->sameness, l->sameness, sizeof r->sameness);
 	if (l->err.status == KV_OK) {
 		take_over(r, l);
+	}
+	if (l->err.status == KV_OK &&
+	    !sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
+		route_prove_record(r, &l->err);
 	}
 	route_end_work(r, &l->err);
 }
@@ -301,6 +344,7 @@ void route_begin_load(struct route *r)
 {
 	struct route_load *l = &r->load;
 	const struct route *reverse = route_reverse(r);
+	struct route_load last;
 
 	if (reverse == NULL && r->env.shared.n_others == 0) {
 		l->filters[l->filters_n] = '\0';
@@ -312,6 +356,7 @@ void route_begin_load(struct route *r)
 		return;
 	}
 	arena_reset(&l->arena);
+	last = *l;
 	*l = (struct route_load){.arena = l->arena,
 				 .stores = l->stores,
 				 .filters = l->filters,
@@ -320,9 +365,9 @@ void route_begin_load(struct route *r)
 				 .route = r->env.route,
 				 .cp = r->env.pos.cp,
 				 .match = l->match};
-	l->same_stores = journal_was_loaded(r->env.journal)
-			     ? fingerprint_same_in_target
-			     : fingerprint_same;
+	memcpy(l->sameness, last.sameness, sizeof l->sameness);
+	memcpy(l->identity, last.identity, sizeof l->identity);
+	l->is_from_journal = journal_was_loaded(r->env.journal);
 	l->holds_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
 			    r->p.adopt == NULL &&
 			    !store_capabilities(r->env.source)->local_indexes;

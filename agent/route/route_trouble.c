@@ -26,7 +26,7 @@ static void retry(void *ctx)
 		route_restart(r, r->restart.why);
 	} else if (state_check_place(r->env.state, &err) != KV_OK) {
 		route_trouble(r, &err);
-	} else if (r->stage <= STAGE_LOAD) {
+	} else if (r->stage < STAGE_CHECK) {
 		r->u.trouble = false; /* the stage CHECK is still to come */
 		route_wake(r);
 	} else if (!r->check.running) {

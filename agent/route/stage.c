@@ -1,6 +1,15 @@
 /* stage.c: see stage.h. There is no I/O and no clock here. */
 #include "agent/route/stage.h"
 
+static enum route_stage after_load(const struct stage_facts *f)
+{
+	/* The keys on a lease would vanish if nobody renewed it. */
+	if (f->paused && !f->needs_lease) {
+		return STAGE_PAUSED;
+	}
+	return f->has_new_address ? STAGE_RECOGNIZE : STAGE_CHECK;
+}
+
 static enum route_stage after_check(const struct stage_facts *f)
 {
 	if (f->needs_lease) {
@@ -35,13 +44,12 @@ static enum route_stage after_work(const struct stage_facts *f)
 	switch (f->stage) {
 	case STAGE_IDLE:
 	case STAGE_PAUSED:
+	case STAGE_RECOGNIZE:
 		return STAGE_WAIT;
 	case STAGE_WAIT:
 		return f->waits ? STAGE_NONE : STAGE_LOAD;
 	case STAGE_LOAD:
-		/* The keys on a lease would vanish if nobody renewed it. */
-		return f->paused && !f->needs_lease ? STAGE_PAUSED
-						    : STAGE_CHECK;
+		return after_load(f);
 	case STAGE_CHECK:
 		return after_check(f);
 	case STAGE_LEASE:

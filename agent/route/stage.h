@@ -2,6 +2,7 @@
 /* clang-format off */
 /*
  *   WAIT -> LOAD -+-> PAUSED -> WAIT
+ *                 +-> RECOGNIZE -> WAIT                     (a new address)
  *                 `-> CHECK -+-> LEASE -> CHECK
  *                            +-> TURN -> CHECK
  *                            +-> COUNT -> DOUBT -> HELD    (it is in doubt)
@@ -23,16 +24,17 @@
 /* Code compares stages by their order. A one-shot is a route that ends after
  * one reconcile. */
 enum route_stage {
-	STAGE_IDLE,    /* the route has not been started */
-	STAGE_PAUSED,  /* by a person */
-	STAGE_WAIT,    /* after an error, or for the other route of a pair */
-	STAGE_LOAD,    /* reads the state */
-	STAGE_CHECK,   /* checks the history of both stores */
-	STAGE_LEASE,   /* gets the lease at the target */
-	STAGE_TURN,    /* waits while other routes reconcile */
-	STAGE_COUNT,   /* in doubt: counts what a reconcile would destroy */
-	STAGE_DOUBT,   /* saves the doubt, or that there is none */
-	STAGE_RECOVER, /* settles writes that an earlier run left open */
+	STAGE_IDLE,	 /* the route has not been started */
+	STAGE_PAUSED,	 /* by a person */
+	STAGE_WAIT,	 /* after an error, or for the other route of a pair */
+	STAGE_LOAD,	 /* reads the state */
+	STAGE_RECOGNIZE, /* asks a store at a new address which one it is */
+	STAGE_CHECK,	 /* checks the history of both stores */
+	STAGE_LEASE,	 /* gets the lease at the target */
+	STAGE_TURN,	 /* waits while other routes reconcile */
+	STAGE_COUNT,	 /* in doubt: counts what a reconcile would destroy */
+	STAGE_DOUBT,	 /* saves the doubt, or that there is none */
+	STAGE_RECOVER,	 /* settles writes that an earlier run left open */
 	STAGE_PREPARE, /* a reconcile begins: empties the lists in the state */
 	STAGE_WATCH,   /* opens the watch before the first page is read */
 	STAGE_SEED,    /* scans both stores and writes the differences */
@@ -67,6 +69,8 @@ struct stage_facts {
 	bool adopts;	      /* it only makes a ledger, see adopt.h */
 	bool reports_deletes; /* else the source's watch compares lists */
 	bool keeps_counters;
+
+	bool has_new_address; /* the result of LOAD */
 
 	/* The results of CHECK. */
 	bool needs_lease;

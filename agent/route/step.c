@@ -78,6 +78,7 @@ static const struct {
     [STAGE_PAUSED]   = {route_begin_paused,  ROUTE_PAUSED,      UPKEEP_WAITS},
     [STAGE_WAIT]     = {begin_wait,          ROUTE_LOADING,     UPKEEP_WAITS},
     [STAGE_LOAD]     = {route_begin_load,    ROUTE_LOADING,     UPKEEP_STARTS},
+    [STAGE_RECOGNIZE] = {route_begin_recognize, ROUTE_PROBING,  UPKEEP_WAITS},
     [STAGE_CHECK]    = {begin_check,         ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_LEASE]    = {begin_lease,         ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_TURN]     = {begin_turn,          ROUTE_PROBING,     UPKEEP_WAITS},
@@ -236,6 +237,10 @@ static struct stage_facts gather_facts(struct route *r)
 	    .caught_up = r->follow.position >= r->scan.end_index,
 	    .quiet = follow_is_idle(&r->follow) && !r->backlog.running};
 
+	if (f.stage == STAGE_LOAD && f.work == WORK_DONE) {
+		f.has_new_address =
+		    sameness_of_either(r->sameness, SAMENESS_UNKNOWN);
+	}
 	if (f.stage == STAGE_CHECK && f.work == WORK_DONE && !f.trouble &&
 	    !f.canceled && !f.needs_lease && !f.paused) {
 		route_conclude_check(r, &f);

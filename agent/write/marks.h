@@ -18,6 +18,7 @@
 #define KV_MARKS_H
 
 #include "agent/rules/direction.h"
+#include "agent/rules/sameness.h"
 #include "agent/write/mark_scan.h"
 
 /* So long after a route has asked for the marks, it may act on the answer. */
@@ -50,6 +51,11 @@ struct marks {
 	/* The record of a switch that may be the route's own, from before one
 	 * of its stores got a new address. It counts like a stranger's mark. */
 	struct mark former;
+	/* A store has a new address since `record` was made. The way back finds
+	 * out whether it is the same one, sets `proof`, and calls found_news.
+	 */
+	bool record_needs_proof;
+	enum sameness proof;
 	bool checked; /* marks_check has had a result */
 
 	/* The last result. */

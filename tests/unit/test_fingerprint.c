@@ -217,7 +217,7 @@ static void test_typed_path(void **state)
 	kv_free(other);
 }
 
-static void test_journal_in_target(void **state)
+static void test_other_addresses(void **state)
 {
 	char *saved = stores_text(*state, "etcd://a:1/x", "etcd://b:1/y");
 	char *now[] = {stores_text(*state, "etcd://a:1/x", "etcd://c:1/y"),
@@ -227,9 +227,9 @@ static void test_journal_in_target(void **state)
 	for (size_t i = 0; i < KV_COUNT(now); i++) {
 		assert_false(
 		    fingerprint_same(slice_str(saved), slice_str(now[i])));
-		assert_int_equal(fingerprint_same_in_target(slice_str(saved),
-							    slice_str(now[i])),
-				 i == 0);
+		assert_int_equal(
+		    fingerprint_same_trees(slice_str(saved), slice_str(now[i])),
+		    i != 1);
 		kv_free(now[i]);
 	}
 	kv_free(saved);
@@ -286,7 +286,7 @@ int main(void)
 	    cmocka_unit_test_setup_teardown(test_places, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_views, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_typed_path, set_up, tear_down),
-	    cmocka_unit_test_setup_teardown(test_journal_in_target, set_up,
+	    cmocka_unit_test_setup_teardown(test_other_addresses, set_up,
 					    tear_down),
 	    cmocka_unit_test_setup_teardown(test_damaged, set_up, tear_down),
 	    cmocka_unit_test_setup_teardown(test_uris, set_up, tear_down),

@@ -315,6 +315,15 @@ static bool has_command(const struct walk *w)
 	return w->commands[0].process != NULL || w->commands[1].process != NULL;
 }
 
+/* Must a route keep its ledger when the store gets a new address? Only the past
+ * can prove that of a store whose keys have all changed. */
+static bool is_recognizable(const struct walk *w, enum site_world side)
+{
+	const struct fake_world *world = &w->site.worlds[side];
+
+	return world->kind.at && world->era == 0 && world->compacted == 0;
+}
+
 /* The store moves, or is rebuilt elsewhere, or one machine gets another address
  * of it. */
 static void move_store(struct node *n)
@@ -327,7 +336,9 @@ static void move_store(struct node *n)
 	w->had_alias = w->had_alias || is_alias;
 	check_traces(w);
 	w->counts->stores_moved++;
-	allow_leftovers(w);
+	if (!is_recognizable(w, side)) {
+		allow_leftovers(w);
+	}
 	n->setup.ports[side]++;
 	if (is_alias) {
 		reload(n);

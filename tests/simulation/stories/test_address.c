@@ -1,0 +1,234 @@
+/* test_address.c: a store is known by what it is, not by its address. */
+#include "story.h"
+
+#define BETWEEN(source, target, settings)                          \
+	"routes:\n- {name: app, source: 'fake://" source "/app', " \
+	"target: 'fake://" target "/app'" settings "}\n"
+#define SOURCE_MOVED BETWEEN("east:2", "west:1", "")
+#define TARGET_MOVED BETWEEN("east:1", "west:2", "")
+#define BOTH_MOVED BETWEEN("east:2", "west:2", "")
+#define NOTHING ((struct fake_moment){0})
+
+static void reload_says(const char *conf, const char *text)
+{
+	machine_write_conf(host_a, conf);
+	run(host_a, "ctl reload", 0, text);
+}
+
+/* The store stops answering at its old address, and loses a key meanwhile. */
+static void move(struct fake_world *moved, struct fake_world *primary)
+{
+	moved->first_port = 2;
+	fake_cut(moved);
+	erase(primary, "/app/b");
+	pass_time(5 * SECONDS);
+}
+
+/* Only a route with its ledger deletes the key, and it saves no value. */
+static void expect_ledger(const struct fake_world *mirror)
+{
+	AWAIT(has(mirror, "/app/b", NULL));
+	assert_int_equal(count_keys(disk, "", ""), 0);
+}
+
+static void expect_new_ledger(void)
+{
+	mirrors_from(host_a, "app", east);
+	assert_true(has(west, "/app/b", "1"));
+}
+
+/* ---- the same store ---- */
+
+static void a_source_keeps_its_ledger(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	move(east, east);
+	reload_says(SOURCE_MOVED, "the source is the same store");
+	expect_ledger(west);
+}
+
+static void a_target_keeps_its_ledger(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	move(west, east);
+	reload_says(TARGET_MOVED, "the target is the same store");
+	expect_ledger(west);
+}
+
+static void both_may_move_while_no_agent_runs(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	move(east, east);
+	machine_write_conf(host_a, BOTH_MOVED);
+	start_agent(host_a);
+	expect_ledger(west);
+}
+
+static void
+the_past_shows_a_store_whose_keys_all_changed(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	move(east, east);
+	put(east, "/app/a", "2");
+	put(east, "/app/c", "2");
+	reload_says(SOURCE_MOVED, "the source is the same store");
+	expect_ledger(west);
+}
+
+static void a_silent_address_costs_no_ledger(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	take_down(east);
+	erase(east, "/app/b");
+	reload_says(SOURCE_MOVED, "not identified yet");
+	run(host_a, "status", 0, "keys 3,");
+	reload(host_a, APP);
+	repair(east);
+	expect_ledger(west);
+}
+
+static void held_deletes_stay_held(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	begin_mirror(APP_WITH("max_delete: 0"));
+	erase(east, "/app/b");
+	pass_time(30 * SECONDS);
+	reload_says(BETWEEN("east:2", "west:2", ", max_delete: 0"),
+		    "the ledger is kept");
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "app: HELD");
+	assert_true(has(west, "/app/b", "1"));
+}
+
+static void a_move_is_no_rollback(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("rollback: hold"));
+	move(east, east);
+	reload(host_a, BETWEEN("east:2", "west:1", ", rollback: hold"));
+	expect_ledger(west);
+}
+
+static void a_standby_may_have_another_address(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	pass_time(5 * SECONDS);
+	kill_agent(host_a);
+	erase(east, "/app/b");
+	machine_write_conf(host_b, HA BOTH_MOVED);
+	start_agent(host_b);
+	expect_ledger(west);
+}
+
+/* ---- another store ---- */
+
+static void another_identity_is_a_new_store(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	move(east, east);
+	fake_restore(east, east->index, true);
+	reload_says(SOURCE_MOVED, "the source is a new store");
+	expect_new_ledger();
+}
+
+/* It has the identity and the versions of the old one, but other values. */
+static void a_store_that_was_set_up_alike_is_new(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	move(east, east);
+	fake_restore_moment(east, NOTHING, false);
+	put(east, "/app/a", "other");
+	put(east, "/app/x", "other");
+	put(east, "/app/c", "other");
+	for (unsigned i = 0; i < 10; i++) {
+		put(east, "/cfg/a", "other");
+	}
+	reload_says(SOURCE_MOVED, "the source is a new store");
+	expect_new_ledger();
+}
+
+static void another_prefix_is_a_new_store(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	reload_says("routes:\n- {name: app, source: 'fake://east:1/app', "
+		    "target: 'fake://west:1/other'}\n",
+		    "the target is a new store");
+}
+
+/* ---- after a cutover ---- */
+
+static void cut_over(const char *conf)
+{
+	begin_mirror(conf);
+	run(host_a, "cutover app", 0, "");
+	pass_time(5 * SECONDS);
+}
+
+static void expect_way_back(void)
+{
+	expect_ledger(east);
+	run(host_a, "wait app-back", 0, "");
+	run(host_a, "cutover app --back", 0, "");
+	mirrors_from(host_a, "app", east);
+}
+
+static void the_way_back_follows_a_moved_primary(void **state KV_UNUSED)
+{
+	cut_over(APP);
+	move(west, west);
+	reload_says(TARGET_MOVED, "app-back: the source is the same store");
+	expect_way_back();
+}
+
+static void the_way_back_follows_a_moved_old_store(void **state KV_UNUSED)
+{
+	cut_over(APP);
+	move(east, west);
+	reload_says(SOURCE_MOVED, "app-back: the target is the same store");
+	expect_way_back();
+}
+
+static void it_does_so_with_ha(void **state KV_UNUSED)
+{
+	cut_over(HA APP);
+	kill_agent(host_a);
+	move(east, west);
+	machine_write_conf(host_a, HA BOTH_MOVED);
+	start_agent(host_a);
+	expect_way_back();
+}
+
+static void a_new_old_store_waits_for_a_rejoin(void **state KV_UNUSED)
+{
+	cut_over(APP);
+	move(east, west);
+	fake_restore_moment(east, NOTHING, false);
+	reload_says(SOURCE_MOVED, "app-back: the target is a new store");
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "failover app --rejoin");
+	assert_int_equal(count_keys(east, "/app/", ""), 0);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(a_source_keeps_its_ledger),
+	    STORY(a_target_keeps_its_ledger),
+	    STORY(both_may_move_while_no_agent_runs),
+	    STORY(the_past_shows_a_store_whose_keys_all_changed),
+	    STORY(a_silent_address_costs_no_ledger),
+	    STORY(held_deletes_stay_held),
+	    STORY(a_move_is_no_rollback),
+	    STORY(a_standby_may_have_another_address),
+	    STORY(another_identity_is_a_new_store),
+	    STORY(a_store_that_was_set_up_alike_is_new),
+	    STORY(another_prefix_is_a_new_store),
+	    STORY(the_way_back_follows_a_moved_primary),
+	    STORY(the_way_back_follows_a_moved_old_store),
+	    STORY(it_does_so_with_ha),
+	    STORY(a_new_old_store_waits_for_a_rejoin),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
