@@ -66,18 +66,25 @@ static const char *result_of(const struct cli_args *args, int status)
 }
 
 static void print_result(struct out *o, const struct cli_args *args,
-			 const char *route, json_t *old,
+			 const char *route, const json_t *answer,
 			 const struct kv_err *err)
 {
+	json_t *old = json_object_get(answer, "old_store");
+	json_t *left_behind = json_object_get(answer, "left_behind");
+
 	if (args->json) {
-		out_json(o, json_pack("{s:s, s:s, s:s?, s:O?}", "route", route,
-				      "result", result_of(args, err->status),
-				      "reason",
+		out_json(o, json_pack("{s:s, s:s, s:s?, s:O?, s:O?}", "route",
+				      route, "result",
+				      result_of(args, err->status), "reason",
 				      err->status == KV_OK ? NULL : err->text,
-				      "old_store", old));
+				      "old_store", old, "left_behind",
+				      left_behind));
 		return;
 	}
 	print_keys(o, old);
+	if (json_is_string(left_behind)) {
+		out_text(o, "warning: %s\n", json_string_value(left_behind));
+	}
 	if (err->status == KV_OK) {
 		print_finished(o, old, route, args->dry_run);
 	}
@@ -87,7 +94,7 @@ int cutover_finish_route(struct admin_client *client, struct out *o,
 			 const struct cli_args *args, const char *route)
 {
 	char *path = admin_route_path(route, "cutover");
-	json_t *answer = NULL, *old;
+	json_t *answer = NULL;
 	struct kv_err err = {0};
 	char word[SHOWN_MAX];
 	int code = CLI_OK;
@@ -97,10 +104,9 @@ int cutover_finish_route(struct admin_client *client, struct out *o,
 		      1, "accept", args->accept),
 	    &answer, &err);
 
-	old = json_object_get(status == KV_OK ? answer : client->refusal,
-			      "old_store");
 	if (client->code == 409 || (status == KV_OK && !args->is_precheck)) {
-		print_result(o, args, route, old, &err);
+		print_result(o, args, route,
+			     status == KV_OK ? answer : client->refusal, &err);
 	}
 	if (status != KV_OK && args->is_precheck) {
 		(void)kv_wrap(&err, "route %s", shown_word(route, word));

@@ -232,6 +232,17 @@ static void print_forget(struct out *o, const json_t *c)
 	}
 }
 
+static void print_findings(struct out *o, const json_t *c)
+{
+	const json_t *finding;
+	size_t i;
+
+	json_array_foreach(json_object_get(c, "findings"), i, finding)
+	{
+		out_text(o, "warning: %s\n", json_text_of(finding, "text"));
+	}
+}
+
 static int exit_code_of(const json_t *c)
 {
 	if (has_text(c, "result", "done") || has_text(c, "result", "looked")) {
@@ -279,6 +290,7 @@ int failover_show(struct out *o, const struct cli_args *args, json_t *c)
 	}
 	if (fails_over && has_facts) {
 		print_facts(o, c);
+		print_findings(o, c);
 	}
 	if (has_text(c, "kind", "rejoin")) {
 		print_rejoin(o, c, done);

@@ -98,6 +98,25 @@ void cutover_describe_source(struct cutover *c)
 	}
 }
 
+enum cutover_result cutover_check_neighbours(struct cutover *c)
+{
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	const char *other = c->keeper.ask.other_primary;
+	struct finding *left = &c->st.found[FINDING_LEFT_BEHIND];
+
+	cutover_find(
+	    c, FINDING_OTHER_PRIMARY, other[0] != '\0',
+	    "the old store has already handed over to %s, so this switch "
+	    "makes two primaries, and nothing mirrors one into the other",
+	    other);
+	if (r != NULL) {
+		left->n = agent_name_readers(
+		    r, c->st.order.back ? AGENT_TARGET : AGENT_SOURCE,
+		    left->text, sizeof left->text);
+	}
+	return CUTOVER_PROCEED;
+}
+
 static const char *usual_lease_life(const char *backend)
 {
 	if (strcmp(backend, "zookeeper") == 0) {

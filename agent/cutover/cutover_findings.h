@@ -16,6 +16,8 @@
 	X(UNMIRRORED,   "not_mirrored",    true) \
 	X(DIFFERENT,    "different",       true) \
 	X(COUNTERS,     "counters_behind", true) \
+	X(OTHER_PRIMARY, "other_primary",  false) \
+	X(LEFT_BEHIND,  "left_behind",     false) \
 	X(LEASES,       "leases",          false) \
 	X(REVISION,     "revision",        false) \
 	X(EXCLUDED,     "excluded",        false) \

@@ -324,6 +324,8 @@ void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
 		  const char *fmt, ...) KV_PRINTF(4, 5);
 /* These write the texts of the findings about the source, about its clients,
  * and from a comparison. */
+/* What the switch means for the other routes of the old store. */
+enum cutover_result cutover_check_neighbours(struct cutover *c);
 void cutover_describe_source(struct cutover *c);
 void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k);
 void cutover_describe_compared(struct cutover *c);

@@ -246,6 +246,20 @@ static bool may_notify(const struct keeper *k, enum mark_side side)
 	return keeper_now(k) >= k->side[side].notify_ms;
 }
 
+/* The records count only for the source. */
+static void note_other_primary(struct keeper *k)
+{
+	enum mark_side old = mark_other(k->ask->side);
+	struct marks *marks = &k->stores.at.marks;
+	const struct handover *h = &k->side[old].read.found.handover;
+
+	if (old == MARK_SOURCE) {
+		marks->handover = *h;
+		h = marks_handover(marks);
+	}
+	memcpy(k->ask->other_primary, h->primary, sizeof h->primary);
+}
+
 void keeper_decide(struct keeper *k)
 {
 	struct direction_in in = {
@@ -274,6 +288,9 @@ void keeper_decide(struct keeper *k)
 	for (int side = MARK_SOURCE; k->ask != NULL && side <= MARK_TARGET;
 	     side++) {
 		k->ask->has_stranger[side] = k->decision.stranger[side]->there;
+	}
+	if (in.request == PRIMARY_LOOK) {
+		note_other_primary(k);
 	}
 	if (in.request == PRIMARY_KEEP) {
 		k->group.undecided = action == ACTION_INQUIRE ||

@@ -88,8 +88,10 @@ struct primary_ask {
 	/* After an error of SWITCH, the direction is not the requested one.
 	 * KV_KEY_MODIFIED: somebody else has switched the route. */
 	struct kv_err err;
-	bool old_answers;		/* LOOK */
-	bool has_stranger[2];		/* LOOK: see mark_findings */
+	bool old_answers;     /* LOOK */
+	bool has_stranger[2]; /* LOOK: see mark_findings */
+	/* LOOK: the old store has handed over to this one already, or "". */
+	char other_primary[HANDOVER_TEXT];
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
 	struct state_cut record; /* PLEDGE: as it will be after the switch */
 	bool lacks_notice;	 /* FORGET: it was denied at the source */

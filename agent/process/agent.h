@@ -165,6 +165,10 @@ const struct conf_route *agent_conf(const struct agent_route *r);
 /* The URI of its source or target, without secrets. */
 enum agent_side { AGENT_SOURCE, AGENT_TARGET };
 const char *agent_uri(const struct agent_route *r, enum agent_side side);
+/* Counts the other routes that read the route's store at `side`. `text` warns
+ * of them, for a switch that makes it the old store. */
+uint64_t agent_name_readers(const struct agent_route *r, enum agent_side side,
+			    char *text, size_t cap);
 /* Do two open routes have different trees at this side, or no server in common?
  * False if either is not open. */
 bool agent_store_differs(const struct agent_route *a,

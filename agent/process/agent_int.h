@@ -158,6 +158,13 @@ struct agent_route *agent_next_near(struct tree_walk *w);
 /* Closes the worker and the state if the agent stops and no route is left. */
 void agent_maybe_finish(struct agent *a);
 
+/* ---- left_behind.c ---- */
+
+/* Sets marks.recorded_handover. */
+void agent_find_handover(struct agent_marks *at, const struct conf_route *conf);
+/* Completes the status of an open route. */
+void agent_add_handover(const struct agent_route *r, struct route_status *out);
+
 /* ---- cuts.c: routes that were cut over ---- */
 
 /* Reads them from the state, and drops ledgers that a cutover has left half

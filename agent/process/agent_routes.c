@@ -257,6 +257,15 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 				     err);
 }
 
+/* Another route may switch the source of one that cannot switch itself. */
+static struct marks *source_marks_of(struct agent_route *r, bool follows)
+{
+	bool can_switch = !store_capabilities(r->source)->local_indexes;
+
+	return follows && can_switch && r->at.agent != NULL ? &r->at.marks
+							    : NULL;
+}
+
 static int open_route(struct agent_route *r, struct kv_err *err)
 {
 	struct agent *a = r->agent;
@@ -303,6 +312,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		r->end.target = p.target = r->target;
 		if (!marks_can_turn(r->source, r->target)) {
 			r->at.marks.checked = true; /* there can be none */
+			p.source_marks = source_marks_of(r, p.follow);
 		} else if (r->at.agent != NULL) {
 			p.marks = &r->at.marks;
 		}

@@ -114,6 +114,7 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 
 	if (r->route != NULL) {
 		route_status(r->route, out);
+		agent_add_handover(r, out);
 		if (agent_lead(r) != NULL) {
 			add_lead(r, wall, out);
 		}

@@ -358,6 +358,7 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	at->marks.record[mark_other(primary)] = (struct mark){0};
 	if (agent_next_cut(at->agent, NULL) != NULL) {
 		find_former(at, conf);
+		agent_find_handover(at, conf);
 	}
 }
 

@@ -280,6 +280,19 @@ static void add_store_change(json_t *object, const enum sameness sameness[2])
 	json_add_text(part, "target", sameness_name(sameness[1]));
 }
 
+static void add_source_primary(json_t *object, const struct route_status *r)
+{
+	json_t *part;
+
+	if (r->source_primary == NULL) {
+		json_add_text(object, "source_primary", NULL);
+		return;
+	}
+	part = json_add_object(object, "source_primary");
+	json_add_text(part, "store", r->source_primary);
+	add_number(part, "since_ms", r->source_abandoned_ms);
+}
+
 json_t *status_json(const struct report_status *s)
 {
 	const struct route_status *r = &s->route;
@@ -293,6 +306,7 @@ json_t *status_json(const struct report_status *s)
 	json_add_text(object, "source", s->source);
 	json_add_text(object, "target", s->target);
 	add_store_change(object, r->sameness);
+	add_source_primary(object, r);
 	add_primary(object, s);
 	report_old_store(object, s->old_store);
 	add_positions(object, r);

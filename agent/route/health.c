@@ -121,6 +121,17 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	     KEYS(s->left_out));
 }
 
+static void find_abandoned_source(const struct route_status *s,
+				  struct route_health *h)
+{
+	if (s->source_primary != NULL) {
+		find(h, true, HEALTH_NEEDS_PERSON, s->source_abandoned_ms,
+		     "the source has handed over to %s, and is no longer kept "
+		     "up to date; make that store the route's source",
+		     s->source_primary);
+	}
+}
+
 struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 {
 	struct route_health h = {.level = HEALTH_FINE};
@@ -136,6 +147,7 @@ struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 		     KEYS(s->stray));
 	} else if (s->phase != ROUTE_STANDBY) {
 		find_stops(s, now_ms, &h);
+		find_abandoned_source(s, &h);
 		find_gaps(s, now_ms, &h);
 	}
 	/* What has no time of its own began when the level was first seen. */

@@ -262,6 +262,7 @@ static void init_upkeep(struct route *r)
 	left_out_watch_init(&r->left_out, u);
 	r->live.u = u;
 	r->marks.u = u;
+	r->marks.of_source = r->p.source_marks;
 	r->prefix.u = u;
 	r->record.u = u;
 	r->room.u = u;

@@ -163,6 +163,10 @@ struct route_status {
 	/* Of the source and the target, if the configuration has changed them
 	 * since the ledger was made. */
 	enum sameness sameness[2];
+	/* The store that the source has handed over to, if nothing keeps the
+	 * source up to date; or NULL. */
+	const char *source_primary;
+	uint64_t source_abandoned_ms;
 	struct route_health health;
 };
 
@@ -201,6 +205,8 @@ struct route_params {
 	 * target is primary. Borrowed; the route notes the stores' identities
 	 * in it. */
 	struct marks *marks;
+	/* Or NULL. In place of `marks`, see struct mark_watch. */
+	struct marks *source_marks;
 	/* A mark that may name the source under another address puts the route
 	 * in doubt. false: it warns, saves what it replaces, and goes on. */
 	bool holds_at_mark;

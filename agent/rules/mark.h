@@ -4,6 +4,7 @@
 #ifndef KV_MARK_H
 #define KV_MARK_H
 
+#include "agent/rules/handover.h"
 #include "conf/conf.h"
 #include "store/store.h"
 
@@ -54,6 +55,8 @@ struct mark {
 	enum mark_kind kind;
 	char key[MARK_KEY_MAX]; /* "": it is a record of the state file */
 	struct store_version version;
+	/* The prefix of its own tree, if the route has keys there; or "". */
+	char tree[HANDOVER_TEXT];
 	bool is_of_other_route; /* a record under another name */
 };
 
@@ -76,6 +79,7 @@ struct mark_findings {
 	struct mark stranger;
 	/* The generation at which this tree has handed over to any other. */
 	uint64_t handed_over;
+	struct handover handover;      /* to a store that is not the route's */
 	struct mark not_understood[2]; /* by mark_kind; it has only a key */
 	uint64_t highest;	       /* of all generations in the store */
 };

@@ -43,10 +43,46 @@ static void marks_changed(struct mark_poll_user *u)
 	check(kv_container_of(u, struct mark_watch, poll), MARKS_SKIP_SOURCE);
 }
 
+static void source_cb(struct mark_read *r)
+{
+	struct mark_watch *m = r->data;
+
+	if (scope_end(&m->checking) && r->err.status == KV_OK) {
+		m->of_source->handover = r->found.handover;
+	}
+}
+
+static void cancel_source(void *read)
+{
+	mark_read_cancel(read);
+}
+
+/* The route itself reports a source that fails. */
+static void read_source(void *ctx)
+{
+	struct mark_watch *m = ctx;
+
+	scope_timer_start(m->u->run, &m->timer, MARKS_MS, read_source, m);
+	if (m->u->draining || scope_is_pending(&m->checking)) {
+		return;
+	}
+	m->source = (struct mark_read){.marks = m->of_source,
+				       .side = MARK_SOURCE,
+				       .cb = source_cb,
+				       .data = m};
+	scope_begin(m->u->run, &m->checking, cancel_source, &m->source);
+	if (!mark_read_start(&m->source)) {
+		source_cb(&m->source);
+	}
+}
+
 void mark_watch_start(struct mark_watch *m)
 {
 	struct marks *marks = m->u->env->marks;
 
+	if (m->of_source != NULL) {
+		read_source(m);
+	}
 	if (marks == NULL) {
 		return;
 	}

@@ -13,6 +13,10 @@ struct mark_watch {
 	struct mark_poll_user poll;
 	struct marks_check check;
 	struct scope_work checking;
+	/* Or NULL. Of a route that cannot switch: only its source is read, for
+	 * marks.handover. */
+	struct marks *of_source;
+	struct mark_read source;
 };
 
 /* Call this when the route begins to write. */

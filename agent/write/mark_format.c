@@ -529,6 +529,10 @@ enum mark_relation mark_parse(const struct marks *m, enum mark_side side,
 	if (is_understood(&r)) {
 		take_mark(stored, kind, out);
 	}
+	if (out->there && overlap(r.here, own) && !is_left_out(&r)) {
+		take_printable(out->tree, sizeof out->tree,
+			       text_of(r.here, "prefix"));
+	}
 	relation = relate(&r, out);
 	json_decref(stored);
 	json_decref(own);

@@ -9,6 +9,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/rules/filter.h"
 #include "agent/write/mark_format.h"
 
 /* The key with which MARK_TRY tests the right to write. It has no value. */
@@ -155,6 +156,27 @@ static void keep_newer(struct mark *kept, const struct mark *mark,
 	kept->version = pair->version;
 }
 
+static void note_handover(struct mark_read *r, const struct mark *mark,
+			  enum mark_relation relation)
+{
+	struct handover event = {.generation = mark->generation,
+				 .time_ms = mark->time_ms,
+				 .is_abandoned = mark->way != MARK_RUNNING};
+	bool has_handed_over = mark->kind == MARK_NOTICE &&
+			       mark->way != MARK_FORGOTTEN &&
+			       relation != MARK_EXACT;
+
+	if (mark->tree[0] == '\0' || mark->way == MARK_PENDING) {
+		return;
+	}
+	memcpy(event.tree, mark->tree, sizeof event.tree);
+	if (has_handed_over) {
+		(void)snprintf(event.primary, sizeof event.primary, "%s",
+			       mark->from);
+	}
+	handovers_add(&r->handovers, &event);
+}
+
 static void take_pair(struct mark_scan *s, const struct store_pair *pair)
 {
 	struct mark_read *r = s->data;
@@ -172,6 +194,7 @@ static void take_pair(struct mark_scan *s, const struct store_pair *pair)
 		relation = MARK_EXACT;
 	}
 	found->highest = KV_MAX(found->highest, mark.generation);
+	note_handover(r, &mark, relation);
 	switch (relation) {
 	case MARK_EXACT:
 		keep_newer(s->kind == MARK_PRIMARY ? &found->mark
@@ -244,6 +267,7 @@ static void scanned_cb(struct mark_scan *s)
 	note_error(r, s);
 	if (!is_reading(r)) {
 		add_former(r);
+		r->found.handover = handovers_conclude(&r->handovers);
 		r->cb(r);
 	}
 }
@@ -292,6 +316,38 @@ struct direction_side mark_read_result(const struct mark_read *r)
 		side.answer = DIRECTION_DENIED;
 	}
 	return side;
+}
+
+/* ---- the source, after a switch of another route ---- */
+
+const struct handover *marks_handover(const struct marks *m)
+{
+	if (m->recorded_handover.generation > m->handover.generation) {
+		return &m->recorded_handover;
+	}
+	return &m->handover;
+}
+
+bool marks_concern_source(const struct marks *m, const struct store *tree)
+{
+	const struct store *source = m->tree[MARK_SOURCE];
+	size_t n = 0, outer_n = 0, inner_n = 0;
+	char *inner;
+	bool is_left_out;
+
+	if (!store_overlap(source, tree)) {
+		return false;
+	}
+	kv_free(store_tree_prefix(source, &outer_n));
+	kv_free(store_tree_prefix(tree, &inner_n));
+	if (m->conf == NULL || inner_n <= outer_n) {
+		return true;
+	}
+	inner = store_inner_tree(source, tree, &n);
+	is_left_out = inner != NULL &&
+		      filter_leaves_out_below(m->conf, slice_of(inner, n));
+	kv_free(inner);
+	return !is_left_out;
 }
 
 /* ---- writing ---- */

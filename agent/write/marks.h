@@ -56,6 +56,8 @@ struct marks {
 	 */
 	bool record_needs_proof;
 	enum sameness proof;
+	/* What the other routes' records say about the source. */
+	struct handover recorded_handover;
 	bool checked; /* marks_check has had a result */
 
 	/* The last result. */
@@ -64,7 +66,8 @@ struct marks {
 	/* The target may have taken over from this source, which had another
 	 * name then. */
 	struct mark stranger;
-	uint64_t forgotten; /* see struct direction_out */
+	uint64_t forgotten;	  /* see struct direction_out */
+	struct handover handover; /* of the source, when it was last read */
 	/* No mark cut the route at this time of sched_now(); 0: one does. */
 	uint64_t clear_ms;
 };
@@ -76,6 +79,11 @@ static inline bool marks_have_record(const struct marks *m)
 
 /* Makes `record` the former one, unless that is newer. */
 void marks_note_former(struct marks *m, const struct mark *record);
+
+/* Has the source handed over to another route's store? Never NULL. */
+const struct handover *marks_handover(const struct marks *m);
+/* Does the route read keys of this tree? */
+bool marks_concern_source(const struct marks *m, const struct store *tree);
 
 /* May the route write without another check? */
 bool marks_are_fresh(const struct marks *m);
@@ -112,6 +120,7 @@ struct mark_read {
 	/* private */
 	uint64_t id;		   /* in the keys that the route would write */
 	struct mark_scan scans[2]; /* by mark_kind */
+	struct handovers handovers;
 };
 bool mark_read_start(struct mark_read *r) KV_MUSTCHECK;
 void mark_read_cancel(struct mark_read *r);

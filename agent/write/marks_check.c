@@ -191,6 +191,10 @@ static void take_result(struct marks_check *c)
 	    mark_read_result(&c->reads[MARK_TARGET]).answer == DIRECTION_DENIED;
 	m->stranger = *out.stranger[MARK_TARGET];
 	m->forgotten = out.forgotten;
+	if (mark_read_result(&c->reads[MARK_SOURCE]).answer ==
+	    DIRECTION_ANSWERED) {
+		m->handover = c->reads[MARK_SOURCE].found.handover;
+	}
 	if (m->cut) {
 		m->clear_ms = 0;
 		refuse(c, &out);
