@@ -57,6 +57,8 @@ target_link_libraries(kvstore PRIVATE PkgConfig::UV PkgConfig::XXHASH Threads::T
   ${ZOOKEEPER_MT} PkgConfig::SASL PkgConfig::CURL PkgConfig::JANSSON)
 set_target_properties(kvstore PROPERTIES LINKER_LANGUAGE C)
 target_link_options(kvstore PRIVATE -Wl,--version-script=${KVSTORE_MAP} -Wl,-Bsymbolic-functions)
+# The thread of a name lookup may still run after dlclose().
+target_link_options(kvstore PRIVATE -Wl,-z,nodelete)
 set_target_properties(kvstore PROPERTIES LINK_DEPENDS ${KVSTORE_MAP}
   VERSION ${PROJECT_VERSION} SOVERSION ${PROJECT_VERSION_MAJOR})
 target_include_directories(kvstore INTERFACE $<BUILD_INTERFACE:${PROJECT_SOURCE_DIR}>

@@ -65,7 +65,7 @@ set(WAITING_TESTS
   "^conformance/(consul|etcd|zk).*/lease$ 60"
   "^integration/test_(consul_watching|etcd_backend|cut_etcd)$ 70"
   "^integration/test_(lease_etcd|etcd_watching|lag|single_pass)$ 45"
-  "^integration/test_(consul_lease|consul_relayed|cli_lock_consul|zk_gone)$ 30"
+  "^integration/test_(consul_lease|consul_relayed|cli_lock_consul|zk_gone|names)$ 30"
   "^conformance/(consul/lock|(consul|etcd).*/server)$ 30")
 include(ProcessorCount)
 ProcessorCount(cpus) # 0 if unknown, which gives two queues
@@ -130,6 +130,7 @@ foreach(source ${UNIT_TESTS})
 endforeach()
 
 # Calls that these tests make fail.
+target_link_options(test_resolve PRIVATE -Wl,--wrap=getaddrinfo)
 foreach(call state_stamp_load state_stamp_save state_record_take)
   target_link_options(test_journal_lead PRIVATE -Wl,--wrap=${call})
 endforeach()
@@ -145,7 +146,7 @@ set(KVMIRROR_TSAN_DIR "" CACHE PATH "A build with -fsanitize=thread to test, too
 if(KVMIRROR_TSAN_DIR)
   foreach(source ${UNIT_TESTS})
     get_filename_component(name ${source} NAME_WE)
-    if(name MATCHES "^test_(client|mailbox|worker|sched|sqlite_.*)$")
+    if(name MATCHES "^test_(client|mailbox|resolve|worker|sched|sqlite_.*)$")
       kv_test(tsan/${name} tsan
         setarch -R ${KVMIRROR_TSAN_DIR}/tests/${name})
     endif()

@@ -182,6 +182,20 @@ static int fail_code(struct admin_client *c, const json_t *body,
 		       c->where, c->code);
 }
 
+/* Did the request get as far as knowing where to connect? */
+static bool has_address(const struct admin_client *c)
+{
+	curl_off_t lookup_us = 0, sent_us = 0;
+
+	if (c->socket != NULL) {
+		return true;
+	}
+	(void)curl_easy_getinfo(c->curl, CURLINFO_NAMELOOKUP_TIME_T,
+				&lookup_us);
+	(void)curl_easy_getinfo(c->curl, CURLINFO_PRETRANSFER_TIME_T, &sent_us);
+	return lookup_us > 0 || sent_us > 0;
+}
+
 static int fail_transfer(struct admin_client *c, CURLcode rc,
 			 struct kv_err *err)
 {
@@ -203,8 +217,18 @@ static int fail_transfer(struct admin_client *c, CURLcode rc,
 			       "%s: the ?ca, ?cert or ?key file cannot be "
 			       "used: expected PEM files",
 			       c->where);
+	case CURLE_COULDNT_RESOLVE_HOST:
+		return kv_fail(err, KV_NOT_REACHABLE,
+			       "%s: the name lookup failed; check the name and "
+			       "your DNS",
+			       c->where);
 	default:
 		break;
+	}
+	if (rc == CURLE_OPERATION_TIMEDOUT && !has_address(c)) {
+		return kv_fail(err, KV_NOT_REACHABLE,
+			       "%s: the name lookup timed out; check your DNS",
+			       c->where);
 	}
 	(void)curl_easy_getinfo(c->curl, CURLINFO_OS_ERRNO, &os_errno);
 	if (rc == CURLE_COULDNT_CONNECT && os_errno != 0) {
@@ -239,6 +263,10 @@ static void set_options(struct admin_client *c, const char *url,
 	(void)curl_easy_setopt(c->curl, CURLOPT_PATH_AS_IS, 1L);
 	(void)curl_easy_setopt(c->curl, CURLOPT_PROTOCOLS_STR, "http,https");
 	(void)curl_easy_setopt(c->curl, CURLOPT_NOSIGNAL, 1L);
+#if LIBCURL_VERSION_NUM >= 0x075700
+	/* After a timeout, do not wait for a name lookup that hangs. */
+	(void)curl_easy_setopt(c->curl, CURLOPT_QUICK_EXIT, 1L);
+#endif
 	(void)curl_easy_setopt(c->curl, CURLOPT_USERAGENT,
 			       "kvmirror/" KVMIRROR_VERSION);
 	(void)curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS,

@@ -3,13 +3,15 @@
  * A host name can have several addresses. They are tried one after another,
  * each for a part of the time.
  *
- * After wire_close() the wire is freed as soon as both the name look-up and the
- * socket have ended. maybe_free() is called after each of them.
+ * After wire_close() the wire is freed as soon as its socket is closed.
  */
 #include "store/net/wire.h"
 
 #include <netinet/tcp.h>
+#include <stdlib.h>
 #include <uv.h>
+
+#include "store/net/resolve.h"
 
 /* How many unsent bytes may wait in the kernel. On a slow network, later
  * messages must wait for them. They may also still be sent after their sender
@@ -31,7 +33,6 @@ struct wire {
 	uint64_t timeout_ms;
 	struct tls *tls; /* NULL: no TLS */
 	enum phase phase;
-	bool resolving;
 	bool tcp_open; /* the loop uses the handle, until tcp_closed_cb */
 	bool writing;
 	bool closing;
@@ -39,9 +40,9 @@ struct wire {
 	struct sched_timer deadline; /* of the present phase or address */
 	struct sched_task later;     /* reports `trouble`, or frees the wire */
 	struct kv_err trouble;
-	struct addrinfo *addresses;
-	struct addrinfo *next; /* the next address to try */
-	uv_getaddrinfo_t resolve_req;
+	struct resolve *lookup; /* while RESOLVING */
+	struct resolved resolved;
+	size_t next; /* number of the next address to try */
 	uv_connect_t connect_req;
 	uv_write_t write_req;
 	uv_tcp_t tcp;
@@ -55,7 +56,7 @@ static void try_next(struct wire *w);
 
 static void maybe_free(struct wire *w)
 {
-	if (w->closing && !w->resolving && !w->tcp_open) {
+	if (w->closing && !w->tcp_open) {
 		sched_post(w->sched, &w->later);
 	}
 }
@@ -65,9 +66,6 @@ static void destroy(struct wire *w)
 	const struct wire_events *events = w->events;
 	void *ctx = w->ctx;
 
-	if (w->addresses != NULL) {
-		uv_freeaddrinfo(w->addresses);
-	}
 	tls_free(w->tls);
 	kv_free(w->out);
 	kv_free(w->in);
@@ -108,7 +106,7 @@ static void later_cb(struct sched_task *task)
 	struct kv_err err;
 
 	if (w->closing) {
-		if (!w->resolving && !w->tcp_open) {
+		if (!w->tcp_open) {
 			destroy(w);
 		}
 		return;
@@ -144,6 +142,7 @@ static void note_address_failure(struct wire *w, const char *why)
 {
 	(void)kv_fail(&w->trouble, KV_NOT_REACHABLE, "connect %s:%s: %s",
 		      w->host, w->port, why);
+	resolved_explain(&w->resolved, w->trouble.text, sizeof w->trouble.text);
 }
 
 static void address_failed(struct wire *w, const char *why)
@@ -152,7 +151,7 @@ static void address_failed(struct wire *w, const char *why)
 
 	sched_timer_stop(&w->deadline);
 	note_address_failure(w, why);
-	if (w->next != NULL) {
+	if (w->next < w->resolved.addresses.n) {
 		close_tcp(w); /* its callback tries the next one */
 		return;
 	}
@@ -180,10 +179,9 @@ static void deadline_cb(struct sched_timer *t)
 		address_failed(w, "timed out");
 		return;
 	}
-	(void)kv_fail(&err, KV_NOT_REACHABLE, "connect %s:%s: %s timed out",
-		      w->host, w->port,
-		      w->phase == RESOLVING ? "the name lookup"
-					    : "the TLS handshake");
+	(void)kv_fail(&err, KV_NOT_REACHABLE,
+		      "connect %s:%s: the TLS handshake timed out", w->host,
+		      w->port);
 	go_down(w, &err);
 }
 
@@ -297,27 +295,22 @@ static void connect_cb(uv_connect_t *req, int status)
 /* How long to try one address: an equal part of the time. */
 static uint64_t address_ms(const struct wire *w)
 {
-	const struct addrinfo *ai;
-	uint64_t n = 0;
-
-	for (ai = w->addresses; ai != NULL; ai = ai->ai_next) {
-		n++;
-	}
-	return KV_MAX(w->timeout_ms / KV_MAX(n, (uint64_t)1),
+	return KV_MAX(w->timeout_ms / w->resolved.addresses.n,
 		      (uint64_t)ADDRESS_MIN_MS);
 }
 
 /* Connects to the next address. The handle must be closed. */
 static void try_next(struct wire *w)
 {
-	struct addrinfo *ai = w->next;
+	union address to;
 	int rv;
 
-	PRE(!w->tcp_open && ai != NULL);
-	w->next = ai->ai_next;
+	PRE(!w->tcp_open && w->next < w->resolved.addresses.n);
+	to = w->resolved.addresses.all[w->next++];
+	address_set_port(&to, (uint16_t)strtoul(w->port, NULL, 10));
 	rv = uv_tcp_init(sched_uv(w->sched), &w->tcp);
 	if (rv != 0) {
-		w->next = NULL;
+		w->next = w->resolved.addresses.n;
 		address_error(w, rv);
 		return;
 	}
@@ -325,57 +318,27 @@ static void try_next(struct wire *w)
 	w->tcp.data = w;
 	w->connect_req.data = w;
 	sched_timer_start(w->sched, &w->deadline, address_ms(w));
-	rv = uv_tcp_connect(&w->connect_req, &w->tcp, ai->ai_addr, connect_cb);
+	rv = uv_tcp_connect(&w->connect_req, &w->tcp, &to.any, connect_cb);
 	if (rv != 0) {
 		address_error(w, rv);
 	}
 }
 
-static void resolved_cb(uv_getaddrinfo_t *req, int status, struct addrinfo *res)
+static void resolved_cb(void *ctx, const struct resolved *r)
 {
-	struct wire *w = req->data;
+	struct wire *w = ctx;
 	struct kv_err err;
 
-	w->resolving = false;
-	w->addresses = res;
-	if (w->closing) {
-		maybe_free(w);
-		return;
-	}
-	if (w->phase != RESOLVING) {
-		return;
-	}
-	if (status != 0 || res == NULL) {
+	w->lookup = NULL;
+	if (r->addresses.n == 0) {
 		(void)kv_fail(&err, KV_NOT_REACHABLE, "connect %s:%s: %s",
-			      w->host, w->port,
-			      status != 0 ? uv_strerror(status)
-					  : "no such host");
+			      w->host, w->port, r->trouble);
 		go_down(w, &err);
 		return;
 	}
+	w->resolved = *r;
 	w->phase = CONNECTING;
-	w->next = res;
 	try_next(w);
-}
-
-static int start_resolve(struct wire *w, struct kv_err *err)
-{
-	struct addrinfo hints = {0};
-	int rv;
-
-	hints.ai_family = AF_UNSPEC;
-	hints.ai_socktype = SOCK_STREAM;
-	w->resolve_req.data = w;
-	rv = uv_getaddrinfo(sched_uv(w->sched), &w->resolve_req, resolved_cb,
-			    w->host, w->port, &hints);
-	if (rv != 0) {
-		return kv_fail(
-		    err, rv == UV_ENOMEM ? KV_NO_MEMORY : KV_NOT_REACHABLE,
-		    "connect %s:%s: %s", w->host, w->port, uv_strerror(rv));
-	}
-	w->resolving = true;
-	sched_timer_start(w->sched, &w->deadline, w->timeout_ms);
-	return KV_OK;
 }
 
 /* ---- sending ------------------------------------------------------------- */
@@ -527,8 +490,11 @@ int wire_open(const struct wire_params *p, struct wire **out,
 			goto err_free;
 		}
 	}
-	rv = start_resolve(w, err);
-	if (rv != KV_OK) {
+	w->lookup =
+	    resolve_start(w->sched, w->host, w->timeout_ms, resolved_cb, w);
+	if (w->lookup == NULL) {
+		rv = kv_fail(err, KV_NO_MEMORY,
+			     "no memory (or threads) to connect");
 		goto err_free;
 	}
 	*out = w;
@@ -551,10 +517,7 @@ void wire_close(struct wire *w)
 	w->closing = true;
 	sched_timer_stop(&w->deadline);
 	sched_unpost(&w->later);
-	if (w->resolving) {
-		/* Its callback comes in any case. */
-		(void)uv_cancel((uv_req_t *)&w->resolve_req);
-	}
+	resolve_cancel(w->lookup);
 	close_tcp(w);
 	maybe_free(w);
 }

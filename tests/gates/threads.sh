@@ -1,8 +1,7 @@
 # shellcheck shell=bash
-# Threads and what guards them live in mailbox.c, worker.c and loop_thread.c
-# alone. (A flag that
-# a worker looks at may be atomic: that is no lock.) Processes are made before
-# there is any thread, in supervisor*.c.
+# Threads and what guards them live in mailbox.c, worker.c, loop_thread.c and
+# net/names.c alone. (A flag that a worker looks at may be atomic: that is no
+# lock.) Processes are made before there is any thread, in supervisor*.c.
 THREADS='\b(pthread_[a-z_]+|(uv_)(mutex|rwlock|sem|cond|barrier|thread|once|key)(_[a-z_]+)|uv_queue_work|mtx_[a-z]+|cnd_[a-z]+|thrd_[a-z]+|sem_(init|wait|post)|clone|fork)\b *\(?|<(pthread|threads|semaphore)\.h>'
 
 check() {
@@ -12,7 +11,7 @@ check() {
 		pattern=$THREADS
 		case $file in
 		tests/* | store/base/mailbox.c | store/base/worker.c | \
-			store/base/loop_thread.c) continue ;;
+			store/base/loop_thread.c | store/net/names.c) continue ;;
 		agent/cli/supervisor*.c) pattern=${THREADS/|fork/} ;;
 		esac
 		n=$((n + 1))

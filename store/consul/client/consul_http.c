@@ -42,6 +42,7 @@ static void drop_easy(struct http_call *call)
 	curl_slist_free_all(call->lines);
 	curl_slist_free_all(call->to);
 	call->lines = call->to = NULL;
+	address_release(call);
 }
 
 /* Ends a transfer before its answer. A server that is waiting for a change does
@@ -281,10 +282,15 @@ static void set_lines(struct http_call *call)
 	}
 }
 
+/* The time for a lookup, and for connecting: each server gets an equal part. */
+static uint64_t connect_ms(const struct http_client *c)
+{
+	return KV_MAX(c->servers.timeout_ms / c->servers.n, 1);
+}
+
 static void set_all(struct http_call *call)
 {
 	struct http_client *c = call->client;
-	uint64_t connect = KV_MAX(c->servers.timeout_ms / c->servers.n, 1);
 
 	set_url(call);
 	SET(call, CURLOPT_PRIVATE, call);
@@ -298,7 +304,7 @@ static void set_all(struct http_call *call)
 	SET(call, CURLOPT_WRITEDATA, call);
 	SET(call, CURLOPT_HEADERFUNCTION, on_header);
 	SET(call, CURLOPT_HEADERDATA, call);
-	SET(call, CURLOPT_CONNECTTIMEOUT_MS, (long)connect);
+	SET(call, CURLOPT_CONNECTTIMEOUT_MS, (long)connect_ms(c));
 	SET(call, CURLOPT_TCP_KEEPALIVE, 1L);
 	SET(call, CURLOPT_TCP_KEEPIDLE, 15L);
 	SET(call, CURLOPT_TCP_KEEPINTVL, 5L);
@@ -331,22 +337,24 @@ static bool attempt(struct http_call *call)
 			      "consul: no memory for a call");
 		return false;
 	}
+	call->fd = -1;
 	set_all(call);
 	if (call->data_status != KV_OK ||
-	    curl_multi_add_handle(call->client->multi, call->easy) !=
-		CURLM_OK) {
-		curl_easy_cleanup(call->easy);
-		call->easy = NULL;
+	    !address_submit(call, connect_ms(call->client))) {
+		drop_easy(call);
 		(void)kv_fail(&call->err, KV_NO_MEMORY,
 			      "consul: no memory for a call");
 		return false;
 	}
-	call->fd = -1;
+	return true;
+}
+
+void http_submitted(struct http_call *call)
+{
 	call->unsent = 0;
 	call->moved_ms = call->sent_ms = sched_now(call->client->sched);
 	call->silence.fire = silence_fire;
 	silence_start(call);
-	return true;
 }
 
 /* The epoch that the call needs has ended. */
@@ -402,6 +410,7 @@ void http_start(struct http_client *c, struct http_call *call)
 	call->sent = false;
 	call->wrong_epoch = false;
 	call->attempts = c->servers.n;
+	call->looked_up = false;
 	call->code = 0;
 	place_operations(call);
 	buf_end(&call->path);
@@ -588,6 +597,7 @@ static void on_failure(struct http_call *call, CURLcode rc, uint64_t epoch)
 		return;
 	}
 	c->failed_ms = sched_now(c->sched);
+	address_failed(call, rc);
 	if (epoch == c->epoch) {
 		http_raise(c);
 		c->cur = (c->cur + 1) % c->servers.n;

@@ -40,6 +40,7 @@
 #include "store/consul/client/consul_buf.h"
 #include "store/consul/client/consul_head.h"
 #include "store/consul/client/consul_line.h"
+#include "store/net/resolve.h"
 #include "store/net/secret.h"
 
 struct http_socket; /* private to consul_loop.c */
@@ -75,6 +76,13 @@ struct http_pace {
 	struct list calls;  /* that wait for their turn */
 };
 
+/* Where a server is; see consul_address.c. */
+struct http_host {
+	bool is_name; /* and not an IP address */
+	bool known;   /* `resolved` may be used without a lookup */
+	struct resolved resolved;
+};
+
 struct http_client {
 	struct share share; /* counts the stores that use the client */
 	/* Set before http_init; from then on the client frees them. */
@@ -90,8 +98,9 @@ struct http_client {
 	char *base_path;
 
 	/* private */
-	char **bases; /* "http://host:port" of each server */
-	size_t cur;   /* number of the server in use */
+	char **bases;		 /* "http://host:port" of each server */
+	struct http_host *hosts; /* of each server */
+	size_t cur;		 /* number of the server in use */
 	uint64_t epoch;
 	CURLM *multi;
 	bool strict; /* a server refuses some names in paths */
@@ -177,9 +186,12 @@ struct http_call {
 	uint64_t sent_ms;	  /* when this attempt began */
 	struct curl_slist *lines; /* header lines */
 	struct curl_slist *to; /* address to connect to instead of the URL's */
-	unsigned secrets_n;    /* http_secrets_n when its secrets were taken */
-	bool was_strict;       /* it used strict_path */
-	bool probing; /* this attempt is the read of place_probe_path */
+	struct curl_slist *addresses; /* of the server's name */
+	struct resolve *lookup;	      /* finds them; NULL: none is under way */
+	bool looked_up;	    /* an attempt of this call has had a lookup */
+	unsigned secrets_n; /* http_secrets_n when its secrets were taken */
+	bool was_strict;    /* it used strict_path */
+	bool probing;	    /* this attempt is the read of place_probe_path */
 	size_t body_at;
 	size_t attempts;
 	size_t server; /* that this attempt goes to */

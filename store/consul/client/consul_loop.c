@@ -11,6 +11,7 @@
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <unistd.h>
 #include <uv.h>
 
@@ -31,6 +32,9 @@ struct http_poll {
 struct http_socket {
 	struct list link;
 	curl_socket_t fd;
+	size_t server; /* its number */
+	union address peer;
+	ino_t inode;	  /* tells it from a later file with the same number */
 	uint64_t opened;  /* the epoch when it was opened */
 	uint64_t epoch;	  /* the last epoch in which it was alive */
 	bool ended_by_us; /* we close it */
@@ -96,10 +100,26 @@ static void drop_socket(struct http_socket *s)
 	kv_free(s);
 }
 
+/* 0: the number is not in use. */
+static ino_t inode_of(curl_socket_t fd)
+{
+	struct stat st;
+
+	return fstat(fd, &st) == 0 ? st.st_ino : 0;
+}
+
+/* Is it a connection to this server that curl has not closed without telling
+ * us? */
+static bool is_open_to(const struct http_socket *s, size_t server)
+{
+	return s->server == server && inode_of(s->fd) == s->inode;
+}
+
 static curl_socket_t on_open(void *ctx, curlsocktype purpose KV_UNUSED,
 			     struct curl_sockaddr *address)
 {
-	struct http_client *c = ctx;
+	const struct http_call *call = ctx;
+	struct http_client *c = call->client;
 	struct http_socket *s = kv_calloc(1, sizeof *s);
 	struct http_poll *p = kv_calloc(1, sizeof *p);
 	struct http_socket *stale;
@@ -122,6 +142,10 @@ static curl_socket_t on_open(void *ctx, curlsocktype purpose KV_UNUSED,
 	p->client = c;
 	p->fd = s->fd;
 	s->poll = p;
+	s->server = call->server;
+	s->inode = inode_of(s->fd);
+	memcpy(&s->peer, &address->addr,
+	       KV_MIN(address->addrlen, sizeof s->peer));
 	s->opened = s->epoch = c->epoch;
 	list_init(&s->link);
 	list_push_back(&c->sockets, &s->link);
@@ -141,6 +165,35 @@ bool loop_peer_left(curl_socket_t fd)
 	       (p.revents & (POLLRDHUP | POLLHUP | POLLERR)) != 0;
 }
 
+static bool has_other_connection(const struct http_client *c,
+				 const struct http_socket *s)
+{
+	for (struct list *l = c->sockets.next; l != &c->sockets; l = l->next) {
+		const struct http_socket *other =
+		    kv_container_of(l, struct http_socket, link);
+
+		if (other != s && is_open_to(other, s->server)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void loop_drop_moved(struct http_client *c, size_t server)
+{
+	const struct addresses *now = &c->hosts[server].resolved.addresses;
+
+	for (struct list *l = c->sockets.next; l != &c->sockets; l = l->next) {
+		struct http_socket *s =
+		    kv_container_of(l, struct http_socket, link);
+
+		if (is_open_to(s, server) && !addresses_have(now, &s->peer)) {
+			s->ended_by_us = true;
+			(void)shutdown(s->fd, SHUT_RDWR);
+		}
+	}
+}
+
 static int on_close(void *ctx, curl_socket_t fd)
 {
 	struct http_client *c = ctx;
@@ -150,6 +203,9 @@ static int on_close(void *ctx, curl_socket_t fd)
 		if (!c->we_close && !s->ended_by_us && s->epoch == c->epoch &&
 		    loop_peer_left(fd)) {
 			http_raise(c);
+		}
+		if (s->answered && !has_other_connection(c, s)) {
+			c->hosts[s->server].known = false;
 		}
 		drop_socket(s);
 	}
@@ -164,7 +220,7 @@ void loop_watch_sockets(struct http_call *call)
 		return;
 	}
 	(void)curl_easy_setopt(call->easy, CURLOPT_OPENSOCKETFUNCTION, on_open);
-	(void)curl_easy_setopt(call->easy, CURLOPT_OPENSOCKETDATA, c);
+	(void)curl_easy_setopt(call->easy, CURLOPT_OPENSOCKETDATA, call);
 	(void)curl_easy_setopt(call->easy, CURLOPT_CLOSESOCKETFUNCTION,
 			       on_close);
 	(void)curl_easy_setopt(call->easy, CURLOPT_CLOSESOCKETDATA, c);
@@ -445,7 +501,7 @@ int http_init(struct http_client *c, struct kv_err *err)
 	c->epoch = 1;
 	c->curl_up = curl_global_init(CURL_GLOBAL_DEFAULT) == CURLE_OK;
 	c->multi = c->curl_up ? curl_multi_init() : NULL;
-	if (c->multi == NULL || !make_bases(c)) {
+	if (c->multi == NULL || !make_bases(c) || !address_init(c)) {
 		return kv_fail(err, KV_NO_MEMORY, "consul: no memory to open");
 	}
 	(void)curl_multi_setopt(c->multi, CURLMOPT_SOCKETFUNCTION, on_socket);
@@ -483,6 +539,8 @@ void http_free(struct http_client *c)
 						    struct http_socket, link));
 		}
 	}
+	kv_free(c->hosts);
+	c->hosts = NULL;
 	if (c->curl_up) {
 		curl_global_cleanup();
 	}

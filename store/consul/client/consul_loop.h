@@ -1,5 +1,5 @@
-/* consul_loop.h: what consul_http.c, consul_loop.c and consul_admit.c call of
- * each other. */
+/* consul_loop.h: what consul_http.c, consul_loop.c, consul_address.c and
+ * consul_admit.c call of each other. */
 #ifndef KV_CONSUL_LOOP_H
 #define KV_CONSUL_LOOP_H
 
@@ -32,6 +32,22 @@ void loop_set_limit(struct http_client *c);
 /* Has the server closed the connection? */
 bool loop_peer_left(curl_socket_t fd);
 
+/* Ends the connections to addresses that the server's name no longer has. curl
+ * would go on using them, and each would have to time out. */
+void loop_drop_moved(struct http_client *c, size_t server);
+
+/* Prepares c->hosts. False: no memory. */
+bool address_init(struct http_client *c) KV_MUSTCHECK;
+/* Gives the attempt to curl, if necessary after a lookup of at most
+ * `timeout_ms`. False: no memory. */
+bool address_submit(struct http_call *call, uint64_t timeout_ms) KV_MUSTCHECK;
+/* The attempt has failed on its way: the next one looks the name up again. */
+void address_failed(struct http_call *call, CURLcode rc);
+/* Frees what address_submit has added to the call. */
+void address_release(struct http_call *call);
+
+/* curl has got the attempt. */
+void http_submitted(struct http_call *call);
 /* Starts an attempt. When that fails, the call ends later. */
 void http_send(struct http_call *call);
 /* Lets the call fail with its `err` on a later turn of the loop. */

@@ -8,6 +8,13 @@
  *        +--(loop: gone)-- zookeeper_close <----+----------+ expired, refused
  *                          on the worker        handle closed
  *
+ * The library gets addresses instead of names (zk_hosts.h). While it has no
+ * connection, the names are looked up again and again. If one has a new
+ * address, the library is closed, and opened again for the same session.
+ * zoo_set_servers cannot be used for that: it may close a socket that the
+ * library's thread is using, without failing the requests that were sent over
+ * it.
+ *
  * The library's threads send answers and states through the mailbox, which
  * keeps their order. zookeeper_close ends these threads. The item that is sent
  * behind it is the last one of a session.
@@ -21,8 +28,7 @@
 
 /* How long a closing handle waits for answers. */
 #define DRAIN_MS 1000
-/* The delay before the next attempt when no session could be opened, for
- * example because names did not resolve. */
+/* The time between two lookups while there is no connection. */
 #define AGAIN_MS 1000
 /* A session is given up after it had no server for this many times its timeout.
  * It has expired by then at any server that knows it. When the ensemble was
@@ -65,9 +71,13 @@ static void init_work(struct worker_job *job)
 	    kv_container_of(job, struct zk_lib_session, job);
 
 	errno = 0;
-	s->zh = zookeeper_init2(s->h->hosts, on_session, (int)s->h->session_ms,
-				NULL, s, 0, on_log);
+	s->zh = zookeeper_init2(s->addresses, on_session, (int)s->h->session_ms,
+				&s->h->resume, s, 0, on_log);
 	s->problem = s->zh == NULL ? errno : 0;
+	if (s->zh != NULL) {
+		/* Otherwise it parses the addresses for each request. */
+		(void)zoo_set_servers_resolution_delay(s->zh, -1);
+	}
 }
 
 static void close_work(struct worker_job *job)
@@ -75,6 +85,7 @@ static void close_work(struct worker_job *job)
 	struct zk_lib_session *s =
 	    kv_container_of(job, struct zk_lib_session, job);
 
+	s->h->resume = *zoo_client_id(s->zh);
 	(void)zookeeper_close(s->zh);
 }
 
@@ -116,7 +127,6 @@ static void mailbox_closed(void *ctx)
 	void (*closed)(void *ctx) = h->closed;
 	void *closed_ctx = h->closed_ctx;
 
-	kv_free(h->hosts);
 	kv_free(h);
 	if (closed != NULL) {
 		closed(closed_ctx);
@@ -145,9 +155,19 @@ void zk_handle_maybe_close(struct zk_lib_handle *h)
 
 static void free_session(struct zk_lib_handle *h)
 {
+	kv_free(h->session->addresses);
 	kv_free(h->session);
 	h->session = NULL;
 	h->opened = false;
+}
+
+/* Looks the servers up, now and until the handle is up. */
+static void look_up(struct zk_lib_handle *h)
+{
+	if (!h->closing) {
+		zk_hosts_look_up(h->hosts);
+		sched_timer_start(h->sched, &h->timer, AGAIN_MS);
+	}
 }
 
 /* The library has closed the session. Ends the calls that it has not answered,
@@ -164,12 +184,16 @@ static void session_gone(struct zk_lib_session *s)
 		c->rc = ZCLOSING;
 		zk_lib_answer(c);
 	}
+	if (!s->moving) {
+		h->resume = (clientid_t){0};
+	}
 	free_session(h);
 	if (h->closing) {
 		zk_handle_maybe_close(h);
 		return;
 	}
 	open_session(h);
+	look_up(h);
 	notify(h);
 }
 
@@ -232,6 +256,9 @@ static void state_changed(struct zk_lib_session *s, int state)
 		session_ended(s, state);
 	} else if (up && !s->up) {
 		sched_timer_stop(&h->away);
+		if (!h->closing) {
+			sched_timer_stop(&h->timer);
+		}
 		s->up = true;
 		kv_err_clear(&h->base.err);
 	} else if (!up && s->up) {
@@ -239,6 +266,7 @@ static void state_changed(struct zk_lib_session *s, int state)
 		if (h->opened && !h->closing) {
 			session_away(s);
 		}
+		look_up(h);
 		(void)kv_fail(&h->base.err, KV_NOT_REACHABLE,
 			      "zookeeper: the connection for writing was lost");
 	}
@@ -313,9 +341,8 @@ static void init_done(struct worker_job *job)
 	if (s->zh == NULL) {
 		(void)kv_fail(&h->base.err, KV_NOT_REACHABLE,
 			      "zookeeper: %s: cannot create a session: %s",
-			      h->hosts, strerror(s->problem));
+			      s->addresses, strerror(s->problem));
 		free_session(h);
-		sched_timer_start(h->sched, &h->timer, AGAIN_MS);
 		zk_handle_maybe_close(h);
 		notify(h);
 		return;
@@ -339,7 +366,10 @@ static void open_session(struct zk_lib_handle *h)
 	if (s == NULL) {
 		(void)kv_fail(&h->base.err, KV_NO_MEMORY,
 			      "zookeeper: no memory for a session");
-		sched_timer_start(h->sched, &h->timer, AGAIN_MS);
+		return;
+	}
+	if (zk_hosts_take(h->hosts, &s->addresses, &h->base.err) != KV_OK) {
+		kv_free(s);
 		return;
 	}
 	s->h = h;
@@ -351,13 +381,37 @@ static void open_session(struct zk_lib_handle *h)
 	worker_submit(h->worker, &s->job);
 }
 
+/* Does the session wait for a connection that only a new address may bring? */
+static bool must_move(const struct zk_lib_session *s)
+{
+	bool connecting = s->h->opened && !s->up && !s->dead;
+
+	return connecting && zk_hosts_have_news(s->h->hosts);
+}
+
+static void hosts_found(void *ctx)
+{
+	struct zk_lib_handle *h = ctx;
+	struct zk_lib_session *s = h->session;
+
+	if (s == NULL) {
+		open_session(h);
+		notify(h);
+	} else if (must_move(s)) {
+		sched_timer_stop(&h->away);
+		s->moving = true;
+		s->dead = true;
+		close_session(s);
+	}
+}
+
 static void timer_fire(struct sched_timer *t)
 {
 	struct zk_lib_handle *h =
 	    kv_container_of(t, struct zk_lib_handle, timer);
 
 	if (!h->closing) {
-		open_session(h);
+		look_up(h);
 	} else if (h->session != NULL) {
 		/* Some calls were not answered in time. The library leaks its
 		 * memory for them. */
@@ -377,6 +431,8 @@ static void close_handle(struct zk_handle *base, void (*closed)(void *ctx),
 	h->closing = true;
 	h->closed = closed;
 	h->closed_ctx = ctx;
+	zk_hosts_free(h->hosts);
+	h->hosts = NULL;
 	sched_timer_stop(&h->timer);
 	sched_timer_stop(&h->away);
 	if (h->session != NULL) {
@@ -401,26 +457,6 @@ static bool is_up(const struct zk_handle *base)
 static const struct zk_handle_ops lib_ops = {
     .is_up = is_up, .start = zk_lib_send, .close = close_handle};
 
-/* "h:p,h:p", as the library wants it; NULL: no memory. */
-static char *join_hosts(const struct servers *s)
-{
-	char *all = NULL, *more;
-	size_t i;
-
-	for (i = 0; i < s->n; i++) {
-		const struct net_server *e = &s->all[i];
-
-		more = kv_asprintf("%s%s%s:%s", all == NULL ? "" : all,
-				   all == NULL ? "" : ",", e->host, e->port);
-		kv_free(all);
-		if (more == NULL) {
-			return NULL;
-		}
-		all = more;
-	}
-	return all;
-}
-
 static bool copy_params(struct zk_lib_handle *h,
 			const struct zk_handle_params *p)
 {
@@ -431,7 +467,7 @@ static bool copy_params(struct zk_lib_handle *h,
 	h->ctx = p->ctx;
 	h->timer.fire = timer_fire;
 	h->away.fire = away_fire;
-	h->hosts = join_hosts(&p->session->servers);
+	h->hosts = zk_hosts_new(h->sched, &p->session->servers, hosts_found, h);
 	h->digest = &p->session->digest;
 	return h->hosts != NULL;
 }
@@ -452,16 +488,17 @@ int zk_lib_handle_open(const struct zk_handle_params *p, struct zk_handle **out,
 	if (h->worker == NULL) {
 		goto close_mailbox;
 	}
-	open_session(h);
+	look_up(h);
 	*out = &h->base;
 	return KV_OK;
 close_mailbox:
+	zk_hosts_free(h->hosts);
 	/* mailbox_closed frees the handle. */
 	mailbox_close(h->mailbox, mailbox_closed);
 	h = NULL;
 free_handle:
 	if (h != NULL) {
-		kv_free(h->hosts);
+		zk_hosts_free(h->hosts);
 		kv_free(h);
 	}
 	return kv_fail(err, KV_NO_MEMORY,

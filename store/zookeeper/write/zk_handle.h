@@ -14,7 +14,7 @@
  *
  *   zoo_a* --> the library's threads --> server
  *   done, changed <-- loop <-- mailbox <-- completions, session events
- *   opening and closing: on a worker, as they resolve names and wait
+ *   opening and closing: on a worker, as they wait
  *
  * When the library is closed, it never calls the completions of some requests
  * in flight. The handle therefore has its own list of calls, and ends the

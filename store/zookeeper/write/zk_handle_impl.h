@@ -9,6 +9,7 @@
 #include "store/base/mailbox.h"
 #include "store/base/worker.h"
 #include "store/zookeeper/write/zk_handle.h"
+#include "store/zookeeper/write/zk_hosts.h"
 
 /* One session: a zhandle_t of the library from zookeeper_init to
  * zookeeper_close. */
@@ -16,8 +17,10 @@ struct zk_lib_session {
 	struct zk_lib_handle *h;
 	zhandle_t *zh;	   /* NULL: could not be made */
 	struct list calls; /* started and not yet answered */
+	char *addresses;   /* of the servers, as the library has got them */
 	bool up;
-	bool dead; /* expired or refused: it will be closed */
+	bool dead;   /* expired, refused or moving: it will be closed */
+	bool moving; /* it is closed to continue with other addresses */
 	bool closing;
 	int problem; /* errno of zookeeper_init */
 	/* These are written by the library's threads */
@@ -33,7 +36,8 @@ struct zk_lib_handle {
 	struct sched *sched;
 	struct mailbox *mailbox;
 	struct worker *worker;
-	char *hosts;
+	struct zk_hosts *hosts; /* NULL while closing */
+	clientid_t resume;	/* the session to continue; zeros: a new one */
 	struct secret *digest;
 	unsigned digest_n; /* secret.n of the digest that was sent */
 	uint32_t session_ms;
@@ -41,8 +45,9 @@ struct zk_lib_handle {
 	void *ctx;
 	struct zk_lib_session *session; /* NULL: none at present */
 	bool opened; /* session->zh may be used: the worker has made it */
-	struct sched_timer timer; /* opens a session again; while closing: ends
-				     the wait for answers */
+	/* While not up: looks the servers up again. While closing: ends the
+	 * wait for answers. */
+	struct sched_timer timer;
 	struct sched_timer away; /* while not up: when to give the session up */
 	bool closing;
 	void (*closed)(void *ctx);
