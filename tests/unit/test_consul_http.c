@@ -362,6 +362,27 @@ static void closed_when_a_call_ends(void **state)
 	tear_down(&w);
 }
 
+/* The client remembers an address at which nothing listens any more. */
+static void a_call_follows_a_server_that_has_moved(void **state)
+{
+	struct http_host *host;
+	struct world w;
+
+	(void)state;
+	set_up(&w);
+	kv_free(w.http.servers.all[0].host);
+	w.http.servers.all[0].host = kv_strdup("localhost");
+	kv_free(w.http.bases[0]);
+	w.http.bases[0] = kv_asprintf("http://localhost:%s", w.port);
+	host = &w.http.hosts[0];
+	*host = (struct http_host){.is_name = true, .known = true};
+	assert_true(addresses_parse("127.0.0.2", &host->resolved.addresses));
+
+	assert_int_equal(ask(&w, sizeof answer - 1, true), KV_OK);
+	assert_int_equal(w.http.epoch, 2);
+	tear_down(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -371,6 +392,7 @@ int main(void)
 	    cmocka_unit_test(a_server_that_starts_refuses_nothing),
 	    cmocka_unit_test(so_is_the_password_of_a_proxy),
 	    cmocka_unit_test(closed_when_a_call_ends),
+	    cmocka_unit_test(a_call_follows_a_server_that_has_moved),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
