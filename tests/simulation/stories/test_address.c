@@ -120,6 +120,26 @@ static void a_standby_may_have_another_address(void **state KV_UNUSED)
 	expect_ledger(west);
 }
 
+#define PAIR(east)                                                          \
+	"routes:\n"                                                         \
+	"- {name: app, source: 'fake://" east                               \
+	"/app', target: 'fake://west:1/app'}\n"                             \
+	"- {name: back, source: 'fake://west:1/app', target: 'fake://" east \
+	"/app'}\n"
+
+static void a_pair_keeps_both_ledgers(void **state KV_UNUSED)
+{
+	begin_mirror(PAIR("east:1"));
+	pass_time(5 * SECONDS);
+	move(east, east);
+	erase(west, "/app/c");
+	reload_says(PAIR("east:2"), "back: the target is the same store");
+	AWAIT(has(east, "/app/c", NULL) && has(west, "/app/b", NULL));
+	pass_time(30 * SECONDS);
+	assert_int_equal(count_keys(east, "/app/", ""), 1);
+	assert_int_equal(count_keys(west, "/app/", ""), 1);
+}
+
 /* ---- another store ---- */
 
 static void another_identity_is_a_new_store(void **state KV_UNUSED)
@@ -220,6 +240,7 @@ int main(int argc, char **argv)
 	    STORY(held_deletes_stay_held),
 	    STORY(a_move_is_no_rollback),
 	    STORY(a_standby_may_have_another_address),
+	    STORY(a_pair_keeps_both_ledgers),
 	    STORY(another_identity_is_a_new_store),
 	    STORY(a_store_that_was_set_up_alike_is_new),
 	    STORY(another_prefix_is_a_new_store),
