@@ -229,6 +229,20 @@ static void a_new_old_store_waits_for_a_rejoin(void **state KV_UNUSED)
 	assert_int_equal(count_keys(east, "/app/", ""), 0);
 }
 
+static void an_unproven_primary_gets_no_mark(void **state KV_UNUSED)
+{
+	cut_over(APP);
+	run(host_a, "ctl pause app-back", 0, "");
+	fake_restore_moment(west, NOTHING, true);
+	kill_agent(host_a);
+	machine_write_conf(host_a, TARGET_MOVED);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	assert_int_equal(count_marks(west, ""), 0);
+	run(host_a, "ctl resume app-back", 0, "");
+	mirrors_from(host_a, "app", east);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -248,6 +262,7 @@ int main(int argc, char **argv)
 	    STORY(the_way_back_follows_a_moved_old_store),
 	    STORY(it_does_so_with_ha),
 	    STORY(a_new_old_store_waits_for_a_rejoin),
+	    STORY(an_unproven_primary_gets_no_mark),
 	};
 
 	story_take_arguments(argc, argv);
