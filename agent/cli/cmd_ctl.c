@@ -165,10 +165,12 @@ static int give_order(struct admin_client *c, const struct cli_args *a,
 	if (status != KV_OK) {
 		return status;
 	}
-	path = order->takes == TAKES_ROUTE
-		   ? admin_route_path(name != NULL ? name : a->args[1],
-				      order->word)
-		   : kv_asprintf("/api/v1/%s", order->word);
+	if (order->takes == TAKES_ROUTE) {
+		path = admin_route_path(name != NULL ? name : a->args[1],
+					order->word);
+	} else {
+		path = kv_asprintf("/api/v1/%s", order->word);
+	}
 	status = admin_client_post(c, path, body_of(a, order), answer, err);
 	kv_free(path);
 	kv_free(name);

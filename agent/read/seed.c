@@ -46,9 +46,11 @@ bool seed_has_room(struct seed *s)
 	for (struct list *l = s->sealed.next; l != &s->sealed; l = l->next) {
 		sealed++;
 	}
+	if (adopt != NULL && rescue_is_full(adopt->rescue)) {
+		return false;
+	}
 	return sealed < SEED_SEALED && s->put.n < SEED_DELETES &&
-	       !s->waits_for_owner &&
-	       (adopt == NULL || !rescue_is_full(adopt->rescue));
+	       !s->waits_for_owner;
 }
 
 /* ---- the window -----------------------------------------------------------*/
@@ -147,9 +149,10 @@ static void maybe_start_batches(struct seed *s)
 
 static void maybe_send_deletes(struct seed *s)
 {
-	if (!s->put.busy && !s->put_down &&
-	    (s->put.n >= SEED_DELETES ||
-	     (s->merge_state == SEED_MERGE_OVER && s->put.n > 0))) {
+	bool is_last = s->merge_state == SEED_MERGE_OVER && s->put.n > 0;
+	bool is_due = s->put.n >= SEED_DELETES || is_last;
+
+	if (is_due && !s->put.busy && !s->put_down) {
 		backlog_put_send(&s->put);
 	}
 }

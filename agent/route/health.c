@@ -51,6 +51,14 @@ static enum health_level by_age(uint64_t since_ms, uint64_t now_ms,
 /* For "%" PRIu64 " key%s". */
 #define KEYS(n) (n), (n) == 1 ? "" : "s"
 
+static const char *error_of(const struct route_status *s, bool is_in_outage)
+{
+	if (s->error.text[0] != '\0') {
+		return s->error.text;
+	}
+	return is_in_outage ? s->outage.error.text : "see the log";
+}
+
 /* What stops the route, or keeps it behind. A cause comes before the lag that
  * follows from it. */
 static void find_stops(const struct route_status *s, uint64_t now_ms,
@@ -59,9 +67,7 @@ static void find_stops(const struct route_status *s, uint64_t now_ms,
 	bool out = s->outage.since_ms != 0 && s->outage.ended_ms == 0;
 	uint64_t since = out ? s->outage.since_ms : s->phase_since_ms;
 	uint64_t fresh = now_ms - KV_MIN(s->lag_ms, now_ms);
-	const char *error = s->error.text[0] != '\0' ? s->error.text
-			    : out		     ? s->outage.error.text
-						     : "see the log";
+	const char *error = error_of(s, out);
 
 	find(h, s->stopped, HEALTH_NEEDS_PERSON, s->phase_since_ms,
 	     "no agent is running");

@@ -60,9 +60,10 @@ static enum route_stage after_work(const struct stage_facts *f)
 	case STAGE_PREPARE:
 		return f->dry_run ? STAGE_SEED : STAGE_RECOVER;
 	case STAGE_RECOVER:
-		return !f->reconciles ? STAGE_FOLLOW
-		       : watches_scan ? STAGE_WATCH
-				      : STAGE_SEED;
+		if (!f->reconciles) {
+			return STAGE_FOLLOW;
+		}
+		return watches_scan ? STAGE_WATCH : STAGE_SEED;
 	case STAGE_WATCH:
 		return STAGE_SEED;
 	case STAGE_SEED:
@@ -82,9 +83,10 @@ static enum route_stage after_work(const struct stage_facts *f)
 		return !f->follows && !f->watches && !f->adopts ? STAGE_CATCHUP
 								: STAGE_FINISH;
 	case STAGE_FINISH:
-		return f->follows	   ? STAGE_FOLLOW
-		       : f->keeps_counters ? STAGE_COUNTERS
-					   : STAGE_RELEASE;
+		if (f->follows) {
+			return STAGE_FOLLOW;
+		}
+		return f->keeps_counters ? STAGE_COUNTERS : STAGE_RELEASE;
 	case STAGE_COUNTERS:
 		return STAGE_RELEASE;
 	case STAGE_DOUBT:

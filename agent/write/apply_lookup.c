@@ -142,6 +142,18 @@ static bool may_be_directory(const struct route_env *env,
 	       store_capabilities(env->source)->hierarchical;
 }
 
+static bool may_repeat_values(const struct route_env *env)
+{
+	return env->pair.reverse != NULL ||
+	       store_capabilities(env->source)->local_indexes;
+}
+
+static bool repeats_value(const struct batch_item *it)
+{
+	return !it->is_delete && it->row.kind == STATE_ROW_OWNED &&
+	       kv_hash_eq(&it->row.hash, &it->hash);
+}
+
 /* Decides a change from the source's stream by the ledger's row. */
 static void decide_by_row(struct apply *a, struct batch_item *it)
 {
@@ -164,10 +176,7 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 		   row->kind == STATE_ROW_LEFT || env->history.new_source ||
 		   env->history.new_target) {
 		it->step = ITEM_READ;
-	} else if ((env->pair.reverse != NULL ||
-		    store_capabilities(env->source)->local_indexes) &&
-		   !it->is_delete && row->kind == STATE_ROW_OWNED &&
-		   kv_hash_eq(&row->hash, &it->hash)) {
+	} else if (may_repeat_values(env) && repeats_value(it)) {
 		/* In a pair, the change brings back the value that both sides
 		 * had last. A folder reports files that were only copied or
 		 * touched. The target probably has the value, and needs no
@@ -202,24 +211,28 @@ static bool wants_row(const struct batch_item *it)
 	return it->step == ITEM_LOOKUP || it->look_again;
 }
 
+static bool is_same_row(const struct state_row *a, const struct state_row *b)
+{
+	if (a->kind == STATE_ROW_NONE || a->kind != b->kind) {
+		return a->kind == b->kind;
+	}
+	return a->source_index == b->source_index &&
+	       a->version_a == b->version_a && a->version_b == b->version_b &&
+	       kv_hash_eq(&a->hash, &b->hash);
+}
+
 /* The item was decided by the row `decided_by`. `row` is the ledger's row as it
  * is. If they differ, or the state of the source that decided a write is
  * overtaken (see env_overtaken_add), the item is decided again, by READ. */
 static void compare_row(const struct apply *a, struct batch_item *it,
 			const struct state_row *row)
 {
-	const struct state_row *was = &it->decided_by;
 	bool overtaken = it->step == ITEM_WRITE && it->source_key.n > 0 &&
 			 env_is_overtaken(a->env, it->source_key,
 					  it->source_index, it->is_delete);
 
 	it->look_again = false;
-	if (!overtaken && row->kind == was->kind &&
-	    (row->kind == STATE_ROW_NONE ||
-	     (row->source_index == was->source_index &&
-	      row->version_a == was->version_a &&
-	      row->version_b == was->version_b &&
-	      kv_hash_eq(&row->hash, &was->hash)))) {
+	if (!overtaken && is_same_row(row, &it->decided_by)) {
 		return;
 	}
 	it->row = *row;

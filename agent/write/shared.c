@@ -46,10 +46,14 @@ bool shared_relate(const struct store *target, const struct store *other,
 
 	out->cut = slice_of(NULL, 0);
 	out->add = slice_of(NULL, 0);
-	return store_same_tree(target, other) ||
-	       (store_same_place(target, other) &&
-		store_overlap(target, other) && tree_of(target, &a) &&
-		tree_of(other, &b) && relate_trees(a, b, out));
+	if (store_same_tree(target, other)) {
+		return true;
+	}
+	if (!store_same_place(target, other) || !store_overlap(target, other)) {
+		return false;
+	}
+	return tree_of(target, &a) && tree_of(other, &b) &&
+	       relate_trees(a, b, out);
 }
 
 static int64_t route_of(const struct shared_other *o)
@@ -300,11 +304,14 @@ static bool share_of(const struct batch_item *it, struct state_shared *out)
 		out->left = it->row.hash;
 		return true;
 	}
-	out->how = it->shared.yields	? STATE_SHARE_YIELDS
-		   : it->shared.offered ? STATE_SHARE_OFFERS
-					: STATE_SHARE_GIVES;
-	return it->shared.yields || it->shared.offered || passes ||
-	       it->tries.n_intents > 0 || (it->shared.was_ours && it->has_row);
+	if (it->shared.yields || it->shared.offered) {
+		out->how =
+		    it->shared.yields ? STATE_SHARE_YIELDS : STATE_SHARE_OFFERS;
+		return true;
+	}
+	out->how = STATE_SHARE_GIVES;
+	return passes || it->tries.n_intents > 0 ||
+	       (it->shared.was_ours && it->has_row);
 }
 
 void shared_gather(const struct route_env *env, const struct batch *b,
