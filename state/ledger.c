@@ -130,6 +130,42 @@ int state_ledger_page(struct state *st, int64_t route, struct slice after,
 	    st, ledger_page(st, route, after, limit, arena, rows, n, err), err);
 }
 
+/* Appends the rows of one end to `rows`, which has room for them. */
+static int read_end(struct sql q, int64_t route, size_t n, struct arena *arena,
+		    struct state_row *rows, size_t *found, struct kv_err *err)
+{
+	struct state_row *read = NULL;
+	size_t n_read = 0;
+
+	sql_int(&q, route);
+	sql_int(&q, (int64_t)n);
+	ledger_rows(&q, route, arena, &read, &n_read);
+	for (size_t i = 0; i < n_read; i++) {
+		rows[(*found)++] = read[i];
+	}
+	return sql_close(&q, err);
+}
+
+int state_ledger_ends(struct state *st, int64_t route, size_t n,
+		      struct arena *arena, struct state_row **rows,
+		      size_t *found, struct kv_err *err)
+{
+	int status = tx_begin(st, SQL_BEGIN_READ, err);
+
+	*rows = arena_alloc(arena, 2 * n * sizeof **rows);
+	*found = 0;
+	if (status != KV_OK) {
+		return status;
+	}
+	status = read_end(sql_open(st, SQL_LEDGER_FIRST), route, n, arena,
+			  *rows, found, err);
+	if (status == KV_OK) {
+		status = read_end(sql_open(st, SQL_LEDGER_LAST), route, n,
+				  arena, *rows, found, err);
+	}
+	return tx_end(st, status, err);
+}
+
 /* ---- writing */
 
 static void bind_row(struct sql *q, int64_t route, const struct state_row *r)

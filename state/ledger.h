@@ -63,6 +63,12 @@ int state_ledger_newest(struct state *st, int64_t route, size_t n,
 			struct arena *arena, struct state_row **rows,
 			size_t *found, struct kv_err *err) KV_MUSTCHECK;
 
+/* Reads the first n OWNED rows in the order of their keys, and then the last n
+ * in reverse order. A short ledger gives some rows twice. */
+int state_ledger_ends(struct state *st, int64_t route, size_t n,
+		      struct arena *arena, struct state_row **rows,
+		      size_t *found, struct kv_err *err) KV_MUSTCHECK;
+
 /* Counts the OWNED, YIELDED and STALE rows. */
 int state_ledger_count(struct state *st, int64_t route, uint64_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;

@@ -79,6 +79,14 @@
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased, key FROM ledger WHERE route = ? AND key > ? ORDER BY key " \
 	  "LIMIT ?")                                                           \
+	X(LEDGER_FIRST,                                                        \
+	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
+	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
+	  " ORDER BY key LIMIT ?")                                             \
+	X(LEDGER_LAST,                                                         \
+	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
+	  " leased, key FROM ledger WHERE route = ? AND kind = 1"              \
+	  " ORDER BY key DESC LIMIT ?")                                        \
 	X(LEDGER_GET,                                                          \
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased FROM ledger WHERE route = ? AND key = ?")                   \

@@ -8,6 +8,7 @@
 #include "agent/rules/identity.h"
 #include "agent/upkeep/known.h"
 #include "agent/upkeep/lag.h"
+#include "agent/upkeep/target_sample.h"
 
 #define PAUSE_MS 300 /* between two rounds, at least */
 
@@ -37,10 +38,11 @@ struct catch_up {
 	bool owns_deleted;
 	struct kv_err err;
 
-	/* As much of a route as `known` needs. */
+	/* As much of a route as `known` and `sample` need. */
 	struct route_env env;
 	struct upkeep upkeep;
 	struct known known;
+	struct target_sample sample;
 };
 
 static void end_round(struct catch_up *c, const char *why)
@@ -163,7 +165,6 @@ static void watch(struct catch_up *c)
 {
 	struct store_watch_params p = {.after = c->checkpoint};
 
-	c->env.route = c->saved->route;
 	c->env.lists.held = c->lists.held;
 	c->env.lists.keys = c->lists.keys;
 	p.known = known_list(&c->known, p.after);
@@ -215,6 +216,60 @@ static void index_cb(struct store_scan *scan)
 	store_page_free(scan->page);
 }
 
+/* ---- the target ---- */
+
+static void refreshed_cb(struct lead_read *q)
+{
+	struct catch_up *c = kv_container_of(q, struct catch_up, read);
+
+	(void)scope_end(&c->request);
+	target_sample_go_on(&c->sample, &q->err);
+}
+
+static void refresh(void *ctx)
+{
+	struct catch_up *c = ctx;
+
+	c->read = (struct lead_read){.done = refreshed_cb};
+	scope_begin(&c->scope, &c->request, NULL, NULL);
+	lead_read(agent_lead(c->r), &c->read);
+}
+
+static void sample_done(void *ctx)
+{
+	struct catch_up *c = ctx;
+
+	if (!goes_on(c, &c->sample.err)) {
+		return;
+	}
+	if (c->sample.verdict != DAMAGE_NONE) {
+		end_round(c, "keys at the target are missing or outdated, and "
+			     "the leader has not compared them yet");
+		return;
+	}
+	upkeep_ask_index(&c->upkeep, &c->request, c->r->source, &c->scan,
+			 index_cb, c);
+	(void)goes_on(c, &c->scan.err);
+}
+
+static void take_sample(struct catch_up *c)
+{
+	const struct route_env *env = route_env_of(c->r->route);
+
+	c->env.route = c->saved->route;
+	c->env.target = env->target;
+	c->env.pair.active = env->pair.active || env->pair.reverse != NULL;
+	c->env.shared.n_others = env->shared.n_others;
+	c->sample = (struct target_sample){.env = &c->env,
+					   .scope = &c->scope,
+					   .refresh = refresh,
+					   .done = sample_done,
+					   .ctx = c};
+	target_sample_start(&c->sample);
+}
+
+/* ---- the journal ---- */
+
 /* Why the leader does not follow the source; NULL: it does. */
 static const char *find_obstacle(const struct catch_up *c)
 {
@@ -265,9 +320,7 @@ static void saved_done(void *ctx)
 		end_round(c, find_obstacle(c));
 		return;
 	}
-	upkeep_ask_index(&c->upkeep, &c->request, c->r->source, &c->scan,
-			 index_cb, c);
-	(void)goes_on(c, &c->scan.err);
+	take_sample(c);
 }
 
 static void read_cb(struct lead_read *q)

@@ -7,12 +7,9 @@
 
 #include <stdio.h>
 
+#include "agent/rules/damage.h"
 #include "agent/rules/identity.h"
 #include "agent/write/history.h"
-
-/* If all known keys are missing at the target, and there are at least this
- * many, it was replaced. */
-#define ENOUGH_ABSENT 4
 
 enum { SOURCE, TARGET };
 
@@ -128,7 +125,7 @@ static void judge_target(struct history_check *c)
 	}
 	/* In a pair users delete keys on both sides, so missing keys prove
 	 * nothing. */
-	if (n >= ENOUGH_ABSENT && absent == n && !c->env->pair.active) {
+	if (n >= DAMAGE_ENOUGH_MISSING && absent == n && !c->env->pair.active) {
 		c->new_target = true;
 	}
 	c->target_lacks = absent > 0;

@@ -394,6 +394,9 @@ void route_open_watch(struct route *r, enum follow_mode mode, uint64_t after);
 void route_begin_follow(struct route *r);
 /* Opens the watch again if it was lost, from where it stopped. */
 void route_reopen_watch(struct route *r);
+/* If an answer of the target showed that it may have another history, restarts
+ * or checks the history. */
+void route_recheck_target(struct route *r);
 
 /* ---- route_steer.c ---- */
 

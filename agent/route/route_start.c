@@ -90,7 +90,7 @@ static enum count_why why_class_of(const struct route *r)
 {
 	const struct route_env *env = &r->env;
 	bool doubts_source = env->history.new_source && !r->check.source_forgot;
-	bool doubts_target = env->history.new_target || r->check.doubt_target;
+	bool doubts_target = env->history.restored;
 
 	if (env->pos.cp.counters.reconciles == 0) {
 		return COUNT_WHY_FIRST_COPY;
@@ -139,7 +139,7 @@ static bool versions_are_enough(const struct route *r)
 	       r->p.adopt == NULL && r->load.match == STATE_ROUTE_SAME &&
 	       !env->history.new_source && !env->history.new_target &&
 	       !env->history.replaced && !env->leases.fresh &&
-	       !r->check.doubt_target && env->pair.reverse == NULL &&
+	       !env->history.restored && env->pair.reverse == NULL &&
 	       !env->pair.active && env->shared.n_others == 0;
 }
 

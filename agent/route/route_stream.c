@@ -38,9 +38,14 @@ void route_reopen_watch(struct route *r)
 	}
 }
 
-/* If an answer of the target showed that it may have another history, restarts
- * or checks the history. */
-static void recheck_target(struct route *r)
+static void restart_with_new_target(struct route *r, const char *why)
+{
+	history_note_replaced(&r->env, false, true);
+	route_restart_reverse(r);
+	route_restart(r, why);
+}
+
+void route_recheck_target(struct route *r)
 {
 	enum env_sign sign;
 	uint64_t doubted = r->trouble.target_doubted_ms;
@@ -50,10 +55,15 @@ static void recheck_target(struct route *r)
 	}
 	sign = history_take_sign(&r->env);
 	if (sign == ENV_SIGN_BACK) {
-		history_note_replaced(&r->env, false, true);
-		route_restart_reverse(r);
-		route_restart(r,
-			      "the target was rolled back to an older state");
+		restart_with_new_target(
+		    r, "the target was rolled back to an older state");
+	} else if (sign == ENV_SIGN_EMPTIED) {
+		restart_with_new_target(r, "the target has lost its keys");
+	} else if (sign == ENV_SIGN_DOUBT) {
+		history_note_verdict(
+		    &r->env, (struct history_verdict){.doubt_target = true});
+		route_restart(r, "several keys at the target are missing or "
+				 "changed: it may have been restored");
 	} else if (sign == ENV_SIGN_LOST && !r->env.pair.active &&
 		   (doubted == 0 ||
 		    sched_now(r->env.sched) - doubted > TARGET_DOUBT_MS)) {
@@ -80,7 +90,7 @@ void route_begin_follow(struct route *r)
 	left_out_watch_count(&r->left_out);
 	held_begin(&r->held);
 	verifier_step(&r->verify);
-	recheck_target(r); /* it may have been restored during the scan */
+	route_recheck_target(r); /* it may have been restored during the scan */
 }
 
 /* ---- what the watch reports ---- */
@@ -144,7 +154,7 @@ static void on_moved(struct follow *f)
 		follow_stop_pulls(f, held_maybe_judge(&r->held));
 		room_maybe_retry(&r->room);
 		route_reopen_watch(r);
-		recheck_target(r);
+		route_recheck_target(r);
 	}
 }
 

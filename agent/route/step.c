@@ -179,6 +179,8 @@ static void take_wants(struct route *r)
 		route_trouble(r, &w.error);
 	} else if (w.check_history) {
 		route_check_history(r);
+	} else if (w.take_sign) {
+		route_recheck_target(r);
 	}
 }
 

@@ -1,9 +1,10 @@
-/* target.h: checks the stores of a route that has nothing to write. Such a
- * route does not talk to its target, and would not notice that the server was
- * stopped, replaced by an empty one, or restored from a backup.
+/* target.h: checks that the target of a following route still has what the
+ * route wrote. An idle route would not notice that the server was stopped,
+ * wiped or restored from a backup, and a busy one may write only other keys.
  *
- * Once a minute it asks the target for its latest index. If the answer comes
- * over another connection, or the index went back, the history is checked.
+ * About once a minute, and for `wait`, it asks the target for its latest index.
+ * If the answer comes over another connection, or the index went back, the
+ * history is checked. Otherwise a sample of keys is compared (target_sample.h).
  *
  * The source has its own questions (store/silence.c), from which the lag is
  * computed. If it refuses them for a minute, for example because a password has
@@ -12,22 +13,36 @@
 #define KV_UPKEEP_TARGET_H
 
 #include "agent/upkeep/lag.h"
+#include "agent/upkeep/target_sample.h"
 #include "agent/upkeep/upkeep.h"
 
 struct target_watch {
 	struct upkeep *u;
 	const struct lag *lag;
 	struct scope_timer timer;
+	struct scope_timer source_timer;
+	uint64_t due_ms; /* of the next regular check */
+
+	/* The check that is under way. */
 	struct store_scan scan;
 	struct scope_work asking;
-	uint64_t index; /* the latest known one when the target was asked */
+	struct target_sample sample;
+	uint64_t index;	 /* the latest known one when the target was asked */
+	uint64_t writes; /* of the witnesses, when the sample was taken */
 	uint64_t asked_ms;
-	uint64_t answered_ms; /* asked_ms of the last question with an answer */
+
+	uint64_t answered_ms; /* asked_ms of the last check with a verdict */
+	uint64_t wanted_ms;   /* a client waits for a check after this time */
+	/* Full comparisons for a possible loss, and when the first one began.
+	 */
+	unsigned doubts;
+	uint64_t doubts_since_ms;
 };
 
 /* Call this when the route begins to follow. */
 void target_watch_follow(struct target_watch *t);
-/* Has the target been checked since `when_ms`? If not, it is asked now. */
+/* Has the target been checked since `when_ms`, and compared in full if that was
+ * needed? If not, it is asked now. */
 bool target_watch_has_checked(struct target_watch *t, uint64_t when_ms);
 
 #endif /* KV_UPKEEP_TARGET_H */

@@ -26,6 +26,7 @@ struct upkeep_wants {
 	bool gives_up;	 /* `error` ends the route */
 	const char *reconcile; /* why one is needed, or NULL */
 	bool check_history;
+	bool take_sign; /* see history_take_sign() */
 	uint64_t index; /* the watch should report everything up to here */
 	bool status_changed;
 	bool save_status;

@@ -288,6 +288,24 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, &in->target);
 }
 
+/* Has the target a value that neither the ledger nor the source has, and that
+ * no write of ours explains? */
+static bool is_changed_by_client(const struct reconcile_in *in)
+{
+	const struct kv_hash *hash = &in->target.hash;
+
+	if (!in->target.present || kv_hash_eq(hash, &in->row->hash) ||
+	    kv_hash_eq(hash, &in->source.hash)) {
+		return false;
+	}
+	for (size_t i = 0; i < in->n_intents; i++) {
+		if (kv_hash_eq(hash, &in->intents[i].hash)) {
+			return false;
+		}
+	}
+	return true;
+}
+
 /* Notes a sign that the target was set back: it has an older version of a key
  * of ours than the ledger, or lacks the key. */
 static void note_sign(struct route_env *env, const struct reconcile_in *in)
@@ -307,6 +325,9 @@ static void note_sign(struct route_env *env, const struct reconcile_in *in)
 		sign = row->leased ? ENV_SIGN_NONE : ENV_SIGN_LOST;
 	}
 	history_note_sign(env, sign);
+	if (sign == ENV_SIGN_LOST || is_changed_by_client(in)) {
+		env->history.witnesses.met_change = true;
+	}
 }
 
 /* `leases: skip` leaves the source's key out, as if the source lacked it. That

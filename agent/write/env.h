@@ -38,6 +38,7 @@
 #include "agent/write/marks.h"
 #include "agent/write/reread.h"
 #include "agent/write/revived.h"
+#include "agent/write/witness.h"
 #include "conf/conf.h"
 #include "state/lists.h"
 #include "store/base/worker.h"
@@ -60,8 +61,10 @@ struct env_log_limit {
  * older state. The greater the value, the surer the sign. */
 enum env_sign {
 	ENV_SIGN_NONE,
-	ENV_SIGN_LOST, /* a key of ours is gone, which anybody may have done */
-	ENV_SIGN_BACK  /* an index, or the version of a key of ours, is lower */
+	ENV_SIGN_LOST,	/* a key of ours is gone, which anybody may have done */
+	ENV_SIGN_DOUBT, /* several keys of ours are gone or changed */
+	ENV_SIGN_EMPTIED, /* all older keys of ours are gone */
+	ENV_SIGN_BACK /* an index, or the version of a key of ours, is lower */
 };
 
 /* A batch of intents in the state that stays open for a while although the
@@ -128,6 +131,7 @@ struct env_history {
 	bool versions_are_enough;
 	/* The surest sign found since history_take_sign() was last called. */
 	enum env_sign target_sign;
+	struct witnesses witnesses; /* see witness.h for who changes them */
 };
 
 /* The route's lease at the target, under `leases: keep`. The part of the route

@@ -82,6 +82,11 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 		cp->target_index = 0;
 		position_set_incomplete(env);
 	}
+	if (h->restored || cp->counters.reconciles == 0) {
+		witness_reset(&h->witnesses);
+	} else if (cp->keeps_drift) {
+		h->witnesses.knows_checked = false; /* older changes may stay */
+	}
 	env_saw_source(env, source);
 	env_saw_target(env, target);
 }

@@ -1,7 +1,8 @@
 /* place_dir.c: a folder, read and written with plain file calls; see place.h.
  * It knows that a key with keys below it is in NAME%value, but no other
- * escapes. It cannot be frozen, wiped or restored. */
+ * escapes. It cannot be frozen. */
 #include <dirent.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -200,6 +201,48 @@ static void dir_replay(struct place *p, place_each_fn each, void *ctx)
 	dir_each(p, p->prefix, each, ctx);
 }
 
+/* Removes the folder itself. */
+static void dir_wipe(struct place *p)
+{
+	char path[PATH_MAX], away[PATH_MAX + 8];
+
+	path_of(p, "", "", path);
+	(void)snprintf(away, sizeof away, "%s.old", path);
+	must(rename(path, away) == 0, path);
+	temp_remove(away);
+}
+
+/* The copies have new modification times. */
+static void copy_folder(const char *from, const char *to)
+{
+	const char *argv[] = {"cp", "-r", from, to, NULL};
+
+	must(process_run(argv, NULL, PLACE_WRITE_MS) == 0, to);
+}
+
+static void dir_backup(struct place *p)
+{
+	char path[PATH_MAX], backup[PATH_MAX + 8];
+
+	path_of(p, "", "", path);
+	(void)snprintf(backup, sizeof backup, "%s.backup", path);
+	temp_remove(backup);
+	copy_folder(path, backup);
+}
+
+static void dir_restore(struct place *p)
+{
+	char path[PATH_MAX], backup[PATH_MAX + 8], copy[PATH_MAX + 8];
+
+	path_of(p, "", "", path);
+	(void)snprintf(backup, sizeof backup, "%s.backup", path);
+	(void)snprintf(copy, sizeof copy, "%s.new", path);
+	copy_folder(backup, copy);
+	must(renameat2(AT_FDCWD, copy, AT_FDCWD, path, RENAME_EXCHANGE) == 0,
+	     path);
+	temp_remove(copy);
+}
+
 const struct place_ops place_dir_ops = {
     .name = "dir",
     .missing = dir_missing,
@@ -212,4 +255,7 @@ const struct place_ops place_dir_ops = {
     .each = dir_each,
     .any = dir_any,
     .replay = dir_replay,
+    .wipe = dir_wipe,
+    .backup = dir_backup,
+    .restore = dir_restore,
 };

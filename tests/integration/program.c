@@ -200,6 +200,14 @@ int program_diff(struct program *p, bool owned)
 	return program_diff_with(p, owned ? more : NULL);
 }
 
+int program_wait(struct program *p)
+{
+	const char *argv[] = {p->path,	 "wait",   "sync",
+			      "--state", p->state, NULL};
+
+	return process_run(argv, p->log, ONCE_MS);
+}
+
 static long long number(json_t *route, const char *name)
 {
 	json_t *v = json_object_get(route, name);

@@ -49,6 +49,9 @@ int program_once_with(struct program *p, const char *const *more);
 int program_diff(struct program *p, bool owned);
 int program_diff_with(struct program *p, const char *const *more);
 
+/* `wait` for the route of the agent that runs: the exit code. */
+int program_wait(struct program *p);
+
 struct program_status {
 	char phase[32];
 	long long conflicts, quarantine, foreign, keys, intents;

@@ -3,7 +3,7 @@
 add_library(kv_pairs STATIC suite.c)
 target_link_libraries(kv_pairs PUBLIC kv_integration)
 add_executable(pair pair.c mirror.c deletes.c conflict.c outage.c crash.c
-  line.c)
+  line.c loss.c)
 target_link_libraries(pair PRIVATE kv_pairs)
 add_executable(carry carry.c)
 target_link_libraries(carry PRIVATE kv_pairs)
@@ -41,6 +41,11 @@ endforeach()
 foreach(group mirror deletes conflict)
   pairs_test(dir-to-etcd/${group} pair dir etcd ${group})
   pairs_test(etcd-to-dir/${group} pair etcd dir ${group})
+endforeach()
+
+# Each kind of target loses its data. The kind of the source does not matter.
+foreach(target ${kinds} dir)
+  pairs_test(sqlite-to-${target}/loss pair sqlite ${target} loss)
 endforeach()
 
 # One end behind a line: each kind of server once as source, and once as target.

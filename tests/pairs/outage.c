@@ -394,9 +394,8 @@ static void target_replaced(struct suite *s, void (*replace)(struct place *p))
 	replace(s->place[TARGET]);
 	if (restored && s->kind[TARGET] == PLACE_CONSUL) {
 		/* Consul takes an older state in under living connections, and
-		 * its index goes on: a start sees it. */
-		suite_stop(s);
-		suite_start(s, NULL);
+		 * its index goes on. `wait` brings the next check forward. */
+		CHECK(s, program_wait(&s->agent) == 0);
 	}
 	suite_put(s, SOURCE, "/k21", "alive");
 	AWAIT(s, suite_same(s, back));

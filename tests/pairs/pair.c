@@ -3,10 +3,10 @@
  *   pair SOURCE TARGET GROUP     pair etcd zk outage
  *
  * Kinds: sqlite, etcd, zk, consul, dir; groups: mirror, deletes, conflict,
- * outage, crash, line-source, line-target (that end is far away). Both stores
- * are started once for a group and shared by its scenarios, each with prefixes
- * of its own; a pair of one kind is two servers (or files). KVTEST_ONLY=NAME
- * runs the one scenario of that name.
+ * outage, crash, loss, line-source, line-target (that end is far away). Both
+ * stores are started once for a group and shared by its scenarios, each with
+ * prefixes of its own; a pair of one kind is two servers (or files).
+ * KVTEST_ONLY=NAME runs the one scenario of that name.
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -28,6 +28,7 @@ static const struct group {
     {"conflict", scenarios_conflict, .killed = false},
     {"outage", scenarios_outage, .killed = true},
     {"crash", scenarios_crash, .killed = true},
+    {"loss", scenarios_loss, .killed = true},
     {"line-source", scenarios_line, .line = true, .far = SOURCE},
     {"line-target", scenarios_line, .line = true, .far = TARGET},
 };

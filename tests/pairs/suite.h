@@ -7,7 +7,7 @@
  *                   suite_settled -> suite_stop } -> suite_close
  *
  *   files with scenarios: seed.c, deletes.c, conflict.c, outage.c, crash.c,
- *                         line.c
+ *                         line.c, loss.c
  */
 #ifndef KV_PAIRS_SUITE_H
 #define KV_PAIRS_SUITE_H
@@ -136,6 +136,7 @@ extern const struct scenario scenarios_conflict[];
 extern const struct scenario scenarios_outage[];
 extern const struct scenario scenarios_crash[];
 extern const struct scenario scenarios_line[];
+extern const struct scenario scenarios_loss[];
 
 bool when_source_tells_past(const struct suite *s);
 bool when_source_is_server(const struct suite *s);

@@ -32,6 +32,11 @@ static struct world *mirrored(bool asks_by_name)
 	}
 	start(w);
 	settle(w);
+	/* The first check of the target reads keys by name, too. */
+	for (unsigned n = 0; w->route->target.answered_ms == 0; n++) {
+		assert_true(n < STEPS_MAX);
+		step(w);
+	}
 	return w;
 }
 

@@ -147,6 +147,7 @@ static void a_forgotten_mark_does_not_return(void **state KV_UNUSED)
 	mirrors_from(host_b, "app", east);
 	AWAIT(has(west, "/app/a", "production"));
 	AWAIT(count_keys(west, NOTICES, "forgotten") == 1);
+	run(host_b, "wait app", 0, "");
 	run(host_b, "cutover app", 0, "");
 	mirrors_from(host_b, "app", west);
 }

@@ -154,8 +154,6 @@ struct tree {
 	bool is_waived;		       /* checks 1 and 3 */
 	bool primary_is_wiped;	       /* so the applications are down */
 	bool mirror_is_damaged;
-	/* It kept its identity, and other writes may bring its index back. */
-	bool damage_may_be_hidden;
 	/* Without its ledger, a route leaves keys that only the mirror has. */
 	bool may_have_leftovers;
 };

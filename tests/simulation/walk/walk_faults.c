@@ -176,8 +176,7 @@ static struct fake_moment draw_moment(struct walk *w,
 	return (struct fake_moment){world->txs[i].era, world->txs[i].index};
 }
 
-static void note_restore(struct walk *w, enum site_world side, bool is_wipe,
-			 bool has_new_identity, bool is_ahead)
+static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
 {
 	marks_refresh(w, side);
 	values_write_off(w);
@@ -193,8 +192,6 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe,
 			w->counts->primaries_wiped += is_wipe;
 		} else {
 			t->mirror_is_damaged = true;
-			t->damage_may_be_hidden =
-			    !has_new_identity && (w->n_trees > 1 || is_ahead);
 			w->counts->mirrors_wiped += is_wipe;
 			w->counts->mirrors_restored += !is_wipe;
 		}
@@ -205,12 +202,28 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe,
 	check_traces(w);
 }
 
-/* As a snapshot that is restored into a running Consul. */
-static bool may_rewind(struct walk *w, const struct fake_world *world,
+static bool is_only_mirror(const struct walk *w, enum site_world side)
+{
+	for (size_t i = 0; i < w->n_trees; i++) {
+		if (w->trees[i].primary == side || w->trees[i].is_undecided) {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* As a snapshot that is restored into a running Consul. At a source, that can
+ * pass for ordinary changes. */
+static bool may_rewind(struct walk *w, enum site_world side,
 		       struct fake_moment to)
 {
-	return world->kind.keeps_equal && to.index >= world->born &&
-	       to.era == world->era && risk_take(w, RISK_UNNOTICED_RESTORE);
+	const struct fake_world *world = &w->site.worlds[side];
+
+	if (!world->kind.keeps_equal || to.index < world->born ||
+	    to.era != world->era) {
+		return false;
+	}
+	return is_only_mirror(w, side) || risk_take(w, RISK_UNNOTICED_RESTORE);
 }
 
 void fault_restore(struct walk *w, enum site_world side)
@@ -218,9 +231,6 @@ void fault_restore(struct walk *w, enum site_world side)
 	struct fake_world *world = &w->site.worlds[side];
 	struct fake_moment to = draw_moment(w, world);
 	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
-	/* The backup is from before an earlier restore. */
-	bool is_ahead =
-	    to.index >= world->index || (to.index > 0 && to.era != world->era);
 
 	if (!gets_identity) {
 		w->has_old_identity[side] = true;
@@ -230,12 +240,12 @@ void fault_restore(struct walk *w, enum site_world side)
 	trace("%s: goes back to index %llu of era %u%s", world->name,
 	      (unsigned long long)to.index, to.era,
 	      gets_identity ? ", with a new identity" : "");
-	if (may_rewind(w, world, to)) {
+	if (may_rewind(w, side, to)) {
 		fake_rewind(world, to.index);
 	} else {
 		fake_restore_moment(world, to, gets_identity);
 	}
-	note_restore(w, side, to.index == 0, gets_identity, is_ahead);
+	note_restore(w, side, to.index == 0);
 }
 
 static void restore_store(struct node *n)

@@ -74,11 +74,8 @@ const char *risks_taken(const struct walk *w)
 
 bool risks_excuse_mirror(struct walk *w, const struct tree *t)
 {
-	bool may_be_hidden = t->mirror_is_damaged && t->damage_may_be_hidden;
-
 	bool has_caught_up =
 	    tree_has_reused_index(w, t) || tree_lacks_reused_index(w, t);
 
-	return (may_be_hidden || has_caught_up) &&
-	       !risk_take(w, RISK_UNNOTICED_RESTORE);
+	return has_caught_up && !risk_take(w, RISK_UNNOTICED_RESTORE);
 }

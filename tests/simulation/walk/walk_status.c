@@ -228,9 +228,7 @@ void status_wait(struct node *n)
 	    w->had_odd_settings) {
 		return;
 	}
-	/* A standby answers from the journal, and the leader checks its target
-	 * only once a minute. */
-	if ((t->mirror_is_damaged && w->has_ha) || risks_excuse_mirror(w, t)) {
+	if (risks_excuse_mirror(w, t)) {
 		return;
 	}
 	w->counts->waits_checked++;

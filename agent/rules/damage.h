@@ -1,0 +1,60 @@
+/* damage.h: has the target lost data, or has another client only changed a key?
+ * This is decided from a sample of the keys that kvmirror wrote there.
+ *
+ * A restore undoes all writes from the backup up to the restore, and a wipe all
+ * writes up to the wipe. So if a key that was written before the last good
+ * check is still intact, nothing that is older was lost in that way.
+ *
+ *   writes before that check            after it   verdict
+ *   intact   MISSING  MISSING  intact   intact     none: somebody's deletes
+ *   intact   intact   intact   MISSING  intact     none: a single key
+ *   intact   intact   intact   MISSING  CHANGED    possible
+ *   MISSING  MISSING  MISSING  MISSING  intact     emptied
+ */
+#ifndef KV_DAMAGE_H
+#define KV_DAMAGE_H
+
+#include <stdbool.h>
+#include <stddef.h>
+#include <stdint.h>
+
+/* If at least this many keys are missing, and no older one is left, the target
+ * was emptied. Fewer may have been deleted one by one. */
+#define DAMAGE_ENOUGH_MISSING 4
+
+/* What the target has of a key. */
+enum damage_finding {
+	DAMAGE_KEY_UNKNOWN,   /* it cannot be judged, and does not count */
+	DAMAGE_KEY_INTACT,    /* the version that kvmirror left */
+	DAMAGE_KEY_REWRITTEN, /* the same value with another version */
+	DAMAGE_KEY_CHANGED,   /* another value */
+	DAMAGE_KEY_MISSING,
+	DAMAGE_KEY_OLDER /* an earlier version, which no client can write */
+};
+
+struct damage_key {
+	enum damage_finding finding;
+	/* Orders the writes: a later one has a greater number. Keys of one
+	 * transaction have the same. */
+	uint64_t written;
+};
+
+struct damage_sample {
+	const struct damage_key *keys; /* in any order */
+	size_t n;
+	uint64_t
+	    checked_to; /* writes up to here preceded the last good check */
+	/* Since then, a write has found its key missing or changed. */
+	bool met_change;
+};
+
+enum damage_verdict {
+	DAMAGE_NONE,
+	DAMAGE_POSSIBLE, /* other clients may have done the same */
+	DAMAGE_EMPTIED,
+	DAMAGE_WENT_BACK
+};
+
+enum damage_verdict damage_judge(const struct damage_sample *s);
+
+#endif /* KV_DAMAGE_H */

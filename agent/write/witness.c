@@ -1,0 +1,73 @@
+/* witness.c: see witness.h. */
+#include "agent/write/witness.h"
+
+/* So many of the last writes stay after a check: a later restore undoes them.
+ */
+#define STAYING 4
+
+static void drop(struct witness *x)
+{
+	kv_free((void *)(uintptr_t)x->key.p);
+}
+
+static bool is_kept(const struct witnesses *w, const struct witness *x)
+{
+	return x->number % ((uint64_t)1 << w->halvings) == 0;
+}
+
+static void thin_out(struct witnesses *w)
+{
+	size_t n = 0;
+
+	w->halvings++;
+	for (size_t i = 0; i < w->n; i++) {
+		if (i < STAYING || is_kept(w, &w->list[i])) {
+			w->list[n++] = w->list[i];
+		} else {
+			drop(&w->list[i]);
+		}
+	}
+	w->n = n;
+}
+
+void witness_note(struct witnesses *w, const struct store_op *op)
+{
+	struct witness *x;
+
+	if (w->n > STAYING && !is_kept(w, &w->list[w->n - 1])) {
+		drop(&w->list[--w->n]); /* it was there as the last write */
+	}
+	while (w->n == WITNESSES_MAX) {
+		thin_out(w);
+	}
+	x = &w->list[w->n++];
+	*x = (struct witness){
+	    .key = slice_of(kv_memdup(op->key.p, op->key.n), op->key.n),
+	    .number = ++w->writes};
+	if (op->kind == STORE_OP_DELETE && op->guard == STORE_GUARD_VERSION) {
+		x->deleted = op->expect;
+	}
+}
+
+void witness_checked(struct witnesses *w, uint64_t writes, uint64_t checked_to)
+{
+	size_t old = 0;
+
+	while (old + STAYING < w->n &&
+	       w->list[old + STAYING].number <= writes) {
+		drop(&w->list[old++]);
+	}
+	w->n -= old;
+	memmove(w->list, w->list + old, w->n * sizeof *w->list);
+	w->halvings = 0;
+	w->checked_to = checked_to;
+	w->knows_checked = true;
+}
+
+void witness_reset(struct witnesses *w)
+{
+	for (size_t i = 0; i < w->n; i++) {
+		drop(&w->list[i]);
+	}
+	*w = (struct witnesses){.knows_checked = true};
+}

@@ -1,0 +1,46 @@
+/* witness.h: remembers which keys the route has written since its target was
+ * last found intact. The next check reads them (agent/upkeep/target_sample.h).
+ *
+ * The ledger's newest keys are not enough for that. On a busy route, they were
+ * all written after a restore, and the ledger forgets deleted keys.
+ *
+ * If there are too many writes, every second one is kept, then every fourth,
+ * and so on, so that the list spans the whole time. It always has the last one.
+ *
+ * The apply notes writes and changes, upkeep/target.c the checks, and history.c
+ * resets the list when the ledger is about to be made or renewed.
+ */
+#ifndef KV_WITNESS_H
+#define KV_WITNESS_H
+
+#include "store/store.h"
+
+#define WITNESSES_MAX 64
+
+struct witness {
+	struct slice key;
+	struct store_version deleted; /* what a delete removed; a put: zeros */
+	uint64_t number;	      /* counts the writes, from 1 */
+};
+
+/* Fill it with zeros before its first use. */
+struct witnesses {
+	struct witness list[WITNESSES_MAX]; /* the oldest first */
+	size_t n;
+	uint64_t writes;   /* the number of the last one */
+	unsigned halvings; /* one write in 2^halvings is kept */
+	/* See struct damage_sample. Without `knows_checked`, all rows of the
+	 * ledger count as checked. */
+	uint64_t checked_to;
+	bool knows_checked;
+	bool met_change;
+};
+
+/* The target has carried out this operation. */
+void witness_note(struct witnesses *w, const struct store_op *op);
+/* A check that began after that many writes has found the target intact. */
+void witness_checked(struct witnesses *w, uint64_t writes, uint64_t checked_to);
+/* Frees the list. From now on, no write counts as checked. */
+void witness_reset(struct witnesses *w);
+
+#endif /* KV_WITNESS_H */

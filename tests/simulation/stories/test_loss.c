@@ -1,0 +1,302 @@
+/* test_loss.c: a target that has lost data is compared in full within a minute,
+ * and `wait` does not succeed before that. Unless a story says otherwise, the
+ * target keeps its identity and its connections, and its index goes on. */
+#include <stdio.h>
+
+#include "agent/report/json.h"
+#include "story.h"
+
+#define MINUTE (60 * SECONDS)
+#define WAIT "wait app --timeout 5s"
+
+static bool is_mirrored(const char *value)
+{
+	return count_keys(west, "/app/", value) ==
+	       count_keys(east, "/app/", value);
+}
+
+static uint64_t reconciles(void)
+{
+	struct process *p = start(host_a, "status --json");
+	json_t *status, *route;
+	uint64_t n;
+
+	AWAIT(process_has_ended(p));
+	status = json_loads(p->output, 0, NULL);
+	route = json_array_get(json_object_get(status, "routes"), 0);
+	n = json_number_of(json_object_get(route, "counters"), "reconciles");
+	json_decref(status);
+	return n;
+}
+
+/* Each key is copied in a write of its own. */
+static void copy(const char *key, const char *value)
+{
+	put(east, key, value);
+	AWAIT(has(west, key, value));
+}
+
+static void copy_many(const char *prefix, unsigned n, const char *value)
+{
+	char key[32];
+
+	for (unsigned i = 0; i < n; i++) {
+		(void)snprintf(key, sizeof key, "%s%03u", prefix, i);
+		copy(key, value);
+	}
+}
+
+/* A mirror of 23 keys that was found intact. Returns the target's index. */
+static uint64_t begin_checked(const char *conf)
+{
+	begin_mirror(conf);
+	copy_many("/app/k", 20, "1");
+	pass_time(2 * MINUTE);
+	assert_int_equal(reconciles(), 1);
+	return west->index;
+}
+
+static void delete_tree(void)
+{
+	fake_begin(west);
+	for (size_t i = 0; i < west->n_keys; i++) {
+		if (slice_starts(west->keys[i]->key, slice_str("/app/"))) {
+			fake_delete(west, west->keys[i]->key, FAKE_FOREIGN);
+		}
+	}
+	fake_end(west);
+}
+
+/* ---- restores ---- */
+
+static void an_idle_route_notices_a_restore(void **state KV_UNUSED)
+{
+	uint64_t backup = begin_checked(APP);
+
+	copy("/app/k010", "2");
+	pass_time(2 * MINUTE);
+	fake_rewind(west, backup);
+	pass_time(MINUTE);
+	assert_true(has(west, "/app/k010", "2"));
+	pass_time(10 * MINUTE);
+	assert_int_equal(reconciles(), 2);
+}
+
+/* All that the ledger calls newest was written after the restore. */
+static void a_busy_route_notices_a_restore(void **state KV_UNUSED)
+{
+	uint64_t backup = begin_checked(APP);
+
+	run(host_a, WAIT, 0, "");
+	copy_many("/app/j", 30, "2");
+	fake_rewind(west, backup);
+	copy_many("/app/n", 200, "3");
+	run(host_a, WAIT, 0, "");
+	assert_true(is_mirrored("2"));
+	assert_int_equal(reconciles(), 2);
+}
+
+static void a_restore_that_undoes_only_a_delete(void **state KV_UNUSED)
+{
+	uint64_t backup = begin_checked(APP_WITH("max_delete: 100%"));
+
+	erase(east, "/app/k010");
+	AWAIT(has(west, "/app/k010", NULL));
+	pass_time(2 * MINUTE);
+	fake_rewind(west, backup);
+	pass_time(MINUTE);
+	run(host_a, "status --list held", 0, "/k010");
+}
+
+/* The restored keys have higher versions than the ledger's. */
+static void a_backup_from_before_a_wipe(void **state KV_UNUSED)
+{
+	struct fake_moment backup;
+
+	begin_checked(APP);
+	copy_many("/app/k", 20, "2");
+	backup = (struct fake_moment){west->era, west->index};
+	kill_agent(host_a);
+	put_many(east, "/app/k", 1);
+	fake_restore(west, 0, false);
+	start_agent(host_a);
+	AWAIT(is_mirrored(""));
+	copy_many("/app/k", 5, "3");
+	assert_true(west->index < backup.index);
+	fake_restore_moment(west, backup, false);
+	pass_time(MINUTE);
+	assert_true(is_mirrored("3"));
+}
+
+/* As `cp -r` or an import does it: all keys are written again. */
+static void an_old_export_is_imported(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	copy("/app/b", "2");
+	kill_agent(host_a);
+	put(west, "/app/a", "1");
+	put(west, "/app/b", "1");
+	put(west, "/app/c", "1");
+	start_agent(host_a);
+	run(host_a, "wait app --timeout 30s", 0, "");
+	assert_true(has(west, "/app/b", "2"));
+}
+
+/* ---- wipes ---- */
+
+/* The policy is for single keys. It does not leave a standby empty. */
+static void a_deleted_tree_is_refilled(void **state KV_UNUSED)
+{
+	begin_checked(APP_WITH("conflict: target-wins"));
+	delete_tree();
+	copy_many("/app/n", 10, "2");
+	pass_time(MINUTE);
+	assert_true(is_mirrored(""));
+}
+
+static void a_restart_does_not_hide_a_wipe(void **state KV_UNUSED)
+{
+	begin_checked(APP);
+	run(host_a, WAIT, 0, "");
+	delete_tree();
+	copy_many("/app/n", 10, "2");
+	kill_agent(host_a);
+	start_agent(host_a);
+	run(host_a, "wait app --timeout 30s", 0, "");
+	assert_true(is_mirrored(""));
+}
+
+static void a_mirror_of_one_key_is_refilled(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	erase(east, "/app/b");
+	erase(east, "/app/c");
+	AWAIT(is_mirrored(""));
+	for (int i = 0; i < 5; i++) {
+		delete_tree();
+		run(host_a, WAIT, 0, "");
+		assert_true(has(west, "/app/a", "1"));
+	}
+}
+
+static void wait_fails_until_the_repair(void **state KV_UNUSED)
+{
+	begin_checked(APP);
+	delete_tree();
+	stall(west, FAKE_WRITES, "/app");
+	run(host_a, WAIT, 1, "");
+	repair(west);
+	run(host_a, "wait app", 0, "");
+	assert_true(is_mirrored(""));
+}
+
+static void a_standby_waits_for_the_repair(void **state KV_UNUSED)
+{
+	begin_checked(HA APP);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	run(host_a, WAIT, 0, "");
+	delete_tree();
+	run(host_b, WAIT, 1, "keys at the target are missing");
+	run(host_b, "wait app", 0, "");
+	assert_true(is_mirrored(""));
+}
+
+/* ---- what is no loss ---- */
+
+static void one_key_of_another_client_is_no_loss(void **state KV_UNUSED)
+{
+	begin_checked(APP);
+	put(west, "/app/k019", "theirs");
+	run(host_a, WAIT, 0, "");
+	erase(west, "/app/k019");
+	run(host_a, WAIT, 0, "");
+	pass_time(5 * MINUTE);
+	assert_int_equal(reconciles(), 1);
+}
+
+static void nor_are_changes_of_older_keys(void **state KV_UNUSED)
+{
+	begin_checked(APP);
+	put(west, "/app/a", "theirs");
+	erase(west, "/app/b");
+	erase(west, "/app/k018");
+	pass_time(5 * MINUTE);
+	assert_int_equal(reconciles(), 1);
+}
+
+static void nor_are_equal_values(void **state KV_UNUSED)
+{
+	begin_checked(APP);
+	put(west, "/app/k018", "1");
+	put(west, "/app/k019", "1");
+	pass_time(5 * MINUTE);
+	assert_int_equal(reconciles(), 1);
+}
+
+/* The route changes and deletes the keys of a sample while it is read. */
+static void nor_are_the_routes_own_writes(void **state KV_UNUSED)
+{
+	begin_checked(APP_WITH("max_delete: 100%"));
+	west->kind.latency = 40;
+	for (int round = 0; round < 20; round++) {
+		struct process *p = start(host_a, "wait app");
+
+		for (int i = 0; !process_has_ended(p); i++) {
+			put(east, "/app/x", i % 2 == 0 ? "even" : "odd");
+			put(east, "/app/y", i % 2 == 0 ? "even" : "odd");
+			pass_time(15);
+		}
+		ends(p, 0, "");
+	}
+	assert_int_equal(reconciles(), 1);
+}
+
+static void a_possible_loss_follows_the_policy(void **state KV_UNUSED)
+{
+	begin_checked(APP_WITH("drift: keep"));
+	put(west, "/app/k018", "theirs");
+	erase(west, "/app/k019");
+	pass_time(10 * MINUTE);
+	assert_int_equal(reconciles(), 2);
+	assert_true(has(west, "/app/k018", "theirs"));
+	assert_true(has(west, "/app/k019", NULL));
+}
+
+static void a_persistent_client_causes_few_comparisons(void **state KV_UNUSED)
+{
+	begin_checked(APP);
+	for (int i = 0; i < 10; i++) {
+		put(west, "/app/k018", "theirs");
+		put(west, "/app/k019", "theirs");
+		pass_time(MINUTE);
+	}
+	assert_int_equal(reconciles(), 1 + 3);
+	run(host_a, WAIT, 0, "");
+	assert_true(has(west, "/app/k019", "1"));
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(an_idle_route_notices_a_restore),
+	    STORY(a_busy_route_notices_a_restore),
+	    STORY(a_restore_that_undoes_only_a_delete),
+	    STORY(a_backup_from_before_a_wipe),
+	    STORY(an_old_export_is_imported),
+	    STORY(a_deleted_tree_is_refilled),
+	    STORY(a_restart_does_not_hide_a_wipe),
+	    STORY(a_mirror_of_one_key_is_refilled),
+	    STORY(wait_fails_until_the_repair),
+	    STORY(a_standby_waits_for_the_repair),
+	    STORY(one_key_of_another_client_is_no_loss),
+	    STORY(nor_are_changes_of_older_keys),
+	    STORY(nor_are_equal_values),
+	    STORY(nor_are_the_routes_own_writes),
+	    STORY(a_possible_loss_follows_the_policy),
+	    STORY(a_persistent_client_causes_few_comparisons),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
