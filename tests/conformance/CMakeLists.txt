@@ -69,7 +69,7 @@ foreach(group single keys scan write watch lock fence)
     $<TARGET_FILE:conformance> sqlite_history ${group})
 endforeach()
 
-# ZooKeeper of Debian 13.
+# ZooKeeper of Debian 14.
 foreach(group single scan write watch fan server lock lease share)
   kv_test(conformance/zk39/${group} conformance
     $<TARGET_FILE:conformance> zk39 ${group})

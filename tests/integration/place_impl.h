@@ -50,7 +50,7 @@ extern const struct place_ops place_zk_ops;
 extern const struct place_ops place_consul_ops;
 extern const struct place_ops place_dir_ops;
 
-/* Does the environment's KVTEST_NEXT ask for the servers of Debian 13? */
+/* Does the environment's KVTEST_NEXT ask for the servers of Debian 14? */
 bool place_is_next(void);
 
 /* Says it and ends the test. */

@@ -5,6 +5,9 @@
 #include "tests/integration/test_zk_mirror.h"
 
 static struct zk_server *server;
+/* Does SetWatches report a change of a znode that must not be read? 3.9.6
+ * checks the ACL there as for any event, so only a scan finds such a znode. */
+static bool resume_sees_hidden;
 
 /* ---- deletes that are proven --------------------------------------------- */
 
@@ -129,8 +132,11 @@ static void hidden_keys(const char *reader, bool complete)
 	zk_hand_close_off(w.hand, "/t/c");
 	wa = watch_open(&m, st);
 	catch_up(&m, &w, st, wa);
-	CHECK(is_hidden(&m, "/a"));
-	CHECK(is_hidden(&m, "/n"));
+	CHECK(row_of(&m, slice_str("/a"))->there);
+	if (resume_sees_hidden) {
+		CHECK(is_hidden(&m, "/a"));
+		CHECK(is_hidden(&m, "/n"));
+	}
 	CHECK(row_of(&m, slice_str("/b"))->there);
 	CHECK(row_of(&m, slice_str("/c/d"))->there);
 	CHECK(m.inferred == 0);
@@ -273,6 +279,7 @@ static int run(const struct zk_options *o)
 	int rv;
 
 	server = zk_server_start(o);
+	resume_sees_hidden = !o->next;
 	rv = cmocka_run_group_tests(tests, NULL, NULL);
 	zk_server_free(server);
 	return rv;

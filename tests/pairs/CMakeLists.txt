@@ -58,7 +58,7 @@ foreach(pair "etcd zk source" "zk etcd source" "consul sqlite source"
   pairs_test(${source}-to-${target}/line pair ${source} ${target} line-${far})
 endforeach()
 
-# The servers of Debian 13, one pair each way.
+# The servers of Debian 14, one pair each way.
 foreach(group mirror deletes)
   foreach(pair "zk etcd" "etcd zk")
     string(REPLACE " " "-to-" name ${pair})
