@@ -164,7 +164,7 @@ CONSUL="consul://store.test:${PORT[consul]}"
 	route from-consul "$CONSUL/other?timeout_ms=3s" sqlite:from-consul.db
 } >agent.yaml
 check "a source" "$KVMIRROR_RELEASE" store put sqlite:source.db /change 0
-agent_start agent run -c agent.yaml
+agent_start agent run -c agent.yaml --log-level debug
 change_arrives
 
 note "a working connection needs no lookup"
@@ -184,6 +184,9 @@ relay_start 127.0.0.3
 name_is store.test 127.0.0.3
 proc_kill 127.0.0.2
 change_arrives
+# Otherwise a late write over the old connection could still be done.
+equal "sessions of libzookeeper" 1 "$(grep 'session establishment complete' agent.log |
+	grep -o 'sessionId=0x[0-9a-f]*' | sort -u | wc -l)"
 
 note "Consul's other connections to an address that has gone silent are given up"
 relay_start 127.0.0.4
@@ -209,6 +212,8 @@ proc_kill 127.0.0.6
 await 10 grep -q 'at its last known address; the name lookup timed out' agent.log
 relay_start 127.0.0.5
 change_arrives
+refuse "libzookeeper has tried both addresses" 1 \
+	grep 'no server accepts the session for writing' agent.log
 
 note "lookups that hang do not delay the end"
 proc_stop agent 10 || fail "the agent ended with $?"
