@@ -43,6 +43,11 @@
 	X(accepted_mark_ms) \
 	X(source) X(source_index) X(accepted_source) X(forgotten)
 #define DOUBT_NUMBERS (sizeof(struct state_doubt) / sizeof(uint64_t))
+/* The names of state_checkpoint.former, each with its place. */
+#define FORMER_MAP(X)           \
+	X(former_source, 0, 0)  \
+	X(earlier_source, 0, 1) \
+	X(former_target, 1, 0) X(earlier_target, 1, 1)
 
 #define X(name, help) +sizeof(#name) + 22
 static_assert(COUNTERS_MAX >
@@ -51,6 +56,7 @@ static_assert(COUNTERS_MAX >
 		      REPLACED_NUMBERS *
 			  (sizeof "replaced_earlier_history" + 22) +
 		      DOUBT_NUMBERS * (sizeof "doubt_accepted_mark_ms" + 22) +
+		      2 * STATE_FORMER * (sizeof "earlier_source" + 22) +
 		      sizeof EXAMPLE + SLICE_PRINT_MAX,
 	      "the counters fit");
 #undef X
@@ -85,6 +91,12 @@ void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 			     cp->doubt.name);                   \
 	}
 	DOUBT_MAP(X)
+#undef X
+#define X(name, side, age)                                                     \
+	if (cp->former[side][age] != 0) {                                      \
+		p += sprintf(p, #name "=%" PRIu64 " ", cp->former[side][age]); \
+	}
+	FORMER_MAP(X)
 #undef X
 	if (cp->keeps_drift && !cp->complete) {
 		p += sprintf(p, "keeps_drift=1 ");
@@ -143,6 +155,12 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 		cp->doubt.member = value;                   \
 	}
 	DOUBT_MAP(X)
+#undef X
+#define X(name, side, age)                       \
+	if (slice_eq(given, slice_str(#name))) { \
+		cp->former[side][age] = value;   \
+	}
+	FORMER_MAP(X)
 #undef X
 }
 

@@ -330,3 +330,13 @@ int state_route_open(struct state *st, const struct state_fingerprint *fp,
 	}
 	return status;
 }
+
+int state_route_find(struct state *st, const char *name, int64_t *route,
+		     struct kv_err *err)
+{
+	struct sql q = sql_open(st, SQL_ROUTE_NAMED);
+
+	sql_text(&q, name);
+	*route = sql_next(&q) ? sql_get_int(&q) : 0;
+	return sql_close(&q, err);
+}

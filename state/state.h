@@ -125,8 +125,13 @@ int state_route_open(struct state *st, const struct state_fingerprint *fp,
 		     int64_t *route, enum state_match *match,
 		     struct kv_err *err) KV_MUSTCHECK;
 
+/* Sets *route to the number of the route with this name; 0: there is none. */
+int state_route_find(struct state *st, const char *name, int64_t *route,
+		     struct kv_err *err) KV_MUSTCHECK;
+
 #define STATE_IDENTITY_MAX 64
 #define STATE_FUSE_OLDER 6
+#define STATE_FORMER 2
 
 /* Counters that are never reset: X(name, help). */
 #define STATE_COUNTER_MAP(X)                                                 \
@@ -271,6 +276,9 @@ struct state_checkpoint {
 	/* Without `complete`: only a changed setting calls for the reconcile,
 	 * which therefore leaves keys alone that changed only at the target. */
 	bool keeps_drift;
+	/* For the source and the target: hashes of the identities that it had
+	 * before it was replaced, the latest first; or 0. */
+	uint64_t former[2][STATE_FORMER];
 };
 
 /* Loads the checkpoint; all zeros when none was saved. */

@@ -6,6 +6,7 @@
  *   STORE_GONE     the backend is closed; the store is freed on the next turn
  */
 #include "store/hub.h"
+#include "store/member.h"
 
 /* store_cancel() calls this through st->cancel, so that the files that it calls
  * can cancel their inner requests without depending on each other. */
@@ -38,6 +39,7 @@ static void free_store(struct store *st)
 {
 	silence_end(st);
 	uri_free(st->uri);
+	roster_drop(st->roster);
 	share_table_drop(st->shares);
 	kv_free(st->fence);
 	kv_free(st->impl);
@@ -116,6 +118,28 @@ err_uri:
 	return rv;
 }
 
+/* Lets the backend open a store that was just made. Frees it after an error. */
+static int open_backend(const struct store_registry *r, struct store *st,
+			struct store **out, struct kv_err *err)
+{
+	int rv = KV_NO_MEMORY;
+
+	st->roster = store_roster_of(r, st->sched, st->uri);
+	if (st->roster != NULL || st->uri->n_endpoints < 2) {
+		rv = st->ops->open(st, err);
+	}
+	if (rv != KV_OK) {
+		if (err->status != rv) {
+			(void)kv_fail(err, rv, "%s: %s", st->ops->name,
+				      kv_status_text(rv));
+		}
+		free_store(st); /* with the URI */
+		return rv;
+	}
+	*out = st;
+	return KV_OK;
+}
+
 int store_open(const struct store_registry *r, struct sched *s,
 	       const char *uri_text, unsigned flags, struct store **out,
 	       struct kv_err *err)
@@ -127,20 +151,34 @@ int store_open(const struct store_registry *r, struct sched *s,
 	*out = NULL;
 	err = err == NULL ? &ignored : err;
 	rv = make_store(r, s, uri_text, flags, &st, err);
-	if (rv != KV_OK) {
-		return rv;
-	}
-	rv = st->ops->open(st, err);
-	if (rv != KV_OK) {
-		if (err->status != rv) {
-			(void)kv_fail(err, rv, "%s: %s", st->ops->name,
-				      kv_status_text(rv));
+	return rv == KV_OK ? open_backend(r, st, out, err) : rv;
+}
+
+static void keep_one_endpoint(struct uri *u, size_t server)
+{
+	PRE(server < u->n_endpoints);
+	for (size_t i = 0; i < u->n_endpoints; i++) {
+		if (i != server) {
+			kv_free(u->endpoints[i]);
 		}
-		free_store(st); /* with the URI */
+	}
+	u->endpoints[0] = u->endpoints[server];
+	u->n_endpoints = 1;
+}
+
+int store_open_member(const struct store_registry *r, struct sched *s,
+		      const char *uri_text, size_t server, struct store **out,
+		      struct kv_err *err)
+{
+	struct store *st;
+	int rv = make_store(r, s, uri_text, 0, &st, err);
+
+	*out = NULL;
+	if (rv != KV_OK) {
 		return rv;
 	}
-	*out = st;
-	return KV_OK;
+	keep_one_endpoint(st->uri, server);
+	return open_backend(r, st, out, err);
 }
 
 /* Would the backend refuse to open the store, whatever its servers and files

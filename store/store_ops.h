@@ -26,6 +26,9 @@
 #include "store/history.h"
 #include "store/store.h"
 
+struct roster;
+struct store_identify;
+
 /* An open store. */
 struct store {
 	const struct store_ops *ops;
@@ -57,6 +60,8 @@ struct store {
 	struct list question_link;
 	void (*cancel)(struct store_req *req); /* for store_cancel() */
 	struct store_moment past; /* the backend sets it: see store_past() */
+	/* Which of the URI's servers may be used; NULL if it has only one. */
+	struct roster *roster;
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix
@@ -299,6 +304,9 @@ struct store_ops {
 
 	/* See struct store_history. NULL: the backend keeps no history. */
 	int (*history)(struct store *st, struct store_history *req);
+
+	/* Only for the backends of this library; see member.h there. */
+	int (*identify)(struct store *st, struct store_identify *req);
 };
 
 /* Kinds of requests (req->kind), for `cancel`. */
@@ -310,7 +318,8 @@ enum {
 	STORE_REQ_SINGLE,
 	STORE_REQ_LEASE,
 	STORE_REQ_COUNTERS,
-	STORE_REQ_HISTORY
+	STORE_REQ_HISTORY,
+	STORE_REQ_IDENTIFY
 };
 
 /* The error text, after "BACKEND: ", of a write that was not sent because the

@@ -23,6 +23,7 @@
 #include "agent/read/diff.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
+#include "agent/survey/survey.h"
 #include "agent/upkeep/left_out.h"
 #include "state/summary.h"
 #include "store/base/shown.h"
@@ -42,6 +43,9 @@ struct job {
 	struct worker *worker;
 	struct state *state;
 	int64_t route;
+	/* The route's state file, if it has one and lists several servers. */
+	struct state *witness;
+	struct survey_claims claims;
 	struct diff *diff;
 	struct progress progress;
 	struct left_out left_out; /* what the source's URI leaves out */
@@ -120,6 +124,7 @@ static void diff_closed_cb(void *ctx)
 	struct job *j = ctx;
 
 	j->diff = NULL;
+	survey_release(&j->claims);
 	if (j->source != NULL) {
 		store_close(j->source, NULL, NULL);
 	}
@@ -266,6 +271,25 @@ static int open_state(struct job *j)
 	return j->conf->escape == CONF_ESCAPE_PERCENT ? open_scratch(j) : KV_OK;
 }
 
+/* Keeps the comparison to the servers that are the stores of the route. If the
+ * state file cannot tell which they are, all servers must agree. */
+static void claim_servers(struct job *j)
+{
+	struct survey_home home = {j->cli->registry, j->loop.sched, &j->witness,
+				   NULL};
+	struct kv_err err;
+
+	survey_claim(&j->claims, &home, j->conf);
+	if (survey_roster(&j->claims, SURVEY_SOURCE) == NULL &&
+	    survey_roster(&j->claims, SURVEY_TARGET) == NULL) {
+		return;
+	}
+	if (j->state_path != NULL &&
+	    state_open(j->state_path, STATE_READ, &j->witness, &err) != KV_OK) {
+		j->witness = NULL;
+	}
+}
+
 static int open_store(struct job *j, const char *side, const char *uri,
 		      struct store **out)
 {
@@ -327,6 +351,7 @@ static int open_all(struct job *j)
 	}
 	if (status == KV_OK) {
 		marks_hide(j->conf, j->source, j->target);
+		claim_servers(j);
 	}
 	if (status == KV_OK && j->args->repair) {
 		status = check_one_way(j);
@@ -364,6 +389,8 @@ static int compare(struct job *j)
 		diff_closed_cb(j);
 	}
 	loop_close(&j->loop);
+	state_close(j->witness);
+	j->witness = NULL;
 	return j->err.status;
 }
 

@@ -160,6 +160,12 @@ static void print_facts(struct out *o, const json_t *c)
 			 json_text_of(c, "primary"), why_unknown(c));
 	}
 	print_count(o, c);
+	if (json_text_of(c, "stray_servers")[0] != '\0') {
+		out_text(o,
+			 "warning: %s; applications that reach a stray server "
+			 "lose what they write\n",
+			 json_text_of(c, "stray_servers"));
+	}
 	failover_print_old_only(o, c, "warning: ");
 	print_list(o, c, "held", "held deletes, which a failover drops");
 	print_list(o, c, "quarantined",

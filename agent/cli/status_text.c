@@ -369,6 +369,18 @@ static const char *lag_text(uint64_t ms, char buf[32])
 	return buf;
 }
 
+static void print_stray_servers(struct out *o, const json_t *r)
+{
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach(json_object_get(r, "stray_servers"), i, entry)
+	{
+		out_text(o, "  stray server at the %s: %s\n",
+			 word(entry, "side"), word(entry, "server"));
+	}
+}
+
 static void print_health(struct out *o, const json_t *r)
 {
 	const json_t *h = json_object_get(r, "health");
@@ -429,6 +441,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 	print_line(o, "  ", "these figures may be out of date",
 		   json_object_get(r, "ha"), "error");
 	print_health(o, r);
+	print_stray_servers(o, r);
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");
 	print_cutover(o, r);

@@ -175,6 +175,8 @@ struct cutover_status {
 	bool needs_force;		/* because the old store answers */
 	/* Why the new primary's contents need --force, or "". */
 	char damage[KV_ERR_TEXT_MAX];
+	/* Which servers are not one store with the others, or "". */
+	char stray_servers[KV_ERR_TEXT_MAX];
 	bool was_primary; /* before the failover */
 	struct failover_facts facts;
 	struct failover_count count;

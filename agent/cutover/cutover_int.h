@@ -525,4 +525,14 @@ enum cutover_result rejoin_await_file(struct cutover *c);
 /* Waits until the client has found the file, see cutover_order.checks_file. */
 enum cutover_result rejoin_await_client(struct cutover *c);
 
+/* ---- cutover_servers.c ---- */
+
+/* Has the servers of both stores asked, and waits for the result. */
+void cutover_begin_survey(struct cutover *c);
+enum cutover_result cutover_check_survey(struct cutover *c);
+/* By the last result. If so, sets c->st.stray_servers. */
+bool cutover_servers_disagree(struct cutover *c);
+enum cutover_result cutover_refuse_servers(struct cutover *c);
+enum cutover_result failover_note_servers(struct cutover *c);
+
 #endif /* KV_CUTOVER_INT_H */

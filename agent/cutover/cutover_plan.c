@@ -14,6 +14,7 @@ static const struct cutover_stage cutover_stages[] = {
     /* LOOK finds whatever the later steps would, while the writers write. */
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
+    {CUTOVER_LOOK,   POLLS,  cutover_begin_survey,   cutover_check_survey},
     /* Early, since a half-made ledger shows that no mark was sent. */
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_look,     cutover_check_look},
@@ -54,6 +55,7 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_record},
     {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
     {CUTOVER_LOOK,   AWAITS, failover_begin_count,   failover_check_count},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
     {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  cutover_check_switch},

@@ -265,6 +265,9 @@ enum cutover_result cutover_check_silence(struct cutover *c)
 	if (c->quiet.heard) {
 		return CUTOVER_REPEAT;
 	}
+	if (cutover_servers_disagree(c)) {
+		return cutover_refuse_servers(c);
+	}
 	if (!cutover_all(c, is_silent)) {
 		if (is_silent(c)) {
 			await_others(c);

@@ -13,6 +13,7 @@
 #include "agent/process/trees.h"
 #include "agent/process/usage.h"
 #include "agent/rules/backoff.h"
+#include "agent/survey/survey.h"
 #include "agent/write/key_table.h"
 
 /* The primary marks of a route's two stores, and the best record of them. */
@@ -51,6 +52,7 @@ struct agent_route {
 	struct store *source;
 	struct store *target;
 	struct agent_marks at;
+	struct survey_claims claims; /* a pass has none */
 	/* NULL: the stores could not be opened yet, as `error` says. `retry`
 	 * tries again. */
 	struct route *route;

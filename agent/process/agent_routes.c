@@ -25,6 +25,7 @@
 static void free_conf(struct agent_route *r)
 {
 	trees_remove(&r->agent->trees, &r->end);
+	survey_release(&r->claims);
 	conf_route_clear(&r->conf);
 	kv_free(r->uris[AGENT_SOURCE]);
 	kv_free(r->uris[AGENT_TARGET]);
@@ -369,6 +370,7 @@ static void wait_and_retry(struct agent_route *r)
 
 static void run(struct agent_route *r)
 {
+	survey_prepare(&r->claims);
 	if (r->lead != NULL) {
 		agent_start_lead(r);
 	} else {
@@ -448,6 +450,10 @@ int agent_add(struct agent *a, struct conf_route *conf,
 	struct agent_route *r = new_route(a, conf);
 	int status;
 
+	survey_claim(&r->claims,
+		     &(struct survey_home){a->p.registry, a->p.sched, &a->state,
+					   a->worker},
+		     &r->conf);
 	r->cut = agent_find_cut(a, r->conf.name) != NULL;
 	if (a->p.idle) {
 		status = KV_OK;

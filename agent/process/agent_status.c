@@ -108,7 +108,7 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 	out->health = route_health(out, wall);
 }
 
-void agent_status(const struct agent_route *r, struct route_status *out)
+static void fill_status(const struct agent_route *r, struct route_status *out)
 {
 	uint64_t wall = sched_wall(r->agent->p.sched);
 
@@ -149,6 +149,20 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 	out->phase_since_ms = wall - KV_MIN(out->lag_ms, wall);
 	route_orders_status(&r->orders, wall, out);
 	out->health = route_health(out, wall);
+}
+
+void agent_status(const struct agent_route *r, struct route_status *out)
+{
+	fill_status(r, out);
+	for (enum survey_side side = 0; side < SURVEY_SIDES; side++) {
+		const struct roster *roster = survey_roster(&r->claims, side);
+
+		if (roster_complaint(roster) != NULL) {
+			out->stray_servers[side] = &roster->verdict;
+			out->health =
+			    route_health(out, sched_wall(r->agent->p.sched));
+		}
+	}
 }
 
 const char *agent_uri(const struct agent_route *r, enum agent_side side)

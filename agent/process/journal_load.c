@@ -9,6 +9,7 @@ struct load {
 	struct journal_place place;
 	struct reader reader;
 	struct sched_timer limit;
+	struct survey_claims claims;
 };
 
 static void limit_fire(struct sched_timer *t)
@@ -30,6 +31,7 @@ static void read_cb(struct reader *r)
 	}
 	sched_timer_stop(&l->limit);
 	store_close(l->place.store, NULL, NULL);
+	survey_release(&l->claims);
 	worker_close(l->place.worker, worker_closed, NULL);
 }
 
@@ -60,6 +62,11 @@ int journal_load(const struct store_registry *registry,
 			      &l.reader.err) != KV_OK) {
 		worker_close(l.place.worker, worker_closed, NULL);
 	} else {
+		survey_claim(&l.claims,
+			     &(struct survey_home){registry, loop.sched,
+						   &l.place.state,
+						   l.place.worker},
+			     conf);
 		sched_timer_start(loop.sched, &l.limit, timeout_ms);
 		reader_start(&l.reader);
 	}

@@ -11,7 +11,7 @@ static void add_leader(json_t *route, json_t *saved, bool failing)
 {
 	static const char *const own[] = {
 	    "phase",	 "phase_since_ms", "source", "target", "primary",
-	    "old_store", "state",	   "limits", "ha"};
+	    "old_store", "state",	   "limits", "ha",     "stray_servers"};
 	static const char *const trouble[] = {
 	    "health", "lag_ms", "error", "error_side", "error_ms", "outage"};
 	json_t *ha = json_object_get(route, "ha");
@@ -27,6 +27,10 @@ static void add_leader(json_t *route, json_t *saved, bool failing)
 	}
 	for (size_t i = 0; failing && i < KV_COUNT(trouble); i++) {
 		(void)json_object_del(saved, trouble[i]);
+	}
+	/* The journal knows nothing of the servers. */
+	if (json_array_size(json_object_get(route, "stray_servers")) > 0) {
+		(void)json_object_del(saved, "health");
 	}
 	if (json_is_object(json_object_get(route, "command"))) {
 		(void)json_object_del(saved, "command");

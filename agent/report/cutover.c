@@ -315,6 +315,8 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	add_keys(object, "different", &st->different);
 	json_add_text(object, "unmarked",
 		      st->unmarked[0] == '\0' ? NULL : st->unmarked);
+	json_add_text(object, "stray_servers",
+		      st->stray_servers[0] == '\0' ? NULL : st->stray_servers);
 	add_findings(object, st);
 	add_failover(object, st);
 	add_old_only(object, st);

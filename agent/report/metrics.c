@@ -14,6 +14,7 @@
 
 #include "agent/cutover/old_store.h"
 #include "agent/report/metrics_int.h"
+#include "agent/survey/survey.h"
 
 /* Of a route, as the metrics have it. */
 enum shown_phase {
@@ -54,6 +55,7 @@ struct figures {
 	uint64_t awaiting_rejoin;
 	uint64_t old_store_back;
 	uint64_t old_store_changed;
+	uint64_t stray_servers[SURVEY_SIDES];
 	uint64_t keys;
 	uint64_t foreign;
 	uint64_t yielded;
@@ -126,6 +128,9 @@ static const struct row rows[] = {
 	NEXT("level=\"needs_person\"", health[HEALTH_NEEDS_PERSON]),
 	GAUGE("seeded", "1 if the first copy has finished, otherwise 0.",
 	      seeded),
+	FIRST("stray_servers", GAUGE, "Servers in the URI that are not the same store as the others.",
+	      "side=\"source\"", stray_servers[SURVEY_SOURCE]),
+	NEXT("side=\"target\"", stray_servers[SURVEY_TARGET]),
 	GAUGE("awaiting_rejoin", "1 if the route has failed over and copies nothing until the old store rejoins, otherwise 0.", awaiting_rejoin),
 	GAUGE("old_store_back", "1 if the route awaits a rejoin and the old store answers, otherwise 0.", old_store_back),
 	GAUGE("old_store_changed_keys", "Keys that other clients have changed at the old store since the cutover.", old_store_changed),
@@ -251,6 +256,11 @@ static void fill(struct figures *f, const struct agent_route *r)
 		f->old_store_back = primary.old_answers;
 	}
 	f->old_store_changed = old == NULL ? 0 : old->changed.n;
+	for (size_t side = 0; side < SURVEY_SIDES; side++) {
+		const struct roster_verdict *v = st.stray_servers[side];
+
+		f->stray_servers[side] = v == NULL ? 0 : v->n_strays;
+	}
 	f->keys = st.keys;
 	f->foreign = st.foreign;
 	f->yielded = st.conflicts_open;

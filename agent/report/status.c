@@ -2,6 +2,7 @@
 #include <inttypes.h>
 
 #include "agent/report/report_int.h"
+#include "agent/survey/survey.h"
 #include "agent/write/dropped.h"
 
 static uint64_t known(uint64_t n)
@@ -231,6 +232,23 @@ static void add_health(json_t *object, const struct route_status *s)
 	add_number(part, "since_ms", h->since_ms);
 }
 
+static void add_stray_servers(json_t *object, const struct route_status *s)
+{
+	json_t *list = json_add_array(object, "stray_servers");
+
+	for (enum survey_side side = 0; side < SURVEY_SIDES; side++) {
+		const struct roster_verdict *v = s->stray_servers[side];
+
+		for (size_t i = 0; v != NULL && i < v->n_strays; i++) {
+			json_t *entry = json_object();
+
+			json_add_text(entry, "side", survey_side_name(side));
+			json_add_text(entry, "server", v->strays[i]);
+			json_array_append_new(list, entry);
+		}
+	}
+}
+
 static void add_replaced(json_t *object, const struct report_status *s)
 {
 	struct report_replaced r = {
@@ -307,6 +325,7 @@ json_t *status_json(const struct report_status *s)
 	json_add_text(object, "target", s->target);
 	add_store_change(object, r->sameness);
 	add_source_primary(object, r);
+	add_stray_servers(object, r);
 	add_primary(object, s);
 	report_old_store(object, s->old_store);
 	add_positions(object, r);

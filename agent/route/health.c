@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/route/route.h"
+#include "store/base/roster.h"
 
 /* A larger lag is worth a look. */
 #define BEHIND_MS 60000
@@ -138,6 +139,20 @@ static void find_abandoned_source(const struct route_status *s,
 	}
 }
 
+static void find_stray_servers(const struct route_status *s,
+			       struct route_health *h)
+{
+	static const char *const sides[] = {"source", "target"};
+
+	for (size_t i = 0; i < KV_COUNT(sides); i++) {
+		if (s->stray_servers[i] != NULL) {
+			find(h, true, HEALTH_NEEDS_PERSON,
+			     s->stray_servers[i]->since_ms, "at the %s, %s",
+			     sides[i], s->stray_servers[i]->text);
+		}
+	}
+}
+
 struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 {
 	struct route_health h = {.level = HEALTH_FINE};
@@ -155,6 +170,9 @@ struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 		find_stops(s, now_ms, &h);
 		find_abandoned_source(s, &h);
 		find_gaps(s, now_ms, &h);
+	}
+	if (s->phase != ROUTE_CUT) {
+		find_stray_servers(s, &h);
 	}
 	/* What has no time of its own began when the level was first seen. */
 	if (h.since_ms == 0) {

@@ -13,14 +13,37 @@
 
 enum { SOURCE, TARGET };
 
+/* False: the other servers are asked first, see servers_asked(). */
+static bool check_servers(struct history_check *c)
+{
+	const struct server_finding found[] = {
+	    {c->source.identity, c->new_source, c->doubt_source},
+	    {c->target.identity, c->new_target, c->doubt_target}};
+
+	if (c->canceled) {
+		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
+	} else if (server_check_ask(&c->servers, found)) {
+		return false;
+	} else {
+		c->err.status =
+		    server_check_judge(&c->servers, found, c->n > 0, &c->err);
+	}
+	return true;
+}
+
 static void finish(struct history_check *c)
 {
-	if (c->err.status == KV_OK) {
+	bool has_result = c->err.status != KV_OK || check_servers(c);
+
+	if (has_result && c->err.status == KV_OK) {
 		history_checked(c->env, &c->source, &c->target);
 	}
 	named_free(&c->read[SOURCE]);
 	named_free(&c->read[TARGET]);
 	named_free(&c->past);
+	if (!has_result) {
+		return;
+	}
 	c->running = false;
 	c->strict = false;
 	c->done(c);
@@ -430,6 +453,21 @@ static void rows_done(struct worker_job *job)
 	read_both(c);
 }
 
+static void begin(struct history_check *c);
+
+/* The answers may have come from a server that is shunned now. */
+static void servers_asked(struct server_check *servers)
+{
+	struct history_check *c =
+	    kv_container_of(servers, struct history_check, servers);
+
+	if (c->canceled) {
+		finish(c);
+	} else {
+		begin(c);
+	}
+}
+
 void history_check_init(struct history_check *c, struct route_env *env,
 			void (*done)(struct history_check *c), void *ctx)
 {
@@ -437,6 +475,7 @@ void history_check_init(struct history_check *c, struct route_env *env,
 	c->env = env;
 	c->done = done;
 	c->ctx = ctx;
+	server_check_init(&c->servers, env, servers_asked);
 }
 
 void history_check_clear(struct history_check *c)
@@ -445,11 +484,8 @@ void history_check_clear(struct history_check *c)
 	arena_free(&c->arena);
 }
 
-void history_check_start(struct history_check *c)
+static void begin(struct history_check *c)
 {
-	PRE(!c->running);
-	c->running = true;
-	c->canceled = false;
 	c->new_source = false;
 	c->new_target = false;
 	c->doubt_source = false;
@@ -474,6 +510,15 @@ void history_check_start(struct history_check *c)
 	worker_submit(c->env->worker, &c->job);
 }
 
+void history_check_start(struct history_check *c)
+{
+	PRE(!c->running);
+	c->running = true;
+	c->canceled = false;
+	server_check_begin(&c->servers);
+	begin(c);
+}
+
 void history_check_cancel(struct history_check *c)
 {
 	if (!c->running || c->canceled) {
@@ -481,6 +526,7 @@ void history_check_cancel(struct history_check *c)
 	}
 	c->canceled = true;
 	marks_check_cancel(&c->marks);
+	server_check_cancel(&c->servers);
 	named_cancel(&c->read[SOURCE]);
 	named_cancel(&c->read[TARGET]);
 	named_cancel(&c->past);

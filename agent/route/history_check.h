@@ -15,7 +15,8 @@
  *     none of them   the same history
  *
  * The check fails if the primary marks say that the route must not write
- * (marks.h).
+ * (marks.h), or if the server that has answered cannot be believed
+ * (server_check.h).
  *
  * In doubt the route reconciles, which is safe and costs a scan.
  *
@@ -28,6 +29,7 @@
 #ifndef KV_HISTORY_CHECK_H
 #define KV_HISTORY_CHECK_H
 
+#include "agent/route/server_check.h"
 #include "agent/write/env.h"
 #include "agent/write/named.h"
 
@@ -48,6 +50,7 @@ struct history_check {
 	unsigned pending; /* outstanding ones of `read` */
 	struct named past;
 	struct marks_check marks;
+	struct server_check servers;
 	bool running;
 	bool canceled;
 	/* What the route knew as the check began. The route goes on meanwhile;

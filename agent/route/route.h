@@ -45,6 +45,7 @@
 #include "store/history.h"
 #include "store/store.h"
 
+struct roster_verdict;
 struct route;
 
 /* clang-format off */
@@ -167,6 +168,9 @@ struct route_status {
 	 * source up to date; or NULL. */
 	const char *source_primary;
 	uint64_t source_abandoned_ms;
+	/* For the source and the target: its stray servers, or NULL. Only the
+	 * agent fills this in. */
+	const struct roster_verdict *stray_servers[2];
 	struct route_health health;
 };
 

@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "store/base/hash.h"
+
 bool identity_is_unsure(const char *saved)
 {
 	return strcmp(saved, IDENTITY_UNSURE) == 0 ||
@@ -27,4 +29,15 @@ bool identity_learn(char saved[STORE_IDENTITY_MAX], const char *reported)
 	}
 	(void)snprintf(saved, STORE_IDENTITY_MAX, "%s", reported);
 	return true;
+}
+
+uint64_t identity_hash(struct slice bytes)
+{
+	struct kv_hash hash = kv_hash(bytes);
+	uint64_t number = 0;
+
+	for (size_t i = 0; i < sizeof number; i++) {
+		number = number << 8 | hash.b[i];
+	}
+	return number | 1;
 }

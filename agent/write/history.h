@@ -3,7 +3,8 @@
  * not be compared with the ledger's until a reconcile has ended.
  *
  * These functions write env->history, and the checkpoint's identities and
- * greatest indexes. The route runs the checks that find out.
+ * greatest indexes. The route runs the checks that find out. Only the former
+ * identities are written by route/server_check.c.
  */
 #ifndef KV_WRITE_HISTORY_H
 #define KV_WRITE_HISTORY_H

@@ -141,6 +141,21 @@ groups:
             {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
           runbook: deploy/docs/monitoring.md#kvmirrorpaused
 
+      - alert: KvmirrorStrayServer
+        expr: kvmirror_route_stray_servers > 0
+        for: 1m
+        labels:
+          severity: critical
+        annotations:
+          summary: >-
+            The servers of the {{ $labels.side }} of route {{ $labels.route }}
+            are not one store.
+          description: >-
+            Applications that reach the stray server see other data. To see
+            which it is, run kvmirror status {{ $labels.route }}
+            -c /etc/kvmirror/kvmirror.yaml
+          runbook: deploy/docs/monitoring.md#kvmirrorstrayserver
+
       # For the causes that no other alert of the route reports.
       - alert: KvmirrorUnhealthy
         expr: >-

@@ -271,6 +271,7 @@ static int find_client(struct store *st, struct consul *c, struct kv_err *err)
 		return kv_fail(err, KV_NO_MEMORY, "consul: no memory to open");
 	}
 	h->sched = st->sched;
+	text.roster = st->roster;
 	rv = read_options(c, h, &text, err);
 	if (rv == KV_OK) {
 		rv = check_options(c, h, u, err);
@@ -370,6 +371,9 @@ static void consul_cancel(struct store *st KV_UNUSED, struct store_req *req)
 		consul_lock_cancel(
 		    kv_container_of(req, struct store_lock_req, req));
 		break;
+	case STORE_REQ_IDENTIFY:
+		consul_identify_cancel(req);
+		break;
 	default:
 		break;
 	}
@@ -428,6 +432,7 @@ const struct store_ops store_consul_ops = {
     .overdue = consul_overdue,
     .lease = consul_lease,
     .lease_end = consul_lease_end,
+    .identify = consul_identify,
     .cancel = consul_cancel,
     .close = consul_close,
     .check_key = consul_check_key,

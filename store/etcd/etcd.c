@@ -2,6 +2,7 @@
 #include "store/etcd/etcd.h"
 
 #include "store/etcd/etcd_impl.h"
+#include "store/member.h"
 
 #define DEFAULT_PORT "2379"
 
@@ -195,6 +196,7 @@ static int find_client(struct store *st, struct etcd *e, struct kv_err *err)
 		return kv_fail(err, KV_NO_MEMORY, "etcd: no memory to open");
 	}
 	c->sched = st->sched;
+	text.roster = st->roster;
 	rv = read_options(e, c, &text, err);
 	if (rv == KV_OK) {
 		rv = check_options(e, c, u, err);
@@ -345,6 +347,15 @@ static int etcd_check_key(const struct store *st, struct slice key,
 	return KV_OK;
 }
 
+/* Clusters that were set up alike have the same ID. But a scan is linearizable,
+ * so the members of one cluster never show a revision that goes back. */
+static int etcd_identify(struct store *st KV_UNUSED, struct store_identify *req)
+{
+	req->index = req->origin.index;
+	store_done(&req->req);
+	return KV_OK;
+}
+
 static const char *const tree_options[] = {"raw_prefix", NULL};
 
 const struct store_ops store_etcd_ops = {
@@ -374,6 +385,7 @@ const struct store_ops store_etcd_ops = {
     .wanted = etcd_wanted,
     .confirm = etcd_confirm,
     .has_unslashed = true,
+    .identify = etcd_identify,
     .cancel = etcd_cancel,
     .close = etcd_close,
     .check_key = etcd_check_key,

@@ -58,8 +58,12 @@ int etcd_client_dial(struct etcd_client *c, size_t at, uint32_t window,
 	    .events = events,
 	    .ctx = ctx,
 	};
-	int rv = grpc_open(&p, out, err);
+	int rv;
 
+	if (servers_is_shunned(&c->servers, at, err)) {
+		return err->status;
+	}
+	rv = grpc_open(&p, out, err);
 	if (rv == KV_OK) {
 		c->connections++;
 	}
@@ -379,6 +383,7 @@ static void kv_down_cb(void *ctx, const struct kv_err *why)
 	 * back with a shorter log, it does not refuse the token, but waits
 	 * until the log has reached that index. Every call would hang. */
 	etcd_client_drop_token(c, c->token_gen);
+	roster_note_loss(c->servers.roster);
 	connection_failed(c, why);
 	pump(c);
 }
@@ -396,6 +401,16 @@ static void connect_kv(struct etcd_client *c)
 	struct kv_err err;
 
 	while (c->kv == NULL && !list_empty(&c->waiting)) {
+		enum servers_choice choice =
+		    servers_choose(&c->servers, &c->cur);
+
+		if (choice == SERVERS_NONE) {
+			(void)etcd_client_unreachable(c, &err);
+			etcd_client_fail_waiting(c, &err);
+		}
+		if (choice != SERVERS_CHOSEN) {
+			return;
+		}
 		c->dials++;
 		c->dialed_ms = sched_now(c->sched);
 		if (etcd_client_dial(c, c->cur, KV_WINDOW, &kv_events, c,
@@ -488,6 +503,19 @@ static void pump(struct etcd_client *c)
 		} else {
 			finish_call_later(call);
 		}
+	}
+}
+
+static void roster_cb(struct sched_task *task)
+{
+	struct etcd_client *c =
+	    kv_container_of(task, struct etcd_client, roster.task);
+	struct kv_err why;
+
+	if (c->kv != NULL && servers_is_shunned(&c->servers, c->cur, &why)) {
+		grpc_abort(c->kv, &why);
+	} else {
+		pump(c);
 	}
 }
 
@@ -591,6 +619,8 @@ void etcd_client_init(struct etcd_client *c)
 	c->line_room = ETCD_LINE_RIDERS;
 	c->ping_ms = PING_AFTER_MS;
 	c->task.run = task_cb;
+	c->roster.task.run = roster_cb;
+	roster_watch_start(c->servers.roster, &c->roster);
 	etcd_auth_init(c);
 }
 
@@ -602,6 +632,7 @@ void etcd_client_close(struct etcd_client *c, void (*closed)(void *ctx),
 	c->closing = true;
 	c->closed = closed;
 	c->closed_ctx = ctx;
+	roster_watch_stop(&c->roster);
 	etcd_auth_stop(c);
 	if (c->kv != NULL) {
 		grpc_close(c->kv);

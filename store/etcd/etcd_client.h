@@ -43,6 +43,7 @@ struct etcd_client {
 
 	/* private */
 	size_t cur; /* the server in use, or the next one to try */
+	struct roster_watch roster;
 	struct grpc *kv;
 	bool kv_up;
 	bool kv_retiring; /* close it when its calls have ended */

@@ -288,7 +288,7 @@ static void renewed(struct etcd_call *call)
 		       &c->arena, &m, NULL) == KV_OK) {
 		if (m->ttl > 0) {
 			store_hold_renewed(h, c->sent_ms);
-		} else {
+		} else if (c->client == c->e->client) {
 			(void)kv_fail(&err, KV_CANNOT_LOCK,
 				      "etcd: %s%s: its lease has expired",
 				      h->key.n == 0 ? "leased keys" : "lock ",
@@ -321,7 +321,8 @@ static void renew_at(struct etcd *e, struct etcd_client *client,
  * The store's client leaves a member that hangs only after timeout_ms, which
  * may be longer than the lease lasts. Leaving it sooner would break off writes
  * that are merely slow. So a late renewal also goes to every member, on
- * connections of its own. */
+ * connections of its own. These have not waited for the roster, so their answer
+ * that a lease is gone does not count. */
 void etcd_renew(struct store *st, struct store_hold *held)
 {
 	struct etcd *e = etcd_of(st);
@@ -334,7 +335,8 @@ void etcd_renew(struct store *st, struct store_hold *held)
 	for (size_t i = 0; n > 1 && late && i < n; i++) {
 		struct etcd_client *member = etcd_member(e, i);
 
-		if (member != NULL) {
+		if (member != NULL &&
+		    roster_standing(st->roster, i) != ROSTER_SHUNNED) {
 			renew_at(e, member, held);
 		}
 	}

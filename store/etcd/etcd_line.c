@@ -26,6 +26,7 @@ struct etcd_line {
 	struct sched_task task;	 /* calls `up` of the riders */
 	struct grpc_call status; /* reads the server's version */
 	enum etcd_progress progress;
+	struct roster_watch roster;
 };
 
 /* How many watches fit on a line. One of the streams that the server allows is
@@ -72,6 +73,7 @@ static void hang_up(struct etcd_line *line)
 	line->dead = true;
 	list_remove(&line->link);
 	sched_unpost(&line->task);
+	roster_watch_stop(&line->roster);
 	grpc_cancel(&line->status);
 	grpc_close(line->g);
 }
@@ -239,6 +241,17 @@ static void closed_cb(void *ctx)
 static const struct grpc_events events = {
     .up = up_cb, .down = down_cb, .closed = closed_cb};
 
+static void roster_cb(struct sched_task *task)
+{
+	struct etcd_line *line =
+	    kv_container_of(task, struct etcd_line, roster.task);
+	struct kv_err why;
+
+	if (servers_is_shunned(&line->client->servers, line->at, &why)) {
+		grpc_abort(line->g, &why);
+	}
+}
+
 /* NULL: err says why. */
 static struct etcd_line *line_new(struct etcd_client *c, size_t at,
 				  struct kv_err *err)
@@ -260,6 +273,8 @@ static struct etcd_line *line_new(struct etcd_client *c, size_t at,
 		return NULL;
 	}
 	list_push_back(&c->lines, &line->link);
+	line->roster.task.run = roster_cb;
+	roster_watch_start(c->servers.roster, &line->roster);
 	return line;
 }
 

@@ -118,6 +118,7 @@ static int read_endpoints(const struct servers_text *t, struct servers *s,
 	}
 	for (i = 0; i < t->n_endpoints && rv == KV_OK; i++) {
 		s->n = i + 1;
+		s->all[i].listed = i;
 		rv = endpoint_split(t->who, t->endpoints[i], t->default_port,
 				    &s->all[i].host, &s->all[i].port, err);
 	}
@@ -132,6 +133,7 @@ int servers_read(const struct servers_text *t, struct servers *out,
 	memset(out, 0, sizeof *out);
 	out->use_tls = strcmp(t->scheme, t->tls_scheme) == 0;
 	out->tls.alpn = t->alpn;
+	out->roster = roster_hold(t->roster);
 	rv = read_options(t, out, err);
 	if (rv == KV_OK) {
 		rv = check_options(t, out, err);
@@ -192,6 +194,7 @@ void servers_free(struct servers *s)
 		kv_free(s->all[i].port);
 	}
 	kv_free(s->all);
+	roster_drop(s->roster);
 	kv_free(s->tls.ca);
 	kv_free(s->tls.cert);
 	kv_free(s->tls.key);
@@ -204,6 +207,7 @@ void servers_key(const struct servers *s, struct share_key *k)
 	size_t i;
 
 	share_key_num(k, s->n);
+	share_key_num(k, (uintptr_t)s->roster);
 	for (i = 0; i < s->n; i++) {
 		share_key_add(k, s->all[i].host);
 		share_key_add(k, s->all[i].port);
@@ -219,6 +223,44 @@ void servers_key(const struct servers *s, struct share_key *k)
 
 /* ---- reaching them ------------------------------------------------------- */
 
+enum roster_standing servers_standing(const struct servers *s, size_t at)
+{
+	return roster_standing(s->roster, s->all[at % s->n].listed);
+}
+
+static bool find_admitted(const struct servers *s, size_t *at)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		if (servers_standing(s, *at + i) == ROSTER_ADMITTED) {
+			*at = (*at + i) % s->n;
+			return true;
+		}
+	}
+	return false;
+}
+
+enum servers_choice servers_choose(const struct servers *s, size_t *at)
+{
+	if (!roster_is_ready(s->roster)) {
+		return SERVERS_WAIT;
+	}
+	return find_admitted(s, at) ? SERVERS_CHOSEN : SERVERS_NONE;
+}
+
+bool servers_is_shunned(const struct servers *s, size_t at, struct kv_err *why)
+{
+	const struct net_server *e = &s->all[at % s->n];
+
+	if (servers_standing(s, at) != ROSTER_SHUNNED) {
+		return false;
+	}
+	(void)kv_fail(why, KV_NOT_REACHABLE,
+		      "%s:%s is not used: it is not the same store as the "
+		      "other servers",
+		      e->host, e->port);
+	return true;
+}
+
 int servers_unreachable(const struct servers *s, const char *who,
 			struct kv_err *err)
 {
@@ -226,6 +268,10 @@ int servers_unreachable(const struct servers *s, const char *who,
 	int status = KV_OK;
 	size_t i, n = 0;
 
+	if (s->roster != NULL && s->roster->verdict.refusal.status != KV_OK) {
+		*err = s->roster->verdict.refusal;
+		return err->status;
+	}
 	text[0] = '\0';
 	for (i = 0; i < s->n; i++) {
 		const struct kv_err *e = &s->all[i].last;

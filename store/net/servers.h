@@ -3,12 +3,14 @@
  *
  *   URI: endpoints, options --servers_read--> struct servers
  *   servers_key          which stores can share a connection
+ *   servers_choose       which server a new connection goes to
  *   servers_unreachable  one error from the last errors of all servers
  */
 #ifndef KV_SERVERS_H
 #define KV_SERVERS_H
 
 #include "store/base/options.h"
+#include "store/base/roster.h"
 #include "store/base/share.h"
 #include "store/net/tls.h"
 
@@ -39,6 +41,7 @@
 struct net_server {
 	char *host;
 	char *port;
+	size_t listed; /* its place in the URI */
 	/* The last error, set by the backend; KV_OK: none. */
 	struct kv_err last;
 };
@@ -49,6 +52,7 @@ struct servers {
 	bool use_tls;
 	struct tls_config tls; /* owns its strings, except alpn */
 	uint64_t timeout_ms;   /* for a call, including the connect */
+	struct roster *roster; /* or NULL */
 };
 
 /* The parts of a URI that servers_read() needs. It owns none of them. */
@@ -66,6 +70,7 @@ struct servers_text {
 	/* The URI is only checked, perhaps on another machine: certificates are
 	 * not read, and there are no warnings. */
 	bool only_check;
+	struct roster *roster; /* of the store; or NULL */
 };
 
 /* Reads endpoints and options into *out, and checks them: options must fit
@@ -92,6 +97,19 @@ void servers_free(struct servers *s);
 /* Adds the endpoints and all options that were read to the key that decides
  * which stores can share a connection (see share.h). */
 void servers_key(const struct servers *s, struct share_key *k);
+
+enum servers_choice {
+	SERVERS_CHOSEN,
+	SERVERS_WAIT, /* ask again when a roster_watch is notified */
+	SERVERS_NONE  /* no server may be used: see servers_unreachable() */
+};
+
+/* Call this before each new connection. Moves *at, an index of s->all, on to
+ * the next server that the roster admits, unless it admits that one. */
+enum servers_choice servers_choose(const struct servers *s, size_t *at);
+enum roster_standing servers_standing(const struct servers *s, size_t at);
+/* Must connections to this server end? Then sets *why. */
+bool servers_is_shunned(const struct servers *s, size_t at, struct kv_err *why);
 
 /* Sets err to KV_NOT_REACHABLE, with the last error of every server. If all
  * servers failed with the same code, for example KV_DENIED, that code is used.

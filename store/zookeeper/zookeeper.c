@@ -318,6 +318,7 @@ static int zk_open(struct store *st, struct kv_err *err)
 			       "zookeeper: no memory to open");
 	}
 	o.client->session.sched = st->sched;
+	text.roster = st->roster;
 	read_options(&o);
 	check_options(&o);
 	set_root(&o);
@@ -430,6 +431,7 @@ const struct store_ops store_zookeeper_ops = {
     .lease = zk_lease,
     .lease_end = zk_lease_end,
     .counters = zk_counters,
+    .identify = zk_identify,
     .cancel = zk_cancel,
     .close = zk_close,
     .check_key = zk_check_key,

@@ -346,6 +346,24 @@ tests:
           - labels: ALERTS{alertname="KvmirrorDiffers",alertstate="firing",instance="a",route="app",severity="warning"}
             value: 1
 
+  - name: a stray server
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{instance="a"}
+        values: 1x20
+      - series: kvmirror_route_stray_servers{instance="a",route="app",side="source"}
+        values: 0x20
+      - series: kvmirror_route_stray_servers{instance="a",route="app",side="target"}
+        values: 1x9 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 2m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorStrayServer",alertstate="firing",instance="a",route="app",severity="critical",side="target"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 12m
+
   # The old store is back after 10 minutes, and has rejoined after 20.
   - name: a failover
     interval: 1m

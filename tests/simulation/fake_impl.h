@@ -1,18 +1,24 @@
 /* fake_impl.h: what the files of the fake store share: fake_store.c (requests
  * and their ways to fail), fake_write.c (writes), fake_watch.c (watches),
- * fake_lease.c (leases and locks). */
+ * fake_lease.c (leases and locks), fake_member.c (the choice of a server). */
 #ifndef FAKE_IMPL_H
 #define FAKE_IMPL_H
 
 #include "fake_store.h"
+#include "store/member.h"
 
 /* st->impl: one client's connection. */
 struct fake_store {
 	struct list link; /* in its world */
 	struct list reqs; /* outstanding, oldest first */
 	struct store *st;
-	struct fake_world *w;
-	size_t link_number; /* of `w` in sim_sched.worlds */
+	struct fake_world *home; /* that the URI names */
+	struct fake_world *w;	 /* that its server has */
+	size_t server;		 /* of the URI, which is in use */
+	uint64_t chosen_epoch;	 /* in which that was chosen; 0: in none */
+	bool was_down;		 /* since then */
+	struct roster_watch roster;
+	size_t link_number; /* of `home` in sim_sched.worlds */
 	unsigned port;
 	struct slice prefix; /* see fake_kind.has_prefixes; in w->region */
 	uint64_t epoch;
@@ -83,6 +89,17 @@ void fake_req_after(struct fake_req *fr, uint64_t ms);
 /* Is the server down, or out of this client's reach? */
 bool fake_is_down(const struct fake_store *fs);
 bool fake_roll(struct fake_world *w, unsigned per_mille);
+
+/* Breaks the store's connection. */
+void fake_break(struct fake_store *fs);
+
+/* fake_member.c */
+void fake_member_open(struct fake_store *fs);
+const struct fake_member *fake_member_of(const struct fake_store *fs);
+/* Chooses a server for the request if there is no connection. False: the
+ * request has failed, or arrives again later. */
+bool fake_connect(struct fake_req *fr);
+int fake_identify(struct store *st, struct store_identify *req);
 
 /* fake_write.c */
 uint32_t fake_room_behind(const struct store_write *ahead, bool deletes);

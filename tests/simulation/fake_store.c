@@ -151,7 +151,7 @@ static void arrive(struct fake_req *fr)
 {
 	uint64_t silence_ms = fr->fs->w->silence_ms;
 
-	if (is_screened_out(fr)) {
+	if (!fake_connect(fr) || is_screened_out(fr)) {
 		return;
 	}
 	if (silence_ms > 0 && !fr->has_waited && fake_is_down(fr->fs)) {
@@ -192,13 +192,14 @@ void fake_req_after(struct fake_req *fr, uint64_t ms)
 bool fake_is_down(const struct fake_store *fs)
 {
 	const struct sim_sched *s = sched_of(fs);
-	uint64_t until_ms = KV_MAX(fs->w->outage_until_ms, s->cut_until_ms);
+	uint64_t until_ms = KV_MAX(fs->home->outage_until_ms, s->cut_until_ms);
 
 	if (s->links_cut_until_ms != NULL) {
 		until_ms =
 		    KV_MAX(until_ms, s->links_cut_until_ms[fs->link_number]);
 	}
-	return fs->w->sched->now_ms < until_ms || fs->port < fs->w->first_port;
+	return fs->w->sched->now_ms < until_ms ||
+	       fs->port < fs->home->first_port || fake_member_of(fs)->is_down;
 }
 
 void fake_answer(struct fake_req *fr)
@@ -262,11 +263,12 @@ static void cut_req(struct fake_req *fr)
 	}
 }
 
-static void cut(struct fake_store *fs)
+void fake_break(struct fake_store *fs)
 {
 	struct list *l, *next;
 
 	fs->epoch++;
+	roster_note_loss(fs->st->roster);
 	fs->w->counts->cuts++;
 	for (l = fs->reqs.next; l != &fs->reqs; l = next) {
 		next = l->next;
@@ -283,7 +285,7 @@ void fake_stores_cut(struct fake_world *w, const struct sim_sched *of)
 		    kv_container_of(l, struct fake_store, link);
 
 		if (of == NULL || of == sched_of(fs)) {
-			cut(fs);
+			fake_break(fs);
 		}
 	}
 }
@@ -631,7 +633,7 @@ static void scan_arrive(struct fake_req *fr)
 		return;
 	}
 	if (fake_roll(w, w->faults.cut)) {
-		cut(fr->fs);
+		fake_break(fr->fs);
 		return;
 	}
 	if (fake_roll(w, w->faults.timed_out)) {
@@ -711,6 +713,7 @@ static int op_open(struct store *st, struct kv_err *err)
 	list_init(&fs->reqs);
 	list_push_back(&fs->w->stores, &fs->link);
 	st->caps = fs->w->kind.caps;
+	fake_member_open(fs);
 	return KV_OK;
 }
 
@@ -727,6 +730,7 @@ static void op_close(struct store *st)
 	struct fake_store *fs = store_of(st);
 
 	PRE(list_empty(&fs->reqs));
+	roster_watch_stop(&fs->roster);
 	list_remove(&fs->link);
 	for (struct list *l = st->holds.next; l != &st->holds; l = l->next) {
 		fake_release(st, kv_container_of(l, struct store_hold, link));
@@ -778,6 +782,7 @@ const struct store_ops fake_store_ops = {
     .lease = op_lease,
     .lease_end = op_lease_end,
     .renew = fake_renew,
+    .identify = fake_identify,
     .cancel = op_cancel,
     .close = op_close,
     .check_key = op_check_key,

@@ -208,6 +208,13 @@ enum fake_access { FAKE_READS, FAKE_WRITES, FAKE_WATCHES };
  * little later. */
 #define FAKE_STALLS (-1)
 
+/* A server of a world: fake://west:1, fake://west-b:1 or fake://west-c:1. */
+#define FAKE_MEMBERS 3
+struct fake_member {
+	struct fake_world *stray; /* it serves that world instead; or NULL */
+	bool is_down;
+};
+
 struct fake_world {
 	const char *name; /* "source", "target" */
 	struct sim_sched *sched;
@@ -246,6 +253,7 @@ struct fake_world {
 	 * time. */
 	uint64_t silence_ms;
 	unsigned first_port; /* it no longer answers at lower ones */
+	struct fake_member members[FAKE_MEMBERS]; /* see fake_set_member */
 	uint64_t no_space_until_ms;
 	uint64_t denied_until_ms;
 	struct list stores;	 /* open fake stores */
@@ -335,6 +343,10 @@ void fake_lease_end(struct fake_lease *l);
 
 /* Breaks all connections. */
 void fake_cut(struct fake_world *w);
+
+/* Changes a server of the world, which breaks the connections to it. */
+void fake_set_member(struct fake_world *w, size_t member,
+		     struct fake_member to);
 
 /* The watches that are open report nothing any more, and nobody notices. */
 void fake_deafen(struct fake_world *w);

@@ -187,6 +187,52 @@ static void pace(struct http_call *call)
 	sched_post(c->sched, &c->drain);
 }
 
+/* ---- the roster ---------------------------------------------------------- */
+
+/* curl opens connections as it needs them, so the server is chosen once in each
+ * epoch. The roster's judge has time limits, so a call that waits needs none.
+ */
+bool admit_server(struct http_call *call)
+{
+	struct http_client *c = call->client;
+
+	if (c->chosen_epoch == c->epoch) {
+		return true;
+	}
+	switch (servers_choose(&c->servers, &c->cur)) {
+	case SERVERS_CHOSEN:
+		c->chosen_epoch = c->epoch;
+		return true;
+	case SERVERS_WAIT:
+		list_push_back(&c->undecided, &call->undecided);
+		break;
+	case SERVERS_NONE:
+		(void)servers_unreachable(&c->servers, "consul", &call->err);
+		break;
+	}
+	return false;
+}
+
+void admit_roster_cb(struct sched_task *task)
+{
+	struct http_client *c =
+	    kv_container_of(task, struct http_client, roster.task);
+	struct list calls, *l;
+
+	if (c->chosen_epoch == c->epoch &&
+	    servers_standing(&c->servers, c->cur) == ROSTER_SHUNNED) {
+		http_raise(c);
+	}
+	list_init(&calls);
+	list_splice_back(&calls, &c->undecided);
+	while ((l = list_pop_front(&calls)) != NULL) {
+		struct http_call *call =
+		    kv_container_of(l, struct http_call, undecided);
+
+		http_send(call);
+	}
+}
+
 /* ---- both ---------------------------------------------------------------- */
 
 /* How often queued calls look for a place that time alone has freed. */

@@ -18,6 +18,7 @@ static void end_call(struct http_call *call)
 	c->n_queued -= call->queued;
 	call->queued = false;
 	list_remove(&call->turn);
+	list_remove(&call->undecided);
 	if (call->counted) {
 		call->counted = false;
 		c->waits--;
@@ -383,7 +384,7 @@ static bool attempt_again(struct http_call *call)
 		fail_epoch(call);
 		return false;
 	}
-	return attempt(call);
+	return admit_server(call) ? attempt(call) : call->err.status == KV_OK;
 }
 
 void http_send(struct http_call *call)
@@ -416,6 +417,7 @@ void http_start(struct http_client *c, struct http_call *call)
 	buf_end(&call->path);
 	list_init(&call->link);
 	list_init(&call->turn);
+	list_init(&call->undecided);
 	if (is_incomplete(call)) {
 		(void)kv_fail(&call->err, KV_NO_MEMORY,
 			      "consul: no memory for a call");

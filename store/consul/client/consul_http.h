@@ -102,6 +102,9 @@ struct http_client {
 	struct http_host *hosts; /* of each server */
 	size_t cur;		 /* number of the server in use */
 	uint64_t epoch;
+	uint64_t chosen_epoch; /* the last one for which `cur` was chosen */
+	struct roster_watch roster;
+	struct list undecided; /* calls that wait for the roster */
 	CURLM *multi;
 	bool strict; /* a server refuses some names in paths */
 	/* The last epoch in which the server has accepted a namespace. */
@@ -182,6 +185,7 @@ struct http_call {
 	CURL *easy;
 	struct list link;
 	struct list turn;	  /* in http_pace.calls */
+	struct list undecided;	  /* in http_client.undecided */
 	uint64_t admitted_ms;	  /* when it was first ready to be sent */
 	uint64_t sent_ms;	  /* when this attempt began */
 	struct curl_slist *lines; /* header lines */

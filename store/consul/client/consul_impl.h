@@ -154,6 +154,9 @@ bool consul_attrs(const struct consul *c, struct arena *a, struct slice *to,
  * CONSUL_OPS_NEW operations. */
 void consul_maybe_find_ops(struct consul *c);
 
+int consul_identify(struct store *st, struct store_identify *req);
+void consul_identify_cancel(struct store_req *req);
+
 /* Sets how many operations a transaction takes. caps.max_ops follows; it is
  * half of that when sessions are tracked, as an operation may need two then. */
 void consul_set_ops(struct consul *c, uint32_t ops);

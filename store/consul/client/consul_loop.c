@@ -231,6 +231,7 @@ void loop_watch_sockets(struct http_call *call)
 void http_raise(struct http_client *c)
 {
 	c->epoch++;
+	roster_note_loss(c->servers.roster);
 	for (struct list *l = c->sockets.next; l != &c->sockets; l = l->next) {
 		struct http_socket *s =
 		    kv_container_of(l, struct http_socket, link);
@@ -492,6 +493,7 @@ int http_init(struct http_client *c, struct kv_err *err)
 	list_init(&c->failed);
 	list_init(&c->bound);
 	list_init(&c->queued);
+	list_init(&c->undecided);
 	list_init(&c->paces[0].calls);
 	list_init(&c->paces[1].calls);
 	c->opened_ms = sched_now(c->sched);
@@ -514,6 +516,8 @@ int http_init(struct http_client *c, struct kv_err *err)
 	loop_set_limit(c);
 	(void)curl_multi_setopt(c->multi, CURLMOPT_PIPELINING,
 				(long)CURLPIPE_NOTHING);
+	c->roster.task.run = admit_roster_cb;
+	roster_watch_start(c->servers.roster, &c->roster);
 	return KV_OK;
 }
 
@@ -565,6 +569,7 @@ void http_close(struct http_client *c, void (*closed)(void *ctx), void *ctx)
 {
 	PRE(c->closed == NULL && list_empty(&c->failed) &&
 	    list_empty(&c->queued));
+	roster_watch_stop(&c->roster);
 	c->closed = closed;
 	c->closed_ctx = ctx;
 	c->drain.run = run_close;

@@ -65,4 +65,9 @@ void admit_abandon(const struct http_call *call);
 /* How many calls wait at the server, abandoned ones included. */
 unsigned admit_waits(const struct http_client *c);
 
+/* May the call go to client->cur now? If not, either call->err says why, or the
+ * call is sent again when the roster has a verdict. */
+bool admit_server(struct http_call *call);
+void admit_roster_cb(struct sched_task *task);
+
 #endif /* KV_CONSUL_LOOP_H */

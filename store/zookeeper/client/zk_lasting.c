@@ -109,6 +109,7 @@ static void down_cb(void *ctx, const struct kv_err *why)
 	if (l->up && sched_now(l->sched) - l->up_ms >= LASTING_MS) {
 		l->rounds = 0;
 	}
+	roster_note_loss(l->base->servers.roster);
 	l->over = l->ident.session != 0 && zk_conn_is_expired(l->conn);
 	drop_conn(l);
 	if (l->over) {
@@ -141,10 +142,8 @@ static uint64_t connect_ms(const struct zk_lasting_session *l)
 	return lives ? KV_MIN(ms, KV_MAX(third, CONNECT_MIN_MS)) : ms;
 }
 
-static void retry_cb(struct sched_timer *t)
+static void dial(struct zk_lasting_session *l)
 {
-	struct zk_lasting_session *l =
-	    kv_container_of(t, struct zk_lasting_session, retry);
 	struct zk_conn_params p = zk_session_conn_params(l->base, l->cur);
 	struct kv_err err;
 
@@ -166,6 +165,40 @@ static void retry_cb(struct sched_timer *t)
 	l->events->down(l->ctx, &err);
 }
 
+static void choose_and_dial(struct zk_lasting_session *l)
+{
+	enum servers_choice choice = servers_choose(&l->base->servers, &l->cur);
+	struct kv_err err;
+
+	l->awaits_roster = choice == SERVERS_WAIT;
+	if (choice == SERVERS_CHOSEN) {
+		dial(l);
+	} else if (choice == SERVERS_NONE) {
+		(void)servers_unreachable(&l->base->servers, "zookeeper", &err);
+		dial_later(l, 0);
+		l->events->down(l->ctx, &err);
+	}
+}
+
+static void retry_cb(struct sched_timer *t)
+{
+	choose_and_dial(kv_container_of(t, struct zk_lasting_session, retry));
+}
+
+static void roster_cb(struct sched_task *task)
+{
+	struct zk_lasting_session *l =
+	    kv_container_of(task, struct zk_lasting_session, roster.task);
+	struct kv_err why;
+
+	if (l->awaits_roster) {
+		choose_and_dial(l);
+	} else if (l->conn != NULL &&
+		   servers_is_shunned(&l->base->servers, l->cur, &why)) {
+		zk_conn_down(l->conn, &why);
+	}
+}
+
 /* ---- what others call ---------------------------------------------------- */
 
 void zk_lasting_session_init(struct zk_lasting_session *l, struct zk_session *s,
@@ -184,6 +217,8 @@ void zk_lasting_session_open(struct zk_lasting_session *l)
 	PRE(l->cur < l->base->servers.n);
 	l->retry.fire = retry_cb;
 	l->task.run = task_cb;
+	l->roster.task.run = roster_cb;
+	roster_watch_start(l->base->servers.roster, &l->roster);
 	sched_timer_start(l->sched, &l->retry, 0);
 }
 
@@ -209,6 +244,7 @@ void zk_lasting_session_close(struct zk_lasting_session *l, bool end)
 
 	PRE(!l->closing);
 	l->closing = true;
+	roster_watch_stop(&l->roster);
 	sched_timer_stop(&l->retry);
 	l->conn = NULL;
 	l->up = false;

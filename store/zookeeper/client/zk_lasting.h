@@ -54,6 +54,8 @@ struct zk_lasting_session {
 				 the first `up` */
 	/* private */
 	struct sched_timer retry;
+	struct roster_watch roster;
+	bool awaits_roster; /* it dials when there is a verdict */
 	struct sched_task task;
 	unsigned rounds;      /* how often all servers were tried since a
 				 connection lasted */

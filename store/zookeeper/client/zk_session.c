@@ -65,7 +65,9 @@ static bool all_behind(const struct zk_session *s)
 		return false;
 	}
 	for (i = 0; i < s->servers.n; i++) {
-		all = all && s->peers[i].behind >= 2;
+		all =
+		    all && (s->peers[i].behind >= 2 ||
+			    servers_standing(&s->servers, i) == ROSTER_SHUNNED);
 	}
 	past = sched_now(s->sched) - s->behind_ms;
 	return past >= (all ? BEHIND_ALL_MS : BEHIND_SOME_MS);
@@ -337,6 +339,7 @@ static void connection_lost(struct zk_session *s, const struct kv_err *why)
 	if (probing && zk_session_server(s)->last.status != KV_OK) {
 		err = zk_session_server(s)->last;
 	}
+	roster_note_loss(s->servers.roster);
 	hang_up(s);
 	if (again) {
 		kv_err_clear(&zk_session_server(s)->last);
@@ -423,7 +426,17 @@ static void connect(struct zk_session *s)
 
 	while (s->conn == NULL && !sched_timer_running(&s->retry) &&
 	       !(list_empty(&s->waiting) && list_empty(&s->listeners))) {
-		if (dial(s, &err) != KV_OK) {
+		enum servers_choice choice =
+		    servers_choose(&s->servers, &s->cur);
+
+		if (choice == SERVERS_WAIT) {
+			return;
+		}
+		if (choice == SERVERS_NONE) {
+			s->dials++;
+			(void)zk_session_unreachable(s, &err);
+			server_failed(s, &err);
+		} else if (dial(s, &err) != KV_OK) {
 			s->conn = NULL;
 			server_failed(s, &err);
 		}
@@ -467,6 +480,19 @@ void zk_session_pump(struct zk_session *s)
 	}
 	while (s->phase == ZK_UP && (l = list_first(&s->waiting)) != NULL) {
 		zk_query_send(s, kv_container_of(l, struct zk_query, link));
+	}
+}
+
+static void roster_cb(struct sched_task *task)
+{
+	struct zk_session *s =
+	    kv_container_of(task, struct zk_session, roster.task);
+	struct kv_err why;
+
+	if (s->conn != NULL && servers_is_shunned(&s->servers, s->cur, &why)) {
+		zk_conn_down(s->conn, &why);
+	} else {
+		zk_session_pump(s);
 	}
 }
 
@@ -573,6 +599,8 @@ int zk_session_init(struct zk_session *s, struct kv_err *err)
 			       "zookeeper: no memory to open");
 	}
 	shuffle(s);
+	s->roster.task.run = roster_cb;
+	roster_watch_start(s->servers.roster, &s->roster);
 	return KV_OK;
 }
 
@@ -593,6 +621,7 @@ void zk_session_close(struct zk_session *s, void (*closed)(void *ctx),
 	s->closing = true;
 	s->closed = closed;
 	s->closed_ctx = ctx;
+	roster_watch_stop(&s->roster);
 	sched_timer_stop(&s->deadline);
 	hang_up(s);
 	sched_post(s->sched, &s->task);

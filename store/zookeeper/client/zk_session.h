@@ -119,6 +119,7 @@ struct zk_session {
 
 	/* private: see zk_session.c */
 	struct zk_peer *peers;
+	struct roster_watch roster;
 	size_t cur; /* the server in use, or to be tried next */
 	enum zk_phase phase;
 	struct zk_call probes[2];
@@ -184,11 +185,12 @@ static inline bool zk_session_has_new_digest(const struct zk_session *s)
 struct zk_conn_params zk_session_conn_params(struct zk_session *s,
 					     size_t server);
 
-/* Must our own client do the writing? The C library has neither TLS nor SASL.
- */
-static inline bool zk_session_is_secured(const struct zk_session *s)
+/* Must our own client do the writing? The C library has neither TLS nor SASL,
+ * and it chooses among several servers without asking the roster. */
+static inline bool zk_session_needs_own_client(const struct zk_session *s)
 {
-	return s->servers.use_tls || s->sasl.mech != ZK_SASL_NONE;
+	return s->servers.use_tls || s->sasl.mech != ZK_SASL_NONE ||
+	       s->servers.n > 1;
 }
 
 /* Prepares the session; it does not connect yet. After KV_NO_MEMORY, call

@@ -116,6 +116,7 @@ int zk_attrs_of(struct arena *a, bool null, struct slice acl, struct slice *out,
 /* Describes the ensemble that the present connection reads from: its identity,
  * index, epoch and run. */
 void zk_origin(const struct zk *zk, struct store_origin *out);
+int zk_identify(struct store *st, struct store_identify *req);
 
 /* ---- ops ---- */
 

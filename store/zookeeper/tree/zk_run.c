@@ -5,6 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "store/member.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 struct zk_run_peer {
@@ -51,6 +52,22 @@ void zk_origin(const struct zk *zk, struct store_origin *out)
 	out->index = (uint64_t)s->zxid;
 	out->epoch = s->epoch;
 	out->run = s->up ? zk_run_now(s) : 0;
+}
+
+/* The upper half of a zxid counts the elections, so it is 0 only at a server
+ * that has always run standalone. Such a server is a store of its own. Its run
+ * tells whether two addresses lead to it. */
+int zk_identify(struct store *st, struct store_identify *req)
+{
+	/* The next scan reads the prefix's znode again. It may have been made
+	 * anew, and servers must not differ in when they were last asked. */
+	zk_of(st)->root_znode.there = false;
+	if (req->origin.index >> 32 == 0 && req->origin.run != 0) {
+		(void)snprintf(req->cluster, sizeof req->cluster,
+			       "standalone %" PRIx64, req->origin.run);
+	}
+	store_done(&req->req);
+	return KV_OK;
 }
 
 /* ---- the other servers --------------------------------------------------- */

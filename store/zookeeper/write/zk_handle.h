@@ -2,8 +2,8 @@
  * over. There are two kinds of handles, which do the same for their callers:
  *
  *   zk_lib_handle_open     the C library libzookeeper_mt: zk_handle.c, zk_lib.c
- *   zk_write_session_open  our own client, for TLS and SASL, which the library
- *                          does not have: zk_write_session.c
+ *   zk_write_session_open  our own client, see zk_session_needs_own_client():
+ *                          zk_write_session.c
  *
  *   zk_handle_start --> request --> server --> reply --> done, on the loop
  *

@@ -1,5 +1,5 @@
-/* zk_write_session.c: a handle of our own client, for writes over TLS or with
- * SASL; see zk_handle.h.
+/* zk_write_session.c: a handle of our own client, for writes over TLS, with
+ * SASL or to a list of servers; see zk_handle.h.
  *
  *   open --> zk_lasting_session --up--> sync --answered--> up: requests go out
  *               ^   ^                              (zk_write_conn.c)

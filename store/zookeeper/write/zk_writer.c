@@ -336,7 +336,7 @@ static int open_handle(struct zk_client *c, struct kv_err *err)
 		return KV_OK;
 	}
 	c->close_handle = zk_handle_close;
-	return zk_session_is_secured(&c->session)
+	return zk_session_needs_own_client(&c->session)
 		   ? zk_write_session_open(&p, &c->handle, err)
 		   : zk_lib_handle_open(&p, &c->handle, err);
 }

@@ -24,8 +24,9 @@
 #define SITE_PATH_MAX 48
 #define SITE_FOREVER UINT64_MAX
 
-/* The worlds: fake://east:1, fake://west:1, and all files of `sqlite:`. */
-enum site_world { SITE_EAST, SITE_WEST, SITE_DISK, SITE_WORLDS };
+/* The worlds: fake://east:1, fake://west:1, all files of `sqlite:`, and
+ * what a stray server of east or west has. */
+enum site_world { SITE_EAST, SITE_WEST, SITE_DISK, SITE_STRAY, SITE_WORLDS };
 
 struct listener;
 struct loop;

@@ -39,6 +39,7 @@
 #define WALK_TREES 2
 #define WALK_KEYS 12
 #define WALK_WORD 32
+#define WALK_SERVERS 64
 /* One that the operator waits for, and one that is typed meanwhile. */
 #define WALK_COMMANDS 2
 /* After this time without trouble, every agent must know the direction. Routes
@@ -77,6 +78,7 @@
 	X(states_lost)        \
 	X(states_restored)    \
 	X(stores_moved)       \
+	X(stray_servers)      \
 	X(routes_renamed)     \
 	X(settings_changed)   \
 	X(values_written)     \
@@ -218,6 +220,15 @@ struct trap {
 	bool fails_point;  /* the fault is that the point fails */
 };
 
+/* See walk_members.c. */
+struct walk_members {
+	bool are_listed; /* each URI lists three servers */
+	enum site_world side;
+	size_t stray;
+	uint64_t stray_until_ms; /* 0: no server is a stray */
+	struct sim_event repair;
+};
+
 struct walk {
 	struct site site;
 	struct sim_rand rand;
@@ -235,6 +246,7 @@ struct walk {
 	struct node nodes[SITE_MACHINES];
 	struct command commands[WALK_COMMANDS];
 	struct trap trap;
+	struct walk_members members;
 
 	struct value *values;
 	size_t n_values, cap_values;
@@ -299,6 +311,15 @@ const char *plan_draw_settings(struct walk *w);
 void node_write_conf(struct node *n);
 const char *node_route_name(const struct node *n, const struct tree *t,
 			    char name[WALK_WORD]);
+
+/* ---- walk_members.c ---- */
+
+/* The servers in that machine's URIs of the store. */
+const char *members_list(const struct node *n, enum site_world side,
+			 char list[WALK_SERVERS]);
+/* Makes a server of the store a stray, if it has several and there is none. */
+void members_split(struct walk *w, enum site_world side, uint64_t until_ms);
+void members_repair(struct walk *w);
 
 /* ---- walk_time.c ---- */
 

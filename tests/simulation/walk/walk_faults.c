@@ -130,6 +130,7 @@ static void end_by_now(const struct walk *w, uint64_t *until_ms)
 void faults_heal(struct walk *w)
 {
 	trace("all stores and links are up, and nothing is frozen");
+	members_repair(w);
 	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
 		end_by_now(w, &w->site.worlds[side].outage_until_ms);
 		for (size_t i = 0; i < w->n_nodes; i++) {
@@ -150,6 +151,13 @@ static void compact(struct node *n)
 
 	trace("%s: is compacted", world->name);
 	fake_compact(world, world->index);
+}
+
+static void split_server(struct node *n)
+{
+	enum site_world side = any_side(n->w);
+
+	members_split(n->w, side, draw_end(n->w));
 }
 
 static bool changes_mark(const struct fake_tx *tx)
@@ -402,7 +410,7 @@ static const struct fault faults[] = {
     {freeze_agent, 2, 5},     {hit_command, 0, 3},     {outage, 2, 4},
     {cut_link, 2, 5},	      {compact, 1, 1},	       {restore_store, 8, 2},
     {fault_lose_state, 3, 3}, {restore_state, 3, 3},   {move_store, 2, 0},
-    {rename_route, 2, 1},     {change_settings, 2, 2},
+    {rename_route, 2, 1},     {change_settings, 2, 2}, {split_server, 4, 4},
 };
 
 static unsigned weight_of(const struct walk *w, const struct fault *f)

@@ -90,7 +90,8 @@ void node_write_conf(struct node *n)
 {
 	const struct walk *w = n->w;
 	const struct setup *s = &n->setup;
-	char text[1024], name[WALK_WORD];
+	char text[1024], name[WALK_WORD], east[WALK_SERVERS],
+	    west[WALK_SERVERS];
 	int at = snprintf(text, sizeof text, "%sroutes:\n",
 			  w->has_ha ? "ha: {ttl: 10s}\n" : "");
 
@@ -98,10 +99,11 @@ void node_write_conf(struct node *n)
 		const struct tree *t = &w->trees[i];
 
 		at += snprintf(text + at, sizeof text - (size_t)at,
-			       "- {name: %s, source: 'fake://east:%u/%s', "
-			       "target: 'fake://west:%u/%s'%s}\n",
-			       node_route_name(n, t, name), s->ports[SITE_EAST],
-			       t->name, s->ports[SITE_WEST], t->name,
+			       "- {name: %s, source: 'fake://%s/%s', "
+			       "target: 'fake://%s/%s'%s}\n",
+			       node_route_name(n, t, name),
+			       members_list(n, SITE_EAST, east), t->name,
+			       members_list(n, SITE_WEST, west), t->name,
 			       s->settings);
 	}
 	trace("%s: the configuration is\n%s", n->machine->name, text);
@@ -152,6 +154,7 @@ void plan_draw(struct walk *w)
 	w->n_nodes = 1 + walk_pick(w, SITE_MACHINES);
 	w->has_ha = walk_one_in(w, 3);
 	w->has_sessions = walk_one_in(w, 4);
+	w->members.are_listed = walk_one_in(w, 4);
 	w->renames = walk_one_in(w, w->n_trees == 1 ? 2 : 5);
 	w->fault_percent = fault_percents[walk_pick(w, 3)];
 	w->site.clock.fifo = walk_one_in(w, 2);

@@ -186,7 +186,7 @@ void walk_await(struct walk *w, const struct process *p)
 
 uint64_t walk_calm_since(const struct walk *w)
 {
-	uint64_t since = w->trouble_ms;
+	uint64_t since = KV_MAX(w->trouble_ms, w->members.stray_until_ms);
 
 	for (enum site_world side = SITE_EAST; side <= SITE_WEST; side++) {
 		since = KV_MAX(since, w->site.worlds[side].outage_until_ms);

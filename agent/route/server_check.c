@@ -1,0 +1,161 @@
+/* server_check.c: see server_check.h. */
+#include "agent/route/server_check.h"
+
+#include "agent/rules/identity.h"
+#include "store/base/duration.h"
+#include "store/member.h"
+
+enum { SOURCE, TARGET };
+
+static_assert(STATE_FORMER == FLAPPING_FORMER, "all of them are saved");
+
+/* ---- asking the other servers ---- */
+
+static bool is_asking(const struct server_check *c)
+{
+	return c->ends[SOURCE].watch.is_started ||
+	       c->ends[TARGET].watch.is_started;
+}
+
+static void verdict_cb(struct sched_task *task)
+{
+	struct server_check_end *end =
+	    kv_container_of(task, struct server_check_end, watch.task);
+
+	roster_watch_stop(&end->watch);
+	if (!is_asking(end->check)) {
+		end->check->asked(end->check);
+	}
+}
+
+void server_check_init(struct server_check *c, struct route_env *env,
+		       void (*asked)(struct server_check *c))
+{
+	*c = (struct server_check){.env = env, .asked = asked};
+	for (int side = SOURCE; side <= TARGET; side++) {
+		c->ends[side].check = c;
+		c->ends[side].watch.task.run = verdict_cb;
+	}
+}
+
+void server_check_begin(struct server_check *c)
+{
+	PRE(!is_asking(c));
+	c->ends[SOURCE].roster = store_roster(c->env->source);
+	c->ends[TARGET].roster = store_roster(c->env->target);
+	for (int side = SOURCE; side <= TARGET; side++) {
+		struct server_check_end *end = &c->ends[side];
+
+		end->verdicts = end->roster == NULL ? 0 : end->roster->verdicts;
+	}
+}
+
+bool server_check_ask(struct server_check *c,
+		      const struct server_finding found[2])
+{
+	for (int side = SOURCE; side <= TARGET; side++) {
+		struct server_check_end *end = &c->ends[side];
+		bool is_suspect =
+		    found[side].is_other || found[side].is_doubted;
+
+		if (is_suspect && end->roster != NULL &&
+		    end->roster->verdicts == end->verdicts &&
+		    roster_ask(end->roster)) {
+			roster_watch_start(end->roster, &end->watch);
+		}
+	}
+	return is_asking(c);
+}
+
+void server_check_cancel(struct server_check *c)
+{
+	for (int side = SOURCE; side <= TARGET; side++) {
+		if (c->ends[side].watch.is_started) {
+			sched_post(c->env->sched, &c->ends[side].watch.task);
+		}
+	}
+}
+
+/* ---- judging ---- */
+
+/* The identity of the store that the route has worked with last. */
+static const char *known_identity(const struct route_env *env, int side)
+{
+	const struct env_history *h = &env->history;
+
+	if (side == SOURCE) {
+		return h->new_source ? h->source_identity
+				     : env->pos.cp.source_identity;
+	}
+	return h->new_target ? h->target_identity : env->pos.cp.target_identity;
+}
+
+static uint64_t hash_of(const char *identity)
+{
+	return identity[0] == '\0' || identity_is_unsure(identity)
+		   ? 0
+		   : identity_hash(slice_str(identity));
+}
+
+static int judge_agreement(const struct server_check *c, int side,
+			   const struct server_finding *found, bool is_new,
+			   struct kv_err *err)
+{
+	const char *complaint = roster_complaint(c->ends[side].roster);
+	/* An unfinished reconcile of a doubt looks like a replacement. */
+	bool is_replaced =
+	    found->is_other &&
+	    strcmp(known_identity(c->env, side), IDENTITY_DOUBTED) != 0;
+
+	if (complaint == NULL || !(is_new || is_replaced)) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_NOT_REACHABLE,
+		       "nothing is copied until the servers agree: %s",
+		       complaint);
+}
+
+/* Files that are exchanged for each other are no load balancer. */
+static int judge_flapping(struct server_check *c, int side,
+			  const struct server_finding *found,
+			  struct kv_err *err)
+{
+	struct route_env *env = c->env;
+	const struct uri *uri =
+	    store_uri(side == SOURCE ? env->source : env->target);
+	struct flapping *f = &c->ends[side].flapping;
+	char wait[DURATION_TEXT_MAX];
+
+	if (uri->n_endpoints == 0 ||
+	    flapping_allows(f, env->pos.cp.former[side],
+			    hash_of(known_identity(env, side)),
+			    hash_of(found->identity), sched_now(env->sched))) {
+		return KV_OK;
+	}
+	return kv_fail(
+	    err, KV_NOT_REACHABLE,
+	    "the identity of %s changes back and forth, so the servers behind "
+	    "that address are not one store; nothing is copied until it has "
+	    "stayed the same for %s: remove the stray server from the load "
+	    "balancer or the DNS name",
+	    uri->shown, duration_about(wait, sizeof wait, flapping_wait_ms(f)));
+}
+
+int server_check_judge(struct server_check *c,
+		       const struct server_finding found[2], bool has_rows,
+		       struct kv_err *err)
+{
+	bool is_new = !has_rows && known_identity(c->env, SOURCE)[0] == '\0' &&
+		      known_identity(c->env, TARGET)[0] == '\0';
+
+	for (int side = SOURCE; side <= TARGET; side++) {
+		if (judge_agreement(c, side, &found[side], is_new, err) !=
+			KV_OK ||
+		    judge_flapping(c, side, &found[side], err) != KV_OK) {
+			count_blame(err, side == SOURCE ? COUNT_SOURCE
+							: COUNT_TARGET);
+			return err->status;
+		}
+	}
+	return KV_OK;
+}

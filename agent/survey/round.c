@@ -1,0 +1,339 @@
+/* round.c: one round of a survey. Callbacks only wake the step function.
+ *
+ *   IDLE --> RECALL --> FIRST --the answers differ--> SECOND
+ *    ^        ^ |         |                             |
+ *    |        `-+---------+-- this witness cannot tell -+
+ *    `--------------------+--------- the verdict -------'
+ */
+#include "agent/survey/survey_int.h"
+
+/* The time between two rounds that nobody has asked for. */
+#define EVERY_MS 5000
+/* How long a question waits for all servers. Until one has answered, it waits
+ * as long as their own time limits allow. */
+#define PATIENCE_MS 1200
+/* How long it waits in any case after the first answer. */
+#define GRACE_MS 200
+/* The most routes that a round tries as its witness. */
+#define MOST_WITNESSES 8
+
+static uint64_t now_ms(const struct survey *s)
+{
+	return sched_now(s->home.sched);
+}
+
+static void wake(struct survey *s)
+{
+	sched_post(s->home.sched, &s->round.step);
+}
+
+/* ---- the servers ---- */
+
+static void abandon_probes(struct survey *s)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		if (s->members[i].probe != NULL) {
+			probe_abandon(s->members[i].probe);
+			s->members[i].probe = NULL;
+		}
+	}
+}
+
+/* Replaces the servers' stores by those of this URI; NULL: by none. The new
+ * ones are opened first, so that they take over the connections. */
+static void open_members(struct survey *s, const char *uri)
+{
+	bool is_same = uri != NULL && s->members_uri != NULL &&
+		       strcmp(uri, s->members_uri) == 0;
+
+	for (size_t i = 0; i < s->n; i++) {
+		struct survey_member *m = &s->members[i];
+		struct store *old = m->store;
+
+		if (is_same && old != NULL) {
+			continue;
+		}
+		if (uri == NULL ||
+		    store_open_member(s->home.registry, s->home.sched, uri, i,
+				      &m->store, &m->err) != KV_OK) {
+			m->store = NULL;
+		}
+		if (old != NULL) {
+			store_close(old, NULL, NULL);
+		}
+	}
+	kv_free(s->members_uri);
+	s->members_uri = uri == NULL ? NULL : kv_strdup(uri);
+}
+
+static struct agreement_answer *answer_of(const struct survey *s, size_t i)
+{
+	return s->round.phase == ROUND_FIRST ? &s->servers[i].first
+					     : &s->servers[i].second;
+}
+
+static void probe_done(void *ctx)
+{
+	struct survey_member *m = ctx;
+	struct survey *s = m->survey;
+
+	m->probe = NULL;
+	if (s->round.answered_ms == 0 &&
+	    answer_of(s, (size_t)(m - s->members))->reply == REPLY_GIVEN) {
+		s->round.answered_ms = now_ms(s);
+	}
+	wake(s);
+}
+
+/* The second question goes only to those that have answered the first. */
+static void ask_servers(struct survey *s, enum round_phase phase)
+{
+	s->round.phase = phase;
+	s->round.asked_ms = now_ms(s);
+	s->round.answered_ms = 0;
+	for (size_t i = 0; i < s->n; i++) {
+		struct survey_member *m = &s->members[i];
+
+		if (m->store == NULL) {
+			answer_of(s, i)->reply = REPLY_FAILED;
+		} else if (phase == ROUND_FIRST ||
+			   s->servers[i].first.reply == REPLY_GIVEN) {
+			m->probe = probe_start(m->store, &s->round.witness,
+					       answer_of(s, i), &m->err,
+					       probe_done, m);
+		}
+	}
+	wake(s);
+}
+
+/* May a connection that waits do without the slow servers? Only if another one
+ * is the route's store, or if they all agreed the last time. */
+static bool may_hurry(const struct survey *s)
+{
+	bool had_agreed = roster_complaint(s->roster) == NULL;
+	enum agreement_fit enough = had_agreed ? FIT_POSSIBLE : FIT_PROVEN;
+
+	if (!s->round.is_urgent || s->roster->verdicts == 0) {
+		return false;
+	}
+	for (size_t i = 0; i < s->n; i++) {
+		const struct agreement_answer *a = answer_of(s, i);
+
+		if (a->reply == REPLY_GIVEN && a->fit >= enough) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Is the wait for the answers over? If not, starts the timer that ends it. */
+static bool has_waited_enough(struct survey *s)
+{
+	struct survey_round *r = &s->round;
+	uint64_t until_ms = r->answered_ms + GRACE_MS;
+	bool is_pending = false;
+
+	for (size_t i = 0; i < s->n; i++) {
+		is_pending = is_pending || s->members[i].probe != NULL;
+	}
+	if (!is_pending || r->answered_ms == 0) {
+		return !is_pending;
+	}
+	if (!may_hurry(s)) {
+		until_ms = KV_MAX(until_ms, r->asked_ms + PATIENCE_MS);
+	}
+	if (now_ms(s) >= until_ms) {
+		return true;
+	}
+	sched_timer_start(s->home.sched, &r->timer, until_ms - now_ms(s));
+	return false;
+}
+
+/* ---- the witness ---- */
+
+static void free_survey(struct survey *s)
+{
+	witness_clear(&s->round.witness);
+	uri_free(s->uri);
+	kv_free(s->members);
+	kv_free(s->servers);
+	kv_free(s->strays);
+	kv_free(s);
+}
+
+static void recall_work(struct worker_job *job)
+{
+	struct survey *s = kv_container_of(job, struct survey, round.job);
+
+	witness_recall(&s->round.witness, *s->home.state);
+}
+
+static void recall_done(struct worker_job *job)
+{
+	struct survey *s = kv_container_of(job, struct survey, round.job);
+
+	s->round.is_reading = false;
+	if (s->roster == NULL) {
+		free_survey(s);
+	} else {
+		wake(s);
+	}
+}
+
+static void begin_recall(struct survey *s)
+{
+	struct survey_round *r = &s->round;
+
+	witness_choose(
+	    &r->witness,
+	    kv_container_of(list_first(&s->claims), struct survey_claim, link),
+	    s->home.registry);
+	r->phase = ROUND_RECALL;
+	r->witnesses++;
+	r->is_reading = true;
+	r->job = (struct worker_job){.work = recall_work, .done = recall_done};
+	if (s->home.worker != NULL) {
+		worker_submit(s->home.worker, &r->job);
+	} else {
+		recall_work(&r->job);
+		recall_done(&r->job);
+	}
+}
+
+/* False: there is no other. */
+static bool try_next_witness(struct survey *s)
+{
+	if (s->round.witnesses >= KV_MIN(s->n_claims, (size_t)MOST_WITNESSES)) {
+		return false;
+	}
+	list_push_back(&s->claims, list_pop_front(&s->claims));
+	begin_recall(s);
+	return true;
+}
+
+/* ---- the step ---- */
+
+static void end_round(struct survey *s, enum agreement agreement)
+{
+	struct survey_round *r = &s->round;
+
+	r->phase = ROUND_IDLE;
+	r->is_wanted = false;
+	r->is_urgent = false;
+	verdict_publish(s, agreement);
+	sched_timer_start(s->home.sched, &r->timer, EVERY_MS);
+}
+
+static void step_recall(struct survey *s)
+{
+	struct survey_round *r = &s->round;
+	bool is_known = witness_basis(&r->witness).is_known;
+
+	if (!is_known && try_next_witness(s)) {
+		return;
+	}
+	if (!is_known && r->is_undecided) {
+		end_round(s, AGREEMENT_UNDECIDED);
+		return;
+	}
+	open_members(s, witness_uri(&r->witness));
+	roster_begin(s->roster);
+	ask_servers(s, ROUND_FIRST);
+}
+
+static void step_answers(struct survey *s)
+{
+	struct survey_round *r = &s->round;
+	enum agreement agreement;
+
+	sched_timer_stop(&r->timer);
+	abandon_probes(s);
+	if (r->phase == ROUND_FIRST) {
+		for (size_t i = 0; i < s->n; i++) {
+			s->servers[i].second = s->servers[i].first;
+		}
+		if (agreement_needs_second(s->servers, s->n)) {
+			ask_servers(s, ROUND_SECOND);
+			return;
+		}
+	}
+	agreement =
+	    agreement_judge(s->servers, s->n, witness_basis(&r->witness));
+	r->is_undecided = agreement == AGREEMENT_UNDECIDED;
+	if (!r->is_undecided || !try_next_witness(s)) {
+		end_round(s, agreement);
+	}
+}
+
+static void step_run(struct sched_task *task)
+{
+	struct survey *s = kv_container_of(task, struct survey, round.step);
+	struct survey_round *r = &s->round;
+
+	switch (r->phase) {
+	case ROUND_IDLE:
+		if (r->is_wanted) {
+			sched_timer_stop(&r->timer);
+			r->witnesses = 0;
+			r->is_undecided = false;
+			begin_recall(s);
+		}
+		break;
+	case ROUND_RECALL:
+		if (!r->is_reading) {
+			step_recall(s);
+		}
+		break;
+	case ROUND_FIRST:
+	case ROUND_SECOND:
+		if (has_waited_enough(s)) {
+			step_answers(s);
+		}
+		break;
+	}
+}
+
+/* Servers that nobody uses are left alone, and are no concern. */
+static void timer_fire(struct sched_timer *t)
+{
+	struct survey *s = kv_container_of(t, struct survey, round.timer);
+
+	if (s->round.phase != ROUND_IDLE) {
+		wake(s);
+	} else if (roster_is_in_use(s->roster)) {
+		round_ask(s, false);
+	} else {
+		open_members(s, NULL);
+		roster_forget(s->roster);
+	}
+}
+
+void round_init(struct survey *s)
+{
+	s->round.step.run = step_run;
+	s->round.timer.fire = timer_fire;
+	for (size_t i = 0; i < s->n; i++) {
+		s->members[i].survey = s;
+	}
+}
+
+void round_ask(struct survey *s, bool is_urgent)
+{
+	s->round.is_wanted = true;
+	s->round.is_urgent = s->round.is_urgent || is_urgent;
+	wake(s);
+}
+
+void round_end_survey(struct survey *s)
+{
+	sched_unpost(&s->round.step);
+	sched_timer_stop(&s->round.timer);
+	abandon_probes(s);
+	open_members(s, NULL);
+	roster_set_judge(s->roster, NULL);
+	roster_drop(s->roster);
+	s->roster = NULL;
+	if (!s->round.is_reading) {
+		free_survey(s);
+	}
+}

@@ -1,0 +1,64 @@
+/* survey_int.h: the inside of a survey, shared by survey.c (claims, and the
+ * life of a survey), round.c (asks the servers) and verdict.c (tells the
+ * roster). */
+#ifndef KV_SURVEY_INT_H
+#define KV_SURVEY_INT_H
+
+#include "agent/survey/probe.h"
+
+enum round_phase { ROUND_IDLE, ROUND_RECALL, ROUND_FIRST, ROUND_SECOND };
+
+struct survey_member {
+	struct survey *survey;
+	struct store *store; /* or NULL */
+	struct probe *probe; /* or NULL */
+	struct kv_err err;   /* why it has not answered */
+	bool is_named;	     /* by the last verdict, as a stray */
+};
+
+struct survey_round {
+	enum round_phase phase;
+	bool is_wanted;	  /* another round should begin */
+	bool is_urgent;	  /* a connection waits for it */
+	bool is_reading;  /* `job` is at the worker */
+	size_t witnesses; /* that it has tried */
+	/* The last witness has found that the servers differ, but not which are
+	 * right. */
+	bool is_undecided;
+	struct witness witness;
+	struct worker_job job;
+	uint64_t asked_ms;    /* when the present question was sent */
+	uint64_t answered_ms; /* when its first answer came; 0: none has */
+	struct sched_task step;
+	struct sched_timer timer;
+};
+
+struct survey {
+	struct roster_judge judge;
+	struct survey_home home;
+	struct roster *roster; /* NULL: the survey has ended */
+	struct uri *uri;       /* has the names of the servers */
+	struct list claims;    /* the first one is the next witness */
+	size_t n_claims;
+	struct survey_round round;
+	char *members_uri; /* with which their stores were opened; or NULL */
+	/* These have an entry for each server. */
+	size_t n;
+	struct survey_member *members;
+	struct agreement_server *servers;
+	const char **strays; /* of roster_verdict */
+};
+
+/* ---- round.c ---- */
+
+void round_init(struct survey *s);
+void round_ask(struct survey *s, bool is_urgent);
+/* Ends the survey, and frees it now or when its job is back. */
+void round_end_survey(struct survey *s);
+
+/* ---- verdict.c ---- */
+
+/* s->servers have been judged. */
+void verdict_publish(struct survey *s, enum agreement agreement);
+
+#endif /* KV_SURVEY_INT_H */
