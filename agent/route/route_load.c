@@ -93,23 +93,21 @@ static int load_route_row(struct route *r, struct route_load *l)
 				       .same_policies =
 					   fingerprint_same_policies};
 	struct state_summary *saved = NULL;
-	bool is_other;
+	bool has_ledger, is_other;
 
 	if (state_summary_of(st, fp.name, &l->arena, &saved, &l->err) !=
 	    KV_OK) {
 		return l->err.status;
 	}
-	if (saved != NULL && saved->stores[0] == '\0') {
-		saved = NULL;
-	}
-	if (saved != NULL && route_compare_addresses(st, l, saved) != KV_OK) {
+	has_ledger = saved != NULL && saved->stores[0] != '\0';
+	if (has_ledger && route_compare_addresses(st, l, saved) != KV_OK) {
 		return l->err.status;
 	}
 	if (sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
 		l->match = STATE_ROUTE_SAME; /* until RECOGNIZE knows better */
 		return KV_OK;
 	}
-	is_other = saved != NULL && !is_of_these_stores(l, saved);
+	is_other = has_ledger && !is_of_these_stores(l, saved);
 	if (is_other && r->p.keep_others) {
 		return kv_fail(
 		    &l->err, KV_BAD_ARGUMENT,
