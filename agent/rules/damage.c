@@ -55,18 +55,23 @@ static uint64_t oldest_present(const struct damage_sample *s)
 	return oldest;
 }
 
-/* One lost key is what any client's write looks like. It takes a second sign.
- */
-static bool has_two_signs(const struct damage_sample *s, uint64_t from)
+/* Are the findings more than a person's edit of a key or two? */
+static bool looks_restored(const struct damage_sample *s, uint64_t from)
 {
-	size_t lost = count(s, DAMAGE_KEY_MISSING, from) +
-		      count(s, DAMAGE_KEY_CHANGED, from);
+	size_t missing = count(s, DAMAGE_KEY_MISSING, from);
+	size_t lost = missing + count(s, DAMAGE_KEY_CHANGED, from);
 
-	if (lost == 1) {
-		return s->met_change ||
-		       count(s, DAMAGE_KEY_REWRITTEN, from) > 0;
+	if (lost == 0) {
+		return false;
 	}
-	return lost > 1;
+	/* An import also writes the keys whose values have not changed. */
+	if (count(s, DAMAGE_KEY_REWRITTEN, from) > 0) {
+		return true;
+	}
+	if (s->met_change) {
+		lost++;
+	}
+	return missing >= 2 || lost >= 3;
 }
 
 enum damage_verdict damage_judge(const struct damage_sample *s)
@@ -87,5 +92,5 @@ enum damage_verdict damage_judge(const struct damage_sample *s)
 	if (oldest_missing > 0 && oldest == UINT64_MAX) {
 		return DAMAGE_POSSIBLE; /* all keys of a small mirror */
 	}
-	return has_two_signs(s, from) ? DAMAGE_POSSIBLE : DAMAGE_NONE;
+	return looks_restored(s, from) ? DAMAGE_POSSIBLE : DAMAGE_NONE;
 }

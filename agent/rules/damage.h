@@ -8,7 +8,7 @@
  *   writes before that check            after it   verdict
  *   intact   MISSING  MISSING  intact   intact     none: somebody's deletes
  *   intact   intact   intact   MISSING  intact     none: a single key
- *   intact   intact   intact   MISSING  CHANGED    possible
+ *   intact   intact   intact   MISSING  MISSING    possible
  *   MISSING  MISSING  MISSING  MISSING  intact     emptied
  */
 #ifndef KV_DAMAGE_H

@@ -204,13 +204,14 @@ static void a_standby_waits_for_the_repair(void **state KV_UNUSED)
 
 /* ---- what is no loss ---- */
 
-static void one_key_of_another_client_is_no_loss(void **state KV_UNUSED)
+static void a_clients_few_edits_are_no_loss(void **state KV_UNUSED)
 {
 	begin_checked(APP);
 	put(west, "/app/k019", "theirs");
 	run(host_a, WAIT, 0, "");
 	erase(west, "/app/k019");
 	run(host_a, WAIT, 0, "");
+	put(west, "/app/k018", "theirs");
 	pass_time(5 * MINUTE);
 	assert_int_equal(reconciles(), 1);
 }
@@ -255,6 +256,7 @@ static void nor_are_the_routes_own_writes(void **state KV_UNUSED)
 static void a_possible_loss_follows_the_policy(void **state KV_UNUSED)
 {
 	begin_checked(APP_WITH("drift: keep"));
+	put(west, "/app/k017", "theirs");
 	put(west, "/app/k018", "theirs");
 	erase(west, "/app/k019");
 	pass_time(10 * MINUTE);
@@ -267,6 +269,7 @@ static void a_persistent_client_causes_few_comparisons(void **state KV_UNUSED)
 {
 	begin_checked(APP);
 	for (int i = 0; i < 10; i++) {
+		put(west, "/app/k017", "theirs");
 		put(west, "/app/k018", "theirs");
 		put(west, "/app/k019", "theirs");
 		pass_time(MINUTE);
@@ -289,7 +292,7 @@ int main(int argc, char **argv)
 	    STORY(a_mirror_of_one_key_is_refilled),
 	    STORY(wait_fails_until_the_repair),
 	    STORY(a_standby_waits_for_the_repair),
-	    STORY(one_key_of_another_client_is_no_loss),
+	    STORY(a_clients_few_edits_are_no_loss),
 	    STORY(nor_are_changes_of_older_keys),
 	    STORY(nor_are_equal_values),
 	    STORY(nor_are_the_routes_own_writes),
