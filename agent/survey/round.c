@@ -9,6 +9,9 @@
 
 /* The time between two rounds that nobody has asked for. */
 #define EVERY_MS 5000
+/* Such rounds keep their witness for this long while the servers agree, because
+ * finding the newest rows may take a scan of the ledger. */
+#define RECALL_MS 60000
 /* How long a question waits for all servers. Until one has answered, it waits
  * as long as their own time limits allow. */
 #define PATIENCE_MS 1200
@@ -126,6 +129,19 @@ static bool may_hurry(const struct survey *s)
 	return false;
 }
 
+/* If those that have answered are not the route's store, the others matter. */
+static bool has_only_other_answers(const struct survey *s)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		const struct agreement_answer *a = answer_of(s, i);
+
+		if (a->reply == REPLY_GIVEN && a->fit != FIT_OTHER) {
+			return false;
+		}
+	}
+	return true;
+}
+
 /* Is the wait for the answers over? If not, starts the timer that ends it. */
 static bool has_waited_enough(struct survey *s)
 {
@@ -139,7 +155,9 @@ static bool has_waited_enough(struct survey *s)
 	if (!is_pending || r->answered_ms == 0) {
 		return !is_pending;
 	}
-	if (!may_hurry(s)) {
+	if (has_only_other_answers(s)) {
+		until_ms = r->answered_ms + PATIENCE_MS;
+	} else if (!may_hurry(s)) {
 		until_ms = KV_MAX(until_ms, r->asked_ms + PATIENCE_MS);
 	}
 	if (now_ms(s) >= until_ms) {
@@ -165,6 +183,7 @@ static void recall_work(struct worker_job *job)
 {
 	struct survey *s = kv_container_of(job, struct survey, round.job);
 
+	PRE(s->home.state != NULL);
 	witness_recall(&s->round.witness, *s->home.state);
 }
 
@@ -190,6 +209,7 @@ static void begin_recall(struct survey *s)
 	    s->home.registry);
 	r->phase = ROUND_RECALL;
 	r->witnesses++;
+	r->recalled_ms = now_ms(s);
 	r->is_reading = true;
 	r->job = (struct worker_job){.work = recall_work, .done = recall_done};
 	if (s->home.worker != NULL) {
@@ -259,9 +279,37 @@ static void step_answers(struct survey *s)
 	}
 	agreement =
 	    agreement_judge(s->servers, s->n, witness_basis(&r->witness));
+	if (r->witnesses == 0 && agreement != AGREEMENT_ONE_STORE &&
+	    agreement != AGREEMENT_NO_ANSWER) {
+		begin_recall(s); /* what it knows may be out of date */
+		return;
+	}
 	r->is_undecided = agreement == AGREEMENT_UNDECIDED;
 	if (!r->is_undecided || !try_next_witness(s)) {
 		end_round(s, agreement);
+	}
+}
+
+static bool may_keep_witness(const struct survey *s)
+{
+	const struct survey_round *r = &s->round;
+
+	if (r->is_urgent || roster_is_asked(s->roster) ||
+	    roster_complaint(s->roster) != NULL) {
+		return false;
+	}
+	return r->witness.n_rows > 0 && now_ms(s) < r->recalled_ms + RECALL_MS;
+}
+
+static void begin_round(struct survey *s)
+{
+	sched_timer_stop(&s->round.timer);
+	s->round.witnesses = 0;
+	s->round.is_undecided = false;
+	if (may_keep_witness(s)) {
+		step_recall(s);
+	} else {
+		begin_recall(s);
 	}
 }
 
@@ -273,10 +321,7 @@ static void step_run(struct sched_task *task)
 	switch (r->phase) {
 	case ROUND_IDLE:
 		if (r->is_wanted) {
-			sched_timer_stop(&r->timer);
-			r->witnesses = 0;
-			r->is_undecided = false;
-			begin_recall(s);
+			begin_round(s);
 		}
 		break;
 	case ROUND_RECALL:

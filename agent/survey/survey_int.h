@@ -26,6 +26,7 @@ struct survey_round {
 	 * right. */
 	bool is_undecided;
 	struct witness witness;
+	uint64_t recalled_ms; /* when the witness last read the state */
 	struct worker_job job;
 	uint64_t asked_ms;    /* when the present question was sent */
 	uint64_t answered_ms; /* when its first answer came; 0: none has */

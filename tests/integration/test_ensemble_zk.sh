@@ -111,3 +111,4 @@ all drop
 await 90 is_held
 equal "kept" 299 "$(target_count)"
 follow_stop
+! grep disagree "$T"/agent-*.log || fail "a member was taken for a stray server"

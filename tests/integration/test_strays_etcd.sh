@@ -107,3 +107,15 @@ equal "the IDs" "$(cluster_id e1)" "$(cluster_id twin)"
 refuse "sync" 3 "$KVMIRROR" sync "$(store_uri f /app)" \
 	"etcd://$FIRST,$(etcd_endpoints twin)/new" --timeout 2
 said "not one store"
+
+note "a user with rights to one prefix can ask each server"
+etcd_auth twin
+line_start relay "${ETCD_PORTS[twin]%% *}" 0 0
+narrow() {
+	PASSWORD=mpw "$KVMIRROR" sync "$(store_uri f /app)" --state "$T/narrow.state" \
+		"etcd://$1,$(etcd_endpoints twin)/m?user=m&password=env:PASSWORD" --timeout 10
+}
+check "two addresses of one server" narrow "127.0.0.1:${LINE_PORT[relay]}"
+! grep disagree "$T/check.out" || fail "a false alarm"
+check "one of them becomes another store" narrow "$FIRST"
+said "stray server $FIRST"

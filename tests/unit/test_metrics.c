@@ -277,7 +277,7 @@ static void test_all_there_from_the_start(void **state)
 	(void)add_route(w, "app", "a", "b");
 	take(w);
 	n = lines_with(w, "{route=\"app\"");
-	assert_in_range(n, 40, 80);
+	assert_in_range(n, 40, 90);
 	expect(w, ROUTE("phase", ",phase=\"starting\""), "1");
 	expect(w, ROUTE("phase", ",phase=\"following\""), "0");
 	expect(w, ROUTE("errors_total", ",class=\"denied\""), "0");

@@ -267,6 +267,20 @@ static void busy_store_raises_no_alarm(void **state KV_UNUSED)
 	run(host_a, "cutover app", 0, "");
 }
 
+/* The ledger has changed since the survey last read it. */
+static void stray_is_found_beside_a_queue(void **state KV_UNUSED)
+{
+	begin_mirror(TWO_AT_WEST);
+	pass_time(6 * SECONDS);
+	erase(east, "/app/a");
+	erase(east, "/app/b");
+	erase(east, "/app/c");
+	mirrors_from(host_a, "app", east);
+	fake_set_member(west, 1, (struct fake_member){.stray = stray_world()});
+	await_status(host_a, "stray server at the target: west-b:1", true);
+	mirrors_from(host_a, "app", east);
+}
+
 /* ---- a single address ---- */
 
 static void identity_that_comes_back_is_trouble(void **state KV_UNUSED)
@@ -324,6 +338,7 @@ int main(int argc, char **argv)
 	    STORY(new_route_waits_beside_an_old_one),
 	    STORY(silent_servers_delay_a_start_briefly),
 	    STORY(busy_store_raises_no_alarm),
+	    STORY(stray_is_found_beside_a_queue),
 	    STORY(identity_that_comes_back_is_trouble),
 	    STORY(series_of_new_stores_is_followed),
 	};
