@@ -74,9 +74,16 @@ static void the_newest_keys_may_have_been_lost(void **state KV_UNUSED)
 
 static void a_source_at_a_new_address_may_be_a_backup(void **state KV_UNUSED)
 {
+	uint64_t backup;
+
 	begin_mirror(APP_WITH("rollback: hold"));
-	kill_agent(host_a);
 	put(east, "/app/a", "older");
+	backup = east->index;
+	put(east, "/app/a", "1");
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	fake_restore(east, backup, false);
+	put(east, "/cfg/a", "the index catches up");
 	machine_write_conf(
 	    host_a, "routes:\n- {name: app, source: 'fake://east:2/app', "
 		    "target: 'fake://west:1/app', rollback: hold}\n");
