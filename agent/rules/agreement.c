@@ -63,6 +63,20 @@ static bool are_apart(const struct agreement_server *a,
 	return is_behind(a, b) || is_behind(b, a);
 }
 
+bool agreement_finds_several(const struct agreement_server *servers, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		for (size_t k = 0; k < i; k++) {
+			if (has_answered(&servers[i]) &&
+			    has_answered(&servers[k]) &&
+			    are_apart(&servers[i], &servers[k])) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
 /* A group has the number of its first server. Those without an answer get n. */
 static void find_groups(struct agreement_server *servers, size_t n)
 {

@@ -66,6 +66,9 @@ enum agreement {
 /* Must the servers be asked again? If not, copy `first` to `second`. */
 bool agreement_needs_second(const struct agreement_server *servers, size_t n);
 
+/* Do both answers show more than one store? */
+bool agreement_finds_several(const struct agreement_server *servers, size_t n);
+
 /* `least`: how well servers must fit to be preferred to others. A route that
  * knows nothing of its store prefers none: `is_known` is false then. */
 struct agreement_basis {

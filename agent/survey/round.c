@@ -257,8 +257,25 @@ static void step_recall(struct survey *s)
 		return;
 	}
 	open_members(s, witness_uri(&r->witness));
+	r->is_confirming = false;
 	roster_begin(s->roster);
 	ask_servers(s, ROUND_FIRST);
+}
+
+/* Before a new alarm, the servers are asked once more. A member that lags may
+ * show part of an answer as it was at the previous question. True: they are. */
+static bool maybe_confirm(struct survey *s)
+{
+	if (s->round.is_confirming || roster_complaint(s->roster) != NULL ||
+	    !agreement_finds_several(s->servers, s->n)) {
+		return false;
+	}
+	s->round.is_confirming = true;
+	for (size_t i = 0; i < s->n; i++) {
+		s->servers[i].first = s->servers[i].second;
+	}
+	ask_servers(s, ROUND_SECOND);
+	return true;
 }
 
 static void step_answers(struct survey *s)
@@ -276,6 +293,8 @@ static void step_answers(struct survey *s)
 			ask_servers(s, ROUND_SECOND);
 			return;
 		}
+	} else if (maybe_confirm(s)) {
+		return;
 	}
 	agreement =
 	    agreement_judge(s->servers, s->n, witness_basis(&r->witness));

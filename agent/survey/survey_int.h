@@ -25,6 +25,7 @@ struct survey_round {
 	/* The last witness has found that the servers differ, but not which are
 	 * right. */
 	bool is_undecided;
+	bool is_confirming; /* the servers are asked a third time */
 	struct witness witness;
 	uint64_t recalled_ms; /* when the witness last read the state */
 	struct worker_job job;

@@ -54,15 +54,22 @@ void zk_origin(const struct zk *zk, struct store_origin *out)
 	out->run = s->up ? zk_run_now(s) : 0;
 }
 
-/* The upper half of a zxid counts the elections, so it is 0 only at a server
- * that has always run standalone. Such a server is a store of its own. Its run
- * tells whether two addresses lead to it. */
+/* The upper half of a zxid counts the elections, so it is 0 at a server that
+ * has always run standalone. There, our session was a transaction. The follower
+ * of a new ensemble with local sessions may have seen none. */
+static bool is_standalone(const struct store_origin *o)
+{
+	return o->index != 0 && o->index >> 32 == 0 && o->run != 0;
+}
+
+/* A standalone server is a store of its own. Its run tells whether two
+ * addresses lead to it. */
 int zk_identify(struct store *st, struct store_identify *req)
 {
 	/* The next scan reads the prefix's znode again. It may have been made
 	 * anew, and servers must not differ in when they were last asked. */
 	zk_of(st)->root_znode.there = false;
-	if (req->origin.index >> 32 == 0 && req->origin.run != 0) {
+	if (is_standalone(&req->origin)) {
 		(void)snprintf(req->cluster, sizeof req->cluster,
 			       "standalone %" PRIx64, req->origin.run);
 	}

@@ -262,9 +262,37 @@ static void busy_store_raises_no_alarm(void **state KV_UNUSED)
 	for (unsigned i = 0; i < 3000; i++) {
 		put(east, "/app/a", i % 2 == 0 ? "2" : "3");
 		pass_time(20);
+		if (i % 100 == 0) {
+			assert_false(status_has(host_a, "stray"));
+		}
 	}
-	assert_null(strstr(agent_on(host_a)->output, "disagree"));
 	run(host_a, "cutover app", 0, "");
+}
+
+static unsigned questions;
+
+/* Its first two answers have another identity. */
+static int stop_lagging(struct fake_world *w, enum fake_access access KV_UNUSED,
+			struct slice key KV_UNUSED)
+{
+	if (++questions == 3) {
+		memcpy(w->identity, west->identity, sizeof w->identity);
+	}
+	return KV_OK;
+}
+
+static void member_that_catches_up_is_no_stray(void **state KV_UNUSED)
+{
+	struct fake_world *member = stray_world();
+
+	questions = 0;
+	member->screen = stop_lagging;
+	fake_set_member(west, 2, (struct fake_member){.stray = member});
+	machine_write_conf(host_a, MEMBERS);
+	start_agent(host_a);
+	pass_time(SECONDS);
+	assert_true(questions >= 3);
+	assert_false(status_has(host_a, "not one store"));
 }
 
 /* The ledger has changed since the survey last read it. */
@@ -338,6 +366,7 @@ int main(int argc, char **argv)
 	    STORY(new_route_waits_beside_an_old_one),
 	    STORY(silent_servers_delay_a_start_briefly),
 	    STORY(busy_store_raises_no_alarm),
+	    STORY(member_that_catches_up_is_no_stray),
 	    STORY(stray_is_found_beside_a_queue),
 	    STORY(identity_that_comes_back_is_trouble),
 	    STORY(series_of_new_stores_is_followed),
