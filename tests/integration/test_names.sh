@@ -135,6 +135,8 @@ has_value() {
 	[ "$("$KVMIRROR_RELEASE" store get "$(uri "$1" 127.0.0.1)" /change)" = "$2" ]
 }
 
+list_has_value() { [ "$(zk_do zk <<<'get /app-list/change')" = "$1" ]; }
+
 # change_arrives [KIND...]
 CHANGES=0
 change_arrives() {
@@ -143,6 +145,7 @@ change_arrives() {
 	for kind in ${*:-$KINDS}; do
 		await 10 has_value "$kind" "$CHANGES"
 	done
+	[ $# -gt 0 ] || await 10 list_has_value "$CHANGES"
 }
 
 route() { echo "  - {name: $1, source: '$2', target: '$3'}"; }
@@ -158,8 +161,10 @@ CONSUL="consul://store.test:${PORT[consul]}"
 		route "dead-$kind" "$(uri "$kind" "dead-$kind.test")" "sqlite:dead-$kind.db"
 	done
 	route etcd sqlite:source.db "$(uri etcd store.test)?timeout_ms=3s"
-	route zk sqlite:source.db \
-		"$(uri zk "store.test:${PORT[zk]},dead-zk.test")?timeout_ms=3s"
+	# libzookeeper writes to a single server, and our own client to a list.
+	route zk sqlite:source.db "$(uri zk store.test)?timeout_ms=3s"
+	route zk-list sqlite:source.db \
+		"$(uri zk "store.test:${PORT[zk]},dead-zk.test")-list?timeout_ms=3s"
 	route consul sqlite:source.db "$CONSUL/app?timeout_ms=3s"
 	route from-consul "$CONSUL/other?timeout_ms=3s" sqlite:from-consul.db
 } >agent.yaml
