@@ -329,6 +329,14 @@ class OneRoute(Played):
         self.see("#r-name", "b")
         self.assertEqual(self.texts("#r-left-out"), [])
 
+    def test_stray_servers(self) -> None:
+        strays = [{"side": "target", "server": "etcd-0:2379"}]
+        self.open(route("a", stray_servers=strays), route("b"), at="#route=a")
+        self.see("#servers-which", "Repair or remove: etcd-0:2379 (target)")
+        self.script("location.hash = 'route=b'")
+        self.see("#r-name", "b")
+        self.assertEqual(self.texts("#r-servers"), [])
+
     def test_conflict_holds(self):
         self.open(route("a", "HELD", held="a conflict at /x", conflicts=1),
                   at="#route=a")
