@@ -61,14 +61,15 @@ static bool is_of_these_stores(const struct route_load *l,
 	       !sameness_of_either(l->sameness, SAMENESS_NEW);
 }
 
-/* A backup is often restored at a new address. The old ledger is dropped then,
- * so this is the only moment at which the route can tell. */
+/* A backup is often restored at a new address. This is the only moment at
+ * which the route can tell that the address is new. */
 static void note_other_source(struct route_load *l)
 {
 	bool keeps_target = l->sameness[MARK_TARGET] != SAMENESS_NEW;
+	bool is_suspect =
+	    l->sameness[MARK_SOURCE] == SAMENESS_NEW || l->may_be_backup;
 
-	if (l->holds_rollback && keeps_target &&
-	    l->sameness[MARK_SOURCE] == SAMENESS_NEW) {
+	if (l->holds_rollback && keeps_target && is_suspect) {
 		l->has_other_source = true;
 		l->history.new_source = true;
 		l->history.replaced = true;
@@ -119,9 +120,10 @@ static int load_route_row(struct route *r, struct route_load *l)
 		l->route = saved == NULL || is_other ? 0 : saved->route;
 		return KV_OK;
 	}
-	if (is_other) {
+	if (is_other || l->may_be_backup) {
 		note_other_source(l);
-	} else if (sameness_of_either(l->sameness, SAMENESS_SAME)) {
+	}
+	if (!is_other && sameness_of_either(l->sameness, SAMENESS_SAME)) {
 		fp.same_stores = is_recognized;
 	}
 	return state_route_open(st, &fp, &l->route, &l->match, &l->err);
@@ -307,6 +309,12 @@ static void take_over(struct route *r, struct route_load *l)
 	if (l->has_other_source) {
 		history_note_replaced(&r->env, true, false);
 	}
+	if (l->may_be_backup &&
+	    !sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
+		history_note_verdict(
+		    &r->env, (struct history_verdict){.doubt_source = true});
+		l->may_be_backup = false;
+	}
 	if (l->found_replaced) {
 		route_restart_reverse(r);
 	}
@@ -365,6 +373,7 @@ void route_begin_load(struct route *r)
 				 .match = l->match};
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);
+	l->may_be_backup = last.may_be_backup;
 	l->is_from_journal = journal_was_loaded(r->env.journal);
 	l->holds_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
 			    r->p.adopt == NULL &&

@@ -3,8 +3,8 @@
  *
  *   LOAD       finds a ledger whose stores differ only in their addresses. It
  *              changes nothing in the state, and takes a sample of the rows
- *   RECOGNIZE  reads these keys at each new address; if all of them have
- *              changed since, it asks for the past of one
+ *   RECOGNIZE  reads these keys at each new address; if the newest ones
+ *              prove nothing, it asks for the past of one
  *   LOAD       keeps the ledger under the new addresses, or starts a new one */
 #include <sys/stat.h>
 
@@ -228,6 +228,8 @@ static void conclude(struct route *r)
 
 	r->load.sameness[x->side] = sameness_judge(&x->evidence);
 	if (r->load.sameness[x->side] == SAMENESS_SAME) {
+		r->load.may_be_backup = r->load.may_be_backup ||
+					sameness_may_be_backup(&x->evidence);
 		LOG_INFO("the same store has a new address",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_S("side", side_names[x->side]));
@@ -260,7 +262,8 @@ static void present_cb(struct named *read)
 	}
 	note_origin(r, &read->page->origin);
 	note_keys(r, r->load.n_sample);
-	if (!sameness_lacks_only_a_match(&x->evidence)) {
+	if (!sameness_lacks_only_a_match(&x->evidence) &&
+	    !sameness_may_be_backup(&x->evidence)) {
 		conclude(r);
 		return;
 	}

@@ -19,17 +19,19 @@ static bool has_value(const struct store_pair *pair,
 	return kv_hash_eq(&hash, &row->hash);
 }
 
-/* `version` and `known` are the key's, in the store and in the ledger. */
-static void note_key(struct sameness_evidence *e, bool is_equal,
+/* `version` and `known` are the key's, in the store and in the ledger. True: it
+ * matches. */
+static bool note_key(struct sameness_evidence *e, bool is_equal,
 		     uint64_t version, uint64_t known)
 {
-	if (e->is_folder) {
-		e->matches += is_equal;
-	} else if (version == known && is_equal) {
+	if (is_equal && (e->is_folder || version == known)) {
 		e->matches++;
-	} else if (version <= known) {
+		return true;
+	}
+	if (!e->is_folder && version <= known) {
 		e->contradictions++;
 	}
+	return false;
 }
 
 void sameness_note_source(struct sameness_evidence *e,
@@ -41,9 +43,13 @@ void sameness_note_source(struct sameness_evidence *e,
 		return;
 	}
 	e->asked++;
-	if (pair != NULL && !pair->unreadable) {
-		note_key(e, has_value(pair, row), pair->index,
-			 row->source_index);
+	if (pair == NULL) {
+		e->newest_missing =
+		    KV_MAX(e->newest_missing, row->source_index);
+	} else if (!pair->unreadable &&
+		   note_key(e, has_value(pair, row), pair->index,
+			    row->source_index)) {
+		e->newest_match = KV_MAX(e->newest_match, row->source_index);
 	}
 }
 
@@ -57,8 +63,8 @@ void sameness_note_target(struct sameness_evidence *e,
 	}
 	/* Otherwise the key was deleted and created again. */
 	if (e->is_folder || pair->version.b == row->version_b) {
-		note_key(e, has_value(pair, row), pair->version.a,
-			 row->version_a);
+		(void)note_key(e, has_value(pair, row), pair->version.a,
+			       row->version_a);
 	}
 }
 
@@ -74,6 +80,12 @@ bool sameness_lacks_only_a_match(const struct sameness_evidence *e)
 		return false;
 	}
 	return e->asked > 0 && e->matches == 0;
+}
+
+bool sameness_may_be_backup(const struct sameness_evidence *e)
+{
+	return !e->is_folder && !is_ruled_out(e) &&
+	       e->newest_missing > e->newest_match;
 }
 
 enum sameness sameness_judge(const struct sameness_evidence *e)

@@ -47,6 +47,10 @@ struct sameness_evidence {
 	size_t asked;
 	size_t matches;
 	size_t contradictions;
+	/* At a source: the indexes of the newest key that matches, and of the
+	 * newest one that is missing. */
+	uint64_t newest_match;
+	uint64_t newest_missing;
 };
 
 /* Counts one key of the ledger. `pair` is NULL if the store lacks it. */
@@ -59,6 +63,8 @@ void sameness_note_target(struct sameness_evidence *e,
 
 /* Would one matching key turn SAMENESS_NEW into SAMENESS_SAME? */
 bool sameness_lacks_only_a_match(const struct sameness_evidence *e);
+/* May the source be a backup from just before its missing keys? */
+bool sameness_may_be_backup(const struct sameness_evidence *e);
 /* SAMENESS_SAME or SAMENESS_NEW. */
 enum sameness sameness_judge(const struct sameness_evidence *e);
 

@@ -243,6 +243,53 @@ static void an_unproven_primary_gets_no_mark(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
+/* ---- a backup at a new address ---- */
+
+/* Its index has caught up, and no key has a lower one than the ledger knows. */
+static void move_to_backup(const char *before, const char *after)
+{
+	uint64_t backup;
+
+	east->kind.at = false;
+	begin_mirror(before);
+	backup = east->index;
+	put(east, "/app/new", "only");
+	put(east, "/app/a", "newer");
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	fake_restore(east, backup, false);
+	for (unsigned i = 0; i < 10; i++) {
+		put(east, "/app/a", "other");
+	}
+	machine_write_conf(host_a, after);
+	start_agent(host_a);
+	pass_time(120 * SECONDS);
+}
+
+static void a_possible_backup_has_its_values_saved(void **state KV_UNUSED)
+{
+	move_to_backup(APP, SOURCE_MOVED);
+	assert_true(has(west, "/app/new", NULL));
+	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
+}
+
+static void a_possible_backup_is_held(void **state KV_UNUSED)
+{
+	move_to_backup(APP_WITH("rollback: hold"),
+		       BETWEEN("east:2", "west:1", ", rollback: hold"));
+	run(host_a, "status", 0, "went back or was replaced");
+	assert_true(has(west, "/app/a", "newer"));
+}
+
+static void the_past_shows_that_it_is_none(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("rollback: hold"));
+	move(east, east);
+	erase(east, "/app/c");
+	reload(host_a, BETWEEN("east:2", "west:1", ", rollback: hold"));
+	expect_ledger(west);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -263,6 +310,9 @@ int main(int argc, char **argv)
 	    STORY(it_does_so_with_ha),
 	    STORY(a_new_old_store_waits_for_a_rejoin),
 	    STORY(an_unproven_primary_gets_no_mark),
+	    STORY(a_possible_backup_has_its_values_saved),
+	    STORY(a_possible_backup_is_held),
+	    STORY(the_past_shows_that_it_is_none),
 	};
 
 	story_take_arguments(argc, argv);
