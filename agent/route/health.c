@@ -118,6 +118,9 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	     HEALTH_DEGRADED, rollback_ms,
 	     "the source went back or was replaced; the target's previous "
 	     "values were saved and replaced");
+	find(h, s->target_may_lack, HEALTH_DEGRADED, 0,
+	     "the target may have lost data again, or other clients keep "
+	     "changing its keys; `kvmirror ctl reconcile` compares it now");
 	find(h, s->quarantine > 0, HEALTH_DEGRADED, 0,
 	     "%" PRIu64 " key%s in quarantine", KEYS(s->quarantine));
 	find(h, s->conflicts_open > 0, HEALTH_DEGRADED, 0,

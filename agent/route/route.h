@@ -168,6 +168,7 @@ struct route_status {
 	 * source up to date; or NULL. */
 	const char *source_primary;
 	uint64_t source_abandoned_ms;
+	bool target_may_lack; /* keys, and its comparison is postponed */
 	/* For the source and the target: its stray servers, or NULL. Only the
 	 * agent fills this in. */
 	const struct roster_verdict *stray_servers[2];

@@ -214,6 +214,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->refused = record_refused(&r->record);
 	out->outage = r->record.outage;
 	memcpy(out->sameness, r->sameness, sizeof out->sameness);
+	out->target_may_lack = r->target.is_postponed;
 	out->lost_ms = r->record.lost_ms;
 	out->health.level = r->shown.level;
 	out->health.since_ms = r->shown.level_since_ms;

@@ -42,6 +42,7 @@ static void take_verdict(struct target_watch *t)
 {
 	struct route_env *env = t->u->env;
 
+	t->is_postponed = t->sample.verdict == DAMAGE_POSSIBLE && !may_doubt(t);
 	switch (t->sample.verdict) {
 	case DAMAGE_WENT_BACK:
 		history_note_sign(env, ENV_SIGN_BACK);
@@ -50,7 +51,7 @@ static void take_verdict(struct target_watch *t)
 		history_note_sign(env, ENV_SIGN_EMPTIED);
 		break;
 	case DAMAGE_POSSIBLE:
-		if (may_doubt(t)) {
+		if (!t->is_postponed) {
 			t->doubts++;
 			history_note_sign(env, ENV_SIGN_DOUBT);
 		}
@@ -168,6 +169,7 @@ static void check_source(void *ctx)
 
 void target_watch_follow(struct target_watch *t)
 {
+	t->is_postponed = false;
 	scope_timer_start(t->u->run, &t->source_timer, SOURCE_SILENT_MS,
 			  check_source, t);
 	tick(t);

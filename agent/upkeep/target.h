@@ -37,6 +37,7 @@ struct target_watch {
 	 */
 	unsigned doubts;
 	uint64_t doubts_since_ms;
+	bool is_postponed; /* another one is needed */
 };
 
 /* Call this when the route begins to follow. */

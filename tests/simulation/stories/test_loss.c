@@ -279,6 +279,19 @@ static void a_persistent_client_causes_few_comparisons(void **state KV_UNUSED)
 	assert_true(has(west, "/app/k019", "1"));
 }
 
+static void a_postponed_comparison_is_not_fine(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	for (unsigned i = 0; i < 4; i++) {
+		pass_time(120 * SECONDS);
+		put(west, "/app/a", "theirs");
+		put(west, "/app/b", "theirs");
+		put(west, "/app/c", "theirs");
+	}
+	pass_time(120 * SECONDS);
+	run(host_a, "status", 0, "may have lost data again");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -298,6 +311,7 @@ int main(int argc, char **argv)
 	    STORY(nor_are_the_routes_own_writes),
 	    STORY(a_possible_loss_follows_the_policy),
 	    STORY(a_persistent_client_causes_few_comparisons),
+	    STORY(a_postponed_comparison_is_not_fine),
 	};
 
 	story_take_arguments(argc, argv);
