@@ -2,6 +2,8 @@
  * store.c. */
 #include "store/member.h"
 
+#include <stdio.h>
+
 #include "store/store_impl.h"
 
 struct roster *store_roster(const struct store *st)
@@ -12,10 +14,21 @@ struct roster *store_roster(const struct store *st)
 struct roster *store_roster_of(const struct store_registry *r, struct sched *s,
 			       const struct uri *u)
 {
+	const char *dc = "";
+	char kind[256];
+
 	if (u->n_endpoints < 2) {
 		return NULL;
 	}
-	return roster_get(r->shares, s, u->endpoints, u->n_endpoints);
+	/* The scheme chooses the default port, and Consul's agents forward to
+	 * other datacenters. */
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, "dc") == 0) {
+			dc = u->options[i].value;
+		}
+	}
+	(void)snprintf(kind, sizeof kind, "%s %s", u->scheme, dc);
+	return roster_get(r->shares, s, kind, u->endpoints, u->n_endpoints);
 }
 
 static void deliver(struct store_req *r)

@@ -141,6 +141,22 @@ static bool is_only_strays(struct group g, size_t n)
 	return g.were_strays || (g.fit == FIT_OTHER && 2 * g.size < n);
 }
 
+/* Most servers lack the known keys, which a client may have deleted. That is
+ * too little to overrule them. Returns their group, or one of size 0. */
+static struct group unproven_majority(const struct agreement_server *servers,
+				      size_t n, struct agreement_basis basis)
+{
+	for (size_t i = 0; i < n; i++) {
+		struct group g = group_of(servers, n, i);
+
+		if (2 * g.size > n && g.fit == FIT_UNPROVEN &&
+		    g.fit >= basis.least && !g.were_strays) {
+			return g;
+		}
+	}
+	return (struct group){0};
+}
+
 static void name_all_but(struct agreement_server *servers, size_t n,
 			 size_t group)
 {
@@ -162,7 +178,7 @@ static void remember_strays(struct agreement_server *servers, size_t n)
 enum agreement agreement_judge(struct agreement_server *servers, size_t n,
 			       struct agreement_basis basis)
 {
-	struct group best = {0};
+	struct group best = {0}, majority;
 	size_t groups = 0;
 	bool is_tied = false;
 	bool is_decided;
@@ -187,6 +203,11 @@ enum agreement agreement_judge(struct agreement_server *servers, size_t n,
 	if (groups == 1 && is_only_strays(best, n)) {
 		name_all_but(servers, n, n);
 		return AGREEMENT_ONLY_STRAYS;
+	}
+	majority = unproven_majority(servers, n, basis);
+	if (majority.size > best.size) {
+		name_all_but(servers, n, majority.number);
+		return AGREEMENT_UNDECIDED;
 	}
 	name_all_but(servers, n, best.number);
 	is_decided = basis.is_known && best.fit >= basis.least && !is_tied;

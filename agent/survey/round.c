@@ -240,6 +240,12 @@ static void end_round(struct survey *s, enum agreement agreement)
 	r->phase = ROUND_IDLE;
 	r->is_wanted = false;
 	r->is_urgent = false;
+	/* The servers may fail only for this witness's keys. */
+	if (agreement == AGREEMENT_NO_ANSWER ||
+	    agreement == AGREEMENT_ONLY_STRAYS) {
+		list_push_back(&s->claims, list_pop_front(&s->claims));
+		witness_clear(&r->witness);
+	}
 	verdict_publish(s, agreement);
 	sched_timer_start(s->home.sched, &r->timer, EVERY_MS);
 }

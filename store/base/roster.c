@@ -20,13 +20,14 @@ static struct roster *new_roster(struct sched *sched, size_t n)
 }
 
 struct roster *roster_get(struct share_table *t, struct sched *sched,
-			  char *const *endpoints, size_t n)
+			  const char *kind, char *const *endpoints, size_t n)
 {
 	struct share_key key = {0};
 	struct roster *r = NULL;
 
 	PRE(n > 1);
 	share_key_add(&key, "roster");
+	share_key_add(&key, kind);
 	for (size_t i = 0; i < n; i++) {
 		share_key_add(&key, endpoints[i]);
 	}

@@ -64,10 +64,12 @@ struct roster_watch {
 	bool is_started;
 };
 
-/* Finds or makes the roster of these servers. End its use with roster_drop().
+/* Finds or makes the roster of these servers. `kind` tells apart stores whose
+ * endpoints are written alike. End its use with roster_drop().
  * NULL: memory is out. */
 struct roster *roster_get(struct share_table *t, struct sched *sched,
-			  char *const *endpoints, size_t n) KV_MUSTCHECK;
+			  const char *kind, char *const *endpoints,
+			  size_t n) KV_MUSTCHECK;
 /* Adds a user, and returns r. */
 struct roster *roster_hold(struct roster *r);
 void roster_drop(struct roster *r);

@@ -348,6 +348,45 @@ static void series_of_new_stores_is_followed(void **state KV_UNUSED)
 	}
 }
 
+/* ---- routes that share a list of servers ---- */
+
+static void one_route_cannot_stall_another(void **state KV_UNUSED)
+{
+	static const char *const trees[] = {"/app", "/cfg"};
+	static const char *const others[] = {"cfg", "app"};
+
+	begin_mirror(MEMBERS LISTED("cfg", EAST, WEST));
+	for (size_t i = 0; i < KV_COUNT(trees); i++) {
+		pass_time(70 * SECONDS);
+		refuse(west, FAKE_READS, trees[i], KV_NOT_REACHABLE);
+		fake_cut(west);
+		mirrors_from(host_a, others[i], east);
+		repair(west);
+	}
+}
+
+/* The newest keys are gone, as in a queue, and only the stray has one. */
+static void a_minority_does_not_overrule_the_others(void **state KV_UNUSED)
+{
+	begin_mirror(MEMBERS);
+	put_many(east, "/app/q", 10);
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	memcpy(stray_world()->identity, east->identity, sizeof east->identity);
+	for (unsigned i = 0; i < 60; i++) {
+		put_many(stray_world(), "/app/q", 10);
+	}
+	put(stray_world(), "/app/a", "wrong");
+	for (char key[] = "/app/q00000"; key[10] <= '9'; key[10]++) {
+		erase(east, key);
+	}
+	split_off(east);
+	start_agent(host_a);
+	pass_time(120 * SECONDS);
+	assert_true(has(west, "/app/a", "1"));
+	assert_true(status_has(host_a, "(east:1 against"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -370,6 +409,8 @@ int main(int argc, char **argv)
 	    STORY(stray_is_found_beside_a_queue),
 	    STORY(identity_that_comes_back_is_trouble),
 	    STORY(series_of_new_stores_is_followed),
+	    STORY(one_route_cannot_stall_another),
+	    STORY(a_minority_does_not_overrule_the_others),
 	};
 
 	story_take_arguments(argc, argv);
