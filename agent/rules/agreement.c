@@ -125,6 +125,10 @@ static unsigned rank_of(struct group g, size_t n)
 {
 	bool is_majority = 2 * g.size > n;
 
+	/* A known stray with a copy of the data stays one. */
+	if (g.were_strays && !is_majority) {
+		return 0;
+	}
 	if (g.fit < FIT_POSSIBLE) {
 		return 2 * g.fit + is_majority;
 	}
@@ -135,7 +139,7 @@ static unsigned rank_of(struct group g, size_t n)
  * while others are down. */
 static bool is_only_strays(struct group g, size_t n)
 {
-	if (g.size == n || g.fit == FIT_PROVEN) {
+	if (g.size == n) {
 		return false;
 	}
 	return g.were_strays || (g.fit == FIT_OTHER && 2 * g.size < n);

@@ -325,6 +325,9 @@ static void etcd_cancel(struct store *st KV_UNUSED, struct store_req *req)
 		etcd_lock_cancel(
 		    kv_container_of(req, struct store_lock_req, req));
 		break;
+	case STORE_REQ_IDENTIFY:
+		etcd_identify_cancel(req);
+		break;
 	case STORE_REQ_LEASE:
 		etcd_lease_cancel(
 		    kv_container_of(req, struct store_lease_req, req));
@@ -344,15 +347,6 @@ static int etcd_check_key(const struct store *st, struct slice key,
 			       "etcd: key / would have an empty name, because "
 			       "raw_prefix is empty");
 	}
-	return KV_OK;
-}
-
-/* Clusters that were set up alike have the same ID. But a scan is linearizable,
- * so the members of one cluster never show a revision that goes back. */
-static int etcd_identify(struct store *st KV_UNUSED, struct store_identify *req)
-{
-	req->index = req->origin.index;
-	store_done(&req->req);
 	return KV_OK;
 }
 

@@ -131,4 +131,10 @@ void etcd_wanted(struct store_watch *w);
 void etcd_changes_cancel(struct store_next *req);
 void etcd_unwatch(struct store_watch *w);
 
+/* ---- etcd_identify.c ---- */
+
+struct store_identify;
+int etcd_identify(struct store *st, struct store_identify *req);
+void etcd_identify_cancel(struct store_req *r);
+
 #endif /* KV_ETCD_IMPL_H */

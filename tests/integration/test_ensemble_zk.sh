@@ -112,3 +112,19 @@ await 90 is_held
 equal "kept" 299 "$(target_count)"
 follow_stop
 ! grep disagree "$T"/agent-*.log || fail "a member was taken for a stray server"
+
+note "a member that restarts standalone with its data is a stray"
+store_fill z /kept 1 5 old
+route z /kept f /kept
+check "first copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE"
+zk_stop z1
+sed -i '/^server\./d' "$T/z1.cfg"
+zk_restart z1
+zk_ready z2
+zk_ready z3
+STORE_KIND[z2]=zk
+store_put z2 /other x
+store_put z2 /other y
+check "second copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE"
+grep -q "stray server $(zk_endpoints z1):" "$T/check.out" || fail "no stray: $(cat "$T/check.out")"
+equal "the copy" "$(store_dump z2 /kept)" "$(store_dump f /kept)"

@@ -80,6 +80,23 @@ repair
 await_fine
 stop_agent
 
+note "a member that is forced into a new cluster keeps the ID and the revision"
+etcd_stop e1
+cp -r "$T/data-e1" "$T/member"
+usual=${ETCD_MORE[e1]}
+# The others would stop if it could tell them that they are no members.
+free_ports 1
+ETCD_MORE[e1]+=" --force-new-cluster --listen-peer-urls http://127.0.0.1:${PORTS[0]}"
+etcd_restart e1
+etcd_healthy e2
+configure forced "$(store_uri f /app)" "$(etcd_uri e /forced)"
+run_agent
+await_stray target "$FIRST"
+stop_agent
+equal "keys at that member" '' "$(store_dump e1 /forced)"
+ETCD_MORE[e1]=$usual
+repair
+
 note "a stray member of the source has other values"
 once() { "$KVMIRROR" sync "$(etcd_uri e /in)" "$(store_uri f /out)" --state "$T/out.state"; }
 check "first copy" once

@@ -387,6 +387,28 @@ static void a_minority_does_not_overrule_the_others(void **state KV_UNUSED)
 	assert_true(status_has(host_a, "(east:1 against"));
 }
 
+/* The stray has the route's keys, with their versions. */
+static void
+a_known_stray_stays_one_while_others_are_down(void **state KV_UNUSED)
+{
+	begin_mirror(MEMBERS);
+	memcpy(stray_world()->identity, east->identity, sizeof east->identity);
+	put(stray_world(), "/app/a", "1");
+	put(stray_world(), "/app/b", "1");
+	put(stray_world(), "/app/c", "1");
+	put(stray_world(), "/app/wrong", "1");
+	for (unsigned i = 0; i < 10; i++) {
+		put(stray_world(), "/cfg/a", "1");
+	}
+	split_off(east);
+	await_status(host_a, "stray server at the source: east:1", true);
+	set_others_down(east, true);
+	pass_time(60 * SECONDS);
+	fake_set_member(east, 1, (struct fake_member){0});
+	mirrors_from(host_a, "app", east);
+	assert_true(has(west, "/app/wrong", NULL));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -411,6 +433,7 @@ int main(int argc, char **argv)
 	    STORY(series_of_new_stores_is_followed),
 	    STORY(one_route_cannot_stall_another),
 	    STORY(a_minority_does_not_overrule_the_others),
+	    STORY(a_known_stray_stays_one_while_others_are_down),
 	};
 
 	story_take_arguments(argc, argv);
