@@ -19,6 +19,7 @@
 struct name {
 	struct list link;
 	struct addresses last_good;
+	struct addresses silent; /* at most one */
 	bool under_way; /* a thread looks it up, and uses this struct */
 	uint64_t began_ms;
 	struct list waiters;
@@ -35,11 +36,29 @@ static uint64_t now_ms(void)
 	return uv_hrtime() / 1000000;
 }
 
+/* The last good answer, beginning after its silent address. */
+static struct addresses in_order(const struct name *name)
+{
+	const struct addresses *known = &name->last_good;
+	struct addresses ordered = *known;
+	size_t first = 0;
+
+	for (size_t i = 0; i < known->n; i++) {
+		if (addresses_have(&name->silent, &known->all[i])) {
+			first = i + 1;
+		}
+	}
+	for (size_t i = 0; i < known->n; i++) {
+		ordered.all[i] = known->all[(first + i) % known->n];
+	}
+	return ordered;
+}
+
 static void end_wait(struct name_waiter *w, int error)
 {
 	list_remove(&w->link);
 	w->error = error;
-	w->addresses = w->name->last_good;
+	w->addresses = in_order(w->name);
 	w->name = NULL;
 }
 
@@ -147,6 +166,19 @@ bool names_ask(const char *host, struct name_waiter *w,
 	}
 	(void)pthread_mutex_unlock(&lock);
 	return asked;
+}
+
+void names_note_silent(const char *host, const union address *silent)
+{
+	struct name *name;
+
+	(void)pthread_mutex_lock(&lock);
+	name = name_of(host);
+	if (name != NULL) {
+		name->silent.n = 1;
+		name->silent.all[0] = *silent;
+	}
+	(void)pthread_mutex_unlock(&lock);
 }
 
 void names_leave(struct name_waiter *w)

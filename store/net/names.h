@@ -1,5 +1,5 @@
 /* names.h: the host names of this process, with their last good answers and the
- * lookups that are under way. Only resolve.c uses this, on any loop.
+ * lookups that are under way. resolve.c uses this, on any loop.
  *
  *   names_ask --> a thread for this name: getaddrinfo --> each waiter's mailbox
  *
@@ -37,6 +37,10 @@ struct name_state {
  * False: memory or threads are out. */
 bool names_ask(const char *host, struct name_waiter *w,
 	       struct name_state *state) KV_MUSTCHECK;
+
+/* The address has accepted a connection, and then said nothing. From now on,
+ * the name's other addresses come first. */
+void names_note_silent(const char *host, const union address *silent);
 
 /* Ends the wait, if it has not ended. Nothing is sent to the mailbox after
  * this. The lookup continues, and its answer is kept. */

@@ -114,6 +114,14 @@ void resolve_cancel(struct resolve *r)
 	mailbox_close(r->waiter.mailbox, kv_free);
 }
 
+void resolved_note_silent(const struct resolved *r, const char *host, size_t i)
+{
+	if (r->addresses.n > 1) {
+		PRE(i < r->addresses.n);
+		names_note_silent(host, &r->addresses.all[i]);
+	}
+}
+
 void resolved_explain(const struct resolved *r, char *text, size_t cap)
 {
 	size_t n = strlen(text);

@@ -43,6 +43,10 @@ struct resolve *resolve_start(struct sched *s, const char *host,
  * NULL. */
 void resolve_cancel(struct resolve *r);
 
+/* Address number `i` of the result has accepted a connection, and never
+ * answered. Later requests for the host get its other addresses first. */
+void resolved_note_silent(const struct resolved *r, const char *host, size_t i);
+
 /* Adds to the text of a failed connection that its address may be outdated, if
  * it is from the last good answer. */
 void resolved_explain(const struct resolved *r, char *text, size_t cap);

@@ -33,7 +33,8 @@ struct wire {
 	uint64_t timeout_ms;
 	struct tls *tls; /* NULL: no TLS */
 	enum phase phase;
-	bool tcp_open; /* the loop uses the handle, until tcp_closed_cb */
+	bool tcp_open;	    /* the loop uses the handle, until tcp_closed_cb */
+	bool is_unanswered; /* it is connected, and has received nothing */
 	bool writing;
 	bool closing;
 	bool tcp_closing;
@@ -130,6 +131,10 @@ static void tcp_closed_cb(uv_handle_t *handle)
 
 static void close_tcp(struct wire *w)
 {
+	if (w->is_unanswered) {
+		w->is_unanswered = false;
+		resolved_note_silent(&w->resolved, w->host, w->next - 1);
+	}
 	if (w->tcp_open && !w->tcp_closing) {
 		w->tcp_closing = true;
 		uv_close((uv_handle_t *)&w->tcp, tcp_closed_cb);
@@ -239,6 +244,7 @@ static void read_cb(uv_stream_t *stream, ssize_t nread, const uv_buf_t *buf)
 	if (nread == 0 || w->closing || w->phase == DOWN) {
 		return;
 	}
+	w->is_unanswered = w->is_unanswered && nread < 0;
 	if (nread < 0) {
 		end_of_stream(w, nread);
 	} else if (w->tls != NULL) {
@@ -280,6 +286,7 @@ static void connect_cb(uv_connect_t *req, int status)
 	 */
 	(void)uv_tcp_keepalive(&w->tcp, 1, KEEPALIVE_S);
 	set_unsent_max(w);
+	w->is_unanswered = true;
 	w->trouble.status = KV_OK;
 	if (w->tls == NULL) {
 		sched_timer_stop(&w->deadline);

@@ -129,6 +129,12 @@ void address_failed(struct http_call *call, CURLcode rc)
 {
 	struct http_host *host = host_of(call);
 
+	/* Only the first of several calls that have met the same address. */
+	if (rc == CURLE_OPERATION_TIMEDOUT && host->known) {
+		resolved_note_silent(
+		    &host->resolved,
+		    call->client->servers.all[call->server].host, 0);
+	}
 	host->known = false;
 	if (rc != CURLE_COULDNT_RESOLVE_HOST) {
 		resolved_explain(&host->resolved, call->err.text,
