@@ -229,11 +229,24 @@ static const struct mark *stranger_at(const struct direction_in *in,
 
 /* ---- a switch that was made elsewhere ---- */
 
+/* The record of a route that runs cannot say that its way back is finished.
+ * Such a mark comes from a route in the other direction. */
+static bool is_recorded(const struct direction_in *in, struct claim last)
+{
+	const struct mark *record = in->side[MARK_SOURCE].record;
+
+	if (last.mark == best_record(in).mark) {
+		return true;
+	}
+	return last.side == MARK_SOURCE && last.mark->way == MARK_FINISHED &&
+	       generation_of(record) >= last.mark->generation;
+}
+
 /* Finds a decision that is newer than the route's own record. */
 static bool find_news(const struct direction_in *in, struct choice *news)
 {
 	struct claim last = last_decision(in);
-	bool is_known = in->owns_record && last.mark == best_record(in).mark;
+	bool is_known = in->owns_record && is_recorded(in, last);
 
 	*news = (struct choice){ACTION_FOLLOW, last.side, last.mark};
 	/* It may be from an earlier rehearsal, so no way back may start. */
@@ -477,7 +490,8 @@ struct direction_out direction(const struct direction_in *in)
 	    .stranger = {stranger_at(in, MARK_SOURCE),
 			 stranger_at(in, MARK_TARGET)},
 	    .forgotten = last_forget(in),
-	    .has_news = outranks(last_decision(in).mark, best_record(in).mark),
+	    .has_news = last_decision(in).mark->there &&
+			!is_recorded(in, last_decision(in)),
 	    .highest = KV_MAX(highest_at(&in->side[MARK_SOURCE]),
 			      highest_at(&in->side[MARK_TARGET])),
 	    .action = choice.action,
