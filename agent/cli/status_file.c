@@ -102,6 +102,9 @@ static int show_status(struct file *f, const struct state_summary *r,
 	json_t *route;
 	int status;
 
+	if (strstr(r->name, STATE_CUT_FORMER) != NULL && live == NULL) {
+		return KV_OK; /* it is a record, and no route */
+	}
 	/* Without a configuration file the agent tells which routes there are.
 	 */
 	removed |= f->s->conf == NULL && f->agent != NULL && live == NULL;

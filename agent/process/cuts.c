@@ -14,9 +14,6 @@
 #include "state/summary.h"
 #include "store/base/log.h"
 
-/* Part of the name of a record whose route has other stores now. */
-#define FORMER " as of generation "
-
 struct agent_cut *agent_next_cut(struct agent *a, const struct agent_cut *cut)
 {
 	struct list *next = cut == NULL ? a->cuts.next : cut->link.next;
@@ -255,7 +252,7 @@ static bool is_better(const struct agent_marks *at, const struct agent_cut *cut,
 
 static bool is_former(const struct agent_cut *cut)
 {
-	return strstr(cut->name, FORMER) != NULL;
+	return strstr(cut->name, STATE_CUT_FORMER) != NULL;
 }
 
 /* Was it the record of a route of this name, before a store was changed? */
@@ -264,7 +261,8 @@ static bool is_former_of(const struct agent_cut *cut, const char *name)
 	size_t n = strlen(name);
 
 	return strncmp(cut->name, name, n) == 0 &&
-	       strncmp(cut->name + n, FORMER, strlen(FORMER)) == 0;
+	       strncmp(cut->name + n, STATE_CUT_FORMER,
+		       strlen(STATE_CUT_FORMER)) == 0;
 }
 
 /* May it be a record of this route, from before a store got a new address? The
@@ -395,7 +393,7 @@ struct agent_cut *agent_need_cut(struct agent *a, const char *name)
 struct agent_cut *agent_copy_to_former(struct agent *a,
 				       const struct agent_cut *cut)
 {
-	char *name = kv_asprintf("%s" FORMER "%" PRIu64, cut->name,
+	char *name = kv_asprintf("%s" STATE_CUT_FORMER "%" PRIu64, cut->name,
 				 agent_cut_mark(cut).generation);
 	struct agent_cut *copy = agent_need_cut(a, name);
 

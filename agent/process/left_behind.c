@@ -119,6 +119,7 @@ void agent_add_handover(const struct agent_route *r, struct route_status *out)
 		return;
 	}
 	out->source_primary = h->primary;
+	out->source_tree = h->tree;
 	out->source_abandoned_ms = h->time_ms;
 	out->health = route_health(out, sched_wall(agent_sched(r->agent)));
 }
@@ -139,7 +140,7 @@ uint64_t agent_name_readers(const struct agent_route *r, enum agent_side side,
 			    char *text, size_t cap)
 {
 	struct store *old = name_tree(r->agent, r->uris[side]);
-	char names[KV_ERR_TEXT_MAX] = "", word[SHOWN_MAX];
+	char names[KV_ERR_TEXT_MAX] = "", word[SHOWN_MAX], tree[HANDOVER_TEXT];
 	uint64_t n = 0;
 
 	for (struct agent_route *o = NULL;
@@ -156,12 +157,18 @@ uint64_t agent_name_readers(const struct agent_route *r, enum agent_side side,
 				       shown_word(o->conf.name, word));
 		}
 	}
+	if (n > 0) {
+		print_prefix(old, tree);
+		(void)snprintf(
+		    text, cap,
+		    "%s %s%s %s the old store, whose keys below %s move to %s: "
+		    "change %s to read these keys from there",
+		    plural(n, "route", "routes"), names,
+		    n > NAMED_MAX ? " and others" : "",
+		    plural(n, "reads", "read"), tree,
+		    r->uris[side == AGENT_SOURCE ? AGENT_TARGET : AGENT_SOURCE],
+		    plural(n, "it", "them"));
+	}
 	store_forget(old);
-	(void)snprintf(
-	    text, cap, "%s %s%s %s the old store: point %s at %s",
-	    plural(n, "route", "routes"), names,
-	    n > NAMED_MAX ? " and others" : "", plural(n, "reads", "read"),
-	    plural(n, "its source", "their sources"),
-	    r->uris[side == AGENT_SOURCE ? AGENT_TARGET : AGENT_SOURCE]);
 	return n;
 }

@@ -136,9 +136,11 @@ static void find_abandoned_source(const struct route_status *s,
 {
 	if (s->source_primary != NULL) {
 		find(h, true, HEALTH_NEEDS_PERSON, s->source_abandoned_ms,
-		     "the source has handed over to %s, and is no longer kept "
-		     "up to date; make that store the route's source",
-		     s->source_primary);
+		     "the source has handed over to %s, and its keys below %s "
+		     "are no longer kept "
+		     "up to date; change the route to read these keys from "
+		     "there",
+		     s->source_primary, s->source_tree);
 	}
 }
 

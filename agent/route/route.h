@@ -167,6 +167,7 @@ struct route_status {
 	/* The store that the source has handed over to, if nothing keeps the
 	 * source up to date; or NULL. */
 	const char *source_primary;
+	const char *source_tree; /* the prefix that it has handed over */
 	uint64_t source_abandoned_ms;
 	bool target_may_lack; /* keys, and its comparison is postponed */
 	/* For the source and the target: its stray servers, or NULL. Only the

@@ -118,7 +118,19 @@ static void a_name_is_not_a_route(void **state KV_UNUSED)
 	run(host_a, "cutover app --finish", 0, "");
 	reload(host_a, "routes:\n" FROM("app", "west:1/app", "west:1/next"));
 	AWAIT(has(west, "/next/a", "1"));
+	assert_false(says(host_a, "status", "generation"));
 	assert_false(is_left_behind(host_a));
+}
+
+static void the_old_store_may_become_the_target(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --finish", 0, "");
+	reload(host_a, "routes:\n" FROM("app", "west:1/app", "east:1/app"));
+	put(west, "/app/a", "2");
+	AWAIT(has(east, "/app/a", "2"));
+	run(host_a, "wait app", 0, "");
 }
 
 int main(int argc, char **argv)
@@ -133,6 +145,7 @@ int main(int argc, char **argv)
 	    STORY(without_route_and_notice_nothing_is_left),
 	    STORY(a_second_failover_warns),
 	    STORY(a_name_is_not_a_route),
+	    STORY(the_old_store_may_become_the_target),
 	};
 
 	story_take_arguments(argc, argv);
