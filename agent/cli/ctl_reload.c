@@ -31,12 +31,18 @@ static bool is_finding_out(const json_t *route)
 	return strcmp(phase, "PROBING") == 0 && has_side(change, "unknown");
 }
 
-/* A way back is removed if one of its stores is new. */
-static void note_removed(json_t *change)
+static bool has_loaded_ledger(const json_t *route)
+{
+	return strcmp(json_text_of(route, "phase"), "STANDBY") != 0 &&
+	       json_number_of(route, "keys") > 0;
+}
+
+/* Gives this word to each store that the reload has changed. */
+static void settle(json_t *change, const char *word)
 {
 	for (size_t i = 0; i < KV_COUNT(sides); i++) {
 		if (json_is_string(json_object_get(change, sides[i]))) {
-			json_add_text(change, sides[i], "new");
+			json_add_text(change, sides[i], word);
 		}
 	}
 }
@@ -55,9 +61,11 @@ static bool ask_route(struct admin_client *c, const char *name, json_t *change)
 		asks_again = is_finding_out(route);
 		if (json_is_object(found)) {
 			(void)json_object_update(change, found);
+		} else if (!asks_again && has_loaded_ledger(route)) {
+			settle(change, "same"); /* an edit was taken back */
 		}
 	} else if (c->code == 404) {
-		note_removed(change);
+		settle(change, "new"); /* that ends a way back */
 	}
 	json_decref(route);
 	kv_free(path);

@@ -41,7 +41,8 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 		(void)snprintf(text, cap,
 			       "the source has handed over to the route's "
 			       "previous target, and this target may be that "
-			       "store at a new address; %s; if it is, run "
+			       "store at a new address, or an old backup of "
+			       "it; %s; if it is up to date, run "
 			       "kvmirror failover %s --rejoin%s",
 			       counts, ROUTE_WORD(route), where);
 		return;

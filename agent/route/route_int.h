@@ -59,7 +59,9 @@ struct route_load {
 	/* Stores with a new address, by mark_side; see route_recognize.c. */
 	enum sameness sameness[2];
 	bool has_left_old_path[2];
-	bool may_be_backup; /* the source; until LOAD has noted it */
+	/* These two last until LOAD has noted them. */
+	bool has_moved_source;
+	bool may_be_backup; /* see sameness_may_be_backup */
 	char identity[2][STORE_IDENTITY_MAX];
 	struct state_row *sample;
 	size_t n_sample;

@@ -309,10 +309,13 @@ static void take_over(struct route *r, struct route_load *l)
 	if (l->has_other_source) {
 		history_note_replaced(&r->env, true, false);
 	}
-	if (l->may_be_backup &&
+	/* No sample can rule out a restore, so the ledger's indexes are not
+	 * trusted until a reconcile has ended. */
+	if (l->has_moved_source &&
 	    !sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
 		history_note_verdict(
 		    &r->env, (struct history_verdict){.doubt_source = true});
+		l->has_moved_source = false;
 		l->may_be_backup = false;
 	}
 	if (l->found_replaced) {
@@ -373,6 +376,7 @@ void route_begin_load(struct route *r)
 				 .match = l->match};
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);
+	l->has_moved_source = last.has_moved_source;
 	l->may_be_backup = last.may_be_backup;
 	l->is_from_journal = journal_was_loaded(r->env.journal);
 	l->holds_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&

@@ -230,6 +230,8 @@ static void conclude(struct route *r)
 	if (r->load.sameness[x->side] == SAMENESS_SAME) {
 		r->load.may_be_backup = r->load.may_be_backup ||
 					sameness_may_be_backup(&x->evidence);
+		r->load.has_moved_source =
+		    r->load.has_moved_source || x->side == MARK_SOURCE;
 		LOG_INFO("the same store has a new address",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_S("side", side_names[x->side]));

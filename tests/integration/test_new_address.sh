@@ -60,13 +60,13 @@ move() {
 	esac
 }
 
-# A key that was deleted meanwhile is deleted, and no value is saved.
+# A key that was deleted meanwhile is deleted, and a changed one is no conflict.
 continues() {
 	check "$1: sync" once "$2" "$3"
 	check "$1: diff" "$KVMIRROR_RELEASE" diff "$2" "$3"
 	equal "$1: keys" 3 "$(status keys)"
 	equal "$1: foreign keys" 0 "$(status foreign)"
-	equal "$1: saved files" 0 "$(saved_files)"
+	equal "$1: conflicts" 0 "$(status conflicts)"
 }
 
 for kind in etcd zk consul sqlite dir; do
@@ -91,6 +91,7 @@ for kind in etcd zk consul sqlite dir; do
 	put "$SOURCE" /a two
 	del "$SOURCE" /b
 	continues "$kind target" "$SOURCE" "$NEW"
+	equal "$kind target: saved files" 0 "$(saved_files)"
 done
 
 note "etcd shows its past if every key has changed"

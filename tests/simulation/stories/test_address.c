@@ -24,11 +24,10 @@ static void move(struct fake_world *moved, struct fake_world *primary)
 	pass_time(5 * SECONDS);
 }
 
-/* Only a route with its ledger deletes the key, and it saves no value. */
+/* Only a route with its ledger deletes the key. */
 static void expect_ledger(const struct fake_world *mirror)
 {
 	AWAIT(has(mirror, "/app/b", NULL));
-	assert_int_equal(count_keys(disk, "", ""), 0);
 }
 
 static void expect_new_ledger(void)
@@ -53,6 +52,7 @@ static void a_target_keeps_its_ledger(void **state KV_UNUSED)
 	move(west, east);
 	reload_says(TARGET_MOVED, "the target is the same store");
 	expect_ledger(west);
+	assert_int_equal(count_keys(disk, "", ""), 0);
 }
 
 static void both_may_move_while_no_agent_runs(void **state KV_UNUSED)
@@ -83,7 +83,7 @@ static void a_silent_address_costs_no_ledger(void **state KV_UNUSED)
 	erase(east, "/app/b");
 	reload_says(SOURCE_MOVED, "not identified yet");
 	run(host_a, "status", 0, "keys 3,");
-	reload(host_a, APP);
+	reload_says(APP, "the source is the same store");
 	repair(east);
 	expect_ledger(west);
 }
@@ -281,6 +281,24 @@ static void a_possible_backup_is_held(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "newer"));
 }
 
+/* No key of the sample shows the restore. */
+static void a_moved_source_is_compared_in_full(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	backup = east->index;
+	erase(east, "/app/a");
+	AWAIT(has(west, "/app/a", NULL));
+	pass_time(5 * SECONDS);
+	kill_agent(host_a);
+	fake_restore(east, backup, false);
+	put(east, "/cfg/a", "the index catches up");
+	machine_write_conf(host_a, SOURCE_MOVED);
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", "1"));
+}
+
 static void the_past_shows_that_it_is_none(void **state KV_UNUSED)
 {
 	begin_mirror(APP_WITH("rollback: hold"));
@@ -312,6 +330,7 @@ int main(int argc, char **argv)
 	    STORY(an_unproven_primary_gets_no_mark),
 	    STORY(a_possible_backup_has_its_values_saved),
 	    STORY(a_possible_backup_is_held),
+	    STORY(a_moved_source_is_compared_in_full),
 	    STORY(the_past_shows_that_it_is_none),
 	};
 
