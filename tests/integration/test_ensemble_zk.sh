@@ -111,7 +111,9 @@ all drop
 await 90 is_held
 equal "kept" 299 "$(target_count)"
 follow_stop
-! grep disagree "$T"/agent-*.log || fail "a member was taken for a stray server"
+# The first member of a rebuilt ensemble is not believed until a second answers.
+alarms=$(grep -h 'of a URI disagree' "$T"/agent-*.log | grep -v 'cannot be asked')
+equal "members that were taken for stray servers" '' "$alarms"
 
 note "a member that restarts standalone with its data is a stray"
 store_fill z /kept 1 5 old
