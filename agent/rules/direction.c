@@ -239,7 +239,7 @@ static bool is_recorded(const struct direction_in *in, struct claim last)
 		return true;
 	}
 	return last.side == MARK_SOURCE && last.mark->way == MARK_FINISHED &&
-	       generation_of(record) >= last.mark->generation;
+	       is_switch(record) && record->generation >= last.mark->generation;
 }
 
 /* Finds a decision that is newer than the route's own record. */
