@@ -16,6 +16,7 @@
  *   orders     what a person has asked of a route, by its name
  *   cut        which store of a route is primary, by its name (see cut.c)
  *   stamp      how far the file has followed a route's journal, by its name
+ *   stray      servers that are not the store of their URI
  *   live       what a running agent last saved for `status`
  *   verify     how far a comparison of both stores is, and what the last one
  *              found; difference: the keys that it names
@@ -147,6 +148,9 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     /* No table changes, but older versions must refuse the file. They would
      * misread new kinds of rows in `cut`, and let a route in doubt write. */
     "",
+
+    /* Servers that are not the store of their URI. */
+    "CREATE TABLE stray(server TEXT PRIMARY KEY) WITHOUT ROWID;",
 };
 
 int schema_version(struct state *st, int64_t *version, struct kv_err *err)

@@ -150,6 +150,9 @@
 		      " exact, led, sum) VALUES(?, ?, ?, ?, ?, ?, ?)")         \
 	X(STAMP_DROP, "DELETE FROM stamp WHERE name = ?")                      \
 	X(STAMP_LIST, "SELECT name FROM stamp")                                \
+	X(STRAY_LOAD, "SELECT 1 FROM stray WHERE server = ?")                  \
+	X(STRAY_SAVE, "INSERT OR IGNORE INTO stray(server) VALUES(?)")         \
+	X(STRAY_DROP, "DELETE FROM stray WHERE server = ?")                    \
 	X(VERIFY_LOAD,                                                         \
 	  "SELECT began_ms, place, keys, tried_ms, ended_ms, ended_keys,"      \
 	  " missing, extra, changed FROM verify WHERE route = ?")              \

@@ -8,6 +8,7 @@
  *   records.h   a route's state as bytes, for the journal of `ha`
  *   scratch.h   temporary tables: the backlog and sorted pairs
  *   saved_files.h  the files of replaced values beside it
+ *   strays.h    servers that are not the store of their URI
  *   summary.h   what `status` shows
  *
  * The following rules apply to all of them.

@@ -3,7 +3,7 @@
  *   IDLE --> RECALL --> FIRST --the answers differ--> SECOND
  *    ^        ^ |         |                             |
  *    |        `-+---------+-- this witness cannot tell -+
- *    `--------------------+--------- the verdict -------'
+ *    `---- SAVE, if there are other strays now ---------'
  */
 #include "agent/survey/survey_int.h"
 
@@ -167,12 +167,15 @@ static bool has_waited_enough(struct survey *s)
 	return false;
 }
 
-/* ---- the witness ---- */
+/* ---- the state ---- */
 
 static void free_survey(struct survey *s)
 {
 	witness_clear(&s->round.witness);
 	uri_free(s->uri);
+	for (size_t i = 0; i < s->n; i++) {
+		kv_free(s->members[i].name);
+	}
 	kv_free(s->members);
 	kv_free(s->servers);
 	kv_free(s->strays);
@@ -185,17 +188,39 @@ static void recall_work(struct worker_job *job)
 
 	PRE(s->home.state != NULL);
 	witness_recall(&s->round.witness, *s->home.state);
+	memory_load(s, *s->home.state);
 }
 
-static void recall_done(struct worker_job *job)
+static void save_work(struct worker_job *job)
 {
 	struct survey *s = kv_container_of(job, struct survey, round.job);
 
-	s->round.is_reading = false;
+	memory_save(s, *s->home.state);
+}
+
+static void job_done(struct worker_job *job)
+{
+	struct survey *s = kv_container_of(job, struct survey, round.job);
+
+	s->round.is_working = false;
 	if (s->roster == NULL) {
 		free_survey(s);
 	} else {
 		wake(s);
+	}
+}
+
+static void submit(struct survey *s, void (*work)(struct worker_job *job))
+{
+	struct survey_round *r = &s->round;
+
+	r->is_working = true;
+	r->job = (struct worker_job){.work = work, .done = job_done};
+	if (s->home.worker != NULL) {
+		worker_submit(s->home.worker, &r->job);
+	} else {
+		work(&r->job);
+		job_done(&r->job);
 	}
 }
 
@@ -210,14 +235,7 @@ static void begin_recall(struct survey *s)
 	r->phase = ROUND_RECALL;
 	r->witnesses++;
 	r->recalled_ms = now_ms(s);
-	r->is_reading = true;
-	r->job = (struct worker_job){.work = recall_work, .done = recall_done};
-	if (s->home.worker != NULL) {
-		worker_submit(s->home.worker, &r->job);
-	} else {
-		recall_work(&r->job);
-		recall_done(&r->job);
-	}
+	submit(s, recall_work);
 }
 
 /* False: there is no other. */
@@ -250,16 +268,29 @@ static void end_round(struct survey *s, enum agreement agreement)
 	sched_timer_start(s->home.sched, &r->timer, EVERY_MS);
 }
 
+/* A stray is saved before anybody hears of it. */
+static void conclude(struct survey *s, enum agreement agreement)
+{
+	if (!memory_has_news(s)) {
+		end_round(s, agreement);
+		return;
+	}
+	s->round.phase = ROUND_SAVE;
+	s->round.agreement = agreement;
+	submit(s, save_work);
+}
+
 static void step_recall(struct survey *s)
 {
 	struct survey_round *r = &s->round;
 	bool is_known = witness_basis(&r->witness).is_known;
 
+	memory_take(s);
 	if (!is_known && try_next_witness(s)) {
 		return;
 	}
 	if (!is_known && r->is_undecided) {
-		end_round(s, AGREEMENT_UNDECIDED);
+		conclude(s, AGREEMENT_UNDECIDED);
 		return;
 	}
 	open_members(s, witness_uri(&r->witness));
@@ -311,7 +342,7 @@ static void step_answers(struct survey *s)
 	}
 	r->is_undecided = agreement == AGREEMENT_UNDECIDED;
 	if (!r->is_undecided || !try_next_witness(s)) {
-		end_round(s, agreement);
+		conclude(s, agreement);
 	}
 }
 
@@ -350,7 +381,7 @@ static void step_run(struct sched_task *task)
 		}
 		break;
 	case ROUND_RECALL:
-		if (!r->is_reading) {
+		if (!r->is_working) {
 			step_recall(s);
 		}
 		break;
@@ -358,6 +389,11 @@ static void step_run(struct sched_task *task)
 	case ROUND_SECOND:
 		if (has_waited_enough(s)) {
 			step_answers(s);
+		}
+		break;
+	case ROUND_SAVE:
+		if (!r->is_working) {
+			end_round(s, r->agreement);
 		}
 		break;
 	}
@@ -403,7 +439,7 @@ void round_end_survey(struct survey *s)
 	roster_set_judge(s->roster, NULL);
 	roster_drop(s->roster);
 	s->roster = NULL;
-	if (!s->round.is_reading) {
+	if (!s->round.is_working) {
 		free_survey(s);
 	}
 }

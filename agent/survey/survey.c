@@ -21,6 +21,10 @@ static struct survey *new_survey(const struct survey_home *home,
 	s->members = kv_calloc(s->n, sizeof *s->members);
 	s->servers = kv_calloc(s->n, sizeof *s->servers);
 	s->strays = kv_calloc(s->n, sizeof *s->strays);
+	for (size_t i = 0; i < s->n; i++) {
+		s->members[i].name =
+		    kv_asprintf("%s %s", uri->scheme, uri->endpoints[i]);
+	}
 	round_init(s);
 	roster_set_judge(roster, &s->judge);
 	return s;

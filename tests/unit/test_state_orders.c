@@ -1,5 +1,6 @@
 /* test_state_orders.c: what the state keeps of the orders of a person: pauses,
  * and which of the deletes that wait were released. */
+#include "state/strays.h"
 #include "tests/unit/test_state_world.h"
 
 /* ---- orders */
@@ -308,6 +309,25 @@ static void schema_6_is_taken_over(void **state)
 	world_tear_down(&w);
 }
 
+static void schema_11_learns_of_strays(void **state)
+{
+	struct world w;
+	bool is_stray = true;
+
+	(void)state;
+	world_begin(&w);
+	world_close(&w);
+	world_sql(w.path, "DROP TABLE stray; PRAGMA user_version = 11");
+	world_open(&w);
+	OK(&w, state_stray_load(w.st, "etcd a:1", &is_stray, &w.err));
+	assert_false(is_stray);
+	OK(&w, state_stray_save(w.st, "etcd a:1", true, &w.err));
+	world_reopen(&w);
+	OK(&w, state_stray_load(w.st, "etcd a:1", &is_stray, &w.err));
+	assert_true(is_stray);
+	world_tear_down(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -316,6 +336,7 @@ int main(void)
 	    cmocka_unit_test(a_reconcile_finds_the_same),
 	    cmocka_unit_test(what_is_left_is_kept),
 	    cmocka_unit_test(schema_6_is_taken_over),
+	    cmocka_unit_test(schema_11_learns_of_strays),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -156,6 +156,42 @@ static void known_stray_outlasts_the_other_server(void **state KV_UNUSED)
 	assert_untouched();
 }
 
+/* The server has left its cluster with all data, so nothing but the state file
+ * shows that it is a stray. */
+static void known_stray_outlasts_a_restart(void **state KV_UNUSED)
+{
+	struct fake_world *stray = stray_world();
+
+	begin_mirror(MEMBERS);
+	memcpy(stray->identity, west->identity, sizeof west->identity);
+	/* Versions above the ledger's may be those of a client. */
+	for (unsigned i = 0; i < 10; i++) {
+		put(stray, "/app/a", "1");
+		put(stray, "/app/b", "1");
+		put(stray, "/app/c", "1");
+	}
+	split_off(west);
+	await_status(host_a, "stray server at the target: west:1\n", true);
+	kill_agent(host_a);
+	set_others_down(west, true);
+	put(east, "/app/a", "2");
+	start_agent(host_a);
+	await_status(host_a, "west-b:1, west-c:1 cannot be asked", true);
+	pass_time(120 * SECONDS);
+	assert_true(has(stray, "/app/a", "1"));
+	run(host_a, "diff app", 3, "stray server west:1");
+
+	/* Once it has rejoined, it is as good as the others. */
+	set_others_down(west, false);
+	rejoin_server(west);
+	mirrors_from(host_a, "app", east);
+	await_status(host_a, "stray server at the target", false);
+	kill_agent(host_a);
+	set_others_down(west, true);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
+}
+
 static void replacement_of_the_store_is_followed(void **state KV_UNUSED)
 {
 	begin_mirror(MEMBERS);
@@ -419,6 +455,7 @@ int main(int argc, char **argv)
 	    STORY(source_that_was_set_up_alike),
 	    STORY(stray_alone_is_no_replacement),
 	    STORY(known_stray_outlasts_the_other_server),
+	    STORY(known_stray_outlasts_a_restart),
 	    STORY(replacement_of_the_store_is_followed),
 	    STORY(replacement_waits_for_agreement),
 	    STORY(failover_warns),
