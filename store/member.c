@@ -11,23 +11,27 @@ struct roster *store_roster(const struct store *st)
 	return st->roster;
 }
 
+const char *store_roster_area(const struct uri *u)
+{
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, "dc") == 0) {
+			return u->options[i].value;
+		}
+	}
+	return "";
+}
+
 struct roster *store_roster_of(const struct store_registry *r, struct sched *s,
 			       const struct uri *u)
 {
-	const char *dc = "";
 	char kind[256];
 
 	if (u->n_endpoints < 2) {
 		return NULL;
 	}
-	/* The scheme chooses the default port, and Consul's agents forward to
-	 * other datacenters. */
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "dc") == 0) {
-			dc = u->options[i].value;
-		}
-	}
-	(void)snprintf(kind, sizeof kind, "%s %s", u->scheme, dc);
+	/* The scheme chooses the default port. */
+	(void)snprintf(kind, sizeof kind, "%s %s", u->scheme,
+		       store_roster_area(u));
 	return roster_get(r->shares, s, kind, u->endpoints, u->n_endpoints);
 }
 

@@ -37,4 +37,8 @@ struct store_identify {
 /* KV_CALL_NOT_SUPPORTED: the backend knows nothing more. */
 int store_identify(struct store *st, struct store_identify *req) KV_MUSTCHECK;
 
+/* The datacenter to which Consul's agents forward the requests of this URI, or
+ * "". Each one has a roster of its own. */
+const char *store_roster_area(const struct uri *u);
+
 #endif /* KV_STORE_MEMBER_H */

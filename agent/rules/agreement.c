@@ -161,6 +161,24 @@ static struct group unproven_majority(const struct agreement_server *servers,
 	return (struct group){0};
 }
 
+/* A known stray may have been repaired, and another server have left, while
+ * nobody looked. */
+static bool has_better_stray(const struct agreement_server *servers, size_t n,
+			     struct group best)
+{
+	if (2 * best.size > n || best.fit == FIT_PROVEN) {
+		return false;
+	}
+	for (size_t i = 0; i < n; i++) {
+		struct group g = group_of(servers, n, i);
+
+		if (g.were_strays && g.fit == FIT_PROVEN) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void name_all_but(struct agreement_server *servers, size_t n,
 			 size_t group)
 {
@@ -214,6 +232,9 @@ enum agreement agreement_judge(struct agreement_server *servers, size_t n,
 		return AGREEMENT_UNDECIDED;
 	}
 	name_all_but(servers, n, best.number);
+	if (has_better_stray(servers, n, best)) {
+		return AGREEMENT_UNDECIDED;
+	}
 	is_decided = basis.is_known && best.fit >= basis.least && !is_tied;
 	if (groups == 1 || is_decided || 2 * best.size > n) {
 		remember_strays(servers, n);

@@ -5,6 +5,22 @@
 #include "state/strays.h"
 #include "store/base/log.h"
 
+/* A stray of one list may be a member of another, so the name has all that
+ * store_roster_of() tells lists apart by. */
+char *memory_name(const struct uri *uri, size_t server)
+{
+	char *name = kv_asprintf("%s of %s %s", uri->endpoints[server],
+				 uri->scheme, store_roster_area(uri));
+
+	for (size_t i = 0; i < uri->n_endpoints; i++) {
+		char *longer = kv_asprintf("%s,%s", name, uri->endpoints[i]);
+
+		kv_free(name);
+		name = longer;
+	}
+	return name;
+}
+
 void memory_load(struct survey *s, struct state *state)
 {
 	struct kv_err err;
@@ -17,7 +33,9 @@ void memory_load(struct survey *s, struct state *state)
 
 		if (state_stray_load(state, m->name, &m->is_saved, &err) !=
 		    KV_OK) {
-			return; /* the next round tries again */
+			LOG_WARN("cannot read which servers are strays",
+				 LOG_S("reason", err.text));
+			return; /* the next recall tries again */
 		}
 	}
 	s->memory = MEMORY_READ;

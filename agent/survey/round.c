@@ -195,6 +195,7 @@ static void save_work(struct worker_job *job)
 {
 	struct survey *s = kv_container_of(job, struct survey, round.job);
 
+	PRE(s->home.state != NULL);
 	memory_save(s, *s->home.state);
 }
 
@@ -333,11 +334,15 @@ static void step_answers(struct survey *s)
 	} else if (maybe_confirm(s)) {
 		return;
 	}
+	/* What a kept witness knows may be out of date, so it judges nobody. */
+	if (r->witnesses == 0 && agreement_finds_several(s->servers, s->n)) {
+		begin_recall(s);
+		return;
+	}
 	agreement =
 	    agreement_judge(s->servers, s->n, witness_basis(&r->witness));
-	if (r->witnesses == 0 && agreement != AGREEMENT_ONE_STORE &&
-	    agreement != AGREEMENT_NO_ANSWER) {
-		begin_recall(s); /* what it knows may be out of date */
+	if (r->witnesses == 0 && agreement == AGREEMENT_ONLY_STRAYS) {
+		begin_recall(s);
 		return;
 	}
 	r->is_undecided = agreement == AGREEMENT_UNDECIDED;

@@ -22,8 +22,7 @@ static struct survey *new_survey(const struct survey_home *home,
 	s->servers = kv_calloc(s->n, sizeof *s->servers);
 	s->strays = kv_calloc(s->n, sizeof *s->strays);
 	for (size_t i = 0; i < s->n; i++) {
-		s->members[i].name =
-		    kv_asprintf("%s %s", uri->scheme, uri->endpoints[i]);
+		s->members[i].name = memory_name(uri, i);
 	}
 	round_init(s);
 	roster_set_judge(roster, &s->judge);

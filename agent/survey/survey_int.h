@@ -73,6 +73,8 @@ void round_end_survey(struct survey *s);
 /* ---- memory.c. The functions with a state, which may be NULL, run on its
  * thread. ---- */
 
+/* The name of a server in the state file, for kv_free(). */
+char *memory_name(const struct uri *uri, size_t server) KV_MUSTCHECK;
 /* Reads the saved strays, unless that was done before. */
 void memory_load(struct survey *s, struct state *state);
 /* Adds what memory_load() has read to the known strays. */

@@ -90,7 +90,7 @@ static void describe(const struct survey *s, enum agreement agreement,
 		    v->text, sizeof v->text,
 		    "stray server%s %s: not the store that the route "
 		    "knows, and %s cannot be asked; if the store was "
-		    "replaced, list only its servers in the URI",
+		    "replaced or repaired, list only its servers in the URI",
 		    plural, strays, others);
 	} else {
 		(void)snprintf(

@@ -156,6 +156,19 @@ static void known_stray_outlasts_the_other_server(void **state KV_UNUSED)
 	assert_untouched();
 }
 
+/* Its versions are above the ledger's, as if a client had written the keys. */
+static void give_stray_a_copy_of_west(void)
+{
+	struct fake_world *stray = stray_world();
+
+	memcpy(stray->identity, west->identity, sizeof west->identity);
+	for (unsigned i = 0; i < 10; i++) {
+		put(stray, "/app/a", "1");
+		put(stray, "/app/b", "1");
+		put(stray, "/app/c", "1");
+	}
+}
+
 /* The server has left its cluster with all data, so nothing but the state file
  * shows that it is a stray. */
 static void known_stray_outlasts_a_restart(void **state KV_UNUSED)
@@ -163,13 +176,7 @@ static void known_stray_outlasts_a_restart(void **state KV_UNUSED)
 	struct fake_world *stray = stray_world();
 
 	begin_mirror(MEMBERS);
-	memcpy(stray->identity, west->identity, sizeof west->identity);
-	/* Versions above the ledger's may be those of a client. */
-	for (unsigned i = 0; i < 10; i++) {
-		put(stray, "/app/a", "1");
-		put(stray, "/app/b", "1");
-		put(stray, "/app/c", "1");
-	}
+	give_stray_a_copy_of_west();
 	split_off(west);
 	await_status(host_a, "stray server at the target: west:1\n", true);
 	kill_agent(host_a);
@@ -189,6 +196,61 @@ static void known_stray_outlasts_a_restart(void **state KV_UNUSED)
 	kill_agent(host_a);
 	set_others_down(west, true);
 	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
+}
+
+static void servers_change_roles_unseen(void **state KV_UNUSED)
+{
+	begin_mirror(TWO_AT_WEST);
+	split_off(west);
+	await_status(host_a, "stray server at the target: west:1\n", true);
+	kill_agent(host_a);
+	rejoin_server(west);
+	give_stray_a_copy_of_west();
+	fake_set_member(west, 1, (struct fake_member){.stray = stray_world()});
+	put(east, "/app/a", "2");
+	start_agent(host_a);
+	await_status(host_a, "west:1 against west-b:1", true);
+	pass_time(60 * SECONDS);
+	assert_true(has(stray_world(), "/app/a", "1"));
+}
+
+/* The advice for repaired servers that cannot be compared with the others. */
+static void another_list_has_no_known_strays(void **state KV_UNUSED)
+{
+	begin_mirror(MEMBERS);
+	split_off(west);
+	await_status(host_a, "stray server at the target: west:1\n", true);
+	set_others_down(west, true);
+	rejoin_server(west);
+	await_status(host_a, "replaced or repaired, list only", true);
+	kill_agent(host_a);
+	machine_write_conf(host_a, TWO_AT_WEST);
+	start_agent(host_a);
+	mirrors_from(host_a, "app", east);
+}
+
+/* The stray has the keys as they were when the survey last read the ledger. */
+static void outdated_copy_is_not_preferred(void **state KV_UNUSED)
+{
+	static const char *const keys[] = {"/app/a", "/app/b", "/app/c"};
+	struct fake_world *stray = stray_world();
+
+	begin_mirror("routes:\n" LISTED("app", "fake://east:1,east-b:1", WEST));
+	memcpy(stray->identity, east->identity, sizeof east->identity);
+	set_others_down(east, true);
+	pass_time(12 * SECONDS);
+	for (size_t i = 0; i < KV_COUNT(keys); i++) {
+		put(stray, keys[i], "1");
+		put(east, keys[i], "2");
+	}
+	for (unsigned i = 0; i < 30; i++) {
+		put(stray, "/cfg/a", "1");
+	}
+	AWAIT(has(west, "/app/c", "2"));
+	pass_time(2 * SECONDS);
+	fake_set_member(east, 1, (struct fake_member){.stray = stray});
+	await_status(host_a, "stray server at the source: east-b:1\n", true);
 	mirrors_from(host_a, "app", east);
 }
 
@@ -456,6 +518,9 @@ int main(int argc, char **argv)
 	    STORY(stray_alone_is_no_replacement),
 	    STORY(known_stray_outlasts_the_other_server),
 	    STORY(known_stray_outlasts_a_restart),
+	    STORY(servers_change_roles_unseen),
+	    STORY(another_list_has_no_known_strays),
+	    STORY(outdated_copy_is_not_preferred),
 	    STORY(replacement_of_the_store_is_followed),
 	    STORY(replacement_waits_for_agreement),
 	    STORY(failover_warns),
