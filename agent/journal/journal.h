@@ -13,6 +13,12 @@
 #include "state/ledger.h"
 #include "store/store.h"
 
+/* The longest time for which a working leader leaves a written change, or a
+ * position that has moved, without a segment. An old segment therefore does not
+ * mean that the leader is behind: see "When a segment is written" in README.md.
+ */
+#define JOURNAL_SEGMENT_LATEST_MS ((uint64_t)60 * 60 * 1000)
+
 /* Where a route's journal is, and the state file that caches it. */
 struct journal_place {
 	struct sched *sched;
