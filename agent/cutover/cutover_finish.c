@@ -30,6 +30,7 @@ struct finishing {
 	struct cutover_finish *request;
 	struct agent *agent;
 	const struct agent_cut *cut;
+	uint64_t began_ms; /* wall clock */
 	enum finish_stage stage;
 	struct sched_task step;
 	/* Canceled when the agent stops. The keeper and the old store's watch
@@ -335,6 +336,7 @@ static void end(struct finishing *x)
 	}
 	sched_unpost(&x->step);
 	list_remove(&x->link);
+	agent_announce(x->agent, x->cut->name);
 	kv_free(x);
 	f->done(f);
 	cutover_clear_keys(&changed);
@@ -366,6 +368,25 @@ void finish_stop_all(struct agent *a)
 	}
 }
 
+struct agent_switch finish_find(struct agent *a, const char *name)
+{
+	struct agent_switch found = {0};
+
+	for (struct list *l = a->finishes.next;
+	     l != &a->finishes && !found.is_announced; l = l->next) {
+		const struct finishing *x =
+		    kv_container_of(l, struct finishing, link);
+
+		if (strcmp(x->cut->name, name) == 0) {
+			found = (struct agent_switch){.command = "finish",
+						      .since_ms = x->began_ms,
+						      .is_announced =
+							  !x->request->dry_run};
+		}
+	}
+	return found;
+}
+
 int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 			 struct kv_err *err)
 {
@@ -380,9 +401,11 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	if (a->stopping) {
 		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
 	}
-	if (back != NULL && f->waited_ms < CUTOVER_LEAD_MS &&
-	    agent_take_lead(back, false, err) == KV_CANNOT_LOCK) {
-		return KV_CANNOT_LOCK;
+	if (back != NULL && f->waited_ms < CUTOVER_LEAD_MS) {
+		status = agent_take_lead(back, false, err);
+	}
+	if (status == KV_CANNOT_LOCK || status == KV_KEY_MODIFIED) {
+		return status;
 	}
 	kv_err_clear(err);
 	x = kv_calloc(1, sizeof *x);
@@ -391,8 +414,10 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	x->request = f;
 	x->agent = a;
 	x->cut = agent_find_cut(a, r->conf.name);
+	x->began_ms = sched_wall(agent_sched(a));
 	x->step.run = step;
 	scope_init(&x->scope, agent_sched(a), &x->step);
+	agent_announce(a, r->conf.name);
 	stages[FINISH_MARKS].begin(x, r);
 	POST(!scope_is_empty(&x->scope));
 	return KV_OK;

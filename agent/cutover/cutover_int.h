@@ -263,6 +263,8 @@ void cutover_free_all(struct agent *a);
 
 /* The agent stops: each --finish that is under way ends soon. */
 void finish_stop_all(struct agent *a);
+/* The route's --finish, if one is under way. */
+struct agent_switch finish_find(struct agent *a, const char *name);
 
 /* ---- cutover_step.c ---- */
 
@@ -371,6 +373,8 @@ void cutover_reset_counters(struct cutover *c);
 /* Waits until the route has passed the source's present index. */
 void cutover_begin_catch_up(struct cutover *c);
 enum cutover_result cutover_check_catch_up(struct cutover *c);
+/* With `ha`, waits until the other agents can see the cutover. */
+enum cutover_result cutover_await_announcement(struct cutover *c);
 /* Waits until the writers seem to have stopped. */
 void cutover_begin_freeze(struct cutover *c);
 enum cutover_result cutover_check_freeze(struct cutover *c);

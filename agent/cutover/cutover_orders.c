@@ -160,7 +160,7 @@ static int check_group(struct cutover **group, size_t n, struct kv_err *err)
 {
 	int status = KV_OK;
 
-	for (size_t i = 0; i < n; i++) {
+	for (size_t i = 0; i < n && status != KV_KEY_MODIFIED; i++) {
 		if (agent_take_lead(group[i]->live, true, err) != KV_OK) {
 			status = err->status;
 		}

@@ -32,6 +32,7 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_findings},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_ledger, cutover_check_job},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_await_announcement},
     {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_await_peers},
     /* Whenever the source changes again, the cutover repeats from here. */
     {CUTOVER_FREEZE, POLLS,  cutover_begin_freeze,   cutover_check_freeze},

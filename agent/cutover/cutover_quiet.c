@@ -13,6 +13,8 @@
 #define CATCH_UP_MS ((uint64_t)30000)
 /* A source that has failed is not asked again at once. */
 #define ASK_AGAIN_MS 100
+/* How long the target may take to accept the announcement. */
+#define ANNOUNCE_MS 30000
 
 /* ---- the source's index ---- */
 
@@ -116,6 +118,23 @@ void cutover_heartbeat(struct agent *a, const char *name)
 	do {
 		o->quiet.client_ms = cutover_now(o);
 	} while ((o = o->group.peer) != c);
+}
+
+enum cutover_result cutover_await_announcement(struct cutover *c)
+{
+	const struct lead *lead = agent_lead(c->live);
+
+	if (lead == NULL || lead_has_announced(lead)) {
+		return CUTOVER_PROCEED;
+	}
+	if (cutover_now(c) - c->stage_ms < ANNOUNCE_MS) {
+		return CUTOVER_WAIT;
+	}
+	return cutover_abort(c, CUTOVER_FAILED,
+			     "cannot announce the cutover to the other agents: "
+			     "the target of route %s takes no writes below its "
+			     "meta_prefix; `kvmirror status` may show why",
+			     c->live->conf.name);
 }
 
 void cutover_begin_freeze(struct cutover *c)

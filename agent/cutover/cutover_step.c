@@ -163,6 +163,7 @@ static void step(struct sched_task *task)
 	do {
 		abort_if_halted(c);
 	} while (goes_on(c) && advance(c));
+	agent_announce(c->agent, c->name);
 	if (c->scope.canceled && scope_is_empty(&c->scope)) {
 		clean_up(c);
 	}

@@ -59,6 +59,19 @@ static bool command(struct agent_route *r, struct agent_command *c,
 	return r->cut && refuse_command(r, err) != KV_OK;
 }
 
+static struct agent_switch find_switch(struct agent *a, const char *name)
+{
+	const struct cutover *c = cutover_named(a, name);
+
+	if (c == NULL || c->st.end != CUTOVER_RUNS) {
+		return finish_find(a, name);
+	}
+	return (struct agent_switch){
+	    .command = cutover_kind_name(c->st.order.kind),
+	    .since_ms = c->st.began_ms,
+	    .is_announced = !c->st.order.dry_run && c->ending == CUTOVER_RUNS};
+}
+
 static void closing(struct agent_route *r, void (*done)(void *r))
 {
 	if (r->old_store != NULL) {
@@ -84,6 +97,7 @@ static void closed(struct agent *a)
 const struct agent_hooks cutover_hooks = {.check_marks = primary_wake,
 					  .starting = starting,
 					  .command = command,
+					  .find_switch = find_switch,
 					  .removed = cutover_lose,
 					  .closing = closing,
 					  .stop = stop,

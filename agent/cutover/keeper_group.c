@@ -47,14 +47,6 @@ static const char *find_first(struct agent *a, const struct mark *pending)
 	return NULL;
 }
 
-/* The direction of the route that is not cut, if there is one. */
-static struct agent_route *find_running(struct agent *a, const char *name)
-{
-	struct agent_route *r = name == NULL ? NULL : agent_find(a, name);
-
-	return r != NULL && agent_way_back(r) != NULL ? agent_way_back(r) : r;
-}
-
 static void inquired_cb(struct primary_ask *q)
 {
 	struct keeper *k = kv_container_of(q, struct keeper, group.inquiry);
@@ -81,7 +73,7 @@ void keeper_inquire(struct keeper *k)
 					  .side = k->decision.side,
 					  .mark = *k->decision.mark,
 					  .done = inquired_cb};
-	g->led_first = agent_leads(find_running(k->agent, first));
+	g->led_first = agent_leads(agent_find_running(k->agent, first));
 	if (primary_ask(k->agent, first, &g->inquiry, &err) == KV_OK) {
 		g->state = INQUIRY_SENT;
 	}
@@ -91,9 +83,9 @@ void keeper_inquire(struct keeper *k)
 static void seize_first(struct keeper *k)
 {
 	struct primary_ask *q = &k->group.inquiry;
-	struct agent_route *own = find_running(k->agent, k->cut->name);
+	struct agent_route *own = agent_find_running(k->agent, k->cut->name);
 	struct agent_route *first =
-	    find_running(k->agent, find_first(k->agent, &q->mark));
+	    agent_find_running(k->agent, find_first(k->agent, &q->mark));
 
 	if (own != NULL && first != NULL && agent_leads(own)) {
 		(void)!agent_take_lead(first, false, &q->err);

@@ -191,6 +191,7 @@ static void step(struct sched_task *task)
 
 	take_results(l);
 	keep_polling(l);
+	lead_keep_bulletin(l);
 	if (l->close_is_overdue) {
 		stop_waiting(l);
 	}
@@ -238,7 +239,9 @@ struct lead *lead_open(const struct lead_params *p)
 	l->backoff.max_ms = RETRY_MAX_MS;
 	l->poll_ms = p->ttl_ms;
 	l->lock.key = journal_key(p->place.dir, "lock", &l->keys);
-	l->head_key = journal_key(p->place.dir, "head", &l->keys);
+	l->head_keys[KEY_HEAD] = journal_key(p->place.dir, "head", &l->keys);
+	l->head_keys[KEY_BULLETIN] =
+	    journal_key(p->place.dir, BULLETIN_KEY, &l->keys);
 	list_init(&l->reads);
 	list_init(&l->serving);
 	journal_init(&l->journal, &l->p.place, p->me, &l->step);

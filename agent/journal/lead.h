@@ -11,6 +11,7 @@
 #ifndef KV_LEAD_H
 #define KV_LEAD_H
 
+#include "agent/journal/bulletin.h"
 #include "agent/journal/journal.h"
 
 enum lead_role {
@@ -74,6 +75,19 @@ struct slice lead_lock(const struct lead *l, uint64_t *token);
 /* Takes the lock from the agent that holds it, which becomes a standby. If that
  * fails, lead_status() has the error, and the lead waits as before. */
 void lead_seize(struct lead *l);
+/* The same, but reads the leader's bulletin first, and leaves the lock alone if
+ * that has a command. */
+void lead_ask(struct lead *l);
+/* Has lead_ask() just found such a command? True only once for each. */
+bool lead_take_refusal(struct lead *l);
+
+/* Sets a leader's bulletin, which is written soon if it has changed. */
+void lead_post(struct lead *l, const struct bulletin *b);
+/* Has the bulletin's command been in the target for so long that no lead_ask()
+ * can still take the lock? */
+bool lead_has_announced(const struct lead *l);
+/* At a standby, the leader's bulletin as of the last lead_read(). */
+const struct bulletin *lead_bulletin(const struct lead *l);
 
 struct lead_read {
 	void (*done)(struct lead_read *q); /* [in] called once, later */

@@ -16,6 +16,32 @@ enum task {
 	TASK_UNSTAMP /* deletes the state file's stamp */
 };
 
+/* What TASK_HEAD reads, in the order of the keys. */
+enum { KEY_BULLETIN, KEY_HEAD, HEAD_KEYS };
+
+/* How a leader writes its bulletin. */
+struct lead_posting {
+	bool is_due;
+	bool has_begun;		 /* until the step has seen the result */
+	bool has_new_command;	 /* since the last write began */
+	unsigned command_writes; /* how often the command was written */
+	uint64_t beat;
+	struct scope_timer timer;
+	struct scope_work work;
+	struct store_write write;
+	struct store_op op;
+	char *value;
+};
+
+/* See lead_ask(). */
+struct lead_asking {
+	bool is_wanted; /* of the next TASK_HEAD */
+	bool is_served; /* by the one under way */
+	uint64_t refused_until_ms;
+	struct store_version version; /* of the bulletin's key */
+	uint64_t changed_ms;	      /* when that version was first seen */
+};
+
 struct lead {
 	struct lead_params p;
 	bool started;
@@ -49,12 +75,17 @@ struct lead {
 	struct scope_timer poll;
 	uint64_t poll_ms;
 	bool poll_fired, head_due;
-	struct slice head_key;
+	struct slice head_keys[HEAD_KEYS];
 	struct store_scan head;
 	struct store_version head_read; /* when the journal was last read */
 	struct reader reader;
 	struct kv_err read_err;
 	struct list reads, serving; /* of struct lead_read */
+
+	/* ---- the bulletin: a leader's own, or the last one that was read */
+	struct bulletin bulletin;
+	struct lead_posting posting;
+	struct lead_asking asking;
 
 	/* ---- LEAD_END */
 	struct sweep sweep;
@@ -108,6 +139,17 @@ void lead_cancel_call(void *ctx);
 void lead_step_aside(struct lead *l);
 /* Sets `close_is_overdue` if a close has to wait for too long. */
 void lead_start_close_timer(struct lead *l);
+
+/* ---- lead_bulletin.c ---- */
+
+/* For the step: writes a leader's bulletin when that is due. */
+void lead_keep_bulletin(struct lead *l);
+/* A standby has read the bulletin, or with NULL has found none. `term` is that
+ * of `head`. */
+void lead_note_bulletin(struct lead *l, const struct store_pair *pair,
+			uint64_t term);
+/* That read began after lead_ask(). */
+void lead_answer_ask(struct lead *l);
 
 /* ---- lead_tasks.c ---- */
 

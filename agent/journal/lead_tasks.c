@@ -44,11 +44,25 @@ static void head_ended(struct store_scan *scan)
 	(void)scope_end(&l->task_work);
 }
 
+/* A poll reads it only to see whether its command goes on. */
+static bool needs_bulletin(const struct lead *l)
+{
+	return l->asking.is_served || !list_empty(&l->serving) ||
+	       bulletin_has_command(&l->bulletin);
+}
+
 static void begin_head(struct lead *l)
 {
+	size_t first;
+
 	serve_reads(l);
-	l->head = (struct store_scan){
-	    .keys = &l->head_key, .n_keys = 1, .cb = head_ended, .data = l};
+	l->asking.is_served = l->asking.is_wanted;
+	l->asking.is_wanted = false;
+	first = needs_bulletin(l) ? KEY_BULLETIN : KEY_HEAD;
+	l->head = (struct store_scan){.keys = &l->head_keys[first],
+				      .n_keys = HEAD_KEYS - first,
+				      .cb = head_ended,
+				      .data = l};
 	if (store_scan(l->p.place.store, &l->head) != KV_OK) {
 		head_ended(&l->head);
 	}
@@ -61,16 +75,39 @@ static void cancel_head(void *ctx)
 	store_cancel(&l->head.req);
 }
 
-static void note_head(struct lead *l, const struct store_pair *pair)
+/* Returns its term. */
+static uint64_t note_head(struct lead *l, const struct store_pair *pair)
 {
 	json_t *head =
 	    json_loadb((const char *)pair->value.p, pair->value.n, 0, NULL);
 	const char *name = json_string_value(json_object_get(head, "leader"));
+	json_int_t term = json_integer_value(json_object_get(head, "term"));
 
 	(void)snprintf(l->leader, sizeof l->leader, "%s",
 		       name == NULL ? "" : name);
 	json_decref(head);
 	l->head_read = pair->version;
+	return (uint64_t)term;
+}
+
+static void note_page(struct lead *l, const struct store_page *page)
+{
+	const struct store_pair *bulletin = NULL;
+	uint64_t term = 0;
+
+	for (size_t i = 0; i < page->n; i++) {
+		if (slice_eq(page->pairs[i].key, l->head_keys[KEY_HEAD])) {
+			term = note_head(l, &page->pairs[i]);
+		} else {
+			bulletin = &page->pairs[i];
+		}
+	}
+	if (l->head.n_keys == HEAD_KEYS) {
+		lead_note_bulletin(l, bulletin, term);
+	}
+	if (l->asking.is_served && !lead_is_closing(l)) {
+		lead_answer_ask(l);
+	}
 }
 
 static enum task conclude_head(struct lead *l)
@@ -79,8 +116,8 @@ static enum task conclude_head(struct lead *l)
 	struct store_version was = l->head_read;
 	bool is_wanted;
 
-	if (scan->page != NULL && scan->page->n > 0) {
-		note_head(l, &scan->page->pairs[0]);
+	if (scan->page != NULL) {
+		note_page(l, scan->page);
 	}
 	store_page_free(scan->page);
 	is_wanted =
@@ -146,6 +183,7 @@ static void begin_term(struct lead *l, const struct journal_found *found)
 	LOG_INFO("leading", LOG_S("route", route),
 		 LOG_S("state", found->loaded ? "from the journal"
 					      : "from the state file"));
+	l->bulletin = (struct bulletin){0};
 	journal_open(&l->journal, l->lock, found);
 	(void)snprintf(l->leader, sizeof l->leader, "%s", l->p.me);
 	lead_set_role(l, LEAD_LEADER);

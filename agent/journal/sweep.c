@@ -2,7 +2,14 @@
  * lists the next one. A callback records its result, and wakes step(). */
 #include "agent/journal/sweep.h"
 
+#include "agent/journal/bulletin.h"
+
 #define DELETES_MAX 128
+
+static bool is_named(struct sweep *s, struct slice key, const char *name)
+{
+	return slice_eq(key, journal_key(s->place->dir, name, &s->arena));
+}
 
 static bool is_obsolete(struct sweep *s, struct slice key)
 {
@@ -10,8 +17,8 @@ static bool is_obsolete(struct sweep *s, struct slice key)
 	enum record_kind kind;
 
 	if (!record_key_parse(s->place->dir, key, &kind, &at)) {
-		return s->all && slice_eq(key, journal_key(s->place->dir,
-							   "head", &s->arena));
+		return s->all && (is_named(s, key, "head") ||
+				  is_named(s, key, BULLETIN_KEY));
 	}
 	return s->all || state_position_cmp(
 			     at, kind == KIND_PIECE ? s->piece : s->note) < 0;

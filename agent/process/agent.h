@@ -20,6 +20,14 @@ struct agent;
 struct agent_route;
 struct agent_command;
 
+/* A cutover, failover, --finish or similar command that is under way. */
+struct agent_switch {
+	const char *command; /* its name; NULL: there is none */
+	uint64_t since_ms;   /* wall clock */
+	/* Other agents must leave the lead here. Not for a dry run. */
+	bool is_announced;
+};
+
 /* How the process reaches agent/cutover, which is above it. */
 struct agent_hooks {
 	/* The primary marks of the route's stores may have changed. */
@@ -31,6 +39,8 @@ struct agent_hooks {
 	 * will answer it, or has refused it with `err`. */
 	bool (*command)(struct agent_route *r, struct agent_command *c,
 			struct kv_err *err);
+	/* `name` is that of ROUTE, also for its way back. */
+	struct agent_switch (*find_switch)(struct agent *a, const char *name);
 	/* Called by agent_remove, possibly inside a callback of the route. */
 	void (*removed)(struct agent_route *r);
 	/* Called after that. The route stays open until the hook calls done(r).
@@ -260,9 +270,16 @@ static inline bool agent_leads(const struct agent_route *r)
 }
 /* Takes the lead of such a route from its holder. KV_OK: the route has loaded
  * its state, and with `follows` has had the time to catch up. KV_CANNOT_LOCK:
- * not yet, as err says; call again soon. */
+ * not yet, as err says; call again soon. KV_KEY_MODIFIED: refused, as a cutover
+ * is under way at the leader. */
 int agent_take_lead(struct agent_route *r, bool follows,
 		    struct kv_err *err) KV_MUSTCHECK;
+/* The same for a pause or a failover, which abort such a cutover. */
+int agent_seize_lead(struct agent_route *r, struct kv_err *err) KV_MUSTCHECK;
+/* Does a command at this agent need the lead of the route or of its way back?
+ * That holds from when it first asks for the lead, and for a cutover, a
+ * failover, --finish or a dry run until it has ended. */
+bool agent_is_switching(const struct agent_route *r);
 
 /* As route_has_as_of, for the time `ago_ms` before now. *why is NULL, except at
  * a standby: there it explains a no. */

@@ -4,55 +4,6 @@
 #include "agent/process/agent_int.h"
 #include "agent/process/catch_up.h"
 
-/* Between two attempts to seize a lead. This also gives the agent that has just
- * taken it from us the time to finish its command. */
-#define SEIZE_MS 500
-/* How long a route may take to catch up after its lead was seized. */
-#define CATCH_UP_MS 15000
-
-int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
-{
-	uint64_t now = sched_now(r->agent->p.sched);
-	struct lead_status lead;
-	struct route_status st;
-
-	if (agent_role(r) == AGENT_ALONE) {
-		return KV_OK;
-	}
-	if (agent_lead(r) == NULL) {
-		return kv_fail(err, KV_NOT_REACHABLE,
-			       "nothing was done: this agent cannot lead route "
-			       "%s: %.400s",
-			       r->conf.name, r->error.text);
-	}
-	lead = lead_status(agent_lead(r));
-	if (lead.role <= LEAD_STANDBY && r->started &&
-	    now - KV_MAX(r->seized_ms, r->added_ms) >= SEIZE_MS) {
-		r->seized_ms = now;
-		lead_seize(agent_lead(r));
-	}
-	if (lead.role != LEAD_LEADER) {
-		return kv_fail(err, KV_CANNOT_LOCK,
-			       "this agent cannot take the lead of route %s: "
-			       "%.300s",
-			       r->conf.name,
-			       lead.error.status != KV_OK ? lead.error.text
-			       : lead.role == LEAD_LOADING
-				   ? "it is still loading the journal"
-				   : "the target does not grant the lock");
-	}
-	route_status(r->route, &st);
-	follows = follows && !st.paused && st.phase <= ROUTE_FOLLOWING &&
-		  r->seized_ms != 0 && now - r->seized_ms < CATCH_UP_MS;
-	if (st.phase <= ROUTE_LOADING ||
-	    (follows && !route_has_as_of(r->route, r->seized_ms))) {
-		return kv_fail(err, KV_CANNOT_LOCK,
-			       "this agent leads route %s now, but it is %s",
-			       r->conf.name, route_phase_name(st.phase));
-	}
-	return KV_OK;
-}
-
 static void answer(struct agent_command *c)
 {
 	kv_free(c->name);
@@ -96,6 +47,16 @@ static void save_done(struct agent_job *job)
 	answer(c);
 }
 
+/* A pause is the emergency brake, and does not wait for a cutover. */
+static int take_lead(struct agent_route *r, const struct agent_command *c,
+		     struct kv_err *err)
+{
+	if (c->order == ROUTE_ORDER_PAUSE) {
+		return agent_seize_lead(r, err);
+	}
+	return agent_take_lead(r, false, err);
+}
+
 int agent_command(struct agent_route *r, struct agent_command *c,
 		  struct kv_err *err)
 {
@@ -106,7 +67,7 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 	}
 	kv_err_clear(err);
 	if (r->agent->p.hooks->command(r, c, err) ||
-	    agent_take_lead(r, false, err) != KV_OK) {
+	    take_lead(r, c, err) != KV_OK) {
 		return err->status;
 	}
 	c->agent = r->agent;

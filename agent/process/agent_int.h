@@ -57,7 +57,8 @@ struct agent_route {
 	 * tries again. */
 	struct route *route;
 	struct agent_lead *lead; /* or NULL; see agent_lead.c */
-	uint64_t seized_ms; /* when it last tried to seize the lead, or 0 */
+	uint64_t seized_ms;	/* when it last tried to seize the lead, or 0 */
+	uint64_t asks_until_ms; /* a command is waiting for the lead */
 	struct catch_up *catch_up; /* or NULL */
 	bool reconciles; /* it gets this `order` when it has the lead */
 	struct route_command order;
@@ -231,6 +232,16 @@ void agent_start_lead(struct agent_route *r);
 /* Closes r->lead, if there is one, and then calls closed(r). That may be
  * NULL for a lead that was never started. */
 void agent_close_lead(struct agent_route *r, void (*closed)(void *r));
+
+/* ---- switching.c ---- */
+
+/* Brings a leader's bulletin up to date. `st` is the route's status. */
+void agent_post_bulletin(struct agent_route *r, const struct route_status *st);
+/* The direction of a route that is not cut, if there is one. `name` may be
+ * NULL. */
+struct agent_route *agent_find_running(struct agent *a, const char *name);
+/* Call this when a command that switches the route may have begun or ended. */
+void agent_announce(struct agent *a, const char *name);
 
 /* ---- routes ---- */
 

@@ -200,18 +200,23 @@ void agent_counts(const struct agent_route *r, struct route_counts *out)
 	out->error_ms = KV_MAX(out->error_ms, r->failures.error_ms);
 }
 
-const struct recent *agent_recent(struct agent_route *r)
+static void add_sample(struct agent_route *r, const struct route_status *st)
 {
-	struct route_status st;
-
-	agent_status(r, &st);
 	if (r->recent.last.now_ms == 0) {
 		r->recent.last.now_ms = r->added_ms;
 	}
 	recent_add(&r->recent, (struct recent_sample){
 				   .now_ms = sched_now(r->agent->p.sched),
-				   .written = st.written,
-				   .lag_ms = st.lag_ms});
+				   .written = st->written,
+				   .lag_ms = st->lag_ms});
+}
+
+const struct recent *agent_recent(struct agent_route *r)
+{
+	struct route_status st;
+
+	agent_status(r, &st);
+	add_sample(r, &st);
 	return &r->recent;
 }
 
@@ -222,7 +227,11 @@ void agent_sample_all(struct sched_timer *timer)
 	size_t n = 0;
 
 	for (; (r = agent_next(a, r)) != NULL; n++) {
-		(void)agent_recent(r);
+		struct route_status st;
+
+		agent_status(r, &st);
+		add_sample(r, &st);
+		agent_post_bulletin(r, &st);
 	}
 	/* Many routes are sampled less often, to save CPU. */
 	sched_timer_start(a->p.sched, timer, n > 1000 ? 5000 : 1000);

@@ -125,12 +125,17 @@ check "a dry run" at $S cutover r --dry-run
 equal "it leaves no key" "" "$(ectl s get --prefix /.kvmirror)"
 roles r
 
-note "a command at the standby ends the leader's cutover"
+note "only a pause at the standby ends the leader's cutover"
 proc_start typed "$CLI" cutover r -c $L.yaml --quiet 60
 await 20 grep -q '^freeze' typed.log
-check "cancel" at $S ctl cancel r
+refuse "a dry run" 1 at $S cutover r --dry-run
+says "busy with the command 'cutover' at agent $(field $L r ha.leader)"
+refuse "verify" 3 at $S ctl verify r
+check "it still leads" is $L r FOLLOWING
+check "pause" at $S ctl pause r
 refuse "the cutover" 1 proc_wait typed
 check "it says why" grep -q "lost the lead" typed.log
+check "resume" at $S ctl resume r
 roles r
 
 note "also if that agent is about to write the mark"
@@ -138,7 +143,8 @@ KVMIRROR_POINTS=cutover.switch=stop fresh $S
 roles r
 proc_start typed "$CLI" cutover r -c $S.yaml --quiet 0.1
 await 20 grep -q '^State:.T' "/proc/$(proc_pid $S)/status"
-check "cancel" at $L ctl cancel r
+check "pause" at $L ctl pause r
+check "resume" at $L ctl resume r
 proc_thaw $S
 refuse "the cutover" 1 proc_wait typed
 equal "marks" "" "$(ectl t get --prefix /.kvmirror/primary)"

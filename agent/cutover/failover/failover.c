@@ -16,17 +16,24 @@ static const struct state_cut *record_of(const struct cutover *c)
 
 /* With `ha`, takes the lead of the route that the switch ends. That stops its
  * writes everywhere, and brings its state up to date. */
-static enum cutover_result await_lead(struct cutover *c)
+static enum cutover_result await_lead(struct cutover *c, struct agent_route *r)
 {
-	struct agent_route *r = agent_find(c->agent, c->st.from);
+	const struct cutover_order *o = &c->st.order;
 	struct kv_err err = {0};
+	int status;
 
 	if (r == NULL || cutover_now(c) - c->stage_ms >= CUTOVER_LEAD_MS) {
 		return CUTOVER_PROCEED;
 	}
-	return agent_take_lead(r, false, &err) == KV_CANNOT_LOCK
-		   ? CUTOVER_WAIT
-		   : CUTOVER_PROCEED;
+	if (o->kind == CUTOVER_FAILOVER && !o->dry_run) {
+		status = agent_seize_lead(r, &err);
+	} else {
+		status = agent_take_lead(r, false, &err);
+	}
+	if (status == KV_KEY_MODIFIED) {
+		return cutover_fail(c, &err);
+	}
+	return status == KV_CANNOT_LOCK ? CUTOVER_WAIT : CUTOVER_PROCEED;
 }
 
 /* ---- is the failover allowed? ---- */
@@ -85,7 +92,7 @@ enum cutover_result failover_check_record(struct cutover *c)
 		    back ? "source" : "target", ROUTE_WORD(c->name));
 	}
 	c->st.was_primary = is_primary;
-	return await_lead(c);
+	return await_lead(c, agent_find(c->agent, c->st.from));
 }
 
 enum cutover_result failover_check_force(struct cutover *c)
@@ -280,7 +287,7 @@ enum cutover_result forget_check_record(struct cutover *c)
 		    "both stores must answer, but the source does not");
 	}
 	cutover_set_direction(c, true);
-	return await_lead(c);
+	return await_lead(c, agent_find_running(c->agent, c->name));
 }
 
 void forget_begin_outrank(struct cutover *c)

@@ -103,7 +103,7 @@ static void a_standby_that_cannot_look_knows_no_result(void **state KV_UNUSED)
 	cutover = start(host_a, "cutover app --quiet 30s");
 	await_point("cutover.verified");
 	stall(west, FAKE_READS, MARKS);
-	run(host_b, "ctl cancel app", 0, "");
+	run(host_b, "ctl pause app", 0, "");
 	ends(cutover, 3, "keep the writers stopped");
 }
 

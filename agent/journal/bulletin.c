@@ -1,0 +1,119 @@
+/* bulletin.c: a bulletin as JSON. A reader ignores members that it does not
+ * know, and takes a missing one as empty. */
+#include "agent/journal/bulletin.h"
+
+#include <jansson.h>
+#include <stdio.h>
+
+bool bulletin_eq(const struct bulletin *a, const struct bulletin *b)
+{
+	if (strcmp(a->command, b->command) != 0 ||
+	    a->command_since_ms != b->command_since_ms) {
+		return false;
+	}
+	if (strcmp(a->source_primary, b->source_primary) != 0 ||
+	    strcmp(a->source_tree, b->source_tree) != 0 ||
+	    a->source_abandoned_ms != b->source_abandoned_ms) {
+		return false;
+	}
+	if (a->left_out != b->left_out ||
+	    strcmp(a->left_out_text, b->left_out_text) != 0) {
+		return false;
+	}
+	return a->lost_ms == b->lost_ms &&
+	       a->target_may_lack == b->target_may_lack && a->stray == b->stray;
+}
+
+bool bulletin_is_empty(const struct bulletin *b)
+{
+	static const struct bulletin empty;
+
+	return bulletin_eq(b, &empty);
+}
+
+static void add_number(json_t *object, const char *name, uint64_t n)
+{
+	if (n != 0) {
+		(void)json_object_set_new(object, name,
+					  json_integer((json_int_t)n));
+	}
+}
+
+/* A text that is not UTF-8 is left out. */
+static void add_text(json_t *object, const char *name, const char *text)
+{
+	if (text[0] != '\0') {
+		(void)json_object_set_new(object, name, json_string(text));
+	}
+}
+
+char *bulletin_format(const struct bulletin *b, uint64_t term, uint64_t beat)
+{
+	json_t *object = json_object();
+	char *text;
+	size_t n;
+
+	add_number(object, "term", term);
+	add_number(object, "beat", beat);
+	add_text(object, "command", b->command);
+	add_number(object, "command_since_ms", b->command_since_ms);
+	add_text(object, "source_primary", b->source_primary);
+	add_text(object, "source_tree", b->source_tree);
+	add_number(object, "source_abandoned_ms", b->source_abandoned_ms);
+	add_number(object, "left_out", b->left_out);
+	add_text(object, "left_out_reason", b->left_out_text);
+	add_number(object, "lost_ms", b->lost_ms);
+	if (b->target_may_lack) {
+		(void)json_object_set_new(object, "target_may_lack",
+					  json_true());
+	}
+	add_number(object, "stray", b->stray);
+	n = json_dumpb(object, NULL, 0, JSON_COMPACT);
+	text = kv_malloc(n + 1);
+	text[json_dumpb(object, text, n, JSON_COMPACT)] = '\0';
+	json_decref(object);
+	return text;
+}
+
+static uint64_t number_of(const json_t *object, const char *name)
+{
+	json_int_t n = json_integer_value(json_object_get(object, name));
+
+	return n < 0 ? 0 : (uint64_t)n;
+}
+
+static void take_text(const json_t *object, const char *name, char *out,
+		      size_t cap)
+{
+	const char *text = json_string_value(json_object_get(object, name));
+
+	(void)snprintf(out, cap, "%s", text == NULL ? "" : text);
+}
+
+static void take_members(const json_t *object, struct bulletin *b)
+{
+	take_text(object, "command", b->command, sizeof b->command);
+	b->command_since_ms = number_of(object, "command_since_ms");
+	take_text(object, "source_primary", b->source_primary,
+		  sizeof b->source_primary);
+	take_text(object, "source_tree", b->source_tree, sizeof b->source_tree);
+	b->source_abandoned_ms = number_of(object, "source_abandoned_ms");
+	b->left_out = number_of(object, "left_out");
+	take_text(object, "left_out_reason", b->left_out_text,
+		  sizeof b->left_out_text);
+	b->lost_ms = number_of(object, "lost_ms");
+	b->target_may_lack =
+	    json_is_true(json_object_get(object, "target_may_lack"));
+	b->stray = number_of(object, "stray");
+}
+
+void bulletin_parse(struct slice value, uint64_t term, struct bulletin *out)
+{
+	json_t *object = json_loadb((const char *)value.p, value.n, 0, NULL);
+
+	*out = (struct bulletin){0};
+	if (term != 0 && number_of(object, "term") == term) {
+		take_members(object, out);
+	}
+	json_decref(object);
+}
