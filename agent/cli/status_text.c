@@ -394,6 +394,17 @@ static void print_health(struct out *o, const json_t *r)
 	print_line(o, "  ", label, h, "reason");
 }
 
+/* Unless the health has said it. */
+static void print_unfit(struct out *o, const json_t *r)
+{
+	const json_t *ha = json_object_get(r, "ha");
+
+	if (strcmp(word(ha, "unfit"),
+		   word(json_object_get(r, "health"), "reason")) != 0) {
+		print_line(o, "  ", "also", ha, "unfit");
+	}
+}
+
 /* An outage that goes on shows in the health. */
 static void print_outage(struct out *o, const json_t *outage)
 {
@@ -441,6 +452,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 	print_line(o, "  ", "these figures may be out of date",
 		   json_object_get(r, "ha"), "error");
 	print_health(o, r);
+	print_unfit(o, r);
 	print_stray_servers(o, r);
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");

@@ -70,6 +70,7 @@ struct lead_status lead_status(const struct lead *l)
 	struct lead_status s = {.role = l->role, .leader = l->leader};
 	const char *what = "cannot get the lock";
 
+	s.reads = l->reads_done;
 	s.error = l->lock_err;
 	if (s.error.status == KV_OK) {
 		s.error = l->read_err;

@@ -52,6 +52,7 @@ struct lead_status {
 	 * wall clock. The lead keeps trying. */
 	struct kv_err error;
 	uint64_t error_since_ms;
+	uint64_t reads; /* how often the journal has been read into the file */
 };
 
 struct lead;

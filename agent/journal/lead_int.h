@@ -79,6 +79,7 @@ struct lead {
 	struct store_scan head;
 	struct store_version head_read; /* when the journal was last read */
 	struct reader reader;
+	uint64_t reads_done;
 	struct kv_err read_err;
 	struct list reads, serving; /* of struct lead_read */
 

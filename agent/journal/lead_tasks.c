@@ -133,6 +133,7 @@ static void reader_ended(struct reader *r)
 {
 	struct lead *l = kv_container_of(r, struct lead, reader);
 
+	l->reads_done += r->err.status == KV_OK;
 	(void)scope_end(&l->task_work);
 }
 

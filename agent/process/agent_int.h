@@ -60,6 +60,9 @@ struct agent_route {
 	uint64_t seized_ms;	/* when it last tried to seize the lead, or 0 */
 	uint64_t asks_until_ms; /* a command is waiting for the lead */
 	struct catch_up *catch_up; /* or NULL */
+	/* Each may be NULL; see fitness.h. */
+	struct fitness_tree *fitness_tree;
+	struct fitness_judge *fitness_judge;
 	bool reconciles; /* it gets this `order` when it has the lead */
 	struct route_command order;
 	struct kv_err error;
@@ -124,6 +127,8 @@ struct agent {
 	struct list mark_polls; /* see agent/upkeep/mark_poll.h */
 	struct list cutovers;	/* the last one of each route, see cutover.h */
 	struct list finishes;	/* `cutover --finish` that are under way */
+	struct list fitness_logins;	   /* see fitness_source.c */
+	struct fitness_disk *fitness_disk; /* or NULL */
 	/* By a route's name; `a`: its rows may be older than a journal. */
 	struct key_table journaled;
 	unsigned next_rank; /* of the next route that is added */

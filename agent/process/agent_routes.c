@@ -12,6 +12,7 @@
 #include "agent/process/catch_up.h"
 #include "agent/process/check.h"
 #include "agent/process/empty_store.h"
+#include "agent/process/fitness.h"
 #include "agent/read/adopt.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_lease.h"
@@ -84,6 +85,7 @@ static void lead_closed_cb(void *ctx)
 		agent_find_shared(r->agent);
 	}
 	r->share_at = 0;
+	fitness_close(r);
 	if (r->source != NULL) {
 		sources_put(&r->agent->sources, r->source, source_closed_cb, r);
 	} else {
@@ -128,6 +130,7 @@ void agent_remove(struct agent_route *r, void (*gone)(void *ctx), void *ctx)
 	r->removed = true;
 	r->agent->p.hooks->removed(r);
 	catch_up_close(r);
+	fitness_stop(r);
 	r->gone = gone;
 	r->gone_ctx = ctx;
 	sched_timer_stop(&r->retry);
@@ -330,6 +333,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 		if (!is_pass(r)) {
 			agent_mark_overlaps(r);
 		}
+		fitness_open(r);
 		return KV_OK;
 	}
 	agent_close_lead(r, NULL);
@@ -373,6 +377,7 @@ static void run(struct agent_route *r)
 	survey_prepare(&r->claims);
 	if (r->lead != NULL) {
 		agent_start_lead(r);
+		fitness_start(r);
 	} else {
 		route_start(r->route);
 	}

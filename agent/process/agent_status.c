@@ -1,6 +1,7 @@
 /* agent_status.c: the routes of an agent, and what each of them does. */
 #include "agent/process/agent_int.h"
 
+#include "agent/process/fitness.h"
 #include "agent/write/env.h"
 
 struct agent_route *agent_next(struct agent *a, struct agent_route *r)
@@ -153,6 +154,8 @@ static void fill_status(const struct agent_route *r, struct route_status *out)
 
 void agent_status(const struct agent_route *r, struct route_status *out)
 {
+	struct route_health own = agent_standby_health(r);
+
 	fill_status(r, out);
 	for (enum survey_side side = 0; side < SURVEY_SIDES; side++) {
 		const struct roster *roster = survey_roster(&r->claims, side);
@@ -162,6 +165,9 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 			out->health =
 			    route_health(out, sched_wall(r->agent->p.sched));
 		}
+	}
+	if (own.level > out->health.level) {
+		out->health = own;
 	}
 }
 

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "agent/process/agent_int.h"
+#include "agent/process/fitness.h"
 #include "agent/read/change.h"
 #include "agent/rules/identity.h"
 #include "agent/upkeep/known.h"
@@ -275,7 +276,12 @@ static const char *find_obstacle(const struct catch_up *c)
 {
 	const struct state_summary *s = c->saved;
 	struct route_status st = {0};
+	const char *doubt =
+	    s == NULL ? NULL : fitness_doubt_stores(c->r, s->stores);
 
+	if (doubt != NULL) {
+		return doubt;
+	}
 	if (s == NULL || !s->checkpoint.complete) {
 		return "the leader has not finished comparing both stores";
 	}
@@ -312,12 +318,14 @@ static void saved_work(void *ctx)
 static void saved_done(void *ctx)
 {
 	struct catch_up *c = ctx;
+	const char *obstacle;
 
 	if (!goes_on(c, &c->err)) {
 		return;
 	}
-	if (find_obstacle(c) != NULL) {
-		end_round(c, find_obstacle(c));
+	obstacle = find_obstacle(c);
+	if (obstacle != NULL) {
+		end_round(c, obstacle);
 		return;
 	}
 	take_sample(c);

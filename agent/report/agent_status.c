@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "agent/cutover/old_store.h"
+#include "agent/process/fitness.h"
 #include "agent/report/report_int.h"
 
 /* Completes the object of a standby with what its journal has. */
@@ -36,6 +37,28 @@ static void add_leader(json_t *route, json_t *saved, bool failing)
 		(void)json_object_del(saved, "command");
 	}
 	(void)json_object_update_existing(route, saved);
+}
+
+/* What a standby has found against itself wins over a better health of the
+ * leader. */
+static void add_own_health(json_t *route, const struct agent_route *r)
+{
+	struct route_health own = agent_standby_health(r);
+	json_t *health = json_object_get(route, "health");
+	bool leader_is_worse =
+	    strcmp(json_text_of(health, "level"),
+		   health_level_name(HEALTH_NEEDS_PERSON)) == 0 &&
+	    own.level != HEALTH_NEEDS_PERSON;
+
+	if (own.level == HEALTH_FINE) {
+		return;
+	}
+	json_add_text(json_object_get(route, "ha"), "unfit", own.reason);
+	if (!leader_is_worse) {
+		json_add_text(health, "level", health_level_name(own.level));
+		json_add_text(health, "reason", own.reason);
+		json_add_uint(health, "since_ms", own.since_ms);
+	}
 }
 
 json_t *report_route(struct agent *a, const struct agent_route *r,
@@ -73,6 +96,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	if (saved != NULL && s.ha.role == AGENT_STANDBY) {
 		add_leader(route, saved, s.route.phase != ROUTE_STANDBY);
 	}
+	add_own_health(route, r);
 	return route;
 }
 

@@ -220,6 +220,7 @@ static void add_ha(json_t *object, const struct report_status *s)
 		    part, names[i],
 		    texts[i] == NULL || texts[i][0] == '\0' ? NULL : texts[i]);
 	}
+	json_add_text(part, "unfit", NULL); /* only a running agent knows */
 }
 
 static void add_health(json_t *object, const struct route_status *s)

@@ -4,7 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "agent/route/route.h"
+#include "agent/route/health.h"
 #include "store/base/roster.h"
 
 /* A larger lag is worth a look. */
@@ -47,6 +47,15 @@ static enum health_level by_age(uint64_t since_ms, uint64_t now_ms,
 	return since_ms != 0 && since_ms + limit_ms <= now_ms
 		   ? HEALTH_NEEDS_PERSON
 		   : HEALTH_DEGRADED;
+}
+
+enum health_level health_of_trouble(const struct kv_err *err, uint64_t since_ms,
+				    uint64_t now_ms)
+{
+	if (kv_status_class(err->status) == KV_CLASS_FATAL) {
+		return HEALTH_NEEDS_PERSON;
+	}
+	return by_age(since_ms, now_ms, PATIENCE_MS);
 }
 
 /* For "%" PRIu64 " key%s". */

@@ -24,6 +24,7 @@
 #include "agent/read/scout.h"
 #include "agent/route/history_check.h"
 #include "agent/route/plan.h"
+#include "agent/route/recognize.h"
 #include "agent/route/route.h"
 #include "agent/route/stage.h"
 #include "agent/upkeep/counters.h"
@@ -63,8 +64,7 @@ struct route_load {
 	bool has_moved_source;
 	bool may_be_backup; /* see sameness_may_be_backup */
 	char identity[2][STORE_IDENTITY_MAX];
-	struct state_row *sample;
-	size_t n_sample;
+	struct recognize_sample sample;
 
 	int64_t route;
 	struct state_checkpoint cp;
@@ -93,9 +93,7 @@ struct route_load {
 /* See route_recognize.c. */
 struct route_recognition {
 	struct scope_work work;
-	enum mark_side side; /* that is being read */
-	struct named read;
-	struct sameness_evidence evidence;
+	struct recognize store; /* that is being read */
 };
 
 /* See route_reconcile.c. */

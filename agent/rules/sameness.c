@@ -99,3 +99,11 @@ enum sameness sameness_judge(const struct sameness_evidence *e)
 	}
 	return is_same ? SAMENESS_SAME : SAMENESS_NEW;
 }
+
+bool sameness_is_proven(const struct sameness_evidence *e)
+{
+	bool has_proof =
+	    e->matches > 0 || (e->identity_is_unique && !e->is_folder);
+
+	return has_proof && sameness_judge(e) == SAMENESS_SAME;
+}

@@ -67,5 +67,8 @@ bool sameness_lacks_only_a_match(const struct sameness_evidence *e);
 bool sameness_may_be_backup(const struct sameness_evidence *e);
 /* SAMENESS_SAME or SAMENESS_NEW. */
 enum sameness sameness_judge(const struct sameness_evidence *e);
+/* Is it the same by more than a lack of evidence? An empty ledger fits any
+ * store, which is enough only to decide whether to keep that ledger. */
+bool sameness_is_proven(const struct sameness_evidence *e);
 
 #endif /* KV_SAMENESS_H */

@@ -1,0 +1,163 @@
+/* fitness.c: see fitness.h. */
+#include <stdio.h>
+
+#include "agent/process/fitness_int.h"
+#include "agent/route/health.h"
+
+bool finding_set(struct finding *f, const struct kv_err *err, struct sched *s)
+{
+	bool had_trouble = f->trouble.status != KV_OK;
+	bool has_trouble = err->status != KV_OK;
+
+	f->is_known = true;
+	f->trouble = *err;
+	if (had_trouble == has_trouble) {
+		return false;
+	}
+	f->since_ms = has_trouble ? sched_wall(s) : 0;
+	return true;
+}
+
+static bool is_checked(const struct agent_route *r)
+{
+	const struct agent_params *p = &r->agent->p;
+	bool runs_once = !p->follow || p->dry_run || r->pass.ended != NULL;
+
+	return r->conf.ha_ttl_ms != 0 && !r->cut && !p->idle && !runs_once;
+}
+
+/* ---- the findings ---- */
+
+static void add_finding(struct fitness *out, const struct finding *f)
+{
+	if (f->trouble.status == KV_OK) {
+		return;
+	}
+	out->is_known = true;
+	if (out->trouble.status == KV_OK || f->since_ms < out->since_ms) {
+		out->trouble = f->trouble;
+		out->since_ms = f->since_ms;
+	}
+}
+
+static void add_stores(struct fitness *out, const struct agent_route *r)
+{
+	const struct finding *f;
+
+	if (agent_role(r) == AGENT_LEADER) {
+		out->stores = FITNESS_STORES_SAME;
+		return;
+	}
+	if (r->fitness_judge == NULL) {
+		return;
+	}
+	f = fitness_judge_finding(r->fitness_judge);
+	if (f->trouble.status != KV_OK) {
+		out->stores = FITNESS_STORES_OTHER;
+		out->stores_reason = f->trouble.text;
+		out->stores_since_ms = f->since_ms;
+	} else if (f->is_known) {
+		out->stores = FITNESS_STORES_SAME;
+	}
+}
+
+static struct fitness fitness_of_unopened(const struct agent_route *r)
+{
+	uint64_t wall = sched_wall(r->agent->p.sched);
+	uint64_t age = sched_now(r->agent->p.sched) - r->added_ms;
+
+	return (struct fitness){.is_known = r->error.status != KV_OK,
+				.trouble = r->error,
+				.since_ms = wall - KV_MIN(age, wall)};
+}
+
+struct fitness agent_fitness(const struct agent_route *r)
+{
+	const struct finding *source, *disk;
+	struct fitness out = {0};
+
+	if (!is_checked(r)) {
+		return out;
+	}
+	if (r->fitness_tree == NULL) {
+		return fitness_of_unopened(r);
+	}
+	source = fitness_tree_finding(r->fitness_tree);
+	disk = fitness_disk_finding(r->agent);
+	out.is_known = source->is_known && disk->is_known;
+	add_finding(&out, source);
+	add_finding(&out, disk);
+	add_stores(&out, r);
+	(void)snprintf(out.source_identity, sizeof out.source_identity, "%s",
+		       fitness_tree_identity(r->fitness_tree));
+	return out;
+}
+
+struct route_health agent_standby_health(const struct agent_route *r)
+{
+	struct route_health h = {.level = HEALTH_FINE};
+	struct fitness f;
+
+	if (agent_role(r) != AGENT_STANDBY) {
+		return h;
+	}
+	f = agent_fitness(r);
+	if (f.trouble.status != KV_OK) {
+		(void)kv_wrap(&f.trouble, "this agent could not take over");
+		h.since_ms = f.since_ms;
+	} else if (f.stores == FITNESS_STORES_OTHER) {
+		(void)kv_fail(&f.trouble, KV_KEY_MODIFIED, "%s",
+			      f.stores_reason);
+		h.since_ms = f.stores_since_ms;
+	} else {
+		return h;
+	}
+	h.level = health_of_trouble(&f.trouble, h.since_ms,
+				    sched_wall(r->agent->p.sched));
+	memcpy(h.reason, f.trouble.text, sizeof h.reason);
+	return h;
+}
+
+const char *fitness_doubt_stores(struct agent_route *r, const char *stores)
+{
+	if (r->fitness_judge == NULL) {
+		return NULL;
+	}
+	return fitness_judge_doubt(r->fitness_judge, stores);
+}
+
+/* ---- the life of a route ---- */
+
+void fitness_open(struct agent_route *r)
+{
+	PRE(r->route != NULL && r->fitness_tree == NULL);
+	if (is_checked(r)) {
+		r->fitness_tree = fitness_tree_get(r);
+		fitness_disk_get(r->agent, r->conf.ha_ttl_ms);
+	}
+}
+
+void fitness_start(struct agent_route *r)
+{
+	if (r->fitness_tree != NULL && r->fitness_judge == NULL) {
+		r->fitness_judge = fitness_judge_open(r);
+	}
+}
+
+void fitness_stop(struct agent_route *r)
+{
+	if (r->fitness_judge != NULL) {
+		fitness_judge_close(r->fitness_judge);
+		r->fitness_judge = NULL;
+	}
+}
+
+void fitness_close(struct agent_route *r)
+{
+	PRE(r->fitness_judge == NULL);
+	if (r->fitness_tree != NULL) {
+		fitness_tree_put(r->fitness_tree);
+		fitness_disk_put(r->agent);
+		r->fitness_tree = NULL;
+	}
+}
