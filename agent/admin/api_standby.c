@@ -1,18 +1,22 @@
 /* api_standby.c: lets a standby report what the leader knows.
  *
  *   api_after_journals --> lead_read of each route that another agent leads
+ *     --> for a status: lag_proof_renew
  *     --> on the worker: report_leader --> the handler
  */
 #include "agent/admin/api.h"
 
 /* Less than `kvmirror status` and the page wait for the agent. */
 #define READ_MS 3000
+/* How often it looks whether the lags are proven. */
+#define TICK_MS 10
 
 struct journal_read {
 	struct lead_read q;
 	struct refresh *of;
 	char *name;
-	struct kv_err err; /* the result, if it came in time */
+	struct report_view
+	    view; /* `unread` is the result, if it came in time */
 };
 
 struct refresh {
@@ -21,12 +25,31 @@ struct refresh {
 	size_t n, pending;
 	bool closed;   /* later results are ignored */
 	bool answered; /* it is freed when no read is pending either */
-	struct sched_timer timer;
+	struct sched_timer timer, tick;
+	size_t proven; /* so many reads await no proof any more */
 	struct agent_job job;
 	uint64_t wall_ms;
 	json_t *leaders;
 	struct journal_read reads[];
 };
+
+static bool is_status(const struct refresh *f)
+{
+	return f->answer != api_list && f->answer != api_key;
+}
+
+static bool has_other_leader(const struct agent_route *r)
+{
+	return agent_lead(r) != NULL && agent_role(r) == AGENT_STANDBY;
+}
+
+/* NULL: the route is gone, or this agent leads it now. */
+static struct agent_route *route_of(const struct journal_read *one)
+{
+	struct agent_route *r = agent_find(one->of->call.api->agent, one->name);
+
+	return r != NULL && has_other_leader(r) ? r : NULL;
+}
 
 static void maybe_free(struct refresh *f)
 {
@@ -50,7 +73,7 @@ static void report_work(struct agent_job *job, struct state *st)
 
 		(void)json_object_set_new_nocheck(
 		    f->leaders, r->name,
-		    report_leader(st, r->name, f->wall_ms, &r->err));
+		    report_leader(st, r->name, f->wall_ms, &r->view));
 	}
 }
 
@@ -60,9 +83,9 @@ static void report_done(struct agent_job *job)
 	struct api_call *c = &f->call;
 
 	/* Unlike a status, a list cannot say that it may be out of date. */
-	if (f->reads[0].err.status != KV_OK &&
-	    (f->answer == api_list || f->answer == api_key)) {
-		api_error(c->q, 503, "%s", f->reads[0].err.text);
+	if (f->reads[0].view.unread.status != KV_OK && !is_status(f) &&
+	    strcmp(f->reads[0].name, c->route) == 0) {
+		api_error(c->q, 503, "%s", f->reads[0].view.unread.text);
 	} else {
 		c->api->process.leaders = f->leaders;
 		f->answer(c);
@@ -78,18 +101,41 @@ static void stop_waiting(struct sched_timer *timer)
 	struct agent *a = f->call.api->agent;
 
 	sched_timer_stop(timer);
+	sched_timer_stop(&f->tick);
 	f->closed = true;
 	f->wall_ms = sched_wall(agent_sched(a));
 	for (size_t i = 0; i < f->n; i++) {
-		if (f->reads[i].err.status != KV_OK) {
-			(void)kv_wrap(&f->reads[i].err,
+		struct report_view *view = &f->reads[i].view;
+		const struct agent_route *r = route_of(&f->reads[i]);
+
+		if (view->unread.status != KV_OK) {
+			(void)kv_wrap(&view->unread,
 				      "the journal cannot be read");
+		}
+		if (r != NULL) {
+			report_fill_view(r, view);
 		}
 	}
 	f->job = (struct agent_job){.work = report_work, .done = report_done};
 	if (!agent_state_job(a, &f->job)) {
 		report_done(&f->job);
 	}
+}
+
+static void await_proofs(struct sched_timer *tick)
+{
+	struct refresh *f = kv_container_of(tick, struct refresh, tick);
+
+	for (; f->proven < f->n; f->proven++) {
+		const struct agent_route *r = route_of(&f->reads[f->proven]);
+
+		if (is_status(f) && r != NULL && lag_proof_is_awaited(r)) {
+			sched_timer_start(agent_sched(f->call.api->agent), tick,
+					  TICK_MS);
+			return;
+		}
+	}
+	stop_waiting(&f->timer);
 }
 
 static void read_done(struct lead_read *q)
@@ -102,22 +148,28 @@ static void read_done(struct lead_read *q)
 		maybe_free(f);
 		return;
 	}
-	r->err = q->err;
+	r->view.unread = q->err;
+	if (is_status(f) && q->err.status == KV_OK && route_of(r) != NULL) {
+		lag_proof_renew(route_of(r));
+	}
 	if (f->pending == 0) {
-		stop_waiting(&f->timer);
+		await_proofs(&f->tick);
 	}
 }
 
-/* The next route of the request that this agent does not lead. */
+/* The next route of the request that another agent leads. For a route that was
+ * cut over, that is its way back. */
 static struct agent_route *next_standby(const struct api_call *c,
 					struct agent_route *r)
 {
+	if (c->route != NULL) {
+		r = r == NULL ? agent_find_running(c->api->agent, c->route)
+			      : NULL;
+		return r != NULL && has_other_leader(r) ? r : NULL;
+	}
 	do {
-		r = c->route == NULL ? agent_next(c->api->agent, r)
-		    : r == NULL	     ? agent_find(c->api->agent, c->route)
-				     : NULL;
-	} while (r != NULL &&
-		 (agent_lead(r) == NULL || agent_role(r) != AGENT_STANDBY));
+		r = agent_next(c->api->agent, r);
+	} while (r != NULL && !has_other_leader(r));
 	return r;
 }
 
@@ -146,9 +198,9 @@ void api_after_journals(struct api_call *c, void (*answer)(struct api_call *c))
 		    .q.done = read_done,
 		    .of = f,
 		    .name = kv_strdup(agent_conf(r)->name),
-		    .err = lead_status(agent_lead(r)).error};
-		if (one->err.status == KV_OK) {
-			(void)kv_fail(&one->err, KV_TIMED_OUT,
+		    .view.unread = lead_status(agent_lead(r)).error};
+		if (one->view.unread.status == KV_OK) {
+			(void)kv_fail(&one->view.unread, KV_TIMED_OUT,
 				      "the target has not delivered it within "
 				      "%d s",
 				      READ_MS / 1000);
@@ -157,6 +209,7 @@ void api_after_journals(struct api_call *c, void (*answer)(struct api_call *c))
 		}
 	}
 	f->timer.fire = stop_waiting;
+	f->tick.fire = await_proofs;
 	sched_timer_start(agent_sched(c->api->agent), &f->timer,
 			  f->pending > 0 ? READ_MS : 0);
 }

@@ -177,13 +177,19 @@ static void print_cutover(struct out *o, const json_t *r)
 	const json_t *command = json_object_get(r, "command");
 	char when[32];
 
-	if (strcmp(word(command, "name"), "cutover") == 0) {
-		out_text(o,
-			 "  a cutover is in progress since %s; to cancel it: "
-			 "kvmirror ctl cancel %s\n",
-			 time_text(number(command, "since_ms"), when),
-			 LONG_ROUTE_WORD(word(r, "name")));
+	if (strcmp(word(command, "name"), "cutover") != 0) {
+		return;
 	}
+	out_text(o, "  a cutover is in progress since %s",
+		 time_text(number(command, "since_ms"), when));
+	if (text(command, "agent") != NULL) {
+		out_text(o, " at agent %s; to cancel it, run there: ",
+			 text(command, "agent"));
+	} else {
+		out_text(o, "; to cancel it: ");
+	}
+	out_text(o, "kvmirror ctl cancel %s\n",
+		 LONG_ROUTE_WORD(word(r, "name")));
 }
 
 /* Which store is primary, if the route has ever switched. */

@@ -89,6 +89,9 @@ void lead_post(struct lead *l, const struct bulletin *b);
 bool lead_has_announced(const struct lead *l);
 /* At a standby, the leader's bulletin as of the last lead_read(). */
 const struct bulletin *lead_bulletin(const struct lead *l);
+/* NULL, unless that read has kept the state file, as the journal is missing or
+ * older. Then the phase that `head` shows, or "". */
+const char *lead_unloaded_phase(const struct lead *l);
 
 struct lead_read {
 	void (*done)(struct lead_read *q); /* [in] called once, later */

@@ -78,6 +78,8 @@ struct lead {
 	struct slice head_keys[HEAD_KEYS];
 	struct store_scan head;
 	struct store_version head_read; /* when the journal was last read */
+	char head_phase[BULLETIN_WORD];
+	bool has_kept_file; /* the last read has not loaded the journal */
 	struct reader reader;
 	uint64_t reads_done;
 	struct kv_err read_err;

@@ -81,10 +81,13 @@ static uint64_t note_head(struct lead *l, const struct store_pair *pair)
 	json_t *head =
 	    json_loadb((const char *)pair->value.p, pair->value.n, 0, NULL);
 	const char *name = json_string_value(json_object_get(head, "leader"));
+	const char *phase = json_string_value(json_object_get(head, "phase"));
 	json_int_t term = json_integer_value(json_object_get(head, "term"));
 
 	(void)snprintf(l->leader, sizeof l->leader, "%s",
 		       name == NULL ? "" : name);
+	(void)snprintf(l->head_phase, sizeof l->head_phase, "%s",
+		       phase == NULL ? "" : phase);
 	json_decref(head);
 	l->head_read = pair->version;
 	return (uint64_t)term;
@@ -153,8 +156,16 @@ static void cancel_read(void *ctx)
 	reader_cancel(&l->reader);
 }
 
+const char *lead_unloaded_phase(const struct lead *l)
+{
+	return l->has_kept_file ? l->head_phase : NULL;
+}
+
 static enum task conclude_read(struct lead *l)
 {
+	if (l->reader.err.status == KV_OK) {
+		l->has_kept_file = !l->reader.found.loaded;
+	}
 	end_read(l, &l->reader.err);
 	return NO_TASK;
 }

@@ -6,6 +6,7 @@
  *              --> after the last one: worker_close --> state_close
  */
 #include "agent/process/agent_int.h"
+#include "agent/process/lag_proof.h"
 #include "state/summary.h"
 
 #include <signal.h>
@@ -38,6 +39,7 @@ void agent_maybe_finish(struct agent *a)
 	a->worker_closing = true;
 	state_watch_stop(&a->state_watch);
 	turns_clear(&a->turns);
+	turns_clear(&a->proofs);
 	worker_close(a->worker, worker_closed_cb, a);
 }
 
@@ -214,6 +216,7 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	list_init(&a->fitness_logins);
 	usage_init(&a->usage, has_file ? p->state_path : NULL, p->sched);
 	turns_init(&a->turns, p->sched, RECONCILES_MAX);
+	turns_init(&a->proofs, p->sched, LAG_PROOFS_MAX);
 	*out = a;
 	return KV_OK;
 }

@@ -170,7 +170,14 @@ void agent_free(struct agent *a);
 struct agent_route *agent_next(struct agent *a, struct agent_route *r);
 /* The route with that name, as the configuration has it now; NULL: none. */
 struct agent_route *agent_find(struct agent *a, const char *name);
+/* The direction of that route that is not cut, if there is one. `name` may be
+ * NULL. */
+struct agent_route *agent_find_running(struct agent *a, const char *name);
+/* Is it the way back of a route that was cut over? */
+bool agent_is_way_back(struct agent *a, const char *name);
 
+/* How long ago the route was added. */
+uint64_t agent_age_ms(const struct agent_route *r);
 const struct conf_route *agent_conf(const struct agent_route *r);
 /* The URI of its source or target, without secrets. */
 enum agent_side { AGENT_SOURCE, AGENT_TARGET };

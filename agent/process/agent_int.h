@@ -63,6 +63,7 @@ struct agent_route {
 	/* Each may be NULL; see fitness.h. */
 	struct fitness_tree *fitness_tree;
 	struct fitness_judge *fitness_judge;
+	struct lag_prover *lag_prover; /* or NULL */
 	bool reconciles; /* it gets this `order` when it has the lead */
 	struct route_command order;
 	struct kv_err error;
@@ -113,7 +114,8 @@ struct agent {
 	struct kv_err state_err; /* see agent_state_lost */
 	struct replaced_place saves;
 	struct prune prune;
-	struct turns turns; /* routes that may reconcile at once */
+	struct turns turns;  /* routes that may reconcile at once */
+	struct turns proofs; /* see lag_proof.h */
 	struct sources sources;
 	struct usage usage;
 	struct usage_disk first_disk;	 /* read on the worker, by agent_load */
@@ -197,8 +199,6 @@ struct agent_route *agent_way_back(const struct agent_route *r);
 /* The record as a mark. */
 struct mark agent_row_mark(const struct state_cut *row);
 struct mark agent_cut_mark(const struct agent_cut *cut);
-/* Is it the way back of a route that was cut over? */
-bool agent_is_way_back(struct agent *a, const char *name);
 /* ROUTE for such a ROUTE-back; otherwise `name`. */
 const char *agent_base_name(struct agent *a, const char *name);
 /* KV_DENIED: the configuration says that the route was cut over, and the state
@@ -242,9 +242,6 @@ void agent_close_lead(struct agent_route *r, void (*closed)(void *r));
 
 /* Brings a leader's bulletin up to date. `st` is the route's status. */
 void agent_post_bulletin(struct agent_route *r, const struct route_status *st);
-/* The direction of a route that is not cut, if there is one. `name` may be
- * NULL. */
-struct agent_route *agent_find_running(struct agent *a, const char *name);
 /* Call this when a command that switches the route may have begun or ended. */
 void agent_announce(struct agent *a, const char *name);
 

@@ -28,6 +28,11 @@ struct agent_route *agent_find(struct agent *a, const char *name)
 	return NULL;
 }
 
+uint64_t agent_age_ms(const struct agent_route *r)
+{
+	return sched_now(r->agent->p.sched) - r->added_ms;
+}
+
 const struct conf_route *agent_conf(const struct agent_route *r)
 {
 	return &r->conf;
@@ -93,7 +98,7 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 		out->phase_since_ms = out->outage.since_ms;
 		out->error = lead.error;
 	} else if (lead.role == LEAD_STANDBY) {
-		uint64_t age = sched_now(r->agent->p.sched) - r->added_ms;
+		uint64_t age = agent_age_ms(r);
 
 		*out = (struct route_status){.name = out->name,
 					     .phase = ROUTE_STANDBY,
@@ -142,11 +147,11 @@ static void fill_status(const struct agent_route *r, struct route_status *out)
 		out->health = route_health(out, wall);
 		return;
 	}
-	*out = (struct route_status){
-	    .name = r->conf.name,
-	    .phase = r->refused ? ROUTE_FAILED : ROUTE_BACKOFF,
-	    .lag_ms = sched_now(r->agent->p.sched) - r->added_ms,
-	    .error = r->error};
+	*out = (struct route_status){.name = r->conf.name,
+				     .phase = r->refused ? ROUTE_FAILED
+							 : ROUTE_BACKOFF,
+				     .lag_ms = agent_age_ms(r),
+				     .error = r->error};
 	out->phase_since_ms = wall - KV_MIN(out->lag_ms, wall);
 	route_orders_status(&r->orders, wall, out);
 	out->health = route_health(out, wall);

@@ -12,6 +12,8 @@
 #include "agent/upkeep/target_sample.h"
 
 #define PAUSE_MS 300 /* between two rounds, at least */
+/* A status in the journal that is younger is proof enough for a look. */
+#define RECENT_MS 2000
 
 struct catch_up {
 	struct agent_route *r; /* NULL: closed, and freed when it is idle */
@@ -23,6 +25,11 @@ struct catch_up {
 	uint64_t checkpoint;	  /* in the last round */
 	uint64_t next_ms;	  /* of the next round */
 	char why[KV_ERR_TEXT_MAX];
+	enum { FOUND_NOTHING, FOUND_WORK, FOUND_ERROR } found;
+	uint64_t looked_ms; /* as proven_ms, but perhaps without a sample */
+	uint64_t saved_ms, known_ms; /* see lag_proof */
+	bool is_look;		     /* this round; see catch_up_look */
+	void (*looked)(struct agent_route *r);
 
 	struct scope_work request;
 	struct lead_read read;
@@ -51,6 +58,7 @@ static void end_round(struct catch_up *c, const char *why)
 	uint64_t now = sched_now(c->scope.sched);
 
 	(void)snprintf(c->why, sizeof c->why, "%s", why);
+	c->found = FOUND_WORK;
 	/* Rounds that read a large tree get longer pauses. */
 	c->next_ms = now + KV_MAX(PAUSE_MS, now - c->now.asked_ms);
 	if (c->watch != NULL) {
@@ -64,17 +72,27 @@ static bool goes_on(struct catch_up *c, const struct kv_err *err)
 {
 	if (!c->scope.canceled && err->status != KV_OK) {
 		end_round(c, err->text);
+		c->found = FOUND_ERROR;
 	}
 	return !c->scope.canceled;
 }
 
 static const char behind[] = "the leader has not copied the latest changes";
 
+static void prove(struct catch_up *c, uint64_t when_ms)
+{
+	c->looked_ms = KV_MAX(c->looked_ms, when_ms);
+	if (!c->is_look) {
+		c->proven_ms = KV_MAX(c->proven_ms, when_ms);
+	}
+}
+
 static void caught_up(struct catch_up *c)
 {
-	c->proven_ms = c->now.asked_ms;
+	prove(c, c->now.asked_ms);
 	c->oldest.asked_ms = 0;
 	end_round(c, behind);
+	c->found = FOUND_NOTHING;
 }
 
 /* ---- the changes since the checkpoint ---- */
@@ -158,7 +176,7 @@ static void pull(struct catch_up *c)
 	if (store_watch_next(c->watch, &c->next) == KV_OK) {
 		scope_begin(&c->scope, &c->request, NULL, NULL);
 	} else {
-		end_round(c, c->next.err.text);
+		(void)goes_on(c, &c->next.err);
 	}
 }
 
@@ -194,12 +212,12 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 	}
 	/* A busy source is always ahead of the journal. */
 	if (c->oldest.asked_ms == 0 || c->oldest.index <= cp->index) {
-		c->proven_ms = KV_MAX(c->proven_ms, c->oldest.asked_ms);
+		prove(c, c->oldest.asked_ms);
 		c->oldest = c->now;
 	}
 	if (source->index == cp->index) {
 		caught_up(c);
-	} else if (rests && cp->index != 0) {
+	} else if ((rests || c->is_look) && cp->index != 0) {
 		watch(c);
 	} else {
 		end_round(c, behind);
@@ -215,6 +233,13 @@ static void index_cb(struct store_scan *scan)
 		compare(c, &scan->page->origin);
 	}
 	store_page_free(scan->page);
+}
+
+static void ask_index(struct catch_up *c)
+{
+	upkeep_ask_index(&c->upkeep, &c->request, c->r->source, &c->scan,
+			 index_cb, c);
+	(void)goes_on(c, &c->scan.err);
 }
 
 /* ---- the target ---- */
@@ -248,12 +273,10 @@ static void sample_done(void *ctx)
 			     "the leader has not compared them yet");
 		return;
 	}
-	upkeep_ask_index(&c->upkeep, &c->request, c->r->source, &c->scan,
-			 index_cb, c);
-	(void)goes_on(c, &c->scan.err);
+	ask_index(c);
 }
 
-static void take_sample(struct catch_up *c)
+static void fill_env(struct catch_up *c)
 {
 	const struct route_env *env = route_env_of(c->r->route);
 
@@ -261,6 +284,10 @@ static void take_sample(struct catch_up *c)
 	c->env.target = env->target;
 	c->env.pair.active = env->pair.active || env->pair.reverse != NULL;
 	c->env.shared.n_others = env->shared.n_others;
+}
+
+static void take_sample(struct catch_up *c)
+{
 	c->sample = (struct target_sample){.env = &c->env,
 					   .scope = &c->scope,
 					   .refresh = refresh,
@@ -315,6 +342,21 @@ static void saved_work(void *ctx)
 	}
 }
 
+static void note_status(struct catch_up *c)
+{
+	if (c->saved != NULL && c->saved->live.wall_ms != c->saved_ms) {
+		c->saved_ms = c->saved->live.wall_ms;
+		c->known_ms = sched_now(c->scope.sched);
+	}
+}
+
+static bool has_recent_status(const struct catch_up *c)
+{
+	uint64_t wall = sched_wall(c->scope.sched);
+
+	return c->saved_ms <= wall && wall - c->saved_ms < RECENT_MS;
+}
+
 static void saved_done(void *ctx)
 {
 	struct catch_up *c = ctx;
@@ -323,12 +365,21 @@ static void saved_done(void *ctx)
 	if (!goes_on(c, &c->err)) {
 		return;
 	}
+	note_status(c);
 	obstacle = find_obstacle(c);
 	if (obstacle != NULL) {
 		end_round(c, obstacle);
 		return;
 	}
-	take_sample(c);
+	fill_env(c);
+	if (!c->is_look) {
+		take_sample(c);
+	} else if (has_recent_status(c)) {
+		end_round(c, behind);
+		c->found = FOUND_NOTHING;
+	} else {
+		ask_index(c);
+	}
 }
 
 static void read_cb(struct lead_read *q)
@@ -344,10 +395,20 @@ static void read_cb(struct lead_read *q)
 
 /* ---- from outside ---- */
 
-static void maybe_free(struct sched_task *task)
+static bool is_idle(const struct catch_up *c)
+{
+	return c->scope.canceled && scope_is_empty(&c->scope);
+}
+
+static void step(struct sched_task *task)
 {
 	struct catch_up *c = kv_container_of(task, struct catch_up, task);
+	void (*looked)(struct agent_route * r) = c->looked;
 
+	if (c->r != NULL && looked != NULL && is_idle(c)) {
+		c->looked = NULL;
+		looked(c->r);
+	}
 	if (c->r == NULL && scope_is_empty(&c->scope)) {
 		known_clear(&c->known);
 		arena_free(&c->arena);
@@ -362,7 +423,7 @@ static struct catch_up *open_catch_up(struct agent_route *r)
 
 	c->r = r;
 	c->name = kv_strdup(r->conf.name);
-	c->task.run = maybe_free;
+	c->task.run = step;
 	c->env.conf = &r->conf;
 	c->env.state = r->agent->state;
 	c->env.worker = r->agent->worker;
@@ -374,6 +435,53 @@ static struct catch_up *open_catch_up(struct agent_route *r)
 	return c;
 }
 
+static void begin_round(struct catch_up *c, bool is_look, bool reads_journal)
+{
+	scope_reopen(&c->scope);
+	arena_reset(&c->arena);
+	c->is_look = is_look;
+	c->now.asked_ms = sched_now(c->scope.sched);
+	if (reads_journal) {
+		c->read = (struct lead_read){.done = read_cb};
+		scope_begin(&c->scope, &c->request, NULL, NULL);
+		lead_read(agent_lead(c->r), &c->read);
+	} else {
+		scope_submit(&c->scope, &c->job, c->env.worker, saved_work,
+			     saved_done, c);
+	}
+}
+
+void catch_up_look(struct agent_route *r, bool reads_journal,
+		   void (*done)(struct agent_route *r))
+{
+	if (r->catch_up == NULL) {
+		r->catch_up = open_catch_up(r);
+	}
+	r->catch_up->looked = done;
+	if (is_idle(r->catch_up)) {
+		begin_round(r->catch_up, true, reads_journal);
+	}
+}
+
+void catch_up_result(const struct agent_route *r, struct lag_proof *out)
+{
+	const struct catch_up *c = r->catch_up;
+	uint64_t now = sched_now(r->agent->p.sched);
+
+	*out = (struct lag_proof){0};
+	if (c == NULL) {
+		return;
+	}
+	out->is_proven = c->looked_ms != 0;
+	out->age_ms = now - c->looked_ms;
+	out->is_behind = c->found == FOUND_WORK;
+	if (c->found != FOUND_NOTHING) {
+		memcpy(out->why, c->why, sizeof out->why);
+	}
+	out->saved_ms = c->saved_ms;
+	out->known_for_ms = now - c->known_ms;
+}
+
 bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
 			const char **why)
 {
@@ -382,20 +490,15 @@ bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
 
 	r->catch_up = c;
 	*why = c->why[0] == '\0' ? "its journal is being read" : c->why;
-	if (c->proven_ms <= when_ms && now >= c->next_ms && c->scope.canceled &&
-	    scope_is_empty(&c->scope)) {
-		scope_reopen(&c->scope);
-		arena_reset(&c->arena);
-		c->now.asked_ms = now;
-		c->read = (struct lead_read){.done = read_cb};
-		scope_begin(&c->scope, &c->request, NULL, NULL);
-		lead_read(agent_lead(r), &c->read);
+	if (c->proven_ms <= when_ms && now >= c->next_ms && is_idle(c)) {
+		begin_round(c, false, true);
 	}
 	return c->proven_ms > when_ms;
 }
 
 void catch_up_close(struct agent_route *r)
 {
+	lag_proof_close(r);
 	if (r->catch_up != NULL) {
 		end_round(r->catch_up, "");
 		r->catch_up->r = NULL;

@@ -16,12 +16,19 @@
 #ifndef KV_CATCH_UP_H
 #define KV_CATCH_UP_H
 
-#include "agent/process/agent.h"
+#include "agent/process/lag_proof.h"
 
 /* As route_has_as_of, for a route that another agent leads. If the answer is
  * no, this begins a round, and *why has the result of the last one. */
 bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
 			const char **why);
+/* A round for `status` (lag_proof.h). It takes no sample, and asks no store if
+ * the journal has a recent status. `done` is called later, when this round or
+ * the one that is under way has ended, but not after catch_up_close(). */
+void catch_up_look(struct agent_route *r, bool reads_journal,
+		   void (*done)(struct agent_route *r));
+/* What the rounds so far have found. */
+void catch_up_result(const struct agent_route *r, struct lag_proof *out);
 /* Call this before the route starts or is closed. */
 void catch_up_close(struct agent_route *r);
 

@@ -1,9 +1,11 @@
 /* agent_status.c: the status of a running agent, from memory. */
 #include <limits.h>
+#include <stdio.h>
 #include <stdlib.h>
 #include <unistd.h>
 
 #include "agent/cutover/old_store.h"
+#include "agent/process/catch_up.h"
 #include "agent/process/fitness.h"
 #include "agent/report/report_int.h"
 
@@ -61,6 +63,45 @@ static void add_own_health(json_t *route, const struct agent_route *r)
 	}
 }
 
+void report_fill_view(const struct agent_route *r, struct report_view *view)
+{
+	const char *phase = lead_unloaded_phase(agent_lead(r));
+
+	view->is_unloaded = phase != NULL;
+	(void)snprintf(view->phase, sizeof view->phase, "%s",
+		       phase == NULL ? "" : phase);
+	view->bulletin = *lead_bulletin(agent_lead(r));
+	catch_up_result(r, &view->proof);
+	view->standby_for_ms = agent_age_ms(r);
+}
+
+/* A switch and the old store belong to ROUTE, also while it is ROUTE-back that
+ * has a leader. */
+static void add_bulletin(struct agent *a, const struct agent_route *r,
+			 const struct report_process *p,
+			 struct report_status *s)
+{
+	struct route_status *st = &s->route;
+	const struct agent_route *running = agent_find_running(a, st->name);
+	const char *name = running == NULL ? "" : agent_conf(running)->name;
+	const struct bulletin *b;
+
+	if (json_object_get(p->leaders, name) == NULL || agent_leads(running) ||
+	    agent_lead(running) == NULL || agent_is_way_back(a, st->name)) {
+		return;
+	}
+	b = lead_bulletin(agent_lead(running));
+	if (bulletin_has_command(b)) {
+		st->command = b->command;
+		st->command_since_ms = b->command_since_ms;
+		s->command_agent = lead_status(agent_lead(running)).leader;
+	}
+	if (running != r) {
+		st->stray = b->stray;
+		st->health = route_health(st, sched_wall(agent_sched(a)));
+	}
+}
+
 json_t *report_route(struct agent *a, const struct agent_route *r,
 		     const struct report_process *p)
 {
@@ -84,9 +125,11 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	s.ha.leader = agent_leader(r);
 	s.ha.phase = s.ha.role == AGENT_LEADER ? s.phase : NULL;
 	s.primary = agent_primary(r, &primary) ? &primary : NULL;
+	add_bulletin(a, r, p, &s);
 	if (now != NULL) { /* `ctl cancel` ends this one first */
 		s.route.command = cutover_kind_name(now->order.kind);
 		s.route.command_since_ms = now->began_ms;
+		s.command_agent = NULL;
 	}
 	if (s.route.error.text[0] != '\0') {
 		agent_counts(r, &counts);

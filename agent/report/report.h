@@ -12,6 +12,7 @@
 #define KV_REPORT_H
 
 #include "agent/cutover/cutover.h"
+#include "agent/process/lag_proof.h"
 #include "agent/report/json.h"
 #include "state/summary.h"
 
@@ -56,6 +57,16 @@ json_t *report_cutover(struct agent *a, const char *name) KV_MUSTCHECK;
 
 /* ---- a state file, with or without an agent that runs on it ---- */
 
+/* What a running standby knows of a route's leader, beside its state file. */
+struct report_view {
+	struct kv_err unread; /* the error of lead_read() */
+	bool is_unloaded;     /* see lead_unloaded_phase(), which is `phase` */
+	char phase[BULLETIN_WORD];
+	struct bulletin bulletin;
+	struct lag_proof proof;
+	uint64_t standby_for_ms;
+};
+
 struct report_file {
 	const char *path;
 	struct state *state;
@@ -68,8 +79,8 @@ struct report_file {
 	size_t n;
 	struct state_cut *cuts; /* routes that were cut over */
 	size_t n_cuts;
-	const struct conf *conf;     /* NULL, or set by the caller */
-	const struct kv_err *unread; /* only for report_leader */
+	const struct conf *conf;	/* NULL, or set by the caller */
+	const struct report_view *view; /* only for report_leader */
 };
 
 /* Opens the file to read it. After an error nothing is open. Errors are those
@@ -87,10 +98,11 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 		 bool removed, json_t **out, struct kv_err *err) KV_MUSTCHECK;
 
 /* The same on the worker of a standby: the status that the leader has put into
- * the journal. `unread` is the error of lead_read(), and gets that of the state
- * file. */
+ * the journal. view->unread gets an error of the state file. */
 json_t *report_leader(struct state *st, const char *name, uint64_t now_ms,
-		      struct kv_err *unread) KV_MUSTCHECK;
+		      struct report_view *view) KV_MUSTCHECK;
+/* Fills in all of `view` but `unread`, on the loop of a standby. */
+void report_fill_view(const struct agent_route *r, struct report_view *view);
 /* Is the file's agent a standby for any route, or unable to run one? */
 bool report_has_idle_route(struct report_file *f);
 

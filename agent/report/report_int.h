@@ -18,6 +18,7 @@ struct report_status {
 	const char *whole_target;    /* with its options, if they are known */
 	uint64_t error_ms;	     /* 0: not known */
 	uint64_t updated_ms;
+	const char *command_agent; /* runs route.command; NULL: this one */
 	const char *state;
 	const struct conf_route *limits;	  /* NULL: not known */
 	const struct primary_status *primary;	  /* NULL: it never switched */
@@ -33,5 +34,13 @@ struct report_status {
 const char *report_difference_kind(enum state_difference_kind kind);
 
 json_t *status_json(const struct report_status *s);
+
+/* Judges a status that comes from a state file. */
+struct route_health report_health(const struct report_status *s,
+				  uint64_t now_ms);
+/* Turns the leader's status, of which `saved` is a part, into a standby's. It
+ * then borrows from both arguments. */
+void report_as_standby(struct report_status *s, const struct state_live *saved,
+		       const struct report_view *v, uint64_t now_ms);
 
 #endif /* KV_REPORT_INT_H */

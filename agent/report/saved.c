@@ -160,17 +160,11 @@ static int load_trouble(struct report_file *f, struct state_summary *r,
 	return status;
 }
 
-/* Judges what the file has. A route that was taken out of the configuration is
- * not expected to work. */
-static struct route_health health_of(const struct report_file *f,
-				     const struct report_status *s,
-				     bool removed)
+struct route_health report_health(const struct report_status *s,
+				  uint64_t now_ms)
 {
 	struct route_status st = s->route;
 
-	if (removed) {
-		return (struct route_health){.since_ms = s->updated_ms};
-	}
 	for (enum route_phase p = ROUTE_INIT; p <= ROUTE_DONE; p++) {
 		if (strcmp(s->phase, route_phase_name(p)) == 0) {
 			st.phase = p;
@@ -179,28 +173,12 @@ static struct route_health health_of(const struct report_file *f,
 	if (st.phase_since_ms == 0) {
 		st.phase_since_ms = s->updated_ms;
 	}
-	return route_health(&st, f->opened_ms);
+	return route_health(&st, now_ms);
 }
 
-/* The status is the leader's, and out of date if the journal is `unread`. */
-static void show_as_standby(struct report_status *s, const char *phase,
-			    const struct kv_err *unread, uint64_t now_ms)
-{
-	struct route_health *h = &s->route.health;
-
-	s->phase = route_phase_name(ROUTE_STANDBY);
-	s->ha.role = AGENT_STANDBY;
-	s->ha.phase = phase;
-	if (unread == NULL || unread->status == KV_OK) {
-		return;
-	}
-	s->ha.error = unread->text;
-	if (h->level == HEALTH_FINE) {
-		*h = (struct route_health){.level = HEALTH_DEGRADED,
-					   .since_ms = now_ms};
-		memcpy(h->reason, unread->text, sizeof h->reason);
-	}
-}
+/* What is known of the leader without asking the standby that has the file. */
+static const struct report_view file_view = {
+    .proof.why = "a standby's state file cannot tell; ask a running agent"};
 
 /* NULL: the configuration is not known, or does not have the route. */
 static const char *configured_target(const struct report_file *f,
@@ -226,7 +204,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	struct report_status s = {0};
 	struct route_status *st = &s.route;
 	char *source, *target;
-	bool standby = f->unread != NULL;
+	bool standby = f->view != NULL;
 	int status = KV_OK;
 
 	*out = NULL;
@@ -270,9 +248,14 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	s.source = source;
 	s.target = target;
 	s.whole_target = configured_target(f, r);
-	st->health = health_of(f, &s, removed);
-	if (standby && cut->cut_ms == 0) {
-		show_as_standby(&s, now.live.phase, f->unread, f->opened_ms);
+	if (removed) { /* it is not expected to work */
+		st->health.since_ms = s.updated_ms;
+	} else if (standby && cut->cut_ms == 0) {
+		report_as_standby(&s, &now.live,
+				  f->view != NULL ? f->view : &file_view,
+				  f->opened_ms);
+	} else {
+		st->health = report_health(&s, f->opened_ms);
 	}
 	*out = status_json(&s);
 	kv_free(source);
@@ -281,10 +264,10 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 }
 
 json_t *report_leader(struct state *st, const char *name, uint64_t now_ms,
-		      struct kv_err *unread)
+		      struct report_view *view)
 {
 	struct report_file f = {
-	    .state = st, .in_use = true, .opened_ms = now_ms, .unread = unread};
+	    .state = st, .in_use = true, .opened_ms = now_ms, .view = view};
 	struct state_summary none = {.name = (char *)name}, *r = NULL;
 	struct kv_err err = {0};
 	json_t *object = NULL;
@@ -292,10 +275,11 @@ json_t *report_leader(struct state *st, const char *name, uint64_t now_ms,
 	if (state_summary_of(st, name, &f.arena, &r, &err) != KV_OK ||
 	    report_saved(&f, r == NULL ? &none : r, false, &object, &err) !=
 		KV_OK) {
-		struct report_status s = {.route.name = name};
+		struct report_status s = {
+		    .route = {.name = name, .seeded = true}, .phase = ""};
 
-		*unread = err;
-		show_as_standby(&s, NULL, unread, now_ms);
+		view->unread = err;
+		report_as_standby(&s, &none.live, view, now_ms);
 		object = status_json(&s);
 	}
 	arena_free(&f.arena);

@@ -80,7 +80,8 @@ static void add_doubt(json_t *object, const struct state_doubt *d)
 	add_number(part, "deletes", d->deletes);
 }
 
-static void add_orders(json_t *object, const struct route_status *s)
+static void add_orders(json_t *object, const struct route_status *s,
+		       const char *agent)
 {
 	json_t *part;
 
@@ -95,6 +96,7 @@ static void add_orders(json_t *object, const struct route_status *s)
 		part = json_add_object(object, "command");
 		json_add_text(part, "name", s->command);
 		add_number(part, "since_ms", s->command_since_ms);
+		json_add_text(part, "agent", agent);
 	} else {
 		json_add_text(object, "command", NULL);
 	}
@@ -340,7 +342,7 @@ json_t *status_json(const struct report_status *s)
 	add_number(object, "intents", r->intents);
 	add_number(object, "updated_ms", s->updated_ms);
 	json_add_text(object, "state", s->state);
-	add_orders(object, r);
+	add_orders(object, r, s->command_agent);
 	add_limits(object, s->limits);
 	add_progress(object, &r->progress);
 	add_verify(object, &r->verify);

@@ -131,6 +131,7 @@ await 20 grep -q '^freeze' typed.log
 refuse "a dry run" 1 at $S cutover r --dry-run
 says "busy with the command 'cutover' at agent $(field $L r ha.leader)"
 refuse "verify" 3 at $S ctl verify r
+equal "its status" "$(field $L r ha.leader)" "$(field $S r command.agent)"
 check "it still leads" is $L r FOLLOWING
 check "pause" at $S ctl pause r
 refuse "the cutover" 1 proc_wait typed

@@ -91,8 +91,11 @@ static void set_words(struct process *p, char *line)
 		add_word(p, word);
 	}
 	PRE(p->argc > 1);
-	/* With -c, `status` would read the state file instead. */
-	if (strcmp(p->argv[1], "status") == 0) {
+	/* With -c, `status` reads the state file instead of asking the agent.
+	 */
+	if (strcmp(p->argv[p->argc - 1], "-c") == 0) {
+		add_word(p, p->machine->conf_path);
+	} else if (strcmp(p->argv[1], "status") == 0) {
 		(void)snprintf(url, sizeof url, "unix:%s",
 			       p->machine->socket_path);
 		add_word(p, "--admin");

@@ -124,7 +124,8 @@ static inline uint64_t site_now(const struct site *s)
 }
 
 /* Starts `kvmirror` with these words, which blanks separate. It adds the option
- * that selects the machine's configuration or agent. */
+ * that selects the machine's configuration or agent. `status ... -c` reads the
+ * state file. */
 struct process *site_spawn(struct machine *m, const char *fmt, ...)
     KV_PRINTF(2, 3);
 

@@ -101,6 +101,10 @@ static void check_view(struct node *n, const struct tree *t,
 	      n->machine->name, t->name, v->phase,
 	      w->site.worlds[v->primary].name, (int)v->way,
 	      v->is_fine ? "fine" : "not fine: ", v->trouble);
+	if (strcmp(v->phase, "CLOSED") == 0 && (v->is_fine || is_settled(w))) {
+		walk_fail(w, 4, "status on %s shows a former leader of %s",
+			  n->machine->name, t->name);
+	}
 	if (!is_settled(w) || t->is_undecided || t->is_waived) {
 		return;
 	}
