@@ -10,6 +10,7 @@
 #include <stdio.h>
 
 #include "agent/process/agent_int.h"
+#include "agent/process/fitness.h"
 #include "agent/route/fingerprint.h"
 #include "state/summary.h"
 #include "store/base/log.h"
@@ -152,6 +153,19 @@ static int open_marks(struct marks *m, enum mark_side side, struct kv_err *err)
 	return status;
 }
 
+static const struct store *find_alias(const struct marks *m,
+				      enum mark_side side)
+{
+	struct agent *a = kv_container_of(m, struct agent_marks, marks)->agent;
+	const struct agent_route *r = agent_find_running(a, m->route);
+
+	if (r == NULL || r->source == NULL ||
+	    !store_same_tree(r->source, m->tree[side])) {
+		return NULL;
+	}
+	return fitness_source_alias(r);
+}
+
 void agent_marks_init(struct agent_marks *at, struct agent *a,
 		      const struct conf_route *conf, const struct store *source,
 		      const struct store *target)
@@ -164,7 +178,8 @@ void agent_marks_init(struct agent_marks *at, struct agent *a,
 		      .sched = a->p.sched,
 		      .polls = &a->mark_polls,
 		      .tree = {source, target},
-		      .open = open_marks}};
+		      .open = open_marks,
+		      .find_alias = find_alias}};
 }
 
 void agent_marks_close(struct agent_marks *at)

@@ -118,6 +118,14 @@ struct route_health agent_standby_health(const struct agent_route *r)
 	return h;
 }
 
+const struct store *fitness_source_alias(const struct agent_route *r)
+{
+	if (r->fitness_judge == NULL) {
+		return NULL;
+	}
+	return fitness_judge_alias(r->fitness_judge);
+}
+
 const char *fitness_doubt_stores(struct agent_route *r, const char *stores)
 {
 	if (r->fitness_judge == NULL) {

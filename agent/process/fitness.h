@@ -43,13 +43,17 @@ struct fitness agent_fitness(const struct agent_route *r);
  * standby. */
 struct route_health agent_standby_health(const struct agent_route *r);
 
+/* The source at the address that a journal has named, if that is another one
+ * and the agent has recognized the store; otherwise NULL. It is not open. */
+const struct store *fitness_source_alias(const struct agent_route *r);
+
 /* ---- for the life of a route ---- */
 
 /* Joins the checks that routes share. The route must be open. */
 void fitness_open(struct agent_route *r);
 /* Begins to compare the stores. */
 void fitness_start(struct agent_route *r);
-/* Ends that; call it before the route or its lead is closed. */
+/* Ends the comparison; call it before the route or its lead is closed. */
 void fitness_stop(struct agent_route *r);
 /* Call this just before the source is given back. A route that has replaced
  * this one by then keeps the results of the shared checks. */

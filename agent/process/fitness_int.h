@@ -38,6 +38,8 @@ struct fitness_judge *fitness_judge_open(struct agent_route *r) KV_MUSTCHECK;
 void fitness_judge_close(struct fitness_judge *j);
 /* Trouble means FITNESS_STORES_OTHER. */
 const struct finding *fitness_judge_finding(const struct fitness_judge *j);
+/* See fitness_source_alias(). */
+const struct store *fitness_judge_alias(const struct fitness_judge *j);
 /* See fitness_doubt_stores(). */
 const char *fitness_judge_doubt(struct fitness_judge *j, const char *stores);
 

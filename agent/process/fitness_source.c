@@ -87,24 +87,37 @@ static void note(struct fitness_tree *t, struct finding *f,
 	}
 }
 
+static struct kv_err error_of(const struct store_scan *scan)
+{
+	struct kv_err err = scan->err;
+
+	if (err.status == KV_OK && scan->keys != NULL && scan->page->n > 0 &&
+	    scan->page->pairs[0].unreadable) {
+		(void)kv_fail(
+		    &err, KV_DENIED,
+		    "its prefix may not be read; check the login and the ACL");
+	}
+	return err;
+}
+
 static void take_result(const struct probe *p)
 {
 	struct fitness_tree *t = p->tree;
 	struct login *l = t->login;
-	const struct kv_err *err = &p->scan.err;
+	struct kv_err err = error_of(&p->scan);
 	bool is_overtaken = p->number < l->answered;
 
 	l->answered = KV_MAX(l->answered, p->number);
-	if (is_about_servers(err)) {
+	if (is_about_servers(&err)) {
 		if (!is_overtaken) {
-			note(t, &l->finding, err);
+			note(t, &l->finding, &err);
 		}
 		return;
 	}
 	l->unanswered_ticks = 0;
 	note(t, &l->finding, &(struct kv_err){0});
-	note(t, &t->finding, err);
-	if (err->status == KV_OK) {
+	note(t, &t->finding, &err);
+	if (err.status == KV_OK) {
 		memcpy(t->identity, p->scan.page->origin.identity,
 		       sizeof t->identity);
 	}
@@ -144,6 +157,21 @@ static void probe_cb(struct store_scan *scan)
 	kv_free(p);
 }
 
+/* Reading the index is enough, except in a tree of nodes: ZooKeeper checks no
+ * ACL for that. */
+static struct store_scan cheapest_read(const struct store *st)
+{
+	static const struct slice root = {(const uint8_t *)STORE_PREFIX_KEY,
+					  sizeof STORE_PREFIX_KEY - 1};
+
+	if (store_capabilities(st)->hierarchical &&
+	    store_uri(st)->prefix_n > 0) {
+		return (struct store_scan){.keys = &root, .n_keys = 1};
+	}
+	return (struct store_scan){
+	    .names_only = true, .limit = 1, .origin_only = true};
+}
+
 static void probe(struct fitness_tree *t)
 {
 	struct login *l = t->login;
@@ -152,13 +180,10 @@ static void probe(struct fitness_tree *t)
 	t->probed_ms = sched_now(l->sched);
 	list_remove(&t->link);
 	list_push_back(&l->trees, &t->link);
-	*p = (struct probe){.tree = t,
-			    .number = ++l->sent,
-			    .scan = {.names_only = true,
-				     .limit = 1,
-				     .origin_only = true,
-				     .cb = probe_cb,
-				     .data = p}};
+	*p = (struct probe){
+	    .tree = t, .number = ++l->sent, .scan = cheapest_read(t->store)};
+	p->scan.cb = probe_cb;
+	p->scan.data = p;
 	if (store_scan(t->store, &p->scan) != KV_OK) {
 		take_result(p);
 		kv_free(p);

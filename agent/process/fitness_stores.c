@@ -32,7 +32,8 @@ struct fitness_judge {
 	 * NULL before the first look. */
 	char *theirs;
 	struct finding finding;
-	uint64_t reads;	   /* lead_status.reads at the last look */
+	struct store *alias; /* the last source that was recognized, or NULL */
+	uint64_t reads;	     /* lead_status.reads at the last look */
 	uint64_t retry_ms; /* when to look again even without a newer ledger */
 
 	/* Of one round. */
@@ -103,6 +104,19 @@ static void conclude_other_source(struct fitness_judge *j, const char *why)
 
 /* ---- the source ---- */
 
+static void note_alias(struct fitness_judge *j)
+{
+	char *uri = fingerprint_uri(j->theirs, "source");
+	struct kv_err err = {0};
+	struct store *alias;
+
+	if (store_name(j->r->agent->p.registry, uri, &alias, &err) == KV_OK) {
+		store_forget(j->alias);
+		j->alias = alias;
+	}
+	kv_free(uri);
+}
+
 static void recognized_cb(struct recognize *x)
 {
 	struct fitness_judge *j =
@@ -114,6 +128,7 @@ static void recognized_cb(struct recognize *x)
 	if (x->err.status != KV_OK) {
 		conclude_other_source(j, x->err.text);
 	} else if (sameness_is_proven(&x->evidence)) {
+		note_alias(j);
 		conclude_same(j);
 	} else if (x->evidence.asked == 0) {
 		conclude_other_source(j, "no key has been copied to tell by");
@@ -286,6 +301,7 @@ static void maybe_free(struct sched_task *task)
 
 	if (j->r == NULL && scope_is_empty(&j->scope)) {
 		arena_free(&j->arena);
+		store_forget(j->alias);
 		kv_free(j->name);
 		kv_free(j->ours);
 		kv_free(j->theirs);
@@ -320,6 +336,11 @@ void fitness_judge_close(struct fitness_judge *j)
 const struct finding *fitness_judge_finding(const struct fitness_judge *j)
 {
 	return &j->finding;
+}
+
+const struct store *fitness_judge_alias(const struct fitness_judge *j)
+{
+	return j->alias;
 }
 
 const char *fitness_judge_doubt(struct fitness_judge *j, const char *stores)

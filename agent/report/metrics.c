@@ -13,6 +13,7 @@
 #include "agent/report/metrics.h"
 
 #include "agent/cutover/old_store.h"
+#include "agent/process/fitness.h"
 #include "agent/report/metrics_int.h"
 #include "agent/survey/survey.h"
 
@@ -52,6 +53,7 @@ struct figures {
 	uint64_t saved;
 	uint64_t seeded;
 	uint64_t leader;
+	uint64_t fit;
 	uint64_t awaiting_rejoin;
 	uint64_t old_store_back;
 	uint64_t old_store_changed;
@@ -122,6 +124,7 @@ static const struct row rows[] = {
 	NEXT("phase=\"cut\"", phase[SHOWN_CUT]),
 	NEXT("phase=\"standby\"", phase[SHOWN_STANDBY]),
 	GAUGE("leader", "0 if the route needs a lock (ha) that this agent does not hold, otherwise 1.", leader),
+	GAUGE("fit", "0 if this agent (ha) has found that it could not do the route's work, otherwise 1.", fit),
 	FIRST("health", GAUGE, "1 for the route's current health, otherwise 0.",
 	      "level=\"fine\"", health[HEALTH_FINE]),
 	NEXT("level=\"degraded\"", health[HEALTH_DEGRADED]),
@@ -237,6 +240,7 @@ static enum shown_phase shown_phase(enum route_phase phase)
 static void fill(struct figures *f, const struct agent_route *r)
 {
 	const struct old_store_status *old = old_store_status(r);
+	struct fitness fitness = agent_fitness(r);
 	struct primary_status primary;
 	struct route_status st;
 
@@ -245,6 +249,8 @@ static void fill(struct figures *f, const struct agent_route *r)
 	f->phase[shown_phase(st.phase)] = 1;
 	f->health[st.health.level] = 1;
 	f->leader = agent_role(r) != AGENT_STANDBY;
+	f->fit = fitness.trouble.status == KV_OK &&
+		 fitness.stores != FITNESS_STORES_OTHER;
 	f->lag_ms = st.lag_ms;
 	f->source_index = st.source_index;
 	f->seen = st.seen;

@@ -167,6 +167,28 @@ char *mark_add_to_group(const char *group, const char *route,
 	return text;
 }
 
+/* After a switch, the old store itself has a notice for agents that reach it by
+ * another address. But after a failover it may be dead. */
+static const struct store *alias_for(const struct marks *m, enum mark_side old,
+				     enum mark_kind kind, enum mark_way way)
+{
+	if (m->find_alias == NULL || kind != MARK_PRIMARY ||
+	    way != MARK_WAITING) {
+		return NULL;
+	}
+	return m->find_alias(m, old);
+}
+
+static void add_servers(json_t *described, const struct store *alias)
+{
+	const struct uri *u = store_uri(alias);
+
+	for (size_t i = 0; u->path == NULL && i < u->n_endpoints; i++) {
+		json_array_append_new(json_object_get(described, "servers"),
+				      json_string(u->endpoints[i]));
+	}
+}
+
 char *mark_format(const struct marks *m, enum mark_side side,
 		  const struct mark *mark)
 {
@@ -182,8 +204,12 @@ char *mark_format(const struct marks *m, enum mark_side side,
 	    "index", (json_int_t)mark->index, "way_back",
 	    mark_way_name(mark->way), "by", valid_part(mark->by),
 	    other_member[mark->kind], from);
+	const struct store *alias = alias_for(m, old, mark->kind, mark->way);
 	char *text;
 
+	if (alias != NULL) {
+		add_servers(from, alias);
+	}
 	if (mark->way == MARK_PENDING) {
 		json_object_set_new(all, "first", json_string(mark->first));
 	}
@@ -441,11 +467,16 @@ static bool names_other_store(const struct reading *r)
 	 * one of them must not turn round the source's route to another. */
 	bool trusts_identity =
 	    r->kind == MARK_PRIMARY || r->side == MARK_TARGET;
+	const struct store *alias = alias_for(
+	    r->m, mark_other(r->side), r->kind, way_of(r->here, r->kind));
 
 	if (!is_same_kind_of_place(r->there, r->other)) {
 		return false;
 	}
 	if (trusts_identity && has_same(r->there, r->other, "identity")) {
+		return true;
+	}
+	if (alias != NULL && shares_address(r->there, r->other, alias)) {
 		return true;
 	}
 	return shares_address(r->there, r->other,

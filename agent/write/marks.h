@@ -39,6 +39,10 @@ struct marks {
 	 * called to set it. The owner closes them. */
 	struct store *store[2];
 	int (*open)(struct marks *m, enum mark_side side, struct kv_err *err);
+	/* May be NULL. Returns that tree at the address of another agent with
+	 * `ha`, if it is known to be the same store; otherwise NULL. */
+	const struct store *(*find_alias)(const struct marks *m,
+					  enum mark_side side);
 	/* The route is also cut while the source's mark says that the target
 	 * has yet to rejoin. */
 	bool awaits_rejoin;

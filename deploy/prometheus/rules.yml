@@ -33,6 +33,21 @@ groups:
             shows the error, or names the leader.
           runbook: deploy/docs/monitoring.md#kvmirrornoleader
 
+      # A source that is down for all agents has other alerts.
+      - alert: KvmirrorUnfit
+        expr: >-
+          kvmirror_route_fit == 0
+          and on(job, route) max by (job, route) (kvmirror_route_fit) == 1
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Agent {{ $labels.instance }} could not run route {{ $labels.route }}.
+          description: >-
+            It cannot read the source or write its state file, or it has other
+            stores than the leader. kvmirror status at that agent shows why.
+          runbook: deploy/docs/monitoring.md#kvmirrorunfit
+
       # Paused routes lag on purpose. Held and failed routes have their own
       # alerts.
       - alert: KvmirrorBehind

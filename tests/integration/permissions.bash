@@ -74,6 +74,18 @@ with_sync() {
 	check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET"
 }
 
+is_fit() { ctl "$1" status app --json | grep '"unfit":null' >/dev/null; }
+is_denied() { ctl "$1" status app --json | grep '"needs_person".*"unfit":"[^"]*: source: ' >/dev/null; }
+
+without_login() {
+	note "a standby without a login at the source"
+	mkdir c
+	sed "s|$T/b/|$T/c/|; s|source: \"[^\"]*\"|source: \"${SOURCE%%\?*}\"|" b/run.yaml >c/run.yaml
+	start c
+	await 20 is_denied c
+	proc_stop c || fail "c: exit code $? after SIGTERM"
+}
+
 with_ha() {
 	local agent
 
@@ -93,6 +105,8 @@ with_ha() {
 	await 20 has_role b app standby
 	is_mirrored_from old /app 4
 	check "wait at a standby" ctl b wait app
+	check "the standby could take over" is_fit b
+	without_login
 
 	note "a take-over"
 	proc_stop a || fail "a: exit code $? after SIGTERM"

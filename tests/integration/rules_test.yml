@@ -482,3 +482,24 @@ tests:
         exp_samples:
           - labels: ALERTS{alertname="KvmirrorNoLeader",alertstate="firing",job="k",route="app",severity="critical"}
             value: 1
+
+  # The source of cfg is down for both agents, and that of app only for b.
+  - name: an agent that could not run a route
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{job="k",instance="a"}
+        values: 1x10
+      - series: kvmirror_route_fit{job="k",instance="a",route="app"}
+        values: 1x10
+      - series: kvmirror_route_fit{job="k",instance="b",route="app"}
+        values: 0x10
+      - series: kvmirror_route_fit{job="k",instance="a",route="cfg"}
+        values: 0x10
+      - series: kvmirror_route_fit{job="k",instance="b",route="cfg"}
+        values: 0x10
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 6m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorUnfit",alertstate="firing",instance="b",job="k",route="app",severity="warning"}
+            value: 1

@@ -16,7 +16,7 @@ add_executable(walk walk_apps.c walk_check.c walk_command.c walk_faults.c walk_m
   walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site)
 foreach(call agent_open_pass decide_write mark_write_start marks_are_fresh rescue_add
-    route_command route_health route_open)
+    route_command route_health route_open sqlite3_step)
   target_link_options(walk PRIVATE -Wl,--wrap=${call})
 endforeach()
 

@@ -46,6 +46,7 @@ struct machine {
 	struct process *holder; /* has the state file open to write, or NULL */
 	struct listener *listener;		 /* the admin socket, or NULL */
 	uint64_t links_cut_until_ms[SIM_WORLDS]; /* by site_world */
+	uint64_t disk_full_until_ms;		 /* see walk_faults.c */
 	int64_t clock_ahead_ms; /* applies to processes that start later */
 };
 

@@ -22,7 +22,8 @@
  *      or in a saved file, unless a fault itself destroyed it.
  *   3. `status` names the primary that the operator was told, and exit codes
  *      are true.
- *   4. Health is not "fine" for long while the mirror lacks values.
+ *   4. Health is not "fine" for long while the mirror lacks values, or at
+ *      a standby that could not take over.
  *   5. With both stores up, documented commands lead back to a mirror that
  *      follows.
  *
@@ -49,6 +50,8 @@
 /* Counted over all seeds. X(name). */
 #define WALK_COUNT_MAP(X)     \
 	X(commands)           \
+	X(disks_filled)       \
+	X(standbys_checked)   \
 	X(commands_refused)   \
 	X(commands_failed)    \
 	X(commands_meanwhile) \
@@ -378,6 +381,7 @@ struct view {
 	bool is_fine;
 	/* Of the route that runs, which may be ROUTE-back. */
 	bool is_way_back, is_paused, is_standby;
+	bool is_unfit; /* a standby that could not take over */
 	/* It is held, as its target may be primary. `primary` is that store. */
 	bool is_in_doubt;
 	char phase[WALK_WORD];

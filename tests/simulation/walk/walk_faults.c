@@ -1,6 +1,7 @@
 /* walk_faults.c: what goes wrong with processes, links, stores, state files
  * and configurations. */
 #include <signal.h>
+#include <sqlite3.h>
 
 #include "walk.h"
 
@@ -86,7 +87,7 @@ static void hit_command(struct node *n)
 	}
 }
 
-/* ---- links ---- */
+/* ---- links and disks ---- */
 
 void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms)
 {
@@ -122,6 +123,31 @@ static void cut_link(struct node *n)
 	cut_link_until(n, side, walk_one_in(w, 5) ? SITE_FOREVER : draw_end(w));
 }
 
+/* Only with `ha`, whose agents check their disks. */
+static void fill_disk(struct node *n)
+{
+	if (n->w->has_ha && node_has_agent(n)) {
+		n->w->counts->disks_filled++;
+		n->machine->disk_full_until_ms = draw_end(n->w);
+		trace("%s: the disk is full until %llu ms", n->machine->name,
+		      (unsigned long long)n->machine->disk_full_until_ms);
+	}
+}
+
+int __real_sqlite3_step(sqlite3_stmt *statement);
+int __wrap_sqlite3_step(sqlite3_stmt *statement);
+int __wrap_sqlite3_step(sqlite3_stmt *statement)
+{
+	const struct process *p = site_current();
+
+	if (p != NULL && p == p->machine->holder &&
+	    site_now(p->machine->site) < p->machine->disk_full_until_ms &&
+	    !sqlite3_stmt_readonly(statement)) {
+		return SQLITE_FULL;
+	}
+	return __real_sqlite3_step(statement);
+}
+
 static void end_by_now(const struct walk *w, uint64_t *until_ms)
 {
 	*until_ms = KV_MIN(*until_ms, walk_now(w));
@@ -137,6 +163,9 @@ void faults_heal(struct walk *w)
 			end_by_now(
 			    w, &w->nodes[i].machine->links_cut_until_ms[side]);
 		}
+	}
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		end_by_now(w, &w->nodes[i].machine->disk_full_until_ms);
 	}
 	for (size_t i = 0; i < w->site.n_running; i++) {
 		end_by_now(w, &w->site.running[i]->frozen_until_ms);
@@ -411,6 +440,7 @@ static const struct fault faults[] = {
     {cut_link, 2, 5},	      {compact, 1, 1},	       {restore_store, 8, 2},
     {fault_lose_state, 3, 3}, {restore_state, 3, 3},   {move_store, 2, 0},
     {rename_route, 2, 1},     {change_settings, 2, 2}, {split_server, 4, 4},
+    {fill_disk, 2, 2},
 };
 
 static unsigned weight_of(const struct walk *w, const struct fault *f)

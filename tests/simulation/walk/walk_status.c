@@ -10,6 +10,9 @@
 #define LOOKS 4
 #define BETWEEN_LOOKS_MS 50000
 
+/* A standby notices within this time that it could not work: two `ttl`. */
+#define UNFIT_MS 20000
+
 #define ADVICE_MAX 8
 
 /* ---- status --json ---- */
@@ -45,6 +48,7 @@ static void read_running_route(const json_t *route, struct view *v)
 	bool is_standby = shows(route, "ha", "role", "standby");
 
 	v->is_standby = is_standby;
+	v->is_unfit = json_is_string(json_object_get(ha, "unfit"));
 	v->is_paused = json_is_object(json_object_get(route, "paused"));
 	v->is_in_doubt = shows(route, "doubt", "cause", "mark");
 	v->is_fine = v->is_fine && shows(route, "health", "level", "fine");
@@ -92,6 +96,38 @@ static bool copies_nothing(const struct view *v)
 	return v->way != WAY_RUNNING || v->is_paused || v->is_in_doubt;
 }
 
+/* Has it been unable to work since the last fault, and for long enough? */
+static bool is_disabled(const struct node *n, const struct view *v)
+{
+	const struct walk *w = n->w;
+	enum site_world source = v->is_way_back ? SITE_WEST : SITE_EAST;
+	uint64_t until_ms = KV_MAX(n->machine->links_cut_until_ms[source],
+				   n->machine->disk_full_until_ms);
+	uint64_t since_ms = KV_MAX(w->trouble_ms, n->agent->started_ms);
+
+	since_ms = KV_MAX(since_ms, n->agent->frozen_until_ms);
+	return until_ms > walk_now(w) && walk_now(w) > since_ms + UNFIT_MS;
+}
+
+static void check_standby(const struct node *n, const struct view *v)
+{
+	struct walk *w = n->w;
+
+	if (!v->is_standby || !node_has_agent(n)) {
+		return;
+	}
+	w->counts->standbys_checked++;
+	if (v->is_fine && is_disabled(n, v)) {
+		walk_fail(w, 4, "the standby on %s is fine, but could not work",
+			  n->machine->name);
+	}
+	if (v->is_unfit && is_settled(w) && !walk_has_new_address(w)) {
+		walk_fail(w, 4,
+			  "the standby on %s could work, but denies it: %s",
+			  n->machine->name, v->trouble);
+	}
+}
+
 static void check_view(struct node *n, const struct tree *t,
 		       const struct view *v)
 {
@@ -137,6 +173,7 @@ void status_look(struct node *n, struct view views[WALK_TREES])
 		    read_view(status, node_route_name(n, &w->trees[i], name));
 		if (views[i].is_known) {
 			check_view(n, &w->trees[i], &views[i]);
+			check_standby(n, &views[i]);
 		}
 	}
 	json_decref(status);

@@ -196,6 +196,9 @@ uint64_t walk_calm_since(const struct walk *w)
 			    w->nodes[i].machine->links_cut_until_ms[side]);
 		}
 	}
+	for (size_t i = 0; i < w->n_nodes; i++) {
+		since = KV_MAX(since, w->nodes[i].machine->disk_full_until_ms);
+	}
 	for (size_t i = 0; i < w->site.n_running; i++) {
 		since = KV_MAX(since, w->site.running[i]->frozen_until_ms);
 	}
