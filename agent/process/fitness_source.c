@@ -4,7 +4,9 @@
  *
  * At each tick, a login probes the tree whose turn it is. Silence and errors of
  * the network count for all its trees, and any other error only for that one.
- * While the servers answer, it also probes the trees that are due.
+ * While the servers answer, it also probes the trees that are due. A connection
+ * may break at any time, so an error of the network counts only if a probe that
+ * is sent after it fails, too.
  *
  * A probe that gets no answer is not canceled: its timeout is what makes a
  * backend try another server. */
@@ -34,7 +36,10 @@ struct login {
 	unsigned unanswered_ticks;
 	uint64_t sent;	   /* the number of the last probe */
 	uint64_t answered; /* the highest number of one that has ended */
-	bool has_news;	   /* since the last tick */
+	/* `sent` when the first of the latest errors came; 0: an answer came.
+	 */
+	uint64_t sent_at_error;
+	bool has_news; /* since the last tick */
 	struct finding finding;
 };
 
@@ -100,7 +105,23 @@ static struct kv_err error_of(const struct store_scan *scan)
 	return err;
 }
 
-static void take_result(const struct probe *p)
+/* True: it is the first one. */
+static bool take_network_error(const struct probe *p, const struct kv_err *err)
+{
+	struct login *l = p->tree->login;
+
+	if (l->sent_at_error == 0) {
+		l->sent_at_error = l->sent;
+		return true;
+	}
+	if (p->number > l->sent_at_error) {
+		note(p->tree, &l->finding, err);
+	}
+	return false;
+}
+
+/* True: try again at once. */
+static bool take_result(const struct probe *p)
 {
 	struct fitness_tree *t = p->tree;
 	struct login *l = t->login;
@@ -109,11 +130,9 @@ static void take_result(const struct probe *p)
 
 	l->answered = KV_MAX(l->answered, p->number);
 	if (is_about_servers(&err)) {
-		if (!is_overtaken) {
-			note(t, &l->finding, &err);
-		}
-		return;
+		return !is_overtaken && take_network_error(p, &err);
 	}
+	l->sent_at_error = 0;
 	l->unanswered_ticks = 0;
 	note(t, &l->finding, &(struct kv_err){0});
 	note(t, &t->finding, &err);
@@ -121,6 +140,7 @@ static void take_result(const struct probe *p)
 		memcpy(t->identity, p->scan.page->origin.identity,
 		       sizeof t->identity);
 	}
+	return false;
 }
 
 /* ---- probes ---- */
@@ -130,6 +150,7 @@ static bool is_reachable(const struct login *l)
 	return l->finding.is_known && l->finding.trouble.status == KV_OK;
 }
 
+static void probe(struct fitness_tree *t);
 static void probe_due_trees(struct login *l);
 
 static void forget_probe(struct probe *p)
@@ -144,13 +165,15 @@ static void probe_cb(struct store_scan *scan)
 	struct probe *p = scan->data;
 
 	if (p->tree != NULL) {
-		struct login *l = p->tree->login;
+		struct fitness_tree *t = p->tree;
+		bool tries_again = take_result(p);
 
-		take_result(p);
 		forget_probe(p);
-		/* What has changed for some trees may have for all. */
-		if (l->n_probes == 0 && l->has_news) {
-			probe_due_trees(l);
+		if (tries_again) {
+			probe(t);
+		} else if (t->login->n_probes == 0 && t->login->has_news) {
+			/* What has changed for some trees may have for all. */
+			probe_due_trees(t->login);
 		}
 	}
 	store_page_free(scan->page);
@@ -185,7 +208,7 @@ static void probe(struct fitness_tree *t)
 	p->scan.cb = probe_cb;
 	p->scan.data = p;
 	if (store_scan(t->store, &p->scan) != KV_OK) {
-		take_result(p);
+		(void)take_result(p); /* the next tick tries again */
 		kv_free(p);
 		return;
 	}

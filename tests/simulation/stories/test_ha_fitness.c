@@ -97,6 +97,19 @@ static void a_silent_source_counts_within_a_ttl(void **state KV_UNUSED)
 	}
 }
 
+static void one_lost_request_does_not_count(void **state KV_UNUSED)
+{
+	begin_both(HA APP);
+	/* From now on, only the standby asks the source. */
+	agent_on(host_a)->frozen_until_ms = story_now() + TTL_MS / 2;
+	pass_time(SECONDS / 10);
+	refuse(east, FAKE_READS, "/app", KV_NOT_REACHABLE);
+	AWAIT(refusals(east) > 0);
+	repair(east);
+	pass_time(SECONDS);
+	assert_false(shows(host_b, "status", "could not take over"));
+}
+
 static void a_full_disk_counts(void **state KV_UNUSED)
 {
 	begin_both(HA APP);
@@ -309,6 +322,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(a_silent_source_counts_within_a_ttl),
+	    STORY(one_lost_request_does_not_count),
 	    STORY(a_full_disk_counts),
 	    STORY(a_denied_tree_counts_only_for_its_route),
 	    STORY(a_worse_health_of_the_leader_hides_nothing),
