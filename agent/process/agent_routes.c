@@ -377,7 +377,7 @@ static void run(struct agent_route *r)
 	survey_prepare(&r->claims);
 	if (r->lead != NULL) {
 		agent_start_lead(r);
-		fitness_start(r);
+		fitness_start(r, agent_lead(r));
 	} else {
 		route_start(r->route);
 	}

@@ -4,26 +4,18 @@
 #include "agent/process/fitness_int.h"
 #include "agent/route/health.h"
 
-bool finding_set(struct finding *f, const struct kv_err *err, struct sched *s)
-{
-	bool had_trouble = f->trouble.status != KV_OK;
-	bool has_trouble = err->status != KV_OK;
-
-	f->is_known = true;
-	f->trouble = *err;
-	if (had_trouble == has_trouble) {
-		return false;
-	}
-	f->since_ms = has_trouble ? sched_wall(s) : 0;
-	return true;
-}
-
 static bool is_checked(const struct agent_route *r)
 {
 	const struct agent_params *p = &r->agent->p;
 	bool runs_once = !p->follow || p->dry_run || r->pass.ended != NULL;
 
 	return r->conf.ha_ttl_ms != 0 && !r->cut && !p->idle && !runs_once;
+}
+
+static bool leads(const struct agent_route *r)
+{
+	return r->fitness_judge != NULL &&
+	       fitness_judge_leads(r->fitness_judge);
 }
 
 /* ---- the findings ---- */
@@ -44,7 +36,7 @@ static void add_stores(struct fitness *out, const struct agent_route *r)
 {
 	const struct finding *f;
 
-	if (agent_role(r) == AGENT_LEADER) {
+	if (leads(r)) {
 		out->stores = FITNESS_STORES_SAME;
 		return;
 	}
@@ -98,7 +90,7 @@ struct route_health agent_standby_health(const struct agent_route *r)
 	struct route_health h = {.level = HEALTH_FINE};
 	struct fitness f;
 
-	if (agent_role(r) != AGENT_STANDBY) {
+	if (!is_checked(r) || leads(r)) {
 		return h;
 	}
 	f = agent_fitness(r);
@@ -145,10 +137,10 @@ void fitness_open(struct agent_route *r)
 	}
 }
 
-void fitness_start(struct agent_route *r)
+void fitness_start(struct agent_route *r, struct lead *lead)
 {
 	if (r->fitness_tree != NULL && r->fitness_judge == NULL) {
-		r->fitness_judge = fitness_judge_open(r);
+		r->fitness_judge = fitness_judge_open(r, lead);
 	}
 }
 

@@ -12,6 +12,8 @@
 
 #include "agent/process/agent.h"
 
+struct lead;
+
 enum fitness_stores {
 	FITNESS_STORES_UNKNOWN,
 	FITNESS_STORES_SAME,
@@ -51,8 +53,8 @@ const struct store *fitness_source_alias(const struct agent_route *r);
 
 /* Joins the checks that routes share. The route must be open. */
 void fitness_open(struct agent_route *r);
-/* Begins to compare the stores. */
-void fitness_start(struct agent_route *r);
+/* Begins to compare the stores. `lead` is the route's. */
+void fitness_start(struct agent_route *r, struct lead *lead);
 /* Ends the comparison; call it before the route or its lead is closed. */
 void fitness_stop(struct agent_route *r);
 /* Call this just before the source is given back. A route that has replaced

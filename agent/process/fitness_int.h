@@ -34,8 +34,11 @@ const struct finding *fitness_disk_finding(const struct agent *a);
 
 /* ---- fitness_stores.c ---- */
 
-struct fitness_judge *fitness_judge_open(struct agent_route *r) KV_MUSTCHECK;
+struct fitness_judge *fitness_judge_open(struct agent_route *r,
+					 struct lead *lead) KV_MUSTCHECK;
 void fitness_judge_close(struct fitness_judge *j);
+/* Then there is nothing to judge. */
+bool fitness_judge_leads(const struct fitness_judge *j);
 /* Trouble means FITNESS_STORES_OTHER. */
 const struct finding *fitness_judge_finding(const struct fitness_judge *j);
 /* See fitness_source_alias(). */

@@ -23,6 +23,7 @@
 
 struct fitness_judge {
 	struct agent_route *r; /* NULL: closed, and freed when it is idle */
+	struct lead *lead;
 	struct scope scope;
 	struct sched_task task;
 	struct scope_timer timer;
@@ -239,7 +240,7 @@ static void look_done(void *ctx)
 
 static void look(struct fitness_judge *j)
 {
-	j->reads = lead_status(agent_lead(j->r)).reads;
+	j->reads = lead_status(j->lead).reads;
 	arena_reset(&j->arena);
 	kv_err_clear(&j->err);
 	j->saved = NULL;
@@ -268,16 +269,14 @@ static bool is_retry_due(const struct fitness_judge *j)
 
 static void maybe_begin_round(struct fitness_judge *j)
 {
-	struct lead *lead = agent_lead(j->r);
-
-	if (!scope_is_empty(&j->scope) || agent_role(j->r) == AGENT_LEADER) {
+	if (!scope_is_empty(&j->scope) || fitness_judge_leads(j)) {
 		return;
 	}
 	if (j->theirs == NULL) {
 		j->read = (struct lead_read){.done = read_cb};
 		scope_begin(&j->scope, &j->request, NULL, NULL);
-		lead_read(lead, &j->read);
-	} else if (lead_status(lead).reads != j->reads || is_retry_due(j)) {
+		lead_read(j->lead, &j->read);
+	} else if (lead_status(j->lead).reads != j->reads || is_retry_due(j)) {
 		look(j);
 	}
 }
@@ -287,7 +286,7 @@ static void tick(void *ctx)
 	struct fitness_judge *j = ctx;
 
 	maybe_begin_round(j);
-	if (agent_role(j->r) != AGENT_LEADER) {
+	if (!fitness_judge_leads(j)) {
 		scope_timer_start(&j->scope, &j->timer, TICK_MS, tick, j);
 	}
 }
@@ -309,12 +308,14 @@ static void maybe_free(struct sched_task *task)
 	}
 }
 
-struct fitness_judge *fitness_judge_open(struct agent_route *r)
+struct fitness_judge *fitness_judge_open(struct agent_route *r,
+					 struct lead *lead)
 {
 	struct fitness_judge *j = kv_calloc(1, sizeof *j);
 	char *filters;
 
-	PRE(agent_lead(r) != NULL);
+	PRE(lead != NULL);
+	j->lead = lead;
 	j->r = r;
 	j->name = kv_strdup(r->conf.name);
 	j->state = r->agent->state;
@@ -331,6 +332,11 @@ void fitness_judge_close(struct fitness_judge *j)
 	j->r = NULL;
 	scope_cancel(&j->scope);
 	scope_wake(&j->scope);
+}
+
+bool fitness_judge_leads(const struct fitness_judge *j)
+{
+	return lead_status(j->lead).role == LEAD_LEADER;
 }
 
 const struct finding *fitness_judge_finding(const struct fitness_judge *j)
