@@ -13,7 +13,32 @@ void record_detach(struct state *st, struct state_recorder *r)
 	kv_free(r->log.out.p);
 	r->log = (struct coder){0};
 	r->committed = 0;
+	r->has_news = false;
 	r->route = 0;
+}
+
+static bool clears_a_list(const struct state_commit *c)
+{
+	return c->clear_held || c->end_held || c->clear_foreign ||
+	       c->clear_quarantine;
+}
+
+/* Removals from the lists count as routine, as most of them find nothing. One
+ * that does changes the size of its list, and that is news. */
+static bool is_routine(const struct record_entry *e)
+{
+	const struct state_commit *c = &e->commit;
+
+	if (e->kind != RECORD_COMMIT || clears_a_list(c) ||
+	    c->n_conflicts + c->n_quarantine + c->n_foreign + c->n_hold > 0) {
+		return false;
+	}
+	for (size_t i = 0; i < c->n_rows; i++) {
+		if (c->rows[i].kind > STATE_ROW_GONE) {
+			return false; /* the two sides may differ */
+		}
+	}
+	return true;
 }
 
 static void append(struct state *st, int64_t route, struct record_entry *e)
@@ -24,6 +49,7 @@ static void append(struct state *st, int64_t route, struct record_entry *e)
 		record_detach(st, r);
 	} else if (r != NULL) {
 		code_entry(&r->log, e);
+		r->has_news = r->has_news || !is_routine(e);
 		list_remove(&r->in_tx);
 		list_push_back(&st->recorded, &r->in_tx);
 	}
@@ -35,8 +61,7 @@ void record_commit(struct state *st, const struct state_commit *c)
 		   c->n_unquarantine + c->n_foreign + c->n_unforeign +
 		   c->n_hold + c->n_unhold;
 
-	if (st->n_recorders > 0 && (n > 0 || c->clear_held || c->end_held ||
-				    c->clear_foreign || c->clear_quarantine)) {
+	if (st->n_recorders > 0 && (n > 0 || clears_a_list(c))) {
 		append(st, c->route,
 		       &(struct record_entry){RECORD_COMMIT, .commit = *c});
 	}

@@ -10,8 +10,9 @@ struct state_recorder {
 	struct coder log;  /* the changes that were not taken yet */
 	size_t committed;  /* the bytes of `log` that a rollback leaves */
 	struct list in_tx; /* in state.recorded */
+	bool has_news;	   /* `log` has more than routine */
 	/* Checksums of what was taken last. */
-	uint64_t settings, news, position;
+	uint64_t settings, news, routine, position;
 };
 
 /* Drops the log, and records nothing until the next base. */

@@ -5,6 +5,8 @@
 #define PAGE_ROWS 4096
 /* A lag below this is not worth a segment. */
 #define LARGE_LAG_MS 10000
+/* So much routine is worth a segment in any case. */
+#define LARGE_LOG_BYTES ((size_t)96 * 1024)
 
 /* ---- a base */
 
@@ -119,6 +121,7 @@ struct now {
 	int64_t route; /* 0: nothing */
 	struct record_entry settings, head;
 	uint64_t rows;
+	uint64_t lists[3]; /* their sizes */
 };
 
 static int read_now(struct state *st, const char *name, struct arena *arena,
@@ -148,6 +151,9 @@ static int read_now(struct state *st, const char *name, struct arena *arena,
 		return err->status;
 	}
 	h->hold = (uint64_t)t.hold;
+	now->lists[0] = (uint64_t)t.quarantine;
+	now->lists[1] = (uint64_t)t.foreign;
+	now->lists[2] = (uint64_t)t.held;
 	now->rows = (uint64_t)(t.quarantine + t.foreign + t.held);
 	for (size_t i = 0; i < KV_COUNT(t.rows); i++) {
 		now->rows += (uint64_t)t.rows[i];
@@ -167,8 +173,8 @@ static uint64_t sum_of_entry(struct record_entry *e)
 	return sum;
 }
 
-/* A checksum of the head without what changes while the route is idle. */
-static uint64_t sum_of_news(struct record_entry e)
+/* The head without what changes while the route is idle. */
+static struct record_entry without_position(struct record_entry e)
 {
 	struct record_head *h = &e.head;
 
@@ -176,7 +182,23 @@ static uint64_t sum_of_news(struct record_entry e)
 	h->cp.exact = false;
 	h->live.seen = h->live.applied = h->live.wall_ms = 0;
 	h->live.lag_ms = h->live.lag_ms >= LARGE_LAG_MS;
-	return sum_of_entry(&e);
+	return e;
+}
+
+/* A checksum of what stays the same while the route only copies keys. */
+static uint64_t sum_of_news(const struct now *now)
+{
+	struct record_entry e = without_position(now->head);
+	struct state_checkpoint *cp = &e.head.cp;
+
+	e.head.n_intents = 0;
+	cp->counters.puts = cp->counters.deletes = 0;
+	cp->counters.splits = cp->counters.torn = 0;
+	cp->fuse_since_ms = cp->fuse_deletes = 0;
+	memset(cp->fuse_older, 0, sizeof cp->fuse_older);
+	cp->dropped = (struct state_dropped){.n = cp->dropped.n > 0};
+	return sum_of_entry(&e) ^
+	       sum_part(slice_of(now->lists, sizeof now->lists));
 }
 
 static uint64_t sum_of_position(const struct record_head *h)
@@ -239,22 +261,39 @@ static int log_base(struct state *st, struct state_recorder *r, struct now *now,
 	return err->status;
 }
 
+static bool is_worth_taking(const struct state_recorder *r,
+			    enum state_take what, const struct state_segment *s,
+			    bool has_routine)
+{
+	if (what == STATE_TAKE_NEWS) {
+		return s->news || r->log.out.n >= LARGE_LOG_BYTES;
+	}
+	if (what == STATE_TAKE_ROUTINE) {
+		return s->news || has_routine;
+	}
+	return s->changed;
+}
+
 static int take(struct state *st, struct state_recorder *r,
 		enum state_take what, uint64_t wall_ms, struct now *now,
 		struct state_segment *out, struct kv_err *err)
 {
 	struct record_head *h = &now->head.head;
-	uint64_t news = sum_of_news(now->head);
+	struct record_entry still = without_position(now->head);
+	uint64_t news = sum_of_news(now);
+	uint64_t routine = sum_of_entry(&still);
 	uint64_t position = sum_of_position(h);
+	bool has_routine;
 
 	out->base = what == STATE_TAKE_BASE || r->route != now->route ||
 		    r->settings != sum_of_entry(&now->settings);
 	if (out->base && log_base(st, r, now, err) != KV_OK) {
 		return err->status;
 	}
-	out->news = r->log.out.n > 0 || news != r->news;
-	out->moved = position != r->position;
-	if (!out->news && !(out->moved && what == STATE_TAKE_ALL)) {
+	has_routine = r->log.out.n > 0 || routine != r->routine;
+	out->news = out->base || r->has_news || news != r->news;
+	out->changed = out->news || has_routine || position != r->position;
+	if (!is_worth_taking(r, what, out, has_routine)) {
 		return KV_OK;
 	}
 	h->wall_ms = wall_ms;
@@ -266,7 +305,9 @@ static int take(struct state *st, struct state_recorder *r,
 	memcpy(out->phase, h->live.phase, sizeof out->phase);
 	r->log = (struct coder){0};
 	r->committed = 0;
+	r->has_news = false;
 	r->news = news;
+	r->routine = routine;
 	r->position = position;
 	return KV_OK;
 }

@@ -54,8 +54,14 @@ int state_record(struct state *st, const char *name, bool continues,
 		 struct state_recorder **out, struct kv_err *err) KV_MUSTCHECK;
 void state_record_stop(struct state *st, struct state_recorder *r);
 
+/* What must have changed for a segment to be taken. It then has all changes.
+ *
+ * Routine is what copying a key changes: its row, its intent and the counters.
+ * The note of that write can stand in for it. News is everything else but the
+ * route's position. */
 enum state_take {
-	STATE_TAKE_NEWS, /* nothing if only the route's position has moved */
+	STATE_TAKE_NEWS, /* or so much routine that it fills a piece */
+	STATE_TAKE_ROUTINE,
 	STATE_TAKE_ALL,
 	STATE_TAKE_BASE
 };
@@ -64,8 +70,8 @@ struct state_segment {
 	uint8_t *p; /* for kv_free; NULL: there is nothing to take */
 	size_t n;
 	bool base;
-	bool news;     /* more has changed than the route's position */
-	bool moved;    /* the position has changed */
+	bool news;     /* see enum state_take */
+	bool changed;  /* anything has, even if nothing was taken */
 	uint64_t rows; /* of the ledger and the lists */
 	char phase[sizeof((struct state_live){0}).phase];
 	bool paused;
@@ -90,7 +96,8 @@ struct state_replay {
 	 */
 	const struct slice *segments;
 	size_t n_segments;
-	const struct slice *notes; /* they become open intents */
+	/* They become open intents, unless the file has these already. */
+	const struct slice *notes;
 	size_t n_notes;
 	bool keeps_lease; /* the file's, if its checkpoint is complete */
 	bool has_gap;	  /* segments are missing: the route must reconcile */

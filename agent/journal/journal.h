@@ -1,7 +1,7 @@
 /* journal.h: keeps a copy of a route's state in its target, so that another
  * agent can take over. README.md in this folder describes the records.
  *
- * The copy may be a moment behind the state file, which is safe: each write of
+ * The copy may be behind the state file, which is safe: each write of
  * the route carries a note of what it does, and the next leader treats the
  * notes that the copy does not cover as open intents.
  *
@@ -44,7 +44,7 @@ bool journal_was_loaded(const struct journal *j);
  * state has a row for the route, which a new route gets in its first LOAD. */
 bool journal_has_state(const struct journal *j);
 
-/* The state may have changed: copies it soon. */
+/* The state may have changed: copies it when that is worth a segment. */
 void journal_touch(struct journal *j);
 /* Copies the state now. The journal is behind until that is done. */
 void journal_sync(struct journal *j);

@@ -143,7 +143,6 @@ static void reader_ended(struct reader *r)
 static void begin_read(struct lead *l)
 {
 	l->reader = (struct reader){.place = &l->p.place,
-				    .takes_over = l->task == TASK_LOAD,
 				    .keeps_file = l->p.mode == LEAD_REPLACE,
 				    .done = reader_ended};
 	reader_start(&l->reader);

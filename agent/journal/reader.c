@@ -14,7 +14,7 @@ struct blobs {
 struct chain {
 	bool tails;	/* they begin at the file's stamp, not at the start */
 	bool anchored;	/* the segments continue a base, or the stamp */
-	uint64_t index; /* of the target, at the last segment */
+	uint64_t index; /* of the target, at the last record */
 	struct blobs segments, notes;
 	/* The segment whose last piece has not come yet. */
 	struct piece first;
@@ -87,7 +87,7 @@ static void replay_work(void *ctx)
 	    .has_gap = f->has_gap,
 	    .stamp = {.journal = f->mark.journal,
 		      .at = f->mark.end,
-		      .exact = !f->has_gap && c->notes.n == 0}};
+		      .exact = !f->has_gap}};
 
 	r->err.status = state_replay(r->place->state, &replay, &r->err);
 	f->stamp = replay.stamp;
@@ -193,6 +193,7 @@ static enum record_verdict add_record(struct reader_work *w,
 	verdict = note_parse(pair, &note);
 	if (verdict == RECORD_INTACT) {
 		blobs_add(&w->chain.notes, kv_memdup(note.p, note.n), note.n);
+		w->chain.index = KV_MAX(w->chain.index, pair->index);
 	}
 	return verdict;
 }
@@ -215,9 +216,6 @@ static bool add_page(struct reader_work *w, const struct store_page *page)
 		}
 		if (!record_key_parse(r->place->dir, pair->key, &kind, &at)) {
 			continue;
-		}
-		if (kind == KIND_NOTE && !r->takes_over) {
-			return false;
 		}
 		verdict = add_record(w, pair, kind, at);
 		r->found.has_gap |= verdict == RECORD_DAMAGED;

@@ -2,7 +2,7 @@
  *
  *   the file's stamp --> the records after it, or all of them --> state_replay
  *
- * The file is left alone if it is newer than the journal: there is no journal
+ * The notes that no segment covers become open intents. The file is left alone if it is newer than the journal: there is no journal
  * yet, or the target was wiped or restored.
  */
 #ifndef KV_READER_H
@@ -14,7 +14,7 @@
 struct journal_found {
 	struct journal_mark mark;
 	uint64_t term;	/* the highest one that journal or file know of */
-	uint64_t notes; /* how many there are; only with `takes_over` */
+	uint64_t notes; /* how many there are */
 	bool loaded;	/* false: the file is newer */
 	bool has_gap;	/* records are missing or damaged */
 	struct state_stamp stamp; /* of the file, afterwards */
@@ -25,8 +25,6 @@ struct reader_work;
 /* Zero it and set the members marked [in]. */
 struct reader {
 	const struct journal_place *place; /* [in] */
-	/* [in] The caller has the lock: the notes become open intents. */
-	bool takes_over;
 	bool keeps_file;		/* [in] the file counts as newer */
 	void (*done)(struct reader *r); /* [in] called once, later */
 

@@ -16,17 +16,7 @@
 #include "store/base/log.h"
 
 #define SOON_MS 250
-/* A position that has only moved is written this long after the last news, and
- * then at the longer interval. The source's index also moves with changes that
- * the route does not carry, which may be the journal's own. */
-#define MOVED_FIRST_MS 1000
-#define MOVED_MS 60000
 #define RETRY_MAX_MS 2000
-#define PIECE_BYTES_MAX ((size_t)128 * 1024)
-#define PIECE_FIXED 128 /* what a piece needs beside its bytes */
-#define ROW_BYTES 48	/* of a base, for each row, as a guess */
-/* ZooKeeper lists at most 1 MB of names in one directory. */
-#define PIECES_MAX 10000
 #define UNSWEPT_MIN 256
 
 static uint64_t now_ms(const struct journal *j)
@@ -37,12 +27,6 @@ static uint64_t now_ms(const struct journal *j)
 static bool is_writing(const struct journal *j)
 {
 	return j->stage == JOURNAL_OPEN || j->stage == JOURNAL_ENDS;
-}
-
-/* Does somebody wait for a segment that is not written yet? */
-static bool is_awaited(const struct journal *j)
-{
-	return j->syncs > j->synced;
 }
 
 static bool has_segment_of_term(const struct journal *j)
@@ -102,25 +86,11 @@ static void caught_up(struct journal *j)
 
 /* ---- JOURNAL_WRITE ---- */
 
-static size_t piece_bytes(const struct journal *j)
-{
-	const struct store_caps *caps = store_capabilities(j->place->store);
-	size_t most = PIECE_BYTES_MAX;
-
-	if (caps->max_bytes != 0) {
-		most = KV_MIN(most, caps->max_bytes / 2);
-	}
-	if (caps->max_value > PIECE_FIXED) {
-		most = KV_MIN(most, caps->max_value - PIECE_FIXED);
-	}
-	return most;
-}
-
 static void make_piece(struct journal *j)
 {
 	const struct state_segment *s = &j->job.segment;
 	struct piece *p = &j->piece;
-	size_t n = KV_MIN(s->n - j->sent, piece_bytes(j));
+	size_t n = KV_MIN(s->n - j->sent, journal_piece_bytes(j));
 
 	PRE(j->sent < s->n);
 	p->first = j->sent == 0;
@@ -164,8 +134,7 @@ static void segment_written(struct journal *j)
 	PRE(j->sent == s->n);
 	PRE(state_position_cmp(j->piece.mark.end, j->mark.end) > 0);
 	j->mark = j->piece.mark;
-	j->rows = s->rows;
-	j->moved_after_ms = now_ms(j) + (s->news ? MOVED_FIRST_MS : MOVED_MS);
+	journal_pace_segment(j, s);
 	if (s->base) {
 		j->base = j->mark.end;
 		j->base.seq -= j->mark.pieces - 1;
@@ -259,7 +228,7 @@ static void conclude_write(struct journal *j)
 	} else if (err->status == KV_CANNOT_LOCK && is_writing(j)) {
 		set_error(j, err);
 		stop_writing(j);
-	} else {
+	} else if (err->status != KV_TOO_LARGE || !journal_halve_piece(j)) {
 		retry_later(j, err);
 	}
 }
@@ -321,37 +290,10 @@ static void take_work(struct worker_job *work)
 			      &job->segment, &job->err);
 }
 
-/* Has the journal grown to twice of what a base would need? */
-static bool is_overgrown(const struct journal *j)
-{
-	uint64_t base = KV_MAX(j->mark.base_bytes, j->rows * ROW_BYTES);
-
-	return j->mark.bytes > 2 * (base + piece_bytes(j)) ||
-	       j->mark.pieces > PIECES_MAX + base / piece_bytes(j);
-}
-
-/* A base takes long, so it is not begun while the route waits. */
-static enum state_take what_to_take(const struct journal *j)
-{
-	if (j->needs_base) {
-		return STATE_TAKE_BASE;
-	}
-	if (is_awaited(j)) {
-		return STATE_TAKE_ALL;
-	}
-	if (is_overgrown(j)) {
-		return STATE_TAKE_BASE;
-	}
-	if (now_ms(j) >= j->moved_after_ms) {
-		return STATE_TAKE_ALL;
-	}
-	return STATE_TAKE_NEWS;
-}
-
 static void begin_take(struct journal *j)
 {
 	PRE(j->job.segment.p == NULL && j->piece.bytes.n == 0);
-	j->job.what = what_to_take(j);
+	j->job.what = journal_what_to_take(j);
 	j->job.wall_ms = sched_wall(j->place->sched);
 	j->job.syncs = j->syncs;
 	/* The intents of these notes are saved, so the segment has them, or
@@ -375,10 +317,10 @@ static void conclude_take(struct journal *j)
 	if (s->p == NULL && j->job.what == STATE_TAKE_BASE) {
 		j->needs_base = true;
 	}
-	if (s->p == NULL && s->moved) {
-		uint64_t due_ms = KV_MAX(j->moved_after_ms, now_ms(j));
+	if (s->p == NULL && s->changed) {
+		uint64_t due_ms = KV_MAX(j->pace.all_after_ms, now_ms(j));
 
-		scope_timer_start(&j->scope, &j->moved, due_ms - now_ms(j),
+		scope_timer_start(&j->scope, &j->latest, due_ms - now_ms(j),
 				  become_due, j);
 	}
 }
@@ -478,7 +420,7 @@ static enum journal_task next_task(const struct journal *j)
 	if (j->job.segment.p != NULL) {
 		return JOURNAL_WRITE;
 	}
-	if (j->due || is_awaited(j)) {
+	if (j->due || journal_is_awaited(j)) {
 		return JOURNAL_TAKE;
 	}
 	return JOURNAL_NO_TASK;
@@ -501,7 +443,7 @@ static void take_results(struct journal *j)
 static void begin_next_task(struct journal *j)
 {
 	PRE(j->task == JOURNAL_NO_TASK);
-	if (j->stage == JOURNAL_ENDS && !is_awaited(j)) {
+	if (j->stage == JOURNAL_ENDS && !journal_is_awaited(j)) {
 		j->job.stamp.exact = has_segment_of_term(j);
 		stop_writing(j);
 	}
@@ -574,6 +516,7 @@ void journal_open(struct journal *j, struct journal_lock lock,
 		    found->stamp.journal != 0 ? found->stamp.journal : j->term;
 	}
 	j->unswept = found->notes;
+	journal_pace_open(j);
 	j->job.continues = found->loaded && !found->has_gap;
 	j->job.saved_stamp = j->job.stamp = found->stamp;
 	j->job.stamp.exact = false;
@@ -646,7 +589,7 @@ void journal_sync(struct journal *j)
 bool journal_is_behind(struct journal *j, struct journal_wait *w,
 		       struct sched_task *task)
 {
-	if (j == NULL || (j->stage == JOURNAL_OPEN && !is_awaited(j))) {
+	if (j == NULL || (j->stage == JOURNAL_OPEN && !journal_is_awaited(j))) {
 		return false;
 	}
 	journal_leave(w);
@@ -669,6 +612,7 @@ void journal_note(struct journal *j, const struct state_intent *intents,
 	struct state_position at = {j->term, j->notes++};
 
 	j->unswept++;
+	journal_pace_write(j);
 	w->note_key = record_key(j->place->dir, KIND_NOTE, at, arena);
 	w->note_value =
 	    note_value(state_note(intents, n, arena), w->note_key, arena);

@@ -7,6 +7,8 @@
 #include "agent/rules/backoff.h"
 #include "store/base/scope.h"
 
+#define PIECE_FIXED 128 /* what a piece needs beside its bytes */
+
 /* What a writer does, one at a time. A sweep and a check run beside it. */
 enum journal_task {
 	JOURNAL_NO_TASK,
@@ -39,7 +41,6 @@ struct journal {
 
 	/* ---- what the target has */
 	struct journal_mark mark;
-	uint64_t rows; /* see state_segment */
 	struct state_position
 	    base;	/* the first piece of this term's last one */
 	char *head;	/* its value; NULL: not known */
@@ -49,10 +50,15 @@ struct journal {
 	uint64_t unswept;	/* notes since the last sweep */
 
 	/* ---- when the next segment is taken */
-	struct scope_timer soon, moved, retry;
+	struct scope_timer soon, latest, retry;
 	struct backoff backoff;
 	bool due, needs_base;
-	uint64_t moved_after_ms; /* from when a new position is worth one */
+	struct journal_pace {
+		uint64_t rows;	 /* see state_segment */
+		uint64_t credit; /* writes that have not paid for a segment */
+		uint64_t all_after_ms; /* from when any change is worth one */
+		size_t piece_bytes; /* 0, or less than the target has refused */
+	} pace;
 	uint64_t syncs, synced;	 /* calls of journal_sync(); those done */
 	struct list waits;
 
@@ -99,6 +105,25 @@ void journal_check(struct journal *j);
 void journal_lose(struct journal *j);
 /* Writes the rest, unless it is lost. It may be freed in JOURNAL_CLOSED. */
 void journal_close(struct journal *j);
+
+/* Does somebody wait for a segment that is not written yet? */
+static inline bool journal_is_awaited(const struct journal *j)
+{
+	return j->syncs > j->synced;
+}
+
+/* ---- writer_pace.c, for the writer ---- */
+
+/* The most bytes of a segment that go into one piece. */
+size_t journal_piece_bytes(const struct journal *j);
+/* The target has refused j->piece as too large: leaves its second half to the
+ * next piece. False: it is so small that its size cannot be the reason. */
+bool journal_halve_piece(struct journal *j) KV_MUSTCHECK;
+/* A term begins; the route sends a write; a segment has been written. */
+void journal_pace_open(struct journal *j);
+void journal_pace_write(struct journal *j);
+void journal_pace_segment(struct journal *j, const struct state_segment *s);
+enum state_take journal_what_to_take(const struct journal *j);
 
 /* ---- writer_check.c, for the writer's step ---- */
 

@@ -5,6 +5,7 @@
 
 #include "agent/process/agent_int.h"
 #include "agent/process/fitness.h"
+#include "agent/process/key_check.h"
 #include "agent/read/change.h"
 #include "agent/rules/identity.h"
 #include "agent/upkeep/known.h"
@@ -41,16 +42,19 @@ struct catch_up {
 	struct arena arena;
 	struct state_summary *saved; /* in the arena, or NULL */
 	struct state_list_counts lists;
-	struct slice *deleted; /* keys of the target, in next.batch */
+	struct slice *deleted; /* keys of the target */
 	size_t n_deleted;
-	bool owns_deleted;
+	bool is_last_batch;
+	struct state_intent *intents; /* open ones, in the arena */
+	size_t n_intents;
 	struct kv_err err;
 
-	/* As much of a route as `known` and `sample` need. */
+	/* As much of a route as `known`, `sample` and `check` need. */
 	struct route_env env;
 	struct upkeep upkeep;
 	struct known known;
 	struct target_sample sample;
+	struct key_check check;
 };
 
 static void end_round(struct catch_up *c, const char *why)
@@ -95,42 +99,75 @@ static void caught_up(struct catch_up *c)
 	c->found = FOUND_NOTHING;
 }
 
-/* ---- the changes since the checkpoint ---- */
+/* ---- the changes since the checkpoint ----
+ *
+ * The leader may have copied them without a segment, so their keys are compared
+ * with the target: first those that the notes name, then those that a watch of
+ * the source reports. */
 
 static void pull(struct catch_up *c);
+
+/* False: the round has ended. */
+static bool are_keys_copied(struct catch_up *c)
+{
+	if (goes_on(c, &c->check.err) && !c->check.is_copied) {
+		end_round(c, behind);
+	}
+	return !c->scope.canceled;
+}
+
+static void batch_checked(void *ctx)
+{
+	struct catch_up *c = ctx;
+
+	if (!are_keys_copied(c)) {
+		return;
+	}
+	if (c->is_last_batch) {
+		caught_up(c);
+	} else {
+		pull(c);
+	}
+}
 
 /* A delete matters only if the key has a copy. */
 static void deleted_work(void *ctx)
 {
 	struct catch_up *c = ctx;
 	struct state_row row;
+	size_t n = 0;
 
-	c->owns_deleted = false;
-	for (size_t i = 0; i < c->n_deleted && !c->owns_deleted; i++) {
-		c->owns_deleted =
-		    state_ledger_get(c->env.state, c->env.route, &c->deleted[i],
+	for (size_t i = 0; i < c->n_deleted; i++) {
+		if (state_ledger_get(c->env.state, c->env.route, &c->deleted[i],
 				     1, &row, NULL) != KV_OK ||
-		    row.kind != STATE_ROW_NONE;
+		    row.kind != STATE_ROW_NONE) {
+			c->deleted[n++] = c->deleted[i];
+		}
 	}
+	c->n_deleted = n;
 }
 
 static void deleted_done(void *ctx)
 {
 	struct catch_up *c = ctx;
 	struct store_batch *b = c->next.batch;
-	bool is_last = !b->init && !b->partial && b->index >= c->now.index;
 
+	c->is_last_batch = !b->init && !b->partial && b->index >= c->now.index;
 	store_batch_free(b);
 	if (c->scope.canceled) {
 		return;
 	}
-	if (c->owns_deleted) {
-		end_round(c, behind);
-	} else if (is_last) {
-		caught_up(c);
-	} else {
-		pull(c);
+	for (size_t i = 0; i < c->n_deleted; i++) {
+		key_check_add(&c->check, c->deleted[i]);
 	}
+	key_check_start(&c->check);
+}
+
+/* The source has compacted the changes since the checkpoint. */
+static void list_changes(struct catch_up *c)
+{
+	c->is_last_batch = true;
+	key_check_changed(&c->check, c->checkpoint);
 }
 
 static void next_cb(struct store_next *req)
@@ -139,6 +176,10 @@ static void next_cb(struct store_next *req)
 	const struct store_batch *b = req->batch;
 
 	(void)scope_end(&c->request);
+	if (req->err.status == KV_HISTORY_LOST && !c->scope.canceled) {
+		list_changes(c);
+		return;
+	}
 	if (!goes_on(c, &req->err)) {
 		store_batch_free(req->batch);
 		return;
@@ -148,6 +189,7 @@ static void next_cb(struct store_next *req)
 	for (size_t i = 0; i < b->n && !c->scope.canceled; i++) {
 		const struct store_change *change = &b->changes[i];
 		const struct conf_route *conf = &c->r->conf;
+		struct slice key;
 
 		/* A watch that compares lists also reports older keys that the
 		 * ledger lacks, such as quarantined ones. */
@@ -156,13 +198,14 @@ static void next_cb(struct store_next *req)
 		     change->index <= c->checkpoint)) {
 			continue;
 		}
-		if (!change_is_delete(conf, change)) {
-			end_round(c, behind);
-		} else if (conf->delete_policy != CONF_DELETE_NEVER &&
-			   mapping_to_target(
-			       c->env.mapping, change->key, &c->arena,
-			       &c->deleted[c->n_deleted], NULL) == KV_OK) {
-			c->n_deleted++;
+		if (mapping_to_target(c->env.mapping, change->key, &c->arena,
+				      &key, NULL) != KV_OK) {
+			continue; /* it cannot be copied */
+		}
+		if (change_is_delete(conf, change)) {
+			c->deleted[c->n_deleted++] = key;
+		} else {
+			key_check_add(&c->check, key);
 		}
 	}
 	scope_submit(&c->scope, &c->job, c->env.worker, deleted_work,
@@ -191,12 +234,33 @@ static void watch(struct catch_up *c)
 	pull(c);
 }
 
+static void intents_checked(void *ctx)
+{
+	struct catch_up *c = ctx;
+
+	if (are_keys_copied(c)) {
+		c->check.done = batch_checked;
+		watch(c);
+	}
+}
+
+static void check_intents(struct catch_up *c)
+{
+	key_check_clear(&c->check);
+	c->env.source = c->r->source;
+	for (size_t i = 0; i < c->n_intents; i++) {
+		key_check_add(&c->check, c->intents[i].key);
+	}
+	c->check.done = intents_checked;
+	key_check_start(&c->check);
+}
+
 /* ---- the checkpoint ---- */
 
 static void compare(struct catch_up *c, const struct store_origin *source)
 {
 	const struct state_checkpoint *cp = &c->saved->checkpoint;
-	bool rests = cp->index == c->checkpoint && c->saved->intents == 0;
+	bool rests = cp->index == c->checkpoint;
 
 	c->now.index = source->index;
 	c->checkpoint = cp->index;
@@ -218,7 +282,7 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 	if (source->index == cp->index) {
 		caught_up(c);
 	} else if ((rests || c->is_look) && cp->index != 0) {
-		watch(c);
+		check_intents(c);
 	} else {
 		end_round(c, behind);
 	}
@@ -340,6 +404,12 @@ static void saved_work(void *ctx)
 		c->err.status = state_count_lists(c->env.state, c->saved->route,
 						  &c->lists, &c->err);
 	}
+	if (c->err.status == KV_OK && c->saved != NULL) {
+		int64_t *ids;
+
+		c->err.status = state_intents_load(c->env.state, c->saved->route,
+		    &c->arena, &c->intents, &ids, &c->n_intents, &c->err);
+	}
 }
 
 static void note_status(struct catch_up *c)
@@ -411,6 +481,7 @@ static void step(struct sched_task *task)
 	}
 	if (c->r == NULL && scope_is_empty(&c->scope)) {
 		known_clear(&c->known);
+		key_check_clear(&c->check);
 		arena_free(&c->arena);
 		kv_free(c->name);
 		kv_free(c);
@@ -430,6 +501,7 @@ static struct catch_up *open_catch_up(struct agent_route *r)
 	c->env.mapping = route_env_of(r->route)->mapping;
 	c->upkeep = (struct upkeep){.env = &c->env, .run = &c->scope};
 	c->known.u = &c->upkeep;
+	c->check = (struct key_check){.env = &c->env, .scope = &c->scope, .ctx = c};
 	scope_init(&c->scope, r->agent->p.sched, &c->task);
 	scope_cancel(&c->scope);
 	return c;

@@ -3,7 +3,7 @@
  * The leader checks its target only once a minute, so each round first compares
  * a sample of keys with the journal's ledger (upkeep/target_sample.h).
  *
- * An idle leader writes no journal, so its checkpoint there may be old although
+ * A leader writes few segments, so its checkpoint there may be old although
  * nothing is outstanding. Each round therefore compares it with the source:
  *
  *   read the journal --> ask for the source's index --> the checkpoint is there
@@ -11,7 +11,8 @@
  *                         it has not moved since                 v
  *                             the last round                 caught up
  *                                  v                             ^
- *                 watch from the checkpoint to the index --> no change to copy
+ *                 watch from the checkpoint to the index --> the target has
+ *                 (or list the keys, without that history)   these keys as they are
  */
 #ifndef KV_CATCH_UP_H
 #define KV_CATCH_UP_H

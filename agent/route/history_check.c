@@ -9,6 +9,7 @@
 
 #include "agent/rules/damage.h"
 #include "agent/rules/identity.h"
+#include "agent/rules/newest.h"
 #include "agent/write/history.h"
 
 enum { SOURCE, TARGET };
@@ -120,15 +121,15 @@ static void judge_target(struct history_check *c)
 				: c->env->pos.cp.target_identity;
 	size_t absent = 0;
 	size_t matches = 0;
-	size_t n = c->n;
+	size_t n = c->n_written;
 
 	judge_identity(saved, &c->target, &c->new_target, &c->doubt_target);
 	c->new_target = c->new_target || c->target.index < c->target_index;
 	if (c->env->history.new_target) {
 		return;
 	}
-	for (size_t i = 0; i < c->n; i++) {
-		const struct state_row *row = &c->rows[i];
+	for (size_t i = 0; i < c->n_written; i++) {
+		const struct state_row *row = &c->written[i];
 		const struct store_pair *pair =
 		    named_find(&c->read[TARGET], row->key);
 
@@ -392,6 +393,7 @@ static void read_cb(struct named *read)
 
 static void read_both(struct history_check *c)
 {
+	size_t most = KV_MIN(most_keys(c), HISTORY_CHECK_KEYS);
 	size_t n = 0;
 
 	c->read[SOURCE] = (struct named){.store = c->env->source,
@@ -407,16 +409,19 @@ static void read_both(struct history_check *c)
 					 .cb = read_cb,
 					 .data = c};
 	/* Rows without a source key are left out. */
-	for (size_t i = 0; i < c->n && n < most_keys(c); i++) {
+	for (size_t i = 0; i < c->n && n < most; i++) {
 		if (mapping_to_source(c->env->mapping, c->rows[i].key,
 				      &c->arena, &c->source_keys[n],
 				      NULL) == KV_OK) {
 			named_add(&c->read[SOURCE], c->source_keys[n]);
-			named_add(&c->read[TARGET], c->rows[i].key);
 			c->rows[n++] = c->rows[i];
 		}
 	}
 	c->n = n;
+	c->n_written = KV_MIN(c->n_written, most);
+	for (size_t i = 0; i < c->n_written; i++) {
+		named_add(&c->read[TARGET], c->written[i].key);
+	}
 	c->pending = 2;
 	named_start(&c->read[SOURCE]);
 	named_start(&c->read[TARGET]);
@@ -426,10 +431,24 @@ static void rows_work(struct worker_job *job)
 {
 	struct history_check *c =
 	    kv_container_of(job, struct history_check, job);
+	const struct route_env *env = c->env;
+	struct state_intent *intents = NULL;
+	int64_t *ids = NULL;
+	size_t n = 0;
 
-	c->err.status = state_ledger_newest(c->env->state, c->env->route,
-					    HISTORY_CHECK_KEYS, &c->arena,
-					    &c->rows, &c->n, &c->err);
+	c->err.status =
+	    state_ledger_newest(env->state, env->route, HISTORY_CHECK_KEYS,
+				&c->arena, &c->written, &c->n_written, &c->err);
+	if (c->err.status == KV_OK && c->is_from_journal) {
+		c->err.status = state_intents_load(env->state, env->route, &c->arena,
+					   &intents, &ids, &n, &c->err);
+	}
+	if (c->err.status == KV_OK) {
+		c->n = newest_at_source(c->written, c->n_written, intents, n,
+					&c->arena, &c->rows);
+		c->n_written =
+		    newest_without_deleted(c->written, c->n_written, intents, n);
+	}
 }
 
 static void rows_done(struct worker_job *job)
@@ -496,9 +515,10 @@ static void begin(struct history_check *c)
 	c->saved_to = c->env->pos.cp.complete || c->env->pos.cp.keeps_drift
 			  ? c->env->pos.saved
 			  : 0;
+	c->is_from_journal = journal_was_loaded(c->env->journal);
 	c->source_index = c->env->pos.cp.source_index;
 	c->target_index = c->env->pos.cp.target_index;
-	c->n = 0;
+	c->n = c->n_written = 0;
 	kv_err_clear(&c->err);
 	arena_reset(&c->arena);
 	if (c->env->state == NULL) {

@@ -38,11 +38,13 @@
 
 struct history_check {
 	struct route_env *env;
-	/* The newest rows of the ledger, newest first, and their keys. */
 	struct worker_job job;
 	struct arena arena;
-	struct state_row *rows;
-	size_t n;
+	/* The newest changes of the source, and the newest rows of the ledger,
+	 * newest first. They differ only by the open intents of a journal. */
+	bool is_from_journal;
+	struct state_row *rows, *written;
+	size_t n, n_written;
 	struct slice source_keys[HISTORY_CHECK_KEYS]; /* of `rows` */
 	/* Requests: the first read of both stores, then of the source's past.
 	 */

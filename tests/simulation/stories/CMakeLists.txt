@@ -4,7 +4,7 @@ target_link_libraries(sim_story PUBLIC sim_site PkgConfig::CMOCKA)
 target_link_options(sim_story INTERFACE -Wl,--wrap=sqlite3_step)
 
 foreach(subject address advice cutover doubt failover finish forget group
-    ha_commands ha_fitness ha_status
+    ha_commands ha_cost ha_fitness ha_status
     left_behind loss marks notices outcome saving strays)
   add_executable(stories-${subject} test_${subject}.c)
   target_link_libraries(stories-${subject} PRIVATE sim_story sim_site)

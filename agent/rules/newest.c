@@ -1,0 +1,90 @@
+/* newest.c: see newest.h. */
+#include "agent/rules/newest.h"
+
+#include <stdlib.h>
+
+static bool is_deleted_since(const struct state_row *row,
+			     const struct state_intent *intents, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (intents[i].is_delete && slice_eq(intents[i].key, row->key)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+size_t newest_without_deleted(struct state_row *rows, size_t n,
+			      const struct state_intent *intents,
+			      size_t n_intents)
+{
+	size_t kept = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		if (!is_deleted_since(&rows[i], intents, n_intents)) {
+			rows[kept++] = rows[i];
+		}
+	}
+	return kept;
+}
+
+static int newest_first(const void *x, const void *y)
+{
+	const struct state_row *a = x;
+	const struct state_row *b = y;
+
+	if (a->source_index != b->source_index) {
+		return a->source_index > b->source_index ? -1 : 1;
+	}
+	return slice_cmp(a->key, b->key);
+}
+
+static int by_key_then_newest(const void *x, const void *y)
+{
+	const struct state_row *a = x;
+	const struct state_row *b = y;
+
+	return slice_eq(a->key, b->key) ? newest_first(a, b)
+					: slice_cmp(a->key, b->key);
+}
+
+size_t newest_at_source(const struct state_row *rows, size_t n,
+			const struct state_intent *intents, size_t n_intents,
+			struct arena *arena, struct state_row **out)
+{
+	struct state_row *all =
+	    arena_alloc(arena, (n + n_intents + 1) * sizeof *all);
+	struct slice previous = {0};
+	size_t n_all = 0, kept = 0;
+
+	for (size_t i = 0; i < n; i++) {
+		all[n_all++] = rows[i];
+	}
+	for (size_t i = 0; i < n_intents; i++) {
+		const struct state_intent *in = &intents[i];
+
+		/* A row that `rows` lacks may supersede an older one. */
+		if (in->source_index > (n > 0 ? rows[0].source_index : 0)) {
+			all[n_all++] = (struct state_row){
+			    .key = in->key,
+			    .kind = in->is_delete ? STATE_ROW_GONE
+						  : STATE_ROW_OWNED,
+			    .source_index = in->source_index};
+		}
+	}
+	*out = all;
+	if (n_all == n) {
+		return n;
+	}
+	qsort(all, n_all, sizeof *all, by_key_then_newest);
+	for (size_t i = 0; i < n_all; i++) {
+		struct state_row row = all[i];
+
+		if (!slice_eq(row.key, previous) && row.kind != STATE_ROW_GONE) {
+			all[kept++] = row;
+		}
+		previous = row.key;
+	}
+	qsort(all, kept, sizeof *all, newest_first);
+	return kept;
+}
