@@ -169,8 +169,9 @@ static int play_note(struct player *p, struct slice bytes,
 		/* A source that is behind this index has been restored. */
 		b->cp.source_index =
 		    KV_MAX(b->cp.source_index, intents[i].source_index);
-		if (b->n == 0 || bsearch(&intents[i], b->intents, b->n,
-					 sizeof *intents, compare_intents) == NULL) {
+		if (b->n == 0 ||
+		    bsearch(&intents[i], b->intents, b->n, sizeof *intents,
+			    compare_intents) == NULL) {
 			intents[n_new++] = intents[i];
 		}
 	}

@@ -2,8 +2,9 @@
  *
  *   the file's stamp --> the records after it, or all of them --> state_replay
  *
- * The notes that no segment covers become open intents. The file is left alone if it is newer than the journal: there is no journal
- * yet, or the target was wiped or restored.
+ * The notes that no segment covers become open intents. The file is left alone
+ * if it is newer than the journal: there is no journal yet, or the target was
+ * wiped or restored.
  */
 #ifndef KV_READER_H
 #define KV_READER_H
@@ -25,8 +26,8 @@ struct reader_work;
 /* Zero it and set the members marked [in]. */
 struct reader {
 	const struct journal_place *place; /* [in] */
-	bool keeps_file;		/* [in] the file counts as newer */
-	void (*done)(struct reader *r); /* [in] called once, later */
+	bool keeps_file;		   /* [in] the file counts as newer */
+	void (*done)(struct reader *r);	   /* [in] called once, later */
 
 	struct kv_err err;
 	struct journal_found found;

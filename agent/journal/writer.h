@@ -59,7 +59,7 @@ struct journal {
 		uint64_t all_after_ms; /* from when any change is worth one */
 		size_t piece_bytes; /* 0, or less than the target has refused */
 	} pace;
-	uint64_t syncs, synced;	 /* calls of journal_sync(); those done */
+	uint64_t syncs, synced; /* calls of journal_sync(); those done */
 	struct list waits;
 
 	/* ---- the segment under way */

@@ -407,8 +407,9 @@ static void saved_work(void *ctx)
 	if (c->err.status == KV_OK && c->saved != NULL) {
 		int64_t *ids;
 
-		c->err.status = state_intents_load(c->env.state, c->saved->route,
-		    &c->arena, &c->intents, &ids, &c->n_intents, &c->err);
+		c->err.status = state_intents_load(
+		    c->env.state, c->saved->route, &c->arena, &c->intents, &ids,
+		    &c->n_intents, &c->err);
 	}
 }
 
@@ -501,7 +502,8 @@ static struct catch_up *open_catch_up(struct agent_route *r)
 	c->env.mapping = route_env_of(r->route)->mapping;
 	c->upkeep = (struct upkeep){.env = &c->env, .run = &c->scope};
 	c->known.u = &c->upkeep;
-	c->check = (struct key_check){.env = &c->env, .scope = &c->scope, .ctx = c};
+	c->check =
+	    (struct key_check){.env = &c->env, .scope = &c->scope, .ctx = c};
 	scope_init(&c->scope, r->agent->p.sched, &c->task);
 	scope_cancel(&c->scope);
 	return c;

@@ -125,10 +125,10 @@ static void read_next_keys(struct key_check *k)
 	k->to = KV_MIN(k->n, k->from + READ_MAX);
 	named_free(&k->source);
 	named_free(&k->target);
-	k->source = (struct named){
-	    .store = k->env->source, .cb = source_cb, .data = k};
-	k->target = (struct named){
-	    .store = k->env->target, .cb = target_cb, .data = k};
+	k->source =
+	    (struct named){.store = k->env->source, .cb = source_cb, .data = k};
+	k->target =
+	    (struct named){.store = k->env->target, .cb = target_cb, .data = k};
 	for (size_t i = k->from; i < k->to; i++) {
 		named_add(&k->source, k->keys[i].source);
 		named_add(&k->target, k->keys[i].target);

@@ -1,7 +1,7 @@
 /* key_check.h: does the target have what the source has now, for some keys?
  *
- *   key_check_add ... --> key_check_start --> source, target, source ... --> done
- *   key_check_changed: lists both stores and the ledger for the keys ---^
+ *   key_check_add ... --> key_check_start --> source, target, source ... -->
+ * done key_check_changed: lists both stores and the ledger for the keys ---^
  *
  * A standby asks this about the keys that have changed since the leader's last
  * segment. */

@@ -440,14 +440,15 @@ static void rows_work(struct worker_job *job)
 	    state_ledger_newest(env->state, env->route, HISTORY_CHECK_KEYS,
 				&c->arena, &c->written, &c->n_written, &c->err);
 	if (c->err.status == KV_OK && c->is_from_journal) {
-		c->err.status = state_intents_load(env->state, env->route, &c->arena,
-					   &intents, &ids, &n, &c->err);
+		c->err.status =
+		    state_intents_load(env->state, env->route, &c->arena,
+				       &intents, &ids, &n, &c->err);
 	}
 	if (c->err.status == KV_OK) {
 		c->n = newest_at_source(c->written, c->n_written, intents, n,
 					&c->arena, &c->rows);
-		c->n_written =
-		    newest_without_deleted(c->written, c->n_written, intents, n);
+		c->n_written = newest_without_deleted(c->written, c->n_written,
+						      intents, n);
 	}
 }
 

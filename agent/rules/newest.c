@@ -7,7 +7,8 @@ static bool is_deleted_since(const struct state_row *row,
 			     const struct state_intent *intents, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (intents[i].is_delete && slice_eq(intents[i].key, row->key)) {
+		if (intents[i].is_delete &&
+		    slice_eq(intents[i].key, row->key)) {
 			return true;
 		}
 	}
@@ -80,7 +81,8 @@ size_t newest_at_source(const struct state_row *rows, size_t n,
 	for (size_t i = 0; i < n_all; i++) {
 		struct state_row row = all[i];
 
-		if (!slice_eq(row.key, previous) && row.kind != STATE_ROW_GONE) {
+		if (!slice_eq(row.key, previous) &&
+		    row.kind != STATE_ROW_GONE) {
 			all[kept++] = row;
 		}
 		previous = row.key;

@@ -29,8 +29,9 @@ static void count_cost(size_t first, struct cost *all, struct cost *data)
 			const struct fake_rev *rev =
 			    &key->revs[tx->events[i].rev];
 			uint64_t bytes =
-			    key->key.n + (rev->present ? rev->value.n + PUT_BYTES
-						       : DELETE_BYTES);
+			    key->key.n + (rev->present
+					      ? rev->value.n + PUT_BYTES
+					      : DELETE_BYTES);
 
 			all->bytes += bytes;
 			data_bytes += fake_is_meta(key->key) ? 0 : bytes;
@@ -235,7 +236,7 @@ static void a_new_leader_owns_what_the_notes_name(void **state KV_UNUSED)
 	put(east, "/app/b", "3");
 	compact_source();
 	AWAIT(has(west, "/app/new", NULL) && has(west, "/app/b", "3"));
-	run(host_b, "status --json", 0, "\"conflicts\": 0");
+	run(host_b, "status --json", 0, "\"conflicts\":0");
 }
 
 /* The source goes back to a moment after the last segment. */
