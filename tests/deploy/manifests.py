@@ -6,6 +6,7 @@ manifests.py alike FILE FILE     where the pods of two Deployments differ, but f
                                  image and volumes
 manifests.py config FILE         kvmirror.yaml of the ConfigMap among the documents
 manifests.py member FILE NAME    a member of the Deployment's pod or container, as JSON
+manifests.py setting FILE NAME   a top-level setting of that kvmirror.yaml, as JSON
 """
 import json
 import re
@@ -214,10 +215,17 @@ def member(name, key):
     return 0
 
 
+def setting(name: str, key: str) -> int:
+    config_map = of_kind(read(name), "ConfigMap")[0]
+    value = yaml.safe_load(config_map["data"]["kvmirror.yaml"])[key]
+    print(json.dumps(value, separators=(",", ":")))
+    return 0
+
+
 def main(command, *arguments):
     if command == "policy":
         return policy(arguments)
-    return {"alike": alike, "config": config, "member": member}[command](*arguments)
+    return {"alike": alike, "config": config, "member": member, "setting": setting}[command](*arguments)
 
 
 if __name__ == "__main__":

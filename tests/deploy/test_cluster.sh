@@ -270,6 +270,9 @@ for name in kvmirror mirror-kvmirror; do
 	await 60 route_is "$(pod_on "$name" n1)" '"\(.ha.role) \(.phase)"' "leader FOLLOWING"
 done
 next=$(ctl "$B" get / -w json | jq '.header.revision + 1')
+# Later, the replacements of the lost pods run on n2 as well.
+mapfile -t survivors < <(pod_on kvmirror n2 && pod_on mirror-kvmirror n2)
+equal "pods on n2" 2 "${#survivors[@]}"
 start=$(clock)
 cluster_lose n1
 for key in /{settings,app}/owned-3; do check "delete in the gap" ctl "$A" del "$key"; done
@@ -280,7 +283,7 @@ value_is /settings/owned-3 '' && ((took <= 15000 + 5000)) || fail "no take-over 
 await 60 value_is /app/owned-3 ''
 note "with $KEYS keys, after $(($(clock) - start)) ms"
 mirrored /app/last four
-for name in kvmirror mirror-kvmirror; do
+for name in "${survivors[@]}"; do
 	equal "conflicts and foreign keys of $name" "leader 0 0" \
-		"$(first_route "$(pod_on "$name" n2)" '"\(.ha.role) \(.conflicts) \(.foreign)"')"
+		"$(first_route "$name" '"\(.ha.role) \(.conflicts) \(.foreign)"')"
 done

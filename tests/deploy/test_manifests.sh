@@ -83,6 +83,15 @@ for key in name source target; do
 	grep -q "missing property '$key'" "$T/check.out" || fail "no word of the $key"
 done
 refuse "two replicas without ha" 1 helm template kv "$CHART" -f "$T/small.values" --set replicas=2
+for ha in '{}' '{"priority":2}'; do
+	echo "{replicas: 2, config: {ha: $ha}}" >"$T/ha.values"
+	helm template kv "$CHART" -f "$T/small.values" -f "$T/ha.values" >"$T/set.yaml" ||
+		fail "two replicas with ha: $ha"
+	equal "ha in the ConfigMap" "$ha" "$(manifests setting "$T/set.yaml" ha)"
+done
+# Otherwise a node with a taint counts as one that still lacks a pod.
+manifests member "$T/set.yaml" topologySpreadConstraints | grep -q '"nodeTaintsPolicy": "Honor"' ||
+	fail "a tainted node leaves the second pod pending"
 sed -n '/^# git.yaml$/,/^```/ { /^```/!p }' "$DEPLOY/docs/recipes.md" >"$T/git.values"
 for size in small large two git; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"

@@ -83,6 +83,11 @@ volumeMounts:
 {{ if gt (int .Values.replicas) 1 }}true{{ end }}
 {{- end -}}
 
+{{/* Not empty if this configuration has `ha`. To a template, `ha: {}` is false. */}}
+{{- define "kvmirror.hasHA" -}}
+{{ if kindIs "map" .ha }}true{{ end }}
+{{- end -}}
+
 {{/*
 Without `ha`, several pods would write at once. And the ledger moves between the volume
 and the target only if `ha` is on both before and after the number of pods changes.
@@ -92,12 +97,12 @@ and the target only if `ha` is on both before and after the number of pods chang
 {{- $old := lookup "apps/v1" "Deployment" .Release.Namespace (include "kvmirror.fullname" .) }}
 {{- $wasSeveral := eq (dig "spec" "strategy" "type" "" $old) "RollingUpdate" }}
 {{- $inUse := dig "data" "kvmirror.yaml" "" (lookup "v1" "ConfigMap" .Release.Namespace (include "kvmirror.configMap" .)) }}
-{{- $missing := not (or .Values.existingConfigMap .Values.config.ha) }}
+{{- $missing := not (or .Values.existingConfigMap (include "kvmirror.hasHA" .Values.config)) }}
 {{- if and $several $missing }}
 {{- fail "more than one replica needs config.ha, such as {ttl: 15s}" }}
 {{- else if and $wasSeveral $missing }}
 {{- fail "to keep the ledger, first upgrade to one replica with config.ha, and then remove config.ha" }}
-{{- else if and $several (not $wasSeveral) $inUse (not (get (fromYaml $inUse) "ha")) }}
+{{- else if and $several (not $wasSeveral) $inUse (not (include "kvmirror.hasHA" (fromYaml $inUse))) }}
 {{- fail "the configuration in use has no `ha`: first add it, such as {ttl: 15s}, and then raise replicas" }}
 {{- end }}
 {{- end -}}
