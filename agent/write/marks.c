@@ -34,7 +34,9 @@ static bool is_about_tree(const char *option)
 {
 	return strcmp(option, "raw_prefix") == 0 ||
 	       strcmp(option, "data") == 0 || strcmp(option, "at") == 0 ||
-	       strcmp(option, "ephemerals") == 0 || strcmp(option, "acls") == 0;
+	       strcmp(option, "ephemerals") == 0 ||
+	       strcmp(option, "acls") == 0 ||
+	       strcmp(option, "inherit_acls") == 0;
 }
 
 char *marks_uri(const struct store *tree, const char *meta)
@@ -63,6 +65,10 @@ char *marks_uri(const struct store *tree, const char *meta)
 			text =
 			    append(text, "=", slice_str(u->options[i].value));
 		}
+	}
+	/* What protects the meta prefix also protects all that is below it. */
+	if (store_takes_option(tree, "inherit_acls")) {
+		text = append(text, "&inherit_acls=", slice_str("yes"));
 	}
 	return text;
 }

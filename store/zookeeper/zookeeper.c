@@ -27,6 +27,9 @@ static const struct option_row options[] = {
     {"acls", OPTION_ENUM, "open", "copy|open", false,
      "between two ZooKeepers: copy ACLs (one more read per znode), or leave "
      "all znodes open to everyone"},
+    {"inherit_acls", OPTION_BOOL, "no", NULL, false,
+     "give new znodes the ACL of their parent, unless ACLs are copied; "
+     "kvmirror's own znodes always get it"},
     {"reader", OPTION_ENUM, "auto", "auto|general|fast", false,
      "how to read and watch: fast needs servers >= 3.6 (multiRead, recursive "
      "watches)"},
@@ -99,6 +102,18 @@ static int read_choice(struct opener *o, const char *name)
 	return choice;
 }
 
+static bool read_bool(struct opener *o, const char *name)
+{
+	const struct uri *u = o->st->uri;
+	bool v = false;
+
+	if (o->rv == KV_OK) {
+		o->rv = option_bool(options, u->options, u->n_options, name, &v,
+				    o->err);
+	}
+	return v;
+}
+
 static uint32_t read_session_ms(struct opener *o)
 {
 	const struct uri *u = o->st->uri;
@@ -156,6 +171,7 @@ static void read_options(struct opener *o)
 {
 	bool way_back = (o->st->flags & STORE_WAY_BACK) != 0;
 	bool copy = read_choice(o, "acls") == 0;
+	bool is_open = !copy && is_given(o->st->uri, "acls");
 	struct zk *zk = o->zk;
 	struct zk_session *s = &o->client->session;
 
@@ -172,8 +188,9 @@ static void read_options(struct opener *o)
 	zk->attrs = (o->st->flags & STORE_ATTRS) != 0;
 	zk->leases = (o->st->flags & STORE_LEASES) != 0;
 	zk->copy_acls = copy && zk->attrs;
-	zk->inherits_acls = way_back && !zk->copy_acls &&
-			    (copy || !is_given(o->st->uri, "acls"));
+	zk->always_inherits = read_bool(o, "inherit_acls");
+	zk->inherits_acls =
+	    !zk->copy_acls && (zk->always_inherits || (way_back && !is_open));
 	zk->keeps_dirs = way_back && !zk->attrs;
 	zk->dir_keys = zk->copy_acls && zk->uri_data == ZK_DATA_ALL;
 	s->way = (enum zk_way)read_choice(o, "reader");

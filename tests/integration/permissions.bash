@@ -85,6 +85,8 @@ without_login() {
 	await 20 is_denied c
 	proc_stop c || fail "c: exit code $? after SIGTERM"
 }
+# A test may define this again.
+while_ha_runs() { :; }
 
 with_ha() {
 	local agent
@@ -115,6 +117,7 @@ with_ha() {
 	check "diff --owned" ctl b diff app --owned
 	start a
 	await 20 has_role a app standby
+	while_ha_runs
 }
 
 with_failover() {

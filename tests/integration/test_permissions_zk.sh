@@ -36,12 +36,28 @@ at() {
 grant_mirror() { at old 2 && at new 3; }
 grant_switch() { at new 4; }
 grant_way_back() { at old 5; }
+
+# inherited STORE NAME...: all znodes below /.kvmirror have its ACL, which is for two
+# users, and among them are znodes whose paths contain these names.
+inherited() {
+	local name
+
+	zk_do "$1" <<<'acls /.kvmirror' >acls.out || fail "the ACLs at $1"
+	equal "other ACLs at $1" "" "$(grep -v '^[^ ]* digest:31 digest:31$' acls.out)"
+	for name in "${@:2}"; do
+		grep -q -- "$name" acls.out || fail "no znode $name at $1: $(cat acls.out)"
+	done
+}
+while_ha_runs() { inherited new /lock/ /head /log/s /log/w; }
 scenario
+inherited old /notices/ /log/s /log/w
+inherited new /primary/
 
 note "instead of /.kvmirror, the user gets the permission to create it"
 zk_do new <<<$'delall /.kvmirror\nleave / c' || fail "the ACL of the root"
 switch failover app --force
 new_is_protected
+equal "what other users can read" "" "$(ZK_LOGIN[new]='' && zk_do new <<<'dump /.kvmirror' 2>/dev/null)"
 with_forget
 
 echo PASS

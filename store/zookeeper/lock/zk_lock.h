@@ -16,6 +16,7 @@
 #ifndef KV_ZK_LOCK_H
 #define KV_ZK_LOCK_H
 
+#include "store/zookeeper/client/zk_attrs.h"
 #include "store/zookeeper/client/zk_lasting.h"
 #include "store/zookeeper/tree/zk_contender.h"
 #include "store/zookeeper/tree/zk_impl.h"
@@ -37,7 +38,8 @@ struct zk_lock_call {
 	int error; /* the server's answer; for a multi: that of the part that
 		      failed */
 	struct zk_stat stat;
-	struct slice data; /* GET_DATA: its first bytes; in k->scratch */
+	struct slice data; /* GET_DATA: its first bytes; GET_ACL: the vector; in
+			      k->scratch */
 	bool null;
 	struct slice *names; /* GET_CHILDREN; in k->scratch */
 	size_t n_names;
@@ -61,8 +63,10 @@ struct zk_locking {
 	/* A znode with the name of a contender that is not ephemeral, so that
 	 * it has no lock. All between it and ours are of this kind. "": none */
 	char bound[ZK_CONTENDER_MAX];
-	bool sent;	/* a create was sent: our contender may exist */
-	bool waiting;	/* for an event of `before` */
+	struct zk_attrs acl; /* of the znodes that it creates; in `arena` */
+	size_t existing;     /* segments of the key that exist, for a create */
+	bool sent;	     /* a create was sent: our contender may exist */
+	bool waiting;	     /* for an event of `before` */
 	bool fired;	/* the event came before the answer to the request that
 			   set the watch was handled */
 	unsigned tries; /* see ZK_LOCK_TRIES */

@@ -26,6 +26,7 @@
  * The sync goes to the leader, which proves that the session still exists. The
  * read behind it shows at least the state at that time.
  */
+#include "store/zookeeper/client/zk_inherit.h"
 #include "store/zookeeper/lock/zk_lock.h"
 
 enum { QUEUE_SYNC, QUEUE_CHILDREN };
@@ -91,6 +92,8 @@ static void put_contender(struct zk_locking *k, struct jute_out *o)
 	struct zk_create c = {
 	    .path = k->at_key ? k->parent : zk_lock_path(k, slice_str(k->stem)),
 	    .data = k->req->value,
+	    .acls = k->acl.acls,
+	    .n_acls = k->acl.n,
 	    .mode = k->at_key ? ZK_EPHEMERAL : ZK_EPHEMERAL_SEQUENTIAL,
 	};
 
@@ -125,15 +128,100 @@ static void contender_created(struct zk_locking *k)
 
 static void create_contender(struct zk_locking *k)
 {
+	size_t i, depth = zk_lock_depth(k);
+	struct jute_out *o;
+
 	zk_lock_begin(k, contender_created);
-	put_contender(k, zk_lock_add(k, ZK_OP_CREATE));
+	if (k->existing == depth) {
+		put_contender(k, zk_lock_add(k, ZK_OP_CREATE));
+		zk_lock_send(k);
+		return;
+	}
+	o = zk_lock_add(k, ZK_OP_MULTI);
+	for (i = k->existing; i < (k->at_key ? depth - 1 : depth); i++) {
+		zk_put_multi_op(o, ZK_OP_CREATE);
+		zk_put_create(
+		    o, &(struct zk_create){.path = zk_lock_ancestor(k, i + 1),
+					   .null = true,
+					   .acls = k->acl.acls,
+					   .n_acls = k->acl.n});
+		zk_put_multi_op(o, ZK_OP_SET_DATA); /* zk_is_made_here */
+		zk_put_set_data(o, zk_lock_ancestor(k, i + 1),
+				slice_of(NULL, 0), true, 0);
+	}
+	zk_put_multi_op(o, ZK_OP_CREATE);
+	put_contender(k, o);
+	zk_put_multi_end(o);
 	zk_lock_send(k);
+}
+
+/* The znode whose ACL the new ones inherit. */
+static struct slice last_existing(const struct zk_locking *k)
+{
+	return k->existing == 0 ? slice_str("/")
+				: zk_lock_ancestor(k, k->existing);
+}
+
+static int inherit_acl(struct zk_locking *k, const struct zk_lock_call *c)
+{
+	struct zk_heir heir = {.has_login = zk_has_login(k->zk),
+			       .keeps_access = true};
+	struct jute_in in = {.p = c->data.p, .n = c->data.n};
+	size_t n = c->error == ZK_OK ? jute_get_count(&in, ZK_ACL_LEAST) : 0;
+	struct zk_attrs parent = {
+	    .acls = arena_alloc(&k->scratch, (n + 1) * sizeof *parent.acls)};
+	bool is_whole = true;
+	int rv = KV_NO_MEMORY;
+
+	if (parent.acls != NULL) {
+		while (parent.n < n) {
+			zk_get_acl(&in, &parent.acls[parent.n++]);
+		}
+		rv = zk_acl_inherit(&k->arena,
+				    c->error == ZK_OK ? &parent : NULL, heir,
+				    &k->acl, &is_whole);
+	}
+	if (rv == KV_OK && !is_whole) {
+		zk_acl_warn_hidden(last_existing(k), &k->zk->told_hidden_acl);
+	}
+	return rv;
+}
+
+static void acl_read(struct zk_locking *k)
+{
+	const struct zk_lock_call *c = &k->calls[0];
+
+	if (c->error == ZK_NO_NODE) {
+		if (once_more(k)) {
+			zk_lock_read_queue(k);
+		}
+	} else if (c->error != ZK_OK && c->error != ZK_NO_AUTH) {
+		zk_lock_fail(k, c->error, last_existing(k));
+	} else if (inherit_acl(k, c) != KV_OK) {
+		(void)kv_fail(&k->result, KV_NO_MEMORY,
+			      "zookeeper: no memory for a lock");
+		zk_lock_refuse(k);
+	} else {
+		create_contender(k);
+	}
+}
+
+/* Creates the contender. The first `existing` segments of the key are there. */
+static void create_below(struct zk_locking *k, size_t existing)
+{
+	k->existing = existing;
+	if (k->zk->always_inherits) {
+		zk_lock_begin(k, acl_read);
+		zk_lock_add_path(k, ZK_OP_GET_ACL, last_existing(k));
+		zk_lock_send(k);
+	} else {
+		create_contender(k);
+	}
 }
 
 static void parents_read(struct zk_locking *k)
 {
-	size_t i, depth = zk_lock_depth(k), first = 0;
-	struct jute_out *o;
+	size_t depth = zk_lock_depth(k), first = 0;
 
 	/* A parent that may not be read exists. */
 	while (first < depth && (k->calls[first].error == ZK_OK ||
@@ -143,23 +231,9 @@ static void parents_read(struct zk_locking *k)
 	if (first < depth && k->calls[first].error != ZK_NO_NODE) {
 		zk_lock_fail(k, k->calls[first].error,
 			     zk_lock_ancestor(k, first + 1));
-		return;
+	} else {
+		create_below(k, first);
 	}
-	zk_lock_begin(k, contender_created);
-	o = zk_lock_add(k, ZK_OP_MULTI);
-	for (i = first; i < (k->at_key ? depth - 1 : depth); i++) {
-		zk_put_multi_op(o, ZK_OP_CREATE);
-		zk_put_create(
-		    o, &(struct zk_create){.path = zk_lock_ancestor(k, i + 1),
-					   .null = true});
-		zk_put_multi_op(o, ZK_OP_SET_DATA); /* zk_is_made_here */
-		zk_put_set_data(o, zk_lock_ancestor(k, i + 1),
-				slice_of(NULL, 0), true, 0);
-	}
-	zk_put_multi_op(o, ZK_OP_CREATE);
-	put_contender(k, o);
-	zk_put_multi_end(o);
-	zk_lock_send(k);
 }
 
 /* Creates the missing parents in one transaction with the contender, so that
@@ -286,9 +360,11 @@ static void create_witness(struct zk_locking *k, uint64_t token)
 		return;
 	}
 	zk_lock_begin(k, witness_created);
-	zk_put_create(
-	    zk_lock_add(k, ZK_OP_CREATE),
-	    &(struct zk_create){.path = k->witness, .mode = ZK_EPHEMERAL});
+	zk_put_create(zk_lock_add(k, ZK_OP_CREATE),
+		      &(struct zk_create){.path = k->witness,
+					  .acls = k->acl.acls,
+					  .n_acls = k->acl.n,
+					  .mode = ZK_EPHEMERAL});
 	zk_lock_send(k);
 }
 
@@ -362,7 +438,7 @@ static void queue_read(struct zk_locking *k)
 	} else if (found.mine.n == 0 && error == ZK_NO_NODE) {
 		create_with_parents(k);
 	} else if (found.mine.n == 0 && !k->at_key) {
-		create_contender(k);
+		create_below(k, zk_lock_depth(k));
 	} else if (found.before.n > 0) {
 		watch_before(k);
 	} else if (k->at_key && k->calls[QUEUE_CHILDREN].n_names > 0) {

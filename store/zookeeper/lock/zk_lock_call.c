@@ -76,6 +76,11 @@ static void take_body(struct zk_lock_call *c, struct jute_in *in)
 		if (c->call.op == ZK_OP_GET_DATA) {
 			r.data.data.n = KV_MIN(r.data.data.n, DATA_SHOWN);
 			c->data = slice_dup(a, r.data.data);
+		} else if (c->call.op == ZK_OP_GET_ACL) {
+			c->data = slice_dup(a, r.raw);
+			if (c->data.p == NULL) {
+				no_memory(c->k);
+			}
 		} else if (r.n_names > 0) {
 			c->names = zk_copy_names(&r, a);
 			c->n_names = c->names == NULL ? 0 : r.n_names;

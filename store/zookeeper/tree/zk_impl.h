@@ -50,8 +50,11 @@ struct zk {
 			       its own is a key */
 	bool keeps_dirs;    /* STORE_WAY_BACK: a directory is a key unless
 			       it has one of our marks (zk_plan.h) */
-	bool inherits_acls; /* STORE_WAY_BACK: new znodes get the parent's */
-	bool leases;	    /* opened with STORE_LEASES */
+	bool inherits_acls; /* new znodes of writes get the parent's */
+	/* inherit_acls=yes: those of locks too, and kvmirror keeps access */
+	bool always_inherits;
+	bool told_hidden_acl;	/* see zk_acl_warn_hidden() */
+	bool leases;		/* opened with STORE_LEASES */
 	struct zk_lease *lease; /* the store's lease; NULL: it has none */
 	int64_t lease_session;	/* number of the lease's session; 0: none */
 	struct list leased;	/* all struct zk_lease, also those that begin
@@ -62,6 +65,12 @@ struct zk {
 	struct zk_walks walks; /* kept for the next pages of scans */
 	size_t node_size; /* bytes per znode in recent replies; 0: none yet */
 };
+
+static inline bool zk_has_login(const struct zk *zk)
+{
+	return zk->session->digest.text != NULL ||
+	       zk->session->sasl.mech != ZK_SASL_NONE;
+}
 
 static inline struct zk *zk_of(const struct store *st)
 {

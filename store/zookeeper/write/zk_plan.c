@@ -661,6 +661,11 @@ static void decide_stand_ins(struct zk_plan *p)
 	}
 }
 
+static bool is_new(const struct zk_node *node)
+{
+	return node->fate == ZK_CREATED || node->fate == ZK_REPLACED;
+}
+
 /* Decides the ACLs of the znodes that are created, from the top down. False:
  * that of a parent must be read first. */
 static bool decide_acls(struct zk_plan *p)
@@ -671,17 +676,17 @@ static bool decide_acls(struct zk_plan *p)
 		struct zk_node *node = &p->nodes[i];
 		struct zk_node *up =
 		    node->parent == ZK_NO_NODE ? &p->top : parent_of(p, node);
+		bool inherits =
+		    p->inherits || (node->op != NULL && node->op == p->note);
 
-		if ((node->fate != ZK_CREATED && node->fate != ZK_REPLACED) ||
-		    (node->op != NULL && node->op == p->note)) {
+		if (!is_new(node)) {
 			continue;
 		}
-		if (p->inherits && !up->acl_known && up->fate != ZK_CREATED &&
-		    up->fate != ZK_REPLACED) {
+		if (inherits && !up->acl_known && !is_new(up)) {
 			up->need_acl = true;
 			known = false;
 		}
-		node->acl = p->inherits ? up->acl : node->attrs;
+		node->acl = inherits ? up->acl : node->attrs;
 	}
 	return known;
 }

@@ -182,7 +182,7 @@ struct zk_plan {
 	bool keeps_dirs;   /* so is null data without a mark (STORE_WAY_BACK) */
 	bool inherits;	   /* new znodes get the ACL of their parent */
 	/* NULL, or one more put, whose key is a path. Its znode is assumed to
-	 * be missing, and its parent to exist. It inherits no ACL. */
+	 * be missing, and its parent to exist. It inherits its ACL. */
 	struct store_op *note;
 	struct zk_node top; /* "/"; only its ACL is ever read */
 	/* A znode that must exist, or nothing is done: the contender of the

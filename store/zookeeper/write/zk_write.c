@@ -85,51 +85,6 @@ static void take_acl(struct zk_writing *x, struct zk_node *node, bool own)
 	learn_node(x, node);
 }
 
-/* Keeps the ACL that new children of the node inherit; `read` is NULL if it may
- * not be read. Servers hide the hashes of digest entries from a user without
- * the ADMIN permission. Our own login then replaces what is hidden, with all
- * permissions, so that the znode is closed and its ACL can be corrected. */
-static void keep_acl(struct zk_writing *x, struct zk_node *node,
-		     const struct zk_attrs *read)
-{
-	const struct zk_session *s = x->w->zk->session;
-	size_t n = read == NULL ? 0 : read->n;
-	struct zk_acl *acls = arena_alloc(&x->arena, (n + 1) * sizeof *acls);
-	bool ok = acls != NULL;
-	char path[SLICE_PRINT_MAX];
-
-	node->acl = (struct zk_attrs){.acls = acls};
-	for (size_t i = 0; ok && i < n; i++) {
-		struct zk_acl a = {read->acls[i].perms,
-				   slice_dup(&x->arena, read->acls[i].scheme),
-				   slice_dup(&x->arena, read->acls[i].id)};
-
-		ok = a.scheme.p != NULL && a.id.p != NULL;
-		if (ok && !zk_acl_is_masked(&a)) {
-			acls[node->acl.n++] = a;
-		}
-	}
-	if (!ok) {
-		(void)kv_fail(&x->err, KV_NO_MEMORY,
-			      "zookeeper: no memory for an ACL");
-	} else if (read == NULL || node->acl.n < n) {
-		if (s->digest.text != NULL || s->sasl.mech != ZK_SASL_NONE) {
-			acls[node->acl.n++] = (struct zk_acl){
-			    ZK_PERM_ALL, slice_str("auth"), slice_str("")};
-		}
-		if (!x->w->told_hidden_acl) {
-			LOG_WARN(
-			    "zookeeper: new znodes cannot inherit the whole "
-			    "ACL of their parent, so other users may be "
-			    "locked out; grant kvmirror the ADMIN "
-			    "permission, and correct them with setAcl",
-			    LOG_S("parent",
-				  slice_print(node->path, path, sizeof path)));
-		}
-		x->w->told_hidden_acl = true;
-	}
-}
-
 /* Nothing was done. Begins again on the next connection. */
 static void retry_later(struct zk_writing *x)
 {
@@ -173,9 +128,9 @@ static void read_done(struct zk_lib *c)
 	} else {
 		take_node(x, node, c);
 	}
-	if (x->plan.inherits && c->kind == ZK_LIB_GET_ACL &&
-	    (c->rc == ZOK || c->rc == ZNOAUTH)) {
-		keep_acl(x, node, c->rc == ZOK ? &c->attrs : NULL);
+	if ((x->plan.inherits || node->note_below) &&
+	    c->kind == ZK_LIB_GET_ACL && (c->rc == ZOK || c->rc == ZNOAUTH)) {
+		zk_writing_keep_acl(x, node, c->rc == ZOK ? &c->attrs : NULL);
 	}
 	if (x->pending == 0) {
 		zk_writing_reads_done(x);

@@ -39,7 +39,12 @@ struct zk_writer {
 	unsigned n_active;
 	bool alone;  /* the active write deletes: no other may run beside it */
 	bool primed; /* `seen` includes what the reads know about the prefix */
-	bool told_hidden_acl; /* the log has the warning of keep_acl() */
+	struct zk_note_acl {
+		struct arena arena;
+		struct slice parent; /* the path of the notes' directory */
+		struct slice acl;    /* that they inherit, as attrs */
+		uint64_t until_ms;   /* then it is read again */
+	} note_acl;
 	struct zk_seen seen;
 	struct zk_seen *stand_ins; /* see zk_plan.h; NULL: the store has no
 				      attrs, and no null is written */
@@ -96,6 +101,15 @@ struct zk_writing {
 	struct zk_stat *stats;
 	uint64_t zxid; /* of the multi */
 };
+
+/* ---- zk_write_acl.c ---- */
+
+/* Keeps the ACL that new children of the node inherit; `read` is NULL if it may
+ * not be read. */
+void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
+			 const struct zk_attrs *read);
+/* Gives a new plan the ACL for its note, if an earlier write has read it. */
+void zk_writing_recall_note_acl(struct zk_writing *x);
 
 /* ---- zk_outcome.c ---- */
 

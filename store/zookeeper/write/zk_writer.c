@@ -409,6 +409,7 @@ void zk_write_close(struct zk *zk)
 	if (w->sync != NULL) {
 		zk_lib_forget(w->sync);
 	}
+	arena_free(&w->note_acl.arena);
 	kv_free(w->fence);
 	kv_free(w->stand_ins);
 	kv_free(w);
@@ -507,6 +508,7 @@ static int build_plan(struct zk_writing *x)
 	struct slice *paths =
 	    arena_alloc(&x->arena, req->n_ops * sizeof *paths);
 	size_t i, size;
+	int rv;
 
 	for (i = 0; paths != NULL && i < req->n_ops; i++) {
 		paths[i] = zk_path(st, &x->arena, req->ops[i].key);
@@ -539,7 +541,11 @@ static int build_plan(struct zk_writing *x)
 	x->plan.inherits = x->w->zk->inherits_acls;
 	x->plan.seen = &x->w->seen;
 	x->plan.stand_ins = x->w->stand_ins;
-	return zk_plan_build(&x->plan, req->ops, paths, req->n_ops, &req->err);
+	rv = zk_plan_build(&x->plan, req->ops, paths, req->n_ops, &req->err);
+	if (rv == KV_OK) {
+		zk_writing_recall_note_acl(x);
+	}
+	return rv;
 }
 
 /* Refuses a request at once that could never be sent. */

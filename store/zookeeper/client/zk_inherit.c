@@ -1,0 +1,75 @@
+/* zk_inherit.c: see zk_inherit.h. */
+#include "store/zookeeper/client/zk_inherit.h"
+
+#include "store/base/log.h"
+
+#define OWNER_PERMS \
+	(ZK_PERM_READ | ZK_PERM_WRITE | ZK_PERM_CREATE | ZK_PERM_DELETE)
+
+/* A client cannot tell which entries apply to it. But if it can create the
+ * znode, one of those with CREATE does. */
+static bool may_lock_out(const struct zk_acl *entry)
+{
+	return (entry->perms & ZK_PERM_CREATE) != 0 &&
+	       (entry->perms & OWNER_PERMS) != OWNER_PERMS;
+}
+
+static bool needs_no_login(const struct zk_acl *entry)
+{
+	return !slice_eq(entry->scheme, slice_str("digest")) &&
+	       !slice_eq(entry->scheme, slice_str("sasl"));
+}
+
+int zk_acl_inherit(struct arena *a, const struct zk_attrs *parent,
+		   struct zk_heir heir, struct zk_attrs *out, bool *is_whole)
+{
+	size_t n = parent == NULL ? 0 : parent->n;
+	bool needs_access = false;
+
+	*is_whole = parent != NULL;
+	*out = (struct zk_attrs){
+	    .acls = arena_alloc(a, (n + 1) * sizeof *out->acls)};
+	if (out->acls == NULL) {
+		return KV_NO_MEMORY;
+	}
+	for (size_t i = 0; i < n; i++) {
+		struct zk_acl entry = {parent->acls[i].perms,
+				       slice_dup(a, parent->acls[i].scheme),
+				       slice_dup(a, parent->acls[i].id)};
+
+		if (entry.scheme.p == NULL || entry.id.p == NULL) {
+			return KV_NO_MEMORY;
+		}
+		if (zk_acl_is_masked(&entry)) {
+			*is_whole = false;
+			continue;
+		}
+		if (heir.keeps_access && may_lock_out(&entry)) {
+			needs_access = true;
+			if (!heir.has_login && needs_no_login(&entry)) {
+				entry.perms |= OWNER_PERMS;
+			}
+		}
+		out->acls[out->n++] = entry;
+	}
+	if (heir.has_login && (needs_access || !*is_whole)) {
+		out->acls[out->n++] = (struct zk_acl){
+		    ZK_PERM_ALL, slice_str("auth"), slice_str("")};
+	}
+	return KV_OK;
+}
+
+void zk_acl_warn_hidden(struct slice parent, bool *told)
+{
+	char path[SLICE_PRINT_MAX];
+
+	if (!*told) {
+		LOG_WARN(
+		    "zookeeper: new znodes cannot inherit the whole ACL of "
+		    "their parent, so other users may be locked out; grant "
+		    "kvmirror the ADMIN permission, and correct them with "
+		    "setAcl",
+		    LOG_S("parent", slice_print(parent, path, sizeof path)));
+	}
+	*told = true;
+}
