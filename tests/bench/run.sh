@@ -59,6 +59,7 @@
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)
+#   hacost   the revisions and bytes that `ha` adds to an etcd (ha_cost.sh)
 #   history  a first copy and a stream into a file with and without `history`,
 #            and a read with `at` among 10 x HISTORY_KEYS versions (history.sh)
 #   replaced REPLACED_KEYS (100000) keys from a file to an empty etcd, to their old
@@ -107,6 +108,7 @@ MEMORY_SIZES=${MEMORY_SIZES:-1000 30000 1000000}
 MANY_ROUTES=${MANY_ROUTES:-10000}
 HA_KINDS=${HA_KINDS:-etcd zk consul}
 HA_KEYS=${HA_KEYS:-100000}
+HA_CHANGES=${HA_CHANGES:-6000}
 HA_TTL=${HA_TTL:-15}
 HISTORY_KEYS=${HISTORY_KEYS:-100000}
 REPLACED_KEYS=${REPLACED_KEYS:-100000}
@@ -118,7 +120,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha history replaced dir}
+	zktarget consultarget consulseed consulstream far thin grow memory ha hacost history replaced dir}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -972,6 +974,8 @@ part_limit() {
 . "$ROOT/tests/bench/many.sh"
 # shellcheck source=tests/bench/ha.sh
 . "$ROOT/tests/bench/ha.sh"
+# shellcheck source=tests/bench/ha_cost.sh
+. "$ROOT/tests/bench/ha_cost.sh"
 # shellcheck source=tests/bench/dir.sh
 . "$ROOT/tests/bench/dir.sh"
 # shellcheck source=tests/bench/history.sh

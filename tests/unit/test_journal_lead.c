@@ -3,7 +3,7 @@
  * test changes the state file itself. `sim --ha` has the crashes and outages.
  */
 #include "agent/journal/lead.h"
-#include "agent/journal/piece.h"
+#include "agent/journal/writer.h"
 #include "state/commit.h"
 #include "tests/unit/test_route_world.h"
 
@@ -35,7 +35,8 @@ static struct agent *const a = &agents[0], *const b = &agents[1],
 
 static struct faults {
 	bool stamp_load, stamp_save, take; /* of the state file */
-	int write;			   /* the target's answer, or KV_OK */
+	size_t most_bytes; /* of a value at the target; 0: any */
+	int write;	   /* the target's answer, or KV_OK */
 } faults;
 
 __typeof__(state_stamp_load) __real_state_stamp_load, __wrap_state_stamp_load;
@@ -75,6 +76,9 @@ static int write_or_fail(struct store *st, struct store_write *req)
 {
 	if (faults.write != KV_OK) {
 		return kv_fail(&req->err, faults.write, "cannot write");
+	}
+	if (IN(1, faults.most_bytes, req->ops[0].value.n)) {
+		return kv_fail(&req->err, KV_TOO_LARGE, "too large");
 	}
 	return fake_store_ops.write(st, req);
 }
@@ -714,6 +718,46 @@ static void a_route_name_stays_in_its_directory(void **state KV_UNUSED)
 	kv_free(plain);
 }
 
+/* The store's limits allow more than the server does. */
+static void a_piece_that_is_too_large_is_split(void **state KV_UNUSED)
+{
+	faults.most_bytes = 600;
+	world->target.kind.caps.max_value = 4096;
+	close_store(&a->meta);
+	a->meta = open_target();
+	add_row(a, 'a', 1000);
+	add_row(a, 'b', 1000);
+	take_lead(a);
+	add_segment(a, 'c', 1000);
+	end(a);
+	take_lead(b);
+	assert_string_equal(rows_of(b), "abc");
+}
+
+/* Counts the writes, each of one key, between two bases of a large ledger. */
+static void a_base_is_paid_for_at_any_size(void **state KV_UNUSED)
+{
+	struct journal_place place = {.sched = &world->sched.base,
+				      .store = a->meta};
+
+	for (uint64_t rows = 100000; rows <= 1000000; rows *= 10) {
+		struct state_segment segment = {.rows = rows};
+		struct journal j = {.place = &place};
+		uint64_t writes = 0;
+
+		journal_pace_segment(&j, &segment);
+		while (journal_what_to_take(&j) != STATE_TAKE_BASE) {
+			writes++;
+			journal_pace_write(&j);
+			if (journal_what_to_take(&j) == STATE_TAKE_ROUTINE) {
+				journal_pace_segment(&j, &segment);
+				j.mark.pieces++;
+			}
+		}
+		assert_true(writes >= 2 * rows);
+	}
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -740,6 +784,8 @@ int main(void)
 	    TEST(ha_does_not_end_while_the_stamp_stays),
 	    TEST(the_route_waits_while_the_state_file_fails),
 	    TEST(a_base_that_fails_is_taken_again),
+	    TEST(a_piece_that_is_too_large_is_split),
+	    TEST(a_base_is_paid_for_at_any_size),
 	    TEST(only_covered_notes_are_swept),
 	    TEST(a_route_name_stays_in_its_directory),
 	};
