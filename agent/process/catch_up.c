@@ -45,6 +45,9 @@ struct catch_up {
 	struct slice *deleted; /* keys of the target */
 	size_t n_deleted;
 	bool is_last_batch;
+	uint64_t since; /* the index after which this round reads the changes */
+	uint64_t copied_to; /* the source's index at the last proof */
+	uint64_t lost_at;   /* a checkpoint that the source has compacted */
 	struct state_intent *intents; /* open ones, in the arena */
 	size_t n_intents;
 	struct kv_err err;
@@ -94,6 +97,7 @@ static void prove(struct catch_up *c, uint64_t when_ms)
 static void caught_up(struct catch_up *c)
 {
 	prove(c, c->now.asked_ms);
+	c->copied_to = c->now.index;
 	c->oldest.asked_ms = 0;
 	end_round(c, behind);
 	c->found = FOUND_NOTHING;
@@ -167,7 +171,8 @@ static void deleted_done(void *ctx)
 static void list_changes(struct catch_up *c)
 {
 	c->is_last_batch = true;
-	key_check_changed(&c->check, c->checkpoint);
+	c->lost_at = c->checkpoint;
+	key_check_changed(&c->check, c->since);
 }
 
 static void next_cb(struct store_next *req)
@@ -195,7 +200,7 @@ static void next_cb(struct store_next *req)
 		 * ledger lacks, such as quarantined ones. */
 		if (!filter_pass(conf, change->key) ||
 		    (change->action != STORE_DELETE &&
-		     change->index <= c->checkpoint)) {
+		     change->index <= c->since)) {
 			continue;
 		}
 		if (mapping_to_target(c->env.mapping, change->key, &c->arena,
@@ -225,7 +230,7 @@ static void pull(struct catch_up *c)
 
 static void watch(struct catch_up *c)
 {
-	struct store_watch_params p = {.after = c->checkpoint};
+	struct store_watch_params p = {.after = c->since};
 
 	c->env.lists.held = c->lists.held;
 	c->env.lists.keys = c->lists.keys;
@@ -244,8 +249,16 @@ static void intents_checked(void *ctx)
 	}
 }
 
+/* To list a large tree for each `status` would be too slow. */
+static bool continues_last_proof(const struct catch_up *c)
+{
+	return c->is_look && c->lost_at == c->checkpoint &&
+	       IN(c->checkpoint, c->copied_to, c->now.index);
+}
+
 static void check_intents(struct catch_up *c)
 {
+	c->since = continues_last_proof(c) ? c->copied_to : c->checkpoint;
 	key_check_clear(&c->check);
 	c->env.source = c->r->source;
 	for (size_t i = 0; i < c->n_intents; i++) {

@@ -190,6 +190,20 @@ static void a_standby_sees_that_they_are_copied(void **state KV_UNUSED)
 	run(host_b, "wait app --timeout 3s", 0, "");
 }
 
+static void a_standby_is_fine_without_a_segment(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP);
+	copy_without_segment();
+	pass_time(20 * MINUTES);
+	run(host_b, "status --json", 0, "\"level\":\"fine\"");
+	compact_source();
+	for (unsigned i = 0; i < 2; i++) {
+		change("/app", i);
+		pass_time(2 * MINUTES);
+		run(host_b, "status --json", 0, "\"level\":\"fine\"");
+	}
+}
+
 static void expect_standby_to_wait(void)
 {
 	run(host_b, "wait app --timeout 3s", 1, "has not copied");
@@ -263,6 +277,7 @@ int main(int argc, char **argv)
 	    STORY(a_segment_follows_within_its_time),
 	    STORY(news_is_written_at_once),
 	    STORY(a_standby_sees_that_they_are_copied),
+	    STORY(a_standby_is_fine_without_a_segment),
 	    STORY(a_standby_waits_for_a_put),
 	    STORY(a_standby_waits_for_a_delete),
 	    STORY(a_standby_waits_for_the_delete_of_a_new_key),
