@@ -62,6 +62,7 @@ enum conf_repair { CONF_REPAIR_NO, CONF_REPAIR_YES };
 #define CONF_HA_TTL_MS 15000
 #define CONF_HA_TTL_MIN_MS 2000
 #define CONF_HA_TTL_MAX_MS 600000
+#define CONF_HA_PRIORITY_MAX 1000000
 /* The applications have moved to the target, says the file: see
  * agent/process/cuts.c. */
 enum conf_cut { CONF_CUT_NO, CONF_CUT_YES };
@@ -112,8 +113,9 @@ struct conf_route {
 	enum conf_counters counters;
 	enum conf_prefer prefer;
 	enum conf_cut cut;
-	char *meta_prefix;  /* NULL: CONF_META_DEFAULT */
-	uint32_t ha_ttl_ms; /* from the file's top-level `ha`; 0: off */
+	char *meta_prefix;   /* NULL: CONF_META_DEFAULT */
+	uint32_t ha_ttl_ms;  /* from the file's top-level `ha`; 0: off */
+	int32_t ha_priority; /* likewise; a running route takes a change over */
 	/* Not a setting; see marks_hide(). For the source and the target: 0 if
 	 * its tree does not contain that meta prefix, else 1 + the length of
 	 * the tree's prefix. */
@@ -217,6 +219,9 @@ void conf_route_reverse(const struct conf_route *r, struct conf_route *out);
 /* Are all settings of two routes equal? Leaves out the line in the file, and
  * settings that a running route takes over (CONF_LIVE). */
 bool conf_route_eq(const struct conf_route *a, const struct conf_route *b);
+/* The settings that differ from their defaults, for comparing the agents of
+ * `ha`: without the name, the URIs and the priority. Free it with kv_free(). */
+char *conf_route_describe(const struct conf_route *r) KV_MUSTCHECK;
 
 /* Takes those settings over from `fresh` into `r`, if they are not as in
  * `file`, which has what the file said before. What a person has changed by

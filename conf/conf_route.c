@@ -3,6 +3,8 @@
 #include "conf/conf.h"
 
 #include <errno.h>
+#include <inttypes.h>
+#include <stdio.h>
 #include <stdlib.h>
 
 #include "conf/glob.h"
@@ -144,6 +146,72 @@ bool conf_route_eq(const struct conf_route *a, const struct conf_route *b)
 	return s->key == NULL && a->ha_ttl_ms == b->ha_ttl_ms;
 }
 
+/* Adds to the text, and frees the old one. */
+static char *with_line(char *text, const char *key, const char *value)
+{
+	char *longer = kv_asprintf("%s%s=%s\n", text, key, value);
+
+	kv_free(text);
+	return longer;
+}
+
+static char *with_setting(char *text, const struct conf_route *r,
+			  const struct conf_setting *s)
+{
+	const void *at = (const char *)r + s->offset;
+	const struct conf_max_delete *max = at;
+	char *const *globs;
+	char number[48];
+	size_t n;
+
+	switch (s->kind) {
+	case CONF_TEXT:
+	case CONF_URI:
+	case CONF_PREFIX:
+		return with_line(text, s->key, *(char *const *)at);
+	case CONF_GLOBS:
+		globs = conf_globs(r, s, &n);
+		for (size_t i = 0; i < n; i++) {
+			text = with_line(text, s->key, globs[i]);
+		}
+		return text;
+	case CONF_CHOICE:
+		return with_line(text, s->key, conf_word(r, s));
+	case CONF_MAX_DELETE:
+		(void)snprintf(number, sizeof number, "%d %" PRIu64,
+			       (int)max->kind, (uint64_t)max->n);
+		break;
+	case CONF_LEASE_TIME:
+		(void)snprintf(number, sizeof number, "%u",
+			       *(const unsigned *)at);
+		break;
+	case CONF_BYTES:
+	case CONF_COUNT:
+	case CONF_TIME:
+	case CONF_KEEP_TIME:
+	default:
+		(void)snprintf(number, sizeof number, "%" PRIu64,
+			       *(const uint64_t *)at);
+		break;
+	}
+	return with_line(text, s->key, number);
+}
+
+char *conf_route_describe(const struct conf_route *r)
+{
+	const struct conf_route defaults = {0};
+	char *text = kv_asprintf("ttl=%" PRIu32 "\n", r->ha_ttl_ms);
+
+	for (const struct conf_setting *s = conf_settings; s->key != NULL;
+	     s++) {
+		if ((s->flags & CONF_REQUIRED) == 0 &&
+		    !same_setting(r, &defaults, s)) {
+			text = with_setting(text, r, s);
+		}
+	}
+	return text;
+}
+
 static void copy_value(struct conf_route *to, const struct conf_route *from,
 		       const struct conf_setting *s)
 {
@@ -170,6 +238,8 @@ bool conf_route_take_live(struct conf_route *r, struct conf_route *file,
 		copy_value(r, fresh, s);
 		copy_value(file, fresh, s);
 	}
+	r->ha_priority = fresh->ha_priority;
+	file->ha_priority = fresh->ha_priority;
 	return changed;
 }
 

@@ -1,6 +1,7 @@
 /* load.c: turns the tree of a file into a struct conf, in one walk. A table
  * says which settings each section takes, and what their values look like. */
 #include <stdio.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include "conf/expand.h"
@@ -37,6 +38,7 @@ static const struct row fixed_rows[] = {
     {LOG, .key = "level"},
     {LOG, .key = "format"},
     {HA, .key = "ttl"},
+    {HA, .key = "priority"},
     {ADMIN, "hosts", EXPAND_ADDRESS, .list = true},
     {ROUTE, "verify", .section = VERIFY}};
 #define ROWS_MAX                                                    \
@@ -55,6 +57,7 @@ struct load {
 	struct conf_route *route; /* the one that is being read */
 	char *text;		  /* the current value, expanded */
 	uint64_t ha_ttl_ms;	  /* for all routes */
+	int32_t ha_priority;
 	size_t n_mistakes;
 	int status; /* an error ends the walk */
 	struct kv_err err;
@@ -137,6 +140,23 @@ static struct conf_listen *listen_of(struct load *l, enum place place)
 	return place == ADMIN ? &l->conf->admin : &l->conf->health;
 }
 
+static int set_priority(struct load *l)
+{
+	char *end;
+	long long priority = strtoll(l->text, &end, 10);
+
+	if (end == l->text || *end != '\0' ||
+	    priority < -CONF_HA_PRIORITY_MAX ||
+	    priority > CONF_HA_PRIORITY_MAX) {
+		return kv_fail(
+		    &l->err, KV_BAD_ARGUMENT,
+		    "ha: priority must be a whole number from %d to %d",
+		    -CONF_HA_PRIORITY_MAX, CONF_HA_PRIORITY_MAX);
+	}
+	l->ha_priority = (int32_t)priority;
+	return KV_OK;
+}
+
 static int set_text(struct load *l, const struct row *row, const struct node *n)
 {
 	struct conf *c = l->conf;
@@ -160,6 +180,9 @@ static int set_text(struct load *l, const struct row *row, const struct node *n)
 	if (row->place == LOG) {
 		c->log_format_given = true;
 		return conf_log_format(l->text, &c->log_format, &l->err);
+	}
+	if (row->place == HA && strcmp(row->key, "priority") == 0) {
+		return set_priority(l);
 	}
 	if (row->place == HA) {
 		static const struct duration_bounds bounds = {
@@ -382,6 +405,7 @@ static int load(struct load *l, bool only_state, struct conf **out,
 	}
 	for (size_t i = 0; i < l->conf->n_routes; i++) {
 		l->conf->routes[i].ha_ttl_ms = (uint32_t)l->ha_ttl_ms;
+		l->conf->routes[i].ha_priority = l->ha_priority;
 	}
 	tree_clear(&l->tree);
 	kv_free(l->text);

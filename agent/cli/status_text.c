@@ -400,6 +400,19 @@ static void print_health(struct out *o, const json_t *r)
 	print_line(o, "  ", label, h, "reason");
 }
 
+static void print_differences(struct out *o, const json_t *r)
+{
+	const json_t *list =
+	    json_object_get(json_object_get(r, "ha"), "differences");
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *entry = json_array_get(list, i);
+
+		out_text(o, "  agent %s differs in the route's %s\n",
+			 word(entry, "agent"), word(entry, "in"));
+	}
+}
+
 /* Unless the health has said it. */
 static void print_unfit(struct out *o, const json_t *r)
 {
@@ -459,6 +472,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 		   json_object_get(r, "ha"), "error");
 	print_health(o, r);
 	print_unfit(o, r);
+	print_differences(o, r);
 	print_stray_servers(o, r);
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");

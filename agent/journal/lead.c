@@ -22,6 +22,19 @@ static bool waits_for_lock(const struct lead *l)
 	return l->role == LEAD_ASKING || l->role == LEAD_STANDBY;
 }
 
+static bool wants_lock(const struct lead *l)
+{
+	return l->started && l->choice != LEAD_ABSTAIN &&
+	       !scope_timer_running(&l->retry);
+}
+
+/* A read that a standby has begun must end before the lock can be released. */
+static bool must_choose(const struct lead *l)
+{
+	return l->role == LEAD_LOADING && l->choice == LEAD_UNDECIDED &&
+	       l->task == NO_TASK && !lead_is_closing(l);
+}
+
 static enum call next_call(const struct lead *l)
 {
 	if (lead_is_closing(l)) {
@@ -32,8 +45,7 @@ static enum call next_call(const struct lead *l)
 	if (l->role == LEAD_LOADING && l->releases) {
 		return CALL_UNLOCK;
 	}
-	if (waits_for_lock(l) && l->started &&
-	    !scope_timer_running(&l->retry)) {
+	if (waits_for_lock(l) && wants_lock(l)) {
 		return CALL_LOCK;
 	}
 	return NO_CALL;
@@ -44,7 +56,8 @@ static enum task next_task(const struct lead *l)
 	if (lead_is_closing(l) || l->releases) {
 		return NO_TASK;
 	}
-	if (l->role == LEAD_LOADING && !scope_timer_running(&l->retry)) {
+	if (l->role == LEAD_LOADING && l->choice == LEAD_KEEP &&
+	    !scope_timer_running(&l->retry)) {
 		return TASK_LOAD;
 	}
 	if (waits_for_lock(l) && (l->head_due || !list_empty(&l->reads))) {
@@ -196,6 +209,9 @@ static void step(struct sched_task *task)
 	if (l->close_is_overdue) {
 		stop_waiting(l);
 	}
+	if (must_choose(l)) {
+		lead_choose(l);
+	}
 	if (l->call == NO_CALL) {
 		lead_begin_call(l, next_call(l));
 	}
@@ -283,8 +299,24 @@ void lead_seize(struct lead *l)
 		return;
 	}
 	l->seizes = true;
+	lead_reconsider(l);
 	scope_timer_stop(&l->retry);
 	lead_cancel_call(l);
+	lead_wake(l);
+}
+
+void lead_reconsider(struct lead *l)
+{
+	if (l->choice == LEAD_ABSTAIN) {
+		l->choice = LEAD_PASS;
+	}
+	lead_wake(l);
+}
+
+void lead_prefetch(struct lead *l)
+{
+	l->head_read = (struct store_version){0};
+	l->head_due = true;
 	lead_wake(l);
 }
 

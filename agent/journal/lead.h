@@ -33,6 +33,16 @@ enum lead_mode {
 	LEAD_END
 };
 
+#define LEAD_PASS_MS 1000
+
+/* What to do with a lock that has come to this agent. */
+enum lead_choice {
+	LEAD_KEEP,
+	LEAD_UNDECIDED, /* hold it, and ask again after lead_reconsider() */
+	LEAD_PASS,   /* release it, and leave it to others for LEAD_PASS_MS */
+	LEAD_ABSTAIN /* release it, and stand by until lead_reconsider() */
+};
+
 /* Everything that it points to is borrowed until the lead is closed. */
 struct lead_params {
 	struct journal_place place;
@@ -42,6 +52,8 @@ struct lead_params {
 	enum lead_mode mode;
 	/* The role or the error has changed. Do not close the lead in here. */
 	void (*changed)(void *ctx);
+	/* Asked before the journal is loaded. NULL: the lock is kept. */
+	enum lead_choice (*choose)(void *ctx, bool was_seized);
 	void *ctx;
 };
 
@@ -92,6 +104,11 @@ const struct bulletin *lead_bulletin(const struct lead *l);
 /* NULL, unless that read has kept the state file, as the journal is missing or
  * older. Then the phase that `head` shows, or "". */
 const char *lead_unloaded_phase(const struct lead *l);
+
+/* The answer of `choose` may have changed. */
+void lead_reconsider(struct lead *l);
+/* Has a standby read the journal now, so that a take-over is quick. */
+void lead_prefetch(struct lead *l);
 
 struct lead_read {
 	void (*done)(struct lead_read *q); /* [in] called once, later */

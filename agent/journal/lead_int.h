@@ -65,6 +65,7 @@ struct lead {
 	struct journal_lock lock; /* token 0: it is not held */
 	struct store_lock_req req;
 	bool seizes, waited, yielded;
+	enum lead_choice choice;  /* about the lock that it has, or had last */
 	uint64_t doubts_until_ms; /* see may_be_restored() */
 	bool releases;		  /* the lock is to be given up */
 	struct kv_err lock_err;
@@ -138,6 +139,8 @@ void lead_begin_call(struct lead *l, enum call call);
 /* Takes the result of the call that has ended. */
 void lead_conclude_call(struct lead *l);
 void lead_cancel_call(void *ctx);
+/* Asks the owner what to do with the lock. */
+void lead_choose(struct lead *l);
 /* Lets another agent have the lock, and does not ask for it for a while. */
 void lead_step_aside(struct lead *l);
 /* Sets `close_is_overdue` if a close has to wait for too long. */

@@ -55,6 +55,13 @@ static void begin_lock(struct lead *l)
 	}
 }
 
+static void stand_by(struct lead *l)
+{
+	l->head_due = true;
+	l->poll_ms = POLL_FIRST_MS;
+	lead_set_role(l, LEAD_STANDBY);
+}
+
 static void conclude_lock(struct lead *l)
 {
 	const struct store_lock_req *req = &l->req;
@@ -64,13 +71,12 @@ static void conclude_lock(struct lead *l)
 		kv_err_clear(&l->lock_err);
 		l->lock.token = req->token;
 		l->seizes = false;
+		l->choice = LEAD_UNDECIDED;
 		lead_set_role(l, LEAD_LOADING);
 	} else if (status == KV_CANNOT_LOCK && req->try_only) {
 		kv_err_clear(&l->lock_err);
 		l->waited = true;
-		l->head_due = true;
-		l->poll_ms = POLL_FIRST_MS;
-		lead_set_role(l, LEAD_STANDBY);
+		stand_by(l);
 	} else if (status == KV_CANCELED && l->seizes) {
 		/* lead_seize() has ended the wait: the next call seizes. */
 	} else {
@@ -119,7 +125,25 @@ static void conclude_unlock(struct lead *l)
 {
 	l->releases = false;
 	l->lock.token = 0;
-	lead_set_role(l, l->ended ? LEAD_OFF : LEAD_ASKING);
+	if (l->choice != LEAD_KEEP) {
+		stand_by(l);
+	} else {
+		lead_set_role(l, l->ended ? LEAD_OFF : LEAD_ASKING);
+	}
+}
+
+void lead_choose(struct lead *l)
+{
+	PRE(l->role == LEAD_LOADING && l->choice == LEAD_UNDECIDED);
+	l->choice = LEAD_KEEP;
+	if (l->p.choose != NULL) {
+		l->choice = l->p.choose(l->p.ctx, l->req.seize);
+	}
+	l->releases = l->choice == LEAD_PASS || l->choice == LEAD_ABSTAIN;
+	if (l->choice == LEAD_PASS) {
+		scope_timer_start(&l->run, &l->retry, LEAD_PASS_MS, lead_wake,
+				  l);
+	}
 }
 
 void lead_step_aside(struct lead *l)

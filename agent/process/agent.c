@@ -36,6 +36,9 @@ void agent_maybe_finish(struct agent *a)
 	    !list_empty(&a->closing)) {
 		return;
 	}
+	if (!team_is_empty(a->team)) {
+		return;
+	}
 	a->worker_closing = true;
 	state_watch_stop(&a->state_watch);
 	turns_clear(&a->turns);
@@ -261,6 +264,7 @@ void agent_free(struct agent *a)
 	PRE(a->stopping && a->state == NULL && a->worker == NULL);
 	a->p.hooks->closed(a);
 	agent_clear_cuts(a);
+	team_free(a->team);
 	key_table_clear(&a->journaled);
 	kv_free(a);
 }

@@ -15,6 +15,7 @@
 
 #include "agent/journal/lead.h"
 #include "agent/route/route.h"
+#include "agent/team/team.h"
 
 struct agent;
 struct agent_route;
@@ -275,6 +276,9 @@ static inline bool agent_leads(const struct agent_route *r)
 {
 	return agent_role(r) != AGENT_STANDBY;
 }
+/* Lists up to `cap` agents whose configuration of such a route differs. */
+size_t agent_differences(const struct agent_route *r, struct seat_peer *out,
+			 size_t cap);
 /* Takes the lead of such a route from its holder. KV_OK: the route has loaded
  * its state, and with `follows` has had the time to catch up. KV_CANNOT_LOCK:
  * not yet, as err says; call again soon. KV_KEY_MODIFIED: refused, as a cutover

@@ -57,6 +57,7 @@ struct agent_route {
 	 * tries again. */
 	struct route *route;
 	struct agent_lead *lead; /* or NULL; see agent_lead.c */
+	struct seat *seat;	 /* or NULL; see agent_team.c */
 	uint64_t seized_ms;	/* when it last tried to seize the lead, or 0 */
 	uint64_t asks_until_ms; /* a command is waiting for the lead */
 	struct catch_up *catch_up; /* or NULL */
@@ -133,6 +134,7 @@ struct agent {
 	struct fitness_disk *fitness_disk; /* or NULL */
 	/* By a route's name; `a`: its rows may be older than a journal. */
 	struct key_table journaled;
+	struct team *team;  /* NULL: no route has had a seat yet */
 	unsigned next_rank; /* of the next route that is added */
 	/* Each route knows which others write keys of its target. False: see
 	 * agent_update_shared. */
@@ -244,6 +246,21 @@ void agent_close_lead(struct agent_route *r, void (*closed)(void *r));
 void agent_post_bulletin(struct agent_route *r, const struct route_status *st);
 /* Call this when a command that switches the route may have begun or ended. */
 void agent_announce(struct agent *a, const char *name);
+
+/* Replaces the route by a new one, which begins as a standby. */
+void agent_reopen(struct agent_route *r);
+/* The name by which other agents know this one. */
+void agent_own_name(char *name, size_t cap);
+
+/* ---- agent_team.c ---- */
+
+/* Sets r->seat if the route has `ha`, and can stand by. */
+void agent_take_seat(struct agent_route *r);
+/* KV_CANNOT_LOCK: this standby must not take the lead, as err says. */
+int agent_check_bar(const struct agent_route *r,
+		    struct kv_err *err) KV_MUSTCHECK;
+/* Since when that is because of a route of another name; or 0. */
+uint64_t agent_waits_for_twin_since(const struct agent_route *r);
 
 /* ---- routes ---- */
 

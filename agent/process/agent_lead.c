@@ -19,7 +19,7 @@ struct agent_lead {
 	struct agent_route *route;
 	struct store *store;
 	char *dir;
-	char me[96];
+	char me[CARD_NAME_MAX];
 	bool runs; /* route_start was called */
 	struct sched_timer limit;
 	void (*closed)(void *r);
@@ -70,7 +70,7 @@ static void start_again(void *ctx)
 }
 
 /* All that the route has in memory is out of date, so a new one replaces it. */
-static void reopen(struct agent_route *r)
+void agent_reopen(struct agent_route *r)
 {
 	size_t n = strlen(r->conf.name) + 1;
 	struct again *again = kv_malloc(sizeof *again + n);
@@ -151,6 +151,7 @@ static void changed_cb(void *ctx)
 		}
 		route_start(r->route);
 	}
+	team_wake(r->agent->team);
 	if (runs_once(r)) {
 		maybe_give_up(l, false);
 		return;
@@ -159,10 +160,21 @@ static void changed_cb(void *ctx)
 	/* The last leader may have gone because it switched the route. */
 	r->agent->p.hooks->check_marks(r);
 	if (s.role == LEAD_LOST) {
-		reopen(r);
+		agent_reopen(r);
 	} else if (r->agent->p.changed != NULL) {
 		r->agent->p.changed(r, r->agent->p.ctx);
 	}
+}
+
+static enum lead_choice choose_cb(void *ctx, bool was_seized)
+{
+	const struct agent_lead *l = ctx;
+	const struct agent_route *r = l->route;
+
+	if (r->removed) {
+		return LEAD_ABSTAIN;
+	}
+	return r->seat == NULL ? LEAD_KEEP : seat_choose(r->seat, was_seized);
 }
 
 /* ---- opening and closing ---- */
@@ -180,7 +192,7 @@ static bool needs_lead(const struct agent_route *r)
 	       (journaled != NULL && journaled->a && r->pass.ended == NULL);
 }
 
-static void name_me(char *me, size_t cap)
+void agent_own_name(char *name, size_t cap)
 {
 	char host[72] = "";
 
@@ -188,7 +200,7 @@ static void name_me(char *me, size_t cap)
 	for (char *c = host; *c != '\0'; c++) {
 		*c = isascii(*c) && isgraph(*c) ? *c : '_';
 	}
-	(void)snprintf(me, cap, "%s/%ld", host, (long)getpid());
+	(void)snprintf(name, cap, "%s/%ld", host, (long)getpid());
 }
 
 int agent_open_lead(struct agent_route *r, struct journal **journal,
@@ -197,7 +209,8 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 	struct agent *a = r->agent;
 	struct lead_params p = {.target = r->target,
 				.ttl_ms = r->conf.ha_ttl_ms,
-				.changed = changed_cb};
+				.changed = changed_cb,
+				.choose = choose_cb};
 	struct agent_lead *l;
 	struct store *store;
 	char *uri;
@@ -219,7 +232,7 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 	l->store = store;
 	l->dir = journal_dir(r->conf.meta_prefix, r->conf.name, r->target);
 	l->limit.fire = limit_fire;
-	name_me(l->me, sizeof l->me);
+	agent_own_name(l->me, sizeof l->me);
 	p.place = (struct journal_place){a->p.sched,   a->worker, a->state,
 					 r->conf.name, store,	  l->dir};
 	p.me = l->me;

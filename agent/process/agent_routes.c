@@ -27,6 +27,7 @@ static void free_conf(struct agent_route *r)
 {
 	trees_remove(&r->agent->trees, &r->end);
 	survey_release(&r->claims);
+	seat_leave(r->seat, r);
 	conf_route_clear(&r->conf);
 	kv_free(r->uris[AGENT_SOURCE]);
 	kv_free(r->uris[AGENT_TARGET]);
@@ -536,6 +537,7 @@ void agent_take_live(struct agent_route *r, const struct conf_route *fresh)
 		settings_changed(r);
 		agent_prune_soon(r->agent);
 	}
+	seat_update(r->seat, &r->conf);
 }
 
 void agent_limit(struct agent_route *r, uint64_t max_writes, uint64_t max_bytes)
@@ -545,6 +547,7 @@ void agent_limit(struct agent_route *r, uint64_t max_writes, uint64_t max_bytes)
 		r->conf.max_writes = max_writes;
 		r->conf.max_bytes = max_bytes;
 		settings_changed(r);
+		seat_update(r->seat, &r->conf);
 	}
 }
 
@@ -571,6 +574,9 @@ void agent_start(struct agent_route *r)
 		return; /* a cutover and a reload may both start it */
 	}
 	r->started = true;
+	if (!r->removed) {
+		agent_take_seat(r);
+	}
 	if (!r->removed &&
 	    (r->conf.ha_ttl_ms != 0 ||
 	     agent_find_record(r->agent, r->conf.name) != NULL)) {

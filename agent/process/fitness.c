@@ -94,7 +94,10 @@ struct route_health agent_standby_health(const struct agent_route *r)
 		return h;
 	}
 	f = agent_fitness(r);
-	if (f.trouble.status != KV_OK) {
+	if (agent_waits_for_twin_since(r) != 0 &&
+	    agent_check_bar(r, &f.trouble) != KV_OK) {
+		h.since_ms = agent_waits_for_twin_since(r);
+	} else if (f.trouble.status != KV_OK) {
 		(void)kv_wrap(&f.trouble, "this agent could not take over");
 		h.since_ms = f.since_ms;
 	} else if (f.stores == FITNESS_STORES_OTHER) {

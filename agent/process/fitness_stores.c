@@ -57,6 +57,7 @@ static void conclude(struct fitness_judge *j, const struct kv_err *err)
 
 	j->retry_ms =
 	    sched_now(sched) + j->r->conf.ha_ttl_ms / FITNESS_CHECKS_PER_TTL;
+	team_wake(j->r->agent->team);
 	if (!finding_set(&j->finding, err, sched)) {
 		return;
 	}

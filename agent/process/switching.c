@@ -76,6 +76,11 @@ static int take_lead(struct agent_route *r, void (*take)(struct lead *l),
 			       "%s: %.400s",
 			       r->conf.name, r->error.text);
 	}
+	if (agent_check_bar(r, err) != KV_OK) {
+		return kv_wrap(err,
+			       "this agent cannot take the lead of route %s",
+			       r->conf.name);
+	}
 	r->asks_until_ms = now + ASKING_MS;
 	lead = lead_status(agent_lead(r));
 	if (lead.role <= LEAD_STANDBY && r->started &&

@@ -9,6 +9,8 @@
 #include "agent/process/fitness.h"
 #include "agent/report/report_int.h"
 
+#define DIFFERENCES_MAX 16
+
 /* Completes the object of a standby with what its journal has. */
 static void add_leader(json_t *route, json_t *saved, bool failing)
 {
@@ -102,6 +104,25 @@ static void add_bulletin(struct agent *a, const struct agent_route *r,
 	}
 }
 
+static void add_differences(json_t *route, const struct agent_route *r)
+{
+	static const char *const kinds[] = {[SEAT_OTHER_SETTINGS] = "settings",
+					    [SEAT_OTHER_STORES] = "stores",
+					    [SEAT_OTHER_NAME] = "name"};
+	json_t *list =
+	    json_object_get(json_object_get(route, "ha"), "differences");
+	struct seat_peer peers[DIFFERENCES_MAX];
+	size_t n = agent_differences(r, peers, KV_COUNT(peers));
+
+	for (size_t i = 0; list != NULL && i < n; i++) {
+		json_t *entry = json_object();
+
+		json_add_text(entry, "agent", peers[i].name);
+		json_add_text(entry, "in", kinds[peers[i].difference]);
+		(void)json_array_append_new(list, entry);
+	}
+}
+
 json_t *report_route(struct agent *a, const struct agent_route *r,
 		     const struct report_process *p)
 {
@@ -140,6 +161,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 		add_leader(route, saved, s.route.phase != ROUTE_STANDBY);
 	}
 	add_own_health(route, r);
+	add_differences(route, r);
 	return route;
 }
 

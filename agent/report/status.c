@@ -223,6 +223,7 @@ static void add_ha(json_t *object, const struct report_status *s)
 		    texts[i] == NULL || texts[i][0] == '\0' ? NULL : texts[i]);
 	}
 	json_add_text(part, "unfit", NULL); /* only a running agent knows */
+	(void)json_add_array(part, "differences"); /* likewise */
 }
 
 static void add_health(json_t *object, const struct route_status *s)

@@ -33,7 +33,8 @@ health:
 # High availability: several agents run this file, each with its own state file.
 # One leads each route, and another takes over `ttl` after it has died. Not for
 # SQLite targets, pairs, or routes that share a target.
-# ha: {ttl: 15s}
+# The routes are spread over the agents of the highest `priority` that can run them.
+# ha: {ttl: 15s, priority: 0}
 
 routes:
     # The name identifies the route in logs, in `status` and in the state file.

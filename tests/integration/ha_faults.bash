@@ -314,6 +314,49 @@ chained() {
 	equal "lost history" 0 "$(grep -c 'history lost' next.log)"
 }
 
+# teammate AGENT PRIORITY NAME: starts an agent with the routes NAME1 to NAME6.
+teammate() {
+	local i
+
+	mkdir "$1"
+	printf 'state: %s\nha: {ttl: 5s, priority: %s}\nroutes:\n' "$T/$1/state" "$2" >"$1/run.yaml"
+	for i in {1..6}; do
+		echo "  - {name: $3$i, source: '$(etcd_uri old "/team/$i")'," \
+			"target: '$("${STORE_KIND[new]}_uri" new "/team/$i")'}"
+	done >>"$1/run.yaml"
+	start "$1"
+}
+# has_routes AGENT LEAST MOST
+has_routes() {
+	local n
+
+	n=$(roles leader "$1")
+	((n >= $2 && n <= $3))
+}
+
+spread() {
+	local agent
+
+	note "routes are spread, and go to the highest priority"
+	seq -f 'put /team/%g/k 1' 6 | change old
+	teammate x 0 r
+	teammate y 0 r
+	await 60 seldom has_routes x 2 4
+	await 60 seldom has_routes y 2 4
+	teammate z 1 r
+	await 60 seldom has_routes z 6 6
+	teammate renamed 9 other
+	seq -f 'put /team/%g/k 2' 6 | change old
+	await 30 mirrored team
+	await 30 shows renamed \
+		'all(.ha.role == "standby" and (.health.reason // "" | test("another name")))'
+	for agent in x y z; do
+		proc_stop "$agent" || fail "exit code $? after SIGTERM"
+	done
+	await 60 seldom has_routes renamed 6 6
+	proc_stop renamed || fail "exit code $? after SIGTERM"
+}
+
 # ha_faults KIND
 ha_faults() {
 	ha_servers "$1"
@@ -326,4 +369,5 @@ ha_faults() {
 	switch_off b
 	restored b a
 	chained
+	spread
 }

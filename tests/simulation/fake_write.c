@@ -67,7 +67,7 @@ static struct slice whole_of(struct fake_world *w, const struct store_op *op)
 	uint8_t *p;
 
 	w->counts->planted += op->attrs.n > 0 && !attrs;
-	if (!attrs && !op->leased) {
+	if (fake_is_meta(op->key) || (!attrs && !op->leased)) {
 		return op->value;
 	}
 	p = region_alloc(w->region, n + op->attrs.n + 2);

@@ -131,6 +131,13 @@ void ha_check_journal(struct sim *sim)
 
 /* ---- writes ---- */
 
+/* Every agent writes its own card, with or without a lock. */
+static bool is_card(struct slice key)
+{
+	return slice_starts(key, slice_str("/.kvmirror/ha/agents/")) ||
+	       slice_starts(key, slice_str("/.kvmirror/ha/routes/"));
+}
+
 void ha_applied(struct fake_world *w, struct fake_key *key,
 		const struct store_op *op, void *ctx)
 {
@@ -142,7 +149,8 @@ void ha_applied(struct fake_world *w, struct fake_key *key,
 		check_applied(w, key, op, ctx);
 		return;
 	}
-	if (w->sender != w->holder && w->sender > ha->unfenced) {
+	if (w->sender != w->holder && w->sender > ha->unfenced &&
+	    !is_card(key->key)) {
 		run_fail("client %u wrote %.*s, and %u has the lock", w->sender,
 			 KEY(key->key), w->holder);
 	}

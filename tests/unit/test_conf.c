@@ -602,12 +602,17 @@ static void test_ha(void **state)
 		const char *text;
 		uint32_t ttl_ms;
 		const char *error;
-	} cases[] = {{TWO_ROUTES, 0, NULL},
-		     {"ha: {}\n" TWO_ROUTES, 15000, NULL},
-		     {TWO_ROUTES "ha: {ttl: 2s}\n", 2000, NULL},
-		     {TWO_ROUTES "ha: {ttl: 1s}\n", 0, ":4: ha: ttl: '1s'"},
-		     {TWO_ROUTES "ha: {tll: 5s}\n", 0, "ha takes: ttl"},
-		     {TWO_ROUTES "ha: yes\n", 0, "'ha' must be settings"}};
+	} cases[] = {
+	    {TWO_ROUTES, 0, NULL},
+	    {"ha: {}\n" TWO_ROUTES, 15000, NULL},
+	    {TWO_ROUTES "ha: {ttl: 2s}\n", 2000, NULL},
+	    {TWO_ROUTES "ha: {ttl: 1s}\n", 0, ":4: ha: ttl: '1s'"},
+	    {TWO_ROUTES "ha: {tll: 5s}\n", 0, "ha takes: ttl"},
+	    {TWO_ROUTES "ha: {priority: -7}\n", 15000, NULL},
+	    {TWO_ROUTES "ha: {priority: 1.5}\n", 0, ":4: ha: priority must"},
+	    {TWO_ROUTES "ha: {priority: high}\n", 0, "whole number"},
+	    {TWO_ROUTES "ha: {priority: 4294967297}\n", 0, "1000000"},
+	    {TWO_ROUTES "ha: yes\n", 0, "'ha' must be settings"}};
 #undef TWO_ROUTES
 
 	(void)state;
@@ -626,6 +631,9 @@ static void test_ha(void **state)
 		for (size_t k = 0; k < c->n_routes; k++) {
 			assert_int_equal(c->routes[k].ha_ttl_ms,
 					 cases[i].ttl_ms);
+			assert_int_equal(
+			    c->routes[k].ha_priority,
+			    strstr(cases[i].text, "-7") != NULL ? -7 : 0);
 		}
 		conf_route_copy(&c->routes[0], &other);
 		assert_true(conf_route_eq(&c->routes[0], &other));

@@ -3,9 +3,9 @@ add_library(sim_story OBJECT story.c story_faults.c)
 target_link_libraries(sim_story PUBLIC sim_site PkgConfig::CMOCKA)
 target_link_options(sim_story INTERFACE -Wl,--wrap=sqlite3_step)
 
-foreach(subject address advice cutover doubt failover finish forget group
-    ha_commands ha_cost ha_fitness ha_status
-    left_behind loss marks notices outcome saving strays)
+file(GLOB stories CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.c)
+foreach(story ${stories})
+  string(REGEX REPLACE "^test_(.*)\\.c$" "\\1" subject ${story})
   add_executable(stories-${subject} test_${subject}.c)
   target_link_libraries(stories-${subject} PRIVATE sim_story sim_site)
   kv_test(simulation/stories-${subject} simulation stories-${subject})

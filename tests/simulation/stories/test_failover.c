@@ -99,7 +99,6 @@ static void a_failover_lists_the_keys_that_are_missing_or_will_expire(
     void **state KV_UNUSED)
 {
 	west->kind.caps.max_value = 1000;
-	east->kind.caps.leases = west->kind.caps.leases = true;
 	put(east, "/app/leased", "1^"); /* see FAKE_LEASED */
 	put(east, "/app/large", too_large());
 	begin_mirror(APP_WITH("leases: keep"));

@@ -332,6 +332,7 @@ static void init_world(struct site *s, enum site_world i, uint64_t seed)
 					.told_deletes = true,
 					.resumable = true,
 					.sorted_keys = true,
+					.leases = i != SITE_DISK,
 					.max_ops = i == SITE_DISK ? 1000 : 128,
 					.max_bytes = 1 << 20,
 					.max_value = 1 << 19,

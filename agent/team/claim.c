@@ -1,0 +1,231 @@
+/* claim.c: may this agent lead a route, and should it keep a lock that has come
+ * to it? */
+#include "agent/team/team_int.h"
+
+#define PASS_AGAIN_MS (4ULL * LEAD_PASS_MS)
+
+/* ---- how agents differ ---- */
+
+/* This agent's entry as the others can read it, or NULL. */
+static const struct card_entry *stored_entry(const struct seat *s)
+{
+	const struct card *own = board_view(s->table->board).own;
+	const struct card_entry *e =
+	    own == NULL ? NULL : card_find(own, &s->entry);
+
+	return e != NULL && e->source == s->entry.source ? e : NULL;
+}
+
+/* The twin of this route that has been on the card the longest, or NULL. */
+static const struct card_entry *find_twin(const struct seat *s,
+					  const struct card *card)
+{
+	const struct card_entry *eldest = NULL;
+	size_t n;
+	const struct card_entry *entries =
+	    card_find_tree(card, s->entry.tree, &n);
+
+	for (size_t i = 0; i < n; i++) {
+		if (card_are_twins(&s->entry, &entries[i]) &&
+		    (eldest == NULL || entries[i].since < eldest->since)) {
+			eldest = &entries[i];
+		}
+	}
+	return eldest;
+}
+
+static enum seat_difference difference_from(const struct seat *s,
+					    const struct card *card)
+{
+	const struct card_entry *e = card_find(card, &s->entry);
+
+	if (find_twin(s, card) != NULL) {
+		return SEAT_OTHER_NAME;
+	}
+	if (e == NULL) {
+		return SEAT_SAME;
+	}
+	if ((e->state == CARD_OTHER_STORES &&
+	     state_shows_stores(s->entry.state)) ||
+	    (s->entry.state == CARD_OTHER_STORES &&
+	     state_shows_stores(e->state))) {
+		return SEAT_OTHER_STORES;
+	}
+	return e->settings == s->entry.settings ? SEAT_SAME
+						: SEAT_OTHER_SETTINGS;
+}
+
+size_t seat_differences(const struct seat *s, struct seat_peer *out, size_t cap)
+{
+	struct board_view view = board_view(s->table->board);
+	size_t n = 0;
+
+	for (size_t i = 0; i < view.n && n < cap; i++) {
+		const struct card *card = &view.cards[i];
+
+		out[n] =
+		    (struct seat_peer){card->name, difference_from(s, card)};
+		if (card->agent != s->table->team->id &&
+		    out[n].difference != SEAT_SAME) {
+			n++;
+		}
+	}
+	return n;
+}
+
+/* Twins have different locks, so only the name that came first may lead. Each
+ * agent writes its card before it reads the others, so the later one knows. */
+static enum seat_difference bar_of(const struct seat *s,
+				   const struct card *card)
+{
+	const struct card_entry *twin = find_twin(s, card);
+	const struct card_entry *namesake = card_find(card, &s->entry);
+
+	if (twin != NULL) {
+		const struct card_entry *own = stored_entry(s);
+
+		if (own == NULL || twin->since < own->since) {
+			return SEAT_OTHER_NAME;
+		}
+	}
+	if (namesake != NULL && state_shows_stores(namesake->state) &&
+	    !state_shows_stores(s->entry.state)) {
+		return SEAT_OTHER_STORES;
+	}
+	return SEAT_SAME;
+}
+
+struct seat_peer seat_barred_by(const struct seat *s)
+{
+	struct board_view view = board_view(s->table->board);
+	struct seat_peer by = {"", SEAT_SAME};
+
+	for (size_t i = 0; i < view.n; i++) {
+		const struct card *card = &view.cards[i];
+		enum seat_difference bar = bar_of(s, card);
+
+		if (card->agent != s->table->team->id && bar > by.difference) {
+			by = (struct seat_peer){card->name, bar};
+		}
+	}
+	return by;
+}
+
+uint64_t seat_barred_since(const struct seat *s)
+{
+	return s->barred_since_ms;
+}
+
+/* ---- the choice ---- */
+
+static bool has_read_cards(const struct seat *s)
+{
+	return s->census.is_taken && (stored_entry(s) != NULL ||
+				      board_view(s->table->board).is_refused);
+}
+
+static bool belongs_here(const struct seat *s)
+{
+	const struct team *t = s->table->team;
+	struct spread_route *route = &t->routes[s->census.place];
+
+	if (s->entry.offered_to != 0) {
+		return false;
+	}
+	if (s->census.offered_to != 0) {
+		return s->census.offered_to == t->id;
+	}
+	route->able &= ~spread_set_of(ME);
+	if (state_is_able(s->entry.state)) {
+		route->able |= spread_set_of(ME);
+	}
+	return spread_takes(t->routes, t->n, s->census.place, ME,
+			    t->priorities);
+}
+
+/* An offer never moves a route to an agent with other settings by accident. */
+static bool may_stand_in(const struct seat *s)
+{
+	return s->census.offered_to == 0 || s->census.is_offer_alike;
+}
+
+/* The cards may be out of date, and the better agent dead. So a lock is passed
+ * on only once, and kept when it comes back. */
+static enum lead_choice choose(struct seat *s, bool was_seized)
+{
+	if (!has_read_cards(s)) {
+		return LEAD_UNDECIDED;
+	}
+	if (seat_barred_by(s).difference != SEAT_SAME) {
+		board_refresh(s->table->board);
+		return LEAD_ABSTAIN;
+	}
+	if (was_seized || belongs_here(s)) {
+		return LEAD_KEEP;
+	}
+	if (seat_now(s) < s->passes_after_ms && may_stand_in(s)) {
+		return LEAD_KEEP;
+	}
+	s->passes_after_ms = seat_now(s) + PASS_AGAIN_MS;
+	return LEAD_PASS;
+}
+
+enum lead_choice seat_choose(struct seat *s, bool was_seized)
+{
+	seat_look(s);
+	s->choice = choose(s, was_seized);
+	if (s->choice == LEAD_KEEP && s->entry.offered_to != 0) {
+		offer_has_returned(s);
+	}
+	if (s->choice == LEAD_KEEP) {
+		s->table->team->routes[s->census.place].holder = ME;
+	}
+	return s->choice;
+}
+
+/* ---- in each round ---- */
+
+static void note_bar(struct seat *s, bool is_barred)
+{
+	if (!is_barred) {
+		s->barred_since_ms = 0;
+	} else if (s->barred_since_ms == 0) {
+		s->barred_since_ms = sched_wall(s->table->team->p.sched);
+	}
+}
+
+static bool may_choose_again(const struct seat *s, bool is_barred)
+{
+	if (s->choice == LEAD_UNDECIDED) {
+		return has_read_cards(s);
+	}
+	return s->choice == LEAD_ABSTAIN && !is_barred;
+}
+
+void claim_review(struct seat *s)
+{
+	const struct team *t = s->table->team;
+	struct lead *lead = t->p.hooks->lead(s->route);
+	struct seat_peer by = seat_barred_by(s);
+	bool is_barred = by.difference != SEAT_SAME;
+	bool is_offered = s->census.offered_to == t->id;
+
+	note_bar(s, is_barred);
+	if (lead == NULL) {
+		return;
+	}
+	if (is_barred && state_leads(s->entry.state)) {
+		t->p.hooks->step_down(
+		    s->route, "another name for the same stores came first",
+		    by.name);
+		return;
+	}
+	if (may_choose_again(s, is_barred)) {
+		s->choice = LEAD_PASS;
+		lead_reconsider(lead);
+	}
+	if (is_offered && !s->has_prefetched) {
+		lead_prefetch(lead);
+	}
+	s->has_prefetched = is_offered;
+}
