@@ -60,6 +60,9 @@
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)
 #   hacost   the revisions and bytes that `ha` adds to an etcd (ha_cost.sh)
+#   team     TEAM_ROUTES (1000) routes with `ha` on one, two and four agents: the
+#            busiest one's processor time and memory, how long routes take to
+#            move, and an idle standby's requests (team.sh)
 #   history  a first copy and a stream into a file with and without `history`,
 #            and a read with `at` among 10 x HISTORY_KEYS versions (history.sh)
 #   replaced REPLACED_KEYS (100000) keys from a file to an empty etcd, to their old
@@ -110,6 +113,7 @@ HA_KINDS=${HA_KINDS:-etcd zk consul}
 HA_KEYS=${HA_KEYS:-100000}
 HA_CHANGES=${HA_CHANGES:-6000}
 HA_TTL=${HA_TTL:-15}
+TEAM_ROUTES=${TEAM_ROUTES:-1000}
 HISTORY_KEYS=${HISTORY_KEYS:-100000}
 REPLACED_KEYS=${REPLACED_KEYS:-100000}
 IDLE_SECONDS=20
@@ -120,7 +124,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha hacost history replaced dir}
+	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history replaced dir}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -976,6 +980,8 @@ part_limit() {
 . "$ROOT/tests/bench/ha.sh"
 # shellcheck source=tests/bench/ha_cost.sh
 . "$ROOT/tests/bench/ha_cost.sh"
+# shellcheck source=tests/bench/team.sh
+. "$ROOT/tests/bench/team.sh"
 # shellcheck source=tests/bench/dir.sh
 . "$ROOT/tests/bench/dir.sh"
 # shellcheck source=tests/bench/history.sh
