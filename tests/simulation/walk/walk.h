@@ -25,7 +25,7 @@
  *   4. Health is not "fine" for long while the mirror lacks values, or at
  *      a standby that could not take over.
  *   5. With both stores up, documented commands lead back to a mirror that
- *      follows.
+ *      follows. Only a fault, a pause or a failover takes a cutover's lead.
  *
  * Checks 1 and 3 are waived once faults have left a machine without any trace
  * of the last switch. Check 2 never is.
@@ -208,8 +208,10 @@ struct command {
 
 	/* While it runs. */
 	struct process *process;
-	bool overlaps;	  /* with another command that switches */
-	bool is_behind;	  /* see node_is_behind */
+	bool overlaps;	   /* with another command that switches */
+	bool is_overruled; /* by a pause or a failover, which may take its lead
+			    */
+	bool is_behind;	   /* see node_is_behind */
 	bool saw_restore; /* of either store, which voids what it has checked */
 };
 

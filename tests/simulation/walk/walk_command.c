@@ -148,6 +148,12 @@ static void note_overlap(struct command *c, struct command *other)
 	}
 }
 
+static bool overrules(const struct command *c)
+{
+	return c->verb == VERB_PAUSE ||
+	       (c->verb == VERB_FAILOVER && !c->dry_run);
+}
+
 static void note_start(struct walk *w, const struct command *c)
 {
 	struct tree *t = c->trees[0];
@@ -176,6 +182,10 @@ struct process *command_start(struct walk *w, const struct command *typed)
 	}
 	*c = *typed;
 	note_overlap(c, &w->commands[1 - slot]);
+	if (w->commands[1 - slot].process != NULL) {
+		c->is_overruled = overrules(&w->commands[1 - slot]);
+		w->commands[1 - slot].is_overruled |= overrules(c);
+	}
 	if (command_switches(c) && !writers_go_on) {
 		stop_writers(c);
 	}
@@ -300,10 +310,27 @@ static bool outcome_is_unknown(const struct command *c)
 	return strstr(p->output, "start the writers again") == NULL;
 }
 
+/* Only a fault, a pause or a failover takes the lead from a cutover that has
+ * stopped the writers. */
+static void check_lead_kept(struct walk *w, const struct command *c)
+{
+	const struct process *p = c->process;
+
+	if (c->is_overruled || walk_calm_since(w) >= p->started_ms) {
+		return;
+	}
+	if (strstr(p->output, "freeze:") != NULL &&
+	    strstr(p->output, "has lost the lead") != NULL) {
+		walk_fail(w, 5, "the cutover of %s has lost its lead in a calm",
+			  c->trees[0]->name);
+	}
+}
+
 static void take_result(struct walk *w, struct command *c)
 {
 	int code = c->process->code;
 
+	check_lead_kept(w, c);
 	w->counts->commands_refused += code == 1;
 	w->counts->commands_failed += code == 3;
 	if (code == 0 && !c->dry_run) {
