@@ -422,3 +422,15 @@ int ledger_purge(struct state *st, int64_t route, uint64_t upto,
 	}
 	return sql_close(&q, err);
 }
+
+struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,
+				uint64_t version_b)
+{
+	uint8_t bytes[sizeof value.b + 2 * sizeof(uint64_t)];
+	struct pack b = {.p = bytes};
+
+	pack_bytes(&b, value.b, sizeof value.b);
+	pack_u64(&b, version_a);
+	pack_u64(&b, version_b);
+	return kv_hash(slice_of(b.p, b.n));
+}

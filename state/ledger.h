@@ -39,6 +39,19 @@ struct state_row {
 	bool leased;
 };
 
+/* A claim is a row from another ledger of the same route, whose indexes mean
+ * nothing in this one. The key is ours if the target still has the version and
+ * the value that the other ledger names, and is unknown otherwise. */
+static inline bool state_row_is_claim(const struct state_row *row)
+{
+	return row->kind == STATE_ROW_STALE && row->source_index == 0 &&
+	       row->version_a == 0 && row->version_b == 0;
+}
+
+/* The hash of a claim, which covers the version as well. */
+struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,
+				uint64_t version_b);
+
 /* Reads up to `limit` rows of all kinds behind the key `after` (empty: from the
  * start), in bytewise order of their keys. Rows and keys are in the arena. *n <
  * limit: there are no more. A walk from the start also counts the rows. When

@@ -8,7 +8,7 @@
 
 static int64_t orders_sum(const char *name, const struct state_orders *o)
 {
-	uint8_t bytes[48];
+	uint8_t bytes[56];
 	struct pack b = {.p = bytes};
 
 	pack_u64(&b, sum_part(slice_str(name)));
@@ -18,6 +18,9 @@ static int64_t orders_sum(const char *name, const struct state_orders *o)
 	pack_u64(&b, o->release_ms);
 	if (o->verify_ms != 0) { /* rows of older files lack it */
 		pack_u64(&b, o->verify_ms);
+	}
+	if (o->serial != 0) {
+		pack_u64(&b, o->serial);
 	}
 	return sum_of(slice_of(b.p, b.n));
 }
@@ -35,6 +38,7 @@ int state_orders_load(struct state *st, const char *name,
 		o->reconcile_ms = sql_get_u64(&q);
 		o->release_ms = sql_get_u64(&q);
 		o->verify_ms = sql_get_u64(&q);
+		o->serial = sql_get_u64(&q);
 		if (sql_get_int(&q) != orders_sum(name, o)) {
 			sql_stop(&q, KV_BROKEN,
 				 "a route's saved commands are invalid");
@@ -57,8 +61,8 @@ int orders_save(struct state *st, const char *name,
 {
 	struct sql q;
 
-	if ((o->paused_ms | o->reconcile_ms | o->release_ms | o->verify_ms) ==
-	    0) {
+	if ((o->paused_ms | o->reconcile_ms | o->release_ms | o->verify_ms |
+	     o->serial) == 0) {
 		return drop(st, name, err);
 	}
 	q = sql_open(st, SQL_ORDERS_SAVE);
@@ -68,6 +72,7 @@ int orders_save(struct state *st, const char *name,
 	sql_u64(&q, o->reconcile_ms);
 	sql_u64(&q, o->release_ms);
 	sql_u64(&q, o->verify_ms);
+	sql_u64(&q, o->serial);
 	sql_int(&q, orders_sum(name, o));
 	(void)sql_run(&q);
 	return sql_close(&q, err);

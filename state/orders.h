@@ -15,7 +15,16 @@ struct state_orders {
 	uint64_t reconcile_ms; /* when a reconcile was asked for */
 	uint64_t release_ms;   /* when deletes that waited were released */
 	uint64_t verify_ms;    /* when a comparison was asked for */
+	/* Grows with each pause and resume, so that agents can tell which one
+	 * came later; 0: there was none, or an older kvmirror has saved it. */
+	uint64_t serial;
 };
+
+/* The serial, or what stands in for it in a pause of an older kvmirror. */
+static inline uint64_t state_pause_serial(const struct state_orders *o)
+{
+	return KV_MAX(o->serial, o->paused_ms);
+}
 
 /* Loads the orders of the route with that name; all zeros: there are none. The
  * route need not have a row in the state. */

@@ -3,7 +3,9 @@
  * what it shares with the key before it, and the rest. */
 #include "state/record_code.h"
 
+#include <inttypes.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #define SHARED_MAX 255
 
@@ -289,10 +291,55 @@ static void code_verify(struct coder *c, struct state_verified *part,
 	}
 }
 
-/* Counters are stored by name, as in the file, so that more can be added. */
-static void code_checkpoint(struct coder *c, struct state_checkpoint *cp)
+/* The serial of the pause and the lease precede the counters, as
+ * "pause=SERIAL lease:ID=TTL ". An older kvmirror skips them like any counter
+ * that it does not know. */
+#define PAUSE_WORD "pause="
+#define LEASE_WORD "lease:"
+#define WORDS_MAX (STATE_LEASE_MAX + 64)
+
+static size_t print_words(const struct record_head *h, char text[WORDS_MAX])
 {
-	char counters[COUNTERS_MAX];
+	int n = 0;
+
+	if (h->orders.serial != 0) {
+		n = snprintf(text, WORDS_MAX, PAUSE_WORD "%" PRIu64 " ",
+			     h->orders.serial);
+	}
+	if (h->lease.id[0] != '\0' && strpbrk(h->lease.id, "= ") == NULL) {
+		n += snprintf(text + n, WORDS_MAX - (size_t)n,
+			      LEASE_WORD "%s=%" PRIu64 " ", h->lease.id,
+			      h->lease.ttl_ms);
+	}
+	return (size_t)n;
+}
+
+static void parse_words(const char *text, struct record_head *h)
+{
+	char *end;
+	size_t n;
+
+	if (slice_starts(slice_str(text), slice_str(PAUSE_WORD))) {
+		h->orders.serial =
+		    strtoull(text + strlen(PAUSE_WORD), &end, 10);
+		text = end + strspn(end, " ");
+	}
+	if (!slice_starts(slice_str(text), slice_str(LEASE_WORD))) {
+		return;
+	}
+	text += strlen(LEASE_WORD);
+	n = strcspn(text, "=");
+	if (text[n] == '=' && n < sizeof h->lease.id) {
+		memcpy(h->lease.id, text, n);
+		h->lease.ttl_ms = strtoull(text + n + 1, NULL, 10);
+	}
+}
+
+/* Counters are stored by name, as in the file, so that more can be added. */
+static void code_checkpoint(struct coder *c, struct record_head *h)
+{
+	struct state_checkpoint *cp = &h->cp;
+	char counters[WORDS_MAX + COUNTERS_MAX];
 	const char *text = counters;
 
 	code_u64(c, &cp->index);
@@ -308,9 +355,10 @@ static void code_checkpoint(struct coder *c, struct state_checkpoint *cp)
 	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
 		code_u64(c, &cp->fuse_older[i]);
 	}
-	counters_print(cp, counters);
+	counters_print(cp, counters + print_words(h, counters));
 	code_text(c, &text);
 	if (reads(c)) {
+		parse_words(text, h);
 		counters_parse(text, cp);
 	}
 }
@@ -318,7 +366,7 @@ static void code_checkpoint(struct coder *c, struct state_checkpoint *cp)
 static void code_head(struct coder *c, struct record_head *x)
 {
 	code_u64(c, &x->wall_ms);
-	code_checkpoint(c, &x->cp);
+	code_checkpoint(c, x);
 	code_u64(c, &x->orders.paused_ms);
 	code_u64(c, &x->orders.until_ms);
 	code_u64(c, &x->orders.reconcile_ms);

@@ -24,6 +24,7 @@ struct record_head {
 	uint64_t wall_ms;
 	struct state_checkpoint cp;
 	struct state_orders orders;
+	struct state_lease lease;
 	uint64_t hold; /* see struct tally */
 	struct state_live live;
 	struct state_intent *intents;

@@ -2,12 +2,13 @@
  * entries go through the same functions as the changes that they record. */
 #include <stdlib.h>
 
-#include "state/record_code.h"
+#include "state/record_merge.h"
 
 struct player {
 	struct state *st;
 	const struct state_replay *in;
-	int64_t route; /* 0: the file has none yet */
+	int64_t route;		       /* 0: the file has none yet */
+	struct state_stamp was, stamp; /* the file's, before and after */
 	struct arena arena;
 	struct kv_err *err;
 };
@@ -67,6 +68,13 @@ static int play_head(struct player *p, struct record_head *h)
 	/* A switch orders a reconcile while nobody leads the route. */
 	if (own.reconcile_ms > h->wall_ms) {
 		h->orders.reconcile_ms = own.reconcile_ms;
+	}
+	p->stamp.unshared_pause =
+	    merge_orders(p->in, &p->was, &own, &h->orders);
+	/* The copies of leased keys outlast a hand-over only on their lease. */
+	if (h->lease.id[0] != '\0' &&
+	    state_lease_save(p->st, p->route, &h->lease, p->err) != KV_OK) {
+		return p->err->status;
 	}
 	h->cp.complete = h->cp.complete && !p->in->has_gap;
 	t = (struct tally){.hold = (int64_t)h->hold - t.hold};
@@ -213,14 +221,18 @@ static bool keeps_lease(const struct state_replay *in,
 	return in->keeps_lease && own != NULL && own->checkpoint.complete;
 }
 
-static int play(struct player *p)
+static int play(struct player *p, struct arena *arena)
 {
 	const struct state_replay *in = p->in;
 	struct state_summary *s;
 	/* This also begins the transaction of the group. */
-	int status = state_summary_of(p->st, in->name, &p->arena, &s, p->err);
+	int status = state_summary_of(p->st, in->name, arena, &s, p->err);
 
 	p->route = s == NULL ? 0 : s->route;
+	if (status == KV_OK) {
+		status = state_stamp_load(p->st, in->name, &p->was, p->err);
+		p->stamp.unshared_pause = p->was.unshared_pause;
+	}
 	if (status == KV_OK && !keeps_lease(in, s)) {
 		status = drop(p, SQL_LEASE_DROP);
 	}
@@ -231,23 +243,29 @@ static int play(struct player *p)
 	if (status == KV_OK && in->n_notes > 0) {
 		status = play_notes(p);
 	}
+	if (status == KV_OK) {
+		status = merge_ledger(p->st, in, &p->was, s,
+				      &p->stamp.unshared_claims, p->err);
+	}
 	return status == KV_OK
-		   ? state_stamp_save(p->st, in->name, &in->stamp, p->err)
+		   ? state_stamp_save(p->st, in->name, &p->stamp, p->err)
 		   : status;
 }
 
 int state_replay(struct state *st, const struct state_replay *r,
 		 struct kv_err *err)
 {
-	struct player p = {.st = st, .in = r, .err = err};
+	struct player p = {.st = st, .in = r, .stamp = r->stamp, .err = err};
+	struct arena arena = {0};
 	int status, ended;
 
 	kv_err_clear(err);
 	state_group_begin(st);
-	status = play(&p);
+	status = play(&p, &arena);
 	st->in_group.failed = st->in_group.failed || status != KV_OK;
 	ended = state_group_end(st, status == KV_OK ? err : NULL);
 	arena_free(&p.arena);
+	arena_free(&arena);
 	if (status != KV_OK || ended != KV_OK) {
 		return status != KV_OK ? status : ended;
 	}

@@ -147,9 +147,12 @@ static int read_now(struct state *st, const char *name, struct arena *arena,
 	    state_checkpoint_load(st, now->route, &h->cp, err) != KV_OK ||
 	    state_orders_load(st, name, &h->orders, err) != KV_OK ||
 	    state_live_load(st, now->route, &h->live, err) != KV_OK ||
+	    state_lease_load(st, now->route, &h->lease, err) != KV_OK ||
 	    tally_get(st, now->route, &t, err) != KV_OK) {
 		return err->status;
 	}
+	/* A head without a serial is that of an older kvmirror. */
+	h->orders.serial = KV_MAX(h->orders.serial, 1);
 	h->hold = (uint64_t)t.hold;
 	now->lists[0] = (uint64_t)t.quarantine;
 	now->lists[1] = (uint64_t)t.foreign;

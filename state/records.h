@@ -4,7 +4,7 @@
  *   recorder --> base, segment, segment ... --> state_replay()
  *
  * A base has the whole state of the route, and a segment has the changes since
- * the one before it. Neither has the route's lease, whose id may be a secret.
+ * the one before it.
  */
 #ifndef KV_STATE_RECORDS_H
 #define KV_STATE_RECORDS_H
@@ -32,6 +32,9 @@ struct state_stamp {
 	struct state_position at; /* the file has seen it up to here */
 	bool exact;		  /* ... and has not changed since */
 	bool led;		  /* a leader has worked with this file last */
+	/* The file has a pause, or claims (ledger.h), that the journal lacks.
+	 */
+	bool unshared_pause, unshared_claims;
 };
 
 int state_stamp_load(struct state *st, const char *name, struct state_stamp *s,
@@ -99,9 +102,20 @@ struct state_replay {
 	/* They become open intents, unless the file has these already. */
 	const struct slice *notes;
 	size_t n_notes;
-	bool keeps_lease; /* the file's, if its checkpoint is complete */
-	bool has_gap;	  /* segments are missing: the route must reconcile */
-	struct state_stamp stamp; /* is saved */
+	/* The file's lease stays if the journal names none, and the file's
+	 * checkpoint is complete. */
+	bool keeps_lease;
+	bool has_gap; /* segments are missing: the route must reconcile */
+	struct state_stamp stamp; /* is saved, with what is unshared */
+	uint64_t wall_ms;
+
+	/* The journal does not go on from what the file has seen. The file's
+	 * rows for keys that the journal lacks then become claims. */
+	bool is_unrelated;
+	/* Are two ledgers about the same stores? NULL: never. */
+	bool (*same_stores)(const struct state_summary *a,
+			    const struct state_summary *b);
+	uint64_t *dropped_keys; /* set to the size of a ledger that is not */
 };
 
 /* Replays all of it, or nothing. KV_BROKEN: a record is not understood. */

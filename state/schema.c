@@ -149,6 +149,10 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
      * misread new kinds of rows in `cut`, and let a route in doubt write. */
     "",
 
+    /* Which pause or resume came later, and what a journal does not know. */
+    "ALTER TABLE orders ADD COLUMN serial INTEGER NOT NULL DEFAULT 0;"
+    "ALTER TABLE stamp ADD COLUMN unshared INTEGER NOT NULL DEFAULT 0;"
+
     /* Servers that are not the store of their URI. */
     "CREATE TABLE stray(server TEXT PRIMARY KEY) WITHOUT ROWID;",
 };

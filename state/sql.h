@@ -129,12 +129,11 @@
 	X(LEASE_DROP, "DELETE FROM lease WHERE route = ?")                     \
 	X(ORDERS_LOAD,                                                         \
 	  "SELECT paused_ms, until_ms, reconcile_ms, release_ms, verify_ms,"   \
-	  " sum"                                                               \
-	  " FROM orders WHERE name = ?")                                       \
+	  " serial, sum FROM orders WHERE name = ?")                           \
 	X(ORDERS_SAVE,                                                         \
 	  "INSERT OR REPLACE INTO orders(name, paused_ms, until_ms,"           \
-	  " reconcile_ms, release_ms, verify_ms, sum)"                         \
-	  " VALUES(?, ?, ?, ?, ?, ?, ?)")                                      \
+	  " reconcile_ms, release_ms, verify_ms, serial, sum)"                 \
+	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?)")                                   \
 	X(ORDERS_DROP, "DELETE FROM orders WHERE name = ?")                    \
 	X(CUT_LIST,                                                            \
 	  "SELECT name, discard, cut_ms, finished_ms, source_index,"           \
@@ -144,10 +143,12 @@
 	  " source_index, generation, back, waiting, stores, sum)"             \
 	  " VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?, ?)")                             \
 	X(CUT_DROP, "DELETE FROM cut WHERE name = ?")                          \
-	X(STAMP_LOAD, "SELECT journal, term, seq, exact, led, sum FROM stamp"  \
-		      " WHERE name = ?")                                       \
-	X(STAMP_SAVE, "INSERT OR REPLACE INTO stamp(name, journal, term, seq," \
-		      " exact, led, sum) VALUES(?, ?, ?, ?, ?, ?, ?)")         \
+	X(STAMP_LOAD,                                                          \
+	  "SELECT journal, term, seq, exact, led, unshared, sum FROM stamp"    \
+	  " WHERE name = ?")                                                   \
+	X(STAMP_SAVE,                                                          \
+	  "INSERT OR REPLACE INTO stamp(name, journal, term, seq,"             \
+	  " exact, led, unshared, sum) VALUES(?, ?, ?, ?, ?, ?, ?, ?)")        \
 	X(STAMP_DROP, "DELETE FROM stamp WHERE name = ?")                      \
 	X(STAMP_LIST, "SELECT name FROM stamp")                                \
 	X(STRAY_LOAD, "SELECT 1 FROM stray WHERE server = ?")                  \

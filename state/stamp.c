@@ -4,6 +4,14 @@
 #include "state/records.h"
 #include "state/state_int.h"
 
+enum { UNSHARED_PAUSE = 1, UNSHARED_CLAIMS = 2 };
+
+static uint64_t unshared_of(const struct state_stamp *s)
+{
+	return (s->unshared_pause ? UNSHARED_PAUSE : 0U) |
+	       (s->unshared_claims ? UNSHARED_CLAIMS : 0U);
+}
+
 static int64_t stamp_sum(const char *name, const struct state_stamp *s)
 {
 	uint8_t bytes[40];
@@ -13,7 +21,8 @@ static int64_t stamp_sum(const char *name, const struct state_stamp *s)
 	pack_u64(&b, s->journal);
 	pack_u64(&b, s->at.term);
 	pack_u64(&b, s->at.seq);
-	pack_u64(&b, (s->exact ? 1U : 0U) | (s->led ? 2U : 0U));
+	pack_u64(&b, (s->exact ? 1U : 0U) | (s->led ? 2U : 0U) |
+			 unshared_of(s) << 2);
 	return sum_of(slice_of(b.p, b.n));
 }
 
@@ -25,11 +34,16 @@ int state_stamp_load(struct state *st, const char *name, struct state_stamp *s,
 	*s = (struct state_stamp){0};
 	sql_text(&q, name);
 	if (sql_next(&q)) {
+		uint64_t unshared;
+
 		s->journal = sql_get_u64(&q);
 		s->at.term = sql_get_u64(&q);
 		s->at.seq = sql_get_u64(&q);
 		s->exact = sql_get_int(&q) != 0;
 		s->led = sql_get_int(&q) != 0;
+		unshared = sql_get_u64(&q);
+		s->unshared_pause = (unshared & UNSHARED_PAUSE) != 0;
+		s->unshared_claims = (unshared & UNSHARED_CLAIMS) != 0;
 		if (sql_get_int(&q) != stamp_sum(name, s)) {
 			sql_stop(&q, KV_BROKEN, "a journal stamp is invalid");
 		}
@@ -50,6 +64,7 @@ int stamp_save(struct state *st, const char *name, const struct state_stamp *s,
 		sql_u64(&q, s->at.seq);
 		sql_int(&q, s->exact);
 		sql_int(&q, s->led);
+		sql_u64(&q, unshared_of(s));
 		sql_int(&q, stamp_sum(name, s));
 	}
 	(void)sql_run(&q);

@@ -212,8 +212,10 @@ static void order_done(struct agent_command *command)
 	struct order *o = kv_container_of(command, struct order, command);
 	struct agent_route *r = agent_find(o->call.api->agent, o->call.route);
 
-	/* The lead was lost meanwhile. Every command may be repeated. */
-	if (command->err.status != KV_OK && r != NULL && !agent_leads(r)) {
+	/* The lead was lost meanwhile. Every command may be repeated, and a
+	 * pause has seen to that itself. */
+	if (command->err.status != KV_OK && r != NULL && !agent_leads(r) &&
+	    command->order != ROUTE_ORDER_PAUSE) {
 		command->err.status = KV_CANNOT_LOCK;
 	}
 	if (command->err.status != KV_OK) {

@@ -44,6 +44,9 @@ bool journal_was_loaded(const struct journal *j);
  * state has a row for the route, which a new route gets in its first LOAD. */
 bool journal_has_state(const struct journal *j);
 
+/* Why the last attempt to write the journal has failed; NULL: it has not. */
+const struct kv_err *journal_error(const struct journal *j);
+
 /* The state may have changed: copies it when that is worth a segment. */
 void journal_touch(struct journal *j);
 /* Copies the state now. The journal is behind until that is done. */

@@ -3,6 +3,7 @@
  *
  *   without the lock:  HEAD --> READ, if the head has changed
  *   with the lock:     LOAD --> the term begins
+ *                        +----> PEEK, without file and journal
  *                        `----> SWEEP --> UNSTAMP, with LEAD_END
  *
  * A callback records that its work has ended, and wakes step(). That looks at
@@ -300,6 +301,8 @@ void lead_seize(struct lead *l)
 	}
 	l->seizes = true;
 	lead_reconsider(l);
+	/* If this fails, the next read finds a pause that was just saved. */
+	l->head_read = (struct store_version){0};
 	scope_timer_stop(&l->retry);
 	lead_cancel_call(l);
 	lead_wake(l);

@@ -13,6 +13,7 @@
 
 #include "agent/journal/bulletin.h"
 #include "agent/journal/journal.h"
+#include "state/summary.h"
 
 enum lead_role {
 	LEAD_ASKING,  /* it is not known whether another agent has the lock */
@@ -50,6 +51,9 @@ struct lead_params {
 	const char *me;	      /* names this agent to the others */
 	uint32_t ttl_ms;
 	enum lead_mode mode;
+	/* See state_replay. */
+	bool (*same_stores)(const struct state_summary *a,
+			    const struct state_summary *b);
 	/* The role or the error has changed. Do not close the lead in here. */
 	void (*changed)(void *ctx);
 	/* Asked before the journal is loaded. NULL: the lock is kept. */

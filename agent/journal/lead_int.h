@@ -12,6 +12,7 @@ enum task {
 	TASK_HEAD,   /* reads `head` */
 	TASK_READ,   /* brings the state file up to date */
 	TASK_LOAD,   /* the same for a take-over, with the notes */
+	TASK_PEEK,   /* looks whether the target has any key */
 	TASK_SWEEP,  /* deletes the journal */
 	TASK_UNSTAMP /* deletes the state file's stamp */
 };
@@ -90,6 +91,12 @@ struct lead {
 	struct bulletin bulletin;
 	struct lead_posting posting;
 	struct lead_asking asking;
+
+	bool had_no_ledger; /* the file, before the journal filled it */
+	/* When a standby takes the lead to share what its file knows; 0: it
+	 * knows no more than the journal. */
+	uint64_t shares_at_ms;
+	uint64_t shares_again_ms; /* the next interval between such attempts */
 
 	/* ---- LEAD_END */
 	struct sweep sweep;

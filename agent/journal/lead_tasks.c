@@ -137,13 +137,18 @@ static void reader_ended(struct reader *r)
 	struct lead *l = kv_container_of(r, struct lead, reader);
 
 	l->reads_done += r->err.status == KV_OK;
+	if (r->err.status == KV_OK && !r->found.had_ledger) {
+		l->had_no_ledger = true;
+	}
 	(void)scope_end(&l->task_work);
 }
 
 static void begin_read(struct lead *l)
 {
 	l->reader = (struct reader){.place = &l->p.place,
+				    .takes_over = l->task == TASK_LOAD,
 				    .keeps_file = l->p.mode == LEAD_REPLACE,
+				    .same_stores = l->p.same_stores,
 				    .done = reader_ended};
 	reader_start(&l->reader);
 }
@@ -160,12 +165,58 @@ const char *lead_unloaded_phase(const struct lead *l)
 	return l->has_kept_file ? l->head_phase : NULL;
 }
 
+/* Does the file have a pause that the journal may lack? */
+static bool has_unshared_pause(const struct journal_found *found)
+{
+	return found->loaded ? found->stamp.unshared_pause : found->was_paused;
+}
+
+static void seize_to_share(struct lead *l, uint64_t now)
+{
+	LOG_INFO("taking the lead: the state file knows more than the journal",
+		 LOG_S("route", l->p.place.route));
+	l->shares_again_ms = 2 * l->shares_again_ms + l->p.ttl_ms / 3;
+	l->shares_at_ms = now + l->shares_again_ms;
+	lead_seize(l);
+}
+
+/* Only a leader writes the journal, so a standby that knows more takes the
+ * lead. It tries less and less often, as it may be unable to keep it. */
+static void share_knowledge(struct lead *l)
+{
+	const struct journal_found *found = &l->reader.found;
+	struct sched *sched = l->p.place.sched;
+	uint64_t now = sched_now(sched);
+	bool has_pause = found->has_journal && has_unshared_pause(found);
+	bool has_claims = found->loaded && found->stamp.unshared_claims;
+
+	if (!has_pause && !has_claims) {
+		l->shares_at_ms = l->shares_again_ms = 0;
+		return;
+	}
+	if (has_pause && l->shares_again_ms == 0) {
+		l->shares_at_ms = now;
+	} else if (l->shares_at_ms == 0) {
+		/* Two agents with claims must not keep interrupting each other.
+		 */
+		l->shares_at_ms = now + sched_random(sched) % l->p.ttl_ms;
+	}
+	l->head_read = (struct store_version){0}; /* each poll reads again */
+	if (now >= l->shares_at_ms) {
+		seize_to_share(l, now);
+	}
+}
+
 static enum task conclude_read(struct lead *l)
 {
 	if (l->reader.err.status == KV_OK) {
 		l->has_kept_file = !l->reader.found.loaded;
 	}
 	end_read(l, &l->reader.err);
+	if (l->reader.err.status == KV_OK && l->role <= LEAD_STANDBY &&
+	    l->p.mode == LEAD_WAIT && !lead_is_closing(l)) {
+		share_knowledge(l);
+	}
 	return NO_TASK;
 }
 
@@ -208,14 +259,34 @@ static bool may_be_restored(const struct lead *l)
 	       !l->req.seize && strcmp(l->leader, l->p.me) != 0;
 }
 
+/* Has this agent neither a file of the route, nor met its leader? Then it
+ * cannot tell what the others know, or whether the target was restored. */
+static bool is_newcomer(const struct lead *l)
+{
+	if (l->yielded || has_unshared_pause(&l->reader.found)) {
+		return false;
+	}
+	return l->had_no_ledger && !l->waited && !l->req.seize;
+}
+
 /* The journal is gone, or may have gone back. If the last leader is alive, its
  * state file is the better one, so a former standby lets it go first, once. */
 static bool must_yield(const struct lead *l, const struct journal_found *found)
 {
-	if (!l->waited || l->yielded || found->stamp.led) {
+	if (is_newcomer(l)) {
+		return found->has_journal;
+	}
+	if (!l->waited || l->yielded || found->stamp.led ||
+	    has_unshared_pause(found)) {
 		return false;
 	}
 	return !found->loaded || may_be_restored(l);
+}
+
+static void yield(struct lead *l)
+{
+	l->yielded = true;
+	lead_step_aside(l);
 }
 
 /* Would this agent fail in the same way if it tried again? */
@@ -240,10 +311,40 @@ static enum task conclude_load(struct lead *l)
 	} else if (l->p.mode == LEAD_END) {
 		return TASK_SWEEP;
 	} else if (must_yield(l, &r->found)) {
-		l->yielded = true;
-		lead_step_aside(l);
+		yield(l);
+	} else if (is_newcomer(l)) {
+		return TASK_PEEK;
 	} else {
 		begin_term(l, &r->found);
+	}
+	return NO_TASK;
+}
+
+/* ---- TASK_PEEK ---- */
+
+static void begin_peek(struct lead *l)
+{
+	l->head = (struct store_scan){
+	    .limit = 1, .names_only = true, .cb = head_ended, .data = l};
+	if (store_scan(l->p.target, &l->head) != KV_OK) {
+		head_ended(&l->head);
+	}
+}
+
+/* No other agent can know more about an empty target. The route reports an
+ * error better than the lead could. */
+static enum task conclude_peek(struct lead *l)
+{
+	bool has_keys = l->head.page != NULL && l->head.page->n > 0;
+
+	store_page_free(l->head.page);
+	if (l->role != LEAD_LOADING || lead_is_closing(l)) {
+		return NO_TASK;
+	}
+	if (has_keys) {
+		yield(l);
+	} else {
+		begin_term(l, &l->reader.found);
 	}
 	return NO_TASK;
 }
@@ -335,6 +436,7 @@ static const struct {
     [TASK_HEAD]    = {begin_head,    cancel_head, conclude_head},
     [TASK_READ]    = {begin_read,    cancel_read, conclude_read},
     [TASK_LOAD]    = {begin_load,    cancel_read, conclude_load},
+    [TASK_PEEK]    = {begin_peek,    cancel_head, conclude_peek},
     [TASK_SWEEP]   = {begin_sweep,   NULL,        conclude_sweep},
     [TASK_UNSTAMP] = {begin_unstamp, NULL,        conclude_unstamp},
 };

@@ -2,6 +2,7 @@
  * step(), which begins the next stage. */
 #include "agent/journal/reader.h"
 
+#include "store/base/log.h"
 #include "store/base/scope.h"
 
 /* Slices whose bytes are from kv_malloc. */
@@ -14,6 +15,7 @@ struct blobs {
 struct chain {
 	bool tails;	/* they begin at the file's stamp, not at the start */
 	bool anchored;	/* the segments continue a base, or the stamp */
+	bool forks;	/* a piece skips the position of the file's stamp */
 	uint64_t index; /* of the target, at the last record */
 	struct blobs segments, notes;
 	/* The segment whose last piece has not come yet. */
@@ -42,6 +44,9 @@ struct reader_work {
 	struct arena arena;
 	bool has_route;	       /* the file has rows of it */
 	uint64_t target_index; /* of their checkpoint */
+	bool is_paused;	       /* by the file */
+	uint64_t wall_ms;
+	uint64_t dropped_keys; /* see state_replay */
 	struct chain chain;
 };
 
@@ -85,15 +90,23 @@ static void replay_work(void *ctx)
 	    /* Another leader has moved the keys to a lease of its own. */
 	    .keeps_lease = f->stamp.at.term == f->mark.end.term,
 	    .has_gap = f->has_gap,
+	    .wall_ms = w->wall_ms,
+	    .is_unrelated = c->forks || f->stamp.journal != f->mark.journal,
+	    .same_stores = r->same_stores,
+	    .dropped_keys = &w->dropped_keys,
 	    .stamp = {.journal = f->mark.journal,
 		      .at = f->mark.end,
 		      .exact = !f->has_gap}};
 
 	r->err.status = state_replay(r->place->state, &replay, &r->err);
-	f->stamp = replay.stamp;
+	if (r->err.status == KV_OK) {
+		r->err.status = state_stamp_load(
+		    r->place->state, r->place->route, &f->stamp, &r->err);
+	}
 }
 
-/* A file without a stamp has run without `ha`, before or after the journal. */
+/* A file without a stamp has run without `ha`, before or after the journal. If
+ * another agent leads, the journal goes on, and the two are merged. */
 static bool file_is_newer(const struct reader_work *w)
 {
 	const struct journal_found *f = &w->reader->found;
@@ -102,7 +115,8 @@ static bool file_is_newer(const struct reader_work *w)
 		return true;
 	}
 	if (f->stamp.journal == 0) {
-		return w->target_index > w->chain.index;
+		return w->reader->takes_over &&
+		       w->target_index > w->chain.index;
 	}
 	if (!w->has_route || f->stamp.journal != f->mark.journal) {
 		return false;
@@ -144,6 +158,9 @@ static void add_piece(struct reader_work *w, const struct piece *p)
 		c->anchored = age == 0 && p->mark.journal == f->stamp.journal;
 		f->mark = p->mark;
 		return;
+	}
+	if (age > 0 && state_position_cmp(p->after, f->stamp.at) < 0) {
+		c->forks = true;
 	}
 	if (p->first) {
 		kv_free(c->part);
@@ -244,6 +261,7 @@ static void look_work(void *ctx)
 	    s != NULL) {
 		w->has_route = true;
 		w->target_index = s->checkpoint.target_index;
+		w->is_paused = s->orders.paused_ms != 0;
 	}
 }
 
@@ -322,6 +340,9 @@ static enum stage conclude_scan(struct reader_work *w)
 		rewind_chain(w, false);
 		return STAGE_SCAN;
 	}
+	r->found.has_journal = c->anchored;
+	r->found.had_ledger = w->has_route;
+	r->found.was_paused = w->is_paused;
 	r->found.loaded = !file_is_newer(w);
 	if (!r->found.loaded || c->segments.n + c->notes.n == 0) {
 		return STAGE_DONE;
@@ -362,6 +383,12 @@ static void finish(struct reader_work *w)
 	struct reader *r = w->reader;
 
 	PRE(scope_is_empty(&w->scope) && !sched_posted(&w->step));
+	if (w->dropped_keys > 0 && r->err.status == KV_OK) {
+		LOG_WARN("the journal replaces the state file's ledger, which "
+			 "may be of another source",
+			 LOG_S("route", r->place->route),
+			 LOG_U("keys", w->dropped_keys));
+	}
 	chain_clear(&w->chain);
 	arena_free(&w->arena);
 	kv_free(w);
@@ -400,6 +427,7 @@ void reader_start(struct reader *r)
 	r->work = w;
 	w->reader = r;
 	w->stage = STAGE_LOOK;
+	w->wall_ms = sched_wall(r->place->sched);
 	w->step.run = step;
 	scope_init(&w->scope, r->place->sched, &w->step);
 	submit(w, look_work);

@@ -5,6 +5,7 @@
  * The notes that no segment covers become open intents. The file is left alone
  * if it is newer than the journal: there is no journal yet, or the target was
  * wiped or restored.
+ * Otherwise it keeps what it knows beyond the journal, and its stamp says so.
  */
 #ifndef KV_READER_H
 #define KV_READER_H
@@ -14,10 +15,13 @@
 /* What a reader has found. */
 struct journal_found {
 	struct journal_mark mark;
-	uint64_t term;	/* the highest one that journal or file know of */
-	uint64_t notes; /* how many there are */
-	bool loaded;	/* false: the file is newer */
-	bool has_gap;	/* records are missing or damaged */
+	uint64_t term;	  /* the highest one that journal or file know of */
+	uint64_t notes;	  /* how many there are */
+	bool loaded;	  /* false: the file is newer */
+	bool has_gap;	  /* records are missing or damaged */
+	bool has_journal; /* with a complete base */
+	bool had_ledger;  /* the file, before */
+	bool was_paused;  /* likewise */
 	struct state_stamp stamp; /* of the file, afterwards */
 };
 
@@ -26,8 +30,12 @@ struct reader_work;
 /* Zero it and set the members marked [in]. */
 struct reader {
 	const struct journal_place *place; /* [in] */
+	bool takes_over;		   /* [in] the caller has the lock */
 	bool keeps_file;		   /* [in] the file counts as newer */
-	void (*done)(struct reader *r);	   /* [in] called once, later */
+	/* [in] See state_replay. */
+	bool (*same_stores)(const struct state_summary *a,
+			    const struct state_summary *b);
+	void (*done)(struct reader *r); /* [in] called once, later */
 
 	struct kv_err err;
 	struct journal_found found;

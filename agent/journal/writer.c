@@ -251,6 +251,8 @@ static void submit(struct journal *j, void (*work)(struct worker_job *job))
 	if (has_segment_of_term(j)) {
 		j->job.stamp.journal = j->mark.journal;
 		j->job.stamp.at = j->mark.end;
+		j->job.stamp.unshared_pause = false;
+		j->job.stamp.unshared_claims = false;
 	}
 	j->job.job = (struct worker_job){.work = work, .done = job_ended};
 	worker_submit(j->place->worker, &j->job.job);
@@ -517,7 +519,8 @@ void journal_open(struct journal *j, struct journal_lock lock,
 	}
 	j->unswept = found->notes;
 	journal_pace_open(j);
-	j->job.continues = found->loaded && !found->has_gap;
+	j->job.continues =
+	    found->loaded && !found->has_gap && !found->stamp.unshared_claims;
 	j->job.saved_stamp = j->job.stamp = found->stamp;
 	j->job.stamp.exact = false;
 	j->job.stamp.led = true;
@@ -567,6 +570,11 @@ bool journal_was_loaded(const struct journal *j)
 bool journal_has_state(const struct journal *j)
 {
 	return j != NULL && j->stage != JOURNAL_IDLE && has_segment_of_term(j);
+}
+
+const struct kv_err *journal_error(const struct journal *j)
+{
+	return j != NULL && j->err.status != KV_OK ? &j->err : NULL;
 }
 
 void journal_touch(struct journal *j)

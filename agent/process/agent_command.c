@@ -1,7 +1,9 @@
 /* agent_command.c: passes commands to a route. If the route's stores cannot be
  * opened yet, the command is saved in the state file under the route's name,
- * where the route finds it later. With `ha`, only the leader takes commands. */
+ * where the route finds it later. With `ha`, only the leader takes commands,
+ * but a pause is saved first: see agent_pause.c. */
 #include "agent/process/agent_int.h"
+#include "agent/process/agent_pause.h"
 #include "agent/process/catch_up.h"
 
 static void answer(struct agent_command *c)
@@ -47,16 +49,6 @@ static void save_done(struct agent_job *job)
 	answer(c);
 }
 
-/* A pause is the emergency brake, and does not wait for a cutover. */
-static int take_lead(struct agent_route *r, const struct agent_command *c,
-		     struct kv_err *err)
-{
-	if (c->order == ROUTE_ORDER_PAUSE) {
-		return agent_seize_lead(r, err);
-	}
-	return agent_take_lead(r, false, err);
-}
-
 int agent_command(struct agent_route *r, struct agent_command *c,
 		  struct kv_err *err)
 {
@@ -66,8 +58,13 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 			       r->conf.name);
 	}
 	kv_err_clear(err);
-	if (r->agent->p.hooks->command(r, c, err) ||
-	    take_lead(r, c, err) != KV_OK) {
+	if (r->agent->p.hooks->command(r, c, err)) {
+		return err->status;
+	}
+	if (c->order == ROUTE_ORDER_PAUSE && agent_role(r) != AGENT_ALONE) {
+		return agent_pause(r, c, err);
+	}
+	if (agent_take_lead(r, false, err) != KV_OK) {
 		return err->status;
 	}
 	c->agent = r->agent;

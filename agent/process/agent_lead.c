@@ -7,6 +7,7 @@
 
 #include "agent/process/agent_int.h"
 #include "agent/process/catch_up.h"
+#include "agent/route/fingerprint.h"
 #include "state/records.h"
 #include "store/base/log.h"
 
@@ -209,6 +210,7 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 	struct agent *a = r->agent;
 	struct lead_params p = {.target = r->target,
 				.ttl_ms = r->conf.ha_ttl_ms,
+				.same_stores = fingerprint_same_source,
 				.changed = changed_cb,
 				.choose = choose_cb};
 	struct agent_lead *l;

@@ -86,6 +86,7 @@ static void add_lead(const struct agent_route *r, uint64_t wall,
 		count_blame(&lead.error, COUNT_TARGET);
 		if (out->phase == ROUTE_INIT) {
 			out->lag_ms = wall - since;
+			route_orders_status(&r->orders, wall, out);
 		}
 		if (out->outage.since_ms == 0 || out->outage.ended_ms != 0) {
 			out->outage = (struct route_outage){

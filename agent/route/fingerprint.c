@@ -4,6 +4,8 @@
  * change what a route is described by. */
 #include "agent/route/fingerprint.h"
 
+#include "agent/rules/identity.h"
+
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -434,4 +436,25 @@ char *fingerprint_plain_uri(const struct store_registry *registry,
 	kv_free(text);
 	store_forget(st);
 	return plain;
+}
+
+static bool is_known(const char *identity)
+{
+	return identity[0] != '\0' && !identity_is_unsure(identity);
+}
+
+bool fingerprint_same_source(const struct state_summary *a,
+			     const struct state_summary *b)
+{
+	const char *one = a->checkpoint.source_identity;
+	const char *other = b->checkpoint.source_identity;
+	struct slice ours = slice_str(a->stores), theirs = slice_str(b->stores);
+
+	if (!fingerprint_same_trees(ours, theirs)) {
+		return false;
+	}
+	if (is_known(one) && is_known(other)) {
+		return strcmp(one, other) == 0;
+	}
+	return fingerprint_same_side(ours, theirs, "source");
 }

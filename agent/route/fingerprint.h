@@ -15,6 +15,7 @@
 #define KV_FINGERPRINT_H
 
 #include "conf/conf.h"
+#include "state/summary.h"
 #include "store/store.h"
 
 /* Does the URI name a folder, not a file or a server? */
@@ -52,6 +53,10 @@ bool fingerprint_same_side(struct slice saved, struct slice now,
 
 /* Do the two texts differ at most in the stores' servers or paths? */
 bool fingerprint_same_trees(struct slice saved, struct slice now);
+
+/* Do two ledgers of one target have the same trees, and the same source? */
+bool fingerprint_same_source(const struct state_summary *a,
+			     const struct state_summary *b);
 
 /* Is one store the same, and has only the address of the other one changed? */
 bool fingerprint_one_has_moved(struct slice saved, struct slice now);

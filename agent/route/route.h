@@ -335,6 +335,10 @@ int route_save_order(struct state *st, const char *name,
 		     const struct route_command *c, uint64_t wall_ms,
 		     struct state_orders *o, struct kv_err *err) KV_MUSTCHECK;
 
+/* The error of a pause that is saved, but not in the journal of `ha`. */
+void route_fail_unshared_pause(const char *name, const char *why,
+			       struct kv_err *err);
+
 /* Fills in what a status shows of these orders: paused and command. */
 void route_orders_status(const struct state_orders *o, uint64_t wall_ms,
 			 struct route_status *out);

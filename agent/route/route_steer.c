@@ -31,6 +31,14 @@
 
 /* ---- saving an order ---- */
 
+/* The serial of a person's command is its time, unless the last one's is as
+ * high. So the clocks only decide between commands that did not know of each
+ * other. It leaves out one number for the end of the pause before it. */
+static uint64_t next_serial(const struct state_orders *o, uint64_t wall_ms)
+{
+	return KV_MAX(wall_ms, state_pause_serial(o) + 2);
+}
+
 static int change_orders(const struct route_command *c, uint64_t wall_ms,
 			 struct state_orders *o, struct kv_err *err)
 {
@@ -40,6 +48,7 @@ static int change_orders(const struct route_command *c, uint64_t wall_ms,
 			return kv_fail(err, KV_BAD_ARGUMENT,
 				       "the end of the pause is in the past");
 		}
+		o->serial = next_serial(o, wall_ms);
 		o->paused_ms =
 		    route_pause_is_over(o, wall_ms) ? wall_ms : o->paused_ms;
 		o->until_ms = c->until_ms;
@@ -47,6 +56,9 @@ static int change_orders(const struct route_command *c, uint64_t wall_ms,
 	case ROUTE_ORDER_RESUME:
 		/* The end of a pause must not end a longer one. */
 		if (c->until_ms == 0 || c->until_ms == o->until_ms) {
+			o->serial = c->until_ms == 0
+					? next_serial(o, wall_ms)
+					: state_pause_serial(o) + 1;
 			o->paused_ms = 0;
 			o->until_ms = 0;
 		}
@@ -243,6 +255,53 @@ bool route_write_may_land(const struct route *r)
 	return lost && sched_now(r->env.sched) < r->env.open.lands_until_ms;
 }
 
+void route_fail_unshared_pause(const char *name, const char *why,
+			       struct kv_err *err)
+{
+	(void)kv_fail(err, KV_TIMED_OUT,
+		      "route %s is paused at this agent, but another agent "
+		      "could still write: pause it at each of the others too, "
+		      "or stop those agents; the pause goes into the journal "
+		      "as soon as it can: %.300s",
+		      name, why);
+}
+
+static void fail_unshared(const struct route *r, struct kv_err *err)
+{
+	const struct kv_err *why = journal_error(r->env.journal);
+
+	if (r->steer.now->order == ROUTE_ORDER_PAUSE) {
+		route_fail_unshared_pause(
+		    r->p.conf->name,
+		    why != NULL ? why->text : "the target does not answer",
+		    err);
+		return;
+	}
+	(void)kv_fail(err, KV_TIMED_OUT,
+		      "route %s: the command is not in the journal at the "
+		      "target, so the next leader may not know of it; repeat "
+		      "it when the target is reachable",
+		      r->p.conf->name);
+}
+
+/* A pause does not wait for a journal that fails, nor for a command before it.
+ */
+static bool is_urgent(struct route *r)
+{
+	struct list *commands = &r->steer.commands;
+
+	if (journal_error(r->env.journal) == NULL) {
+		return false;
+	}
+	for (struct list *l = commands->next; l != commands; l = l->next) {
+		if (kv_container_of(l, struct route_command, link)->order ==
+		    ROUTE_ORDER_PAUSE) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* A pause is answered when the target can no longer change. */
 void route_maybe_answer(struct route *r, bool last)
 {
@@ -263,12 +322,8 @@ void route_maybe_answer(struct route *r, bool last)
 		     (rests && started && !route_write_may_land(r));
 	if (shared && has_effect) {
 		answer_ok(r);
-	} else if (!shared && is_overdue) {
-		(void)kv_fail(&err, KV_TIMED_OUT,
-			      "route %s: the command is not in the journal at "
-			      "the target, so the next leader may not know of "
-			      "it; repeat it when the target is reachable",
-			      r->p.conf->name);
+	} else if (!shared && (is_overdue || (rests && is_urgent(r)))) {
+		fail_unshared(r, &err);
 		answer(r, &err);
 	} else if (shared && (is_overdue || (rests && !route_is_paused(r)))) {
 		(void)kv_fail(&err, KV_TIMED_OUT,

@@ -3,9 +3,13 @@
 
 static enum route_stage after_load(const struct stage_facts *f)
 {
-	/* The keys on a lease would vanish if nobody renewed it. */
 	if (f->paused && !f->needs_lease) {
 		return STAGE_PAUSED;
+	}
+	/* The keys on a lease would vanish if nobody renewed it, and the source
+	 * may be down. */
+	if (f->paused && !f->has_new_address) {
+		return STAGE_LEASE;
 	}
 	return f->has_new_address ? STAGE_RECOGNIZE : STAGE_CHECK;
 }
@@ -53,6 +57,8 @@ static enum route_stage after_work(const struct stage_facts *f)
 	case STAGE_CHECK:
 		return after_check(f);
 	case STAGE_LEASE:
+		return f->paused && !f->needs_lease ? STAGE_PAUSED
+						    : STAGE_CHECK;
 	case STAGE_TURN:
 		return STAGE_CHECK; /* the last check is out of date */
 	case STAGE_COUNT:

@@ -2,6 +2,7 @@
 /* clang-format off */
 /*
  *   WAIT -> LOAD -+-> PAUSED -> WAIT
+ *                 +-> LEASE -> PAUSED
  *                 +-> RECOGNIZE -> WAIT                     (a new address)
  *                 `-> CHECK -+-> LEASE -> CHECK
  *                            +-> TURN -> CHECK

@@ -603,7 +603,7 @@ void reconcile_keep_index(struct reconcile_in *in)
 	}
 }
 
-struct reconcile_out reconcile(const struct reconcile_in *in)
+static struct reconcile_out decide(const struct reconcile_in *in)
 {
 	if (in->outranked || (in->given && is_stale_read(in))) {
 		return yield_to_route(in);
@@ -678,4 +678,37 @@ const char *reconcile_verdict_name(enum reconcile_verdict v)
 
 	PRE((size_t)v < KV_COUNT(names));
 	return names[v];
+}
+
+/* A claim that the target proves counts as a row, and any other as a tombstone.
+ */
+static struct reconcile_out decide_claim(const struct reconcile_in *in)
+{
+	const struct reconcile_side *target = &in->target;
+	struct kv_hash proof = state_claim_hash(target->hash, target->version.a,
+						target->version.b);
+	struct reconcile_in copy = *in;
+	struct state_row row = {.key = in->row->key, .kind = STATE_ROW_GONE};
+	struct reconcile_out out;
+
+	if (target->present && kv_hash_eq(&proof, &in->row->hash)) {
+		row = *in->row;
+		row.hash = target->hash;
+		row.version_a = target->version.a;
+		row.version_b = target->version.b;
+	}
+	copy.row = &row;
+	out = decide(&copy);
+	if (out.verdict == RECONCILE_NOTHING && row.kind == STATE_ROW_GONE) {
+		return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
+	}
+	return out;
+}
+
+struct reconcile_out reconcile(const struct reconcile_in *in)
+{
+	if (in->row != NULL && state_row_is_claim(in->row)) {
+		return decide_claim(in);
+	}
+	return decide(in);
 }

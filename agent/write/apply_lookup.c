@@ -164,6 +164,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 	if (is_too_old(env, it)) {
 		it->relevance = ITEM_REPEATED;
 		batch_item_done(it);
+	} else if (state_row_is_claim(row)) {
+		it->step = ITEM_READ; /* only the target can prove it */
 	} else if (it->tries.n_intents > 0 &&
 		   (it->is_delete || it->refused != NULL)) {
 		/* A write of the key got no answer, so the target may have a

@@ -421,7 +421,8 @@ void ha_finish(struct sim *sim)
 	}
 	ha->only_loads = true;
 	ha_start(first);
-	if (!sim_run_until(sim, has_leader, 1000)) {
+	/* Without a file, it first lets the others go for three seconds. */
+	if (!sim_run_until(sim, has_leader, 5000)) {
 		run_fail("a new agent does not load the journal");
 	}
 	sim->agent = (struct sim_agent){.life = LIFE_DOWN};

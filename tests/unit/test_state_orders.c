@@ -317,7 +317,9 @@ static void schema_11_learns_of_strays(void **state)
 	(void)state;
 	world_begin(&w);
 	world_close(&w);
-	world_sql(w.path, "DROP TABLE stray; PRAGMA user_version = 11");
+	world_sql(w.path, "ALTER TABLE orders DROP COLUMN serial;"
+			  " ALTER TABLE stamp DROP COLUMN unshared;"
+			  " DROP TABLE stray; PRAGMA user_version = 11");
 	world_open(&w);
 	OK(&w, state_stray_load(w.st, "etcd a:1", &is_stray, &w.err));
 	assert_false(is_stray);

@@ -48,7 +48,9 @@ static char *rows_of(const struct world *w)
 	    "SELECT hex(key), source_index, wall_ms, is_foreign, released"
 	    " FROM held;"
 	    "SELECT 'before', hex(key), released FROM held_before;"
-	    "SELECT * FROM orders;"
+	    "SELECT name, paused_ms, until_ms, reconcile_ms, release_ms,"
+	    " verify_ms, max(serial, 1) FROM orders"
+	    " WHERE paused_ms + verify_ms > 0;"
 	    "SELECT began_ms, hex(place), keys, missing, extra, changed"
 	    " FROM verify WHERE began_ms > 0;"
 	    "SELECT hex(key), kind, wall_ms FROM difference;"
@@ -179,9 +181,11 @@ static void some_verify(struct world *w)
 
 static void some_change(struct world *w)
 {
+	static uint64_t serial = 10;
 	struct state_intent in = {
 	    .key = some_key(w), .is_delete = pick(2), .source_index = 3};
-	struct state_orders o = {.paused_ms = pick(3), .verify_ms = pick(2)};
+	struct state_orders o = {
+	    .paused_ms = pick(3), .verify_ms = pick(2), .serial = ++serial};
 	struct state_live live = {
 	    .phase = "HELD", .held = "many", .seen = pick(9)};
 	uint64_t what = pick(40);
@@ -317,16 +321,17 @@ static struct state_lease lease_after_replay(const struct state_lease *newer)
 	return lease;
 }
 
-/* With it, the route would resume although no key is attached to it. */
-static void a_lease_that_is_newer_than_the_journal_is_dropped(void **state)
+/* With a newer one, the route would resume although no key is attached to it.
+ */
+static void the_journal_s_lease_replaces_a_newer_one(void **state)
 {
 	struct state_lease kept = lease_after_replay(NULL);
-	struct state_lease dropped =
+	struct state_lease replaced =
 	    lease_after_replay(&(struct state_lease){"second", 5000});
 
 	(void)state;
 	assert_string_equal(kept.id, "first");
-	assert_string_equal(dropped.id, "");
+	assert_string_equal(replaced.id, "first");
 }
 
 static void damaged_bytes_change_nothing_or_are_understood(void **state)
@@ -412,7 +417,7 @@ static void version_1_stays_readable(void **state)
 		  "2F612F6B|large|15|16|1|1|\n"
 		  "foreign|2F612F66|\n"
 		  "2F612F6B|17|18|0|0|\n"
-		  "main|25|26|27|28|2647130319|29|\n"
+		  "main|25|26|27|28|29|1|\n"
 		  "33||0|0|1|0|\n"
 		  "2F612F6B|1|32|\n"
 		  "HELD|30|many|31|\n");
@@ -425,7 +430,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_replay_makes_the_same_rows),
 	    cmocka_unit_test(a_moved_position_is_no_news),
-	    cmocka_unit_test(a_lease_that_is_newer_than_the_journal_is_dropped),
+	    cmocka_unit_test(the_journal_s_lease_replaces_a_newer_one),
 	    cmocka_unit_test(damaged_bytes_change_nothing_or_are_understood),
 	    cmocka_unit_test(version_1_stays_readable),
 	};

@@ -1,0 +1,195 @@
+/* agent_pause.c: see agent_pause.h.
+ *
+ *   save --> look, look ... --> route_command --> the answer
+ *              ^------ the lead was lost --'
+ */
+#include "agent/process/agent_pause.h"
+
+#include "agent/process/agent_int.h"
+#include "state/records.h"
+
+#define LOOK_MS 20
+/* How long a pause waits for the lead: if the target fails, if it does not
+ * answer, and if the journal is being loaded. The first counts from the error,
+ * so that the pauses of many routes do not add up. */
+#define FAILING_MS 1000
+#define SILENT_MS 5000
+#define LOADING_MS 20000
+
+/* The pause as a route has it. A route that has lost the lead may take long to
+ * close and to answer, so this can outlive its pause. */
+struct passed {
+	struct route_command order;
+	struct pause *pause; /* NULL: nobody waits for the answer */
+};
+
+struct pause {
+	struct agent *agent;
+	struct agent_command *command;
+	struct passed *passed; /* or NULL */
+	struct agent_job job;
+	struct sched_timer timer;
+	struct state_orders orders; /* as saved */
+	uint64_t began_ms, wall_ms;
+	char name[];
+};
+
+static void answer(struct pause *p)
+{
+	struct agent_command *c = p->command;
+
+	PRE(p->passed == NULL);
+	sched_timer_stop(&p->timer);
+	kv_free(p);
+	c->done(c);
+}
+
+static uint64_t waited_ms(const struct pause *p)
+{
+	return sched_now(p->agent->p.sched) - p->began_ms;
+}
+
+static bool is_worth_waiting(const struct pause *p, const struct lead *lead)
+{
+	struct lead_status s = lead_status(lead);
+
+	if (s.error.status != KV_OK &&
+	    sched_wall(p->agent->p.sched) >= s.error_since_ms + FAILING_MS) {
+		return false;
+	}
+	return waited_ms(p) < (s.role == LEAD_LOADING ? LOADING_MS : SILENT_MS);
+}
+
+static void route_done_cb(struct route_command *order)
+{
+	struct passed *passed = kv_container_of(order, struct passed, order);
+	struct pause *p = passed->pause;
+	struct kv_err err = order->err;
+	const struct agent_route *r;
+
+	kv_free(passed);
+	if (p == NULL) {
+		return;
+	}
+	p->passed = NULL;
+	r = agent_find(p->agent, p->name);
+	/* If the lead was lost, the next look tries to get it back. */
+	if (err.status == KV_OK || (r != NULL && agent_leads(r))) {
+		p->command->err = err;
+		answer(p);
+	}
+}
+
+static void pass_on(struct pause *p, struct agent_route *r)
+{
+	struct passed *passed = kv_calloc(1, sizeof *passed);
+
+	passed->pause = p;
+	passed->order.order = ROUTE_ORDER_PAUSE;
+	passed->order.done = route_done_cb;
+	if (p->command->until_ms != 0) {
+		passed->order.until_ms = p->command->until_ms + waited_ms(p);
+	}
+	p->passed = passed;
+	route_command(r->route, &passed->order);
+}
+
+/* Tries to get the pause to a route that leads. False: it is time to answer. */
+static bool advance(struct pause *p, struct agent_route *r, struct kv_err *err)
+{
+	struct kv_err why = {0};
+
+	if (r == NULL || p->agent->stopping) {
+		route_fail_unshared_pause(p->name, "the route is being closed",
+					  err);
+		return false;
+	}
+	if (p->agent->p.hooks->command(r, p->command, err)) {
+		return false; /* it was cut over meanwhile */
+	}
+	if (agent_leads(r) && r->route != NULL) {
+		pass_on(p, r);
+		return true;
+	}
+	if (agent_seize_lead(r, &why) == KV_CANNOT_LOCK &&
+	    is_worth_waiting(p, agent_lead(r))) {
+		return true;
+	}
+	if (why.status != KV_OK) {
+		route_fail_unshared_pause(
+		    p->name, r->route == NULL ? r->error.text : why.text, err);
+	}
+	return false;
+}
+
+static void look(struct sched_timer *timer)
+{
+	struct pause *p = kv_container_of(timer, struct pause, timer);
+	struct agent_route *r = agent_find(p->agent, p->name);
+
+	if (p->passed != NULL && r != NULL && !agent_leads(r)) {
+		p->passed->pause = NULL;
+		p->passed = NULL;
+	}
+	if (p->passed != NULL || advance(p, r, &p->command->err)) {
+		sched_timer_start(p->agent->p.sched, timer, LOOK_MS);
+	} else {
+		answer(p);
+	}
+}
+
+static void save_work(struct agent_job *job, struct state *st)
+{
+	struct pause *p = kv_container_of(job, struct pause, job);
+	struct kv_err *err = &p->command->err;
+	struct route_command order = {.order = ROUTE_ORDER_PAUSE,
+				      .until_ms = p->command->until_ms};
+	struct state_stamp stamp;
+
+	/* The stamp comes first: without a pause, it does no harm. */
+	if (state_stamp_load(st, p->name, &stamp, err) != KV_OK) {
+		return;
+	}
+	stamp.unshared_pause = true;
+	if (state_stamp_save(st, p->name, &stamp, err) == KV_OK) {
+		err->status = route_save_order(st, p->name, &order, p->wall_ms,
+					       &p->orders, err);
+	}
+}
+
+static void save_done(struct agent_job *job)
+{
+	struct pause *p = kv_container_of(job, struct pause, job);
+	struct agent_route *r = agent_find(p->agent, p->name);
+
+	if (p->command->err.status != KV_OK) {
+		answer(p);
+		return;
+	}
+	if (r != NULL) {
+		r->orders = p->orders;
+	}
+	look(&p->timer);
+}
+
+int agent_pause(struct agent_route *r, struct agent_command *c,
+		struct kv_err *err)
+{
+	size_t n = strlen(r->conf.name) + 1;
+	struct pause *p = kv_calloc(1, sizeof *p + n);
+
+	PRE(c->order == ROUTE_ORDER_PAUSE);
+	kv_err_clear(&c->err);
+	memcpy(p->name, r->conf.name, n);
+	p->agent = r->agent;
+	p->command = c;
+	p->job = (struct agent_job){.work = save_work, .done = save_done};
+	p->timer.fire = look;
+	p->began_ms = sched_now(r->agent->p.sched);
+	p->wall_ms = sched_wall(r->agent->p.sched);
+	if (!agent_state_job(r->agent, &p->job)) {
+		kv_free(p);
+		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
+	}
+	return KV_OK;
+}

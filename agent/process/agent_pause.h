@@ -1,0 +1,13 @@
+/* agent_pause.h: the pause of a route with `ha`, for agent_command(). */
+#ifndef KV_AGENT_PAUSE_H
+#define KV_AGENT_PAUSE_H
+
+#include "agent/process/agent.h"
+
+/* Saves the pause in the state file, takes the lead, and passes the pause to
+ * the route. Without the lead, the result is KV_TIMED_OUT: the pause stays in
+ * the file, and the agent takes the lead when it can. */
+int agent_pause(struct agent_route *r, struct agent_command *c,
+		struct kv_err *err) KV_MUSTCHECK;
+
+#endif /* KV_AGENT_PAUSE_H */

@@ -1,0 +1,173 @@
+/* test_ha_ledger.c: a journal and a state file that know different keys. */
+#include "story.h"
+
+#define TTL (10 * SECONDS)
+
+static void switch_ha_on(const char *conf)
+{
+	machine_write_conf(host_a, conf);
+	machine_write_conf(host_b, conf);
+}
+
+/* host_b starts without a file, and leads with a ledger that lacks /app/a. */
+static void let_empty_agent_win(void)
+{
+	erase(east, "/app/a");
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	put(east, "/app/of_b", "1");
+	AWAIT(has(west, "/app/of_b", "1"));
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void run_without_ha(void)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	switch_ha_on(HA APP);
+}
+
+/* The journal has the keys of both ledgers. */
+static void both_ledgers_count(void)
+{
+	AWAIT(has(west, "/app/a", NULL));
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	erase(east, "/app/of_b");
+	AWAIT(has(west, "/app/of_b", NULL));
+	run(host_b, "wait app", 0, "");
+	run(host_b, "diff app", 0, "");
+}
+
+static void a_late_ledger_brings_its_deletes(void **state KV_UNUSED)
+{
+	run_without_ha();
+	let_empty_agent_win();
+	start_agent(host_a);
+	both_ledgers_count();
+	assert_int_equal(count_keys(disk, "/a", "1"), 1);
+}
+
+static void claims_survive_a_restart(void **state KV_UNUSED)
+{
+	run_without_ha();
+	let_empty_agent_win();
+	start_agent(host_a);
+	run(host_a, "status", 0, "STANDBY");
+	kill_agent(host_a);
+	assert_true(has(west, "/app/a", "1"));
+	put(east, "/app/c", "2");
+	AWAIT(has(west, "/app/c", "2"));
+	start_agent(host_a);
+	both_ledgers_count();
+}
+
+static void a_ledger_survives_a_backup_without_journal(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	run_without_ha();
+	backup = west->index;
+	start_agent(host_a);
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	fake_restore(west, backup, false);
+	let_empty_agent_win();
+	start_agent(host_a);
+	both_ledgers_count();
+}
+
+/* The file has seen a higher index of the target than the journal has. */
+static void a_file_without_ha_survives_a_restore(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	backup = west->index;
+	for (unsigned i = 0; i < 50; i++) {
+		put(west, "/other", "1");
+	}
+	put(east, "/app/late", "1");
+	run(host_a, "wait app", 0, "");
+	pass_time(TTL);
+	kill_agent(host_a);
+	switch_ha_on(HA APP);
+	fake_restore(west, backup, false);
+	let_empty_agent_win();
+	start_agent(host_a);
+	both_ledgers_count();
+}
+
+static void a_claim_spares_what_others_wrote(void **state KV_UNUSED)
+{
+	run_without_ha();
+	erase(east, "/app/b");
+	erase(east, "/app/c");
+	put(west, "/app/b", "theirs");
+	put(west, "/app/c", "1");
+	let_empty_agent_win();
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", NULL));
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/b", "theirs"));
+	assert_true(has(west, "/app/c", "1"));
+}
+
+static void a_ledger_of_another_source_claims_nothing(void **state KV_UNUSED)
+{
+	run_without_ha();
+	put(east, "/new/b", "1");
+	switch_ha_on(HA "routes:\n- {name: app, source: 'fake://east:1/new', "
+			"target: 'fake://west:1/app'}\n");
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	start_agent(host_a);
+	pass_time(3 * TTL);
+	run(host_a, "status", 0, "STANDBY");
+	kill_agent(host_b);
+	pass_time(3 * TTL);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void an_outdated_file_changes_nothing(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	kill_agent(host_a);
+	erase(east, "/app/a");
+	AWAIT(has(west, "/app/a", NULL));
+	put(west, "/app/a", "1");
+	run(host_b, "ctl reconcile app", 0, "");
+	pass_time(TTL);
+	start_agent(host_a);
+	pass_time(3 * TTL);
+	run(host_a, "status", 0, "STANDBY");
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void a_first_start_does_not_wait(void **state KV_UNUSED)
+{
+	uint64_t began_ms = story_now();
+
+	begin_mirror(HA APP);
+	assert_in_range(story_now() - began_ms, 0, 2 * SECONDS);
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest stories[] = {
+	    STORY(a_late_ledger_brings_its_deletes),
+	    STORY(claims_survive_a_restart),
+	    STORY(a_ledger_survives_a_backup_without_journal),
+	    STORY(a_file_without_ha_survives_a_restore),
+	    STORY(a_claim_spares_what_others_wrote),
+	    STORY(a_ledger_of_another_source_claims_nothing),
+	    STORY(an_outdated_file_changes_nothing),
+	    STORY(a_first_start_does_not_wait),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(stories, NULL, NULL);
+}

@@ -1,0 +1,302 @@
+/* test_ha_pause.c: with `ha`, a pause works without the target, and lasts until
+ * somebody ends it. */
+#include <signal.h>
+
+#include "story.h"
+
+#define HOUR (3600 * SECONDS)
+#define TTL (10 * SECONDS)
+#define UNSHARED "or stop those agents"
+#define KEEP HA APP_WITH("leases: keep, lease_ttl: 30s")
+
+/* host_a leads, and host_b has read the journal. */
+static void begin_pair(const char *conf)
+{
+	begin_mirror(conf);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+}
+
+static void stop_agent(struct machine *m)
+{
+	process_signal(agent_on(m), SIGTERM);
+	AWAIT(process_has_ended(agent_on(m)));
+}
+
+static void lose_target(void)
+{
+	take_down(west);
+	pass_time(2 * TTL);
+}
+
+static void stays_paused(struct machine *m)
+{
+	pass_time(3 * TTL);
+	erase(east, "/app/b");
+	pass_time(3 * TTL);
+	assert_true(has(west, "/app/b", "1"));
+	run(m, "status", 0, "the route is paused");
+}
+
+static void stays_running(void)
+{
+	pass_time(3 * TTL);
+	put(east, "/app/new", "1");
+	AWAIT(has(west, "/app/new", "1"));
+}
+
+static void a_pause_at_each_agent_saves_the_copy(void **state KV_UNUSED)
+{
+	uint64_t began_ms;
+
+	begin_pair(HA APP_AND_CFG);
+	lose_target();
+	erase(east, "/app/a");
+	began_ms = story_now();
+	run(host_a, "ctl pause app", 3, UNSHARED);
+	run(host_a, "ctl pause cfg", 3, UNSHARED);
+	run(host_b, "ctl pause app", 3, UNSHARED);
+	run(host_b, "ctl pause cfg", 3, UNSHARED);
+	assert_in_range(story_now() - began_ms, 0, SECONDS);
+	kill_agent(host_a);
+	start_agent(host_a);
+	repair(west);
+	stays_paused(host_b);
+	assert_true(has(west, "/app/a", "1"));
+	run(host_b, "ctl resume app", 0, "");
+	AWAIT(has(west, "/app/a", NULL));
+}
+
+static void a_leader_pauses_at_a_full_target(void **state KV_UNUSED)
+{
+	uint64_t began_ms;
+
+	begin_pair(HA APP);
+	refuse(west, FAKE_WRITES, "/", KV_NO_SPACE);
+	erase(east, "/app/a");
+	pass_time(2 * SECONDS);
+	began_ms = story_now();
+	run(host_a, "ctl pause app", 3, UNSHARED);
+	assert_in_range(story_now() - began_ms, 0, SECONDS);
+	repair(west);
+	stays_paused(host_b);
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void a_pause_does_not_need_an_answer(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	west->silence_ms = 60 * SECONDS;
+	take_down(west);
+	run(host_b, "ctl pause app", 3, UNSHARED);
+	run(host_a, "ctl pause app", 3, UNSHARED);
+	erase(east, "/app/a");
+	repair(west);
+	pass_time(west->silence_ms);
+	stays_paused(host_a);
+	assert_true(has(west, "/app/a", "1"));
+}
+
+/* Only host_b gets the pause, and host_a goes on leading. */
+static void pause_cut_off_standby(const char *command)
+{
+	machine_cut_link(host_b, SITE_WEST, story_now() + 2 * TTL);
+	pass_time(TTL);
+	run(host_b, command, 3, UNSHARED);
+}
+
+static void a_standby_shares_its_pause(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	pause_cut_off_standby("ctl pause app");
+	stays_paused(host_a);
+	kill_agent(host_b);
+	stays_paused(host_a);
+}
+
+static void a_slow_clock_does_not_lose_a_pause(void **state KV_UNUSED)
+{
+	host_b->clock_ahead_ms = -(int64_t)HOUR;
+	begin_pair(HA APP);
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	run(host_a, "ctl resume app", 0, "");
+	run(host_b, "wait app", 0, "");
+	pause_cut_off_standby("ctl pause app");
+	kill_agent(host_b);
+	put(east, "/app/a", "2");
+	AWAIT(has(west, "/app/a", "2"));
+	start_agent(host_b);
+	stays_paused(host_a);
+}
+
+static void a_fast_clock_does_not_undo_a_resume(void **state KV_UNUSED)
+{
+	host_a->clock_ahead_ms = HOUR;
+	begin_pair(HA APP);
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	kill_agent(host_a);
+	run(host_b, "ctl resume app", 0, "");
+	start_agent(host_a);
+	stays_running();
+}
+
+static void a_resume_ends_a_pause_that_it_never_saw(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	pause_cut_off_standby("ctl pause app");
+	kill_agent(host_b);
+	pass_time(SECONDS);
+	run(host_a, "ctl resume app", 0, "");
+	start_agent(host_b);
+	stays_running();
+}
+
+static void an_unshared_pause_ends_on_time(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	pause_cut_off_standby("ctl pause app --for 5m");
+	stays_paused(host_a);
+	AWAIT(has(west, "/app/b", NULL));
+}
+
+static void a_pause_outlasts_a_shorter_one(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	run(host_a, "ctl pause app --for 1m", 0, "PAUSED");
+	pause_cut_off_standby("ctl pause app");
+	kill_agent(host_b);
+	pass_time(60 * SECONDS);
+	start_agent(host_b);
+	stays_paused(host_a);
+}
+
+/* Both agents are down, and only host_b's file has the pause. */
+static void restore_before_pause(void)
+{
+	uint64_t backup;
+
+	begin_pair(HA APP);
+	backup = west->index;
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	run(host_b, "status", 0, "the route is paused");
+	kill_agent(host_a);
+	kill_agent(host_b);
+	lose_state(host_a);
+	fake_restore(west, backup, false);
+	pass_time(2 * TTL);
+}
+
+static void a_newcomer_waits_for_the_pause(void **state KV_UNUSED)
+{
+	restore_before_pause();
+	erase(east, "/app/a");
+	start_agent(host_a);
+	pass_time(SECONDS);
+	start_agent(host_b);
+	stays_paused(host_a);
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void a_pause_survives_the_start_of_ha(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	stop_agent(host_a);
+	put(east, "/app/a", "2");
+	machine_write_conf(host_a, HA APP);
+	machine_write_conf(host_b, HA APP);
+	start_agent(host_b);
+	pass_time(SECONDS);
+	start_agent(host_a);
+	stays_paused(host_b);
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void a_late_agent_brings_the_pause_back(void **state KV_UNUSED)
+{
+	restore_before_pause();
+	start_agent(host_a);
+	stays_running();
+	start_agent(host_b);
+	stays_paused(host_a);
+}
+
+/* The new leader's term is lower than that of the pause. */
+static void the_pause_survives_a_slow_newcomer(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_pair(HA APP);
+	backup = west->index;
+	pass_time(TTL);
+	run(host_b, "ctl pause app", 0, "PAUSED");
+	kill_agent(host_a);
+	stop_agent(host_b);
+	lose_state(host_a);
+	fake_restore(west, backup, false);
+	host_a->clock_ahead_ms = -(int64_t)HOUR;
+	start_agent(host_a);
+	stays_running();
+	start_agent(host_b);
+	stays_paused(host_a);
+}
+
+static void begin_with_leased_key(void)
+{
+	east->kind.caps.leases = west->kind.caps.leases = true;
+	put(east, "/app/leased", "1^"); /* see FAKE_LEASED */
+	begin_pair(KEEP);
+	assert_true(has(west, "/app/leased", "1^"));
+}
+
+static void leased_copies_survive_a_hand_over(void **state KV_UNUSED)
+{
+	begin_with_leased_key();
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	stop_agent(host_a);
+	stays_paused(host_b);
+	assert_true(has(west, "/app/leased", "1^"));
+}
+
+static void leased_copies_survive_a_pause_at_a_standby(void **state KV_UNUSED)
+{
+	begin_with_leased_key();
+	run(host_b, "ctl pause app", 0, "PAUSED");
+	stays_paused(host_b);
+	assert_true(has(west, "/app/leased", "1^"));
+}
+
+static void leased_copies_do_not_need_the_source(void **state KV_UNUSED)
+{
+	begin_with_leased_key();
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	take_down(east);
+	kill_agent(host_a);
+	pass_time(10 * TTL);
+	assert_true(has(west, "/app/leased", "1^"));
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest stories[] = {
+	    STORY(a_pause_at_each_agent_saves_the_copy),
+	    STORY(a_leader_pauses_at_a_full_target),
+	    STORY(a_pause_does_not_need_an_answer),
+	    STORY(a_standby_shares_its_pause),
+	    STORY(a_slow_clock_does_not_lose_a_pause),
+	    STORY(a_fast_clock_does_not_undo_a_resume),
+	    STORY(a_resume_ends_a_pause_that_it_never_saw),
+	    STORY(an_unshared_pause_ends_on_time),
+	    STORY(a_pause_outlasts_a_shorter_one),
+	    STORY(a_newcomer_waits_for_the_pause),
+	    STORY(a_pause_survives_the_start_of_ha),
+	    STORY(a_late_agent_brings_the_pause_back),
+	    STORY(the_pause_survives_a_slow_newcomer),
+	    STORY(leased_copies_survive_a_hand_over),
+	    STORY(leased_copies_survive_a_pause_at_a_standby),
+	    STORY(leased_copies_do_not_need_the_source),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(stories, NULL, NULL);
+}
