@@ -34,8 +34,7 @@ struct login {
 	uint32_t tick_ms;
 	struct sched_timer timer;
 	unsigned unanswered_ticks;
-	uint64_t sent;	   /* the number of the last probe */
-	uint64_t answered; /* the highest number of one that has ended */
+	uint64_t sent; /* the number of the last probe */
 	/* `sent` when the first of the latest errors came; 0: an answer came.
 	 */
 	uint64_t sent_at_error;
@@ -126,11 +125,9 @@ static bool take_result(const struct probe *p)
 	struct fitness_tree *t = p->tree;
 	struct login *l = t->login;
 	struct kv_err err = error_of(&p->scan);
-	bool is_overtaken = p->number < l->answered;
 
-	l->answered = KV_MAX(l->answered, p->number);
 	if (is_about_servers(&err)) {
-		return !is_overtaken && take_network_error(p, &err);
+		return take_network_error(p, &err);
 	}
 	l->sent_at_error = 0;
 	l->unanswered_ticks = 0;

@@ -250,13 +250,17 @@ static void a_busy_source_stays_recognized(void **state KV_UNUSED)
 
 static void new_stores_in_the_journal_are_judged(void **state KV_UNUSED)
 {
-	begin_mirror(HA APP);
-	kill_agent(host_a);
-	machine_write_conf(host_a, BETWEEN("east:1/cfg", "west:1/app"));
-	start_agent(host_a);
-	await_status(host_a, "leader: this agent");
-	start_standby(HA APP);
-	run(host_b, "status", 0, "(fake://east:1/cfg to fake://west:1/app)");
+	begin_both(HA APP);
+	agent_on(host_b)->frozen_until_ms = SITE_FOREVER;
+	pass_time(2 * TTL_MS);
+	reload(host_a, BETWEEN("east:1/cfg", "west:1/app"));
+	put(east, "/cfg/d", "1");
+	AWAIT(has(west, "/app/d", "1"));
+	pass_time(TTL_MS);
+	agent_on(host_b)->frozen_until_ms = story_now();
+	await_status(host_b, "app: STANDBY");
+	pass_time(TTL_MS);
+	run(host_b, "status --json", 0, "\"unfit\":\"this agent's stores");
 }
 
 /* ---- a switch at an agent with another address ---- */
