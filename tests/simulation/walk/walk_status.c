@@ -109,6 +109,21 @@ static bool is_disabled(const struct node *n, const struct view *v)
 	return until_ms > walk_now(w) && walk_now(w) > since_ms + UNFIT_MS;
 }
 
+/* An agent may rightly wait if it has another name for a route, or an address
+ * at which it cannot recognize a store. */
+static bool has_same_routes(const struct walk *w)
+{
+	const struct setup *first = &w->nodes[0].setup;
+
+	for (size_t i = 1; i < w->n_nodes; i++) {
+		if (memcmp(w->nodes[i].setup.names, first->names,
+			   sizeof first->names) != 0) {
+			return false;
+		}
+	}
+	return !walk_has_new_address(w);
+}
+
 static void check_standby(const struct node *n, const struct view *v)
 {
 	struct walk *w = n->w;
@@ -121,7 +136,7 @@ static void check_standby(const struct node *n, const struct view *v)
 		walk_fail(w, 4, "the standby on %s is fine, but could not work",
 			  n->machine->name);
 	}
-	if (v->is_unfit && is_settled(w) && !walk_has_new_address(w)) {
+	if (v->is_unfit && is_settled(w) && has_same_routes(w)) {
 		walk_fail(w, 4,
 			  "the standby on %s could work, but denies it: %s",
 			  n->machine->name, v->trouble);
