@@ -177,7 +177,12 @@ static void seize_to_share(struct lead *l, uint64_t now)
 		 LOG_S("route", l->p.place.route));
 	l->shares_again_ms = 2 * l->shares_again_ms + l->p.ttl_ms / 3;
 	l->shares_at_ms = now + l->shares_again_ms;
-	lead_seize(l);
+	/* Only a pause may abort a cutover at the leader. */
+	if (has_unshared_pause(&l->reader.found)) {
+		lead_seize(l);
+	} else {
+		lead_ask(l);
+	}
 }
 
 /* Only a leader writes the journal, so a standby that knows more takes the

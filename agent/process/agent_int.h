@@ -240,10 +240,8 @@ void agent_start_lead(struct agent_route *r);
  * NULL for a lead that was never started. */
 void agent_close_lead(struct agent_route *r, void (*closed)(void *r));
 
-/* ---- switching.c ---- */
+/* ---- agent_status.c ---- */
 
-/* Brings a leader's bulletin up to date. `st` is the route's status. */
-void agent_post_bulletin(struct agent_route *r, const struct route_status *st);
 /* Call this when a command that switches the route may have begun or ended. */
 void agent_announce(struct agent *a, const char *name);
 

@@ -1,4 +1,6 @@
 /* agent_status.c: the routes of an agent, and what each of them does. */
+#include <stdio.h>
+
 #include "agent/process/agent_int.h"
 
 #include "agent/process/fitness.h"
@@ -212,6 +214,74 @@ void agent_counts(const struct agent_route *r, struct route_counts *out)
 	out->error_ms = KV_MAX(out->error_ms, r->failures.error_ms);
 }
 
+/* ---- switches that are under way ---- */
+
+static struct agent_switch find_switch(const struct agent_route *r)
+{
+	return r->agent->p.hooks->find_switch(
+	    r->agent, agent_base_name(r->agent, r->conf.name));
+}
+
+bool agent_is_switching(const struct agent_route *r)
+{
+	const struct agent_route *back = agent_way_back(r);
+	const struct agent_route *running = back != NULL ? back : r;
+
+	return sched_now(r->agent->p.sched) < running->asks_until_ms ||
+	       find_switch(r).command != NULL;
+}
+
+/* ---- a leader's bulletin ---- */
+
+static void add_findings(struct bulletin *b, const struct route_status *st)
+{
+	if (st->source_primary != NULL) {
+		(void)snprintf(b->source_primary, sizeof b->source_primary,
+			       "%s", st->source_primary);
+		(void)snprintf(b->source_tree, sizeof b->source_tree, "%s",
+			       st->source_tree);
+		b->source_abandoned_ms = st->source_abandoned_ms;
+	}
+	if (st->left_out > 0) {
+		b->left_out = st->left_out;
+		memcpy(b->left_out_text, st->left_out_text,
+		       sizeof b->left_out_text);
+	}
+	b->lost_ms = st->lost_ms;
+	b->target_may_lack = st->target_may_lack;
+}
+
+/* `st` is the route's status. */
+static void post_bulletin(struct agent_route *r, const struct route_status *st)
+{
+	struct bulletin b = {.stray = r->stray};
+	struct agent_switch now;
+
+	if (agent_role(r) != AGENT_LEADER) {
+		return;
+	}
+	now = find_switch(r);
+	if (now.is_announced) {
+		(void)snprintf(b.command, sizeof b.command, "%s", now.command);
+		b.command_since_ms = now.since_ms;
+	}
+	add_findings(&b, st);
+	lead_post(agent_lead(r), &b);
+}
+
+void agent_announce(struct agent *a, const char *name)
+{
+	struct agent_route *r = agent_find_running(a, name);
+	struct route_status st;
+
+	if (r != NULL && agent_role(r) == AGENT_LEADER) {
+		agent_status(r, &st);
+		post_bulletin(r, &st);
+	}
+}
+
+/* ---- samples ---- */
+
 static void add_sample(struct agent_route *r, const struct route_status *st)
 {
 	if (r->recent.last.now_ms == 0) {
@@ -243,7 +313,7 @@ void agent_sample_all(struct sched_timer *timer)
 
 		agent_status(r, &st);
 		add_sample(r, &st);
-		agent_post_bulletin(r, &st);
+		post_bulletin(r, &st);
 	}
 	/* Many routes are sampled less often, to save CPU. */
 	sched_timer_start(a->p.sched, timer, n > 1000 ? 5000 : 1000);

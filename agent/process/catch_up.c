@@ -30,7 +30,8 @@ struct catch_up {
 	uint64_t looked_ms; /* as proven_ms, but perhaps without a sample */
 	uint64_t saved_ms, known_ms; /* see lag_proof */
 	bool is_look;		     /* this round; see catch_up_look */
-	void (*looked)(struct agent_route *r);
+	bool looker_waits;
+	const struct catch_up_looker *looker; /* or NULL */
 
 	struct scope_work request;
 	struct lead_read read;
@@ -487,11 +488,10 @@ static bool is_idle(const struct catch_up *c)
 static void step(struct sched_task *task)
 {
 	struct catch_up *c = kv_container_of(task, struct catch_up, task);
-	void (*looked)(struct agent_route * r) = c->looked;
 
-	if (c->r != NULL && looked != NULL && is_idle(c)) {
-		c->looked = NULL;
-		looked(c->r);
+	if (c->r != NULL && c->looker_waits && is_idle(c)) {
+		c->looker_waits = false;
+		c->looker->looked(c->r);
 	}
 	if (c->r == NULL && scope_is_empty(&c->scope)) {
 		known_clear(&c->known);
@@ -538,13 +538,19 @@ static void begin_round(struct catch_up *c, bool is_look, bool reads_journal)
 	}
 }
 
-void catch_up_look(struct agent_route *r, bool reads_journal,
-		   void (*done)(struct agent_route *r))
+void catch_up_add_looker(struct agent_route *r,
+			 const struct catch_up_looker *looker)
 {
 	if (r->catch_up == NULL) {
 		r->catch_up = open_catch_up(r);
 	}
-	r->catch_up->looked = done;
+	r->catch_up->looker = looker;
+}
+
+void catch_up_look(struct agent_route *r, bool reads_journal)
+{
+	PRE(r->catch_up->looker != NULL);
+	r->catch_up->looker_waits = true;
 	if (is_idle(r->catch_up)) {
 		begin_round(r->catch_up, true, reads_journal);
 	}
@@ -585,8 +591,10 @@ bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
 
 void catch_up_close(struct agent_route *r)
 {
-	lag_proof_close(r);
 	if (r->catch_up != NULL) {
+		if (r->catch_up->looker != NULL) {
+			r->catch_up->looker->closed(r);
+		}
 		end_round(r->catch_up, "");
 		r->catch_up->r = NULL;
 		r->catch_up = NULL;

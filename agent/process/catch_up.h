@@ -24,11 +24,18 @@
  * no, this begins a round, and *why has the result of the last one. */
 bool catch_up_has_as_of(struct agent_route *r, uint64_t when_ms,
 			const char **why);
-/* A round for `status` (lag_proof.h). It takes no sample, and asks no store if
- * the journal has a recent status. `done` is called later, when this round or
- * the one that is under way has ended, but not after catch_up_close(). */
-void catch_up_look(struct agent_route *r, bool reads_journal,
-		   void (*done)(struct agent_route *r));
+/* Who asks for rounds for `status` (lag_proof.h). */
+struct catch_up_looker {
+	void (*looked)(struct agent_route *r);
+	void (*closed)(struct agent_route *r); /* inside catch_up_close() */
+};
+
+void catch_up_add_looker(struct agent_route *r,
+			 const struct catch_up_looker *looker);
+/* A round that takes no sample, and asks no store if the journal has a recent
+ * status. `looked` is called later, when this round or the one that is under
+ * way has ended. */
+void catch_up_look(struct agent_route *r, bool reads_journal);
 /* What the rounds so far have found. */
 void catch_up_result(const struct agent_route *r, struct lag_proof *out);
 /* Call this before the route starts or is closed. */

@@ -78,6 +78,13 @@ struct agent_route *agent_way_back(const struct agent_route *r)
 		   : NULL;
 }
 
+struct agent_route *agent_find_running(struct agent *a, const char *name)
+{
+	struct agent_route *r = name == NULL ? NULL : agent_find(a, name);
+
+	return r != NULL && agent_way_back(r) != NULL ? agent_way_back(r) : r;
+}
+
 static enum mark_way way_of(const struct state_cut *row)
 {
 	if (state_cut_is_forgotten(row)) {

@@ -56,7 +56,7 @@ static void begin_round(struct turn *turn)
 	struct lag_prover *p = kv_container_of(turn, struct lag_prover, turn);
 
 	p->began_ms = now_ms(p);
-	catch_up_look(p->r, p->is_second, round_ended);
+	catch_up_look(p->r, p->is_second);
 }
 
 static void await_turn(struct lag_prover *p)
@@ -71,6 +71,19 @@ static void second_round_fired(struct sched_timer *t)
 	await_turn(kv_container_of(t, struct lag_prover, second_round));
 }
 
+static void close_prover(struct agent_route *r)
+{
+	struct lag_prover *p = r->lag_prover;
+
+	turns_give_back(&r->agent->proofs, &p->turn);
+	sched_timer_stop(&p->second_round);
+	kv_free(p);
+	r->lag_prover = NULL;
+}
+
+static const struct catch_up_looker looker = {.looked = round_ended,
+					      .closed = close_prover};
+
 void lag_proof_renew(struct agent_route *r)
 {
 	struct lag_prover *p = r->lag_prover;
@@ -84,6 +97,7 @@ void lag_proof_renew(struct agent_route *r)
 		p->r = r;
 		p->turn.begin = begin_round;
 		p->second_round.fire = second_round_fired;
+		catch_up_add_looker(r, &looker);
 	}
 	if (!is_busy(p) && now_ms(p) >= p->next_ms) {
 		p->asked_ms = now_ms(p);
@@ -97,16 +111,4 @@ bool lag_proof_is_awaited(const struct agent_route *r)
 	const struct lag_prover *p = r->lag_prover;
 
 	return p != NULL && is_busy(p) && now_ms(p) - p->asked_ms < AWAITED_MS;
-}
-
-void lag_proof_close(struct agent_route *r)
-{
-	struct lag_prover *p = r->lag_prover;
-
-	if (p != NULL) {
-		turns_give_back(&r->agent->proofs, &p->turn);
-		sched_timer_stop(&p->second_round);
-		kv_free(p);
-		r->lag_prover = NULL;
-	}
 }

@@ -10,7 +10,7 @@
 #include "agent/process/agent.h"
 
 /* How many rounds of an agent run at once. */
-#define LAG_PROOFS_MAX 64
+#define LAG_PROOFS_MAX 256
 
 /* The result of the last round. All zeros: there was none. */
 struct lag_proof {
@@ -28,7 +28,5 @@ struct lag_proof {
 void lag_proof_renew(struct agent_route *r);
 /* Is a round under way that may well end soon? */
 bool lag_proof_is_awaited(const struct agent_route *r);
-/* For catch_up_close(). */
-void lag_proof_close(struct agent_route *r);
 
 #endif /* KV_LAG_PROOF_H */

@@ -1,10 +1,8 @@
-/* switching.c: with `ha`, a command runs at the leader, so a standby takes the
+/* take_lead.c: with `ha`, a command runs at the leader, so a standby takes the
  * lead first. That would abort a cutover at the present leader, which therefore
  * announces it in its bulletin (agent/journal/bulletin.h). Only a pause and a
  * failover take the lead in spite of that.
  */
-#include <stdio.h>
-
 #include "agent/process/agent_int.h"
 #include "store/base/shell_word.h"
 
@@ -15,8 +13,6 @@
 #define CATCH_UP_MS 15000
 /* A command that waits for a lead asks for it more often than this. */
 #define ASKING_MS 1000
-
-/* ---- taking the lead ---- */
 
 static int refuse(const struct agent_route *r, struct kv_err *err)
 {
@@ -110,76 +106,4 @@ int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
 int agent_seize_lead(struct agent_route *r, struct kv_err *err)
 {
 	return take_lead(r, lead_seize, false, err);
-}
-
-/* ---- what is under way ---- */
-
-static struct agent_switch find_switch(const struct agent_route *r)
-{
-	return r->agent->p.hooks->find_switch(
-	    r->agent, agent_base_name(r->agent, r->conf.name));
-}
-
-bool agent_is_switching(const struct agent_route *r)
-{
-	const struct agent_route *back = agent_way_back(r);
-	const struct agent_route *running = back != NULL ? back : r;
-
-	return sched_now(r->agent->p.sched) < running->asks_until_ms ||
-	       find_switch(r).command != NULL;
-}
-
-/* ---- the bulletin ---- */
-
-static void add_findings(struct bulletin *b, const struct route_status *st)
-{
-	if (st->source_primary != NULL) {
-		(void)snprintf(b->source_primary, sizeof b->source_primary,
-			       "%s", st->source_primary);
-		(void)snprintf(b->source_tree, sizeof b->source_tree, "%s",
-			       st->source_tree);
-		b->source_abandoned_ms = st->source_abandoned_ms;
-	}
-	if (st->left_out > 0) {
-		b->left_out = st->left_out;
-		memcpy(b->left_out_text, st->left_out_text,
-		       sizeof b->left_out_text);
-	}
-	b->lost_ms = st->lost_ms;
-	b->target_may_lack = st->target_may_lack;
-}
-
-void agent_post_bulletin(struct agent_route *r, const struct route_status *st)
-{
-	struct bulletin b = {.stray = r->stray};
-	struct agent_switch now;
-
-	if (agent_role(r) != AGENT_LEADER) {
-		return;
-	}
-	now = find_switch(r);
-	if (now.is_announced) {
-		(void)snprintf(b.command, sizeof b.command, "%s", now.command);
-		b.command_since_ms = now.since_ms;
-	}
-	add_findings(&b, st);
-	lead_post(agent_lead(r), &b);
-}
-
-struct agent_route *agent_find_running(struct agent *a, const char *name)
-{
-	struct agent_route *r = name == NULL ? NULL : agent_find(a, name);
-
-	return r != NULL && agent_way_back(r) != NULL ? agent_way_back(r) : r;
-}
-
-void agent_announce(struct agent *a, const char *name)
-{
-	struct agent_route *r = agent_find_running(a, name);
-	struct route_status st;
-
-	if (r != NULL && agent_role(r) == AGENT_LEADER) {
-		agent_status(r, &st);
-		agent_post_bulletin(r, &st);
-	}
 }
