@@ -143,6 +143,16 @@ static void check_standby(const struct node *n, const struct view *v)
 	}
 }
 
+/* A machine with other addresses may stand by for a route that was switched,
+ * and so has no next leader. It must not call that fine. */
+static bool shows_former_leader(const struct walk *w, const struct view *v)
+{
+	bool has_next_leader = is_settled(w) && !walk_has_new_address(w);
+
+	return strcmp(v->phase, "CLOSED") == 0 &&
+	       (v->is_fine || has_next_leader);
+}
+
 static void check_view(struct node *n, const struct tree *t,
 		       const struct view *v)
 {
@@ -152,7 +162,7 @@ static void check_view(struct node *n, const struct tree *t,
 	      n->machine->name, t->name, v->phase,
 	      w->site.worlds[v->primary].name, (int)v->way,
 	      v->is_fine ? "fine" : "not fine: ", v->trouble);
-	if (strcmp(v->phase, "CLOSED") == 0 && (v->is_fine || is_settled(w))) {
+	if (shows_former_leader(w, v)) {
 		walk_fail(w, 4, "status on %s shows a former leader of %s",
 			  n->machine->name, t->name);
 	}
