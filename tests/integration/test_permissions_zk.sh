@@ -35,7 +35,6 @@ at() {
 
 grant_mirror() { at old 2 && at new 3; }
 grant_switch() { at new 4; }
-grant_way_back() { at old 5; }
 
 # inherited STORE NAME...: all znodes below /.kvmirror have its ACL, which is for two
 # users, and among them are znodes whose paths contain these names.
@@ -48,10 +47,13 @@ inherited() {
 		grep -q -- "$name" acls.out || fail "no znode $name at $1: $(cat acls.out)"
 	done
 }
+grant_way_back() {
+	inherited new /primary/
+	at old 5
+}
 while_ha_runs() { inherited new /lock/ /head /log/s /log/w; }
 scenario
 inherited old /notices/ /log/s /log/w
-inherited new /primary/
 
 note "instead of /.kvmirror, the user gets the permission to create it"
 zk_do new <<<$'delall /.kvmirror\nleave / c' || fail "the ACL of the root"

@@ -190,6 +190,7 @@ int zk_plan_build(struct zk_plan *p, struct store_op *ops,
 
 	PRE(n > 0);
 	p->top.path = slice_str("/");
+	p->top.note_below = p->note != NULL;
 	if (!allocate(p, ops, paths, n)) {
 		goto no_memory;
 	}
@@ -331,9 +332,13 @@ void zk_plan_note_sent(const struct zk_plan *p)
  * been missing when it was read.) */
 static bool is_likely_there(const struct zk_plan *p, const struct zk_node *node)
 {
-	return node->op == NULL && !p->careful_above &&
-	       node->known != ZK_THERE &&
-	       (node->note_below || zk_seen_has(p->seen, node->path));
+	if (node->op != NULL || p->careful_above || node->known == ZK_THERE) {
+		return false;
+	}
+	if (node->note_below && node->known == ZK_UNREAD) {
+		return true;
+	}
+	return zk_seen_has(p->seen, node->path);
 }
 
 /* Is the parent probably missing, because its own parent is, or because others
@@ -666,6 +671,11 @@ static bool is_new(const struct zk_node *node)
 	return node->fate == ZK_CREATED || node->fate == ZK_REPLACED;
 }
 
+static bool leads_to_note(const struct zk_plan *p, const struct zk_node *node)
+{
+	return node->note_below || (node->op != NULL && node->op == p->note);
+}
+
 /* Decides the ACLs of the znodes that are created, from the top down. False:
  * that of a parent must be read first. */
 static bool decide_acls(struct zk_plan *p)
@@ -676,8 +686,7 @@ static bool decide_acls(struct zk_plan *p)
 		struct zk_node *node = &p->nodes[i];
 		struct zk_node *up =
 		    node->parent == ZK_NO_NODE ? &p->top : parent_of(p, node);
-		bool inherits =
-		    p->inherits || (node->op != NULL && node->op == p->note);
+		bool inherits = p->inherits || leads_to_note(p, node);
 
 		if (!is_new(node)) {
 			continue;

@@ -106,6 +106,11 @@ void zk_writing_reads_done(struct zk_writing *x)
 	}
 }
 
+static bool is_acl_answer(const struct zk_lib *c)
+{
+	return c->kind == ZK_LIB_GET_ACL && (c->rc == ZOK || c->rc == ZNOAUTH);
+}
+
 static void read_done(struct zk_lib *c)
 {
 	struct zk_writing *x = c->data;
@@ -128,8 +133,7 @@ static void read_done(struct zk_lib *c)
 	} else {
 		take_node(x, node, c);
 	}
-	if ((x->plan.inherits || node->note_below) &&
-	    c->kind == ZK_LIB_GET_ACL && (c->rc == ZOK || c->rc == ZNOAUTH)) {
+	if ((x->plan.inherits || node->note_below) && is_acl_answer(c)) {
 		zk_writing_keep_acl(x, node, c->rc == ZOK ? &c->attrs : NULL);
 	}
 	if (x->pending == 0) {
