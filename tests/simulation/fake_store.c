@@ -127,11 +127,28 @@ static void end_canceled(struct fake_req *fr)
 	}
 }
 
+static bool is_large_piece(const struct fake_req *fr)
+{
+	const struct store_write *write;
+	size_t most = fr->fs->w->piece_most;
+
+	if (most == 0 || fr->req->kind != STORE_REQ_WRITE) {
+		return false;
+	}
+	write = kv_container_of(fr->req, struct store_write, req);
+	return write->n_ops > 0 && write->ops[0].value.n > most &&
+	       memmem(write->ops[0].key.p, write->ops[0].key.n, "/log/s", 6) !=
+		   NULL;
+}
+
 /* Has fake_world.screen held the request up, or refused it? */
 static bool is_screened_out(struct fake_req *fr)
 {
 	int status = fr->fs->w->screen == NULL ? KV_OK : ask_screen(fr);
 
+	if (status == KV_OK && is_large_piece(fr)) {
+		status = KV_TOO_LARGE;
+	}
 	if (status == KV_OK) {
 		return false;
 	}

@@ -225,6 +225,9 @@ struct fake_world {
 	struct fake_counts *counts;
 	enum fake_plant plant;
 	enum fake_fate fate;
+	/* Although its limits allow more, it refuses a larger piece of a
+	 * journal. 0: none. */
+	size_t piece_most;
 	bool shuffle; /* pages come out of order */
 	/* While it is set, writes stay on their way. They are counted. */
 	bool holds_writes;

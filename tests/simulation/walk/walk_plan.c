@@ -42,6 +42,7 @@ static void draw_server(struct walk *w, struct fake_world *world)
 		world->faults.unreachable = (unsigned)walk_pick(w, 8);
 		world->faults.lost_write = (unsigned)walk_pick(w, 200);
 		world->faults.timed_out = (unsigned)walk_pick(w, 8);
+		world->piece_most = 600;
 	}
 	world->applied = check_each_write;
 	world->ctx = w;
