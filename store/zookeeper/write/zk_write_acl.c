@@ -59,7 +59,8 @@ void zk_writing_keep_acl(struct zk_writing *x, struct zk_node *node,
 			 const struct zk_attrs *read)
 {
 	struct zk *zk = x->w->zk;
-	bool has_notes = node == notes_parent(&x->plan);
+	const struct zk_node *parent = notes_parent(&x->plan);
+	bool has_notes = parent != NULL && parent == node;
 	struct zk_heir heir = {.has_login = zk_has_login(zk),
 			       .keeps_access =
 				   zk->always_inherits || has_notes};
