@@ -236,7 +236,9 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 	if (!find_remedy(w, v, &c)) {
 		return false;
 	}
-	if (strstr(v->trouble, "(at the leader)") != NULL) {
+	/* A standby that may not lead refuses commands, and says so. */
+	if (strstr(v->trouble, "(at the leader)") != NULL ||
+	    strstr(v->trouble, "this agent cannot show") != NULL) {
 		c.node = find_leader(n, t);
 	}
 	command_run(w, &c);

@@ -93,6 +93,10 @@ static bool is_settled(const struct walk *w)
 
 static bool copies_nothing(const struct view *v)
 {
+	/* It may not lead a route whose stores it cannot recognize. */
+	if (v->is_standby && strcmp(v->phase, "CLOSED") == 0) {
+		return true;
+	}
 	return v->way != WAY_RUNNING || v->is_paused || v->is_in_doubt;
 }
 
