@@ -319,12 +319,12 @@ static void parse_words(const char *text, struct record_head *h)
 	char *end;
 	size_t n;
 
-	if (slice_starts(slice_str(text), slice_str(PAUSE_WORD))) {
+	if (strncmp(text, PAUSE_WORD, strlen(PAUSE_WORD)) == 0) {
 		h->orders.serial =
 		    strtoull(text + strlen(PAUSE_WORD), &end, 10);
 		text = end + strspn(end, " ");
 	}
-	if (!slice_starts(slice_str(text), slice_str(LEASE_WORD))) {
+	if (strncmp(text, LEASE_WORD, strlen(LEASE_WORD)) != 0) {
 		return;
 	}
 	text += strlen(LEASE_WORD);

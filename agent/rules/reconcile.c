@@ -25,6 +25,8 @@
  */
 #include "agent/rules/reconcile.h"
 
+#include "agent/rules/claim.h"
+
 /* The two routes of a pair hand a key to each other at most this often. Then
  * the preferred side wins. */
 #define HANDOVERS_MAX 8U
@@ -680,25 +682,13 @@ const char *reconcile_verdict_name(enum reconcile_verdict v)
 	return names[v];
 }
 
-/* A claim that the target proves counts as a row, and any other as a tombstone.
- */
-static struct reconcile_out decide_claim(const struct reconcile_in *in)
+static struct reconcile_out decide_claim(struct reconcile_in in)
 {
-	const struct reconcile_side *target = &in->target;
-	struct kv_hash proof = state_claim_hash(target->hash, target->version.a,
-						target->version.b);
-	struct reconcile_in copy = *in;
-	struct state_row row = {.key = in->row->key, .kind = STATE_ROW_GONE};
+	struct state_row row = claim_to_row(in.row, &in.target);
 	struct reconcile_out out;
 
-	if (target->present && kv_hash_eq(&proof, &in->row->hash)) {
-		row = *in->row;
-		row.hash = target->hash;
-		row.version_a = target->version.a;
-		row.version_b = target->version.b;
-	}
-	copy.row = &row;
-	out = decide(&copy);
+	in.row = &row;
+	out = decide(&in);
 	if (out.verdict == RECONCILE_NOTHING && row.kind == STATE_ROW_GONE) {
 		return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
 	}
@@ -707,8 +697,7 @@ static struct reconcile_out decide_claim(const struct reconcile_in *in)
 
 struct reconcile_out reconcile(const struct reconcile_in *in)
 {
-	if (in->row != NULL && state_row_is_claim(in->row)) {
-		return decide_claim(in);
-	}
-	return decide(in);
+	bool is_claim = in->row != NULL && state_row_is_claim(in->row);
+
+	return is_claim ? decide_claim(*in) : decide(in);
 }
