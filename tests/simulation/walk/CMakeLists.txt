@@ -11,7 +11,8 @@ foreach(call __assert_fail access clock_gettime curl_easy_cleanup curl_easy_geti
 endforeach()
 
 # An operator's random walk on a site: see walk.h.
-add_executable(walk walk_apps.c walk_check.c walk_command.c walk_faults.c walk_main.c
+add_executable(walk walk_apps.c walk_check.c walk_command.c walk_drills.c
+  walk_faults.c walk_main.c
   walk_marks.c walk_members.c walk_operator.c walk_plan.c walk_plant.c walk_risks.c walk_runbook.c
   walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site)

@@ -8,6 +8,7 @@
  *   walk_command.c  types it, and draws the consequences of its exit code
  *   walk_status.c   what `status` shows, and whether that is true
  *   walk_runbook.c  the way back to a mirror that follows
+ *   walk_drills.c   pauses during faults, and agents without a ledger
  *   walk_apps.c     the applications, and what became of their values
  *   walk_faults.c   what goes wrong
  *   walk_marks.c    the marks and records that exist
@@ -26,6 +27,8 @@
  *      a standby that could not take over.
  *   5. With both stores up, documented commands lead back to a mirror that
  *      follows. Only a fault, a pause or a failover takes a cutover's lead.
+ *   6. With `ha`, a pause lasts until a resume, and no ledger is lost while a
+ *      state file has it.
  *
  * Checks 1 and 3 are waived once faults have left a machine without any trace
  * of the last switch. Check 2 never is.
@@ -65,6 +68,8 @@
 	X(finishes)           \
 	X(forgets)            \
 	X(pauses)             \
+	X(pause_drills)       \
+	X(ledger_drills)      \
 	X(releases)           \
 	X(reloads)            \
 	X(outcomes_unknown)   \
@@ -406,6 +411,11 @@ void status_follow_advice(struct node *n);
 void runbook_decide(struct walk *w);
 /* Check 5. */
 void runbook_recover(struct walk *w);
+
+/* ---- walk_drills.c ---- */
+
+/* Check 6. Call it after runbook_recover. */
+void drills_run(struct walk *w);
 
 /* ---- walk_apps.c ---- */
 

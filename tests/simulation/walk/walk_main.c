@@ -34,6 +34,9 @@ static void take_walk(struct walk *w)
 	if (!run_failed() && !w->checks_only_values) {
 		runbook_recover(w);
 	}
+	if (!run_failed() && !w->checks_only_values && walk_one_in(w, 3)) {
+		drills_run(w);
+	}
 	if (!run_failed()) {
 		stop_agents(w);
 	}

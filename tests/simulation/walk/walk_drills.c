@@ -1,0 +1,202 @@
+/* walk_drills.c: check 6. With `ha`, a walk may end with a drill on a mirror
+ * that follows: the operator pauses it during a fault, or an agent without a
+ * state file wins the election. */
+#include "walk.h"
+
+#define SETTLE_MS 90000
+#define ARRIVAL_MS 600000
+
+struct drill {
+	struct walk *w;
+	struct tree *tree;
+	struct node *first, *second;
+	bool is_way_back;
+};
+
+static struct fake_world *mirror_of(const struct drill *d)
+{
+	return &d->w->site.worlds[tree_mirror(d->tree)];
+}
+
+static size_t copy_of_first_key(const struct drill *d)
+{
+	return value_number(tree_rev(d->w, d->tree, 0, tree_mirror(d->tree)));
+}
+
+static void await_mirror(const struct drill *d, const char *after)
+{
+	struct walk *w = d->w;
+
+	for (uint64_t ms = 0; ms < ARRIVAL_MS && !run_failed(); ms += 1000) {
+		if (tree_first_difference(w, d->tree) == WALK_KEYS) {
+			return;
+		}
+		walk_wait(w, 1000);
+	}
+	walk_fail(w, 6, "the mirror of %s differs after %s", d->tree->name,
+		  after);
+}
+
+static const struct process *ctl(const struct drill *d, struct node *n,
+				 enum verb verb)
+{
+	struct command c = {.verb = verb,
+			    .node = n,
+			    .trees = {d->tree},
+			    .n_trees = 1,
+			    .of_way_back = d->is_way_back};
+	const struct process *p = command_start(d->w, &c);
+
+	commands_await(d->w);
+	return p;
+}
+
+static void pause_at(const struct drill *d, struct node *n)
+{
+	const struct process *p = ctl(d, n, VERB_PAUSE);
+
+	if (p->code != 0 && strstr(p->output, "paused at this agent") == NULL) {
+		walk_fail(d->w, 6, "the pause has failed: %s", p->output);
+	}
+}
+
+static void end_agent(struct node *n)
+{
+	n->wants_agent = false;
+	node_kill(n);
+}
+
+static void pause_during_outage(const struct drill *d)
+{
+	struct walk *w = d->w;
+
+	fault_outage(w, tree_mirror(d->tree), SITE_FOREVER);
+	walk_wait(w, walk_pick(w, 30000));
+	pause_at(d, d->first);
+	pause_at(d, d->second);
+	if (walk_one_in(w, 2)) {
+		node_kill(d->first);
+	}
+	apps_write(w, d->tree, 0, walk_one_in(w, 2));
+	walk_wait(w, walk_pick(w, 30000));
+	faults_heal(w);
+}
+
+/* Only the second agent's state file keeps the pause. */
+static void pause_before_restore(const struct drill *d)
+{
+	struct walk *w = d->w;
+	uint64_t backup = mirror_of(d)->index;
+
+	pause_at(d, walk_one_in(w, 2) ? d->first : d->second);
+	walk_wait(w, SETTLE_MS);
+	end_agent(d->second);
+	end_agent(d->first);
+	fault_lose_state(d->first);
+	trace("the mirror goes back to before the pause");
+	fake_restore(mirror_of(d), backup, false);
+	marks_refresh(w, tree_mirror(d->tree));
+	node_start(d->first, 0);
+	node_start(d->second, walk_pick(w, 60000));
+	walk_wait(w, 2 * (uint64_t)SETTLE_MS);
+	apps_write(w, d->tree, 0, false);
+}
+
+static void drill_pause(const struct drill *d)
+{
+	struct walk *w = d->w;
+	size_t copy = copy_of_first_key(d);
+
+	if (walk_one_in(w, 2)) {
+		pause_during_outage(d);
+	} else {
+		pause_before_restore(d);
+	}
+	walk_wait(w, SETTLE_MS);
+	if (copy_of_first_key(d) != copy) {
+		walk_fail(w, 6, "%s was written during a pause", d->tree->name);
+	}
+	(void)ctl(d, walk_one_in(w, 2) ? d->first : d->second, VERB_RESUME);
+	node_kill(d->second);
+	await_mirror(d, "a resume");
+	w->counts->pause_drills++;
+}
+
+static void delete_journals(struct fake_world *world)
+{
+	trace("%s: the journals are deleted", world->name);
+	fake_begin(world);
+	for (size_t i = 0; i < world->n_keys; i++) {
+		struct slice key = world->keys[i]->key;
+
+		if (slice_starts(key, slice_str("/.kvmirror/ha/"))) {
+			fake_delete(world, key, FAKE_FOREIGN);
+		}
+	}
+	fake_end(world);
+}
+
+static void drill_empty_agent(const struct drill *d)
+{
+	struct walk *w = d->w;
+	struct view views[WALK_TREES];
+
+	end_agent(d->second);
+	end_agent(d->first);
+	fault_lose_state(d->first);
+	delete_journals(mirror_of(d));
+	apps_write(w, d->tree, 0, true);
+	node_start(d->first, 0);
+	node_start(d->second, walk_pick(w, 60000));
+	walk_wait(w, 2 * (uint64_t)SETTLE_MS);
+	/* The delete is inferred, so the fuse may hold it. */
+	status_look(d->second, views);
+	if (copy_of_first_key(d) != 0 &&
+	    views[d->tree - w->trees].hold[0] == '\0') {
+		walk_fail(w, 6, "an agent without a ledger has lost a delete");
+	}
+	w->counts->ledger_drills++;
+}
+
+/* Does the node's agent show a route that follows, and that it could lead? */
+static bool is_ready(struct drill *d, struct node *n)
+{
+	struct view views[WALK_TREES];
+	const struct view *v = &views[d->tree - d->w->trees];
+
+	status_look(n, views);
+	d->is_way_back = v->is_way_back;
+	return v->is_known && v->is_fine && !v->is_paused &&
+	       v->way == WAY_RUNNING && v->primary == d->tree->primary;
+}
+
+void drills_run(struct walk *w)
+{
+	struct drill d = {.w = w,
+			  .tree = &w->trees[0],
+			  .first = &w->nodes[0],
+			  .second = &w->nodes[1]};
+
+	if (!w->has_ha || w->n_nodes < 2 || w->had_odd_settings ||
+	    d.tree->is_waived || d.tree->primary_is_wiped) {
+		return;
+	}
+	trace("the operator prepares a drill");
+	for (size_t i = 2; i < w->n_nodes; i++) {
+		end_agent(&w->nodes[i]);
+	}
+	node_start(d.first, 0);
+	node_start(d.second, 0);
+	apps_write(w, d.tree, 0, false);
+	walk_wait(w, SETTLE_MS);
+	if (!is_ready(&d, d.first) || !is_ready(&d, d.second) ||
+	    w->writes_left > 0 ||
+	    tree_first_difference(w, d.tree) != WALK_KEYS) {
+		return;
+	}
+	if (walk_one_in(w, 3)) {
+		drill_empty_agent(&d);
+	} else {
+		drill_pause(&d);
+	}
+}
