@@ -682,22 +682,21 @@ const char *reconcile_verdict_name(enum reconcile_verdict v)
 	return names[v];
 }
 
-static struct reconcile_out decide_claim(struct reconcile_in in)
+struct reconcile_out reconcile(const struct reconcile_in *in)
 {
-	struct state_row row = claim_to_row(in.row, &in.target);
+	struct reconcile_in proven;
 	struct reconcile_out out;
+	struct state_row row;
 
-	in.row = &row;
-	out = decide(&in);
+	if (in->row == NULL || !state_row_is_claim(in->row)) {
+		return decide(in);
+	}
+	row = claim_to_row(in->row, &in->target);
+	proven = *in;
+	proven.row = &row;
+	out = decide(&proven);
 	if (out.verdict == RECONCILE_NOTHING && row.kind == STATE_ROW_GONE) {
 		return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
 	}
 	return out;
-}
-
-struct reconcile_out reconcile(const struct reconcile_in *in)
-{
-	bool is_claim = in->row != NULL && state_row_is_claim(in->row);
-
-	return is_claim ? decide_claim(*in) : decide(in);
 }
