@@ -43,7 +43,7 @@ struct catch_up {
 	struct arena arena;
 	struct state_summary *saved; /* in the arena, or NULL */
 	struct state_list_counts lists;
-	struct slice *deleted; /* keys of the target */
+	struct slice *deleted; /* keys of the target, in next.batch */
 	size_t n_deleted;
 	bool is_last_batch;
 	uint64_t since; /* the index after which this round reads the changes */
@@ -158,14 +158,13 @@ static void deleted_done(void *ctx)
 	struct store_batch *b = c->next.batch;
 
 	c->is_last_batch = !b->init && !b->partial && b->index >= c->now.index;
-	store_batch_free(b);
-	if (c->scope.canceled) {
-		return;
-	}
 	for (size_t i = 0; i < c->n_deleted; i++) {
 		key_check_add(&c->check, c->deleted[i]);
 	}
-	key_check_start(&c->check);
+	store_batch_free(b);
+	if (!c->scope.canceled) {
+		key_check_start(&c->check);
+	}
 }
 
 /* The source has compacted the changes since the checkpoint. */

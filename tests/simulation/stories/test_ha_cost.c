@@ -267,6 +267,22 @@ static void a_new_leader_notices_a_restored_source(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "2") && has(west, "/app/new", "1"));
 }
 
+static void so_it_does_after_deletes_alone(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_with_standby(HA APP_WITH("rollback: hold"));
+	backup = east->index;
+	erase(east, "/app/b");
+	erase(east, "/app/c");
+	AWAIT(has(west, "/app/c", NULL));
+	kill_agent(host_a);
+	fake_restore(east, backup, false);
+	put(east, "/app/a", "2");
+	pass_time(1 * MINUTES);
+	assert_true(has(west, "/app/a", "1"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -283,6 +299,7 @@ int main(int argc, char **argv)
 	    STORY(a_standby_waits_for_the_delete_of_a_new_key),
 	    STORY(a_new_leader_owns_what_the_notes_name),
 	    STORY(a_new_leader_notices_a_restored_source),
+	    STORY(so_it_does_after_deletes_alone),
 	};
 
 	story_take_arguments(argc, argv);
