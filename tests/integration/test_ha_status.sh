@@ -112,8 +112,12 @@ check "metrics" has_metric b 'health{route="app",level="fine"} 0'
 refuse "a list" 3 "$KVMIRROR" status -c b.yaml --list held
 said "may be out of date"
 refuse "a remote list" 3 "$KVMIRROR" status --admin "unix:$(cat b.db-admin)" --list held
+refuse "a pause" 3 "$KVMIRROR" ctl pause -c b.yaml
+said "stop those agents"
 line_do far resume
-await 30 shows b '.phase == "STANDBY" and .ha.error == null'
+await 30 shows b '.phase == "PAUSED" and .ha.role == "leader"'
+check "resume" "$KVMIRROR" ctl resume -c a.yaml
+await 30 shows b '.phase == "STANDBY" and .ha.error == null and .paused == null'
 
 note "the standby takes over"
 proc_stop a || fail "a: exit code $?"

@@ -27,6 +27,17 @@ static void run_without_ha(void)
 	switch_ha_on(HA APP);
 }
 
+static void delete_journal(void)
+{
+	fake_begin(west);
+	for (size_t i = 0; i < west->n_keys; i++) {
+		if (fake_is_meta(west->keys[i]->key)) {
+			fake_delete(west, west->keys[i]->key, FAKE_FOREIGN);
+		}
+	}
+	fake_end(west);
+}
+
 /* The journal has the keys of both ledgers. */
 static void both_ledgers_count(void)
 {
@@ -98,6 +109,28 @@ static void a_file_without_ha_survives_a_restore(void **state KV_UNUSED)
 	both_ledgers_count();
 }
 
+/* host_b's older file makes a new journal, which skips host_a's position. */
+static void a_ledger_survives_an_older_one(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	kill_agent(host_b);
+	put(east, "/app/late", "1");
+	run(host_a, "ctl reconcile app", 0, "");
+	run(host_a, "wait app", 0, "");
+	pass_time(TTL);
+	kill_agent(host_a);
+	delete_journal();
+	erase(east, "/app/late");
+	fake_compact(east, east->index);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	assert_true(has(west, "/app/late", "1"));
+	start_agent(host_a);
+	AWAIT(has(west, "/app/late", NULL));
+}
+
 static void a_claim_spares_what_others_wrote(void **state KV_UNUSED)
 {
 	run_without_ha();
@@ -162,6 +195,7 @@ int main(int argc, char **argv)
 	    STORY(claims_survive_a_restart),
 	    STORY(a_ledger_survives_a_backup_without_journal),
 	    STORY(a_file_without_ha_survives_a_restore),
+	    STORY(a_ledger_survives_an_older_one),
 	    STORY(a_claim_spares_what_others_wrote),
 	    STORY(a_ledger_of_another_source_claims_nothing),
 	    STORY(an_outdated_file_changes_nothing),
