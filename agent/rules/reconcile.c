@@ -664,24 +664,6 @@ static struct reconcile_out decide(const struct reconcile_in *in)
 	return decide_differ(in);
 }
 
-const char *reconcile_verdict_name(enum reconcile_verdict v)
-{
-	static const char *const names[] = {[RECONCILE_NOTHING] = "nothing",
-					    [RECONCILE_PUT] = "put",
-					    [RECONCILE_DELETE] = "delete",
-					    [RECONCILE_ADOPT] = "adopt",
-					    [RECONCILE_FORGET] = "forget",
-					    [RECONCILE_YIELD] = "yield",
-					    [RECONCILE_KEEP] = "keep",
-					    [RECONCILE_FOREIGN] = "foreign",
-					    [RECONCILE_QUARANTINE] =
-						"quarantine",
-					    [RECONCILE_HOLD] = "hold"};
-
-	PRE((size_t)v < KV_COUNT(names));
-	return names[v];
-}
-
 struct reconcile_out reconcile(const struct reconcile_in *in)
 {
 	struct reconcile_in proven;
@@ -695,6 +677,7 @@ struct reconcile_out reconcile(const struct reconcile_in *in)
 	proven = *in;
 	proven.row = &row;
 	out = decide(&proven);
+	/* "Nothing" would leave the claim in the ledger. */
 	if (out.verdict == RECONCILE_NOTHING && row.kind == STATE_ROW_GONE) {
 		return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
 	}
