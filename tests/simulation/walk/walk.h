@@ -7,6 +7,7 @@
  *   walk_operator.c which command the operator types next
  *   walk_command.c  types it, and draws the consequences of its exit code
  *   walk_status.c   what `status` shows, and whether that is true
+ *   walk_leaders.c  which agent leads
  *   walk_runbook.c  the way back to a mirror that follows
  *   walk_drills.c   pauses during faults, and agents without a ledger
  *   walk_apps.c     the applications, and what became of their values
@@ -55,6 +56,7 @@
 	X(commands)           \
 	X(disks_filled)       \
 	X(standbys_checked)   \
+	X(leaders_checked)    \
 	X(commands_refused)   \
 	X(commands_failed)    \
 	X(commands_meanwhile) \
@@ -180,6 +182,7 @@ struct node {
 	struct walk *w;
 	struct machine *machine;
 	struct setup setup;
+	unsigned priority; /* of `ha` */
 	bool wants_agent;
 	struct process *agent; /* the last one, or NULL */
 	bool was_told_to_stop;
@@ -387,7 +390,7 @@ struct view {
 	enum way way;
 	bool is_fine;
 	/* Of the route that runs, which may be ROUTE-back. */
-	bool is_way_back, is_paused, is_standby;
+	bool is_way_back, is_paused, is_leader, is_standby;
 	bool is_unfit; /* a standby that could not take over */
 	/* It is held, as its target may be primary. `primary` is that store. */
 	bool is_in_doubt;
@@ -400,6 +403,9 @@ struct view {
 void status_look(struct node *n, struct view views[WALK_TREES]);
 /* Lets some minutes pass, and applies check 4. */
 void status_watch(struct walk *w);
+/* The views of all nodes at about the same time, by node and tree. */
+void leaders_check(struct walk *w,
+		   struct view views[SITE_MACHINES][WALK_TREES]);
 /* Runs `wait`, and applies check 3. */
 void status_wait(struct node *n);
 /* Does one of the things that the text of `status` advises, if there is any. */

@@ -93,9 +93,13 @@ void node_write_conf(struct node *n)
 	const struct setup *s = &n->setup;
 	char text[1024], name[WALK_WORD], east[WALK_SERVERS],
 	    west[WALK_SERVERS];
-	int at = snprintf(text, sizeof text, "%sroutes:\n",
-			  w->has_ha ? "ha: {ttl: 10s}\n" : "");
+	int at = 0;
 
+	if (w->has_ha) {
+		at = snprintf(text, sizeof text,
+			      "ha: {ttl: 10s, priority: %u}\n", n->priority);
+	}
+	at += snprintf(text + at, sizeof text - (size_t)at, "routes:\n");
 	for (size_t i = 0; i < w->n_trees; i++) {
 		const struct tree *t = &w->trees[i];
 
@@ -133,6 +137,7 @@ static void draw_nodes(struct walk *w)
 		n->w = w;
 		n->machine = &w->site.machines[i];
 		n->machine->clock_ahead_ms = draw_clock(w);
+		n->priority = w->has_ha && walk_one_in(w, 3);
 		n->setup =
 		    (struct setup){.ports = {1, 1}, .settings = settings};
 		list_init(&n->restart.link);

@@ -48,6 +48,7 @@ static void read_running_route(const json_t *route, struct view *v)
 	bool is_standby = shows(route, "ha", "role", "standby");
 
 	v->is_standby = is_standby;
+	v->is_leader = shows(route, "ha", "role", "leader");
 	v->is_unfit = json_is_string(json_object_get(ha, "unfit"));
 	v->is_paused = json_is_object(json_object_get(route, "paused"));
 	v->is_in_doubt = shows(route, "doubt", "cause", "mark");
@@ -94,7 +95,7 @@ static bool is_settled(const struct walk *w)
 static bool copies_nothing(const struct view *v)
 {
 	/* It may not lead a route whose stores it cannot recognize. */
-	if (v->is_standby && strcmp(v->phase, "CLOSED") == 0) {
+	if (v->is_standby && (v->is_unfit || strcmp(v->phase, "CLOSED") == 0)) {
 		return true;
 	}
 	return v->way != WAY_RUNNING || v->is_paused || v->is_in_doubt;
@@ -147,11 +148,11 @@ static void check_standby(const struct node *n, const struct view *v)
 	}
 }
 
-/* A machine with other addresses may stand by for a route that was switched,
+/* A machine with other names or addresses may stand by for a switched route,
  * and so has no next leader. It must not call that fine. */
 static bool shows_former_leader(const struct walk *w, const struct view *v)
 {
-	bool has_next_leader = is_settled(w) && !walk_has_new_address(w);
+	bool has_next_leader = is_settled(w) && has_same_routes(w);
 
 	return strcmp(v->phase, "CLOSED") == 0 &&
 	       (v->is_fine || has_next_leader);
@@ -258,22 +259,24 @@ static void check_health(struct walk *w, const struct tree *t,
 void status_watch(struct walk *w)
 {
 	unsigned fine_looks[WALK_TREES][SITE_MACHINES] = {{0}};
-	struct view views[WALK_TREES];
 	uint64_t since_ms;
 
 	walk_wait(w, 5000); /* for the applications */
 	since_ms = walk_now(w);
 	for (unsigned look = 0; look < LOOKS && !run_failed(); look++) {
+		struct view views[SITE_MACHINES][WALK_TREES] = {0};
+
 		walk_wait(w, look == 0 ? 0 : BETWEEN_LOOKS_MS);
 		for (size_t i = 0; i < w->n_nodes; i++) {
 			if (!node_has_agent(&w->nodes[i])) {
 				continue;
 			}
-			status_look(&w->nodes[i], views);
+			status_look(&w->nodes[i], views[i]);
 			for (size_t k = 0; k < w->n_trees; k++) {
-				fine_looks[k][i] += claims_health(&views[k]);
+				fine_looks[k][i] += claims_health(&views[i][k]);
 			}
 		}
+		leaders_check(w, views);
 	}
 	for (size_t k = 0; k < w->n_trees; k++) {
 		check_health(w, &w->trees[k], since_ms, fine_looks[k]);
