@@ -153,6 +153,9 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
     "ALTER TABLE orders ADD COLUMN serial INTEGER NOT NULL DEFAULT 0;"
     "ALTER TABLE stamp ADD COLUMN unshared INTEGER NOT NULL DEFAULT 0;"
 
+    /* A standby has open intents for each of its routes. */
+    "CREATE INDEX intent_route ON intent(route);"
+
     /* Servers that are not the store of their URI. */
     "CREATE TABLE stray(server TEXT PRIMARY KEY) WITHOUT ROWID;",
 };

@@ -319,7 +319,8 @@ static void schema_11_learns_of_strays(void **state)
 	world_close(&w);
 	world_sql(w.path, "ALTER TABLE orders DROP COLUMN serial;"
 			  " ALTER TABLE stamp DROP COLUMN unshared;"
-			  " DROP TABLE stray; PRAGMA user_version = 11");
+			  " DROP TABLE stray; DROP INDEX intent_route; PRAGMA "
+			  "user_version = 11");
 	world_open(&w);
 	OK(&w, state_stray_load(w.st, "etcd a:1", &is_stray, &w.err));
 	assert_false(is_stray);
