@@ -36,6 +36,19 @@ struct agent_pass {
 	void *ctx;
 };
 
+/* A route's lead, and what it borrows. See agent_lead.c. */
+struct agent_lead {
+	struct lead *lead;
+	struct agent *agent;
+	struct agent_route *route;
+	struct store *store;
+	char *dir;
+	char me[CARD_NAME_MAX];
+	bool runs; /* route_start was called */
+	struct sched_timer limit;
+	void (*closed)(void *r);
+};
+
 struct agent_route {
 	struct list link;    /* in agent.routes, or in agent.closing */
 	struct list by_name; /* in agent.names, while it is in agent.routes */
@@ -254,6 +267,9 @@ void agent_own_name(char *name, size_t cap);
 
 /* Sets r->seat if the route has `ha`, and can stand by. */
 void agent_take_seat(struct agent_route *r);
+
+/* ---- agent_role.c ---- */
+
 /* KV_CANNOT_LOCK: this standby must not take the lead, as err says. */
 int agent_check_bar(const struct agent_route *r,
 		    struct kv_err *err) KV_MUSTCHECK;

@@ -14,18 +14,6 @@
 /* How long a route that runs once tries to get the lead. */
 #define ONCE_MS 30000
 
-struct agent_lead {
-	struct lead *lead;
-	struct agent *agent;
-	struct agent_route *route;
-	struct store *store;
-	char *dir;
-	char me[CARD_NAME_MAX];
-	bool runs; /* route_start was called */
-	struct sched_timer limit;
-	void (*closed)(void *r);
-};
-
 int agent_load_journaled(struct agent *a, struct kv_err *err)
 {
 	struct arena arena = {0};
@@ -246,13 +234,6 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 	l->lead = lead_open(&p);
 	*journal = p.mode == LEAD_END ? NULL : lead_journal(l->lead);
 	return KV_OK;
-}
-
-struct lead *agent_lead(const struct agent_route *r)
-{
-	return r->lead == NULL || lead_status(r->lead->lead).role == LEAD_OFF
-		   ? NULL
-		   : r->lead->lead;
 }
 
 void agent_start_lead(struct agent_route *r)

@@ -40,38 +40,6 @@ const struct conf_route *agent_conf(const struct agent_route *r)
 	return &r->conf;
 }
 
-enum agent_role agent_role(const struct agent_route *r)
-{
-	const struct lead *lead = agent_lead(r);
-
-	if (r->conf.ha_ttl_ms == 0 || r->cut) {
-		return AGENT_ALONE;
-	}
-	return lead != NULL && lead_status(lead).role == LEAD_LEADER
-		   ? AGENT_LEADER
-		   : AGENT_STANDBY;
-}
-
-const char *agent_role_name(enum agent_role role)
-{
-	static const char *const names[] = {"", "leader", "standby"};
-
-	return names[role];
-}
-
-const char *agent_leader(const struct agent_route *r)
-{
-	struct lead_status s = {0};
-
-	if (agent_lead(r) != NULL) {
-		s = lead_status(agent_lead(r));
-	}
-	return s.role == LEAD_LEADER ||
-		       (s.role == LEAD_STANDBY && s.error.status == KV_OK)
-		   ? s.leader
-		   : "";
-}
-
 /* Corrects the status of a route that has a lead. The route itself knows
  * nothing of the lock, and stays in INIT until this agent has it. */
 static void add_lead(const struct agent_route *r, uint64_t wall,

@@ -1,7 +1,7 @@
 /* team.c: the seats of a team, and its round, which runs whenever a board has
  * news, and at least once a second:
  *
- *   look at each route --> census --> claims and offers --> post the cards
+ *   look at each route --> census --> choices and offers --> post the cards
  */
 #include <stdio.h>
 
@@ -161,7 +161,7 @@ static void run_round(struct sched_task *task)
 	}
 	census_take(t);
 	for (size_t i = 0; i < t->n; i++) {
-		claim_review(t->seats[i]);
+		choice_review(t->seats[i]);
 	}
 	if (offer_review(t)) {
 		delay_ms =

@@ -1,5 +1,5 @@
 /* team_int.h: the inside of a team, shared by team.c (seats, and the round),
- * census.c (what the cards say), claim.c (may this agent lead?) and offer.c
+ * census.c (what the cards say), choice.c (may this agent lead?) and offer.c
  * (giving routes away). */
 #ifndef KV_TEAM_INT_H
 #define KV_TEAM_INT_H
@@ -35,7 +35,7 @@ struct seat {
 	struct seat_facts facts;
 	struct seat_census census;
 
-	/* ---- claim.c */
+	/* ---- choice.c */
 	enum lead_choice choice; /* the last one */
 	uint64_t passes_after_ms;
 	uint64_t barred_since_ms;
@@ -118,10 +118,10 @@ void census_take(struct team *t);
 /* The number of an agent that has one of the routes, or SPREAD_NOBODY. */
 int census_number(const struct team *t, uint64_t agent);
 
-/* ---- claim.c ---- */
+/* ---- choice.c ---- */
 
 /* Lets a lead that waits choose again, and stops one that is barred. */
-void claim_review(struct seat *s);
+void choice_review(struct seat *s);
 
 /* ---- offer.c ---- */
 

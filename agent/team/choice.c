@@ -1,5 +1,5 @@
-/* claim.c: may this agent lead a route, and should it keep a lock that has come
- * to it? */
+/* choice.c: may this agent lead a route, and should it keep a lock that has
+ * come to it? */
 #include "agent/team/team_int.h"
 
 #define PASS_AGAIN_MS (4ULL * LEAD_PASS_MS)
@@ -202,7 +202,7 @@ static bool may_choose_again(const struct seat *s, bool is_barred)
 	return s->choice == LEAD_ABSTAIN && !is_barred;
 }
 
-void claim_review(struct seat *s)
+void choice_review(struct seat *s)
 {
 	const struct team *t = s->table->team;
 	struct lead *lead = t->p.hooks->lead(s->route);
