@@ -8,9 +8,13 @@
  */
 #include "agent/team/team_int.h"
 
-/* Routes are released in small groups, so that none of them waits long. */
-#define RELEASES_AT_ONCE 8
-#define RELEASE_GAP_MS 100
+/* Moves that compete for the stores take longer, so only this many are under
+ * way at once. */
+#define MOVES_AT_ONCE 4
+/* The routes of an unfit leader stand still anyway. */
+#define RESCUES_AT_ONCE 32
+/* A move that has not ended by then does not hold up others. */
+#define MOVE_MAX_MS 1000
 /* The longest that a failure or a returned offer is held against an agent. */
 #define GRUDGE_MAX_MS (3600ULL * 1000)
 #define DOUBLINGS_MAX 12U
@@ -193,22 +197,29 @@ static void release(struct seat *s)
 					   name_of(s, s->entry.offered_to));
 }
 
-static bool release_some(struct team *t)
+/* To become a standby again takes about as long as the next leader needs. */
+static bool is_moving(const struct seat *s)
 {
-	uint64_t now = sched_now(t->p.sched);
-	size_t room = now >= t->releases_after_ms ? RELEASES_AT_ONCE : 0;
+	return s->offer.released_ms != 0 && s->facts.state == CARD_UNCHECKED &&
+	       seat_now(s) - s->offer.released_ms < MOVE_MAX_MS;
+}
+
+static void release_some(struct team *t)
+{
+	size_t moving = 0;
 
 	for (size_t i = 0; i < t->n; i++) {
-		if (!is_due(t->seats[i])) {
-			continue;
-		}
-		if (room-- == 0) {
-			return true;
-		}
-		t->releases_after_ms = now + RELEASE_GAP_MS;
-		release(t->seats[i]);
+		moving += is_moving(t->seats[i]);
 	}
-	return false;
+	for (size_t i = 0; i < t->n; i++) {
+		struct seat *s = t->seats[i];
+		size_t most = is_unfit(s) ? RESCUES_AT_ONCE : MOVES_AT_ONCE;
+
+		if (is_due(s) && moving < most) {
+			release(s);
+			moving++;
+		}
+	}
 }
 
 /* ---- the round ---- */
@@ -237,7 +248,7 @@ review_seat(struct seat *s, struct spread_route route, bool is_settled)
 	return route;
 }
 
-bool offer_review(struct team *t)
+void offer_review(struct team *t)
 {
 	struct spread_route *routes = kv_calloc(t->n + 1, sizeof *routes);
 	bool is_settled = has_settled(t);
@@ -255,5 +266,5 @@ bool offer_review(struct team *t)
 		}
 	}
 	kv_free(routes);
-	return release_some(t);
+	release_some(t);
 }

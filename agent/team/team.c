@@ -12,6 +12,8 @@
 
 #define ROUND_MS 1000
 #define ROUNDS_PER_TTL 6
+/* Between two rounds, the team rests a millisecond for so many routes. */
+#define ROUTES_PER_REST_MS 20
 
 static struct table *table_at(struct list *link)
 {
@@ -144,10 +146,9 @@ static void look_at_all(struct team *t)
 	}
 }
 
-static void run_round(struct sched_task *task)
+static void run_round(struct team *t)
 {
-	struct team *t = kv_container_of(task, struct team, round);
-	uint64_t now = sched_now(t->p.sched), delay_ms = ROUND_MS;
+	uint64_t delay_ms = ROUND_MS;
 
 	for (struct list *l = t->tables.next; l != &t->tables;) {
 		l = l->next;
@@ -163,10 +164,7 @@ static void run_round(struct sched_task *task)
 	for (size_t i = 0; i < t->n; i++) {
 		choice_review(t->seats[i]);
 	}
-	if (offer_review(t)) {
-		delay_ms =
-		    t->releases_after_ms - KV_MIN(now, t->releases_after_ms);
-	}
+	offer_review(t);
 	for (struct list *l = t->tables.next; l != &t->tables; l = l->next) {
 		if (!table_at(l)->is_closing) {
 			post_card(table_at(l));
@@ -175,6 +173,21 @@ static void run_round(struct sched_task *task)
 		    KV_MIN(delay_ms, table_at(l)->ttl_ms / ROUNDS_PER_TTL);
 	}
 	sched_timer_start(t->p.sched, &t->timer, delay_ms);
+}
+
+/* A round looks at all routes, and each of them may ask for one. */
+static void maybe_run_round(struct sched_task *task)
+{
+	struct team *t = kv_container_of(task, struct team, round);
+	uint64_t now = sched_now(t->p.sched);
+
+	if (now < t->rests_until_ms) {
+		sched_timer_start(t->p.sched, &t->timer,
+				  t->rests_until_ms - now);
+		return;
+	}
+	t->rests_until_ms = now + t->n / ROUTES_PER_REST_MS;
+	run_round(t);
 }
 
 static void timer_fired(struct sched_timer *timer)
@@ -191,7 +204,7 @@ struct team *team_open(const struct team_params *p)
 	(void)snprintf(t->name, sizeof t->name, "%s", p->name);
 	t->p.name = t->name;
 	list_init(&t->tables);
-	t->round.run = run_round;
+	t->round.run = maybe_run_round;
 	t->timer.fire = timer_fired;
 	return t;
 }

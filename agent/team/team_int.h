@@ -71,9 +71,9 @@ struct team {
 	struct list tables;
 	struct sched_task round;
 	struct sched_timer timer;
+	uint64_t rests_until_ms; /* no round runs before */
 
 	/* ---- offer.c */
-	uint64_t releases_after_ms;
 	uint64_t abilities, changed_ms, settled_ms; /* see has_settled() */
 
 	/* ---- the census of the last round. This agent has the number ME. */
@@ -125,9 +125,8 @@ void choice_review(struct seat *s);
 
 /* ---- offer.c ---- */
 
-/* Makes, withdraws and carries out offers. True: more routes are about to be
- * released, at t->releases_after_ms. */
-bool offer_review(struct team *t);
+/* Makes, withdraws and carries out offers. */
+void offer_review(struct team *t);
 /* Does the seat count as CARD_FAILED, if it is otherwise ready? */
 bool offer_has_failed(struct seat *s);
 /* The lock has come back, although the route was released for another agent. */

@@ -2,7 +2,7 @@
 # team.sh: the part `team` of run.sh. TEAM_ROUTES routes between two etcds run on
 # one, two and four agents. Every route gets a change in each round of the load.
 
-TEAM_ROUNDS=30 # one a second
+TEAM_ROUNDS=${TEAM_ROUNDS:-30} # one a second
 
 # team_agent NAME [PRIORITY]
 team_agent() {
