@@ -300,6 +300,7 @@ void lead_seize(struct lead *l)
 		return;
 	}
 	l->seizes = true;
+	l->is_interrupted = true;
 	lead_reconsider(l);
 	/* If this fails, the next read finds a pause that was just saved. */
 	l->head_read = (struct store_version){0};

@@ -109,6 +109,9 @@ const struct bulletin *lead_bulletin(const struct lead *l);
  * older. Then the phase that `head` shows, or "". */
 const char *lead_unloaded_phase(const struct lead *l);
 
+/* Stops competing for the lock until lead_reconsider(). False: it is too late,
+ * or the lock is being seized. */
+bool lead_abstain(struct lead *l);
 /* The answer of `choose` may have changed. */
 void lead_reconsider(struct lead *l);
 /* Has a standby read the journal now, so that a take-over is quick. */

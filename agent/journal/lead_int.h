@@ -65,6 +65,7 @@ struct lead {
 	/* ---- the lock */
 	struct journal_lock lock; /* token 0: it is not held */
 	struct store_lock_req req;
+	bool is_interrupted; /* the wait for the lock was canceled on purpose */
 	bool seizes, waited, yielded;
 	enum lead_choice choice;  /* about the lock that it has, or had last */
 	uint64_t doubts_until_ms; /* see may_be_restored() */

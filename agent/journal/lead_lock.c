@@ -38,6 +38,7 @@ static void begin_lock(struct lead *l)
 	bool seize = l->seizes || l->p.mode == LEAD_REPLACE;
 
 	PRE(l->lock.token == 0 && !lead_is_closing(l));
+	l->is_interrupted = false;
 	l->req = (struct store_lock_req){.key = l->lock.key,
 					 .value = slice_str(l->p.me),
 					 .ttl_ms = l->p.ttl_ms,
@@ -62,6 +63,23 @@ static void stand_by(struct lead *l)
 	lead_set_role(l, LEAD_STANDBY);
 }
 
+bool lead_abstain(struct lead *l)
+{
+	if (l->role > LEAD_STANDBY || l->seizes) {
+		return false;
+	}
+	if (l->choice != LEAD_ABSTAIN) {
+		l->choice = LEAD_ABSTAIN;
+		l->waited = true;
+		l->is_interrupted = true;
+		kv_err_clear(&l->lock_err);
+		lead_cancel_call(l);
+		stand_by(l);
+		lead_wake(l);
+	}
+	return true;
+}
+
 static void conclude_lock(struct lead *l)
 {
 	const struct store_lock_req *req = &l->req;
@@ -77,11 +95,12 @@ static void conclude_lock(struct lead *l)
 		kv_err_clear(&l->lock_err);
 		l->waited = true;
 		stand_by(l);
-	} else if (status == KV_CANCELED && l->seizes) {
-		/* lead_seize() has ended the wait: the next call seizes. */
+	} else if (status == KV_CANCELED && l->is_interrupted) {
+		/* The step finds what comes instead. */
 	} else {
 		l->lock_err = req->err;
 		l->seizes = l->seizes && !req->seize;
+		lead_reconsider(l);
 		lead_set_role(l, LEAD_ASKING);
 		lead_retry_later(l);
 	}

@@ -243,6 +243,9 @@ void agent_start_lead(struct agent_route *r)
 		sched_timer_start(r->agent->p.sched, &r->lead->limit, ONCE_MS);
 	}
 	lead_start(r->lead->lead);
+	if (r->seat != NULL) {
+		(void)seat_hold_back(r->seat);
+	}
 }
 
 static void closed_cb(void *ctx)

@@ -32,7 +32,9 @@ static void count_entry(struct seat *s, const struct card_entry *e, int agent,
 	if (state_is_able(e->state)) {
 		route->able |= set;
 	}
-	if (state_leads(e->state) && route->holder == SPREAD_NOBODY) {
+	/* If two cards claim the lead, one that offers it is the older. */
+	if (state_leads(e->state) && route->holder != ME &&
+	    (route->holder == SPREAD_NOBODY || e->offered_to == 0)) {
 		route->holder = agent;
 	}
 	if (e->state == CARD_FAILED) {
@@ -89,6 +91,10 @@ static uint64_t count_seat(struct team *t, struct seat *s,
 			s->census.is_offer_alike =
 			    e->settings == s->entry.settings;
 		}
+	}
+	if (route->holder != SPREAD_NOBODY &&
+	    t->agents[route->holder] == s->census.offered_to) {
+		s->census.offered_to = 0; /* it has been taken */
 	}
 	return silent;
 }

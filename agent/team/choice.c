@@ -3,6 +3,8 @@
 #include "agent/team/team_int.h"
 
 #define PASS_AGAIN_MS (4ULL * LEAD_PASS_MS)
+/* How long an agent leaves the lock alone that it has released for another. */
+#define HEAD_START_MS 2000
 
 /* ---- how agents differ ---- */
 
@@ -194,6 +196,26 @@ static void note_bar(struct seat *s, bool is_barred)
 	}
 }
 
+static bool is_meant_for_another(const struct seat *s)
+{
+	if (s->offer.released_ms != 0) {
+		return seat_now(s) - s->offer.released_ms < HEAD_START_MS;
+	}
+	return s->census.offered_to != 0 &&
+	       s->census.offered_to != s->table->team->id;
+}
+
+bool seat_hold_back(struct seat *s)
+{
+	struct lead *lead = s->table->team->p.hooks->lead(s->route);
+
+	if (lead == NULL || !is_meant_for_another(s) || !lead_abstain(lead)) {
+		return false;
+	}
+	s->choice = LEAD_ABSTAIN;
+	return true;
+}
+
 static bool may_choose_again(const struct seat *s, bool is_barred)
 {
 	if (s->choice == LEAD_UNDECIDED) {
@@ -220,7 +242,7 @@ void choice_review(struct seat *s)
 		    by.name);
 		return;
 	}
-	if (may_choose_again(s, is_barred)) {
+	if (!seat_hold_back(s) && may_choose_again(s, is_barred)) {
 		s->choice = LEAD_PASS;
 		lead_reconsider(lead);
 	}

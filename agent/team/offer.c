@@ -4,7 +4,7 @@
  *      `--------------`--> withdrawn                 `--> returned
  *
  * All standbys compete for a free lock. The pause lets them read the offer, so
- * that the others pass the lock on, and the chosen one reads the journal ahead.
+ * that the others hold back, and the chosen one reads the journal ahead.
  */
 #include "agent/team/team_int.h"
 

@@ -65,6 +65,10 @@ void seat_leave(struct seat *s, const void *route);
 /* For lead_params.choose. */
 enum lead_choice seat_choose(struct seat *s, bool was_seized);
 
+/* Keeps the route's lead from competing for a lock that is offered to another
+ * agent. False: there is no need. */
+bool seat_hold_back(struct seat *s);
+
 enum seat_difference {
 	SEAT_SAME,
 	SEAT_OTHER_SETTINGS,

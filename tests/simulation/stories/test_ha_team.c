@@ -219,6 +219,20 @@ static void other_settings_get_routes_only_by_take_over(void **state KV_UNUSED)
 	assert_int_equal(led_by(host_b), 8);
 }
 
+static void an_offer_to_a_dead_agent_returns(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP_WITH("conflict: stop"));
+	start_with(host_c(), HA_WITH("priority: 1") APP);
+	AWAIT(count_keys(west, "/ha/agents/", "\"offers\":{\"") > 0);
+	count_terms_from_now();
+	kill_agent(host_c());
+	pass_time(TTL / 2 + 6 * SECONDS);
+	assert_true(says(host_a, LEADS));
+	pass_time(6 * TTL);
+	assert_int_equal(terms, 1);
+	mirrors_from(host_a, "app", east);
+}
+
 /* ---- priority ---- */
 
 static void the_nearer_site_leads_when_it_can(void **state KV_UNUSED)
@@ -444,6 +458,7 @@ int main(int argc, char **argv)
 	    STORY(idle_agents_write_nothing),
 	    STORY(a_stopped_agent_leaves_no_card),
 	    STORY(other_settings_get_routes_only_by_take_over),
+	    STORY(an_offer_to_a_dead_agent_returns),
 	    STORY(the_nearer_site_leads_when_it_can),
 	    STORY(priority_changes_with_a_reload),
 	    STORY(no_route_moves_during_a_cutover),
