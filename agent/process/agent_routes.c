@@ -538,6 +538,7 @@ void agent_take_live(struct agent_route *r, const struct conf_route *fresh)
 		agent_prune_soon(r->agent);
 	}
 	seat_update(r->seat, &r->conf);
+	seat_forgive(r->seat);
 }
 
 void agent_limit(struct agent_route *r, uint64_t max_writes, uint64_t max_bytes)

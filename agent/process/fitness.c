@@ -104,6 +104,12 @@ struct route_health agent_standby_health(const struct agent_route *r)
 		(void)kv_fail(&f.trouble, KV_KEY_MODIFIED, "%s",
 			      f.stores_reason);
 		h.since_ms = f.stores_since_ms;
+	} else if (r->seat != NULL && seat_failed_since(r->seat) != 0) {
+		(void)kv_fail(&f.trouble, KV_NOT_REACHABLE,
+			      "the route failed while this agent led it, but "
+			      "not at the next one; remove the cause that this "
+			      "agent's log names, and run kvmirror ctl reload");
+		h.since_ms = seat_failed_since(r->seat);
 	} else {
 		return h;
 	}

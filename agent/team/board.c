@@ -41,6 +41,7 @@ struct board {
 	struct scope_timer poll, retry, gap, limit;
 	struct backoff backoff;
 	struct kv_err err; /* of the last request that has failed, or KV_OK */
+	uint64_t refused_ms;
 
 	/* ---- the lease */
 	struct store_lease_req lease;
@@ -127,6 +128,7 @@ static void fail(struct board *b, const struct kv_err *err)
 	}
 	if (is_refusal(err->status)) {
 		delay_ms = KV_MIN(b->p.ttl_ms, REFUSED_RETRY_MS);
+		b->refused_ms = sched_now(b->p.sched);
 	}
 	if (is_refusal(err->status) && !is_refusal(b->err.status)) {
 		LOG_WARN("ha: the agents cannot be compared, and routes are "
@@ -315,7 +317,10 @@ static void begin_scan(struct board *b, struct store_scan scan)
 
 static void poll_fired(void *ctx)
 {
-	board_refresh(ctx);
+	struct board *b = ctx;
+
+	b->is_read_due = true;
+	wake(b);
 }
 
 static void begin_fronts(struct board *b)
@@ -580,6 +585,9 @@ void board_post(struct board *b, struct card *card)
 
 void board_refresh(struct board *b)
 {
+	if (is_refusal(b->err.status)) {
+		scope_timer_stop(&b->retry);
+	}
 	b->is_read_due = true;
 	wake(b);
 }
@@ -589,6 +597,7 @@ struct board_view board_view(const struct board *b)
 	struct board_view view = {.cards = b->cards.items,
 				  .n = b->cards.n,
 				  .is_refused = is_refusal(b->err.status),
+				  .refused_ms = b->refused_ms,
 				  .is_failing = b->err.status != KV_OK};
 
 	if (b->has_read_with_lease) {

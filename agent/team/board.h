@@ -32,7 +32,8 @@ struct board_view {
 	/* The store refuses cards, or cannot be opened. The board keeps trying.
 	 */
 	bool is_refused;
-	bool is_failing; /* so the cards may be out of date */
+	uint64_t refused_ms; /* when it last did */
+	bool is_failing;     /* so the cards may be out of date */
 };
 
 struct board;
@@ -41,7 +42,7 @@ struct board;
 struct board *board_open(const struct board_params *p) KV_MUSTCHECK;
 /* Takes over this agent's card, and fills in `id`, `edition` and `since`. */
 void board_post(struct board *b, struct card *card);
-/* Reads the cards now, and not only at the next poll. */
+/* Reads the cards now, or tries again after a refusal. */
 void board_refresh(struct board *b);
 /* Valid until the loop turns. */
 struct board_view board_view(const struct board *b);

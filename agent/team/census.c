@@ -86,10 +86,9 @@ static uint64_t count_seat(struct team *t, struct seat *s,
 			silent |= spread_set_of(agent);
 		}
 		s->census.works_elsewhere |= e->state == CARD_LEADS;
+		s->census.fails_elsewhere |= e->state == CARD_LEADS_UNFIT;
 		if (e->offered_to != 0) {
 			s->census.offered_to = e->offered_to;
-			s->census.is_offer_alike =
-			    e->settings == s->entry.settings;
 		}
 	}
 	if (route->holder != SPREAD_NOBODY &&

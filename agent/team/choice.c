@@ -1,5 +1,7 @@
 /* choice.c: may this agent lead a route, and should it keep a lock that has
  * come to it? */
+#include <stdio.h>
+
 #include "agent/team/team_int.h"
 
 #define PASS_AGAIN_MS (4ULL * LEAD_PASS_MS)
@@ -97,7 +99,7 @@ static enum seat_difference bar_of(const struct seat *s,
 	return SEAT_SAME;
 }
 
-struct seat_peer seat_barred_by(const struct seat *s)
+static struct seat_peer barred_by_cards(const struct seat *s)
 {
 	struct board_view view = board_view(s->table->board);
 	struct seat_peer by = {"", SEAT_SAME};
@@ -113,6 +115,22 @@ struct seat_peer seat_barred_by(const struct seat *s)
 	return by;
 }
 
+static bool awaits_return(const struct seat *s)
+{
+	return s->entry.state == CARD_OTHER_STORES &&
+	       seat_now(s) < s->awaited_until_ms;
+}
+
+struct seat_peer seat_barred_by(const struct seat *s)
+{
+	struct seat_peer by = barred_by_cards(s);
+
+	if (by.difference == SEAT_SAME && awaits_return(s)) {
+		return (struct seat_peer){s->awaited, SEAT_OTHER_STORES};
+	}
+	return by;
+}
+
 uint64_t seat_barred_since(const struct seat *s)
 {
 	return s->barred_since_ms;
@@ -120,10 +138,17 @@ uint64_t seat_barred_since(const struct seat *s)
 
 /* ---- the choice ---- */
 
+/* A refusal may be over, such as that of a full store, so it must be newer than
+ * the lock. */
 static bool has_read_cards(const struct seat *s)
 {
-	return s->census.is_taken && (stored_entry(s) != NULL ||
-				      board_view(s->table->board).is_refused);
+	struct board_view view = board_view(s->table->board);
+
+	if (!s->census.is_taken) {
+		return false;
+	}
+	return stored_entry(s) != NULL ||
+	       (view.is_refused && view.refused_ms >= s->locked_ms);
 }
 
 static bool belongs_here(const struct seat *s)
@@ -145,17 +170,12 @@ static bool belongs_here(const struct seat *s)
 			    t->priorities);
 }
 
-/* An offer never moves a route to an agent with other settings by accident. */
-static bool may_stand_in(const struct seat *s)
-{
-	return s->census.offered_to == 0 || s->census.is_offer_alike;
-}
-
 /* The cards may be out of date, and the better agent dead. So a lock is passed
  * on only once, and kept when it comes back. */
 static enum lead_choice choose(struct seat *s, bool was_seized)
 {
 	if (!has_read_cards(s)) {
+		board_refresh(s->table->board);
 		return LEAD_UNDECIDED;
 	}
 	if (seat_barred_by(s).difference != SEAT_SAME) {
@@ -165,7 +185,7 @@ static enum lead_choice choose(struct seat *s, bool was_seized)
 	if (was_seized || belongs_here(s)) {
 		return LEAD_KEEP;
 	}
-	if (seat_now(s) < s->passes_after_ms && may_stand_in(s)) {
+	if (seat_now(s) < s->passes_after_ms) {
 		return LEAD_KEEP;
 	}
 	s->passes_after_ms = seat_now(s) + PASS_AGAIN_MS;
@@ -175,6 +195,9 @@ static enum lead_choice choose(struct seat *s, bool was_seized)
 enum lead_choice seat_choose(struct seat *s, bool was_seized)
 {
 	seat_look(s);
+	if (s->choice != LEAD_UNDECIDED) {
+		s->locked_ms = seat_now(s);
+	}
 	s->choice = choose(s, was_seized);
 	if (s->choice == LEAD_KEEP && s->entry.offered_to != 0) {
 		offer_has_returned(s);
@@ -186,6 +209,22 @@ enum lead_choice seat_choose(struct seat *s, bool was_seized)
 }
 
 /* ---- in each round ---- */
+
+/* The agent with the journal's stores may only be restarting, or cut off. Time
+ * in which this agent cannot see the cards does not count as its absence. */
+static void note_awaited(struct seat *s)
+{
+	struct board_view view = board_view(s->table->board);
+	struct seat_peer by = barred_by_cards(s);
+	uint64_t until_ms = seat_now(s) + 2ULL * s->table->ttl_ms;
+
+	if (by.difference == SEAT_OTHER_STORES) {
+		(void)snprintf(s->awaited, sizeof s->awaited, "%s", by.name);
+		s->awaited_until_ms = until_ms;
+	} else if (awaits_return(s) && (view.own == NULL || view.is_failing)) {
+		s->awaited_until_ms = until_ms;
+	}
+}
 
 static void note_bar(struct seat *s, bool is_barred)
 {
@@ -232,6 +271,7 @@ void choice_review(struct seat *s)
 	bool is_barred = by.difference != SEAT_SAME;
 	bool is_offered = s->census.offered_to == t->id;
 
+	note_awaited(s);
 	note_bar(s, is_barred);
 	if (lead == NULL) {
 		return;
@@ -243,7 +283,9 @@ void choice_review(struct seat *s)
 		return;
 	}
 	if (!seat_hold_back(s) && may_choose_again(s, is_barred)) {
-		s->choice = LEAD_PASS;
+		if (s->choice == LEAD_ABSTAIN) {
+			s->choice = LEAD_PASS;
+		}
 		lead_reconsider(lead);
 	}
 	if (is_offered && !s->has_prefetched) {

@@ -15,35 +15,21 @@
 #define RESCUES_AT_ONCE 32
 /* A move that has not ended by then does not hold up others. */
 #define MOVE_MAX_MS 1000
-/* The longest that a failure or a returned offer is held against an agent. */
-#define GRUDGE_MAX_MS (3600ULL * 1000)
+/* The longest pause after offers that nobody has taken. */
+#define PAUSE_MAX_MS (3600ULL * 1000)
 #define DOUBLINGS_MAX 12U
 
 static uint64_t doubled(const struct seat *s, unsigned times)
 {
 	return KV_MIN((uint64_t)s->table->ttl_ms
 			  << KV_MIN(times, DOUBLINGS_MAX),
-		      GRUDGE_MAX_MS);
+		      PAUSE_MAX_MS);
 }
 
 static void end_offer(struct seat *s)
 {
 	s->entry.offered_to = 0;
 	s->offer = (struct seat_offer){0};
-}
-
-/* If the route fails everywhere for a cause that no check finds, each agent
- * tries it once. An agent tries again only when it has seen the route work. */
-bool offer_has_failed(struct seat *s)
-{
-	uint64_t age_ms = seat_now(s) - s->failed_ms;
-
-	if (age_ms >= GRUDGE_MAX_MS ||
-	    (s->census.works_elsewhere &&
-	     age_ms >= doubled(s, 2 * s->failures))) {
-		s->failed_ms = 0;
-	}
-	return s->failed_ms != 0;
 }
 
 void offer_has_returned(struct seat *s)
@@ -187,8 +173,7 @@ static void release(struct seat *s)
 {
 	s->offer.released_ms = seat_now(s);
 	if (is_unfit(s) && !s->facts.fails_checks) {
-		s->failures++;
-		s->failed_ms = seat_now(s);
+		failure_note(s);
 	}
 	s->table->team->p.hooks->step_down(s->route,
 					   is_unfit(s)

@@ -122,11 +122,16 @@ void seat_look(struct seat *s)
 	} else if (state_shows_stores(s->entry.state)) {
 		s->entry.state = state_while_reopening(s);
 	}
-	if (offer_has_failed(s) && s->entry.state == CARD_READY) {
+	if (failure_lasts(s) && s->entry.state == CARD_READY) {
 		s->entry.state = CARD_FAILED;
 	}
 	if (s->facts.identity != 0) {
 		s->entry.identity = s->facts.identity;
+	}
+	/* It would not keep a route that it is offered. */
+	if (s->entry.state == CARD_READY &&
+	    seat_barred_by(s).difference != SEAT_SAME) {
+		s->entry.state = CARD_UNFIT;
 	}
 }
 

@@ -87,6 +87,11 @@ struct seat_peer {
 struct seat_peer seat_barred_by(const struct seat *s);
 /* Since when that has been so, by the wall clock; or 0. */
 uint64_t seat_barred_since(const struct seat *s);
+/* When this agent handed the route over because it failed only here, by the
+ * wall clock. 0: that is not held against it. */
+uint64_t seat_failed_since(const struct seat *s);
+/* The cause may have been removed. NULL is allowed. */
+void seat_forgive(struct seat *s);
 /* Lists up to `cap` agents that differ, and returns their number. */
 size_t seat_differences(const struct seat *s, struct seat_peer *out,
 			size_t cap);

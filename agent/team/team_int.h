@@ -1,6 +1,6 @@
 /* team_int.h: the inside of a team, shared by team.c (seats, and the round),
- * census.c (what the cards say), choice.c (may this agent lead?) and offer.c
- * (giving routes away). */
+ * census.c (what the cards say), choice.c (may this agent lead?), offer.c
+ * (giving routes away) and failure.c (routes that failed here). */
 #ifndef KV_TEAM_INT_H
 #define KV_TEAM_INT_H
 
@@ -15,8 +15,8 @@ struct seat_census {
 	uint64_t alike;	      /* agents with the same settings */
 	uint64_t failed;      /* agents in CARD_FAILED */
 	bool works_elsewhere; /* another agent is in CARD_LEADS */
+	bool fails_elsewhere; /* ... in CARD_LEADS_UNFIT */
 	uint64_t offered_to;  /* by another agent; an ID, or 0 */
-	bool is_offer_alike;  /* that agent has the same settings */
 };
 
 /* All times are those of sched_now(). */
@@ -24,6 +24,15 @@ struct seat_offer {
 	bool is_for_unfitness;
 	uint64_t shown_ms;    /* when the stored card first had it, or 0 */
 	uint64_t released_ms; /* when the route was closed, or 0 */
+};
+
+/* The route has failed under this agent's lead, although its checks passed. */
+struct seat_failure {
+	uint64_t
+	    at_ms; /* of the last hand-over; 0: it is not held against it */
+	uint64_t wall_ms; /* the same by the wall clock */
+	bool is_general;  /* the next leader has failed as well */
+	bool is_repeated; /* an earlier one was this agent's own */
 };
 
 struct seat {
@@ -37,7 +46,11 @@ struct seat {
 
 	/* ---- choice.c */
 	enum lead_choice choice; /* the last one */
+	uint64_t locked_ms;	 /* when the lock last came */
 	uint64_t passes_after_ms;
+	/* The agent that last barred this one because of its stores. */
+	char awaited[CARD_NAME_MAX];
+	uint64_t awaited_until_ms;
 	uint64_t barred_since_ms;
 	bool has_prefetched;
 
@@ -46,8 +59,9 @@ struct seat {
 	uint64_t unfit_since_ms; /* while another agent was ready; or 0 */
 	unsigned returns;	 /* offers in a row that nobody has taken */
 	uint64_t offers_after_ms;
-	unsigned failures;  /* hand-overs although its checks passed */
-	uint64_t failed_ms; /* the last one, while it is CARD_FAILED; or 0 */
+
+	/* ---- failure.c */
+	struct seat_failure failure;
 };
 
 /* A board, and the seats of the routes that have their locks beside it. */
@@ -127,9 +141,13 @@ void choice_review(struct seat *s);
 
 /* Makes, withdraws and carries out offers. */
 void offer_review(struct team *t);
-/* Does the seat count as CARD_FAILED, if it is otherwise ready? */
-bool offer_has_failed(struct seat *s);
 /* The lock has come back, although the route was released for another agent. */
 void offer_has_returned(struct seat *s);
+
+/* ---- failure.c ---- */
+
+void failure_note(struct seat *s);
+/* Does the seat count as CARD_FAILED, if it is otherwise ready? */
+bool failure_lasts(struct seat *s);
 
 #endif /* KV_TEAM_INT_H */

@@ -340,6 +340,43 @@ static void each_agent_tries_a_failing_route_once(void **state KV_UNUSED)
 	}
 }
 
+/* The target denies the route's writes for as long as host_b leads. */
+static void fail_at_host_b(const char *value)
+{
+	await_text(host_b, LEADS, 8 * TTL);
+	refuse(west, FAKE_WRITES, "/app", KV_DENIED);
+	put(east, "/app/a", value);
+	count_terms_from_now();
+	AWAIT(terms > 0);
+	repair(west);
+	await_text(host_b, "failed while this agent led it", TTL);
+}
+
+static void an_agent_that_fails_alone_gets_two_tries(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA_WITH("priority: 1") APP);
+	fail_at_host_b("2");
+	fail_at_host_b("3");
+	count_terms_from_now();
+	pass_time(90 * TTL);
+	assert_int_equal(terms, 0);
+	assert_true(says(host_b, "needs a person"));
+	run(host_b, "ctl reload", 0, "");
+	await_text(host_b, LEADS, 2 * TTL);
+}
+
+static void a_paused_leader_needs_no_source(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP);
+	run(host_a, "ctl pause app", 0, "");
+	count_terms_from_now();
+	machine_cut_link(host_a, SITE_EAST, SITE_FOREVER);
+	pass_time(6 * TTL);
+	assert_int_equal(terms, 0);
+	run(host_a, "ctl resume app", 0, "");
+	await_text(host_b, LEADS, 3 * TTL);
+}
+
 static void a_restart_skips_the_unfit_standby(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP, HA APP);
@@ -384,6 +421,53 @@ static void two_names_that_start_together(void **state KV_UNUSED)
 	assert_int_equal(terms, 1);
 }
 
+static void a_frozen_leader_keeps_its_name(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA SHOP);
+	agent_on(host_a)->frozen_until_ms = SITE_FOREVER;
+	count_terms_from_now();
+	AWAIT(terms > 0);
+	assert_int_equal(count_keys(west, "/lock/", "a/"), 0);
+}
+
+static void a_leader_that_loses_its_card_gives_way(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA SHOP);
+	for (size_t i = 0; i < west->n_keys; i++) {
+		const struct fake_rev *now = fake_now(west->keys[i]);
+
+		if (now->present && memmem(now->value.p, now->value.n,
+					   "\"name\":\"a/", 10) != NULL) {
+			fake_lease_end(fake_lease_find(west, now->lease));
+		}
+	}
+	pass_time(2 * TTL);
+	assert_true(says(host_b, LEADS));
+	assert_false(says(host_a, LEADS));
+}
+
+static void a_past_refusal_lets_no_second_name_lead(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	machine_write_conf(host_b, HA SHOP);
+	refuse(west, FAKE_READS, "/.kvmirror/ha/agents", KV_NO_SPACE);
+	count_terms_from_now();
+	start_agent(host_b);
+	pass_time(SECONDS);
+	repair(west);
+	pass_time(2 * TTL);
+	assert_int_equal(terms, 0);
+}
+
+static void a_barred_agent_is_offered_nothing(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA SHOP);
+	count_terms_from_now();
+	start_with(host_c(), HA_WITH("priority: 1") APP);
+	pass_time(10 * TTL);
+	assert_int_equal(terms, 0);
+}
+
 static void other_sources_may_share_a_target(void **state KV_UNUSED)
 {
 	begin_mirror(HA APP);
@@ -414,8 +498,25 @@ static void other_stores_lead_only_when_alone(void **state KV_UNUSED)
 	assert_true(has(west, "/app/d", NULL));
 
 	stop_agent(host_c());
-	await_text(host_b, LEADS, TTL);
+	await_text(host_b, LEADS, 3 * TTL);
 	AWAIT(has(west, "/app/d", "1"));
+}
+
+static void other_stores_sit_out_an_outage_and_a_restart(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP_FROM_CFG);
+	put(east, "/cfg/d", "1");
+	machine_cut_link(host_b, SITE_WEST, story_now() + 5 * TTL);
+	machine_cut_link(host_a, SITE_WEST, story_now() + 6 * TTL);
+	pass_time(10 * TTL);
+	assert_true(says(host_a, LEADS));
+
+	stop_agent(host_a);
+	pass_time(TTL);
+	start_agent(host_a);
+	pass_time(4 * TTL);
+	assert_true(says(host_a, LEADS));
+	assert_true(has(west, "/app/d", NULL));
 }
 
 /* ---- cards that cannot be kept ---- */
@@ -468,11 +569,18 @@ int main(int argc, char **argv)
 	    STORY(leader_with_full_disk_hands_over),
 	    STORY(lead_stays_if_the_source_is_down_for_all),
 	    STORY(each_agent_tries_a_failing_route_once),
+	    STORY(an_agent_that_fails_alone_gets_two_tries),
+	    STORY(a_paused_leader_needs_no_source),
 	    STORY(a_restart_skips_the_unfit_standby),
 	    STORY(renamed_route_waits_for_the_old_name),
 	    STORY(two_names_that_start_together),
+	    STORY(a_frozen_leader_keeps_its_name),
+	    STORY(a_leader_that_loses_its_card_gives_way),
+	    STORY(a_past_refusal_lets_no_second_name_lead),
+	    STORY(a_barred_agent_is_offered_nothing),
 	    STORY(other_sources_may_share_a_target),
 	    STORY(other_stores_lead_only_when_alone),
+	    STORY(other_stores_sit_out_an_outage_and_a_restart),
 	    STORY(agents_work_without_cards),
 	    STORY(damaged_cards_are_ignored),
 	    STORY(cards_return_after_a_wipe),
