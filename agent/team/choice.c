@@ -210,19 +210,15 @@ enum lead_choice seat_choose(struct seat *s, bool was_seized)
 
 /* ---- in each round ---- */
 
-/* The agent with the journal's stores may only be restarting, or cut off. Time
- * in which this agent cannot see the cards does not count as its absence. */
+/* The agent with the journal's stores may only be restarting, or cut off. While
+ * this one is cut off itself, it still has that agent's card. */
 static void note_awaited(struct seat *s)
 {
-	struct board_view view = board_view(s->table->board);
 	struct seat_peer by = barred_by_cards(s);
-	uint64_t until_ms = seat_now(s) + 2ULL * s->table->ttl_ms;
 
 	if (by.difference == SEAT_OTHER_STORES) {
 		(void)snprintf(s->awaited, sizeof s->awaited, "%s", by.name);
-		s->awaited_until_ms = until_ms;
-	} else if (awaits_return(s) && (view.own == NULL || view.is_failing)) {
-		s->awaited_until_ms = until_ms;
+		s->awaited_until_ms = seat_now(s) + 2ULL * s->table->ttl_ms;
 	}
 }
 
