@@ -218,7 +218,9 @@ static void order_done(struct agent_command *command)
 	    command->order != ROUTE_ORDER_PAUSE) {
 		command->err.status = KV_CANNOT_LOCK;
 	}
-	if (command->err.status != KV_OK) {
+	if (command->err.status == KV_CANNOT_LOCK) {
+		api_fail_command(&o->call, &command->err); /* tries again */
+	} else if (command->err.status != KV_OK) {
 		LOG_WARN("command refused", LOG_S("route", o->call.route),
 			 LOG_S("reason", command->err.text));
 		api_fail_command(&o->call, &command->err);

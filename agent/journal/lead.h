@@ -58,7 +58,16 @@ struct lead_params {
 	void (*changed)(void *ctx);
 	/* Asked before the journal is loaded. NULL: the lock is kept. */
 	enum lead_choice (*choose)(void *ctx, bool was_seized);
+	/* Would `choose` give up even a lock that was seized? May be NULL. */
+	bool (*is_barred)(void *ctx);
 	void *ctx;
+};
+
+/* A standby takes the lead to share what its file knows beyond the journal. */
+struct lead_sharing {
+	uint64_t at_ms;	  /* the next attempt; 0: it knows no more */
+	uint64_t wait_ms; /* after the last attempt that got the lock */
+	bool had_lock;	  /* since the last read */
 };
 
 struct lead_status {
@@ -116,6 +125,10 @@ bool lead_abstain(struct lead *l);
 void lead_reconsider(struct lead *l);
 /* Has a standby read the journal now, so that a take-over is quick. */
 void lead_prefetch(struct lead *l);
+
+/* The attempts that have failed so far, for the lead that replaces this one. */
+struct lead_sharing lead_sharing(const struct lead *l);
+void lead_continue_sharing(struct lead *l, struct lead_sharing sharing);
 
 struct lead_read {
 	void (*done)(struct lead_read *q); /* [in] called once, later */

@@ -94,10 +94,7 @@ struct lead {
 	struct lead_asking asking;
 
 	bool had_no_ledger; /* the file, before the journal filled it */
-	/* When a standby takes the lead to share what its file knows; 0: it
-	 * knows no more than the journal. */
-	uint64_t shares_at_ms;
-	uint64_t shares_again_ms; /* the next interval between such attempts */
+	struct lead_sharing sharing;
 
 	/* ---- LEAD_END */
 	struct sweep sweep;

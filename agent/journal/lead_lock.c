@@ -89,6 +89,7 @@ static void conclude_lock(struct lead *l)
 		kv_err_clear(&l->lock_err);
 		l->lock.token = req->token;
 		l->seizes = false;
+		l->sharing.had_lock = l->sharing.at_ms != 0;
 		l->choice = LEAD_UNDECIDED;
 		lead_set_role(l, LEAD_LOADING);
 	} else if (status == KV_CANNOT_LOCK && req->try_only) {

@@ -175,8 +175,7 @@ static void seize_to_share(struct lead *l, uint64_t now)
 {
 	LOG_INFO("taking the lead: the state file knows more than the journal",
 		 LOG_S("route", l->p.place.route));
-	l->shares_again_ms = 2 * l->shares_again_ms + l->p.ttl_ms / 3;
-	l->shares_at_ms = now + l->shares_again_ms;
+	l->sharing.at_ms = now + l->p.ttl_ms / 3;
 	/* Only a pause may abort a cutover at the leader. */
 	if (has_unshared_pause(&l->reader.found)) {
 		lead_seize(l);
@@ -185,31 +184,54 @@ static void seize_to_share(struct lead *l, uint64_t now)
 	}
 }
 
+static bool is_barred(const struct lead *l)
+{
+	return l->p.is_barred != NULL && l->p.is_barred(l->p.ctx);
+}
+
 /* Only a leader writes the journal, so a standby that knows more takes the
- * lead. It tries less and less often, as it may be unable to keep it. */
+ * lead. Each time that it loses the lock too early, it waits twice as long.
+ * So one of two such agents gets the time to finish a base of any size. */
 static void share_knowledge(struct lead *l)
 {
 	const struct journal_found *found = &l->reader.found;
+	struct lead_sharing *s = &l->sharing;
 	struct sched *sched = l->p.place.sched;
 	uint64_t now = sched_now(sched);
 	bool has_pause = found->has_journal && has_unshared_pause(found);
 	bool has_claims = found->loaded && found->stamp.unshared_claims;
 
 	if (!has_pause && !has_claims) {
-		l->shares_at_ms = l->shares_again_ms = 0;
+		*s = (struct lead_sharing){0};
 		return;
 	}
-	if (has_pause && l->shares_again_ms == 0) {
-		l->shares_at_ms = now;
-	} else if (l->shares_at_ms == 0) {
-		/* Two agents with claims must not keep interrupting each other.
-		 */
-		l->shares_at_ms = now + sched_random(sched) % l->p.ttl_ms;
+	if (s->had_lock) {
+		s->had_lock = false;
+		s->wait_ms = 2 * s->wait_ms + l->p.ttl_ms / 3;
+		s->at_ms = now + s->wait_ms;
+	} else if (s->at_ms == 0 && has_pause) {
+		s->at_ms = now;
+	} else if (s->at_ms == 0) {
+		/* Two agents with claims should not begin at the same time. */
+		s->at_ms = now + sched_random(sched) % l->p.ttl_ms;
 	}
 	l->head_read = (struct store_version){0}; /* each poll reads again */
-	if (now >= l->shares_at_ms) {
+	if (now >= s->at_ms && !is_barred(l)) {
 		seize_to_share(l, now);
 	}
+}
+
+struct lead_sharing lead_sharing(const struct lead *l)
+{
+	if (journal_has_state(&l->journal)) {
+		return (struct lead_sharing){0};
+	}
+	return l->sharing;
+}
+
+void lead_continue_sharing(struct lead *l, struct lead_sharing sharing)
+{
+	l->sharing = sharing;
 }
 
 static enum task conclude_read(struct lead *l)

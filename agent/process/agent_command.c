@@ -52,6 +52,8 @@ static void save_done(struct agent_job *job)
 int agent_command(struct agent_route *r, struct agent_command *c,
 		  struct kv_err *err)
 {
+	struct kv_err bar = {0};
+
 	PRE(c->done != NULL);
 	if (r->removed || r->agent->stopping) {
 		return kv_fail(err, KV_CANCELED, "route %s is being closed",
@@ -63,6 +65,10 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 	}
 	if (c->order == ROUTE_ORDER_PAUSE && agent_role(r) != AGENT_ALONE) {
 		return agent_pause(r, c, err);
+	}
+	if (c->order == ROUTE_ORDER_RESUME &&
+	    agent_check_bar(r, &bar) != KV_OK) {
+		return agent_resume_barred(r, c, &bar, err);
 	}
 	if (agent_take_lead(r, false, err) != KV_OK) {
 		return err->status;

@@ -65,8 +65,12 @@ void agent_reopen(struct agent_route *r)
 	struct again *again = kv_malloc(sizeof *again + n);
 	struct agent_route *next;
 	struct conf_route conf = {0};
+	struct lead_sharing sharing = {0};
 	struct kv_err err = {0};
 
+	if (r->lead != NULL) {
+		sharing = lead_sharing(r->lead->lead);
+	}
 	again->agent = r->agent;
 	memcpy(again->name, r->conf.name, n);
 	conf_route_copy(&r->conf, &conf);
@@ -79,6 +83,9 @@ void agent_reopen(struct agent_route *r)
 	}
 	(void)conf_route_take_live(&next->file, &next->file, &r->file);
 	agent_rank(next, r->rank);
+	if (next->lead != NULL) {
+		lead_continue_sharing(next->lead->lead, sharing);
+	}
 }
 
 /* A route that runs once cannot stand by. */
@@ -166,6 +173,14 @@ static enum lead_choice choose_cb(void *ctx, bool was_seized)
 	return r->seat == NULL ? LEAD_KEEP : seat_choose(r->seat, was_seized);
 }
 
+static bool is_barred_cb(void *ctx)
+{
+	const struct agent_lead *l = ctx;
+	struct kv_err why = {0};
+
+	return l->route->removed || agent_check_bar(l->route, &why) != KV_OK;
+}
+
 /* ---- opening and closing ---- */
 
 static bool needs_lead(const struct agent_route *r)
@@ -200,7 +215,8 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 				.ttl_ms = r->conf.ha_ttl_ms,
 				.same_stores = fingerprint_same_source,
 				.changed = changed_cb,
-				.choose = choose_cb};
+				.choose = choose_cb,
+				.is_barred = is_barred_cb};
 	struct agent_lead *l;
 	struct store *store;
 	char *uri;

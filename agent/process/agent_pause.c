@@ -7,6 +7,7 @@
 
 #include "agent/process/agent_int.h"
 #include "state/records.h"
+#include "store/base/shell_word.h"
 
 #define LOOK_MS 20
 /* How long a pause waits for the lead: if the target fails, if it does not
@@ -31,6 +32,7 @@ struct pause {
 	struct sched_timer timer;
 	struct state_orders orders; /* as saved */
 	uint64_t began_ms, wall_ms;
+	struct kv_err bar; /* see agent_resume_barred() */
 	char name[];
 };
 
@@ -94,10 +96,21 @@ static void pass_on(struct pause *p, struct agent_route *r)
 	route_command(r->route, &passed->order);
 }
 
+static void fail_barred(const struct agent_route *r, const struct kv_err *bar,
+			struct kv_err *err)
+{
+	(void)kv_fail(err, KV_TIMED_OUT,
+		      "route %s is paused only at this agent, which may not "
+		      "lead it: %.200s. The leader goes on writing: pause it "
+		      "there. This pause counts if this agent may lead later; "
+		      "to end it, run here: kvmirror ctl resume %s",
+		      r->conf.name, bar->text, ROUTE_WORD(r->conf.name));
+}
+
 /* Tries to get the pause to a route that leads. False: it is time to answer. */
 static bool advance(struct pause *p, struct agent_route *r, struct kv_err *err)
 {
-	struct kv_err why = {0};
+	struct kv_err why = {0}, bar = {0};
 
 	if (r == NULL || p->agent->stopping) {
 		route_fail_unshared_pause(p->name, "the route is being closed",
@@ -115,7 +128,9 @@ static bool advance(struct pause *p, struct agent_route *r, struct kv_err *err)
 	    is_worth_waiting(p, agent_lead(r))) {
 		return true;
 	}
-	if (why.status != KV_OK) {
+	if (agent_check_bar(r, &bar) != KV_OK) {
+		fail_barred(r, &bar, err);
+	} else if (why.status != KV_OK) {
 		route_fail_unshared_pause(
 		    p->name, r->route == NULL ? r->error.text : why.text, err);
 	}
@@ -172,24 +187,100 @@ static void save_done(struct agent_job *job)
 	look(&p->timer);
 }
 
-int agent_pause(struct agent_route *r, struct agent_command *c,
-		struct kv_err *err)
+static struct pause *new_pause(struct agent_route *r, struct agent_command *c)
 {
 	size_t n = strlen(r->conf.name) + 1;
 	struct pause *p = kv_calloc(1, sizeof *p + n);
 
-	PRE(c->order == ROUTE_ORDER_PAUSE);
 	kv_err_clear(&c->err);
 	memcpy(p->name, r->conf.name, n);
 	p->agent = r->agent;
 	p->command = c;
-	p->job = (struct agent_job){.work = save_work, .done = save_done};
 	p->timer.fire = look;
 	p->began_ms = sched_now(r->agent->p.sched);
 	p->wall_ms = sched_wall(r->agent->p.sched);
-	if (!agent_state_job(r->agent, &p->job)) {
+	return p;
+}
+
+static int submit(struct pause *p, struct kv_err *err)
+{
+	if (!agent_state_job(p->agent, &p->job)) {
 		kv_free(p);
 		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
 	}
 	return KV_OK;
+}
+
+int agent_pause(struct agent_route *r, struct agent_command *c,
+		struct kv_err *err)
+{
+	struct pause *p = new_pause(r, c);
+
+	PRE(c->order == ROUTE_ORDER_PAUSE);
+	p->job = (struct agent_job){.work = save_work, .done = save_done};
+	return submit(p, err);
+}
+
+/* ---- a resume at an agent that may not lead ---- */
+
+static bool has_own_pause(const struct state_stamp *stamp,
+			  const struct state_orders *o)
+{
+	return o->paused_ms != 0 &&
+	       (stamp->journal == 0 || stamp->unshared_pause);
+}
+
+static void withdraw_work(struct agent_job *job, struct state *st)
+{
+	struct pause *p = kv_container_of(job, struct pause, job);
+	struct kv_err *err = &p->command->err;
+	struct route_command order = {.order = ROUTE_ORDER_RESUME};
+	struct state_stamp stamp;
+
+	if (state_stamp_load(st, p->name, &stamp, err) != KV_OK ||
+	    state_orders_load(st, p->name, &p->orders, err) != KV_OK) {
+		return;
+	}
+	if (!has_own_pause(&stamp, &p->orders)) {
+		return;
+	}
+	/* The next read brings back a pause that the journal has as well. */
+	stamp.exact = false;
+	if (state_stamp_save(st, p->name, &stamp, err) != KV_OK ||
+	    route_save_order(st, p->name, &order, p->wall_ms, &p->orders,
+			     err) != KV_OK) {
+		return;
+	}
+	stamp.unshared_pause = false;
+	err->status = state_stamp_save(st, p->name, &stamp, err);
+}
+
+static void withdraw_done(struct agent_job *job)
+{
+	struct pause *p = kv_container_of(job, struct pause, job);
+	struct agent_route *r = agent_find(p->agent, p->name);
+	struct kv_err *err = &p->command->err;
+
+	if (err->status == KV_OK) {
+		if (r != NULL) {
+			r->orders = p->orders;
+		}
+		(void)kv_fail(err, p->bar.status,
+			      "this agent has no pause of its own left, but "
+			      "cannot resume route %s at the others: %.200s",
+			      p->name, p->bar.text);
+	}
+	answer(p);
+}
+
+int agent_resume_barred(struct agent_route *r, struct agent_command *c,
+			const struct kv_err *bar, struct kv_err *err)
+{
+	struct pause *p = new_pause(r, c);
+
+	PRE(c->order == ROUTE_ORDER_RESUME && bar->status != KV_OK);
+	p->bar = *bar;
+	p->job =
+	    (struct agent_job){.work = withdraw_work, .done = withdraw_done};
+	return submit(p, err);
 }

@@ -10,4 +10,10 @@
 int agent_pause(struct agent_route *r, struct agent_command *c,
 		struct kv_err *err) KV_MUSTCHECK;
 
+/* A resume at an agent that may not lead, for the reason `bar`. It ends a pause
+ * that only this agent has, and fails, as it cannot reach the others. */
+int agent_resume_barred(struct agent_route *r, struct agent_command *c,
+			const struct kv_err *bar,
+			struct kv_err *err) KV_MUSTCHECK;
+
 #endif /* KV_AGENT_PAUSE_H */

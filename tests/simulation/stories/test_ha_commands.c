@@ -234,6 +234,20 @@ static void a_command_races_with_the_start_of_a_cutover(void **state KV_UNUSED)
 	}
 }
 
+/* A standby that has missed the first write shows itself at the second. */
+static void one_write_does_not_announce_a_cutover(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_with_standby(HA APP);
+	pass_time(TTL);
+	cutover = start(host_a, "cutover app --freeze true");
+	AWAIT(count_keys(west, "/bulletin", "cutover") > 0);
+	refuse(west, FAKE_WRITES, "/.kvmirror/ha/", KV_NO_SPACE);
+	ends(cutover, 3, "cannot announce the cutover");
+	assert_false(has_printed(cutover, "freeze:"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -250,6 +264,7 @@ int main(int argc, char **argv)
 	    STORY(a_bulletin_that_is_not_renewed_expires),
 	    STORY(no_writer_stops_before_the_announcement),
 	    STORY(a_command_races_with_the_start_of_a_cutover),
+	    STORY(one_write_does_not_announce_a_cutover),
 	};
 
 	story_take_arguments(argc, argv);
