@@ -31,8 +31,8 @@ static bool keeps_pause(const struct state_replay *in,
 	if (own->serial != 0 && head->serial != 0) {
 		return true;
 	}
-	/* An older kvmirror gives no serial. If its journal has had the pause,
-	 * somebody has ended it. */
+	/* A journal has no serial from the term of an older kvmirror until the
+	 * next command. If it has had the pause, somebody has ended it. */
 	return was->unshared_pause || in->is_unrelated;
 }
 
@@ -44,12 +44,6 @@ bool merge_orders(const struct state_replay *in, const struct state_stamp *was,
 		head->until_ms = own->until_ms;
 		head->serial = own->serial;
 		return true;
-	}
-	if (head->serial == 0) {
-		bool has_ended = own->paused_ms != 0 && head->paused_ms == 0;
-
-		head->serial =
-		    has_ended ? state_pause_serial(own) + 1 : own->serial;
 	}
 	return false;
 }
@@ -150,6 +144,58 @@ static bool is_of_same_source(const struct state_replay *in,
 	return in->same_stores != NULL && in->same_stores(own, journal);
 }
 
+/* Does the checkpoint's `hold` count? Otherwise it is left from a past one. */
+static bool has_hold(const struct state_summary *s)
+{
+	return s->held > 0 || s->checkpoint.hold.reconciling != 0;
+}
+
+/* Deletes that waited in the file go on waiting when the reconcile finds them
+ * again. It keeps the hold because it counts as begun. */
+static void carry_hold(struct state_summary *journal,
+		       const struct state_summary *own)
+{
+	const struct state_hold *from = &own->checkpoint.hold;
+	struct state_hold *to = &journal->checkpoint.hold;
+
+	if (!has_hold(own)) {
+		return;
+	}
+	if (!has_hold(journal)) {
+		*to = (struct state_hold){0};
+	}
+	to->known = to->reconciling = 1;
+	to->keys = KV_MAX(to->keys, from->keys);
+	to->replaced |= from->replaced;
+	to->cause = KV_MAX(to->cause, from->cause);
+	to->needs_count = KV_MAX(to->needs_count, from->needs_count);
+	to->needs_percent = KV_MAX(to->needs_percent, from->needs_percent);
+	if (own->held > 0 && !from->known) {
+		to->cause = KV_MAX(to->cause, STATE_HOLD_MANY);
+	}
+}
+
+static uint64_t counted_deletes(const struct state_checkpoint *cp)
+{
+	uint64_t n = cp->fuse_deletes;
+
+	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
+		n += cp->fuse_older[i];
+	}
+	return n;
+}
+
+/* Deletes may also wait because of those of the last hour. */
+static void carry_hour(struct state_checkpoint *to,
+		       const struct state_checkpoint *from)
+{
+	if (counted_deletes(from) > counted_deletes(to)) {
+		to->fuse_since_ms = from->fuse_since_ms;
+		to->fuse_deletes = from->fuse_deletes;
+		memcpy(to->fuse_older, from->fuse_older, sizeof to->fuse_older);
+	}
+}
+
 /* The reconcile settles the claims. Nobody has asked it to repair drift. */
 static int order_reconcile(struct state *st, struct state_summary *journal,
 			   const struct state_summary *own, struct kv_err *err)
@@ -161,6 +207,10 @@ static int order_reconcile(struct state *st, struct state_summary *journal,
 	/* If the source has gone back since, the route must notice. */
 	cp->source_index =
 	    KV_MAX(cp->source_index, own->checkpoint.source_index);
+	carry_hold(journal, own);
+	if (has_hold(own)) {
+		carry_hour(cp, &own->checkpoint);
+	}
 	return checkpoint_save(st, journal->route, cp, err);
 }
 

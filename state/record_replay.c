@@ -218,6 +218,9 @@ static int play_notes(struct player *p)
 static bool keeps_lease(const struct state_replay *in,
 			const struct state_summary *own)
 {
+	if (in->n_segments == 0) {
+		return true; /* the file keeps its head, and so its lease */
+	}
 	return in->keeps_lease && own != NULL && own->checkpoint.complete;
 }
 

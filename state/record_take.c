@@ -151,8 +151,6 @@ static int read_now(struct state *st, const char *name, struct arena *arena,
 	    tally_get(st, now->route, &t, err) != KV_OK) {
 		return err->status;
 	}
-	/* A head without a serial is that of an older kvmirror. */
-	h->orders.serial = KV_MAX(h->orders.serial, 1);
 	h->hold = (uint64_t)t.hold;
 	now->lists[0] = (uint64_t)t.quarantine;
 	now->lists[1] = (uint64_t)t.foreign;
@@ -222,6 +220,25 @@ static void attach(struct state *st, struct state_recorder *r, struct now *now)
 	memory_of(st, r->route)->recorder = r;
 }
 
+/* A new journal begins with a serial. One that lacks it has been written by an
+ * older kvmirror, which may have ended a pause: see record_merge.c. */
+static int give_first_serial(struct state *st, const char *name,
+			     struct kv_err *err)
+{
+	struct state_stamp stamp;
+	struct state_orders o;
+
+	if (state_stamp_load(st, name, &stamp, err) != KV_OK ||
+	    state_orders_load(st, name, &o, err) != KV_OK) {
+		return err->status;
+	}
+	if (stamp.journal != 0 || o.serial != 0) {
+		return KV_OK;
+	}
+	o.serial = 1;
+	return state_orders_save(st, name, &o, err);
+}
+
 int state_record(struct state *st, const char *name, bool continues,
 		 struct state_recorder **out, struct kv_err *err)
 {
@@ -230,6 +247,9 @@ int state_record(struct state *st, const char *name, bool continues,
 	struct now now;
 	int status = read_now(st, name, &arena, &now, err);
 
+	if (status == KV_OK) {
+		status = give_first_serial(st, name, err);
+	}
 	r->name = name;
 	list_init(&r->in_tx);
 	st->n_recorders++;
@@ -305,6 +325,7 @@ static int take(struct state *st, struct state_recorder *r,
 	out->n = r->log.out.n;
 	out->rows = now->rows;
 	out->paused = h->orders.paused_ms != 0;
+	out->serial = h->orders.serial;
 	memcpy(out->phase, h->live.phase, sizeof out->phase);
 	r->log = (struct coder){0};
 	r->committed = 0;

@@ -78,6 +78,7 @@ struct state_segment {
 	uint64_t rows; /* of the ledger and the lists */
 	char phase[sizeof((struct state_live){0}).phase];
 	bool paused;
+	uint64_t serial; /* see state_orders */
 };
 
 /* Takes what has changed since the last call. That is a base if the route has

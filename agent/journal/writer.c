@@ -134,6 +134,8 @@ static void segment_written(struct journal *j)
 	PRE(j->sent == s->n);
 	PRE(state_position_cmp(j->piece.mark.end, j->mark.end) > 0);
 	j->mark = j->piece.mark;
+	j->job.has_written = true;
+	j->job.written_serial = s->serial;
 	journal_pace_segment(j, s);
 	if (s->base) {
 		j->base = j->mark.end;
@@ -251,21 +253,43 @@ static void submit(struct journal *j, void (*work)(struct worker_job *job))
 	if (has_segment_of_term(j)) {
 		j->job.stamp.journal = j->mark.journal;
 		j->job.stamp.at = j->mark.end;
-		j->job.stamp.unshared_pause = false;
 		j->job.stamp.unshared_claims = false;
 	}
 	j->job.job = (struct worker_job){.work = work, .done = job_ended};
 	worker_submit(j->place->worker, &j->job.job);
 }
 
+/* A pause may have been saved at any time, also after the last segment was
+ * taken. */
+static int note_unshared_pause(struct journal *j)
+{
+	struct journal_job *job = &j->job;
+	struct state *st = j->place->state;
+	struct state_stamp saved;
+	struct state_orders o;
+
+	if (state_stamp_load(st, j->place->route, &saved, &job->err) != KV_OK ||
+	    state_orders_load(st, j->place->route, &o, &job->err) != KV_OK) {
+		return job->err.status;
+	}
+	job->stamp.unshared_pause = saved.unshared_pause;
+	if (job->has_written) {
+		job->stamp.unshared_pause =
+		    o.paused_ms != 0 && o.serial != job->written_serial;
+	}
+	return KV_OK;
+}
+
 static int save_stamp(struct journal *j)
 {
 	struct journal_job *job = &j->job;
 	const struct state_stamp *was = &job->saved_stamp;
+	bool has_changed = state_position_cmp(was->at, job->stamp.at) != 0 ||
+			   was->exact != job->stamp.exact ||
+			   was->led != job->stamp.led;
 
 	kv_err_clear(&job->err);
-	if ((state_position_cmp(was->at, job->stamp.at) != 0 ||
-	     was->exact != job->stamp.exact || was->led != job->stamp.led) &&
+	if (has_changed && note_unshared_pause(j) == KV_OK &&
 	    state_stamp_save(j->place->state, j->place->route, &job->stamp,
 			     &job->err) == KV_OK) {
 		job->saved_stamp = job->stamp;

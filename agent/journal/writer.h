@@ -68,6 +68,8 @@ struct journal {
 		struct state_recorder *recorder;
 		bool continues;
 		struct state_stamp stamp, saved_stamp;
+		bool has_written;	 /* a segment of this term */
+		uint64_t written_serial; /* see state_segment */
 		enum state_take what;
 		uint64_t wall_ms, syncs, notes;
 		struct state_segment segment;

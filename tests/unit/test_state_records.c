@@ -334,6 +334,73 @@ static void the_journal_s_lease_replaces_a_newer_one(void **state)
 	assert_string_equal(replaced.id, "first");
 }
 
+/* The journal of an older kvmirror has no serial, and the file has a stamp. */
+static struct slice base_without_pause(struct world *w, bool is_of_old_journal)
+{
+	struct state_stamp stamp = {.journal = is_of_old_journal ? 1 : 0};
+	struct state_recorder *r;
+	struct slice base;
+
+	OK(w, state_stamp_save(w->st, "main", &stamp, &w->err));
+	OK(w, state_record(w->st, "main", false, &r, &w->err));
+	base = take(w, r, STATE_TAKE_BASE);
+	state_record_stop(w->st, r);
+	return base;
+}
+
+struct pause_case {
+	bool is_of_old_journal, is_unshared, is_unrelated;
+	bool stays;
+};
+
+/* The base reaches the paused file by way of a leader that has missed the
+ * pause, but knows an earlier resume. */
+static void check_pause(const struct pause_case *c)
+{
+	struct state_orders resumed = {.serial = 300};
+	struct state_orders o = {.paused_ms = 500, .serial = 500};
+	struct state_stamp stamp = {.journal = 1,
+				    .unshared_pause = c->is_unshared};
+	struct world first, next, paused;
+	uint64_t dropped_keys;
+	struct slice base;
+	struct state_replay in = {.name = "main",
+				  .segments = &base,
+				  .n_segments = 1,
+				  .is_unrelated = c->is_unrelated,
+				  .dropped_keys = &dropped_keys};
+
+	world_begin(&first);
+	world_begin(&next);
+	world_begin(&paused);
+	base = base_without_pause(&first, c->is_of_old_journal);
+	OK(&next, state_orders_save(next.st, "main", &resumed, &next.err));
+	OK(&next, replay(&next, &base, 1));
+	base = base_without_pause(&next, true);
+	OK(&paused, state_orders_save(paused.st, "main", &o, &paused.err));
+	OK(&paused, state_stamp_save(paused.st, "main", &stamp, &paused.err));
+	OK(&paused, state_replay(paused.st, &in, &paused.err));
+	OK(&paused, state_orders_load(paused.st, "main", &o, &paused.err));
+	assert_int_equal(o.paused_ms != 0, c->stays);
+	world_tear_down(&first);
+	world_tear_down(&next);
+	world_tear_down(&paused);
+}
+
+static void an_older_version_ends_only_a_pause_that_it_had(void **state)
+{
+	static const struct pause_case cases[] = {
+	    {.is_of_old_journal = false, .stays = true},
+	    {.is_of_old_journal = true, .stays = false},
+	    {.is_of_old_journal = true, .is_unshared = true, .stays = true},
+	    {.is_of_old_journal = true, .is_unrelated = true, .stays = true}};
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(cases); i++) {
+		check_pause(&cases[i]);
+	}
+}
+
 static void damaged_bytes_change_nothing_or_are_understood(void **state)
 {
 	struct state_recorder *r;
@@ -431,6 +498,7 @@ int main(void)
 	    cmocka_unit_test(a_replay_makes_the_same_rows),
 	    cmocka_unit_test(a_moved_position_is_no_news),
 	    cmocka_unit_test(the_journal_s_lease_replaces_a_newer_one),
+	    cmocka_unit_test(an_older_version_ends_only_a_pause_that_it_had),
 	    cmocka_unit_test(damaged_bytes_change_nothing_or_are_understood),
 	    cmocka_unit_test(version_1_stays_readable),
 	};

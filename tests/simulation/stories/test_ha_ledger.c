@@ -188,6 +188,75 @@ static void a_first_start_does_not_wait(void **state KV_UNUSED)
 	assert_in_range(story_now() - began_ms, 0, 2 * SECONDS);
 }
 
+/* host_a holds the deletes of /app/k*, which are too few for the fuse unless it
+ * knows that the source went back. host_b then leads without that ledger. */
+static void hold_and_let_empty_agent_win(const char *conf, const char *ha_conf)
+{
+	uint64_t backup;
+
+	begin_mirror(conf);
+	put_many(east, "/app/old", 20);
+	backup = east->index;
+	put_many(east, "/app/k", 30);
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	fake_restore(east, backup, false);
+	start_agent(host_a);
+	pass_time(3 * TTL);
+	assert_int_equal(count_keys(west, "/app/k", ""), 30);
+	kill_agent(host_a);
+	switch_ha_on(ha_conf);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	start_agent(host_a);
+}
+
+static void claims_keep_their_hold(void **state KV_UNUSED)
+{
+	hold_and_let_empty_agent_win(APP, HA APP);
+	run(host_a, "status", 0, "STANDBY");
+	run(host_b, "ctl verify app", 0, ""); /* a head without the hold */
+	pass_time(6 * TTL);
+	assert_int_equal(count_keys(west, "/app/k", ""), 30);
+	kill_agent(host_a);
+	pass_time(3 * TTL);
+	assert_int_equal(count_keys(west, "/app/k", ""), 30);
+	erase(east, "/app/a");
+	AWAIT(has(west, "/app/a", NULL));
+	run(host_b, "status", 0, "30 of 53 mirrored keys are absent");
+}
+
+static void a_ledger_in_doubt_claims_nothing(void **state KV_UNUSED)
+{
+	hold_and_let_empty_agent_win(APP_WITH("rollback: hold"), HA APP);
+	pass_time(6 * TTL);
+	run(host_a, "status", 0, "STANDBY");
+	assert_int_equal(count_keys(west, "/app/k", ""), 30);
+}
+
+/* Only host_a's file can tell that the source went back. */
+static void claims_reveal_a_restored_source(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	backup = east->index;
+	for (unsigned i = 0; i < 20; i++) {
+		put(east, "/app/late", "1");
+	}
+	run(host_a, "wait app", 0, "");
+	pass_time(TTL);
+	kill_agent(host_a);
+	fake_restore(east, backup, false);
+	switch_ha_on(HA APP_WITH("rollback: hold"));
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	start_agent(host_a);
+	pass_time(6 * TTL);
+	assert_true(has(west, "/app/late", "1"));
+	run(host_a, "status", 0, "the source went back");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -200,6 +269,9 @@ int main(int argc, char **argv)
 	    STORY(a_ledger_of_another_source_claims_nothing),
 	    STORY(an_outdated_file_changes_nothing),
 	    STORY(a_first_start_does_not_wait),
+	    STORY(claims_keep_their_hold),
+	    STORY(a_ledger_in_doubt_claims_nothing),
+	    STORY(claims_reveal_a_restored_source),
 	};
 
 	story_take_arguments(argc, argv);

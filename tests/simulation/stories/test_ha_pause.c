@@ -1,7 +1,10 @@
 /* test_ha_pause.c: with `ha`, a pause works without the target, and lasts until
  * somebody ends it. */
 #include <signal.h>
+#include <stdio.h>
 
+#include "state/records.h"
+#include "store/base/log.h"
 #include "story.h"
 
 #define HOUR (3600 * SECONDS)
@@ -276,6 +279,185 @@ static void leased_copies_do_not_need_the_source(void **state KV_UNUSED)
 	assert_true(has(west, "/app/leased", "1^"));
 }
 
+/* The standby reads notes without a segment, at an incomplete checkpoint. */
+static void leased_copies_survive_a_pause_in_a_reconcile(void **state KV_UNUSED)
+{
+	begin_with_leased_key();
+	for (unsigned i = 0; i < 10; i++) { /* uses up the saved segments */
+		put(east, "/app/a", i % 2 == 0 ? "x" : "y");
+		pass_time(SECONDS);
+	}
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	put_many(east, "/app/n", 6000);
+	run(host_a, "ctl reconcile app", 0, "");
+	run(host_a, "ctl limit app --max-writes 100", 0, "");
+	run(host_a, "ctl resume app", 0, "");
+	pass_time(5 * SECONDS);
+	run(host_b, "status", 0, "");
+	run(host_b, "ctl pause app", 0, "PAUSED");
+	pass_time(10 * TTL);
+	assert_true(has(west, "/app/leased", "1^"));
+}
+
+/* ---- agents that take the lead to share a pause ---- */
+
+static unsigned terms;
+
+static void count_term(void *ctx, const char *line, size_t n)
+{
+	static const char text[] = "\"msg\":\"leading\"";
+
+	if (memmem(line, n, text, sizeof text - 1) != NULL) {
+		terms++;
+	}
+	trace_log(ctx, line, n);
+}
+
+static unsigned terms_within(uint64_t ms)
+{
+	terms = 0;
+	log_set_level(LOG_LEVEL_INFO);
+	log_set_sink(count_term, NULL);
+	pass_time(ms);
+	return terms;
+}
+
+/* The locks and the cards can still be written. */
+static void refuse_pieces(void)
+{
+	static const char name[] = "/log/s";
+	static char prefix[128];
+
+	for (size_t i = 0; i < west->n_keys; i++) {
+		struct slice key = west->keys[i]->key;
+		const uint8_t *at = memmem(key.p, key.n, name, sizeof name - 1);
+
+		if (at != NULL) {
+			(void)snprintf(prefix, sizeof prefix, "%.*s%s",
+				       (int)(at - key.p), (const char *)key.p,
+				       name);
+		}
+	}
+	refuse(west, FAKE_WRITES, prefix, KV_NO_SPACE);
+}
+
+static bool has_unshared_pause(struct machine *m)
+{
+	struct state_stamp stamp;
+	struct kv_err err = {0};
+
+	assert_int_equal(
+	    state_stamp_load(agent_on(m)->held, "app", &stamp, &err), KV_OK);
+	return stamp.unshared_pause;
+}
+
+/* The leader saves the stamp of the resume's segment only after the pause. */
+static void a_pause_is_unshared_until_its_own_segment(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	pass_time(TTL);
+	run(host_a, "ctl resume app", 0, "");
+	refuse_pieces();
+	run(host_a, "ctl pause app", 3, UNSHARED);
+	pass_time(TTL);
+	assert_true(has_unshared_pause(host_a));
+	repair(west);
+	AWAIT(!has_unshared_pause(host_a));
+}
+
+static void two_pauses_take_turns_ever_more_slowly(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	refuse_pieces();
+	run(host_a, "ctl pause app", 3, UNSHARED);
+	run(host_b, "ctl pause app", 3, UNSHARED);
+	assert_in_range(terms_within(30 * TTL), 1, 15);
+	assert_in_range(terms_within(30 * TTL), 0, 3);
+	repair(west);
+	stays_paused(host_a);
+}
+
+/* The base has many small pieces, and takes about two TTLs. */
+static void two_pauses_let_a_slow_base_finish(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_pair(HA APP);
+	backup = west->index;
+	put_many(east, "/app/k", 4000);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	run(host_b, "status", 0, "the route is paused");
+	kill_agent(host_a);
+	kill_agent(host_b);
+	fake_restore(west, backup, false);
+	west->kind.caps.max_value = 1000;
+	west->kind.latency = 200;
+	start_agent(host_a);
+	start_agent(host_b);
+	assert_in_range(terms_within(60 * TTL), 1, 12);
+	assert_int_equal(terms_within(200 * TTL), 0);
+	assert_int_equal(count_keys(west, "/head", "\"paused\":true"), 1);
+}
+
+/* host_b has another source, so it may not lead while host_a is alive. */
+static void pause_barred_standby(void)
+{
+	begin_mirror(HA APP);
+	machine_write_conf(host_b, HA "routes:\n- {name: app, "
+				      "source: 'fake://east:1/cfg', "
+				      "target: 'fake://west:1/app'}\n");
+	start_agent(host_b);
+	pass_time(2 * TTL);
+	run(host_b, "ctl pause app", 3, "is paused only at this agent");
+}
+
+static void a_barred_pause_leaves_the_leader_alone(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	pause_barred_standby();
+	assert_int_equal(terms_within(6 * TTL), 0);
+	cutover = start(host_a, "cutover app --quiet 60s");
+	pass_time(TTL);
+	run(host_b, "ctl resume app", 3, "same stores");
+	ends(cutover, 0, "");
+}
+
+static void let_barred_standby_lead(void)
+{
+	stop_agent(host_b);
+	machine_write_conf(host_b, HA APP);
+	start_agent(host_b);
+	pass_time(TTL);
+	kill_agent(host_a);
+}
+
+static void a_barred_pause_counts_when_the_bar_ends(void **state KV_UNUSED)
+{
+	pause_barred_standby();
+	let_barred_standby_lead();
+	stays_paused(host_b);
+}
+
+static void a_resume_ends_a_barred_pause(void **state KV_UNUSED)
+{
+	pause_barred_standby();
+	run(host_b, "ctl resume app", 3, "has no pause of its own");
+	let_barred_standby_lead();
+	stays_running();
+}
+
+static void a_barred_resume_spares_the_leader_s_pause(void **state KV_UNUSED)
+{
+	pause_barred_standby();
+	run(host_a, "ctl pause app --for 1h", 0, "PAUSED");
+	pass_time(TTL);
+	run(host_b, "ctl resume app", 3, "has no pause of its own");
+	let_barred_standby_lead();
+	stays_paused(host_b);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -295,6 +477,14 @@ int main(int argc, char **argv)
 	    STORY(leased_copies_survive_a_hand_over),
 	    STORY(leased_copies_survive_a_pause_at_a_standby),
 	    STORY(leased_copies_do_not_need_the_source),
+	    STORY(leased_copies_survive_a_pause_in_a_reconcile),
+	    STORY(a_pause_is_unshared_until_its_own_segment),
+	    STORY(two_pauses_take_turns_ever_more_slowly),
+	    STORY(two_pauses_let_a_slow_base_finish),
+	    STORY(a_barred_pause_leaves_the_leader_alone),
+	    STORY(a_barred_pause_counts_when_the_bar_ends),
+	    STORY(a_resume_ends_a_barred_pause),
+	    STORY(a_barred_resume_spares_the_leader_s_pause),
 	};
 
 	story_take_arguments(argc, argv);
