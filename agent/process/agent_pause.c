@@ -172,18 +172,31 @@ static void save_work(struct agent_job *job, struct state *st)
 	}
 }
 
+/* An agent that may not lead does not seize, so nothing else would make its
+ * lead look at the file again. */
+static void note_saved(const struct pause *p)
+{
+	struct agent_route *r = agent_find(p->agent, p->name);
+	struct kv_err bar = {0};
+
+	if (r == NULL) {
+		return;
+	}
+	r->orders = p->orders;
+	if (agent_lead(r) != NULL && agent_check_bar(r, &bar) != KV_OK) {
+		lead_prefetch(agent_lead(r));
+	}
+}
+
 static void save_done(struct agent_job *job)
 {
 	struct pause *p = kv_container_of(job, struct pause, job);
-	struct agent_route *r = agent_find(p->agent, p->name);
 
 	if (p->command->err.status != KV_OK) {
 		answer(p);
 		return;
 	}
-	if (r != NULL) {
-		r->orders = p->orders;
-	}
+	note_saved(p);
 	look(&p->timer);
 }
 
@@ -258,13 +271,10 @@ static void withdraw_work(struct agent_job *job, struct state *st)
 static void withdraw_done(struct agent_job *job)
 {
 	struct pause *p = kv_container_of(job, struct pause, job);
-	struct agent_route *r = agent_find(p->agent, p->name);
 	struct kv_err *err = &p->command->err;
 
 	if (err->status == KV_OK) {
-		if (r != NULL) {
-			r->orders = p->orders;
-		}
+		note_saved(p);
 		(void)kv_fail(err, p->bar.status,
 			      "this agent has no pause of its own left, but "
 			      "cannot resume route %s at the others: %.200s",

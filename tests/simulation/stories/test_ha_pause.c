@@ -453,6 +453,7 @@ static void a_barred_resume_spares_the_leader_s_pause(void **state KV_UNUSED)
 	pause_barred_standby();
 	run(host_a, "ctl pause app --for 1h", 0, "PAUSED");
 	pass_time(TTL);
+	run(host_b, "ctl pause app", 3, "is paused only at this agent");
 	run(host_b, "ctl resume app", 3, "has no pause of its own");
 	let_barred_standby_lead();
 	stays_paused(host_b);
