@@ -21,6 +21,8 @@ struct state_commit {
 	 */
 	const struct state_row *rows;
 	size_t n_rows;
+	/* With `ha`: notes at the target stand for all `rows` (records.h). */
+	bool rows_are_noted;
 	/* Rows of the reverse route, likewise: what the same writes mean for
 	 * it. */
 	int64_t reverse;

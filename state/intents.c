@@ -15,6 +15,7 @@
 /* An older kvmirror takes it for a put that may still arrive, and reads the key
  * again. */
 #define INTENT_REREAD 8U
+#define INTENT_DONE 16U
 
 bool state_intent_is_versioned(const struct state_intent *in)
 {
@@ -30,7 +31,8 @@ static uint32_t flags_of(const struct state_intent *in)
 	return (in->is_delete ? INTENT_DELETE : 0) |
 	       (state_intent_is_versioned(in) ? INTENT_VERSIONED : 0) |
 	       (in->leased ? INTENT_LEASED : 0) |
-	       (in->to_reread ? INTENT_REREAD : 0);
+	       (in->to_reread ? INTENT_REREAD : 0) |
+	       (in->is_done ? INTENT_DONE : 0);
 }
 
 static size_t packed_size(const struct state_intent *intents, size_t n)
@@ -199,6 +201,7 @@ static void load_one(struct loading *l, int64_t id, struct unpack *b)
 	it.versioned = (flags & INTENT_VERSIONED) != 0;
 	it.leased = (flags & INTENT_LEASED) != 0;
 	it.to_reread = (flags & INTENT_REREAD) != 0;
+	it.is_done = (flags & INTENT_DONE) != 0;
 	hash = unpack_bytes(b, sizeof it.hash.b);
 	it.key = unpack_bytes(b, unpack_u32(b));
 	if (b->bad) {

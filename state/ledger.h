@@ -104,6 +104,9 @@ struct state_intent {
 	 * state_shared). source_index is 0. `hash` is of the value that the
 	 * other route left at the target, or all zeros. */
 	bool to_reread;
+	/* At a standby: a note in the journal proves that the write was done.
+	 */
+	bool is_done;
 	/* For state_begin: NULL, or one of its `rows`. `versioned` is then
 	 * derived from that row, once it was read. */
 	const struct state_row *by_row;

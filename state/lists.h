@@ -46,6 +46,8 @@ struct state_held {
 };
 
 /* A key that was deleted at the target. */
+#define STATE_DELETE_REPORTED "reported by the source"
+
 struct state_deleted {
 	struct slice key;
 	uint64_t wall_ms; /* when */

@@ -251,7 +251,8 @@ static void each_difference(struct coder *c, void *element)
 
 /* ---- entries */
 
-void code_intents(struct coder *c, struct state_intent **intents, size_t *n)
+static void code_intents(struct coder *c, struct state_intent **intents,
+			 size_t *n)
 {
 	LIST(c, *intents, *n, each_intent);
 }
@@ -408,14 +409,49 @@ void code_entry(struct coder *c, struct record_entry *e)
 	}
 }
 
+/* ---- notes
+ *
+ * A note is a list of intents. If it is conclusive, its length ends with a
+ * redundant byte of zero bits, which an older kvmirror reads past. */
+
 struct slice state_note(const struct state_intent *intents, size_t n,
-			struct arena *arena)
+			bool is_conclusive, struct arena *arena)
 {
 	struct coder c = {0};
 	struct slice note;
 
-	LIST(&c, intents, n, each_intent);
+	(void)number(&c, n, 0);
+	if (is_conclusive) {
+		c.out.p[c.out.n - 1] |= 0x80;
+		(void)number(&c, 0, 0);
+	}
+	for (size_t i = 0; i < n; i++) {
+		struct state_intent intent = intents[i];
+
+		each_intent(&c, &intent);
+	}
 	note = slice_dup(arena, slice_of(c.out.p, c.out.n));
 	kv_free(c.out.p);
 	return note;
+}
+
+static bool has_padded_number(const struct unpack *in)
+{
+	size_t last = 0;
+
+	while (last < in->n && in->p[last] >= 0x80) {
+		last++;
+	}
+	return last > 0 && last < in->n && in->p[last] == 0;
+}
+
+void code_read_note(struct coder *c, struct state_intent **intents, size_t *n)
+{
+	bool is_conclusive = has_padded_number(&c->in);
+
+	*n = 0;
+	code_intents(c, intents, n);
+	for (size_t i = 0; i < *n; i++) {
+		(*intents)[i].is_done = is_conclusive;
+	}
 }

@@ -56,6 +56,8 @@ struct record_entry {
 
 /* For reading, the entry must be zeroed. */
 void code_entry(struct coder *c, struct record_entry *e);
-void code_intents(struct coder *c, struct state_intent **intents, size_t *n);
+/* Reads what state_note() has made. The intents of a conclusive note are done.
+ */
+void code_read_note(struct coder *c, struct state_intent **intents, size_t *n);
 
 #endif /* KV_STATE_RECORD_CODE_H */

@@ -33,12 +33,7 @@ static bool is_routine(const struct record_entry *e)
 	    c->n_conflicts + c->n_quarantine + c->n_foreign + c->n_hold > 0) {
 		return false;
 	}
-	for (size_t i = 0; i < c->n_rows; i++) {
-		if (c->rows[i].kind > STATE_ROW_GONE) {
-			return false; /* the two sides may differ */
-		}
-	}
-	return true;
+	return c->n_rows == 0 || c->rows_are_noted;
 }
 
 static void append(struct state *st, int64_t route, struct record_entry *e)

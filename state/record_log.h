@@ -11,6 +11,7 @@ struct state_recorder {
 	size_t committed;  /* the bytes of `log` that a rollback leaves */
 	struct list in_tx; /* in state.recorded */
 	bool has_news;	   /* `log` has more than routine */
+	bool took_intents; /* the last segment has open ones */
 	/* Checksums of what was taken last. */
 	uint64_t settings, news, routine, position;
 };

@@ -1,24 +1,21 @@
 /* record_replay.c: makes a route's rows from its records, see records.h. The
  * entries go through the same functions as the changes that they record. */
-#include <stdlib.h>
-
 #include "state/record_merge.h"
+#include "state/record_notes.h"
 
 struct player {
 	struct state *st;
 	const struct state_replay *in;
 	int64_t route;		       /* 0: the file has none yet */
 	struct state_stamp was, stamp; /* the file's, before and after */
+	struct coder settled;	       /* see notes_play() */
 	struct arena arena;
 	struct kv_err *err;
 };
 
 static int fail_unknown(struct player *p)
 {
-	return kv_fail(p->err, KV_BROKEN,
-		       "the journal of route %s has a record that is not "
-		       "understood",
-		       p->in->name);
+	return record_fail_unknown(p->in, p->err);
 }
 
 static int drop(struct player *p, enum sql_id rows)
@@ -136,80 +133,26 @@ static int play_segment(struct player *p, struct slice bytes, bool last)
 	return status == KV_OK && c.in.n > 0 ? fail_unknown(p) : status;
 }
 
-static int compare_intents(const void *x, const void *y)
-{
-	const struct state_intent *a = x;
-	const struct state_intent *b = y;
-
-	if (a->source_index != b->source_index) {
-		return a->source_index < b->source_index ? -1 : 1;
-	}
-	if (!slice_eq(a->key, b->key)) {
-		return slice_cmp(a->key, b->key);
-	}
-	if (a->versioned != b->versioned) {
-		return a->versioned ? 1 : -1;
-	}
-	return memcmp(a->hash.b, b->hash.b, sizeof a->hash.b);
-}
-
-/* What the file has before the notes are played. */
-struct before_notes {
-	struct arena arena;
-	struct state_intent *intents; /* sorted */
-	size_t n;
-	struct state_checkpoint cp;
-};
-
-static int play_note(struct player *p, struct slice bytes,
-		     struct before_notes *b)
-{
-	struct coder c = reader_of(p, bytes);
-	struct state_intent *intents = NULL;
-	size_t n = 0, n_new = 0;
-
-	arena_reset(&p->arena);
-	code_intents(&c, &intents, &n);
-	if (c.in.bad || c.in.n > 0) {
-		return fail_unknown(p);
-	}
-	for (size_t i = 0; i < n; i++) {
-		/* A source that is behind this index has been restored. */
-		b->cp.source_index =
-		    KV_MAX(b->cp.source_index, intents[i].source_index);
-		if (b->n == 0 ||
-		    bsearch(&intents[i], b->intents, b->n, sizeof *intents,
-			    compare_intents) == NULL) {
-			intents[n_new++] = intents[i];
-		}
-	}
-	return add_intents(p, intents, n_new);
-}
-
-/* A standby plays the same notes at each read, until a segment covers them. */
 static int play_notes(struct player *p)
 {
-	struct before_notes b = {0};
-	int64_t *ids;
 	int status;
 
 	if (p->route == 0) {
 		return fail_unknown(p);
 	}
-	status = state_checkpoint_load(p->st, p->route, &b.cp, p->err);
-	if (status == KV_OK) {
-		status = state_intents_load(p->st, p->route, &b.arena,
-					    &b.intents, &ids, &b.n, p->err);
-	}
-	if (status == KV_OK && b.n > 0) {
-		qsort(b.intents, b.n, sizeof *b.intents, compare_intents);
-	}
-	for (size_t i = 0; status == KV_OK && i < p->in->n_notes; i++) {
-		status = play_note(p, p->in->notes[i], &b);
-	}
-	arena_free(&b.arena);
-	return status == KV_OK ? checkpoint_save(p->st, p->route, &b.cp, p->err)
-			       : status;
+	status = notes_play(p->st, p->route, p->in, &p->settled, p->err);
+	p->stamp.exact = p->stamp.exact && p->settled.out.n == 0;
+	return status;
+}
+
+/* The journal lacks these rows until a recorder takes them. */
+static void keep_settled(struct player *p)
+{
+	struct memory *m = memory_of(p->st, p->route);
+
+	kv_free(m->settled);
+	m->settled = p->settled.out.p;
+	m->n_settled = p->settled.out.n;
 }
 
 /* A new lease makes the file's checkpoint incomplete until its keys are written
@@ -270,7 +213,9 @@ int state_replay(struct state *st, const struct state_replay *r,
 	arena_free(&p.arena);
 	arena_free(&arena);
 	if (status != KV_OK || ended != KV_OK) {
+		kv_free(p.settled.out.p);
 		return status != KV_OK ? status : ended;
 	}
+	keep_settled(&p);
 	return routes_sweep(st, err);
 }

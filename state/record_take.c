@@ -239,6 +239,17 @@ static int give_first_serial(struct state *st, const char *name,
 	return state_orders_save(st, name, &o, err);
 }
 
+/* The log begins with what the replay has added to the journal's rows. */
+static void log_settled(struct state *st, struct state_recorder *r)
+{
+	struct memory *m = memory_of(st, r->route);
+
+	r->log.out.p = m->settled;
+	r->log.out.n = r->log.cap = r->committed = m->n_settled;
+	m->settled = NULL;
+	m->n_settled = 0;
+}
+
 int state_record(struct state *st, const char *name, bool continues,
 		 struct state_recorder **out, struct kv_err *err)
 {
@@ -255,6 +266,7 @@ int state_record(struct state *st, const char *name, bool continues,
 	st->n_recorders++;
 	if (status == KV_OK && continues && now.route != 0) {
 		attach(st, r, &now);
+		log_settled(st, r);
 	}
 	arena_free(&arena);
 	*out = r;
@@ -297,6 +309,14 @@ static bool is_worth_taking(const struct state_recorder *r,
 	return s->changed;
 }
 
+/* The last segment may cover the notes of its open intents. Only another one
+ * can tell their results. */
+static bool ends_taken_intents(const struct state_recorder *r,
+			       const struct record_head *h)
+{
+	return r->took_intents && h->n_intents == 0;
+}
+
 static int take(struct state *st, struct state_recorder *r,
 		enum state_take what, uint64_t wall_ms, struct now *now,
 		struct state_segment *out, struct kv_err *err)
@@ -316,7 +336,8 @@ static int take(struct state *st, struct state_recorder *r,
 	has_routine = r->log.out.n > 0 || routine != r->routine;
 	out->news = out->base || r->has_news || news != r->news;
 	out->changed = out->news || has_routine || position != r->position;
-	if (!is_worth_taking(r, what, out, has_routine)) {
+	if (!is_worth_taking(r, what, out, has_routine) &&
+	    !ends_taken_intents(r, h)) {
 		return KV_OK;
 	}
 	h->wall_ms = wall_ms;
@@ -330,6 +351,7 @@ static int take(struct state *st, struct state_recorder *r,
 	r->log = (struct coder){0};
 	r->committed = 0;
 	r->has_news = false;
+	r->took_intents = h->n_intents > 0;
 	r->news = news;
 	r->routine = routine;
 	r->position = position;

@@ -59,9 +59,8 @@ void state_record_stop(struct state *st, struct state_recorder *r);
 
 /* What must have changed for a segment to be taken. It then has all changes.
  *
- * Routine is what copying a key changes: its row, its intent and the counters.
- * The note of that write can stand in for it. News is everything else but the
- * route's position. */
+ * Routine is what a write with a conclusive note changes: rows, intents and
+ * counters. News is everything else but the route's position. */
 enum state_take {
 	STATE_TAKE_NEWS, /* or so much routine that it fills a piece */
 	STATE_TAKE_ROUTINE,
@@ -88,9 +87,18 @@ int state_record_take(struct state *st, struct state_recorder *r,
 		      struct state_segment *out,
 		      struct kv_err *err) KV_MUSTCHECK;
 
-/* The intents of one write as bytes in the arena. Any thread may call it. */
+/* The intents of one write as bytes in the arena. Any thread may call it.
+ *
+ * A note `is_conclusive` if its existence proves that all its operations were
+ * done, and if it tells their rows: agent/write/note.c. */
 struct slice state_note(const struct state_intent *intents, size_t n,
-			struct arena *arena);
+			bool is_conclusive, struct arena *arena);
+
+/* A note as the target has it. */
+struct state_found_note {
+	struct slice bytes;
+	uint64_t version_a, version_b; /* of its own key */
+};
 
 /* ---- replaying */
 
@@ -101,8 +109,11 @@ struct state_replay {
 	const struct slice *segments;
 	size_t n_segments;
 	/* They become open intents, unless the file has these already. */
-	const struct slice *notes;
+	const struct state_found_note *notes;
 	size_t n_notes;
+	/* For a take-over: conclusive notes become rows instead. The file is
+	 * then not exact, and a recorder that continues has these rows. */
+	bool settles;
 	/* The file's lease stays if the journal names none, and the file's
 	 * checkpoint is complete. */
 	bool keeps_lease;

@@ -256,6 +256,10 @@ struct memory {
 	struct newest newest;
 	struct walk walk;
 	struct state_recorder *recorder; /* or NULL; is never forgotten */
+	/* Likewise: what the last replay has settled, as entries of a segment.
+	 */
+	uint8_t *settled; /* from kv_malloc */
+	size_t n_settled;
 };
 
 struct memory *memory_of(struct state *st, int64_t route);

@@ -2,8 +2,8 @@
  * agent can take over. README.md in this folder describes the records.
  *
  * The copy may be behind the state file, which is safe: each write of
- * the route carries a note of what it does, and the next leader treats the
- * notes that the copy does not cover as open intents.
+ * the route carries a note of what it does, and the next leader replays the
+ * notes that the copy does not cover.
  *
  * The functions that take a journal accept NULL, for a route without `ha`.
  */
@@ -68,9 +68,9 @@ void journal_leave(struct journal_wait *w);
 /* ... and that a note needs in addition to those of its operations. */
 #define JOURNAL_NOTE_FIXED 512
 
-/* Adds the note to a write that is about to be sent. Its bytes are in the
- * arena. */
-void journal_note(struct journal *j, const struct state_intent *intents,
-		  size_t n, struct arena *arena, struct store_write *w);
+/* Adds the note to a write that is about to be sent. `note` is from
+ * state_note(). The write's bytes are in the arena. */
+void journal_note(struct journal *j, struct slice note, struct arena *arena,
+		  struct store_write *w);
 
 #endif /* KV_JOURNAL_H */

@@ -11,13 +11,20 @@ struct blobs {
 	size_t n, cap;
 };
 
+/* Likewise. */
+struct notes {
+	struct state_found_note *items;
+	size_t n, cap;
+};
+
 /* The records that were read so far. */
 struct chain {
 	bool tails;	/* they begin at the file's stamp, not at the start */
 	bool anchored;	/* the segments continue a base, or the stamp */
 	bool forks;	/* a piece skips the position of the file's stamp */
 	uint64_t index; /* of the target, at the last record */
-	struct blobs segments, notes;
+	struct blobs segments;
+	struct notes notes;
 	/* The segment whose last piece has not come yet. */
 	struct piece first;
 	struct state_position part_end;
@@ -65,10 +72,27 @@ static void blobs_clear(struct blobs *b)
 	*b = (struct blobs){0};
 }
 
+static void notes_add(struct notes *l, struct slice bytes,
+		      struct store_version version)
+{
+	mem_grow((void **)&l->items, &l->cap, l->n + 1, sizeof *l->items);
+	l->items[l->n++] = (struct state_found_note){
+	    slice_of(kv_memdup(bytes.p, bytes.n), bytes.n), version.a,
+	    version.b};
+}
+
+static void notes_free(struct notes *l)
+{
+	for (size_t i = 0; i < l->n; i++) {
+		kv_free((void *)(uintptr_t)l->items[i].bytes.p);
+	}
+	kv_free(l->items);
+}
+
 static void chain_clear(struct chain *c)
 {
 	blobs_clear(&c->segments);
-	blobs_clear(&c->notes);
+	notes_free(&c->notes);
 	kv_free(c->part);
 	*c = (struct chain){0};
 }
@@ -87,6 +111,7 @@ static void replay_work(void *ctx)
 	    .n_segments = c->segments.n,
 	    .notes = c->notes.items,
 	    .n_notes = c->notes.n,
+	    .settles = r->takes_over && !f->has_gap,
 	    /* Another leader has moved the keys to a lease of its own. */
 	    .keeps_lease = f->stamp.at.term == f->mark.end.term,
 	    .has_gap = f->has_gap,
@@ -209,7 +234,7 @@ static enum record_verdict add_record(struct reader_work *w,
 	}
 	verdict = note_parse(pair, &note);
 	if (verdict == RECORD_INTACT) {
-		blobs_add(&w->chain.notes, kv_memdup(note.p, note.n), note.n);
+		notes_add(&w->chain.notes, note, pair->version);
 		w->chain.index = KV_MAX(w->chain.index, pair->index);
 	}
 	return verdict;

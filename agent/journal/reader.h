@@ -2,9 +2,9 @@
  *
  *   the file's stamp --> the records after it, or all of them --> state_replay
  *
- * The notes that no segment covers become open intents. The file is left alone
- * if it is newer than the journal: there is no journal yet, or the target was
- * wiped or restored.
+ * The notes that no segment covers become open intents, or at a take-over rows,
+ * if they are conclusive. The file is left alone if it is newer than the
+ * journal: there is no journal yet, or the target was wiped or restored.
  * Otherwise it keeps what it knows beyond the journal, and its stamp says so.
  */
 #ifndef KV_READER_H

@@ -638,14 +638,13 @@ void journal_leave(struct journal_wait *w)
 	list_init(&w->link);
 }
 
-void journal_note(struct journal *j, const struct state_intent *intents,
-		  size_t n, struct arena *arena, struct store_write *w)
+void journal_note(struct journal *j, struct slice note, struct arena *arena,
+		  struct store_write *w)
 {
 	struct state_position at = {j->term, j->notes++};
 
 	j->unswept++;
 	journal_pace_write(j);
 	w->note_key = record_key(j->place->dir, KIND_NOTE, at, arena);
-	w->note_value =
-	    note_value(state_note(intents, n, arena), w->note_key, arena);
+	w->note_value = note_value(note, w->note_key, arena);
 }

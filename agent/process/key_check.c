@@ -51,6 +51,61 @@ static bool is_absent(const struct conf_route *conf,
 	return source == NULL || filter_skips(conf, source->leased);
 }
 
+/* Is this change of the key, or a later one, the source's last? */
+static bool is_last_change(const struct key_check *k, uint64_t index,
+			   const struct kv_hash *hash,
+			   const struct store_pair *source)
+{
+	struct kv_hash now;
+
+	if (!store_capabilities(k->env->source)->local_indexes) {
+		return index >= source->index;
+	}
+	now = content_hash(content_of_pair(source));
+	return kv_hash_eq(hash, &now);
+}
+
+/* A target that still has the row's version has lost the write since. */
+static bool is_undone(const struct state_row *row,
+		      const struct store_pair *target)
+{
+	struct store_version before = {row->version_a, row->version_b};
+
+	return target != NULL && store_version_eq(target->version, before);
+}
+
+/* Does the journal show that the leader has dealt with the key as it is at the
+ * source? `source` NULL: it is absent. */
+static bool is_dealt_with(const struct key_check *k,
+			  const struct key_check_key *key,
+			  const struct store_pair *source,
+			  const struct store_pair *target)
+{
+	const struct state_intent *in = key->newest;
+	const struct state_row *row = &key->row;
+
+	if (in != NULL && (!in->is_done || is_undone(row, target))) {
+		return false;
+	}
+	if (in != NULL && source == NULL) {
+		return in->is_delete;
+	}
+	if (in != NULL) {
+		return !in->is_delete &&
+		       is_last_change(k, in->source_index, &in->hash, source);
+	}
+	if (row->kind == STATE_ROW_YIELDED &&
+	    k->env->conf->conflict == CONF_TARGET_WINS) {
+		return true; /* whatever the source does */
+	}
+	if (source == NULL) {
+		return row->kind == STATE_ROW_GONE;
+	}
+	return (row->kind == STATE_ROW_OWNED ||
+		row->kind == STATE_ROW_YIELDED) &&
+	       is_last_change(k, row->source_index, &row->hash, source);
+}
+
 static bool is_key_copied(const struct key_check *k,
 			  const struct key_check_key *key)
 {
@@ -60,7 +115,11 @@ static bool is_key_copied(const struct key_check *k,
 
 	if (is_absent(conf, source)) {
 		return target == NULL || target->directory ||
-		       conf->delete_policy == CONF_DELETE_NEVER;
+		       conf->delete_policy == CONF_DELETE_NEVER ||
+		       is_dealt_with(k, key, NULL, target);
+	}
+	if (is_dealt_with(k, key, source, target)) {
+		return true;
 	}
 	return target != NULL &&
 	       content_eq(content_of_pair(source), content_of_pair(target));
@@ -159,12 +218,63 @@ static void drop_duplicates(struct key_check *k)
 	k->n = n;
 }
 
+static bool is_newer(const struct state_intent *a, const struct state_intent *b)
+{
+	if (b == NULL || a->source_index > b->source_index) {
+		return true;
+	}
+	return a->source_index == b->source_index && a->is_done;
+}
+
+/* Runs on the worker. */
+static void ledger_work(void *ctx)
+{
+	struct key_check *k = ctx;
+	const struct route_env *env = k->env;
+	struct state_intent *intents = NULL;
+	int64_t *ids;
+	size_t n = 0;
+
+	k->err.status = state_intents_load(env->state, env->route, &k->arena,
+					   &intents, &ids, &n, &k->err);
+	for (size_t i = 0; i < n; i++) {
+		struct key_check_key wanted = {.target = intents[i].key};
+		struct key_check_key *key =
+		    bsearch(&wanted, k->keys, k->n, sizeof *key, by_target);
+
+		if (key != NULL && is_newer(&intents[i], key->newest)) {
+			key->newest = &intents[i];
+		}
+	}
+	for (size_t i = 0; i < k->n && k->err.status == KV_OK; i++) {
+		k->err.status =
+		    state_ledger_get(env->state, env->route, &k->keys[i].target,
+				     1, &k->keys[i].row, &k->err);
+	}
+}
+
+static void ledger_done(void *ctx)
+{
+	struct key_check *k = ctx;
+
+	if (k->scope->canceled || k->err.status != KV_OK) {
+		finish(k, false);
+	} else {
+		read_next_keys(k);
+	}
+}
+
 void key_check_start(struct key_check *k)
 {
 	PRE(!scope_is_pending(&k->work) && k->to == 0);
 	kv_err_clear(&k->err);
 	drop_duplicates(k);
-	read_next_keys(k);
+	if (k->n == 0) {
+		finish(k, true);
+		return;
+	}
+	scope_submit(k->scope, &k->job, k->env->worker, ledger_work,
+		     ledger_done, k);
 }
 
 /* ---- finding the changed keys ---- */

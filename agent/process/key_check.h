@@ -1,7 +1,11 @@
-/* key_check.h: does the target have what the source has now, for some keys?
+/* key_check.h: has the leader dealt with what the source has now, for some
+ * keys?
  *
- *   key_check_add ... --> key_check_start --> source, target, source ... -->
- * done key_check_changed: lists both stores and the ledger for the keys ---^
+ *   key_check_add ... --> start --> ledger --> source, target ... --> done
+ *   key_check_changed: lists both stores and the ledger, and starts
+ *
+ * It has if both stores are equal, or if the ledger or a note says so. The
+ * target may keep its own value, or somebody may have changed the copy since.
  *
  * A standby asks this about the keys that have changed since the leader's last
  * segment. */
@@ -29,11 +33,14 @@ struct key_check {
 	struct arena arena;
 	struct key_check_key {
 		struct slice source, target;
+		struct state_row row;
+		const struct state_intent *newest; /* open; or NULL */
 	} * keys;
 	size_t n, cap;
 	size_t from, to; /* the keys that are being read */
 	struct named source, target;
 	struct scope_work work;
+	struct scope_job job;
 	struct merge *merge;
 	uint64_t since;
 };

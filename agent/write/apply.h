@@ -167,6 +167,7 @@ struct apply {
 	struct budget *budget; /* for which `turn` waits */
 	size_t bytes;	       /* of the write */
 	struct store_write write;
+	bool note_is_conclusive; /* of that write, see note.h */
 	struct store_op *ops;
 	size_t *op_items; /* ops[i] is for items[op_items[i]] */
 	uint32_t limit; /* operations in a write; halved when the target finds a

@@ -146,6 +146,7 @@ void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 	note_unnamed(a, it);
 	if (it->has_row) {
 		g->rows[c->n_rows++] = saved_row(a, it);
+		c->rows_are_noted = c->rows_are_noted && it->is_noted;
 	}
 	if (it->has_row && c->reverse != 0 &&
 	    reverse_row(env, it, &g->reverse_rows[c->n_reverse_rows])) {

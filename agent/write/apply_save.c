@@ -221,6 +221,7 @@ static void save_open(struct apply *a, struct gather *g)
 	c->deleted = g->deleted = arena_alloc(arena, n * sizeof *g->deleted);
 	c->close_intents = g->intents =
 	    arena_alloc(arena, n_ids * sizeof *g->intents);
+	c->rows_are_noted = true; /* until one is gathered that is not */
 	c->route = a->env->route;
 	c->reverse = reverse_route(a->env);
 	c->reread_id = &s->reread_id;

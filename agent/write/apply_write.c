@@ -9,6 +9,7 @@
  */
 #include "agent/write/apply_int.h"
 #include "agent/write/history.h"
+#include "agent/write/note.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -80,6 +81,7 @@ static void op_done(struct apply *a, struct batch_item *it,
 					     .hash = it->hash,
 					     .leased = it->content.leased});
 	}
+	it->is_noted = a->note_is_conclusive && note_tells_version(op);
 	batch_item_done(it);
 }
 
@@ -472,20 +474,6 @@ static int check_place(struct route_env *env, struct kv_err *err)
 	return KV_OK;
 }
 
-/* With `ha`, the write tells the next leader what it does. */
-static void add_note(struct apply *a)
-{
-	size_t n = a->write.n_ops;
-	struct state_intent *intents =
-	    arena_alloc(&a->scratch, n * sizeof *intents);
-
-	for (size_t i = 0; i < n; i++) {
-		intents[i] =
-		    batch_item_intent(&a->batch->items[a->op_items[i]]);
-	}
-	journal_note(a->env->journal, intents, n, &a->scratch, &a->write);
-}
-
 /* Sends the write, which both budgets have let pass. */
 static void write_send(struct apply *a)
 {
@@ -503,7 +491,7 @@ static void write_send(struct apply *a)
 		return;
 	}
 	if (a->env->journal != NULL) {
-		add_note(a);
+		note_add(a);
 	}
 	a->target_was = a->env->pos.cp.target_index;
 	a->write.epoch = a->env->history.target_epoch;

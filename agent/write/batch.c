@@ -167,6 +167,7 @@ void batch_item_set_row(struct batch_item *it, enum state_row_kind kind,
 			const struct reconcile_side *target)
 {
 	it->has_row = true;
+	it->is_noted = false;
 	it->row = (struct state_row){
 	    .key = it->key, .kind = kind, .source_index = source_index};
 	if (target != NULL) {

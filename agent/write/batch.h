@@ -116,7 +116,8 @@ struct batch_item {
 	struct tries tries;
 
 	/* ---- results */
-	bool wrote; /* the target answered that the put or delete is done */
+	bool wrote;    /* the target answered that the put or delete is done */
+	bool is_noted; /* the note of that write stands for `row`: note.h */
 	/* What READ last saw of the source; index 0: never read. */
 	uint64_t read_index;
 	bool read_absent;

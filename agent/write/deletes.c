@@ -7,7 +7,7 @@ const char *delete_why_text(enum delete_why why)
 {
 	static const char *const texts[] = {
 	    [DELETE_NOT] = "not deleted at the source",
-	    [DELETE_REPORTED] = "reported by the source",
+	    [DELETE_REPORTED] = STATE_DELETE_REPORTED,
 	    [DELETE_SKIPPED] = "leased at the source, and leases: skip",
 	    [DELETE_GIVEN] = "given up by the route that owned it",
 	    [DELETE_ABSENT] = "absent at the source",

@@ -334,7 +334,8 @@ static void add_note(struct agent *x)
 	struct store_write w = {0};
 	struct arena arena = {0};
 
-	journal_note(lead_journal(x->lead), &intent, 1, &arena, &w);
+	journal_note(lead_journal(x->lead),
+		     state_note(&intent, 1, false, &arena), &arena, &w);
 	fake_begin(&world->target);
 	fake_put(&world->target, w.note_key, w.note_value, FAKE_AGENT);
 	fake_end(&world->target);

@@ -287,6 +287,69 @@ static void a_moved_position_is_no_news(void **state)
 	world_tear_down(&w);
 }
 
+static bool is_news(struct state_commit c)
+{
+	struct state_recorder *r;
+	struct world w;
+	bool is_taken;
+
+	world_begin(&w);
+	c.route = w.route;
+	/* The second commit leaves the sizes of the lists as they are. */
+	OK(&w, state_commit(w.st, &c, &w.err));
+	OK(&w, state_record(w.st, "main", false, &r, &w.err));
+	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
+	OK(&w, state_commit(w.st, &c, &w.err));
+	is_taken = take(&w, r, STATE_TAKE_NEWS).n > 0;
+	state_record_stop(w.st, r);
+	world_tear_down(&w);
+	return is_taken;
+}
+
+static void what_no_note_tells_is_news(void **state KV_UNUSED)
+{
+	struct state_row row = world_row("/a", STATE_ROW_OWNED, 1);
+	struct state_conflict conflict = {.key = row.key, .decision = "won"};
+	struct state_quarantined refused = {.key = row.key, .reason = "why"};
+	struct state_held held = {.key = row.key};
+	const struct state_commit news[] = {
+	    {.rows = &row, .n_rows = 1},
+	    {.conflicts = &conflict, .n_conflicts = 1},
+	    {.quarantine = &refused, .n_quarantine = 1},
+	    {.foreign = &row.key, .n_foreign = 1},
+	    {.hold = &held, .n_hold = 1},
+	    {.clear_foreign = true}};
+
+	for (size_t i = 0; i < KV_COUNT(news); i++) {
+		assert_true(is_news(news[i]));
+	}
+	assert_false(is_news((struct state_commit){
+	    .rows = &row, .n_rows = 1, .rows_are_noted = true}));
+}
+
+/* Its note is covered, so nothing else tells that the write was done. */
+static void the_end_of_a_taken_intent_is_taken(void **state KV_UNUSED)
+{
+	struct state_intent intent = {.key = slice_str("/a")};
+	int64_t id;
+	struct state_commit c = {.close_intents = &id, .n_close_intents = 1};
+	struct state_recorder *r;
+	struct world w;
+
+	world_begin(&w);
+	c.route = w.route;
+	OK(&w, state_record(w.st, "main", false, &r, &w.err));
+	OK(&w, state_begin(w.st, w.route, NULL, 0, NULL, &intent, 1, 1, &id,
+			   &w.err));
+	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
+	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).n, 0);
+	OK(&w, state_commit(w.st, &c, &w.err));
+	assert_true(take(&w, r, STATE_TAKE_NEWS).n > 0);
+	assert_int_equal(take(&w, r, STATE_TAKE_NEWS).n, 0);
+	state_record_stop(w.st, r);
+	world_tear_down(&w);
+}
+
 /* Replays a complete checkpoint into the leader's own file, and returns the
  * lease that it has afterwards. `newer` is saved after the last segment. */
 static struct state_lease lease_after_replay(const struct state_lease *newer)
@@ -458,12 +521,14 @@ static void version_1_stays_readable(void **state)
 	    "\007\004HELD\036\0\004many\0\0\037\0";
 	static const char note[] = "\x01\x00\x02/n\x09\x00\x01\x00\x00\x00";
 	struct slice segment = slice_of(base, sizeof base - 1);
-	struct slice notes = slice_of(note, sizeof note - 1);
+	struct state_found_note notes = {.bytes =
+					     slice_of(note, sizeof note - 1)};
 	struct state_replay r = {.name = "main",
 				 .segments = &segment,
 				 .n_segments = 1,
 				 .notes = &notes,
-				 .n_notes = 1};
+				 .n_notes = 1,
+				 .settles = true};
 	struct world w;
 	char *rows;
 
@@ -497,6 +562,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_replay_makes_the_same_rows),
 	    cmocka_unit_test(a_moved_position_is_no_news),
+	    cmocka_unit_test(what_no_note_tells_is_news),
+	    cmocka_unit_test(the_end_of_a_taken_intent_is_taken),
 	    cmocka_unit_test(the_journal_s_lease_replaces_a_newer_one),
 	    cmocka_unit_test(an_older_version_ends_only_a_pause_that_it_had),
 	    cmocka_unit_test(damaged_bytes_change_nothing_or_are_understood),

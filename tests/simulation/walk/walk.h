@@ -9,7 +9,7 @@
  *   walk_status.c   what `status` shows, and whether that is true
  *   walk_leaders.c  which agent leads
  *   walk_runbook.c  the way back to a mirror that follows
- *   walk_drills.c   pauses during faults, and agents without a ledger
+ *   walk_drills.c   pauses during faults, agents without a ledger, reused keys
  *   walk_apps.c     the applications, and what became of their values
  *   walk_faults.c   what goes wrong
  *   walk_marks.c    the marks and records that exist
@@ -72,6 +72,7 @@
 	X(pauses)             \
 	X(pause_drills)       \
 	X(ledger_drills)      \
+	X(reuse_drills)       \
 	X(releases)           \
 	X(reloads)            \
 	X(outcomes_unknown)   \

@@ -1,6 +1,9 @@
 /* walk_drills.c: check 6. With `ha`, a walk may end with a drill on a mirror
- * that follows: the operator pauses it during a fault, or an agent without a
- * state file wins the election. */
+ * that follows: the operator pauses it during a fault, an agent without a state
+ * file wins the election, or the leader dies after a client has reused a key.
+ */
+#include <stdio.h>
+
 #include "walk.h"
 
 #define SETTLE_MS 90000
@@ -158,6 +161,65 @@ static void drill_empty_agent(const struct drill *d)
 	w->counts->ledger_drills++;
 }
 
+/* NULL deletes the key. */
+static void set_key(struct fake_world *world, const char *key,
+		    const char *value, enum fake_writer who)
+{
+	trace("%s: %s is %s", world->name, key, value ? value : "deleted");
+	fake_begin(world);
+	if (value == NULL) {
+		fake_delete(world, slice_str(key), who);
+	} else {
+		fake_put(world, slice_str(key), slice_str(value), who);
+	}
+	fake_end(world);
+}
+
+static bool has_key(struct fake_world *world, const char *key)
+{
+	const struct fake_key *k = fake_find(world, slice_str(key));
+
+	return k != NULL && fake_now(k)->present;
+}
+
+static bool deletes_all(const struct node *n)
+{
+	static const char setting[] = "delete: all";
+	struct slice conf = n->machine->conf;
+
+	return memmem(conf.p, conf.n, setting, sizeof setting - 1) != NULL;
+}
+
+/* The first changes use up the segments that the route has paid for, so that
+ * the delete has only its note. */
+static void drill_reused_key(const struct drill *d)
+{
+	struct walk *w = d->w;
+	struct fake_world *primary = &w->site.worlds[d->tree->primary];
+	char key[WALK_WORD];
+
+	(void)snprintf(key, sizeof key, "/%s/reused", d->tree->name);
+	for (unsigned i = 0; i < 10; i++) {
+		set_key(primary, key, i % 2 == 0 ? "even" : "odd", FAKE_OWNER);
+		walk_wait(w, 2000);
+	}
+	set_key(primary, key, NULL, FAKE_OWNER);
+	walk_wait(w, SETTLE_MS);
+	if (has_key(mirror_of(d), key)) {
+		return; /* the fuse holds the delete */
+	}
+	set_key(mirror_of(d), key, "odd", FAKE_FOREIGN);
+	node_kill(d->first);
+	node_kill(d->second);
+	node_start(walk_one_in(w, 2) ? d->first : d->second, 0);
+	walk_wait(w, 2 * (uint64_t)SETTLE_MS);
+	if (!has_key(mirror_of(d), key)) {
+		walk_fail(w, 6, "a take-over has deleted the foreign key %s",
+			  key);
+	}
+	w->counts->reuse_drills++;
+}
+
 /* Does the node's agent show a route that follows, and that it could lead? */
 static bool is_ready(struct drill *d, struct node *n)
 {
@@ -196,6 +258,9 @@ void drills_run(struct walk *w)
 	}
 	if (walk_one_in(w, 3)) {
 		drill_empty_agent(&d);
+	} else if (!deletes_all(d.first) && !deletes_all(d.second) &&
+		   walk_one_in(w, 3)) {
+		drill_reused_key(&d);
 	} else {
 		drill_pause(&d);
 	}
