@@ -458,6 +458,7 @@ void apps_end_sessions(struct walk *w, const struct tree *t);
 bool is_session_key(struct slice key);
 /* A client that was overlooked writes at a mirror. */
 void apps_stray(struct walk *w);
+void apps_put_stray(struct walk *w, struct tree *t, size_t key);
 /* A client writes a value to both stores, and then another to the mirror. */
 void apps_straddle(struct walk *w, struct tree *t);
 

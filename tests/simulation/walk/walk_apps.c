@@ -315,6 +315,11 @@ static void write_equal_stray(struct walk *w, struct tree *t, size_t key)
 	write_stray(w, t, key, value_number(tree_rev(w, t, key, t->primary)));
 }
 
+void apps_put_stray(struct walk *w, struct tree *t, size_t key)
+{
+	write_stray(w, t, key, new_value(w, t, key));
+}
+
 void apps_stray(struct walk *w)
 {
 	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
@@ -328,7 +333,7 @@ void apps_stray(struct walk *w)
 	} else if (walk_one_in(w, 4)) {
 		write_stray(w, t, key, 0);
 	} else {
-		write_stray(w, t, key, new_value(w, t, key));
+		apps_put_stray(w, t, key);
 	}
 }
 

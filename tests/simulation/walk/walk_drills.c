@@ -2,8 +2,6 @@
  * that follows: the operator pauses it during a fault, an agent without a state
  * file wins the election, or the leader dies after a client has reused a key.
  */
-#include <stdio.h>
-
 #include "walk.h"
 
 #define SETTLE_MS 90000
@@ -161,33 +159,9 @@ static void drill_empty_agent(const struct drill *d)
 	w->counts->ledger_drills++;
 }
 
-/* NULL deletes the key. */
-static void set_key(struct fake_world *world, const char *key,
-		    const char *value, enum fake_writer who)
-{
-	trace("%s: %s is %s", world->name, key, value ? value : "deleted");
-	fake_begin(world);
-	if (value == NULL) {
-		fake_delete(world, slice_str(key), who);
-	} else {
-		fake_put(world, slice_str(key), slice_str(value), who);
-	}
-	fake_end(world);
-}
-
-static bool has_key(struct fake_world *world, const char *key)
-{
-	const struct fake_key *k = fake_find(world, slice_str(key));
-
-	return k != NULL && fake_now(k)->present;
-}
-
 static bool deletes_all(const struct node *n)
 {
-	static const char setting[] = "delete: all";
-	struct slice conf = n->machine->conf;
-
-	return memmem(conf.p, conf.n, setting, sizeof setting - 1) != NULL;
+	return strstr(n->setup.settings, "delete: all") != NULL;
 }
 
 /* The first changes use up the segments that the route has paid for, so that
@@ -195,27 +169,24 @@ static bool deletes_all(const struct node *n)
 static void drill_reused_key(const struct drill *d)
 {
 	struct walk *w = d->w;
-	struct fake_world *primary = &w->site.worlds[d->tree->primary];
-	char key[WALK_WORD];
+	size_t theirs;
 
-	(void)snprintf(key, sizeof key, "/%s/reused", d->tree->name);
 	for (unsigned i = 0; i < 10; i++) {
-		set_key(primary, key, i % 2 == 0 ? "even" : "odd", FAKE_OWNER);
+		apps_write(w, d->tree, 0, i == 9);
 		walk_wait(w, 2000);
 	}
-	set_key(primary, key, NULL, FAKE_OWNER);
 	walk_wait(w, SETTLE_MS);
-	if (has_key(mirror_of(d), key)) {
+	if (copy_of_first_key(d) != 0) {
 		return; /* the fuse holds the delete */
 	}
-	set_key(mirror_of(d), key, "odd", FAKE_FOREIGN);
+	apps_put_stray(w, d->tree, 0);
+	theirs = copy_of_first_key(d);
 	node_kill(d->first);
 	node_kill(d->second);
 	node_start(walk_one_in(w, 2) ? d->first : d->second, 0);
 	walk_wait(w, 2 * (uint64_t)SETTLE_MS);
-	if (!has_key(mirror_of(d), key)) {
-		walk_fail(w, 6, "a take-over has deleted the foreign key %s",
-			  key);
+	if (copy_of_first_key(d) != theirs) {
+		walk_fail(w, 6, "a take-over has deleted a foreign key");
 	}
 	w->counts->reuse_drills++;
 }
