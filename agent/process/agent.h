@@ -279,6 +279,10 @@ static inline bool agent_leads(const struct agent_route *r)
 /* Lists up to `cap` agents whose configuration of such a route differs. */
 size_t agent_differences(const struct agent_route *r, struct seat_peer *out,
 			 size_t cap);
+/* KV_KEY_MODIFIED: this standby is unfit for a route that works at its leader.
+ */
+int agent_check_fit(const struct agent_route *r,
+		    struct kv_err *err) KV_MUSTCHECK;
 /* Takes the lead of such a route from its holder. KV_OK: the route has loaded
  * its state, and with `follows` has had the time to catch up. KV_CANNOT_LOCK:
  * not yet, as err says; call again soon. KV_KEY_MODIFIED: refused, as a cutover

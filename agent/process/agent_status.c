@@ -142,6 +142,9 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 			    route_health(out, sched_wall(r->agent->p.sched));
 		}
 	}
+	if (own.level == HEALTH_FINE) {
+		own = agent_starting_health(r, out->phase);
+	}
 	if (own.level > out->health.level) {
 		out->health = own;
 	}

@@ -52,9 +52,9 @@ static void look_at_leader(const struct agent_route *r,
 
 	agent_status(r, &st);
 	is_unfit = facts->fails_checks || has_trouble(&st);
-	facts->state = is_unfit && !st.paused ? CARD_LEADS_UNFIT : CARD_LEADS;
+	facts->state = is_unfit ? CARD_LEADS_UNFIT : CARD_LEADS;
 	facts->is_steady = !is_unfit && is_steady(&st);
-	facts->is_switching = agent_is_switching(r);
+	facts->must_stay = agent_is_switching(r) || (is_unfit && st.paused);
 }
 
 static struct lead *lead_hook(void *route)

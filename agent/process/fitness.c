@@ -127,6 +127,24 @@ const struct store *fitness_source_alias(const struct agent_route *r)
 	return fitness_judge_alias(r->fitness_judge);
 }
 
+struct route_health agent_starting_health(const struct agent_route *r,
+					  enum route_phase phase)
+{
+	struct route_health h = {.level = HEALTH_FINE};
+	struct fitness f;
+
+	if (agent_role(r) != AGENT_LEADER || phase >= ROUTE_FOLLOWING) {
+		return h;
+	}
+	f = agent_fitness(r);
+	if (f.trouble.status != KV_OK) {
+		h.level = HEALTH_DEGRADED;
+		h.since_ms = f.since_ms;
+		memcpy(h.reason, f.trouble.text, sizeof h.reason);
+	}
+	return h;
+}
+
 const char *fitness_doubt_stores(struct agent_route *r, const char *stores)
 {
 	if (r->fitness_judge == NULL) {

@@ -49,6 +49,10 @@ struct route_health agent_standby_health(const struct agent_route *r);
  * and the agent has recognized the store; otherwise NULL. It is not open. */
 const struct store *fitness_source_alias(const struct agent_route *r);
 
+/* The same of a leader whose route has not met that trouble itself yet. */
+struct route_health agent_starting_health(const struct agent_route *r,
+					  enum route_phase phase);
+
 /* ---- for the life of a route ---- */
 
 /* Joins the checks that routes share. The route must be open. */

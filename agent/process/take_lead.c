@@ -4,6 +4,7 @@
  * failover take the lead in spite of that.
  */
 #include "agent/process/agent_int.h"
+#include "agent/process/fitness.h"
 #include "store/base/shell_word.h"
 
 /* Between two attempts to seize a lead. This also gives the agent that has just
@@ -93,12 +94,37 @@ static int take_lead(struct agent_route *r, void (*take)(struct lead *l),
 	return check_route(r, follows, err);
 }
 
+/* Trouble that all agents have shows on the leader's card within one and a half
+ * TTL, and a dead leader has lost its lock by then. */
+int agent_check_fit(const struct agent_route *r, struct kv_err *err)
+{
+	uint64_t wall = sched_wall(r->agent->p.sched);
+	struct fitness fit = agent_fitness(r);
+	const char *leader;
+
+	if (agent_leads(r) || r->seat == NULL || fit.trouble.status == KV_OK ||
+	    wall < fit.since_ms + r->conf.ha_ttl_ms * 3 / 2) {
+		return KV_OK;
+	}
+	leader = seat_working_leader(r->seat);
+	if (leader == NULL) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_KEY_MODIFIED,
+		       "route %s works at agent %s, but would not at this one; "
+		       "run the command there. This agent's trouble: %.250s",
+		       r->conf.name, leader, fit.trouble.text);
+}
+
 int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
 {
 	if (!agent_leads(r) && agent_lead(r) != NULL &&
 	    lead_take_refusal(agent_lead(r))) {
 		r->seized_ms = 0; /* a pause need not wait for its turn */
 		return refuse(r, err);
+	}
+	if (agent_check_fit(r, err) != KV_OK) {
+		return err->status;
 	}
 	return take_lead(r, lead_ask, follows, err);
 }

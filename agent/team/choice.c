@@ -136,6 +136,22 @@ uint64_t seat_barred_since(const struct seat *s)
 	return s->barred_since_ms;
 }
 
+const char *seat_working_leader(const struct seat *s)
+{
+	struct board_view view = board_view(s->table->board);
+
+	for (size_t i = 0; i < view.n && view.own != NULL && !view.is_failing;
+	     i++) {
+		const struct card *card = &view.cards[i];
+		const struct card_entry *e = card_find(card, &s->entry);
+
+		if (card != view.own && e != NULL && e->state == CARD_LEADS) {
+			return card->name;
+		}
+	}
+	return NULL;
+}
+
 /* ---- the choice ---- */
 
 /* A refusal may be over, such as that of a full store, so it must be newer than

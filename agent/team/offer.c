@@ -56,7 +56,7 @@ static uint64_t candidates(const struct seat *s, uint64_t able)
 
 static bool may_give_away(const struct seat *s)
 {
-	if (s->facts.is_switching || board_view(s->table->board).is_failing) {
+	if (s->facts.must_stay || board_view(s->table->board).is_failing) {
 		return false;
 	}
 	return is_unfit(s) || s->facts.is_steady;
@@ -178,7 +178,7 @@ static void release(struct seat *s)
 	s->table->team->p.hooks->step_down(s->route,
 					   is_unfit(s)
 					       ? "this agent cannot do the work"
-					       : "to spread the routes",
+					       : "priority, or too many routes",
 					   name_of(s, s->entry.offered_to));
 }
 

@@ -19,7 +19,7 @@ struct seat_facts {
 	enum card_state state;
 	bool fails_checks; /* of the source or the state file */
 	bool is_steady;	   /* it leads, and compares nothing */
-	bool is_switching; /* a cutover or the like is under way */
+	bool must_stay;	   /* even if this agent is unfit */
 	uint64_t identity; /* see card_entry */
 };
 
@@ -87,6 +87,9 @@ struct seat_peer {
 struct seat_peer seat_barred_by(const struct seat *s);
 /* Since when that has been so, by the wall clock; or 0. */
 uint64_t seat_barred_since(const struct seat *s);
+/* The name of another agent that leads the route and works; NULL: the cards
+ * show none, or may be out of date. Valid until the loop turns. */
+const char *seat_working_leader(const struct seat *s);
 /* When this agent handed the route over because it failed only here, by the
  * wall clock. 0: that is not held against it. */
 uint64_t seat_failed_since(const struct seat *s);

@@ -25,6 +25,10 @@ static enum cutover_result await_lead(struct cutover *c, struct agent_route *r)
 	if (r == NULL || cutover_now(c) - c->stage_ms >= CUTOVER_LEAD_MS) {
 		return CUTOVER_PROCEED;
 	}
+	if (o->kind == CUTOVER_FAILOVER && !o->force &&
+	    agent_check_fit(r, &err) != KV_OK) {
+		return cutover_fail(c, &err);
+	}
 	if (o->kind == CUTOVER_FAILOVER && !o->dry_run) {
 		status = agent_seize_lead(r, &err);
 	} else {

@@ -377,6 +377,39 @@ static void a_paused_leader_needs_no_source(void **state KV_UNUSED)
 	await_text(host_b, LEADS, 3 * TTL);
 }
 
+static void an_unfit_standby_leaves_the_lead_alone(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP);
+	machine_cut_link(host_b, SITE_EAST, SITE_FOREVER);
+	pass_time(3 * TTL);
+	count_terms_from_now();
+	run(host_b, "cutover app --dry-run", 1, "works at agent a/");
+	run(host_b, "failover app --dry-run", 1, "works at agent a/");
+	run(host_b, "failover app", 1, "works at agent a/");
+	assert_int_equal(terms, 0);
+	run(host_b, "failover app --force", 0, "");
+}
+
+static void a_paused_route_fails_over_at_a_standby(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP);
+	run(host_a, "ctl pause app", 0, "");
+	take_down(east);
+	pass_time(3 * TTL);
+	run(host_b, "failover app", 0, "");
+}
+
+static void an_unfit_agent_is_not_fine_as_the_leader(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP);
+	stall(east, FAKE_READS, "");
+	pass_time(3 * TTL);
+	stop_agent(host_a);
+	await_text(host_b, LEADS, TTL);
+	assert_true(says(host_b, "PROBING"));
+	assert_true(says(host_b, "degraded"));
+}
+
 static void a_restart_skips_the_unfit_standby(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP, HA APP);
@@ -571,6 +604,9 @@ int main(int argc, char **argv)
 	    STORY(each_agent_tries_a_failing_route_once),
 	    STORY(an_agent_that_fails_alone_gets_two_tries),
 	    STORY(a_paused_leader_needs_no_source),
+	    STORY(an_unfit_standby_leaves_the_lead_alone),
+	    STORY(a_paused_route_fails_over_at_a_standby),
+	    STORY(an_unfit_agent_is_not_fine_as_the_leader),
 	    STORY(a_restart_skips_the_unfit_standby),
 	    STORY(renamed_route_waits_for_the_old_name),
 	    STORY(two_names_that_start_together),
