@@ -621,12 +621,13 @@ static void test_ha(void **state)
 		struct kv_err err;
 		struct conf *c;
 
-		if (load(cases[i].text, &c, &err) != KV_OK) {
-			assert_non_null(cases[i].error);
+		if (cases[i].error != NULL) {
+			assert_int_not_equal(load(cases[i].text, &c, &err),
+					     KV_OK);
 			assert_non_null(strstr(err.text, cases[i].error));
 			continue;
 		}
-		assert_null(cases[i].error);
+		assert_int_equal(load(cases[i].text, &c, &err), KV_OK);
 		assert_int_equal(conf_add_way_back(c, "a", &err), KV_OK);
 		for (size_t k = 0; k < c->n_routes; k++) {
 			assert_int_equal(c->routes[k].ha_ttl_ms,
