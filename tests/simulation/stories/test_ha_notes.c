@@ -205,7 +205,6 @@ static void erase_many(unsigned from, unsigned n)
 		fake_delete(east, slice_str(key), FAKE_OWNER);
 	}
 	fake_end(east);
-	pass_time(LATER);
 }
 
 static void the_fuse_remembers_inferred_deletes(void **state KV_UNUSED)
@@ -214,8 +213,10 @@ static void the_fuse_remembers_inferred_deletes(void **state KV_UNUSED)
 	put_many(east, "/app/k", 20);
 	begin_with_standby(HA APP_WITH("max_delete: 3"));
 	erase_many(0, 2);
+	AWAIT(count_keys(west, "/app/k", "") == 18);
 	take_over();
 	erase_many(2, 2);
+	pass_time(LATER);
 	assert_int_equal(count_keys(west, "/app/k", ""), 18);
 }
 
