@@ -51,6 +51,7 @@ struct keeper_switch {
 	uint64_t reconcile_ms; /* an order for the route that runs afterwards */
 	bool marked;	       /* it is in a store already */
 	bool moves_pause;      /* to that route, from the one that ends */
+	bool brought_pause;    /* see lead_has_brought_pause() */
 	/* The old record under another name, if the route has other stores now.
 	 */
 	struct agent_cut *former;

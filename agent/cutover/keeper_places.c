@@ -7,6 +7,7 @@
  */
 #include "agent/cutover/keeper.h"
 #include "agent/route/fingerprint.h"
+#include "state/records.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -70,6 +71,15 @@ static void plan_record(struct keeper *k, enum mark_side side,
 	}
 }
 
+static bool has_brought_pause(const struct keeper *k)
+{
+	const struct agent_route *r =
+	    agent_find_running(k->agent, k->cut->name);
+
+	return r != NULL && agent_lead(r) != NULL &&
+	       lead_has_brought_pause(agent_lead(r));
+}
+
 void keeper_plan_switch(struct keeper *k, enum mark_side side,
 			const struct mark *mark)
 {
@@ -94,9 +104,9 @@ void keeper_plan_switch(struct keeper *k, enum mark_side side,
 	if (runs && !keeper_has_ha(k) && (q == NULL || q->reconciles)) {
 		next->reconcile_ms = sched_wall(agent_sched(k->agent));
 	}
-	/* Whoever has paused this agent has not asked for this switch. With
-	 * `ha`, a pause is not the agent's own, but is in the journal. */
-	next->moves_pause = q == NULL && mark != NULL && !keeper_has_ha(k);
+	/* Whoever has paused this agent has not asked for this switch. */
+	next->moves_pause = q == NULL && mark != NULL;
+	next->brought_pause = has_brought_pause(k);
 }
 
 /* ---- the record after a change of the configuration ---- */
@@ -172,25 +182,61 @@ static const char *route_to_run(const struct keeper *k,
 						   : k->cut->back;
 }
 
+/* With `ha`, a pause that was in the journal has been ended or overruled by
+ * whoever switched. An agent may get the lead, and so write its pause to the
+ * journal, after the switch and before it has read the mark. */
+static bool has_switch_missed_pause(const struct keeper *k,
+				    const struct state_stamp *stamp)
+{
+	return !keeper_has_ha(k) || stamp->unshared_pause ||
+	       k->next.brought_pause;
+}
+
+static int add_pause(struct keeper *k, const char *name,
+		     const struct state_orders *pause)
+{
+	struct state *st = k->agent->state;
+	struct state_orders o;
+	struct state_stamp stamp;
+
+	if (state_orders_load(st, name, &o, &k->err) != KV_OK ||
+	    state_stamp_load(st, name, &stamp, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	o.paused_ms = pause->paused_ms;
+	o.until_ms = pause->until_ms;
+	o.serial = KV_MAX(state_pause_serial(pause), o.serial + 1);
+	stamp.unshared_pause = true;
+	if (state_stamp_save(st, name, &stamp, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	return state_orders_save(st, name, &o, &k->err);
+}
+
 static int move_pause(struct keeper *k)
 {
 	struct state *st = k->agent->state;
 	const char *from = route_to_run(k, &k->cut->row);
 	const char *to = route_to_run(k, &k->next.record);
-	struct state_orders old, next;
+	struct state_orders old;
+	struct state_stamp stamp;
 
 	if (!k->next.moves_pause || from == to) {
 		return KV_OK;
 	}
 	if (state_orders_load(st, from, &old, &k->err) != KV_OK ||
 	    old.paused_ms == 0 ||
-	    state_orders_load(st, to, &next, &k->err) != KV_OK) {
+	    state_stamp_load(st, from, &stamp, &k->err) != KV_OK) {
 		return k->err.status;
 	}
-	next.paused_ms = old.paused_ms;
-	next.until_ms = old.until_ms;
+	if (has_switch_missed_pause(k, &stamp) &&
+	    add_pause(k, to, &old) != KV_OK) {
+		return k->err.status;
+	}
 	old.paused_ms = old.until_ms = 0;
-	if (state_orders_save(st, to, &next, &k->err) != KV_OK) {
+	/* If that journal is ever used again, it decides about the pause. */
+	stamp.exact = stamp.unshared_pause = false;
+	if (state_stamp_save(st, from, &stamp, &k->err) != KV_OK) {
 		return k->err.status;
 	}
 	return state_orders_save(st, from, &old, &k->err);

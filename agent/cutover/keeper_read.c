@@ -3,6 +3,7 @@
 #include <stdio.h>
 
 #include "agent/cutover/keeper.h"
+#include "agent/process/fitness.h"
 #include "agent/route/fingerprint.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
@@ -53,6 +54,22 @@ static int name_stores(struct keeper *k, const struct agent_route *r)
 	return KV_OK;
 }
 
+/* A paused route does not ask its stores who they are. With `ha`, the agent's
+ * check of the source does. */
+static void learn_from_fitness(struct keeper *k, const struct agent_route *r,
+			       enum mark_side source)
+{
+	struct fitness fitness = agent_fitness(r);
+	struct route_status st;
+
+	agent_status(r, &st);
+	if (st.paused && fitness.source_identity[0] != '\0') {
+		(void)snprintf(k->stores.at.marks.identity[source],
+			       STORE_IDENTITY_MAX, "%s",
+			       fitness.source_identity);
+	}
+}
+
 /* The route that runs knows the identities of its stores, and may have a former
  * record from the journal. */
 static void learn_from_route(struct keeper *k)
@@ -61,6 +78,9 @@ static void learn_from_route(struct keeper *k)
 	const struct agent_route *r =
 	    agent_find(k->agent, back ? k->cut->back : k->cut->name);
 
+	if (r != NULL) {
+		learn_from_fitness(k, r, back ? MARK_TARGET : MARK_SOURCE);
+	}
 	for (int side = MARK_SOURCE; r != NULL && side <= MARK_TARGET; side++) {
 		const char *identity =
 		    r->at.marks.identity[back ? 1 - side : side];

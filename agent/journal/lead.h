@@ -118,6 +118,10 @@ const struct bulletin *lead_bulletin(const struct lead *l);
  * older. Then the phase that `head` shows, or "". */
 const char *lead_unloaded_phase(const struct lead *l);
 
+/* Does this agent lead, and did it begin with a pause that the journal lacked?
+ */
+bool lead_has_brought_pause(const struct lead *l);
+
 /* Stops competing for the lock until lead_reconsider(). False: it is too late,
  * or the lock is being seized. */
 bool lead_abstain(struct lead *l);

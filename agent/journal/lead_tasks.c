@@ -171,6 +171,11 @@ static bool has_unshared_pause(const struct journal_found *found)
 	return found->loaded ? found->stamp.unshared_pause : found->was_paused;
 }
 
+bool lead_has_brought_pause(const struct lead *l)
+{
+	return l->role == LEAD_LEADER && has_unshared_pause(&l->reader.found);
+}
+
 static void seize_to_share(struct lead *l, uint64_t now)
 {
 	LOG_INFO("taking the lead: the state file knows more than the journal",

@@ -188,11 +188,25 @@ static void note_saved(const struct pause *p)
 	}
 }
 
+/* The exit code is that of a pause which only this agent has, so the text must
+ * leave no doubt. */
+static void fail_unsaved(const char *name, struct kv_err *err)
+{
+	if (err->status != KV_BAD_ARGUMENT) {
+		(void)kv_wrap(err,
+			      "route %s is NOT paused by this command: run it "
+			      "at another agent, or stop all agents. This one "
+			      "cannot save the pause",
+			      name);
+	}
+}
+
 static void save_done(struct agent_job *job)
 {
 	struct pause *p = kv_container_of(job, struct pause, job);
 
 	if (p->command->err.status != KV_OK) {
+		fail_unsaved(p->name, &p->command->err);
 		answer(p);
 		return;
 	}

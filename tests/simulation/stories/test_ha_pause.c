@@ -459,6 +459,98 @@ static void a_barred_resume_spares_the_leader_s_pause(void **state KV_UNUSED)
 	stays_paused(host_b);
 }
 
+static void a_pause_that_is_not_saved_says_so(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	fill_state(host_b);
+	run(host_b, "ctl pause app", 3, "route app is NOT paused");
+	run(host_b, "ctl pause app", 3, "run it at another agent");
+	repair_state(host_b);
+	stays_running();
+}
+
+/* ---- a switch that has not seen the pause ---- */
+
+#define OTHER_ADDRESSES                                           \
+	HA "routes:\n- {name: app, source: 'fake://east:2/app', " \
+	   "target: 'fake://west:2/app'}\n"
+
+static void cut_over_past_a_pause(const char *conf_of_b)
+{
+	begin_mirror(HA APP);
+	machine_write_conf(host_b, conf_of_b);
+	start_agent(host_b);
+	run(host_b, "wait app", 0, "");
+	machine_cut_link(host_b, SITE_WEST, story_now() + 6 * TTL);
+	pass_time(TTL);
+	run(host_b, "ctl pause app", 3, UNSHARED);
+	run(host_a, "cutover app", 0, "");
+	pass_time(8 * TTL);
+}
+
+static void pause_passes_to_the_way_back(const char *conf_of_b)
+{
+	cut_over_past_a_pause(conf_of_b);
+	run(host_b, "status", 0, "app: CUT");
+	put(west, "/app/a", "2");
+	pass_time(TTL);
+	run(host_a, "status app-back", 0, "the route is paused");
+	stop_agent(host_a);
+	pass_time(3 * TTL);
+	assert_true(has(east, "/app/a", "1"));
+	run(host_b, "ctl resume app-back", 0, "");
+	AWAIT(has(east, "/app/a", "2"));
+}
+
+static void an_unshared_pause_follows_a_cutover(void **state KV_UNUSED)
+{
+	pause_passes_to_the_way_back(HA APP);
+}
+
+static void a_pause_follows_with_other_addresses(void **state KV_UNUSED)
+{
+	pause_passes_to_the_way_back(OTHER_ADDRESSES);
+}
+
+static void a_pause_that_has_moved_does_not_return(void **state KV_UNUSED)
+{
+	cut_over_past_a_pause(OTHER_ADDRESSES);
+	run(host_a, "ctl resume app-back", 0, "");
+	run(host_a, "wait app-back", 0, "");
+	run(host_a, "cutover app --back", 0, "");
+	stays_running();
+	stop_agent(host_a);
+	put(east, "/app/a", "2");
+	AWAIT(has(west, "/app/a", "2"));
+}
+
+static void an_ended_pause_does_not_follow_a_cutover(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	run(host_b, "ctl pause app", 0, "PAUSED");
+	pass_time(TTL);
+	kill_agent(host_b);
+	pass_time(2 * TTL);
+	run(host_a, "ctl resume app", 0, "");
+	run(host_a, "wait app", 0, "");
+	run(host_a, "cutover app", 0, "");
+	start_agent(host_b);
+	pass_time(3 * TTL);
+	mirrors_from(host_b, "app", west);
+}
+
+static void a_failover_overrules_a_shared_pause(void **state KV_UNUSED)
+{
+	begin_pair(HA APP);
+	run(host_a, "ctl pause app", 0, "PAUSED");
+	run(host_b, "status", 0, "the route is paused");
+	run(host_a, "failover app --force", 0, "");
+	pass_time(3 * TTL);
+	run(host_a, "failover app --rejoin", 0, "");
+	pass_time(3 * TTL);
+	mirrors_from(host_b, "app", west);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -486,6 +578,12 @@ int main(int argc, char **argv)
 	    STORY(a_barred_pause_counts_when_the_bar_ends),
 	    STORY(a_resume_ends_a_barred_pause),
 	    STORY(a_barred_resume_spares_the_leader_s_pause),
+	    STORY(a_pause_that_is_not_saved_says_so),
+	    STORY(an_unshared_pause_follows_a_cutover),
+	    STORY(a_pause_follows_with_other_addresses),
+	    STORY(a_pause_that_has_moved_does_not_return),
+	    STORY(an_ended_pause_does_not_follow_a_cutover),
+	    STORY(a_failover_overrules_a_shared_pause),
 	};
 
 	story_take_arguments(argc, argv);
