@@ -104,7 +104,7 @@ add_test(NAME simulation/plant-overtakes
 list(APPEND PLANT_TESTS simulation/plant-overtakes)
 foreach(plant no-fence note-apart)
   add_test(NAME simulation/ha-plant-${plant}
-    COMMAND ${SIM_MANY} --ha --seeds 1..500 --plant ${plant} --expect-found)
+    COMMAND ${SIM_MANY} --ha --seeds 1..2000 --plant ${plant} --expect-found)
   list(APPEND PLANT_TESTS simulation/ha-plant-${plant})
 endforeach()
 # (forgotten_twin shows once in 30,000 seeds: test_reconcile has it directly.)
