@@ -172,7 +172,7 @@ static const char *name_of(const struct seat *s, uint64_t agent)
 static void release(struct seat *s)
 {
 	s->offer.released_ms = seat_now(s);
-	if (is_unfit(s) && !s->facts.fails_checks) {
+	if (is_unfit(s) && !s->has_failed_checks) {
 		failure_note(s);
 	}
 	s->table->team->p.hooks->step_down(s->route,
@@ -216,6 +216,8 @@ review_seat(struct seat *s, struct spread_route route, bool is_settled)
 	uint64_t offered_to;
 	bool is_ripe;
 
+	s->has_failed_checks =
+	    is_unfit(s) && (s->has_failed_checks || s->facts.fails_checks);
 	route.able = candidates(s, route.able);
 	is_ripe =
 	    has_been_unfit_long(s, route.able) || (is_settled && !is_unfit(s));

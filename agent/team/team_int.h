@@ -57,7 +57,10 @@ struct seat {
 	/* ---- offer.c */
 	struct seat_offer offer; /* if entry.offered_to is set */
 	uint64_t unfit_since_ms; /* while another agent was ready; or 0 */
-	unsigned returns;	 /* offers in a row that nobody has taken */
+	/* Since it became unfit. The route's next attempt may come much later
+	 * than the next check. */
+	bool has_failed_checks;
+	unsigned returns; /* offers in a row that nobody has taken */
 	uint64_t offers_after_ms;
 
 	/* ---- failure.c */

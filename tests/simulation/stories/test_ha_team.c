@@ -365,6 +365,20 @@ static void an_agent_that_fails_alone_gets_two_tries(void **state KV_UNUSED)
 	await_text(host_b, LEADS, 2 * TTL);
 }
 
+/* The route waits longer for its next attempt than the check does. */
+static void an_outage_is_not_held_against_a_leader(void **state KV_UNUSED)
+{
+	begin_with_standby(HA_WITH("priority: 1") APP, HA APP);
+	for (unsigned i = 0; i < 12; i++) {
+		take_down(east);
+		pass_time(12 * TTL + i * SECONDS);
+		repair(east);
+		pass_time(3 * TTL);
+		assert_false(says(host_a, "failed while this agent led it"));
+		await_text(host_a, LEADS, 4 * TTL);
+	}
+}
+
 static void a_paused_leader_needs_no_source(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP, HA APP);
@@ -603,6 +617,7 @@ int main(int argc, char **argv)
 	    STORY(lead_stays_if_the_source_is_down_for_all),
 	    STORY(each_agent_tries_a_failing_route_once),
 	    STORY(an_agent_that_fails_alone_gets_two_tries),
+	    STORY(an_outage_is_not_held_against_a_leader),
 	    STORY(a_paused_leader_needs_no_source),
 	    STORY(an_unfit_standby_leaves_the_lead_alone),
 	    STORY(a_paused_route_fails_over_at_a_standby),
