@@ -365,18 +365,21 @@ static void an_agent_that_fails_alone_gets_two_tries(void **state KV_UNUSED)
 	await_text(host_b, LEADS, 2 * TTL);
 }
 
-/* The route waits longer for its next attempt than the check does. */
+/* The route needs longer to recover than the check does. */
 static void an_outage_is_not_held_against_a_leader(void **state KV_UNUSED)
 {
-	begin_with_standby(HA_WITH("priority: 1") APP, HA APP);
-	for (unsigned i = 0; i < 12; i++) {
-		take_down(east);
-		pass_time(12 * TTL + i * SECONDS);
-		repair(east);
-		pass_time(3 * TTL);
-		assert_false(says(host_a, "failed while this agent led it"));
-		await_text(host_a, LEADS, 4 * TTL);
-	}
+	begin_with_standby(HA APP, HA APP);
+	take_down(east);
+	pass_time(3 * TTL);
+	repair(east);
+	refuse(west, FAKE_WRITES, "/app", KV_TIMED_OUT);
+	put(east, "/app/a", "2");
+	count_terms_from_now();
+	AWAIT(terms > 0);
+	repair(west);
+	pass_time(TTL);
+	assert_true(says(host_b, LEADS));
+	assert_false(says(host_a, "failed while this agent led it"));
 }
 
 static void a_paused_leader_needs_no_source(void **state KV_UNUSED)
