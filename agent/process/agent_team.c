@@ -27,6 +27,10 @@ static bool has_trouble(const struct route_status *st)
 	if (st->phase == ROUTE_BACKOFF || st->phase == ROUTE_FAILED) {
 		return true;
 	}
+	/* An outage ends with a change that is copied, and these copy none. */
+	if (st->paused || st->doubt.hold != 0) {
+		return false;
+	}
 	return st->outage.since_ms != 0 && st->outage.ended_ms == 0;
 }
 

@@ -382,6 +382,20 @@ static void an_outage_is_not_held_against_a_leader(void **state KV_UNUSED)
 	assert_false(says(host_a, "failed while this agent led it"));
 }
 
+static void a_route_in_doubt_has_not_failed(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP_WITH("rollback: hold"),
+			   HA APP_WITH("rollback: hold"));
+	count_terms_from_now();
+	take_down(east);
+	pass_time(SECONDS);
+	fake_restore(east, 0, true);
+	repair(east);
+	await_text(host_a, "HELD", TTL);
+	pass_time(6 * TTL);
+	assert_int_equal(terms, 0);
+}
+
 static void a_paused_leader_needs_no_source(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP, HA APP);
@@ -621,6 +635,7 @@ int main(int argc, char **argv)
 	    STORY(each_agent_tries_a_failing_route_once),
 	    STORY(an_agent_that_fails_alone_gets_two_tries),
 	    STORY(an_outage_is_not_held_against_a_leader),
+	    STORY(a_route_in_doubt_has_not_failed),
 	    STORY(a_paused_leader_needs_no_source),
 	    STORY(an_unfit_standby_leaves_the_lead_alone),
 	    STORY(a_paused_route_fails_over_at_a_standby),
