@@ -45,9 +45,9 @@ struct state_held {
 	bool foreign;
 };
 
-/* A key that was deleted at the target. */
 #define STATE_DELETE_REPORTED "reported by the source"
 
+/* A key that was deleted at the target. */
 struct state_deleted {
 	struct slice key;
 	uint64_t wall_ms; /* when */

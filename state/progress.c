@@ -590,6 +590,7 @@ static void summary_read(struct sql *q, struct arena *arena, void *row)
 	s->route = sql_get_int(q);
 	s->name = sql_get_string(q, arena);
 	s->stores = sql_get_string(q, arena);
+	s->filters = sql_get_string(q, arena);
 	s->keys = count_of(sql_get_int(q));
 	s->quarantine = count_of(sql_get_int(q));
 	s->foreign = count_of(sql_get_int(q));

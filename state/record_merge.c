@@ -55,6 +55,8 @@ struct merger {
 	int64_t from, to;
 	bool only_claims; /* the journal has seen the other rows */
 	uint64_t added;
+	/* Keys that both ledgers have at the same index of the source. */
+	uint64_t equal_values, other_values;
 	struct kv_err *err;
 };
 
@@ -79,20 +81,16 @@ static struct state_row claim_of(const struct state_row *row)
 	    .leased = row->leased};
 }
 
-/* Overwrites `rows`. */
-static int claim_page(struct merger *m, struct state_row *rows, size_t n,
-		      struct arena *arena)
+/* Gets some rows of the file, which it may overwrite, and the journal's rows of
+ * the same keys. */
+typedef int (*page_fn)(struct merger *m, struct state_row *rows,
+		       const struct state_row *theirs, size_t n);
+
+static int claim_page(struct merger *m, struct state_row *rows,
+		      const struct state_row *theirs, size_t n)
 {
-	struct slice *keys = arena_alloc(arena, n * sizeof *keys);
-	struct state_row *theirs = arena_alloc(arena, n * sizeof *theirs);
 	struct state_commit c = {.route = m->to, .rows = rows};
 
-	for (size_t i = 0; i < n; i++) {
-		keys[i] = rows[i].key;
-	}
-	if (state_ledger_get(m->st, m->to, keys, n, theirs, m->err) != KV_OK) {
-		return m->err->status;
-	}
 	for (size_t i = 0; i < n; i++) {
 		if (theirs[i].kind == STATE_ROW_NONE &&
 		    is_worth_claiming(m, &rows[i])) {
@@ -103,7 +101,40 @@ static int claim_page(struct merger *m, struct state_row *rows, size_t n,
 	return c.n_rows == 0 ? KV_OK : state_commit(m->st, &c, m->err);
 }
 
-static int claim_all(struct merger *m)
+static int compare_page(struct merger *m, struct state_row *rows,
+			const struct state_row *theirs, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (rows[i].kind != STATE_ROW_OWNED ||
+		    theirs[i].kind != STATE_ROW_OWNED ||
+		    rows[i].source_index != theirs[i].source_index) {
+			continue;
+		}
+		if (kv_hash_eq(&rows[i].hash, &theirs[i].hash)) {
+			m->equal_values++;
+		} else {
+			m->other_values++;
+		}
+	}
+	return KV_OK;
+}
+
+static int visit_page(struct merger *m, page_fn visit, struct state_row *rows,
+		      size_t n, struct arena *arena)
+{
+	struct slice *keys = arena_alloc(arena, n * sizeof *keys);
+	struct state_row *theirs = arena_alloc(arena, n * sizeof *theirs);
+
+	for (size_t i = 0; i < n; i++) {
+		keys[i] = rows[i].key;
+	}
+	if (state_ledger_get(m->st, m->to, keys, n, theirs, m->err) != KV_OK) {
+		return m->err->status;
+	}
+	return visit(m, rows, theirs, n);
+}
+
+static int visit_all(struct merger *m, page_fn visit)
 {
 	struct arena page = {0}, places = {0};
 	struct slice after = {0};
@@ -117,7 +148,7 @@ static int claim_all(struct merger *m)
 					   &page, &rows, &n, m->err);
 		if (status == KV_OK && n > 0) {
 			after = slice_dup(&places, rows[n - 1].key);
-			status = claim_page(m, rows, n, &page);
+			status = visit_page(m, visit, rows, n, &page);
 		}
 	}
 	arena_free(&page);
@@ -134,14 +165,23 @@ static bool knows_every_key(const struct state_summary *journal,
 }
 
 /* A claim may end in a delete, so the source must be the same, and trusted. */
-static bool is_of_same_source(const struct state_replay *in,
-			      const struct state_summary *journal,
-			      const struct state_summary *own)
+static int compare_sources(struct merger *m, const struct state_replay *in,
+			   const struct state_summary *journal,
+			   const struct state_summary *own, bool *is_same)
 {
-	if (own->checkpoint.doubt.cause != STATE_DOUBT_NONE) {
-		return false;
+	enum state_stores stores = STATE_STORES_OTHER;
+	int status = KV_OK;
+
+	if (own->checkpoint.doubt.cause == STATE_DOUBT_NONE &&
+	    in->compare_stores != NULL) {
+		stores = in->compare_stores(own, journal);
 	}
-	return in->same_stores != NULL && in->same_stores(own, journal);
+	*is_same = stores == STATE_STORES_SAME;
+	if (stores == STATE_STORES_UNSURE) {
+		status = visit_all(m, compare_page);
+		*is_same = m->equal_values > 0 && m->other_values == 0;
+	}
+	return status;
 }
 
 /* Does the checkpoint's `hold` count? Otherwise it is left from a past one. */
@@ -224,13 +264,16 @@ static int merge_into(struct state *st, const struct state_replay *in,
 			   .to = journal->route,
 			   .only_claims = !in->is_unrelated,
 			   .err = err};
+	bool is_same = false;
 
 	if (m.from == m.to) {
 		*has_claims = true; /* no base has replaced them */
-	} else if (!is_of_same_source(in, journal, own)) {
+	} else if (compare_sources(&m, in, journal, own, &is_same) != KV_OK) {
+		return err->status;
+	} else if (!is_same) {
 		*in->dropped_keys = own->keys;
 	} else if (!knows_every_key(journal, own)) {
-		if (claim_all(&m) != KV_OK) {
+		if (visit_all(&m, claim_page) != KV_OK) {
 			return err->status;
 		}
 		*has_claims = m.added > 0;

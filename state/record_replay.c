@@ -186,7 +186,9 @@ static int play(struct player *p, struct arena *arena)
 		status =
 		    play_segment(p, in->segments[i], i + 1 == in->n_segments);
 	}
-	if (status == KV_OK && in->n_notes > 0) {
+	/* Without a new head, the intents of notes that are gone would stay
+	 * done. */
+	if (status == KV_OK && (in->n_notes > 0 || in->n_segments == 0)) {
 		status = play_notes(p);
 	}
 	if (status == KV_OK) {

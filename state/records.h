@@ -124,10 +124,9 @@ struct state_replay {
 	/* The journal does not go on from what the file has seen. The file's
 	 * rows for keys that the journal lacks then become claims. */
 	bool is_unrelated;
-	/* Are two ledgers about the same stores? NULL: never. */
-	bool (*same_stores)(const struct state_summary *a,
-			    const struct state_summary *b);
-	uint64_t *dropped_keys; /* set to the size of a ledger that is not */
+	/* NULL: no two ledgers are about the same stores. */
+	state_compare_stores compare_stores;
+	uint64_t *dropped_keys; /* set to the size of a ledger of others */
 };
 
 /* Replays all of it, or nothing. KV_BROKEN: a record is not understood. */

@@ -22,7 +22,8 @@
 	LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES
 
 #define SELECT_SUMMARY                                                      \
-	"SELECT r.id, r.name, r.stores, p.owned + p.yielded + p.stale,"     \
+	"SELECT r.id, r.name, r.stores, r.filters,"                         \
+	" p.owned + p.yielded + p.stale,"                                   \
 	" p.quarantine, p.foreign_keys, p.held, p.hold,"                    \
 	" (SELECT coalesce(sum(i.n), 0) FROM intent i WHERE i.route = "     \
 	"r.id),"                                                            \

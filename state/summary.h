@@ -34,8 +34,8 @@ int state_live_forget(struct state *st, struct kv_err *err) KV_MUSTCHECK;
 
 struct state_summary {
 	int64_t route;
-	char *name;   /* in the arena */
-	char *stores; /* of its fingerprint; in the arena */
+	char *name;		/* in the arena */
+	char *stores, *filters; /* its fingerprint; in the arena */
 	struct state_live live;
 	/* .index is what `status` calls "saved" */
 	struct state_checkpoint checkpoint;
@@ -45,6 +45,15 @@ struct state_summary {
 			    being counted anew */
 	struct state_orders orders;
 };
+
+/* Are two ledgers about the same stores? */
+enum state_stores {
+	STATE_STORES_OTHER,
+	STATE_STORES_SAME,
+	STATE_STORES_UNSURE /* only the versions of their keys can tell */
+};
+typedef enum state_stores (*state_compare_stores)(
+    const struct state_summary *a, const struct state_summary *b);
 
 /* Reads all routes of the file, sorted by name. */
 int state_summaries(struct state *st, struct arena *arena,

@@ -55,6 +55,7 @@ char *bulletin_format(const struct bulletin *b, uint64_t term, uint64_t beat)
 
 	add_number(object, "term", term);
 	add_number(object, "beat", beat);
+	add_number(object, "ttl_ms", b->ttl_ms);
 	add_text(object, "command", b->command);
 	add_number(object, "command_since_ms", b->command_since_ms);
 	add_text(object, "source_primary", b->source_primary);
@@ -105,6 +106,7 @@ static void take_members(const json_t *object, struct bulletin *b)
 	b->target_may_lack =
 	    json_is_true(json_object_get(object, "target_may_lack"));
 	b->stray = number_of(object, "stray");
+	b->ttl_ms = number_of(object, "ttl_ms");
 }
 
 void bulletin_parse(struct slice value, uint64_t term, struct bulletin *out)

@@ -18,6 +18,7 @@ struct bulletin {
 	/* The cutover or similar command that is under way, or "". */
 	char command[BULLETIN_WORD];
 	uint64_t command_since_ms;
+	uint64_t ttl_ms; /* of the leader, which the lead fills in */
 	/* As in struct route_status. */
 	char source_primary[HANDOVER_TEXT];
 	char source_tree[HANDOVER_TEXT];

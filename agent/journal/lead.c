@@ -113,6 +113,10 @@ static void tell_owner(struct lead *l)
 		l->doubts_until_ms = sched_now(l->p.place.sched) + l->p.ttl_ms +
 				     RESTORED_LOCK_MS;
 	}
+	if (l->journal.has_lost_records && l->p.lost_records != NULL) {
+		l->journal.has_lost_records = false;
+		l->p.lost_records(l->p.ctx);
+	}
 	if (l->told.role != was.role ||
 	    strcmp(l->told.error.text, was.error.text) != 0) {
 		l->p.changed(l->p.ctx);

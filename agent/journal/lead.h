@@ -52,10 +52,11 @@ struct lead_params {
 	uint32_t ttl_ms;
 	enum lead_mode mode;
 	/* See state_replay. */
-	bool (*same_stores)(const struct state_summary *a,
-			    const struct state_summary *b);
+	state_compare_stores compare_stores;
 	/* The role or the error has changed. Do not close the lead in here. */
 	void (*changed)(void *ctx);
+	/* The target has lost records of this term. May be NULL. */
+	void (*lost_records)(void *ctx);
 	/* Asked before the journal is loaded. NULL: the lock is kept. */
 	enum lead_choice (*choose)(void *ctx, bool was_seized);
 	/* Would `choose` give up even a lock that was seized? May be NULL. */

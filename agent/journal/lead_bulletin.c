@@ -124,6 +124,7 @@ void lead_post(struct lead *l, const struct bulletin *b)
 			p->has_new_command = true;
 		}
 		l->bulletin = *b;
+		l->bulletin.ttl_ms = l->p.ttl_ms;
 		p->is_due = true;
 	}
 	if (p->is_due) {
@@ -153,7 +154,7 @@ void lead_note_bulletin(struct lead *l, const struct store_pair *pair,
 		a->version = pair->version;
 		a->changed_ms = now;
 	}
-	if (now - a->changed_ms >= l->p.ttl_ms) {
+	if (now - a->changed_ms >= KV_MAX(l->bulletin.ttl_ms, l->p.ttl_ms)) {
 		l->bulletin.command[0] = '\0';
 	}
 }

@@ -148,7 +148,7 @@ static void begin_read(struct lead *l)
 	l->reader = (struct reader){.place = &l->p.place,
 				    .takes_over = l->task == TASK_LOAD,
 				    .keeps_file = l->p.mode == LEAD_REPLACE,
-				    .same_stores = l->p.same_stores,
+				    .compare_stores = l->p.compare_stores,
 				    .done = reader_ended};
 	reader_start(&l->reader);
 }

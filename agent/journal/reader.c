@@ -52,6 +52,7 @@ struct reader_work {
 	bool has_route;	       /* the file has rows of it */
 	uint64_t target_index; /* of their checkpoint */
 	bool is_paused;	       /* by the file */
+	bool has_intents;      /* which may come from notes that are gone */
 	uint64_t wall_ms;
 	uint64_t dropped_keys; /* see state_replay */
 	struct chain chain;
@@ -117,7 +118,7 @@ static void replay_work(void *ctx)
 	    .has_gap = f->has_gap,
 	    .wall_ms = w->wall_ms,
 	    .is_unrelated = c->forks || f->stamp.journal != f->mark.journal,
-	    .same_stores = r->same_stores,
+	    .compare_stores = r->compare_stores,
 	    .dropped_keys = &w->dropped_keys,
 	    .stamp = {.journal = f->mark.journal,
 		      .at = f->mark.end,
@@ -287,6 +288,7 @@ static void look_work(void *ctx)
 		w->has_route = true;
 		w->target_index = s->checkpoint.target_index;
 		w->is_paused = s->orders.paused_ms != 0;
+		w->has_intents = s->intents > 0;
 	}
 }
 
@@ -354,6 +356,7 @@ static enum stage conclude_scan(struct reader_work *w)
 {
 	struct reader *r = w->reader;
 	const struct chain *c = &w->chain;
+	bool may_change_file;
 
 	if (take_page(w)) {
 		return STAGE_SCAN;
@@ -369,10 +372,8 @@ static enum stage conclude_scan(struct reader_work *w)
 	r->found.had_ledger = w->has_route;
 	r->found.was_paused = w->is_paused;
 	r->found.loaded = !file_is_newer(w);
-	if (!r->found.loaded || c->segments.n + c->notes.n == 0) {
-		return STAGE_DONE;
-	}
-	return STAGE_REPLAY;
+	may_change_file = c->segments.n + c->notes.n > 0 || w->has_intents;
+	return r->found.loaded && may_change_file ? STAGE_REPLAY : STAGE_DONE;
 }
 
 /* ---- the step ---- */

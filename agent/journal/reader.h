@@ -33,8 +33,7 @@ struct reader {
 	bool takes_over;		   /* [in] the caller has the lock */
 	bool keeps_file;		   /* [in] the file counts as newer */
 	/* [in] See state_replay. */
-	bool (*same_stores)(const struct state_summary *a,
-			    const struct state_summary *b);
+	state_compare_stores compare_stores;
 	void (*done)(struct reader *r); /* [in] called once, later */
 
 	struct kv_err err;

@@ -160,6 +160,7 @@ static void start_over(struct journal *j)
 	kv_free(j->head);
 	j->head = NULL;
 	j->needs_base = true;
+	j->has_lost_records = true;
 	j->syncs++;
 }
 

@@ -53,6 +53,7 @@ struct journal {
 	struct scope_timer soon, latest, retry;
 	struct backoff backoff;
 	bool due, needs_base;
+	bool has_lost_records; /* until the lead has reported it */
 	struct journal_pace {
 		uint64_t rows;	 /* see state_segment */
 		uint64_t credit; /* writes that have not paid for a segment */

@@ -162,6 +162,15 @@ static void changed_cb(void *ctx)
 	}
 }
 
+static void lost_records_cb(void *ctx)
+{
+	const struct agent_lead *l = ctx;
+
+	if (!l->route->removed && !runs_once(l->route)) {
+		route_doubt_target(l->route->route);
+	}
+}
+
 static enum lead_choice choose_cb(void *ctx, bool was_seized)
 {
 	const struct agent_lead *l = ctx;
@@ -213,8 +222,9 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 	struct agent *a = r->agent;
 	struct lead_params p = {.target = r->target,
 				.ttl_ms = r->conf.ha_ttl_ms,
-				.same_stores = fingerprint_same_source,
+				.compare_stores = fingerprint_compare_ledgers,
 				.changed = changed_cb,
+				.lost_records = lost_records_cb,
 				.choose = choose_cb,
 				.is_barred = is_barred_cb};
 	struct agent_lead *l;

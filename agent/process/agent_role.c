@@ -57,6 +57,11 @@ int agent_check_bar(const struct agent_route *r, struct kv_err *err)
 		    "agents",
 		    by.name);
 	}
+	if (by.difference == SEAT_OTHER_STORES && by.name[0] == '\0') {
+		return kv_fail(err, KV_CANNOT_LOCK,
+			       "it has not shown that it has the same stores "
+			       "as the route's last leader");
+	}
 	if (by.difference == SEAT_OTHER_STORES) {
 		return kv_fail(
 		    err, KV_CANNOT_LOCK,

@@ -28,10 +28,11 @@ static bool has_trouble(const struct route_status *st)
 		return true;
 	}
 	/* An outage ends with a change that is copied, and these copy none. */
-	if (st->paused || st->doubt.hold != 0) {
+	if (st->paused || st->doubt.hold != 0 || st->awaits_turn) {
 		return false;
 	}
-	return st->outage.since_ms != 0 && st->outage.ended_ms == 0;
+	return st->outage.since_ms != 0 && st->outage.ended_ms == 0 &&
+	       st->outage.course != OUTAGE_RECOVERS;
 }
 
 /* A verify is a full comparison, too. */

@@ -7,6 +7,7 @@
 #include "agent/process/fitness.h"
 #include "agent/process/key_check.h"
 #include "agent/read/change.h"
+#include "agent/route/fingerprint.h"
 #include "agent/rules/identity.h"
 #include "agent/upkeep/known.h"
 #include "agent/upkeep/lag.h"
@@ -294,6 +295,11 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 	}
 	if (source->index == cp->index) {
 		caught_up(c);
+	} else if (!fingerprint_has_filters_of(c->saved->filters,
+					       &c->r->conf)) {
+		end_round(c, "this agent has other filters than the leader, "
+			     "and cannot tell what is copied; ask the leader");
+		c->found = FOUND_ERROR;
 	} else if ((rests || c->is_look) && cp->index != 0) {
 		check_intents(c);
 	} else {

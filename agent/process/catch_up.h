@@ -12,8 +12,7 @@
  *                             the last round                 caught up
  *                                  v                             ^
  *                 watch from the checkpoint to the index --> the target has
- *                 (or list the keys, without that history)   these keys as they
- * are
+ *                 (or list the keys, without that history)   these changes
  */
 #ifndef KV_CATCH_UP_H
 #define KV_CATCH_UP_H

@@ -322,16 +322,23 @@ static bool take_unless_address(struct slice *text, struct field *f)
 	return false;
 }
 
-bool fingerprint_same_trees(struct slice saved, struct slice now)
+/* Compares the fields that `take` selects. */
+static bool same_fields(struct slice saved, struct slice now,
+			bool (*take)(struct slice *text, struct field *f))
 {
 	struct field a, b;
 
-	while (take_unless_address(&saved, &a)) {
-		if (!take_unless_address(&now, &b) || !same_field(&a, &b)) {
+	while (take(&saved, &a)) {
+		if (!take(&now, &b) || !same_field(&a, &b)) {
 			return false;
 		}
 	}
-	return !take_unless_address(&now, &b);
+	return !take(&now, &b);
+}
+
+bool fingerprint_same_trees(struct slice saved, struct slice now)
+{
+	return same_fields(saved, now, take_unless_address);
 }
 
 bool fingerprint_one_has_moved(struct slice saved, struct slice now)
@@ -373,6 +380,28 @@ bool fingerprint_same_policies(struct slice saved, struct slice now)
 		}
 	}
 	return true;
+}
+
+static bool take_filter(struct slice *text, struct field *f)
+{
+	while (take_field(text, f)) {
+		if (is_named(f, "include") || is_named(f, "exclude")) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool fingerprint_has_filters_of(const char *saved,
+				const struct conf_route *conf)
+{
+	char *now = NULL;
+	bool is_same;
+
+	append_filters(&now, conf);
+	is_same = same_fields(slice_str(saved), slice_str(now), take_filter);
+	kv_free(now);
+	return is_same;
 }
 
 /* ---- for people -----------------------------------------------------------*/
@@ -443,18 +472,21 @@ static bool is_known(const char *identity)
 	return identity[0] != '\0' && !identity_is_unsure(identity);
 }
 
-bool fingerprint_same_source(const struct state_summary *a,
-			     const struct state_summary *b)
+enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
+					      const struct state_summary *b)
 {
 	const char *one = a->checkpoint.source_identity;
 	const char *other = b->checkpoint.source_identity;
 	struct slice ours = slice_str(a->stores), theirs = slice_str(b->stores);
 
 	if (!fingerprint_same_trees(ours, theirs)) {
-		return false;
+		return STATE_STORES_OTHER;
 	}
 	if (is_known(one) && is_known(other)) {
-		return strcmp(one, other) == 0;
+		return strcmp(one, other) == 0 ? STATE_STORES_SAME
+					       : STATE_STORES_OTHER;
 	}
-	return fingerprint_same_side(ours, theirs, "source");
+	return fingerprint_same_side(ours, theirs, "source")
+		   ? STATE_STORES_SAME
+		   : STATE_STORES_UNSURE;
 }

@@ -54,9 +54,13 @@ bool fingerprint_same_side(struct slice saved, struct slice now,
 /* Do the two texts differ at most in the stores' servers or paths? */
 bool fingerprint_same_trees(struct slice saved, struct slice now);
 
+/* Does a saved `filters` text have the route's `include` and `exclude`? */
+bool fingerprint_has_filters_of(const char *saved,
+				const struct conf_route *conf);
+
 /* Do two ledgers of one target have the same trees, and the same source? */
-bool fingerprint_same_source(const struct state_summary *a,
-			     const struct state_summary *b);
+enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
+					      const struct state_summary *b);
 
 /* Is one store the same, and has only the address of the other one changed? */
 bool fingerprint_one_has_moved(struct slice saved, struct slice now);

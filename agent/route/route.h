@@ -157,6 +157,7 @@ struct route_status {
 	 * the target has not caught up while there are any. */
 	uint64_t refused;
 	struct route_outage outage; /* the present one, or the last */
+	bool awaits_turn;	    /* to reconcile */
 	uint64_t lost_ms;   /* when it last lost most of its keys; 0: never */
 	bool stopped;	    /* read from a state file that no agent runs on */
 	bool awaits_rejoin; /* CUT by a failover */
@@ -288,6 +289,9 @@ void route_close(struct route *r, uint64_t drain_ms, void (*closed)(void *ctx),
 /* Restarts the route with a reconcile. A HELD route checks by it whether its
  * deletes may be carried out. */
 void route_reconcile(struct route *r);
+/* The target may have been restored. The route compares both sides as soon as
+ * it follows. */
+void route_doubt_target(struct route *r);
 
 /* ---- what a person asks for, see route_steer.c ---- */
 

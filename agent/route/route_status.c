@@ -213,6 +213,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->end_index = r->scan.end_index;
 	out->refused = record_refused(&r->record);
 	out->outage = r->record.outage;
+	out->awaits_turn = r->stage == STAGE_TURN;
 	memcpy(out->sameness, r->sameness, sizeof out->sameness);
 	out->target_may_lack = r->target.is_postponed;
 	out->lost_ms = r->record.lost_ms;

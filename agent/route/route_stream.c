@@ -72,6 +72,14 @@ void route_recheck_target(struct route *r)
 	}
 }
 
+void route_doubt_target(struct route *r)
+{
+	history_note_sign(&r->env, ENV_SIGN_DOUBT);
+	if (r->stage == STAGE_FOLLOW) {
+		route_recheck_target(r);
+	}
+}
+
 void route_begin_follow(struct route *r)
 {
 	route_end_turn(r);

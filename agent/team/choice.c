@@ -7,6 +7,11 @@
 #define PASS_AGAIN_MS (4ULL * LEAD_PASS_MS)
 /* How long an agent leaves the lock alone that it has released for another. */
 #define HEAD_START_MS 2000
+/* How long it holds a lock while it has not compared its stores. */
+#define UNCHECKED_MS 5000
+/* After it has waited for other agents in vain, it has this long to get the
+ * lock. Consul delays a lock by 15 s. */
+#define WAIT_COUNTS_MS 30000
 
 /* ---- how agents differ ---- */
 
@@ -115,18 +120,46 @@ static struct seat_peer barred_by_cards(const struct seat *s)
 	return by;
 }
 
-static bool awaits_return(const struct seat *s)
+bool choice_awaits_twin(const struct seat *s)
 {
-	return s->entry.state == CARD_OTHER_STORES &&
-	       seat_now(s) < s->awaited_until_ms;
+	return s->awaited.difference == SEAT_OTHER_NAME &&
+	       seat_now(s) < s->awaited.until_ms;
 }
 
-struct seat_peer seat_barred_by(const struct seat *s)
+static bool awaits_stores(const struct seat *s)
+{
+	return s->entry.state == CARD_OTHER_STORES &&
+	       seat_now(s) < s->awaited.until_ms;
+}
+
+static void await(struct seat *s, struct seat_peer peer, uint64_t ms)
+{
+	(void)snprintf(s->awaited.name, sizeof s->awaited.name, "%s",
+		       peer.name);
+	s->awaited.difference = peer.difference;
+	s->awaited.until_ms = seat_now(s) + ms;
+}
+
+/* What keeps this agent even from a lock that is free. */
+static struct seat_peer find_bar(const struct seat *s)
 {
 	struct seat_peer by = barred_by_cards(s);
 
-	if (by.difference == SEAT_SAME && awaits_return(s)) {
-		return (struct seat_peer){s->awaited, SEAT_OTHER_STORES};
+	if (by.difference == SEAT_SAME &&
+	    (choice_awaits_twin(s) || awaits_stores(s))) {
+		return (struct seat_peer){s->awaited.name,
+					  s->awaited.difference};
+	}
+	return by;
+}
+
+/* The lock's holder has the journal's stores, whether or not it has a card. */
+struct seat_peer seat_barred_by(const struct seat *s)
+{
+	struct seat_peer by = find_bar(s);
+
+	if (by.difference == SEAT_SAME && s->entry.state == CARD_OTHER_STORES) {
+		by.difference = SEAT_OTHER_STORES;
 	}
 	return by;
 }
@@ -186,17 +219,34 @@ static bool belongs_here(const struct seat *s)
 			    t->priorities);
 }
 
+static bool has_just_waited(const struct seat *s)
+{
+	return s->awaited.until_ms != 0 &&
+	       seat_now(s) < s->awaited.until_ms + WAIT_COUNTS_MS;
+}
+
 /* The cards may be out of date, and the better agent dead. So a lock is passed
  * on only once, and kept when it comes back. */
 static enum lead_choice choose(struct seat *s, bool was_seized)
 {
-	if (!has_read_cards(s)) {
+	if (!has_read_cards(s) && !choice_awaits_twin(s)) {
 		board_refresh(s->table->board);
 		return LEAD_UNDECIDED;
 	}
-	if (seat_barred_by(s).difference != SEAT_SAME) {
+	/* An agent with the journal's stores may be starting, or have no card.
+	 */
+	if (s->entry.state == CARD_OTHER_STORES && !has_just_waited(s)) {
+		await(s, (struct seat_peer){"", SEAT_OTHER_STORES},
+		      s->table->ttl_ms);
+	}
+	if (find_bar(s).difference != SEAT_SAME) {
 		board_refresh(s->table->board);
 		return LEAD_ABSTAIN;
+	}
+	if (s->entry.state == CARD_UNCHECKED) {
+		return seat_now(s) - s->locked_ms < UNCHECKED_MS
+			   ? LEAD_UNDECIDED
+			   : LEAD_PASS;
 	}
 	if (was_seized || belongs_here(s)) {
 		return LEAD_KEEP;
@@ -227,14 +277,22 @@ enum lead_choice seat_choose(struct seat *s, bool was_seized)
 /* ---- in each round ---- */
 
 /* The agent with the journal's stores may only be restarting, or cut off. While
- * this one is cut off itself, it still has that agent's card. */
+ * this one is cut off itself, it still has that agent's card. And an outage
+ * that has cost this agent its card may have done the same to an earlier name.
+ */
 static void note_awaited(struct seat *s)
 {
 	struct seat_peer by = barred_by_cards(s);
+	bool has_card = board_view(s->table->board).own != NULL;
 
+	if (stored_entry(s) != NULL) {
+		s->has_later_name = by.difference == SEAT_OTHER_NAME;
+	}
 	if (by.difference == SEAT_OTHER_STORES) {
-		(void)snprintf(s->awaited, sizeof s->awaited, "%s", by.name);
-		s->awaited_until_ms = seat_now(s) + 2ULL * s->table->ttl_ms;
+		await(s, by, 2ULL * s->table->ttl_ms);
+	} else if (by.difference == SEAT_OTHER_NAME && s->has_later_name &&
+		   !has_card) {
+		await(s, by, 2ULL * s->table->ttl_ms);
 	}
 }
 
@@ -279,7 +337,7 @@ void choice_review(struct seat *s)
 {
 	const struct team *t = s->table->team;
 	struct lead *lead = t->p.hooks->lead(s->route);
-	struct seat_peer by = seat_barred_by(s);
+	struct seat_peer by = find_bar(s);
 	bool is_barred = by.difference != SEAT_SAME;
 	bool is_offered = s->census.offered_to == t->id;
 

@@ -92,13 +92,14 @@ static void tidy_table(struct table *table)
 static void post_card(const struct table *table)
 {
 	const struct team *t = table->team;
-	struct card card = {
-	    .agent = t->id, .priority = t->priority, .n = table->n};
+	struct card card = {.agent = t->id, .priority = t->priority};
 
 	memcpy(card.name, t->name, sizeof card.name);
-	card.entries = kv_calloc(card.n, sizeof *card.entries);
-	for (size_t i = 0; i < card.n; i++) {
-		card.entries[i] = table->seats[i]->entry;
+	card.entries = kv_calloc(table->n, sizeof *card.entries);
+	for (size_t i = 0; i < table->n; i++) {
+		if (!choice_awaits_twin(table->seats[i])) {
+			card.entries[card.n++] = table->seats[i]->entry;
+		}
 	}
 	board_post(table->board, &card);
 }

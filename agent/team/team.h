@@ -83,7 +83,8 @@ struct seat_peer {
 	enum seat_difference difference;
 };
 
-/* The agent because of which this one must not lead; or SEAT_SAME. */
+/* The agent because of which this one must not take the lead; or SEAT_SAME. Its
+ * name is "" if no card shows it. */
 struct seat_peer seat_barred_by(const struct seat *s);
 /* Since when that has been so, by the wall clock; or 0. */
 uint64_t seat_barred_since(const struct seat *s);

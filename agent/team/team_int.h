@@ -35,6 +35,13 @@ struct seat_failure {
 	bool is_repeated; /* an earlier one was this agent's own */
 };
 
+/* An agent that bars this one for a while, although its card may be gone. */
+struct seat_awaited {
+	char name[CARD_NAME_MAX]; /* "": not known */
+	enum seat_difference difference;
+	uint64_t until_ms;
+};
+
 struct seat {
 	struct table *table;
 	void *route;  /* or NULL */
@@ -48,9 +55,8 @@ struct seat {
 	enum lead_choice choice; /* the last one */
 	uint64_t locked_ms;	 /* when the lock last came */
 	uint64_t passes_after_ms;
-	/* The agent that last barred this one because of its stores. */
-	char awaited[CARD_NAME_MAX];
-	uint64_t awaited_until_ms;
+	struct seat_awaited awaited;
+	bool has_later_name; /* than a twin, when it last had a card */
 	uint64_t barred_since_ms;
 	bool has_prefetched;
 
@@ -139,6 +145,9 @@ int census_number(const struct team *t, uint64_t agent);
 
 /* Lets a lead that waits choose again, and stops one that is barred. */
 void choice_review(struct seat *s);
+/* Does the seat wait for an earlier name to return after an outage? Its entry
+ * stays off the card meanwhile, so that it remains the later one. */
+bool choice_awaits_twin(const struct seat *s);
 
 /* ---- offer.c ---- */
 

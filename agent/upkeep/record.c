@@ -26,9 +26,19 @@ void record_error(struct record *c, const struct kv_err *err)
 		    .since_ms = sched_wall(c->u->env->sched)};
 		c->began_ms = sched_now(c->u->env->sched);
 	}
+	if (c->outage.course == OUTAGE_RECOVERS) {
+		c->outage.course = OUTAGE_RELAPSED;
+	}
 	c->outage.error = *err;
 	c->error_ms = sched_now(c->u->env->sched);
 	c->work_at_error = work_done(c);
+}
+
+void record_answers(struct record *c)
+{
+	if (c->outage.course == OUTAGE_FAILS) {
+		c->outage.course = OUTAGE_RECOVERS;
+	}
 }
 
 bool record_is_denied(const struct record *c)

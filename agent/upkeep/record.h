@@ -26,6 +26,8 @@ struct record {
 
 /* Begins an outage, or continues the present one. */
 void record_error(struct record *c, const struct kv_err *err);
+/* Both stores have passed the check of their history. */
+void record_answers(struct record *c);
 /* The state was read. `kept_up`: this is the first time, and the last agent had
  * no lag worth mentioning. */
 void record_loaded(struct record *c, bool kept_up);

@@ -45,11 +45,19 @@ struct verify_status {
 };
 #define VERIFY_FIRST 3
 
+enum outage_course {
+	OUTAGE_FAILS,
+	OUTAGE_RECOVERS, /* both stores answer again, but nothing is copied yet
+			  */
+	OUTAGE_RELAPSED	 /* there was another error after that */
+};
+
 /* A time in which errors kept changes from the target, retries included. */
 struct route_outage {
 	uint64_t since_ms;   /* 0: there was none */
 	uint64_t ended_ms;   /* 0: it goes on */
 	struct kv_err error; /* the last one */
+	enum outage_course course;
 };
 
 /* A counter that is farther behind is listed, not raised. */

@@ -1,5 +1,5 @@
 # Short stories of an operator on a site: see story.h.
-add_library(sim_story OBJECT story.c story_faults.c)
+add_library(sim_story OBJECT story.c story_faults.c story_team.c)
 target_link_libraries(sim_story PUBLIC sim_site PkgConfig::CMOCKA)
 target_link_options(sim_story INTERFACE -Wl,--wrap=sqlite3_step)
 

@@ -257,6 +257,36 @@ static void claims_reveal_a_restored_source(void **state KV_UNUSED)
 	run(host_a, "status", 0, "the source went back");
 }
 
+/* As with Consul, only the keys can show that two addresses are one store. */
+static void run_without_identity(void)
+{
+	infer_deletes(east);
+	east->identity[0] = '\0';
+	run_without_ha();
+	machine_write_conf(
+	    host_b, HA "routes:\n- {name: app, source: 'fake://east:2/app', "
+		       "target: 'fake://west:1/app'}\n");
+}
+
+static void a_late_ledger_may_have_another_address(void **state KV_UNUSED)
+{
+	run_without_identity();
+	let_empty_agent_win();
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", NULL));
+}
+
+static void ledgers_without_a_common_version_stay_apart(void **state KV_UNUSED)
+{
+	run_without_identity();
+	put(east, "/app/b", "2");
+	put(east, "/app/c", "2");
+	let_empty_agent_win();
+	start_agent(host_a);
+	pass_time(10 * TTL);
+	assert_true(has(west, "/app/a", "1"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -272,6 +302,8 @@ int main(int argc, char **argv)
 	    STORY(claims_keep_their_hold),
 	    STORY(a_ledger_in_doubt_claims_nothing),
 	    STORY(claims_reveal_a_restored_source),
+	    STORY(a_late_ledger_may_have_another_address),
+	    STORY(ledgers_without_a_common_version_stay_apart),
 	};
 
 	story_take_arguments(argc, argv);

@@ -248,6 +248,38 @@ static void a_standby_accepts_that_the_target_wins(void **state KV_UNUSED)
 	run(host_b, "wait app --timeout 3s", 0, "");
 }
 
+/* ---- a restore that takes away only the last write ---- */
+
+static void copy_a_key_and_restore(void)
+{
+	uint64_t backup;
+
+	pass_time(TTL);
+	backup = west->index;
+	put(east, "/app/new", "1");
+	pass_time(2 * SECONDS);
+	run(host_b, "wait app", 0, "");
+	fake_restore(west, backup, false);
+}
+
+static void a_lost_note_proves_nothing(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP);
+	copy_a_key_and_restore();
+	pass_time(SECONDS);
+	run(host_b, "wait app", 0, "");
+	assert_true(has(west, "/app/new", "1"));
+}
+
+static void a_lost_segment_leads_to_a_comparison(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	copy_a_key_and_restore();
+	pass_time(TTL);
+	assert_true(has(west, "/app/new", "1"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -264,6 +296,8 @@ int main(int argc, char **argv)
 	    STORY(the_fuse_remembers_inferred_deletes),
 	    STORY(a_standby_accepts_edited_copies),
 	    STORY(a_standby_accepts_that_the_target_wins),
+	    STORY(a_lost_note_proves_nothing),
+	    STORY(a_lost_segment_leads_to_a_comparison),
 	};
 
 	story_take_arguments(argc, argv);

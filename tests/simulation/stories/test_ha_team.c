@@ -1,90 +1,10 @@
-/* Which of several agents leads a route: spreading, priorities, leaders that
- * cannot work, and agents that differ. */
-#include <signal.h>
+/* Which of several agents leads a route: spreading, priorities, and leaders
+ * that cannot work. */
 #include <stdio.h>
 
-#include "store/base/log.h"
-#include "story.h"
+#include "story_team.h"
 
-#define TTL (10 * SECONDS)
 #define ROUTES_MAX 32
-#define HA_WITH(more) "ha: {ttl: 10s, " more "}\n"
-#define SHOP                                                    \
-	"routes:\n- {name: shop, source: 'fake://east:1/app', " \
-	"target: 'fake://west:1/app'}\n"
-#define LEADS "leader: this agent"
-
-static struct machine *host_c(void)
-{
-	return &host_a->site->machines[2];
-}
-
-static const char *status_at(struct machine *m)
-{
-	struct process *p = start(m, "status");
-
-	AWAIT(process_has_ended(p));
-	return p->output;
-}
-
-static bool says(struct machine *m, const char *text)
-{
-	return strstr(status_at(m), text) != NULL;
-}
-
-static void await_text(struct machine *m, const char *text, uint64_t limit_ms)
-{
-	uint64_t until_ms = story_now() + limit_ms;
-
-	while (!says(m, text)) {
-		if (story_now() > until_ms) {
-			fail_msg("no '%s' in: %s", text, status_at(m));
-		}
-		pass_time(SECONDS / 2);
-	}
-}
-
-static void start_with(struct machine *m, const char *conf)
-{
-	machine_write_conf(m, conf);
-	start_agent(m);
-}
-
-static void stop_agent(struct machine *m)
-{
-	struct process *p = agent_on(m);
-
-	process_signal(p, SIGTERM);
-	AWAIT(process_has_ended(p));
-	assert_int_equal(p->code, 0);
-}
-
-static void begin_with_standby(const char *conf, const char *standby_conf)
-{
-	begin_mirror(conf);
-	start_with(host_b, standby_conf);
-	await_text(host_b, "STANDBY", TTL);
-	pass_time(TTL);
-}
-
-/* ---- how often an agent has begun to lead a route ---- */
-
-static unsigned terms;
-
-static void count_term(void *ctx, const char *line, size_t n)
-{
-	static const char text[] = "\"msg\":\"leading\"";
-
-	terms += memmem(line, n, text, sizeof text - 1) != NULL;
-	trace_log(ctx, line, n);
-}
-
-static void count_terms_from_now(void)
-{
-	terms = 0;
-	log_set_level(LOG_LEVEL_INFO);
-	log_set_sink(count_term, NULL);
-}
 
 /* ---- spreading ---- */
 
@@ -102,17 +22,6 @@ static const char *many_routes(const char *top, unsigned n,
 				     i, i, i, settings);
 	}
 	return text;
-}
-
-static unsigned led_by(struct machine *m)
-{
-	unsigned n = 0;
-
-	for (const char *p = status_at(m); (p = strstr(p, LEADS)) != NULL;
-	     p++) {
-		n++;
-	}
-	return n;
 }
 
 static void begin_many(unsigned n)
@@ -454,164 +363,43 @@ static void a_restart_skips_the_unfit_standby(void **state KV_UNUSED)
 	assert_int_equal(terms, 1);
 }
 
-/* ---- agents that differ ---- */
-
-static void renamed_route_waits_for_the_old_name(void **state KV_UNUSED)
+static void routes_that_await_their_turn_stay(void **state KV_UNUSED)
 {
-	begin_with_standby(HA APP, HA SHOP);
-	assert_true(says(host_b, "has a route of another name"));
-	assert_true(says(host_a, "differs in the route's name"));
-	run(host_b, "ctl reconcile shop", 3, "another name");
-	assert_false(says(host_b, LEADS));
-	mirrors_from(host_a, "app", east);
+	enum { ROUTES = 12 };
+	char prefix[32];
 
-	kill_agent(host_a);
-	start_agent(host_a);
-	await_text(host_b, LEADS, 3 * TTL);
-	assert_true(says(host_a, "has a route of another name"));
-	put(east, "/app/a", "2");
-	AWAIT(has(west, "/app/a", "2"));
-	assert_false(says(host_a, LEADS));
-}
-
-static void two_names_that_start_together(void **state KV_UNUSED)
-{
-	put(east, "/app/a", "1");
-	count_terms_from_now();
-	start_with(host_a, HA APP);
-	start_with(host_b, HA SHOP);
-	pass_time(4 * TTL);
-	assert_true(has(west, "/app/a", "1"));
-	assert_int_equal(terms, 1);
-}
-
-static void a_frozen_leader_keeps_its_name(void **state KV_UNUSED)
-{
-	begin_with_standby(HA APP, HA SHOP);
-	agent_on(host_a)->frozen_until_ms = SITE_FOREVER;
-	count_terms_from_now();
-	AWAIT(terms > 0);
-	assert_int_equal(count_keys(west, "/lock/", "a/"), 0);
-}
-
-static void a_leader_that_loses_its_card_gives_way(void **state KV_UNUSED)
-{
-	begin_with_standby(HA APP, HA SHOP);
-	for (size_t i = 0; i < west->n_keys; i++) {
-		const struct fake_rev *now = fake_now(west->keys[i]);
-
-		if (now->present && memmem(now->value.p, now->value.n,
-					   "\"name\":\"a/", 10) != NULL) {
-			fake_lease_end(fake_lease_find(west, now->lease));
-		}
-	}
-	pass_time(2 * TTL);
-	assert_true(says(host_b, LEADS));
-	assert_false(says(host_a, LEADS));
-}
-
-static void a_past_refusal_lets_no_second_name_lead(void **state KV_UNUSED)
-{
-	begin_mirror(HA APP);
-	machine_write_conf(host_b, HA SHOP);
-	refuse(west, FAKE_READS, "/.kvmirror/ha/agents", KV_NO_SPACE);
-	count_terms_from_now();
-	start_agent(host_b);
-	pass_time(SECONDS);
-	repair(west);
-	pass_time(2 * TTL);
-	assert_int_equal(terms, 0);
-}
-
-static void a_barred_agent_is_offered_nothing(void **state KV_UNUSED)
-{
-	begin_with_standby(HA APP, HA SHOP);
-	count_terms_from_now();
-	start_with(host_c(), HA_WITH("priority: 1") APP);
-	pass_time(10 * TTL);
-	assert_int_equal(terms, 0);
-}
-
-static void other_sources_may_share_a_target(void **state KV_UNUSED)
-{
-	begin_mirror(HA APP);
-	start_with(host_b, HA "routes:\n- {name: shop, source: "
-			      "'fake://east:1/cfg', target: "
-			      "'fake://west:1/app', include: ['/d']}\n");
-	await_text(host_b, LEADS, TTL);
-}
-
-#define APP_FROM_CFG                                           \
-	"routes:\n- {name: app, source: 'fake://east:1/cfg', " \
-	"target: 'fake://west:1/app'}\n"
-
-static void other_stores_lead_only_when_alone(void **state KV_UNUSED)
-{
-	begin_with_standby(HA APP, HA_WITH("priority: 1") APP_FROM_CFG);
-	put(east, "/cfg/d", "1");
-	assert_true(says(host_a, "differs in the route's stores"));
-	run(host_b, "ctl reconcile app", 3, "same stores");
-
-	/* The leader is unfit, and then loses its lock, but is alive. */
-	start_with(host_c(), HA APP);
-	machine_cut_link(host_c(), SITE_EAST, SITE_FOREVER);
-	pass_time(2 * TTL);
-	stop_agent(host_a);
-	pass_time(6 * TTL);
-	assert_true(says(host_c(), LEADS));
-	assert_true(has(west, "/app/d", NULL));
-
-	stop_agent(host_c());
-	await_text(host_b, LEADS, 3 * TTL);
-	AWAIT(has(west, "/app/d", "1"));
-}
-
-static void other_stores_sit_out_an_outage_and_a_restart(void **state KV_UNUSED)
-{
-	begin_with_standby(HA APP, HA APP_FROM_CFG);
-	put(east, "/cfg/d", "1");
-	machine_cut_link(host_b, SITE_WEST, story_now() + 5 * TTL);
-	machine_cut_link(host_a, SITE_WEST, story_now() + 6 * TTL);
-	pass_time(10 * TTL);
-	assert_true(says(host_a, LEADS));
-
-	stop_agent(host_a);
+	start_with(host_a, many_routes(HA_WITH("priority: 1"), ROUTES,
+				       ", max_writes: 1"));
 	pass_time(TTL);
-	start_agent(host_a);
+	start_with(host_b, many_routes(HA, ROUTES, ", max_writes: 1"));
+	pass_time(2 * TTL);
+	count_terms_from_now();
+	take_down(east);
+	pass_time(2 * SECONDS);
+	for (unsigned i = 0; i < ROUTES; i++) {
+		(void)snprintf(prefix, sizeof prefix, "/r%u/k", i);
+		put_many(east, prefix, 60);
+	}
+	fake_compact(east, east->index);
+	repair(east);
 	pass_time(4 * TTL);
-	assert_true(says(host_a, LEADS));
-	assert_true(has(west, "/app/d", NULL));
+	assert_int_equal(terms, 0);
 }
 
-/* ---- cards that cannot be kept ---- */
-
-static void agents_work_without_cards(void **state KV_UNUSED)
+static void a_slow_comparison_after_an_outage_stays(void **state KV_UNUSED)
 {
-	refuse(west, FAKE_WRITES, "/.kvmirror/ha/agents", KV_DENIED);
+	put_many(east, "/app/k", 20000);
 	begin_with_standby(HA APP, HA APP);
-	stop_agent(host_a);
-	mirrors_from(host_b, "app", east);
-}
-
-static void damaged_cards_are_ignored(void **state KV_UNUSED)
-{
-	put(west, "/.kvmirror/ha/agents/readme", "hello");
-	put(west, "/.kvmirror/ha/agents/0a", "{");
-	put(west, "/.kvmirror/ha/agents/0b",
-	    "{\"version\":1,\"agent\":\"0b\",\"name\":\"x\",\"priority\":0,"
-	    "\"edition\":1,\"states\":\"r\",\"offers\":{}}");
-	begin_with_standby(HA APP, HA_WITH("priority: 1") APP);
-	await_text(host_b, LEADS, 2 * TTL);
-}
-
-static void cards_return_after_a_wipe(void **state KV_UNUSED)
-{
-	begin_with_standby(HA APP, HA SHOP);
-	fake_restore(west, 0, true);
-	pass_time(6 * TTL);
-	assert_int_equal(count_keys(west, "/ha/agents/", ""), 2);
-	assert_int_equal(led_by(host_a) + led_by(host_b), 1);
-	assert_true(has(west, "/app/a", "1"));
+	count_terms_from_now();
+	take_down(east);
+	pass_time(2 * SECONDS);
+	put(east, "/app/z", "1");
+	put(east, "/app/z", "2");
+	fake_compact(east, east->index);
+	east->kind.latency = 2500;
+	repair(east);
+	pass_time(5 * TTL);
+	assert_int_equal(terms, 0);
 }
 
 int main(int argc, char **argv)
@@ -641,18 +429,8 @@ int main(int argc, char **argv)
 	    STORY(a_paused_route_fails_over_at_a_standby),
 	    STORY(an_unfit_agent_is_not_fine_as_the_leader),
 	    STORY(a_restart_skips_the_unfit_standby),
-	    STORY(renamed_route_waits_for_the_old_name),
-	    STORY(two_names_that_start_together),
-	    STORY(a_frozen_leader_keeps_its_name),
-	    STORY(a_leader_that_loses_its_card_gives_way),
-	    STORY(a_past_refusal_lets_no_second_name_lead),
-	    STORY(a_barred_agent_is_offered_nothing),
-	    STORY(other_sources_may_share_a_target),
-	    STORY(other_stores_lead_only_when_alone),
-	    STORY(other_stores_sit_out_an_outage_and_a_restart),
-	    STORY(agents_work_without_cards),
-	    STORY(damaged_cards_are_ignored),
-	    STORY(cards_return_after_a_wipe),
+	    STORY(routes_that_await_their_turn_stay),
+	    STORY(a_slow_comparison_after_an_outage_stays),
 	};
 
 	story_take_arguments(argc, argv);

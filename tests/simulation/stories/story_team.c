@@ -1,0 +1,89 @@
+/* story_team.c: starts and stops agents with `ha`, and asks which one leads. */
+#include "story_team.h"
+
+#include <signal.h>
+
+#include "store/base/log.h"
+
+struct machine *host_c(void)
+{
+	return &host_a->site->machines[2];
+}
+
+const char *status_at(struct machine *m)
+{
+	struct process *p = start(m, "status");
+
+	AWAIT(process_has_ended(p));
+	return p->output;
+}
+
+bool says(struct machine *m, const char *text)
+{
+	return strstr(status_at(m), text) != NULL;
+}
+
+void await_text(struct machine *m, const char *text, uint64_t limit_ms)
+{
+	uint64_t until_ms = story_now() + limit_ms;
+
+	while (!says(m, text)) {
+		if (story_now() > until_ms) {
+			fail_msg("no '%s' in: %s", text, status_at(m));
+		}
+		pass_time(SECONDS / 2);
+	}
+}
+
+void start_with(struct machine *m, const char *conf)
+{
+	machine_write_conf(m, conf);
+	start_agent(m);
+}
+
+void stop_agent(struct machine *m)
+{
+	struct process *p = agent_on(m);
+
+	process_signal(p, SIGTERM);
+	AWAIT(process_has_ended(p));
+	assert_int_equal(p->code, 0);
+}
+
+void begin_with_standby(const char *conf, const char *standby_conf)
+{
+	begin_mirror(conf);
+	start_with(host_b, standby_conf);
+	await_text(host_b, "STANDBY", TTL);
+	pass_time(TTL);
+}
+
+unsigned led_by(struct machine *m)
+{
+	unsigned n = 0;
+
+	for (const char *p = status_at(m); (p = strstr(p, LEADS)) != NULL;
+	     p++) {
+		n++;
+	}
+	return n;
+}
+
+/* ---- how often an agent has begun to lead a route ---- */
+
+unsigned terms;
+
+static void count_term(void *ctx, const char *line, size_t n)
+{
+	static const char text[] = "\"msg\":\"leading\"";
+
+	terms += memmem(line, n, text, sizeof text - 1) != NULL;
+	trace_log(ctx, line, n);
+}
+
+void count_terms_from_now(void)
+{
+	terms = 0;
+	log_set_level(LOG_LEVEL_INFO);
+	log_set_sink(count_term, NULL);
+}
