@@ -308,8 +308,8 @@ void api_fail_command(const struct api_call *c, const struct kv_err *err)
 		api_ask_again(c);
 	} else {
 		api_error(c->q, 503,
-			  "the command was not carried out: %.400s; repeat it, "
-			  "or run it at the leader",
+			  "the command was not carried out: %.400s; run it at "
+			  "the leader, or repeat it when that is resolved",
 			  err->text);
 	}
 }

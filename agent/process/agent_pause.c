@@ -6,6 +6,7 @@
 #include "agent/process/agent_pause.h"
 
 #include "agent/process/agent_int.h"
+#include "agent/rules/spread.h"
 #include "state/records.h"
 #include "store/base/shell_word.h"
 
@@ -62,6 +63,25 @@ static bool is_worth_waiting(const struct pause *p, const struct lead *lead)
 	return waited_ms(p) < (s.role == LEAD_LOADING ? LOADING_MS : SILENT_MS);
 }
 
+/* A route of another name has another journal, which lacks the pause. */
+static void check_other_names(const struct agent_route *r, struct kv_err *err)
+{
+	struct seat_peer peers[SPREAD_AGENTS];
+	size_t n = agent_differences(r, peers, KV_COUNT(peers));
+
+	for (size_t i = 0; i < n; i++) {
+		if (peers[i].difference == SEAT_OTHER_NAME) {
+			(void)kv_fail(
+			    err, KV_TIMED_OUT,
+			    "route %s is paused, but agent %s has it under "
+			    "another name, and would write if it took over: "
+			    "pause it there too, or stop that agent",
+			    r->conf.name, peers[i].name);
+			return;
+		}
+	}
+}
+
 static void route_done_cb(struct route_command *order)
 {
 	struct passed *passed = kv_container_of(order, struct passed, order);
@@ -77,6 +97,9 @@ static void route_done_cb(struct route_command *order)
 	r = agent_find(p->agent, p->name);
 	/* If the lead was lost, the next look tries to get it back. */
 	if (err.status == KV_OK || (r != NULL && agent_leads(r))) {
+		if (err.status == KV_OK && r != NULL) {
+			check_other_names(r, &err);
+		}
 		p->command->err = err;
 		answer(p);
 	}

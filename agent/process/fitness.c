@@ -50,6 +50,8 @@ static void add_stores(struct fitness *out, const struct agent_route *r)
 		out->stores_since_ms = f->since_ms;
 	} else if (f->is_known) {
 		out->stores = FITNESS_STORES_SAME;
+		out->has_other_filters =
+		    fitness_judge_has_other_filters(r->fitness_judge);
 	}
 }
 

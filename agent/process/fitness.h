@@ -32,6 +32,8 @@ struct fitness {
 	/* With OTHER: why, and what to do. Valid until the loop turns. */
 	const char *stores_reason;
 	uint64_t stores_since_ms;
+	/* With SAME at a standby: the journal has other filters or policies. */
+	bool has_other_filters;
 	/* As the source last reported it for this route's tree; "": it has
 	 * none, or that is not known. */
 	char source_identity[STORE_IDENTITY_MAX];

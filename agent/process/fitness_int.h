@@ -39,6 +39,7 @@ struct fitness_judge *fitness_judge_open(struct agent_route *r,
 void fitness_judge_close(struct fitness_judge *j);
 /* Then there is nothing to judge. */
 bool fitness_judge_leads(const struct fitness_judge *j);
+bool fitness_judge_has_other_filters(const struct fitness_judge *j);
 /* Trouble means FITNESS_STORES_OTHER. */
 const struct finding *fitness_judge_finding(const struct fitness_judge *j);
 /* See fitness_source_alias(). */

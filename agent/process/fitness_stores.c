@@ -28,7 +28,8 @@ struct fitness_judge {
 	struct sched_task task;
 	struct scope_timer timer;
 	char *name;
-	char *ours; /* texts of fingerprint.h */
+	char *ours, *filters;	/* texts of fingerprint.h */
+	bool has_other_filters; /* than the journal at the last look */
 	/* Those of the journal that `finding` is about; "": it names none.
 	 * NULL before the first look. */
 	char *theirs;
@@ -225,6 +226,8 @@ static void look_done(void *ctx)
 		j->reads = 0;
 		return;
 	}
+	j->has_other_filters =
+	    stores[0] != '\0' && strcmp(j->saved->filters, j->filters) != 0;
 	if (!is_judged(j, stores)) {
 		kv_free(j->theirs);
 		j->theirs = kv_strdup(stores);
@@ -304,6 +307,7 @@ static void maybe_free(struct sched_task *task)
 		store_forget(j->alias);
 		kv_free(j->name);
 		kv_free(j->ours);
+		kv_free(j->filters);
 		kv_free(j->theirs);
 		kv_free(j);
 	}
@@ -313,15 +317,14 @@ struct fitness_judge *fitness_judge_open(struct agent_route *r,
 					 struct lead *lead)
 {
 	struct fitness_judge *j = kv_calloc(1, sizeof *j);
-	char *filters;
 
 	PRE(lead != NULL);
 	j->lead = lead;
 	j->r = r;
 	j->name = kv_strdup(r->conf.name);
 	j->state = r->agent->state;
-	route_fingerprint(&r->conf, r->source, r->target, &j->ours, &filters);
-	kv_free(filters);
+	route_fingerprint(&r->conf, r->source, r->target, &j->ours,
+			  &j->filters);
 	j->task.run = maybe_free;
 	scope_init(&j->scope, r->agent->p.sched, &j->task);
 	tick(j);
@@ -343,6 +346,11 @@ bool fitness_judge_leads(const struct fitness_judge *j)
 const struct finding *fitness_judge_finding(const struct fitness_judge *j)
 {
 	return &j->finding;
+}
+
+bool fitness_judge_has_other_filters(const struct fitness_judge *j)
+{
+	return j->has_other_filters;
 }
 
 const struct store *fitness_judge_alias(const struct fitness_judge *j)

@@ -116,6 +116,18 @@ int agent_check_fit(const struct agent_route *r, struct kv_err *err)
 		       r->conf.name, leader, fit.trouble.text);
 }
 
+/* As the leader, this agent would apply its own settings to the target. */
+static int check_settings(const struct agent_route *r, struct kv_err *err)
+{
+	if (!agent_fitness(r).has_other_filters || agent_leader(r)[0] == '\0') {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_KEY_MODIFIED,
+		       "route %s has other filters or policies at its leader, "
+		       "agent %s; run the command there",
+		       r->conf.name, agent_leader(r));
+}
+
 int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
 {
 	if (!agent_leads(r) && agent_lead(r) != NULL &&
@@ -123,7 +135,8 @@ int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
 		r->seized_ms = 0; /* a pause need not wait for its turn */
 		return refuse(r, err);
 	}
-	if (agent_check_fit(r, err) != KV_OK) {
+	if (agent_check_fit(r, err) != KV_OK ||
+	    check_settings(r, err) != KV_OK) {
 		return err->status;
 	}
 	return take_lead(r, lead_ask, follows, err);

@@ -62,8 +62,9 @@ static bool may_give_away(const struct seat *s)
 	return is_unfit(s) || s->facts.is_steady;
 }
 
-/* With the pause of the offer, an unfit leader waits for two TTLs. The others'
- * checks have time to find the same trouble. */
+/* With the pause of the offer, an unfit leader waits for two TTLs, which
+ * include the time to notice a silent source. The others' checks have time to
+ * find the same trouble. */
 static bool has_been_unfit_long(struct seat *s, uint64_t others)
 {
 	uint64_t now = seat_now(s);
@@ -74,6 +75,9 @@ static bool has_been_unfit_long(struct seat *s, uint64_t others)
 	}
 	if (s->unfit_since_ms == 0) {
 		s->unfit_since_ms = now;
+	}
+	if (s->facts.has_timed_out) {
+		return now - s->unfit_since_ms >= s->table->ttl_ms * 2 / 3;
 	}
 	return now - s->unfit_since_ms >= s->table->ttl_ms * 3 / 2;
 }

@@ -178,7 +178,7 @@ static void other_stores_respect_a_leader_without_card(void **state KV_UNUSED)
 static void a_new_name_sits_out_an_outage(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP, HA SHOP);
-	run(host_a, "ctl pause app", 0, "");
+	run(host_a, "ctl pause app", 3, "another name");
 	put(east, "/app/a", "bad");
 	machine_cut_link(host_b, SITE_WEST, story_now() + 3 * TTL);
 	machine_cut_link(host_a, SITE_WEST, story_now() + 4 * TTL);
@@ -241,6 +241,39 @@ static void cards_return_after_a_wipe(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "1"));
 }
 
+/* ---- commands ---- */
+
+/* Without cards, as beside an older version. */
+static void a_dry_run_applies_no_other_settings(void **state KV_UNUSED)
+{
+	refuse(west, FAKE_WRITES, "/.kvmirror/ha/agents", KV_DENIED);
+	put(west, "/app/theirs", "1");
+	begin_with_standby(HA APP, HA APP_WITH("delete: all"));
+	run(host_b, "cutover app --dry-run", 1, "other filters or policies");
+	run(host_b, "ctl verify app", 3, "run the command there");
+	pass_time(TTL);
+	assert_true(has(west, "/app/theirs", "1"));
+	run(host_b, "ctl pause app", 0, "");
+}
+
+static void another_limit_does_not_refuse_commands(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP_WITH("max_writes: 5"));
+	run(host_b, "ctl verify app", 0, "");
+}
+
+static void a_pause_of_both_names_outlasts_the_first(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA SHOP);
+	run(host_a, "ctl pause app", 3, "pause it there too");
+	run(host_b, "ctl pause shop", 3, "paused only at this agent");
+	put(east, "/app/a", "bad");
+	stop_agent(host_a);
+	await_text(host_b, LEADS, 3 * TTL);
+	pass_time(TTL);
+	assert_true(has(west, "/app/a", "1"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -262,6 +295,9 @@ int main(int argc, char **argv)
 	    STORY(agents_work_without_cards),
 	    STORY(damaged_cards_are_ignored),
 	    STORY(cards_return_after_a_wipe),
+	    STORY(a_dry_run_applies_no_other_settings),
+	    STORY(another_limit_does_not_refuse_commands),
+	    STORY(a_pause_of_both_names_outlasts_the_first),
 	};
 
 	story_take_arguments(argc, argv);

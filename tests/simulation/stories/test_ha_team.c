@@ -402,6 +402,15 @@ static void a_slow_comparison_after_an_outage_stays(void **state KV_UNUSED)
 	assert_int_equal(terms, 0);
 }
 
+static void lead_stays_if_the_source_is_silent_for_all(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA APP);
+	count_terms_from_now();
+	stall(east, FAKE_READS, "");
+	pass_time(30 * TTL);
+	assert_int_equal(terms, 0);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -431,6 +440,7 @@ int main(int argc, char **argv)
 	    STORY(a_restart_skips_the_unfit_standby),
 	    STORY(routes_that_await_their_turn_stay),
 	    STORY(a_slow_comparison_after_an_outage_stays),
+	    STORY(lead_stays_if_the_source_is_silent_for_all),
 	};
 
 	story_take_arguments(argc, argv);
