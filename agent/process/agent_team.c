@@ -83,7 +83,7 @@ static struct seat_facts look_hook(void *route)
 	}
 	fit = agent_fitness(r);
 	facts.fails_checks = fit.trouble.status != KV_OK;
-	facts.has_timed_out = fit.trouble.status == KV_TIMED_OUT;
+	facts.unnoticed_ms = fit.unnoticed_ms;
 	if (fit.source_identity[0] != '\0') {
 		facts.identity = card_hash(slice_str(fit.source_identity));
 	}

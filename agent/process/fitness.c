@@ -29,6 +29,7 @@ static void add_finding(struct fitness *out, const struct finding *f)
 	if (out->trouble.status == KV_OK || f->since_ms < out->since_ms) {
 		out->trouble = f->trouble;
 		out->since_ms = f->since_ms;
+		out->unnoticed_ms = f->unnoticed_ms;
 	}
 }
 

@@ -25,6 +25,9 @@ struct fitness {
 	/* Why this agent could not do the work; KV_OK: it could. */
 	struct kv_err trouble;
 	uint64_t since_ms; /* of the trouble, by the wall clock */
+	/* For how long a silent source had not answered by then. Less than a
+	 * TTL. */
+	uint64_t unnoticed_ms;
 	/* UNKNOWN until the journal has been read and judged. SAME at a leader,
 	 * and if there is no journal or it names no stores yet. OTHER: the
 	 * agent cannot show that they are the same. */

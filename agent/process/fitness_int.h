@@ -11,7 +11,8 @@
 struct finding {
 	bool is_known;
 	struct kv_err trouble;
-	uint64_t since_ms; /* of the trouble, by the wall clock */
+	uint64_t since_ms;     /* of the trouble, by the wall clock */
+	uint64_t unnoticed_ms; /* see struct fitness */
 };
 
 /* True: the trouble has begun or ended. */

@@ -66,6 +66,16 @@ static bool is_about_servers(const struct kv_err *err)
 	return kv_status_class(err->status) == KV_CLASS_RETRY;
 }
 
+/* The first tick without an answer is the one that has asked. */
+static uint64_t silence_ms(const struct login *l)
+{
+	if (l->unanswered_ticks == 0) {
+		return 0;
+	}
+	return (uint64_t)KV_MIN(l->unanswered_ticks - 1, SILENT_TICKS) *
+	       l->tick_ms;
+}
+
 static void note(struct fitness_tree *t, struct finding *f,
 		 const struct kv_err *result)
 {
@@ -80,6 +90,7 @@ static void note(struct fitness_tree *t, struct finding *f,
 		t->login->has_news = t->login->has_news || !was_known;
 		return;
 	}
+	f->unnoticed_ms = silence_ms(t->login);
 	t->login->has_news = true;
 	if (err.status != KV_OK) {
 		LOG_WARN("a source fails its check",

@@ -76,10 +76,8 @@ static bool has_been_unfit_long(struct seat *s, uint64_t others)
 	if (s->unfit_since_ms == 0) {
 		s->unfit_since_ms = now;
 	}
-	if (s->facts.has_timed_out) {
-		return now - s->unfit_since_ms >= s->table->ttl_ms * 2 / 3;
-	}
-	return now - s->unfit_since_ms >= s->table->ttl_ms * 3 / 2;
+	return now - s->unfit_since_ms + s->facts.unnoticed_ms >=
+	       s->table->ttl_ms * 3 / 2;
 }
 
 /* Changes whenever an agent becomes able or unable to run any route. */

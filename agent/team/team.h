@@ -17,11 +17,11 @@
 struct seat_facts {
 	/* Never CARD_FAILED. CARD_UNCHECKED does not undo an earlier check. */
 	enum card_state state;
-	bool fails_checks;  /* of the source or the state file */
-	bool has_timed_out; /* such a check, which takes about one TTL */
-	bool is_steady;	    /* it leads, and compares nothing */
-	bool must_stay;	    /* even if this agent is unfit */
-	uint64_t identity;  /* see card_entry */
+	bool fails_checks;     /* of the source or the state file */
+	uint64_t unnoticed_ms; /* how long it took to find that */
+	bool is_steady;	       /* it leads, and compares nothing */
+	bool must_stay;	       /* even if this agent is unfit */
+	uint64_t identity;     /* see card_entry */
 };
 
 /* Each gets the seat's `route`, or NULL if that has left. */
