@@ -64,6 +64,7 @@ struct lead {
 
 	/* ---- the lock */
 	struct journal_lock lock; /* token 0: it is not held */
+	uint64_t called_ms;	  /* when the lock was last asked for */
 	struct store_lock_req req;
 	bool is_interrupted; /* the wait for the lock was canceled on purpose */
 	bool seizes, waited, yielded;

@@ -39,6 +39,7 @@ static void begin_lock(struct lead *l)
 
 	PRE(l->lock.token == 0 && !lead_is_closing(l));
 	l->is_interrupted = false;
+	l->called_ms = sched_now(l->p.place.sched);
 	l->req = (struct store_lock_req){.key = l->lock.key,
 					 .value = slice_str(l->p.me),
 					 .ttl_ms = l->p.ttl_ms,
@@ -80,6 +81,13 @@ bool lead_abstain(struct lead *l)
 	return true;
 }
 
+/* After it has passed a lock on, an agent waits for it without a first try. */
+static bool has_queued(const struct lead *l)
+{
+	return l->role == LEAD_STANDBY &&
+	       sched_now(l->p.place.sched) - l->called_ms >= YIELD_MS;
+}
+
 static void conclude_lock(struct lead *l)
 {
 	const struct store_lock_req *req = &l->req;
@@ -88,6 +96,7 @@ static void conclude_lock(struct lead *l)
 	if (status == KV_OK) {
 		kv_err_clear(&l->lock_err);
 		l->lock.token = req->token;
+		l->waited = l->waited || has_queued(l);
 		l->seizes = false;
 		l->sharing.had_lock = l->sharing.at_ms != 0;
 		l->choice = LEAD_UNDECIDED;

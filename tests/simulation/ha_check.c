@@ -76,19 +76,23 @@ static bool piece_of(const struct sim *sim, const struct fake_key *k,
 	return true;
 }
 
-/* A base that was written wholly after the damage repairs it. The first one
- * lets the other agents start. */
+/* A base that was written wholly after the damage repairs it. The first
+ * segment lets the other agents start; it is no base if a restore has brought
+ * back an old journal. */
 static void note_piece(struct sim *sim, const struct fake_key *k)
 {
 	struct ha *ha = sim->ha;
 	struct piece p;
 
-	if (piece_of(sim, k, &p) && p.base) {
+	if (!piece_of(sim, k, &p)) {
+		return;
+	}
+	if (ha->setting == HA_FIRST && p.last) {
+		ha->setting = HA_ON;
+	}
+	if (p.base) {
 		ha->repairs = ha->repairs || p.first;
 		ha->damaged = ha->damaged && !(ha->repairs && p.last);
-		if (ha->setting == HA_FIRST && p.last) {
-			ha->setting = HA_ON;
-		}
 		sim->counts->bases +=
 		    p.first && p.after.term == p.mark.end.term;
 		sim->counts->later_pieces += !p.first;
