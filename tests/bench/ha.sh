@@ -90,7 +90,8 @@ ha_target() {
 	limit=$((HA_TTL + 2))
 	# Consul's shortest session lasts 20 s.
 	[ "$kind" != consul ] || ((HA_TTL >= 20)) || limit=22
-	ha_row "start without a state file" "$kind-load" 2000
+	# Such an agent lets others go first for 3 s, and may take 2 s to load the journal.
+	ha_row "start without a state file" "$kind-load" $((3000 + 2000))
 	ha_row "hand-over after SIGTERM" "$kind-term" 1000
 	ha_row "take-over after kill -9" "$kind-kill" $((limit * 1000))
 
