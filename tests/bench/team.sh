@@ -75,14 +75,15 @@ team_longest_move() {
 			($l[.].time | ms) - ($l[. - 1].time | ms)) | max'
 }
 
-# The gRPC messages that both etcds receive in a second.
+# The gRPC messages that both etcds receive in a second. Leaders check their
+# stores once a minute, so a shorter sample depends on when it begins.
 team_requests() {
 	local before after
 
 	before=$(team_messages)
-	sleep $((2 * HA_TTL))
+	sleep 60
 	after=$(team_messages)
-	echo $(((after - before) / (2 * HA_TTL)))
+	echo $(((after - before) / 60))
 }
 team_messages() {
 	curl -sf "http://${SOURCE#*://}/metrics" "http://${TARGET#*://}/metrics" |
