@@ -101,12 +101,17 @@ static int claim_page(struct merger *m, struct state_row *rows,
 	return c.n_rows == 0 ? KV_OK : state_commit(m->st, &c, m->err);
 }
 
+static bool describes_source(const struct state_row *row)
+{
+	return row->kind == STATE_ROW_OWNED && row->source_index != 0;
+}
+
 static int compare_page(struct merger *m, struct state_row *rows,
 			const struct state_row *theirs, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (rows[i].kind != STATE_ROW_OWNED ||
-		    theirs[i].kind != STATE_ROW_OWNED ||
+		if (!describes_source(&rows[i]) ||
+		    !describes_source(&theirs[i]) ||
 		    rows[i].source_index != theirs[i].source_index) {
 			continue;
 		}

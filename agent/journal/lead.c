@@ -64,6 +64,10 @@ static enum task next_task(const struct lead *l)
 	if (waits_for_lock(l) && (l->head_due || !list_empty(&l->reads))) {
 		return TASK_HEAD;
 	}
+	/* The choice may depend on such a read. */
+	if (must_choose(l) && !list_empty(&l->reads)) {
+		return TASK_HEAD;
+	}
 	return NO_TASK;
 }
 

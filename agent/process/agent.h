@@ -286,8 +286,12 @@ int agent_check_fit(const struct agent_route *r,
 /* Takes the lead of such a route from its holder. KV_OK: the route has loaded
  * its state, and with `follows` has had the time to catch up. KV_CANNOT_LOCK:
  * not yet, as err says; call again soon. KV_KEY_MODIFIED: refused, as a cutover
- * is under way at the leader. */
+ * is under way at the leader, or that has other filters or policies. */
 int agent_take_lead(struct agent_route *r, bool follows,
+		    struct kv_err *err) KV_MUSTCHECK;
+/* The same whatever the settings are, for a route that cannot go on otherwise.
+ */
+int agent_take_over(struct agent_route *r, bool follows,
 		    struct kv_err *err) KV_MUSTCHECK;
 /* The same for a pause or a failover, which abort such a cutover. */
 int agent_seize_lead(struct agent_route *r, struct kv_err *err) KV_MUSTCHECK;

@@ -6,7 +6,6 @@
 #include "agent/process/agent_pause.h"
 
 #include "agent/process/agent_int.h"
-#include "agent/rules/spread.h"
 #include "state/records.h"
 #include "store/base/shell_word.h"
 
@@ -66,19 +65,14 @@ static bool is_worth_waiting(const struct pause *p, const struct lead *lead)
 /* A route of another name has another journal, which lacks the pause. */
 static void check_other_names(const struct agent_route *r, struct kv_err *err)
 {
-	struct seat_peer peers[SPREAD_AGENTS];
-	size_t n = agent_differences(r, peers, KV_COUNT(peers));
+	const char *twin = r->seat == NULL ? NULL : seat_twin(r->seat);
 
-	for (size_t i = 0; i < n; i++) {
-		if (peers[i].difference == SEAT_OTHER_NAME) {
-			(void)kv_fail(
-			    err, KV_TIMED_OUT,
-			    "route %s is paused, but agent %s has it under "
-			    "another name, and would write if it took over: "
-			    "pause it there too, or stop that agent",
-			    r->conf.name, peers[i].name);
-			return;
-		}
+	if (twin != NULL) {
+		(void)kv_fail(err, KV_TIMED_OUT,
+			      "route %s is paused, but agent %s has it under "
+			      "another name, and would write if it took over: "
+			      "pause it there too, or stop that agent",
+			      r->conf.name, twin);
 	}
 }
 
@@ -124,7 +118,7 @@ static void fail_barred(const struct agent_route *r, const struct kv_err *bar,
 {
 	(void)kv_fail(err, KV_TIMED_OUT,
 		      "route %s is paused only at this agent, which may not "
-		      "lead it: %.200s. The leader goes on writing: pause it "
+		      "lead it: %.200s. Any leader goes on writing: pause it "
 		      "there. This pause counts if this agent may lead later; "
 		      "to end it, run here: kvmirror ctl resume %s",
 		      r->conf.name, bar->text, ROUTE_WORD(r->conf.name));

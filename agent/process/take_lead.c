@@ -124,22 +124,31 @@ static int check_settings(const struct agent_route *r, struct kv_err *err)
 	}
 	return kv_fail(err, KV_KEY_MODIFIED,
 		       "route %s has other filters or policies at its leader, "
-		       "agent %s; run the command there",
+		       "agent %s; run the command there, or give all agents "
+		       "the same settings. If that agent has stopped, repeat "
+		       "the command after one ttl",
 		       r->conf.name, agent_leader(r));
 }
 
-int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
+int agent_take_over(struct agent_route *r, bool follows, struct kv_err *err)
 {
 	if (!agent_leads(r) && agent_lead(r) != NULL &&
 	    lead_take_refusal(agent_lead(r))) {
 		r->seized_ms = 0; /* a pause need not wait for its turn */
 		return refuse(r, err);
 	}
-	if (agent_check_fit(r, err) != KV_OK ||
-	    check_settings(r, err) != KV_OK) {
+	if (agent_check_fit(r, err) != KV_OK) {
 		return err->status;
 	}
 	return take_lead(r, lead_ask, follows, err);
+}
+
+int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
+{
+	if (check_settings(r, err) != KV_OK) {
+		return err->status;
+	}
+	return agent_take_over(r, follows, err);
 }
 
 int agent_seize_lead(struct agent_route *r, struct kv_err *err)

@@ -82,6 +82,26 @@ size_t seat_differences(const struct seat *s, struct seat_peer *out, size_t cap)
 	return n;
 }
 
+static const char *twin_on_cards(const struct seat *s)
+{
+	struct board_view view = board_view(s->table->board);
+
+	for (size_t i = 0; i < view.n; i++) {
+		const struct card *card = &view.cards[i];
+
+		if (card->agent != s->table->team->id &&
+		    find_twin(s, card) != NULL) {
+			return card->name;
+		}
+	}
+	return NULL;
+}
+
+const char *seat_twin(const struct seat *s)
+{
+	return seat_now(s) < s->twin_until_ms ? s->twin : twin_on_cards(s);
+}
+
 /* Twins have different locks, so only the name that came first may lead. Each
  * agent writes its card before it reads the others, so the later one knows. */
 static enum seat_difference bar_of(const struct seat *s,
@@ -132,12 +152,21 @@ static bool awaits_stores(const struct seat *s)
 	       seat_now(s) < s->awaited.until_ms;
 }
 
+static uint64_t hash_of_last_leader(const struct seat *s)
+{
+	const struct lead *lead = s->table->team->p.hooks->lead(s->route);
+
+	return lead == NULL ? 0
+			    : card_hash(slice_str(lead_status(lead).leader));
+}
+
 static void await(struct seat *s, struct seat_peer peer, uint64_t ms)
 {
 	(void)snprintf(s->awaited.name, sizeof s->awaited.name, "%s",
 		       peer.name);
 	s->awaited.difference = peer.difference;
 	s->awaited.until_ms = seat_now(s) + ms;
+	s->awaited.last_leader = hash_of_last_leader(s);
 }
 
 /* What keeps this agent even from a lock that is free. */
@@ -222,6 +251,7 @@ static bool belongs_here(const struct seat *s)
 static bool has_just_waited(const struct seat *s)
 {
 	return s->awaited.until_ms != 0 &&
+	       s->awaited.last_leader == hash_of_last_leader(s) &&
 	       seat_now(s) < s->awaited.until_ms + WAIT_COUNTS_MS;
 }
 
@@ -296,6 +326,18 @@ static void note_awaited(struct seat *s)
 	}
 }
 
+/* After an outage, a later name stays off its card: see choice_awaits_twin().
+ */
+static void note_twin(struct seat *s)
+{
+	const char *twin = twin_on_cards(s);
+
+	if (twin != NULL && board_view(s->table->board).own == NULL) {
+		(void)snprintf(s->twin, sizeof s->twin, "%s", twin);
+		s->twin_until_ms = seat_now(s) + 3ULL * s->table->ttl_ms;
+	}
+}
+
 static void note_bar(struct seat *s, bool is_barred)
 {
 	if (!is_barred) {
@@ -342,6 +384,7 @@ void choice_review(struct seat *s)
 	bool is_offered = s->census.offered_to == t->id;
 
 	note_awaited(s);
+	note_twin(s);
 	note_bar(s, is_barred);
 	if (lead == NULL) {
 		return;

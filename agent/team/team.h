@@ -97,6 +97,9 @@ const char *seat_working_leader(const struct seat *s);
 uint64_t seat_failed_since(const struct seat *s);
 /* The cause may have been removed. NULL is allowed. */
 void seat_forgive(struct seat *s);
+/* An agent that has the route under another name, or NULL. Valid until the loop
+ * turns. */
+const char *seat_twin(const struct seat *s);
 /* Lists up to `cap` agents that differ, and returns their number. */
 size_t seat_differences(const struct seat *s, struct seat_peer *out,
 			size_t cap);

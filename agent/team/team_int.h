@@ -40,6 +40,7 @@ struct seat_awaited {
 	char name[CARD_NAME_MAX]; /* "": not known */
 	enum seat_difference difference;
 	uint64_t until_ms;
+	uint64_t last_leader; /* hash of its name, when the wait began */
 };
 
 struct seat {
@@ -56,6 +57,10 @@ struct seat {
 	uint64_t locked_ms;	 /* when the lock last came */
 	uint64_t passes_after_ms;
 	struct seat_awaited awaited;
+	/* An agent with another name, whose entry an outage may have removed.
+	 */
+	char twin[CARD_NAME_MAX];
+	uint64_t twin_until_ms;
 	bool has_later_name; /* than a twin, when it last had a card */
 	uint64_t barred_since_ms;
 	bool has_prefetched;

@@ -168,10 +168,12 @@ static void other_stores_respect_a_leader_without_card(void **state KV_UNUSED)
 	run(host_b, "ctl reconcile app", 3, "same stores");
 	assert_int_equal(terms, 0);
 
-	stop_agent(host_a);
-	pass_time(TTL / 2);
-	start_agent(host_a);
-	pass_time(4 * TTL);
+	for (unsigned i = 0; i < 2; i++) {
+		stop_agent(host_a);
+		pass_time(TTL / 2);
+		start_agent(host_a);
+		pass_time(2 * TTL);
+	}
 	assert_true(has(west, "/app/a", "1"));
 }
 
@@ -274,6 +276,15 @@ static void a_pause_of_both_names_outlasts_the_first(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "1"));
 }
 
+static void a_pause_after_an_outage_knows_the_other_name(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA SHOP);
+	machine_cut_link(host_a, SITE_WEST, story_now() + 3 * TTL);
+	machine_cut_link(host_b, SITE_WEST, story_now() + 3 * TTL);
+	pass_time(4 * TTL);
+	run(host_a, "ctl pause app", 3, "another name");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -298,6 +309,7 @@ int main(int argc, char **argv)
 	    STORY(a_dry_run_applies_no_other_settings),
 	    STORY(another_limit_does_not_refuse_commands),
 	    STORY(a_pause_of_both_names_outlasts_the_first),
+	    STORY(a_pause_after_an_outage_knows_the_other_name),
 	};
 
 	story_take_arguments(argc, argv);

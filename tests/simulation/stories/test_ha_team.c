@@ -411,6 +411,19 @@ static void lead_stays_if_the_source_is_silent_for_all(void **state KV_UNUSED)
 	assert_int_equal(terms, 0);
 }
 
+static void an_agent_leads_as_soon_as_the_target_is_up(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	for (unsigned i = 0; i < 8; i++) {
+		stop_agent(host_a);
+		take_down(west);
+		start_agent(host_a);
+		pass_time(TTL + i * SECONDS / 8);
+		repair(west);
+		await_text(host_a, LEADS, 4 * SECONDS);
+	}
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -441,6 +454,7 @@ int main(int argc, char **argv)
 	    STORY(routes_that_await_their_turn_stay),
 	    STORY(a_slow_comparison_after_an_outage_stays),
 	    STORY(lead_stays_if_the_source_is_silent_for_all),
+	    STORY(an_agent_leads_as_soon_as_the_target_is_up),
 	};
 
 	story_take_arguments(argc, argv);
