@@ -5,6 +5,7 @@
  *   STORE_BACKEND  the watches are freed; waits for the backend's close
  *   STORE_GONE     the backend is closed; the store is freed on the next turn
  */
+#include "store/backup.h"
 #include "store/hub.h"
 #include "store/member.h"
 
@@ -74,8 +75,13 @@ static struct store *new_store(const struct store_registry *r,
 	st->sched = s;
 	st->uri = u;
 	st->shares = share_table_hold(r->shares);
-	st->flags = flags & ~((ops->has_attrs ? 0U : STORE_ATTRS) |
-			      (ops->has_leases ? 0U : STORE_LEASES));
+	st->flags = flags;
+	if (!ops->has_attrs && store_kept(st) == STORE_KEPT_NONE) {
+		st->flags &= ~(unsigned)STORE_ATTRS;
+	}
+	if (!ops->has_leases) {
+		st->flags &= ~(unsigned)STORE_LEASES;
+	}
 	list_init(&st->outstanding);
 	list_init(&st->watches);
 	list_init(&st->hubs);
@@ -306,13 +312,24 @@ const struct uri *store_uri(const struct store *st)
 	return st->uri;
 }
 
+static const char *view_of_flags(const struct store *st)
+{
+	static const char *const kept[] = {[STORE_KEPT_NONE] = "",
+					   [STORE_KEPT_FLAGS] = "flags",
+					   [STORE_KEPT_ZNODES] = "znodes",
+					   [STORE_KEPT_ACLS] = "acls"};
+
+	if (st->caps.hierarchical && (st->flags & STORE_DIRECTORIES) != 0) {
+		return "directories";
+	}
+	return kept[store_kept(st)];
+}
+
 char *store_view(const struct store *st)
 {
 	const struct uri *u = st->uri;
 	const char *const *name = st->ops->view_options;
-	bool dirs =
-	    st->caps.hierarchical && (st->flags & STORE_DIRECTORIES) != 0;
-	char *view = kv_strdup(dirs ? "directories" : "");
+	char *view = kv_strdup(view_of_flags(st));
 
 	for (; name != NULL && *name != NULL && view != NULL; name++) {
 		const char *value = option_chosen(st->ops->options, u->options,

@@ -27,7 +27,9 @@
 #include "store/store.h"
 
 struct roster;
+struct store_backup;
 struct store_identify;
+struct store_peek;
 
 /* An open store. */
 struct store {
@@ -62,6 +64,7 @@ struct store {
 	struct store_moment past; /* the backend sets it: see store_past() */
 	/* Which of the URI's servers may be used; NULL if it has only one. */
 	struct roster *roster;
+	bool keeps_history; /* the backend sets it */
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix
@@ -305,8 +308,13 @@ struct store_ops {
 	/* See struct store_history. NULL: the backend keeps no history. */
 	int (*history)(struct store *st, struct store_history *req);
 
-	/* Only for the backends of this library; see member.h there. */
+	/* Only for the backends of this library; see member.h and backup.h
+	 * there. */
 	int (*identify)(struct store *st, struct store_identify *req);
+	int (*backup)(struct store *st, struct store_backup *req);
+	int (*peek)(const struct store *st, struct store_peek *peek,
+		    struct kv_err *err);
+	unsigned kept; /* enum store_kept: what a backup keeps by default */
 };
 
 /* Kinds of requests (req->kind), for `cancel`. */
@@ -319,7 +327,8 @@ enum {
 	STORE_REQ_LEASE,
 	STORE_REQ_COUNTERS,
 	STORE_REQ_HISTORY,
-	STORE_REQ_IDENTIFY
+	STORE_REQ_IDENTIFY,
+	STORE_REQ_BACKUP
 };
 
 /* The error text, after "BACKEND: ", of a write that was not sent because the

@@ -1,6 +1,7 @@
 /* consul.c: the backend's table, its options, opening and closing. */
 #include "store/consul/consul.h"
 
+#include "store/backup.h"
 #include "store/consul/lock/consul_lock.h"
 #include "store/consul/read/consul_listing.h"
 #include "store/consul/watch/consul_watch.h"
@@ -415,6 +416,7 @@ const struct store_ops store_consul_ops = {
     .store_size = sizeof(struct consul),
     .watch_size = sizeof(struct consul_watch *),
     .has_attrs = true,
+    .kept = STORE_KEPT_FLAGS,
     .has_leases = true,
     .has_servers = true,
     .open = consul_open,

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <sys/types.h>
 
+#include "store/backup.h"
 #include "store/sqlite/schema.h"
 #include "store/store_ops.h"
 
@@ -33,8 +34,13 @@
 	X(HEAD, "SELECT identity, floor, max(floor, "                          \
 		"coalesce((SELECT seq FROM sqlite_sequence "                   \
 		"WHERE name = 'kv_log'), 1), "                                 \
-		"coalesce((SELECT max(revision) FROM kv_log), 1)) "            \
+		"coalesce((SELECT max(revision) FROM kv_log), 1)), "           \
+		"(SELECT max(revision) FROM kv_log) > "                        \
+		"(SELECT seq FROM sqlite_sequence WHERE name = 'kv_log') "     \
 		"FROM kv_meta")                                                \
+	X(RESERVE,                                                             \
+	  "UPDATE sqlite_sequence SET seq = max(seq, "                         \
+	  "(SELECT max(revision) FROM kv_log)) WHERE name = 'kv_log'")         \
 	X(GONE, "SELECT revision FROM kv_log WHERE key = ?1 AND gone")         \
 	X(SCAN, "SELECT " KVFILE_BYTES ", coalesce(l.revision, 0), k.value "   \
 		"FROM kv k INDEXED BY kv_bytes " KVFILE_LOG                    \
@@ -70,6 +76,16 @@
 	X(NEWEST, "SELECT max(revision) FROM kv_log")                          \
 	X(KEEP, "SELECT keep FROM kv_meta")                                    \
 	X(SET_KEEP, "UPDATE kv_meta SET keep = ?1")                            \
+	/* From here on: only for files with attributes. */                    \
+	X(ATTRS, "SELECT kind, attrs FROM kv_attrs WHERE " KVFILE_ATTRS_AT)    \
+	X(END_ATTRS,                                                           \
+	  "UPDATE OR ROLLBACK kv_attrs SET until = ?2 WHERE " KVFILE_ATTRS_AT  \
+	  " AND (kind <> ?3 OR attrs <> ?4)")                                  \
+	X(ADD_ATTRS,                                                           \
+	  "INSERT OR ROLLBACK INTO kv_attrs SELECT ?1, ?2, NULL, ?3, ?4 "      \
+	  "WHERE NOT EXISTS(SELECT 1 FROM kv_attrs WHERE " KVFILE_ATTRS_AT     \
+	  ")")                                                                 \
+	X(PRUNE_ATTRS, "DELETE FROM kv_attrs WHERE until <= ?1")               \
 	/* From here on: only for files with history. */                       \
 	X(KEEP_MS, "SELECT keep_ms FROM kv_history")                           \
 	X(OPEN_TIME, "INSERT INTO kv_times VALUES(?1, " SCHEMA_STAMP ")")      \
@@ -96,6 +112,11 @@
 	X(EVENTS, KVFILE_EVENTS_OF(""))                                        \
 	X(KEY_EVENTS, KVFILE_EVENTS_OF("l.key = ?1 AND "))
 
+/* The row of kv_attrs for the key ?1 at revision ?2. */
+#define KVFILE_ATTRS_AT                                           \
+	"key = ?1 AND (until IS NULL OR until > ?2) AND since = " \
+	"(SELECT max(since) FROM kv_attrs WHERE key = ?1 AND since <= ?2)"
+
 /* The changes after revision ?2, up to ?3. ?4: with their values. */
 #define KVFILE_EVENTS_OF(which)                                           \
 	"SELECT key, revision, iif(?4 OR value IS NULL, value, '') "      \
@@ -114,17 +135,24 @@ enum kvfile_stmt {
 #define KVFILE_VIEW_IS_READ_ONLY \
 	"with the option at, the file can only be read; remove it to write"
 
+#define KVFILE_REPLACED "the file was replaced, or opened again after an error"
+
 /* The option `at`. */
 struct kvfile_view {
 	bool on;
 	bool by_revision;
 	struct store_moment at; /* the first read fills in the other half */
 	uint64_t opened_ms;
+	bool pins;	/* see STORE_AS_SOURCE */
+	bool is_pinned; /* its transaction stays open */
 	/* Set by the first read, to recognize the same history later. */
 	bool fixed;
 	uint64_t written_ms; /* the time of the revision */
 	char identity[STORE_IDENTITY_MAX];
 };
+
+/* The option `attributes`. */
+enum kvfile_attributes { KVFILE_AS_IT_IS, KVFILE_KEEPS, KVFILE_DROPS };
 
 struct kvfile {
 	/* Set before the first call, not changed afterwards. */
@@ -140,12 +168,18 @@ struct kvfile {
 	 * by a store that may create it, or that writes keys. */
 	bool history_given;
 	uint64_t history_ms;
+	enum kvfile_attributes attributes; /* written like `history` */
+	enum store_kept kept;
+	bool is_target;	 /* see STORE_AS_TARGET */
+	bool only_peeks; /* it neither writes nor waits for a new file */
 
 	/* Private. */
 	struct kvfile_view view;
-	bool writer;	  /* kvfile_write() was called */
-	bool history_set; /* the open file has got the option */
-	bool has_history;
+	bool writer;	   /* kvfile_write() was called */
+	bool options_set;  /* the open file has got the options */
+	bool told_options; /* a dry run has said what they would do */
+	bool told_reuse;   /* see kvfile_head.may_be_reused */
+	bool has[SCHEMA_PARTS];
 	uint64_t
 	    first; /* in a write with history: its first revision; else 0 */
 	sqlite3_stmt *rows; /* see kvfile_rows() */
@@ -168,12 +202,17 @@ struct kvfile {
 struct kvfile_head {
 	uint64_t index; /* the latest revision */
 	uint64_t floor; /* deletes up to this revision are forgotten */
+	/* A statement that OR FAIL has stopped keeps its changes, but SQLite
+	 * does not count their revisions as used. The next change could get
+	 * `index` again. */
+	bool may_be_reused;
 };
 
 enum kvfile_mode {
 	KVFILE_READ,	  /* creates a missing file, if `create` is set */
 	KVFILE_READ_ONLY, /* likewise, but only if the file was never opened */
-	KVFILE_WRITE
+	KVFILE_WRITE,
+	KVFILE_UPKEEP /* a write that changes no key */
 };
 
 /* Starts a transaction on the file that is at the path. If f->epoch has
@@ -192,7 +231,14 @@ int kvfile_commit(struct kvfile *f, struct kv_err *err) KV_MUSTCHECK;
 int kvfile_check_changed(struct kvfile *f, bool *changed,
 			 struct kv_err *err) KV_MUSTCHECK;
 
+/* Copies the -wal file into the file itself, without waiting for anybody.
+ * False: other connections are in the way, so try again later. */
+bool kvfile_checkpoint(struct kvfile *f);
+
 void kvfile_close(struct kvfile *f);
+
+/* The wall time, by the clock that the times in a file come from. */
+uint64_t kvfile_clock_ms(void);
 
 /* Translates SQLite's code `rc` to a KV_ code, and sets err. `what` says what
  * failed: "reading the keys". */
@@ -226,6 +272,13 @@ int kvfile_scan(struct kvfile *f, const struct store *st,
 /* Writes a batch: sets the results of the operations, and req->err. */
 int kvfile_write(struct kvfile *f, const struct store *st,
 		 struct store_write *req) KV_MUSTCHECK;
+
+/* STORE_SAVE_RECORD: sets req->err. */
+int kvfile_save_record(struct kvfile *f, const struct store *st,
+		       struct store_backup *req) KV_MUSTCHECK;
+/* See store_peek(). */
+int kvfile_peek(struct kvfile *f, const struct store *st,
+		struct store_peek *peek, struct kv_err *err) KV_MUSTCHECK;
 
 /* Does one operation inside a transaction, without checking its guard. Deleting
  * a missing key does nothing. Returns SQLite's code. */

@@ -1,15 +1,16 @@
 /* kvfile_past.c: finds rows, in the present or in a view of the past, and lists
  * the history. schema.h explains the tables.
  *
- * A view is a revision, which its first read chooses. It holds no transaction
- * open, so each read checks that the history still has that revision.
+ * A view is a revision, which its first read chooses. Each read checks that
+ * the history still has it. The source of a restore keeps its transaction open,
+ * so that it does not see what is pruned meanwhile.
  *
  * The statements that merge two tables return rows that are skipped here. If
  * they left those out, each page could search one table to its end.
  */
 #include <inttypes.h>
 
-#include "store/sqlite/kvfile.h"
+#include "store/sqlite/kvfile_sql.h"
 #include "store/sqlite/moment.h"
 
 #define PAGE_EVENTS 2000U
@@ -52,7 +53,7 @@ static int read_span(struct kvfile *f, struct span *span, struct kv_err *err)
 	sqlite3_stmt *s = f->stmts[KVFILE_SPAN];
 	int rc;
 
-	if (!f->has_history) {
+	if (!f->has[SCHEMA_HISTORY]) {
 		return kv_fail(
 		    err, f->view.fixed ? KV_HISTORY_LOST : KV_BAD_ARGUMENT,
 		    "%s: this file keeps no history; add history=30d to its "
@@ -93,6 +94,11 @@ static int fix_view(struct kvfile *f, const struct span *span, uint64_t newest,
 	uint64_t low = span->oldest.revision, high = newest;
 	char time[MOMENT_TEXT_MAX];
 
+	/* The present does not depend on any clock. */
+	if (!v->by_revision && v->at.time_ms == v->opened_ms) {
+		v->at.revision = newest;
+		return KV_OK;
+	}
 	if (v->by_revision ? v->at.revision < low
 			   : v->at.time_ms < span->oldest.time_ms) {
 		return fail_too_old(f, span, KV_BAD_ARGUMENT, err);
@@ -123,7 +129,17 @@ static int fix_view(struct kvfile *f, const struct span *span, uint64_t newest,
 		}
 	}
 	v->at.revision = low;
-	return KV_OK;
+	return kvfile_check_time(f, newest, err);
+}
+
+/* In other modes, an open transaction would block all writers. */
+static bool is_in_wal_mode(struct kvfile *f)
+{
+	struct query q = query_open(f, "PRAGMA journal_mode");
+	bool is_wal =
+	    query_step(&q) && slice_eq(kvfile_column(q.s, 0), slice_str("wal"));
+
+	return query_close(&q) == SQLITE_OK && is_wal;
 }
 
 static int enter_view(struct kvfile *f, struct kvfile_head *head,
@@ -151,6 +167,7 @@ static int enter_view(struct kvfile *f, struct kvfile_head *head,
 	}
 	if (!v->fixed) {
 		v->fixed = true;
+		v->is_pinned = v->pins && is_in_wal_mode(f);
 		v->written_ms = e.time_ms;
 		v->at.time_ms = v->by_revision ? e.time_ms : v->at.time_ms;
 		memcpy(v->identity, f->identity, sizeof v->identity);

@@ -17,7 +17,7 @@
  * read, it might never end. Therefore it ends after MAX_PAGES in any case. Its
  * index is correct then, but the user's state is a mixture.
  */
-#include "store/sqlite/kvfile.h"
+#include "store/sqlite/kvfile_sql.h"
 
 #define PAGE_KEYS 1024
 #define PAGE_BYTES ((size_t)1 << 20)
@@ -27,6 +27,15 @@
 static int no_memory(struct kv_err *err)
 {
 	return kv_fail(err, KV_NO_MEMORY, "no memory for a page of keys");
+}
+
+static int add_attrs(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
+		     struct slice *out, struct kv_err *err)
+{
+	int rc = kvfile_get_attrs(f, row, a, out);
+
+	return rc == SQLITE_OK ? KV_OK
+			       : kvfile_fail(f, rc, "reading attributes", err);
 }
 
 /* ---- scan ---------------------------------------------------------------- */
@@ -93,7 +102,7 @@ static int add_pair(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 	}
 	pair->index = (uint64_t)sqlite3_column_int64(s, 1);
 	pair->version.a = pair->index;
-	return KV_OK;
+	return value ? add_attrs(f, s, &page->arena, &pair->attrs, err) : KV_OK;
 }
 
 static bool page_full(const struct store_page *page, uint32_t limit,
@@ -390,7 +399,7 @@ static int add_change(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 	c->action = gone ? STORE_DELETE : STORE_SET;
 	c->index = (uint64_t)sqlite3_column_int64(s, 1);
 	c->version.a = gone ? 0 : c->index;
-	return KV_OK;
+	return gone ? KV_OK : add_attrs(f, s, &batch->arena, &c->attrs, err);
 }
 
 static bool batch_full(const struct store_batch *b, sqlite3_stmt *s)
@@ -482,7 +491,7 @@ static int add_present(struct kvfile *f, const struct store *st,
 	change->tx_end = true;
 	/* Changes up to here are contained in it. */
 	c->position = c->unit = head->index;
-	return KV_OK;
+	return add_attrs(f, s, &b->arena, &change->attrs, err);
 }
 
 static int first_answer(struct kvfile *f, const struct store *st,
@@ -518,10 +527,8 @@ static int next_answer(struct kvfile *f, const struct store *st,
 	int rv;
 
 	if (f->epoch != c->epoch) {
-		return kv_fail(
-		    err, KV_NOT_REACHABLE,
-		    "%s: the file was replaced, or opened again after an error",
-		    f->path);
+		return kv_fail(err, KV_NOT_REACHABLE, "%s: " KVFILE_REPLACED,
+			       f->path);
 	}
 	if (is_lost(head, c->position)) {
 		return fail_lost(f, head, c->position, err);

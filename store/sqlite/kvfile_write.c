@@ -5,7 +5,7 @@
  * After a guard has failed, the other operations are only checked, and the
  * transaction is rolled back.
  */
-#include "store/sqlite/kvfile.h"
+#include "store/sqlite/kvfile_sql.h"
 
 static int no_memory(struct kv_err *err)
 {
@@ -85,6 +85,7 @@ static int apply_op(struct kvfile *f, struct store_op *op, struct slice key,
 	}
 	if (rc == SQLITE_OK && op->kind == STORE_OP_PUT) {
 		op->version.a = op->index;
+		rc = kvfile_put_attrs(f, key, op);
 	}
 	return rc;
 }
@@ -251,10 +252,8 @@ int kvfile_write(struct kvfile *f, const struct store *st,
 	}
 	if (req->epoch != 0 && req->epoch != f->epoch) {
 		kvfile_end(f);
-		rv = kv_fail(
-		    &req->err, KV_NOT_REACHABLE,
-		    "%s: the file was replaced, or opened again after an error",
-		    f->path);
+		rv = kv_fail(&req->err, KV_NOT_REACHABLE,
+			     "%s: " KVFILE_REPLACED, f->path);
 		goto err_all;
 	}
 	rv = check_hold(f, req);

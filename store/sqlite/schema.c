@@ -134,25 +134,49 @@ int schema_make(sqlite3 *h, uint64_t keep)
 						     (long long)keep));
 }
 
+#define DROP_JUMPS \
+	"DROP TABLE IF EXISTS kv_setbacks; DROP TABLE IF EXISTS kv_gaps;"
+#define RAISE_VERSION "UPDATE kv_meta SET version = max(version, %d)"
+
+int schema_add(sqlite3 *h, enum schema_part part)
+{
+	int rc = SQLITE_OK;
+
+	PRE(part != SCHEMA_HISTORY);
+	if (part == SCHEMA_JUMPS) {
+		/* With history=off, an older release leaves these behind. */
+		rc = sqlite3_exec(h, DROP_JUMPS, NULL, NULL, NULL);
+	} else if (part == SCHEMA_ATTRS) {
+		rc = exec_printed(
+		    h, sqlite3_mprintf(RAISE_VERSION, SCHEMA_VERSION_ATTRS));
+	}
+	if (rc != SQLITE_OK) {
+		return rc;
+	}
+	return make_objects(h, schema_parts[part].all, schema_parts[part].n);
+}
+
 int schema_set_history(sqlite3 *h, bool has, uint64_t keep_ms, uint64_t newest)
 {
 	static const char drop[] =
 	    "DROP TRIGGER kv_inserting; DROP TRIGGER kv_updating;"
 	    "DROP TRIGGER kv_renaming; DROP TRIGGER kv_deleting;"
 	    "DROP TRIGGER kv_logged; DROP TABLE kv_past; DROP TABLE kv_times;"
-	    "DROP TABLE kv_history; UPDATE kv_meta SET version = %d";
+	    "DROP TABLE kv_history;" DROP_JUMPS
+	    "UPDATE kv_meta SET version = %d WHERE version = %d";
 	static const char change[] = "UPDATE kv_history SET keep_ms = %lld";
 	static const char rows[] =
 	    "INSERT INTO kv_history VALUES(1, %lld, %lld, 0);"
 	    "UPDATE sqlite_sequence SET seq = (SELECT floor FROM kv_history) "
 	    "WHERE name = 'kv_log';"
 	    "INSERT INTO kv_times SELECT floor, " SCHEMA_NOW " "
-	    "FROM kv_history; UPDATE kv_meta SET version = %d";
+	    "FROM kv_history;" RAISE_VERSION;
 	int rc;
 
 	if (keep_ms == 0) {
-		return has ? exec_printed(h,
-					  sqlite3_mprintf(drop, SCHEMA_VERSION))
+		return has ? exec_printed(
+				 h, sqlite3_mprintf(drop, SCHEMA_VERSION,
+						    SCHEMA_VERSION_HISTORY))
 			   : SQLITE_OK;
 	}
 	if (has) {
@@ -160,6 +184,9 @@ int schema_set_history(sqlite3 *h, bool has, uint64_t keep_ms, uint64_t newest)
 		    h, sqlite3_mprintf(change, (long long)keep_ms));
 	}
 	rc = make_objects(h, schema_history, KV_COUNT(schema_history));
+	if (rc == SQLITE_OK) {
+		rc = schema_add(h, SCHEMA_JUMPS);
+	}
 	return rc != SQLITE_OK
 		   ? rc
 		   : exec_printed(h, sqlite3_mprintf(rows, (long long)keep_ms,
@@ -263,7 +290,27 @@ static int check_objects(sqlite3 *h, const struct schema_object *o, size_t n,
 	return status;
 }
 
-int schema_check(sqlite3 *h, bool *history, int *rc, struct kv_err *err)
+static int find_parts(sqlite3 *h, bool has[SCHEMA_PARTS])
+{
+	int rc = SQLITE_OK;
+
+	for (size_t i = 0; i < SCHEMA_PARTS && rc == SQLITE_OK; i++) {
+		const struct schema_objects *part = &schema_parts[i];
+		char sql[128];
+		int64_t found = 0;
+
+		(void)sqlite3_snprintf(
+		    sizeof sql, sql,
+		    "SELECT 1 FROM sqlite_schema WHERE name = %Q",
+		    part->all[part->n - 1].name);
+		rc = query_int(h, sql, &found);
+		has[i] = found != 0;
+	}
+	return rc;
+}
+
+int schema_check(sqlite3 *h, bool has[SCHEMA_PARTS], int *rc,
+		 struct kv_err *err)
 {
 	int64_t version = 0;
 	int status = check_objects(h, objects, KV_COUNT(objects), rc, err);
@@ -275,19 +322,26 @@ int schema_check(sqlite3 *h, bool *history, int *rc, struct kv_err *err)
 		return status;
 	}
 	*rc = query_int(h, "SELECT version FROM kv_meta", &version);
+	if (*rc == SQLITE_OK) {
+		*rc = find_parts(h, has);
+	}
 	if (*rc != SQLITE_OK) {
 		return KV_NOT_REACHABLE;
 	}
-	*history = version == SCHEMA_VERSION_HISTORY;
-	if (*history) {
-		return check_objects(h, schema_history,
-				     KV_COUNT(schema_history), rc, err);
-	}
-	if (version != SCHEMA_VERSION) {
+	if (!IN(SCHEMA_VERSION, version, SCHEMA_VERSION_ATTRS)) {
 		return kv_fail(err, KV_BROKEN,
 			       "its layout is version %lld, this kvmirror "
 			       "knows versions up to %d",
-			       (long long)version, SCHEMA_VERSION_HISTORY);
+			       (long long)version, SCHEMA_VERSION_ATTRS);
 	}
-	return KV_OK;
+	has[SCHEMA_ATTRS] = version == SCHEMA_VERSION_ATTRS;
+	has[SCHEMA_HISTORY] = has[SCHEMA_HISTORY] || has[SCHEMA_JUMPS] ||
+			      version == SCHEMA_VERSION_HISTORY;
+	for (size_t i = 0; i < SCHEMA_PARTS && status == KV_OK; i++) {
+		if (has[i]) {
+			status = check_objects(h, schema_parts[i].all,
+					       schema_parts[i].n, rc, err);
+		}
+	}
+	return status;
 }

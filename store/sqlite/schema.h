@@ -37,6 +37,9 @@
  * `ms` never goes down. `clock` is what the clock really said at the last SQL
  * statement, which tells it from the next one. In a transaction of kvmirror it
  * is -1, so that the triggers add no other row to kv_times, and afterwards 0.
+ *
+ * Version 3 has attributes, with or without a history. schema_backup.c explains
+ * them, and the parts that any version may have.
  */
 #ifndef KV_SQLITE_SCHEMA_H
 #define KV_SQLITE_SCHEMA_H
@@ -47,6 +50,7 @@
 
 #define SCHEMA_VERSION 1
 #define SCHEMA_VERSION_HISTORY 2
+#define SCHEMA_VERSION_ATTRS 3
 #define SCHEMA_KEEP 1000000 /* default of option `log` */
 
 /* SQL for the wall time, and for `ms` of a new row in kv_times. */
@@ -69,6 +73,30 @@ struct schema_object {
 #define SCHEMA_HISTORY_OBJECTS 13
 extern const struct schema_object schema_history[SCHEMA_HISTORY_OBJECTS];
 
+/* The optional parts of a file. */
+enum schema_part {
+	SCHEMA_HISTORY,
+	SCHEMA_ATTRS,
+	SCHEMA_ACCEPTS, /* it may get SCHEMA_ATTRS without being asked */
+	SCHEMA_RECORDS,
+	SCHEMA_JUMPS, /* of the clock; only with SCHEMA_HISTORY */
+	SCHEMA_PARTS
+};
+
+/* A file has the part if it has the last of its objects. */
+struct schema_objects {
+	const struct schema_object *all;
+	size_t n;
+};
+extern const struct schema_objects schema_parts[SCHEMA_PARTS];
+
+/* A clock that goes back by no more than this has not jumped. */
+#define SCHEMA_SLACK_MS "5000"
+
+/* Adds a part other than the history, in a write transaction that the caller
+ * has started. Returns SQLite's code. */
+int schema_add(sqlite3 *h, enum schema_part part) KV_MUSTCHECK;
+
 /* 1: the file has no table, index, trigger or view. 0: it has some. -1: an
  * error, see sqlite3_errcode(). */
 int schema_is_empty(sqlite3 *h) KV_MUSTCHECK;
@@ -86,8 +114,8 @@ int schema_set_history(sqlite3 *h, bool has, uint64_t keep_ms,
 /* Checks that the file has all tables, indexes and triggers, unchanged.
  * KV_BAD_ARGUMENT: this is the file of another program. KV_BROKEN: something is
  * missing or was changed. KV_NOT_REACHABLE, without a text: the file could not
- * be read; *rc is SQLite's code. *history: the file is version 2. */
-int schema_check(sqlite3 *h, bool *history, int *rc,
+ * be read; *rc is SQLite's code. `has` says which parts the file has. */
+int schema_check(sqlite3 *h, bool has[SCHEMA_PARTS], int *rc,
 		 struct kv_err *err) KV_MUSTCHECK;
 
 #endif /* KV_SQLITE_SCHEMA_H */

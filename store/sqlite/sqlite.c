@@ -17,9 +17,6 @@
  */
 #include "store/sqlite/sqlite.h"
 
-#include <stdlib.h>
-
-#include "store/sqlite/moment.h"
 #include "store/sqlite/place.h"
 #include "store/sqlite/schema.h"
 #include "store/sqlite/sqlite_impl.h"
@@ -30,8 +27,8 @@
 #define MAX_KEY ((size_t)64 << 10)
 #define SCAN_PAGE 2000
 
-#define MIN_POLL_MS 1000
-#define MAX_MS (24 * 3600 * 1000)
+/* So long after its last write, the file itself has all changes. */
+#define IDLE_MS 1000
 
 struct watch {
 	struct kvfile_cursor
@@ -48,35 +45,55 @@ struct watch {
 	struct kv_err err;
 };
 
-/* A scan, a write, or a page of the history. */
+/* A scan, a write, a record, or a page of the history. */
 struct job {
 	struct worker_job work;
 	struct backend *backend;
 	struct store_req *req;
 	atomic_bool canceled;
-	uint64_t now_ms; /* the wall time when it was submitted */
+	uint64_t now_ms;  /* the wall time when it was submitted */
+	bool has_history; /* afterwards; of a scan or a write */
 };
 
-static const struct option_row options[] = {
-    {"log", OPTION_UINT, NULL, NULL, false,
-     "how many changes the log keeps; a watch that falls further behind reads "
-     "all keys again (default: 1000000 for a new file, unchanged for an "
-     "existing one)"},
-    {"busy_timeout", OPTION_MS, "5000", NULL, false,
-     "how long to wait for another program's lock"
-     "; in milliseconds, or with a unit: 10s"},
-    {"poll", OPTION_MS, "1000", NULL, false,
-     "interval between checks of the file when its directory reports no "
-     "change, at least 1s; in milliseconds, or with a unit: 10s"},
-    {"mode", OPTION_STR, "0600", NULL, false,
-     "permissions of a new file, in octal; an existing file keeps its own"},
-    {"history", OPTION_STR, NULL, NULL, false,
-     "how long the file keeps replaced and deleted values, such as 30d; off "
-     "deletes them (default: as the file says; a new file keeps none)"},
-    {"at", OPTION_STR, NULL, NULL, false,
-     "read the keys as they were at a time (2026-03-01T12:00:00Z), a duration "
-     "ago (10m) or a revision (r1234)"},
-    {NULL, OPTION_STR, NULL, NULL, false, NULL}};
+/* ---- the checkpoint, so that a plain copy of an idle file is complete ---- */
+
+static void await_idle(struct backend *b)
+{
+	if (b->file.is_target && !b->store->closing) {
+		sched_timer_start(b->store->sched, &b->idle, IDLE_MS);
+	}
+}
+
+static void work_checkpoint(struct worker_job *job)
+{
+	struct backend *b = kv_container_of(job, struct backend, checkpoint);
+
+	b->is_whole = kvfile_checkpoint(&b->file);
+}
+
+static void done_checkpoint(struct worker_job *job)
+{
+	struct backend *b = kv_container_of(job, struct backend, checkpoint);
+
+	b->checkpoints = false;
+	if (!b->is_whole) {
+		await_idle(b);
+	}
+}
+
+static void idle_cb(struct sched_timer *timer)
+{
+	struct backend *b = kv_container_of(timer, struct backend, idle);
+
+	if (b->checkpoints) {
+		await_idle(b);
+		return;
+	}
+	b->checkpoints = true;
+	b->checkpoint.work = work_checkpoint;
+	b->checkpoint.done = done_checkpoint;
+	worker_submit(b->worker, &b->checkpoint);
+}
 
 /* ---- scan and write ------------------------------------------------------*/
 
@@ -95,6 +112,7 @@ static void work_scan(struct worker_job *work)
 	b->file.canceled = &job->canceled;
 	b->file.now_ms = job->now_ms;
 	(void)!kvfile_scan(&b->file, b->store, req);
+	job->has_history = b->file.has[SCHEMA_HISTORY];
 	b->file.canceled = NULL;
 }
 
@@ -108,6 +126,7 @@ static void work_write(struct worker_job *work)
 	b->file.canceled = &job->canceled;
 	b->file.now_ms = job->now_ms;
 	(void)!kvfile_write(&b->file, b->store, req);
+	job->has_history = b->file.has[SCHEMA_HISTORY];
 	b->file.canceled = NULL;
 }
 
@@ -120,6 +139,18 @@ static void work_history(struct worker_job *work)
 	(void)!kvfile_history(
 	    &b->file, b->store,
 	    kv_container_of(job->req, struct store_history, req));
+	b->file.canceled = NULL;
+}
+
+static void work_record(struct worker_job *work)
+{
+	struct job *job = job_of(work);
+	struct backend *b = job->backend;
+
+	b->file.canceled = &job->canceled;
+	(void)!kvfile_save_record(
+	    &b->file, b->store,
+	    kv_container_of(job->req, struct store_backup, req));
 	b->file.canceled = NULL;
 }
 
@@ -158,6 +189,7 @@ static void done_scan(struct worker_job *work)
 
 	if (kv_container_of(job->req, struct store_scan, req)->page != NULL) {
 		publish_view(job->backend);
+		job->backend->store->keeps_history = job->has_history;
 	}
 	finish_job(job);
 }
@@ -173,8 +205,16 @@ static void done_write(struct worker_job *work)
 {
 	struct job *job = job_of(work);
 
+	job->backend->store->keeps_history = job->has_history;
+	await_idle(job->backend);
 	sqlite_wake_all(job->backend);
 	finish_job(job);
+}
+
+static void done_record(struct worker_job *work)
+{
+	await_idle(job_of(work)->backend);
+	finish_job(job_of(work));
 }
 
 static int submit_job(struct store *st, struct store_req *req,
@@ -211,6 +251,11 @@ static int sqlite_write(struct store *st, struct store_write *req)
 static int sqlite_history(struct store *st, struct store_history *req)
 {
 	return submit_job(st, &req->req, work_history, done_history, &req->err);
+}
+
+static int sqlite_backup(struct store *st, struct store_backup *req)
+{
+	return submit_job(st, &req->req, work_record, done_record, &req->err);
 }
 
 /* ---- changes ------------------------------------------------------------- */
@@ -467,127 +512,6 @@ static void start_file_check(struct notice *n)
 
 /* ---- open ---------------------------------------------------------------- */
 
-/* Reads the option `mode`. The owner must be able to read and write the file,
- * and nobody may execute it. */
-static int read_mode(struct backend *b, struct kv_err *err)
-{
-	const struct uri *u = b->store->uri;
-	char *text = NULL, *end;
-	unsigned long mode;
-	int rv =
-	    option_text(options, u->options, u->n_options, "mode", &text, err);
-
-	if (rv != KV_OK) {
-		return rv;
-	}
-	mode = strtoul(text, &end, 8);
-	if (text[0] < '0' || text[0] > '7' || *end != '\0' ||
-	    (mode & ~0666UL) != 0 || (mode & 0600) != 0600) {
-		rv = kv_fail(err, KV_BAD_ARGUMENT,
-			     "sqlite: option mode must be from 0600 to 0666, "
-			     "without execute permissions");
-	}
-	b->file.mode = (mode_t)mode;
-	kv_free(text);
-	return rv;
-}
-
-/* Reads the options `history` and `at`. */
-static int read_history(struct backend *b, struct kv_err *err)
-{
-	const struct store *st = b->store;
-	const struct uri *u = st->uri;
-	struct kvfile *f = &b->file;
-	char *keep = NULL, *at = NULL;
-	int rv = option_text(options, u->options, u->n_options, "history",
-			     &keep, err);
-
-	if (rv == KV_OK && keep != NULL) {
-		f->history_given = true;
-		rv = moment_parse_keep(keep, &f->history_ms, err);
-	}
-	if (rv == KV_OK) {
-		rv = option_text(options, u->options, u->n_options, "at", &at,
-				 err);
-	}
-	if (rv == KV_OK && at != NULL) {
-		f->view.on = true;
-		f->view.opened_ms =
-		    st->sched == NULL ? 0 : sched_wall(st->sched);
-		f->keep_given = f->history_given = false;
-		rv = f->create
-			 ? kv_fail(err, KV_BAD_ARGUMENT,
-				   "%s: " KVFILE_VIEW_IS_READ_ONLY, f->path)
-			 : moment_parse(at, f->view.opened_ms, &f->view.at,
-					&f->view.by_revision, err);
-	}
-	kv_free(keep);
-	kv_free(at);
-	return rv;
-}
-
-static int read_options(struct backend *b, struct kv_err *err)
-{
-	const struct uri *u = b->store->uri;
-	uint64_t busy, poll;
-	char *log = NULL;
-	int rv =
-	    option_text(options, u->options, u->n_options, "log", &log, err);
-
-	if (rv != KV_OK) {
-		return rv;
-	}
-	b->file.keep = SCHEMA_KEEP;
-	b->file.keep_given = log != NULL;
-	kv_free(log);
-	if (b->file.keep_given) {
-		rv = option_uint(options, u->options, u->n_options, "log",
-				 &b->file.keep, err);
-	}
-	if (rv == KV_OK) {
-		rv = option_uint(options, u->options, u->n_options,
-				 "busy_timeout", &busy, err);
-	}
-	if (rv == KV_OK) {
-		rv = option_uint(options, u->options, u->n_options, "poll",
-				 &poll, err);
-	}
-	if (rv != KV_OK) {
-		return rv;
-	}
-	if (b->file.keep > INT64_MAX || busy > MAX_MS || poll > MAX_MS ||
-	    poll < MIN_POLL_MS || b->file.keep == 0) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "sqlite: options busy_timeout and poll must be at most %d "
-		    "ms, poll at least %d ms, and log at least 1",
-		    MAX_MS, MIN_POLL_MS);
-	}
-	b->file.busy_ms = (uint32_t)busy;
-	b->notice.poll_ms = poll;
-	rv = read_mode(b, err);
-	return rv == KV_OK ? read_history(b, err) : rv;
-}
-
-/* Sets the path, and makes sure that it contains a slash. Otherwise SQLite
- * could take it for a special name (":memory:", "file:..."). */
-static int set_path(struct backend *b, struct kv_err *err)
-{
-	const char *path = b->store->uri->path;
-
-	if (path == NULL || path[0] == '\0') {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "sqlite: the URI names no file: sqlite:PATH");
-	}
-	b->path = path[0] == '/' ? kv_strdup(path) : kv_asprintf("./%s", path);
-	if (b->path == NULL) {
-		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
-	}
-	b->file.path = b->path;
-	b->notice.path = b->path;
-	return KV_OK;
-}
-
 static void set_caps(struct store_caps *caps)
 {
 	caps->atomic = true;
@@ -606,14 +530,28 @@ static void set_caps(struct store_caps *caps)
 static int sqlite_check(struct store *st, struct kv_err *err)
 {
 	struct backend *b = st->impl;
-	int rv;
+	int rv = sqlite_read_uri(b, st->uri, 0, err);
 
-	b->store = st;
-	rv = set_path(b, err);
-	if (rv == KV_OK) {
-		rv = read_options(b, err);
-	}
 	kv_free(b->path);
+	return rv;
+}
+
+/* It has a connection of its own, as the store's belongs to the worker. */
+static int sqlite_peek(const struct store *st, struct store_peek *peek,
+		       struct kv_err *err)
+{
+	const struct backend *open = st->impl;
+	uint64_t now_ms =
+	    open == NULL ? kvfile_clock_ms() : open->file.view.opened_ms;
+	struct backend b = {.file.only_peeks = true};
+	int rv = sqlite_read_uri(&b, st->uri, now_ms, err);
+
+	if (rv == KV_OK) {
+		b.file.keep_given = false;
+		rv = kvfile_peek(&b.file, st, peek, err);
+		kvfile_close(&b.file);
+	}
+	kv_free(b.path);
 	return rv;
 }
 
@@ -626,14 +564,13 @@ static int sqlite_open(struct store *st, struct kv_err *err)
 	b->notice.sched = st->sched;
 	b->notice.check = start_file_check;
 	b->file.create = (st->flags & STORE_CREATE) != 0;
-	b->file.schema_version = -1;
+	b->file.is_target = (st->flags & STORE_AS_TARGET) != 0;
+	b->file.view.pins = (st->flags & STORE_AS_SOURCE) != 0;
+	b->file.kept = store_kept(st);
+	b->idle.fire = idle_cb;
 	list_init(&b->waiting);
 	list_init(&b->lockers);
-	rv = set_path(b, err);
-	if (rv != KV_OK) {
-		return rv;
-	}
-	rv = read_options(b, err);
+	rv = sqlite_read_uri(b, st->uri, sched_wall(st->sched), err);
 	if (rv == KV_OK) {
 		rv = place_check(b->path, b->file.create, err);
 	}
@@ -696,6 +633,7 @@ static void sqlite_close(struct store *st)
 	PRE(list_empty(&b->waiting) && list_empty(&b->lockers));
 	b->locks = false;
 	sched_timer_stop(&b->check);
+	sched_timer_stop(&b->idle);
 	sqlite_unlock_all(st);
 	notice_stop(&b->notice);
 	notice_close(&b->notice, notice_closed);
@@ -715,7 +653,7 @@ static const char *const schemes[] = {"sqlite", NULL};
 const struct store_ops store_sqlite_ops = {
     .name = "sqlite",
     .schemes = schemes,
-    .options = options,
+    .options = sqlite_options,
     .help = "a file with a table kv(key, value): sqlite:PATH?prefix=/a",
     .store_size = sizeof(struct backend),
     .watch_size = sizeof(struct watch),
@@ -723,6 +661,8 @@ const struct store_ops store_sqlite_ops = {
     .check = sqlite_check,
     .scan = sqlite_scan,
     .history = sqlite_history,
+    .backup = sqlite_backup,
+    .peek = sqlite_peek,
     .changes = sqlite_changes,
     .unwatch = sqlite_unwatch,
     .write = sqlite_write,

@@ -1,4 +1,4 @@
-/* sqlite_impl.h: functions that sqlite.c and sqlite_lock.c share. Both run on
+/* sqlite_impl.h: functions that the files sqlite*.c share. They run on
  * the loop thread, and give jobs to the store's worker thread, which calls the
  * functions of kvfile.h.
  */
@@ -29,8 +29,19 @@ struct backend {
 	bool changed;
 	struct kv_err file_check_err;
 
+	/* The checkpoint after the last write. */
+	struct sched_timer idle;
+	struct worker_job checkpoint;
+	bool checkpoints; /* the job is under way */
+	bool is_whole;	  /* its result */
+
 	struct worker_job shut;
 };
+
+extern const struct option_row sqlite_options[];
+/* Sets the path and the options. Free b->path, even after an error. */
+int sqlite_read_uri(struct backend *b, const struct uri *u, uint64_t now_ms,
+		    struct kv_err *err) KV_MUSTCHECK;
 
 /* The file has changed: all waiting watches read it again. */
 void sqlite_wake_all(struct backend *b);

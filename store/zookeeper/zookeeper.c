@@ -25,8 +25,8 @@ static const struct option_row options[] = {
     {"ephemerals", OPTION_ENUM, "mirror", "mirror|skip", false,
      "mirror ephemeral znodes as plain keys, or leave them out"},
     {"acls", OPTION_ENUM, "open", "copy|open", false,
-     "between two ZooKeepers: copy ACLs (one more read per znode), or leave "
-     "all znodes open to everyone"},
+     "copy ACLs to another ZooKeeper or to a backup (one more read per znode), "
+     "or leave all znodes open to everyone"},
     {"inherit_acls", OPTION_BOOL, "no", NULL, false,
      "give new znodes the ACL of their parent, unless ACLs are copied; "
      "kvmirror's own znodes always get it"},
@@ -167,11 +167,29 @@ static bool is_given(const struct uri *u, const char *name)
 	return false;
 }
 
-static void read_options(struct opener *o)
+/* With a file at the other end, the same znodes are keys as for any other kind
+ * of store: it keeps directories as parents (backup.h). */
+static void read_attr_options(struct opener *o)
 {
+	struct zk *zk = o->zk;
+	enum store_kept kept = store_kept(o->st);
 	bool way_back = (o->st->flags & STORE_WAY_BACK) != 0;
 	bool copy = read_choice(o, "acls") == 0;
 	bool is_open = !copy && is_given(o->st->uri, "acls");
+	bool protects = (way_back && !is_open) || store_leaves_attrs(o->st);
+	bool peer_is_zk;
+
+	zk->attrs = (o->st->flags & STORE_ATTRS) != 0;
+	peer_is_zk = zk->attrs && kept == STORE_KEPT_NONE;
+	zk->copy_acls = peer_is_zk ? copy : kept == STORE_KEPT_ACLS;
+	zk->always_inherits = read_bool(o, "inherit_acls");
+	zk->inherits_acls = !zk->copy_acls && (zk->always_inherits || protects);
+	zk->keeps_dirs = way_back && !peer_is_zk;
+	zk->dir_keys = peer_is_zk && copy && zk->uri_data == ZK_DATA_ALL;
+}
+
+static void read_options(struct opener *o)
+{
 	struct zk *zk = o->zk;
 	struct zk_session *s = &o->client->session;
 
@@ -185,14 +203,8 @@ static void read_options(struct opener *o)
 		zk->skip_ephemerals = zk->uri_skips_ephemerals;
 	}
 	zk->all_dirs = (o->st->flags & STORE_DIRECTORIES) != 0;
-	zk->attrs = (o->st->flags & STORE_ATTRS) != 0;
 	zk->leases = (o->st->flags & STORE_LEASES) != 0;
-	zk->copy_acls = copy && zk->attrs;
-	zk->always_inherits = read_bool(o, "inherit_acls");
-	zk->inherits_acls =
-	    !zk->copy_acls && (zk->always_inherits || (way_back && !is_open));
-	zk->keeps_dirs = way_back && !zk->attrs;
-	zk->dir_keys = zk->copy_acls && zk->uri_data == ZK_DATA_ALL;
+	read_attr_options(o);
 	s->way = (enum zk_way)read_choice(o, "reader");
 	s->digest = (struct secret){
 	    .name = "digest", .fits = is_digest, .expected = "user:password"};
@@ -383,6 +395,23 @@ static void zk_close(struct store *st)
 	zk_locks_close(zk, locks_closed, zk);
 }
 
+static int zk_backup(struct store *st, struct store_backup *req)
+{
+	if (req->action == STORE_LIST_PARENTS) {
+		return zk_parents_list(st, req);
+	}
+	return zk_parents_restore(st, req);
+}
+
+static void cancel_backup(struct store_backup *req)
+{
+	if (req->action == STORE_LIST_PARENTS) {
+		zk_parents_list_cancel(req);
+	} else {
+		zk_parents_restore_cancel(req);
+	}
+}
+
 static void zk_cancel(struct store *st KV_UNUSED, struct store_req *req)
 {
 	switch (req->kind) {
@@ -402,6 +431,9 @@ static void zk_cancel(struct store *st KV_UNUSED, struct store_req *req)
 	case STORE_REQ_COUNTERS:
 		zk_counters_cancel(
 		    kv_container_of(req, struct store_counters, req));
+		break;
+	case STORE_REQ_BACKUP:
+		cancel_backup(kv_container_of(req, struct store_backup, req));
 		break;
 	case STORE_REQ_LOCK:
 		zk_lock_cancel(
@@ -449,6 +481,8 @@ const struct store_ops store_zookeeper_ops = {
     .lease_end = zk_lease_end,
     .counters = zk_counters,
     .identify = zk_identify,
+    .backup = zk_backup,
+    .kept = STORE_KEPT_ZNODES,
     .cancel = zk_cancel,
     .close = zk_close,
     .check_key = zk_check_key,

@@ -1,93 +1,9 @@
 /* test_sqlite_history.c: the options `history` and `at`, and store_history().
- * The tests set SQLite's clock, which is where the times in a file come from.
  */
 #include <inttypes.h>
-#include <stdatomic.h>
 
 #include "store/sqlite/moment.h"
-#include "tests/unit/test_sqlite_world.h"
-
-#define START_MS INT64_C(1577836800000) /* 2020-01-01T00:00:00Z */
-
-static _Atomic int64_t clock_ms;
-
-static int tell_time(sqlite3_vfs *vfs KV_UNUSED, sqlite3_int64 *julian_ms)
-{
-	*julian_ms = clock_ms + INT64_C(210866760000000);
-	return SQLITE_OK;
-}
-
-static void begin(struct world *w, const char *options)
-{
-	clock_ms = START_MS;
-	world_set_up(w);
-	world_open(w, options);
-	assert_tree(w, "");
-}
-
-/* Opens the file a second time, as a source. */
-static struct store *open_source(struct world *w, const char *options)
-{
-	struct store *target = w->st, *source;
-
-	if (world_try_open(w, options, 0) != KV_OK) {
-		fail_msg("%s", w->err.text);
-	}
-	source = w->st;
-	w->st = target;
-	return source;
-}
-
-static void swap(struct world *w, struct store **other)
-{
-	struct store *st = w->st;
-
-	w->st = *other;
-	*other = st;
-}
-
-/* Closes w->st, and goes back to the store that swap() has put aside. */
-static void leave(struct world *w, struct store *aside)
-{
-	world_close(w);
-	w->st = aside;
-}
-
-static void assert_view(struct world *w, const char *options, const char *tree)
-{
-	struct store *other = open_source(w, options);
-
-	swap(w, &other);
-	assert_tree(w, tree);
-	leave(w, other);
-}
-
-static void assert_scan_fails(struct world *w, int status, const char *text)
-{
-	assert_null(world_scan(w, &(struct store_scan){0}));
-	if (w->err.status != status || strstr(w->err.text, text) == NULL) {
-		fail_msg("%s: %s", kv_status_name(w->err.status), w->err.text);
-	}
-}
-
-static void assert_refused(struct world *w, const char *options, int status,
-			   const char *text)
-{
-	struct store *other = open_source(w, options);
-
-	swap(w, &other);
-	assert_scan_fails(w, status, text);
-	leave(w, other);
-}
-
-static int64_t query(struct world *w, const char *sql)
-{
-	sqlite3 *h = plain_open(w->path);
-	int64_t n = plain_int(h, sql);
-
-	(void)sqlite3_close(h);
-	return n;
-}
+#include "tests/unit/test_sqlite_past.h"
 
 struct listing {
 	char text[16384];
@@ -500,7 +416,8 @@ static void the_setting_stays_in_the_file(void **state KV_UNUSED)
 	clock_ms += 86400000;
 	(void)world_put(&w, "/a", "3");
 	assert_view(&w, "?at=r2", "/a=1");
-	reopen(&w, "?history=1h");
+	reopen(&w, "?history=30m");
+	clock_ms += 3600000; /* the longest pause does not count */
 	(void)world_put(&w, "/a", "4");
 	assert_refused(&w, "?at=r2", KV_BAD_ARGUMENT, "(r3)");
 	reopen(&w, "?history=2d");
@@ -557,7 +474,11 @@ static void a_view_is_fixed(void **state KV_UNUSED)
 
 	shell(&w, "UPDATE kv_meta SET identity = 'other' || identity");
 	assert_scan_fails(&w, KV_HISTORY_LOST, "replaced");
-	shell(&w, "UPDATE kv SET value = 3"); /* years later */
+	clock_ms += 7200000;
+	swap(&w, &other);
+	(void)world_put(&w, "/a", "3");
+	swap(&w, &other);
+	shell(&w, "UPDATE kv SET value = 4"); /* years later */
 	assert_scan_fails(&w, KV_HISTORY_LOST, "pruned");
 	leave(&w, other);
 	assert_events(&w, (struct store_history){.after = 2},

@@ -141,7 +141,7 @@ static void lost_parts(void **state)
 	}
 }
 
-/* An empty file, and an empty database, get the key table. */
+/* An empty file gets the key table, if the store may create the file. */
 static void empty_files(void **state)
 {
 	struct world w;
@@ -150,7 +150,7 @@ static void empty_files(void **state)
 	(void)state;
 	world_set_up(&w);
 	assert_int_equal(fclose(fopen(w.path, "w")), 0);
-	assert_int_equal(world_try_open(&w, "", 0), KV_OK);
+	assert_int_equal(world_try_open(&w, "", STORE_CREATE), KV_OK);
 	assert_tree(&w, "");
 	world_close(&w);
 	h = plain_open(w.path);

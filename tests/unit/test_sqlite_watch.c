@@ -118,7 +118,7 @@ static void noticed_behind_link(void **state)
 	h = plain_open(real);
 	plain_exec(h, "VACUUM");
 	assert_int_equal(symlink(real, w.path), 0);
-	assert_int_equal(world_try_open(&w, NO_POLL, 0), KV_OK);
+	assert_int_equal(world_try_open(&w, NO_POLL, STORE_CREATE), KV_OK);
 	puller_start(&w, &p, "", 0);
 	ask_and_wait(&w, &p);
 	plain_exec(h, "INSERT INTO kv VALUES('/a', '1')");

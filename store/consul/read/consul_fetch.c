@@ -330,6 +330,7 @@ static void take_entry(struct fetch *f, struct consul_item *it,
 	if (f->kind == FETCH_HOLDER) {
 		it->state = ITEM_SAME;
 		it->index = e->index;
+		it->flags = e->flags;
 		it->session = e->session;
 		return;
 	}

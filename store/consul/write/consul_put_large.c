@@ -40,7 +40,7 @@ static void refuse(struct consul_writing *w, const char *why)
 static bool is_ours(const struct consul_writing *w,
 		    const struct consul_item *it)
 {
-	struct txn_op put = consul_put_of(&w->req->ops[0], it->key);
+	struct txn_op put = consul_put_of(w, 0);
 
 	return it->state == ITEM_HERE && slice_eq(it->value, put.value) &&
 	       it->flags == put.flags && !it->leased;
@@ -116,7 +116,7 @@ static void on_put(struct http_call *call)
 
 void consul_put_large(struct consul_writing *w)
 {
-	struct txn_op put = consul_put_of(&w->req->ops[0], w->items[0].key);
+	struct txn_op put = consul_put_of(w, 0);
 	const char *why = why_not(w);
 
 	buf_free(&w->call.body);

@@ -12,6 +12,8 @@
  * A plain `set` would leave the key with the session that holds it. */
 #include "store/consul/write/consul_write.h"
 
+#include "store/backup.h"
+
 static uint64_t flags_of(struct slice attrs)
 {
 	uint64_t x = 0;
@@ -24,8 +26,11 @@ static uint64_t flags_of(struct slice attrs)
 
 bool consul_needs_holder(const struct consul *c, const struct store_op *op)
 {
-	return op->kind == STORE_OP_PUT && op->guard == STORE_GUARD_VERSION &&
-	       op->expect.a != 0 && (op->unbind || consul_tracks_leases(c));
+	bool replaces = op->kind == STORE_OP_PUT &&
+			op->guard == STORE_GUARD_VERSION && op->expect.a != 0;
+
+	return replaces && (op->unbind || consul_tracks_leases(c) ||
+			    store_leaves_attrs(c->st));
 }
 
 bool consul_can_check_inside(const struct consul_writing *w)
@@ -53,14 +58,18 @@ bool consul_can_check_inside(const struct consul_writing *w)
 	return n <= w->c->txn_ops && bytes <= w->c->st->caps.max_bytes / 2;
 }
 
-struct txn_op consul_put_of(const struct store_op *op, struct slice key)
+struct txn_op consul_put_of(const struct consul_writing *w, size_t i)
 {
+	const struct store_op *op = &w->req->ops[i];
 	struct txn_op t = {.verb = "set",
-			   .key = key,
+			   .key = w->items[i].key,
 			   .has_value = true,
 			   .value = op->value,
 			   .flags = flags_of(op->attrs)};
 
+	if (store_leaves_attrs(w->c->st)) {
+		t.flags = w->items[i].flags;
+	}
 	if (op->guard != STORE_GUARD_NONE) {
 		t.verb = "cas";
 		t.has_index = true;
@@ -115,9 +124,8 @@ static void add_guard(struct consul_writing *w, size_t i, struct slice key)
  */
 static void add_held(struct consul_writing *w, size_t i, const char *session)
 {
-	const struct store_op *op = &w->req->ops[i];
 	const struct consul_item *it = &w->items[i];
-	struct txn_op t = consul_put_of(op, it->key);
+	struct txn_op t = consul_put_of(w, i);
 	char other[CONSUL_SESSION + 1] = "";
 
 	if (it->session.n > 0 && it->session.n < sizeof other) {
@@ -153,7 +161,7 @@ static void add_put(struct consul_writing *w, size_t i)
 		    consul_tracks_leases(w->c))) {
 		add_held(w, i, NULL);
 	} else {
-		t = consul_put_of(op, it->key);
+		t = consul_put_of(w, i);
 		add_op(w, i, true, &t);
 	}
 }

@@ -55,7 +55,7 @@ bool consul_can_check_inside(const struct consul_writing *w);
  * of a missing key is left out. */
 void consul_compose(struct consul_writing *w);
 /* The put as an operation that leaves the key's session as it is. */
-struct txn_op consul_put_of(const struct store_op *op, struct slice key);
+struct txn_op consul_put_of(const struct consul_writing *w, size_t i);
 
 /* Sends the write's only put by itself, because it is larger than a transaction
  * may be. PRE: consul_compose was called. */

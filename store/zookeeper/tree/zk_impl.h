@@ -3,6 +3,7 @@
 #ifndef KV_ZK_IMPL_H
 #define KV_ZK_IMPL_H
 
+#include "store/backup.h"
 #include "store/store_ops.h"
 #include "store/zookeeper/client/zk_attrs.h"
 #include "store/zookeeper/client/zk_session.h"
@@ -108,6 +109,10 @@ uint64_t zk_index(const struct zk *zk, const struct zk_data *d);
 /* The index that an unreadable key would have. */
 uint64_t zk_unreadable_index(const struct zk *zk, const struct zk_stat *s);
 struct store_version zk_version(const struct zk_stat *s);
+/* The number in the next sequential name of a child; see zk_counters.c. */
+uint64_t zk_counter(const struct zk_stat *s);
+/* The path or key above this one, which may be "/". */
+struct slice zk_parent_of(struct slice path);
 int zk_check_key(const struct store *st, struct slice key, struct kv_err *err);
 /* Can a znode have this path? NULL: yes; else why not. */
 const char *zk_path_fault(struct slice path);
@@ -152,6 +157,10 @@ void zk_lease_renew(struct zk *zk);
 void zk_lease_overdue(struct zk *zk);
 int zk_counters(struct store *st, struct store_counters *req);
 void zk_counters_cancel(struct store_counters *req);
+int zk_parents_list(struct store *st, struct store_backup *req);
+void zk_parents_list_cancel(struct store_backup *req);
+int zk_parents_restore(struct store *st, struct store_backup *req);
+void zk_parents_restore_cancel(struct store_backup *req);
 #define ZK_WATCH_SIZE sizeof(void *)
 
 void zk_walks_init(struct zk *zk);

@@ -22,6 +22,15 @@ struct slice zk_key(const struct store *st, struct slice path)
 	return key.n == 1 && st->uri->prefix_n == 0 ? slice_of(NULL, 0) : key;
 }
 
+struct slice zk_parent_of(struct slice path)
+{
+	PRE(path.n > 1);
+	do {
+		path.n--;
+	} while (path.n > 1 && path.p[path.n] != '/');
+	return path;
+}
+
 void zk_name_key(const struct store *st, struct kv_err *err)
 {
 	static const char start[] = "znode ";
@@ -44,6 +53,11 @@ void zk_name_key(const struct store *st, struct kv_err *err)
 	}
 }
 
+static bool is_key_with_children(const struct zk *zk, const struct zk_data *d)
+{
+	return !d->null || zk->all_dirs || (zk->dir_keys && d->custom_acl);
+}
+
 static bool is_key(const struct zk *zk, enum zk_data_mode data,
 		   bool skip_ephemerals, const struct zk_data *d)
 {
@@ -58,8 +72,7 @@ static bool is_key(const struct zk *zk, enum zk_data_mode data,
 	case ZK_DATA_ALL:
 		break;
 	}
-	return !d->null || d->stat.num_children == 0 || d->custom_acl ||
-	       zk->all_dirs;
+	return d->stat.num_children == 0 || is_key_with_children(zk, d);
 }
 
 static bool is_kept_dir(const struct zk *zk, const struct zk_data *d)
@@ -88,8 +101,7 @@ bool zk_is_key_at(const struct zk *zk, struct slice path,
 
 bool zk_is_key_by_children(const struct zk *zk, const struct zk_data *d)
 {
-	return zk->data == ZK_DATA_LEAVES ||
-	       (d->null && !d->custom_acl && !zk->all_dirs);
+	return zk->data == ZK_DATA_LEAVES || !is_key_with_children(zk, d);
 }
 
 uint64_t zk_index(const struct zk *zk, const struct zk_data *d)
@@ -118,6 +130,12 @@ struct store_version zk_version(const struct zk_stat *s)
 				  .b = (uint64_t)s->czxid};
 
 	return v;
+}
+
+uint64_t zk_counter(const struct zk_stat *s)
+{
+	/* The server's numbers wrap round at 32 bits. */
+	return ((uint32_t)s->cversion + (uint32_t)s->num_children) / 2;
 }
 
 /* ---- names --------------------------------------------------------------- */

@@ -74,12 +74,6 @@ static void go_on(struct counters *c);
 
 /* ---- directories --------------------------------------------------------- */
 
-static uint64_t counter_of(const struct zk_stat *s)
-{
-	/* The server's numbers wrap round at 32 bits. */
-	return ((uint32_t)s->cversion + (uint32_t)s->num_children) / 2;
-}
-
 static struct dir *dir_of(struct list *l)
 {
 	return kv_container_of(l, struct dir, link);
@@ -118,7 +112,7 @@ static struct dir *dir_new(const struct counters *c, struct slice path,
 		return NULL;
 	}
 	list_init(&d->link);
-	d->wanted = d->own = counter_of(stat);
+	d->wanted = d->own = zk_counter(stat);
 	d->path = slice_of(p, path.n);
 	memcpy(p, path.p, path.n);
 	p += path.n;
@@ -216,7 +210,7 @@ static bool add_znode(struct counters *c, struct slice path,
 			note_name(req, d, path, stat);
 		}
 	}
-	if (stat == NULL || (counter_of(stat) == 0 && least == 0)) {
+	if (stat == NULL || (zk_counter(stat) == 0 && least == 0)) {
 		return true;
 	}
 	d = dir_new(c, path, stat);
@@ -442,7 +436,7 @@ static void stat_cb(struct zk_read *r, size_t i, const struct zk_reply *res)
 		l = l->next;
 	}
 	dir_of(l)->error = res->error;
-	dir_of(l)->next = res->error == ZK_OK ? counter_of(&res->data.stat) : 0;
+	dir_of(l)->next = res->error == ZK_OK ? zk_counter(&res->data.stat) : 0;
 }
 
 static void stats_cb(struct zk_read *r)

@@ -1,0 +1,161 @@
+/* backup.h: what makes a file the backup of a server. It is not installed.
+ *
+ * Beside keys and values, such a file has:
+ *
+ *   attrs     of each key (see store.h). They travel with the values, if both
+ *             stores are opened with the flags of store_backup_flags()
+ *   parents   what ZooKeeper's keys do not show: counters of sequential names,
+ *             and znodes that only have children
+ *   records   which keys a route has copied, and until when
+ */
+#ifndef KV_STORE_BACKUP_H
+#define KV_STORE_BACKUP_H
+
+#include "store/store.h"
+
+/* Which attributes are kept. Files contain these numbers. */
+enum store_kept {
+	STORE_KEPT_NONE = 0,
+	STORE_KEPT_FLAGS = 1,  /* of Consul */
+	STORE_KEPT_ZNODES = 2, /* null data and parents, but no ACLs */
+	STORE_KEPT_ACLS = 3    /* the same with ACLs */
+};
+
+static inline bool store_kept_has_parents(enum store_kept kept)
+{
+	return kept == STORE_KEPT_ZNODES || kept == STORE_KEPT_ACLS;
+}
+
+/* More flags of store_open(). */
+enum {
+	/* A view of the past stays readable, even if writes prune it. */
+	STORE_AS_SOURCE = 1 << 16,
+	/* A file that this store creates accepts attributes. */
+	STORE_AS_TARGET = 1 << 17,
+	/* Attributes that are not kept are not reset to the defaults: a guarded
+	 * put keeps the key's Flags, and a new znode inherits its ACL. */
+	STORE_LEAVES_ATTRS = 1 << 18,
+	/* From this bit on, the flags hold an enum store_kept. */
+	STORE_KEPT_SHIFT = 20
+};
+
+/* Adds the flags for a mirror from one URI to another. With `is_once`, a mirror
+ * from a file is a restore. It looks at the file, and has the errors of
+ * store_peek(). */
+int store_backup_flags(const struct store_registry *r, const char *source,
+		       const char *target, bool is_once, unsigned *source_flags,
+		       unsigned *target_flags, struct kv_err *err) KV_MUSTCHECK;
+
+/* What these flags have chosen. */
+enum store_kept store_kept(const struct store *st);
+/* Do the server's keys have Flags or ACLs that a restore does not set? */
+bool store_leaves_attrs(const struct store *st);
+/* Is the store a file that can be a backup? */
+bool store_holds_backups(const struct store *st);
+/* Did the file keep a history at its last scan or write? */
+bool store_keeps_history(const struct store *st);
+
+/* A znode that has or had children. */
+struct store_parent {
+	struct slice key;   /* "/" is the prefix */
+	struct slice attrs; /* its ACL; empty: open, or not kept */
+	uint64_t counter;   /* the number in its next sequential name */
+	bool is_directory;  /* it has null data, and is not a key */
+	/* It is restored only if kvmirror has created it for a key below it. */
+	bool is_optional;
+	/* Restoring its children would not be enough to restore it. */
+	bool is_needed;
+};
+
+/* In ascending order of their keys. A zero-filled list is empty. */
+struct store_parents {
+	struct arena arena;
+	struct store_parent *items;
+	size_t n, cap;
+};
+
+/* Appends a copy. False: memory is out. */
+bool store_parents_add(struct store_parents *list,
+		       struct store_parent parent) KV_MUSTCHECK;
+/* NULL: the list does not have the key. */
+struct store_parent *store_parents_find(const struct store_parents *list,
+					struct slice key);
+void store_parents_free(struct store_parents *list);
+
+/* What a route says about a tree that it writes. */
+struct store_record {
+	struct slice tree; /* its prefix in the file; set by store_peek() */
+	struct slice route;
+	struct slice settings; /* the store does not interpret them */
+	enum store_kept kept;
+	/* The tree had all changes of its source up to then; 0: not known. */
+	uint64_t followed_ms;
+	uint64_t uncopied; /* apart from so many keys */
+};
+
+/* What a file says about a store's tree, at the moment that the store shows. */
+struct store_peek {
+	bool with_parents;  /* [in] */
+	bool accepts_attrs; /* it has them, or may get them */
+	bool has_attrs;
+	bool has_history;
+	uint64_t asked_ms;    /* the time that `at` names, or 0 */
+	uint64_t revision_ms; /* when a view's revision was written, or 0 */
+	uint64_t written_ms;  /* its last write; 0: not known */
+	/* Of the nearest tree that contains the store's, and of those in it. */
+	struct store_record *records;
+	size_t n_records, cap_records;
+	struct store_parents parents;
+	struct arena arena;
+};
+
+/* Reads the file of an open or named store, and blocks meanwhile. A file that
+ * cannot be used has nothing to show: the store's first request will say why.
+ * KV_TIMED_OUT, KV_NO_MEMORY. Call store_peek_free() in any case. PRE:
+ * store_holds_backups(). */
+int store_peek(const struct store *st, struct store_peek *peek,
+	       struct kv_err *err) KV_MUSTCHECK;
+void store_peek_free(struct store_peek *peek);
+
+enum store_backup_action {
+	/* ZooKeeper: reads the whole tree, and adds the needed parents. */
+	STORE_LIST_PARENTS,
+	/* ZooKeeper: creates the directories that are missing. */
+	STORE_CREATE_PARENTS,
+	/* ZooKeeper: gives their ACL to the parents that have the open one. */
+	STORE_PROTECT_PARENTS,
+	/* A file: saves `record`, and `parents` unless that is NULL. */
+	STORE_SAVE_RECORD
+};
+
+struct store_backup {
+	struct store_req req;
+	enum store_backup_action action; /* [in] */
+	struct store_parents *parents;	 /* [in] */
+	/* [in] LIST, SAVE: does the route copy this key? Any thread may call
+	 * it. */
+	bool (*carries)(const void *ctx, struct slice key);
+	const void *ctx;
+	struct store_record record; /* [in] SAVE */
+	/* [in] SAVE: the route has followed ever since its last record. */
+	bool continues;
+	bool only_adds; /* [in] SAVE: parents that are not listed stay */
+	/* [in] LIST, SAVE: the origin.epoch that the store must still have. */
+	uint64_t epoch;
+	void (*cb)(struct store_backup *req);
+	void *data; /* the caller's */
+	struct kv_err err;
+	uint64_t read; /* out: grows while the request makes progress */
+	/* out, LIST: changes when the ACL of a key is set, which no watch
+	 * reports. 0: all keys have the ACL that they were created with. */
+	uint64_t acl_sum;
+	/* out, CREATE and PROTECT: how many parents were changed, and how many
+	 * the server has refused. `refusal` names the first of those. */
+	uint64_t changed, refused;
+	struct kv_err refusal;
+};
+
+/* PRE: the backend is the one that the action names. */
+int store_backup(struct store *st, struct store_backup *req) KV_MUSTCHECK;
+
+#endif /* KV_STORE_BACKUP_H */

@@ -1,0 +1,185 @@
+/* kvfile_peek.c: store_peek() (see store/backup.h). schema_backup.c explains
+ * the tables. */
+#include <errno.h>
+#include <sys/stat.h>
+
+#include "store/sqlite/kvfile_sql.h"
+
+struct peeking {
+	struct kvfile *f;
+	struct store_peek *peek;
+	struct slice prefix;
+	uint64_t revision;
+};
+
+static bool is_within(struct slice key, struct slice tree)
+{
+	return slice_eq(key, tree) || slice_below(key, tree);
+}
+
+/* Trees come in ascending order, so those above the prefix come first, and the
+ * nearest of them last. */
+static void add_record(const struct peeking *p, struct query *q)
+{
+	struct store_peek *peek = p->peek;
+	struct slice tree = kvfile_column(q->s, 0);
+
+	if (is_within(p->prefix, tree)) {
+		peek->n_records = 0;
+	} else if (!is_within(tree, p->prefix)) {
+		return;
+	}
+	if (!kv_grow((void **)&peek->records, &peek->cap_records,
+		     peek->n_records + 1, sizeof *peek->records)) {
+		q->rc = SQLITE_NOMEM;
+		return;
+	}
+	peek->records[peek->n_records++] =
+	    (struct store_record){.tree = query_copy(q, 0, &peek->arena),
+				  .settings = query_copy(q, 1, &peek->arena),
+				  .kept = (enum store_kept)query_uint(q, 2),
+				  .uncopied = query_uint(q, 3),
+				  .followed_ms = query_uint(q, 4)};
+}
+
+/* A view from before a tree's first record gets only its settings: they are the
+ * best guess at what the file has left out. */
+static int read_records(const struct peeking *p)
+{
+	struct query q = query_open(
+	    p->f, "SELECT tree, settings, iif(since <= ?1, kept, 0), uncopied, "
+		  "(SELECT followed_ms FROM kv_backups WHERE tree = b.tree AND "
+		  "since <= ?1 AND followed_ms > 0 ORDER BY id DESC) "
+		  "FROM kv_backups b WHERE id IN "
+		  "(SELECT coalesce(max(iif(since <= ?1, id, NULL)), min(id)) "
+		  "FROM kv_backups GROUP BY tree) ORDER BY tree");
+
+	query_bind_uint(&q, 1, p->revision);
+	while (query_step(&q)) {
+		add_record(p, &q);
+	}
+	return query_close(&q);
+}
+
+/* Of the rows of one key, the first counts. */
+static void add_parent(const struct peeking *p, struct query *q)
+{
+	struct store_parents *list = &p->peek->parents;
+	struct store_parent parent = query_parent(q);
+	struct slice stored = kvfile_column(q->s, 5);
+
+	if (!is_within(stored, p->prefix)) {
+		return;
+	}
+	parent.key = slice_str("/");
+	if (stored.n > p->prefix.n) {
+		parent.key =
+		    slice_of(stored.p + p->prefix.n, stored.n - p->prefix.n);
+	}
+	/* Parents are listed some time after their keys were written. */
+	if (query_uint(q, 6) > p->revision) {
+		parent.is_optional = true;
+	}
+	if (store_parents_find(list, parent.key) == NULL &&
+	    !store_parents_add(list, parent)) {
+		q->rc = SQLITE_NOMEM;
+	}
+}
+
+static int read_parents(const struct peeking *p)
+{
+	uint64_t asked_ms = p->peek->asked_ms;
+	struct query q =
+	    query_open(p->f, "SELECT " KVFILE_PARENT
+			     ", CAST(tree || rtrim(key, '/') AS BLOB) AS "
+			     "stored, since FROM kv_parents "
+			     "WHERE until IS NULL OR until > ?1 OR until = ?1 "
+			     "AND until_ms > ?2 ORDER BY stored, id");
+
+	query_bind_uint(&q, 1, p->revision);
+	query_bind_uint(&q, 2, asked_ms != 0 ? asked_ms : INT64_MAX);
+	while (query_step(&q)) {
+		add_parent(p, &q);
+	}
+	return query_close(&q);
+}
+
+static uint64_t modified_ms(const char *path)
+{
+	struct stat sb;
+
+	if (stat(path, &sb) != 0 || sb.st_size == 0) {
+		return 0;
+	}
+	return (uint64_t)sb.st_mtim.tv_sec * 1000 +
+	       (uint64_t)sb.st_mtim.tv_nsec / 1000000;
+}
+
+static int read_last_write(const struct peeking *p)
+{
+	const char *file = sqlite3_db_filename(p->f->h, "main");
+	struct query q = query_of(p->f, KVFILE_SPAN);
+
+	if (!p->f->has[SCHEMA_HISTORY]) {
+		p->peek->written_ms = KV_MAX(
+		    modified_ms(file), modified_ms(sqlite3_filename_wal(file)));
+		return SQLITE_OK;
+	}
+	if (query_step(&q)) {
+		p->peek->written_ms = query_uint(&q, 2);
+	}
+	return query_close(&q);
+}
+
+static int read_all(const struct peeking *p)
+{
+	const bool *has = p->f->has;
+	int rc = read_last_write(p);
+
+	p->peek->has_attrs = has[SCHEMA_ATTRS];
+	p->peek->has_history = has[SCHEMA_HISTORY];
+	if (p->f->attributes == KVFILE_AS_IT_IS) {
+		p->peek->accepts_attrs =
+		    has[SCHEMA_ATTRS] || has[SCHEMA_ACCEPTS];
+	}
+	if (rc == SQLITE_OK && has[SCHEMA_RECORDS]) {
+		rc = read_records(p);
+	}
+	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->with_parents) {
+		rc = read_parents(p);
+	}
+	return rc;
+}
+
+int kvfile_peek(struct kvfile *f, const struct store *st,
+		struct store_peek *peek, struct kv_err *err)
+{
+	struct peeking p = {.f = f,
+			    .peek = peek,
+			    .prefix =
+				slice_of(st->uri->prefix, st->uri->prefix_n)};
+	struct kvfile_head head;
+	struct stat sb;
+	int rv, rc;
+
+	peek->accepts_attrs = f->attributes != KVFILE_DROPS;
+	if (stat(f->path, &sb) != 0 && errno == ENOENT) {
+		return KV_OK;
+	}
+	rv = kvfile_begin_read(f, KVFILE_READ_ONLY, &head, err);
+	if (rv != KV_OK) {
+		/* KV_KEY_NOT_FOUND: it has no tables yet. */
+		return rv == KV_KEY_NOT_FOUND ? KV_OK : rv;
+	}
+	p.revision = head.index;
+	peek->revision_ms = f->view.written_ms;
+	if (f->view.on && !f->view.by_revision) {
+		peek->asked_ms = f->view.at.time_ms;
+	}
+	rc = read_all(&p);
+	if (rc != SQLITE_OK) {
+		rv = kvfile_fail(f, rc, "reading its records", err);
+	}
+	kvfile_end(f);
+	return rv;
+}

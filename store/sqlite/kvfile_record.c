@@ -1,0 +1,257 @@
+/* kvfile_record.c: STORE_SAVE_RECORD (see store/backup.h). It changes no key,
+ * so it uses no revision and prunes no history. schema_backup.c explains the
+ * tables. */
+#include "store/sqlite/kvfile_sql.h"
+
+struct saving {
+	struct kvfile *f;
+	const struct store_backup *req;
+	struct slice tree;
+	uint64_t newest, oldest; /* revisions */
+};
+
+/* In all statements, ?1 is the tree, ?2 the newest revision, ?3 the oldest. */
+static struct query open_on_tree(const struct saving *s, const char *sql)
+{
+	struct query q = query_open(s->f, sql);
+
+	query_bind_bytes(&q, 1, s->tree);
+	query_bind_uint(&q, 2, s->newest);
+	query_bind_uint(&q, 3, s->oldest);
+	return q;
+}
+
+/* ---- the record ---------------------------------------------------------- */
+
+static int run_on_record(const struct saving *s, const char *sql)
+{
+	const struct store_record *r = &s->req->record;
+	struct query q = open_on_tree(s, sql);
+
+	query_bind_bytes(&q, 4, r->route);
+	query_bind_bytes(&q, 5, r->settings);
+	query_bind_uint(&q, 6, r->kept);
+	query_bind_uint(&q, 7, r->followed_ms);
+	query_bind_uint(&q, 8, r->uncopied);
+	query_bind_uint(&q, 9, s->req->continues);
+	return query_finish(&q);
+}
+
+/* After a break, the route's last row must keep its time: a view from before
+ * the break lacks what the source did meanwhile. */
+static int save_record(const struct saving *s)
+{
+	static const char extend[] =
+	    "UPDATE kv_backups SET followed_ms = iif(?7 = 0, followed_ms, ?7) "
+	    "WHERE id = (SELECT max(id) FROM kv_backups WHERE tree = ?1 AND "
+	    "route = ?4) "
+	    "AND settings = ?5 AND kept = ?6 AND uncopied = ?8 "
+	    "AND (?9 OR ?7 = 0 OR followed_ms = 0)";
+	static const char add[] =
+	    "INSERT INTO kv_backups VALUES(NULL, ?1, ?4, ?2, ?5, ?6, ?7, ?8)";
+	static const char prune[] =
+	    "DELETE FROM kv_backups WHERE tree = ?1 AND route = ?4 AND "
+	    "(id < (SELECT max(id) FROM kv_backups WHERE tree = ?1 AND route = "
+	    "?4 AND since <= ?3 AND followed_ms > 0) "
+	    "OR since = ?2 AND ?7 > 0 AND id < last_insert_rowid())";
+	int rc = kvfile_add_part(s->f, SCHEMA_RECORDS);
+
+	if (rc == SQLITE_OK) {
+		rc = run_on_record(s, extend);
+	}
+	if (rc != SQLITE_OK || sqlite3_changes(s->f->h) > 0) {
+		return rc;
+	}
+	rc = run_on_record(s, add);
+	return rc == SQLITE_OK ? run_on_record(s, prune) : rc;
+}
+
+/* ---- parents ------------------------------------------------------------- */
+
+#define PRESENT "until IS NULL AND tree = ?1"
+
+static int read_parents(const struct saving *s, struct store_parents *saved)
+{
+	struct query q =
+	    open_on_tree(s, "SELECT " KVFILE_PARENT
+			    " FROM kv_parents WHERE " PRESENT " ORDER BY key");
+
+	while (query_step(&q)) {
+		if (!store_parents_add(saved, query_parent(&q))) {
+			q.rc = SQLITE_NOMEM;
+		}
+	}
+	return query_close(&q);
+}
+
+static void run_on_parent(struct query *q, const struct store_parent *p)
+{
+	query_bind_bytes(q, 4, p->key);
+	query_bind_uint(q, 5, p->counter);
+	query_bind_uint(q, 6, p->is_directory);
+	query_bind_uint(q, 7, p->is_optional);
+	query_bind_bytes(q, 8, p->attrs);
+	(void)query_step(q);
+}
+
+/* A counter is raised in its row, so that a busy lock does not fill the file.
+ * Views get the higher number, which does no harm. */
+static bool keeps_row(const struct store_parent *saved,
+		      const struct store_parent *now)
+{
+	return now->counter >= saved->counter &&
+	       now->is_directory == saved->is_directory &&
+	       now->is_optional == saved->is_optional &&
+	       slice_eq(now->attrs, saved->attrs);
+}
+
+/* Keys outside of the filters stay in the file, and so do such parents. */
+static bool has_ended(const struct store_backup *req,
+		      const struct store_parent *saved)
+{
+	const struct store_parent *now =
+	    store_parents_find(req->parents, saved->key);
+	bool is_ours = saved->key.n == 1 || saved->is_optional ||
+		       req->carries(req->ctx, saved->key);
+
+	if (now == NULL) {
+		return is_ours && !req->only_adds;
+	}
+	if (req->only_adds && now->counter < saved->counter) {
+		return false; /* the source may have been wiped */
+	}
+	return is_ours && !keeps_row(saved, now);
+}
+
+static int end_parents(const struct saving *s,
+		       const struct store_parents *saved)
+{
+	struct query q = open_on_tree(
+	    s, "UPDATE kv_parents SET until = ?2, until_ms = " SCHEMA_NOW
+	       " WHERE " PRESENT " AND key = ?4");
+
+	for (size_t i = 0; i < saved->n; i++) {
+		if (has_ended(s->req, &saved->items[i])) {
+			run_on_parent(&q, &saved->items[i]);
+		}
+	}
+	return query_close(&q);
+}
+
+static int put_parents(const struct saving *s,
+		       const struct store_parents *saved)
+{
+	const struct store_parents *list = s->req->parents;
+	struct query add =
+	    open_on_tree(s, "INSERT INTO kv_parents VALUES(NULL, ?1, ?4, ?2, "
+			    "NULL, NULL, ?5, ?6, ?7, ?8)");
+	struct query raise =
+	    open_on_tree(s, "UPDATE kv_parents SET counter = ?5 WHERE " PRESENT
+			    " AND key = ?4");
+	int added, raised;
+
+	for (size_t i = 0;
+	     i < list->n && add.rc == SQLITE_OK && raise.rc == SQLITE_OK; i++) {
+		const struct store_parent *now = &list->items[i];
+		const struct store_parent *old =
+		    store_parents_find(saved, now->key);
+
+		if (old == NULL || has_ended(s->req, old)) {
+			run_on_parent(&add, now);
+		} else if (now->counter > old->counter) {
+			run_on_parent(&raise, now);
+		}
+	}
+	added = query_close(&add);
+	raised = query_close(&raise);
+	return added != SQLITE_OK ? added : raised;
+}
+
+static int prune_parents(const struct saving *s)
+{
+	struct query q =
+	    open_on_tree(s, "DELETE FROM kv_parents WHERE until < ?3");
+
+	return query_finish(&q);
+}
+
+static int save_parents(const struct saving *s)
+{
+	struct store_parents saved = {0};
+	int rc;
+
+	if (s->req->parents->n == 0 && !s->f->has[SCHEMA_ATTRS]) {
+		return SQLITE_OK;
+	}
+	rc = kvfile_add_part(s->f, SCHEMA_ATTRS);
+	if (rc == SQLITE_OK) {
+		rc = read_parents(s, &saved);
+	}
+	if (rc == SQLITE_OK) {
+		rc = end_parents(s, &saved);
+	}
+	if (rc == SQLITE_OK) {
+		rc = put_parents(s, &saved);
+	}
+	store_parents_free(&saved);
+	return rc == SQLITE_OK ? prune_parents(s) : rc;
+}
+
+/* ---- the request --------------------------------------------------------- */
+
+/* The clock may be corrected while no key changes. */
+static int note_setback(const struct saving *s)
+{
+	struct query q = open_on_tree(
+	    s,
+	    "INSERT OR IGNORE INTO kv_setbacks SELECT ?2 + 1, ms, " SCHEMA_NOW
+	    " FROM (SELECT ms FROM kv_times ORDER BY first DESC LIMIT 1) "
+	    "WHERE ms - " SCHEMA_SLACK_MS " > " SCHEMA_NOW);
+
+	return query_finish(&q);
+}
+
+static int save_all(struct saving *s)
+{
+	int rc = kvfile_oldest(s->f, &s->oldest);
+
+	if (rc == SQLITE_OK && s->f->has[SCHEMA_HISTORY]) {
+		rc = kvfile_add_part(s->f, SCHEMA_JUMPS);
+	}
+	if (rc == SQLITE_OK && s->f->has[SCHEMA_JUMPS]) {
+		rc = note_setback(s);
+	}
+	if (rc == SQLITE_OK && s->req->parents != NULL) {
+		rc = save_parents(s);
+	}
+	return rc == SQLITE_OK ? save_record(s) : rc;
+}
+
+int kvfile_save_record(struct kvfile *f, const struct store *st,
+		       struct store_backup *req)
+{
+	struct saving s = {.f = f,
+			   .req = req,
+			   .tree =
+			       slice_of(st->uri->prefix, st->uri->prefix_n)};
+	struct kvfile_head head;
+	int rv = kvfile_begin(f, KVFILE_UPKEEP, &head, &req->err);
+	int rc;
+
+	if (rv != KV_OK) {
+		return rv;
+	}
+	if (req->epoch != f->epoch) {
+		kvfile_end(f);
+		return kv_fail(&req->err, KV_NOT_REACHABLE,
+			       "%s: " KVFILE_REPLACED, f->path);
+	}
+	s.newest = head.index;
+	rc = save_all(&s);
+	if (rc != SQLITE_OK) {
+		rv = kvfile_fail(f, rc, "recording the backup", &req->err);
+		kvfile_end(f);
+		return rv;
+	}
+	return kvfile_commit(f, &req->err);
+}

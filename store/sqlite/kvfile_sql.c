@@ -1,0 +1,233 @@
+/* kvfile_sql.c: runs statements, and translates SQLite's codes and bytes. */
+#include "store/sqlite/kvfile_sql.h"
+
+#include <errno.h>
+#include <unistd.h>
+
+/* ---- codes ---------------------------------------------------------------*/
+
+bool kvfile_is_canceled(const struct kvfile *f)
+{
+	return f->canceled != NULL && atomic_load(f->canceled);
+}
+
+static int code_of(const struct kvfile *f, int rc)
+{
+	switch (rc & 0xff) {
+	case SQLITE_BUSY:
+	case SQLITE_LOCKED:
+		return kvfile_is_canceled(f) ? KV_CANCELED : KV_TIMED_OUT;
+	case SQLITE_INTERRUPT:
+		return KV_CANCELED;
+	case SQLITE_NOMEM:
+		return KV_NO_MEMORY;
+	case SQLITE_FULL:
+		return KV_NO_SPACE;
+	case SQLITE_READONLY:
+		return rc == SQLITE_READONLY_DBMOVED ? KV_NOT_REACHABLE
+						     : KV_DENIED;
+	case SQLITE_PERM:
+	case SQLITE_AUTH:
+		return KV_DENIED;
+	case SQLITE_CONSTRAINT:
+		/* Our statements violate no constraint. A trigger or constraint
+		 * that somebody has added has refused the change. */
+		return KV_DENIED;
+	case SQLITE_TOOBIG:
+		return KV_TOO_LARGE;
+	case SQLITE_IOERR:
+		return rc == SQLITE_IOERR_NOMEM ? KV_NO_MEMORY
+						: KV_NOT_REACHABLE;
+	case SQLITE_CANTOPEN:
+		return f->h != NULL && sqlite3_system_errno(f->h) == EACCES
+			   ? KV_DENIED
+			   : KV_NOT_REACHABLE;
+	case SQLITE_PROTOCOL:
+	case SQLITE_SCHEMA:
+		return KV_NOT_REACHABLE;
+	default:
+		return KV_BROKEN;
+	}
+}
+
+int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err)
+{
+	int status = code_of(f, rc);
+
+	PRE(rc != SQLITE_OK);
+	if ((rc & 0xff) == SQLITE_IOERR || (rc & 0xff) == SQLITE_CORRUPT ||
+	    (rc & 0xff) == SQLITE_NOTADB || (rc & 0xff) == SQLITE_CANTOPEN) {
+		f->doubt = true;
+	}
+	if (((rc & 0xff) == SQLITE_CANTOPEN || status == KV_DENIED) &&
+	    access(f->path, R_OK) == 0 && access(f->path, W_OK) != 0 &&
+	    errno == EROFS) {
+		/* SQLite's `immutable` would read it, but returns wrong data if
+		 * the file is written through another mount. */
+		return kv_fail(
+		    err, KV_DENIED,
+		    "%s: %s: the file is on a read-only file system, "
+		    "where SQLite cannot write, or read a file in "
+		    "WAL mode; copy it to a writable directory",
+		    f->path, what);
+	}
+	if (rc == SQLITE_READONLY_DIRECTORY) {
+		return kv_fail(err, status,
+			       "%s: %s: its directory is read-only, and SQLite "
+			       "keeps files next to it even to read it; grant "
+			       "write access, or copy the file elsewhere",
+			       f->path, what);
+	}
+	if (status == KV_TIMED_OUT) {
+		return kv_fail(err, status,
+			       "%s: %s: another program holds the lock, "
+			       "waited %u ms (option busy_timeout)",
+			       f->path, what, f->waited_ms);
+	}
+	return kv_fail(
+	    err, status, "%s: %s: %s%s", f->path, what,
+	    f->h == NULL ? sqlite3_errstr(rc) : sqlite3_errmsg(f->h),
+	    f->h == NULL ? "" : kv_files_advice(sqlite3_system_errno(f->h)));
+}
+
+/* ---- bytes ---------------------------------------------------------------*/
+
+struct slice kvfile_column(sqlite3_stmt *s, int col)
+{
+	const void *p = sqlite3_column_blob(s, col);
+	int n = sqlite3_column_bytes(s, col);
+
+	return slice_of(p, p == NULL ? 0 : (size_t)n);
+}
+
+int kvfile_bind_bytes(sqlite3_stmt *s, int at, struct slice bytes)
+{
+	/* A NULL pointer would bind NULL. */
+	return sqlite3_bind_blob64(s, at,
+				   bytes.n == 0 ? "" : (const void *)bytes.p,
+				   bytes.n, SQLITE_STATIC);
+}
+
+int kvfile_bind_text(sqlite3_stmt *s, int at, struct slice bytes)
+{
+	if (bytes.n == 0) {
+		return sqlite3_bind_text(s, at, "", 0, SQLITE_STATIC);
+	}
+	if (memchr(bytes.p, 0, bytes.n) != NULL || !slice_is_utf8(bytes)) {
+		return kvfile_bind_bytes(s, at, bytes);
+	}
+	return sqlite3_bind_text64(s, at, (const char *)bytes.p, bytes.n,
+				   SQLITE_STATIC, SQLITE_UTF8);
+}
+
+/* ---- statements ---------------------------------------------------------- */
+
+int kvfile_run(struct kvfile *f, enum kvfile_stmt which, int64_t *out)
+{
+	sqlite3_stmt *s = f->stmts[which];
+	int rc = sqlite3_step(s);
+
+	if (rc == SQLITE_ROW && out != NULL) {
+		*out = sqlite3_column_int64(s, 0);
+	}
+	(void)sqlite3_reset(s);
+	return rc == SQLITE_ROW || rc == SQLITE_DONE ? SQLITE_OK : rc;
+}
+
+struct query query_open(struct kvfile *f, const char *sql)
+{
+	struct query q = {.is_own = true};
+
+	q.rc = sqlite3_prepare_v2(f->h, sql, -1, &q.s, NULL);
+	return q;
+}
+
+struct query query_of(struct kvfile *f, enum kvfile_stmt which)
+{
+	return (struct query){.s = f->stmts[which]};
+}
+
+static bool takes(const struct query *q, int at)
+{
+	return q->rc == SQLITE_OK && at <= sqlite3_bind_parameter_count(q->s);
+}
+
+void query_bind_uint(struct query *q, int at, uint64_t n)
+{
+	if (takes(q, at)) {
+		q->rc = sqlite3_bind_int64(q->s, at, (int64_t)n);
+	}
+}
+
+void query_bind_bytes(struct query *q, int at, struct slice bytes)
+{
+	if (takes(q, at)) {
+		q->rc = kvfile_bind_bytes(q->s, at, bytes);
+	}
+}
+
+bool query_step(struct query *q)
+{
+	int rc = q->rc == SQLITE_OK ? sqlite3_step(q->s) : q->rc;
+
+	if (rc == SQLITE_DONE) {
+		(void)sqlite3_reset(q->s);
+	} else if (rc != SQLITE_ROW) {
+		q->rc = rc;
+	}
+	return rc == SQLITE_ROW;
+}
+
+uint64_t query_uint(const struct query *q, int col)
+{
+	return (uint64_t)sqlite3_column_int64(q->s, col);
+}
+
+struct slice query_copy(struct query *q, int col, struct arena *a)
+{
+	struct slice bytes = slice_dup(a, kvfile_column(q->s, col));
+
+	if (bytes.p == NULL ||
+	    sqlite3_errcode(sqlite3_db_handle(q->s)) == SQLITE_NOMEM) {
+		q->rc = SQLITE_NOMEM;
+		return slice_of(NULL, 0);
+	}
+	return bytes;
+}
+
+struct store_parent query_parent(const struct query *q)
+{
+	return (struct store_parent){.key = kvfile_column(q->s, 0),
+				     .attrs = kvfile_column(q->s, 1),
+				     .counter = query_uint(q, 2),
+				     .is_directory = query_uint(q, 3) != 0,
+				     .is_optional = query_uint(q, 4) != 0};
+}
+
+int query_close(struct query *q)
+{
+	if (q->is_own) {
+		(void)sqlite3_finalize(q->s);
+	} else {
+		(void)sqlite3_reset(q->s);
+	}
+	return q->rc;
+}
+
+int query_finish(struct query *q)
+{
+	(void)query_step(q);
+	return query_close(q);
+}
+
+uint64_t kvfile_clock_ms(void)
+{
+	const int64_t julian_1970_ms = INT64_C(210866760000000);
+	sqlite3_vfs *vfs = sqlite3_vfs_find(NULL);
+	sqlite3_int64 now = julian_1970_ms;
+
+	if (vfs != NULL) {
+		(void)vfs->xCurrentTimeInt64(vfs, &now);
+	}
+	return (uint64_t)(now - julian_1970_ms);
+}

@@ -1,0 +1,72 @@
+/* kvfile_sql.h: what the files behind kvfile.h share. Functions without `err`
+ * return SQLite's codes. */
+#ifndef KV_SQLITE_KVFILE_SQL_H
+#define KV_SQLITE_KVFILE_SQL_H
+
+#include "store/sqlite/kvfile.h"
+
+/* ---- kvfile_sql.c -------------------------------------------------------- */
+
+bool kvfile_is_canceled(const struct kvfile *f);
+/* Runs a statement without parameters. *out: the number that it returns. */
+int kvfile_run(struct kvfile *f, enum kvfile_stmt which, int64_t *out);
+
+/* A statement that remembers its first error, and does nothing after it. */
+struct query {
+	sqlite3_stmt *s;
+	int rc;
+	bool is_own;
+};
+
+struct query query_open(struct kvfile *f, const char *sql);
+struct query query_of(struct kvfile *f, enum kvfile_stmt which);
+/* A parameter that the statement does not use is ignored. */
+void query_bind_uint(struct query *q, int at, uint64_t n);
+void query_bind_bytes(struct query *q, int at, struct slice bytes);
+/* True: there is a row. After the last one, the query can be run again. */
+bool query_step(struct query *q);
+uint64_t query_uint(const struct query *q, int col);
+/* A column's bytes, in the arena. */
+struct slice query_copy(struct query *q, int col, struct arena *a);
+/* The parent in these first columns. It is valid until the next step. */
+#define KVFILE_PARENT "key, attrs, counter, directory, optional"
+struct store_parent query_parent(const struct query *q);
+int query_close(struct query *q) KV_MUSTCHECK;
+/* Runs a statement that returns no rows, and closes it. */
+int query_finish(struct query *q) KV_MUSTCHECK;
+
+/* ---- kvfile_open.c ------------------------------------------------------- */
+
+/* Makes sure that the open file is the one at the path. */
+int kvfile_be_open(struct kvfile *f, bool create,
+		   struct kv_err *err) KV_MUSTCHECK;
+/* Checks the schema, sets f->has, and prepares the statements. */
+int kvfile_load_schema(struct kvfile *f, struct kv_err *err) KV_MUSTCHECK;
+/* Adds a part of the schema in a write transaction, unless the file has it. */
+int kvfile_add_part(struct kvfile *f, enum schema_part part) KV_MUSTCHECK;
+
+/* ---- kvfile_attrs.c ------------------------------------------------------ */
+
+/* Reads the attrs that f->kept asks for into the arena. The columns of `row`
+ * are a stored key, its revision and its value. */
+int kvfile_get_attrs(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
+		     struct slice *out) KV_MUSTCHECK;
+/* Saves the attrs of a put that was just done. */
+int kvfile_put_attrs(struct kvfile *f, struct slice key,
+		     const struct store_op *op) KV_MUSTCHECK;
+/* The oldest revision that can be read, or a huge one without a history. */
+int kvfile_oldest(struct kvfile *f, uint64_t *revision) KV_MUSTCHECK;
+/* Removes the attrs that no revision needs any more. */
+int kvfile_prune_attrs(struct kvfile *f) KV_MUSTCHECK;
+
+/* ---- kvfile_times.c ------------------------------------------------------ */
+
+/* The view's revision was chosen by its time. KV_BAD_ARGUMENT: the clock has
+ * jumped, so that the choice may be wrong. */
+int kvfile_check_time(struct kvfile *f, uint64_t newest,
+		      struct kv_err *err) KV_MUSTCHECK;
+/* Logs what the option `history` removes, or would remove, from the file. */
+int kvfile_tell_shortening(struct kvfile *f, uint64_t newest,
+			   bool is_real) KV_MUSTCHECK;
+
+#endif /* KV_SQLITE_KVFILE_SQL_H */

@@ -1,0 +1,272 @@
+/* zk_parents_restore.c: STORE_CREATE_PARENTS and STORE_PROTECT_PARENTS (see
+ * backup.h). Several lanes work at once, each on one parent:
+ *
+ *   create    getACL, upwards until a znode exists --> create, downwards
+ *   protect   getACL --> setACL, if the znode is open
+ *
+ * Both may be repeated. A refusal concerns one parent; any other error ends the
+ * request.
+ */
+#include "store/zookeeper/client/zk_inherit.h"
+#include "store/zookeeper/tree/zk_impl.h"
+
+#define LANES 64
+
+struct lane {
+	struct restoring *r;
+	const struct store_parent *parent;
+	struct arena arena;
+	struct slice path;   /* of the parent */
+	struct slice at;     /* of the query: that path, or one above it */
+	struct zk_attrs acl; /* to create znodes with, or to set */
+	struct zk_query query;
+	enum zk_op op;
+	bool is_busy; /* the query is under way */
+};
+
+struct restoring {
+	struct store_backup *req;
+	struct zk *zk;
+	size_t next; /* the first parent that no lane has taken */
+	struct lane lanes[LANES];
+};
+
+static int no_memory(struct store_backup *req)
+{
+	return kv_fail(&req->err, KV_NO_MEMORY,
+		       "zookeeper: no memory to restore parents");
+}
+
+/* ---- queries ------------------------------------------------------------- */
+
+static void answered_cb(struct zk_query *q);
+
+static struct jute_out *begin_query(struct lane *l, enum zk_op op)
+{
+	l->query = (struct zk_query){.done = answered_cb};
+	l->op = op;
+	zk_call_begin(&l->query.call, op);
+	return &l->query.call.frame;
+}
+
+static void send_query(struct lane *l)
+{
+	l->is_busy = true;
+	zk_query_start(l->r->zk->session, &l->query);
+}
+
+static void read_acl(struct lane *l, struct slice path)
+{
+	l->at = path;
+	zk_put_path(begin_query(l, ZK_OP_GET_ACL), path);
+	send_query(l);
+}
+
+/* Creates the child of l->at that leads to the parent. */
+static void create_next(struct lane *l)
+{
+	do {
+		l->at.n++;
+	} while (l->at.n < l->path.n && l->path.p[l->at.n] != '/');
+	zk_put_create(begin_query(l, ZK_OP_CREATE),
+		      &(struct zk_create){.path = l->at,
+					  .null = true,
+					  .acls = l->acl.acls,
+					  .n_acls = l->acl.n});
+	send_query(l);
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+static void note_refusal(struct lane *l, int error)
+{
+	struct store_backup *req = l->r->req;
+
+	if (req->refused++ == 0) {
+		(void)zk_fail(&req->refusal, error, l->at);
+	}
+}
+
+/* Sets l->acl from the ACL of l->at. False: memory is out. */
+static bool inherit_acl(struct lane *l, struct slice vector)
+{
+	struct zk *zk = l->r->zk;
+	struct zk_heir heir = {.has_login = zk_has_login(zk),
+			       .keeps_access = zk->always_inherits};
+	struct zk_attrs above;
+	struct slice bytes;
+	bool is_whole;
+
+	if (zk_attrs_of(&l->arena, false, vector, &bytes, NULL) != KV_OK ||
+	    zk_attrs_decode(&l->arena, bytes, &above, NULL) != KV_OK ||
+	    zk_acl_inherit(&l->arena, vector.n == 0 ? NULL : &above, heir,
+			   &l->acl, &is_whole) != KV_OK) {
+		return false;
+	}
+	if (!is_whole) {
+		zk_acl_warn_hidden(l->at, &zk->told_hidden_acl);
+	}
+	return true;
+}
+
+static void create_if_missing(struct lane *l, const struct zk_reply *reply)
+{
+	if (reply->error == ZK_NO_NODE && l->at.n > 1) {
+		read_acl(l, zk_parent_of(l->at));
+		return;
+	}
+	if (l->at.n == l->path.n) {
+		return;
+	}
+	if (l->r->zk->inherits_acls && !inherit_acl(l, reply->raw)) {
+		(void)no_memory(l->r->req);
+		return;
+	}
+	create_next(l);
+}
+
+static void protect_if_open(struct lane *l, const struct zk_reply *reply)
+{
+	const struct zk_stat *stat = &reply->data.stat;
+	bool is_open =
+	    reply->error == ZK_OK && !zk_acl_bytes_are_custom(reply->raw);
+
+	if (!is_open || (l->parent->is_optional && !zk_is_made_here(stat))) {
+		return;
+	}
+	if (zk_attrs_decode(&l->arena, l->parent->attrs, &l->acl,
+			    &l->r->req->err) == KV_OK) {
+		zk_put_set_acl(begin_query(l, ZK_OP_SET_ACL), l->path,
+			       l->acl.acls, l->acl.n, stat->aversion);
+		send_query(l);
+	}
+}
+
+static void take_acl(struct lane *l)
+{
+	struct store_backup *req = l->r->req;
+	struct zk_reply reply = {.error = l->query.call.error};
+
+	if (!zk_get_reply(&l->query.call.body, ZK_OP_GET_ACL, false, &reply)) {
+		(void)kv_fail(&req->err, KV_BROKEN,
+			      "zookeeper: an ACL was not understood");
+	} else if (req->action == STORE_CREATE_PARENTS) {
+		create_if_missing(l, &reply);
+	} else {
+		protect_if_open(l, &reply);
+	}
+}
+
+/* Another lane may have created the znode on its way down. */
+static void take_write(struct lane *l, int error)
+{
+	if (error != ZK_OK && error != ZK_NODE_EXISTS) {
+		note_refusal(l, error);
+	} else if (l->at.n < l->path.n) {
+		create_next(l);
+	} else {
+		l->r->req->changed++;
+	}
+}
+
+/* ---- lanes --------------------------------------------------------------- */
+
+static bool concerns(const struct store_backup *req,
+		     const struct store_parent *parent)
+{
+	if (req->action == STORE_CREATE_PARENTS) {
+		return parent->is_directory && !parent->is_optional;
+	}
+	return parent->attrs.n > 0;
+}
+
+static void begin_parent(struct lane *l, const struct store_parent *parent)
+{
+	struct zk *zk = l->r->zk;
+
+	arena_reset(&l->arena);
+	l->parent = parent;
+	l->acl = (struct zk_attrs){0};
+	l->path = parent->key.n == 1 ? slice_str(zk->root)
+				     : zk_path(zk->st, &l->arena, parent->key);
+	if (l->path.p == NULL) {
+		(void)no_memory(l->r->req);
+	} else {
+		read_acl(l, l->path);
+	}
+}
+
+static void end_restoring(struct restoring *r)
+{
+	struct store_backup *req = r->req;
+
+	for (size_t i = 0; i < LANES; i++) {
+		if (r->lanes[i].is_busy) {
+			zk_query_cancel(&r->lanes[i].query);
+		}
+		arena_free(&r->lanes[i].arena);
+	}
+	kv_free(r);
+	store_done(&req->req);
+}
+
+static void fill_lanes(struct restoring *r)
+{
+	const struct store_parents *list = r->req->parents;
+	bool is_busy = false;
+
+	for (size_t i = 0; i < LANES && r->req->err.status == KV_OK; i++) {
+		struct lane *l = &r->lanes[i];
+
+		l->r = r;
+		for (; !l->is_busy && r->next < list->n; r->next++) {
+			if (concerns(r->req, &list->items[r->next])) {
+				begin_parent(l, &list->items[r->next]);
+			}
+		}
+		is_busy = is_busy || l->is_busy;
+	}
+	if (!is_busy || r->req->err.status != KV_OK) {
+		end_restoring(r);
+	}
+}
+
+static void answered_cb(struct zk_query *q)
+{
+	struct lane *l = kv_container_of(q, struct lane, query);
+	struct store_backup *req = l->r->req;
+
+	l->is_busy = false;
+	req->read++;
+	if (q->call.err.status != KV_OK) {
+		req->err = q->call.err;
+	} else if (zk_error_is_of_server(q->call.error)) {
+		(void)zk_fail(&req->err, q->call.error, l->at);
+	} else if (l->op == ZK_OP_GET_ACL) {
+		take_acl(l);
+	} else {
+		take_write(l, q->call.error);
+	}
+	fill_lanes(l->r);
+}
+
+int zk_parents_restore(struct store *st, struct store_backup *req)
+{
+	struct restoring *r = kv_calloc(1, sizeof *r);
+
+	PRE(st->fence == NULL);
+	if (r == NULL) {
+		return no_memory(req);
+	}
+	req->req.impl = r;
+	r->req = req;
+	r->zk = zk_of(st);
+	fill_lanes(r);
+	return KV_OK;
+}
+
+void zk_parents_restore_cancel(struct store_backup *req)
+{
+	(void)kv_fail(&req->err, KV_CANCELED, "zookeeper: canceled");
+	end_restoring(req->req.impl);
+}
