@@ -124,6 +124,7 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 	int status;
 
 	PRE(args->n_args == 2);
+	r->is_once = once;
 	status = conf_route_set(r, "name", "sync", err);
 	if (status == KV_OK) {
 		status = conf_route_set(r, "source", args->args[0], err);

@@ -11,6 +11,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/cli.h"
+#include "agent/cli/history_advice.h"
 #include "agent/cli/out.h"
 #include "agent/process/loop.h"
 #include "store/history.h"
@@ -57,6 +58,7 @@ struct history {
 	struct list queue;
 	size_t queued;
 	struct run runs[2]; /* by `deleted` */
+	struct history_advice advice;
 	bool found;
 	struct kv_err err;
 };
@@ -82,8 +84,30 @@ static void print_json(struct out *out, const struct store_event *e)
 	out_json(out, object);
 }
 
-static void print_line(struct out *out, const struct line *l)
+static void print_run(struct history *h, const struct line *l)
 {
+	const struct store_event *e = &l->first;
+	char *pattern = history_pattern(slice_of(l->key, l->common));
+
+	out_text(&h->out, "-r%" PRIu64 "\t%s\t", l->last, action_of(e));
+	out_bytes(&h->out, slice_str(pattern));
+	out_text(&h->out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
+		 e->write - 1);
+	if (e->deleted) {
+		char *command =
+		    history_advice_command(&h->advice, pattern, e->write - 1);
+
+		out_text(&h->out, "  ");
+		out_value(&h->out, slice_str(command));
+		out_text(&h->out, "\n");
+		kv_free(command);
+	}
+	kv_free(pattern);
+}
+
+static void print_line(struct history *h, const struct line *l)
+{
+	struct out *out = &h->out;
 	const struct store_event *e = &l->first;
 	char when[OUT_TIME_MAX];
 
@@ -94,10 +118,7 @@ static void print_line(struct out *out, const struct line *l)
 		out_text(out, "\n");
 		return;
 	}
-	out_text(out, "-r%" PRIu64 "\t%s\t", l->last, action_of(e));
-	out_key(out, slice_of(l->key, l->common));
-	out_text(out, "*\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
-		 e->write - 1);
+	print_run(h, l);
 }
 
 /* ---- runs ---- */
@@ -174,7 +195,7 @@ static void print_ended(struct history *h, size_t most)
 			}
 			*r = (struct run){0};
 		}
-		print_line(&h->out, l);
+		print_line(h, l);
 		drop_line(h, l);
 	}
 }
@@ -314,6 +335,9 @@ static int run(struct history *h, const struct cli *cli)
 	}
 	if (store_open(cli->registry, loop.sched, a->args[1], 0, &h->store,
 		       &h->err) == KV_OK) {
+		if (store_holds_backups(h->store)) {
+			history_advice_init(&h->advice, h->store);
+		}
 		read_page(h);
 	} else if (h->err.status == KV_KEY_NOT_FOUND) {
 		h->err.status = KV_BAD_ARGUMENT; /* the file does not exist */
@@ -342,6 +366,7 @@ int cmd_history(const struct cli *cli, struct cli_args *args)
 				    args->n_args > 2 ? " of this key" : "",
 				    out_time(h.req.oldest.time_ms, when));
 	}
+	history_advice_free(&h.advice);
 	curl_free(h.decoded);
 	return out_finish(&h.out, code);
 }

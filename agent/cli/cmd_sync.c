@@ -13,6 +13,7 @@
 #include "agent/cli/oneshot.h"
 #include "agent/cli/out.h"
 #include "agent/cli/plan_out.h"
+#include "agent/cli/restore_report.h"
 #include "agent/cli/state_path.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
@@ -80,6 +81,7 @@ static void add_restore_json(const struct sync *s, json_t *object)
 	if (s->shot.not_copied != NULL) {
 		json_object_set(object, "not_copied", s->shot.not_copied);
 	}
+	restore_report_json(&s->shot.last.restored, object);
 	if (s->args->restores) {
 		json_t *at = json_add_object(object, "at");
 		char when[OUT_TIME_MAX];

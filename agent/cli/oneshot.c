@@ -6,6 +6,7 @@
 #include <stdio.h>
 
 #include "agent/cli/out.h"
+#include "agent/cli/restore_report.h"
 #include "agent/cli/summary.h"
 #include "agent/report/report.h"
 #include "store/base/shown.h"
@@ -82,6 +83,7 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 	agent_status(r, &st);
 	keep_status(o, &st);
 	keep_replaced(o, r);
+	o->deletes_all = agent_conf(r)->delete_policy == CONF_DELETE_ALL;
 	o->worked = o->worked || st.phase == ROUTE_FOLLOWING || st.written > 0;
 	if (agent_signal(o->agent) == 0 && is_over(o)) {
 		o->done = true;
@@ -95,6 +97,8 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 		     o->named.n - o->spared < QUARANTINED_MAX;
 	json_t *object;
 
+	o->planned_puts += p->verdict == RECONCILE_PUT;
+	o->planned_deletes += p->verdict == RECONCILE_DELETE;
 	if ((!p->spared && !lists) ||
 	    key_table_find(&o->named, p->key) != NULL) {
 		return;
@@ -111,20 +115,29 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 	json_array_append_new(o->not_copied, object);
 }
 
+static int report_restore(const struct oneshot *o, const struct cli_args *args,
+			  const char *command)
+{
+	const struct route_status *st = &o->last;
+	struct restore_report r = {
+	    .command = command,
+	    .args = args,
+	    .status = st,
+	    .puts = o->planned_puts + st->copied.put,
+	    .deletes = o->planned_deletes + st->counters.deletes,
+	    .undeleted = o->deletes_all ? st->foreign : 0};
+
+	return restore_report(&r);
+}
+
 int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		   const char *command)
 {
-	const struct route_status *st = &o->last;
 	bool plans = args->dry_run; /* the plan has named the keys */
-	char when[OUT_TIME_MAX], key[SLICE_PRINT_MAX];
+	int code = report_restore(o, args, command);
+	char key[SLICE_PRINT_MAX];
 	struct arena arena = {0};
 
-	if (o->restores && !args->quiet && st->held == NULL) {
-		(void)cli_complain(
-		    CLI_OK, "%s: %s revision %" PRIu64 ", as of %s", command,
-		    plans ? "would restore" : "restored", st->past.revision,
-		    out_time(st->past.time_ms, when));
-	}
 	for (size_t i = 0; !plans && i < json_array_size(o->not_copied); i++) {
 		const json_t *object = json_array_get(o->not_copied, i);
 
@@ -137,7 +150,7 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	}
 	arena_free(&arena);
 	if (o->spared == 0) {
-		return CLI_OK;
+		return code;
 	}
 	return cli_complain(
 	    CLI_DIFFERENT,

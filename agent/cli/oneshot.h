@@ -31,6 +31,8 @@ struct oneshot {
 	json_t *not_copied; /* objects with key and reason; NULL: none */
 	struct key_table named;
 	uint64_t spared;
+	uint64_t planned_puts, planned_deletes; /* of a dry run */
+	bool deletes_all;
 	json_t *replaced; /* see report_replaced; of this run */
 };
 
@@ -41,7 +43,7 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r);
 /* Call this from the `plan` callback of the agent. */
 void oneshot_note_key(struct oneshot *o, const struct route_plan *p);
 /* Prints what `command` has restored, and names the keys in `not_copied`.
- * Returns the exit code for the keys that were spared. */
+ * Returns the exit code for that. */
 int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		   const char *command);
 /* Says how many values the run has replaced, and how to bring them back. Call

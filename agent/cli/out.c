@@ -26,9 +26,7 @@ static void note(struct out *o, bool failed)
 	}
 }
 
-/* The length of the character that `s` begins with. 0: it is not UTF-8, or a
- * terminal would obey it: a control character or a bidirectional mark. */
-static size_t printable(struct slice s)
+size_t out_printable(struct slice s)
 {
 	size_t n = slice_utf8_char(s);
 	uint32_t c = n > 1 ? s.p[0] & (0x7fU >> n) : s.p[0];
@@ -49,7 +47,7 @@ static size_t printable_span(struct slice s, int stop)
 	size_t at = 0, n = 1;
 
 	for (; at < s.n && s.p[at] != stop && n > 0; at += n) {
-		n = printable(slice_of(s.p + at, s.n - at));
+		n = out_printable(slice_of(s.p + at, s.n - at));
 	}
 	return at;
 }

@@ -17,6 +17,7 @@
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_lease.h"
 #include "agent/write/env.h"
+#include "store/backup.h"
 
 #define DRAIN_MS 10000
 #define PATIENT_MAX_MS 60000
@@ -214,7 +215,7 @@ static bool is_configured(const struct agent_route *r)
 static int open_stores(struct agent_route *r, struct kv_err *err)
 {
 	struct agent *a = r->agent;
-	unsigned create = a->p.dry_run ? 0 : STORE_CREATE;
+	unsigned create = a->p.dry_run ? 0 : STORE_CREATE | STORE_AS_TARGET;
 	struct leases_flags flags;
 	int status = leases_open_flags(a->p.registry, &r->conf, &flags, err);
 

@@ -8,6 +8,7 @@
 #include "agent/rules/filter.h"
 #include "agent/rules/reconcile.h"
 #include "state/lists.h"
+#include "store/backup.h"
 
 #define PENDING_BYTES ((size_t)1024 * 1024)
 
@@ -342,7 +343,7 @@ static bool is_left_out(const struct diff *d, const struct merge_item *item)
 /* A directory that only the target has is not a difference, unless it is the
  * copy of a key. Neither is a directory without attributes that only the source
  * has, unless it was mirrored: a flat target needs no directories. */
-static bool item_differs(const struct merge_item *item)
+static bool item_differs(const struct diff *d, const struct merge_item *item)
 {
 	if (item->source == NULL) {
 		return item->target != NULL &&
@@ -350,7 +351,10 @@ static bool item_differs(const struct merge_item *item)
 			!(item->target->directory || item->target->hidden));
 	}
 	if (item->target == NULL) {
-		return !item->source->directory || item->source->attrs.n > 0 ||
+		bool needs_attrs = item->source->attrs.n > 0 &&
+				   store_kept(d->p.source) == STORE_KEPT_NONE;
+
+		return !item->source->directory || needs_attrs ||
 		       reconcile_row_is_at_both(item->row);
 	}
 	return !content_eq(content_of_pair(item->source),
@@ -397,7 +401,7 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	d->count++;
 	d->since++;
 	due = is_due(d, item);
-	if (!is_left_out(d, item) && item_differs(item)) {
+	if (!is_left_out(d, item) && item_differs(d, item)) {
 		add_pending(d, item);
 		due = due || d->n_pending >= d->pending_max ||
 		      d->pending_bytes >= PENDING_BYTES;

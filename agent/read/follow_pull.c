@@ -12,6 +12,7 @@
 #include "agent/write/history.h"
 #include "agent/write/position.h"
 #include "agent/write/recheck.h"
+#include "store/backup.h"
 #include "store/base/log.h"
 
 /* This many sealed batches may wait for the lane; then nothing more is pulled.
@@ -161,6 +162,46 @@ static bool transaction_fits(const struct follow *f,
 	       batch_fits(f->open, f->env, most, n, bytes);
 }
 
+static bool has_unwritten_put(const struct follow *f, struct slice source_key)
+{
+	struct arena arena = {0};
+	const struct batch_item *it;
+	struct env_key mapped;
+
+	env_map(f->env->mapping, f->env->target, source_key, content_none(),
+		&arena, &mapped);
+	it = batch_find(f->open, mapped.item);
+	arena_free(&arena);
+	return it != NULL && !it->is_delete;
+}
+
+/* A history needs the last value of a deleted key, so its put must be written
+ * first. Looks at the transaction at `pos`. If that begins a series of deletes,
+ * looks at all of them: the moment before the series then has the values. */
+static bool deletes_unwritten_put(const struct follow *f,
+				  const struct store_batch *b, size_t pos)
+{
+	const struct conf_route *conf = f->env->conf;
+	bool in_series =
+	    pos == 0 || !change_is_delete(conf, &b->changes[pos - 1]);
+	bool in_transaction = true;
+
+	if (f->open == NULL || !store_keeps_history(f->env->target)) {
+		return false;
+	}
+	for (size_t i = pos; i < b->n && (in_transaction || in_series); i++) {
+		const struct store_change *c = &b->changes[i];
+
+		if (!change_is_delete(conf, c)) {
+			in_series = false;
+		} else if (has_unwritten_put(f, c->key)) {
+			return true;
+		}
+		in_transaction = in_transaction && !c->tx_end;
+	}
+	return false;
+}
+
 /* LIVE: adds the pulled changes to batches. */
 static void fill_batches(struct follow *f)
 {
@@ -169,7 +210,8 @@ static void fill_batches(struct follow *f)
 	for (size_t i = 0; i < b->n; i++) {
 		const struct store_change *c = &b->changes[i];
 
-		if (!f->in_transaction && !transaction_fits(f, b, i)) {
+		if (!f->in_transaction && (!transaction_fits(f, b, i) ||
+					   deletes_unwritten_put(f, b, i))) {
 			follow_seal(f);
 		}
 		change_to_batch(f, c);

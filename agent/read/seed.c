@@ -432,6 +432,7 @@ void seed_start(struct seed *s, bool dry)
 	s->bare = 0;
 	s->deletes = 0;
 	s->foreign_deletes = 0;
+	s->has_numbered_key = false;
 	s->waits_for_owner = false;
 	s->lasting = (struct lasting){0};
 	dropped_begin(&s->dropped);

@@ -104,6 +104,7 @@ struct seed {
 	uint64_t bare;	  /* scanned without a value that was needed */
 	uint64_t deletes; /* mirrored, missing at the source */
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
+	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct lasting lasting;
 	struct dropped dropped; /* goes on counting after the scan */
 

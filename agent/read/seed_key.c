@@ -413,6 +413,20 @@ static bool lacks_value(const struct seed *s, const struct merge_item *mi,
 	       decide_rescues(s->env, in, out);
 }
 
+static void count_item(struct seed *s, const struct merge_item *item)
+{
+	uint64_t next;
+	bool sure;
+
+	s->scanned++;
+	s->env->counts.scanned++;
+	s->at_target += item->target != NULL && !item->outside;
+	if (item->source != NULL &&
+	    store_name_number(item->key, &next, &sure)) {
+		s->has_numbered_key = true;
+	}
+}
+
 bool seed_item(void *ctx, const struct merge_item *item)
 {
 	struct seed *s = ctx;
@@ -426,9 +440,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	if (s->state == SEED_ABORTING) {
 		return true; /* the merge is closed with the next step */
 	}
-	s->scanned++;
-	s->env->counts.scanned++;
-	s->at_target += item->target != NULL && !item->outside;
+	count_item(s, item);
 	if ((item->target != NULL || item->left_out) && s->writes != NULL) {
 		s->writes->in_gap = false;
 	}

@@ -32,6 +32,8 @@ static void free_route(struct route *r)
 	journal_leave(&r->journal_wait);
 	leave_pair(r);
 	shared_leave(&r->env);
+	backup_clear(&r->files.backup);
+	restore_clear(&r->files.restore);
 	held_clear(&r->held);
 	known_clear(&r->known);
 	room_clear(&r->room);
@@ -244,6 +246,24 @@ static void init_env(struct route *r)
 	env->disk.replaced = replaced_open(env, &r->p.saves);
 }
 
+static void init_files(struct route *r)
+{
+	struct restore *restore = &r->files.restore;
+	uint64_t copied_ms = sched_wall(r->p.sched);
+
+	restore->u = &r->u;
+	restore->seed = &r->seed;
+	if (restore->result.is_on) {
+		r->env.disk.covered = &restore->coverage;
+	}
+	/* The copy of a backup is no newer than the backup. */
+	if (restore->result.followed_ms != 0) {
+		copied_ms = restore->result.followed_ms;
+	}
+	r->files.backup = (struct backup){
+	    .u = &r->u, .lag = &r->lag, .once_wall_ms = copied_ms};
+}
+
 static void init_upkeep(struct route *r)
 {
 	struct upkeep *u = &r->u;
@@ -266,8 +286,11 @@ static void init_upkeep(struct route *r)
 	r->prefix.u = u;
 	r->record.u = u;
 	r->room.u = u;
-	r->stall = (struct stall){
-	    .u = u, .raising = &r->counters.req, .timeout_ms = r->p.timeout_ms};
+	r->stall = (struct stall){.u = u,
+				  .raising = &r->counters.req,
+				  .backup = &r->files.backup,
+				  .restore = &r->files.restore,
+				  .timeout_ms = r->p.timeout_ms};
 	r->target = (struct target_watch){.u = u, .lag = &r->lag};
 	r->verify.u = u;
 	r->verify.lag = &r->lag;
@@ -286,6 +309,12 @@ int route_open(const struct route_params *p, struct route **out,
 		return rv;
 	}
 	r = kv_calloc(1, sizeof *r);
+	rv =
+	    restore_open(&r->files.restore, p->conf, p->source, p->target, err);
+	if (rv != KV_OK) {
+		kv_free(r);
+		return rv;
+	}
 	r->p = *p;
 	route_fingerprint(p->conf, p->source, p->target, &r->load.stores,
 			  &r->load.filters);
@@ -297,6 +326,7 @@ int route_open(const struct route_params *p, struct route **out,
 	init_env(r);
 	init_machines(r);
 	init_upkeep(r);
+	init_files(r);
 	route_steer_init(r);
 	*out = r;
 	return KV_OK;
@@ -337,11 +367,12 @@ void route_go_on(struct route *r)
 
 bool route_has_as_of(struct route *r, uint64_t when_ms)
 {
-	/* Both ask their store, so that the two questions overlap. */
+	/* All ask their store, so that the questions overlap. */
 	bool has_caught_up = lag_has_as_of(&r->lag, when_ms);
 	bool is_intact = target_watch_has_checked(&r->target, when_ms);
+	bool is_recorded = backup_has_as_of(&r->files.backup, when_ms);
 
-	return has_caught_up && is_intact;
+	return has_caught_up && is_intact && is_recorded;
 }
 
 int route_raise_counters(struct route *r, struct route_raise *raise,

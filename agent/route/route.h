@@ -126,6 +126,7 @@ struct route_status {
 	struct copy_progress progress;
 	struct copy_result copied;
 	struct store_moment past; /* what the source shows, if it is a view */
+	struct restore_result restored;
 	struct verify_status verify;
 	uint64_t scanned; /* keys that the reconcile has compared */
 	uint64_t written; /* keys written since start */

@@ -175,6 +175,12 @@ struct route_shown {
 	uint64_t level_since_ms;
 };
 
+/* For a file at the target, and at the source. */
+struct route_files {
+	struct backup backup;
+	struct restore restore;
+};
+
 #define ROUTE_MACHINES 7
 
 struct route {
@@ -213,6 +219,7 @@ struct route {
 	struct upkeep u;
 	struct copy copy;
 	struct counters counters;
+	struct route_files files;
 	struct held held;
 	struct known known;
 	struct lag lag;

@@ -2,6 +2,7 @@
 #include "agent/route/route_lease.h"
 
 #include "agent/upkeep/lease.h"
+#include "store/backup.h"
 
 static bool conf_keeps(const struct conf_route *conf)
 {
@@ -84,7 +85,12 @@ int leases_open_flags(const struct store_registry *registry,
 	flags->target =
 	    both | (conf->way_back ? STORE_WAY_BACK : 0) |
 	    (target.some_data || target.no_ephemerals ? STORE_HIDDEN : 0);
-	return rv;
+	if (rv != KV_OK) {
+		return rv;
+	}
+	return store_backup_flags(registry, conf->source, conf->target,
+				  conf->is_once, &flags->source, &flags->target,
+				  err);
 }
 
 int leases_check_params(const struct route_params *p, struct kv_err *err)

@@ -17,7 +17,8 @@ int leases_check(const struct store_registry *registry,
 		 struct kv_err *err) KV_MUSTCHECK;
 
 /* Flags for store_open that the settings of a route need at each store. Calls
- * leases_check, too. KV_BAD_ARGUMENT. */
+ * leases_check, too. KV_BAD_ARGUMENT, and the errors of store_backup_flags().
+ */
 struct leases_flags {
 	unsigned source;
 	unsigned target;

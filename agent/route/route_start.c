@@ -79,7 +79,9 @@ static const char *reconcile_reason(const struct route *r)
 	if (r->check.doubt_target) {
 		return "no known key proves that the stores are the same";
 	}
-	if (most > 0 && r->check.source.index > cp->index + most) {
+	/* A scan would not find the last values of deleted keys. */
+	if (most > 0 && r->check.source.index > cp->index + most &&
+	    !store_keeps_history(r->env.target)) {
 		return "a full scan is faster than working through the backlog";
 	}
 	return NULL;

@@ -183,6 +183,7 @@ void route_status(const struct route *r, struct route_status *out)
 			     sizeof out->lasting_text);
 	}
 	out->past = store_past(r->env.source);
+	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;

@@ -93,6 +93,7 @@ void route_begin_follow(struct route *r)
 	record_update(&r->record, lag_ms(&r->lag));
 	prefix_watch_follow(&r->prefix);
 	counters_keep(&r->counters);
+	backup_follow(&r->files.backup);
 	room_follow(&r->room);
 	target_watch_follow(&r->target);
 	left_out_watch_count(&r->left_out);
@@ -183,6 +184,7 @@ static void on_asked(struct follow *f, uint64_t index, uint64_t asked_ms)
 	lag_asked(&r->lag, index, asked_ms);
 	record_update(&r->record, lag_ms(&r->lag));
 	live_note_lag(&r->live, lag_ms(&r->lag));
+	backup_step(&r->files.backup);
 }
 
 /* If the history is lost again so soon after a reconcile, the route waits

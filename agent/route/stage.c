@@ -37,6 +37,18 @@ static enum route_stage after_check(const struct stage_facts *f)
 	return f->reconciles ? STAGE_PREPARE : STAGE_RECOVER;
 }
 
+/* Each of these needs other kinds of store, so at most one applies. */
+static enum route_stage after_single_pass(const struct stage_facts *f)
+{
+	if (f->writes_backup) {
+		return STAGE_BACKUP;
+	}
+	if (f->restores_parents) {
+		return STAGE_RESTORE;
+	}
+	return f->keeps_counters ? STAGE_COUNTERS : STAGE_RELEASE;
+}
+
 /* The work of the stage is done. */
 static enum route_stage after_work(const struct stage_facts *f)
 {
@@ -92,7 +104,9 @@ static enum route_stage after_work(const struct stage_facts *f)
 		if (f->follows) {
 			return STAGE_FOLLOW;
 		}
-		return f->keeps_counters ? STAGE_COUNTERS : STAGE_RELEASE;
+		return after_single_pass(f);
+	case STAGE_BACKUP:
+	case STAGE_RESTORE:
 	case STAGE_COUNTERS:
 		return STAGE_RELEASE;
 	case STAGE_DOUBT:

@@ -12,7 +12,9 @@
  *                            `-> PREPARE -> RECOVER -> WATCH -> SEED
  *
  *   SEED -> CATCHUP -> QUIET -> BACKLOG -> FINISH -+-> FOLLOW
- *                                                  `-> COUNTERS -> RELEASE -> DONE
+ *                                                  +-> BACKUP ---.
+ *                                                  +-> RESTORE --+
+ *                                                  `-> COUNTERS -+-> RELEASE -> DONE
  *
  *   any stage, canceled -> WAIT, HELD or DONE
  */
@@ -43,6 +45,8 @@ enum route_stage {
 	STAGE_QUIET, /* the watch pauses; what it has read enters the backlog */
 	STAGE_BACKLOG, /* applies the deletes and the changes during the scan */
 	STAGE_FINISH,  /* saves the checkpoint of the reconcile */
+	STAGE_BACKUP,  /* one-shot: saves its record in the target file */
+	STAGE_RESTORE, /* one-shot: restores the parents of a ZooKeeper */
 	STAGE_COUNTERS, /* one-shot: raises the counters of sequential names */
 	STAGE_RELEASE,	/* one-shot: checks once whether held deletes may go */
 	STAGE_FOLLOW,	/* copies each change of the source to the target */
@@ -70,6 +74,8 @@ struct stage_facts {
 	bool adopts;	      /* it only makes a ledger, see adopt.h */
 	bool reports_deletes; /* else the source's watch compares lists */
 	bool keeps_counters;
+	bool writes_backup;
+	bool restores_parents;
 
 	bool has_new_address; /* the result of LOAD */
 

@@ -58,6 +58,16 @@ static void begin_lease(struct route *r)
 	lease_get(&r->lease);
 }
 
+static void begin_backup(struct route *r)
+{
+	backup_once(&r->files.backup);
+}
+
+static void begin_restore(struct route *r)
+{
+	restore_parents(&r->files.restore);
+}
+
 static void begin_counters(struct route *r)
 {
 	counters_keep(&r->counters);
@@ -92,6 +102,8 @@ static const struct {
     [STAGE_QUIET]    = {route_begin_quiet,   ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_BACKLOG]  = {route_begin_backlog, ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_FINISH]   = {route_begin_finish,  ROUTE_RECONCILING, UPKEEP_RECONCILES},
+    [STAGE_BACKUP]   = {begin_backup,        ROUTE_RECONCILING, UPKEEP_RECONCILES},
+    [STAGE_RESTORE]  = {begin_restore,       ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_COUNTERS] = {begin_counters,      ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_RELEASE]  = {begin_release,       ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_FOLLOW]   = {route_begin_follow,  ROUTE_FOLLOWING,   UPKEEP_FOLLOWS},
@@ -233,6 +245,8 @@ static struct stage_facts gather_facts(struct route *r)
 	    .adopts = r->p.adopt != NULL,
 	    .reports_deletes = route_reports_deletes(r),
 	    .keeps_counters = r->p.conf->counters == CONF_COUNTERS_KEEP,
+	    .writes_backup = backup_is_on(&r->files.backup),
+	    .restores_parents = restore_has_parents(&r->files.restore),
 	    .needs_lease = lease_is_needed(&r->lease),
 	    .reconciles = r->restart.reconciles,
 	    .watches = r->follow.mode != FOLLOW_OFF,
@@ -290,6 +304,7 @@ void route_step(struct route *r)
 		begin_stage(r, next);
 	}
 	follow_stop_pulls(&r->follow, held_maybe_judge(&r->held));
+	backup_step(&r->files.backup);
 	show_phase(r);
 	route_maybe_answer(r, false);
 }

@@ -60,6 +60,21 @@ struct route_outage {
 	enum outage_course course;
 };
 
+/* What a one-shot from a file has found there, and done beside its keys. */
+struct restore_result {
+	bool is_on;
+	/* The file has a history or a record. Any other may be made by hand. */
+	bool is_backup;
+	/* Wall times, or 0: see store_record and store_peek. */
+	uint64_t followed_ms, written_ms, asked_ms, revision_ms;
+	uint64_t uncopied;
+	bool lacks_flags, lacks_acls, lacks_counters;
+	uint64_t matches; /* keys and directories that pass the filters */
+	uint64_t created, closed, raised; /* directories, ACLs and counters */
+	uint64_t unfinished; /* parents; the first of them is in `why` */
+	struct kv_err why;
+};
+
 /* A counter that is farther behind is listed, not raised. */
 #define ROUTE_COUNTER_STEPS 1000000
 

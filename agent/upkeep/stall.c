@@ -6,12 +6,21 @@
 /* The number of checks within timeout_ms. */
 #define STALL_CHECKS 4
 
+static uint64_t steps_of(const struct stall *s)
+{
+	const struct restore *restore = s->restore;
+
+	return s->raising->steps + s->raising->read + s->backup->req.read +
+	       restore->req.read + restore->counters.steps +
+	       restore->counters.read;
+}
+
 static uint64_t progress_of(const struct stall *s)
 {
 	const struct route_env *env = s->u->env;
 
 	return env->counts.scanned + env->counts.written + env->pos.cp.index +
-	       s->u->stream->position + s->raising->steps + s->raising->read +
+	       s->u->stream->position + steps_of(s) +
 	       store_answers(env->source) + store_answers(env->target);
 }
 

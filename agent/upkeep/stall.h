@@ -4,18 +4,22 @@
 #ifndef KV_UPKEEP_STALL_H
 #define KV_UPKEEP_STALL_H
 
-#include "agent/upkeep/upkeep.h"
+#include "agent/upkeep/backup.h"
+#include "agent/upkeep/restore.h"
 
 struct stall {
 	struct upkeep *u;
-	const struct store_counters *raising; /* its steps are progress, too */
+	/* Long requests, whose steps are progress, too. */
+	const struct store_counters *raising;
+	const struct backup *backup;
+	const struct restore *restore;
 	uint64_t timeout_ms;
 	struct scope_timer timer;
 	uint64_t mark;	   /* grows with all that the route does */
 	uint64_t since_ms; /* when it last grew */
 };
 
-/* The caller has set the first three members. */
+/* The caller has set the members up to timeout_ms. */
 void stall_start(struct stall *s);
 void stall_stop(struct stall *s);
 

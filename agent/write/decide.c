@@ -1,6 +1,7 @@
 /* decide.c: see decide.h. */
 #include "agent/write/decide.h"
 
+#include "agent/rules/coverage.h"
 #include "agent/write/replaced.h"
 
 static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)
@@ -20,6 +21,33 @@ static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)
 	return side;
 }
 
+/* Is the key one that the source would lack in any case? */
+static bool is_out_of_sight(const struct route_env *env,
+			    const struct store_pair *target)
+{
+	const struct coverage *covered = env->disk.covered;
+
+	if (covered != NULL) {
+		return target->other_lease ||
+		       !coverage_has(covered, target->key);
+	}
+	/* After a failover, the old store's clients have no claim. */
+	return target->other_lease && env->conf->leases == CONF_LEASES_SKIP &&
+	       !env->rejoins;
+}
+
+static enum conf_delete delete_policy_of(const struct route_env *env,
+					 const struct decide_read *read)
+{
+	bool is_extra = read->source == NULL && read->target != NULL;
+
+	if (env->conf->delete_policy == CONF_DELETE_ALL && is_extra &&
+	    is_out_of_sight(env, read->target)) {
+		return CONF_DELETE_OWNED;
+	}
+	return env->conf->delete_policy;
+}
+
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in)
 {
@@ -28,7 +56,8 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .target = side_of(read->target, read->target_at),
 	    .row = read->row,
 	    .pair = env->pair.active,
-	    .same_kind = store_carries_attrs(env->source),
+	    .same_kind = store_carries_attrs(env->source) &&
+			 store_kept(env->source) == STORE_KEPT_NONE,
 	    .prefer_source = env->pair.prefer_source,
 	    .replaced = env->history.replaced,
 	    .new_source = env->history.new_source,
@@ -41,7 +70,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .target_expires = env->conf->way_back &&
 			      store_capabilities(env->target)->hierarchical,
 	    .conflict = env->conf->conflict,
-	    .delete_policy = env->conf->delete_policy,
+	    .delete_policy = delete_policy_of(env, read),
 	    .drift = env->conf->drift,
 	    .keeps_drift = env->pos.cp.keeps_drift};
 	in->target.wrong_lease = in->target.other_lease && env->leases.exists;

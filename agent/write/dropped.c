@@ -126,8 +126,10 @@ const char *dropped_text(const struct state_dropped *d, char *text, size_t cap)
 	    acl ? "ACL" : "Flags", d->at_least ? "at least " : "", d->n,
 	    d->n == 1 ? "key" : "keys", d->key,
 	    acl ? "protect the copies at the target, or, between two "
-		  "ZooKeepers, set acls=copy in both URIs"
-		: "only another Consul keeps Flags, and the locks of Vault and "
+		  "ZooKeepers, set acls=copy in both URIs; a backup needs "
+		  "acls=copy at the source, and an older file attributes=keep"
+		: "only another Consul, or an SQLite file with "
+		  "attributes=keep, keeps Flags, and the locks of Vault and "
 		  "`consul lock` fail without them");
 	return text;
 }

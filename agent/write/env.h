@@ -75,6 +75,7 @@ struct env_open_intent {
 };
 
 struct adopt;
+struct coverage;
 struct replaced;
 struct route_env;
 
@@ -277,12 +278,15 @@ struct env_way_back {
 	void *row_saved_ctx;
 };
 
-/* What must be on the disk before a write is sent. */
+/* The files that a write depends on. */
 struct env_disk {
 	struct replaced *replaced; /* or NULL; constant */
 	/* When the state file was last found in its place. Owner:
 	 * apply_write.c. */
 	uint64_t placed_ms;
+	/* In a restore, the keys whose absence from the source means something;
+	 * else NULL. Constant. */
+	const struct coverage *covered;
 };
 
 /* What was logged, so that it is not repeated too often. Owner: env.c. */

@@ -2,17 +2,13 @@
  * takes a group of requests through its stages. */
 #include "agent/write/replaced.h"
 
-#include <stdlib.h>
-#include <unistd.h>
-
+#include "agent/write/command_text.h"
 #include "agent/write/env.h"
 #include "agent/write/mark_format.h"
 #include "state/saved_files.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 #include "store/base/scope.h"
-#include "store/base/shell_word.h"
-#include "store/uri.h"
 
 #define STREAM_FILE_MS (3600U * 1000)
 #define IDLE_MS 1000 /* until the file is closed */
@@ -61,41 +57,11 @@ struct replaced {
 
 /* ---- the command that restores a file ---- */
 
-static char *quoted(const char *text)
-{
-	size_t cap = 4 * strlen(text) + 8;
-	char *buf = kv_malloc(cap);
-	char *word = kv_strdup(shell_word(text, buf, cap));
-
-	kv_free(buf);
-	return word;
-}
-
-/* The command may be typed in another directory. */
-static char *with_absolute_path(const char *text)
-{
-	const char *colon = strchr(text, ':');
-	char *cwd = getcwd(NULL, 0), *whole = NULL;
-	struct uri *u = NULL;
-
-	if (cwd != NULL && uri_parse(text, &u, NULL) == KV_OK &&
-	    u->path != NULL && u->path[0] != '/') {
-		char *escaped = mark_escape(slice_str(cwd));
-
-		whole = kv_asprintf("%s:%s/%s", u->scheme, escaped, colon + 1);
-		kv_free(escaped);
-	}
-	uri_free(u);
-	free(cwd);
-	return whole != NULL ? whole : kv_strdup(text);
-}
-
 char *replaced_command(const char *file, const char *target)
 {
 	char *escaped = mark_escape(slice_str(file));
-	char *uris[] = {kv_asprintf("sqlite:%s", escaped),
-			with_absolute_path(target)};
-	char *words[] = {quoted(uris[0]), quoted(uris[1])};
+	char *uris[] = {kv_asprintf("sqlite:%s", escaped), command_uri(target)};
+	char *words[] = {command_word(uris[0]), command_word(uris[1])};
 	char *command = kv_asprintf("kvmirror sync %s %s", words[0], words[1]);
 
 	for (size_t i = 0; i < KV_COUNT(uris); i++) {

@@ -75,13 +75,51 @@ sql b.db "DELETE FROM kv WHERE key GLOB '/item/1*';
 	DELETE FROM kv WHERE key GLOB '/item/*'"
 fill b.db /item/ 10
 sql b.db "DELETE FROM kv WHERE key GLOB '/item/*'"
-equal "runs" "r6-r3005 put /item/* 3000 keys; before: at=r5
-r3006-r6006 delete /item/* 3000 keys; before: at=r3005
+equal "runs" "r6-r3005 put /item/** 3000 keys; before: at=r5
+r3006-r6006 delete /item/** 3000 keys; before: at=r3005
+  kvmirror sync 'sqlite:b.db?at=r3005' TARGET --include '/item/**' --conflict target-wins
 r4117 put /c
-r6007-r6016 put /item/* 10 keys; before: at=r6006
-r6017-r6026 delete /item/* 10 keys; before: at=r6016" "$(lines sqlite:b.db | tail -n +5)"
+r6007-r6016 put /item/** 10 keys; before: at=r6006
+r6017-r6026 delete /item/** 10 keys; before: at=r6016
+  kvmirror sync 'sqlite:b.db?at=r6016' TARGET --include '/item/**' --conflict target-wins" "$(lines sqlite:b.db | tail -n +5)"
 restore r3005
 equal "all are back" 3001 "$(sqlite3 live.db 'SELECT count(*) FROM kv')"
+
+note "a pattern works as --include, whatever the names are"
+for begin in '/a*[b]?\c' "/50% it''s" '/東京' $'/tab\t'; do
+	rm -f odd.db* back.db*
+	check "put" "$KVMIRROR" store put 'sqlite:odd.db?history=1h' /other 1
+	fill odd.db "$begin/x/" 6
+	fill odd.db "$begin/y/" 6
+	sql odd.db "DELETE FROM kv WHERE key <> '/other'"
+	check "restore" "$KVMIRROR" sync 'sqlite:odd.db?at=r14' sqlite:back.db \
+		--include "$("$KVMIRROR" store history sqlite:odd.db | grep delete | cut -f 4)"
+	equal "keys of $begin" 12 "$(sqlite3 back.db 'SELECT count(*) FROM kv')"
+done
+
+note "a restore that matches nothing"
+for option in --quiet --dry-run; do
+	refuse "$option" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r3005' sqlite:live.db --include '/it*' "$option"
+	said 'nothing to restore'
+done
+restore r3005 --dry-run
+said 'the file was last written at 2'
+
+note "a copy without tables"
+sql empty.db 'PRAGMA journal_mode=WAL'
+touch -d '1 hour ago' empty.db
+refuse "store tree" 2 "$KVMIRROR" store tree sqlite:empty.db
+refuse "sync" 2 "$KVMIRROR" sync sqlite:empty.db sqlite:live.db
+said '\.backup'
+equal "tables" 0 "$(sqlite3 empty.db 'SELECT count(*) FROM sqlite_schema')"
+check "it can be a target" "$KVMIRROR" sync sqlite:odd.db sqlite:empty.db
+
+note "a shorter history says what goes"
+sql odd.db 'UPDATE kv_times SET ms = ms - 1800000 WHERE first < 9'
+check "dry run" "$KVMIRROR" sync sqlite:back.db 'sqlite:odd.db?history=off' --dry-run
+said 'would delete.*"changes":25,'
+check "shorter" "$KVMIRROR" store put 'sqlite:odd.db?history=20m' /other 2
+said 'shortened.*"changes":7,"of":25,'
 
 note "a view does not overwrite the store that took over from its file"
 echo "{state: s.db, routes: [{name: a, source: 'sqlite:b.db', target: 'sqlite:live.db'}]}" >a.yaml

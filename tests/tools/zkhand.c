@@ -12,15 +12,18 @@
  *                    no such znode
  *   dump PATH        lines "NAME VALUE" of all znodes below PATH that hold
  *                    data, names relative to it
- *   acls PATH        lines "PATH SCHEME:PERMS ..." of it and all znodes below
- * it stat PATH        "czxid mzxid version children ephemeral" next PATH makes
- * a sequential child "n-NUMBER", and prints the number closeoff PATH    only
- * these credentials may do anything with it; openup leave PATH RIGHTS others
- * may do that alone: letters of rwcda sasl PATH NAME   anybody has all rights,
- * and the SASL user NAME only PATH NAME   nobody but the SASL user NAME has any
- * right fill PATH N SIZE children k0 .. of SIZE bytes ephemeral PATH VALUE
- * lives until the end of the input quit             ends here, whatever input
- * may come say TEXT         prints it: how far it has come
+ *   acls PATH        lines "PATH SCHEME:PERMS ..." of it and all below it
+ *   all PATH         likewise all that a client sees, but versions and times
+ *   stat PATH        "czxid mzxid version children ephemeral"
+ *   next PATH        makes a sequential child "n-NUMBER"; prints the number
+ *   closeoff PATH    only these credentials may do anything with it; openup
+ *   leave PATH RIGHTS  others may do that alone: letters of rwcda
+ *   sasl PATH NAME   anybody has all rights, and the SASL user NAME
+ *   only PATH NAME   nobody but the SASL user NAME has any right
+ *   fill PATH N SIZE children k0 .. of SIZE bytes
+ *   ephemeral PATH VALUE  lives until the end of the input
+ *   quit             ends here, whatever input may come
+ *   say TEXT         prints it: how far it has come
  */
 #include <stdio.h>
 #include <stdlib.h>
@@ -99,6 +102,28 @@ static void print_acl(void *ctx, const char *path, const char *data, int n,
 		printf(" %s:%d", acl.data[i].id.scheme, acl.data[i].perms);
 	}
 	printf("\n");
+	(void)deallocate_ACL_vector(&acl);
+}
+
+static void print_all(void *ctx, const char *path, const char *data, int n,
+		      const struct Stat *st)
+{
+	const struct hand *h = ctx;
+	struct ACL_vector acl;
+	struct Stat now;
+
+	if (st->ephemeralOwner != 0 ||
+	    zoo_get_acl(h->zh, path, &acl, &now) != ZOK) {
+		return;
+	}
+	printf("%s counter %d\n", path, (st->cversion + st->numChildren) / 2);
+	if (n >= 0) {
+		printf("%s data '%.*s'\n", path, n, data);
+	}
+	for (int i = 0; i < acl.count; i++) {
+		printf("%s acl %s:%s:%d\n", path, acl.data[i].id.scheme,
+		       acl.data[i].id.id, acl.data[i].perms);
+	}
 	(void)deallocate_ACL_vector(&acl);
 }
 
@@ -205,6 +230,8 @@ static bool command(struct hand *h, char *line)
 		zk_hand_walk(h->zh, path, dump_one, path);
 	} else if (strcmp(verb, "acls") == 0) {
 		zk_hand_walk(h->zh, path, print_acl, h);
+	} else if (strcmp(verb, "all") == 0) {
+		zk_hand_walk(h->zh, path, print_all, h);
 	} else if (strcmp(verb, "next") == 0) {
 		make_next(h, path);
 	} else if (strcmp(verb, "stat") == 0) {

@@ -1,0 +1,150 @@
+/* coverage.c: see coverage.h. */
+#include "agent/rules/coverage.h"
+
+#include "agent/rules/filter.h"
+
+/* ---- writing the settings ---- */
+
+struct bytes {
+	char *p;
+	size_t n, cap;
+};
+
+static void append(struct bytes *b, struct slice more)
+{
+	if (more.n > 0) {
+		mem_grow((void **)&b->p, &b->cap, b->n + more.n, 1);
+		memcpy(b->p + b->n, more.p, more.n);
+		b->n += more.n;
+	}
+}
+
+static void add_setting(struct bytes *b, const char *name, const char *value)
+{
+	append(b, slice_str(name));
+	append(b, slice_str("="));
+	append(b, slice_of(value, strlen(value) + 1));
+}
+
+const char *coverage_data_option(const struct uri *u)
+{
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, "data") == 0 &&
+		    strcmp(u->options[i].value, "all") != 0) {
+			return u->options[i].value;
+		}
+	}
+	return "";
+}
+
+struct slice coverage_settings(const struct conf_route *conf,
+			       const struct uri *source, const char *source_uri,
+			       struct arena *arena)
+{
+	struct bytes b = {0};
+	struct slice settings;
+
+	add_setting(&b, "source", source_uri);
+	add_setting(&b, "data", coverage_data_option(source));
+	add_setting(&b, "escape", conf_escape_name(conf->escape));
+	if (conf->prefix_value == CONF_PREFIX_VALUE_COPY) {
+		add_setting(&b, "prefix_value", "copy");
+	}
+	for (size_t i = 0; i < conf->n_include; i++) {
+		add_setting(&b, "include", conf->include[i]);
+	}
+	for (size_t i = 0; i < conf->n_exclude; i++) {
+		add_setting(&b, "exclude", conf->exclude[i]);
+	}
+	if (conf->meta_at[0].own != 0) {
+		char *glob = kv_asprintf(
+		    "/%s/**", conf->meta_prefix + conf->meta_at[0].own - 1);
+
+		add_setting(&b, "exclude", glob);
+		kv_free(glob);
+	}
+	settings = slice_dup(arena, slice_of(b.p, b.n));
+	kv_free(b.p);
+	return settings;
+}
+
+/* ---- reading them ---- */
+
+/* Takes settings off `rest`, up to one of this name. NULL: there is none. */
+static const char *next_value(struct slice *rest, const char *name)
+{
+	size_t n = strlen(name);
+
+	while (rest->n > 0 && memchr(rest->p, 0, rest->n) != NULL) {
+		const char *text = (const char *)rest->p;
+		size_t size = strlen(text) + 1;
+
+		*rest = slice_of(rest->p + size, rest->n - size);
+		if (strncmp(text, name, n) == 0 && text[n] == '=') {
+			return text + n + 1;
+		}
+	}
+	return NULL;
+}
+
+const char *coverage_setting(const struct store_record *record,
+			     const char *name)
+{
+	struct slice rest = record->settings;
+	const char *value = next_value(&rest, name);
+
+	return value == NULL ? "" : value;
+}
+
+static bool has_setting(const struct store_record *record, const char *name)
+{
+	return coverage_setting(record, name)[0] != '\0';
+}
+
+static bool matches(const struct store_record *record, const char *name,
+		    struct slice key)
+{
+	struct slice rest = record->settings;
+	const char *glob;
+
+	while ((glob = next_value(&rest, name)) != NULL) {
+		if (glob_match(glob, key)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool record_has(const struct store_record *record, struct slice stored)
+{
+	struct slice key;
+
+	if (slice_eq(stored, record->tree)) {
+		return has_setting(record, "prefix_value");
+	}
+	if (!slice_below(stored, record->tree)) {
+		return false;
+	}
+	key = slice_of(stored.p + record->tree.n, stored.n - record->tree.n);
+	if (matches(record, "exclude", key)) {
+		return false;
+	}
+	return !has_setting(record, "include") ||
+	       matches(record, "include", key);
+}
+
+bool coverage_has(const struct coverage *c, struct slice key)
+{
+	struct bytes stored = {0};
+	bool has = c->n == 0;
+
+	append(&stored, c->prefix);
+	if (!slice_eq(key, slice_str(STORE_PREFIX_KEY))) {
+		append(&stored, key);
+	}
+	for (size_t i = 0; i < c->n && !has; i++) {
+		has = record_has(&c->records[i], slice_of(stored.p, stored.n));
+	}
+	kv_free(stored.p);
+	return has;
+}

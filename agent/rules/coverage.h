@@ -1,0 +1,36 @@
+/* coverage.h: which keys of its source a backup was meant to have. A key that
+ * it has left out is not known to have been absent, so a restore must not
+ * delete it.
+ *
+ * The route's settings are in store_record.settings, each as NAME=VALUE and a
+ * NUL. A name can repeat, and unknown names are ignored.
+ */
+#ifndef KV_COVERAGE_H
+#define KV_COVERAGE_H
+
+#include "conf/conf.h"
+#include "store/backup.h"
+
+/* The settings of a route for its record, in the arena. `source_uri` names its
+ * source from any directory. */
+struct slice coverage_settings(const struct conf_route *conf,
+			       const struct uri *source, const char *source_uri,
+			       struct arena *arena);
+/* The first value of a setting; "" if there is none. */
+const char *coverage_setting(const struct store_record *record,
+			     const char *name);
+/* ZooKeeper's option `data`; "" if it leaves nothing out. */
+const char *coverage_data_option(const struct uri *u);
+
+/* The backups in a tree of a file. */
+struct coverage {
+	struct slice prefix; /* of that tree */
+	const struct store_record *records;
+	size_t n;
+};
+
+/* Would one of the backups have copied this key of the tree? Without a record,
+ * nothing is known to be left out. */
+bool coverage_has(const struct coverage *c, struct slice key);
+
+#endif /* KV_COVERAGE_H */

@@ -1,0 +1,279 @@
+/* restore.c: see restore.h. */
+#include "agent/upkeep/restore.h"
+
+#include <inttypes.h>
+
+#include "agent/rules/filter.h"
+
+/* ---- what the file has ---- */
+
+/* The key with a '/' at its end. */
+static struct slice as_directory(struct arena *arena, struct slice key)
+{
+	uint8_t *p = arena_alloc(arena, key.n + 1);
+
+	memcpy(p, key.p, key.n);
+	p[key.n] = '/';
+	return slice_of(p, key.n == 1 ? 1 : key.n + 1);
+}
+
+/* A parent is restored if the filters select it, or all that is below it. */
+static void filter_parents(struct restore *r, const struct conf_route *conf,
+			   bool with_acls)
+{
+	struct store_parents *list = &r->file.parents;
+	struct arena arena = {0};
+	size_t n = 0;
+
+	for (size_t i = 0; i < list->n; i++) {
+		struct store_parent parent = list->items[i];
+		struct slice below = as_directory(&arena, parent.key);
+		bool passes =
+		    filter_pass(conf, parent.key) || filter_pass(conf, below);
+
+		parent.is_optional = parent.is_optional || !passes;
+		if (!with_acls) {
+			parent.attrs.n = 0;
+		}
+		if (!filter_is_meta(conf, parent.key) &&
+		    (passes || !filter_leaves_out_below(conf, below))) {
+			list->items[n++] = parent;
+		}
+		if (!parent.is_optional && parent.key.n > 1) {
+			r->result.matches += parent.is_directory;
+		}
+		arena_reset(&arena);
+	}
+	list->n = n;
+	arena_free(&arena);
+}
+
+/* A pair does not show whether the option `data` has hidden its key. */
+static int check_delete_all(const struct restore *r, const struct store *target,
+			    struct kv_err *err)
+{
+	const char *has = coverage_data_option(store_uri(target));
+
+	for (size_t i = 0; i < r->file.n_records; i++) {
+		const char *had = coverage_setting(&r->file.records[i], "data");
+
+		if (had[0] != '\0' && strcmp(had, has) != 0) {
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "the backup was made with data=%s, and --delete "
+			    "all would delete the znodes that it has left out; "
+			    "add data=%s to the target's URI",
+			    had, had);
+		}
+	}
+	return KV_OK;
+}
+
+static void describe_file(struct restore *r, const struct store *target)
+{
+	const struct store_peek *file = &r->file;
+	bool is_zk = store_has_counters(target, target);
+
+	r->result = (struct restore_result){
+	    .is_on = true,
+	    .is_backup = file->has_history || file->n_records > 0,
+	    .followed_ms = file->n_records > 0 ? UINT64_MAX : 0,
+	    .written_ms = file->written_ms,
+	    .asked_ms = file->asked_ms,
+	    .revision_ms = file->revision_ms,
+	    .lacks_flags = !is_zk && store_leaves_attrs(target),
+	    .lacks_acls = is_zk && store_leaves_attrs(target),
+	    .lacks_counters = is_zk && store_kept(target) == STORE_KEPT_NONE};
+	for (size_t i = 0; i < file->n_records; i++) {
+		r->result.followed_ms =
+		    KV_MIN(r->result.followed_ms, file->records[i].followed_ms);
+		r->result.uncopied += file->records[i].uncopied;
+	}
+}
+
+int restore_open(struct restore *r, const struct conf_route *conf,
+		 const struct store *source, const struct store *target,
+		 struct kv_err *err)
+{
+	const struct uri *u = store_uri(source);
+	int rv;
+
+	if (!conf->is_once || !store_holds_backups(source)) {
+		return KV_OK;
+	}
+	r->file.with_parents = store_kept_has_parents(store_kept(source));
+	rv = store_peek(source, &r->file, err);
+	if (rv == KV_OK && conf->delete_policy == CONF_DELETE_ALL &&
+	    store_takes_option(target, "data")) {
+		rv = check_delete_all(r, target, err);
+	}
+	if (rv != KV_OK) {
+		restore_clear(r);
+		return rv;
+	}
+	r->coverage =
+	    (struct coverage){.prefix = slice_of(u->prefix, u->prefix_n),
+			      .records = r->file.records,
+			      .n = r->file.n_records};
+	describe_file(r, target);
+	filter_parents(r, conf, store_kept(source) == STORE_KEPT_ACLS);
+	return KV_OK;
+}
+
+struct restore_result restore_result(const struct restore *r)
+{
+	struct restore_result result = r->result;
+
+	result.matches += seed_source_count(r->seed);
+	return result;
+}
+
+void restore_clear(struct restore *r)
+{
+	store_peek_free(&r->file);
+}
+
+/* ---- the stage RESTORE ---- */
+
+bool restore_has_parents(const struct restore *r)
+{
+	const struct store *target = r->u->env->target;
+
+	return r->result.is_on && store_has_counters(target, target) &&
+	       (r->file.parents.n > 0 || r->seed->has_numbered_key);
+}
+
+static void end_stage(struct restore *r, struct kv_err err)
+{
+	count_blame(&err, COUNT_TARGET);
+	upkeep_end_stage(r->u, &err);
+}
+
+/* Ends a request. False: so does the stage. */
+static bool end_request(struct restore *r, const struct kv_err *err)
+{
+	if (!scope_end(&r->asking)) {
+		return false;
+	}
+	if (err->status != KV_OK) {
+		end_stage(r, *err);
+	}
+	return err->status == KV_OK;
+}
+
+static void note_unfinished(struct restore *r, uint64_t n,
+			    const struct kv_err *why)
+{
+	if (r->result.unfinished == 0) {
+		r->result.why = *why;
+	}
+	r->result.unfinished += n;
+}
+
+static void change_parents(struct restore *r, enum store_backup_action action,
+			   void (*cb)(struct store_backup *req))
+{
+	r->req = (struct store_backup){
+	    .action = action, .parents = &r->file.parents, .cb = cb, .data = r};
+	if (store_backup(r->u->env->target, &r->req) == KV_OK) {
+		upkeep_request(r->u, &r->asking, &r->req.req);
+	} else {
+		end_stage(r, r->req.err);
+	}
+}
+
+static void protected_cb(struct store_backup *req)
+{
+	struct restore *r = req->data;
+
+	r->result.closed += req->changed;
+	note_unfinished(r, req->refused, &req->refusal);
+	if (end_request(r, &req->err)) {
+		end_stage(r, req->err);
+	}
+}
+
+static void note_behind(struct restore *r, const struct store_counters *req)
+{
+	const struct store_behind *first = req->behind;
+	char key[SLICE_PRINT_MAX];
+	struct kv_err why = {0};
+
+	(void)kv_fail(
+	    &why, KV_DENIED,
+	    "the counter of %s is at %" PRIu64 " instead of %" PRIu64
+	    " (%s), so new sequential names there may repeat old ones",
+	    slice_print(first->key, key, sizeof key), first->next,
+	    first->wanted,
+	    first->refused != NULL ? first->refused : "too many steps");
+	note_unfinished(r, req->n_behind, &why);
+}
+
+static void raised_cb(struct store_counters *req)
+{
+	struct restore *r = req->data;
+
+	r->result.raised += req->raised;
+	if (req->n_behind > 0) {
+		note_behind(r, req);
+	}
+	if (end_request(r, &req->err)) {
+		change_parents(r, STORE_PROTECT_PARENTS, protected_cb);
+	}
+}
+
+static bool carries(void *ctx, struct slice key)
+{
+	const struct restore *r = ctx;
+
+	return filter_pass(r->u->env->conf, key);
+}
+
+static uint64_t saved_counter(void *ctx, struct slice key)
+{
+	const struct restore *r = ctx;
+	const struct store_parent *parent =
+	    store_parents_find(&r->file.parents, key);
+
+	return parent == NULL ? 0 : parent->counter;
+}
+
+/* The names count too, as they may be newer than the saved counters. But if
+ * there are saved ones, a name far above them is not a sequential one. */
+static void raise_counters(struct restore *r)
+{
+	struct store *target = r->u->env->target;
+
+	r->counters = (struct store_counters){
+	    .from = target,
+	    .most = ROUTE_COUNTER_STEPS,
+	    .names = true,
+	    .since = r->result.lacks_counters ? 0 : UINT64_MAX,
+	    .carries = carries,
+	    .least = saved_counter,
+	    .ctx = r,
+	    .cb = raised_cb,
+	    .data = r};
+	if (store_raise_counters(target, &r->counters) == KV_OK) {
+		upkeep_request(r->u, &r->asking, &r->counters.req);
+	} else {
+		end_stage(r, r->counters.err);
+	}
+}
+
+static void created_cb(struct store_backup *req)
+{
+	struct restore *r = req->data;
+
+	r->result.created += req->changed;
+	note_unfinished(r, req->refused, &req->refusal);
+	if (end_request(r, &req->err)) {
+		raise_counters(r);
+	}
+}
+
+void restore_parents(struct restore *r)
+{
+	r->result.unfinished = 0;
+	change_parents(r, STORE_CREATE_PARENTS, created_cb);
+}

@@ -1,0 +1,36 @@
+/* restore.h: a one-shot from a file is a restore. It reads the file's records
+ * before it begins. After the keys of a ZooKeeper comes the stage RESTORE:
+ *
+ *   create missing directories --> raise counters --> set the parents' ACLs
+ *
+ * The ACLs come last, as they may forbid the other two. */
+#ifndef KV_UPKEEP_RESTORE_H
+#define KV_UPKEEP_RESTORE_H
+
+#include "agent/read/seed.h"
+#include "agent/rules/coverage.h"
+#include "agent/upkeep/upkeep.h"
+
+struct restore {
+	struct upkeep *u;
+	const struct seed *seed;
+	struct store_peek file;
+	struct coverage coverage;
+	struct restore_result result;
+	struct store_backup req;
+	struct store_counters counters;
+	struct scope_work asking;
+};
+
+/* Reads the file, if the route is a restore. After an error, there is nothing
+ * to clear. KV_BAD_ARGUMENT, and the errors of store_peek(). */
+int restore_open(struct restore *r, const struct conf_route *conf,
+		 const struct store *source, const struct store *target,
+		 struct kv_err *err) KV_MUSTCHECK;
+/* After the scan: has the stage RESTORE anything to do? */
+bool restore_has_parents(const struct restore *r);
+void restore_parents(struct restore *r);
+struct restore_result restore_result(const struct restore *r);
+void restore_clear(struct restore *r);
+
+#endif /* KV_UPKEEP_RESTORE_H */

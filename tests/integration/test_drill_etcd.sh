@@ -1,0 +1,70 @@
+#!/usr/bin/env bash
+# test_drill_etcd.sh: backs up an etcd, wipes it, restores it, and uses it. Also
+# checks what a backup needs from its running route.
+. "$(dirname "$0")/../fixtures/lib.sh"
+. "$(dirname "$0")/drill.bash"
+need_etcd
+etcd_start e
+SERVER=$(etcd_endpoints e)
+APP=$(etcd_uri e /app)
+
+etcd() { check "etcdctl $*" ectl e "$@"; }
+everything() { ectl e get --prefix /app/ -w json | jq -c '[.kvs[] | select(.lease == null) | [.key, .value]]'; }
+value() { ectl e get --print-value-only "/app$1"; }
+now() { date -u +%FT%T.%3NZ; }
+put_items() { etcd txn < <(echo && seq 12 | sed "s|.*|put /app/billing/eu/& $1|" && printf '\n\n'); }
+put_leased() { etcd put --lease "$(ectl e lease grant 3000 | cut -d ' ' -f 2)" "$1" holder; }
+
+put_items old
+etcd put /app/billing top
+etcd put /app/billing-other 1
+etcd put /app/binary < <(printf 'a\0\377\n')
+put_leased /app/lock/1
+start_backup etcd --exclude '/cache/**'
+
+note "a plain copy of an idle file is complete"
+copy_is_complete() { rm -f copy.db* && cp etcd.db copy.db && [ "$(sqlite3 copy.db 'SELECT count(*) FROM kv')" = 15 ]; }
+await 20 copy_is_complete
+
+note "a moment that the backup has confirmed, and one in a pause"
+confirmed=$(now)
+backed_up
+stop_backup
+put_items new
+paused=$(now)
+etcd del /app/billing
+etcd del --prefix /app/billing/
+etcd put /app/billing-other 2
+start_backup etcd --exclude '/cache/**'
+check "dry run" "$KVMIRROR" sync "sqlite:etcd.db?at=$confirmed" "$APP" --dry-run
+said "followed its source until"
+not_said "warning"
+check "dry run" "$KVMIRROR" sync "sqlite:etcd.db?at=$paused" "$APP" --dry-run --quiet --json
+said "before the moment that you asked for"
+said '"ends_too_early":true'
+
+note "the command of the history brings back the last values, and nothing else"
+check "history" "$KVMIRROR" store history sqlite:etcd.db
+eval "check restore \"\$KVMIRROR\" $(sed -n 's/^  kvmirror //p' check.out)"
+equal "values" "top new 2" "$(value /billing) $(value /billing/eu/7) $(value /billing-other)"
+backed_up
+stop_backup
+before=$(everything)
+
+note "--delete all spares leased and excluded keys"
+etcd put /app/cache/a cached
+etcd put /app/newer n
+restore etcd --delete all
+said "leaves 2 keys"
+equal "values" "holder cached " "$(value /lock/1) $(value /cache/a) $(value /newer)"
+put_leased /copy/lock/1
+put_leased /copy/lock/2
+check "mirror" "$KVMIRROR" sync "$APP" "$(etcd_uri e /copy)" --leases skip --delete all
+equal "locks at a mirror" 2 "$(ectl e get --prefix /copy/lock/ -w json | jq .count)"
+
+note "the server is wiped"
+wipe etcd e
+restore etcd
+equal "everything" "$before" "$(everything)"
+etcd lock /app/lock true
+echo PASS

@@ -1,0 +1,111 @@
+#!/usr/bin/env bash
+# test_drill_zk.sh: backs up a ZooKeeper, wipes it, restores it, and uses it.
+. "$(dirname "$0")/../fixtures/lib.sh"
+. "$(dirname "$0")/drill.bash"
+need_zk
+zk_start z
+SERVER=$(zk_endpoints z)
+FILE='sqlite:zk.db?prefix=/app'
+export ZK=app:example
+ZK_LOGIN[z]=$ZK
+
+zk() { printf '%s\n' "$@" | zk_do z || fail "zkhand: $*"; }
+everything() { zk "all ${1:-/app}" | sed "s|^${1:-/app}||" | sort; }
+acl_of() { zk "acls $1" | sed -n "s|^$1 ||p"; }
+at() { zk_uri z "$1?digest=env:ZK"; }
+exists() { [ -n "$(zk "stat $1")" ]; }
+# connect PATH...: a client holds these ephemeral znodes.
+connect() {
+	printf 'ephemeral %s x\n' "$@" >client.in
+	proc_start client bash -c 'exec "$0" "$1" "$ZK" < <(tail --pid=$$ -f client.in)' "$ZKHAND" "$SERVER"
+	await 30 exists "${!#}"
+}
+
+zk "put /app top" "put /app/config/db host" "put /app/empty" "null /app/null" "put /app/queue" \
+	"null /app/brokers/ids" "null /app/lock" "put /app/secret/key s" "put /app/readable r" \
+	"closeoff /app" "closeoff /app/secret" "closeoff /app/secret/key" "closeoff /app/brokers/ids" \
+	"leave /app/readable r"
+start_backup zk
+
+note "an application works while the backup runs"
+connect /app/brokers/ids/1 /app/lock/holder
+for _ in $(seq 12); do echo "next /app/queue"; done | zk_do z >/dev/null
+zk "del /app/queue/n-000000000"{0..7} "del /app/queue/n-0000000011"
+backed_up
+earlier=$(everything) moment=$(newest zk.db)
+zk "closeoff /app/config/db"
+backed_up
+before=$(everything)
+equal "the file's version" 3 "$(version_of zk.db)"
+
+note "the table kv is that of an old backup, which stays as it is"
+check "an old file" "$KVMIRROR" store put 'sqlite:old.db?history=1d' /empty ''
+check "backup" "$KVMIRROR" sync "$(at /app)&acls=copy" sqlite:old.db --leases skip
+said "attributes=keep"
+equal "its version" 2 "$(version_of old.db)"
+equal "rows" "$(sqlite3 old.db 'SELECT * FROM kv')" "$(sqlite3 zk.db "SELECT substr(key, 5), value FROM kv WHERE key <> '/app'")"
+for file in sqlite:old.db "$FILE"; do
+	check "diff" "$KVMIRROR" diff "$(at /app)&acls=copy" "$file" --leases skip
+done
+check "another kind of target" "$KVMIRROR" sync "$FILE" sqlite:plain.db
+equal "its rows" "$(sqlite3 old.db 'SELECT * FROM kv')" "$(sqlite3 plain.db 'SELECT * FROM kv')"
+
+note "the server is wiped while the backup runs"
+proc_kill client
+wipe zk z
+is_held() { "$KVMIRROR" status --state backup.state | grep '^sync: HELD'; }
+await 60 is_held
+stop_backup
+restore zk --dry-run
+equal "after a dry run" "" "$(zk "stat /app")"
+restore zk
+not_said "has no"
+equal "everything" "$before" "$(everything)"
+restore zk
+equal "after a second restore" "$before" "$(everything)"
+equal "the queue's next item" 12 "$(zk "next /app/queue")"
+check "a lock" "$KVMIRROR" store lock "$(at /app)" /lock -- true
+
+note "an earlier moment, a part, and acls=open"
+check "restore" "$KVMIRROR" sync "$FILE&at=$moment" "$(at /earlier)" --prefix-value copy
+equal "the earlier ACL" "$earlier" "$(everything /earlier)"
+check "restore" "$KVMIRROR" sync "$FILE" "$(at /part)" --include /secret/key
+equal "a part" $'/part digest:31\n/part/secret digest:31\n/part/secret/key digest:31' "$(zk "acls /part" | sort)"
+check "restore" "$KVMIRROR" sync 'sqlite:zk.db?at=0s&prefix=/app/brokers' "$(at /brokers)"
+equal "only a directory" digest:31 "$(acl_of /brokers/ids)"
+check "restore" "$KVMIRROR" sync "$FILE" "$(at /app/open)&acls=open"
+equal "open ACLs" world:31 "$(zk "acls /app/open" | cut -d ' ' -f 2- | sort -u)"
+
+note "--delete all spares a live lock"
+connect /app/config/holder
+restore zk --delete all
+check "the lock" exists /app/config/holder
+equal "newer znodes" "" "$(zk "stat /app/open/empty")"
+
+note "a file without attributes"
+zk "delall /app/queue" "del /app/secret/key" "put /app/readable changed"
+readable=$(acl_of /app/readable)
+check "restore" "$KVMIRROR" sync 'sqlite:old.db?at=0s' "$(at /app)"
+said "has no ACLs"
+said "has no counters"
+equal "a new znode" digest:31 "$(acl_of /app/secret/key)"
+equal "an existing znode" "r $readable" "$(zk "get /app/readable") $(acl_of /app/readable)"
+equal "the queue's next item" 11 "$(zk "next /app/queue")"
+
+note "a counter that is out of reach"
+check "put" "$KVMIRROR" store put sqlite:old.db /queue/n-0005000000 ''
+refuse "restore" 1 "$KVMIRROR" sync 'sqlite:old.db?at=0s' "$(at /far)"
+said "the counter of /queue"
+
+note "a single pass without ACLs; new directories inherit theirs"
+check "backup" "$KVMIRROR" sync "$(at /app)" sqlite:once.db --leases skip --exclude /config/db
+check "restore" "$KVMIRROR" sync sqlite:once.db "$(at /part/once)"
+said "has no ACLs"
+equal "a directory" digest:31 "$(acl_of /part/once/config)"
+equal "the queue's next item" 12 "$(zk "next /part/once/queue")"
+
+note "a backup of the leaves cannot tell what else there was"
+check "backup" "$KVMIRROR" sync "$(at /app)&data=leaves" sqlite:leaves.db
+refuse "restore" 2 "$KVMIRROR" sync sqlite:leaves.db "$(at /app)" --delete all
+said "add data=leaves"
+echo PASS
