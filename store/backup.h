@@ -95,14 +95,20 @@ struct store_record {
 
 /* What a file says about a store's tree, at the moment that the store shows. */
 struct store_peek {
-	bool with_parents;  /* [in] */
+	bool with_parents; /* [in] */
+	/* [in] or NULL: is called with each key of the tree. */
+	void (*see_key)(void *ctx, struct slice key);
+	void *ctx;
 	bool accepts_attrs; /* it has them, or may get them */
 	bool has_attrs;
 	bool has_history;
+	bool asks_for_now;    /* at=0s */
 	uint64_t asked_ms;    /* the time that `at` names, or 0 */
 	uint64_t revision_ms; /* when a view's revision was written, or 0 */
 	uint64_t written_ms;  /* its last write; 0: not known */
-	/* Of the nearest tree that contains the store's, and of those in it. */
+	/* The last one of each route to the nearest tree that contains the
+	 * store's, or to a tree in it. Those of one tree are in the order in
+	 * which they began. */
 	struct store_record *records;
 	size_t n_records, cap_records;
 	struct store_parents parents;

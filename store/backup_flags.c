@@ -42,18 +42,19 @@ static enum store_kept common_part(enum store_kept a, enum store_kept b)
 	return STORE_KEPT_NONE;
 }
 
-/* A key without attrs has the defaults only if a record says that they were
- * kept. Otherwise nothing is known about them. */
+/* The most that any route has kept. A restore has to check that it copies no
+ * keys of other routes. */
 static enum store_kept kept_by_records(const struct store *server,
 				       const struct store_peek *peek)
 {
-	enum store_kept kept = (enum store_kept)server->ops->kept;
+	enum store_kept wanted = (enum store_kept)server->ops->kept;
+	enum store_kept kept = STORE_KEPT_NONE;
 
-	if (kept == STORE_KEPT_ZNODES && !says(server, "acls", "open")) {
-		kept = STORE_KEPT_ACLS;
+	if (wanted == STORE_KEPT_ZNODES && !says(server, "acls", "open")) {
+		wanted = STORE_KEPT_ACLS;
 	}
 	for (size_t i = 0; i < peek->n_records; i++) {
-		kept = common_part(kept, peek->records[i].kept);
+		kept = KV_MAX(kept, common_part(wanted, peek->records[i].kept));
 	}
 	return kept;
 }

@@ -58,6 +58,21 @@ static char *target_of(const struct store_record *record)
 	return target;
 }
 
+static bool has_one_source(const struct store_peek *peek, const struct uri *u)
+{
+	for (size_t i = 0; i < peek->n_records; i++) {
+		const struct store_record *record = &peek->records[i];
+
+		if (record->tree.n != u->prefix_n ||
+		    strcmp(coverage_setting(record, "source"),
+			   coverage_setting(&peek->records[0], "source")) !=
+			0) {
+			return false;
+		}
+	}
+	return peek->n_records > 0;
+}
+
 void history_advice_init(struct history_advice *a, const struct store *file)
 {
 	const struct uri *u = store_uri(file);
@@ -65,8 +80,8 @@ void history_advice_init(struct history_advice *a, const struct store *file)
 	struct kv_err err = {0};
 
 	a->view = view_of(u);
-	if (store_peek(file, &peek, &err) == KV_OK && peek.n_records == 1 &&
-	    peek.records[0].tree.n == u->prefix_n) {
+	if (store_peek(file, &peek, &err) == KV_OK &&
+	    has_one_source(&peek, u)) {
 		a->target = target_of(&peek.records[0]);
 	} else {
 		a->target = kv_strdup("TARGET");

@@ -249,19 +249,14 @@ static void init_env(struct route *r)
 static void init_files(struct route *r)
 {
 	struct restore *restore = &r->files.restore;
-	uint64_t copied_ms = sched_wall(r->p.sched);
 
 	restore->u = &r->u;
 	restore->seed = &r->seed;
 	if (restore->result.is_on) {
 		r->env.disk.covered = &restore->coverage;
 	}
-	/* The copy of a backup is no newer than the backup. */
-	if (restore->result.followed_ms != 0) {
-		copied_ms = restore->result.followed_ms;
-	}
 	r->files.backup = (struct backup){
-	    .u = &r->u, .lag = &r->lag, .once_wall_ms = copied_ms};
+	    .u = &r->u, .lag = &r->lag, .once_wall_ms = sched_wall(r->p.sched)};
 }
 
 static void init_upkeep(struct route *r)

@@ -222,7 +222,7 @@ static void maybe_stop(struct route *r)
 	}
 	/* LOAD finds the command to reconcile. */
 	if (r->u.draining
-		? is_drained(r)
+		? is_drained(r) && backup_finish(&r->files.backup)
 		: r->stage == STAGE_FOLLOW && r->u.orders.reconcile_ms != 0) {
 		route_stop(r);
 	}

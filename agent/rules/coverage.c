@@ -115,6 +115,37 @@ static bool matches(const struct store_record *record, const char *name,
 	return false;
 }
 
+static bool have_same(const struct store_record *a,
+		      const struct store_record *b, const char *name)
+{
+	struct slice rest_a = a->settings, rest_b = b->settings;
+
+	for (;;) {
+		const char *x = next_value(&rest_a, name);
+		const char *y = next_value(&rest_b, name);
+
+		if (x == NULL || y == NULL) {
+			return x == y;
+		}
+		if (strcmp(x, y) != 0) {
+			return false;
+		}
+	}
+}
+
+bool coverage_replaces(const struct store_record *later,
+		       const struct store_record *earlier)
+{
+	if (!slice_eq(later->tree, earlier->tree)) {
+		return false;
+	}
+	if (!has_setting(later, "include") && !has_setting(later, "exclude")) {
+		return true;
+	}
+	return have_same(later, earlier, "include") &&
+	       have_same(later, earlier, "exclude");
+}
+
 static bool record_has(const struct store_record *record, struct slice stored)
 {
 	struct slice key;
@@ -143,7 +174,11 @@ bool coverage_has(const struct coverage *c, struct slice key)
 		append(&stored, key);
 	}
 	for (size_t i = 0; i < c->n && !has; i++) {
-		has = record_has(&c->records[i], slice_of(stored.p, stored.n));
+		if (c->kept == STORE_KEPT_NONE ||
+		    c->records[i].kept == c->kept) {
+			has = record_has(&c->records[i],
+					 slice_of(stored.p, stored.n));
+		}
 	}
 	kv_free(stored.p);
 	return has;

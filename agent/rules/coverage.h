@@ -22,11 +22,18 @@ const char *coverage_setting(const struct store_record *record,
 /* ZooKeeper's option `data`; "" if it leaves nothing out. */
 const char *coverage_data_option(const struct uri *u);
 
+/* Has a later route taken over the keys of an earlier one, as after a rename?
+ */
+bool coverage_replaces(const struct store_record *later,
+		       const struct store_record *earlier);
+
 /* The backups in a tree of a file. */
 struct coverage {
 	struct slice prefix; /* of that tree */
 	const struct store_record *records;
 	size_t n;
+	enum store_kept
+	    kept; /* unless NONE: only records that have kept this */
 };
 
 /* Would one of the backups have copied this key of the tree? Without a record,

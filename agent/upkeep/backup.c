@@ -18,13 +18,19 @@
 /* The source rests for so many times as long as a list has taken. */
 #define LIST_REST 100U
 #define RETRY_MS 5000U
+/* How long the last list may delay the end of a route. */
+#define LAST_LIST_MS 2000U
 
 bool backup_is_on(const struct backup *b)
 {
 	const struct route_env *env = b->u->env;
 
-	return store_holds_backups(env->target) && !b->u->dry_run &&
-	       env->adopt == NULL && !env->rejoins;
+	/* A restore, or a pass of a switch, does not make its target a backup.
+	 */
+	if (env->disk.covered != NULL || env->adopt != NULL || env->rejoins) {
+		return false;
+	}
+	return store_holds_backups(env->target) && !b->u->dry_run;
 }
 
 static bool has_parents(const struct backup *b)
@@ -127,7 +133,7 @@ static void saved_cb(struct store_backup *req)
 		store_parents_free(req->parents);
 		b->list.state = LIST_SAVED;
 	}
-	if (b->list.has_new_acls) {
+	if (b->list.has_new_acls && !b->u->draining) {
 		b->list.has_new_acls = false;
 		upkeep_want(b->u)->reconcile = "an ACL was set at the source";
 	}
@@ -138,7 +144,7 @@ static void save_record(struct backup *b, uint64_t wall_ms)
 {
 	const struct route_env *env = b->u->env;
 	const struct conf_route *conf = env->conf;
-	bool is_held = env->lists.held > 0;
+	bool is_confirmed = wall_ms != 0 && env->lists.held == 0;
 	char *source = command_uri(conf->source);
 
 	arena_reset(&b->arena);
@@ -149,10 +155,10 @@ static void save_record(struct backup *b, uint64_t wall_ms)
 		       .settings = coverage_settings(
 			   conf, store_uri(env->source), source, &b->arena),
 		       .kept = store_kept(env->target),
-		       .followed_ms = is_held ? 0 : wall_ms,
+		       .followed_ms = is_confirmed ? wall_ms : 0,
 		       .uncopied = env->lists.quarantine},
 	    .continues = b->continues,
-	    .only_adds = is_held || env->shared.n_others > 0 ||
+	    .only_adds = !is_confirmed || env->shared.n_others > 0 ||
 			 conf->delete_policy == CONF_DELETE_NEVER,
 	    .epoch = env->history.target_epoch,
 	    .cb = saved_cb};
@@ -173,7 +179,9 @@ static void listed_cb(struct store_backup *req)
 	list->has_new_acls =
 	    list->has_new_acls || list->acl_sum != req->acl_sum;
 	list->acl_sum = req->acl_sum;
-	if (b->u->env->follows) {
+	if (b->lists_last) {
+		save_record(b, 0);
+	} else if (b->u->env->follows) {
 		ask_for_proof(b);
 	} else {
 		save_record(b, b->once_wall_ms);
@@ -300,6 +308,34 @@ void backup_follow(struct backup *b)
 		b->list.state = LIST_NONE;
 		ask_for_proof(b);
 	}
+}
+
+static void wake_cb(void *ctx)
+{
+	const struct backup *b = ctx;
+
+	scope_wake(b->u->run);
+}
+
+bool backup_finish(struct backup *b)
+{
+	struct upkeep *u = b->u;
+	bool closes = u->life->canceled && upkeep_follows(u) && !u->trouble;
+
+	if (!closes || !backup_is_on(b) || !has_parents(b)) {
+		return true;
+	}
+	if (!b->finishes) {
+		b->finishes = true;
+		scope_timer_start(u->run, &b->last_list, LAST_LIST_MS, wake_cb,
+				  b);
+	}
+	if (!b->lists_last && !scope_is_pending(&b->asking)) {
+		b->lists_last = true;
+		list_parents(b);
+	}
+	return !scope_is_pending(&b->asking) ||
+	       !scope_timer_running(&b->last_list);
 }
 
 bool backup_has_as_of(struct backup *b, uint64_t when_ms)

@@ -40,6 +40,9 @@ struct backup {
 	struct scope_timer retry;
 	bool has_failed; /* the last request has, and that is logged */
 	struct backup_list list;
+	/* backup_finish() was called, and has begun its list. */
+	bool finishes, lists_last;
+	struct scope_timer last_list;
 
 	bool has_record;    /* since the route began to follow */
 	bool continues;	    /* see store_backup */
@@ -59,6 +62,9 @@ void backup_once(struct backup *b);
 void backup_follow(struct backup *b);
 /* Call this whenever the route or its lag may have moved. */
 void backup_step(struct backup *b);
+/* The route has drained. If it closes, saves the parents once more. False: call
+ * this again when the route is woken. */
+bool backup_finish(struct backup *b);
 /* See route_has_as_of. */
 bool backup_has_as_of(struct backup *b, uint64_t when_ms);
 void backup_clear(struct backup *b);

@@ -5,7 +5,76 @@
 
 #include "agent/rules/filter.h"
 
+/* A running backup is confirmed at least this often. */
+#define CONFIRMED_MS 3500U
+
 /* ---- what the file has ---- */
+
+static bool is_replaced(const struct store_peek *file, size_t i)
+{
+	for (size_t later = i + 1; later < file->n_records; later++) {
+		if (coverage_replaces(&file->records[later],
+				      &file->records[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static void drop_replaced_records(struct store_peek *file)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < file->n_records; i++) {
+		if (!is_replaced(file, i)) {
+			file->records[n++] = file->records[i];
+		}
+	}
+	file->n_records = n;
+}
+
+struct attrs_check {
+	const struct conf_route *conf;
+	struct coverage with_attrs;
+	char example[SLICE_PRINT_MAX]; /* of a key without them; "": none */
+};
+
+static void see_key(void *ctx, struct slice key)
+{
+	struct attrs_check *c = ctx;
+
+	if (c->example[0] == '\0' && filter_pass(c->conf, key) &&
+	    !coverage_has(&c->with_attrs, key)) {
+		(void)slice_print(key, c->example, sizeof c->example);
+	}
+}
+
+/* A key without attrs gets the open ACL, or no Flags. That is right only if it
+ * was copied by a route that kept them. */
+static int check_attrs(const struct restore *r, const struct conf_route *conf,
+		       const struct store *source, struct kv_err *err)
+{
+	enum store_kept kept = store_kept(source);
+	struct attrs_check check = {.conf = conf, .with_attrs = r->coverage};
+	struct store_peek peek = {.see_key = see_key, .ctx = &check};
+	int rv;
+
+	if (kept != STORE_KEPT_ACLS && kept != STORE_KEPT_FLAGS) {
+		return KV_OK;
+	}
+	check.with_attrs.kept = kept;
+	rv = store_peek(source, &peek, err);
+	store_peek_free(&peek);
+	if (rv != KV_OK || check.example[0] == '\0') {
+		return rv;
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "the file has the %s of some keys, but not of others, "
+		       "such as %s; --exclude those, and restore them "
+		       "separately with attributes=drop in the file's URI",
+		       kept == STORE_KEPT_ACLS ? "ACLs" : "Flags",
+		       check.example);
+}
 
 /* The key with a '/' at its end. */
 static struct slice as_directory(struct arena *arena, struct slice key)
@@ -48,12 +117,23 @@ static void filter_parents(struct restore *r, const struct conf_route *conf,
 	arena_free(&arena);
 }
 
-/* A pair does not show whether the option `data` has hidden its key. */
+/* The record does not name the keys that were quarantined, or that the option
+ * `data` has hidden. */
 static int check_delete_all(const struct restore *r, const struct store *target,
 			    struct kv_err *err)
 {
 	const char *has = coverage_data_option(store_uri(target));
 
+	if (r->result.uncopied > 0) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the backup could not copy %" PRIu64
+			       " of its source's keys, and --delete all would "
+			       "delete them; restore without that option",
+			       r->result.uncopied);
+	}
+	if (!store_takes_option(target, "data")) {
+		return KV_OK;
+	}
 	for (size_t i = 0; i < r->file.n_records; i++) {
 		const char *had = coverage_setting(&r->file.records[i], "data");
 
@@ -89,6 +169,14 @@ static void describe_file(struct restore *r, const struct store *target)
 		    KV_MIN(r->result.followed_ms, file->records[i].followed_ms);
 		r->result.uncopied += file->records[i].uncopied;
 	}
+	if (r->result.followed_ms >
+	    sched_wall(store_sched(target)) + CONFIRMED_MS) {
+		r->result.followed_ms = 0; /* the clock was ahead */
+	}
+	if (file->asks_for_now &&
+	    r->result.followed_ms + CONFIRMED_MS >= file->asked_ms) {
+		r->result.asked_ms = 0;
+	}
 }
 
 int restore_open(struct restore *r, const struct conf_route *conf,
@@ -103,21 +191,23 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 	}
 	r->file.with_parents = store_kept_has_parents(store_kept(source));
 	rv = store_peek(source, &r->file, err);
-	if (rv == KV_OK && conf->delete_policy == CONF_DELETE_ALL &&
-	    store_takes_option(target, "data")) {
-		rv = check_delete_all(r, target, err);
-	}
-	if (rv != KV_OK) {
-		restore_clear(r);
-		return rv;
-	}
+	drop_replaced_records(&r->file);
 	r->coverage =
 	    (struct coverage){.prefix = slice_of(u->prefix, u->prefix_n),
 			      .records = r->file.records,
 			      .n = r->file.n_records};
 	describe_file(r, target);
 	filter_parents(r, conf, store_kept(source) == STORE_KEPT_ACLS);
-	return KV_OK;
+	if (rv == KV_OK && conf->delete_policy == CONF_DELETE_ALL) {
+		rv = check_delete_all(r, target, err);
+	}
+	if (rv == KV_OK) {
+		rv = check_attrs(r, conf, source, err);
+	}
+	if (rv != KV_OK) {
+		restore_clear(r);
+	}
+	return rv;
 }
 
 struct restore_result restore_result(const struct restore *r)

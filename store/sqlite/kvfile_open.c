@@ -304,7 +304,7 @@ static int prepare_file(struct kvfile *f, struct kv_err *err)
 	}
 	if (empty == 0) {
 		rv = check_encoding(f, err);
-	} else if (f->create || f->writer || f->is_target) {
+	} else if (f->create || f->writer) {
 		rv = make_schema(f, err);
 	} else {
 		rv = await_schema(f, err);

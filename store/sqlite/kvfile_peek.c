@@ -23,11 +23,14 @@ static void add_record(const struct peeking *p, struct query *q)
 {
 	struct store_peek *peek = p->peek;
 	struct slice tree = kvfile_column(q->s, 0);
+	bool is_above = is_within(p->prefix, tree);
 
-	if (is_within(p->prefix, tree)) {
-		peek->n_records = 0;
-	} else if (!is_within(tree, p->prefix)) {
+	if (!is_above && !is_within(tree, p->prefix)) {
 		return;
+	}
+	if (is_above && peek->n_records > 0 &&
+	    !slice_eq(peek->records[0].tree, tree)) {
+		peek->n_records = 0;
 	}
 	if (!kv_grow((void **)&peek->records, &peek->cap_records,
 		     peek->n_records + 1, sizeof *peek->records)) {
@@ -47,12 +50,15 @@ static void add_record(const struct peeking *p, struct query *q)
 static int read_records(const struct peeking *p)
 {
 	struct query q = query_open(
-	    p->f, "SELECT tree, settings, iif(since <= ?1, kept, 0), uncopied, "
-		  "(SELECT followed_ms FROM kv_backups WHERE tree = b.tree AND "
-		  "since <= ?1 AND followed_ms > 0 ORDER BY id DESC) "
-		  "FROM kv_backups b WHERE id IN "
-		  "(SELECT coalesce(max(iif(since <= ?1, id, NULL)), min(id)) "
-		  "FROM kv_backups GROUP BY tree) ORDER BY tree");
+	    p->f,
+	    "SELECT tree, settings, iif(since <= ?1, kept, 0), uncopied, "
+	    "(SELECT followed_ms FROM kv_backups "
+	    "WHERE tree = b.tree AND route = b.route AND since <= ?1 "
+	    "AND followed_ms > 0 ORDER BY id DESC) "
+	    "FROM kv_backups b WHERE id IN (SELECT max(id) FROM kv_backups "
+	    "WHERE since <= ?1 GROUP BY tree, route UNION ALL "
+	    "SELECT min(id) FROM kv_backups GROUP BY tree "
+	    "HAVING min(since) > ?1) ORDER BY tree, id");
 
 	query_bind_uint(&q, 1, p->revision);
 	while (query_step(&q)) {
@@ -104,6 +110,27 @@ static int read_parents(const struct peeking *p)
 	return query_close(&q);
 }
 
+static int show_keys(const struct peeking *p)
+{
+	struct kvfile_range all = {slice_str("/"), slice_str("0")};
+	sqlite3_stmt *row;
+	int rc = kvfile_rows(p->f, &all, false);
+
+	if (rc != SQLITE_OK) {
+		return rc;
+	}
+	while ((rc = kvfile_next_row(p->f, &row)) == SQLITE_ROW) {
+		struct slice key = kvfile_column(row, 0);
+
+		if (key.n > 0 && slice_below(key, p->prefix)) {
+			p->peek->see_key(
+			    p->peek->ctx,
+			    slice_of(key.p + p->prefix.n, key.n - p->prefix.n));
+		}
+	}
+	return rc == SQLITE_DONE ? SQLITE_OK : rc;
+}
+
 static uint64_t modified_ms(const char *path)
 {
 	struct stat sb;
@@ -148,6 +175,9 @@ static int read_all(const struct peeking *p)
 	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->with_parents) {
 		rc = read_parents(p);
 	}
+	if (rc == SQLITE_OK && p->peek->see_key != NULL) {
+		rc = show_keys(p);
+	}
 	return rc;
 }
 
@@ -175,6 +205,7 @@ int kvfile_peek(struct kvfile *f, const struct store *st,
 	peek->revision_ms = f->view.written_ms;
 	if (f->view.on && !f->view.by_revision) {
 		peek->asked_ms = f->view.at.time_ms;
+		peek->asks_for_now = peek->asked_ms == f->view.opened_ms;
 	}
 	rc = read_all(&p);
 	if (rc != SQLITE_OK) {

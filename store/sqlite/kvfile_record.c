@@ -142,9 +142,13 @@ static int put_parents(const struct saving *s,
 		       const struct store_parents *saved)
 {
 	const struct store_parents *list = s->req->parents;
-	struct query add =
-	    open_on_tree(s, "INSERT INTO kv_parents VALUES(NULL, ?1, ?4, ?2, "
-			    "NULL, NULL, ?5, ?6, ?7, ?8)");
+	/* A null leaf is a directory from the moment that its key is deleted.
+	 */
+	struct query add = open_on_tree(
+	    s, "INSERT INTO kv_parents VALUES(NULL, ?1, ?4, "
+	       "coalesce((SELECT revision FROM kv_log WHERE ?6 AND gone "
+	       "AND key = CAST(?1 || ?4 AS BLOB)), ?2), "
+	       "NULL, NULL, ?5, ?6, ?7, ?8)");
 	struct query raise =
 	    open_on_tree(s, "UPDATE kv_parents SET counter = ?5 WHERE " PRESENT
 			    " AND key = ?4");

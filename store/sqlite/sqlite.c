@@ -17,6 +17,8 @@
  */
 #include "store/sqlite/sqlite.h"
 
+#include <sys/stat.h>
+
 #include "store/sqlite/place.h"
 #include "store/sqlite/schema.h"
 #include "store/sqlite/sqlite_impl.h"
@@ -555,6 +557,23 @@ static int sqlite_peek(const struct store *st, struct store_peek *peek,
 	return rv;
 }
 
+/* For a dry run, a target of no bytes is one that a real run would create. */
+static int check_file(const struct kvfile *f, struct kv_err *err)
+{
+	int rv = place_check(f->path, f->create, err);
+	struct stat sb;
+
+	if (rv != KV_OK || !f->is_target || f->create) {
+		return rv;
+	}
+	if (stat(f->path, &sb) == 0 && sb.st_size == 0) {
+		return kv_fail(err, KV_KEY_NOT_FOUND,
+			       "%s: the file is empty, and not yet a store",
+			       f->path);
+	}
+	return KV_OK;
+}
+
 static int sqlite_open(struct store *st, struct kv_err *err)
 {
 	struct backend *b = st->impl;
@@ -572,7 +591,7 @@ static int sqlite_open(struct store *st, struct kv_err *err)
 	list_init(&b->lockers);
 	rv = sqlite_read_uri(b, st->uri, sched_wall(st->sched), err);
 	if (rv == KV_OK) {
-		rv = place_check(b->path, b->file.create, err);
+		rv = check_file(&b->file, err);
 	}
 	if (rv != KV_OK) {
 		goto err_path;

@@ -64,7 +64,22 @@ equal "locks at a mirror" 2 "$(ectl e get --prefix /copy/lock/ -w json | jq .cou
 
 note "the server is wiped"
 wipe etcd e
+followed() { "$KVMIRROR" sync "$1" "$APP" --dry-run --json --quiet | tail -n 1 | jq -r .backup.followed_until; }
+until=$(followed sqlite:etcd.db)
+refuse "a backup that holds the deletes" 1 "$KVMIRROR" sync "$APP" sqlite:etcd.db --leases skip --exclude '/cache/**' --state backup.state
+equal "its time" "$until" "$(followed sqlite:etcd.db)"
 restore etcd
 equal "everything" "$before" "$(everything)"
 etcd lock /app/lock true
+
+note "of two routes, the older counts, unless the other has replaced it"
+sqlite3 etcd.db "UPDATE kv_backups SET route = x'61', followed_ms = 1000"
+check "another route" "$KVMIRROR" sync "$APP" sqlite:etcd.db --include /binary
+equal "the time" 1970-01-01T00:00:01.000Z "$(followed sqlite:etcd.db)"
+check "all keys" "$KVMIRROR" sync "$APP" sqlite:etcd.db
+[[ $(followed sqlite:etcd.db) == 2* ]] || fail "a replaced route counts"
+check "a copy" "$KVMIRROR" sync sqlite:etcd.db sqlite:second.db
+equal "the time of a copy" null "$(followed sqlite:second.db)"
+sqlite3 etcd.db "UPDATE kv_backups SET followed_ms = 2 * followed_ms"
+equal "a time in the future" null "$(followed sqlite:etcd.db)"
 echo PASS

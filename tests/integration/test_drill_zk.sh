@@ -108,4 +108,41 @@ note "a backup of the leaves cannot tell what else there was"
 check "backup" "$KVMIRROR" sync "$(at /app)&data=leaves" sqlite:leaves.db
 refuse "restore" 2 "$KVMIRROR" sync sqlite:leaves.db "$(at /app)" --delete all
 said "add data=leaves"
+note "a directory keeps an ACL that it was given since"
+zk "leave /app/secret r"
+given=$(acl_of /app/secret)
+restore zk
+equal "its ACL" "$given" "$(acl_of /app/secret)"
+
+note "ACLs that were kept for only some keys open no others"
+check "backup" "$KVMIRROR" sync "$(at /app)&acls=copy" sqlite:once.db --include '/queue/**'
+refuse "restore" 2 "$KVMIRROR" sync sqlite:once.db "$(at /app)"
+said "attributes=drop"
+check "those keys" "$KVMIRROR" sync sqlite:once.db "$(at /app)" --include '/queue/**'
+check "the others" "$KVMIRROR" sync 'sqlite:once.db?attributes=drop' "$(at /app)" --exclude '/queue/**'
+equal "a protected key" digest:31 "$(acl_of /app/secret/key)"
+
+note "a backup that could not read everything"
+zk "put /half/open o" "put /half/closed c" "closeoff /half/closed"
+refuse "backup" 1 "$KVMIRROR" sync "$(zk_uri z /half)" sqlite:half.db
+refuse "--delete all" 2 "$KVMIRROR" sync sqlite:half.db "$(at /half)" --delete all
+check "restore" "$KVMIRROR" sync sqlite:half.db "$(at /half)"
+said "the backup is incomplete"
+
+note "a leaf that becomes a directory is in every moment"
+proc_kill client
+zk "null /late/ids" "put /late/k 1"
+rm backup.state*
+agent_start backup sync "$(at /late)" 'sqlite:late.db?history=1d' --leases skip --follow --state backup.state
+backed_up
+late_has() { [ "$(sqlite3 late.db 'SELECT * FROM kv')" = "$1" ]; }
+connect /late/ids/1
+await 30 late_has '/k|1'
+moment=$(newest late.db)
+zk "put /late/k 2"
+await 30 late_has '/k|2'
+backed_up
+stop_backup
+check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late2)"
+check "the directory" exists /late2/ids
 echo PASS

@@ -109,10 +109,22 @@ note "a copy without tables"
 sql empty.db 'PRAGMA journal_mode=WAL'
 touch -d '1 hour ago' empty.db
 refuse "store tree" 2 "$KVMIRROR" store tree sqlite:empty.db
+refuse "diff" 2 "$KVMIRROR" diff sqlite:live.db sqlite:empty.db
+touch zero.db
+check "a dry run" "$KVMIRROR" sync sqlite:odd.db sqlite:zero.db --dry-run
 refuse "sync" 2 "$KVMIRROR" sync sqlite:empty.db sqlite:live.db
 said '\.backup'
 equal "tables" 0 "$(sqlite3 empty.db 'SELECT count(*) FROM sqlite_schema')"
 check "it can be a target" "$KVMIRROR" sync sqlite:odd.db sqlite:empty.db
+
+note "the first write of a restore prunes the moment that it reads"
+check "put" "$KVMIRROR" store put 'sqlite:self.db?history=1h' /other 1
+fill self.db /from/ 9000
+sql self.db "DELETE FROM kv; UPDATE kv_times SET ms = ms - 7200000;
+	INSERT INTO kv VALUES('/other', 2); DELETE FROM kv_gaps"
+check "restore" "$KVMIRROR" sync 'sqlite:self.db?prefix=/from&at=r9002' 'sqlite:self.db?prefix=/to'
+equal "keys" 9001 "$(sqlite3 self.db 'SELECT count(*) FROM kv')"
+refuse "the moment afterwards" 2 "$KVMIRROR" store list 'sqlite:self.db?at=r9002'
 
 note "a shorter history says what goes"
 sql odd.db 'UPDATE kv_times SET ms = ms - 1800000 WHERE first < 9'
