@@ -94,8 +94,8 @@ static void print_run(struct history *h, const struct line *l)
 	out_text(&h->out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
 		 e->write - 1);
 	if (e->deleted) {
-		char *command =
-		    history_advice_command(&h->advice, pattern, e->write - 1);
+		char *command = history_advice_command(
+		    &h->advice, slice_of(l->key, l->common), e->write - 1);
 
 		out_text(&h->out, "  ");
 		out_value(&h->out, slice_str(command));

@@ -32,81 +32,104 @@ char *history_pattern(struct slice begin)
 	return pattern;
 }
 
-static char *view_of(const struct uri *u)
-{
-	char *path = mark_escape(slice_str(u->path));
-	char *prefix = mark_escape(slice_of(u->prefix, u->prefix_n));
-	char *view =
-	    u->prefix_n == 0
-		? kv_asprintf("%s:%s?at=", u->scheme, path)
-		: kv_asprintf("%s:%s?prefix=%s&at=", u->scheme, path, prefix);
-
-	kv_free(path);
-	kv_free(prefix);
-	return view;
-}
-
-static char *target_of(const struct store_record *record)
-{
-	char *source = command_word(coverage_setting(record, "source"));
-	bool escapes =
-	    strcmp(coverage_setting(record, "escape"), "percent") == 0;
-	char *target =
-	    kv_asprintf("%s%s", source, escapes ? " --escape percent" : "");
-
-	kv_free(source);
-	return target;
-}
-
-static bool has_one_source(const struct store_peek *peek, const struct uri *u)
-{
-	for (size_t i = 0; i < peek->n_records; i++) {
-		const struct store_record *record = &peek->records[i];
-
-		if (record->tree.n != u->prefix_n ||
-		    strcmp(coverage_setting(record, "source"),
-			   coverage_setting(&peek->records[0], "source")) !=
-			0) {
-			return false;
-		}
-	}
-	return peek->n_records > 0;
-}
-
 void history_advice_init(struct history_advice *a, const struct store *file)
 {
 	const struct uri *u = store_uri(file);
-	struct store_peek peek = {0};
-	struct kv_err err = {0};
+	struct kv_err ignored = {0};
 
-	a->view = view_of(u);
-	if (store_peek(file, &peek, &err) == KV_OK &&
-	    has_one_source(&peek, u)) {
-		a->target = target_of(&peek.records[0]);
-	} else {
-		a->target = kv_strdup("TARGET");
-	}
-	store_peek_free(&peek);
+	(void)!store_peek(file, &a->peek, &ignored);
+	a->path = mark_escape(slice_str(u->path));
+	a->prefix = slice_dup(&a->peek.arena, slice_of(u->prefix, u->prefix_n));
 }
 
-char *history_advice_command(const struct history_advice *a,
-			     const char *pattern, uint64_t revision)
+/* The record of the route that wrote these keys. NULL: there is none, or routes
+ * from several sources may have. */
+static const struct store_record *find_record(const struct store_peek *peek,
+					      struct slice stored)
 {
-	char *view = kv_asprintf("%sr%" PRIu64, a->view, revision);
-	char *source = command_word(view);
-	char *include = command_word(pattern);
-	char *command = kv_asprintf(
-	    "kvmirror sync %s %s --include %s --conflict target-wins", source,
-	    a->target, include);
+	const struct store_record *found = NULL;
 
+	for (size_t i = 0; i < peek->n_records; i++) {
+		const struct store_record *record = &peek->records[i];
+
+		if (!slice_below(stored, record->tree)) {
+			continue;
+		}
+		if (found != NULL &&
+		    strcmp(coverage_setting(found, "source"),
+			   coverage_setting(record, "source")) != 0) {
+			return NULL;
+		}
+		found = record;
+	}
+	return found;
+}
+
+static char *view_word(const char *path, struct slice tree, uint64_t revision)
+{
+	char *prefix = mark_escape(tree);
+	char *view = tree.n == 0
+			 ? kv_asprintf("sqlite:%s?at=r%" PRIu64, path, revision)
+			 : kv_asprintf("sqlite:%s?prefix=%s&at=r%" PRIu64, path,
+				       prefix, revision);
+	char *word = command_word(view);
+
+	kv_free(prefix);
 	kv_free(view);
+	return word;
+}
+
+static char *target_words(const struct store_record *record)
+{
+	char *source, *words;
+	bool escapes;
+
+	if (record == NULL) {
+		return kv_strdup("TARGET");
+	}
+	source = command_word(coverage_setting(record, "source"));
+	escapes = strcmp(coverage_setting(record, "escape"), "percent") == 0;
+	words = kv_asprintf("%s%s", source, escapes ? " --escape percent" : "");
 	kv_free(source);
-	kv_free(include);
+	return words;
+}
+
+static char *command_for(const struct history_advice *a, struct slice stored,
+			 uint64_t revision)
+{
+	const struct store_record *record = find_record(&a->peek, stored);
+	struct slice tree = record == NULL ? a->prefix : record->tree;
+	char *pattern =
+	    history_pattern(slice_of(stored.p + tree.n, stored.n - tree.n));
+	char *words[] = {view_word(a->path, tree, revision),
+			 target_words(record), command_word(pattern)};
+	char *command = kv_asprintf(
+	    "kvmirror sync %s %s --include %s --conflict target-wins", words[0],
+	    words[1], words[2]);
+
+	for (size_t i = 0; i < KV_COUNT(words); i++) {
+		kv_free(words[i]);
+	}
+	kv_free(pattern);
+	return command;
+}
+
+char *history_advice_command(const struct history_advice *a, struct slice begin,
+			     uint64_t revision)
+{
+	size_t n = a->prefix.n + begin.n;
+	uint8_t *stored = kv_malloc(n + 1);
+	char *command;
+
+	memcpy(stored, a->prefix.p, a->prefix.n);
+	memcpy(stored + a->prefix.n, begin.p, begin.n);
+	command = command_for(a, slice_of(stored, n), revision);
+	kv_free(stored);
 	return command;
 }
 
 void history_advice_free(struct history_advice *a)
 {
-	kv_free(a->view);
-	kv_free(a->target);
+	kv_free(a->path);
+	store_peek_free(&a->peek);
 }

@@ -8,17 +8,17 @@
  * bytes. Returns a new string. */
 char *history_pattern(struct slice begin) KV_MUSTCHECK;
 
-/* The parts of a restore command that are the same for a whole history. */
+/* What a restore command needs to know of the file. */
 struct history_advice {
-	char *view;   /* the file's URI, up to and including "at=" */
-	char *target; /* the backup's source, quoted, with options; or TARGET */
+	char *path; /* escaped for a URI */
+	struct slice prefix;
+	struct store_peek peek;
 };
 
 void history_advice_init(struct history_advice *a, const struct store *file);
-/* The command that brings back the keys that match and are missing, and leaves
- * all others alone. Returns a new string. */
-char *history_advice_command(const struct history_advice *a,
-			     const char *pattern,
+/* The command that brings back the missing keys that begin with these bytes,
+ * and leaves all others alone. Returns a new string. */
+char *history_advice_command(const struct history_advice *a, struct slice begin,
 			     uint64_t revision) KV_MUSTCHECK;
 void history_advice_free(struct history_advice *a);
 

@@ -322,8 +322,9 @@ static bool carries(void *ctx, struct slice key)
 static uint64_t saved_counter(void *ctx, struct slice key)
 {
 	const struct restore *r = ctx;
-	const struct store_parent *parent =
-	    store_parents_find(&r->file.parents, key);
+	bool is_prefix = slice_eq(key, slice_str(STORE_PREFIX_KEY));
+	const struct store_parent *parent = store_parents_find(
+	    &r->file.parents, is_prefix ? slice_str("/") : key);
 
 	return parent == NULL ? 0 : parent->counter;
 }

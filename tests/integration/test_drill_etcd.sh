@@ -82,4 +82,10 @@ check "a copy" "$KVMIRROR" sync sqlite:etcd.db sqlite:second.db
 equal "the time of a copy" null "$(followed sqlite:second.db)"
 sqlite3 etcd.db "UPDATE kv_backups SET followed_ms = 2 * followed_ms"
 equal "a time in the future" null "$(followed sqlite:etcd.db)"
+
+note "the command of the history names the prefix of the backup"
+check "backup" "$KVMIRROR" sync "$APP" 'sqlite:below.db?history=1d&prefix=/p'
+sqlite3 below.db "DELETE FROM kv WHERE key GLOB '/p/billing/*'"
+check "history" "$KVMIRROR" store history sqlite:below.db
+said "?prefix=/p&at=r16' $APP --include '/billing/eu/**'"
 echo PASS

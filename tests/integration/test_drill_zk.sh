@@ -73,6 +73,8 @@ check "restore" "$KVMIRROR" sync "$FILE" "$(at /part)" --include /secret/key
 equal "a part" $'/part digest:31\n/part/secret digest:31\n/part/secret/key digest:31' "$(zk "acls /part" | sort)"
 check "restore" "$KVMIRROR" sync 'sqlite:zk.db?at=0s&prefix=/app/brokers' "$(at /brokers)"
 equal "only a directory" digest:31 "$(acl_of /brokers/ids)"
+check "restore" "$KVMIRROR" sync 'sqlite:zk.db?prefix=/app/queue' "$(at /queue)"
+equal "the counter of the prefix" 12 "$(zk "next /queue")"
 check "restore" "$KVMIRROR" sync "$FILE" "$(at /app/open)&acls=open"
 equal "open ACLs" world:31 "$(zk "acls /app/open" | cut -d ' ' -f 2- | sort -u)"
 
