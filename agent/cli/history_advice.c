@@ -94,15 +94,33 @@ static char *target_words(const struct store_record *record)
 	return words;
 }
 
+/* A recursive delete ends with the key above the others. */
+static char *include_words(struct slice begin)
+{
+	char *pattern = history_pattern(begin);
+	char *words = command_word(pattern);
+
+	if (begin.n > 1 && begin.p[begin.n - 1] == '/') {
+		char *below = words, *top;
+
+		*strrchr(pattern, '/') = '\0';
+		top = command_word(pattern);
+		words = kv_asprintf("%s --include %s", below, top);
+		kv_free(below);
+		kv_free(top);
+	}
+	kv_free(pattern);
+	return words;
+}
+
 static char *command_for(const struct history_advice *a, struct slice stored,
 			 uint64_t revision)
 {
 	const struct store_record *record = find_record(&a->peek, stored);
 	struct slice tree = record == NULL ? a->prefix : record->tree;
-	char *pattern =
-	    history_pattern(slice_of(stored.p + tree.n, stored.n - tree.n));
+	struct slice begin = slice_of(stored.p + tree.n, stored.n - tree.n);
 	char *words[] = {view_word(a->path, tree, revision),
-			 target_words(record), command_word(pattern)};
+			 target_words(record), include_words(begin)};
 	char *command = kv_asprintf(
 	    "kvmirror sync %s %s --include %s --conflict target-wins", words[0],
 	    words[1], words[2]);
@@ -110,7 +128,6 @@ static char *command_for(const struct history_advice *a, struct slice stored,
 	for (size_t i = 0; i < KV_COUNT(words); i++) {
 		kv_free(words[i]);
 	}
-	kv_free(pattern);
 	return command;
 }
 

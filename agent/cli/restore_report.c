@@ -27,6 +27,16 @@ static uint64_t restored_moment(const struct route_status *st)
 	return KV_MAX(known_until(&st->restored), st->restored.revision_ms);
 }
 
+/* If the file may not be a backup at all, an error needs no remarks about it.
+ */
+static bool wants_remarks(const struct restore_report *r)
+{
+	const struct route_status *st = r->status;
+	bool has_error = st->held != NULL || st->quarantine + st->left_out > 0;
+
+	return !r->args->quiet && (st->restored.is_backup || !has_error);
+}
+
 static void tell_age(const struct restore_report *r)
 {
 	const struct restore_result *restored = &r->status->restored;
@@ -45,8 +55,29 @@ static void tell_age(const struct restore_report *r)
 		    r->command, fact, when,
 		    duration_about(gap, sizeof gap,
 				   restored->asked_ms - known_until(restored)));
-	} else if (!r->args->quiet) {
+	} else if (wants_remarks(r)) {
 		(void)cli_complain(CLI_OK, "%s: %s %s", r->command, fact, when);
+	}
+}
+
+static void tell_flaws(const struct restore_report *r)
+{
+	const struct restore_result *restored = &r->status->restored;
+
+	if (restored->has_foreign) {
+		(void)cli_complain(CLI_OK,
+				   "%s: warning: the file has keys that its "
+				   "source did not have, perhaps deleted ones; "
+				   "a backup with --delete all removes them",
+				   r->command);
+	}
+	if (restored->uncovered > 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "%s: warning: %" PRIu64
+		    " %s outside of the backup's filters, and may be older",
+		    r->command, restored->uncovered,
+		    plural(restored->uncovered, "key is", "keys are"));
 	}
 	if (restored->uncopied > 0) {
 		(void)cli_complain(CLI_OK,
@@ -124,7 +155,8 @@ int restore_report(const struct restore_report *r)
 		return CLI_OK;
 	}
 	tell_age(r);
-	if (r->puts > 0 && (restored->is_backup || !r->args->quiet)) {
+	tell_flaws(r);
+	if (r->puts > 0 && (restored->is_backup || wants_remarks(r))) {
 		tell_missing_attributes(r);
 	}
 	if (st->held == NULL && r->args->restores &&

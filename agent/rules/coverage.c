@@ -39,7 +39,7 @@ const char *coverage_data_option(const struct uri *u)
 
 struct slice coverage_settings(const struct conf_route *conf,
 			       const struct uri *source, const char *source_uri,
-			       struct arena *arena)
+			       bool has_foreign, struct arena *arena)
 {
 	struct bytes b = {0};
 	struct slice settings;
@@ -47,6 +47,9 @@ struct slice coverage_settings(const struct conf_route *conf,
 	add_setting(&b, "source", source_uri);
 	add_setting(&b, "data", coverage_data_option(source));
 	add_setting(&b, "escape", conf_escape_name(conf->escape));
+	if (has_foreign) {
+		add_setting(&b, "foreign", "yes");
+	}
 	if (conf->prefix_value == CONF_PREFIX_VALUE_COPY) {
 		add_setting(&b, "prefix_value", "copy");
 	}

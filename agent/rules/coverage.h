@@ -12,10 +12,11 @@
 #include "store/backup.h"
 
 /* The settings of a route for its record, in the arena. `source_uri` names its
- * source from any directory. */
+ * source from any directory. `has_foreign`: the file has keys that the source
+ * lacks. */
 struct slice coverage_settings(const struct conf_route *conf,
 			       const struct uri *source, const char *source_uri,
-			       struct arena *arena);
+			       bool has_foreign, struct arena *arena);
 /* The first value of a setting; "" if there is none. */
 const char *coverage_setting(const struct store_record *record,
 			     const char *name);

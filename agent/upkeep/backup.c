@@ -153,7 +153,8 @@ static void save_record(struct backup *b, uint64_t wall_ms)
 	    .parents = b->list.state == LIST_READ ? &b->list.parents : NULL,
 	    .record = {.route = slice_str(conf->name),
 		       .settings = coverage_settings(
-			   conf, store_uri(env->source), source, &b->arena),
+			   conf, store_uri(env->source), source,
+			   env->lists.foreign > 0, &b->arena),
 		       .kept = store_kept(env->target),
 		       .followed_ms = is_confirmed ? wall_ms : 0,
 		       .uncopied = env->lists.quarantine},

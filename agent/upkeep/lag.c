@@ -1,6 +1,8 @@
 /* lag.c: see lag.h. */
 #include "agent/upkeep/lag.h"
 
+#include "store/backup.h"
+
 /* How many of the moments the target has reached. */
 static size_t count_reached(const struct lag *l)
 {
@@ -68,6 +70,15 @@ void lag_asked(struct lag *l, uint64_t index, uint64_t asked_ms)
 	    (struct lag_moment){.index = index, .asked_ms = asked_ms};
 }
 
+/* To reach a wanted index, the watch of an older etcd may skip a key that was
+ * created and deleted again. A history needs that key, so its route waits for
+ * the next confirmation instead. */
+static bool may_hurry_watch(const struct route_env *env)
+{
+	return !store_keeps_history(env->target) ||
+	       !store_capabilities(env->source)->told_deletes;
+}
+
 static void index_cb(struct store_scan *scan)
 {
 	struct lag *l = scan->data;
@@ -75,7 +86,9 @@ static void index_cb(struct store_scan *scan)
 	if (scope_end(&l->asking) && scan->page != NULL &&
 	    scan->page->origin.epoch == l->u->env->history.source_epoch) {
 		lag_asked(l, scan->page->origin.index, l->scan_ms);
-		upkeep_want(l->u)->index = scan->page->origin.index;
+		if (may_hurry_watch(l->u->env)) {
+			upkeep_want(l->u)->index = scan->page->origin.index;
+		}
 	}
 	store_page_free(scan->page);
 }

@@ -33,39 +33,46 @@ static void drop_replaced_records(struct store_peek *file)
 	file->n_records = n;
 }
 
-struct attrs_check {
+struct covered_check {
+	struct restore *restore;
 	const struct conf_route *conf;
-	struct coverage with_attrs;
-	char example[SLICE_PRINT_MAX]; /* of a key without them; "": none */
+	struct coverage coverage;
+	char example[SLICE_PRINT_MAX]; /* of a key outside of it; "": none */
 };
 
 static void see_key(void *ctx, struct slice key)
 {
-	struct attrs_check *c = ctx;
+	struct covered_check *c = ctx;
 
-	if (c->example[0] == '\0' && filter_pass(c->conf, key) &&
-	    !coverage_has(&c->with_attrs, key)) {
+	if (!filter_pass(c->conf, key) || coverage_has(&c->coverage, key)) {
+		return;
+	}
+	c->restore->result.uncovered++;
+	if (c->example[0] == '\0') {
 		(void)slice_print(key, c->example, sizeof c->example);
 	}
 }
 
-/* A key without attrs gets the open ACL, or no Flags. That is right only if it
- * was copied by a route that kept them. */
-static int check_attrs(const struct restore *r, const struct conf_route *conf,
-		       const struct store *source, struct kv_err *err)
+/* Counts the keys that no record covers. A key without attrs gets the open ACL,
+ * or no Flags. That is right only if it was copied by a route that kept them.
+ */
+static int check_covered(struct restore *r, const struct conf_route *conf,
+			 const struct store *source, struct kv_err *err)
 {
 	enum store_kept kept = store_kept(source);
-	struct attrs_check check = {.conf = conf, .with_attrs = r->coverage};
+	struct covered_check check = {
+	    .restore = r, .conf = conf, .coverage = r->coverage};
 	struct store_peek peek = {.see_key = see_key, .ctx = &check};
+	bool sets_attrs = kept == STORE_KEPT_ACLS || kept == STORE_KEPT_FLAGS;
 	int rv;
 
-	if (kept != STORE_KEPT_ACLS && kept != STORE_KEPT_FLAGS) {
+	if (r->coverage.n == 0) {
 		return KV_OK;
 	}
-	check.with_attrs.kept = kept;
+	check.coverage.kept = sets_attrs ? kept : STORE_KEPT_NONE;
 	rv = store_peek(source, &peek, err);
 	store_peek_free(&peek);
-	if (rv != KV_OK || check.example[0] == '\0') {
+	if (rv != KV_OK || !sets_attrs || r->result.uncovered == 0) {
 		return rv;
 	}
 	return kv_fail(err, KV_BAD_ARGUMENT,
@@ -168,6 +175,9 @@ static void describe_file(struct restore *r, const struct store *target)
 		r->result.followed_ms =
 		    KV_MIN(r->result.followed_ms, file->records[i].followed_ms);
 		r->result.uncopied += file->records[i].uncopied;
+		if (coverage_setting(&file->records[i], "foreign")[0] != '\0') {
+			r->result.has_foreign = true;
+		}
 	}
 	if (r->result.followed_ms >
 	    sched_wall(store_sched(target)) + CONFIRMED_MS) {
@@ -202,7 +212,7 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 		rv = check_delete_all(r, target, err);
 	}
 	if (rv == KV_OK) {
-		rv = check_attrs(r, conf, source, err);
+		rv = check_covered(r, conf, source, err);
 	}
 	if (rv != KV_OK) {
 		restore_clear(r);

@@ -68,6 +68,8 @@ struct restore_result {
 	/* Wall times, or 0: see store_record and store_peek. */
 	uint64_t followed_ms, written_ms, asked_ms, revision_ms;
 	uint64_t uncopied;
+	bool has_foreign;   /* keys that its source lacked */
+	uint64_t uncovered; /* keys to restore that no record covers */
 	bool lacks_flags, lacks_acls, lacks_counters;
 	uint64_t matches; /* keys and directories that pass the filters */
 	uint64_t created, closed, raised; /* directories, ACLs and counters */

@@ -12,6 +12,7 @@
 #include "agent/write/apply_int.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
+#include "store/backup.h"
 #include "store/base/point.h"
 
 /* So few keys are looked up without waking the worker's thread. */
@@ -137,8 +138,13 @@ static bool is_too_old(const struct route_env *env, const struct batch_item *it)
 static bool may_be_directory(const struct route_env *env,
 			     const struct batch_item *it)
 {
-	return env->pair.active && !it->is_delete && !row_is_ours(&it->row) &&
-	       content_size(it->content) == 0 &&
+	bool is_new = !it->is_delete && !row_is_ours(&it->row);
+	/* A file gets a directory's attrs, but does not need it as a key. */
+	size_t size = store_kept(env->source) == STORE_KEPT_NONE
+			  ? content_size(it->content)
+			  : it->content.value.n;
+
+	return env->pair.active && is_new && size == 0 &&
 	       store_capabilities(env->source)->hierarchical;
 }
 

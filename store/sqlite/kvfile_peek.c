@@ -92,18 +92,23 @@ static void add_parent(const struct peeking *p, struct query *q)
 	}
 }
 
+/* Parents can change while the revision stays. A view by revision then gets
+ * those that were saved first. */
 static int read_parents(const struct peeking *p)
 {
-	uint64_t asked_ms = p->peek->asked_ms;
-	struct query q =
-	    query_open(p->f, "SELECT " KVFILE_PARENT
-			     ", CAST(tree || rtrim(key, '/') AS BLOB) AS "
-			     "stored, since FROM kv_parents "
-			     "WHERE until IS NULL OR until > ?1 OR until = ?1 "
-			     "AND until_ms > ?2 ORDER BY stored, id");
+
+	struct query q = query_open(
+	    p->f,
+	    "SELECT " KVFILE_PARENT
+	    ", CAST(tree || rtrim(key, '/') AS BLOB) AS "
+	    "stored, since FROM kv_parents "
+	    "WHERE until IS NULL OR until > ?1 "
+	    "OR until = ?1 AND iif(?2 > 0, until_ms > ?2, ?3 AND since = ?1) "
+	    "ORDER BY stored, id");
 
 	query_bind_uint(&q, 1, p->revision);
-	query_bind_uint(&q, 2, asked_ms != 0 ? asked_ms : INT64_MAX);
+	query_bind_uint(&q, 2, p->peek->asked_ms);
+	query_bind_uint(&q, 3, p->f->view.on);
 	while (query_step(&q)) {
 		add_parent(p, &q);
 	}

@@ -49,6 +49,16 @@ eval "check restore \"\$KVMIRROR\" $(sed -n 's/^  kvmirror //p' check.out)"
 equal "values" "top new 2" "$(value /billing) $(value /billing/eu/7) $(value /billing-other)"
 backed_up
 stop_backup
+
+note "a key that came and went during a pause, and no other change"
+etcd put /app/brief last
+etcd del /app/brief
+start_backup etcd --exclude '/cache/**'
+await 20 "$KVMIRROR" store history sqlite:etcd.db /brief
+is_deleted() { ! "$KVMIRROR" store exists sqlite:etcd.db /brief; }
+await 20 is_deleted
+backed_up
+stop_backup
 before=$(everything)
 
 note "--delete all spares leased and excluded keys"
@@ -88,4 +98,12 @@ check "backup" "$KVMIRROR" sync "$APP" 'sqlite:below.db?history=1d&prefix=/p'
 sqlite3 below.db "DELETE FROM kv WHERE key GLOB '/p/billing/*'"
 check "history" "$KVMIRROR" store history sqlite:below.db
 said "?prefix=/p&at=r16' $APP --include '/billing/eu/**'"
+
+note "keys that the backup no longer updates"
+etcd del /app/billing-other
+check "without its state" "$KVMIRROR" sync "$APP" sqlite:etcd.db --exclude /binary --state new.state
+sqlite3 etcd.db "DELETE FROM kv_backups WHERE route = x'61'"
+restore etcd --dry-run
+said "keys that its source did not have"
+said "1 key is outside"
 echo PASS

@@ -34,6 +34,8 @@ expired() {
 	check "a file with history" "$KVMIRROR" store put "sqlite:$1?history=1h" /first 1
 	fill "$1" 5000 500
 	sql "$1" "DELETE FROM kv WHERE key <> '/first'; UPDATE kv_times SET ms = ms - 2 * 3600 * 1000"
+	# They have aged while the file was written, not in one long pause.
+	sql "$1" "UPDATE kv SET value = 1; DELETE FROM kv_gaps"
 }
 versions() { sql "$1" 'SELECT count(*) FROM kv_past'; }
 

@@ -77,11 +77,11 @@ fill b.db /item/ 10
 sql b.db "DELETE FROM kv WHERE key GLOB '/item/*'"
 equal "runs" "r6-r3005 put /item/** 3000 keys; before: at=r5
 r3006-r6006 delete /item/** 3000 keys; before: at=r3005
-  kvmirror sync 'sqlite:b.db?at=r3005' TARGET --include '/item/**' --conflict target-wins
+  kvmirror sync 'sqlite:b.db?at=r3005' TARGET --include '/item/**' --include /item --conflict target-wins
 r4117 put /c
 r6007-r6016 put /item/** 10 keys; before: at=r6006
 r6017-r6026 delete /item/** 10 keys; before: at=r6016
-  kvmirror sync 'sqlite:b.db?at=r6016' TARGET --include '/item/**' --conflict target-wins" "$(lines sqlite:b.db | tail -n +5)"
+  kvmirror sync 'sqlite:b.db?at=r6016' TARGET --include '/item/**' --include /item --conflict target-wins" "$(lines sqlite:b.db | tail -n +5)"
 restore r3005
 equal "all are back" 3001 "$(sqlite3 live.db 'SELECT count(*) FROM kv')"
 

@@ -29,7 +29,7 @@ type_in() {
 
 # The screen without the progress line, and without what differs from run to run.
 plain() {
-	grep -Ev '^(\^C$|Copying|Comparing|Waiting)' "$T/screen" |
+	grep -Ev '^(\^C$|Copying|Comparing|Waiting|kvmirror: sync: the file )' "$T/screen" |
 		sed -E 's/ in ([0-9]+ h )?([0-9]+ min )?[0-9.]+ s/ in TIME/
 			s/^index [0-9]+/index N/; s/--state [^ ]*/--state FILE/'
 }

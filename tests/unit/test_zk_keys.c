@@ -205,6 +205,8 @@ static void children_make_and_unmake_keys(void **state)
 	w.zk.data = ZK_DATA_ALL;
 	d.null = d.custom_acl = true;
 	d.stat.num_children = 1;
+	assert_false(zk_is_key(&w.zk, &d));
+	w.zk.dir_keys = true;
 	assert_true(zk_is_key(&w.zk, &d));
 	assert_int_equal(zk_index(&w.zk, &d), 5);
 	d.null = d.custom_acl = false;
