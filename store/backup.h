@@ -145,6 +145,8 @@ struct store_backup {
 	struct store_record record; /* [in] SAVE */
 	/* [in] SAVE: the route has followed ever since its last record. */
 	bool continues;
+	/* [in] SAVE: do nothing if the tree has any key. */
+	bool only_if_empty;
 	bool only_adds; /* [in] SAVE: parents that are not listed stay */
 	/* [in] LIST, SAVE: the origin.epoch that the store must still have. */
 	uint64_t epoch;

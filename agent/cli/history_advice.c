@@ -82,14 +82,17 @@ static char *view_word(const char *path, struct slice tree, uint64_t revision)
 static char *target_words(const struct store_record *record)
 {
 	char *source, *words;
-	bool escapes;
+	bool escapes, has_top;
 
 	if (record == NULL) {
 		return kv_strdup("TARGET");
 	}
 	source = command_word(coverage_setting(record, "source"));
 	escapes = strcmp(coverage_setting(record, "escape"), "percent") == 0;
-	words = kv_asprintf("%s%s", source, escapes ? " --escape percent" : "");
+	has_top = strcmp(coverage_setting(record, "prefix_value"), "copy") == 0;
+	words =
+	    kv_asprintf("%s%s%s", source, escapes ? " --escape percent" : "",
+			has_top ? " --prefix-value copy" : "");
 	kv_free(source);
 	return words;
 }

@@ -67,8 +67,7 @@ static void tell_flaws(const struct restore_report *r)
 	if (restored->has_foreign) {
 		(void)cli_complain(CLI_OK,
 				   "%s: warning: the file has keys that its "
-				   "source did not have, perhaps deleted ones; "
-				   "a backup with --delete all removes them",
+				   "source did not have, perhaps deleted ones",
 				   r->command);
 	}
 	if (restored->uncovered > 0) {
@@ -170,6 +169,13 @@ int restore_report(const struct restore_report *r)
 	}
 	if (st->held == NULL && !r->args->quiet) {
 		tell_outcome(r);
+	}
+	if (restored->is_partial) {
+		return cli_complain(
+		    CLI_DIFFERENT,
+		    "%s: the backup had not finished its first copy, so keys, "
+		    "directories and their ACLs may be missing",
+		    r->command);
 	}
 	if (restored->unfinished == 0) {
 		return CLI_OK;

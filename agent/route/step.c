@@ -58,6 +58,14 @@ static void begin_lease(struct route *r)
 	lease_get(&r->lease);
 }
 
+static void begin_seed(struct route *r)
+{
+	if (r->env.lists.keys == 0 || r->env.history.new_target) {
+		backup_begin_copy(&r->files.backup);
+	}
+	route_begin_seed(r);
+}
+
 static void begin_backup(struct route *r)
 {
 	backup_once(&r->files.backup);
@@ -97,7 +105,7 @@ static const struct {
     [STAGE_RECOVER]  = {route_begin_recover, ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_PREPARE]  = {route_begin_prepare, ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_WATCH]    = {route_begin_watch,   ROUTE_RECONCILING, UPKEEP_RECONCILES},
-    [STAGE_SEED]     = {route_begin_seed,    ROUTE_RECONCILING, UPKEEP_RECONCILES},
+    [STAGE_SEED]     = {begin_seed,          ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_CATCHUP]  = {route_begin_catchup, ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_QUIET]    = {route_begin_quiet,   ROUTE_RECONCILING, UPKEEP_RECONCILES},
     [STAGE_BACKLOG]  = {route_begin_backlog, ROUTE_RECONCILING, UPKEEP_RECONCILES},

@@ -39,7 +39,7 @@ const char *coverage_data_option(const struct uri *u)
 
 struct slice coverage_settings(const struct conf_route *conf,
 			       const struct uri *source, const char *source_uri,
-			       bool has_foreign, struct arena *arena)
+			       enum coverage_flaw flaw, struct arena *arena)
 {
 	struct bytes b = {0};
 	struct slice settings;
@@ -47,8 +47,10 @@ struct slice coverage_settings(const struct conf_route *conf,
 	add_setting(&b, "source", source_uri);
 	add_setting(&b, "data", coverage_data_option(source));
 	add_setting(&b, "escape", conf_escape_name(conf->escape));
-	if (has_foreign) {
-		add_setting(&b, "foreign", "yes");
+	if (flaw != COVERAGE_WHOLE) {
+		add_setting(&b,
+			    flaw == COVERAGE_FOREIGN ? "foreign" : "copying",
+			    "yes");
 	}
 	if (conf->prefix_value == CONF_PREFIX_VALUE_COPY) {
 		add_setting(&b, "prefix_value", "copy");
@@ -145,8 +147,7 @@ bool coverage_replaces(const struct store_record *later,
 	if (!has_setting(later, "include") && !has_setting(later, "exclude")) {
 		return true;
 	}
-	return have_same(later, earlier, "include") &&
-	       have_same(later, earlier, "exclude");
+	return have_same(later, earlier, "include");
 }
 
 static bool record_has(const struct store_record *record, struct slice stored)

@@ -11,12 +11,18 @@
 #include "conf/conf.h"
 #include "store/backup.h"
 
+/* How the file differs from the route's source. */
+enum coverage_flaw {
+	COVERAGE_WHOLE,
+	COVERAGE_FOREIGN, /* it has keys that the source lacks */
+	COVERAGE_COPYING  /* the first copy has not ended */
+};
+
 /* The settings of a route for its record, in the arena. `source_uri` names its
- * source from any directory. `has_foreign`: the file has keys that the source
- * lacks. */
+ * source from any directory. */
 struct slice coverage_settings(const struct conf_route *conf,
 			       const struct uri *source, const char *source_uri,
-			       bool has_foreign, struct arena *arena);
+			       enum coverage_flaw flaw, struct arena *arena);
 /* The first value of a setting; "" if there is none. */
 const char *coverage_setting(const struct store_record *record,
 			     const char *name);

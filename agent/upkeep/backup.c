@@ -139,32 +139,63 @@ static void saved_cb(struct store_backup *req)
 	}
 }
 
+/* Every `sync` has the same name, so the source's prefix is part of it. */
+static void prepare_record(struct backup *b, enum coverage_flaw flaw)
+{
+	const struct route_env *env = b->u->env;
+	const struct uri *u = store_uri(env->source);
+	char *source = command_uri(env->conf->source);
+	char *route = kv_asprintf("%s %.*s", env->conf->name, (int)u->prefix_n,
+				  u->prefix);
+
+	arena_reset(&b->arena);
+	b->req = (struct store_backup){.action = STORE_SAVE_RECORD,
+				       .epoch = env->history.target_epoch};
+	b->req.record.route = slice_dup(&b->arena, slice_str(route));
+	b->req.record.settings =
+	    coverage_settings(env->conf, u, source, flaw, &b->arena);
+	b->req.record.kept = store_kept(env->target);
+	kv_free(source);
+	kv_free(route);
+}
+
 /* `wall_ms`: the file has all changes up to then; 0: not known. */
 static void save_record(struct backup *b, uint64_t wall_ms)
 {
 	const struct route_env *env = b->u->env;
-	const struct conf_route *conf = env->conf;
 	bool is_confirmed = wall_ms != 0 && env->lists.held == 0;
-	char *source = command_uri(conf->source);
 
-	arena_reset(&b->arena);
-	b->req = (struct store_backup){
-	    .action = STORE_SAVE_RECORD,
-	    .parents = b->list.state == LIST_READ ? &b->list.parents : NULL,
-	    .record = {.route = slice_str(conf->name),
-		       .settings = coverage_settings(
-			   conf, store_uri(env->source), source,
-			   env->lists.foreign > 0, &b->arena),
-		       .kept = store_kept(env->target),
-		       .followed_ms = is_confirmed ? wall_ms : 0,
-		       .uncopied = env->lists.quarantine},
-	    .continues = b->continues,
-	    .only_adds = !is_confirmed || env->shared.n_others > 0 ||
-			 conf->delete_policy == CONF_DELETE_NEVER,
-	    .epoch = env->history.target_epoch,
-	    .cb = saved_cb};
-	kv_free(source);
+	prepare_record(b, env->lists.foreign > 0 ? COVERAGE_FOREIGN
+						 : COVERAGE_WHOLE);
+	b->req.record.followed_ms = is_confirmed ? wall_ms : 0;
+	b->req.record.uncopied = env->lists.quarantine;
+	b->req.parents = b->list.state == LIST_READ ? &b->list.parents : NULL;
+	b->req.continues = b->continues;
+	b->req.only_adds = !is_confirmed || env->shared.n_others > 0 ||
+			   env->conf->delete_policy == CONF_DELETE_NEVER;
+	b->req.cb = saved_cb;
 	send_request(b, env->target);
+}
+
+/* After an error, the route's own writes will fail as well. */
+static void begun_cb(struct store_backup *req)
+{
+	(void)scope_end(&((struct backup *)req->data)->asking);
+}
+
+/* The file answers in order, so this ends before the scan does. */
+void backup_begin_copy(struct backup *b)
+{
+	if (!backup_is_on(b) || scope_is_pending(&b->asking)) {
+		return;
+	}
+	prepare_record(b, COVERAGE_COPYING);
+	b->req.only_if_empty = true;
+	b->req.cb = begun_cb;
+	b->req.data = b;
+	if (store_backup(b->u->env->target, &b->req) == KV_OK) {
+		upkeep_request(b->u, &b->asking, &b->req.req);
+	}
 }
 
 static void listed_cb(struct store_backup *req)

@@ -131,6 +131,12 @@ static int check_delete_all(const struct restore *r, const struct store *target,
 {
 	const char *has = coverage_data_option(store_uri(target));
 
+	if (r->result.is_partial) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the backup had not finished its first copy, "
+			       "and --delete all would delete the keys that it "
+			       "lacks; restore without that option");
+	}
 	if (r->result.uncopied > 0) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "the backup could not copy %" PRIu64
@@ -160,6 +166,7 @@ static void describe_file(struct restore *r, const struct store *target)
 {
 	const struct store_peek *file = &r->file;
 	bool is_zk = store_has_counters(target, target);
+	bool by_revision = file->revision_ms != 0 && file->asked_ms == 0;
 
 	r->result = (struct restore_result){
 	    .is_on = true,
@@ -177,6 +184,11 @@ static void describe_file(struct restore *r, const struct store *target)
 		r->result.uncopied += file->records[i].uncopied;
 		if (coverage_setting(&file->records[i], "foreign")[0] != '\0') {
 			r->result.has_foreign = true;
+		}
+		/* A revision is wanted as it is, even one inside a copy. */
+		if (coverage_setting(&file->records[i], "copying")[0] != '\0' &&
+		    !by_revision) {
+			r->result.is_partial = true;
 		}
 	}
 	if (r->result.followed_ms >

@@ -68,6 +68,7 @@ struct restore_result {
 	/* Wall times, or 0: see store_record and store_peek. */
 	uint64_t followed_ms, written_ms, asked_ms, revision_ms;
 	uint64_t uncopied;
+	bool is_partial;    /* its first copy has not ended */
 	bool has_foreign;   /* keys that its source lacked */
 	uint64_t uncovered; /* keys to restore that no record covers */
 	bool lacks_flags, lacks_acls, lacks_counters;

@@ -215,9 +215,27 @@ static int note_setback(const struct saving *s)
 	return query_finish(&q);
 }
 
+static int find_any_key(const struct saving *s, bool *found)
+{
+	struct query q = open_on_tree(
+	    s, "SELECT 1 FROM kv k INDEXED BY kv_bytes WHERE " KVFILE_BYTES
+	       " >= CAST(?1 || '/' AS BLOB) AND " KVFILE_BYTES
+	       " < CAST(?1 || '0' AS BLOB) "
+	       "AND CAST(key AS TEXT) NOT GLOB '/.kvmirror/*'");
+
+	*found = query_step(&q);
+	return query_close(&q);
+}
+
 static int save_all(struct saving *s)
 {
-	int rc = kvfile_oldest(s->f, &s->oldest);
+	bool has_keys = false;
+	int rc = s->req->only_if_empty ? find_any_key(s, &has_keys) : SQLITE_OK;
+
+	if (rc != SQLITE_OK || has_keys) {
+		return rc;
+	}
+	rc = kvfile_oldest(s->f, &s->oldest);
 
 	if (rc == SQLITE_OK && s->f->has[SCHEMA_HISTORY]) {
 		rc = kvfile_add_part(s->f, SCHEMA_JUMPS);

@@ -102,8 +102,18 @@ said "?prefix=/p&at=r16' $APP --include '/billing/eu/**'"
 note "keys that the backup no longer updates"
 etcd del /app/billing-other
 check "without its state" "$KVMIRROR" sync "$APP" sqlite:etcd.db --exclude /binary --state new.state
-sqlite3 etcd.db "DELETE FROM kv_backups WHERE route = x'61'"
 restore etcd --dry-run
 said "keys that its source did not have"
 said "1 key is outside"
+
+note "a backup that is killed during its first copy"
+etcd txn < <(echo && seq 120 | sed "s|.*|put /app/more/& v|" && printf '\n\n')
+agent_start slow sync "$APP" sqlite:half.db --max-writes 1
+await 30 "$KVMIRROR" store exists sqlite:half.db /billing
+proc_kill slow
+refuse "restore" 1 "$KVMIRROR" sync sqlite:half.db "$APP"
+said "had not finished"
+refuse "--delete all" 2 "$KVMIRROR" sync sqlite:half.db "$APP" --delete all
+check "the rest" "$KVMIRROR" sync "$APP" sqlite:half.db --leases skip
+check "restore" "$KVMIRROR" sync sqlite:half.db "$APP"
 echo PASS
