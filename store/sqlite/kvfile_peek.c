@@ -93,7 +93,7 @@ static void add_parent(const struct peeking *p, struct query *q)
 }
 
 /* Parents can change while the revision stays. A view by revision then gets
- * those that were saved first. */
+ * each one as it was last saved there, even if it is gone. */
 static int read_parents(const struct peeking *p)
 {
 
@@ -104,7 +104,7 @@ static int read_parents(const struct peeking *p)
 	    "stored, since FROM kv_parents "
 	    "WHERE until IS NULL OR until > ?1 "
 	    "OR until = ?1 AND iif(?2 > 0, until_ms > ?2, ?3 AND since = ?1) "
-	    "ORDER BY stored, id");
+	    "ORDER BY stored, since > ?1, iif(?2 = 0 AND since = ?1, -id, id)");
 
 	query_bind_uint(&q, 1, p->revision);
 	query_bind_uint(&q, 2, p->peek->asked_ms);

@@ -198,7 +198,7 @@ static void parents_have_a_history(void **state KV_UNUSED)
 	clock_ms += MINUTE_MS;
 	save_queue(&w, 0, false);
 	assert_int_equal(saved_counter(&w, "?at=r2"), 9);
-	assert_int_equal(saved_counter(&w, "?at=r3"), 3);
+	assert_int_equal(saved_counter(&w, "?at=r3"), 2);
 	assert_int_equal(saved_counter(&w, "?at=2020-01-01T00:03:30Z"), 2);
 	assert_int_equal(saved_counter(&w, ""), 0);
 
