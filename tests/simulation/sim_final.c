@@ -86,6 +86,13 @@ static bool may_stay(const struct sim *sim, const struct sim_key *k,
 			      was_uncarried(sim, k) || was_skipped(sim, k));
 }
 
+/* With `leases: skip`, not even `delete: all` takes a client's leased key. */
+static bool is_spared(const struct sim *sim, const struct fake_rev *t)
+{
+	return sim->conf.leases == CONF_LEASES_SKIP &&
+	       t->writer == FAKE_FOREIGN && fake_is_leased(t->value);
+}
+
 static bool check_key(struct sim *sim, const struct sim_key *k, bool strict,
 		      char *why, size_t cap)
 {
@@ -107,7 +114,10 @@ static bool check_key(struct sim *sim, const struct sim_key *k, bool strict,
 		    t->present ? "has " : "lacks it", VALUE(t->value));
 		return false;
 	}
-	if (!t->present || may_stay(sim, k, t, strict) ||
+	if (!t->present || is_spared(sim, t)) {
+		return true;
+	}
+	if (may_stay(sim, k, t, strict) ||
 	    (sim->agent.status.phase == ROUTE_HELD &&
 	     check_is_held_key(sim, k))) {
 		return true;
