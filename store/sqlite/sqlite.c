@@ -42,6 +42,7 @@ struct watch {
 	struct worker_job job;
 	struct backend *backend;
 	struct store_next *req;
+	uint64_t want; /* the job's copy: req->want may be raised meanwhile */
 	atomic_bool canceled;
 	struct store_batch *batch;
 	struct kv_err err;
@@ -165,6 +166,7 @@ static void publish_view(struct backend *b)
 
 static void submit_changes(struct watch *wi)
 {
+	wi->want = wi->req->want;
 	worker_submit(wi->backend->worker, &wi->job);
 }
 
@@ -273,7 +275,7 @@ static void work_changes(struct worker_job *job)
 	struct kvfile *f = &wi->backend->file;
 
 	f->canceled = &wi->canceled;
-	(void)!kvfile_changes(f, wi->backend->store, &wi->cursor, wi->req->want,
+	(void)!kvfile_changes(f, wi->backend->store, &wi->cursor, wi->want,
 			      &wi->batch, &wi->err);
 	f->canceled = NULL;
 }
@@ -311,6 +313,8 @@ static void done_changes(struct worker_job *job)
 		answer_watch(wi);
 	} else if (atomic_load(&wi->canceled)) {
 		answer_canceled(wi);
+	} else if (wi->req->want > wi->want) {
+		submit_changes(wi);
 	} else {
 		store_watch_confirmed(wi->req->req.watch, wi->cursor.position);
 		list_push_back(&wi->backend->waiting, &wi->link);
