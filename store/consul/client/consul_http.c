@@ -607,18 +607,23 @@ static void on_failure(struct http_call *call, CURLcode rc, uint64_t epoch)
 	}
 }
 
-/* Counts a complete answer in the estimate of the line. */
+/* Counts a complete answer in the estimate of the line. libcurl takes its
+ * PRETRANSFER time after it has sent the request, and on a busy machine the
+ * answer may have come by then. So the time counts from the end of the
+ * handshakes. */
 static void note_line(const struct http_call *call)
 {
 	struct http_client *c = call->client;
-	curl_off_t from = 0, to = 0;
+	curl_off_t tcp = 0, tls = 0, took = 0;
 
 	if (call->wait_ms > 0) {
 		return; /* its time is that of the server's wait */
 	}
-	(void)curl_easy_getinfo(call->easy, CURLINFO_PRETRANSFER_TIME_T, &from);
-	(void)curl_easy_getinfo(call->easy, CURLINFO_TOTAL_TIME_T, &to);
-	line_note(&c->line, (uint64_t)KV_MAX(to - from, 0),
+	(void)curl_easy_getinfo(call->easy, CURLINFO_CONNECT_TIME_T, &tcp);
+	(void)curl_easy_getinfo(call->easy, CURLINFO_APPCONNECT_TIME_T, &tls);
+	(void)curl_easy_getinfo(call->easy, CURLINFO_TOTAL_TIME_T, &took);
+	took -= KV_MAX(tcp, tls);
+	line_note(&c->line, (uint64_t)KV_MAX(took, 0),
 		  call->values ? call->bytes : 0);
 }
 
