@@ -67,10 +67,11 @@ static void note_trouble(struct route *r, const struct kv_err *err)
 /* Does the trouble not pass by itself? */
 static bool is_lasting(const struct route *r, const struct kv_err *err)
 {
-	uint64_t waited = sched_now(r->env.sched) - r->record.began_ms;
-
-	return kv_status_class(err->status) == KV_CLASS_FATAL &&
-	       (err->status != KV_DENIED || waited >= DENIED_MS);
+	if (err->status == KV_DENIED) {
+		return sched_now(r->env.sched) - r->record.denied_ms >=
+		       DENIED_MS;
+	}
+	return kv_status_class(err->status) == KV_CLASS_FATAL;
 }
 
 /* Must the route end in DONE because of this error? A one-shot must after a

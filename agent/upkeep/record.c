@@ -25,6 +25,10 @@ void record_error(struct record *c, const struct kv_err *err)
 		c->outage = (struct route_outage){
 		    .since_ms = sched_wall(c->u->env->sched)};
 		c->began_ms = sched_now(c->u->env->sched);
+		c->denied_ms = UINT64_MAX;
+	}
+	if (err->status == KV_DENIED && c->denied_ms == UINT64_MAX) {
+		c->denied_ms = sched_now(c->u->env->sched);
 	}
 	if (c->outage.course == OUTAGE_RECOVERS) {
 		c->outage.course = OUTAGE_RELAPSED;

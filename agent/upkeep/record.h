@@ -14,6 +14,8 @@ struct record {
 	struct upkeep *u;
 	struct route_outage outage;
 	uint64_t began_ms, error_ms; /* its start and last error, sched_now() */
+	/* When access was first denied in it; UINT64_MAX: never. */
+	uint64_t denied_ms;
 	uint64_t work_at_error;
 	uint64_t refused;      /* the last result of record_refused() */
 	uint64_t written;      /* env.counts.written at the last update */

@@ -165,6 +165,27 @@ static void read_only_target_stays_failed(void **state)
 	check_recovery(w, 3 * MINUTE);
 }
 
+/* A server that is starting may refuse credentials that it knows. */
+static void brief_refusal_after_an_outage_is_no_failure(void **state)
+{
+	struct world *w = following();
+	uint64_t end = w->sched.now_ms + MINUTE;
+
+	(void)state;
+	w->target.outage_until_ms = w->sched.now_ms + 10000;
+	put(&w->source, "/a", "2", FAKE_OWNER);
+	pass_time(w, 9000);
+	w->target.denied_until_ms = UINT64_MAX;
+	while (status_of(w).outage.error.status != KV_DENIED) {
+		assert_true(w->sched.now_ms < end);
+		step(w);
+	}
+	pass_time(w, 1);
+	assert_int_not_equal(status_of(w).phase, ROUTE_FAILED);
+	w->target.denied_until_ms = 0;
+	check_recovery(w, 5000);
+}
+
 static void told_deletes_are_a_loss(void **state)
 {
 	struct world *w = world_init();
@@ -196,6 +217,7 @@ int main(void)
 	    cmocka_unit_test(told_deletes_are_a_loss),
 	    cmocka_unit_test(full_target_is_lag_across_a_restart),
 	    cmocka_unit_test(read_only_target_stays_failed),
+	    cmocka_unit_test(brief_refusal_after_an_outage_is_no_failure),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
