@@ -54,6 +54,19 @@ struct store_parent *store_parents_find(const struct store_parents *list,
 		       compare_with_parent);
 }
 
+static int compare_parents(const void *a, const void *b)
+{
+	return compare_with_parent(&((const struct store_parent *)a)->key, b);
+}
+
+void store_parents_sort(struct store_parents *list)
+{
+	if (list->n > 0) {
+		qsort(list->items, list->n, sizeof *list->items,
+		      compare_parents);
+	}
+}
+
 void store_parents_free(struct store_parents *list)
 {
 	arena_free(&list->arena);
@@ -81,6 +94,7 @@ void store_peek_free(struct store_peek *peek)
 	store_parents_free(&peek->parents);
 	arena_free(&peek->arena);
 	kv_free(peek->records);
+	kv_free(peek->former);
 	*peek = (struct store_peek){0};
 }
 

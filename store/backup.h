@@ -60,11 +60,14 @@ struct store_parent {
 	struct slice key;   /* "/" is the prefix */
 	struct slice attrs; /* its ACL; empty: open, or not kept */
 	uint64_t counter;   /* the number in its next sequential name */
-	bool is_directory;  /* it has null data, and is not a key */
+	/* It has null data, and is created if no key restores it. Whether such
+	 * a znode is a key changes with its last child. */
+	bool is_directory;
 	/* It is restored only if kvmirror has created it for a key below it. */
 	bool is_optional;
 	/* Restoring its children would not be enough to restore it. */
 	bool is_needed;
+	bool is_gone; /* store_peek(): it was deleted after that moment */
 };
 
 /* In ascending order of their keys. A zero-filled list is empty. */
@@ -80,6 +83,7 @@ bool store_parents_add(struct store_parents *list,
 /* NULL: the list does not have the key. */
 struct store_parent *store_parents_find(const struct store_parents *list,
 					struct slice key);
+void store_parents_sort(struct store_parents *list);
 void store_parents_free(struct store_parents *list);
 
 /* What a route says about a tree that it writes. */
@@ -96,7 +100,7 @@ struct store_record {
 /* What a file says about a store's tree, at the moment that the store shows. */
 struct store_peek {
 	bool with_parents; /* [in] */
-	/* [in] or NULL: is called with each key of the tree. */
+	/* [in] or NULL: is called with each key of the tree, in order. */
 	void (*see_key)(void *ctx, struct slice key);
 	void *ctx;
 	bool accepts_attrs; /* it has them, or may get them */
@@ -111,6 +115,11 @@ struct store_peek {
 	 * which they began. */
 	struct store_record *records;
 	size_t n_records, cap_records;
+	/* The last one for each of the settings that routes have had until
+	 * then, by the deepest tree and then the newest first. They have no
+	 * times. */
+	struct store_record *former;
+	size_t n_former, cap_former;
 	struct store_parents parents;
 	struct arena arena;
 };

@@ -37,6 +37,7 @@ struct line {
 	uint64_t n;
 	uint64_t last; /* revision */
 	size_t common; /* so many bytes begin all keys of the run */
+	size_t tree;   /* of those, the key that each one is, or is below */
 	uint8_t key[];
 };
 
@@ -84,6 +85,28 @@ static void print_json(struct out *out, const struct store_event *e)
 	out_json(out, object);
 }
 
+static bool is_in_tree(const struct line *l, struct slice key)
+{
+	struct slice top = slice_of(l->key, l->tree);
+
+	return slice_eq(key, top) || slice_below(key, top);
+}
+
+/* Did the run change a key and those below it, as opposed to all keys that
+ * begin with certain bytes? */
+static bool is_whole_tree(const struct line *l)
+{
+	return l->tree == l->common;
+}
+
+static bool is_within(const struct line *l, struct slice key)
+{
+	if (is_whole_tree(l)) {
+		return is_in_tree(l, key);
+	}
+	return slice_starts(key, slice_of(l->key, l->common));
+}
+
 static void print_run(struct history *h, const struct line *l)
 {
 	const struct store_event *e = &l->first;
@@ -95,7 +118,8 @@ static void print_run(struct history *h, const struct line *l)
 		 e->write - 1);
 	if (e->deleted) {
 		char *command = history_advice_command(
-		    &h->advice, slice_of(l->key, l->common), e->write - 1);
+		    &h->advice, slice_of(l->key, l->common), is_whole_tree(l),
+		    e->write - 1);
 
 		out_text(&h->out, "  ");
 		out_value(&h->out, slice_str(command));
@@ -139,14 +163,17 @@ static bool ends(const struct run *r, const struct store_event *e,
 		 bool large_write)
 {
 	const struct line *l = r->lines[0];
-	bool within =
-	    l->n >= LARGE && slice_starts(e->key, slice_of(l->key, l->common));
+	bool within = l->n >= LARGE && is_within(l, e->key);
 	bool may_stall =
 	    l->first.deleted && l->n >= LARGE && (within || !e->deleted);
 
-	return e->write != r->write &&
-	       (e->time_ms - r->time_ms > (may_stall ? STALL_MS : PAUSE_MS) ||
-		(within && large_write && e->deleted != l->first.deleted));
+	if (e->write == r->write) {
+		return false;
+	}
+	if (e->time_ms - r->time_ms > (may_stall ? STALL_MS : PAUSE_MS)) {
+		return true;
+	}
+	return within && large_write && e->deleted != l->first.deleted;
 }
 
 /* Does the change continue the run? The file does not know which command of a
@@ -204,7 +231,7 @@ static struct line *queue_line(struct history *h, const struct store_event *e)
 {
 	struct line *l = kv_malloc(sizeof *l + e->key.n);
 
-	*l = (struct line){.first = *e, .common = e->key.n};
+	*l = (struct line){.first = *e, .common = e->key.n, .tree = e->key.n};
 	memcpy(l->key, e->key.p, e->key.n);
 	l->first.key = slice_of(l->key, e->key.n);
 	list_init(&l->link);
@@ -242,6 +269,10 @@ static void add_event(struct history *h, const struct store_event *e,
 	l->common = KV_MIN(l->common, e->key.n);
 	while (memcmp(l->key, e->key.p, l->common) != 0) {
 		l->common--;
+	}
+	while (l->tree > 0 &&
+	       !(is_in_tree(l, e->key) && is_in_tree(l, l->first.key))) {
+		l->tree--;
 	}
 	r->write = e->write;
 	r->time_ms = e->time_ms;

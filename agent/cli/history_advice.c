@@ -135,7 +135,7 @@ static char *command_for(const struct history_advice *a, struct slice stored,
 }
 
 char *history_advice_command(const struct history_advice *a, struct slice begin,
-			     uint64_t revision)
+			     bool is_tree, uint64_t revision)
 {
 	size_t n = a->prefix.n + begin.n;
 	uint8_t *stored = kv_malloc(n + 1);
@@ -143,6 +143,9 @@ char *history_advice_command(const struct history_advice *a, struct slice begin,
 
 	memcpy(stored, a->prefix.p, a->prefix.n);
 	memcpy(stored + a->prefix.n, begin.p, begin.n);
+	if (is_tree) {
+		stored[n++] = '/';
+	}
 	command = command_for(a, slice_of(stored, n), revision);
 	kv_free(stored);
 	return command;

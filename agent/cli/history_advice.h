@@ -17,9 +17,10 @@ struct history_advice {
 
 void history_advice_init(struct history_advice *a, const struct store *file);
 /* The command that brings back the missing keys that begin with these bytes,
- * and leaves all others alone. Returns a new string. */
+ * and leaves all others alone. With `is_tree`, these are only the key `begin`
+ * and those below it. Returns a new string. */
 char *history_advice_command(const struct history_advice *a, struct slice begin,
-			     uint64_t revision) KV_MUSTCHECK;
+			     bool is_tree, uint64_t revision) KV_MUSTCHECK;
 void history_advice_free(struct history_advice *a);
 
 #endif /* KV_HISTORY_ADVICE_H */

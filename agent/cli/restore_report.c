@@ -88,6 +88,34 @@ static void tell_flaws(const struct restore_report *r)
 	}
 }
 
+static void tell_directories(const struct restore_report *r)
+{
+	const struct restore_paths *unsaved = &r->status->restored.unsaved;
+	const struct restore_paths *unselected =
+	    &r->status->restored.unselected;
+
+	if (unsaved->n > 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "%s: warning: the file lacks the ACL of %" PRIu64
+		    " %s %s; such a directory gets its parent's ACL, so check "
+		    "it",
+		    r->command, unsaved->n,
+		    plural(unsaved->n, "directory,", "directories, such as"),
+		    unsaved->example);
+	}
+	if (unselected->n > 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "%s: warning: the filters leave out %" PRIu64
+		    " deleted %s %s; add an --include for each one that you "
+		    "need",
+		    r->command, unselected->n,
+		    plural(unselected->n, "directory,", "directories, such as"),
+		    unselected->example);
+	}
+}
+
 static void tell_missing_attributes(const struct restore_report *r)
 {
 	const struct restore_result *restored = &r->status->restored;
@@ -155,6 +183,7 @@ int restore_report(const struct restore_report *r)
 	}
 	tell_age(r);
 	tell_flaws(r);
+	tell_directories(r);
 	if (r->puts > 0 && (restored->is_backup || wants_remarks(r))) {
 		tell_missing_attributes(r);
 	}
@@ -209,5 +238,6 @@ void restore_report_json(const struct restore_result *restored, json_t *object)
 	add_time(backup, "last_write", restored->written_ms);
 	json_add_bool(backup, "ends_too_early", ends_too_early(restored));
 	json_add_uint(backup, "uncopied", restored->uncopied);
+	json_add_uint(backup, "parents_unsaved", restored->unsaved.n);
 	json_add_uint(backup, "parents_unfinished", restored->unfinished);
 }

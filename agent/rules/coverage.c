@@ -168,22 +168,26 @@ static bool record_has(const struct store_record *record, struct slice stored)
 	       matches(record, "include", key);
 }
 
-bool coverage_has(const struct coverage *c, struct slice key)
+const struct store_record *coverage_find(const struct coverage *c,
+					 struct slice key)
 {
 	struct bytes stored = {0};
-	bool has = c->n == 0;
+	const struct store_record *found = NULL;
 
 	append(&stored, c->prefix);
 	if (!slice_eq(key, slice_str(STORE_PREFIX_KEY))) {
 		append(&stored, key);
 	}
-	for (size_t i = 0; i < c->n && !has; i++) {
-		if (c->kept == STORE_KEPT_NONE ||
-		    c->records[i].kept == c->kept) {
-			has = record_has(&c->records[i],
-					 slice_of(stored.p, stored.n));
+	for (size_t i = 0; i < c->n && found == NULL; i++) {
+		if (record_has(&c->records[i], slice_of(stored.p, stored.n))) {
+			found = &c->records[i];
 		}
 	}
 	kv_free(stored.p);
-	return has;
+	return found;
+}
+
+bool coverage_has(const struct coverage *c, struct slice key)
+{
+	return c->n == 0 || coverage_find(c, key) != NULL;
 }

@@ -39,10 +39,11 @@ struct coverage {
 	struct slice prefix; /* of that tree */
 	const struct store_record *records;
 	size_t n;
-	enum store_kept
-	    kept; /* unless NONE: only records that have kept this */
 };
 
+/* The first record that covers this key of the tree, or NULL. */
+const struct store_record *coverage_find(const struct coverage *c,
+					 struct slice key);
 /* Would one of the backups have copied this key of the tree? Without a record,
  * nothing is known to be left out. */
 bool coverage_has(const struct coverage *c, struct slice key);

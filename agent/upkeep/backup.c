@@ -163,15 +163,15 @@ static void prepare_record(struct backup *b, enum coverage_flaw flaw)
 static void save_record(struct backup *b, uint64_t wall_ms)
 {
 	const struct route_env *env = b->u->env;
-	bool is_confirmed = wall_ms != 0 && env->lists.held == 0;
+	bool holds_deletes = env->lists.held > 0;
 
 	prepare_record(b, env->lists.foreign > 0 ? COVERAGE_FOREIGN
 						 : COVERAGE_WHOLE);
-	b->req.record.followed_ms = is_confirmed ? wall_ms : 0;
+	b->req.record.followed_ms = holds_deletes ? 0 : wall_ms;
 	b->req.record.uncopied = env->lists.quarantine;
 	b->req.parents = b->list.state == LIST_READ ? &b->list.parents : NULL;
 	b->req.continues = b->continues;
-	b->req.only_adds = !is_confirmed || env->shared.n_others > 0 ||
+	b->req.only_adds = holds_deletes || env->shared.n_others > 0 ||
 			   env->conf->delete_policy == CONF_DELETE_NEVER;
 	b->req.cb = saved_cb;
 	send_request(b, env->target);

@@ -28,8 +28,8 @@ static void next_cb(struct store_next *req)
 {
 	struct prefix_watch *p = req->data;
 	struct slice key = slice_str(STORE_PREFIX_KEY);
-	bool news =
-	    req->batch != NULL && (req->batch->init || req->batch->n > 0);
+	bool begins = req->batch != NULL && req->batch->init;
+	bool has_changed = req->batch != NULL && req->batch->n > 0;
 
 	store_batch_free(req->batch);
 	if (!scope_end(&p->pulling) || p->u->draining ||
@@ -37,7 +37,14 @@ static void next_cb(struct store_next *req)
 		close_watch(p);
 		return;
 	}
-	if (news) {
+	if (!store_carries_prefix_value(p->u->env->target)) {
+		/* The target has no such key, and only a scan quarantines it.
+		 */
+		if (has_changed && !begins) {
+			upkeep_want(p->u)->reconcile =
+			    "the value at the prefix has changed";
+		}
+	} else if (begins || has_changed) {
 		struct batch *b = batch_new(sched_now(p->u->env->sched));
 
 		recheck_add(b, key, key, 0);

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "agent/rules/filter.h"
+#include "agent/upkeep/restore_dirs.h"
 
 /* A running backup is confirmed at least this often. */
 #define CONFIRMED_MS 3500U
@@ -33,46 +34,64 @@ static void drop_replaced_records(struct store_peek *file)
 	file->n_records = n;
 }
 
-struct covered_check {
+struct key_check {
 	struct restore *restore;
 	const struct conf_route *conf;
-	struct coverage coverage;
-	char example[SLICE_PRINT_MAX]; /* of a key outside of it; "": none */
+	struct restore_dirs dirs;
+	struct coverage former;
+	enum store_kept kept;
+	char unknown[SLICE_PRINT_MAX]; /* see has_unknown_attrs(); "": no key */
 };
+
+/* A key without attrs gets the open ACL, or no Flags. That is right only if the
+ * last route that copied it has kept them. */
+static bool has_unknown_attrs(const struct key_check *c, struct slice key)
+{
+	const struct store_record *last;
+
+	if (c->kept != STORE_KEPT_ACLS && c->kept != STORE_KEPT_FLAGS) {
+		return false;
+	}
+	last = coverage_find(&c->former, key);
+	return last == NULL || last->kept != c->kept;
+}
 
 static void see_key(void *ctx, struct slice key)
 {
-	struct covered_check *c = ctx;
+	struct key_check *c = ctx;
 
-	if (!filter_pass(c->conf, key) || coverage_has(&c->coverage, key)) {
+	if (!filter_pass(c->conf, key)) {
 		return;
 	}
-	c->restore->result.uncovered++;
-	if (c->example[0] == '\0') {
-		(void)slice_print(key, c->example, sizeof c->example);
+	restore_dirs_add_key(&c->dirs, key);
+	if (!coverage_has(&c->restore->coverage, key)) {
+		c->restore->result.uncovered++;
+	}
+	if (c->unknown[0] == '\0' && has_unknown_attrs(c, key)) {
+		(void)slice_print(key, c->unknown, sizeof c->unknown);
 	}
 }
 
-/* Counts the keys that no record covers. A key without attrs gets the open ACL,
- * or no Flags. That is right only if it was copied by a route that kept them.
- */
-static int check_covered(struct restore *r, const struct conf_route *conf,
-			 const struct store *source, struct kv_err *err)
+/* Compares the keys to restore with the file's records and parents. */
+static int check_keys(struct restore *r, const struct conf_route *conf,
+		      const struct store *source, struct kv_err *err)
 {
 	enum store_kept kept = store_kept(source);
-	struct covered_check check = {
-	    .restore = r, .conf = conf, .coverage = r->coverage};
+	struct key_check check = {
+	    .restore = r,
+	    .conf = conf,
+	    .dirs = {.saved = &r->file.parents,
+		     .with_acls = kept == STORE_KEPT_ACLS},
+	    .former = {.prefix = r->coverage.prefix,
+		       .records = r->file.former,
+		       .n = r->file.n_former},
+	    .kept = kept};
 	struct store_peek peek = {.see_key = see_key, .ctx = &check};
-	bool sets_attrs = kept == STORE_KEPT_ACLS || kept == STORE_KEPT_FLAGS;
-	int rv;
+	int rv = store_peek(source, &peek, err);
 
-	if (r->coverage.n == 0) {
-		return KV_OK;
-	}
-	check.coverage.kept = sets_attrs ? kept : STORE_KEPT_NONE;
-	rv = store_peek(source, &peek, err);
 	store_peek_free(&peek);
-	if (rv != KV_OK || !sets_attrs || r->result.uncovered == 0) {
+	restore_dirs_finish(&check.dirs, conf, &r->result);
+	if (rv != KV_OK || check.unknown[0] == '\0') {
 		return rv;
 	}
 	return kv_fail(err, KV_BAD_ARGUMENT,
@@ -80,48 +99,7 @@ static int check_covered(struct restore *r, const struct conf_route *conf,
 		       "such as %s; --exclude those, and restore them "
 		       "separately with attributes=drop in the file's URI",
 		       kept == STORE_KEPT_ACLS ? "ACLs" : "Flags",
-		       check.example);
-}
-
-/* The key with a '/' at its end. */
-static struct slice as_directory(struct arena *arena, struct slice key)
-{
-	uint8_t *p = arena_alloc(arena, key.n + 1);
-
-	memcpy(p, key.p, key.n);
-	p[key.n] = '/';
-	return slice_of(p, key.n == 1 ? 1 : key.n + 1);
-}
-
-/* A parent is restored if the filters select it, or all that is below it. */
-static void filter_parents(struct restore *r, const struct conf_route *conf,
-			   bool with_acls)
-{
-	struct store_parents *list = &r->file.parents;
-	struct arena arena = {0};
-	size_t n = 0;
-
-	for (size_t i = 0; i < list->n; i++) {
-		struct store_parent parent = list->items[i];
-		struct slice below = as_directory(&arena, parent.key);
-		bool passes =
-		    filter_pass(conf, parent.key) || filter_pass(conf, below);
-
-		parent.is_optional = parent.is_optional || !passes;
-		if (!with_acls) {
-			parent.attrs.n = 0;
-		}
-		if (!filter_is_meta(conf, parent.key) &&
-		    (passes || !filter_leaves_out_below(conf, below))) {
-			list->items[n++] = parent;
-		}
-		if (!parent.is_optional && parent.key.n > 1) {
-			r->result.matches += parent.is_directory;
-		}
-		arena_reset(&arena);
-	}
-	list->n = n;
-	arena_free(&arena);
+		       check.unknown);
 }
 
 /* The record does not name the keys that were quarantined, or that the option
@@ -165,7 +143,6 @@ static int check_delete_all(const struct restore *r, const struct store *target,
 static void describe_file(struct restore *r, const struct store *target)
 {
 	const struct store_peek *file = &r->file;
-	bool is_zk = store_has_counters(target, target);
 	bool by_revision = file->revision_ms != 0 && file->asked_ms == 0;
 
 	r->result = (struct restore_result){
@@ -174,10 +151,14 @@ static void describe_file(struct restore *r, const struct store *target)
 	    .followed_ms = file->n_records > 0 ? UINT64_MAX : 0,
 	    .written_ms = file->written_ms,
 	    .asked_ms = file->asked_ms,
-	    .revision_ms = file->revision_ms,
-	    .lacks_flags = !is_zk && store_leaves_attrs(target),
-	    .lacks_acls = is_zk && store_leaves_attrs(target),
-	    .lacks_counters = is_zk && store_kept(target) == STORE_KEPT_NONE};
+	    .revision_ms = file->revision_ms};
+	if (store_has_counters(target, target)) {
+		r->result.lacks_acls = store_leaves_attrs(target);
+		r->result.lacks_counters =
+		    store_kept(target) == STORE_KEPT_NONE;
+	} else {
+		r->result.lacks_flags = store_leaves_attrs(target);
+	}
 	for (size_t i = 0; i < file->n_records; i++) {
 		r->result.followed_ms =
 		    KV_MIN(r->result.followed_ms, file->records[i].followed_ms);
@@ -219,12 +200,11 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 			      .records = r->file.records,
 			      .n = r->file.n_records};
 	describe_file(r, target);
-	filter_parents(r, conf, store_kept(source) == STORE_KEPT_ACLS);
 	if (rv == KV_OK && conf->delete_policy == CONF_DELETE_ALL) {
 		rv = check_delete_all(r, target, err);
 	}
-	if (rv == KV_OK) {
-		rv = check_covered(r, conf, source, err);
+	if (rv == KV_OK && r->coverage.n > 0) {
+		rv = check_keys(r, conf, source, err);
 	}
 	if (rv != KV_OK) {
 		restore_clear(r);

@@ -60,6 +60,11 @@ struct route_outage {
 	enum outage_course course;
 };
 
+struct restore_paths {
+	uint64_t n;
+	char example[SLICE_PRINT_MAX];
+};
+
 /* What a one-shot from a file has found there, and done beside its keys. */
 struct restore_result {
 	bool is_on;
@@ -72,6 +77,10 @@ struct restore_result {
 	bool has_foreign;   /* keys that its source lacked */
 	uint64_t uncovered; /* keys to restore that no record covers */
 	bool lacks_flags, lacks_acls, lacks_counters;
+	struct restore_paths unsaved; /* directories whose ACL is not known */
+	/* Directories that were deleted later, and that the filters leave out.
+	 */
+	struct restore_paths unselected;
 	uint64_t matches; /* keys and directories that pass the filters */
 	uint64_t created, closed, raised; /* directories, ACLs and counters */
 	uint64_t unfinished; /* parents; the first of them is in `why` */

@@ -124,9 +124,12 @@ char *duration_about(char *buf, size_t cap, uint64_t ms)
 	} else if (s < 3600) {
 		(void)snprintf(buf, cap, "%" PRIu64 " min %" PRIu64 " s",
 			       s / 60, s % 60);
-	} else {
+	} else if (s < 2 * 86400) {
 		(void)snprintf(buf, cap, "%" PRIu64 " h %" PRIu64 " min",
 			       s / 3600, s % 3600 / 60);
+	} else {
+		(void)snprintf(buf, cap, "%" PRIu64 " days %" PRIu64 " h",
+			       s / 86400, s % 86400 / 3600);
 	}
 	return buf;
 }

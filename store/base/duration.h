@@ -29,7 +29,7 @@ int duration_parse(const char *name, const char *text,
 const char *duration_text(uint64_t ms, char buf[DURATION_TEXT_MAX]);
 
 /* Writes a rounded duration for people: "0.2 s", "4 s", "3 min 20 s", "2 h 5
- * min". Returns buf. */
+ * min", "20 days 1 h". Returns buf. */
 char *duration_about(char *buf, size_t cap, uint64_t ms);
 
 #endif /* KV_DURATION_H */

@@ -4,13 +4,19 @@
  * locks that this process has on it (a rule of POSIX), and so those of SQLite.
  */
 #include <errno.h>
+#include <fcntl.h>
+#include <libgen.h>
+#include <limits.h>
 #include <stdio.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
 #include "store/sqlite/kvfile_sql.h"
 
 #define CACHE_KIB 4096
+/* A script may hold a lock on the directory for its own purposes. */
+#define SHM_LOCK_MS 1000
 
 /* SQLite calls this with n = 0, 1, ... while another program has locked the
  * file. Sleeps for a moment, on the worker thread. Returns 0 to give up: when
@@ -327,11 +333,40 @@ static int fail_gone(const struct kvfile *f, int error, struct kv_err *err)
 		       f->path, strerror(error));
 }
 
+/* If only the database was moved or deleted, its -shm file is left, and may be
+ * in use. A new database must not share it: closing the old one would drop the
+ * new one's locks. The lock on the directory keeps two programs that both
+ * create the file from deleting each other's. */
+static void remove_stale_shm(const char *path)
+{
+	char shm[PATH_MAX + sizeof "-shm"], dir[PATH_MAX];
+	int fd;
+
+	(void)snprintf(shm, sizeof shm, "%s-shm", path);
+	(void)snprintf(dir, sizeof dir, "%s", path);
+	if (access(shm, F_OK) != 0) {
+		return;
+	}
+	fd = open(dirname(dir), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+	if (fd < 0) {
+		return;
+	}
+	for (int ms = 0; ms < SHM_LOCK_MS && flock(fd, LOCK_EX | LOCK_NB) != 0;
+	     ms++) {
+		(void)sqlite3_sleep(1);
+	}
+	if (access(path, F_OK) != 0) {
+		(void)unlink(shm);
+	}
+	(void)close(fd);
+}
+
 /* Creates an empty file, which is an empty database, with the right
  * permissions. mknod() does not open it (see the top of this file). If this
  * fails, or the path is a symbolic link, SQLite creates the file. */
 static void make_file(const struct kvfile *f)
 {
+	remove_stale_shm(f->path);
 	(void)mknod(f->path, S_IFREG | f->mode, 0);
 }
 

@@ -17,6 +17,15 @@ static bool is_within(struct slice key, struct slice tree)
 	return slice_eq(key, tree) || slice_below(key, tree);
 }
 
+static struct store_record copy_record(struct query *q, struct arena *arena)
+{
+	return (struct store_record){.tree = query_copy(q, 0, arena),
+				     .settings = query_copy(q, 1, arena),
+				     .kept = (enum store_kept)query_uint(q, 2),
+				     .uncopied = query_uint(q, 3),
+				     .followed_ms = query_uint(q, 4)};
+}
+
 /* Trees come in ascending order, so those above the prefix come first, and the
  * nearest of them last. */
 static void add_record(const struct peeking *p, struct query *q)
@@ -37,12 +46,7 @@ static void add_record(const struct peeking *p, struct query *q)
 		q->rc = SQLITE_NOMEM;
 		return;
 	}
-	peek->records[peek->n_records++] =
-	    (struct store_record){.tree = query_copy(q, 0, &peek->arena),
-				  .settings = query_copy(q, 1, &peek->arena),
-				  .kept = (enum store_kept)query_uint(q, 2),
-				  .uncopied = query_uint(q, 3),
-				  .followed_ms = query_uint(q, 4)};
+	peek->records[peek->n_records++] = copy_record(q, &peek->arena);
 }
 
 /* A view from before a tree's first record gets only its settings: they are the
@@ -67,6 +71,27 @@ static int read_records(const struct peeking *p)
 	return query_close(&q);
 }
 
+static int read_former_records(const struct peeking *p)
+{
+	struct store_peek *peek = p->peek;
+	struct query q = query_open(
+	    p->f, "SELECT tree, settings, kept, 0, 0 FROM kv_backups "
+		  "WHERE since <= ?1 GROUP BY tree, settings, kept "
+		  "ORDER BY length(tree) DESC, max(id) DESC");
+
+	query_bind_uint(&q, 1, p->revision);
+	while (query_step(&q)) {
+		if (kv_grow((void **)&peek->former, &peek->cap_former,
+			    peek->n_former + 1, sizeof *peek->former)) {
+			peek->former[peek->n_former++] =
+			    copy_record(&q, &peek->arena);
+		} else {
+			q.rc = SQLITE_NOMEM;
+		}
+	}
+	return query_close(&q);
+}
+
 /* Of the rows of one key, the first counts. */
 static void add_parent(const struct peeking *p, struct query *q)
 {
@@ -86,6 +111,7 @@ static void add_parent(const struct peeking *p, struct query *q)
 	if (query_uint(q, 6) > p->revision) {
 		parent.is_optional = true;
 	}
+	parent.is_gone = query_uint(q, 7) != 0;
 	if (store_parents_find(list, parent.key) == NULL &&
 	    !store_parents_add(list, parent)) {
 		q->rc = SQLITE_NOMEM;
@@ -96,12 +122,13 @@ static void add_parent(const struct peeking *p, struct query *q)
  * each one as it was last saved there, even if it is gone. */
 static int read_parents(const struct peeking *p)
 {
-
 	struct query q = query_open(
 	    p->f,
 	    "SELECT " KVFILE_PARENT
 	    ", CAST(tree || rtrim(key, '/') AS BLOB) AS "
-	    "stored, since FROM kv_parents "
+	    "stored, since, NOT EXISTS (SELECT 1 FROM kv_parents "
+	    "WHERE until IS NULL AND tree = p.tree AND key = p.key) "
+	    "FROM kv_parents p "
 	    "WHERE until IS NULL OR until > ?1 "
 	    "OR until = ?1 AND iif(?2 > 0, until_ms > ?2, ?3 AND since = ?1) "
 	    "ORDER BY stored, since > ?1, iif(?2 = 0 AND since = ?1, -id, id)");
@@ -176,6 +203,9 @@ static int read_all(const struct peeking *p)
 	}
 	if (rc == SQLITE_OK && has[SCHEMA_RECORDS]) {
 		rc = read_records(p);
+	}
+	if (rc == SQLITE_OK && has[SCHEMA_RECORDS]) {
+		rc = read_former_records(p);
 	}
 	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->with_parents) {
 		rc = read_parents(p);

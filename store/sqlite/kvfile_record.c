@@ -21,6 +21,19 @@ static struct query open_on_tree(const struct saving *s, const char *sql)
 	return q;
 }
 
+static int close_both(struct query *a, struct query *b)
+{
+	int first = query_close(a);
+	int second = query_close(b);
+
+	return first != SQLITE_OK ? first : second;
+}
+
+#define KEYS_BELOW(dir)                                                     \
+	"SELECT 1 FROM kv k INDEXED BY kv_bytes WHERE " KVFILE_BYTES        \
+	" >= CAST(" dir " || '/' AS BLOB) AND " KVFILE_BYTES " < CAST(" dir \
+	" || '0' AS BLOB)"
+
 /* ---- the record ---------------------------------------------------------- */
 
 static int run_on_record(const struct saving *s, const char *sql)
@@ -38,7 +51,8 @@ static int run_on_record(const struct saving *s, const char *sql)
 }
 
 /* After a break, the route's last row must keep its time: a view from before
- * the break lacks what the source did meanwhile. */
+ * the break lacks what the source did meanwhile. The last row with certain
+ * settings is never pruned, as keys of that time may remain. */
 static int save_record(const struct saving *s)
 {
 	static const char extend[] =
@@ -53,7 +67,9 @@ static int save_record(const struct saving *s)
 	    "DELETE FROM kv_backups WHERE tree = ?1 AND route = ?4 AND "
 	    "(id < (SELECT max(id) FROM kv_backups WHERE tree = ?1 AND route = "
 	    "?4 AND since <= ?3 AND followed_ms > 0) "
-	    "OR since = ?2 AND ?7 > 0 AND id < last_insert_rowid())";
+	    "OR since = ?2 AND ?7 > 0 AND id < last_insert_rowid()) "
+	    "AND id NOT IN (SELECT max(id) FROM kv_backups "
+	    "GROUP BY tree, settings, kept)";
 	int rc = kvfile_add_part(s->f, SCHEMA_RECORDS);
 
 	if (rc == SQLITE_OK) {
@@ -123,19 +139,36 @@ static bool has_ended(const struct store_backup *req,
 	return is_ours && !keeps_row(saved, now);
 }
 
+#define END_PARENT                                                 \
+	"UPDATE kv_parents SET until = ?2, until_ms = " SCHEMA_NOW \
+	", counter = max(counter, ?5) WHERE " PRESENT " AND key = ?4"
+
+/* A parent that is not listed stays while the file has keys below it. It may
+ * have become unreadable, or the route has not deleted those keys. */
 static int end_parents(const struct saving *s,
 		       const struct store_parents *saved)
 {
-	struct query q = open_on_tree(
-	    s, "UPDATE kv_parents SET until = ?2, until_ms = " SCHEMA_NOW
-	       " WHERE " PRESENT " AND key = ?4");
+	struct query changed = open_on_tree(s, END_PARENT);
+	struct query missing = open_on_tree(
+	    s, END_PARENT " AND NOT EXISTS (" KEYS_BELOW("?1 || ?4") ")");
 
-	for (size_t i = 0; i < saved->n; i++) {
-		if (has_ended(s->req, &saved->items[i])) {
-			run_on_parent(&q, &saved->items[i]);
+	for (size_t i = 0;
+	     i < saved->n && changed.rc == SQLITE_OK && missing.rc == SQLITE_OK;
+	     i++) {
+		const struct store_parent *old = &saved->items[i];
+		const struct store_parent *now =
+		    store_parents_find(s->req->parents, old->key);
+
+		if (!has_ended(s->req, old)) {
+			continue;
+		}
+		if (now == NULL) {
+			run_on_parent(&missing, old);
+		} else {
+			run_on_parent(&changed, now);
 		}
 	}
-	return query_close(&q);
+	return close_both(&changed, &missing);
 }
 
 static int put_parents(const struct saving *s,
@@ -152,7 +185,6 @@ static int put_parents(const struct saving *s,
 	struct query raise =
 	    open_on_tree(s, "UPDATE kv_parents SET counter = ?5 WHERE " PRESENT
 			    " AND key = ?4");
-	int added, raised;
 
 	for (size_t i = 0;
 	     i < list->n && add.rc == SQLITE_OK && raise.rc == SQLITE_OK; i++) {
@@ -166,9 +198,7 @@ static int put_parents(const struct saving *s,
 			run_on_parent(&raise, now);
 		}
 	}
-	added = query_close(&add);
-	raised = query_close(&raise);
-	return added != SQLITE_OK ? added : raised;
+	return close_both(&add, &raise);
 }
 
 static int prune_parents(const struct saving *s)
@@ -218,10 +248,8 @@ static int note_setback(const struct saving *s)
 static int find_any_key(const struct saving *s, bool *found)
 {
 	struct query q = open_on_tree(
-	    s, "SELECT 1 FROM kv k INDEXED BY kv_bytes WHERE " KVFILE_BYTES
-	       " >= CAST(?1 || '/' AS BLOB) AND " KVFILE_BYTES
-	       " < CAST(?1 || '0' AS BLOB) "
-	       "AND CAST(key AS TEXT) NOT GLOB '/.kvmirror/*'");
+	    s,
+	    KEYS_BELOW("?1") " AND CAST(key AS TEXT) NOT GLOB '/.kvmirror/*'");
 
 	*found = query_step(&q);
 	return query_close(&q);
@@ -236,7 +264,6 @@ static int save_all(struct saving *s)
 		return rc;
 	}
 	rc = kvfile_oldest(s->f, &s->oldest);
-
 	if (rc == SQLITE_OK && s->f->has[SCHEMA_HISTORY]) {
 		rc = kvfile_add_part(s->f, SCHEMA_JUMPS);
 	}

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
-# history.sh: the part `history` of run.sh. It uses only files, so that no
-# server hides the cost. It compares CPU time, which depends less on other work
-# on the machine than a rate does.
+# history.sh: the parts `history` and `backup` of run.sh. The first uses only
+# files, so that no server hides the cost. Both compare CPU time, which depends
+# less on other work on the machine than a rate does.
 
 # history_row WHAT OURS PEER TARGET: the median of the rounds' ratios.
 history_row() {
@@ -57,4 +57,20 @@ part_history() {
 	history_row "  a stream of changes, CPU s" change-kept change-plain '<= 1.75'
 	history_row "  reading the past, CPU s (peer: now)" read-past read-now '<= 3.3'
 	rm -rf "$T/history"
+}
+
+# A backup with attributes reads the tree a second time, for its parents.
+part_backup() {
+	local round attributes
+
+	zk_tree
+	for ((round = 0; round < ROUNDS; round++)); do
+		for attributes in drop keep; do
+			measure "backup-$attributes" cpu time --keys "$ZK_KEYS" -- "$KVMIRROR" sync --quiet \
+				"$(zk_uri zk '/k?acls=copy')" "sqlite:$T/backup.db?attributes=$attributes" \
+				--state "$T/backup.state"
+			rm -f "$T"/backup.{db,state}*
+		done
+	done
+	history_row "backup of ZooKeeper, CPU s (peer: no attributes)" backup-keep backup-drop '<= 2'
 }

@@ -65,6 +65,8 @@
 #            move, and an idle standby's requests (team.sh)
 #   history  a first copy and a stream into a file with and without `history`,
 #            and a read with `at` among 10 x HISTORY_KEYS versions (history.sh)
+#   backup   a first copy of ZK_KEYS znodes into a file, with and without their
+#            attributes (history.sh)
 #   replaced REPLACED_KEYS (100000) keys from a file to an empty etcd, to their old
 #            copies, and onto other values, with and without saving (replaced.sh)
 #
@@ -124,7 +126,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history replaced dir}
+	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history backup replaced dir}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \

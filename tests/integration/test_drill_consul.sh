@@ -71,4 +71,10 @@ equal "from after it" "sql 43" "$(entry flagged)"
 
 check "attributes=drop" "$KVMIRROR" sync "$APP" 'sqlite:dropped.db?attributes=drop'
 equal "its version" 1 "$(version_of dropped.db)"
+
+note "the first file of version 3 stays readable"
+gzip -dc "$FIXTURES/../released/file-3-consul.db.gz" >first.db
+consul kv delete -recurse app/
+check "restore" "$KVMIRROR" sync 'sqlite:first.db?at=0s' "$APP"
+equal "everything" "$before" "$(everything)"
 echo PASS

@@ -59,6 +59,17 @@ is_deleted() { ! "$KVMIRROR" store exists sqlite:etcd.db /brief; }
 await 20 is_deleted
 backed_up
 stop_backup
+
+note "the same behind a backlog that other routes would skip by a scan"
+etcd put /app/brief later
+etcd del /app/brief
+check "20,100 revisions" curl -sSf --noproxy '*' -Z --parallel-immediate -d '{"key":"eA=="}' "http://$SERVER/v3/kv/put?[1-20100]"
+start_backup etcd --exclude '/cache/**'
+has_value() { "$KVMIRROR" store history sqlite:etcd.db /brief --json | grep "$(printf later | base64)"; }
+await 60 has_value
+await 20 is_deleted
+backed_up
+stop_backup
 before=$(everything)
 
 note "--delete all spares leased and excluded keys"

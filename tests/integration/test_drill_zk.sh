@@ -110,6 +110,7 @@ note "a backup of the leaves cannot tell what else there was"
 check "backup" "$KVMIRROR" sync "$(at /app)&data=leaves" sqlite:leaves.db
 refuse "restore" 2 "$KVMIRROR" sync sqlite:leaves.db "$(at /app)" --delete all
 said "add data=leaves"
+
 note "a directory keeps an ACL that it was given since"
 zk "leave /app/secret r"
 given=$(acl_of /app/secret)
@@ -147,4 +148,49 @@ backed_up
 stop_backup
 check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late2)"
 check "the directory" exists /late2/ids
+
+note "a route that stops saves its directories"
+zk "next /late/k" "del /late/k/n-0000000000" "null /late/gone/x" "del /late/gone/x" >/dev/null
+agent_start backup sync "$(at /late)" 'sqlite:late.db?history=1d' --leases skip --follow --state backup.state
+backed_up
+zk "next /late/k" "del /late/k/n-0000000001" "del /late/gone" >/dev/null
+await 30 late_has '/k|2'
+stop_backup
+check "restore" "$KVMIRROR" sync sqlite:late.db "$(at /late3)"
+equal "the counter" 2 "$(zk "next /late3/k")"
+equal "a deleted directory" "" "$(zk "stat /late3/gone")"
+
+note "the keys are newer than the saved parents"
+zk "put /dirs/open/k o" "put /dirs/data d" "null /dirs/lock/x" "del /dirs/lock/x" "closeoff /dirs"
+check "backup" "$KVMIRROR" sync "$(at /dirs)&acls=copy" sqlite:dirs.db
+sqlite3 dirs.db "INSERT INTO kv VALUES('/new/a/k', 1), ('/new/b', 1), ('/data-2', 1), ('/data/k', 1);
+	DELETE FROM kv WHERE key = '/lock'"
+check "restore" "$KVMIRROR" sync sqlite:dirs.db "$(at /dirs2)"
+said "lacks the ACL of 2 directories, such as /new;"
+equal "unknown directories" "digest:31 digest:31" "$(acl_of /dirs2/new) $(acl_of /dirs2/new/a)"
+equal "an open directory" world:31 "$(acl_of /dirs2/open)"
+equal "the directory of a lock that was just taken" 1 "$(zk "next /dirs2/lock")"
+
+note "a directory that the backup can no longer read, or that it now excludes"
+zk "put /kept/dir/k v" "put /kept/dir/x v" "del /kept/dir/x" "put /kept/other v" "closeoff /kept/other"
+check "backup" "$KVMIRROR" sync "$(at /kept)&acls=copy" sqlite:kept.db
+"$ZKHAND" "$SERVER" other:example <<<"closeoff /kept/dir"
+refuse "backup" 1 "$KVMIRROR" sync "$(at /kept)&acls=copy" sqlite:kept.db --exclude /other
+check "restore" "$KVMIRROR" sync sqlite:kept.db "$(at /kept2)"
+said "1 key is outside"
+equal "the excluded key" digest:31 "$(acl_of /kept2/other)"
+equal "the counter" 2 "$(zk "next /kept2/dir")"
+
+note "the filters miss a directory that was deleted with the keys"
+zk "delall /late/ids"
+check "backup" "$KVMIRROR" sync "$(at /late)" sqlite:late.db --leases skip --state backup.state
+check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late)" --include /k
+said "leave out 1 deleted directory, /ids;"
+check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late)" --include /k --include /ids
+not_said "leave out"
+
+note "the first file of version 3 stays readable"
+gzip -dc "$FIXTURES/../released/file-3-zk.db.gz" >first.db
+check "restore" "$KVMIRROR" sync 'sqlite:first.db?at=0s&prefix=/app' "$(at /first)" --prefix-value copy
+equal "everything" "$before" "$(everything /first)"
 echo PASS

@@ -97,6 +97,22 @@ for begin in '/a*[b]?\c' "/50% it''s" '/東京' $'/tab\t'; do
 	equal "keys of $begin" 12 "$(sqlite3 back.db 'SELECT count(*) FROM kv')"
 done
 
+note "the command for a deleted tree leaves out keys that only begin like it"
+check "put" "$KVMIRROR" store put 'sqlite:tree.db?history=1h' /s 1
+fill tree.db /s/ 10
+sql tree.db "DELETE FROM kv"
+check "history" "$KVMIRROR" store history sqlite:tree.db
+said "TARGET --include '/s/\*\*' --include /s --conflict"
+
+note "a file without a prefix cannot take the prefix's value"
+agent_start top sync 'sqlite:tree.db?prefix=/s' sqlite:top.db --prefix-value copy --follow --state top.state
+check "wait" "$KVMIRROR" wait sync --state top.state --timeout 60s
+sql tree.db "INSERT INTO kv VALUES('/s', 1), ('/s/k', 1)"
+is_quarantined() { "$KVMIRROR" status --state top.state --list quarantine | grep 'no prefix'; }
+await 30 is_quarantined
+await 30 "$KVMIRROR" store exists sqlite:top.db /k
+proc_kill top
+
 note "a restore that matches nothing"
 for option in --quiet --dry-run; do
 	refuse "$option" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r3005' sqlite:live.db --include '/it*' "$option"

@@ -183,7 +183,7 @@ static void test_about(void **state)
 	    {59500, "1 min 0 s"},
 	    {200000, "3 min 20 s"},
 	    {3600000, "1 h 0 min"},
-	    {UINT64_C(100) * 3600 * 1000 + 60000, "100 h 1 min"},
+	    {UINT64_C(100) * 3600 * 1000 + 60000, "4 days 4 h"},
 	};
 
 	char buf[32];

@@ -559,6 +559,31 @@ static void target_removed(void **state)
 	world_tear_down(&w);
 }
 
+/* Two databases that share a -shm file lose their locks on it, and the next
+ * program that opens one truncates it under the others. */
+static void new_file_gets_its_own_shm(void **state)
+{
+	struct world w;
+	struct stat before, after;
+	char shm[128];
+	sqlite3 *old;
+
+	(void)state;
+	world_set_up(&w);
+	(void)snprintf(shm, sizeof shm, "%s-shm", w.path);
+	world_open(&w, NO_POLL);
+	(void)world_put(&w, "/a", "1");
+	old = plain_open(w.path);
+	assert_int_equal(plain_int(old, "SELECT count(*) FROM kv"), 1);
+	assert_int_equal(stat(shm, &before), 0);
+	assert_int_equal(unlink(w.path), 0);
+	assert_tree(&w, "");
+	assert_int_equal(stat(shm, &after), 0);
+	assert_int_not_equal(before.st_ino, after.st_ino);
+	assert_int_equal(sqlite3_close(old), SQLITE_OK);
+	world_tear_down(&w);
+}
+
 /* Another file is moved to the path. */
 static void file_replaced(void **state)
 {
@@ -693,6 +718,7 @@ int main(void)
 	    cmocka_unit_test(other_file_restored),
 	    cmocka_unit_test(source_removed),
 	    cmocka_unit_test(target_removed),
+	    cmocka_unit_test(new_file_gets_its_own_shm),
 	    cmocka_unit_test(file_replaced),
 	    cmocka_unit_test(canceled),
 	    cmocka_unit_test(vacuumed),

@@ -4,7 +4,9 @@
  *
  * A restore creates a parent with its first child, and each child raises its
  * counter by one. So a backup needs only the parents that have lost a child,
- * have a child that is not copied, or have an ACL.
+ * have a child that is not copied, or have an ACL. If ACLs are copied, it also
+ * lists the others, so that a restore can tell an open parent from an unknown
+ * one.
  */
 #include "store/base/hash.h"
 #include "store/zookeeper/tree/zk_impl.h"
@@ -19,13 +21,16 @@ struct listing {
 	struct arena scratch;
 };
 
-static void keep_needed(struct store_parents *list)
+static void keep_needed(struct store_parents *list, bool with_acls)
 {
 	size_t n = 0;
 
 	for (size_t i = 0; i < list->n; i++) {
-		if (list->items[i].is_needed) {
-			list->items[n++] = list->items[i];
+		struct store_parent parent = list->items[i];
+
+		parent.is_directory = parent.is_directory && parent.is_needed;
+		if (parent.is_needed || (with_acls && parent.key.n > 1)) {
+			list->items[n++] = parent;
 		}
 	}
 	list->n = n;
@@ -35,7 +40,7 @@ static void end_listing(struct listing *l)
 {
 	struct store_backup *req = l->req;
 
-	keep_needed(req->parents);
+	keep_needed(req->parents, l->zk->copy_acls);
 	zk_walk_free(l->walk);
 	arena_free(&l->scratch);
 	kv_free(l);
@@ -60,8 +65,7 @@ static int add_parent(struct listing *l, struct slice key,
 	    .key = key,
 	    .counter = zk_counter(stat),
 	    .is_optional = !is_carried,
-	    .is_directory = n->data.null && l->zk->data == ZK_DATA_ALL &&
-			    !zk_is_key_at(l->zk, n->path, &n->data)};
+	    .is_directory = n->data.null && l->zk->data == ZK_DATA_ALL};
 	int rv;
 
 	arena_reset(&l->scratch);
