@@ -67,7 +67,7 @@ part_backup() {
 	for ((round = 0; round < ROUNDS; round++)); do
 		for attributes in drop keep; do
 			measure "backup-$attributes" cpu time --keys "$ZK_KEYS" -- "$KVMIRROR" sync --quiet \
-				"$(zk_uri zk '/k?acls=copy')" "sqlite:$T/backup.db?attributes=$attributes" \
+				"$(zk_uri zk /k)" "sqlite:$T/backup.db?attributes=$attributes" \
 				--state "$T/backup.state"
 			rm -f "$T"/backup.{db,state}*
 		done

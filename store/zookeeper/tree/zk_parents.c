@@ -1,6 +1,6 @@
 /* zk_parents.c: STORE_LIST_PARENTS (see backup.h).
  *
- *   read the prefix's znode --> walk the tree below it --> keep what is needed
+ *   read the prefix's znode --> walk its tree --> read the parents' ACLs
  *
  * A restore creates a parent with its first child, and each child raises its
  * counter by one. So a backup needs only the parents that have lost a child,
@@ -17,32 +17,18 @@ struct listing {
 	struct zk_reader reader;
 	struct zk_walk *walk;
 	struct slice root;
-	bool has_root; /* the walk reads what is below it */
-	struct arena scratch;
+	/* An ACL costs a request of its own, so the tree is read without them.
+	 */
+	enum { READS_ROOT, READS_TREE, READS_ACLS } step;
+	struct store_parents found; /* all parents, without their ACLs */
 };
-
-static void keep_needed(struct store_parents *list, bool with_acls)
-{
-	size_t n = 0;
-
-	for (size_t i = 0; i < list->n; i++) {
-		struct store_parent parent = list->items[i];
-
-		parent.is_directory = parent.is_directory && parent.is_needed;
-		if (parent.is_needed || (with_acls && parent.key.n > 1)) {
-			list->items[n++] = parent;
-		}
-	}
-	list->n = n;
-}
 
 static void end_listing(struct listing *l)
 {
 	struct store_backup *req = l->req;
 
-	keep_needed(req->parents, l->zk->copy_acls);
 	zk_walk_free(l->walk);
-	arena_free(&l->scratch);
+	store_parents_free(&l->found);
 	kv_free(l);
 	store_done(&req->req);
 }
@@ -58,29 +44,51 @@ static int no_memory(struct store_backup *req)
 static int add_parent(struct listing *l, struct slice key,
 		      const struct zk_walk_node *n, bool is_carried)
 {
-	struct store_backup *req = l->req;
 	const struct zk_stat *stat = &n->data.stat;
 	bool has_lost_child = zk_counter(stat) > (uint64_t)stat->num_children;
 	struct store_parent parent = {
 	    .key = key,
 	    .counter = zk_counter(stat),
 	    .is_optional = !is_carried,
-	    .is_directory = n->data.null && l->zk->data == ZK_DATA_ALL};
+	    .is_directory = n->data.null && l->zk->data == ZK_DATA_ALL,
+	    .is_needed = has_lost_child};
+
+	return store_parents_add(&l->found, parent) ? KV_OK : no_memory(l->req);
+}
+
+static int list_if_needed(struct listing *l, struct store_parent parent)
+{
+	bool is_needed = parent.is_needed || parent.attrs.n > 0;
+	bool is_known_open = l->zk->copy_acls && parent.key.n > 1;
+
+	if (!is_needed && !is_known_open) {
+		return KV_OK;
+	}
+	parent.is_directory = parent.is_directory && is_needed;
+	return store_parents_add(l->req->parents, parent) ? KV_OK
+							  : no_memory(l->req);
+}
+
+static int take_acl(struct listing *l, const struct zk_walk_node *n)
+{
+	struct slice key = slice_eq(n->path, l->root)
+			       ? slice_str("/")
+			       : zk_key(l->zk->st, n->path);
+	struct store_parent *parent = store_parents_find(&l->found, key);
 	int rv;
 
-	arena_reset(&l->scratch);
-	rv = zk_attrs_of(&l->scratch, false, n->acl, &parent.attrs, &req->err);
-	parent.is_needed = has_lost_child || parent.attrs.n > 0;
-	if (rv == KV_OK && !store_parents_add(req->parents, parent)) {
-		return no_memory(req);
+	if (n->error != ZK_OK || parent == NULL) {
+		return KV_OK;
 	}
-	return rv;
+	rv = zk_attrs_of(&l->found.arena, false, n->acl, &parent->attrs,
+			 &l->req->err);
+	return rv == KV_OK ? list_if_needed(l, *parent) : rv;
 }
 
 static void note_uncopied_child(struct listing *l, struct slice key)
 {
 	struct store_parent *parent =
-	    store_parents_find(l->req->parents, zk_parent_of(key));
+	    store_parents_find(&l->found, zk_parent_of(key));
 
 	if (parent != NULL) {
 		parent->is_needed = true;
@@ -89,7 +97,9 @@ static void note_uncopied_child(struct listing *l, struct slice key)
 
 static void add_to_acl_sum(struct listing *l, const struct zk_walk_node *n)
 {
-	struct kv_hash both[] = {kv_hash(n->path), kv_hash(n->acl)};
+	int64_t version[] = {n->data.stat.czxid, n->data.stat.aversion};
+	struct kv_hash both[] = {kv_hash(n->path),
+				 kv_hash(slice_of(version, sizeof version))};
 	uint64_t part;
 
 	memcpy(&part, kv_hash(slice_of(both, sizeof both)).b, sizeof part);
@@ -103,7 +113,10 @@ static int take_znode(struct listing *l, const struct zk_walk_node *n)
 	struct slice key;
 	bool is_carried;
 
-	if (!l->has_root) {
+	if (l->step == READS_ACLS) {
+		return take_acl(l, n);
+	}
+	if (l->step == READS_ROOT) {
 		return is_readable ? add_parent(l, slice_str("/"), n, true)
 				   : KV_OK;
 	}
@@ -140,21 +153,12 @@ static void reader_cancel(struct zk_reader *r KV_UNUSED, struct zk_read *read)
 
 static void moved_cb(struct zk_walk *w);
 
-static void begin_walk(struct listing *l)
+static void begin_walk(struct listing *l, struct zk_walk_params p)
 {
-	struct zk_walk_params p = {.sched = l->zk->st->sched,
-				   .reader = &l->reader,
-				   .acls = l->zk->copy_acls,
-				   .moved = moved_cb,
-				   .data = l};
-
-	if (l->has_root) {
-		p.dir = l->root;
-		p.spare_values = !p.acls;
-	} else {
-		p.paths = &l->root;
-		p.n_paths = 1;
-	}
+	p.sched = l->zk->st->sched;
+	p.reader = &l->reader;
+	p.moved = moved_cb;
+	p.data = l;
 	zk_walk_free(l->walk);
 	l->walk = zk_walk_open(&p);
 	if (l->walk == NULL) {
@@ -163,6 +167,64 @@ static void begin_walk(struct listing *l)
 		return;
 	}
 	zk_walk_go(l->walk);
+}
+
+/* NULL: memory is out. */
+static struct slice *paths_of_parents(struct listing *l)
+{
+	struct store_parents *found = &l->found;
+	struct slice *paths =
+	    arena_alloc(&found->arena, found->n * sizeof *paths);
+
+	for (size_t i = 0; paths != NULL && i < found->n; i++) {
+		struct slice key = found->items[i].key;
+
+		paths[i] = key.n == 1 ? l->root
+				      : zk_path(l->zk->st, &found->arena, key);
+		if (paths[i].p == NULL) {
+			return NULL;
+		}
+	}
+	return paths;
+}
+
+static void read_acls(struct listing *l)
+{
+	struct zk_walk_params p = {
+	    .paths = paths_of_parents(l), .n_paths = l->found.n, .acls = true};
+
+	l->step = READS_ACLS;
+	if (p.paths == NULL) {
+		(void)no_memory(l->req);
+		end_listing(l);
+	} else {
+		begin_walk(l, p);
+	}
+}
+
+static void end_without_acls(struct listing *l)
+{
+	int rv = KV_OK;
+
+	for (size_t i = 0; i < l->found.n && rv == KV_OK; i++) {
+		rv = list_if_needed(l, l->found.items[i]);
+	}
+	end_listing(l);
+}
+
+static void end_walk(struct listing *l)
+{
+	if (l->step == READS_ROOT) {
+		l->step = READS_TREE;
+		begin_walk(l, (struct zk_walk_params){.dir = l->root,
+						      .spare_values = true});
+	} else if (l->step == READS_ACLS || l->found.n == 0) {
+		end_listing(l);
+	} else if (l->zk->copy_acls) {
+		read_acls(l);
+	} else {
+		end_without_acls(l);
+	}
 }
 
 static void moved_cb(struct zk_walk *w)
@@ -183,11 +245,8 @@ static void moved_cb(struct zk_walk *w)
 		end_listing(l);
 	} else if (!zk_walk_is_done(w)) {
 		zk_walk_go(w);
-	} else if (l->has_root) {
-		end_listing(l);
 	} else {
-		l->has_root = true;
-		begin_walk(l);
+		end_walk(l);
 	}
 }
 
@@ -209,7 +268,7 @@ int zk_parents_list(struct store *st, struct store_backup *req)
 				       .fast = zk->session->fast,
 				       .values = zk_session_values(zk->session),
 				       .node_size = zk->node_size};
-	begin_walk(l);
+	begin_walk(l, (struct zk_walk_params){.paths = &l->root, .n_paths = 1});
 	return KV_OK;
 }
 
