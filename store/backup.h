@@ -67,6 +67,7 @@ struct store_parent {
 	bool is_optional;
 	/* Restoring its children would not be enough to restore it. */
 	bool is_needed;
+	bool is_lost; /* in a file: see store_backup.doubts_source */
 	bool is_gone; /* store_peek(): it was deleted after that moment */
 };
 
@@ -100,8 +101,9 @@ struct store_record {
 /* What a file says about a store's tree, at the moment that the store shows. */
 struct store_peek {
 	bool with_parents; /* [in] */
-	/* [in] or NULL: is called with each key of the tree, in order. */
-	void (*see_key)(void *ctx, struct slice key);
+	/* [in] or NULL: is called with each key of the tree, in order. `acl` is
+	 * like store_parent.attrs. */
+	void (*see_key)(void *ctx, struct slice key, struct slice acl);
 	void *ctx;
 	bool accepts_attrs; /* it has them, or may get them */
 	bool has_attrs;
@@ -116,7 +118,7 @@ struct store_peek {
 	struct store_record *records;
 	size_t n_records, cap_records;
 	/* The last one for each of the settings that routes have had until
-	 * then, by the deepest tree and then the newest first. They have no
+	 * then, the newest first. They have no
 	 * times. */
 	struct store_record *former;
 	size_t n_former, cap_former;
@@ -154,8 +156,14 @@ struct store_backup {
 	struct store_record record; /* [in] SAVE */
 	/* [in] SAVE: the route has followed ever since its last record. */
 	bool continues;
-	/* [in] SAVE: do nothing if the tree has any key. */
-	bool only_if_empty;
+	/* [in] SAVE: do nothing, unless the tree has no key, or the route
+	 * begins to keep fewer attributes than the file has. */
+	bool only_if_first;
+	/* [in] SAVE: the source may have been wiped, and may be restored from
+	 * this file. A parent that it has lost keeps its ACL and counter until
+	 * the source has them again, for at most a day after the last such
+	 * save. */
+	bool doubts_source;
 	bool only_adds; /* [in] SAVE: parents that are not listed stay */
 	/* [in] LIST, SAVE: the origin.epoch that the store must still have. */
 	uint64_t epoch;

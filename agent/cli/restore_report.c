@@ -98,8 +98,8 @@ static void tell_directories(const struct restore_report *r)
 		(void)cli_complain(
 		    CLI_OK,
 		    "%s: warning: the file lacks the ACL of %" PRIu64
-		    " %s %s; such a directory gets its parent's ACL, so check "
-		    "it",
+		    " %s %s; such a directory gets the ACL of its restored "
+		    "parent, or else the open one",
 		    r->command, unsaved->n,
 		    plural(unsaved->n, "directory,", "directories, such as"),
 		    unsaved->example);
@@ -200,8 +200,12 @@ int restore_report(const struct restore_report *r)
 		tell_outcome(r);
 	}
 	if (restored->is_partial) {
+		/* A revision is wanted as it is, even one inside a copy. */
+		bool is_as_wanted =
+		    restored->is_by_revision && restored->unfinished == 0;
+
 		return cli_complain(
-		    CLI_DIFFERENT,
+		    is_as_wanted ? CLI_OK : CLI_DIFFERENT,
 		    "%s: the backup had not finished its first copy, so keys, "
 		    "directories and their ACLs may be missing",
 		    r->command);

@@ -60,9 +60,7 @@ static void begin_lease(struct route *r)
 
 static void begin_seed(struct route *r)
 {
-	if (r->env.lists.keys == 0 || r->env.history.new_target) {
-		backup_begin_copy(&r->files.backup);
-	}
+	backup_begin_copy(&r->files.backup);
 	route_begin_seed(r);
 }
 

@@ -168,26 +168,49 @@ static bool record_has(const struct store_record *record, struct slice stored)
 	       matches(record, "include", key);
 }
 
-const struct store_record *coverage_find(const struct coverage *c,
-					 struct slice key)
+/* The first record from `from` on that covers the key; c->n if none does. */
+static size_t find_record(const struct coverage *c, struct slice key,
+			  size_t from)
 {
 	struct bytes stored = {0};
-	const struct store_record *found = NULL;
+	size_t i = from;
 
 	append(&stored, c->prefix);
 	if (!slice_eq(key, slice_str(STORE_PREFIX_KEY))) {
 		append(&stored, key);
 	}
-	for (size_t i = 0; i < c->n && found == NULL; i++) {
-		if (record_has(&c->records[i], slice_of(stored.p, stored.n))) {
-			found = &c->records[i];
-		}
+	while (i < c->n &&
+	       !record_has(&c->records[i], slice_of(stored.p, stored.n))) {
+		i++;
 	}
 	kv_free(stored.p);
-	return found;
+	return i;
 }
 
 bool coverage_has(const struct coverage *c, struct slice key)
 {
-	return c->n == 0 || coverage_find(c, key) != NULL;
+	return c->n == 0 || find_record(c, key, 0) < c->n;
+}
+
+/* A route from another kind of store may have a tree around the key's, and
+ * leaves its attributes alone. One from a ZooKeeper replaces them. */
+bool coverage_has_kept(const struct coverage *c, struct slice key,
+		       enum store_kept kept)
+{
+	size_t least_tree = 0;
+
+	for (size_t i = find_record(c, key, 0); i < c->n;
+	     i = find_record(c, key, i + 1)) {
+		const struct store_record *record = &c->records[i];
+
+		if (record->kept == kept) {
+			return record->tree.n >= least_tree;
+		}
+		if (record->kept == STORE_KEPT_ZNODES &&
+		    kept == STORE_KEPT_ACLS) {
+			return false;
+		}
+		least_tree = KV_MAX(least_tree, record->tree.n + 1);
+	}
+	return false;
 }

@@ -41,9 +41,10 @@ struct coverage {
 	size_t n;
 };
 
-/* The first record that covers this key of the tree, or NULL. */
-const struct store_record *coverage_find(const struct coverage *c,
-					 struct slice key);
+/* Has the route that copied this key last kept these attributes? The records
+ * must be ordered from the newest to the oldest. */
+bool coverage_has_kept(const struct coverage *c, struct slice key,
+		       enum store_kept kept);
 /* Would one of the backups have copied this key of the tree? Without a record,
  * nothing is known to be left out. */
 bool coverage_has(const struct coverage *c, struct slice key);

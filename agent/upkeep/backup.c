@@ -164,6 +164,7 @@ static void save_record(struct backup *b, uint64_t wall_ms)
 {
 	const struct route_env *env = b->u->env;
 	bool holds_deletes = env->lists.held > 0;
+	bool has_only_foreign = env->lists.keys == 0 && env->lists.foreign > 0;
 
 	prepare_record(b, env->lists.foreign > 0 ? COVERAGE_FOREIGN
 						 : COVERAGE_WHOLE);
@@ -171,7 +172,8 @@ static void save_record(struct backup *b, uint64_t wall_ms)
 	b->req.record.uncopied = env->lists.quarantine;
 	b->req.parents = b->list.state == LIST_READ ? &b->list.parents : NULL;
 	b->req.continues = b->continues;
-	b->req.only_adds = holds_deletes || env->shared.n_others > 0 ||
+	b->req.doubts_source = holds_deletes || has_only_foreign;
+	b->req.only_adds = b->req.doubts_source || env->shared.n_others > 0 ||
 			   env->conf->delete_policy == CONF_DELETE_NEVER;
 	b->req.cb = saved_cb;
 	send_request(b, env->target);
@@ -190,7 +192,7 @@ void backup_begin_copy(struct backup *b)
 		return;
 	}
 	prepare_record(b, COVERAGE_COPYING);
-	b->req.only_if_empty = true;
+	b->req.only_if_first = true;
 	b->req.cb = begun_cb;
 	b->req.data = b;
 	if (store_backup(b->u->env->target, &b->req) == KV_OK) {
@@ -320,7 +322,8 @@ void backup_step(struct backup *b)
 		b->continues = false;
 	}
 	b->proven_ms = b->lag->proven_ms;
-	if (!b->has_record) {
+	/* The first record ends a first copy, so it waits for the parents. */
+	if (!b->has_record && !has_parents(b)) {
 		b->completes_ms = b->complete_ms;
 		save_record(b, 0);
 	} else if (b->proven_ms == 0) {

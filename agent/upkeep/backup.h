@@ -56,7 +56,7 @@ struct backup {
 
 /* Does the route write a file? */
 bool backup_is_on(const struct backup *b);
-/* Before a scan: marks an empty file as unfinished, until the next record. */
+/* Before a scan: marks a first copy as unfinished, until the next record. */
 void backup_begin_copy(struct backup *b);
 /* The stage BACKUP. */
 void backup_once(struct backup *b);

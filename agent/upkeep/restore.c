@@ -47,23 +47,21 @@ struct key_check {
  * last route that copied it has kept them. */
 static bool has_unknown_attrs(const struct key_check *c, struct slice key)
 {
-	const struct store_record *last;
 
 	if (c->kept != STORE_KEPT_ACLS && c->kept != STORE_KEPT_FLAGS) {
 		return false;
 	}
-	last = coverage_find(&c->former, key);
-	return last == NULL || last->kept != c->kept;
+	return !coverage_has_kept(&c->former, key, c->kept);
 }
 
-static void see_key(void *ctx, struct slice key)
+static void see_key(void *ctx, struct slice key, struct slice acl)
 {
 	struct key_check *c = ctx;
 
 	if (!filter_pass(c->conf, key)) {
 		return;
 	}
-	restore_dirs_add_key(&c->dirs, key);
+	restore_dirs_add_key(&c->dirs, key, acl);
 	if (!coverage_has(&c->restore->coverage, key)) {
 		c->restore->result.uncovered++;
 	}
@@ -81,7 +79,9 @@ static int check_keys(struct restore *r, const struct conf_route *conf,
 	    .restore = r,
 	    .conf = conf,
 	    .dirs = {.saved = &r->file.parents,
-		     .with_acls = kept == STORE_KEPT_ACLS},
+		     .with_acls = kept == STORE_KEPT_ACLS,
+		     .needs_root =
+			 r->file.records[0].tree.n <= r->coverage.prefix.n},
 	    .former = {.prefix = r->coverage.prefix,
 		       .records = r->file.former,
 		       .n = r->file.n_former},
@@ -143,7 +143,6 @@ static int check_delete_all(const struct restore *r, const struct store *target,
 static void describe_file(struct restore *r, const struct store *target)
 {
 	const struct store_peek *file = &r->file;
-	bool by_revision = file->revision_ms != 0 && file->asked_ms == 0;
 
 	r->result = (struct restore_result){
 	    .is_on = true,
@@ -151,7 +150,8 @@ static void describe_file(struct restore *r, const struct store *target)
 	    .followed_ms = file->n_records > 0 ? UINT64_MAX : 0,
 	    .written_ms = file->written_ms,
 	    .asked_ms = file->asked_ms,
-	    .revision_ms = file->revision_ms};
+	    .revision_ms = file->revision_ms,
+	    .is_by_revision = file->revision_ms != 0 && file->asked_ms == 0};
 	if (store_has_counters(target, target)) {
 		r->result.lacks_acls = store_leaves_attrs(target);
 		r->result.lacks_counters =
@@ -166,9 +166,7 @@ static void describe_file(struct restore *r, const struct store *target)
 		if (coverage_setting(&file->records[i], "foreign")[0] != '\0') {
 			r->result.has_foreign = true;
 		}
-		/* A revision is wanted as it is, even one inside a copy. */
-		if (coverage_setting(&file->records[i], "copying")[0] != '\0' &&
-		    !by_revision) {
+		if (coverage_setting(&file->records[i], "copying")[0] != '\0') {
 			r->result.is_partial = true;
 		}
 	}

@@ -30,49 +30,78 @@ static void note_restored(const struct store_parents *list, struct slice key)
 	}
 }
 
-static void add_if_unsaved(struct restore_dirs *d, struct slice dir)
-{
-	struct store_parent parent = {.key = dir, .is_optional = true};
-	const struct store_parent *above;
+struct restore_znode {
+	struct slice path, acl;
+	uint8_t *bytes; /* of both */
+};
 
-	if (store_parents_find(d->saved, dir) != NULL) {
-		return;
+static void push(struct restore_dirs *d, struct slice path, struct slice acl)
+{
+	uint8_t *bytes = kv_malloc(path.n + acl.n);
+
+	memcpy(bytes, path.p, path.n);
+	if (acl.n > 0) {
+		memcpy(bytes + path.n, acl.p, acl.n);
 	}
-	above = find_above(d->saved, dir);
-	if (above != NULL) {
-		parent.attrs = above->attrs;
-	}
-	(void)!store_parents_add(&d->unsaved, parent);
+	mem_grow((void **)&d->stack, &d->cap, d->depth + 1, sizeof *d->stack);
+	d->stack[d->depth++] = (struct restore_znode){
+	    slice_of(bytes, path.n), slice_of(bytes + path.n, acl.n), bytes};
 }
 
-static void move_to_key(struct restore_dirs *d, struct slice key)
+static void pop(struct restore_dirs *d)
 {
-	size_t i = 0;
-
-	mem_grow((void **)&d->last, &d->cap_last, key.n, sizeof *d->last);
-	while (i < KV_MIN(key.n, d->n_last) && d->last[i].byte == key.p[i]) {
-		i++;
-	}
-	for (; i < key.n; i++) {
-		d->last[i] = (struct restore_dirs_byte){.byte = key.p[i]};
-	}
-	d->last[key.n - 1].is_seen = true;
-	d->n_last = key.n;
+	kv_free(d->stack[--d->depth].bytes);
 }
 
-void restore_dirs_add_key(struct restore_dirs *d, struct slice key)
+static struct slice acl_above(const struct restore_dirs *d, struct slice dir)
 {
-	PRE(key.n > 0);
+	for (size_t i = d->depth; i > 0; i--) {
+		const struct restore_znode *znode = &d->stack[i - 1];
+
+		if (znode->path.n == 1 || slice_below(dir, znode->path)) {
+			return znode->acl;
+		}
+	}
+	return slice_of(NULL, 0);
+}
+
+static void push_directory(struct restore_dirs *d, struct slice dir)
+{
+	const struct store_parent *saved = store_parents_find(d->saved, dir);
+	struct store_parent guess = {
+	    .key = dir, .attrs = acl_above(d, dir), .is_optional = true};
+
+	if (saved == NULL && (dir.n > 1 || d->needs_root)) {
+		(void)!store_parents_add(&d->unsaved, guess);
+	}
+	push(d, dir, saved != NULL ? saved->attrs : guess.attrs);
+}
+
+void restore_dirs_add_key(struct restore_dirs *d, struct slice key,
+			  struct slice acl)
+{
+	struct store_parent *saved;
+
+	PRE(key.n > 0 && key.p[0] == '/');
 	note_restored(d->saved, key);
 	if (!d->with_acls) {
 		return;
 	}
-	move_to_key(d, key);
-	for (size_t n = 2; n < key.n; n++) {
-		if (key.p[n] == '/' && !d->last[n - 1].is_seen) {
-			d->last[n - 1].is_seen = true;
-			add_if_unsaved(d, slice_of(key.p, n));
+	if (d->depth == 0) {
+		push_directory(d, slice_str("/"));
+	}
+	while (!slice_starts(key, d->stack[d->depth - 1].path)) {
+		pop(d);
+	}
+	for (size_t n = d->stack[d->depth - 1].path.n + 1; n < key.n; n++) {
+		if (key.p[n] == '/') {
+			push_directory(d, slice_of(key.p, n));
 		}
+	}
+	push(d, key, acl);
+	saved = store_parents_find(d->saved, key);
+	if (saved != NULL && saved->is_optional) {
+		saved->attrs.n = 0; /* it is of a later moment than the key's */
 	}
 }
 
@@ -161,5 +190,8 @@ void restore_dirs_finish(struct restore_dirs *d, const struct conf_route *conf,
 	}
 	store_parents_sort(d->saved);
 	store_parents_free(&d->unsaved);
-	kv_free(d->last);
+	while (d->depth > 0) {
+		pop(d);
+	}
+	kv_free(d->stack);
 }

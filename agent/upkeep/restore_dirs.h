@@ -2,7 +2,7 @@
  *
  * A backup saves its parents some time after its keys, so the newest
  * directories may be unknown. These must not come back open below a protected
- * znode: they get the ACL of the nearest saved parent. */
+ * znode: they get the ACL of their parent. */
 #ifndef KV_UPKEEP_RESTORE_DIRS_H
 #define KV_UPKEEP_RESTORE_DIRS_H
 
@@ -13,18 +13,18 @@
 struct restore_dirs {
 	struct store_parents *saved; /* [in] */
 	bool with_acls;		     /* [in] */
+	bool
+	    needs_root; /* [in] the prefix was a znode of the backup's source */
 	struct store_parents unsaved;
-	/* The last key. Each byte says whether the path that ends with it is a
-	 * key or a directory that has been seen. */
-	struct restore_dirs_byte {
-		uint8_t byte;
-		bool is_seen;
-	} * last;
-	size_t n_last, cap_last;
+	/* The keys and directories whose paths begin the last key, the shortest
+	 * first. */
+	struct restore_znode *stack;
+	size_t depth, cap;
 };
 
 /* Call this for each key to restore, in ascending order. */
-void restore_dirs_add_key(struct restore_dirs *d, struct slice key);
+void restore_dirs_add_key(struct restore_dirs *d, struct slice key,
+			  struct slice acl);
 /* Turns `saved` into the list to restore, counts in `result`, and frees the
  * rest. */
 void restore_dirs_finish(struct restore_dirs *d, const struct conf_route *conf,

@@ -32,25 +32,39 @@ static enum store_kept kind_of(enum store_kept kept)
 	return kept == STORE_KEPT_ACLS ? STORE_KEPT_ZNODES : kept;
 }
 
-int kvfile_get_attrs(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
-		     struct slice *out)
+static int read_attrs(struct kvfile *f, sqlite3_stmt *row, enum store_kept kept,
+		      bool has_value, struct arena *a, struct slice *out)
 {
 	struct query q = query_of(f, KVFILE_ATTRS);
 
-	if (f->kept == STORE_KEPT_NONE || !f->has[SCHEMA_ATTRS]) {
+	if (kept == STORE_KEPT_NONE || !f->has[SCHEMA_ATTRS]) {
 		return SQLITE_OK;
 	}
 	query_bind_bytes(&q, 1, kvfile_column(row, 0));
 	query_bind_uint(&q, 2, (uint64_t)sqlite3_column_int64(row, 1));
-	if (query_step(&q) && query_uint(&q, 0) == kind_of(f->kept)) {
+	if (query_step(&q) && query_uint(&q, 0) == kind_of(kept)) {
 		*out = query_copy(&q, 1, a);
 	}
-	if (kind_of(f->kept) == STORE_KEPT_ZNODES && out->n >= ZNODE_HEAD) {
+	if (kind_of(kept) == STORE_KEPT_ZNODES && out->n >= ZNODE_HEAD) {
 		out->n = trim_znode((uint8_t *)(uintptr_t)out->p, out->n,
-				    f->kept == STORE_KEPT_ACLS,
-				    sqlite3_column_bytes(row, 2) > 0);
+				    kept == STORE_KEPT_ACLS, has_value);
 	}
 	return query_close(&q);
+}
+
+int kvfile_get_attrs(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
+		     struct slice *out)
+{
+	bool has_value =
+	    store_kept_has_parents(f->kept) && sqlite3_column_bytes(row, 2) > 0;
+
+	return read_attrs(f, row, f->kept, has_value, a, out);
+}
+
+int kvfile_get_acl(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
+		   struct slice *out)
+{
+	return read_attrs(f, row, STORE_KEPT_ACLS, true, a, out);
 }
 
 static int change_attrs(struct kvfile *f, enum kvfile_stmt which,

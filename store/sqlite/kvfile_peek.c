@@ -77,7 +77,7 @@ static int read_former_records(const struct peeking *p)
 	struct query q = query_open(
 	    p->f, "SELECT tree, settings, kept, 0, 0 FROM kv_backups "
 		  "WHERE since <= ?1 GROUP BY tree, settings, kept "
-		  "ORDER BY length(tree) DESC, max(id) DESC");
+		  "ORDER BY max(id) DESC");
 
 	query_bind_uint(&q, 1, p->revision);
 	while (query_step(&q)) {
@@ -119,7 +119,8 @@ static void add_parent(const struct peeking *p, struct query *q)
 }
 
 /* Parents can change while the revision stays. A view by revision then gets
- * each one as it was last saved there, even if it is gone. */
+ * each one as it was last saved there, even if it is gone. A change whose time
+ * is in the future has happened. */
 static int read_parents(const struct peeking *p)
 {
 	struct query q = query_open(
@@ -130,36 +131,51 @@ static int read_parents(const struct peeking *p)
 	    "WHERE until IS NULL AND tree = p.tree AND key = p.key) "
 	    "FROM kv_parents p "
 	    "WHERE until IS NULL OR until > ?1 "
-	    "OR until = ?1 AND iif(?2 > 0, until_ms > ?2, ?3 AND since = ?1) "
+	    "OR until = ?1 AND iif(?2 > 0, until_ms > ?2 AND until_ms <= ?4, "
+	    "?3 AND since = ?1) "
 	    "ORDER BY stored, since > ?1, iif(?2 = 0 AND since = ?1, -id, id)");
 
 	query_bind_uint(&q, 1, p->revision);
 	query_bind_uint(&q, 2, p->peek->asked_ms);
 	query_bind_uint(&q, 3, p->f->view.on);
+	query_bind_uint(&q, 4, p->f->view.opened_ms);
 	while (query_step(&q)) {
 		add_parent(p, &q);
 	}
 	return query_close(&q);
 }
 
+static int show_key(const struct peeking *p, sqlite3_stmt *row,
+		    struct arena *scratch)
+{
+	struct slice key = kvfile_column(row, 0), acl = {0};
+	int rc;
+
+	if (key.n == 0 || !slice_below(key, p->prefix)) {
+		return SQLITE_OK;
+	}
+	arena_reset(scratch);
+	rc = kvfile_get_acl(p->f, row, scratch, &acl);
+	if (rc == SQLITE_OK) {
+		p->peek->see_key(
+		    p->peek->ctx,
+		    slice_of(key.p + p->prefix.n, key.n - p->prefix.n), acl);
+	}
+	return rc;
+}
+
 static int show_keys(const struct peeking *p)
 {
 	struct kvfile_range all = {slice_str("/"), slice_str("0")};
+	struct arena scratch = {0};
 	sqlite3_stmt *row;
 	int rc = kvfile_rows(p->f, &all, false);
 
-	if (rc != SQLITE_OK) {
-		return rc;
+	while (rc == SQLITE_OK &&
+	       (rc = kvfile_next_row(p->f, &row)) == SQLITE_ROW) {
+		rc = show_key(p, row, &scratch);
 	}
-	while ((rc = kvfile_next_row(p->f, &row)) == SQLITE_ROW) {
-		struct slice key = kvfile_column(row, 0);
-
-		if (key.n > 0 && slice_below(key, p->prefix)) {
-			p->peek->see_key(
-			    p->peek->ctx,
-			    slice_of(key.p + p->prefix.n, key.n - p->prefix.n));
-		}
-	}
+	arena_free(&scratch);
 	return rc == SQLITE_DONE ? SQLITE_OK : rc;
 }
 

@@ -8,6 +8,7 @@ struct saving {
 	const struct store_backup *req;
 	struct slice tree;
 	uint64_t newest, oldest; /* revisions */
+	uint64_t listed; /* the last list was saved at this one or later */
 };
 
 /* In all statements, ?1 is the tree, ?2 the newest revision, ?3 the oldest. */
@@ -85,15 +86,19 @@ static int save_record(const struct saving *s)
 /* ---- parents ------------------------------------------------------------- */
 
 #define PRESENT "until IS NULL AND tree = ?1"
+#define IS_LOST "(ifnull(until_ms, 0) + 86400000 > " SCHEMA_NOW ")"
 
 static int read_parents(const struct saving *s, struct store_parents *saved)
 {
 	struct query q =
-	    open_on_tree(s, "SELECT " KVFILE_PARENT
+	    open_on_tree(s, "SELECT " KVFILE_PARENT ", " IS_LOST
 			    " FROM kv_parents WHERE " PRESENT " ORDER BY key");
 
 	while (query_step(&q)) {
-		if (!store_parents_add(saved, query_parent(&q))) {
+		struct store_parent parent = query_parent(&q);
+
+		parent.is_lost = query_uint(&q, 5) != 0;
+		if (!store_parents_add(saved, parent)) {
 			q.rc = SQLITE_NOMEM;
 		}
 	}
@@ -121,6 +126,38 @@ static bool keeps_row(const struct store_parent *saved,
 	       slice_eq(now->attrs, saved->attrs);
 }
 
+/* Could it be the saved parent, as an unfinished restore leaves it? */
+static bool is_less(const struct store_parent *now,
+		    const struct store_parent *saved)
+{
+	if (now == NULL || now->counter < saved->counter) {
+		return true;
+	}
+	return now->attrs.n == 0 && saved->attrs.n > 0;
+}
+
+static int note_lost_parents(const struct saving *s,
+			     struct store_parents *saved)
+{
+	struct query q = open_on_tree(
+	    s, "UPDATE kv_parents SET until_ms = iif(?9, " SCHEMA_NOW
+	       ", NULL) WHERE " PRESENT " AND key = ?4");
+
+	for (size_t i = 0; i < saved->n; i++) {
+		struct store_parent *old = &saved->items[i];
+		bool lacks =
+		    is_less(store_parents_find(s->req->parents, old->key), old);
+		bool is_back = old->is_lost && !lacks;
+
+		if (is_back || (lacks && s->req->doubts_source)) {
+			old->is_lost = lacks;
+			query_bind_uint(&q, 9, lacks);
+			run_on_parent(&q, old);
+		}
+	}
+	return query_close(&q);
+}
+
 /* Keys outside of the filters stay in the file, and so do such parents. */
 static bool has_ended(const struct store_backup *req,
 		      const struct store_parent *saved)
@@ -133,24 +170,29 @@ static bool has_ended(const struct store_backup *req,
 	if (now == NULL) {
 		return is_ours && !req->only_adds;
 	}
-	if (req->only_adds && now->counter < saved->counter) {
-		return false; /* the source may have been wiped */
-	}
-	return is_ours && !keeps_row(saved, now);
+	return is_ours && !saved->is_lost && !keeps_row(saved, now);
 }
 
 #define END_PARENT                                                 \
 	"UPDATE kv_parents SET until = ?2, until_ms = " SCHEMA_NOW \
 	", counter = max(counter, ?5) WHERE " PRESENT " AND key = ?4"
 
+#define IS_KEY                                                               \
+	"EXISTS (SELECT 1 FROM kv k INDEXED BY kv_bytes WHERE " KVFILE_BYTES \
+	" = CAST(?1 || ?4 AS BLOB))"
+
 /* A parent that is not listed stays while the file has keys below it. It may
- * have become unreadable, or the route has not deleted those keys. */
+ * have become unreadable, or the route has not deleted those keys. A lost one
+ * also stays if it has come back as a key. */
 static int end_parents(const struct saving *s,
 		       const struct store_parents *saved)
 {
 	struct query changed = open_on_tree(s, END_PARENT);
-	struct query missing = open_on_tree(
-	    s, END_PARENT " AND NOT EXISTS (" KEYS_BELOW("?1 || ?4") ")");
+	struct query missing =
+	    open_on_tree(s, END_PARENT " AND NOT EXISTS (" KEYS_BELOW(
+				"?1 || rtrim(?4, '/')") ")"
+							" AND NOT (" IS_LOST
+							" AND " IS_KEY ")");
 
 	for (size_t i = 0;
 	     i < saved->n && changed.rc == SQLITE_OK && missing.rc == SQLITE_OK;
@@ -175,11 +217,12 @@ static int put_parents(const struct saving *s,
 		       const struct store_parents *saved)
 {
 	const struct store_parents *list = s->req->parents;
-	/* A null leaf is a directory from the moment that its key is deleted.
-	 */
+	/* A null leaf is a directory from the moment that its key is deleted,
+	 * if that was after ?9. */
 	struct query add = open_on_tree(
 	    s, "INSERT INTO kv_parents VALUES(NULL, ?1, ?4, "
 	       "coalesce((SELECT revision FROM kv_log WHERE ?6 AND gone "
+	       "AND revision > ?9 "
 	       "AND key = CAST(?1 || ?4 AS BLOB)), ?2), "
 	       "NULL, NULL, ?5, ?6, ?7, ?8)");
 	struct query raise =
@@ -193,6 +236,8 @@ static int put_parents(const struct saving *s,
 		    store_parents_find(saved, now->key);
 
 		if (old == NULL || has_ended(s->req, old)) {
+			query_bind_uint(&add, 9,
+					old == NULL ? s->listed : s->newest);
 			run_on_parent(&add, now);
 		} else if (now->counter > old->counter) {
 			run_on_parent(&raise, now);
@@ -209,7 +254,17 @@ static int prune_parents(const struct saving *s)
 	return query_finish(&q);
 }
 
-static int save_parents(const struct saving *s)
+static int find_last_list(struct saving *s)
+{
+	struct query q =
+	    open_on_tree(s, "SELECT until FROM kv_parents WHERE until > 0 AND "
+			    "tree = ?1 ORDER BY until DESC");
+
+	s->listed = query_step(&q) ? query_uint(&q, 0) : 0;
+	return query_close(&q);
+}
+
+static int save_parents(struct saving *s)
 {
 	struct store_parents saved = {0};
 	int rc;
@@ -220,6 +275,12 @@ static int save_parents(const struct saving *s)
 	rc = kvfile_add_part(s->f, SCHEMA_ATTRS);
 	if (rc == SQLITE_OK) {
 		rc = read_parents(s, &saved);
+	}
+	if (rc == SQLITE_OK) {
+		rc = find_last_list(s);
+	}
+	if (rc == SQLITE_OK) {
+		rc = note_lost_parents(s, &saved);
 	}
 	if (rc == SQLITE_OK) {
 		rc = end_parents(s, &saved);
@@ -255,12 +316,34 @@ static int find_any_key(const struct saving *s, bool *found)
 	return query_close(&q);
 }
 
+/* See store_backup.only_if_first. */
+static int check_first_copy(const struct saving *s, bool *is_first)
+{
+	bool has_keys;
+	struct query q;
+	int rc = find_any_key(s, &has_keys);
+
+	*is_first = !has_keys;
+	if (rc != SQLITE_OK || *is_first || !s->f->has[SCHEMA_RECORDS]) {
+		return rc;
+	}
+	q = open_on_tree(
+	    s, "SELECT 1 FROM kv_backups WHERE kept > ?5 AND ?5 IS NOT "
+	       "(SELECT kept FROM kv_backups WHERE tree = ?1 AND route = ?4 "
+	       "ORDER BY id DESC)");
+	query_bind_bytes(&q, 4, s->req->record.route);
+	query_bind_uint(&q, 5, s->req->record.kept);
+	*is_first = query_step(&q);
+	return query_close(&q);
+}
+
 static int save_all(struct saving *s)
 {
-	bool has_keys = false;
-	int rc = s->req->only_if_empty ? find_any_key(s, &has_keys) : SQLITE_OK;
+	bool is_wanted = true;
+	int rc =
+	    s->req->only_if_first ? check_first_copy(s, &is_wanted) : SQLITE_OK;
 
-	if (rc != SQLITE_OK || has_keys) {
+	if (rc != SQLITE_OK || !is_wanted) {
 		return rc;
 	}
 	rc = kvfile_oldest(s->f, &s->oldest);

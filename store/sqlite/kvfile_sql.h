@@ -51,6 +51,9 @@ int kvfile_add_part(struct kvfile *f, enum schema_part part) KV_MUSTCHECK;
  * are a stored key, its revision and its value. */
 int kvfile_get_attrs(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
 		     struct slice *out) KV_MUSTCHECK;
+/* The same with only the ACL of a znode. The row needs no value. */
+int kvfile_get_acl(struct kvfile *f, sqlite3_stmt *row, struct arena *a,
+		   struct slice *out) KV_MUSTCHECK;
 /* Saves the attrs of a put that was just done. */
 int kvfile_put_attrs(struct kvfile *f, struct slice key,
 		     const struct store_op *op) KV_MUSTCHECK;

@@ -11,7 +11,8 @@
  * for the present. A key with the default attributes has none. `kind` is an
  * enum store_kept. Parents belong to a `tree`, the prefix of a route, and their
  * keys are relative to it. They have no revisions of their own, so `until_ms`
- * tells apart what happened between two revisions. */
+ * tells apart what happened between two revisions. In a row of the present, it
+ * says when the parent was last found lost (see store_backup.doubts_source). */
 static const struct schema_object attrs[] = {
 	{"kv_attrs",
 	 "CREATE TABLE kv_attrs(key BLOB NOT NULL, since INTEGER NOT NULL, "

@@ -119,12 +119,20 @@ said "1 key is outside"
 
 note "a backup that is killed during its first copy"
 etcd txn < <(echo && seq 120 | sed "s|.*|put /app/more/& v|" && printf '\n\n')
-agent_start slow sync "$APP" sqlite:half.db --max-writes 1
+agent_start slow sync "$APP" 'sqlite:half.db?history=1d' --max-writes 1
 await 30 "$KVMIRROR" store exists sqlite:half.db /billing
 proc_kill slow
 refuse "restore" 1 "$KVMIRROR" sync sqlite:half.db "$APP"
 said "had not finished"
 refuse "--delete all" 2 "$KVMIRROR" sync sqlite:half.db "$APP" --delete all
+refuse "by revision" 2 "$KVMIRROR" sync "sqlite:half.db?at=$(newest half.db)" "$APP" --delete all
 check "the rest" "$KVMIRROR" sync "$APP" sqlite:half.db --leases skip
+check "restore" "$KVMIRROR" sync sqlite:half.db "$APP"
+
+note "an interrupted update is no first copy, even without its state"
+etcd txn < <(echo && seq 120 | sed "s|.*|put /app/next/& v|" && printf '\n\n')
+agent_start slow sync "$APP" sqlite:half.db --leases skip --max-writes 1 --state other.state
+await 30 "$KVMIRROR" store exists sqlite:half.db /next/1
+proc_kill slow
 check "restore" "$KVMIRROR" sync sqlite:half.db "$APP"
 echo PASS

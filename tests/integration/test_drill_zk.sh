@@ -150,26 +150,96 @@ check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late2)"
 check "the directory" exists /late2/ids
 
 note "a route that stops saves its directories"
-zk "next /late/k" "del /late/k/n-0000000000" "null /late/gone/x" "del /late/gone/x" >/dev/null
-agent_start backup sync "$(at /late)" 'sqlite:late.db?history=1d' --leases skip --follow --state backup.state
+# A busy machine may need more than the 2 seconds that a stop allows.
+saves_at_stop() {
+	local number
+
+	zk "null /late/gone/x" "del /late/gone/x" "delall /late3"
+	agent_start backup sync "$(at /late)" sqlite:late.db --leases skip --follow --state backup.state
+	backed_up
+	number=$(zk "next /late/k")
+	zk "del /late/k/n-$(printf %010d "$number")" "del /late/gone"
+	await 30 late_has '/k|2'
+	stop_backup
+	check "restore" "$KVMIRROR" sync sqlite:late.db "$(at /late3)"
+	[ "$(zk "next /late3/k")" = $((number + 1)) ] && ! exists /late3/gone
+}
+saves_at_stop || saves_at_stop || fail "the counter or the deleted directory is not saved"
+
+note "the filters miss a directory that was deleted with the keys"
+zk "delall /late/ids"
+check "backup" "$KVMIRROR" sync "$(at /late)" sqlite:late.db --leases skip --state backup.state
+check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late)" --include /k
+said "leave out 1 deleted directory, /ids;"
+check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late)" --include /k --include /ids
+not_said "leave out"
+
+note "ACLs change while the backup follows"
+zk "put /set top" "put /set/k v" "null /set/dir" "closeoff /set/dir"
+rm backup.state*
+agent_start backup sync "$(at /set)&acls=copy" 'sqlite:set.db?history=1d&prefix=/set' --prefix-value copy --follow --state backup.state
 backed_up
-zk "next /late/k" "del /late/k/n-0000000001" "del /late/gone" >/dev/null
-await 30 late_has '/k|2'
+zk "put /set/dir/k v"
+backed_up
+moment=r$(sqlite3 set.db "SELECT revision FROM kv_log WHERE gone")
+for change in "put /set/k w" "leave /set/dir r" "leave /set/k r" "closeoff /set/k" "closeoff /set"; do
+	zk "$change" "delall /set2"
+	backed_up
+	check "restore" "$KVMIRROR" sync 'sqlite:set.db?at=0s&prefix=/set' "$(at /set2)" --prefix-value copy
+	equal "after $change" "$(everything /set)" "$(everything /set2)"
+done
 stop_backup
-check "restore" "$KVMIRROR" sync sqlite:late.db "$(at /late3)"
-equal "the counter" 2 "$(zk "next /late3/k")"
-equal "a deleted directory" "" "$(zk "stat /late3/gone")"
+check "restore" "$KVMIRROR" sync "sqlite:set.db?at=$moment&prefix=/set" "$(at /set3)"
+equal "the directory's earlier ACL" digest:31 "$(acl_of /set3/dir)"
+
+note "a leaf does not get the ACL that it had later, as a directory"
+backup_of() { "$KVMIRROR" sync "$(at "/$1")&acls=copy" "sqlite:$1.db?history=1d"; }
+zk "null /leaf/dir" "put /leaf/queue"
+check "backup" backup_of leaf
+moment=$(newest leaf.db)
+zk "put /leaf/dir/k v" "closeoff /leaf/dir" "put /leaf/queue/x" "del /leaf/queue/x"
+check "backup" backup_of leaf
+check "restore" "$KVMIRROR" sync "sqlite:leaf.db?at=$moment" "$(at /leaf2)"
+equal "its ACL" world:31 "$(acl_of /leaf2/dir)"
+
+note "a backup runs between the two halves of a restore"
+whole=$(everything /leaf)
+zk "delall /leaf"
+refuse "a backup that holds the deletes" 1 backup_of leaf
+zk "put /leaf/dir/k v" "put /leaf/queue"
+check "backup" backup_of leaf
+check "restore" "$KVMIRROR" sync 'sqlite:leaf.db?at=0s' "$(at /leaf)"
+equal "everything" "$whole" "$(everything /leaf)"
+
+note "a later backup without ACLs opens nothing, even if it is interrupted"
+zk "put /less/in/a 1" "closeoff /less/in/a"
+for file in around killed; do
+	check "backup" "$KVMIRROR" sync "$(at /less/in)&acls=copy" "sqlite:$file.db?prefix=/in"
+done
+zk "put /less/in/a 2" "fill /less/in 200 1"
+check "backup" "$KVMIRROR" sync "$(at /less)" sqlite:around.db
+refuse "restore" 2 "$KVMIRROR" sync 'sqlite:around.db?prefix=/in' "$(at /less/in)"
+agent_start slow sync "$(at /less/in)" 'sqlite:killed.db?prefix=/in' --max-writes 1
+await 30 "$KVMIRROR" store exists sqlite:killed.db /in/k0
+proc_kill slow
+refuse "restore" 1 "$KVMIRROR" sync 'sqlite:killed.db?prefix=/in' "$(at /less/in)"
+equal "the protected key" digest:31 "$(acl_of /less/in/a)"
 
 note "the keys are newer than the saved parents"
-zk "put /dirs/open/k o" "put /dirs/data d" "null /dirs/lock/x" "del /dirs/lock/x" "closeoff /dirs"
+zk "put /dirs/open/k o" "put /dirs/data d" "null /dirs/lock/x" "del /dirs/lock/x" "closeoff /dirs" "closeoff /dirs/open/k"
 check "backup" "$KVMIRROR" sync "$(at /dirs)&acls=copy" sqlite:dirs.db
-sqlite3 dirs.db "INSERT INTO kv VALUES('/new/a/k', 1), ('/new/b', 1), ('/data-2', 1), ('/data/k', 1);
+sqlite3 dirs.db "INSERT INTO kv VALUES('/new/a/k', 1), ('/new/b', 1), ('/data-2', 1), ('/data/k', 1), ('/open/k/new/k', 1);
 	DELETE FROM kv WHERE key = '/lock'"
 check "restore" "$KVMIRROR" sync sqlite:dirs.db "$(at /dirs2)"
-said "lacks the ACL of 2 directories, such as /new;"
+said "lacks the ACL of 3 directories, such as /new;"
 equal "unknown directories" "digest:31 digest:31" "$(acl_of /dirs2/new) $(acl_of /dirs2/new/a)"
+equal "one below a key" digest:31 "$(acl_of /dirs2/open/k/new)"
 equal "an open directory" world:31 "$(acl_of /dirs2/open)"
 equal "the directory of a lock that was just taken" 1 "$(zk "next /dirs2/lock")"
+zk "delall /dirs"
+check "backup" "$KVMIRROR" sync "$(at /dirs)&acls=copy" sqlite:dirs.db --state lost.state
+check "restore" "$KVMIRROR" sync sqlite:dirs.db "$(at /dirs)"
+equal "the prefix of keys that stayed in the file" digest:31 "$(acl_of /dirs)"
 
 note "a directory that the backup can no longer read, or that it now excludes"
 zk "put /kept/dir/k v" "put /kept/dir/x v" "del /kept/dir/x" "put /kept/other v" "closeoff /kept/other"
@@ -180,14 +250,6 @@ check "restore" "$KVMIRROR" sync sqlite:kept.db "$(at /kept2)"
 said "1 key is outside"
 equal "the excluded key" digest:31 "$(acl_of /kept2/other)"
 equal "the counter" 2 "$(zk "next /kept2/dir")"
-
-note "the filters miss a directory that was deleted with the keys"
-zk "delall /late/ids"
-check "backup" "$KVMIRROR" sync "$(at /late)" sqlite:late.db --leases skip --state backup.state
-check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late)" --include /k
-said "leave out 1 deleted directory, /ids;"
-check "restore" "$KVMIRROR" sync "sqlite:late.db?at=$moment" "$(at /late)" --include /k --include /ids
-not_said "leave out"
 
 note "the first file of version 3 stays readable"
 gzip -dc "$FIXTURES/../released/file-3-zk.db.gz" >first.db

@@ -155,6 +155,7 @@ static void save_queue(struct world *w, uint64_t counter, bool only_adds)
 				   .parents = &list,
 				   .carries = carries_all,
 				   .record.followed_ms = (uint64_t)clock_ms,
+				   .doubts_source = only_adds,
 				   .only_adds = only_adds,
 				   .epoch = 1,
 				   .cb = saved_cb,
@@ -190,7 +191,9 @@ static void parents_have_a_history(void **state KV_UNUSED)
 	save_queue(&w, 9, false);
 	save_queue(&w, 0, true);
 	save_queue(&w, 1, true);
+	save_queue(&w, 2, false); /* a restore is under way */
 	assert_int_equal(saved_counter(&w, ""), 9);
+	save_queue(&w, 9, false);
 	put_at(&w, 2, "r3");
 	save_queue(&w, 3, false);
 	save_queue(&w, 2, false);
@@ -211,6 +214,21 @@ static void parents_have_a_history(void **state KV_UNUSED)
 	world_tear_down(&w);
 }
 
+static void
+a_parent_that_changed_in_the_future_has_changed(void **state KV_UNUSED)
+{
+	struct world w;
+
+	begin(&w, "?history=1h");
+	put_at(&w, 1, "r2");
+	save_queue(&w, 5, false);
+	clock_ms += 500 * YEAR * MINUTE_MS;
+	save_queue(&w, 3, false);
+	assert_int_equal(saved_counter(&w, "?at=0s"), 3);
+	assert_int_equal(saved_counter(&w, "?at=1s"), 3);
+	world_tear_down(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -220,7 +238,8 @@ int main(void)
 	    cmocka_unit_test(a_restore_outlasts_pruning),
 	    cmocka_unit_test(or_fail_hides_no_change),
 	    cmocka_unit_test(old_attributes_are_pruned),
-	    cmocka_unit_test(parents_have_a_history)};
+	    cmocka_unit_test(parents_have_a_history),
+	    cmocka_unit_test(a_parent_that_changed_in_the_future_has_changed)};
 
 	sqlite3_vfs_find(NULL)->xCurrentTimeInt64 = tell_time;
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -59,9 +59,8 @@ static int add_parent(struct listing *l, struct slice key,
 static int list_if_needed(struct listing *l, struct store_parent parent)
 {
 	bool is_needed = parent.is_needed || parent.attrs.n > 0;
-	bool is_known_open = l->zk->copy_acls && parent.key.n > 1;
 
-	if (!is_needed && !is_known_open) {
+	if (!is_needed && !l->zk->copy_acls) {
 		return KV_OK;
 	}
 	parent.is_directory = parent.is_directory && is_needed;
@@ -98,10 +97,15 @@ static void note_uncopied_child(struct listing *l, struct slice key)
 static void add_to_acl_sum(struct listing *l, const struct zk_walk_node *n)
 {
 	int64_t version[] = {n->data.stat.czxid, n->data.stat.aversion};
-	struct kv_hash both[] = {kv_hash(n->path),
-				 kv_hash(slice_of(version, sizeof version))};
+	struct kv_hash both[2];
 	uint64_t part;
 
+	if (!l->zk->copy_acls || n->error != ZK_OK ||
+	    n->data.stat.aversion == 0) {
+		return;
+	}
+	both[0] = kv_hash(n->path);
+	both[1] = kv_hash(slice_of(version, sizeof version));
 	memcpy(&part, kv_hash(slice_of(both, sizeof both)).b, sizeof part);
 	l->req->acl_sum ^= part;
 }
@@ -117,6 +121,7 @@ static int take_znode(struct listing *l, const struct zk_walk_node *n)
 		return take_acl(l, n);
 	}
 	if (l->step == READS_ROOT) {
+		add_to_acl_sum(l, n);
 		return is_readable ? add_parent(l, slice_str("/"), n, true)
 				   : KV_OK;
 	}
@@ -127,7 +132,7 @@ static int take_znode(struct listing *l, const struct zk_walk_node *n)
 	is_carried = l->req->carries(l->req->ctx, key);
 	if (!is_readable || !is_carried || stat->ephemeral_owner != 0) {
 		note_uncopied_child(l, key);
-	} else if (l->zk->copy_acls && stat->aversion != 0) {
+	} else {
 		add_to_acl_sum(l, n);
 	}
 	if (!is_readable || zk_counter(stat) == 0) {

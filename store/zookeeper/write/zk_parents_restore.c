@@ -131,7 +131,10 @@ static void protect_if_open(struct lane *l, const struct zk_reply *reply)
 	bool is_open =
 	    reply->error == ZK_OK && !zk_acl_bytes_are_custom(reply->raw);
 
-	if (!is_open || (l->parent->is_optional && !zk_is_made_here(stat))) {
+	if (!is_open || stat->ephemeral_owner != 0) {
+		return;
+	}
+	if (l->parent->is_optional && !zk_is_made_here(stat)) {
 		return;
 	}
 	if (zk_attrs_decode(&l->arena, l->parent->attrs, &l->acl,
