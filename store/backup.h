@@ -104,6 +104,9 @@ struct store_peek {
 	/* [in] or NULL: is called with each key of the tree, in order. `acl` is
 	 * like store_parent.attrs. */
 	void (*see_key)(void *ctx, struct slice key, struct slice acl);
+	/* [in] or NULL: is called with the stored name of each directory that
+	 * is gone, in the order of the times at which a backup noticed that. */
+	void (*see_gone)(void *ctx, struct slice stored, uint64_t time_ms);
 	void *ctx;
 	bool accepts_attrs; /* it has them, or may get them */
 	bool has_attrs;

@@ -36,6 +36,7 @@ struct line {
 	struct store_event first; /* its key is in `key` */
 	uint64_t n;
 	uint64_t last; /* revision */
+	uint64_t last_ms;
 	size_t common; /* so many bytes begin all keys of the run */
 	size_t tree;   /* of those, the key that each one is, or is below */
 	uint8_t key[];
@@ -117,9 +118,13 @@ static void print_run(struct history *h, const struct line *l)
 	out_text(&h->out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
 		 e->write - 1);
 	if (e->deleted) {
-		char *command = history_advice_command(
-		    &h->advice, slice_of(l->key, l->common), is_whole_tree(l),
-		    e->write - 1);
+		struct history_delete run = {.begin =
+						 slice_of(l->key, l->common),
+					     .is_tree = is_whole_tree(l),
+					     .before = e->write - 1,
+					     .first_ms = e->time_ms,
+					     .last_ms = l->last_ms};
+		char *command = history_advice_command(&h->advice, &run);
 
 		out_text(&h->out, "  ");
 		out_value(&h->out, slice_str(command));
@@ -266,6 +271,7 @@ static void add_event(struct history *h, const struct store_event *e,
 	l = r->lines[0];
 	l->n++;
 	l->last = e->revision;
+	l->last_ms = e->time_ms;
 	l->common = KV_MIN(l->common, e->key.n);
 	while (memcmp(l->key, e->key.p, l->common) != 0) {
 		l->common--;

@@ -92,6 +92,10 @@ static int read_former_records(const struct peeking *p)
 	return query_close(&q);
 }
 
+#define IS_GONE                                                                \
+	"NOT EXISTS (SELECT 1 FROM kv_parents WHERE until IS NULL AND tree = " \
+	"p.tree AND key = p.key)"
+
 /* Of the rows of one key, the first counts. */
 static void add_parent(const struct peeking *p, struct query *q)
 {
@@ -127,9 +131,7 @@ static int read_parents(const struct peeking *p)
 	    p->f,
 	    "SELECT " KVFILE_PARENT
 	    ", CAST(tree || rtrim(key, '/') AS BLOB) AS "
-	    "stored, since, NOT EXISTS (SELECT 1 FROM kv_parents "
-	    "WHERE until IS NULL AND tree = p.tree AND key = p.key) "
-	    "FROM kv_parents p "
+	    "stored, since, " IS_GONE " FROM kv_parents p "
 	    "WHERE until IS NULL OR until > ?1 "
 	    "OR until = ?1 AND iif(?2 > 0, until_ms > ?2 AND until_ms <= ?4, "
 	    "?3 AND since = ?1) "
@@ -141,6 +143,21 @@ static int read_parents(const struct peeking *p)
 	query_bind_uint(&q, 4, p->f->view.opened_ms);
 	while (query_step(&q)) {
 		add_parent(p, &q);
+	}
+	return query_close(&q);
+}
+
+static int show_gone(const struct peeking *p)
+{
+	struct query q = query_open(
+	    p->f,
+	    "SELECT CAST(tree || key AS BLOB), max(until_ms) FROM kv_parents p "
+	    "WHERE until > 0 AND directory AND NOT optional AND length(key) > "
+	    "1 AND " IS_GONE " GROUP BY 1 ORDER BY 2");
+
+	while (query_step(&q)) {
+		p->peek->see_gone(p->peek->ctx, kvfile_column(q.s, 0),
+				  query_uint(&q, 1));
 	}
 	return query_close(&q);
 }
@@ -225,6 +242,9 @@ static int read_all(const struct peeking *p)
 	}
 	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->with_parents) {
 		rc = read_parents(p);
+	}
+	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->see_gone != NULL) {
+		rc = show_gone(p);
 	}
 	if (rc == SQLITE_OK && p->peek->see_key != NULL) {
 		rc = show_keys(p);

@@ -211,6 +211,19 @@ check "backup" backup_of leaf
 check "restore" "$KVMIRROR" sync 'sqlite:leaf.db?at=0s' "$(at /leaf)"
 equal "everything" "$whole" "$(everything /leaf)"
 
+note "the command of the history brings back a directory without keys"
+zk "put /kafka/other o" "put /kafka/b/topics/t"{1..12} "null /kafka/b/ids"
+proc_kill client
+connect /kafka/b/ids/1
+back_up_kafka() { check "backup" "$KVMIRROR" sync "$(at /kafka)" 'sqlite:kafka.db?history=1d' --leases skip; }
+back_up_kafka
+whole=$(everything /kafka/b)
+zk "delall /kafka/b"
+back_up_kafka
+check "history" "$KVMIRROR" store history sqlite:kafka.db
+eval "check restore \"\$KVMIRROR\" $(sed -n 's/^  kvmirror //p' check.out)"
+equal "everything" "$whole" "$(everything /kafka/b)"
+
 note "a later backup without ACLs opens nothing, even if it is interrupted"
 zk "put /less/in/a 1" "closeoff /less/in/a"
 for file in around killed; do
