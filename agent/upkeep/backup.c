@@ -5,6 +5,7 @@
 #include "agent/rules/filter.h"
 #include "agent/write/command_text.h"
 #include "store/base/log.h"
+#include "store/history.h"
 
 /* The least time between two records, and the same for an idle file without a
  * history. */
@@ -21,16 +22,28 @@
 /* How long the last list may delay the end of a route. */
 #define LAST_LIST_MS 2000U
 
+/* A one-shot from a file may restore its target, or back up its source. */
+static bool backs_up_file(const struct route_env *env)
+{
+	bool has_filters = env->conf->n_include + env->conf->n_exclude > 0;
+	bool reads_backup = env->disk.covered->n > 0;
+
+	if (store_is_past(env->source)) {
+		return false;
+	}
+	return store_keeps_history(env->target) ||
+	       (has_filters && !reads_backup);
+}
+
 bool backup_is_on(const struct backup *b)
 {
 	const struct route_env *env = b->u->env;
+	bool is_switch = env->adopt != NULL || env->rejoins;
 
-	/* A restore, or a pass of a switch, does not make its target a backup.
-	 */
-	if (env->disk.covered != NULL || env->adopt != NULL || env->rejoins) {
+	if (!store_holds_backups(env->target) || b->u->dry_run || is_switch) {
 		return false;
 	}
-	return store_holds_backups(env->target) && !b->u->dry_run;
+	return env->disk.covered == NULL || backs_up_file(env);
 }
 
 static bool has_parents(const struct backup *b)
@@ -244,6 +257,8 @@ void backup_once(struct backup *b)
 {
 	if (has_parents(b)) {
 		list_parents(b);
+	} else if (b->u->env->disk.covered != NULL) {
+		save_record(b, 0); /* its source may be an old backup */
 	} else {
 		save_record(b, b->once_wall_ms);
 	}

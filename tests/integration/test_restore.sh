@@ -113,6 +113,13 @@ await 30 is_quarantined
 await 30 "$KVMIRROR" store exists sqlite:top.db /k
 proc_kill top
 
+note "the backup of a file knows its filters, too"
+for backup in sqlite:plain.db 'sqlite:kept.db?history=1h'; do
+	check "backup" "$KVMIRROR" sync sqlite:tree.db "$backup" --exclude '/s/**'
+	check "restore" "$KVMIRROR" sync "$backup" sqlite:tree.db --delete all
+	check "the excluded key" "$KVMIRROR" store exists sqlite:tree.db /s/k
+done
+
 note "a restore that matches nothing"
 for option in --quiet --dry-run; do
 	refuse "$option" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r3005' sqlite:live.db --include '/it*' "$option"
