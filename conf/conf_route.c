@@ -470,7 +470,9 @@ static int set_uri(char **out, const char *name, const char *text,
 static int add_glob(char ***list, size_t *n, const char *name, const char *text,
 		    struct kv_err *err)
 {
-	int status = glob_check(text, err);
+	int status = strcmp(name, "exclude") == 0
+			 ? glob_check_exclude(text, err)
+			 : glob_check(text, err);
 
 	if (status != KV_OK) {
 		(void)kv_wrap(err, "%s", name);

@@ -120,18 +120,12 @@ const char *glob_token(const char *p, struct glob_token *out)
 	}
 }
 
-int glob_check(const char *glob, struct kv_err *err)
+static int check_syntax(const char *glob, struct kv_err *err)
 {
 	struct glob_token t;
 	const char *p = glob;
 	char word[SHOWN_MAX];
 
-	if (*glob != '/' && *glob != '*') {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "glob %s: must begin with '/' or '*', because "
-			       "keys begin with '/'",
-			       shown_word(glob, word));
-	}
 	do {
 		p = glob_token(p, &t);
 	} while (t.kind != GLOB_END && t.kind != GLOB_BAD);
@@ -140,4 +134,30 @@ int glob_check(const char *glob, struct kv_err *err)
 			       shown_word(glob, word), t.why);
 	}
 	return KV_OK;
+}
+
+int glob_check(const char *glob, struct kv_err *err)
+{
+	char word[SHOWN_MAX];
+
+	if (*glob != '/' && *glob != '*') {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "glob %s: must begin with '/' or '*', because "
+			       "keys begin with '/'; with **/ before it, it "
+			       "matches at any depth",
+			       shown_word(glob, word));
+	}
+	return check_syntax(glob, err);
+}
+
+bool glob_is_name(const char *glob)
+{
+	return glob[0] != '\0' && strchr(glob, '/') == NULL &&
+	       strncmp(glob, "**", 2) != 0;
+}
+
+int glob_check_exclude(const char *glob, struct kv_err *err)
+{
+	return glob_is_name(glob) ? check_syntax(glob, err)
+				  : glob_check(glob, err);
 }

@@ -34,4 +34,10 @@ bool glob_set_has(const char *set, uint8_t byte);
  * backslash is at the end. The text of KV_BAD_ARGUMENT says what is wrong. */
 int glob_check(const char *glob, struct kv_err *err) KV_MUSTCHECK;
 
+/* Has the glob no '/', and no two stars at its start? It then matches no whole
+ * key. As an exclude, it is compared with a key's last segment. */
+bool glob_is_name(const char *glob);
+/* Like glob_check, but also accepts such a name. */
+int glob_check_exclude(const char *glob, struct kv_err *err) KV_MUSTCHECK;
+
 #endif /* KV_CONF_GLOB_H */

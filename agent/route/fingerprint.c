@@ -11,6 +11,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "conf/glob.h"
 #include "conf/settings.h"
 #include "store/base/path.h"
 
@@ -131,6 +132,12 @@ static void append_filters(char **text, const struct conf_route *conf)
 		} else if ((s->flags & CONF_SAVED) != 0 ||
 			   !conf_is_default(conf, s)) {
 			append(text, s->key, conf_word(conf, s));
+		}
+	}
+	/* In older versions, such a pattern matched nothing. */
+	for (size_t i = 0; i < conf->n_exclude; i++) {
+		if (glob_is_name(conf->exclude[i])) {
+			append(text, "exclude_name", conf->exclude[i]);
 		}
 	}
 }

@@ -6,10 +6,11 @@
 #include "agent/rules/filter.h"
 
 static int check_globs(char *const *globs, size_t n, const char *which,
+		       int (*check)(const char *glob, struct kv_err *err),
 		       struct kv_err *err)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (glob_check(globs[i], err) != KV_OK) {
+		if (check(globs[i], err) != KV_OK) {
 			return kv_wrap(err, "%s", which);
 		}
 	}
@@ -108,10 +109,11 @@ int route_check(const struct conf_route *conf, const struct store *source,
 			       "key was changed, and a folder does not; remove "
 			       "the setting, or use conflict: target-wins");
 	}
-	rv = check_globs(conf->include, conf->n_include, "include", err);
+	rv = check_globs(conf->include, conf->n_include, "include", glob_check,
+			 err);
 	if (rv == KV_OK) {
-		rv =
-		    check_globs(conf->exclude, conf->n_exclude, "exclude", err);
+		rv = check_globs(conf->exclude, conf->n_exclude, "exclude",
+				 glob_check_exclude, err);
 	}
 	if (rv != KV_OK) {
 		return rv;

@@ -107,13 +107,14 @@ static bool has_setting(const struct store_record *record, const char *name)
 }
 
 static bool matches(const struct store_record *record, const char *name,
-		    struct slice key)
+		    struct slice key,
+		    bool (*match)(const char *glob, struct slice key))
 {
 	struct slice rest = record->settings;
 	const char *glob;
 
 	while ((glob = next_value(&rest, name)) != NULL) {
-		if (glob_match(glob, key)) {
+		if (match(glob, key)) {
 			return true;
 		}
 	}
@@ -161,11 +162,11 @@ static bool record_has(const struct store_record *record, struct slice stored)
 		return false;
 	}
 	key = slice_of(stored.p + record->tree.n, stored.n - record->tree.n);
-	if (matches(record, "exclude", key)) {
+	if (matches(record, "exclude", key, glob_excludes)) {
 		return false;
 	}
 	return !has_setting(record, "include") ||
-	       matches(record, "include", key);
+	       matches(record, "include", key, glob_match);
 }
 
 /* The first record from `from` on that covers the key; c->n if none does. */

@@ -80,12 +80,26 @@ bool glob_match(const char *glob, struct slice key)
 	}
 }
 
-static bool match_any(char **globs, size_t n, struct slice key)
+bool glob_excludes(const char *glob, struct slice key)
+{
+	size_t at = key.n;
+
+	if (!glob_is_name(glob)) {
+		return glob_match(glob, key);
+	}
+	while (at > 0 && key.p[at - 1] != '/') {
+		at--;
+	}
+	return at < key.n && glob_match(glob, slice_of(key.p + at, key.n - at));
+}
+
+static bool match_any(char **globs, size_t n, struct slice key,
+		      bool (*match)(const char *glob, struct slice key))
 {
 	size_t i;
 
 	for (i = 0; i < n; i++) {
-		if (glob_match(globs[i], key)) {
+		if (match(globs[i], key)) {
 			return true;
 		}
 	}
@@ -126,11 +140,13 @@ bool filter_pass(const struct conf_route *route, struct slice source_key)
 				for it */
 	}
 	if (filter_is_meta(route, source_key) ||
-	    match_any(route->exclude, route->n_exclude, source_key)) {
+	    match_any(route->exclude, route->n_exclude, source_key,
+		      glob_excludes)) {
 		return false;
 	}
 	return route->n_include == 0 ||
-	       match_any(route->include, route->n_include, source_key);
+	       match_any(route->include, route->n_include, source_key,
+			 glob_match);
 }
 
 static bool ends_in_stars(const char *glob)

@@ -5,9 +5,10 @@
  *   **  any bytes, '/' too       [a-z] [!a-z]  one byte of a set, not '/'
  *   \x  the byte x
  *
- * A pattern must match the whole key. Without `include`, every key is included.
- * A key that both match is excluded. The pattern `/a/` followed by two stars
- * matches everything below /a, but not /a itself. */
+ * A pattern must match the whole key, but see glob_is_name(). Without
+ * `include`, every key is included. A key that both match is excluded. The
+ * pattern `/a/` followed by two stars matches everything below /a, but not /a
+ * itself. */
 #ifndef KV_FILTER_H
 #define KV_FILTER_H
 
@@ -18,6 +19,9 @@
 /* Does the key match the pattern? The time is bounded by a power of the
  * lengths, never exponential. False for a pattern with a syntax error. */
 bool glob_match(const char *glob, struct slice key);
+
+/* The same for a pattern of `exclude`. */
+bool glob_excludes(const char *glob, struct slice key);
 
 /* Does the route carry this key of the source? */
 bool filter_pass(const struct conf_route *route, struct slice source_key);
