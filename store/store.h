@@ -459,6 +459,8 @@ struct store_page {
 	/* With store_scan.lease_left: when the last lease of these keys ends
 	 * unless it is renewed. 0: not known. */
 	uint64_t lease_left_ms;
+	/* Only for kvmirror itself: see page_nodes.h. */
+	struct store_node *nodes, *nodes_last;
 };
 
 /* NULL is allowed. */

@@ -84,6 +84,8 @@ static const struct cli_option own_options[] = {
 	 "continue even if some keys are quarantined or keep the target's "
 	 "value; with --finish, even if the old store has changed or does not "
 	 "answer, or the primary lacks keys"},
+	{"depth", 'd', "N", INSPECT, KIND_COUNT, AT(depth),
+	 "show subtrees down to N levels (default 2), and more of them"},
 	{"owned", 0, NULL, DIFF, KIND_FLAG, AT(owned),
 	 "ignore keys that other clients wrote at the target, and keys that "
 	 "could not be copied; requires the state file"},
@@ -144,13 +146,13 @@ static const struct cli_option own_options[] = {
 	 "lock: how long the lock remains if kvmirror is killed (default "
 	 "15s)"},
 	{"json", 0, NULL,
-	 SYNC | DIFF | STATUS | CTL | CUTOVER | FAILOVER | STORE | BACKENDS |
+	 SYNC | INSPECT | DIFF | STATUS | CTL | CUTOVER | FAILOVER | STORE | BACKENDS |
 	 VERSION,
 	 KIND_FLAG,
 	 AT(json), "print results as JSON"},
 	{"quiet", 'q', NULL, SYNC, KIND_FLAG, AT(quiet),
 	 "show no progress and no summary; log only warnings and errors"},
-	{"timeout", 0, "TIME", SYNC | DIFF, KIND_TIME, AT(timeout_ms),
+	{"timeout", 0, "TIME", SYNC | INSPECT | DIFF, KIND_TIME, AT(timeout_ms),
 	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STORE, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for a server (default 30s)"},
@@ -163,11 +165,11 @@ static const struct cli_option own_options[] = {
 	{"timeout", 0, "TIME", CUTOVER, KIND_TIME, AT(timeout_ms),
 	 "abort if --freeze or the writes have not ended by then (default "
 	 "60s)"},
-	{"log-level", 0, "LEVEL", SYNC | RUN | DIFF | STORE, KIND_TEXT,
+	{"log-level", 0, "LEVEL", SYNC | INSPECT | RUN | DIFF | STORE, KIND_TEXT,
 	 AT(log_level),
 	 "debug, info, warn or error (default: info; on a terminal, short "
 	 "summaries replace most log lines)"},
-	{"log-format", 0, "FORMAT", SYNC | RUN | DIFF | STORE, KIND_TEXT,
+	{"log-format", 0, "FORMAT", SYNC | INSPECT | RUN | DIFF | STORE, KIND_TEXT,
 	 AT(log_format), "text or json (default: text on a terminal, else json)"},
 	{"help", 'h', NULL, ALL, KIND_FLAG, AT(help), "print this help"},
 };
@@ -183,12 +185,12 @@ static void add_setting(const struct conf_setting *s)
 	bool diff = (s->flags & CONF_SYNC_ONLY) == 0;
 
 	if (s->option != NULL) {
-		options[n_options++] =
-		    (struct cli_option){.name = s->option,
-					.arg = s->arg,
-					.commands = diff ? SYNC | DIFF : SYNC,
-					.kind = KIND_ROUTE,
-					.help = s->help};
+		options[n_options++] = (struct cli_option){
+		    .name = s->option,
+		    .arg = s->arg,
+		    .commands = SYNC | INSPECT | (diff ? DIFF : 0),
+		    .kind = KIND_ROUTE,
+		    .help = s->help};
 	}
 }
 

@@ -76,6 +76,7 @@ struct cli_args {
 	bool timeout_given;
 	uint64_t index;
 	uint64_t count;
+	uint64_t depth; /* 0: not given */
 	const char *log_level;
 	const char *log_format;
 };
@@ -159,6 +160,7 @@ int cli_state_path(const struct cli *cli, const struct cli_args *args,
 
 /* The commands. Each prints its own errors and returns the exit code. */
 int cmd_sync(const struct cli *cli, struct cli_args *args);
+int cmd_inspect(const struct cli *cli, struct cli_args *args);
 int cmd_run(const struct cli *cli, struct cli_args *args);
 int cmd_diff(const struct cli *cli, struct cli_args *args);
 int cmd_status(const struct cli *cli, struct cli_args *args);

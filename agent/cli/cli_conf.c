@@ -11,6 +11,7 @@
 #include "agent/process/check.h"
 #include "agent/report/suggest.h"
 #include "agent/route/route_lease.h"
+#include "agent/rules/pattern_use.h"
 #include "store/history.h"
 #include "store/uri.h"
 
@@ -27,6 +28,20 @@ static void warn_of_star(const struct conf_route *r, const char *side,
 			 LOG_S("route", r->name), LOG_S("side", side));
 	}
 	uri_free(u);
+}
+
+static void warn_of_includes(const struct conf_route *r)
+{
+	for (size_t i = 0; i < r->n_include; i++) {
+		struct pattern include = {.glob = r->include[i]};
+		char text[KV_ERR_TEXT_MAX];
+
+		if (pattern_flaw_of(&include) == PATTERN_NEVER_MATCHES) {
+			LOG_WARN(
+			    "check this pattern", LOG_S("route", r->name),
+			    LOG_S("reason", pattern_warning(&include, text)));
+		}
+	}
 }
 
 /* Checks one URI of a route. A view of the past is allowed only if `past` is
@@ -58,6 +73,7 @@ static int check_uris(const struct cli *cli, const char *path,
 	const char *const uris[] = {r->source, r->target};
 	int status = KV_OK;
 
+	warn_of_includes(r);
 	for (size_t i = 0; i < KV_COUNT(sides) && status == KV_OK; i++) {
 		warn_of_star(r, sides[i], uris[i]);
 		status = check_uri(cli, uris[i], NULL, err);
@@ -120,34 +136,37 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 		      struct kv_err *err)
 {
 	struct conf_route *r = &args->route;
-	bool once = (args->command->bit & (SYNC | DIFF)) != 0 && !args->follow;
+	bool once = (args->command->bit & (SYNC | DIFF | INSPECT)) != 0 &&
+		    !args->follow;
+	bool has_findings = args->dry_run || args->command->bit == INSPECT;
 	int status;
 
-	PRE(args->n_args == 2);
+	PRE(args->n_args == 2 || args->command->bit == INSPECT);
 	r->is_once = once;
 	status = conf_route_set(r, "name", "sync", err);
 	if (status == KV_OK) {
 		status = conf_route_set(r, "source", args->args[0], err);
 	}
-	if (status == KV_OK) {
+	if (status == KV_OK && args->n_args == 2) {
 		status = conf_route_set(r, "target", args->args[1], err);
 	}
-	if (status == KV_OK) {
-		warn_of_star(r, "source", r->source);
-		warn_of_star(r, "target", r->target);
-		status = check_uri(cli, r->source,
-				   once ? &args->restores : NULL, err);
-		if (status != KV_OK) {
-			return kv_wrap(err, "source");
-		}
+	if (status != KV_OK) {
+		return status;
 	}
-	if (status == KV_OK) {
-		status = check_uri(cli, r->target, NULL, err);
-		if (status != KV_OK) {
-			return kv_wrap(err, "target");
-		}
+	if (!has_findings) {
+		warn_of_includes(r);
 	}
-	return status;
+	warn_of_star(r, "source", r->source);
+	if (check_uri(cli, r->source, once ? &args->restores : NULL, err) !=
+	    KV_OK) {
+		return kv_wrap(err, "source");
+	}
+	if (r->target == NULL) {
+		return KV_OK;
+	}
+	warn_of_star(r, "target", r->target);
+	status = check_uri(cli, r->target, NULL, err);
+	return status == KV_OK ? KV_OK : kv_wrap(err, "target");
 }
 
 static int state_path(const struct cli *cli, const struct cli_args *args,

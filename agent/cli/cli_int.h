@@ -24,7 +24,8 @@ enum {
 	CUTOVER = 1 << 12,
 	INIT = 1 << 13,
 	FAILOVER = 1 << 14,
-	ALL = (1 << 15) - 1
+	INSPECT = 1 << 15,
+	ALL = (1 << 16) - 1
 };
 
 /* The commands that talk to a running agent, `status` aside. */

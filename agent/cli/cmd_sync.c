@@ -81,6 +81,9 @@ static void add_restore_json(const struct sync *s, json_t *object)
 	if (s->shot.not_copied != NULL) {
 		json_object_set(object, "not_copied", s->shot.not_copied);
 	}
+	if (s->args->dry_run && s->shot.findings != NULL) {
+		json_object_set(object, "findings", s->shot.findings);
+	}
 	restore_report_json(&s->shot.last.restored, object);
 	if (s->args->restores) {
 		json_t *at = json_add_object(object, "at");
@@ -164,6 +167,29 @@ static void print_plan(struct sync *s)
 	}
 }
 
+static bool is_kind(const json_t *finding, enum finding_kind kind)
+{
+	return strcmp(json_text_of(finding, "kind"), finding_name(kind)) == 0;
+}
+
+/* Prints the findings that no other line states. */
+static void print_findings(const struct sync *s)
+{
+	const json_t *f;
+	size_t i;
+
+	json_array_foreach(s->shot.findings, i, f)
+	{
+		bool is_in_plan =
+		    is_kind(f, FINDING_CONFLICT) || is_kind(f, FINDING_FOREIGN);
+
+		if (!is_in_plan && !is_kind(f, FINDING_LEFT_OUT)) {
+			(void)cli_complain(CLI_OK, "sync: warning: %s",
+					   json_text_of(f, "text"));
+		}
+	}
+}
+
 /* Prints the totals of a dry run. Returns the exit code that the run would
  * have. */
 static int report_plan(struct sync *s)
@@ -175,7 +201,7 @@ static int report_plan(struct sync *s)
 
 	print_plan(s);
 	out_flush(&s->out);
-	warn_dropped(s);
+	print_findings(s);
 	code = oneshot_report(&s->shot, s->args, "sync");
 	if (st->held != NULL) {
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s", st->held);

@@ -36,6 +36,24 @@ static const struct cli_command commands[] = {
 	 "  1  some keys could not be copied, or deletes or a conflict need your decision\n"
 	 "  2  invalid command line\n"
 	 "  3  a store or the state file failed, or the copy was interrupted\n"},
+	{"inspect", INSPECT, 1, 2, cmd_inspect,
+	 .synopsis = "SOURCE [TARGET] [options]",
+	 .summary = "show what is in a store, and what would not arrive",
+	 .common = "depth include exclude json",
+	 .example =
+	 "  kvmirror inspect zk://zk1:2181/app\n"
+	 "  kvmirror inspect zk://zk1:2181/app etcd://etcd1:2379/app\n",
+	 .help =
+	 "Reads SOURCE once, and shows its size, its largest subtrees and values, and\n"
+	 "its leases, counters, ACLs and Flags. It writes nothing, and needs no state.\n"
+	 "\n"
+	 "With TARGET, it also shows what a `sync` with the same options would lose or\n"
+	 "change, and what TARGET already has.\n",
+	 .exit_codes =
+	 "  0  success\n"
+	 "  1  some keys would not arrive at TARGET\n"
+	 "  2  invalid command line\n"
+	 "  3  a store failed\n"},
 	{"init", INIT, 2, 2, cmd_init,
 	 .synopsis = "SOURCE TARGET",
 	 .summary = "print a configuration file to start from",

@@ -8,6 +8,7 @@
 #include "agent/cli/out.h"
 #include "agent/cli/restore_report.h"
 #include "agent/cli/summary.h"
+#include "agent/report/inspect.h"
 #include "agent/report/report.h"
 #include "store/base/shown.h"
 
@@ -18,6 +19,7 @@ static void keep_status(struct oneshot *o, const struct route_status *st)
 {
 	o->last = *st;
 	o->last.held = NULL;
+	o->last.forecast = NULL;
 	if (st->held != NULL) {
 		(void)snprintf(o->held, sizeof(o->held), "%s", st->held);
 		o->last.held = o->held;
@@ -87,6 +89,9 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 	o->worked = o->worked || st.phase == ROUTE_FOLLOWING || st.written > 0;
 	if (agent_signal(o->agent) == 0 && is_over(o)) {
 		o->done = true;
+		if (st.forecast != NULL) {
+			o->findings = report_findings(st.forecast);
+		}
 		agent_stop(o->agent);
 	}
 }
@@ -193,6 +198,7 @@ void oneshot_free(struct oneshot *o)
 {
 	json_decref(o->replaced);
 	json_decref(o->not_copied);
+	json_decref(o->findings);
 	key_table_clear(&o->named);
 }
 

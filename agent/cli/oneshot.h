@@ -32,6 +32,7 @@ struct oneshot {
 	struct key_table named;
 	uint64_t spared;
 	uint64_t planned_puts, planned_deletes; /* of a dry run */
+	json_t *findings;			/* likewise, or NULL */
 	bool deletes_all;
 	json_t *replaced; /* see report_replaced; of this run */
 };

@@ -1,7 +1,7 @@
 /* cutover.h: moves the writers from a route's source to its target, or back.
  *
  *   LOOK     Checks that the route may be cut over, and what will differ at the
- *            target (cutover_findings.h). This includes a preview of VERIFY.
+ *            target (rules/findings.h). This includes a preview of VERIFY.
  *   FREEZE   Waits until the writers have stopped.
  *   DRAIN    Waits until the target has everything. Between two ZooKeepers,
  *            that includes the counters of sequential names.
@@ -27,8 +27,8 @@
 #ifndef KV_CUTOVER_H
 #define KV_CUTOVER_H
 
-#include "agent/cutover/cutover_findings.h"
 #include "agent/cutover/primary.h"
+#include "agent/rules/findings.h"
 
 /* For agent_params.hooks. */
 extern const struct agent_hooks cutover_hooks;

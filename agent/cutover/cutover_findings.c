@@ -5,36 +5,9 @@
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "agent/write/dropped.h"
 #include "store/base/duration.h"
 #include "store/base/shell_word.h"
 #include "store/base/shown.h"
-
-static const struct {
-	const char *name;
-	bool blocks;
-} kinds[] = {
-#define X(name, text, blocks) {text, blocks},
-    FINDING_MAP(X)
-#undef X
-};
-
-const char *finding_name(enum finding_kind kind)
-{
-	return kinds[kind].name;
-}
-
-bool finding_blocks(enum finding_kind kind)
-{
-	return kinds[kind].blocks;
-}
-
-void finding_add_key(struct finding *f, struct slice key)
-{
-	if (f->n++ == 0) {
-		(void)slice_print(key, f->example, sizeof f->example);
-	}
-}
 
 void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
 		  const char *fmt, ...)
@@ -59,42 +32,20 @@ static void describe_keys(struct cutover *c, enum finding_kind kind,
 		     plural(f->n, one, many), f->example, advice);
 }
 
-static bool is_etcd(const struct store *st)
+void cutover_take_forecast(struct cutover *c, const struct forecast *f)
 {
-	return strcmp(store_backend(st), "etcd") == 0;
-}
+	for (size_t i = 0; i < f->n_entries; i++) {
+		const struct forecast_entry *e = &f->entries[i];
+		struct finding *found = &c->st.found[e->kind];
+		size_t n = strlen(found->text);
 
-void cutover_describe_source(struct cutover *c)
-{
-	const struct left_out *left = &c->look.left_out;
-	const char *uri = agent_uri(c->live, AGENT_SOURCE);
-	char text[KV_ERR_TEXT_MAX];
-
-	if (c->look.keys == 0) {
-		cutover_find(
-		    c, FINDING_EMPTY, 1,
-		    "the route mirrors no key of %.200s: %s%s", uri,
-		    c->st.found[FINDING_EXCLUDED].n > 0
-			? "its filter excludes all keys"
-			: "the prefix may be mistyped",
-		    is_etcd(c->live->source)
-			? ", or the application keeps its keys in etcd's v2 "
-			  "store, which kvmirror cannot read"
-			: "");
-	}
-	cutover_find(c, FINDING_LEFT_OUT, left->names, "%s", left->text);
-	cutover_find(c, FINDING_PREFIX_VALUE, left->value > 0,
-		     "the value of the prefix itself (%zu %s) is not copied: "
-		     "set prefix_value: copy to include it",
-		     left->value, plural(left->value, "byte", "bytes"));
-	describe_keys(c, FINDING_EXCLUDED,
-		      "key is excluded by the route's filter",
-		      "keys are excluded by the route's filter",
-		      "excluded keys are not copied");
-	if (dropped_text(&c->look.dropped, text, sizeof text) != NULL) {
-		cutover_find(c, FINDING_DROPPED, c->look.dropped.n, "%s", text);
-		(void)snprintf(c->st.found[FINDING_DROPPED].example,
-			       SLICE_PRINT_MAX, "%s", c->look.dropped.key);
+		if (i == 0 || f->entries[i - 1].kind != e->kind) {
+			*found = e->finding;
+		} else {
+			found->n += e->finding.n;
+			(void)snprintf(found->text + n, sizeof found->text - n,
+				       "; %s", e->finding.text);
+		}
 	}
 }
 
@@ -222,14 +173,12 @@ void cutover_describe_compared(struct cutover *c)
 	    "stale keys are still in the new store",
 	    "the source has deleted them, but the route did not copy the "
 	    "deletes");
-	cutover_find(c, FINDING_REVISION,
-		     is_etcd(c->live->source) && is_etcd(c->live->target) &&
-			 !store_same_place(c->live->source, c->live->target),
-		     "the revision is %" PRIu64 " in the old store and %" PRIu64
-		     " in the new one"
-		     ": clients that remember a revision, such as Kubernetes' "
-		     "controllers and kubelets, must be restarted",
-		     c->st.index, c->pass.source_index);
+	cutover_find(
+	    c, FINDING_REVISION,
+	    forecast_resets_revisions(c->live->source, c->live->target),
+	    "the revision is %" PRIu64 " in the old store and %" PRIu64
+	    " in the new one: " FORECAST_REVISION_ADVICE,
+	    c->st.index, c->pass.source_index);
 }
 
 enum cutover_result cutover_check_findings(struct cutover *c)
@@ -238,8 +187,8 @@ enum cutover_result cutover_check_findings(struct cutover *c)
 	unsigned others = 0;
 	char more[64] = "";
 
-	for (int kind = 0; kind < FINDING_KINDS; kind++) {
-		if (!kinds[kind].blocks || c->st.found[kind].n == 0) {
+	for (enum finding_kind kind = 0; kind < FINDING_KINDS; kind++) {
+		if (!finding_blocks(kind) || c->st.found[kind].n == 0) {
 			continue;
 		}
 		if (first == NULL) {

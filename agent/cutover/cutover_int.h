@@ -11,6 +11,7 @@
 #include "agent/cutover/cutover_keys.h"
 #include "agent/process/agent_int.h"
 #include "agent/read/adopt.h"
+#include "agent/read/forecast.h"
 #include "agent/upkeep/left_out.h"
 #include "agent/write/env.h"
 #include "agent/write/key_table.h"
@@ -82,8 +83,7 @@ struct cutover_look {
 	struct store_op tried[CUTOVER_TRIED];
 	struct arena after; /* holds scan.after */
 	bool is_done;	    /* all pages were read */
-	uint64_t keys;	    /* that the filter lets through */
-	struct state_dropped dropped;
+	struct forecast *forecast;
 	/* Of the clients that were listed; 0: unknown. */
 	uint64_t lease_left_ms;
 };
@@ -159,6 +159,7 @@ struct cutover_failover {
 	bool adopts;  /* a rejoin takes over the mark that has caused a doubt */
 	struct failover_facts facts; /* the result of the job */
 	int64_t ledger;		     /* likewise; 0: there is none */
+	struct forecast_saved saved; /* likewise */
 	bool is_seeded; /* likewise: the route's first comparison has ended */
 };
 
@@ -328,7 +329,7 @@ void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
  * and from a comparison. */
 /* What the switch means for the other routes of the old store. */
 enum cutover_result cutover_check_neighbours(struct cutover *c);
-void cutover_describe_source(struct cutover *c);
+void cutover_take_forecast(struct cutover *c, const struct forecast *f);
 void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k);
 void cutover_describe_compared(struct cutover *c);
 /* Aborts the cutover if a finding blocks it, and proceeds otherwise. */

@@ -262,25 +262,12 @@ static void note_page(struct cutover *c, const struct store_page *page)
 	for (size_t i = 0; i < page->n; i++) {
 		const struct store_pair *p = &page->pairs[i];
 
-		if (filter_pass(conf, p->key)) {
-			c->look.keys++;
-			if (p->leased || p->other_lease) {
-				cutover_add_key(&c->st.clients, p->key, NULL);
-			}
-		} else if (!filter_is_meta(conf, p->key)) {
-			finding_add_key(&c->st.found[FINDING_EXCLUDED], p->key);
+		if ((p->leased || p->other_lease) &&
+		    filter_pass(conf, p->key)) {
+			cutover_add_key(&c->st.clients, p->key, NULL);
 		}
 	}
-	for (const struct store_dropped *k = page->dropped; k != NULL;
-	     k = k->next) {
-		if (filter_pass(conf, k->key) &&
-		    !filter_skips(conf, k->leased) &&
-		    c->look.dropped.n++ == 0) {
-			c->look.dropped.attr = k->attr;
-			(void)slice_print(k->key, c->look.dropped.key,
-					  sizeof c->look.dropped.key);
-		}
-	}
+	forecast_add_page(c->look.forecast, page);
 }
 
 static void read_page(struct cutover *c, struct slice after)
@@ -334,6 +321,9 @@ void cutover_begin_look(struct cutover *c)
 	}
 	(void)snprintf(c->st.rights_reason, sizeof c->st.rights_reason,
 		       "the test needs three keys without a lease");
+	forecast_free(c->look.forecast);
+	c->look.forecast =
+	    forecast_new(conf, c->source, c->live->target, FORECAST_CUTOVER);
 	read_page(c, slice_of(NULL, 0));
 }
 
@@ -371,7 +361,7 @@ static void left_out_cb(struct left_out *b)
 void cutover_begin_left_out(struct cutover *c)
 {
 	struct cutover_look *look = &c->look;
-	bool is_empty = look->keys + c->st.found[FINDING_EXCLUDED].n == 0;
+	bool is_empty = forecast_source_is_empty(look->forecast);
 
 	scope_begin(&c->scope, &look->reading, cancel_left_out,
 		    &look->left_out);
@@ -380,7 +370,8 @@ void cutover_begin_left_out(struct cutover *c)
 
 enum cutover_result cutover_check_left_out(struct cutover *c)
 {
-	cutover_describe_source(c);
+	left_out_finish_forecast(&c->look.left_out, c->look.forecast);
+	cutover_take_forecast(c, c->look.forecast);
 	return CUTOVER_PROCEED;
 }
 

@@ -51,6 +51,7 @@ static void free_cutover(struct cutover *c)
 	kv_free(c->save);
 	kv_free(c->keeper.lock);
 	arena_free(&c->look.after);
+	forecast_free(c->look.forecast);
 	adopt_clear(c->adopt);
 	kv_free(c->adopt);
 	kv_free(c->name);

@@ -4,6 +4,12 @@
 #include "store/store_ops.h"
 
 #define EMPTY_IDENTITY "empty"
+/* That of SQLite files and of folders. */
+#define EMPTY_MAX_VALUE ((size_t)64 << 20)
+
+struct empty {
+	struct store *named; /* what it stands for, or NULL */
+};
 
 static int open_cb(struct store *st, struct kv_err *err)
 {
@@ -15,7 +21,7 @@ static int open_cb(struct store *st, struct kv_err *err)
 				       .sorted_keys = true,
 				       .max_ops = 1000,
 				       .max_bytes = SIZE_MAX,
-				       .max_value = SIZE_MAX,
+				       .max_value = EMPTY_MAX_VALUE,
 				       .max_key = SIZE_MAX,
 				       .scan_page = 1000};
 	return KV_OK;
@@ -57,8 +63,17 @@ static void cancel_cb(struct store *st, struct store_req *req)
 	(void)req;
 }
 
+static int check_key_cb(const struct store *st, struct slice key,
+			struct kv_err *err)
+{
+	const struct empty *e = st->impl;
+
+	return e->named == NULL ? KV_OK : store_check(e->named, key, 0, err);
+}
+
 static void close_cb(struct store *st)
 {
+	store_forget(((struct empty *)st->impl)->named);
 	store_closed(st);
 }
 
@@ -70,9 +85,10 @@ static const struct store_ops empty_ops = {
     .schemes = schemes,
     .options = options,
     .help = "holds nothing",
-    .store_size = 1,
+    .store_size = sizeof(struct empty),
     .watch_size = 1,
     .open = open_cb,
+    .check_key = check_key_cb,
     .scan = scan_cb,
     .changes = changes_cb,
     .unwatch = unwatch_cb,
@@ -81,15 +97,33 @@ static const struct store_ops empty_ops = {
     .close = close_cb,
 };
 
-struct store *empty_open(struct sched *sched)
+static struct store *open_uri(struct sched *sched, const char *uri)
 {
 	struct store_registry registry = {0};
 	struct store *st = NULL;
-	bool opened =
-	    store_register(&registry, &empty_ops, NULL) == KV_OK &&
-	    store_open(&registry, sched, "empty://here", 0, &st, NULL) == KV_OK;
+	bool opened = store_register(&registry, &empty_ops, NULL) == KV_OK &&
+		      store_open(&registry, sched, uri, 0, &st, NULL) == KV_OK;
 
 	POST(opened);
 	store_registry_free(&registry);
+	return st;
+}
+
+struct store *empty_open(struct sched *sched)
+{
+	return open_uri(sched, "empty://here");
+}
+
+struct store *empty_open_as(const struct store_registry *known,
+			    struct sched *sched, const char *uri)
+{
+	struct store *named = NULL;
+	/* Only a store with a prefix can have a value there. */
+	bool has_prefix = store_name(known, uri, &named, NULL) == KV_OK &&
+			  store_uri(named)->prefix_n > 0;
+	struct store *st = has_prefix ? open_uri(sched, "empty://here/prefix")
+				      : empty_open(sched);
+
+	((struct empty *)st->impl)->named = named;
 	return st;
 }

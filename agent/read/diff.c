@@ -3,6 +3,7 @@
  * LISTED check these keys again. */
 #include "agent/read/diff.h"
 
+#include "agent/read/forecast.h"
 #include "agent/rules/backoff.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
@@ -94,8 +95,9 @@ static void deadline_fire(struct sched_timer *timer)
 		return;
 	}
 	(void)kv_fail(
-	    &err, KV_TIMED_OUT, "no answer from %s or %s for %llu ms%s%s",
-	    store_uri(d->p.source)->shown, store_uri(d->p.target)->shown,
+	    &err, KV_TIMED_OUT, "no answer from %s%s%s for %llu ms%s%s",
+	    store_uri(d->p.source)->shown, d->p.target == NULL ? "" : " or ",
+	    d->p.target == NULL ? "" : store_uri(d->p.target)->shown,
 	    (unsigned long long)d->p.timeout_ms,
 	    d->last.text[0] == '\0' ? "" : ": ", d->last.text);
 	end_diff(d, &err);
@@ -399,6 +401,10 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	}
 	note_answer(d);
 	d->count++;
+	if (d->p.forecast != NULL) {
+		forecast_add_item(d->p.forecast, item);
+		return true;
+	}
 	d->since++;
 	due = is_due(d, item);
 	if (!is_left_out(d, item) && item_differs(d, item)) {
@@ -422,6 +428,16 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	}
 	arena_reset(&d->arena);
 	return true;
+}
+
+static void page_cb(void *ctx, const struct store_page *page)
+{
+	struct diff *d = ctx;
+
+	d->moved_ms = sched_now(d->p.sched);
+	if (d->p.forecast != NULL) {
+		forecast_add_page(d->p.forecast, page);
+	}
 }
 
 static void end_cb(void *ctx, const struct kv_err *err)
@@ -461,7 +477,8 @@ static void retry_fire(struct sched_timer *timer)
 struct diff *diff_open(const struct diff_params *p)
 {
 	const struct store_caps *from = store_capabilities(p->source);
-	const struct store_caps *to = store_capabilities(p->target);
+	const struct store_caps *to =
+	    p->target == NULL ? from : store_capabilities(p->target);
 	struct diff *d = kv_calloc(1, sizeof *d);
 	struct merge_params mp = {.sched = p->sched,
 				  .source = p->source,
@@ -477,6 +494,9 @@ struct diff *diff_open(const struct diff_params *p)
 				  .source_epoch = p->source_epoch,
 				  .target_epoch = p->target_epoch,
 				  .reads = p->reads,
+				  .source_page = page_cb,
+				  .acls = p->forecast != NULL ? STORE_ACLS_ALL
+							      : STORE_ACLS_NONE,
 				  .item = item_cb,
 				  .end = end_cb,
 				  .ctx = d};

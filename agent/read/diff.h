@@ -66,6 +66,9 @@ struct diff_params {
 	 * never. */
 	uint64_t timeout_ms;
 	/* The rest may be 0 or NULL. */
+	/* It gets all pages and keys, and found() none. `target` may then be
+	 * NULL. */
+	struct forecast *forecast;
 	struct slice after; /* begin after this key; it is copied */
 	/* The comparison takes long: see merge_params for these four. */
 	bool source_now;

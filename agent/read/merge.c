@@ -286,6 +286,7 @@ struct merge *merge_open(const struct merge_params *p)
 	m->source.epoch = p->source_epoch;
 	m->target.m = m;
 	m->target.store = p->target;
+	m->target.last_fetched = p->target == NULL;
 	m->target.epoch = p->target_epoch;
 	m->task.run = task_run;
 	pace_start(&m->pace, sched_now(p->sched));

@@ -22,7 +22,6 @@
 #include "store/store.h"
 
 struct merge;
-struct dropped;
 
 /* What source, target and ledger have of one key. Valid during the call of
  * item() only. */
@@ -73,7 +72,7 @@ static inline bool merge_is_mirrored(const struct merge_item *item)
 struct merge_params {
 	struct sched *sched;
 	struct store *source;
-	struct store *target;
+	struct store *target; /* NULL: it has no keys, and refuses none */
 	const struct conf_route *conf;
 	enum mapping_mode mapping;
 	/* Both are needed to read the ledger, and to sort the source when
@@ -100,8 +99,8 @@ struct merge_params {
 	/* Read keys without values from a store that reports versions with the
 	 * names. */
 	bool skip_values;
-	/* NULL, or what counts the source's dropped attributes. */
-	struct dropped *dropped;
+	/* NULL, or called with each page as the source has sent it. */
+	void (*source_page)(void *ctx, const struct store_page *page);
 	enum store_acls acls; /* which ACLs of the source are read for that */
 	/* Called for each key. Return false to pause after this key until
 	 * merge_resume. */

@@ -11,7 +11,6 @@
 #include "agent/read/merge_int.h"
 
 #include "agent/rules/filter.h"
-#include "agent/write/dropped.h"
 #include "store/base/point.h"
 
 #define MERGE_PAGE_BYTES (2 * 1024 * 1024)
@@ -38,6 +37,24 @@ static int check_page(struct side *s, const struct kv_err *err,
 	return KV_OK;
 }
 
+static void show_source_page(void *side, const struct store_page *page)
+{
+	const struct merge *m = ((struct side *)side)->m;
+
+	if (m->p.source_page != NULL && !m->closing) {
+		m->p.source_page(m->p.ctx, page);
+	}
+}
+
+static void map_source_head(struct merge *m)
+{
+	const struct store_pair *pair = merge_side_pair(&m->source);
+
+	arena_reset(&m->scratch);
+	env_map(m->p.mapping, m->p.target, pair->key, content_of_pair(pair),
+		&m->scratch, &m->source.head);
+}
+
 /* Keeps the page until the current one is consumed. */
 static void keep_page(struct side *s, struct store_page *page)
 {
@@ -45,8 +62,12 @@ static void keep_page(struct side *s, struct store_page *page)
 	if (page->n > 0 && s->sorter == NULL) {
 		merge_key_set(&s->after, page->pairs[page->n - 1].key);
 	}
-	if (s == &s->m->source && s->m->p.dropped != NULL) {
-		dropped_note_page(s->m->p.dropped, page, true);
+	if (s == &s->m->source && s->sorter == NULL) {
+		show_source_page(s, page);
+	}
+	/* With its first answer, the target may have learned its limits. */
+	if (s == &s->m->target && s->page == NULL && s->m->source.has_head) {
+		map_source_head(s->m);
 	}
 	PRE(s->ahead == NULL);
 	s->ahead = page;
@@ -196,9 +217,7 @@ static bool fill_head(struct side *s)
 	if (!filter_pass(m->p.conf, pair->key)) {
 		return false;
 	}
-	arena_reset(&m->scratch);
-	env_map(m->p.mapping, m->p.target, pair->key, content_of_pair(pair),
-		&m->scratch, &s->head);
+	map_source_head(m);
 	m->count++;
 	if (s->head.key.n == 0) {
 		return !filter_skips(m->p.conf, pair->leased);
@@ -249,7 +268,7 @@ struct sorter *merge_open_sorter(struct merge *m)
 				  .page_bytes = MERGE_PAGE_BYTES,
 				  .count = m->p.count,
 				  .reads = m->p.reads,
-				  .dropped = m->p.dropped,
+				  .source_page = show_source_page,
 				  .acls = m->p.acls,
 				  .page = sorter_cb,
 				  .ctx = &m->source};

@@ -8,6 +8,8 @@
 #include <stdio.h>
 
 #include "agent/read/adopt.h"
+#include "store/backup.h"
+#include "store/base/log.h"
 #include "store/base/point.h"
 
 /* This many deletes are moved to the backlog together; this many sealed batches
@@ -272,6 +274,63 @@ static void task_run(struct sched_task *task)
 
 /* ---- what comes from below ------------------------------------------------*/
 
+static void on_source_page(void *ctx, const struct store_page *page)
+{
+	struct seed *s = ctx;
+
+	dropped_note_page(&s->dropped, page, true);
+	if (s->dry) {
+		forecast_add_page(s->forecast, page);
+	}
+	for (size_t i = 0; s->patterns.n > 0 && i < page->n; i++) {
+		pattern_use_add(&s->patterns, page->pairs[i].key);
+	}
+}
+
+/* A pattern that can never match was named when the settings were read. */
+static void log_patterns(struct seed *s)
+{
+	/* In such a restore, a pattern may name a directory. */
+	bool restores_znodes =
+	    s->env->disk.covered != NULL &&
+	    store_kept_has_parents(store_kept(s->env->source));
+	bool is_first_copy = !s->env->pos.cp.complete && !restores_znodes;
+	char text[KV_ERR_TEXT_MAX];
+
+	for (size_t i = 0; i < s->patterns.n; i++) {
+		const struct pattern *p = &s->patterns.patterns[i];
+		enum pattern_flaw flaw = pattern_flaw_of(p);
+
+		if (flaw == PATTERN_LEAKS ||
+		    (flaw == PATTERN_UNMATCHED && is_first_copy)) {
+			LOG_WARN("check this pattern",
+				 LOG_S("route", s->env->conf->name),
+				 LOG_S("reason", pattern_warning(p, text)));
+		}
+	}
+	pattern_use_free(&s->patterns);
+}
+
+static void free_findings(struct seed *s)
+{
+	pattern_use_free(&s->patterns);
+	forecast_free(s->forecast);
+	s->forecast = NULL;
+}
+
+static void begin_findings(struct seed *s)
+{
+	const struct route_env *env = s->env;
+
+	free_findings(s);
+	if (s->dry) {
+		s->forecast = forecast_new(env->conf, env->source, env->target,
+					   FORECAST_COPY);
+	} else if (env->adopt == NULL && !env->conf->way_back) {
+		pattern_use_init(&s->patterns, env->conf);
+	}
+}
+
 static void on_merge_end(void *ctx, const struct kv_err *err)
 {
 	struct seed *s = ctx;
@@ -285,6 +344,7 @@ static void on_merge_end(void *ctx, const struct kv_err *err)
 		s->trouble(s, err);
 		return;
 	}
+	log_patterns(s);
 	dropped_log(&s->dropped);
 	s->merge_state = SEED_MERGE_OVER;
 	seed_step(s);
@@ -366,6 +426,7 @@ void seed_clear(struct seed *s)
 	PRE(s->merge == NULL);
 	drop_batches(s);
 	dropped_free(&s->dropped);
+	free_findings(s);
 	sched_unpost(&s->task);
 	backlog_put_clear(&s->put);
 	seed_trim(s);
@@ -410,7 +471,7 @@ void seed_start(struct seed *s, bool dry)
 	    .count = env->lists.keys == 0,
 	    .skip_values = env->history.versions_are_enough && !dry &&
 			   !needs_flags && env->adopt == NULL,
-	    .dropped = &s->dropped,
+	    .source_page = on_source_page,
 	    .acls = dry ? STORE_ACLS_ALL : STORE_ACLS_SAMPLE,
 	    .item = seed_item,
 	    .end = on_merge_end,
@@ -436,6 +497,7 @@ void seed_start(struct seed *s, bool dry)
 	s->waits_for_owner = false;
 	s->lasting = (struct lasting){0};
 	dropped_begin(&s->dropped);
+	begin_findings(s);
 	s->progress = (struct merge_progress){0};
 	/* An aborted pass may have left the rescue full. */
 	s->merge_state = SEED_MERGE_PAUSED;

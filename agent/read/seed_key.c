@@ -453,6 +453,9 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		taken.row = &row;
 		item = &taken;
 	}
+	if (s->dry) {
+		forecast_add_item(s->forecast, item);
+	}
 	fill_input(s, item, &in);
 	if (s->dry && s->n_intents > 0) {
 		add_open_intents(s, &in, item->key);

@@ -3,7 +3,6 @@
 #include "agent/read/sorter.h"
 
 #include "agent/rules/filter.h"
-#include "agent/write/dropped.h"
 #include "state/scratch.h"
 
 #define SORTER_ROWS 2000
@@ -191,8 +190,8 @@ static void put_page_in_table(struct sorter *s)
 	s->high = KV_MAX(s->high, s->read->at);
 	s->read_at = s->read_at == 0 ? s->read->at : s->read_at;
 	map_page(s);
-	if (s->p.dropped != NULL) {
-		dropped_note_page(s->p.dropped, s->read, true);
+	if (s->p.source_page != NULL) {
+		s->p.source_page(s->p.ctx, s->read);
 	}
 	s->job.work = in_work;
 	s->job.done = in_done;

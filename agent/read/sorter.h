@@ -16,7 +16,6 @@
 #include "store/store.h"
 
 struct sorter;
-struct dropped;
 
 struct sorter_params {
 	struct sched *sched;
@@ -30,9 +29,10 @@ struct sorter_params {
 	struct slice after; /* return what comes after this key of the target;
 			       stays the caller's */
 	size_t page_bytes;
-	bool count;		 /* see merge_params.count */
-	struct budget *reads;	 /* limits the source's pages; NULL: no limit */
-	struct dropped *dropped; /* these two: see merge_params */
+	bool count;	      /* see merge_params.count */
+	struct budget *reads; /* limits the source's pages; NULL: no limit */
+	/* These two: see merge_params. */
+	void (*source_page)(void *ctx, const struct store_page *page);
 	enum store_acls acls;
 	/* The answer to sorter_next: an error, or a page, which the receiver
 	 * frees. The pairs have the source's keys, sorted by the target's

@@ -2,6 +2,7 @@
  * `kvmirror cutover`, which waits for its end. */
 #include <stdio.h>
 
+#include "agent/report/inspect.h"
 #include "agent/report/report_int.h"
 #include "agent/report/suggest.h"
 #include "store/base/shell_word.h"
@@ -28,7 +29,7 @@ static void add_keys(json_t *object, const char *name,
 static const char *level_of(const struct cutover_status *st,
 			    enum finding_kind kind)
 {
-	if (!finding_blocks(kind)) {
+	if (!finding_blocks(kind) || st->order.kind == CUTOVER_FAILOVER) {
 		return "warning";
 	}
 	return st->order.accept ? "accepted" : "blocking";
@@ -40,19 +41,10 @@ static void add_findings(json_t *object, const struct cutover_status *st)
 
 	for (enum finding_kind kind = 0; kind < FINDING_KINDS; kind++) {
 		const struct finding *f = &st->found[kind];
-		json_t *entry;
 
-		if (f->n == 0 || f->text[0] == '\0') {
-			continue;
+		if (f->n > 0 && f->text[0] != '\0') {
+			report_finding(list, kind, level_of(st, kind), f);
 		}
-		entry = json_object();
-		json_add_text(entry, "kind", finding_name(kind));
-		json_add_text(entry, "level", level_of(st, kind));
-		json_add_uint(entry, "count", f->n);
-		json_add_text(entry, "example",
-			      f->example[0] == '\0' ? NULL : f->example);
-		json_add_text(entry, "text", f->text);
-		json_array_append_new(list, entry);
 	}
 }
 

@@ -127,6 +127,8 @@ struct route_status {
 	struct copy_result copied;
 	struct store_moment past; /* what the source shows, if it is a view */
 	struct restore_result restored;
+	/* Of a dry run, or NULL. Valid until the next turn of the loop. */
+	const struct forecast *forecast;
 	struct verify_status verify;
 	uint64_t scanned; /* keys that the reconcile has compared */
 	uint64_t written; /* keys written since start */

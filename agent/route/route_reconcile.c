@@ -174,6 +174,7 @@ static void on_left_out(struct left_out *b)
 			 LOG_U("bytes", b->value));
 	}
 	if (r->p.dry_run) {
+		left_out_finish_forecast(b, r->seed.forecast);
 		end_dry_run(r);
 	} else {
 		(void)scan_deletes_must_wait(r, reason, sizeof reason);

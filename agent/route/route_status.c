@@ -182,6 +182,7 @@ void route_status(const struct route *r, struct route_status *out)
 		lasting_text(&r->seed.lasting, out->lasting_text,
 			     sizeof out->lasting_text);
 	}
+	out->forecast = r->seed.forecast;
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;

@@ -1,8 +1,9 @@
-/* cutover_findings.h: everything that will not be the same at the store that a
- * cutover makes primary. A finding of a kind that blocks aborts the cutover,
- * unless the order accepts differences. */
-#ifndef KV_CUTOVER_FINDINGS_H
-#define KV_CUTOVER_FINDINGS_H
+/* findings.h: everything that will not be the same at a target as at its
+ * source. `inspect`, a dry run, `cutover` and `failover` all report these. A
+ * finding of a kind that blocks aborts a cutover, unless the command accepts
+ * differences. */
+#ifndef KV_FINDINGS_H
+#define KV_FINDINGS_H
 
 #include "store/base/slice.h"
 #include "store/base/status.h"
@@ -25,7 +26,15 @@
 	X(EXPIRED,      "expired",         false) \
 	X(STALE,        "stale",           false) \
 	X(PREFIX_VALUE, "prefix_value",    false) \
-	X(DROPPED,      "dropped",         false)
+	X(DROPPED,      "dropped",         false) \
+	X(COUNTERS_LOST, "counters_lost",  false) \
+	X(PATTERN,      "pattern",         false) \
+	X(HIDDEN,       "hidden",          false) \
+	X(RENAMED,      "renamed",         false) \
+	X(CONFLICT,     "conflict",        false) \
+	X(TOO_LARGE,    "too_large",       true) \
+	X(BAD_NAME,     "bad_name",        true) \
+	X(UNREADABLE,   "unreadable",      true)
 /* clang-format on */
 
 enum finding_kind {
@@ -45,4 +54,4 @@ const char *finding_name(enum finding_kind kind);
 bool finding_blocks(enum finding_kind kind);
 void finding_add_key(struct finding *f, struct slice key);
 
-#endif /* KV_CUTOVER_FINDINGS_H */
+#endif /* KV_FINDINGS_H */

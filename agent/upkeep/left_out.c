@@ -156,6 +156,14 @@ void left_out_count(struct left_out *b, struct store *source, bool empty,
 	find_names(b);
 }
 
+void left_out_finish_forecast(const struct left_out *b, struct forecast *f)
+{
+	f->saved.left_out = b->names;
+	memcpy(f->saved.left_out_text, b->text, sizeof b->text);
+	f->prefix_value = b->value;
+	forecast_finish(f);
+}
+
 bool left_out_is_raw(const struct store *source)
 {
 	const struct uri *u = store_uri(source);

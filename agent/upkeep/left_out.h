@@ -8,6 +8,7 @@
 #ifndef KV_LEFT_OUT_H
 #define KV_LEFT_OUT_H
 
+#include "agent/read/forecast.h"
 #include "state/state.h"
 #include "store/store.h"
 
@@ -44,6 +45,8 @@ void left_out_find(struct left_out *b, struct store *source, bool empty,
  * does not answer, the last count stays. Must not be busy. */
 void left_out_count(struct left_out *b, struct store *source, bool empty,
 		    void (*done)(struct left_out *b));
+/* Calls forecast_finish() with the results. */
+void left_out_finish_forecast(const struct left_out *b, struct forecast *f);
 /* Does the URI stand for the whole store, without confirming ?prefix=/? */
 bool left_out_is_whole(const struct store *source);
 /* Does the URI have a raw_prefix? */

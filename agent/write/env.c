@@ -57,7 +57,7 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 	} else if (content.unreadable) {
 		rv = kv_fail(&err, KV_DENIED,
 			     ENV_HIDDEN ", nor what may be below it");
-	} else {
+	} else if (target != NULL) {
 		rv = store_check_attrs(target, out->key, content.value.n,
 				       content.attrs.n, &err);
 	}

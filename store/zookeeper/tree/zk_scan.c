@@ -11,6 +11,7 @@
  * A walk uses one connection. When that is lost, the page is begun again, once.
  */
 #include "store/page_dropped.h"
+#include "store/page_nodes.h"
 #include "store/zookeeper/tree/zk_impl.h"
 #include "store/zookeeper/tree/zk_run.h"
 
@@ -349,6 +350,21 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 	return KV_OK;
 }
 
+/* False: memory is out. */
+static bool add_node(struct scan *s, const struct zk_walk_node *n)
+{
+	bool has_children = n->data.stat.num_children > 0;
+	bool is_directory = n->data.null && has_children;
+	struct store_node node = {.key = zk_key(s->zk->st, n->path),
+				  .counter = zk_counter(&n->data.stat),
+				  .has_children = has_children,
+				  .is_hidden = !is_directory &&
+					       !zk_is_key(s->zk, &n->data)};
+
+	return (node.counter == 0 && !node.is_hidden) ||
+	       store_page_add_node(s->page, node);
+}
+
 /* Adds the znode to the page, if it is a key. */
 static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		     struct kv_err *err)
@@ -372,6 +388,10 @@ static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		(struct store_dropped){.key = zk_key(s->zk->st, n->path),
 				       .attr = STORE_ATTR_ACL,
 				       .leased = ephemeral && s->zk->leases})) {
+		return kv_fail(err, KV_NO_MEMORY,
+			       "zookeeper: no memory for a page");
+	}
+	if (s->req->acls == STORE_ACLS_ALL && !add_node(s, n)) {
 		return kv_fail(err, KV_NO_MEMORY,
 			       "zookeeper: no memory for a page");
 	}

@@ -1,0 +1,238 @@
+/* forecast.c: counts the keys that a copy would lose or change. forecast_text.c
+ * puts the counts into words. */
+#include "agent/read/forecast.h"
+
+#include <stdio.h>
+
+#include "agent/rules/content.h"
+#include "agent/rules/filter.h"
+#include "store/backup.h"
+#include "store/page_nodes.h"
+
+static void closed_cb(void *ctx, struct slice path,
+		      const struct outline_node *node)
+{
+	struct forecast *f = ctx;
+	struct finding *counters = &f->seen[FINDING_COUNTERS_LOST];
+
+	if (f->inventory != NULL) {
+		inventory_add_node(f->inventory, path, node);
+	}
+	if (!outline_is_numbering(node)) {
+		return;
+	}
+	counters->n++;
+	if (node->counter > f->highest_counter) {
+		f->highest_counter = node->counter;
+		(void)slice_print(path, counters->example,
+				  sizeof counters->example);
+	}
+}
+
+struct forecast *forecast_new(const struct conf_route *conf,
+			      const struct store *source,
+			      const struct store *target,
+			      enum forecast_purpose purpose)
+{
+	struct forecast *f = kv_calloc(1, sizeof *f);
+
+	f->conf = conf;
+	f->source = source;
+	f->target = target;
+	f->purpose = purpose;
+	f->outline = (struct outline){.closed = closed_cb, .ctx = f};
+	pattern_use_init(&f->patterns, conf);
+	return f;
+}
+
+void forecast_free(struct forecast *f)
+{
+	if (f == NULL) {
+		return;
+	}
+	pattern_use_free(&f->patterns);
+	outline_free(&f->outline);
+	arena_free(&f->scratch);
+	kv_free(f->entries);
+	kv_free(f);
+}
+
+/* ---- the source ---- */
+
+static void add_attribute(struct forecast *f, struct slice key, bool is_acl)
+{
+	if (f->inventory != NULL) {
+		inventory_add(f->inventory,
+			      is_acl ? INVENTORY_ACLS : INVENTORY_FLAGS, key, 0,
+			      0);
+	}
+}
+
+static void add_to_inventory(struct forecast *f, const struct store_pair *p)
+{
+	const struct store_caps *caps = store_capabilities(f->source);
+
+	inventory_add(f->inventory, INVENTORY_VALUES, p->key, p->value.n, 0);
+	inventory_add(f->inventory, INVENTORY_NAMES, p->key, p->key.n, 0);
+	if (p->attrs.n > 0 && !slice_eq(p->attrs, caps->null_attrs) &&
+	    !store_holds_backups(f->source)) {
+		add_attribute(f, p->key, caps->hierarchical);
+	}
+}
+
+static bool is_renamed(struct forecast *f, struct slice key)
+{
+	enum mapping_mode mode;
+	struct slice name;
+
+	if (f->target == NULL || f->conf->escape != CONF_ESCAPE_PERCENT) {
+		return false;
+	}
+	mode = mapping_choose(true, store_capabilities(f->source)->hierarchical,
+			      store_capabilities(f->target)->hierarchical);
+	arena_reset(&f->scratch);
+	return mapping_to_target(mode, key, &f->scratch, &name, NULL) ==
+		   KV_OK &&
+	       !slice_eq(name, key);
+}
+
+static void add_pair(struct forecast *f, const struct store_pair *p)
+{
+	bool is_leased = p->leased || p->other_lease;
+
+	pattern_use_add(&f->patterns, p->key);
+	if (!filter_pass(f->conf, p->key)) {
+		if (!filter_is_meta(f->conf, p->key)) {
+			finding_add_key(&f->seen[FINDING_EXCLUDED], p->key);
+		}
+		return;
+	}
+	f->keys++;
+	outline_add_key(&f->outline, p->key, p->value.n, is_leased);
+	if (f->inventory != NULL) {
+		add_to_inventory(f, p);
+	}
+	if (is_leased) {
+		finding_add_key(&f->seen[FINDING_LEASES], p->key);
+	}
+	if (!filter_skips(f->conf, p->leased) && is_renamed(f, p->key)) {
+		finding_add_key(&f->seen[FINDING_RENAMED], p->key);
+	}
+}
+
+/* An include of all keys below a directory does not match the directory. */
+static bool is_selected(struct forecast *f, const struct store_node *node)
+{
+	uint8_t *below;
+
+	if (filter_pass(f->conf, node->key)) {
+		return true;
+	}
+	arena_reset(&f->scratch);
+	below = arena_alloc(&f->scratch, node->key.n + 1);
+	memcpy(below, node->key.p, node->key.n);
+	below[node->key.n] = '/';
+	return f->conf->n_include > 0 &&
+	       filter_pass(f->conf, slice_of(below, node->key.n + 1));
+}
+
+static void add_node(struct forecast *f, const struct store_node *node)
+{
+	if (node->is_hidden && filter_pass(f->conf, node->key)) {
+		finding_add_key(&f->seen[FINDING_HIDDEN], node->key);
+	}
+	if (node->counter > 0 && is_selected(f, node)) {
+		outline_add_counter(&f->outline, node->key, node->counter,
+				    node->has_children);
+	}
+}
+
+static void add_dropped(struct forecast *f, const struct store_dropped *k)
+{
+	struct state_dropped *dropped = &f->saved.dropped;
+
+	if (!filter_pass(f->conf, k->key)) {
+		return;
+	}
+	add_attribute(f, k->key, k->attr == STORE_ATTR_ACL);
+	if (!filter_skips(f->conf, k->leased) && dropped->n++ == 0) {
+		dropped->attr = k->attr;
+		(void)slice_print(k->key, dropped->key, sizeof dropped->key);
+	}
+}
+
+void forecast_add_page(struct forecast *f, const struct store_page *page)
+{
+	size_t i = 0;
+
+	for (const struct store_node *node = page->nodes; node != NULL;
+	     node = node->next) {
+		while (i < page->n &&
+		       slice_cmp(page->pairs[i].key, node->key) < 0) {
+			add_pair(f, &page->pairs[i++]);
+		}
+		add_node(f, node);
+	}
+	while (i < page->n) {
+		add_pair(f, &page->pairs[i++]);
+	}
+	for (const struct store_dropped *k = page->dropped; k != NULL;
+	     k = k->next) {
+		add_dropped(f, k);
+	}
+}
+
+bool forecast_source_is_empty(const struct forecast *f)
+{
+	return f->keys + f->seen[FINDING_EXCLUDED].n == 0;
+}
+
+/* ---- both stores ---- */
+
+static enum finding_kind kind_of_refusal(const struct forecast *f,
+					 const struct merge_item *item)
+{
+	if (item->source->unreadable ||
+	    (item->target != NULL && item->target->unreadable)) {
+		return FINDING_UNREADABLE;
+	}
+	if (mapping_is_nameless(item->item_key) ||
+	    store_check(f->target, item->key, 0, NULL) != KV_OK) {
+		return FINDING_BAD_NAME;
+	}
+	return FINDING_TOO_LARGE;
+}
+
+static void add_refused(struct forecast *f, const struct merge_item *item)
+{
+	struct finding *found = &f->seen[kind_of_refusal(f, item)];
+
+	finding_add_key(found, item->source_key);
+	if (found->n == 1) {
+		(void)snprintf(found->text, sizeof found->text, "%s",
+			       item->refused);
+	}
+}
+
+void forecast_add_item(struct forecast *f, const struct merge_item *item)
+{
+	const struct store_pair *source = item->source, *target = item->target;
+
+	if (source != NULL && item->refused != NULL) {
+		add_refused(f, item);
+	}
+	if (target == NULL || item->outside) {
+		return;
+	}
+	f->at_target++;
+	if (source != NULL &&
+	    content_eq(content_of_pair(source), content_of_pair(target))) {
+		f->equal++;
+	} else if (item->row != NULL || item->may_exist || target->directory) {
+		/* It is no value of another client, as far as is known. */
+	} else if (source == NULL) {
+		finding_add_key(&f->seen[FINDING_FOREIGN], item->key);
+	} else if (item->refused == NULL) {
+		finding_add_key(&f->seen[FINDING_CONFLICT], item->key);
+	}
+}

@@ -1,0 +1,302 @@
+/* forecast_text.c: puts a forecast into words. Each finding says what happens,
+ * and names the option that deals with it. */
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include "agent/read/forecast.h"
+#include "agent/write/dropped.h"
+#include "store/backup.h"
+#include "store/base/shown.h"
+
+static bool fails(const struct forecast *f, enum finding_kind kind)
+{
+	if (f->target == NULL || kind == FINDING_EMPTY) {
+		return false;
+	}
+	if (kind == FINDING_CONFLICT) {
+		return f->conf->conflict == CONF_STOP;
+	}
+	return finding_blocks(kind);
+}
+
+/* Adds an entry with the example that was seen, unless `n` is 0. */
+static void KV_PRINTF(4, 5) add(struct forecast *f, enum finding_kind kind,
+				uint64_t n, const char *fmt, ...)
+{
+	struct forecast_entry *e;
+	va_list args;
+
+	if (n == 0) {
+		return;
+	}
+	mem_grow((void **)&f->entries, &f->cap_entries, f->n_entries + 1,
+		 sizeof *e);
+	e = &f->entries[f->n_entries++];
+	*e = (struct forecast_entry){kind, fails(f, kind), f->seen[kind]};
+	e->finding.n = n;
+	va_start(args, fmt);
+	(void)vsnprintf(e->finding.text, sizeof e->finding.text, fmt, args);
+	va_end(args);
+}
+
+/* "2 keys are WHAT, such as /a (REASON): ADVICE". */
+static void add_keys(struct forecast *f, enum finding_kind kind,
+		     const char *what, const char *advice)
+{
+	const struct finding *seen = &f->seen[kind];
+	bool has_reason = seen->text[0] != '\0';
+
+	add(f, kind, seen->n, "%" PRIu64 " %s %s, such as %s%s%s%s: %s",
+	    seen->n, plural(seen->n, "key is", "keys are"), what, seen->example,
+	    has_reason ? " (" : "", seen->text, has_reason ? ")" : "", advice);
+}
+
+static bool is_backend(const struct store *st, const char *name)
+{
+	return strcmp(store_backend(st), name) == 0;
+}
+
+/* ---- what the source's URI and the filters leave out ---- */
+
+static void describe_empty(struct forecast *f)
+{
+	const char *lead = f->purpose == FORECAST_COPY
+			       ? "there is no key to copy in"
+			       : "the route mirrors no key of";
+	const char *cause = "the prefix may be mistyped";
+
+	if (f->seen[FINDING_EXCLUDED].n > 0) {
+		cause = "its filter excludes all keys";
+	} else if (is_backend(f->source, "etcd")) {
+		cause =
+		    "the prefix may be mistyped, or the application keeps its "
+		    "keys in etcd's v2 store, which kvmirror cannot read";
+	}
+	add(f, FINDING_EMPTY, f->keys == 0, "%s %.200s: %s", lead,
+	    store_uri(f->source)->shown, cause);
+}
+
+static void describe_selection(struct forecast *f)
+{
+	bool has_options = f->purpose == FORECAST_COPY;
+	char text[KV_ERR_TEXT_MAX];
+
+	describe_empty(f);
+	add(f, FINDING_PREFIX_VALUE, f->prefix_value > 0,
+	    "the value of the prefix itself (%zu %s) is not copied: %s to "
+	    "include it",
+	    f->prefix_value, plural(f->prefix_value, "byte", "bytes"),
+	    has_options ? "use --prefix-value copy" : "set prefix_value: copy");
+	add_keys(f, FINDING_HIDDEN, "left out by the source's URI",
+		 "remove data= or ephemerals= to include such znodes");
+	add_keys(f, FINDING_EXCLUDED,
+		 has_options ? "left out by --include or --exclude"
+			     : "excluded by the route's filter",
+		 "excluded keys are not copied");
+	for (size_t i = 0; i < f->patterns.n; i++) {
+		const struct pattern *p = &f->patterns.patterns[i];
+
+		if (pattern_flaw_of(p) != PATTERN_FINE) {
+			add(f, FINDING_PATTERN, 1, "%s",
+			    pattern_warning(p, text));
+		}
+	}
+}
+
+/* ---- what would not arrive ---- */
+
+static const char *size_advice(const struct store *target)
+{
+	if (is_backend(target, "consul")) {
+		return "raise the servers' kv_max_value_size, or --exclude "
+		       "such keys";
+	}
+	if (is_backend(target, "etcd")) {
+		return "raise the servers' --max-request-bytes, or --exclude "
+		       "such keys";
+	}
+	if (is_backend(target, "zookeeper")) {
+		return "raise the servers' jute.maxbuffer and the URI's "
+		       "jute_maxbuffer, or --exclude such keys";
+	}
+	return "--exclude such keys";
+}
+
+static void describe_refused(struct forecast *f)
+{
+	bool may_escape = is_backend(f->target, "zookeeper") &&
+			  f->conf->escape == CONF_ESCAPE_NONE;
+
+	add_keys(f, FINDING_TOO_LARGE, "too large for the target",
+		 size_advice(f->target));
+	add_keys(f, FINDING_BAD_NAME, "not validly named for the target",
+		 may_escape ? "use --escape percent, or --exclude such keys"
+			    : "rename or --exclude such keys");
+}
+
+/* ---- what would arrive changed ---- */
+
+static void describe_leases(struct forecast *f)
+{
+	static const char *const advice[] = {
+	    [CONF_LEASES_DROP] =
+		"a single pass makes such keys persistent; --leases skip "
+		"leaves them out, and --follow deletes them when they end",
+	    [CONF_LEASES_KEEP] =
+		"with --leases keep, the copies expire when kvmirror stops",
+	    [CONF_LEASES_SKIP] = "--leases skip leaves such keys out"};
+
+	add_keys(f, FINDING_LEASES,
+		 is_backend(f->source, "zookeeper") ? "ephemeral"
+						    : "on a lease or session",
+		 advice[f->conf->leases]);
+}
+
+/* What to do about counters; NULL if none is lost. */
+static const char *counter_advice(const struct forecast *f)
+{
+	if (!is_backend(f->source, "zookeeper") ||
+	    store_kept_has_parents(store_kept(f->source))) {
+		return NULL;
+	}
+	if (!is_backend(f->target, "zookeeper")) {
+		return "only another ZooKeeper can keep counters, so make an "
+		       "application that draws its IDs from one continue above "
+		       "it";
+	}
+	if (f->purpose == FORECAST_CUTOVER ||
+	    f->conf->counters == CONF_COUNTERS_KEEP) {
+		return NULL;
+	}
+	return f->purpose == FORECAST_COPY
+		   ? "--counters keep raises them at the target, and so does a "
+		     "cutover"
+		   : "without counters: keep, new sequential names may repeat "
+		     "old ones";
+}
+
+static void describe_counters(struct forecast *f)
+{
+	const struct finding *seen = &f->seen[FINDING_COUNTERS_LOST];
+	const char *advice = counter_advice(f);
+
+	if (advice == NULL) {
+		return;
+	}
+	if (f->purpose == FORECAST_FAILOVER) {
+		add(f, FINDING_COUNTERS_LOST, 1,
+		    "the counters of sequential names were not copied: %s",
+		    advice);
+	} else {
+		add(f, FINDING_COUNTERS_LOST, seen->n,
+		    "%" PRIu64 " %s lost, such as that of %s at %" PRIu64
+		    ": %s",
+		    seen->n,
+		    plural(seen->n, "counter of sequential names is",
+			   "counters of sequential names are"),
+		    seen->example, f->highest_counter, advice);
+	}
+}
+
+bool forecast_resets_revisions(const struct store *from, const struct store *to)
+{
+	return is_backend(from, "etcd") && is_backend(to, "etcd") &&
+	       !store_same_place(from, to);
+}
+
+static void describe_changed(struct forecast *f)
+{
+	const struct state_dropped *dropped = &f->saved.dropped;
+	char text[KV_ERR_TEXT_MAX];
+
+	if (dropped_text(dropped, text, sizeof text) != NULL) {
+		(void)snprintf(f->seen[FINDING_DROPPED].example,
+			       SLICE_PRINT_MAX, "%s", dropped->key);
+		add(f, FINDING_DROPPED, dropped->n, "%s", text);
+	}
+	describe_counters(f);
+	add_keys(f, FINDING_RENAMED, "renamed at the target",
+		 "the setting `escape` changes such names");
+	add(f, FINDING_REVISION,
+	    forecast_resets_revisions(f->source, f->target),
+	    "the revisions of the two stores are unrelated: when applications "
+	    "switch, " FORECAST_REVISION_ADVICE);
+}
+
+/* ---- what is at the target ---- */
+
+static const char *conflict_advice(const struct conf_route *conf)
+{
+	if (conf->conflict == CONF_TARGET_WINS) {
+		return "--conflict target-wins keeps the target's values";
+	}
+	if (conf->conflict == CONF_STOP) {
+		return "--conflict stop ends the copy there";
+	}
+	return "a copy replaces such values, unless you use --conflict "
+	       "target-wins";
+}
+
+static void describe_target(struct forecast *f)
+{
+	add_keys(f, FINDING_CONFLICT, "at the target with another value",
+		 conflict_advice(f->conf));
+	add_keys(f, FINDING_FOREIGN, "only at the target",
+		 f->conf->delete_policy == CONF_DELETE_ALL
+		     ? "--delete all deletes such keys"
+		     : "keys that kvmirror did not write stay, unless you use "
+		       "--delete all");
+}
+
+/* ---- a source that cannot be read ---- */
+
+static void describe_settings(struct forecast *f)
+{
+	add(f, FINDING_EXCLUDED, f->patterns.n > 0,
+	    "the new store lacks any keys that the route's include and exclude "
+	    "leave out");
+	if (!store_has_leases(f->source)) {
+		return;
+	}
+	add(f, FINDING_LEASES, f->conf->leases == CONF_LEASES_DROP,
+	    "with leases: drop, copies of keys on a lease or session are "
+	    "persistent: delete any locks and registrations of the old store's "
+	    "clients");
+	add(f, FINDING_LEASES, f->conf->leases == CONF_LEASES_SKIP,
+	    "leases: skip has left out any keys on a lease or session, so "
+	    "their clients must create them again");
+}
+
+void forecast_finish(struct forecast *f)
+{
+	outline_finish(&f->outline);
+	add(f, FINDING_LEFT_OUT, f->saved.left_out, "%s",
+	    f->saved.left_out_text);
+	add_keys(f, FINDING_UNREADABLE, "unreadable",
+		 "make such keys readable, or --exclude them");
+	if (f->purpose == FORECAST_FAILOVER) {
+		describe_settings(f);
+	} else {
+		describe_selection(f);
+	}
+	if (f->target == NULL) {
+		return;
+	}
+	if (f->purpose == FORECAST_COPY) {
+		describe_refused(f);
+		describe_target(f);
+		describe_leases(f);
+	}
+	describe_changed(f);
+}
+
+bool forecast_fails(const struct forecast *f)
+{
+	for (size_t i = 0; i < f->n_entries; i++) {
+		if (f->entries[i].fails) {
+			return true;
+		}
+	}
+	return false;
+}

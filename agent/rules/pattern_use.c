@@ -1,0 +1,133 @@
+/* pattern_use.c: notes which keys each pattern of a filter matches or misses.
+ */
+#include "agent/rules/pattern_use.h"
+
+#include <stdio.h>
+
+#include "agent/rules/filter.h"
+
+/* A glob that ends with a star is taken to mean the depth that it names. */
+static char *glob_below(const char *glob)
+{
+	char last = glob[strlen(glob) - 1];
+
+	if (last == '*') {
+		return NULL;
+	}
+	return kv_asprintf("%s%s%s", glob_is_name(glob) ? "**/" : "", glob,
+			   last == '/' ? "**" : "/**");
+}
+
+static bool is_listed(char **globs, size_t n, const char *glob)
+{
+	for (size_t i = 0; glob != NULL && i < n; i++) {
+		if (strcmp(globs[i], glob) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static void add_patterns(struct pattern_use *u, char **globs, size_t n,
+			 bool excludes)
+{
+	for (size_t i = 0; i < n; i++) {
+		struct pattern *p = &u->patterns[u->n++];
+
+		p->glob = kv_strdup(globs[i]);
+		p->excludes = excludes;
+		p->below = glob_below(globs[i]);
+		/* The two name one tree, whose top need not be a key. */
+		p->has_matched = is_listed(globs, n, p->below);
+	}
+}
+
+void pattern_use_init(struct pattern_use *u, const struct conf_route *conf)
+{
+	size_t n = conf->n_include + conf->n_exclude;
+
+	*u = (struct pattern_use){.conf = conf};
+	if (n > 0) {
+		u->patterns = kv_calloc(n, sizeof *u->patterns);
+		add_patterns(u, conf->include, conf->n_include, false);
+		add_patterns(u, conf->exclude, conf->n_exclude, true);
+	}
+}
+
+void pattern_use_free(struct pattern_use *u)
+{
+	for (size_t i = 0; i < u->n; i++) {
+		kv_free(u->patterns[i].glob);
+		kv_free(u->patterns[i].below);
+	}
+	kv_free(u->patterns);
+	*u = (struct pattern_use){0};
+}
+
+/* Is the key below the pattern, and treated as if that were not there? */
+static bool misses(const struct pattern_use *u, const struct pattern *p,
+		   struct slice key)
+{
+	return p->below != NULL && glob_match(p->below, key) &&
+	       filter_pass(u->conf, key) == p->excludes;
+}
+
+void pattern_use_add(struct pattern_use *u, struct slice key)
+{
+	for (size_t i = 0; i < u->n; i++) {
+		struct pattern *p = &u->patterns[i];
+
+		if (!p->has_matched) {
+			p->has_matched = p->excludes
+					     ? glob_excludes(p->glob, key)
+					     : glob_match(p->glob, key);
+		}
+		if (p->example[0] == '\0' && misses(u, p, key)) {
+			(void)slice_print(key, p->example, sizeof p->example);
+		}
+	}
+}
+
+enum pattern_flaw pattern_flaw_of(const struct pattern *p)
+{
+	if (p->excludes && p->example[0] != '\0') {
+		return PATTERN_LEAKS;
+	}
+	if (!p->excludes && glob_is_name(p->glob)) {
+		return PATTERN_NEVER_MATCHES;
+	}
+	return p->has_matched ? PATTERN_FINE : PATTERN_UNMATCHED;
+}
+
+const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
+{
+	enum pattern_flaw flaw = pattern_flaw_of(p);
+	const char *setting = p->excludes ? "exclude" : "include";
+	bool names_directory =
+	    p->example[0] != '\0' || p->glob[strlen(p->glob) - 1] == '/';
+
+	PRE(flaw != PATTERN_FINE);
+	if (flaw == PATTERN_LEAKS) {
+		(void)snprintf(text, KV_ERR_TEXT_MAX,
+			       "exclude '%.130s' does not leave out the keys "
+			       "below it, such as %.130s; '%.140s' does",
+			       p->glob, p->example, p->below);
+	} else if (flaw == PATTERN_NEVER_MATCHES) {
+		(void)snprintf(
+		    text, KV_ERR_TEXT_MAX,
+		    "include '%.180s' can match no key, because * does not "
+		    "match a /; '**/%.180s' matches at any depth",
+		    p->glob, p->glob);
+	} else if (names_directory) {
+		(void)snprintf(text, KV_ERR_TEXT_MAX,
+			       "%s '%.180s' matches no key; '%.190s' matches "
+			       "the keys below it",
+			       setting, p->glob, p->below);
+	} else {
+		(void)snprintf(text, KV_ERR_TEXT_MAX,
+			       "%s '%.300s' matches no key; patterns are "
+			       "relative to the source's prefix",
+			       setting, p->glob);
+	}
+	return text;
+}

@@ -1,0 +1,43 @@
+/* pattern_use.h: finds the patterns of `include` and `exclude` that do not do
+ * what they seem to: they match no key, or they name a directory but not the
+ * keys in it. */
+#ifndef KV_PATTERN_USE_H
+#define KV_PATTERN_USE_H
+
+#include "conf/conf.h"
+#include "store/base/slice.h"
+
+enum pattern_flaw {
+	PATTERN_FINE,
+	PATTERN_UNMATCHED,
+	PATTERN_NEVER_MATCHES, /* an include without a slash */
+	PATTERN_LEAKS	       /* an exclude, below which keys pass */
+};
+
+struct pattern {
+	char *glob;
+	bool excludes;
+	bool has_matched;
+	char *below; /* the glob for the keys below it, or NULL */
+	char
+	    example[SLICE_PRINT_MAX]; /* such a key that it has missed, or "" */
+};
+
+/* A zero-filled one has no patterns. */
+struct pattern_use {
+	const struct conf_route *conf;
+	struct pattern *patterns;
+	size_t n;
+};
+
+void pattern_use_init(struct pattern_use *u, const struct conf_route *conf);
+void pattern_use_free(struct pattern_use *u);
+/* Call this for each key of the source, whether it passes or not. */
+void pattern_use_add(struct pattern_use *u, struct slice key);
+
+enum pattern_flaw pattern_flaw_of(const struct pattern *p);
+/* Writes the warning, and returns `text`. PRE: it has a flaw. */
+const char *pattern_warning(const struct pattern *p,
+			    char text[KV_ERR_TEXT_MAX]);
+
+#endif /* KV_PATTERN_USE_H */

@@ -1,0 +1,39 @@
+/* page_nodes.h: what the pairs of a ZooKeeper's page do not show. A scan with
+ * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. This
+ * header is not installed. */
+#ifndef KV_PAGE_NODES_H
+#define KV_PAGE_NODES_H
+
+#include "store/store.h"
+
+/* A znode that has or had children, or that the URI hides. */
+struct store_node {
+	struct store_node *next;
+	struct slice key;
+	uint64_t counter; /* the number in its next sequential name */
+	bool has_children;
+	bool
+	    is_hidden; /* it is no key only because of `data` or `ephemerals` */
+};
+
+/* Appends a copy. False: memory is out. */
+static inline bool store_page_add_node(struct store_page *page,
+				       struct store_node node)
+{
+	struct store_node *copy = arena_alloc(&page->arena, sizeof *copy);
+
+	node.key = slice_dup(&page->arena, node.key);
+	if (copy == NULL || node.key.p == NULL) {
+		return false;
+	}
+	*copy = node;
+	if (page->nodes == NULL) {
+		page->nodes = copy;
+	} else {
+		page->nodes_last->next = copy;
+	}
+	page->nodes_last = copy;
+	return true;
+}
+
+#endif /* KV_PAGE_NODES_H */
