@@ -46,6 +46,20 @@ const struct conf_route *conf_find_route(const struct conf *c, const char *name)
 	return NULL;
 }
 
+const struct conf_route *conf_find_reversed(const struct conf *c,
+					    const char *name)
+{
+	for (size_t i = 0; i < c->n_routes; i++) {
+		size_t n = strlen(c->routes[i].name);
+
+		if (strncmp(name, c->routes[i].name, n) == 0 &&
+		    strcmp(name + n, "-back") == 0) {
+			return &c->routes[i];
+		}
+	}
+	return NULL;
+}
+
 int conf_add_way_back(struct conf *c, const char *name, struct kv_err *err)
 {
 	const struct conf_route *r = conf_find_route(c, name), *taken;

@@ -160,6 +160,8 @@ struct conf_mistakes {
 	struct kv_err *errs;
 	size_t n;
 	size_t cap;
+	/* Collects what is valid, but probably not meant. May be NULL. */
+	struct conf_mistakes *warnings;
 };
 
 /* Reads and checks a configuration file. The caller frees *out with conf_free.
@@ -195,6 +197,9 @@ void conf_drop_mistaken(struct conf *c);
 /* The route of that name; NULL: there is none. */
 const struct conf_route *conf_find_route(const struct conf *c,
 					 const char *name);
+/* The route whose reverse route has this name, or NULL. */
+const struct conf_route *conf_find_reversed(const struct conf *c,
+					    const char *name);
 /* Adds the route NAME-back, see conf_route_reverse. There must be a route NAME.
  * KV_BAD_ARGUMENT: another route has the name. */
 int conf_add_way_back(struct conf *c, const char *name,

@@ -1,10 +1,13 @@
 /* load.c: turns the tree of a file into a struct conf, in one walk. A table
  * says which settings each section takes, and what their values look like. */
+#include <ctype.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <strings.h>
 #include <unistd.h>
 
 #include "conf/expand.h"
+#include "conf/lint.h"
 #include "conf/settings.h"
 #include "conf/tree.h"
 #include "store/base/duration.h"
@@ -58,7 +61,7 @@ struct load {
 	char *text;		  /* the current value, expanded */
 	uint64_t ha_ttl_ms;	  /* for all routes */
 	int32_t ha_priority;
-	size_t n_mistakes;
+	size_t n_mistakes, n_warnings;
 	int status; /* an error ends the walk */
 	struct kv_err err;
 };
@@ -217,6 +220,29 @@ static bool has_kind(struct load *l, const struct row *row,
 	return n->kind == kind;
 }
 
+/* The setting that is most like `text`, or NULL if none is like it. */
+static const char *nearest_key(const struct load *l, enum place place,
+			       const char *text)
+{
+	const char *nearest = NULL;
+	size_t fewest = SIZE_MAX;
+	char name[SHOWN_MAX];
+
+	(void)snprintf(name, sizeof name, "%s", text + strspn(text, "-"));
+	for (char *p = name; *p != '\0'; p++) {
+		*p = (char)tolower((unsigned char)*p);
+	}
+	for (size_t i = 0; i < l->n_rows; i++) {
+		size_t typos = shown_typos(name, l->rows[i].key);
+
+		if (l->rows[i].place == place && typos < fewest) {
+			nearest = l->rows[i].key;
+			fewest = typos;
+		}
+	}
+	return nearest;
+}
+
 /* Inside {...}, a comma splits a URI that has no quotes. A key without a value
  * may therefore be the rest of a password, and is not repeated. */
 static void refuse_unknown(struct load *l, enum place place,
@@ -225,10 +251,16 @@ static void refuse_unknown(struct load *l, enum place place,
 	bool split = key->flow && key->value->kind == NODE_NULL;
 	char names[320] = "", word[SHOWN_MAX];
 	const char *shown = shown_word(key->text, word);
+	const char *meant = split ? NULL : nearest_key(l, place, key->text);
 	size_t n = 0;
 
 	for (const char *p = key->text; *p != '\0'; p++) {
 		shown = (uint8_t)*p < ' ' ? "(hidden)" : shown;
+	}
+	if (meant != NULL) {
+		REFUSE(l, key->line, "unknown setting %s; did you mean '%s'?",
+		       shown, meant);
+		return;
 	}
 	for (size_t i = 0; i < l->n_rows && n < sizeof names; i++) {
 		if (l->rows[i].place == place) {
@@ -287,15 +319,74 @@ static void take_route(struct load *l, const struct node *map)
 	}
 }
 
+/* Warns of a valid value that is probably a mistake, if warnings are wanted. */
+static void lint(struct load *l, const struct row *row, const struct node *n)
+{
+	struct kv_err warning = {0};
+	int status = KV_OK;
+
+	if (l->all == NULL || l->all->warnings == NULL || l->status != KV_OK) {
+		return;
+	}
+	if (row->expand != EXPAND_NONE) {
+		status = lint_variables(n->text, &warning);
+	} else if (row->place == ROUTE && row->list) {
+		status = lint_glob(n->text, &warning);
+	}
+	if (status != KV_OK && l->n_warnings++ < MISTAKES_MAX) {
+		(void)kv_wrap(&warning, "%s:%u: warning: %s", l->path, n->line,
+			      row->key);
+		l->status = conf_mistake(l->all->warnings, status, &warning);
+	}
+}
+
+/* `ha: true` is short for `ha: {}`. */
+static int set_ha(struct load *l, const char *text)
+{
+	static const char *const on[] = {"true", "yes", "on"};
+	static const char *const off[] = {"false", "no", "off"};
+
+	for (size_t i = 0; i < KV_COUNT(on); i++) {
+		if (strcasecmp(text, on[i]) == 0) {
+			l->ha_ttl_ms = CONF_HA_TTL_MS;
+			return KV_OK;
+		}
+		if (strcasecmp(text, off[i]) == 0) {
+			return KV_OK;
+		}
+	}
+	return kv_fail(
+	    &l->err, KV_BAD_ARGUMENT,
+	    "'ha' must be true, false, or settings such as {ttl: 15s}");
+}
+
+/* `verify: 1h` is short for `verify: {every: 1h}`. */
+static int set_verify(struct load *l, const char *text)
+{
+	if (conf_route_set(l->route, "every", text, &l->err) != KV_OK) {
+		return kv_wrap(&l->err, "verify");
+	}
+	return KV_OK;
+}
+
 /* Takes a value, or one entry of a list. */
 static void take(struct load *l, const struct row *row, const struct node *n)
 {
+	if (row->section == HA && n->kind == NODE_TEXT) {
+		report(l, n->line, set_ha(l, n->text));
+		return;
+	}
+	if (row->section == VERIFY && n->kind == NODE_TEXT) {
+		report(l, n->line, set_verify(l, n->text));
+		return;
+	}
 	if (!has_kind(l, row, n,
 		      row->section == NOWHERE ? NODE_TEXT : NODE_MAP)) {
 		return;
 	}
 	if (row->section == NOWHERE) {
 		report(l, n->line, set_text(l, row, n));
+		lint(l, row, n);
 	} else if (row->section == ROUTE) {
 		take_route(l, n);
 	} else if (row->section == ADMIN || row->section == HEALTH) {
@@ -317,6 +408,10 @@ static void take_list(struct load *l, const struct row *row,
 {
 	size_t count = 0;
 
+	if (row->place == ROUTE && list->kind == NODE_TEXT) {
+		take(l, row, list); /* a single pattern */
+		return;
+	}
 	if (!has_kind(l, row, list, NODE_LIST)) {
 		return;
 	}

@@ -165,19 +165,22 @@ static int check_file(const struct cli *cli, const struct cli_args *args,
 
 int cmd_check(const struct cli *cli, struct cli_args *args)
 {
-	struct conf_mistakes all = {.path = args->conf};
+	struct conf_mistakes warnings = {.path = args->conf};
+	struct conf_mistakes all = {.path = args->conf, .warnings = &warnings};
 	struct conf *conf = NULL;
 	struct kv_err err = {0};
 	struct out o;
 	char *shared = NULL;
-	int code;
+	int code, status;
 
 	if (args->conf == NULL) {
 		return cli_complain(CLI_USAGE,
 				    "check: no configuration file given; "
 				    "usage: kvmirror check FILE");
 	}
-	if (check_file(cli, args, &all, &conf, &shared, &err) != KV_OK) {
+	status = check_file(cli, args, &all, &conf, &shared, &err);
+	(void)complain(&warnings);
+	if (status != KV_OK) {
 		code = cli_error(&err);
 	} else if (all.n > 0) {
 		code = complain(&all);
@@ -194,5 +197,6 @@ int cmd_check(const struct cli *cli, struct cli_args *args)
 	kv_free(shared);
 	conf_free(conf);
 	conf_mistakes_clear(&all);
+	conf_mistakes_clear(&warnings);
 	return code;
 }

@@ -51,6 +51,28 @@ bool shown_name(const char *name, const char *known)
 	       distance(name, known) <= n / 3;
 }
 
+static bool is_swapped(const char *name, const char *known)
+{
+	size_t i = 0;
+
+	while (name[i] != '\0' && name[i] == known[i]) {
+		i++;
+	}
+	if (name[i] == '\0' || known[i] == '\0') {
+		return false;
+	}
+	return name[i] == known[i + 1] && name[i + 1] == known[i] &&
+	       strcmp(name + i + 2, known + i + 2) == 0;
+}
+
+size_t shown_typos(const char *name, const char *known)
+{
+	if (is_swapped(name, known)) {
+		return 1;
+	}
+	return shown_name(name, known) ? distance(name, known) : SIZE_MAX;
+}
+
 const char *shown_path(const char *path)
 {
 	return path[0] == '/' || path[0] == '.' || access(path, F_OK) == 0

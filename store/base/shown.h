@@ -24,6 +24,10 @@ const char *shown_word(const char *text, char buf[SHOWN_MAX]);
  * it can be repeated. */
 bool shown_name(const char *name, const char *known);
 
+/* Counts the typing errors that have made `name` of `known`. Two swapped
+ * letters are one error. SIZE_MAX: the names are not alike. */
+size_t shown_typos(const char *name, const char *known);
+
 /* Returns the path if it certainly is one: it begins with '/' or '.', or a file
  * of this name exists. Else returns "(hidden)". */
 const char *shown_path(const char *path);

@@ -85,7 +85,7 @@ volumeMounts:
 
 {{/* Not empty if this configuration has `ha`. To a template, `ha: {}` is false. */}}
 {{- define "kvmirror.hasHA" -}}
-{{ if kindIs "map" .ha }}true{{ end }}
+{{ if or (kindIs "map" .ha) (has (lower (toString .ha)) (list "true" "yes" "on")) }}true{{ end }}
 {{- end -}}
 
 {{/*
