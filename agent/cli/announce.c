@@ -13,6 +13,7 @@
 
 #include "agent/cli/summary.h"
 #include "agent/cutover/primary.h"
+#include "agent/write/topic.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
 #include "store/base/shown.h"
@@ -22,74 +23,18 @@
 
 /* ---- log lines that say the same ---- */
 
-static bool is_one_of(const char *msg, const char *const *all, size_t n)
-{
-	for (size_t i = 0; i < n; i++) {
-		if (strcmp(msg, all[i]) == 0) {
-			return true;
-		}
-	}
-	return false;
-}
-
-/* The summary counts conflicts and quarantined keys, the progress line shows
- * trouble, and the last lines of the command say the rest. */
-static bool wants_in_pass(const char *msg)
-{
-	static const char prefix_value[] =
-	    "the value of the prefix itself is left out; "
-	    "set prefix_value: copy to copy it";
-	static const char *const said[] = {
-	    "conflict",
-	    "quarantined",
-	    "trouble",
-	    "held",
-	    "left out",
-	    "leased keys are copied as persistent keys",
-	    prefix_value,
-	    "attributes are dropped",
-	    "replaced values are saved"};
-
-	return !is_one_of(msg, said, KV_COUNT(said));
-}
-
-static bool wants_in_first_copy(const char *msg)
-{
-	static const char *const said[] = {"conflict", "quarantined",
-					   "trouble"};
-
-	return !is_one_of(msg, said, KV_COUNT(said));
-}
-
-static bool wants_in_run(const char *msg)
-{
-	static const char *const said[] = {
-	    "started",
-	    "reconcile",
-	    "reconciled",
-	    "resume",
-	    "waiting until other routes are reconciled",
-	    "waiting for the other direction of the pair",
-	    "stopping",
-	    "stopped"};
-
-	return !is_one_of(msg, said, KV_COUNT(said));
-}
+/* The summary counts conflicts and quarantined keys, and the progress line
+ * shows errors. */
+#define TOPICS_OF_A_COPY \
+	(TOPIC_CONFLICT | TOPIC_QUARANTINE | TOPIC_RETRY | TOPIC_FAILURE)
 
 static void filter_log(const struct announce *a)
 {
-	switch (a->kind) {
-	case ANNOUNCE_PASS:
-	case ANNOUNCE_PLAN:
-		log_set_filter(wants_in_pass);
-		break;
-	case ANNOUNCE_FOLLOW:
-		log_set_filter(wants_in_first_copy);
-		break;
-	case ANNOUNCE_RUN:
-		log_set_filter(wants_in_run);
+	if (a->kind == ANNOUNCE_RUN) {
+		topic_set_muted(TOPIC_STEP);
 		return;
 	}
+	topic_set_muted(topic_muted() | TOPICS_OF_A_COPY);
 	log_set_level(LOG_LEVEL_WARN); /* see say_following */
 }
 
@@ -154,22 +99,12 @@ static void say_route(struct announce *a, const char *name,
 
 void announce_result(struct announce *a, const struct route_status *st)
 {
-	char line[256], bytes[32];
-
 	/* A dry run has no result, nor has a copy that a pause or a conflict
 	 * has stopped. */
 	if (!a->is_on || (st->copied.n == 0 && st->copied.filtered == 0)) {
 		return;
 	}
 	say_route(a, NULL, st, false);
-	if (a->replaces_log && st->left_out_value > 0) {
-		(void)snprintf(
-		    line, sizeof line,
-		    "The value of the source's prefix itself (%s) was not "
-		    "copied; use --prefix-value copy to include it.",
-		    summary_bytes(bytes, sizeof bytes, st->left_out_value));
-		progress_say(&a->line, line);
-	}
 }
 
 static void add_to_sum(struct announce *a, const struct copy_result *c)
@@ -208,7 +143,7 @@ static void say_following(struct announce *a, const struct sight *s)
 	if (a->kind == ANNOUNCE_FOLLOW) {
 		if (a->replaces_log) {
 			/* From here on the log says what happens. */
-			log_set_filter(wants_in_run);
+			topic_set_muted(TOPIC_STEP);
 			log_set_level(LOG_LEVEL_INFO);
 		}
 		progress_say(
@@ -315,6 +250,14 @@ static void look_at_all(struct announce *a, uint64_t now, struct sight *s)
 	a->until_ms = now;
 }
 
+static const char *activity(const struct announce *a, const struct sight *s)
+{
+	if (a->kind == ANNOUNCE_PLAN) {
+		return "Planning";
+	}
+	return s->first || s->sum.bytes > 0 ? "Copying" : "Comparing";
+}
+
 /* Writes the progress line. False: there is nothing to show. */
 static bool fill_line(const struct announce *a, const struct sight *s,
 		      char *buf, size_t cap)
@@ -334,11 +277,8 @@ static bool fill_line(const struct announce *a, const struct sight *s,
 			       plural(s->all, "route", "routes"));
 	}
 	summary_progress(&s->sum, progress, sizeof progress);
-	(void)snprintf(buf, cap, "%s%s: %s%s%s",
-		       a->kind == ANNOUNCE_PLAN ? "Planning"
-		       : s->first		? "Copying"
-						: "Comparing",
-		       of, progress, s->trouble ? "; waiting: " : "",
+	(void)snprintf(buf, cap, "%s%s: %s%s%s", activity(a, s), of, progress,
+		       s->trouble ? "; waiting: " : "",
 		       s->trouble ? s->waits : "");
 	return true;
 }
@@ -384,14 +324,14 @@ void announce_start(struct announce *a, struct agent *agent,
 void announce_only_errors(void)
 {
 	if (progress_has_terminal()) {
-		log_set_filter(wants_in_pass);
+		topic_set_muted(topic_muted() | TOPICS_OF_A_COPY);
 	}
 }
 
 void announce_restore_log(const struct announce *a)
 {
 	if (a->is_on && a->replaces_log) {
-		log_set_filter(NULL);
+		topic_set_muted(0);
 		log_set_level(LOG_LEVEL_INFO);
 	}
 }

@@ -11,6 +11,7 @@
 
 #include "agent/cli/announce.h"
 #include "agent/cli/cli.h"
+#include "agent/cli/diff_out.h"
 #include "agent/cli/oneshot.h"
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
@@ -49,45 +50,14 @@ struct job {
 	struct diff *diff;
 	struct progress progress;
 	struct left_out left_out; /* what the source's URI leaves out */
+	struct diff_out lines;
+	uint64_t equal;
 	bool different;
 	bool stopped; /* by a signal */
 	struct kv_err err;
 };
 
-/* ---- lines --------------------------------------------------------------- */
-
-static void side_json(json_t *object, const char *name,
-		      const struct diff_side *side)
-{
-	char index[32], hash[32];
-
-	(void)snprintf(index, sizeof(index), "%s_index", name);
-	(void)snprintf(hash, sizeof(hash), "%s_hash", name);
-	if (side->present && !side->unreadable) {
-		json_add_uint(object, index, side->index);
-		json_add_hash(object, hash, &side->hash);
-	} else {
-		json_add_text(object, index, NULL);
-		json_add_text(object, hash, NULL);
-	}
-}
-
-static void print_json(struct job *j, const struct diff_entry *e)
-{
-	json_t *object = json_object();
-
-	json_add_text(object, "kind", diff_kind_name(e->kind));
-	json_add_key(object, "key", e->key);
-	if (e->source_key.n > 0 && !slice_eq(e->source_key, e->key)) {
-		json_add_key(object, "source_key", e->source_key);
-	}
-	if (j->label != NULL) {
-		json_add_name(object, "route", j->label);
-	}
-	side_json(object, "source", &e->source);
-	side_json(object, "target", &e->target);
-	out_json(j->out, object);
-}
+/* ---- comparing ----------------------------------------------------------- */
 
 static bool found_cb(void *ctx, const struct diff_entry *e)
 {
@@ -95,20 +65,9 @@ static bool found_cb(void *ctx, const struct diff_entry *e)
 
 	j->different = true;
 	progress_hide(&j->progress);
-	if (j->args->json) {
-		print_json(j, e);
-	} else {
-		if (j->is_one_of_many) {
-			out_text(j->out, "%s\t", j->label);
-		}
-		out_text(j->out, "%s ", diff_kind_name(e->kind));
-		out_key(j->out, e->key);
-		out_text(j->out, "\n");
-	}
+	diff_out_line(&j->lines, e);
 	return out_ok(j->out);
 }
-
-/* ---- comparing ----------------------------------------------------------- */
 
 static void worker_closed_cb(void *ctx)
 {
@@ -153,6 +112,7 @@ static void end_cb(void *ctx, const struct kv_err *err)
 
 	progress_stop(&j->progress);
 	j->err = *err;
+	j->equal = diff_equal(j->diff);
 	if (j->left_out.busy) {
 		left_out_cancel(&j->left_out);
 	} else if (err->status == KV_OK) {
@@ -443,6 +403,7 @@ static int repair_report(struct repair *repair, const struct cli_args *args)
 		return cli_error(&err);
 	}
 	announce_result(&repair->announce, st);
+	oneshot_warn(shot, "diff: repair");
 	code = oneshot_report(shot, args, "diff: repair");
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		return cli_complain(CLI_DIFFERENT, "diff: repair: held: %s",
@@ -524,6 +485,7 @@ static int repair(struct job *j)
 	if (agent_add(repair.shot.agent, j->conf, &r, &j->err) != KV_OK) {
 		code = cli_error(&j->err);
 	} else {
+		oneshot_mute_log(&repair.shot);
 		announce_start(&repair.announce, repair.shot.agent,
 			       ANNOUNCE_PASS, j->state_path,
 			       announce_replaces_log(j->args, NULL));
@@ -571,6 +533,10 @@ static int run_job(struct job *j)
 {
 	int code, differs;
 
+	j->lines = (struct diff_out){.out = j->out,
+				     .json = j->args->json,
+				     .route = j->label,
+				     .names_route = j->is_one_of_many};
 	if (compare(j) != KV_OK) {
 		if (j->is_one_of_many) {
 			(void)kv_wrap(&j->err, "%s", j->label);
@@ -582,6 +548,7 @@ static int run_job(struct job *j)
 		return cli_error(&j->err);
 	}
 	code = report_left_out(j);
+	diff_out_sum(&j->lines, j->equal);
 	if (!j->different || !out_ok(j->out)) {
 		return code;
 	}
@@ -605,6 +572,24 @@ static int run_pair(struct job *j)
 	}
 	kv_free(path);
 	return code;
+}
+
+/* If `name` is the reverse route of one in the file, adds it to `conf`. */
+static int add_way_back(struct job *j, struct conf *conf, const char *name)
+{
+	const struct conf_route *forward = conf_find_reversed(conf, name);
+
+	if (forward == NULL || conf_find_route(conf, name) != NULL) {
+		return KV_OK;
+	}
+	/* Only the agent knows whether this direction may write. */
+	if (j->args->repair) {
+		return kv_fail(&j->err, KV_BAD_ARGUMENT,
+			       "diff: --repair: %s is a reverse route, which "
+			       "only the agent repairs; use `ctl reconcile`",
+			       name);
+	}
+	return conf_add_way_back(conf, forward->name, &j->err);
 }
 
 static int run_routes(struct job *base, struct conf *conf, const char *only)
@@ -639,20 +624,19 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 
 static int run_file(struct job *j)
 {
+	const char *only = j->args->n_args > 0 ? j->args->args[0] : NULL;
 	struct conf *conf = NULL;
 	char *path = NULL;
 	int code;
 
 	if (cli_load_conf(j->cli, j->args->conf, &conf, &j->err) != KV_OK ||
-	    cli_state_path(j->cli, j->args, conf, &path, &j->err) != KV_OK) {
+	    cli_state_path(j->cli, j->args, conf, &path, &j->err) != KV_OK ||
+	    (only != NULL && add_way_back(j, conf, only) != KV_OK)) {
 		code = cli_error(&j->err);
 	} else {
 		j->state_path = path;
-		code = check_repair(j) != KV_OK
-			   ? cli_error(&j->err)
-			   : run_routes(j, conf,
-					j->args->n_args > 0 ? j->args->args[0]
-							    : NULL);
+		code = check_repair(j) != KV_OK ? cli_error(&j->err)
+						: run_routes(j, conf, only);
 	}
 	conf_free(conf);
 	kv_free(path);

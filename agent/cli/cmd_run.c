@@ -19,6 +19,7 @@
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
 #include "agent/process/host.h"
+#include "agent/write/topic.h"
 #include "state/summary.h"
 #include "store/base/hash.h"
 
@@ -493,7 +494,7 @@ static int start(struct run *run, struct kv_err *err)
 			       run->state_path,
 			       announce_replaces_log(run->args, run->conf));
 	}
-	LOG_INFO("started", LOG_S("version", KVMIRROR_VERSION),
+	LOG_STEP("started", LOG_S("version", KVMIRROR_VERSION),
 		 LOG_S("file", run->args->conf),
 		 LOG_S("state", run->state_path),
 		 LOG_U("routes", run->conf->n_routes));
@@ -588,13 +589,13 @@ int cmd_run(const struct cli *cli, struct cli_args *args)
 	block_signals(true);
 	status = prepare(&run, &err);
 	if (status == KV_OK && !await_state(run.state_path)) {
-		LOG_INFO("stopped");
+		LOG_STEP("stopped");
 	} else if (status != KV_OK || start(&run, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
 		block_signals(false);
 		host_run(&run.host);
-		LOG_INFO("stopped");
+		LOG_STEP("stopped");
 		if (agent_state_lost(run.host.agent, &err)) {
 			code = cli_error(&err);
 		}

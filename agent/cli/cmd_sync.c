@@ -218,10 +218,6 @@ static int report_plan(struct sync *s)
 				    summary_count(keys, sizeof keys, quarantine,
 						  "key", "keys"));
 	}
-	if (st->left_out > 0) {
-		return cli_complain(CLI_DIFFERENT, "sync: %s",
-				    st->left_out_text);
-	}
 	return code;
 }
 
@@ -232,9 +228,6 @@ static int report_not_copied(struct sync *s)
 	char keys[64];
 	int code = oneshot_report(&s->shot, s->args, "sync");
 
-	if (st->lasting > 0) {
-		(void)cli_complain(CLI_OK, "sync: %s", st->lasting_text);
-	}
 	if (st->quarantine > 0) {
 		code = cli_complain(
 		    CLI_DIFFERENT, "sync: %s could not be copied%s",
@@ -244,11 +237,30 @@ static int report_not_copied(struct sync *s)
 			? ""
 			: "; see kvmirror status --list quarantine");
 	}
-	if (st->left_out > 0) {
-		code =
-		    cli_complain(CLI_DIFFERENT, "sync: %s", st->left_out_text);
-	}
 	return code;
+}
+
+static void warn_of_prefix_value(const struct route_status *st)
+{
+	char bytes[32];
+
+	if (st->left_out_value > 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "sync: the value of the prefix itself is left out (%s); "
+		    "use --prefix-value copy to include it",
+		    summary_bytes(bytes, sizeof bytes, st->left_out_value));
+	}
+}
+
+/* Says which keys the source's URI leaves out. Returns the exit code, which was
+ * `code` so far. */
+static int report_left_out(const struct route_status *st, int code)
+{
+	if (st->left_out == 0) {
+		return code;
+	}
+	return cli_complain(CLI_DIFFERENT, "sync: %s", st->left_out_text);
 }
 
 /* The route has ended without an error. Were all keys copied? */
@@ -259,11 +271,13 @@ static int report_done(struct sync *s)
 
 	announce_result(&s->announce, st);
 	if (s->args->dry_run) {
-		return report_plan(s);
+		return report_left_out(st, report_plan(s));
 	}
-	warn_dropped(s);
+	warn_of_prefix_value(st);
+	oneshot_warn(&s->shot, "sync");
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		(void)oneshot_report(&s->shot, s->args, "sync");
+		(void)report_left_out(st, CLI_OK);
 		if (s->args->json) {
 			report_json(s, st->saved);
 		}
@@ -271,7 +285,7 @@ static int report_done(struct sync *s)
 				    st->held == NULL ? "reason unknown"
 						     : st->held);
 	}
-	code = report_not_copied(s);
+	code = report_left_out(st, report_not_copied(s));
 	report_index(s, st->end_index);
 	return code;
 }
@@ -410,6 +424,7 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	if (status != KV_OK) {
 		return status;
 	}
+	oneshot_mute_log(&s->shot);
 	if (!s->args->quiet) {
 		announce_start(&s->announce, s->host.agent,
 			       s->args->dry_run	 ? ANNOUNCE_PLAN

@@ -161,15 +161,16 @@ static const struct cli_command commands[] = {
 	 "  0  success\n"
 	 "  2  invalid command line, or no such route\n"
 	 "  3  the agent refused the command or did not answer\n"},
-	{"wait", WAIT, 1, 1, cmd_wait,
-	 .synopsis = "ROUTE [options]",
+	{"wait", WAIT, 0, 1, cmd_wait,
+	 .synopsis = "[ROUTE] [options]",
 	 .summary = "wait until a route has caught up",
 	 .common = "config lag timeout",
 	 .example =
 	 "  kvmirror wait app -c kvmirror.yaml --lag 5s\n",
 	 .help =
 	 "Waits until the target of a route has everything that its source had when the\n"
-	 "command started. If the agent is still starting, it waits for that too.\n",
+	 "command started. If the agent is still starting, it waits for that too.\n"
+	 "ROUTE is optional if the agent runs only one route.\n",
 	 .exit_codes =
 	 "  0  the route has caught up\n"
 	 "  1  the route did not catch up within --timeout\n"
@@ -318,21 +319,7 @@ static const struct cli_command *find_command(const char *name)
 
 bool cli_resembles(const char *word, const char *known)
 {
-	size_t i = 0;
-
-	while (word[i] != '\0' && word[i] == known[i]) {
-		i++;
-	}
-	if (shown_name(word, known)) {
-		return true;
-	}
-	if (word[i] == '\0' || known[i] == '\0') {
-		return false;
-	}
-	/* shown_name counts two swapped letters as two errors, which is too
-	 * many for a short name. */
-	return word[i] == known[i + 1] && word[i + 1] == known[i] &&
-	       strcmp(word + i + 2, known + i + 2) == 0;
+	return shown_typos(word, known) != SIZE_MAX;
 }
 
 static int unknown_command(const char *name, struct kv_err *err)
@@ -363,11 +350,12 @@ static void usage_all(FILE *f)
 		(void)fprintf(f, "  kvmirror %-12s%s\n", commands[i].name,
 			      commands[i].summary);
 	}
-	(void)fprintf(f, "\nA store is named by a URI: "
-			 "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"
-			 "consul://HOST:8500/PREFIX or sqlite:FILE.\n\n"
-			 "Run `kvmirror COMMAND --help` for examples, options "
-			 "and exit codes.\n");
+	(void)fprintf(
+	    f, "\nA store is named by a URI: "
+	       "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"
+	       "consul://HOST:8500/PREFIX, sqlite:FILE or dir:FOLDER.\n\n"
+	       "Run `kvmirror COMMAND --help` for examples, options "
+	       "and exit codes.\n");
 }
 
 static void usage_command(FILE *f, const struct cli_command *c)

@@ -6,13 +6,29 @@
 #include <stdio.h>
 
 #include "agent/cli/out.h"
+#include "agent/cli/progress.h"
 #include "agent/cli/restore_report.h"
 #include "agent/cli/summary.h"
 #include "agent/report/inspect.h"
 #include "agent/report/report.h"
+#include "agent/write/dropped.h"
+#include "agent/write/topic.h"
 #include "store/base/shown.h"
 
 #define QUARANTINED_MAX 1000
+
+void oneshot_mute_log(const struct oneshot *o)
+{
+	unsigned topics = TOPIC_OUTCOME | TOPIC_FAILURE;
+
+	if (o->follow) {
+		return;
+	}
+	if (o->restores) {
+		topics |= TOPIC_QUARANTINE; /* see `not_copied` */
+	}
+	topic_set_muted(topics);
+}
 
 /* Copies the status, with the text that st->held points to. */
 static void keep_status(struct oneshot *o, const struct route_status *st)
@@ -102,6 +118,11 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 		     o->named.n - o->spared < QUARANTINED_MAX;
 	json_t *object;
 
+	if (p->verdict == RECONCILE_QUARANTINE && !lists &&
+	    !progress_has_terminal()) {
+		/* Only the log can name the keys that the report will not. */
+		topic_set_muted(topic_muted() & ~(unsigned)TOPIC_QUARANTINE);
+	}
 	o->planned_puts += p->verdict == RECONCILE_PUT;
 	o->planned_deletes += p->verdict == RECONCILE_DELETE;
 	if ((!p->spared && !lists) ||
@@ -165,6 +186,19 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	    plural(o->spared, "key differs and is", "keys differ and are"));
 }
 
+void oneshot_warn(const struct oneshot *o, const char *command)
+{
+	char text[KV_ERR_TEXT_MAX];
+
+	if (dropped_text(&o->last.dropped, text, sizeof text) != NULL) {
+		(void)cli_complain(CLI_OK, "%s: %s", command, text);
+	}
+	if (o->last.lasting > 0) {
+		(void)cli_complain(CLI_OK, "%s: %s", command,
+				   o->last.lasting_text);
+	}
+}
+
 void oneshot_report_replaced(const struct oneshot *o, const char *command)
 {
 	uint64_t n = json_number_of(o->replaced, "values");
@@ -196,6 +230,7 @@ void oneshot_report_replaced(const struct oneshot *o, const char *command)
 
 void oneshot_free(struct oneshot *o)
 {
+	topic_set_muted(0);
 	json_decref(o->replaced);
 	json_decref(o->not_copied);
 	json_decref(o->findings);

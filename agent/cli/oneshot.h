@@ -37,6 +37,10 @@ struct oneshot {
 	json_t *replaced; /* see report_replaced; of this run */
 };
 
+/* Keeps out of the log what the command reports at its end, until oneshot_free.
+ * Call it before announce_start. */
+void oneshot_mute_log(const struct oneshot *o);
+
 /* Call this from the `changed` callback of the agent. It stops the agent when
  * the route is finished. */
 void oneshot_changed(struct oneshot *o, const struct agent_route *r);
@@ -47,6 +51,8 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p);
  * Returns the exit code for that. */
 int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		   const char *command);
+/* Warns of keys that have arrived without their attributes or leases. */
+void oneshot_warn(const struct oneshot *o, const char *command);
 /* Says how many values the run has replaced, and how to bring them back. Call
  * it last, however the run has ended. */
 void oneshot_report_replaced(const struct oneshot *o, const char *command);

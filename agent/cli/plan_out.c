@@ -4,11 +4,10 @@
 #include "agent/cli/plan_out.h"
 
 #include <errno.h>
-#include <inttypes.h>
 
 #include "agent/cli/errors.h"
+#include "agent/cli/summary.h"
 #include "agent/write/deletes.h"
-#include "store/base/shown.h"
 
 /* The first byte of each line in the temporary file: when to print it. */
 enum {
@@ -109,6 +108,9 @@ void plan_out_line(struct plan_out *o, const struct route_plan *p)
 	PRE(p->verdict < PLAN_VERDICTS);
 	o->n[p->verdict]++;
 	o->conflicts += p->conflict ? 1 : 0;
+	if (p->verdict == RECONCILE_PUT) {
+		o->bytes += p->bytes;
+	}
 	/* These change only the ledger: they are counted, not listed. */
 	if (p->verdict == RECONCILE_ADOPT || p->verdict == RECONCILE_FORGET) {
 		return;
@@ -180,16 +182,44 @@ void plan_out_sum_json(const struct plan_out *o, json_t *object)
 		json_add_uint(counts, reconcile_verdict_name(v), o->n[v]);
 	}
 	json_add_uint(counts, "conflicts", o->conflicts);
+	json_add_uint(object, "would_write_bytes", o->bytes);
 }
 
 void plan_out_sum(const struct plan_out *o)
 {
+	static const char *const fates[PLAN_VERDICTS] = {
+	    [RECONCILE_PUT] = "to copy",
+	    [RECONCILE_DELETE] = "to delete",
+	    [RECONCILE_ADOPT] = "already equal",
+	    [RECONCILE_FORGET] = "to stop tracking",
+	    [RECONCILE_YIELD] = "where the target wins",
+	    [RECONCILE_KEEP] = "kept at the target",
+	    [RECONCILE_FOREIGN] = "of other clients left alone",
+	    [RECONCILE_QUARANTINE] = "that cannot be copied",
+	    [RECONCILE_HOLD] = "awaiting your decision",
+	};
+	const char *comma = "";
+	char part[64];
+
 	out_text(o->out, "plan:");
 	for (unsigned v = RECONCILE_NOTHING + 1; v < PLAN_VERDICTS; v++) {
-		out_text(o->out, "%s %" PRIu64 " %s",
-			 v == RECONCILE_NOTHING + 1 ? "" : ",", o->n[v],
-			 reconcile_verdict_name(v));
+		if (o->n[v] == 0) {
+			continue;
+		}
+		out_text(
+		    o->out, "%s %s %s", comma,
+		    summary_count(part, sizeof part, o->n[v], "key", "keys"),
+		    fates[v]);
+		if (v == RECONCILE_PUT) {
+			out_text(o->out, " (%s)",
+				 summary_bytes(part, sizeof part, o->bytes));
+		}
+		comma = ",";
 	}
-	out_text(o->out, ", %" PRIu64 " %s\n", o->conflicts,
-		 plural(o->conflicts, "conflict", "conflicts"));
+	if (o->conflicts > 0) {
+		out_text(o->out, "; %s",
+			 summary_count(part, sizeof part, o->conflicts,
+				       "conflict", "conflicts"));
+	}
+	out_text(o->out, "%s\n", comma[0] == '\0' ? " nothing to do" : "");
 }

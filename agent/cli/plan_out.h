@@ -21,6 +21,7 @@ struct plan_out {
 	struct out later; /* the temporary file; f is NULL without one */
 	uint64_t n[PLAN_VERDICTS]; /* keys with each verdict */
 	uint64_t conflicts;
+	uint64_t bytes; /* of the puts */
 };
 
 void plan_out_init(struct plan_out *o, struct out *out, bool json);
@@ -31,7 +32,7 @@ void plan_out_line(struct plan_out *o, const struct route_plan *p);
 void plan_out_end(struct plan_out *o, bool held);
 /* Adds the totals to the object, as its member "plan". */
 void plan_out_sum_json(const struct plan_out *o, json_t *object);
-/* Prints the totals as a line of text. */
+/* Prints the totals that are not zero as a line of text. */
 void plan_out_sum(const struct plan_out *o);
 void plan_out_free(struct plan_out *o);
 

@@ -71,6 +71,8 @@ int status_show_key(struct status *s,
  * 2026-11-22T15:22:26Z".
  */
 void status_print_phase(struct out *o, const json_t *route);
+/* The phase as people see it: DONE for a `sync` that has finished. */
+const char *status_shown_phase(const json_t *route);
 /* Prints who leads the route, if it has `ha`. */
 void status_print_leader(struct out *o, const json_t *route);
 /* Prints the warning about keys that the source's URI leaves out, if any. */

@@ -14,7 +14,7 @@ static void print_phases(struct out *o, const json_t *routes)
 
 	json_array_foreach(routes, i, r)
 	{
-		phase = word(r, "phase");
+		phase = status_shown_phase(r);
 		json_add_uint(counts, phase, number(counts, phase) + 1);
 	}
 	out_text(o, "%zu routes:", json_array_size(routes));

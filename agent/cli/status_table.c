@@ -72,8 +72,7 @@ static void print_row(struct out *o, const json_t *r, const char *level,
 				     json_number_of(r, "lag_ms"));
 	}
 	out_text(o, "%s" COLUMNS, name, KV_MAX(width - width_of(name), 0), "",
-		 level, json_text_of(r, "phase"), lag,
-		 count_text(r, "keys", keys),
+		 level, status_shown_phase(r), lag, count_text(r, "keys", keys),
 		 count_text(r, "quarantine", quarantine));
 	if (strcmp(json_text_of(r, "phase"), "STANDBY") == 0) {
 		status_print_leader(o, r);

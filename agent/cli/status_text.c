@@ -219,6 +219,12 @@ static void print_primary(struct out *o, const struct cli_args *a,
 	}
 }
 
+const char *status_shown_phase(const json_t *r)
+{
+	return json_is_true(json_object_get(r, "done")) ? "DONE"
+							: word(r, "phase");
+}
+
 void status_print_phase(struct out *o, const json_t *r)
 {
 	uint64_t until = strcmp(word(r, "phase"), "PAUSED") == 0
@@ -231,7 +237,7 @@ void status_print_phase(struct out *o, const json_t *r)
 			 time_text(number(r, "phase_since_ms"), when));
 		return;
 	}
-	out_text(o, "%s: %s%s%s\n", word(r, "name"), word(r, "phase"),
+	out_text(o, "%s: %s%s%s\n", word(r, "name"), status_shown_phase(r),
 		 until == 0 ? "" : " until ",
 		 until == 0 ? "" : time_text(until, when));
 }

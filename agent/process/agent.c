@@ -11,6 +11,8 @@
 
 #include <signal.h>
 
+#include "agent/write/topic.h"
+
 /* So many routes reconcile at once. With values of 1 MB each needs about 50
  * MiB. */
 #define RECONCILES_MAX 4
@@ -96,7 +98,7 @@ void agent_take_signal(struct agent *a, int signum)
 			a->p.reload_asked(a, a->p.ctx);
 		}
 	} else if (a->signum == 0) {
-		LOG_INFO("stopping", LOG_S("signal", strsignal(signum)));
+		LOG_STEP("stopping", LOG_S("signal", strsignal(signum)));
 		a->signum = signum;
 		agent_stop(a);
 	}

@@ -8,6 +8,7 @@
 #include "agent/process/agent_int.h"
 #include "agent/process/catch_up.h"
 #include "agent/route/fingerprint.h"
+#include "agent/write/topic.h"
 #include "state/records.h"
 #include "store/base/log.h"
 
@@ -128,10 +129,10 @@ static void changed_cb(void *ctx)
 		return;
 	}
 	if (s.error.status != KV_OK) {
-		LOG_WARN("trouble", LOG_S("route", r->conf.name),
-			 LOG_S("side", "target"),
-			 LOG_S("error", kv_status_text(s.error.status)),
-			 LOG_S("reason", s.error.text));
+		LOG_TOPIC(TOPIC_RETRY, LOG_LEVEL_WARN, "trouble",
+			  LOG_S("route", r->conf.name), LOG_S("side", "target"),
+			  LOG_S("error", kv_status_text(s.error.status)),
+			  LOG_S("reason", s.error.text));
 		count_blame(&s.error, COUNT_TARGET);
 		count_error(&r->failures, &s.error,
 			    sched_wall(r->agent->p.sched));

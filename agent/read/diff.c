@@ -44,6 +44,7 @@ struct diff {
 	struct sched_timer deadline;
 	uint64_t moved_ms; /* when a store answered last */
 	uint64_t count;
+	uint64_t equal;
 	uint64_t since;	 /* keys since reached() was called */
 	struct slice at; /* the last key, in `arena`; set for reached() */
 	bool can_begin;
@@ -204,7 +205,12 @@ static void report_pending(struct diff *d)
 	size_t i;
 
 	for (i = 0; i < d->n_pending; i++) {
-		if (set_kind(&d->pending[i]) && !d->listed[i] &&
+		bool differs = set_kind(&d->pending[i]);
+
+		if (!differs && d->pending[i].source.present) {
+			d->equal++;
+		}
+		if (differs && !d->listed[i] &&
 		    !d->p.found(d->p.ctx, &d->pending[i])) {
 			end_ok(d);
 			return;
@@ -411,6 +417,9 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 		add_pending(d, item);
 		due = due || d->n_pending >= d->pending_max ||
 		      d->pending_bytes >= PENDING_BYTES;
+	} else if (item->source != NULL && item->target != NULL &&
+		   !is_left_out(d, item)) {
+		d->equal++;
 	}
 	if (!due) {
 		return true;
@@ -546,6 +555,11 @@ void diff_progress(const struct diff *d, struct merge_progress *out)
 uint64_t diff_count(const struct diff *d)
 {
 	return d->count;
+}
+
+uint64_t diff_equal(const struct diff *d)
+{
+	return d->equal;
 }
 
 bool diff_source_is_empty(const struct diff *d)

@@ -97,6 +97,8 @@ void diff_start(struct diff *d);
 void diff_resume(struct diff *d);
 /* How many keys were compared so far. */
 uint64_t diff_count(const struct diff *d);
+/* How many of them are on both sides, with the same content. */
+uint64_t diff_equal(const struct diff *d);
 /* Has the source had no key so far? */
 bool diff_source_is_empty(const struct diff *d);
 /* How far the comparison is. */

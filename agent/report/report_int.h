@@ -14,6 +14,7 @@ struct report_status {
 	/* `written` and `written_bytes` may be REPORT_UNKNOWN. */
 	struct route_status route;
 	const char *phase; /* also STOPPED, and others that no route has */
+	bool done;	   /* STOPPED, because a `sync` has finished */
 	const char *source, *target; /* URIs without secrets */
 	const char *whole_target;    /* with its options, if they are known */
 	uint64_t error_ms;	     /* 0: not known */

@@ -84,6 +84,13 @@ static uint64_t lag_of(const struct report_file *f,
 		   : lag + f->opened_ms - saved_ms;
 }
 
+/* Was the last run a `sync` that has reached its end? */
+static bool has_finished(const struct state_summary *r)
+{
+	return r->checkpoint.complete &&
+	       strcmp(r->live.phase, route_phase_name(ROUTE_DONE)) == 0;
+}
+
 static void fill(const struct report_file *f, const struct state_summary *r,
 		 bool removed, struct report_status *out)
 {
@@ -111,7 +118,8 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->dropped = r->checkpoint.dropped;
 	st->replaced = r->checkpoint.replaced;
 	st->doubt = r->checkpoint.doubt;
-	st->stopped = !f->in_use;
+	out->done = !f->in_use && !removed && has_finished(r);
+	st->stopped = !f->in_use && !out->done;
 	(void)snprintf(st->error.text, sizeof st->error.text, "%s",
 		       error_of(f, r));
 	route_orders_status(&r->orders, f->opened_ms, st);

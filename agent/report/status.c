@@ -324,6 +324,7 @@ json_t *status_json(const struct report_status *s)
 	json_add_text(object, "phase", s->phase);
 	add_number(object, "phase_since_ms", known(r->phase_since_ms));
 	add_health(object, r);
+	json_add_bool(object, "done", s->done);
 	add_ha(object, s);
 	json_add_text(object, "source", s->source);
 	json_add_text(object, "target", s->target);

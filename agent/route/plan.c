@@ -132,6 +132,10 @@ void plan_add(struct plan *p, const struct seed_decision *d)
 	if (plan.reason == NULL && plan.conflict) {
 		plan.reason = d->out->decision;
 	}
+	if (d->item->source != NULL) {
+		plan.bytes =
+		    plan.key.n + content_size(content_of_pair(d->item->source));
+	}
 	count_row(p, d->in, d->out);
 	if (p->n > 0 || plan.verdict == RECONCILE_DELETE ||
 	    (plan.verdict == RECONCILE_PUT && p->env->lists.quarantine > 0)) {
@@ -187,6 +191,8 @@ static void decide_again(struct plan *p, struct plan_line *line,
 	reconcile_keep_index(in);
 	out = reconcile(in);
 	count_row(p, in, &out);
+	line->plan.bytes =
+	    line->plan.key.n + content_size(content_of_pair(pair));
 	line->plan.verdict = out.verdict;
 	line->plan.conflict = out.conflict;
 	line->plan.spared = out.spared;

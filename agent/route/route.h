@@ -195,6 +195,7 @@ struct route_plan {
 	struct slice key;	 /* the target's */
 	struct slice source_key; /* n == 0: no source key maps to it */
 	const char *reason;	 /* of a quarantine or conflict; may be NULL */
+	uint64_t bytes;		 /* of the key and its content, if it is put */
 };
 
 struct route_params {

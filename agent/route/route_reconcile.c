@@ -19,6 +19,7 @@
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
 #include "agent/write/position.h"
+#include "agent/write/topic.h"
 #include "state/commit.h"
 #include "store/base/log.h"
 
@@ -168,10 +169,10 @@ static void on_left_out(struct left_out *b)
 	}
 	left_out_watch_log(&r->left_out);
 	if (b->value > 0) {
-		LOG_WARN("the value of the prefix itself is left out; set "
-			 "prefix_value: copy to copy it",
-			 LOG_S("route", r->p.conf->name),
-			 LOG_U("bytes", b->value));
+		LOG_OUTCOME("the value of the prefix itself is left out; set "
+			    "prefix_value: copy to copy it",
+			    LOG_S("route", r->p.conf->name),
+			    LOG_U("bytes", b->value));
 	}
 	if (r->p.dry_run) {
 		left_out_finish_forecast(b, r->seed.forecast);
@@ -380,7 +381,7 @@ static void end_reconcile(struct route *r)
 	r->trouble.history_lost = false;
 	r->held.is_held = r->env.lists.held > 0; /* until they are judged */
 	r->env.counts.reconciles[r->restart.why_class]++;
-	LOG_INFO("reconciled", LOG_S("route", r->p.conf->name),
+	LOG_STEP("reconciled", LOG_S("route", r->p.conf->name),
 		 LOG_U("index", cp->index), LOG_U("scanned", r->seed.scanned),
 		 LOG_U("written", r->env.counts.written - r->copy.written),
 		 LOG_U("quarantine", r->env.lists.quarantine),

@@ -4,6 +4,7 @@
 #include "agent/route/route_int.h"
 #include "agent/rules/filter.h"
 #include "agent/write/history.h"
+#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* Says why the checkpoint's index may mean another change at the source; NULL:
@@ -190,10 +191,10 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	}
 	mark_watch_start(&r->marks);
 	if (why != NULL) {
-		LOG_INFO("reconcile", LOG_S("route", r->p.conf->name),
+		LOG_STEP("reconcile", LOG_S("route", r->p.conf->name),
 			 LOG_S("why", why));
 	} else {
-		LOG_INFO("resume", LOG_S("route", r->p.conf->name),
+		LOG_STEP("resume", LOG_S("route", r->p.conf->name),
 			 LOG_U("index", r->env.pos.cp.index),
 			 LOG_U("behind",
 			       r->check.source.index - r->env.pos.cp.index));

@@ -224,6 +224,20 @@ void route_status(const struct route *r, struct route_status *out)
 	out->health = route_health(out, sched_wall(r->env.sched));
 }
 
+/* A single pass that has reached its end stays DONE in the state file. */
+static enum route_phase phase_to_save(const struct route *r,
+				      const struct route_status *st)
+{
+	if (r->stage != STAGE_DONE) {
+		return st->phase;
+	}
+	if (r->p.conf->is_once && st->exit_status == KV_OK &&
+	    st->held == NULL) {
+		return ROUTE_DONE;
+	}
+	return ROUTE_CLOSED;
+}
+
 void route_save_status(struct route *r)
 {
 	struct state_live l = {.applied = r->env.pos.cp.index,
@@ -234,7 +248,7 @@ void route_save_status(struct route *r)
 	r->shown.level = st.health.level;
 	r->shown.level_since_ms = st.health.since_ms;
 	(void)snprintf(l.phase, sizeof l.phase, "%s",
-		       route_phase_name(st.phase));
+		       route_phase_name(phase_to_save(r, &st)));
 	(void)snprintf(l.held, sizeof l.held, "%s",
 		       st.held == NULL ? "" : st.held);
 	memcpy(l.error, st.error.text, sizeof l.error);

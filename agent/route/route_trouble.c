@@ -9,6 +9,7 @@
 #include "agent/route/login_hint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
+#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* The shortest wait after an error that a person has to fix, such as refused
@@ -46,14 +47,14 @@ static void note_trouble(struct route *r, const struct kv_err *err)
 {
 	bool known = r->trouble.logged.status == err->status &&
 		     strcmp(r->trouble.logged.text, err->text) == 0;
+	bool is_fatal = kv_status_class(err->status) == KV_CLASS_FATAL;
+	enum topic topic = is_fatal ? TOPIC_FAILURE : TOPIC_RETRY;
+	enum log_level level = known ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN;
 
-	log_line(
-	    known ? LOG_LEVEL_DEBUG : LOG_LEVEL_WARN, "trouble",
-	    (struct log_field[]){LOG_S("route", r->p.conf->name),
-				 LOG_S("side", count_side_name(err)),
-				 LOG_S("error", kv_status_text(err->status)),
-				 LOG_S("reason", err->text)},
-	    4);
+	LOG_TOPIC(topic, level, "trouble", LOG_S("route", r->p.conf->name),
+		  LOG_S("side", count_side_name(err)),
+		  LOG_S("error", kv_status_text(err->status)),
+		  LOG_S("reason", err->text));
 	r->trouble.logged = *err;
 	count_error(&r->env.counts, err, sched_wall(r->env.sched));
 	record_error(&r->record, err);
@@ -347,10 +348,10 @@ void route_done(struct route *r, int status)
 	}
 	route_status(r, &st);
 	if (status == KV_OK && st.lasting > 0) {
-		LOG_WARN("leased keys are copied as persistent keys",
-			 LOG_S("route", r->p.conf->name),
-			 LOG_U("keys", st.lasting),
-			 LOG_S("reason", st.lasting_text));
+		LOG_OUTCOME("leased keys are copied as persistent keys",
+			    LOG_S("route", r->p.conf->name),
+			    LOG_U("keys", st.lasting),
+			    LOG_S("reason", st.lasting_text));
 	}
 	r->restart.exit_status = status;
 	r->restart.after = STAGE_DONE;

@@ -3,6 +3,7 @@
  * long as next_stage() names one. */
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
+#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* ---- stages that only wait ---- */
@@ -12,7 +13,7 @@ static void begin_wait(struct route *r)
 	if (!route_is_paused(r) && r->restart.delay_ms > 0) {
 		route_retry_after(r, r->restart.delay_ms);
 	} else if (r->restart.awaited[0] != '\0') {
-		LOG_INFO("waiting for the other direction of the pair",
+		LOG_STEP("waiting for the other direction of the pair",
 			 LOG_S("route", r->p.conf->name),
 			 LOG_S("other", r->restart.awaited));
 		live_save_soon(&r->live);
@@ -23,7 +24,7 @@ static void begin_wait(struct route *r)
 
 static void begin_turn(struct route *r)
 {
-	LOG_INFO("waiting until other routes are reconciled",
+	LOG_STEP("waiting until other routes are reconciled",
 		 LOG_S("route", r->p.conf->name),
 		 LOG_U("at_once", r->p.turns->max));
 	live_save_soon(&r->live);

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "agent/write/recheck.h"
+#include "agent/write/topic.h"
 #include "state/commit.h"
 #include "store/base/log.h"
 
@@ -13,7 +14,8 @@
 void held_set(struct held *h, const char *reason)
 {
 	if (strcmp(h->reason, reason) != 0) {
-		LOG_ERROR("held", LOG_S("route", h->u->env->conf->name),
+		LOG_TOPIC(TOPIC_OUTCOME, LOG_LEVEL_ERROR, "held",
+			  LOG_S("route", h->u->env->conf->name),
 			  LOG_S("reason", reason));
 	}
 	h->is_held = true;

@@ -1,6 +1,7 @@
 /* left_out_watch.c: see left_out_watch.h. */
 #include "agent/upkeep/left_out_watch.h"
 
+#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* The time between two counts. As the server walks the names to count them,
@@ -12,8 +13,8 @@ void left_out_watch_log(struct left_out_watch *w)
 	const struct left_out *b = &w->found;
 
 	if (b->names > 0) {
-		LOG_WARN("left out", LOG_S("route", w->u->env->conf->name),
-			 LOG_U("keys", b->names), LOG_S("reason", b->text));
+		LOG_OUTCOME("left out", LOG_S("route", w->u->env->conf->name),
+			    LOG_U("keys", b->names), LOG_S("reason", b->text));
 	}
 	w->known = b->names;
 }

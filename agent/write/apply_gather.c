@@ -4,6 +4,7 @@
 #include "agent/write/position.h"
 #include "agent/write/reverse.h"
 #include "agent/write/stray.h"
+#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 static bool begins(const char *reason, const char *with)
@@ -47,8 +48,9 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 	}
 	if (!env_is_no_room(q->reason) &&
 	    env_quarantine_is_new(env, q->key, q->reason)) {
-		LOG_WARN("quarantined", LOG_S("route", env->conf->name),
-			 LOG_B("key", q->key), LOG_S("reason", q->reason));
+		LOG_TOPIC(TOPIC_QUARANTINE, LOG_LEVEL_WARN, "quarantined",
+			  LOG_S("route", env->conf->name), LOG_B("key", q->key),
+			  LOG_S("reason", q->reason));
 	}
 }
 
@@ -85,9 +87,10 @@ void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
 			ENV_COUNT(env, repaired);
 		}
 		env->counts.conflicts[count_decision_of(it->decision)]++;
-		LOG_WARN(
-		    "conflict", LOG_S("route", env->conf->name),
-		    LOG_B("key", it->key), LOG_S("decision", it->decision),
+		LOG_TOPIC(
+		    TOPIC_CONFLICT, LOG_LEVEL_WARN, "conflict",
+		    LOG_S("route", env->conf->name), LOG_B("key", it->key),
+		    LOG_S("decision", it->decision),
 		    LOG_H("source", source->present ? &source->hash : NULL),
 		    LOG_H("target", target->present ? &target->hash : NULL));
 		it->journal = JOURNAL_COUNTED;

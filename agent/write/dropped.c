@@ -6,6 +6,7 @@
 
 #include "agent/rules/filter.h"
 #include "agent/write/env.h"
+#include "agent/write/topic.h"
 #include "store/base/log.h"
 
 /* How many keys are remembered. */
@@ -106,10 +107,10 @@ void dropped_log(const struct dropped *d)
 	char text[KV_ERR_TEXT_MAX];
 
 	if (dropped_text(&d->env->pos.cp.dropped, text, sizeof text) != NULL) {
-		LOG_WARN("attributes are dropped",
-			 LOG_S("route", d->env->conf->name),
-			 LOG_U("keys", d->env->pos.cp.dropped.n),
-			 LOG_S("reason", text));
+		LOG_OUTCOME("attributes are dropped",
+			    LOG_S("route", d->env->conf->name),
+			    LOG_U("keys", d->env->pos.cp.dropped.n),
+			    LOG_S("reason", text));
 	}
 }
 

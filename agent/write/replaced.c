@@ -5,6 +5,7 @@
 #include "agent/write/command_text.h"
 #include "agent/write/env.h"
 #include "agent/write/mark_format.h"
+#include "agent/write/topic.h"
 #include "state/saved_files.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
@@ -79,9 +80,9 @@ static void log_file(const struct replaced *r)
 	const struct conf_route *conf = r->env->conf;
 	char *command = replaced_command(r->path, conf->target);
 
-	LOG_WARN("replaced values are saved", LOG_S("route", conf->name),
-		 LOG_U("values", r->open.values), LOG_S("file", r->path),
-		 LOG_S("restore", command));
+	LOG_OUTCOME("replaced values are saved", LOG_S("route", conf->name),
+		    LOG_U("values", r->open.values), LOG_S("file", r->path),
+		    LOG_S("restore", command));
 	kv_free(command);
 }
 

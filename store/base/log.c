@@ -24,7 +24,6 @@
 #define STRING_MAX 1024	  /* bytes of a string; the rest is cut */
 #define FORMAT_UNSET (-1) /* depends on whether stderr is a terminal */
 
-typedef bool (*log_filter)(const char *msg);
 typedef void (*log_sink)(void *ctx, const char *line, size_t n);
 
 /* How many recent messages of log_line_once() are remembered. */
@@ -35,7 +34,6 @@ typedef void (*log_sink)(void *ctx, const char *line, size_t n);
 static struct {
 	_Atomic int level;
 	_Atomic int format;
-	_Atomic(log_filter) filter;
 	_Atomic(log_rewrite) rewrite;
 	_Atomic(log_sink) sink;
 	void *_Atomic sink_ctx;
@@ -61,11 +59,6 @@ void log_set_level(enum log_level level)
 void log_set_format(enum log_format format)
 {
 	atomic_store(&log_state.format, (int)format);
-}
-
-void log_set_filter(bool (*fn)(const char *msg))
-{
-	atomic_store(&log_state.filter, fn);
 }
 
 void log_set_sink(void (*fn)(void *ctx, const char *line, size_t n), void *ctx)
@@ -373,20 +366,12 @@ static void write_all(const char *p, size_t n)
 	}
 }
 
-static bool is_wanted(enum log_level level, const char *msg)
-{
-	log_filter filter = atomic_load(&log_state.filter);
-
-	return (int)level >= atomic_load(&log_state.level) &&
-	       (filter == NULL || filter(msg));
-}
-
 /* False: this line is not logged. */
 static bool make_line(struct line *l, enum log_level level, const char *msg,
 		      const struct log_field *fields, size_t n)
 {
 	PRE(IN(LOG_LEVEL_DEBUG, (int)level, LOG_LEVEL_ERROR));
-	if (!is_wanted(level, msg)) {
+	if ((int)level < atomic_load(&log_state.level)) {
 		return false;
 	}
 	l->n = 0;

@@ -52,9 +52,6 @@ struct log_field {
  * elsewhere. */
 void log_set_level(enum log_level level);
 void log_set_format(enum log_format format);
-/* Leaves out the messages for which `fn` returns false. It is called on the
- * thread that logs. NULL: none is left out. */
-void log_set_filter(bool (*fn)(const char *msg));
 /* For tests: sends the lines to `fn` instead of standard error. NULL: back to
  * standard error. */
 void log_set_sink(void (*fn)(void *ctx, const char *line, size_t n), void *ctx);

@@ -81,9 +81,10 @@ static int auth_answered(struct etcd_client *c, bool *elsewhere,
 	}
 	if (etcd_fault_auth_off(g->code, g->text)) {
 		c->auth_off = true;
-		LOG_WARN("etcd has no authentication: user and password are "
-			 "not used",
-			 LOG_S("host", c->servers.all[c->cur].host));
+		LOG_WARN_ONCE(
+		    "etcd has no authentication: user and password are "
+		    "not used",
+		    LOG_S("host", c->servers.all[c->cur].host));
 		return KV_OK;
 	}
 	f = etcd_fault_find(g->code, g->text, false);

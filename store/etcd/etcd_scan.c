@@ -133,8 +133,8 @@ static void learn_size(struct etcd *e, size_t bytes, size_t n)
 static void mark_too_large(struct store_pair *pair)
 {
 	pair->unreadable = true;
-	LOG_WARN("etcd: a value is too large to be copied",
-		 LOG_B("key", pair->key), LOG_U("most", ETCD_MAX_VALUE));
+	LOG_WARN_ONCE("etcd: a value is too large to be copied",
+		      LOG_B("key", pair->key), LOG_U("most", ETCD_MAX_VALUE));
 }
 
 /* Adds the pairs of an answer to the page. Their bytes are in its arena

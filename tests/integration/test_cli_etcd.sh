@@ -62,7 +62,7 @@ error "nothing there" 1 "/d" store list "$E/app" /d
 # ---- sync, diff, dry run --------------------------------------------------------
 for i in $(seq 20); do ectl e put "/app/k$i" "v$i" >/dev/null; done
 run "dry run" 0 sync --dry-run "$E/app" "$E/mirror"
-out_has "dry run" "21 put"
+out_has "dry run" "21 keys to copy"
 equal "dry run wrote nothing" "" "$(ectl e get --prefix /mirror/)"
 run "sync" 0 sync "$E/app" "$E/mirror"
 run "diff" 0 diff "$E/app" "$E/mirror"

@@ -302,7 +302,7 @@ fill a.db "DELETE FROM kv; INSERT INTO kv(key, value) VALUES
 # a dry run writes nothing, nowhere
 run "dry run" 0 sync --dry-run $A $B
 out_has "dry run" "put /a"
-out_has "dry run" "4 put"
+out_has "dry run" "4 keys to copy"
 [ ! -e b.db ] || fail "dry run made the target"
 [ ! -e xdg ] || fail "dry run made a state"
 run "dry run, JSON" 0 sync --dry-run --json $A $B
@@ -318,7 +318,7 @@ out_has "sync again" '"index":'
 out_has "sync again" '"written":0'
 [ ! -s err ] || fail "--quiet: $(cat err)"
 run "dry run of nothing" 0 sync --dry-run $A $B
-out_has "dry run of nothing" "0 put"
+out_has "dry run of nothing" "plan: nothing to do"
 
 # status, by pair, by file, by folder
 run "status" 0 status $A $B --json

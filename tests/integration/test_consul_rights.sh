@@ -99,7 +99,7 @@ plan 1 "what a narrowed token would do"
 equal "the only delete" "delete /k1" "$(grep ^delete "$T/plan")"
 equal "planned: hidden keys stay" 30 \
 	"$(planned 'quarantine /secret/.*the source does not let it be read')"
-planned 'plan: 1 put, 1 delete, .* 30 quarantine' >/dev/null ||
+planned 'plan: 1 key to copy (.*), 1 key to delete,.* 30 keys that cannot be copied' >/dev/null ||
 	fail "the sum: $(tail -n 2 "$T/plan")"
 differences() {
 	refuse "diff" 1 "$KVMIRROR" diff "$SOURCE" "sqlite:$T/$NAME.db" "$@"

@@ -225,8 +225,7 @@ leaves_out() {
 	lease_value "$1" /leased/held 2
 	lease_value "$1" /leased/taken 3
 	says "$1: counted" 0 "2 keys are attached to a lease or session" sync "$from" "$to"
-	grep "copied as persistent keys" "$T/err" | grep -q ":2,.*example /held.*--leases skip" ||
-		fail "$1: the log does not tell of them: $(cat "$T/err")"
+	equal "$1: said once" 1 "$(grep -c "example /held.*--leases skip" "$T/err")"
 	says "$1: counted again" 0 "example /held" sync "$from" "$to" --json
 	equal "$1: in JSON" 2 "$(jq .made_lasting "$T/out")"
 	copy_is "$1" "/held|2 /plain|1 /taken|3" || fail "$1: not all are there"

@@ -37,7 +37,7 @@ restore r5 --state ignored.db --json
 equal "JSON" 5 "$(grep '^{"index' check.out | jq .at.revision)"
 equal "r5 after r3" "/a=2 /b=1" "$(live)"
 restore r2 --delete all --dry-run
-said '^plan: 1 put, 1 delete'
+said '^plan: 1 key to copy .*, 1 key to delete'
 restore r2 --exclude /a --delete all --max-delete 100%
 equal "r2 with a filter" "/a=2" "$(live)"
 restore "$("$KVMIRROR" store history sqlite:b.db /b | head -n 1 | cut -f 1)"

@@ -168,9 +168,9 @@ static void ask_fewer(struct fetch_lane *lane)
 		return;
 	}
 	lane->fetch->items[lane->from].state = ITEM_HIDDEN;
-	LOG_WARN("consul: a value is too large to be copied",
-		 LOG_B("key", lane->fetch->items[lane->from].key),
-		 LOG_U("most", CONSUL_MAX_VALUE));
+	LOG_WARN_ONCE("consul: a value is too large to be copied",
+		      LOG_B("key", lane->fetch->items[lane->from].key),
+		      LOG_U("most", CONSUL_MAX_VALUE));
 }
 
 /* Gives a free lane items, and sends its transaction. False: there are none
