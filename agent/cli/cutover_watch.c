@@ -5,6 +5,12 @@
 
 #include "agent/cli/cutover_show.h"
 #include "store/base/duration.h"
+#include "store/base/shown.h"
+
+/* The time between two lines about leases, if the number of keys has changed
+ * and if it has not. */
+#define COUNTDOWN_MS 1000
+#define REMINDER_MS 10000
 
 json_t *watch_cutover(const struct watch *w, size_t route)
 {
@@ -145,6 +151,48 @@ static void show_looked(struct watch *w)
 	}
 }
 
+static void print_leases(struct out *o, uint64_t keys, uint64_t left_ms)
+{
+	char left[DURATION_TEXT_MAX];
+
+	if (keys == 0) {
+		out_text(o, "verify: comparing both sides again\n");
+		return;
+	}
+	out_text(o, "verify: waiting for the %s of %" PRIu64 " %s to end",
+		 plural(keys, "lease or session", "leases or sessions"), keys,
+		 plural(keys, "key", "keys"));
+	if (left_ms > 0) {
+		out_text(o, "; %s left unless renewed",
+			 duration_about(left, sizeof left, left_ms));
+	}
+	out_text(o, "\n");
+}
+
+/* Counts down the keys whose leases the routes wait for. */
+static void show_leases(struct watch *w)
+{
+	uint64_t keys = 0, left_ms = 0, pause_ms;
+
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		const json_t *c = watch_cutover(w, i);
+
+		keys += json_number_of(c, "awaited_keys");
+		left_ms = KV_MAX(left_ms, json_number_of(c, "lease_left_ms"));
+	}
+	if (keys == 0 && w->awaited_keys == 0) {
+		return;
+	}
+	pause_ms = keys == w->awaited_keys ? REMINDER_MS : COUNTDOWN_MS;
+	if (keys > 0 && w->heard_ms - w->awaited_ms < pause_ms) {
+		return;
+	}
+	w->awaited_keys = keys;
+	w->awaited_ms = w->heard_ms;
+	print_leases(&w->out, keys, left_ms);
+	out_flush(&w->out);
+}
+
 void watch_show_steps(struct watch *w)
 {
 	struct out *o = &w->out;
@@ -184,6 +232,9 @@ void watch_show_steps(struct watch *w)
 			break;
 		}
 		out_flush(o);
+	}
+	if (!w->args->json && !watch_is_off(w)) {
+		show_leases(w);
 	}
 }
 

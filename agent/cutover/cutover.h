@@ -162,6 +162,8 @@ struct cutover_status {
 	char rights_reason[KV_ERR_TEXT_MAX]; /* unless CUTOVER_MAY_WRITE */
 	struct cutover_keys clients; /* at the source, on leases or sessions */
 	struct cutover_keys staying; /* ... and in the way of the switch */
+	bool awaits_leases;	     /* VERIFY waits for those to end */
+	uint64_t lease_left_ms;	     /* of the listed ones; 0: unknown */
 	/* ZooKeeper's parents of sequential names whose counters are too far
 	 * behind at the target: new names there may exist already. */
 	struct cutover_keys behind;

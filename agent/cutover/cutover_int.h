@@ -130,6 +130,15 @@ struct cutover_verify {
 	bool gives_up;		 /* clients have stayed beyond the timeout */
 };
 
+/* cutover_leases.c: a round reads all keys of adopt->leased. */
+struct cutover_leases {
+	struct store_scan scan;
+	struct scope_work reading;
+	size_t read;		     /* keys that this round has read */
+	size_t kept;		     /* those of them that are still leased */
+	uint64_t began_ms, ended_ms; /* of the last round; 0: there was none */
+};
+
 /* cutover_judge.c */
 struct cutover_judge {
 	/* For the job: the ledger of the route that runs, how that route maps
@@ -223,6 +232,7 @@ struct cutover {
 	struct cutover_pass pass;
 	struct adopt *adopt; /* what the last pass has found */
 	struct cutover_verify verify;
+	struct cutover_leases leases;
 	struct cutover_judge judge;
 	struct cutover_failover failover;
 	struct cutover_count count;
@@ -431,6 +441,13 @@ void cutover_end_preview(struct cutover *c);
 enum cutover_result cutover_check_clients(struct cutover *c);
 /* Repeats or aborts, if the judgement asks for that. */
 enum cutover_result cutover_check_verdict(struct cutover *c);
+
+/* ---- cutover_leases.c ---- */
+
+/* If clients still hold leases, waits until these end or the time is up, and
+ * then repeats. */
+void cutover_begin_expiry(struct cutover *c);
+enum cutover_result cutover_check_expiry(struct cutover *c);
 
 /* ---- cutover_judge.c ---- */
 

@@ -39,6 +39,7 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_DRAIN,  POLLS,  cutover_begin_drain,    cutover_check_drain},
     {CUTOVER_VERIFY, AWAITS, cutover_begin_compare,  cutover_check_compare},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_clients},
+    {CUTOVER_VERIFY, POLLS,  cutover_begin_expiry,   cutover_check_expiry},
     {CUTOVER_VERIFY, AWAITS, cutover_begin_judge,    cutover_check_judge},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_findings},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_verdict},

@@ -86,7 +86,7 @@ enum cutover_result cutover_check_clients(struct cutover *c)
 		POST(staying->listed > 0); /* so the read wakes it */
 		return CUTOVER_WAIT;
 	}
-	if (c->quiet.heard || staying->n > 0) {
+	if (c->quiet.heard && staying->n == 0) {
 		c->quiet.heard_ms = cutover_now(c);
 		return CUTOVER_REPEAT;
 	}

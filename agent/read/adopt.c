@@ -12,6 +12,7 @@ void adopt_clear(struct adopt *a)
 {
 	arena_free(&a->arena);
 	key_table_clear(&a->empty);
+	kv_free(a->leased.keys);
 	adopt_init(a);
 }
 
@@ -21,6 +22,14 @@ static void note_key(struct adopt *a, struct adopt_keys *keys, struct slice key)
 		keys->key[keys->n] = slice_dup(&a->arena, key);
 	}
 	keys->n++;
+}
+
+static void note_leased(struct adopt *a, struct slice key)
+{
+	struct adopt_leased *l = &a->leased;
+
+	mem_grow((void **)&l->keys, &l->cap, l->n + 1, sizeof *l->keys);
+	l->keys[l->n++] = slice_dup(&a->arena, key);
 }
 
 static const struct reconcile_out leave = {.verdict = RECONCILE_KEEP,
@@ -109,6 +118,7 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 	if (leased) {
 		*out = in->source.present ? leave : list;
 		note_key(a, &a->clients, item->key);
+		note_leased(a, item->key);
 		return;
 	}
 	switch (out->verdict) {

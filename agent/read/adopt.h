@@ -66,6 +66,11 @@ struct adopt {
 	/* At the target these are on leases or sessions of clients, which the
 	 * route of the other direction copies as plain keys. */
 	struct adopt_keys clients;
+	/* In a cutover: all keys of `clients`, in order. */
+	struct adopt_leased {
+		struct slice *keys;
+		size_t n, cap;
+	} leased;
 	struct arena arena;
 	/* On the way back: the missing keys whose value is empty. */
 	struct key_table empty;

@@ -302,6 +302,10 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		      st->rights_reason[0] == '\0' ? NULL : st->rights_reason);
 	add_keys(object, "clients", &st->clients);
 	add_keys(object, "staying_clients", &st->staying);
+	if (st->awaits_leases && st->end == CUTOVER_RUNS) {
+		json_add_uint(object, "awaited_keys", st->staying.n);
+		json_add_uint(object, "lease_left_ms", st->lease_left_ms);
+	}
 	add_keys(object, "counters_behind", &st->behind);
 	add_keys(object, "changing", &st->changing);
 	add_keys(object, "different", &st->different);

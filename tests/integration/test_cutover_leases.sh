@@ -35,8 +35,23 @@ await 20 leased b /svc/1
 refuse "a client" 1 ctl cutover app --quiet 0.1 --timeout 1
 grep -q "clients, such as /svc/1:" "$T/check.out" || fail "$(cat "$T/check.out")"
 is_phase app FOLLOWING || fail "app does not follow"
+
+note "a cutover counts the keys down, and compares only before and after the wait"
+FIRST=$LEASE
+register a /svc/0
+for i in {10..33}; do
+	ectl a put "--lease=$LEASE" "/app/svc/0$i" here >/dev/null || fail "put"
+done
+await 20 leased b /svc/033
+comparisons() { grep -c '"step":"verify"' "$T/agent.log"; }
+agent_start cutover cutover app --quiet 0.1 --timeout 300 -c "$T/run.yaml"
+await 60 grep -q 'leases or sessions of 26 keys to end; .* left' "$T/cutover.log"
+BEFORE=$(comparisons) || fail "no step is logged"
 ectl a lease revoke "$LEASE" >/dev/null || fail "revoke"
-check "cutover" ctl cutover app --quiet 0.1
+await 60 grep -q 'lease or session of 1 key to end' "$T/cutover.log"
+equal "comparisons" "$BEFORE" "$(comparisons)"
+ectl a lease revoke "$FIRST" >/dev/null || fail "revoke"
+proc_wait cutover 60 || fail "cutover ended with $?"
 await 20 is_phase app-back FOLLOWING
 register b /svc/2
 await 20 leased a /svc/2
