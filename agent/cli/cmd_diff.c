@@ -16,6 +16,7 @@
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/state_path.h"
+#include "agent/cli/store_print.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/host.h"
@@ -66,6 +67,10 @@ static bool found_cb(void *ctx, const struct diff_entry *e)
 	j->different = true;
 	progress_hide(&j->progress);
 	diff_out_line(&j->lines, e);
+	if (e->source.unreadable || e->target.unreadable) {
+		(void)explain_garbled(
+		    "diff", e->source.unreadable ? e->source_key : e->key);
+	}
 	return out_ok(j->out);
 }
 

@@ -13,9 +13,11 @@
 
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
+#include "agent/cli/store_print.h"
 #include "agent/process/loop.h"
 #include "agent/route/login_hint.h"
 #include "agent/rules/backoff.h"
+#include "agent/upkeep/left_out.h"
 #include "store/base/shown.h"
 
 struct call;
@@ -61,6 +63,8 @@ struct call {
 				at the last deadline */
 	uint64_t unreadable; /* pairs that were shown without their value */
 	bool begun;	     /* a watch has answered */
+	bool has_garbled;    /* a name was not UTF-8 */
+	struct left_out left_out;
 	struct store_req *outstanding;
 	struct backoff backoff;
 	struct sched_timer retry;
@@ -224,38 +228,15 @@ static void answered(struct call *c)
 
 /* ---- printing ------------------------------------------------------------ */
 
-/* Adds the attributes of a key, such as its ACL, if it has any. */
-static void add_attrs(json_t *object, struct slice attrs)
-{
-	if (attrs.n > 0) {
-		json_add_base64(object, "attrs", attrs);
-	}
-}
-
-static json_t *pair_json(const struct store_pair *p, bool value)
-{
-	json_t *object = json_object();
-
-	json_add_key(object, "key", p->key);
-	if (p->unreadable) {
-		json_add_bool(object, "unreadable", true);
-	} else if (value) {
-		json_add_base64(object, "value", p->value);
-		add_attrs(object, p->attrs);
-	}
-	json_add_uint(object, "index", p->index);
-	json_add_uint(object, "version", p->version.a);
-	if (p->version.b != 0) {
-		json_add_uint(object, "version_b", p->version.b);
-	}
-	return object;
-}
-
 static void print_pair(struct call *c, const struct store_pair *p, bool value)
 {
-	c->unreadable += p->unreadable ? 1 : 0;
+	if (p->unreadable && explain_garbled("store", p->key)) {
+		c->has_garbled = true;
+	} else if (p->unreadable) {
+		c->unreadable++;
+	}
 	if (c->args->json) {
-		out_json(&c->out, pair_json(p, value));
+		out_json(&c->out, json_of_pair(p, value));
 		return;
 	}
 	out_key(&c->out, p->key);
@@ -275,7 +256,7 @@ static void print_single(struct call *c)
 
 	if (c->row->kind == CALL_GET) {
 		if (c->args->json) {
-			out_json(&c->out, pair_json(&s->pair, true));
+			out_json(&c->out, json_of_pair(&s->pair, true));
 		} else {
 			out_value(&c->out, s->pair.value);
 		}
@@ -360,7 +341,7 @@ static bool submit_exists(struct call *c, struct kv_err *err)
 
 static void end_scan(struct call *c)
 {
-	int code = CLI_OK;
+	int code = c->has_garbled ? CLI_DIFFERENT : CLI_OK;
 
 	if (c->unreadable > 0) {
 		code =
@@ -374,6 +355,35 @@ static void end_scan(struct call *c)
 	end_call(c, code);
 }
 
+static void left_out_cb(struct left_out *b)
+{
+	struct call *c = kv_container_of(b, struct call, left_out);
+
+	answered(c);
+	if (b->names > 0) {
+		out_flush(&c->out);
+		(void)cli_complain(CLI_OK, "store %s: %s", c->row->name,
+				   b->text);
+	}
+	if (c->scan.err.status != KV_OK) {
+		end_failed(c, &c->scan.err);
+	} else {
+		end_scan(c);
+	}
+}
+
+/* All pages are printed. Warns of names without a leading slash, unless the
+ * user has asked for one directory and found it. */
+static void find_left_out(struct call *c, bool is_empty)
+{
+	if (c->key.n > 1 && !is_empty) {
+		end_scan(c);
+		return;
+	}
+	c->outstanding = &c->left_out.scan.req;
+	left_out_count(&c->left_out, c->store, is_empty, left_out_cb);
+}
+
 static void scan_cb(struct store_scan *req)
 {
 	struct call *c = kv_container_of(req, struct call, scan);
@@ -383,6 +393,12 @@ static void scan_cb(struct store_scan *req)
 	size_t i;
 
 	answered(c);
+	if (req->err.status == KV_KEY_NOT_FOUND && !c->timed_out) {
+		if (!try_other_name(c)) {
+			find_left_out(c, true);
+		}
+		return;
+	}
 	if (req->err.status != KV_OK) {
 		failed(c, &req->err);
 		return;
@@ -404,8 +420,10 @@ static void scan_cb(struct store_scan *req)
 	if (absent && try_other_name(c)) {
 		return;
 	}
-	if (!more || !out_ok(&c->out)) {
+	if (!out_ok(&c->out)) {
 		end_scan(c);
+	} else if (!more) {
+		find_left_out(c, absent);
 	} else {
 		submit(c);
 	}
@@ -441,66 +459,16 @@ static bool submit_tree(struct call *c, struct kv_err *err)
 
 /* ---- watch --------------------------------------------------------------- */
 
-static void print_change_json(struct call *c, const struct store_change *ch)
-{
-	json_t *object = json_object();
-
-	json_add_text(object, "action", store_action_name(ch->action));
-	json_add_key(object, "key", ch->key);
-	if (ch->unreadable) {
-		json_add_bool(object, "unreadable", true);
-	} else if (ch->action != STORE_DELETE) {
-		json_add_base64(object, "value", ch->value);
-		add_attrs(object, ch->attrs);
-	}
-	json_add_uint(object, "index", ch->index);
-	json_add_uint(object, "version", ch->version.a);
-	json_add_bool(object, "inferred", ch->inferred);
-	out_json(&c->out, object);
-}
-
-static void print_change(struct call *c, const struct store_change *ch)
-{
-	if (c->args->json) {
-		print_change_json(c, ch);
-		return;
-	}
-	out_text(&c->out, "%" PRIu64 "\t%s\t", ch->index,
-		 store_action_name(ch->action));
-	out_key(&c->out, ch->key);
-	if (ch->action != STORE_DELETE && !ch->unreadable) {
-		out_text(&c->out, "\t");
-		out_value(&c->out, ch->value);
-	}
-	out_text(&c->out, "\n");
-}
-
-/* Prints the index that the watch starts at. */
-static void print_init(struct call *c, const struct store_batch *b)
-{
-	json_t *object;
-
-	if (!c->args->json) {
-		out_text(&c->out, "%" PRIu64 "\t%s\n", b->index,
-			 store_action_name(STORE_INIT));
-		return;
-	}
-	object = json_object();
-	json_add_text(object, "action", store_action_name(STORE_INIT));
-	json_add_uint(object, "index", b->index);
-	out_json(&c->out, object);
-}
-
 /* Returns false after --count changes. */
 static bool print_batch(struct call *c, const struct store_batch *b)
 {
 	size_t i;
 
 	if (b->init) {
-		print_init(c, b);
+		print_watch_start(&c->out, c->args->json, b);
 	}
 	for (i = 0; i < b->n; i++) {
-		print_change(c, &b->changes[i]);
+		print_watch_change(&c->out, c->args->json, &b->changes[i]);
 		c->changes++;
 		if (c->args->count > 0 && c->changes >= c->args->count) {
 			return false;

@@ -18,6 +18,7 @@
 #include "agent/route/route_lease.h"
 #include "agent/write/env.h"
 #include "store/backup.h"
+#include "store/limits.h"
 
 #define DRAIN_MS 10000
 #define PATIENT_MAX_MS 60000
@@ -233,6 +234,9 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 			&r->source, err);
 	if (status != KV_OK) {
 		return kv_wrap(err, "source");
+	}
+	if (a->p.dry_run) {
+		flags.target |= STORE_ASKS_LIMITS;
 	}
 	status = store_open(a->p.registry, a->p.sched, r->conf.target,
 			    flags.target | create, &r->target, err);

@@ -42,11 +42,12 @@ static void explain(struct left_out *b, struct slice first)
 	size_t at = KV_MIN((size_t)n, sizeof b->text - 1);
 
 	if (store_takes_option(b->source, "raw_prefix")) {
-		n = snprintf(b->text + at, sizeof b->text - at,
-			     "to copy such keys, replace the prefix in the URI "
-			     "with ?raw_prefix=%s%s",
-			     u->prefix_n > 0 ? u->prefix + 1 : "",
-			     u->prefix_n > 0 ? "/" : "");
+		n = snprintf(
+		    b->text + at, sizeof b->text - at,
+		    "to include such keys, replace the prefix in the URI "
+		    "with ?raw_prefix=%s%s",
+		    u->prefix_n > 0 ? u->prefix + 1 : "",
+		    u->prefix_n > 0 ? "/" : "");
 	} else {
 		n = snprintf(b->text + at, sizeof b->text - at,
 			     "only names that begin with '/' are copied");

@@ -1,6 +1,6 @@
 /* left_out.h: finds keys that a reader may expect of a source's URI, but that
  * the URI leaves out: names that do not begin with '/', and the value of the
- * prefix itself. The route and `diff` warn of them.
+ * prefix itself. The route, `diff` and `store` warn of them.
  *
  *   a scan of the source begins --> left_out_begin: reads the prefix's value
  *   the scan has ended          --> left_out_find: reads the names --> done

@@ -6,6 +6,7 @@
 #include "agent/write/position.h"
 #include "agent/write/replaced.h"
 #include "store/base/log.h"
+#include "store/garbled.h"
 
 /* The limits of a batch, even if the target would accept more. */
 #define BATCH_OPS_MAX 1024
@@ -54,6 +55,9 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 	if (rv != KV_OK) {
 		out->key = slice_of(NULL, 0);
 		out->item = mapping_nameless(arena, source_key);
+	} else if (content.unreadable && store_is_garbled(source_key)) {
+		rv = kv_fail(&err, KV_DENIED,
+			     ENV_HIDDEN ": " STORE_GARBLED_REASON);
 	} else if (content.unreadable) {
 		rv = kv_fail(&err, KV_DENIED,
 			     ENV_HIDDEN ", nor what may be below it");

@@ -48,6 +48,7 @@ struct etcd {
 	/* Conditions for ranges were refused, or the user has no right to all
 	 * that is between the keys of a write. */
 	bool no_ranges;
+	bool has_limit;	    /* see etcd_limit.c */
 	struct list leases; /* lease calls that no request waits for */
 	struct sched_timer leases_end;
 };
@@ -130,6 +131,18 @@ bool etcd_confirm(struct store_watch *w);
 void etcd_wanted(struct store_watch *w);
 void etcd_changes_cancel(struct store_next *req);
 void etcd_unwatch(struct store_watch *w);
+
+/* ---- etcd_limit.c ---- */
+
+/* Must a scan ask for the server's limit first? */
+bool etcd_needs_limit(const struct etcd *e);
+/* Starts the call that asks. False: memory is out. */
+bool etcd_ask_limit(struct etcd *e, struct etcd_call *call,
+		    void (*done)(struct etcd_call *call)) KV_MUSTCHECK;
+/* Lowers the caps if the answer names a limit, and clears the call. */
+void etcd_take_limit(struct etcd *e, struct etcd_call *call);
+/* A scan has succeeded: assumes the default if the limit is still unknown. */
+void etcd_settle_limit(struct etcd *e);
 
 /* ---- etcd_identify.c ---- */
 

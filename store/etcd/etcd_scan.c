@@ -68,6 +68,7 @@ static void end_scan(struct scan *s, const struct kv_err *err)
 	struct store_scan *req = s->req;
 
 	if (err == NULL) {
+		etcd_settle_limit(s->e);
 		req->page = s->page;
 	} else {
 		req->err = *err;
@@ -610,6 +611,14 @@ static void send_request(struct scan *s)
 	etcd_call_start(s->e->client, c);
 }
 
+static void limit_cb(struct etcd_call *call)
+{
+	struct scan *s = kv_container_of(call, struct scan, call);
+
+	etcd_take_limit(s->e, call);
+	send_request(s);
+}
+
 int etcd_scan(struct store *st, struct store_scan *req)
 {
 	struct scan *s;
@@ -643,7 +652,11 @@ int etcd_scan(struct store *st, struct store_scan *req)
 			       "etcd: no memory for a scan");
 	}
 	req->req.impl = s;
-	send_request(s);
+	if (!etcd_needs_limit(s->e)) {
+		send_request(s);
+	} else if (!etcd_ask_limit(s->e, &s->call, limit_cb)) {
+		end_no_memory(s);
+	}
 	return KV_OK;
 }
 

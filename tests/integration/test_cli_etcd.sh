@@ -104,9 +104,9 @@ out_has "counted" '"quarantine":1'
 run "diff" 1 diff sqlite:big.db "$E/big"
 out_is "diff" "missing /large"
 run "diff --owned" 0 diff sqlite:big.db "$E/big" --owned
-run "dry run: only the server knows its limit" 0 \
+run "dry run: the server names its limit" 1 \
 	sync --dry-run sqlite:big.db "$E/other"
-out_has "dry run: only the server knows its limit" "put /large"
+out_has "dry run: the server names its limit" "quarantine /large"
 sqlite3 big.db "UPDATE kv SET value = 'fits' WHERE length(value) > 9"
 run "carried when it fits" 0 sync sqlite:big.db "$E/big"
 run "nothing listed" 0 status sqlite:big.db "$E/big" --list quarantine

@@ -37,9 +37,17 @@ done
 ectl e put zeta 1 >/dev/null
 store_put e /app/x 1
 
+for call in list tree; do
+	says "store $call" 0 "4 keys are left out" store $call "$E"
+	says "store $call, a prefix" 0 "raw_prefix=traefik/" store $call "$E/traefik"
+	says "store $call, no such directory" 1 "left out" store $call "$E" /traefik
+	says "store $call, a directory" 0 "" store $call "$E" /app
+	says "store $call, confirmed" 0 "" store $call "$E?prefix=/"
+	says "store $call, raw" 0 "" store $call "$E?raw_prefix=traefik/"
+done
 says "planned" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db" --dry-run
 says "whole store" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db"
-says "whole store" 1 "for example traefik/http/1: to copy such keys" \
+says "whole store" 1 "for example traefik/http/1: to include such keys" \
 	diff "$E" "sqlite:$T/all.db"
 says "with JSON" 1 "4 keys" sync "$E" "sqlite:$T/all.db" --json
 equal "with JSON" 4 "$(jq .left_out "$T/out")"

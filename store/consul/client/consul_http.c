@@ -219,8 +219,23 @@ static void set_tls(struct http_call *call)
 	SET(call, CURLOPT_SSLVERSION, (long)CURL_SSLVERSION_TLSv1_2);
 }
 
+/* See http_call.oversized. The length is 1 TiB. */
+static void set_oversized(struct http_call *call)
+{
+	if (call->lines == NULL ||
+	    curl_slist_append(call->lines, "Content-Length: 1099511627776") ==
+		NULL) {
+		call->data_status = KV_NO_MEMORY;
+	}
+	SET(call, CURLOPT_FRESH_CONNECT, 1L);
+	SET(call, CURLOPT_FORBID_REUSE, 1L);
+}
+
 static void set_body(struct http_call *call)
 {
+	if (call->oversized) {
+		set_oversized(call);
+	}
 	SET(call, CURLOPT_UPLOAD, 1L);
 	SET(call, CURLOPT_INFILESIZE_LARGE, (curl_off_t)call->body.n);
 	SET(call, CURLOPT_READFUNCTION, on_read);

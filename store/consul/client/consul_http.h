@@ -152,6 +152,9 @@ struct http_call {
 		struct consul_buf strict_path;
 	} if_denied;
 	struct consul_buf body; /* not empty: the call is a PUT */
+	/* The request announces a far larger body than it has. Its connection
+	 * cannot be used again, which does not end the epoch. */
+	bool oversized;
 	bool mutates;
 	bool gzip;	     /* the answer may be compressed */
 	bool values;	     /* likewise, where line_packs says so */

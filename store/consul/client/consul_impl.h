@@ -70,6 +70,7 @@ struct consul {
 	struct consul_sessions sessions;
 	struct http_call ops_call; /* finds out txn_ops */
 	bool ops_asked;
+	bool has_limit; /* see consul_limit.c */
 	/* session calls that no request waits for */
 	struct list locks;
 	struct sched_timer locks_end; /* how long closing waits for them */
@@ -153,6 +154,15 @@ bool consul_attrs(const struct consul *c, struct arena *a, struct slice *to,
 /* Finds out, once for each store, whether the server takes transactions of
  * CONSUL_OPS_NEW operations. */
 void consul_maybe_find_ops(struct consul *c);
+
+/* consul_limit.c. Must a scan ask for the server's limit first? */
+bool consul_needs_limit(const struct consul *c);
+/* Starts the call that asks. Its `done` is set. */
+void consul_ask_limit(struct consul *c, struct http_call *call);
+/* Lowers the caps if the answer names a limit, and resets the call. */
+void consul_take_limit(struct consul *c, struct http_call *call);
+/* A scan has succeeded: assumes the default if the limit is still unknown. */
+void consul_settle_limit(struct consul *c);
 
 int consul_identify(struct store *st, struct store_identify *req);
 void consul_identify_cancel(struct store_req *req);

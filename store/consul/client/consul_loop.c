@@ -143,6 +143,7 @@ static curl_socket_t on_open(void *ctx, curlsocktype purpose KV_UNUSED,
 	p->fd = s->fd;
 	s->poll = p;
 	s->server = call->server;
+	s->ended_by_us = call->oversized;
 	s->inode = inode_of(s->fd);
 	memcpy(&s->peer, &address->addr,
 	       KV_MIN(address->addrlen, sizeof s->peer));

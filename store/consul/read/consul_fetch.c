@@ -205,6 +205,7 @@ static void stop_lanes(struct fetch *f)
 	}
 	http_cancel(&f->sessions_call);
 	http_call_reset(&f->sessions_call);
+	fetch_stop_garbled(f);
 	f->busy = 0;
 	sched_unpost(&f->task);
 }
@@ -411,7 +412,7 @@ static void maybe_done(struct fetch *f)
 {
 	if (f->err.status != KV_OK || !f->leases || !wants_results(f) ||
 	    fetch_sessions(f)) {
-		f->done(f);
+		fetch_find_garbled(f);
 	}
 }
 

@@ -27,6 +27,7 @@
 #define KV_CONSUL_FETCH_H
 
 #include "store/consul/client/consul_impl.h"
+#include "store/consul/read/consul_names.h"
 
 #define FETCH_LANES 32
 
@@ -39,7 +40,7 @@ enum item_state {
 	ITEM_HERE,
 	ITEM_MISSING,
 	/* The token may not read it. After a get the key exists; after a check
-	 * nobody knows. */
+	 * nobody knows. A key with a garbled name is hidden, too. */
 	ITEM_HIDDEN
 };
 
@@ -96,6 +97,11 @@ struct fetch {
 	struct http_call sessions_call; /* reads sessions */
 	bool sessions_all;
 	unsigned session_tries;
+	struct {
+		struct http_call call;
+		struct names_reader reader;
+		struct consul_names names;
+	} garbled; /* see consul_garbled.c */
 	struct sched_task task;
 	struct fetch_lane lanes[FETCH_LANES];
 };
@@ -107,6 +113,14 @@ bool fetch_sessions(struct fetch *f);
 /* The sessions were read. Either f->err is set, or the items whose session is
  * still unknown are ITEM_UNKNOWN again, to be read once more. */
 void fetch_sessions_done(struct fetch *f);
+
+/* The last step: finds out which of the missing items have garbled names and do
+ * exist, and then calls f->done. */
+void fetch_find_garbled(struct fetch *f);
+void fetch_stop_garbled(struct fetch *f);
+/* May an entry with this name, in the answer to `?recurse`, be that of another
+ * key? Then the key has to be read by name. */
+bool fetch_is_ambiguous(struct slice name);
 
 /* Fills an item in from its entry in an answer. */
 void fetch_take(struct consul *c, struct consul_item *it,

@@ -149,7 +149,7 @@ static void take_pairs(struct portion *p, const struct txn_answer *in)
 			   0) {
 			k++;
 		}
-		if (cmp == 0) {
+		if (cmp == 0 && !fetch_is_ambiguous(p->items[i].key)) {
 			fetch_take(p->listing->c, &p->items[i],
 				   &in->entries[k++]);
 		}

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "store/garbled.h"
+
 /* ---- the list ------------------------------------------------------------ */
 
 static bool add_bytes(struct consul_names *x, const uint8_t *p, size_t n)
@@ -191,6 +193,9 @@ static void take_code(struct names_reader *r)
 		r->high = c;
 	} else if (IN(0xdc00, c, 0xdfff)) {
 		(void)broken(r);
+	} else if (c == 0xfffd && r->marks_garbled) {
+		put(r, (const uint8_t *)STORE_GARBLED_BYTE,
+		    strlen(STORE_GARBLED_BYTE));
 	} else {
 		put_char(r, c);
 	}

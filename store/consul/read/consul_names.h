@@ -63,6 +63,9 @@ struct names_reader {
 	struct consul_names *out;
 	names_keep keep;
 	const void *ctx;
+	/* Consul writes an invalid byte as the escape of U+FFFD, and the
+	 * character itself unescaped. Read the escape as STORE_GARBLED_BYTE. */
+	bool marks_garbled;
 	/* private */
 	int state;
 	int digits;    /* of \uXXXX, still to come */

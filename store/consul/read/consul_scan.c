@@ -102,6 +102,7 @@ static void end_page(struct scan *s, bool more)
 		s->more = more;
 		return;
 	}
+	consul_settle_limit(s->c);
 	page->more = more;
 	page->left = more ? l->names.n - l->next : 0;
 	page->at = KV_MIN(l != NULL ? l->at : s->known, s->index);
@@ -262,8 +263,10 @@ static void begin_names(struct http_call *call)
 	struct scan *s = call->ctx;
 
 	names_free(&s->listing->names);
-	s->reader = (struct names_reader){
-	    .out = &s->listing->names, .keep = keep_name, .ctx = s->listing};
+	s->reader = (struct names_reader){.out = &s->listing->names,
+					  .keep = keep_name,
+					  .ctx = s->listing,
+					  .marks_garbled = true};
 }
 
 static void fail_hidden(struct scan *s, struct slice key)
@@ -590,11 +593,36 @@ static bool may_read_at_once(struct scan *s)
 	       earlier_names(s, dir, consul_last_index(s->c)) == NULL;
 }
 
+static void begin_scan(struct scan *s)
+{
+	struct consul *c = s->c;
+	uint64_t known;
+
+	listing_tidy(c);
+	consul_maybe_find_ops(c);
+	if (has_names(s)) {
+		continue_scan(s);
+	} else {
+		read_index(s);
+		known = may_read_at_once(s) ? consul_last_index(c) : 0;
+		if (known != 0) {
+			start_reading(s, known);
+		}
+	}
+}
+
+static void on_limit(struct http_call *call)
+{
+	struct scan *s = call->ctx;
+
+	consul_take_limit(s->c, call);
+	begin_scan(s);
+}
+
 int consul_scan(struct store *st, struct store_scan *req)
 {
 	struct consul *c = consul_of(st);
 	struct scan *s = kv_calloc(1, sizeof *s);
-	uint64_t known;
 
 	req->page = NULL;
 	if (s == NULL) {
@@ -612,16 +640,12 @@ int consul_scan(struct store *st, struct store_scan *req)
 	s->epoch = UINT64_MAX;
 	s->limit = req->limit > 0 ? req->limit : CONSUL_PAGE;
 	req->req.impl = s;
-	listing_tidy(c);
-	consul_maybe_find_ops(c);
-	if (has_names(s)) {
-		continue_scan(s);
+	if (consul_needs_limit(c)) {
+		s->call.done = on_limit;
+		s->call.ctx = s;
+		consul_ask_limit(c, &s->call);
 	} else {
-		read_index(s);
-		known = may_read_at_once(s) ? consul_last_index(c) : 0;
-		if (known != 0) {
-			start_reading(s, known);
-		}
+		begin_scan(s);
 	}
 	return KV_OK;
 }

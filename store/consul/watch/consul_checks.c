@@ -10,6 +10,7 @@
 #include <stdlib.h>
 
 #include "store/consul/watch/consul_watch.h"
+#include "store/garbled.h"
 
 /* Up to so many keys are checked at a time. */
 #define CHUNK 8192
@@ -138,6 +139,21 @@ static const char *check_known(const struct consul_watch *cw, uint64_t was,
 	return NULL;
 }
 
+/* A key with a garbled name stays in the list. It is reported once, as a put
+ * whose value cannot be read. False: the watch has failed. */
+static bool take_garbled(struct consul_watch *cw, const struct consul_item *it)
+{
+	struct consul_name *name = &cw->fresh.names[it->pos];
+	bool is_new = name->index != NAME_HIDDEN && cw->target > cw->found_to;
+
+	name->index = NAME_HIDDEN;
+	if (is_new && !add_row(cw, cw->target, it->pos, ROW_PUT)) {
+		watch_fail_memory(cw);
+		return false;
+	}
+	return true;
+}
+
 /* Takes the check of a key that the list has. False: the watch has failed. */
 static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 {
@@ -147,6 +163,9 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 	uint64_t at;
 	bool changed;
 
+	if (it->state == ITEM_HIDDEN && store_is_garbled(it->key)) {
+		return take_garbled(cw, it);
+	}
 	if (it->state == ITEM_MISSING || it->state == ITEM_HIDDEN) {
 		/* The key was deleted, or the token lost the right to read it,
 		 * after the list was made. The next list lacks it. */

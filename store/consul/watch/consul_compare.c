@@ -6,6 +6,7 @@
  */
 #include "store/base/point.h"
 #include "store/consul/watch/consul_watch.h"
+#include "store/garbled.h"
 
 static void compare(struct consul_watch *cw);
 static void on_known(void *ctx, int status, struct store_page *page);
@@ -46,8 +47,10 @@ static void begin_names(struct http_call *call)
 	struct consul_watch *cw = call->ctx;
 
 	names_free(&cw->fresh);
-	cw->reader = (struct names_reader){
-	    .out = &cw->fresh, .keep = keep_name, .ctx = cw};
+	cw->reader = (struct names_reader){.out = &cw->fresh,
+					   .keep = keep_name,
+					   .ctx = cw,
+					   .marks_garbled = true};
 }
 
 void names_start(struct consul_watch *cw, bool wait,
@@ -143,7 +146,7 @@ static bool note_missing(struct consul_watch *cw,
 	struct slice name = names_at(old, i);
 	bool hidden = old->names[i].index == NAME_HIDDEN;
 
-	if (hidden && !cw->check_hidden) {
+	if (hidden && !cw->check_hidden && !store_is_garbled(name)) {
 		return watch_keep_known(cw, name, NAME_HIDDEN);
 	}
 	return names_add(&cw->gone, name, hidden ? NAME_HIDDEN : 0);

@@ -1,0 +1,18 @@
+/* store_print.h: prints the pairs and changes that a store returns. */
+#ifndef KV_STORE_PRINT_H
+#define KV_STORE_PRINT_H
+
+#include "agent/cli/out.h"
+#include "store/store.h"
+
+/* A new object. `value`: it includes the value and the attributes. */
+json_t *json_of_pair(const struct store_pair *p, bool value);
+/* Prints the index that a watch starts at. */
+void print_watch_start(struct out *out, bool json, const struct store_batch *b);
+void print_watch_change(struct out *out, bool json,
+			const struct store_change *ch);
+/* If the key is unreadable because of its name (store/garbled.h), says so on
+ * standard error and returns true. */
+bool explain_garbled(const char *command, struct slice key);
+
+#endif /* KV_STORE_PRINT_H */
