@@ -1,6 +1,7 @@
 /* conf.c: functions on a loaded configuration. load.c reads the file. */
 #include "conf/conf.h"
 
+#include "conf/suggest.h"
 #include "store/base/mem.h"
 #include "store/base/shell_word.h"
 
@@ -75,8 +76,9 @@ int conf_add_way_back(struct conf *c, const char *name, struct kv_err *err)
 		    "line %u: the name %s is taken: route %s was cut "
 		    "over, and its reverse route has that name; rename "
 		    "the other route, or remove the reverse route with "
-		    "kvmirror cutover %s --finish",
-		    taken->line, taken->name, name, ROUTE_WORD(name));
+		    "kvmirror cutover %s --finish%s",
+		    taken->line, taken->name, name, ROUTE_WORD(name),
+		    suggest_switch_options());
 	}
 	c->routes = kv_realloc(c->routes, (c->n_routes + 1) * sizeof back);
 	c->routes[c->n_routes++] = back;

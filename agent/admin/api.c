@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "conf/suggest.h"
 #include "store/base/err_text.h"
 #include "store/base/shown.h"
 
@@ -238,6 +239,36 @@ static bool take_route(struct api_call *c, const char *row, const char *path)
 	return c->route != NULL && strlen(c->route) == n;
 }
 
+/* The options with which the client has selected this agent, for kv_free. NULL
+ * if it sent none that can be shown. */
+static char *client_options(const struct web_request *q)
+{
+	const char *header = web_header(q, SUGGEST_HEADER);
+	char *options;
+	size_t n = 0;
+
+	if (header == NULL) {
+		return NULL;
+	}
+	options = api_decode(slice_str(header), &n);
+	if (options != NULL && (options[0] != ' ' || n >= SUGGEST_MAX)) {
+		kv_free(options);
+		return NULL;
+	}
+	return options;
+}
+
+void api_answer(struct api_call *c, void (*answer)(struct api_call *c))
+{
+	/* The headers are gone when the listener has closed. */
+	char *options = c->api->draining ? NULL : client_options(c->q);
+
+	suggest_for_client(options);
+	answer(c);
+	suggest_for_client(NULL);
+	kv_free(options);
+}
+
 static void ask(struct api *api, struct web_request *q, uint64_t began_ms)
 {
 	struct api_call c = {.api = api, .q = q, .began_ms = began_ms};
@@ -259,7 +290,7 @@ static void ask(struct api *api, struct web_request *q, uint64_t began_ms)
 		    row->answer == api_list || row->answer == api_key) {
 			api_after_journals(&c, row->answer);
 		} else {
-			row->answer(&c);
+			api_answer(&c, row->answer);
 		}
 	}
 	kv_free(c.route);
@@ -319,11 +350,13 @@ struct agent_route *api_route(struct api_call *c)
 	struct agent_route *r = agent_find(c->api->agent, c->route);
 	char word[SHOWN_MAX];
 
-	if (r == NULL) {
-		api_error(c->q, 404, "no route named %s%s",
-			  shown_word(c->route, word),
-			  c->api->ready ? ": `kvmirror status` lists them"
-					: ": the agent is starting");
+	if (r == NULL && c->api->ready) {
+		api_error(c->q, 404,
+			  "no route named %s: `kvmirror status%s` lists them",
+			  shown_word(c->route, word), suggest_options());
+	} else if (r == NULL) {
+		api_error(c->q, 404, "no route named %s: the agent is starting",
+			  shown_word(c->route, word));
 	}
 	return r;
 }

@@ -71,6 +71,8 @@ const struct api_path *api_find(const char *method, const char *path,
 
 /* Answers a request, now or later. */
 void api_ask(struct api *api, struct web_request *q);
+/* Calls `answer`. Commands that it suggests get the client's options. */
+void api_answer(struct api_call *c, void (*answer)(struct api_call *c));
 
 /* ---- for handlers ---- */
 

@@ -14,6 +14,7 @@
  */
 #include "agent/admin/api.h"
 #include "agent/cutover/cutover.h"
+#include "conf/suggest.h"
 #include "store/base/shown.h"
 
 #define QUIET_MS 5000
@@ -118,8 +119,9 @@ static int take_others(struct agent *a, const json_t *with,
 		if (routes[(*n)++] == NULL) {
 			return kv_fail(
 			    err, KV_BAD_ARGUMENT,
-			    "no route named %s: `kvmirror status` lists them",
-			    shown_word(name == NULL ? "" : name, word));
+			    "no route named %s: `kvmirror status%s` lists them",
+			    shown_word(name == NULL ? "" : name, word),
+			    suggest_options());
 		}
 	}
 	return KV_OK;

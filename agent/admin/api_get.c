@@ -9,6 +9,7 @@
 #include "agent/admin/api.h"
 #include "agent/admin/page.h"
 #include "agent/process/recent.h"
+#include "conf/suggest.h"
 #include "store/base/duration.h"
 #include "store/base/shell_word.h"
 
@@ -130,8 +131,8 @@ void api_synced(struct api_call *c)
 		api_error(
 		    c->q, 409,
 		    "route %s has failed over and copies nothing; when the old "
-		    "store is back, run kvmirror failover %s --rejoin",
-		    c->route, ROUTE_WORD(c->route));
+		    "store is back, run kvmirror failover %s --rejoin%s",
+		    c->route, ROUTE_WORD(c->route), suggest_switch_options());
 	} else if (agent_runs_back(r)) {
 		api_error(c->q, 409,
 			  "route %s was cut over: changes at its source are no "

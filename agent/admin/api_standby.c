@@ -88,7 +88,7 @@ static void report_done(struct agent_job *job)
 		api_error(c->q, 503, "%s", f->reads[0].view.unread.text);
 	} else {
 		c->api->process.leaders = f->leaders;
-		f->answer(c);
+		api_answer(c, f->answer);
 		c->api->process.leaders = NULL;
 	}
 	f->answered = true;
@@ -183,7 +183,7 @@ void api_after_journals(struct api_call *c, void (*answer)(struct api_call *c))
 		n++;
 	}
 	if (n == 0) {
-		answer(c);
+		api_answer(c, answer);
 		return;
 	}
 	f = kv_calloc(1, sizeof *f + n * sizeof f->reads[0]);

@@ -5,6 +5,7 @@
 #include <curl/curl.h>
 #include <errno.h>
 
+#include "conf/suggest.h"
 #include "store/base/options.h"
 #include "store/uri.h"
 
@@ -322,24 +323,54 @@ static int take_answer(struct admin_client *c, const struct answer *a,
 	return status;
 }
 
+/* Appends the text to `path` and frees `path`. All but letters, digits, '-',
+ * '.', '_' and '~' become %XX. */
+static char *append_escaped(char *path, struct slice text)
+{
+	size_t n = strlen(path);
+
+	path = kv_realloc(path, n + 3 * text.n + 1);
+	for (size_t i = 0; i < text.n; i++) {
+		int c = text.p[i];
+		bool plain =
+		    isalnum(c) || (c != 0 && strchr("-._~", c) != NULL);
+
+		n += (size_t)snprintf(path + n, 4, plain ? "%c" : "%%%02X", c);
+	}
+	return path;
+}
+
+/* Asks the agent to suggest commands with the options of this one. */
+static struct curl_slist *options_header(void)
+{
+	char *line = append_escaped(kv_strdup(SUGGEST_HEADER ": "),
+				    slice_str(suggest_switch_options()));
+	struct curl_slist *list = curl_slist_append(NULL, line);
+
+	kv_free(line);
+	return list;
+}
+
 static int call(struct admin_client *c, const char *path, const char *body,
 		json_t **out, struct kv_err *err)
 {
 	char *url = kv_asprintf("%s%s", c->base, path);
-	struct curl_slist *headers = NULL;
+	struct curl_slist *headers = options_header();
+	bool has_headers = headers != NULL;
 	struct answer a = {0};
 	CURLcode rc = CURLE_OUT_OF_MEMORY;
 	int status;
 
 	c->code = 0;
 	set_options(c, url, &a);
-	if (body != NULL) {
-		headers =
-		    curl_slist_append(NULL, "Content-Type: application/json");
-		(void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
+	if (has_headers && body != NULL) {
+		has_headers =
+		    curl_slist_append(headers,
+				      "Content-Type: application/json") != NULL;
 		(void)curl_easy_setopt(c->curl, CURLOPT_POSTFIELDS, body);
 	}
-	if (body == NULL || headers != NULL) {
+	if (has_headers) {
+		(void)curl_easy_setopt(c->curl, CURLOPT_HTTPHEADER, headers);
 		rc = curl_easy_perform(c->curl);
 	}
 	if (rc == CURLE_OK) {
@@ -375,23 +406,6 @@ int admin_client_post(struct admin_client *c, const char *path, json_t *body,
 }
 
 /* ---- paths ---- */
-
-/* Appends the text to `path` and frees `path`. All but letters, digits, '-',
- * '.', '_' and '~' become %XX. */
-static char *append_escaped(char *path, struct slice text)
-{
-	size_t n = strlen(path);
-
-	path = kv_realloc(path, n + 3 * text.n + 1);
-	for (size_t i = 0; i < text.n; i++) {
-		int c = text.p[i];
-		bool plain =
-		    isalnum(c) || (c != 0 && strchr("-._~", c) != NULL);
-
-		n += (size_t)snprintf(path + n, 4, plain ? "%c" : "%%%02X", c);
-	}
-	return path;
-}
 
 char *admin_route_path(const char *route, const char *what)
 {

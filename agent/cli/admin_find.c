@@ -12,7 +12,7 @@
 #include "agent/cli/admin_client.h"
 #include "agent/cli/cli_int.h"
 #include "agent/cli/state_path.h"
-#include "agent/report/suggest.h"
+#include "conf/suggest.h"
 #include "state/summary.h"
 #include "store/base/shown.h"
 

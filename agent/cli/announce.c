@@ -14,6 +14,7 @@
 #include "agent/cli/summary.h"
 #include "agent/cutover/primary.h"
 #include "agent/write/topic.h"
+#include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
 #include "store/base/shown.h"
@@ -87,12 +88,9 @@ static void say_route(struct announce *a, const char *name,
 
 	say_copy(a, name, &st->copied, rest);
 	if (list != NULL && a->state_path != NULL) {
-		char word[512];
-
 		(void)snprintf(line, sizeof line,
-			       "  see kvmirror status --state %s --list %s",
-			       shell_word(a->state_path, word, sizeof word),
-			       list);
+			       "  see kvmirror status%s --list %s",
+			       suggest_options(), list);
 		progress_say(&a->line, line);
 	}
 }
@@ -232,7 +230,8 @@ static void look_at_all(struct announce *a, uint64_t now, struct sight *s)
 		if (agent_awaits_rejoin(r)) { /* must not count as following */
 			st.phase = ROUTE_BACKOFF;
 			(void)kv_fail(&st.error, KV_NOT_REACHABLE,
-				      "failed over; see kvmirror status");
+				      "failed over; see kvmirror status%s",
+				      suggest_options());
 		}
 		look_at(a, &st, s);
 		s->fresh =

@@ -9,9 +9,9 @@
 #include "agent/cli/state_path.h"
 #include "agent/process/agent.h"
 #include "agent/process/check.h"
-#include "agent/report/suggest.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/pattern_use.h"
+#include "conf/suggest.h"
 #include "store/history.h"
 #include "store/uri.h"
 

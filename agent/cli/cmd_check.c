@@ -6,6 +6,7 @@
 #include "agent/cli/out.h"
 #include "agent/process/check.h"
 #include "agent/route/fingerprint.h"
+#include "conf/suggest.h"
 #include "state/orders.h"
 #include "store/base/path.h"
 #include "store/base/shell_word.h"
@@ -38,8 +39,9 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 		if (cuts[i].waiting) {
 			out_text(o,
 				 "route %s has failed over; nothing is copied "
-				 "until `kvmirror failover %s --rejoin`\n",
-				 cuts[i].name, LONG_ROUTE_WORD(cuts[i].name));
+				 "until `kvmirror failover %s --rejoin%s`\n",
+				 cuts[i].name, LONG_ROUTE_WORD(cuts[i].name),
+				 suggest_switch_options());
 			continue;
 		}
 		if (cuts[i].finished_ms == 0) {

@@ -13,6 +13,7 @@
 #include "agent/cli/ctl_reload.h"
 #include "agent/cli/out.h"
 #include "agent/cli/status_int.h"
+#include "conf/suggest.h"
 #include "state/state.h"
 #include "store/base/shown.h"
 
@@ -100,8 +101,9 @@ static int check_args(const struct cli_args *a, const struct order *order,
 	if (a->hold == NULL && order->takes_hold) {
 		return kv_fail(
 		    err, KV_BAD_ARGUMENT,
-		    "ctl release: --hold ID is missing; `kvmirror status` "
-		    "shows what is held and the full command");
+		    "ctl release: --hold ID is missing; `kvmirror status%s` "
+		    "shows what is held and the full command",
+		    suggest_options());
 	}
 	return KV_OK;
 }
@@ -123,8 +125,8 @@ static int only_route(struct admin_client *c, const char *word, char **name,
 	} else {
 		rv = kv_fail(err, KV_BAD_ARGUMENT,
 			     "ctl %s: the agent has %zu routes; name one "
-			     "(`kvmirror status` lists them)",
-			     word, json_array_size(routes));
+			     "(`kvmirror status%s` lists them)",
+			     word, json_array_size(routes), suggest_options());
 	}
 	json_decref(status);
 	return rv;

@@ -18,7 +18,7 @@
 #include "agent/cli/cutover_finish.h"
 #include "agent/cli/cutover_watch.h"
 #include "agent/cli/status_int.h"
-#include "agent/report/suggest.h"
+#include "conf/suggest.h"
 #include "store/base/path.h"
 #include "store/base/shell_word.h"
 #include "store/base/shown.h"
@@ -31,8 +31,12 @@
  * cutover takes longer, and is not waited for. */
 #define CONTEST_MS 3000
 
+#define SUPERSEDED                                                         \
+	"the result is unknown, because another command has been started " \
+	"for the route since"
+
 static volatile sig_atomic_t interrupted;
-static const char *last_words; /* for the second signal */
+static char last_words[SUGGEST_MAX + 128]; /* for the second signal */
 
 /* The first signal asks the agent to cancel. An agent that does not answer must
  * not hold the user: the second signal ends the command. */
@@ -55,13 +59,12 @@ static void catch_signals(void)
 {
 	const struct sigaction action = {.sa_handler = on_signal};
 	const struct sigaction hangup = {.sa_handler = on_hangup};
-	static char whole[SUGGEST_MAX];
 	struct sigaction before;
 
-	last_words =
-	    suggest_complete("kvmirror: the cutover may still be running; "
-			     "`kvmirror status` will show the result\n",
-			     whole);
+	(void)snprintf(last_words, sizeof last_words,
+		       "kvmirror: the cutover may still be running; "
+		       "`kvmirror status%s` will show the result\n",
+		       suggest_options());
 	(void)sigaction(SIGINT, &action, NULL);
 	(void)sigaction(SIGTERM, &action, NULL);
 	/* Under nohup, the cutover is meant to outlast the terminal. */
@@ -175,6 +178,19 @@ static int ask(struct watch *w, struct kv_err *err)
 	return status;
 }
 
+static int explain_absence(const struct watch *w, struct kv_err *err)
+{
+	if (w->told) {
+		return kv_wrap(
+		    err, "the cutover may still be running; " KEEP_STOPPED,
+		    suggest_options());
+	}
+	return kv_wrap(err,
+		       "the cutover may still be running, and `kvmirror "
+		       "status%s` will show the result",
+		       suggest_options());
+}
+
 /* Gets fresh answers for all routes, and waits for an agent that is away. */
 static int refresh(struct watch *w, bool at_once, struct kv_err *err)
 {
@@ -198,11 +214,7 @@ static int refresh(struct watch *w, bool at_once, struct kv_err *err)
 			/* Whatever the last error was, the outcome is unknown.
 			 */
 			err->status = KV_UNKNOWN_OUTCOME;
-			return kv_wrap(err,
-				       "the cutover may still be running%s",
-				       w->told ? "; " KEEP_STOPPED
-					       : ", and `kvmirror status` will "
-						 "show the result");
+			return explain_absence(w, err);
 		}
 		/* It may answer at another socket when it is back. */
 		admin_client_close(&w->client);
@@ -255,14 +267,16 @@ static int end_after_restart(struct watch *w)
 			return cli_complain(
 			    CLI_FAILED,
 			    "the agent was restarted, and cannot read the "
-			    "primary marks yet; " KEEP_STOPPED);
+			    "primary marks yet; " KEEP_STOPPED,
+			    suggest_options());
 		}
 	}
 	if (cut == w->args->back && may_still_switch(w)) {
 		watch_show_result(w, "failed", "the agent has exited");
 		return cli_complain(CLI_FAILED,
 				    "the result is unknown: the agent was "
-				    "restarted; " MARK_MAY_ARRIVE);
+				    "restarted; " MARK_MAY_ARRIVE,
+				    suggest_options());
 	}
 	if (cut == w->args->back) {
 		watch_show_result(w, "aborted", "the agent has exited");
@@ -286,18 +300,19 @@ static int end_superseded(struct watch *w)
 {
 	watch_show_result(w, "failed",
 			  "another command has been started since");
-	return cli_complain(CLI_FAILED,
-			    "the result is unknown, because another command "
-			    "has been started for the route since; %s",
-			    w->args->dry_run ? "repeat the dry run"
-					     : KEEP_STOPPED);
+	if (w->args->dry_run) {
+		return cli_complain(CLI_FAILED,
+				    SUPERSEDED "; repeat the dry run");
+	}
+	return cli_complain(CLI_FAILED, SUPERSEDED "; " KEEP_STOPPED,
+			    suggest_options());
 }
 
 static int end_overtaken(struct watch *w, const char *reason)
 {
 	watch_show_result(w, "failed", reason);
 	return cli_complain(CLI_FAILED, "cutover failed: %s; " KEEP_STOPPED,
-			    reason);
+			    reason, suggest_options());
 }
 
 /* The cutover was aborted, perhaps because another process has switched the
@@ -351,8 +366,8 @@ static int wait_for_end(struct watch *w)
 	    !(isatty(STDIN_FILENO) && isatty(STDOUT_FILENO))) {
 		out_text(&w->out,
 			 "Ctrl-C may not reach this command; to "
-			 "cancel the cutover, run: kvmirror ctl cancel %s\n",
-			 LONG_ROUTE_WORD(w->args->args[0]));
+			 "cancel the cutover, run: kvmirror ctl cancel %s%s\n",
+			 LONG_ROUTE_WORD(w->args->args[0]), suggest_options());
 		out_flush(&w->out);
 	}
 	w->heard_ms = cli_now_ms();

@@ -15,7 +15,7 @@
 #include "agent/cli/state_path.h"
 #include "agent/cli/status_int.h"
 #include "agent/report/report.h"
-#include "agent/report/suggest.h"
+#include "conf/suggest.h"
 #include "state/state.h"
 #include "store/base/shown.h"
 

@@ -21,6 +21,7 @@
 #include "agent/process/host.h"
 #include "agent/report/report.h"
 #include "agent/write/dropped.h"
+#include "conf/suggest.h"
 
 struct sync {
 	struct cli_args *args;
@@ -229,13 +230,20 @@ static int report_not_copied(struct sync *s)
 	int code = oneshot_report(&s->shot, s->args, "sync");
 
 	if (st->quarantine > 0) {
-		code = cli_complain(
-		    CLI_DIFFERENT, "sync: %s could not be copied%s",
-		    summary_count(keys, sizeof keys, st->quarantine, "key",
-				  "keys"),
-		    s->args->restores
-			? ""
-			: "; see kvmirror status --list quarantine");
+		const char *count = summary_count(
+		    keys, sizeof keys, st->quarantine, "key", "keys");
+
+		if (s->args->restores) {
+			code =
+			    cli_complain(CLI_DIFFERENT,
+					 "sync: %s could not be copied", count);
+		} else {
+			code =
+			    cli_complain(CLI_DIFFERENT,
+					 "sync: %s could not be copied; see "
+					 "kvmirror status%s --list quarantine",
+					 count, suggest_options());
+		}
 	}
 	return code;
 }

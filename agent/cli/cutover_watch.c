@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/cutover_show.h"
+#include "conf/suggest.h"
 #include "store/base/duration.h"
 #include "store/base/shown.h"
 
@@ -323,8 +324,8 @@ static void show_failure(struct watch *w)
 	}
 	if (watch_has(w, "done")) {
 		(void)cli_complain(
-		    CLI_FAILED,
-		    "the other routes have switched; " KEEP_STOPPED);
+		    CLI_FAILED, "the other routes have switched; " KEEP_STOPPED,
+		    suggest_options());
 	} else if (n > 1) {
 		(void)cli_complain(
 		    CLI_FAILED, "no route has switched, and all keep running%s",
@@ -378,7 +379,7 @@ int watch_show_end(struct watch *w)
 		out_flush(&w->out);
 		(void)cli_complain(
 		    code, "the result is unknown: %s; " MARK_MAY_ARRIVE,
-		    watch_reason(w));
+		    watch_reason(w), suggest_options());
 	} else if (code != CLI_OK && (!w->args->json || w->told)) {
 		show_failure(w);
 	}

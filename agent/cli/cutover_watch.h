@@ -7,12 +7,14 @@
 #include "agent/cli/failover.h"
 #include "agent/cli/freezer.h"
 
-#define KEEP_STOPPED \
-	"keep the writers stopped until `kvmirror status` shows the direction"
+/* Parts of formats. Each takes suggest_options(). */
+#define KEEP_STOPPED                                                    \
+	"keep the writers stopped until `kvmirror status%s` shows the " \
+	"direction"
 #define MARK_MAY_ARRIVE                                                        \
 	"the primary mark may still arrive. Keep the writers stopped and "     \
 	"repeat the command, or see in two minutes which direction `kvmirror " \
-	"status` shows"
+	"status%s` shows"
 
 struct watch {
 	const struct cli *cli;

@@ -30,7 +30,7 @@ static void print_json(const struct diff_out *o, const struct diff_entry *e)
 		json_add_key(object, "source_key", e->source_key);
 	}
 	if (o->route != NULL) {
-		json_add_name(object, "route", o->route);
+		json_add_text(object, "route", o->route);
 	}
 	side_json(object, "source", &e->source);
 	side_json(object, "target", &e->target);

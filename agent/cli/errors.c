@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "agent/cli/out.h"
-#include "agent/report/suggest.h"
 #include "agent/route/login_hint.h"
 #include "store/base/err_text.h"
 
@@ -28,10 +27,9 @@ int cli_exit_code(int status)
  * line ends, become blanks. */
 static void print_line(const char *text)
 {
-	char line[SUGGEST_MAX + 16], whole[SUGGEST_MAX];
+	char line[OUT_TEXT_MAX + 16];
 
-	(void)snprintf(line, sizeof(line), "kvmirror: %s",
-		       suggest_complete(text, whole));
+	(void)snprintf(line, sizeof(line), "kvmirror: %s", text);
 	out_blank_controls(line);
 	(void)fprintf(stderr, "%s\n", line);
 }

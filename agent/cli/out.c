@@ -7,7 +7,6 @@
 #include <unistd.h>
 
 #include "agent/cli/errors.h"
-#include "agent/report/suggest.h"
 
 void out_init(struct out *o)
 {
@@ -83,23 +82,22 @@ void out_blank_controls(char *text)
 
 void out_text(struct out *o, const char *fmt, ...)
 {
-	char text[SUGGEST_MAX], whole[SUGGEST_MAX];
+	char text[OUT_TEXT_MAX];
 	va_list args;
 	int n;
 
 	va_start(args, fmt);
 	n = vsnprintf(text, sizeof text, fmt, args);
 	va_end(args);
-	if (n < 0 || n >= SUGGEST_MAX) {
+	if (n < 0 || n >= OUT_TEXT_MAX) {
 		va_start(args, fmt);
 		errno = 0;
 		note(o, vfprintf(o->f, fmt, args) < 0);
 		va_end(args);
 	} else if (o->terminal) {
-		escape(o, slice_str(suggest_complete(text, whole)), EOF,
-		       "\t\n");
+		escape(o, slice_str(text), EOF, "\t\n");
 	} else {
-		out_bytes(o, slice_str(suggest_complete(text, whole)));
+		out_bytes(o, slice_str(text));
 	}
 }
 

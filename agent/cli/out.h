@@ -12,6 +12,9 @@
 #include "agent/report/json.h"
 #include "store/base/slice.h"
 
+/* The size of the buffer in which a message is formatted. */
+#define OUT_TEXT_MAX 4096
+
 struct out {
 	FILE *f;
 	int error; /* errno of the first failure; 0: none */
@@ -22,7 +25,6 @@ struct out {
 void out_init(struct out *o);
 /* False after a write failed. Check it between the parts of a long result. */
 bool out_ok(const struct out *o);
-/* Completes the commands that the text suggests: see suggest.h. */
 void out_text(struct out *o, const char *fmt, ...) KV_PRINTF(2, 3);
 void out_bytes(struct out *o, struct slice bytes);
 /* Prints a whole key. '%' and bytes that do not print appear as %XX. Letters

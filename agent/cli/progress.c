@@ -9,7 +9,6 @@
 #include <unistd.h>
 
 #include "agent/cli/out.h"
-#include "agent/report/suggest.h"
 #include "store/base/log.h"
 
 #define EVERY_MS 500
@@ -131,9 +130,9 @@ void progress_start(struct progress *p, struct sched *sched,
 
 void progress_say(struct progress *p, const char *text)
 {
-	char line[SUGGEST_MAX], whole[SUGGEST_MAX];
+	char line[OUT_TEXT_MAX];
 
-	(void)snprintf(line, sizeof(line), "%s", suggest_complete(text, whole));
+	(void)snprintf(line, sizeof(line), "%s", text);
 	out_blank_controls(line);
 	progress_hide(p);
 	(void)fprintf(stderr, "%s\n", line);

@@ -2,6 +2,7 @@
  * result with --json. */
 #include "agent/cli/status_members.h"
 #include "agent/cli/summary.h"
+#include "conf/suggest.h"
 #include "store/base/duration.h"
 #include "store/base/shell_word.h"
 
@@ -58,8 +59,8 @@ static void print_quarantine(struct out *o, const json_t *r)
 	}
 	out_text(o,
 		 "  to see the keys in quarantine: kvmirror status %s --list "
-		 "quarantine\n",
-		 LONG_ROUTE_WORD(word(r, "name")));
+		 "quarantine%s\n",
+		 LONG_ROUTE_WORD(word(r, "name")), suggest_options());
 }
 
 /* How many values were saved, and the line that restores the last of them. */
@@ -104,9 +105,9 @@ static void print_release(struct out *o, const json_t *r)
 	    is_phase(r, "UNCONFIGURED")) {
 		return; /* nothing waits, or no agent could do it */
 	}
-	out_text(o, "  %s: kvmirror ctl release %s --hold %s\n",
+	out_text(o, "  %s: kvmirror ctl release %s --hold %s%s\n",
 		 release_effect(r), LONG_ROUTE_WORD(word(r, "name")),
-		 text(r, "hold"));
+		 text(r, "hold"), suggest_options());
 }
 
 /* The next step after a failover. */
@@ -125,7 +126,7 @@ static void print_rejoin(struct out *o, const struct cli_args *a,
 	out_text(
 	    o,
 	    "  %s keep applications away from it, and run: kvmirror failover "
-	    "%s --rejoin%s\n",
+	    "%s --rejoin%s%s\n",
 	    json_is_true(answers)    ? "the old store is back:"
 	    : json_is_false(answers) ? "the old store is down; when it is back,"
 				     : "when the old store is back,",
@@ -133,7 +134,8 @@ static void print_rejoin(struct out *o, const struct cli_args *a,
 	    /* needed without an agent */
 	    a->admin == NULL && a->conf == NULL && !json_is_boolean(answers)
 		? " -c FILE"
-		: "");
+		: "",
+	    suggest_switch_options());
 }
 
 #define OLD_KEYS_MAX 5
@@ -188,8 +190,8 @@ static void print_cutover(struct out *o, const json_t *r)
 	} else {
 		out_text(o, "; to cancel it: ");
 	}
-	out_text(o, "kvmirror ctl cancel %s\n",
-		 LONG_ROUTE_WORD(word(r, "name")));
+	out_text(o, "kvmirror ctl cancel %s%s\n",
+		 LONG_ROUTE_WORD(word(r, "name")), suggest_options());
 }
 
 /* Which store is primary, if the route has ever switched. */

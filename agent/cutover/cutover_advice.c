@@ -2,6 +2,7 @@
 #include "agent/cutover/cutover_advice.h"
 
 #include "agent/process/agent_int.h"
+#include "conf/suggest.h"
 #include "store/base/shell_word.h"
 
 /* PURPOSE, run kvmirror COMMAND ROUTE OPTIONS */
@@ -36,17 +37,18 @@ int cutover_refuse(struct agent *a, const char *name, const char *problem,
 	struct advice advice = advice_for(agent_find_cut(a, name));
 
 	return kv_fail(err, KV_KEY_MODIFIED,
-		       "route %s %s; %s, run kvmirror %s %s%s", name, problem,
+		       "route %s %s; %s, run kvmirror %s %s%s%s", name, problem,
 		       advice.purpose, advice.command, ROUTE_WORD(name),
-		       advice.options);
+		       advice.options, suggest_switch_options());
 }
 
 int cutover_refuse_way_back(struct agent *a, const char *back,
 			    const char *command, const char *option,
 			    struct kv_err *err)
 {
-	return kv_fail(
-	    err, KV_BAD_ARGUMENT,
-	    "route %s is the reverse route of a cutover: run kvmirror %s %s %s",
-	    back, command, ROUTE_WORD(agent_base_name(a, back)), option);
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "route %s is the reverse route of a cutover: run "
+		       "kvmirror %s %s %s%s",
+		       back, command, ROUTE_WORD(agent_base_name(a, back)),
+		       option, suggest_switch_options());
 }

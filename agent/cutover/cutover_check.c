@@ -6,6 +6,7 @@
 #include "agent/cutover/cutover_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
+#include "conf/suggest.h"
 #include "store/base/duration.h"
 #include "store/base/shell_word.h"
 
@@ -71,9 +72,10 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
 		    "route %s was already cut over, and %s is running; use "
-		    "kvmirror cutover %s --back to switch back, or --finish to "
+		    "kvmirror cutover %s --back%s to switch back, or --finish "
+		    "to "
 		    "make the cutover final",
-		    c->name, cut->back, ROUTE_WORD(c->name));
+		    c->name, cut->back, ROUTE_WORD(c->name), c->options);
 	}
 	return KV_OK;
 }
@@ -203,9 +205,9 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 		    "route %s has a folder at one end, and a %s needs two "
 		    "stores "
 		    "that keep a history; stop the writers, run kvmirror wait "
-		    "%s, compare both sides, and remove the route",
+		    "%s%s, compare both sides, and remove the route",
 		    r->conf.name, cutover_kind_name(kind),
-		    ROUTE_WORD(r->conf.name));
+		    ROUTE_WORD(r->conf.name), suggest_options());
 	}
 	if (status == KV_OK && kind != CUTOVER_FORGET && !r->cut &&
 	    agent_has_reverse(r, named[MARK_SOURCE], named[MARK_TARGET])) {
@@ -242,35 +244,38 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 		if (st.paused) {
 			return kv_fail(err, KV_KEY_MODIFIED,
 				       "route %s is paused: kvmirror ctl "
-				       "resume %s",
-				       name, ROUTE_WORD(name));
+				       "resume %s%s",
+				       name, ROUTE_WORD(name), c->options);
 		}
 		if (why[0] == '\0') {
 			return kv_fail(
 			    err, KV_KEY_MODIFIED,
 			    "route %s must follow first (phase FOLLOWING), but "
-			    "is %s; run kvmirror wait %s, or, if its source is "
-			    "dead or wiped, kvmirror failover %s%s",
+			    "is %s; run kvmirror wait %s%s, or, if its source "
+			    "is "
+			    "dead or wiped, kvmirror failover %s%s%s",
 			    name, route_phase_name(st.phase), ROUTE_WORD(name),
-			    ROUTE_WORD(c->name),
-			    c->st.order.back ? " --back" : "");
+			    c->options, ROUTE_WORD(c->name),
+			    c->st.order.back ? " --back" : "", c->options);
 		}
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s must follow first (phase FOLLOWING), "
-			       "but is %s: %.230s; if its source is dead or "
-			       "wiped, run kvmirror failover %s%s (see "
+			       "but is %s: %.*s; if its source is dead or "
+			       "wiped, run kvmirror failover %s%s%s (see "
 			       "\"Disaster recovery\" in the manual)",
-			       name, route_phase_name(st.phase), why,
+			       name, route_phase_name(st.phase),
+			       suggest_room(250, c->options), why,
 			       ROUTE_WORD(c->name),
-			       c->st.order.back ? " --back" : "");
+			       c->st.order.back ? " --back" : "", c->options);
 	}
 	if (st.lag_ms > LAG_MS) {
-		return kv_fail(
-		    err, KV_KEY_MODIFIED,
-		    "the target of route %s is %s behind; if its "
-		    "source is dead, run kvmirror failover %s%s",
-		    name, duration_about(behind, sizeof behind, st.lag_ms),
-		    ROUTE_WORD(c->name), c->st.order.back ? " --back" : "");
+		return kv_fail(err, KV_KEY_MODIFIED,
+			       "the target of route %s is %s behind; if its "
+			       "source is dead, run kvmirror failover %s%s%s",
+			       name,
+			       duration_about(behind, sizeof behind, st.lag_ms),
+			       ROUTE_WORD(c->name),
+			       c->st.order.back ? " --back" : "", c->options);
 	}
 	return KV_OK;
 }

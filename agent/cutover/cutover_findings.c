@@ -145,19 +145,19 @@ void cutover_describe_compared(struct cutover *c)
 		     "route %s does not mirror all keys: %" PRIu64
 		     " in quarantine, %" PRIu64
 		     " with the target's version kept%s%s: "
-		     "see `kvmirror status --list quarantine` and `kvmirror "
-		     "status --list conflicts`",
+		     "see `kvmirror status%s --list quarantine` and `kvmirror "
+		     "status%s --list conflicts`",
 		     c->st.from, st.quarantine, st.conflicts_open,
 		     found[FINDING_UNMIRRORED].n > 0 ? ", such as " : "",
-		     found[FINDING_UNMIRRORED].example);
+		     found[FINDING_UNMIRRORED].example, c->options, c->options);
 	cutover_find(
 	    c, FINDING_DIFFERENT, different->n,
 	    "%" PRIu64 " %s between source and target, such as %s: find "
-	    "out what writes to the target; `kvmirror ctl reconcile %s` "
+	    "out what writes to the target; `kvmirror ctl reconcile %s%s` "
 	    "overwrites its changes with the source's values",
 	    different->n, plural(different->n, "key differs", "keys differ"),
 	    cutover_name_keys(different, keys, sizeof keys),
-	    ROUTE_WORD(c->st.from));
+	    ROUTE_WORD(c->st.from), c->options);
 	describe_keys(
 	    c, FINDING_FOREIGN, "foreign key exists in only one store",
 	    "foreign keys exist in only one store",

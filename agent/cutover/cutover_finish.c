@@ -13,6 +13,7 @@
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/key_count.h"
 #include "agent/cutover/old_store.h"
+#include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
 #include "store/base/shown.h"
@@ -31,6 +32,7 @@ struct finishing {
 	struct agent *agent;
 	const struct agent_cut *cut;
 	uint64_t began_ms; /* wall clock */
+	char *options;	   /* for the commands that it suggests to its client */
 	enum finish_stage stage;
 	struct sched_task step;
 	/* Canceled when the agent stops. The keeper and the old store's watch
@@ -64,9 +66,9 @@ static int check_direction(struct agent *a, const char *name,
 	if (st != NULL && st->end == CUTOVER_RUNS) {
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s is busy with the command '%s'; wait "
-			       "for it, or run kvmirror ctl cancel %s",
+			       "for it, or run kvmirror ctl cancel %s%s",
 			       name, cutover_kind_name(st->order.kind),
-			       ROUTE_WORD(name));
+			       ROUTE_WORD(name), suggest_options());
 	}
 	return KV_OK;
 }
@@ -88,11 +90,11 @@ static int refuse_silent_primary(const struct finishing *x,
 {
 	return kv_fail(
 	    err, KV_KEY_MODIFIED,
-	    "not finished: the primary cannot be read (%.200s), so the old "
+	    "not finished: the primary cannot be read (%.*s), so the old "
 	    "store may have the only copy. Try again when it answers; if it is "
-	    "dead, run kvmirror failover %s --back%s",
-	    why->text, ROUTE_WORD(x->cut->name),
-	    state_cut_runs_back(&x->cut->row) ? "" : " --force");
+	    "dead, run kvmirror failover %s --back%s%s",
+	    suggest_room(230, x->options), why->text, ROUTE_WORD(x->cut->name),
+	    state_cut_runs_back(&x->cut->row) ? "" : " --force", x->options);
 }
 
 /* No release can end the hold while the old store is dead. */
@@ -106,10 +108,11 @@ static int check_hold(const struct finishing *x, struct kv_err *err)
 	}
 	return kv_fail(err, KV_KEY_MODIFIED,
 		       "not finished: route %s is HELD, so the old store may "
-		       "have the only copy of some keys; `kvmirror status` "
+		       "have the only copy of some keys; `kvmirror status%s` "
 		       "shows why, and how to release it. If the primary has "
-		       "lost its data, run kvmirror failover %s --back",
-		       x->cut->back, ROUTE_WORD(x->cut->name));
+		       "lost its data, run kvmirror failover %s --back%s",
+		       x->cut->back, x->options, ROUTE_WORD(x->cut->name),
+		       x->options);
 }
 
 /* So many keys show that the primary was not wiped. ROUTE-back may not have
@@ -141,8 +144,8 @@ static int check_primary(const struct finishing *x, struct kv_err *err)
 	    "not finished: the primary has %" PRIu64
 	    " %s, and seems to have been wiped, so the old store may have the "
 	    "only copy. To make it primary again, run kvmirror failover %s "
-	    "--back --force. To finish anyway, add --accept-differences",
-	    n, plural(n, "key", "keys"), ROUTE_WORD(x->cut->name));
+	    "--back --force%s. To finish anyway, add --accept-differences",
+	    n, plural(n, "key", "keys"), ROUTE_WORD(x->cut->name), x->options);
 }
 
 static int check_old_store(const struct cutover_finish *f, struct kv_err *err)
@@ -337,6 +340,7 @@ static void end(struct finishing *x)
 	sched_unpost(&x->step);
 	list_remove(&x->link);
 	agent_announce(x->agent, x->cut->name);
+	kv_free(x->options);
 	kv_free(x);
 	f->done(f);
 	cutover_clear_keys(&changed);
@@ -412,6 +416,7 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	list_init(&x->link);
 	list_push_back(&a->finishes, &x->link);
 	x->request = f;
+	x->options = kv_strdup(suggest_switch_options());
 	x->agent = a;
 	x->cut = agent_find_cut(a, r->conf.name);
 	x->began_ms = sched_wall(agent_sched(a));

@@ -196,9 +196,10 @@ struct cutover {
 	struct list link; /* in agent.cutovers */
 	struct agent *agent;
 	struct cutover_status st;
-	char *name; /* ROUTE */
-	char *back; /* ROUTE-back */
-	char *save; /* see cutover_order */
+	char *name;    /* ROUTE */
+	char *back;    /* ROUTE-back */
+	char *save;    /* see cutover_order */
+	char *options; /* for the commands that it suggests to its client */
 	/* The route that a planned cutover cuts, or ROUTE in a rejoin. NULL: it
 	 * was removed, or none is needed. */
 	struct agent_route *live;

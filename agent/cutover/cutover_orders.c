@@ -1,6 +1,7 @@
 /* cutover_orders.c: begins and cancels cutovers, and ends them when their route
  * is removed or the agent stops. cutover_step.c takes the steps. */
 #include "agent/cutover/cutover_int.h"
+#include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
 
@@ -58,6 +59,7 @@ static void free_cutover(struct cutover *c)
 	kv_free(c->back);
 	kv_free(c->group.names);
 	kv_free(c->group.trees);
+	kv_free(c->options);
 	kv_free(c);
 }
 
@@ -91,6 +93,7 @@ static struct cutover *new_cutover(struct agent_route *r,
 	list_push_back(&a->cutovers, &c->link);
 	arena_init(&c->look.after);
 	c->name = kv_strdup(r->conf.name);
+	c->options = kv_strdup(suggest_switch_options());
 	c->back = kv_asprintf("%s-back", r->conf.name);
 	/* Its ledger is dropped, so no route may have this name. */
 	for (unsigned n = 1; c->ledger.preview == NULL ||
@@ -137,8 +140,8 @@ static int add_route(struct cutover **group, size_t *n, struct agent_route *r,
 		return kv_fail(
 		    err, KV_KEY_MODIFIED,
 		    "another cutover or failover of route %s, or a dry run, is "
-		    "in progress; wait for it, or run kvmirror ctl cancel %s",
-		    r->conf.name, ROUTE_WORD(r->conf.name));
+		    "in progress; wait for it, or run kvmirror ctl cancel %s%s",
+		    r->conf.name, ROUTE_WORD(r->conf.name), suggest_options());
 	}
 	c = new_cutover(r, o, names);
 	group[(*n)++] = c;
@@ -249,8 +252,10 @@ bool cutover_cancel(struct agent_route *r, struct agent_command *command,
 			(void)kv_fail(
 			    err, KV_KEY_MODIFIED,
 			    "it is too late to cancel: the %s of route %s is "
-			    "switching; `kvmirror status` will show the result",
-			    cutover_kind_name(c->st.order.kind), c->name);
+			    "switching; `kvmirror status%s` will show the "
+			    "result",
+			    cutover_kind_name(c->st.order.kind), c->name,
+			    suggest_options());
 			return true;
 		}
 		PRE(c->cancel == NULL);

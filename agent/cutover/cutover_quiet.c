@@ -133,8 +133,8 @@ enum cutover_result cutover_await_announcement(struct cutover *c)
 	return cutover_abort(c, CUTOVER_FAILED,
 			     "cannot announce the cutover to the other agents: "
 			     "the target of route %s takes no writes below its "
-			     "meta_prefix; `kvmirror status` may show why",
-			     c->live->conf.name);
+			     "meta_prefix; `kvmirror status%s` may show why",
+			     c->live->conf.name, c->options);
 }
 
 void cutover_begin_freeze(struct cutover *c)

@@ -2,6 +2,7 @@
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/old_store.h"
+#include "conf/suggest.h"
 #include "store/base/shell_word.h"
 
 static void ordered(struct route_command *c)
@@ -33,9 +34,9 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 	if (now != NULL) {
 		return kv_fail(err, KV_KEY_MODIFIED,
 			       "route %s is busy with the command '%s'; wait "
-			       "for it, or run kvmirror ctl cancel %s",
+			       "for it, or run kvmirror ctl cancel %s%s",
 			       name, cutover_kind_name(now->order.kind),
-			       ROUTE_WORD(name));
+			       ROUTE_WORD(name), suggest_options());
 	}
 	if (cut->row.finished_ms != 0) {
 		return cutover_refuse(r->agent, name, CUTOVER_FINISHED, err);
@@ -46,8 +47,9 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 	return kv_fail(err, KV_KEY_MODIFIED,
 		       "route %s was cut over and will not write again; name "
 		       "the reverse route %s instead, or, to switch back, run "
-		       "kvmirror cutover %s --back",
-		       name, cut->back, ROUTE_WORD(name));
+		       "kvmirror cutover %s --back%s",
+		       name, cut->back, ROUTE_WORD(name),
+		       suggest_switch_options());
 }
 
 static bool command(struct agent_route *r, struct agent_command *c,

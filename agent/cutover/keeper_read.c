@@ -5,6 +5,7 @@
 #include "agent/cutover/keeper.h"
 #include "agent/process/fitness.h"
 #include "agent/route/fingerprint.h"
+#include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
 
@@ -220,8 +221,8 @@ static void note_old_store(struct keeper *k)
 		return;
 	}
 	(void)snprintf(advice, sizeof advice,
-		       "run kvmirror failover %s --rejoin",
-		       ROUTE_WORD(k->cut->name));
+		       "run kvmirror failover %s --rejoin%s",
+		       ROUTE_WORD(k->cut->name), suggest_switch_options());
 	LOG_WARN("the old store answers after a failover: keep applications "
 		 "away from it",
 		 LOG_S("route", k->cut->name), LOG_S("advice", advice));

@@ -14,6 +14,7 @@
 #include <stdio.h>
 
 #include "agent/cutover/keeper.h"
+#include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -234,8 +235,8 @@ static void yield_to_news(struct keeper *k, const struct mark *news)
 	    request == PRIMARY_FORGET) {
 		(void)kv_fail(&err, KV_KEY_MODIFIED,
 			      "the route was switched meanwhile by %s; see "
-			      "kvmirror status",
-			      news->by);
+			      "kvmirror status%s",
+			      news->by, suggest_options());
 		q->is_overtaken = true;
 		keeper_answer(q, &err);
 	}

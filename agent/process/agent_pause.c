@@ -6,6 +6,7 @@
 #include "agent/process/agent_pause.h"
 
 #include "agent/process/agent_int.h"
+#include "conf/suggest.h"
 #include "state/records.h"
 #include "store/base/shell_word.h"
 
@@ -118,10 +119,11 @@ static void fail_barred(const struct agent_route *r, const struct kv_err *bar,
 {
 	(void)kv_fail(err, KV_TIMED_OUT,
 		      "route %s is paused only at this agent, which may not "
-		      "lead it: %.200s. Any leader goes on writing: pause it "
+		      "lead it: %.*s. Any leader goes on writing: pause it "
 		      "there. This pause counts if this agent may lead later; "
-		      "to end it, run here: kvmirror ctl resume %s",
-		      r->conf.name, bar->text, ROUTE_WORD(r->conf.name));
+		      "to end it, run here: kvmirror ctl resume %s%s",
+		      r->conf.name, suggest_room(230, suggest_options()),
+		      bar->text, ROUTE_WORD(r->conf.name), suggest_options());
 }
 
 /* Tries to get the pause to a route that leads. False: it is time to answer. */

@@ -3,6 +3,7 @@
 
 #include "agent/process/fitness_int.h"
 #include "agent/route/health.h"
+#include "conf/suggest.h"
 
 static bool is_checked(const struct agent_route *r)
 {
@@ -108,10 +109,12 @@ struct route_health agent_standby_health(const struct agent_route *r)
 			      f.stores_reason);
 		h.since_ms = f.stores_since_ms;
 	} else if (r->seat != NULL && seat_failed_since(r->seat) != 0) {
-		(void)kv_fail(&f.trouble, KV_NOT_REACHABLE,
-			      "the route failed while this agent led it, but "
-			      "not at the next one; remove the cause that this "
-			      "agent's log names, and run kvmirror ctl reload");
+		(void)kv_fail(
+		    &f.trouble, KV_NOT_REACHABLE,
+		    "the route failed while this agent led it, but "
+		    "not at the next one; remove the cause that this "
+		    "agent's log names, and run kvmirror ctl reload%s",
+		    suggest_options());
 		h.since_ms = seat_failed_since(r->seat);
 	} else {
 		return h;

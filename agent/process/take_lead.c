@@ -5,6 +5,7 @@
  */
 #include "agent/process/agent_int.h"
 #include "agent/process/fitness.h"
+#include "conf/suggest.h"
 #include "store/base/shell_word.h"
 
 /* Between two attempts to seize a lead. This also gives the agent that has just
@@ -23,9 +24,10 @@ static int refuse(const struct agent_route *r, struct kv_err *err)
 	return kv_fail(err, KV_KEY_MODIFIED,
 		       "route %s is busy with the command '%s' at agent %s; "
 		       "wait for it. A cutover can be canceled only there: "
-		       "kvmirror ctl cancel %s",
+		       "kvmirror ctl cancel %s%s",
 		       name, lead_bulletin(lead)->command,
-		       lead_status(lead).leader, ROUTE_WORD(name));
+		       lead_status(lead).leader, ROUTE_WORD(name),
+		       suggest_options());
 }
 
 static const char *why_not_leader(const struct lead_status *lead)

@@ -4,7 +4,7 @@
 
 #include "agent/report/inspect.h"
 #include "agent/report/report_int.h"
-#include "agent/report/suggest.h"
+#include "conf/suggest.h"
 #include "store/base/shell_word.h"
 
 static void add_keys(json_t *object, const char *name,
@@ -61,16 +61,18 @@ static void next_of_failover(const struct cutover_status *st,
 	const char *back = st->order.back ? " --back" : "";
 
 	if (st->order.kind == CUTOVER_FORGET && st->end == CUTOVER_LOOKED) {
-		(void)snprintf(
-		    text, cap,
-		    "to make the source primary: kvmirror cutover %s --forget",
-		    LONG_ROUTE_WORD(st->name));
+		(void)snprintf(text, cap,
+			       "to make the source primary: kvmirror cutover "
+			       "%s --forget%s",
+			       LONG_ROUTE_WORD(st->name),
+			       suggest_switch_options());
 	} else if (st->cut_by_other) {
 		(void)snprintf(text, cap,
 			       "route %s still writes nothing, because another "
 			       "route has switched a tree that overlaps its "
-			       "target; see kvmirror status%s",
-			       st->name, st->lacks_notice ? NO_NOTICE : "");
+			       "target; see kvmirror status%s%s",
+			       st->name, suggest_options(),
+			       st->lacks_notice ? NO_NOTICE : "");
 	} else if (st->order.kind == CUTOVER_FORGET) {
 		(void)snprintf(
 		    text, cap,
@@ -82,33 +84,38 @@ static void next_of_failover(const struct cutover_status *st,
 	} else if (st->end == CUTOVER_LOOKED &&
 		   st->order.kind == CUTOVER_REJOIN) {
 		(void)snprintf(text, cap,
-			       "to rejoin: kvmirror failover %s --rejoin%s",
+			       "to rejoin: kvmirror failover %s --rejoin%s%s",
 			       LONG_ROUTE_WORD(st->name),
-			       st->order.force ? " --force" : "");
+			       st->order.force ? " --force" : "",
+			       suggest_switch_options());
 	} else if (st->end == CUTOVER_LOOKED && st->damage[0] != '\0') {
 		(void)snprintf(text, cap,
 			       "the %s %.300s; to make it primary anyway: "
-			       "kvmirror failover %s%s --force",
+			       "kvmirror failover %s%s --force%s",
 			       st->order.back ? "source" : "target", st->damage,
-			       LONG_ROUTE_WORD(st->name), back);
+			       LONG_ROUTE_WORD(st->name), back,
+			       suggest_switch_options());
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
 		(void)snprintf(text, cap,
 			       "the %s still answers: use kvmirror cutover "
-			       "%s%s, or fail over with --force",
+			       "%s%s%s, or fail over with --force",
 			       st->order.back ? "target" : "source",
-			       LONG_ROUTE_WORD(st->name), back);
+			       LONG_ROUTE_WORD(st->name), back,
+			       suggest_switch_options());
 	} else if (st->end == CUTOVER_LOOKED) {
 		(void)snprintf(
 		    text, cap,
-		    "to make %.300s primary: kvmirror failover %s%s%s", primary,
-		    LONG_ROUTE_WORD(st->name), back,
-		    st->order.force ? " --force" : "");
+		    "to make %.300s primary: kvmirror failover %s%s%s%s",
+		    primary, LONG_ROUTE_WORD(st->name), back,
+		    st->order.force ? " --force" : "",
+		    suggest_switch_options());
 	} else if (st->order.kind == CUTOVER_FAILOVER) {
 		(void)snprintf(text, cap,
 			       "point the applications at %.250s. When the old "
 			       "store is back, keep them away from it, and run "
-			       "`kvmirror failover %s --rejoin`",
-			       primary, LONG_ROUTE_WORD(st->name));
+			       "`kvmirror failover %s --rejoin%s`",
+			       primary, LONG_ROUTE_WORD(st->name),
+			       suggest_switch_options());
 	} else if (st->order.back) {
 		(void)snprintf(
 		    text, cap, "route %s mirrors its source as before%s",
@@ -118,8 +125,9 @@ static void next_of_failover(const struct cutover_status *st,
 	} else {
 		(void)snprintf(text, cap,
 			       "route %s copies changes to the old store; to "
-			       "fail back, run `kvmirror cutover %s --back`",
-			       st->to, LONG_ROUTE_WORD(st->name));
+			       "fail back, run `kvmirror cutover %s --back%s`",
+			       st->to, LONG_ROUTE_WORD(st->name),
+			       suggest_switch_options());
 	}
 }
 
@@ -171,9 +179,9 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 		    text, cap,
 		    "point the applications at %s and start them; route %s "
 		    "copies their changes back to the old store. Later, run "
-		    "`kvmirror cutover %s --back` to switch back, or "
+		    "`kvmirror cutover %s --back%s` to switch back, or "
 		    "`--finish` to make the cutover final",
-		    target, st->to, st->names);
+		    target, st->to, st->names, suggest_switch_options());
 	}
 	return text;
 }
@@ -267,11 +275,11 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	json_t *object = json_object(), *steps;
 	char next[SUGGEST_MAX];
 
-	json_add_name(object, "route", st->name);
+	json_add_text(object, "route", st->name);
 	json_add_text(object, "kind", cutover_kind_name(st->order.kind));
 	json_add_text(object, "primary", target);
-	json_add_name(object, "from", st->from);
-	json_add_name(object, "to", st->to);
+	json_add_text(object, "from", st->from);
+	json_add_text(object, "to", st->to);
 	json_add_text(object, "step", cutover_step_name(st->step));
 	json_add_text(object, "result", cutover_end_name(st->end));
 	json_add_text(object, "reason",

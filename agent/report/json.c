@@ -2,7 +2,6 @@
 
 #include "agent/report/json.h"
 
-#include "agent/report/suggest.h"
 #include "store/base/base64.h"
 #include "store/base/mem.h"
 
@@ -21,7 +20,7 @@ void json_add_bool(json_t *object, const char *name, bool b)
 	json_object_set_new(object, name, json_boolean(b));
 }
 
-void json_add_name(json_t *object, const char *name, const char *text)
+void json_add_text(json_t *object, const char *name, const char *text)
 {
 	json_t *value;
 
@@ -38,14 +37,6 @@ void json_add_name(json_t *object, const char *name, const char *text)
 		kv_free(printed);
 	}
 	json_object_set_new(object, name, value);
-}
-
-void json_add_text(json_t *object, const char *name, const char *text)
-{
-	char whole[SUGGEST_MAX];
-
-	json_add_name(object, name,
-		      text == NULL ? NULL : suggest_complete(text, whole));
 }
 
 void json_add_hash(json_t *object, const char *name, const struct kv_hash *hash)

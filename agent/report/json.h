@@ -15,9 +15,6 @@ void json_add_uint(json_t *object, const char *name, uint64_t n);
 void json_add_bool(json_t *object, const char *name, bool b);
 /* A NULL text becomes null. A text that is not UTF-8 is printed with %XX. */
 void json_add_text(json_t *object, const char *name, const char *text);
-/* The same for a route's name, which stays as it is even if it looks like a
- * suggested command. */
-void json_add_name(json_t *object, const char *name, const char *text);
 void json_add_hash(json_t *object, const char *name,
 		   const struct kv_hash *hash);
 void json_add_base64(json_t *object, const char *name, struct slice bytes);

@@ -171,7 +171,7 @@ static json_t *known_json(const struct known *k)
 {
 	json_t *object = json_object();
 
-	json_add_name(object, "route", k->asked->name);
+	json_add_text(object, "route", k->asked->name);
 	json_add_key(object, "key", k->asked->key);
 	json_add_text(object, "explanation", explain(k));
 	json_add_text(object, "ledger", row_text(k->row.kind));

@@ -34,7 +34,7 @@ static json_t *add_entry(struct page *g, struct slice key)
 {
 	json_t *entry = json_object();
 
-	json_add_name(entry, "route", g->p->name);
+	json_add_text(entry, "route", g->p->name);
 	json_add_key(entry, "key", key);
 	json_array_append_new(g->entries, entry);
 	g->last = key;
@@ -169,7 +169,7 @@ static int read_saved_file(struct page *g, const struct saved_file *f,
 		json_t *entry = add_entry(g, keys[i]);
 
 		json_add_uint(entry, "time_ms", f->time_ms);
-		json_add_name(entry, "file", f->path);
+		json_add_text(entry, "file", f->path);
 		g->last = place_in(g, f, keys[i]);
 		g->n++;
 	}

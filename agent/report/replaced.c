@@ -31,8 +31,8 @@ json_t *report_replaced(const struct report_replaced *r)
 	json_add_uint(object, "values", r->values);
 	json_add_uint(object, "file_ms", known->file_ms);
 	json_add_uint(object, "file_values", known->file_values);
-	json_add_name(object, "file", file);
-	json_add_name(object, "restore", command);
+	json_add_text(object, "file", file);
+	json_add_text(object, "restore", command);
 	kv_free(file);
 	kv_free(command);
 	return object;

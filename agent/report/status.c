@@ -320,7 +320,7 @@ json_t *status_json(const struct report_status *s)
 	const struct route_status *r = &s->route;
 	json_t *object = json_object(), *counts;
 
-	json_add_name(object, "name", r->name);
+	json_add_text(object, "name", r->name);
 	json_add_text(object, "phase", s->phase);
 	add_number(object, "phase_since_ms", known(r->phase_since_ms));
 	add_health(object, r);

@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/route/health.h"
+#include "conf/suggest.h"
 #include "store/base/roster.h"
 
 /* A larger lag is worth a look. */
@@ -129,7 +130,8 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	     "values were saved and replaced");
 	find(h, s->target_may_lack, HEALTH_DEGRADED, 0,
 	     "the target may have lost data again, or other clients keep "
-	     "changing its keys; `kvmirror ctl reconcile` compares it now");
+	     "changing its keys; `kvmirror ctl reconcile%s` compares it now",
+	     suggest_options());
 	find(h, s->quarantine > 0, HEALTH_DEGRADED, 0,
 	     "%" PRIu64 " key%s in quarantine", KEYS(s->quarantine));
 	find(h, s->conflicts_open > 0, HEALTH_DEGRADED, 0,

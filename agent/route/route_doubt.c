@@ -13,6 +13,7 @@
 
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
+#include "conf/suggest.h"
 #include "state/commit.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
@@ -43,17 +44,19 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 			       "previous target, and this target may be that "
 			       "store at a new address, or an old backup of "
 			       "it; %s; if it is up to date, run "
-			       "kvmirror failover %s --rejoin%s",
-			       counts, ROUTE_WORD(route), where);
+			       "kvmirror failover %s --rejoin%s%s",
+			       counts, ROUTE_WORD(route),
+			       suggest_switch_options(), where);
 		return;
 	}
 	(void)snprintf(text, cap,
-		       "the target %s taken over from %.120s, and the source "
+		       "the target %s taken over from %.*s, and the source "
 		       "may be that old store under another name; %s; if it is "
-		       "the old store, run kvmirror failover %s --rejoin%s",
+		       "the old store, run kvmirror failover %s --rejoin%s%s",
 		       mark->way == MARK_PENDING ? "may have" : "has",
+		       suggest_room(220, suggest_switch_options()),
 		       mark->there ? mark->from : "another store", counts,
-		       ROUTE_WORD(route), where);
+		       ROUTE_WORD(route), suggest_switch_options(), where);
 }
 
 static void explain(const struct route *r, char *text, size_t cap)

@@ -16,6 +16,7 @@
 
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
+#include "conf/suggest.h"
 #include "state/commit.h"
 #include "store/base/log.h"
 #include "store/base/shell_word.h"
@@ -407,8 +408,8 @@ static void end_one_shot(struct route *r)
 	    text, sizeof text,
 	    "the route is paused, and writes nothing until it is resumed: "
 	    "start it with run or sync --follow, then run kvmirror ctl resume "
-	    "%s",
-	    ROUTE_WORD(r->env.conf->name));
+	    "%s%s",
+	    ROUTE_WORD(r->env.conf->name), suggest_options());
 	held_set(&r->held, text);
 	route_done(r, KV_OK);
 }

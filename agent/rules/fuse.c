@@ -4,6 +4,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "conf/suggest.h"
 #include "store/base/shown.h"
 
 #define FUSE_PERCENT 20
@@ -91,17 +92,21 @@ static const char *foreign_text(const struct fuse_in *in, const char *before,
 }
 
 /* How a person allows the deletes. */
-static const char *advice(const struct fuse_in *in, char text[64])
+static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
 {
 	uint64_t all = in->deletes + in->foreign + in->recent;
 
 	if (in->follows) {
-		return "the release command that `kvmirror status` shows";
+		(void)snprintf(
+		    text, KV_ERR_TEXT_MAX,
+		    "the release command that `kvmirror status%s` shows",
+		    suggest_options());
+		return text;
 	}
 	if (in->source_empty) {
 		return "--max-delete 100%";
 	}
-	(void)snprintf(text, 64, "--max-delete %" PRIu64,
+	(void)snprintf(text, KV_ERR_TEXT_MAX, "--max-delete %" PRIu64,
 		       KV_MAX(all, in->hold.needs_count));
 	return text;
 }
@@ -109,7 +114,7 @@ static const char *advice(const struct fuse_in *in, char text[64])
 static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    char *reason, size_t cap)
 {
-	char what[256], foreign[96], how[64];
+	char what[256], foreign[96], how[KV_ERR_TEXT_MAX];
 	uint64_t keys = KV_MAX(keys_before(in), in->deletes);
 
 	if (in->source_empty) {

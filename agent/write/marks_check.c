@@ -7,6 +7,7 @@
 
 #include "agent/write/counts.h"
 #include "agent/write/mark_format.h"
+#include "conf/suggest.h"
 #include "store/base/shell_word.h"
 
 #define NOTHING "nothing is written: "
@@ -90,9 +91,9 @@ static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 				 "exclude its tree, or switch that route back");
 	}
 	return kv_asprintf("only if that was a rehearsal, undo it with "
-			   "kvmirror cutover %s --forget",
-			   m->route[0] == '\0' ? "ROUTE"
-					       : ROUTE_WORD(m->route));
+			   "kvmirror cutover %s --forget%s",
+			   m->route[0] == '\0' ? "ROUTE" : ROUTE_WORD(m->route),
+			   suggest_switch_options());
 }
 
 static void refuse_cut(struct marks_check *c, const struct mark *mark)
@@ -135,8 +136,8 @@ static void refuse(struct marks_check *c, const struct direction_out *out)
 		(void)kv_fail(&c->err, KV_BAD_ARGUMENT,
 			      NOTHING "the target may have changes from before "
 				      "a failover; run kvmirror failover %s "
-				      "--rejoin",
-			      ROUTE_WORD(m->route));
+				      "--rejoin%s",
+			      ROUTE_WORD(m->route), suggest_switch_options());
 		break;
 	case DIRECTION_NOT_UNDERSTOOD:
 		marks_refuse_unknown(

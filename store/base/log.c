@@ -17,8 +17,6 @@
 #include <time.h>
 #include <unistd.h>
 
-#include "store/base/log_rewrite.h"
-
 #define LINE_MAX_BYTES 8192
 #define TAIL_ROOM 32	  /* for truncated=true and the end of the line */
 #define STRING_MAX 1024	  /* bytes of a string; the rest is cut */
@@ -34,7 +32,6 @@ typedef void (*log_sink)(void *ctx, const char *line, size_t n);
 static struct {
 	_Atomic int level;
 	_Atomic int format;
-	_Atomic(log_rewrite) rewrite;
 	_Atomic(log_sink) sink;
 	void *_Atomic sink_ctx;
 	_Atomic uint64_t said[SAID_MAX];
@@ -65,18 +62,6 @@ void log_set_sink(void (*fn)(void *ctx, const char *line, size_t n), void *ctx)
 {
 	atomic_store(&log_state.sink_ctx, ctx);
 	atomic_store(&log_state.sink, fn);
-}
-
-void log_set_rewrite(log_rewrite fn)
-{
-	atomic_store(&log_state.rewrite, fn);
-}
-
-static struct slice rewritten(const char *text, char buf[LOG_REWRITE_MAX])
-{
-	log_rewrite fn = atomic_load(&log_state.rewrite);
-
-	return slice_str(fn == NULL ? text : fn(text, buf));
 }
 
 static bool wants_json(void)
@@ -263,17 +248,15 @@ static void put_hash(struct line *l, const struct kv_hash *h)
 
 static void put_field(struct line *l, const struct log_field *f)
 {
-	char text[LOG_REWRITE_MAX];
+	char text[SLICE_PRINT_MAX];
 
 	put_name(l, f->name);
 	switch (f->kind) {
 	case LOG_STR:
 		if (f->v.str == NULL) {
 			put_str(l, l->json ? "null" : "-");
-		} else if (strcmp(f->name, "route") == 0) {
-			put_value(l, slice_str(f->v.str));
 		} else {
-			put_value(l, rewritten(f->v.str, text));
+			put_value(l, slice_str(f->v.str));
 		}
 		break;
 	case LOG_UINT:
@@ -309,7 +292,6 @@ static void put_time(struct line *l)
 static void put_head(struct line *l, enum log_level level, const char *msg)
 {
 	static const char *const names[] = {"debug", "info", "warn", "error"};
-	char text[LOG_REWRITE_MAX];
 
 	put_str(l, l->json ? "{" : "");
 	put_time(l);
@@ -318,7 +300,7 @@ static void put_head(struct line *l, enum log_level level, const char *msg)
 	put_value(l, slice_str(names[level]));
 	put_name(l, "msg");
 	/* Always quote the message, so that all lines look alike. */
-	put_quoted(l, rewritten(msg, text));
+	put_quoted(l, slice_str(msg));
 }
 
 /* Writes the fields. A field that does not fit is left out completely. */

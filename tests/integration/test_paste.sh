@@ -62,6 +62,9 @@ refuse "through --admin" 2 kvmirror wait nope --admin "unix:$SOCKET"
 said "\`kvmirror status --admin "
 run_from check.out status
 
+refuse "advice from a later step" 1 kvmirror failover app --admin "unix:$SOCKET"
+said "\`kvmirror cutover app --admin "
+
 check "a dry run" kv failover app --dry-run --force
 check "failover" kv failover app --force
 cp check.out failover
@@ -81,6 +84,32 @@ check "pause" kv ctl pause "it's \$b"
 refuse "a paused route" 1 kv cutover "it's \$b"
 run_from check.out "ctl resume"
 proc_stop agent
+
+note "keys, paths and names that look like messages"
+TEXT='run kvmirror ctl resume app or kvmirror status now'
+mkdir "$TEXT"
+kvmirror store put sqlite:f.db "/$TEXT" "$TEXT"
+kvmirror store put sqlite:g.db "/$TEXT" other
+cat >text.yaml <<-END
+	state: $T/$TEXT/state.db
+	routes:
+	  - {name: $TEXT, source: "sqlite:$T/f.db", target: "sqlite:$T/g.db"}
+END
+CONF=text.yaml
+agent_start text run -c "$CONF"
+await 20 kv wait "$TEXT" --timeout 1s
+equal "a path in JSON" "$T/$TEXT/state.db" "$(kv status --json | jq -r .state)"
+equal "a name in JSON" "$TEXT" "$(kv status --json | jq -r '.routes[0].name')"
+check "a name in text" kv status
+said "$TEXT: FOLLOWING"
+check "a key in a list" kv status --list conflicts
+said "/$TEXT"
+check "a key in the log" grep -F "\"/$TEXT\"" text.log
+check "pause" kv ctl pause "$TEXT"
+refuse "a name in an error" 1 kv cutover "$TEXT" --state "$TEXT/state.db"
+said "route $TEXT is paused"
+check "its advice" bash -c "$(sed -n 's/.* is paused: //p' check.out)"
+proc_stop text
 
 note "the packaged service"
 unshare --mount true 2>/dev/null || skip "no mount namespace"

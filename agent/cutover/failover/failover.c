@@ -83,17 +83,19 @@ enum cutover_result failover_check_record(struct cutover *c)
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
 		    "the %s of route %s is primary already; if it is "
-		    "dead, run kvmirror failover %s%s",
+		    "dead, run kvmirror failover %s%s%s",
 		    back ? "source" : "target", c->name, ROUTE_WORD(c->name),
-		    back ? "" : " --back");
+		    back ? "" : " --back", c->options);
 	}
 	if (now.way == MARK_WAITING && !c->st.order.force) {
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
 		    "the %s has not rejoined since the last failover, and "
 		    "lacks all changes since then; run kvmirror failover %s "
-		    "--rejoin first, or use --force to make it primary anyway",
-		    back ? "source" : "target", ROUTE_WORD(c->name));
+		    "--rejoin%s first, or use --force to make it primary "
+		    "anyway",
+		    back ? "source" : "target", ROUTE_WORD(c->name),
+		    c->options);
 	}
 	c->st.was_primary = is_primary;
 	return await_lead(c, agent_find(c->agent, c->st.from));
@@ -113,10 +115,10 @@ enum cutover_result failover_check_force(struct cutover *c)
 	if (c->st.needs_force) {
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
-		    "the %s still answers: `kvmirror cutover %s%s` switches "
+		    "the %s still answers: `kvmirror cutover %s%s%s` switches "
 		    "without losing a change; use --force to fail over anyway",
 		    c->st.order.back ? "target" : "source", ROUTE_WORD(c->name),
-		    c->st.order.back ? " --back" : "");
+		    c->st.order.back ? " --back" : "", c->options);
 	}
 	return CUTOVER_PROCEED;
 }

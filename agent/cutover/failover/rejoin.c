@@ -165,10 +165,10 @@ enum cutover_result rejoin_check_preview(struct cutover *c)
 	    c, CUTOVER_ABORTED,
 	    "the primary %s, so a rejoin would delete %" PRIu64
 	    " %s from the old store. If the primary has lost its data, make "
-	    "the old store primary with `kvmirror failover %s%s --force`. To "
+	    "the old store primary with `kvmirror failover %s%s --force%s`. To "
 	    "rejoin anyway, add --force",
 	    sign, found->deleted.n, plural(found->deleted.n, "key", "keys"),
-	    ROUTE_WORD(c->name), c->st.order.back ? "" : " --back");
+	    ROUTE_WORD(c->name), c->st.order.back ? "" : " --back", c->options);
 }
 
 void rejoin_begin_save(struct cutover *c)

@@ -8,7 +8,7 @@
 
 #include "agent/cli/freezer.h"
 #include "agent/process/loop.h"
-#include "agent/report/suggest.h"
+#include "conf/suggest.h"
 #include "site_int.h"
 #include "store/base/log.h"
 
