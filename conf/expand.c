@@ -15,14 +15,16 @@ static int variable(struct conf *c, const char *name, struct slice *out,
 	size_t i = 0;
 
 	if (value == NULL) {
-		return kv_fail(err, KV_KEY_NOT_FOUND,
-			       "the environment variable %s is not set", name);
+		return kv_fail_tagged(err, KV_KEY_NOT_FOUND, KV_TAG_VARIABLE,
+				      "the environment variable %s is not set",
+				      name);
 	}
 	if (strpbrk(value, "\r\n") != NULL) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "the environment variable %s contains a line "
-			       "break; remove it",
-			       name);
+		return kv_fail_tagged(
+		    err, KV_BAD_ARGUMENT, KV_TAG_VARIABLE,
+		    "the environment variable %s contains a line "
+		    "break; remove it",
+		    name);
 	}
 	*out = slice_of(value, strlen(value));
 	while (i < c->n_expanded && c->expanded[i] != value) {

@@ -190,19 +190,23 @@ static bool collide(const char *first, const char *second)
 }
 
 int conf_listen_check(const struct conf_listen *admin,
-		      const struct conf_listen *health, struct kv_err *err)
+		      const struct conf_listen *health, unsigned *line,
+		      struct kv_err *err)
 {
 	struct sockaddr_storage address;
 	socklen_t n;
 	int status = check_tls("admin", admin, err);
 
+	*line = admin->line;
 	if (status == KV_OK) {
+		*line = health->line;
 		status = check_tls("health", health, err);
 	}
 	if (status == KV_OK && admin->listen != NULL &&
 	    admin->token_file == NULL && admin->client_ca_file == NULL &&
 	    conf_address(admin->listen, &address, &n) &&
 	    !conf_is_loopback(&address)) {
+		*line = admin->line;
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "admin: listen: other hosts can reach %s; set token_file "

@@ -41,9 +41,9 @@ int conf_listen_set(struct conf_listen *l, const char *name, const char *text,
 		    struct kv_err *err) KV_MUSTCHECK;
 
 /* Checks the settings together, when those of the file and of the command line
- * are known. KV_BAD_ARGUMENT. */
+ * are known. KV_BAD_ARGUMENT; *line is then that of the wrong section. */
 int conf_listen_check(const struct conf_listen *admin,
-		      const struct conf_listen *health,
+		      const struct conf_listen *health, unsigned *line,
 		      struct kv_err *err) KV_MUSTCHECK;
 
 void conf_listen_copy(const struct conf_listen *from, struct conf_listen *to);

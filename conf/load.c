@@ -509,7 +509,7 @@ static int load(struct load *l, bool only_state, struct conf **out,
 		return KV_OK;
 	}
 	conf_free(l->conf);
-	return kv_fail(err, l->status, "%s", l->err.text);
+	return kv_fail_tagged(err, l->status, l->err.tags, "%s", l->err.text);
 }
 
 int conf_check(const char *path, struct conf_mistakes *all, struct conf **out,

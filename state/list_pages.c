@@ -29,6 +29,7 @@ static void read_quarantined(struct sql *q, struct arena *arena, void *row)
 	x->wall_ms = sql_get_u64(q);
 	x->stale = sql_get_int(q) != 0;
 	x->class = (enum state_class)sql_get_int(q);
+	x->cause = (enum state_cause)sql_get_int(q);
 }
 
 static void read_held(struct sql *q, struct arena *arena, void *row)

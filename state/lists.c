@@ -94,6 +94,7 @@ static void put_quarantined(struct sql *q, int64_t route,
 	sql_u64(q, x->wall_ms);
 	sql_int(q, x->stale ? 1 : 0);
 	sql_int(q, x->class);
+	sql_int(q, x->cause);
 	sql_int(q, route);
 	sql_blob(q, x->key);
 	(void)sql_run(q);

@@ -17,18 +17,37 @@ enum state_class {
 	STATE_CLASSES
 };
 
+/* Why a key is in quarantine, which decides when it is tried again. The numbers
+ * are saved. */
+enum state_cause {
+	STATE_CAUSE_UNFIT = 0,	       /* its name or its size */
+	STATE_CAUSE_SOURCE_HIDDEN = 1, /* the source does not let it be read */
+	STATE_CAUSE_TARGET_HIDDEN = 2,
+	STATE_CAUSE_NO_ROOM = 3,  /* at the target */
+	STATE_CAUSE_NO_RIGHT = 4, /* to write it at the target */
+	STATE_CAUSE_UNSAVED = 5,  /* the target's value cannot be saved */
+	STATE_CAUSES
+};
+
+/* The codes of decisions. They are saved, and are values in JSON, so they never
+ * change. */
+#define STATE_SOURCE_WINS "source wins"
+#define STATE_TARGET_WINS "target wins"
+#define STATE_STOPPED "stopped"
+
 struct state_conflict {
 	struct slice key;
 	uint64_t wall_ms;
 	bool has_source, has_target;
 	struct kv_hash source_hash, target_hash;
 	uint64_t source_index;
-	const char *decision; /* "source wins", "target wins", "stopped" */
+	const char *decision;
 };
 
 struct state_quarantined {
 	struct slice key; /* the source's key, relative */
 	const char *reason;
+	enum state_cause cause;
 	enum state_class class;
 	uint64_t source_index;
 	uint64_t wall_ms;

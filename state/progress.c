@@ -527,6 +527,7 @@ static int live_save(struct state *st, int64_t route,
 	sql_text(&q, live->error);
 	sql_u64(&q, live->wall_ms);
 	sql_u64(&q, live->lag_ms);
+	sql_int(&q, live->error_side);
 	(void)sql_run(&q);
 	return sql_close(&q, err);
 }
@@ -562,6 +563,7 @@ static void live_read(struct sql *q, struct state_live *live)
 	sql_get_text(q, live->error, sizeof live->error);
 	live->wall_ms = sql_get_u64(q);
 	live->lag_ms = sql_get_u64(q);
+	live->error_side = (unsigned)sql_get_int(q) & STATE_SIDES;
 }
 
 int64_t state_live_number(const char *name)

@@ -103,16 +103,21 @@ static void code_key(struct coder *c, struct slice *key)
 	c->key = *key;
 }
 
+static const char *text_of(struct coder *c, struct slice s)
+{
+	struct pack b = {.p = arena_alloc(c->arena, s.n + 1)};
+
+	pack_bytes(&b, s.p, s.n);
+	b.p[b.n] = '\0';
+	return (const char *)b.p;
+}
+
 static void code_text(struct coder *c, const char **text)
 {
 	struct slice s = bytes_of(c, slice_str(*text));
 
 	if (reads(c)) {
-		struct pack b = {.p = arena_alloc(c->arena, s.n + 1)};
-
-		pack_bytes(&b, s.p, s.n);
-		b.p[b.n] = '\0';
-		*text = (const char *)b.p;
+		*text = text_of(c, s);
 	}
 }
 
@@ -125,6 +130,84 @@ static void code_chars(struct coder *c, char *chars, size_t cap)
 		(void)snprintf(chars, cap, "%s", text);
 	}
 }
+
+/* ---- texts with a code
+ *
+ * The code follows the text's NUL, where an older kvmirror does not look. A
+ * text without one is classified by how it begins, as in schema step 13. These
+ * tables therefore stay as they are when a message is reworded. */
+
+static const char *const old_causes[STATE_CAUSES] = {
+    [STATE_CAUSE_SOURCE_HIDDEN] = "the source does not let it be read",
+    [STATE_CAUSE_TARGET_HIDDEN] = "the target does not let it be read",
+    [STATE_CAUSE_NO_ROOM] = "no room at the target",
+    [STATE_CAUSE_NO_RIGHT] = "no right to write it at the target",
+    [STATE_CAUSE_UNSAVED] = "the target's value cannot be saved",
+};
+
+_Static_assert(KV_TAG_SOURCE == 1 && KV_TAG_TARGET == 2, "they are saved");
+
+static const char *const old_sides[] = {
+    [KV_TAG_SOURCE] = "source: ",
+    [KV_TAG_TARGET] = "target: ",
+};
+
+static void write_coded(struct coder *c, const char *text, unsigned code)
+{
+	struct slice s = slice_str(text);
+	const uint8_t tail[] = {0, (uint8_t)code};
+	size_t n_tail = s.n == 0 && code == 0 ? 0 : sizeof tail;
+
+	(void)number(c, s.n + n_tail, 0);
+	put(c, s.p, s.n);
+	put(c, tail, n_tail);
+}
+
+/* Returns the code, or 0 for one that only a newer kvmirror knows. */
+static unsigned read_coded(struct coder *c, const char **text,
+			   const char *const *old, size_t n_codes)
+{
+	struct slice s = bytes_of(c, slice_of(NULL, 0));
+	size_t at;
+
+	*text = text_of(c, s);
+	at = strlen(*text) + 1;
+	if (at < s.n) {
+		return s.p[at] < n_codes ? s.p[at] : 0;
+	}
+	for (unsigned code = 1; code < n_codes; code++) {
+		if (old[code] != NULL &&
+		    slice_starts(s, slice_str(old[code]))) {
+			return code;
+		}
+	}
+	return 0;
+}
+
+static void code_reason(struct coder *c, struct state_quarantined *x)
+{
+	if (reads(c)) {
+		x->cause = (enum state_cause)read_coded(
+		    c, &x->reason, old_causes, KV_COUNT(old_causes));
+	} else {
+		write_coded(c, x->reason, x->cause);
+	}
+}
+
+static void code_error(struct coder *c, struct state_live *x)
+{
+	const char *text;
+
+	if (reads(c)) {
+		x->error_side =
+		    read_coded(c, &text, old_sides, KV_COUNT(old_sides));
+		(void)snprintf(x->error, sizeof x->error, "%s", text);
+	} else {
+		write_coded(c, x->error, x->error_side);
+	}
+}
+
+/* ---- hashes and lists */
 
 /* A hash of zeros takes one byte. */
 static void code_hash(struct coder *c, struct kv_hash *hash)
@@ -223,7 +306,7 @@ static void each_quarantined(struct coder *c, void *element)
 	struct state_quarantined *x = element;
 
 	code_key(c, &x->key);
-	code_text(c, &x->reason);
+	code_reason(c, x);
 	CODE(c, x->class, STATE_CLASSES - 1);
 	code_u64(c, &x->source_index);
 	code_u64(c, &x->wall_ms);
@@ -378,7 +461,7 @@ static void code_head(struct coder *c, struct record_head *x)
 	code_u64(c, &x->live.seen);
 	code_u64(c, &x->live.applied);
 	code_chars(c, x->live.held, sizeof x->live.held);
-	code_chars(c, x->live.error, sizeof x->live.error);
+	code_error(c, &x->live);
 	code_u64(c, &x->live.wall_ms);
 	code_u64(c, &x->live.lag_ms);
 	code_intents(c, &x->intents, &x->n_intents);

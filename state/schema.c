@@ -158,6 +158,20 @@ static const char *const schema_steps[SCHEMA_VERSION] = {
 
     /* Servers that are not the store of their URI. */
     "CREATE TABLE stray(server TEXT PRIMARY KEY) WITHOUT ROWID;",
+
+    /* Codes for what older versions knew only by how a text begins: enum
+       state_cause, and the side of an error. */
+    "ALTER TABLE quarantine ADD COLUMN cause INTEGER NOT NULL DEFAULT 0;"
+    "UPDATE quarantine SET cause = CASE"
+    " WHEN reason GLOB 'the source does not let it be read*' THEN 1"
+    " WHEN reason GLOB 'the target does not let it be read*' THEN 2"
+    " WHEN reason GLOB 'no room at the target*' THEN 3"
+    " WHEN reason GLOB 'no right to write it at the target*' THEN 4"
+    " WHEN reason GLOB 'the target''s value cannot be saved*' THEN 5"
+    " ELSE 0 END;"
+    "ALTER TABLE live ADD COLUMN side INTEGER NOT NULL DEFAULT 0;"
+    "UPDATE live SET side = CASE WHEN error GLOB 'source: *' THEN 1"
+    " WHEN error GLOB 'target: *' THEN 2 ELSE 0 END;",
 };
 
 int schema_version(struct state *st, int64_t *version, struct kv_err *err)

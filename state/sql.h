@@ -21,16 +21,17 @@
 #define LEDGER_VALUES_4 \
 	LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES ", " LEDGER_VALUES
 
-#define SELECT_SUMMARY                                                      \
-	"SELECT r.id, r.name, r.stores, r.filters,"                         \
-	" p.owned + p.yielded + p.stale,"                                   \
-	" p.quarantine, p.foreign_keys, p.held, p.hold,"                    \
-	" (SELECT coalesce(sum(i.n), 0) FROM intent i WHERE i.route = "     \
-	"r.id),"                                                            \
-	" (SELECT count(*) FROM ledger d INDEXED BY ledger_leased"          \
-	" WHERE d.route = r.id AND d.leased = 1),"                          \
-	" l.phase, l.seen, l.applied, l.held, l.error, l.wall_ms, l.lag_ms" \
-	" FROM route r JOIN progress p ON p.route = r.id"                   \
+#define SELECT_SUMMARY                                                       \
+	"SELECT r.id, r.name, r.stores, r.filters,"                          \
+	" p.owned + p.yielded + p.stale,"                                    \
+	" p.quarantine, p.foreign_keys, p.held, p.hold,"                     \
+	" (SELECT coalesce(sum(i.n), 0) FROM intent i WHERE i.route = "      \
+	"r.id),"                                                             \
+	" (SELECT count(*) FROM ledger d INDEXED BY ledger_leased"           \
+	" WHERE d.route = r.id AND d.leased = 1),"                           \
+	" l.phase, l.seen, l.applied, l.held, l.error, l.wall_ms, l.lag_ms," \
+	" l.side"                                                            \
+	" FROM route r JOIN progress p ON p.route = r.id"                    \
 	" LEFT JOIN live l ON l.route = r.id"
 
 /* X(name, text). The partial index of tombstones is named where it is needed:
@@ -204,17 +205,18 @@
 	  " ORDER BY seq LIMIT ?")                                             \
 	X(QUARANTINE_PUT,                                                      \
 	  "INSERT OR REPLACE INTO quarantine(reason, source_index, wall_ms,"   \
-	  " stale, class, route, key) VALUES(?, ?, ?, ?, ?, ?, ?)")            \
+	  " stale, class, cause, route, key) VALUES(?, ?, ?, ?, ?, ?, ?, ?)")  \
 	X(QUARANTINE_CLASS,                                                    \
 	  "SELECT class FROM quarantine WHERE route = ? AND key = ?")          \
 	X(QUARANTINE_REMOVE,                                                   \
 	  "DELETE FROM quarantine WHERE route = ? AND key = ?")                \
 	X(QUARANTINE_PAGE,                                                     \
-	  "SELECT key, reason, source_index, wall_ms, stale, class FROM "      \
+	  "SELECT key, reason, source_index, wall_ms, stale, class, cause "    \
+	  "FROM "                                                              \
 	  "quarantine"                                                         \
 	  " WHERE route = ? AND key > ? ORDER BY key LIMIT ?")                 \
 	X(QUARANTINE_GET, "SELECT key, reason, source_index, wall_ms, stale, " \
-			  "class FROM quarantine"                              \
+			  "class, cause FROM quarantine"                       \
 			  " WHERE route = ? AND key = ?")                      \
 	X(FOREIGN_ADD,                                                         \
 	  "INSERT OR IGNORE INTO foreign_key(route, key) VALUES(?, ?)")        \
@@ -287,13 +289,14 @@
 	X(LIVE_SAVE,                                                           \
 	  "INSERT INTO live(route, phase, seen, applied, held, error, "        \
 	  "wall_ms,"                                                           \
-	  " lag_ms) VALUES(?, ?, ?, ?, ?, ?, ?, ?)"                            \
+	  " lag_ms, side) VALUES(?, ?, ?, ?, ?, ?, ?, ?, ?)"                   \
 	  " ON CONFLICT(route) DO UPDATE SET phase = excluded.phase,"          \
 	  " seen = excluded.seen, applied = excluded.applied,"                 \
 	  " held = excluded.held, error = excluded.error,"                     \
-	  " wall_ms = excluded.wall_ms, lag_ms = excluded.lag_ms")             \
+	  " wall_ms = excluded.wall_ms, lag_ms = excluded.lag_ms,"             \
+	  " side = excluded.side")                                             \
 	X(LIVE_LOAD,                                                           \
-	  "SELECT phase, seen, applied, held, error, wall_ms, lag_ms"          \
+	  "SELECT phase, seen, applied, held, error, wall_ms, lag_ms, side"    \
 	  " FROM live WHERE route = ?")                                        \
 	X(LIVE_DROP, "DELETE FROM live WHERE route = ?")                       \
 	X(SUMMARIES,                                                           \

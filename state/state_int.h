@@ -132,7 +132,7 @@ void group_init(struct state *st);
 /* ---- schema.c */
 
 #define SCHEMA_APPLICATION_ID 0x6b766d73 /* "kvms" */
-#define SCHEMA_VERSION 12
+#define SCHEMA_VERSION 13
 
 /* Creates the tables, or updates older ones, in one transaction. */
 int schema_migrate(struct state *st, struct kv_err *err) KV_MUSTCHECK;

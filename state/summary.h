@@ -4,6 +4,8 @@
 
 #include "state/orders.h"
 
+#define STATE_SIDES ((unsigned)(KV_TAG_SOURCE | KV_TAG_TARGET))
+
 /* What a running agent last saved about a route; see state_holder_trouble. */
 struct state_live {
 	char phase[24]; /* "": nothing was saved yet */
@@ -11,6 +13,7 @@ struct state_live {
 	uint64_t applied;
 	char held[KV_ERR_TEXT_MAX];  /* the reason, or "" */
 	char error[KV_ERR_TEXT_MAX]; /* the last error, or "" */
+	unsigned error_side;	     /* its tags among STATE_SIDES */
 	uint64_t wall_ms;
 	/* How old the target was at wall_ms: it had what the source had then.
 	 */

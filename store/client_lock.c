@@ -60,7 +60,8 @@ static int take(struct kv_client *c, const char *key, bool at_key,
 	}
 	if (l == NULL || l->key == NULL) {
 		kv_free(l);
-		return kv_fail(err, KV_NO_MEMORY, "lock %s: no memory", key);
+		return kv_fail_tagged(err, KV_NO_MEMORY, KV_TAG_NAMES_KEY,
+				      "lock %s: no memory", key);
 	}
 	client_hold(c);
 	l->c = c;

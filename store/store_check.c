@@ -34,10 +34,11 @@ int check_key(const struct store *st, struct slice key, struct kv_err *err)
 	if (store_is_prefix_key(key)) {
 		return st->uri->prefix_n > 0
 			   ? KV_OK
-			   : kv_fail(err, KV_INVALID_KEY,
-				     "key %s refers to the prefix itself, but "
-				     "the URI has no prefix",
-				     STORE_PREFIX_KEY);
+			   : kv_fail_tagged(
+				 err, KV_INVALID_KEY, KV_TAG_NAMES_KEY,
+				 "key %s refers to the prefix itself, but "
+				 "the URI has no prefix",
+				 STORE_PREFIX_KEY);
 	}
 	if (key.n == 0 || key.p[0] != '/') {
 		return kv_fail(err, KV_INVALID_KEY,
@@ -92,9 +93,10 @@ static int fail_size(struct slice key, const char *what, size_t size,
 {
 	char text[SLICE_PRINT_MAX];
 
-	return kv_fail(err, KV_TOO_LARGE,
-		       "key %s: its %s of %zu bytes is over the limit of %zu",
-		       slice_print(key, text, sizeof text), what, size, limit);
+	return kv_fail_tagged(
+	    err, KV_TOO_LARGE, KV_TAG_NAMES_KEY,
+	    "key %s: its %s of %zu bytes is over the limit of %zu",
+	    slice_print(key, text, sizeof text), what, size, limit);
 }
 
 /* Does an operation of `whole` bytes fit into a transaction with its note? */
@@ -109,10 +111,11 @@ static int check_fenced(const struct store *st, struct slice key, size_t whole,
 	if (!is_over(whole, most)) {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_TOO_LARGE,
-		       "key %s: its write of %zu bytes is over the limit of "
-		       "%zu for a transaction that also checks a lock",
-		       slice_print(key, text, sizeof text), whole, most);
+	return kv_fail_tagged(
+	    err, KV_TOO_LARGE, KV_TAG_NAMES_KEY,
+	    "key %s: its write of %zu bytes is over the limit of "
+	    "%zu for a transaction that also checks a lock",
+	    slice_print(key, text, sizeof text), whole, most);
 }
 
 int store_check(const struct store *st, struct slice key, size_t value_size,
@@ -177,22 +180,12 @@ static int check_named(const struct store *st, const struct store_scan *req,
 	return KV_OK;
 }
 
-/* Does the text begin with "WHAT /..."? */
-static bool names_key(const char *text, const char *what)
-{
-	size_t n = strlen(what);
-
-	return strncmp(text, what, n) == 0 && text[n] == ' ' &&
-	       (text[n + 1] == '/' || text[n + 1] == STORE_PREFIX_KEY[0]);
-}
-
 /* Does the error speak of a key? KV_DENIED may also mean the user, the token or
  * a certificate. */
 static bool is_about_key(const struct kv_err *err)
 {
 	return err->status == KV_DENIED
-		   ? strstr(err->text, "ermission") != NULL ||
-			 strstr(err->text, "may not") != NULL
+		   ? kv_err_has(err, KV_TAG_RIGHTS)
 		   : kv_status_class(err->status) == KV_CLASS_KEY;
 }
 
@@ -203,17 +196,17 @@ void name_key(const struct store *st, const char *what, struct slice key,
 	const char *name = st->ops->name, *text = old.text;
 	char shown[SLICE_PRINT_MAX];
 
-	if (key.n == 0 || !is_about_key(err)) {
+	if (key.n == 0 || !is_about_key(err) ||
+	    kv_err_has(err, KV_TAG_NAMES_KEY)) {
 		return;
 	}
 	if (strncmp(text, name, strlen(name)) == 0 &&
 	    strncmp(text + strlen(name), ": ", 2) == 0) {
 		text += strlen(name) + 2;
 	}
-	if (!names_key(text, what) && !names_key(text, "key")) {
-		(void)kv_fail(err, old.status, "%s: %s %s: %s", name, what,
-			      slice_print(key, shown, sizeof shown), text);
-	}
+	(void)kv_fail_tagged(err, old.status, old.tags | KV_TAG_NAMES_KEY,
+			     "%s: %s %s: %s", name, what,
+			     slice_print(key, shown, sizeof shown), text);
 }
 
 int check_scan(const struct store *st, const struct store_scan *req,

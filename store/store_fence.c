@@ -52,11 +52,12 @@ void store_lock_missed(struct store_write *req)
 	for (size_t i = 0; i < req->n_ops; i++) {
 		req->ops[i].status = KV_CANCELED;
 	}
-	(void)kv_fail(&req->err, KV_CANNOT_LOCK,
-		      "lock %s is not held with token %llu (any more): nothing "
-		      "was written",
-		      slice_print(req->lock.key, key, sizeof key),
-		      (unsigned long long)req->lock.token);
+	(void)kv_fail_tagged(
+	    &req->err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
+	    "lock %s is not held with token %llu (any more): nothing "
+	    "was written",
+	    slice_print(req->lock.key, key, sizeof key),
+	    (unsigned long long)req->lock.token);
 }
 
 void store_note_refused(struct store_write *req, int status, const char *why)
@@ -153,10 +154,11 @@ int store_fence(struct store *st, const struct store *locks, struct slice key,
 			       "is in another kind of store");
 	}
 	if (h == NULL || h->ending || h->token != token) {
-		return kv_fail(err, KV_CANNOT_LOCK,
-			       "fence: lock %s is not held with token %llu",
-			       slice_print(key, text, sizeof text),
-			       (unsigned long long)token);
+		return kv_fail_tagged(
+		    err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
+		    "fence: lock %s is not held with token %llu",
+		    slice_print(key, text, sizeof text),
+		    (unsigned long long)token);
 	}
 	record = stored_lock(locks, &arena, h->record.n > 0 ? h->record : key);
 	tree = store_tree_prefix(locks, &n);

@@ -76,10 +76,10 @@ static void report_loss(struct lock_guard *g, const char *what)
 	struct kv_err err;
 
 	PRE(h != NULL);
-	(void)kv_fail(&err, KV_CANNOT_LOCK,
-		      "lock %s: another client %s its key %s",
-		      slice_print(h->key, key, sizeof key), what,
-		      slice_print(g->record, record, sizeof record));
+	(void)kv_fail_tagged(&err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
+			     "lock %s: another client %s its key %s",
+			     slice_print(h->key, key, sizeof key), what,
+			     slice_print(g->record, record, sizeof record));
 	if (g->st->ops->overdue != NULL) {
 		g->st->ops->overdue(g->st, h);
 	}

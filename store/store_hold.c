@@ -68,10 +68,11 @@ static void deadline_fire(struct sched_timer *t)
 			      "gone",
 			      h->ttl_ms);
 	} else {
-		(void)kv_fail(&err, KV_CANNOT_LOCK,
-			      "lock %s: not confirmed for %u ms: another "
-			      "holder may have it",
-			      slice_print(h->key, key, sizeof key), h->ttl_ms);
+		(void)kv_fail_tagged(
+		    &err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
+		    "lock %s: not confirmed for %u ms: another "
+		    "holder may have it",
+		    slice_print(h->key, key, sizeof key), h->ttl_ms);
 	}
 	if (h->store->ops->overdue != NULL) {
 		h->store->ops->overdue(h->store, h);

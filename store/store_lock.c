@@ -26,22 +26,24 @@ int store_lock_taken(struct store_lock_req *req, struct slice who)
 
 	(void)slice_print(req->key, key, sizeof key);
 	if (who.n == 0) {
-		return kv_fail(&req->err, KV_CANNOT_LOCK,
-			       "lock %s: another client holds it", key);
+		return kv_fail_tagged(&req->err, KV_CANNOT_LOCK,
+				      KV_TAG_NAMES_KEY,
+				      "lock %s: another client holds it", key);
 	}
-	return kv_fail(&req->err, KV_CANNOT_LOCK,
-		       "lock %s: another client holds it (%s)", key,
-		       slice_print(who, name, sizeof name));
+	return kv_fail_tagged(&req->err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
+			      "lock %s: another client holds it (%s)", key,
+			      slice_print(who, name, sizeof name));
 }
 
 int store_lock_occupied(struct store_lock_req *req)
 {
 	char key[SLICE_PRINT_MAX];
 
-	return kv_fail(&req->err, KV_KEY_EXISTS,
-		       "lock %s: the key contains data, which the lock's value "
-		       "would replace: delete it, or lock another key",
-		       slice_print(req->key, key, sizeof key));
+	return kv_fail_tagged(
+	    &req->err, KV_KEY_EXISTS, KV_TAG_NAMES_KEY,
+	    "lock %s: the key contains data, which the lock's value "
+	    "would replace: delete it, or lock another key",
+	    slice_print(req->key, key, sizeof key));
 }
 
 /* ---- one try ------------------------------------------------------------- */
@@ -405,9 +407,10 @@ int store_lock(struct store *st, struct store_lock_req *req)
 	req->ttl_ms =
 	    req->ttl_ms == 0 ? TTL_DEFAULT : KV_MAX(req->ttl_ms, TTL_LEAST);
 	if (hold_find(st, req->key) != NULL) {
-		return kv_fail(&req->err, KV_CANNOT_LOCK,
-			       "lock %s: this store holds it already",
-			       slice_print(req->key, text, sizeof text));
+		return kv_fail_tagged(&req->err, KV_CANNOT_LOCK,
+				      KV_TAG_NAMES_KEY,
+				      "lock %s: this store holds it already",
+				      slice_print(req->key, text, sizeof text));
 	}
 	if (req->try_only || req->seize) {
 		return try_lock(st, req);

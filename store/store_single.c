@@ -49,16 +49,17 @@ static int fail_missing(struct store_single *req)
 {
 	char text[SLICE_PRINT_MAX];
 
-	return kv_fail(&req->err, KV_KEY_NOT_FOUND, "key %s not found",
-		       slice_print(req->key, text, sizeof text));
+	return kv_fail_tagged(&req->err, KV_KEY_NOT_FOUND, KV_TAG_NAMES_KEY,
+			      "key %s not found",
+			      slice_print(req->key, text, sizeof text));
 }
 
 static int fail_unreadable(struct store_single *req)
 {
 	char text[SLICE_PRINT_MAX];
 
-	return kv_fail(
-	    &req->err, KV_DENIED,
+	return kv_fail_tagged(
+	    &req->err, KV_DENIED, KV_TAG_NAMES_KEY,
 	    "key %s may not be read: use credentials with read permission",
 	    slice_print(req->key, text, sizeof text));
 }
@@ -165,13 +166,16 @@ static void write_done(struct store_write *write)
 	if (status == KV_KEY_NOT_FOUND) {
 		(void)fail_missing(req);
 	} else if (status == KV_KEY_EXISTS) {
-		(void)kv_fail(&req->err, status, "key %s exists already", text);
+		(void)kv_fail_tagged(&req->err, status, KV_TAG_NAMES_KEY,
+				     "key %s exists already", text);
 	} else if (status == KV_KEY_MODIFIED) {
-		(void)kv_fail(&req->err, status,
-			      "key %s has changed since it was read", text);
+		(void)kv_fail_tagged(&req->err, status, KV_TAG_NAMES_KEY,
+				     "key %s has changed since it was read",
+				     text);
 	} else if (status != req->err.status) {
-		(void)kv_fail(&req->err, status, "key %s: %s", text,
-			      kv_status_text(status));
+		(void)kv_fail_tagged(&req->err, status, KV_TAG_NAMES_KEY,
+				     "key %s: %s", text,
+				     kv_status_text(status));
 	} else if (status == KV_OK && req->op.kind == STORE_OP_PUT) {
 		req->pair.key = req->key;
 		req->pair.index = req->op.index;

@@ -207,11 +207,12 @@ static int fail_transfer(struct admin_client *c, CURLcode rc,
 	case CURLE_OUT_OF_MEMORY:
 		return kv_fail(err, KV_NO_MEMORY, "out of memory");
 	case CURLE_PEER_FAILED_VERIFICATION:
-		return kv_fail(err, KV_DENIED,
-			       "%s: its certificate is not valid or is signed "
-			       "by an unknown authority; to trust an "
-			       "authority, append ?ca=FILE to the URL",
-			       c->where);
+		return kv_fail_tagged(
+		    err, KV_DENIED, KV_TAG_CERTIFICATE,
+		    "%s: its certificate is not valid or is signed "
+		    "by an unknown authority; to trust an "
+		    "authority, append ?ca=FILE to the URL",
+		    c->where);
 	case CURLE_SSL_CACERT_BADFILE:
 	case CURLE_SSL_CERTPROBLEM:
 		return kv_fail(err, KV_BAD_ARGUMENT,

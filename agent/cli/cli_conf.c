@@ -261,9 +261,7 @@ int cli_listen_of(const struct cli_args *args, const struct conf *conf,
 	if (status == KV_OK) {
 		unsigned line;
 
-		status = conf_listen_check(admin, health, err);
-		line = strncmp(err->text, "admin", 5) == 0 ? admin->line
-							   : health->line;
+		status = conf_listen_check(admin, health, &line, err);
 		if (status != KV_OK && line > 0) {
 			(void)kv_wrap(err, "%s:%u", args->conf, line);
 		}

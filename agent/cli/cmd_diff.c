@@ -547,8 +547,7 @@ static int run_job(struct job *j)
 			(void)kv_wrap(&j->err, "%s", j->label);
 		}
 		(void)kv_wrap(&j->err, "diff");
-		login_hint_add(&j->err, j->conf->source);
-		login_hint_add(&j->err, j->conf->target);
+		login_hint_add_side(&j->err, j->conf->source, j->conf->target);
 		cli_advise(&j->err);
 		return cli_error(&j->err);
 	}

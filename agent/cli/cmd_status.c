@@ -291,7 +291,7 @@ static int load_failed(struct status *s)
  * agent may have, whether in ${NAME} or in env:NAME. */
 static bool load_without_variables(struct status *s)
 {
-	if (strstr(s->err.text, "the environment variable") == NULL ||
+	if (!kv_err_has(&s->err, KV_TAG_VARIABLE) ||
 	    conf_load_lenient(s->args->conf, &s->conf, NULL) != KV_OK) {
 		return false;
 	}

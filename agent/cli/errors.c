@@ -6,7 +6,6 @@
 #include <string.h>
 
 #include "agent/cli/out.h"
-#include "agent/route/login_hint.h"
 #include "store/base/err_text.h"
 
 int cli_exit_code(int status)
@@ -44,7 +43,6 @@ int cli_error(const struct kv_err *err)
 
 void cli_advise(struct kv_err *err)
 {
-	struct kv_err inner = *err;
 	const char *advice;
 
 	switch (err->status) {
@@ -55,8 +53,7 @@ void cli_advise(struct kv_err *err)
 		break;
 	case KV_DENIED:
 		/* A login does not help if the certificate was the problem. */
-		if (strstr(inner.text, "certificate") != NULL ||
-		    login_hint_is_in(err)) {
+		if (kv_err_has(err, KV_TAG_CERTIFICATE | KV_TAG_LOGIN_HINT)) {
 			return;
 		}
 		advice = "check the credentials and permissions";
@@ -67,7 +64,7 @@ void cli_advise(struct kv_err *err)
 	default:
 		return;
 	}
-	(void)kv_fail(err, inner.status, "%s; %s", inner.text, advice);
+	kv_append(err, "; %s", advice);
 }
 
 int cli_complain(int code, const char *fmt, ...)

@@ -166,7 +166,7 @@ void old_store_judge_chunk(struct old_store *w)
 	}
 	for (size_t i = 0; i < c->n_conflicts; i++) {
 		w->seq = c->seqs[i];
-		if (strcmp(c->conflicts[i].decision, "source wins") == 0) {
+		if (strcmp(c->conflicts[i].decision, STATE_SOURCE_WINS) == 0) {
 			count(w, c->conflicts[i].key, OVERWRITTEN,
 			      "overwritten");
 		}

@@ -241,7 +241,8 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 			     &store, err);
 	kv_free(uri);
 	if (status != KV_OK) {
-		return kv_wrap(err, "target");
+		count_blame(err, COUNT_TARGET);
+		return err->status;
 	}
 	r->lead = p.ctx = l = kv_calloc(1, sizeof *l);
 	l->agent = a;

@@ -233,7 +233,8 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 			flags.source | (is_target_of_other(r) ? create : 0),
 			&r->source, err);
 	if (status != KV_OK) {
-		return kv_wrap(err, "source");
+		count_blame(err, COUNT_SOURCE);
+		return err->status;
 	}
 	if (a->p.dry_run) {
 		flags.target |= STORE_ASKS_LIMITS;
@@ -262,7 +263,8 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		status = KV_OK;
 	}
 	if (status != KV_OK) {
-		return kv_wrap(err, "target");
+		count_blame(err, COUNT_TARGET);
+		return err->status;
 	}
 	return check_outside_folders(a->p.state_path, r->source, r->target,
 				     err);

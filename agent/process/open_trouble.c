@@ -66,7 +66,11 @@ void agent_save_trouble(const struct agent_route *r)
 	}
 	(void)snprintf(t->live.phase, sizeof t->live.phase, "%s",
 		       route_phase_name(now.phase));
+	if (agent_lead(r) == NULL) {
+		now.error = r->error;
+	}
 	(void)snprintf(t->live.error, sizeof t->live.error, "%s",
-		       agent_lead(r) == NULL ? r->error.text : now.error.text);
+		       now.error.text);
+	t->live.error_side = now.error.tags & STATE_SIDES;
 	worker_submit(r->agent->worker, &t->job);
 }

@@ -130,6 +130,7 @@ static void fill_item(struct backlog *log, struct batch *b,
 		&b->arena, &mapped);
 	if (!row->is_delete) {
 		it->refused = mapped.refused;
+		it->cause = mapped.cause;
 	} else if (mapped.refused != NULL) {
 		/* The target cannot have a key of this name. */
 		it->step = ITEM_DONE;

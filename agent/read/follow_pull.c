@@ -75,6 +75,7 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	}
 	it->step = gone && mapped->refused != NULL ? ITEM_DONE : ITEM_LOOKUP;
 	it->refused = gone ? NULL : mapped->refused;
+	it->cause = mapped->cause;
 	it->why = delete_why_of(f->env, gone, c->inferred, c->leased);
 }
 

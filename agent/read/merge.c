@@ -68,6 +68,7 @@ static bool report_nameless(struct merge *m)
 	item.source_key = item.source->key;
 	item.source_at = m->source.at;
 	item.refused = m->source.head.refused;
+	item.cause = m->source.head.cause;
 	go_on = m->p.item(m->p.ctx, &item);
 	merge_side_advance(&m->source);
 	return go_on;
@@ -112,6 +113,7 @@ static void fill_source(struct merge *m, struct merge_item *item)
 	item->source = pair;
 	item->source_is_bare = m->source.page_is_bare || pair->bare;
 	item->refused = m->source.head.refused;
+	item->cause = m->source.head.cause;
 }
 
 /* Reports the smallest key and moves past it. False: item() wants to pause. */
@@ -141,6 +143,7 @@ static bool report_next_key(struct merge *m)
 	if (item.target != NULL && item.target->unreadable &&
 	    item.refused == NULL) {
 		item.refused = ENV_TARGET_HIDDEN;
+		item.cause = STATE_CAUSE_TARGET_HIDDEN;
 	}
 	fill_source_key(m, &item);
 	if (!item.outside || item.row != NULL) {

@@ -18,6 +18,7 @@
 #include "agent/rules/mapping.h"
 #include "conf/conf.h"
 #include "state/ledger.h"
+#include "state/lists.h"
 #include "store/base/worker.h"
 #include "store/store.h"
 
@@ -54,6 +55,7 @@ struct merge_item {
 	/* Why the key cannot be copied, or NULL. If it has no name at the
 	 * target, `key` is the source's key. */
 	const char *refused;
+	enum state_cause cause; /* of `refused` */
 };
 
 static inline bool merge_has_row(const struct merge_item *item,

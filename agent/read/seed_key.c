@@ -177,6 +177,7 @@ static void add_row(struct seed *s, const struct merge_item *mi,
 	if (out->verdict == RECONCILE_QUARANTINE) {
 		it->refused = arena_memdup(&s->rows->arena, mi->refused,
 					   strlen(mi->refused) + 1);
+		it->cause = mi->cause;
 		it->listed = LISTED_QUARANTINED;
 	}
 }

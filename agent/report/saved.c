@@ -122,6 +122,7 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->stopped = !f->in_use && !out->done;
 	(void)snprintf(st->error.text, sizeof st->error.text, "%s",
 		       error_of(f, r));
+	st->error.tags = f->trouble == KV_OK ? r->live.error_side : 0;
 	route_orders_status(&r->orders, f->opened_ms, st);
 }
 

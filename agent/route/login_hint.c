@@ -7,7 +7,7 @@
 #define IGNORED " is set, but kvmirror does not read it by itself"
 
 static const struct {
-	const char *backend; /* begins its schemes, and occurs in its errors */
+	const char *backend; /* begins its schemes */
 	const char *variable;
 	const char *options[2]; /* how a URI with credentials spells them */
 	const char *add;
@@ -22,33 +22,36 @@ static const struct {
      "user=NAME&password=env:VAR"},
 };
 
-bool login_hint_is_in(const struct kv_err *err)
-{
-	return strstr(err->text, IGNORED) != NULL;
-}
-
 void login_hint_add(struct kv_err *err, const char *uri)
 {
 	/* A login does not help if the certificate was the problem. */
-	if (err->status != KV_DENIED || uri == NULL || login_hint_is_in(err) ||
-	    strstr(err->text, "certificate") != NULL) {
+	if (err->status != KV_DENIED || uri == NULL ||
+	    kv_err_has(err, KV_TAG_CERTIFICATE | KV_TAG_LOGIN_HINT)) {
 		return;
 	}
 	for (size_t i = 0; i < KV_COUNT(rows); i++) {
 		const char *backend = rows[i].backend;
 		const char *value = getenv(rows[i].variable);
-		struct kv_err inner = *err;
 
 		if (value != NULL && value[0] != '\0' &&
 		    strncasecmp(uri, backend, strlen(backend)) == 0 &&
-		    strstr(inner.text, backend) != NULL &&
 		    strstr(uri, rows[i].options[0]) == NULL &&
 		    strstr(uri, rows[i].options[1]) == NULL) {
-			(void)kv_fail(err, KV_DENIED,
-				      "%s; %s" IGNORED ": add %c%s to the URI",
-				      inner.text, rows[i].variable,
-				      strchr(uri, '?') == NULL ? '?' : '&',
-				      rows[i].add);
+			err->tags |= KV_TAG_LOGIN_HINT;
+			kv_append(err, "; %s" IGNORED ": add %c%s to the URI",
+				  rows[i].variable,
+				  strchr(uri, '?') == NULL ? '?' : '&',
+				  rows[i].add);
 		}
+	}
+}
+
+void login_hint_add_side(struct kv_err *err, const char *source,
+			 const char *target)
+{
+	if (kv_err_has(err, KV_TAG_SOURCE)) {
+		login_hint_add(err, source);
+	} else if (kv_err_has(err, KV_TAG_TARGET)) {
+		login_hint_add(err, target);
 	}
 }

@@ -9,6 +9,8 @@
  * variable is set, adds the URI option to use to the error text. The variable's
  * value is never shown. `uri` may be NULL. */
 void login_hint_add(struct kv_err *err, const char *uri);
-bool login_hint_is_in(const struct kv_err *err);
+/* The same with the URI of the side that the error comes from. */
+void login_hint_add_side(struct kv_err *err, const char *source,
+			 const char *target);
 
 #endif /* KV_LOGIN_HINT_H */

@@ -268,7 +268,7 @@ static bool is_refused(const struct plan_line *line,
 		       const struct state_quarantined *row)
 {
 	return row != NULL && row->source_index == line->index &&
-	       strncmp(row->reason, ENV_HIDDEN, strlen(ENV_HIDDEN)) != 0;
+	       row->cause != STATE_CAUSE_SOURCE_HIDDEN;
 }
 
 /* Turns puts that the target has refused before into quarantined keys. Runs on

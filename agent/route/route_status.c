@@ -100,18 +100,21 @@ void route_orders_status(const struct state_orders *o, uint64_t wall_ms,
 	}
 }
 
-/* Writes what the route waits for into `text`, if it waits for anything. */
-static void say_what_it_waits_for(const struct route *r, char *text, size_t cap)
+/* Writes what the route waits for into the text of `err`, if it waits for
+ * anything. */
+static void say_what_it_waits_for(const struct route *r, struct kv_err *err)
 {
 	if (r->stage == STAGE_WAIT && r->restart.awaited[0] != '\0') {
+		err->tags = 0;
 		(void)snprintf(
-		    text, cap,
+		    err->text, sizeof err->text,
 		    "waiting for route %s, the other direction of the pair",
 		    r->restart.awaited);
 		return;
 	}
 	if (!r->u.trouble && reverse_waits_for_paused(&r->env)) {
-		(void)snprintf(text, cap,
+		err->tags = 0;
+		(void)snprintf(err->text, sizeof err->text,
 			       "waiting for route %s, the other direction of "
 			       "the pair, which is paused: the outcome of its "
 			       "last writes is checked when it is resumed",
@@ -120,14 +123,17 @@ static void say_what_it_waits_for(const struct route *r, char *text, size_t cap)
 	}
 	if (r->trouble.error.status == KV_OK && r->record.refused > 0 &&
 	    record_in_outage(&r->record)) {
-		(void)snprintf(text, cap, "%s", r->record.outage.error.text);
+		err->tags = r->record.outage.error.tags;
+		(void)snprintf(err->text, sizeof err->text, "%s",
+			       r->record.outage.error.text);
 		return;
 	}
 	if (r->stage != STAGE_TURN) {
 		return;
 	}
+	err->tags = 0;
 	(void)snprintf(
-	    text, cap,
+	    err->text, sizeof err->text,
 	    "waiting until other routes are reconciled: at most %u at a time",
 	    r->p.turns->max);
 }
@@ -210,7 +216,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->held = r->held.is_held ? r->held.reason : NULL;
 	add_commands(r, out);
 	out->error = r->trouble.error;
-	say_what_it_waits_for(r, out->error.text, sizeof out->error.text);
+	say_what_it_waits_for(r, &out->error);
 	out->exit_status = r->restart.exit_status;
 	out->end_index = r->scan.end_index;
 	out->refused = record_refused(&r->record);
@@ -252,6 +258,7 @@ void route_save_status(struct route *r)
 	(void)snprintf(l.held, sizeof l.held, "%s",
 		       st.held == NULL ? "" : st.held);
 	memcpy(l.error, st.error.text, sizeof l.error);
+	l.error_side = st.error.tags & STATE_SIDES;
 	l.seen = KV_MAX(r->follow.position, l.applied);
 	l.lag_ms = st.lag_ms;
 	live_save(&r->live, &l, &r->left_out.found);

@@ -132,8 +132,8 @@ static void on_ready(struct follow *f, const struct store_origin *origin)
 	} else if (origin->epoch != r->env.history.source_epoch) {
 		/* The connection is not the one that was checked: another
 		 * server may answer there. */
-		(void)kv_fail(&err, KV_NOT_REACHABLE,
-			      "source: the connection was replaced");
+		(void)kv_fail_tagged(&err, KV_NOT_REACHABLE, KV_TAG_SOURCE,
+				     "source: the connection was replaced");
 		follow_close(f);
 		r->trouble.watch_lost = true;
 		route_trouble(r, &err);

@@ -169,8 +169,7 @@ void route_trouble(struct route *r, const struct kv_err *err)
 	if (r->run.canceled || r->stage >= STAGE_HELD) {
 		return;
 	}
-	login_hint_add(&hinted, r->p.conf->source);
-	login_hint_add(&hinted, r->p.conf->target);
+	login_hint_add_side(&hinted, r->p.conf->source, r->p.conf->target);
 	if (r->u.draining) {
 		if (r->life.canceled) {
 			r->trouble.error = hinted; /* for the last status */

@@ -26,6 +26,7 @@
 #include "agent/rules/reconcile.h"
 
 #include "agent/rules/claim.h"
+#include "state/lists.h"
 
 /* The two routes of a pair hand a key to each other at most this often. Then
  * the preferred side wins. */
@@ -240,11 +241,11 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 	switch (in->conflict) {
 	case CONF_TARGET_WINS:
 		out = verdict(RECONCILE_YIELD, STATE_ROW_YIELDED);
-		out.decision = "target wins";
+		out.decision = STATE_TARGET_WINS;
 		break;
 	case CONF_STOP:
 		out = verdict(RECONCILE_HOLD, row_kind(in));
-		out.decision = "stopped";
+		out.decision = STATE_STOPPED;
 		break;
 	case CONF_SOURCE_WINS:
 	case CONF_NEWEST:
@@ -256,7 +257,7 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 			return out;
 		}
 		out = write_verdict(in, write);
-		out.decision = "source wins";
+		out.decision = STATE_SOURCE_WINS;
 		out.repair = is_mirrored(in);
 		break;
 	}

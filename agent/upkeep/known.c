@@ -173,8 +173,8 @@ static int mark_hidden(struct known *k, struct store_page *page)
 			if (at < page->n &&
 			    slice_eq(page->pairs[at].key, after)) {
 				page->pairs[at].unreadable =
-				    strncmp(listed[i].reason, ENV_HIDDEN,
-					    strlen(ENV_HIDDEN)) == 0;
+				    listed[i].cause ==
+				    STATE_CAUSE_SOURCE_HIDDEN;
 			}
 		}
 	}

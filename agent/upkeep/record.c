@@ -93,15 +93,17 @@ static void note_refusals(struct record *c)
 		return;
 	}
 	if (record_is_denied(c)) {
-		(void)kv_fail(&err, KV_DENIED,
-			      "target: all writes are denied; give kvmirror's "
-			      "user the right to write");
+		(void)kv_fail_tagged(
+		    &err, KV_DENIED, KV_TAG_TARGET,
+		    "target: all writes are denied; give kvmirror's "
+		    "user the right to write");
 	} else if (unsaved != NULL) {
 		env_explain_unsaved(unsaved, &err);
 	} else {
-		(void)kv_fail(&err, KV_NO_SPACE,
-			      "target: no room for new values; free some space "
-			      "or raise its quota");
+		(void)kv_fail_tagged(
+		    &err, KV_NO_SPACE, KV_TAG_TARGET,
+		    "target: no room for new values; free some space "
+		    "or raise its quota");
 	}
 	record_error(c, &err);
 }

@@ -46,6 +46,7 @@ static void judge_answer(struct apply *a, struct batch_item *it,
 	} else if (pair->unreadable) {
 		it->read_index = pair->index;
 		it->refused = ENV_HIDDEN_KEPT;
+		it->cause = STATE_CAUSE_SOURCE_HIDDEN;
 		it->content.unreadable = true;
 		apply_quarantine_by_row(it);
 	} else {

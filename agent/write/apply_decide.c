@@ -400,9 +400,11 @@ static void decide_item(struct apply *a, struct batch_item *it,
 		env_map(env->mapping, env->target, source->key,
 			content_of_pair(source), &a->batch->arena, &mapped);
 		it->refused = mapped.refused;
+		it->cause = mapped.cause;
 		if (it->refused == NULL && target != NULL &&
 		    target->unreadable) {
 			it->refused = ENV_TARGET_HIDDEN;
+			it->cause = STATE_CAUSE_TARGET_HIDDEN;
 		}
 		in.uncarried = it->refused != NULL;
 	}

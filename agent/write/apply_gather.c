@@ -7,25 +7,19 @@
 #include "agent/write/topic.h"
 #include "store/base/log.h"
 
-static bool begins(const char *reason, const char *with)
-{
-	return strncmp(reason, with, strlen(with)) == 0;
-}
-
-/* What kind of reason is it? Where it is none of our own texts, it is a store's
- * message about the name or the size. */
+/* The class under which the key is counted. */
 static enum state_class class_of(const struct route_env *env,
 				 const struct batch_item *it)
 {
-	if (begins(it->refused, ENV_NO_RIGHT)) {
+	if (it->cause == STATE_CAUSE_NO_RIGHT) {
 		return STATE_CLASS_DENIED;
 	}
-	if (begins(it->refused, ENV_NO_ROOM) ||
-	    begins(it->refused, ENV_UNSAVED)) {
+	if (it->cause == STATE_CAUSE_NO_ROOM ||
+	    it->cause == STATE_CAUSE_UNSAVED) {
 		return STATE_CLASS_OTHER;
 	}
-	if (begins(it->refused, ENV_HIDDEN) ||
-	    begins(it->refused, ENV_TARGET_HIDDEN)) {
+	if (it->cause == STATE_CAUSE_SOURCE_HIDDEN ||
+	    it->cause == STATE_CAUSE_TARGET_HIDDEN) {
 		return STATE_CLASS_UNREADABLE;
 	}
 	return mapping_is_nameless(it->key) ||
@@ -39,6 +33,7 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 {
 	q->key = it->source_key.n > 0 ? it->source_key : it->key;
 	q->reason = it->refused;
+	q->cause = it->cause;
 	q->class = class_of(env, it);
 	q->source_index = it->source_index;
 	q->wall_ms = sched_wall(env->sched);
@@ -46,7 +41,7 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 	if (env->logged.not_copied != NULL) {
 		env->logged.not_copied(env, q->key, false, q->reason);
 	}
-	if (!env_is_no_room(q->reason) &&
+	if (!env_is_no_room(q->cause) &&
 	    env_quarantine_is_new(env, q->key, q->reason)) {
 		LOG_TOPIC(TOPIC_QUARANTINE, LOG_LEVEL_WARN, "quarantined",
 			  LOG_S("route", env->conf->name), LOG_B("key", q->key),

@@ -71,7 +71,8 @@ void apply_rescue_start(struct apply *a);
 bool apply_is_ready(const struct apply *a, const struct batch_item *it);
 void apply_write_start(struct apply *a);
 /* The item's write is not carried out: quarantines its key. */
-void apply_refuse(struct apply *a, struct batch_item *it, const char *reason);
+void apply_refuse(struct apply *a, struct batch_item *it,
+		  enum state_cause cause, const char *reason);
 /* Takes back a write that still waits for its share of the limits. */
 void apply_write_withdraw(struct apply *a);
 

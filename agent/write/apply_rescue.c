@@ -41,7 +41,7 @@ static void leave_unwritten(struct apply *a, struct batch_item *it)
 
 	env_count_unsaved(a->env, a->rescue.err.text, &reason);
 	it->conflict = false; /* it is decided when the key is tried again */
-	apply_refuse(a, it, reason.text);
+	apply_refuse(a, it, STATE_CAUSE_UNSAVED, reason.text);
 }
 
 static void rescued_cb(struct replaced_request *q)

@@ -112,7 +112,8 @@ static void keep_stale(struct batch_item *it)
 	}
 }
 
-void apply_refuse(struct apply *a, struct batch_item *it, const char *reason)
+void apply_refuse(struct apply *a, struct batch_item *it,
+		  enum state_cause cause, const char *reason)
 {
 	if (it->tries.earlier == WRITES_OPEN) {
 		/* An earlier write of the key may still land. What the target
@@ -123,6 +124,7 @@ void apply_refuse(struct apply *a, struct batch_item *it, const char *reason)
 	}
 	it->refused =
 	    arena_memdup(&a->batch->arena, reason, strlen(reason) + 1);
+	it->cause = cause;
 	it->listed = LISTED_QUARANTINED;
 	keep_stale(it);
 	batch_item_done(it);
@@ -133,20 +135,26 @@ void apply_refuse(struct apply *a, struct batch_item *it, const char *reason)
 static void op_refused(struct apply *a, struct batch_item *it, int status)
 {
 	const struct kv_err *err = &a->write.err;
-	const char *what = status == KV_NO_SPACE ? ENV_NO_ROOM
-			   : status == KV_DENIED ? ENV_NO_RIGHT
-						 : NULL;
+	enum state_cause cause = STATE_CAUSE_UNFIT;
+	const char *what = NULL;
 	const char *text = err->status == status && err->text[0] != '\0'
 			       ? err->text
 			       : kv_status_text(status);
 	struct kv_err reason;
 
+	if (status == KV_NO_SPACE) {
+		cause = STATE_CAUSE_NO_ROOM;
+		what = ENV_NO_ROOM;
+	} else if (status == KV_DENIED) {
+		cause = STATE_CAUSE_NO_RIGHT;
+		what = ENV_NO_RIGHT;
+	}
 	(void)kv_fail(&reason, status, "%s%s%s", what == NULL ? "" : what,
 		      what == NULL ? "" : ": ", text);
 	if (what != NULL && it->tries.earlier != WRITES_OPEN) {
 		env_count_no_room(a->env, status, what, text);
 	}
-	apply_refuse(a, it, reason.text);
+	apply_refuse(a, it, cause, reason.text);
 }
 
 /* Does the target deny the write of single keys, so that the others can go on?

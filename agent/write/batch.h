@@ -80,10 +80,11 @@ struct batch_item {
 	struct content content;
 	struct kv_hash hash; /* of `content` */
 	bool is_delete;
-	enum delete_why why;   /* why the key may be deleted */
-	const char *refused;   /* why it cannot be copied; NULL: it can */
-	bool idle;	       /* counted in batch.idle */
-	uint64_t source_index; /* of the change */
+	enum delete_why why;	/* why the key may be deleted */
+	const char *refused;	/* why it cannot be copied; NULL: it can */
+	enum state_cause cause; /* of `refused` */
+	bool idle;		/* counted in batch.idle */
+	uint64_t source_index;	/* of the change */
 	/* When the watch reported the first change of the key that is in this
 	 * item; 0: a scan or a read has found it. */
 	uint64_t reported_ms;

@@ -3,6 +3,8 @@
 
 #include <string.h>
 
+#include "state/lists.h"
+
 enum count_error count_error_of(int status)
 {
 	switch (status) {
@@ -26,9 +28,10 @@ static const char *const sides[] = {"source", "target", "agent"};
 
 static enum count_side side_of(const struct kv_err *err)
 {
-	return strncmp(err->text, "source: ", 8) == 0	? COUNT_SOURCE
-	       : strncmp(err->text, "target: ", 8) == 0 ? COUNT_TARGET
-							: COUNT_AGENT;
+	if (kv_err_has(err, KV_TAG_SOURCE)) {
+		return COUNT_SOURCE;
+	}
+	return kv_err_has(err, KV_TAG_TARGET) ? COUNT_TARGET : COUNT_AGENT;
 }
 
 const char *count_side_name(const struct kv_err *err)
@@ -38,8 +41,11 @@ const char *count_side_name(const struct kv_err *err)
 
 void count_blame(struct kv_err *err, enum count_side side)
 {
+	PRE(side != COUNT_AGENT);
 	if (err->status != KV_OK && side_of(err) == COUNT_AGENT) {
 		(void)kv_wrap(err, "%s", sides[side]);
+		err->tags |=
+		    side == COUNT_SOURCE ? KV_TAG_SOURCE : KV_TAG_TARGET;
 	}
 }
 
@@ -53,10 +59,10 @@ void count_error(struct route_counts *c, const struct kv_err *err,
 
 enum count_decision count_decision_of(const char *text)
 {
-	if (text != NULL && strncmp(text, "target", 6) == 0) {
+	if (text != NULL && strcmp(text, STATE_TARGET_WINS) == 0) {
 		return COUNT_DECISION_TARGET_WINS;
 	}
-	if (text != NULL && strncmp(text, "stopped", 7) == 0) {
+	if (text != NULL && strcmp(text, STATE_STOPPED) == 0) {
 		return COUNT_DECISION_STOPPED;
 	}
 	return COUNT_DECISION_SOURCE_WINS;

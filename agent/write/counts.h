@@ -107,11 +107,11 @@ enum count_error count_error_of(int status);
 void count_error(struct route_counts *c, const struct kv_err *err,
 		 uint64_t wall_ms);
 /* Puts "source: " or "target: " before the text of a store's error, if it is
- * one. The side travels with the text, also through the state file. */
+ * one, and tags it with that side. */
 void count_blame(struct kv_err *err, enum count_side side);
 /* "source", "target" or "agent" */
 const char *count_side_name(const struct kv_err *err);
-/* The decision that rules/reconcile.c names in its text. */
+/* The counter of a state_conflict.decision. */
 enum count_decision count_decision_of(const char *text);
 /* Counts a key that was written `ms` after its change was reported. */
 void count_age(struct route_counts *c, uint64_t ms);

@@ -52,6 +52,7 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 	int rv = mapping_to_target(mapping, source_key, arena, &out->key, &err);
 
 	out->item = out->key;
+	out->cause = STATE_CAUSE_UNFIT;
 	if (rv != KV_OK) {
 		out->key = slice_of(NULL, 0);
 		out->item = mapping_nameless(arena, source_key);
@@ -59,6 +60,7 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 		rv = kv_fail(&err, KV_DENIED,
 			     ENV_HIDDEN ": " STORE_GARBLED_REASON);
 	} else if (content.unreadable) {
+		out->cause = STATE_CAUSE_SOURCE_HIDDEN;
 		rv = kv_fail(&err, KV_DENIED,
 			     ENV_HIDDEN ", nor what may be below it");
 	} else if (target != NULL) {
@@ -95,11 +97,10 @@ bool env_conflict_is_new(struct route_env *env, struct slice key,
 			   kv_hash(slice_of(parts, sizeof parts)));
 }
 
-bool env_is_no_room(const char *reason)
+bool env_is_no_room(enum state_cause cause)
 {
-	return strncmp(reason, ENV_NO_ROOM, strlen(ENV_NO_ROOM)) == 0 ||
-	       strncmp(reason, ENV_NO_RIGHT, strlen(ENV_NO_RIGHT)) == 0 ||
-	       strncmp(reason, ENV_UNSAVED, strlen(ENV_UNSAVED)) == 0;
+	return cause == STATE_CAUSE_NO_ROOM || cause == STATE_CAUSE_NO_RIGHT ||
+	       cause == STATE_CAUSE_UNSAVED;
 }
 
 bool env_quarantine_is_new(struct route_env *env, struct slice key,

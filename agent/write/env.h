@@ -435,6 +435,7 @@ struct env_key {
 	/* Why the target cannot have the key with its content, in the arena;
 	 * NULL: it can. */
 	const char *refused;
+	enum state_cause cause; /* of `refused` */
 };
 
 /* Maps a source key, and checks that the target can have it with that content
@@ -444,7 +445,7 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 	     struct arena *arena, struct env_key *out);
 
 /* How the reason of a quarantined key begins when the source does not let the
- * key be read. Other code recognises these keys by it. */
+ * key be read. */
 #define ENV_HIDDEN "the source does not let it be read"
 /* ... when a list of the source lacks the key, too. */
 #define ENV_HIDDEN_KEPT ENV_HIDDEN "; the target keeps what it has"
@@ -457,9 +458,8 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 #define ENV_NO_RIGHT "no right to write it at the target"
 /* ... when the value that it would replace cannot be saved. */
 #define ENV_UNSAVED "the target's value cannot be saved"
-/* Does the reason begin with one of these three? Such a key may become writable
- * without a change at the source. */
-bool env_is_no_room(const char *reason);
+/* May such a key become writable without a change at the source? */
+bool env_is_no_room(enum state_cause cause);
 
 /* ---- log --------------------------------------------------------------- */
 

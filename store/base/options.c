@@ -223,8 +223,8 @@ int option_resolve(const char *name, const char *value, char **out,
 		/* Do not repeat the name: somebody may have written the secret
 		 * itself there. */
 		if (text == NULL) {
-			return kv_fail(
-			    err, KV_BAD_ARGUMENT,
+			return kv_fail_tagged(
+			    err, KV_BAD_ARGUMENT, KV_TAG_VARIABLE,
 			    "option %s: the environment variable is not set",
 			    name);
 		}

@@ -47,18 +47,36 @@ enum kv_class kv_status_class(int status)
 	}
 }
 
+static void KV_PRINTF(4, 0)
+    set_error(struct kv_err *err, int status, unsigned tags, const char *fmt,
+	      va_list args)
+{
+	PRE(status != KV_OK);
+	if (err != NULL) {
+		err_text_format(err->text, fmt, args);
+		err->status = status;
+		err->tags = tags;
+	}
+}
+
 int kv_fail(struct kv_err *err, int status, const char *fmt, ...)
 {
 	va_list args;
 
-	PRE(status != KV_OK);
-	if (err == NULL) {
-		return status;
-	}
 	va_start(args, fmt);
-	err_text_format(err->text, fmt, args);
+	set_error(err, status, 0, fmt, args);
 	va_end(args);
-	err->status = status;
+	return status;
+}
+
+int kv_fail_tagged(struct kv_err *err, int status, unsigned tags,
+		   const char *fmt, ...)
+{
+	va_list args;
+
+	va_start(args, fmt);
+	set_error(err, status, tags, fmt, args);
+	va_end(args);
 	return status;
 }
 
@@ -84,8 +102,25 @@ int kv_wrap(struct kv_err *err, const char *fmt, ...)
 	return err->status;
 }
 
+void kv_append(struct kv_err *err, const char *fmt, ...)
+{
+	char more[KV_ERR_TEXT_MAX];
+	va_list args;
+
+	va_start(args, fmt);
+	err_text_format(more, fmt, args);
+	va_end(args);
+	set_text(err, "%s%s", err->text, more);
+}
+
+bool kv_err_has(const struct kv_err *err, unsigned tags)
+{
+	return (err->tags & tags) != 0;
+}
+
 void kv_err_clear(struct kv_err *err)
 {
+	err->tags = 0;
 	err->status = KV_OK;
 	err->text[0] = '\0';
 }

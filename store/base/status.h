@@ -61,6 +61,19 @@ const char *kv_status_name(int status);
 /* The class of a code; FATAL for an unknown one. */
 enum kv_class kv_status_class(int status);
 
+/* What is known about an error beyond its code. Decide by these, never by the
+ * text. kv_fail clears them; kv_wrap and kv_append keep them. */
+enum kv_tag {
+	KV_TAG_SOURCE = 1 << 0,	     /* it comes from a route's source */
+	KV_TAG_TARGET = 1 << 1,	     /* it comes from a route's target */
+	KV_TAG_TLS = 1 << 2,	     /* the TLS protocol has failed */
+	KV_TAG_CERTIFICATE = 1 << 3, /* a certificate may be the cause */
+	KV_TAG_RIGHTS = 1 << 4,	     /* a key is denied, not the login */
+	KV_TAG_VARIABLE = 1 << 5,    /* an environment variable is unusable */
+	KV_TAG_NAMES_KEY = 1 << 6,   /* the text names the key or lock */
+	KV_TAG_LOGIN_HINT = 1 << 7,  /* the text says how to log in */
+};
+
 #define KV_ERR_TEXT_MAX 512
 
 /* An error: a code, and a line of text that says what failed, where, and what
@@ -69,6 +82,7 @@ enum kv_class kv_status_class(int status);
 struct kv_err {
 	int status; /* enum kv_status */
 	char text[KV_ERR_TEXT_MAX];
+	unsigned tags; /* enum kv_tag */
 };
 
 /* Sets err, which may be NULL, and returns `status`. Use:
@@ -78,6 +92,16 @@ int kv_fail(struct kv_err *err, int status, const char *fmt, ...)
 
 /* Adds "PREFIX: " before the text of an error, and returns its code. */
 int kv_wrap(struct kv_err *err, const char *fmt, ...) KV_PRINTF(2, 3);
+
+/* kv_fail with tags. */
+int kv_fail_tagged(struct kv_err *err, int status, unsigned tags,
+		   const char *fmt, ...) KV_PRINTF(4, 5);
+
+/* Adds to the end of an error's text. */
+void kv_append(struct kv_err *err, const char *fmt, ...) KV_PRINTF(2, 3);
+
+/* Does the error have any of these tags? */
+bool kv_err_has(const struct kv_err *err, unsigned tags);
 
 /* Advice to add to the text of a system error, if `errnum` says that there are
  * too many open files. Else "". */

@@ -388,10 +388,11 @@ static int consul_check_key(const struct store *st, struct slice key,
 	char text[SLICE_PRINT_MAX];
 
 	if (!slice_is_utf8(key)) {
-		return kv_fail(err, KV_INVALID_KEY,
-			       "consul: key %s is not valid UTF-8, which "
-			       "Consul's JSON API requires",
-			       slice_print(key, text, sizeof text));
+		return kv_fail_tagged(
+		    err, KV_INVALID_KEY, KV_TAG_NAMES_KEY,
+		    "consul: key %s is not valid UTF-8, which "
+		    "Consul's JSON API requires",
+		    slice_print(key, text, sizeof text));
 	}
 	if (key.n == 1 && st->uri->prefix_n == 0) {
 		return kv_fail(err, KV_INVALID_KEY,

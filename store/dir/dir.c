@@ -54,10 +54,11 @@ static int path_of(const struct store *st, struct slice key,
 			return KV_OK;
 		}
 	}
-	return kv_fail(err, KV_INVALID_KEY,
-		       "dir: key %s is too long for a file: the limits are 255 "
-		       "bytes for a name, 4089 for a path, and 256 levels",
-		       slice_print(key, shown, sizeof shown));
+	return kv_fail_tagged(
+	    err, KV_INVALID_KEY, KV_TAG_NAMES_KEY,
+	    "dir: key %s is too long for a file: the limits are 255 "
+	    "bytes for a name, 4089 for a path, and 256 levels",
+	    slice_print(key, shown, sizeof shown));
 }
 
 static int dir_check_key(const struct store *st, struct slice key,

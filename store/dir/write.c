@@ -171,10 +171,12 @@ static int check_guard(struct batch *b, const struct item *it, int at,
 			rv = KV_KEY_MODIFIED;
 		}
 	}
-	return rv == KV_OK ? KV_OK
-			   : kv_fail(&b->err, rv, "dir: key %s: %s",
-				     slice_print(op->key, shown, sizeof shown),
-				     kv_status_text(rv));
+	return rv == KV_OK
+		   ? KV_OK
+		   : kv_fail_tagged(&b->err, rv, KV_TAG_NAMES_KEY,
+				    "dir: key %s: %s",
+				    slice_print(op->key, shown, sizeof shown),
+				    kv_status_text(rv));
 }
 
 /* Gives the item's temporary file its name. */

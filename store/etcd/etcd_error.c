@@ -131,13 +131,15 @@ int etcd_fault_err(struct etcd_fault f, int code, const char *text,
 {
 	const struct row *row = find_row(code, text);
 	const char *advice = row == NULL ? NULL : row->advice;
+	unsigned tags =
+	    strstr(text, "permission denied") != NULL ? KV_TAG_RIGHTS : 0;
 
 	if (strncmp(text, "etcdserver: ", 12) == 0) {
 		text += 12;
 	}
-	return kv_fail(err, f.status, "etcd: %s (gRPC code %d)%s%s", text, code,
-		       advice == NULL ? "" : ": ",
-		       advice == NULL ? "" : advice);
+	return kv_fail_tagged(
+	    err, f.status, tags, "etcd: %s (gRPC code %d)%s%s", text, code,
+	    advice == NULL ? "" : ": ", advice == NULL ? "" : advice);
 }
 
 bool etcd_fault_auth_off(int code, const char *text)

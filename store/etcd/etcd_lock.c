@@ -96,10 +96,11 @@ static bool is_free(struct lease_call *c, const Etcdserverpb__RangeResponse *m,
 		}
 	}
 	if (++c->tries > TRIES) {
-		(void)kv_fail(&req->err, KV_TIMED_OUT,
-			      "etcd: lock %s: other clients write below its "
-			      "key faster than the lock can be acquired",
-			      slice_print(req->key, key, sizeof key));
+		(void)kv_fail_tagged(
+		    &req->err, KV_TIMED_OUT, KV_TAG_NAMES_KEY,
+		    "etcd: lock %s: other clients write below its "
+		    "key faster than the lock can be acquired",
+		    slice_print(req->key, key, sizeof key));
 		lock_end(c);
 		return false;
 	}

@@ -73,8 +73,8 @@ static void mark_denied(struct etcd_write *w)
 
 	(void)slice_print(slice_str(r->user), user, sizeof user);
 	if (!r->writes_in_tree) {
-		(void)kv_fail(
-		    &req->err, KV_DENIED,
+		(void)kv_fail_tagged(
+		    &req->err, KV_DENIED, KV_TAG_RIGHTS,
 		    "etcd: permission denied: user %s may not write below this "
 		    "prefix: it needs a role with readwrite",
 		    user);
@@ -97,10 +97,11 @@ static void mark_denied(struct etcd_write *w)
 		}
 	}
 	if (n > 0) {
-		(void)kv_fail(&req->err, KV_DENIED,
-			      "etcd: permission denied: user %s has no role "
-			      "with readwrite for the key",
-			      user);
+		(void)kv_fail_tagged(
+		    &req->err, KV_DENIED, KV_TAG_RIGHTS,
+		    "etcd: permission denied: user %s has no role "
+		    "with readwrite for the key",
+		    user);
 	}
 }
 

@@ -214,7 +214,10 @@ static void on_canceled(struct etcd_watch *ew,
 		if (maybe_reauthenticate(ew)) {
 			return;
 		}
-		(void)kv_fail(&err, KV_DENIED, "etcd: watch refused: %s", why);
+		(void)kv_fail_tagged(
+		    &err, KV_DENIED,
+		    contains(why, "permission denied") ? KV_TAG_RIGHTS : 0,
+		    "etcd: watch refused: %s", why);
 	} else {
 		(void)kv_fail(&err, KV_BROKEN, "etcd: watch canceled: %s",
 			      why == NULL || why[0] == '\0' ? "no reason given"

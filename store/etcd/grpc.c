@@ -462,16 +462,16 @@ static void wire_down_cb(void *ctx, const struct kv_err *why)
 	 * checked the client certificate. If it refuses, it closes the
 	 * connection right after that. */
 	if (g->wire_up && !g->up && strcmp(g->scheme, "https") == 0 &&
-	    strstr(err.text, "certificate") == NULL) {
-		(void)kv_fail(&err, err.status,
-			      "%s: closed right after the TLS handshake (%s): "
-			      "%s",
-			      g->authority, why->text,
-			      g->has_client_cert
-				  ? "does the server accept our client "
-				    "certificate?"
-				  : "does the server require a client "
-				    "certificate (options cert and key)?");
+	    !kv_err_has(&err, KV_TAG_CERTIFICATE)) {
+		(void)kv_fail_tagged(
+		    &err, err.status, KV_TAG_CERTIFICATE,
+		    "%s: closed right after the TLS handshake (%s): "
+		    "%s",
+		    g->authority, why->text,
+		    g->has_client_cert ? "does the server accept our client "
+					 "certificate?"
+				       : "does the server require a client "
+					 "certificate (options cert and key)?");
 	} else if (g->wire_up && !g->up && !g->heard_any &&
 		   strcmp(g->scheme, "http") == 0) {
 		(void)kv_fail(&err, err.status,

@@ -238,6 +238,7 @@ static int session_err(struct tls *t, int ssl_error, struct kv_err *err)
 	long verify = SSL_get_verify_result(t->ssl);
 	unsigned long e = ERR_peek_last_error();
 	const char *hint = "";
+	unsigned tags = KV_TAG_TLS;
 
 	if (ssl_error == SSL_ERROR_ZERO_RETURN) {
 		return kv_fail(err, KV_NOT_REACHABLE,
@@ -246,20 +247,23 @@ static int session_err(struct tls *t, int ssl_error, struct kv_err *err)
 	if (!t->up && verify != X509_V_OK &&
 	    SSL_get_verify_mode(t->ssl) != SSL_VERIFY_NONE) {
 		ERR_clear_error();
-		return kv_fail(err, KV_DENIED,
-			       "the server's certificate is not accepted: %s "
-			       "(options ca and server_name)",
-			       X509_verify_cert_error_string(verify));
+		return kv_fail_tagged(
+		    err, KV_DENIED, KV_TAG_CERTIFICATE,
+		    "the server's certificate is not accepted: %s "
+		    "(options ca and server_name)",
+		    X509_verify_cert_error_string(verify));
 	}
 	if (ERR_GET_REASON(e) == SSL_R_WRONG_VERSION_NUMBER) {
 		hint = ": is it a clear text port (a scheme that ends in s "
 		       "uses TLS)?";
 	} else if (ERR_GET_REASON(e) > SSL_AD_REASON_OFFSET) {
+		tags |= KV_TAG_CERTIFICATE;
 		hint = t->has_cert ? ": does it accept our client certificate?"
 				   : ": does it require a client certificate "
 				     "(options cert and key)?";
 	}
-	return kv_fail(err, KV_NOT_REACHABLE, "TLS: %s%s", complaint(), hint);
+	return kv_fail_tagged(err, KV_NOT_REACHABLE, tags, "TLS: %s%s",
+			      complaint(), hint);
 }
 
 /* Has the server agreed to use the protocol? */

@@ -94,8 +94,9 @@ static int is_over(const struct kvfile_hold *hold, int status,
 {
 	char key[SLICE_PRINT_MAX];
 
-	return kv_fail(err, status, "lock %s: it is not held any more",
-		       slice_print(hold->key, key, sizeof key));
+	return kv_fail_tagged(err, status, KV_TAG_NAMES_KEY,
+			      "lock %s: it is not held any more",
+			      slice_print(hold->key, key, sizeof key));
 }
 
 /* Ends the transaction. Commits it only if rv is KV_OK. */

@@ -7,7 +7,7 @@
  * folder that this machine does not have: it is told the one where its stores
  * lie here. Nothing else in it changes.
  *
- * Knows the layout of schemas 4 to 12 and nothing of the program's code, which
+ * Knows the layout of schemas 4 to 13 and nothing of the program's code, which
  * may change: the column `stores` of table `route` is a run of fields
  * "LENGTH:NAME=LENGTH:VALUE" and a line feed; `sum` covers name, stores and
  * filters. From schema 10 on, table `cut` has such a column, too.

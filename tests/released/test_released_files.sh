@@ -193,7 +193,7 @@ version_2_opens
 for folder in "$HERE"/*/; do
 	released_unpack "${folder%/}" "$T/$(basename "$folder")"
 	goes_on
-	equal "schema, which older versions must refuse" 12 "$(sql run.db 'PRAGMA user_version')"
+	equal "schema, which older versions must refuse" 13 "$(sql run.db 'PRAGMA user_version')"
 	rows_count
 	"$KVMIRROR" sync 'sqlite:source.db?prefix=/sync' \
 		'sqlite:target.db?prefix=/sync' --state sync.db --json >sync.out ||

@@ -318,6 +318,8 @@ static void schema_11_learns_of_strays(void **state)
 	world_begin(&w);
 	world_close(&w);
 	world_sql(w.path, "ALTER TABLE orders DROP COLUMN serial;"
+			  " ALTER TABLE quarantine DROP COLUMN cause;"
+			  " ALTER TABLE live DROP COLUMN side;"
 			  " ALTER TABLE stamp DROP COLUMN unshared;"
 			  " DROP TABLE stray; DROP INDEX intent_route; PRAGMA "
 			  "user_version = 11");

@@ -98,8 +98,13 @@ static void some_commit(struct world *w)
 	struct state_conflict conflict = {key,	n,    n & 1, true,
 					  hash, hash, n,     "won"};
 	struct state_deleted deleted = {key, n, n, "reported"};
-	struct state_quarantined q = {key, "why", (enum state_class)pick(5),
-				      n,   n,	  n & 1};
+	struct state_quarantined q = {key,
+				      "why",
+				      (enum state_cause)(n % STATE_CAUSES),
+				      (enum state_class)pick(5),
+				      n,
+				      n,
+				      n & 1};
 	struct state_held held = {key, n, n, n & 1};
 	struct state_checkpoint cp = {.index = n,
 				      .complete = pick(4) > 0,

@@ -147,7 +147,9 @@ int http_check(struct http_call *call, bool empty_ok)
 	} else {
 		status = KV_BROKEN;
 	}
-	return kv_fail(&call->err, status, "consul: %s answers %ld: %s",
-		       c->bases[c->cur], call->code,
-		       said(call, text, sizeof text));
+	return kv_fail_tagged(&call->err, status,
+			      says(call, "Permission denied") ? KV_TAG_RIGHTS
+							      : 0,
+			      "consul: %s answers %ld: %s", c->bases[c->cur],
+			      call->code, said(call, text, sizeof text));
 }

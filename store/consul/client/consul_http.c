@@ -512,8 +512,9 @@ static void translate(struct http_call *call, CURLcode rc)
 		/* curl may say no more than "select/poll returned error". */
 		hint = " (the connection was lost)";
 	}
-	(void)kv_fail(&call->err, status, "consul: %s: %s%s", c->bases[c->cur],
-		      why, hint);
+	(void)kv_fail_tagged(&call->err, status,
+			     is_trust(rc) ? KV_TAG_CERTIFICATE : 0,
+			     "consul: %s: %s%s", c->bases[c->cur], why, hint);
 }
 
 /* When a write may have reached the server, and there is no answer, nobody

@@ -114,10 +114,11 @@ static int check_txn(struct session_call *l, struct txn_answer *in,
 	}
 	if (in->n_errors > 0 &&
 	    (expected == NULL || !expected(&in->errors[0]))) {
-		return kv_fail(
+		return kv_fail_tagged(
 		    &req->err,
 		    in->errors[0].trouble == TXN_DENIED ? KV_DENIED
 							: KV_NOT_REACHABLE,
+		    in->errors[0].trouble == TXN_DENIED ? KV_TAG_RIGHTS : 0,
 		    "consul: %s",
 		    slice_print(in->errors[0].text, text, sizeof text));
 	}
@@ -204,9 +205,9 @@ static void on_locked(struct http_call *call)
 		}
 		return;
 	}
-	(void)kv_fail(&req_of(l)->err, KV_DENIED,
-		      "consul: the token may not read the keys below it "
-		      "(key_prefix, policy read)");
+	(void)kv_fail_tagged(&req_of(l)->err, KV_DENIED, KV_TAG_RIGHTS,
+			     "consul: the token may not read the keys below it "
+			     "(key_prefix, policy read)");
 	lock_end(l);
 }
 

@@ -274,11 +274,11 @@ static void fail_hidden(struct scan *s, struct slice key)
 	char text[SLICE_PRINT_MAX];
 	struct kv_err err;
 
-	(void)kv_fail(&err, KV_DENIED,
-		      "consul: nothing is listed below %s, and the token may "
-		      "not read there: it needs key:read for the prefix",
-		      s->req->dir.n > 0 ? "it"
-					: slice_print(key, text, sizeof text));
+	(void)kv_fail_tagged(
+	    &err, KV_DENIED, KV_TAG_RIGHTS,
+	    "consul: nothing is listed below %s, and the token may "
+	    "not read there: it needs key:read for the prefix",
+	    s->req->dir.n > 0 ? "it" : slice_print(key, text, sizeof text));
 	fail_scan(s, &err);
 }
 

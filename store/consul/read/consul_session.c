@@ -171,11 +171,12 @@ static void fail_session(struct fetch *f, int status, const char *why,
 {
 	char key[SLICE_PRINT_MAX];
 
-	(void)kv_fail(&f->err, status,
-		      "consul: key %s is held by session "
-		      "%.*s: %s",
-		      slice_print(it->key, key, sizeof key), (int)it->session.n,
-		      (const char *)it->session.p, why);
+	(void)kv_fail_tagged(&f->err, status, KV_TAG_NAMES_KEY,
+			     "consul: key %s is held by session "
+			     "%.*s: %s",
+			     slice_print(it->key, key, sizeof key),
+			     (int)it->session.n, (const char *)it->session.p,
+			     why);
 }
 
 /* After sessions were read: items whose session is still unknown are to be read

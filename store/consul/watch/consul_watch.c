@@ -111,10 +111,10 @@ void watch_fail_hidden(struct consul_watch *cw, struct slice key)
 	char text[SLICE_PRINT_MAX];
 	struct kv_err err;
 
-	(void)kv_fail(&err, KV_DENIED, "consul: the token may not read %s",
-		      w->key.n > 0 || w->dir.n > 0
-			  ? "it"
-			  : slice_print(key, text, sizeof text));
+	(void)kv_fail_tagged(
+	    &err, KV_DENIED, KV_TAG_RIGHTS, "consul: the token may not read %s",
+	    w->key.n > 0 || w->dir.n > 0 ? "it"
+					 : slice_print(key, text, sizeof text));
 	watch_fail(cw, &err);
 }
 

@@ -135,9 +135,9 @@ static void fail_lock_lost(struct consul_writing *w, const struct txn_error *e)
 
 	store_lock_missed(w->req);
 	if (e->trouble == TXN_DENIED) {
-		(void)kv_fail(&w->req->err, KV_DENIED,
-			      "consul: cannot check the lock: %s",
-			      slice_print(e->text, text, sizeof text));
+		(void)kv_fail_tagged(&w->req->err, KV_DENIED, KV_TAG_RIGHTS,
+				     "consul: cannot check the lock: %s",
+				     slice_print(e->text, text, sizeof text));
 	}
 	end_write(w);
 }
@@ -212,8 +212,11 @@ static void take_errors(struct consul_writing *w, const struct txn_answer *in)
 		op->status = status_of(op, e);
 		if (i == 0 || status == KV_BROKEN) {
 			status = op->status;
-			(void)kv_fail(&req->err, status, "consul: %s",
-				      slice_print(e->text, text, sizeof text));
+			(void)kv_fail_tagged(
+			    &req->err, status,
+			    status == KV_DENIED ? KV_TAG_RIGHTS : 0,
+			    "consul: %s",
+			    slice_print(e->text, text, sizeof text));
 		}
 	}
 	if (req->err.status == KV_OK) {

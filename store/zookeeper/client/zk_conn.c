@@ -254,7 +254,7 @@ static void name_server(const struct zk_conn *c, struct kv_err *err)
  * is the explanation then. */
 static void explain_handshake(struct zk_conn *c, struct kv_err *err)
 {
-	if (c->over_tls && strstr(err->text, "TLS:") != NULL) {
+	if (c->over_tls && kv_err_has(err, KV_TAG_TLS)) {
 		return;
 	}
 	if (c->last_zxid > 0) {

@@ -371,9 +371,10 @@ int zk_fail(struct kv_err *err, int error, struct slice path)
 	char text[32], shown[SLICE_PRINT_MAX];
 
 	PRE(error != ZK_OK);
-	return kv_fail(err, status_of(error), "znode %s: %s",
-		       slice_print(path, shown, sizeof shown),
-		       zk_error_text(error, text, sizeof text));
+	return kv_fail_tagged(
+	    err, status_of(error), error == ZK_NO_AUTH ? KV_TAG_RIGHTS : 0,
+	    "znode %s: %s", slice_print(path, shown, sizeof shown),
+	    zk_error_text(error, text, sizeof text));
 }
 
 bool zk_error_is_of_server(int error)

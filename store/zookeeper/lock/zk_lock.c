@@ -114,8 +114,9 @@ void zk_lock_fail(struct zk_locking *k, int error, struct slice path)
 	char text[32];
 
 	(void)zk_fail(&k->result, error, path);
-	(void)kv_fail(&k->result, k->result.status, "zookeeper: %s",
-		      zk_error_text(error, text, sizeof text));
+	(void)kv_fail_tagged(&k->result, k->result.status, k->result.tags,
+			     "zookeeper: %s",
+			     zk_error_text(error, text, sizeof text));
 	zk_lock_refuse(k);
 }
 
@@ -153,8 +154,9 @@ static void lose_lock(struct zk_locking *k, const char *why)
 
 	zk_lock_end(k);
 	if (h != NULL) {
-		(void)kv_fail(&err, KV_CANNOT_LOCK, "zookeeper: lock %s: %s",
-			      slice_print(h->key, key, sizeof key), why);
+		(void)kv_fail_tagged(&err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
+				     "zookeeper: lock %s: %s",
+				     slice_print(h->key, key, sizeof key), why);
 		store_hold_lost(h, &err);
 	}
 }
@@ -171,13 +173,15 @@ static void expire_taking(struct zk_locking *k)
 
 	slice_print(k->req->key, key, sizeof key);
 	if (unknown) {
-		(void)kv_fail(&k->result, KV_UNKNOWN_OUTCOME,
-			      "zookeeper: lock %s: it was requested, and no "
-			      "answer came in time",
-			      key);
+		(void)kv_fail_tagged(
+		    &k->result, KV_UNKNOWN_OUTCOME, KV_TAG_NAMES_KEY,
+		    "zookeeper: lock %s: it was requested, and no "
+		    "answer came in time",
+		    key);
 	} else if (k->session.up || k->conn_err.status == KV_OK) {
-		(void)kv_fail(&k->result, KV_TIMED_OUT,
-			      "zookeeper: lock %s: no answer in time", key);
+		(void)kv_fail_tagged(&k->result, KV_TIMED_OUT, KV_TAG_NAMES_KEY,
+				     "zookeeper: lock %s: no answer in time",
+				     key);
 	} else {
 		k->result = k->conn_err;
 	}

@@ -40,10 +40,11 @@ static bool once_more(struct zk_locking *k)
 	if (++k->tries < ZK_LOCK_TRIES) {
 		return true;
 	}
-	(void)kv_fail(&k->result, KV_TIMED_OUT,
-		      "zookeeper: lock %s: other clients change the same "
-		      "znodes too often",
-		      slice_print(k->parent, key, sizeof key));
+	(void)kv_fail_tagged(
+	    &k->result, KV_TIMED_OUT, KV_TAG_NAMES_KEY,
+	    "zookeeper: lock %s: other clients change the same "
+	    "znodes too often",
+	    slice_print(k->parent, key, sizeof key));
 	zk_lock_refuse(k);
 	return false;
 }

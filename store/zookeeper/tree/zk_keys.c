@@ -47,9 +47,12 @@ void zk_name_key(const struct store *st, struct kv_err *err)
 	n = strlen(prefix);
 	if (strncmp(path, prefix, n) == 0 && path[n] == '/' &&
 	    path[n + 1] != ':') {
-		(void)kv_fail(err, old.status, "zookeeper: key %s", path + n);
+		(void)kv_fail_tagged(err, old.status,
+				     old.tags | KV_TAG_NAMES_KEY,
+				     "zookeeper: key %s", path + n);
 	} else {
-		(void)kv_fail(err, old.status, "zookeeper: %s", old.text);
+		(void)kv_fail_tagged(err, old.status, old.tags, "zookeeper: %s",
+				     old.text);
 	}
 }
 
@@ -231,9 +234,9 @@ int zk_check_key(const struct store *st, struct slice key, struct kv_err *err)
 	if (fault == NULL) {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_INVALID_KEY,
-		       "zookeeper: key %s cannot be a znode: it has %s",
-		       slice_print(key, text, sizeof text), fault);
+	return kv_fail_tagged(err, KV_INVALID_KEY, KV_TAG_NAMES_KEY,
+			      "zookeeper: key %s cannot be a znode: it has %s",
+			      slice_print(key, text, sizeof text), fault);
 }
 
 /* ---- attrs --------------------------------------------------------------- */
