@@ -17,6 +17,7 @@
 #include "agent/survey/survey.h"
 #include "agent/upkeep/left_out.h"
 #include "store/backup.h"
+#include "store/limits.h"
 
 #define DEPTH 2
 /* How many subtrees are shown, without --depth and with it. */
@@ -145,9 +146,9 @@ static int open_source(struct inspect *in, unsigned flags)
 
 static int open_target(struct inspect *in, unsigned flags)
 {
-	int status =
-	    store_open(in->cli->registry, in->loop.sched,
-		       in->args->route.target, flags, &in->target, &in->err);
+	int status = store_open(
+	    in->cli->registry, in->loop.sched, in->args->route.target,
+	    flags | STORE_ASKS_LIMITS, &in->target, &in->err);
 
 	if (status == KV_KEY_NOT_FOUND) {
 		kv_err_clear(&in->err);

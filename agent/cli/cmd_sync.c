@@ -20,7 +20,6 @@
 #include "agent/process/check.h"
 #include "agent/process/host.h"
 #include "agent/report/report.h"
-#include "agent/write/dropped.h"
 #include "conf/suggest.h"
 
 struct sync {
@@ -135,15 +134,6 @@ static void report_index(struct sync *s, uint64_t index)
 		report_json(s, index);
 	} else {
 		out_text(&s->out, "index %" PRIu64 "\n", index);
-	}
-}
-
-static void warn_dropped(const struct sync *s)
-{
-	char text[KV_ERR_TEXT_MAX];
-
-	if (dropped_text(&s->shot.last.dropped, text, sizeof text) != NULL) {
-		(void)cli_complain(CLI_OK, "sync: %s", text);
 	}
 }
 
@@ -385,6 +375,14 @@ static void unlisten_cb(void *ctx)
 	endpoint_close(s->endpoint);
 }
 
+static enum announce_kind kind_of_run(const struct cli_args *args)
+{
+	if (args->dry_run) {
+		return ANNOUNCE_PLAN;
+	}
+	return args->follow ? ANNOUNCE_FOLLOW : ANNOUNCE_PASS;
+}
+
 static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 {
 	struct agent_params p = {
@@ -435,10 +433,7 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	oneshot_mute_log(&s->shot);
 	if (!s->args->quiet) {
 		announce_start(&s->announce, s->host.agent,
-			       s->args->dry_run	 ? ANNOUNCE_PLAN
-			       : s->args->follow ? ANNOUNCE_FOLLOW
-						 : ANNOUNCE_PASS,
-			       s->state_path,
+			       kind_of_run(s->args), s->state_path,
 			       announce_replaces_log(s->args, NULL));
 	} else if (!s->args->follow && announce_replaces_log(s->args, NULL)) {
 		announce_only_errors();

@@ -274,7 +274,7 @@ void forecast_finish(struct forecast *f)
 	add(f, FINDING_LEFT_OUT, f->saved.left_out, "%s",
 	    f->saved.left_out_text);
 	add_keys(f, FINDING_UNREADABLE, "unreadable",
-		 "make such keys readable, or --exclude them");
+		 "correct that, or --exclude such keys");
 	if (f->purpose == FORECAST_FAILOVER) {
 		describe_settings(f);
 	} else {

@@ -57,6 +57,7 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 		out->key = slice_of(NULL, 0);
 		out->item = mapping_nameless(arena, source_key);
 	} else if (content.unreadable && store_is_garbled(source_key)) {
+		out->cause = STATE_CAUSE_SOURCE_HIDDEN;
 		rv = kv_fail(&err, KV_DENIED,
 			     ENV_HIDDEN ": " STORE_GARBLED_REASON);
 	} else if (content.unreadable) {

@@ -74,7 +74,8 @@ enum kv_tag {
 	KV_TAG_LOGIN_HINT = 1 << 7,  /* the text says how to log in */
 };
 
-#define KV_ERR_TEXT_MAX 512
+/* Text and tags take 512 bytes together: compiled programs rely on that. */
+#define KV_ERR_TEXT_MAX 508
 
 /* An error: a code, and a line of text that says what failed, where, and what
  * to do about it. It needs no freeing. Filled with zeros it means "no error".
