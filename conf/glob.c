@@ -141,11 +141,12 @@ int glob_check(const char *glob, struct kv_err *err)
 	char word[SHOWN_MAX];
 
 	if (*glob != '/' && *glob != '*') {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "glob %s: must begin with '/' or '*', because "
-			       "keys begin with '/'; with **/ before it, it "
-			       "matches at any depth",
-			       shown_word(glob, word));
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "glob %s: must begin with '/' or '*', because "
+		    "keys begin with '/'; at any depth, **/NAME matches a key, "
+		    "and **/NAME/** the keys below it",
+		    shown_word(glob, word));
 	}
 	return check_syntax(glob, err);
 }

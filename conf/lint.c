@@ -18,7 +18,7 @@ static bool separates(const char *text, const char *at)
 	if (at == text || *next == '\0') {
 		return false;
 	}
-	if (*next == '/' || at[-1] == '*') {
+	if (*next == '/' || at[-1] == '*' || strchr(text, '/') == NULL) {
 		return true;
 	}
 	if (*next == '*') {

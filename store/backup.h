@@ -162,6 +162,8 @@ struct store_backup {
 	/* [in] SAVE: do nothing, unless the tree has no key, or the route
 	 * begins to keep fewer attributes than the file has. */
 	bool only_if_first;
+	/* [in] SAVE: do nothing, unless the file has records. */
+	bool only_if_recorded;
 	/* [in] SAVE: the source may have been wiped, and may be restored from
 	 * this file. A parent that it has lost keeps its ACL and counter until
 	 * the source has them again, for at most a day after the last such

@@ -152,9 +152,9 @@ static int open_target(struct inspect *in, unsigned flags)
 
 	if (status == KV_KEY_NOT_FOUND) {
 		kv_err_clear(&in->err);
-		in->target = empty_open_as(in->cli->registry, in->loop.sched,
-					   in->args->route.target);
-		return KV_OK;
+		status = empty_open_as(in->cli->registry, in->loop.sched,
+				       in->args->route.target, &in->target,
+				       &in->err);
 	}
 	return status == KV_OK ? KV_OK : kv_wrap(&in->err, "target");
 }
@@ -191,6 +191,9 @@ static int open_all(struct inspect *in)
 	    open_target(in, flags.target) != KV_OK) {
 		return in->err.status;
 	}
+	if (route_check(conf, in->source, in->target, &in->err) != KV_OK) {
+		return in->err.status;
+	}
 	return conf->escape == CONF_ESCAPE_PERCENT ? open_scratch(in) : KV_OK;
 }
 
@@ -212,10 +215,7 @@ static int run(struct inspect *in)
 	}
 	loop_close(&in->loop);
 	state_close(in->scratch);
-	login_hint_add(&in->err, conf->source);
-	if (conf->target != NULL) {
-		login_hint_add(&in->err, conf->target);
-	}
+	login_hint_add_side(&in->err, conf->source, conf->target);
 	return in->err.status;
 }
 

@@ -163,9 +163,11 @@ static bool is_kind(const json_t *finding, enum finding_kind kind)
 	return strcmp(json_text_of(finding, "kind"), finding_name(kind)) == 0;
 }
 
-/* Prints the findings that no other line states. */
-static void print_findings(const struct sync *s)
+/* Prints the findings that no other line states. Returns whether one blocks
+ * keys. */
+static bool print_findings(const struct sync *s)
 {
+	bool blocks = false;
 	const json_t *f;
 	size_t i;
 
@@ -174,11 +176,14 @@ static void print_findings(const struct sync *s)
 		bool is_in_plan =
 		    is_kind(f, FINDING_CONFLICT) || is_kind(f, FINDING_FOREIGN);
 
+		blocks = blocks || is_kind(f, FINDING_OCCUPIED) ||
+			 is_kind(f, FINDING_UNLISTED);
 		if (!is_in_plan && !is_kind(f, FINDING_LEFT_OUT)) {
 			(void)cli_complain(CLI_OK, "sync: warning: %s",
 					   json_text_of(f, "text"));
 		}
 	}
+	return blocks;
 }
 
 /* Prints the totals of a dry run. Returns the exit code that the run would
@@ -192,8 +197,10 @@ static int report_plan(struct sync *s)
 
 	print_plan(s);
 	out_flush(&s->out);
-	print_findings(s);
-	code = oneshot_report(&s->shot, s->args, "sync");
+	code = print_findings(s) ? CLI_DIFFERENT : CLI_OK;
+	if (oneshot_report(&s->shot, s->args, "sync") != CLI_OK) {
+		code = CLI_DIFFERENT;
+	}
 	if (st->held != NULL) {
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s", st->held);
 	}
@@ -218,6 +225,10 @@ static int report_not_copied(struct sync *s)
 	const struct route_status *st = &s->shot.last;
 	char keys[64];
 	int code = oneshot_report(&s->shot, s->args, "sync");
+
+	if (st->has_unlisted) {
+		code = CLI_DIFFERENT; /* the log has named the key */
+	}
 
 	if (st->quarantine > 0) {
 		const char *count = summary_count(

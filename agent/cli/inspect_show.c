@@ -176,7 +176,7 @@ static void print_target(struct out *o, const struct forecast *f)
 	}
 	out_text(o, " %s\n",
 		 forecast_fails(f) ? "Some keys would not arrive."
-				   : "Nothing blocks a copy.");
+				   : "The keys to copy all fit.");
 }
 
 void inspect_show(struct out *o, const struct forecast *f, size_t subtrees)

@@ -94,7 +94,10 @@ struct cutover_quiet {
 	uint64_t heard_ms; /* when the source last changed, or could begin to */
 	uint64_t changed_ms; /* when it really changed last; 0: never */
 	bool heard;	     /* ... since DRAIN began */
-	uint64_t client_ms;  /* of the last cutover_heartbeat */
+	/* heard_ms when it first waited for leases, whose end is no write of an
+	 * application; 0: it has not waited. */
+	uint64_t before_leases_ms;
+	uint64_t client_ms; /* of the last cutover_heartbeat */
 };
 
 /* cutover_quiet.c: the source's index, which the route has to reach. */

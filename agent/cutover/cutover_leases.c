@@ -119,6 +119,9 @@ void cutover_begin_expiry(struct cutover *c)
 {
 	PRE(!scope_is_pending(&c->leases.reading));
 	c->leases = (struct cutover_leases){0};
+	if (c->adopt->clients.n > 0 && c->quiet.before_leases_ms == 0) {
+		c->quiet.before_leases_ms = c->quiet.heard_ms;
+	}
 }
 
 enum cutover_result cutover_check_expiry(struct cutover *c)

@@ -140,7 +140,11 @@ enum cutover_result cutover_check_switch(struct cutover *c)
 	c->ledger.prepared = NULL; /* it belongs to the route now */
 	c->st.took_ms[CUTOVER_SWITCH] += now - c->step_ms;
 	if (c->st.order.kind == CUTOVER_PLANNED) {
-		c->st.stood_ms = now - c->quiet.heard_ms;
+		uint64_t since_ms = c->quiet.before_leases_ms != 0
+					? c->quiet.before_leases_ms
+					: c->quiet.heard_ms;
+
+		c->st.stood_ms = now - since_ms;
 	}
 	log_switch(c);
 	return cutover_succeed(c);

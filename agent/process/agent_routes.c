@@ -258,9 +258,8 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 	if (status == KV_KEY_NOT_FOUND && a->p.dry_run) {
 		/* A run would make the file; a dry run reads an empty store. */
 		kv_err_clear(err);
-		r->target =
-		    empty_open_as(a->p.registry, a->p.sched, r->conf.target);
-		status = KV_OK;
+		status = empty_open_as(a->p.registry, a->p.sched,
+				       r->conf.target, &r->target, err);
 	}
 	if (status != KV_OK) {
 		count_blame(err, COUNT_TARGET);

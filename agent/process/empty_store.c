@@ -1,6 +1,9 @@
 /* empty_store.c: see empty_store.h. Writes and watches are refused. */
 #include "agent/process/empty_store.h"
 
+#include <libgen.h>
+#include <unistd.h>
+
 #include "store/store_ops.h"
 
 #define EMPTY_IDENTITY "empty"
@@ -114,16 +117,37 @@ struct store *empty_open(struct sched *sched)
 	return open_uri(sched, "empty://here");
 }
 
-struct store *empty_open_as(const struct store_registry *known,
-			    struct sched *sched, const char *uri)
+static int check_directory(const char *path, struct kv_err *err)
 {
-	struct store *named = NULL;
-	/* Only a store with a prefix can have a value there. */
-	bool has_prefix = store_name(known, uri, &named, NULL) == KV_OK &&
-			  store_uri(named)->prefix_n > 0;
-	struct store *st = has_prefix ? open_uri(sched, "empty://here/prefix")
-				      : empty_open(sched);
+	char *copy = kv_strdup(path);
+	bool exists = access(dirname(copy), F_OK) == 0;
 
-	((struct empty *)st->impl)->named = named;
-	return st;
+	kv_free(copy);
+	return exists
+		   ? KV_OK
+		   : kv_fail(
+			 err, KV_BAD_ARGUMENT,
+			 "%s: its directory does not exist; create that first",
+			 path);
+}
+
+int empty_open_as(const struct store_registry *known, struct sched *sched,
+		  const char *uri, struct store **out, struct kv_err *err)
+{
+	struct store *named;
+	int status = store_name(known, uri, &named, err);
+
+	if (status == KV_OK && store_uri(named)->path != NULL) {
+		status = check_directory(store_uri(named)->path, err);
+	}
+	if (status != KV_OK) {
+		store_forget(named);
+		return status;
+	}
+	/* Only a store with a prefix can have a value there. */
+	*out = store_uri(named)->prefix_n > 0
+		   ? open_uri(sched, "empty://here/prefix")
+		   : empty_open(sched);
+	((struct empty *)(*out)->impl)->named = named;
+	return KV_OK;
 }

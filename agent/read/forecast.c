@@ -53,6 +53,7 @@ void forecast_free(struct forecast *f)
 	pattern_use_free(&f->patterns);
 	outline_free(&f->outline);
 	arena_free(&f->scratch);
+	arena_free(&f->ephemeral_arena);
 	kv_free(f->entries);
 	kv_free(f);
 }
@@ -96,11 +97,21 @@ static bool is_renamed(struct forecast *f, struct slice key)
 	       !slice_eq(name, key);
 }
 
+bool forecast_is_unlisted(const struct conf_route *conf,
+			  const struct store_pair *p)
+{
+	return p->unreadable && !filter_pass(conf, p->key) &&
+	       filter_wants_below(conf, p->key);
+}
+
 static void add_pair(struct forecast *f, const struct store_pair *p)
 {
 	bool is_leased = p->leased || p->other_lease;
 
 	pattern_use_add(&f->patterns, p->key);
+	if (forecast_is_unlisted(f->conf, p)) {
+		finding_add_key(&f->seen[FINDING_UNLISTED], p->key);
+	}
 	if (!filter_pass(f->conf, p->key)) {
 		if (!filter_is_meta(f->conf, p->key)) {
 			finding_add_key(&f->seen[FINDING_EXCLUDED], p->key);
@@ -120,28 +131,15 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 	}
 }
 
-/* An include of all keys below a directory does not match the directory. */
-static bool is_selected(struct forecast *f, const struct store_node *node)
-{
-	uint8_t *below;
-
-	if (filter_pass(f->conf, node->key)) {
-		return true;
-	}
-	arena_reset(&f->scratch);
-	below = arena_alloc(&f->scratch, node->key.n + 1);
-	memcpy(below, node->key.p, node->key.n);
-	below[node->key.n] = '/';
-	return f->conf->n_include > 0 &&
-	       filter_pass(f->conf, slice_of(below, node->key.n + 1));
-}
-
 static void add_node(struct forecast *f, const struct store_node *node)
 {
-	if (node->is_hidden && filter_pass(f->conf, node->key)) {
+	bool passes = filter_pass(f->conf, node->key);
+
+	if (node->is_hidden && passes) {
 		finding_add_key(&f->seen[FINDING_HIDDEN], node->key);
 	}
-	if (node->counter > 0 && is_selected(f, node)) {
+	if (node->counter > 0 &&
+	    (passes || filter_wants_below(f->conf, node->key))) {
 		outline_add_counter(&f->outline, node->key, node->counter,
 				    node->has_children);
 	}
@@ -213,25 +211,60 @@ static void add_refused(struct forecast *f, const struct merge_item *item)
 	}
 }
 
+/* Would the key be the child of an ephemeral znode? */
+static bool is_below_ephemeral(struct forecast *f,
+			       const struct merge_item *item)
+{
+	if (item->target != NULL && item->target->other_lease &&
+	    store_capabilities(f->target)->hierarchical) {
+		arena_reset(&f->ephemeral_arena);
+		f->ephemeral = slice_dup(&f->ephemeral_arena, item->key);
+	}
+	return f->ephemeral.n > 0 && slice_below(item->key, f->ephemeral);
+}
+
+static enum finding_kind kind_of_difference(const struct forecast *f,
+					    const struct store_pair *target)
+{
+	bool is_spared = target->other_lease && !store_has_leases(f->source) &&
+			 f->conf->conflict == CONF_SOURCE_WINS;
+
+	return is_spared ? FINDING_OCCUPIED : FINDING_CONFLICT;
+}
+
+static bool is_at_target(const struct store_pair *source,
+			 const struct store_pair *target)
+{
+	if (source == NULL || target == NULL) {
+		return false;
+	}
+	return !source->unreadable && !target->unreadable &&
+	       content_eq(content_of_pair(source), content_of_pair(target));
+}
+
 void forecast_add_item(struct forecast *f, const struct merge_item *item)
 {
 	const struct store_pair *source = item->source, *target = item->target;
+	bool is_equal = is_at_target(source, target);
 
-	if (source != NULL && item->refused != NULL) {
+	if (source != NULL && item->refused != NULL && !is_equal) {
 		add_refused(f, item);
+	}
+	if (is_below_ephemeral(f, item) && source != NULL) {
+		finding_add_key(&f->seen[FINDING_OCCUPIED], item->key);
 	}
 	if (target == NULL || item->outside) {
 		return;
 	}
 	f->at_target++;
-	if (source != NULL &&
-	    content_eq(content_of_pair(source), content_of_pair(target))) {
+	if (is_equal) {
 		f->equal++;
 	} else if (item->row != NULL || item->may_exist || target->directory) {
 		/* It is no value of another client, as far as is known. */
 	} else if (source == NULL) {
 		finding_add_key(&f->seen[FINDING_FOREIGN], item->key);
 	} else if (item->refused == NULL) {
-		finding_add_key(&f->seen[FINDING_CONFLICT], item->key);
+		finding_add_key(&f->seen[kind_of_difference(f, target)],
+				item->key);
 	}
 }

@@ -53,6 +53,9 @@ struct forecast {
 	struct pattern_use patterns;
 	struct outline outline;
 	struct arena scratch;
+	/* The last ephemeral znode of the target. */
+	struct slice ephemeral;
+	struct arena ephemeral_arena;
 
 	/* The result. Entries of one kind are adjacent. */
 	struct forecast_entry *entries;
@@ -76,6 +79,9 @@ bool forecast_source_is_empty(const struct forecast *f);
 void forecast_finish(struct forecast *f);
 bool forecast_fails(const struct forecast *f);
 
+/* Is the pair outside of the filters, but hides keys that they ask for? */
+bool forecast_is_unlisted(const struct conf_route *conf,
+			  const struct store_pair *p);
 /* Would a client that moves between the stores be misled by its revision? */
 bool forecast_resets_revisions(const struct store *from,
 			       const struct store *to);

@@ -83,6 +83,8 @@ static void describe_selection(struct forecast *f)
 	char text[KV_ERR_TEXT_MAX];
 
 	describe_empty(f);
+	add_keys(f, FINDING_UNLISTED, "unreadable and may hide included keys",
+		 "grant read access, or change the include");
 	add(f, FINDING_PREFIX_VALUE, f->prefix_value > 0,
 	    "the value of the prefix itself (%zu %s) is not copied: %s to "
 	    "include it",
@@ -94,7 +96,7 @@ static void describe_selection(struct forecast *f)
 		 has_options ? "left out by --include or --exclude"
 			     : "excluded by the route's filter",
 		 "excluded keys are not copied");
-	for (size_t i = 0; i < f->patterns.n; i++) {
+	for (size_t i = 0; i < f->patterns.n && !f->conf->way_back; i++) {
 		const struct pattern *p = &f->patterns.patterns[i];
 
 		if (pattern_flaw_of(p) != PATTERN_FINE) {
@@ -161,7 +163,7 @@ static const char *counter_advice(const struct forecast *f)
 		return NULL;
 	}
 	if (!is_backend(f->target, "zookeeper")) {
-		return "only another ZooKeeper can keep counters, so make an "
+		return "this target cannot keep counters, so make an "
 		       "application that draws its IDs from one continue above "
 		       "it";
 	}
@@ -240,6 +242,9 @@ static const char *conflict_advice(const struct conf_route *conf)
 
 static void describe_target(struct forecast *f)
 {
+	add_keys(f, FINDING_OCCUPIED,
+		 "blocked by a live client's key at the target",
+		 "stop that client, or --exclude such keys");
 	add_keys(f, FINDING_CONFLICT, "at the target with another value",
 		 conflict_advice(f->conf));
 	add_keys(f, FINDING_FOREIGN, "only at the target",

@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 #include "agent/read/adopt.h"
-#include "store/backup.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -282,38 +281,12 @@ static void on_source_page(void *ctx, const struct store_page *page)
 	if (s->dry) {
 		forecast_add_page(s->forecast, page);
 	}
-	for (size_t i = 0; s->patterns.n > 0 && i < page->n; i++) {
-		pattern_use_add(&s->patterns, page->pairs[i].key);
-	}
-}
-
-/* A pattern that can never match was named when the settings were read. */
-static void log_patterns(struct seed *s)
-{
-	/* In such a restore, a pattern may name a directory. */
-	bool restores_znodes =
-	    s->env->disk.covered != NULL &&
-	    store_kept_has_parents(store_kept(s->env->source));
-	bool is_first_copy = !s->env->pos.cp.complete && !restores_znodes;
-	char text[KV_ERR_TEXT_MAX];
-
-	for (size_t i = 0; i < s->patterns.n; i++) {
-		const struct pattern *p = &s->patterns.patterns[i];
-		enum pattern_flaw flaw = pattern_flaw_of(p);
-
-		if (flaw == PATTERN_LEAKS ||
-		    (flaw == PATTERN_UNMATCHED && is_first_copy)) {
-			LOG_WARN("check this pattern",
-				 LOG_S("route", s->env->conf->name),
-				 LOG_S("reason", pattern_warning(p, text)));
-		}
-	}
-	pattern_use_free(&s->patterns);
+	filter_log_page(&s->filters, page);
 }
 
 static void free_findings(struct seed *s)
 {
-	pattern_use_free(&s->patterns);
+	filter_log_clear(&s->filters);
 	forecast_free(s->forecast);
 	s->forecast = NULL;
 }
@@ -326,8 +299,8 @@ static void begin_findings(struct seed *s)
 	if (s->dry) {
 		s->forecast = forecast_new(env->conf, env->source, env->target,
 					   FORECAST_COPY);
-	} else if (env->adopt == NULL && !env->conf->way_back) {
-		pattern_use_init(&s->patterns, env->conf);
+	} else {
+		filter_log_begin(&s->filters, env);
 	}
 }
 
@@ -344,7 +317,7 @@ static void on_merge_end(void *ctx, const struct kv_err *err)
 		s->trouble(s, err);
 		return;
 	}
-	log_patterns(s);
+	filter_log_end(&s->filters);
 	dropped_log(&s->dropped);
 	s->merge_state = SEED_MERGE_OVER;
 	seed_step(s);

@@ -19,6 +19,7 @@
 #define KV_SEED_H
 
 #include "agent/read/backlog.h"
+#include "agent/read/filter_log.h"
 #include "agent/read/forecast.h"
 #include "agent/read/lasting.h"
 #include "agent/read/merge.h"
@@ -107,9 +108,9 @@ struct seed {
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct lasting lasting;
-	struct pattern_use patterns; /* during the scan of a real run */
-	struct forecast *forecast;   /* of a dry run, else NULL */
-	struct dropped dropped;	     /* goes on counting after the scan */
+	struct filter_log filters; /* of a real run */
+	struct forecast *forecast; /* of a dry run, else NULL */
+	struct dropped dropped;	   /* goes on counting after the scan */
 
 	/* The pass is over and saved. Only the deletes are left, in the
 	 * backlog. See `stopped`. */

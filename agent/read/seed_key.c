@@ -260,6 +260,9 @@ static void drop_excluded_row(struct seed *s, const struct merge_item *mi)
 	it->has_row = true;
 	it->row.kind = STATE_ROW_NONE;
 	ENV_COUNT(s->env, released);
+	if (mi->target != NULL && merge_is_mirrored(mi)) {
+		filter_log_released(&s->filters, mi->key);
+	}
 }
 
 /* Both stores are read again for this key, and the result decides. This is also

@@ -129,6 +129,7 @@ struct route_status {
 	struct restore_result restored;
 	/* Of a dry run, or NULL. Valid until the next turn of the loop. */
 	const struct forecast *forecast;
+	bool has_unlisted; /* see forecast_is_unlisted() */
 	struct verify_status verify;
 	uint64_t scanned; /* keys that the reconcile has compared */
 	uint64_t written; /* keys written since start */

@@ -34,6 +34,8 @@
 	X(CONFLICT,     "conflict",        false) \
 	X(TOO_LARGE,    "too_large",       true) \
 	X(BAD_NAME,     "bad_name",        true) \
+	X(OCCUPIED,     "occupied",        true) \
+	X(UNLISTED,     "unlisted",        true) \
 	X(UNREADABLE,   "unreadable",      true)
 /* clang-format on */
 

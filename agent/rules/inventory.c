@@ -14,6 +14,27 @@ static bool outranks(const struct inventory_row *row, struct slice key,
 	return slice_cmp(key, slice_of(row->key, row->length)) < 0;
 }
 
+static size_t find_place(const struct inventory_rows *l, struct slice key,
+			 uint64_t rank, uint64_t detail)
+{
+	size_t low = 0, high = l->n;
+
+	/* Most keys rank below the whole list. */
+	if (l->n == 0 || !outranks(l->rows[l->n - 1], key, rank, detail)) {
+		return l->n;
+	}
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (outranks(l->rows[middle], key, rank, detail)) {
+			high = middle;
+		} else {
+			low = middle + 1;
+		}
+	}
+	return low;
+}
+
 void inventory_add(struct inventory *inv, enum inventory_list list,
 		   struct slice key, uint64_t rank, uint64_t detail)
 {
@@ -21,12 +42,9 @@ void inventory_add(struct inventory *inv, enum inventory_list list,
 	size_t most =
 	    list < INVENTORY_VALUES ? INVENTORY_DIRECTORIES : INVENTORY_KEYS;
 	struct inventory_row *row;
-	size_t at = l->n;
+	size_t at = find_place(l, key, rank, detail);
 
 	l->total++;
-	while (at > 0 && outranks(l->rows[at - 1], key, rank, detail)) {
-		at--;
-	}
 	if (at == most) {
 		return;
 	}

@@ -89,7 +89,7 @@ void outline_add_counter(struct outline *o, struct slice key, uint64_t counter,
 {
 	struct outline_node *node = move_to(o, key);
 
-	node->counter = counter;
+	node->counter = KV_MAX(node->counter, counter);
 	node->is_emptied = !has_children;
 }
 

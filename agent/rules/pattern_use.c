@@ -6,16 +6,21 @@
 
 #include "agent/rules/filter.h"
 
-/* A glob that ends with a star is taken to mean the depth that it names. */
+/* NULL: the glob matches the keys below its matches, too. */
 static char *glob_below(const char *glob)
 {
-	char last = glob[strlen(glob) - 1];
+	size_t n = strlen(glob);
 
-	if (last == '*') {
+	if (glob_is_name(glob)) {
+		return kv_asprintf("**/%s/**", glob);
+	}
+	if (n >= 2 && strcmp(glob + n - 2, "**") == 0) {
 		return NULL;
 	}
-	return kv_asprintf("%s%s%s", glob_is_name(glob) ? "**/" : "", glob,
-			   last == '/' ? "**" : "/**");
+	if (n >= 2 && strcmp(glob + n - 2, "/*") == 0) {
+		return kv_asprintf("%s*", glob);
+	}
+	return kv_asprintf("%s%s", glob, glob[n - 1] == '/' ? "**" : "/**");
 }
 
 static bool is_listed(char **globs, size_t n, const char *glob)

@@ -22,17 +22,17 @@
 /* How long the last list may delay the end of a route. */
 #define LAST_LIST_MS 2000U
 
-/* A one-shot from a file may restore its target, or back up its source. */
-static bool backs_up_file(const struct route_env *env)
+/* A one-shot from a file may restore its target, or back up its source. It
+ * needs a record if it keeps a history, or leaves out keys of a file that is no
+ * backup. Otherwise it only replaces an older record. */
+static bool needs_record(const struct route_env *env)
 {
 	bool has_filters = env->conf->n_include + env->conf->n_exclude > 0;
-	bool reads_backup = env->disk.covered->n > 0;
 
-	if (store_is_past(env->source)) {
-		return false;
+	if (env->disk.covered == NULL || store_keeps_history(env->target)) {
+		return true;
 	}
-	return store_keeps_history(env->target) ||
-	       (has_filters && !reads_backup);
+	return has_filters && env->disk.covered->n == 0;
 }
 
 bool backup_is_on(const struct backup *b)
@@ -43,7 +43,7 @@ bool backup_is_on(const struct backup *b)
 	if (!store_holds_backups(env->target) || b->u->dry_run || is_switch) {
 		return false;
 	}
-	return env->disk.covered == NULL || backs_up_file(env);
+	return !store_is_past(env->source);
 }
 
 static bool has_parents(const struct backup *b)
@@ -163,6 +163,7 @@ static void prepare_record(struct backup *b, enum coverage_flaw flaw)
 
 	arena_reset(&b->arena);
 	b->req = (struct store_backup){.action = STORE_SAVE_RECORD,
+				       .only_if_recorded = !needs_record(env),
 				       .epoch = env->history.target_epoch};
 	b->req.record.route = slice_dup(&b->arena, slice_str(route));
 	b->req.record.settings =

@@ -6,6 +6,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "store/page_nodes.h"
+
 static void finish(struct left_out *b)
 {
 	b->busy = b->begun = b->finding = false;
@@ -104,8 +106,13 @@ static void value_cb(struct store_scan *req)
 	struct left_out *b = req->data;
 	bool canceled = b->canceled || req->err.status == KV_CANCELED;
 
-	if (req->page != NULL && req->page->n > 0) {
+	if (req->page != NULL && req->page->n > 0 &&
+	    !store_carries_prefix_value(b->source)) {
 		b->found = req->page->pairs[0].value.n;
+	}
+	if (req->page != NULL && req->page->nodes != NULL) {
+		b->counter = req->page->nodes->counter;
+		b->has_children = req->page->nodes->has_children;
 	}
 	store_page_free(req->page);
 	b->busy = false;
@@ -125,11 +132,14 @@ void left_out_begin(struct left_out *b, struct store *source,
 	b->begun = true;
 	b->finding = b->canceled = false;
 	b->found = 0;
+	b->counter = 0;
 	b->prefix_key = slice_str(STORE_PREFIX_KEY);
 	b->scan = (struct store_scan){
 	    .keys = &b->prefix_key, .n_keys = 1, .cb = value_cb, .data = b};
-	b->busy = !store_carries_prefix_value(source) &&
-		  store_scan(source, &b->scan) == KV_OK;
+	if (!store_carries_prefix_value(source) ||
+	    store_has_counters(source, source)) {
+		b->busy = store_scan(source, &b->scan) == KV_OK;
+	}
 }
 
 void left_out_find(struct left_out *b, struct store *source, bool empty,
@@ -162,6 +172,10 @@ void left_out_finish_forecast(const struct left_out *b, struct forecast *f)
 	f->saved.left_out = b->names;
 	memcpy(f->saved.left_out_text, b->text, sizeof b->text);
 	f->prefix_value = b->value;
+	if (b->counter > 0) {
+		outline_add_counter(&f->outline, b->prefix_key, b->counter,
+				    b->has_children);
+	}
 	forecast_finish(f);
 }
 

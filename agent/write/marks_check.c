@@ -93,7 +93,7 @@ static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 	return kv_asprintf("only if that was a rehearsal, undo it with "
 			   "kvmirror cutover %s --forget%s",
 			   m->route[0] == '\0' ? "ROUTE" : ROUTE_WORD(m->route),
-			   suggest_switch_options());
+			   m->route[0] == '\0' ? "" : suggest_switch_options());
 }
 
 static void refuse_cut(struct marks_check *c, const struct mark *mark)

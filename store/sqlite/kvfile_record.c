@@ -339,10 +339,12 @@ static int check_first_copy(const struct saving *s, bool *is_first)
 
 static int save_all(struct saving *s)
 {
-	bool is_wanted = true;
-	int rc =
-	    s->req->only_if_first ? check_first_copy(s, &is_wanted) : SQLITE_OK;
+	bool is_wanted = !s->req->only_if_recorded || s->f->has[SCHEMA_RECORDS];
+	int rc = SQLITE_OK;
 
+	if (is_wanted && s->req->only_if_first) {
+		rc = check_first_copy(s, &is_wanted);
+	}
 	if (rc != SQLITE_OK || !is_wanted) {
 		return rc;
 	}

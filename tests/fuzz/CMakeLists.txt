@@ -76,6 +76,7 @@ fuzz_test(fuzz_options 20000 ${BASE} store/base/options.c store/base/duration.c
 # libyaml is not seen by the fuzzer, and slow.
 fuzz_test(fuzz_conf 5000 ${BASE} conf/conf.c conf/conf_route.c conf/settings.c conf/glob.c
   conf/expand.c conf/listen.c conf/load.c conf/mistakes.c conf/tree.c
+  conf/lint.c conf/suggest.c store/base/path.c
   store/base/duration.c store/base/shell_word.c store/base/shown.c -lyaml)
 fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.c -ljansson)
 fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c

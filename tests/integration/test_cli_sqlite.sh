@@ -67,7 +67,7 @@ out_has "backends --json" '"name":"etcd"'
 # ---- help --------------------------------------------------------------------
 run "help" 0 --help
 commands=$(awk '/^  kvmirror [a-z]+  +[a-z]/ { print $2 }' out)
-equal "commands with a description" 15 "$(wc -w <<<"$commands")"
+equal "commands with a description" 16 "$(wc -w <<<"$commands")"
 for command in $commands; do
 	run "help of $command" 0 "$command" --help
 	sed -n 2p out | grep -q "kvmirror $command" || fail "$command: no example first"

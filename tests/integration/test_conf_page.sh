@@ -39,7 +39,7 @@ for command in $COMMANDS; do
 	while read -r option; do
 		setting=${option#--}
 		grep -qx -- "${setting//-/_}" "$T/taken" ||
-			grep -q -- "$option\\b" "$DOCS"/{commands,settings,cutover,locks}.md ||
+			grep -q -- "$option\\b" "$DOCS"/{commands,settings,cutover,locks,inspect}.md ||
 			fail "commands.md: $command takes $option"
 	done <"$T/options"
 done

@@ -39,7 +39,7 @@ agrees() {
 	rows >before
 	sync_all planned --dry-run "$@"
 	mv out.json plan.json
-	mv last plan.last
+	sed '/sync: warning: /d' last >plan.last # only a dry run has findings
 	rows | cmp -s - before || fail "$what: the dry run wrote"
 	sync_all done "$@"
 	rows >after

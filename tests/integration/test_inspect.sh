@@ -60,6 +60,8 @@ equal "subtrees" '"/a 8 2"' "$(rows subtrees)"
 equal "counters" '""' "$(rows counters)"
 check "the URI's options" inspect "$ZK&data=leaves&ephemerals=skip" --json --prefix-value copy
 equal "findings" '"hidden 2 /a"' "$(found)"
+check "the prefix's own counter" inspect "$(zk_uri z /app/ids)" --json
+equal "counters" '"/ 3 0"' "$(rows counters)"
 check "text" inspect "$ZK"
 said "7 keys with 12 B of values; 1 is on a lease or session"
 said "3 keys  ###############       /a"
@@ -68,6 +70,8 @@ note "it writes nothing"
 check "inspect" inspect "$ZK" sqlite:new.db
 equal "files" "" "$(find . -name 'new.db*' -o -name state)"
 refuse "no source" 2 inspect sqlite:new.db
+refuse "no directory" 2 inspect "$ZK" sqlite:no/new.db
+refuse "overlap" 2 inspect "$ZK" "$(zk_uri z /app/copy)"
 
 note "four commands, one list"
 ETCD=$(etcd_uri a /app)
@@ -124,6 +128,20 @@ said "raw_prefix"
 refuse "with a target" 1 inspect "$(etcd_uri b '')" sqlite:new.db
 check "put" "$KVMIRROR" store put sqlite:long.db "/$(printf %0300d 1)" v
 refuse "a folder that does not exist yet" 1 inspect sqlite:long.db dir:new
+
+note "inspect, a dry run and a copy agree"
+# all_fail KIND ARGUMENT...
+all_fail() {
+	refuse "inspect" 1 inspect "${@:2}" --json
+	equal "the first finding" "\"$1\"" "$(json '.findings[0].kind')"
+	refuse "dry run" 1 "$KVMIRROR" sync "${@:2}" --dry-run
+	refuse "sync" 1 "$KVMIRROR" sync "${@:2}"
+}
+all_fail unlisted "$(zk_uri z /app)" sqlite:part.db --include '/a/secret/**'
+for key in /live/1 /live/1/child; do
+	check "put" "$KVMIRROR" store put "sqlite:${key##*/}.db" "$key" other
+	all_fail occupied "sqlite:${key##*/}.db" "$ZK"
+done
 
 note "Flags"
 CONSUL_HTTP_ADDR=$(consul_host c) check "put" "$KVTEST_CONSUL" kv put -flags 7 app/k v

@@ -34,6 +34,7 @@ note "other patterns keep their meaning"
 copy --exclude '*/tls.key' --exclude '**db' --quiet
 equal "keys" "/app /web/tls.key /x.key/a" "$(copied)"
 equal "warnings" "" "$(grep 'this pattern' check.out)"
+warns "'**/*secret*/**' does" --exclude '*secret*'
 warns "'**/*.key' matches" --include '*.key' --include /app
 equal "keys" /app "$(copied)"
 for directory in /secrets /secrets/; do
@@ -48,6 +49,8 @@ warns "'/one/**' matches no key" --exclude '/one/**' --exclude /two
 said_once "'/two' matches no key"
 check "again" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/one/**' --exclude /two
 equal "warnings" 0 "$(grep -c 'matches no key' check.out)"
+check "a new exclude" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '*.key'
+said_once "stay at the target"
 
 note "a route of an older version compares once"
 follow() {
@@ -57,7 +60,7 @@ follow() {
 	proc_stop agent
 }
 follow
-sqlite3 s.db "UPDATE routes SET filters = substr(filters, 1, instr(filters, 'exclude_name') - 1)"
+sqlite3 s.db "UPDATE route SET filters = substr(filters, 1, instr(filters, 'exclude_name') - 1)"
 follow
 check "it compares" grep 'the filters or the policies changed' agent.log
 follow

@@ -432,7 +432,7 @@ static bool is_quarantined(struct sim *sim, const struct sim_key *k, bool room)
 	found = n > 0 && !routes[0].checkpoint.complete;
 	for (size_t i = 0; i < m; i++) {
 		found = found || (slice_eq(items[i].key, k->source) &&
-				  (!room || env_is_no_room(items[i].reason)));
+				  (!room || env_is_no_room(items[i].cause)));
 	}
 	arena_free(&a);
 	return found;

@@ -355,12 +355,17 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 {
 	bool has_children = n->data.stat.num_children > 0;
 	bool is_directory = n->data.null && has_children;
-	struct store_node node = {.key = zk_key(s->zk->st, n->path),
-				  .counter = zk_counter(&n->data.stat),
-				  .has_children = has_children,
-				  .is_hidden = !is_directory &&
-					       !zk_is_key(s->zk, &n->data)};
+	bool is_prefix = slice_eq(n->path, slice_str(s->zk->root));
+	struct store_node node;
 
+	if (s->req->acls != STORE_ACLS_ALL && !is_prefix) {
+		return true;
+	}
+	node = (struct store_node){.key = zk_key(s->zk->st, n->path),
+				   .counter = zk_counter(&n->data.stat),
+				   .has_children = has_children,
+				   .is_hidden = !is_prefix && !is_directory &&
+						!zk_is_key(s->zk, &n->data)};
 	return (node.counter == 0 && !node.is_hidden) ||
 	       store_page_add_node(s->page, node);
 }
@@ -391,7 +396,7 @@ static int add_znode(struct scan *s, const struct zk_walk_node *n,
 		return kv_fail(err, KV_NO_MEMORY,
 			       "zookeeper: no memory for a page");
 	}
-	if (s->req->acls == STORE_ACLS_ALL && !add_node(s, n)) {
+	if (!add_node(s, n)) {
 		return kv_fail(err, KV_NO_MEMORY,
 			       "zookeeper: no memory for a page");
 	}

@@ -1,0 +1,78 @@
+/* filter_log.c: logs the warnings of one scan about a route's filters. */
+#include "agent/read/filter_log.h"
+
+#include "agent/read/forecast.h"
+#include "store/backup.h"
+#include "store/base/log.h"
+
+void filter_log_begin(struct filter_log *l, const struct route_env *env)
+{
+	/* In such a restore, a pattern may name a directory. */
+	bool restores_znodes = env->disk.covered != NULL &&
+			       store_kept_has_parents(store_kept(env->source));
+
+	if (env->adopt == NULL && !env->conf->way_back) {
+		pattern_use_init(&l->patterns, env->conf);
+		l->names_unmatched = env->lists.keys == 0 && !restores_znodes;
+	}
+}
+
+static void warn_once(const struct filter_log *l, bool *has_warned,
+		      const char *text, struct slice key)
+{
+	char name[SLICE_PRINT_MAX];
+
+	if (!*has_warned && l->patterns.n > 0) {
+		*has_warned = true;
+		LOG_WARN(text, LOG_S("route", l->patterns.conf->name),
+			 LOG_S("example", slice_print(key, name, sizeof name)));
+	}
+}
+
+void filter_log_page(struct filter_log *l, const struct store_page *page)
+{
+	for (size_t i = 0; l->patterns.n > 0 && i < page->n; i++) {
+		const struct store_pair *pair = &page->pairs[i];
+
+		pattern_use_add(&l->patterns, pair->key);
+		if (forecast_is_unlisted(l->patterns.conf, pair)) {
+			warn_once(l, &l->has_unlisted,
+				  "included keys below an unreadable one are "
+				  "not copied; grant read access",
+				  pair->key);
+		}
+	}
+}
+
+void filter_log_released(struct filter_log *l, struct slice key)
+{
+	warn_once(
+	    l, &l->has_released,
+	    "copies of keys that the filters now leave out stay at the target",
+	    key);
+}
+
+/* A pattern that can never match was named when the settings were read. */
+void filter_log_end(struct filter_log *l)
+{
+	char text[KV_ERR_TEXT_MAX];
+
+	for (size_t i = 0; i < l->patterns.n; i++) {
+		const struct pattern *p = &l->patterns.patterns[i];
+		enum pattern_flaw flaw = pattern_flaw_of(p);
+
+		if (flaw == PATTERN_LEAKS ||
+		    (flaw == PATTERN_UNMATCHED && l->names_unmatched)) {
+			LOG_WARN("check this pattern",
+				 LOG_S("route", l->patterns.conf->name),
+				 LOG_S("reason", pattern_warning(p, text)));
+		}
+	}
+	pattern_use_free(&l->patterns);
+}
+
+void filter_log_clear(struct filter_log *l)
+{
+	pattern_use_free(&l->patterns);
+	*l = (struct filter_log){0};
+}

@@ -1,0 +1,24 @@
+/* filter_log.h: warns when a route's filters do not do what they seem to, as
+ * far as a scan shows that. A dry run has findings instead (forecast.h). */
+#ifndef KV_FILTER_LOG_H
+#define KV_FILTER_LOG_H
+
+#include "agent/rules/pattern_use.h"
+#include "agent/write/env.h"
+
+/* A zero-filled one logs nothing. */
+struct filter_log {
+	struct pattern_use patterns;
+	bool names_unmatched;
+	bool has_unlisted; /* see forecast_is_unlisted() */
+	bool has_released;
+};
+
+void filter_log_begin(struct filter_log *l, const struct route_env *env);
+void filter_log_page(struct filter_log *l, const struct store_page *page);
+/* The target has the copy of a key that the filters now leave out. */
+void filter_log_released(struct filter_log *l, struct slice key);
+void filter_log_end(struct filter_log *l);
+void filter_log_clear(struct filter_log *l);
+
+#endif /* KV_FILTER_LOG_H */
