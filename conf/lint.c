@@ -21,6 +21,9 @@ static bool separates(const char *text, const char *at)
 	if (*next == '/' || at[-1] == '*' || strchr(text, '/') == NULL) {
 		return true;
 	}
+	if (at[0] == ',' && at[1] == ' ') {
+		return true;
+	}
 	if (*next == '*') {
 		return next[1] == '.' || next[1] == '*';
 	}

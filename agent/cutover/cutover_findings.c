@@ -145,11 +145,11 @@ void cutover_describe_compared(struct cutover *c)
 		     "route %s does not mirror all keys: %" PRIu64
 		     " in quarantine, %" PRIu64
 		     " with the target's version kept%s%s: "
-		     "see `kvmirror status%s --list quarantine` and `kvmirror "
-		     "status%s --list conflicts`",
+		     "see `kvmirror status%s --list %s`",
 		     c->st.from, st.quarantine, st.conflicts_open,
 		     found[FINDING_UNMIRRORED].n > 0 ? ", such as " : "",
-		     found[FINDING_UNMIRRORED].example, c->options, c->options);
+		     found[FINDING_UNMIRRORED].example, c->options,
+		     st.quarantine > 0 ? "quarantine" : "conflicts");
 	cutover_find(
 	    c, FINDING_DIFFERENT, different->n,
 	    "%" PRIu64 " %s between source and target, such as %s: find "

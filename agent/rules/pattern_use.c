@@ -109,7 +109,7 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 	enum pattern_flaw flaw = pattern_flaw_of(p);
 	const char *setting = p->excludes ? "exclude" : "include";
 	bool names_directory =
-	    p->example[0] != '\0' || p->glob[strlen(p->glob) - 1] == '/';
+	    p->example[0] != '\0' || strchr(p->glob, '*') == NULL;
 
 	PRE(flaw != PATTERN_FINE);
 	if (flaw == PATTERN_LEAKS) {

@@ -50,6 +50,12 @@ static int code_of(const struct kvfile *f, int rc)
 	}
 }
 
+static bool is_on_read_only_mount(const char *path)
+{
+	return access(path, R_OK) == 0 && access(path, W_OK) != 0 &&
+	       errno == EROFS;
+}
+
 int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err)
 {
 	int status = code_of(f, rc);
@@ -60,8 +66,7 @@ int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err)
 		f->doubt = true;
 	}
 	if (((rc & 0xff) == SQLITE_CANTOPEN || status == KV_DENIED) &&
-	    access(f->path, R_OK) == 0 && access(f->path, W_OK) != 0 &&
-	    errno == EROFS) {
+	    is_on_read_only_mount(f->path)) {
 		/* SQLite's `immutable` would read it, but returns wrong data if
 		 * the file is written through another mount. */
 		return kv_fail(

@@ -29,9 +29,6 @@
 #define MAX_KEY ((size_t)64 << 10)
 #define SCAN_PAGE 2000
 
-/* So long after its last write, the file itself has all changes. */
-#define IDLE_MS 1000
-
 struct watch {
 	struct kvfile_cursor
 	    cursor;	  /* only for the worker while its job runs */
@@ -57,46 +54,6 @@ struct job {
 	uint64_t now_ms;  /* the wall time when it was submitted */
 	bool has_history; /* afterwards; of a scan or a write */
 };
-
-/* ---- the checkpoint, so that a plain copy of an idle file is complete ---- */
-
-static void await_idle(struct backend *b)
-{
-	if (b->file.is_target && !b->store->closing) {
-		sched_timer_start(b->store->sched, &b->idle, IDLE_MS);
-	}
-}
-
-static void work_checkpoint(struct worker_job *job)
-{
-	struct backend *b = kv_container_of(job, struct backend, checkpoint);
-
-	b->is_whole = kvfile_checkpoint(&b->file);
-}
-
-static void done_checkpoint(struct worker_job *job)
-{
-	struct backend *b = kv_container_of(job, struct backend, checkpoint);
-
-	b->checkpoints = false;
-	if (!b->is_whole) {
-		await_idle(b);
-	}
-}
-
-static void idle_cb(struct sched_timer *timer)
-{
-	struct backend *b = kv_container_of(timer, struct backend, idle);
-
-	if (b->checkpoints) {
-		await_idle(b);
-		return;
-	}
-	b->checkpoints = true;
-	b->checkpoint.work = work_checkpoint;
-	b->checkpoint.done = done_checkpoint;
-	worker_submit(b->worker, &b->checkpoint);
-}
 
 /* ---- scan and write ------------------------------------------------------*/
 
@@ -210,14 +167,14 @@ static void done_write(struct worker_job *work)
 	struct job *job = job_of(work);
 
 	job->backend->store->keeps_history = job->has_history;
-	await_idle(job->backend);
+	sqlite_await_idle(job->backend);
 	sqlite_wake_all(job->backend);
 	finish_job(job);
 }
 
 static void done_record(struct worker_job *work)
 {
-	await_idle(job_of(work)->backend);
+	sqlite_await_idle(job_of(work)->backend);
 	finish_job(job_of(work));
 }
 
@@ -590,7 +547,7 @@ static int sqlite_open(struct store *st, struct kv_err *err)
 	b->file.is_target = (st->flags & STORE_AS_TARGET) != 0;
 	b->file.view.pins = (st->flags & STORE_AS_SOURCE) != 0;
 	b->file.kept = store_kept(st);
-	b->idle.fire = idle_cb;
+	b->idle.fire = sqlite_idle_cb;
 	list_init(&b->waiting);
 	list_init(&b->lockers);
 	rv = sqlite_read_uri(b, st->uri, sched_wall(st->sched), err);

@@ -43,6 +43,11 @@ extern const struct option_row sqlite_options[];
 int sqlite_read_uri(struct backend *b, const struct uri *u, uint64_t now_ms,
 		    struct kv_err *err) KV_MUSTCHECK;
 
+/* Call this after a write. It starts the timer `idle`, which fires the other.
+ */
+void sqlite_await_idle(struct backend *b);
+void sqlite_idle_cb(struct sched_timer *timer);
+
 /* The file has changed: all waiting watches read it again. */
 void sqlite_wake_all(struct backend *b);
 

@@ -52,6 +52,7 @@ await 60 grep -q 'lease or session of 1 key to end' "$T/cutover.log"
 equal "comparisons" "$BEFORE" "$(comparisons)"
 ectl a lease revoke "$FIRST" >/dev/null || fail "revoke"
 proc_wait cutover 60 || fail "cutover ended with $?"
+[ "$(comparisons)" -gt "$BEFORE" ] || fail "no comparison after the wait"
 await 20 is_phase app-back FOLLOWING
 register b /svc/2
 await 20 leased a /svc/2

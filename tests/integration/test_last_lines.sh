@@ -68,6 +68,10 @@ once "sync: DONE"
 piped 1 sync "$E/app" "$E/copy" --conflict stop
 once held
 state_is "STOPPED false needs_person" "$E/app" "$E/copy"
+piped 0 sync "$E/app" sqlite:spoiled.db
+seq 2000 >spoiled.db
+piped 3 sync "$E/app" sqlite:spoiled.db
+state_is "STOPPED false needs_person" "$E/app" sqlite:spoiled.db
 
 note "a later copy says that it copies"
 piped 0 store put sqlite:many.db /first 1

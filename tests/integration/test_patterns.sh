@@ -52,17 +52,9 @@ equal "warnings" 0 "$(grep -c 'matches no key' check.out)"
 check "a new exclude" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '*.key'
 said_once "stay at the target"
 
-note "a route of an older version compares once"
-follow() {
-	: >agent.log
-	agent_start agent sync sqlite:from.db sqlite:to.db --exclude '*.key' --state s.db --follow
-	check "wait" "$KVMIRROR" wait sync --state s.db --timeout 60s
-	proc_stop agent
-}
-follow
-sqlite3 s.db "UPDATE route SET filters = substr(filters, 1, instr(filters, 'exclude_name') - 1)"
-follow
-check "it compares" grep 'the filters or the policies changed' agent.log
-follow
-check "it resumes" grep '"resume"' agent.log
+note "such an exclude is saved differently than before, so its route compares once"
+saved_as_name() { sqlite3 state/kvmirror/*.db "SELECT instr(filters, 'exclude_name') > 0 FROM route"; }
+equal "*.key" 1 "$(saved_as_name)"
+copy --exclude '**.key'
+equal "**.key" 0 "$(saved_as_name)"
 echo PASS
