@@ -11,7 +11,9 @@ struct store_node {
 	struct store_node *next;
 	struct slice key;
 	uint64_t counter; /* the number in its next sequential name */
-	bool has_children;
+	uint64_t children;
+	/* It cannot be read, and may have children. Every scan lists these. */
+	bool is_closed;
 	bool
 	    is_hidden; /* it is no key only because of `data` or `ephemerals` */
 };

@@ -329,6 +329,7 @@ static int open_all(struct job *j)
 				 .target = j->target,
 				 .conf = j->conf,
 				 .owned = j->args->owned,
+				 .with_unlisted = !j->args->owned,
 				 .worker = j->worker,
 				 .state = j->state,
 				 .route = j->route,

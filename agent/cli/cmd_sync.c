@@ -226,10 +226,6 @@ static int report_not_copied(struct sync *s)
 	char keys[64];
 	int code = oneshot_report(&s->shot, s->args, "sync");
 
-	if (st->has_unlisted) {
-		code = CLI_DIFFERENT; /* the log has named the key */
-	}
-
 	if (st->quarantine > 0) {
 		const char *count = summary_count(
 		    keys, sizeof keys, st->quarantine, "key", "keys");

@@ -175,6 +175,9 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		arena_reset(&arena);
 	}
 	arena_free(&arena);
+	if (o->last.has_unlisted) {
+		code = CLI_DIFFERENT; /* the log has named the znode */
+	}
 	if (o->spared == 0) {
 		return code;
 	}

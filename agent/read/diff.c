@@ -10,6 +10,7 @@
 #include "agent/rules/reconcile.h"
 #include "state/lists.h"
 #include "store/backup.h"
+#include "store/page_nodes.h"
 
 #define PENDING_BYTES ((size_t)1024 * 1024)
 
@@ -439,6 +440,22 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 	return true;
 }
 
+static void report_unlisted(struct diff *d, const struct store_page *page)
+{
+	for (const struct store_node *node = page->nodes; node != NULL;
+	     node = node->next) {
+		struct diff_entry entry = {
+		    .kind = DIFF_UNREADABLE,
+		    .key = node->key,
+		    .source_key = node->key,
+		    .source = {.present = true, .unreadable = true}};
+
+		if (forecast_is_unlisted(d->p.conf, node)) {
+			(void)d->p.found(d->p.ctx, &entry);
+		}
+	}
+}
+
 static void page_cb(void *ctx, const struct store_page *page)
 {
 	struct diff *d = ctx;
@@ -446,6 +463,9 @@ static void page_cb(void *ctx, const struct store_page *page)
 	d->moved_ms = sched_now(d->p.sched);
 	if (d->p.forecast != NULL) {
 		forecast_add_page(d->p.forecast, page);
+	}
+	if (d->p.with_unlisted) {
+		report_unlisted(d, page);
 	}
 }
 

@@ -69,6 +69,8 @@ struct diff_params {
 	/* It gets all pages and keys, and found() none. `target` may then be
 	 * NULL. */
 	struct forecast *forecast;
+	/* Also report znodes of forecast_is_unlisted(), ahead of their turn. */
+	bool with_unlisted;
 	struct slice after; /* begin after this key; it is copied */
 	/* The comparison takes long: see merge_params for these four. */
 	bool source_now;

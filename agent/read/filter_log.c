@@ -4,6 +4,7 @@
 #include "agent/read/forecast.h"
 #include "store/backup.h"
 #include "store/base/log.h"
+#include "store/page_nodes.h"
 
 void filter_log_begin(struct filter_log *l, const struct route_env *env)
 {
@@ -31,15 +32,19 @@ static void warn_once(const struct filter_log *l, bool *has_warned,
 
 void filter_log_page(struct filter_log *l, const struct store_page *page)
 {
-	for (size_t i = 0; l->patterns.n > 0 && i < page->n; i++) {
-		const struct store_pair *pair = &page->pairs[i];
-
-		pattern_use_add(&l->patterns, pair->key);
-		if (forecast_is_unlisted(l->patterns.conf, pair)) {
+	if (l->patterns.n == 0) {
+		return;
+	}
+	for (size_t i = 0; i < page->n; i++) {
+		pattern_use_add(&l->patterns, page->pairs[i].key);
+	}
+	for (const struct store_node *node = page->nodes; node != NULL;
+	     node = node->next) {
+		if (forecast_is_unlisted(l->patterns.conf, node)) {
 			warn_once(l, &l->has_unlisted,
-				  "included keys below an unreadable one are "
-				  "not copied; grant read access",
-				  pair->key);
+				  "an unreadable znode may hide included keys; "
+				  "grant read access, or exclude it",
+				  node->key);
 		}
 	}
 }

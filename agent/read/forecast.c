@@ -98,10 +98,10 @@ static bool is_renamed(struct forecast *f, struct slice key)
 }
 
 bool forecast_is_unlisted(const struct conf_route *conf,
-			  const struct store_pair *p)
+			  const struct store_node *node)
 {
-	return p->unreadable && !filter_pass(conf, p->key) &&
-	       filter_wants_below(conf, p->key);
+	return node->is_closed && !filter_pass(conf, node->key) &&
+	       filter_wants_below(conf, node->key);
 }
 
 static void add_pair(struct forecast *f, const struct store_pair *p)
@@ -109,9 +109,6 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 	bool is_leased = p->leased || p->other_lease;
 
 	pattern_use_add(&f->patterns, p->key);
-	if (forecast_is_unlisted(f->conf, p)) {
-		finding_add_key(&f->seen[FINDING_UNLISTED], p->key);
-	}
 	if (!filter_pass(f->conf, p->key)) {
 		if (!filter_is_meta(f->conf, p->key)) {
 			finding_add_key(&f->seen[FINDING_EXCLUDED], p->key);
@@ -135,13 +132,16 @@ static void add_node(struct forecast *f, const struct store_node *node)
 {
 	bool passes = filter_pass(f->conf, node->key);
 
+	if (forecast_is_unlisted(f->conf, node)) {
+		finding_add_key(&f->seen[FINDING_UNLISTED], node->key);
+	}
 	if (node->is_hidden && passes) {
 		finding_add_key(&f->seen[FINDING_HIDDEN], node->key);
 	}
 	if (node->counter > 0 &&
 	    (passes || filter_wants_below(f->conf, node->key))) {
 		outline_add_counter(&f->outline, node->key, node->counter,
-				    node->has_children);
+				    node->children);
 	}
 }
 

@@ -79,9 +79,9 @@ bool forecast_source_is_empty(const struct forecast *f);
 void forecast_finish(struct forecast *f);
 bool forecast_fails(const struct forecast *f);
 
-/* Is the pair outside of the filters, but hides keys that they ask for? */
+/* Is the znode outside of the filters, but hides keys that they ask for? */
 bool forecast_is_unlisted(const struct conf_route *conf,
-			  const struct store_pair *p);
+			  const struct store_node *node);
 /* Would a client that moves between the stores be misled by its revision? */
 bool forecast_resets_revisions(const struct store *from,
 			       const struct store *to);

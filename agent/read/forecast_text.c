@@ -84,7 +84,7 @@ static void describe_selection(struct forecast *f)
 
 	describe_empty(f);
 	add_keys(f, FINDING_UNLISTED, "unreadable and may hide included keys",
-		 "grant read access, or change the include");
+		 "grant read access, or exclude such znodes");
 	add(f, FINDING_PREFIX_VALUE, f->prefix_value > 0,
 	    "the value of the prefix itself (%zu %s) is not copied: %s to "
 	    "include it",
@@ -259,8 +259,8 @@ static void describe_target(struct forecast *f)
 static void describe_settings(struct forecast *f)
 {
 	add(f, FINDING_EXCLUDED, f->patterns.n > 0,
-	    "the new store lacks any keys that the route's include and exclude "
-	    "leave out");
+	    "keys that the route's include and exclude leave out were not "
+	    "mirrored");
 	if (!store_has_leases(f->source)) {
 		return;
 	}

@@ -264,10 +264,18 @@ static void read_source(struct plan *p)
 
 /* Has the target refused this very value before? A key that is listed because
  * the source did not let it be read does not count: it was read just now. */
-static bool is_refused(const struct plan_line *line,
+static bool is_refused(const struct plan *p, const struct plan_line *line,
 		       const struct state_quarantined *row)
 {
-	return row != NULL && row->source_index == line->index &&
+	const char *backend = store_backend(p->env->target);
+	/* These have just named their limit, which may have been raised. */
+	bool knows_limit =
+	    strcmp(backend, "etcd") == 0 || strcmp(backend, "consul") == 0;
+
+	if (row == NULL || (knows_limit && row->class == STATE_CLASS_SIZE)) {
+		return false;
+	}
+	return row->source_index == line->index &&
 	       row->cause != STATE_CAUSE_SOURCE_HIDDEN;
 }
 
@@ -293,7 +301,7 @@ static void find_refused_work(struct worker_job *job)
 					 &p->job_err) != KV_OK) {
 			return;
 		}
-		if (!is_refused(line, row)) {
+		if (!is_refused(p, line, row)) {
 			continue;
 		}
 		n = strlen(row->reason);

@@ -149,41 +149,6 @@ bool filter_pass(const struct conf_route *route, struct slice source_key)
 			 glob_match);
 }
 
-/* Does the glob begin with exactly these bytes, and no wildcard? */
-static bool spells_out(const char *glob, struct slice begin)
-{
-	struct glob_token t;
-
-	for (size_t i = 0; i < begin.n; i++) {
-		glob = glob_token(glob, &t);
-		if (t.kind != GLOB_BYTE || t.byte != begin.p[i]) {
-			return false;
-		}
-	}
-	return true;
-}
-
-bool filter_wants_below(const struct conf_route *route, struct slice source_key)
-{
-	uint8_t *bytes;
-	struct slice below;
-	bool wants;
-
-	if (route->n_include == 0 || match_any(route->exclude, route->n_exclude,
-					       source_key, glob_excludes)) {
-		return false;
-	}
-	bytes = kv_malloc(source_key.n + 1);
-	memcpy(bytes, source_key.p, source_key.n);
-	bytes[source_key.n] = '/';
-	below = slice_of(bytes, source_key.n + 1);
-	wants = filter_pass(route, below) ||
-		match_any(route->include, route->n_include, below, spells_out);
-	wants = wants && !filter_leaves_out_below(route, below);
-	kv_free(bytes);
-	return wants;
-}
-
 static bool ends_in_stars(const char *glob)
 {
 	struct glob_token t;
@@ -241,4 +206,41 @@ bool filter_leaves_out(const struct conf_route *route, struct slice begin)
 		return false;
 	}
 	return filter_leaves_out_below(route, begin);
+}
+
+/* May the glob match a key that begins with these bytes? */
+static bool may_match_below(const char *glob, struct slice begin)
+{
+	size_t glob_slashes = 0, key_slashes = 0;
+
+	for (const char *p = glob; *p != '\0'; p++) {
+		glob_slashes += *p == '/';
+	}
+	for (size_t i = 0; i < begin.n; i++) {
+		key_slashes += begin.p[i] == '/';
+	}
+	return !begins_otherwise(glob, begin) &&
+	       (glob_slashes >= key_slashes || strstr(glob, "**") != NULL);
+}
+
+bool filter_wants_below(const struct conf_route *route, struct slice source_key)
+{
+	uint8_t *bytes;
+	struct slice below;
+	bool wants;
+
+	if (route->n_include == 0 || filter_is_meta(route, source_key) ||
+	    match_any(route->exclude, route->n_exclude, source_key,
+		      glob_excludes)) {
+		return false;
+	}
+	bytes = kv_malloc(source_key.n + 1);
+	memcpy(bytes, source_key.p, source_key.n);
+	bytes[source_key.n] = '/';
+	below = slice_of(bytes, source_key.n + 1);
+	wants = match_any(route->include, route->n_include, below,
+			  may_match_below) &&
+		!filter_leaves_out_below(route, below);
+	kv_free(bytes);
+	return wants;
 }

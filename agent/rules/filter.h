@@ -26,7 +26,7 @@ bool glob_excludes(const char *glob, struct slice key);
 /* Does the route carry this key of the source? */
 bool filter_pass(const struct conf_route *route, struct slice source_key);
 
-/* Does an `include` ask for the keys below this one, and no `exclude` name it?
+/* May an `include` match keys below this one, and no `exclude` name it?
  */
 bool filter_wants_below(const struct conf_route *route,
 			struct slice source_key);

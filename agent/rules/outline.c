@@ -85,12 +85,12 @@ void outline_add_key(struct outline *o, struct slice key, uint64_t bytes,
 }
 
 void outline_add_counter(struct outline *o, struct slice key, uint64_t counter,
-			 bool has_children)
+			 uint64_t children)
 {
 	struct outline_node *node = move_to(o, key);
 
 	node->counter = KV_MAX(node->counter, counter);
-	node->is_emptied = !has_children;
+	node->is_emptied = counter > 10 * children;
 }
 
 void outline_finish(struct outline *o)

@@ -17,7 +17,7 @@ struct outline_node {
 	uint64_t children, leased_children, sequential;
 	/* The number in its next sequential name, as far as it is known. */
 	uint64_t counter;
-	bool is_emptied; /* a znode that had children, and has none */
+	bool is_emptied; /* a znode that has lost over 90% of its children */
 };
 
 /* Fill it with zeros, and set the first two. */
@@ -36,7 +36,7 @@ void outline_add_key(struct outline *o, struct slice key, uint64_t bytes,
 		     bool is_leased);
 /* Call this in the same order, for a znode that has or had children. */
 void outline_add_counter(struct outline *o, struct slice key, uint64_t counter,
-			 bool has_children);
+			 uint64_t children);
 void outline_finish(struct outline *o);
 void outline_free(struct outline *o);
 

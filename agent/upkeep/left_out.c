@@ -112,7 +112,7 @@ static void value_cb(struct store_scan *req)
 	}
 	if (req->page != NULL && req->page->nodes != NULL) {
 		b->counter = req->page->nodes->counter;
-		b->has_children = req->page->nodes->has_children;
+		b->children = req->page->nodes->children;
 	}
 	store_page_free(req->page);
 	b->busy = false;
@@ -174,7 +174,7 @@ void left_out_finish_forecast(const struct left_out *b, struct forecast *f)
 	f->prefix_value = b->value;
 	if (b->counter > 0) {
 		outline_add_counter(&f->outline, b->prefix_key, b->counter,
-				    b->has_children);
+				    b->children);
 	}
 	forecast_finish(f);
 }

@@ -19,7 +19,7 @@ struct left_out {
 	size_t value; /* bytes of the prefix's value; 0: there is none */
 		      /* Of the prefix's znode: see store_node. */
 	uint64_t counter;
-	bool has_children;
+	uint64_t children;
 	/* Private. */
 	struct store *source;
 	bool begun;

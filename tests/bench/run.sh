@@ -67,6 +67,7 @@
 #            and a read with `at` among 10 x HISTORY_KEYS versions (history.sh)
 #   backup   a first copy of ZK_KEYS znodes into a file, with and without their
 #            attributes (history.sh)
+#   inspect  `inspect` of ZK_KEYS znodes beside a dry run (inspect.sh)
 #   replaced REPLACED_KEYS (100000) keys from a file to an empty etcd, to their old
 #            copies, and onto other values, with and without saving (replaced.sh)
 #
@@ -126,7 +127,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history backup replaced dir}
+	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history backup inspect replaced dir}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -988,6 +989,8 @@ part_limit() {
 . "$ROOT/tests/bench/dir.sh"
 # shellcheck source=tests/bench/history.sh
 . "$ROOT/tests/bench/history.sh"
+# shellcheck source=tests/bench/inspect.sh
+. "$ROOT/tests/bench/inspect.sh"
 # shellcheck source=tests/bench/replaced.sh
 . "$ROOT/tests/bench/replaced.sh"
 

@@ -31,6 +31,10 @@ etcd_start e_raised --max-request-bytes=3000000
 predicts e_raised "$(etcd_uri e_raised /app)" 2999700 2999990 revision
 etcd_start e_lowered --max-request-bytes=100000
 predicts e_lowered "$(etcd_uri e_lowered /app)" 99700 99990 revision
+ETCD_MORE[e_lowered]+=' --max-request-bytes=200000'
+etcd_restart e_lowered
+check "after the limit was raised" "$KVMIRROR" sync "dir:$T/e_lowered.in" "$(etcd_uri e_lowered /app)" \
+	--state "$T/e_lowered.state" --dry-run
 consul_start c
 predicts c "$(consul_uri c /app)" 524288 524289 indexes
 CONSUL_LIMITS='kv_max_value_size = 1000000' consul_start raised

@@ -62,6 +62,9 @@ check "the URI's options" inspect "$ZK&data=leaves&ephemerals=skip" --json --pre
 equal "findings" '"hidden 2 /a"' "$(found)"
 check "the prefix's own counter" inspect "$(zk_uri z /app/ids)" --json
 equal "counters" '"/ 3 0"' "$(rows counters)"
+printf '%s\n' "put /mixed/plain" "put /mixed/"{1..12} "del /mixed/"{1..12} | zk_do z || fail "no counter"
+check "a counter beside another child" inspect "$(zk_uri z /mixed)" --json
+equal "counters" '"/ 13 0"' "$(rows counters)"
 check "text" inspect "$ZK"
 said "7 keys with 12 B of values; 1 is on a lease or session"
 said "3 keys  ###############       /a"
@@ -137,7 +140,13 @@ all_fail() {
 	refuse "dry run" 1 "$KVMIRROR" sync "${@:2}" --dry-run
 	refuse "sync" 1 "$KVMIRROR" sync "${@:2}"
 }
-all_fail unlisted "$(zk_uri z /app)" sqlite:part.db --include '/a/secret/**'
+check "an unreadable leaf hides nothing" inspect "$(zk_uri z /app)" sqlite:part.db --include '**/k'
+zk_do z <<<'closeoff /app/a/deep' || fail "closeoff"
+for pattern in '/a/deep/**' '/*/*/*/k'; do
+	all_fail unlisted "$(zk_uri z /app)" sqlite:part.db --include "$pattern"
+	refuse "diff" 1 "$KVMIRROR" diff "$(zk_uri z /app)" sqlite:part.db --include "$pattern"
+done
+check "a pattern that ends above it" inspect "$(zk_uri z /app)" sqlite:part.db --include '/*'
 for key in /live/1 /live/1/child; do
 	check "put" "$KVMIRROR" store put "sqlite:${key##*/}.db" "$key" other
 	all_fail occupied "sqlite:${key##*/}.db" "$ZK"

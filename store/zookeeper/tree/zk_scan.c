@@ -344,6 +344,14 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 		return kv_fail(err, KV_NO_MEMORY,
 			       "zookeeper: no memory for a page");
 	}
+	/* Some servers do not show its Stat either. */
+	if ((n->data.stat.num_children > 0 || n->data.stat.czxid == 0) &&
+	    !store_page_add_node(
+		s->page,
+		(struct store_node){.key = pair->key, .is_closed = true})) {
+		return kv_fail(err, KV_NO_MEMORY,
+			       "zookeeper: no memory for a page");
+	}
 	pair->index = zk_unreadable_index(s->zk, &n->data.stat);
 	pair->unreadable = true;
 	s->bytes += pair->key.n;
@@ -353,19 +361,19 @@ static int add_unreadable(struct scan *s, const struct zk_walk_node *n,
 /* False: memory is out. */
 static bool add_node(struct scan *s, const struct zk_walk_node *n)
 {
-	bool has_children = n->data.stat.num_children > 0;
-	bool is_directory = n->data.null && has_children;
+	bool is_directory = n->data.null && n->data.stat.num_children > 0;
 	bool is_prefix = slice_eq(n->path, slice_str(s->zk->root));
 	struct store_node node;
 
 	if (s->req->acls != STORE_ACLS_ALL && !is_prefix) {
 		return true;
 	}
-	node = (struct store_node){.key = zk_key(s->zk->st, n->path),
-				   .counter = zk_counter(&n->data.stat),
-				   .has_children = has_children,
-				   .is_hidden = !is_prefix && !is_directory &&
-						!zk_is_key(s->zk, &n->data)};
+	node =
+	    (struct store_node){.key = zk_key(s->zk->st, n->path),
+				.counter = zk_counter(&n->data.stat),
+				.children = (uint64_t)n->data.stat.num_children,
+				.is_hidden = !is_prefix && !is_directory &&
+					     !zk_is_key(s->zk, &n->data)};
 	return (node.counter == 0 && !node.is_hidden) ||
 	       store_page_add_node(s->page, node);
 }
