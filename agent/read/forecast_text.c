@@ -139,20 +139,25 @@ static void describe_refused(struct forecast *f)
 
 /* ---- what would arrive changed ---- */
 
+static const char *lease_advice(enum conf_leases leases)
+{
+	if (leases == CONF_LEASES_KEEP) {
+		return "with --leases keep, the copies expire when kvmirror "
+		       "stops";
+	}
+	if (leases == CONF_LEASES_SKIP) {
+		return "--leases skip leaves such keys out";
+	}
+	return "a single pass makes such keys persistent; --leases skip leaves "
+	       "them out, and --follow deletes them when they end";
+}
+
 static void describe_leases(struct forecast *f)
 {
-	static const char *const advice[] = {
-	    [CONF_LEASES_DROP] =
-		"a single pass makes such keys persistent; --leases skip "
-		"leaves them out, and --follow deletes them when they end",
-	    [CONF_LEASES_KEEP] =
-		"with --leases keep, the copies expire when kvmirror stops",
-	    [CONF_LEASES_SKIP] = "--leases skip leaves such keys out"};
-
 	add_keys(f, FINDING_LEASES,
 		 is_backend(f->source, "zookeeper") ? "ephemeral"
 						    : "on a lease or session",
-		 advice[f->conf->leases]);
+		 lease_advice(f->conf->leases));
 }
 
 /* What to do about counters; NULL if none is lost. */
