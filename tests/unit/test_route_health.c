@@ -34,11 +34,11 @@ static void table(void **state)
 	    {{FOLLOWS, .replaced = {.values = 9, .rollback_ms = AGO(60)}}, HEALTH_FINE, "", NOW},
 	    {{FOLLOWS, .stopped = true, .phase_since_ms = AGO(3)}, HEALTH_NEEDS_PERSON, "no agent", AGO(3)},
 	    /* In the moment of a retry. */
-	    {{FOLLOWS, .outage = {AGO(11), 0, {KV_TIMED_OUT, "slow"}, OUTAGE_FAILS}}, HEALTH_NEEDS_PERSON, "slow", AGO(11)},
+	    {{FOLLOWS, .outage = {AGO(11), 0, {KV_TIMED_OUT, "slow", 0}, OUTAGE_FAILS}}, HEALTH_NEEDS_PERSON, "slow", AGO(11)},
 	    {{.phase = ROUTE_RECONCILING, .lag_ms = 99 * MINUTE}, HEALTH_DEGRADED, "first copy", AGO(99)},
 	    {{.phase = ROUTE_BACKOFF, .phase_since_ms = AGO(1), .error.text = "down"}, HEALTH_DEGRADED, "down", AGO(1)},
 	    {{.phase = ROUTE_BACKOFF, .phase_since_ms = AGO(10), .error.text = "no file"}, HEALTH_NEEDS_PERSON, "no file", AGO(10)},
-	    {{.phase = ROUTE_FAILED, .phase_since_ms = NOW, .outage = {AGO(2), 0, {KV_DENIED, "no"}, OUTAGE_FAILS}}, HEALTH_NEEDS_PERSON, "no", AGO(2)},
+	    {{.phase = ROUTE_FAILED, .phase_since_ms = NOW, .outage = {AGO(2), 0, {KV_DENIED, "no", 0}, OUTAGE_FAILS}}, HEALTH_NEEDS_PERSON, "no", AGO(2)},
 	    {{.phase = ROUTE_HELD, .phase_since_ms = AGO(1), .held = "many"}, HEALTH_NEEDS_PERSON, "many", AGO(1)},
 	    {{FOLLOWS, .paused = true, .paused_since_ms = AGO(30), .lag_ms = 30 * MINUTE}, HEALTH_DEGRADED, "paused", AGO(30)},
 	    {{FOLLOWS, .paused = true, .paused_since_ms = AGO(120)}, HEALTH_NEEDS_PERSON, "paused", AGO(120)},
