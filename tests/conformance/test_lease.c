@@ -553,9 +553,10 @@ int group_lease(void)
 	    suite_test(who_lost_it_is_told),
 	    suite_test(a_write_finds_it_gone),
 	    suite_test(a_loose_write_finds_it_gone),
-	    suite_test(silence_loses_it),
 	    suite_test(a_lease_can_be_canceled),
 	    suite_test(closing_ends_what_is_under_way),
+	    /* Last, as a thawed cluster may have to elect a leader. */
+	    suite_test(silence_loses_it),
 	};
 
 	return cmocka_run_group_tests_name("lease", tests, world_group_set_up,
