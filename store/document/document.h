@@ -1,0 +1,54 @@
+/* document.h: turns the text of one file into keys and values. It does no I/O,
+ * and may be used on any thread. */
+#ifndef KV_DOCUMENT_H
+#define KV_DOCUMENT_H
+
+#include "store/base/slice.h"
+#include "store/base/status.h"
+
+enum document_format {
+	/* Configuration files, which are expanded */
+	DOCUMENT_YAML,
+	DOCUMENT_JSON,
+	DOCUMENT_PROPERTIES,
+	/* Exports */
+	DOCUMENT_CONSUL,
+	DOCUMENT_ETCD,
+	DOCUMENT_KVMIRROR
+};
+
+struct document_pair {
+	/* In a configuration file: "/db/host", or empty if the whole file is
+	 * one list. In an export: the name as the file has it. */
+	struct slice key;
+	struct slice value;
+	uint64_t flags; /* Consul's */
+	uint32_t line;	/* from 1 */
+};
+
+/* Fill it with zeros before the first use. */
+struct document {
+	struct arena arena;
+	struct document_pair *pairs; /* sorted by key, and distinct */
+	size_t n, cap;
+};
+
+/* Parses `text`, which is not needed afterwards. KV_BAD_ARGUMENT: the text is
+ * invalid, empty, or beyond a limit; the error reads "line 3: ...".
+ * KV_NO_MEMORY. After an error, the document is empty. */
+int document_parse(enum document_format format, struct slice text,
+		   struct document *out, struct kv_err *err) KV_MUSTCHECK;
+
+/* Chooses the format of a file by its text and its name, which may be NULL.
+ * KV_BAD_ARGUMENT: that is not possible. KV_NO_MEMORY. */
+int document_guess(const char *name, struct slice text,
+		   enum document_format *format,
+		   struct kv_err *err) KV_MUSTCHECK;
+
+/* NULL: there is no such key. */
+const struct document_pair *document_find(const struct document *d,
+					  struct slice key);
+
+void document_free(struct document *d);
+
+#endif /* KV_DOCUMENT_H */
