@@ -12,8 +12,10 @@ kv_library(kv_net net/*.c)
 target_link_libraries(kv_net PUBLIC kv_base PkgConfig::OPENSSL)
 kv_library(kv_sqlite sqlite/*.c)
 target_link_libraries(kv_sqlite PUBLIC kv_store PkgConfig::SQLITE)
+kv_library(kv_document document/*.c)
+target_link_libraries(kv_document PUBLIC kv_base PkgConfig::YAML)
 kv_library(kv_dir dir/*.c)
-target_link_libraries(kv_dir PUBLIC kv_store)
+target_link_libraries(kv_dir PUBLIC kv_store kv_document)
 
 # etcd's messages: generated code is not held to our warnings.
 set(ETCD_PROTO ${CMAKE_CURRENT_SOURCE_DIR}/etcd/etcd.proto)
@@ -49,12 +51,12 @@ set(KVSTORE_MAP ${CMAKE_CURRENT_SOURCE_DIR}/kvstore.map)
 add_library(kvstore SHARED)
 add_library(kvstore::kvstore ALIAS kvstore)
 foreach(part kv_client kv_sqlite kv_dir kv_etcd kv_etcd_proto kv_zookeeper kv_consul kv_net
-    kv_store kv_base)
+    kv_document kv_store kv_base)
   target_sources(kvstore PRIVATE $<TARGET_OBJECTS:${part}>)
 endforeach()
 target_link_libraries(kvstore PRIVATE PkgConfig::UV PkgConfig::XXHASH Threads::Threads
   PkgConfig::OPENSSL PkgConfig::SQLITE PkgConfig::PROTOBUFC PkgConfig::NGHTTP2
-  ${ZOOKEEPER_MT} PkgConfig::SASL PkgConfig::CURL PkgConfig::JANSSON)
+  ${ZOOKEEPER_MT} PkgConfig::SASL PkgConfig::CURL PkgConfig::JANSSON PkgConfig::YAML)
 set_target_properties(kvstore PROPERTIES LINKER_LANGUAGE C)
 target_link_options(kvstore PRIVATE -Wl,--version-script=${KVSTORE_MAP} -Wl,-Bsymbolic-functions)
 # The thread of a name lookup may still run after dlclose().

@@ -6,6 +6,9 @@
 #include "store/base/slice.h"
 #include "store/base/status.h"
 
+/* The largest configuration file. Exports have no limit. */
+#define DOCUMENT_TEXT_MAX ((size_t)64 << 20)
+
 enum document_format {
 	/* Configuration files, which are expanded */
 	DOCUMENT_YAML,
@@ -19,11 +22,15 @@ enum document_format {
 
 struct document_pair {
 	/* In a configuration file: "/db/host", or empty if the whole file is
-	 * one list. In an export: the name as the file has it. */
+	 * one list. In an export: the name as the file has it, never
+	 * empty. In kvmirror's, it is "." or begins with '/'. */
 	struct slice key;
 	struct slice value;
-	uint64_t flags; /* Consul's */
-	uint32_t line;	/* from 1 */
+	struct slice attrs; /* kvmirror's; of a backend that is not named */
+	uint64_t flags;	    /* Consul's */
+	uint32_t line;	    /* from 1 */
+	bool leased;	    /* etcd's */
+	bool unreadable; /* kvmirror's: as in store_pair; there is no value */
 };
 
 /* Fill it with zeros before the first use. */
@@ -40,7 +47,8 @@ int document_parse(enum document_format format, struct slice text,
 		   struct document *out, struct kv_err *err) KV_MUSTCHECK;
 
 /* Chooses the format of a file by its text and its name, which may be NULL.
- * KV_BAD_ARGUMENT: that is not possible. KV_NO_MEMORY. */
+ * KV_BAD_ARGUMENT: that is not possible, or the text is invalid. KV_NO_MEMORY.
+ */
 int document_guess(const char *name, struct slice text,
 		   enum document_format *format,
 		   struct kv_err *err) KV_MUSTCHECK;

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # Includes point downhill: store/base <- store <- backends, which may also see
-# store/net (sockets and TLS; store/base at most); state and conf see
+# store/net (sockets and TLS) and store/document (parsers). Those, state and conf see
 # store/base at most; agent sees all of these, but no backend's header. Only
 # store/backends.c names the backends' tables. tests/ may see anything.
 #
@@ -36,9 +36,10 @@ allowed() {
 	case $file in
 	store/base/*) return 1 ;;
 	store/net/*) [[ $inc = store/net/* ]] ;;
+	store/document/*) [[ $inc = store/document/* ]] ;;
 	store/*/*)
 		case $inc in
-		store/net/*) return 0 ;;
+		store/net/* | store/document/document.h) return 0 ;;
 		"$dir"/*) return 0 ;;
 		store/zookeeper/*)
 			[[ $file = store/zookeeper/* ]] &&
@@ -84,7 +85,7 @@ check() {
 	done < <(sources "$root")
 	for backend in "$root"/store/*/; do
 		backend=$(basename "$backend")
-		case $backend in base | net) continue ;; esac
+		case $backend in base | net | document) continue ;; esac
 		while read -r file; do
 			file=${file#"$root"/}
 			case $file in
@@ -118,6 +119,9 @@ good() {
 		put "$1/store/backends.c"
 }
 bad_net_sees_store() { echo '#include "store/store.h"' | put "$1/store/net/n.h"; }
+bad_document_sees_store() {
+	echo '#include "store/store.h"' | put "$1/store/document/d.h"
+}
 bad_base_sees_store() { echo '#include "store/store.h"' >>"$1/store/base/a.c"; }
 bad_store_sees_backend() { echo '#include "store/db/db.h"' >>"$1/store/store.h"; }
 bad_backend_sees_agent() { echo '#include "agent/route/route.h"' >>"$1/store/db/db.c"; }

@@ -1,0 +1,99 @@
+/* document.c: see document.h. */
+#include <stdlib.h>
+
+#include "store/document/reader.h"
+
+static int by_key(const void *a, const void *b)
+{
+	const struct document_pair *x = a, *y = b;
+
+	return slice_cmp(x->key, y->key);
+}
+
+/* The first pair whose key is not greater than the one before it, or NULL. */
+static const struct document_pair *out_of_order(const struct document *d)
+{
+	for (size_t i = 1; i < d->n; i++) {
+		if (by_key(&d->pairs[i - 1], &d->pairs[i]) >= 0) {
+			return &d->pairs[i];
+		}
+	}
+	return NULL;
+}
+
+static void sort_pairs(struct doc_reader *r)
+{
+	struct document *d = r->out;
+	const struct document_pair *twin;
+
+	if (!doc_ok(r) || out_of_order(d) == NULL) {
+		return; /* exports are usually sorted */
+	}
+	qsort(d->pairs, d->n, sizeof *d->pairs, by_key);
+	twin = out_of_order(d);
+	if (twin != NULL) {
+		doc_refuse_duplicate(r, twin->key, twin[-1].line, twin->line);
+	}
+}
+
+static void read_pairs(struct doc_reader *r, enum document_format format)
+{
+	const struct doc_node *root;
+
+	switch (format) {
+	case DOCUMENT_YAML:
+		doc_expand(r, doc_read_yaml(r));
+		break;
+	case DOCUMENT_JSON:
+		root = doc_json_value(r, 0);
+		doc_json_end(r);
+		doc_expand(r, root);
+		break;
+	case DOCUMENT_PROPERTIES:
+		doc_read_properties(r);
+		break;
+	case DOCUMENT_CONSUL:
+	case DOCUMENT_ETCD:
+	case DOCUMENT_KVMIRROR:
+		doc_read_export(r, format);
+		break;
+	}
+}
+
+int document_parse(enum document_format format, struct slice text,
+		   struct document *out, struct kv_err *err)
+{
+	struct doc_reader r = {.line = 1, .out = out};
+	bool is_export = format >= DOCUMENT_CONSUL;
+
+	document_free(out);
+	if (!is_export && text.n > DOCUMENT_TEXT_MAX) {
+		doc_refuse(&r, "the file is too large to expand (over %zu MiB)",
+			   DOCUMENT_TEXT_MAX >> 20);
+	} else if (doc_open(&r, text, format == DOCUMENT_PROPERTIES)) {
+		read_pairs(&r, format);
+		sort_pairs(&r);
+	}
+	if (!doc_ok(&r)) {
+		document_free(out);
+	}
+	return doc_finish(&r, err);
+}
+
+const struct document_pair *document_find(const struct document *d,
+					  struct slice key)
+{
+	struct document_pair wanted = {.key = key};
+
+	if (d->n == 0) {
+		return NULL;
+	}
+	return bsearch(&wanted, d->pairs, d->n, sizeof wanted, by_key);
+}
+
+void document_free(struct document *d)
+{
+	arena_free(&d->arena);
+	kv_free(d->pairs);
+	*d = (struct document){0};
+}

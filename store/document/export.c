@@ -1,0 +1,300 @@
+/* export.c: reads the output of `consul kv export`, `etcdctl get -w json` and
+ * `kvmirror store tree --json`. See reader.h.
+ *
+ * Unknown fields are refused. etcd omits an empty value and an empty list of
+ * keys, so a damaged name would otherwise erase data. */
+#include <inttypes.h>
+
+#include "store/base/base64.h"
+#include "store/document/reader.h"
+
+#define FIELDS_MAX 8
+
+static const struct {
+	const char *command;
+	const char *fields[FIELDS_MAX + 1]; /* of an entry */
+} tools[] = {
+    [DOCUMENT_CONSUL] = {"consul kv export",
+			 {"key", "flags", "value", "namespace", "partition"}},
+    [DOCUMENT_ETCD] = {"etcdctl get -w json",
+		       {"key", "value", "create_revision", "mod_revision",
+			"version", "lease"}},
+    [DOCUMENT_KVMIRROR] = {"kvmirror store tree --json",
+			   {"key", "value", "index", "version", "version_b",
+			    "key_b64", "attrs", "unreadable"}},
+};
+
+struct dump {
+	struct doc_reader *r;
+	enum document_format format;
+	/* What etcd's answer has shown so far */
+	bool has_header, has_kvs, has_count, has_value;
+	uint64_t count;
+};
+
+const char *const *doc_export_fields(enum document_format format)
+{
+	return tools[format].fields;
+}
+
+static void refuse_field(struct dump *d, struct slice name, const char *why)
+{
+	char shown[32];
+
+	doc_refuse(d->r, "not the output of `%s`: the field '%s' %s",
+		   tools[d->format].command,
+		   slice_print(name, shown, sizeof shown), why);
+}
+
+static const struct doc_node *field(const struct doc_node *entry,
+				    const char *name)
+{
+	const struct doc_node *n = entry->first;
+
+	while (n != NULL && !doc_is(n->name, name)) {
+		n = n->next;
+	}
+	return n;
+}
+
+static const struct doc_node *
+required(struct dump *d, const struct doc_node *entry, const char *name)
+{
+	const struct doc_node *n = field(entry, name);
+
+	if (n == NULL) {
+		refuse_field(d, slice_str(name), "is missing");
+	}
+	return n;
+}
+
+/* In the next functions, a field that is NULL is empty, 0 or false. */
+static struct slice text_of(struct dump *d, const struct doc_node *n)
+{
+	if (n == NULL || n->kind == DOC_NULL) {
+		return slice_str("");
+	}
+	if (n->kind != DOC_STRING) {
+		refuse_field(d, n->name, "is not a string");
+	}
+	return n->text;
+}
+
+static struct slice copied(struct dump *d, const struct doc_node *n)
+{
+	return doc_keep(d->r, &d->r->out->arena, text_of(d, n));
+}
+
+static struct slice decoded(struct dump *d, const struct doc_node *n)
+{
+	struct slice bytes = slice_str("");
+	int status;
+
+	if (n == NULL) {
+		return bytes;
+	}
+	status = base64_decode(text_of(d, n), BASE64_STANDARD,
+			       &d->r->out->arena, &bytes);
+	if (status == KV_NO_MEMORY) {
+		doc_no_memory(d->r);
+	} else if (status != KV_OK) {
+		refuse_field(d, n->name, "is not base64");
+	}
+	return bytes;
+}
+
+static uint64_t number_of(struct dump *d, const struct doc_node *n)
+{
+	uint64_t number = 0;
+	bool valid;
+
+	if (n == NULL) {
+		return 0;
+	}
+	valid = n->text.n > 0;
+	for (size_t i = 0; valid && i < n->text.n; i++) {
+		unsigned digit = (unsigned)n->text.p[i] - '0';
+
+		valid = digit <= 9 && number <= (UINT64_MAX - digit) / 10;
+		number = number * 10 + digit;
+	}
+	if (!valid) {
+		refuse_field(d, n->name, "is not an unsigned 64-bit integer");
+	}
+	return number;
+}
+
+static bool truth_of(struct dump *d, const struct doc_node *n)
+{
+	if (n != NULL && n->kind != DOC_BOOL) {
+		refuse_field(d, n->name, "is neither true nor false");
+	}
+	return n != NULL && doc_is(n->text, "true");
+}
+
+static void consul_pair(struct dump *d, const struct doc_node *entry,
+			struct document_pair *pair)
+{
+	pair->key = copied(d, required(d, entry, "key"));
+	pair->value = decoded(d, required(d, entry, "value"));
+	pair->flags = number_of(d, field(entry, "flags"));
+}
+
+static void etcd_pair(struct dump *d, const struct doc_node *entry,
+		      struct document_pair *pair)
+{
+	const struct doc_node *value = field(entry, "value");
+	const struct doc_node *lease = field(entry, "lease");
+
+	pair->key = decoded(d, required(d, entry, "key"));
+	pair->value = decoded(d, value);
+	/* The ID may be negative, hexadecimal, or rounded by jq. */
+	pair->leased = lease != NULL && lease->kind != DOC_NULL &&
+		       !doc_is(lease->text, "0");
+	d->has_value |= value != NULL && value->kind != DOC_NULL;
+}
+
+static void kvmirror_pair(struct dump *d, const struct doc_node *entry,
+			  struct document_pair *pair)
+{
+	const struct doc_node *encoded = field(entry, "key_b64");
+	const struct doc_node *value = field(entry, "value");
+
+	if (encoded == NULL) {
+		pair->key = copied(d, required(d, entry, "key"));
+	} else if (field(entry, "key") == NULL) {
+		pair->key = decoded(d, encoded);
+	} else {
+		refuse_field(d, encoded->name, "is given together with 'key'");
+	}
+	if (!doc_at(pair->key, 0, "/") && !doc_is(pair->key, ".")) {
+		refuse_field(d, slice_str("key"), "does not begin with '/'");
+	}
+	pair->unreadable = truth_of(d, field(entry, "unreadable"));
+	if (pair->unreadable) {
+		return;
+	}
+	if (value == NULL || value->kind == DOC_NULL) {
+		refuse_field(d, slice_str("value"),
+			     "is missing, as after `store list`");
+	}
+	pair->value = decoded(d, value);
+	pair->attrs = decoded(d, field(entry, "attrs"));
+}
+
+static void check_fields(struct dump *d, const struct doc_node *entry)
+{
+	if (entry->kind != DOC_MAP) {
+		doc_refuse(d->r,
+			   "not the output of `%s`: expected a JSON object",
+			   tools[d->format].command);
+	}
+	for (const struct doc_node *n = entry->first; n != NULL; n = n->next) {
+		if (!doc_is_one_of(n->name, tools[d->format].fields)) {
+			refuse_field(d, n->name, "is unknown");
+		}
+	}
+}
+
+static void read_entry(struct dump *d)
+{
+	struct doc_reader *r = d->r;
+	const struct doc_node *entry = doc_json_value(r, 0);
+	struct document_pair pair = {0};
+	uint32_t last_line = r->line;
+
+	if (entry == NULL) {
+		return;
+	}
+	r->line = pair.line = entry->line;
+	check_fields(d, entry);
+	if (d->format == DOCUMENT_CONSUL) {
+		consul_pair(d, entry, &pair);
+	} else if (d->format == DOCUMENT_ETCD) {
+		etcd_pair(d, entry, &pair);
+	} else {
+		kvmirror_pair(d, entry, &pair);
+	}
+	if (pair.key.n == 0) {
+		refuse_field(d, slice_str("key"), "is empty");
+	}
+	doc_add(r, &pair);
+	doc_forget_nodes(r);
+	r->line = last_line;
+}
+
+static void read_entries(struct dump *d)
+{
+	for (size_t i = 0; doc_json_next(d->r, DOC_LIST, i); i++) {
+		read_entry(d);
+	}
+}
+
+static void read_etcd_field(struct dump *d)
+{
+	struct slice name = doc_json_name(d->r);
+	struct doc_node *n;
+
+	if (doc_is(name, "kvs") && !d->has_kvs) {
+		d->has_kvs = true;
+		read_entries(d);
+		return;
+	}
+	n = doc_json_value(d->r, 1);
+	if (n == NULL) {
+		return;
+	}
+	n->name = name;
+	if (doc_is(name, "header") && !d->has_header) {
+		d->has_header = true;
+		(void)required(d, n, "revision");
+	} else if (doc_is(name, "count") && !d->has_count) {
+		d->has_count = true;
+		d->count = number_of(d, n);
+	} else if (!doc_is(name, "more")) {
+		refuse_field(d, name, "is unknown or repeated");
+	} else if (truth_of(d, n)) {
+		doc_refuse(
+		    d->r,
+		    "the export lacks some keys; run etcdctl without --limit");
+	}
+}
+
+static void read_etcd(struct dump *d)
+{
+	struct doc_reader *r = d->r;
+
+	for (size_t i = 0; doc_json_next(r, DOC_MAP, i); i++) {
+		read_etcd_field(d);
+	}
+	if (!d->has_header && !d->has_kvs) {
+		refuse_field(d, slice_str("header"), "is missing");
+	} else if (d->has_count && d->count != r->out->n) {
+		doc_refuse(
+		    r,
+		    "the export has %zu of %" PRIu64
+		    " keys; run etcdctl without --limit or --count-only, or "
+		    "remove 'count' if you have edited the list",
+		    r->out->n, d->count);
+	} else if (r->out->n > 0 && !d->has_value) {
+		doc_refuse(r, "the export has no values; run etcdctl without "
+			      "--keys-only, or add \"value\":\"\" to a key if "
+			      "all values are empty");
+	}
+}
+
+void doc_read_export(struct doc_reader *r, enum document_format format)
+{
+	struct dump d = {.r = r, .format = format};
+
+	if (format == DOCUMENT_ETCD) {
+		read_etcd(&d);
+	} else if (format == DOCUMENT_CONSUL || doc_json_peek(r) == '[') {
+		read_entries(&d); /* `jq -s` makes a list of kvmirror's lines */
+	} else {
+		while (doc_json_peek(r) != 0) {
+			read_entry(&d);
+		}
+	}
+	doc_json_end(r);
+}
