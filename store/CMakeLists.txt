@@ -6,7 +6,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON) # for kvstore
 
 kv_library(kv_base base/*.c)
 target_link_libraries(kv_base PUBLIC PkgConfig::UV PkgConfig::XXHASH Threads::Threads)
-kv_library(kv_store *.c EXCEPT "/(backends|client[a-z_]*)\\.c$")
+kv_library(kv_store *.c relist/*.c EXCEPT "/(backends|client[a-z_]*)\\.c$")
 target_link_libraries(kv_store PUBLIC kv_base)
 kv_library(kv_net net/*.c)
 target_link_libraries(kv_net PUBLIC kv_base PkgConfig::OPENSSL)

@@ -1,7 +1,7 @@
 /* relist_watch.c: the watches of relist.h. */
 #include <stdlib.h>
 
-#include "store/relist_int.h"
+#include "store/relist/relist_int.h"
 
 /* A change that a watch has yet to return. */
 struct todo {

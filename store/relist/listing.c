@@ -6,7 +6,7 @@
  * they were seen. */
 #include <stdlib.h>
 
-#include "store/relist_int.h"
+#include "store/relist/relist_int.h"
 
 #define PAGE_BYTES ((size_t)4 << 20)
 /* The next page of a scan uses the same listing if it is asked for so soon. */
