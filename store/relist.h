@@ -22,7 +22,7 @@
  * by comparing with store_known; without that list it gets KV_HISTORY_LOST.
  *
  * Cost. All pages of a scan and all watches share one listing. Scans of named
- * keys and writes need none. The table takes about 56 bytes for each key plus
+ * keys and writes need none. The table takes about 90 bytes for each key plus
  * the key itself, and twice that during a listing. Values are not kept.
  *
  * To use it, make a `struct relist *` the first member of the backend's impl,

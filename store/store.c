@@ -6,8 +6,10 @@
  *   STORE_GONE     the backend is closed; the store is freed on the next turn
  */
 #include "store/backup.h"
+#include "store/garbled.h"
 #include "store/hub.h"
 #include "store/member.h"
+#include "store/unreadable.h"
 
 /* store_cancel() calls this through st->cancel, so that the files that it calls
  * can cancel their inner requests without depending on each other. */
@@ -323,6 +325,14 @@ static const char *view_of_flags(const struct store *st)
 		return "directories";
 	}
 	return kept[store_kept(st)];
+}
+
+const char *store_why_unreadable(const struct store *st, struct slice key)
+{
+	if (st->why_unreadable != NULL) {
+		return st->why_unreadable(st, key);
+	}
+	return store_is_garbled(key) ? STORE_GARBLED_REASON : NULL;
 }
 
 char *store_view(const struct store *st)

@@ -65,6 +65,10 @@ struct store {
 	/* Which of the URI's servers may be used; NULL if it has only one. */
 	struct roster *roster;
 	bool keeps_history; /* the backend sets it */
+	/* The backend may set it. Returns the reason why a key was reported as
+	 * unreadable, or NULL. The text lasts until the next turn of the loop.
+	 */
+	const char *(*why_unreadable)(const struct store *st, struct slice key);
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

@@ -42,8 +42,7 @@ void filter_log_page(struct filter_log *l, const struct store_page *page)
 	     node = node->next) {
 		if (forecast_is_unlisted(l->patterns.conf, node)) {
 			warn_once(l, &l->has_unlisted,
-				  "an unreadable znode may hide included keys; "
-				  "grant read access, or exclude it",
+				  "an unreadable key may hide included keys; make it readable, or exclude it",
 				  node->key);
 		}
 	}

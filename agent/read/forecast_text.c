@@ -84,7 +84,7 @@ static void describe_selection(struct forecast *f)
 
 	describe_empty(f);
 	add_keys(f, FINDING_UNLISTED, "unreadable and may hide included keys",
-		 "grant read access, or exclude such znodes");
+		 "make such keys readable, or exclude them");
 	add(f, FINDING_PREFIX_VALUE, f->prefix_value > 0,
 	    "the value of the prefix itself (%zu %s) is not copied: %s to "
 	    "include it",

@@ -176,7 +176,7 @@ static void decide_again(struct plan *p, struct plan_line *line,
 	struct reconcile_out out;
 	struct env_key mapped;
 
-	env_map(p->env->mapping, p->env->target, pair->key,
+	env_map(p->env->mapping, p->env->source, p->env->target, pair->key,
 		content_of_pair(pair), &p->arena, &mapped);
 	in->source =
 	    (struct reconcile_side){.present = true,
@@ -196,9 +196,13 @@ static void decide_again(struct plan *p, struct plan_line *line,
 	line->plan.verdict = out.verdict;
 	line->plan.conflict = out.conflict;
 	line->plan.spared = out.spared;
-	line->plan.reason = pair->unreadable ? ENV_HIDDEN_KEPT
-			    : out.conflict   ? out.decision
-					     : mapped.refused;
+	if (pair->unreadable) {
+		line->plan.reason = env_why_hidden(p->env->source, pair->key,
+						   ENV_HIDDEN_KEPT, &p->arena);
+	} else {
+		line->plan.reason =
+		    out.conflict ? out.decision : mapped.refused;
+	}
 }
 
 /* Decides the deletes with the source's answer, and reports all lines. */

@@ -45,7 +45,8 @@ static void judge_answer(struct apply *a, struct batch_item *it,
 		apply_judge_absent(a, it);
 	} else if (pair->unreadable) {
 		it->read_index = pair->index;
-		it->refused = ENV_HIDDEN_KEPT;
+		it->refused = env_why_hidden(a->env->source, pair->key,
+					     ENV_HIDDEN_KEPT, &a->batch->arena);
 		it->cause = STATE_CAUSE_SOURCE_HIDDEN;
 		it->content.unreadable = true;
 		apply_quarantine_by_row(it);

@@ -397,7 +397,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	}
 	it->refused = NULL;
 	if (source != NULL) {
-		env_map(env->mapping, env->target, source->key,
+		env_map(env->mapping, env->source, env->target, source->key,
 			content_of_pair(source), &a->batch->arena, &mapped);
 		it->refused = mapped.refused;
 		it->cause = mapped.cause;

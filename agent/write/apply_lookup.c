@@ -156,7 +156,7 @@ static bool may_repeat_values(const struct route_env *env)
 
 static bool repeats_value(const struct batch_item *it)
 {
-	return !it->is_delete && it->row.kind == STATE_ROW_OWNED &&
+	return !it->is_delete && row_is_ours(&it->row) &&
 	       kv_hash_eq(&it->row.hash, &it->hash);
 }
 
@@ -186,9 +186,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 		it->step = ITEM_READ;
 	} else if (may_repeat_values(env) && repeats_value(it)) {
 		/* In a pair, the change brings back the value that both sides
-		 * had last. A folder reports files that were only copied or
-		 * touched. The target probably has the value, and needs no
-		 * write. */
+		 * had last. A folder reports keys that can be read again. The
+		 * target probably has the value, and needs no write. */
 		it->step = ITEM_READ;
 	} else if (may_be_directory(env, it)) {
 		it->step = ITEM_READ;

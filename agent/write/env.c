@@ -6,7 +6,7 @@
 #include "agent/write/position.h"
 #include "agent/write/replaced.h"
 #include "store/base/log.h"
-#include "store/garbled.h"
+#include "store/unreadable.h"
 
 /* The limits of a batch, even if the target would accept more. */
 #define BATCH_OPS_MAX 1024
@@ -44,9 +44,22 @@ void env_count_split(struct route_env *env, const char *why)
 	}
 }
 
-void env_map(enum mapping_mode mapping, const struct store *target,
-	     struct slice source_key, struct content content,
-	     struct arena *arena, struct env_key *out)
+const char *env_why_hidden(const struct store *source, struct slice key,
+			   const char *otherwise, struct arena *arena)
+{
+	const char *why = store_why_unreadable(source, key);
+	struct kv_err err = {0};
+
+	if (why == NULL) {
+		return otherwise;
+	}
+	(void)kv_fail(&err, KV_DENIED, ENV_HIDDEN ": %s", why);
+	return arena_memdup(arena, err.text, strlen(err.text) + 1);
+}
+
+void env_map(enum mapping_mode mapping, const struct store *source,
+	     const struct store *target, struct slice source_key,
+	     struct content content, struct arena *arena, struct env_key *out)
 {
 	struct kv_err err = {0};
 	int rv = mapping_to_target(mapping, source_key, arena, &out->key, &err);
@@ -56,14 +69,12 @@ void env_map(enum mapping_mode mapping, const struct store *target,
 	if (rv != KV_OK) {
 		out->key = slice_of(NULL, 0);
 		out->item = mapping_nameless(arena, source_key);
-	} else if (content.unreadable && store_is_garbled(source_key)) {
-		out->cause = STATE_CAUSE_SOURCE_HIDDEN;
-		rv = kv_fail(&err, KV_DENIED,
-			     ENV_HIDDEN ": " STORE_GARBLED_REASON);
 	} else if (content.unreadable) {
 		out->cause = STATE_CAUSE_SOURCE_HIDDEN;
-		rv = kv_fail(&err, KV_DENIED,
-			     ENV_HIDDEN ", nor what may be below it");
+		out->refused = env_why_hidden(
+		    source, source_key, ENV_HIDDEN ", nor what may be below it",
+		    arena);
+		return;
 	} else if (target != NULL) {
 		rv = store_check_attrs(target, out->key, content.value.n,
 				       content.attrs.n, &err);

@@ -440,15 +440,18 @@ struct env_key {
 
 /* Maps a source key, and checks that the target can have it with that content
  * (for a delete: content_none()). */
-void env_map(enum mapping_mode mapping, const struct store *target,
-	     struct slice source_key, struct content content,
-	     struct arena *arena, struct env_key *out);
+void env_map(enum mapping_mode mapping, const struct store *source,
+	     const struct store *target, struct slice source_key,
+	     struct content content, struct arena *arena, struct env_key *out);
 
 /* How the reason of a quarantined key begins when the source does not let the
  * key be read. */
 #define ENV_HIDDEN "the source does not let it be read"
 /* ... when a list of the source lacks the key, too. */
 #define ENV_HIDDEN_KEPT ENV_HIDDEN "; the target keeps what it has"
+/* ENV_HIDDEN with the source's own reason, in the arena, if it gives one. */
+const char *env_why_hidden(const struct store *source, struct slice key,
+			   const char *otherwise, struct arena *arena);
 
 /* ... when the target does not let the key be read. */
 #define ENV_TARGET_HIDDEN "the target does not let it be read"

@@ -9,9 +9,11 @@
 #include <unistd.h>
 
 #include "store/base/hash.h"
+#include "store/dir/busy.h"
 #include "store/dir/list.h"
+#include "store/dir/lookup.h"
 #include "store/dir/place.h"
-#include "store/dir/read.h"
+
 #include "store/dir/write.h"
 
 #define MAX_MS (24 * 3600 * 1000)
@@ -24,6 +26,8 @@ struct dir {
 	/* for the worker */
 	struct folder folder;
 	struct list_memory memory;
+	struct dir_events events;
+	struct busy busy;
 };
 
 static const struct option_row options[] = {
@@ -35,18 +39,36 @@ static const struct option_row options[] = {
     {"poll", OPTION_MS, "10000", NULL, false,
      "interval between rescans when inotify reports no change, at least 1s"
      "; in milliseconds, or with a unit: 10s"},
+    {"wait", OPTION_MS, "10000", NULL, false,
+     "how long a source waits for git, or for a file to be closed, or 0 not to "
+     "check"
+     "; in milliseconds, or with a unit: 10s"},
+    {"trim", OPTION_BOOL, "no", NULL, false,
+     "remove one final line ending and a leading BOM from each value"},
+    {"strip", OPTION_STR, NULL, NULL, false,
+     "extensions to remove from the names of files, such as txt,conf"},
+    {"expand", OPTION_STR, NULL, NULL, false,
+     "formats of the files to turn into keys: any of yaml,json,properties"},
+    {"hidden", OPTION_ENUM, "copy", "copy|skip", false,
+     "whether to read files and folders whose names begin with a dot"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL}};
+
+static const char *const shape_options[] = {"trim", "strip", "expand", "hidden",
+					    NULL};
 
 /* ---- reading: what relist.h needs ---------------------------------------- */
 
-/* Writes the path of a key's file. */
-static int path_of(const struct store *st, struct slice key,
-		   char path[PATH_MAX], struct kv_err *err)
+static int dir_check_key(const struct store *st, struct slice key,
+			 struct kv_err *err)
 {
+	const struct dir *d = st->impl;
 	size_t prefix = st->uri->prefix_n,
 	       n = store_is_prefix_key(key) ? 0 : key.n;
-	char stored[PATH_MAX], shown[SLICE_PRINT_MAX];
+	char stored[PATH_MAX], path[PATH_MAX], shown[SLICE_PRINT_MAX];
 
+	if (d->folder.shape.n_extensions > 0) {
+		return KV_OK; /* the key need not be a file's name */
+	}
 	if (prefix + n <= sizeof stored) {
 		memcpy(stored, st->uri->prefix, prefix);
 		memcpy(stored + prefix, key.p, n);
@@ -61,14 +83,6 @@ static int path_of(const struct store *st, struct slice key,
 	    slice_print(key, shown, sizeof shown));
 }
 
-static int dir_check_key(const struct store *st, struct slice key,
-			 struct kv_err *err)
-{
-	char path[PATH_MAX];
-
-	return path_of(st, key, path, err);
-}
-
 static int dir_list(struct store *st, struct relist_listing *out, bool watched,
 		    struct kv_err *err)
 {
@@ -81,8 +95,11 @@ static int dir_list(struct store *st, struct relist_listing *out, bool watched,
 static int dir_begin_reads(struct store *st, struct kv_err *err)
 {
 	struct dir *d = st->impl;
+	int rv = folder_enter(&d->folder, err);
 
-	return folder_enter(&d->folder, err);
+	busy_begin_job(&d->busy);
+	expanded_begin(&d->memory.expanded);
+	return rv == KV_OK ? busy_await_git(&d->busy, &d->folder, err) : rv;
 }
 
 static int dir_read(struct store *st, struct store_pair *pair, bool names_only,
@@ -90,13 +107,9 @@ static int dir_read(struct store *st, struct store_pair *pair, bool names_only,
 {
 	struct dir *d = st->impl;
 	struct arena scratch = {0};
-	char path[PATH_MAX];
-	int rv;
+	int rv = lookup_key(st, &d->folder, &d->memory.expanded, pair,
+			    names_only ? &scratch : a, err);
 
-	if (path_of(st, pair->key, path, NULL) != KV_OK) {
-		return KV_KEY_NOT_FOUND;
-	}
-	rv = read_key(&d->folder, path, pair, names_only ? &scratch : a, err);
 	if (names_only) {
 		pair->value = slice_of(NULL, 0);
 	}
@@ -128,6 +141,7 @@ static void write_work(struct worker_job *job)
 	if (atomic_load(&j->canceled)) {
 		(void)kv_fail(&j->req->err, KV_CANCELED, "dir: canceled");
 	} else {
+		busy_begin_job(&j->dir->busy);
 		write_files(j->dir->store, &j->dir->folder, j->req);
 	}
 }
@@ -226,12 +240,76 @@ static int read_options(const struct uri *u, mode_t *mode,
 	return KV_OK;
 }
 
+static int read_text(const struct uri *u, const char *name, char **text,
+		     struct kv_err *err)
+{
+	return option_text(options, u->options, u->n_options, name, text, err);
+}
+
+static int read_shape(const struct uri *u, struct shape *shape,
+		      struct kv_err *err)
+{
+	char *strip = NULL, *expand = NULL, *hidden = NULL;
+	int rv = option_bool(options, u->options, u->n_options, "trim",
+			     &shape->trims, err);
+
+	if (rv == KV_OK) {
+		rv = read_text(u, "strip", &strip, err);
+	}
+	if (rv == KV_OK) {
+		rv = read_text(u, "expand", &expand, err);
+	}
+	if (rv == KV_OK) {
+		rv = read_text(u, "hidden", &hidden, err);
+	}
+	if (rv == KV_OK) {
+		shape->skips_hidden = strcmp(hidden, "skip") == 0;
+		rv = shape_set_extensions(shape, strip, expand, err);
+	}
+	kv_free(strip);
+	kv_free(expand);
+	kv_free(hidden);
+	return rv;
+}
+
+/* Reads all options into the store and `backend`. */
+static int configure(struct store *st, struct relist_backend *backend,
+		     struct kv_err *err)
+{
+	const struct uri *u = st->uri;
+	struct dir *d = st->impl;
+	uint64_t wait = 0;
+	int rv = read_options(u, &d->folder.mode, backend, err);
+
+	if (rv == KV_OK) {
+		rv = read_shape(u, &d->folder.shape, err);
+	}
+	if (rv == KV_OK) {
+		rv = option_uint(options, u->options, u->n_options, "wait",
+				 &wait, err);
+	}
+	if (rv != KV_OK) {
+		return rv;
+	}
+	if (wait > MAX_MS) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "dir: option wait must be at most 24h");
+	}
+	if (shape_is_plain(&d->folder.shape)) {
+		d->folder.create = (st->flags & STORE_CREATE) != 0;
+	} else {
+		/*ONLY*/
+	}
+	d->busy.wait_ms = d->folder.create ? 0 : (uint32_t)wait;
+	d->busy.quiet_ms = backend->quiet_ms;
+	return KV_OK;
+}
+
 static int dir_check(struct store *st, struct kv_err *err)
 {
-	struct relist_backend backend;
-	mode_t mode;
+	struct relist_backend backend = {0};
 
-	return read_options(st->uri, &mode, &backend, err);
+	return configure(st, &backend, err);
 }
 
 static int dir_open(struct store *st, struct kv_err *err)
@@ -241,9 +319,11 @@ static int dir_open(struct store *st, struct kv_err *err)
 	struct dir *d = st->impl;
 	struct folder *f = &d->folder;
 	struct kv_hash hash;
-	int rv = read_options(st->uri, &f->mode, &backend, err);
+	int rv = configure(st, &backend, err);
 
-	f->create = (st->flags & STORE_CREATE) != 0;
+	f->busy = &d->busy;
+	d->busy.events = &d->events;
+	d->events.fd = -1;
 	f->fd = -1;
 	if (rv == KV_OK) {
 		rv = dir_place_find(st->uri->path, f->create, &f->path, err);
@@ -259,6 +339,10 @@ static int dir_open(struct store *st, struct kv_err *err)
 				.max_bytes = READ_MAX_VALUE + (1 << 20),
 				.max_key = PATH_MAX - sizeof NAME_BESIDE + 1,
 				.denies_keys = true};
+	if (f->shape.n_extensions > 0) {
+		st->caps.max_key = 0;
+	}
+	st->why_unreadable = relist_why_unreadable;
 	d->store = st;
 	d->worker = worker_open(st->sched, "dir");
 	d->relist =
@@ -270,10 +354,15 @@ static int dir_open(struct store *st, struct kv_err *err)
 		kv_free(f->path);
 		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
 	}
+	/* A writer must learn of every new version, for its guards. */
+	if (!f->create) {
+		relist_set_digest(d->relist, read_digest);
+	}
 	d->notice = (struct dir_notice){.sched = st->sched,
 					.worker = d->worker,
 					.relist = d->relist,
-					.folder = f};
+					.folder = f,
+					.events = &d->events};
 	return KV_OK;
 }
 
@@ -284,7 +373,9 @@ static void worker_closed(void *ctx)
 	relist_free(d->relist);
 	dir_notice_free(&d->notice);
 	folder_leave(&d->folder);
-	kv_free(d->memory.files);
+	list_memory_free(&d->memory);
+	dir_events_free(&d->events);
+	busy_free(&d->busy);
 	kv_free(d->folder.path);
 	store_closed(d->store);
 }
@@ -300,6 +391,7 @@ static void dir_close(struct store *st)
 {
 	struct dir *d = st->impl;
 
+	atomic_store(&d->busy.is_closing, true);
 	dir_notice_close(&d->notice, notice_closed);
 }
 
@@ -309,6 +401,7 @@ const struct store_ops store_dir_ops = {
     .name = "dir",
     .schemes = schemes,
     .options = options,
+    .view_options = shape_options,
     .help = "a folder with one file for each key: dir:PATH?prefix=/a",
     .store_size = sizeof(struct dir),
     .watch_size = RELIST_WATCH_SIZE,

@@ -4,10 +4,14 @@
  *   place     where the folder is
  *   names     the file name of a key
  *   folder    opens what is in the folder, and nothing else
- *   read      reads one key
- *   list      lists all keys
+ *   shape     the options that say how files become keys
+ *   read      reads one file
+ *   expanded  keeps the files that were parsed
+ *   busy      waits for git, and for files that are being written
+ *   lookup    reads one key
+ *   list      lists keys: chooses what to `walk`, and delivers what was `found`
  *   write     puts and deletes
- *   notice    finds out that something may have changed
+ *   notice    finds out that something has changed, and `events` says where
  */
 #ifndef KV_DIR_H
 #define KV_DIR_H

@@ -13,12 +13,16 @@
 #include <sys/stat.h>
 
 #include "store/base/status.h"
-#include "store/dir/names.h"
+#include "store/dir/shape.h"
+
+struct busy;
 
 struct folder {
 	char *path;  /* absolute; may lead through links */
 	mode_t mode; /* of the files that we write */
 	bool create; /* it is a target: create it, and tidy it up */
+	struct shape shape;
+	struct busy *busy;
 	/* Set by folder_enter(): */
 	int fd;		     /* or -1 */
 	char real[PATH_MAX]; /* `path` without links, and with a '/' at the end

@@ -1,368 +1,248 @@
-/* list.c: see list.h. */
+/* list.c: chooses which parts of the folder are walked, and walks them again if
+ * another program was changing them. */
 #include "store/dir/list.h"
 
-#include <dirent.h>
 #include <errno.h>
-#include <fcntl.h>
-#include <stdlib.h>
-#include <time.h>
-#include <unistd.h>
 
-#include "store/base/log.h"
-#include "store/dir/read.h"
+#include "store/dir/busy.h"
 
 /* How often the folder is walked if it is disturbed meanwhile. */
 #define TRIES 5
 
-struct list_file {
-	uint64_t stamp; /* see stamp_of() */
-	struct store_version version;
+struct listing {
+	struct walk walk;
+	struct list_memory *memory;
+	struct dir_notice *notice; /* or NULL */
+	bool is_whole;
+	/* Otherwise, the stored keys at and below which something may have
+	 * changed. */
+	struct slice_map parts;
 };
 
-struct found {
-	struct found *next;
-	struct store_version version;
-	size_t n;
-	uint8_t key[];
-};
+/* ---- the parts ---- */
 
-struct walk {
-	const struct store *st;
-	struct folder *f;
-	struct dir_notice *notice;
-	struct kv_err *err;
-	struct list_memory *before, now;
-	struct timespec began;
-	struct arena keys, value;
-	struct found *found;
-	bool disturbed; /* a key may have been missed: walk again */
-	bool swapped;	/* the keys may be from two versions: likewise */
-	struct entry e; /* the one that is being looked at */
-	uint8_t key[PATH_MAX + NAME_MAX + 1]; /* its stored key */
-};
-
-/* An open folder of the walk. */
-struct level {
-	int fd;
-	char *path;
-	bool behind_link;
-	size_t key_n; /* the length of its stored key */
-	unsigned depth;
-};
-
-/* ---- versions ------------------------------------------------------------ */
-
-/* A number that changes when the file does. Nobody can set ctime back. */
-static uint64_t stamp_of(const struct stat *sb)
+static void add_part(struct listing *l, struct slice key)
 {
-	const int64_t parts[] = {(int64_t)sb->st_dev, (int64_t)sb->st_ino,
-				 sb->st_size,	      sb->st_mtim.tv_sec,
-				 sb->st_mtim.tv_nsec, sb->st_ctim.tv_sec,
-				 sb->st_ctim.tv_nsec};
-	struct kv_hash hash = kv_hash(slice_of(parts, sizeof parts));
-	uint64_t stamp;
+	const struct uri *u = l->walk.st->uri;
+	struct slice prefix = slice_of(u->prefix, u->prefix_n);
 
-	memcpy(&stamp, hash.b, sizeof stamp);
-	return stamp;
-}
-
-static int by_stamp(const void *a, const void *b)
-{
-	const struct list_file *x = a, *y = b;
-
-	return (x->stamp > y->stamp) - (x->stamp < y->stamp);
-}
-
-/* Could the file still be edited within the same tick of its timestamps? */
-static bool is_recent(const struct walk *w, const struct stat *sb)
-{
-	int64_t age_ms = (w->began.tv_sec - sb->st_ctim.tv_sec) * 1000 +
-			 (w->began.tv_nsec - sb->st_ctim.tv_nsec) / 1000000;
-
-	return age_ms < (sb->st_ctim.tv_nsec == 0 ? 2500 : 500);
-}
-
-/* The version of the file w->e. If it is all zeros, w->e says why. */
-static struct store_version version_of(struct walk *w, int at)
-{
-	struct list_file file = {.stamp = stamp_of(&w->e.sb)};
-	const struct list_file *known =
-	    w->before->n == 0 ? NULL
-			      : bsearch(&file, w->before->files, w->before->n,
-					sizeof file, by_stamp);
-	struct slice value;
-
-	if (known != NULL) {
-		file = *known;
-	} else if (entry_read(w->f, at, &w->e, &w->value, &value)) {
-		file.stamp = stamp_of(&w->e.sb);
-		file.version = read_version(&w->e.sb, value);
-	}
-	arena_reset(&w->value);
-	/* If memory is out, the file is just read again. */
-	if (w->e.kind == ENTRY_FILE && !is_recent(w, &w->e.sb) &&
-	    kv_grow((void **)&w->now.files, &w->now.cap, w->now.n + 1,
-		    sizeof file)) {
-		w->now.files[w->now.n++] = file;
-	}
-	return file.version;
-}
-
-/* ---- one name ------------------------------------------------------------ */
-
-static int report(const struct walk *w, const struct level *in,
-		  const char *name, const char *why)
-{
-	LOG_WARN_ONCE("file is not read", LOG_S("store", w->st->uri->shown),
-		      LOG_B("folder", slice_str(in->path)),
-		      LOG_B("file", slice_str(name)), LOG_S("reason", why));
-	return KV_OK;
-}
-
-static void look(struct walk *w, const struct level *in, const char *name)
-{
-	memcpy(w->e.path, in->path, strlen(in->path) + 1);
-	w->e.behind_link = in->behind_link;
-	entry_look(w->f, in->fd, name, &w->e);
-}
-
-/* Removes a temporary file, or prunes a folder, unless somebody is writing. */
-static void tidy(struct walk *w, const struct level *in, const char *name)
-{
-	if (!w->f->create || in->behind_link || !folder_lock(w->f, 0)) {
+	if (!name_is_within(key, prefix) && !slice_below(prefix, key)) {
 		return;
 	}
-	if (slice_starts(slice_str(name), slice_str(NAME_TEMPORARY))) {
-		w->disturbed |= unlinkat(in->fd, name, 0) == 0;
-	} else {
-		w->disturbed |= folder_prune(in->fd, name, false);
+	/* An expanded file above the key is unusable while it has a key in
+	 * common with another file, so they are listed together. */
+	for (size_t n = 1; n < key.n; n++) {
+		if (key.p[n] == '/' &&
+		    expanded_has(&l->memory->expanded, &l->walk.f->shape,
+				 slice_of(key.p, n))) {
+			key.n = n;
+		}
 	}
-	folder_unlock(w->f);
+	if (key.n <= prefix.n || slice_map_put(&l->parts, key, 0) == NULL) {
+		l->is_whole = true;
+	}
 }
 
-/* Is NAME%value the file of its key? Not if NAME is. */
-static bool is_beside(struct walk *w, const struct level *in, const char *name)
+/* The name is or was a folder, which keeps its extension, or a file. */
+static void add_name(struct listing *l, struct slice key)
 {
-	char plain[NAME_MAX + 1] = "";
-
-	memcpy(plain, name, strlen(name) - strlen(NAME_BESIDE));
-	look(w, in, plain);
-	if (w->e.kind == ENTRY_MISSING) {
-		tidy(w, in, plain);
-	} else if (w->e.kind == ENTRY_FILE &&
-		   faccessat(in->fd, name, F_OK, 0) == 0) {
-		(void)report(w, in, name,
-			     "the file without " NAME_BESIDE " has its key");
-	}
-	return w->e.kind != ENTRY_FILE && w->e.kind != ENTRY_UNREADABLE;
+	add_part(l, key);
+	add_part(l, shape_stem(&l->walk.f->shape, key));
 }
 
-static int add(struct walk *w, struct slice key, struct store_version version)
+static void add_touched(struct listing *l)
 {
-	struct found *found = arena_alloc(&w->keys, sizeof *found + key.n);
+	struct slice_map *touched = &l->notice->events->touched;
+	const struct slice_map *links = &l->memory->links;
 
-	if (found == NULL) {
-		return folder_fail(w->f, "list", "", ENOMEM, w->err);
+	/* Any change may be to what a link leads to, or through. */
+	for (size_t i = 0; touched->n > 0 && i < links->n; i++) {
+		add_name(l, links->items[i]->key);
 	}
-	*found = (struct found){w->found, version, key.n};
-	memcpy(found->key, key.p, key.n);
-	w->found = found;
+	for (size_t i = 0; i < touched->n; i++) {
+		uint8_t key[PATH_MAX];
+		size_t n =
+		    name_to_key((const char *)touched->items[i]->key.p, key);
+
+		if (n > 0) {
+			add_name(l, slice_of(key, n));
+		}
+	}
+	slice_map_clear(touched);
+}
+
+static bool is_below_a_part(const struct listing *l, struct slice key)
+{
+	for (size_t n = 1; n < key.n; n++) {
+		if (key.p[n] == '/' &&
+		    slice_map_get(&l->parts, slice_of(key.p, n)) != NULL) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static int walk_parts(struct listing *l)
+{
+	int rv = KV_OK;
+
+	for (size_t i = l->parts.n; rv == KV_OK && i-- > 0;) {
+		struct slice key = l->parts.items[i]->key;
+
+		if (is_below_a_part(l, key)) {
+			slice_map_remove(&l->parts, key);
+		} else {
+			rv = walk_part(&l->walk, key);
+		}
+	}
+	return rv;
+}
+
+static int cover_parts(const struct listing *l, struct relist_listing *out)
+{
+	const struct walk *w = &l->walk;
+
+	relist_set_partial(out);
+	for (size_t i = 0; i < l->parts.n; i++) {
+		if (!relist_cover(out, store_relative_key(
+					   w->st, l->parts.items[i]->key))) {
+			return folder_fail(w->f, "list", "", ENOMEM, w->err);
+		}
+	}
 	return KV_OK;
 }
 
-static int walk_folder(struct walk *w, struct level *in, bool *empty);
+/* ---- the listing ---- */
 
-/* Lists the entry w->e, which has this name and a stored key of key_n bytes. */
-/* NOLINTNEXTLINE(misc-no-recursion): at most NAME_DEPTH_MAX deep */
-static int list_entry(struct walk *w, const struct level *in, const char *name,
-		      size_t key_n)
+static int walk_whole(struct listing *l)
 {
-	struct slice key = store_relative_key(w->st, slice_of(w->key, key_n));
-	struct store_version version = {0};
-	struct entry *e = &w->e;
-	int fd;
+	int rv;
 
-	if (e->kind == ENTRY_FOLDER &&
-	    (fd = entry_open(w->f, in->fd, e)) >= 0) {
-		struct level below = {fd, kv_strdup(e->path), e->behind_link,
-				      key_n, in->depth + 1};
-		bool empty = true;
-		int rv = walk_folder(w, &below, &empty);
-
-		if (rv == KV_OK && empty) {
-			tidy(w, in, name);
-		}
-		return rv;
+	found_free(&l->walk.found);
+	slice_map_clear(&l->memory->links);
+	busy_forget_repositories(l->walk.f->busy);
+	if (l->notice != NULL) {
+		dir_notice_begin(l->notice);
 	}
-	if (e->kind == ENTRY_FILE && key.n > 0) {
-		if (e->is_link && w->notice != NULL) {
-			dir_notice_add(w->notice, e->path,
-				       folder_part(e->path, strlen(e->path)));
-		}
-		version = version_of(w, in->fd);
+	rv = walk_all(&l->walk);
+	if (l->notice != NULL) {
+		dir_notice_end(l->notice);
 	}
-	if (e->kind == ENTRY_FAILED) {
-		return folder_fail(w->f, "read", e->path, e->errnum, w->err);
-	}
-	if (e->kind == ENTRY_UNREADABLE && key_n <= w->st->uri->prefix_n) {
-		return kv_fail(w->err, KV_DENIED, "dir: cannot read %s/%s: %s",
-			       w->f->path, e->path, e->why);
-	}
-	if (e->kind == ENTRY_UNREADABLE) {
-		(void)report(w, in, name, e->why);
-	}
-	w->disturbed |= e->kind == ENTRY_MISSING;
-	return e->kind == ENTRY_MISSING || key.n == 0 ? KV_OK
-						      : add(w, key, version);
+	expanded_sweep(&l->memory->expanded);
+	return rv;
 }
 
-/* NOLINTNEXTLINE(misc-no-recursion) */
-static int list_name(struct walk *w, const struct level *in, const char *name)
+static int walk_once(struct listing *l)
 {
-	const struct uri *u = w->st->uri;
-	struct slice prefix = slice_of(u->prefix, u->prefix_n), key;
-	size_t n = 0;
-	enum name_kind kind = name_to_segment(name, w->key + in->key_n + 1, &n);
-
-	w->key[in->key_n] = '/';
-	key = slice_of(w->key, in->key_n + 1 + n);
-	if (kind == NAME_IS_LEFT_OUT) {
-		if (slice_starts(slice_str(name), slice_str(NAME_TEMPORARY))) {
-			tidy(w, in, name);
-		}
-		return KV_OK;
-	}
-	if (kind == NAME_IS_INVALID) {
-		return report(w, in, name, "no key has this name; rename it");
-	}
-	if (!slice_below(key, prefix) && !slice_eq(key, prefix) &&
-	    !slice_below(prefix, key)) {
-		return KV_OK;
-	}
-	if (in->depth >= NAME_DEPTH_MAX ||
-	    key.n + sizeof NAME_BESIDE > PATH_MAX) {
-		return report(w, in, name, "the path is too long");
-	}
-	if (kind == NAME_IS_BESIDE && !is_beside(w, in, name)) {
-		return KV_OK;
-	}
-	look(w, in, name);
-	if (kind == NAME_IS_BESIDE && w->e.kind == ENTRY_FOLDER) {
-		return report(w, in, name, "no key has this name; rename it");
-	}
-	return list_entry(w, in, name, key.n);
-}
-
-/* ---- folders ------------------------------------------------------------- */
-
-/* Which version a mounted ConfigMap shows; "" in any other folder. */
-static void read_data_link(int fd, char to[64])
-{
-	ssize_t n = readlinkat(fd, "..data", to, 63);
-
-	to[KV_MAX(n, 0)] = '\0';
-}
-
-/* Takes over in->fd and in->path. */
-/* NOLINTNEXTLINE(misc-no-recursion) */
-static int walk_folder(struct walk *w, struct level *in, bool *empty)
-{
-	DIR *dir = in->path == NULL ? NULL : fdopendir(in->fd);
-	char before[64], after[64];
+	struct walk *w = &l->walk;
 	int rv = KV_OK;
 
-	if (dir == NULL) {
-		(void)close(in->fd);
-		kv_free(in->path);
-		return folder_fail(w->f, "list", "", ENOMEM, w->err);
+	found_free(&w->found);
+	expanded_begin(w->expanded);
+	if (l->notice != NULL) {
+		dir_events_read(w->events);
+		add_touched(l);
+		l->is_whole |= !dir_notice_knows_changes(l->notice);
 	}
-	if (w->notice != NULL) {
-		dir_notice_add(w->notice, in->path, strlen(in->path));
+	if (!l->is_whole) {
+		rv = walk_parts(l);
+		/* inotify reports only one of a file's names. */
+		l->is_whole = w->met_hard_link;
 	}
-	read_data_link(in->fd, before);
-	while (rv == KV_OK) {
-		const struct dirent *d;
-
-		errno = 0;
-		d = readdir(dir);
-		if (d == NULL) {
-			if (errno != 0) {
-				rv = folder_fail(w->f, "list", in->path, errno,
-						 w->err);
-			}
-			break;
-		}
-		if (strcmp(d->d_name, ".") != 0 &&
-		    strcmp(d->d_name, "..") != 0) {
-			*empty = false;
-			rv = list_name(w, in, d->d_name);
-		}
+	if (rv == KV_OK && l->is_whole) {
+		rv = walk_whole(l);
 	}
-	read_data_link(in->fd, after);
-	w->swapped |= strcmp(before, after) != 0;
-	(void)closedir(dir);
-	kv_free(in->path);
+	w->swapped |= folder_swapped(w->f);
 	return rv;
 }
 
-static int walk_once(struct walk *w)
+/* git is checked on both sides of the walk, as it may begin or end meanwhile.
+ */
+static int walk_unless_busy(struct listing *l)
 {
+	struct walk *w = &l->walk;
+	struct busy *busy = w->f->busy;
 	int rv = folder_enter(w->f, w->err);
-	struct level top = {0};
-	bool empty;
 
-	if (rv != KV_OK) {
+	w->disturbed = w->swapped = busy->has_waited = false;
+	if (rv == KV_OK) {
+		rv = busy_await_git(busy, w->f, w->err);
+	}
+	if (rv != KV_OK || busy->has_waited) {
 		return rv;
 	}
-	top.fd = folder_open(w->f, "", 0);
-	if (top.fd < 0) {
-		return folder_fail(w->f, "list", "", errno, w->err);
+	rv = walk_once(l);
+	return rv == KV_OK ? busy_await_git(busy, w->f, w->err) : rv;
+}
+
+/* The waits end by themselves, when the job's time is up. */
+static int walk_until_undisturbed(struct listing *l)
+{
+	struct walk *w = &l->walk;
+
+	busy_begin_job(w->f->busy);
+	for (int tries = 0; tries < TRIES;) {
+		int rv = walk_unless_busy(l);
+
+		if (rv != KV_OK) {
+			return rv;
+		}
+		if (w->f->busy->has_waited) {
+			busy_await_next_step(w->f->busy);
+		} else if (w->disturbed || w->swapped) {
+			tries++;
+		} else {
+			return KV_OK;
+		}
 	}
-	if (w->notice != NULL) {
-		dir_notice_begin(w->notice);
+	if (w->swapped) {
+		return kv_fail(w->err, KV_NOT_REACHABLE,
+			       "dir: %s is swapped faster than it can be read",
+			       w->f->path);
 	}
-	arena_reset(&w->keys);
-	w->found = NULL;
-	w->disturbed = w->swapped = false;
-	(void)clock_gettime(CLOCK_REALTIME, &w->began);
-	top.path = kv_strdup("");
-	rv = walk_folder(w, &top, &empty);
-	w->swapped |= folder_swapped(w->f);
-	if (w->now.n > 0) {
-		qsort(w->now.files, w->now.n, sizeof *w->now.files, by_stamp);
-	}
-	kv_free(w->before->files);
-	*w->before = w->now;
-	w->now = (struct list_memory){0};
-	if (w->notice != NULL) {
-		dir_notice_end(w->notice);
-	}
-	return rv;
+	return KV_OK;
 }
 
 int list_folder(const struct store *st, struct folder *f,
 		struct list_memory *memory, struct dir_notice *notice,
 		struct relist_listing *out, struct kv_err *err)
 {
-	struct walk w = {
-	    .st = st, .f = f, .notice = notice, .err = err, .before = memory};
-	int rv, tries = 0;
+	struct dir_events *events = notice == NULL ? NULL : notice->events;
+	struct listing l = {.walk = {.st = st,
+				     .f = f,
+				     .expanded = &memory->expanded,
+				     .versions = &memory->versions,
+				     .events = events,
+				     .links = &memory->links,
+				     .err = err},
+			    .memory = memory,
+			    .notice = notice,
+			    .is_whole = relist_wants_all(out)};
+	int rv;
 
-	do {
-		rv = walk_once(&w);
-	} while (rv == KV_OK && (w.disturbed || w.swapped) && ++tries < TRIES);
-	if (rv == KV_OK && w.swapped) {
-		rv = kv_fail(err, KV_NOT_REACHABLE,
-			     "dir: %s is swapped faster than it can be read",
-			     f->path);
+	ERGO(notice == NULL, l.is_whole);
+	rv = walk_until_undisturbed(&l);
+	if (rv == KV_OK && !l.is_whole) {
+		rv = cover_parts(&l, out);
 	}
-	for (const struct found *k = w.found; rv == KV_OK && k != NULL;
-	     k = k->next) {
-		if (!relist_add(out, slice_of(k->key, k->n), k->version)) {
-			rv = folder_fail(f, "list", "", ENOMEM, err);
+	if (rv == KV_OK) {
+		rv = found_deliver(&l.walk.found, st, f, out, err);
+	}
+	if (events != NULL) {
+		dir_events_read(events);
+		if (events->has_news) {
+			events->has_news = false;
+			relist_set_disturbed(out);
 		}
 	}
-	arena_free(&w.keys);
-	arena_free(&w.value);
+	found_free(&l.walk.found);
+	slice_map_clear(&l.parts);
 	return rv;
+}
+
+void list_memory_free(struct list_memory *memory)
+{
+	kv_free(memory->versions.files);
+	expanded_free(&memory->expanded);
+	slice_map_clear(&memory->links);
 }

@@ -1,4 +1,4 @@
-/* names.c: see names.h. */
+/* names.c: escapes and unescapes file names. */
 #include "store/dir/names.h"
 
 static bool ends_with(struct slice s, const char *tail)
@@ -154,4 +154,39 @@ bool name_of_key(struct slice key, char path[PATH_MAX])
 		path[n++] = slash == NULL ? '\0' : '/';
 	}
 	return true;
+}
+
+size_t name_to_key(const char *path, uint8_t key[PATH_MAX])
+{
+	size_t n = 0;
+
+	while (*path != '\0') {
+		size_t length = strcspn(path, "/"), segment_n = 0;
+		char name[NAME_MAX + 1] = "";
+		uint8_t segment[NAME_MAX];
+		enum name_kind kind;
+
+		memcpy(name, path, KV_MIN(length, NAME_MAX));
+		kind = name_to_segment(name, segment, &segment_n);
+		if (kind == NAME_IS_LEFT_OUT || kind == NAME_IS_INVALID ||
+		    n + 1 + segment_n >= PATH_MAX) {
+			return 0;
+		}
+		key[n++] = '/';
+		memcpy(key + n, segment, segment_n);
+		n += segment_n;
+		path += path[length] == '/' ? length + 1 : length;
+	}
+	return n;
+}
+
+struct slice name_segment_after(struct slice key, size_t slash)
+{
+	size_t end = slash + 1;
+
+	PRE(slash < key.n && key.p[slash] == '/');
+	while (end < key.n && key.p[end] != '/') {
+		end++;
+	}
+	return slice_of(key.p + slash + 1, end - slash - 1);
 }

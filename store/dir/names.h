@@ -47,4 +47,17 @@ enum name_kind name_to_segment(const char *name, uint8_t segment[NAME_MAX],
  * name in it, would be too long, or it has too many segments. */
 bool name_of_key(struct slice key, char path[PATH_MAX]);
 
+/* The reverse, for a path or the file beside it. Returns the key's length, or 0
+ * if the path has no key. */
+size_t name_to_key(const char *path, uint8_t key[PATH_MAX]);
+
+/* The segment that follows the '/' at key.p[slash]. */
+struct slice name_segment_after(struct slice key, size_t slash);
+
+/* Is `key` equal to `top`, or below it? */
+static inline bool name_is_within(struct slice key, struct slice top)
+{
+	return slice_eq(key, top) || slice_below(key, top);
+}
+
 #endif /* KV_DIR_NAMES_H */

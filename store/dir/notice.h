@@ -10,28 +10,30 @@
 
 #include <uv.h>
 
-#include "store/dir/folder.h"
-#include "store/relist.h"
+#include "store/dir/events.h"
+#include "store/relist/extras.h"
 
-/* Fill it with zeros, and set the first four members. */
+/* Fill it with zeros, and set the first five members. */
 struct dir_notice {
 	struct sched *sched;
 	struct worker *worker;
 	struct relist *relist;
 	const struct folder *folder;
+	struct dir_events *events; /* for the worker */
 
 	bool on;
 	int fd; /* of inotify, or -1 */
 	uv_poll_t poll;
 	struct sched_timer timer;
 	struct worker_job check;
+	bool is_checking;
 	bool moved; /* the result of `check` */
 	void (*closed)(struct dir_notice *n);
 
-	/* About the latest listing; for the worker only. */
+	/* About the latest whole listing; for the worker only. */
 	struct stat listed; /* the folder */
 	uint64_t began_ms, ended_ms;
-	bool deaf; /* inotify does not cover all of it */
+	bool has_asked; /* for the next one */
 };
 
 /* Call this before the first watch. Later calls do nothing. */
@@ -42,10 +44,10 @@ void dir_notice_close(struct dir_notice *n,
 		      void (*closed)(struct dir_notice *n));
 void dir_notice_free(struct dir_notice *n);
 
-/* For a listing, on the worker: it begins, is about to read the folder that the
- * first `length` bytes of `path` name, and has ended. */
+/* On the worker: a whole listing begins, and has ended. */
 void dir_notice_begin(struct dir_notice *n);
-void dir_notice_add(struct dir_notice *n, const char *path, size_t length);
 void dir_notice_end(struct dir_notice *n);
+/* On the worker: do the events show all changes since the last listing? */
+bool dir_notice_knows_changes(const struct dir_notice *n);
 
 #endif /* KV_DIR_NOTICE_H */

@@ -1,4 +1,4 @@
-/* read.c: see read.h. */
+/* read.c: looks at one name in the folder, and reads its file. */
 #include "store/dir/read.h"
 
 #include <errno.h>
@@ -8,6 +8,7 @@
 #include <unistd.h>
 
 #include "store/base/hash.h"
+#include "store/dir/busy.h"
 
 /* How often something is read if it changes meanwhile. */
 #define TRIES 3
@@ -88,6 +89,7 @@ void entry_look(const struct folder *f, int at, const char *name,
 	size_t n = strlen(e->path), length = strlen(name);
 
 	e->is_link = false;
+	e->sb.st_mode = 0;
 	if (n + 1 + length >= PATH_MAX) {
 		refuse(e, "the path is too long");
 		return;
@@ -159,6 +161,13 @@ static void read_bytes(int fd, struct entry *e, struct arena *a,
 	*value = slice_of(p, n);
 }
 
+static bool is_unchanged(const struct stat *a, const struct stat *b)
+{
+	return a->st_size == b->st_size &&
+	       a->st_ctim.tv_sec == b->st_ctim.tv_sec &&
+	       a->st_ctim.tv_nsec == b->st_ctim.tv_nsec;
+}
+
 bool entry_read(const struct folder *f, int at, struct entry *e,
 		struct arena *a, struct slice *value)
 {
@@ -169,14 +178,22 @@ bool entry_read(const struct folder *f, int at, struct entry *e,
 
 		if (fstat(fd, &sb) != 0) {
 			fail(e, errno);
-		} else if (i == TRIES ||
-			   (i > 0 && sb.st_size == e->sb.st_size &&
-			    sb.st_ctim.tv_sec == e->sb.st_ctim.tv_sec &&
-			    sb.st_ctim.tv_nsec == e->sb.st_ctim.tv_nsec)) {
+		} else if (i > 0 && is_unchanged(&sb, &e->sb)) {
+			break;
+		} else if (i == TRIES) {
+			if (f->busy->wait_ms > 0) {
+				refuse(e,
+				       "it changes faster than it can be read");
+			}
 			break;
 		} else {
 			e->sb = sb;
 			read_bytes(fd, e, a, value);
+			if (e->kind == ENTRY_FILE &&
+			    !busy_await_file(f->busy, fd, e->path, &sb)) {
+				refuse(e, "it is still open for writing, and "
+					  "will be read when it is closed");
+			}
 		}
 	}
 	if (fd >= 0) {
@@ -199,72 +216,47 @@ struct store_version read_version(const struct stat *sb, struct slice value)
 	return v;
 }
 
-/* Goes along the path, and reads the key's file or the one beside its folder.
- */
-static void find_key(const struct folder *f, const char *path, struct entry *e,
-		     struct arena *a, struct slice *value)
+uint64_t read_digest(struct store_version version)
 {
-	char name[NAME_MAX + sizeof NAME_BESIDE];
-	int at = f->fd;
-	struct entry above;
-	size_t n;
-
-	e->path[0] = '\0';
-	e->behind_link = false;
-	for (; path[n = strcspn(path, "/")] != '\0'; path += n + 1) {
-		int fd = -1;
-
-		(void)snprintf(name, sizeof name, "%.*s", (int)n, path);
-		entry_look(f, at, name, e);
-		if (e->kind == ENTRY_FOLDER) {
-			fd = entry_open(f, at, e);
-		} else if (e->kind == ENTRY_FILE) {
-			e->kind = ENTRY_MISSING;
-		}
-		if (at != f->fd) {
-			(void)close(at);
-		}
-		if ((at = fd) < 0) {
-			return;
-		}
-	}
-	above = *e;
-	entry_look(f, at, path, e);
-	if (e->kind == ENTRY_MISSING || e->kind == ENTRY_FOLDER) {
-		*e = above;
-		(void)snprintf(name, sizeof name, "%s%s", path, NAME_BESIDE);
-		entry_look(f, at, name, e);
-	}
-	if (e->kind == ENTRY_FILE) {
-		(void)entry_read(f, at, e, a, value);
-	}
-	if (at != f->fd) {
-		(void)close(at);
-	}
+	return version.a ^ version.b;
 }
 
-int read_key(struct folder *f, const char *path, struct store_pair *pair,
-	     struct arena *a, struct kv_err *err)
+struct store_version read_expanded_version(struct slice value)
 {
-	struct entry e;
+	static const struct stat timeless = {.st_mtim.tv_nsec = 1};
 
-	/* Look twice before a key counts as missing: it may just be getting its
-	 * other name, or be in a version that was swapped out and removed. */
-	find_key(f, path, &e, a, &pair->value);
-	if (e.kind != ENTRY_FILE) {
-		if (folder_swapped(f) && folder_enter(f, err) != KV_OK) {
-			return err->status;
-		}
-		find_key(f, path, &e, a, &pair->value);
-	}
-	if (e.kind == ENTRY_FILE) {
-		pair->version = read_version(&e.sb, pair->value);
-		return KV_OK;
-	}
-	pair->value = slice_of(NULL, 0);
-	pair->unreadable = e.kind == ENTRY_UNREADABLE;
-	if (e.kind == ENTRY_FAILED) {
-		return folder_fail(f, "read", e.path, e.errnum, err);
-	}
-	return pair->unreadable ? KV_OK : KV_KEY_NOT_FOUND;
+	return read_version(&timeless, value);
+}
+
+uint64_t read_stamp(const struct stat *sb)
+{
+	const int64_t parts[] = {(int64_t)sb->st_dev, (int64_t)sb->st_ino,
+				 sb->st_size,	      sb->st_mtim.tv_sec,
+				 sb->st_mtim.tv_nsec, sb->st_ctim.tv_sec,
+				 sb->st_ctim.tv_nsec};
+	struct kv_hash hash = kv_hash(slice_of(parts, sizeof parts));
+	uint64_t stamp;
+
+	memcpy(&stamp, hash.b, sizeof stamp);
+	return stamp;
+}
+
+bool read_is_recent(const struct stat *sb, const struct timespec *now)
+{
+	int64_t age_ms = (now->tv_sec - sb->st_ctim.tv_sec) * 1000 +
+			 (now->tv_nsec - sb->st_ctim.tv_nsec) / 1000000;
+
+	return age_ms < (sb->st_ctim.tv_nsec == 0 ? 2500 : 500);
+}
+
+bool entry_may_be_file(const struct entry *e)
+{
+	return e->kind == ENTRY_FILE ||
+	       (e->kind == ENTRY_UNREADABLE && !S_ISDIR(e->sb.st_mode));
+}
+
+bool entry_may_be_folder(const struct entry *e)
+{
+	return e->kind == ENTRY_FOLDER ||
+	       (e->kind == ENTRY_UNREADABLE && !S_ISREG(e->sb.st_mode));
 }

@@ -29,6 +29,9 @@ struct entry {
  * and e->behind_link is set as it was for that folder. */
 void entry_look(const struct folder *f, int at, const char *name,
 		struct entry *e);
+/* Both are true for a link that leads nowhere. */
+bool entry_may_be_file(const struct entry *e);
+bool entry_may_be_folder(const struct entry *e);
 /* Opens an ENTRY_FOLDER. `at` is as for entry_look(). -1: e->kind says why. */
 int entry_open(const struct folder *f, int at, struct entry *e);
 /* Reads an ENTRY_FILE into the arena, and updates e->sb. False: e->kind says
@@ -40,8 +43,15 @@ bool entry_read(const struct folder *f, int at, struct entry *e,
  * changes with every edit, whatever the clock says, and outlasts a rename. */
 struct store_version read_version(const struct stat *sb, struct slice value);
 
-/* Reads the key with this path: see relist_backend.read. */
-int read_key(struct folder *f, const char *path, struct store_pair *pair,
-	     struct arena *a, struct kv_err *err) KV_MUSTCHECK;
+/* The version of a key inside an expanded file depends on its value alone. */
+struct store_version read_expanded_version(struct slice value);
+/* The part of a version that comes from the content. */
+uint64_t read_digest(struct store_version version);
+
+/* A number that changes when the file does. Nobody can set ctime back. */
+uint64_t read_stamp(const struct stat *sb);
+/* Could the file still be edited within the same tick of its timestamps? Then
+ * its stamp proves nothing. */
+bool read_is_recent(const struct stat *sb, const struct timespec *now);
 
 #endif /* KV_DIR_READ_H */

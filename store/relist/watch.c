@@ -1,4 +1,4 @@
-/* relist_watch.c: the watches of relist.h. */
+/* watch.c: returns the changes of the table to a watch. */
 #include <stdlib.h>
 
 #include "store/relist/relist_int.h"
@@ -8,6 +8,7 @@ struct todo {
 	struct slice key;
 	uint64_t index;
 	bool gone;
+	bool is_restored;
 };
 
 /* A watch returns its changes in rounds. A round begins after a listing, has
@@ -89,15 +90,14 @@ static void answer(struct watch *s, struct store_batch *b)
 	store_done(&req->req);
 }
 
-static void add_todo(struct watch *s, struct slice key, uint64_t index,
-		     bool gone)
+static void add_todo(struct watch *s, struct todo todo)
 {
-	key = slice_dup(&s->arena, key);
-	if (key.p == NULL ||
+	todo.key = slice_dup(&s->arena, todo.key);
+	if (todo.key.p == NULL ||
 	    !kv_grow((void **)&s->todo, &s->cap, s->n + 1, sizeof *s->todo)) {
 		(void)no_memory(&s->err);
 	} else {
-		s->todo[s->n++] = (struct todo){key, index, gone};
+		s->todo[s->n++] = todo;
 	}
 }
 
@@ -120,9 +120,9 @@ static void on_known(void *ctx, int status, struct store_page *page)
 		struct slice key = page->pairs[i].key;
 
 		if (is_watched(s, key) &&
-		    relist_find(&s->r->table, key) == NULL &&
-		    !relist_is_below_unreadable(&s->r->table, key)) {
-			add_todo(s, key, 0, true);
+		    entries_find(&s->r->table, key) == NULL &&
+		    entries_unreadable_above(&s->r->table, key) == NULL) {
+			add_todo(s, (struct todo){.key = key, .gone = true});
 		}
 	}
 	s->compares = status == KV_OK && page->more && page->n > 0;
@@ -144,12 +144,59 @@ static int by_index(const void *a, const void *b)
 	if (x->index != y->index) {
 		return x->index < y->index ? -1 : 1;
 	}
+	/* Real changes stay together if the round needs several writes. */
+	if (x->is_restored != y->is_restored) {
+		return x->is_restored ? 1 : -1;
+	}
 	return slice_cmp(x->key, y->key);
+}
+
+/* Adds the changes since the last round, in time that depends only on their
+ * number. */
+static void add_changes(struct watch *s)
+{
+	const struct list *all = &s->r->by_index;
+
+	for (struct list *l = all->prev; l != all; l = l->prev) {
+		const struct entry *e = kv_container_of(l, struct entry, link);
+
+		if (e->index <= s->wait.index) {
+			break;
+		}
+		if (!is_watched(s, key_of(e))) {
+			continue;
+		}
+		if (e->index > s->end) {
+			s->skipped = true;
+		} else {
+			add_todo(s, (struct todo){key_of(e), e->index, e->gone,
+						  e->is_restored});
+			s->deletes += e->gone;
+		}
+	}
+}
+
+/* How many of the watched keys exist. */
+static uint64_t count_keys(const struct watch *s)
+{
+	const struct entries *t = &s->r->table;
+	const struct entry *prefix =
+	    entries_find(t, slice_str(STORE_PREFIX_KEY));
+	uint64_t n = 0;
+
+	if (s->w->key.n == 0 && s->w->dir.n == 0) {
+		n = t->n - s->r->n_gone;
+		return prefix == NULL || prefix->gone ? n : n - 1;
+	}
+	for (size_t i = 0; i < t->n; i++) {
+		n += !t->at[i]->gone && is_watched(s, key_of(t->at[i]));
+	}
+	return n;
 }
 
 static void begin_round(struct watch *s)
 {
-	const struct relist_listing *t = &s->r->table;
+	const struct entries *t = &s->r->table;
 	size_t n = 0;
 
 	/* Before a later index, others may have changed what is not listed yet.
@@ -157,25 +204,16 @@ static void begin_round(struct watch *s)
 	s->end = s->r->listed;
 	/* What on_known() has noted, unless the key is back. */
 	for (size_t i = 0; i < s->n; i++) {
-		if (relist_find(t, s->todo[i].key) == NULL) {
-			s->todo[n++] =
-			    (struct todo){s->todo[i].key, s->end, true};
+		if (entries_find(t, s->todo[i].key) == NULL) {
+			s->todo[n++] = (struct todo){.key = s->todo[i].key,
+						     .index = s->end,
+						     .gone = true};
 		}
 	}
-	s->keys = s->deletes = s->n = n;
-	for (size_t i = 0; i < t->n; i++) {
-		const struct entry *e = t->at[i];
-
-		if (!is_watched(s, key_of(e))) {
-			continue;
-		}
-		if (e->index > s->end) {
-			s->skipped = true;
-		} else if (e->index > s->wait.index) {
-			add_todo(s, key_of(e), e->index, e->gone);
-			s->deletes += e->gone;
-		}
-		s->keys += !e->gone || e->index > s->wait.index;
+	s->deletes = s->n = n;
+	add_changes(s);
+	if (s->deletes > 0) {
+		s->keys = count_keys(s) + s->deletes;
 	}
 	if (s->n > 0) {
 		qsort(s->todo, s->n, sizeof *s->todo, by_index);
@@ -235,7 +273,7 @@ static void read_changes(struct watch *s)
 	for (size_t i = s->next;
 	     rd != NULL && i < s->n && rd->page->n < PAGE_KEYS; i++) {
 		const struct entry *e =
-		    relist_find(&s->r->table, s->todo[i].key);
+		    entries_find(&s->r->table, s->todo[i].key);
 		struct store_pair *p = relist_add_pair(rd, s->todo[i].key);
 
 		if (p == NULL) {
@@ -271,7 +309,7 @@ static void begin_watch(struct watch *s)
 			      r->st->ops->name, (unsigned long long)w->after);
 	} else if (w->key.n > 0) {
 		end_round(s);
-		add_todo(s, w->key, 0, false);
+		add_todo(s, (struct todo){.key = w->key});
 		read_changes(s);
 		return;
 	}
@@ -333,7 +371,7 @@ int relist_changes(struct store_watch *w, struct store_next *req)
 		}
 		*s = (struct watch){.r = r, .w = w};
 		s->wait = (struct waiter){.index = w->after,
-					  .listing = relist_ask(r),
+					  .listing = relist_ask_all(r),
 					  .listed = watch_listed};
 		list_init(&s->wait.link);
 		list_push_back(&r->watches, &s->wait.link);

@@ -28,9 +28,9 @@ dir_delay() {
 }
 
 part_dir() {
-	local n before='' d what now was ratio
+	local n first='' before='' d what now was ratio
 
-	for n in ${DIR_FILES:-10000 100000}; do
+	for n in ${DIR_FILES:-1000 10000 100000}; do
 		for ((d = 0; d < n / 1000; d++)); do
 			mkdir -p "$T/dir/in/d$d"
 			head -c 100000 /dev/urandom | split -b 100 -d -a 3 - "$T/dir/in/d$d/key-"
@@ -50,6 +50,11 @@ part_dir() {
 				'< 1.5' "$ratio < 1.5"
 		done
 		ha_row "delay of a change" "dir$n-delay" 1000
+		first=${first:-$n}
+		now=$(median "$T/dir$n-delay.n")
+		was=$(median "$T/dir$first-delay.n")
+		ratio=$(calc "$now / $was")
+		row "  against $first files, ms" "$now" "$was" "$ratio" '< 1.5' "$ratio < 1.5"
 		rm -rf "$T/dir"
 		before=$n
 	done

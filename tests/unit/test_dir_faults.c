@@ -725,6 +725,23 @@ static void the_files_of_another_writer_are_left_alone(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, begin, tear_down)
 
+static void a_change_lists_no_folder(void **state)
+{
+	struct world *w = *state;
+	struct puller p;
+
+	sh(w, "mkdir d/s; printf 1 | tee d/s/a d/s/b >d/s/c");
+	open_dir(w, "d?quiet=20&poll=1h", 0);
+	/* The first listing reads 8 names, and the ends of two folders. */
+	plan = (struct plan){
+	    .call = "readdir", .skip = 10, .times = FOREVER, .errnum = EIO};
+	puller_start(w, &p, "", 0);
+	sh(w, "printf 2 >d/s/a; mv d/s/b d/b");
+	assert_next(w, &p, "/b=1 /s/a=2 -/s/b");
+	puller_close(w, &p);
+	world_close(w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -738,6 +755,7 @@ int main(void)
 	    TEST(a_listing_is_of_one_version),
 	    TEST(a_listing_is_of_one_config_map),
 	    TEST(changes_are_found_without_inotify),
+	    TEST(a_change_lists_no_folder),
 	    TEST(an_io_error_falsifies_no_result),
 	    TEST(a_full_disk_leaves_the_old_value),
 	    TEST(a_read_only_disk_is_the_fault_of_no_key),

@@ -1,0 +1,242 @@
+/* lookup.c: goes along the segments of a key, and looks at each file that could
+ * give it.
+ *
+ * With strip=txt and expand=json, /a/b can come from a.json, a/b, a/b.txt or
+ * a/b.json. The answer must agree with a listing: see found.h. */
+#include "store/dir/lookup.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <unistd.h>
+
+struct lookup {
+	const struct folder *f;
+	struct expanded *expanded;
+	struct slice key; /* the stored one */
+	size_t prefix_n;
+	struct arena *arena;
+
+	/* The segment that is being looked at, and the folder for it. */
+	struct slice segment;
+	size_t end; /* of the segment in `key` */
+	int at;
+	struct entry folder;
+
+	unsigned
+	    n_files; /* that give the key, or are in its place and unreadable */
+	bool has_value;
+	bool is_hidden; /* something unreadable is above it */
+	struct slice value;
+	struct store_version version;
+	struct entry e; /* ENTRY_FAILED ends the lookup */
+};
+
+static bool is_last(const struct lookup *l)
+{
+	return l->end == l->key.n;
+}
+
+static void look(struct lookup *l, const char *name)
+{
+	if (l->f->shape.skips_hidden && name[0] == '.' &&
+	    l->end > l->prefix_n) {
+		l->e.kind = ENTRY_MISSING;
+		return;
+	}
+	memcpy(l->e.path, l->folder.path, strlen(l->folder.path) + 1);
+	l->e.behind_link = l->folder.behind_link;
+	entry_look(l->f, l->at, name, &l->e);
+}
+
+/* Looks at the file of this name, or the one beside its folder. */
+static void look_for_file(struct lookup *l, const char *name)
+{
+	char beside[NAME_MAX + sizeof NAME_BESIDE];
+
+	look(l, name);
+	if (l->e.kind == ENTRY_MISSING || l->e.kind == ENTRY_FOLDER) {
+		(void)snprintf(beside, sizeof beside, "%s%s", name,
+			       NAME_BESIDE);
+		look(l, beside);
+	}
+}
+
+static void note_unreadable(struct lookup *l)
+{
+	if (is_last(l)) {
+		l->n_files++;
+	} else {
+		l->is_hidden = true;
+	}
+}
+
+static void read_plain(struct lookup *l)
+{
+	struct slice content;
+
+	if (entry_read(l->f, l->at, &l->e, l->arena, &content)) {
+		l->n_files++;
+		l->has_value = true;
+		l->value = shape_value(&l->f->shape, content);
+		l->version = read_version(&l->e.sb, l->value);
+	}
+}
+
+static void read_expanded(struct lookup *l, const struct extension *x)
+{
+	const struct expanded_file *file = expanded_read(
+	    l->expanded, l->f, l->at, &l->e, slice_of(l->key.p, l->end), x);
+	const struct document_pair *pair;
+
+	if (file == NULL) {
+		return;
+	}
+	pair = document_find(&file->document,
+			     slice_of(l->key.p + l->end, l->key.n - l->end));
+	if (file->clashes) {
+		note_unreadable(l);
+	}
+	if (pair == NULL) {
+		return;
+	}
+	l->n_files++;
+	l->has_value = !file->clashes;
+	l->value = slice_dup(l->arena, pair->value);
+	l->version = read_expanded_version(pair->value);
+	if (l->value.p == NULL) {
+		l->e.kind = ENTRY_FAILED;
+		l->e.errnum = ENOMEM;
+	}
+}
+
+/* Tries the segment with an extension. */
+static void try_extension(struct lookup *l, const struct extension *x)
+{
+	char name[NAME_MAX + 1];
+
+	if (!shape_file_name(l->segment, x, name)) {
+		return;
+	}
+	look_for_file(l, name);
+	if (l->e.kind == ENTRY_FILE && x->expands) {
+		read_expanded(l, x);
+	} else if (l->e.kind == ENTRY_FILE) {
+		read_plain(l);
+	}
+	if (l->e.kind == ENTRY_UNREADABLE && entry_may_be_file(&l->e)) {
+		note_unreadable(l);
+	}
+}
+
+/* Tries the last segment as it is. A file that loses its extension does not
+ * have this key. */
+static void try_own_name(struct lookup *l, const char *name)
+{
+	bool keeps_name = shape_extension_of(&l->f->shape, l->segment) == NULL;
+
+	look_for_file(l, name);
+	if (l->e.kind == ENTRY_FILE && keeps_name) {
+		read_plain(l);
+	}
+	if (l->e.kind == ENTRY_UNREADABLE &&
+	    (keeps_name || entry_may_be_folder(&l->e))) {
+		note_unreadable(l);
+	}
+}
+
+/* Returns the open folder for the next segment, or -1. */
+static int try_segment(struct lookup *l)
+{
+	const struct shape *shape = &l->f->shape;
+	char name[NAME_MAX + 1];
+	int fd = -1;
+
+	for (size_t i = 0; i < shape->n_extensions; i++) {
+		if (is_last(l) || shape->extensions[i].expands) {
+			try_extension(l, &shape->extensions[i]);
+		}
+		if (l->e.kind == ENTRY_FAILED) {
+			return -1;
+		}
+	}
+	if (!name_of_segment(l->segment, name)) {
+		return -1;
+	}
+	if (is_last(l)) {
+		try_own_name(l, name);
+		return -1;
+	}
+	look(l, name);
+	if (l->e.kind == ENTRY_FOLDER) {
+		fd = entry_open(l->f, l->at, &l->e);
+		l->folder = l->e;
+	}
+	if (l->e.kind == ENTRY_UNREADABLE) {
+		note_unreadable(l);
+	}
+	return fd;
+}
+
+static void find(struct lookup *l)
+{
+	l->at = l->f->fd;
+	l->end = 0;
+	l->folder.path[0] = '\0';
+	l->folder.behind_link = false;
+	l->e.kind = ENTRY_MISSING;
+	l->n_files = 0;
+	l->has_value = l->is_hidden = false;
+	while (l->at >= 0) {
+		int below;
+
+		l->segment = name_segment_after(l->key, l->end);
+		l->end += 1 + l->segment.n;
+		below = l->end < PATH_MAX ? try_segment(l) : -1;
+		if (l->at != l->f->fd) {
+			(void)close(l->at);
+		}
+		l->at = below;
+	}
+}
+
+static bool is_found(const struct lookup *l)
+{
+	return l->e.kind != ENTRY_FAILED && l->n_files == 1 && l->has_value;
+}
+
+int lookup_key(const struct store *st, struct folder *f,
+	       struct expanded *expanded, struct store_pair *pair,
+	       struct arena *a, struct kv_err *err)
+{
+	struct lookup l = {.f = f,
+			   .expanded = expanded,
+			   .key = store_stored_key(st, a, pair->key),
+			   .prefix_n = st->uri->prefix_n,
+			   .arena = a};
+
+	if (l.key.p == NULL) {
+		return folder_fail(f, "read", "", ENOMEM, err);
+	}
+	/* Look twice before a key counts as missing: it may just be getting its
+	 * other name, or be in a version that was swapped out and removed. */
+	find(&l);
+	if (!is_found(&l) && folder_swapped(f)) {
+		if (folder_enter(f, err) != KV_OK) {
+			return err->status;
+		}
+		expanded_begin(expanded);
+	}
+	if (!is_found(&l)) {
+		find(&l);
+	}
+	if (is_found(&l)) {
+		pair->value = l.value;
+		pair->version = l.version;
+		return KV_OK;
+	}
+	if (l.e.kind == ENTRY_FAILED) {
+		return folder_fail(f, "read", l.e.path, l.e.errnum, err);
+	}
+	pair->unreadable = l.n_files > 0 || l.is_hidden;
+	return pair->unreadable ? KV_OK : KV_KEY_NOT_FOUND;
+}

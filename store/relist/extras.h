@@ -1,0 +1,36 @@
+/* extras.h: what relist.h offers only to the backends of this library: partial
+ * listings, and reasons for unreadable keys. It is not installed. */
+#ifndef KV_RELIST_EXTRAS_H
+#define KV_RELIST_EXTRAS_H
+
+#include "store/relist.h"
+
+/* For a backend whose versions can change although the value does not. A key
+ * then keeps its index for as long as `digest` returns the same number. */
+void relist_set_digest(struct relist *r,
+		       uint64_t (*digest)(struct store_version version));
+
+/* While this is on, the backend has events that it has yet to look at, so a
+ * missing call of relist_moved() proves nothing. */
+void relist_set_unsure(struct relist *r, bool is_unsure);
+
+/* For store.why_unreadable. */
+const char *relist_why_unreadable(const struct store *st, struct slice key);
+
+/* ---- for `list`, on the worker ---- */
+
+/* If not, it is enough to list what has changed since the last call. */
+bool relist_wants_all(const struct relist_listing *l);
+/* Declares that the listing is complete only for the keys that are passed to
+ * relist_cover(), and for those below them. */
+void relist_set_partial(struct relist_listing *l);
+/* False: memory is out. */
+bool relist_cover(struct relist_listing *l, struct slice key) KV_MUSTCHECK;
+/* Like relist_add() with a version of all zeros. `why` is copied. `hides_keys`:
+ * there are probably keys below it. */
+bool relist_add_unreadable(struct relist_listing *l, struct slice key,
+			   const char *why, bool hides_keys) KV_MUSTCHECK;
+/* Has the effect of a relist_moved() during this listing. */
+void relist_set_disturbed(struct relist_listing *l);
+
+#endif /* KV_RELIST_EXTRAS_H */
