@@ -98,7 +98,7 @@ add_custom_target(format WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM
 
 if(KVMIRROR_TESTS)
   # Where tests stop, end or fail the program: store/base/point.h.
-  foreach(library kv_base kv_store kv_net kv_sqlite kv_dir kv_etcd kv_zookeeper
+  foreach(library kv_base kv_store kv_net kv_sqlite kv_dir kv_file kv_etcd kv_zookeeper
           kv_consul kv_state kv_conf kv_agent)
     target_compile_definitions(${library} PRIVATE KVMIRROR_POINTS)
   endforeach()

@@ -16,6 +16,8 @@ kv_library(kv_document document/*.c)
 target_link_libraries(kv_document PUBLIC kv_base PkgConfig::YAML)
 kv_library(kv_dir dir/*.c)
 target_link_libraries(kv_dir PUBLIC kv_store kv_document)
+kv_library(kv_file file/*.c)
+target_link_libraries(kv_file PUBLIC kv_store kv_document)
 
 # etcd's messages: generated code is not held to our warnings.
 set(ETCD_PROTO ${CMAKE_CURRENT_SOURCE_DIR}/etcd/etcd.proto)
@@ -44,13 +46,13 @@ kv_library(kv_consul consul/*.c consul/*/*.c)
 target_link_libraries(kv_consul PUBLIC kv_store kv_net PkgConfig::CURL PkgConfig::JANSSON)
 
 kv_library(kv_client backends.c client*.c)
-target_link_libraries(kv_client PUBLIC kv_sqlite kv_dir kv_etcd kv_zookeeper kv_consul)
+target_link_libraries(kv_client PUBLIC kv_sqlite kv_dir kv_file kv_etcd kv_zookeeper kv_consul)
 
 # ---- kvstore: all of it as one library ----------------------------------------
 set(KVSTORE_MAP ${CMAKE_CURRENT_SOURCE_DIR}/kvstore.map)
 add_library(kvstore SHARED)
 add_library(kvstore::kvstore ALIAS kvstore)
-foreach(part kv_client kv_sqlite kv_dir kv_etcd kv_etcd_proto kv_zookeeper kv_consul kv_net
+foreach(part kv_client kv_sqlite kv_dir kv_file kv_etcd kv_etcd_proto kv_zookeeper kv_consul kv_net
     kv_document kv_store kv_base)
   target_sources(kvstore PRIVATE $<TARGET_OBJECTS:${part}>)
 endforeach()

@@ -23,12 +23,25 @@ static bool says(const struct store *st, const char *name, const char *value)
 	return false;
 }
 
+static enum store_kept kept_by_default(const struct store *st)
+{
+	return st->has_flags ? STORE_KEPT_FLAGS
+			     : (enum store_kept)st->ops->kept;
+}
+
+/* Is one an export with Flags, and the other Consul or such an export? */
+static bool share_flags(const struct store *a, const struct store *b)
+{
+	return (a->has_flags || b->has_flags) &&
+	       kept_by_default(a) == kept_by_default(b);
+}
+
 static enum store_kept kept_by_backup(const struct store *server)
 {
 	if (says(server, "acls", "copy")) {
 		return STORE_KEPT_ACLS;
 	}
-	return (enum store_kept)server->ops->kept;
+	return kept_by_default(server);
 }
 
 static enum store_kept common_part(enum store_kept a, enum store_kept b)
@@ -47,7 +60,7 @@ static enum store_kept common_part(enum store_kept a, enum store_kept b)
 static enum store_kept kept_by_records(const struct store *server,
 				       const struct store_peek *peek)
 {
-	enum store_kept wanted = (enum store_kept)server->ops->kept;
+	enum store_kept wanted = kept_by_default(server);
 	enum store_kept kept = STORE_KEPT_NONE;
 
 	if (wanted == STORE_KEPT_ZNODES && !says(server, "acls", "open")) {
@@ -94,7 +107,7 @@ static int set_flags(struct end *server, struct end *file,
 	bool sets_all;
 	int rv;
 
-	if (server->st->ops->kept == STORE_KEPT_NONE) {
+	if (kept_by_default(server->st) == STORE_KEPT_NONE) {
 		return KV_OK;
 	}
 	rv = store_peek(file->st, &peek, err);
@@ -122,6 +135,9 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 			 store_name(r, target, &to.st, NULL) == KV_OK;
 	int rv = KV_OK;
 
+	if (are_valid && share_flags(from.st, to.st)) {
+		from.flags = to.flags = STORE_ATTRS;
+	}
 	if (are_valid && store_holds_backups(to.st)) {
 		rv = set_flags(&from, &to, TO_FILE, err);
 		to.flags |= STORE_AS_TARGET;

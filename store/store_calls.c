@@ -4,6 +4,7 @@
  *   check the request (store_check.c) --> ops->scan or ops->write
  *   check the result                  --> callback
  */
+#include "store/source.h"
 #include "store/store_impl.h"
 
 static void deliver_scan(struct store_req *r)
@@ -145,6 +146,10 @@ int store_write(struct store *st, struct store_write *req)
 	req->out_of_turn = false;
 	req->settled = false;
 	rv = store_accepts(st, &req->err);
+	if (rv != KV_OK) {
+		return rv;
+	}
+	rv = store_check_writable(st, &req->err);
 	if (rv != KV_OK) {
 		return rv;
 	}

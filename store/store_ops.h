@@ -69,6 +69,12 @@ struct store {
 	 * unreadable, or NULL. The text lasts until the next turn of the loop.
 	 */
 	const char *(*why_unreadable)(const struct store *st, struct slice key);
+	/* The backend sets the rest in both `check` and `open`. */
+	bool has_flags; /* it is not Consul, but its attrs are Consul's Flags */
+	bool is_stream; /* uri->path is standard input or a pipe */
+	/* NULL, or a static text that follows "URI can only be a source: ".
+	 * Writes, and routes with this target, are then refused. */
+	const char *only_source;
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

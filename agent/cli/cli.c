@@ -134,6 +134,8 @@ static const struct cli_option own_options[] = {
 	 "0.0.0.0:24080"},
 	{"recursive", 'r', NULL, STORE, KIND_FLAG, AT(recursive),
 	 "delete: also delete all keys below KEY"},
+	{"format", 0, "FORMAT", STORE, KIND_TEXT, AT(format),
+	 "tree: with `consul`, print what `consul kv import` reads"},
 	{"index", 0, "N", STORE, KIND_COUNT, AT(index),
 	 "watch: begin with the changes after this index (default: now)"},
 	{"count", 0, "N", STORE, KIND_COUNT, AT(count),

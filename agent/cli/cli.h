@@ -29,9 +29,10 @@ struct cli_args {
 	size_t n_tail;
 	struct conf_route route; /* --conflict, --include ... */
 	bool route_given;	 /* at least one of these was given */
-	/* SOURCE is a view of the past. It has no state file: the ledger of an
-	 * earlier restore would make this one delete what that brought back. */
-	bool restores;
+	bool restores;		 /* SOURCE is a view of the past */
+	/* SOURCE is such a view, or a pipe without --state. The ledger of an
+	 * earlier run would make this one delete what that one wrote. */
+	bool is_stateless;
 	const char *conf; /* -c */
 	const char *state;
 	const char *admin; /* the URL of an agent */
@@ -45,6 +46,7 @@ struct cli_args {
 	const char *health_listen;
 	const char *list;
 	const char *key;
+	const char *format;
 	bool help;
 	bool follow;
 	bool watch;
@@ -151,9 +153,17 @@ int cli_check_conf(const struct cli *cli, const char *path,
 int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 		      struct kv_err *err) KV_MUSTCHECK;
 
+enum cli_use { CLI_READS_ONCE, CLI_FOLLOWS, CLI_WRITES };
+
+/* Checks that the URI's store can be used in this way, without opening it. With
+ * CLI_READS_ONCE, it also reads a pipe to its end. Call it before signals are
+ * handled and timeouts begin, since that may take any time. */
+int cli_prepare_store(const struct cli *cli, const char *uri, enum cli_use use,
+		      struct kv_err *err) KV_MUSTCHECK;
+
 /* The path of the state file: --state; else `state` of the configuration; else
  * the default path for that configuration or, when `conf` is NULL, for SOURCE
- * TARGET. The caller frees *out, which is NULL with args->restores. */
+ * TARGET. The caller frees *out, which is NULL with args->is_stateless. */
 int cli_state_path(const struct cli *cli, const struct cli_args *args,
 		   const struct conf *conf, char **out,
 		   struct kv_err *err) KV_MUSTCHECK;

@@ -12,7 +12,9 @@
 #include "agent/route/route_lease.h"
 #include "agent/rules/pattern_use.h"
 #include "conf/suggest.h"
+#include "store/base/input.h"
 #include "store/history.h"
+#include "store/source.h"
 #include "store/uri.h"
 
 /* A prefix is not a pattern. %2A says that the star is meant. */
@@ -44,16 +46,54 @@ static void warn_of_includes(const struct conf_route *r)
 	}
 }
 
-/* Checks one URI of a route. A view of the past is allowed only if `past` is
- * given, which is then set. */
-static int check_uri(const struct cli *cli, const char *uri, bool *past,
+static int check_use(const struct store *named, enum cli_use use,
 		     struct kv_err *err)
+{
+	if (use == CLI_WRITES) {
+		return store_check_writable(named, err);
+	}
+	if (use == CLI_FOLLOWS && store_is_stream(named)) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s can be read only once, so it cannot be "
+			       "followed; save it to a file",
+			       input_name(store_uri(named)->path));
+	}
+	return KV_OK;
+}
+
+int cli_prepare_store(const struct cli *cli, const char *uri, enum cli_use use,
+		      struct kv_err *err)
+{
+	struct store *named;
+	struct slice text;
+	int status = store_name(cli->registry, uri, &named, err);
+
+	if (status == KV_OK) {
+		status = check_use(named, use, err);
+	}
+	if (status == KV_OK && store_is_stream(named)) {
+		status = input_of_stream(store_uri(named)->path, &text, err);
+	}
+	store_forget(named);
+	return status;
+}
+
+/* Checks one URI of a route. `once` is given for the source of a single pass.
+ * Only that may be a view of the past, which is then noted there. */
+static int check_uri(const struct cli *cli, const char *uri, enum cli_use use,
+		     struct cli_args *once, struct kv_err *err)
 {
 	struct store *named;
 	int status = store_name(cli->registry, uri, &named, err);
 
-	if (status == KV_OK && past != NULL) {
-		*past = store_is_past(named);
+	if (status == KV_OK) {
+		status = check_use(named, use, err);
+	}
+	if (status == KV_OK && once != NULL) {
+		once->restores = store_is_past(named);
+		once->is_stateless =
+		    once->restores ||
+		    (store_is_stream(named) && once->state == NULL);
 	} else if (status == KV_OK && store_is_past(named)) {
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,
@@ -71,12 +111,13 @@ static int check_uris(const struct cli *cli, const char *path,
 {
 	const char *const sides[] = {"source", "target"};
 	const char *const uris[] = {r->source, r->target};
+	const enum cli_use uses[] = {CLI_FOLLOWS, CLI_WRITES};
 	int status = KV_OK;
 
 	warn_of_includes(r);
 	for (size_t i = 0; i < KV_COUNT(sides) && status == KV_OK; i++) {
 		warn_of_star(r, sides[i], uris[i]);
-		status = check_uri(cli, uris[i], NULL, err);
+		status = check_uri(cli, uris[i], uses[i], NULL, err);
 		if (status != KV_OK) {
 			conf_hide(conf, err);
 			r->has_mistake = true;
@@ -132,6 +173,36 @@ int cli_check_conf(const struct cli *cli, const char *path,
 	return status;
 }
 
+/* Checks SOURCE and TARGET, and only then waits for their pipes. */
+static int prepare_stores(const struct cli *cli, struct cli_args *args,
+			  struct kv_err *err)
+{
+	const struct conf_route *r = &args->route;
+	bool compares = args->command->bit == DIFF && !args->repair;
+	enum cli_use source = r->is_once ? CLI_READS_ONCE : CLI_FOLLOWS;
+	enum cli_use target = compares ? CLI_READS_ONCE : CLI_WRITES;
+
+	warn_of_star(r, "source", r->source);
+	if (check_uri(cli, r->source, source, r->is_once ? args : NULL, err) !=
+	    KV_OK) {
+		return kv_wrap(err, "source");
+	}
+	if (r->target != NULL) {
+		warn_of_star(r, "target", r->target);
+		if (check_uri(cli, r->target, target, NULL, err) != KV_OK) {
+			return kv_wrap(err, "target");
+		}
+	}
+	if (cli_prepare_store(cli, r->source, source, err) != KV_OK) {
+		return kv_wrap(err, "source");
+	}
+	if (compares &&
+	    cli_prepare_store(cli, r->target, target, err) != KV_OK) {
+		return kv_wrap(err, "target");
+	}
+	return KV_OK;
+}
+
 int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 		      struct kv_err *err)
 {
@@ -156,17 +227,7 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 	if (!has_findings) {
 		warn_of_includes(r);
 	}
-	warn_of_star(r, "source", r->source);
-	if (check_uri(cli, r->source, once ? &args->restores : NULL, err) !=
-	    KV_OK) {
-		return kv_wrap(err, "source");
-	}
-	if (r->target == NULL) {
-		return KV_OK;
-	}
-	warn_of_star(r, "target", r->target);
-	status = check_uri(cli, r->target, NULL, err);
-	return status == KV_OK ? KV_OK : kv_wrap(err, "target");
+	return prepare_stores(cli, args, err);
 }
 
 static int state_path(const struct cli *cli, const struct cli_args *args,
@@ -196,12 +257,14 @@ int cli_state_path(const struct cli *cli, const struct cli_args *args,
 	static bool told; /* a reload may name another file, and is refused */
 	int status;
 
-	if (args->restores) {
+	if (args->is_stateless) {
 		*out = NULL;
 		if (args->owned) {
 			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "diff: a view (at=) has no state file; "
-				       "remove --owned");
+				       "diff: %s has no state file; "
+				       "remove --owned",
+				       args->restores ? "a view (at=)"
+						      : "a pipe");
 		}
 		if (args->state != NULL) {
 			LOG_WARN("--state is ignored: a view (at=) has no "

@@ -24,6 +24,7 @@ static const struct {
 	const char *option;
 	const char *words;
 } choices[] = {
+    {"format", "consul"},
     {"list", "conflicts quarantine foreign held differences replaced"},
     {"log-level", "debug info warn error"},
     {"log-format", "text json"},

@@ -454,8 +454,9 @@ static int check_repair(struct job *j)
 
 static int repair(struct job *j)
 {
-	struct repair repair = {.shot = {.timeout_ms = j->args->timeout_ms,
-					 .restores = j->args->restores}};
+	struct repair repair = {
+	    .shot = {.timeout_ms = j->args->timeout_ms,
+		     .is_stateless = j->args->is_stateless}};
 	char *saves_beside = state_path_of_restores();
 	struct agent_params p = {
 	    .hooks = &cutover_hooks,
@@ -464,7 +465,7 @@ static int repair(struct job *j)
 	    .state_flags =
 		has_state(j)
 		    ? 0
-		    : STATE_MEMORY | (j->args->restores ? STATE_SPILLS : 0),
+		    : STATE_MEMORY | (j->args->is_stateless ? STATE_SPILLS : 0),
 	    .saves_beside = saves_beside,
 	    .repair = true,
 	    .keep_others = j->args->conf == NULL,

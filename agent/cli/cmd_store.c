@@ -7,12 +7,13 @@
  *               `-- backoff <-- no server
  */
 #include <curl/curl.h>
-#include <errno.h>
 #include <inttypes.h>
 #include <signal.h>
 
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
+#include "agent/cli/store_args.h"
+#include "agent/cli/store_export.h"
 #include "agent/cli/store_print.h"
 #include "agent/process/loop.h"
 #include "agent/route/login_hint.h"
@@ -38,7 +39,7 @@ struct call_row {
 	enum call_kind kind;
 	size_t min_args; /* KEY, VALUE */
 	size_t max_args;
-	bool creates; /* makes an embedded store's file */
+	enum cli_use use;
 	bool (*submit)(struct call *c, struct kv_err *err);
 };
 
@@ -47,12 +48,14 @@ struct call {
 	const struct call_row *row;
 	struct loop loop;
 	struct store *store;
+	unsigned open_flags;
 	struct out out;
+	struct store_export exported;
 	struct slice key;
 	char *decoded; /* KEY with its %XX decoded, once the literal one is
 			  absent */
 	struct slice value;
-	uint8_t *input; /* value from standard input */
+	struct input input; /* value from standard input */
 	struct store_single single;
 	struct store_scan scan;
 	struct store_watch *watch;
@@ -235,6 +238,10 @@ static void print_pair(struct call *c, const struct store_pair *p, bool value)
 	} else if (p->unreadable) {
 		c->unreadable++;
 	}
+	if (c->args->format != NULL) {
+		export_pair(&c->exported, &c->out, p);
+		return;
+	}
 	if (c->args->json) {
 		out_json(&c->out, json_of_pair(p, value));
 		return;
@@ -351,6 +358,9 @@ static void end_scan(struct call *c)
 				 "credentials with read access",
 				 c->row->name, c->unreadable,
 				 plural(c->unreadable, "key is", "keys are"));
+	}
+	if (c->args->format != NULL) {
+		code = export_end(&c->exported, &c->out, code);
 	}
 	end_call(c, code);
 }
@@ -533,13 +543,13 @@ static bool submit_watch(struct call *c, struct kv_err *err)
 /* ---- the calls ----------------------------------------------------------- */
 
 static const struct call_row rows[] = {
-    {"get", CALL_GET, 1, 1, false, submit_get},
-    {"put", CALL_PUT, 2, 2, true, submit_put},
-    {"delete", CALL_DELETE, 1, 1, false, submit_delete},
-    {"exists", CALL_EXISTS, 1, 1, false, submit_exists},
-    {"list", CALL_LIST, 0, 1, false, submit_list},
-    {"tree", CALL_TREE, 0, 1, false, submit_tree},
-    {"watch", CALL_WATCH, 0, 1, false, submit_watch},
+    {"get", CALL_GET, 1, 1, CLI_READS_ONCE, submit_get},
+    {"put", CALL_PUT, 2, 2, CLI_WRITES, submit_put},
+    {"delete", CALL_DELETE, 1, 1, CLI_WRITES, submit_delete},
+    {"exists", CALL_EXISTS, 1, 1, CLI_READS_ONCE, submit_exists},
+    {"list", CALL_LIST, 0, 1, CLI_READS_ONCE, submit_list},
+    {"tree", CALL_TREE, 0, 1, CLI_READS_ONCE, submit_tree},
+    {"watch", CALL_WATCH, 0, 1, CLI_FOLLOWS, submit_watch},
 };
 
 static int find_row(struct call *c, struct kv_err *err)
@@ -570,52 +580,18 @@ static int find_row(struct call *c, struct kv_err *err)
 	return KV_OK;
 }
 
-static int check_key(struct call *c, struct kv_err *err)
+static int prepare_store(struct call *c, const struct cli *cli,
+			 struct kv_err *err)
 {
-	if (c->args->n_args < 3) {
-		return KV_OK;
-	}
-	c->key = slice_str(c->args->args[2]);
-	if (c->key.n > 0 && c->key.p[0] != '/') {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "store %s: KEY must begin with '/'; the order is "
-		    "URI KEY",
-		    c->row->name);
-	}
-	return KV_OK;
-}
+	const char *uri = c->args->args[1];
+	int status = cli_prepare_store(cli, uri, c->row->use, err);
 
-/* Reads the value from standard input, up to its end. */
-static int read_input(struct call *c, struct kv_err *err)
-{
-	size_t cap = 0, n = 0, got = 1;
-
-	while (got > 0) {
-		mem_grow((void **)&c->input, &cap, n + 4096, 1);
-		errno = 0;
-		got = fread(c->input + n, 1, cap - n, stdin);
-		n += got;
+	c->open_flags = (c->row->kind == CALL_PUT ? STORE_CREATE : 0U) |
+			(c->args->json ? STORE_ATTRS : 0U);
+	if (status == KV_OK && c->args->format != NULL) {
+		status = export_open_flags(cli, uri, &c->open_flags, err);
 	}
-	if (ferror(stdin)) {
-		return kv_fail(err, KV_BROKEN,
-			       "store put: cannot read standard input: %s",
-			       strerror(errno));
-	}
-	c->value = slice_of(c->input, n);
-	return KV_OK;
-}
-
-static int take_value(struct call *c, struct kv_err *err)
-{
-	if (c->args->n_args < 4) {
-		return KV_OK;
-	}
-	if (strcmp(c->args->args[3], "-") == 0) {
-		return read_input(c, err);
-	}
-	c->value = slice_str(c->args->args[3]);
-	return KV_OK;
+	return status == KV_OK ? KV_OK : kv_wrap(err, "store %s", c->row->name);
 }
 
 static void signal_cb(void *ctx, int signum)
@@ -641,9 +617,7 @@ static int start(struct call *c, const struct cli *cli, struct kv_err *err)
 	if (status == KV_OK) {
 		status =
 		    store_open(cli->registry, c->loop.sched, c->args->args[1],
-			       (c->row->creates ? STORE_CREATE : 0U) |
-				   (c->args->json ? STORE_ATTRS : 0U),
-			       &c->store, err);
+			       c->open_flags, &c->store, err);
 	}
 	if (status != KV_OK) {
 		/* The file of an SQLite store does not exist. */
@@ -679,6 +653,9 @@ int cmd_store(const struct cli *cli, struct cli_args *args)
 	struct kv_err err = {0};
 	int code;
 
+	if (export_check(args, &err) != KV_OK) {
+		return cli_error(&err);
+	}
 	if (strcmp(args->args[0], "lock") == 0) {
 		return cmd_lock(cli, args);
 	}
@@ -687,13 +664,16 @@ int cmd_store(const struct cli *cli, struct cli_args *args)
 	}
 	out_init(&c.out);
 	if (cli_apply_log(args, NULL, &err) != KV_OK ||
-	    find_row(&c, &err) != KV_OK || check_key(&c, &err) != KV_OK ||
-	    take_value(&c, &err) != KV_OK || run(&c, cli, &err) != KV_OK) {
+	    find_row(&c, &err) != KV_OK ||
+	    store_args_key(args, &c.key, &err) != KV_OK ||
+	    prepare_store(&c, cli, &err) != KV_OK ||
+	    store_args_value(args, &c.input, &c.value, &err) != KV_OK ||
+	    run(&c, cli, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
 		code = c.code;
 	}
-	kv_free(c.input);
+	kv_free(c.input.p);
 	curl_free(c.decoded);
 	return out_finish(&c.out, code);
 }

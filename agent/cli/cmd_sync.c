@@ -24,8 +24,8 @@
 
 struct sync {
 	struct cli_args *args;
-	char *state_path;   /* NULL in a restore */
-	char *saves_beside; /* in a restore, or NULL */
+	char *state_path;   /* NULL with args->is_stateless */
+	char *saves_beside; /* without a state file, or NULL */
 	struct host host;
 	struct endpoint *endpoint; /* NULL without --follow */
 	struct out out;
@@ -230,7 +230,7 @@ static int report_not_copied(struct sync *s)
 		const char *count = summary_count(
 		    keys, sizeof keys, st->quarantine, "key", "keys");
 
-		if (s->args->restores) {
+		if (s->args->is_stateless) {
 			code =
 			    cli_complain(CLI_DIFFERENT,
 					 "sync: %s could not be copied", count);
@@ -303,6 +303,9 @@ static int report(struct sync *s)
 	if (oneshot_failed(&s->shot, &err) ||
 	    agent_state_lost(s->host.agent, &err)) {
 		(void)kv_wrap(&err, "sync");
+		if (kv_err_has(&err, KV_TAG_DOCUMENT)) {
+			return cli_complain(CLI_DIFFERENT, "%s", err.text);
+		}
 		cli_advise(&err);
 		return cli_error(&err);
 	}
@@ -409,7 +412,7 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	struct agent_route *route;
 	int status = KV_OK;
 
-	if (s->args->restores) {
+	if (s->args->is_stateless) {
 		p.state_flags = STATE_MEMORY | STATE_SPILLS;
 		p.saves_beside = s->saves_beside = state_path_of_restores();
 	} else if (s->args->dry_run) {
@@ -431,7 +434,7 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 	}
 	s->shot = (struct oneshot){.agent = s->host.agent,
 				   .follow = s->args->follow,
-				   .restores = s->args->restores,
+				   .is_stateless = s->args->is_stateless,
 				   .timeout_ms = s->args->timeout_ms};
 	status = agent_add(s->host.agent, &s->args->route, &route, err);
 	if (status != KV_OK) {

@@ -350,12 +350,14 @@ static void usage_all(FILE *f)
 		(void)fprintf(f, "  kvmirror %-12s%s\n", commands[i].name,
 			      commands[i].summary);
 	}
-	(void)fprintf(
-	    f, "\nA store is named by a URI: "
-	       "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"
-	       "consul://HOST:8500/PREFIX, sqlite:FILE or dir:FOLDER.\n\n"
-	       "Run `kvmirror COMMAND --help` for examples, options "
-	       "and exit codes.\n");
+	(void)fprintf(f, "\nA store is named by a URI: "
+			 "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"
+			 "consul://HOST:8500/PREFIX, sqlite:FILE or "
+			 "dir:FOLDER. A source can also be\n"
+			 "file:PATH, which is an export or a YAML, JSON or "
+			 "properties file.\n\n"
+			 "Run `kvmirror COMMAND --help` for examples, options "
+			 "and exit codes.\n");
 }
 
 static void usage_command(FILE *f, const struct cli_command *c)

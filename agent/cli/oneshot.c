@@ -24,7 +24,7 @@ void oneshot_mute_log(const struct oneshot *o)
 	if (o->follow) {
 		return;
 	}
-	if (o->restores) {
+	if (o->is_stateless) {
 		topics |= TOPIC_QUARANTINE; /* see `not_copied` */
 	}
 	topic_set_muted(topics);
@@ -114,7 +114,7 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 
 void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 {
-	bool lists = o->restores && p->verdict == RECONCILE_QUARANTINE &&
+	bool lists = o->is_stateless && p->verdict == RECONCILE_QUARANTINE &&
 		     o->named.n - o->spared < QUARANTINED_MAX;
 	json_t *object;
 

@@ -24,8 +24,7 @@ struct oneshot {
 	 * keys it had handled by then. */
 	uint64_t trouble_ms;
 	uint64_t mark;
-	bool restores; /* [in] the source is a view, and there is no state file
-			*/
+	bool is_stateless; /* [in] see cli_args */
 	/* Keys that were not copied, and that `status` could not name: those
 	 * that were spared and, in a restore, the first quarantined ones. */
 	json_t *not_copied; /* objects with key and reason; NULL: none */

@@ -200,14 +200,17 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 	}
 	if (status == KV_OK &&
 	    !marks_can_turn(named[MARK_SOURCE], named[MARK_TARGET])) {
+		bool is_file =
+		    strcmp(store_backend(named[MARK_SOURCE]), "file") == 0;
+
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,
-		    "route %s has a folder at one end, and a %s needs two "
-		    "stores "
+		    "route %s has a %s at one end, and a %s needs two stores "
 		    "that keep a history; stop the writers, run kvmirror wait "
 		    "%s%s, compare both sides, and remove the route",
-		    r->conf.name, cutover_kind_name(kind),
-		    ROUTE_WORD(r->conf.name), suggest_options());
+		    r->conf.name, is_file ? "file" : "folder",
+		    cutover_kind_name(kind), ROUTE_WORD(r->conf.name),
+		    suggest_options());
 	}
 	if (status == KV_OK && kind != CUTOVER_FORGET && !r->cut &&
 	    agent_has_reverse(r, named[MARK_SOURCE], named[MARK_TARGET])) {

@@ -13,6 +13,7 @@
 
 #include "conf/glob.h"
 #include "conf/settings.h"
+#include "store/base/input.h"
 #include "store/base/path.h"
 
 bool fingerprint_is_folder(const struct uri *u)
@@ -20,35 +21,23 @@ bool fingerprint_is_folder(const struct uri *u)
 	return strcmp(u->scheme, "dir") == 0;
 }
 
+static bool is_document(const struct uri *u)
+{
+	return strcmp(u->scheme, "file") == 0;
+}
+
+bool fingerprint_is_known_by_path(const struct uri *u)
+{
+	return fingerprint_is_folder(u) || is_document(u);
+}
+
 char *fingerprint_path(const struct uri *u)
 {
-	char *here, *path, *out;
-	size_t n = 0;
-
-	if (!fingerprint_is_folder(u)) {
-		return path_absolute(u->path);
+	if (is_document(u) && input_is_stream(u->path)) {
+		return kv_strdup("-");
 	}
-	here = path_absolute("");
-	path = kv_asprintf("%s%s", u->path[0] == '/' ? "" : here, u->path);
-	out = kv_calloc(1, strlen(path) + 2);
-	for (const char *p = path; *p != '\0'; p += *p == '/') {
-		size_t len = strcspn(p, "/");
-
-		if (len == 2 && p[0] == '.' && p[1] == '.') {
-			while (n > 0 && out[--n] != '/') {
-			}
-		} else if (len > 1 || (len == 1 && *p != '.')) {
-			out[n++] = '/';
-			memcpy(out + n, p, len);
-			n += len;
-		}
-		p += len;
-	}
-	out[0] = '/';
-	out[KV_MAX(n, 1)] = '\0';
-	kv_free(path);
-	kv_free(here);
-	return out;
+	return fingerprint_is_known_by_path(u) ? path_as_written(u->path)
+					       : path_absolute(u->path);
 }
 
 /* Appends a field to the text, which may be NULL. */

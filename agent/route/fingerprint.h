@@ -20,9 +20,11 @@
 
 /* Does the URI name a folder, not a file or a server? */
 bool fingerprint_is_folder(const struct uri *u);
+/* Is it a folder or a document, whose only identity is its path? */
+bool fingerprint_is_known_by_path(const struct uri *u);
 /* The absolute path that names the URI's file or folder; free it with kv_free.
- * Links on the way to a folder are not resolved: git-sync swaps one for each
- * commit, and the store stays the same. */
+ * Links on the way to such a store are not resolved: git-sync swaps one for
+ * each commit, and the store stays the same. */
 char *fingerprint_path(const struct uri *u) KV_MUSTCHECK;
 
 /* Makes the two texts of a route; free both with kv_free. */

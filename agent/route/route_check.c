@@ -2,8 +2,10 @@
  * contacting them. */
 #include <stdio.h>
 
+#include "agent/route/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/rules/filter.h"
+#include "store/source.h"
 
 static int check_globs(char *const *globs, size_t n, const char *which,
 		       int (*check)(const char *glob, struct kv_err *err),
@@ -86,8 +88,11 @@ static int fail_overlap(const struct store *source, const struct store *target,
 int route_check(const struct conf_route *conf, const struct store *source,
 		const struct store *target, struct kv_err *err)
 {
-	int rv;
+	int rv = store_check_writable(target, err);
 
+	if (rv != KV_OK) {
+		return rv;
+	}
 	if (conf->conflict == CONF_NEWEST &&
 	    (!store_capabilities(source)->has_times ||
 	     !store_capabilities(target)->has_times)) {
@@ -106,8 +111,11 @@ int route_check(const struct conf_route *conf, const struct store *source,
 	    store_capabilities(source)->local_indexes) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "drift: keep needs a source that records when a "
-			       "key was changed, and a folder does not; remove "
-			       "the setting, or use conflict: target-wins");
+			       "key was changed, and a %s does not; remove "
+			       "the setting, or use conflict: target-wins",
+			       fingerprint_is_folder(store_uri(source))
+				   ? "folder"
+				   : "file");
 	}
 	rv = check_globs(conf->include, conf->n_include, "include", glob_check,
 			 err);

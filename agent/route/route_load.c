@@ -129,7 +129,7 @@ static int load_route_row(struct route *r, struct route_load *l)
 	return state_route_open(st, &fp, &l->route, &l->match, &l->err);
 }
 
-/* The identity of a folder is its path. */
+/* The identity of a folder or a document is its path. */
 static void follow_folders(const struct route *r, struct route_load *l)
 {
 	const struct store *stores[] = {r->env.source, r->env.target};
@@ -138,7 +138,7 @@ static void follow_folders(const struct route *r, struct route_load *l)
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
 		if (l->identity[s][0] != '\0' &&
 		    l->sameness[s] == SAMENESS_SAME &&
-		    fingerprint_is_folder(store_uri(stores[s])) &&
+		    fingerprint_is_known_by_path(store_uri(stores[s])) &&
 		    !identity_is_unsure(saved[s])) {
 			memcpy(saved[s], l->identity[s], STORE_IDENTITY_MAX);
 		}

@@ -226,7 +226,8 @@ static void on_seed_trouble(struct seed *s, const struct kv_err *err)
 {
 	struct route *r = s->ctx;
 
-	if (err->status == KV_BROKEN && r->p.follow) {
+	if (err->status == KV_BROKEN && r->p.follow &&
+	    !kv_err_has(err, KV_TAG_DOCUMENT)) {
 		/* The same page would fail in the same way again. */
 		route_restart_later(
 		    r, err,

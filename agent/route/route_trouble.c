@@ -15,6 +15,8 @@
 /* The shortest wait after an error that a person has to fix, such as refused
  * credentials. */
 #define ROUTE_FAILED_MS 30000
+/* The wait after a KV_TAG_DOCUMENT: a corrected file should count at once. */
+#define ROUTE_DOCUMENT_MS 500
 /* A route in trouble gives its turn to others after this time. */
 #define ROUTE_PATIENCE_MS 10000
 
@@ -137,6 +139,15 @@ bool route_stop_at_new_mark(struct route *r)
 	return true;
 }
 
+/* The wait in the phase FAILED. */
+static uint64_t failed_delay(const struct kv_err *err, uint64_t backoff_ms)
+{
+	if (kv_err_has(err, KV_TAG_DOCUMENT)) {
+		return ROUTE_DOCUMENT_MS;
+	}
+	return KV_MAX(backoff_ms, ROUTE_FAILED_MS);
+}
+
 /* Waits before the next check, or gives up. */
 static void back_off(struct route *r, const struct kv_err *err)
 {
@@ -155,8 +166,8 @@ static void back_off(struct route *r, const struct kv_err *err)
 					  KV_MAX(t->checked_ms, t->since_ms),
 				      sched_random(r->env.sched));
 		route_set_phase(r, lasting ? ROUTE_FAILED : ROUTE_BACKOFF);
-		route_retry_after(r, lasting ? KV_MAX(delay, ROUTE_FAILED_MS)
-					     : delay);
+		route_retry_after(r,
+				  lasting ? failed_delay(err, delay) : delay);
 	}
 }
 
@@ -295,8 +306,7 @@ void route_restart_later(struct route *r, const struct kv_err *err,
 		r->trouble.error = *err;
 		route_set_phase(r, fatal ? ROUTE_FAILED : ROUTE_BACKOFF);
 		route_restart(r, why);
-		r->restart.delay_ms =
-		    fatal ? KV_MAX(delay, ROUTE_FAILED_MS) : delay;
+		r->restart.delay_ms = fatal ? failed_delay(err, delay) : delay;
 	}
 }
 

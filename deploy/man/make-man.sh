@@ -22,6 +22,7 @@ kvmirror \- keeps copies of key\-value stores up to date
 .SH DESCRIPTION
 kvmirror copies keys from one key\-value store to another and keeps the copy up to
 date. It works between etcd, ZooKeeper, Consul, SQLite files and folders, in any direction.
+It also loads exports, and YAML, JSON and properties files.
 MAN
 	part commands.md 'Example|Commands|Exit codes|Signals'
 	part cutover.md 'Cutover'

@@ -47,3 +47,40 @@ const char *path_file_id(const char *path, char id[PATH_FILE_ID_MAX])
 	}
 	return id;
 }
+
+/* Removes empty segments, "." and "..". `out` has room for one more byte than
+ * `path`. */
+static void clean(const char *path, char *out)
+{
+	size_t n = 0;
+
+	for (const char *p = path; *p != '\0'; p += *p == '/') {
+		size_t len = strcspn(p, "/");
+
+		if (len == 2 && p[0] == '.' && p[1] == '.') {
+			while (n > 0 && out[--n] != '/') {
+			}
+		} else if (len > 1 || (len == 1 && *p != '.')) {
+			out[n++] = '/';
+			memcpy(out + n, p, len);
+			n += len;
+		}
+		p += len;
+	}
+	out[0] = '/';
+	out[KV_MAX(n, 1)] = '\0';
+}
+
+char *path_as_written(const char *path)
+{
+	char *here = path[0] == '/' ? kv_strdup("") : path_absolute("");
+	char *whole = here == NULL ? NULL : kv_asprintf("%s%s", here, path);
+	char *out = whole == NULL ? NULL : kv_calloc(1, strlen(whole) + 2);
+
+	if (out != NULL) {
+		clean(whole, out);
+	}
+	kv_free(whole);
+	kv_free(here);
+	return out;
+}

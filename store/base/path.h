@@ -7,6 +7,8 @@
 /* Makes a path absolute; free the result with kv_free. NULL: no memory. If the
  * folder does not exist, the result is `path` as it is. */
 char *path_absolute(const char *path) KV_MUSTCHECK;
+/* Likewise, but the links in `path` are not resolved. */
+char *path_as_written(const char *path) KV_MUSTCHECK;
 
 #define PATH_FILE_ID_MAX 48
 

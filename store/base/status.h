@@ -72,6 +72,9 @@ enum kv_tag {
 	KV_TAG_VARIABLE = 1 << 5,    /* an environment variable is unusable */
 	KV_TAG_NAMES_KEY = 1 << 6,   /* the text names the key or lock */
 	KV_TAG_LOGIN_HINT = 1 << 7,  /* the text says how to log in */
+	/* A file that holds all keys is invalid, unfinished or missing. Trying
+	 * again is cheap. */
+	KV_TAG_DOCUMENT = 1 << 8,
 };
 
 /* Text and tags take 512 bytes together: compiled programs rely on that. */

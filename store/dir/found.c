@@ -168,12 +168,27 @@ void found_log_unread(const struct store *st, const char *path, const char *why)
 		      LOG_S("reason", why));
 }
 
+static int fail_at_prefix(const struct found_file *file, const struct folder *f,
+			  struct kv_err *err)
+{
+	const struct extension *x =
+	    shape_extension_of(&f->shape, slice_str(file->path));
+	char path[SLICE_PRINT_MAX];
+
+	(void)kv_fail(err, KV_DENIED, "dir: cannot read %s/%s: %s", f->path,
+		      slice_print(slice_str(file->path), path, sizeof path),
+		      file->why);
+	if (x != NULL && x->expands) {
+		err->status = KV_BROKEN;
+		err->tags |= KV_TAG_DOCUMENT;
+	}
+	return err->status;
+}
+
 /* Adds one key for each file that is not used. */
 static int add_unreadable(struct found *found, const struct store *st,
 			  const struct folder *f, struct kv_err *err)
 {
-	char path[SLICE_PRINT_MAX];
-
 	for (struct found_file *file = found->files; file != NULL;
 	     file = file->next) {
 		struct found_key key = {
@@ -183,11 +198,7 @@ static int add_unreadable(struct found *found, const struct store *st,
 			continue;
 		}
 		if (file->top.n <= st->uri->prefix_n) {
-			return kv_fail(err, KV_DENIED,
-				       "dir: cannot read %s/%s: %s", f->path,
-				       slice_print(slice_str(file->path), path,
-						   sizeof path),
-				       file->why);
+			return fail_at_prefix(file, f, err);
 		}
 		found_log_unread(st, file->path, file->why);
 		if (!add_key(found, key)) {

@@ -33,7 +33,7 @@ struct found {
 bool found_add(struct found *found, struct found_file file,
 	       struct slice scope) KV_MUSTCHECK;
 /* Adds the keys to the listing, and logs the files that are not read.
- * KV_DENIED: such a file is at or above the prefix. */
+ * It fails if such a file is at or above the prefix. */
 int found_deliver(struct found *found, const struct store *st,
 		  const struct folder *f, struct relist_listing *out,
 		  struct kv_err *err) KV_MUSTCHECK;

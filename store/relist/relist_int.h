@@ -162,4 +162,12 @@ struct store_pair *relist_add_pair(struct read *rd, struct slice key);
 int relist_learn(struct read *rd);
 void relist_free_read(struct read *rd);
 
+/* A backend's attrs are Consul's Flags, and `read` returns them even without
+ * STORE_ATTRS, so that their loss can be reported. */
+static inline bool drops_flags(const struct relist *r,
+			       const struct store_pair *p)
+{
+	return p->attrs.n > 0 && !store_carries_attrs(r->st);
+}
+
 #endif /* KV_RELIST_INT_H */

@@ -1,4 +1,5 @@
 /* scan.c: reads values on the worker, and answers scans from the table. */
+#include "store/page_dropped.h"
 #include "store/page_nodes.h"
 #include "store/relist/relist_int.h"
 
@@ -133,6 +134,25 @@ int relist_learn(struct read *rd)
 
 static void serve_scan(struct read *rd);
 
+static int note_dropped_flags(struct read *rd)
+{
+	for (size_t i = 0; i < rd->page->n; i++) {
+		struct store_pair *p = &rd->page->pairs[i];
+		struct store_dropped dropped = {.key = p->key,
+						.attr = STORE_ATTR_FLAGS,
+						.leased = p->leased};
+
+		if (!drops_flags(rd->r, p)) {
+			continue;
+		}
+		p->attrs = slice_of(NULL, 0);
+		if (!store_page_drop(rd->page, dropped)) {
+			return no_memory(&rd->err);
+		}
+	}
+	return KV_OK;
+}
+
 static void scan_done(struct worker_job *job)
 {
 	struct read *rd = kv_container_of(job, struct read, job);
@@ -143,7 +163,7 @@ static void scan_done(struct worker_job *job)
 		relist_free_read(rd);
 		return;
 	}
-	if (relist_learn(rd) != KV_OK) {
+	if (relist_learn(rd) != KV_OK || note_dropped_flags(rd) != KV_OK) {
 		end_read(rd, &rd->err);
 		return;
 	}

@@ -223,6 +223,17 @@ static void begin_round(struct watch *s)
 	}
 }
 
+static void copy_attrs(struct watch *s, const struct store_pair *p,
+		       struct store_batch *b, struct store_change *c)
+{
+	c->leased = p->leased;
+	if (drops_flags(s->r, p)) {
+		c->dropped = STORE_ATTR_FLAGS;
+	} else if (!store_attrs_set(&b->arena, &c->attrs, p->attrs)) {
+		(void)no_memory(&s->err);
+	}
+}
+
 static void changes_done(struct worker_job *job)
 {
 	struct read *rd = kv_container_of(job, struct read, job);
@@ -258,6 +269,7 @@ static void changes_done(struct worker_job *job)
 			c->unreadable = p->unreadable;
 			c->index = s->began ? t->index : p->index;
 			c->version = p->version;
+			copy_attrs(s, p, b, c);
 		}
 	}
 	s->end = s->began ? s->end : s->r->origin.index;

@@ -55,6 +55,7 @@
 #            1000000) bytes (grow.sh)
 #   dir      a folder of DIR_FILES (10000 100000) files: time and memory as source
 #            and as target, and the delay of a change (dir.sh)
+#   file     an export of FILE_KEYS (100000 1000000) keys: time and memory (file.sh)
 #   thin     first copy through a thin line, beside what the values alone take
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
@@ -127,7 +128,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history backup inspect replaced dir}
+	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history backup inspect replaced dir file}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -987,6 +988,8 @@ part_limit() {
 . "$ROOT/tests/bench/team.sh"
 # shellcheck source=tests/bench/dir.sh
 . "$ROOT/tests/bench/dir.sh"
+# shellcheck source=tests/bench/file.sh
+. "$ROOT/tests/bench/file.sh"
 # shellcheck source=tests/bench/history.sh
 . "$ROOT/tests/bench/history.sh"
 # shellcheck source=tests/bench/inspect.sh

@@ -40,6 +40,7 @@ allowed() {
 	store/*/*)
 		case $inc in
 		store/net/* | store/document/document.h) return 0 ;;
+		store/relist/extras.h) return 0 ;;
 		"$dir"/*) return 0 ;;
 		store/zookeeper/*)
 			[[ $file = store/zookeeper/* ]] &&

@@ -42,7 +42,7 @@ run "version" 0 version
 out_has "version" "kvmirror "
 version=$(sed 's/kvmirror //' out)
 run "version as JSON" 0 version --json
-equal "version as JSON" "$version string 5" \
+equal "version as JSON" "$version string 6" \
 	"$(jq -r '"\(.version) \(.build_type | type) \(.backends | length)"' out)"
 run "--version" 0 --version
 run "help" 0 --help

@@ -1,0 +1,489 @@
+/* file.c: the backend's table. It keeps the keys up to date with the file, and
+ * polls the file's status once a watch was opened. One stat() finds an edit, a
+ * rename and a swapped link anywhere in the path, on any file system. */
+#include "store/file/file.h"
+
+#include <errno.h>
+#include <strings.h>
+
+#include "store/base/hash.h"
+#include "store/base/path.h"
+#include "store/file/keys.h"
+#include "store/file/reader.h"
+
+#define CHECK_MS 200
+#define MAX_MS (24 * 3600 * 1000)
+
+struct file {
+	struct relist *relist; /* must be first */
+	struct store *store;
+	struct worker *worker;
+	struct list questions;
+	bool is_polling;
+	struct sched_timer timer;
+	struct worker_job check;
+	atomic_bool is_watched;
+	/* for the worker */
+	bool check_found_news;
+	struct file_reader reader;
+	struct file_keys keys;
+	bool is_parsed; /* `keys` or `flaw` is the result for `text_hash` */
+	struct kv_hash text_hash;
+	struct kv_err flaw;
+	bool is_listed; /* relist has these keys */
+};
+
+static const struct option_row options[] = {
+    {"format", OPTION_ENUM, "auto",
+     "auto|consul|etcd|kvmirror|yaml|json|properties", false,
+     "format of the file"},
+    {"raw_prefix", OPTION_STR, NULL, NULL, false,
+     "literal prefix of the names: raw_prefix=app/ reads app/x as /x"},
+    {"quiet", OPTION_MS, "200", NULL, false,
+     "how long the file must be unchanged before it is read"},
+    {"wait", OPTION_MS, "10000", NULL, false,
+     "how long to wait for a file that is open for writing; 0 turns the "
+     "check off"},
+    {NULL, OPTION_STR, NULL, NULL, false, NULL}};
+
+/* ---- on the worker ------------------------------------------------------- */
+
+static bool has_news(const struct file *f)
+{
+	if (!f->is_parsed) {
+		return true;
+	}
+	return !f->store->is_stream && file_reader_has_news(&f->reader);
+}
+
+static bool needs_listing(const struct file *f)
+{
+	return !f->is_listed || has_news(f);
+}
+
+static void take_text(struct file *f, struct slice text)
+{
+	struct kv_hash hash = kv_hash(text);
+
+	if (f->is_parsed && kv_hash_eq(&hash, &f->text_hash)) {
+		return;
+	}
+	f->text_hash = hash;
+	f->flaw.status = file_keys_parse(&f->keys, text, &f->flaw);
+	f->is_parsed = f->flaw.status != KV_NO_MEMORY;
+}
+
+static int load(struct file *f, struct kv_err *err)
+{
+	struct input in = {0};
+	struct slice text = {0};
+	int rv;
+
+	f->is_listed = false;
+	if (f->store->is_stream) {
+		rv = input_of_stream(f->store->uri->path, &text, err);
+	} else {
+		rv = file_reader_read(&f->reader, &in, err);
+		text = slice_of(in.p, in.n);
+	}
+	if (rv == KV_OK) {
+		take_text(f, text);
+	}
+	kv_free(in.p);
+	return rv;
+}
+
+static int refresh(struct file *f, struct kv_err *err)
+{
+	int rv = has_news(f) ? load(f, err) : KV_OK;
+
+	if (rv == KV_OK && f->flaw.status != KV_OK) {
+		*err = f->flaw;
+		return err->status;
+	}
+	return rv;
+}
+
+static int file_list(struct store *st, struct relist_listing *out,
+		     bool watched KV_UNUSED, struct kv_err *err)
+{
+	struct file *f = st->impl;
+	int rv = refresh(f, err);
+
+	if (rv == KV_OK) {
+		rv = file_keys_list(&f->keys, out, err);
+	}
+	f->is_listed = rv == KV_OK;
+	return rv;
+}
+
+/* During a watch only a listing loads a new file, so that all of its changes
+ * are one transaction. */
+static int file_begin_reads(struct store *st, struct kv_err *err)
+{
+	struct file *f = st->impl;
+
+	if (f->is_listed && atomic_load(&f->is_watched)) {
+		return KV_OK;
+	}
+	return refresh(f, err);
+}
+
+static int file_read(struct store *st, struct store_pair *pair, bool names_only,
+		     struct arena *a, struct kv_err *err)
+{
+	const struct file *f = st->impl;
+
+	return file_keys_read(&f->keys, pair, names_only, a, err);
+}
+
+/* ---- watching ------------------------------------------------------------ */
+
+static void check_work(struct worker_job *job)
+{
+	struct file *f = kv_container_of(job, struct file, check);
+
+	f->check_found_news = needs_listing(f);
+}
+
+static void check_done(struct worker_job *job)
+{
+	struct file *f = kv_container_of(job, struct file, check);
+
+	if (!f->is_polling) {
+		return;
+	}
+	sched_timer_start(f->store->sched, &f->timer, CHECK_MS);
+	if (f->check_found_news) {
+		relist_moved(f->relist);
+	}
+}
+
+static void check_due(struct sched_timer *timer)
+{
+	struct file *f = kv_container_of(timer, struct file, timer);
+
+	worker_submit(f->worker, &f->check);
+}
+
+static int file_changes(struct store_watch *w, struct store_next *req)
+{
+	struct file *f = w->store->impl;
+
+	atomic_store(&f->is_watched, true);
+	if (!f->is_polling) {
+		f->is_polling = true;
+		sched_timer_start(f->store->sched, &f->timer, CHECK_MS);
+	}
+	return relist_changes(w, req);
+}
+
+static void file_unwatch(struct store_watch *w)
+{
+	struct file *f = w->store->impl;
+
+	atomic_store(&f->is_watched, false);
+	relist_unwatch(w);
+}
+
+/* ---- scans --------------------------------------------------------------- */
+
+/* A scan that relist cannot answer alone: one for names without a slash, or for
+ * the latest index, which must include an edit since the last poll. */
+struct question {
+	struct worker_job job;
+	struct list link;
+	struct file *file;
+	struct store_scan *req; /* NULL: canceled */
+	bool is_unslashed;
+	bool found_news;
+	struct store_page *page;
+	struct kv_err err;
+};
+
+static void question_work(struct worker_job *job)
+{
+	struct question *q = kv_container_of(job, struct question, job);
+
+	if (!q->is_unslashed) {
+		q->found_news = needs_listing(q->file);
+	} else if (file_begin_reads(q->file->store, &q->err) == KV_OK) {
+		q->page = file_keys_unslashed(&q->file->keys);
+		if (q->page == NULL) {
+			(void)kv_fail(&q->err, KV_NO_MEMORY,
+				      "no memory for a scan");
+		}
+	}
+}
+
+static void question_done(struct worker_job *job)
+{
+	struct question *q = kv_container_of(job, struct question, job);
+
+	list_remove(&q->link);
+	if (q->req == NULL) {
+		store_page_free(q->page);
+	} else if (q->is_unslashed) {
+		q->req->page = q->page;
+		q->req->err = q->err;
+		store_done(&q->req->req);
+	} else {
+		if (q->found_news) {
+			relist_moved(q->file->relist);
+		}
+		if (relist_scan(q->file->store, q->req) != KV_OK) {
+			store_done(&q->req->req);
+		}
+	}
+	kv_free(q);
+}
+
+static int file_scan(struct store *st, struct store_scan *req)
+{
+	struct file *f = st->impl;
+	struct question *q;
+
+	if (!req->unslashed && !req->origin_only) {
+		return relist_scan(st, req);
+	}
+	q = kv_malloc(sizeof *q);
+	if (q == NULL) {
+		return kv_fail(&req->err, KV_NO_MEMORY, "no memory for a scan");
+	}
+	*q = (struct question){
+	    .job = {.work = question_work, .done = question_done},
+	    .file = f,
+	    .req = req,
+	    .is_unslashed = req->unslashed};
+	list_init(&q->link);
+	list_push_back(&f->questions, &q->link);
+	worker_submit(f->worker, &q->job);
+	return KV_OK;
+}
+
+static void file_cancel(struct store *st, struct store_req *req)
+{
+	struct file *f = st->impl;
+
+	for (struct list *l = f->questions.next; l != &f->questions;
+	     l = l->next) {
+		struct question *q = kv_container_of(l, struct question, link);
+
+		if (q->req != NULL && &q->req->req == req) {
+			(void)kv_fail(&q->req->err, KV_CANCELED, "canceled");
+			q->req = NULL;
+			store_done(req);
+			return;
+		}
+	}
+	relist_cancel(st, req);
+}
+
+/* store_write() refuses before it gets here. */
+static int file_write(struct store *st, struct store_write *req)
+{
+	return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED, "%s", st->only_source);
+}
+
+/* ---- opening and closing ------------------------------------------------- */
+
+static int read_format(const struct uri *u, struct file_keys *k,
+		       struct kv_err *err)
+{
+	static const char *const names[] = {[DOCUMENT_YAML] = "yaml",
+					    [DOCUMENT_JSON] = "json",
+					    [DOCUMENT_PROPERTIES] =
+						"properties",
+					    [DOCUMENT_CONSUL] = "consul",
+					    [DOCUMENT_ETCD] = "etcd",
+					    [DOCUMENT_KVMIRROR] = "kvmirror"};
+	char *text = NULL;
+	int rv = option_text(options, u->options, u->n_options, "format", &text,
+			     err);
+
+	for (size_t i = 0; rv == KV_OK && i < KV_COUNT(names); i++) {
+		if (strcmp(text, names[i]) == 0) {
+			k->has_format = true;
+			k->format = (enum document_format)i;
+		}
+	}
+	kv_free(text);
+	return rv;
+}
+
+/* A route must know this before the file is read. */
+static bool may_have_flags(const struct file_keys *k, const char *path)
+{
+	static const char *const without[] = {".yaml", ".yml", ".properties"};
+	const char *extension = strrchr(path, '.');
+
+	if (k->has_format) {
+		return k->format == DOCUMENT_CONSUL ||
+		       k->format == DOCUMENT_KVMIRROR;
+	}
+	for (size_t i = 0; extension != NULL && i < KV_COUNT(without); i++) {
+		if (strcasecmp(extension, without[i]) == 0) {
+			return false;
+		}
+	}
+	return true;
+}
+
+static int file_check(struct store *st, struct kv_err *err)
+{
+	const struct uri *u = st->uri;
+	struct file *f = st->impl;
+
+	if (u->path == NULL || u->path[0] == '\0') {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "file: the URI names no file: file:PATH");
+	}
+	if (read_format(u, &f->keys, err) != KV_OK ||
+	    option_uint(options, u->options, u->n_options, "quiet",
+			&f->reader.quiet_ms, err) != KV_OK ||
+	    option_uint(options, u->options, u->n_options, "wait",
+			&f->reader.wait_ms, err) != KV_OK) {
+		return err->status;
+	}
+	if (f->reader.quiet_ms > MAX_MS || f->reader.wait_ms > MAX_MS) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "file: options quiet and wait must be at most 24h");
+	}
+	f->keys.is_raw = option_chosen(options, u->options, u->n_options,
+				       "raw_prefix") != NULL;
+	if (f->keys.is_raw && u->prefix_n > 0) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "file: the URI has a prefix and raw_prefix: give "
+		    "only one of them");
+	}
+	st->has_flags = may_have_flags(&f->keys, u->path);
+	st->is_stream = input_is_stream(u->path);
+	st->only_source = "to write an export, use kvmirror store tree with "
+			  "--json or --format consul";
+	return KV_OK;
+}
+
+/* Other problems are reported by the first read. */
+static int check_path(const char *path, struct kv_err *err)
+{
+	struct stat sb;
+
+	if (stat(path, &sb) != 0) {
+		return errno != ENOENT ? KV_OK
+				       : kv_fail(err, KV_KEY_NOT_FOUND,
+						 "%s does not exist", path);
+	}
+	if (S_ISDIR(sb.st_mode)) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "%s is a folder; use dir: in place of file:", path);
+	}
+	return KV_OK;
+}
+
+/* The identity is the path, so it survives a swapped link. False: memory is
+ * out. */
+static bool set_identity(const struct store *st, char *identity)
+{
+	char *path =
+	    st->is_stream ? kv_strdup("-") : path_as_written(st->uri->path);
+	struct kv_hash hash;
+
+	if (path == NULL) {
+		return false;
+	}
+	hash = kv_hash(slice_str(path));
+	(void)kv_hash_hex(&hash, identity);
+	kv_free(path);
+	return true;
+}
+
+static int file_open(struct store *st, struct kv_err *err)
+{
+	struct relist_backend backend = {.list = file_list,
+					 .begin_reads = file_begin_reads,
+					 .read = file_read};
+	struct file *f = st->impl;
+	int rv = file_check(st, err);
+
+	if (rv == KV_OK && !st->is_stream) {
+		rv = check_path(st->uri->path, err);
+	}
+	if (rv != KV_OK) {
+		return rv;
+	}
+	st->caps = (struct store_caps){
+	    .max_ops = 1024, .read_only = true, .denies_keys = true};
+	/* An export's leases cannot be kept, so the table lacks has_leases. But
+	 * their keys can be skipped. */
+	if ((st->flags & STORE_HELD_IS_LEASED) != 0) {
+		st->flags |= STORE_LEASES;
+	}
+	f->store = st;
+	f->timer.fire = check_due;
+	f->check = (struct worker_job){.work = check_work, .done = check_done};
+	list_init(&f->questions);
+	f->reader.path = st->uri->path;
+	f->keys.store = st;
+	f->keys.tree = store_tree_prefix(st, &f->keys.tree_n);
+	if (f->keys.tree != NULL && set_identity(st, backend.identity)) {
+		f->worker = worker_open(st->sched, "file");
+	}
+	if (f->worker != NULL) {
+		f->relist = relist_open(st, f->worker, &backend);
+		if (f->relist != NULL) {
+			return KV_OK;
+		}
+		worker_close(f->worker, NULL, NULL);
+	}
+	kv_free(f->keys.tree);
+	return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
+}
+
+static void worker_closed(void *ctx)
+{
+	struct file *f = ctx;
+
+	relist_free(f->relist);
+	document_free(&f->keys.document);
+	kv_free(f->keys.tree);
+	store_closed(f->store);
+}
+
+static void file_close(struct store *st)
+{
+	struct file *f = st->impl;
+
+	f->is_polling = false;
+	sched_timer_stop(&f->timer);
+	atomic_store(&f->reader.is_closing, true);
+	worker_close(f->worker, worker_closed, f);
+}
+
+static const char *const schemes[] = {"file", NULL};
+static const char *const tree_options[] = {"raw_prefix", NULL};
+
+const struct store_ops store_file_ops = {
+    .name = "file",
+    .schemes = schemes,
+    .options = options,
+    .help = "an export or a configuration file, as a source: file:PATH, file:-",
+    .store_size = sizeof(struct file),
+    .watch_size = RELIST_WATCH_SIZE,
+    .has_attrs = true,
+    .open = file_open,
+    .check = file_check,
+    .scan = file_scan,
+    .has_unslashed = true,
+    .changes = file_changes,
+    .wanted = relist_wanted,
+    .confirm = relist_confirm,
+    .unwatch = file_unwatch,
+    .local_indexes = true,
+    .write = file_write,
+    .cancel = file_cancel,
+    .close = file_close,
+    .tree_options = tree_options,
+};
