@@ -325,6 +325,8 @@ static int dir_open(struct store *st, struct kv_err *err)
 	f->busy = &d->busy;
 	d->busy.events = &d->events;
 	d->events.fd = -1;
+	f->mode_is_given = option_chosen(NULL, st->uri->options,
+					 st->uri->n_options, "mode") != NULL;
 	f->fd = -1;
 	if (rv == KV_OK) {
 		rv = dir_place_find(st->uri->path, f->create, &f->path, err);

@@ -23,6 +23,8 @@ struct folder {
 	bool create; /* it is a target: create it, and tidy it up */
 	struct shape shape;
 	struct busy *busy;
+	/* The URI has `mode`, so it also applies to files that we replace. */
+	bool mode_is_given;
 	/* Set by folder_enter(): */
 	int fd;		     /* or -1 */
 	char real[PATH_MAX]; /* `path` without links, and with a '/' at the end

@@ -8,12 +8,14 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "store/dir/inherit.h"
 #include "store/dir/read.h"
 
 #define LOCK_WAIT_MS 5000
 /* Up to this many operations sync their own files. For more, it is faster to
  * sync the whole file system. */
 #define FEW 16
+#define FILE_NAME_SIZE (NAME_MAX + sizeof NAME_BESIDE)
 
 /* What is kept of an operation from one step to the next. */
 struct item {
@@ -82,11 +84,52 @@ static int open_deepest(const struct batch *b, const struct item *it,
 	return fd;
 }
 
+/* Finds where the value of `segment` belongs in the folder `at`: under that
+ * name, or beside it. *type is of what is there now, or 0. False: see errno. */
+static bool find_file(int at, const char *segment, char name[FILE_NAME_SIZE],
+		      mode_t *type)
+{
+	if (!folder_type_of(at, segment, type)) {
+		return false;
+	}
+	if (*type == S_IFDIR || *type == 0) {
+		bool is_folder = *type == S_IFDIR;
+
+		(void)snprintf(name, FILE_NAME_SIZE, "%s%s", segment,
+			       NAME_BESIDE);
+		if (!folder_type_of(at, name, type)) {
+			return false;
+		}
+		if (is_folder || *type != 0) {
+			return true;
+		}
+	}
+	(void)snprintf(name, FILE_NAME_SIZE, "%s", segment);
+	return true;
+}
+
 /* ---- 1: temporary files -------------------------------------------------- */
 
-/* The file gets the exact time, so that each put has a version of its own. */
-static bool fill(struct batch *b, int fd, struct store_op *op)
+/* Sets the owner and permissions of the temporary file `fd`, which is in `at`.
+ */
+static bool set_access(const struct batch *b, const struct item *it, int at,
+		       int fd)
 {
+	const char *rest = it->path + it->part;
+	bool folder_exists = strchr(rest, '/') == NULL;
+	char name[FILE_NAME_SIZE];
+	mode_t type = 0;
+
+	if (folder_exists && !find_file(at, rest, name, &type)) {
+		return false;
+	}
+	return inherit_access(b->f, fd, at, type == S_IFREG ? name : NULL);
+}
+
+/* The file gets the exact time, so that each put has a version of its own. */
+static bool fill(struct batch *b, const struct item *it, int at, int fd)
+{
+	struct store_op *op = it->op;
 	struct timespec now[2];
 	struct stat sb;
 
@@ -101,7 +144,9 @@ static bool fill(struct batch *b, int fd, struct store_op *op)
 	(void)clock_gettime(CLOCK_REALTIME, &now[0]);
 	now[1] = now[0];
 	(void)futimens(fd, now);
-	(void)fchmod(fd, b->f->mode);
+	if (!set_access(b, it, at, fd)) {
+		return false;
+	}
 	sync_one(b, fd);
 	if (fstat(fd, &sb) != 0) {
 		return false;
@@ -124,7 +169,7 @@ static int stage(struct batch *b, struct item *it)
 		       (unsigned)(it - b->items));
 	fd =
 	    openat(at, it->temp, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
-	if (fd < 0 || !fill(b, fd, it->op)) {
+	if (fd < 0 || !fill(b, it, at, fd)) {
 		rv = fail(b, it, errno);
 	}
 	if (fd >= 0 && close(fd) != 0 && rv == KV_OK) {
@@ -201,25 +246,14 @@ static int place(struct batch *b, struct item *it, int at, const char *name,
 }
 
 /* Does the operation in the folder `at`, where the key has this name. */
-static int change(struct batch *b, struct item *it, int at, const char *name)
+static int change(struct batch *b, struct item *it, int at, const char *segment)
 {
-	char beside[NAME_MAX + sizeof NAME_BESIDE];
+	char name[FILE_NAME_SIZE];
 	mode_t type;
 	int rv;
 
-	(void)snprintf(beside, sizeof beside, "%s%s", name, NAME_BESIDE);
-	if (!folder_type_of(at, name, &type)) {
+	if (!find_file(at, segment, name, &type)) {
 		return fail(b, it, errno);
-	}
-	if (type == S_IFDIR || type == 0) {
-		bool is_folder = type == S_IFDIR;
-
-		if (!folder_type_of(at, beside, &type)) {
-			return fail(b, it, errno);
-		}
-		if (is_folder || type != 0) {
-			name = beside;
-		}
 	}
 	if (type != 0 && type != S_IFREG) {
 		return fail(b, it, ELOOP);
@@ -241,7 +275,7 @@ static int change(struct batch *b, struct item *it, int at, const char *name)
  * or not. */
 static int make_folder(struct batch *b, int at, const char *name, mode_t type)
 {
-	char beside[NAME_MAX + sizeof NAME_BESIDE];
+	char beside[FILE_NAME_SIZE];
 	int fd;
 
 	(void)snprintf(beside, sizeof beside, "%s%s", name, NAME_BESIDE);
