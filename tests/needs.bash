@@ -54,6 +54,7 @@ integration_needs() {
 	[[ $text != *place.h* ]] || text+=' etcd zk consul'
 	servers_named <<<"${text,,}"
 	[[ $text != *python3* ]] || apt python3-yaml
+	[[ $text != *'git init'* ]] || apt git
 	[[ $text != *zsh* ]] || apt zsh fish
 	[[ $text != *krb5* ]] || apt libsasl2-modules-gssapi-mit
 	[[ $text != *cmake* ]] || { echo release:kvstore && apt build-essential git; }

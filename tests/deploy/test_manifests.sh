@@ -92,8 +92,10 @@ done
 # Otherwise a node with a taint counts as one that still lacks a pod.
 manifests member "$T/set.yaml" topologySpreadConstraints | grep -q '"nodeTaintsPolicy": "Honor"' ||
 	fail "a tainted node leaves the second pod pending"
-sed -n '/^# git.yaml$/,/^```/ { /^```/!p }' "$DEPLOY/docs/recipes.md" >"$T/git.values"
-for size in small large two git; do
+for recipe in git configmap; do
+	sed -n "/^# $recipe"'.yaml$/,/^```/ { /^```/!p }' "$DEPLOY/docs/git.md" >"$T/$recipe.values"
+done
+for size in small large two git configmap; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"
 	helm template kv "$CHART" -f "$T/$size.values" >"$T/$size.yaml" 2>"$T/helm.log" ||
 		fail "helm template, $size"

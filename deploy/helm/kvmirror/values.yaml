@@ -65,7 +65,7 @@ extraArgs: []
 extraEnv: []
 extraVolumes: []
 extraVolumeMounts: []
-# More containers for the agent's pod, such as git-sync: see deploy/docs/recipes.md.
+# More containers for the agent's pod, such as git-sync: see deploy/docs/git.md.
 extraContainers: []
 podAnnotations: {}
 podLabels: {}
