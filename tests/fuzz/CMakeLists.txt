@@ -92,3 +92,5 @@ fuzz_test(fuzz_zk_read ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_read.c)
 fuzz_test(fuzz_zk_attrs ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_attrs.c)
+file(GLOB DOCUMENT CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/document/*.c)
+fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/base64.c -lyaml -ljansson)

@@ -1,0 +1,397 @@
+/* test_document.c: the keys that a configuration file or an export gives, and
+ * what is refused. In the tables, ` stands for a double quote. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+#include <inttypes.h>
+#include <jansson.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include "store/document/document.h"
+#include "tests/lib/sweep.h"
+
+#define TEXT_MAX 1024
+#define Y "a.yml"
+#define J "a.json"
+#define P "a.properties"
+
+/* From the output of Consul 1.8 and etcdctl 3.4. */
+#define CONSUL                                           \
+	"[\n\t{\n\t\t`key`: `d/\\u003c`,\n\t\t`flags`: " \
+	"18446744073709551615,\n\t\t`value`: `AP8K`\n\t}\n]"
+#define HEADER                                                     \
+	"`header`:{`cluster_id`:14841639068965178418,`member_id`:" \
+	"10276657743932975437,`revision`:5,`raft_term`:2}"
+#define KVS                   \
+	"`kvs`:[{`key`:`L2L/" \
+	"`,`create_revision`:3,`mod_revision`:3,`version`:1"
+#define ETCD               \
+	"{" HEADER "," KVS \
+	",`value`:`eA==`,`lease`:7587899872885658120}],`count`:1}"
+#define TREE "{`key`:`/a`,`value`:`MQ==`,`index`:19,`version`:19}"
+
+static const struct row {
+	const char *name, *text;
+	const char *result; /* the keys, or a part of the error */
+} good[] = {
+    {Y, "db:\n  host: a\nb: 1.10\nc: 007\nd: no",
+     "/b=1.10;/c=007;/d=no;/db/host=a;"},
+    {Y, "a:\nb: ~\nc: NULL\nd: 'null'\ne: !!str ~",
+     "/a=;/b=;/c=;/d=null;/e=~;"},
+    {Y, "a: [1.10, 007, no, '1', true, ~, !!int '2', 1., {z: 1, b: {}}]",
+     "/a=[1.10,`007`,`no`,`1`,true,null,2,`1.`,{`z`:1,`b`:{}}];"},
+    {Y, "---\na: {}\nb: []\n---", "/b=[];"},
+    {Y, "- a", "=[`a`];"},
+    {Y, "{a/b: 1, '': 2, '<<': 3}", "/=2;/<<=3;/a/b=1;"},
+    {Y, "a: |\n x\n y", "/a=x%0Ay%0A;"},
+    {Y, "a: &x 1\nb: &x 2\n*x : *x", "/2=2;/a=1;/b=2;"},
+    {Y, "d: &d {a: 1, m: {x: 1}}\n<<: [*d, {a: 2, b: 2}]\nm: {y: 3}",
+     "/a=1;/b=2;/d/a=1;/d/m/x=1;/m/y=3;"},
+    {J, "{}", ""},
+    {J, "{`a`:12345678901234567890,\n`b`:null,`c`:[ -1E+2, `\\n\\u0000\\/` ]}",
+     "/a=12345678901234567890;/b=;/c=[-1E+2,`\\n\\u0000/`];"},
+    {P, "#c\\\n a.b = 1 \nc:x\\\n  #y\nd\ne\\ f \\t\\ud83d\\ude00",
+     "/a.b=1 ;/c=x#y;/d=;/e f=%09%F0%9F%98%80;"},
+    {P, "a=\xfc", "/a=%C3%BC;"},
+    {NULL, "a=b: c", "/a=b: c;"},
+    {NULL, "# c\na: b=c", "/a=b=c;"},
+    {NULL, CONSUL, "d/<=%00%FF%0A flags 18446744073709551615;"},
+    {Y, "[{`flags`:0,`key`:`d/`,`value`:null}]", "d/=;"},
+    {NULL, "[]", ""},
+    {NULL, ETCD, "/b%FF=x leased;"},
+    {NULL, "{`count`:1," KVS ",`value`:``}]," HEADER "}", "/b%FF=;"},
+    {NULL, "{" HEADER "}", ""},
+    {NULL,
+     TREE "\n{`key_b64`:`L/"
+	  "8=`,`unreadable`:true}\n{`key`:`.`,`value`:``,`attrs`:`eA==`}",
+     ".= attrs x;/a=1;/%FF= unreadable;"},
+    {NULL, "[" TREE "]", "/a=1;"},
+    {NULL, "{`key`:`a`,`value`:`test`}", "/key=a;/value=test;"},
+    {NULL, "[{`key`:`a`,`value`:`b`}]", "=[{`key`:`a`,`value`:`b`}];"},
+    {NULL, "{`header`:{`revision`:1},`kvs`:[1]}",
+     "/header/revision=1;/kvs=[1];"},
+};
+
+static const struct row bad[] = {
+    {J, " \n", "empty"},
+    {Y, "# c\n---", "empty"},
+    {P, "! c", "empty"},
+    {Y, "SECRET", "single value"},
+    {J, "null", "single value"},
+    {Y, "a: 1\n---\nb: 2", "line 3: a second document"},
+    {Y, "a: {x: 1}\na: {y: 1}", "line 2: duplicate name 'a', first in line 1"},
+    {Y, "a/b: 1\na: {b: 1}", "line 2: duplicate name '/a/b'"},
+    {J, "[{`a`:1,\n`\\u0061`:1}]", "line 2: duplicate"},
+    {P, "a=\\\nSECRET\na=2", "line 3: duplicate"},
+    {Y, "a: &a [*a]", "its own anchor"},
+    {Y, "a: *SECRET", "no anchor"},
+    {Y, "a: !SECRET", "custom tags"},
+    {Y, "a: {{ x }}", "a name cannot be"},
+    {Y, "<<: [1]", "takes maps"},
+    {Y, "<<: {}\n<<: {}", "line 2: '<<' is given twice"},
+    {Y, "a:\n\tb: 1", "line 2: not YAML: the line is indented"},
+    {NULL, "a: 'SECRET\nb: 1", "begins in line 1"},
+    {Y, "a: 1\nb: \xfc", "line 2: invalid UTF-8"},
+    {P, "a=\xc3\xbc\xfc", "invalid UTF-8"},
+    {P, "a=1\n<<<<<<< HEAD", "line 2: a git conflict"},
+    {P, "version https://git-lfs.github.com/spec/v1\nsize 1", "LFS"},
+    {P, "a=C:\\users", "\\u escape"},
+    {P, "a=1,\\", "cut short"},
+    {J, "{`a`:007}", "expected a value"},
+    {J, "{`a`:1,\n}", "line 1: not JSON: a comma"},
+    {J, "[`\\ud800`]", "\\u escape"},
+    {J, "{}\n{}", "line 2: not JSON"},
+    {NULL, "<html>", "cannot tell"},
+    {NULL, "Warning: " TREE, "damaged export"},
+    {NULL, "[{`key`:`a`,`value`:`MQ==`}]", "set format="},
+    {NULL, "[{`key`:`a`,`flags`:0,`value`:`SECRET`}]", "not base64"},
+    {NULL, "[{`key`:`a`,`flags`:18446744073709551616,`value`:``}]", "64-bit"},
+    {NULL, "{" HEADER "," KVS "}]}", "--keys-only"},
+    {NULL, "{" HEADER "," KVS ",`valuf`:``}]}", "unknown"},
+    {NULL, "{" HEADER ",`more`:true}", "--limit"},
+    {NULL, "{" HEADER ",`count`:2}", "--count-only"},
+    {NULL, "{`key`:`/a`,`index`:2,`version`:2}", "store list"},
+    {NULL, TREE "\n" TREE, "line 2: duplicate"},
+};
+
+enum saved { PLAIN, NEWLINE, CRLF, CR, BOM, UTF16_LE, UTF16_BE, WAYS };
+
+static struct slice save(const char *text, enum saved how, char to[TEXT_MAX])
+{
+	static const char *const boms[WAYS] = {[BOM] = "\xef\xbb\xbf",
+					       [UTF16_LE] = "\xff\xfe",
+					       [UTF16_BE] = "\xfe\xff"};
+	size_t n;
+
+	memset(to, 0, TEXT_MAX);
+	n = (size_t)snprintf(to, TEXT_MAX, "%s", how >= BOM ? boms[how] : "");
+	for (; *text != '\0'; text++) {
+		n += how == UTF16_BE;
+		if (*text == '\n' && (how == CR || how == CRLF)) {
+			to[n++] = '\r';
+		}
+		if (*text != '\n' || how != CR) {
+			to[n++] = *text == '`' ? '"' : *text;
+		}
+		n += how == UTF16_LE;
+	}
+	if (how == NEWLINE) {
+		to[n++] = '\n';
+	}
+	return slice_of(to, n);
+}
+
+static void print_pair(FILE *f, const struct document_pair *p)
+{
+	char buf[SLICE_PRINT_MAX];
+
+	fprintf(f, "%s=", slice_print(p->key, buf, sizeof buf));
+	fputs(slice_print(p->value, buf, sizeof buf), f);
+	if (p->flags != 0) {
+		fprintf(f, " flags %" PRIu64, p->flags);
+	}
+	if (p->attrs.n > 0) {
+		fprintf(f, " attrs %s", slice_print(p->attrs, buf, sizeof buf));
+	}
+	fprintf(f, "%s%s;", p->leased ? " leased" : "",
+		p->unreadable ? " unreadable" : "");
+}
+
+struct result {
+	int status;
+	enum document_format format;
+	char text[TEXT_MAX];
+};
+
+static struct result load(const char *name, struct slice text)
+{
+	struct result r = {0};
+	struct document d = {0};
+	struct kv_err err = {0};
+	FILE *f = fmemopen(r.text, sizeof r.text, "w");
+
+	r.status = document_guess(name, text, &r.format, &err);
+	if (r.status == KV_OK) {
+		r.status = document_parse(r.format, text, &d, &err);
+	}
+	assert_true(r.status == KV_OK || d.n == 0);
+	fputs(err.text, f);
+	for (size_t i = 0; i < d.n; i++) {
+		assert_ptr_equal(document_find(&d, d.pairs[i].key),
+				 &d.pairs[i]);
+		print_pair(f, &d.pairs[i]);
+	}
+	fclose(f);
+	document_free(&d);
+	return r;
+}
+
+static void refused(const char *name, struct slice text, const char *why)
+{
+	struct result r = load(name, text);
+
+	if (r.status != KV_BAD_ARGUMENT || strstr(r.text, why) == NULL) {
+		fail_msg("expected '%s', got '%s'", why, r.text);
+	}
+	assert_null(strstr(r.text, "SECRET"));
+}
+
+static enum saved ways_to_save(const struct row *row)
+{
+	return slice_is_utf8(slice_str(row->text)) ? WAYS : BOM;
+}
+
+static void test_keys(void **state KV_UNUSED)
+{
+	char text[TEXT_MAX], want[TEXT_MAX];
+
+	for (size_t i = 0; i < KV_COUNT(good); i++) {
+		save(good[i].result, PLAIN, want);
+		for (enum saved how = PLAIN; how < ways_to_save(&good[i]);
+		     how++) {
+			struct result r =
+			    load(good[i].name, save(good[i].text, how, text));
+
+			assert_string_equal(r.text, want);
+		}
+	}
+}
+
+static void test_errors(void **state KV_UNUSED)
+{
+	char text[TEXT_MAX];
+
+	for (size_t i = 0; i < KV_COUNT(bad); i++) {
+		for (enum saved how = PLAIN; how < ways_to_save(&bad[i]);
+		     how++) {
+			refused(bad[i].name, save(bad[i].text, how, text),
+				bad[i].result);
+		}
+	}
+	refused(P, slice_of("a=1\n\0", 5), "line 2: a NUL");
+	refused(Y, slice_of(NULL, 0), "empty");
+}
+
+static int load_row(void *ctx)
+{
+	const struct row *row = ctx;
+	char text[TEXT_MAX];
+
+	return load(row->name, save(row->text, UTF16_LE, text)).status;
+}
+
+static void test_no_memory(void **state KV_UNUSED)
+{
+	for (size_t i = 0; i < KV_COUNT(good); i++) {
+		struct row row = good[i];
+
+		assert_true(sweep_run(load_row, &row) > 0);
+	}
+}
+
+static void cut_and_damage(const char *name, const char *sample)
+{
+	char text[TEXT_MAX];
+	struct slice all = save(sample, PLAIN, text);
+
+	for (size_t at = 0; at < all.n; at++) {
+		char was = text[at];
+
+		refused(name, slice_of(text, at), "line ");
+		if (at == 0 && name != NULL) {
+			continue; /* without a bracket, the extension decides */
+		}
+		for (const char *c = "x1 \n\"#:,=]}"; *c != '\0'; c++) {
+			struct result r;
+
+			text[at] = *c;
+			r = load(name, all);
+			if (r.status == KV_OK && r.format < DOCUMENT_CONSUL) {
+				fail_msg("expanded: %s", text);
+			}
+		}
+		text[at] = was;
+	}
+}
+
+static void test_damaged_exports(void **state KV_UNUSED)
+{
+	static const char *const names[] = {NULL, Y, J, P};
+
+	for (size_t i = 0; i < KV_COUNT(names); i++) {
+		cut_and_damage(names[i], CONSUL);
+		cut_and_damage(names[i], ETCD);
+		cut_and_damage(names[i], "{" HEADER "}");
+		cut_and_damage(names[i], TREE);
+	}
+}
+
+/* Each line is a list of `width` aliases of the line before it. */
+static struct slice alias_chain(char *text, int width)
+{
+	int n = sprintf(text, "a0: &a0 x\n");
+
+	for (int i = 1; i <= 101; i++) {
+		n += sprintf(text + n, "a%d: &a%d [", i, i);
+		for (int k = 0; k < width; k++) {
+			n += sprintf(text + n, "*a%d, ", i - 1);
+		}
+		n += sprintf(text + n, "]\n");
+	}
+	return slice_str(text);
+}
+
+static void test_limits(void **state KV_UNUSED)
+{
+	static char text[(1 << 20) + 8192];
+	int n = 1 << 20;
+
+	memset(text, '[', 101);
+	memset(text + 101, ']', 101);
+	assert_int_equal(load(J, slice_of(text + 1, 200)).status, KV_OK);
+	refused(J, slice_str(text), "100 levels");
+	refused(Y, slice_str(text), "100 levels");
+	refused(Y, alias_chain(text, 1), "100 levels");
+	refused(Y, alias_chain(text, 9), "aliases expand");
+
+	memset(text, 'x', (size_t)n); /* one long name above many keys */
+	memcpy(text, "? ", 2);
+	n += sprintf(text + n, "\n:\n");
+	for (int i = 0; i < 300; i++) {
+		n += sprintf(text + n, " k%d:\n", i);
+	}
+	refused(Y, slice_str(text), "256 MiB");
+}
+
+static json_t *random_json(unsigned *seed, int depth)
+{
+	static const char *const words[] = {
+	    "", "null", "007", "<<", "a/b", "\"\\\n\t\1", "\xc3\xbc", "# :"};
+	int kind = rand_r(seed) % (depth == 0 ? 3 : 6);
+	json_t *parent;
+
+	if (kind == 0) {
+		return json_null();
+	}
+	if (kind == 1) {
+		return json_integer(rand_r(seed) - RAND_MAX / 2);
+	}
+	if (kind == 2) {
+		return json_string(words[rand_r(seed) % 8]);
+	}
+	parent = kind == 3 ? json_array() : json_object();
+	for (int i = rand_r(seed) % 5; i > 0; i--) {
+		json_t *child = random_json(seed, depth - 1);
+
+		if (json_is_array(parent)) {
+			json_array_append_new(parent, child);
+		} else {
+			json_object_set_new(parent, words[rand_r(seed) % 8],
+					    child);
+		}
+	}
+	return parent;
+}
+
+static void test_lists_agree_with_jansson(void **state KV_UNUSED)
+{
+	struct document d = {0};
+
+	for (unsigned i = 0, seed = 1; i < 1000; i++) {
+		json_t *list = json_pack("[o]", random_json(&seed, 4));
+		char *text =
+		    json_dumps(list, JSON_INDENT(2) | JSON_ENSURE_ASCII);
+		char *want = json_dumps(list, JSON_COMPACT);
+
+		for (enum document_format f = DOCUMENT_YAML; f <= DOCUMENT_JSON;
+		     f++) {
+			assert_int_equal(
+			    document_parse(f, slice_str(text), &d, NULL),
+			    KV_OK);
+			assert_true(d.n == 1 && slice_eq(d.pairs[0].value,
+							 slice_str(want)));
+		}
+		free(text);
+		free(want);
+		json_decref(list);
+	}
+	document_free(&d);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(test_keys),
+	    cmocka_unit_test(test_errors),
+	    cmocka_unit_test(test_no_memory),
+	    cmocka_unit_test(test_damaged_exports),
+	    cmocka_unit_test(test_limits),
+	    cmocka_unit_test(test_lists_agree_with_jansson),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
