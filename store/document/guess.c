@@ -58,6 +58,11 @@ static const struct doc_node *find(const struct doc_node *map, const char *name,
 
 static bool has_number(const struct doc_node *map, const char *name)
 {
+	const struct doc_node *quoted = find(map, name, DOC_STRING);
+
+	if (quoted != NULL) { /* some tools write 64-bit numbers like this */
+		return doc_json_kind(quoted->text) == DOC_NUMBER;
+	}
 	return find(map, name, DOC_NUMBER) != NULL;
 }
 

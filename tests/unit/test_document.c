@@ -61,6 +61,7 @@ static const struct row {
     {NULL, "# c\na: b=c", "/a=b=c;"},
     {NULL, CONSUL, "d/<=%00%FF%0A flags 18446744073709551615;"},
     {Y, "[{`flags`:0,`key`:`d/`,`value`:null}]", "d/=;"},
+    {NULL, "[{`key`:`a`,`flags`:`7`,`value`:``}]", "a= flags 7;"},
     {NULL, "[]", ""},
     {NULL, ETCD, "/b%FF=x leased;"},
     {NULL, "{`count`:1," KVS ",`value`:``}]," HEADER "}", "/b%FF=;"},
