@@ -95,13 +95,16 @@ manifests member "$T/set.yaml" topologySpreadConstraints | grep -q '"nodeTaintsP
 for recipe in git configmap; do
 	sed -n "/^# $recipe"'.yaml$/,/^```/ { /^```/!p }' "$DEPLOY/docs/git.md" >"$T/$recipe.values"
 done
-for size in small large two git configmap; do
+for size in small large two git; do
 	check "lint, $size" helm lint --strict "$CHART" -f "$T/$size.values"
 	helm template kv "$CHART" -f "$T/$size.values" >"$T/$size.yaml" 2>"$T/helm.log" ||
 		fail "helm template, $size"
 	looked_at "$T/$size.yaml"
 done
 grep -q "name: git-sync" "$T/git.yaml" || fail "the pod lacks the extra container"
+# The user supplies this ConfigMap, so the rules would find it missing.
+check "a ConfigMap as the source" helm template kv "$CHART" -f "$T/configmap.values"
+grep -q "mountPath: /settings" "$T/check.out" || fail "the pod lacks the extra mount"
 # A list takes the place of the default; a map is merged with it.
 equal "tolerations" '[{"key": "dedicated", "operator": "Exists"}]' \
 	"$(manifests member "$T/large.yaml" tolerations)"

@@ -3,6 +3,7 @@
 # KVTEST_TRAEFIK names a traefik program, it must serve a request from the keys.
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/typed.bash"
+unset -f etcdctl
 need_etcd
 need git
 cd "$T" || exit 1
