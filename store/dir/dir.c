@@ -32,7 +32,8 @@ struct dir {
 
 static const struct option_row options[] = {
     {"mode", OPTION_STR, "0600", NULL, false,
-     "permissions of the files that are written, in octal; new folders match"},
+     "permissions of new files, and if given, of replaced ones, in octal; new "
+     "folders match"},
     {"quiet", OPTION_MS, "200", NULL, false,
      "how long nothing must change before a source is read"
      "; in milliseconds, or with a unit: 10s"},
