@@ -1,6 +1,7 @@
 /* page_nodes.h: what the pairs of a ZooKeeper's page do not show. A scan with
  * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. So
- * does a read of STORE_PREFIX_KEY. A folder's pages list only `is_closed`. This header is not installed. */
+ * does a read of STORE_PREFIX_KEY. A folder's pages list only `is_closed`. This
+ * header is not installed. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
 

@@ -1,4 +1,4 @@
-/* source.c: see source.h. */
+/* source.c: returns what a backend has declared about a read-only store. */
 #include "store/source.h"
 
 #include "store/store_ops.h"
@@ -15,4 +15,9 @@ int store_check_writable(const struct store *st, struct kv_err *err)
 bool store_is_stream(const struct store *st)
 {
 	return st->is_stream;
+}
+
+bool store_drops_extension(const struct store *st, const char *name)
+{
+	return st->drops_extension != NULL && st->drops_extension(st, name);
 }

@@ -12,4 +12,7 @@ int store_check_writable(const struct store *st,
 /* Do its keys come from standard input or a pipe? Then they never change. */
 bool store_is_stream(const struct store *st);
 
+/* Is it a folder whose keys lack the extension that this file name has? */
+bool store_drops_extension(const struct store *st, const char *name);
+
 #endif /* KV_SOURCE_H */

@@ -335,6 +335,11 @@ const char *store_why_unreadable(const struct store *st, struct slice key)
 	return store_is_garbled(key) ? STORE_GARBLED_REASON : NULL;
 }
 
+const struct slice_map *store_hiding_keys(const struct store *st)
+{
+	return st->hiding_keys;
+}
+
 char *store_view(const struct store *st)
 {
 	const struct uri *u = st->uri;

@@ -27,6 +27,7 @@
 #include "store/store.h"
 
 struct roster;
+struct slice_map;
 struct store_backup;
 struct store_identify;
 struct store_peek;
@@ -65,9 +66,8 @@ struct store {
 	/* Which of the URI's servers may be used; NULL if it has only one. */
 	struct roster *roster;
 	bool keeps_history; /* the backend sets it */
-	/* The backend may set it. Returns the reason why a key was reported as
-	 * unreadable, or NULL. The text lasts until the next turn of the loop.
-	 */
+	/* Only for the backends of this library; see unreadable.h there. */
+	const struct slice_map *hiding_keys;
 	const char *(*why_unreadable)(const struct store *st, struct slice key);
 	/* The backend sets the rest in both `check` and `open`. */
 	bool has_flags; /* it is not Consul, but its attrs are Consul's Flags */
@@ -75,6 +75,9 @@ struct store {
 	/* NULL, or a static text that follows "URI can only be a source: ".
 	 * Writes, and routes with this target, are then refused. */
 	const char *only_source;
+	/* NULL, or: would a file with this name give keys without its
+	 * extension? */
+	bool (*drops_extension)(const struct store *st, const char *name);
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

@@ -58,6 +58,14 @@ static int fail_unreadable(struct store_single *req)
 {
 	char text[SLICE_PRINT_MAX];
 
+	if (req->req.store->why_unreadable != NULL) {
+		return kv_fail_tagged(&req->err, KV_DENIED,
+				      KV_TAG_NAMES_KEY | KV_TAG_REMEDY,
+				      "key %s cannot be read from its file; "
+				      "list the keys to see why",
+				      slice_print(req->key, text, sizeof text));
+	}
+
 	return kv_fail_tagged(
 	    &req->err, KV_DENIED, KV_TAG_NAMES_KEY,
 	    "key %s may not be read: use credentials with read permission",

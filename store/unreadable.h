@@ -3,10 +3,15 @@
 #ifndef KV_STORE_UNREADABLE_H
 #define KV_STORE_UNREADABLE_H
 
+#include "store/base/slice_map.h"
 #include "store/store.h"
 
 /* NULL: nothing is known, except that the store refuses. Use the text at once.
  */
 const char *store_why_unreadable(const struct store *st, struct slice key);
+
+/* The keys that are unreadable now, and probably have keys below them. NULL:
+ * only a scan shows them (page_nodes.h). */
+const struct slice_map *store_hiding_keys(const struct store *st);
 
 #endif /* KV_STORE_UNREADABLE_H */

@@ -67,9 +67,10 @@ static bool found_cb(void *ctx, const struct diff_entry *e)
 	j->different = true;
 	progress_hide(&j->progress);
 	diff_out_line(&j->lines, e);
-	if (e->source.unreadable || e->target.unreadable) {
-		(void)explain_garbled(
-		    "diff", e->source.unreadable ? e->source_key : e->key);
+	if (e->source.unreadable) {
+		(void)explain_unreadable("diff", j->source, e->source_key);
+	} else if (e->target.unreadable) {
+		(void)explain_unreadable("diff", j->target, e->key);
 	}
 	return out_ok(j->out);
 }

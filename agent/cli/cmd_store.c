@@ -66,7 +66,7 @@ struct call {
 				at the last deadline */
 	uint64_t unreadable; /* pairs that were shown without their value */
 	bool begun;	     /* a watch has answered */
-	bool has_garbled;    /* a name was not UTF-8 */
+	bool has_explained;  /* a name was not UTF-8 */
 	struct left_out left_out;
 	struct store_req *outstanding;
 	struct backoff backoff;
@@ -233,8 +233,8 @@ static void answered(struct call *c)
 
 static void print_pair(struct call *c, const struct store_pair *p, bool value)
 {
-	if (p->unreadable && explain_garbled("store", p->key)) {
-		c->has_garbled = true;
+	if (p->unreadable && explain_unreadable("store", c->store, p->key)) {
+		c->has_explained = true;
 	} else if (p->unreadable) {
 		c->unreadable++;
 	}
@@ -348,7 +348,7 @@ static bool submit_exists(struct call *c, struct kv_err *err)
 
 static void end_scan(struct call *c)
 {
-	int code = c->has_garbled ? CLI_DIFFERENT : CLI_OK;
+	int code = c->has_explained ? CLI_DIFFERENT : CLI_OK;
 
 	if (c->unreadable > 0) {
 		code =

@@ -45,6 +45,9 @@ void cli_advise(struct kv_err *err)
 {
 	const char *advice;
 
+	if (kv_err_has(err, KV_TAG_REMEDY)) {
+		return;
+	}
 	switch (err->status) {
 	case KV_NOT_REACHABLE:
 	case KV_TIMED_OUT:

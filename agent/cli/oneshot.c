@@ -176,7 +176,7 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 	}
 	arena_free(&arena);
 	if (o->last.has_unlisted) {
-		code = CLI_DIFFERENT; /* the log has named the znode */
+		code = CLI_DIFFERENT; /* the log has named the key */
 	}
 	if (o->spared == 0) {
 		return code;

@@ -37,6 +37,12 @@ static bool is_importable(struct slice key)
 {
 	size_t begin = 1;
 
+	for (size_t i = 0; i < key.n; i++) {
+		if (key.p[i] < ' ' || key.p[i] == 0x7f) {
+			return false; /* Consul refuses these in a URL */
+		}
+	}
+
 	for (size_t i = 1; i <= key.n; i++) {
 		struct slice segment = slice_of(key.p + begin, i - begin);
 

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/cli.h"
-#include "store/garbled.h"
+#include "store/unreadable.h"
 
 /* Adds the attributes of a key, such as its ACL, if it has any. */
 static void add_attrs(json_t *object, struct slice attrs)
@@ -83,15 +83,16 @@ void print_watch_start(struct out *out, bool json, const struct store_batch *b)
 	out_json(out, object);
 }
 
-bool explain_garbled(const char *command, struct slice key)
+bool explain_unreadable(const char *command, const struct store *st,
+			struct slice key)
 {
+	const char *why = store_why_unreadable(st, key);
 	char name[SLICE_PRINT_MAX];
 
-	if (!store_is_garbled(key)) {
+	if (why == NULL) {
 		return false;
 	}
-	(void)cli_complain(CLI_DIFFERENT,
-			   "%s: cannot read %s: " STORE_GARBLED_REASON, command,
-			   slice_print(key, name, sizeof name));
+	(void)cli_complain(CLI_DIFFERENT, "%s: cannot read %s: %s", command,
+			   slice_print(key, name, sizeof name), why);
 	return true;
 }

@@ -11,8 +11,9 @@ json_t *json_of_pair(const struct store_pair *p, bool value);
 void print_watch_start(struct out *out, bool json, const struct store_batch *b);
 void print_watch_change(struct out *out, bool json,
 			const struct store_change *ch);
-/* If the key is unreadable because of its name (store/garbled.h), says so on
- * standard error and returns true. */
-bool explain_garbled(const char *command, struct slice key);
+/* If the store knows why the key is unreadable, prints that on stderr and
+ * returns true. */
+bool explain_unreadable(const char *command, const struct store *st,
+			struct slice key);
 
 #endif /* KV_STORE_PRINT_H */

@@ -5,6 +5,7 @@
 #include "store/backup.h"
 #include "store/base/log.h"
 #include "store/page_nodes.h"
+#include "store/unreadable.h"
 
 void filter_log_begin(struct filter_log *l, const struct route_env *env)
 {
@@ -42,10 +43,34 @@ void filter_log_page(struct filter_log *l, const struct store_page *page)
 	     node = node->next) {
 		if (forecast_is_unlisted(l->patterns.conf, node)) {
 			warn_once(l, &l->has_unlisted,
-				  "an unreadable key may hide included keys; make it readable, or exclude it",
+				  "an unreadable key may hide included keys; "
+				  "make it readable, or exclude it",
 				  node->key);
 		}
 	}
+}
+
+bool filter_log_has_unlisted(const struct filter_log *l,
+			     const struct route_env *env)
+{
+	const struct slice_map *hiding;
+
+	if (env->conf->n_include == 0) {
+		return false;
+	}
+	hiding = store_hiding_keys(env->source);
+	if (hiding == NULL) {
+		return l->has_unlisted;
+	}
+	for (size_t i = 0; i < hiding->n; i++) {
+		struct store_node node = {.key = hiding->items[i]->key,
+					  .is_closed = true};
+
+		if (forecast_is_unlisted(env->conf, &node)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 void filter_log_released(struct filter_log *l, struct slice key)

@@ -18,6 +18,9 @@ void filter_log_begin(struct filter_log *l, const struct route_env *env);
 void filter_log_page(struct filter_log *l, const struct store_page *page);
 /* The target has the copy of a key that the filters now leave out. */
 void filter_log_released(struct filter_log *l, struct slice key);
+/* May an unreadable key that is not included hide keys that are? */
+bool filter_log_has_unlisted(const struct filter_log *l,
+			     const struct route_env *env);
 void filter_log_end(struct filter_log *l);
 void filter_log_clear(struct filter_log *l);
 

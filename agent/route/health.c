@@ -134,6 +134,8 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	     suggest_options());
 	find(h, s->quarantine > 0, HEALTH_DEGRADED, 0,
 	     "%" PRIu64 " key%s in quarantine", KEYS(s->quarantine));
+	find(h, s->has_unlisted, HEALTH_DEGRADED, 0,
+	     "an unreadable key may hide included keys; the log names it");
 	find(h, s->conflicts_open > 0, HEALTH_DEGRADED, 0,
 	     "the target keeps its own version of %" PRIu64 " key%s",
 	     KEYS(s->conflicts_open));

@@ -19,6 +19,24 @@ static int check_globs(char *const *globs, size_t n, const char *which,
 	return KV_OK;
 }
 
+/* An exclude that names a file would publish what it is meant to keep out. */
+static int check_extensions(const struct conf_route *conf,
+			    const struct store *source, struct kv_err *err)
+{
+	for (size_t i = 0; i < conf->n_exclude; i++) {
+		if (store_drops_extension(source, conf->exclude[i])) {
+			return kv_fail(
+			    err, KV_BAD_ARGUMENT,
+			    "exclude '%s' would leave out no file: patterns "
+			    "match keys, and strip or expand removes this "
+			    "extension; to leave out a/b%s, exclude '/a/b' and "
+			    "'/a/b/**'",
+			    conf->exclude[i], strrchr(conf->exclude[i], '.'));
+		}
+	}
+	return KV_OK;
+}
+
 /* Writes the pattern that matches exactly these bytes. */
 static const char *print_literal(struct slice bytes, char *buf, size_t cap)
 {
@@ -122,6 +140,9 @@ int route_check(const struct conf_route *conf, const struct store *source,
 	if (rv == KV_OK) {
 		rv = check_globs(conf->exclude, conf->n_exclude, "exclude",
 				 glob_check_exclude, err);
+	}
+	if (rv == KV_OK) {
+		rv = check_extensions(conf, source, err);
 	}
 	if (rv != KV_OK) {
 		return rv;

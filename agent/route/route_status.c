@@ -189,7 +189,7 @@ void route_status(const struct route *r, struct route_status *out)
 			     sizeof out->lasting_text);
 	}
 	out->forecast = r->seed.forecast;
-	out->has_unlisted = r->seed.filters.has_unlisted;
+	out->has_unlisted = filter_log_has_unlisted(&r->seed.filters, &r->env);
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;

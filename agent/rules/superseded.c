@@ -10,8 +10,11 @@ static bool is_of_this_history(struct superseded_route route, uint64_t index)
 bool superseded_by_row(struct superseded_route route,
 		       const struct state_row *row, bool is_delete)
 {
+	/* A file that was unreadable for a while has a new value. */
+	bool is_new_file = route.has_no_history && !is_delete;
+	bool stale_counts = route.stale_is_kept || is_new_file;
 	bool is_current = row->kind == STATE_ROW_OWNED ||
-			  (row->kind == STATE_ROW_STALE && route.stale_is_kept);
+			  (row->kind == STATE_ROW_STALE && stale_counts);
 
 	if (is_delete && !route.has_no_history &&
 	    IN(route.unproven.after + 1, row->source_index,

@@ -292,6 +292,21 @@ static void begin_save(struct apply *a)
 	apply_save_start(a);
 }
 
+/* Should the keys that are ready to be written wait for those that must be
+ * read? */
+static bool reads_first(const struct apply *a, size_t to_read, size_t ready)
+{
+	/* The commit that corrects a file has both kinds, and must stay whole.
+	 */
+	if (store_capabilities(a->env->source)->local_indexes) {
+		return to_read > 0;
+	}
+	/* So many keys are read in several trips, as when the answer to a large
+	 * write was lost. A write after each portion would take as many trips
+	 * again. */
+	return to_read > APPLY_READ_KEYS && to_read > ready;
+}
+
 /* Every item has been looked up: starts the first kind of step that any item
  * needs. Nothing waits as long as another item can go on. */
 static void start_step(struct apply *a)
@@ -313,10 +328,7 @@ static void start_step(struct apply *a)
 		apply_rescue_start(a);
 	} else if (n[ITEM_WRITE] > 0 && apply_journal_needed(a)) {
 		apply_journal_start(a);
-	} else if (n[ITEM_READ] > APPLY_READ_KEYS && n[ITEM_READ] > ready) {
-		/* So many keys are read in several trips, as when the answer to
-		 * a large write was lost. They are read first: a write after
-		 * each portion would take as many trips again. */
+	} else if (reads_first(a, n[ITEM_READ], ready)) {
 		apply_read_start(a);
 	} else if (ready > 0 && needs_look) {
 		marks_start(a);

@@ -6,6 +6,7 @@
 #include "agent/write/stray.h"
 #include "agent/write/topic.h"
 #include "store/base/log.h"
+#include "store/unreadable.h"
 
 /* The class under which the key is counted. */
 static enum state_class class_of(const struct route_env *env,
@@ -28,6 +29,16 @@ static enum state_class class_of(const struct route_env *env,
 		   : STATE_CLASS_SIZE;
 }
 
+/* A reason that names a file is logged once for all of its keys. */
+static struct slice logged_as(const struct route_env *env,
+			      const struct state_quarantined *q)
+{
+	bool names_file = q->cause == STATE_CAUSE_SOURCE_HIDDEN &&
+			  store_hiding_keys(env->source) != NULL;
+
+	return names_file ? slice_str("") : q->key;
+}
+
 static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 			     struct state_quarantined *q)
 {
@@ -42,7 +53,7 @@ static void fill_quarantined(struct route_env *env, const struct batch_item *it,
 		env->logged.not_copied(env, q->key, false, q->reason);
 	}
 	if (!env_is_no_room(q->cause) &&
-	    env_quarantine_is_new(env, q->key, q->reason)) {
+	    env_quarantine_is_new(env, logged_as(env, q), q->reason)) {
 		LOG_TOPIC(TOPIC_QUARANTINE, LOG_LEVEL_WARN, "quarantined",
 			  LOG_S("route", env->conf->name), LOG_B("key", q->key),
 			  LOG_S("reason", q->reason));

@@ -75,6 +75,7 @@ enum kv_tag {
 	/* A file that holds all keys is invalid, unfinished or missing. Trying
 	 * again is cheap. */
 	KV_TAG_DOCUMENT = 1 << 8,
+	KV_TAG_REMEDY = 1 << 9, /* general advice would mislead */
 };
 
 /* Text and tags take 512 bytes together: compiled programs rely on that. */

@@ -176,8 +176,8 @@ static int await_lock(struct busy *b, const struct folder *f, const char *lock,
 			continue;
 		}
 		if (!is_surely_unused(lock) || atomic_load(&b->is_closing)) {
-			return kv_fail(
-			    err, KV_NOT_REACHABLE,
+			return kv_fail_tagged(
+			    err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
 			    "dir: %s is not read until git has finished "
 			    "changing it; if git is not running, remove %s",
 			    f->path, lock);

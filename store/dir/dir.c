@@ -62,12 +62,11 @@ static const char *const shape_options[] = {"trim", "strip", "expand", "hidden",
 static int dir_check_key(const struct store *st, struct slice key,
 			 struct kv_err *err)
 {
-	const struct dir *d = st->impl;
 	size_t prefix = st->uri->prefix_n,
 	       n = store_is_prefix_key(key) ? 0 : key.n;
 	char stored[PATH_MAX], path[PATH_MAX], shown[SLICE_PRINT_MAX];
 
-	if (d->folder.shape.n_extensions > 0) {
+	if (st->only_source != NULL) {
 		return KV_OK; /* the key need not be a file's name */
 	}
 	if (prefix + n <= sizeof stored) {
@@ -273,6 +272,16 @@ static int read_shape(const struct uri *u, struct shape *shape,
 	return rv;
 }
 
+/* The store need not be open. */
+static bool drops_extension(const struct store *st, const char *name)
+{
+	struct shape shape = {0};
+	struct kv_err err = {0};
+
+	return read_shape(st->uri, &shape, &err) == KV_OK &&
+	       shape_extension_of(&shape, slice_str(name)) != NULL;
+}
+
 /* Reads all options into the store and `backend`. */
 static int configure(struct store *st, struct relist_backend *backend,
 		     struct kv_err *err)
@@ -299,6 +308,7 @@ static int configure(struct store *st, struct relist_backend *backend,
 	if (shape_is_plain(&d->folder.shape)) {
 		d->folder.create = (st->flags & STORE_CREATE) != 0;
 	} else {
+		st->drops_extension = drops_extension;
 		st->only_source =
 		    "remove the options trim, strip, expand and hidden";
 	}
@@ -346,7 +356,6 @@ static int dir_open(struct store *st, struct kv_err *err)
 	if (f->shape.n_extensions > 0) {
 		st->caps.max_key = 0;
 	}
-	st->why_unreadable = relist_why_unreadable;
 	d->store = st;
 	d->worker = worker_open(st->sched, "dir");
 	d->relist =
@@ -358,6 +367,7 @@ static int dir_open(struct store *st, struct kv_err *err)
 		kv_free(f->path);
 		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
 	}
+	relist_explain_unreadable(d->relist);
 	/* A writer must learn of every new version, for its guards. */
 	if (!f->create) {
 		relist_set_digest(d->relist, read_digest);

@@ -222,6 +222,11 @@ bool dir_events_show_writer(struct dir_events *ev, const char *path,
 	if (w == NULL || !is_in_place(ev, w, slice_str(path))) {
 		return false;
 	}
-	/* A hard link is created without being opened, so no close follows. */
-	return w->has_written || (sb->st_size == 0 && sb->st_nlink == 1);
+	if (sb->st_size == 0 && sb->st_nlink == 1) {
+		return true;
+	}
+	/* No close follows a new hard link, or a change of only the time. A
+	 * write leaves both times equal. */
+	return w->has_written && sb->st_mtim.tv_sec == sb->st_ctim.tv_sec &&
+	       sb->st_mtim.tv_nsec == sb->st_ctim.tv_nsec;
 }

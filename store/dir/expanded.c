@@ -90,14 +90,15 @@ struct expanded_file *expanded_read(struct expanded *x, const struct folder *f,
 	}
 	if (file->pass != x->pass && file->stamp != read_stamp(&e->sb)) {
 		refresh(file, f, at, e, extension->format);
+		file->refusal = e->kind == ENTRY_UNREADABLE ? e->why : NULL;
 	}
-	if (e->kind != ENTRY_FILE) {
+	if (e->kind == ENTRY_MISSING || e->kind == ENTRY_FAILED) {
 		return NULL;
 	}
 	file->pass = x->pass;
-	if (file->why != NULL) {
+	if (file->refusal != NULL || file->why != NULL) {
 		e->kind = ENTRY_UNREADABLE;
-		e->why = file->why;
+		e->why = file->refusal != NULL ? file->refusal : file->why;
 		return NULL;
 	}
 	return file;

@@ -12,7 +12,9 @@ struct expanded_file {
 	char *why;    /* it does not parse; or NULL */
 	bool clashes; /* a listing found that another file gives one of its keys
 		       */
-	/* private */
+		      /* private */
+	const char
+	    *refusal; /* why it could not be read in its latest pass; or NULL */
 	struct kv_hash hash; /* of its text */
 	uint64_t stamp;	     /* 0: it proves nothing */
 	uint64_t pass;	     /* in which it was last used */

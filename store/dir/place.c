@@ -61,7 +61,9 @@ int dir_place_find(const char *path, bool create, char **absolute,
 			       strerror(errno));
 	}
 	if (found && !S_ISDIR(sb.st_mode)) {
-		return kv_fail(err, KV_BAD_ARGUMENT, "%s: not a folder", path);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "%s: not a folder; to read one file, use file:", path);
 	}
 	*absolute = kv_strdup(whole[0] == '\0' ? "/" : whole);
 	if (*absolute == NULL) {

@@ -191,8 +191,8 @@ bool entry_read(const struct folder *f, int at, struct entry *e,
 			read_bytes(fd, e, a, value);
 			if (e->kind == ENTRY_FILE &&
 			    !busy_await_file(f->busy, fd, e->path, &sb)) {
-				refuse(e, "it is still open for writing, and "
-					  "will be read when it is closed");
+				refuse(e, "it is still open for writing; close "
+					  "it, or touch it if it is closed");
 			}
 		}
 	}

@@ -303,6 +303,10 @@ static int choose(struct doc_reader *r, int named)
 	if (mentions_export_fields(r->rest)) {
 		return MAYBE_EXPORT;
 	}
+	/* This is how etcdctl and consul fail, and it is often valid YAML. */
+	if (slice_starts(r->rest, slice_str("Error"))) {
+		return UNKNOWN;
+	}
 	if (doc_resembles_properties(r->rest)) {
 		return DOCUMENT_PROPERTIES;
 	}

@@ -194,6 +194,7 @@ void relist_free(struct relist *r)
 	if (r != NULL) {
 		sched_timer_stop(&r->timer);
 		entries_clear(&r->table);
+		slice_map_clear(&r->hiding);
 		relist_clear_listing(&r->listing.found);
 		kv_free(r);
 	}

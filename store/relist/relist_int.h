@@ -9,6 +9,7 @@
 #ifndef KV_RELIST_INT_H
 #define KV_RELIST_INT_H
 
+#include "store/base/slice_map.h"
 #include "store/relist/extras.h"
 
 #define PAGE_KEYS 1000
@@ -26,6 +27,9 @@ struct entry {
 	/* It is readable again, with the value that it had before. */
 	bool is_restored;
 	bool hides_keys; /* see relist_add_unreadable() */
+	/* It has been unreadable from the start, so the table lacks the keys
+	 * that were below it. */
+	bool is_blind;
 	uint8_t key[];
 };
 
@@ -51,6 +55,10 @@ struct relist {
 	struct store_origin origin; /* with the latest index */
 	uint64_t listed;	    /* the index after the last listing */
 	uint64_t floor; /* the table has all deletes after this; 0: none yet */
+	/* The index at which a blind entry has last become readable, or gone.
+	 */
+	uint64_t revealed;
+	struct slice_map hiding; /* the keys with hides_keys */
 	uint64_t paged_ms;
 	struct list scans;   /* struct waiter */
 	struct list watches; /* struct waiter */

@@ -24,6 +24,14 @@ static void stamp(struct relist *r, struct entry *e, uint64_t index)
 	PRE(index >= r->origin.index);
 	e->index = r->origin.index = index;
 	e->was_refused = false;
+	if (e->is_blind && !is_unreadable(e)) {
+		e->is_blind = false;
+		r->revealed = index;
+	}
+	/* If memory is out, only scans report the key. */
+	if (!e->hides_keys || slice_map_put(&r->hiding, key_of(e), 0) == NULL) {
+		slice_map_remove(&r->hiding, key_of(e));
+	}
 	if (r->digest != NULL && is_readable(e)) {
 		e->digest = r->digest(e->version);
 	}
@@ -176,6 +184,14 @@ static void note_present(struct relist *r, struct entries *seen, uint64_t index)
 	seen->n = 0;
 }
 
+/* After a listing that shows the tree, or a part of it, for the first time. */
+static void note_blind(struct relist *r)
+{
+	for (size_t i = 0; i < r->table.n; i++) {
+		r->table.at[i]->is_blind = is_unreadable(r->table.at[i]);
+	}
+}
+
 bool relist_enter_listing(struct relist *r, struct relist_listing *seen)
 {
 	struct entries *t = &r->table;
@@ -186,6 +202,9 @@ bool relist_enter_listing(struct relist *r, struct relist_listing *seen)
 	if (has_room) {
 		note_missing(r, seen, index);
 		note_present(r, &seen->keys, index);
+	}
+	if ((r->floor == 0 && !seen->is_partial) || r->revealed == index) {
+		note_blind(r);
 	}
 	relist_clear_listing(seen);
 	POST(r->n_gone <= t->n);
@@ -268,7 +287,7 @@ void relist_wrote(struct relist *r, struct store_write *req)
 	req->origin = r->origin;
 }
 
-const char *relist_why_unreadable(const struct store *st, struct slice key)
+static const char *why_unreadable(const struct store *st, struct slice key)
 {
 	const struct relist *r = *(struct relist **)st->impl;
 	const struct entry *e = entries_find(&r->table, key);
@@ -281,4 +300,10 @@ const char *relist_why_unreadable(const struct store *st, struct slice key)
 		key = key_of(e);
 	}
 	return e->why;
+}
+
+void relist_explain_unreadable(struct relist *r)
+{
+	r->st->why_unreadable = why_unreadable;
+	r->st->hiding_keys = &r->hiding;
 }

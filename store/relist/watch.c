@@ -23,6 +23,8 @@ struct watch {
 	/* The comparison with w->known: it is not over; a page is asked for. */
 	bool compares, paging;
 	struct slice known_to;
+	/* Its user may know keys that the table has never had. */
+	bool has_older_keys;
 	/* The round. It ends at the index `end`; 0: there is none. */
 	uint64_t end;
 	struct arena arena;
@@ -199,6 +201,13 @@ static void begin_round(struct watch *s)
 	const struct entries *t = &s->r->table;
 	size_t n = 0;
 
+	if (s->has_older_keys && s->wait.index < s->r->revealed) {
+		(void)kv_fail(&s->err, KV_HISTORY_LOST,
+			      "%s: keys can be read again that could not be "
+			      "read at the start",
+			      s->r->st->ops->name);
+		return;
+	}
 	/* Before a later index, others may have changed what is not listed yet.
 	 */
 	s->end = s->r->listed;
@@ -381,7 +390,8 @@ int relist_changes(struct store_watch *w, struct store_next *req)
 		if (s == NULL) {
 			return no_memory(&req->err);
 		}
-		*s = (struct watch){.r = r, .w = w};
+		*s = (struct watch){
+		    .r = r, .w = w, .has_older_keys = w->known != NULL};
 		s->wait = (struct waiter){.index = w->after,
 					  .listing = relist_ask_all(r),
 					  .listed = watch_listed};

@@ -742,6 +742,20 @@ static void a_change_lists_no_folder(void **state)
 	world_close(w);
 }
 
+static void git_may_begin_during_a_listing(void **state)
+{
+	struct world *w = *state;
+
+	sh(w, "mkdir d/.git; printf old >d/a");
+	open_dir(w, "d?quiet=1&wait=1h", 0);
+	plan = (struct plan){.call = "readdir",
+			     .times = 1,
+			     .command =
+				 "cd d; : >.git/index.lock; rm a; (sleep 0.2; "
+				 "printf new >a; rm .git/index.lock) &"};
+	assert_tree(w, "/a=new");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -756,6 +770,7 @@ int main(void)
 	    TEST(a_listing_is_of_one_config_map),
 	    TEST(changes_are_found_without_inotify),
 	    TEST(a_change_lists_no_folder),
+	    TEST(git_may_begin_during_a_listing),
 	    TEST(an_io_error_falsifies_no_result),
 	    TEST(a_full_disk_leaves_the_old_value),
 	    TEST(a_read_only_disk_is_the_fault_of_no_key),

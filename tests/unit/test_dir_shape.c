@@ -142,6 +142,21 @@ static void neither_of_two_files_with_one_key_is_used(void **state)
 	assert_key(w, "/f/ok", "1");
 }
 
+static void a_new_file_can_clash_with_an_unchanged_one(void **state)
+{
+	struct world *w = *state;
+	struct puller p;
+
+	sh(w, "mkdir d/f; echo '{j: 1, k: 1}' >d/f.yml");
+	open_dir(w, FOLLOWED ALL, 0);
+	puller_start(w, &p, "", 0);
+	sh(w, "echo 2 >d/f/k");
+	assert_next(w, &p, "/f= /f/j= /f/k=");
+	sh(w, "rm d/f/k");
+	assert_next(w, &p, "-/f /f/j=1 /f/k=1");
+	puller_close(w, &p);
+}
+
 static void bad_options_are_refused(void **state)
 {
 	static const char *const uris[] = {"d?expand=toml", "d?expand=yaml,",
@@ -246,6 +261,7 @@ int main(void)
 	    in_a_folder(only_changed_keys_are_reported),
 	    in_a_folder(a_bad_file_deletes_nothing),
 	    in_a_folder(neither_of_two_files_with_one_key_is_used),
+	    in_a_folder(a_new_file_can_clash_with_an_unchanged_one),
 	    in_a_folder(bad_options_are_refused),
 	    in_a_folder(partial_listings_agree_with_whole_ones),
 	};
