@@ -5,11 +5,13 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <time.h>
 #include <unistd.h>
 #include <uv.h>
 
 #include "store/base/file_use.h"
 #include "store/base/log.h"
+#include "store/dir/read.h"
 
 #define POLL_MS 10
 #define OVERDUE_MAX 10000
@@ -72,13 +74,25 @@ void busy_await_next_step(struct busy *b)
 
 /* ---- files ---- */
 
+/* inotify reports a truncation only after it has happened, and a single pass
+ * has no events at all. */
+static bool was_just_emptied(const struct busy *b, const struct stat *sb)
+{
+	struct timespec now;
+
+	(void)clock_gettime(CLOCK_REALTIME, &now);
+	return sb->st_size == 0 &&
+	       IN(0, read_age_ms(sb, &now), (int64_t)b->quiet_ms);
+}
+
 static bool has_writer(struct busy *b, int fd, const char *path,
 		       const struct stat *sb)
 {
 	enum file_use use = file_use_of(fd);
 
 	if (use == FILE_USE_UNKNOWN) {
-		return dir_events_show_writer(b->events, path, sb);
+		return was_just_emptied(b, sb) ||
+		       dir_events_show_writer(b->events, path, sb);
 	}
 	return use == FILE_WRITTEN;
 }

@@ -241,12 +241,15 @@ uint64_t read_stamp(const struct stat *sb)
 	return stamp;
 }
 
+int64_t read_age_ms(const struct stat *sb, const struct timespec *now)
+{
+	return (now->tv_sec - sb->st_ctim.tv_sec) * 1000 +
+	       (now->tv_nsec - sb->st_ctim.tv_nsec) / 1000000;
+}
+
 bool read_is_recent(const struct stat *sb, const struct timespec *now)
 {
-	int64_t age_ms = (now->tv_sec - sb->st_ctim.tv_sec) * 1000 +
-			 (now->tv_nsec - sb->st_ctim.tv_nsec) / 1000000;
-
-	return age_ms < (sb->st_ctim.tv_nsec == 0 ? 2500 : 500);
+	return read_age_ms(sb, now) < (sb->st_ctim.tv_nsec == 0 ? 2500 : 500);
 }
 
 bool entry_may_be_file(const struct entry *e)

@@ -50,6 +50,8 @@ uint64_t read_digest(struct store_version version);
 
 /* A number that changes when the file does. Nobody can set ctime back. */
 uint64_t read_stamp(const struct stat *sb);
+/* The time since its last change. */
+int64_t read_age_ms(const struct stat *sb, const struct timespec *now);
 /* Could the file still be edited within the same tick of its timestamps? Then
  * its stamp proves nothing. */
 bool read_is_recent(const struct stat *sb, const struct timespec *now);

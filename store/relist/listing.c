@@ -2,6 +2,9 @@
  * be used or may show half a change. */
 #include "store/relist/relist_int.h"
 
+/* Changes put a rescan off, but for no more than this many intervals. */
+#define RESCAN_INTERVALS 10
+
 static void begin_listing(struct relist *r, uint64_t now)
 {
 	struct listing_job *j = &r->listing;
@@ -76,6 +79,7 @@ void relist_moved(struct relist *r)
 	uint64_t now = sched_now(r->st->sched);
 
 	r->dirty = true;
+	r->rescan_at_ms = KV_MIN(now + r->be.rescan_ms, r->rescan_by_ms);
 	r->quiet_ms = now + r->be.quiet_ms;
 	if (r->overdue_ms == 0) {
 		r->overdue_ms = now + r->be.patience_ms;
@@ -137,6 +141,8 @@ static void list_done(struct worker_job *job)
 	PRE(j->busy && r->ended < r->begun);
 	if (j->was_whole) {
 		r->rescan_at_ms = now + r->be.rescan_ms;
+		r->rescan_by_ms =
+		    now + (uint64_t)RESCAN_INTERVALS * r->be.rescan_ms;
 	}
 	if (j->was_disturbed) {
 		relist_moved(r);

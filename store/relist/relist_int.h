@@ -71,7 +71,8 @@ struct relist {
 	uint64_t quiet_ms, overdue_ms; /* if dirty: list at the earlier one */
 	bool wants_all; /* the next listing must not be partial */
 	bool is_unsure; /* see relist_set_unsure() */
-	uint64_t rescan_at_ms;
+	/* When the next whole listing is planned, and its latest time. */
+	uint64_t rescan_at_ms, rescan_by_ms;
 	struct sched_timer timer;
 	struct listing_job {
 		struct worker_job job;

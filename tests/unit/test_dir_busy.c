@@ -111,6 +111,18 @@ static void a_writer_from_before_the_start_counts(void **state)
 	end_writing(fd);
 }
 
+static void a_single_pass_distrusts_a_new_empty_file(void **state)
+{
+	struct world *w = *state;
+	int fd = begin_writing(w, "d/a");
+
+	sh(w, "chmod -R a+rX .");
+	open_dir(w, "d?quiet=1h&wait=50", 0);
+	assert_int_equal(seteuid(getuid() == 0 ? NOBODY : getuid()), 0);
+	assert_unreadable(w, "/a");
+	end_writing(fd);
+}
+
 static void a_checkout_is_waited_for(void **state)
 {
 	/* The repository's git folder is `g`, wherever the repository begins.
@@ -171,6 +183,7 @@ int main(void)
 	    in_a_folder(an_open_file_is_waited_for),
 	    in_a_folder(a_file_that_stays_open_is_reported),
 	    in_a_folder(a_writer_from_before_the_start_counts),
+	    in_a_folder(a_single_pass_distrusts_a_new_empty_file),
 	    in_a_folder(a_checkout_is_waited_for),
 	    in_a_folder(only_an_unused_lock_is_passed),
 	    in_a_folder(old_checkouts_are_not_watched),
