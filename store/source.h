@@ -15,4 +15,7 @@ bool store_is_stream(const struct store *st);
 /* Is it a folder whose keys lack the extension that this file name has? */
 bool store_drops_extension(const struct store *st, const char *name);
 
+/* ... or any extension? */
+bool store_drops_extensions(const struct store *st);
+
 #endif /* KV_SOURCE_H */

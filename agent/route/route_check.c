@@ -5,6 +5,7 @@
 #include "agent/route/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/rules/filter.h"
+#include "store/base/log.h"
 #include "store/source.h"
 
 static int check_globs(char *const *globs, size_t n, const char *which,
@@ -19,11 +20,29 @@ static int check_globs(char *const *globs, size_t n, const char *which,
 	return KV_OK;
 }
 
+/* As in "secrets.*" or "*.y*ml". */
+static bool has_wild_extension(const char *glob)
+{
+	const char *dot = strrchr(glob, '.');
+
+	if (dot == NULL || dot == glob || dot[-1] == '/') {
+		return false;
+	}
+	return strchr(dot, '/') == NULL && strpbrk(dot, "*?") != NULL;
+}
+
 /* An exclude that names a file would publish what it is meant to keep out. */
 static int check_extensions(const struct conf_route *conf,
 			    const struct store *source, struct kv_err *err)
 {
 	for (size_t i = 0; i < conf->n_exclude; i++) {
+		if (store_drops_extensions(source) &&
+		    has_wild_extension(conf->exclude[i])) {
+			LOG_WARN_ONCE("this exclude matches keys, not the "
+				      "names of stripped or expanded files",
+				      LOG_S("route", conf->name),
+				      LOG_S("exclude", conf->exclude[i]));
+		}
 		if (store_drops_extension(source, conf->exclude[i])) {
 			return kv_fail(
 			    err, KV_BAD_ARGUMENT,

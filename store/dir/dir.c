@@ -308,9 +308,11 @@ static int configure(struct store *st, struct relist_backend *backend,
 	if (shape_is_plain(&d->folder.shape)) {
 		d->folder.create = (st->flags & STORE_CREATE) != 0;
 	} else {
-		st->drops_extension = drops_extension;
 		st->only_source =
 		    "remove the options trim, strip, expand and hidden";
+	}
+	if (d->folder.shape.n_extensions > 0) {
+		st->drops_extension = drops_extension;
 	}
 	d->busy.wait_ms = d->folder.create ? 0 : (uint32_t)wait;
 	d->busy.quiet_ms = backend->quiet_ms;
