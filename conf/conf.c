@@ -3,7 +3,7 @@
 
 #include "conf/suggest.h"
 #include "store/base/mem.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 void conf_drop_mistaken(struct conf *c)
 {

@@ -9,8 +9,8 @@
 
 #include "conf/glob.h"
 #include "conf/settings.h"
-#include "store/base/duration.h"
-#include "store/base/shown.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shown.h"
 
 static const char *const levels[] = {"debug", "info", "warn", "error", NULL};
 static const char *const formats[] = {"text", "json", NULL};

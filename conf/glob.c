@@ -4,7 +4,7 @@
  */
 #include "conf/glob.h"
 
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 /* Reads one byte of a set, which may have a backslash before it, and moves *p
  * behind it. Returns false at the end of the text. */

@@ -9,7 +9,7 @@
 #include <sys/un.h>
 
 #include "store/base/mem.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 #define AT(member) offsetof(struct conf_listen, member)
 

@@ -10,8 +10,8 @@
 #include "conf/lint.h"
 #include "conf/settings.h"
 #include "conf/tree.h"
-#include "store/base/duration.h"
-#include "store/base/shown.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shown.h"
 
 #define LIST_MAX 10000
 /* Aliases multiply mistakes. The walk gives up after this many. */

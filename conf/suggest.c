@@ -1,9 +1,9 @@
 /* suggest.c: see suggest.h. */
 #include "conf/suggest.h"
 
-#include "store/base/path.h"
-#include "store/base/shell_word.h"
+#include "store/base/files/path.h"
 #include "store/base/slice.h"
+#include "store/base/text/shell_word.h"
 
 #define QUOTE_MIN 40
 

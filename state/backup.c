@@ -7,7 +7,7 @@
 
 #include "state/state_int.h"
 #include "state/summary.h"
-#include "store/base/path.h"
+#include "store/base/files/path.h"
 
 /* Where the header says whether the file has a WAL. */
 #define HEADER_MODES 18

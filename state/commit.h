@@ -2,7 +2,7 @@
 #ifndef KV_STATE_COMMIT_H
 #define KV_STATE_COMMIT_H
 
-#include "state/ledger.h"
+#include "state/ledger/ledger.h"
 #include "state/lists.h"
 
 /* Writes of a key that surely were not carried out: those of the intents that

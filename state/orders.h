@@ -37,7 +37,7 @@ int state_orders_save(struct state *st, const char *name,
 /* ---- routes that were cut over */
 
 /* The last switch of a route: a cutover, a failover or a rejoin. It records the
- * same facts as the primary mark in the stores (agent/write/marks.h). */
+ * same facts as the primary mark in the stores (agent/write/marks/marks.h). */
 struct state_cut {
 	const char *name; /* of the route in the configuration */
 	/* The route whose ledger is worth nothing: it is half made, or the

@@ -12,7 +12,7 @@
 #include <unistd.h>
 
 #include "state/state_int.h"
-#include "store/base/path.h"
+#include "store/base/files/path.h"
 
 #define MIDDLE "-saved-"
 #define ENDING "-replaced.sqlite"

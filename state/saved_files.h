@@ -1,5 +1,5 @@
 /* saved_files.h: the files beside a state file that hold replaced values
- * (agent/write/replaced.h). Each is an SQLite store with the name
+ * (agent/write/replaced/replaced.h). Each is an SQLite store with the name
  *
  *   STATE-saved-ROUTE-20261227T010203.456Z-replaced.sqlite
  *

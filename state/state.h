@@ -212,7 +212,8 @@ enum state_doubt_cause {
 };
 
 /* A route in doubt writes nothing until a person releases it, see
- * agent/rules/doubt.h. All members are numbers, as they are saved by name. */
+ * agent/rules/switch/doubt.h. All members are numbers, as they are saved by
+ * name. */
 struct state_doubt {
 	uint64_t known; /* 0 in a checkpoint of an older version */
 	uint64_t cause; /* enum state_doubt_cause */

@@ -4,9 +4,10 @@ find_program(PROTOC_C NAMES protoc-c REQUIRED)
 
 set(CMAKE_POSITION_INDEPENDENT_CODE ON) # for kvstore
 
-kv_library(kv_base base/*.c)
+kv_library(kv_base base/*.c base/*/*.c)
 target_link_libraries(kv_base PUBLIC PkgConfig::UV PkgConfig::XXHASH Threads::Threads)
-kv_library(kv_store *.c relist/*.c EXCEPT "/(backends|client[a-z_]*)\\.c$")
+kv_library(kv_store *.c calls/*.c extra/*.c lock/*.c relist/*.c watch/*.c
+  EXCEPT "/backends\\.c$")
 target_link_libraries(kv_store PUBLIC kv_base)
 kv_library(kv_net net/*.c)
 target_link_libraries(kv_net PUBLIC kv_base PkgConfig::OPENSSL)
@@ -31,7 +32,7 @@ add_library(kv_etcd_proto STATIC ${ETCD_GEN}/etcd.pb-c.c)
 target_compile_options(kv_etcd_proto PRIVATE -w)
 target_include_directories(kv_etcd_proto SYSTEM PUBLIC ${ETCD_GEN})
 target_link_libraries(kv_etcd_proto PUBLIC PkgConfig::PROTOBUFC)
-kv_library(kv_etcd etcd/*.c)
+kv_library(kv_etcd etcd/*.c etcd/*/*.c)
 target_link_libraries(kv_etcd PUBLIC kv_store kv_net kv_etcd_proto PkgConfig::NGHTTP2)
 
 # ZooKeeper: libzookeeper_mt comes without a pkg-config file.
@@ -45,7 +46,7 @@ target_compile_definitions(kv_zookeeper PRIVATE THREADED)
 kv_library(kv_consul consul/*.c consul/*/*.c)
 target_link_libraries(kv_consul PUBLIC kv_store kv_net PkgConfig::CURL PkgConfig::JANSSON)
 
-kv_library(kv_client backends.c client*.c)
+kv_library(kv_client backends.c client/*.c)
 target_link_libraries(kv_client PUBLIC kv_sqlite kv_dir kv_file kv_etcd kv_zookeeper kv_consul)
 
 # ---- kvstore: all of it as one library ----------------------------------------

@@ -4,7 +4,7 @@
 
 #include "store/base/options.h"
 #include "store/base/share.h"
-#include "store/store_impl.h"
+#include "store/calls/store_impl.h"
 
 static bool has_scheme(const struct store_ops *ops, const char *scheme)
 {

@@ -5,11 +5,11 @@
  *   STORE_BACKEND  the watches are freed; waits for the backend's close
  *   STORE_GONE     the backend is closed; the store is freed on the next turn
  */
-#include "store/backup.h"
-#include "store/garbled.h"
-#include "store/hub.h"
-#include "store/member.h"
-#include "store/unreadable.h"
+#include "store/extra/backup.h"
+#include "store/extra/garbled.h"
+#include "store/extra/member.h"
+#include "store/extra/unreadable.h"
+#include "store/watch/hub.h"
 
 /* store_cancel() calls this through st->cancel, so that the files that it calls
  * can cancel their inner requests without depending on each other. */

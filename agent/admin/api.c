@@ -6,8 +6,8 @@
 #include <stdlib.h>
 
 #include "conf/suggest.h"
-#include "store/base/err_text.h"
-#include "store/base/shown.h"
+#include "store/base/text/err_text.h"
+#include "store/base/text/shown.h"
 
 #define AGAIN_MS 20
 #define LEAD_MS 20000 /* less than the default timeout of `ctl` */

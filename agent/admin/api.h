@@ -25,7 +25,7 @@
 #include "agent/process/agent.h"
 #include "agent/report/metrics.h"
 #include "agent/report/report.h"
-#include "store/base/duration.h"
+#include "store/base/text/duration.h"
 
 /* What the handlers see of the agent. */
 struct api {

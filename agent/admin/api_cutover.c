@@ -15,7 +15,7 @@
 #include "agent/admin/api.h"
 #include "agent/cutover/cutover.h"
 #include "conf/suggest.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 #define QUIET_MS 5000
 #define TIMEOUT_MS 60000

@@ -10,8 +10,8 @@
 #include "agent/admin/page.h"
 #include "agent/process/recent.h"
 #include "conf/suggest.h"
-#include "store/base/duration.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shell_word.h"
 
 #define LIMIT 100
 #define LAG_MS 10000

@@ -6,9 +6,9 @@
 #include <stdlib.h>
 
 #include "agent/admin/api.h"
-#include "store/base/duration.h"
 #include "store/base/log.h"
-#include "store/base/shown.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shown.h"
 
 #define PAUSE_MAX_MS UINT64_C(315360000000) /* ten years */
 

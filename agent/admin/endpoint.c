@@ -17,7 +17,7 @@
 #include "agent/admin/listener.h"
 #include "agent/admin/local_socket.h"
 #include "agent/admin/tcp_socket.h"
-#include "store/base/secret_file.h"
+#include "store/base/files/secret_file.h"
 
 enum kind { LOCAL, ADMIN, HEALTH, KINDS };
 

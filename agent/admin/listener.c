@@ -12,8 +12,8 @@
 #include <uv.h>
 
 #include "agent/admin/file_text.h"
+#include "store/base/files/secret_file.h"
 #include "store/base/log.h"
-#include "store/base/secret_file.h"
 
 #define BODY_MAX 65536
 #define CONNECTIONS_MAX 64

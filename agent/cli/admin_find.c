@@ -14,7 +14,7 @@
 #include "agent/cli/state_path.h"
 #include "conf/suggest.h"
 #include "state/summary.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 #define HOW_TO_NAME "select an agent with -c FILE, --state FILE or --admin URL"
 

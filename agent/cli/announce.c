@@ -12,12 +12,12 @@
 #include <string.h>
 
 #include "agent/cli/summary.h"
-#include "agent/cutover/primary.h"
+#include "agent/cutover/keeper/primary.h"
 #include "agent/write/topic.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
-#include "store/base/shell_word.h"
-#include "store/base/shown.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
 
 /* With more routes, their copies are summed up. */
 #define ROUTES_MAX 10

@@ -7,8 +7,8 @@
 
 #include "agent/cli/cli_int.h"
 #include "conf/settings.h"
-#include "store/base/duration.h"
-#include "store/base/shown.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shown.h"
 
 #define TIMEOUT_MS 30000
 #define HEALTH_TIMEOUT_MS 5000

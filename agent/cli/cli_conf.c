@@ -12,9 +12,9 @@
 #include "agent/route/route_lease.h"
 #include "agent/rules/pattern_use.h"
 #include "conf/suggest.h"
-#include "store/base/input.h"
+#include "store/base/files/input.h"
+#include "store/extra/source.h"
 #include "store/history.h"
-#include "store/source.h"
 #include "store/uri.h"
 
 /* A prefix is not a pattern. %2A says that the star is meant. */

@@ -8,8 +8,8 @@
 #include "agent/route/fingerprint.h"
 #include "conf/suggest.h"
 #include "state/orders.h"
-#include "store/base/path.h"
-#include "store/base/shell_word.h"
+#include "store/base/files/path.h"
+#include "store/base/text/shell_word.h"
 #include "store/uri.h"
 
 /* Names the routes that were cut over, as far as the state file is there and

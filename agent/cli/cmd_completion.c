@@ -6,7 +6,7 @@
 
 #include "agent/cli/cli_int.h"
 #include "agent/cli/out.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 /* The first words of commands that have a second level. */
 static const struct {

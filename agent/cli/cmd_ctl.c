@@ -12,10 +12,10 @@
 #include "agent/cli/admin_client.h"
 #include "agent/cli/ctl_reload.h"
 #include "agent/cli/out.h"
-#include "agent/cli/status_int.h"
+#include "agent/cli/status/status_int.h"
 #include "conf/suggest.h"
 #include "state/state.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 /* What stands behind the word. */
 enum takes { TAKES_ROUTE, TAKES_LEVEL, TAKES_FILE, TAKES_NOTHING };

@@ -10,7 +10,7 @@
 #include "agent/cli/admin_client.h"
 #include "agent/cli/cli_int.h"
 #include "agent/cli/out.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 /* clang-format off */
 static const struct cli_command commands[] = {

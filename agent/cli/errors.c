@@ -6,7 +6,7 @@
 #include <string.h>
 
 #include "agent/cli/out.h"
-#include "store/base/err_text.h"
+#include "store/base/text/err_text.h"
 
 int cli_exit_code(int status)
 {

@@ -12,8 +12,8 @@
 #include <unistd.h>
 
 #include "agent/route/fingerprint.h"
+#include "store/base/files/path.h"
 #include "store/base/hash.h"
-#include "store/base/path.h"
 #include "store/uri.h"
 
 /* "$XDG_STATE_HOME/kvmirror" or "~/.local/state/kvmirror", a new string. */

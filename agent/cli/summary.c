@@ -5,8 +5,8 @@
 #include <stdarg.h>
 #include <stdio.h>
 
-#include "store/base/duration.h"
-#include "store/base/shown.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shown.h"
 
 /* A part of a text: a number with its unit. */
 #define PART_MAX 64

@@ -27,7 +27,7 @@
 #ifndef KV_CUTOVER_H
 #define KV_CUTOVER_H
 
-#include "agent/cutover/primary.h"
+#include "agent/cutover/keeper/primary.h"
 #include "agent/rules/findings.h"
 
 /* For agent_params.hooks. */

@@ -3,7 +3,7 @@
 
 #include "agent/process/agent_int.h"
 #include "conf/suggest.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 /* PURPOSE, run kvmirror COMMAND ROUTE OPTIONS */
 struct advice {

@@ -7,8 +7,8 @@
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
 #include "conf/suggest.h"
-#include "store/base/duration.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shell_word.h"
 
 /* The most lag that a healthy route shows, even if the source's index is
  * rarely read. */

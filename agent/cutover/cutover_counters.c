@@ -3,7 +3,7 @@
 #include <inttypes.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 /* It outlives a cutover that is aborted, as raising may take long. */
 struct cutover_raise {

@@ -3,9 +3,9 @@
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "store/base/duration.h"
-#include "store/base/err_text.h"
 #include "store/base/log.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/err_text.h"
 
 /* DRAIN gets this long, even if the last change came just in time. */
 #define GRACE_MS ((uint64_t)5000)

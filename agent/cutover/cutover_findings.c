@@ -5,9 +5,9 @@
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "store/base/duration.h"
-#include "store/base/shell_word.h"
-#include "store/base/shown.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
 
 void cutover_find(struct cutover *c, enum finding_kind kind, uint64_t n,
 		  const char *fmt, ...)

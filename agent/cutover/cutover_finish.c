@@ -15,8 +15,8 @@
 #include "agent/cutover/old_store.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
-#include "store/base/shell_word.h"
-#include "store/base/shown.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
 
 enum finish_stage {
 	FINISH_MARKS,

@@ -7,7 +7,7 @@
  * A single route is a group of one, which decides.
  */
 #include "agent/cutover/cutover_int.h"
-#include "agent/write/mark_format.h"
+#include "agent/write/marks/mark_format.h"
 #include "store/base/point.h"
 
 bool cutover_all(const struct cutover *c, bool (*is)(const struct cutover *c))

@@ -9,7 +9,7 @@
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 #include "store/store_ops.h"
 
 /* The test of our rights skips larger keys, as it writes several at once. */

@@ -3,7 +3,7 @@
 #include "agent/cutover/cutover_int.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 static void clear_facts(struct failover_facts *f)
 {

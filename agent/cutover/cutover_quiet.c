@@ -1,8 +1,8 @@
 /* cutover_quiet.c: the stages that wait for the source. They wait until its
  * writers have stopped, and until the route has copied what they wrote. */
 #include "agent/cutover/cutover_int.h"
-#include "store/base/duration.h"
 #include "store/base/point.h"
+#include "store/base/text/duration.h"
 
 /* A client that runs --freeze must poll the status at least this often. */
 #define GONE_MS 30000

@@ -3,7 +3,7 @@
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/old_store.h"
 #include "conf/suggest.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 static void ordered(struct route_command *c)
 {

@@ -9,7 +9,7 @@
 #include "agent/process/empty_store.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
-#include "agent/write/decide.h"
+#include "agent/write/apply/decide.h"
 #include "agent/write/stray.h"
 #include "store/base/log.h"
 

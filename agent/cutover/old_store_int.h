@@ -5,7 +5,7 @@
 #include "agent/cutover/cutover_keys.h"
 #include "agent/cutover/old_store.h"
 #include "agent/process/agent_int.h"
-#include "agent/read/merge.h"
+#include "agent/read/merge/merge.h"
 #include "agent/write/named.h"
 #include "store/base/scope.h"
 

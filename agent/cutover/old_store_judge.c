@@ -1,7 +1,7 @@
 /* old_store_judge.c: reads a chunk of queued keys at the old store and in the
  * ledger, and counts those that another client has changed. */
 #include "agent/cutover/old_store_int.h"
-#include "agent/write/decide.h"
+#include "agent/write/apply/decide.h"
 #include "agent/write/stray.h"
 #include "state/commit.h"
 

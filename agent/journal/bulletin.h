@@ -5,7 +5,7 @@
 #ifndef KV_BULLETIN_H
 #define KV_BULLETIN_H
 
-#include "agent/rules/handover.h"
+#include "agent/rules/switch/handover.h"
 #include "store/store.h"
 
 /* Its key in the journal's directory. */

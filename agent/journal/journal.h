@@ -10,7 +10,7 @@
 #ifndef KV_JOURNAL_H
 #define KV_JOURNAL_H
 
-#include "state/ledger.h"
+#include "state/ledger/ledger.h"
 #include "store/store.h"
 
 /* The longest time for which a working leader leaves a written change, or a

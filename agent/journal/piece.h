@@ -3,7 +3,7 @@
 #define KV_PIECE_H
 
 #include "agent/journal/journal.h"
-#include "state/records.h"
+#include "state/record/records.h"
 
 #define JOURNAL_VERSION 1
 

@@ -6,7 +6,7 @@
  *              --> after the last one: worker_close --> state_close
  */
 #include "agent/process/agent_int.h"
-#include "agent/process/lag_proof.h"
+#include "agent/process/ha/lag_proof.h"
 #include "state/summary.h"
 
 #include <signal.h>

@@ -3,8 +3,8 @@
  * where the route finds it later. With `ha`, only the leader takes commands,
  * but a pause is saved first: see agent_pause.c. */
 #include "agent/process/agent_int.h"
-#include "agent/process/agent_pause.h"
-#include "agent/process/catch_up.h"
+#include "agent/process/ha/agent_pause.h"
+#include "agent/process/ha/catch_up.h"
 
 static void answer(struct agent_command *c)
 {

@@ -9,16 +9,16 @@
  */
 #include "agent/process/agent_int.h"
 
-#include "agent/process/catch_up.h"
 #include "agent/process/check.h"
 #include "agent/process/empty_store.h"
-#include "agent/process/fitness.h"
+#include "agent/process/ha/catch_up.h"
+#include "agent/process/ha/fitness.h"
 #include "agent/read/adopt.h"
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_lease.h"
 #include "agent/write/env.h"
-#include "store/backup.h"
-#include "store/limits.h"
+#include "store/extra/backup.h"
+#include "store/extra/limits.h"
 
 #define DRAIN_MS 10000
 #define PATIENT_MAX_MS 60000

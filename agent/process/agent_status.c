@@ -3,7 +3,7 @@
 
 #include "agent/process/agent_int.h"
 
-#include "agent/process/fitness.h"
+#include "agent/process/ha/fitness.h"
 #include "agent/write/env.h"
 
 struct agent_route *agent_next(struct agent *a, struct agent_route *r)

@@ -10,7 +10,7 @@
 #include <stdio.h>
 
 #include "agent/process/agent_int.h"
-#include "agent/process/fitness.h"
+#include "agent/process/ha/fitness.h"
 #include "agent/route/fingerprint.h"
 #include "state/summary.h"
 #include "store/base/log.h"

@@ -24,7 +24,7 @@
 #ifndef KV_ADOPT_H
 #define KV_ADOPT_H
 
-#include "agent/read/merge.h"
+#include "agent/read/merge/merge.h"
 #include "agent/read/rescue.h"
 #include "agent/rules/reconcile.h"
 #include "agent/write/key_table.h"

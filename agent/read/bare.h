@@ -11,7 +11,7 @@
 #ifndef KV_BARE_H
 #define KV_BARE_H
 
-#include "agent/read/merge.h"
+#include "agent/read/merge/merge.h"
 #include "agent/rules/reconcile.h"
 
 /* Fills in the hashes of the sides that were read without values, from the

@@ -9,8 +9,8 @@
 #include "agent/rules/filter.h"
 #include "agent/rules/reconcile.h"
 #include "state/lists.h"
-#include "store/backup.h"
-#include "store/page_nodes.h"
+#include "store/extra/backup.h"
+#include "store/extra/page_nodes.h"
 
 #define PENDING_BYTES ((size_t)1024 * 1024)
 

@@ -11,7 +11,7 @@
 #ifndef KV_DIFF_H
 #define KV_DIFF_H
 
-#include "agent/read/merge.h"
+#include "agent/read/merge/merge.h"
 #include "agent/write/named.h"
 
 enum diff_kind {

@@ -2,10 +2,10 @@
 #include "agent/read/filter_log.h"
 
 #include "agent/read/forecast.h"
-#include "store/backup.h"
 #include "store/base/log.h"
-#include "store/page_nodes.h"
-#include "store/unreadable.h"
+#include "store/extra/backup.h"
+#include "store/extra/page_nodes.h"
+#include "store/extra/unreadable.h"
 
 void filter_log_begin(struct filter_log *l, const struct route_env *env)
 {

@@ -6,8 +6,8 @@
 
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
-#include "store/backup.h"
-#include "store/page_nodes.h"
+#include "store/extra/backup.h"
+#include "store/extra/page_nodes.h"
 
 static void closed_cb(void *ctx, struct slice path,
 		      const struct outline_node *node)

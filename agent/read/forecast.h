@@ -9,7 +9,7 @@
 #ifndef KV_FORECAST_H
 #define KV_FORECAST_H
 
-#include "agent/read/merge.h"
+#include "agent/read/merge/merge.h"
 #include "agent/rules/findings.h"
 #include "agent/rules/inventory.h"
 #include "agent/rules/pattern_use.h"

@@ -6,8 +6,8 @@
 
 #include "agent/read/forecast.h"
 #include "agent/write/dropped.h"
-#include "store/backup.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
+#include "store/extra/backup.h"
 
 static bool fails(const struct forecast *f, enum finding_kind kind)
 {

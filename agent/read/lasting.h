@@ -11,7 +11,7 @@
 #ifndef KV_LASTING_H
 #define KV_LASTING_H
 
-#include "agent/read/merge.h"
+#include "agent/read/merge/merge.h"
 #include "agent/rules/reconcile.h"
 
 struct lasting {

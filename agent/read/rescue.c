@@ -4,7 +4,7 @@
 #include <inttypes.h>
 #include <limits.h>
 
-#include "agent/write/saving.h"
+#include "agent/write/replaced/saving.h"
 #include "store/base/hash.h"
 
 #define BATCH_KEYS 512

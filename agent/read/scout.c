@@ -2,7 +2,7 @@
  * the backlog before the next one. */
 #include "agent/read/scout.h"
 
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 
 static void pull(struct scout *s);
 

@@ -11,7 +11,7 @@
 #ifndef KV_SCOUT_H
 #define KV_SCOUT_H
 
-#include "agent/read/backlog.h"
+#include "agent/read/follow/backlog.h"
 
 struct scout {
 	struct route_env *env;

@@ -18,13 +18,13 @@
 #ifndef KV_SEED_H
 #define KV_SEED_H
 
-#include "agent/read/backlog.h"
 #include "agent/read/filter_log.h"
+#include "agent/read/follow/backlog.h"
 #include "agent/read/forecast.h"
 #include "agent/read/lasting.h"
-#include "agent/read/merge.h"
+#include "agent/read/merge/merge.h"
 #include "agent/read/pace.h"
-#include "agent/write/apply.h"
+#include "agent/write/apply/apply.h"
 
 #define SEED_WINDOW_MAX 64
 

@@ -14,7 +14,7 @@
 #include "agent/read/adopt.h"
 #include "agent/read/bare.h"
 #include "agent/read/seed_int.h"
-#include "agent/write/decide.h"
+#include "agent/write/apply/decide.h"
 #include "agent/write/shared.h"
 
 /* Rows that are saved together, without writes. */

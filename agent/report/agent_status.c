@@ -5,8 +5,8 @@
 #include <unistd.h>
 
 #include "agent/cutover/old_store.h"
-#include "agent/process/catch_up.h"
-#include "agent/process/fitness.h"
+#include "agent/process/ha/catch_up.h"
+#include "agent/process/ha/fitness.h"
 #include "agent/report/report_int.h"
 
 #define DIFFERENCES_MAX 16

@@ -5,7 +5,7 @@
 #include "agent/report/inspect.h"
 #include "agent/report/report_int.h"
 #include "conf/suggest.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 static void add_keys(json_t *object, const char *name,
 		     const struct cutover_keys *k)

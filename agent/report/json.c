@@ -2,8 +2,8 @@
 
 #include "agent/report/json.h"
 
-#include "store/base/base64.h"
 #include "store/base/mem.h"
+#include "store/base/text/base64.h"
 
 void json_use_kv_malloc(void)
 {

@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "agent/report/report_int.h"
-#include "store/base/duration.h"
+#include "store/base/text/duration.h"
 
 /* A route is not fine if its lag may be larger than this. */
 #define UNKNOWN_MS 60000

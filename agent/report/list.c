@@ -14,7 +14,7 @@
 
 #include "agent/report/report_int.h"
 #include "state/saved_files.h"
-#include "store/base/base64.h"
+#include "store/base/text/base64.h"
 
 /* One call of report_list. */
 struct page {

@@ -13,7 +13,7 @@
 #include "agent/report/metrics.h"
 
 #include "agent/cutover/old_store.h"
-#include "agent/process/fitness.h"
+#include "agent/process/ha/fitness.h"
 #include "agent/report/metrics_int.h"
 #include "agent/survey/survey.h"
 

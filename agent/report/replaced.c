@@ -1,6 +1,6 @@
 /* replaced.c: what a status and the result of a command say about values that
  * were saved before they were replaced. */
-#include "agent/write/replaced.h"
+#include "agent/write/replaced/replaced.h"
 
 #include <unistd.h>
 

@@ -12,7 +12,7 @@
 #define KV_REPORT_H
 
 #include "agent/cutover/cutover.h"
-#include "agent/process/lag_proof.h"
+#include "agent/process/ha/lag_proof.h"
 #include "agent/report/json.h"
 #include "state/summary.h"
 

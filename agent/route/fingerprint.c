@@ -4,7 +4,7 @@
  * change what a route is described by. */
 #include "agent/route/fingerprint.h"
 
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 
 #include <inttypes.h>
 #include <limits.h>
@@ -13,8 +13,8 @@
 
 #include "conf/glob.h"
 #include "conf/settings.h"
-#include "store/base/input.h"
-#include "store/base/path.h"
+#include "store/base/files/input.h"
+#include "store/base/files/path.h"
 
 bool fingerprint_is_folder(const struct uri *u)
 {

@@ -8,7 +8,7 @@
 #include <stdio.h>
 
 #include "agent/rules/damage.h"
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 #include "agent/rules/newest.h"
 #include "agent/write/history.h"
 

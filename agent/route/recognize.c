@@ -4,7 +4,7 @@
 #include <sys/stat.h>
 
 #include "agent/route/fingerprint.h"
-#include "agent/write/batch.h"
+#include "agent/write/apply/batch.h"
 
 /* So many of the newest rows are sampled, and so many of the first ones. */
 #define SAMPLE_ROWS 16

@@ -1,12 +1,12 @@
-/* recognize.h: gathers the evidence for agent/rules/sameness.h: it reads a
- * sample of a ledger's keys at a store with a new address. If the newest ones
- * prove nothing, it asks for the past of one. */
+/* recognize.h: gathers the evidence for agent/rules/identity/sameness.h: it
+ * reads a sample of a ledger's keys at a store with a new address. If the
+ * newest ones prove nothing, it asks for the past of one. */
 #ifndef KV_RECOGNIZE_H
 #define KV_RECOGNIZE_H
 
+#include "agent/rules/identity/sameness.h"
 #include "agent/rules/mapping.h"
-#include "agent/rules/mark.h"
-#include "agent/rules/sameness.h"
+#include "agent/rules/switch/mark.h"
 #include "agent/write/named.h"
 
 /* Some rows of a ledger, the newest one first. */

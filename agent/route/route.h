@@ -16,7 +16,7 @@
  *   HELD         some deletes wait for a person; everything else goes on.
  *                Under `conflict: stop` a conflict stops the whole route, which
  *                checks again later whether it may go on. So does a doubt, see
- *                agent/rules/doubt.h
+ *                agent/rules/switch/doubt.h
  *   PAUSED       a person has paused the route: it stands still and writes
  *                nothing until it is resumed
  *   CUT          the route was cut over: it never writes again. The agent shows
@@ -33,12 +33,12 @@
 
 #include "agent/journal/journal.h"
 #include "agent/route/turns.h"
+#include "agent/rules/identity/sameness.h"
 #include "agent/rules/reconcile.h"
-#include "agent/rules/sameness.h"
 #include "agent/upkeep/results.h"
 #include "agent/write/counts.h"
-#include "agent/write/marks.h"
-#include "agent/write/replaced.h"
+#include "agent/write/marks/marks.h"
+#include "agent/write/replaced/replaced.h"
 #include "conf/conf.h"
 #include "state/state.h"
 #include "store/base/worker.h"

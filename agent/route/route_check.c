@@ -6,7 +6,7 @@
 #include "agent/route/route.h"
 #include "agent/rules/filter.h"
 #include "store/base/log.h"
-#include "store/source.h"
+#include "store/extra/source.h"
 
 static int check_globs(char *const *globs, size_t n, const char *which,
 		       int (*check)(const char *glob, struct kv_err *err),

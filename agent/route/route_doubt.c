@@ -1,5 +1,5 @@
-/* route_doubt.c: a route in doubt (agent/rules/doubt.h) writes nothing to the
- * target.
+/* route_doubt.c: a route in doubt (agent/rules/switch/doubt.h) writes nothing
+ * to the target.
  *
  *   CHECK   finds the cause
  *   COUNT   compares both stores like a dry run
@@ -16,7 +16,7 @@
 #include "conf/suggest.h"
 #include "state/commit.h"
 #include "store/base/log.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 /* ---- what the status says ---- */
 

@@ -2,7 +2,7 @@
 #include "agent/route/route_lease.h"
 
 #include "agent/upkeep/lease.h"
-#include "store/backup.h"
+#include "store/extra/backup.h"
 
 static bool conf_keeps(const struct conf_route *conf)
 {

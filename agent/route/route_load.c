@@ -4,7 +4,7 @@
  */
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 #include "agent/write/history.h"
 #include "agent/write/reverse.h"
 #include "state/commit.h"

@@ -1,5 +1,6 @@
 /* route_recognize.c: the stage RECOGNIZE finds out whether a store at a new
- * address is the one that the ledger was made with (agent/rules/sameness.h).
+ * address is the one that the ledger was made with
+ * (agent/rules/identity/sameness.h).
  *
  *   LOAD       finds a ledger whose stores differ only in their addresses. It
  *              changes nothing in the state, and takes a sample of the rows

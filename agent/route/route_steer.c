@@ -19,7 +19,7 @@
 #include "conf/suggest.h"
 #include "state/commit.h"
 #include "store/base/log.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 /* How long a pause lets the changes that were read go to the target. After that
  * it only waits for the writes that were sent. */

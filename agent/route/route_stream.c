@@ -1,7 +1,7 @@
 /* route_stream.c: the source's watch, from the stage WATCH on, and the stage
  * FOLLOW. */
 #include "agent/route/route_int.h"
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 #include "agent/write/history.h"
 #include "store/base/log.h"
 

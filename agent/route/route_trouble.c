@@ -119,7 +119,7 @@ void route_give_up(struct route *r, const struct kv_err *err)
 	}
 }
 
-/* The marks say that the target is primary, see agent/write/marks.h. */
+/* The marks say that the target is primary, see agent/write/marks/marks.h. */
 static void stop_at_mark(struct route *r, const struct kv_err *err)
 {
 	if (r->p.follow) {

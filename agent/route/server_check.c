@@ -1,9 +1,9 @@
 /* server_check.c: see server_check.h. */
 #include "agent/route/server_check.h"
 
-#include "agent/rules/identity.h"
-#include "store/base/duration.h"
-#include "store/member.h"
+#include "agent/rules/identity/identity.h"
+#include "store/base/text/duration.h"
+#include "store/extra/member.h"
 
 enum { SOURCE, TARGET };
 

@@ -5,12 +5,13 @@
  *                                                then read the keys again
  *   the servers disagree, and the route is new
  *   or would accept a replacement            --> an error
- *   a former identity is back                --> an error (rules/flapping.h)
+ *   a former identity is back                --> an error
+ * (rules/identity/flapping.h)
  */
 #ifndef KV_SERVER_CHECK_H
 #define KV_SERVER_CHECK_H
 
-#include "agent/rules/flapping.h"
+#include "agent/rules/identity/flapping.h"
 #include "agent/write/env.h"
 #include "store/base/roster.h"
 

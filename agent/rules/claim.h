@@ -1,5 +1,5 @@
-/* claim.h: what a claim (state/ledger.h) is worth, given the target's key.
- * Pure.
+/* claim.h: what a claim (state/ledger/ledger.h) is worth, given the target's
+ * key. Pure.
  */
 #ifndef KV_RULES_CLAIM_H
 #define KV_RULES_CLAIM_H

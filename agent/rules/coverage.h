@@ -9,7 +9,7 @@
 #define KV_COVERAGE_H
 
 #include "conf/conf.h"
-#include "store/backup.h"
+#include "store/extra/backup.h"
 
 /* How the file differs from the route's source. */
 enum coverage_flaw {

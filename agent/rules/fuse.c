@@ -5,7 +5,7 @@
 #include <stdio.h>
 
 #include "conf/suggest.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 #define FUSE_PERCENT 20
 #define FUSE_COUNT 50

@@ -5,7 +5,7 @@
 #ifndef KV_NEWEST_H
 #define KV_NEWEST_H
 
-#include "state/ledger.h"
+#include "state/ledger/ledger.h"
 
 /* Removes the rows whose keys may have been deleted since, and returns how many
  * are left. */

@@ -9,8 +9,8 @@
  * It serves the first copy, a reconcile after lost history, the repair of
  * drift, a failed guard, a write of unknown outcome and the dry run. A change
  * that the source reports does not come here when the ledger's row alone can
- * decide it (agent/write/apply_lookup.c). The function is pure: no I/O, no
- * clock, no state.
+ * decide it (agent/write/apply/apply_lookup.c). The function is pure: no I/O,
+ * no clock, no state.
  *
  * Words used here:
  *   mirrored  The ledger says that this route wrote the key at the target or
@@ -25,7 +25,7 @@
 #define KV_RECONCILE_H
 
 #include "conf/conf.h"
-#include "state/ledger.h"
+#include "state/ledger/ledger.h"
 #include "store/store.h"
 
 /* What one store has of the key. */

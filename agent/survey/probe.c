@@ -1,7 +1,7 @@
 /* probe.c: see probe.h. */
 #include "agent/survey/probe.h"
 
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 
 struct probe {
 	struct store *member;

@@ -7,8 +7,8 @@
  * list's roster, and runs a round before a backend makes a new connection, and
  * every few seconds while the servers are in use:
  *
- *   recall what a route knows --> ask each server --> rules/agreement.c
- *   (witness.c)                   (probe.c)           (round.c)
+ *   recall what a route knows --> ask each server -->
+ * rules/identity/agreement.c (witness.c)                   (probe.c) (round.c)
  *
  * A URI with one server has no survey.
  */
@@ -18,7 +18,7 @@
 #include "conf/conf.h"
 #include "state/state.h"
 #include "store/base/worker.h"
-#include "store/member.h"
+#include "store/extra/member.h"
 
 enum survey_side { SURVEY_SOURCE, SURVEY_TARGET, SURVEY_SIDES };
 

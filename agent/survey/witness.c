@@ -10,8 +10,8 @@
 #include <stdlib.h>
 
 #include "agent/journal/piece.h"
-#include "agent/rules/identity.h"
-#include "agent/write/marks.h"
+#include "agent/rules/identity/identity.h"
+#include "agent/write/marks/marks.h"
 
 void witness_clear(struct witness *w)
 {

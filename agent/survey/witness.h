@@ -3,9 +3,9 @@
 #ifndef KV_SURVEY_WITNESS_H
 #define KV_SURVEY_WITNESS_H
 
-#include "agent/rules/agreement.h"
+#include "agent/rules/identity/agreement.h"
 #include "agent/survey/survey.h"
-#include "state/ledger.h"
+#include "state/ledger/ledger.h"
 
 /* It has copies of everything, as the route may end while the state is read. */
 struct witness {

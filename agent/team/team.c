@@ -6,9 +6,9 @@
 #include <stdio.h>
 
 #include "agent/team/team_int.h"
-#include "agent/write/mark_scan.h"
-#include "agent/write/marks.h"
-#include "store/member.h"
+#include "agent/write/marks/mark_scan.h"
+#include "agent/write/marks/marks.h"
+#include "store/extra/member.h"
 
 #define ROUND_MS 1000
 #define ROUNDS_PER_TTL 6

@@ -1,7 +1,7 @@
 /* lag.c: see lag.h. */
 #include "agent/upkeep/lag.h"
 
-#include "store/backup.h"
+#include "store/extra/backup.h"
 
 /* How many of the moments the target has reached. */
 static size_t count_reached(const struct lag *l)

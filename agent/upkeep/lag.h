@@ -4,8 +4,8 @@
  *   everything up to that index is at the target --> fresh_ms = asked_ms
  *   lag = now - fresh_ms
  *
- * The source is asked every few seconds (store/silence.c), so the lag of an
- * idle route stays below that. It grows by a second each second while the
+ * The source is asked every few seconds (store/watch/silence.c), so the lag of
+ * an idle route stays below that. It grows by a second each second while the
  * source does not answer, while the target does not take the changes, and while
  * the watch does not report them. No clock of another machine counts.
  *

@@ -6,7 +6,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "store/page_nodes.h"
+#include "store/extra/page_nodes.h"
 
 static void finish(struct left_out *b)
 {

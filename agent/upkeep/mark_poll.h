@@ -1,5 +1,6 @@
 /* mark_poll.h: keeps a route's look at its target's primary marks fresh, so
- * that an ordinary change needs no request of its own (agent/write/marks.h).
+ * that an ordinary change needs no request of its own
+ * (agent/write/marks/marks.h).
  *
  * All routes of a process that write to one store share one poll. As long as
  * the marks stay the same, each answer renews the routes' last checks. A route
@@ -8,7 +9,7 @@
 #ifndef KV_UPKEEP_MARK_POLL_H
 #define KV_UPKEEP_MARK_POLL_H
 
-#include "agent/write/marks.h"
+#include "agent/write/marks/marks.h"
 #include "store/base/scope.h"
 
 struct mark_poll;

@@ -1,8 +1,8 @@
 /* record.c: see record.h. */
 #include "agent/upkeep/record.h"
 
-#include "store/base/duration.h"
 #include "store/base/log.h"
+#include "store/base/text/duration.h"
 
 /* Consul and ZooKeeper deny each key by itself, also if they deny them all. The
  * target counts as denying all writes when it has denied so many new keys, or

@@ -4,8 +4,8 @@
 #ifndef KV_UPKEEP_STALL_H
 #define KV_UPKEEP_STALL_H
 
-#include "agent/upkeep/backup.h"
-#include "agent/upkeep/restore.h"
+#include "agent/upkeep/backup/backup.h"
+#include "agent/upkeep/backup/restore.h"
 
 struct stall {
 	struct upkeep *u;

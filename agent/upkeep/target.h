@@ -6,9 +6,9 @@
  * If the answer comes over another connection, or the index went back, the
  * history is checked. Otherwise a sample of keys is compared (target_sample.h).
  *
- * The source has its own questions (store/silence.c), from which the lag is
- * computed. If it refuses them for a minute, for example because a password has
- * expired, the history check finds the reason. */
+ * The source has its own questions (store/watch/silence.c), from which the lag
+ * is computed. If it refuses them for a minute, for example because a password
+ * has expired, the history check finds the reason. */
 #ifndef KV_UPKEEP_TARGET_H
 #define KV_UPKEEP_TARGET_H
 

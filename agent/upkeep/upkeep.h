@@ -9,7 +9,7 @@
 #ifndef KV_UPKEEP_UPKEEP_H
 #define KV_UPKEEP_UPKEEP_H
 
-#include "agent/read/follow.h"
+#include "agent/read/follow/follow.h"
 #include "agent/upkeep/results.h"
 #include "store/base/scope.h"
 

@@ -4,8 +4,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "agent/write/mark_format.h"
-#include "store/base/shell_word.h"
+#include "agent/write/marks/mark_format.h"
+#include "store/base/text/shell_word.h"
 #include "store/uri.h"
 
 char *command_word(const char *text)

@@ -4,9 +4,9 @@
 #include "agent/write/deletes.h"
 #include "agent/write/history.h"
 #include "agent/write/position.h"
-#include "agent/write/replaced.h"
+#include "agent/write/replaced/replaced.h"
 #include "store/base/log.h"
-#include "store/unreadable.h"
+#include "store/extra/unreadable.h"
 
 /* The limits of a batch, even if the target would accept more. */
 #define BATCH_OPS_MAX 1024

@@ -3,7 +3,7 @@
 
 #include <stdio.h>
 
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 #include "agent/write/position.h"
 
 static void set_identity(char *to, const char *identity)

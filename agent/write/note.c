@@ -1,7 +1,7 @@
 /* note.c: see note.h. */
 #include "agent/write/note.h"
 
-#include "state/records.h"
+#include "state/record/records.h"
 
 /* Does the write replace what the ledger says that the target has? */
 static bool is_guarded_by_row(const struct batch_item *it)

@@ -1,11 +1,11 @@
 /* note.h: with `ha`, each write tells the next leader what it does.
  *
- * That leader makes rows of a conclusive note (state/record_notes.c), so these
- * rows can wait for a segment. Any other row gets one at once. */
+ * That leader makes rows of a conclusive note (state/record/record_notes.c), so
+ * these rows can wait for a segment. Any other row gets one at once. */
 #ifndef KV_NOTE_H
 #define KV_NOTE_H
 
-#include "agent/write/apply.h"
+#include "agent/write/apply/apply.h"
 
 /* Adds the note to a->write, and sets a->note_is_conclusive. */
 void note_add(struct apply *a);

@@ -12,7 +12,7 @@
 #ifndef KV_RECHECK_H
 #define KV_RECHECK_H
 
-#include "agent/write/batch.h"
+#include "agent/write/apply/batch.h"
 
 /* Adds a key that is to be read. `asked`: how many times the two routes of a
  * pair have left it to each other. */

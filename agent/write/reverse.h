@@ -24,7 +24,7 @@
 #ifndef KV_REVERSE_H
 #define KV_REVERSE_H
 
-#include "agent/write/apply.h"
+#include "agent/write/apply/apply.h"
 
 /* ---- the pair ------------------------------------------------------------ */
 

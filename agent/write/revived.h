@@ -10,7 +10,7 @@
 #define KV_REVIVED_H
 
 #include "agent/write/key_table.h"
-#include "state/ledger.h"
+#include "state/ledger/ledger.h"
 #include "store/store.h"
 
 struct route_env;

@@ -20,7 +20,7 @@
 #ifndef KV_SHARED_H
 #define KV_SHARED_H
 
-#include "agent/write/batch.h"
+#include "agent/write/apply/batch.h"
 #include "state/commit.h"
 
 /* Another route, and what a key of this route is called there: `cut` is taken

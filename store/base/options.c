@@ -11,8 +11,8 @@
 #include <stdlib.h>
 #include <unistd.h>
 
-#include "store/base/duration.h"
-#include "store/base/shown.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shown.h"
 
 #define FILE_MAX ((size_t)64 * 1024) /* the largest file for a value */
 

@@ -6,7 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "store/base/err_text.h"
+#include "store/base/text/err_text.h"
 
 const char *kv_status_text(int status)
 {

@@ -1,11 +1,11 @@
 /* consul.c: the backend's table, its options, opening and closing. */
 #include "store/consul/consul.h"
 
-#include "store/backup.h"
 #include "store/consul/lock/consul_lock.h"
 #include "store/consul/read/consul_listing.h"
 #include "store/consul/watch/consul_watch.h"
 #include "store/consul/write/consul_write.h"
+#include "store/extra/backup.h"
 
 #define DEFAULT_PORT "8500"
 #define DEFAULT_PORT_TLS "8501"

@@ -9,7 +9,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "store/base/file_use.h"
+#include "store/base/files/file_use.h"
 #include "store/base/log.h"
 #include "store/dir/read.h"
 

@@ -6,7 +6,7 @@
 #include <sys/inotify.h>
 #include <unistd.h>
 
-#include "store/base/file_use.h"
+#include "store/base/files/file_use.h"
 #include "store/base/log.h"
 
 #define EVENTS                                                             \

@@ -5,7 +5,7 @@
  * keys, so a damaged name would otherwise erase data. */
 #include <inttypes.h>
 
-#include "store/base/base64.h"
+#include "store/base/text/base64.h"
 #include "store/document/reader.h"
 
 #define FIELDS_MAX 8

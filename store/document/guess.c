@@ -7,7 +7,7 @@
  * every key in the target. */
 #include <strings.h>
 
-#include "store/base/base64.h"
+#include "store/base/text/base64.h"
 #include "store/document/reader.h"
 
 /* The other results are values of enum document_format. */

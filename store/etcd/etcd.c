@@ -1,8 +1,8 @@
 /* etcd.c: the backend for etcd: its table, its options, opening and closing. */
 #include "store/etcd/etcd.h"
 
-#include "store/etcd/etcd_impl.h"
-#include "store/member.h"
+#include "store/etcd/client/etcd_impl.h"
+#include "store/extra/member.h"
 
 #define DEFAULT_PORT "2379"
 

@@ -6,8 +6,8 @@
 #include <errno.h>
 #include <strings.h>
 
+#include "store/base/files/path.h"
 #include "store/base/hash.h"
-#include "store/base/path.h"
 #include "store/file/keys.h"
 #include "store/file/reader.h"
 

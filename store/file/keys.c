@@ -2,8 +2,8 @@
  * the store shows: with the prefix /app, Consul's name app/x is the key /x. */
 #include "store/file/keys.h"
 
+#include "store/base/files/input.h"
 #include "store/base/hash.h"
-#include "store/base/input.h"
 #include "store/base/log.h"
 
 #define FLAGS_SIZE 8

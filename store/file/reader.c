@@ -7,7 +7,7 @@
 #include <unistd.h>
 #include <uv.h>
 
-#include "store/base/file_use.h"
+#include "store/base/files/file_use.h"
 
 #define RETRY_MS 20
 /* The coarsest file times that a file system has. */

@@ -6,7 +6,7 @@
 #include <stdatomic.h>
 #include <sys/stat.h>
 
-#include "store/base/input.h"
+#include "store/base/files/input.h"
 
 struct file_reader {
 	/* Set by the owner */

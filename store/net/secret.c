@@ -9,8 +9,8 @@
 
 #include <stdlib.h>
 
+#include "store/base/files/secret_file.h"
 #include "store/base/log.h"
-#include "store/base/secret_file.h"
 
 static struct stat file_state(const struct secret *s)
 {

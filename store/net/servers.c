@@ -5,9 +5,9 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "store/base/files/secret_file.h"
 #include "store/base/log.h"
 #include "store/base/mem.h"
-#include "store/base/secret_file.h"
 #include "store/net/endpoint.h"
 #include "store/net/secret.h"
 

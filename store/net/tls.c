@@ -8,7 +8,7 @@
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
 
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 struct tls {
 	SSL_CTX *ctx;

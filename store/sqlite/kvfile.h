@@ -13,7 +13,7 @@
 #include <stdatomic.h>
 #include <sys/types.h>
 
-#include "store/backup.h"
+#include "store/extra/backup.h"
 #include "store/sqlite/schema.h"
 #include "store/store_ops.h"
 

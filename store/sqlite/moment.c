@@ -5,7 +5,7 @@
 #include <stdlib.h>
 #include <time.h>
 
-#include "store/base/duration.h"
+#include "store/base/text/duration.h"
 
 #define DIGITS "0123456789"
 #define CENTURY_MS (36500 * (uint64_t)86400000)

@@ -15,7 +15,7 @@
 #include <stdlib.h>
 #include <string.h>
 
-#include "store/base/base64.h"
+#include "store/base/text/base64.h"
 #include "store/consul/client/consul_buf.h"
 #include "tests/bench/bench.h"
 

@@ -1,9 +1,9 @@
 /* test_fan.c: several watches of one store over the same directory: each is
  * told what it would be told alone, and they share one watch at the server (see
- * store/hub.h, of which alone these tests know more than a user does). */
+ * store/watch/hub.h, of which alone these tests know more than a user does). */
 #include <stdio.h>
 
-#include "store/hub.h"
+#include "store/watch/hub.h"
 #include "tests/conformance/suite.h"
 
 #define TAILS 4

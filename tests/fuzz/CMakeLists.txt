@@ -60,7 +60,7 @@ file(GLOB_RECURSE FUZZ_HEADERS CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/*.h
   ${PROJECT_SOURCE_DIR}/conf/*.h ${PROJECT_SOURCE_DIR}/agent/rules/*.h
   ${CMAKE_CURRENT_SOURCE_DIR}/*.h)
 file(MAKE_DIRECTORY ${CMAKE_CURRENT_BINARY_DIR}/bin)
-set(BASE store/base/err_text.c store/base/mem.c store/base/slice.c
+set(BASE store/base/text/err_text.c store/base/mem.c store/base/slice.c
   store/base/status.c)
 fuzz_test(fuzz_zk_frame ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_frame.c)
@@ -68,29 +68,29 @@ fuzz_test(fuzz_zk_conn ${FUZZ_RUNS} ${BASE} store/base/sched.c
   store/zookeeper/client/jute.c store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_frame.c
   store/zookeeper/client/zk_conn.c store/zookeeper/client/zk_conn_call.c
   store/zookeeper/client/zk_conn_receive.c store/zookeeper/client/zk_conn_auth.c)
-fuzz_test(fuzz_glob ${FUZZ_RUNS} ${BASE} store/base/shown.c conf/glob.c
+fuzz_test(fuzz_glob ${FUZZ_RUNS} ${BASE} store/base/text/shown.c conf/glob.c
   agent/rules/filter.c)
 fuzz_test(fuzz_uri ${FUZZ_RUNS} ${BASE} store/uri.c)
-fuzz_test(fuzz_options 20000 ${BASE} store/base/options.c store/base/duration.c
-  store/base/shown.c)
+fuzz_test(fuzz_options 20000 ${BASE} store/base/options.c store/base/text/duration.c
+  store/base/text/shown.c)
 # libyaml is not seen by the fuzzer, and slow.
 fuzz_test(fuzz_conf 5000 ${BASE} conf/conf.c conf/conf_route.c conf/settings.c conf/glob.c
   conf/expand.c conf/listen.c conf/load.c conf/mistakes.c conf/tree.c
-  conf/lint.c conf/suggest.c store/base/path.c
-  store/base/duration.c store/base/shell_word.c store/base/shown.c -lyaml)
+  conf/lint.c conf/suggest.c store/base/files/path.c
+  store/base/text/duration.c store/base/text/shell_word.c store/base/text/shown.c -lyaml)
 fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.c -ljansson)
 fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c
-  store/consul/client/consul_buf.c store/base/base64.c -ljansson)
+  store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
 fuzz_test(fuzz_consul_head ${FUZZ_RUNS} ${BASE} store/consul/client/consul_head.c)
 fuzz_test(fuzz_consul_session ${FUZZ_RUNS} ${BASE} store/consul/read/consul_session.c
-  store/consul/client/consul_buf.c store/base/base64.c -ljansson)
-fuzz_test(fuzz_grpc_frame ${FUZZ_RUNS} ${BASE} store/etcd/grpc_frame.c)
-fuzz_test(fuzz_etcd_events 50000 ${BASE} store/page.c
-  store/etcd/etcd_events.c store/etcd/etcd_keys.c store/etcd/etcd_pb.c
-  store/etcd/grpc_frame.c ${ETCD_GEN}/etcd.pb-c.c -lprotobuf-c)
+  store/consul/client/consul_buf.c store/base/text/base64.c -ljansson)
+fuzz_test(fuzz_grpc_frame ${FUZZ_RUNS} ${BASE} store/etcd/client/grpc_frame.c)
+fuzz_test(fuzz_etcd_events 50000 ${BASE} store/calls/page.c
+  store/etcd/watch/etcd_events.c store/etcd/client/etcd_keys.c store/etcd/client/etcd_pb.c
+  store/etcd/client/grpc_frame.c ${ETCD_GEN}/etcd.pb-c.c -lprotobuf-c)
 fuzz_test(fuzz_zk_read ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_read.c)
 fuzz_test(fuzz_zk_attrs ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_attrs.c)
 file(GLOB DOCUMENT CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/document/*.c)
-fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/base64.c -lyaml -ljansson)
+fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/text/base64.c -lyaml -ljansson)

@@ -5,7 +5,7 @@
  *          {1}, steps --> events, fragments, marks, pulls --> each event once,
  *                         in order, its transaction whole
  */
-#include "store/etcd/etcd_events.h"
+#include "store/etcd/watch/etcd_events.h"
 #include "tests/fuzz/fuzz.h"
 
 #define EVENTS_MAX ((size_t)256)

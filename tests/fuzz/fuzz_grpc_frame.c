@@ -5,7 +5,7 @@
  *
  * Nothing is allocated that did not come, but for a little in advance.
  */
-#include "store/etcd/grpc_frame.h"
+#include "store/etcd/client/grpc_frame.h"
 #include "tests/fuzz/fuzz.h"
 
 static size_t most;

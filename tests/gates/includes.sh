@@ -4,10 +4,11 @@
 # store/base at most; agent sees all of these, but no backend's header. Only
 # store/backends.c names the backends' tables. tests/ may see anything.
 #
-# Within agent, store/zookeeper and store/consul each folder sees only itself and
+# Within agent, and in the backends of servers, each folder sees only itself and
 # those before it.
 ORDER_agent='rules journal write read upkeep route survey team process cutover report admin cli'
 ORDER_zookeeper='client tree watch write lock'
+ORDER_etcd='client read watch write lock'
 ORDER_consul='client read watch write lock'
 
 # in_order FILE INCLUDE BASE ORDER: both below BASE, the one not above the other.
@@ -24,23 +25,28 @@ in_order() {
 	return 1
 }
 
+# is_core FILE: it is part of what all backends share.
+is_core() { [[ $1 =~ ^store/((calls|client|extra|lock|watch)/)?[^/]+$ ]]; }
+
 # allowed FILE INCLUDE
 allowed() {
 	local file=$1 inc=$2 dir
 
 	dir=${file%/*}
 	case $inc in
-	store/base/*/*) return 1 ;;
 	store/base/*) return 0 ;;
 	esac
 	case $file in
 	store/base/*) return 1 ;;
 	store/net/*) [[ $inc = store/net/* ]] ;;
 	store/document/*) [[ $inc = store/document/* ]] ;;
+	store/calls/* | store/client/* | store/extra/* | store/lock/* | store/watch/*)
+		is_core "$inc"
+		;;
 	store/*/*)
 		case $inc in
 		store/net/* | store/document/document.h) return 0 ;;
-		store/relist/extras.h) return 0 ;;
+		store/relist/extras.h | store/extra/*) return 0 ;;
 		"$dir"/*) return 0 ;;
 		store/zookeeper/*)
 			[[ $file = store/zookeeper/* ]] &&
@@ -50,6 +56,10 @@ allowed() {
 			[[ $file = store/consul/* ]] &&
 				in_order "$file" "$inc" store/consul "$ORDER_consul"
 			;;
+		store/etcd/*)
+			[[ $file = store/etcd/* ]] &&
+				in_order "$file" "$inc" store/etcd "$ORDER_etcd"
+			;;
 		*.pb-c.h) [[ $inc != */* ]] ;;
 		store/*/*) return 1 ;;
 		store/*) return 0 ;;
@@ -57,7 +67,7 @@ allowed() {
 		esac
 		;;
 	store/backends.c) [[ $inc = store/* ]] ;;
-	store/*) [[ $inc = store/* && $inc != store/*/* ]] ;;
+	store/*) is_core "$inc" ;;
 	state/*) [[ $inc = state/* ]] ;;
 	conf/*) [[ $inc = conf/* ]] ;;
 	agent/*)
@@ -65,7 +75,7 @@ allowed() {
 			in_order "$file" "$inc" agent "$ORDER_agent"
 			return
 		fi
-		[[ $inc = state/* || $inc = conf/* ||
+		[[ $inc = state/* || $inc = conf/* || $inc = store/extra/* ||
 			($inc = store/* && $inc != store/*/*) ]]
 		;;
 	esac

@@ -12,7 +12,7 @@ check() {
 		case $file in
 		tests/* | store/base/mailbox.c | store/base/worker.c | \
 			store/base/loop_thread.c | store/net/names.c) continue ;;
-		agent/cli/supervisor*.c) pattern=${THREADS/|fork/} ;;
+		agent/cli/store/supervisor*.c) pattern=${THREADS/|fork/} ;;
 		esac
 		n=$((n + 1))
 		grep -qE "$pattern" "$root/$file" || continue # saves time
@@ -33,7 +33,7 @@ good() {
 	echo '/* a uv_mutex_lock( in a comment */ int a;' | put "$1/agent/a.c"
 	echo 'void f(void) { uv_mutex_lock(&m); }' | put "$1/store/base/mailbox.c"
 	echo 'void g(void) { uv_thread_create(0); }' | put "$1/store/base/worker.c"
-	echo 'int h(void) { return fork(); }' | put "$1/agent/cli/supervisor.c"
+	echo 'int h(void) { return fork(); }' | put "$1/agent/cli/store/supervisor.c"
 }
 bad_mutex() { echo 'void f(void) { uv_mutex_lock(&m); }' >>"$1/agent/a.c"; }
 bad_mutex_member() { echo 'struct s { uv_mutex_t m; };' >>"$1/agent/a.c"; }
@@ -43,5 +43,5 @@ bad_pool() { echo 'int r = uv_queue_work(l, w, f, g);' >>"$1/agent/a.c"; }
 bad_semaphore() { echo 'int r = uv_sem_init(&s, 0);' | put "$1/store/etcd/e.c"; }
 bad_fork() { echo 'int h(void) { return fork(); }' >>"$1/agent/a.c"; }
 bad_thread_beside_fork() {
-	echo 'void f(void) { pthread_create(0); }' >>"$1/agent/cli/supervisor.c"
+	echo 'void f(void) { pthread_create(0); }' >>"$1/agent/cli/store/supervisor.c"
 }

@@ -2,7 +2,7 @@
  * who pulls, positions that are asked for; and memory that runs out anywhere.
  */
 #include "store/base/mem.h"
-#include "store/etcd/etcd_impl.h"
+#include "store/etcd/client/etcd_impl.h"
 #include "tests/integration/test_etcd_world.h"
 #include "tests/lib/sweep.h"
 

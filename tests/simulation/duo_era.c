@@ -9,7 +9,7 @@
 #include <stdlib.h>
 
 #include "agent/route/route_int.h"
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 #include "duo.h"
 #include "fake_impl.h"
 

@@ -5,7 +5,7 @@
 #define FAKE_IMPL_H
 
 #include "fake_store.h"
-#include "store/member.h"
+#include "store/extra/member.h"
 
 /* st->impl: one client's connection. */
 struct fake_store {

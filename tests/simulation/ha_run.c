@@ -8,7 +8,7 @@
 #include <string.h>
 
 #include "ha.h"
-#include "state/records.h"
+#include "state/record/records.h"
 
 #define PATIENCE_MS 300000
 

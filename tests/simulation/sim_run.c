@@ -8,7 +8,7 @@
  */
 #include "agent/route/route_int.h"
 #include "ha.h"
-#include "store/hub.h"
+#include "store/watch/hub.h"
 
 #define REST_STEPS 40000
 #define REST_MS (UINT64_C(2) * 3600 * 1000)

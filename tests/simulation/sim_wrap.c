@@ -12,7 +12,7 @@
 #include "agent/read/seed.h"
 #include "sim.h"
 #include "state/commit.h"
-#include "state/records.h"
+#include "state/record/records.h"
 
 static struct sim *current;
 

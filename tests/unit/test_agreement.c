@@ -8,8 +8,8 @@
 
 #include <string.h>
 
-#include "agent/rules/agreement.h"
-#include "agent/rules/flapping.h"
+#include "agent/rules/identity/agreement.h"
+#include "agent/rules/identity/flapping.h"
 
 #define SERVERS 3
 

@@ -3,7 +3,7 @@
  */
 #include "agent/cli/errors.h"
 #include "agent/write/counts.h"
-#include "state/record_code.h"
+#include "state/record/record_code.h"
 #include "tests/unit/test_state_world.h"
 
 /* By enum state_cause, as b13fbb8c and its successors wrote them. */

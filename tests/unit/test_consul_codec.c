@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "store/base/base64.h"
+#include "store/base/text/base64.h"
 #include "store/consul/client/consul_impl.h"
 #include "store/consul/read/consul_names.h"
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "agent/rules/content.h"
-#include "agent/write/batch.h"
+#include "agent/write/apply/batch.h"
 
 static struct content of(const char *value, const char *attrs)
 {

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/write/decide.h"
+#include "agent/write/apply/decide.h"
 
 /* A version of 0 stands for a key that the target lacks. */
 static bool needs_marks(enum state_row_kind kind, uint64_t saved, uint64_t read,

@@ -2,7 +2,7 @@
  * changing. */
 #include <fcntl.h>
 
-#include "store/unreadable.h"
+#include "store/extra/unreadable.h"
 #include "tests/unit/test_dir_world.h"
 
 #define NOBODY 65534

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "agent/rules/direction.h"
+#include "agent/rules/switch/direction.h"
 
 #define S MARK_SOURCE
 #define T MARK_TARGET

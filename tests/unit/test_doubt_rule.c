@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/rules/doubt.h"
+#include "agent/rules/switch/doubt.h"
 
 #define NOW_MS 1000
 

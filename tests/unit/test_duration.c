@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "store/base/duration.h"
+#include "store/base/text/duration.h"
 
 #define YEAR_MS 31536000000
 

@@ -7,7 +7,7 @@
 #include <cmocka.h>
 #include <string.h>
 
-#include "store/etcd/etcd_error.h"
+#include "store/etcd/client/etcd_error.h"
 
 static const struct {
 	int code;

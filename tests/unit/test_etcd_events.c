@@ -8,7 +8,7 @@
 #include <cmocka.h>
 #include <stdio.h>
 
-#include "store/etcd/etcd_events.h"
+#include "store/etcd/watch/etcd_events.h"
 #include "tests/lib/sweep.h"
 
 static const struct etcd_keys keys = {{(const uint8_t *)"/p", 2}, false};

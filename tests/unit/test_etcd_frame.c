@@ -6,8 +6,8 @@
 
 #include <cmocka.h>
 
-#include "store/etcd/etcd_pb.h"
-#include "store/etcd/grpc_frame.h"
+#include "store/etcd/client/etcd_pb.h"
+#include "store/etcd/client/grpc_frame.h"
 
 /* Two messages ("abc" and an empty one) and the start of a third. */
 static const uint8_t stream[] = {0, 0, 0, 0, 3, 'a', 'b', 'c', 0,

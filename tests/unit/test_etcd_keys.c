@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "store/etcd/etcd_keys.h"
+#include "store/etcd/client/etcd_keys.h"
 
 static const struct etcd_keys whole = {{NULL, 0}, false};
 static const struct etcd_keys app = {{(const uint8_t *)"/app", 4}, false};

@@ -1,6 +1,6 @@
 /* test_etcd_line.c: connections that carry watches: how many ride on one, what
  * a server's limit does, who hears of an end. */
-#include "store/etcd/etcd_line.h"
+#include "store/etcd/watch/etcd_line.h"
 #include "tests/unit/test_etcd_played.h"
 
 enum { RIDERS = 230 };

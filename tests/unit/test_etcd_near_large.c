@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "store/etcd/etcd_near.h"
+#include "store/etcd/client/etcd_near.h"
 
 enum { LIMIT_MAX = 10000, NAME_MAX_N = 64 };
 /* For each key, and for each full page. */

@@ -6,8 +6,8 @@
  *
  *   store --> played server: a few keys with their revisions, one watch
  */
+#include "store/etcd/client/etcd_pb.h"
 #include "store/etcd/etcd.h"
-#include "store/etcd/etcd_pb.h"
 #include "tests/unit/test_etcd_played.h"
 
 /* In [created, gone), or to this day. */

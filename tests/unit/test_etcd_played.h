@@ -18,8 +18,8 @@
 #include <string.h>
 #include <uv.h>
 
-#include "store/etcd/etcd_client.h"
-#include "store/etcd/etcd_pb.h"
+#include "store/etcd/client/etcd_client.h"
+#include "store/etcd/client/etcd_pb.h"
 #include "tests/lib/loop.h"
 
 /* What the server does with one request; one step for each that it gets. */

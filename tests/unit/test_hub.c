@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-#include "store/hub.h"
+#include "store/watch/hub.h"
 #include "tests/lib/loop.h"
 #include "tests/lib/play_store.h"
 #include "tests/lib/sweep.h"

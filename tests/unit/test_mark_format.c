@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-#include "agent/write/mark_format.h"
+#include "agent/write/marks/mark_format.h"
 #include "store/backends.h"
 
 /* zk://z1/app has taken over from etcd://e1,e2/app. */

@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "store/measure.h"
+#include "store/extra/measure.h"
 #include "tests/lib/loop.h"
 #include "tests/lib/mem_store.h"
 

@@ -1,6 +1,6 @@
 /* test_route_identity.c: whether a store is the one that it was: identities
  * that are not known yet, become known, and are no more. */
-#include "agent/rules/identity.h"
+#include "agent/rules/identity/identity.h"
 #include "tests/unit/test_route_world.h"
 
 static void the_table(void **state)

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "agent/rules/sameness.h"
+#include "agent/rules/identity/sameness.h"
 
 static const struct {
 	const char *what;

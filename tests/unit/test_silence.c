@@ -1,6 +1,6 @@
 /* test_silence.c: what a store finds out about silent watches
- * (store/silence.c), with one watch and with several that share one at the
- * server. */
+ * (store/watch/silence.c), with one watch and with several that share one at
+ * the server. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdlib.h>
@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "store/base/mem.h"
-#include "store/hub.h"
+#include "store/watch/hub.h"
 #include "tests/simulation/fake_store.h"
 
 #define SECOND ((uint64_t)1000)

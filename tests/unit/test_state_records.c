@@ -1,6 +1,6 @@
 /* test_state_records.c: a file that replays a route's records has the same rows
  * as the file that recorded them. */
-#include "state/records.h"
+#include "state/record/records.h"
 #include "tests/unit/test_state_world.h"
 
 #define KEYS 12

@@ -5,7 +5,7 @@
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "state/summary.h"
-#include "store/base/shell_word.h"
+#include "store/base/text/shell_word.h"
 
 #define PAGE 1000
 

@@ -11,7 +11,7 @@
 #include "agent/route/route_lease.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
-#include "store/base/shown.h"
+#include "store/base/text/shown.h"
 
 /* How long the store may take to answer one request. */
 #define PATIENCE_MS 20000

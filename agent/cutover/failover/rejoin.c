@@ -7,8 +7,8 @@
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "store/base/point.h"
-#include "store/base/shell_word.h"
-#include "store/base/shown.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
 
 /* A primary that has none of so many keys is taken for the wrong store. */
 #define UNRELATED_KEYS 10

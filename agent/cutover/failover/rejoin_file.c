@@ -3,8 +3,8 @@
 #include <sys/stat.h>
 
 #include "agent/cutover/cutover_int.h"
-#include "agent/write/mark_format.h"
-#include "store/base/path.h"
+#include "agent/write/marks/mark_format.h"
+#include "store/base/files/path.h"
 #include "store/base/point.h"
 
 /* How long a rejoin waits for its client to find the file. */

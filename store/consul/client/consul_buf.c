@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "store/base/base64.h"
+#include "store/base/text/base64.h"
 
 /* Returns room for n more bytes; NULL: no memory. */
 static uint8_t *room(struct consul_buf *b, size_t n)

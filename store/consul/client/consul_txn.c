@@ -9,7 +9,7 @@
 #include <jansson.h>
 #include <stdlib.h>
 
-#include "store/base/base64.h"
+#include "store/base/text/base64.h"
 
 /* ---- requests ------------------------------------------------------------ */
 

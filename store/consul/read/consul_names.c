@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "store/garbled.h"
+#include "store/extra/garbled.h"
 
 /* ---- the list ------------------------------------------------------------ */
 

@@ -6,7 +6,7 @@
  */
 #include "store/base/point.h"
 #include "store/consul/watch/consul_watch.h"
-#include "store/garbled.h"
+#include "store/extra/garbled.h"
 
 static void compare(struct consul_watch *cw);
 static void on_known(void *ctx, int status, struct store_page *page);

@@ -3,7 +3,7 @@
 #include <signal.h>
 #include <stdio.h>
 
-#include "state/records.h"
+#include "state/record/records.h"
 #include "store/base/log.h"
 #include "story.h"
 

@@ -1,12 +1,12 @@
 /* site_loop.c: the event loop, the clocks, and what else a process asks of the
  * system about itself. It takes the place of agent/process/loop.c and
- * agent/cli/freezer.c. */
+ * agent/cli/switch/freezer.c. */
 #include <signal.h>
 #include <stdio.h>
 #include <time.h>
 #include <unistd.h>
 
-#include "agent/cli/freezer.h"
+#include "agent/cli/switch/freezer.h"
 #include "agent/process/loop.h"
 #include "conf/suggest.h"
 #include "site_int.h"
@@ -63,7 +63,7 @@ void loop_close(struct loop *l)
 	p->n_loops--;
 }
 
-/* ---- agent/cli/freezer.h ---- */
+/* ---- agent/cli/switch/freezer.h ---- */
 
 int freezer_poll(struct freezer *f, const char *command,
 		 struct kv_err *err KV_UNUSED)

@@ -2,7 +2,7 @@
  * them. Each changes what the product's code passes to another of its parts. */
 #include "agent/process/agent_int.h"
 #include "agent/read/rescue.h"
-#include "agent/write/decide.h"
+#include "agent/write/apply/decide.h"
 #include "site_int.h"
 #include "walk.h"
 

@@ -1,0 +1,685 @@
+/* cmd_diff.c: `kvmirror diff`: compares the two stores of one route, or of each
+ * route of a file, and prints what differs. With --repair an agent then runs
+ * the route once, if something differed.
+ *
+ *   a route: state (--owned, read only) -> stores -> diff -> lines
+ *            --repair and something differs: agent with this one route
+ */
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "agent/cli/announce.h"
+#include "agent/cli/cli.h"
+#include "agent/cli/copy/diff_out.h"
+#include "agent/cli/copy/oneshot.h"
+#include "agent/cli/out.h"
+#include "agent/cli/progress.h"
+#include "agent/cli/state_path.h"
+#include "agent/cli/store/store_print.h"
+#include "agent/cli/summary.h"
+#include "agent/cutover/cutover.h"
+#include "agent/process/ha/journal_load.h"
+#include "agent/process/host.h"
+#include "agent/process/loop.h"
+#include "agent/read/diff.h"
+#include "agent/route/login_hint.h"
+#include "agent/route/route_lease.h"
+#include "agent/survey/survey.h"
+#include "agent/upkeep/left_out.h"
+#include "state/summary.h"
+#include "store/base/text/shown.h"
+
+struct job {
+	const struct cli *cli;
+	struct cli_args *args;
+	const char *label;	 /* name of the route in the file, or NULL */
+	bool is_one_of_many;	 /* text names the route, too */
+	const struct conf *file; /* the file; NULL: SOURCE TARGET was given */
+	struct conf_route *conf;
+	const char *state_path;
+	struct out *out;
+	struct loop loop;
+	struct store *source;
+	struct store *target;
+	struct worker *worker;
+	struct state *state;
+	int64_t route;
+	/* The route's state file, if it has one and lists several servers. */
+	struct state *witness;
+	struct survey_claims claims;
+	struct diff *diff;
+	struct progress progress;
+	struct left_out left_out; /* what the source's URI leaves out */
+	struct diff_out lines;
+	uint64_t equal;
+	bool different;
+	bool stopped; /* by a signal */
+	struct kv_err err;
+};
+
+/* ---- comparing ----------------------------------------------------------- */
+
+static bool found_cb(void *ctx, const struct diff_entry *e)
+{
+	struct job *j = ctx;
+
+	j->different = true;
+	progress_hide(&j->progress);
+	diff_out_line(&j->lines, e);
+	if (e->source.unreadable) {
+		(void)explain_unreadable("diff", j->source, e->source_key);
+	} else if (e->target.unreadable) {
+		(void)explain_unreadable("diff", j->target, e->key);
+	}
+	return out_ok(j->out);
+}
+
+static void worker_closed_cb(void *ctx)
+{
+	struct job *j = ctx;
+
+	state_close(j->state);
+	j->state = NULL;
+}
+
+/* Closes all that is open. The loop then has nothing to do and ends. */
+static void diff_closed_cb(void *ctx)
+{
+	struct job *j = ctx;
+
+	j->diff = NULL;
+	survey_release(&j->claims);
+	if (j->source != NULL) {
+		store_close(j->source, NULL, NULL);
+	}
+	if (j->target != NULL) {
+		store_close(j->target, NULL, NULL);
+	}
+	if (j->worker != NULL) {
+		worker_close(j->worker, worker_closed_cb, j);
+	} else {
+		state_close(j->state);
+		j->state = NULL;
+	}
+}
+
+static void left_out_cb(struct left_out *b)
+{
+	struct job *j = kv_container_of(b, struct job, left_out);
+
+	diff_close(j->diff, diff_closed_cb, j);
+	j->diff = NULL;
+}
+
+static void end_cb(void *ctx, const struct kv_err *err)
+{
+	struct job *j = ctx;
+
+	progress_stop(&j->progress);
+	j->err = *err;
+	j->equal = diff_equal(j->diff);
+	if (j->left_out.busy) {
+		left_out_cancel(&j->left_out);
+	} else if (err->status == KV_OK) {
+		left_out_find(&j->left_out, j->source,
+			      diff_source_is_empty(j->diff), left_out_cb);
+	} else {
+		left_out_cb(&j->left_out);
+	}
+}
+
+static void signal_cb(void *ctx, int signum)
+{
+	struct job *j = ctx;
+
+	if (j->stopped) {
+		_exit(128 + signum);
+	}
+	j->stopped = true;
+	if (j->diff != NULL) {
+		struct kv_err err = {0};
+
+		(void)kv_fail(&err, KV_CANCELED, "interrupted by a signal (%s)",
+			      strsignal(signum));
+		end_cb(j, &err);
+	}
+}
+
+static bool text_cb(void *ctx, char *buf, size_t cap)
+{
+	struct job *j = ctx;
+	struct copy_progress p = {0};
+	struct merge_progress m;
+	char text[SUMMARY_MAX];
+
+	if (j->diff == NULL) {
+		return false;
+	}
+	diff_progress(j->diff, &m);
+	p.keys = m.keys;
+	p.total = m.total;
+	p.keys_per_s = m.keys_per_s;
+	p.left_s = merge_seconds_left(m.keys, m.total, m.keys_per_s);
+	summary_progress(&p, text, sizeof text);
+	(void)snprintf(buf, cap, "Comparing: %s", text);
+	return true;
+}
+
+static int open_worker(struct job *j)
+{
+	j->worker = worker_open(j->loop.sched, "state");
+	return j->worker == NULL
+		   ? kv_fail(&j->err, KV_NO_MEMORY,
+			     "cannot start a thread for the state file")
+		   : KV_OK;
+}
+
+/* Opens a state in memory. With `escape: percent` the order of keys changes,
+ * and they are sorted there. */
+static int open_scratch(struct job *j)
+{
+	int status = state_open("", STATE_MEMORY, &j->state, &j->err);
+
+	return status == KV_OK ? open_worker(j) : status;
+}
+
+/* Sets j->route, if j->state has the route. */
+static int find_ledger(struct job *j)
+{
+	struct arena arena = {0};
+	struct state_summary *row = NULL;
+	int status =
+	    state_summary_of(j->state, j->conf->name, &arena, &row, &j->err);
+
+	j->route = status == KV_OK && row != NULL ? row->route : 0;
+	arena_free(&arena);
+	return status;
+}
+
+/* Opens the ledger for --owned. With `ha` it comes from the journal, if there
+ * is one, because the state file may be out of date. The file is only read: an
+ * agent may be writing. */
+static int open_ledger(struct job *j)
+{
+	if (j->conf->ha_ttl_ms != 0 &&
+	    (state_open("", STATE_MEMORY, &j->state, &j->err) != KV_OK ||
+	     journal_load(j->cli->registry, j->conf, j->state,
+			  j->args->timeout_ms, &j->err) != KV_OK ||
+	     find_ledger(j) != KV_OK)) {
+		return kv_wrap(&j->err, "--owned");
+	}
+	if (j->route != 0) {
+		return open_worker(j);
+	}
+	state_close(j->state);
+	j->state = NULL;
+	if (state_open(j->state_path, STATE_READ, &j->state, &j->err) !=
+	    KV_OK) {
+		return kv_wrap(&j->err, "--owned needs the state file");
+	}
+	if (find_ledger(j) != KV_OK) {
+		return j->err.status;
+	}
+	return j->route != 0
+		   ? open_worker(j)
+		   : kv_fail(&j->err, KV_KEY_NOT_FOUND,
+			     "--owned: %s has no record of route '%s'; has "
+			     "the route run yet?",
+			     j->state_path, j->conf->name);
+}
+
+static int open_state(struct job *j)
+{
+	if (j->args->owned) {
+		return open_ledger(j);
+	}
+	return j->conf->escape == CONF_ESCAPE_PERCENT ? open_scratch(j) : KV_OK;
+}
+
+/* Keeps the comparison to the servers that are the stores of the route. If the
+ * state file cannot tell which they are, all servers must agree. */
+static void claim_servers(struct job *j)
+{
+	struct survey_home home = {j->cli->registry, j->loop.sched, &j->witness,
+				   NULL};
+	struct kv_err err;
+
+	survey_claim(&j->claims, &home, j->conf);
+	if (survey_roster(&j->claims, SURVEY_SOURCE) == NULL &&
+	    survey_roster(&j->claims, SURVEY_TARGET) == NULL) {
+		return;
+	}
+	if (j->state_path != NULL &&
+	    state_open(j->state_path, STATE_READ, &j->witness, &err) != KV_OK) {
+		j->witness = NULL;
+	}
+}
+
+static int open_store(struct job *j, const char *side, const char *uri,
+		      struct store **out)
+{
+	struct leases_flags flags;
+	int status =
+	    leases_open_flags(j->cli->registry, j->conf, &flags, &j->err);
+
+	if (status == KV_OK) {
+		status =
+		    store_open(j->cli->registry, j->loop.sched, uri,
+			       out == &j->source ? flags.source : flags.target,
+			       out, &j->err);
+	}
+
+	if (status == KV_KEY_NOT_FOUND) {
+		j->err.status = KV_BAD_ARGUMENT;
+	}
+	return status == KV_OK ? KV_OK : kv_wrap(&j->err, "%s", side);
+}
+
+/* Refuses to repair a route of a pair: a repair runs one route only, and would
+ * undo what somebody changed at its target. */
+static int check_one_way(struct job *j)
+{
+	for (size_t i = 0; j->file != NULL && i < j->file->n_routes; i++) {
+		const struct conf_route *r = &j->file->routes[i];
+
+		/* A route that was repaired has given its strings to the agent.
+		 */
+		if (r->name == NULL || !store_is_named(j->source, r->target) ||
+		    !store_is_named(j->target, r->source)) {
+			continue;
+		}
+		return kv_fail(
+		    &j->err, KV_BAD_ARGUMENT,
+		    "--repair: routes %s and %s are a pair, and a one-way "
+		    "repair would lose changes made on the other side; use "
+		    "kvmirror run, which copies in both directions",
+		    j->label, r->name);
+	}
+	return KV_OK;
+}
+
+static int open_all(struct job *j)
+{
+	static const int signums[] = {SIGTERM, SIGINT};
+	struct diff_params p;
+	int status = loop_signals(&j->loop, signums, KV_COUNT(signums),
+				  signal_cb, j, &j->err);
+
+	if (status == KV_OK) {
+		status = open_state(j);
+	}
+	if (status == KV_OK) {
+		status = open_store(j, "source", j->conf->source, &j->source);
+	}
+	if (status == KV_OK) {
+		status = open_store(j, "target", j->conf->target, &j->target);
+	}
+	if (status == KV_OK) {
+		marks_hide(j->conf, j->source, j->target);
+		claim_servers(j);
+	}
+	if (status == KV_OK && j->args->repair) {
+		status = check_one_way(j);
+	}
+	if (status != KV_OK) {
+		return status;
+	}
+	p = (struct diff_params){.sched = j->loop.sched,
+				 .source = j->source,
+				 .target = j->target,
+				 .conf = j->conf,
+				 .owned = j->args->owned,
+				 .with_unlisted = !j->args->owned,
+				 .worker = j->worker,
+				 .state = j->state,
+				 .route = j->route,
+				 .timeout_ms = j->args->timeout_ms,
+				 .found = found_cb,
+				 .end = end_cb,
+				 .ctx = j};
+	j->diff = diff_open(&p);
+	return KV_OK;
+}
+
+static int compare(struct job *j)
+{
+	int status = loop_open(&j->loop, &j->err);
+
+	if (status != KV_OK) {
+		return status;
+	}
+	if (open_all(j) == KV_OK) {
+		progress_start(&j->progress, j->loop.sched, text_cb, j);
+		diff_start(j->diff);
+	} else {
+		diff_closed_cb(j);
+	}
+	loop_close(&j->loop);
+	state_close(j->witness);
+	j->witness = NULL;
+	return j->err.status;
+}
+
+/* ---- repair -------------------------------------------------------------- */
+
+struct repair {
+	struct oneshot shot;
+	struct announce announce;
+};
+
+static void changed_cb(struct agent_route *r, void *ctx)
+{
+	struct repair *repair = ctx;
+
+	oneshot_changed(&repair->shot, r);
+}
+
+static void plan_cb(struct agent_route *r, const struct route_plan *p,
+		    void *ctx)
+{
+	struct repair *repair = ctx;
+
+	(void)r;
+	oneshot_note_key(&repair->shot, p);
+}
+
+static void stopping_cb(void *ctx)
+{
+	struct repair *repair = ctx;
+
+	announce_stop(&repair->announce);
+}
+
+static int repair_report(struct repair *repair, const struct cli_args *args)
+{
+	const struct oneshot *shot = &repair->shot;
+	const struct route_status *st = &shot->last;
+	struct kv_err err = {0};
+	char keys[64];
+	int code;
+
+	if (!shot->done) {
+		return cli_complain(CLI_FAILED,
+				    "diff: the repair was interrupted by a "
+				    "signal; run the same command to continue");
+	}
+	if (oneshot_failed(shot, &err) || agent_state_lost(shot->agent, &err)) {
+		(void)kv_wrap(&err, "diff: repair");
+		cli_advise(&err);
+		return cli_error(&err);
+	}
+	announce_result(&repair->announce, st);
+	oneshot_warn(shot, "diff: repair");
+	code = oneshot_report(shot, args, "diff: repair");
+	if (st->held != NULL || st->phase == ROUTE_HELD) {
+		return cli_complain(CLI_DIFFERENT, "diff: repair: held: %s",
+				    st->held == NULL ? "reason unknown"
+						     : st->held);
+	}
+	LOG_INFO("repaired", LOG_U("written", st->written),
+		 LOG_U("index", st->end_index));
+	if (st->quarantine > 0) {
+		return cli_complain(
+		    CLI_DIFFERENT, "diff: repair: %s could not be copied",
+		    summary_count(keys, sizeof keys, st->quarantine, "key",
+				  "keys"));
+	}
+	return code;
+}
+
+/* Is there a state file? Without one, a key that the source lacks may belong to
+ * somebody else, and a repair deletes nothing. */
+static bool has_state(const struct job *j)
+{
+	return j->state_path != NULL && access(j->state_path, F_OK) == 0;
+}
+
+/* Tries to open the state file for --repair, so that an error shows before both
+ * stores are compared. */
+static int check_repair(struct job *j)
+{
+	struct state *state = NULL;
+	int status;
+
+	if (!j->args->repair || !has_state(j)) {
+		return KV_OK;
+	}
+	status = state_open(j->state_path, 0, &state, &j->err);
+	if (status != KV_OK) {
+		return kv_wrap(&j->err, "diff: cannot repair");
+	}
+	state_close(state);
+	return KV_OK;
+}
+
+static int repair(struct job *j)
+{
+	struct repair repair = {
+	    .shot = {.timeout_ms = j->args->timeout_ms,
+		     .is_stateless = j->args->is_stateless}};
+	char *saves_beside = state_path_of_restores();
+	struct agent_params p = {
+	    .hooks = &cutover_hooks,
+	    .registry = j->cli->registry,
+	    .state_path = j->state_path,
+	    .state_flags =
+		has_state(j)
+		    ? 0
+		    : STATE_MEMORY | (j->args->is_stateless ? STATE_SPILLS : 0),
+	    .saves_beside = saves_beside,
+	    .repair = true,
+	    .keep_others = j->args->conf == NULL,
+	    .timeout_ms = j->args->timeout_ms,
+	    .changed = changed_cb,
+	    .plan = plan_cb,
+	    .stopping = stopping_cb,
+	    .ctx = &repair,
+	};
+	struct host host = {0};
+	struct agent_route *r;
+	int code;
+
+	if (!has_state(j) && j->conf->ha_ttl_ms == 0 && !j->args->restores) {
+		j->conf->delete_policy = CONF_DELETE_NEVER;
+	}
+	kv_err_clear(&j->err);
+	if (host_open(&host, &p, &j->err) != KV_OK) {
+		kv_free(saves_beside);
+		(void)kv_wrap(&j->err, "diff: cannot repair");
+		return cli_error(&j->err);
+	}
+	repair.shot.agent = host.agent;
+	if (agent_add(repair.shot.agent, j->conf, &r, &j->err) != KV_OK) {
+		code = cli_error(&j->err);
+	} else {
+		oneshot_mute_log(&repair.shot);
+		announce_start(&repair.announce, repair.shot.agent,
+			       ANNOUNCE_PASS, j->state_path,
+			       announce_replaces_log(j->args, NULL));
+		agent_start(r);
+		host_run(&host);
+		code = repair_report(&repair, j->args);
+		oneshot_report_replaced(&repair.shot, "diff: repair");
+		announce_restore_log(&repair.announce);
+	}
+	host_close(&host);
+	oneshot_free(&repair.shot);
+	kv_free(saves_beside);
+	return code;
+}
+
+/* ---- the command --------------------------------------------------------- */
+
+/* Says what of the source was not compared. Returns the exit code for it. */
+static int report_left_out(const struct job *j)
+{
+	const char *route = j->is_one_of_many ? j->label : "";
+	const char *colon = j->is_one_of_many ? ": " : "";
+	char bytes[32];
+
+	if (j->left_out.value > 0) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "diff: %s%sthe value of the prefix itself (%s) is not "
+		    "compared; %s includes it",
+		    route, colon,
+		    summary_bytes(bytes, sizeof bytes, j->left_out.value),
+		    j->file != NULL ? "prefix_value: copy"
+				    : "--prefix-value copy");
+	}
+	if (j->left_out.names > 0) {
+		return cli_complain(CLI_DIFFERENT, "diff: %s%s%s", route, colon,
+				    j->left_out.text);
+	}
+	return CLI_OK;
+}
+
+/* Compares and perhaps repairs one route. A repair takes the strings of
+ * j->conf. */
+static int run_job(struct job *j)
+{
+	int code, differs;
+
+	j->lines = (struct diff_out){.out = j->out,
+				     .json = j->args->json,
+				     .route = j->label,
+				     .names_route = j->is_one_of_many};
+	if (compare(j) != KV_OK) {
+		if (j->is_one_of_many) {
+			(void)kv_wrap(&j->err, "%s", j->label);
+		}
+		(void)kv_wrap(&j->err, "diff");
+		login_hint_add_side(&j->err, j->conf->source, j->conf->target);
+		cli_advise(&j->err);
+		return cli_error(&j->err);
+	}
+	code = report_left_out(j);
+	diff_out_sum(&j->lines, j->equal);
+	if (!j->different || !out_ok(j->out)) {
+		return code;
+	}
+	differs = j->args->repair ? repair(j) : CLI_DIFFERENT;
+	return KV_MAX(code, differs);
+}
+
+static int run_pair(struct job *j)
+{
+	char *path = NULL;
+	int code;
+
+	if (cli_route_of_args(j->cli, j->args, &j->err) != KV_OK ||
+	    cli_state_path(j->cli, j->args, NULL, &path, &j->err) != KV_OK) {
+		code = cli_error(&j->err);
+	} else {
+		j->conf = &j->args->route;
+		j->state_path = path;
+		code =
+		    check_repair(j) == KV_OK ? run_job(j) : cli_error(&j->err);
+	}
+	kv_free(path);
+	return code;
+}
+
+/* If `name` is the reverse route of one in the file, adds it to `conf`. */
+static int add_way_back(struct job *j, struct conf *conf, const char *name)
+{
+	const struct conf_route *forward = conf_find_reversed(conf, name);
+
+	if (forward == NULL || conf_find_route(conf, name) != NULL) {
+		return KV_OK;
+	}
+	/* Only the agent knows whether this direction may write. */
+	if (j->args->repair) {
+		return kv_fail(&j->err, KV_BAD_ARGUMENT,
+			       "diff: --repair: %s is a reverse route, which "
+			       "only the agent repairs; use `ctl reconcile`",
+			       name);
+	}
+	return conf_add_way_back(conf, forward->name, &j->err);
+}
+
+static int run_routes(struct job *base, struct conf *conf, const char *only)
+{
+	char word[SHOWN_MAX];
+	int worst = CLI_OK;
+	bool found = false;
+	size_t i;
+
+	for (i = 0; i < conf->n_routes && out_ok(base->out); i++) {
+		struct job j = *base;
+		int code;
+
+		if (only != NULL && strcmp(conf->routes[i].name, only) != 0) {
+			continue;
+		}
+		found = true;
+		j.conf = &conf->routes[i];
+		j.label = j.conf->name;
+		j.is_one_of_many = only == NULL && conf->n_routes > 1;
+		j.file = conf;
+		LOG_INFO("comparing", LOG_S("route", j.label));
+		code = run_job(&j);
+		worst = KV_MAX(worst, code);
+	}
+	if (!found) {
+		return cli_complain(CLI_USAGE, "%s: no route named %s",
+				    base->args->conf, shown_word(only, word));
+	}
+	return worst;
+}
+
+static int run_file(struct job *j)
+{
+	const char *only = j->args->n_args > 0 ? j->args->args[0] : NULL;
+	struct conf *conf = NULL;
+	char *path = NULL;
+	int code;
+
+	if (cli_load_conf(j->cli, j->args->conf, &conf, &j->err) != KV_OK ||
+	    cli_state_path(j->cli, j->args, conf, &path, &j->err) != KV_OK ||
+	    (only != NULL && add_way_back(j, conf, only) != KV_OK)) {
+		code = cli_error(&j->err);
+	} else {
+		j->state_path = path;
+		code = check_repair(j) != KV_OK ? cli_error(&j->err)
+						: run_routes(j, conf, only);
+	}
+	conf_free(conf);
+	kv_free(path);
+	return code;
+}
+
+static int check_args(const struct cli_args *a)
+{
+	if (a->conf == NULL && a->n_args != 2) {
+		return cli_complain(CLI_USAGE,
+				    "diff: give SOURCE TARGET, or -c FILE "
+				    "[ROUTE]");
+	}
+	if (a->conf != NULL && a->n_args > 1) {
+		return cli_complain(
+		    CLI_USAGE, "diff: with -c FILE, give at most one ROUTE");
+	}
+	if (a->conf != NULL && a->route_given) {
+		return cli_complain(CLI_USAGE,
+				    "diff: with -c FILE, route settings must "
+				    "be in the file, not in options");
+	}
+	return CLI_OK;
+}
+
+int cmd_diff(const struct cli *cli, struct cli_args *args)
+{
+	struct out out;
+	struct job j = {.cli = cli, .args = args, .out = &out};
+	int code = check_args(args);
+
+	out_init(&out);
+	if (code == CLI_OK && cli_apply_log(args, NULL, &j.err) != KV_OK) {
+		code = cli_error(&j.err);
+	} else if (code == CLI_OK) {
+		code = args->conf != NULL ? run_file(&j) : run_pair(&j);
+	}
+	return out_finish(&out, code);
+}

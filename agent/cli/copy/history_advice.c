@@ -1,0 +1,226 @@
+/* history_advice.c: see history_advice.h. */
+#include "agent/cli/copy/history_advice.h"
+
+#include <inttypes.h>
+
+#include "agent/cli/out.h"
+#include "agent/rules/coverage.h"
+#include "agent/write/command_text.h"
+#include "agent/write/marks/mark_format.h"
+
+/* A backup notices within this time that a directory is gone, unless its tree
+ * is very large. */
+#define NOTICE_MS 15000
+/* The most directories that a command names. The restore warns of others. */
+#define DIRECTORIES_MAX 20
+
+struct gone_directory {
+	struct slice stored;
+	uint64_t time_ms;
+};
+
+char *history_pattern(struct slice begin)
+{
+	char *pattern = kv_malloc(2 * begin.n + sizeof "**");
+	char *end = pattern;
+
+	for (size_t i = 0; i < begin.n;) {
+		size_t n = out_printable(slice_of(begin.p + i, begin.n - i));
+
+		if (n == 0) {
+			*end++ = '?';
+			i++;
+			continue;
+		}
+		if (strchr("*?[]\\", begin.p[i]) != NULL) {
+			*end++ = '\\';
+		}
+		memcpy(end, begin.p + i, n);
+		end += n;
+		i += n;
+	}
+	memcpy(end, "**", sizeof "**");
+	return pattern;
+}
+
+static void see_gone(void *ctx, struct slice stored, uint64_t time_ms)
+{
+	struct history_advice *a = ctx;
+
+	mem_grow((void **)&a->gone, &a->cap_gone, a->n_gone + 1,
+		 sizeof *a->gone);
+	a->gone[a->n_gone++] =
+	    (struct gone_directory){slice_dup(&a->arena, stored), time_ms};
+}
+
+void history_advice_init(struct history_advice *a, const struct store *file)
+{
+	const struct uri *u = store_uri(file);
+	struct kv_err ignored = {0};
+
+	a->peek = (struct store_peek){.see_gone = see_gone, .ctx = a};
+	(void)!store_peek(file, &a->peek, &ignored);
+	a->path = mark_escape(slice_str(u->path));
+	a->prefix = slice_dup(&a->arena, slice_of(u->prefix, u->prefix_n));
+}
+
+/* The record of the route that wrote these keys. NULL: there is none, or routes
+ * from several sources may have. */
+static const struct store_record *find_record(const struct store_peek *peek,
+					      struct slice stored)
+{
+	const struct store_record *found = NULL;
+
+	for (size_t i = 0; i < peek->n_records; i++) {
+		const struct store_record *record = &peek->records[i];
+
+		if (!slice_below(stored, record->tree)) {
+			continue;
+		}
+		if (found != NULL &&
+		    strcmp(coverage_setting(found, "source"),
+			   coverage_setting(record, "source")) != 0) {
+			return NULL;
+		}
+		found = record;
+	}
+	return found;
+}
+
+static char *view_word(const char *path, struct slice tree, uint64_t revision)
+{
+	char *prefix = mark_escape(tree);
+	char *view = tree.n == 0
+			 ? kv_asprintf("sqlite:%s?at=r%" PRIu64, path, revision)
+			 : kv_asprintf("sqlite:%s?prefix=%s&at=r%" PRIu64, path,
+				       prefix, revision);
+	char *word = command_word(view);
+
+	kv_free(prefix);
+	kv_free(view);
+	return word;
+}
+
+static char *target_words(const struct store_record *record)
+{
+	char *source, *words;
+	bool escapes, has_top;
+
+	if (record == NULL) {
+		return kv_strdup("TARGET");
+	}
+	source = command_word(coverage_setting(record, "source"));
+	escapes = strcmp(coverage_setting(record, "escape"), "percent") == 0;
+	has_top = strcmp(coverage_setting(record, "prefix_value"), "copy") == 0;
+	words =
+	    kv_asprintf("%s%s%s", source, escapes ? " --escape percent" : "",
+			has_top ? " --prefix-value copy" : "");
+	kv_free(source);
+	return words;
+}
+
+/* Appends an --include for exactly this key. */
+static void include_key(char **words, struct slice key)
+{
+	char *pattern = history_pattern(key);
+	char *before = *words, *word;
+
+	pattern[strlen(pattern) - strlen("**")] = '\0';
+	word = command_word(pattern);
+	*words = kv_asprintf("%s --include %s", before, word);
+	kv_free(before);
+	kv_free(word);
+	kv_free(pattern);
+}
+
+static size_t first_gone_since(const struct history_advice *a, uint64_t time_ms)
+{
+	size_t low = 0, high = a->n_gone;
+
+	while (low < high) {
+		size_t middle = low + (high - low) / 2;
+
+		if (a->gone[middle].time_ms < time_ms) {
+			low = middle + 1;
+		} else {
+			high = middle;
+		}
+	}
+	return low;
+}
+
+/* A recursive delete ends with the key above the others. It also takes the
+ * directories without keys, such as Kafka's /brokers/ids. */
+static char *include_words(const struct history_advice *a,
+			   const struct history_delete *d, struct slice tree,
+			   struct slice stored)
+{
+	struct slice begin = slice_of(stored.p + tree.n, stored.n - tree.n);
+	char *pattern = history_pattern(begin);
+	char *words = command_word(pattern);
+	size_t named = 0;
+
+	kv_free(pattern);
+	if (begin.n > 1 && begin.p[begin.n - 1] == '/') {
+		include_key(&words, slice_of(begin.p, begin.n - 1));
+	}
+	for (size_t i = first_gone_since(a, d->first_ms); i < a->n_gone; i++) {
+		struct slice dir = a->gone[i].stored;
+		bool comes_with_keys =
+		    slice_starts(dir, stored) || slice_below(stored, dir);
+
+		if (a->gone[i].time_ms > d->last_ms + NOTICE_MS ||
+		    named == DIRECTORIES_MAX) {
+			break;
+		}
+		if (slice_below(dir, tree) && !comes_with_keys) {
+			include_key(&words,
+				    slice_of(dir.p + tree.n, dir.n - tree.n));
+			named++;
+		}
+	}
+	return words;
+}
+
+static char *command_for(const struct history_advice *a, struct slice stored,
+			 const struct history_delete *d)
+{
+	const struct store_record *record = find_record(&a->peek, stored);
+	struct slice tree = record == NULL ? a->prefix : record->tree;
+	char *words[] = {view_word(a->path, tree, d->before),
+			 target_words(record),
+			 include_words(a, d, tree, stored)};
+	char *command = kv_asprintf(
+	    "kvmirror sync %s %s --include %s --conflict target-wins", words[0],
+	    words[1], words[2]);
+
+	for (size_t i = 0; i < KV_COUNT(words); i++) {
+		kv_free(words[i]);
+	}
+	return command;
+}
+
+char *history_advice_command(const struct history_advice *a,
+			     const struct history_delete *d)
+{
+	size_t n = a->prefix.n + d->begin.n;
+	uint8_t *stored = kv_malloc(n + 1);
+	char *command;
+
+	memcpy(stored, a->prefix.p, a->prefix.n);
+	memcpy(stored + a->prefix.n, d->begin.p, d->begin.n);
+	if (d->is_tree) {
+		stored[n++] = '/';
+	}
+	command = command_for(a, slice_of(stored, n), d);
+	kv_free(stored);
+	return command;
+}
+
+void history_advice_free(struct history_advice *a)
+{
+	kv_free(a->path);
+	kv_free(a->gone);
+	arena_free(&a->arena);
+	store_peek_free(&a->peek);
+}

@@ -1,0 +1,36 @@
+/* history_advice.h: the patterns and commands that `store history` prints. */
+#ifndef KV_HISTORY_ADVICE_H
+#define KV_HISTORY_ADVICE_H
+
+#include "store/extra/backup.h"
+
+/* A printable pattern for --include that matches all keys that begin with these
+ * bytes. Returns a new string. */
+char *history_pattern(struct slice begin) KV_MUSTCHECK;
+
+/* What a restore command needs to know of the file. */
+struct history_advice {
+	char *path; /* escaped for a URI */
+	struct slice prefix;
+	struct store_peek peek;
+	struct gone_directory *gone; /* by time */
+	size_t n_gone, cap_gone;
+	struct arena arena;
+};
+
+/* A large delete. */
+struct history_delete {
+	struct slice begin; /* of all its keys */
+	bool is_tree;	 /* these are only the key `begin` and those below it */
+	uint64_t before; /* revision */
+	uint64_t first_ms, last_ms;
+};
+
+void history_advice_init(struct history_advice *a, const struct store *file);
+/* The command that brings back what is missing of a delete, and leaves all
+ * other keys alone. Returns a new string. */
+char *history_advice_command(const struct history_advice *a,
+			     const struct history_delete *d) KV_MUSTCHECK;
+void history_advice_free(struct history_advice *a);
+
+#endif /* KV_HISTORY_ADVICE_H */

@@ -1,0 +1,258 @@
+/* oneshot.c: keeps the newest status of a route and stops the agent when the
+ * route is finished. */
+#include "agent/cli/copy/oneshot.h"
+
+#include <inttypes.h>
+#include <stdio.h>
+
+#include "agent/cli/copy/restore_report.h"
+#include "agent/cli/out.h"
+#include "agent/cli/progress.h"
+#include "agent/cli/summary.h"
+#include "agent/report/inspect.h"
+#include "agent/report/report.h"
+#include "agent/write/dropped.h"
+#include "agent/write/topic.h"
+#include "store/base/text/shown.h"
+
+#define QUARANTINED_MAX 1000
+
+void oneshot_mute_log(const struct oneshot *o)
+{
+	unsigned topics = TOPIC_OUTCOME | TOPIC_FAILURE;
+
+	if (o->follow) {
+		return;
+	}
+	if (o->is_stateless) {
+		topics |= TOPIC_QUARANTINE; /* see `not_copied` */
+	}
+	topic_set_muted(topics);
+}
+
+/* Copies the status, with the text that st->held points to. */
+static void keep_status(struct oneshot *o, const struct route_status *st)
+{
+	o->last = *st;
+	o->last.held = NULL;
+	o->last.forecast = NULL;
+	if (st->held != NULL) {
+		(void)snprintf(o->held, sizeof(o->held), "%s", st->held);
+		o->last.held = o->held;
+	}
+}
+
+static void keep_replaced(struct oneshot *o, const struct agent_route *r)
+{
+	struct report_replaced replaced = {.values = o->last.saved_values,
+					   .known = &o->last.replaced,
+					   .state =
+					       agent_saves_beside(o->agent),
+					   .route = agent_conf(r)->name,
+					   .target = agent_conf(r)->target};
+
+	json_decref(o->replaced);
+	o->replaced = report_replaced(&replaced);
+}
+
+/* Has the route been in BACKOFF for timeout_ms without progress? Then a disk is
+ * full, or a server does not answer. */
+static bool is_stuck(struct oneshot *o)
+{
+	uint64_t now = sched_now(agent_sched(o->agent));
+	uint64_t mark = o->last.scanned + o->last.written + o->last.applied;
+
+	if (o->last.phase != ROUTE_BACKOFF || o->follow) {
+		return false;
+	}
+	if (o->trouble_ms == 0 || mark != o->mark) {
+		o->trouble_ms = KV_MAX(now, 1);
+		o->mark = mark;
+	}
+	o->stuck = now - o->trouble_ms >= o->timeout_ms;
+	return o->stuck;
+}
+
+/* Is the route finished? */
+static bool is_over(struct oneshot *o)
+{
+	switch (o->last.phase) {
+	case ROUTE_DONE:
+		return true;
+	case ROUTE_HELD:
+		return !o->follow;
+	case ROUTE_FAILED:
+		/* Before the first success, waiting does not help. A
+		 * route that has worked tries again: a server that is
+		 * starting may refuse for a while. */
+		return !o->follow || !o->worked;
+	default:
+		return is_stuck(o);
+	}
+}
+
+void oneshot_changed(struct oneshot *o, const struct agent_route *r)
+{
+	struct route_status st;
+
+	if (o->done) {
+		return;
+	}
+	agent_status(r, &st);
+	keep_status(o, &st);
+	keep_replaced(o, r);
+	o->deletes_all = agent_conf(r)->delete_policy == CONF_DELETE_ALL;
+	o->worked = o->worked || st.phase == ROUTE_FOLLOWING || st.written > 0;
+	if (agent_signal(o->agent) == 0 && is_over(o)) {
+		o->done = true;
+		if (st.forecast != NULL) {
+			o->findings = report_findings(st.forecast);
+		}
+		agent_stop(o->agent);
+	}
+}
+
+void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
+{
+	bool lists = o->is_stateless && p->verdict == RECONCILE_QUARANTINE &&
+		     o->named.n - o->spared < QUARANTINED_MAX;
+	json_t *object;
+
+	if (p->verdict == RECONCILE_QUARANTINE && !lists &&
+	    !progress_has_terminal()) {
+		/* Only the log can name the keys that the report will not. */
+		topic_set_muted(topic_muted() & ~(unsigned)TOPIC_QUARANTINE);
+	}
+	o->planned_puts += p->verdict == RECONCILE_PUT;
+	o->planned_deletes += p->verdict == RECONCILE_DELETE;
+	if ((!p->spared && !lists) ||
+	    key_table_find(&o->named, p->key) != NULL) {
+		return;
+	}
+	(void)key_table_add(&o->named, p->key, NULL, NULL);
+	o->spared += p->spared ? 1 : 0;
+	object = json_object();
+	json_add_key(object, "key", p->key);
+	json_add_text(object, "reason",
+		      p->spared ? RECONCILE_SPARED : p->reason);
+	if (o->not_copied == NULL) {
+		o->not_copied = json_array();
+	}
+	json_array_append_new(o->not_copied, object);
+}
+
+static int report_restore(const struct oneshot *o, const struct cli_args *args,
+			  const char *command)
+{
+	const struct route_status *st = &o->last;
+	struct restore_report r = {
+	    .command = command,
+	    .args = args,
+	    .status = st,
+	    .puts = o->planned_puts + st->copied.put,
+	    .deletes = o->planned_deletes + st->counters.deletes,
+	    .undeleted = o->deletes_all ? st->foreign : 0};
+
+	return restore_report(&r);
+}
+
+int oneshot_report(const struct oneshot *o, const struct cli_args *args,
+		   const char *command)
+{
+	bool plans = args->dry_run; /* the plan has named the keys */
+	int code = report_restore(o, args, command);
+	char key[SLICE_PRINT_MAX];
+	struct arena arena = {0};
+
+	for (size_t i = 0; !plans && i < json_array_size(o->not_copied); i++) {
+		const json_t *object = json_array_get(o->not_copied, i);
+
+		(void)cli_complain(
+		    CLI_OK, "%s: %s was not copied: %s", command,
+		    slice_print(json_get_key(object, "key", &arena), key,
+				sizeof key),
+		    json_text_of(object, "reason"));
+		arena_reset(&arena);
+	}
+	arena_free(&arena);
+	if (o->last.has_unlisted) {
+		code = CLI_DIFFERENT; /* the log has named the key */
+	}
+	if (o->spared == 0) {
+		return code;
+	}
+	return cli_complain(
+	    CLI_DIFFERENT,
+	    "%s: %" PRIu64 " leased %s left alone; to "
+	    "replace one, delete it at the target and run the command again",
+	    command, o->spared,
+	    plural(o->spared, "key differs and is", "keys differ and are"));
+}
+
+void oneshot_warn(const struct oneshot *o, const char *command)
+{
+	char text[KV_ERR_TEXT_MAX];
+
+	if (dropped_text(&o->last.dropped, text, sizeof text) != NULL) {
+		(void)cli_complain(CLI_OK, "%s: %s", command, text);
+	}
+	if (o->last.lasting > 0) {
+		(void)cli_complain(CLI_OK, "%s: %s", command,
+				   o->last.lasting_text);
+	}
+}
+
+void oneshot_report_replaced(const struct oneshot *o, const char *command)
+{
+	uint64_t n = json_number_of(o->replaced, "values");
+	uint64_t last = json_number_of(o->replaced, "file_values");
+	char values[64], which[96] = "";
+
+	if (json_text_of(o->replaced, "restore")[0] == '\0') {
+		return;
+	}
+	if (last < n) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "%s: earlier runs have saved values too, in other files; "
+		    "`status --list replaced` names them",
+		    command);
+		(void)snprintf(which, sizeof which, "the last %" PRIu64, last);
+	} else {
+		(void)snprintf(which, sizeof which, "%s",
+			       plural(n, "it", "them"));
+	}
+	(void)cli_complain(
+	    CLI_OK,
+	    "%s: %s of the target %s saved and replaced; to bring %s back, "
+	    "run:",
+	    command, summary_count(values, sizeof values, n, "value", "values"),
+	    plural(n, "was", "were"), which);
+	(void)fprintf(stderr, "  %s\n", json_text_of(o->replaced, "restore"));
+}
+
+void oneshot_free(struct oneshot *o)
+{
+	topic_set_muted(0);
+	json_decref(o->replaced);
+	json_decref(o->not_copied);
+	json_decref(o->findings);
+	key_table_clear(&o->named);
+}
+
+bool oneshot_failed(const struct oneshot *o, struct kv_err *err)
+{
+	const struct route_status *st = &o->last;
+	int status = st->exit_status;
+
+	if (!o->done ||
+	    (st->phase != ROUTE_FAILED && !o->stuck && status == KV_OK)) {
+		return false;
+	}
+	*err = st->error;
+	if (err->status == KV_OK) {
+		status = status == KV_OK ? KV_BROKEN : status;
+		(void)kv_fail(err, status, "%s", kv_status_text(status));
+	}
+	return true;
+}

@@ -1,0 +1,178 @@
+/* cmd_wait.c: `kvmirror wait`: waits until a route has caught up.
+ *
+ *   find the agent --> /api/v1/routes/ROUTE/synced?lag=10s --200--> done
+ *        ^                                |
+ *        `------- a short pause <---------'  503, or nobody answers
+ *
+ * Without --lag, the lag to ask for is the time since the command started. That
+ * needs no common clock, and holds across a restart of the agent.
+ */
+#include <inttypes.h>
+
+#include "agent/cli/admin_client.h"
+#include "agent/cli/clock.h"
+#include "agent/cli/status/status_members.h"
+#include "store/base/text/duration.h"
+
+/* The pause between two questions grows to this. */
+#define PAUSE_MAX_MS 1000
+#define PAUSE_MIN_MS 50
+#define ANSWER_MIN_MS 5000
+
+struct wait {
+	const struct cli *cli;
+	const struct cli_args *args;
+	char *route; /* NULL until the agent has named its only one */
+	uint64_t start_ms;
+	uint64_t end_ms;
+	struct kv_err err; /* why it still waits */
+	bool reached;	   /* an agent has answered the last question */
+};
+
+/* Can the answer become another without a change of the command line? An agent
+ * that is starting does not know its routes yet. */
+static bool may_change(struct admin_client *c, int status)
+{
+	struct kv_err err = {0};
+
+	if (status == KV_BAD_ARGUMENT && c->code == 404) {
+		return admin_client_get(c, "/readyz", NULL, &err) != KV_OK;
+	}
+	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT;
+}
+
+static bool should_copy(const json_t *route)
+{
+	if (awaits_rejoin(route)) {
+		return true;
+	}
+	return !is_phase(route, "CUT") && !is_phase(route, "UNCONFIGURED");
+}
+
+/* Chooses the agent's only route. After a cutover, that is the reverse route.
+ */
+static int choose_route(struct wait *w, const json_t *routes)
+{
+	size_t n = json_array_size(routes), candidates = 0;
+	const json_t *chosen = json_array_get(routes, 0);
+
+	if (n == 0) {
+		return kv_fail(&w->err, KV_NOT_REACHABLE,
+			       "the agent has not started any route yet");
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (should_copy(json_array_get(routes, i))) {
+			chosen = json_array_get(routes, i);
+			candidates++;
+		}
+	}
+	if (n > 1 && candidates != 1) {
+		return kv_fail(
+		    &w->err, KV_BAD_ARGUMENT,
+		    "wait: the agent has %zu routes; name one, such as '%s'", n,
+		    word(chosen, "name"));
+	}
+	w->route = kv_strdup(word(chosen, "name"));
+	return KV_OK;
+}
+
+/* The last question has time for an answer, too. */
+static uint64_t answer_ms(const struct wait *w)
+{
+	uint64_t now = cli_now_ms();
+
+	return KV_MAX(w->end_ms, now + ANSWER_MIN_MS) - now;
+}
+
+static int find_route(struct wait *w, struct admin_client *c)
+{
+	json_t *answer = NULL;
+	int status;
+
+	c->timeout_ms = answer_ms(w);
+	status = admin_client_get(c, "/api/v1/status", &answer, &w->err);
+	if (status == KV_OK) {
+		status = choose_route(w, json_object_get(answer, "routes"));
+		json_decref(answer);
+	}
+	return status;
+}
+
+static int get_synced(struct wait *w, struct admin_client *c)
+{
+	uint64_t now = cli_now_ms(), lag_ms = w->args->lag_ms;
+	char lag[32], *path = admin_route_path(w->route, "synced");
+	int status;
+
+	if (lag_ms == 0) {
+		lag_ms = now - KV_MIN(now, w->start_ms + 1); /* rounded down */
+		path = admin_with(path, "exact", slice_str("1"));
+	}
+	(void)snprintf(lag, sizeof(lag), "%" PRIu64 "ms", lag_ms);
+	path = admin_with(path, "lag", slice_str(lag));
+	c->timeout_ms = answer_ms(w);
+	status = admin_client_get(c, path, NULL, &w->err);
+	kv_free(path);
+	return status;
+}
+
+/* Asks once. KV_OK: the route has caught up. *again: it may do so later. */
+static int ask(struct wait *w, bool *again)
+{
+	struct admin_client c = {0};
+	int status;
+
+	kv_err_clear(&w->err);
+	status = admin_client_find(&c, w->cli, w->args, &w->err);
+	if (status == KV_OK && w->route == NULL) {
+		status = find_route(w, &c);
+	}
+	if (status == KV_OK) {
+		status = get_synced(w, &c);
+	}
+	w->reached = c.code != 0;
+	*again = may_change(&c, status);
+	admin_client_close(&c);
+	return status;
+}
+
+static int wait_for_route(struct wait *w)
+{
+	uint64_t pause = PAUSE_MIN_MS;
+	bool again = true;
+
+	while (ask(w, &again) != KV_OK) {
+		uint64_t now = cli_now_ms();
+
+		if (!again || now >= w->end_ms) {
+			return w->err.status;
+		}
+		cli_sleep_ms(KV_MIN(pause, w->end_ms - now));
+		pause = KV_MIN(2 * pause, PAUSE_MAX_MS);
+	}
+	return KV_OK;
+}
+
+int cmd_wait(const struct cli *cli, struct cli_args *args)
+{
+	struct wait w = {.cli = cli, .args = args, .start_ms = cli_now_ms()};
+	char time[DURATION_TEXT_MAX];
+	int code = CLI_OK;
+
+	if (args->n_args > 0) {
+		w.route = kv_strdup(args->args[0]);
+	}
+	w.end_ms = w.start_ms + args->timeout_ms;
+	if (wait_for_route(&w) != KV_OK) {
+		bool late = w.reached && w.err.status == KV_TIMED_OUT;
+
+		if (late) {
+			(void)kv_wrap(&w.err, "timed out after %s",
+				      duration_text(args->timeout_ms, time));
+		}
+		code = cli_error(&w.err);
+		code = late ? CLI_DIFFERENT : code;
+	}
+	kv_free(w.route);
+	return code;
+}

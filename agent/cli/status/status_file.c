@@ -1,0 +1,354 @@
+/* status_file.c: `kvmirror status` of a state file.
+ *
+ *   the file ------------------------> each route as it was saved last
+ *   the agent that runs with it -----> what is newer in memory (positions, lag,
+ *                                      errors, the hold to release)
+ *
+ * The file alone has to do when no agent runs, or when it does not answer.
+ * Lists and keys always come from the file: the agent would read the same one.
+ * A standby is asked first, which makes it read the leader's journal.
+ */
+#include <stdlib.h>
+
+#include "agent/cli/status/status_int.h"
+#include "agent/report/report.h"
+#include "agent/write/key_table.h"
+#include "store/base/text/shown.h"
+
+/* An agent that does not answer must not keep anybody waiting. */
+#define ASK_MS 5000
+
+/* One state file while it is shown. */
+struct file {
+	struct status *s;
+	struct report_file saved;
+	json_t *agent; /* what its agent answered, or NULL */
+	/* By the name of a route. a: its position in the agent's answer, plus
+	 * 1; b: not 0 if it is in the configuration. */
+	struct key_table names;
+};
+
+/* ---- the running agent ---- */
+
+/* Asks the agent, if one runs with this file. Its error is no error of
+ * `status`. */
+static void ask_agent(struct file *f)
+{
+	struct admin_client c = {0};
+	struct kv_err err = {0};
+
+	if (!f->saved.in_use ||
+	    (!status_is_plain(f->s) && !report_has_idle_route(&f->saved))) {
+		return;
+	}
+	if (admin_client_open_state(&c, f->saved.path, &err) == KV_OK) {
+		c.timeout_ms = KV_MIN(f->s->args->timeout_ms, ASK_MS);
+		if (admin_client_get(&c, "/api/v1/status", &f->agent, &err) ==
+		    KV_OK) {
+			status_take_process(f->s, f->agent);
+		}
+	}
+	admin_client_close(&c);
+}
+
+static void index_names(struct file *f)
+{
+	const json_t *live = json_object_get(f->agent, "routes");
+	const struct conf *conf = f->s->conf;
+	size_t n = json_array_size(live);
+
+	for (size_t i = 0; i < n + (conf == NULL ? 0 : conf->n_routes); i++) {
+		const json_t *text =
+		    json_object_get(json_array_get(live, i), "name");
+		const char *name =
+		    i < n ? json_string_value(text) : conf->routes[i - n].name;
+		struct key_entry *e = key_table_add(
+		    &f->names, slice_str(name == NULL ? "" : name), NULL, NULL);
+
+		*(i < n ? &e->a : &e->b) = i + 1;
+	}
+}
+
+/* The agent's object of a route; NULL: it does not run it, or does not answer.
+ */
+static json_t *live_route(const struct file *f, const char *name)
+{
+	const struct key_entry *e = key_table_find(&f->names, slice_str(name));
+
+	return e == NULL || e->a == 0
+		   ? NULL
+		   : json_array_get(json_object_get(f->agent, "routes"),
+				    e->a - 1);
+}
+
+/* Puts what the agent says in the place of what was saved. Some members only
+ * the file has. */
+static void update(json_t *saved, json_t *live)
+{
+	static const char *const kept[] = {"leased", "intents", "state"};
+
+	for (size_t i = 0; i < KV_COUNT(kept); i++) {
+		(void)json_object_del(live, kept[i]);
+	}
+	(void)json_object_update_existing(saved, live);
+}
+
+/* ---- a route, a list, a key ---- */
+
+static int show_status(struct file *f, const struct state_summary *r,
+		       bool removed)
+{
+	json_t *live = live_route(f, r->name);
+	json_t *route;
+	int status;
+
+	if (strstr(r->name, STATE_CUT_FORMER) != NULL && live == NULL) {
+		return KV_OK; /* it is a record, and no route */
+	}
+	/* Without a configuration file the agent tells which routes there are.
+	 */
+	removed |= f->s->conf == NULL && f->agent != NULL && live == NULL;
+	status = report_saved(&f->saved, r, removed, &route, &f->s->err);
+	if (status != KV_OK) {
+		return status;
+	}
+	if (live != NULL) {
+		update(route, live);
+	}
+	status_add_route(f->s, route);
+	return KV_OK;
+}
+
+/* Reads and prints page by page, as a list may be long. */
+static int show_list(struct file *f, const struct state_summary *r)
+{
+	struct status *s = f->s;
+	bool named = s->only == NULL &&
+		     (s->conf != NULL ? s->conf->n_routes : f->saved.n) > 1;
+	struct report_page p = {.name = r->name,
+				.route = r->route,
+				.list = s->args->list,
+				.limit = REPORT_PAGE_MAX};
+	json_t *page = NULL;
+	int status;
+
+	do {
+		json_t *before = page;
+
+		status = report_list(f->saved.state, &p, &page, &s->err);
+		json_decref(before);
+		if (status != KV_OK) {
+			return status;
+		}
+		status_add_page(s, page, named);
+		p.after = json_string_value(json_object_get(page, "next"));
+	} while (p.after != NULL && out_ok(&s->out));
+	json_decref(page);
+	return KV_OK;
+}
+
+static const struct conf_route *conf_of(const struct status *s,
+					const char *name)
+{
+	return s->conf == NULL ? NULL : conf_find_route(s->conf, name);
+}
+
+/* Where the answer about a key comes from. */
+struct saved_key {
+	struct file *f;
+	const struct state_summary *route;
+};
+
+static int read_key(void *ctx, struct slice key, json_t **known)
+{
+	const struct saved_key *w = ctx;
+	struct status *s = w->f->s;
+	struct report_key k = {
+	    .name = w->route->name,
+	    .route = w->route->route,
+	    .key = key,
+	    .filter = report_filter_key(conf_of(s, w->route->name), key)};
+
+	return report_key(w->f->saved.state, &k, known, &s->err);
+}
+
+static int show_key(struct file *f, const struct state_summary *r)
+{
+	struct saved_key w = {.f = f, .route = r};
+
+	return status_show_key(f->s, read_key, &w);
+}
+
+static int show_route(struct file *f, const struct state_summary *r)
+{
+	if (!status_is_plain(f->s)) {
+		status_note_standby(f->s, live_route(f, r->name));
+	}
+	if (f->s->args->list != NULL) {
+		return show_list(f, r);
+	}
+	return f->s->args->key != NULL ? show_key(f, r)
+				       : show_status(f, r, false);
+}
+
+/* ---- which routes ---- */
+
+static int by_name(const void *name, const void *route)
+{
+	return strcmp(name, ((const struct state_summary *)route)->name);
+}
+
+static const struct state_summary *saved_route(const struct file *f,
+					       const char *name)
+{
+	return bsearch(name, f->saved.routes, f->saved.n,
+		       sizeof *f->saved.routes, by_name);
+}
+
+/* Shows the routes of the configuration file, in its order. A route that never
+ * ran has no row in the state file, and is shown with zeros. */
+static int show_configured(struct file *f)
+{
+	const struct conf *conf = f->s->conf;
+	int status = KV_OK;
+
+	for (size_t i = 0; i < conf->n_routes && status == KV_OK; i++) {
+		struct state_summary none = {.name = conf->routes[i].name};
+		const struct state_summary *r = saved_route(f, none.name);
+
+		if (status_wants(f->s, none.name)) {
+			status = show_route(f, r == NULL ? &none : r);
+		}
+	}
+	return status;
+}
+
+/* Shows the routes that were taken out of the configuration. Their ledgers stay
+ * in the state file, for the case that the routes are put back. */
+static int show_unconfigured(struct file *f)
+{
+	int status = KV_OK;
+
+	for (size_t i = 0; i < f->saved.n && status == KV_OK; i++) {
+		const struct key_entry *e = key_table_find(
+		    &f->names, slice_str(f->saved.routes[i].name));
+
+		if (e == NULL || e->b == 0) {
+			status = show_status(f, &f->saved.routes[i], true);
+		}
+	}
+	return status;
+}
+
+/* Shows the routes of the agent that the state file does not have yet. */
+static int show_unsaved(struct file *f, bool *found)
+{
+	const json_t *routes = json_object_get(f->agent, "routes");
+	json_t *route;
+	size_t i;
+	int status = KV_OK;
+
+	json_array_foreach(routes, i, route)
+	{
+		struct state_summary none = {0};
+
+		none.name =
+		    (char *)json_string_value(json_object_get(route, "name"));
+		if (status == KV_OK && none.name != NULL &&
+		    status_wants(f->s, none.name) &&
+		    saved_route(f, none.name) == NULL) {
+			*found = true;
+			status = show_status(f, &none, false);
+		}
+	}
+	return status;
+}
+
+/* Shows all routes of the state file, or the one that the user named. */
+static int show_all(struct file *f)
+{
+	struct status *s = f->s;
+	bool found = false;
+	char word[SHOWN_MAX];
+	int status = KV_OK;
+
+	for (size_t i = 0; i < f->saved.n && status == KV_OK; i++) {
+		if (status_wants(s, f->saved.routes[i].name)) {
+			found = true;
+			status = show_route(f, &f->saved.routes[i]);
+		}
+	}
+	if (status == KV_OK && status_is_plain(s)) {
+		status = show_unsaved(f, &found);
+	}
+	if (status != KV_OK || found) {
+		return status;
+	}
+	if (s->only != NULL) {
+		return kv_fail(&s->err, KV_BAD_ARGUMENT,
+			       "%s: no route named %s", f->saved.path,
+			       shown_word(s->only, word));
+	}
+	if (!s->args->json && status_is_plain(s)) {
+		out_text(&s->out, "%s: no route has run with this file yet\n",
+			 f->saved.path);
+	}
+	return KV_OK;
+}
+
+/* Adds the routes that run in the other direction since a cutover. */
+static int add_ways_back(struct file *f)
+{
+	struct conf *conf = f->s->conf;
+	int status = KV_OK;
+
+	for (size_t i = 0; conf != NULL && i < f->saved.n_cuts; i++) {
+		const struct state_cut *cut = &f->saved.cuts[i];
+
+		if (status == KV_OK && state_cut_runs_back(cut) &&
+		    conf_find_route(conf, cut->name) != NULL) {
+			status = conf_add_way_back(conf, cut->name, &f->s->err);
+		}
+	}
+	return status;
+}
+
+int status_show_file(struct status *s, const char *path)
+{
+	struct file f = {.s = s};
+	int status = report_file_open(&f.saved, path, &s->err);
+
+	if (status != KV_OK) {
+		return status;
+	}
+	status = add_ways_back(&f);
+	if (status == KV_OK && s->conf != NULL && s->only != NULL &&
+	    conf_find_route(s->conf, s->only) == NULL) {
+		status = status_no_route(s);
+	}
+	if (status != KV_OK) {
+		report_file_close(&f.saved);
+		return status;
+	}
+	ask_agent(&f);
+	if (f.agent != NULL && report_has_idle_route(&f.saved)) {
+		/* A standby may just have replaced its routes' rows. */
+		report_file_close(&f.saved);
+		status = report_file_open(&f.saved, path, &s->err);
+	}
+	if (status != KV_OK) {
+		json_decref(f.agent);
+		return status;
+	}
+	f.saved.conf = s->conf;
+	index_names(&f);
+	status = s->conf != NULL ? show_configured(&f) : show_all(&f);
+	if (status == KV_OK && s->conf != NULL && s->only == NULL &&
+	    status_is_plain(s)) {
+		status = show_unconfigured(&f);
+	}
+	key_table_clear(&f.names);
+	json_decref(f.agent);
+	report_file_close(&f.saved);
+	return status;
+}

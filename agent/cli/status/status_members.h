@@ -1,0 +1,104 @@
+/* status_members.h: reads and prints the members of the objects of `status`,
+ * for the files that turn them into text. */
+#ifndef KV_STATUS_MEMBERS_H
+#define KV_STATUS_MEMBERS_H
+
+#include <inttypes.h>
+#include <time.h>
+
+#include "agent/cli/status/status_int.h"
+
+static inline uint64_t number(const json_t *object, const char *name)
+{
+	return (uint64_t)json_integer_value(json_object_get(object, name));
+}
+
+/* NULL: the member is null. */
+static inline const char *text(const json_t *object, const char *name)
+{
+	return json_string_value(json_object_get(object, name));
+}
+
+static inline bool is_true(const json_t *object, const char *name)
+{
+	return json_is_true(json_object_get(object, name));
+}
+
+/* "2026-11-22T15:22:26Z" */
+static inline const char *time_text(uint64_t wall_ms, char buf[32])
+{
+	time_t t = (time_t)(wall_ms / 1000);
+	struct tm tm;
+
+	buf[0] = '\0';
+	if (gmtime_r(&t, &tm) != NULL) {
+		(void)strftime(buf, 32, "%Y-%m-%dT%H:%M:%SZ", &tm);
+	}
+	return buf;
+}
+
+/* The text of a member that every agent has. */
+static inline const char *word(const json_t *object, const char *name)
+{
+	return text(object, name) == NULL ? "?" : text(object, name);
+}
+
+/* Prints "LABEL: TEXT" unless the member is null. The text may be a server's:
+ * control characters become blanks. */
+static inline void print_line(struct out *o, const char *indent,
+			      const char *label, const json_t *object,
+			      const char *name)
+{
+	const char *p = text(object, name);
+
+	if (p == NULL) {
+		return;
+	}
+	out_text(o, "%s%s: ", indent, label);
+	while (*p != '\0') {
+		size_t n = 0;
+
+		while ((unsigned char)p[n] >= 0x20 && p[n] != 0x7f) {
+			n++;
+		}
+		out_text(o, "%.*s", (int)n, p);
+		p += n;
+		if (*p != '\0') {
+			out_text(o, " ");
+			p++;
+		}
+	}
+	out_text(o, "\n");
+}
+
+static inline void print_key_of(struct out *o, const json_t *object)
+{
+	struct arena arena;
+
+	arena_init(&arena);
+	out_key(o, json_get_key(object, "key", &arena));
+	arena_free(&arena);
+}
+
+/* At a standby, that of the leader. */
+static inline const char *phase_of(const json_t *r)
+{
+	const char *leaders = text(json_object_get(r, "ha"), "phase");
+
+	return leaders != NULL ? leaders : word(r, "phase");
+}
+
+static inline bool is_phase(const json_t *r, const char *phase)
+{
+	return strcmp(phase_of(r), phase) == 0;
+}
+
+/* Has the route failed over, so that nothing is mirrored? */
+static inline bool awaits_rejoin(const json_t *r)
+{
+	return is_phase(r, "CUT") &&
+	       strcmp(word(json_object_get(r, "primary"), "way_back"),
+		      "waiting") == 0;
+}
+
+#endif /* KV_STATUS_MEMBERS_H */

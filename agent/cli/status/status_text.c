@@ -1,0 +1,510 @@
+/* status_text.c: a route of `kvmirror status` as text. The same object is the
+ * result with --json. */
+#include "agent/cli/status/status_members.h"
+#include "agent/cli/summary.h"
+#include "conf/suggest.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shell_word.h"
+
+void status_print_left_out(struct out *o, const json_t *r)
+{
+	print_line(o, "  ", "warning", r, "left_out_reason");
+}
+
+static void print_counts(struct out *o, const json_t *r)
+{
+	const json_t *c = json_object_get(r, "counters");
+
+	out_text(o,
+		 "  keys %" PRIu64 ", conflicts %" PRIu64
+		 ", quarantine %" PRIu64 ", foreign %" PRIu64 "\n",
+		 number(r, "keys"), number(r, "conflicts"),
+		 number(r, "quarantine"), number(r, "foreign"));
+	if (number(r, "leased") > 0) {
+		out_text(o, "  leased %" PRIu64 "\n", number(r, "leased"));
+	}
+	out_text(o,
+		 "  puts %" PRIu64 ", deletes %" PRIu64 ", adopted %" PRIu64
+		 ", repaired %" PRIu64 "\n",
+		 number(c, "puts"), number(c, "deletes"), number(c, "adopted"),
+		 number(c, "repaired"));
+	print_line(o, "  ", "warning", r, "attrs_dropped_reason");
+	status_print_left_out(o, r);
+	if (number(r, "held_keys") > 0) {
+		out_text(o, "  pending deletes %" PRIu64 "\n",
+			 number(r, "held_keys"));
+	}
+}
+
+static void print_progress(struct out *o, const json_t *p)
+{
+	struct copy_progress copy = {.keys = number(p, "keys"),
+				     .bytes = number(p, "bytes"),
+				     .total = number(p, "total"),
+				     .keys_per_s = number(p, "keys_per_s"),
+				     .left_s = number(p, "left_s")};
+	char line[SUMMARY_MAX];
+
+	if (json_is_object(p)) {
+		summary_progress(&copy, line, sizeof(line));
+		out_text(o, "  copying: %s\n", line);
+	}
+}
+
+/* The line to type when keys cannot be carried. */
+static void print_quarantine(struct out *o, const json_t *r)
+{
+	if (number(r, "quarantine") == 0 || is_phase(r, "UNCONFIGURED")) {
+		return;
+	}
+	out_text(o,
+		 "  to see the keys in quarantine: kvmirror status %s --list "
+		 "quarantine%s\n",
+		 LONG_ROUTE_WORD(word(r, "name")), suggest_options());
+}
+
+/* How many values were saved, and the line that restores the last of them. */
+static void print_replaced(struct out *o, const json_t *replaced)
+{
+	char values[SUMMARY_MAX], when[32], label[2 * SUMMARY_MAX];
+
+	if (!json_is_object(replaced)) {
+		return;
+	}
+	out_text(o, "  %s saved before being replaced\n",
+		 summary_count(values, sizeof values,
+			       number(replaced, "values"), "value", "values"));
+	(void)snprintf(label, sizeof label, "to bring back the %s of %s",
+		       summary_count(values, sizeof values,
+				     number(replaced, "file_values"), "value",
+				     "values"),
+		       time_text(number(replaced, "file_ms"), when));
+	print_line(o, "  ", label, replaced, "restore");
+}
+
+/* What a release of the route does. */
+static const char *release_effect(const json_t *r)
+{
+	const char *cause = text(json_object_get(r, "doubt"), "cause");
+
+	if (cause == NULL) {
+		return "to allow these deletes";
+	}
+	if (strcmp(cause, "mark") == 0) {
+		return "warning: a release overwrites what applications have "
+		       "written to the target; only if the source is not the "
+		       "old store";
+	}
+	return "to make the target equal to this source";
+}
+
+/* The line to type when deletes are held, or the route is in doubt. */
+static void print_release(struct out *o, const json_t *r)
+{
+	if (text(r, "hold") == NULL || is_phase(r, "STOPPED") ||
+	    is_phase(r, "UNCONFIGURED")) {
+		return; /* nothing waits, or no agent could do it */
+	}
+	out_text(o, "  %s: kvmirror ctl release %s --hold %s%s\n",
+		 release_effect(r), LONG_ROUTE_WORD(word(r, "name")),
+		 text(r, "hold"), suggest_options());
+}
+
+/* The next step after a failover. */
+static void print_rejoin(struct out *o, const struct cli_args *a,
+			 const json_t *r)
+{
+	const json_t *answers =
+	    json_object_get(json_object_get(r, "primary"), "old_store_answers");
+
+	if (strcmp(word(json_object_get(r, "command"), "name"), "rejoin") ==
+	    0) {
+		out_text(o, "  the old store is rejoining: keep applications "
+			    "away from it\n");
+		return;
+	}
+	out_text(
+	    o,
+	    "  %s keep applications away from it, and run: kvmirror failover "
+	    "%s --rejoin%s%s\n",
+	    json_is_true(answers)    ? "the old store is back:"
+	    : json_is_false(answers) ? "the old store is down; when it is back,"
+				     : "when the old store is back,",
+	    LONG_ROUTE_WORD(word(r, "name")),
+	    /* needed without an agent */
+	    a->admin == NULL && a->conf == NULL && !json_is_boolean(answers)
+		? " -c FILE"
+		: "",
+	    suggest_switch_options());
+}
+
+#define OLD_KEYS_MAX 5
+
+/* What other clients have changed at the old store since a cutover. */
+static void print_old_store(struct out *o, const json_t *old)
+{
+	const json_t *keys = json_object_get(old, "keys");
+	char count[SUMMARY_MAX];
+	struct arena arena;
+
+	if (number(old, "changed") > 0) {
+		out_text(o,
+			 "  warning: other clients have changed %s at the old "
+			 "store since the cutover\n",
+			 summary_count(count, sizeof count,
+				       number(old, "changed"), "key", "keys"));
+	}
+	arena_init(&arena);
+	for (size_t i = 0; i < json_array_size(keys) && i < OLD_KEYS_MAX; i++) {
+		const json_t *entry = json_array_get(keys, i);
+
+		out_text(o, "    %s ", word(entry, "kind"));
+		out_key(o, json_get_key(entry, "key", &arena));
+		out_text(o, "\n");
+	}
+	arena_free(&arena);
+	if (number(old, "overwritten") > 0) {
+		out_text(o,
+			 "  the reverse route has overwritten %" PRIu64
+			 " of them\n",
+			 number(old, "overwritten"));
+	}
+	print_line(o, "  ", "the old store could not be checked for changes",
+		   old, "unchecked");
+}
+
+/* A cutover may have outlived the command that started it. */
+static void print_cutover(struct out *o, const json_t *r)
+{
+	const json_t *command = json_object_get(r, "command");
+	char when[32];
+
+	if (strcmp(word(command, "name"), "cutover") != 0) {
+		return;
+	}
+	out_text(o, "  a cutover is in progress since %s",
+		 time_text(number(command, "since_ms"), when));
+	if (text(command, "agent") != NULL) {
+		out_text(o, " at agent %s; to cancel it, run there: ",
+			 text(command, "agent"));
+	} else {
+		out_text(o, "; to cancel it: ");
+	}
+	out_text(o, "kvmirror ctl cancel %s%s\n",
+		 LONG_ROUTE_WORD(word(r, "name")), suggest_options());
+}
+
+/* Which store is primary, if the route has ever switched. */
+static void print_primary(struct out *o, const struct cli_args *a,
+			  const json_t *r)
+{
+	const json_t *p = json_object_get(r, "primary");
+	char when[32];
+
+	if (json_is_object(p)) {
+		out_text(o, "  primary: the %s, since %s\n", word(p, "side"),
+			 time_text(number(p, "since_ms"), when));
+	}
+	if (awaits_rejoin(r)) {
+		out_text(o,
+			 "  the route has failed over: nothing is mirrored\n");
+		print_rejoin(o, a, r);
+	} else if (is_phase(r, "CUT")) {
+		out_text(o, "  the route was cut over and no longer writes\n");
+		print_old_store(o, json_object_get(r, "old_store"));
+	}
+	print_line(o, "  ", "warning: only the state file records the switch",
+		   p, "unmarked");
+	if (text(p, "unmarked") != NULL && is_phase(r, "CUT")) {
+		out_text(o, "  in case that file is lost, keep `cut: yes` in "
+			    "the route's configuration\n");
+	}
+}
+
+const char *status_shown_phase(const json_t *r)
+{
+	return json_is_true(json_object_get(r, "done")) ? "DONE"
+							: word(r, "phase");
+}
+
+void status_print_phase(struct out *o, const json_t *r)
+{
+	uint64_t until = strcmp(word(r, "phase"), "PAUSED") == 0
+			     ? number(json_object_get(r, "paused"), "until_ms")
+			     : 0;
+	char when[32];
+
+	if (is_phase(r, "CUT")) {
+		out_text(o, "%s: CUT since %s\n", word(r, "name"),
+			 time_text(number(r, "phase_since_ms"), when));
+		return;
+	}
+	out_text(o, "%s: %s%s%s\n", word(r, "name"), status_shown_phase(r),
+		 until == 0 ? "" : " until ",
+		 until == 0 ? "" : time_text(until, when));
+}
+
+/* A pause that the phase does not show, as no agent runs with the file, or a
+ * standby does. */
+static void print_pause(struct out *o, const json_t *r)
+{
+	const json_t *paused = json_object_get(r, "paused");
+	uint64_t until = number(paused, "until_ms");
+	char when[32];
+
+	if (!json_is_object(paused) ||
+	    strcmp(word(r, "phase"), "PAUSED") == 0) {
+		return;
+	}
+	out_text(o, "  paused since %s, even across restarts",
+		 time_text(number(paused, "since_ms"), when));
+	if (until != 0) {
+		out_text(o, ", until %s", time_text(until, when));
+	}
+	out_text(o, "\n");
+}
+
+/* What verify has found, and how far it is. Keys whose own value the target
+ * keeps, because of `conflict` or `drift`, do not count as differences. */
+static void print_verify(struct out *o, const json_t *r)
+{
+	const json_t *v = json_object_get(r, "verify");
+	uint64_t yielded = number(r, "yielded");
+	const json_t *running = json_object_get(v, "running"), *entry;
+	uint64_t differ =
+	    number(v, "missing") + number(v, "extra") + number(v, "changed");
+	uint64_t left_out = number(r, "left_out");
+	uint64_t left_alone = number(r, "left_alone");
+	uint64_t total = number(running, "total");
+	char when[32], keys[SUMMARY_MAX];
+	size_t i;
+
+	if (!json_is_object(v)) {
+		return;
+	}
+	out_text(o, "  verify: ");
+	if (json_is_object(running)) {
+		out_text(o, "running, ");
+		if (number(running, "keys") == 0) {
+			out_text(o, "no result yet");
+		} else {
+			out_text(o, "%s",
+				 summary_count(keys, sizeof keys,
+					       number(running, "keys"), "key",
+					       "keys"));
+			if (total > 0) {
+				out_text(o, " of about %" PRIu64, total);
+			}
+			out_text(o, " compared so far");
+		}
+		if (differ == 0 && number(v, "ended_ms") == 0) {
+			out_text(o, "\n");
+			return;
+		}
+		out_text(o, "; ");
+	}
+	if (number(v, "ended_ms") != 0) {
+		out_text(o, "%s%s compared as of %s, ",
+			 json_is_object(running) ? "previous run: " : "",
+			 summary_count(keys, sizeof keys, number(v, "keys"),
+				       "key", "keys"),
+			 time_text(number(v, "ended_ms"), when));
+	}
+	if (left_out > 0) {
+		out_text(o, "%" PRIu64 " left out by the source's URI, ",
+			 left_out);
+	}
+	if (left_alone > 0) {
+		out_text(o, "%" PRIu64 " left unequal at the cutover, ",
+			 left_alone);
+	}
+	if (differ == 0) {
+		out_text(o, "no %sdifferences",
+			 left_out + left_alone > 0 ? "other " : "");
+		if (yielded > 0) {
+			out_text(o, " except for %s that the target keeps",
+				 summary_count(keys, sizeof keys, yielded,
+					       "key", "keys"));
+		}
+		out_text(o, "\n");
+		return;
+	}
+	out_text(o,
+		 "%" PRIu64 " missing, %" PRIu64 " extra, %" PRIu64
+		 " changed at the target\n",
+		 number(v, "missing"), number(v, "extra"),
+		 number(v, "changed"));
+	json_array_foreach(json_object_get(v, "first"), i, entry)
+	{
+		out_text(o, "    %s ", word(entry, "kind"));
+		print_key_of(o, entry);
+		out_text(o, "\n");
+	}
+	if (differ > i) {
+		out_text(o, "    and %" PRIu64 " more: --list differences\n",
+			 differ - i);
+	}
+}
+
+void status_print_limits(struct out *o, const json_t *r)
+{
+	const json_t *limits = json_object_get(r, "limits");
+	uint64_t writes = number(limits, "max_writes");
+	uint64_t bytes = number(limits, "max_bytes");
+	char text[SUMMARY_MAX];
+
+	if (writes == 0 && bytes == 0) {
+		return;
+	}
+	out_text(o, "  limits per second: ");
+	if (writes > 0) {
+		out_text(
+		    o, "%s%s",
+		    summary_count(text, sizeof text, writes, "key", "keys"),
+		    bytes > 0 ? ", " : "");
+	}
+	if (bytes > 0) {
+		out_text(o, "%s", summary_bytes(text, sizeof text, bytes));
+	}
+	out_text(o, "%s\n",
+		 strcmp(word(limits, "limit"), "all") == 0
+		     ? ""
+		     : ", during full comparisons");
+}
+
+/* "850 ms", or "2 h 5 min": a lag of a minute and more is for people. */
+static const char *lag_text(uint64_t ms, char buf[32])
+{
+	if (ms < 60000) {
+		(void)snprintf(buf, 32, "%" PRIu64 " ms", ms);
+	} else {
+		(void)duration_about(buf, 32, ms);
+	}
+	return buf;
+}
+
+static void print_stray_servers(struct out *o, const json_t *r)
+{
+	const json_t *entry;
+	size_t i;
+
+	json_array_foreach(json_object_get(r, "stray_servers"), i, entry)
+	{
+		out_text(o, "  stray server at the %s: %s\n",
+			 word(entry, "side"), word(entry, "server"));
+	}
+}
+
+static void print_health(struct out *o, const json_t *r)
+{
+	const json_t *h = json_object_get(r, "health");
+	char when[32], label[64];
+
+	(void)snprintf(label, sizeof label, "%s since %s",
+		       strcmp(word(h, "level"), "degraded") == 0
+			   ? "degraded"
+			   : "needs a person",
+		       time_text(number(h, "since_ms"), when));
+	print_line(o, "  ", label, h, "reason");
+}
+
+static void print_differences(struct out *o, const json_t *r)
+{
+	const json_t *list =
+	    json_object_get(json_object_get(r, "ha"), "differences");
+
+	for (size_t i = 0; i < json_array_size(list); i++) {
+		const json_t *entry = json_array_get(list, i);
+
+		out_text(o, "  agent %s differs in the route's %s\n",
+			 word(entry, "agent"), word(entry, "in"));
+	}
+}
+
+/* Unless the health has said it. */
+static void print_unfit(struct out *o, const json_t *r)
+{
+	const json_t *ha = json_object_get(r, "ha");
+
+	if (strcmp(word(ha, "unfit"),
+		   word(json_object_get(r, "health"), "reason")) != 0) {
+		print_line(o, "  ", "also", ha, "unfit");
+	}
+}
+
+/* An outage that goes on shows in the health. */
+static void print_outage(struct out *o, const json_t *outage)
+{
+	uint64_t since = number(outage, "since_ms");
+	uint64_t ended = number(outage, "ended_ms");
+	char when[32], lasted[DURATION_TEXT_MAX], label[96];
+
+	if (ended != 0) {
+		(void)snprintf(label, sizeof label, "last outage at %s, for %s",
+			       time_text(since, when),
+			       duration_about(lasted, sizeof lasted,
+					      ended - KV_MIN(since, ended)));
+		print_line(o, "  ", label, outage, "error");
+	}
+}
+
+void status_print_leader(struct out *o, const json_t *r)
+{
+	const json_t *ha = json_object_get(r, "ha");
+	const char *leader = text(ha, "leader");
+
+	if (!json_is_object(ha)) {
+		return;
+	}
+	if (strcmp(word(ha, "role"), "leader") == 0) {
+		out_text(o, "  leader: this agent (%s)\n", word(ha, "leader"));
+	} else if (strcmp(word(r, "phase"), "STANDBY") != 0) {
+		out_text(o, "  leader: unknown\n");
+	} else {
+		out_text(o,
+			 "  leader: %s, whose journal shows the route as %s\n",
+			 leader == NULL ? "another agent" : leader,
+			 text(ha, "phase") == NULL ? "not started"
+						   : text(ha, "phase"));
+	}
+}
+
+void status_print_route(struct out *o, const struct cli_args *args,
+			const json_t *r)
+{
+	char lag[32];
+
+	status_print_phase(o, r);
+	status_print_leader(o, r);
+	print_line(o, "  ", "these figures may be out of date",
+		   json_object_get(r, "ha"), "error");
+	print_health(o, r);
+	print_unfit(o, r);
+	print_differences(o, r);
+	print_stray_servers(o, r);
+	print_line(o, "  ", "source", r, "source");
+	print_line(o, "  ", "target", r, "target");
+	print_cutover(o, r);
+	print_primary(o, args, r);
+	if (is_phase(r, "CUT")) {
+		return;
+	}
+	out_text(o,
+		 "  seen %" PRIu64 ", applied %" PRIu64 ", saved %" PRIu64
+		 ", lag %s%s\n",
+		 number(r, "seen"), number(r, "applied"), number(r, "saved"),
+		 lag_text(number(r, "lag_ms"), lag),
+		 is_true(r, "seeded") ? "" : ", full copy not finished");
+	print_pause(o, r);
+	status_print_limits(o, r);
+	print_progress(o, json_object_get(r, "progress"));
+	print_counts(o, r);
+	print_quarantine(o, r);
+	print_replaced(o, json_object_get(r, "replaced"));
+	print_verify(o, r);
+	print_line(o, "  ", "held", r, "held");
+	print_release(o, r);
+	print_line(o, "  ", "last error", r, "error");
+	print_outage(o, json_object_get(r, "outage"));
+	print_line(o, "  ", "state", r, "state");
+}

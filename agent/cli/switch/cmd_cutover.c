@@ -1,0 +1,653 @@
+/* cmd_cutover.c: `kvmirror cutover` and `failover`: starts one in the agent,
+ * shows its steps and waits for the end. Without it the cutover goes on.
+ *
+ *   POST .../cutover --> GET .../cutover again and again --> the result
+ *                            `-- frozen: false --> runs --freeze COMMAND,
+ *                                                  then POST {"frozen":true}
+ *   Ctrl-C, a lost terminal --> POST .../cancel --> the route goes on
+ *
+ * With several routes, the first one takes the POSTs, and each is asked for its
+ * own progress.
+ */
+#include <errno.h>
+#include <inttypes.h>
+#include <signal.h>
+#include <unistd.h>
+
+#include "agent/cli/clock.h"
+#include "agent/cli/status/status_int.h"
+#include "agent/cli/switch/cutover_finish.h"
+#include "agent/cli/switch/cutover_watch.h"
+#include "conf/suggest.h"
+#include "store/base/files/path.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
+
+#define PAUSE_MS 100
+#define PROBE_MS 5000
+/* So long the agent may be away: it may be starting again. */
+#define AWAY_MS 30000
+/* A failover that takes the lead elsewhere switches within this time. A second
+ * cutover takes longer, and is not waited for. */
+#define CONTEST_MS 3000
+
+#define SUPERSEDED                                                         \
+	"the result is unknown, because another command has been started " \
+	"for the route since"
+
+static volatile sig_atomic_t interrupted;
+static char last_words[SUGGEST_MAX + 128]; /* for the second signal */
+
+/* The first signal asks the agent to cancel. An agent that does not answer must
+ * not hold the user: the second signal ends the command. */
+static void on_signal(int signum)
+{
+	if (interrupted != 0) {
+		(void)!write(STDERR_FILENO, last_words, strlen(last_words));
+		_exit(CLI_FAILED);
+	}
+	interrupted = signum;
+}
+
+/* A lost terminal cancels, too. It may send its signal twice. */
+static void on_hangup(int signum)
+{
+	interrupted = signum;
+}
+
+static void catch_signals(void)
+{
+	const struct sigaction action = {.sa_handler = on_signal};
+	const struct sigaction hangup = {.sa_handler = on_hangup};
+	struct sigaction before;
+
+	(void)snprintf(last_words, sizeof last_words,
+		       "kvmirror: the cutover may still be running; "
+		       "`kvmirror status%s` will show the result\n",
+		       suggest_options());
+	(void)sigaction(SIGINT, &action, NULL);
+	(void)sigaction(SIGTERM, &action, NULL);
+	/* Under nohup, the cutover is meant to outlast the terminal. */
+	if (sigaction(SIGHUP, NULL, &before) == 0 &&
+	    before.sa_handler != SIG_IGN) {
+		(void)sigaction(SIGHUP, &hangup, NULL);
+	}
+}
+
+/* Sends `body` to a route, or asks it if that is NULL. Frees `body`. */
+static int call(struct watch *w, size_t route, const char *what, json_t *body,
+		json_t **out, struct kv_err *err)
+{
+	char *path = admin_route_path(w->args->args[route], what);
+	json_t *answer = NULL;
+	int status;
+
+	status = body == NULL
+		     ? admin_client_get(&w->client, path, &answer, err)
+		     : admin_client_post(&w->client, path, body, &answer, err);
+	kv_free(path);
+	if (status == KV_OK && out != NULL) {
+		json_decref(*out);
+		*out = answer;
+	} else {
+		json_decref(answer);
+	}
+	return status;
+}
+
+/* ---- stopping the writers ---- */
+
+/* Runs the command once FREEZE has begun, and tells the agent when it has
+ * ended. If it fails, nothing is switched. */
+static void freeze(struct watch *w)
+{
+	struct kv_err err = {0};
+
+	if (w->args->freeze == NULL || w->must_cancel || watch_is_off(w) ||
+	    watch_step(w) == CUTOVER_LOOK) {
+		return;
+	}
+	if (json_is_true(json_object_get(watch_cutover(w, 0), "frozen"))) {
+		w->told =
+		    true; /* perhaps by an earlier command that was killed */
+		return;
+	}
+	if (w->freezer.state == FREEZER_IDLE) {
+		w->freeze_ms = cli_now_ms();
+	}
+	if (freezer_poll(&w->freezer, w->args->freeze, &err) != KV_OK) {
+		(void)cli_complain(CLI_FAILED, "%s", err.text);
+		w->must_cancel = true;
+	}
+	w->told = w->freezer.state != FREEZER_IDLE;
+	if (w->freezer.state == FREEZER_DONE) {
+		/* Repeated until the agent reports it. */
+		(void)call(w, 0, "cutover", json_pack("{s:b}", "frozen", 1),
+			   NULL, &err);
+	}
+}
+
+/* ---- the file of a rejoin ---- */
+
+/* An agent on this host may still see other files than we do. The default file
+ * needs no check, as it is beside the state file. */
+static bool checks_file(const struct watch *w)
+{
+	return w->save != NULL && w->client.socket != NULL;
+}
+
+/* Tells the agent which file we see, once it has written it. */
+static void look_for_file(struct watch *w)
+{
+	const char *path = json_text_of(watch_cutover(w, 0), "saved_file");
+	char id[PATH_FILE_ID_MAX];
+	struct kv_err err = {0};
+
+	if (checks_file(w) && path[0] != '\0' && !w->must_cancel &&
+	    !w->has_checked_file) {
+		w->has_checked_file = call(w, 0, "cutover",
+					   json_pack("{s:s}", "file_seen",
+						     path_file_id(path, id)),
+					   NULL, &err) == KV_OK;
+	}
+}
+
+/* One route cancels its group, except in a dry run. The agent refuses if the
+ * cutover has ended or is switching. */
+static void cancel(struct watch *w)
+{
+	struct kv_err err = {0};
+
+	(void)call(w, watch_find(w, "running"), "cancel", json_object(), NULL,
+		   &err);
+	w->canceled = w->client.code != 0 && !w->args->dry_run;
+}
+
+/* ---- waiting ---- */
+
+static int ask(struct watch *w, struct kv_err *err)
+{
+	int status = KV_OK;
+
+	if (w->client.curl == NULL) {
+		status = admin_client_find(&w->client, w->cli, w->args, err);
+	}
+	for (size_t i = 0; status == KV_OK && i < w->args->n_args; i++) {
+		status = call(w, i, "cutover", NULL, &w->answers[i], err);
+	}
+	return status;
+}
+
+static int explain_absence(const struct watch *w, struct kv_err *err)
+{
+	if (w->told) {
+		return kv_wrap(
+		    err, "the cutover may still be running; " KEEP_STOPPED,
+		    suggest_options());
+	}
+	return kv_wrap(err,
+		       "the cutover may still be running, and `kvmirror "
+		       "status%s` will show the result",
+		       suggest_options());
+}
+
+/* Gets fresh answers for all routes, and waits for an agent that is away. */
+static int refresh(struct watch *w, bool at_once, struct kv_err *err)
+{
+
+	for (;; at_once = false) {
+		if (!at_once) {
+			cli_sleep_ms(PAUSE_MS);
+		}
+		kv_err_clear(err);
+		if (ask(w, err) == KV_OK) {
+			w->heard_ms = cli_now_ms();
+			return KV_OK;
+		}
+		/* Otherwise it is the agent that enforces --timeout. */
+		if (w->freezer.state == FREEZER_RUNS &&
+		    cli_now_ms() - w->freeze_ms > w->args->timeout_ms) {
+			freezer_end(&w->freezer);
+			w->must_cancel = true;
+		}
+		if (cli_now_ms() - w->heard_ms > AWAY_MS) {
+			/* Whatever the last error was, the outcome is unknown.
+			 */
+			err->status = KV_UNKNOWN_OUTCOME;
+			return explain_absence(w, err);
+		}
+		/* It may answer at another socket when it is back. */
+		admin_client_close(&w->client);
+		w->client = (struct admin_client){0};
+	}
+}
+
+/* Do all routes know their direction, and agree on it? */
+static bool is_settled(const struct watch *w, bool *cut)
+{
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		bool is_cut =
+		    strcmp(json_text_of(w->answers[i], "phase"), "CUT") == 0;
+
+		if (json_is_false(json_object_get(w->answers[i], "settled")) ||
+		    (i > 0 && is_cut != *cut)) {
+			return false;
+		}
+		*cut = is_cut;
+	}
+	return true;
+}
+
+/* A mark that the dead agent has sent may still be on its way. The mark that
+ * decides for a group is sent after those of all other routes. */
+static bool may_still_switch(const struct watch *w)
+{
+	return !w->args->dry_run && !watch_any(w, "died_before_switch");
+}
+
+/* The agent has begun anew, and knows of no cutover. If it was killed in the
+ * switch, it learns the direction from the marks. */
+static int end_after_restart(struct watch *w)
+{
+	struct kv_err err = {0};
+	bool cut = false;
+
+	if (w->kind != CUTOVER_PLANNED) {
+		watch_show_result(w, "failed", "the agent has exited");
+		return cli_complain(CLI_FAILED,
+				    "the agent was restarted; repeat the "
+				    "command, which is safe");
+	}
+	for (uint64_t since = cli_now_ms(); !is_settled(w, &cut);) {
+		if (refresh(w, false, &err) != KV_OK) {
+			return cli_error(&err);
+		}
+		if (cli_now_ms() - since > AWAY_MS) {
+			watch_show_result(w, "failed", "the agent has exited");
+			return cli_complain(
+			    CLI_FAILED,
+			    "the agent was restarted, and cannot read the "
+			    "primary marks yet; " KEEP_STOPPED,
+			    suggest_options());
+		}
+	}
+	if (cut == w->args->back && may_still_switch(w)) {
+		watch_show_result(w, "failed", "the agent has exited");
+		return cli_complain(CLI_FAILED,
+				    "the result is unknown: the agent was "
+				    "restarted; " MARK_MAY_ARRIVE,
+				    suggest_options());
+	}
+	if (cut == w->args->back) {
+		watch_show_result(w, "aborted", "the agent has exited");
+		return cli_complain(
+		    CLI_DIFFERENT,
+		    "cutover aborted: the agent was restarted; %s running%s",
+		    w->args->n_args == 1 ? "the route keeps"
+					 : "all routes keep",
+		    watch_advice(w));
+	}
+	if (!w->args->json) {
+		out_text(&w->out,
+			 "switched; the agent has been restarted since then\n");
+	}
+	watch_show_result(w, "done", NULL);
+	return CLI_OK;
+}
+
+/* The result in the agent's answer is that of another command. */
+static int end_superseded(struct watch *w)
+{
+	watch_show_result(w, "failed",
+			  "another command has been started since");
+	if (w->args->dry_run) {
+		return cli_complain(CLI_FAILED,
+				    SUPERSEDED "; repeat the dry run");
+	}
+	return cli_complain(CLI_FAILED, SUPERSEDED "; " KEEP_STOPPED,
+			    suggest_options());
+}
+
+static int end_overtaken(struct watch *w, const char *reason)
+{
+	watch_show_result(w, "failed", reason);
+	return cli_complain(CLI_FAILED, "cutover failed: %s; " KEEP_STOPPED,
+			    reason, suggest_options());
+}
+
+/* The cutover was aborted, perhaps because another process has switched the
+ * route. The writers may return to the old store only if none has. */
+static int end_contested(struct watch *w)
+{
+	uint64_t since_ms = cli_now_ms();
+	struct kv_err err = {0};
+
+	while (!watch_has_switched(w)) {
+		uint64_t waited_ms = cli_now_ms() - since_ms;
+		bool cut = false;
+
+		if (watch_all(w, "leads")) {
+			return watch_show_end(w);
+		}
+		if (waited_ms >= CONTEST_MS && is_settled(w, &cut)) {
+			return watch_show_end(w);
+		}
+		if (waited_ms >= AWAY_MS) {
+			return end_overtaken(
+			    w, "another agent has taken the route over, and "
+			       "this one cannot read the primary marks");
+		}
+		if (refresh(w, false, &err) != KV_OK) {
+			return cli_error(&err);
+		}
+		if (watch_is_superseded(w) || watch_has(w, "")) {
+			return end_overtaken(
+			    w, "the agent no longer reports its result");
+		}
+	}
+	return end_overtaken(
+	    w, "another command has switched the route meanwhile");
+}
+
+static bool is_running(struct watch *w)
+{
+	return !watch_is_superseded(w) && watch_has(w, "running") &&
+	       !watch_has(w, "");
+}
+
+static int wait_for_end(struct watch *w)
+{
+	struct kv_err err = {0};
+	int status = KV_OK;
+
+	/* Through `kubectl exec` or ssh without a terminal, Ctrl-C ends only
+	 * the client. */
+	if (w->kind == CUTOVER_PLANNED && !w->args->dry_run && !w->args->json &&
+	    !(isatty(STDIN_FILENO) && isatty(STDOUT_FILENO))) {
+		out_text(&w->out,
+			 "Ctrl-C may not reach this command; to "
+			 "cancel the cutover, run: kvmirror ctl cancel %s%s\n",
+			 LONG_ROUTE_WORD(w->args->args[0]), suggest_options());
+		out_flush(&w->out);
+	}
+	w->heard_ms = cli_now_ms();
+	if (w->args->n_args > 1) {
+		status = refresh(w, true, &err);
+	}
+	while (status == KV_OK && is_running(w)) {
+		w->must_cancel = w->must_cancel || interrupted != 0;
+		if (!w->must_cancel) {
+			watch_show_steps(w);
+		}
+		freeze(w);
+		look_for_file(w);
+		if (w->must_cancel && !w->canceled) {
+			cancel(w);
+		}
+		status = refresh(w, false, &err);
+	}
+	freezer_end(&w->freezer);
+	if (status != KV_OK) {
+		return cli_error(&err);
+	}
+	if (watch_is_superseded(w)) {
+		return end_superseded(w);
+	}
+	if (watch_has(w, "")) {
+		return end_after_restart(w);
+	}
+	return watch_is_contested(w) ? end_contested(w) : watch_show_end(w);
+}
+
+static json_t *order_of(const struct watch *w)
+{
+	const struct cli_args *a = w->args;
+	char quiet[32], timeout[32];
+	json_t *with = a->n_args > 1 ? json_array() : NULL;
+
+	if (w->kind != CUTOVER_PLANNED) {
+		return json_pack("{s:b, s:b, s:b, s:b, s:s?, s:o*}",
+				 cutover_kind_name(w->kind), 1, "back", a->back,
+				 "dry_run", a->dry_run, "force", a->force,
+				 "save", w->save, "checks_file",
+				 checks_file(w) ? json_true() : NULL);
+	}
+	(void)snprintf(quiet, sizeof quiet, "%" PRIu64 "ms", a->quiet_ms);
+	(void)snprintf(timeout, sizeof timeout, "%" PRIu64 "ms", a->timeout_ms);
+	for (size_t i = 1; i < a->n_args; i++) {
+		/* A name that is no text is null, which the agent refuses. */
+		json_t *name = json_string(a->args[i]);
+
+		(void)json_array_append_new(with,
+					    name == NULL ? json_null() : name);
+	}
+	return json_pack("{s:b, s:b, s:b, s:b, s:s, s:s, s:o*}", "back",
+			 a->back, "dry_run", a->dry_run, "freezes",
+			 a->freeze != NULL, "accept", a->accept, "quiet", quiet,
+			 "timeout", timeout, "with", with);
+}
+
+/* --finish and --forget stop no writers, and have one direction. */
+static bool has_clashing_options(const struct cli_args *a)
+{
+	if (a->finish && a->forget) {
+		return true;
+	}
+	if (!a->finish && !a->forget) {
+		return false;
+	}
+	return a->back || a->freeze != NULL;
+}
+
+static int check_options(const struct watch *w, struct kv_err *err)
+{
+	const struct cli_args *a = w->args;
+
+	if (has_clashing_options(a)) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "cutover: %s cannot be combined with --back, "
+			       "--freeze or %s",
+			       a->finish ? "--finish" : "--forget",
+			       a->finish ? "--forget" : "--finish");
+	}
+	if (a->save != NULL && (!a->rejoin || a->save[0] == '\0')) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "failover: --save needs --rejoin and a file name");
+	}
+	if (w->save != NULL && !slice_is_utf8(slice_str(w->save))) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "failover: --save: the path is not valid UTF-8");
+	}
+	if (w->save != NULL && w->save[0] != '/') {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "failover: --save: the folder of that file does not exist");
+	}
+	return KV_OK;
+}
+
+/* Finds the agent. KV_NOT_REACHABLE or KV_TIMED_OUT: none answers. If the
+ * command can do without one, it does not wait long for a frozen one. */
+static int find_agent(struct watch *w, bool optional, struct kv_err *err)
+{
+	int status = admin_client_find(&w->client, w->cli, w->args, err);
+
+	if (status == KV_OK && optional) {
+		w->client.timeout_ms =
+		    w->args->timeout_given ? w->args->timeout_ms : PROBE_MS;
+		status = call(w, 0, "cutover", NULL, NULL, err);
+		status = status != KV_OK && w->client.code == 0
+			     ? KV_NOT_REACHABLE
+			     : KV_OK;
+		w->client.timeout_ms = w->args->timeout_ms;
+	}
+	return status;
+}
+
+/* An agent elsewhere may still rely on a look at the marks from before the
+ * switch. When the command returns, none does. */
+static void outwait_other_agents(struct watch *w)
+{
+	uint64_t end_ms = cli_now_ms() + MARKS_TRUST_MS;
+
+	if (w->kind == CUTOVER_REJOIN || w->args->dry_run) {
+		return;
+	}
+	out_flush(&w->out);
+	for (uint64_t now = cli_now_ms(); now < end_ms; now = cli_now_ms()) {
+		cli_sleep_ms(end_ms - now);
+	}
+}
+
+static int run(struct watch *w)
+{
+	const struct cli_args *a = w->args;
+	bool optional = w->kind != CUTOVER_PLANNED && a->conf != NULL;
+	struct kv_err err = {0};
+	int status = check_options(w, &err);
+
+	if (status == KV_OK) {
+		status = find_agent(w, optional, &err);
+	}
+	if (status == KV_NOT_REACHABLE && optional) {
+		struct cutover_order order = {.kind = w->kind,
+					      .back = a->back,
+					      .dry_run = a->dry_run,
+					      .force = a->force,
+					      .save = w->save};
+
+		return failover_alone(w->cli, a, &order, &w->out);
+	}
+	if (status == KV_NOT_REACHABLE && w->kind != CUTOVER_PLANNED) {
+		return cli_complain(
+		    CLI_FAILED,
+		    "%.400s; with -c FILE this command needs no agent",
+		    err.text);
+	}
+	catch_signals();
+	if (status == KV_OK && a->finish) {
+		return cutover_finish_route(&w->client, &w->out, a, a->args[0]);
+	}
+	if (status == KV_OK) {
+		status =
+		    call(w, 0, "cutover", order_of(w), &w->answers[0], &err);
+	}
+	if (status != KV_OK) {
+		/* The agent has said why not. */
+		int code = cli_error(&err);
+
+		return w->client.code == 409 ? CLI_DIFFERENT : code;
+	}
+	status = wait_for_end(w);
+	if (status == CLI_OK) {
+		outwait_other_agents(w);
+	}
+	return status;
+}
+
+static int command(const struct cli *cli, const struct cli_args *args,
+		   enum cutover_kind kind)
+{
+	struct watch w = {
+	    .cli = cli,
+	    .args = args,
+	    .kind = kind,
+	    .save = args->save == NULL ? NULL : path_absolute(args->save)};
+	int code;
+
+	out_init(&w.out);
+	code = run(&w);
+	for (size_t i = 0; i < args->n_args; i++) {
+		json_decref(w.answers[i]);
+	}
+	kv_free(w.save);
+	admin_client_close(&w.client);
+	return out_finish(&w.out, code);
+}
+
+/* --finish or --forget for one of the routes. */
+static int command_for(const struct cli *cli, const struct cli_args *args,
+		       size_t route)
+{
+	struct cli_args one = *args;
+
+	one.n_args = 1;
+	one.args[0] = args->args[route];
+	return command(cli, &one,
+		       args->forget ? CUTOVER_FORGET : CUTOVER_PLANNED);
+}
+
+/* Reports the problems of all routes, and returns the highest exit code. */
+static int check_each(const struct cli *cli, const struct cli_args *args)
+{
+	int worst = CLI_OK;
+
+	for (size_t i = 0; i < args->n_args; i++) {
+		int code = command_for(cli, args, i);
+
+		if (interrupted != 0 && i + 1 < args->n_args) {
+			return cli_complain(CLI_DIFFERENT, "interrupted");
+		}
+		worst = KV_MAX(worst, code);
+	}
+	return worst;
+}
+
+/* Neither command can be undone, so all routes pass a dry run before the first
+ * is changed. */
+static int change_each(const struct cli *cli, const struct cli_args *args)
+{
+	struct cli_args check = *args;
+	int code = CLI_OK;
+
+	check.dry_run = true;
+	check.is_precheck = true;
+	if (args->n_args > 1) {
+		code = check_each(cli, &check);
+	}
+	if (code != CLI_OK || interrupted != 0) {
+		return cli_complain(KV_MAX(code, CLI_DIFFERENT),
+				    "no route was changed");
+	}
+	for (size_t i = 0; code == CLI_OK && i < args->n_args; i++) {
+		code = command_for(cli, args, i);
+		if (code == CLI_DIFFERENT && i > 0) {
+			code = CLI_FAILED; /* 1 says that nothing has changed */
+		}
+		if ((code != CLI_OK || interrupted != 0) &&
+		    i + 1 < args->n_args) {
+			code = cli_complain(code == CLI_OK ? CLI_FAILED : code,
+					    "stopped at route %s; the routes "
+					    "after it are unchanged",
+					    args->args[i]);
+		}
+	}
+	return code;
+}
+
+int cmd_cutover(const struct cli *cli, struct cli_args *args)
+{
+	char word[SHOWN_MAX];
+
+	for (size_t i = 0; i < args->n_args; i++) {
+		for (size_t k = 0; k < i; k++) {
+			if (strcmp(args->args[i], args->args[k]) == 0) {
+				return cli_complain(
+				    CLI_USAGE,
+				    "cutover: route %s is named twice",
+				    shown_word(args->args[i], word));
+			}
+		}
+	}
+	if (!args->finish && !args->forget) {
+		return command(cli, args, CUTOVER_PLANNED);
+	}
+	return args->dry_run ? check_each(cli, args) : change_each(cli, args);
+}
+
+int cmd_failover(const struct cli *cli, struct cli_args *args)
+{
+	return command(cli, args,
+		       args->rejoin ? CUTOVER_REJOIN : CUTOVER_FAILOVER);
+}

@@ -1,0 +1,219 @@
+/* failover_alone.c: a failover when no agent answers. This process becomes an
+ * agent that runs no route, and carries out the order as any agent would. An
+ * agent elsewhere learns of the switch from the primary mark. */
+#include <unistd.h>
+
+#include "agent/cli/switch/failover.h"
+#include "agent/process/ha/journal_load.h"
+#include "agent/process/host.h"
+#include "agent/report/report.h"
+#include "store/base/options.h"
+#include "store/base/text/shown.h"
+
+#define POLL_MS 20
+#define JOURNAL_MS 10000
+
+struct alone {
+	struct host host;
+	const char *name;
+	struct sched_timer timer;
+	json_t *report; /* once the order has ended */
+	bool has_ha;
+	bool stateless; /* what it does is recorded in no state file */
+};
+
+static void stop_fire(struct sched_timer *t)
+{
+	agent_stop(kv_container_of(t, struct alone, timer)->host.agent);
+}
+
+static void poll_fire(struct sched_timer *t)
+{
+	struct alone *x = kv_container_of(t, struct alone, timer);
+	const struct agent_route *r = agent_find(x->host.agent, x->name);
+	const struct cutover_status *st =
+	    cutover_status(x->host.agent, x->name);
+
+	if (st->end == CUTOVER_RUNS) {
+		sched_timer_start(agent_sched(x->host.agent), t, POLL_MS);
+		return;
+	}
+	x->report = r == NULL ? NULL : report_cutover(x->host.agent, x->name);
+	/* An agent elsewhere may still rely on a look at the marks from before
+	 * the switch. Meanwhile, the old store gets its notice. */
+	t->fire = stop_fire;
+	sched_timer_start(
+	    agent_sched(x->host.agent), t,
+	    st->end == CUTOVER_DONE && !st->order.dry_run ? MARKS_TRUST_MS : 0);
+}
+
+static void stopping_cb(void *ctx)
+{
+	sched_timer_stop(&((struct alone *)ctx)->timer);
+}
+
+/* Uses as much of the state file as it can. A frozen agent may hold it, and it
+ * may be missing or damaged. A command that compares both stores has to write
+ * to a state, if only to one in memory. */
+static int open_agent(struct alone *x, const struct cli *cli,
+		      const struct conf *conf, const char *path,
+		      const struct cutover_order *order, struct kv_err *err)
+{
+	struct agent_params p = {.hooks = &cutover_hooks,
+				 .registry = cli->registry,
+				 .state_path = path,
+				 .follow = true,
+				 .patient = true,
+				 .reload = true,
+				 .idle = true,
+				 .stopping = stopping_cb,
+				 .ctx = x};
+	bool exists = access(path, F_OK) == 0;
+	int status = exists && !order->dry_run ? host_open(&x->host, &p, err)
+					       : KV_KEY_NOT_FOUND;
+
+	x->has_ha = conf->n_routes > 0 && conf->routes[0].ha_ttl_ms != 0;
+	/* That agent's record would bring the mark back. */
+	if (status == KV_CANNOT_LOCK && order->kind == CUTOVER_FORGET) {
+		return status;
+	}
+	/* That agent's ledger would lack the keys that the rejoin writes. */
+	if (status == KV_CANNOT_LOCK && order->kind == CUTOVER_REJOIN) {
+		return kv_wrap(err, "an agent is running, but does not answer; "
+				    "try again, or stop it first");
+	}
+	if (status != KV_OK && exists && order->kind == CUTOVER_FAILOVER &&
+	    !x->has_ha) {
+		p.state_flags = STATE_READ;
+		status = host_open(&x->host, &p, err);
+	}
+	if (status != KV_OK) {
+		p.state_flags = STATE_MEMORY;
+		x->stateless = true;
+		status = host_open(&x->host, &p, err);
+	}
+	return status;
+}
+
+/* The journal knows best what the new primary has, but a failover must also
+ * work without it. */
+static void load_journal(struct alone *x, const struct agent_route *r,
+			 bool back)
+{
+	struct conf_route conf = {0};
+	struct kv_err err = {0};
+
+	(back ? conf_route_reverse : conf_route_copy)(agent_conf(r), &conf);
+	if (agent_load_journal(x->host.agent, &conf, JOURNAL_MS, &err) !=
+	    KV_OK) {
+		(void)cli_complain(CLI_OK,
+				   "%s; what is reported about the new primary "
+				   "may be out of date",
+				   err.text);
+	}
+	conf_route_clear(&conf);
+}
+
+/* A failover needs only the secrets of the store that becomes primary. Others
+ * may be lost, and a store without its secret counts as one that does not
+ * answer. */
+static int load_conf(const struct cli *cli, const struct cli_args *args,
+		     const struct cutover_order *order, struct conf **conf,
+		     struct kv_err *err)
+{
+	const struct conf_route *r;
+	struct store *needed = NULL;
+	int status;
+
+	if (order->kind != CUTOVER_FAILOVER) {
+		return cli_load_conf(cli, args->conf, conf, err);
+	}
+	options_defer_reading(true);
+	status = cli_load_conf(cli, args->conf, conf, err);
+	r = status == KV_OK ? conf_find_route(*conf, args->args[0]) : NULL;
+	if (r == NULL) {
+		return status;
+	}
+	options_defer_reading(false);
+	status = store_name(cli->registry, order->back ? r->source : r->target,
+			    &needed, err);
+	options_defer_reading(true);
+	store_forget(needed);
+	if (status != KV_OK) {
+		conf_hide(*conf, err);
+		return kv_wrap(err, "%s:%u: route '%s': %s", args->conf,
+			       r->line, r->name,
+			       order->back ? "source" : "target");
+	}
+	return KV_OK;
+}
+
+static int begin(struct alone *x, struct conf *conf,
+		 const struct cutover_order *order, struct kv_err *err)
+{
+	struct agent_route *r;
+	char word[SHOWN_MAX];
+	int status = agent_add_ways_back(x->host.agent, conf, err);
+
+	for (size_t i = 0; status == KV_OK && i < conf->n_routes; i++) {
+		status = agent_add(x->host.agent, &conf->routes[i], &r, err);
+	}
+	r = agent_find(x->host.agent, x->name);
+	if (status == KV_OK && r == NULL) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the configuration has no route named %s",
+			       shown_word(x->name, word));
+	}
+	if (status == KV_OK && x->has_ha && order->kind == CUTOVER_FAILOVER) {
+		load_journal(x, r, order->back);
+	}
+	return status == KV_OK ? agent_cutover(&r, 1, order, err) : status;
+}
+
+int failover_alone(const struct cli *cli, const struct cli_args *args,
+		   const struct cutover_order *order, struct out *o)
+{
+	struct alone x = {.name = args->args[0], .timer = {.fire = poll_fire}};
+	struct conf *conf = NULL;
+	struct kv_err err = {0};
+	char *path = NULL;
+	int code;
+
+	log_set_level(LOG_LEVEL_ERROR); /* the result says it all */
+	if (load_conf(cli, args, order, &conf, &err) != KV_OK ||
+	    cli_state_path(cli, args, conf, &path, &err) != KV_OK ||
+	    open_agent(&x, cli, conf, path, order, &err) != KV_OK ||
+	    begin(&x, conf, order, &err) != KV_OK) {
+		code = cli_error(&err);
+	} else {
+		sched_timer_start(agent_sched(x.host.agent), &x.timer, 0);
+		host_run(&x.host);
+		code =
+		    x.report == NULL
+			? cli_complain(
+			      CLI_FAILED,
+			      "interrupted; repeat the command, which is safe")
+			: failover_show(o, args,
+					json_object_get(x.report, "cutover"));
+	}
+	if (code == CLI_OK && !args->json && !order->dry_run) {
+		out_text(o,
+			 "no agent answered; an agent that runs or starts "
+			 "later %s\n",
+			 order->kind == CUTOVER_FORGET && !x.has_ha
+			     ? "learns of this from the notices"
+			     : "learns of this from the primary mark");
+		if (x.stateless && !x.has_ha && order->kind == CUTOVER_REJOIN) {
+			out_text(
+			    o, "start the agent soon: without a state file, "
+			       "keys that are deleted at the primary until "
+			       "then stay in the old store as foreign keys\n");
+		}
+	}
+	host_close(&x.host);
+	options_defer_reading(false);
+	json_decref(x.report);
+	conf_free(conf);
+	kv_free(path);
+	return code;
+}

@@ -1,0 +1,82 @@
+/* freezer.c: see freezer.h. */
+#include "agent/cli/switch/freezer.h"
+
+#include <signal.h>
+#include <spawn.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include "agent/cli/cli.h"
+#include "agent/cli/clock.h"
+#include "agent/cli/store/descend.h"
+
+/* The command gets 2 s for each signal. */
+#define PAUSE_MS 20
+#define PAUSES 100
+
+static int start(struct freezer *f, const char *command, struct kv_err *err)
+{
+	char *const argv[] = {(char *)"sh", (char *)"-c", (char *)command,
+			      NULL};
+	posix_spawn_file_actions_t actions;
+	int rc;
+
+	descend_adopt();
+	/* What the command prints is not our result. */
+	(void)posix_spawn_file_actions_init(&actions);
+	(void)posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO,
+					       STDOUT_FILENO);
+	rc = posix_spawn(&f->pid, "/bin/sh", &actions, NULL, argv, environ);
+	(void)posix_spawn_file_actions_destroy(&actions);
+	if (rc != 0) {
+		return kv_fail(err, KV_NO_MEMORY,
+			       "--freeze: cannot start the command: %s",
+			       strerror(rc));
+	}
+	f->state = FREEZER_RUNS;
+	return KV_OK;
+}
+
+int freezer_poll(struct freezer *f, const char *command, struct kv_err *err)
+{
+	int ended = 0;
+
+	if (f->state == FREEZER_IDLE) {
+		return start(f, command, err);
+	}
+	if (f->state != FREEZER_RUNS ||
+	    waitpid(f->pid, &ended, WNOHANG) != f->pid) {
+		return KV_OK;
+	}
+	if (WIFEXITED(ended) && WEXITSTATUS(ended) == 0) {
+		f->state = FREEZER_DONE;
+		return KV_OK;
+	}
+	f->state = FREEZER_FAILED;
+	return kv_fail(err, KV_BROKEN, "--freeze: the command failed");
+}
+
+void freezer_end(struct freezer *f)
+{
+	pid_t ended;
+
+	if (f->state != FREEZER_RUNS) {
+		return;
+	}
+	f->state = FREEZER_FAILED;
+	(void)descend_signal(SIGTERM);
+	for (int i = 0; i < 2 * PAUSES; i++) {
+		while ((ended = waitpid(-1, NULL, WNOHANG)) > 0) {
+		}
+		if (ended < 0) {
+			return; /* no child is left */
+		}
+		if (i >= PAUSES) {
+			(void)descend_signal(SIGKILL);
+		}
+		cli_sleep_ms(PAUSE_MS);
+	}
+	(void)cli_complain(CLI_FAILED,
+			   "--freeze: the command cannot be ended, "
+			   "and may still stop writers; end it yourself");
+}

@@ -1,0 +1,460 @@
+/* keeper_places.c: what a switch does to the state file and to the routes.
+ *
+ *   PREPARE  Before the mark: the ledger that the cutover has made is kept.
+ *   SAVE     The state file records the switch, and which ledger is obsolete.
+ *   CLOSE    ROUTE and ROUTE-back are closed, and reopened as the record says.
+ *   START    They are started. Then the obsolete ledger is dropped.
+ */
+#include "agent/cutover/keeper/keeper.h"
+#include "agent/route/fingerprint.h"
+#include "state/record/records.h"
+#include "store/base/log.h"
+#include "store/base/point.h"
+
+static void job_done(void *ctx)
+{
+	(void)ctx; /* its result is in k->err */
+}
+
+/* If another process has locked the state file, the job is skipped. */
+static void run_job(struct keeper *k, void (*work)(void *k))
+{
+	PRE(!k->agent->worker_closing);
+	kv_err_clear(&k->err);
+	if ((k->agent->p.state_flags & STATE_READ) == 0) {
+		scope_submit(&k->scope, &k->job, k->agent->worker, work,
+			     job_done, k);
+	}
+}
+
+/* ---- the record after the switch ---- */
+
+static struct state_cut record_of(const struct keeper *k, enum mark_side side,
+				  const struct mark *mark)
+{
+	struct state_cut record = {.name = k->cut->name, .discard = ""};
+
+	if (mark == NULL) {
+		return record;
+	}
+	PRE(mark->way != MARK_PENDING);
+	record.generation = mark->generation;
+	record.stores = k->stores.fingerprint;
+	if (mark->way == MARK_FORGOTTEN) {
+		POST(state_cut_is_forgotten(&record));
+		return record;
+	}
+	record.back = side == MARK_SOURCE;
+	record.waiting = mark->way == MARK_WAITING;
+	record.source_index = mark->index;
+	if (!record.back || record.waiting) {
+		record.cut_ms = KV_MAX(mark->time_ms, (uint64_t)1);
+	}
+	if (!record.back && mark->way == MARK_FINISHED) {
+		record.finished_ms = sched_wall(agent_sched(k->agent));
+	}
+	return record;
+}
+
+static void plan_record(struct keeper *k, enum mark_side side,
+			const struct mark *mark)
+{
+	const struct state_cut *was = &k->cut->row;
+	struct state_cut *next = &k->next.record;
+
+	*next = record_of(k, side, mark);
+	/* A failover drops the deletes that wait, with the whole ledger. */
+	if (state_cut_runs_back(was) && !state_cut_runs_back(next)) {
+		next->discard = k->cut->back;
+	} else if (was->cut_ms == 0 && next->waiting) {
+		next->discard = k->cut->name;
+	}
+}
+
+static bool has_brought_pause(const struct keeper *k)
+{
+	const struct agent_route *r =
+	    agent_find_running(k->agent, k->cut->name);
+
+	return r != NULL && agent_lead(r) != NULL &&
+	       lead_has_brought_pause(agent_lead(r));
+}
+
+void keeper_plan_switch(struct keeper *k, enum mark_side side,
+			const struct mark *mark)
+{
+	const struct primary_ask *q = k->ask;
+	struct keeper_switch *next = &k->next;
+	bool runs;
+
+	plan_record(k, side, mark);
+	next->former = NULL;
+	if (q != NULL) {
+		next->record.with = q->with;
+		next->marked = next->marked || q->decided;
+	}
+	k->group.undecided = false;
+	k->has_switched = k->has_switched || q != NULL;
+	k->again = true; /* the other store needs its notice */
+	/* After a switch that was made elsewhere, or is forgotten, the ledger
+	 * of the route that runs may be of any age. With `ha`, the journal has
+	 * the ledger and its orders; but see is_forgotten_with_ha. */
+	runs = next->record.cut_ms == 0 || state_cut_runs_back(&next->record);
+	next->reconcile_ms = 0;
+	if (runs && !keeper_has_ha(k) && (q == NULL || q->reconciles)) {
+		next->reconcile_ms = sched_wall(agent_sched(k->agent));
+	}
+	/* Whoever has paused this agent has not asked for this switch. */
+	next->moves_pause = q == NULL && mark != NULL;
+	next->brought_pause = has_brought_pause(k);
+}
+
+/* ---- the record after a change of the configuration ---- */
+
+/* Does the record stay with the route, although a store was replaced? */
+static bool keeps_primary(const struct keeper *k)
+{
+	const struct state_cut *row = &k->cut->row;
+
+	if (row->finished_ms != 0 || state_cut_is_forgotten(row)) {
+		return false;
+	}
+	return fingerprint_same_side(slice_str(row->stores),
+				     slice_str(k->stores.fingerprint),
+				     row->back ? "source" : "target");
+}
+
+/* Are the stores that have a new address those of the record? Only the ledger
+ * of a way back can show that. */
+static enum sameness proof_of_stores(const struct keeper *k)
+{
+	const struct agent_route *back = agent_find(k->agent, k->cut->back);
+
+	if (!k->stores.at.marks.record_needs_proof) {
+		return SAMENESS_NEW;
+	}
+	if (back == NULL || back->at.marks.proof == SAMENESS_UNCHANGED) {
+		return SAMENESS_UNKNOWN;
+	}
+	return back->at.marks.proof;
+}
+
+bool keeper_plan_new_stores(struct keeper *k)
+{
+	enum sameness proof = proof_of_stores(k);
+	const struct state_cut *row = &k->cut->row;
+	const char *stores = k->stores.fingerprint;
+	struct keeper_switch *next = &k->next;
+
+	if (row->stores == NULL || strcmp(row->stores, stores) == 0 ||
+	    proof == SAMENESS_UNKNOWN) {
+		return false;
+	}
+	*next = (struct keeper_switch){.record = *row, .marked = true};
+	next->record.stores = stores;
+	k->again = true;
+	if (fingerprint_same(slice_str(row->stores), slice_str(stores))) {
+		return true; /* members of a cluster come and go */
+	}
+	if (proof == SAMENESS_SAME) {
+		return true;
+	}
+	if (keeps_primary(k)) {
+		next->record.waiting = row->cut_ms != 0;
+	} else {
+		next->former = agent_copy_to_former(k->agent, k->cut);
+		next->record = record_of(k, MARK_SOURCE, NULL);
+		next->record.with = &next->former->row;
+	}
+	if (state_cut_runs_back(row)) {
+		next->record.discard = k->cut->back;
+	}
+	return true;
+}
+
+/* ---- orders that go with a switch ---- */
+
+/* The route that runs by this record, at once or after a rejoin. */
+static const char *route_to_run(const struct keeper *k,
+				const struct state_cut *record)
+{
+	return record->cut_ms == 0 || record->back ? k->cut->name
+						   : k->cut->back;
+}
+
+/* With `ha`, a pause that was in the journal has been ended or overruled by
+ * whoever switched. An agent may get the lead, and so write its pause to the
+ * journal, after the switch and before it has read the mark. */
+static bool has_switch_missed_pause(const struct keeper *k,
+				    const struct state_stamp *stamp)
+{
+	return !keeper_has_ha(k) || stamp->unshared_pause ||
+	       k->next.brought_pause;
+}
+
+static int add_pause(struct keeper *k, const char *name,
+		     const struct state_orders *pause)
+{
+	struct state *st = k->agent->state;
+	struct state_orders o;
+	struct state_stamp stamp;
+
+	if (state_orders_load(st, name, &o, &k->err) != KV_OK ||
+	    state_stamp_load(st, name, &stamp, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	o.paused_ms = pause->paused_ms;
+	o.until_ms = pause->until_ms;
+	o.serial = KV_MAX(state_pause_serial(pause), o.serial + 1);
+	stamp.unshared_pause = true;
+	if (state_stamp_save(st, name, &stamp, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	return state_orders_save(st, name, &o, &k->err);
+}
+
+static int move_pause(struct keeper *k)
+{
+	struct state *st = k->agent->state;
+	const char *from = route_to_run(k, &k->cut->row);
+	const char *to = route_to_run(k, &k->next.record);
+	struct state_orders old;
+	struct state_stamp stamp;
+
+	if (!k->next.moves_pause || from == to) {
+		return KV_OK;
+	}
+	if (state_orders_load(st, from, &old, &k->err) != KV_OK ||
+	    old.paused_ms == 0 ||
+	    state_stamp_load(st, from, &stamp, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	if (has_switch_missed_pause(k, &stamp) &&
+	    add_pause(k, to, &old) != KV_OK) {
+		return k->err.status;
+	}
+	old.paused_ms = old.until_ms = 0;
+	/* If that journal is ever used again, it decides about the pause. */
+	stamp.exact = stamp.unshared_pause = false;
+	if (state_stamp_save(st, from, &stamp, &k->err) != KV_OK) {
+		return k->err.status;
+	}
+	return state_orders_save(st, from, &old, &k->err);
+}
+
+/* Saves the order to reconcile, if the switch needs one. */
+static int save_order(struct keeper *k)
+{
+	const char *runs =
+	    k->next.record.cut_ms == 0 ? k->cut->name : k->cut->back;
+	struct route_command order = {.order = ROUTE_ORDER_RECONCILE};
+	struct state_orders orders;
+
+	if (k->next.reconcile_ms == 0) {
+		return KV_OK;
+	}
+	return route_save_order(k->agent->state, runs, &order,
+				k->next.reconcile_ms, &orders, &k->err);
+}
+
+/* ---- PREPARE ---- */
+
+static void prepare_work(void *ctx)
+{
+	struct keeper *k = ctx;
+
+	POINT("cutover.switch");
+	k->err.status = save_order(k);
+	if (k->err.status == KV_OK) {
+		k->err.status = state_cut_discard(k->agent->state, k->cut->name,
+						  "", NULL, &k->err);
+	}
+}
+
+/* Another keeper will save the record of a pledge. */
+static void plan_pledge(struct keeper *k, struct primary_ask *q)
+{
+	plan_record(k, q->side, &q->mark);
+	q->record = k->next.record;
+	q->record.stores = NULL; /* freed when this round ends */
+	if (q->reconciles && !keeper_has_ha(k)) {
+		k->next.reconcile_ms = q->mark.time_ms;
+	}
+}
+
+void keeper_begin_prepare(struct keeper *k)
+{
+	struct primary_ask *q = k->ask;
+
+	PRE(q != NULL && k->err.status == KV_OK);
+	k->next.reconcile_ms = 0;
+	if (q->what == PRIMARY_PLEDGE) {
+		plan_pledge(k, q);
+	}
+	if (!q->decided) { /* else its PLEDGE has done this */
+		run_job(k, prepare_work);
+	}
+}
+
+/* ---- SAVE ---- */
+
+static void save_work(void *ctx)
+{
+	struct keeper *k = ctx;
+
+	k->err.status = save_order(k);
+	if (k->err.status == KV_OK) {
+		k->err.status = move_pause(k);
+	}
+	if (k->err.status == KV_OK) {
+		k->err.status = state_cut_save(k->agent->state, &k->next.record,
+					       NULL, &k->err);
+	}
+	POINT("cutover.switched");
+}
+
+void keeper_begin_save(struct keeper *k)
+{
+	run_job(k, save_work);
+}
+
+/* ---- CLOSE ---- */
+
+static void closed_cb(void *closing)
+{
+	(void)scope_end(closing);
+}
+
+static void close_route(struct keeper *k, struct agent_route *r,
+			struct scope_work *closing)
+{
+	if (r != NULL) {
+		scope_begin(&k->scope, closing, NULL, NULL);
+		agent_remove(r, closed_cb, closing);
+	}
+}
+
+/* NULL: the route cannot be opened. Takes over `conf`. */
+static struct agent_route *add_route(struct keeper *k, struct conf_route *conf)
+{
+	struct agent_route *r = NULL;
+	struct kv_err err = {0};
+
+	if (agent_add(k->agent, conf, &r, &err) != KV_OK) {
+		LOG_ERROR("route cannot be opened; restart the agent",
+			  LOG_S("route", k->cut->name),
+			  LOG_S("reason", err.text));
+	}
+	return r;
+}
+
+/* Makes the planned record the one that the agent goes by. */
+static void take_record(struct keeper *k)
+{
+	struct agent_cut *cut = k->cut;
+	const char *stores = k->next.record.stores;
+
+	kv_free((char *)cut->row.stores);
+	cut->row = k->next.record;
+	cut->row.discard = "";
+	cut->row.with = NULL;
+	cut->row.stores = stores == NULL ? NULL : kv_strdup(stores);
+	cut->forgotten = false;
+	agent_update_records(k->agent);
+}
+
+/* --forget is the only switch with `ha` that makes no new ledger. */
+static bool is_forgotten_with_ha(const struct keeper *k, bool was_cut)
+{
+	const struct state_cut *now = &k->cut->row;
+
+	return keeper_has_ha(k) && was_cut && now->cut_ms == 0 &&
+	       now->source_index == 0;
+}
+
+/* Replaces ROUTE and ROUTE-back by the routes that the new record asks for. */
+static void reopen_routes(struct keeper *k, struct agent_route *r, bool was_cut,
+			  bool ran_back)
+{
+	const struct agent_cut *cut = k->cut;
+	bool runs_back = state_cut_runs_back(&cut->row);
+	struct conf_route forward = {0}, back = {0};
+	unsigned rank = r->rank;
+
+	conf_route_copy(&r->conf, &forward);
+	if (was_cut && cut->row.cut_ms == 0 && k->next.former == NULL) {
+		forward.cut = CONF_CUT_NO;
+	}
+	if (runs_back) {
+		conf_route_reverse(&r->conf, &back);
+	}
+	close_route(k, r, &k->next.closing[0]);
+	if (ran_back) {
+		close_route(k, agent_find(k->agent, cut->back),
+			    &k->next.closing[1]);
+	}
+	r = add_route(k, &forward);
+	if (r != NULL) {
+		agent_rank(r, rank);
+		r->reconciles = is_forgotten_with_ha(k, was_cut);
+	}
+	if (runs_back) {
+		(void)add_route(k, &back);
+	}
+}
+
+void keeper_begin_close(struct keeper *k)
+{
+	const struct state_cut *row = &k->cut->row;
+	struct agent_route *r = agent_find(k->agent, k->cut->name);
+	bool was_cut = row->cut_ms != 0;
+	bool ran_back = state_cut_runs_back(row);
+
+	take_record(k);
+	if (r == NULL) {
+		return; /* a reload has taken it out of the file */
+	}
+	/* A route that runs on is reopened too, so that it reads its orders. */
+	if (!r->cut || row->cut_ms == 0 ||
+	    ran_back != state_cut_runs_back(row)) {
+		reopen_routes(k, r, was_cut, ran_back);
+	}
+}
+
+/* ---- START and DROP_BACK ---- */
+
+static void drop_work(void *ctx)
+{
+	struct keeper *k = ctx;
+	struct state *st = k->agent->state;
+	const char *ledger = k->next.record.discard;
+
+	if (ledger[0] == '\0') {
+		return;
+	}
+	if (state_cut_discard(st, k->cut->name, "", ledger, &k->err) != KV_OK ||
+	    state_cut_sweep(st, &k->err) != KV_OK) {
+		LOG_DEBUG("a ledger will be removed at the next start",
+			  LOG_S("route", ledger), LOG_S("reason", k->err.text));
+	}
+}
+
+void keeper_begin_start(struct keeper *k)
+{
+	const char *names[] = {k->cut->name, k->cut->back};
+
+	for (size_t i = 0; i < KV_COUNT(names) && !k->agent->stopping; i++) {
+		struct agent_route *r = agent_find(k->agent, names[i]);
+
+		if (r != NULL) {
+			agent_start(r);
+		}
+	}
+	run_job(k, drop_work);
+}
+
+void keeper_begin_drop_back(struct keeper *k)
+{
+	k->next.record.discard = k->cut->back;
+	run_job(k, drop_work);
+}

@@ -1,0 +1,340 @@
+/* keeper_read.c: reads the marks of a route's two stores, and asks
+ * agent/rules/switch/direction.h what to do about them. */
+#include <stdio.h>
+
+#include "agent/cutover/keeper/keeper.h"
+#include "agent/process/ha/fitness.h"
+#include "agent/route/fingerprint.h"
+#include "conf/suggest.h"
+#include "store/base/log.h"
+#include "store/base/text/shell_word.h"
+
+#define READ_MS 20000
+/* Once the needed side has answered, the other one gets this long. */
+#define OTHER_MS 5000
+
+/* ---- the stores ---- */
+
+void keeper_close_stores(struct keeper *k)
+{
+	struct keeper_stores *s = &k->stores;
+
+	PRE(scope_is_empty(&k->scope));
+	agent_marks_close(&s->at);
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		store_forget(s->named[side]);
+		s->named[side] = NULL;
+	}
+	conf_route_clear(&s->conf);
+	kv_free(s->fingerprint);
+	s->fingerprint = NULL;
+}
+
+static int name_stores(struct keeper *k, const struct agent_route *r)
+{
+	const struct store_registry *registry = k->agent->p.registry;
+	struct keeper_stores *s = &k->stores;
+	char *filters = NULL;
+	int status;
+
+	conf_route_copy(&r->conf, &s->conf);
+	status = store_name(registry, s->conf.source, &s->named[MARK_SOURCE],
+			    &k->err);
+	if (status == KV_OK) {
+		status = store_name(registry, s->conf.target,
+				    &s->named[MARK_TARGET], &k->err);
+	}
+	if (status != KV_OK) {
+		return status;
+	}
+	agent_marks_init(&s->at, k->agent, &s->conf, s->named[MARK_SOURCE],
+			 s->named[MARK_TARGET]);
+	route_fingerprint(&s->conf, s->named[MARK_SOURCE],
+			  s->named[MARK_TARGET], &s->fingerprint, &filters);
+	kv_free(filters);
+	return KV_OK;
+}
+
+/* A paused route does not ask its stores who they are. With `ha`, the agent's
+ * check of the source does. */
+static void learn_from_fitness(struct keeper *k, const struct agent_route *r,
+			       enum mark_side source)
+{
+	struct fitness fitness = agent_fitness(r);
+	struct route_status st;
+
+	agent_status(r, &st);
+	if (st.paused && fitness.source_identity[0] != '\0') {
+		(void)snprintf(k->stores.at.marks.identity[source],
+			       STORE_IDENTITY_MAX, "%s",
+			       fitness.source_identity);
+	}
+}
+
+/* The route that runs knows the identities of its stores, and may have a former
+ * record from the journal. */
+static void learn_from_route(struct keeper *k)
+{
+	bool back = state_cut_runs_back(&k->cut->row);
+	const struct agent_route *r =
+	    agent_find(k->agent, back ? k->cut->back : k->cut->name);
+
+	if (r != NULL) {
+		learn_from_fitness(k, r, back ? MARK_TARGET : MARK_SOURCE);
+	}
+	for (int side = MARK_SOURCE; r != NULL && side <= MARK_TARGET; side++) {
+		const char *identity =
+		    r->at.marks.identity[back ? 1 - side : side];
+
+		if (identity[0] != '\0') {
+			memcpy(k->stores.at.marks.identity[side], identity,
+			       STORE_IDENTITY_MAX);
+		}
+	}
+	if (r != NULL && !back) {
+		marks_note_former(&k->stores.at.marks, &r->at.marks.former);
+	}
+}
+
+int keeper_open_stores(struct keeper *k, const struct agent_route *r)
+{
+	struct keeper_stores *s = &k->stores;
+
+	if (s->fingerprint == NULL || !conf_route_eq(&s->conf, &r->conf)) {
+		int status;
+
+		keeper_close_stores(k);
+		status = name_stores(k, r);
+		if (status != KV_OK) {
+			return status;
+		}
+	}
+	agent_marks_update(&s->at, &s->conf);
+	learn_from_route(k);
+	return KV_OK;
+}
+
+/* ---- READ ---- */
+
+/* Only the needed side is read while writers wait for a switch. */
+static bool reads_side(const struct keeper *k, enum mark_side side)
+{
+	enum primary_request request = keeper_request(k);
+
+	return side == k->needed ||
+	       (request != PRIMARY_SWITCH && request != PRIMARY_PLEDGE);
+}
+
+static void cancel_read(void *read)
+{
+	mark_read_cancel(read);
+}
+
+static void cancel_reads(void *ctx)
+{
+	struct keeper *k = ctx;
+
+	mark_read_cancel(&k->side[MARK_SOURCE].read);
+	mark_read_cancel(&k->side[MARK_TARGET].read);
+}
+
+static void read_cb(struct mark_read *r)
+{
+	struct keeper *k = r->data;
+
+	if (r->err.status == KV_CANCELED) {
+		(void)kv_fail(&r->err, KV_TIMED_OUT, "timed out");
+	}
+	if (scope_end(&k->side[r->side].reading) && r->side == k->needed) {
+		scope_timer_start(&k->scope, &k->timer, OTHER_MS, cancel_reads,
+				  k);
+	}
+}
+
+static void read_side(struct keeper *k, enum mark_side side)
+{
+	struct keeper_side *s = &k->side[side];
+
+	s->read = (struct mark_read){
+	    .marks = &k->stores.at.marks, .side = side, .data = k};
+	if (!reads_side(k, side)) {
+		return;
+	}
+	s->read.cb = read_cb;
+	scope_begin(&k->scope, &s->reading, cancel_read, &s->read);
+	if (!mark_read_start(&s->read)) {
+		read_cb(&s->read);
+	}
+}
+
+void keeper_begin_read(struct keeper *k)
+{
+	if (k->ask != NULL) {
+		k->needed = k->ask->side;
+	} else {
+		k->needed = k->cut->row.back ? MARK_SOURCE : MARK_TARGET;
+	}
+	scope_timer_start(&k->scope, &k->timer, READ_MS, cancel_reads, k);
+	read_side(k, MARK_SOURCE);
+	read_side(k, MARK_TARGET);
+}
+
+void keeper_start_over(struct keeper *k)
+{
+	PRE(k->ask == NULL);
+	k->again = true;
+	cancel_reads(k);
+}
+
+/* ---- what the marks say ---- */
+
+static bool was_read(const struct keeper_side *s)
+{
+	return s->read.cb != NULL;
+}
+
+static void note_answers(struct keeper *k)
+{
+	/* Both sides, since a switch may follow that changes which is old. */
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		struct keeper_side *s = &k->side[side];
+
+		if (was_read(s)) {
+			s->was_asked = true;
+			s->answers = s->read.err.status == KV_OK;
+		}
+	}
+	if (keeper_request(k) == PRIMARY_LOOK) {
+		k->ask->old_answers = k->side[mark_other(k->needed)].answers;
+	}
+}
+
+static void note_old_store(struct keeper *k)
+{
+	const struct state_cut *row = &k->cut->row;
+	enum mark_side old = row->back ? MARK_TARGET : MARK_SOURCE;
+	bool was_back = k->old_is_back;
+	char advice[KV_ERR_TEXT_MAX];
+
+	k->old_is_back = row->waiting && k->side[old].answers;
+	if (!k->old_is_back || was_back || k->agent->p.idle) {
+		return;
+	}
+	(void)snprintf(advice, sizeof advice,
+		       "run kvmirror failover %s --rejoin%s",
+		       ROUTE_WORD(k->cut->name), suggest_switch_options());
+	LOG_WARN("the old store answers after a failover: keep applications "
+		 "away from it",
+		 LOG_S("route", k->cut->name), LOG_S("advice", advice));
+}
+
+/* Can ROUTE and ROUTE-back change places? */
+static bool may_follow(const struct keeper *k)
+{
+	const struct agent_route *r = agent_find(k->agent, k->cut->name);
+	bool name_is_taken = !state_cut_runs_back(&k->cut->row) &&
+			     agent_find(k->agent, k->cut->back) != NULL;
+
+	if (name_is_taken) {
+		return false;
+	}
+	/* A reload has removed the route. A request must not replace a newer
+	 * mark all the same, and has to recognize its own. */
+	if (r == NULL) {
+		return k->ask != NULL;
+	}
+	return !agent_has_reverse(r, k->stores.named[MARK_SOURCE],
+				  k->stores.named[MARK_TARGET]);
+}
+
+static bool may_restore(const struct keeper *k)
+{
+	if (k->agent->p.idle || k->stores.at.marks.record_needs_proof) {
+		return false;
+	}
+	return keeper_now(k) >= k->restore_ms;
+}
+
+static bool may_notify(const struct keeper *k, enum mark_side side)
+{
+	/* A command without an agent writes only the notices of its switch. */
+	if (k->agent->p.idle && k->ask == NULL && !k->has_switched) {
+		return false;
+	}
+	if (k->ask == NULL && k->stores.at.marks.record_needs_proof) {
+		return false;
+	}
+	return keeper_now(k) >= k->side[side].notify_ms;
+}
+
+/* The records count only for the source. */
+static void note_other_primary(struct keeper *k)
+{
+	enum mark_side old = mark_other(k->ask->side);
+	struct marks *marks = &k->stores.at.marks;
+	const struct handover *h = &k->side[old].read.found.handover;
+
+	if (old == MARK_SOURCE) {
+		marks->handover = *h;
+		h = marks_handover(marks);
+	}
+	memcpy(k->ask->other_primary, h->primary, sizeof h->primary);
+}
+
+void keeper_decide(struct keeper *k)
+{
+	struct direction_in in = {
+	    .side = {[MARK_SOURCE] =
+			 mark_read_result(&k->side[MARK_SOURCE].read),
+		     [MARK_TARGET] =
+			 mark_read_result(&k->side[MARK_TARGET].read)},
+	    .request = keeper_request(k),
+	    .needed = k->needed,
+	    .asked = k->ask == NULL ? NULL : &k->ask->mark,
+	    .owns_record = k->stores.at.record_of == k->cut,
+	    .adopts = k->ask != NULL && k->ask->adopts,
+	    .may_follow = may_follow(k),
+	    .may_restore = may_restore(k),
+	    .may_notify = {may_notify(k, MARK_SOURCE),
+			   may_notify(k, MARK_TARGET)},
+	    .verdict = k->group.verdict};
+	enum direction_action action;
+
+	PRE(was_read(&k->side[k->needed]));
+	note_answers(k);
+	note_old_store(k);
+	k->decision = direction(&in);
+	k->highest = KV_MAX(k->highest, k->decision.highest);
+	action = k->decision.action;
+	for (int side = MARK_SOURCE; k->ask != NULL && side <= MARK_TARGET;
+	     side++) {
+		k->ask->has_stranger[side] = k->decision.stranger[side]->there;
+	}
+	if (in.request == PRIMARY_LOOK) {
+		note_other_primary(k);
+	}
+	if (in.request == PRIMARY_KEEP) {
+		k->group.undecided = action == ACTION_INQUIRE ||
+				     action == ACTION_COMPLETE ||
+				     action == ACTION_WITHDRAW;
+	}
+}
+
+uint64_t keeper_next_generation(const struct keeper *k)
+{
+	uint64_t highest = k->highest;
+
+	for (const struct agent_cut *cut = NULL;
+	     (cut = agent_next_cut(k->agent, cut)) != NULL;) {
+		highest = KV_MAX(highest, cut->row.generation);
+	}
+	/* Equal generations in both stores would stop both directions, and a
+	 * machine whose clock is behind may read only one store. So it skips
+	 * the generation of a --finish, and each side has its own parity. */
+	highest++;
+	if (k->ask != NULL && highest % 2 != (uint64_t)k->ask->side) {
+		highest++;
+	}
+	/* The clock lets versions that know no notices order the marks. */
+	return KV_MAX(sched_wall(agent_sched(k->agent)), highest + 1);
+}

@@ -1,0 +1,140 @@
+/* primary.c: see primary.h. It hands requests to the keepers, and reports what
+ * they know. keeper_step.c does the work. */
+#include "agent/cutover/keeper/keeper.h"
+
+void primary_wake(struct agent_route *r)
+{
+	struct agent *a = r->agent;
+	const char *name = agent_base_name(a, r->conf.name);
+	struct keeper *k;
+
+	if (!a->p.reload || a->p.idle) {
+		return;
+	}
+	k = keeper_need(a, agent_need_cut(a, name));
+	/* The agent that leads may have switched the route. */
+	k->settled = k->settled && agent_leads(r);
+	keeper_wake(k);
+}
+
+int primary_ask(struct agent *a, const char *name, struct primary_ask *q,
+		struct kv_err *err)
+{
+	struct keeper *k;
+
+	PRE(q->what != PRIMARY_KEEP && q->done != NULL);
+	PRE(!q->decided || q->what == PRIMARY_SWITCH);
+	if (a->stopping) {
+		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
+	}
+	k = keeper_need(a, agent_need_cut(a, name));
+	q->began_ms = keeper_now(k);
+	list_init(&q->link);
+	list_push_back(&k->asks, &q->link);
+	keeper_wake(k);
+	/* The request does not wait for a read that nobody has asked for. */
+	if (k->ask == NULL && k->stage == KEEPER_READ) {
+		keeper_start_over(k);
+	}
+	/* Nor does it wait for a notice, whose store may just have died. */
+	if (k->ask == NULL && k->stage == KEEPER_WRITE &&
+	    k->decision.action == ACTION_NOTIFY) {
+		mark_write_cancel(&k->write);
+	}
+	return KV_OK;
+}
+
+void primary_abandon(struct agent *a, const char *name, struct primary_ask *q)
+{
+	struct keeper *k = agent_find_record(a, name)->keeper;
+
+	PRE(q->what == PRIMARY_LOOK);
+	list_remove(&q->link);
+	if (k->ask == q) {
+		k->ask = NULL;
+		keeper_start_over(k);
+	}
+}
+
+uint64_t primary_next_generation(struct agent *a, const char *name)
+{
+	return keeper_next_generation(agent_find_record(a, name)->keeper);
+}
+
+static void stop_keeper(struct keeper *k)
+{
+	struct kv_err err = {0};
+	struct list *first;
+
+	(void)kv_fail(&err, KV_CANCELED, "the agent is shutting down");
+	k->ask = NULL;
+	while ((first = list_first(&k->asks)) != NULL) {
+		keeper_answer(kv_container_of(first, struct primary_ask, link),
+			      &err);
+	}
+	scope_cancel(&k->scope);
+}
+
+void primary_stop_all(struct agent *a)
+{
+	PRE(a->stopping);
+	for (struct agent_cut *c = NULL; (c = agent_next_cut(a, c)) != NULL;) {
+		if (c->keeper != NULL) {
+			stop_keeper(c->keeper);
+		}
+	}
+}
+
+void primary_free_all(struct agent *a)
+{
+	for (struct agent_cut *c = NULL; (c = agent_next_cut(a, c)) != NULL;) {
+		PRE(c->keeper == NULL || c->keeper->stage == KEEPER_IDLE);
+		kv_free(c->keeper);
+	}
+}
+
+/* ---- what is reported ---- */
+
+bool primary_status_of(const struct state_cut *row, struct primary_status *out)
+{
+	struct mark mark = agent_row_mark(row);
+
+	*out = (struct primary_status){.side = row->back ? MARK_SOURCE
+							 : MARK_TARGET,
+				       .way = mark.way,
+				       .since_ms = mark.time_ms,
+				       .generation = mark.generation};
+	return mark.there && mark.way != MARK_FORGOTTEN;
+}
+
+bool agent_primary(const struct agent_route *r, struct primary_status *out)
+{
+	const struct agent_cut *cut = agent_find_record(r->agent, r->conf.name);
+	const struct keeper *k = cut == NULL ? NULL : cut->keeper;
+
+	if (cut == NULL || !primary_status_of(&cut->row, out)) {
+		return false;
+	}
+	out->unmarked =
+	    k == NULL || k->unmarked[0] == '\0' ? NULL : k->unmarked;
+	out->old_asked = k != NULL && out->way != MARK_FINISHED &&
+			 k->side[mark_other(out->side)].was_asked;
+	out->old_answers =
+	    out->old_asked && k->side[mark_other(out->side)].answers;
+	return true;
+}
+
+bool agent_is_settled(const struct agent_route *r)
+{
+	const struct agent_cut *cut = agent_find_record(r->agent, r->conf.name);
+
+	if (cut != NULL && cut->keeper != NULL &&
+	    (!cut->keeper->settled || cut->keeper->group.undecided)) {
+		return false;
+	}
+	if (!agent_leads(r)) {
+		return cut != NULL && cut->keeper != NULL &&
+		       cut->keeper->side[MARK_TARGET].answers;
+	}
+	return r->cut || (r->at.marks.checked && !r->at.marks.cut);
+}

@@ -1,0 +1,127 @@
+/* primary.h: which store of a route is primary. Each route that has had a
+ * switch gets a keeper, which keeps three things in agreement: the marks and
+ * notices in the stores (agent/write/marks/marks.h), the record in the state
+ * file, and which of ROUTE and ROUTE-back runs.
+ *
+ *   READ the marks --> a newer one was found ----------------> SAVE --> routes
+ *                  |-> a switch was requested --> WRITE its mark --^
+ *                  `-> the record's mark or notice is missing --> WRITE it
+ *
+ * Every switch takes this path, whether it was requested here or another
+ * process has made it. Only an agent with a configuration file has keepers.
+ */
+#ifndef KV_PRIMARY_H
+#define KV_PRIMARY_H
+
+#include "agent/process/agent.h"
+
+struct primary_status {
+	enum mark_side side; /* of ROUTE, not of ROUTE-back */
+	enum mark_way way;
+	uint64_t since_ms;
+	uint64_t generation;
+	/* Why the primary store has no readable mark, so that only the state
+	 * file records the switch. NULL: it has one, or that is not known yet.
+	 */
+	const char *unmarked;
+	bool old_asked;	  /* the agent has probed the other store */
+	bool old_answers; /* ... and it answered the last time */
+};
+
+/* False: the route has had no switch, or is a ROUTE-back. Valid until the loop
+ * turns. */
+bool agent_primary(const struct agent_route *r, struct primary_status *out);
+
+/* Has the route failed over, so that nothing is mirrored until a rejoin? */
+static inline bool agent_awaits_rejoin(const struct agent_route *r)
+{
+	struct primary_status st;
+
+	return agent_primary(r, &st) && st.way == MARK_WAITING;
+}
+
+/* Was the route cut over, so that ROUTE-back runs in its place? */
+static inline bool agent_runs_back(const struct agent_route *r)
+{
+	struct primary_status st;
+
+	return agent_primary(r, &st) && st.side == MARK_TARGET &&
+	       st.way == MARK_RUNNING;
+}
+
+/* As agent_primary, from a record of the state file alone. False: it records no
+ * switch. */
+bool primary_status_of(const struct state_cut *row, struct primary_status *out);
+
+/* Has the route's direction been checked against the marks since the start? */
+bool agent_is_settled(const struct agent_route *r);
+
+/* A request to a keeper. Zero it and set the members marked [in]. Except for
+ * FORGET, the keeper first follows a newer mark, if it finds one. */
+struct primary_ask {
+	enum primary_request what; /* [in] */
+	enum mark_side side;	   /* [in] */
+	/* [in] for SWITCH: way, index, and time_ms (0: now). */
+	struct mark mark;
+	const char *command; /* [in] for SWITCH, such as "failover" */
+	/* [in] The route that runs afterwards must compare both stores. */
+	bool reconciles;
+	/* [in] for the first SWITCH of a group: the `record`s of the others. */
+	const struct state_cut *with;
+	/* [in] for the others: the switch has happened, whatever fails now. */
+	bool decided;
+	/* [in] for LOOK: with `ha`, fail unless the other side takes a journal.
+	 */
+	bool tries_old;
+	/* [in] for LOOK: a stranger's mark at the side becomes the route's own
+	 * record, so that the other store can rejoin. */
+	bool adopts;
+	/* [in] for SWITCH: fail unless the mark can be written. */
+	bool needs_mark;
+	/* [in] or NULL. Unless `decided`, the mark is written only while this
+	 * lock of a lead is held, so that a take-over ends the cutover. */
+	const char *lock;
+	uint64_t token;
+	/* [in] Called once, later. It must not call the keeper. */
+	void (*done)(struct primary_ask *q);
+
+	/* After an error of SWITCH, the direction is not the requested one.
+	 * KV_KEY_MODIFIED: somebody else has switched the route. */
+	struct kv_err err;
+	bool old_answers;     /* LOOK */
+	bool has_stranger[2]; /* LOOK: see mark_findings */
+	/* LOOK: the old store has handed over to this one already, or "". */
+	char other_primary[HANDOVER_TEXT];
+	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */
+	struct state_cut record; /* PLEDGE: as it will be after the switch */
+	bool lacks_notice;	 /* FORGET: it was denied at the source */
+	bool stays_cut;		 /* FORGET: by the mark of overlapping trees */
+	bool switched;	   /* INQUIRE: the switch of `mark` has happened */
+	bool unsure;	   /* SWITCH: its mark may have been written */
+	bool is_overtaken; /* SWITCH: by a switch that was made elsewhere */
+
+	/* private */
+	struct list link;
+	uint64_t began_ms;
+	bool lost_lock;
+};
+
+/* KV_CANCELED: the agent is stopping, and `done` is not called. */
+int primary_ask(struct agent *a, const char *name, struct primary_ask *q,
+		struct kv_err *err) KV_MUSTCHECK;
+/* Takes back a LOOK that has not been answered. */
+void primary_abandon(struct agent *a, const char *name, struct primary_ask *q);
+
+/* A generation above all that the route's keeper has seen. */
+uint64_t primary_next_generation(struct agent *a, const char *name);
+/* The switch of this generation is off: removes the route's pending mark. */
+void primary_withdraw(struct agent *a, const char *name, uint64_t generation);
+
+/* ---- for hooks.c ---- */
+
+/* Has the route's keeper read the marks soon. */
+void primary_wake(struct agent_route *r);
+void primary_stop_all(struct agent *a);
+void primary_free_all(struct agent *a);
+
+#endif /* KV_PRIMARY_H */

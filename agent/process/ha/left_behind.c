@@ -1,0 +1,175 @@
+/* left_behind.c: routes that read a store which another route has switched
+ * away from (agent/rules/switch/handover.h). The notices in that store say so,
+ * and the records in the state file, for a store that has denied its notice or
+ * is down.
+ */
+#include <stdio.h>
+
+#include "agent/process/agent_int.h"
+#include "agent/route/fingerprint.h"
+#include "agent/write/marks/mark_format.h"
+#include "store/base/text/shown.h"
+
+/* So many routes are named in a warning. */
+#define NAMED_MAX 5
+
+/* The tree of a URI, for store_forget. NULL: it is not valid. */
+static struct store *name_tree(const struct agent *a, const char *uri)
+{
+	struct kv_err ignored = {0};
+	struct store *tree = NULL;
+
+	if (uri == NULL ||
+	    store_name(a->p.registry, uri, &tree, &ignored) != KV_OK) {
+		return NULL;
+	}
+	return tree;
+}
+
+static void print_prefix(const struct store *tree, char text[HANDOVER_TEXT])
+{
+	size_t n = 0;
+	char *prefix = store_tree_prefix(tree, &n);
+	char *escaped = mark_escape(slice_of(prefix, n));
+
+	(void)snprintf(text, HANDOVER_TEXT, "%s", escaped);
+	kv_free(escaped);
+	kv_free(prefix);
+}
+
+/* ---- what the records say ---- */
+
+/* Adds what the record says about its store at `side`, if the route reads it.
+ */
+static void add_record(struct handovers *all, const struct agent_marks *at,
+		       const struct agent_cut *cut, enum mark_side side)
+{
+	static const char *const names[] = {"source", "target"};
+	struct mark mark = agent_cut_mark(cut);
+	enum mark_side old = cut->row.back ? MARK_TARGET : MARK_SOURCE;
+	struct handover event = {.generation = mark.generation,
+				 .time_ms = mark.time_ms,
+				 .route = cut->name,
+				 .is_abandoned = mark.way != MARK_RUNNING};
+	char *uri = fingerprint_uri(cut->row.stores, names[side]);
+	struct store *tree = name_tree(at->agent, uri);
+
+	kv_free(uri);
+	if (tree == NULL || !marks_concern_source(&at->marks, tree)) {
+		store_forget(tree);
+		return;
+	}
+	print_prefix(tree, event.tree);
+	store_forget(tree);
+	if (side == old && mark.way != MARK_FORGOTTEN) {
+		uri = fingerprint_uri(cut->row.stores, names[mark_other(side)]);
+		(void)snprintf(event.primary, sizeof event.primary, "%s", uri);
+		kv_free(uri);
+	}
+	handovers_add(all, &event);
+}
+
+void agent_find_handover(struct agent_marks *at, const struct conf_route *conf)
+{
+	struct handovers all = {0};
+	enum mark_side side;
+
+	for (const struct agent_cut *cut = NULL;
+	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
+		if (cut->row.stores == NULL || !agent_cut_mark(cut).there ||
+		    agent_cut_matches(cut, conf, &at->marks, &side)) {
+			continue;
+		}
+		add_record(&all, at, cut, MARK_SOURCE);
+		add_record(&all, at, cut, MARK_TARGET);
+	}
+	at->marks.recorded_handover = handovers_conclude(&all);
+}
+
+/* ---- for the status ---- */
+
+/* Does another route write to that tree of the route's source? */
+static bool is_kept_up(const struct agent_route *r, const char *tree)
+{
+	char prefix[HANDOVER_TEXT];
+
+	for (struct agent_route *o = NULL;
+	     (o = agent_next(r->agent, o)) != NULL;) {
+		if (o == r || o->route == NULL ||
+		    !store_overlap(o->target, r->source)) {
+			continue;
+		}
+		print_prefix(o->target, prefix);
+		if (handover_overlaps(prefix, tree)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void agent_add_handover(const struct agent_route *r, struct route_status *out)
+{
+	const struct handover *h = marks_handover(&r->at.marks);
+
+	/* No command could remove the record of a route that is gone. */
+	if (h->route != NULL && agent_find(r->agent, h->route) == NULL) {
+		h = &r->at.marks.handover;
+	}
+	if (h->primary[0] == '\0' || !h->is_abandoned ||
+	    is_kept_up(r, h->tree)) {
+		return;
+	}
+	out->source_primary = h->primary;
+	out->source_tree = h->tree;
+	out->source_abandoned_ms = h->time_ms;
+	out->health = route_health(out, sched_wall(agent_sched(r->agent)));
+}
+
+/* ---- for the commands ---- */
+
+static bool reads(const struct agent_route *r, const struct store *old)
+{
+	struct store *source = name_tree(r->agent, r->uris[AGENT_SOURCE]);
+	struct marks m = {.conf = &r->conf, .tree = {source}};
+	bool does = source != NULL && marks_concern_source(&m, old);
+
+	store_forget(source);
+	return does;
+}
+
+uint64_t agent_name_readers(const struct agent_route *r, enum agent_side side,
+			    char *text, size_t cap)
+{
+	struct store *old = name_tree(r->agent, r->uris[side]);
+	char names[KV_ERR_TEXT_MAX] = "", word[SHOWN_MAX], tree[HANDOVER_TEXT];
+	uint64_t n = 0;
+
+	for (struct agent_route *o = NULL;
+	     old != NULL && (o = agent_next(r->agent, o)) != NULL;) {
+		size_t at = strlen(names);
+
+		if (o == r || o->cut || o == agent_way_back(r) ||
+		    !reads(o, old)) {
+			continue;
+		}
+		if (++n <= NAMED_MAX) {
+			(void)snprintf(names + at, sizeof names - at, "%s%s",
+				       n == 1 ? "" : ", ",
+				       shown_word(o->conf.name, word));
+		}
+	}
+	if (n > 0) {
+		print_prefix(old, tree);
+		(void)snprintf(
+		    text, cap,
+		    "%s %s%s %s the old store, whose keys below %s move to %s: "
+		    "change %s to read these keys from there",
+		    plural(n, "route", "routes"), names,
+		    n > NAMED_MAX ? " and others" : "",
+		    plural(n, "reads", "read"), tree,
+		    r->uris[side == AGENT_SOURCE ? AGENT_TARGET : AGENT_SOURCE],
+		    plural(n, "it", "them"));
+	}
+	store_forget(old);
+	return n;
+}

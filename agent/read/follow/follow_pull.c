@@ -1,0 +1,511 @@
+/* follow_pull.c: opens the watch, pulls changes from it and puts them where
+ * they belong; see follow.h for the picture.
+ *
+ * Only one pull is under way at a time, and its changes are put away completely
+ * before the next one. A pull also waits while FOLLOW_SEALED batches are not
+ * written yet. That is the back-pressure: a slow target makes the source's
+ * watch wait, and memory stays bounded. */
+#include "agent/read/follow/follow_int.h"
+
+#include "agent/read/change.h"
+#include "agent/rules/filter.h"
+#include "agent/write/history.h"
+#include "agent/write/position.h"
+#include "agent/write/recheck.h"
+#include "store/base/log.h"
+#include "store/extra/backup.h"
+
+/* This many sealed batches may wait for the lane; then nothing more is pulled.
+ */
+#define FOLLOW_SEALED 2
+
+/* ---- into batches ---------------------------------------------------------*/
+
+struct batch *follow_open_batch(struct follow *f)
+{
+	if (f->open == NULL) {
+		f->open = batch_new(sched_now(f->env->sched));
+	}
+	return f->open;
+}
+
+/* Closes the open batch and queues it for the lane. When the batch is saved,
+ * the checkpoint moves to the end of the last complete transaction. */
+void follow_seal(struct follow *f)
+{
+	struct batch *b = f->open;
+
+	if (b == NULL) {
+		return;
+	}
+	b->move = true;
+	b->index = f->moved_to;
+	b->run = f->env->pos.pulled_run;
+	b->settled = f->moved_to == f->settled_at;
+	if (f->in_transaction && !f->transaction_is_split) {
+		f->transaction_is_split = true;
+		ENV_COUNT(f->env, torn);
+		LOG_INFO("a source transaction does not fit into one write",
+			 LOG_S("route", f->env->conf->name),
+			 LOG_U("after", f->moved_to));
+	}
+	list_push_back(&f->sealed, &b->link);
+	f->n_sealed++;
+	f->open = NULL;
+}
+
+static void fill_item(struct follow *f, const struct store_change *c,
+		      const struct env_key *mapped)
+{
+	bool gone = change_is_delete(f->env->conf, c);
+	bool found;
+	struct batch_item *it = batch_change(f->open, mapped->item, c->key,
+					     change_content(f->env->conf, c),
+					     gone, c->index, &found);
+
+	/* A key whose name the target cannot hold was never put there, and a
+	 * delete of it has nothing to do. Such an item is idle: it needs no
+	 * operation at the target. */
+	f->open->idle -= found && it->idle ? 1 : 0;
+	it->idle = mapped->refused != NULL;
+	f->open->idle += it->idle ? 1 : 0;
+	it->source_version = c->version;
+	if (it->reported_ms == 0) {
+		it->reported_ms = f->pulled_ms;
+	}
+	it->step = gone && mapped->refused != NULL ? ITEM_DONE : ITEM_LOOKUP;
+	it->refused = gone ? NULL : mapped->refused;
+	it->cause = mapped->cause;
+	it->why = delete_why_of(f->env, gone, c->inferred, c->leased);
+}
+
+/* Reports the change to the owner. Under `leases: skip`, deletes are only
+ * counted: the end of a client's session is not a write, but it looks like any
+ * other delete. */
+static void report_change(struct follow *f, const struct store_change *c)
+{
+	if (f->env->conf->leases == CONF_LEASES_SKIP &&
+	    !f->env->watch.hears_all && change_is_delete(f->env->conf, c)) {
+		f->env->watch.unheard++;
+	} else if (f->heard != NULL) {
+		f->heard(f, c->key);
+	}
+}
+
+/* Updates env->watch.numbers with a key of the target. */
+static void note_number(struct route_env *env, struct slice key)
+{
+	struct key_entry *e;
+	uint64_t next;
+	bool sure;
+
+	if (!env->conf->way_back ||
+	    !store_has_counters(env->target, env->target) ||
+	    !store_name_number(key, &next, &sure) || !sure) {
+		return;
+	}
+	do {
+		key.n--;
+	} while (key.n > 0 && key.p[key.n] != '/');
+	e = key_table_add(&env->watch.numbers,
+			  key.n == 0 ? slice_str("/") : key, NULL, NULL);
+	e->a = KV_MAX(e->a, next);
+}
+
+/* Adds one change to the open batch. */
+static void change_to_batch(struct follow *f, const struct store_change *c)
+{
+	struct env_key mapped;
+	struct content content = change_content(f->env->conf, c);
+	size_t bytes = c->key.n + content_size(content);
+
+	if (c->action == STORE_GET || !filter_pass(f->env->conf, c->key)) {
+		return;
+	}
+	if (f->open != NULL && f->open->n > 0 &&
+	    !batch_fits(f->open, f->env, env_most_ops(f->env), 1, bytes)) {
+		follow_seal(f);
+	}
+	report_change(f, c);
+	env_map(f->env->mapping, f->env->source, f->env->target, c->key,
+		content, &follow_open_batch(f)->arena, &mapped);
+	if (c->action != STORE_DELETE) {
+		note_number(f->env, mapped.key);
+	}
+	f->in_transaction = true;
+	fill_item(f, c, &mapped);
+}
+
+/* Does the transaction that begins at change `pos` fit into the open batch?
+ * Only the part of it that is in this pull can be counted. */
+static bool transaction_fits(const struct follow *f,
+			     const struct store_batch *b, size_t pos)
+{
+	/* The target may have turned out to take less than it seemed to. */
+	size_t most = KV_MIN(f->env->pace.stream_ops, env_most_ops(f->env));
+	size_t bytes = 0;
+	size_t n = 0;
+	bool whole = false;
+
+	if (f->open == NULL || f->open->n == 0) {
+		return true;
+	}
+	for (size_t i = pos; i < b->n && !whole; i++) {
+		bytes += b->changes[i].key.n;
+		bytes +=
+		    content_size(change_content(f->env->conf, &b->changes[i]));
+		n++;
+		whole = b->changes[i].tx_end;
+	}
+	/* A transaction that continues in the next pull may be large. It begins
+	 * a batch of its own. */
+	return (whole || !b->partial) &&
+	       batch_fits(f->open, f->env, most, n, bytes);
+}
+
+static bool has_unwritten_put(const struct follow *f, struct slice source_key)
+{
+	struct arena arena = {0};
+	const struct batch_item *it;
+	struct env_key mapped;
+
+	env_map(f->env->mapping, f->env->source, f->env->target, source_key,
+		content_none(), &arena, &mapped);
+	it = batch_find(f->open, mapped.item);
+	arena_free(&arena);
+	return it != NULL && !it->is_delete;
+}
+
+/* A history needs the last value of a deleted key, so its put must be written
+ * first. Looks at the transaction at `pos`. If that begins a series of deletes,
+ * looks at all of them: the moment before the series then has the values. */
+static bool deletes_unwritten_put(const struct follow *f,
+				  const struct store_batch *b, size_t pos)
+{
+	const struct conf_route *conf = f->env->conf;
+	bool in_series =
+	    pos == 0 || !change_is_delete(conf, &b->changes[pos - 1]);
+	bool in_transaction = true;
+
+	if (f->open == NULL || !store_keeps_history(f->env->target)) {
+		return false;
+	}
+	for (size_t i = pos; i < b->n && (in_transaction || in_series); i++) {
+		const struct store_change *c = &b->changes[i];
+
+		if (!change_is_delete(conf, c)) {
+			in_series = false;
+		} else if (has_unwritten_put(f, c->key)) {
+			return true;
+		}
+		in_transaction = in_transaction && !c->tx_end;
+	}
+	return false;
+}
+
+/* LIVE: adds the pulled changes to batches. */
+static void fill_batches(struct follow *f)
+{
+	struct store_batch *b = f->pulled;
+
+	for (size_t i = 0; i < b->n; i++) {
+		const struct store_change *c = &b->changes[i];
+
+		if (!f->in_transaction && (!transaction_fits(f, b, i) ||
+					   deletes_unwritten_put(f, b, i))) {
+			follow_seal(f);
+		}
+		change_to_batch(f, c);
+		if (c->tx_end) {
+			f->in_transaction = false;
+			f->transaction_is_split = false;
+			f->moved_to = KV_MAX(f->moved_to, c->index);
+		}
+	}
+	if (!b->partial) {
+		f->in_transaction = false;
+		f->transaction_is_split = false;
+		f->moved_to = KV_MAX(f->moved_to, b->index);
+		position_pulled(f->env, b->origin.run);
+		f->settled_at = b->settled ? b->index : f->settled_at;
+	}
+}
+
+/* ---- into the backlog -----------------------------------------------------*/
+
+/* All pulled changes are in batches or in the backlog. */
+static void finish_pulled(struct follow *f)
+{
+	struct store_batch *b = f->pulled;
+
+	f->position = KV_MAX(f->position, b->index);
+	f->more = b->partial;
+	f->pulled = NULL;
+	store_batch_free(b);
+	f->moved(f);
+}
+
+void follow_on_backlog_put(struct backlog_put *put)
+{
+	struct follow *f = put->ctx;
+
+	if (f->aborting) {
+		follow_step(f);
+		return;
+	}
+	if (put->err.status != KV_OK) {
+		f->put_failed = true;
+		f->trouble(f, &put->err);
+		return;
+	}
+	finish_pulled(f);
+	follow_step(f);
+}
+
+/* ---- the pull -------------------------------------------------------------*/
+
+/* A re-list reports how many keys are missing before it names the first one. */
+static void judge_missing_keys(struct follow *f, const struct store_batch *b)
+{
+	if (b->relisted && b->inferred_deletes > 0 &&
+	    f->env->conf->delete_policy != CONF_DELETE_NEVER) {
+		delete_judge_list(f->env, b->inferred_deletes);
+	}
+}
+
+/* Must the pulled changes wait until the mode is LIVE? They must if they came
+ * after follow_pause in DRAIN mode: the backlog is being emptied, and a row
+ * that is added to it could be missed. */
+bool follow_pull_waits(const struct follow *f)
+{
+	return f->mode == FOLLOW_DRAIN && f->paused && f->pulled != NULL &&
+	       f->put.n == 0 && !f->put.busy;
+}
+
+void follow_deliver(struct follow *f)
+{
+	if (f->pulled == NULL || f->put.busy || f->put_failed ||
+	    follow_pull_waits(f)) {
+		return;
+	}
+	if (f->mode == FOLLOW_DRAIN) {
+		for (size_t i = 0; i < f->pulled->n; i++) {
+			backlog_put_change(&f->put, &f->pulled->changes[i]);
+		}
+		if (f->put.n > 0) {
+			backlog_put_send(&f->put);
+			return;
+		}
+	} else {
+		fill_batches(f);
+	}
+	finish_pulled(f);
+}
+
+/* The first answer of a watch has no changes: it says where the watch begins.
+ */
+static void on_watch_ready(struct follow *f, struct store_batch *b)
+{
+	struct store_origin origin = b->origin;
+
+	f->position = KV_MAX(f->position, b->index);
+	f->moved_to = KV_MAX(f->moved_to, b->index);
+	store_batch_free(b);
+	f->ready(f, &origin);
+}
+
+/* Reports the end of a watch that follow_maybe_relist closed. */
+static void report_relist(struct follow *f)
+{
+	struct kv_err err = {0};
+
+	(void)kv_fail(&err, KV_NOT_REACHABLE,
+		      "too many keys have to be read again; "
+		      "the whole source is compared with the ledger instead");
+	f->lost(f, &err);
+}
+
+/* Closes the watch if the list of keys to re-read is incomplete. The next watch
+ * compares the whole source with the ledger, and so finds every change that
+ * this one may not have shown. */
+void follow_maybe_relist(struct follow *f)
+{
+	if (f->mode != FOLLOW_LIVE || f->watch == NULL || f->paused ||
+	    !f->env->reread.lost) {
+		return;
+	}
+	follow_close(f);
+	if (!f->pulling) {
+		report_relist(f);
+	}
+}
+
+/* The watch has answered. If it was closed meanwhile (follow_maybe_relist), the
+ * answer is dropped: the next watch finds its changes again. */
+static void on_next(struct store_next *req)
+{
+	struct follow *f = req->data;
+	struct kv_err err = req->err;
+
+	f->pulling = false;
+	if (f->aborting) {
+		store_batch_free(req->batch);
+		follow_step(f);
+		return;
+	}
+	if (f->watch == NULL) {
+		store_batch_free(req->batch);
+		report_relist(f);
+		follow_step(f);
+		return;
+	}
+	if (err.status != KV_OK) {
+		f->env->counts.watch_resets += req->stalled ? 1 : 0;
+		follow_close(f);
+		count_blame(&err, COUNT_SOURCE);
+		f->lost(f, &err);
+		return;
+	}
+	env_saw_source(f->env, &req->batch->origin);
+	if (req->batch->init) {
+		on_watch_ready(f, req->batch);
+	} else {
+		judge_missing_keys(f, req->batch);
+		dropped_note_batch(f->dropped, req->batch);
+		f->pulled = req->batch;
+		f->pulled_ms = sched_now(f->env->sched);
+	}
+	follow_step(f);
+}
+
+/* Up to which index must the next pull answer, even if nothing changed? On a
+ * source whose watch compares lists, keys that were written by the reverse
+ * route or must be re-read wait until the watch has gone past them, and those
+ * writes may not show up as changes. One index further is then enough to keep
+ * the watch answering. */
+static uint64_t wanted_index(const struct follow *f)
+{
+	if (f->want > f->position) {
+		return f->want;
+	}
+	return f->env->watch.relists &&
+		       (f->env->pair.reverse != NULL || f->env->reread.n > 0)
+		   ? f->position + 1
+		   : 0;
+}
+
+void follow_maybe_pull(struct follow *f)
+{
+	/* A paused route still pulls the rest of a transaction. */
+	bool paused =
+	    f->paused && !(f->mode == FOLLOW_LIVE && f->in_transaction);
+
+	if (f->watch == NULL || f->pulling || paused ||
+	    (f->no_pulls && !f->more) || f->pulled != NULL || f->put.busy ||
+	    f->put_failed || f->n_sealed >= FOLLOW_SEALED) {
+		return;
+	}
+	memset(&f->next, 0, sizeof f->next);
+	f->next.want = wanted_index(f);
+	f->next.cb = on_next;
+	f->next.data = f;
+	f->pulling = true;
+	if (store_watch_next(f->watch, &f->next) != KV_OK) {
+		struct kv_err err = f->next.err;
+
+		f->pulling = false;
+		follow_close(f);
+		count_blame(&err, COUNT_SOURCE);
+		f->lost(f, &err);
+	}
+}
+
+/* ---- the watch ------------------------------------------------------------*/
+
+static void on_asked(void *ctx, uint64_t index, uint64_t asked_ms)
+{
+	struct follow *f = ctx;
+
+	f->asked(f, index, asked_ms);
+}
+
+static void on_confirmed(void *ctx)
+{
+	struct follow *f = ctx;
+
+	f->confirmed(f);
+}
+
+void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
+		 struct store_known *known)
+{
+	struct store_watch_params p = {.after = after,
+				       .known = known,
+				       .confirmed = on_confirmed,
+				       .asked_ctx = f};
+
+	PRE(f->watch == NULL && !f->pulling && mode != FOLLOW_OFF);
+	if (f->mode == FOLLOW_OFF) {
+		/* The route has started over, and its source may have gone
+		 * back: indexes from before mean nothing. */
+		f->want = 0;
+		f->settled_at = 0;
+	}
+	f->position = after;
+	p.asked = f->asked == NULL ? NULL : on_asked;
+	f->watch = store_watch_open(f->env->source, &p);
+	if (follow_pull_waits(f)) {
+		store_batch_free(f->pulled); /* the watch reports it again */
+		f->pulled = NULL;
+	}
+	/* The watch compares the source with the ledger, so these keys need no
+	 * separate read. */
+	reread_clear(&f->env->reread);
+	f->env->watch.relists =
+	    !store_capabilities(f->env->source)->told_deletes;
+	f->mode = mode;
+	f->paused = false;
+	f->no_pulls = false;
+	/* If the last watch ended within a transaction, this one reports all of
+	 * it again. The part that is already here waits for that. */
+	f->more = f->in_transaction;
+	f->moved_to = after;
+	sched_post(f->env->sched, &f->task);
+}
+
+void follow_close(struct follow *f)
+{
+	if (f->watch != NULL) {
+		store_watch_close(f->watch);
+		f->watch = NULL;
+		f->env->watch.relists = false;
+	}
+}
+
+bool follow_is_open(const struct follow *f)
+{
+	return f->watch != NULL;
+}
+
+void follow_want(struct follow *f, uint64_t index)
+{
+	f->want = index;
+	/* The pull that is under way must not wait for a change. */
+	if (f->watch != NULL && f->pulling) {
+		store_watch_want(f->watch, wanted_index(f));
+	}
+	sched_post(f->env->sched, &f->task);
+}
+
+void follow_pause(struct follow *f)
+{
+	f->paused = true;
+}
+
+void follow_stop_pulls(struct follow *f, bool stop)
+{
+	if (f->no_pulls != stop) {
+		f->no_pulls = stop;
+		sched_post(f->env->sched, &f->task);
+	}
+}

@@ -1,0 +1,505 @@
+/* direction.c: see direction.h. */
+#include "agent/rules/switch/direction.h"
+
+static const struct mark none;
+
+/* A mark, notice or record, and the side that it makes primary. */
+struct claim {
+	enum mark_side side;
+	const struct mark *mark;
+};
+
+struct choice {
+	enum direction_action action;
+	enum mark_side side;
+	const struct mark *mark;
+};
+
+static bool is_pending(const struct mark *m)
+{
+	return m->there && m->way == MARK_PENDING;
+}
+
+static bool is_forgotten(const struct mark *m)
+{
+	return m->there && m->way == MARK_FORGOTTEN;
+}
+
+/* Does it record a switch that has happened? */
+static bool is_switch(const struct mark *m)
+{
+	return m->there && !is_pending(m) && !is_forgotten(m);
+}
+
+static uint64_t generation_of(const struct mark *m)
+{
+	return m->there ? m->generation : 0;
+}
+
+/* Orders the ways within one generation. A record is saved before its pending
+ * mark is replaced, --forget voids only what is older, and a way back that has
+ * stopped at one agent must not run at another. */
+static int weight_of(const struct mark *m)
+{
+	if (!is_switch(m)) {
+		return 0;
+	}
+	return m->way == MARK_RUNNING ? 1 : 2;
+}
+
+static bool outranks(const struct mark *a, const struct mark *b)
+{
+	if (!a->there || !b->there) {
+		return a->there;
+	}
+	if (a->generation != b->generation) {
+		return a->generation > b->generation;
+	}
+	return weight_of(a) > weight_of(b);
+}
+
+/* Of equal ones, the first. */
+static const struct mark *newer(const struct mark *a, const struct mark *b)
+{
+	return outranks(b, a) ? b : a;
+}
+
+static struct claim newer_claim(struct claim a, struct claim b)
+{
+	return outranks(b.mark, a.mark) ? b : a;
+}
+
+/* ---- what is known of the route's own two trees ---- */
+
+static const struct mark *mark_at(const struct direction_in *in,
+				  enum mark_side side)
+{
+	return &in->side[side].found->mark;
+}
+
+/* Has this side forgotten a switch to some store since the other side got its
+ * mark, and no notice of the other side itself? A backup is often restored at a
+ * new address, and its mark cannot tell. */
+static bool may_have_forgotten(const struct direction_in *in,
+			       enum mark_side side)
+{
+	const struct mark_findings *found = in->side[side].found;
+	const struct mark *mark = mark_at(in, mark_other(side));
+
+	return !found->notice.there && mark->there &&
+	       outranks(&found->forgotten, mark);
+}
+
+static const struct mark *notice_at(const struct direction_in *in,
+				    enum mark_side side)
+{
+	const struct mark_findings *found = in->side[side].found;
+	uint64_t switch_ms = mark_at(in, mark_other(side))->time_ms;
+
+	if (may_have_forgotten(in, side) &&
+	    found->forgotten.undone_ms == switch_ms) {
+		return &found->forgotten;
+	}
+	return &found->notice;
+}
+
+static struct claim best_record(const struct direction_in *in)
+{
+	return newer_claim(
+	    (struct claim){MARK_SOURCE, in->side[MARK_SOURCE].record},
+	    (struct claim){MARK_TARGET, in->side[MARK_TARGET].record});
+}
+
+/* The last switch or --forget. Of equal ones, a record wins over a mark, a mark
+ * over a notice, and the source over the target. */
+static struct claim last_decision(const struct direction_in *in)
+{
+	struct claim last = best_record(in);
+
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		if (!is_pending(mark_at(in, s))) {
+			last = newer_claim(last,
+					   (struct claim){s, mark_at(in, s)});
+		}
+	}
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		last = newer_claim(
+		    last, (struct claim){s, notice_at(in, mark_other(s))});
+	}
+	return last;
+}
+
+/* Has --forget made it void? */
+static bool is_void(const struct direction_in *in, const struct mark *m)
+{
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		const struct mark *record = in->side[s].record;
+		const struct mark *notice = notice_at(in, s);
+
+		if (is_forgotten(record) && !outranks(m, record)) {
+			return true;
+		}
+		if (is_forgotten(notice) && !outranks(m, notice)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* With `ha`, --forget is a switch to the source. No other switch has a way back
+ * that runs from no index. */
+static uint64_t last_forget(const struct direction_in *in)
+{
+	struct claim last = last_decision(in);
+	bool is_outranking = last.mark->there && last.side == MARK_SOURCE &&
+			     last.mark->way == MARK_RUNNING &&
+			     last.mark->index == 0;
+
+	return is_forgotten(last.mark) || is_outranking ? last.mark->generation
+							: 0;
+}
+
+/* ---- which direction runs ---- */
+
+/* The newest reason why this side is primary. */
+static const struct mark *newest_for(const struct direction_in *in,
+				     enum mark_side side)
+{
+	const struct mark *own = mark_at(in, side);
+
+	own = newer(own, notice_at(in, mark_other(side)));
+	own = newer(own, in->side[side].record);
+	if (is_void(in, own)) {
+		own = &none;
+	}
+	return newer(own, &in->side[side].found->near);
+}
+
+/* What could say that the target is primary, if it were understood. */
+static const struct mark *find_not_understood(const struct direction_in *in)
+{
+	return newer(&in->side[MARK_TARGET].found->not_understood[MARK_PRIMARY],
+		     &in->side[MARK_SOURCE].found->not_understood[MARK_NOTICE]);
+}
+
+static void find_flow(const struct direction_in *in, struct direction_out *out)
+{
+	const struct mark *source = newest_for(in, MARK_SOURCE);
+	const struct mark *target = newest_for(in, MARK_TARGET);
+	/* Of two switches with one generation, the target's counts. */
+	bool is_tie = is_switch(source) && is_switch(target) &&
+		      source->generation == target->generation;
+	bool source_wins = !is_tie && outranks(source, target);
+
+	out->newest = source_wins ? source : target;
+	if (is_pending(out->newest)) {
+		out->flow = DIRECTION_UNDECIDED;
+	} else if (target->there && !source_wins) {
+		out->flow = DIRECTION_CUT;
+	} else if (find_not_understood(in)->there) {
+		out->flow = DIRECTION_NOT_UNDERSTOOD;
+		out->newest = find_not_understood(in);
+	} else if (in->needs_switch && !source->there) {
+		out->flow = DIRECTION_LACKS_SWITCH;
+	} else if (in->awaits_rejoin && source->there &&
+		   source->way == MARK_WAITING) {
+		out->flow = DIRECTION_AWAITS_REJOIN;
+	} else {
+		out->flow = DIRECTION_RUNS;
+	}
+}
+
+/* A stranger's mark is out of date once its tree has handed over, or a newer
+ * decision has been made about the route's own trees. */
+static const struct mark *stranger_at(const struct direction_in *in,
+				      enum mark_side side)
+{
+	const struct mark_findings *found = in->side[side].found;
+	const struct mark *stranger = &found->stranger;
+	const struct mark *last = last_decision(in).mark;
+
+	if (found->handed_over > stranger->generation) {
+		return &none;
+	}
+	if (last->there && last->generation >= stranger->generation) {
+		return &none;
+	}
+	return stranger;
+}
+
+/* ---- a switch that was made elsewhere ---- */
+
+/* The record of a route that runs cannot say that its way back is finished.
+ * Such a mark comes from a route in the other direction. */
+static bool is_recorded(const struct direction_in *in, struct claim last)
+{
+	const struct mark *record = in->side[MARK_SOURCE].record;
+
+	if (last.mark == best_record(in).mark) {
+		return true;
+	}
+	return last.side == MARK_SOURCE && last.mark->way == MARK_FINISHED &&
+	       is_switch(record) && record->generation >= last.mark->generation;
+}
+
+/* Finds a decision that is newer than the route's own record. */
+static bool find_news(const struct direction_in *in, struct choice *news)
+{
+	struct claim last = last_decision(in);
+	bool is_known = in->owns_record && is_recorded(in, last);
+
+	*news = (struct choice){ACTION_FOLLOW, last.side, last.mark};
+	/* It may be from an earlier rehearsal, so no way back may start. */
+	if (last.mark == mark_at(in, last.side) &&
+	    last.mark->way == MARK_RUNNING &&
+	    may_have_forgotten(in, mark_other(last.side))) {
+		news->action = ACTION_ADOPT;
+	}
+	return in->may_follow && last.mark->there && !is_known;
+}
+
+/* Finds the mark that a rejoin takes for that of the route's own switch. */
+static bool find_stranger(const struct direction_in *in, struct choice *found)
+{
+	const struct mark *stranger = stranger_at(in, in->needed);
+
+	*found = (struct choice){ACTION_ADOPT, in->needed, stranger};
+	return in->adopts && in->may_follow && stranger->there;
+}
+
+/* ---- pending marks ---- */
+
+/* Finds a pending mark that nothing has decided, and what to do about it. */
+static bool find_pending(const struct direction_in *in, struct choice *pending)
+{
+	struct claim newest =
+	    newer_claim((struct claim){MARK_TARGET, mark_at(in, MARK_TARGET)},
+			(struct claim){MARK_SOURCE, mark_at(in, MARK_SOURCE)});
+	const struct mark *m = newest.mark;
+
+	if (!is_pending(m) || !outranks(m, last_decision(in).mark)) {
+		return false;
+	}
+	*pending = (struct choice){.side = newest.side, .mark = m};
+	if (in->verdict.generation != m->generation) {
+		pending->action = ACTION_INQUIRE;
+	} else if (in->verdict.switched) {
+		pending->action = ACTION_COMPLETE;
+	} else {
+		pending->action = ACTION_WITHDRAW;
+	}
+	return true;
+}
+
+/* --finish gives a mark a new generation, but keeps its time. */
+static bool completes(const struct mark *m, const struct mark *pending)
+{
+	return is_switch(m) && (m->generation == pending->generation ||
+				m->time_ms == pending->time_ms);
+}
+
+/* ---- the requests ---- */
+
+/* Is a notice of this generation to be written at the side now? */
+static bool needs_notice(const struct direction_in *in, enum mark_side side,
+			 uint64_t generation)
+{
+	const struct mark *notice = &in->side[side].found->notice;
+
+	if (in->side[side].answer != DIRECTION_ANSWERED ||
+	    !in->may_notify[side]) {
+		return false;
+	}
+	return !notice->there || notice->generation < generation;
+}
+
+/* What the record asks of the store that it makes primary. */
+static enum direction_action to_keep_mark(const struct direction_in *in)
+{
+	const struct direction_side *s = &in->side[in->needed];
+	const struct mark *mark = &s->found->mark;
+
+	if (s->answer == DIRECTION_SILENT) {
+		return ACTION_NO_ANSWER;
+	}
+	if (!in->owns_record || !is_switch(s->record)) {
+		return ACTION_NONE;
+	}
+	if (s->answer == DIRECTION_DENIED) {
+		return ACTION_UNREADABLE;
+	}
+	if (is_switch(mark) && mark->generation >= s->record->generation) {
+		return ACTION_IN_PLACE;
+	}
+	if (s->found->not_understood[MARK_PRIMARY].there) {
+		return ACTION_NOT_UNDERSTOOD;
+	}
+	return in->may_restore ? ACTION_RESTORE : ACTION_NONE;
+}
+
+/* The mark comes first, and then the notices. */
+static struct choice to_keep(const struct direction_in *in)
+{
+	const struct mark *record = in->side[in->needed].record;
+	struct choice for_mark = {to_keep_mark(in), in->needed, NULL};
+
+	if (for_mark.action == ACTION_RESTORE || !in->owns_record ||
+	    !record->there) {
+		return for_mark;
+	}
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		bool gets_notice = s != in->needed || is_forgotten(record);
+
+		if (gets_notice && needs_notice(in, s, record->generation)) {
+			return (struct choice){ACTION_NOTIFY, s, record};
+		}
+	}
+	return for_mark;
+}
+
+static enum direction_action to_look(const struct direction_in *in)
+{
+	const struct direction_side *s = &in->side[in->needed];
+
+	if (s->answer == DIRECTION_SILENT) {
+		return ACTION_NO_ANSWER;
+	}
+	if (s->found->not_understood[MARK_PRIMARY].there) {
+		return ACTION_NOT_UNDERSTOOD;
+	}
+	return s->answer == DIRECTION_DENIED ? ACTION_UNREADABLE : ACTION_TRY;
+}
+
+static enum direction_action to_switch(const struct direction_in *in)
+{
+	enum direction_answer answer = in->side[in->needed].answer;
+
+	/* --finish moves no writers, so its mark can be written later. */
+	if (answer == DIRECTION_SILENT && in->asked->way != MARK_FINISHED) {
+		return ACTION_NO_ANSWER;
+	}
+	return answer == DIRECTION_ANSWERED ? ACTION_MARK : ACTION_OMIT_MARK;
+}
+
+static enum direction_action to_report(const struct direction_in *in)
+{
+	const struct direction_side *s = &in->side[in->needed];
+
+	if (completes(s->record, in->asked) ||
+	    completes(&s->found->mark, in->asked) ||
+	    completes(notice_at(in, mark_other(in->needed)), in->asked)) {
+		return ACTION_REPORT_SWITCHED;
+	}
+	return s->answer == DIRECTION_SILENT ? ACTION_NO_ANSWER
+					     : ACTION_REPORT_NOT_SWITCHED;
+}
+
+/* It would keep the route cut, or be in the way of a notice. */
+static bool find_not_understood_to_forget(const struct direction_in *in,
+					  struct choice *found)
+{
+	const struct mark *at_target =
+	    &in->side[MARK_TARGET].found->not_understood[MARK_NOTICE];
+	const struct mark *mark = newer(find_not_understood(in), at_target);
+	bool is_at_target = mark == at_target || mark->kind == MARK_PRIMARY;
+
+	*found =
+	    (struct choice){ACTION_NOT_UNDERSTOOD,
+			    is_at_target ? MARK_TARGET : MARK_SOURCE, mark};
+	return mark->there;
+}
+
+/* The marks go first, so that nothing has changed if that is denied. The older
+ * one goes before the newer one, so that a kill in between changes nothing. */
+static struct choice to_forget(const struct direction_in *in)
+{
+	const struct mark *source = mark_at(in, MARK_SOURCE);
+	const struct mark *target = mark_at(in, MARK_TARGET);
+	bool has_begun = in->asked->there;
+	struct choice news;
+
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		if (in->side[s].answer == DIRECTION_SILENT) {
+			return (struct choice){ACTION_NO_ANSWER, s, NULL};
+		}
+	}
+	if (find_not_understood_to_forget(in, &news)) {
+		return news;
+	}
+	if (has_begun && find_news(in, &news) &&
+	    outranks(news.mark, in->asked)) {
+		return news;
+	}
+	if (source->there && (!target->there || outranks(target, source))) {
+		return (struct choice){ACTION_DELETE, MARK_SOURCE, source};
+	}
+	if (target->there) {
+		return (struct choice){ACTION_DELETE, MARK_TARGET, target};
+	}
+	/* Without any switch, the stores get no key. */
+	if (!has_begun && !last_decision(in).mark->there &&
+	    !stranger_at(in, MARK_TARGET)->there) {
+		return (struct choice){ACTION_FORGET_RECORD, MARK_SOURCE, NULL};
+	}
+	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
+		uint64_t generation =
+		    has_begun ? in->asked->generation : UINT64_MAX;
+
+		if (needs_notice(in, s, generation)) {
+			return (struct choice){ACTION_NOTIFY, s, in->asked};
+		}
+	}
+	return (struct choice){ACTION_FORGET_RECORD, MARK_SOURCE, in->asked};
+}
+
+static struct choice choose(const struct direction_in *in)
+{
+	struct choice found, asked = {.side = in->needed};
+
+	if (in->request == PRIMARY_FORGET) {
+		return to_forget(in);
+	}
+	if (in->request == PRIMARY_KEEP && find_pending(in, &found)) {
+		return found;
+	}
+	if (find_news(in, &found) || find_stranger(in, &found)) {
+		return found;
+	}
+	if (in->request == PRIMARY_KEEP) {
+		return to_keep(in);
+	}
+	if (in->request == PRIMARY_LOOK) {
+		asked.action = to_look(in);
+	} else if (in->request == PRIMARY_INQUIRE) {
+		asked.action = to_report(in);
+	} else {
+		asked.action = to_switch(in);
+	}
+	return asked;
+}
+
+static uint64_t highest_at(const struct direction_side *s)
+{
+	return KV_MAX(s->found->highest, generation_of(s->record));
+}
+
+struct direction_out direction(const struct direction_in *in)
+{
+	struct choice choice = choose(in);
+	struct direction_out out = {
+	    .stranger = {stranger_at(in, MARK_SOURCE),
+			 stranger_at(in, MARK_TARGET)},
+	    .forgotten = last_forget(in),
+	    .has_news = last_decision(in).mark->there &&
+			!is_recorded(in, last_decision(in)),
+	    .highest = KV_MAX(highest_at(&in->side[MARK_SOURCE]),
+			      highest_at(&in->side[MARK_TARGET])),
+	    .action = choice.action,
+	    .side = choice.side,
+	    .mark = choice.mark};
+
+	find_flow(in, &out);
+	POST(out.flow == DIRECTION_RUNS || out.flow == DIRECTION_LACKS_SWITCH ||
+	     out.newest->there);
+	return out;
+}

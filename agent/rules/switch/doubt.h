@@ -1,0 +1,51 @@
+/* doubt.h: must a route wait for a person before it writes anything?
+ *
+ *   cause     the route is in doubt when                  it also ends when
+ *   MARK      its target has taken over from a store      that mark no longer
+ *             that may be its source under another name   counts
+ *   ROLLBACK  its source went back or was replaced,       a comparison finds
+ *             under `rollback: hold`                      nothing to destroy
+ *
+ *   doubt_judge --> a cause --> doubt_counted --> doubt_release
+ *                                                       |
+ *                          doubt_reconciled <-- a reconcile
+ *
+ * A release accepts one cause: that mark, or that history of the source.
+ * `cutover --forget` counts as a release, too: the target's values may be the
+ * primary's. These functions are pure; they change only the struct state_doubt.
+ */
+#ifndef KV_RULES_DOUBT_H
+#define KV_RULES_DOUBT_H
+
+#include "agent/rules/switch/mark.h"
+#include "state/state.h"
+
+/* What a check of both stores has found. */
+struct doubt_facts {
+	const struct mark *stranger; /* see struct marks */
+	uint64_t forgotten;	     /* the same */
+	bool holds_at_mark; /* otherwise the route releases that cause itself */
+	bool has_run;	    /* it has a checkpoint */
+	bool holds_rollback; /* the source went back, under `rollback: hold` */
+	const struct store_origin *source;
+};
+
+/* Is the mark there, and not accepted? */
+bool doubt_is_new_mark(const struct state_doubt *d, const struct mark *mark);
+
+/* The record that is the cause, if one is. An agent that takes over the journal
+ * may not have it in its own state file. */
+struct mark doubt_record(const struct state_doubt *d);
+
+/* Sets d->cause. */
+void doubt_judge(struct state_doubt *d, const struct doubt_facts *f);
+/* A comparison has counted the keys that a reconcile would overwrite and
+ * delete. Sets d->hold, or ends the doubt. */
+void doubt_counted(struct state_doubt *d, uint64_t overwrites, uint64_t deletes,
+		   uint64_t wall_ms);
+void doubt_release(struct state_doubt *d);
+/* Has a person agreed to so many deletes, by releasing the route? */
+bool doubt_allows_deletes(const struct state_doubt *d, uint64_t n);
+void doubt_reconciled(struct state_doubt *d);
+
+#endif /* KV_RULES_DOUBT_H */

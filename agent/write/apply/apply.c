@@ -1,0 +1,443 @@
+/* apply.c: chooses the next step of a batch, and does the step WAIT. The other
+ * steps are in files of their own:
+ *
+ *   LOOKUP   apply_lookup.c
+ *   CONFIRM  apply_confirm.c
+ *   RESCUE   apply_rescue.c
+ *   WRITE    apply_write.c; apply_turn.c keeps the order of batches
+ *   READ     apply_read.c reads both stores, apply_decide.c decides
+ *   MARKS    here: after a READ or a scan that met another writer, and before
+ *            a WRITE if the last look at the marks has expired (marks.h)
+ *   WAIT     here; apply_defer.c moves keys that wait to the park
+ *   SAVE     apply_save.c
+ *
+ * Each item of the batch says which step it needs. apply_step() starts the
+ * first kind of step that any item needs, for all items that need it. When the
+ * answer comes, the callback updates the items and calls apply_step() again.
+ * Only one step is under way at a time.
+ */
+#include "agent/write/apply/apply.h"
+
+#include "agent/write/apply/apply_int.h"
+#include "agent/write/position.h"
+#include "agent/write/reverse.h"
+
+static void run_step(struct sched_task *task)
+{
+	apply_step(kv_container_of(task, struct apply, task));
+}
+
+void apply_init(struct apply *a, struct route_env *env,
+		const struct apply_events *events, void *ctx)
+{
+	memset(a, 0, sizeof *a);
+	a->env = env;
+	a->events = events;
+	a->ctx = ctx;
+	a->limit = UINT32_MAX;
+	a->task.run = run_step;
+	list_init(&a->flight);
+	arena_init(&a->scratch);
+}
+
+void apply_clear(struct apply *a)
+{
+	PRE(apply_is_idle(a));
+	sched_timer_stop(&a->timer);
+	sched_unpost(&a->task);
+	arena_free(&a->scratch);
+}
+
+bool apply_is_idle(const struct apply *a)
+{
+	return a->batch == NULL;
+}
+
+void apply_trouble(struct apply *a, const struct kv_err *err)
+{
+	struct kv_err copy = *err;
+
+	PRE(copy.status != KV_OK);
+	a->troubled = true;
+	if (a->aborting) {
+		apply_step(a);
+	} else {
+		a->events->trouble(a, &copy);
+	}
+}
+
+void apply_advanced(struct apply *a)
+{
+	if (a->leads) {
+		a->events->advanced(a);
+	}
+}
+
+void apply_submit(struct apply *a, struct worker_job *job)
+{
+	struct worker_group *group = state_group(a->env->state);
+
+	if (a->patient) {
+		worker_submit_patient(a->env->worker, job, group);
+	} else {
+		worker_submit_grouped(a->env->worker, job, group);
+	}
+}
+
+/* How long a batch that is given up waits for the answer to its write. If the
+ * write were canceled at once, nobody would know whether it was done. */
+#define ABORT_MS 1000
+
+/* ---- WAIT --------------------------------------------------------------- */
+
+/* How often an apply checks whether the park can take its keys. */
+#define PARK_RETRY_MS 50
+
+/* Two kinds of writes have to wait for an earlier write that may still land. A
+ * delete waits for an open put that is guarded by the key's absence: the put
+ * would bring the key back. Any write waits if the target was restored from a
+ * backup, because it then gives out the same versions again: the earlier
+ * write's guard could match the value that we write now. */
+uint64_t apply_wait_until(const struct apply *a, const struct batch_item *it)
+{
+	uint64_t until = 0;
+
+	if (it->step == ITEM_WAIT) {
+		until = it->wait_until_ms;
+	} else if (it->step == ITEM_WRITE && it->is_delete) {
+		until = env_open_put_until(a->env, it->key);
+	} else if (it->step == ITEM_WRITE &&
+		   it->tries.earlier != WRITES_ANSWERED &&
+		   a->env->history.new_target) {
+		until = a->env->open.lands_until_ms;
+	}
+	return until <= sched_now(a->env->sched) ? 0 : until;
+}
+
+/* The timer has fired: items whose time is over are read again. */
+static void wait_is_over(struct sched_timer *t)
+{
+	struct apply *a = kv_container_of(t, struct apply, timer);
+
+	for (size_t i = 0; i < a->batch->n; i++) {
+		struct batch_item *it = &a->batch->items[i];
+
+		if (it->step == ITEM_WAIT && apply_wait_until(a, it) == 0) {
+			it->step = ITEM_READ;
+			tries_close(it);
+			/* The reverse route may have changed the key's row
+			 * meanwhile: it is looked up again. */
+			it->look_again =
+			    a->settles_open && a->env->pair.reverse != NULL;
+			it->decided_by = it->row;
+		}
+	}
+	apply_step(a);
+}
+
+/* Starts the timer for the first item that may go on, but for no longer than
+ * `most_ms`. */
+static void wait_start(struct apply *a, uint64_t most_ms)
+{
+	uint64_t now = sched_now(a->env->sched);
+	uint64_t delay = most_ms;
+
+	for (size_t i = 0; i < a->batch->n; i++) {
+		const struct batch_item *it = &a->batch->items[i];
+		uint64_t until = apply_wait_until(a, it);
+
+		if (until > 0) {
+			delay = KV_MIN(delay, until - now);
+		} else if (it->step != ITEM_DONE) {
+			delay = 0;
+		}
+	}
+	a->timer.fire = wait_is_over;
+	sched_timer_start(a->env->sched, &a->timer, delay);
+	if (a->events->only_waits != NULL) {
+		a->events->only_waits(a);
+	}
+}
+
+/* All items that are left have to wait: in the park if there is one, else here.
+ */
+static void park_or_wait(struct apply *a)
+{
+	if (a->park == NULL || a->park == a) {
+		wait_start(a, UINT64_MAX);
+	} else if (apply_park(a)) {
+		apply_step(a);
+	} else {
+		wait_start(a, PARK_RETRY_MS);
+	}
+}
+
+/* ---- MARKS -------------------------------------------------------------- */
+
+static bool needs_marks(const struct apply *a)
+{
+	for (size_t i = 0; a->env->marks != NULL && i < a->batch->n; i++) {
+		if (a->batch->items[i].needs_marks) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* On a very slow link, even an answer that has just come is not fresh. It is
+ * still newer than the changes of the batch. */
+static bool marks_have_expired(const struct apply *a)
+{
+	if (env_meets_new_mark(a->env)) {
+		return true; /* the route is about to stop */
+	}
+	return a->env->marks != NULL && !a->has_checked_marks &&
+	       !marks_are_fresh(a->env->marks);
+}
+
+static void marks_checked(struct marks_check *c)
+{
+	struct apply *a = kv_container_of(c, struct apply, marks);
+
+	a->request = REQUEST_NONE;
+	if (c->err.status == KV_OK && env_meets_new_mark(a->env)) {
+		(void)kv_fail(&c->err, KV_KEY_MODIFIED,
+			      "the primary marks have changed");
+	}
+	if (c->err.status != KV_OK) {
+		apply_trouble(a, &c->err);
+		return;
+	}
+	for (size_t i = 0; i < a->batch->n; i++) {
+		a->batch->items[i].needs_marks = false;
+	}
+	a->has_checked_marks = true;
+	apply_step(a);
+}
+
+static void marks_start(struct apply *a)
+{
+	a->marks =
+	    (struct marks_check){.marks = a->env->marks, .cb = marks_checked};
+	if (marks_check_start(&a->marks)) {
+		a->request = REQUEST_MARKS;
+	} else {
+		apply_trouble(a, &a->marks.err);
+	}
+}
+
+/* ---- the next step ------------------------------------------------------ */
+
+void apply_end_batch(struct apply *a)
+{
+	sched_timer_stop(&a->timer);
+	reverse_finish(a);
+	journal_leave(&a->journal_wait);
+	batch_free(a->batch);
+	a->batch = NULL;
+	a->saving = false;
+	a->parked = false;
+}
+
+/* The last part of apply_abort(): nothing is under way any more. */
+static void end_abort(struct apply *a)
+{
+	apply_end_batch(a);
+	a->aborting = false;
+	a->gave_up = false;
+	a->troubled = false;
+	a->has_checked_marks = false;
+	a->waiting = false;
+	a->stopped = false;
+	a->events->aborted(a);
+}
+
+/* A checkpoint must not be saved before all rows of older changes are. Does the
+ * save have to wait for another apply? */
+static bool save_must_wait(const struct apply *a)
+{
+	if (a->before != NULL && !apply_is_idle(a->before)) {
+		return true;
+	}
+	if (a->park == a) {
+		for (size_t i = 0; i < KV_COUNT(a->siblings); i++) {
+			if (a->siblings[i]->saving || a->siblings[i]->parked) {
+				return true;
+			}
+		}
+		return false;
+	}
+	return a->park != NULL && a->batch->move && a->park->saving;
+}
+
+/* Every item is done. Reports that and saves, unless another apply has to save
+ * first. */
+static void begin_save(struct apply *a)
+{
+	if (!a->all_done) {
+		a->all_done = true;
+		apply_advanced(a);
+	}
+	a->waiting = save_must_wait(a);
+	if (a->waiting) {
+		return;
+	}
+	a->saving = true;
+	if (a->batch->move && !a->stopped) {
+		position_advance(
+		    a->env, a->batch->index, a->batch->run, a->batch->settled,
+		    a->park != NULL && a->park != a && !apply_is_idle(a->park));
+	}
+	a->events->written(a);
+	apply_save_start(a);
+}
+
+/* Should the keys that are ready to be written wait for those that must be
+ * read? */
+static bool reads_first(const struct apply *a, size_t to_read, size_t ready)
+{
+	/* The commit that corrects a file has both kinds, and must stay whole.
+	 */
+	if (store_capabilities(a->env->source)->local_indexes) {
+		return to_read > 0;
+	}
+	/* So many keys are read in several trips, as when the answer to a large
+	 * write was lost. A write after each portion would take as many trips
+	 * again. */
+	return to_read > APPLY_READ_KEYS && to_read > ready;
+}
+
+/* Every item has been looked up: starts the first kind of step that any item
+ * needs. Nothing waits as long as another item can go on. */
+static void start_step(struct apply *a)
+{
+	size_t n[ITEM_DONE + 1] = {0};
+	size_t ready = 0;
+	bool needs_look = marks_have_expired(a);
+
+	a->has_checked_marks = false;
+	for (size_t i = 0; i < a->batch->n; i++) {
+		n[a->batch->items[i].step]++;
+		ready += apply_is_ready(a, &a->batch->items[i]) ? 1 : 0;
+	}
+	if (n[ITEM_CONFIRM] > 0) {
+		apply_confirm_start(a);
+	} else if (apply_is_behind(a) && ready + n[ITEM_DONE] < a->batch->n) {
+		a->waiting = true;
+	} else if (n[ITEM_WRITE] > 0 && apply_rescue_needed(a)) {
+		apply_rescue_start(a);
+	} else if (n[ITEM_WRITE] > 0 && apply_journal_needed(a)) {
+		apply_journal_start(a);
+	} else if (reads_first(a, n[ITEM_READ], ready)) {
+		apply_read_start(a);
+	} else if (ready > 0 && needs_look) {
+		marks_start(a);
+	} else if (ready > 0) {
+		apply_write_start(a);
+	} else if (n[ITEM_READ] > 0) {
+		apply_read_start(a);
+	} else if (n[ITEM_WRITE] + n[ITEM_WAIT] > 0) {
+		park_or_wait(a);
+	} else {
+		begin_save(a);
+	}
+}
+
+/* Nothing is written before its intent is in the state. */
+void apply_step(struct apply *a)
+{
+	if (a->request != REQUEST_NONE || a->batch == NULL) {
+		return;
+	}
+	sched_timer_stop(&a->timer);
+	a->queued = false;
+	if (a->aborting) {
+		if (!apply_save_known(a)) {
+			end_abort(a);
+		}
+	} else if (a->troubled || !reverse_admits(a)) {
+		return;
+	} else if (a->saving) {
+		apply_save_start(a);
+	} else if (a->waiting && a->before != NULL &&
+		   !apply_is_idle(a->before)) {
+		return;
+	} else if (needs_marks(a)) {
+		marks_start(a);
+	} else if (a->stopped) {
+		begin_save(a);
+	} else if (apply_lookup_needed(a)) {
+		apply_lookup_start(a);
+	} else {
+		start_step(a);
+	}
+}
+
+void apply_step_later(struct apply *a)
+{
+	sched_post(a->env->sched, &a->task);
+}
+
+void apply_start(struct apply *a, struct batch *b)
+{
+	PRE(apply_is_idle(a) && a->request == REQUEST_NONE);
+	a->batch = b;
+	a->troubled = false;
+	a->has_checked_marks = false;
+	a->waiting = false;
+	a->stopped = false;
+	a->limit = UINT32_MAX;
+	a->all_done = false;
+	a->n_writes = 0;
+	a->write.n_ops = 0;
+	apply_step(a);
+}
+
+void apply_retry(struct apply *a)
+{
+	if (a->batch == NULL || !a->troubled) {
+		return;
+	}
+	a->troubled = false;
+	apply_step_later(a);
+}
+
+void apply_wake(struct apply *a)
+{
+	if (a->batch != NULL && (a->waiting || a->queued)) {
+		apply_step_later(a);
+	}
+}
+
+/* The batch is given up, and the answer to its write has not come in time. */
+static void cancel_write(struct sched_timer *t)
+{
+	struct apply *a = kv_container_of(t, struct apply, timer);
+
+	if (a->env->open.awaits_answers && a->request == REQUEST_WRITE) {
+		sched_timer_start(a->env->sched, t, ABORT_MS);
+	} else {
+		store_cancel(&a->write.req);
+	}
+}
+
+void apply_abort(struct apply *a)
+{
+	PRE(a->batch != NULL);
+	if (a->aborting) {
+		return;
+	}
+	a->aborting = true;
+	sched_timer_stop(&a->timer);
+	apply_write_withdraw(a);
+	if (a->request == REQUEST_NONE) {
+		apply_step_later(a);
+		return;
+	}
+	apply_cancel_reads(a);
+	marks_check_cancel(&a->marks);
+	if (a->request == REQUEST_WRITE) {
+		a->timer.fire = cancel_write;
+		sched_timer_start(a->env->sched, &a->timer, ABORT_MS);
+	}
+}

@@ -1,0 +1,235 @@
+/* apply.h: an apply brings one batch to the target and saves the results. Each
+ * key of the batch goes through these steps at its own pace:
+ *
+ *   LOOKUP   read its row of the ledger, and save an intent: what is about to
+ *            be written, so that a start after a crash knows it
+ *   CONFIRM  a list of the source lacks the key: read it there by name
+ *   RESCUE   the write would destroy a value that is not superseded: save that
+ *            value first
+ *   WRITE    write it with a guard: the target refuses if somebody else has
+ *            changed the key
+ *   READ     the guard failed, or the answer was lost: read both stores, and
+ *            let reconcile() decide
+ *   WAIT     a write without an answer may still land: wait, then READ
+ *   SAVE     the whole batch in one transaction: ledger, lists, checkpoint, end
+ *            of the intents
+ *
+ *   start --> LOOKUP --> CONFIRM --> WRITE --> (written) --> SAVE --> (saved)
+ *               \           \         | ^ guard failed, answer lost
+ *                \           \        v |
+ *                 `-----------`----> READ <--> WAIT
+ *
+ * A key that has to WAIT does not hold up its batch: the park, another apply of
+ * the route, takes the key over, and the rest of the batch is saved.
+ *
+ * A failed guard takes out its own key only; the others go on. When a store or
+ * the state fails in a way that may pass, the apply keeps what it has done,
+ * calls `trouble` and stops until apply_retry().
+ */
+#ifndef KV_APPLY_H
+#define KV_APPLY_H
+
+#include "agent/write/apply/batch.h"
+#include "agent/write/dropped.h"
+#include "agent/write/named.h"
+#include "agent/write/replaced/replaced.h"
+
+struct apply;
+
+/* Callbacks to the owner, on the loop thread. */
+struct apply_events {
+	/* Every key of the batch is done, or a conflict has stopped it; SAVE
+	 * begins. The owner may start the next batch in another apply. */
+	void (*written)(struct apply *a);
+	/* The results are in the state. The batch is freed and the apply is
+	 * idle. a->stopped: a conflict under `conflict: stop` ended it, and
+	 * a->stop_reason says which. */
+	void (*saved)(struct apply *a);
+	/* A step failed. Call apply_retry() or apply_abort(). */
+	void (*trouble)(struct apply *a, const struct kv_err *err);
+	/* apply_abort() is done. The batch is freed and the apply is idle;
+	 * intents of unfinished writes stay open in the state. */
+	void (*aborted)(struct apply *a);
+	/* The apply has begun to wait for a time, see apply_only_waits(). May
+	 * be NULL. */
+	void (*only_waits)(struct apply *a);
+	/* Only with `leads`: a write was sent or answered, or needs none. The
+	 * next batch may be able to follow. */
+	void (*advanced)(struct apply *a);
+};
+
+/* The job or request that an apply has under way. There is one at a time, and
+ * no step starts until it has ended. */
+enum apply_request {
+	REQUEST_NONE,
+	REQUEST_LOOKUP,	 /* the job of LOOKUP */
+	REQUEST_CONFIRM, /* the read of CONFIRM, at the source */
+	REQUEST_MARKS,	 /* a check of the primary marks */
+	REQUEST_RESCUE,	 /* values are saved before they are replaced */
+	REQUEST_JOURNAL, /* a save of conflicts, before their write */
+	REQUEST_BUDGET,	 /* a write waits for its share of the limits */
+	REQUEST_WRITE,	 /* a write is sent and not answered yet */
+	REQUEST_READ,	 /* READ: both stores, then the other routes' ledgers */
+	REQUEST_SAVE	 /* the job of SAVE, or the last save of an abort */
+};
+
+struct apply_save;
+
+struct apply {
+	struct route_env *env;
+	const struct apply_events *events;
+	void *ctx;	     /* the owner's */
+	struct batch *batch; /* NULL: idle */
+	/* NULL, or set by the owner: it gets what is read of the source. */
+	struct dropped *dropped;
+
+	/* ---- other applies of the route, set by the owner */
+	/* The apply of the batch before this one, or NULL. Its rows must be
+	 * saved before this one looks up or saves any. */
+	struct apply *before;
+	/* The batch has no key in common with those before it. It is looked up
+	 * and written without waiting for them (apply_turn.c). For all other
+	 * steps it waits until it is the first. */
+	bool beside;
+	/* The next batch may be written `beside` this one. */
+	bool leads;
+	/* The apply that takes over keys which have to wait, so that the others
+	 * go on. NULL: all wait here. The park's own `park` is itself. */
+	struct apply *park;
+	/* Of the park: the applies that fill it. Its save waits while one of
+	 * them saves, or has parked keys and is not saved yet. */
+	const struct apply *siblings[3];
+	/* Many batches are under way: what this one has to save may wait for
+	 * the others (worker_submit_patient). */
+	bool patient;
+	/* This apply settles keys that already have open writes (RECOVER, the
+	 * park). It need not wait until those are settled. */
+	bool settles_open;
+
+	/* ---- what the batch is doing */
+	enum apply_request request;
+	/* It had to wait for `before` or, with a save, for the park or its
+	 * siblings. This may stay set while later steps run: only a LOOKUP and
+	 * the begin of SAVE clear it. */
+	bool waiting;
+	/* Its write cannot follow those before it yet. The next apply_step()
+	 * clears this. */
+	bool queued;
+
+	/* ---- how far the batch is */
+	/* Nothing but SAVE is left. Stays set until the next batch starts. */
+	bool all_done;
+	/* SAVE has begun. Stays set while a failed save waits for its retry. */
+	bool saving;
+	bool parked; /* the park has taken over keys, and all intents */
+
+	/* ---- what interrupts it; several can hold at once */
+	bool troubled; /* a step failed: waits for apply_retry() */
+	bool aborting; /* apply_abort() was called */
+	/* Only while aborting: the last save was begun, or there is none. */
+	bool gave_up;
+	bool stopped; /* by a conflict under `conflict: stop` */
+	char stop_reason[KV_ERR_TEXT_MAX];
+	struct sched_timer timer;
+	struct sched_task task; /* post it to run apply_step() */
+	struct kv_err job_err;	/* of the last job on the worker */
+	struct arena scratch;	/* for one step */
+
+	/* ---- a pair, see reverse.h */
+	struct list flight; /* in env->pair.in_flight or env->pair.blocked */
+	bool admitted;	    /* the reverse route works on none of the keys */
+	/* The reverse route's pos.checked_to at that moment. */
+	uint64_t reverse_checked_to;
+
+	/* ---- LOOKUP */
+	struct worker_job lookup_job;
+	struct slice *lookup_keys;
+	struct state_row *lookup_rows;
+	size_t n_lookup;
+	struct state_intent *intents; /* to be saved */
+	size_t n_intents;
+	uint64_t lookup_wall_ms;
+	int64_t intent_id; /* under which they were saved */
+	bool counts;	   /* count the ledger's keys, too, for the fuse */
+	uint64_t n_keys;
+	/* What other routes that write the same tree have of the keys that are
+	 * looked up or were read, see shared.h. */
+	struct state_others others;
+	struct slice *claim_keys;
+	struct state_claim *claims;
+	size_t n_claims;
+
+	/* ---- RESCUE; its pairs are those of `op_items` */
+	struct replaced_request rescue;
+
+	/* ---- WRITE */
+	struct budget_turn turn;
+	struct budget *budget; /* for which `turn` waits */
+	size_t bytes;	       /* of the write */
+	struct store_write write;
+	bool note_is_conclusive; /* of that write, see note.h */
+	struct store_op *ops;
+	size_t *op_items; /* ops[i] is for items[op_items[i]] */
+	uint32_t limit; /* operations in a write; halved when the target finds a
+			   write too large */
+	unsigned n_writes;    /* that were sent for the batch */
+	bool writes_all;      /* the write has every key that is not done */
+	uint64_t target_was;  /* the target's greatest index before the write */
+	uint64_t answered_ms; /* when the answer to the last write came */
+	uint64_t sent_ms;     /* when the last write was sent */
+
+	/* ---- READ: [0] is the source, [1] the target. CONFIRM uses [0]. */
+	struct named read[2];
+	unsigned reads_pending;
+	uint64_t read_ms; /* when the reads started */
+
+	struct marks_check marks;
+	bool has_checked_marks;		  /* just now, for the next step */
+	struct journal_wait journal_wait; /* before WRITE */
+
+	/* ---- SAVE */
+	struct worker_job save_job;
+	struct apply_save *save;
+};
+
+/* Makes an idle apply. `events` must last as long as the apply. */
+void apply_init(struct apply *a, struct route_env *env,
+		const struct apply_events *events, void *ctx);
+/* Frees what an idle apply holds. */
+void apply_clear(struct apply *a);
+
+bool apply_is_idle(const struct apply *a);
+
+/* Starts an idle apply with a batch, which it owns from here on. Ends with
+ * `saved` or, after apply_abort(), with `aborted`. */
+void apply_start(struct apply *a, struct batch *b);
+
+/* Tries the step again that failed. Does nothing unless the apply stopped with
+ * `trouble`. */
+void apply_retry(struct apply *a);
+
+/* Call this when another apply has saved or advanced: goes on if it waited for
+ * that. */
+void apply_wake(struct apply *a);
+
+/* Can a write of this size be sent now, behind the batches of `last` and of the
+ * applies before it? `deletes`: it has a delete. */
+bool apply_has_room_behind(struct apply *last, size_t n_ops, size_t bytes,
+			   bool deletes);
+
+/* Does the apply only wait for a time? Then keys may be added to its batch, and
+ * taken out. */
+bool apply_only_waits(const struct apply *a);
+
+/* Call this before batch `b` starts. Where the park still works on one of its
+ * keys, the key is either taken back into `b`, which has the newer change, or
+ * left to the park. False: the batch cannot start yet, because the park is busy
+ * with one of the keys. */
+bool apply_unpark(struct apply *park, struct batch *b) KV_MUSTCHECK;
+
+/* Gives the batch up. Cancels what is under way (a write only after a second,
+ * as its answer is worth having), saves what is known of the keys by then, and
+ * calls `aborted` on a later turn. */
+void apply_abort(struct apply *a);
+
+#endif /* KV_APPLY_H */

@@ -1,0 +1,437 @@
+/* apply_decide.c: decides the keys that the step READ has read at both stores.
+ * decide_item() gathers what is known of a key: both stores, the ledger's row,
+ * open intents, other routes. reconcile() gives the verdict. apply_verdict()
+ * puts the verdict into the item: the next step is WRITE, WAIT or DONE.
+ */
+#include <stdio.h>
+
+#include "agent/rules/filter.h"
+#include "agent/write/apply/apply_int.h"
+#include "agent/write/apply/decide.h"
+#include "agent/write/history.h"
+#include "agent/write/shared.h"
+
+/* The key needs no write. The item is done, or waits for an earlier write that
+ * may still land. */
+static void done_or_wait(const struct apply *a, struct batch_item *it,
+			 const struct reconcile_side *target)
+{
+	uint64_t until = tries_land_until(a->env, it, target);
+
+	if (until > 0) {
+		it->step = ITEM_WAIT;
+		it->wait_until_ms = until;
+		return;
+	}
+	batch_item_done(it);
+}
+
+/* Did we write the target's value? Ask this only if reconcile() found no
+ * conflict: the value is not compared with the ledger's row again. *index is
+ * the index of the source's change that the value came from; 0 if that was in
+ * another history. */
+static bool is_ours(const struct route_env *env, const struct batch_item *it,
+		    const struct reconcile_side *target, uint64_t *index)
+{
+	bool ours = row_is_ours(&it->row);
+
+	*index =
+	    ours && env_has_current_indexes(env) ? it->row.source_index : 0;
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		if (!it->tries.intents[i].is_delete &&
+		    kv_hash_eq(&it->tries.intents[i].hash, &target->hash)) {
+			*index =
+			    KV_MAX(*index, it->tries.intents[i].source_index);
+			ours = true;
+		}
+	}
+	return ours;
+}
+
+/* The source lacks the key, but the target keeps it for the time being. If the
+ * value is ours, the ledger's row is brought up to date. */
+static void keep_for_now(const struct apply *a, struct batch_item *it,
+			 const struct reconcile_out *out,
+			 const struct reconcile_side *target)
+{
+	uint64_t index;
+
+	if (!out->conflict && is_ours(a->env, it, target, &index)) {
+		/* With these two, the reverse route gets a row, too. Without
+		 * it, it would take our value for a user's. */
+		it->source_version = (struct store_version){0, 0};
+		it->target_index = target->index;
+		batch_item_set_row(it,
+				   it->row.kind == STATE_ROW_STALE
+				       ? STATE_ROW_STALE
+				       : STATE_ROW_OWNED,
+				   index, target);
+	}
+	it->hold = HOLD_KEEP;
+	it->conflict = false;
+	done_or_wait(a, it, target);
+}
+
+static void set_write(struct apply *a, struct batch_item *it,
+		      const struct reconcile_out *out,
+		      const struct reconcile_in *in)
+{
+	const struct store_pair *replaced = NULL;
+
+	if (decide_rescues(a->env, in, out)) {
+		replaced = named_find(&a->read[APPLY_TARGET], it->key);
+	}
+	decide_write(a->batch, it, out, replaced);
+}
+
+/* The verdict is PUT: write the source's value. */
+static void set_put(struct apply *a, struct batch_item *it,
+		    const struct reconcile_out *out,
+		    const struct reconcile_in *in,
+		    const struct store_pair *pair)
+{
+	bool was_delete =
+	    it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED;
+
+	if (was_delete && it->read_index == 0 && !a->settles_open &&
+	    !a->env->pair.active && !in->target.present &&
+	    in->source.index > it->source_index) {
+		/* The source has deleted the key and put it again by now; the
+		 * target lacks it already. The stream will bring that put,
+		 * together with the rest of its transaction. */
+		batch_item_set_row(it, STATE_ROW_GONE, it->source_index, NULL);
+		done_or_wait(a, it, &in->target);
+		return;
+	}
+	PRE(pair != NULL);
+	batch_set(a->batch, it, content_of_pair(pair), false, pair->index);
+	it->source_version = pair->version;
+	set_write(a, it, out, in);
+}
+
+/* The verdict is HOLD: a conflict under `conflict: stop` stops the batch. */
+static void stop_at_conflict(struct apply *a, struct batch_item *it)
+{
+	char key[SLICE_PRINT_MAX];
+
+	a->stopped = true;
+	it->stopped = true;
+	it->conflict =
+	    env_conflict_is_new(a->env, it->key, &it->conflict_source.hash,
+				&it->conflict_target.hash);
+	(void)snprintf(a->stop_reason, sizeof a->stop_reason,
+		       "conflict at key %s: source and target differ, and "
+		       "kvmirror did not write the target's value (conflict: "
+		       "stop); make both sides equal, or choose another policy",
+		       slice_print(it->key, key, sizeof key));
+	batch_item_done(it);
+}
+
+/* The source lacks the key. True: it may be deleted at the target. False: it
+ * stays there, and the item is set up for that. */
+static bool may_delete(const struct apply *a, struct batch_item *it,
+		       const struct reconcile_out *out,
+		       const struct reconcile_in *in)
+{
+	bool ours =
+	    reconcile_row_is_at_both(&it->row) || it->tries.n_intents > 0;
+	enum delete_verdict verdict = delete_judge(a->env, it->why, ours);
+
+	if (verdict == DELETE_GO) {
+		if (it->why == DELETE_FOUND) {
+			it->why = DELETE_ABSENT; /* ask the fuse only once */
+		}
+		return true;
+	}
+	keep_for_now(a, it, out, &in->target);
+	if (verdict == DELETE_KEEP) {
+		/* The key stays until the watch reports its delete. A watch
+		 * that only compares lists may not know the key: it was given
+		 * the ledger's keys when it was opened. Then the key is read
+		 * again before the checkpoint moves on. */
+		if (a->env->watch.relists && it->has_row &&
+		    it->source_key.n > 0) {
+			reread_add(&a->env->reread, it->key, it->source_key,
+				   it->row.source_index);
+		}
+		return false;
+	}
+	it->hold = HOLD_ADD;
+	it->listed = ours ? LISTED_NOT : LISTED_FOREIGN;
+	it->source_index = KV_MAX(it->source_index, in->source.index);
+	if (row_is_ours(&it->row)) {
+		batch_item_set_stale(it);
+	}
+	return false;
+}
+
+/* The verdict is DELETE: the source lacks the key. */
+static void set_delete(struct apply *a, struct batch_item *it,
+		       const struct reconcile_out *out,
+		       const struct reconcile_in *in)
+{
+	if (!may_delete(a, it, out, in)) {
+		return;
+	}
+	it->source_index = KV_MAX(it->source_index, in->source.index);
+	if (in->wanted && shared_may_offer(a->env, it)) {
+		/* Another route has the key, too: it takes the value over. */
+		it->conflict = false;
+		it->shared.offered = true;
+		it->shared.left_hash = in->target.hash;
+		batch_item_set_row(
+		    it, STATE_ROW_GONE, it->source_index,
+		    &(struct reconcile_side){.version = in->target.version});
+		done_or_wait(a, it, &in->target);
+		return;
+	}
+	if (!it->is_delete) {
+		batch_set(a->batch, it, content_none(), true, it->source_index);
+	}
+	set_write(a, it, out, in);
+}
+
+/* The verdict is NOTHING: the target needs no write. */
+static void set_nothing(struct apply *a, struct batch_item *it,
+			const struct reconcile_out *out,
+			const struct reconcile_in *in)
+{
+	struct route_env *env = a->env;
+	bool somewhere = in->source.present || in->target.present;
+
+	if (!somewhere && (it->tries.n_intents > 0 || env->pair.active) &&
+	    in->source.index > it->row.source_index) {
+		/* A tombstone: older changes of the key that the watch has yet
+		 * to report must not bring it back. They could where we have
+		 * deleted the key already, and in a pair where a user has
+		 * deleted it at the target. */
+		batch_item_set_row(it, STATE_ROW_GONE, in->source.index, NULL);
+	}
+	if (out->hand_over && in->replaced && !in->source.present &&
+	    row_is_ours(&it->row)) {
+		/* The source was restored and has lost the key. The reverse
+		 * route will put it back there. Until then the ledger must not
+		 * have the key: a watch that compares lists with it would
+		 * report a delete. */
+		batch_item_set_row(it, STATE_ROW_NONE, in->source.index, NULL);
+	}
+	if (it->tries.n_intents > 0 && env->pair.reverse != NULL) {
+		/* A write of ours without an answer may have been done, and
+		 * then replaced by what the target has now. The reverse route
+		 * must not take its echo for a user's change. It therefore
+		 * ignores older changes of the key, and reads the key itself
+		 * (`leave`), also after a restart. */
+		it->leave = it->leave || somewhere;
+		env_overtaken_add(env->pair.reverse, it->key, in->target.index,
+				  !in->target.present);
+	}
+	done_or_wait(a, it, &in->target);
+}
+
+/* Asks reconcile() for the verdict, and sets the item's next step and what will
+ * be saved. */
+static void apply_verdict(struct apply *a, struct batch_item *it,
+			  const struct reconcile_in *in,
+			  const struct store_pair *pair)
+{
+	struct reconcile_out out = reconcile(in);
+
+	decide_conflict(it, in, &out);
+	it->leave = out.hand_over;
+	it->shared.yields = out.yields;
+	it->shared.offered = false;
+	it->target_at = a->read[APPLY_TARGET].page->at;
+	it->listed = LISTED_NOT;
+	it->spared = false;
+	it->hold = HOLD_END;
+	it->has_row = false;
+	it->target_index = 0;
+	switch (out.verdict) {
+	case RECONCILE_PUT:
+		set_put(a, it, &out, in, pair);
+		return;
+	case RECONCILE_DELETE:
+		set_delete(a, it, &out, in);
+		return;
+	case RECONCILE_HOLD:
+		stop_at_conflict(a, it);
+		return;
+	case RECONCILE_QUARANTINE:
+		decide_record(it, in, &out);
+		done_or_wait(a, it, &in->target);
+		return;
+	case RECONCILE_NOTHING:
+		set_nothing(a, it, &out, in);
+		return;
+	case RECONCILE_ADOPT:
+		it->source_version = in->source.version;
+		it->target_index = in->target.index;
+		if (!row_is_ours(&it->row) && it->tries.n_intents == 0) {
+			ENV_COUNT(a->env, adopted);
+		}
+		break;
+	case RECONCILE_FORGET:
+		it->target_index = in->target.index;
+		break;
+	case RECONCILE_FOREIGN:
+	case RECONCILE_YIELD:
+	case RECONCILE_KEEP:
+	default:
+		break;
+	}
+	decide_record(it, in, &out);
+	if (out.yields) {
+		/* The value is the other route's: its version and hash are not
+		 * saved in our ledger. */
+		batch_item_set_row(it, out.row_kind, in->source.index, NULL);
+	}
+	done_or_wait(a, it, &in->target);
+}
+
+/* Has the target a value that neither the ledger nor the source has, and that
+ * no write of ours explains? */
+static bool is_changed_by_client(const struct reconcile_in *in)
+{
+	const struct kv_hash *hash = &in->target.hash;
+
+	if (!in->target.present || kv_hash_eq(hash, &in->row->hash) ||
+	    kv_hash_eq(hash, &in->source.hash)) {
+		return false;
+	}
+	for (size_t i = 0; i < in->n_intents; i++) {
+		if (kv_hash_eq(hash, &in->intents[i].hash)) {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* Notes a sign that the target was set back: it has an older version of a key
+ * of ours than the ledger, or lacks the key. */
+static void note_sign(struct route_env *env, const struct reconcile_in *in)
+{
+	const struct state_row *row = in->row;
+	enum env_sign sign = ENV_SIGN_NONE;
+
+	if (env->history.new_target || !row_is_ours(row)) {
+		return;
+	}
+	if (in->target.present) {
+		if (in->target.version.b == row->version_b &&
+		    in->target.version.a < row->version_a) {
+			sign = ENV_SIGN_BACK;
+		}
+	} else if (!intents_have_delete(in->intents, in->n_intents)) {
+		sign = row->leased ? ENV_SIGN_NONE : ENV_SIGN_LOST;
+	}
+	history_note_sign(env, sign);
+	if (sign == ENV_SIGN_LOST || is_changed_by_client(in)) {
+		env->history.witnesses.met_change = true;
+	}
+}
+
+/* `leases: skip` leaves the source's key out, as if the source lacked it. That
+ * is no inferred delete. Foreign keys, which only `delete: all` deletes, keep
+ * the reason that they came with. */
+static void skip_source(struct batch_item *it, const struct store_pair *source,
+			struct reconcile_in *in)
+{
+	in->skipped = true;
+	in->source.index = KV_MAX(in->source.index, source->index);
+	if (it->why == DELETE_NOT || row_is_ours(&it->row) ||
+	    it->tries.n_intents > 0) {
+		it->why = DELETE_SKIPPED;
+	}
+}
+
+/* Decides one key. A pair that is NULL: that store lacks the key. `claim`: what
+ * other routes have of it; NULL: the target is not shared. */
+static void decide_item(struct apply *a, struct batch_item *it,
+			const struct store_pair *source,
+			const struct store_pair *target,
+			const struct state_claim *claim)
+{
+	struct route_env *env = a->env;
+	bool skipped =
+	    source != NULL && filter_skips(env->conf, source->leased);
+	struct decide_read read = {.source = skipped ? NULL : source,
+				   .source_at = a->read[APPLY_SOURCE].page->at,
+				   .target = target,
+				   .target_at = a->read[APPLY_TARGET].page->at,
+				   .row = &it->row};
+	struct reconcile_in in;
+	struct state_row row = it->row;
+	struct state_put given;
+	struct env_key mapped;
+
+	decide_input(env, &read, &in);
+	in.intents = it->tries.intents;
+	in.n_intents = it->tries.n_intents;
+	in.maybe_done = it->tries.earlier != WRITES_ANSWERED;
+	in.reverse_intents = it->theirs;
+	in.n_reverse_intents = it->n_theirs;
+	in.handovers = it->asked;
+	if (skipped) {
+		skip_source(it, source, &in);
+		source = NULL;
+	}
+	if (it->source_key.n == 0) {
+		/* No source key maps to it, so the source has lacked it at
+		 * every index. */
+		in.source.index =
+		    KV_MAX(it->source_index, it->row.source_index);
+	}
+	if (claim != NULL) {
+		shared_fill(it, claim, &given, &in);
+		it->shared.judged = true;
+		if (shared_must_wait(env, it, &in)) {
+			return;
+		}
+	}
+	if (source == NULL && it->why == DELETE_FOUND && !in.wanted &&
+	    !in.outranked && revived_is(env, target, &row)) {
+		row = revived_take(env, it->key, target);
+		it->row = row;
+		it->why = DELETE_DOUBTED;
+		it->needs_marks = true;
+	}
+	it->refused = NULL;
+	if (source != NULL) {
+		env_map(env->mapping, env->source, env->target, source->key,
+			content_of_pair(source), &a->batch->arena, &mapped);
+		it->refused = mapped.refused;
+		it->cause = mapped.cause;
+		if (it->refused == NULL && target != NULL &&
+		    target->unreadable) {
+			it->refused = ENV_TARGET_HIDDEN;
+			it->cause = STATE_CAUSE_TARGET_HIDDEN;
+		}
+		in.uncarried = it->refused != NULL;
+	}
+	in.row = &row;
+	reconcile_keep_index(&in);
+	note_sign(env, &in);
+	tries_judge_puts(env, it, &in.target);
+	apply_verdict(a, it, &in, source);
+	tries_judge_delete(env, it, &row, &in.target);
+	it->read_index = in.source.index;
+	it->read_absent = !in.source.present;
+	if (it->step != ITEM_DONE) {
+		it->row = row; /* the next decision needs the ledger's row */
+		it->has_row = false;
+	}
+}
+
+void apply_decide(struct apply *a)
+{
+	const struct named *source = &a->read[APPLY_SOURCE];
+	const struct named *target = &a->read[APPLY_TARGET];
+
+	for (size_t i = 0; i < target->n_keys; i++) {
+		struct batch_item *it = batch_find(a->batch, target->keys[i]);
+
+		decide_item(a, it, named_find(source, it->source_key),
+			    named_find(target, it->key),
+			    shared_is(a->env) ? &a->claims[i] : NULL);
+	}
+}

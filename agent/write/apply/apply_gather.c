@@ -1,0 +1,192 @@
+/* apply_gather.c: what each item of a batch has to save: its row, and its
+ * entries in the lists and journals. apply_save.c saves it. */
+#include "agent/write/apply/apply_gather.h"
+#include "agent/write/position.h"
+#include "agent/write/reverse.h"
+#include "agent/write/stray.h"
+#include "agent/write/topic.h"
+#include "store/base/log.h"
+#include "store/extra/unreadable.h"
+
+/* The class under which the key is counted. */
+static enum state_class class_of(const struct route_env *env,
+				 const struct batch_item *it)
+{
+	if (it->cause == STATE_CAUSE_NO_RIGHT) {
+		return STATE_CLASS_DENIED;
+	}
+	if (it->cause == STATE_CAUSE_NO_ROOM ||
+	    it->cause == STATE_CAUSE_UNSAVED) {
+		return STATE_CLASS_OTHER;
+	}
+	if (it->cause == STATE_CAUSE_SOURCE_HIDDEN ||
+	    it->cause == STATE_CAUSE_TARGET_HIDDEN) {
+		return STATE_CLASS_UNREADABLE;
+	}
+	return mapping_is_nameless(it->key) ||
+		       store_check(env->target, it->key, 0, NULL) != KV_OK
+		   ? STATE_CLASS_NAME
+		   : STATE_CLASS_SIZE;
+}
+
+/* A reason that names a file is logged once for all of its keys. */
+static struct slice logged_as(const struct route_env *env,
+			      const struct state_quarantined *q)
+{
+	bool names_file = q->cause == STATE_CAUSE_SOURCE_HIDDEN &&
+			  store_hiding_keys(env->source) != NULL;
+
+	return names_file ? slice_str("") : q->key;
+}
+
+static void fill_quarantined(struct route_env *env, const struct batch_item *it,
+			     struct state_quarantined *q)
+{
+	q->key = it->source_key.n > 0 ? it->source_key : it->key;
+	q->reason = it->refused;
+	q->cause = it->cause;
+	q->class = class_of(env, it);
+	q->source_index = it->source_index;
+	q->wall_ms = sched_wall(env->sched);
+	q->stale = it->has_row && it->row.kind == STATE_ROW_STALE;
+	if (env->logged.not_copied != NULL) {
+		env->logged.not_copied(env, q->key, false, q->reason);
+	}
+	if (!env_is_no_room(q->cause) &&
+	    env_quarantine_is_new(env, logged_as(env, q), q->reason)) {
+		LOG_TOPIC(TOPIC_QUARANTINE, LOG_LEVEL_WARN, "quarantined",
+			  LOG_S("route", env->conf->name), LOG_B("key", q->key),
+			  LOG_S("reason", q->reason));
+	}
+}
+
+/* A tombstone keeps older changes that are reported again from bringing the key
+ * back. Changes up to the checkpoint are not reported again, so no tombstone is
+ * needed for them. */
+static struct state_row saved_row(const struct apply *a,
+				  const struct batch_item *it)
+{
+	struct state_row row = it->row;
+
+	if (row.kind == STATE_ROW_GONE && !a->save->part &&
+	    row.source_index <= a->env->pos.cp.index) {
+		row.kind = STATE_ROW_NONE;
+	}
+	return row;
+}
+
+/* A conflict is counted and logged once, even if its save is tried again. */
+void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
+		     struct state_commit *c)
+{
+	struct route_env *env = a->env;
+	const struct reconcile_side *source = &it->conflict_source;
+	const struct reconcile_side *target = &it->conflict_target;
+
+	if (env->conf->way_back && it->step == ITEM_WRITE &&
+	    stray_kind(env, target, &it->row) == NULL) {
+		it->decision = STRAY_NONE_LOST;
+	}
+	if (it->journal == JOURNAL_NOT) {
+		ENV_COUNT(env, conflicts);
+		if (it->repair) {
+			ENV_COUNT(env, repaired);
+		}
+		env->counts.conflicts[count_decision_of(it->decision)]++;
+		LOG_TOPIC(
+		    TOPIC_CONFLICT, LOG_LEVEL_WARN, "conflict",
+		    LOG_S("route", env->conf->name), LOG_B("key", it->key),
+		    LOG_S("decision", it->decision),
+		    LOG_H("source", source->present ? &source->hash : NULL),
+		    LOG_H("target", target->present ? &target->hash : NULL));
+		it->journal = JOURNAL_COUNTED;
+	}
+	g->conflicts[c->n_conflicts++] =
+	    (struct state_conflict){.key = it->key,
+				    .wall_ms = sched_wall(env->sched),
+				    .has_source = source->present,
+				    .has_target = target->present,
+				    .source_hash = source->hash,
+				    .target_hash = target->hash,
+				    .source_index = source->index,
+				    .decision = it->decision};
+}
+
+/* A watch that compares lists is given the keys which the ledger says are ours.
+ * The source may have had this key without the ledger naming it. A checkpoint
+ * before the index up to which that may be is not `exact`. */
+static void note_unnamed(struct apply *a, const struct batch_item *it)
+{
+	bool named = it->listed == LISTED_QUARANTINED ||
+		     (row_is_ours(&it->row) && it->hold == HOLD_END);
+	uint64_t index = KV_MAX(it->source_index, it->read_index);
+
+	if (named || it->relevance != ITEM_RELEVANT) {
+		return;
+	}
+	a->save->unnamed_to = KV_MAX(a->save->unnamed_to, index);
+	position_note_unnamed(a->env, index);
+}
+
+/* Adds the key to the list of deletes that wait for a person, or drops it. */
+static void gather_held(struct route_env *env, const struct batch_item *it,
+			struct gather *g, struct state_commit *c)
+{
+	if (it->hold == HOLD_ADD) {
+		struct state_held *h = &g->hold[c->n_hold++];
+
+		h->key = it->key;
+		h->source_index = it->source_index;
+		h->wall_ms = sched_wall(env->sched);
+		h->foreign = it->listed == LISTED_FOREIGN;
+		env_count_held(env);
+	} else if (env->lists.held > 0 && it->hold == HOLD_END &&
+		   (it->relevance == ITEM_RELEVANT || it->released)) {
+		g->unhold[c->n_unhold++] = it->key;
+	}
+}
+
+/* Adds to the commit all that an item which is done has to save. */
+void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
+		 struct state_commit *c)
+{
+	struct route_env *env = a->env;
+
+	note_unnamed(a, it);
+	if (it->has_row) {
+		g->rows[c->n_rows++] = saved_row(a, it);
+		c->rows_are_noted = c->rows_are_noted && it->is_noted;
+	}
+	if (it->has_row && c->reverse != 0 &&
+	    reverse_row(env, it, &g->reverse_rows[c->n_reverse_rows])) {
+		c->n_reverse_rows++;
+	}
+	if (it->has_row && batch_item_was_deleted(it)) {
+		g->deleted[c->n_deleted++] =
+		    (struct state_deleted){.key = it->key,
+					   .wall_ms = sched_wall(env->sched),
+					   .source_index = it->source_index,
+					   .why = delete_why_text(it->why)};
+	}
+	if (it->conflict && it->journal != JOURNAL_SAVED) {
+		gather_conflict(a, it, g, c);
+	}
+	if (it->listed == LISTED_QUARANTINED) {
+		fill_quarantined(env, it, &g->quarantine[c->n_quarantine++]);
+	} else if (env->lists.quarantine > 0 && it->source_key.n > 0 &&
+		   it->relevance == ITEM_RELEVANT) {
+		g->unquarantine[c->n_unquarantine++] = it->source_key;
+	}
+	if (it->listed == LISTED_FOREIGN) {
+		g->foreign[c->n_foreign++] = it->key;
+		if (it->spared && env->logged.not_copied != NULL) {
+			env->logged.not_copied(env, it->key, true,
+					       RECONCILE_SPARED);
+		}
+	} else if (env->lists.foreign > 0 &&
+		   (it->wrote ||
+		    (it->has_row && it->row.kind != STATE_ROW_NONE))) {
+		g->unforeign[c->n_unforeign++] = it->key;
+	}
+	gather_held(env, it, g, c);
+}

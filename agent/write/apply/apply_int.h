@@ -1,0 +1,117 @@
+/* apply_int.h: functions that the apply_*.c files call in each other. Other
+ * files use apply.h. Unless said otherwise, a function that starts a step
+ * returns at once; the step ends with apply_step() or apply_trouble(). */
+#ifndef KV_APPLY_INT_H
+#define KV_APPLY_INT_H
+
+#include "agent/write/apply/apply.h"
+
+/* ---- apply.c */
+
+/* Starts whatever the batch needs next. Does nothing while a request is under
+ * way, so any callback may call it. */
+void apply_step(struct apply *a);
+/* Does the same on a later turn of the loop. */
+void apply_step_later(struct apply *a);
+/* Stops the apply and tells its owner; an apply that is being aborted goes on
+ * instead. */
+void apply_trouble(struct apply *a, const struct kv_err *err);
+
+/* Call this when a write was sent or answered, or when nothing is left to
+ * write. If the apply `leads`, it calls `advanced`: the next batch may be able
+ * to follow. */
+void apply_advanced(struct apply *a);
+
+/* Frees the batch, and leaves the apply idle. */
+void apply_end_batch(struct apply *a);
+
+/* Hands a job to the state's worker, which may run it together with others. */
+void apply_submit(struct apply *a, struct worker_job *job);
+
+/* Until when the item has to wait before it can be written or read; 0: it need
+ * not wait. */
+uint64_t apply_wait_until(const struct apply *a, const struct batch_item *it);
+
+/* ---- apply_defer.c */
+
+/* Moves the keys that have to wait to the park. False: the park is busy. */
+bool apply_park(struct apply *a);
+
+/* ---- apply_lookup.c: the step LOOKUP */
+
+/* Does an item still need its row, or an intent in the state? */
+bool apply_lookup_needed(const struct apply *a);
+void apply_lookup_start(struct apply *a);
+/* Makes room in a->claims for each key of the batch. Does nothing unless the
+ * target is shared. */
+void apply_prepare_claims(struct apply *a);
+/* Two ends of a change that the ledger's row decides. The first writes it,
+ * guarded by the version in the row if the key is ours, and else by the key's
+ * absence. If the target's value may have to be saved, it is read instead. */
+void apply_write_by_row(const struct apply *a, struct batch_item *it);
+/* The target cannot have the source's newer value: the key is quarantined. The
+ * target keeps our older value, and the row is marked as STALE. */
+void apply_quarantine_by_row(struct batch_item *it);
+
+/* ---- apply_confirm.c: the step CONFIRM */
+
+void apply_confirm_start(struct apply *a);
+/* The source was read by name and lacks the item's key: sets its next step. */
+void apply_judge_absent(struct apply *a, struct batch_item *it);
+
+/* ---- apply_rescue.c: the step RESCUE */
+
+/* Would a write destroy a value that has yet to be saved? */
+bool apply_rescue_needed(const struct apply *a);
+void apply_rescue_start(struct apply *a);
+
+/* ---- apply_write.c: the step WRITE */
+
+/* Can the item be written at once? */
+bool apply_is_ready(const struct apply *a, const struct batch_item *it);
+void apply_write_start(struct apply *a);
+/* The item's write is not carried out: quarantines its key. */
+void apply_refuse(struct apply *a, struct batch_item *it,
+		  enum state_cause cause, const char *reason);
+/* Takes back a write that still waits for its share of the limits. */
+void apply_write_withdraw(struct apply *a);
+
+/* ---- apply_turn.c */
+
+/* Does the batch run beside earlier ones that are not saved yet? */
+static inline bool apply_is_behind(const struct apply *a)
+{
+	return a->beside && a->before != NULL;
+}
+/* Puts a->write, which is filled, behind the writes of earlier batches. False:
+ * it cannot be sent yet, and apply_wake() tries again. */
+bool apply_take_turn(struct apply *a) KV_MUSTCHECK;
+
+/* ---- apply_read.c: the step READ */
+
+/* So many keys are read at once, if values are small. */
+#define APPLY_READ_KEYS 128
+
+/* Indexes of apply.read. */
+enum { APPLY_SOURCE, APPLY_TARGET };
+void apply_read_start(struct apply *a);
+void apply_cancel_reads(struct apply *a);
+
+/* ---- apply_decide.c */
+
+/* Decides every key that READ has read. */
+void apply_decide(struct apply *a);
+
+/* ---- apply_save.c: the step SAVE */
+
+void apply_save_start(struct apply *a);
+/* For a batch that is given up: saves, once, the keys that are done. False:
+ * nothing is saved. */
+bool apply_save_known(struct apply *a);
+/* A conflict that a write decides is saved in the journal before the write is
+ * sent, as a crash after the write would else lose its record. Is there one
+ * that is not saved yet? */
+bool apply_journal_needed(const struct apply *a);
+void apply_journal_start(struct apply *a);
+
+#endif /* KV_APPLY_INT_H */

@@ -1,0 +1,445 @@
+/* apply_lookup.c: the step LOOKUP of a batch. One transaction reads the
+ * ledger's rows of the keys, and saves an intent for each key that is about to
+ * be written. Then the row alone decides what to do with the change. Only where
+ * the row is not enough are both stores read.
+ *
+ *   items --> rows read, intents saved
+ *      |--> WRITE    guarded by the version in the row
+ *      |--> CONFIRM  an inferred delete
+ *      |--> READ     the row does not decide
+ *      `--> DONE     nothing to do at the target
+ */
+#include "agent/write/apply/apply_int.h"
+#include "agent/write/reverse.h"
+#include "agent/write/shared.h"
+#include "store/base/point.h"
+#include "store/extra/backup.h"
+
+/* So few keys are looked up without waking the worker's thread. */
+#define LOOKUP_FEW 16
+
+void apply_write_by_row(const struct apply *a, struct batch_item *it)
+{
+	const struct route_env *env = a->env;
+
+	if (row_is_ours(&it->row) && replaced_is_on(env->disk.replaced) &&
+	    !superseded_by_row(env_superseded(env), &it->row, it->is_delete)) {
+		it->step = ITEM_READ;
+		return;
+	}
+	it->step = ITEM_WRITE;
+	it->rescues = false;
+	if (row_is_ours(&it->row)) {
+		it->guard = STORE_GUARD_VERSION;
+		it->expect.a = it->row.version_a;
+		it->expect.b = it->row.version_b;
+	} else {
+		it->guard = STORE_GUARD_ABSENT;
+	}
+}
+
+/* The row gets the index of the change, except where the source does not let
+ * the key be read. There the index may be that of the list which showed the key
+ * as unreadable. The row keeps its older index, which the key may still have
+ * when it can be read again. */
+void apply_quarantine_by_row(struct batch_item *it)
+{
+	it->listed = LISTED_QUARANTINED;
+	if (row_is_ours(&it->row)) {
+		it->row.kind = STATE_ROW_STALE;
+		if (!it->content.unreadable) {
+			it->row.source_index = it->source_index;
+		}
+		it->has_row = true;
+	}
+	batch_item_done(it);
+}
+
+/* Has the watch read the key by name before it reported the delete, and is that
+ * newer than anything the ledger knows? In a pair, the reverse route may have
+ * written the key since. */
+static bool watch_has_asked(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	return store_capabilities(env->source)->asks_by_name &&
+	       it->reported_ms != 0 && it->tries.earlier == WRITES_ANSWERED &&
+	       it->source_index > it->row.source_index &&
+	       env_has_current_indexes(env) && !env->pair.active &&
+	       env->pair.reverse == NULL;
+}
+
+/* Decides a delete by the ledger's row. */
+static void delete_by_row(struct apply *a, struct batch_item *it)
+{
+	if (!row_is_ours(&it->row) &&
+	    a->env->conf->delete_policy == CONF_DELETE_ALL) {
+		/* The target's value may go, whoever wrote it. */
+		it->step = ITEM_READ;
+	} else if (!row_is_ours(&it->row)) {
+		/* The target has nothing of ours. A tombstone gets the new
+		 * index, so that an older change that is reported again does
+		 * not bring the key back. */
+		if (it->row.kind == STATE_ROW_GONE) {
+			it->row.source_index = it->source_index;
+			it->has_row = true;
+		}
+		batch_item_done(it);
+	} else if (a->env->conf->delete_policy == CONF_DELETE_NEVER) {
+		batch_item_set_stale(it);
+		batch_item_done(it);
+	} else if (a->env->pair.active && store_has_leases(a->env->target)) {
+		/* The key may be on another client's lease although it has the
+		 * ledger's version: the rows of a pair record what both sides
+		 * had, whoever wrote it. */
+		it->step = ITEM_READ;
+		/* No write was sent. If READ finds that the key is gone,
+		 * somebody else has deleted it, so the intents say nothing. */
+		if (it->tries.earlier == WRITES_ANSWERED) {
+			tries_forget_intents(it);
+		}
+	} else if (delete_is_inferred(it->why) && watch_has_asked(a->env, it)) {
+		apply_judge_absent(a, it);
+	} else if (delete_is_inferred(it->why)) {
+		it->step = ITEM_CONFIRM;
+	} else {
+		apply_write_by_row(a, it);
+	}
+}
+
+/* Does the ledger have this change, or a newer one?
+ *
+ * Changes that the watch reported have an index of their own, so the same index
+ * means the same change. Keys that a list lacks, that cannot be read, or that
+ * are skipped, come with the index of the list. That may equal the row's index
+ * although the change is new.
+ *
+ * A delete that has waited for a person is never too old, although its index is
+ * as old as its entry in the list. */
+static bool is_too_old(const struct route_env *env, const struct batch_item *it)
+{
+	bool from_list = it->content.unreadable || it->why >= DELETE_SKIPPED;
+	uint64_t known = it->row.source_index;
+	bool row_is_as_new = it->source_index < known ||
+			     (it->source_index == known && !from_list);
+
+	if (it->released) {
+		return false;
+	}
+	if (it->row.kind != STATE_ROW_NONE && env_has_current_indexes(env) &&
+	    row_is_as_new) {
+		return true;
+	}
+	return env_is_overtaken(env, it->source_key, it->source_index,
+				it->is_delete);
+}
+
+/* In a pair, a new empty key may be a directory whose last child the reverse
+ * route has deleted. Only a read shows that. */
+static bool may_be_directory(const struct route_env *env,
+			     const struct batch_item *it)
+{
+	bool is_new = !it->is_delete && !row_is_ours(&it->row);
+	/* A file gets a directory's attrs, but does not need it as a key. */
+	size_t size = store_kept(env->source) == STORE_KEPT_NONE
+			  ? content_size(it->content)
+			  : it->content.value.n;
+
+	return env->pair.active && is_new && size == 0 &&
+	       store_capabilities(env->source)->hierarchical;
+}
+
+static bool may_repeat_values(const struct route_env *env)
+{
+	return env->pair.reverse != NULL ||
+	       store_capabilities(env->source)->local_indexes;
+}
+
+static bool repeats_value(const struct batch_item *it)
+{
+	return !it->is_delete && row_is_ours(&it->row) &&
+	       kv_hash_eq(&it->row.hash, &it->hash);
+}
+
+/* Decides a change from the source's stream by the ledger's row. */
+static void decide_by_row(struct apply *a, struct batch_item *it)
+{
+	const struct route_env *env = a->env;
+	const struct state_row *row = &it->row;
+
+	reread_reported(&a->env->reread, it->source_key, it->source_index);
+	if (is_too_old(env, it)) {
+		it->relevance = ITEM_REPEATED;
+		batch_item_done(it);
+	} else if (state_row_is_claim(row)) {
+		it->step = ITEM_READ; /* only the target can prove it */
+	} else if (it->tries.n_intents > 0 &&
+		   (it->is_delete || it->refused != NULL)) {
+		/* A write of the key got no answer, so the target may have a
+		 * newer value of ours than the row says. A put need not care:
+		 * its guard fails then. */
+		it->step = ITEM_READ;
+	} else if (it->refused != NULL) {
+		apply_quarantine_by_row(it);
+	} else if (row->kind == STATE_ROW_YIELDED ||
+		   row->kind == STATE_ROW_LEFT || env->history.new_source ||
+		   env->history.new_target) {
+		it->step = ITEM_READ;
+	} else if (may_repeat_values(env) && repeats_value(it)) {
+		/* In a pair, the change brings back the value that both sides
+		 * had last. A folder reports keys that can be read again. The
+		 * target probably has the value, and needs no write. */
+		it->step = ITEM_READ;
+	} else if (may_be_directory(env, it)) {
+		it->step = ITEM_READ;
+	} else if (it->is_delete) {
+		delete_by_row(a, it);
+	} else {
+		apply_write_by_row(a, it);
+	}
+}
+
+/* Has an intent to be saved for the item? */
+static bool wants_intent(const struct batch_item *it)
+{
+	if (it->refused != NULL ||
+	    (it->step != ITEM_LOOKUP && it->step != ITEM_WRITE)) {
+		return false;
+	}
+	/* The intent of a delete says that the delete is allowed. An inferred
+	 * one is not yet. */
+	if (it->step == ITEM_LOOKUP && delete_is_inferred(it->why)) {
+		return false;
+	}
+	return tries_need_intent(it);
+}
+
+static bool wants_row(const struct batch_item *it)
+{
+	return it->step == ITEM_LOOKUP || it->look_again;
+}
+
+static bool is_same_row(const struct state_row *a, const struct state_row *b)
+{
+	if (a->kind == STATE_ROW_NONE || a->kind != b->kind) {
+		return a->kind == b->kind;
+	}
+	return a->source_index == b->source_index &&
+	       a->version_a == b->version_a && a->version_b == b->version_b &&
+	       kv_hash_eq(&a->hash, &b->hash);
+}
+
+/* The item was decided by the row `decided_by`. `row` is the ledger's row as it
+ * is. If they differ, or the state of the source that decided a write is
+ * overtaken (see env_overtaken_add), the item is decided again, by READ. */
+static void compare_row(const struct apply *a, struct batch_item *it,
+			const struct state_row *row)
+{
+	bool overtaken = it->step == ITEM_WRITE && it->source_key.n > 0 &&
+			 env_is_overtaken(a->env, it->source_key,
+					  it->source_index, it->is_delete);
+
+	it->look_again = false;
+	if (!overtaken && is_same_row(row, &it->decided_by)) {
+		return;
+	}
+	it->row = *row;
+	it->row.key = it->key;
+	tries_forget_overtaken(it);
+	it->n_theirs = 0; /* the reverse route has settled them */
+	it->has_row = false;
+	it->conflict = false;
+	it->listed = LISTED_NOT;
+	it->step = ITEM_READ;
+}
+
+/* Is it still to be looked up what other routes have of the key? */
+static bool wants_claim(const struct apply *a, const struct batch_item *it)
+{
+	return shared_is(a->env) && !it->shared.judged;
+}
+
+bool apply_lookup_needed(const struct apply *a)
+{
+	for (size_t i = 0; i < a->batch->n; i++) {
+		const struct batch_item *it = &a->batch->items[i];
+
+		if (wants_row(it) || wants_intent(it)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Runs on the worker: reads the rows, saves the intents, and reads what other
+ * routes have of the keys. */
+static void lookup_work(struct worker_job *job)
+{
+	struct apply *a = kv_container_of(job, struct apply, lookup_job);
+
+	kv_err_clear(&a->job_err);
+	a->intent_id = 0;
+	if (a->counts && state_ledger_count(a->env->state, a->env->route,
+					    &a->n_keys, &a->job_err) != KV_OK) {
+		return;
+	}
+	a->job_err.status =
+	    state_begin(a->env->state, a->env->route, a->lookup_keys,
+			a->n_lookup, a->lookup_rows, a->intents, a->n_intents,
+			a->lookup_wall_ms, &a->intent_id, &a->job_err);
+	if (a->n_claims > 0 && a->job_err.status == KV_OK) {
+		a->job_err.status = state_claims(
+		    a->env->state, &a->others, a->claim_keys, a->n_claims,
+		    &a->scratch, a->claims, &a->job_err);
+	}
+}
+
+/* The transaction is done: decides the items by their rows, and notes the
+ * intent of each that is written. */
+static void take_lookup(struct apply *a)
+{
+	struct batch *b = a->batch;
+	size_t row = 0;
+	size_t intent = 0;
+	size_t claim = 0;
+
+	if (a->counts) {
+		env_take_keys(a->env, a->n_keys);
+	}
+	for (size_t i = 0; i < b->n; i++) {
+		struct batch_item *it = &b->items[i];
+		struct state_intent *in =
+		    wants_intent(it) ? &a->intents[intent++] : NULL;
+		const struct state_row *found =
+		    wants_row(it) ? &a->lookup_rows[row++] : NULL;
+		bool scanned = it->step != ITEM_LOOKUP;
+
+		if (found != NULL) {
+			shared_note_row(it, found);
+		}
+		PRE(found != NULL || !wants_row(it));
+		if (it->step == ITEM_LOOKUP) {
+			it->row = *found;
+			it->row.key = it->key;
+			decide_by_row(a, it);
+		} else if (it->look_again) {
+			compare_row(a, it, found);
+		}
+		if (found != NULL && wants_claim(a, it)) {
+			shared_decide(a->env, it, scanned, found,
+				      &a->claims[claim++]);
+		}
+		/* Only an item that is written at once keeps its intent. If it
+		 * is read first, and the target has its value, somebody else
+		 * has written it. */
+		if (in != NULL && it->step == ITEM_WRITE) {
+			in->versioned = state_intent_is_versioned(in);
+			in->by_row = NULL;
+			tries_add_intent(b, it, in);
+		}
+	}
+	POST(row == a->n_lookup && claim == a->n_claims);
+}
+
+static void lookup_done(struct worker_job *job)
+{
+	struct apply *a = kv_container_of(job, struct apply, lookup_job);
+
+	if (a->intent_id != 0) {
+		batch_add_intent_id(a->batch, a->intent_id);
+	}
+	for (size_t i = 0; a->intent_id != 0 && i < a->batch->n; i++) {
+		if (wants_intent(&a->batch->items[i])) {
+			tries_note_saved(&a->batch->items[i], a->intent_id);
+		}
+	}
+
+	if (a->intent_id != 0 && a->job_err.status == KV_OK) {
+		POINT("apply.intent_saved");
+	}
+	a->request = REQUEST_NONE;
+	if (a->aborting) {
+		apply_step(a);
+	} else if (a->job_err.status != KV_OK) {
+		apply_trouble(a, &a->job_err);
+	} else if (!a->beside && a->before != NULL &&
+		   !apply_is_idle(a->before)) {
+		/* Its save failed after we began: the rows that we read lack
+		 * its changes. */
+		a->waiting = true;
+	} else {
+		take_lookup(a);
+		apply_step(a);
+	}
+}
+
+/* Adds the item's intent. If the item's row is looked up in the same
+ * transaction, that row (the last of lookup_rows) will tell how the write is
+ * guarded. */
+static void lookup_intent(struct apply *a, const struct batch_item *it)
+{
+	struct state_intent *in = &a->intents[a->n_intents++];
+
+	*in = batch_item_intent(it);
+	if (it->step == ITEM_LOOKUP) {
+		in->by_row = &a->lookup_rows[a->n_lookup - 1];
+	}
+}
+
+void apply_prepare_claims(struct apply *a)
+{
+	size_t n = a->batch->n;
+
+	a->n_claims = 0;
+	if (!shared_is(a->env)) {
+		return;
+	}
+	a->claim_keys = arena_alloc(&a->scratch, n * sizeof *a->claim_keys);
+	a->claims = arena_alloc(&a->scratch, n * sizeof *a->claims);
+
+	shared_others(a->env, &a->scratch, &a->others);
+}
+
+void apply_lookup_start(struct apply *a)
+{
+	struct batch *b = a->batch;
+
+	arena_reset(&a->scratch);
+	a->lookup_keys =
+	    arena_alloc(&a->scratch, b->n * sizeof *a->lookup_keys);
+	a->lookup_rows =
+	    arena_alloc(&a->scratch, b->n * sizeof *a->lookup_rows);
+	a->intents = arena_alloc(&a->scratch, b->n * sizeof *a->intents);
+	apply_prepare_claims(a);
+	memset(a->lookup_rows, 0, b->n * sizeof *a->lookup_rows);
+	a->lookup_wall_ms = sched_wall(a->env->sched);
+	a->counts = false;
+	a->n_lookup = 0;
+	a->n_intents = 0;
+	a->intent_id = 0;
+	for (size_t i = 0; i < b->n; i++) {
+		struct batch_item *it = &b->items[i];
+
+		a->counts = a->counts || it->why == DELETE_FOUND;
+		if (wants_row(it)) {
+			a->lookup_keys[a->n_lookup++] = it->key;
+			if (wants_claim(a, it)) {
+				a->claim_keys[a->n_claims++] = it->key;
+			}
+		}
+		if (wants_intent(it)) {
+			lookup_intent(a, it);
+		}
+	}
+	a->request = REQUEST_LOOKUP;
+	a->waiting = false;
+	a->lookup_job.work = lookup_work;
+	a->lookup_job.done = lookup_done;
+	/* A single change should not wait until a thread wakes. */
+	if (a->n_intents <= LOOKUP_FEW && a->n_lookup <= LOOKUP_FEW &&
+	    a->n_claims == 0 && !a->counts) {
+		worker_submit_quick(a->env->worker, &a->lookup_job,
+				    state_group(a->env->state));
+	} else {
+		apply_submit(a, &a->lookup_job);
+	}
+}

@@ -1,0 +1,189 @@
+/* apply_read.c: the step READ of a batch. Keys that the ledger's row cannot
+ * decide are read by name at both stores at once. Then apply_decide.c decides
+ * them.
+ *
+ *   keys --+--> scan(source, keys) --+--> apply_decide() --> next step
+ *          `--> scan(target, keys) --'
+ */
+#include "agent/write/apply/apply_int.h"
+#include "agent/write/shared.h"
+
+/* While the usual size of a value is not known, so many keys are read at once:
+ * their values are in memory together. */
+#define FIRST_KEYS 32
+/* Fewer keys are read if their values probably exceed this. */
+#define READ_BYTES ((size_t)4 * 1024 * 1024)
+/* Where a store is far away, so many scans of it are under way together. */
+#define FAR_SCANS 8
+
+static void free_pages(struct apply *a)
+{
+	named_free(&a->read[APPLY_SOURCE]);
+	named_free(&a->read[APPLY_TARGET]);
+}
+
+static int check_reads(const struct apply *a, struct kv_err *err)
+{
+	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
+		if (a->read[side].err.status != KV_OK) {
+			*err = a->read[side].err;
+			count_blame(err, side == APPLY_SOURCE ? COUNT_SOURCE
+							      : COUNT_TARGET);
+			return err->status;
+		}
+	}
+	return KV_OK;
+}
+
+/* Notes the average size of the values just read, at the store that has the
+ * larger ones. */
+static void learn_size(struct apply *a)
+{
+	size_t usual = 0;
+
+	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
+		const struct store_page *page = a->read[side].page;
+		size_t size = 0;
+
+		for (size_t i = 0; page != NULL && i < page->n; i++) {
+			size += content_size(content_of_pair(&page->pairs[i]));
+		}
+		if (size > 0) {
+			usual = KV_MAX(size / page->n + 1, usual);
+		}
+	}
+	env_adapt_value_size(a->env, usual);
+}
+
+/* READ has ended: decides the keys, or reports the error. */
+static void end_reads(struct apply *a, struct kv_err *err)
+{
+	const struct named *source = &a->read[APPLY_SOURCE];
+
+	a->request = REQUEST_NONE;
+	learn_size(a);
+	if (a->dropped != NULL && source->page != NULL) {
+		for (size_t i = 0; i < source->n_scans; i++) {
+			dropped_note_page(a->dropped, source->scans[i].page,
+					  false);
+		}
+	}
+	if (err->status == KV_OK && !a->aborting) {
+		env_adapt_reads(a->env, sched_now(a->env->sched) - a->read_ms);
+		apply_decide(a);
+	}
+	free_pages(a);
+	if (!a->aborting && err->status != KV_OK) {
+		apply_trouble(a, err);
+	} else {
+		apply_step(a);
+	}
+}
+
+/* Runs on the worker: reads what other routes have of the keys. */
+static void claims_work(struct worker_job *job)
+{
+	struct apply *a = kv_container_of(job, struct apply, lookup_job);
+
+	kv_err_clear(&a->job_err);
+	a->job_err.status =
+	    state_claims(a->env->state, &a->others, a->claim_keys, a->n_claims,
+			 &a->scratch, a->claims, &a->job_err);
+}
+
+static void claims_done(struct worker_job *job)
+{
+	struct apply *a = kv_container_of(job, struct apply, lookup_job);
+
+	end_reads(a, &a->job_err);
+}
+
+/* Both stores have answered. If the target is shared, the other routes' ledgers
+ * are read next; that has to come after the target was read (shared.h). */
+static void reads_done(struct apply *a)
+{
+	struct kv_err err = {0};
+
+	if (a->aborting || check_reads(a, &err) != KV_OK ||
+	    !shared_is(a->env)) {
+		end_reads(a, &err);
+		return;
+	}
+	apply_prepare_claims(a);
+	a->claim_keys = a->read[APPLY_TARGET].keys;
+	a->n_claims = a->read[APPLY_TARGET].n_keys;
+	a->lookup_job.work = claims_work;
+	a->lookup_job.done = claims_done;
+	worker_submit_grouped(a->env->worker, &a->lookup_job,
+			      state_group(a->env->state));
+}
+
+static void read_cb(struct named *read)
+{
+	struct apply *a = read->data;
+
+	PRE(a->reads_pending > 0);
+	a->reads_pending--;
+	if (a->reads_pending == 0) {
+		reads_done(a);
+	}
+}
+
+/* Chooses the keys to read. A key that no source key maps to is read at the
+ * target only. */
+static void read_prepare(struct apply *a)
+{
+	size_t usual = a->env->pace.value_size;
+	size_t each = usual == 0 ? FIRST_KEYS : APPLY_READ_KEYS;
+	struct named *source = &a->read[APPLY_SOURCE];
+	struct named *target = &a->read[APPLY_TARGET];
+	size_t bytes = 0;
+	size_t most;
+
+	each = KV_MIN(each, store_capabilities(a->env->source)->max_ops);
+	each = KV_MIN(each, store_capabilities(a->env->target)->max_ops);
+	each = KV_MAX(each, 1);
+	most = usual > 0 && a->env->pace.slow_reads ? FAR_SCANS * each : each;
+	arena_reset(&a->scratch);
+	*source = (struct named){.store = a->env->source,
+				 .each = each,
+				 .epoch = &a->env->history.source_epoch,
+				 .side = "source",
+				 .cb = read_cb,
+				 .data = a};
+	*target = (struct named){.store = a->env->target,
+				 .each = each,
+				 .epoch = &a->env->history.target_epoch,
+				 .side = "target",
+				 .cb = read_cb,
+				 .data = a};
+	for (size_t i = 0;
+	     i < a->batch->n && target->n_keys < most && bytes < READ_BYTES;
+	     i++) {
+		struct batch_item *it = &a->batch->items[i];
+
+		if (it->step == ITEM_READ) {
+			bytes += KV_MAX(content_size(it->content), usual);
+			named_add(target, it->key);
+			named_add(source, it->source_key);
+			tries_read_begins(a->env, it);
+		}
+	}
+	POST(target->n_keys > 0);
+}
+
+void apply_read_start(struct apply *a)
+{
+	read_prepare(a);
+	a->request = REQUEST_READ;
+	a->read_ms = sched_now(a->env->sched);
+	a->reads_pending = 2;
+	named_start(&a->read[APPLY_SOURCE]);
+	named_start(&a->read[APPLY_TARGET]);
+}
+
+void apply_cancel_reads(struct apply *a)
+{
+	named_cancel(&a->read[APPLY_SOURCE]);
+	named_cancel(&a->read[APPLY_TARGET]);
+}

@@ -1,0 +1,461 @@
+/* apply_save.c: the step SAVE of a batch. One transaction of the state saves
+ * the ledger's rows, the journal of conflicts, the lists (quarantine, foreign
+ * keys, deletes that wait) and the checkpoint, and ends the batch's intents.
+ *
+ *   items --> gather_item(), ... --> state_commit --> worker: save_work()
+ *                                                      `--> loop: save_done()
+ *
+ * The same code saves conflicts before their write is sent (journal_...), and
+ * what is known of a batch that is given up (apply_save_known).
+ */
+#include <stdlib.h>
+
+#include "agent/write/apply/apply_gather.h"
+#include "agent/write/position.h"
+#include "agent/write/recheck.h"
+#include "agent/write/reverse.h"
+#include "agent/write/shared.h"
+#include "store/base/log.h"
+#include "store/base/point.h"
+
+/* How long intents stay open when another batch has taken over some of their
+ * keys. That batch has to be saved by then. */
+#define TAKEN_OVER_MS (60U * 1000)
+
+/* Takes the checkpoint's index from the state. Other saves may have moved it
+ * since this one was prepared. */
+static int keep_position(const struct apply *a, struct apply_save *s,
+			 struct kv_err *err)
+{
+	struct state_checkpoint now;
+	int rv = state_checkpoint_load(a->env->state, a->env->route, &now, err);
+
+	s->cp.index = now.index;
+	s->cp.complete = now.complete;
+	s->cp.exact = now.exact && s->unnamed_to <= now.index;
+	return rv;
+}
+
+/* Runs on the worker. */
+static void save_work(struct worker_job *job)
+{
+	struct apply *a = kv_container_of(job, struct apply, save_job);
+	struct apply_save *s = a->save;
+
+	kv_err_clear(&a->job_err);
+	if (s->part && keep_position(a, s, &a->job_err) != KV_OK) {
+		return;
+	}
+	POINT("apply.save");
+	if (state_commit(a->env->state, &s->commit, &a->job_err) == KV_OK) {
+		a->job_err.status = state_count_lists(
+		    a->env->state, a->env->route, &s->counts, &a->job_err);
+	}
+}
+
+/* Is it a conflict that a write decides, and that is not in the journal yet? */
+static bool is_unjournaled(const struct batch_item *it)
+{
+	return it->step == ITEM_WRITE && it->conflict &&
+	       it->journal != JOURNAL_SAVED;
+}
+
+static void save_free(struct apply *a)
+{
+	arena_free(&a->save->arena);
+	batch_free(a->save->rechecks);
+	kv_free(a->save);
+	a->save = NULL;
+}
+
+/* The conflicts are in the journal: their writes may be sent. */
+static void journal_done(struct apply *a)
+{
+	save_free(a);
+	if (a->job_err.status != KV_OK && !a->aborting) {
+		apply_trouble(a, &a->job_err);
+		return;
+	}
+	for (size_t i = 0; i < a->batch->n; i++) {
+		struct batch_item *it = &a->batch->items[i];
+
+		if (is_unjournaled(it)) {
+			it->journal = JOURNAL_SAVED;
+		}
+	}
+	journal_sync(a->env->journal);
+	apply_step(a);
+}
+
+/* Must the item's intents outlast the save? They must while a write may still
+ * land. In a pair they must also where a conflict stopped the item after a
+ * write without an answer: the reverse route could take that write for a user's
+ * change. */
+static bool needs_intents(const struct apply *a, const struct batch_item *it)
+{
+	return it->tries.earlier == WRITES_OPEN ||
+	       (a->env->pair.active && it->stopped &&
+		it->tries.earlier != WRITES_ANSWERED &&
+		it->tries.n_intents > 0);
+}
+
+/* Do intents of the batch stay open after the save? */
+static bool keeps_intents(const struct apply *a)
+{
+	for (size_t i = 0; i < a->batch->n; i++) {
+		const struct batch_item *it = &a->batch->items[i];
+
+		/* The park's intents came from other batches, which may not be
+		 * saved yet. */
+		if ((a->stopped && needs_intents(a, it)) ||
+		    (a->aborting && (it->step != ITEM_DONE || a->park == a))) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* The rows are saved: notes that in the env, and hands keys to other routes. */
+static void note_saved(struct apply *a)
+{
+	struct route_env *env = a->env;
+	struct apply_save *s = a->save;
+	const struct batch *b = a->batch;
+
+	position_saved(env, s->cp.index);
+	env_take_counts(env, &s->counts);
+	env_open_intents_drop(env, s->commit.close_intents, s->n_older);
+	/* Only now is it noted how long the batch's intents stay open.
+	 * Otherwise another batch could end them too early, and after a crash
+	 * nothing would show that the writes were ours. */
+	for (size_t i = 0; s->open_until_ms > 0 && i < b->n_intent_ids; i++) {
+		env_open_intent_add(env, b->intent_ids[i], s->open_until_ms);
+	}
+	if (s->rechecks != NULL) {
+		batch_add_intent_id(s->rechecks, s->reread_id);
+		reverse_hand_over(env, s->rechecks);
+		s->rechecks = NULL;
+	}
+	shared_hand_over(env, &s->commit);
+	for (size_t i = 0; i < b->n; i++) {
+		const struct batch_item *it = &b->items[i];
+
+		if (it->step != ITEM_DONE || !it->has_row) {
+			continue;
+		}
+		reverse_note_rereads(env, it);
+		if (env->way_back.row_saved != NULL) {
+			env->way_back.row_saved(env->way_back.row_saved_ctx,
+						it->key);
+		}
+	}
+}
+
+/* Back on the loop, after any save. If all went well, ends the batch. */
+static void save_done(struct worker_job *job)
+{
+	struct apply *a = kv_container_of(job, struct apply, save_job);
+	bool was_journal = a->request == REQUEST_JOURNAL;
+
+	POINT("apply.saved");
+	a->request = REQUEST_NONE;
+	if (was_journal) {
+		journal_done(a);
+		return;
+	}
+	if (a->save->only_undone) {
+		save_free(a);
+		apply_step(a);
+		return;
+	}
+	if (a->job_err.status != KV_OK) {
+		save_free(a);
+		a->gave_up = a->aborting;
+		apply_trouble(a, &a->job_err);
+		return;
+	}
+	note_saved(a);
+	save_free(a);
+	if (!keeps_intents(a)) {
+		a->batch->n_intent_ids = 0;
+	}
+	if (a->aborting) {
+		a->gave_up = true;
+		apply_step(a);
+		return;
+	}
+	apply_end_batch(a);
+	a->events->saved(a);
+}
+
+/* ---- filling the commit ---- */
+
+/* Makes a->save, with room in `g` for all items of the batch. */
+static void save_open(struct apply *a, struct gather *g)
+{
+	struct apply_save *s = kv_calloc(1, sizeof *s);
+	struct state_commit *c = &s->commit;
+	struct arena *arena = &s->arena;
+	size_t n = a->batch->n + 1;
+	size_t n_ids = a->batch->n_intent_ids + GATHER_OLDER;
+
+	arena_init(arena);
+	a->save = s;
+	a->save_job.work = save_work;
+	a->save_job.done = save_done;
+	c->rows = g->rows = arena_alloc(arena, n * sizeof *g->rows);
+	c->reverse_rows = g->reverse_rows =
+	    arena_alloc(arena, n * sizeof *g->reverse_rows);
+	c->conflicts = g->conflicts =
+	    arena_alloc(arena, n * sizeof *g->conflicts);
+	c->quarantine = g->quarantine =
+	    arena_alloc(arena, n * sizeof *g->quarantine);
+	c->unquarantine = g->unquarantine =
+	    arena_alloc(arena, n * sizeof *g->unquarantine);
+	c->foreign = g->foreign = arena_alloc(arena, n * sizeof *g->foreign);
+	c->unforeign = g->unforeign =
+	    arena_alloc(arena, n * sizeof *g->unforeign);
+	c->hold = g->hold = arena_alloc(arena, n * sizeof *g->hold);
+	c->unhold = g->unhold = arena_alloc(arena, n * sizeof *g->unhold);
+	c->rereads = g->rereads = arena_alloc(arena, n * sizeof *g->rereads);
+	c->deleted = g->deleted = arena_alloc(arena, n * sizeof *g->deleted);
+	c->close_intents = g->intents =
+	    arena_alloc(arena, n_ids * sizeof *g->intents);
+	c->rows_are_noted = true; /* until one is gathered that is not */
+	c->route = a->env->route;
+	c->reverse = reverse_route(a->env);
+	c->reread_id = &s->reread_id;
+	c->wall_ms = sched_wall(a->env->sched);
+	c->checkpoint = &s->cp;
+	s->cp = a->env->pos.cp;
+	s->part = a->aborting || a->request == REQUEST_JOURNAL;
+}
+
+/* The batch's intents end, and those that are still needed are saved again. A
+ * write that the target refused was not done. If its intent stayed, the same
+ * write by somebody else would look like ours. */
+static void keep_needed(struct apply *a, struct state_commit *c, int64_t *ids)
+{
+	const struct batch *b = a->batch;
+	struct state_intent *keep;
+	size_t n = 0;
+
+	for (size_t i = 0; i < b->n; i++) {
+		n += b->items[i].tries.n_intents;
+	}
+	keep = arena_alloc(&a->save->arena, (n + 1) * sizeof *keep);
+	for (size_t i = 0; i < b->n; i++) {
+		const struct batch_item *it = &b->items[i];
+
+		for (size_t k = 0;
+		     k < it->tries.n_intents &&
+		     (needs_intents(a, it) || it->tries.open_puts > 0);
+		     k++) {
+			keep[c->n_keep_intents++] = it->tries.intents[k];
+		}
+	}
+	c->keep_intents = keep;
+	for (size_t i = 0; i < b->n_intent_ids; i++) {
+		ids[c->n_close_intents++] = b->intent_ids[i];
+	}
+}
+
+/* Until when do the batch's intents stay open? As long as a put that is guarded
+ * by the key's absence may land, and until another batch has settled the keys
+ * that it took over. 0: they end now. */
+static uint64_t open_until(const struct apply *a, uint64_t now)
+{
+	uint64_t until = a->batch->lent ? now + TAKEN_OVER_MS : 0;
+
+	for (size_t i = 0; i < a->batch->n; i++) {
+		if (a->batch->items[i].tries.open_puts > 0) {
+			return KV_MAX(until, a->env->open.lands_until_ms);
+		}
+	}
+	return until;
+}
+
+static int by_key(const void *x, const void *y)
+{
+	const struct state_undone *a = x;
+	const struct state_undone *b = y;
+
+	return slice_cmp(a->key, b->key);
+}
+
+/* Fills in the writes that were refused or never sent. Their intents end even
+ * if others of the batch stay open: if somebody changes the key in the same way
+ * before the next start, that must not look like our write. `closed`: all
+ * intents of the batch end anyway. */
+static void gather_undone(struct apply *a, struct state_commit *c, bool closed)
+{
+	const struct batch *b = a->batch;
+	struct state_undone *undone = NULL;
+
+	for (size_t i = 0; i < b->n; i++) {
+		const struct batch_item *it = &b->items[i];
+
+		if (it->tries.undone_from == 0 ||
+		    (closed && batch_has_intent_id(b, it->tries.undone_from))) {
+			continue;
+		}
+		if (undone == NULL) {
+			undone = arena_alloc(&a->save->arena,
+					     (b->n - i) * sizeof *undone);
+		}
+		undone[c->n_undone++] =
+		    (struct state_undone){it->key, it->tries.undone_from};
+	}
+	if (undone != NULL) {
+		qsort(undone, c->n_undone, sizeof *undone, by_key);
+	}
+	c->undone = undone;
+}
+
+/* Fills in the intents that end with this save: older ones whose time is over,
+ * and the batch's own unless they are still needed. */
+static void gather_intents(struct apply *a, struct state_commit *c,
+			   int64_t *ids)
+{
+	struct route_env *env = a->env;
+	struct batch *b = a->batch;
+	uint64_t now = sched_now(env->sched);
+	uint64_t until = open_until(a, now);
+
+	c->n_close_intents = env_open_intents_due(env, ids, GATHER_OLDER);
+	a->save->n_older = c->n_close_intents;
+	if (keeps_intents(a)) {
+		/* Other batches may need the intents of recovered keys, and of
+		 * keys that they took over. Those of a batch that is given up
+		 * are settled when the route loads its state again. */
+		if (!a->settles_open && !b->lent && !a->aborting) {
+			keep_needed(a, c, ids);
+		}
+		return;
+	}
+	for (size_t i = 0; i < b->n_intent_ids; i++) {
+		if (until <= now) {
+			ids[c->n_close_intents++] = b->intent_ids[i];
+		}
+	}
+	a->save->open_until_ms = until <= now ? 0 : until;
+	if (until > now) {
+		c->unclaimed = b->intent_ids;
+		c->n_unclaimed = b->n_intent_ids;
+	}
+}
+
+/* Gathers the keys that the reverse route has to read: once for the state, and
+ * once as a batch for the reverse route. */
+static void gather_rechecks(struct apply *a, struct slice *rereads)
+{
+	struct apply_save *s = a->save;
+	struct batch *b = a->batch;
+
+	for (size_t i = 0; i < b->n; i++) {
+		struct batch_item *it = &b->items[i];
+
+		if (it->step != ITEM_DONE || s->commit.reverse == 0 ||
+		    (!it->leave && !reverse_must_recheck(a, it))) {
+			continue;
+		}
+		if (s->rechecks == NULL) {
+			s->rechecks = batch_new(sched_now(a->env->sched));
+		}
+		recheck_add(s->rechecks, it->source_key, it->key,
+			    it->asked + 1);
+		rereads[s->commit.n_rereads++] = it->source_key;
+	}
+}
+
+void apply_save_start(struct apply *a)
+{
+	struct batch *b = a->batch;
+	struct gather g;
+	struct state_commit *c;
+
+	save_open(a, &g);
+	c = &a->save->commit;
+	for (size_t i = 0; i < b->n; i++) {
+		if (b->items[i].step == ITEM_DONE) {
+			gather_item(a, &b->items[i], &g, c);
+		}
+	}
+	gather_rechecks(a, g.rereads);
+	gather_intents(a, c, g.intents);
+	gather_undone(a, c,
+		      c->n_close_intents == a->save->n_older + b->n_intent_ids);
+	shared_gather(a->env, b, &a->save->arena, c);
+	a->save->cp = a->env->pos.cp; /* gathering has changed the counters */
+	c->purge_tombstones =
+	    b->move && !a->stopped && !a->save->part ? a->env->pos.cp.index : 0;
+	a->request = REQUEST_SAVE;
+	apply_submit(a, &a->save_job);
+}
+
+void apply_journal_start(struct apply *a)
+{
+	struct gather g;
+
+	a->request = REQUEST_JOURNAL; /* save_open() reads it */
+	save_open(a, &g);
+	for (size_t i = 0; i < a->batch->n; i++) {
+		if (is_unjournaled(&a->batch->items[i])) {
+			gather_conflict(a, &a->batch->items[i], &g,
+					&a->save->commit);
+		}
+	}
+	a->save->cp = a->env->pos.cp;
+	worker_submit_grouped(a->env->worker, &a->save_job,
+			      state_group(a->env->state));
+}
+
+bool apply_journal_needed(const struct apply *a)
+{
+	for (size_t i = 0; i < a->batch->n; i++) {
+		if (is_unjournaled(&a->batch->items[i])) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A write that was answered has to be in the ledger. Otherwise the next start
+ * would compare the target with an older value, and take our write for
+ * somebody's change. */
+bool apply_save_known(struct apply *a)
+{
+	/* In a pair, nothing is saved if the reverse route may have settled the
+	 * keys meanwhile, or if it has no row in the state yet. */
+	bool can =
+	    !a->env->pair.active || (a->admitted && reverse_route(a->env) != 0);
+	bool known = false;
+	struct gather g;
+
+	if (a->gave_up) {
+		return false;
+	}
+	for (size_t i = 0; can && i < a->batch->n; i++) {
+		const struct batch_item *it = &a->batch->items[i];
+
+		known = known || (it->step == ITEM_DONE && it->has_row);
+		can = !it->look_again &&
+		      (!it->needs_marks || a->env->marks == NULL);
+	}
+	a->gave_up = true;
+	if (can && known) {
+		apply_save_start(a);
+		return true;
+	}
+	/* Saves only which writes were not carried out, if there are any. */
+	save_open(a, &g);
+	a->save->only_undone = true;
+	gather_undone(a, &a->save->commit, false);
+	if (a->save->commit.n_undone == 0) {
+		save_free(a);
+		return false;
+	}
+	a->request = REQUEST_SAVE;
+	apply_submit(a, &a->save_job);
+	return true;
+}

@@ -1,0 +1,55 @@
+/* apply_turn.c: when may a batch be written while those before it are not
+ * finished? Each of them has to be done, or have all that is left of it in a
+ * write that is under way. The batch's write is then sent behind the last of
+ * these writes, and the target keeps the order (store_write.behind).
+ */
+#include "agent/write/apply/apply_int.h"
+
+/* The last write that is under way, of `a` and the applies before it; or NULL.
+ */
+static struct store_write *last_write(struct apply *a)
+{
+	while (a != NULL && a->request != REQUEST_WRITE) {
+		a = a->before;
+	}
+	return a == NULL ? NULL : &a->write;
+}
+
+bool apply_has_room_behind(struct apply *last, size_t n_ops, size_t bytes,
+			   bool deletes)
+{
+	const struct store_write *ahead = last_write(last);
+
+	for (const struct apply *a = last; a != NULL; a = a->before) {
+		if (!a->all_done &&
+		    !(a->request == REQUEST_WRITE && a->writes_all)) {
+			return false;
+		}
+	}
+	/* Keeping the order takes some bytes of the request. */
+	return ahead == NULL ||
+	       (bytes <=
+		    store_capabilities(last->env->target)->max_bytes / 8 * 7 &&
+		n_ops <= store_room_behind(ahead, deletes));
+}
+
+bool apply_take_turn(struct apply *a)
+{
+	bool deletes = false;
+
+	a->write.leads = a->leads;
+	a->write.behind = NULL;
+	if (!apply_is_behind(a)) {
+		return true;
+	}
+	for (size_t i = 0; i < a->write.n_ops; i++) {
+		deletes = deletes || a->ops[i].kind == STORE_OP_DELETE;
+	}
+	a->queued = !apply_has_room_behind(a->before, a->write.n_ops, a->bytes,
+					   deletes);
+	a->write.behind = last_write(a->before);
+	/* Keeping the order may take the room of some operations. */
+	a->write.loose =
+	    a->write.loose || store_capabilities(a->env->target)->max_loose > 0;
+	return !a->queued;
+}

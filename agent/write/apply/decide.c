@@ -1,0 +1,170 @@
+/* decide.c: see decide.h. */
+#include "agent/write/apply/decide.h"
+
+#include "agent/rules/coverage.h"
+#include "agent/write/replaced/replaced.h"
+
+static struct reconcile_side side_of(const struct store_pair *pair, uint64_t at)
+{
+	struct reconcile_side side = {.present = pair != NULL, .index = at};
+
+	if (pair != NULL) {
+		side.index = pair->index;
+		side.version = pair->version;
+		side.hash = content_hash(content_of_pair(pair));
+		side.leased = pair->leased;
+		side.unreadable = pair->unreadable;
+		side.directory = pair->directory;
+		side.hidden = pair->hidden;
+		side.other_lease = pair->other_lease;
+	}
+	return side;
+}
+
+/* Is the key one that the source would lack in any case? */
+static bool is_out_of_sight(const struct route_env *env,
+			    const struct store_pair *target)
+{
+	const struct coverage *covered = env->disk.covered;
+
+	if (covered != NULL) {
+		return target->other_lease ||
+		       !coverage_has(covered, target->key);
+	}
+	/* After a failover, the old store's clients have no claim. */
+	return target->other_lease && env->conf->leases == CONF_LEASES_SKIP &&
+	       !env->rejoins;
+}
+
+static enum conf_delete delete_policy_of(const struct route_env *env,
+					 const struct decide_read *read)
+{
+	bool is_extra = read->source == NULL && read->target != NULL;
+
+	if (env->conf->delete_policy == CONF_DELETE_ALL && is_extra &&
+	    is_out_of_sight(env, read->target)) {
+		return CONF_DELETE_OWNED;
+	}
+	return env->conf->delete_policy;
+}
+
+void decide_input(const struct route_env *env, const struct decide_read *read,
+		  struct reconcile_in *in)
+{
+	*in = (struct reconcile_in){
+	    .source = side_of(read->source, read->source_at),
+	    .target = side_of(read->target, read->target_at),
+	    .row = read->row,
+	    .pair = env->pair.active,
+	    .same_kind = store_carries_attrs(env->source) &&
+			 store_kept(env->source) == STORE_KEPT_NONE,
+	    .prefer_source = env->pair.prefer_source,
+	    .replaced = env->history.replaced,
+	    .new_source = env->history.new_source,
+	    .new_target = env->history.new_target,
+	    .keep_leases = env->conf->leases == CONF_LEASES_KEEP,
+	    .takes_over = env->conf->way_back || env->adopt != NULL,
+	    /* After a switch, the old store's clients have no claim. */
+	    .spares_clients = !store_has_leases(env->source) &&
+			      !env->conf->way_back && !env->rejoins,
+	    .target_expires = env->conf->way_back &&
+			      store_capabilities(env->target)->hierarchical,
+	    .conflict = env->conf->conflict,
+	    .delete_policy = delete_policy_of(env, read),
+	    .drift = env->conf->drift,
+	    .keeps_drift = env->pos.cp.keeps_drift};
+	in->target.wrong_lease = in->target.other_lease && env->leases.exists;
+	/* A key on another client's lease or session is that client's, even if
+	 * its value equals the source's. Example: a service moves to the
+	 * target, and registers itself there under its old name with its old
+	 * data. */
+	if (in->target.other_lease && read->source != NULL) {
+		struct content source = content_of_pair(read->source);
+
+		source.leased = read->target->leased;
+		in->same_data =
+		    content_eq(source, content_of_pair(read->target));
+	}
+}
+
+/* Does the target have what the ledger says that we left there? */
+static bool target_is_as_saved(const struct reconcile_in *in)
+{
+	const struct state_row *row = in->row;
+
+	if (row == NULL || row->kind == STATE_ROW_NONE ||
+	    row->kind == STATE_ROW_GONE) {
+		/* A put without an answer may have been done, and somebody may
+		 * have deleted the key since. */
+		return !in->target.present && in->n_intents == 0;
+	}
+	if (row->kind != STATE_ROW_OWNED && row->kind != STATE_ROW_STALE) {
+		return !in->target.present && row->version_a == 0 &&
+		       row->version_b == 0;
+	}
+	return in->target.present && in->target.version.a == row->version_a &&
+	       in->target.version.b == row->version_b &&
+	       kv_hash_eq(&in->target.hash, &row->hash);
+}
+
+void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
+		     const struct reconcile_out *out)
+{
+	it->needs_marks = it->needs_marks || !target_is_as_saved(in);
+	it->conflict = out->conflict;
+	it->repair = out->repair;
+	it->decision = out->decision;
+	it->conflict_source = in->source;
+	it->conflict_target = in->target;
+}
+
+bool decide_rescues(const struct route_env *env, const struct reconcile_in *in,
+		    const struct reconcile_out *out)
+{
+	bool writes =
+	    out->verdict == RECONCILE_PUT || out->verdict == RECONCILE_DELETE;
+
+	return writes && in->target.present &&
+	       replaced_is_on(env->disk.replaced) &&
+	       !superseded(env_superseded(env), in, out);
+}
+
+/* A put may change only the attributes or the lease, and a directory has no
+ * value to lose. */
+static bool destroys_value(const struct batch_item *it,
+			   const struct store_pair *old)
+{
+	if (old->directory && old->value.n == 0) {
+		return false;
+	}
+	return it->is_delete || !slice_eq(it->content.value, old->value);
+}
+
+void decide_write(struct batch *b, struct batch_item *it,
+		  const struct reconcile_out *out,
+		  const struct store_pair *replaced)
+{
+	it->rescues = replaced != NULL && destroys_value(it, replaced);
+	if (it->rescues) {
+		it->replaced = slice_dup(&b->replaced, replaced->value);
+	}
+	it->step = ITEM_WRITE;
+	it->guard = out->guard;
+	it->expect = out->expect;
+	it->unbind = out->unbind;
+}
+
+void decide_record(struct batch_item *it, const struct reconcile_in *in,
+		   const struct reconcile_out *out)
+{
+	it->listed = out->verdict == RECONCILE_FOREIGN	    ? LISTED_FOREIGN
+		     : out->verdict == RECONCILE_QUARANTINE ? LISTED_QUARANTINED
+							    : LISTED_NOT;
+	it->spared = out->spared;
+	batch_item_set_row(it, out->row_kind, in->source.index,
+			   in->target.present ? &in->target : NULL);
+	if (out->row_kind == STATE_ROW_LEFT) {
+		it->row.hash = in->source.hash;
+	}
+	it->row.leased = reconcile_row_is_leased(in, out->row_kind);
+}

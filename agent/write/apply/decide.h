@@ -1,0 +1,56 @@
+/* decide.h: the way from what both stores have of a key to what its batch item
+ * does about it.
+ *
+ *   the key at both stores --> decide_input() --> reconcile() --+
+ *   its row of the ledger -/                                    |
+ *                  write it:     decide_write()    <------------+
+ *                  save its row: decide_record()   <------------'
+ *
+ * The scan of a reconcile (seed_key.c) and the READ of single keys
+ * (apply_decide.c) both go this way. For a change that the source's watch
+ * reports, the ledger's row alone is often enough: then apply_lookup.c decides
+ * without reading the stores. Why a key may be deleted is in deletes.h.
+ */
+#ifndef KV_DECIDE_H
+#define KV_DECIDE_H
+
+#include "agent/rules/reconcile.h"
+#include "agent/write/apply/batch.h"
+#include "agent/write/env.h"
+
+/* What the stores and the ledger have of a key. */
+struct decide_read {
+	const struct store_pair *source; /* NULL: the source lacks it */
+	uint64_t source_at;		 /* ... as of this index */
+	const struct store_pair *target; /* NULL: the target lacks it */
+	uint64_t target_at;
+	const struct state_row *row; /* the ledger's, or NULL */
+};
+
+/* Fills `in` with both sides, the row and the route's policies. The caller adds
+ * what only it knows, such as open intents; that part is zeroed. */
+void decide_input(const struct route_env *env, const struct decide_read *read,
+		  struct reconcile_in *in);
+
+/* Notes in the item how both sides differed, and whether that is a conflict for
+ * the journal. */
+void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
+		     const struct reconcile_out *out);
+
+/* Would the verdict destroy a value that has to be saved first? */
+bool decide_rescues(const struct route_env *env, const struct reconcile_in *in,
+		    const struct reconcile_out *out);
+
+/* The verdict is PUT or DELETE: the item is to be written with the verdict's
+ * guard. It must have its new content. `replaced`: the target's pair if
+ * decide_rescues() says so, otherwise NULL. */
+void decide_write(struct batch *b, struct batch_item *it,
+		  const struct reconcile_out *out,
+		  const struct store_pair *replaced);
+
+/* The target needs no write: sets the row and the list entry that are saved for
+ * the key. Leaves the item's step alone. */
+void decide_record(struct batch_item *it, const struct reconcile_in *in,
+		   const struct reconcile_out *out);
+
+#endif /* KV_DECIDE_H */

@@ -1,0 +1,403 @@
+/* replaced.c: see replaced.h. Callbacks only record and wake step(), which
+ * takes a group of requests through its stages. */
+#include "agent/write/replaced/replaced.h"
+
+#include "agent/write/command_text.h"
+#include "agent/write/env.h"
+#include "agent/write/marks/mark_format.h"
+#include "agent/write/topic.h"
+#include "state/saved_files.h"
+#include "store/base/log.h"
+#include "store/base/point.h"
+#include "store/base/scope.h"
+
+#define STREAM_FILE_MS (3600U * 1000)
+#define IDLE_MS 1000 /* until the file is closed */
+/* The free space is measured again after this many bytes. */
+#define ROOM_MAX ((uint64_t)8 << 20)
+/* A pair takes about this much more than its value and four times its key. */
+#define PAIR_OVERHEAD 64
+
+struct file {
+	uint64_t time_ms;  /* in its name; 0: it is not begun */
+	uint64_t began_ms; /* the same by sched_now() */
+	uint64_t values;
+};
+
+struct replaced {
+	struct route_env *env;
+	struct replaced_place place;
+	struct sched_task step;
+	struct scope scope;
+	struct list queue; /* of struct replaced_request */
+	struct file files[REPLACED_OCCASIONS];
+	uint64_t newest_ms; /* of all of their names */
+	bool gave_up;	    /* see replaced_place.is_optional */
+	struct kv_err err;  /* of the last group */
+
+	/* ---- the group of requests under way */
+	enum { IDLE, MEASURES, SAVES } activity;
+	struct list group;
+	enum replaced_occasion occasion;
+	struct saved_pair *pairs;
+	size_t n, cap;
+	uint64_t bytes; /* that they will take */
+	struct scope_job measuring;
+	struct kv_err measure_err;
+	uint64_t room; /* the job's result, less what was saved since */
+	struct saving saving;
+	struct scope_work saves;
+
+	/* ---- the open file */
+	struct store *store; /* NULL: none */
+	char *path;
+	struct file open;
+	struct scope_timer idle;
+	struct env_log_limit logged;
+};
+
+/* ---- the command that restores a file ---- */
+
+char *replaced_command(const char *file, const char *target)
+{
+	char *escaped = mark_escape(slice_str(file));
+	char *uris[] = {kv_asprintf("sqlite:%s", escaped), command_uri(target)};
+	char *words[] = {command_word(uris[0]), command_word(uris[1])};
+	char *command = kv_asprintf("kvmirror sync %s %s", words[0], words[1]);
+
+	for (size_t i = 0; i < KV_COUNT(uris); i++) {
+		kv_free(uris[i]);
+		kv_free(words[i]);
+	}
+	kv_free(escaped);
+	return command;
+}
+
+/* ---- the open file ---- */
+
+static void log_file(const struct replaced *r)
+{
+	const struct conf_route *conf = r->env->conf;
+	char *command = replaced_command(r->path, conf->target);
+
+	LOG_OUTCOME("replaced values are saved", LOG_S("route", conf->name),
+		    LOG_U("values", r->open.values), LOG_S("file", r->path),
+		    LOG_S("restore", command));
+	kv_free(command);
+}
+
+static void close_file(void *ctx)
+{
+	struct replaced *r = ctx;
+
+	if (r->store != NULL) {
+		if (r->logged.unlogged > 0) {
+			log_file(r);
+		}
+		store_close(r->store, NULL, NULL);
+	}
+	kv_free(r->path);
+	r->store = NULL;
+	r->path = NULL;
+	r->logged = (struct env_log_limit){0};
+}
+
+static const struct file *file_of_group(struct replaced *r)
+{
+	struct file *f = &r->files[r->occasion];
+	uint64_t now = sched_now(r->env->sched);
+	bool is_over = r->occasion == REPLACED_STREAM &&
+		       now - f->began_ms >= STREAM_FILE_MS;
+
+	if (f->time_ms == 0 || is_over) {
+		r->newest_ms =
+		    KV_MAX(sched_wall(r->env->sched), r->newest_ms + 1);
+		*f = (struct file){.time_ms = r->newest_ms, .began_ms = now};
+	}
+	return f;
+}
+
+static int open_file(struct replaced *r, struct kv_err *err)
+{
+	const struct file *f = file_of_group(r);
+
+	if (r->store != NULL && r->open.time_ms == f->time_ms) {
+		return KV_OK;
+	}
+	close_file(r);
+	r->open = *f;
+	r->path =
+	    saved_file_path(r->place.state, r->env->conf->name, f->time_ms);
+	return saving_open(r->place.registry, r->env->sched, r->path, &r->store,
+			   err);
+}
+
+/* ---- a group of requests ---- */
+
+static struct replaced_request *request_of(struct list *link)
+{
+	return kv_container_of(link, struct replaced_request, link);
+}
+
+static uint64_t bytes_of(const struct replaced_request *q)
+{
+	uint64_t bytes = 0;
+
+	for (size_t i = 0; i < q->n; i++) {
+		bytes +=
+		    q->pairs[i].value.n + 4 * q->pairs[i].key.n + PAIR_OVERHEAD;
+	}
+	return bytes;
+}
+
+static bool fits_group(const struct replaced *r,
+		       const struct replaced_request *q)
+{
+	return q->occasion == r->occasion && r->n + q->n <= SAVING_KEYS &&
+	       r->bytes + bytes_of(q) <= SAVING_BYTES;
+}
+
+/* Requests that have waited together share one sync of the disk. */
+static void take_group(struct replaced *r)
+{
+	struct list *first = list_first(&r->queue);
+
+	r->occasion = request_of(first)->occasion;
+	r->n = r->bytes = 0;
+	do {
+		const struct replaced_request *q = request_of(first);
+
+		mem_grow((void **)&r->pairs, &r->cap, r->n + q->n,
+			 sizeof *r->pairs);
+		memcpy(r->pairs + r->n, q->pairs, q->n * sizeof *r->pairs);
+		r->n += q->n;
+		r->bytes += bytes_of(q);
+		list_remove(first);
+		list_push_back(&r->group, first);
+		first = list_first(&r->queue);
+	} while (first != NULL && fits_group(r, request_of(first)));
+}
+
+/* The applies go on in a task of their own, so `r` stays valid. */
+static void answer_group(struct replaced *r, const struct kv_err *err)
+{
+	struct list *first;
+
+	r->activity = IDLE;
+	r->err = *err;
+	while ((first = list_pop_front(&r->group)) != NULL) {
+		request_of(first)->err = *err;
+		request_of(first)->done(request_of(first));
+	}
+	scope_timer_start(&r->scope, &r->idle, IDLE_MS, close_file, r);
+}
+
+/* The values cannot be saved, for a reason other than the size of the files. */
+static void fail_group(struct replaced *r, const struct kv_err *err)
+{
+	bool has_no_file = r->env->counts.saved_values == 0;
+
+	if (!r->place.is_optional || !has_no_file) {
+		answer_group(r, err);
+		return;
+	}
+	r->gave_up = true;
+	LOG_WARN("replaced values are not saved",
+		 LOG_S("route", r->env->conf->name),
+		 LOG_S("reason", err->text));
+	answer_group(r, &(struct kv_err){0});
+}
+
+/* ---- MEASURES ---- */
+
+static void measure_work(void *ctx)
+{
+	struct replaced *r = ctx;
+
+	kv_err_clear(&r->measure_err);
+	r->room = 0;
+	if (r->place.state == NULL) {
+		(void)kv_fail(&r->measure_err, KV_BAD_ARGUMENT,
+			      "neither XDG_STATE_HOME nor HOME is set");
+		return;
+	}
+	r->measure_err.status =
+	    saved_files_room(r->place.state, &r->room, &r->measure_err);
+}
+
+static void wake(void *ctx)
+{
+	struct replaced *r = ctx;
+
+	scope_wake(&r->scope);
+}
+
+/* ---- SAVES ---- */
+
+static void saved_cb(struct saving *s)
+{
+	(void)scope_end(&kv_container_of(s, struct replaced, saving)->saves);
+}
+
+static void begin_save(struct replaced *r)
+{
+	struct kv_err err = {0};
+
+	if (open_file(r, &err) != KV_OK) {
+		fail_group(r, &err);
+		return;
+	}
+	r->activity = SAVES;
+	r->room -= r->bytes;
+	r->saving = (struct saving){.file = r->store,
+				    .later = REPLACED_LATER,
+				    .pairs = r->pairs,
+				    .n = r->n,
+				    .cb = saved_cb};
+	scope_begin(&r->scope, &r->saves, NULL, NULL);
+	saving_start(&r->saving);
+}
+
+static void conclude_measure(struct replaced *r)
+{
+	struct kv_err err = {0};
+
+	if (r->measure_err.status != KV_OK) {
+		fail_group(r, &r->measure_err);
+	} else if (r->room < r->bytes) {
+		(void)kv_fail(&err, KV_NO_SPACE,
+			      "the saved files would take more than half of "
+			      "the free space beside the state file");
+		answer_group(r, &err);
+	} else {
+		r->room = KV_MAX(KV_MIN(r->room, ROOM_MAX), r->bytes);
+		begin_save(r);
+	}
+}
+
+static void count_values(struct replaced *r, uint64_t n)
+{
+	struct route_env *env = r->env;
+	struct state_replaced *known = &env->pos.cp.replaced;
+	struct file *f = &r->files[r->occasion];
+
+	r->open.values += n;
+	if (f->time_ms == r->open.time_ms) {
+		f->values = r->open.values;
+	}
+	env->counts.saved_values += n;
+	known->values += n;
+	known->file_ms = r->open.time_ms;
+	known->file_values = r->open.values;
+	if (env_source_went_back(env)) {
+		known->rollback_ms = sched_wall(env->sched);
+	}
+	if (env_log_due(env, &r->logged, n) > 0) {
+		log_file(r);
+	}
+}
+
+static void conclude_save(struct replaced *r)
+{
+	const struct saving *s = &r->saving;
+
+	if (s->err.status != KV_OK) {
+		close_file(r);
+		fail_group(r, &s->err);
+		return;
+	}
+	POINT("apply.rescued");
+	if (s->written > 0) {
+		count_values(r, s->written);
+	}
+	answer_group(r, &s->err);
+}
+
+/* ---- the step ---- */
+
+static void begin_group(struct replaced *r)
+{
+	scope_timer_stop(&r->idle);
+	take_group(r);
+	if (r->gave_up) {
+		answer_group(r, &(struct kv_err){0});
+	} else if (r->store != NULL && r->bytes <= r->room) {
+		begin_save(r);
+	} else {
+		r->activity = MEASURES;
+		scope_submit(&r->scope, &r->measuring, r->env->worker,
+			     measure_work, wake, r);
+	}
+}
+
+static void step(struct sched_task *task)
+{
+	struct replaced *r = kv_container_of(task, struct replaced, step);
+
+	if (r->activity == MEASURES && !scope_job_is_pending(&r->measuring)) {
+		conclude_measure(r);
+	} else if (r->activity == SAVES && !scope_is_pending(&r->saves)) {
+		conclude_save(r);
+	}
+	while (r->activity == IDLE && !list_empty(&r->queue)) {
+		begin_group(r);
+	}
+}
+
+/* ---- the interface ---- */
+
+struct replaced *replaced_open(struct route_env *env,
+			       const struct replaced_place *place)
+{
+	struct replaced *r;
+
+	if (place->registry == NULL) {
+		return NULL;
+	}
+	r = kv_calloc(1, sizeof *r);
+	r->env = env;
+	r->place = *place;
+	r->step.run = step;
+	scope_init(&r->scope, env->sched, &r->step);
+	list_init(&r->queue);
+	list_init(&r->group);
+	return r;
+}
+
+void replaced_close(struct replaced *r)
+{
+	if (r == NULL) {
+		return;
+	}
+	PRE(r->activity == IDLE && list_empty(&r->queue));
+	close_file(r);
+	scope_cancel(&r->scope);
+	sched_unpost(&r->step);
+	kv_free(r->pairs);
+	kv_free(r);
+}
+
+bool replaced_is_on(const struct replaced *r)
+{
+	return r != NULL && !r->gave_up && conf_keep_ms(r->env->conf) != 0;
+}
+
+void replaced_save(struct replaced *r, struct replaced_request *q)
+{
+	PRE(IN(1, q->n, SAVING_KEYS));
+	list_init(&q->link);
+	list_push_back(&r->queue, &q->link);
+	wake(r);
+}
+
+void replaced_end(struct replaced *r, enum replaced_occasion occasion)
+{
+	if (r != NULL) {
+		r->files[occasion] = (struct file){0};
+	}
+}
+
+const char *replaced_trouble(const struct replaced *r)
+{
+	return replaced_is_on(r) && r->err.status != KV_OK ? r->err.text : NULL;
+}

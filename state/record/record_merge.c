@@ -1,0 +1,308 @@
+/* record_merge.c: see record_merge.h. agent/journal/README.md has the rules. */
+#include "state/record/record_merge.h"
+
+#define PAGE_ROWS 4096
+
+/* ---- a pause */
+
+static bool is_paused(const struct state_orders *o, uint64_t wall_ms)
+{
+	return o->paused_ms != 0 && (o->until_ms == 0 || o->until_ms > wall_ms);
+}
+
+static bool lasts_as_long(const struct state_orders *a,
+			  const struct state_orders *b)
+{
+	if (a->paused_ms == 0) {
+		return false;
+	}
+	return a->until_ms == 0 || IN(1, b->until_ms, a->until_ms);
+}
+
+static bool keeps_pause(const struct state_replay *in,
+			const struct state_stamp *was,
+			const struct state_orders *own,
+			const struct state_orders *head)
+{
+	if (!is_paused(own, in->wall_ms) || lasts_as_long(head, own) ||
+	    state_pause_serial(own) <= state_pause_serial(head)) {
+		return false;
+	}
+	if (own->serial != 0 && head->serial != 0) {
+		return true;
+	}
+	/* A journal has no serial from the term of an older kvmirror until the
+	 * next command. If it has had the pause, somebody has ended it. */
+	return was->unshared_pause || in->is_unrelated;
+}
+
+bool merge_orders(const struct state_replay *in, const struct state_stamp *was,
+		  const struct state_orders *own, struct state_orders *head)
+{
+	if (keeps_pause(in, was, own, head)) {
+		head->paused_ms = own->paused_ms;
+		head->until_ms = own->until_ms;
+		head->serial = own->serial;
+		return true;
+	}
+	return false;
+}
+
+/* ---- the ledger */
+
+struct merger {
+	struct state *st;
+	int64_t from, to;
+	bool only_claims; /* the journal has seen the other rows */
+	uint64_t added;
+	/* Keys that both ledgers have at the same index of the source. */
+	uint64_t equal_values, other_values;
+	struct kv_err *err;
+};
+
+static bool is_worth_claiming(const struct merger *m,
+			      const struct state_row *row)
+{
+	if (m->only_claims) {
+		return state_row_is_claim(row);
+	}
+	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
+}
+
+static struct state_row claim_of(const struct state_row *row)
+{
+	if (state_row_is_claim(row)) {
+		return *row;
+	}
+	return (struct state_row){
+	    .key = row->key,
+	    .kind = STATE_ROW_STALE,
+	    .hash = state_claim_hash(row->hash, row->version_a, row->version_b),
+	    .leased = row->leased};
+}
+
+/* Gets some rows of the file, which it may overwrite, and the journal's rows of
+ * the same keys. */
+typedef int (*page_fn)(struct merger *m, struct state_row *rows,
+		       const struct state_row *theirs, size_t n);
+
+static int claim_page(struct merger *m, struct state_row *rows,
+		      const struct state_row *theirs, size_t n)
+{
+	struct state_commit c = {.route = m->to, .rows = rows};
+
+	for (size_t i = 0; i < n; i++) {
+		if (theirs[i].kind == STATE_ROW_NONE &&
+		    is_worth_claiming(m, &rows[i])) {
+			rows[c.n_rows++] = claim_of(&rows[i]);
+		}
+	}
+	m->added += c.n_rows;
+	return c.n_rows == 0 ? KV_OK : state_commit(m->st, &c, m->err);
+}
+
+static bool describes_source(const struct state_row *row)
+{
+	return row->kind == STATE_ROW_OWNED && row->source_index != 0;
+}
+
+static int compare_page(struct merger *m, struct state_row *rows,
+			const struct state_row *theirs, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (!describes_source(&rows[i]) ||
+		    !describes_source(&theirs[i]) ||
+		    rows[i].source_index != theirs[i].source_index) {
+			continue;
+		}
+		if (kv_hash_eq(&rows[i].hash, &theirs[i].hash)) {
+			m->equal_values++;
+		} else {
+			m->other_values++;
+		}
+	}
+	return KV_OK;
+}
+
+static int visit_page(struct merger *m, page_fn visit, struct state_row *rows,
+		      size_t n, struct arena *arena)
+{
+	struct slice *keys = arena_alloc(arena, n * sizeof *keys);
+	struct state_row *theirs = arena_alloc(arena, n * sizeof *theirs);
+
+	for (size_t i = 0; i < n; i++) {
+		keys[i] = rows[i].key;
+	}
+	if (state_ledger_get(m->st, m->to, keys, n, theirs, m->err) != KV_OK) {
+		return m->err->status;
+	}
+	return visit(m, rows, theirs, n);
+}
+
+static int visit_all(struct merger *m, page_fn visit)
+{
+	struct arena page = {0}, places = {0};
+	struct slice after = {0};
+	struct state_row *rows;
+	size_t n = PAGE_ROWS;
+	int status = KV_OK;
+
+	while (status == KV_OK && n == PAGE_ROWS) {
+		arena_reset(&page);
+		status = state_ledger_page(m->st, m->from, after, PAGE_ROWS,
+					   &page, &rows, &n, m->err);
+		if (status == KV_OK && n > 0) {
+			after = slice_dup(&places, rows[n - 1].key);
+			status = visit_page(m, visit, rows, n, &page);
+		}
+	}
+	arena_free(&page);
+	arena_free(&places);
+	return status;
+}
+
+/* Has the journal's leader seen a later target, and found no unknown key? */
+static bool knows_every_key(const struct state_summary *journal,
+			    const struct state_summary *own)
+{
+	return journal->checkpoint.complete && journal->foreign == 0 &&
+	       journal->checkpoint.target_index > own->checkpoint.target_index;
+}
+
+/* A claim may end in a delete, so the source must be the same, and trusted. */
+static int compare_sources(struct merger *m, const struct state_replay *in,
+			   const struct state_summary *journal,
+			   const struct state_summary *own, bool *is_same)
+{
+	enum state_stores stores = STATE_STORES_OTHER;
+	int status = KV_OK;
+
+	if (own->checkpoint.doubt.cause == STATE_DOUBT_NONE &&
+	    in->compare_stores != NULL) {
+		stores = in->compare_stores(own, journal);
+	}
+	*is_same = stores == STATE_STORES_SAME;
+	if (stores == STATE_STORES_UNSURE) {
+		status = visit_all(m, compare_page);
+		*is_same = m->equal_values > 0 && m->other_values == 0;
+	}
+	return status;
+}
+
+/* Does the checkpoint's `hold` count? Otherwise it is left from a past one. */
+static bool has_hold(const struct state_summary *s)
+{
+	return s->held > 0 || s->checkpoint.hold.reconciling != 0;
+}
+
+/* Deletes that waited in the file go on waiting when the reconcile finds them
+ * again. It keeps the hold because it counts as begun. */
+static void carry_hold(struct state_summary *journal,
+		       const struct state_summary *own)
+{
+	const struct state_hold *from = &own->checkpoint.hold;
+	struct state_hold *to = &journal->checkpoint.hold;
+
+	if (!has_hold(own)) {
+		return;
+	}
+	if (!has_hold(journal)) {
+		*to = (struct state_hold){0};
+	}
+	to->known = to->reconciling = 1;
+	to->keys = KV_MAX(to->keys, from->keys);
+	to->replaced |= from->replaced;
+	to->cause = KV_MAX(to->cause, from->cause);
+	to->needs_count = KV_MAX(to->needs_count, from->needs_count);
+	to->needs_percent = KV_MAX(to->needs_percent, from->needs_percent);
+	if (own->held > 0 && !from->known) {
+		to->cause = KV_MAX(to->cause, STATE_HOLD_MANY);
+	}
+}
+
+static uint64_t counted_deletes(const struct state_checkpoint *cp)
+{
+	uint64_t n = cp->fuse_deletes;
+
+	for (size_t i = 0; i < STATE_FUSE_OLDER; i++) {
+		n += cp->fuse_older[i];
+	}
+	return n;
+}
+
+/* Deletes may also wait because of those of the last hour. */
+static void carry_hour(struct state_checkpoint *to,
+		       const struct state_checkpoint *from)
+{
+	if (counted_deletes(from) > counted_deletes(to)) {
+		to->fuse_since_ms = from->fuse_since_ms;
+		to->fuse_deletes = from->fuse_deletes;
+		memcpy(to->fuse_older, from->fuse_older, sizeof to->fuse_older);
+	}
+}
+
+/* The reconcile settles the claims. Nobody has asked it to repair drift. */
+static int order_reconcile(struct state *st, struct state_summary *journal,
+			   const struct state_summary *own, struct kv_err *err)
+{
+	struct state_checkpoint *cp = &journal->checkpoint;
+
+	cp->keeps_drift = cp->keeps_drift || cp->complete;
+	cp->complete = false;
+	/* If the source has gone back since, the route must notice. */
+	cp->source_index =
+	    KV_MAX(cp->source_index, own->checkpoint.source_index);
+	carry_hold(journal, own);
+	if (has_hold(own)) {
+		carry_hour(cp, &own->checkpoint);
+	}
+	return checkpoint_save(st, journal->route, cp, err);
+}
+
+static int merge_into(struct state *st, const struct state_replay *in,
+		      struct state_summary *journal,
+		      const struct state_summary *own, bool *has_claims,
+		      struct kv_err *err)
+{
+	struct merger m = {.st = st,
+			   .from = own->route,
+			   .to = journal->route,
+			   .only_claims = !in->is_unrelated,
+			   .err = err};
+	bool is_same = false;
+
+	if (m.from == m.to) {
+		*has_claims = true; /* no base has replaced them */
+	} else if (compare_sources(&m, in, journal, own, &is_same) != KV_OK) {
+		return err->status;
+	} else if (!is_same) {
+		*in->dropped_keys = own->keys;
+	} else if (!knows_every_key(journal, own)) {
+		if (visit_all(&m, claim_page) != KV_OK) {
+			return err->status;
+		}
+		*has_claims = m.added > 0;
+	}
+	return *has_claims ? order_reconcile(st, journal, own, err) : KV_OK;
+}
+
+int merge_ledger(struct state *st, const struct state_replay *in,
+		 const struct state_stamp *was, const struct state_summary *own,
+		 bool *has_claims, struct kv_err *err)
+{
+	struct arena arena = {0};
+	struct state_summary *journal;
+	int status;
+
+	*has_claims = false;
+	if (own == NULL || !(in->is_unrelated || was->unshared_claims)) {
+		return KV_OK;
+	}
+	PRE(in->dropped_keys != NULL);
+	status = state_summary_of(st, in->name, &arena, &journal, err);
+	if (status == KV_OK) {
+		status = merge_into(st, in, journal, own, has_claims, err);
+	}
+	arena_free(&arena);
+	return status;
+}

@@ -1,0 +1,162 @@
+/* etcd_error.c: the table of etcd's errors; see etcd_error.h. The first row
+ * counts whose code is equal and whose text is contained in the server's text.
+ * The texts are needed because etcd uses the same code for errors that must be
+ * handled differently.
+ */
+#include "store/etcd/client/etcd_error.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct row {
+	int code;
+	const char *text; /* NULL: any text */
+	int read;	  /* the KV_ code if the call only reads */
+	int write;	  /* the KV_ code if the call writes */
+	enum etcd_remedy remedy;
+	const char *advice; /* may be NULL */
+};
+
+/* A server refuses with these texts before it does anything. */
+#define LEARNER "rpc not supported for learner"
+#define LEARNER_ADVICE \
+	"the member is a learner and does not vote yet: use another endpoint"
+#define NOT_CAPABLE "etcdserver: not capable"
+/* The rest of a row for a request that kine does not implement. */
+#define KINE                                                                  \
+	KV_BACKEND_NOT_SUPPORTED, KV_BACKEND_NOT_SUPPORTED, ETCD_REMEDY_NONE, \
+	    ETCD_KINE_ADVICE
+
+static const struct row rows[] = {
+    {1, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE, NULL},
+    /* Without a quorum, a write fails after about 7 s with code 2. It may still
+       be committed later. */
+    {2, "context deadline exceeded", KV_TIMED_OUT, KV_UNKNOWN_OUTCOME,
+     ETCD_REMEDY_ROTATE, NULL},
+    {2, "unsupported transaction", KINE},
+    {2, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE, NULL},
+    {3, "too many operations", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_FEWER,
+     "the server's --max-txn-ops"},
+    {3, "request is too large", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_SMALLER,
+     "the server's --max-request-bytes"},
+    {3, "duplicate key", KV_BAD_ARGUMENT, KV_BAD_ARGUMENT, ETCD_REMEDY_NONE,
+     NULL},
+    {3, "key is not provided", KV_INVALID_KEY, KV_INVALID_KEY, ETCD_REMEDY_NONE,
+     NULL},
+    {3, "auth store is old", KV_DENIED, KV_DENIED, ETCD_REMEDY_TOKEN, NULL},
+    {3, "user name is empty", KV_DENIED, KV_DENIED, ETCD_REMEDY_TOKEN,
+     "set the options user and password"},
+    {3, "authentication failed", KV_DENIED, KV_DENIED, ETCD_REMEDY_NONE,
+     "check the options user and password"},
+    {3, "unsupported operations in txn", KINE},
+    {3, NULL, KV_BAD_ARGUMENT, KV_BAD_ARGUMENT, ETCD_REMEDY_NONE, NULL},
+    {4, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE, NULL},
+    {5, "lease not found", KV_KEY_NOT_FOUND, KV_KEY_NOT_FOUND, ETCD_REMEDY_NONE,
+     NULL},
+    {5, NULL, KV_BROKEN, KV_BROKEN, ETCD_REMEDY_NONE, NULL},
+    {7, NULL, KV_DENIED, KV_DENIED, ETCD_REMEDY_APART,
+     "the user needs a role for this prefix"},
+    /* The write may have been done in spite of this: see etcd_full.c. A lock's
+       key goes with its lease, which is revoked after any error. */
+    {8, "database space exceeded", KV_NO_SPACE, KV_NO_SPACE, ETCD_REMEDY_NONE,
+     "compact and defragment the server, then disarm its alarm"},
+    {8, "larger than max", KV_TOO_LARGE, KV_TOO_LARGE, ETCD_REMEDY_SMALLER,
+     "the server's --max-request-bytes"},
+    {8, "too many requests", KV_NOT_REACHABLE, KV_NOT_REACHABLE,
+     ETCD_REMEDY_NONE, "the server is overloaded"},
+    {8, NULL, KV_NOT_REACHABLE, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE, NULL},
+    /* etcd 3.6 and later. Older versions send these texts with code 14. */
+    {9, LEARNER, KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_ROTATE,
+     LEARNER_ADVICE},
+    {9, NOT_CAPABLE, KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_ROTATE,
+     NULL},
+    {9, NULL, KV_BROKEN, KV_BROKEN, ETCD_REMEDY_NONE, NULL},
+    {10, NULL, KV_TIMED_OUT, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE, NULL},
+    /* Two different reasons, but in both cases this history cannot be read. */
+    {11, "compacted", KV_HISTORY_LOST, KV_HISTORY_LOST, ETCD_REMEDY_NONE, NULL},
+    {11, "future revision", KV_HISTORY_LOST, KV_HISTORY_LOST, ETCD_REMEDY_NONE,
+     "this is a different store, or it was restored"},
+    {11, NULL, KV_BAD_ARGUMENT, KV_BAD_ARGUMENT, ETCD_REMEDY_NONE, NULL},
+    {12, "by kine", KINE},
+    {12, NULL, KV_CALL_NOT_SUPPORTED, KV_CALL_NOT_SUPPORTED, ETCD_REMEDY_NONE,
+     "is this an etcd that speaks v3?"},
+    {13, NULL, KV_BROKEN, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_NONE, NULL},
+    /* Our calls carry `hasleader`, so a server without a leader refuses them
+     * before it does anything. A write gets this text in no other case. */
+    {14, "etcdserver: no leader", KV_NOT_REACHABLE, KV_NOT_REACHABLE,
+     ETCD_REMEDY_ROTATE,
+     "the member has no leader: does the cluster have a quorum?"},
+    {14, LEARNER, KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_ROTATE,
+     LEARNER_ADVICE},
+    {14, NOT_CAPABLE, KV_NOT_REACHABLE, KV_NOT_REACHABLE, ETCD_REMEDY_ROTATE,
+     NULL},
+    {14, NULL, KV_NOT_REACHABLE, KV_UNKNOWN_OUTCOME, ETCD_REMEDY_ROTATE, NULL},
+    {15, NULL, KV_BROKEN, KV_BROKEN, ETCD_REMEDY_NONE,
+     "the server reports that its data is corrupt"},
+    {16, NULL, KV_DENIED, KV_DENIED, ETCD_REMEDY_TOKEN, NULL},
+};
+
+static const struct row *find_row(int code, const char *text)
+{
+	size_t i;
+
+	for (i = 0; i < KV_COUNT(rows); i++) {
+		if (rows[i].code == code &&
+		    (rows[i].text == NULL ||
+		     strstr(text, rows[i].text) != NULL)) {
+			return &rows[i];
+		}
+	}
+	return NULL;
+}
+
+struct etcd_fault etcd_fault_find(int code, const char *text, bool mutates)
+{
+	const struct row *row = find_row(code, text);
+	struct etcd_fault f = {KV_BROKEN, ETCD_REMEDY_NONE};
+
+	PRE(code != 0);
+	if (row != NULL) {
+		f.status = mutates ? row->write : row->read;
+		f.remedy = row->remedy;
+	} else if (mutates) {
+		f.status = KV_UNKNOWN_OUTCOME;
+	}
+	POST(f.status != KV_OK);
+	return f;
+}
+
+int etcd_fault_err(struct etcd_fault f, int code, const char *text,
+		   struct kv_err *err)
+{
+	const struct row *row = find_row(code, text);
+	const char *advice = row == NULL ? NULL : row->advice;
+	unsigned tags =
+	    strstr(text, "permission denied") != NULL ? KV_TAG_RIGHTS : 0;
+
+	if (strncmp(text, "etcdserver: ", 12) == 0) {
+		text += 12;
+	}
+	return kv_fail_tagged(
+	    err, f.status, tags, "etcd: %s (gRPC code %d)%s%s", text, code,
+	    advice == NULL ? "" : ": ", advice == NULL ? "" : advice);
+}
+
+bool etcd_fault_auth_off(int code, const char *text)
+{
+	return (code == 9 || code == 3) &&
+	       strstr(text, "authentication is not enabled") != NULL;
+}
+
+bool etcd_version_orders_progress(const char *version)
+{
+	unsigned major, minor, patch;
+
+	if (sscanf(version, "%u.%u.%u", &major, &minor, &patch) != 3) {
+		return false;
+	}
+	if (major != 3 || minor > 5) {
+		return major >= 3;
+	}
+	return (minor == 5 && patch >= 8) || (minor == 4 && patch >= 25);
+}

@@ -1,0 +1,671 @@
+/* etcd_scan.c: reads pages.
+ *
+ *   a directory          a Range request with a limit and a near end (see
+ *                        etcd_near.h), which is repeated if it finds no key
+ *   named keys           one Txn with a Range for each key, so that all are
+ *                        read at the same revision
+ *   names without a '/'  one Txn with a Range before and one after the names
+ *                        that begin with '/'; returns their number and the
+ *                        first name
+ *
+ * Rights. etcd refuses a whole request if the user has no right to one of its
+ * keys. The request is then divided until that key is found. The key is
+ * returned as unreadable, without an index, as it is unknown whether it exists.
+ *
+ * Size. etcd limits an answer only by the number of keys. This number is
+ * computed from the size of the pairs that were read before. If an answer is
+ * still much too large, its length, which comes first, shows this: the answer
+ * is not taken, and fewer keys are requested. A single pair that is too large
+ * is returned as unreadable.
+ *
+ * The decoder copies keys and values into the page's arena. They are not copied
+ * again.
+ */
+#include "store/base/log.h"
+#include "store/etcd/client/etcd_impl.h"
+
+#define FIRST_LIMIT 256
+#define DEFAULT_BYTES ((size_t)4 * 1024 * 1024)
+#define REFUSE_ABOVE ((size_t)16 * 1024 * 1024)
+/* If it took this long to connect, the server is far away. */
+#define FAR_OPEN_MS 50
+/* The size of an encoded pair without key and value. */
+#define PAIR_OVERHEAD 48
+
+struct scan {
+	struct etcd_call call;
+	struct etcd *e;
+	struct store_scan *req;
+	struct store_page *page;
+	struct arena names; /* the stored keys of the present call */
+	uint64_t revision;  /* read at this revision; 0: the latest */
+	uint32_t limit;	    /* the number of keys to request */
+	/* For a directory: */
+	struct etcd_near near; /* what the scan's pages have shown */
+	struct slice last;     /* the stored key behind which the page begins */
+	bool is_near;	       /* keys may follow after the requested range */
+	unsigned tries;	       /* requests whose range was empty */
+	/* For named keys: the present call reads n_keys of them, from number
+	 * at_key on. It may read most_keys. */
+	size_t at_key;
+	size_t n_keys;
+	size_t most_keys;
+	bool denied;   /* the user has no right to one of the keys */
+	bool no_value; /* the value of the next pair is too large: read only its
+			  name */
+	size_t cap;
+	bool local;
+	/* For store_scan.lease_left: the leases that are yet to be looked up.
+	 */
+	int64_t *leases;
+	size_t n_leases;
+};
+
+static void send_request(struct scan *s);
+
+static void end_scan(struct scan *s, const struct kv_err *err)
+{
+	struct store_scan *req = s->req;
+
+	if (err == NULL) {
+		etcd_settle_limit(s->e);
+		req->page = s->page;
+	} else {
+		req->err = *err;
+		store_page_free(s->page);
+	}
+	if (req->err.status == KV_BACKEND_NOT_SUPPORTED) {
+		(void)kv_wrap(&req->err, "%s", s->e->st->uri->shown);
+	}
+	arena_free(&s->names);
+	kv_free(s);
+	store_done(&req->req);
+}
+
+static void end_no_memory(struct scan *s)
+{
+	struct kv_err err;
+
+	(void)kv_fail(&err, KV_NO_MEMORY, "etcd: no memory for a page");
+	end_scan(s, &err);
+}
+
+static size_t bytes_wanted(const struct store_scan *req)
+{
+	return req->max_bytes == 0 ? DEFAULT_BYTES : req->max_bytes;
+}
+
+/* Pages from a server that is far away are larger, as each costs a round trip.
+ */
+static unsigned page_growth(const struct scan *s)
+{
+	return s->e->client->opened_in_ms >= FAR_OPEN_MS ? 2 : 1;
+}
+
+/* How many keys to request first. */
+static uint32_t first_limit(const struct scan *s)
+{
+	uint32_t page = ETCD_PAGE * page_growth(s) * page_growth(s);
+	uint32_t most = s->req->limit == 0 ? page : s->req->limit;
+	size_t fit;
+
+	if (s->req->names_only) {
+		return KV_MIN(most, page);
+	}
+	if (s->e->pair_size == 0) {
+		return KV_MIN(most, (uint32_t)FIRST_LIMIT);
+	}
+	fit = bytes_wanted(s->req) * page_growth(s) / s->e->pair_size;
+	fit = KV_MIN(KV_MAX(fit, (size_t)1), (size_t)2 * page);
+	return KV_MIN(most, (uint32_t)fit);
+}
+
+/* Remembers the average size of a pair. It grows at once, and shrinks slowly.
+ */
+static void learn_size(struct etcd *e, size_t bytes, size_t n)
+{
+	size_t now = bytes / n + PAIR_OVERHEAD;
+
+	e->pair_size = KV_MAX(now, e->pair_size - e->pair_size / 4);
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+static void mark_too_large(struct store_pair *pair)
+{
+	pair->unreadable = true;
+	LOG_WARN_ONCE("etcd: a value is too large to be copied",
+		      LOG_B("key", pair->key), LOG_U("most", ETCD_MAX_VALUE));
+}
+
+/* Adds the pairs of an answer to the page. Their bytes are in its arena
+ * already. */
+static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
+{
+	struct store_page *page = s->page;
+	struct store_pair *pair;
+	size_t i, bytes = 0;
+
+	for (i = 0; i < m->n_kvs; i++) {
+		const Etcdserverpb__KeyValue *kv = m->kvs[i];
+
+		pair = &page->pairs[page->n];
+		memset(pair, 0, sizeof *pair);
+		pair->key = etcd_keys_relative(&s->e->keys, &page->arena,
+					       kv->key.data, kv->key.len);
+		if (pair->key.n == 0) {
+			continue;
+		}
+		if (pair->key.p == NULL) {
+			return false;
+		}
+		pair->index = (uint64_t)kv->mod_revision;
+		pair->other_lease =
+		    kv->lease != 0 && !etcd_is_own_lease(s->e, kv->lease);
+		if (s->req->lease_left && kv->lease != 0 &&
+		    s->n_leases < s->req->n_keys) {
+			s->leases[s->n_leases++] = kv->lease;
+		}
+		if (s->no_value) {
+			mark_too_large(pair);
+		} else {
+			pair->value = slice_of(kv->value.data, kv->value.len);
+			pair->version.a = (uint64_t)kv->mod_revision;
+		}
+		if (store_tells_leases(s->e->st)) {
+			pair->leased = kv->lease != 0;
+			pair->own_lease = pair->leased && !pair->other_lease;
+		}
+		page->n++;
+		bytes += kv->key.len + kv->value.len;
+	}
+	if (m->n_kvs > 0 && !s->req->names_only) {
+		learn_size(s->e, bytes, m->n_kvs);
+	}
+	return true;
+}
+
+static bool make_room(struct store_page *page, size_t n)
+{
+	page->pairs = arena_alloc(&page->arena,
+				  KV_MAX(n, (size_t)1) * sizeof *page->pairs);
+	return page->pairs != NULL;
+}
+
+static void set_origin(struct scan *s, const Etcdserverpb__ResponseHeader *h)
+{
+	s->page->at = s->revision != 0 ? s->revision : (uint64_t)h->revision;
+	etcd_origin(s->e, h, s->call.epoch, &s->page->origin);
+}
+
+static void take_range(struct scan *s)
+{
+	Etcdserverpb__RangeResponse *m;
+	struct kv_err err;
+
+	if (etcd_range_reply(&s->call, &s->page->arena, &m, &err) != KV_OK) {
+		end_scan(s, &err);
+		return;
+	}
+	if (s->is_near && m->n_kvs == 0) {
+		/* The page is read anew from its start, so it shows one
+		 * revision. */
+		s->tries++;
+		arena_reset(&s->page->arena);
+		send_request(s);
+		return;
+	}
+	if (s->is_near || m->more) {
+		etcd_near_learn(&s->near, s->last, s->tries, m);
+		etcd_scans_keep(&s->e->scans, &s->near);
+	}
+	if (!make_room(s->page, m->n_kvs) || !take_kvs(s, m)) {
+		end_no_memory(s);
+		return;
+	}
+	set_origin(s, m->header);
+	s->page->more = s->is_near || m->more;
+	if (m->more && !s->is_near && m->count > (int64_t)m->n_kvs) {
+		/* `count` has nothing to do with the limit. */
+		s->page->left = (uint64_t)m->count - m->n_kvs;
+	}
+	end_scan(s, NULL);
+}
+
+static int take_named(struct scan *s, struct kv_err *err)
+{
+	Etcdserverpb__TxnResponse *m;
+	int rv;
+	size_t i;
+
+	rv = etcd_txn_reply(&s->call, &s->page->arena, &m, err);
+	if (rv != KV_OK) {
+		return rv;
+	}
+	for (i = 0; i < m->n_responses; i++) {
+		const Etcdserverpb__ResponseOp *op = m->responses[i];
+
+		if (op->response_case !=
+			ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE ||
+		    op->response_range->n_kvs > 1 ||
+		    m->n_responses > s->n_keys) {
+			return kv_fail(
+			    err, KV_BROKEN,
+			    "etcd: an answer does not match its request");
+		}
+		if (!take_kvs(s, op->response_range)) {
+			return kv_fail(err, KV_NO_MEMORY,
+				       "etcd: no memory for a page");
+		}
+	}
+	/* The calls for the other keys must read at the same revision. */
+	set_origin(s, m->header);
+	s->revision = s->page->at;
+	s->at_key += s->n_keys;
+	if (s->denied || s->no_value) {
+		s->most_keys = KV_MIN(s->most_keys, SIZE_MAX / 2) * 2;
+	}
+	s->no_value = false;
+	return KV_OK;
+}
+
+/* For names without a '/': takes the first name and the total number. */
+static int take_unslashed(struct scan *s, struct kv_err *err)
+{
+	struct store_page *page = s->page;
+	Etcdserverpb__TxnResponse *m;
+	int rv = etcd_txn_reply(&s->call, &page->arena, &m, err);
+
+	if (rv != KV_OK) {
+		return rv;
+	}
+	for (size_t i = 0; i < m->n_responses; i++) {
+		const Etcdserverpb__ResponseOp *op = m->responses[i];
+		const Etcdserverpb__RangeResponse *r = op->response_range;
+
+		if (op->response_case !=
+		    ETCDSERVERPB__RESPONSE_OP__RESPONSE_RESPONSE_RANGE) {
+			return kv_fail(
+			    err, KV_BROKEN,
+			    "etcd: an answer does not match its request");
+		}
+		page->total += (uint64_t)r->count;
+		if (r->n_kvs > 0 && page->n == 0) {
+			memset(&page->pairs[0], 0, sizeof page->pairs[0]);
+			page->pairs[page->n++].key =
+			    slice_of(r->kvs[0]->key.data, r->kvs[0]->key.len);
+		}
+	}
+	set_origin(s, m->header);
+	return KV_OK;
+}
+
+static void next_lease(struct scan *s);
+
+/* The page is good even if a lease cannot be looked up. */
+static void lease_cb(struct etcd_call *c)
+{
+	struct scan *s = kv_container_of(c, struct scan, call);
+	Etcdserverpb__LeaseTimeToLiveResponse *m;
+	struct kv_err err;
+
+	if (c->err.status == KV_OK) {
+		if (etcd_unpack(
+			&etcdserverpb__lease_time_to_live_response__descriptor,
+			&s->names, c->reply, c->reply_n, &m, &err) == KV_OK &&
+		    m->ttl >= 0 && m->ttl < INT64_MAX / 1000) {
+			/* The server rounds down to whole seconds. */
+			s->page->lease_left_ms =
+			    KV_MAX(s->page->lease_left_ms,
+				   (uint64_t)(m->ttl + 1) * 1000);
+		}
+		kv_free(c->reply);
+	}
+	next_lease(s);
+}
+
+/* Asks how long the next lease has left, or ends the scan. */
+static void next_lease(struct scan *s)
+{
+	Etcdserverpb__LeaseTimeToLiveRequest m =
+	    ETCDSERVERPB__LEASE_TIME_TO_LIVE_REQUEST__INIT;
+
+	if (s->n_leases == 0) {
+		end_scan(s, NULL);
+		return;
+	}
+	m.id = s->leases[--s->n_leases];
+	if (!etcd_call_send(s->e->client, &s->call,
+			    "/etcdserverpb.Lease/LeaseTimeToLive", &m.base,
+			    false, lease_cb)) {
+		end_no_memory(s);
+	}
+}
+
+/* Reads the next named keys, or ends the scan. If all keys were denied, a call
+ * without keys gets the origin and index of the page. */
+static void next_named(struct scan *s)
+{
+	if (s->at_key < s->req->n_keys || s->page->at == 0) {
+		send_request(s);
+	} else {
+		next_lease(s);
+	}
+}
+
+/* The user has no right to one of the requested keys. If there were several,
+ * reads half of them next. */
+static void take_denial(struct scan *s)
+{
+	struct store_page *page = s->page;
+	struct store_pair *pair = &page->pairs[page->n];
+
+	s->denied = true;
+	if (s->n_keys > 1) {
+		s->most_keys = s->n_keys / 2;
+		send_request(s);
+		return;
+	}
+	memset(pair, 0, sizeof *pair);
+	pair->key = slice_dup(&page->arena, s->req->keys[s->at_key]);
+	pair->unreadable = true;
+	if (pair->key.p == NULL) {
+		end_no_memory(s);
+		return;
+	}
+	page->n++;
+	s->at_key++;
+	s->most_keys = 2;
+	next_named(s);
+}
+
+/* After an error: requests the page again in another way, if that can help.
+ * False: it cannot. */
+static bool retry_request(struct scan *s)
+{
+	const struct etcd_call *c = &s->call;
+	struct etcd *e = s->e;
+	size_t fit;
+
+	if (c->announced > 0 && s->req->keys != NULL && s->n_keys > 1) {
+		s->most_keys = s->n_keys / 2;
+	} else if (c->announced > 0 && s->limit > 1) {
+		fit = (size_t)s->limit * bytes_wanted(s->req) / c->announced;
+		e->pair_size = KV_MAX(e->pair_size, c->announced / s->limit);
+		s->limit = (uint32_t)KV_MAX(KV_MIN(fit, (size_t)s->limit / 2),
+					    (size_t)1);
+	} else if (c->announced > 0 && !s->no_value) {
+		s->no_value = true;
+	} else if (c->remedy == ETCD_REMEDY_FEWER && s->n_keys > 1) {
+		e->st->caps.max_ops =
+		    KV_MIN(e->st->caps.max_ops, (uint32_t)(s->n_keys / 2));
+		etcd_loose_limit(e);
+	} else if (c->err.status == KV_HISTORY_LOST && s->local &&
+		   s->req->at != 0) {
+		s->local = false; /* this server may only lag behind */
+	} else if (c->err.status == KV_HISTORY_LOST && s->req->at == 0 &&
+		   s->at_key > 0) {
+		/* The revision was compacted after the first keys were read:
+		 * start again at the latest one. */
+		s->at_key = s->page->n = s->n_leases = 0;
+		s->revision = s->page->at = 0;
+	} else {
+		return false;
+	}
+	send_request(s);
+	return true;
+}
+
+static void done_cb(struct etcd_call *c)
+{
+	struct scan *s = kv_container_of(c, struct scan, call);
+	struct kv_err err = c->err;
+	int rv = err.status;
+
+	if (rv == KV_DENIED && c->remedy == ETCD_REMEDY_APART &&
+	    s->n_keys > 0) {
+		take_denial(s);
+		return;
+	}
+	if (rv != KV_OK) {
+		if (!retry_request(s)) {
+			end_scan(s, &err);
+		}
+		return;
+	}
+	if (s->req->unslashed) {
+		rv = take_unslashed(s, &err);
+		kv_free(c->reply);
+		end_scan(s, rv == KV_OK ? NULL : &err);
+		return;
+	}
+	if (s->req->keys == NULL) {
+		uint8_t *reply = c->reply;
+
+		take_range(s);
+		kv_free(reply);
+		return;
+	}
+	rv = take_named(s, &err);
+	kv_free(c->reply);
+	if (rv != KV_OK) {
+		end_scan(s, &err);
+	} else {
+		next_named(s);
+	}
+}
+
+/* ---- requests ------------------------------------------------------------ */
+
+static void fill_range(const struct scan *s, Etcdserverpb__RangeRequest *m)
+{
+	m->revision = (int64_t)s->revision;
+	m->serializable = s->local;
+	m->keys_only = s->req->names_only || s->no_value;
+}
+
+static uint8_t *pack_range(struct scan *s, size_t *n)
+{
+	Etcdserverpb__RangeRequest m = ETCDSERVERPB__RANGE_REQUEST__INIT;
+	struct etcd_range range;
+	const struct etcd_near *near;
+	struct slice end;
+
+	if (!etcd_keys_range(&s->e->keys, &s->names, s->req->dir, s->req->after,
+			     &range)) {
+		return NULL;
+	}
+	s->last = slice_of(range.start.p, range.start.n - 1);
+	near = s->req->after.n > 0 && s->tries == 0
+		   ? etcd_scans_find(&s->e->scans, s->last)
+		   : NULL;
+	if (near != NULL) {
+		s->near = *near;
+	}
+	end = etcd_near_end(&s->near, &s->names, s->last, range.end,
+			    s->limit + s->limit / 2, s->tries);
+	if (end.p == NULL) {
+		return NULL;
+	}
+	s->is_near = !s->req->origin_only && end.p != range.end.p;
+	fill_range(s, &m);
+	m.key = etcd_bytes(range.start);
+	if (!s->req->origin_only) {
+		m.range_end = etcd_bytes(end);
+	} /* otherwise this one name is read: old servers look at the whole
+	     range, whatever the limit */
+	m.limit = s->limit;
+	return etcd_pack(&m.base, n);
+}
+
+/* The parts of a Txn for one named key. */
+struct named {
+	Etcdserverpb__RequestOp op;
+	Etcdserverpb__RangeRequest range;
+};
+
+static uint8_t *pack_named(struct scan *s, size_t *n)
+{
+	Etcdserverpb__TxnRequest m = ETCDSERVERPB__TXN_REQUEST__INIT;
+	Etcdserverpb__RequestOp **ops;
+	struct named *parts;
+	size_t i;
+
+	parts = arena_alloc(&s->names, (s->n_keys + 1) * sizeof *parts);
+	ops = arena_alloc(&s->names, (s->n_keys + 1) * sizeof(*ops));
+	if (parts == NULL || ops == NULL) {
+		return NULL;
+	}
+	for (i = 0; i < s->n_keys; i++) {
+		struct slice key = etcd_keys_store(&s->e->keys, &s->names,
+						   s->req->keys[s->at_key + i]);
+
+		if (key.p == NULL) {
+			return NULL;
+		}
+		etcdserverpb__range_request__init(&parts[i].range);
+		etcdserverpb__request_op__init(&parts[i].op);
+		fill_range(s, &parts[i].range);
+		parts[i].range.key = etcd_bytes(key);
+		parts[i].op.request_case =
+		    ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+		parts[i].op.request_range = &parts[i].range;
+		ops[i] = &parts[i].op;
+	}
+	m.n_success = s->n_keys;
+	m.success = ops;
+	return etcd_pack(&m.base, n);
+}
+
+/* For names without a '/': the ranges before and after the names that begin
+ * with '/'. */
+static uint8_t *pack_unslashed(struct scan *s, size_t *n)
+{
+	static const uint8_t nul = 0;
+	const struct etcd_keys *k = &s->e->keys;
+	Etcdserverpb__TxnRequest m = ETCDSERVERPB__TXN_REQUEST__INIT;
+	struct named parts[2];
+	Etcdserverpb__RequestOp *ops[] = {&parts[0].op, &parts[1].op};
+	struct etcd_range range;
+
+	if (!etcd_keys_range(k, &s->names, slice_of(NULL, 0), slice_of(NULL, 0),
+			     &range)) {
+		return NULL;
+	}
+	for (size_t i = 0; i < KV_COUNT(parts); i++) {
+		etcdserverpb__range_request__init(&parts[i].range);
+		etcdserverpb__request_op__init(&parts[i].op);
+		parts[i].range.limit = 1;
+		parts[i].range.keys_only = true;
+		parts[i].op.request_case =
+		    ETCDSERVERPB__REQUEST_OP__REQUEST_REQUEST_RANGE;
+		parts[i].op.request_range = &parts[i].range;
+	}
+	m.success = ops;
+	if (k->prefix.n > 0) {
+		m.n_success = 1;
+		parts[0].range.key =
+		    etcd_bytes(slice_of(range.start.p + 1, range.start.n - 1));
+		parts[0].range.range_end =
+		    etcd_bytes(slice_of(range.end.p + 1, range.end.n - 1));
+		return etcd_pack(&m.base, n);
+	}
+	m.n_success = 2;
+	parts[0].range.key = etcd_bytes(slice_of(&nul, 1));
+	parts[0].range.range_end = etcd_bytes(range.start);
+	parts[1].range.key = etcd_bytes(range.end);
+	parts[1].range.range_end = etcd_bytes(slice_of(&nul, 1));
+	return etcd_pack(&m.base, n);
+}
+
+static void send_request(struct scan *s)
+{
+	struct etcd_call *c = &s->call;
+	bool named = s->req->keys != NULL;
+
+	memset(c, 0, sizeof *c);
+	arena_reset(&s->names);
+	if (s->req->unslashed) {
+		c->path = "/etcdserverpb.KV/Txn";
+		c->frame = pack_unslashed(s, &c->frame_n);
+	} else if (named) {
+		s->n_keys = KV_MIN(s->req->n_keys - s->at_key,
+				   (size_t)s->e->st->caps.max_ops);
+		s->n_keys = KV_MIN(s->n_keys, s->most_keys);
+		c->max_reply = s->n_keys > 1 ? REFUSE_ABOVE : ETCD_MAX_PAIR;
+		c->path = "/etcdserverpb.KV/Txn";
+		c->frame = pack_named(s, &c->frame_n);
+	} else {
+		c->path = "/etcdserverpb.KV/Range";
+		c->frame = pack_range(s, &c->frame_n);
+		c->max_reply = s->limit > 1 ? KV_MAX(4 * bytes_wanted(s->req),
+						     REFUSE_ABOVE)
+					    : ETCD_MAX_PAIR;
+	}
+	if (c->frame == NULL) {
+		end_no_memory(s);
+		return;
+	}
+	c->stale_ok = s->local;
+	c->done = done_cb;
+	etcd_call_start(s->e->client, c);
+}
+
+static void limit_cb(struct etcd_call *call)
+{
+	struct scan *s = kv_container_of(call, struct scan, call);
+
+	etcd_take_limit(s->e, call);
+	send_request(s);
+}
+
+int etcd_scan(struct store *st, struct store_scan *req)
+{
+	struct scan *s;
+
+	if (req->unslashed && etcd_of(st)->keys.raw) {
+		return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED,
+			       "etcd: with raw_prefix no keys are left out");
+	}
+	s = kv_calloc(1, sizeof *s);
+	if (s == NULL) {
+		return kv_fail(&req->err, KV_NO_MEMORY,
+			       "etcd: no memory for a scan");
+	}
+	s->e = etcd_of(st);
+	s->req = req;
+	s->revision = req->at;
+	s->local = req->local;
+	s->limit = first_limit(s);
+	s->most_keys = SIZE_MAX;
+	s->page = store_page_new();
+	if (s->page != NULL && req->lease_left) {
+		s->leases = arena_alloc(&s->page->arena,
+					(req->n_keys + 1) * sizeof *s->leases);
+	}
+	if (s->page == NULL || (req->lease_left && s->leases == NULL) ||
+	    (req->keys != NULL && !make_room(s->page, req->n_keys)) ||
+	    (req->unslashed && !make_room(s->page, 1))) {
+		store_page_free(s->page);
+		kv_free(s);
+		return kv_fail(&req->err, KV_NO_MEMORY,
+			       "etcd: no memory for a scan");
+	}
+	req->req.impl = s;
+	if (!etcd_needs_limit(s->e)) {
+		send_request(s);
+	} else if (!etcd_ask_limit(s->e, &s->call, limit_cb)) {
+		end_no_memory(s);
+	}
+	return KV_OK;
+}
+
+void etcd_scan_cancel(struct store_scan *req)
+{
+	struct scan *s = req->req.impl;
+	struct kv_err err;
+
+	etcd_call_cancel(&s->call);
+	(void)kv_fail(&err, KV_CANCELED, "etcd: scan canceled");
+	end_scan(s, &err);
+}

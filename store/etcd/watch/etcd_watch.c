@@ -1,0 +1,447 @@
+/* etcd_watch.c: receives the events of a watch and returns them as batches.
+ * etcd_watch.h describes the phases of a watch.
+ *
+ *   stream --> message --> decode --> events --> etcd_watch_step --> store_done
+ *
+ * When 4 MiB of events wait, the stream is paused until the user requests the
+ * next batch. The server can then send only as much as the stream's window
+ * allows, another 4 MiB.
+ *
+ * A watch that is lost is not opened again here. Its user gets the error,
+ * checks whether the store still has the same history, and opens another watch.
+ */
+#include "store/etcd/watch/etcd_watch.h"
+
+#define QUEUE_BYTES ((size_t)4 * 1024 * 1024)
+
+/* ---- ends ---------------------------------------------------------------- */
+
+void etcd_watch_hang_up(struct etcd_watch *ew)
+{
+	grpc_cancel(&ew->stream);
+	etcd_line_leave(&ew->rider);
+}
+
+static void stop_call(struct etcd_watch *ew)
+{
+	if (ew->calling) {
+		ew->calling = false;
+		etcd_call_cancel(&ew->call);
+	}
+}
+
+/* The error codes that store_watch_next() allows. */
+static int watch_status(int status)
+{
+	switch (status) {
+	case KV_HISTORY_LOST:
+	case KV_DENIED:
+	case KV_NO_MEMORY:
+	case KV_BROKEN:
+	case KV_BAD_ARGUMENT:
+	case KV_CALL_NOT_SUPPORTED:
+		return status;
+	case KV_BACKEND_NOT_SUPPORTED:
+		return KV_CALL_NOT_SUPPORTED;
+	default:
+		return KV_NOT_REACHABLE;
+	}
+}
+
+void etcd_watch_fail(struct etcd_watch *ew, const struct kv_err *err)
+{
+	PRE(err->status != KV_OK);
+	if (ew->phase == WATCH_ENDED) {
+		return;
+	}
+	ew->phase = WATCH_ENDED;
+	ew->err = *err;
+	ew->err.status = watch_status(err->status);
+	sched_timer_stop(&ew->opening);
+	etcd_want_stop(ew);
+	stop_call(ew);
+	etcd_watch_hang_up(ew);
+	etcd_watch_step(ew);
+}
+
+static void fail_watch(struct etcd_watch *ew, int status, const char *text)
+{
+	struct kv_err err;
+
+	(void)kv_fail(&err, status, "etcd: %s", text);
+	etcd_watch_fail(ew, &err);
+}
+
+static void watch_free(struct etcd_watch *ew)
+{
+	etcd_events_free(&ew->events);
+	store_batch_free(ew->init);
+	arena_free(&ew->names);
+	arena_free(&ew->proof_names);
+	kv_free(ew->create);
+	kv_free(ew);
+}
+
+/* ---- answers ------------------------------------------------------------- */
+
+static void answer_batch(struct etcd_watch *ew, struct store_batch *b)
+{
+	struct store_next *next = ew->next;
+
+	ew->next = NULL;
+	b->origin = ew->origin;
+	b->origin.index = KV_MAX(b->origin.index, b->index);
+	next->batch = b;
+	store_done(&next->req);
+}
+
+static void answer_err(struct etcd_watch *ew, const struct kv_err *err)
+{
+	struct store_next *next = ew->next;
+
+	ew->next = NULL;
+	next->err = *err;
+	store_done(&next->req);
+}
+
+void etcd_watch_no_memory(struct etcd_watch *ew)
+{
+	fail_watch(ew, KV_NO_MEMORY, "no memory for a watch");
+}
+
+/* If the watch has reached the request's `want`, answers with a batch that has
+ * no changes. */
+static void maybe_mark(struct etcd_watch *ew)
+{
+	struct store_batch *b;
+
+	if (ew->next->want == 0 || ew->phase != WATCH_LIVE ||
+	    ew->events.position < ew->next->want) {
+		return;
+	}
+	b = store_batch_new();
+	if (b == NULL) {
+		etcd_watch_no_memory(ew);
+		return;
+	}
+	b->index = ew->events.position;
+	answer_batch(ew, b);
+}
+
+void etcd_watch_step(struct etcd_watch *ew)
+{
+	struct store_batch *b = NULL;
+	bool full = ew->events.bytes >= QUEUE_BYTES;
+
+	if (ew->next == NULL ||
+	    (ew->phase != WATCH_LIVE && ew->phase != WATCH_ENDED)) {
+		return;
+	}
+	if (ew->init != NULL) {
+		b = ew->init;
+		ew->init = NULL;
+		answer_batch(ew, b);
+		return;
+	}
+	if (ew->lived && etcd_events_take(&ew->events, full, &b) != KV_OK) {
+		etcd_watch_no_memory(ew);
+		return;
+	}
+	/* If no batch could be made, the rest of a transaction is missing: it
+	 * must be let in, even if the buffer is full. */
+	if (b == NULL || ew->events.bytes < QUEUE_BYTES) {
+		grpc_pause(&ew->stream, false);
+	}
+	if (b != NULL) {
+		answer_batch(ew, b);
+		return;
+	}
+	if (ew->phase == WATCH_ENDED) {
+		answer_err(ew, &ew->err);
+		return;
+	}
+	store_watch_confirmed(ew->w, ew->events.position);
+	maybe_mark(ew);
+	if (ew->next != NULL) {
+		etcd_want_maybe_start(ew);
+	}
+}
+
+/* ---- the stream ---------------------------------------------------------- */
+
+static bool contains(const char *text, const char *part)
+{
+	return text != NULL && strstr(text, part) != NULL;
+}
+
+/* The server refused the watch, perhaps because it does not know the token any
+ * more. Starts again with another token, but only once. False: the refusal
+ * stands. */
+static bool maybe_reauthenticate(struct etcd_watch *ew)
+{
+	if (ew->e->client->user.text == NULL || ew->reauthenticated ||
+	    ew->phase == WATCH_LIVE) {
+		return false;
+	}
+	ew->reauthenticated = true;
+	etcd_client_drop_token(ew->e->client, ew->token_gen);
+	sched_timer_stop(&ew->opening);
+	stop_call(ew);
+	etcd_watch_hang_up(ew);
+	ew->phase = WATCH_IDLE;
+	if (ew->next != NULL) {
+		struct store_next *next = ew->next;
+
+		ew->next = NULL;
+		(void)etcd_changes(ew->w, next);
+	}
+	return true;
+}
+
+static void on_canceled(struct etcd_watch *ew,
+			const Etcdserverpb__WatchResponse *m)
+{
+	const char *why = m->cancel_reason;
+	struct kv_err err;
+
+	if (m->compact_revision != 0 || contains(why, "compacted")) {
+		(void)kv_fail(&err, KV_HISTORY_LOST,
+			      "etcd: revisions before %lld were compacted away",
+			      (long long)m->compact_revision);
+	} else if (contains(why, "permission denied") ||
+		   contains(why, "auth") ||
+		   contains(why, "user name is empty")) {
+		if (maybe_reauthenticate(ew)) {
+			return;
+		}
+		(void)kv_fail_tagged(
+		    &err, KV_DENIED,
+		    contains(why, "permission denied") ? KV_TAG_RIGHTS : 0,
+		    "etcd: watch refused: %s", why);
+	} else {
+		(void)kv_fail(&err, KV_BROKEN, "etcd: watch canceled: %s",
+			      why == NULL || why[0] == '\0' ? "no reason given"
+							    : why);
+	}
+	etcd_watch_fail(ew, &err);
+}
+
+static void on_created(struct etcd_watch *ew,
+		       const Etcdserverpb__WatchResponse *m)
+{
+	struct store_origin there = {0};
+
+	if (ew->phase != WATCH_CREATING) {
+		fail_watch(ew, KV_BROKEN, "the server created a watch twice");
+		return;
+	}
+	if (m->header != NULL) {
+		etcd_origin(ew->e, m->header, 0, &there);
+		if (strcmp(there.identity, ew->origin.identity) != 0) {
+			fail_watch(
+			    ew, KV_NOT_REACHABLE,
+			    "the endpoints belong to different clusters");
+			return;
+		}
+	}
+	sched_timer_stop(&ew->opening);
+	ew->phase = WATCH_CHECKING;
+	etcd_watch_check(ew);
+}
+
+static void on_response(struct etcd_watch *ew, Etcdserverpb__WatchResponse *m,
+			struct arena *arena)
+{
+	struct kv_err err;
+	int rv = KV_OK;
+
+	if (m->header != NULL && m->header->revision > 0) {
+		ew->origin.index =
+		    KV_MAX(ew->origin.index, (uint64_t)m->header->revision);
+	}
+	if (m->canceled) {
+		on_canceled(ew, m);
+		return;
+	}
+	if (m->created) {
+		on_created(ew, m);
+		return;
+	}
+	if (m->n_events > 0) {
+		rv = etcd_events_add(&ew->events, m, arena, &err);
+	} else if (m->header != NULL && m->header->revision > 0 &&
+		   etcd_events_mark(&ew->events,
+				    (uint64_t)m->header->revision) != KV_OK) {
+		rv = kv_fail(&err, KV_NO_MEMORY, "etcd: no memory for events");
+	}
+	if (rv != KV_OK) {
+		etcd_watch_fail(ew, &err);
+		return;
+	}
+	if (ew->events.bytes >= QUEUE_BYTES) {
+		grpc_pause(&ew->stream, true);
+	}
+	if (ew->phase == WATCH_LIVE) {
+		etcd_watch_step(ew);
+	}
+}
+
+void etcd_watch_message_cb(struct grpc_call *call, uint8_t *p, size_t n)
+{
+	struct etcd_watch *ew =
+	    kv_container_of(call, struct etcd_watch, stream);
+	Etcdserverpb__WatchResponse *m;
+	struct arena arena = {0};
+	struct kv_err err;
+
+	etcd_want_stop(ew);
+	if (etcd_unpack(&etcdserverpb__watch_response__descriptor, &arena, p, n,
+			&m, &err) != KV_OK) {
+		etcd_watch_fail(ew, &err);
+	} else {
+		on_response(ew, m, &arena);
+	}
+	arena_free(&arena);
+	kv_free(p);
+}
+
+void etcd_watch_done_cb(struct grpc_call *call)
+{
+	struct etcd_watch *ew =
+	    kv_container_of(call, struct etcd_watch, stream);
+	struct etcd_fault f;
+	struct kv_err err;
+
+	if (call->end == GRPC_END_TOO_BIG && ew->fragments) {
+		/* The value of an event is too large for kvmirror; or an old
+		 * server does not know fragments and sends all missed events at
+		 * once. */
+		(void)kv_fail(&err, KV_HISTORY_LOST,
+			      "etcd: %zu bytes of changes came at once, and "
+			      "the limit is %zu",
+			      call->announced, ETCD_MAX_PAIR);
+		etcd_watch_fail(ew, &err);
+		return;
+	}
+	if (call->end == GRPC_END_TOO_BIG) {
+		etcd_want_stop(ew);
+		stop_call(ew);
+		if (etcd_watch_split(ew)) {
+			return;
+		}
+	}
+	if (call->end != GRPC_END_STATUS || call->code == 0) {
+		(void)kv_fail(
+		    &err,
+		    call->end == GRPC_END_NO_MEMORY ? KV_NO_MEMORY
+						    : KV_NOT_REACHABLE,
+		    "etcd: the watch was lost: %s",
+		    call->end == GRPC_END_STATUS ? "the server ended it"
+						 : call->text);
+	} else {
+		f = etcd_fault_find(call->code, call->text, false);
+		if (f.remedy == ETCD_REMEDY_TOKEN && maybe_reauthenticate(ew)) {
+			return;
+		}
+		(void)etcd_fault_err(f, call->code, call->text, &err);
+	}
+	if (ew->phase == WATCH_CREATING &&
+	    watch_status(err.status) == KV_NOT_REACHABLE) {
+		etcd_watch_try_elsewhere(ew, &err);
+		return;
+	}
+	etcd_watch_fail(ew, &err);
+}
+
+/* ---- the functions of store_ops ------------------------------------------ */
+
+static struct etcd_watch **watch_slot(struct store_watch *w)
+{
+	return w->impl;
+}
+
+static bool set_range(struct etcd_watch *ew)
+{
+	const struct etcd_keys *k = &ew->e->keys;
+
+	if (!ew->single) {
+		return etcd_keys_range(k, &ew->names, ew->w->dir,
+				       slice_of(NULL, 0), &ew->range);
+	}
+	ew->range.start = etcd_keys_store(k, &ew->names, ew->w->key);
+	ew->range.end = slice_of(NULL, 0);
+	return ew->range.start.p != NULL;
+}
+
+static int watch_new(struct store_watch *w, struct kv_err *err)
+{
+	struct etcd_watch *ew = kv_calloc(1, sizeof *ew);
+
+	if (ew == NULL) {
+		return kv_fail(err, KV_NO_MEMORY, "etcd: no memory to watch");
+	}
+	ew->e = etcd_of(w->store);
+	ew->w = w;
+	ew->single = w->key.n > 0;
+	if (!set_range(ew)) {
+		arena_free(&ew->names);
+		kv_free(ew);
+		return kv_fail(err, KV_NO_MEMORY, "etcd: no memory to watch");
+	}
+	etcd_watch_open_init(ew);
+	etcd_events_init(&ew->events, &ew->e->keys, w->after);
+	ew->events.leases = store_tells_leases(w->store);
+	etcd_want_init(ew);
+	*watch_slot(w) = ew;
+	return KV_OK;
+}
+
+int etcd_changes(struct store_watch *w, struct store_next *req)
+{
+	struct etcd_watch *ew;
+	int rv;
+
+	if (*watch_slot(w) == NULL) {
+		rv = watch_new(w, &req->err);
+		if (rv != KV_OK) {
+			return rv;
+		}
+	}
+	ew = *watch_slot(w);
+	PRE(ew != NULL && ew->next == NULL);
+	ew->next = req;
+	if (ew->phase == WATCH_IDLE) {
+		etcd_watch_start(ew);
+	} else {
+		etcd_watch_step(ew);
+	}
+	return KV_OK;
+}
+
+void etcd_changes_cancel(struct store_next *req)
+{
+	struct etcd_watch *ew = *watch_slot(req->req.watch);
+	struct kv_err err;
+
+	PRE(ew->next == req);
+	etcd_want_stop(ew);
+	(void)kv_fail(&err, KV_CANCELED, "etcd: watch canceled");
+	answer_err(ew, &err);
+}
+
+void etcd_unwatch(struct store_watch *w)
+{
+	struct etcd_watch *ew = *watch_slot(w);
+
+	if (ew == NULL) {
+		return;
+	}
+	PRE(ew->next == NULL);
+	*watch_slot(w) = NULL;
+	ew->phase = WATCH_ENDED;
+	sched_timer_stop(&ew->opening);
+	etcd_want_stop(ew);
+	stop_call(ew);
+	etcd_watch_hang_up(ew);
+	watch_free(ew);
+}

@@ -1,0 +1,129 @@
+/* etcd_watch.h: a watch at an etcd server. Its files:
+ *
+ *   etcd_watch.c       receives events and returns batches
+ *   etcd_watch_open.c  opens the watch, up to its first batch
+ *   etcd_line.c        the connections, which watches share
+ *   etcd_want.c        finds out whether a silent watch has missed nothing
+ */
+#ifndef KV_ETCD_WATCH_H
+#define KV_ETCD_WATCH_H
+
+#include "store/etcd/client/etcd_impl.h"
+#include "store/etcd/watch/etcd_events.h"
+#include "store/etcd/watch/etcd_line.h"
+
+/* The phases of a watch:
+ *
+ *   IDLE -> HEAD -> DIALING -> CREATING -> CHECKING -> LIVE
+ *
+ *   HEAD      reads one key with an ordinary call. This shows the cluster's
+ *             identity and revision, checks that `after` is in its history,
+ *             and gets a token
+ *   DIALING   waits for the connection
+ *   CREATING  WatchCreateRequest was sent
+ *   CHECKING  the watch exists. Reads at the watch's position, to be sure that
+ *             it was not compacted in the meantime
+ *
+ * A response that is too large to be taken as a whole leads from LIVE back to
+ * CREATING. The server is then asked to send fragments.
+ *
+ * Every phase can lead to ENDED. The complete transactions that were received
+ * are still returned, then `err`.
+ */
+enum watch_phase {
+	WATCH_IDLE,
+	WATCH_HEAD,
+	WATCH_DIALING,
+	WATCH_CREATING,
+	WATCH_CHECKING,
+	WATCH_LIVE,
+	WATCH_ENDED
+};
+
+struct etcd_watch {
+	struct etcd *e;
+	struct store_watch *w;
+	struct store_next *next; /* the user's request, or NULL */
+	enum watch_phase phase;
+	struct kv_err err;
+	struct arena names; /* the memory of `range` */
+	struct etcd_range range;
+	bool single; /* watches one key */
+	struct etcd_events events;
+	bool lived;		  /* has been LIVE */
+	struct store_batch *init; /* the first batch, until it is returned */
+	struct store_origin origin;
+	struct sched_timer opening; /* limits DIALING and CREATING */
+	bool reauthenticated;
+	uint64_t token_gen;
+
+	struct etcd_call call; /* a read for HEAD, CHECKING or a proof */
+	bool calling;	       /* it is under way */
+
+	struct etcd_rider rider; /* from DIALING on */
+	size_t endpoint;
+	size_t attempts; /* so many more connections may fail */
+	struct grpc_call stream;
+	bool fragments; /* the server may cut large responses into fragments */
+	uint8_t *create;
+	size_t create_n;
+
+	/* etcd_want.c */
+	struct sched_timer quiet;
+	uint64_t quiet_ms;
+	unsigned unanswered;	 /* progress requests since the last message */
+	bool counted;		 /* events.count is known */
+	uint64_t proof_revision; /* R: the revision that is read */
+	uint64_t proof_base;	 /* P: the watch's position at the start */
+	struct slice proof_last; /* where the next page starts */
+	struct etcd_near proof_near;
+	bool proof_is_near; /* keys may follow after the requested range */
+	unsigned proof_tries;
+	struct arena proof_names;
+};
+
+/* Ends the watch with this error. Codes that store_watch_next() does not allow
+ * become KV_NOT_REACHABLE. */
+void etcd_watch_fail(struct etcd_watch *ew, const struct kv_err *err);
+
+void etcd_watch_no_memory(struct etcd_watch *ew);
+
+/* Ends the stream, if there is one, and leaves the line. */
+void etcd_watch_hang_up(struct etcd_watch *ew);
+
+/* ---- etcd_watch_open.c --------------------------------------------------- */
+
+/* Starts to open the watch: HEAD. */
+void etcd_watch_start(struct etcd_watch *ew);
+/* Continues when the server has created the watch: CHECKING. */
+void etcd_watch_check(struct etcd_watch *ew);
+/* The stream has ended because a response was too large. Starts another one
+ * that allows fragments, and continues after the last received event. False:
+ * the connection is lost. */
+bool etcd_watch_split(struct etcd_watch *ew) KV_MUSTCHECK;
+/* Opening has failed at this server: tries the next one. If all have failed,
+ * ends the watch. */
+void etcd_watch_try_elsewhere(struct etcd_watch *ew, const struct kv_err *why);
+void etcd_watch_open_init(struct etcd_watch *ew);
+
+/* ---- etcd_watch.c -------------------------------------------------------- */
+
+/* The callbacks of the stream. */
+void etcd_watch_message_cb(struct grpc_call *call, uint8_t *p, size_t n);
+void etcd_watch_done_cb(struct grpc_call *call);
+
+/* Answers the user's request, if there is one and something can be returned. */
+void etcd_watch_step(struct etcd_watch *ew);
+
+/* ---- etcd_want.c --------------------------------------------------------- */
+
+/* Call this when the user's request waits and nothing can be returned. If it
+ * has a `want`, starts to find out whether the watch has reached it. */
+void etcd_want_maybe_start(struct etcd_watch *ew);
+
+/* Stops that: a message has come, or the request has ended. */
+void etcd_want_stop(struct etcd_watch *ew);
+
+void etcd_want_init(struct etcd_watch *ew);
+
+#endif /* KV_ETCD_WATCH_H */

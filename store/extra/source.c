@@ -1,0 +1,28 @@
+/* source.c: returns what a backend has declared about a read-only store. */
+#include "store/extra/source.h"
+
+#include "store/store_ops.h"
+
+int store_check_writable(const struct store *st, struct kv_err *err)
+{
+	if (st->only_source == NULL) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT, "%s can only be a source: %s",
+		       st->uri->shown, st->only_source);
+}
+
+bool store_is_stream(const struct store *st)
+{
+	return st->is_stream;
+}
+
+bool store_drops_extension(const struct store *st, const char *name)
+{
+	return st->drops_extension != NULL && st->drops_extension(st, name);
+}
+
+bool store_drops_extensions(const struct store *st)
+{
+	return st->drops_extension != NULL;
+}
