@@ -160,6 +160,7 @@ static void end_segment(struct reader_work *w, const struct piece *last)
 	struct journal_found *f = &w->reader->found;
 	struct chain *c = &w->chain;
 
+	PRE(last->last && c->part != NULL);
 	if (c->first.base) {
 		blobs_clear(&c->segments);
 		c->anchored = true;
@@ -299,6 +300,7 @@ static void rewind_chain(struct reader_work *w, bool tails)
 	struct journal_found *f = &w->reader->found;
 	struct state_position before = {f->stamp.at.term, f->stamp.at.seq - 1};
 
+	ERGO(tails, w->has_route && f->stamp.exact);
 	chain_clear(&w->chain);
 	w->chain.tails = tails;
 	*f = (struct journal_found){.stamp = f->stamp, .term = before.term};
@@ -383,6 +385,7 @@ static enum stage conclude_stage(struct reader_work *w)
 {
 	const struct reader *r = w->reader;
 
+	PRE(w->stage != STAGE_DONE);
 	if (r->err.status != KV_OK || w->stage == STAGE_REPLAY) {
 		return STAGE_DONE;
 	}

@@ -23,6 +23,7 @@ static void worker_closed_cb(void *ctx)
 {
 	struct agent *a = ctx;
 
+	PRE(a->stopping && a->worker_closing);
 	a->worker = NULL;
 	if (a->state == NULL) {
 		return; /* it could not be opened */
@@ -55,6 +56,7 @@ static void stop_run(struct sched_task *task)
 	struct agent *a = kv_container_of(task, struct agent, stop_task);
 	struct list *elem;
 
+	PRE(a->stopping);
 	a->p.hooks->stop(a);
 	sched_timer_stop(&a->share_timer);
 	sched_timer_stop(&a->sample_timer);
@@ -165,6 +167,7 @@ static void load_done(struct worker_job *job)
 	struct agent_load *load = kv_container_of(job, struct agent_load, job);
 	struct agent *a = load->agent;
 
+	ERGO(load->err.status == KV_OK, a->state != NULL);
 	a->usage.disk = a->first_disk;
 	if (load->err.status == KV_OK && !a->stopping) {
 		a->state_watch =

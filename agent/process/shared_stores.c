@@ -90,6 +90,7 @@ int sources_get(struct sources *s, const struct store_registry *registry,
 	src = find(s, uri, flags);
 	uri_free(uri);
 	if (src != NULL) {
+		PRE(src->users > 0);
 		src->users++;
 		*out = src->store;
 		return KV_OK;
