@@ -1,7 +1,7 @@
 # kvmirror: libraries by folder (their link order is the direction of the
 # dependencies), the program, the tests.
 cmake_minimum_required(VERSION 3.25)
-project(kvmirror VERSION 0.1.0 LANGUAGES C)
+project(kvmirror VERSION 0.4.0 LANGUAGES C) # after a change, run deploy/copy-version.sh
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -14,7 +14,7 @@ endif()
 option(KVMIRROR_TESTS "Build the tests (needs cmocka)" OFF)
 set(KVMIRROR_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 
-set(KVMIRROR_REVISION "" CACHE STRING "The source revision that the metrics and `kvmirror version` report")
+set(KVMIRROR_REVISION "" CACHE STRING "The source revision to report (default: the Git commit)")
 option(KVMIRROR_WERROR "Warnings are errors" OFF)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes
@@ -22,7 +22,7 @@ add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes
 if(KVMIRROR_WERROR)
   add_compile_options(-Werror)
 endif()
-add_compile_definitions(_GNU_SOURCE KVMIRROR_VERSION="${PROJECT_VERSION}")
+add_compile_definitions(_GNU_SOURCE)
 if(KVMIRROR_SANITIZE)
   add_compile_options(-fsanitize=${KVMIRROR_SANITIZE} -fno-omit-frame-pointer
     -fno-sanitize-recover=all)
@@ -83,12 +83,14 @@ kv_library(kv_agent agent/*.c agent/*/*.c agent/*/*/*.c EXCEPT "/main\\.c$")
 target_sources(kv_agent PRIVATE ${PAGE_SOURCE})
 target_link_libraries(kv_agent PUBLIC kv_store kv_state kv_conf PkgConfig::JANSSON
   PkgConfig::CURL PkgConfig::MICROHTTPD PkgConfig::GNUTLS)
-target_compile_definitions(kv_agent PRIVATE KVMIRROR_REVISION="${KVMIRROR_REVISION}")
-set_source_files_properties(agent/cli/cmd_backends.c PROPERTIES
-  COMPILE_DEFINITIONS KVMIRROR_BUILD_TYPE="${CMAKE_BUILD_TYPE}")
+set_property(SOURCE agent/report/build_info.c PROPERTY COMPILE_DEFINITIONS
+  KVMIRROR_VERSION="${PROJECT_VERSION}" KVMIRROR_BUILD_TYPE="${CMAKE_BUILD_TYPE}")
 
 add_executable(kvmirror agent/main.c)
 target_link_libraries(kvmirror PRIVATE kv_agent kv_client)
+include(deploy/revision.cmake)
+kv_find_revision(revision)
+target_compile_definitions(kvmirror PRIVATE KVMIRROR_REVISION="${revision}")
 install(TARGETS kvmirror RUNTIME DESTINATION ${CMAKE_INSTALL_BINDIR} COMPONENT kvmirror)
 add_subdirectory(deploy)
 

@@ -8,6 +8,7 @@
 
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
+#include "agent/report/build_info.h"
 #include "store/backends.h"
 
 /* Each route needs files and connections: allows as many as the system does. */
@@ -63,6 +64,7 @@ int main(int argc, char **argv)
 	(void)signal(SIGPIPE, SIG_IGN);
 	raise_file_limit();
 	json_use_kv_malloc();
+	build_set_revision(KVMIRROR_REVISION);
 	if (store_register_all(&registry, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {

@@ -58,6 +58,20 @@ install(FILES ${GEN}/complete.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/ven
   RENAME kvmirror.fish COMPONENT kvmirror)
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/conf/samples/
   DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/kvmirror/examples COMPONENT kvmirror)
+# The manual, with the pages and samples that it links to. They keep their paths, so
+# that those links work. README.md has the table of contents.
+block()
+  set(root ${PROJECT_SOURCE_DIR})
+  file(GLOB top RELATIVE ${root} ${root}/README.md)
+  file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE ${root}
+    docs/*.png docs/*.json helm/values.yaml *.md ${root}/conf/samples/*.yaml
+    ${root}/agent/*.md ${root}/conf/*.md ${root}/state/*.md ${root}/store/*.md ${root}/tests/*.md)
+  foreach(page ${top} ${pages})
+    cmake_path(GET page PARENT_PATH folder)
+    install(FILES ${root}/${page} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/kvmirror/${folder}
+      COMPONENT kvmirror)
+  endforeach()
+endblock()
 # What Debian wants to see of each package. Its date is that of SOURCE_DATE_EPOCH,
 # where that is set.
 set(KVMIRROR_CONTACT "kvmirror <kvmirror@localhost.localdomain>" CACHE STRING "Who answers for packages")

@@ -1,5 +1,6 @@
 # The container image. Build it from the root of the repository:
-#   podman build --format docker -f deploy/Dockerfile -t kvmirror .
+#   podman build --format docker -f deploy/Dockerfile -t kvmirror:0.4.0 \
+#     --build-arg REVISION="$(git rev-parse HEAD)" .
 FROM debian:bookworm-slim AS build
 RUN apt-get update && \
     DEBIAN_FRONTEND=noninteractive apt-get install -y --no-install-recommends \
@@ -9,7 +10,9 @@ RUN apt-get update && \
       libcurl4-openssl-dev libyaml-dev libmicrohttpd-dev libgnutls28-dev \
       libsasl2-dev
 COPY . /src
-RUN cmake -S /src -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release && \
+ARG REVISION=""
+RUN cmake -S /src -B /build -G Ninja -DCMAKE_BUILD_TYPE=Release \
+      -DKVMIRROR_REVISION="$REVISION" && \
     cmake --build /build --target kvmirror && \
     strip /build/kvmirror
 
@@ -24,7 +27,10 @@ RUN apt-get update && \
     install -d -o 65532 -g 65532 -m 0700 /var/lib/kvmirror && \
     install -d /etc/kvmirror
 COPY --from=build /build/kvmirror /usr/bin/kvmirror
+ARG REVISION=""
 LABEL org.opencontainers.image.title="kvmirror" \
+      org.opencontainers.image.version="0.4.0" \
+      org.opencontainers.image.revision="$REVISION" \
       org.opencontainers.image.description="Keeps copies of key-value stores up to date"
 # The state file and SQLite's temporary files go into the volume, so the root file
 # system can be read-only.

@@ -33,6 +33,8 @@ target_compile_options(kv_etcd_proto PRIVATE -w)
 target_include_directories(kv_etcd_proto SYSTEM PUBLIC ${ETCD_GEN})
 target_link_libraries(kv_etcd_proto PUBLIC PkgConfig::PROTOBUFC)
 kv_library(kv_etcd etcd/*.c etcd/*/*.c)
+set_property(SOURCE etcd/client/grpc.c PROPERTY COMPILE_DEFINITIONS
+  KVMIRROR_VERSION="${PROJECT_VERSION}") # for its user agent
 target_link_libraries(kv_etcd PUBLIC kv_store kv_net kv_etcd_proto PkgConfig::NGHTTP2)
 
 # ZooKeeper: libzookeeper_mt comes without a pkg-config file.
@@ -85,7 +87,7 @@ install(EXPORT kvstore NAMESPACE kvstore:: FILE kvstore-config.cmake COMPONENT d
   DESTINATION ${CMAKE_INSTALL_LIBDIR}/cmake/kvstore)
 include(CMakePackageConfigHelpers)
 write_basic_package_version_file(${CMAKE_CURRENT_BINARY_DIR}/kvstore-config-version.cmake
-  COMPATIBILITY SameMinorVersion)
+  COMPATIBILITY SameMajorVersion) # like the soname
 file(RELATIVE_PATH KVSTORE_UP /p/${CMAKE_INSTALL_LIBDIR}/pkgconfig /p)
 string(REGEX REPLACE "/$" "" KVSTORE_UP "${KVSTORE_UP}")
 configure_file(kvstore.pc.in kvstore.pc @ONLY)

@@ -5,6 +5,7 @@
 #include <curl/curl.h>
 #include <errno.h>
 
+#include "agent/report/build_info.h"
 #include "conf/suggest.h"
 #include "store/base/options.h"
 #include "store/uri.h"
@@ -269,8 +270,7 @@ static void set_options(struct admin_client *c, const char *url,
 	/* After a timeout, do not wait for a name lookup that hangs. */
 	(void)curl_easy_setopt(c->curl, CURLOPT_QUICK_EXIT, 1L);
 #endif
-	(void)curl_easy_setopt(c->curl, CURLOPT_USERAGENT,
-			       "kvmirror/" KVMIRROR_VERSION);
+	(void)curl_easy_setopt(c->curl, CURLOPT_USERAGENT, build_user_agent());
 	(void)curl_easy_setopt(c->curl, CURLOPT_CONNECTTIMEOUT_MS,
 			       (long)KV_MIN(c->timeout_ms, CONNECT_MS));
 	(void)curl_easy_setopt(c->curl, CURLOPT_TIMEOUT_MS,

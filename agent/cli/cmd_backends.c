@@ -94,15 +94,15 @@ int cmd_backends(const struct cli *cli, struct cli_args *args)
 static void print_version_json(struct out *o,
 			       const struct store_registry *registry)
 {
-	const char *revision = KVMIRROR_REVISION;
+	const char *revision = build_revision();
 	json_t *object = json_object();
 	json_t *names;
 	size_t i;
 
-	json_add_text(object, "version", KVMIRROR_VERSION);
+	json_add_text(object, "version", build_version());
 	json_add_text(object, "revision",
 		      revision[0] == '\0' ? NULL : revision);
-	json_add_text(object, "build_type", KVMIRROR_BUILD_TYPE);
+	json_add_text(object, "build_type", build_type());
 	names = json_add_array(object, "backends");
 	for (i = 0; i < registry->n; i++) {
 		json_array_append_new(names,
@@ -119,7 +119,7 @@ int cmd_version(const struct cli *cli, struct cli_args *args)
 	if (args != NULL && args->json) {
 		print_version_json(&o, cli->registry);
 	} else {
-		out_text(&o, "kvmirror %s\n", KVMIRROR_VERSION);
+		out_text(&o, "kvmirror %s\n", build_version());
 	}
 	return out_finish(&o, CLI_OK);
 }

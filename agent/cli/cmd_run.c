@@ -19,6 +19,7 @@
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
 #include "agent/process/host.h"
+#include "agent/report/build_info.h"
 #include "agent/write/topic.h"
 #include "state/summary.h"
 #include "store/base/hash.h"
@@ -494,7 +495,7 @@ static int start(struct run *run, struct kv_err *err)
 			       run->state_path,
 			       announce_replaces_log(run->args, run->conf));
 	}
-	LOG_STEP("started", LOG_S("version", KVMIRROR_VERSION),
+	LOG_STEP("started", LOG_S("version", build_version()),
 		 LOG_S("file", run->args->conf),
 		 LOG_S("state", run->state_path),
 		 LOG_U("routes", run->conf->n_routes));

@@ -7,6 +7,7 @@
 #include "agent/cutover/old_store.h"
 #include "agent/process/ha/catch_up.h"
 #include "agent/process/ha/fitness.h"
+#include "agent/report/build_info.h"
 #include "agent/report/report_int.h"
 
 #define DIFFERENCES_MAX 16
@@ -171,7 +172,7 @@ json_t *report_agent(struct agent *a, const struct report_process *p)
 	json_t *object = json_object(), *routes;
 	char whole[PATH_MAX];
 
-	json_add_text(object, "version", KVMIRROR_VERSION);
+	json_add_text(object, "version", build_version());
 	json_add_uint(object, "pid", (uint64_t)getpid());
 	json_add_uint(object, "started_ms", p->started_ms);
 	json_add_uint(object, "now_ms", sched_wall(agent_sched(a)));

@@ -8,12 +8,17 @@
 static void print_build(struct metrics_out *o)
 {
 	static const char name[] = "kvmirror_build_info";
+	char version[64];
+	char revision[256];
 
+	(void)snprintf(version, sizeof(version), "version=\"%s\"",
+		       build_version());
+	(void)snprintf(revision, sizeof(revision), "revision=\"%.240s\"",
+		       build_revision());
 	metrics_head(o, name, METRICS_GAUGE,
 		     "Always 1; the labels give the program's version and "
 		     "source revision.");
-	metrics_sample(o, name, "", "version=\"" KVMIRROR_VERSION "\"",
-		       "revision=\"" KVMIRROR_REVISION "\"", 1, METRICS_PLAIN);
+	metrics_sample(o, name, "", version, revision, 1, METRICS_PLAIN);
 }
 
 static void print_disk(struct metrics_out *o, const struct usage_disk *disk)

@@ -30,6 +30,9 @@ MAN
 	cat <<'MAN'
 .SH SEE ALSO
 .BR kvmirror.yaml (5)
+.PP
+The package installs the manual in /usr/share/doc/kvmirror.
+Start with README.md.
 MAN
 } >"$out/kvmirror.1"
 {

@@ -141,7 +141,8 @@ cluster_start() {
 
 	podman image exists localhost/pause:1 || tar -cC /usr/bin catatonit |
 		podman import -q -c 'ENTRYPOINT ["/catatonit", "-P"]' - localhost/pause:1 >/dev/null
-	check "save the images" podman save -m -o "$CLUSTER/images.tar" localhost/{kvmirror,pause:1}
+	check "save the images" podman save -m -o "$CLUSTER/images.tar" \
+		"localhost/kvmirror:$VERSION" localhost/pause:1
 	node_start 1
 	node_start 2
 	await 60 kubectl get --raw /readyz

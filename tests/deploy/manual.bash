@@ -7,6 +7,7 @@ mkdir "$TREE"
 for part in CMakeLists.txt .dockerignore agent conf deploy state store; do
 	cp -a "$FIXTURES/../../$part" "$TREE/"
 done
+VERSION=$(sed -nE 's/^project\(kvmirror VERSION ([0-9.]+) .*/\1/p' "$TREE/CMakeLists.txt")
 PAGES=("$TREE"/deploy/docs/{install,kubernetes}.md)
 
 # typed "podman run": runs the first command in the pages that begins with these words,

@@ -5,13 +5,14 @@
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/manual.bash"
 world_image
+IMAGE=kvmirror:$VERSION
 
 size() { podman image inspect -f '{{.Size}}' "$1"; }
 inside() { podman exec kvmirror "$@"; }
 pid() { podman inspect -f '{{.State.Pid}}' kvmirror; }
 
 base=$(size debian:bookworm-slim)
-more=$((($(size kvmirror) - base) / 1000000))
+more=$((($(size "$IMAGE") - base) / 1000000))
 note "the image: $more MB above its base of $((base / 1000000)) MB"
 [ "$more" -le 50 ] || fail "$more MB above its base"
 
@@ -23,13 +24,16 @@ cat >"$TREE/etc/kvmirror.yaml" <<-'END'
 	    source: sqlite:/var/lib/kvmirror/a.db
 	    target: sqlite:/var/lib/kvmirror/b.db
 END
-check "write to the volume" podman run --rm -v kvmirror:/var/lib/kvmirror kvmirror \
+check "write to the volume" podman run --rm -v kvmirror:/var/lib/kvmirror "$IMAGE" \
 	store put sqlite:/var/lib/kvmirror/a.db /k one
 typed "podman run"
 value_is() { [ "$(inside kvmirror store get sqlite:/var/lib/kvmirror/b.db /k)" = "$1" ]; }
 await 30 value_is one
 typed "podman exec"
 grep -q app "$T/typed.out" || fail "status does not name the route"
+equal "the program's version" "kvmirror $VERSION" "$(inside kvmirror version)"
+equal "the image's version" "$VERSION" \
+	"$(podman image inspect -f '{{index .Labels "org.opencontainers.image.version"}}' "$IMAGE")"
 await 10 podman healthcheck run kvmirror
 
 # What the kernel says of the process.

@@ -10,6 +10,21 @@ PYTHON=/usr/bin/python3
 "$PYTHON" -c 'import yaml' 2>/dev/null || skip "no python3 with yaml"
 manifests() { "$PYTHON" -B "$(dirname "$0")/manifests.py" "$@"; }
 
+# Every copy of the version is the program's.
+equal "the program's version" "kvmirror $VERSION" "$("$KVMIRROR" version)"
+check "copy the version" "$TREE/deploy/copy-version.sh"
+check "deploy/copy-version.sh has been run" diff -r "$DEPLOY" "$TREE/deploy"
+sed -i "s/VERSION $VERSION /VERSION 99.0.0 /" "$TREE/CMakeLists.txt"
+check "copy another version" "$TREE/deploy/copy-version.sh"
+equal "versions that the script misses" '' \
+	"$(grep -rwF "$VERSION" "$TREE"/deploy/{Dockerfile,helm,kubernetes,docs/install.md})"
+
+# pinned FILE: every image in it is kvmirror of this version.
+pinned() {
+	equal "the images in ${1##*/}" "localhost/kvmirror:$VERSION" \
+		"$(sed -n 's/^[ -]*image: //p' "$1" | tr -d '"' | sort -u)"
+}
+
 # looked_at FILE: the rules hold, and the program takes the configuration.
 looked_at() {
 	check "rules for ${1##*/}" manifests policy "$1"
@@ -62,6 +77,7 @@ PATH=$tools:$PATH
 for overlay in "$DEPLOY"/kubernetes/overlays/*/; do
 	name=$(basename "$overlay")
 	check "kustomize of $name" kubectl kustomize "$overlay" -o "$T/$name.yaml"
+	pinned "$T/$name.yaml"
 	looked_at "$T/$name.yaml"
 done
 
@@ -101,6 +117,8 @@ for size in small large two git; do
 		fail "helm template, $size"
 	looked_at "$T/$size.yaml"
 done
+pinned "$T/small.yaml"
+pinned "$T/two.yaml"
 grep -q "name: git-sync" "$T/git.yaml" || fail "the pod lacks the extra container"
 # The user supplies this ConfigMap, so the rules would find it missing.
 check "a ConfigMap as the source" helm template kv "$CHART" -f "$T/configmap.values"

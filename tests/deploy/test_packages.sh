@@ -16,6 +16,10 @@ debs_make
 P=$T/prefix
 check "install" alone cmake --install "$BUILD" --prefix "$P"
 equal "the installed program" "kvmirror $VERSION" "$("$P/bin/kvmirror" version)"
+for page in "$ROOT"/README.md "$ROOT"/deploy/docs/*.md; do
+	check "the installed manual" cmp "$page" "$P/share/doc/kvmirror/${page#"$ROOT"/}"
+done
+equal "the package's version" "$VERSION" "$(dpkg-deb -f "$(deb kvmirror)" Version)"
 # Unless whoever may grant a licence has set one for this build.
 if grep -qx 'KVMIRROR_LICENSE:STRING=' "$BUILD/CMakeCache.txt"; then
 	check "the copyright file" grep -q '^No licence has been granted' \
@@ -52,6 +56,15 @@ if git -C "$ROOT" rev-parse HEAD >/dev/null 2>&1; then
 	check "the same bytes again" cmp "$T/first" "$T/clone/build/${tarball##*/}"
 	check "unpack" tar -xzf "$T/first" -C "$T"
 	check "configure what was unpacked" cmake -S "$T/kvmirror-$VERSION" -B "$T/build"
+	commit=$(git -C "$T/clone" rev-parse HEAD)
+	for build in "$T/clone/build" "$T/build"; do
+		equal "files that are compiled with the commit in $build" 1 \
+			"$(grep -c "KVMIRROR_REVISION=[^ ]*$commit" "$build/compile_commands.json")"
+	done
+	if grep -qx 'KVMIRROR_REVISION:STRING=' "$BUILD/CMakeCache.txt"; then
+		equal "the program's revision" "$commit" \
+			"$("$P/bin/kvmirror" version --json | jq -r .revision)"
+	fi
 else
 	echo "SKIP: the tarball: no git repository"
 fi

@@ -116,7 +116,7 @@ world_end() {
 	return "$code"
 }
 
-# world_image: localhost/kvmirror, built as the manual says; layers that did not
+# world_image: localhost/kvmirror:VERSION, built as the manual says; layers that did not
 # change stand in the cache.
 world_image() {
 	trap 'world_end; cleanup' EXIT

@@ -10,6 +10,7 @@ tidy_one() {
 
 	cd "$root" || return 1
 	flags=(-std=gnu11 -D_GNU_SOURCE '-DKVMIRROR_VERSION="0"' -I.
+		'-DKVMIRROR_REVISION=""' '-DKVMIRROR_BUILD_TYPE=""'
 		-isystem "$BUILD/generated/store/etcd")
 	key=$( (clang -E -P "${flags[@]}" "$file" 2>&1
 		grep -n NOLINT "$file"

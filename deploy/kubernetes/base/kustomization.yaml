@@ -17,4 +17,4 @@ generatorOptions:
 images:
   - name: kvmirror
     newName: localhost/kvmirror
-    newTag: latest
+    newTag: 0.4.0

@@ -17,4 +17,4 @@ configMapGenerator:
 images:
   - name: localhost/kvmirror
     newName: localhost/kvmirror
-    newTag: latest
+    newTag: 0.4.0
