@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # test_store_pages.sh: the page of each store lists the options that the program
 # takes: deploy/docs/NAME.md has a row for each one, in this order and no other.
+# The options that all network stores share are listed once, in uris.md.
 #
 #   kvmirror backends --json --> rows of a table <--- must be equal ---> the page
 . "$(dirname "$0")/../fixtures/lib.sh"
@@ -16,17 +17,23 @@ rows() {
 		"$T/backends"
 }
 
-# listed PAGE: the rows below the heading "Options".
+# listed PAGE HEADING: the rows below that heading.
 listed() {
-	awk '/^## / { inside = $0 == "## Options" } inside && /^\| `/' "$1"
+	awk -v heading="## $2" '/^## / { inside = $0 == heading } inside && /^\| `/' "$1"
 }
 
+listed "$DOCS/uris.md" "TLS and timeouts" >"$T/shared"
 for name in $(jq -r .name "$T/backends"); do
 	page=$DOCS/$name.md
 	[ -r "$page" ] || fail "$name has no page $page"
 	rows "$name" >"$T/rows"
 	[ -s "$T/rows" ] || fail "$name: no options"
-	listed "$page" | diff "$T/rows" - ||
+	if [[ $name =~ ^(etcd|zookeeper|consul)$ ]]; then
+		grep -Fxf "$T/shared" "$T/rows" | diff - "$T/shared" ||
+			fail "uris.md: its options are not those of $name (<)"
+		rows "$name" | grep -vFxf "$T/shared" >"$T/rows"
+	fi
+	listed "$page" Options | diff "$T/rows" - ||
 		fail "$page: its options are not those of the program (<)"
 done
 
