@@ -1,6 +1,6 @@
 #!/bin/sh
 # make-man.sh SOURCE_FOLDER OUT_FOLDER VERSION: builds kvmirror.1 and kvmirror.yaml.5
-# from sections of the manual in deploy/docs.
+# from the Markdown files beside it and from sections of the manual in deploy/docs.
 set -eu
 
 docs=$1/deploy/docs
@@ -24,7 +24,12 @@ kvmirror copies keys from one key\-value store to another and keeps the copy up 
 date. It works between etcd, ZooKeeper, Consul, SQLite files and folders, in any direction.
 It also loads exports, and YAML, JSON and properties files.
 MAN
-	part commands.md 'Example|Commands|Exit codes|Signals'
+	part ../man/kvmirror.md 'Example'
+	part commands.md 'Commands'
+	part ../man/kvmirror.md 'Commands and their options'
+	part commands.md 'Exit codes'
+	part ../man/kvmirror.md 'Negative results'
+	part commands.md 'Signals'
 	part cutover.md 'Cutover'
 	part settings.md 'Durations|Logging'
 	cat <<'MAN'
@@ -43,6 +48,7 @@ kvmirror.yaml \- the configuration file of kvmirror run
 MAN
 	part settings.md 'The configuration file|Example|Settings of a route|Durations'
 	part http-api.md 'admin and health'
+	part ../man/kvmirror.yaml.md 'Syntax and limits|Effects of settings'
 	cat <<'MAN'
 .SH SEE ALSO
 .BR kvmirror (1)

@@ -149,13 +149,10 @@ def check_metrics_page(page, types, labels):
 
 
 def check_alerts_page(page, alerts):
-    """monitoring.md has a table row and a section for exactly these alerts."""
-    for what, found in (
-        ("headings", re.findall(r"(?m)^### (Kvmirror\w+)$", page)),
-        ("table", re.findall(r"(?m)^\| \[`(Kvmirror\w+)`\]", page)),
-    ):
-        if set(found) != set(alerts):
-            fault("manual", f"alerts of the {what}: {set(found) ^ set(alerts)}")
+    """monitoring.md has a section, which begins with a severity, for exactly these alerts."""
+    found = re.findall(r"(?m)^### (Kvmirror\w+)\n\n(?:Critical|Warning): ", page)
+    if set(found) != set(alerts):
+        fault("manual", f"alerts of the sections: {set(found) ^ set(alerts)}")
 
 
 def as_rules(queries):

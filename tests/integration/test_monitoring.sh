@@ -35,4 +35,4 @@ planted grafana/kvmirror.json 's/verify_(differences|last_success_timestamp_seco
 planted docs/metrics.md '/^\| `kvmirror_route_keys`/d'
 planted docs/metrics.md 's/`stopped`/`ended`/'
 planted docs/monitoring.md 's/^### KvmirrorHeld/### Held/'
-planted docs/monitoring.md '/^\| \[`KvmirrorHeld`/d'
+planted docs/monitoring.md 's/^Critical: //'
