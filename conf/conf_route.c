@@ -334,13 +334,14 @@ static int set_max_bytes(uint64_t *out, const char *name, const char *text,
 	unsigned shift = 0;
 	char word[SHOWN_MAX];
 	uint64_t count;
+	bool known_unit;
 
 	if (power != NULL) {
 		shift = 10 * (1 + (unsigned)(power - powers) / 2);
 		unit += unit[1] == 'i' ? 2 : 1;
 	}
-	if ((*unit != '\0' && strcasecmp(unit, "B") != 0) ||
-	    !parse_count(text, n, &count) || count == 0 ||
+	known_unit = *unit == '\0' || strcasecmp(unit, "B") == 0;
+	if (!known_unit || !parse_count(text, n, &count) || count == 0 ||
 	    count > CONF_MAX_BYTES_MAX >> shift) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: %s, expected bytes per second, above 0, "

@@ -169,6 +169,18 @@ static int check_tls(const char *name, const struct conf_listen *l,
 	return KV_OK;
 }
 
+/* Is it 0.0.0.0 or [::]? */
+static bool is_wildcard(const struct sockaddr_storage *address)
+{
+	const struct sockaddr_in *v4 = (const void *)address;
+	const struct sockaddr_in6 *v6 = (const void *)address;
+
+	if (address->ss_family == AF_INET) {
+		return v4->sin_addr.s_addr == 0;
+	}
+	return IN6_IS_ADDR_UNSPECIFIED(&v6->sin6_addr);
+}
+
 /* Would the second address be in use once the first one is? */
 static bool collide(const char *first, const char *second)
 {
@@ -176,17 +188,15 @@ static bool collide(const char *first, const char *second)
 	const struct sockaddr_in *x = (void *)&a, *y = (void *)&b;
 	socklen_t n;
 
+	if (first == NULL || second == NULL || !conf_address(first, &a, &n) ||
+	    !conf_address(second, &b, &n) || a.ss_family != b.ss_family) {
+		return false;
+	}
 	/* The port is at the same place in both families. */
-	return first != NULL && second != NULL && conf_address(first, &a, &n) &&
-	       conf_address(second, &b, &n) && a.ss_family == b.ss_family &&
-	       x->sin_port != 0 && x->sin_port == y->sin_port &&
-	       (memcmp(&a, &b, n) == 0 ||
-		(a.ss_family == AF_INET
-		     ? x->sin_addr.s_addr == 0 || y->sin_addr.s_addr == 0
-		     : IN6_IS_ADDR_UNSPECIFIED(
-			   &((struct sockaddr_in6 *)&a)->sin6_addr) ||
-			   IN6_IS_ADDR_UNSPECIFIED(
-			       &((struct sockaddr_in6 *)&b)->sin6_addr)));
+	if (x->sin_port == 0 || x->sin_port != y->sin_port) {
+		return false;
+	}
+	return memcmp(&a, &b, n) == 0 || is_wildcard(&a) || is_wildcard(&b);
 }
 
 int conf_listen_check(const struct conf_listen *admin,

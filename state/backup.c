@@ -12,13 +12,18 @@
 /* Where the header says whether the file has a WAL. */
 #define HEADER_MODES 18
 
+static bool is_same_inode(const char *a, const char *b)
+{
+	struct stat x, y;
+
+	return stat(a, &x) == 0 && stat(b, &y) == 0 && x.st_dev == y.st_dev &&
+	       x.st_ino == y.st_ino;
+}
+
 static bool is_same_file(const char *a, const char *b)
 {
 	char *whole_a = path_absolute(a), *whole_b = path_absolute(b);
-	struct stat x, y;
-	bool same = strcmp(whole_a, whole_b) == 0 ||
-		    (stat(a, &x) == 0 && stat(b, &y) == 0 &&
-		     x.st_dev == y.st_dev && x.st_ino == y.st_ino);
+	bool same = strcmp(whole_a, whole_b) == 0 || is_same_inode(a, b);
 
 	kv_free(whole_a);
 	kv_free(whole_b);
@@ -79,11 +84,12 @@ static int copy_into(struct state *st, const char *name, int fd,
 	if (rc == SQLITE_DONE && pwrite(fd, "\1\1", 2, HEADER_MODES) != 2) {
 		rc = SQLITE_IOERR;
 	}
-	return rc == SQLITE_DONE
-		   ? KV_OK
-		   : kv_fail(err, rc == SQLITE_FULL ? KV_NO_SPACE : KV_BROKEN,
-			     "cannot copy state file %s to %s: %s", st->path,
-			     name, sqlite3_errstr(rc));
+	if (rc == SQLITE_DONE) {
+		return KV_OK;
+	}
+	return kv_fail(err, rc == SQLITE_FULL ? KV_NO_SPACE : KV_BROKEN,
+		       "cannot copy state file %s to %s: %s", st->path, name,
+		       sqlite3_errstr(rc));
 }
 
 static int backup(struct state *st, const char *to, int *fd, struct kv_err *err)

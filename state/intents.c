@@ -152,11 +152,12 @@ int intents_keep(struct state *st, const struct state_commit *c,
 {
 	int64_t id;
 
-	return c->n_keep_intents == 0
-		   ? KV_OK
-		   : intents_add(st, c->route, c->keep_intents,
-				 c->n_keep_intents, c->wall_ms,
-				 c->keep_id == NULL ? &id : c->keep_id, err);
+	if (c->n_keep_intents == 0) {
+		return KV_OK;
+	}
+	return intents_add(st, c->route, c->keep_intents, c->n_keep_intents,
+			   c->wall_ms, c->keep_id == NULL ? &id : c->keep_id,
+			   err);
 }
 
 int intents_add_rereads(struct state *st, const struct state_commit *c,

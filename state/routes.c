@@ -162,10 +162,13 @@ static bool compare_route(struct sql *q, const struct state_fingerprint *fp,
 	*route = id;
 	*same_policies = fp->same_policies != NULL &&
 			 fp->same_policies(filters, slice_str(fp->filters));
-	*match = !same_stores(fp, stores) ? STATE_ROUTE_STORES
-		 : !slice_eq(filters, slice_str(fp->filters))
-		     ? STATE_ROUTE_FILTERS
-		     : STATE_ROUTE_SAME;
+	if (!same_stores(fp, stores)) {
+		*match = STATE_ROUTE_STORES;
+	} else if (!slice_eq(filters, slice_str(fp->filters))) {
+		*match = STATE_ROUTE_FILTERS;
+	} else {
+		*match = STATE_ROUTE_SAME;
+	}
 	return true;
 }
 

@@ -278,6 +278,12 @@ static int open_write(struct state *st, struct kv_err *err)
 
 /* ---- a file, to read */
 
+static bool is_plain_char(unsigned c)
+{
+	return IN('0', c, '9') || IN('a', c, 'z') || IN('A', c, 'Z') ||
+	       c == '/' || c == '.' || c == '-' || c == '_';
+}
+
 /* Makes a "file:" URI of the path, with all but plain characters escaped. */
 static char *immutable_uri(const char *path)
 {
@@ -292,9 +298,7 @@ static char *immutable_uri(const char *path)
 	for (size_t i = 0; i < n; i++) {
 		unsigned c = (unsigned char)path[i];
 
-		if ((c >= '0' && c <= '9') || (c >= 'a' && c <= 'z') ||
-		    (c >= 'A' && c <= 'Z') || c == '/' || c == '.' ||
-		    c == '-' || c == '_') {
+		if (is_plain_char(c)) {
 			*p++ = (char)c;
 			continue;
 		}

@@ -105,11 +105,11 @@ static bool is_host(const char *p, size_t n, bool v6)
 	size_t i;
 
 	for (i = 0; i < n; i++) {
-		bool good = isalnum((unsigned char)p[i]) || p[i] == '.' ||
-			    p[i] == '-' || p[i] == '_' ||
-			    (v6 && (p[i] == ':' || p[i] == '%'));
+		bool fits_name = isalnum((unsigned char)p[i]) || p[i] == '.' ||
+				 p[i] == '-' || p[i] == '_';
+		bool fits_v6 = v6 && (p[i] == ':' || p[i] == '%');
 
-		if (!good) {
+		if (!fits_name && !fits_v6) {
 			return false;
 		}
 	}

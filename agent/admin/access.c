@@ -85,6 +85,8 @@ unsigned access_check(const struct access_rules *rules,
 {
 	const struct conf_listen *conf = rules->conf;
 	const char *given = bearer(r->authorization);
+	bool has_token = given != NULL && rules->token != NULL;
+	bool reads_locally = rules->loopback && r->right != API_COMMAND;
 
 	if (r->host == NULL || !host_is_ours(conf, r->host)) {
 		(void)kv_fail(err, KV_DENIED,
@@ -92,14 +94,12 @@ unsigned access_check(const struct access_rules *rules,
 			      "`admin` section of the configuration");
 		return 421;
 	}
-	if (given != NULL && rules->token != NULL &&
-	    !token_is(rules->token, given)) {
+	if (has_token && !token_is(rules->token, given)) {
 		(void)kv_fail(err, KV_DENIED, "wrong token");
 		return 401;
 	}
-	if (r->right == API_PAGE || r->client_cert ||
-	    (given != NULL && rules->token != NULL) ||
-	    (rules->loopback && r->right != API_COMMAND)) {
+	if (r->right == API_PAGE || r->client_cert || has_token ||
+	    reads_locally) {
 		return 0;
 	}
 	if (conf->token_file == NULL && conf->client_ca_file == NULL) {

@@ -186,10 +186,16 @@ const struct api_path *api_find(const char *method, const char *path,
 
 static int digit(uint8_t c)
 {
-	return IN('0', c, '9')	 ? c - '0'
-	       : IN('a', c, 'f') ? c - 'a' + 10
-	       : IN('A', c, 'F') ? c - 'A' + 10
-				 : -1;
+	if (IN('0', c, '9')) {
+		return c - '0';
+	}
+	if (IN('a', c, 'f')) {
+		return c - 'a' + 10;
+	}
+	if (IN('A', c, 'F')) {
+		return c - 'A' + 10;
+	}
+	return -1;
 }
 
 char *api_decode(struct slice text, size_t *n)

@@ -162,8 +162,10 @@ static bool own_folder(const char *path)
 {
 	struct stat st;
 
-	return (mkdir(path, 0700) == 0 || errno == EEXIST) &&
-	       lstat(path, &st) == 0 && S_ISDIR(st.st_mode) &&
+	if (mkdir(path, 0700) != 0 && errno != EEXIST) {
+		return false;
+	}
+	return lstat(path, &st) == 0 && S_ISDIR(st.st_mode) &&
 	       st.st_uid == geteuid() && (st.st_mode & 022) == 0;
 }
 

@@ -166,15 +166,20 @@ static bool means_service(const struct cli *cli, const struct cli_args *args)
 	return yes;
 }
 
+static bool service_conf_may_exist(void)
+{
+	return access(SERVICE_CONF, F_OK) == 0 || errno == EACCES;
+}
+
 int admin_choose(const struct cli *cli, struct cli_args *a, struct kv_err *err)
 {
 	unsigned bit = a->command->bit;
+	bool names_agent =
+	    a->admin != NULL || a->conf != NULL || a->state != NULL;
+	bool names_stores = bit == STATUS && a->n_args >= 2;
 
-	if ((bit & (STATUS | CONTROL)) != 0 && a->admin == NULL &&
-	    a->conf == NULL && a->state == NULL &&
-	    (bit != STATUS || a->n_args < 2) &&
-	    (access(SERVICE_CONF, F_OK) == 0 || errno == EACCES) &&
-	    means_service(cli, a)) {
+	if ((bit & (STATUS | CONTROL)) != 0 && !names_agent && !names_stores &&
+	    service_conf_may_exist() && means_service(cli, a)) {
 		if (access(SERVICE_CONF, R_OK) != 0) {
 			return kv_fail(err, KV_DENIED,
 				       "cannot read " SERVICE_CONF
@@ -193,9 +198,13 @@ int admin_find_state(const struct cli *cli, const struct cli_args *args,
 		     char **path, struct kv_err *err)
 {
 	*path = args->state == NULL ? NULL : kv_strdup(args->state);
-	return *path != NULL	    ? KV_OK
-	       : args->conf != NULL ? admin_state_of_conf(cli, args, path, err)
-				    : find_running(path, err);
+	if (*path != NULL) {
+		return KV_OK;
+	}
+	if (args->conf != NULL) {
+		return admin_state_of_conf(cli, args, path, err);
+	}
+	return find_running(path, err);
 }
 
 int admin_client_find(struct admin_client *c, const struct cli *cli,

@@ -133,6 +133,17 @@ static void say_sum(struct announce *a)
 	a->n_sum = 0;
 }
 
+static const char *activity_of(const struct sight *s)
+{
+	if (s->standby == 0) {
+		return "Following";
+	}
+	if (s->following == 0) {
+		return "Standing by for";
+	}
+	return "Following or standing by for";
+}
+
 static void say_following(struct announce *a, const struct sight *s)
 {
 	char routes[64], line[128];
@@ -153,10 +164,7 @@ static void say_following(struct announce *a, const struct sight *s)
 		return;
 	}
 	(void)snprintf(
-	    line, sizeof line, "%s %s; stop with Ctrl-C.",
-	    s->standby == 0	? "Following"
-	    : s->following == 0 ? "Standing by for"
-				: "Following or standing by for",
+	    line, sizeof line, "%s %s; stop with Ctrl-C.", activity_of(s),
 	    summary_count(routes, sizeof routes, s->all, "route", "routes"));
 	progress_say(&a->line, line);
 }

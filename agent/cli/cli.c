@@ -551,10 +551,16 @@ static int cut_tail(int argc, char **argv, struct cli_args *a)
 
 static uint64_t default_timeout_ms(unsigned bit)
 {
-	return bit == HEALTH	? HEALTH_TIMEOUT_MS
-	       : bit == WAIT	? WAIT_TIMEOUT_MS
-	       : bit == CUTOVER ? CUTOVER_TIMEOUT_MS
-				: TIMEOUT_MS;
+	switch (bit) {
+	case HEALTH:
+		return HEALTH_TIMEOUT_MS;
+	case WAIT:
+		return WAIT_TIMEOUT_MS;
+	case CUTOVER:
+		return CUTOVER_TIMEOUT_MS;
+	default:
+		return TIMEOUT_MS;
+	}
 }
 
 int cli_parse_words(int argc, char **argv, struct cli_args *out,

@@ -44,13 +44,24 @@ static const char tail[] =
     "    # include: [\"/config/**\"]\n"
     "    # exclude: [\"**/*.tmp\"]\n";
 
+static size_t utf8_length(uint8_t first)
+{
+	if (first < 0x80) {
+		return 1;
+	}
+	if (first < 0xe0) {
+		return 2;
+	}
+	return first < 0xf0 ? 3 : 4;
+}
+
 /* Decodes the character at the start of a UTF-8 string, and returns its length
  * in bytes. Returns 0 if the bytes are not valid UTF-8. */
 static size_t decode(const char *text, uint32_t *out)
 {
 	static const uint32_t least[] = {0, 0, 0x80, 0x800, 0x10000};
 	const uint8_t *p = (const uint8_t *)text;
-	size_t n = p[0] < 0x80 ? 1 : p[0] < 0xe0 ? 2 : p[0] < 0xf0 ? 3 : 4;
+	size_t n = utf8_length(p[0]);
 
 	*out = n == 1 ? p[0] : p[0] & (0x7fU >> n);
 	for (size_t i = 1; i < n; i++) {

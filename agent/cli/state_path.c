@@ -185,6 +185,16 @@ char *state_path_named(const char *conf_path, const char *state)
 	return kv_strdup(state);
 }
 
+static bool is_there(const char *path)
+{
+	return path != NULL && access(path, F_OK) == 0;
+}
+
+static bool service_folder_may_exist(void)
+{
+	return access("/var/lib/kvmirror/.", F_OK) == 0 || errno == EACCES;
+}
+
 int state_path_of_conf(const char *conf_path, bool seeks, char **out,
 		       struct kv_err *err)
 {
@@ -193,9 +203,8 @@ int state_path_of_conf(const char *conf_path, bool seeks, char **out,
 
 	*out = NULL;
 	status = name_file(NULL, "run", file, out, err);
-	if (seeks && strcmp(file, SERVICE_CONF) == 0 &&
-	    (*out == NULL || access(*out, F_OK) != 0) &&
-	    (access("/var/lib/kvmirror/.", F_OK) == 0 || errno == EACCES)) {
+	if (seeks && strcmp(file, SERVICE_CONF) == 0 && !is_there(*out) &&
+	    service_folder_may_exist()) {
 		kv_free(*out);
 		kv_err_clear(err);
 		status = name_file("/var/lib/kvmirror", "run", file, out, err);

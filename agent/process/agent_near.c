@@ -92,9 +92,11 @@ static struct agent_route *find_reverse(struct agent_route *r)
 	struct agent_route *other, *first = NULL;
 
 	while ((other = agent_next_near(&w)) != NULL) {
+		bool is_earliest =
+		    first == NULL || other->end.order < first->end.order;
+
 		if (other != r && !other->cut && !other->refused &&
-		    (first == NULL || other->end.order < first->end.order) &&
-		    is_reverse(r, other)) {
+		    is_earliest && is_reverse(r, other)) {
 			first = other;
 		}
 	}

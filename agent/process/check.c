@@ -25,30 +25,38 @@ static int check_pair(struct pair_end *at, struct kv_err *err)
 		   : rv;
 }
 
+static int check_file_outside(const char *kind, const char *file,
+			      const struct store *folder, struct kv_err *err)
+{
+	if (file == NULL || file[0] == '\0' || !store_has_file(folder, file)) {
+		return KV_OK;
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "the %s file %s is inside %s, where it would be a key; "
+		       "move it out of that folder",
+		       kind, file, store_uri(folder)->shown);
+}
+
 int check_outside_folders(const char *state, const struct store *source,
 			  const struct store *target, struct kv_err *err)
 {
-	const struct store *ends[2] = {source, target};
 	bool alike = strcmp(store_backend(source), store_backend(target)) == 0;
+	int rv = check_file_outside("state", state, source, err);
 
-	for (size_t i = 0; i < 4; i++) {
-		const struct store *folder = ends[i % 2];
-		/* Two folders may be inside each other, with filters. */
-		const char *file = i < 2   ? state
-				   : alike ? NULL
-					   : store_uri(ends[3 - i])->path;
-
-		if (file != NULL && file[0] != '\0' &&
-		    store_has_file(folder, file)) {
-			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "the %s file %s is inside %s, where it "
-				       "would be a key; move it out of that "
-				       "folder",
-				       i < 2 ? "state" : "store's", file,
-				       store_uri(folder)->shown);
-		}
+	if (rv == KV_OK) {
+		rv = check_file_outside("state", state, target, err);
 	}
-	return KV_OK;
+	/* Two folders may be inside each other, with filters. */
+	if (rv != KV_OK || alike) {
+		return rv;
+	}
+	rv =
+	    check_file_outside("store's", store_uri(target)->path, source, err);
+	if (rv != KV_OK) {
+		return rv;
+	}
+	return check_file_outside("store's", store_uri(source)->path, target,
+				  err);
 }
 
 int check_state_outside(const struct store_registry *registry,

@@ -32,9 +32,10 @@ static void add_next(struct search *s, struct pair_end *by)
 	trees_list(by, TREE_READERS, &s->queue);
 	for (size_t i = n; i < s->queue.n; i++) {
 		struct pair_end *e = s->queue.at[i];
+		bool is_new = e->from == NULL && e != s->at;
 
-		if (e->from == NULL && e != s->at &&
-		    (s->counts == NULL || s->counts(e)) && leads_to(by, e)) {
+		if (is_new && (s->counts == NULL || s->counts(e)) &&
+		    leads_to(by, e)) {
 			e->from = by;
 			s->queue.at[n++] = e;
 		}

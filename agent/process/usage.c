@@ -50,12 +50,17 @@ static void read_done(struct worker_job *job)
 	u->reading = false;
 }
 
+static bool is_fresh(const struct usage *u, uint64_t now)
+{
+	return u->read_ms > 0 && now - u->read_ms < READ_AGAIN_MS;
+}
+
 void usage_refresh(struct usage *u, struct sched *s, struct worker *worker)
 {
 	uint64_t now = sched_now(s);
 
 	if (worker == NULL || u->path == NULL || u->reading ||
-	    (u->read_ms > 0 && now - u->read_ms < READ_AGAIN_MS)) {
+	    is_fresh(u, now)) {
 		return;
 	}
 	u->reading = true;

@@ -231,10 +231,11 @@ static void report_pending(struct diff *d)
 bool diff_is_excused(const struct state_row *row, bool in_source)
 {
 	enum state_row_kind kind = row == NULL ? STATE_ROW_NONE : row->kind;
+	bool left_alone = kind == STATE_ROW_LEFT && row->source_index != 0;
+	bool foreign = !in_source && kind != STATE_ROW_OWNED;
 
 	return kind == STATE_ROW_YIELDED || kind == STATE_ROW_STALE ||
-	       (kind == STATE_ROW_LEFT && row->source_index != 0) ||
-	       (!in_source && kind != STATE_ROW_OWNED);
+	       left_alone || foreign;
 }
 
 int diff_is_listed(struct state *st, int64_t route, struct slice key,

@@ -126,9 +126,13 @@ static enum verdict judge_suspect(struct suspect *s,
 
 static void set_kind(struct diff_entry *e)
 {
-	e->kind = !e->target.present   ? DIFF_MISSING
-		  : !e->source.present ? DIFF_EXTRA
-				       : DIFF_CHANGED;
+	if (!e->target.present) {
+		e->kind = DIFF_MISSING;
+	} else if (!e->source.present) {
+		e->kind = DIFF_EXTRA;
+	} else {
+		e->kind = DIFF_CHANGED;
+	}
 }
 
 static void begin_round(struct verify *v);

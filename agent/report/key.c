@@ -66,9 +66,11 @@ static const char *row_text(enum state_row_kind kind)
 /* Was a delete by kvmirror the last thing that happened to the key? */
 static bool is_deleted(const struct known *k)
 {
+	bool in_ledger =
+	    k->row.kind != STATE_ROW_NONE && k->row.kind != STATE_ROW_GONE;
+
 	return k->deleted && !k->foreign && k->quarantined == NULL &&
-	       !k->held &&
-	       (k->row.kind == STATE_ROW_NONE || k->row.kind == STATE_ROW_GONE);
+	       !k->held && !in_ledger;
 }
 
 /* Why the target's value stays although the source has another. */

@@ -90,9 +90,11 @@ bool route_leads_to(const struct conf_route *writer, const struct store *target,
 	/* If the target is the inner tree, the reader must leave it out; if the
 	 * source is, the writer must. For two routes both are asked to. */
 	inner = slice_of(begin, inner.n);
-	apart = inner.n > 1 && filter_leaves_out(reader, inner) &&
-		(writer == reader || (writer->escape == CONF_ESCAPE_NONE &&
-				      filter_leaves_out(writer, inner)));
+	apart = inner.n > 1 && filter_leaves_out(reader, inner);
+	if (apart && writer != reader) {
+		apart = writer->escape == CONF_ESCAPE_NONE &&
+			filter_leaves_out(writer, inner);
+	}
 	kv_free(begin);
 	return !apart;
 }

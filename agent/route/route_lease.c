@@ -56,6 +56,7 @@ int leases_open_flags(const struct store_registry *registry,
 {
 	struct znodes source = {0}, target = {0};
 	unsigned both = 0;
+	bool skips_ephemerals;
 	int rv =
 	    store_attrs_flag(registry, conf->source, conf->target, &both, err);
 
@@ -69,9 +70,10 @@ int leases_open_flags(const struct store_registry *registry,
 		rv = read_znodes(conf->target, &target, err);
 	}
 	/* No child may bring a directory to the target: all may be skipped. */
+	skips_ephemerals = conf->leases == CONF_LEASES_SKIP ||
+			   source.no_ephemerals || target.no_ephemerals;
 	if (both == STORE_ATTRS && !source.some_data && !target.some_data &&
-	    (conf->leases == CONF_LEASES_SKIP || source.no_ephemerals ||
-	     target.no_ephemerals)) {
+	    skips_ephemerals) {
 		both |= STORE_DIRECTORIES;
 	}
 	both |= conf_keeps(conf) ? STORE_LEASES : 0;

@@ -97,6 +97,15 @@ static bool was_leased(const struct reconcile_in *in)
 	return is_mirrored(in) && in->row->leased;
 }
 
+/* Does the ledger's row show that we put the target's key on its lease? */
+static bool row_shows_our_lease(const struct reconcile_in *in)
+{
+	if (!is_mirrored(in) || !in->row->leased || !target_is_unchanged(in)) {
+		return false;
+	}
+	return !in->keep_leases || kv_hash_eq(&in->row->hash, &in->target.hash);
+}
+
 /* Does the target's key belong to another client, because it is on that
  * client's lease? A key that we put may be on an older lease of ours, which
  * the store reports as another client's. The ledger's row or an intent shows
@@ -106,9 +115,7 @@ static bool belongs_to_client(const struct reconcile_in *in)
 	if (!in->target.present || !in->target.other_lease) {
 		return false;
 	}
-	if (is_mirrored(in) && in->row->leased && target_is_unchanged(in) &&
-	    (!in->keep_leases ||
-	     kv_hash_eq(&in->row->hash, &in->target.hash))) {
+	if (row_shows_our_lease(in)) {
 		return false;
 	}
 	/* After a restore, the version proves it together with the value. */
@@ -293,13 +300,13 @@ bool reconcile_row_is_leased(const struct reconcile_in *in,
 static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 {
 	bool expired = !in->target.present && in->row->leased;
+	bool keeps_drift = in->drift == CONF_DRIFT_KEEP || in->keeps_drift;
 
 	if (in->new_target && !in->target.present) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (in->conflict == CONF_TARGET_WINS ||
-	    ((in->drift == CONF_DRIFT_KEEP || in->keeps_drift) &&
-	     source_is_unchanged(in) && !expired)) {
+	    (keeps_drift && source_is_unchanged(in) && !expired)) {
 		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED);
 	}
 	if (!in->target.present) {
@@ -373,9 +380,10 @@ bool reconcile_row_is_at_both(const struct state_row *row)
 	}
 	/* Of a key that was left alone, the row has the target's version if the
 	 * target had the key. */
-	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE ||
-	       (row->kind == STATE_ROW_LEFT &&
-		(row->version_a != 0 || row->version_b != 0));
+	if (row->kind == STATE_ROW_LEFT) {
+		return row->version_a != 0 || row->version_b != 0;
+	}
+	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
 }
 
 /* The source lacks the key, the target has it. */
@@ -482,9 +490,10 @@ static struct reconcile_out decide_both_changed(const struct reconcile_in *in)
  * it is missing. */
 static bool is_undeletable(const struct reconcile_in *in)
 {
+	bool on_other_lease = in->source.other_lease || in->target.other_lease;
+
 	return is_mirrored(in) && in->delete_policy == CONF_DELETE_OWNED &&
-	       in->source.present != in->target.present &&
-	       (in->source.other_lease || in->target.other_lease);
+	       in->source.present != in->target.present && on_other_lease;
 }
 
 /* The two sides of a pair differ. Finds out which side changed since they were
@@ -577,9 +586,11 @@ static bool is_there_already(const struct reconcile_in *in)
 	bool adopted = row_kind(in) == STATE_ROW_OWNED &&
 		       kv_hash_eq(&in->row->hash, &in->source.hash);
 
-	return (in->takes_over || adopted) && !in->source.unreadable &&
-	       !in->target.unreadable && is_equal(in) && has_right_lease(in) &&
-	       !belongs_to_client(in);
+	if (!in->takes_over && !adopted) {
+		return false;
+	}
+	return !in->source.unreadable && !in->target.unreadable &&
+	       is_equal(in) && has_right_lease(in) && !belongs_to_client(in);
 }
 
 /* Has the route had nothing to do with what either side has now? */

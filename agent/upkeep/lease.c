@@ -15,9 +15,10 @@ uint32_t leases_ttl_ms(const struct conf_route *conf)
 bool lease_is_needed(const struct lease *l)
 {
 	const struct route_env *env = l->u->env;
+	bool uses_lease = env->conf->leases == CONF_LEASES_KEEP &&
+			  !l->u->dry_run && env->adopt == NULL;
 
-	return env->conf->leases == CONF_LEASES_KEEP && !l->u->dry_run &&
-	       env->adopt == NULL && (!env->leases.exists || !l->is_saved);
+	return uses_lease && (!env->leases.exists || !l->is_saved);
 }
 
 static void lost_cb(void *ctx, const struct kv_err *why)

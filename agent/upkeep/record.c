@@ -108,6 +108,13 @@ static void note_refusals(struct record *c)
 	record_error(c, &err);
 }
 
+/* Is the route following its source, with nothing to do? */
+static bool follows_idly(const struct record *c)
+{
+	return c->u->mode == UPKEEP_FOLLOWS && follow_is_open(c->u->stream) &&
+	       follow_is_idle(c->u->stream);
+}
+
 static void maybe_end_outage(struct record *c, uint64_t lag_ms)
 {
 	uint64_t now = sched_now(c->u->env->sched);
@@ -118,8 +125,7 @@ static void maybe_end_outage(struct record *c, uint64_t lag_ms)
 		return;
 	}
 	if (work_done(c) == c->work_at_error &&
-	    (c->u->mode != UPKEEP_FOLLOWS || !follow_is_open(c->u->stream) ||
-	     !follow_is_idle(c->u->stream) || lag_ms > now - c->error_ms)) {
+	    (!follows_idly(c) || lag_ms > now - c->error_ms)) {
 		return;
 	}
 	c->outage.ended_ms = sched_wall(c->u->env->sched);

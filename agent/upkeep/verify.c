@@ -122,6 +122,8 @@ static int drop_excused(struct verifier *v)
 		struct state_row row;
 		bool listed = false;
 		bool revived = false;
+		bool in_source = v->absent_at[i] == 0;
+		bool excused, copied_since;
 
 		rv = state_ledger_get(v->u->env->state, v->u->env->route,
 				      &v->found[i].key, 1, &row, &v->err);
@@ -134,10 +136,12 @@ static int drop_excused(struct verifier *v)
 			rv = state_held_has(v->u->env->state, v->u->env->route,
 					    v->found[i].key, &revived, &v->err);
 		}
-		if (rv == KV_OK && !listed &&
-		    (revived || !diff_is_excused(&row, v->absent_at[i] == 0)) &&
-		    (v->absent_at[i] == 0 ||
-		     row.source_index <= v->absent_at[i])) {
+		if (rv != KV_OK || listed) {
+			continue;
+		}
+		excused = !revived && diff_is_excused(&row, in_source);
+		copied_since = !in_source && row.source_index > v->absent_at[i];
+		if (!excused && !copied_since) {
 			v->found[v->part.n++] = v->found[i];
 		}
 	}
@@ -218,6 +222,18 @@ static void repair(struct verifier *v, const struct verify_part *part)
 	}
 }
 
+static enum state_difference_kind saved_kind(enum diff_kind kind)
+{
+	switch (kind) {
+	case DIFF_MISSING:
+		return STATE_MISSING;
+	case DIFF_EXTRA:
+		return STATE_EXTRA;
+	default:
+		return STATE_CHANGED;
+	}
+}
+
 /* Copies the part for the worker. */
 static void take_part(struct verifier *v, const struct verify_part *part)
 {
@@ -235,12 +251,10 @@ static void take_part(struct verifier *v, const struct verify_part *part)
 	for (size_t i = 0; i < part->n; i++) {
 		const struct diff_entry *e = &part->found[i];
 
-		v->found[i] = (struct state_difference){
-		    .key = slice_dup(to, e->key),
-		    .kind = e->kind == DIFF_MISSING ? STATE_MISSING
-			    : e->kind == DIFF_EXTRA ? STATE_EXTRA
-						    : STATE_CHANGED,
-		    .wall_ms = now};
+		v->found[i] =
+		    (struct state_difference){.key = slice_dup(to, e->key),
+					      .kind = saved_kind(e->kind),
+					      .wall_ms = now};
 		v->source_keys[i] = slice_dup(to, e->source_key);
 		v->absent_at[i] = e->source.present ? 0 : e->source_at;
 	}

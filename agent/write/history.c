@@ -41,13 +41,15 @@ void history_note_verdict(struct route_env *env, struct history_verdict v)
 	 * reconcile. */
 	bool unfinished = strcmp(cp->source_identity, IDENTITY_UNSURE) == 0 ||
 			  strcmp(cp->target_identity, IDENTITY_UNSURE) == 0;
+	bool source_replaced = v.new_source && sure;
+	bool target_replaced =
+	    v.new_target && !identity_is_unsure(cp->target_identity);
 
 	h->new_source = h->new_source || v.new_source || v.doubt_source;
 	h->new_target = h->new_target || v.new_target;
 	h->restored = h->restored || h->new_target || v.doubt_target;
 	h->replaced =
-	    h->replaced || unfinished || (v.new_source && sure) ||
-	    (v.new_target && !identity_is_unsure(cp->target_identity));
+	    h->replaced || unfinished || source_replaced || target_replaced;
 }
 
 void history_note_replaced(struct route_env *env, bool source, bool target)

@@ -125,6 +125,12 @@ static bool has_open_key(const struct batch *mine, const struct key_table *open,
 	return false;
 }
 
+static bool earlier_batch_waits(const struct apply *a)
+{
+	return a->before != NULL && a->before->batch != NULL &&
+	       !a->before->admitted;
+}
+
 /* Must the apply wait for the reverse route? It must until that route has
  * settled the writes that its last run left open, and while that route works on
  * one of the keys. */
@@ -143,8 +149,7 @@ static bool must_wait(const struct apply *a)
 	if (!a->settles_open &&
 	    (!reverse->pair.recovered ||
 	     has_open_key(a->batch, &reverse->pair.open_keys, false) ||
-	     (a->before != NULL && a->before->batch != NULL &&
-	      !a->before->admitted))) {
+	     earlier_batch_waits(a))) {
 		return true;
 	}
 	for (const struct list *l = reverse->pair.in_flight.next;
@@ -160,15 +165,19 @@ static bool must_wait(const struct apply *a)
 	return false;
 }
 
+static bool is_or_was_pair(const struct route_env *env)
+{
+	return env->pair.reverse != NULL || env->pair.active ||
+	       env->pair.reverse_open_keys.n > 0 || env->pair.reverse_all_open;
+}
+
 bool reverse_admits(struct apply *a)
 {
 	struct route_env *env = a->env;
 
 	/* What is left of a pair is admitted like the batches of a pair: only
 	 * then are the results of a batch that is given up saved. */
-	if (a->admitted || (env->pair.reverse == NULL && !env->pair.active &&
-			    env->pair.reverse_open_keys.n == 0 &&
-			    !env->pair.reverse_all_open)) {
+	if (a->admitted || !is_or_was_pair(env)) {
 		return true;
 	}
 	list_remove(&a->flight);

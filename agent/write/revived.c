@@ -40,13 +40,18 @@ void revived_note_foreign(struct route_env *env)
 	    KV_MAX(env->revived.foreign_before, env->lists.foreign);
 }
 
+static bool is_in_ledger(const struct state_row *row)
+{
+	return row != NULL && row->kind != STATE_ROW_NONE &&
+	       row->kind != STATE_ROW_GONE;
+}
+
 bool revived_is(const struct route_env *env, const struct store_pair *target,
 		const struct state_row *row)
 {
 	return env->revived.deleted.n > 0 && target != NULL &&
 	       !target->unreadable && !target->other_lease &&
-	       (row == NULL || row->kind == STATE_ROW_NONE ||
-		row->kind == STATE_ROW_GONE) &&
+	       !is_in_ledger(row) &&
 	       key_table_find(&env->revived.deleted, target->key) != NULL;
 }
 

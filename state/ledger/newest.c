@@ -183,9 +183,10 @@ static int cmp_index(const void *a, const void *b)
 	const struct state_row *x = a;
 	const struct state_row *y = b;
 
-	return x->source_index < y->source_index   ? 1
-	       : x->source_index > y->source_index ? -1
-						   : 0;
+	if (x->source_index == y->source_index) {
+		return 0;
+	}
+	return x->source_index < y->source_index ? 1 : -1;
 }
 
 /* Reads the ledger's rows for the keys in the list. Those that still have the

@@ -134,9 +134,11 @@ static ssize_t read_up_to(int fd, char *buf, size_t cap)
  * on Windows add one. */
 static bool begins_with_mark(const char *text, size_t n)
 {
-	return (n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0) ||
-	       (n >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 ||
-			   memcmp(text, "\xfe\xff", 2) == 0));
+	bool utf8 = n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0;
+	bool utf16 = n >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 ||
+				memcmp(text, "\xfe\xff", 2) == 0);
+
+	return utf8 || utf16;
 }
 
 static int check_file(const char *name, const char *path, const char *text,

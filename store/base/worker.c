@@ -66,8 +66,13 @@ static void take_jobs(struct list *queue, struct list *jobs, size_t most)
 	struct worker_group *group = l == NULL ? NULL : job_of(l)->group;
 	size_t n = 0;
 
-	while (l != NULL && (n == 0 || (n < most && group != NULL &&
-					job_of(l)->group == group))) {
+	while (l != NULL) {
+		bool joins_group =
+		    n < most && group != NULL && job_of(l)->group == group;
+
+		if (n > 0 && !joins_group) {
+			break;
+		}
 		list_remove(l);
 		list_push_back(jobs, l);
 		n++;

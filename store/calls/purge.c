@@ -156,11 +156,13 @@ static int delete_some(struct store_single *req)
 	int rv;
 
 	while (p->left > 0) {
+		bool too_many, too_large;
+
 		key = p->page->pairs[p->left - 1].key;
 		bytes += key.n;
-		if (n > 0 &&
-		    ((caps->max_ops > 0 && n == caps->max_ops) ||
-		     (caps->max_bytes > 0 && bytes > caps->max_bytes))) {
+		too_many = caps->max_ops > 0 && n == caps->max_ops;
+		too_large = caps->max_bytes > 0 && bytes > caps->max_bytes;
+		if (n > 0 && (too_many || too_large)) {
 			break;
 		}
 		rv = add_op(req, n, key);

@@ -55,9 +55,9 @@ static int fail(struct batch *b, const struct item *it, int errnum)
 static void sync_one(struct batch *b, int fd)
 {
 	struct stat sb;
+	bool covered = !b->few && fstat(fd, &sb) == 0 && sb.st_dev == b->device;
 
-	if ((b->few || fstat(fd, &sb) != 0 || sb.st_dev != b->device) &&
-	    fsync(fd) != 0 && errno != EINVAL) {
+	if (!covered && fsync(fd) != 0 && errno != EINVAL) {
 		b->sync_errnum = errno;
 	}
 }

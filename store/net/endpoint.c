@@ -5,6 +5,12 @@
 
 #include "store/base/mem.h"
 
+/* Is the text empty, or a colon with something after it? */
+static bool is_optional_port(const char *text)
+{
+	return text[0] == '\0' || (text[0] == ':' && text[1] != '\0');
+}
+
 int endpoint_split(const char *who, const char *text, const char *default_port,
 		   char **out_host, char **out_port, struct kv_err *err)
 {
@@ -19,8 +25,7 @@ int endpoint_split(const char *who, const char *text, const char *default_port,
 		end = end == NULL ? text + strlen(text) : end;
 		port = end;
 	}
-	if (end == NULL || end == host || (*port != '\0' && *port != ':') ||
-	    strcmp(port, ":") == 0) {
+	if (end == NULL || end == host || !is_optional_port(port)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: endpoint \"%s\" is not host:port", who,
 			       text);

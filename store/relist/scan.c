@@ -198,6 +198,13 @@ static bool add_entry(struct read *rd, const struct entry *e)
 	return !e->hides_keys || store_page_add_node(rd->page, closed);
 }
 
+/* Does the scan need further keys, for its page or to count them? */
+static bool wants_more(const struct store_scan *req,
+		       const struct store_page *page)
+{
+	return !req->origin_only && (req->count || !page->more);
+}
+
 /* Takes the page of a directory from the table. */
 static void serve_scan(struct read *rd)
 {
@@ -215,7 +222,7 @@ static void serve_scan(struct read *rd)
 	page->at = r->origin.index;
 	page->more = false;
 	page->left = 0;
-	for (; !req->origin_only && i < t->n && (req->count || !page->more) &&
+	for (; wants_more(req, page) && i < t->n &&
 	       slice_starts(key_of(t->at[i]), req->dir);
 	     i++) {
 		const struct entry *e = t->at[i];

@@ -36,9 +36,10 @@ static int find_time(struct kvfile *f, struct store_event *e)
 		e->time_ms = column_uint(s, 1);
 	}
 	(void)sqlite3_reset(s);
-	return rc == SQLITE_ROW	   ? SQLITE_OK
-	       : rc == SQLITE_DONE ? SQLITE_CORRUPT
-				   : rc;
+	if (rc == SQLITE_ROW) {
+		return SQLITE_OK;
+	}
+	return rc == SQLITE_DONE ? SQLITE_CORRUPT : rc;
 }
 
 /* What the history covers. */
@@ -241,9 +242,11 @@ int kvfile_rows(struct kvfile *f, const struct kvfile_range *r, bool values)
 {
 	int rc;
 
-	f->rows = f->stmts[f->view.on ? KVFILE_SCAN_PAST
-			   : values   ? KVFILE_SCAN
-				      : KVFILE_NAMES];
+	if (f->view.on) {
+		f->rows = f->stmts[KVFILE_SCAN_PAST];
+	} else {
+		f->rows = f->stmts[values ? KVFILE_SCAN : KVFILE_NAMES];
+	}
 	(void)sqlite3_reset(f->rows);
 	if (f->view.on) {
 		(void)sqlite3_reset(f->stmts[KVFILE_WAS]);
@@ -298,14 +301,15 @@ static int add_event(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 	    .revision = column_uint(s, 1),
 	    .deleted = sqlite3_column_type(s, 2) == SQLITE_NULL,
 	    .value = kvfile_column(s, 2)};
+	bool outside, repeated;
 
 	if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {
 		return SQLITE_NOMEM;
 	}
-	if (e.key.n == 0 ||
-	    (e.key.p[0] != '/' && req->key.n == 0 &&
-	     !store_carries_prefix_value(st)) ||
-	    (req->n > 0 && req->events[req->n - 1].revision == e.revision)) {
+	outside = e.key.n == 0 || (e.key.p[0] != '/' && req->key.n == 0 &&
+				   !store_carries_prefix_value(st));
+	repeated = req->n > 0 && req->events[req->n - 1].revision == e.revision;
+	if (outside || repeated) {
 		return SQLITE_OK;
 	}
 	if (req->n == limit || (req->n > 0 && req->arena.total > PAGE_BYTES)) {

@@ -322,9 +322,13 @@ int kvfile_scan(struct kvfile *f, const struct store *st,
 	if (rv != KV_OK) {
 		goto err_begin;
 	}
-	rv = req->unslashed	 ? scan_unslashed(f, st, page, &req->err)
-	     : req->keys != NULL ? scan_keys(f, st, req, page)
-				 : scan_rows(f, st, req, page);
+	if (req->unslashed) {
+		rv = scan_unslashed(f, st, page, &req->err);
+	} else if (req->keys != NULL) {
+		rv = scan_keys(f, st, req, page);
+	} else {
+		rv = scan_rows(f, st, req, page);
+	}
 	kvfile_end(f);
 	if (rv != KV_OK) {
 		goto err_begin;

@@ -59,9 +59,11 @@ static bool parse_time(const char *p, uint64_t *out)
 		return false;
 	}
 	p++;
-	if ((sign != 0 && !(take_number(&p, 2, ":", &hours) &&
-			    take_number(&p, 2, "", &minutes))) ||
-	    *p != '\0' || tm.tm_hour > 23 || tm.tm_min > 59 || second > 60 ||
+	if (sign != 0 && !(take_number(&p, 2, ":", &hours) &&
+			   take_number(&p, 2, "", &minutes))) {
+		return false;
+	}
+	if (*p != '\0' || tm.tm_hour > 23 || tm.tm_min > 59 || second > 60 ||
 	    hours > 23 || minutes > 59) {
 		return false;
 	}

@@ -261,6 +261,11 @@ static void limit_log(struct hub *hub)
 	}
 }
 
+static bool keeps_too_much(const struct hub *hub)
+{
+	return hub->n > HUB_KEEP_BATCHES || hub->bytes > HUB_KEEP_BYTES;
+}
+
 /* Drops the batches that all members have read. Keeps some of them while there
  * are subscribers that may join. */
 static void trim_log(struct hub *hub)
@@ -268,8 +273,7 @@ static void trim_log(struct hub *hub)
 	bool keep = hub_others_watch_alone(hub->store, hub_dir(hub), NULL);
 
 	while (hub->n > 0 && !is_first_unread(hub) &&
-	       (!keep || hub->n > HUB_KEEP_BATCHES ||
-		hub->bytes > HUB_KEEP_BYTES)) {
+	       (!keep || keeps_too_much(hub))) {
 		drop_first_batch(hub);
 	}
 }

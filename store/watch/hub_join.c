@@ -238,9 +238,11 @@ static void maybe_take_feed(struct subscriber *sub, uint64_t want)
 	bool alone = hub->members.next->next == &hub->members;
 
 	if (!alone || hub->feed->pulling || sub->at != NULL ||
-	    sub->position != hub->position ||
-	    (want <= sub->position &&
-	     hub_others_watch_alone(hub->store, hub_dir(hub), NULL))) {
+	    sub->position != hub->position) {
+		return;
+	}
+	if (want <= sub->position &&
+	    hub_others_watch_alone(hub->store, hub_dir(hub), NULL)) {
 		return;
 	}
 	sub->feed = hub->feed;

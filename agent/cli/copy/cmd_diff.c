@@ -459,14 +459,12 @@ static int repair(struct job *j)
 	    .shot = {.timeout_ms = j->args->timeout_ms,
 		     .is_stateless = j->args->is_stateless}};
 	char *saves_beside = state_path_of_restores();
+	unsigned spills = j->args->is_stateless ? STATE_SPILLS : 0;
 	struct agent_params p = {
 	    .hooks = &cutover_hooks,
 	    .registry = j->cli->registry,
 	    .state_path = j->state_path,
-	    .state_flags =
-		has_state(j)
-		    ? 0
-		    : STATE_MEMORY | (j->args->is_stateless ? STATE_SPILLS : 0),
+	    .state_flags = has_state(j) ? 0 : STATE_MEMORY | spills,
 	    .saves_beside = saves_beside,
 	    .repair = true,
 	    .keep_others = j->args->conf == NULL,

@@ -110,6 +110,17 @@ static void print_release(struct out *o, const json_t *r)
 		 text(r, "hold"), suggest_options());
 }
 
+static const char *when_to_rejoin(const json_t *answers)
+{
+	if (json_is_true(answers)) {
+		return "the old store is back:";
+	}
+	if (json_is_false(answers)) {
+		return "the old store is down; when it is back,";
+	}
+	return "when the old store is back,";
+}
+
 /* The next step after a failover. */
 static void print_rejoin(struct out *o, const struct cli_args *a,
 			 const json_t *r)
@@ -127,10 +138,7 @@ static void print_rejoin(struct out *o, const struct cli_args *a,
 	    o,
 	    "  %s keep applications away from it, and run: kvmirror failover "
 	    "%s --rejoin%s%s\n",
-	    json_is_true(answers)    ? "the old store is back:"
-	    : json_is_false(answers) ? "the old store is down; when it is back,"
-				     : "when the old store is back,",
-	    LONG_ROUTE_WORD(word(r, "name")),
+	    when_to_rejoin(answers), LONG_ROUTE_WORD(word(r, "name")),
 	    /* needed without an agent */
 	    a->admin == NULL && a->conf == NULL && !json_is_boolean(answers)
 		? " -c FILE"

@@ -570,12 +570,13 @@ static int find_row(struct call *c, struct kv_err *err)
 			       shown_word(c->args->args[0], word));
 	}
 	if (n < c->row->min_args || n > c->row->max_args) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "store %s: %s; see kvmirror store --help",
-			       c->row->name,
-			       n > c->row->max_args ? "too many arguments"
-			       : n == 0		    ? "KEY is missing"
-						    : "VALUE is missing");
+		const char *missing =
+		    n == 0 ? "KEY is missing" : "VALUE is missing";
+
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "store %s: %s; see kvmirror store --help", c->row->name,
+		    n > c->row->max_args ? "too many arguments" : missing);
 	}
 	return KV_OK;
 }

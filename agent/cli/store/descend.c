@@ -136,9 +136,10 @@ bool descend_signal(int signum)
 	for (size_t i = 0; i < p.n; i++) {
 		const struct process *x = &p.all[i];
 		pid_t to = x->group == own ? x->pid : -x->group;
+		bool gets_signal =
+		    x->is_ours && (to > 0 || is_first_of_group(&p, i));
 
-		if (x->is_ours && (to > 0 || is_first_of_group(&p, i)) &&
-		    kill(to, signum) != 0 && errno == EPERM) {
+		if (gets_signal && kill(to, signum) != 0 && errno == EPERM) {
 			all = false;
 		}
 	}

@@ -241,8 +241,12 @@ static void report(struct life *l)
 
 static bool is_done(const struct life *l)
 {
-	return (l->command == 0 && l->fd < 0) || l->end.error != 0 ||
-	       (l->command > 0 && !l->runs && (!l->is_told || l->is_alone));
+	bool never_starts = l->command == 0 && l->fd < 0;
+	bool has_ended = l->command > 0 && !l->runs;
+	bool awaits_descendants = l->is_told && !l->is_alone;
+
+	return never_starts || l->end.error != 0 ||
+	       (has_ended && !awaits_descendants);
 }
 
 /* Gives the supervisor another name than "kvmirror", so that `pkill kvmirror`

@@ -90,9 +90,13 @@ void follow_go_live(struct follow *f)
 /* Has the lane taken over everything that was pulled? */
 static bool lane_has_all(const struct follow *f)
 {
-	return list_empty(&f->sealed) &&
-	       (f->pulled == NULL || follow_pull_waits(f)) && !f->put.busy &&
-	       (f->open == NULL || f->open->n == 0);
+	if (!list_empty(&f->sealed)) {
+		return false;
+	}
+	if (f->pulled != NULL && !follow_pull_waits(f)) {
+		return false;
+	}
+	return !f->put.busy && (f->open == NULL || f->open->n == 0);
 }
 
 bool follow_is_idle(const struct follow *f)

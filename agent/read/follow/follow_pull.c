@@ -399,10 +399,11 @@ void follow_maybe_pull(struct follow *f)
 	/* A paused route still pulls the rest of a transaction. */
 	bool paused =
 	    f->paused && !(f->mode == FOLLOW_LIVE && f->in_transaction);
+	bool stopped = f->no_pulls && !f->more;
 
-	if (f->watch == NULL || f->pulling || paused ||
-	    (f->no_pulls && !f->more) || f->pulled != NULL || f->put.busy ||
-	    f->put_failed || f->n_sealed >= FOLLOW_SEALED) {
+	if (f->watch == NULL || f->pulling || paused || stopped ||
+	    f->pulled != NULL || f->put.busy || f->put_failed ||
+	    f->n_sealed >= FOLLOW_SEALED) {
 		return;
 	}
 	memset(&f->next, 0, sizeof f->next);

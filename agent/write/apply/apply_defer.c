@@ -113,9 +113,11 @@ static bool may_take_back(const struct batch_item *it,
 	if (it->refused != NULL) {
 		return false;
 	}
-	return it->source_index > known_to(parked) ||
-	       (it->is_delete && parked->tries.open_puts == 0 &&
-		parked->step == ITEM_WAIT && parked->read_absent);
+	if (it->source_index > known_to(parked)) {
+		return true;
+	}
+	return it->is_delete && parked->tries.open_puts == 0 &&
+	       parked->step == ITEM_WAIT && parked->read_absent;
 }
 
 /* The item `it` of a new batch takes over the open intents of the parked item,

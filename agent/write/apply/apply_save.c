@@ -93,10 +93,11 @@ static void journal_done(struct apply *a)
  * change. */
 static bool needs_intents(const struct apply *a, const struct batch_item *it)
 {
-	return it->tries.earlier == WRITES_OPEN ||
-	       (a->env->pair.active && it->stopped &&
-		it->tries.earlier != WRITES_ANSWERED &&
-		it->tries.n_intents > 0);
+	if (it->tries.earlier == WRITES_OPEN) {
+		return true;
+	}
+	return a->env->pair.active && it->stopped &&
+	       it->tries.earlier != WRITES_ANSWERED && it->tries.n_intents > 0;
 }
 
 /* Do intents of the batch stay open after the save? */
@@ -105,10 +106,12 @@ static bool keeps_intents(const struct apply *a)
 	for (size_t i = 0; i < a->batch->n; i++) {
 		const struct batch_item *it = &a->batch->items[i];
 
+		if (a->stopped && needs_intents(a, it)) {
+			return true;
+		}
 		/* The park's intents came from other batches, which may not be
 		 * saved yet. */
-		if ((a->stopped && needs_intents(a, it)) ||
-		    (a->aborting && (it->step != ITEM_DONE || a->park == a))) {
+		if (a->aborting && (it->step != ITEM_DONE || a->park == a)) {
 			return true;
 		}
 	}

@@ -51,6 +51,8 @@ static enum conf_delete delete_policy_of(const struct route_env *env,
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in)
 {
+	bool takes_over = env->conf->way_back || env->adopt != NULL;
+
 	*in = (struct reconcile_in){
 	    .source = side_of(read->source, read->source_at),
 	    .target = side_of(read->target, read->target_at),
@@ -63,7 +65,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .new_source = env->history.new_source,
 	    .new_target = env->history.new_target,
 	    .keep_leases = env->conf->leases == CONF_LEASES_KEEP,
-	    .takes_over = env->conf->way_back || env->adopt != NULL,
+	    .takes_over = takes_over,
 	    /* After a switch, the old store's clients have no claim. */
 	    .spares_clients = !store_has_leases(env->source) &&
 			      !env->conf->way_back && !env->rejoins,
@@ -157,9 +159,13 @@ void decide_write(struct batch *b, struct batch_item *it,
 void decide_record(struct batch_item *it, const struct reconcile_in *in,
 		   const struct reconcile_out *out)
 {
-	it->listed = out->verdict == RECONCILE_FOREIGN	    ? LISTED_FOREIGN
-		     : out->verdict == RECONCILE_QUARANTINE ? LISTED_QUARANTINED
-							    : LISTED_NOT;
+	if (out->verdict == RECONCILE_FOREIGN) {
+		it->listed = LISTED_FOREIGN;
+	} else if (out->verdict == RECONCILE_QUARANTINE) {
+		it->listed = LISTED_QUARANTINED;
+	} else {
+		it->listed = LISTED_NOT;
+	}
 	it->spared = out->spared;
 	batch_item_set_row(it, out->row_kind, in->source.index,
 			   in->target.present ? &in->target : NULL);

@@ -58,9 +58,10 @@ static bool parse(const char *text, uint64_t plain, uint64_t above,
 	}
 	letters = strspn(rest, "dhms");
 	ms = *rest == '\0' ? plain : unit_ms(rest, letters);
-	if (whole + part == 0 || ms == 0 || ms >= above ||
-	    (rest[letters] != '\0' &&
-	     !parse(rest + letters, 0, ms, &smaller))) {
+	if (whole + part == 0 || ms == 0 || ms >= above) {
+		return false;
+	}
+	if (rest[letters] != '\0' && !parse(rest + letters, 0, ms, &smaller)) {
 		return false;
 	}
 	for (size_t i = 0; i < whole; i++) {
@@ -73,6 +74,17 @@ static bool parse(const char *text, uint64_t plain, uint64_t above,
 	       !__builtin_add_overflow(n, smaller, &n) &&
 	       !__builtin_add_overflow(n, add_fraction(fraction, part, ms),
 				       out);
+}
+
+static const char *examples_for(const struct duration_bounds *bounds)
+{
+	if (bounds->is_ms) {
+		return "500 (milliseconds) or 10s";
+	}
+	if (bounds->whole_s) {
+		return "30 (whole seconds), 10m or 1h";
+	}
+	return "30 (seconds), 500ms, 10m or 1h";
 }
 
 int duration_parse(const char *name, const char *text,
@@ -89,14 +101,11 @@ int duration_parse(const char *name, const char *text,
 		*ms = n;
 		return KV_OK;
 	}
-	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "%s: %s, expected a time from %s to %s, such as %s",
-		       name, shown_word(text, word),
-		       duration_text(bounds->min_ms, low),
-		       duration_text(bounds->max_ms, high),
-		       bounds->is_ms	 ? "500 (milliseconds) or 10s"
-		       : bounds->whole_s ? "30 (whole seconds), 10m or 1h"
-					 : "30 (seconds), 500ms, 10m or 1h");
+	return kv_fail(
+	    err, KV_BAD_ARGUMENT,
+	    "%s: %s, expected a time from %s to %s, such as %s", name,
+	    shown_word(text, word), duration_text(bounds->min_ms, low),
+	    duration_text(bounds->max_ms, high), examples_for(bounds));
 }
 
 const char *duration_text(uint64_t ms, char buf[DURATION_TEXT_MAX])

@@ -112,12 +112,12 @@ int http_check(struct http_call *call, bool empty_ok)
 	}
 	empty_ok = empty_ok && !is_page(call);
 	if (call->code == 200 || (call->code == 404 && empty_ok)) {
-		return call->head.no_leader
-			   ? kv_fail(
-				 &call->err,
-				 wrote ? KV_UNKNOWN_OUTCOME : KV_NOT_REACHABLE,
-				 "consul: %s has no leader", c->bases[c->cur])
-			   : KV_OK;
+		if (!call->head.no_leader) {
+			return KV_OK;
+		}
+		status = wrote ? KV_UNKNOWN_OUTCOME : KV_NOT_REACHABLE;
+		return kv_fail(&call->err, status, "consul: %s has no leader",
+			       c->bases[c->cur]);
 	}
 	if (call->code == 400 && says(call, "Consul Enterprise feature")) {
 		return kv_fail(

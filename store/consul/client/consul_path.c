@@ -62,16 +62,19 @@ struct slice consul_relative(const struct consul *c, struct arena *a,
 
 static bool is_strict(uint8_t c)
 {
-	return IN('a', c, 'z') || IN('A', c, 'Z') || IN('0', c, '9') ||
-	       (c != '\0' && strchr(",_./-?&=", c) != NULL);
+	bool alphanumeric =
+	    IN('a', c, 'z') || IN('A', c, 'Z') || IN('0', c, '9');
+
+	return alphanumeric || (c != '\0' && strchr(",_./-?&=", c) != NULL);
 }
 
 /* Does a segment begin at `i` that a server would clean away or refuse? */
 static bool is_dots(struct slice s, size_t i, bool strict)
 {
-	return i < s.n && s.p[i] == '.' &&
-	       (strict || i + 1 == s.n || s.p[i + 1] == '/' ||
-		s.p[i + 1] == '.');
+	if (i >= s.n || s.p[i] != '.') {
+		return false;
+	}
+	return strict || i + 1 == s.n || s.p[i + 1] == '/' || s.p[i + 1] == '.';
 }
 
 /* Must a URL end before the byte at `i`? */

@@ -160,12 +160,23 @@ static void put(struct names_reader *r, const uint8_t *p, size_t n)
 	}
 }
 
+static size_t continuation_bytes(uint32_t c)
+{
+	if (c < 0x80) {
+		return 0;
+	}
+	if (c < 0x800) {
+		return 1;
+	}
+	return c < 0x10000 ? 2 : 3;
+}
+
 /* Adds a character as UTF-8: a first byte that gives the length, then 6 bits in
  * each further byte. */
 static void put_char(struct names_reader *r, uint32_t c)
 {
 	static const uint8_t first[] = {0x00, 0xc0, 0xe0, 0xf0};
-	size_t more = c < 0x80 ? 0 : c < 0x800 ? 1 : c < 0x10000 ? 2 : 3;
+	size_t more = continuation_bytes(c);
 	uint8_t b[4];
 
 	for (size_t i = more; i > 0; i--, c >>= 6) {

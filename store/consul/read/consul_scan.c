@@ -583,9 +583,10 @@ static void continue_scan(struct scan *s)
 static bool may_read_at_once(struct scan *s)
 {
 	struct slice dir;
+	bool reads_by_name = s->req->keys != NULL && !s->req->names_only;
 
-	if ((s->req->keys != NULL && !s->req->names_only) || s->req->local ||
-	    s->req->origin_only || !line_is_far(&s->c->http->line)) {
+	if (reads_by_name || s->req->local || s->req->origin_only ||
+	    !line_is_far(&s->c->http->line)) {
 		return false;
 	}
 	dir = consul_stored_dir(s->c, &s->arena, s->req->dir);

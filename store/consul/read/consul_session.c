@@ -270,6 +270,21 @@ bool consul_is_session_id(const char *id)
 	       strspn(id, "0123456789abcdefABCDEF-") == CONSUL_SESSION;
 }
 
+/* 0: the letter is not a unit. */
+static uint64_t unit_ms(char letter)
+{
+	switch (letter) {
+	case 'h':
+		return 3600000;
+	case 'm':
+		return 60000;
+	case 's':
+		return 1000;
+	default:
+		return 0;
+	}
+}
+
 /* Parses "1m30s", "10s" or "1h0m0s", as servers write a TTL, into ms. 0: it is
  * something else. */
 static uint32_t read_ttl(const char *text)
@@ -279,10 +294,7 @@ static uint32_t read_ttl(const char *text)
 	while (text != NULL && *text != '\0') {
 		char *unit;
 		uint64_t n = strtoull(text, &unit, 10);
-		uint64_t ms = *unit == 'h'   ? 3600000
-			      : *unit == 'm' ? 60000
-			      : *unit == 's' ? 1000
-					     : 0;
+		uint64_t ms = unit_ms(*unit);
 
 		if (unit == text || ms == 0 || n > CONSUL_TTL_MAX_S) {
 			return 0;

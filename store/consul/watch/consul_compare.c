@@ -169,10 +169,13 @@ static bool compare_names(struct consul_watch *cw)
 			i++;
 			continue;
 		}
-		cmp = i == old->n ? 1
-		      : k == now->n
-			  ? -1
-			  : slice_cmp(names_at(old, i), names_at(now, k));
+		if (i == old->n) {
+			cmp = 1;
+		} else if (k == now->n) {
+			cmp = -1;
+		} else {
+			cmp = slice_cmp(names_at(old, i), names_at(now, k));
+		}
 		if (cmp < 0) {
 			if (!note_missing(cw, old, i)) {
 				return false;

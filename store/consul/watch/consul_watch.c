@@ -576,6 +576,14 @@ static uint64_t pause_ms(const struct consul_watch *cw)
 	return KV_MAX(KV_MIN(cw->took_ms, worth), PAUSE_MIN_MS);
 }
 
+/* Does the watch resume from keys that its caller knows, and that it has not
+ * read yet? */
+static bool resumes_from_known(const struct consul_watch *cw)
+{
+	return cw->w->known != NULL && !cw->known_read && cw->w->after != 0 &&
+	       !cw->one_key;
+}
+
 /* Starts a round, after a pause that lets many changes share it. */
 static void start_round(struct consul_watch *cw)
 {
@@ -591,9 +599,7 @@ static void start_round(struct consul_watch *cw)
 	} else if (cw->ended_ms != 0 && now < due) {
 		cw->pause.fire = on_pause;
 		sched_timer_start(s, &cw->pause, due - now);
-	} else if (cw->never_listed ||
-		   (cw->w->known != NULL && !cw->known_read &&
-		    cw->w->after != 0 && !cw->one_key)) {
+	} else if (cw->never_listed || resumes_from_known(cw)) {
 		/* What is known is older than the store: it does not wait. */
 		watch_round_start(cw, true);
 	} else {

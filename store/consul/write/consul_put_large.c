@@ -101,15 +101,13 @@ static void on_put(struct http_call *call)
 	} else {
 		bool answered = slice_starts(reply, slice_str("false"));
 		bool absent = w->req->ops[0].guard == STORE_GUARD_ABSENT;
+		int refusal = absent ? KV_KEY_EXISTS : KV_KEY_MODIFIED;
 
-		(void)kv_fail(&call->err,
-			      !answered ? KV_UNKNOWN_OUTCOME
-			      : absent	? KV_KEY_EXISTS
-					: KV_KEY_MODIFIED,
-			      "consul: %s",
-			      answered
-				  ? "the key has changed"
-				  : "the answer to a put is not understood");
+		(void)kv_fail(
+		    &call->err, answered ? refusal : KV_UNKNOWN_OUTCOME,
+		    "consul: %s",
+		    answered ? "the key has changed"
+			     : "the answer to a put is not understood");
 		consul_write_fail(w, &call->err);
 	}
 }

@@ -152,13 +152,13 @@ static void add_put(struct consul_writing *w, size_t i)
 	const struct consul_item *it = &w->items[i];
 	const struct store_hold *lease = w->c->st->lease;
 	struct txn_op t;
+	bool leaves_session = it->leased || (op->unbind && it->session.n > 0);
 
 	if (op->leased) {
 		w->lease = lease->id;
 		add_held(w, i, lease->session);
-	} else if (it->leased || (op->unbind && it->session.n > 0) ||
-		   (op->guard == STORE_GUARD_NONE &&
-		    consul_tracks_leases(w->c))) {
+	} else if (leaves_session || (op->guard == STORE_GUARD_NONE &&
+				      consul_tracks_leases(w->c))) {
 		add_held(w, i, NULL);
 	} else {
 		t = consul_put_of(w, i);

@@ -195,10 +195,14 @@ static bool has_other_token(struct etcd_call *call, const struct etcd_fault *f)
 {
 	struct etcd_client *c = call->client;
 
-	return f->remedy == ETCD_REMEDY_TOKEN ||
-	       (f->status == KV_DENIED &&
-		(c->token == NULL || c->token_gen != call->token_gen ||
-		 etcd_auth_renew(c)));
+	if (f->remedy == ETCD_REMEDY_TOKEN) {
+		return true;
+	}
+	if (f->status != KV_DENIED) {
+		return false;
+	}
+	return c->token == NULL || c->token_gen != call->token_gen ||
+	       etcd_auth_renew(c);
 }
 
 /* The server answered with an error. */

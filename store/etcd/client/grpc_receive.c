@@ -16,6 +16,18 @@
 /* The longest time between two PINGs. */
 #define PING_MOST_MS (3600u * 1000)
 
+static enum grpc_end end_of_failed_feed(enum grpc_feed fed)
+{
+	switch (fed) {
+	case GRPC_FEED_TOO_BIG:
+		return GRPC_END_TOO_BIG;
+	case GRPC_FEED_NO_MEMORY:
+		return GRPC_END_NO_MEMORY;
+	default:
+		return GRPC_END_LOST;
+	}
+}
+
 static int on_data(nghttp2_session *session, uint8_t flags KV_UNUSED,
 		   int32_t id, const uint8_t *p, size_t n, void *user KV_UNUSED)
 {
@@ -54,10 +66,7 @@ static int on_data(nghttp2_session *session, uint8_t flags KV_UNUSED,
 						NGHTTP2_CANCEL);
 		(void)snprintf(call->text, sizeof call->text,
 			       "the answer is not a gRPC message");
-		grpc_end_call(call, fed == GRPC_FEED_TOO_BIG ? GRPC_END_TOO_BIG
-				    : fed == GRPC_FEED_NO_MEMORY
-					? GRPC_END_NO_MEMORY
-					: GRPC_END_LOST);
+		grpc_end_call(call, end_of_failed_feed(fed));
 		break;
 	}
 	return 0;

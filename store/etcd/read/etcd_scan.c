@@ -619,6 +619,26 @@ static void limit_cb(struct etcd_call *call)
 	send_request(s);
 }
 
+/* False: no memory. The caller frees s->page even then. */
+static bool allocate_page(struct scan *s, const struct store_scan *req)
+{
+	s->page = store_page_new();
+	if (s->page == NULL) {
+		return false;
+	}
+	if (req->lease_left) {
+		s->leases = arena_alloc(&s->page->arena,
+					(req->n_keys + 1) * sizeof *s->leases);
+		if (s->leases == NULL) {
+			return false;
+		}
+	}
+	if (req->keys != NULL && !make_room(s->page, req->n_keys)) {
+		return false;
+	}
+	return !req->unslashed || make_room(s->page, 1);
+}
+
 int etcd_scan(struct store *st, struct store_scan *req)
 {
 	struct scan *s;
@@ -638,14 +658,7 @@ int etcd_scan(struct store *st, struct store_scan *req)
 	s->local = req->local;
 	s->limit = first_limit(s);
 	s->most_keys = SIZE_MAX;
-	s->page = store_page_new();
-	if (s->page != NULL && req->lease_left) {
-		s->leases = arena_alloc(&s->page->arena,
-					(req->n_keys + 1) * sizeof *s->leases);
-	}
-	if (s->page == NULL || (req->lease_left && s->leases == NULL) ||
-	    (req->keys != NULL && !make_room(s->page, req->n_keys)) ||
-	    (req->unslashed && !make_room(s->page, 1))) {
+	if (!allocate_page(s, req)) {
 		store_page_free(s->page);
 		kv_free(s);
 		return kv_fail(&req->err, KV_NO_MEMORY,

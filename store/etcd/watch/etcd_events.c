@@ -277,7 +277,7 @@ static int take_next(struct taker *t, struct message *m, bool *stop)
 	struct etcd_events *e = t->e;
 	const Etcdserverpb__Event *ev, *after;
 	uint64_t revision;
-	bool last;
+	bool last, awaits_fragment;
 	int rv;
 
 	if (m->next == m->n) {
@@ -297,9 +297,9 @@ static int take_next(struct taker *t, struct message *m, bool *stop)
 	/* If more fragments of a revision follow, keep its last received event.
 	 * It may turn out to be the last one of the transaction, and must then
 	 * be marked as that. */
-	*stop =
-	    is_full(t, revision) ||
-	    (revision == e->open && (!t->force || (after == NULL && !last)));
+	awaits_fragment =
+	    revision == e->open && (!t->force || (after == NULL && !last));
+	*stop = is_full(t, revision) || awaits_fragment;
 	if (*stop) {
 		return KV_OK;
 	}

@@ -288,8 +288,10 @@ uint8_t *etcd_loose_pack(struct etcd_write *w, size_t *n)
 	set_txn(&all_op, &all);
 	m.success = &success;
 	m.n_success = 1;
-	if ((fenced && !etcd_fill_fence(w, &all, &fence)) ||
-	    !etcd_behind_fill(w, &all) || !fill_groups(w, &all) ||
+	if (fenced && !etcd_fill_fence(w, &all, &fence)) {
+		return NULL;
+	}
+	if (!etcd_behind_fill(w, &all) || !fill_groups(w, &all) ||
 	    !fill_never(w, &never, fenced ? &fence : NULL, &m)) {
 		return NULL;
 	}

@@ -179,22 +179,30 @@ void zk_conn_authenticate(struct zk_conn *c)
 	}
 }
 
+static const char *what_server_requires(const struct zk_conn *c)
+{
+	if (c->sasl != NULL) {
+		return "requires an authentication scheme other than "
+		       "SASL: see its setting enforce.auth.schemes";
+	}
+	if (c->auth_scheme != NULL) {
+		return "requires an authentication scheme other than the "
+		       "option digest: add "
+		       "sasl=digest-md5&user=NAME&password=file:PATH, "
+		       "or sasl=gssapi for Kerberos";
+	}
+	return "requires authentication: add "
+	       "sasl=digest-md5&user=NAME&password=file:PATH, sasl=gssapi "
+	       "for Kerberos, or digest=file:PATH to the URI, depending on "
+	       "its settings sessionRequireClientSASLAuth and "
+	       "enforce.auth.schemes";
+}
+
 void zk_conn_down_unauthenticated(struct zk_conn *c)
 {
 	struct kv_err err;
 
-	(void)kv_fail(
-	    &err, KV_DENIED, "%s: the server %s", c->server,
-	    c->sasl != NULL ? "requires an authentication scheme other than "
-			      "SASL: see its setting enforce.auth.schemes"
-	    : c->auth_scheme != NULL
-		? "requires an authentication scheme other than the option "
-		  "digest: add sasl=digest-md5&user=NAME&password=file:PATH, "
-		  "or sasl=gssapi for Kerberos"
-		: "requires authentication: add "
-		  "sasl=digest-md5&user=NAME&password=file:PATH, sasl=gssapi "
-		  "for Kerberos, or digest=file:PATH to the URI, depending on "
-		  "its settings sessionRequireClientSASLAuth and "
-		  "enforce.auth.schemes");
+	(void)kv_fail(&err, KV_DENIED, "%s: the server %s", c->server,
+		      what_server_requires(c));
 	zk_conn_down(c, &err);
 }

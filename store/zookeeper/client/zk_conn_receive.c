@@ -103,10 +103,14 @@ static bool is_refused(const struct zk_conn *c, const struct zk_call *call,
 					0xff, 0xff, 0x9a};
 
 	_Static_assert(ZK_NO_AUTH == (int32_t)0xffffff9a, "as in `among`");
-	return c->auth_scheme != NULL &&
-	       (h->error == ZK_NO_AUTH ||
-		(call != NULL && call->op == ZK_OP_MULTI_READ &&
-		 memmem(body->p, body->n, among, sizeof among) != NULL));
+	if (c->auth_scheme == NULL) {
+		return false;
+	}
+	if (h->error == ZK_NO_AUTH) {
+		return true;
+	}
+	return call != NULL && call->op == ZK_OP_MULTI_READ &&
+	       memmem(body->p, body->n, among, sizeof among) != NULL;
 }
 
 static void take_reply(struct zk_conn *c, const struct zk_header *h,

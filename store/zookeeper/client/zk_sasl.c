@@ -56,15 +56,20 @@ struct zk_sasl_login {
 
 /* ---- options ------------------------------------------------------------- */
 
+static bool is_service_name(const char *text)
+{
+	const char *slash = strchr(text, '/');
+	bool empty_service = text[0] == '\0' || text[0] == '/';
+	bool empty_host = slash != NULL && slash[1] == '\0';
+
+	return !empty_service && !empty_host && strchr(text, '@') == NULL;
+}
+
 /* "SERVICE" or "SERVICE/HOST". The realm follows from the host. */
 static int check_server(const struct servers_text *t, const char *server,
 			struct kv_err *err)
 {
-	const char *slash = server == NULL ? NULL : strchr(server, '/');
-
-	if (server == NULL || (server[0] != '\0' && server[0] != '/' &&
-			       strchr(server, '@') == NULL &&
-			       (slash == NULL || slash[1] != '\0'))) {
+	if (server == NULL || is_service_name(server)) {
 		return KV_OK;
 	}
 	return kv_fail(

@@ -225,16 +225,21 @@ static void start_probe(struct zk_session *s, size_t i)
 	zk_call_start(s->conn, &s->probes[i]);
 }
 
+static bool wants_multi_read(struct zk_session *s)
+{
+	return s->way == ZK_WAY_FAST ||
+	       (s->way == ZK_WAY_AUTO && !peer(s)->general);
+}
+
 /* Sends the multiRead behind the other probes. A careful server gets it only
  * when the others were answered. It must not be empty: that can crash
  * ClickHouse Keeper. */
 static void maybe_probe_fast(struct zk_session *s)
 {
 	struct zk_call *c = &s->probes[ZK_PROBE_FAST];
+	bool may_send = s->probing == 0 || !peer(s)->careful;
 
-	if ((s->probing == 0 || !peer(s)->careful) && c->op == 0 &&
-	    (s->way == ZK_WAY_FAST ||
-	     (s->way == ZK_WAY_AUTO && !peer(s)->general))) {
+	if (may_send && c->op == 0 && wants_multi_read(s)) {
 		zk_call_begin(c, ZK_OP_MULTI_READ);
 		zk_put_multi_read(&c->frame, ZK_OP_GET_DATA,
 				  slice_str("/keeper/api_version"));
@@ -326,13 +331,21 @@ static bool retry_same_server(struct zk_session *s, bool probing)
 	return false;
 }
 
+/* Might another attempt end differently, with other probes or credentials? */
+static bool retry_at_once(struct zk_session *s, const struct kv_err *why,
+			  bool probing)
+{
+	if (why->status == KV_DENIED) {
+		return zk_session_has_new_digest(s) ||
+		       zk_sasl_is_newer(&s->sasl, s->sasl_n);
+	}
+	return retry_same_server(s, probing) || zk_session_has_new_digest(s);
+}
+
 static void connection_lost(struct zk_session *s, const struct kv_err *why)
 {
 	bool probing = s->phase == ZK_PROBING;
-	bool again =
-	    (why->status != KV_DENIED && retry_same_server(s, probing)) ||
-	    zk_session_has_new_digest(s) ||
-	    (why->status == KV_DENIED && zk_sasl_is_newer(&s->sasl, s->sasl_n));
+	bool again = retry_at_once(s, why, probing);
 	struct kv_err err = *why;
 
 	/* The failure of a probe says more than the loss that followed. */

@@ -62,10 +62,13 @@ static bool is_below(struct slice path, const char *root)
 static bool may_delete(const struct zk_locking *k, const struct zk_lock_call *c,
 		       struct slice path, size_t children)
 {
-	return c->error == ZK_OK && c->null &&
-	       (zk_is_made_here(&c->stat) ||
-		zk_is_left_for_children(&c->stat)) &&
-	       c->stat.aversion == 0 &&
+	bool ours;
+
+	if (c->error != ZK_OK || !c->null) {
+		return false;
+	}
+	ours = zk_is_made_here(&c->stat) || zk_is_left_for_children(&c->stat);
+	return ours && c->stat.aversion == 0 &&
 	       (size_t)c->stat.num_children == children &&
 	       is_below(path, k->zk->root);
 }

@@ -118,9 +118,10 @@ struct slice zk_contenders_lowest(const struct slice *names, size_t n,
 		(void)is_contender(bound, &least);
 	}
 	for (i = 0; i < n; i++) {
-		if (is_contender(names[i], &number) &&
-		    (bound.n == 0 || is_lower(least, number)) &&
-		    (best.n == 0 || is_lower(number, lowest))) {
+		bool above_bound = is_contender(names[i], &number) &&
+				   (bound.n == 0 || is_lower(least, number));
+
+		if (above_bound && (best.n == 0 || is_lower(number, lowest))) {
 			best = names[i];
 			lowest = number;
 		}
@@ -166,10 +167,15 @@ void zk_contenders_read(const struct slice *names, size_t n, struct slice stem,
 		(void)is_contender(bound, &limit);
 	}
 	for (i = 0; i < n; i++) {
+		bool before_mine, below_bound;
+
 		if (!is_contender(names[i], &number) ||
-		    slice_starts(names[i], stem) ||
-		    (out->mine.n > 0 && !is_lower(number, mine)) ||
-		    (bound.n > 0 && !is_lower(number, limit))) {
+		    slice_starts(names[i], stem)) {
+			continue;
+		}
+		before_mine = out->mine.n == 0 || is_lower(number, mine);
+		below_bound = bound.n == 0 || is_lower(number, limit);
+		if (!before_mine || !below_bound) {
 			continue;
 		}
 		if (out->before.n == 0 || is_lower(greatest, number)) {

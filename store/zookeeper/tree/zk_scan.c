@@ -509,10 +509,11 @@ static bool name_paths(struct scan *s, struct zk_walk_params *p)
 /* PRE: connected. */
 static bool open_walk(struct scan *s)
 {
+	bool reads_acls =
+	    s->zk->dir_keys || (s->zk->copy_acls && !s->req->names_only);
 	struct zk_walk_params p = {
 	    .sched = s->zk->st->sched,
-	    .acls =
-		s->zk->dir_keys || (s->zk->copy_acls && !s->req->names_only),
+	    .acls = reads_acls,
 	    .probe = s->zk->copy_acls ? STORE_ACLS_NONE : s->req->acls,
 	    .careful = s->again,
 	    .few = s->req->keys == NULL && s->req->limit > 0 &&

@@ -428,8 +428,12 @@ static bool wants_probe(struct zk_walk *w, struct path_entry *e)
 	w->candidates++;
 	e->probed = w->p.probe == STORE_ACLS_ALL || e->probe_due ||
 		    e->folder == NULL || w->candidates <= PROBE_FIRST ||
-		    w->candidates % PROBE_EVERY == 0 ||
-		    (e->folder->probed++ < PROBE_FOLDER && may_probe(w, 2));
+		    w->candidates % PROBE_EVERY == 0;
+	if (!e->probed) {
+		bool early_in_folder = e->folder->probed++ < PROBE_FOLDER;
+
+		e->probed = early_in_folder && may_probe(w, 2);
+	}
 	w->probes += e->probed && !e->probe_due;
 	return e->probed;
 }
@@ -520,8 +524,10 @@ static bool send_batch(struct zk_walk *w, struct filling *f)
  * read and has children. */
 static bool is_due(const struct path_entry *e)
 {
-	return !e->requested && !e->known &&
-	       (e->kind == NODE || (e->kind == TO_LIST && e->partner == NULL));
+	if (e->requested || e->known) {
+		return false;
+	}
+	return e->kind == NODE || (e->kind == TO_LIST && e->partner == NULL);
 }
 
 /* May another entry be requested at all? */
@@ -600,9 +606,10 @@ static bool add_entry(struct zk_walk *w, struct filling *f,
 	size_t bytes = expected_bytes(w, e);
 	bool blind =
 	    e->kind == NODE && e->folder != NULL && e->folder->answered == 0;
+	bool full =
+	    f->n == f->cap || (f->n > 0 && f->bytes + bytes > BATCH_BYTES);
 
-	if (f->n == f->cap || (f->n > 0 && f->bytes + bytes > BATCH_BYTES) ||
-	    (blind && f->blind >= zk_ahead_blind_together(&w->ahead))) {
+	if (full || (blind && f->blind >= zk_ahead_blind_together(&w->ahead))) {
 		if (!send_batch(w, f)) {
 			return false;
 		}
@@ -680,10 +687,12 @@ void zk_walk_go(struct zk_walk *w)
 {
 	struct path_entry *entries[NAMES_ITEMS];
 	struct filling f = {.entries = entries, .cap = batch_cap(w)};
+	bool few_are_new =
+	    w->in_flight > 0 && !w->again && w->popped < WINDOW / 4;
 
 	/* Going through the list is not worth it for a few entries. */
 	if (w->err.status != KV_OK || w->in_flight > max_in_flight(w) * 3 / 4 ||
-	    (w->in_flight > 0 && !w->again && w->popped < WINDOW / 4)) {
+	    few_are_new) {
 		return;
 	}
 	if (!request_due(w, &f) || !send_batch(w, &f)) {

@@ -37,14 +37,15 @@ static bool handle_name(struct zk_watch *zw, struct zk_todo *dir,
 {
 	struct slice path = child_path(zw, dir, name);
 	const struct zk_node *n;
+	bool watched;
 
 	if (path.p == NULL) {
 		return false;
 	}
 	n = zk_table_find(&zw->general->table, path);
 	*armed += n != NULL && n->armed;
-	return zk_watch_key(zw, path).n == 0 ||
-	       (n != NULL && n->armed && !n->unreadable) ||
+	watched = n != NULL && n->armed && !n->unreadable;
+	return zk_watch_key(zw, path).n == 0 || watched ||
 	       zk_general_add_unarmed(zw, dir, path);
 }
 

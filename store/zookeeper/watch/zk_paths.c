@@ -241,10 +241,15 @@ static enum zk_next take_first(struct zk_resume *r, struct arena *a,
 			       struct slice *path,
 			       const struct store_pair **known)
 {
-	int cmp = node == NULL	   ? 1
-		  : *known == NULL ? -1
-				   : slice_cmp(zk_watch_key(r->zw, node->path),
-					       (*known)->key);
+	int cmp;
+
+	if (node == NULL) {
+		cmp = 1;
+	} else if (*known == NULL) {
+		cmp = -1;
+	} else {
+		cmp = slice_cmp(zk_watch_key(r->zw, node->path), (*known)->key);
+	}
 
 	*path = cmp <= 0 ? slice_dup(a, node->path)
 			 : zk_path(r->zw->zk->st, a, (*known)->key);

@@ -180,11 +180,14 @@ static void note_name(const struct store_counters *req, struct dir *d,
 		      struct slice path, const struct zk_stat *stat)
 {
 	uint64_t next;
-	bool sure;
+	bool sure, newly_numbered;
 
-	if (store_name_number(path, &next, &sure) && next > d->wanted &&
-	    (next - d->own <= req->most ||
-	     (sure && stat != NULL && (uint64_t)stat->czxid > req->since))) {
+	if (!store_name_number(path, &next, &sure) || next <= d->wanted) {
+		return;
+	}
+	newly_numbered =
+	    sure && stat != NULL && (uint64_t)stat->czxid > req->since;
+	if (next - d->own <= req->most || newly_numbered) {
 		d->wanted = next;
 	}
 }

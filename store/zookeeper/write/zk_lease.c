@@ -134,7 +134,10 @@ static void write_id(const struct zk_lasting_session *session,
 
 static int hex_of(char c)
 {
-	return IN('0', c, '9') ? c - '0' : IN('a', c, 'f') ? c - 'a' + 10 : -1;
+	if (IN('0', c, '9')) {
+		return c - '0';
+	}
+	return IN('a', c, 'f') ? c - 'a' + 10 : -1;
 }
 
 /* Reads an id that write_id has written. False: it is none. */

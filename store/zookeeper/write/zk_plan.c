@@ -348,9 +348,17 @@ static bool is_likely_missing(const struct zk_plan *p,
 {
 	const struct zk_node *up = parent_of(p, node);
 
-	return node->op == NULL && !p->careful_above && !node->known_below &&
-	       ((up != NULL && up->known == ZK_ABSENT) ||
-		zk_seen_has(p->seen, parent_prefix(node->path)));
+	if (node->op != NULL || p->careful_above || node->known_below) {
+		return false;
+	}
+	return (up != NULL && up->known == ZK_ABSENT) ||
+	       zk_seen_has(p->seen, parent_prefix(node->path));
+}
+
+static bool puts_new_key(const struct zk_plan *p, const struct zk_node *node)
+{
+	return is_put(node) &&
+	       (node->op->guard == STORE_GUARD_ABSENT || node->op == p->note);
 }
 
 /* Treats what is likely as known. When a multi fails because of that, the plan
@@ -364,9 +372,7 @@ static void assume(struct zk_plan *p, struct zk_node *node)
 		node->known = ZK_THERE;
 		node->assumed = true;
 	} else if (node->known == ZK_UNREAD &&
-		   (is_likely_missing(p, node) ||
-		    (is_put(node) && (node->op->guard == STORE_GUARD_ABSENT ||
-				      node->op == p->note)))) {
+		   (is_likely_missing(p, node) || puts_new_key(p, node))) {
 		node->known = ZK_ABSENT;
 		node->assumed = true;
 	}
@@ -375,8 +381,10 @@ static void assume(struct zk_plan *p, struct zk_node *node)
 /* The znode has no bytes. Does the op depend on whether it is a key? */
 static bool needs_key_check(const struct zk_node *node)
 {
-	return node->op != NULL && node->known == ZK_THERE && !node->assumed &&
-	       node->stat.data_length == 0 &&
+	bool seen_empty = node->known == ZK_THERE && !node->assumed &&
+			  node->stat.data_length == 0;
+
+	return node->op != NULL && seen_empty &&
 	       (is_delete(node) || node->op->guard != STORE_GUARD_NONE);
 }
 
@@ -429,9 +437,10 @@ static bool version_holds(const struct zk_node *node)
  * are keys, it may have been made for a child that was put first. */
 static bool is_free(const struct zk_plan *p, const struct zk_node *node)
 {
-	bool made =
-	    p->all_dirs && node->null && node->stat.num_children > 0 &&
-	    (zk_is_made_here(&node->stat) || zk_plan_is_marked(p, node));
+	bool is_dir_key =
+	    p->all_dirs && node->null && node->stat.num_children > 0;
+	bool made = is_dir_key && (zk_is_made_here(&node->stat) ||
+				   zk_plan_is_marked(p, node));
 
 	return (!node->key || made) && node->stat.data_length == 0 &&
 	       node->stat.ephemeral_owner == 0;
@@ -593,6 +602,12 @@ static bool check_leased(struct zk_plan *p)
 	return p->refused == NULL;
 }
 
+/* What was made here has our ACL until somebody sets another. */
+static bool surely_has_our_acl(const struct zk_node *node)
+{
+	return zk_is_made_here(&node->stat) && node->stat.aversion == 0;
+}
+
 /* Decides whether a parent that has lost its last child is deleted, too. True:
  * something must be read first. */
 static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
@@ -613,10 +628,8 @@ static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
 	if (!zk_plan_is_marked(p, node) && !(node->purged && node->null)) {
 		return false;
 	}
-	/* What was made here has our ACL until somebody sets another. */
 	if (lacks_acl(p, node) ||
-	    (!node->purged && !node->acl_known &&
-	     (!zk_is_made_here(&node->stat) || node->stat.aversion != 0))) {
+	    (!node->purged && !node->acl_known && !surely_has_our_acl(node))) {
 		node->need_acl = true;
 		return true;
 	}

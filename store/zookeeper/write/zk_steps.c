@@ -186,9 +186,11 @@ static bool gets_mark(const struct zk_plan *p, const struct zk_node *node)
 	if (node->op->kind == STORE_OP_PUT) {
 		return zk_plan_is_marked(p, node) && !p->all_dirs;
 	}
-	return node->op->status == KV_OK &&
-	       (!node->null || node->custom_acl || p->all_dirs ||
-		p->keeps_dirs || zk_plan_is_marked(p, node));
+	if (node->op->status != KV_OK) {
+		return false;
+	}
+	return !node->null || node->custom_acl || p->all_dirs ||
+	       p->keeps_dirs || zk_plan_is_marked(p, node);
 }
 
 /* How often the znode is set, so that it has the mark or does not have it. */

@@ -141,6 +141,14 @@ static void read_done(struct zk_lib *c)
 	}
 }
 
+static enum zk_lib_kind needed_read(const struct zk_node *node)
+{
+	if (node->need_acl) {
+		return ZK_LIB_GET_ACL;
+	}
+	return node->need_data ? ZK_LIB_GET : ZK_LIB_EXISTS;
+}
+
 static void read_nodes(struct zk_writing *x)
 {
 	size_t i;
@@ -149,9 +157,7 @@ static void read_nodes(struct zk_writing *x)
 	for (i = 0; i <= x->plan.n_nodes; i++) {
 		struct zk_node *node =
 		    i < x->plan.n_nodes ? &x->plan.nodes[i] : &x->plan.top;
-		enum zk_lib_kind kind = node->need_acl	  ? ZK_LIB_GET_ACL
-					: node->need_data ? ZK_LIB_GET
-							  : ZK_LIB_EXISTS;
+		enum zk_lib_kind kind = needed_read(node);
 
 		if ((node->need_stat || node->need_data || node->need_acl) &&
 		    !zk_writing_start(x, kind, node->path, read_done, node)) {

@@ -166,6 +166,13 @@ static bool may_go(const struct zk_writer *w, const struct zk_writing *x)
 	return !w->alone && (!x->deletes || w->n_active == 0);
 }
 
+/* Is the connection ready that the write waits for? May open the handle. */
+static bool has_connected(struct zk_writer *w, const struct zk_writing *x)
+{
+	return x->phase == ZK_WRITE_CONNECTING && w->zk->session->up &&
+	       (x->lease != NULL || handle_is_current(w));
+}
+
 /* Continues the active writes that wait for a connection which is up again. */
 static void wake_lost(struct zk_writer *w)
 {
@@ -179,9 +186,7 @@ static void wake_lost(struct zk_writer *w)
 		if (!zk_writing_is_up(x)) {
 			continue;
 		}
-		if (x->phase == ZK_WRITE_LOST ||
-		    (x->phase == ZK_WRITE_CONNECTING && w->zk->session->up &&
-		     (x->lease != NULL || handle_is_current(w)))) {
+		if (x->phase == ZK_WRITE_LOST || has_connected(w, x)) {
 			zk_writing_step(x);
 		}
 	}
