@@ -13,6 +13,7 @@
 
 #include "state/state_int.h"
 #include "store/base/files/path.h"
+#include "store/base/text/time_text.h"
 
 #define MIDDLE "-saved-"
 #define ENDING "-replaced.sqlite"
@@ -59,19 +60,14 @@ static char *directory_of(const char *state)
 
 char *saved_file_path(const char *state, const char *route, uint64_t time_ms)
 {
-	time_t seconds = (time_t)(time_ms / 1000);
 	char *directory = directory_of(state);
 	char *word = saved_file_route(state, route);
-	char when[TIME_CHARS + 1] = "";
-	struct tm tm;
+	char when[TIME_TEXT_MAX];
 	char *path;
 
-	if (gmtime_r(&seconds, &tm) != NULL) {
-		(void)strftime(when, sizeof when, SECONDS_FORMAT, &tm);
-	}
-	path = kv_asprintf("%s%s" MIDDLE "%s-%s.%03uZ" ENDING, directory,
-			   base_name(state), word, when,
-			   (unsigned)(time_ms % 1000));
+	path = kv_asprintf("%s%s" MIDDLE "%s-%s" ENDING, directory,
+			   base_name(state), word,
+			   time_text_compact(time_ms, when));
 	kv_free(directory);
 	kv_free(word);
 	return path;

@@ -3,7 +3,6 @@
 
 #include <errno.h>
 #include <stdarg.h>
-#include <time.h>
 #include <unistd.h>
 
 #include "agent/cli/errors.h"
@@ -108,20 +107,6 @@ void out_value(struct out *o, struct slice value)
 	} else {
 		out_bytes(o, value);
 	}
-}
-
-const char *out_time(uint64_t wall_ms, char buf[OUT_TIME_MAX])
-{
-	time_t seconds = (time_t)(wall_ms / 1000);
-	struct tm tm;
-	size_t n = 0;
-
-	if (gmtime_r(&seconds, &tm) != NULL) {
-		n = strftime(buf, OUT_TIME_MAX, "%Y-%m-%dT%H:%M:%S", &tm);
-	}
-	(void)snprintf(buf + n, OUT_TIME_MAX - n, ".%03uZ",
-		       (unsigned)(wall_ms % 1000));
-	return buf;
 }
 
 void out_bytes(struct out *o, struct slice bytes)

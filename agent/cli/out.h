@@ -33,9 +33,6 @@ void out_key(struct out *o, struct slice key);
 /* Prints a value unchanged, except that on a terminal, bytes that do not print
  * appear as %XX. */
 void out_value(struct out *o, struct slice value);
-#define OUT_TIME_MAX 40
-/* Writes a time as `at=` takes it: "2026-11-22T15:22:26.120Z". Returns buf. */
-const char *out_time(uint64_t wall_ms, char buf[OUT_TIME_MAX]);
 /* Replaces control characters with blanks, for a line on standard error. */
 void out_blank_controls(char *text);
 /* Writes what is buffered. For a result that a reader waits for, such as a line

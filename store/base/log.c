@@ -17,6 +17,8 @@
 #include <time.h>
 #include <unistd.h>
 
+#include "store/base/text/time_text.h"
+
 #define LINE_MAX_BYTES 8192
 #define TAIL_ROOM 32	  /* for truncated=true and the end of the line */
 #define STRING_MAX 1024	  /* bytes of a string; the rest is cut */
@@ -278,15 +280,13 @@ static void put_field(struct line *l, const struct log_field *f)
 static void put_time(struct line *l)
 {
 	struct timespec ts;
-	struct tm tm;
-	char text[40];
+	char text[TIME_TEXT_MAX];
+	uint64_t wall_ms;
 
 	(void)clock_gettime(CLOCK_REALTIME, &ts);
-	(void)gmtime_r(&ts.tv_sec, &tm);
-	(void)strftime(text, sizeof text, "%Y-%m-%dT%H:%M:%S", &tm);
+	wall_ms = (uint64_t)ts.tv_sec * 1000 + (uint64_t)ts.tv_nsec / 1000000;
 	put_name(l, "time");
-	put_fmt(l, l->json ? "\"%s.%03uZ\"" : "%s.%03uZ", text,
-		(unsigned)(ts.tv_nsec / 1000000));
+	put_fmt(l, l->json ? "\"%s\"" : "%s", time_text_ms(wall_ms, text));
 }
 
 static void put_head(struct line *l, enum log_level level, const char *msg)

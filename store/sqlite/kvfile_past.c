@@ -10,6 +10,7 @@
  */
 #include <inttypes.h>
 
+#include "store/base/text/time_text.h"
 #include "store/sqlite/kvfile_sql.h"
 #include "store/sqlite/moment.h"
 
@@ -76,7 +77,7 @@ static int read_span(struct kvfile *f, struct span *span, struct kv_err *err)
 static int fail_too_old(const struct kvfile *f, const struct span *span,
 			int status, struct kv_err *err)
 {
-	char time[MOMENT_TEXT_MAX];
+	char time[TIME_TEXT_MAX];
 
 	return kv_fail(
 	    err, status, "%s: %s; the oldest moment is at=%s (r%" PRIu64 ")",
@@ -84,7 +85,7 @@ static int fail_too_old(const struct kvfile *f, const struct span *span,
 	    status == KV_HISTORY_LOST
 		? "the history was pruned while it was read"
 		: "its history does not go back that far",
-	    moment_text(span->oldest.time_ms, time), span->oldest.revision);
+	    time_text_ms(span->oldest.time_ms, time), span->oldest.revision);
 }
 
 /* Chooses the revision of the view, at its first read. */
@@ -93,7 +94,7 @@ static int fix_view(struct kvfile *f, const struct span *span, uint64_t newest,
 {
 	struct kvfile_view *v = &f->view;
 	uint64_t low = span->oldest.revision, high = newest;
-	char time[MOMENT_TEXT_MAX];
+	char time[TIME_TEXT_MAX];
 
 	/* The present does not depend on any clock. */
 	if (!v->by_revision && v->at.time_ms == v->opened_ms) {
@@ -110,7 +111,7 @@ static int fix_view(struct kvfile *f, const struct span *span, uint64_t newest,
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: option at is in the future; it is now %s, "
 			       "and the newest revision is r%" PRIu64,
-			       f->path, moment_text(v->opened_ms, time), high);
+			       f->path, time_text_ms(v->opened_ms, time), high);
 	}
 	if (v->by_revision) {
 		return KV_OK;

@@ -8,6 +8,7 @@
 #include <inttypes.h>
 
 #include "store/base/log.h"
+#include "store/base/text/time_text.h"
 #include "store/sqlite/kvfile_sql.h"
 #include "store/sqlite/moment.h"
 
@@ -64,7 +65,7 @@ static int refuse_time(struct kvfile *f, struct doubt doubt, uint64_t newest,
 	    "AND first > (SELECT floor FROM kv_history)";
 	static const char by_clock[] = "SELECT min(first) FROM kv_setbacks "
 				       "WHERE first > ?2 AND clock > ?1";
-	char from[MOMENT_TEXT_MAX], to[MOMENT_TEXT_MAX];
+	char from[TIME_TEXT_MAX], to[TIME_TEXT_MAX];
 	uint64_t low = f->view.at.revision, high = newest, likely;
 	int rc = stop_before(f, by_time, doubt.low_ms, &low);
 
@@ -84,8 +85,8 @@ static int refuse_time(struct kvfile *f, struct doubt doubt, uint64_t newest,
 		       "use a revision from r%" PRIu64 " to r%" PRIu64
 		       " instead, probably at=r%" PRIu64
 		       " (`store history` lists them)",
-		       f->path, moment_text(doubt.high_ms, from),
-		       moment_text(doubt.low_ms, to), low, high, likely);
+		       f->path, time_text_ms(doubt.high_ms, from),
+		       time_text_ms(doubt.low_ms, to), low, high, likely);
 }
 
 int kvfile_check_time(struct kvfile *f, uint64_t newest, struct kv_err *err)
@@ -124,7 +125,7 @@ int kvfile_tell_shortening(struct kvfile *f, uint64_t newest, bool is_real)
 	bool is_off = f->history_ms == 0;
 	uint64_t now = kvfile_clock_ms();
 	uint64_t until = now - KV_MIN(now, f->history_ms);
-	char from[MOMENT_TEXT_MAX], to[MOMENT_TEXT_MAX];
+	char from[TIME_TEXT_MAX], to[TIME_TEXT_MAX];
 	struct query q =
 	    query_open(f, "SELECT max(0, coalesce((SELECT min(first) - 1 FROM "
 			  "kv_times WHERE ms >= ?1), ?2) - floor), "
@@ -139,8 +140,8 @@ int kvfile_tell_shortening(struct kvfile *f, uint64_t newest, bool is_real)
 		    LOG_U("changes", query_uint(&q, 0)),
 		    LOG_U("of", query_uint(&q, 1)),
 		    LOG_S("from",
-			  moment_text(KV_MIN(query_uint(&q, 2), until), from)),
-		    LOG_S("until", moment_text(until, to)));
+			  time_text_ms(KV_MIN(query_uint(&q, 2), until), from)),
+		    LOG_S("until", time_text_ms(until, to)));
 	}
 	return query_close(&q);
 }

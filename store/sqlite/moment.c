@@ -107,16 +107,3 @@ int moment_parse_keep(const char *text, uint64_t *ms, struct kv_err *err)
 		       "from 1s to 36500d (such as 30d), or off, which deletes "
 		       "the history");
 }
-
-const char *moment_text(uint64_t ms, char buf[MOMENT_TEXT_MAX])
-{
-	time_t seconds = (time_t)(ms / 1000);
-	struct tm tm = {0};
-	size_t n;
-
-	(void)gmtime_r(&seconds, &tm);
-	n = strftime(buf, MOMENT_TEXT_MAX, "%Y-%m-%dT%H:%M:%S", &tm);
-	(void)snprintf(buf + n, MOMENT_TEXT_MAX - n, ".%03uZ",
-		       (unsigned)(ms % 1000));
-	return buf;
-}

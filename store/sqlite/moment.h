@@ -13,8 +13,4 @@ int moment_parse(const char *text, uint64_t now_ms, struct store_moment *out,
 int moment_parse_keep(const char *text, uint64_t *ms,
 		      struct kv_err *err) KV_MUSTCHECK;
 
-#define MOMENT_TEXT_MAX 40
-/* Writes a time as "2026-03-01T12:00:00.000Z". Returns buf. */
-const char *moment_text(uint64_t ms, char buf[MOMENT_TEXT_MAX]);
-
 #endif /* KV_SQLITE_MOMENT_H */

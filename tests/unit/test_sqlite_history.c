@@ -2,6 +2,7 @@
  */
 #include <inttypes.h>
 
+#include "store/base/text/time_text.h"
 #include "store/sqlite/moment.h"
 #include "tests/unit/test_sqlite_past.h"
 
@@ -243,7 +244,7 @@ static void compare_events(struct world *w, const struct model *m,
 static void compare_all(struct world *w, const struct model *m)
 {
 	int64_t oldest = query(w, "SELECT floor FROM kv_history");
-	char at[64], time[MOMENT_TEXT_MAX];
+	char at[64], time[TIME_TEXT_MAX];
 
 	assert_true(oldest == 1 ||
 		    m->at[oldest].ms + KEEP_MS < m->highest_clock);
@@ -253,13 +254,13 @@ static void compare_all(struct world *w, const struct model *m)
 		if (r == m->newest || m->at[r + 1].ms > m->at[r].ms) {
 			(void)snprintf(
 			    at, sizeof at, "?at=%s",
-			    moment_text((uint64_t)m->at[r].ms, time));
+			    time_text_ms((uint64_t)m->at[r].ms, time));
 			compare_view(w, m, at, r);
 		}
 	}
 	(void)snprintf(at, sizeof at, "?at=r%" PRId64, oldest - 1);
 	assert_refused(w, at, KV_BAD_ARGUMENT,
-		       moment_text((uint64_t)m->at[oldest].ms, time));
+		       time_text_ms((uint64_t)m->at[oldest].ms, time));
 	compare_events(w, m, oldest, "");
 	compare_events(w, m, oldest, "/k3");
 	/* Pruning leaves at most one old version of a key. */

@@ -21,6 +21,7 @@
 #include "agent/process/host.h"
 #include "agent/report/report.h"
 #include "conf/suggest.h"
+#include "store/base/text/time_text.h"
 
 struct sync {
 	struct cli_args *args;
@@ -87,11 +88,11 @@ static void add_restore_json(const struct sync *s, json_t *object)
 	restore_report_json(&s->shot.last.restored, object);
 	if (s->args->restores) {
 		json_t *at = json_add_object(object, "at");
-		char when[OUT_TIME_MAX];
+		char when[TIME_TEXT_MAX];
 
 		json_add_uint(at, "revision", s->shot.last.past.revision);
 		json_add_text(at, "time",
-			      out_time(s->shot.last.past.time_ms, when));
+			      time_text_ms(s->shot.last.past.time_ms, when));
 	}
 }
 

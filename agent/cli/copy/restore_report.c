@@ -6,6 +6,7 @@
 #include "agent/cli/out.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
+#include "store/base/text/time_text.h"
 
 static uint64_t known_until(const struct restore_result *restored)
 {
@@ -44,9 +45,9 @@ static void tell_age(const struct restore_report *r)
 	    restored->followed_ms != 0
 		? "the file is known to have followed its source until"
 		: "the file was last written at";
-	char when[OUT_TIME_MAX], gap[32];
+	char when[TIME_TEXT_MAX], gap[32];
 
-	(void)out_time(known_until(restored), when);
+	(void)time_text_ms(known_until(restored), when);
 	if (ends_too_early(restored)) {
 		(void)cli_complain(
 		    CLI_OK,
@@ -146,7 +147,7 @@ static void tell_outcome(const struct restore_report *r)
 {
 	const struct route_status *st = r->status;
 	const struct restore_result *restored = &st->restored;
-	char when[OUT_TIME_MAX];
+	char when[TIME_TEXT_MAX];
 
 	if (restored->created + restored->raised + restored->closed > 0) {
 		(void)cli_complain(CLI_OK,
@@ -169,7 +170,7 @@ static void tell_outcome(const struct restore_report *r)
 		(void)cli_complain(
 		    CLI_OK, "%s: %s revision %" PRIu64 ", as of %s", r->command,
 		    r->args->dry_run ? "would restore" : "restored",
-		    st->past.revision, out_time(restored_moment(st), when));
+		    st->past.revision, time_text_ms(restored_moment(st), when));
 	}
 }
 
@@ -225,9 +226,9 @@ int restore_report(const struct restore_report *r)
 
 static void add_time(json_t *object, const char *name, uint64_t ms)
 {
-	char when[OUT_TIME_MAX];
+	char when[TIME_TEXT_MAX];
 
-	json_add_text(object, name, ms == 0 ? NULL : out_time(ms, when));
+	json_add_text(object, name, ms == 0 ? NULL : time_text_ms(ms, when));
 }
 
 void restore_report_json(const struct restore_result *restored, json_t *object)

@@ -13,7 +13,7 @@ void status_print_entry(struct out *o, const char *list, const json_t *entry)
 	bool has_time =
 	    strcmp(list, "conflicts") == 0 || strcmp(list, "held") == 0 ||
 	    strcmp(list, "replaced") == 0 || strcmp(list, "differences") == 0;
-	char when[32];
+	char when[TIME_TEXT_MAX];
 
 	if (has_time) {
 		out_text(o, "%s\t", time_text(number(entry, "time_ms"), when));
@@ -45,7 +45,7 @@ void status_print_key(struct out *o, const json_t *k)
 {
 	const json_t *row = json_object_get(k, "row");
 	const json_t *deleted = json_object_get(k, "deleted");
-	char when[32];
+	char when[TIME_TEXT_MAX];
 
 	out_text(o, "%s: ", word(k, "route"));
 	print_key_of(o, k);

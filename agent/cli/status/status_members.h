@@ -4,9 +4,9 @@
 #define KV_STATUS_MEMBERS_H
 
 #include <inttypes.h>
-#include <time.h>
 
 #include "agent/cli/status/status_int.h"
+#include "store/base/text/time_text.h"
 
 static inline uint64_t number(const json_t *object, const char *name)
 {
@@ -22,19 +22,6 @@ static inline const char *text(const json_t *object, const char *name)
 static inline bool is_true(const json_t *object, const char *name)
 {
 	return json_is_true(json_object_get(object, name));
-}
-
-/* "2026-11-22T15:22:26Z" */
-static inline const char *time_text(uint64_t wall_ms, char buf[32])
-{
-	time_t t = (time_t)(wall_ms / 1000);
-	struct tm tm;
-
-	buf[0] = '\0';
-	if (gmtime_r(&t, &tm) != NULL) {
-		(void)strftime(buf, 32, "%Y-%m-%dT%H:%M:%SZ", &tm);
-	}
-	return buf;
 }
 
 /* The text of a member that every agent has. */

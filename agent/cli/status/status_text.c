@@ -66,7 +66,7 @@ static void print_quarantine(struct out *o, const json_t *r)
 /* How many values were saved, and the line that restores the last of them. */
 static void print_replaced(struct out *o, const json_t *replaced)
 {
-	char values[SUMMARY_MAX], when[32], label[2 * SUMMARY_MAX];
+	char values[SUMMARY_MAX], when[TIME_TEXT_MAX], label[2 * SUMMARY_MAX];
 
 	if (!json_is_object(replaced)) {
 		return;
@@ -185,7 +185,7 @@ static void print_old_store(struct out *o, const json_t *old)
 static void print_cutover(struct out *o, const json_t *r)
 {
 	const json_t *command = json_object_get(r, "command");
-	char when[32];
+	char when[TIME_TEXT_MAX];
 
 	if (strcmp(word(command, "name"), "cutover") != 0) {
 		return;
@@ -207,7 +207,7 @@ static void print_primary(struct out *o, const struct cli_args *a,
 			  const json_t *r)
 {
 	const json_t *p = json_object_get(r, "primary");
-	char when[32];
+	char when[TIME_TEXT_MAX];
 
 	if (json_is_object(p)) {
 		out_text(o, "  primary: the %s, since %s\n", word(p, "side"),
@@ -240,7 +240,7 @@ void status_print_phase(struct out *o, const json_t *r)
 	uint64_t until = strcmp(word(r, "phase"), "PAUSED") == 0
 			     ? number(json_object_get(r, "paused"), "until_ms")
 			     : 0;
-	char when[32];
+	char when[TIME_TEXT_MAX];
 
 	if (is_phase(r, "CUT")) {
 		out_text(o, "%s: CUT since %s\n", word(r, "name"),
@@ -258,7 +258,7 @@ static void print_pause(struct out *o, const json_t *r)
 {
 	const json_t *paused = json_object_get(r, "paused");
 	uint64_t until = number(paused, "until_ms");
-	char when[32];
+	char when[TIME_TEXT_MAX];
 
 	if (!json_is_object(paused) ||
 	    strcmp(word(r, "phase"), "PAUSED") == 0) {
@@ -284,7 +284,7 @@ static void print_verify(struct out *o, const json_t *r)
 	uint64_t left_out = number(r, "left_out");
 	uint64_t left_alone = number(r, "left_alone");
 	uint64_t total = number(running, "total");
-	char when[32], keys[SUMMARY_MAX];
+	char when[TIME_TEXT_MAX], keys[SUMMARY_MAX];
 	size_t i;
 
 	if (!json_is_object(v)) {
@@ -406,7 +406,7 @@ static void print_stray_servers(struct out *o, const json_t *r)
 static void print_health(struct out *o, const json_t *r)
 {
 	const json_t *h = json_object_get(r, "health");
-	char when[32], label[64];
+	char when[TIME_TEXT_MAX], label[64];
 
 	(void)snprintf(label, sizeof label, "%s since %s",
 		       strcmp(word(h, "level"), "degraded") == 0
@@ -445,7 +445,7 @@ static void print_outage(struct out *o, const json_t *outage)
 {
 	uint64_t since = number(outage, "since_ms");
 	uint64_t ended = number(outage, "ended_ms");
-	char when[32], lasted[DURATION_TEXT_MAX], label[96];
+	char when[TIME_TEXT_MAX], lasted[DURATION_TEXT_MAX], label[96];
 
 	if (ended != 0) {
 		(void)snprintf(label, sizeof label, "last outage at %s, for %s",

@@ -14,6 +14,7 @@
 #include "agent/cli/copy/history_advice.h"
 #include "agent/cli/out.h"
 #include "agent/process/loop.h"
+#include "store/base/text/time_text.h"
 #include "store/history.h"
 
 /* So many changes make a run, or a write, large. */
@@ -73,9 +74,9 @@ static const char *action_of(const struct store_event *e)
 static void print_json(struct out *out, const struct store_event *e)
 {
 	json_t *object = json_object();
-	char when[OUT_TIME_MAX];
+	char when[TIME_TEXT_MAX];
 
-	json_add_text(object, "time", out_time(e->time_ms, when));
+	json_add_text(object, "time", time_text_ms(e->time_ms, when));
 	json_add_uint(object, "revision", e->revision);
 	json_add_uint(object, "before", e->write - 1);
 	json_add_text(object, "action", action_of(e));
@@ -138,9 +139,10 @@ static void print_line(struct history *h, const struct line *l)
 {
 	struct out *out = &h->out;
 	const struct store_event *e = &l->first;
-	char when[OUT_TIME_MAX];
+	char when[TIME_TEXT_MAX];
 
-	out_text(out, "%s\tr%" PRIu64, out_time(e->time_ms, when), e->revision);
+	out_text(out, "%s\tr%" PRIu64, time_text_ms(e->time_ms, when),
+		 e->revision);
 	if (l->n < LARGE) {
 		out_text(out, "\t%s\t", action_of(e));
 		out_key(out, e->key);
@@ -388,7 +390,7 @@ static int run(struct history *h, const struct cli *cli)
 int cmd_history(const struct cli *cli, struct cli_args *args)
 {
 	struct history h = {.args = args};
-	char when[OUT_TIME_MAX];
+	char when[TIME_TEXT_MAX];
 	int code = CLI_OK;
 
 	out_init(&h.out);
@@ -401,7 +403,7 @@ int cmd_history(const struct cli *cli, struct cli_args *args)
 				    "store history: no changes%s since the "
 				    "history begins, at %s",
 				    args->n_args > 2 ? " of this key" : "",
-				    out_time(h.req.oldest.time_ms, when));
+				    time_text_ms(h.req.oldest.time_ms, when));
 	}
 	history_advice_free(&h.advice);
 	curl_free(h.decoded);

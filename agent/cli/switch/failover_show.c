@@ -1,9 +1,9 @@
 /* failover_show.c: the result of a failover, a rejoin or --forget as text. */
 #include <inttypes.h>
-#include <time.h>
 
 #include "agent/cli/switch/failover.h"
 #include "store/base/text/shown.h"
+#include "store/base/text/time_text.h"
 
 /* Prints `lead`, and up to `most` keys of the list. */
 static void print_keys(struct out *o, const json_t *list, const char *lead,
@@ -141,12 +141,11 @@ static void print_count(struct out *o, const json_t *c)
 static void print_facts(struct out *o, const json_t *c)
 {
 	uint64_t index = json_number_of(c, "complete_index");
-	time_t seconds = (time_t)(json_number_of(c, "complete_ms") / 1000);
-	char when[32] = "an unknown time";
-	struct tm tm;
+	uint64_t complete_ms = json_number_of(c, "complete_ms");
+	char when[TIME_TEXT_MAX] = "an unknown time";
 
-	if (seconds != 0 && gmtime_r(&seconds, &tm) != NULL) {
-		(void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
+	if (complete_ms != 0) {
+		(void)time_text(complete_ms, when);
 	}
 	if (index != 0) {
 		out_text(o,

@@ -3,12 +3,12 @@
  *   read the target --> read the source, if it matters --> direction() --> cb
  */
 #include <stdio.h>
-#include <time.h>
 
 #include "agent/write/counts.h"
 #include "agent/write/marks/mark_format.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
+#include "store/base/text/time_text.h"
 
 #define NOTHING "nothing is written: "
 
@@ -99,20 +99,15 @@ static char *remedy_for(const struct marks_check *c, const struct mark *mark)
 static void refuse_cut(struct marks_check *c, const struct mark *mark)
 {
 	const struct marks *m = c->marks;
-	time_t seconds = (time_t)(mark->time_ms / 1000);
 	char *origin = origin_of(m, mark);
 	char *remedy = remedy_for(c, mark);
-	char when[32] = "";
-	struct tm tm;
+	char when[TIME_TEXT_MAX];
 
-	if (gmtime_r(&seconds, &tm) != NULL) {
-		(void)strftime(when, sizeof when, "%Y-%m-%dT%H:%M:%SZ", &tm);
-	}
 	(void)kv_fail(&c->err, KV_BAD_ARGUMENT,
 		      NOTHING "%.90s has been primary since %s, according to "
 			      "%.170s; %s",
-		      store_uri(m->tree[MARK_TARGET])->shown, when, origin,
-		      remedy);
+		      store_uri(m->tree[MARK_TARGET])->shown,
+		      time_text(mark->time_ms, when), origin, remedy);
 	kv_free(origin);
 	kv_free(remedy);
 }
