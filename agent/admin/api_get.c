@@ -1,7 +1,7 @@
 /* api_get.c: what can be read. What memory has is answered on the loop; lists
  * and keys are read from the state file on its worker:
  *
- *   api_list, api_key --agent_state_job--> work: report_list, report_key
+ *   api_list, api_key --state's worker---> work: report_list, report_key
  *                                      --> done: web_answer
  */
 #include <stdlib.h>
@@ -10,6 +10,7 @@
 #include "agent/admin/page.h"
 #include "agent/process/recent.h"
 #include "conf/suggest.h"
+#include "store/base/job.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
 
@@ -168,7 +169,8 @@ void api_synced(struct api_call *c)
 /* ---- from the state file ---- */
 
 struct read_job {
-	struct agent_job job;
+	struct worker_job job;
+	const struct agent *agent;
 	struct web_request *q;
 	int (*read)(struct read_job *j, struct state *st, json_t **out);
 	char *route;
@@ -200,9 +202,10 @@ static int find_row(struct read_job *j, struct state *st)
 	return status;
 }
 
-static void read_work(struct agent_job *job, struct state *st)
+static void read_work(struct worker_job *job)
 {
 	struct read_job *j = kv_container_of(job, struct read_job, job);
+	struct state *st = agent_state(j->agent);
 	json_t *object = NULL;
 
 	if (find_row(j, st) == KV_OK && j->read(j, st, &object) == KV_OK) {
@@ -217,7 +220,7 @@ static void free_job(struct read_job *j)
 	kv_free(j);
 }
 
-static void read_done(struct agent_job *job)
+static void read_done(struct worker_job *job)
 {
 	struct read_job *j = kv_container_of(job, struct read_job, job);
 
@@ -236,6 +239,7 @@ static void read_done(struct agent_job *job)
 static void read_state(struct api_call *c, struct agent_route *r,
 		       const struct read_job *what)
 {
+	struct worker *worker = agent_state_worker(c->api->agent);
 	struct read_job *j = kv_malloc(sizeof *j);
 
 	*j = *what;
@@ -243,12 +247,13 @@ static void read_state(struct api_call *c, struct agent_route *r,
 	j->number = agent_state_number(r);
 	j->route = c->route; /* ours from here on */
 	c->route = NULL;
-	j->job.work = read_work;
-	j->job.done = read_done;
-	if (!agent_state_job(c->api->agent, &j->job)) {
+	j->agent = c->api->agent;
+	if (worker == NULL) {
 		api_error(j->q, 503, "the agent is starting or stopping");
 		free_job(j);
+		return;
 	}
+	job_submit(worker, &j->job, read_work, read_done);
 }
 
 static int read_list(struct read_job *j, struct state *st, json_t **out)

@@ -5,6 +5,7 @@
  *     --> on the worker: report_leader --> the handler
  */
 #include "agent/admin/api.h"
+#include "store/base/job.h"
 
 /* Less than `kvmirror status` and the page wait for the agent. */
 #define READ_MS 3000
@@ -27,7 +28,8 @@ struct refresh {
 	bool answered; /* it is freed when no read is pending either */
 	struct sched_timer timer, tick;
 	size_t proven; /* so many reads await no proof any more */
-	struct agent_job job;
+	struct worker_job job;
+	const struct agent *agent;
 	uint64_t wall_ms;
 	json_t *leaders;
 	struct journal_read reads[];
@@ -64,9 +66,10 @@ static void maybe_free(struct refresh *f)
 	kv_free(f);
 }
 
-static void report_work(struct agent_job *job, struct state *st)
+static void report_work(struct worker_job *job)
 {
 	struct refresh *f = kv_container_of(job, struct refresh, job);
+	struct state *st = agent_state(f->agent);
 
 	for (size_t i = 0; i < f->n; i++) {
 		struct journal_read *r = &f->reads[i];
@@ -77,7 +80,7 @@ static void report_work(struct agent_job *job, struct state *st)
 	}
 }
 
-static void report_done(struct agent_job *job)
+static void report_done(struct worker_job *job)
 {
 	struct refresh *f = kv_container_of(job, struct refresh, job);
 	struct api_call *c = &f->call;
@@ -116,10 +119,12 @@ static void stop_waiting(struct sched_timer *timer)
 			report_fill_view(r, view);
 		}
 	}
-	f->job = (struct agent_job){.work = report_work, .done = report_done};
-	if (!agent_state_job(a, &f->job)) {
+	f->agent = a;
+	if (agent_state_worker(a) == NULL) {
 		report_done(&f->job);
+		return;
 	}
+	job_submit(agent_state_worker(a), &f->job, report_work, report_done);
 }
 
 static void await_proofs(struct sched_timer *tick)

@@ -4,6 +4,7 @@
 #include <stdio.h>
 
 #include "agent/journal/lead_int.h"
+#include "store/base/job.h"
 #include "store/base/log.h"
 
 /* ---- TASK_HEAD and TASK_READ ---- */
@@ -443,9 +444,7 @@ static void unstamp_ended(struct worker_job *job)
 static void begin_unstamp(struct lead *l)
 {
 	kv_err_clear(&l->unstamp_err);
-	l->unstamp =
-	    (struct worker_job){.work = unstamp_work, .done = unstamp_ended};
-	worker_submit(l->p.place.worker, &l->unstamp);
+	job_submit(l->p.place.worker, &l->unstamp, unstamp_work, unstamp_ended);
 }
 
 static enum task conclude_unstamp(struct lead *l)

@@ -13,6 +13,7 @@
 
 #include <jansson.h>
 
+#include "store/base/job.h"
 #include "store/base/log.h"
 
 #define SOON_MS 250
@@ -248,7 +249,7 @@ static void job_ended(struct worker_job *job)
 	(void)scope_end(&journal_of(job)->task_work);
 }
 
-static void submit(struct journal *j, void (*work)(struct worker_job *job))
+static void submit(struct journal *j, job_fn work)
 {
 	/* Until this term has a segment, the file is as old as it was. */
 	if (has_segment_of_term(j)) {
@@ -256,8 +257,7 @@ static void submit(struct journal *j, void (*work)(struct worker_job *job))
 		j->job.stamp.at = j->mark.end;
 		j->job.stamp.unshared_claims = false;
 	}
-	j->job.job = (struct worker_job){.work = work, .done = job_ended};
-	worker_submit(j->place->worker, &j->job.job);
+	job_submit(j->place->worker, &j->job.job, work, job_ended);
 }
 
 /* A pause may have been saved at any time, also after the last segment was

@@ -12,6 +12,7 @@
 #include <signal.h>
 
 #include "agent/write/topic.h"
+#include "store/base/job.h"
 
 /* So many routes reconcile at once. With values of 1 MB each needs about 50
  * MiB. */
@@ -188,8 +189,7 @@ void agent_load(struct agent *a, struct agent_load *load)
 	PRE(a->state == NULL && !a->stopping);
 	kv_err_clear(&load->err);
 	load->agent = a;
-	load->job = (struct worker_job){.work = load_work, .done = load_done};
-	worker_submit(a->worker, &load->job);
+	job_submit(a->worker, &load->job, load_work, load_done);
 }
 
 int agent_open(const struct agent_params *p, struct agent **out,

@@ -219,19 +219,12 @@ void agent_counts(const struct agent_route *r, struct route_counts *out);
 /* The route's number in the state; 0: it has none yet. */
 int64_t agent_state_number(const struct agent_route *r);
 
-/* A job that reads the state file. It is a member of its owner, which sets
- * `work` and `done`, and which must stay until `done`. */
-struct agent_job {
-	/* On the state's worker thread. It may use nothing but the state and
-	 * the owner: routes may be gone. */
-	void (*work)(struct agent_job *job, struct state *state);
-	void (*done)(struct agent_job *job); /* then, once, on the loop */
-	struct worker_job job;		     /* private */
-	struct agent *agent;		     /* private */
-};
-/* Runs a job with the state. False: the state is not open yet, or the agent is
- * stopping; neither function is called. */
-bool agent_state_job(struct agent *a, struct agent_job *job) KV_MUSTCHECK;
+/* The worker for jobs that use the state. NULL: the state is not open yet, or
+ * the agent is stopping. */
+struct worker *agent_state_worker(const struct agent *a);
+/* Call this only on that worker's thread. A job may use nothing there but the
+ * state and its own data, because routes may be gone. */
+struct state *agent_state(const struct agent *a);
 
 /* ---- commands ---- */
 
@@ -259,7 +252,7 @@ struct agent_command {
 	struct agent *agent;
 	char *name;
 	struct route_command order_of_route;
-	struct agent_job job;
+	struct worker_job job;
 	uint64_t wall_ms;
 	struct state_orders orders;
 };

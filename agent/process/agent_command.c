@@ -5,6 +5,7 @@
 #include "agent/process/agent_int.h"
 #include "agent/process/ha/agent_pause.h"
 #include "agent/process/ha/catch_up.h"
+#include "store/base/job.h"
 
 static void answer(struct agent_command *c)
 {
@@ -22,16 +23,17 @@ static void route_done_cb(struct route_command *order)
 	answer(c);
 }
 
-static void save_work(struct agent_job *job, struct state *state)
+static void save_work(struct worker_job *job)
 {
 	struct agent_command *c =
 	    kv_container_of(job, struct agent_command, job);
+	struct state *state = agent_state(c->agent);
 
 	c->err.status = route_save_order(state, c->name, &c->order_of_route,
 					 c->wall_ms, &c->orders, &c->err);
 }
 
-static void save_done(struct agent_job *job)
+static void save_done(struct worker_job *job)
 {
 	struct agent_command *c =
 	    kv_container_of(job, struct agent_command, job);
@@ -86,12 +88,11 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 		return KV_OK;
 	}
 	c->wall_ms = sched_wall(r->agent->p.sched);
-	c->job.work = save_work;
-	c->job.done = save_done;
-	if (!agent_state_job(r->agent, &c->job)) {
+	if (agent_state_worker(r->agent) == NULL) {
 		kv_free(c->name);
 		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
 	}
+	job_submit(r->agent->worker, &c->job, save_work, save_done);
 	return KV_OK;
 }
 

@@ -11,6 +11,7 @@
 
 #include "agent/process/agent_int.h"
 #include "state/summary.h"
+#include "store/base/job.h"
 #include "store/base/log.h"
 
 struct trouble {
@@ -54,8 +55,6 @@ void agent_save_trouble(const struct agent_route *r)
 	struct route_status now;
 
 	t->name = kv_strdup(r->conf.name);
-	t->job.work = trouble_work;
-	t->job.done = trouble_done;
 	t->agent = r->agent;
 	t->number = state_live_number(r->conf.name);
 	agent_status(r, &now);
@@ -72,5 +71,5 @@ void agent_save_trouble(const struct agent_route *r)
 	(void)snprintf(t->live.error, sizeof t->live.error, "%s",
 		       now.error.text);
 	t->live.error_side = now.error.tags & STATE_SIDES;
-	worker_submit(r->agent->worker, &t->job);
+	job_submit(r->agent->worker, &t->job, trouble_work, trouble_done);
 }

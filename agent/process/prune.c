@@ -1,6 +1,7 @@
 /* prune.c: see prune.h. */
 #include "agent/process/agent_int.h"
 #include "state/saved_files.h"
+#include "store/base/job.h"
 #include "store/base/log.h"
 
 #define INTERVAL_MAX_MS ((uint64_t)3600 * 1000)
@@ -99,8 +100,7 @@ static void prune_fire(struct sched_timer *timer)
 	p->is_busy = true;
 	p->is_due = false;
 	p->wall_ms = sched_wall(a->p.sched);
-	p->job = (struct worker_job){.work = prune_work, .done = prune_done};
-	worker_submit(a->worker, &p->job);
+	job_submit(a->worker, &p->job, prune_work, prune_done);
 }
 
 void agent_prune_soon(struct agent *a)

@@ -7,6 +7,8 @@
 #include <sys/stat.h>
 #include <sys/statvfs.h>
 
+#include "store/base/job.h"
+
 /* The disk is read at most so often. */
 #define READ_AGAIN_MS 10000
 
@@ -65,9 +67,7 @@ void usage_refresh(struct usage *u, struct sched *s, struct worker *worker)
 	}
 	u->reading = true;
 	u->read_ms = now;
-	u->job.work = read_work;
-	u->job.done = read_done;
-	worker_submit(worker, &u->job);
+	job_submit(worker, &u->job, read_work, read_done);
 }
 
 struct store_measure *usage_store(struct usage *u, const char *backend,

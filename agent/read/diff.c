@@ -9,6 +9,7 @@
 #include "agent/rules/filter.h"
 #include "agent/rules/reconcile.h"
 #include "state/lists.h"
+#include "store/base/job.h"
 #include "store/extra/backup.h"
 #include "store/extra/page_nodes.h"
 
@@ -281,9 +282,7 @@ static void search_lists(struct diff *d)
 {
 	d->stage = STAGE_LISTED;
 	d->searching = true;
-	d->job.work = list_work;
-	d->job.done = list_done;
-	worker_submit(d->p.worker, &d->job);
+	job_submit(d->p.worker, &d->job, list_work, list_done);
 }
 
 static void read_cb(struct named *read)

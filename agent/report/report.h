@@ -106,8 +106,8 @@ void report_fill_view(const struct agent_route *r, struct report_view *view);
 /* Is the file's agent a standby for any route, or unable to run one? */
 bool report_has_idle_route(struct report_file *f);
 
-/* ---- lists and keys: call these on the state's worker (agent_state_job), or
- * with a report_file ---- */
+/* ---- lists and keys: call these on the state's worker (agent_state_worker),
+ * or with a report_file ---- */
 
 /* The most entries of one page. */
 #define REPORT_PAGE_MAX 1000

@@ -11,6 +11,7 @@
 #include "agent/rules/identity/identity.h"
 #include "agent/rules/newest.h"
 #include "agent/write/history.h"
+#include "store/base/job.h"
 
 enum { SOURCE, TARGET };
 
@@ -526,9 +527,7 @@ static void begin(struct history_check *c)
 		read_both(c);
 		return;
 	}
-	c->job.work = rows_work;
-	c->job.done = rows_done;
-	worker_submit(c->env->worker, &c->job);
+	job_submit(c->env->worker, &c->job, rows_work, rows_done);
 }
 
 void history_check_start(struct history_check *c)

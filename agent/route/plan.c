@@ -5,6 +5,7 @@
 #include "agent/route/plan.h"
 
 #include "agent/rules/filter.h"
+#include "store/base/job.h"
 
 /* The queue is full at this many lines, keys to be read, or bytes. An answer of
  * the source adds little: most of the keys are missing there. */
@@ -344,9 +345,8 @@ static void task_run(struct sched_task *task)
 		return;
 	}
 	p->searching = true;
-	p->job.work = find_refused_work;
-	p->job.done = find_refused_done;
-	worker_submit(p->env->worker, &p->job);
+	job_submit(p->env->worker, &p->job, find_refused_work,
+		   find_refused_done);
 }
 
 void plan_flush(struct plan *p)

@@ -6,6 +6,7 @@
  *    `---- SAVE, if there are other strays now ---------'
  */
 #include "agent/survey/survey_int.h"
+#include "store/base/job.h"
 
 /* The time between two rounds that nobody has asked for. */
 #define EVERY_MS 5000
@@ -211,14 +212,13 @@ static void job_done(struct worker_job *job)
 	}
 }
 
-static void submit(struct survey *s, void (*work)(struct worker_job *job))
+static void submit(struct survey *s, job_fn work)
 {
 	struct survey_round *r = &s->round;
 
 	r->is_working = true;
-	r->job = (struct worker_job){.work = work, .done = job_done};
 	if (s->home.worker != NULL) {
-		worker_submit(s->home.worker, &r->job);
+		job_submit(s->home.worker, &r->job, work, job_done);
 	} else {
 		work(&r->job);
 		job_done(&r->job);

@@ -8,6 +8,7 @@
 #include "agent/process/agent_int.h"
 #include "conf/suggest.h"
 #include "state/record/records.h"
+#include "store/base/job.h"
 #include "store/base/text/shell_word.h"
 
 #define LOOK_MS 20
@@ -29,7 +30,7 @@ struct pause {
 	struct agent *agent;
 	struct agent_command *command;
 	struct passed *passed; /* or NULL */
-	struct agent_job job;
+	struct worker_job job;
 	struct sched_timer timer;
 	struct state_orders orders; /* as saved */
 	uint64_t began_ms, wall_ms;
@@ -172,9 +173,10 @@ static void look(struct sched_timer *timer)
 	}
 }
 
-static void save_work(struct agent_job *job, struct state *st)
+static void save_work(struct worker_job *job)
 {
 	struct pause *p = kv_container_of(job, struct pause, job);
+	struct state *st = agent_state(p->agent);
 	struct kv_err *err = &p->command->err;
 	struct route_command order = {.order = ROUTE_ORDER_PAUSE,
 				      .until_ms = p->command->until_ms};
@@ -220,7 +222,7 @@ static void fail_unsaved(const char *name, struct kv_err *err)
 	}
 }
 
-static void save_done(struct agent_job *job)
+static void save_done(struct worker_job *job)
 {
 	struct pause *p = kv_container_of(job, struct pause, job);
 
@@ -248,12 +250,15 @@ static struct pause *new_pause(struct agent_route *r, struct agent_command *c)
 	return p;
 }
 
-static int submit(struct pause *p, struct kv_err *err)
+static int submit(struct pause *p, job_fn work, job_fn done, struct kv_err *err)
 {
-	if (!agent_state_job(p->agent, &p->job)) {
+	struct worker *worker = agent_state_worker(p->agent);
+
+	if (worker == NULL) {
 		kv_free(p);
 		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
 	}
+	job_submit(worker, &p->job, work, done);
 	return KV_OK;
 }
 
@@ -263,8 +268,7 @@ int agent_pause(struct agent_route *r, struct agent_command *c,
 	struct pause *p = new_pause(r, c);
 
 	PRE(c->order == ROUTE_ORDER_PAUSE);
-	p->job = (struct agent_job){.work = save_work, .done = save_done};
-	return submit(p, err);
+	return submit(p, save_work, save_done, err);
 }
 
 /* ---- a resume at an agent that may not lead ---- */
@@ -276,9 +280,10 @@ static bool has_own_pause(const struct state_stamp *stamp,
 	       (stamp->journal == 0 || stamp->unshared_pause);
 }
 
-static void withdraw_work(struct agent_job *job, struct state *st)
+static void withdraw_work(struct worker_job *job)
 {
 	struct pause *p = kv_container_of(job, struct pause, job);
+	struct state *st = agent_state(p->agent);
 	struct kv_err *err = &p->command->err;
 	struct route_command order = {.order = ROUTE_ORDER_RESUME};
 	struct state_stamp stamp;
@@ -301,7 +306,7 @@ static void withdraw_work(struct agent_job *job, struct state *st)
 	err->status = state_stamp_save(st, p->name, &stamp, err);
 }
 
-static void withdraw_done(struct agent_job *job)
+static void withdraw_done(struct worker_job *job)
 {
 	struct pause *p = kv_container_of(job, struct pause, job);
 	struct kv_err *err = &p->command->err;
@@ -323,7 +328,5 @@ int agent_resume_barred(struct agent_route *r, struct agent_command *c,
 
 	PRE(c->order == ROUTE_ORDER_RESUME && bar->status != KV_OK);
 	p->bar = *bar;
-	p->job =
-	    (struct agent_job){.work = withdraw_work, .done = withdraw_done};
-	return submit(p, err);
+	return submit(p, withdraw_work, withdraw_done, err);
 }

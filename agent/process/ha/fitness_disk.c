@@ -2,6 +2,7 @@
  * It makes a real write, as only that meets every limit and quota. */
 #include "agent/process/ha/fitness_int.h"
 #include "state/summary.h"
+#include "store/base/job.h"
 #include "store/base/log.h"
 
 /* A small write may still fit into the space that the file already has. */
@@ -71,8 +72,7 @@ static void timer_fire(struct sched_timer *timer)
 	    kv_container_of(timer, struct fitness_disk, timer);
 
 	d->wall_ms = sched_wall(d->agent->p.sched);
-	d->job = (struct worker_job){.work = write_work, .done = write_done};
-	worker_submit(d->agent->worker, &d->job);
+	job_submit(d->agent->worker, &d->job, write_work, write_done);
 }
 
 void fitness_disk_get(struct agent *a, uint32_t ttl_ms)

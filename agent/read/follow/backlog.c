@@ -4,6 +4,7 @@
 #include "agent/read/follow/backlog.h"
 
 #include "agent/read/change.h"
+#include "store/base/job.h"
 
 /* ---- into the table -------------------------------------------------------*/
 
@@ -90,9 +91,7 @@ void backlog_put_send(struct backlog_put *put)
 {
 	PRE(!put->busy);
 	put->busy = true;
-	put->job.work = put_work;
-	put->job.done = put_done;
-	worker_submit(put->env->worker, &put->job);
+	job_submit(put->env->worker, &put->job, put_work, put_done);
 }
 
 /* ---- out of the table -----------------------------------------------------*/
@@ -225,9 +224,7 @@ static void next_page(struct backlog *log)
 			      ? env->pace.batch_bytes / 2
 			      : env->pace.batch_bytes;
 	log->busy = true;
-	log->job.work = page_work;
-	log->job.done = page_done;
-	worker_submit(log->env->worker, &log->job);
+	job_submit(log->env->worker, &log->job, page_work, page_done);
 }
 
 static void on_written(struct apply *a)

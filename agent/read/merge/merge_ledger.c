@@ -1,6 +1,7 @@
 /* merge_ledger.c: the stream of the ledger's rows. The worker reads one page
  * while the merge consumes another; the two buffers take turns. */
 #include "agent/read/merge/merge_int.h"
+#include "store/base/job.h"
 
 #define MERGE_LEDGER_ROWS 2000
 
@@ -46,9 +47,7 @@ static void ledger_fetch(struct merge *m)
 	}
 	arena_reset(&l->ahead.arena);
 	l->busy = true;
-	l->job.work = ledger_work;
-	l->job.done = ledger_done;
-	worker_submit(m->p.worker, &l->job);
+	job_submit(m->p.worker, &l->job, ledger_work, ledger_done);
 }
 
 struct state_row *merge_ledger_head(struct merge *m)

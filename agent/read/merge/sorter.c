@@ -4,6 +4,7 @@
 
 #include "agent/rules/filter.h"
 #include "state/scratch.h"
+#include "store/base/job.h"
 
 #define SORTER_ROWS 2000
 
@@ -106,9 +107,7 @@ static void out_done(struct worker_job *job)
 static void out_next(struct sorter *s)
 {
 	arena_reset(&s->arena);
-	s->job.work = out_work;
-	s->job.done = out_done;
-	worker_submit(s->p.worker, &s->job);
+	job_submit(s->p.worker, &s->job, out_work, out_done);
 }
 
 /* ---- into the table -------------------------------------------------------*/
@@ -193,9 +192,7 @@ static void put_page_in_table(struct sorter *s)
 	if (s->p.source_page != NULL) {
 		s->p.source_page(s->p.ctx, s->read);
 	}
-	s->job.work = in_work;
-	s->job.done = in_done;
-	worker_submit(s->p.worker, &s->job);
+	job_submit(s->p.worker, &s->job, in_work, in_done);
 }
 
 /* A page of the source has come. If the source no longer has the state that the
