@@ -10,6 +10,7 @@
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
 #include "store/base/text/shown.h"
+#include "store/extra/paging.h"
 #include "store/store_ops.h"
 
 /* The test of our rights skips larger keys, as it writes several at once. */
@@ -287,7 +288,7 @@ static enum cutover_result read_next_page(struct cutover *c)
 	const struct store_page *page = look->page;
 	struct slice last;
 
-	if (!page->more || page->n == 0) {
+	if (!paging_has_next(page)) {
 		free_page(look);
 		look->is_done = true;
 		if (POINT_FAILS("cutover.look")) {
@@ -296,8 +297,7 @@ static enum cutover_result read_next_page(struct cutover *c)
 		}
 		return CUTOVER_PROCEED;
 	}
-	arena_reset(&look->after);
-	last = slice_dup(&look->after, page->pairs[page->n - 1].key);
+	last = paging_copy_after(page, &look->after);
 	free_page(look);
 	read_page(c, last);
 	return CUTOVER_WAIT;

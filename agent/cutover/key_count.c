@@ -4,6 +4,7 @@
 #include "agent/process/agent_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
+#include "store/extra/paging.h"
 #include "store/store_ops.h"
 
 /* How long the store may take to answer one request. */
@@ -52,11 +53,10 @@ static struct slice count_page(struct key_count *k,
 			k->keys++;
 		}
 	}
-	if (k->keys >= k->enough || !page->more || page->n == 0) {
+	if (k->keys >= k->enough || !paging_has_next(page)) {
 		return slice_str("");
 	}
-	arena_reset(&k->after);
-	return slice_dup(&k->after, page->pairs[page->n - 1].key);
+	return paging_copy_after(page, &k->after);
 }
 
 static void scan_cb(struct store_scan *scan)

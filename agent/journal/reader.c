@@ -4,6 +4,7 @@
 
 #include "store/base/log.h"
 #include "store/base/scope.h"
+#include "store/extra/paging.h"
 
 /* Slices whose bytes are from kv_malloc. */
 struct blobs {
@@ -270,7 +271,7 @@ static bool add_page(struct reader_work *w, const struct store_page *page)
 			return false;
 		}
 	}
-	return page->more && page->n > 0;
+	return paging_has_next(page);
 }
 
 /* ---- reading ---- */
@@ -348,7 +349,7 @@ static bool take_page(struct reader_work *w)
 	bool more = add_page(w, page);
 
 	if (more) {
-		w->after = slice_dup(&w->arena, page->pairs[page->n - 1].key);
+		w->after = slice_dup(&w->arena, paging_after(page));
 	}
 	store_page_free(page);
 	return more;

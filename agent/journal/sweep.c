@@ -3,6 +3,7 @@
 #include "agent/journal/sweep.h"
 
 #include "agent/journal/bulletin.h"
+#include "store/extra/paging.h"
 
 #define DELETES_MAX 128
 
@@ -95,9 +96,7 @@ static void begin_scan(struct sweep *s)
 				      .names_only = true,
 				      .cb = listed,
 				      .data = s};
-	if (s->page != NULL) {
-		s->scan.after = s->page->pairs[s->page->n - 1].key;
-	}
+	s->scan.after = paging_after(s->page);
 	scope_begin(&s->scope, &s->request, cancel_scan, s);
 	if (store_scan(s->place->store, &s->scan) != KV_OK) {
 		listed(&s->scan);
@@ -124,7 +123,7 @@ static void step(struct sched_task *task)
 		finish(s);
 	} else if (fill_write(s)) {
 		begin_write(s);
-	} else if (s->page->more && s->page->n > 0) {
+	} else if (paging_has_next(s->page)) {
 		begin_scan(s);
 	} else {
 		finish(s);

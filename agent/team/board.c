@@ -5,6 +5,7 @@
 #include "agent/rules/backoff.h"
 #include "store/base/log.h"
 #include "store/base/scope.h"
+#include "store/extra/paging.h"
 
 /* So many writes in a row that cannot be read back are a refusal. */
 #define UNSEEN_MAX 3
@@ -292,7 +293,7 @@ static void take_fronts(struct board *b)
 			return;
 		}
 	}
-	if (!b->fronts->more || b->fronts->n == 0) {
+	if (!paging_has_next(b->fronts)) {
 		finish_read(b);
 	}
 }
@@ -329,7 +330,7 @@ static void begin_fronts(struct board *b)
 
 	dir.n -= CARD_ID_MAX; /* the ID and its slash */
 	if (b->fronts != NULL) {
-		after = b->fronts->pairs[b->fronts->n - 1].key;
+		after = paging_after(b->fronts);
 	} else {
 		b->is_read_due = false;
 		scope_timer_start(&b->scope, &b->poll, b->p.ttl_ms / 3,

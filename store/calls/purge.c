@@ -12,6 +12,7 @@
 #include "store/calls/store_impl.h"
 
 #include "store/base/text/shown.h"
+#include "store/extra/paging.h"
 
 struct purge {
 	struct store_page *page;
@@ -96,9 +97,7 @@ static int scan_page(struct store_single *req)
 
 	memset(scan, 0, sizeof *scan);
 	scan->dir = req->key;
-	if (p->page != NULL) {
-		scan->after = p->page->pairs[p->page->n - 1].key;
-	}
+	scan->after = paging_after(p->page);
 	scan->names_only = true;
 	scan->cb = scan_done;
 	scan->data = req;
@@ -196,7 +195,7 @@ static int next_request(struct store_single *req)
 	if (p->left > 0) {
 		return delete_some(req);
 	}
-	if (p->page->more) {
+	if (paging_has_next(p->page)) {
 		return scan_page(req);
 	}
 	if (p->self) {

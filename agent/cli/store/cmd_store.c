@@ -20,6 +20,7 @@
 #include "agent/rules/backoff.h"
 #include "agent/upkeep/left_out.h"
 #include "store/base/text/shown.h"
+#include "store/extra/paging.h"
 
 struct call;
 
@@ -417,10 +418,9 @@ static void scan_cb(struct store_scan *req)
 		print_pair(c, &page->pairs[i], values);
 	}
 	absent = page->n == 0 && req->after.n == 0;
-	more = page->more && page->n > 0;
+	more = paging_has_next(page);
 	if (more) {
-		arena_reset(&c->after);
-		req->after = slice_dup(&c->after, page->pairs[page->n - 1].key);
+		req->after = paging_copy_after(page, &c->after);
 	}
 	store_page_free(page);
 	req->page = NULL;

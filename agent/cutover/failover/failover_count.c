@@ -12,6 +12,7 @@
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
 #include "store/base/text/shown.h"
+#include "store/extra/paging.h"
 
 /* How long the store may take to answer one request. */
 #define PATIENCE_MS 20000
@@ -135,15 +136,9 @@ static void compare_row(struct comparison *x, const struct state_row *row)
 	}
 }
 
-static bool is_last(const struct store_page *page)
-{
-	return !page->more || page->n == 0;
-}
-
 static bool is_beyond(const struct store_page *page, struct slice key)
 {
-	return !is_last(page) &&
-	       slice_cmp(key, page->pairs[page->n - 1].key) > 0;
+	return paging_has_next(page) && slice_cmp(key, paging_after(page)) > 0;
 }
 
 /* Lists the page's keys that the route has not written. */
@@ -396,11 +391,11 @@ static enum cutover_result after_trial(struct cutover *c)
 	if (err->status == KV_DENIED || err->status == KV_NO_SPACE) {
 		memcpy(count->found.refusal, err->text, sizeof err->text);
 	}
-	if (is_last(page)) {
+	if (!paging_has_next(page)) {
 		count->found.is_done = true;
 		return conclude(c);
 	}
-	read_page(c, page->pairs[page->n - 1].key);
+	read_page(c, paging_after(page));
 	return CUTOVER_WAIT;
 }
 

@@ -12,6 +12,7 @@
 
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
+#include "store/extra/paging.h"
 
 #define MERGE_PAGE_BYTES (2 * 1024 * 1024)
 
@@ -60,7 +61,7 @@ static void keep_page(struct side *s, struct store_page *page)
 {
 	/* A sorter remembers by itself where it goes on. */
 	if (page->n > 0 && s->sorter == NULL) {
-		merge_key_set(&s->after, page->pairs[page->n - 1].key);
+		merge_key_set(&s->after, paging_after(page));
 	}
 	if (s == &s->m->source && s->sorter == NULL) {
 		show_source_page(s, page);

@@ -5,6 +5,7 @@
 #include "agent/rules/filter.h"
 #include "state/scratch.h"
 #include "store/base/job.h"
+#include "store/extra/paging.h"
 
 #define SORTER_ROWS 2000
 
@@ -132,7 +133,7 @@ static void in_done(struct worker_job *job)
 
 	if (s->err.status == KV_OK) {
 		if (page->n > 0) {
-			keep_after(s, page->pairs[page->n - 1].key);
+			keep_after(s, paging_after(page));
 		}
 		s->more = page->more;
 		s->in_table += s->n;

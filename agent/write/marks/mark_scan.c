@@ -3,6 +3,8 @@
 
 #include <stdio.h>
 
+#include "store/extra/paging.h"
+
 const char *mark_meta(const char *setting)
 {
 	return setting == NULL ? CONF_META_DEFAULT : setting;
@@ -44,12 +46,12 @@ static void page_cb(struct store_scan *scan)
 	} else if (page == NULL) {
 		s->err = scan->err;
 	} else {
-		bool more = page->more && page->n > 0;
+		bool more = paging_has_next(page);
 
 		take_page(s, page);
 		if (more && s->canceled) {
 			(void)kv_fail(&s->err, KV_CANCELED, "canceled");
-		} else if (more && read_page(s, page->pairs[page->n - 1].key)) {
+		} else if (more && read_page(s, paging_after(page))) {
 			return;
 		}
 	}
