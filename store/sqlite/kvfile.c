@@ -32,23 +32,23 @@ static void take_identity(struct kvfile *f, const char *identity)
 static int read_head(struct kvfile *f, struct kvfile_head *head,
 		     struct kv_err *err)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_HEAD];
-	int rc = sqlite3_step(s);
-	const char *identity;
+	struct query q = query_of(f, KVFILE_HEAD);
+	int rc;
 
-	if (rc == SQLITE_ROW) {
-		identity = (const char *)sqlite3_column_text(s, 0);
-		head->floor = (uint64_t)sqlite3_column_int64(s, 1);
-		head->index = (uint64_t)sqlite3_column_int64(s, 2);
-		head->may_be_reused = sqlite3_column_int(s, 3) != 0;
+	if (query_need_row(&q)) {
+		const char *identity =
+		    (const char *)sqlite3_column_text(q.s, 0);
+
+		head->floor = query_uint(&q, 1);
+		head->index = query_uint(&q, 2);
+		head->may_be_reused = query_uint(&q, 3) != 0;
 		if (identity != NULL) {
 			take_identity(f, identity);
+		} else {
+			q.rc = SQLITE_NOMEM;
 		}
-		rc = identity == NULL ? SQLITE_NOMEM : SQLITE_OK;
-	} else if (rc == SQLITE_DONE) {
-		rc = SQLITE_CORRUPT; /* the row of kv_meta is missing */
 	}
-	(void)sqlite3_reset(s);
+	rc = query_close(&q);
 	return rc == SQLITE_OK ? KV_OK
 			       : kvfile_fail(f, rc, "reading its state", err);
 }

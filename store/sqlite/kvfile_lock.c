@@ -30,6 +30,8 @@
 #include <errno.h>
 #include <unistd.h>
 
+#include "store/sqlite/kvfile_sql.h"
+
 /* The table is created with the first lock. */
 #define TABLE                                                     \
 	"CREATE TABLE IF NOT EXISTS kv_hold("                     \
@@ -51,36 +53,20 @@
 static int run_sql(struct kvfile *f, const char *sql, struct slice key,
 		   int64_t a, int64_t b, int64_t *out, int *rows)
 {
-	sqlite3_stmt *s = NULL;
-	int rc = sqlite3_prepare_v2(f->h, sql, -1, &s, NULL);
-	int n = rc == SQLITE_OK ? sqlite3_bind_parameter_count(s) : 0;
+	struct query q = query_open(f, sql);
 
 	*rows = 0;
 	*out = 0;
-	if (rc == SQLITE_OK && n > 0) {
-		rc = kvfile_bind_bytes(s, 1, key);
+	query_bind_bytes(&q, 1, key);
+	query_bind_uint(&q, 2, (uint64_t)a);
+	query_bind_uint(&q, 3, (uint64_t)b);
+	if (query_step(&q)) {
+		*out = (int64_t)query_uint(&q, 0);
+		*rows = 1;
+	} else if (q.rc == SQLITE_OK && sqlite3_column_count(q.s) == 0) {
+		*rows = sqlite3_changes(f->h);
 	}
-	if (rc == SQLITE_OK && n > 1) {
-		rc = sqlite3_bind_int64(s, 2, a);
-	}
-	if (rc == SQLITE_OK && n > 2) {
-		rc = sqlite3_bind_int64(s, 3, b);
-	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
-		if (rc == SQLITE_ROW) {
-			*out = sqlite3_column_int64(s, 0);
-			*rows = 1;
-			rc = SQLITE_OK;
-		} else if (rc == SQLITE_DONE) {
-			*rows = sqlite3_column_count(s) == 0
-				    ? sqlite3_changes(f->h)
-				    : 0;
-			rc = SQLITE_OK;
-		}
-	}
-	(void)sqlite3_finalize(s);
-	return rc;
+	return query_close(&q);
 }
 
 static int fail_locking(struct kvfile *f, int rc, struct kv_err *err)
@@ -127,30 +113,22 @@ static int has_table(struct kvfile *f, const char *name, bool *out)
 static int check_row(struct kvfile *f, struct kvfile_hold *hold,
 		     struct kv_err *err)
 {
-	sqlite3_stmt *s = NULL;
+	struct query q = query_open(
+	    f, "SELECT until_ms, holder FROM kv_hold WHERE key = ?1");
 	int rv = KV_OK;
-	int rc = sqlite3_prepare_v2(f->h,
-				    "SELECT until_ms, holder FROM kv_hold "
-				    "WHERE key = ?1",
-				    -1, &s, NULL);
+	int rc;
 
-	if (rc == SQLITE_OK) {
-		rc = kvfile_bind_bytes(s, 1, hold->key);
-	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
-	}
-	if (rc == SQLITE_ROW) {
-		hold->until_ms = (uint64_t)sqlite3_column_int64(s, 0);
+	query_bind_bytes(&q, 1, hold->key);
+	if (query_step(&q)) {
+		hold->until_ms = query_uint(&q, 0);
 		if (hold->until_ms > hold->now_ms) {
 			hold->holder =
-			    slice_dup(hold->arena, kvfile_column(s, 1));
+			    slice_dup(hold->arena, kvfile_column(q.s, 1));
 			rv = KV_CANNOT_LOCK;
 		}
 	}
-	(void)sqlite3_finalize(s);
-	return rc == SQLITE_ROW || rc == SQLITE_DONE ? rv
-						     : fail_locking(f, rc, err);
+	rc = query_close(&q);
+	return rc == SQLITE_OK ? rv : fail_locking(f, rc, err);
 }
 
 /* The same for a lock of the older form. */
@@ -285,30 +263,15 @@ static int put_value(struct kvfile *f, const struct kvfile_hold *hold,
 static int put_row(struct kvfile *f, struct slice key, uint64_t token,
 		   uint64_t until_ms, struct slice holder)
 {
-	sqlite3_stmt *s = NULL;
-	int rc =
-	    sqlite3_prepare_v2(f->h,
-			       "INSERT OR REPLACE INTO kv_hold(key, token, "
-			       "until_ms, holder) VALUES(?1, ?2, ?3, ?4)",
-			       -1, &s, NULL);
+	struct query q =
+	    query_open(f, "INSERT OR REPLACE INTO kv_hold(key, token, "
+			  "until_ms, holder) VALUES(?1, ?2, ?3, ?4)");
 
-	if (rc == SQLITE_OK) {
-		rc = kvfile_bind_bytes(s, 1, key);
-	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_bind_int64(s, 2, (int64_t)token);
-	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_bind_int64(s, 3, (int64_t)until_ms);
-	}
-	if (rc == SQLITE_OK) {
-		rc = kvfile_bind_bytes(s, 4, holder);
-	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
-	}
-	(void)sqlite3_finalize(s);
-	return rc == SQLITE_DONE ? SQLITE_OK : rc;
+	query_bind_bytes(&q, 1, key);
+	query_bind_uint(&q, 2, token);
+	query_bind_uint(&q, 3, until_ms);
+	query_bind_bytes(&q, 4, holder);
+	return query_finish(&q);
 }
 
 static int take_lock(struct kvfile *f, struct kvfile_hold *hold, uint64_t index)

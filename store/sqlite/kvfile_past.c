@@ -27,20 +27,14 @@ static uint64_t column_uint(sqlite3_stmt *s, int col)
 /* Sets time_ms and write for e->revision. Returns SQLite's code. */
 static int find_time(struct kvfile *f, struct store_event *e)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_TIME];
-	int rc;
+	struct query q = query_of(f, KVFILE_TIME);
 
-	(void)sqlite3_bind_int64(s, 1, (int64_t)e->revision);
-	rc = sqlite3_step(s);
-	if (rc == SQLITE_ROW) {
-		e->write = column_uint(s, 0);
-		e->time_ms = column_uint(s, 1);
+	query_bind_uint(&q, 1, e->revision);
+	if (query_need_row(&q)) {
+		e->write = query_uint(&q, 0);
+		e->time_ms = query_uint(&q, 1);
 	}
-	(void)sqlite3_reset(s);
-	if (rc == SQLITE_ROW) {
-		return SQLITE_OK;
-	}
-	return rc == SQLITE_DONE ? SQLITE_CORRUPT : rc;
+	return query_close(&q);
 }
 
 /* What the history covers. */
@@ -52,7 +46,7 @@ struct span {
 
 static int read_span(struct kvfile *f, struct span *span, struct kv_err *err)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_SPAN];
+	struct query q = query_of(f, KVFILE_SPAN);
 	int rc;
 
 	if (!f->has[SCHEMA_HISTORY]) {
@@ -62,15 +56,14 @@ static int read_span(struct kvfile *f, struct span *span, struct kv_err *err)
 		    "URI where it is the target, and history begins then",
 		    f->path);
 	}
-	rc = sqlite3_step(s);
-	if (rc != SQLITE_ROW) {
-		return kvfile_fail(f, rc == SQLITE_DONE ? SQLITE_CORRUPT : rc,
-				   "reading its history", err);
+	if (!query_need_row(&q)) {
+		return kvfile_fail(f, q.rc, "reading its history", err);
 	}
-	*span = (struct span){{column_uint(s, 0), column_uint(s, 1)},
-			      column_uint(s, 2),
-			      column_uint(s, 3)};
-	(void)sqlite3_reset(s);
+	*span = (struct span){{query_uint(&q, 0), query_uint(&q, 1)},
+			      query_uint(&q, 2),
+			      query_uint(&q, 3)};
+	rc = query_close(&q);
+	POST(rc == SQLITE_OK);
 	return KV_OK;
 }
 
@@ -331,24 +324,26 @@ static int list_events(struct kvfile *f, const struct store *st,
 {
 	size_t limit =
 	    req->limit == 0 ? PAGE_EVENTS : KV_MIN(req->limit, PAGE_EVENTS);
-	sqlite3_stmt *s =
-	    f->stmts[req->key.n > 0 ? KVFILE_KEY_EVENTS : KVFILE_EVENTS];
+	struct query q =
+	    query_of(f, req->key.n > 0 ? KVFILE_KEY_EVENTS : KVFILE_EVENTS);
 	struct slice key = store_stored_key(st, &req->arena, req->key);
-	int rc;
 
 	req->events = arena_alloc(&req->arena, limit * sizeof *req->events);
 	if (req->events == NULL || key.p == NULL) {
 		return SQLITE_NOMEM;
 	}
-	(void)sqlite3_bind_int64(
-	    s, 2, (int64_t)KV_MAX(req->after, req->oldest.revision));
-	(void)sqlite3_bind_int64(s, 3, (int64_t)newest);
-	(void)sqlite3_bind_int(s, 4, !req->names_only);
-	rc = kvfile_bind_bytes(s, 1, key);
-	while (rc == SQLITE_OK && (rc = sqlite3_step(s)) == SQLITE_ROW) {
-		rc = add_event(f, st, s, req, limit);
+	query_bind_bytes(&q, 1, key);
+	query_bind_uint(&q, 2, KV_MAX(req->after, req->oldest.revision));
+	query_bind_uint(&q, 3, newest);
+	query_bind_uint(&q, 4, !req->names_only);
+	while (query_step(&q)) {
+		int rc = add_event(f, st, q.s, req, limit);
+
+		if (rc != SQLITE_OK) {
+			return rc;
+		}
 	}
-	return rc;
+	return q.rc == SQLITE_OK ? SQLITE_DONE : q.rc;
 }
 
 int kvfile_history(struct kvfile *f, const struct store *st,

@@ -123,11 +123,12 @@ static bool page_full(const struct store_page *page, uint32_t limit,
 static int count_range(struct kvfile *f, const struct kvfile_range *r,
 		       bool whole, uint64_t *n, struct kv_err *err)
 {
-	sqlite3_stmt *s = f->stmts[whole ? KVFILE_COUNT_ALL : KVFILE_COUNT];
-	int rc = SQLITE_OK;
+	struct query q = query_of(f, whole ? KVFILE_COUNT_ALL : KVFILE_COUNT);
 
 	if (f->view.on) {
-		rc = kvfile_rows(f, r, false);
+		sqlite3_stmt *s;
+		int rc = kvfile_rows(f, r, false);
+
 		while (rc == SQLITE_OK &&
 		       (rc = kvfile_next_row(f, &s)) == SQLITE_ROW) {
 			++*n;
@@ -138,18 +139,13 @@ static int count_range(struct kvfile *f, const struct kvfile_range *r,
 			   : kvfile_fail(f, rc, "counting keys", err);
 	}
 	if (!whole) {
-		rc = kvfile_bind_bytes(s, 1, r->low);
+		query_bind_bytes(&q, 1, r->low);
+		query_bind_bytes(&q, 2, r->high);
 	}
-	if (!whole && rc == SQLITE_OK) {
-		rc = kvfile_bind_bytes(s, 2, r->high);
+	if (!query_need_row(&q)) {
+		return kvfile_fail(f, q.rc, "counting keys", err);
 	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
-	}
-	if (rc != SQLITE_ROW) {
-		return kvfile_fail(f, rc, "counting keys", err);
-	}
-	*n = (uint64_t)sqlite3_column_int64(s, 0);
+	*n = query_uint(&q, 0);
 	return KV_OK;
 }
 
@@ -207,25 +203,23 @@ static int scan_rows(struct kvfile *f, const struct store *st,
 static int add_gone(struct kvfile *f, struct slice key, struct slice stored,
 		    struct store_page *page, size_t *cap, struct kv_err *err)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_GONE];
-	struct store_pair *pair;
-	int rc = kvfile_bind_bytes(s, 1, stored);
+	struct query q = query_of(f, KVFILE_GONE);
+	int rc;
 
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
-	}
-	if (rc == SQLITE_ROW) {
-		pair = store_page_add(page, cap, key, slice_of(NULL, 0));
+	query_bind_bytes(&q, 1, stored);
+	if (query_step(&q)) {
+		struct store_pair *pair =
+		    store_page_add(page, cap, key, slice_of(NULL, 0));
+
 		if (pair == NULL) {
 			return no_memory(err);
 		}
 		pair->gone = true;
-		pair->index = (uint64_t)sqlite3_column_int64(s, 0);
-	} else if (rc != SQLITE_DONE) {
-		return kvfile_fail(f, rc, "reading the log", err);
+		pair->index = query_uint(&q, 0);
 	}
-	(void)sqlite3_reset(s);
-	return KV_OK;
+	rc = query_close(&q);
+	return rc == SQLITE_OK ? KV_OK
+			       : kvfile_fail(f, rc, "reading the log", err);
 }
 
 static int scan_keys(struct kvfile *f, const struct store *st,
@@ -421,29 +415,26 @@ static int change_rows(struct kvfile *f, const struct store *st,
 		       const struct kvfile_cursor *c, struct store_batch *b,
 		       bool *more, struct kv_err *err)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_CHANGES];
+	struct query q = query_of(f, KVFILE_CHANGES);
 	size_t cap = 0;
-	int rc = kvfile_bind_bytes(s, 1, c->range.low);
 
-	if (rc == SQLITE_OK) {
-		rc = kvfile_bind_bytes(s, 2, c->range.high);
-	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_bind_int64(s, 3, (sqlite3_int64)c->position);
-	}
-	while (rc == SQLITE_OK && (rc = sqlite3_step(s)) == SQLITE_ROW) {
-		if (batch_full(b, s)) {
+	query_bind_bytes(&q, 1, c->range.low);
+	query_bind_bytes(&q, 2, c->range.high);
+	query_bind_uint(&q, 3, c->position);
+	while (query_step(&q)) {
+		int status;
+
+		if (batch_full(b, q.s)) {
 			*more = true;
 			return KV_OK;
 		}
-		rc = add_change(f, st, s, b, &cap, err);
-		if (rc != KV_OK) {
-			return rc;
+		status = add_change(f, st, q.s, b, &cap, err);
+		if (status != KV_OK) {
+			return status;
 		}
-		rc = SQLITE_OK;
 	}
-	return rc == SQLITE_DONE ? KV_OK
-				 : kvfile_fail(f, rc, "reading changes", err);
+	return q.rc == SQLITE_OK ? KV_OK
+				 : kvfile_fail(f, q.rc, "reading changes", err);
 }
 
 /* Moves the cursor to the end of a page, and sets index and `partial` of the

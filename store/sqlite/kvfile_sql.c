@@ -129,14 +129,12 @@ int kvfile_bind_text(sqlite3_stmt *s, int at, struct slice bytes)
 
 int kvfile_run(struct kvfile *f, enum kvfile_stmt which, int64_t *out)
 {
-	sqlite3_stmt *s = f->stmts[which];
-	int rc = sqlite3_step(s);
+	struct query q = query_of(f, which);
 
-	if (rc == SQLITE_ROW && out != NULL) {
-		*out = sqlite3_column_int64(s, 0);
+	if (query_step(&q) && out != NULL) {
+		*out = (int64_t)query_uint(&q, 0);
 	}
-	(void)sqlite3_reset(s);
-	return rc == SQLITE_ROW || rc == SQLITE_DONE ? SQLITE_OK : rc;
+	return query_close(&q);
 }
 
 struct query query_open(struct kvfile *f, const char *sql)
@@ -171,6 +169,13 @@ void query_bind_bytes(struct query *q, int at, struct slice bytes)
 	}
 }
 
+void query_bind_text(struct query *q, int at, struct slice bytes)
+{
+	if (takes(q, at)) {
+		q->rc = kvfile_bind_text(q->s, at, bytes);
+	}
+}
+
 bool query_step(struct query *q)
 {
 	int rc = q->rc == SQLITE_OK ? sqlite3_step(q->s) : q->rc;
@@ -181,6 +186,14 @@ bool query_step(struct query *q)
 		q->rc = rc;
 	}
 	return rc == SQLITE_ROW;
+}
+
+bool query_need_row(struct query *q)
+{
+	if (!query_step(q) && q->rc == SQLITE_OK) {
+		q->rc = SQLITE_CORRUPT;
+	}
+	return q->rc == SQLITE_OK;
 }
 
 uint64_t query_uint(const struct query *q, int col)

@@ -23,8 +23,12 @@ struct query query_of(struct kvfile *f, enum kvfile_stmt which);
 /* A parameter that the statement does not use is ignored. */
 void query_bind_uint(struct query *q, int at, uint64_t n);
 void query_bind_bytes(struct query *q, int at, struct slice bytes);
+/* Binds as kvfile_bind_text() does. */
+void query_bind_text(struct query *q, int at, struct slice bytes);
 /* True: there is a row. After the last one, the query can be run again. */
 bool query_step(struct query *q);
+/* Like query_step(), but a missing row means that the file is corrupt. */
+bool query_need_row(struct query *q);
 uint64_t query_uint(const struct query *q, int col);
 /* A column's bytes, in the arena. */
 struct slice query_copy(struct query *q, int col, struct arena *a);

@@ -40,31 +40,27 @@ static int check_guard(const struct store_op *op, bool there, uint64_t version)
 static int change_row(struct kvfile *f, enum kvfile_stmt which,
 		      struct slice key, const struct slice *value)
 {
-	sqlite3_stmt *s = f->stmts[which];
-	int rc = which == KVFILE_INSERT ? kvfile_bind_text(s, 1, key)
-					: kvfile_bind_bytes(s, 1, key);
+	struct query q = query_of(f, which);
 
-	if (rc == SQLITE_OK && value != NULL) {
-		rc = kvfile_bind_text(s, 2, *value);
+	if (which == KVFILE_INSERT) {
+		query_bind_text(&q, 1, key);
+	} else {
+		query_bind_bytes(&q, 1, key);
 	}
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
+	if (value != NULL) {
+		query_bind_text(&q, 2, *value);
 	}
-	(void)sqlite3_reset(s);
-	return rc == SQLITE_DONE ? SQLITE_OK : rc;
+	return query_finish(&q);
 }
 
 static int newest_revision(struct kvfile *f, uint64_t *out)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_NEWEST];
-	int rc = sqlite3_step(s);
+	struct query q = query_of(f, KVFILE_NEWEST);
 
-	if (rc == SQLITE_ROW) {
-		*out = (uint64_t)sqlite3_column_int64(s, 0);
-		rc = SQLITE_OK;
+	if (query_need_row(&q)) {
+		*out = query_uint(&q, 0);
 	}
-	(void)sqlite3_reset(s);
-	return rc;
+	return query_close(&q);
 }
 
 static int apply_op(struct kvfile *f, struct store_op *op, struct slice key,
@@ -94,16 +90,12 @@ static int apply_op(struct kvfile *f, struct store_op *op, struct slice key,
 static int look_up(struct kvfile *f, struct slice key, bool *there,
 		   uint64_t *version)
 {
-	sqlite3_stmt *s = f->stmts[KVFILE_VERSION];
-	int rc = kvfile_bind_bytes(s, 1, key);
+	struct query q = query_of(f, KVFILE_VERSION);
 
-	if (rc == SQLITE_OK) {
-		rc = sqlite3_step(s);
-	}
-	*there = rc == SQLITE_ROW;
-	*version = *there ? (uint64_t)sqlite3_column_int64(s, 0) : 0;
-	(void)sqlite3_reset(s);
-	return rc == SQLITE_ROW || rc == SQLITE_DONE ? SQLITE_OK : rc;
+	query_bind_bytes(&q, 1, key);
+	*there = query_step(&q);
+	*version = *there ? query_uint(&q, 0) : 0;
+	return query_close(&q);
 }
 
 int kvfile_do(struct kvfile *f, struct store_op *op, struct slice key)
