@@ -117,7 +117,17 @@ function(kv_test name label)
   endif()
 endfunction()
 
-file(GLOB UNIT_TESTS CONFIGURE_DEPENDS unit/test_*.c)
+# find_tests(OUT PATTERN): the matching files in all subfolders. They are sorted
+# by name, so that the order of the tests does not depend on their folders.
+function(find_tests out pattern)
+  file(GLOB_RECURSE files CONFIGURE_DEPENDS ${pattern})
+  list(TRANSFORM files REPLACE "^.*/([^/]+)$" "\\1|\\0")
+  list(SORT files)
+  list(TRANSFORM files REPLACE "^[^|]+[|](.*)$" "\\1")
+  set(${out} ${files} PARENT_SCOPE)
+endfunction()
+
+find_tests(UNIT_TESTS unit/test_*.c)
 foreach(source ${UNIT_TESTS})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})

@@ -31,12 +31,22 @@ servers_named() {
 	apt openssl ca-certificates
 }
 
-# integration_text FILE: an integration test, and the files beside it that it
+# integration_path FILE: where an integration test or one of their helpers is.
+integration_path() {
+	local path
+
+	for path in "$ROOT"/tests/{integration/*,lib/integration,lib/shell}/"$1"; do
+		[ -f "$path" ] && echo "$path" && return
+	done
+	return 1
+}
+
+# integration_text FILE: an integration test, and the helpers that it
 # includes. Their lower-case words tell which servers and tools it uses.
 integration_text() {
-	local file=$ROOT/tests/integration/$1 part
+	local file part
 
-	[ -f "$file" ] || return 0
+	file=$(integration_path "$1") || return 0
 	cat "$file"
 	for part in $(sed -nE 's#^(\. |\#include ).*/([a-z_]+\.(bash|h))"$#\2#p' "$file"); do
 		integration_text "$part"
@@ -47,7 +57,7 @@ integration_needs() {
 	local name=${1%_tls} text
 
 	text=$(integration_text "$name.c" && integration_text "$name.sh")
-	[ ! -e "$ROOT/tests/integration/$name.c" ] || echo "asan:$name"
+	! integration_path "$name.c" >/dev/null || echo "asan:$name"
 	echo asan:kvmirror asan:zkhand asan:netline release:kvmirror
 	apt sqlite3 jq curl procps iproute2 util-linux
 	# place.h reaches every kind of store.

@@ -13,13 +13,13 @@ function(integration_test name)
   endif()
 endfunction()
 
-# What several of these tests share: every *.c that is no test itself.
-file(GLOB INTEGRATION_LIB CONFIGURE_DEPENDS *.c)
-list(FILTER INTEGRATION_LIB EXCLUDE REGEX "/test_[^/]*\\.c$")
+# What several of these tests share.
+file(GLOB INTEGRATION_LIB CONFIGURE_DEPENDS
+  ${PROJECT_SOURCE_DIR}/tests/lib/integration/*.c)
 add_library(kv_integration STATIC ${INTEGRATION_LIB})
 target_link_libraries(kv_integration PUBLIC kv_fixtures kv_testlib)
 
-file(GLOB INTEGRATION_C CONFIGURE_DEPENDS test_*.c)
+find_tests(INTEGRATION_C test_*.c)
 foreach(source ${INTEGRATION_C})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
@@ -30,7 +30,7 @@ endforeach()
 integration_test(test_zk_writing_tls test_zk_writing tls)
 
 find_program(BASH_PROGRAM bash REQUIRED)
-file(GLOB INTEGRATION_SH CONFIGURE_DEPENDS *.sh)
+find_tests(INTEGRATION_SH test_*.sh)
 list(FILTER INTEGRATION_SH EXCLUDE REGEX "/test_threads\\.sh$")
 foreach(script ${INTEGRATION_SH})
   get_filename_component(name ${script} NAME_WE)
@@ -39,7 +39,7 @@ endforeach()
 
 if(KVMIRROR_TSAN_DIR)
   kv_test(tsan/test_threads tsan
-    setarch -R ${BASH_PROGRAM} ${CMAKE_CURRENT_SOURCE_DIR}/test_threads.sh)
+    setarch -R ${BASH_PROGRAM} ${CMAKE_CURRENT_SOURCE_DIR}/process/test_threads.sh)
   set_property(TEST tsan/test_threads APPEND PROPERTY ENVIRONMENT
     "KVMIRROR=${KVMIRROR_TSAN_DIR}/kvmirror" "KVMIRROR_RELEASE=${release}")
 endif()

@@ -20,7 +20,7 @@
 #include <sys/random.h>
 #include <time.h>
 
-#include "tests/integration/history.h"
+#include "tests/lib/integration/history.h"
 
 enum {
 	KEYS = 3000,

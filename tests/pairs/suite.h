@@ -19,8 +19,8 @@
 #include <cmocka.h>
 
 #include "tests/fixtures/tcp_proxy.h"
-#include "tests/integration/place.h"
-#include "tests/integration/program.h"
+#include "tests/lib/integration/place.h"
+#include "tests/lib/integration/program.h"
 
 enum end { SOURCE, TARGET };
 

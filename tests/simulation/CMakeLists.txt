@@ -5,9 +5,10 @@ add_library(sim_core STATIC beside.c fake_lease.c fake_member.c fake_store.c fak
 target_sources(sim_core PRIVATE harness.c seeds.c state_copy.c trace.c)
 target_link_libraries(sim_core PUBLIC kv_agent)
 
-add_executable(sim ha_agent.c ha_check.c ha_run.c ha_wrap.c
-  sim_actors.c sim_agent.c sim_check.c sim_final.c sim_main.c sim_orders.c
-  sim_plan.c sim_run.c sim_wrap.c)
+add_executable(sim ha/ha_agent.c ha/ha_check.c ha/ha_run.c ha/ha_wrap.c
+  route/sim_actors.c route/sim_agent.c route/sim_check.c route/sim_final.c
+  route/sim_main.c route/sim_orders.c route/sim_plan.c route/sim_run.c
+  route/sim_wrap.c)
 target_link_libraries(sim PRIVATE sim_core)
 target_link_options(sim PRIVATE -rdynamic)
 foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort_put
@@ -20,8 +21,8 @@ foreach(call seed_lend state_open state_close lead_open lead_start route_open ro
 endforeach()
 
 # Two routes in opposite directions: a pair.
-add_executable(duo duo_agent.c duo_check.c duo_era.c duo_main.c duo_order.c
-  duo_plan.c duo_plant.c duo_steer.c)
+add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_era.c pair/duo_main.c
+  pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_steer.c)
 target_link_libraries(duo PRIVATE sim_core)
 target_link_options(duo PRIVATE -rdynamic)
 foreach(call state_commit reverse_hand_over reverse_note_rereads reverse_row reverse_admits
@@ -37,7 +38,7 @@ add_executable(test_fake test_fake.c)
 target_link_libraries(test_fake PRIVATE sim_core PkgConfig::CMOCKA)
 add_test(NAME simulation/fake COMMAND test_fake)
 
-# The bug old_echo of duo_plant.c shows once in 70,000 seeds: here is its story.
+# The bug old_echo of pair/duo_plant.c shows once in 70,000 seeds: here is its story.
 add_executable(test_echo test_echo.c)
 target_link_libraries(test_echo PRIVATE sim_core PkgConfig::CMOCKA)
 target_link_options(test_echo PRIVATE -Wl,--wrap=env_is_overtaken)

@@ -1,0 +1,246 @@
+#!/usr/bin/env bash
+# test_cutover.sh: applications move from ZooKeeper to etcd, and back. At every
+# step of it something fails, or the agent is killed: before the switch the route
+# goes on, after it the other one runs.
+#
+#   zk --app--> etcd      cutover: app is CUT, and app-back carries changes home
+#   zk <--app-back-- etcd cutover --back: app runs again
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need jq
+need_etcd
+need_zk
+zk_start z
+etcd_start e
+
+# Many starts, which the release build does quickly.
+KVMIRROR=$KVMIRROR_RELEASE
+cat >"$T/run.yaml" <<-END
+	state: $T/run.state
+	routes:
+	  - name: app
+	    source: $(zk_uri z /app)
+	    target: $(etcd_uri e /app)
+END
+ctl() { "$KVMIRROR" "$@" -c "$T/run.yaml"; }
+is_phase() { [ "$(ctl status "$1" --json | jq -r '.routes[0].phase')" = "$2" ]; }
+# has zk|etcd KEY VALUE: the value arrives there; none: the key is gone.
+value() {
+	if [ "$1" = zk ]; then
+		"$KVMIRROR" store get "$(zk_uri z /app)" "$2"
+	else
+		"$KVMIRROR" store get "$(etcd_uri e /app)" "$2"
+	fi 2>/dev/null
+}
+has_value() { [ "$(value "$@")" = "${3:-}" ]; }
+has() { await 20 has_value "$@"; }
+put_zk() { echo "put /app$1 $2" | zk_do z >/dev/null || fail "put $1"; }
+put_etcd() { ectl e put "/app$1" "$2" >/dev/null || fail "put $1"; }
+
+# start [POINTS]: the agent, with faults at these points.
+start() {
+	KVMIRROR_POINTS=${1:-} agent_start agent run -c "$T/run.yaml"
+}
+cutover() { ctl cutover app --quiet 0.1 "$@"; }
+
+# still FROM N: the route carries a change as before.
+N=0
+goes_on() {
+	N=$((N + 1))
+	await 20 is_phase "$1" FOLLOWING
+	if [ "$1" = app ]; then
+		put_zk /n "$N"
+		has etcd /n "$N"
+	else
+		put_etcd /n "$N"
+		has zk /n "$N"
+	fi
+}
+
+# break_everywhere FROM TO POINT [--back]: all that may go wrong, step by step.
+STEPS=(look freeze drain verify verified)
+break_everywhere() {
+	local from=$1 to=$2 last=$3 step points=
+
+	shift 3
+	note "something fails at each step: $from keeps running"
+	for step in "${STEPS[@]}"; do
+		points+=${points:+,}cutover.$step=fail
+	done
+	start "$points"
+	for step in "${STEPS[@]}"; do
+		await 20 is_phase "$from" FOLLOWING
+		refuse "fail at $step" 3 cutover "$@"
+		grep -q "route $from keeps running" "$T/check.out" ||
+			fail "$step: $(cat "$T/check.out")"
+		goes_on "$from"
+	done
+	proc_kill agent
+
+	note "the agent is killed at each step: $from keeps running"
+	for step in "${STEPS[@]}" switch; do
+		start "cutover.$step=kill"
+		goes_on "$from"
+		proc_start typed "$KVMIRROR" cutover app --quiet 0.1 \
+			-c "$T/run.yaml" "$@"
+		await 20 proc_ended agent
+		proc_kill agent
+		start
+		proc_wait typed
+		equal "killed at $step" 1 "$?"
+		goes_on "$from"
+		proc_kill agent
+	done
+
+	note "it is killed at $last, after the switch: $to runs"
+	start "$last=kill"
+	goes_on "$from"
+	proc_start typed "$KVMIRROR" cutover app --quiet 0.1 -c "$T/run.yaml" "$@"
+	await 20 proc_ended agent
+	proc_kill agent
+	start
+	proc_wait typed
+	equal "killed when it was switched" 0 "$?"
+	goes_on "$to"
+}
+
+zk_do z >/dev/null <<'IN'
+put /app/a 1
+put /app/b/c 2
+put /app/gone 3
+put /app/n 0
+IN
+put_etcd /foreign theirs
+put_etcd /changes theirs
+break_everywhere app app-back cutover.marked
+is_phase app CUT || fail "app is not cut"
+
+note "what the new store has comes home, but for keys that it had before"
+put_etcd /a 10
+put_etcd /b/new x
+ectl e del /app/gone >/dev/null
+put_etcd /changes ours
+has zk /a 10
+has zk /b/new x
+has zk /gone
+has zk /changes ours
+has zk /foreign
+equal "the old store is changed by nobody else" 2 "$(value zk /b/c)"
+put_zk /b/c old
+put_zk /forgotten 1
+check "compare both sides" ctl ctl reconcile app-back
+await 20 is_phase app-back FOLLOWING
+has zk /foreign
+proc_kill agent
+
+break_everywhere app-back app cutover.switched --back
+has zk /a 10
+has zk /b/new x
+has etcd /foreign theirs
+# What somebody has written at the old store meanwhile.
+has etcd /forgotten 1
+equal "app-back is gone" "" "$(ctl status --json | jq -r '.routes[1].name // ""')"
+
+note "it is canceled while it drains: app goes on"
+# Once the source stands still, the step cannot end: it asks for the source's index.
+ZK=$(proc_pid z)
+proc_start canceled "$KVMIRROR" cutover app --quiet 0.1 --timeout 1h -c "$T/run.yaml" \
+	--freeze "kill -STOP $ZK; until grep -q '^State:.T' /proc/$ZK/status; do sleep 0.05; done"
+await 20 grep -q '^drain:' "$T/canceled.log"
+check "cancel" ctl ctl cancel app
+proc_wait canceled
+equal "canceled" 1 "$?"
+proc_thaw z
+grep -q '"cutover aborted.*"step":"drain".*it was canceled' "$T/agent.log" ||
+	fail "it was not canceled at that step"
+goes_on app
+await 20 is_phase app FOLLOWING
+
+note "again, and for good"
+check "cutover" cutover
+await 20 is_phase app-back FOLLOWING
+refuse "twice" 1 cutover
+check "finish" ctl cutover app --finish
+equal "finish twice" finished "$(ctl cutover app --finish --json | jq -r .result)"
+refuse "no way back" 1 cutover --back
+proc_kill agent
+start
+await 20 is_phase app CUT
+put_zk /late 1
+put_etcd /later 1
+refuse "an order" 3 ctl ctl reconcile app
+grep -q "finished: remove the route from the configuration" "$T/agent.log" || fail "no warning"
+check "check" ctl check
+grep -q "app was cut over .* remove it from" "$T/check.out" || fail "$(cat "$T/check.out")"
+proc_stop agent || fail "run ended with $?"
+refuse "repair" 2 ctl diff app --repair
+has etcd /late
+has zk /later
+
+note "the way back may not write to the source: the look says so, and changes nothing"
+zk_do z joe:pw >/dev/null <<'IN'
+put /nodes/a 1
+put /nodes/b 2
+put /nodes/c 3
+leave /nodes/a r
+leave /nodes/b r
+leave /nodes/c r
+put /parent/a 1
+put /parent/b 2
+put /parent/c 3
+leave /parent r
+put /few/a 1
+IN
+for key in a b c; do
+	ectl e put "/read/$key" "$key" >/dev/null || fail "put"
+done
+etcd_auth e
+{
+	ectl e role add reader && ectl e user add reader:pw &&
+		ectl e role grant-permission reader read /read/ --prefix=true &&
+		ectl e user grant-role reader reader
+} >/dev/null || fail "reader"
+echo pw >"$T/pw"
+cat >"$T/run.yaml" <<-END
+	state: $T/rights.state
+	routes:
+	  - {name: nodes, source: "$(zk_uri z /nodes)", target: "sqlite:$T/nodes.db"}
+	  - {name: parent, source: "$(zk_uri z /parent)", target: "sqlite:$T/parent.db"}
+	  - {name: few, source: "$(zk_uri z /few)", target: "sqlite:$T/few.db"}
+	  - {name: read, source: "$(etcd_uri e /read)?user=reader&password=file:$T/pw",
+	     target: "sqlite:$T/read.db"}
+END
+looks() { ctl cutover "$1" --dry-run "${@:2}"; }
+says() { grep -q -- "$1" "$T/check.out" || fail "it does not say '$1': $(cat "$T/check.out")"; }
+sources() {
+	ectl e get --prefix /read/ -w json | jq -c '[.header.revision, .kvs]'
+	printf 'stat /%s\n' nodes/{a,b,c} parent parent/{a,b,c} | zk_do z joe:pw
+}
+start
+for name in nodes parent few read; do
+	await 20 is_phase "$name" FOLLOWING
+done
+sources >"$T/before"
+for name in nodes parent read; do
+	refuse "$name" 1 looks "$name"
+	says "route $name-back, .* may not write to .*/$name"
+	check "$name, accepted" looks "$name" --accept-differences
+	says "^no other problems found"
+done
+says "with user=reader"
+check "too few keys to try it" looks few
+says "^look: could not check whether route few-back will have write access"
+zk_do z joe:pw >/dev/null <<<"leave /parent rcd"
+ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null || fail "grant"
+sources >"$T/granted"
+for name in parent read; do
+	check "$name, with the right to write" looks "$name"
+	equal "$name" "no problems found; repeat the command without --dry-run to switch" \
+		"$(tail -n 1 "$T/check.out")"
+	! grep "could not check" "$T/check.out" || fail "$name was not checked"
+done
+sources >"$T/after"
+check "the refused looks changed nothing" cmp "$T/before" "$T/granted"
+check "nor did the others" cmp "$T/granted" "$T/after"
+proc_stop agent || fail "run ended with $?"
+
+echo PASS

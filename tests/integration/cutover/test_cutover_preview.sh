@@ -1,0 +1,143 @@
+#!/usr/bin/env bash
+# test_cutover_preview.sh: a dry run lists everything that will not be the same
+# in the new store, and predicts the result of the cutover. SEED and ROUNDS
+# choose the rounds of that property.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need jq
+need_etcd
+need_zk
+etcd_start a
+etcd_start b
+zk_start z
+KVMIRROR=$KVMIRROR_RELEASE
+ROUNDS=${ROUNDS:-8}
+cd "$T" || exit 1
+
+ctl() { "$KVMIRROR" "$@" -c run.yaml; }
+cutover() { ctl cutover "$1" --quiet 0.1 "${@:2}"; }
+put() { "$KVMIRROR" store put "$@" >/dev/null || fail "put $*"; }
+delete() { "$KVMIRROR" store delete "$@" >/dev/null || fail "delete $*"; }
+says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
+found() { grep '^{' check.out | jq -r '[.findings[] | "\(.level) \(.kind) \(.count) \(.example)"] | join("; ")'; }
+route() { printf '  - {name: %s, source: "%s", target: "%s"%s}\n' "$1" "$2" "$3" "${4:-}"; }
+start() {
+	agent_start agent run -c run.yaml
+	for name in $(sed -n 's/.*name: \([^,]*\),.*/\1/p' run.yaml); do
+		check "the first copy" ctl wait "$name" --timeout 60s
+	done
+}
+A=$(etcd_uri a) B=$(etcd_uri b) Z=$(zk_uri z)
+
+note "keys without a leading slash"
+ectl a put /whole 1 >/dev/null
+{ echo "state: whole.state" && echo "routes:" && route whole "$A" "$B"; } >run.yaml
+start
+ectl a put traefik/rule 1 >/dev/null
+refuse "left out" 1 cutover whole --freeze 'touch frozen'
+says "blocking: 1 key is left out.*traefik/rule"
+[ ! -e frozen ] || fail "the writers were stopped"
+proc_stop agent || fail "run ended with $?"
+
+for key in a b c tmp/1 tmp/2 gone; do
+	put "$A/app" "/$key" 1
+done
+ectl a put /app prefix >/dev/null
+put "$B/app" /theirs 1
+put "$A/held" /a 1
+printf '%s\n' "put /closed/a 1" "put /closed/b 1" "leave /closed/b r" | zk_do z joe:pw
+{
+	echo "state: run.state"
+	echo "routes:"
+	route app "$A/app" "$B/app" ', exclude: ["/tmp/**"], delete: never'
+	route typo "$A/ap" "$B/typo"
+	route held "$A/held" "$B/held"
+	route closed "$Z/closed" "$B/closed"
+	for ((i = 0; i < ROUNDS; i++)); do
+		[ $((i % 2)) = 0 ] && from=$Z || from=$A
+		put "$from/r$i" /a 1
+		put "$from/r$i" /b 1
+		route "r$i" "$from/r$i" "$B/r$i"
+	done
+} >run.yaml
+start
+
+note "no keys at all"
+refuse "an empty source" 1 cutover typo --dry-run
+says "mistyped.*v2"
+check "accepted" cutover typo --accept-differences
+! grep -- --accept-differences check.out || fail "that option was given"
+
+note "what differs, but does not block"
+delete "$A/app" /gone
+check "warnings" cutover app --dry-run --json
+equal "warnings" "warning revision 1 null; warning excluded 2 /tmp/1; warning foreign 1 /theirs;\
+ warning stale 1 /gone; warning prefix_value 1 null" "$(found)"
+revision() { ectl "$1" get none -w json | jq .header.revision; }
+says "revision is $(revision a) in the old store and $(revision b) in the new one"
+check "closed znodes" cutover closed --dry-run --json
+equal "closed znodes" "warning dropped 1 /b" "$(found)"
+equal "the dry run leaves no ledger" "" "$(ctl status --json | jq -r '.routes[].name' | grep preview)"
+
+note "an acceptance holds for one cutover"
+put "$B/app" /a theirs
+refuse "a difference" 1 cutover app --dry-run
+says "^changed /a"
+check "accepted" cutover app --accept-differences
+says "accepted: 1 key differs"
+check "the reverse route" ctl wait app-back
+refuse "on the way back" 1 cutover app --back --dry-run
+says "^changed /a"
+says "revision is $(revision b) in the old store and $(revision a) in the new one"
+check "accepted again" cutover app --back --accept-differences
+equal "the old store keeps its value" 1 "$("$KVMIRROR" store get "$A/app" /a)"
+
+note "a lease that nobody renews"
+lease() { ectl a lease grant "$1" | cut -d ' ' -f 2; }
+ectl a put "--lease=$(lease 7200)" /held/lock 1 >/dev/null
+check "it may be revoked in time" cutover held --dry-run
+says "such as /lock: .* up to [12] h.* left.*leases: drop.*keep.*leases: skip"
+refuse "it is not" 1 cutover held --timeout 0.3 --accept-differences
+says "aborted: .* up to [12] h.* left"
+
+note "the dry run predicts the run, seed ${SEED:=26}"
+# writer ROUND: changes, creates and deletes keys until the file stopROUND exists.
+writer() {
+	local n=0
+
+	until [ -e "stop$1" ]; do
+		n=$((n + 1))
+		if [ $(($1 % 2)) = 0 ]; then
+			printf '%s\n' "put /r$1/busy $n" "put /r$1/q$n 1" "del /r$1/q$((n - 1))"
+			sleep 0.005
+		else
+			printf '\nput /r%s/busy %s\nput /r%s/q%s 1\ndel /r%s/q%s\n\n\n' \
+				"$1" "$n" "$1" "$n" "$1" "$((n - 1))" | ectl a txn >/dev/null
+		fi
+	done | if [ $(($1 % 2)) = 0 ]; then zk_do z; else cat; fi
+	touch "stopped$1"
+}
+RANDOM=$SEED
+results=
+for ((i = 0; i < ROUNDS; i++)); do
+	expected=0
+	case $((RANDOM % 6)) in
+	0) put "$B/r$i" /a changed && expected=1 ;;
+	1) delete "$B/r$i" /b && expected=1 ;;
+	2) put "$B/r$i" /foreign 1 ;;
+	3) put "$B/r$i" /a 1 ;;
+	esac
+	writer "$i" &
+	await 20 "$KVMIRROR" store get "$B/r$i" /busy
+	[ $((i % 2)) = 0 ] || ectl a put "--lease=$(lease 2)" "/r$i/lock" 1 >/dev/null
+	refuse "dry run $i" "$expected" cutover "r$i" --dry-run
+	refuse "run $i" "$expected" cutover "r$i" \
+		--freeze "touch stop$i; until [ -e stopped$i ]; do sleep 0.02; done"
+	[ "$expected" = 0 ] || [ ! -e "stop$i" ] || fail "round $i stopped the writers in vain"
+	touch "stop$i"
+	wait $!
+	results+=$expected
+done
+[[ $results = *0* && $results = *1* ]] || fail "all rounds had the same result: $results"
+proc_stop agent || fail "run ended with $?"
+
+echo PASS

@@ -1,0 +1,121 @@
+#!/usr/bin/env bash
+# test_doubt.sh: a route in doubt, on real stores: what `sync`, `status` and the
+# metrics say, and the commands that they print. tests/simulation/stories has
+# the other cases.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+need sqlite3 jq curl
+. "$(dirname "$0")/../../lib/shell/stores.bash"
+mkdir "$T/bin"
+ln -s "$KVMIRROR" "$T/bin/kvmirror"
+PATH=$T/bin:$PATH
+cd "$T" || exit
+
+store_start e etcd
+store_start s sqlite
+
+once() { kvmirror sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
+target_dump() { store_dump "$R_TARGET" "$R_TARGET_PREFIX"; }
+json() { "$KVMIRROR_RELEASE" status --state "$STATE" --json | jq -cr ".routes[0].$1"; }
+json_is() { [ "$(json "$1")" = "$2" ]; }
+said() { grep -qF -- "$1" "$T/check.out" || fail "no '$1' in: $(cat "$T/check.out")"; }
+held() {
+	once "$@" >"$T/check.out" 2>&1
+	equal "exit code of sync $*" 1 $?
+	said "would overwrite 20 keys and delete 10"
+}
+held_keys() {
+	curl -sS --unix-socket "$(cat "$STATE-admin")" http://localhost/metrics |
+		awk '/^kvmirror_route_held_keys/ { print $2 }'
+}
+# printed WORDS: the command in the status that begins so.
+printed() { kvmirror status --state "$STATE" | grep -o "kvmirror $1 .*" | tail -n 1; }
+restore() {
+	rm -f s.db*
+	cp backup.db s.db
+}
+
+note "a source that is restored from a backup"
+store_fill s /app 1 20 old
+check "backup" sqlite3 s.db '.backup backup.db'
+store_fill s /app 1 30 new
+route s /app e /mirror
+check "first copy" once --rollback hold
+newer=$(target_dump)
+restore
+source_put /fresh 1
+held --rollback hold --dry-run
+held --rollback hold
+said "--rollback follow"
+equal "without an agent" '{"cause":"rollback","overwrites":20,"deletes":10}' "$(json doubt)"
+hold=$(json hold)
+
+agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow --rollback hold
+await 30 json_is phase HELD
+equal "the ID after a restart" "$hold" "$(json hold)"
+equal "the metric" 30 "$(held_keys)"
+equal "nothing is written" "$newer" "$(target_dump)"
+check "release" bash -c "$(printed 'ctl release')"
+await 30 same
+await 30 json_is phase FOLLOWING
+equal "the metric afterwards" 0 "$(held_keys)"
+follow_stop
+check "bring the values back" bash -c "$(printed sync)"
+equal "the newer values" "$newer" "$(target_dump | grep -v fresh)"
+
+note "a single sync is allowed by the other setting"
+source_del /fresh
+store_fill s /app 1 30 new
+route s /app e /second
+check "first copy" once
+restore
+held --rollback hold
+check "follow" once --rollback follow --max-delete 100%
+check "it has copied the source" same
+equal "no doubt is left" null "$(json doubt)"
+
+note "a folder never counts as gone back"
+mkdir folder
+echo 1 >folder/a
+for round in 1 2; do
+	check "round $round" kvmirror sync dir:folder "$(store_uri e /folder)" --state folder.db --rollback hold
+	rm -r folder
+	mkdir folder
+	echo 2 >folder/a
+done
+equal "its value" 2 "$(store_get e /folder/a)"
+
+note "a failover at another site, which knows the source by another name"
+# configure NAME SOURCE: NAME.yaml, whose state file is NAME.state.
+configure() {
+	printf 'state: %s\nroutes:\n- {name: app, source: "%s", target: "%s"}\n' \
+		"$T/$1.state" "$2" "$TARGET" >"$1.yaml"
+}
+store_start t sqlite
+route s /app t /app
+STATE=$T/here.state
+configure here "$SOURCE"
+configure there "sqlite:$T/gone.db?prefix=/app"
+agent_start here run -c here.yaml
+await 30 same
+check "failover" kvmirror failover app -c there.yaml --force
+store_put t /app/k1 production
+primary=$(target_dump)
+# Nothing watches the marks of a file, so these writes have to find them.
+printf 'put /app/k1 stray\ndel /app/k2\nput /app/fresh 1\n' | store_txn s
+await 30 json_is doubt '{"cause":"mark","overwrites":1,"deletes":1}'
+proc_stop here
+refuse "diff --repair" 1 kvmirror diff -c here.yaml app --repair
+equal "the primary" "$primary" "$(target_dump)"
+
+note "sync warns, saves and goes on"
+check "sync" kvmirror sync "$SOURCE" "$TARGET" --state sync.state
+said "may be that old store under another name"
+said "1 value of the target was saved"
+equal "its value" stray "$(target_get /k1)"
+
+note "init writes the setting"
+check "init" kvmirror init "$SOURCE" "$TARGET"
+said "    rollback: hold"
+
+echo PASS

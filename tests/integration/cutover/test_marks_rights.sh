@@ -1,0 +1,97 @@
+#!/usr/bin/env bash
+# test_marks_rights.sh: users of etcd, ZooKeeper and Consul who may use only one
+# prefix, and so no primary mark in its usual place.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need jq
+need_etcd
+need_zk
+need_consul
+etcd_start e
+for key in a b c; do
+	ectl e put "/read/$key" 1 >/dev/null || fail "put"
+	"$KVMIRROR_RELEASE" store put "sqlite:$T/a.db" "/$key" 1 >/dev/null || fail "put"
+done
+etcd_auth e
+ectl e role grant-permission m read /read/ --prefix=true >/dev/null || fail "grant"
+
+cd "$T" || exit 1
+echo mpw >pw
+LOGIN="user=m&password=file:$T/pw"
+cat >run.yaml <<-END
+	state: run.state
+	routes:
+	  - {name: denied, source: "sqlite:a.db", target: "$(etcd_uri e /m/denied)?$LOGIN"}
+	  - {name: moved, source: "sqlite:a.db", target: "$(etcd_uri e /m/moved)?$LOGIN",
+	     meta_prefix: /m/.kvmirror}
+	  - {name: read, source: "$(etcd_uri e /read)?$LOGIN", target: "sqlite:read.db"}
+END
+ctl() { "$KVMIRROR" "$@" -c run.yaml; }
+is_phase() {
+	[ "$("$KVMIRROR_RELEASE" status -c run.yaml "$1" --json | jq -r '.routes[0].phase')" = "$2" ]
+}
+says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
+marks() { ectl e get --prefix --keys-only / | grep kvmirror | sed 's|/primary/.*||'; }
+
+note "without an agent, nothing would record the switch"
+refuse "failover" 1 ctl failover denied --force
+says "cut: yes"
+
+note "a route needs no right to the marks"
+agent_start agent run -c run.yaml
+for name in denied moved read; do
+	await 20 is_phase "$name" FOLLOWING
+done
+check "a dry run" ctl cutover denied --dry-run
+says "mark below /.kvmirror cannot be read.*only the state file"
+
+note "an agent switches anyway, and says that only its state file knows"
+check "failover" ctl failover denied --force
+says 'add `cut: yes` to route denied'
+is_phase denied CUT || fail "the route is not cut"
+check "status" ctl status denied
+says "only the state file records the switch: .*mark below /.kvmirror"
+says 'keep `cut: yes`'
+
+note "meta_prefix moves the mark to where the user may write"
+check "failover" ctl failover moved --force
+! grep 'cut: yes' check.out || fail "the mark was not used"
+equal "the marks" /m/.kvmirror "$(marks)"
+
+note "a source that can only be read refuses the rejoin, not the failover"
+check "failover" ctl failover read --force
+refuse "rejoin" 1 ctl failover read --rejoin
+says "may not write to"
+proc_stop agent || fail "run ended with $?"
+
+zk_start z
+printf '%s\n' 'put /m/x 1' 'leave / r' | zk_do z joe:pw >/dev/null || fail "ACL"
+CONSUL_TOKEN[c]=3a4b5c6d-0000-4000-8000-00000000aaaa
+consul_start c 'acl { enabled = true default_policy = "deny" tokens {' \
+	"master = \"${CONSUL_TOKEN[c]}\" } }"
+consul_call c PUT /v1/acl/policy \
+	'{"Name":"m","Rules":"key_prefix \"m/\" { policy = \"write\" }"}' >/dev/null
+consul_call c PUT /v1/acl/token '{"Policies":[{"Name":"m"}]}' | jq -r .SecretID >token
+for target in "$(zk_uri z /m/NAME)" "$(consul_uri c /m/NAME)?token=file:$T/token"; do
+	note "likewise with ${target%%:*}"
+	cat >run.yaml <<-END
+		state: ${target%%:*}.state
+		routes:
+		  - {name: denied, source: "sqlite:a.db", target: "${target/NAME/denied}"}
+		  - {name: moved, source: "sqlite:a.db", target: "${target/NAME/moved}",
+		     meta_prefix: /m/.kvmirror}
+	END
+	agent_start agent run -c run.yaml
+	await 20 is_phase denied FOLLOWING
+	await 20 is_phase moved FOLLOWING
+	check "a dry run" ctl cutover denied --dry-run
+	says "mark below /.kvmirror cannot be.*only the state file"
+	check "cutover" ctl cutover denied --quiet 0.1
+	says 'add `cut: yes` to route denied'
+	check "failover" ctl failover moved --force
+	proc_stop agent || fail "run ended with $?"
+	refuse "the mark" 2 "$KVMIRROR" sync sqlite:a.db "${target/NAME/moved}" \
+		--meta-prefix /m/.kvmirror --state "${target%%:*}.sync"
+	says "/m/.kvmirror/primary/"
+done
+
+echo PASS

@@ -1,0 +1,114 @@
+#!/bin/bash
+# test_status_primary.sh: status, wait and the metrics show which store is
+# primary, and a route that has failed over never looks healthy.
+# shellcheck source=tests/fixtures/lib.sh
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need jq curl python3
+
+mkdir "$T/old" "$T/new"
+OLD=sqlite:$T/old/a.db NEW=sqlite:$T/new/b.db
+check "put" "$KVMIRROR" store put "$OLD" /x 1
+check "put" "$KVMIRROR" store put "sqlite:$T/c.db" /x 1
+cat >"$T/run.yaml" <<-END
+	state: $T/state.db
+	routes:
+	  - {name: app, source: "$OLD", target: "$NEW"}
+	  - {name: other, source: "sqlite:$T/c.db", target: "sqlite:$T/d.db"}
+END
+CONF=(-c "$T/run.yaml")
+STATE=(--state "$T/state.db")
+kv() { "$KVMIRROR" "$@" "${CONF[@]}"; }
+start() { agent_start agent run "${CONF[@]}"; }
+
+# is FILTER [OPTION...]: is that true of route app?
+is() {
+	local where=("${@:2}")
+
+	[ $# -gt 1 ] || where=("${CONF[@]}")
+	"$KVMIRROR" status app --json "${where[@]}" >"$T/status.log" &&
+		jq -e --arg old "$OLD" --arg new "$NEW" ".routes[0] | $1" \
+			"$T/status.log" >/dev/null
+}
+# said TEXT: the last check or refuse has printed it.
+said() { grep -qF -- "$1" "$T/check.out" || fail "no '$1': $(cat "$T/check.out")"; }
+# metrics AWAITING_REJOIN OLD_STORE_BACK
+metrics() {
+	curl -sf --unix-socket "$(head -n 1 "$T/state.db-admin")" \
+		http://localhost/metrics >"$T/scrape" || fail "no metrics"
+	equal "the metrics" "$*" "$(awk '
+		/^kvmirror_route_(awaiting_rejoin|old_store_back)\{route="app"/ {
+			print $2
+		}' "$T/scrape" | xargs)"
+}
+
+start
+check "the first copy" kv wait app
+check "no switch yet" is 'has("primary") and .primary == null'
+metrics 0 0
+proc_stop agent
+
+note "the source is gone, and no agent runs"
+mv "$T/old" "$T/away"
+check "failover" kv failover app
+WAITS='.phase == "CUT" and .lag_ms > 0 and (.primary |
+	.side == "target" and .store == $new and .way_back == "waiting" and
+	.since_ms > 0 and .generation > 0 and .unmarked == null)'
+check "with -c" is "$WAITS and .primary.old_store_answers == null"
+check "with --state" is "$WAITS and .source == \$old" "${STATE[@]}"
+check "status" "$KVMIRROR" status "${STATE[@]}"
+said "app: CUT since"
+said "primary: the target, since"
+said "needs attention: app (failed over)"
+said "kvmirror failover app --rejoin -c FILE --state $T/state.db"
+
+note "an agent sees that the old store is down, and then back"
+start
+await 20 is "$WAITS and .primary.old_store_answers == false"
+check "status" kv status
+said "the old store is down"
+metrics 1 0
+refuse "wait" 3 kv wait app
+said "has failed over"
+mv "$T/away" "$T/old"
+await 20 is '.primary.old_store_answers'
+check "status" kv status
+said "the old store is back: keep applications away from it"
+said "kvmirror failover app --rejoin -c $T/run.yaml"
+metrics 1 1
+
+note "a rejoin is the route's command while it runs"
+check "put" "$KVMIRROR" store put "$NEW" /x 2
+# A transaction at the old store keeps the rejoin from writing there.
+proc_start locker python3 -uc '
+import signal, sqlite3, sys
+db = sqlite3.connect(sys.argv[1])
+db.execute("BEGIN IMMEDIATE")
+print("locked")
+signal.pause()' "$T/old/a.db"
+await 20 grep -q locked "$T/locker.log"
+proc_start rejoin "$KVMIRROR" failover app --rejoin "${CONF[@]}" "${STATE[@]}"
+await 20 is '.command.name == "rejoin"'
+check "status" kv status
+said "the old store is rejoining"
+refuse "pause" 3 kv ctl pause app
+said "busy with the command 'rejoin'"
+proc_kill locker
+proc_wait rejoin || fail "the rejoin"
+check "rejoined" is '.command == null and .lag_ms == 0 and
+	.primary.side == "target" and .primary.way_back == "running"'
+check "the way back" kv wait app-back
+check "status" kv status
+grep -q "needs attention" "$T/check.out" && fail "$(cat "$T/check.out")"
+metrics 0 0
+
+note "the new store dies: what is known of the other one does not count for it"
+proc_stop agent
+mv "$T/new" "$T/away"
+start
+await 20 is '.primary.old_store_answers'
+check "failover --back" kv failover app --back
+check "the source is primary" is '.phase == "CUT" and (.primary |
+	.side == "source" and .store == $old and .way_back == "waiting" and
+	.old_store_answers == false)'
+metrics 1 0
+proc_stop agent || fail "the agent's exit code"

@@ -1,0 +1,231 @@
+#!/usr/bin/env bash
+# test_dir_mirror.sh: routes with a folder at one end, as people use them: a git
+# checkout, git-sync, a ConfigMap, restarts, two agents with `ha`, and round trips.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+need_zk
+need jq git
+
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/states GIT_CONFIG_GLOBAL=/dev/null
+etcd_start e
+zk_plan z z
+zk_launch z
+
+said() { grep -qF -- "$1" check.out || fail "no '$1' in: $(cat check.out)"; }
+is() { [ "$(ectl e get "$1" --print-value-only)" = "$2" ]; }
+count() { ectl e get --prefix "$1/" -w json | jq '.count // 0'; }
+has() { [ "$(count "$1")" = "$2" ]; }
+revision() { ectl e get "$1" -w json | jq '.kvs[0].mod_revision'; }
+# fill FOLDER N VALUE
+fill() {
+	mkdir -p "$1"
+	for ((i = 1; i <= $2; i++)); do printf %s "$3" >"$1/k$i"; done
+}
+# swap LINK TARGET
+swap() { ln -s "$2" "$1.new" && mv -T "$1.new" "$1"; }
+# configure NAME SOURCE PREFIX [SETTING]
+configure() {
+	cat >"$1.yaml" <<-YAML
+		state: $T/$1.db
+		${4:-}
+		routes:
+		  - {name: app, source: '$2', target: '$(etcd_uri e "$3")'}
+	YAML
+}
+shows() { "$KVMIRROR_RELEASE" status -c "$1.yaml" --json | jq -e ".routes[0] | $2"; }
+start() {
+	: >"$1.log"
+	agent_start "$1" run -c "$1.yaml"
+	await 30 grep -q '"reconciled"' "$1.log"
+	await 30 shows "$1" '.phase == "FOLLOWING"'
+}
+no_warnings() { ! grep -E '"level":"(warn|error)"' "$1.log" || fail "$1 has warned"; }
+
+note "a git checkout arrives in one transaction"
+git() { command git -C repo -c user.name=t -c user.email=t@example.org "$@"; }
+fill repo/db 60 one
+git init -q -b one && git add . && git commit -qm one && git checkout -qb two
+fill repo/db 30 two
+fill repo/web 10 two
+rm repo/db/k60
+git add -A && git commit -qm two && git checkout -q one
+# A busy machine may stop git for longer than the usual quiet time.
+configure git "dir:$T/repo?quiet=1s" /git
+check "check" "$KVMIRROR" check git.yaml
+start git
+equal "keys" 60 "$(count /git)"
+before=$(revision /git/db/k31)
+git checkout -q two
+await 10 is /git/db/k60 ""
+await 10 has /git 69
+equal "revisions of the puts" 1 "$(ectl e get --prefix /git/ -w json |
+	jq '[.kvs[] | select(.value == ("two" | @base64)).mod_revision] | unique | length')"
+equal "an unchanged file" "$before" "$(revision /git/db/k31)"
+equal "what git sees" "" "$(git status --porcelain --ignored)"
+refuse "cutover" 2 "$KVMIRROR" cutover app -c git.yaml
+said "has a folder at one end"
+proc_stop git
+refuse "failover" 2 "$KVMIRROR" failover app -c git.yaml
+said "has a folder at one end"
+
+note "git-sync swaps a link above the folder, also back to older files"
+fill sync/.worktrees/a/config 100 a
+touch -d 2001-01-01 sync/.worktrees/a/config/*
+cp -r sync/.worktrees/a sync/.worktrees/b
+printf b >sync/.worktrees/b/config/k1
+rm sync/.worktrees/b/config/k2
+swap sync/current .worktrees/a
+configure sync "dir:$T/sync/current/config" /sync
+start sync
+before=$(revision /sync/k3)
+swap sync/current .worktrees/b
+await 10 is /sync/k1 b
+await 10 is /sync/k2 ""
+swap sync/current .worktrees/a
+await 10 is /sync/k1 a
+await 10 is /sync/k2 a
+equal "a file that was only copied" "$before" "$(revision /sync/k3)"
+no_warnings sync
+
+note "a restart writes only what has changed meanwhile"
+proc_stop sync
+before=$(ectl e get / -w json | jq .header.revision)
+start sync
+proc_kill sync
+equal "etcd's revision" "$before" "$(ectl e get / -w json | jq .header.revision)"
+# More than 20 % would be held if the source looked replaced.
+rm sync/.worktrees/b/config/k{51..90}
+touch -d 2000-01-01 sync/.worktrees/b/config/k1
+swap sync/current .worktrees/b
+start sync
+await 10 has /sync 59
+check "an old file" is /sync/k1 b
+check "the reason" grep -q 'keeps no history' sync.log
+no_warnings sync
+
+note "kill -9 in the middle of changes"
+for round in 1 2 3; do
+	fill sync/.worktrees/b/config 50 "r$round"
+	sleep "0.1$((round * 3))" "0.0$((round * 2))" # around the end of the quiet time
+	proc_kill sync
+	printf late >sync/.worktrees/b/config/k$round
+	start sync
+	check "diff" "$KVMIRROR_RELEASE" diff dir:sync/current/config "$(etcd_uri e /sync)"
+done
+check "no conflicts" shows sync '.conflicts == 0'
+
+note "a missing or emptied folder deletes nothing"
+swap sync/current .worktrees/none
+await 10 shows sync '.phase != "FOLLOWING"'
+equal "keys" 60 "$(count /sync)"
+swap sync/current .worktrees/b
+await 30 shows sync '.phase == "FOLLOWING"'
+mkdir -p sync/.worktrees/empty/config
+swap sync/current .worktrees/empty
+await 10 shows sync '.held'
+equal "keys" 60 "$(count /sync)"
+proc_stop sync
+refuse "a single pass" 1 "$KVMIRROR" sync "dir:$T/sync/current/config" "$(etcd_uri e /sync)" --delete all
+equal "keys" 60 "$(count /sync)"
+
+note "kvmirror's own files are not in the folder"
+fill own 1 v
+refuse "the state file" 2 "$KVMIRROR" sync dir:own sqlite:own.db --state own/state
+said "the state file"
+printf 'routes: [{name: own, source: "dir:own", target: "sqlite:own.db"}]\n' >own.yaml
+refuse "the state file of run" 2 "$KVMIRROR" run -c own.yaml --state own/state
+said "the state file"
+equal "files left behind" k1 "$(ls -A own)"
+refuse "a store's file" 2 "$KVMIRROR" sync dir:own sqlite:own/copy.db
+said "own/copy.db is inside dir:own"
+
+note "a ConfigMap"
+fill map/..2026_01 2 old
+fill map/..2026_02 3 new
+swap map/..data ..2026_01
+ln -s ..data/k1 ..data/k2 map
+configure map dir:"$T"/map /map
+start map
+equal "keys" 2 "$(count /map)"
+swap map/..data ..2026_02
+ln -s ..data/k3 map
+rm -r map/k2 map/..2026_01
+await 10 is /map/k3 new
+await 10 is /map/k2 ""
+check "a changed key" is /map/k1 new
+equal "keys" 2 "$(count /map)"
+proc_stop map
+equal "kvmirror's own keys" 0 "$(count /.kvmirror)"
+
+note "ha: each agent has its own checkout"
+# The same path leads each of them to another folder, as it does in two pods.
+fill a/config 20 v
+fill b/config 20 v
+printf newer >b/config/k1
+rm b/config/k2
+touch -d 2001-01-01 b/config/*
+for pod in a b; do configure $pod dir:/proc/self/cwd/config /ha 'ha: {ttl: 5s}'; done
+pod() { proc_start "$1" env -C "$1" "$KVMIRROR" run -c "$T/$1.yaml"; }
+pod a
+await 30 has /ha 20
+pod b
+await 30 shows b '.phase == "STANDBY"'
+printf leader >a/config/k3
+await 10 is /ha/k3 leader
+before=$(revision /ha/k4)
+proc_stop a
+await 30 is /ha/k1 newer
+await 10 is /ha/k2 ""
+await 10 is /ha/k3 v
+printf next >b/config/k3
+await 10 is /ha/k3 next
+equal "an equal file" "$before" "$(revision /ha/k4)"
+check "no conflicts" shows b '.conflicts == 0'
+no_warnings b
+proc_stop b
+
+note "what is refused"
+check "init" "$KVMIRROR" init dir:repo/ "$(etcd_uri e /x)"
+cp check.out init.yaml
+check "its file" "$KVMIRROR" check init.yaml
+refuse "drift: keep" 2 "$KVMIRROR" sync dir:repo "$(etcd_uri e /x)" --drift keep
+said "a folder does not"
+configure bad dir:git.yaml /x
+refuse "a file" 2 "$KVMIRROR" check bad.yaml
+said "not a folder"
+configure bad "dir:$T/repo" /x
+echo "  - {name: back, source: '$(etcd_uri e /x)', target: 'dir:$T/repo'}" >>bad.yaml
+refuse "a pair" 2 "$KVMIRROR" check bad.yaml
+said "mirror both ways"
+refuse "a pair that runs" 2 timeout 60 "$KVMIRROR" run -c bad.yaml
+sed -i '/name: app/d; $a ha: {}' bad.yaml
+refuse "ha with a folder as the target" 2 "$KVMIRROR" check bad.yaml
+said "or a folder"
+
+note "round trips with awkward keys"
+for key in /a /a/ /a/b /a//b /../up /a/. /.git/config /x~ /.#x /%% /a%value '/ ä*' /..data; do
+	check "put $key" ectl e put "/odd$key" "of $key"
+done
+dump() {
+	ectl e get --prefix "$1/" -w json |
+		jq -c --arg p "$1" '[.kvs[] | [(.key | @base64d | ltrimstr($p)), .value]]'
+}
+mkdir out
+check "etcd to a folder" "$KVMIRROR" sync "$(etcd_uri e /odd)" dir:out/odd
+check "and back" "$KVMIRROR" sync dir:out/odd/ "$(etcd_uri e /back)"
+equal "the keys" "$(dump /odd)" "$(dump /back)"
+check "again" "$KVMIRROR" sync "$(etcd_uri e /odd)" dir:./out/odd/
+said '"written":0'
+equal "files" "13 odd" "$(find out -type f | wc -l) $(ls -A out)"
+
+zk_ready z
+zk_do z <<'IN'
+put /app/web parent
+put /app/web/i-1 child
+put /app/web/i-1/.git grandchild
+IN
+check "ZooKeeper to a folder" "$KVMIRROR" sync "$(zk_uri z /app)" dir:out/zk
+equal "a parent's value" parent "$(cat out/zk/web%value)"
+check "and back" "$KVMIRROR" sync dir:out/zk "$(zk_uri z /back)"
+equal "the znodes" "$(zk_do z <<<'dump /app' | sort)" "$(zk_do z <<<'dump /back' | sort)"

@@ -1,0 +1,143 @@
+#!/usr/bin/env bash
+# test_disaster_recovery.sh: types deploy/docs/disaster-recovery.md on two etcd
+# servers. Between its blocks, the test causes the disaster that the page
+# describes, and checks with etcdctl what both stores hold.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+. "$(dirname "$0")/../../lib/shell/typed.bash"
+need_etcd
+PAGE=deploy/docs/disaster-recovery.md
+cd "$T" || exit 1
+
+etcd_start src
+etcd_start dst
+HERE=$(client_port src)
+THERE=$(client_port dst)
+# Which store a message names matters here, so the ports are compared. The number
+# of notices that a store gets, and so its revision, depends on timing.
+PLAIN="s/127.0.0.1:($HERE|2379)\//SOURCE\//g; s/127.0.0.1:($THERE|22379)\//TARGET\//g
+	s/(old store in |saved first, in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
+	s/and [0-9]+ in the new one/and N in the new one/"
+
+put() { check "put $*" ectl "$1" put "/app$2" "$3"; }
+keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d ' '; }
+revision_of() { ectl "$1" get /app/ -w json | jq .header.revision; }
+has() { [ "$(keys "$1")" = "$2" ]; }
+both_have() { await 30 has src "$1" && await 30 has dst "$1"; }
+reports() { "$KVMIRROR" status -c app.yaml | grep "^$1" >/dev/null; }
+wipe() {
+	etcd_stop "$1"
+	rm -rf "data-$1"
+	etcd_restart "$1"
+}
+# dies_after_writing STORE ROUTE KEY VALUE: the write is never mirrored.
+dies_after_writing() {
+	await 30 reports "$2: FOLLOWING"
+	check "pause" "$KVMIRROR" ctl pause "$2" -c app.yaml
+	put "$1" "$3" "$4"
+	etcd_stop "$1"
+	check "resume" "$KVMIRROR" ctl resume "$2" -c app.yaml
+	await 30 reports "$2: BACKOFF"
+}
+
+put src /color blue
+put src /db host=db1
+put src /size 3
+block "$PAGE" Prepare 1 yaml | sed "s/:2379/:$HERE/; s/:22379/:$THERE/" >app.yaml
+play "$PAGE" Prepare 1 console
+both_have "color=blue db=host=db1 size=3"
+
+note "the source is wiped, and refilled"
+wipe src
+revision=$(revision_of dst)
+play "$PAGE" "Refill the source" 1 console
+both_have "color=blue db=host=db1 size=3"
+# A held key is read before it is written, because its value may have to be saved.
+equal "the target's revision after a refill with equal values" "$revision" "$(revision_of dst)"
+
+note "the source dies, rejoins, and becomes primary again"
+dies_after_writing src app /order/17 paid
+play "$PAGE" "The source is dead" 1 console
+etcd_restart src
+play "$PAGE" "The old store is back" 1 console
+both_have "color=blue db=host=db2 size=3"
+play "$PAGE" "The old store is back" 2 console
+await 30 reports "app-back: FOLLOWING"
+play "$PAGE" "Fail back" 1 console
+put src /size 4
+both_have "color=blue db=host=db2 order/17=paid size=4"
+equal "a refill after the failback" "(exit 2)" \
+	"$(run '"$KVMIRROR" sync "$DST" "$SRC"' | tail -n 1)"
+
+# The target still has the mark of the first failover, which the source's
+# outranks. The second failover must not mistake it for its own.
+note "the source dies together with the agent and its state file"
+proc_kill follower
+etcd_stop src
+rm app.db*
+play "$PAGE" "The agent is lost" 1 console
+put dst /db host=db3
+await 30 reports "app: CUT"
+etcd_restart src
+check "rejoin" "$KVMIRROR" failover app -c app.yaml --rejoin
+both_have "color=blue db=host=db3 order/17=paid size=4"
+
+note "the new store dies"
+dies_after_writing dst app-back /late x
+play "$PAGE" "The new store is dead" 1 console
+etcd_restart dst
+play "$PAGE" "The new store is dead" 2 console
+saved=$(sed -n 's/^saved .* in //p' "$T/said")
+equal "the last write" x "$("$KVMIRROR" store get "sqlite:$saved" /late)"
+both_have "color=blue db=host=db3 order/17=paid size=4"
+
+note "a rehearsal"
+await 30 reports "app: FOLLOWING"
+play "$PAGE" Rehearse 1 console
+both_have "color=blue db=host=db3 order/17=paid size=4"
+for store in src dst; do
+	equal "marks at $store" "" "$(ectl "$store" get --prefix /.kvmirror/primary/)"
+done
+
+note "the source is wiped, and the target takes over"
+await 30 reports "app: FOLLOWING"
+wipe src
+play "$PAGE" "Fail over instead" 1 console
+both_have "color=blue db=host=db3 order/17=paid size=4"
+await 30 reports "app-back: FOLLOWING"
+
+note "an old store that never returns"
+etcd_stop src
+check "failover" "$KVMIRROR" failover app -c app.yaml
+check "finish" "$KVMIRROR" cutover app -c app.yaml --finish
+ectl dst get --prefix /.kvmirror/ | grep '"way_back":"finished"' >/dev/null ||
+	fail "the mark does not say that the old store was given up"
+
+note "somebody deletes the wrong prefix"
+proc_kill follower
+etcd_restart src
+shop() { check "$*" ectl src "$@"; }
+file_has() { "$KVMIRROR" store exists sqlite:backup.db "$1"; }
+items_at_target() { [ "$(ectl dst get --prefix /shop/item/ | wc -l)" = $((2 * $1)) ]; }
+shop txn < <(echo && seq 20 | sed 's|.*|put /shop/item/& &|' && printf '\n\n')
+shop put /shop/db host=db1
+block "$PAGE" "Keep a history" 1 yaml | sed "s/:2379/:$HERE/; s/:22379/:$THERE/" >shop.yaml
+play "$PAGE" "Keep a history" 1 console
+await 30 items_at_target 20
+shop del --prefix /shop/item/
+await 30 items_at_target 0
+shop put /shop/db host=db2
+shop put /shop/order/17 paid
+play "$PAGE" "Find the moment" 1 console
+play "$PAGE" "Compare and restore" 1 console
+await 30 items_at_target 20
+
+note "the source is wiped, and the backup route holds the deletes"
+await 30 file_has /item/9
+wipe src
+backup_is() { "$KVMIRROR" status backup -c shop.yaml | grep "^backup: $1" >/dev/null; }
+await 30 backup_is HELD
+check "restore" "$KVMIRROR" sync 'sqlite:backup.db?at=0s' "$SHOP"
+await 30 backup_is FOLLOWING
+equal "restored keys" 44 "$(ectl src get --prefix /shop/ | wc -l)"
+
+echo PASS

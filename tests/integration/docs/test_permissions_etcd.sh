@@ -1,0 +1,33 @@
+#!/usr/bin/env bash
+# test_permissions_etcd.sh: the roles in the manual are enough for sync, ha,
+# cutover, failover and rejoin. The scenario is in permissions.bash.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+. "$(dirname "$0")/../../lib/shell/permissions.bash"
+
+need_etcd
+STORE_KIND=([old]=etcd [new]=etcd)
+for name in old new; do
+	etcd_start "$name" --bcrypt-cost=4
+	etcd_auth "$name"
+done
+echo secret >password
+PAGE=etcd.md
+SOURCE="$(etcd_uri old /app)?user=kvmirror&password=file:$T/password"
+TARGET="$(etcd_uri new /copy)?user=kvmirror&password=file:$T/password"
+
+# The manual's etcdctl, run by the administrator of the server at ENDPOINT.
+mkdir bin
+cat >bin/etcdctl <<-END
+	#!/bin/sh
+	[ "\$1 \$2" != "user add" ] || set -- "\$@" --new-user-password=secret
+	exec $(command -v etcdctl) --endpoints "\$ENDPOINT" --user root:rootpw --command-timeout 60s "\$@"
+END
+chmod +x bin/etcdctl
+at() { PATH=$T/bin:$PATH ENDPOINT=$(etcd_endpoints "$1") typed "$2"; }
+
+grant_mirror() { at old 1 && at new 2; }
+grant_switch() { at new 4; }
+grant_way_back() { at old 5; }
+scenario
+
+echo PASS

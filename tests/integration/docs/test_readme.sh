@@ -1,0 +1,85 @@
+#!/usr/bin/env bash
+# test_readme.sh: types README's first screen and the manual's walk-throughs, command
+# by command, on real servers (see typed.bash). Each command must print what the page
+# shows, and `check` must accept the YAML examples.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+. "$(dirname "$0")/../../lib/shell/typed.bash"
+need_etcd
+need_zk
+need script
+
+# ---- what needs no server ----------------------------------------------------
+
+FIRST=deploy/docs/first-mirror.md
+MIGRATE=deploy/docs/migrate-zookeeper.md
+
+block "$FIRST" "As a service" 1 yaml >"$T/one.yaml"
+check "the file of $FIRST" "$KVMIRROR" check -c "$T/one.yaml"
+block README.md "With real stores" 1 yaml >"$T/readme.yaml"
+check "the file of README.md" "$KVMIRROR" check -c "$T/readme.yaml"
+block deploy/docs/install.md systemd 1 yaml >"$T/unit.yaml"
+check "the file of install.md" "$KVMIRROR" check -c "$T/unit.yaml"
+
+note "README's first screen"
+TMPDIR=$T play README.md "Try it" 1 console
+
+# ---- walk-throughs -----------------------------------------------------------
+
+note "from etcd to etcd"
+etcd_start a
+etcd_start b
+HERE=$(client_port a)
+THERE=$(client_port b)
+play "$FIRST" Copy 1
+play "$FIRST" Follow 1
+
+note "a source that was wiped"
+for i in $(seq 95); do
+	echo "put /app/more/$i v"
+done | { echo && cat && printf '\n\n'; } | ectl a txn >/dev/null || fail "more keys"
+check "they are mirrored" "$KVMIRROR" sync "$SRC" "$DST"
+etcd_stop a
+rm -rf "$T/data-a"
+etcd_launch a
+etcd_healthy a
+play "$FIRST" "When the source loses its data" 1
+
+note "from ZooKeeper to etcd"
+zk_start z
+etcd_start c
+HERE=$(client_port c)
+zk_do z <<'IN'
+put /app/config/cache
+put /app/config/db host=db1
+null /app/locks
+put /app/services/web {"port":80}
+put /app/services/web/instances/i-1 10.0.0.1
+put /app/services/web/instances/i-2 10.0.0.2
+IN
+mkfifo "$T/session"
+proc_start session sh -c "exec '$ZKHAND' 127.0.0.1:${ZK_PORT[z]} <'$T/session'"
+exec 8>"$T/session"
+echo "ephemeral /app/services/web/instances/i-3 10.0.0.3" >&8
+cd "$T" || exit 1
+play "$MIGRATE" "1. Inspect the source" 1
+play "$MIGRATE" "1. Inspect the source" 2
+equal "README's inspect" "$(block "$MIGRATE" "1. Inspect the source" 2 | tail -n +2)" \
+	"$(block README.md "With real stores" 1 console | tail -n +2)"
+play "$MIGRATE" "2. Copy and follow" 1
+echo "put /app/config/db host=db2" | zk_do z
+exec 8>&-
+play "$MIGRATE" "2. Copy and follow" 2
+play "$MIGRATE" "2. Copy and follow" 3
+echo "put /app/config/late x" | zk_do z
+play "$MIGRATE" "2. Copy and follow" 4
+proc_start session sh -c "exec '$ZKHAND' 127.0.0.1:${ZK_PORT[z]} <'$T/session'"
+exec 8>"$T/session"
+echo "ephemeral /app/services/web/instances/i-4 10.0.0.4" >&8
+has_come() { etcdctl get "$1" --keys-only | grep -q .; }
+await 30 has_come /app/services/web/instances/i-4
+play "$MIGRATE" "3. Decide about ephemeral znodes" 1
+play "$MIGRATE" "4. Switch" 1
+play "$MIGRATE" "5. Switch back or finish" 1
+play "$MIGRATE" "5. Switch back or finish" 2
+play "$MIGRATE" "5. Switch back or finish" 3
+exec 8>&-

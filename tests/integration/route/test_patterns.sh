@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# test_patterns.sh: filters do what they look like, or a warning says what to write.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need sqlite3
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/state
+
+said_once() { equal "lines with \"$1\" in: $(cat check.out)" 1 "$(grep -cF -- "$1" check.out)"; }
+copied() { sqlite3 to.db 'SELECT key FROM kv ORDER BY key' | paste -s -d ' '; }
+copy() {
+	rm -rf to.db* state
+	check "sync $*" "$KVMIRROR" sync sqlite:from.db sqlite:to.db "$@"
+}
+# warns TEXT OPTION...: in a dry run, and in a first copy.
+warns() {
+	copy "${@:2}" --dry-run
+	said_once "$1"
+	copy "${@:2}"
+	said_once "$1"
+}
+
+for key in /app /secrets/db /tls.key /web/tls.key /x.key/a; do
+	check "put" "$KVMIRROR" store put sqlite:from.db "$key" v
+done
+
+note "an exclude without a slash"
+copy --exclude '*.key' --exclude db
+equal "keys" "/app /x.key/a" "$(copied)"
+said_once "'**/*.key/**' does"
+check "a restore spares what the backup left out" "$KVMIRROR" sync sqlite:to.db sqlite:from.db --delete all
+equal "keys" 5 "$(sqlite3 from.db 'SELECT count(*) FROM kv')"
+
+note "other patterns keep their meaning"
+copy --exclude '*/tls.key' --exclude '**db' --quiet
+equal "keys" "/app /web/tls.key /x.key/a" "$(copied)"
+equal "warnings" "" "$(grep 'this pattern' check.out)"
+warns "'**/*secret*/**' does" --exclude '*secret*'
+warns "'**/*.key' matches" --include '*.key' --include /app
+equal "keys" /app "$(copied)"
+for directory in /secrets /secrets/; do
+	warns "such as /secrets/db; '/secrets/**' does" --exclude "$directory"
+	warns "'/secrets/**' matches the keys below" --include "$directory"
+done
+copy --exclude /secrets --exclude '/secrets/**'
+equal "warnings about a whole tree" "" "$(grep 'this pattern' check.out)"
+
+note "each pattern that matches nothing is named, but only at first"
+warns "'/one/**' matches no key" --exclude '/one/**' --exclude /two
+said_once "'/two' matches no key"
+check "again" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '/one/**' --exclude /two
+equal "warnings" 0 "$(grep -c 'matches no key' check.out)"
+check "a new exclude" "$KVMIRROR" sync sqlite:from.db sqlite:to.db --exclude '*.key'
+said_once "stay at the target"
+
+note "such an exclude is saved differently than before, so its route compares once"
+saved_as_name() { sqlite3 state/kvmirror/*.db "SELECT instr(filters, 'exclude_name') > 0 FROM route"; }
+equal "*.key" 1 "$(saved_as_name)"
+copy --exclude '**.key'
+equal "**.key" 0 "$(saved_as_name)"
+echo PASS

@@ -1,0 +1,172 @@
+#!/usr/bin/env bash
+# test_shared_target.sh: two routes gather two sources in one target prefix, at
+# each kind of server. Of a key that both sources have, the route that stands
+# first has the say; when its source deletes it, the other's value is put.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+. "$(dirname "$0")/../../lib/shell/targets.bash"
+
+AGENT=agent
+
+put() { ectl e put "/$1" "$2" >/dev/null || fail "put $1"; }
+del() { ectl e del "/$1" >/dev/null || fail "del $1"; }
+
+# all KEY VALUE: at each target.
+all() {
+	local kind
+
+	for kind in $KINDS; do
+		[ "$(value "$kind" "$1")" = "$2" ] || return 1
+	done
+}
+# stays KEY VALUE: also behind what was written to both sources before.
+PASSED=0
+stays() {
+	PASSED=$((PASSED + 1))
+	put one/passed-one $PASSED
+	put two/passed-two $PASSED
+	await 30 all /passed-one $PASSED
+	await 30 all /passed-two $PASSED
+	all "$1" "$2" || fail "$1 is not '$2' everywhere"
+}
+
+# conf FIRST SECOND [OPTION: VALUE]: routes from /FIRST and from /SECOND.
+conf() {
+	local source
+
+	echo "state: $T/state" >conf.yaml
+	echo routes: >>conf.yaml
+	for source in "$1" "$2"; do
+		cat >>conf.yaml <<-END
+			  - {name: $source-etcd, source: '$(etcd_uri e "/$source")', target: '$(etcd_uri e /t)'${3:-}}
+			  - {name: $source-zk, source: '$(etcd_uri e "/$source")', target: '$(zk_uri z /t)'${3:-}}
+			  - {name: $source-consul, source: '$(etcd_uri e "/$source")', target: '$(consul_uri c /t)'${3:-}}
+		END
+	done
+}
+run() {
+	agent_start "$AGENT" run -c conf.yaml
+	await 30 follow_all
+}
+follow_all() {
+	[ "$("$KVMIRROR_RELEASE" status -c conf.yaml | grep -c ': FOLLOWING')" = 6 ]
+}
+stop() { proc_stop "$AGENT" || fail "$AGENT: exit code $? after SIGTERM"; }
+# sum FIELD: over all routes.
+sum() {
+	"$KVMIRROR_RELEASE" status -c conf.yaml --json | tr '{' '\n' |
+		sed -n "s/.*\"$1\":\([0-9]*\).*/\1/p" | paste -sd+ | bc
+}
+
+zk_do z <<<"null /t"
+conf one two
+note "both have it from the start: the first one's value, and no conflict"
+put one/shared 1
+put two/shared 2
+put one/a 1
+put two/b 2
+run
+stays /shared 1
+all /a 1 || fail /a
+all /b 2 || fail /b
+equal conflicts 0 "$(sum conflicts)"
+equal "foreign keys" 0 "$(sum foreign)"
+"$KVMIRROR" status -c conf.yaml --key /shared >out || fail "status: $?"
+equal "who yields" 3 "$(grep -c "another route writes it" out)"
+
+note "the second source changes it: nothing"
+put two/shared 22
+stays /shared 1
+
+note "the first source deletes it: the second one's value"
+del one/shared
+await 30 all /shared 22
+put two/shared 23
+await 30 all /shared 23
+
+note "the first source has it again"
+put one/shared 11
+await 30 all /shared 11
+stays /shared 11
+
+note "the second deletes it, and the first: then it is gone"
+del two/shared
+stays /shared 11
+del one/shared
+await 30 all /shared ""
+
+note "the first one deletes what the second has changed, while the agent is killed"
+put one/late 1
+put two/late 2
+stays /late 1
+proc_kill "$AGENT"
+put two/late 22
+del one/late
+run
+await 30 all /late 22
+stays /late 22
+
+note "policies are for what users write"
+stop
+put one/late 1
+conf one two ", conflict: target-wins"
+run
+await 30 all /late 1
+stays /late 1
+del one/late
+await 30 all /late 22
+stop
+put one/late 1
+conf one two ", conflict: stop"
+run
+await 30 all /late 1
+del one/late
+await 30 all /late 22
+equal conflicts 0 "$(sum conflicts)"
+
+note "the other order, by a reload"
+put one/late 1
+await 30 all /late 1
+conf two one
+proc_signal "$AGENT" HUP
+await 30 all /late 22
+stays /late 22
+del two/late
+await 30 all /late 1
+equal "foreign keys" 0 "$(sum foreign)"
+stop
+
+note "check says who shares a target, and who has the say"
+"$KVMIRROR" check -c conf.yaml >out || fail "check: $?"
+grep -q "two-zk.*one-zk" out || fail "$(cat out)"
+
+note "the first lets go of a key that the second has lost unawares: status says why it went"
+# A file as the target: at a server, a route deletes the key itself for as long as
+# a write from before its start could arrive.
+cat >conf.yaml <<-END
+	state: $T/given.state
+	routes:
+	  - {name: one, source: '$(etcd_uri e /one)', target: 'sqlite:$T/given.db'}
+	  - {name: two, source: '$(etcd_uri e /two)', target: 'sqlite:$T/given.db'}
+END
+# tells ROUTE TEXT [OPTION...]: status has this text.
+tells() { "$KVMIRROR_RELEASE" status "$1" -c conf.yaml "${@:3}" >out && grep -q "$2" out; }
+agent_start "$AGENT" run -c conf.yaml
+await 30 tells one ': FOLLOWING'
+await 30 tells two ': FOLLOWING'
+put one/given 1
+await 30 tells one ': mirrored' --key /given
+put two/given 2
+await 30 tells two 'another route writes it' --key /given
+check "pause" "$KVMIRROR" ctl pause two -c conf.yaml
+await 30 tells two ': PAUSED'
+del two/given
+del one/given
+await 30 tells one '/given: \(deleted\|not known\)' --key /given
+equal "it is left to the second" 1 "$("$KVMIRROR" store get "sqlite:$T/given.db" /given)"
+# A route takes the keys that it was given before the changes of its source.
+check "resume" "$KVMIRROR" ctl resume two -c conf.yaml
+await 30 tells two '^  deleted ' --key /given
+grep -q ': given up by the route that owned it$' out || fail "$(cat out)"
+refuse "it is gone" 1 "$KVMIRROR" store exists "sqlite:$T/given.db" /given
+stop
+note done

@@ -1,0 +1,122 @@
+#!/usr/bin/env bash
+# test_new_address.sh: the same store at a new address keeps its ledger, as a
+# source and as a target. Another store does not.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+need_zk
+need_consul
+need sqlite3 jq curl
+. "$(dirname "$0")/../../lib/shell/stores.bash"
+cd "$T" || exit
+
+store_start etcd etcd
+store_start zk zk
+store_start other sqlite
+consul_start consul
+
+put() { check "put $1 $2" "$KVMIRROR_RELEASE" store put "$1" "$2" "$3"; }
+del() { check "delete $1 $2" "$KVMIRROR_RELEASE" store delete "$1" "$2"; }
+fill() { for key in a b c d; do put "$1" "/$key" "$2"; done; }
+once() { "$KVMIRROR" sync "$1" "$2" --state "$STATE"; }
+saved_files() { compgen -G "$STATE-saved-*" | wc -l; }
+
+# refused WHAT SOURCE TARGET
+refused() {
+	local code=0
+
+	once "$2" "$3" 2>refused.out || code=$?
+	equal "$1" 2 "$code"
+	grep -q 'belongs to a different' refused.out || fail "$1: $(cat refused.out)"
+}
+
+# address KIND PREFIX: sets OLD, the first URI of a tree.
+address() {
+	case $1 in
+	sqlite) OLD=sqlite:$T$2.db ;;
+	dir) OLD=dir:$T$2 ;;
+	*) OLD=$("$1_uri" "$1" "$2") ;;
+	esac
+}
+
+# move KIND PREFIX: sets NEW, the URI at which the tree is afterwards.
+move() {
+	local port
+
+	case $1 in
+	sqlite)
+		for file in "$T$2.db"*; do mv "$file" "${file/$2/$2-moved}"; done
+		NEW=sqlite:$T$2-moved.db
+		;;
+	dir)
+		mv "$T$2" "$T$2-moved"
+		NEW=dir:$T$2-moved
+		;;
+	*)
+		port=${OLD##*:}
+		port=${port%%/*}
+		line_start "relay-${2#/}" "$port"
+		NEW=${OLD/:$port/:${LINE_PORT[relay-${2#/}]}}
+		;;
+	esac
+}
+
+# A key that was deleted meanwhile is deleted, and a changed one is no conflict.
+continues() {
+	check "$1: sync" once "$2" "$3"
+	check "$1: diff" "$KVMIRROR_RELEASE" diff "$2" "$3"
+	equal "$1: keys" 3 "$(status keys)"
+	equal "$1: foreign keys" 0 "$(status foreign)"
+	equal "$1: conflicts" 0 "$(status conflicts)"
+}
+
+for kind in etcd zk consul sqlite dir; do
+	note "$kind as the source"
+	STATE=$T/state-source-$kind
+	TARGET=$(store_uri other "/from-$kind")
+	address "$kind" "/source-$kind"
+	fill "$OLD" one
+	check "first copy" once "$OLD" "$TARGET"
+	move "$kind" "/source-$kind"
+	put "$NEW" /a two
+	del "$NEW" /b
+	continues "$kind source" "$NEW" "$TARGET"
+
+	note "$kind as the target"
+	STATE=$T/state-target-$kind
+	SOURCE=$(store_uri other "/to-$kind")
+	address "$kind" "/target-$kind"
+	fill "$SOURCE" one
+	check "first copy" once "$SOURCE" "$OLD"
+	move "$kind" "/target-$kind"
+	put "$SOURCE" /a two
+	del "$SOURCE" /b
+	continues "$kind target" "$SOURCE" "$NEW"
+	equal "$kind target: saved files" 0 "$(saved_files)"
+done
+
+note "etcd shows its past if every key has changed"
+STATE=$T/state-past
+TARGET=$(store_uri other /past)
+address etcd /past
+fill "$OLD" one
+check "first copy" once "$OLD" "$TARGET"
+move etcd /past
+fill "$NEW" two
+del "$NEW" /b
+continues "past" "$NEW" "$TARGET"
+
+note "other stores"
+for kind in sqlite dir; do
+	STATE=$T/state-twin-$kind
+	TARGET=$(store_uri other "/twin-$kind")
+	address "$kind" "/second-$kind"
+	NEW=$OLD
+	fill "$NEW" one
+	address "$kind" "/first-$kind"
+	fill "$OLD" one
+	check "first copy" once "$OLD" "$TARGET"
+	refused "a second $kind with equal keys" "$NEW" "$TARGET"
+	check "the state is unchanged" once "$OLD" "$TARGET"
+done
+
+echo PASS

@@ -1,9 +1,0 @@
-#!/usr/bin/env bash
-# test_ha_faults_consul.sh: agents take over each other's routes into Consul.
-# The scenarios are in ha_faults.bash.
-. "$(dirname "$0")/../fixtures/lib.sh"
-. "$(dirname "$0")/ha_faults.bash"
-
-ha_faults consul
-
-echo PASS

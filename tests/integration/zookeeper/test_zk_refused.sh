@@ -1,0 +1,80 @@
+#!/usr/bin/env bash
+# test_zk_refused.sh: a target that refuses single keys: by a quota (enforceQuota),
+# or by an ACL. They are listed with that reason, all others are mirrored, and they
+# come back by themselves.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+
+need_zk
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/xdg
+# It alone knows the scheme "sasl".
+zk_start a "authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider"
+zk_start b enforceQuota=true
+A=$(zk_uri a /app)
+B=$(zk_uri b /copy)
+
+at_target() { [ "$(zk_do b joe:pw <<<"get /copy$1")" = "$2" ]; }
+listed() { "$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine | grep "^$1	"; }
+is_clear() { [ -z "$("$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine)" ]; }
+
+zk_do a <<-END
+	put /app/a/1 x
+	put /app/b/1 x
+	put /app/c/1 x
+END
+agent_start live sync "$A" "$B" --follow
+await 30 at_target /c/1 x
+
+note "a quota on /copy/a"
+zk_do b <<-END
+	null /zookeeper/quota/copy/a
+	put /zookeeper/quota/copy/a/zookeeper_limits count=2,bytes=-1=;byteHardLimit=-1;countHardLimit=2
+	put /zookeeper/quota/copy/a/zookeeper_stats count=2,bytes=1
+END
+zk_do a <<<"put /app/a/2 y"
+await 30 listed /a/2
+listed /a/2 | grep -q "key /a/2: the quota" || fail "why? $(listed /a/2)"
+zk_do a <<<"put /app/b/2 y"
+await 30 at_target /b/2 y
+
+note "an ACL on /copy/c/1"
+zk_do b joe:pw <<<"leave /copy/c/1 r"
+zk_do a <<<"put /app/c/1 y"
+await 30 listed /c/1
+listed /c/1 | grep -q "key /c/1: the server refuses" ||
+	fail "why? $(listed /c/1)"
+zk_do a <<<"put /app/c/2 y"
+await 30 at_target /c/2 y
+at_target /c/1 x || fail "the old value went"
+
+note "one trouble ends, and many keys stay refused that stand before it"
+for i in $(seq 10 40); do echo "put /app/a/$i y"; done | zk_do a
+await 30 listed /a/40
+zk_do b joe:pw <<<"openup /copy/c/1"
+await 90 at_target /c/1 y
+listed /a/2 >/dev/null || fail "a quota is no quota any more"
+
+note "the other one ends"
+zk_do b <<<"delall /zookeeper/quota/copy"
+await 90 at_target /a/2 y
+await 90 at_target /a/40 y
+await 30 is_clear
+! grep -q BACKOFF\\\|FAILED live.log || fail "the route stopped"
+proc_stop live || fail "SIGTERM ended with $?"
+
+note "an ACL whose scheme the target does not know"
+zk_do a <<-END
+	put /acl/plain 1
+	put /acl/theirs 1
+	sasl /acl/theirs joe
+END
+refuse "a pass" 1 "$KVMIRROR" sync "$(zk_uri a /acl)?acls=copy" \
+	"$(zk_uri b /acls)?acls=copy" --state "$T/acl.state"
+equal "the other one is there" 1 "$(zk_do b <<<'get /acls/plain')"
+"$KVMIRROR_RELEASE" status --state "$T/acl.state" --list quarantine |
+	grep -q '^/theirs.*refuses its ACL' || fail "why is it not there?"
+
+note "no rights to the prefix itself are the store's trouble"
+zk_do b joe:pw <<<"leave /copy r"
+zk_do a <<<"put /app/new 1"
+refuse "a pass" 3 "$KVMIRROR" sync "$A" "$B"

@@ -1,0 +1,527 @@
+/* test_route_known.c: what a route tells a source that re-lists of the keys it
+ * knows, and when these are all that there were. */
+#include "state/commit.h"
+#include "tests/unit/route/test_route_world.h"
+
+static struct world *relisting_world(void)
+{
+	struct world *w = world_init();
+
+	source_relists(w);
+	put(&w->source, "/a", "1", FAKE_OWNER);
+	put(&w->source, "/b", "2", FAKE_OWNER);
+	return w;
+}
+
+/* Everything is applied, and the watch is opened anew. */
+static bool is_complete(struct world *w)
+{
+	uint64_t relists = w->counts.relists;
+
+	settle(w);
+	w->reconciles = 0;
+	fake_cut(&w->source);
+	put(&w->source, "/again", "x", FAKE_OWNER);
+	settle(w);
+	assert_int_equal(w->reconciles, 0);
+	assert_true(w->counts.relists > relists);
+	return w->route->known.list.complete;
+}
+
+static void all_keys_are_named(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	start(w);
+	assert_true(is_complete(w));
+	del(&w->source, "/a", FAKE_OWNER);
+	put(&w->source, "/c", "3", FAKE_OWNER);
+	assert_true(is_complete(w));
+	world_finish(w);
+}
+
+/* A change may hide an older one: of a key that was there by then. */
+static void not_where_the_watch_is_unsure(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	start(w);
+	assert_true(is_complete(w));
+	w->source.kind.unsettled = true;
+	put(&w->source, "/c", "3", FAKE_OWNER);
+	assert_false(is_complete(w));
+	w->source.kind.unsettled = false;
+	put(&w->source, "/c", "4", FAKE_OWNER);
+	assert_true(is_complete(w));
+	world_finish(w);
+}
+
+static void so_after_a_restart(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	start(w);
+	settle(w);
+	stop(w);
+	put(&w->source, "/c", "3", FAKE_OWNER);
+	start(w);
+	settle(w);
+	assert_int_equal(w->reconciles, 0);
+	assert_true(w->route->known.list.complete);
+	world_finish(w);
+}
+
+static void with_a_mapping(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	w->target.kind.caps.hierarchical = true;
+	w->conf.escape = CONF_ESCAPE_PERCENT;
+	put(&w->source, "/x%", "1", FAKE_OWNER);
+	start(w);
+	assert_true(is_complete(w));
+	world_finish(w);
+}
+
+static void not_with_a_filter(void **state)
+{
+	static char pattern[] = "/no/**";
+	static char *exclude[] = {pattern};
+	struct world *w = relisting_world();
+
+	(void)state;
+	w->conf.exclude = exclude;
+	w->conf.n_exclude = 1;
+	start(w);
+	assert_false(is_complete(w));
+	world_finish(w);
+}
+
+static void not_beside_quarantine(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	start(w);
+	put(&w->source, "/bad!", "1", FAKE_OWNER);
+	assert_false(is_complete(w));
+	assert_int_equal(status_of(w).quarantine, 1);
+	world_finish(w);
+}
+
+static void not_beside_yielded_keys(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	w->conf.conflict = CONF_TARGET_WINS;
+	put(&w->target, "/a", "theirs", FAKE_FOREIGN);
+	start(w);
+	assert_false(is_complete(w));
+	world_finish(w);
+}
+
+static void not_beside_kept_drift(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	w->conf.drift = CONF_DRIFT_KEEP;
+	start(w);
+	settle(w);
+	put(&w->target, "/a", "drift", FAKE_FOREIGN);
+	reconcile_now(w);
+	assert_int_equal(status_of(w).conflicts_open, 1);
+	assert_false(is_complete(w));
+	world_finish(w);
+}
+
+static void not_after_a_scan_of_several_states(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	w->source.kind.caps.scan_page = 1;
+	start(w);
+	while (w->counts.scans < 4) {
+		step(w);
+	}
+	put(&w->source, "/a", "3", FAKE_OWNER);
+	while (w->route->stage != STAGE_FOLLOW) {
+		step(w);
+	}
+	assert_true(w->route->env.pos.cp.complete);
+	assert_false(w->route->env.pos.cp.exact);
+	/* What a watch has told since is exact. */
+	settle(w);
+	assert_false(w->route->known.list.complete);
+	assert_true(w->route->env.pos.cp.exact);
+	assert_true(is_complete(w));
+	world_finish(w);
+}
+
+/* A single pass ends, although the watch has nothing to tell any more. */
+static void a_pass_ends_in_silence(void **state)
+{
+	struct world *w = relisting_world();
+
+	(void)state;
+	w->source.kind.silent = true;
+	w->one_shot = true;
+	start(w);
+	settle(w);
+	assert_true(has(&w->target, "/a", "1"));
+	assert_int_equal(status_of(w).end_index, w->source.index);
+	assert_int_equal(status_of(w).saved, w->source.index);
+	world_finish(w);
+}
+
+static void steps(struct world *w, unsigned n)
+{
+	while (n-- > 0) {
+		step(w);
+	}
+}
+
+/* The source's delete of a key is refused, as somebody changed it at the
+ * target. It is read; there is it again, and gone before the watch has looked:
+ * nobody tells of that. */
+static void put_and_gone(unsigned put_after, unsigned gone_after)
+{
+	struct world *w = relisting_world();
+	uint64_t gone;
+
+	start(w);
+	settle(w);
+	put(&w->target, "/b", "theirs", FAKE_FOREIGN);
+	del(&w->source, "/b", FAKE_OWNER);
+	while (w->counts.guards_failed == 0) {
+		step(w);
+	}
+	steps(w, put_after);
+	put(&w->source, "/b", "3", FAKE_OWNER);
+	steps(w, gone_after);
+	del(&w->source, "/b", FAKE_OWNER);
+	gone = w->source.index;
+	put(&w->source, "/a", "3", FAKE_OWNER);
+	while (status_of(w).saved < gone) {
+		step(w);
+	}
+	assert_true(has(&w->target, "/b", NULL));
+	world_finish(w);
+}
+
+/* What is saved as applied is at the target, whenever the key went. */
+static void nothing_is_saved_ahead(void **state)
+{
+	(void)state;
+	for (unsigned i = 0; i < 40; i++) {
+		put_and_gone(i / 4, i % 4);
+	}
+}
+
+/* The same of a key that the source does not let be read while it is there. It
+ * is found so by who asks for it by name; or, where somebody has written it at
+ * the target, by who reads both sides. */
+static void closed_and_gone(bool touched)
+{
+	struct world *w = relisting_world();
+	uint64_t gone;
+
+	start(w);
+	settle(w);
+	put(&w->source, "/a", "2", FAKE_OWNER);
+	settle(w);
+	if (touched) {
+		put(&w->target, "/b", "2", FAKE_FOREIGN);
+	}
+	del(&w->source, "/b", FAKE_OWNER);
+	while (!w->route->follow.pulling || !w->route->follow.more) {
+		step(w);
+	}
+	/* Its delete is on its way; the next look is a late one. */
+	follow_pause(&w->route->follow);
+	while (touched && w->counts.guards_failed == 0) {
+		step(w);
+	}
+	fake_begin(&w->source);
+	fake_put(&w->source, slice_str("/b"), slice_str("3"), FAKE_OWNER);
+	fake_close(&w->source, slice_str("/b"));
+	fake_end(&w->source);
+	while (status_of(w).quarantine == 0) {
+		step(w);
+	}
+	del(&w->source, "/b", FAKE_OWNER);
+	gone = w->source.index;
+	put(&w->source, "/a", "3", FAKE_OWNER);
+	w->route->follow.paused = false;
+	follow_want(&w->route->follow, gone);
+	while (status_of(w).saved < gone) {
+		step(w);
+	}
+	assert_true(has(&w->target, "/b", NULL));
+	world_finish(w);
+}
+
+static void a_closed_key_goes_too(void **state)
+{
+	(void)state;
+	closed_and_gone(true);
+	closed_and_gone(false);
+}
+
+/* The connection is lost in the middle of a transaction, and nothing is to be
+ * pulled until all is saved, as deletes that wait are judged anew: the rest of
+ * the transaction comes all the same. */
+static void the_rest_of_a_transaction_comes(void **state)
+{
+	struct world *w = world_init();
+	char key[16];
+
+	(void)state;
+	start(w);
+	settle(w);
+	fake_begin(&w->source);
+	for (unsigned i = 0; i < 40; i++) {
+		(void)snprintf(key, sizeof key, "/k%02u", i);
+		fake_put(&w->source, slice_str(key), slice_str("1"),
+			 FAKE_OWNER);
+	}
+	fake_end(&w->source);
+	while (!w->route->follow.in_transaction) {
+		step(w);
+	}
+	fake_cut(&w->source);
+	while (follow_is_open(&w->route->follow)) {
+		step(w);
+	}
+	while (!follow_is_open(&w->route->follow)) {
+		step(w);
+	}
+	held_judge_again(&w->route->held);
+	settle(w);
+	assert_true(has(&w->target, "/k39", "1"));
+	world_finish(w);
+}
+
+/* ---- a scan whose pages stand for several states --------------------------*/
+
+static void busy_source(struct world *w, unsigned n)
+{
+	while (n-- > 0) {
+		put(&w->source, "/a", "busy", FAKE_OWNER);
+	}
+}
+
+/* /k is changed and deleted behind that many requests of a scan, while the
+ * watch is far behind. */
+static void gone_amid_a_scan(uint64_t scans)
+{
+	struct world *w = world_init();
+	const struct fake_key *k;
+
+	w->source.kind.at = false;
+	w->source.kind.caps.scan_page = 1;
+	w->source.kind.latency = 20;
+	put(&w->source, "/a", "1", FAKE_OWNER);
+	put(&w->source, "/b", "1", FAKE_OWNER);
+	put(&w->source, "/k", "1", FAKE_OWNER);
+	start(w);
+	settle(w);
+	route_reconcile(w->route);
+	while (w->route->stage != STAGE_SEED) {
+		step(w);
+	}
+	busy_source(w, 100);
+	scans += w->counts.scans;
+	while (w->counts.scans < scans && w->route->stage == STAGE_SEED) {
+		step(w);
+	}
+	put(&w->source, "/k", "2", FAKE_OWNER);
+	busy_source(w, 100);
+	del(&w->source, "/k", FAKE_OWNER);
+	settle(w);
+	k = fake_find(&w->target, slice_str("/k"));
+	assert_false(fake_now(k)->present);
+	for (size_t i = 2; i < k->n; i++) {
+		/* Gone once, it stays away. */
+		assert_true(k->revs[i - 1].present || !k->revs[i].present);
+	}
+	world_finish(w);
+}
+
+/* What a scan lacked is deleted as of the answer that said so: changes between
+ * the two are over, and do not bring the key back. */
+static void a_delete_is_as_of_the_answer(void **state)
+{
+	(void)state;
+	for (uint64_t scans = 0; scans < 8; scans++) {
+		gone_amid_a_scan(scans);
+	}
+}
+
+/* A queue of which nothing is left by the next start, but for newer ones. */
+#define QUEUE 60
+
+static void fill_queue(struct world *w, char letter)
+{
+	char name[16];
+
+	for (unsigned i = 0; i < QUEUE; i++) {
+		(void)snprintf(name, sizeof name, "/q/%c%02u", letter, i);
+		put(&w->source, name, "1", FAKE_OWNER);
+	}
+}
+
+static void empty_queue(struct world *w, char letter)
+{
+	char name[16];
+
+	for (unsigned i = 0; i < QUEUE; i++) {
+		(void)snprintf(name, sizeof name, "/q/%c%02u", letter, i);
+		del(&w->source, name, FAKE_OWNER);
+	}
+}
+
+static struct world *queue_world(void)
+{
+	struct world *w = relisting_world();
+
+	w->source.kind.runs = true;
+	w->conf.max_delete.kind = CONF_FUSE_DEFAULT;
+	fill_queue(w, 'a');
+	start(w);
+	settle(w);
+	return w;
+}
+
+static void what_went_in_one_run_was_deleted(void **state)
+{
+	struct world *w = queue_world();
+
+	(void)state;
+	stop(w);
+	empty_queue(w, 'a');
+	fill_queue(w, 'b');
+	start(w);
+	settle(w);
+	assert_int_equal(w->reconciles, 0);
+	assert_false(has(&w->target, "/q/a00", "1"));
+	/* So where only the connection is lost. */
+	fake_cut(&w->source);
+	empty_queue(w, 'b');
+	fill_queue(w, 'c');
+	settle(w);
+	assert_int_equal(w->reconciles, 0);
+	assert_false(has(&w->target, "/q/b00", "1"));
+	assert_true(has(&w->target, "/q/c00", "1"));
+	world_finish(w);
+}
+
+/* Restored as it was, and further than ever by now. */
+static void another_run_proves_nothing(void **state)
+{
+	struct world *w = queue_world();
+
+	(void)state;
+	stop(w);
+	fake_rewind(&w->source, w->source.index);
+	empty_queue(w, 'a');
+	fill_queue(w, 'b');
+	start(w);
+	while (status_of(w).phase != ROUTE_HELD) {
+		step(w);
+	}
+	assert_true(has(&w->target, "/q/a00", "1"));
+	/* They were gone before this run: it does not prove their deletes. */
+	stop(w);
+	empty_queue(w, 'b');
+	fill_queue(w, 'c');
+	start(w);
+	while (status_of(w).phase != ROUTE_HELD ||
+	       has(&w->target, "/q/b59", "1")) {
+		step(w);
+	}
+	assert_int_equal(w->reconciles, 0);
+	assert_true(has(&w->target, "/q/a00", "1"));
+	world_finish(w);
+}
+
+/* Both sides have /left, and differ; a cutover has left it alone. */
+static void leave_alone(struct world *w, int64_t route)
+{
+	const struct fake_rev *source, *target;
+	struct state_checkpoint cp;
+	struct state_row row = {.key = slice_str("/left"),
+				.kind = STATE_ROW_LEFT};
+	struct state_commit c = {
+	    .route = route, .rows = &row, .n_rows = 1, .checkpoint = &cp};
+	struct kv_err err = {0};
+
+	put(&w->source, "/left", "1", FAKE_OWNER);
+	put(&w->target, "/left", "theirs", FAKE_FOREIGN);
+	source = at(&w->source, row.key);
+	target = at(&w->target, row.key);
+	row.source_index = source->index;
+	row.version_a = target->version.a;
+	row.version_b = target->version.b;
+	row.hash = kv_hash(source->value);
+	assert_int_equal(state_checkpoint_load(w->state, route, &cp, &err),
+			 KV_OK);
+	cp.index = w->source.index;
+	assert_int_equal(state_commit(w->state, &c, &err), KV_OK);
+}
+
+/* Its delete while nobody watched concerns the target, too. */
+static void a_key_left_alone_goes_too(void **state)
+{
+	struct world *w = relisting_world();
+	int64_t route;
+
+	(void)state;
+	start(w);
+	settle(w);
+	route = w->route->env.route;
+	stop(w);
+	leave_alone(w, route);
+	start(w);
+	assert_false(is_complete(w));
+	assert_true(has(&w->target, "/left", "theirs"));
+	stop(w);
+	del(&w->source, "/left", FAKE_OWNER);
+	start(w);
+	settle(w);
+	assert_int_equal(w->reconciles, 0);
+	assert_true(has(&w->target, "/left", NULL));
+	assert_true(is_complete(w));
+	world_finish(w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(all_keys_are_named),
+	    cmocka_unit_test(not_where_the_watch_is_unsure),
+	    cmocka_unit_test(so_after_a_restart),
+	    cmocka_unit_test(with_a_mapping),
+	    cmocka_unit_test(not_with_a_filter),
+	    cmocka_unit_test(not_beside_quarantine),
+	    cmocka_unit_test(not_beside_yielded_keys),
+	    cmocka_unit_test(not_beside_kept_drift),
+	    cmocka_unit_test(not_after_a_scan_of_several_states),
+	    cmocka_unit_test(a_pass_ends_in_silence),
+	    cmocka_unit_test(nothing_is_saved_ahead),
+	    cmocka_unit_test(a_closed_key_goes_too),
+	    cmocka_unit_test(the_rest_of_a_transaction_comes),
+	    cmocka_unit_test(a_delete_is_as_of_the_answer),
+	    cmocka_unit_test(what_went_in_one_run_was_deleted),
+	    cmocka_unit_test(another_run_proves_nothing),
+	    cmocka_unit_test(a_key_left_alone_goes_too),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}

@@ -1,0 +1,246 @@
+/* test_sqlite_backup.c: what protects the history of a backup, and the history
+ * of its attributes and parents. */
+#include "store/extra/backup.h"
+#include "tests/unit/sqlite/test_sqlite_past.h"
+
+#define MINUTE_MS INT64_C(60000)
+#define YEAR (INT64_C(365) * 24 * 60)
+
+static void put_at(struct world *w, int64_t minute, const char *value)
+{
+	clock_ms = START_MS + minute * MINUTE_MS;
+	(void)world_put(w, "/a", value);
+}
+
+/* ---- the clock ----------------------------------------------------------- */
+
+static void a_jump_ahead_prunes_nothing(void **state KV_UNUSED)
+{
+	struct world w;
+
+	begin(&w, "?history=1h");
+	put_at(&w, 1, "1");
+	put_at(&w, 2, "2");
+	put_at(&w, YEAR, "3");
+	put_at(&w, YEAR + 50, "4");
+	assert_view(&w, "?at=r2", "/a=1");
+
+	/* If it was a pause, the history goes an hour after it. */
+	put_at(&w, YEAR + 61, "5");
+	assert_refused(&w, "?at=r2", KV_BAD_ARGUMENT, "(r3)");
+	world_tear_down(&w);
+}
+
+static void times_around_a_jump_are_refused(void **state KV_UNUSED)
+{
+	struct world w;
+
+	begin(&w, "?history=30d");
+	put_at(&w, 1, "1");
+	put_at(&w, 3, "2");
+	put_at(&w, 124, "ahead");
+	put_at(&w, 5, "4");
+	put_at(&w, 7, "5");
+	assert_view(&w, "?at=0s", "/a=5");
+	put_at(&w, 180, "6");
+	assert_view(&w, "?at=2020-01-01T00:02:00Z", "/a=1");
+	assert_refused(&w, "?at=2020-01-01T00:06:00Z", KV_BAD_ARGUMENT,
+		       "from r3 to r6 instead, probably at=r5");
+	assert_view(&w, "?at=2020-01-01T03:01:00Z", "/a=6");
+
+	/* The last write is ahead of the real clock. */
+	put_at(&w, 500 * YEAR, "7");
+	assert_refused(&w, "?at=10m", KV_BAD_ARGUMENT, "from r7 to r8");
+	world_tear_down(&w);
+}
+
+static void a_write_with_a_slow_clock_is_in_doubt(void **state KV_UNUSED)
+{
+	struct world w;
+
+	begin(&w, "?history=30d");
+	put_at(&w, 10, "1");
+	put_at(&w, 5, "behind");
+	put_at(&w, 60, "3");
+	assert_refused(&w, "?at=2020-01-01T00:20:00Z", KV_BAD_ARGUMENT,
+		       "cannot be trusted");
+	world_tear_down(&w);
+}
+
+/* ---- readers ------------------------------------------------------------- */
+
+static void a_restore_outlasts_pruning(void **state KV_UNUSED)
+{
+	struct store *other;
+	struct world w;
+
+	begin(&w, "?history=10s");
+	put_at(&w, 0, "1");
+	put_at(&w, 0, "2");
+	other = w.st;
+	assert_int_equal(world_try_open(&w, "?at=r2", STORE_AS_SOURCE), KV_OK);
+	assert_tree(&w, "/a=1");
+	swap(&w, &other);
+	put_at(&w, 1, "3");
+	assert_refused(&w, "?at=r2", KV_BAD_ARGUMENT, "that far");
+	swap(&w, &other);
+	assert_tree(&w, "/a=1");
+	leave(&w, other);
+	world_tear_down(&w);
+}
+
+static void or_fail_hides_no_change(void **state KV_UNUSED)
+{
+	struct puller p;
+	struct world w;
+	sqlite3 *h;
+
+	begin(&w, "");
+	put_at(&w, 0, "1");
+	puller_start(&w, &p, "", 0);
+	h = plain_open(w.path);
+	assert_int_equal(
+	    sqlite3_exec(h, "INSERT OR FAIL INTO kv VALUES('/k', 1), ('/a', 2)",
+			 NULL, NULL, NULL),
+	    SQLITE_CONSTRAINT);
+	assert_next(&w, &p, "/k=1");
+	plain_exec(h, "UPDATE kv SET value = 2 WHERE key = '/k'");
+	assert_int_equal(plain_int(h, "SELECT max(revision) FROM kv_log"), 4);
+	assert_next(&w, &p, "/k=2");
+	(void)sqlite3_close(h);
+	puller_close(&w, &p);
+	world_tear_down(&w);
+}
+
+/* ---- attributes and parents ---------------------------------------------- */
+
+static void old_attributes_are_pruned(void **state KV_UNUSED)
+{
+	const unsigned flags = STORE_ATTRS | STORE_KEPT_FLAGS
+						 << STORE_KEPT_SHIFT;
+	struct world w;
+
+	begin(&w, "?history=150s");
+	world_close(&w);
+	assert_int_equal(world_try_open(&w, "", flags), KV_OK);
+	for (uint64_t i = 1; i <= 20; i++) {
+		struct store_op op = op_put("/a", "v");
+
+		clock_ms += MINUTE_MS;
+		op.attrs = slice_of(&i, sizeof i);
+		assert_int_equal(world_op(&w, &op), KV_OK);
+	}
+	assert_int_equal(query(&w, "SELECT count(*) FROM kv_attrs"), 4);
+	world_tear_down(&w);
+}
+
+static bool carries_all(const void *ctx KV_UNUSED, struct slice key KV_UNUSED)
+{
+	return true;
+}
+
+static void saved_cb(struct store_backup *req)
+{
+	*(bool *)req->data = true;
+}
+
+/* Saves the parent /q with this counter, or none for 0. */
+static void save_queue(struct world *w, uint64_t counter, bool only_adds)
+{
+	struct store_parent queue = {.key = slice_str("/q"),
+				     .counter = counter};
+	struct store_parents list = {.items = &queue, .n = counter > 0};
+	bool done = false;
+	struct store_backup req = {.action = STORE_SAVE_RECORD,
+				   .parents = &list,
+				   .carries = carries_all,
+				   .record.followed_ms = (uint64_t)clock_ms,
+				   .doubts_source = only_adds,
+				   .only_adds = only_adds,
+				   .epoch = 1,
+				   .cb = saved_cb,
+				   .data = &done};
+
+	assert_int_equal(store_backup(w->st, &req), KV_OK);
+	test_loop_until(&w->loop, &done);
+	assert_int_equal(req.err.status, KV_OK);
+}
+
+static uint64_t saved_counter(struct world *w, const char *options)
+{
+	struct store *other = open_source(w, options);
+	struct store_peek peek = {.with_parents = true};
+	uint64_t counter;
+
+	assert_int_equal(store_peek(other, &peek, &w->err), KV_OK);
+	assert_int_equal(peek.n_records, 1);
+	counter = peek.parents.n == 0 ? 0 : peek.parents.items[0].counter;
+	store_peek_free(&peek);
+	swap(w, &other);
+	leave(w, other);
+	return counter;
+}
+
+static void parents_have_a_history(void **state KV_UNUSED)
+{
+	struct world w;
+
+	begin(&w, "?history=10m");
+	put_at(&w, 1, "r2");
+	save_queue(&w, 5, false);
+	save_queue(&w, 9, false);
+	save_queue(&w, 0, true);
+	save_queue(&w, 1, true);
+	save_queue(&w, 2, false); /* a restore is under way */
+	assert_int_equal(saved_counter(&w, ""), 9);
+	save_queue(&w, 9, false);
+	put_at(&w, 2, "r3");
+	save_queue(&w, 3, false);
+	save_queue(&w, 2, false);
+	put_at(&w, 3, "r4");
+	clock_ms += MINUTE_MS;
+	save_queue(&w, 0, false);
+	assert_int_equal(saved_counter(&w, "?at=r2"), 9);
+	assert_int_equal(saved_counter(&w, "?at=r3"), 2);
+	assert_int_equal(saved_counter(&w, "?at=2020-01-01T00:03:30Z"), 2);
+	assert_int_equal(saved_counter(&w, ""), 0);
+
+	for (int64_t minute = 4; minute < 40; minute++) {
+		put_at(&w, minute, "later");
+		save_queue(&w, 0, false);
+	}
+	assert_int_equal(query(&w, "SELECT count(*) FROM kv_parents"), 0);
+	assert_int_equal(query(&w, "SELECT count(*) FROM kv_backups"), 12);
+	world_tear_down(&w);
+}
+
+static void
+a_parent_that_changed_in_the_future_has_changed(void **state KV_UNUSED)
+{
+	struct world w;
+
+	begin(&w, "?history=1h");
+	put_at(&w, 1, "r2");
+	save_queue(&w, 5, false);
+	clock_ms += 500 * YEAR * MINUTE_MS;
+	save_queue(&w, 3, false);
+	assert_int_equal(saved_counter(&w, "?at=0s"), 3);
+	assert_int_equal(saved_counter(&w, "?at=1s"), 3);
+	world_tear_down(&w);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(a_jump_ahead_prunes_nothing),
+	    cmocka_unit_test(times_around_a_jump_are_refused),
+	    cmocka_unit_test(a_write_with_a_slow_clock_is_in_doubt),
+	    cmocka_unit_test(a_restore_outlasts_pruning),
+	    cmocka_unit_test(or_fail_hides_no_change),
+	    cmocka_unit_test(old_attributes_are_pruned),
+	    cmocka_unit_test(parents_have_a_history),
+	    cmocka_unit_test(a_parent_that_changed_in_the_future_has_changed)};
+
+	sqlite3_vfs_find(NULL)->xCurrentTimeInt64 = tell_time;
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
