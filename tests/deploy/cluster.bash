@@ -50,8 +50,8 @@ cluster_end() {
 	return "$code"
 } 2>/dev/null
 
-# certificate NAME SUBJECT ADDRESS: also writes the kubeconfig NAME.conf.
-certificate() {
+# cluster_certificate NAME SUBJECT ADDRESS: also writes the kubeconfig NAME.conf.
+cluster_certificate() {
 	local file=$CLUSTER/$1 signer=(-CA "$CLUSTER/ca.crt" -CAkey "$CLUSTER/ca.key"
 		-addext basicConstraints=CA:FALSE)
 
@@ -70,7 +70,7 @@ certificate() {
 node_start() {
 	local node=n$1 dir=$CLUSTER/n$1
 
-	certificate "$node" "/O=system:nodes/CN=system:node:$node" "10.77.0.1$1"
+	cluster_certificate "$node" "/O=system:nodes/CN=system:node:$node" "10.77.0.1$1"
 	box_start "$node" "10.77.0.1$1"
 	check "route to the pods" ip route add "10.78.$1.0/24" via "10.77.0.1$1"
 	check "route for their DNS" box cp ip route add "10.78.$1.0/24" via "10.77.0.1$1"
@@ -124,8 +124,8 @@ cluster_start() {
 	ip link add br0 up address 02:00:00:77:00:01 type bridge || skip "no bridges here"
 	ip address add 10.77.0.1/24 dev br0
 
-	certificate ca /CN=ca "$API"
-	certificate admin /O=system:masters/CN=admin "$API"
+	cluster_certificate ca /CN=ca "$API"
+	cluster_certificate admin /O=system:masters/CN=admin "$API"
 	check "key for tokens" openssl genrsa -out "$CLUSTER/tokens.key" 2048
 	box_start cp "$API"
 	box_daemon cp etcd --data-dir /var/lib/etcd --logger zap --log-level error --unsafe-no-fsync

@@ -18,12 +18,12 @@ server() { # server NAME ADDRESS
 	cluster_host "$1" "$2"
 	proc_start "$1" etcd --data-dir "$T/data-$1" --unsafe-no-fsync --logger zap --log-level error \
 		--{listen,advertise}-client-urls="http://$2:2379" --listen-peer-urls "http://$2:2380"
-	await 30 ctl "$2" get /
+	await 30 etcdctl_at "$2" get /
 }
-ctl() { etcdctl --endpoints "$1:2379" "${@:2}"; }
-put() { check "put $1" ctl "$A" put "$1" "$2"; }
-value_is() { [ "$(ctl "$B" get --print-value-only "$1")" = "$2" ]; }
-mirrored() { put "$1" "$2" && await 60 value_is "$1" "$2"; }
+etcdctl_at() { etcdctl --endpoints "$1:2379" "${@:2}"; }
+put_at_a() { check "put $1" etcdctl_at "$A" put "$1" "$2"; }
+value_at_b_is() { [ "$(etcdctl_at "$B" get --print-value-only "$1")" = "$2" ]; }
+expect_mirrored() { put_at_a "$1" "$2" && await 60 value_at_b_is "$1" "$2"; }
 A=10.77.0.21 B=10.77.0.22 C=10.77.0.23
 server etcd-a "$A"
 server etcd-b "$B"
@@ -46,13 +46,13 @@ uninstall() {
 	check "uninstall" helm uninstall mirror
 	await 120 has_no_pods mirror-kvmirror
 }
-metric() {
+pod_metric() {
 	curl -sS -m 20 "http://$IP:24080/metrics" |
 		awk -v n="$1" 'index($0, n) == 1 { s += $2 } END { print s + 0 }'
 }
-metric_is() { [ "$(metric "$1")" = "$2" ]; }
+metric_is() { [ "$(pod_metric "$1")" = "$2" ]; }
 # The agent's process on this machine; kustomize's is the only one so far.
-pid() { pgrep -fx 'kvmirror run .*'; }
+agent_pid() { pgrep -fx 'kvmirror run .*'; }
 
 step "the API server accepts every document, with no warning from Pod Security"
 check "the PodMonitor type" kubectl create -f "$WORLD_DIR/podmonitor-crd.yaml"
@@ -105,7 +105,7 @@ typed "kubectl create secret"
 # The first version had another selector.
 kubectl kustomize "$OVERLAYS/production" | sed '/matchExpressions:/,/- Helm/d' >"$T/all.yaml"
 check "the first version" kubectl apply -f "$T/all.yaml"
-await 60 pid
+await 60 agent_pid
 proc_start writer bash "$T/writer.sh" "$A"
 typed "kubectl rollout status"
 IP=$(pod kvmirror .status.podIP)
@@ -113,11 +113,11 @@ POD=$(pod kvmirror .metadata.name)
 await 90 metric_is kvmirror_route_seeded 1
 proc_alive writer || fail "the writer ended"
 proc_kill writer
-mirrored /app/last one
+expect_mirrored /app/last one
 check "compare" "$KVMIRROR_RELEASE" diff "etcd://$A:2379/app" "etcd://$B:2379/app"
-note "keys: $(metric kvmirror_route_keys), writes meanwhile: $(tail -n 1 "$T/writer.log")00"
-note "resident: $(awk '/VmHWM/ { print $2, $3 }' "/proc/$(pid)/status") at most"
-equal "comparisons of both sides" 1 "$(metric kvmirror_route_reconciles_total)"
+note "keys: $(pod_metric kvmirror_route_keys), writes meanwhile: $(tail -n 1 "$T/writer.log")00"
+note "resident: $(awk '/VmHWM/ { print $2, $3 }' "/proc/$(agent_pid)/status") at most"
+equal "comparisons of both sides" 1 "$(pod_metric kvmirror_route_reconciles_total)"
 equal "the memory limit, the user and a writable root" "$((384 << 20)) 65532" "$(kubectl exec "$POD" -- \
 	sh -c 'echo $(cat /sys/fs/cgroup/memory/memory.limit_in_bytes; id -u; grep " / [^ ]* rw" /proc/mounts)')"
 
@@ -130,44 +130,44 @@ rolled_out kvmirror
 equal "the pod and its restarts" "$POD 0" "$(pod kvmirror "$RUNS")"
 
 step "after a kill, the agent resumes"
-kill -KILL "$(pid)"
-mirrored /app/last two
-equal "comparisons of both sides after a kill" 0 "$(metric kvmirror_route_reconciles_total)"
+kill -KILL "$(agent_pid)"
+expect_mirrored /app/last two
+equal "comparisons of both sides after a kill" 0 "$(pod_metric kvmirror_route_reconciles_total)"
 
 step "a changed ConfigMap and a changed Secret, without a restart"
 for user in root:rootpw mirror:first; do
-	check "user" ctl "$C" user add "$user"
-	check "role" ctl "$C" user grant-role "${user%:*}" root
+	check "user" etcdctl_at "$C" user add "$user"
+	check "role" etcdctl_at "$C" user grant-role "${user%:*}" root
 done
-check "auth" ctl "$C" auth enable
-copied() { [ "$(ctl "$C" --user root:rootpw get --print-value-only /users/key)" = "$1" ]; }
-put /users/key three
+check "auth" etcdctl_at "$C" auth enable
+user_key_is() { [ "$(etcdctl_at "$C" --user root:rootpw get --print-value-only /users/key)" = "$1" ]; }
+put_at_a /users/key three
 for lines in '^ ' '^admin'; do
 	shown "with a Secret" | grep "$lines" >>"$OVERLAYS/production/kvmirror.yaml"
 done
 typed "kubectl apply -k deploy/kubernetes/overlays/production"
-await 60 copied three
+await 60 user_key_is three
 check "a new password" kubectl patch secret kvmirror -p '{"stringData": {"etcd": "second"}}'
-check "passwd" ctl "$C" --user root:rootpw user passwd mirror --interactive=false <<<second
-put /users/key four
-await 60 copied four
+check "passwd" etcdctl_at "$C" --user root:rootpw user passwd mirror --interactive=false <<<second
+put_at_a /users/key four
+await 60 user_key_is four
 equal "the pod and its restarts" "$POD 1" "$(pod kvmirror "$RUNS")"
 
 step "a stop, a damaged state file, and its repair"
 typed "kubectl exec deploy/kvmirror -- kvmirror ctl backup"
 exited() { pod_is kvmirror '.status.containerStatuses[0] | (.state.terminated // .lastState.terminated).exitCode' "$1"; }
-kill -TERM "$(pid)"
+kill -TERM "$(agent_pid)"
 await 30 exited 0
 echo damaged >"$T/damaged"
 check "damage" install -o 65532 "$T/damaged" "$CLUSTER/n1/lib/one/state.db"
 rm -f "$CLUSTER/n1/lib/one/state.db-wal"
-kill -KILL $(pid) 2>/dev/null # in case the kubelet has already restarted it
+kill -KILL $(agent_pid) 2>/dev/null # in case the kubelet has already restarted it
 await 60 exited 3
 POD=$POD typed_block "Replace the state file"
 rolled_out kvmirror
 IP=$(pod kvmirror .status.podIP)
-mirrored /app/last three
-equal "comparisons of both sides with the backup" 0 "$(metric kvmirror_route_reconciles_total)"
+expect_mirrored /app/last three
+equal "comparisons of both sides with the backup" 0 "$(pod_metric kvmirror_route_reconciles_total)"
 
 step "the status page and its token"
 typed "kubectl get secret"
@@ -190,7 +190,7 @@ refuses_typo install typo
 refuse "a Deployment with the typo" 1 kubectl get deploy/typo-kvmirror
 ONE=(mirror "$CHART" -f "$TREE/mirror.yaml" --wait --set replicas=1)
 check "one pod" helm install "${ONE[@]}" --set config.ha=null
-mirrored /settings/key one
+expect_mirrored /settings/key one
 refuses_typo upgrade mirror
 
 step "each Deployment selects only its own pods"
@@ -205,9 +205,9 @@ step "helm test finds a mistake in the ConfigMap, and the state outlives the rel
 check "a mistake" kubectl patch configmap mirror-kvmirror -p '{"data": {"kvmirror.yaml": "frob: 1"}}'
 refuse "helm test" 1 helm test mirror
 uninstall
-check "delete meanwhile" ctl "$A" del /settings/key
+check "delete meanwhile" etcdctl_at "$A" del /settings/key
 check "one pod again" helm install "${ONE[@]}" --set config.ha=null
-await 60 value_is /settings/key ''
+await 60 value_at_b_is /settings/key ''
 
 step "what kubectl delete -k takes"
 check "delete" kubectl delete -k "$OVERLAYS/production" --dry-run=server
@@ -219,10 +219,10 @@ equal "the namespace and the claim" 2 "$(grep -cE '^(namespace|persistentvolumec
 first_route() { kubectl exec "$1" -- kvmirror status "${CONF[@]}" --json | jq -r ".routes[0] | $2"; }
 route_is() { [ "$(first_route "$1" "$2")" = "$3" ]; }
 pod_on() { pod "$1" "select(.spec.nodeName == \"$2\").metadata.name"; }
-spread() { [ "$(pod "$1" .spec.nodeName | sort | paste -sd' ')" = "n1 n2" ]; }
+is_on_both_nodes() { [ "$(pod "$1" .spec.nodeName | sort | paste -sd' ')" = "n1 n2" ]; }
 
 step "from one pod to two, in the manual's steps"
-for key in /{app,settings}/owned-{1,2,3}; do mirrored "$key" yes; done
+for key in /{app,settings}/owned-{1,2,3}; do expect_mirrored "$key" yes; done
 refuse "both steps at once" 1 helm upgrade "${ONE[@]}" --set replicas=2
 grep -q 'first add it' "$T/check.out" || fail "another error: $(cat "$T/check.out")"
 check "ha on" helm upgrade "${ONE[@]}"
@@ -237,14 +237,14 @@ typed "kubectl apply -k deploy/kubernetes/overlays/ha"
 typed "helm upgrade"
 refuse "both steps back at once" 1 helm upgrade "${ONE[@]}" --set config.ha=null
 rolled_out kvmirror
-await 30 spread kvmirror
+await 30 is_on_both_nodes kvmirror
 
 step "a new release finds the ledger in the target"
 uninstall
-check "delete meanwhile" ctl "$A" del /settings/owned-1
+check "delete meanwhile" etcdctl_at "$A" del /settings/owned-1
 typed "helm install"
 typed "helm test"
-await 60 value_is /settings/owned-1 ''
+await 60 value_at_b_is /settings/owned-1 ''
 for name in kvmirror mirror-kvmirror; do
 	check "the disruption budget" kubectl wait "pdb/$name" --for=jsonpath='{.status.disruptionsAllowed}=1' --timeout=2m
 done
@@ -254,35 +254,35 @@ leader=$(first_route deploy/mirror-kvmirror '.ha.leader | split("/")[0]')
 standby=$(pod mirror-kvmirror .metadata.name | grep -vxF "$leader")
 await 30 route_is "$standby" '"\(.phase) \(.ha.role)"' "STANDBY standby"
 check "pause" kubectl exec "$standby" -- kvmirror ctl pause settings "${CONF[@]}"
-check "delete while paused" ctl "$A" del /settings/owned-2
+check "delete while paused" etcdctl_at "$A" del /settings/owned-2
 check "restart" kubectl rollout restart deploy/mirror-kvmirror
 rolled_out mirror-kvmirror
-await 30 spread mirror-kvmirror
+await 30 is_on_both_nodes mirror-kvmirror
 leader=$(pod_on mirror-kvmirror n1)
 await 30 route_is "$leader" '.ha.phase // .phase' PAUSED
-value_is /settings/owned-2 yes || fail "the rolling update lost the pause"
+value_at_b_is /settings/owned-2 yes || fail "the rolling update lost the pause"
 check "resume" kubectl exec "$leader" -- kvmirror ctl resume settings "${CONF[@]}"
-await 60 value_is /settings/owned-2 ''
+await 60 value_at_b_is /settings/owned-2 ''
 
 step "the node of both leaders is lost"
 check "lead at n1" kubectl exec "$(pod_on kvmirror n1)" -- kvmirror ctl resume app "${CONF[@]}"
 for name in kvmirror mirror-kvmirror; do
 	await 60 route_is "$(pod_on "$name" n1)" '"\(.ha.role) \(.phase)"' "leader FOLLOWING"
 done
-next=$(ctl "$B" get / -w json | jq '.header.revision + 1')
+next=$(etcdctl_at "$B" get / -w json | jq '.header.revision + 1')
 # Later, the replacements of the lost pods run on n2 as well.
 mapfile -t survivors < <(pod_on kvmirror n2 && pod_on mirror-kvmirror n2)
 equal "pods on n2" 2 "${#survivors[@]}"
 start=$(clock)
 cluster_lose n1
-for key in /{settings,app}/owned-3; do check "delete in the gap" ctl "$A" del "$key"; done
+for key in /{settings,app}/owned-3; do check "delete in the gap" etcdctl_at "$A" del "$key"; done
 read -r _ < <(timeout 120 etcdctl --endpoints "$B:2379" watch --rev "$next" /settings/owned-3)
 took=$(($(clock) - start)) # mostly etcd's wait for the lease, so load hardly changes it
 note "mirroring resumed after $took ms"
-value_is /settings/owned-3 '' && ((took <= 15000 + 5000)) || fail "no take-over within ttl + 5 s"
-await 60 value_is /app/owned-3 ''
+value_at_b_is /settings/owned-3 '' && ((took <= 15000 + 5000)) || fail "no take-over within ttl + 5 s"
+await 60 value_at_b_is /app/owned-3 ''
 note "with $KEYS keys, after $(($(clock) - start)) ms"
-mirrored /app/last four
+expect_mirrored /app/last four
 for name in "${survivors[@]}"; do
 	equal "conflicts and foreign keys of $name" "leader 0 0" \
 		"$(first_route "$name" '"\(.ha.role) \(.conflicts) \(.foreign)"')"

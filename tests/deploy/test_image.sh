@@ -9,7 +9,7 @@ IMAGE=kvmirror:$VERSION
 
 size() { podman image inspect -f '{{.Size}}' "$1"; }
 inside() { podman exec kvmirror "$@"; }
-pid() { podman inspect -f '{{.State.Pid}}' kvmirror; }
+container_pid() { podman inspect -f '{{.State.Pid}}' kvmirror; }
 
 base=$(size debian:bookworm-slim)
 more=$((($(size "$IMAGE") - base) / 1000000))
@@ -27,8 +27,8 @@ END
 check "write to the volume" podman run --rm -v kvmirror:/var/lib/kvmirror "$IMAGE" \
 	store put sqlite:/var/lib/kvmirror/a.db /k one
 typed "podman run"
-value_is() { [ "$(inside kvmirror store get sqlite:/var/lib/kvmirror/b.db /k)" = "$1" ]; }
-await 30 value_is one
+container_value_is() { [ "$(inside kvmirror store get sqlite:/var/lib/kvmirror/b.db /k)" = "$1" ]; }
+await 30 container_value_is one
 typed "podman exec"
 grep -q app "$T/typed.out" || fail "status does not name the route"
 equal "the program's version" "kvmirror $VERSION" "$(inside kvmirror version)"
@@ -37,23 +37,23 @@ equal "the image's version" "$VERSION" \
 await 10 podman healthcheck run kvmirror
 
 # What the kernel says of the process.
-says() { grep -qE "^$1:[[:space:]]+$2\$" "/proc/$(pid)/status" || fail "no $1 $2"; }
-says Uid '65532[[:space:]]+65532[[:space:]]+65532[[:space:]]+65532'
-says CapEff 0+
-says CapBnd 0+
-says NoNewPrivs 1
-says Seccomp 2
+process_has() { grep -qE "^$1:[[:space:]]+$2\$" "/proc/$(container_pid)/status" || fail "no $1 $2"; }
+process_has Uid '65532[[:space:]]+65532[[:space:]]+65532[[:space:]]+65532'
+process_has CapEff 0+
+process_has CapBnd 0+
+process_has NoNewPrivs 1
+process_has Seccomp 2
 refuse "a file in the root" 1 podman exec kvmirror touch /file
 
 # After a kill it goes on from its state.
-first=$(pid)
+first=$(container_pid)
 check "kill" kill -KILL "$first"
-gone() { [ "$(podman inspect -f '{{.State.Running}}' kvmirror)" = false ]; }
-restarted() { [ "$(pid)" != 0 ] && [ "$(pid)" != "$first" ]; }
-await 20 restarted
+container_has_stopped() { [ "$(podman inspect -f '{{.State.Running}}' kvmirror)" = false ]; }
+container_restarted() { [ "$(container_pid)" != 0 ] && [ "$(container_pid)" != "$first" ]; }
+await 20 container_restarted
 check "write again" podman exec kvmirror kvmirror store put sqlite:/var/lib/kvmirror/a.db /k two
-await 30 value_is two
+await 30 container_value_is two
 
 check "stop" podman stop -t 30 kvmirror
-await 10 gone
+await 10 container_has_stopped
 equal "exit code" 0 "$(podman inspect -f '{{.State.ExitCode}}' kvmirror)"

@@ -44,30 +44,30 @@ looked_at() {
 looked_at "$T/files.yaml"
 
 # The rules reject what they are there for.
-planted() { # planted SED-SCRIPT
+planted_in_manifests() { # planted_in_manifests SED-SCRIPT
 	sed -E "$1" "$T/files.yaml" >"$T/planted.yaml"
 	! cmp -s "$T/files.yaml" "$T/planted.yaml" || fail "'$1' changes nothing"
 	refuse "a manifest after '$1'" 1 manifests policy "$T/planted.yaml"
 }
-planted 's/runAsNonRoot: true/runAsNonRoot: false/'
-planted 's/runAsUser: 65532/runAsUser: 0/'
-planted 's/readOnlyRootFilesystem: true/readOnlyRootFilesystem: false/'
-planted 's/drop: \[ALL\]/drop: []/'
-planted 's/replicas: 1/replicas: 2/'
-planted 's/type: Recreate/type: RollingUpdate/'
-planted 's/path: .livez/path: \/metrics/'
-planted 's/0\.0\.0\.0:24080/0.0.0.0:24090/'
-planted 's/^( +)limits:/\1requests:/'
-planted '/matchLabels/,/name:/s/name: kvmirror/name: other/'
-planted 's/claimName: kvmirror/claimName: other/'
+planted_in_manifests 's/runAsNonRoot: true/runAsNonRoot: false/'
+planted_in_manifests 's/runAsUser: 65532/runAsUser: 0/'
+planted_in_manifests 's/readOnlyRootFilesystem: true/readOnlyRootFilesystem: false/'
+planted_in_manifests 's/drop: \[ALL\]/drop: []/'
+planted_in_manifests 's/replicas: 1/replicas: 2/'
+planted_in_manifests 's/type: Recreate/type: RollingUpdate/'
+planted_in_manifests 's/path: .livez/path: \/metrics/'
+planted_in_manifests 's/0\.0\.0\.0:24080/0.0.0.0:24090/'
+planted_in_manifests 's/^( +)limits:/\1requests:/'
+planted_in_manifests '/matchLabels/,/name:/s/name: kvmirror/name: other/'
+planted_in_manifests 's/claimName: kvmirror/claimName: other/'
 for kind in PodMonitor NetworkPolicy; do
-	planted "/kind: $kind/,/^---/s/(io.name): kvmirror/\1: other/"
-	planted "/kind: $kind/,/^---/s/^( *)(name: kvmirror)$/\1\2\n\1namespace: other/"
+	planted_in_manifests "/kind: $kind/,/^---/s/(io.name): kvmirror/\1: other/"
+	planted_in_manifests "/kind: $kind/,/^---/s/^( *)(name: kvmirror)$/\1\2\n\1namespace: other/"
 done
-planted 's/- port: health/- port: metrics/'
-planted 's/- port: 24080/- port: 24081/'
-planted 's/^  ingress:/  left_out:/'
-planted 's/- port: 2379/- port: 2380/'
+planted_in_manifests 's/- port: health/- port: metrics/'
+planted_in_manifests 's/- port: 24080/- port: 24081/'
+planted_in_manifests 's/^  ingress:/  left_out:/'
+planted_in_manifests 's/- port: 2379/- port: 2380/'
 
 if ! tools=$("$(dirname "$0")/get-kubernetes.sh" --path 2>&1); then
 	echo "SKIP: overlays and the chart: $tools"

@@ -85,9 +85,9 @@ mkdir "$R"
 check "unpack a Debian" tar -xf "$DEBIAN" -C "$R"
 # What a package's scripts might mount ends with them.
 in_root() { unshare --mount chroot "$R" "$@"; }
-files() { (cd "$R" && find . -path ./var/lib/dpkg -prune -o -path ./var/log -prune \
+installed_files() { (cd "$R" && find . -path ./var/lib/dpkg -prune -o -path ./var/log -prune \
 	-o -path ./var/cache -prune -o -print | sort); }
-files >"$T/before"
+installed_files >"$T/before"
 
 mkdir "$R/debs"
 deb_next kvmirror 99
@@ -114,21 +114,21 @@ copy() {
 in_root kvmirror store put sqlite:/var/lib/a.db /k v >/dev/null || fail "put"
 equal "keys of the first copy" 1 "$(copy | jq .written)"
 touch "$R/var/lib/kvmirror-east/state.db"
-stays() {
+data_stays() {
 	[ -s "$R/var/lib/kvmirror/state.db" ] && [ -e "$R/var/lib/kvmirror-east/state.db" ] &&
 		[ -e "$R/etc/kvmirror/kvmirror.yaml" ] || fail "lost by $1"
 }
 check "upgrade" in_root sh -c 'dpkg -i /debs/kvmirror_99_*.deb'
-stays "an upgrade"
+data_stays "an upgrade"
 equal "keys that are copied again" 0 "$(copy | jq .written)"
 check "remove" in_root dpkg -r kvmirror
 [ ! -e "$R/usr/bin/kvmirror" ] || fail "the program is there after its removal"
-stays "a removal"
+data_stays "a removal"
 check "purge" in_root dpkg -P kvmirror libkvstore-dev libkvstore0
 [ -e "$R/etc/kvmirror/kvmirror.yaml" ] || fail "a purge took what the package did not bring"
 rmdir "$R/var/lib/kvmirror-backup" || fail "a purge took a folder of the user"
 rm -r "$R/etc/kvmirror" "$R"/var/lib/[ab].db* "$R/debs"
-files >"$T/after"
+installed_files >"$T/after"
 equal "left behind after a purge" '' "$(diff "$T/before" "$T/after")"
 
 echo PASS

@@ -1,10 +1,33 @@
 # shellcheck shell=bash
 # Eight names stand at the top, and no other visible one (build folders, which
-# git ignores, aside).
+# git ignores, aside). No folder is crowded, and no shell helper of the tests is
+# defined twice.
 NAMES='agent store state conf deploy tests CMakeLists.txt README.md'
+MAX_FILES=40
+
+# Functions that are an interface, and so have several definitions: the hooks of
+# permissions.bash and of zk_ready, and the program as the manual's commands call it.
+HOOKS='grant_mirror|grant_switch|grant_way_back|while_ha_runs|zk_srvr|kvmirror'
+
+# Collections of data or pages may have any size.
+crowded_folders() {
+	# shellcheck disable=SC2086
+	(cd "$1" && find $NAMES -type f -printf '%h\n' 2>/dev/null) |
+		grep -vE '^(tests/fuzz/corpus|tests/released|deploy/docs)(/|$)' |
+		sort | uniq -c |
+		awk -v max="$MAX_FILES" '$1 > max { print $2 " has " $1 " files, more than " max }'
+}
+
+# The gates are left out: each of them implements the interface of gate.sh.
+repeated_helpers() {
+	(cd "$1" && grep -rEo --include='*.sh' --include='*.bash' --exclude-dir=gates \
+		'^\s*\w+\(\) [{(]' tests) | tr -d ' \t(){' | grep -vE ":($HOOKS)\$" | sort |
+		awk -F : '$2 in first { print $1 ": " $2 " is also defined in " first[$2]; next }
+			{ first[$2] = $1 }'
+}
 
 check() {
-	local root=$1 name bad=0
+	local root=$1 name faults bad=0
 
 	for name in "$root"/*; do
 		name=${name##*/}
@@ -18,8 +41,16 @@ check() {
 		printf '%s is missing at the top\n' "$name"
 		bad=1
 	done
+	faults=$(crowded_folders "$root"; repeated_helpers "$root")
+	if [ -n "$faults" ]; then
+		printf '%s\n' "$faults"
+		bad=1
+	fi
 	return "$bad"
 }
+
+# add_files FOLDER COUNT
+add_files() { mkdir -p "$1" && (cd "$1" && seq "$2" | xargs touch); }
 
 good() {
 	local name
@@ -28,7 +59,15 @@ good() {
 		mkdir -p "$1/$name"
 	done
 	mkdir -p "$1/.ci" "$1/build-asan"
+	add_files "$1/agent/full" "$MAX_FILES"
+	for name in tests/fuzz/corpus/fuzz_a tests/released deploy/docs; do
+		add_files "$1/$name" $((MAX_FILES + 1))
+	done
+	printf '%s() { :; }\n' one grant_mirror >"$1/tests/a.sh"
+	printf '%s() { :; }\n' two grant_mirror >"$1/tests/b.bash"
 }
+bad_crowded() { : >"$1/agent/full/more"; }
+bad_repeated_helper() { echo 'one() { true; }' >>"$1/tests/b.bash"; }
 bad_extra() { mkdir "$1/src"; }
 bad_file() { : >"$1/notes.txt"; }
 bad_missing() { rmdir "$1/conf"; }

@@ -20,11 +20,11 @@ etcd_cluster_plan new new
 # A pending mark has the hash of such a name, and a journal's key a part of it.
 ODD='東京 1'
 
-put() { check "put" ectl "$1" put "$2" "$3"; }
-value() { ectl "$1" get "$2" --print-value-only; }
-has_value() { [ "$(value "$1" "$2")" = "$3" ]; }
-# at CONF ARGUMENT...: a command for the agent of CONF.yaml.
-at() { "$KVMIRROR" "${@:2}" -c "$1.yaml"; }
-# shows CONF ROUTE FILTER: the filter is true of the route's status.
-shows() { at "$1" status "$2" --json | jq -e ".routes[0] | $3"; }
-in_phase() { shows "$1" "$2" ".phase == \"$3\""; }
+put_at_server() { check "put" ectl "$1" put "$2" "$3"; }
+server_value() { ectl "$1" get "$2" --print-value-only; }
+server_has() { [ "$(server_value "$1" "$2")" = "$3" ]; }
+# kv_with CONF ARGUMENT...: a command for the agent of CONF.yaml.
+kv_with() { "$KVMIRROR" "${@:2}" -c "$1.yaml"; }
+# released_shows CONF ROUTE FILTER: the filter is true of the route's status.
+released_shows() { kv_with "$1" status "$2" --json | jq -e ".routes[0] | $3"; }
+released_in_phase() { released_shows "$1" "$2" ".phase == \"$3\""; }

@@ -26,7 +26,6 @@ FOLDER=$(realpath -m "$3")
 [ ! -e "$FOLDER" ] || fail "$FOLDER is there already"
 cd "$T" || exit 1
 
-sql() { sqlite3 -bail -cmd '.timeout 10000' "$@" || fail "sqlite3 $1"; }
 phase() { "$KVMIRROR" status -c run.yaml "$1" --json | grep -q "\"phase\":\"$2\""; }
 run_start() {
 	local name
@@ -63,7 +62,7 @@ YAML
 # ---- a first copy ------------------------------------------------------------
 check "source.db" "$KVMIRROR" store put sqlite:source.db /plain/a 1
 check "target.db" "$KVMIRROR" store put sqlite:target.db /plain/foreign theirs
-sql source.db "INSERT INTO kv(key, value) VALUES
+file_sql source.db "INSERT INTO kv(key, value) VALUES
 	('/plain/b/c', 'two words'), (x'2f706c61696e2ff0ff', x'00ff'),
 	('/plain/big', 'small'), ('/plain/both', 'ours'), ('/plain/empty', ''),
 	('/plain/late', '1'), ('/plain/landed', '1'), ('/plain/leaves', '1'),
@@ -71,7 +70,7 @@ sql source.db "INSERT INTO kv(key, value) VALUES
 	('/stop/a', '1'), ('/stop/both', '1'), ('/stop/gone', '1'),
 	('/pair/a', '1'), ('/pair/east', '1'), ('/pair/west', '1'),
 	('/sync/a', '1'), ('/sync/b', '2')"
-sql target.db "INSERT INTO kv(key, value) VALUES('/plain/both', 'theirs'),
+file_sql target.db "INSERT INTO kv(key, value) VALUES('/plain/both', 'theirs'),
 	('/yield/both', 'theirs'), ('/sync/foreign', 'theirs')"
 run_start FOLLOWING
 proc_stop agent || fail "run: SIGTERM ended with $?"
@@ -81,10 +80,10 @@ check "sync" "$KVMIRROR" sync "sqlite:source.db?prefix=/sync" \
 # ---- what it holds -----------------------------------------------------------
 # plain: quarantine with a stale row (a value over 64 MiB).
 # stop: a conflict that waits for a person, and a tombstone.
-sql source.db "UPDATE kv SET value = zeroblob(67108865) WHERE key = '/plain/big';
+file_sql source.db "UPDATE kv SET value = zeroblob(67108865) WHERE key = '/plain/big';
 	UPDATE kv SET value = 'ours' WHERE key = '/stop/both';
 	DELETE FROM kv WHERE key = '/stop/gone'"
-sql target.db "UPDATE kv SET value = 'theirs' WHERE key = '/stop/both';
+file_sql target.db "UPDATE kv SET value = 'theirs' WHERE key = '/stop/both';
 	DELETE FROM kv WHERE key = '/stop/gone'"
 run_start HELD
 
@@ -95,7 +94,7 @@ proc_start locker sh -c 'sqlite3 -bail target.db <lock'
 exec 8>lock
 echo "BEGIN IMMEDIATE; SELECT 'locked';" >&8
 await 10 grep -q locked locker.log
-sql source.db "BEGIN; UPDATE kv SET value = '2' WHERE key = '/plain/late';
+file_sql source.db "BEGIN; UPDATE kv SET value = '2' WHERE key = '/plain/late';
 	UPDATE kv SET value = '2' WHERE key = '/plain/landed';
 	DELETE FROM kv WHERE key = '/plain/leaves'; COMMIT"
 intends() {
@@ -108,12 +107,12 @@ exec 8>&-
 proc_wait locker
 
 # One of the puts has landed; its answer was never heard, and the source went on.
-sql target.db "UPDATE kv SET value = '2' WHERE key = '/plain/landed'"
-sql source.db "UPDATE kv SET value = '3' WHERE key = '/plain/landed'"
+file_sql target.db "UPDATE kv SET value = '2' WHERE key = '/plain/landed'"
+file_sql source.db "UPDATE kv SET value = '3' WHERE key = '/plain/landed'"
 # What changed since: the large value shrank; both sides of the pair have news.
-sql source.db "UPDATE kv SET value = 'small again' WHERE key = '/plain/big';
+file_sql source.db "UPDATE kv SET value = 'small again' WHERE key = '/plain/big';
 	UPDATE kv SET value = '2' WHERE key = '/pair/east'; VACUUM"
-sql target.db "UPDATE kv SET value = '2' WHERE key = '/pair/west'"
+file_sql target.db "UPDATE kv SET value = '2' WHERE key = '/pair/west'"
 
 # ---- routes that a person has steered, or must ---------------------------------
 STEERED='wiped paused moved finished'
@@ -136,9 +135,9 @@ steer cutover moved
 steer cutover finished
 steer cutover finished --finish
 proc_stop agent || fail "run: SIGTERM ended with $?"
-sql old.db "DELETE FROM kv WHERE CAST(key AS TEXT) LIKE '/wiped/%';
+file_sql old.db "DELETE FROM kv WHERE CAST(key AS TEXT) LIKE '/wiped/%';
 	UPDATE kv SET value = 'during the pause' WHERE key = '/paused/1'"
-sql new.db "UPDATE kv SET value = 'after the switch' WHERE key IN ('/moved/1', '/finished/1')"
+file_sql new.db "UPDATE kv SET value = 'after the switch' WHERE key IN ('/moved/1', '/finished/1')"
 refuse "the hold" 1 "$KVMIRROR" diff -c steered.yaml wiped --repair
 
 # ---- a backup with history -----------------------------------------------------
@@ -147,15 +146,15 @@ back_up() {
 		--state backup.db
 }
 check "live.db" "$KVMIRROR" store put sqlite:live.db /changed 1
-sql live.db "INSERT INTO kv VALUES('/deleted', x'00ff'), ('/same', '')"
+file_sql live.db "INSERT INTO kv VALUES('/deleted', x'00ff'), ('/same', '')"
 back_up
-sql live.db "UPDATE kv SET value = '2' WHERE key = '/changed'"
+file_sql live.db "UPDATE kv SET value = '2' WHERE key = '/changed'"
 back_up
-sql live.db "DELETE FROM kv WHERE key = '/deleted'; INSERT INTO kv VALUES('/added', '1')"
+file_sql live.db "DELETE FROM kv WHERE key = '/deleted'; INSERT INTO kv VALUES('/added', '1')"
 back_up
 
 # ---- keeping it --------------------------------------------------------------
-sql run.db 'PRAGMA wal_checkpoint(TRUNCATE)' >/dev/null
+file_sql run.db 'PRAGMA wal_checkpoint(TRUNCATE)' >/dev/null
 # The folder of the stores is another one wherever they are tried.
 check "rehome" "$REHOME" /released run.db sync.db steered.db
 rehome_marks "$T" /released

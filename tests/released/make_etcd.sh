@@ -17,8 +17,8 @@ for server in old new; do
 	etcd_restart $server
 done
 
-# configure CONF ROUTE...: each route has 40 keys.
-configure() {
+# configure_released CONF ROUTE...: each route has 40 keys.
+configure_released() {
 	local name i
 
 	printf 'state: %s.db\nroutes:\n' "$1" >"$1.yaml"
@@ -26,65 +26,64 @@ configure() {
 		printf '  - {name: "%s", source: "%s", target: "%s"}\n' "$name" \
 			"$(etcd_uri old "/${name/$ODD/odd}")" "$(etcd_uri new "/${name/$ODD/odd}")" >>"$1.yaml"
 		for i in $(seq 40); do
-			put old "/${name/$ODD/odd}/$i" "$i"
+			put_at_server old "/${name/$ODD/odd}/$i" "$i"
 		done
 	done
 }
-# start CONF POINTS ROUTE...: runs until these routes have caught up.
-start() {
+# start_released CONF POINTS ROUTE...: runs until these routes have caught up.
+start_released() {
 	local name
 
 	KVMIRROR_POINTS=$2 agent_start agent run -c "$1.yaml"
 	for name in "${@:3}"; do
-		check "wait" at "$1" wait "$name" --timeout 2m
+		check "wait" kv_with "$1" wait "$name" --timeout 2m
 	done
 }
-stop() { proc_stop agent || fail "run: SIGTERM ended with $?"; }
 
 # ---- marks -------------------------------------------------------------------
 ROUTES=(moved returned finished failed one two "$ODD" pending)
-configure switched "${ROUTES[@]}"
-start switched '' "${ROUTES[@]}"
+configure_released switched "${ROUTES[@]}"
+start_released switched '' "${ROUTES[@]}"
 for name in moved returned finished; do
-	check "cutover" at switched cutover $name --quiet 0.1
+	check "cutover" kv_with switched cutover $name --quiet 0.1
 done
-check "back" at switched cutover returned --back --quiet 0.1
-check "finish" at switched cutover finished --finish
-check "a group" at switched cutover one two --quiet 0.1
-check "failover" at switched failover failed --force
-stop
+check "back" kv_with switched cutover returned --back --quiet 0.1
+check "finish" kv_with switched cutover finished --finish
+check "a group" kv_with switched cutover one two --quiet 0.1
+check "failover" kv_with switched failover failed --force
+stop_agent
 
 # The first route of a group has its mark, and the other one a pending mark.
-start switched cutover.marked=kill "$ODD" pending
+start_released switched cutover.marked=kill "$ODD" pending
 proc_start cutover "$KVMIRROR" cutover "$ODD" pending --quiet 0.1 -c switched.yaml
 await 30 proc_ended agent
 proc_kill agent
 proc_kill cutover
 equal "pending marks" 1 "$(ectl new get --prefix /.kvmirror/primary | grep -c '"way_back":"pending"')"
-put old /failed/1 'only at the old store'
+put_at_server old /failed/1 'only at the old store'
 
 # ---- journals ----------------------------------------------------------------
-configure ha "app/$ODD" paused wiped
+configure_released ha "app/$ODD" paused wiped
 echo 'ha: {ttl: 3s}' >>ha.yaml
-put new /app/odd/foreign theirs
-put new /app/odd/1 theirs
-start ha '' "app/$ODD" paused wiped
-check "pause" at ha ctl pause paused
-put old /paused/1 'during the pause'
-stop
+put_at_server new /app/odd/foreign theirs
+put_at_server new /app/odd/1 theirs
+start_released ha '' "app/$ODD" paused wiped
+check "pause" kv_with ha ctl pause paused
+put_at_server old /paused/1 'during the pause'
+stop_agent
 check "wipe" ectl old del --prefix /wiped/
 check "compact" ectl old compact "$(ectl old put /app/odd/2 newer -w json | jq .header.revision)"
-start ha '' "app/$ODD"
-await 30 in_phase ha wiped HELD
-shows ha wiped .hold | tr -d '"' >hold
-stop
+start_released ha '' "app/$ODD"
+await 30 released_in_phase ha wiped HELD
+released_shows ha wiped .hold | tr -d '"' >hold
+stop_agent
 
 # The leader dies after a write that only a note of the journal tells of.
-start ha apply.write_answered=kill "app/$ODD"
-put old /app/odd/landed 1
+start_released ha apply.write_answered=kill "app/$ODD"
+put_at_server old /app/odd/landed 1
 await 30 proc_ended agent
 proc_kill agent
-check "the write has landed" has_value new /app/odd/landed 1
+check "the write has landed" server_has new /app/odd/landed 1
 
 # ---- keeping it --------------------------------------------------------------
 mkdir -p "$FOLDER"

@@ -7,8 +7,8 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
 
-# restore FOLDER: both servers and the configurations, and no state files.
-restore() {
+# restore_released FOLDER: both servers and the configurations, and no state files.
+restore_released() {
 	local server
 
 	rm -f switched.db* ha.db* agent.log
@@ -26,9 +26,8 @@ restore() {
 	etcd_healthy old
 	etcd_healthy new
 }
-# versions PREFIX: the keys at the new store, with the revisions that wrote them.
-versions() { ectl new get --prefix "$1" -w json | jq -c '[.kvs[] | [.key, .mod_revision]]'; }
-stop() { proc_stop agent || fail "run: SIGTERM ended with $?"; }
+# key_revisions PREFIX: the keys at the new store, with the revisions that wrote them.
+key_revisions() { ectl new get --prefix "$1" -w json | jq -c '[.kvs[] | [.key, .mod_revision]]'; }
 
 # A single copy in the old direction is refused.
 marks_protect() {
@@ -45,75 +44,75 @@ marks_steer() {
 	local name saved
 
 	for name in moved finished failed one two odd pending; do
-		put new /$name/2 'after the switch'
+		put_at_server new /$name/2 'after the switch'
 	done
-	put old /returned/2 'after the return'
+	put_at_server old /returned/2 'after the return'
 	agent_start agent run -c switched.yaml
 	for name in moved one two "$ODD" pending; do
-		await 30 in_phase switched "$name-back" FOLLOWING
-		await 30 has_value old "/${name/$ODD/odd}/2" 'after the switch'
-		check "$name is cut" in_phase switched "$name" CUT
+		await 30 released_in_phase switched "$name-back" FOLLOWING
+		await 30 server_has old "/${name/$ODD/odd}/2" 'after the switch'
+		check "$name is cut" released_in_phase switched "$name" CUT
 	done
 	equal "pending marks" 0 "$(ectl new get --prefix /.kvmirror/primary | grep -c '"way_back":"pending"')"
-	await 30 has_value new /returned/2 'after the return'
-	await 30 shows switched finished '.phase == "CUT" and .primary.way_back == "finished"'
-	await 30 shows switched failed '.phase == "CUT" and .primary.way_back == "waiting"'
+	await 30 server_has new /returned/2 'after the return'
+	await 30 released_shows switched finished '.phase == "CUT" and .primary.way_back == "finished"'
+	await 30 released_shows switched failed '.phase == "CUT" and .primary.way_back == "waiting"'
 	for name in finished failed; do
-		equal "$name: the primary" 'after the switch' "$(value new /$name/2)"
-		equal "$name: the old store" 2 "$(value old /$name/2)"
+		equal "$name: the primary" 'after the switch' "$(server_value new /$name/2)"
+		equal "$name: the old store" 2 "$(server_value old /$name/2)"
 	done
 
-	check "rejoin" at switched failover failed --rejoin --save "$T/switched.db-saved"
+	check "rejoin" kv_with switched failover failed --rejoin --save "$T/switched.db-saved"
 	saved=$("$KVMIRROR" store get sqlite:switched.db-saved /1)
 	equal "the saved value" 'only at the old store' "$saved"
-	await 30 has_value old /failed/1 1
+	await 30 server_has old /failed/1 1
 	for name in one-back two-back; do
-		await 60 shows switched "$name" '.lag_ms < 5000'
+		await 60 released_shows switched "$name" '.lag_ms < 5000'
 	done
-	check "a group switches back" at switched cutover one two --back --quiet 0.1
-	put old /two/3 'after the return'
-	await 30 has_value new /two/3 'after the return'
-	stop
+	check "a group switches back" kv_with switched cutover one two --back --quiet 0.1
+	put_at_server old /two/3 'after the return'
+	await 30 server_has new /two/3 'after the return'
+	stop_agent
 }
 
 # journals_go_on HOLD: the next leader knows all that the last one knew.
 journals_go_on() {
 	local app=app/$ODD before
 
-	before=$(versions /app/)
+	before=$(key_revisions /app/)
 	: >agent.log
 	agent_start agent run -c ha.yaml
-	await 30 in_phase ha "$app" FOLLOWING
-	check "wait" at ha wait "$app" --timeout 2m
-	equal "nothing is written again" "$before" "$(versions /app/)"
-	await 30 shows ha "$app" '.keys == 41 and .foreign == 1 and .conflicts == 1 and .intents == 0'
+	await 30 released_in_phase ha "$app" FOLLOWING
+	check "wait" kv_with ha wait "$app" --timeout 2m
+	equal "nothing is written again" "$before" "$(key_revisions /app/)"
+	await 30 released_shows ha "$app" '.keys == 41 and .foreign == 1 and .conflicts == 1 and .intents == 0'
 	equal "full comparisons" 0 "$(grep -cF "\"msg\":\"reconcile\",\"route\":\"$app\"" agent.log)"
 	check "delete" ectl old del /app/odd/landed
-	await 30 has_value new /app/odd/landed ''
-	equal "a foreign key" theirs "$(value new /app/odd/foreign)"
+	await 30 server_has new /app/odd/landed ''
+	equal "a foreign key" theirs "$(server_value new /app/odd/foreign)"
 
-	await 30 in_phase ha paused PAUSED
-	equal "the target of a paused route" 1 "$(value new /paused/1)"
-	check "resume" at ha ctl resume paused
-	await 30 has_value new /paused/1 'during the pause'
+	await 30 released_in_phase ha paused PAUSED
+	equal "the target of a paused route" 1 "$(server_value new /paused/1)"
+	check "resume" kv_with ha ctl resume paused
+	await 30 server_has new /paused/1 'during the pause'
 
-	await 30 in_phase ha wiped HELD
-	equal "the keys of a held route" 40 "$(versions /wiped/ | jq length)"
-	check "release, by the old ID" at ha ctl release wiped --hold "$1"
-	await 30 at ha diff wiped
-	stop
+	await 30 released_in_phase ha wiped HELD
+	equal "the keys of a held route" 40 "$(key_revisions /wiped/ | jq length)"
+	check "release, by the old ID" kv_with ha ctl release wiped --hold "$1"
+	await 30 kv_with ha diff wiped
+	stop_agent
 }
 
 for folder in "$HERE"/*/etcd; do
 	note "$folder, with its state files"
-	restore "$folder"
+	restore_released "$folder"
 	gzip -dc "$folder/switched.db.gz" >switched.db
 	gzip -dc "$folder/ha.db.gz" >ha.db
 	marks_steer
 	journals_go_on "$(cat "$folder/hold")"
 
 	note "$folder, without them"
-	restore "$folder"
+	restore_released "$folder"
 	marks_protect
 	marks_steer
 	journals_go_on "$(cat "$folder/hold")"

@@ -6,70 +6,69 @@ HERE=$(cd "$(dirname "$0")" && pwd)
 . "$HERE/cases.bash"
 need sqlite3 jq gzip
 
-sql() { sqlite3 -bail -cmd '.timeout 10000' "$@" || fail "sqlite3 $1"; }
-is_phase() { "$KVMIRROR" status -c run.yaml "$1" --json | grep -q "\"phase\":\"$2\""; }
-has_value() { [ "$("$KVMIRROR" store get "$1" "$2")" = "$3" ]; }
-count() { # ROUTE FIELD
+status_has_phase() { "$KVMIRROR" status -c run.yaml "$1" --json | grep -q "\"phase\":\"$2\""; }
+released_key_is() { [ "$("$KVMIRROR" store get "$1" "$2")" = "$3" ]; }
+released_field() { # ROUTE FIELD
 	"$KVMIRROR" status -c run.yaml "$1" --json | jq ".routes[0].$2"
 }
 # written STORE REVISION: the keys that were put or deleted after it.
 written() {
-	sql "$1.db" "SELECT CAST(key AS TEXT) || iif(gone, ' gone', '')
+	file_sql "$1.db" "SELECT CAST(key AS TEXT) || iif(gone, ' gone', '')
 		FROM kv_log WHERE revision > $2 ORDER BY key" | paste -sd' '
 }
-revision() { sql "$1.db" 'SELECT max(revision) FROM kv_log'; }
+file_revision() { file_sql "$1.db" 'SELECT max(revision) FROM kv_log'; }
 
 # The state goes on where it was: nothing is lost, written again, or taken for
 # somebody else's.
-goes_on() {
+expect_resume() {
 	local source target route
 
-	source=$(revision source)
-	target=$(revision target)
+	source=$(file_revision source)
+	target=$(file_revision target)
 	agent_start agent run -c run.yaml
 	for route in plain yield east west; do
-		await 30 is_phase "$route" FOLLOWING
+		await 30 status_has_phase "$route" FOLLOWING
 	done
-	await 30 is_phase stop HELD
+	await 30 status_has_phase stop HELD
 	await 30 "$KVMIRROR" diff -c run.yaml plain --owned
 	await 30 "$KVMIRROR" diff -c run.yaml east
 	equal "written at the target" \
 		"/pair/east /plain/big /plain/landed /plain/late /plain/leaves gone" \
 		"$(written target "$target")"
 	equal "written at the source" /pair/west "$(written source "$source")"
-	equal "quarantine is over" 0 "$(count plain quarantine)"
-	equal "foreign keys" 1 "$(count plain foreign)"
-	equal "open intents" 0 "$(count plain intents)"
-	equal "seeds" 1 "$(count plain counters.reconciles)"
+	equal "quarantine is over" 0 "$(released_field plain quarantine)"
+	equal "foreign keys" 1 "$(released_field plain foreign)"
+	equal "open intents" 0 "$(released_field plain intents)"
+	equal "seeds" 1 "$(released_field plain counters.reconciles)"
 	for route in plain yield; do
-		equal "$route: conflicts" 1 "$(count "$route" conflicts)"
+		equal "$route: conflicts" 1 "$(released_field "$route" conflicts)"
 	done
 	for route in east west; do
-		equal "$route: conflicts" 0 "$(count "$route" conflicts)"
+		equal "$route: conflicts" 0 "$(released_field "$route" conflicts)"
 	done
 }
 
 # Each kind of row still means what it meant.
 rows_count() {
-	sql source.db "BEGIN; DELETE FROM kv WHERE key IN
+	file_sql source.db "BEGIN; DELETE FROM kv WHERE key IN
 		('/plain/a', '/plain/landed', '/plain/big', '/pair/a');
 		UPDATE kv SET value = 'newer' WHERE key = '/yield/both';
 		UPDATE kv SET value = 'newer' WHERE key = '/yield/a';
 		UPDATE kv SET value = '3' WHERE key = '/pair/west'; COMMIT"
 	await 20 "$KVMIRROR" diff -c run.yaml plain --owned
 	await 20 "$KVMIRROR" diff -c run.yaml east
-	equal "owned keys go with the source's" 0 "$(sql target.db "SELECT count(*)
+	equal "owned keys go with the source's" 0 "$(file_sql target.db "SELECT count(*)
 		FROM kv WHERE key IN ('/plain/a', '/plain/landed', '/plain/big')")"
-	equal "a foreign key stays" theirs "$(sql target.db \
+	equal "a foreign key stays" theirs "$(file_sql target.db \
 		"SELECT value FROM kv WHERE key = '/plain/foreign'")"
-	await 20 has_value 'sqlite:target.db?prefix=/yield' /a newer
-	equal "a yielded key stays" theirs "$(sql target.db \
+	await 20 released_key_is 'sqlite:target.db?prefix=/yield' /a newer
+	equal "a yielded key stays" theirs "$(file_sql target.db \
 		"SELECT value FROM kv WHERE key = '/yield/both'")"
-	equal "a yielded key is no new conflict" 1 "$(count yield conflicts)"
-	sql target.db "UPDATE kv SET value = 'ours' WHERE key = '/stop/both'"
-	await 60 is_phase stop FOLLOWING
-	sql source.db "UPDATE kv SET value = 'newest' WHERE key = '/stop/both'"
-	await 20 has_value 'sqlite:target.db?prefix=/stop' /both newest
+	equal "a yielded key is no new conflict" 1 "$(released_field yield conflicts)"
+	file_sql target.db "UPDATE kv SET value = 'ours' WHERE key = '/stop/both'"
+	await 60 status_has_phase stop FOLLOWING
+	file_sql source.db "UPDATE kv SET value = 'newest' WHERE key = '/stop/both'"
+	await 20 released_key_is 'sqlite:target.db?prefix=/stop' /both newest
 	proc_stop agent || fail "run: SIGTERM ended with $?"
 }
 
@@ -77,8 +76,8 @@ rows_count() {
 store_serves() {
 	local uri=sqlite:$1.db index
 
-	index=$(revision "$1")
-	sql "$1.db" "INSERT INTO kv(key, value) VALUES('/hand', '1');
+	index=$(file_revision "$1")
+	file_sql "$1.db" "INSERT INTO kv(key, value) VALUES('/hand', '1');
 		REPLACE INTO kv(key, value) VALUES('/hand', '2');
 		UPDATE kv SET key = '/moved' WHERE key = '/hand'"
 	check "put" "$KVMIRROR" store put "$uri" /moved 3
@@ -88,7 +87,7 @@ store_serves() {
 		fail "watch of $1"
 	equal "watch of $1" "init, delete /hand, delete /moved, set /by 4" \
 		"$(cut -f 2- watch.out | tr '\t' ' ' | paste -sd, | sed 's/,/, /g')"
-	equal "tree of $1" "$(sql "$1.db" 'SELECT count(*) FROM kv')" \
+	equal "tree of $1" "$(file_sql "$1.db" 'SELECT count(*) FROM kv')" \
 		"$("$KVMIRROR" store list "$uri" | wc -l)"
 }
 
@@ -111,7 +110,7 @@ steering_holds() {
 	await 30 steered_is paused PAUSED
 	await 30 steered_is moved CUT
 	await 30 steered_is finished CUT
-	await 30 has_value sqlite:old.db /moved/1 'after the switch'
+	await 30 released_key_is sqlite:old.db /moved/1 'after the switch'
 	await 30 has_marks 2
 	equal "the new store of a finished cutover" 'after the switch' \
 		"$("$KVMIRROR" store get sqlite:new.db /finished/1)"
@@ -121,7 +120,7 @@ steering_holds() {
 		"$("$KVMIRROR" store list 'sqlite:new.db?prefix=/wiped' | wc -l)"
 
 	check "resume" "$KVMIRROR" ctl resume paused -c steered.yaml
-	await 30 has_value sqlite:new.db /paused/1 'during the pause'
+	await 30 released_key_is sqlite:new.db /paused/1 'during the pause'
 	check "switch back" "$KVMIRROR" cutover moved --back -c steered.yaml
 	check "release, by the old ID" "$KVMIRROR" ctl release wiped --hold "$hold" -c steered.yaml
 	await 30 "$KVMIRROR" diff -c steered.yaml wiped
@@ -134,19 +133,19 @@ history_begins() {
 	local before revision
 
 	before=$("$KVMIRROR" store tree sqlite:target.db)
-	revision=$(revision target)
-	equal "file version" 1 "$(sql target.db 'SELECT version FROM kv_meta')"
+	revision=$(file_revision target)
+	equal "file version" 1 "$(file_sql target.db 'SELECT version FROM kv_meta')"
 	check "put" "$KVMIRROR" store put 'sqlite:target.db?history=30d' /plain/big small
-	sql target.db 'DELETE FROM kv'
+	file_sql target.db 'DELETE FROM kv'
 	equal "the past" "$before" "$("$KVMIRROR" store tree "sqlite:target.db?at=r$revision")"
-	equal "file version" 2 "$(sql target.db 'SELECT version FROM kv_meta')"
+	equal "file version" 2 "$(file_sql target.db 'SELECT version FROM kv_meta')"
 	check "put" "$KVMIRROR" store put 'sqlite:target.db?history=off' /plain/big small
-	equal "file version" 1 "$(sql target.db 'SELECT version FROM kv_meta')"
+	equal "file version" 1 "$(file_sql target.db 'SELECT version FROM kv_meta')"
 }
 
 # file-2.sql is a dump of a version 2 file. It must stay readable as it is.
 version_2_opens() {
-	sql "$T/two.db" <"$HERE/file-2.sql"
+	file_sql "$T/two.db" <"$HERE/file-2.sql"
 	equal "r2" 1 "$("$KVMIRROR" store get "sqlite:$T/two.db?at=r2" /a)"
 	check "put" "$KVMIRROR" store put "sqlite:$T/two.db" /a 3
 	equal "r3" 2 "$("$KVMIRROR" store get "sqlite:$T/two.db?at=r3" /a)"
@@ -156,13 +155,13 @@ version_2_opens() {
 history_goes_on() {
 	local past='sqlite:history.db?at=r4'
 
-	equal "file version" 2 "$(sql history.db 'SELECT version FROM kv_meta')"
+	equal "file version" 2 "$(file_sql history.db 'SELECT version FROM kv_meta')"
 	check "put" "$KVMIRROR" store put sqlite:history.db /changed 3
 	equal "the versions of a key" "1 2 3" "$("$KVMIRROR" store history sqlite:history.db \
 		/changed --json | jq -r '.value | @base64d' | paste -sd' ')"
 	check "restore" "$KVMIRROR" sync "$past" sqlite:restored.db
 	equal "what was restored" "/changed=31 /deleted=00FF /same=" \
-		"$(sql restored.db "SELECT key || '=' || hex(value) FROM kv ORDER BY key" | paste -sd' ')"
+		"$(file_sql restored.db "SELECT key || '=' || hex(value) FROM kv ORDER BY key" | paste -sd' ')"
 }
 
 # takes_over_from FILE: the target of the route `plain` gets a mark that names a
@@ -178,12 +177,12 @@ marks_are_accepted_once() {
 	released_unpack "$HERE/b13fbb8c" "$T/marked"
 	takes_over_from first
 	agent_start agent run -c run.yaml
-	await 30 is_phase plain FOLLOWING
+	await 30 status_has_phase plain FOLLOWING
 	proc_stop agent || fail "run: SIGTERM ended with $?"
 	takes_over_from second
 	agent_start agent run -c run.yaml
-	await 30 is_phase plain HELD
-	equal "the cause" '"mark"' "$(count plain doubt.cause)"
+	await 30 status_has_phase plain HELD
+	equal "the cause" '"mark"' "$(released_field plain doubt.cause)"
 	proc_stop agent || fail "run: SIGTERM ended with $?"
 }
 
@@ -192,8 +191,8 @@ marks_are_accepted_once
 version_2_opens
 for folder in "$HERE"/*/; do
 	released_unpack "${folder%/}" "$T/$(basename "$folder")"
-	goes_on
-	equal "schema, which older versions must refuse" 13 "$(sql run.db 'PRAGMA user_version')"
+	expect_resume
+	equal "schema, which older versions must refuse" 13 "$(file_sql run.db 'PRAGMA user_version')"
 	rows_count
 	"$KVMIRROR" sync 'sqlite:source.db?prefix=/sync' \
 		'sqlite:target.db?prefix=/sync' --state sync.db --json >sync.out ||

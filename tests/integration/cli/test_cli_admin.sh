@@ -16,19 +16,19 @@ B=sqlite:$T/b.db
 TOKEN=sesame-4711-open
 JSON="Content-Type: application/json"
 
-put() { "$KVMIRROR_RELEASE" store put "$@" || fail "put $*"; }
-has() { [ "$("$KVMIRROR_RELEASE" store get "$1" "$2" 2>/dev/null)" = "$3" ]; }
+release_put() { "$KVMIRROR_RELEASE" store put "$@" || fail "put $*"; }
+release_reads() { [ "$("$KVMIRROR_RELEASE" store get "$1" "$2" 2>/dev/null)" = "$3" ]; }
 N=0
 # mirrors WHAT: the agent still carries changes.
 mirrors() {
 	N=$((N + 1))
-	put "$A" /change "$N"
-	await 20 has "$B" /change "$N"
+	release_put "$A" /change "$N"
+	await 20 release_reads "$B" /change "$N"
 	note "mirrors: $1"
 }
 
-# conf [LINE...]: the configuration, with these lines before the routes.
-conf() {
+# admin_conf [LINE...]: the configuration, with these lines before the routes.
+admin_conf() {
 	{
 		echo "state: $T/state.db"
 		printf '%s\n' "$@"
@@ -48,35 +48,35 @@ ask() {
 	[ "$got" = "$want" ] ||
 		fail "$*: $got, expected $want: $(cat body curl.err)"
 }
-says() { grep -qF -- "$1" body || fail "the answer lacks '$1': $(cat body)"; }
+body_has() { grep -qF -- "$1" body || fail "the answer lacks '$1': $(cat body)"; }
 local_ask() { local want=$1; shift; ask "$want" --unix-socket "$SOCKET" "$@"; }
 
-# address DOOR: where it listens, as the last such line of the log says.
-address() {
+# listener_address DOOR: where it listens, as the last such line of the log says.
+listener_address() {
 	grep "msg=\"listening\" door=$1" agent.log | tail -n 1 |
 		sed 's/.*address=//; s/"//g'
 }
-start() {
+start_with_admin() {
 	: >agent.log
 	agent_start agent run -c conf.yaml --log-format text "$@"
 	await 30 test -s state.db-admin
 	SOCKET=$(cat state.db-admin)
 	await 30 test -S "$SOCKET"
 }
-stop() {
+stop_and_check_socket() {
 	proc_stop agent || fail "agent: SIGTERM ended with $?"
 	[ -e "$SOCKET" ] && fail "the socket is left"
 	[ -e state.db-admin ] && fail "state.db-admin is left"
 }
 
 # ---- the unix socket ---------------------------------------------------------
-put "$A" /k 1
-conf
+release_put "$A" /k 1
+admin_conf
 # Another program that locks the folder does not keep the agent from starting.
 proc_start lock bash -c 'exec 9<.; flock 9; exec sleep 1000'
-is_locked() { ! flock -n . true; }
-await 30 is_locked
-start
+folder_is_locked() { ! flock -n . true; }
+await 30 folder_is_locked
+start_with_admin
 proc_kill lock
 equal "mode of the socket" 600 "$(stat -c %a "$SOCKET")"
 equal "mode of state.db-admin" 600 "$(stat -c %a state.db-admin)"
@@ -84,19 +84,19 @@ local_ask 200 http://x/livez
 local_ask 200 http://x/healthz
 local_ask 200 http://x/readyz
 local_ask 200 http://x/
-says "<html"
+body_has "<html"
 local_ask 200 http://x/metrics
-says 'kvmirror_build_info'
+body_has 'kvmirror_build_info'
 local_ask 200 http://x/api/v1/status
-says '"name":"app"'
+body_has '"name":"app"'
 local_ask 200 http://x/api/v1/routes/%61pp
-says '"name":"app"'
-await 30 has "$B" /k 1
+body_has '"name":"app"'
+await 30 release_reads "$B" /k 1
 local_ask 200 "http://x/api/v1/routes/app/key?key=."
 local_ask 200 "http://x/api/v1/routes/app/key?key=%2Fk"
-says '"key":"/k"'
+body_has '"key":"/k"'
 local_ask 200 "http://x/api/v1/routes/app/conflicts?limit=5"
-says '{"entries":[],"next":null}'
+body_has '{"entries":[],"next":null}'
 local_ask 400 "http://x/api/v1/routes/app/conflicts?limit=1001"
 local_ask 400 "http://x/api/v1/routes/app/key?key=%2"
 local_ask 404 http://x/api/v1/routes/nobody
@@ -110,21 +110,21 @@ mirrors "log level debug"
 grep -q "level=debug" agent.log || fail "POST log-level changed nothing"
 
 # Orders to a route.
-order() { # STATUS ORDER BODY
+post_expecting() { # STATUS ORDER BODY
 	local_ask "$1" -H "$JSON" -d "$3" "http://x/api/v1/routes/app/$2"
 }
-order 200 pause '{"for":"1h"}'
-says '"ok":true'
-says '"phase":"PAUSED"'
-put "$A" /paused 1
-order 200 pause '{}'
-order 400 pause '{"for":"soon"}'
-order 200 resume '{}'
-await 30 has "$B" /paused 1
-order 400 release '{}'
-order 400 release '{"hold":"x"}'
-order 409 release '{"hold":"4711"}'
-order 200 reconcile ''
+post_expecting 200 pause '{"for":"1h"}'
+body_has '"ok":true'
+body_has '"phase":"PAUSED"'
+release_put "$A" /paused 1
+post_expecting 200 pause '{}'
+post_expecting 400 pause '{"for":"soon"}'
+post_expecting 200 resume '{}'
+await 30 release_reads "$B" /paused 1
+post_expecting 400 release '{}'
+post_expecting 400 release '{"hold":"x"}'
+post_expecting 409 release '{"hold":"4711"}'
+post_expecting 200 reconcile ''
 local_ask 404 -H "$JSON" -d '{}' http://x/api/v1/routes/nobody/pause
 await 30 curl -sf --unix-socket "$SOCKET" "http://x/api/v1/routes/app/synced?lag=10s"
 
@@ -136,54 +136,54 @@ local_ask 200 http://x/readyz
 proc_kill agent
 [ -S "$SOCKET" ] || fail "a killed agent leaves its socket"
 FIRST=$SOCKET
-start
+start_with_admin
 equal "the socket of a killed agent" "$FIRST" "$SOCKET"
 await 30 curl -sf --unix-socket "$SOCKET" http://x/readyz
 # An error in the file is said, and shown until it is right again.
-conf "colour: red"
+admin_conf "colour: red"
 local_ask 400 -H "$JSON" -d '{}' http://x/api/v1/reload
-says "conf.yaml:2: unknown setting"
+body_has "conf.yaml:2: unknown setting"
 local_ask 200 http://x/api/v1/status
-says '"config_error":"conf.yaml:2: unknown setting'
-conf
+body_has '"config_error":"conf.yaml:2: unknown setting'
+admin_conf
 local_ask 200 -H "$JSON" -d '{}' http://x/api/v1/reload
 local_ask 200 http://x/api/v1/status
-says '"config_error":null'
-stop
+body_has '"config_error":null'
+stop_and_check_socket
 
 # ---- what cannot be opened ---------------------------------------------------
-conf 'admin: {listen: "0.0.0.0:0"}'
+admin_conf 'admin: {listen: "0.0.0.0:0"}'
 refuse "open to all without a token" 2 "$KVMIRROR" run -c conf.yaml
 grep -q "conf.yaml:2: admin: listen: .*token_file" check.out ||
 	fail "$(cat check.out)"
 refuse "check: open to all" 2 "$KVMIRROR" check -c conf.yaml
-conf "admin:" "  listen: 127.0.0.1"
+admin_conf "admin:" "  listen: 127.0.0.1"
 refuse "an address without a port" 2 "$KVMIRROR" check -c conf.yaml
 grep -q "conf.yaml:3: admin: listen: '127.0.0.1'" check.out ||
 	fail "$(cat check.out)"
-conf 'admin: {listen: "127.0.0.1:0", token_file: nowhere}'
+admin_conf 'admin: {listen: "127.0.0.1:0", token_file: nowhere}'
 refuse "no such token file" 2 "$KVMIRROR" run -c conf.yaml
-conf 'health: {listen: "127.0.0.1:0", token_file: x}'
+admin_conf 'health: {listen: "127.0.0.1:0", token_file: x}'
 refuse "a token for health" 2 "$KVMIRROR" check -c conf.yaml
 grep -q "health takes: listen, cert_file, key_file" check.out ||
 	fail "$(cat check.out)"
 
 # ---- on the loopback ---------------------------------------------------------
 printf '%s\n' "$TOKEN" >token
-conf 'admin: {listen: "127.0.0.1:0", hosts: [mirror.example.com]}'
-start --health-listen 127.0.0.1:0
-D=$(address admin.listen)
-H=$(address health.listen)
+admin_conf 'admin: {listen: "127.0.0.1:0", hosts: [mirror.example.com]}'
+start_with_admin --health-listen 127.0.0.1:0
+D=$(listener_address admin.listen)
+H=$(listener_address health.listen)
 ask 200 "http://$D/"
 ask 200 "http://$D/api/v1/status"
 ask 200 "http://localhost:${D##*:}/readyz"
 ask 200 -H "Host: mirror.example.com" "http://$D/api/v1/status"
 ask 421 -H "Host: evil.example.com" "http://$D/api/v1/status"
-says "hosts"
+body_has "hosts"
 ask 421 -H "Host: evil.example.com" "http://$D/"
 # Commands need a token, which there is none of.
 ask 403 -H "$JSON" -d '{}' "http://$D/api/v1/reload"
-says "token_file"
+body_has "token_file"
 # The other door has probes only, for any Host, and no names of keys or routes
 # but as labels.
 ask 200 -H "Host: 10.0.0.7" "http://$H/livez"
@@ -197,12 +197,12 @@ ask 404 -H "$JSON" -d '{}' "http://$H/api/v1/reload"
 
 # A reload opens and closes doors. What is wrong changes nothing.
 chmod 711 . && chmod 644 token
-conf "admin: {listen: \"$D\", token_file: token}"
+admin_conf "admin: {listen: \"$D\", token_file: token}"
 local_ask 200 -H "$JSON" -d '{}' http://x/api/v1/reload
 grep -q "a secret file is readable by every user of this machine.*option=token_file" agent.log ||
 	fail "no warning of a token that all can read"
 chmod 600 token && chmod 700 .
-equal "the same address" "$D" "$(address admin.listen)"
+equal "the same address" "$D" "$(listener_address admin.listen)"
 ask 401 -H "$JSON" -d '{}' "http://$D/api/v1/reload"
 ask 401 -H "$JSON" -H "Authorization: Bearer wrong" -d '{}' "http://$D/api/v1/reload"
 ask 401 -H "Authorization: Bearer ${TOKEN}x" "http://$D/api/v1/status"
@@ -218,20 +218,20 @@ printf 'another-token\n' >token.new
 mv token.new token
 ask 401 -H "Authorization: Bearer $TOKEN" "http://$D/api/v1/status"
 ask 200 -H "Authorization: Bearer another-token" "http://$D/api/v1/status"
-conf "admin: {listen: \"$D\", token_file: nowhere}"
+admin_conf "admin: {listen: \"$D\", token_file: nowhere}"
 local_ask 400 -H "$JSON" -d '{}' http://x/api/v1/reload
 ask 200 -H "Authorization: Bearer another-token" "http://$D/api/v1/status"
 # A door that is replaced still answers the request that replaced it.
-conf "admin: {listen: \"$D\", token_file: token, hosts: [other.example.com]}"
+admin_conf "admin: {listen: \"$D\", token_file: token, hosts: [other.example.com]}"
 ask 200 -H "Authorization: Bearer another-token" -H "$JSON" -d '{}' "http://$D/api/v1/reload"
 ask 200 -H "Host: other.example.com" "http://$D/api/v1/status"
 # The options of `run` beat the file, also at a reload.
-equal "health.listen stays" "$H" "$(address health.listen)"
+equal "health.listen stays" "$H" "$(listener_address health.listen)"
 ask 200 "http://$H/livez"
 
 # ---- clients that are slow, large or many --------------------------------------
 head -c 10000000 /dev/zero >large
-put "$A" /value "$(head -c 60000 /dev/zero | tr '\0' x)"
+release_put "$A" /value "$(head -c 60000 /dev/zero | tr '\0' x)"
 ask 413 -H "$JSON" -H "Authorization: Bearer another-token" --data-binary @large \
 	"http://$D/api/v1/log-level"
 ask 413 -H "$JSON" -H "Authorization: Bearer another-token" -H Expect: \
@@ -239,8 +239,8 @@ ask 413 -H "$JSON" -H "Authorization: Bearer another-token" -H Expect: \
 local_ask 413 -H "$JSON" -H Expect: -H "Transfer-Encoding: chunked" \
 	--data-binary @large http://x/api/v1/log-level
 mirrors "a body of 10 MB"
-files() { find "/proc/$(proc_pid agent)/fd" -mindepth 1 | wc -l; }
-before=$(files)
+open_files() { find "/proc/$(proc_pid agent)/fd" -mindepth 1 | wc -l; }
+before=$(open_files)
 # 1,000 connections that say nothing, or half of a request.
 idle() {
 	local i fd
@@ -263,15 +263,15 @@ mirrors "1,000 idle connections"
 ask 200 "http://$H/livez"
 ask 200 "http://$D/livez"
 local_ask 200 http://x/readyz
-[ "$(files)" -le $((before + 140)) ] || fail "$(files) open files, before: $before"
+[ "$(open_files)" -le $((before + 140)) ] || fail "$(open_files) open files, before: $before"
 # SIGTERM does not wait for them.
-stop
+stop_and_check_socket
 proc_kill idle
 grep "another-token\|$TOKEN" agent.log && fail "a token is in the log"
 
 # ---- before and after -----------------------------------------------------------
-# busy NAME: somebody else has the file for himself, until `release`.
-busy() {
+# lock_database NAME: somebody else has the file for himself, until `release`.
+lock_database() {
 	[ -p in ] || mkfifo in
 	: >sqlite.log
 	proc_start sqlite sh -c "exec sqlite3 $1 <in"
@@ -284,9 +284,9 @@ release() {
 	exec 8>&-
 	proc_wait sqlite
 }
-code() { curl -s -m 60 -o body -w '%{http_code}' "http://$H/$1"; }
-code_is() { [ "$(code "$1")" = "$2" ]; }
-listens() { [ -n "$(address health.listen)" ]; }
+http_code() { curl -s -m 60 -o body -w '%{http_code}' "http://$H/$1"; }
+code_is() { [ "$(http_code "$1")" = "$2" ]; }
+listens() { [ -n "$(listener_address health.listen)" ]; }
 
 # A store that is down, with a password in its URI.
 cat >conf.yaml <<-END
@@ -301,12 +301,12 @@ export PLANTED=open-barley-0815
 # that may come before the questions: then once more.
 decided() { proc_ended agent || code_is readyz 200; }
 for _ in {1..20}; do
-	busy state.db
+	lock_database state.db
 	: >agent.log
 	agent_start agent run -c conf.yaml --log-format text --log-level debug
 	await 30 listens
-	H=$(address health.listen)
-	live=$(code livez) ready=$(code readyz)
+	H=$(listener_address health.listen)
+	live=$(http_code livez) ready=$(http_code readyz)
 	release
 	await 30 decided
 	proc_alive agent && break
@@ -326,8 +326,8 @@ for path in api/v1/status api/v1/routes/down metrics ""; do
 	grep -F "$PLANTED" body && fail "/$path has a password"
 done
 # While it ends, because the target is busy, it is alive and not ready.
-busy b.db
-put "$A" /last 1
+lock_database b.db
+release_put "$A" /last 1
 seen() {
 	curl -sf -m 60 --unix-socket "$SOCKET" http://x/api/v1/routes/app |
 		grep -v '"lag_ms":0,'
@@ -343,12 +343,12 @@ grep -F "$PLANTED" agent.log && fail "a password is in the log"
 # ---- TLS -----------------------------------------------------------------------
 check "certificates" sh "$FIXTURES/make_certs.sh" tls
 check "a second server" cp -r tls second
-conf "admin:" '  listen: "0.0.0.0:0"' "  cert_file: tls/server.pem" \
+admin_conf "admin:" '  listen: "0.0.0.0:0"' "  cert_file: tls/server.pem" \
 	"  key_file: tls/server.key" "  client_ca_file: tls/ca.pem" \
 	"health: {listen: \"127.0.0.1:0\", cert_file: tls/server.pem, key_file: tls/server.key}"
-start
-D=127.0.0.1:$(address admin.listen | sed 's/.*://')
-H=$(address health.listen)
+start_with_admin
+D=127.0.0.1:$(listener_address admin.listen | sed 's/.*://')
+H=$(listener_address health.listen)
 ask 200 --cacert tls/ca.pem "https://$H/livez"
 ask 000 "http://$H/livez"
 ask 200 --cacert tls/ca.pem "https://$D/"
@@ -371,20 +371,20 @@ await 20 grep -q "certificate not reloaded" agent.log
 cp second/server.key tls/server.key
 ask 200 --cacert second/ca.pem "https://$D/"
 mirrors "TLS"
-stop
+stop_and_check_socket
 
 # A token beyond the loopback, without TLS: it works, and the log warns.
-conf 'admin: {listen: "0.0.0.0:0", token_file: token}'
-start
-D=127.0.0.1:$(address admin.listen | sed 's/.*://')
+admin_conf 'admin: {listen: "0.0.0.0:0", token_file: token}'
+start_with_admin
+D=127.0.0.1:$(listener_address admin.listen | sed 's/.*://')
 ask 200 "http://$D/"
 ask 401 "http://$D/api/v1/status"
 ask 200 -H "Authorization: Bearer another-token" "http://$D/api/v1/status"
 grep -q "admin.listen has no TLS" agent.log || fail "no warning"
-stop
+stop_and_check_socket
 
 # ---- no socket; sync -----------------------------------------------------------
-conf "admin: {socket: none}"
+admin_conf "admin: {socket: none}"
 : >agent.log
 agent_start agent run -c conf.yaml --log-format text
 await 30 grep -q 'msg="started"' agent.log

@@ -14,27 +14,27 @@ locks() {
 	local uri=$2 first second
 
 	note "$1: a command's exit code is the lock's"
-	code 0 store lock "$uri" /lock -- true
-	code 7 store lock "$uri" /lock -- sh -c 'exit 7'
+	exits_with 0 store lock "$uri" /lock -- true
+	exits_with 7 store lock "$uri" /lock -- sh -c 'exit 7'
 	# shellcheck disable=SC2016
-	code 143 store lock "$uri" /lock -- sh -c 'kill -TERM $$'
-	code 2 store lock "$uri" /lock -- ./no-such-program
+	exits_with 143 store lock "$uri" /lock -- sh -c 'kill -TERM $$'
+	exits_with 2 store lock "$uri" /lock -- ./no-such-program
 	error_has no-such-program
 	# shellcheck disable=SC2016
-	code 0 store lock "$uri" /lock -- sh -c \
+	exits_with 0 store lock "$uri" /lock -- sh -c \
 		'echo "$KVMIRROR_LOCK_KEY $KVMIRROR_LOCK_TOKEN" | tee token'
 	equal "$1: the key" /lock "$(cut -d' ' -f1 token)"
 	first=$(cut -d' ' -f2 token)
 
 	note "$1: one holder at a time"
 	holder "$1-holder" "$uri"
-	code 1 store lock "$uri" /lock --try -- true
+	exits_with 1 store lock "$uri" /lock --try -- true
 	error_has /lock
 	rm -f second
 	# shellcheck disable=SC2016
 	agent_start "$1-waiter" store lock "$uri" /lock -- \
 		sh -c 'echo "$KVMIRROR_LOCK_TOKEN" >second'
-	code 0 store lock "$uri" /elsewhere -- test ! -e second
+	exits_with 0 store lock "$uri" /elsewhere -- test ! -e second
 	touch go
 	proc_wait "$1-holder" || fail "$1: the holder ended with $?"
 	proc_wait "$1-waiter" || fail "$1: the waiter ended with $?"
@@ -53,7 +53,7 @@ locks() {
 	note "$1: whoever is stopped for too long has lost it, and its command ends"
 	holder "$1-holder" "$uri" --ttl 1
 	proc_freeze "$1-holder"
-	code 0 store lock "$uri" /lock -- test -e ended
+	exits_with 0 store lock "$uri" /lock -- test -e ended
 	proc_thaw "$1-holder"
 	proc_wait "$1-holder"
 	equal "$1: who lost the lock" 3 "$?"
@@ -63,7 +63,7 @@ locks() {
 	note "$1: a command does not outlive who holds its lock"
 	holder "$1-holder" "$uri" --ttl 1
 	proc_kill "$1-holder"
-	code 0 store lock "$uri" /lock -- test -e ended
+	exits_with 0 store lock "$uri" /lock -- test -e ended
 
 	lock_stands_beside_its_key "$1" "$uri"
 	lock_at_its_key "$1" "$uri"
@@ -106,10 +106,10 @@ stubborn() {
 	await 20 test -s pids.0
 }
 
-code 2 store lock sqlite:x.db /lock
+exits_with 2 store lock sqlite:x.db /lock
 error_has "COMMAND is missing"
-code 2 store lock sqlite:x.db lock -- true
-code 3 store lock etcd://127.0.0.1:1 /lock --timeout 1 -- true
+exits_with 2 store lock sqlite:x.db lock -- true
+exits_with 3 store lock etcd://127.0.0.1:1 /lock --timeout 1 -- true
 
 uri="sqlite:$T/lock.db?prefix=/app"
 locks sqlite "$uri"
@@ -117,16 +117,16 @@ lock_broken_by_hand sqlite "$uri" sqlite3 -cmd '.timeout 10000' lock.db \
 	"DELETE FROM kv_hold WHERE key = CAST('/app/lock' AS BLOB)"
 
 note "--timeout ends with a last try: it names who holds the lock then"
-hold() {
+insert_hold() {
 	sqlite3 -cmd '.timeout 10000' lock.db "INSERT OR REPLACE
 		INTO kv_hold(key, token, until_ms, holder)
 		VALUES (CAST('/app/lock' AS BLOB), 1, 1 << 50, '$1')" || fail "hold"
 }
 for limit in 2 8 32 128; do
-	hold first
+	insert_hold first
 	agent_start late store lock "$uri" /lock --timeout "$limit" -- true
 	await 20 grep -q "waiting for a lock" late.log
-	hold second
+	insert_hold second
 	! proc_alive late || break # else the machine was too slow for the limit
 done
 proc_wait late 200
@@ -147,7 +147,7 @@ proc_wait waiter || fail "the waiter ended with $?"
 note "... also when its keeper is killed"
 stubborn holder --ttl 4
 proc_kill holder
-code 0 store lock "$uri" /lock -- touch second
+exits_with 0 store lock "$uri" /lock -- touch second
 equal "left of it" "" "$(living pids.*)"
 
 note "... or who watches over it"
@@ -174,7 +174,7 @@ await 20 nothing_lives held
 proc_kill holder
 
 note "what a command left running on purpose stays when it ends by itself"
-code 0 store lock "$uri" /lock -- sh -c 'sleep 600 & echo $! >left'
+exits_with 0 store lock "$uri" /lock -- sh -c 'sleep 600 & echo $! >left'
 kill "$(cat left)" || fail "it is gone"
 
 note "on a terminal its keys reach the command alone"
@@ -206,7 +206,7 @@ note "etcd: etcdctl takes the same lock"
 holder holder "$(etcd_uri e)/app"
 rm -f second
 ectl e lock /app/lock/_lock touch second &
-code 1 store lock "$(etcd_uri e)/app" /lock --try -- test -e second
+exits_with 1 store lock "$(etcd_uri e)/app" /lock --try -- test -e second
 touch go
 proc_wait holder || fail "the holder ended with $?"
 await 20 test -e second
@@ -216,8 +216,8 @@ zk_start z
 locks zk "$(zk_uri z /app)"
 
 note "zk: nothing is left of a lock, nor of the znodes that were made for it"
-code 0 store lock "$(zk_uri z /app)" /deep/er/lock -- true
-code 0 store lock "$(zk_uri z /app)" /deep/est/lock --at-key -- true
+exits_with 0 store lock "$(zk_uri z /app)" /deep/er/lock -- true
+exits_with 0 store lock "$(zk_uri z /app)" /deep/est/lock --at-key -- true
 equal "below /app" "" "$(zk_do z <<<'dump /app')"
 equal "/app/deep" "" "$(zk_do z <<<'stat /app/deep')"
 
@@ -229,7 +229,7 @@ agent_start zk-waiter store lock "$(zk_uri z /app)" /lock -- \
 rm -f second
 zk_kill z
 zk_restart z
-code 1 store lock "$(zk_uri z /app)" /lock --try -- true
+exits_with 1 store lock "$(zk_uri z /app)" /lock --try -- true
 touch go
 proc_wait zk-holder || fail "the holder ended with $?"
 proc_wait zk-waiter || fail "the waiter ended with $?"

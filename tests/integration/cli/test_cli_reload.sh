@@ -9,8 +9,6 @@ cd "$T" || exit 1
 A=sqlite:$T/a.db
 B=sqlite:$T/b.db
 
-put() { "$KVMIRROR" store put "$@" || fail "put $*"; }
-has() { [ "$("$KVMIRROR" store get "$1" "$2" 2>/dev/null)" = "$3" ]; }
 # pair NAME NAME [OPTION: VALUE]: both directions
 pair() {
 	cat >new.yaml <<-END
@@ -21,41 +19,41 @@ pair() {
 	END
 	mv new.yaml conf.yaml || fail "conf.yaml"
 }
-both_follow() {
+both_follow_in_conf() {
 	[ "$("$KVMIRROR_RELEASE" status -c conf.yaml | grep -c ': FOLLOWING')" = 2 ]
 }
 reloads() { grep -c "configuration read again" agent.log; }
-# reload N: the N-th that is taken
-reload() {
+# reload_by_signal N: the N-th that is taken
+reload_by_signal() {
 	proc_signal agent HUP
 	await 20 reloaded "$1"
-	await 30 both_follow
+	await 30 both_follow_in_conf
 }
 reloaded() { [ "$(reloads)" = "$1" ]; }
 # cross WHAT: a change at each side is soon at the other
 cross() {
-	put "$A" "/$1/a" "$1"
-	put "$B" "/$1/b" "$1"
-	await 20 has "$B" "/$1/a" "$1"
-	await 20 has "$A" "/$1/b" "$1"
+	put_key "$A" "/$1/a" "$1"
+	put_key "$B" "/$1/b" "$1"
+	await 20 key_is "$B" "/$1/a" "$1"
+	await 20 key_is "$A" "/$1/b" "$1"
 }
 
 # ---- a pair ------------------------------------------------------------------
-put "$A" /k 1
+put_key "$A" /k 1
 pair there back
 agent_start agent run -c conf.yaml --log-format text
-await 30 both_follow
+await 30 both_follow_in_conf
 cross first
 # Both directions at once: each is checked against what will be, not against the
 # old self of the other.
 pair there back 'exclude: ["/tmp/**"]'
-reload 1
+reload_by_signal 1
 cross second
-put "$A" /tmp/x 1
+put_key "$A" /tmp/x 1
 cross third
-has "$B" /tmp/x 1 && fail "an excluded key was carried"
+key_is "$B" /tmp/x 1 && fail "an excluded key was carried"
 pair to fro
-reload 2
+reload_by_signal 2
 cross fourth
 # One that is refused changes nothing, and its passwords are not in the log.
 cp conf.yaml good.yaml
@@ -70,13 +68,13 @@ cross fifth
 proc_stop agent || fail "agent: SIGTERM ended with $?"
 
 # ---- one direction alone is not repaired -------------------------------------
-put "$B" /k "newer at b"
+put_key "$B" /k "newer at b"
 refuse "repair of a pair" 2 "$KVMIRROR" diff -c conf.yaml --repair
 grep -q "routes to and fro are a pair" check.out || fail "$(cat check.out)"
 refuse "repair of one of a pair" 2 "$KVMIRROR" diff -c conf.yaml to --repair
-has "$B" /k "newer at b" || fail "a repair undid what a user wrote"
+key_is "$B" /k "newer at b" || fail "a repair undid what a user wrote"
 agent_start agent run -c conf.yaml --log-format text
-await 30 has "$A" /k "newer at b"
+await 30 key_is "$A" /k "newer at b"
 proc_stop agent || fail "agent: SIGTERM ended with $?"
 
 
@@ -119,42 +117,42 @@ rebound() {
 rebounds() { [ "$(grep -c "configuration read again" slow.log)" = "$1" ]; }
 # At one byte a second, what comes after such a value waits for hours.
 LARGE=$(printf '%09999d' 0)
-for i in 1 2 3; do put "$C" "/k$i" "$LARGE"; done
+for i in 1 2 3; do put_key "$C" "/k$i" "$LARGE"; done
 check "a pass with a bound" "$KVMIRROR" sync "$C" "sqlite:$T/e.db" --max-bytes 500k
-has "sqlite:$T/e.db" /k3 "$LARGE" || fail "not all was carried"
+key_is "sqlite:$T/e.db" /k3 "$LARGE" || fail "not all was carried"
 bounded 1
 agent_start slow run -c conf.yaml --log-format text
 await 20 grep -q 'msg="reconcile"' slow.log
 rebound 1 1G
 await 20 grep -q 'msg="reconciled"' slow.log
-has "$D" /k3 "$LARGE" || fail "not all was carried after a reload"
+key_is "$D" /k3 "$LARGE" || fail "not all was carried after a reload"
 rebound 2 1
-put "$C" /first "$LARGE"
-await 20 has "$D" /first "$LARGE"
-put "$C" /second 2
+put_key "$C" /first "$LARGE"
+await 20 key_is "$D" /first "$LARGE"
+put_key "$C" /second 2
 # "  seen 9, applied 8, ..."
-waits() {
+changes_wait() {
 	"$KVMIRROR_RELEASE" status -c conf.yaml |
 		awk '/^  seen/ { waits = $2 + 0 > $4 + 0 } END { exit !waits }'
 }
-await 20 waits
-has "$D" /second 2 && fail "a change did not wait"
+await 20 changes_wait
+key_is "$D" /second 2 && fail "a change did not wait"
 # A person's limit holds until the file gets another one.
-ctl() { "$KVMIRROR" ctl "$@" -c conf.yaml; }
-check "no limit" ctl limit slow --max-bytes 0
-await 20 has "$D" /second 2
-check "a limit" ctl limit slow --max-writes 7 --max-bytes 1
+ctl_conf() { "$KVMIRROR" ctl "$@" -c conf.yaml; }
+check "no limit" ctl_conf limit slow --max-bytes 0
+await 20 key_is "$D" /second 2
+check "a limit" ctl_conf limit slow --max-writes 7 --max-bytes 1
 grep -qx '  limits per second: 7 keys, 1 B' "$T/check.out" || fail "$(cat "$T/check.out")"
-check "a reload that changes nothing" ctl reload
+check "a reload that changes nothing" ctl_conf reload
 "$KVMIRROR" status -c conf.yaml | grep -q ' 7 keys, 1 B' || fail "the limit is gone"
-refuse "a limit of nothing" 2 ctl limit slow
-refuse "a limit that is none" 2 ctl limit slow --max-writes many
-put "$C" /third "$LARGE"
-await 20 has "$D" /third "$LARGE"
-put "$C" /fourth 4
-await 20 waits
+refuse "a limit of nothing" 2 ctl_conf limit slow
+refuse "a limit that is none" 2 ctl_conf limit slow --max-writes many
+put_key "$C" /third "$LARGE"
+await 20 key_is "$D" /third "$LARGE"
+put_key "$C" /fourth 4
+await 20 changes_wait
 rebound 4 1G
-await 20 has "$D" /fourth 4
+await 20 key_is "$D" /fourth 4
 equal "reconciles" "$(grep -c 'msg="reconcile"' slow.log)" 1
 grep "route changed" slow.log && fail "max_bytes began the route anew"
 proc_stop slow || fail "slow: SIGTERM ended with $?"

@@ -11,20 +11,6 @@ need sqlite3
 export XDG_STATE_HOME=$T/xdg
 cd "$T" || exit 1
 
-# run WHAT CODE ARGUMENTS...: kvmirror must end with CODE.
-run() {
-	local what=$1 want=$2 code=0
-
-	shift 2
-	"$KVMIRROR" "$@" >out 2>err </dev/null || code=$?
-	if [ "$code" != "$want" ]; then
-		sed 's/^/  out| /' out | tail -n 20
-		sed 's/^/  err| /' err | tail -n 20
-		fail "$what: '$*' ended with $code, expected $want"
-	fi
-}
-out_is() { equal "$1" "$2" "$(cat out)"; }
-
 store_start a zk
 store_start b zk
 A=$(zk_uri a)
@@ -32,22 +18,22 @@ B=$(zk_uri b)
 
 # ---- store calls ---------------------------------------------------------------
 note "store calls"
-run "put" 0 store put "$A/app" /x hello
+run_expecting "put" 0 store put "$A/app" /x hello
 equal "put stands at the prefix" hello "$(zk_do a <<<'get /app/x')"
-run "get" 0 store get "$A/app" /x
+run_expecting "get" 0 store get "$A/app" /x
 out_is "get" hello
-run "put deep" 0 store put "$A/app" /d/e/1 one
+run_expecting "put deep" 0 store put "$A/app" /d/e/1 one
 zk_do a <<<'put /apple/z no'
-run "tree" 0 store tree "$A/app"
+run_expecting "tree" 0 store tree "$A/app"
 out_is "tree" "$(printf '/d/e/1\tone\n/x\thello')"
-run "list" 0 store list "$A/app" /d
+run_expecting "list" 0 store list "$A/app" /d
 out_is "list" /d/e/1
-run "a path behind each server" 0 store get "$A/app,$(zk_endpoints a)/app" /x
+run_expecting "a path behind each server" 0 store get "$A/app,$(zk_endpoints a)/app" /x
 out_is "a path behind each server" hello
-run "other paths" 2 store put "$A/app,$(zk_endpoints a)/b" /x no
+run_expecting "other paths" 2 store put "$A/app,$(zk_endpoints a)/b" /x no
 grep -q "server number 2 has a different path" err || fail "which? $(cat err)"
-run "exists" 0 store exists "$A/app" /x
-run "a parent is no key" 1 store exists "$A/app" /d
+run_expecting "exists" 0 store exists "$A/app" /x
+run_expecting "a parent is no key" 1 store exists "$A/app" /d
 agent_start watch store watch "$A/app" --count 2
 await 20 grep -q init watch.log
 zk_do a <<<'put /app/w 1'
@@ -55,10 +41,10 @@ await 20 grep -q "/w" watch.log
 zk_do a <<<'del /app/w'
 proc_wait watch || fail "watch ended with $?"
 grep -q "delete.*/w" watch.log || fail "watch: no delete"
-run "delete --recursive" 0 store delete "$A/app" /d --recursive
+run_expecting "delete --recursive" 0 store delete "$A/app" /d --recursive
 equal "with its parents" "" "$(zk_do a <<<'stat /app/d')"
-run "nothing there" 1 store list "$A/app" /d
-run "a name that cannot be" 3 store put "$A/app" /a//b v
+run_expecting "nothing there" 1 store list "$A/app" /d
+run_expecting "a name that cannot be" 3 store put "$A/app" /a//b v
 
 # ---- any bytes, there and back -------------------------------------------------
 note "any key and back: file -> etcd -> ZooKeeper -> etcd -> file"
@@ -87,16 +73,16 @@ sync() { # SOURCE TARGET OPTION...
 SYNCS=0
 sync "sqlite:$T/from.db" "$(etcd_uri e /one)"
 sync "$(etcd_uri e /one)" "$A/round" --escape percent
-run "equal" 0 diff "$(etcd_uri e /one)" "$A/round" --escape percent
+run_expecting "equal" 0 diff "$(etcd_uri e /one)" "$A/round" --escape percent
 sync "$A/round" "$(etcd_uri e /two)" --escape percent
 sync "$(etcd_uri e /two)" "sqlite:$T/to.db"
 sqlite3 "$T/to.db" "SELECT hex(key) || ' ' || hex(value) FROM kv
 	ORDER BY 1" >to.txt
 diff from.txt to.txt || fail "the round trip changed something"
 note "... and without escape: quarantined with the reason"
-run "some cannot be carried" 1 sync "$(etcd_uri e /one)" "$A/plain" \
+run_expecting "some cannot be carried" 1 sync "$(etcd_uri e /one)" "$A/plain" \
 	--state "$T/state-q"
-run "listed" 0 status --state "$T/state-q" --list quarantine
+run_expecting "listed" 0 status --state "$T/state-q" --list quarantine
 for name in '/a//b' '/trail/' '/.' '/a/../b'; do
 	grep -qF -- "$name" out || fail "$name is not listed: $(cat out)"
 done
@@ -116,21 +102,21 @@ zk_do a m:mpw <<-END
 END
 STATE=$T/pass-$SYNCS
 for round in 1 2; do
-	run "pass $round" 1 sync "$A/acl" "sqlite:$T/acl.db" --state "$STATE"
+	run_expecting "pass $round" 1 sync "$A/acl" "sqlite:$T/acl.db" --state "$STATE"
 	equal "kept" 2 "$("$KVMIRROR" store get "sqlite:$T/acl.db" /closed)"
 	equal "kept" 3 "$("$KVMIRROR" store get "sqlite:$T/acl.db" /dir/below)"
 	equal "moves on" 4 "$("$KVMIRROR" store get "sqlite:$T/acl.db" /open)"
-	run "listed" 0 status --state "$STATE" --list quarantine
+	run_expecting "listed" 0 status --state "$STATE" --list quarantine
 	grep -q /closed out || fail "/closed is not listed: $(cat out)"
 done
-M_PW=m:mpw run "with credentials" 0 sync "$A/acl?digest=env:M_PW" \
+M_PW=m:mpw run_expecting "with credentials" 0 sync "$A/acl?digest=env:M_PW" \
 	"sqlite:$T/acl2.db" --state "$T/state-acl2"
 equal "read" 2 "$("$KVMIRROR" store get "sqlite:$T/acl2.db" /closed)"
 zk_do a m:mpw <<-END
 	openup /acl/closed
 	openup /acl/dir
 END
-run "opened again" 0 sync "$A/acl" "sqlite:$T/acl.db" --state "$STATE"
+run_expecting "opened again" 0 sync "$A/acl" "sqlite:$T/acl.db" --state "$STATE"
 
 note "a key that was changed and closed at the target holds nothing up"
 "$KVMIRROR" store put "sqlite:$T/shut.db" /k one || fail "put"
@@ -140,12 +126,12 @@ zk_do b m:mpw <<-END
 	put /shut/k theirs
 	closeoff /shut/k
 END
-run "deleted at the source" 0 store delete "sqlite:$T/shut.db" /k
-run "and what comes behind" 0 store put "sqlite:$T/shut.db" /next 1
+run_expecting "deleted at the source" 0 store delete "sqlite:$T/shut.db" /k
+run_expecting "and what comes behind" 0 store put "sqlite:$T/shut.db" /next 1
 await 30 "$KVMIRROR" store exists "$B/shut" /next
 equal "left alone" theirs "$(zk_do b m:mpw <<<'get /shut/k')"
 proc_stop shut || fail "sync --follow: SIGTERM ended with $?"
-run "listed" 0 status --state "$T/shut.state" --list foreign
+run_expecting "listed" 0 status --state "$T/shut.state" --list foreign
 out_is "listed" /k
 
 # ---- ephemerals ----------------------------------------------------------------
@@ -155,9 +141,9 @@ exec 8<>life
 proc_start owner bash -c "exec '$ZKHAND' $(zk_endpoints a) <life"
 printf 'put /eph/stays 1\nephemeral /eph/goes 2\nsay made\n' >&8
 await 20 grep -q made owner.log
-run "skipped" 0 sync "$A/eph?ephemerals=skip" "sqlite:$T/skip.db" \
+run_expecting "skipped" 0 sync "$A/eph?ephemerals=skip" "sqlite:$T/skip.db" \
 	--state "$T/state-skip"
-run "not there" 1 store exists "sqlite:$T/skip.db" /goes
+run_expecting "not there" 1 store exists "sqlite:$T/skip.db" /goes
 route a /eph b /eph
 follow
 equal "mirrored" 2 "$(zk_do b <<<'get /eph/goes')"
@@ -184,7 +170,7 @@ view_has() { equal "$1" "$2" "$("$KVMIRROR" store get "sqlite:$T/view.db" "$1")"
 view_conf "?data=leaves"
 agent_start view run -c view.yaml
 await 30 "$KVMIRROR" store exists "sqlite:$T/view.db" /dir/leaf
-run "an inner znode is no key" 1 store exists "sqlite:$T/view.db" /dir
+run_expecting "an inner znode is no key" 1 store exists "sqlite:$T/view.db" /dir
 view_conf ""
 proc_signal view HUP
 await 30 "$KVMIRROR" store exists "sqlite:$T/view.db" /dir
@@ -226,12 +212,12 @@ zk_do a m:mpw <<<'dump /zz' >zz.a
 check "the same" cmp zz.a zz.b
 ! grep -q null zz.b || fail "null became empty"
 ! zk_do b <<<'get /zz/mine' 2>/dev/null || fail "the ACL was not carried"
-run "diff" 0 diff "$A/zz?digest=env:M_PW" "$B/zz?digest=env:M_PW"
+run_expecting "diff" 0 diff "$A/zz?digest=env:M_PW" "$B/zz?digest=env:M_PW"
 
 # Directories with an ACL: there after the first copy, followed, and emptied.
 is_closed() { ! zk_do b <<<"get $1" >/dev/null 2>&1; }
-is_open() { zk_do b <<<"get $1" >/dev/null 2>&1; }
-is_gone() { [ -z "$(zk_do b m:mpw <<<"stat $1")" ]; }
+anyone_reads() { zk_do b <<<"get $1" >/dev/null 2>&1; }
+znode_is_gone() { [ -z "$(zk_do b m:mpw <<<"stat $1")" ]; }
 for reader in fast general; do
 	note "ACLs of directories, reader=$reader"
 	zk_do a m:mpw <<-END
@@ -243,9 +229,9 @@ for reader in fast general; do
 	SOURCE="$A/$reader?digest=env:M_PW&acls=copy&reader=$reader"
 	TARGET="$B/$reader?digest=env:M_PW&acls=copy"
 	STATE=$T/state-$reader AGENT=agent-$reader
-	run "first copy" 0 sync "$SOURCE" "$TARGET" --state "$STATE"
+	run_expecting "first copy" 0 sync "$SOURCE" "$TARGET" --state "$STATE"
 	is_closed /$reader/dir || fail "the directory's ACL was not carried"
-	is_open /$reader/plain || fail "a directory that is open was closed off"
+	anyone_reads /$reader/plain || fail "a directory that is open was closed off"
 	equal "below it" 1 "$(zk_do b m:mpw <<<"get /$reader/dir/a")"
 	follow
 	zk_do a m:mpw <<-END
@@ -256,21 +242,21 @@ for reader in fast general; do
 		del /$reader/dir/a
 		put /$reader/last 1
 	END
-	await 30 is_open /$reader/last
-	await 30 is_gone /$reader/dir/a
+	await 30 anyone_reads /$reader/last
+	await 30 znode_is_gone /$reader/dir/a
 	await 30 is_closed /$reader/live
 	is_closed /$reader/dir || fail "it went with its last child"
 	zk_do a m:mpw <<<"delall /$reader/dir"
-	await 30 is_gone /$reader/dir
+	await 30 znode_is_gone /$reader/dir
 	follow_stop
-	run "the same" 0 diff "$SOURCE" "$TARGET"
+	run_expecting "the same" 0 diff "$SOURCE" "$TARGET"
 done
 
 note "a leaf of null data that had more children than one write deletes"
 store_fill a /leaf/dir 1 300 v
 route a /leaf b /leaf
-run "first copy" 0 sync "$SOURCE" "$TARGET" --state "$STATE"
+run_expecting "first copy" 0 sync "$SOURCE" "$TARGET" --state "$STATE"
 for ((i = 1; i <= 300; i++)); do echo "del /leaf/dir/k$i"; done | zk_do a
 zk_do a <<<'null /leaf/dir'
-run "they go" 0 sync "$SOURCE" "$TARGET" --state "$STATE" --max-delete 100%
-run "it stays, and is null" 0 diff "$SOURCE" "$TARGET"
+run_expecting "they go" 0 sync "$SOURCE" "$TARGET" --state "$STATE" --max-delete 100%
+run_expecting "it stays, and is null" 0 diff "$SOURCE" "$TARGET"

@@ -22,15 +22,14 @@ predicts() {
 	equal "$1: copied" /fits "$("$KVMIRROR" store list "$2")"
 	proc_kill "$1"
 }
-revision() { ectl "$1" get / -w json | jq .header.revision; }
 indexes() { consul_call "$1" GET '/v1/kv/?recurse' | jq '.[].ModifyIndex'; }
 
 etcd_start e
-predicts e "$(etcd_uri e /app)" 1572500 1572850 revision
+predicts e "$(etcd_uri e /app)" 1572500 1572850 server_revision
 etcd_start e_raised --max-request-bytes=3000000
-predicts e_raised "$(etcd_uri e_raised /app)" 2999700 2999990 revision
+predicts e_raised "$(etcd_uri e_raised /app)" 2999700 2999990 server_revision
 etcd_start e_lowered --max-request-bytes=100000
-predicts e_lowered "$(etcd_uri e_lowered /app)" 99700 99990 revision
+predicts e_lowered "$(etcd_uri e_lowered /app)" 99700 99990 server_revision
 ETCD_MORE[e_lowered]+=' --max-request-bytes=200000'
 etcd_restart e_lowered
 check "after the limit was raised" "$KVMIRROR" sync "dir:$T/e_lowered.in" "$(etcd_uri e_lowered /app)" \

@@ -16,11 +16,10 @@ export LOGIN=app:example
 ZK_LOGIN[z]=$LOGIN
 ZK=$(zk_uri z '/app?digest=env:LOGIN')
 
-said() { grep -qF -- "$1" check.out || fail "no '$1' in: $(cat check.out)"; }
-# json FILTER: of the last command's result.
-json() { grep '"findings"' check.out | jq -c "$1"; }
-found() { json '[.findings[] | "\(.kind) \(.count) \(.example)"] | sort | join("; ")'; }
-rows() { json "[.$1[] | map(tostring) | join(\" \")] | join(\"; \")"; }
+# inspect_json FILTER: of the last command's result.
+inspect_json() { grep '"findings"' check.out | jq -c "$1"; }
+inspect_findings() { inspect_json '[.findings[] | "\(.kind) \(.count) \(.example)"] | sort | join("; ")'; }
+inspect_rows() { inspect_json "[.$1[] | map(tostring) | join(\" \")] | join(\"; \")"; }
 inspect() { "$KVMIRROR" inspect "$@"; }
 
 zk_do z >/dev/null <<-END || fail "no tree"
@@ -47,24 +46,24 @@ await 30 "$KVMIRROR" store exists "$ZK" /live/1
 
 note "a source alone"
 check "inspect" inspect "$ZK" --json
-equal "totals" '[7,12,1,1,1,0]' "$(json '[.keys, .bytes, .leased, .sequential, .acls, .flags]')"
-equal "subtrees" '"/a 9 3; /a/deep 5 1; /live 1 1; /queue 0 1"' "$(rows subtrees)"
-equal "children" '"/ 5; /a 2"' "$(rows 'most_children[:2]')"
-equal "values" '"/a/deep/er/k 5; /a/secret 3"' "$(rows 'largest_values[:2]')"
-equal "names" '"/queue/n-0000000000 19"' "$(rows 'longest_names[:1]')"
-equal "leases" '"/live 1"' "$(rows leased_subtrees)"
-equal "counters" '"/ids 3 0; /queue 1 1"' "$(rows counters)"
-equal "findings" '"prefix_value 1 null"' "$(found)"
+equal "totals" '[7,12,1,1,1,0]' "$(inspect_json '[.keys, .bytes, .leased, .sequential, .acls, .flags]')"
+equal "subtrees" '"/a 9 3; /a/deep 5 1; /live 1 1; /queue 0 1"' "$(inspect_rows subtrees)"
+equal "children" '"/ 5; /a 2"' "$(inspect_rows 'most_children[:2]')"
+equal "values" '"/a/deep/er/k 5; /a/secret 3"' "$(inspect_rows 'largest_values[:2]')"
+equal "names" '"/queue/n-0000000000 19"' "$(inspect_rows 'longest_names[:1]')"
+equal "leases" '"/live 1"' "$(inspect_rows leased_subtrees)"
+equal "counters" '"/ids 3 0; /queue 1 1"' "$(inspect_rows counters)"
+equal "findings" '"prefix_value 1 null"' "$(inspect_findings)"
 check "--depth" inspect "$ZK" --json --depth 1 --include '/a/**'
-equal "subtrees" '"/a 8 2"' "$(rows subtrees)"
-equal "counters" '""' "$(rows counters)"
+equal "subtrees" '"/a 8 2"' "$(inspect_rows subtrees)"
+equal "counters" '""' "$(inspect_rows counters)"
 check "the URI's options" inspect "$ZK&data=leaves&ephemerals=skip" --json --prefix-value copy
-equal "findings" '"hidden 2 /a"' "$(found)"
+equal "findings" '"hidden 2 /a"' "$(inspect_findings)"
 check "the prefix's own counter" inspect "$(zk_uri z /app/ids)" --json
-equal "counters" '"/ 3 0"' "$(rows counters)"
+equal "counters" '"/ 3 0"' "$(inspect_rows counters)"
 printf '%s\n' "put /mixed/plain" "put /mixed/"{1..12} "del /mixed/"{1..12} | zk_do z || fail "no counter"
 check "a counter beside another child" inspect "$(zk_uri z /mixed)" --json
-equal "counters" '"/ 13 0"' "$(rows counters)"
+equal "counters" '"/ 13 0"' "$(inspect_rows counters)"
 check "text" inspect "$ZK"
 said "7 keys with 12 B of values; 1 is on a lease or session"
 said "3 keys  ###############       /a"
@@ -80,9 +79,9 @@ note "four commands, one list"
 ETCD=$(etcd_uri a /app)
 LOST='"counters_lost 2 /ids; dropped 1 /a/secret; leases 1 /live/1; prefix_value 1 null"'
 check "inspect" inspect "$ZK" "$ETCD" --json
-equal "inspect" "$LOST" "$(found)"
+equal "inspect" "$LOST" "$(inspect_findings)"
 check "dry run" "$KVMIRROR" sync "$ZK" "$ETCD" --dry-run --json
-equal "dry run" "$LOST" "$(found)"
+equal "dry run" "$LOST" "$(inspect_findings)"
 said "warning: 1 key is ephemeral"
 cat >c.yaml <<-END
 	state: s.db
@@ -96,35 +95,35 @@ for route in zk etcd; do
 	check "wait" "$KVMIRROR" wait "$route" -c c.yaml --timeout 60s
 done
 check "cutover" "$KVMIRROR" cutover zk -c c.yaml --dry-run --json
-equal "cutover" "$LOST" "$(found)"
+equal "cutover" "$LOST" "$(inspect_findings)"
 check "failover" "$KVMIRROR" failover zk -c c.yaml --dry-run --json
-equal "failover" '"counters_lost 1 null; dropped 1 /a/secret; leases 1 null"' "$(found)"
+equal "failover" '"counters_lost 1 null; dropped 1 /a/secret; leases 1 null"' "$(inspect_findings)"
 proc_stop agent
 check "failover without an agent" "$KVMIRROR" failover etcd -c c.yaml --dry-run
 said "clients that remember a revision"
 check "to ZooKeeper" inspect "$ZK" "$(zk_uri z /copy)"
 said "--counters keep"
 check "with that option" inspect "$ZK" "$(zk_uri z /copy)" --counters keep --json
-equal "lost counters" '[]' "$(json '[.findings[] | select(.kind == "counters_lost")]')"
+equal "lost counters" '[]' "$(inspect_json '[.findings[] | select(.kind == "counters_lost")]')"
 
 note "what is at the target"
 check "put" ectl a put /app/a other
 check "put" ectl a put /app/theirs t
 check "inspect" inspect "$ZK" "$ETCD" --json
-equal "target" '{"keys":8,"equal":6,"different":1,"extra":1}' "$(json .target)"
+equal "target" '{"keys":8,"equal":6,"different":1,"extra":1}' "$(inspect_json .target)"
 refuse "a conflict that stops" 1 inspect "$ZK" "$ETCD" --conflict stop
 
 note "keys that would not arrive"
 check "put" "$KVMIRROR" store put sqlite:odd.db /b//c v
 sqlite3 odd.db "INSERT INTO kv VALUES('/a', zeroblob(1400000))"
 refuse "ZooKeeper" 1 inspect sqlite:odd.db "$(zk_uri z /odd)" --json
-equal "findings" '"bad_name 1 /b//c; too_large 1 /a"' "$(found)"
+equal "findings" '"bad_name 1 /b//c; too_large 1 /a"' "$(inspect_findings)"
 said "--escape percent"
 check "with the options" inspect sqlite:odd.db "$(zk_uri z /odd)" --json --escape percent --exclude /a
-equal "findings" '"excluded 1 /a; renamed 1 /b//c"' "$(found)"
+equal "findings" '"excluded 1 /a; renamed 1 /b//c"' "$(inspect_findings)"
 check "etcd" inspect sqlite:odd.db "$(etcd_uri a /odd)"
 refuse "without a login" 1 inspect "$(zk_uri z /app)" "$ETCD" --json
-[[ $(found) == *"unreadable 1 /a/secret"* ]] || fail "findings: $(found)"
+[[ $(inspect_findings) == *"unreadable 1 /a/secret"* ]] || fail "findings: $(inspect_findings)"
 check "put" ectl b put bare v
 check "a name without a slash" inspect "$(etcd_uri b '')"
 said "raw_prefix"
@@ -136,7 +135,7 @@ note "inspect, a dry run and a copy agree"
 # all_fail KIND ARGUMENT...
 all_fail() {
 	refuse "inspect" 1 inspect "${@:2}" --json
-	equal "the first finding" "\"$1\"" "$(json '.findings[0].kind')"
+	equal "the first finding" "\"$1\"" "$(inspect_json '.findings[0].kind')"
 	refuse "dry run" 1 "$KVMIRROR" sync "${@:2}" --dry-run
 	refuse "sync" 1 "$KVMIRROR" sync "${@:2}"
 }
@@ -155,9 +154,9 @@ done
 note "Flags"
 CONSUL_HTTP_ADDR=$(consul_host c) check "put" "$KVTEST_CONSUL" kv put -flags 7 app/k v
 check "to etcd" inspect "$(consul_uri c /app)" "$(etcd_uri a /flags)" --json
-equal "Flags" '1 "dropped 1 /k"' "$(json .flags) $(found)"
+equal "Flags" '1 "dropped 1 /k"' "$(inspect_json .flags) $(inspect_findings)"
 check "to Consul" inspect "$(consul_uri c /app)" "$(consul_uri c /copy)" --json
-equal "Flags" '1 ""' "$(json .flags) $(found)"
+equal "Flags" '1 ""' "$(inspect_json .flags) $(inspect_findings)"
 refuse "a value that Consul refuses" 1 inspect sqlite:odd.db "$(consul_uri c /odd)" --include /a
 said "kv_max_value_size"
 echo PASS

@@ -16,7 +16,7 @@ piped() {
 	"$KVMIRROR" "${@:2}" >said 2>&1 || code=$?
 	equal "${*:2}: exit code ($(cat said))" "$1" "$code"
 }
-typed() {
+at_terminal() {
 	local code=0
 
 	script -qefc "$(printf '%q ' "$KVMIRROR" "${@:2}")" /dev/null </dev/null >raw || code=$?
@@ -24,49 +24,49 @@ typed() {
 	equal "${*:2}: exit code ($(cat said))" "$1" "$code"
 }
 lines_with() { equal "lines with '$2' in: $(cat said)" "$1" "$(grep -cF -- "$2" said)"; }
-once() { lines_with 1 "$1"; }
+one_line_with() { lines_with 1 "$1"; }
 ends_with() { equal "the last line" "$1" "$(tail -n 1 said)"; }
 state_is() {
 	piped 0 status "${@:2}" --json
 	equal "the status" "$1" "$(jq -r '.routes[0] | "\(.phase) \(.done) \(.health.level)"' said)"
 }
-put() { check "put $1" ectl e put "$@"; }
+expect_etcd_put() { check "put $1" ectl e put "$@"; }
 
 store_start e etcd
 E=$(etcd_uri e)
 for i in 1 2 3; do
-	put "/app/$i" "$i"
+	expect_etcd_put "/app/$i" "$i"
 done
 
 note "a plan"
 piped 0 sync "$E/app" "$E/copy" --dry-run
 ends_with "plan: 3 keys to copy (9 B)"
 piped 0 sync "$E/app" "$E/copy" --dry-run --json
-once '"would_write_bytes":9'
+one_line_with '"would_write_bytes":9'
 piped 0 sync "$E/app" "$E/copy"
 piped 0 sync "$E/app" "$E/copy" --dry-run
 ends_with "plan: nothing to do"
 
 note "diff"
-typed 0 diff "$E/app" "$E/copy"
+at_terminal 0 diff "$E/app" "$E/copy"
 ends_with "3 keys are equal."
 piped 0 diff "$E/app" "$E/copy"
 ends_with ""
-typed 0 diff "$E/app" "$E/copy" --include /1
+at_terminal 0 diff "$E/app" "$E/copy" --include /1
 ends_with "1 key is equal."
-typed 0 diff "$E/ap" "$E/cpy"
-once "No keys to compare"
-put /app/1 ours
-put /copy/1 theirs
-typed 1 diff "$E/app" "$E/copy"
+at_terminal 0 diff "$E/ap" "$E/cpy"
+one_line_with "No keys to compare"
+expect_etcd_put /app/1 ours
+expect_etcd_put /copy/1 theirs
+at_terminal 1 diff "$E/app" "$E/copy"
 ends_with "1 key differs; 2 keys are equal."
 
 note "only a finished sync is done"
 state_is "STOPPED true fine" "$E/app" "$E/copy"
 piped 0 status "$E/app" "$E/copy"
-once "sync: DONE"
+one_line_with "sync: DONE"
 piped 1 sync "$E/app" "$E/copy" --conflict stop
-once held
+one_line_with held
 state_is "STOPPED false needs_person" "$E/app" "$E/copy"
 piped 0 sync "$E/app" sqlite:spoiled.db
 seq 2000 >spoiled.db
@@ -78,32 +78,32 @@ piped 0 store put sqlite:many.db /first 1
 piped 0 sync sqlite:many.db "$E/many"
 sql many "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 3000)
 	INSERT INTO kv(key, value) SELECT '/k' || i, hex(zeroblob(50)) FROM n"
-typed 0 sync sqlite:many.db "$E/many" --max-bytes 100000
+at_terminal 0 sync sqlite:many.db "$E/many" --max-bytes 100000
 grep -q '^Copying' said || fail "no 'Copying' in: $(cat said)"
 
 note "a warning appears once"
-put /odd value
-put /odd/leased 1 --lease "$(ectl e lease grant 3600 | cut -d ' ' -f 2)"
-put bare/name 1
+expect_etcd_put /odd value
+expect_etcd_put /odd/leased 1 --lease "$(ectl e lease grant 3600 | cut -d ' ' -f 2)"
+expect_etcd_put bare/name 1
 echo "not a database, but long enough to be taken for one" >broken.db
-for how in piped typed; do
-	put "/$how/leased" theirs
+for how in piped at_terminal; do
+	expect_etcd_put "/$how/leased" theirs
 	$how 0 sync "$E/odd" "$E/$how"
-	once "prefix itself"
-	once "--leases skip"
-	once "replaced.sqlite"
+	one_line_with "prefix itself"
+	one_line_with "--leases skip"
+	one_line_with "replaced.sqlite"
 	$how 0 diff "$E/odd" "$E/$how-repaired" --repair
-	once "prefix itself"
-	once "--leases skip"
+	one_line_with "prefix itself"
+	one_line_with "--leases skip"
 	for command in sync "sync --dry-run" diff; do
 		# shellcheck disable=SC2086
 		$how 1 $command "$E/bare" "$E/none"
-		once "left out"
+		one_line_with "left out"
 	done
 	PASSWORD=unused $how 0 diff "$E/app?user=a&password=env:PASSWORD" "$E/$how-login" --repair
-	once "has no authentication"
+	one_line_with "has no authentication"
 	$how 3 sync "$E/app" sqlite:broken.db
-	once broken.db
+	one_line_with broken.db
 done
 
 note "check"
@@ -117,9 +117,9 @@ routes:
     exclude: ["*.key *.pem", "/my files/**", "/a,b", '/a\,/b', "/[, ]/x"]
 END
 piped 0 check odd.yaml
-once 'odd.yaml:1: warning: state: $HOME is not expanded; write ${HOME}'
-once "odd.yaml:4: warning: source: a variable without braces"
-once "not a wildcard"
+one_line_with 'odd.yaml:1: warning: state: $HOME is not expanded; write ${HOME}'
+one_line_with "odd.yaml:4: warning: source: a variable without braces"
+one_line_with "not a wildcard"
 lines_with 0 SECRET1
 lines_with 2 "not expanded"
 lines_with 2 "two patterns"
@@ -134,13 +134,13 @@ agent_start agent run -c run.yaml
 piped 0 wait -c run.yaml
 piped 0 cutover app -c run.yaml
 piped 0 wait -c run.yaml
-typed 0 diff -c run.yaml app-back --owned
+at_terminal 0 diff -c run.yaml app-back --owned
 ends_with "2 keys are equal."
 echo "  - {name: two, source: '$E/copy', target: 'sqlite:$T/two.db'}" >>run.yaml
 piped 0 ctl reload -c run.yaml
 piped 0 wait two -c run.yaml
 piped 2 wait -c run.yaml
-once "name one"
+one_line_with "name one"
 proc_stop agent
 piped 0 store put sqlite:new.db /4 4
 piped 1 diff -c run.yaml app-back
@@ -149,5 +149,5 @@ piped 2 diff -c run.yaml app-back --repair
 piped 2 diff -c run.yaml other-back
 
 piped 0 --help
-once dir:
+one_line_with dir:
 echo PASS

@@ -11,7 +11,6 @@ PATH=$T/bin:$PATH
 cd "$T" || exit
 A=sqlite:$T/a.db
 
-said() { grep -qF -- "$1" "$T/check.out" || fail "no '$1' in: $(cat "$T/check.out")"; }
 # run_from FILE WORDS: runs the command in FILE that begins with "kvmirror WORDS".
 run_from() {
 	local line
@@ -46,13 +45,13 @@ cat >"$CONF" <<-END
 	routes:
 	  - {name: app, source: "$A", target: "sqlite:$T/b.db"}
 END
-kv() { kvmirror "$@" -c "$CONF"; }
+kv_pasted() { kvmirror "$@" -c "$CONF"; }
 agent_start agent run -c "$CONF"
-await 20 kv wait app --timeout 1s
-check "pause" kv ctl pause app
-refuse "a paused route" 1 kv cutover app
+await 20 kv_pasted wait app --timeout 1s
+check "pause" kv_pasted ctl pause app
+refuse "a paused route" 1 kv_pasted cutover app
 run_from check.out "ctl resume app"
-await 20 kv wait app --timeout 1s
+await 20 kv_pasted wait app --timeout 1s
 
 SOCKET=$(cat "it's here/state.db-admin")
 curl -s --unix-socket "$SOCKET" http://localhost/api/v1/routes/nope | jq -r .error >http
@@ -65,23 +64,23 @@ run_from check.out status
 refuse "advice from a later step" 1 kvmirror failover app --admin "unix:$SOCKET"
 said "\`kvmirror cutover app --admin "
 
-check "a dry run" kv failover app --dry-run --force
-check "failover" kv failover app --force
+check "a dry run" kv_pasted failover app --dry-run --force
+check "failover" kv_pasted failover app --force
 cp check.out failover
 await 20 grep 'kvmirror failover app --rejoin' agent.log
 jq -r '.advice // empty' agent.log >log
 (cd / && run_from "$T/log" "failover app --rejoin") || exit
 equal "the command's own advice" "kvmirror failover app --rejoin -c 'it'\\''s here/run.yaml'" \
 	"$(grep -o 'kvmirror failover[^`]*' failover)"
-await 20 kv wait app-back --timeout 1s
-refuse "the reverse route" 2 kv cutover app-back
+await 20 kv_pasted wait app-back --timeout 1s
+refuse "the reverse route" 2 kv_pasted cutover app-back
 run_from check.out "cutover app --back"
 
 note "a route's name that needs quotes"
 echo "  - {name: \"it's \$b\", source: \"$A\", target: \"sqlite:$T/e.db\"}" >>"$CONF"
-check "reload" kv ctl reload
-check "pause" kv ctl pause "it's \$b"
-refuse "a paused route" 1 kv cutover "it's \$b"
+check "reload" kv_pasted ctl reload
+check "pause" kv_pasted ctl pause "it's \$b"
+refuse "a paused route" 1 kv_pasted cutover "it's \$b"
 run_from check.out "ctl resume"
 proc_stop agent
 
@@ -97,16 +96,16 @@ cat >text.yaml <<-END
 END
 CONF=text.yaml
 agent_start text run -c "$CONF"
-await 20 kv wait "$TEXT" --timeout 1s
-equal "a path in JSON" "$T/$TEXT/state.db" "$(kv status --json | jq -r .state)"
-equal "a name in JSON" "$TEXT" "$(kv status --json | jq -r '.routes[0].name')"
-check "a name in text" kv status
+await 20 kv_pasted wait "$TEXT" --timeout 1s
+equal "a path in JSON" "$T/$TEXT/state.db" "$(kv_pasted status --json | jq -r .state)"
+equal "a name in JSON" "$TEXT" "$(kv_pasted status --json | jq -r '.routes[0].name')"
+check "a name in text" kv_pasted status
 said "$TEXT: FOLLOWING"
-check "a key in a list" kv status --list conflicts
+check "a key in a list" kv_pasted status --list conflicts
 said "/$TEXT"
 check "a key in the log" grep -F "\"/$TEXT\"" text.log
-check "pause" kv ctl pause "$TEXT"
-refuse "a name in an error" 1 kv cutover "$TEXT" --state "$TEXT/state.db"
+check "pause" kv_pasted ctl pause "$TEXT"
+refuse "a name in an error" 1 kv_pasted cutover "$TEXT" --state "$TEXT/state.db"
 said "route $TEXT is paused"
 check "its advice" bash -c "$(sed -n 's/.* is paused: //p' check.out)"
 proc_stop text

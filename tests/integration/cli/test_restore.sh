@@ -7,55 +7,54 @@ need sqlite3
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
 
-sql() { check "$2" sqlite3 -bail -cmd '.timeout 10000' "$1" "$2"; }
-fill() { sql "$1" "INSERT INTO kv(key, value) SELECT '$2' || value, 'v' FROM generate_series(1, $3)"; }
+expect_sql() { check "$2" sqlite3 -bail -cmd '.timeout 10000' "$1" "$2"; }
+fill_series() { expect_sql "$1" "INSERT INTO kv(key, value) SELECT '$2' || value, 'v' FROM generate_series(1, $3)"; }
 live() { sqlite3 live.db "SELECT group_concat(key || '=' || value, ' ') FROM (SELECT * FROM kv ORDER BY key)"; }
-said() { grep -q -- "$1" check.out || fail "'$1' is not in: $(cat check.out)"; }
-lines() { "$KVMIRROR" store history "$@" | cut -f 2- | tr '\t' ' '; }
-# restore AT [OPTION...]
-restore() { check "restore $*" "$KVMIRROR" sync "sqlite:b.db?at=$1" sqlite:live.db "${@:2}"; }
+history_lines() { "$KVMIRROR" store history "$@" | cut -f 2- | tr '\t' ' '; }
+# restore_view AT [OPTION...]
+restore_view() { check "restore $*" "$KVMIRROR" sync "sqlite:b.db?at=$1" sqlite:live.db "${@:2}"; }
 
 check "r2" "$KVMIRROR" store put 'sqlite:b.db?history=1h' /a 1
-sql b.db "INSERT INTO kv(key, value) VALUES('/b', '1')"
-sql b.db "UPDATE kv SET value = '2' WHERE key = '/a'"
-sql b.db "DELETE FROM kv WHERE key = '/b'"
+expect_sql b.db "INSERT INTO kv(key, value) VALUES('/b', '1')"
+expect_sql b.db "UPDATE kv SET value = '2' WHERE key = '/a'"
+expect_sql b.db "DELETE FROM kv WHERE key = '/b'"
 
 note "the history of a tree and of a key"
-equal "tree" $'r2 put /a\nr3 put /b\nr4 put /a\nr5 delete /b' "$(lines sqlite:b.db)"
-equal "key" $'r3 put /b\nr5 delete /b' "$(lines sqlite:b.db /b)"
-equal "encoded key" $'r3 put /b\nr5 delete /b' "$(lines sqlite:b.db /%62)"
+equal "tree" $'r2 put /a\nr3 put /b\nr4 put /a\nr5 delete /b' "$(history_lines sqlite:b.db)"
+equal "key" $'r3 put /b\nr5 delete /b' "$(history_lines sqlite:b.db /b)"
+equal "encoded key" $'r3 put /b\nr5 delete /b' "$(history_lines sqlite:b.db /%62)"
 equal "JSON" '[2,1,"put","1"] [4,3,"put","2"]' "$("$KVMIRROR" store history sqlite:b.db /a --json |
 	jq -c '[.revision, .before, .action, (.value | @base64d)]' | paste -s -d ' ')"
 refuse "a key without changes" 1 "$KVMIRROR" store history sqlite:b.db /c
 refuse "no file" 2 "$KVMIRROR" store history sqlite:none.db
 
 note "restores are independent of each other"
-restore r3 --state ignored.db
-said 'restored revision 3, as of 2'
+restore_view r3 --state ignored.db
+said_like 'restored revision 3, as of 2'
 equal "r3" "/a=1 /b=1" "$(live)"
-restore r5 --state ignored.db --json
+restore_view r5 --state ignored.db --json
 equal "JSON" 5 "$(grep '^{"index' check.out | jq .at.revision)"
 equal "r5 after r3" "/a=2 /b=1" "$(live)"
-restore r2 --delete all --dry-run
-said '^plan: 1 key to copy .*, 1 key to delete'
-restore r2 --exclude /a --delete all --max-delete 100%
+restore_view r2 --delete all --dry-run
+said_like '^plan: 1 key to copy .*, 1 key to delete'
+restore_view r2 --exclude /a --delete all --max-delete 100%
 equal "r2 with a filter" "/a=2" "$(live)"
-restore "$("$KVMIRROR" store history sqlite:b.db /b | head -n 1 | cut -f 1)"
+restore_view "$("$KVMIRROR" store history sqlite:b.db /b | head -n 1 | cut -f 1)"
 equal "a time from the history" "/a=1 /b=1" "$(live)"
 check "repair" "$KVMIRROR" diff 'sqlite:b.db?at=r5' sqlite:live.db --repair --delete all
 equal "repaired" "/a=2" "$(live)"
 equal "state files that a restore has left" "" \
 	"$(find . -name ignored.db -o -path './state/*' -type f ! -name '*-replaced.sqlite')"
 refuse "no history" 2 "$KVMIRROR" store history sqlite:live.db
-said 'history='
+said_like 'history='
 
 note "--delete all"
-fill live.db /new/ 100
-restore r5 --delete all
+fill_series live.db /new/ 100
+restore_view r5 --delete all
 equal "many newer keys" "/a=2" "$(live)"
 refuse "an empty view" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r1' sqlite:live.db --delete all
-said '--max-delete 100%'
-restore r1 --delete all --max-delete 100%
+said_like '--max-delete 100%'
+restore_view r1 --delete all --max-delete 100%
 equal "emptied" "" "$(live)"
 
 note "where a view makes no sense"
@@ -64,34 +63,34 @@ for command in 'sync sqlite:b.db?at=r2 sqlite:live.db --follow' 'run -c view.yam
 	'sync sqlite:live.db sqlite:b.db?at=r2' 'init sqlite:b.db?at=r2 sqlite:live.db'; do
 	read -r -a words <<<"$command"
 	refuse "$command" 2 "$KVMIRROR" "${words[@]}"
-	said 'read-only view'
+	said_like 'read-only view'
 done
 
 note "large changes are one line, across pages, writes and other changes"
-fill b.db /item/ 3000
-sql b.db "DELETE FROM kv WHERE key GLOB '/item/1*';
+fill_series b.db /item/ 3000
+expect_sql b.db "DELETE FROM kv WHERE key GLOB '/item/1*';
 	INSERT INTO kv(key, value) VALUES('/c', '1');
 	DELETE FROM kv WHERE key = '/item/2';
 	DELETE FROM kv WHERE key GLOB '/item/*'"
-fill b.db /item/ 10
-sql b.db "DELETE FROM kv WHERE key GLOB '/item/*'"
+fill_series b.db /item/ 10
+expect_sql b.db "DELETE FROM kv WHERE key GLOB '/item/*'"
 equal "runs" "r6-r3005 put /item/** 3000 keys; before: at=r5
 r3006-r6006 delete /item/** 3000 keys; before: at=r3005
   kvmirror sync 'sqlite:b.db?at=r3005' TARGET --include '/item/**' --include /item --conflict target-wins
 r4117 put /c
 r6007-r6016 put /item/** 10 keys; before: at=r6006
 r6017-r6026 delete /item/** 10 keys; before: at=r6016
-  kvmirror sync 'sqlite:b.db?at=r6016' TARGET --include '/item/**' --include /item --conflict target-wins" "$(lines sqlite:b.db | tail -n +5)"
-restore r3005
+  kvmirror sync 'sqlite:b.db?at=r6016' TARGET --include '/item/**' --include /item --conflict target-wins" "$(history_lines sqlite:b.db | tail -n +5)"
+restore_view r3005
 equal "all are back" 3001 "$(sqlite3 live.db 'SELECT count(*) FROM kv')"
 
 note "a pattern works as --include, whatever the names are"
 for begin in '/a*[b]?\c' "/50% it''s" '/東京' $'/tab\t'; do
 	rm -f odd.db* back.db*
 	check "put" "$KVMIRROR" store put 'sqlite:odd.db?history=1h' /other 1
-	fill odd.db "$begin/x/" 6
-	fill odd.db "$begin/y/" 6
-	sql odd.db "DELETE FROM kv WHERE key <> '/other'"
+	fill_series odd.db "$begin/x/" 6
+	fill_series odd.db "$begin/y/" 6
+	expect_sql odd.db "DELETE FROM kv WHERE key <> '/other'"
 	check "restore" "$KVMIRROR" sync 'sqlite:odd.db?at=r14' sqlite:back.db \
 		--include "$("$KVMIRROR" store history sqlite:odd.db | grep delete | cut -f 4)"
 	equal "keys of $begin" 12 "$(sqlite3 back.db 'SELECT count(*) FROM kv')"
@@ -99,15 +98,15 @@ done
 
 note "the command for a deleted tree leaves out keys that only begin like it"
 check "put" "$KVMIRROR" store put 'sqlite:tree.db?history=1h' /s 1
-fill tree.db /s/ 10
-sql tree.db "DELETE FROM kv"
+fill_series tree.db /s/ 10
+expect_sql tree.db "DELETE FROM kv"
 check "history" "$KVMIRROR" store history sqlite:tree.db
-said "TARGET --include '/s/\*\*' --include /s --conflict"
+said_like "TARGET --include '/s/\*\*' --include /s --conflict"
 
 note "a file without a prefix cannot take the prefix's value"
 agent_start top sync 'sqlite:tree.db?prefix=/s' sqlite:top.db --prefix-value copy --follow --state top.state
 check "wait" "$KVMIRROR" wait sync --state top.state --timeout 60s
-sql tree.db "INSERT INTO kv VALUES('/s', 1), ('/s/k', 1)"
+expect_sql tree.db "INSERT INTO kv VALUES('/s', 1), ('/s/k', 1)"
 is_quarantined() { "$KVMIRROR" status --state top.state --list quarantine | grep 'no prefix'; }
 await 30 is_quarantined
 await 30 "$KVMIRROR" store exists sqlite:top.db /k
@@ -129,43 +128,43 @@ equal "records of a restore" "" "$(sqlite3 part.db '.tables kv_backups')"
 note "a restore that matches nothing"
 for option in --quiet --dry-run; do
 	refuse "$option" 1 "$KVMIRROR" sync 'sqlite:b.db?at=r3005' sqlite:live.db --include '/it*' "$option"
-	said 'nothing to restore'
+	said_like 'nothing to restore'
 done
-restore r3005 --dry-run
-said 'the file was last written at 2'
+restore_view r3005 --dry-run
+said_like 'the file was last written at 2'
 
 note "a copy without tables"
-sql empty.db 'PRAGMA journal_mode=WAL'
+expect_sql empty.db 'PRAGMA journal_mode=WAL'
 touch -d '1 hour ago' empty.db
 refuse "store tree" 2 "$KVMIRROR" store tree sqlite:empty.db
 refuse "diff" 2 "$KVMIRROR" diff sqlite:live.db sqlite:empty.db
 touch zero.db
 check "a dry run" "$KVMIRROR" sync sqlite:odd.db sqlite:zero.db --dry-run
 refuse "sync" 2 "$KVMIRROR" sync sqlite:empty.db sqlite:live.db
-said '\.backup'
+said_like '\.backup'
 equal "tables" 0 "$(sqlite3 empty.db 'SELECT count(*) FROM sqlite_schema')"
 check "it can be a target" "$KVMIRROR" sync sqlite:odd.db sqlite:empty.db
 
 note "the first write of a restore prunes the moment that it reads"
 check "put" "$KVMIRROR" store put 'sqlite:self.db?history=1h' /other 1
-fill self.db /from/ 9000
-sql self.db "DELETE FROM kv; UPDATE kv_times SET ms = ms - 7200000;
+fill_series self.db /from/ 9000
+expect_sql self.db "DELETE FROM kv; UPDATE kv_times SET ms = ms - 7200000;
 	INSERT INTO kv VALUES('/other', 2); DELETE FROM kv_gaps"
 check "restore" "$KVMIRROR" sync 'sqlite:self.db?prefix=/from&at=r9002' 'sqlite:self.db?prefix=/to'
 equal "keys" 9001 "$(sqlite3 self.db 'SELECT count(*) FROM kv')"
 refuse "the moment afterwards" 2 "$KVMIRROR" store list 'sqlite:self.db?at=r9002'
 
 note "a shorter history says what goes"
-sql odd.db 'UPDATE kv_times SET ms = ms - 1800000 WHERE first < 9'
+expect_sql odd.db 'UPDATE kv_times SET ms = ms - 1800000 WHERE first < 9'
 check "dry run" "$KVMIRROR" sync sqlite:back.db 'sqlite:odd.db?history=off' --dry-run
-said 'would delete.*"changes":25,'
+said_like 'would delete.*"changes":25,'
 check "shorter" "$KVMIRROR" store put 'sqlite:odd.db?history=20m' /other 2
-said 'shortened.*"changes":7,"of":25,'
+said_like 'shortened.*"changes":7,"of":25,'
 
 note "a view does not overwrite the store that took over from its file"
 echo "{state: s.db, routes: [{name: a, source: 'sqlite:b.db', target: 'sqlite:live.db'}]}" >a.yaml
 check "failover" "$KVMIRROR" failover a -c a.yaml --force
 refuse "cut" 2 "$KVMIRROR" sync 'sqlite:b.db?at=r2' sqlite:live.db
-said 'has been primary since'
+said_like 'has been primary since'
 
 echo PASS

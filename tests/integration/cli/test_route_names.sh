@@ -10,25 +10,24 @@ mkdir bin
 ln -s "$KVMIRROR_RELEASE" bin/kvmirror
 PATH=$T/bin:$PATH
 
-repeat() { printf "$1%.0s" $(seq "$2"); }
-LONGEST=$(repeat 東 333)x
-NAMES=("$(repeat 東 15)" a/b .. -x "- it's \"\$b\" 100%41?#\\" ROUTE "$LONGEST")
+repeat_text() { printf "$1%.0s" $(seq "$2"); }
+LONGEST=$(repeat_text 東 333)x
+NAMES=("$(repeat_text 東 15)" a/b .. -x "- it's \"\$b\" 100%41?#\\" ROUTE "$LONGEST")
 
-kv() { kvmirror "$1" -c run.yaml "${@:2}"; }
-said() { grep -qF -- "$1" check.out || fail "no '$1' in: $(cat check.out)"; }
-# route NAME SOURCE TARGET: a line of the configuration.
-route() { jq -rn '"  - " + ({name: $ARGS.positional[0], source: $ARGS.positional[1], target: $ARGS.positional[2]} | tojson)' --args -- "$@"; }
-# configure STATE SOURCE TARGET: a route for each name, below /N of both URIs.
-configure() {
+kv_named() { kvmirror "$1" -c run.yaml "${@:2}"; }
+# json_route NAME SOURCE TARGET: a line of the configuration.
+json_route() { jq -rn '"  - " + ({name: $ARGS.positional[0], source: $ARGS.positional[1], target: $ARGS.positional[2]} | tojson)' --args -- "$@"; }
+# configure_names STATE SOURCE TARGET: a route for each name, below /N of both URIs.
+configure_names() {
 	local i
 
 	printf 'state: %s\nroutes:\n' "$1"
 	for i in "${!NAMES[@]}"; do
-		route "${NAMES[i]}" "$2/$i" "$3/$i"
+		json_route "${NAMES[i]}" "$2/$i" "$3/$i"
 	done
 }
-in_phase() { kv status --json --route="$1" | jq -e --arg name "$1" ".routes[0] | .name == \$name and .phase == \"$2\""; }
-caught_up() { check "wait" kv wait --timeout 60s -- "$1"; }
+name_in_phase() { kv_named status --json --route="$1" | jq -e --arg name "$1" ".routes[0] | .name == \$name and .phase == \"$2\""; }
+caught_up() { check "wait" kv_named wait --timeout 60s -- "$1"; }
 api() { curl -fsS --unix-socket "$(cat run.db-admin)" "$@"; }
 # follow_advice WORDS [OPTION...]: runs the last output's command that begins with "kvmirror WORDS".
 follow_advice() {
@@ -39,7 +38,7 @@ follow_advice() {
 }
 
 note "one byte more is refused"
-{ echo routes: && route "${LONGEST}x" sqlite:a.db sqlite:b.db; } >bad.yaml
+{ echo routes: && json_route "${LONGEST}x" sqlite:a.db sqlite:b.db; } >bad.yaml
 refuse "check" 2 kvmirror check bad.yaml
 said "bad.yaml:2: "
 said "must not be longer than 1000 bytes"
@@ -49,49 +48,49 @@ OLD="sqlite:$T/old.db?prefix=" NEW="sqlite:$T/new.db?prefix="
 for i in "${!NAMES[@]}"; do
 	check "put" kvmirror store put "$OLD/$i" /k first
 done
-{ printf 'state: run.db\nroutes:\n' && route "kvmirror status" "$OLD/0" sqlite:other.db; } >run.yaml
+{ printf 'state: run.db\nroutes:\n' && json_route "kvmirror status" "$OLD/0" sqlite:other.db; } >run.yaml
 agent_start agent run -c run.yaml
-await 20 in_phase "kvmirror status" FOLLOWING
+await 20 name_in_phase "kvmirror status" FOLLOWING
 check "a name that looks like advice, in the log" grep -F '"route":"kvmirror status"' agent.log
-configure run.db "$OLD" "$NEW" >run.yaml
-check "reload" kv ctl reload
+configure_names run.db "$OLD" "$NEW" >run.yaml
+check "reload" kv_named ctl reload
 
 for i in "${!NAMES[@]}"; do
 	name=${NAMES[i]}
 	note "the name ${name:0:30}"
 	caught_up "$name"
-	check "diff" kv diff --route="$name"
-	check "status --key" kv status --key /k --route="$name"
+	check "diff" kv_named diff --route="$name"
+	check "status --key" kv_named status --key /k --route="$name"
 	equal "the API" "$name" "$(api -G --data-urlencode "route=$name" http://agent/api/v1/routes/- | jq -r .name)"
 	check "metrics" api http://agent/metrics
 	said "{route=$(jq -n --arg name "$name" '$name')"
 
-	check "pause" kv ctl pause --route="$name"
-	refuse "a paused route" 1 kv cutover --route="$name"
+	check "pause" kv_named ctl pause --route="$name"
+	refuse "a paused route" 1 kv_named cutover --route="$name"
 	if [ "$name" = "$LONGEST" ]; then
-		check "resume" kv ctl resume "$name"
+		check "resume" kv_named ctl resume "$name"
 	else
 		follow_advice "ctl resume"
 	fi
 	caught_up "$name"
 
-	check "failover" kv failover --force --route="$name"
+	check "failover" kv_named failover --force --route="$name"
 	check "a late write" kvmirror store put "$OLD/$i" /k "late $i"
-	check "status" kv status --route="$name"
+	check "status" kv_named status --route="$name"
 	follow_advice failover
 	saved=$(sed -n 's/^saved 1 key of the old store in //p' check.out)
 	equal "the saved file's folder" "$T" "${saved%/*}"
 	equal "the saved value" "late $i" "$(sqlite3 "$saved" 'SELECT value FROM kv')"
 	cp check.out rejoined
 	caught_up "$name-back"
-	check "the reverse route" in_phase "$name-back" FOLLOWING
+	check "the reverse route" name_in_phase "$name-back" FOLLOWING
 	cp rejoined check.out
 	follow_advice cutover --quiet 0.1
-	await 20 in_phase "$name" FOLLOWING
+	await 20 name_in_phase "$name" FOLLOWING
 done
 
 note "all routes together"
-check "cutover" kv cutover --quiet 0.1 "${NAMES[@]/#/--route=}"
+check "cutover" kv_named cutover --quiet 0.1 "${NAMES[@]/#/--route=}"
 cp check.out switched
 for name in "${NAMES[@]}"; do
 	caught_up "$name-back"
@@ -102,8 +101,8 @@ proc_stop agent || fail "the agent ended with $?"
 
 note "without an agent"
 for name in "${NAMES[@]}"; do
-	check "the saved status" kv status --route="$name"
-	check "failover" kv failover --force --route="$name"
+	check "the saved status" kv_named status --route="$name"
+	check "failover" kv_named failover --force --route="$name"
 done
 
 note "a name that fits is part of the saved file's name"
@@ -114,7 +113,7 @@ note "routes that share a target, and whose names differ only at the end"
 	printf 'state: shared.db\nroutes:\n'
 	for i in 0 1 2; do
 		check "put" kvmirror store put "$OLD/shared$i" "/k$i" v
-		route "${LONGEST%x}$i" "$OLD/shared$i" sqlite:shared-target.db
+		json_route "${LONGEST%x}$i" "$OLD/shared$i" sqlite:shared-target.db
 	done
 } >run.yaml
 agent_start agent run -c run.yaml
@@ -131,16 +130,16 @@ for i in "${!NAMES[@]}"; do
 	check "put" kvmirror store put "$(etcd_uri e "/old/$i")" /k first
 done
 for state in first second; do
-	{ configure "$state.db" "$(etcd_uri e /old)" "$(etcd_uri e /new)" && echo 'ha: {}'; } >run.yaml
+	{ configure_names "$state.db" "$(etcd_uri e /old)" "$(etcd_uri e /new)" && echo 'ha: {}'; } >run.yaml
 	agent_start "$state" run -c run.yaml
 	for name in "${NAMES[@]}"; do
-		await 30 in_phase "$name" FOLLOWING
+		await 30 name_in_phase "$name" FOLLOWING
 	done
 	[ "$state" = second ] || proc_stop first || fail "the agent ended with $?"
 done
 equal "first copies" "${#NAMES[@]}" "$(grep -c '"msg":"reconcile"' first.log)"
 equal "full comparisons at the second agent" 0 "$(grep -c '"msg":"reconcile"' second.log)"
-check "cutover" kv cutover --quiet 0.1 -- "${NAMES[@]}"
+check "cutover" kv_named cutover --quiet 0.1 -- "${NAMES[@]}"
 for name in "${NAMES[@]}"; do
 	caught_up "$name-back"
 done

@@ -14,26 +14,26 @@ need sqlite3 script
 
 export XDG_STATE_HOME=$T/xdg
 
-screen() { tr '\r' '\n' <"$T/raw" | sed 's/\x1b\[K//g' | grep . >"$T/screen"; }
+render_screen() { tr '\r' '\n' <"$T/raw" | sed 's/\x1b\[K//g' | grep . >"$T/screen"; }
 
-# type_in CODE ARGUMENTS...: kvmirror at a terminal; its exit code.
-type_in() {
+# type_at_terminal CODE ARGUMENTS...: kvmirror at a terminal; its exit code.
+type_at_terminal() {
 	local want=$1 code=0
 
 	shift
 	script -qefc "$(printf '%q ' "$KVMIRROR" "$@")" /dev/null \
 		</dev/null >"$T/raw" || code=$?
-	screen
+	render_screen
 	equal "$*: exit code ($(tail -n 1 "$T/screen"))" "$want" "$code"
 }
 
 # The screen without the progress line, and without what differs from run to run.
-plain() {
+plain_screen() {
 	grep -Ev '^(\^C$|Copying|Comparing|Waiting|kvmirror: sync: the file )' "$T/screen" |
 		sed -E 's/ in ([0-9]+ h )?([0-9]+ min )?[0-9.]+ s/ in TIME/
 			s/^index [0-9]+/index N/; s/--state [^ ]*/--state FILE/'
 }
-shows() { equal "$1: the screen" "$2" "$(plain)"; }
+screen_is() { equal "$1: the screen" "$2" "$(plain_screen)"; }
 
 # ---- a pass ------------------------------------------------------------------
 store_start a sqlite
@@ -42,41 +42,41 @@ for i in 1 2 3; do
 done
 A=$(store_uri a /app)
 
-type_in 0 sync "$A" "sqlite:$T/b.db"
-shows "first copy" "Copied 3 keys (9 B) in TIME.
+type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
+screen_is "first copy" "Copied 3 keys (9 B) in TIME.
 index N"
-type_in 0 sync "$A" "sqlite:$T/b.db"
-shows "nothing to do" "Nothing to copy: compared 3 keys in TIME.
+type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
+screen_is "nothing to do" "Nothing to copy: compared 3 keys in TIME.
 index N"
 for dry in "" --dry-run; do
-	type_in 0 sync "$A" "sqlite:$T/none.db" --include '/app/**' $dry
+	type_at_terminal 0 sync "$A" "sqlite:$T/none.db" --include '/app/**' $dry
 	grep -qF "No key matches the filters: the source has 3 keys;" "$T/screen" ||
 		fail "a filter that matches no key $dry: $(cat "$T/screen")"
 done
 store_put a /app/1 changed
 store_del a /app/2
 sql b "INSERT INTO kv(key, value) VALUES('/mine', 1)"
-type_in 0 sync "$A" "sqlite:$T/b.db"
-shows "one of each" "Copied 1 of 2 keys (11 B) and deleted 1 key in TIME; 1 foreign key left alone.
+type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
+screen_is "one of each" "Copied 1 of 2 keys (11 B) and deleted 1 key in TIME; 1 foreign key left alone.
   see kvmirror status --state FILE --list foreign
 index N"
-type_in 0 sync "$A" "sqlite:$T/b.db" --quiet
-shows "quiet" "index N"
-type_in 0 sync "$A" "sqlite:$T/b.db" --log-level info
+type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --quiet
+screen_is "quiet" "index N"
+type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --log-level info
 grep -q 'msg="reconciled"' "$T/screen" || fail "no log line: $(cat "$T/screen")"
 check "no terminal" "$KVMIRROR" sync "$A" "sqlite:$T/b.db"
 grep -q '^{"time":.*"msg":"reconciled"' "$T/check.out" ||
 	fail "no log line in JSON: $(cat "$T/check.out")"
-type_in 3 sync "etcd://127.0.0.1:1" "sqlite:$T/c.db" --timeout 2
-equal "nobody there" 1 "$(plain | wc -l)"
+type_at_terminal 3 sync "etcd://127.0.0.1:1" "sqlite:$T/c.db" --timeout 2
+equal "nobody there" 1 "$(plain_screen | wc -l)"
 grep -q '^Waiting: source: .*connect 127.0.0.1:1: connection refused' "$T/screen" ||
 	fail "it does not say what it waits for: $(cat "$T/screen")"
 
 # ---- what cannot be carried --------------------------------------------------
 store_start zk zk
 sql a "INSERT INTO kv(key, value) VALUES('/app/odd//name', 1)"
-type_in 1 sync "$A" "$(store_uri zk /odd)"
-shows "a name that ZooKeeper does not take" \
+type_at_terminal 1 sync "$A" "$(store_uri zk /odd)"
+screen_is "a name that ZooKeeper does not take" \
 	"Copied 2 of 3 keys (12 B) in TIME.
 kvmirror: sync: 1 key could not be copied; see kvmirror status --state FILE --list quarantine
 index N"
@@ -95,7 +95,7 @@ follow_typed() {
 }
 is_shown() {
 	cp "$T/terminal.log" "$T/raw"
-	screen
+	render_screen
 	grep -q "$1" "$T/screen"
 }
 press_ctrl_c() {
@@ -108,14 +108,14 @@ press_ctrl_c() {
 follow_typed sync "$A" "sqlite:$T/f.db" --follow
 await 30 is_shown '^Following'
 press_ctrl_c
-shows "following" "Copied 3 keys (23 B) in TIME.
+screen_is "following" "Copied 3 keys (23 B) in TIME.
 Following; stop with Ctrl-C.
 Stopping.
 index N"
 follow_typed sync "$A" "sqlite:$T/f.db" --follow
 await 30 is_shown '^Following'
 press_ctrl_c
-shows "following again" \
+screen_is "following again" \
 	"Following from where the last run stopped; stop with Ctrl-C.
 Stopping.
 index N"
@@ -132,24 +132,24 @@ press_ctrl_c
 equal "run: the routes" "Following 2 routes; stop with Ctrl-C.
 Stopping.
 one: copied 3 keys (23 B) in TIME.
-two: copied 3 keys (23 B) in TIME." "$(plain | sort)"
+two: copied 3 keys (23 B) in TIME." "$(plain_screen | sort)"
 
 # ---- the status of several routes is a table ---------------------------------
 table() { sed -E 's/ +[0-9.]+ s / LAG /; s/([^ ]) +/\1 /g' "$T/screen" | head -n "$1"; }
 
-type_in 0 status -c "$T/run.yaml"
+type_at_terminal 0 status -c "$T/run.yaml"
 equal "the table without an agent" "ROUTE HEALTH PHASE LAG KEYS QUARANTINE
 one needs a person STOPPED LAG 3 0
   no agent is running" "$(table 3)"
 agent_start table run -c "$T/run.yaml"
 await 30 "$KVMIRROR" wait one -c "$T/run.yaml"
 check "pause" "$KVMIRROR" ctl pause two -c "$T/run.yaml"
-type_in 0 status -c "$T/run.yaml"
+type_at_terminal 0 status -c "$T/run.yaml"
 equal "trouble comes first" "ROUTE HEALTH PHASE LAG KEYS QUARANTINE
 two degraded PAUSED LAG 3 0
   the route is paused
 one fine FOLLOWING LAG 3 0" "$(table 4)"
-type_in 0 status one -c "$T/run.yaml"
+type_at_terminal 0 status one -c "$T/run.yaml"
 equal "one route has the long form" "one: FOLLOWING" "$(table 1)"
 equal "so has a pipe" 2 "$("$KVMIRROR" status -c "$T/run.yaml" | grep -c '^  source: ')"
 proc_stop table
@@ -164,7 +164,7 @@ sql many "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n
 	SELECT '/k' || i, hex(zeroblob(50)) FROM n"
 
 counts() {
-	type_in 0 sync "$2" "sqlite:$T/$1-copy.db" --max-bytes 150000
+	type_at_terminal 0 sync "$2" "sqlite:$T/$1-copy.db" --max-bytes 150000
 	grep -Eq '^Copying: [0-9,]+ of about 3,000 keys, .* s left$' \
 		"$T/screen" || fail "$1 does not count: $(cat "$T/screen")"
 }

@@ -21,38 +21,36 @@ cat >"$T/run.yaml" <<-END
 	    source: $(zk_uri z /app)
 	    target: $(etcd_uri e /app)
 END
-ctl() { "$KVMIRROR" "$@" -c "$T/run.yaml"; }
-is_phase() { [ "$(ctl status "$1" --json | jq -r '.routes[0].phase')" = "$2" ]; }
 # has zk|etcd KEY VALUE: the value arrives there; none: the key is gone.
-value() {
+side_value() {
 	if [ "$1" = zk ]; then
 		"$KVMIRROR" store get "$(zk_uri z /app)" "$2"
 	else
 		"$KVMIRROR" store get "$(etcd_uri e /app)" "$2"
 	fi 2>/dev/null
 }
-has_value() { [ "$(value "$@")" = "${3:-}" ]; }
-has() { await 20 has_value "$@"; }
-put_zk() { echo "put /app$1 $2" | zk_do z >/dev/null || fail "put $1"; }
-put_etcd() { ectl e put "/app$1" "$2" >/dev/null || fail "put $1"; }
+side_has() { [ "$(side_value "$@")" = "${3:-}" ]; }
+await_value() { await 20 side_has "$@"; }
+put_zk_app() { echo "put /app$1 $2" | zk_do z >/dev/null || fail "put $1"; }
+put_etcd_app() { ectl e put "/app$1" "$2" >/dev/null || fail "put $1"; }
 
-# start [POINTS]: the agent, with faults at these points.
-start() {
+# start_run [POINTS]: the agent, with faults at these points.
+start_run() {
 	KVMIRROR_POINTS=${1:-} agent_start agent run -c "$T/run.yaml"
 }
-cutover() { ctl cutover app --quiet 0.1 "$@"; }
+cutover_app() { kv_run cutover app --quiet 0.1 "$@"; }
 
 # still FROM N: the route carries a change as before.
 N=0
-goes_on() {
+expect_mirroring() {
 	N=$((N + 1))
-	await 20 is_phase "$1" FOLLOWING
+	await 20 run_phase_is "$1" FOLLOWING
 	if [ "$1" = app ]; then
-		put_zk /n "$N"
-		has etcd /n "$N"
+		put_zk_app /n "$N"
+		await_value etcd /n "$N"
 	else
-		put_etcd /n "$N"
-		has zk /n "$N"
+		put_etcd_app /n "$N"
+		await_value zk /n "$N"
 	fi
 }
 
@@ -66,41 +64,41 @@ break_everywhere() {
 	for step in "${STEPS[@]}"; do
 		points+=${points:+,}cutover.$step=fail
 	done
-	start "$points"
+	start_run "$points"
 	for step in "${STEPS[@]}"; do
-		await 20 is_phase "$from" FOLLOWING
-		refuse "fail at $step" 3 cutover "$@"
+		await 20 run_phase_is "$from" FOLLOWING
+		refuse "fail at $step" 3 cutover_app "$@"
 		grep -q "route $from keeps running" "$T/check.out" ||
 			fail "$step: $(cat "$T/check.out")"
-		goes_on "$from"
+		expect_mirroring "$from"
 	done
 	proc_kill agent
 
 	note "the agent is killed at each step: $from keeps running"
 	for step in "${STEPS[@]}" switch; do
-		start "cutover.$step=kill"
-		goes_on "$from"
+		start_run "cutover.$step=kill"
+		expect_mirroring "$from"
 		proc_start typed "$KVMIRROR" cutover app --quiet 0.1 \
 			-c "$T/run.yaml" "$@"
 		await 20 proc_ended agent
 		proc_kill agent
-		start
+		start_run
 		proc_wait typed
 		equal "killed at $step" 1 "$?"
-		goes_on "$from"
+		expect_mirroring "$from"
 		proc_kill agent
 	done
 
 	note "it is killed at $last, after the switch: $to runs"
-	start "$last=kill"
-	goes_on "$from"
+	start_run "$last=kill"
+	expect_mirroring "$from"
 	proc_start typed "$KVMIRROR" cutover app --quiet 0.1 -c "$T/run.yaml" "$@"
 	await 20 proc_ended agent
 	proc_kill agent
-	start
+	start_run
 	proc_wait typed
 	equal "killed when it was switched" 0 "$?"
-	goes_on "$to"
+	expect_mirroring "$to"
 }
 
 zk_do z >/dev/null <<'IN'
@@ -109,36 +107,36 @@ put /app/b/c 2
 put /app/gone 3
 put /app/n 0
 IN
-put_etcd /foreign theirs
-put_etcd /changes theirs
+put_etcd_app /foreign theirs
+put_etcd_app /changes theirs
 break_everywhere app app-back cutover.marked
-is_phase app CUT || fail "app is not cut"
+run_phase_is app CUT || fail "app is not cut"
 
 note "what the new store has comes home, but for keys that it had before"
-put_etcd /a 10
-put_etcd /b/new x
+put_etcd_app /a 10
+put_etcd_app /b/new x
 ectl e del /app/gone >/dev/null
-put_etcd /changes ours
-has zk /a 10
-has zk /b/new x
-has zk /gone
-has zk /changes ours
-has zk /foreign
-equal "the old store is changed by nobody else" 2 "$(value zk /b/c)"
-put_zk /b/c old
-put_zk /forgotten 1
-check "compare both sides" ctl ctl reconcile app-back
-await 20 is_phase app-back FOLLOWING
-has zk /foreign
+put_etcd_app /changes ours
+await_value zk /a 10
+await_value zk /b/new x
+await_value zk /gone
+await_value zk /changes ours
+await_value zk /foreign
+equal "the old store is changed by nobody else" 2 "$(side_value zk /b/c)"
+put_zk_app /b/c old
+put_zk_app /forgotten 1
+check "compare both sides" kv_run ctl reconcile app-back
+await 20 run_phase_is app-back FOLLOWING
+await_value zk /foreign
 proc_kill agent
 
 break_everywhere app-back app cutover.switched --back
-has zk /a 10
-has zk /b/new x
-has etcd /foreign theirs
+await_value zk /a 10
+await_value zk /b/new x
+await_value etcd /foreign theirs
 # What somebody has written at the old store meanwhile.
-has etcd /forgotten 1
-equal "app-back is gone" "" "$(ctl status --json | jq -r '.routes[1].name // ""')"
+await_value etcd /forgotten 1
+equal "app-back is gone" "" "$(kv_run status --json | jq -r '.routes[1].name // ""')"
 
 note "it is canceled while it drains: app goes on"
 # Once the source stands still, the step cannot end: it asks for the source's index.
@@ -146,35 +144,35 @@ ZK=$(proc_pid z)
 proc_start canceled "$KVMIRROR" cutover app --quiet 0.1 --timeout 1h -c "$T/run.yaml" \
 	--freeze "kill -STOP $ZK; until grep -q '^State:.T' /proc/$ZK/status; do sleep 0.05; done"
 await 20 grep -q '^drain:' "$T/canceled.log"
-check "cancel" ctl ctl cancel app
+check "cancel" kv_run ctl cancel app
 proc_wait canceled
 equal "canceled" 1 "$?"
 proc_thaw z
 grep -q '"cutover aborted.*"step":"drain".*it was canceled' "$T/agent.log" ||
 	fail "it was not canceled at that step"
-goes_on app
-await 20 is_phase app FOLLOWING
+expect_mirroring app
+await 20 run_phase_is app FOLLOWING
 
 note "again, and for good"
-check "cutover" cutover
-await 20 is_phase app-back FOLLOWING
-refuse "twice" 1 cutover
-check "finish" ctl cutover app --finish
-equal "finish twice" finished "$(ctl cutover app --finish --json | jq -r .result)"
-refuse "no way back" 1 cutover --back
+check "cutover" cutover_app
+await 20 run_phase_is app-back FOLLOWING
+refuse "twice" 1 cutover_app
+check "finish" kv_run cutover app --finish
+equal "finish twice" finished "$(kv_run cutover app --finish --json | jq -r .result)"
+refuse "no way back" 1 cutover_app --back
 proc_kill agent
-start
-await 20 is_phase app CUT
-put_zk /late 1
-put_etcd /later 1
-refuse "an order" 3 ctl ctl reconcile app
+start_run
+await 20 run_phase_is app CUT
+put_zk_app /late 1
+put_etcd_app /later 1
+refuse "an order" 3 kv_run ctl reconcile app
 grep -q "finished: remove the route from the configuration" "$T/agent.log" || fail "no warning"
-check "check" ctl check
+check "check" kv_run check
 grep -q "app was cut over .* remove it from" "$T/check.out" || fail "$(cat "$T/check.out")"
 proc_stop agent || fail "run ended with $?"
-refuse "repair" 2 ctl diff app --repair
-has etcd /late
-has zk /later
+refuse "repair" 2 kv_run diff app --repair
+await_value etcd /late
+await_value zk /later
 
 note "the way back may not write to the source: the look says so, and changes nothing"
 zk_do z joe:pw >/dev/null <<'IN'
@@ -209,26 +207,25 @@ cat >"$T/run.yaml" <<-END
 	  - {name: read, source: "$(etcd_uri e /read)?user=reader&password=file:$T/pw",
 	     target: "sqlite:$T/read.db"}
 END
-looks() { ctl cutover "$1" --dry-run "${@:2}"; }
-says() { grep -q -- "$1" "$T/check.out" || fail "it does not say '$1': $(cat "$T/check.out")"; }
+looks() { kv_run cutover "$1" --dry-run "${@:2}"; }
 sources() {
 	ectl e get --prefix /read/ -w json | jq -c '[.header.revision, .kvs]'
 	printf 'stat /%s\n' nodes/{a,b,c} parent parent/{a,b,c} | zk_do z joe:pw
 }
-start
+start_run
 for name in nodes parent few read; do
-	await 20 is_phase "$name" FOLLOWING
+	await 20 run_phase_is "$name" FOLLOWING
 done
 sources >"$T/before"
 for name in nodes parent read; do
 	refuse "$name" 1 looks "$name"
-	says "route $name-back, .* may not write to .*/$name"
+	said_like "route $name-back, .* may not write to .*/$name"
 	check "$name, accepted" looks "$name" --accept-differences
-	says "^no other problems found"
+	said_like "^no other problems found"
 done
-says "with user=reader"
+said_like "with user=reader"
 check "too few keys to try it" looks few
-says "^look: could not check whether route few-back will have write access"
+said_like "^look: could not check whether route few-back will have write access"
 zk_do z joe:pw >/dev/null <<<"leave /parent rcd"
 ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null || fail "grant"
 sources >"$T/granted"

@@ -17,28 +17,26 @@ cat >"$T/run.yaml" <<-END
 	  - {name: app, source: "$(etcd_uri a /app)", target: "$(etcd_uri b /app)",
 	     leases: keep, lease_ttl: 30}
 END
-ctl() { "$KVMIRROR" "$@" -c "$T/run.yaml"; }
-is_phase() { [ "$(ctl status "$1" --json | jq -r '.routes[0].phase')" = "$2" ]; }
-# register ETCD KEY: sets LEASE.
-register() {
+# register_on_lease ETCD KEY: sets LEASE.
+register_on_lease() {
 	LEASE=$(ectl "$1" lease grant 600 | cut -d ' ' -f 2)
 	ectl "$1" put "--lease=$LEASE" "/app$2" here >/dev/null || fail "put $2"
 }
 leased() { ectl "$1" get "/app$2" -w json | jq -e '.kvs[0].lease > 0'; }
 
 ectl a put /app/x 1 >/dev/null || fail "put"
-register a /svc/1
+register_on_lease a /svc/1
 agent_start agent run -c "$T/run.yaml"
-await 20 is_phase app FOLLOWING
+await 20 run_phase_is app FOLLOWING
 await 20 leased b /svc/1
 
-refuse "a client" 1 ctl cutover app --quiet 0.1 --timeout 1
+refuse "a client" 1 kv_run cutover app --quiet 0.1 --timeout 1
 grep -q "clients, such as /svc/1:" "$T/check.out" || fail "$(cat "$T/check.out")"
-is_phase app FOLLOWING || fail "app does not follow"
+run_phase_is app FOLLOWING || fail "app does not follow"
 
 note "a cutover counts the keys down, and compares only before and after the wait"
 FIRST=$LEASE
-register a /svc/0
+register_on_lease a /svc/0
 for i in {10..33}; do
 	ectl a put "--lease=$LEASE" "/app/svc/0$i" here >/dev/null || fail "put"
 done
@@ -53,15 +51,15 @@ equal "comparisons" "$BEFORE" "$(comparisons)"
 ectl a lease revoke "$FIRST" >/dev/null || fail "revoke"
 proc_wait cutover 60 || fail "cutover ended with $?"
 [ "$(comparisons)" -gt "$BEFORE" ] || fail "no comparison after the wait"
-await 20 is_phase app-back FOLLOWING
-register b /svc/2
+await 20 run_phase_is app-back FOLLOWING
+register_on_lease b /svc/2
 await 20 leased a /svc/2
 
-refuse "a client of the way back" 1 ctl cutover app --back --quiet 0.1 --timeout 1
+refuse "a client of the way back" 1 kv_run cutover app --back --quiet 0.1 --timeout 1
 grep -q "clients, such as /svc/2:" "$T/check.out" || fail "$(cat "$T/check.out")"
 ectl b lease revoke "$LEASE" >/dev/null || fail "revoke"
-check "back" ctl cutover app --back --quiet 0.1
-await 20 is_phase app FOLLOWING
+check "back" kv_run cutover app --back --quiet 0.1
+await 20 run_phase_is app FOLLOWING
 equal "keys" "/app/x" "$(ectl a get --prefix --keys-only /app | grep .)"
 proc_stop agent || fail "run ended with $?"
 

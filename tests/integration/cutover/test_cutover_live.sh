@@ -25,11 +25,9 @@ cat >run.yaml <<-END
 	    source: $(zk_uri z /kafka)
 	    target: $(etcd_uri e /kafka)
 END
-ctl() { "$KVMIRROR" "$@" -c run.yaml; }
-is_phase() { [ "$(ctl status "$1" --json | jq -r '.routes[0].phase')" = "$2" ]; }
 
 # Topics with ten partitions each. A copy from a file is quick.
-fill() {
+fill_brokers() {
 	check "an empty file" "$KVMIRROR" store put sqlite:tree.db /brokers/none 0
 	check "topics" sqlite3 -bail tree.db "
 		CREATE TEMP TABLE t AS WITH RECURSIVE t(n) AS (SELECT 0 UNION ALL
@@ -64,7 +62,7 @@ broker() {
 	wait
 }
 
-fill "$KEYS"
+fill_brokers "$KEYS"
 for ((i = 0; i < BROKERS; i++)); do
 	broker "$i" &
 	WRITERS+=("$!")
@@ -79,7 +77,7 @@ cat >freeze <<-'END'
 	touch stop
 	for p; do while kill -0 "$p" 2>/dev/null; do sleep 0.02; done; done
 END
-check "cutover" ctl cutover kafka --quiet "${QUIET:-0.5}" --json \
+check "cutover" kv_here cutover kafka --quiet "${QUIET:-0.5}" --json \
 	--freeze "sh ./freeze ${WRITERS[*]}"
 grep '^{' check.out >moved.json || fail "$(cat check.out)"
 wait "${WRITERS[@]}"
@@ -100,8 +98,8 @@ for ((i = 0; i < 20; i++)); do
 done >puts
 { echo && cat puts && printf 'del /kafka/config/topics/t0\n\n\n'; } |
 	ectl e txn >/dev/null || fail "etcd"
-check "back" ctl cutover kafka --back --quiet 0.2
-check "both sides are equal" ctl diff kafka
+check "back" kv_here cutover kafka --back --quiet 0.2
+check "both sides are equal" kv_here diff kafka
 equal "new topics" 20 "$("$KVMIRROR" store list "$(zk_uri z /kafka)" /brokers/topics |
 	grep -c /new)"
 refuse "a deleted one" 1 "$KVMIRROR" store get "$(zk_uri z /kafka)" /config/topics/t0

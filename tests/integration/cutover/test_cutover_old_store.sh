@@ -15,17 +15,17 @@ store_start new sqlite
 STORE_KIND['consul']=consul
 consul_start consul
 
-uri_of() {
+app_uri() {
 	if [ "$1" = consul ]; then consul_uri consul /app; else store_uri "$1" /app; fi
 }
 # at_old|at_new ROUTE LINE...: lines such as "put /k1 2".
 at_old() { printf '%s\n' "${@:2}" | sed 's| /| /app/|' | write "$1" || fail "write to $1"; }
 at_new() { printf '%s\n' "${@:2}" | sed "s| /| /$1/|" | write new || fail "write to /$1"; }
-found() {
-	ctl a status "$1" --json | jq -r '.routes[0].old_store |
+old_store_findings() {
+	agent_cli a status "$1" --json | jq -r '.routes[0].old_store |
 		.unchecked // ([.changed, (.keys | map("\(.kind) \(.key)") | sort[])] | join(", "))'
 }
-is_found() { [ "$(found "$1")" = "$2" ]; }
+is_found() { [ "$(old_store_findings "$1")" = "$2" ]; }
 finds() { await 30 is_found "$@"; }
 
 mkdir a
@@ -33,7 +33,7 @@ printf 'state: %s/a/state\nroutes:\n' "$T" >a/run.yaml
 for r in "${ROUTES[@]}"; do
 	cat >>a/run.yaml <<-END
 		  - name: $r
-		    source: $(uri_of "$r")
+		    source: $(app_uri "$r")
 		    target: $(store_uri new "/$r")
 		    exclude: ["/private*"]
 		    conflict: target-wins
@@ -50,10 +50,10 @@ cat >>a/run.yaml <<-END
 	    source: $(zk_uri zk /zk2)
 	    target: $(zk_uri zk /zk2-new)
 END
-start a
+start_named a
 for r in "${ROUTES[@]}" zk2; do
 	await 30 in_phase a "$r" FOLLOWING
-	check "cutover $r" ctl a cutover "$r" --quiet 0.1 --accept-differences
+	check "cutover $r" agent_cli a cutover "$r" --quiet 0.1 --accept-differences
 done
 
 note "the way back's own writes, excluded keys, sessions and accepted differences do not count"
@@ -69,7 +69,7 @@ done
 for r in "${ROUTES[@]}"; do
 	finds "$r" "3, changed /k3, created /made, deleted /k4"
 done
-check "status" ctl a status etcd
+check "status" agent_cli a status etcd
 grep -q "changed 3 keys at the old store" check.out || fail "$(cat check.out)"
 check "the log" grep 'changed keys at the old store.*"route":"zk","keys":3' a.log
 
@@ -87,7 +87,7 @@ for r in "${ROUTES[@]}"; do
 	at_old "$r" "put /k5 stray" "del /k6"
 done
 check "compact" ectl etcd compact "$(ectl etcd get / -w json | jq .header.revision)"
-start a
+start_named a
 for r in "${ROUTES[@]}"; do
 	finds "$r" "4, changed /k5, deleted /k4, deleted /k6, overwritten /k3"
 done
@@ -95,20 +95,20 @@ done
 note "--finish sees a write just before it"
 for r in "${ROUTES[@]}"; do
 	at_old "$r" "put /last stray"
-	refuse "finish $r" 1 ctl a cutover "$r" --finish
+	refuse "finish $r" 1 agent_cli a cutover "$r" --finish
 	grep -qx 'created /last' check.out || fail "$(cat check.out)"
 	grep -q 'changed 5 keys.*--accept-differences' check.out || fail "$(cat check.out)"
 	check "$r-back runs on" in_phase a "$r-back" FOLLOWING
 done
-equal "accepted" "finished 5 1" "$(ctl a cutover zk --finish --accept-differences --json |
+equal "accepted" "finished 5 1" "$(agent_cli a cutover zk --finish --accept-differences --json |
 	jq -r '"\(.result) \(.old_store.changed) \(.old_store.overwritten)"')"
-equal "it is no longer watched" null "$(ctl a status zk --json | jq '.routes[0].old_store')"
+equal "it is no longer watched" null "$(agent_cli a status zk --json | jq '.routes[0].old_store')"
 
 note "an old store that never returns"
 proc_kill consul
-refuse "finish" 1 ctl a cutover consul --finish
+refuse "finish" 1 agent_cli a cutover consul --finish
 grep -q 'could not be checked.*--accept-differences' check.out || fail "$(cat check.out)"
-check "give it up" ctl a cutover consul --finish --accept-differences
+check "give it up" agent_cli a cutover consul --finish --accept-differences
 grep -q '^warning: the old store could not be checked' check.out || fail "$(cat check.out)"
 proc_stop a || fail "exit code $? after SIGTERM"
 

@@ -13,95 +13,91 @@ KVMIRROR=$KVMIRROR_RELEASE
 ROUNDS=${ROUNDS:-8}
 cd "$T" || exit 1
 
-ctl() { "$KVMIRROR" "$@" -c run.yaml; }
-cutover() { ctl cutover "$1" --quiet 0.1 "${@:2}"; }
-put() { "$KVMIRROR" store put "$@" >/dev/null || fail "put $*"; }
+cutover_route() { kv_here cutover "$1" --quiet 0.1 "${@:2}"; }
 delete() { "$KVMIRROR" store delete "$@" >/dev/null || fail "delete $*"; }
-says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
-found() { grep '^{' check.out | jq -r '[.findings[] | "\(.level) \(.kind) \(.count) \(.example)"] | join("; ")'; }
-route() { printf '  - {name: %s, source: "%s", target: "%s"%s}\n' "$1" "$2" "$3" "${4:-}"; }
-start() {
+preview_findings() { grep '^{' check.out | jq -r '[.findings[] | "\(.level) \(.kind) \(.count) \(.example)"] | join("; ")'; }
+yaml_route() { printf '  - {name: %s, source: "%s", target: "%s"%s}\n' "$1" "$2" "$3" "${4:-}"; }
+start_and_wait() {
 	agent_start agent run -c run.yaml
 	for name in $(sed -n 's/.*name: \([^,]*\),.*/\1/p' run.yaml); do
-		check "the first copy" ctl wait "$name" --timeout 60s
+		check "the first copy" kv_here wait "$name" --timeout 60s
 	done
 }
 A=$(etcd_uri a) B=$(etcd_uri b) Z=$(zk_uri z)
 
 note "keys without a leading slash"
 ectl a put /whole 1 >/dev/null
-{ echo "state: whole.state" && echo "routes:" && route whole "$A" "$B"; } >run.yaml
-start
+{ echo "state: whole.state" && echo "routes:" && yaml_route whole "$A" "$B"; } >run.yaml
+start_and_wait
 ectl a put traefik/rule 1 >/dev/null
-refuse "left out" 1 cutover whole --freeze 'touch frozen'
-says "blocking: 1 key is left out.*traefik/rule"
+refuse "left out" 1 cutover_route whole --freeze 'touch frozen'
+said_like "blocking: 1 key is left out.*traefik/rule"
 [ ! -e frozen ] || fail "the writers were stopped"
 proc_stop agent || fail "run ended with $?"
 
 for key in a b c tmp/1 tmp/2 gone; do
-	put "$A/app" "/$key" 1
+	put_key "$A/app" "/$key" 1
 done
 ectl a put /app prefix >/dev/null
-put "$B/app" /theirs 1
-put "$A/held" /a 1
+put_key "$B/app" /theirs 1
+put_key "$A/held" /a 1
 printf '%s\n' "put /closed/a 1" "put /closed/b 1" "leave /closed/b r" | zk_do z joe:pw
 {
 	echo "state: run.state"
 	echo "routes:"
-	route app "$A/app" "$B/app" ', exclude: ["/tmp/**"], delete: never'
-	route typo "$A/ap" "$B/typo"
-	route held "$A/held" "$B/held"
-	route closed "$Z/closed" "$B/closed"
+	yaml_route app "$A/app" "$B/app" ', exclude: ["/tmp/**"], delete: never'
+	yaml_route typo "$A/ap" "$B/typo"
+	yaml_route held "$A/held" "$B/held"
+	yaml_route closed "$Z/closed" "$B/closed"
 	for ((i = 0; i < ROUNDS; i++)); do
 		[ $((i % 2)) = 0 ] && from=$Z || from=$A
-		put "$from/r$i" /a 1
-		put "$from/r$i" /b 1
-		route "r$i" "$from/r$i" "$B/r$i"
+		put_key "$from/r$i" /a 1
+		put_key "$from/r$i" /b 1
+		yaml_route "r$i" "$from/r$i" "$B/r$i"
 	done
 } >run.yaml
-start
+start_and_wait
 
 note "no keys at all"
-refuse "an empty source" 1 cutover typo --dry-run
-says "mistyped.*v2"
-check "accepted" cutover typo --accept-differences
+refuse "an empty source" 1 cutover_route typo --dry-run
+said_like "mistyped.*v2"
+check "accepted" cutover_route typo --accept-differences
 ! grep -- --accept-differences check.out || fail "that option was given"
 
 note "what differs, but does not block"
 delete "$A/app" /gone
-check "warnings" cutover app --dry-run --json
+check "warnings" cutover_route app --dry-run --json
 equal "warnings" "warning revision 1 null; warning excluded 2 /tmp/1; warning foreign 1 /theirs;\
- warning stale 1 /gone; warning prefix_value 1 null" "$(found)"
-revision() { ectl "$1" get none -w json | jq .header.revision; }
-says "revision is $(revision a) in the old store and $(revision b) in the new one"
-check "closed znodes" cutover closed --dry-run --json
-equal "closed znodes" "warning dropped 1 /b" "$(found)"
-equal "the dry run leaves no ledger" "" "$(ctl status --json | jq -r '.routes[].name' | grep preview)"
+ warning stale 1 /gone; warning prefix_value 1 null" "$(preview_findings)"
+said_like "revision is $(server_revision a) in the old store and $(server_revision b) in the new one"
+check "closed znodes" cutover_route closed --dry-run --json
+equal "closed znodes" "warning dropped 1 /b" "$(preview_findings)"
+equal "the dry run leaves no ledger" "" "$(kv_here status --json | jq -r '.routes[].name' | grep preview)"
 
 note "an acceptance holds for one cutover"
-put "$B/app" /a theirs
-refuse "a difference" 1 cutover app --dry-run
-says "^changed /a"
-check "accepted" cutover app --accept-differences
-says "accepted: 1 key differs"
-check "the reverse route" ctl wait app-back
-refuse "on the way back" 1 cutover app --back --dry-run
-says "^changed /a"
-says "revision is $(revision b) in the old store and $(revision a) in the new one"
-check "accepted again" cutover app --back --accept-differences
+put_key "$B/app" /a theirs
+refuse "a difference" 1 cutover_route app --dry-run
+said_like "^changed /a"
+check "accepted" cutover_route app --accept-differences
+said_like "accepted: 1 key differs"
+check "the reverse route" kv_here wait app-back
+refuse "on the way back" 1 cutover_route app --back --dry-run
+said_like "^changed /a"
+said_like "revision is $(server_revision b) in the old store and $(server_revision a) in the new one"
+check "accepted again" cutover_route app --back --accept-differences
 equal "the old store keeps its value" 1 "$("$KVMIRROR" store get "$A/app" /a)"
 
 note "a lease that nobody renews"
 lease() { ectl a lease grant "$1" | cut -d ' ' -f 2; }
 ectl a put "--lease=$(lease 7200)" /held/lock 1 >/dev/null
-check "it may be revoked in time" cutover held --dry-run
-says "such as /lock: .* up to [12] h.* left.*leases: drop.*keep.*leases: skip"
-refuse "it is not" 1 cutover held --timeout 0.3 --accept-differences
-says "aborted: .* up to [12] h.* left"
+check "it may be revoked in time" cutover_route held --dry-run
+said_like "such as /lock: .* up to [12] h.* left.*leases: drop.*keep.*leases: skip"
+refuse "it is not" 1 cutover_route held --timeout 0.3 --accept-differences
+said_like "aborted: .* up to [12] h.* left"
 
 note "the dry run predicts the run, seed ${SEED:=26}"
-# writer ROUND: changes, creates and deletes keys until the file stopROUND exists.
-writer() {
+# busy_writer ROUND: changes, creates and deletes keys until the file stopROUND exists.
+busy_writer() {
 	local n=0
 
 	until [ -e "stop$1" ]; do
@@ -121,16 +117,16 @@ results=
 for ((i = 0; i < ROUNDS; i++)); do
 	expected=0
 	case $((RANDOM % 6)) in
-	0) put "$B/r$i" /a changed && expected=1 ;;
+	0) put_key "$B/r$i" /a changed && expected=1 ;;
 	1) delete "$B/r$i" /b && expected=1 ;;
-	2) put "$B/r$i" /foreign 1 ;;
-	3) put "$B/r$i" /a 1 ;;
+	2) put_key "$B/r$i" /foreign 1 ;;
+	3) put_key "$B/r$i" /a 1 ;;
 	esac
-	writer "$i" &
+	busy_writer "$i" &
 	await 20 "$KVMIRROR" store get "$B/r$i" /busy
 	[ $((i % 2)) = 0 ] || ectl a put "--lease=$(lease 2)" "/r$i/lock" 1 >/dev/null
-	refuse "dry run $i" "$expected" cutover "r$i" --dry-run
-	refuse "run $i" "$expected" cutover "r$i" \
+	refuse "dry run $i" "$expected" cutover_route "r$i" --dry-run
+	refuse "run $i" "$expected" cutover_route "r$i" \
 		--freeze "touch stop$i; until [ -e stopped$i ]; do sleep 0.02; done"
 	[ "$expected" = 0 ] || [ ! -e "stop$i" ] || fail "round $i stopped the writers in vain"
 	touch "stop$i"

@@ -6,51 +6,47 @@ need curl jq sqlite3
 
 KVMIRROR=$KVMIRROR_RELEASE
 cd "$T" || exit 1
-sql() { sqlite3 -bail -cmd '.timeout 10000' "$@" || fail "sqlite3 $1"; }
-put() { "$KVMIRROR" store put "sqlite:$1.db?prefix=/$2" "$3" "$4" >/dev/null || fail "put"; }
-value() { "$KVMIRROR" store get "sqlite:$1.db?prefix=/$2" "$3" 2>/dev/null; }
-is_value() { [ "$(value "$1" "$2" "$3")" = "$4" ]; }
-ctl() { "$KVMIRROR" "$@" -c run.yaml; }
-is_phase() { [ "$(ctl status "$1" --json | jq -r '.routes[0].phase')" = "$2" ]; }
-cutover() { ctl cutover "$1" --quiet 0.1 --timeout 10 "${@:2}"; }
-says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
+put_below() { "$KVMIRROR" store put "sqlite:$1.db?prefix=/$2" "$3" "$4" >/dev/null || fail "put"; }
+prefix_value() { "$KVMIRROR" store get "sqlite:$1.db?prefix=/$2" "$3" 2>/dev/null; }
+prefix_value_is() { [ "$(prefix_value "$1" "$2" "$3")" = "$4" ]; }
+cutover_briefly() { kv_here cutover "$1" --quiet 0.1 --timeout 10 "${@:2}"; }
 
-route() {
+prefix_route() {
 	printf '  - {name: %s, source: "sqlite:a.db?prefix=/%s", target: "sqlite:b.db?prefix=/%s"%s}\n' \
 		"$1" "${3:-$1}" "${3:-$1}" "${2:-}"
 }
-conf() {
+refusal_conf() {
 	printf 'state: run.state\nroutes:\n'
-	route app "${1:-}"
-	route taken
-	route taken-back '' other
-	route yields ', conflict: target-wins'
+	prefix_route app "${1:-}"
+	prefix_route taken
+	prefix_route taken-back '' other
+	prefix_route yields ', conflict: target-wins'
 	printf '  - {name: %s, source: "sqlite:%s.db?prefix=/pair", target: "sqlite:%s.db?prefix=/pair"}\n' \
 		east a b west b a
 }
-conf >run.yaml
+refusal_conf >run.yaml
 for at in app/a app/b app/c app/hidden taken/a other/a yields/both yields/gone yields/a pair/a; do
-	put a "${at%/*}" "/${at#*/}" 1
+	put_below a "${at%/*}" "/${at#*/}" 1
 done
-put b yields /both theirs
-put b yields /gone theirs
+put_below b yields /both theirs
+put_below b yields /gone theirs
 agent_start agent run -c run.yaml
 for name in app taken yields east; do
 	await 20 is_phase "$name" FOLLOWING
 done
 
 note "routes that cannot be turned round"
-refuse "the name is taken" 2 cutover taken
-says "would be named taken-back"
-refuse "a pair" 2 cutover east
-says "part of a pair"
+refuse "the name is taken" 2 cutover_briefly taken
+said_like "would be named taken-back"
+refuse "a pair" 2 cutover_briefly east
+said_like "part of a pair"
 agent_start single sync 'sqlite:a.db?prefix=/app' 'sqlite:c.db?prefix=/app' \
 	--follow --state single.state
 await 20 "$KVMIRROR" health --state single.state
 refuse "no configuration" 2 "$KVMIRROR" cutover sync --state single.state
-says "file with .state: $(pwd -P)/single.state. and a route .name: sync."
+said_like "file with .state: $(pwd -P)/single.state. and a route .name: sync."
 refuse "another name" 2 "$KVMIRROR" cutover app --state single.state
-says "kvmirror status .* lists them"
+said_like "kvmirror status .* lists them"
 proc_stop single || fail "sync ended with $?"
 
 note "what the message tells a person to do: no second copy"
@@ -63,86 +59,86 @@ agent_start single run -c single.yaml
 await 20 grep -q '"msg":"resume","route":"sync"' single.log
 check "cutover" "$KVMIRROR" cutover sync -c single.yaml --quiet 0.1
 proc_stop single || fail "run ended with $?"
-refuse "it was not cut" 1 cutover app --back
-refuse "nor that" 1 cutover app --finish
+refuse "it was not cut" 1 cutover_briefly app --back
+refuse "nor that" 1 cutover_briefly app --finish
 
 note "what is misspelled does not begin a cutover"
-order() {
+post_command() {
 	curl -sS -o check.out -w '%{http_code}' --unix-socket "$(cat run.state-admin)" \
 		-H 'Content-Type: application/json' -d "$1" http://x/api/v1/routes/app/cutover
 }
 for body in '{"dryrun":true}' '{"dry_run":"yes"}' '{"dry_run":true,"quiet":"soon"}'; do
-	equal "$body" 400 "$(order "$body")"
+	equal "$body" 400 "$(post_command "$body")"
 done
-equal "a number has seconds" 200 "$(order '{"dry_run":true,"quiet":5}')"
+equal "a number has seconds" 200 "$(post_command '{"dry_run":true,"quiet":5}')"
 looked() { [ "$(curl -sS --unix-socket "$(cat run.state-admin)" \
 	http://x/api/v1/routes/app/cutover | jq -r .cutover.result)" = looked ]; }
 await 20 looked
 
 note "keys that the target has in its own way"
-refuse "a conflict" 1 cutover yields
-says "accept-differences"
-check "look at it" cutover yields --dry-run --accept-differences
-check "accept it" cutover yields --accept-differences
+refuse "a conflict" 1 cutover_briefly yields
+said_like "accept-differences"
+check "look at it" cutover_briefly yields --dry-run --accept-differences
+check "accept it" cutover_briefly yields --accept-differences
 await 20 is_phase yields-back FOLLOWING
-put b yields /a 2
-await 20 is_value a yields /a 2
-equal "it is left alone" 1 "$(value a yields /both)"
-put b yields /both 2
-await 20 is_value a yields /both 2
-equal "that, too" 1 "$(value a yields /gone)"
+put_below b yields /a 2
+await 20 prefix_value_is a yields /a 2
+equal "it is left alone" 1 "$(prefix_value a yields /both)"
+put_below b yields /both 2
+await 20 prefix_value_is a yields /both 2
+equal "that, too" 1 "$(prefix_value a yields /gone)"
 "$KVMIRROR" store delete 'sqlite:b.db?prefix=/yields' /gone >/dev/null
-await 20 is_value a yields /gone ''
+await 20 prefix_value_is a yields /gone ''
 
 note "somebody has changed the target"
-put b app /a changed
+put_below b app /a changed
 "$KVMIRROR" store delete 'sqlite:b.db?prefix=/app' /b >/dev/null
 proc_stop agent || fail "run ended with $?"
 # The source loses a key, and its history does not say so.
-sql a.db "BEGIN IMMEDIATE; DELETE FROM kv WHERE key = '/app/hidden';
+file_sql a.db "BEGIN IMMEDIATE; DELETE FROM kv WHERE key = '/app/hidden';
 	DELETE FROM kv_log WHERE key = CAST('/app/hidden' AS BLOB); COMMIT"
 agent_start agent run -c run.yaml
 await 20 is_phase app FOLLOWING
-refuse "differences" 1 cutover app
+refuse "differences" 1 cutover_briefly app
 for line in "changed /a" "missing /b" "extra /hidden"; do
-	says "^$line"
+	said_like "^$line"
 done
-check "repair it" ctl ctl reconcile app
-await 20 is_value b app /a 1
+check "repair it" kv_here ctl reconcile app
+await 20 prefix_value_is b app /a 1
 await 20 is_phase app FOLLOWING
 
 note "somebody still writes"
 (
 	while [ ! -e quiet ]; do
-		put a app /busy "$RANDOM"
+		put_below a app /busy "$RANDOM"
 	done
 ) &
-refuse "a busy source" 1 ctl cutover app --quiet 2 --timeout 2
-says "a client writes /busy"
+refuse "a busy source" 1 kv_here cutover app --quiet 2 --timeout 2
+said_like "a client writes /busy"
 touch quiet
 wait $!
-put a app /c 2
-await 20 is_value b app /c 2
+put_below a app /c 2
+await 20 prefix_value_is b app /c 2
 
 note "a person"
-refuse "the writers could not be stopped" 1 cutover app --freeze 'exit 1'
-waits() {
+refuse "the writers could not be stopped" 1 cutover_briefly app --freeze 'exit 1'
+cutover_waits() {
 	: >typed.log
 	proc_start typed "$KVMIRROR" cutover app --quiet 60 --timeout 90 -c run.yaml
 	await 20 grep -q "^freeze" typed.log
 }
-waits
+cutover_waits
 proc_signal typed INT
 proc_wait typed
 equal "Ctrl-C" 1 "$?"
 proc_start typed "$KVMIRROR" cutover app --freeze 'echo $$ >freezer; exec sleep 600' -c run.yaml
 await 20 test -s freezer
-refuse "another order" 1 cutover app
+refuse "another order" 1 cutover_briefly app
 proc_signal typed INT
 proc_wait typed
 equal "Ctrl-C while writers are stopped" 1 "$?"
 ! kill -0 "$(cat freezer)" 2>/dev/null || fail "the writers are still being stopped"
-waits
+cutover_waits
 proc_freeze agent
 proc_signal typed INT
 interrupted() { grep -Eq '^ShdPnd:[[:space:]]0+$' "/proc/$(proc_pid typed)/status"; }
@@ -151,18 +147,18 @@ proc_signal typed INT
 proc_wait typed
 equal "the agent stands still" 3 "$?"
 proc_thaw agent
-check "cancel" ctl ctl cancel app
-waits
-check "cancel" ctl ctl cancel app
+check "cancel" kv_here ctl cancel app
+cutover_waits
+check "cancel" kv_here ctl cancel app
 proc_wait typed
 equal "canceled" 1 "$?"
-waits
-conf ', drift: keep' >run.yaml
-check "reload" ctl ctl reload
+cutover_waits
+refusal_conf ', drift: keep' >run.yaml
+check "reload" kv_here ctl reload
 proc_wait typed
 equal "the route has changed" 1 "$?"
 await 20 is_phase app FOLLOWING
-waits
+cutover_waits
 proc_stop agent || fail "run ended with $?"
 agent_start agent run -c run.yaml
 proc_wait typed
@@ -185,7 +181,7 @@ proc_start typed nohup "$KVMIRROR" cutover app --quiet 600 --timeout 900 -c run.
 await 20 grep -q "^freeze" typed.log
 check "under nohup, SIGHUP stays ignored" \
 	grep -Eq '^SigIgn:.*[13579bdf]$' "/proc/$(proc_pid typed)/status"
-check "cancel" ctl ctl cancel app
+check "cancel" kv_here ctl cancel app
 proc_wait typed
 
 note "without its command the agent goes on"
@@ -194,29 +190,29 @@ proc_start typed "$KVMIRROR" cutover app --quiet 2 -c run.yaml
 await 20 grep -q "^freeze" typed.log
 proc_kill typed
 await 20 is_phase app-back FOLLOWING
-put b app /a home
-await 20 is_value a app /a home
+put_below b app /a home
+await 20 prefix_value_is a app /a home
 
 note "the configuration"
-check "look" ctl status app-back
-{ cat run.yaml && route app-back '' more; } >more.yaml
+check "look" kv_here status app-back
+{ cat run.yaml && prefix_route app-back '' more; } >more.yaml
 mv run.yaml good.yaml
 mv more.yaml run.yaml
-refuse "its name is taken by a reload" 2 ctl ctl reload
-says "app-back is taken"
+refuse "its name is taken by a reload" 2 kv_here ctl reload
+said_like "app-back is taken"
 mv good.yaml run.yaml
-check "reload" ctl ctl reload
+check "reload" kv_here ctl reload
 is_phase app-back FOLLOWING || fail "app-back has ended"
 cp run.yaml good.yaml
 sed -i 's/name: app,/name: renamed,/' run.yaml
-check "another name" ctl ctl reload
+check "another name" kv_here ctl reload
 await 20 is_phase renamed-back FOLLOWING
 is_phase renamed CUT || fail "renamed is not cut"
 mv good.yaml run.yaml
-check "its name" ctl ctl reload
+check "its name" kv_here ctl reload
 await 20 is_phase app-back FOLLOWING
-put a app /a other
-refuse "differences on the way home" 1 cutover app --back
+put_below a app /a other
+refuse "differences on the way home" 1 cutover_briefly app --back
 proc_stop agent || fail "run ended with $?"
 cp run.yaml good.yaml
 sed -i 's/name: app,/name: renamed,/' run.yaml
@@ -224,31 +220,31 @@ agent_start agent run -c run.yaml
 await 20 is_phase renamed-back FOLLOWING
 is_phase renamed CUT || fail "renamed is not cut"
 mv good.yaml run.yaml
-check "its name again" ctl ctl reload
+check "its name again" kv_here ctl reload
 await 20 is_phase app-back FOLLOWING
-put b app /a home2
-await 20 is_value a app /a home2
+put_below b app /a home2
+await 20 prefix_value_is a app /a home2
 check "back, with the writers stopped by a command" \
-	cutover app --back --freeze 'echo stopped >stopped'
+	cutover_briefly app --back --freeze 'echo stopped >stopped'
 equal "the command" stopped "$(cat stopped)"
 await 20 is_phase app FOLLOWING
-put a app /a again
-await 20 is_value b app /a again
+put_below a app /a again
+await 20 prefix_value_is b app /a again
 check "a command in another folder" env -C / "$KVMIRROR" cutover app --dry-run -c "$T/run.yaml"
 
 note "the marks are lost with the state file, and the configuration says cut: yes"
-sql run.state ".backup older.state"
-check "cutover" cutover app
+file_sql run.state ".backup older.state"
+check "cutover" cutover_briefly app
 ! grep 'cut: yes' check.out || fail "the mark makes that line unnecessary"
 await 20 is_phase app-back FOLLOWING
-conf ', drift: keep, cut: yes' >run.yaml
-check "reload" ctl ctl reload
+refusal_conf ', drift: keep, cut: yes' >run.yaml
+check "reload" kv_here ctl reload
 is_phase app-back FOLLOWING || fail "app-back has ended"
 is_phase app CUT || fail "app is not cut"
-put b app /a newer
-await 20 is_value a app /a newer
+put_below b app /a newer
+await 20 prefix_value_is a app /a newer
 proc_stop agent || fail "run ended with $?"
-put b app /a newest
+put_below b app /a newest
 mkdir right
 mv run.state* right
 for store in a b; do
@@ -259,15 +255,15 @@ stands_still() {
 	agent_start agent run -c run.yaml
 	await 20 is_phase taken FOLLOWING
 	await 20 is_phase app FAILED
-	ctl status app >check.out || fail "status: $?"
-	says "last error: nothing is written: .*cut: yes"
-	put a app /c "$1"
-	put a taken /a "$1"
-	await 20 is_value b taken /a "$1"
-	equal "$1" newest "$(value b app /a)"
-	refuse "$1: cutover" 1 cutover app
+	kv_here status app >check.out || fail "status: $?"
+	said_like "last error: nothing is written: .*cut: yes"
+	put_below a app /c "$1"
+	put_below a taken /a "$1"
+	await 20 prefix_value_is b taken /a "$1"
+	equal "$1" newest "$(prefix_value b app /a)"
+	refuse "$1: cutover" 1 cutover_briefly app
 	proc_stop agent || fail "run ended with $?"
-	refuse "$1: repair" 3 ctl diff app --repair
+	refuse "$1: repair" 3 kv_here diff app --repair
 	rm run.state*
 }
 stands_still lost
@@ -277,17 +273,17 @@ stands_still older
 note "the way back with that line"
 mv right/* .
 agent_start agent run -c run.yaml
-await 20 is_value a app /a newest
-put b app /c home
-await 20 is_value a app /c home
-check "back" cutover app --back
-says 'Remove `cut: yes`'
+await 20 prefix_value_is a app /a newest
+put_below b app /c home
+await 20 prefix_value_is a app /c home
+check "back" cutover_briefly app --back
+said_like 'Remove `cut: yes`'
 await 20 is_phase app FOLLOWING
 proc_stop agent || fail "run ended with $?"
 agent_start agent run -c run.yaml
 await 20 is_phase app FAILED
-conf >run.yaml
-check "reload" ctl ctl reload
+refusal_conf >run.yaml
+check "reload" kv_here ctl reload
 await 20 is_phase app FOLLOWING
 proc_stop agent || fail "run ended with $?"
 

@@ -14,13 +14,10 @@ cd "$T" || exit
 store_start e etcd
 store_start s sqlite
 
-once() { kvmirror sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
-target_dump() { store_dump "$R_TARGET" "$R_TARGET_PREFIX"; }
-json() { "$KVMIRROR_RELEASE" status --state "$STATE" --json | jq -cr ".routes[0].$1"; }
-json_is() { [ "$(json "$1")" = "$2" ]; }
-said() { grep -qF -- "$1" "$T/check.out" || fail "no '$1' in: $(cat "$T/check.out")"; }
-held() {
-	once "$@" >"$T/check.out" 2>&1
+state_json() { "$KVMIRROR_RELEASE" status --state "$STATE" --json | jq -cr ".routes[0].$1"; }
+state_json_is() { [ "$(state_json "$1")" = "$2" ]; }
+expect_doubt() {
+	sync_route "$@" >"$T/check.out" 2>&1
 	equal "exit code of sync $*" 1 $?
 	said "would overwrite 20 keys and delete 10"
 }
@@ -30,7 +27,7 @@ held_keys() {
 }
 # printed WORDS: the command in the status that begins so.
 printed() { kvmirror status --state "$STATE" | grep -o "kvmirror $1 .*" | tail -n 1; }
-restore() {
+restore_source_file() {
 	rm -f s.db*
 	cp backup.db s.db
 }
@@ -40,24 +37,24 @@ store_fill s /app 1 20 old
 check "backup" sqlite3 s.db '.backup backup.db'
 store_fill s /app 1 30 new
 route s /app e /mirror
-check "first copy" once --rollback hold
+check "first copy" sync_route --rollback hold
 newer=$(target_dump)
-restore
+restore_source_file
 source_put /fresh 1
-held --rollback hold --dry-run
-held --rollback hold
+expect_doubt --rollback hold --dry-run
+expect_doubt --rollback hold
 said "--rollback follow"
-equal "without an agent" '{"cause":"rollback","overwrites":20,"deletes":10}' "$(json doubt)"
-hold=$(json hold)
+equal "without an agent" '{"cause":"rollback","overwrites":20,"deletes":10}' "$(state_json doubt)"
+hold=$(state_json hold)
 
 agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow --rollback hold
-await 30 json_is phase HELD
-equal "the ID after a restart" "$hold" "$(json hold)"
+await 30 state_json_is phase HELD
+equal "the ID after a restart" "$hold" "$(state_json hold)"
 equal "the metric" 30 "$(held_keys)"
 equal "nothing is written" "$newer" "$(target_dump)"
 check "release" bash -c "$(printed 'ctl release')"
 await 30 same
-await 30 json_is phase FOLLOWING
+await 30 state_json_is phase FOLLOWING
 equal "the metric afterwards" 0 "$(held_keys)"
 follow_stop
 check "bring the values back" bash -c "$(printed sync)"
@@ -67,12 +64,12 @@ note "a single sync is allowed by the other setting"
 source_del /fresh
 store_fill s /app 1 30 new
 route s /app e /second
-check "first copy" once
-restore
-held --rollback hold
-check "follow" once --rollback follow --max-delete 100%
+check "first copy" sync_route
+restore_source_file
+expect_doubt --rollback hold
+check "follow" sync_route --rollback follow --max-delete 100%
 check "it has copied the source" same
-equal "no doubt is left" null "$(json doubt)"
+equal "no doubt is left" null "$(state_json doubt)"
 
 note "a folder never counts as gone back"
 mkdir folder
@@ -86,16 +83,16 @@ done
 equal "its value" 2 "$(store_get e /folder/a)"
 
 note "a failover at another site, which knows the source by another name"
-# configure NAME SOURCE: NAME.yaml, whose state file is NAME.state.
-configure() {
+# configure_source NAME SOURCE: NAME.yaml, whose state file is NAME.state.
+configure_source() {
 	printf 'state: %s\nroutes:\n- {name: app, source: "%s", target: "%s"}\n' \
 		"$T/$1.state" "$2" "$TARGET" >"$1.yaml"
 }
 store_start t sqlite
 route s /app t /app
 STATE=$T/here.state
-configure here "$SOURCE"
-configure there "sqlite:$T/gone.db?prefix=/app"
+configure_source here "$SOURCE"
+configure_source there "sqlite:$T/gone.db?prefix=/app"
 agent_start here run -c here.yaml
 await 30 same
 check "failover" kvmirror failover app -c there.yaml --force
@@ -103,7 +100,7 @@ store_put t /app/k1 production
 primary=$(target_dump)
 # Nothing watches the marks of a file, so these writes have to find them.
 printf 'put /app/k1 stray\ndel /app/k2\nput /app/fresh 1\n' | store_txn s
-await 30 json_is doubt '{"cause":"mark","overwrites":1,"deletes":1}'
+await 30 state_json_is doubt '{"cause":"mark","overwrites":1,"deletes":1}'
 proc_stop here
 refuse "diff --repair" 1 kvmirror diff -c here.yaml app --repair
 equal "the primary" "$primary" "$(target_dump)"

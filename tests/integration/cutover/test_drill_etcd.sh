@@ -9,17 +9,17 @@ SERVER=$(etcd_endpoints e)
 APP=$(etcd_uri e /app)
 
 etcd() { check "etcdctl $*" ectl e "$@"; }
-everything() { ectl e get --prefix /app/ -w json | jq -c '[.kvs[] | select(.lease == null) | [.key, .value]]'; }
-value() { ectl e get --print-value-only "/app$1"; }
+etcd_contents() { ectl e get --prefix /app/ -w json | jq -c '[.kvs[] | select(.lease == null) | [.key, .value]]'; }
+app_value() { ectl e get --print-value-only "/app$1"; }
 now() { date -u +%FT%T.%3NZ; }
 put_items() { etcd txn < <(echo && seq 12 | sed "s|.*|put /app/billing/eu/& $1|" && printf '\n\n'); }
-put_leased() { etcd put --lease "$(ectl e lease grant 3000 | cut -d ' ' -f 2)" "$1" holder; }
+put_on_new_lease() { etcd put --lease "$(ectl e lease grant 3000 | cut -d ' ' -f 2)" "$1" holder; }
 
 put_items old
 etcd put /app/billing top
 etcd put /app/billing-other 1
 etcd put /app/binary < <(printf 'a\0\377\n')
-put_leased /app/lock/1
+put_on_new_lease /app/lock/1
 start_backup etcd --exclude '/cache/**'
 
 note "a plain copy of an idle file is complete"
@@ -46,7 +46,7 @@ said '"ends_too_early":true'
 note "the command of the history brings back the last values, and nothing else"
 check "history" "$KVMIRROR" store history sqlite:etcd.db
 eval "check restore \"\$KVMIRROR\" $(sed -n 's/^  kvmirror //p' check.out)"
-equal "values" "top new 2" "$(value /billing) $(value /billing/eu/7) $(value /billing-other)"
+equal "values" "top new 2" "$(app_value /billing) $(app_value /billing/eu/7) $(app_value /billing-other)"
 backed_up
 stop_backup
 
@@ -65,44 +65,44 @@ etcd put /app/brief later
 etcd del /app/brief
 check "20,100 revisions" curl -sSf --noproxy '*' -Z --parallel-immediate -d '{"key":"eA=="}' "http://$SERVER/v3/kv/put?[1-20100]"
 start_backup etcd --exclude '/cache/**'
-has_value() { "$KVMIRROR" store history sqlite:etcd.db /brief --json | grep "$(printf later | base64)"; }
-await 60 has_value
+history_has_later() { "$KVMIRROR" store history sqlite:etcd.db /brief --json | grep "$(printf later | base64)"; }
+await 60 history_has_later
 await 20 is_deleted
 backed_up
 stop_backup
-before=$(everything)
+before=$(etcd_contents)
 
 note "--delete all spares leased and excluded keys"
 etcd put /app/cache/a cached
 etcd put /app/newer n
 restore etcd --delete all
 said "leaves 2 keys"
-equal "values" "holder cached " "$(value /lock/1) $(value /cache/a) $(value /newer)"
-put_leased /copy/lock/1
-put_leased /copy/lock/2
+equal "values" "holder cached " "$(app_value /lock/1) $(app_value /cache/a) $(app_value /newer)"
+put_on_new_lease /copy/lock/1
+put_on_new_lease /copy/lock/2
 check "mirror" "$KVMIRROR" sync "$APP" "$(etcd_uri e /copy)" --leases skip --delete all
 equal "locks at a mirror" 2 "$(ectl e get --prefix /copy/lock/ -w json | jq .count)"
 
 note "the server is wiped"
-wipe etcd e
-followed() { "$KVMIRROR" sync "$1" "$APP" --dry-run --json --quiet | tail -n 1 | jq -r .backup.followed_until; }
-until=$(followed sqlite:etcd.db)
+wipe_server etcd e
+followed_until() { "$KVMIRROR" sync "$1" "$APP" --dry-run --json --quiet | tail -n 1 | jq -r .backup.followed_until; }
+until=$(followed_until sqlite:etcd.db)
 refuse "a backup that holds the deletes" 1 "$KVMIRROR" sync "$APP" sqlite:etcd.db --leases skip --exclude '/cache/**' --state backup.state
-equal "its time" "$until" "$(followed sqlite:etcd.db)"
+equal "its time" "$until" "$(followed_until sqlite:etcd.db)"
 restore etcd
-equal "everything" "$before" "$(everything)"
+equal "everything" "$before" "$(etcd_contents)"
 etcd lock /app/lock true
 
 note "of two routes, the older counts, unless the other has replaced it"
 sqlite3 etcd.db "UPDATE kv_backups SET route = x'61', followed_ms = 1000"
 check "another route" "$KVMIRROR" sync "$APP" sqlite:etcd.db --include /binary
-equal "the time" 1970-01-01T00:00:01.000Z "$(followed sqlite:etcd.db)"
+equal "the time" 1970-01-01T00:00:01.000Z "$(followed_until sqlite:etcd.db)"
 check "all keys" "$KVMIRROR" sync "$APP" sqlite:etcd.db
-[[ $(followed sqlite:etcd.db) == 2* ]] || fail "a replaced route counts"
+[[ $(followed_until sqlite:etcd.db) == 2* ]] || fail "a replaced route counts"
 check "a copy" "$KVMIRROR" sync sqlite:etcd.db sqlite:second.db
-equal "the time of a copy" null "$(followed sqlite:second.db)"
+equal "the time of a copy" null "$(followed_until sqlite:second.db)"
 sqlite3 etcd.db "UPDATE kv_backups SET followed_ms = 2 * followed_ms"
-equal "a time in the future" null "$(followed sqlite:etcd.db)"
+equal "a time in the future" null "$(followed_until sqlite:etcd.db)"
 
 note "the command of the history names the prefix of the backup"
 check "backup" "$KVMIRROR" sync "$APP" 'sqlite:below.db?history=1d&prefix=/p'

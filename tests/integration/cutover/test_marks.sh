@@ -8,61 +8,54 @@ need curl jq sqlite3
 cd "$T" || exit 1
 # What is asked again and again runs without sanitizers.
 store() { "$KVMIRROR_RELEASE" store "$1" "sqlite:$2" "${@:3}"; }
-put() { store put "$@" >/dev/null || fail "put $*"; }
-is_value() { [ "$(store get "$1" "$2" 2>/dev/null)" = "${3:-}" ]; }
-has() { await 20 is_value "$@"; }
-keys() { store tree "$1" | grep -v kvmirror/ | tr '\t\n' '= '; }
-marks() { store tree "$1" | grep -c kvmirror/primary/; }
-is_marked() { [ "$(marks "$1")" = 1 ]; }
-ctl() { "$KVMIRROR" "$@" -c run.yaml; }
-is_phase() {
-	[ "$("$KVMIRROR_RELEASE" status -c run.yaml "$1" --json | jq -r '.routes[0].phase')" = "$2" ]
-}
-says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
-start() { KVMIRROR_POINTS=${1:-} agent_start agent run -c run.yaml; }
-stop() { proc_stop agent || fail "run ended with $?"; }
-# begin NAME [SETTINGS]: a folder of its own, with a route from a.db to b.db.
-begin() {
+put_in_store() { store put "$@" >/dev/null || fail "put $*"; }
+file_value_is() { [ "$(store get "$1" "$2" 2>/dev/null)" = "${3:-}" ]; }
+await_file_value() { await 20 file_value_is "$@"; }
+tree_keys() { store tree "$1" | grep -v kvmirror/ | tr '\t\n' '= '; }
+mark_count() { store tree "$1" | grep -c kvmirror/primary/; }
+is_marked() { [ "$(mark_count "$1")" = 1 ]; }
+# begin_case NAME [SETTINGS]: a folder of its own, with a route from a.db to b.db.
+begin_case() {
 	mkdir "$T/$1" && cd "$T/$1" && ln -s ../check.out . || exit 1
 	printf 'state: run.state\nroutes:\n  - {name: app, source: "sqlite:a.db", target: "sqlite:b.db"%s}\n' \
 		"${2:-}" >run.yaml
 	for key in a b c; do
-		put a.db "/$key" 1
+		put_in_store a.db "/$key" 1
 	done
 }
-follow() {
-	start "$@"
-	await 20 is_phase app FOLLOWING
+start_following() {
+	start_here "$@"
+	await 20 release_phase_is app FOLLOWING
 }
 
 note "a mark stops the routes from the old store, and no others"
-begin stops
-follow
-equal "a user who never switches gets no mark" 0 "$(marks b.db)"
-check "a dry run" ctl failover app --dry-run
-says "complete up to index [0-9]* of the old store, as of 20"
-equal "nor does a dry run leave one" 0 "$(marks b.db)"
-refuse "the source answers" 1 ctl failover app
-says "kvmirror cutover app"
-refuse "nothing to rejoin" 1 ctl failover app --rejoin
-refuse "the source is primary" 1 ctl failover app --back
-refuse "--save alone" 2 ctl failover app --save x.db
-check "failover" ctl failover app --force
-check "the same again" ctl failover app
-stop
-put b.db /a newer
-put b.db /sub/x newer
-put a.db /sub/x older
+begin_case stops
+start_following
+equal "a user who never switches gets no mark" 0 "$(mark_count b.db)"
+check "a dry run" kv_here failover app --dry-run
+said_like "complete up to index [0-9]* of the old store, as of 20"
+equal "nor does a dry run leave one" 0 "$(mark_count b.db)"
+refuse "the source answers" 1 kv_here failover app
+said_like "kvmirror cutover app"
+refuse "nothing to rejoin" 1 kv_here failover app --rejoin
+refuse "the source is primary" 1 kv_here failover app --back
+refuse "--save alone" 2 kv_here failover app --save x.db
+check "failover" kv_here failover app --force
+check "the same again" kv_here failover app
+stop_agent
+put_in_store b.db /a newer
+put_in_store b.db /sub/x newer
+put_in_store a.db /sub/x older
 refuse "sync" 2 "$KVMIRROR" sync sqlite:a.db sqlite:b.db --state 1.state
-says "primary since 20.*/.kvmirror/primary/.*cutover ROUTE --forget"
+said_like "primary since 20.*/.kvmirror/primary/.*cutover ROUTE --forget"
 refuse "a part of the tree" 2 "$KVMIRROR" sync 'sqlite:a.db?prefix=/sub' \
 	"sqlite:$PWD/b.db?prefix=/sub" --state 2.state
 refuse "repair" 2 "$KVMIRROR" diff sqlite:a.db sqlite:b.db --repair --state 3.state
-equal "the primary" "/a=newer /b=1 /c=1 /sub/x=newer " "$(keys b.db)"
-put other.db /other 1
+equal "the primary" "/a=newer /b=1 /c=1 /sub/x=newer " "$(tree_keys b.db)"
+put_in_store other.db /other 1
 check "another source" "$KVMIRROR" sync sqlite:other.db sqlite:b.db --state 4.state
 check "a mirror of the primary" "$KVMIRROR" sync sqlite:b.db sqlite:c.db --state 5.state
-equal "the mark does not travel" 0 "$(marks c.db)"
+equal "the mark does not travel" 0 "$(mark_count c.db)"
 check "nor is it a difference" "$KVMIRROR" diff sqlite:b.db sqlite:c.db
 check "a mirror into the primary" "$KVMIRROR" sync sqlite:c.db sqlite:b.db \
 	--delete all --state 6.state
@@ -72,124 +65,124 @@ refuse "a route inside the meta prefix" 2 "$KVMIRROR" sync sqlite:c.db \
 
 note "the record restores a lost mark; --forget removes both"
 store delete b.db -r /.kvmirror >/dev/null
-start
+start_here
 await 20 is_marked b.db
-refuse "the way back needs a rejoin" 1 ctl cutover app --back
-says "failover app --rejoin"
-check "forget" ctl cutover app --forget
-equal "marks" 0 "$(marks b.db)"
-has b.db /a 1
-stop
-follow
-stop
+refuse "the way back needs a rejoin" 1 kv_here cutover app --back
+said_like "failover app --rejoin"
+check "forget" kv_here cutover app --forget
+equal "marks" 0 "$(mark_count b.db)"
+await_file_value b.db /a 1
+stop_agent
+start_following
+stop_agent
 
 note "a rejoin that is killed loses nothing, and can be repeated"
-begin rejoin ', meta_prefix: /ops/kvmirror'
-put a.db /many/0 1
+begin_case rejoin ', meta_prefix: /ops/kvmirror'
+put_in_store a.db /many/0 1
 sqlite3 a.db "WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < 1499)
 	INSERT INTO kv(key, value) SELECT '/many/' || i, 'old' FROM n" || fail "fill"
-follow rejoin.saved=kill
+start_following rejoin.saved=kill
 mv a.db a.away
-check "failover" ctl failover app --force
+check "failover" kv_here failover app --force
 store list b.db | grep -q '^/ops/kvmirror/primary/' || fail "meta_prefix is ignored"
-refuse "the old store is missing" 1 ctl failover app --rejoin
+refuse "the old store is missing" 1 kv_here failover app --rejoin
 mv a.away a.db
 store delete b.db -r /many >/dev/null
-put b.db /a newer
-put a.db /b last
-put old.db /x 1
+put_in_store b.db /a newer
+put_in_store a.db /b last
+put_in_store old.db /x 1
 touch -d yesterday old.db
-refuse "an older file" 3 ctl failover app --rejoin --save old.db
-refuse "one of the stores" 3 ctl failover app --rejoin --save b.db
+refuse "an older file" 3 kv_here failover app --rejoin --save old.db
+refuse "one of the stores" 3 kv_here failover app --rejoin --save b.db
 proc_start typed "$KVMIRROR" failover app --rejoin --save saved.db -c run.yaml
 await 60 proc_ended agent
 proc_kill agent
-start
+start_here
 proc_wait typed
 equal "killed" 3 "$?"
-is_value a.db /b last || fail "the old store was changed"
-put a.db /b "very last"
+file_value_is a.db /b last || fail "the old store was changed"
+put_in_store a.db /b "very last"
 chmod 644 saved.db
-check "rejoin" ctl failover app --rejoin --save saved.db
+check "rejoin" kv_here failover app --rejoin --save saved.db
 equal "the file's mode" 600 "$(stat -c %a saved.db)"
-says "saved 1503 keys .*/saved.db"
-equal "the old store" "/a=newer /b=1 /c=1 " "$(keys a.db)"
+said_like "saved 1503 keys .*/saved.db"
+equal "the old store" "/a=newer /b=1 /c=1 " "$(tree_keys a.db)"
 store tree saved.db | grep -v ^/many/ | sed 's/~[0-9a-f]*/~/' | tr '\t\n' '= ' >saved
 equal "the saved values" "/a=1 /b=last /b~=very last " "$(cat saved)"
-await 20 is_phase app-back FOLLOWING
+await 20 release_phase_is app-back FOLLOWING
 store delete b.db /c >/dev/null
-has a.db /c
-stop
+await_file_value a.db /c
+stop_agent
 
 note "an older state file finds the direction in the marks"
-begin older
-follow
-check "cutover" ctl cutover app --quiet 0.1
-await 20 is_phase app-back FOLLOWING
+begin_case older
+start_following
+check "cutover" kv_here cutover app --quiet 0.1
+await 20 release_phase_is app-back FOLLOWING
 sqlite3 run.state ".backup older.state"
-check "back" ctl cutover app --back --quiet 0.1
-stop
-put a.db /a newer
-put b.db /a older
+check "back" kv_here cutover app --back --quiet 0.1
+stop_agent
+put_in_store a.db /a newer
+put_in_store b.db /a older
 rm run.state*
 cp older.state run.state
-follow
-has b.db /a newer
+start_following
+await_file_value b.db /a newer
 
 note "so does a route that is renamed after --finish"
-check "cutover" ctl cutover app --quiet 0.1
+check "cutover" kv_here cutover app --quiet 0.1
 check "a dry run through the API" curl -fsS --unix-socket "$(cat run.state-admin)" \
 	--json '{"finish":true,"dry_run":true}' http://localhost/api/v1/routes/app/cutover
-await 20 is_phase app-back FOLLOWING
-check "finish" ctl cutover app --finish
-stop
-put b.db /a newest
+await 20 release_phase_is app-back FOLLOWING
+check "finish" kv_here cutover app --finish
+stop_agent
+put_in_store b.db /a newest
 sed -i 's/name: app/name: renamed/' run.yaml
 rm run.state*
-start
-await 20 is_phase renamed CUT
-is_value b.db /a newest || fail "the primary was overwritten"
-refuse "no way back" 1 ctl failover renamed --back
-says "failover renamed --back --force"
-stop
+start_here
+await 20 release_phase_is renamed CUT
+file_value_is b.db /a newest || fail "the primary was overwritten"
+refuse "no way back" 1 kv_here failover renamed --back
+said_like "failover renamed --back --force"
+stop_agent
 
 note "after failover --back, the returning target is not overwritten either"
-begin back
-follow
-check "cutover" ctl cutover app --quiet 0.1
-stop
-put b.db /a last
+begin_case back
+start_following
+check "cutover" kv_here cutover app --quiet 0.1
+stop_agent
+put_in_store b.db /a last
 mv b.db b.away
 rm run.state*
-check "failover without agent and state" ctl failover app --back
-says "unknown"
+check "failover without agent and state" kv_here failover app --back
+said_like "unknown"
 mv b.away b.db
-put a.db /a newer
-start
-await 20 is_phase app CUT
-is_value b.db /a last || fail "the last write is lost"
-check "rejoin" ctl failover app --rejoin --json
-is_value "$(jq -r .saved_file check.out)" /a last || fail "the last write is not saved"
-await 20 is_phase app FOLLOWING
-has b.db /a newer
-stop
+put_in_store a.db /a newer
+start_here
+await 20 release_phase_is app CUT
+file_value_is b.db /a last || fail "the last write is lost"
+check "rejoin" kv_here failover app --rejoin --json
+file_value_is "$(jq -r .saved_file check.out)" /a last || fail "the last write is not saved"
+await 20 release_phase_is app FOLLOWING
+await_file_value b.db /a newer
+stop_agent
 
 note "a failover outranks a newer mark at the dead store"
-begin again
-put b.db /a 1
-check "failover" ctl failover app --force
-check "and back" ctl failover app --back --force
-check "rejoin" ctl failover app --rejoin
+begin_case again
+put_in_store b.db /a 1
+check "failover" kv_here failover app --force
+check "and back" kv_here failover app --back --force
+check "rejoin" kv_here failover app --rejoin
 mv a.db a.away
 rm -f run.state*
-check "the target still has its first mark" ctl failover app
-put b.db /a newer
+check "the target still has its first mark" kv_here failover app
+put_in_store b.db /a newer
 mv a.away a.db
 refuse "sync" 2 "$KVMIRROR" sync sqlite:a.db sqlite:b.db --state sync.state
 
 note "a failover needs only the secrets of the store that becomes primary"
-begin secrets
-put b.db /a 1
+begin_case secrets
+put_in_store b.db /a 1
 free_ports 1
 LOST="etcd://127.0.0.1:${PORTS[0]}"
 cat >run.yaml <<-END
@@ -198,32 +191,32 @@ cat >run.yaml <<-END
 	  - {name: app, source: "$LOST/app?user=u&password=file:gone", target: "sqlite:b.db"}
 	  - {name: other, source: "sqlite:a.db", target: "$LOST/other?user=u&password=env:GONE"}
 END
-refuse "the target's secret" 2 ctl failover other --force
-says "route 'other': target: option password"
-check "failover" ctl failover app
+refuse "the target's secret" 2 kv_here failover other --force
+said_like "route 'other': target: option password"
+check "failover" kv_here failover app
 is_marked b.db || fail "the target has no mark"
 
 note "a shared target refuses the rejoin, not the failover; a pair has no primary"
-begin shared
-put c.db /other 1
+begin_case shared
+put_in_store c.db /other 1
 cat >>run.yaml <<-END
 	  - {name: other, source: "sqlite:c.db", target: "sqlite:b.db"}
 	  - {name: east, source: "sqlite:e.db", target: "sqlite:w.db"}
 	  - {name: west, source: "sqlite:w.db", target: "sqlite:e.db"}
 END
-follow
-refuse "a pair" 2 ctl failover east --force
-check "failover" ctl failover app --force
-refuse "rejoin" 2 ctl failover app --rejoin
-says "shares its target"
+start_following
+refuse "a pair" 2 kv_here failover east --force
+check "failover" kv_here failover app --force
+refuse "rejoin" 2 kv_here failover app --rejoin
+said_like "shares its target"
 # Its source could be the old store under another name.
-await 20 is_phase other HELD
-hold_of() { ctl status "$1" --json | jq -r '.routes[0].hold // empty'; }
+await 20 release_phase_is other HELD
+hold_of() { kv_here status "$1" --json | jq -r '.routes[0].hold // empty'; }
 has_hold() { [ -n "$(hold_of "$1")" ]; }
 await 20 has_hold other
-check "release" ctl ctl release other --hold "$(hold_of other)"
-put c.db /other 2
-has b.db /other 2
-stop
+check "release" kv_here ctl release other --hold "$(hold_of other)"
+put_in_store c.db /other 2
+await_file_value b.db /other 2
+stop_agent
 
 echo PASS

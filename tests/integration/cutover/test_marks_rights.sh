@@ -25,42 +25,37 @@ cat >run.yaml <<-END
 	     meta_prefix: /m/.kvmirror}
 	  - {name: read, source: "$(etcd_uri e /read)?$LOGIN", target: "sqlite:read.db"}
 END
-ctl() { "$KVMIRROR" "$@" -c run.yaml; }
-is_phase() {
-	[ "$("$KVMIRROR_RELEASE" status -c run.yaml "$1" --json | jq -r '.routes[0].phase')" = "$2" ]
-}
-says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
-marks() { ectl e get --prefix --keys-only / | grep kvmirror | sed 's|/primary/.*||'; }
+mark_prefixes() { ectl e get --prefix --keys-only / | grep kvmirror | sed 's|/primary/.*||'; }
 
 note "without an agent, nothing would record the switch"
-refuse "failover" 1 ctl failover denied --force
-says "cut: yes"
+refuse "failover" 1 kv_here failover denied --force
+said_like "cut: yes"
 
 note "a route needs no right to the marks"
 agent_start agent run -c run.yaml
 for name in denied moved read; do
-	await 20 is_phase "$name" FOLLOWING
+	await 20 release_phase_is "$name" FOLLOWING
 done
-check "a dry run" ctl cutover denied --dry-run
-says "mark below /.kvmirror cannot be read.*only the state file"
+check "a dry run" kv_here cutover denied --dry-run
+said_like "mark below /.kvmirror cannot be read.*only the state file"
 
 note "an agent switches anyway, and says that only its state file knows"
-check "failover" ctl failover denied --force
-says 'add `cut: yes` to route denied'
-is_phase denied CUT || fail "the route is not cut"
-check "status" ctl status denied
-says "only the state file records the switch: .*mark below /.kvmirror"
-says 'keep `cut: yes`'
+check "failover" kv_here failover denied --force
+said_like 'add `cut: yes` to route denied'
+release_phase_is denied CUT || fail "the route is not cut"
+check "status" kv_here status denied
+said_like "only the state file records the switch: .*mark below /.kvmirror"
+said_like 'keep `cut: yes`'
 
 note "meta_prefix moves the mark to where the user may write"
-check "failover" ctl failover moved --force
+check "failover" kv_here failover moved --force
 ! grep 'cut: yes' check.out || fail "the mark was not used"
-equal "the marks" /m/.kvmirror "$(marks)"
+equal "the marks" /m/.kvmirror "$(mark_prefixes)"
 
 note "a source that can only be read refuses the rejoin, not the failover"
-check "failover" ctl failover read --force
-refuse "rejoin" 1 ctl failover read --rejoin
-says "may not write to"
+check "failover" kv_here failover read --force
+refuse "rejoin" 1 kv_here failover read --rejoin
+said_like "may not write to"
 proc_stop agent || fail "run ended with $?"
 
 zk_start z
@@ -81,17 +76,17 @@ for target in "$(zk_uri z /m/NAME)" "$(consul_uri c /m/NAME)?token=file:$T/token
 		     meta_prefix: /m/.kvmirror}
 	END
 	agent_start agent run -c run.yaml
-	await 20 is_phase denied FOLLOWING
-	await 20 is_phase moved FOLLOWING
-	check "a dry run" ctl cutover denied --dry-run
-	says "mark below /.kvmirror cannot be.*only the state file"
-	check "cutover" ctl cutover denied --quiet 0.1
-	says 'add `cut: yes` to route denied'
-	check "failover" ctl failover moved --force
+	await 20 release_phase_is denied FOLLOWING
+	await 20 release_phase_is moved FOLLOWING
+	check "a dry run" kv_here cutover denied --dry-run
+	said_like "mark below /.kvmirror cannot be.*only the state file"
+	check "cutover" kv_here cutover denied --quiet 0.1
+	said_like 'add `cut: yes` to route denied'
+	check "failover" kv_here failover moved --force
 	proc_stop agent || fail "run ended with $?"
 	refuse "the mark" 2 "$KVMIRROR" sync sqlite:a.db "${target/NAME/moved}" \
 		--meta-prefix /m/.kvmirror --state "${target%%:*}.sync"
-	says "/m/.kvmirror/primary/"
+	said_like "/m/.kvmirror/primary/"
 done
 
 echo PASS

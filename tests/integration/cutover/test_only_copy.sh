@@ -6,9 +6,8 @@
 need_etcd
 need sqlite3
 
-sync_once() { "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
-says() { grep -qF -- "$1" "$T/check.out" || fail "no '$1' in: $(cat "$T/check.out")"; }
-wipe() {
+sync_pass() { "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
+wipe_etcd() {
 	etcd_stop e
 	rm -r "$T/data-e"
 	etcd_restart e
@@ -21,51 +20,51 @@ note "a wiped source, and then one new key"
 store_fill e /app 1 40 v
 route e /app f /seen
 follow
-wipe
+wipe_etcd
 await 30 is_held
 source_put /new 1
 await 30 target_is /new 1
 follow_stop
 for option in --dry-run --quiet; do
-	refuse "sync $option" 1 sync_once "$option"
-	says "the source was empty, and still lacks 40 of 40"
+	refuse "sync $option" 1 sync_pass "$option"
+	said "the source was empty, and still lacks 40 of 40"
 done
 equal "keys in the backup" 41 "$(target_count)"
-says "--max-delete 40"
-check "release" sync_once --max-delete 40
+said "--max-delete 40"
+check "release" sync_pass --max-delete 40
 equal "keys after the release" 1 "$(target_count)"
 
 note "the application writes before kvmirror looks"
 store_fill e /app 1 7 v
 route e /app f /unseen
-check "backup" sync_once
-wipe
+check "backup" sync_pass
+wipe_etcd
 source_put /k1 again
-refuse "sync" 1 sync_once
-says "replaced or rolled back"
+refuse "sync" 1 sync_pass
+said "replaced or rolled back"
 equal "keys in the backup" 8 "$(target_count)"
 
 note "a restored target"
 store_fill f /app 1 20 v
 route f /app e /copy
-check "copy" sync_once
+check "copy" sync_pass
 store_put e /copy/theirs 1
 check "snapshot" ectl e snapshot save "$T/snapshot"
 store_del e /copy/theirs
 source_del /k7
-check "delete" sync_once
+check "delete" sync_pass
 etcd_stop e
 rm -r "$T/data-e"
 check "restore" etcdctl snapshot restore "$T/snapshot" --data-dir "$T/data-e" --name e \
 	--initial-cluster "${ETCD_CLUSTER[e]}" --initial-advertise-peer-urls "${ETCD_CLUSTER[e]#*=}"
 etcd_restart e
-refuse "dry run" 1 sync_once --dry-run
-says "the target was restored"
+refuse "dry run" 1 sync_pass --dry-run
+said "the target was restored"
 agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow --log-level info
 await 30 is_held
 check "the log counts" grep '"deleted_before":1,"others":1' "$T/$AGENT.log"
 check "status" "$KVMIRROR" status --state "$STATE" --key /k7
-says "held until you release it"
+said "held until you release it"
 check "verify" "$KVMIRROR" ctl verify sync --state "$STATE"
 await 30 status_is extra 1
 check "release" "$KVMIRROR" ctl release sync --hold "$(status hold)" --state "$STATE"

@@ -17,11 +17,11 @@ cat >"$T/run.yaml" <<-END
 END
 CONF=(-c "$T/run.yaml")
 STATE=(--state "$T/state.db")
-kv() { "$KVMIRROR" "$@" "${CONF[@]}"; }
-start() { agent_start agent run "${CONF[@]}"; }
+kv_conf() { "$KVMIRROR" "$@" "${CONF[@]}"; }
+start_conf() { agent_start agent run "${CONF[@]}"; }
 
-# is FILTER [OPTION...]: is that true of route app?
-is() {
+# status_matches FILTER [OPTION...]: is that true of route app?
+status_matches() {
 	local where=("${@:2}")
 
 	[ $# -gt 1 ] || where=("${CONF[@]}")
@@ -29,10 +29,8 @@ is() {
 		jq -e --arg old "$OLD" --arg new "$NEW" ".routes[0] | $1" \
 			"$T/status.log" >/dev/null
 }
-# said TEXT: the last check or refuse has printed it.
-said() { grep -qF -- "$1" "$T/check.out" || fail "no '$1': $(cat "$T/check.out")"; }
-# metrics AWAITING_REJOIN OLD_STORE_BACK
-metrics() {
+# scrape_socket AWAITING_REJOIN OLD_STORE_BACK
+scrape_socket() {
 	curl -sf --unix-socket "$(head -n 1 "$T/state.db-admin")" \
 		http://localhost/metrics >"$T/scrape" || fail "no metrics"
 	equal "the metrics" "$*" "$(awk '
@@ -41,20 +39,20 @@ metrics() {
 		}' "$T/scrape" | xargs)"
 }
 
-start
-check "the first copy" kv wait app
-check "no switch yet" is 'has("primary") and .primary == null'
-metrics 0 0
+start_conf
+check "the first copy" kv_conf wait app
+check "no switch yet" status_matches 'has("primary") and .primary == null'
+scrape_socket 0 0
 proc_stop agent
 
 note "the source is gone, and no agent runs"
 mv "$T/old" "$T/away"
-check "failover" kv failover app
+check "failover" kv_conf failover app
 WAITS='.phase == "CUT" and .lag_ms > 0 and (.primary |
 	.side == "target" and .store == $new and .way_back == "waiting" and
 	.since_ms > 0 and .generation > 0 and .unmarked == null)'
-check "with -c" is "$WAITS and .primary.old_store_answers == null"
-check "with --state" is "$WAITS and .source == \$old" "${STATE[@]}"
+check "with -c" status_matches "$WAITS and .primary.old_store_answers == null"
+check "with --state" status_matches "$WAITS and .source == \$old" "${STATE[@]}"
 check "status" "$KVMIRROR" status "${STATE[@]}"
 said "app: CUT since"
 said "primary: the target, since"
@@ -62,19 +60,19 @@ said "needs attention: app (failed over)"
 said "kvmirror failover app --rejoin -c FILE --state $T/state.db"
 
 note "an agent sees that the old store is down, and then back"
-start
-await 20 is "$WAITS and .primary.old_store_answers == false"
-check "status" kv status
+start_conf
+await 20 status_matches "$WAITS and .primary.old_store_answers == false"
+check "status" kv_conf status
 said "the old store is down"
-metrics 1 0
-refuse "wait" 3 kv wait app
+scrape_socket 1 0
+refuse "wait" 3 kv_conf wait app
 said "has failed over"
 mv "$T/away" "$T/old"
-await 20 is '.primary.old_store_answers'
-check "status" kv status
+await 20 status_matches '.primary.old_store_answers'
+check "status" kv_conf status
 said "the old store is back: keep applications away from it"
 said "kvmirror failover app --rejoin -c $T/run.yaml"
-metrics 1 1
+scrape_socket 1 1
 
 note "a rejoin is the route's command while it runs"
 check "put" "$KVMIRROR" store put "$NEW" /x 2
@@ -87,28 +85,28 @@ print("locked")
 signal.pause()' "$T/old/a.db"
 await 20 grep -q locked "$T/locker.log"
 proc_start rejoin "$KVMIRROR" failover app --rejoin "${CONF[@]}" "${STATE[@]}"
-await 20 is '.command.name == "rejoin"'
-check "status" kv status
+await 20 status_matches '.command.name == "rejoin"'
+check "status" kv_conf status
 said "the old store is rejoining"
-refuse "pause" 3 kv ctl pause app
+refuse "pause" 3 kv_conf ctl pause app
 said "busy with the command 'rejoin'"
 proc_kill locker
 proc_wait rejoin || fail "the rejoin"
-check "rejoined" is '.command == null and .lag_ms == 0 and
+check "rejoined" status_matches '.command == null and .lag_ms == 0 and
 	.primary.side == "target" and .primary.way_back == "running"'
-check "the way back" kv wait app-back
-check "status" kv status
+check "the way back" kv_conf wait app-back
+check "status" kv_conf status
 grep -q "needs attention" "$T/check.out" && fail "$(cat "$T/check.out")"
-metrics 0 0
+scrape_socket 0 0
 
 note "the new store dies: what is known of the other one does not count for it"
 proc_stop agent
 mv "$T/new" "$T/away"
-start
-await 20 is '.primary.old_store_answers'
-check "failover --back" kv failover app --back
-check "the source is primary" is '.phase == "CUT" and (.primary |
+start_conf
+await 20 status_matches '.primary.old_store_answers'
+check "failover --back" kv_conf failover app --back
+check "the source is primary" status_matches '.phase == "CUT" and (.primary |
 	.side == "source" and .store == $old and .way_back == "waiting" and
 	.old_store_answers == false)'
-metrics 1 0
+scrape_socket 1 0
 proc_stop agent || fail "the agent's exit code"

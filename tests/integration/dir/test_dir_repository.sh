@@ -11,11 +11,9 @@ etcd_start e
 SOURCE="dir:$T/repo?trim=yes&strip=txt&expand=yaml&hidden=skip"
 TARGET=$(etcd_uri e /t)
 
-said() { grep -qF -- "$1" check.out || fail "no '$1' in: $(cat check.out)"; }
-is() { [ "$(ectl e get "/t$1" --print-value-only)" = "$2" ]; }
-revision() { ectl e get / -w json | jq .header.revision; }
-quarantined() { "$KVMIRROR_RELEASE" status --state s.db --json | jq -e ".routes[0].quarantine == $1"; }
-git() { command git -C repo -c user.name=t -c user.email=t@example.org "$@"; }
+t_has() { [ "$(ectl e get "/t$1" --print-value-only)" = "$2" ]; }
+etcd_revision() { ectl e get / -w json | jq .header.revision; }
+quarantined_files_are() { "$KVMIRROR_RELEASE" status --state s.db --json | jq -e ".routes[0].quarantine == $1"; }
 # write_app VALUE [LINE]: more keys than one transaction holds.
 write_app() {
 	echo "a: $1"
@@ -27,11 +25,11 @@ write_app() {
 mkdir repo
 write_app 1.10
 echo one | tee repo/.gitignore repo/old.txt >repo/name.txt
-git init -q
+repo_git init -q
 check "a first copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state s.db
-check "an expanded key" is /app/a 1.10
-check "a stripped name" is /name one
-check "a hidden file" is /.gitignore ""
+check "an expanded key" t_has /app/a 1.10
+check "a stripped name" t_has /name one
+check "a hidden file" t_has /.gitignore ""
 for option in trim=yes strip=txt expand=json hidden=skip; do
 	refuse "$option at a target" 2 "$KVMIRROR" sync "$TARGET" "dir:out?$option"
 done
@@ -44,7 +42,7 @@ refuse "a failed export" 1 "$KVMIRROR" sync file:- "$TARGET" <<<'Error: context 
 check "no target is created" test ! -e out
 
 note "a file that does not parse changes nothing"
-before=$(revision)
+before=$(etcd_revision)
 printf 'a: 2\nb: c: d\n' >repo/app.yml
 for options in "--state s.db" "--state s.db --dry-run" "--delete all --max-delete 100%" \
 	"--state include.db --include /app/a"; do
@@ -60,33 +58,33 @@ refuse "diff" 1 "$KVMIRROR" diff "$SOURCE" "$TARGET"
 said "line 2"
 write_app 1.10
 check "the file is restored" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state s.db
-equal "etcd's revision" "$before" "$(revision)"
+equal "etcd's revision" "$before" "$(etcd_revision)"
 
 note "a following route reports it, and then writes only what has changed"
 agent_start agent sync --follow "$SOURCE" "$TARGET" --state s.db --log-level info
 await 30 grep -q '"reconciled"' agent.log
 printf 'a: 2\nb: c: d\n' >repo/app.yml
-await 30 quarantined 303
+await 30 quarantined_files_are 303
 check "the list" "$KVMIRROR" status --state s.db --list quarantine
 said "app.yml: line 2"
 write_app 3 "new: 1"
-await 30 quarantined 0
+await 30 quarantined_files_are 0
 equal "log lines" 1 "$(grep -c '"msg":"quarantined"' agent.log)"
 equal "saved values" "" "$(find . -name 's.db-saved-*')"
-check "a changed key" is /app/z 3
-equal "transactions" 1 $(($(revision) - before))
+check "a changed key" t_has /app/z 3
+equal "transactions" 1 $(($(etcd_revision) - before))
 
 note "a slow checkout is one transaction, with its delete"
-git add -A && git commit -qm one
-git worktree add -q ../next/repo -b next
-(cd next && write_app 4 && echo two >repo/name.txt && rm repo/old.txt && git commit -qam two)
+repo_git add -A && repo_git commit -qm one
+repo_git worktree add -q ../next/repo -b next
+(cd next && write_app 4 && echo two >repo/name.txt && rm repo/old.txt && repo_git commit -qam two)
 mkdir -p repo/.git/info
 echo '* filter=slow' >repo/.git/info/attributes
-before=$(revision)
-git -c filter.slow.smudge='sleep 1.2; cat' merge -q next
-await 30 is /name two
-await 30 is /old ""
-equal "transactions" 1 $(($(revision) - before))
+before=$(etcd_revision)
+repo_git -c filter.slow.smudge='sleep 1.2; cat' merge -q next
+await 30 t_has /name two
+await 30 t_has /old ""
+equal "transactions" 1 $(($(etcd_revision) - before))
 proc_stop agent
 
 note "a file that is broken at the start can still lose keys"
@@ -95,18 +93,18 @@ check "a copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state s.db
 echo '{' >repo/app.yml
 agent_start again sync --follow "$SOURCE" "$TARGET" --state s.db --log-level info
 await 30 grep -q '"reconciled"' again.log
-check "the key stays" is /app/last 1
+check "the key stays" t_has /app/last 1
 write_app 4
-await 30 is /app/last ""
-await 30 quarantined 0
+await 30 t_has /app/last ""
+await 30 quarantined_files_are 0
 proc_stop again
 
 note "a new file that may have included keys shows in the status"
-hides() { "$KVMIRROR_RELEASE" status --state i.db --json | jq -e "tostring | contains(\"may hide\") == $1"; }
+says_may_hide() { "$KVMIRROR_RELEASE" status --state i.db --json | jq -e "tostring | contains(\"may hide\") == $1"; }
 agent_start some sync --follow "$SOURCE" "$TARGET" --state i.db --include '/*/a' --log-level info
 await 30 grep -q '"reconciled"' some.log
 echo '{' >repo/new.yml
-await 30 hides true
+await 30 says_may_hide true
 rm repo/new.yml
-await 30 hides false
+await 30 says_may_hide false
 proc_stop some

@@ -13,8 +13,8 @@ ROOT=$(cd "$(dirname "$0")/../../.." && pwd)
 BUILD=$(dirname "$KVMIRROR")
 [ -e "$BUILD/build.ninja" ] || skip "$BUILD is not a Ninja build"
 
-# block TEXT: the guide's code block that contains the text.
-block() {
+# block_with TEXT: the guide's code block that contains the text.
+block_with() {
 	awk -v text="$1" '/^```/ { if (on && index(b, text)) { printf "%s", b; exit }
 		on = !on; b = ""; next } { b = b $0 "\n" }' "$ROOT/store/writing-a-backend.md" |
 		grep '' || fail "the guide has no block with: $1"
@@ -42,7 +42,7 @@ mkdir -p build build-asan/tests/conformance store tests/lib tests/conformance
 cp "$ROOT"/tests/lib/mem_store.[ch] tests/lib
 
 # 1. Copy the template.
-block 'mkdir store/ram' >copy.sh
+block_with 'mkdir store/ram' >copy.sh
 check "copy the template" bash -e copy.sh
 compile store/ram/ram.c store/backends.c
 
@@ -54,16 +54,16 @@ relink kvmirror build/kvmirror store/backends.c
 build/kvmirror backends --json | jq -r .name | grep -qx ram || fail "ram is not listed"
 
 # 4. Test it.
-block 'static const struct backend ram_backend' >row.c
+block_with 'static const struct backend ram_backend' >row.c
 sed '/^#include "tests\/conformance\/suite.h"/a #include "store/ram/ram.h"
 	/^const struct backend \*const suite_backends/ s|.*|#include "row.c"\n& \&ram_backend,|' \
 	"$ROOT/tests/conformance/backends.c" >tests/conformance/backends.c
 compile tests/conformance/backends.c tests/conformance/backends.c
 relink tests/conformance/conformance build-asan/tests/conformance/conformance \
 	tests/conformance/backends.c
-block 'conformance ram open' | grep 'conformance ram' >suite.sh
+block_with 'conformance ram open' | grep 'conformance ram' >suite.sh
 bash -e suite.sh >out 2>&1 && grep -q 'PASSED.* [1-9]' out || fail "the suite: $(cat out)"
 
-block 'ram:x' >mirror.sh
+block_with 'ram:x' >mirror.sh
 XDG_STATE_HOME=$T bash -e mirror.sh >out 2>&1 || fail "the guide's mirror: $(cat out)"
 grep -q '"written":1,' out || fail "the guide's mirror: $(cat out)"

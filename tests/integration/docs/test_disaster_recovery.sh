@@ -18,11 +18,11 @@ PLAIN="s/127.0.0.1:($HERE|2379)\//SOURCE\//g; s/127.0.0.1:($THERE|22379)\//TARGE
 	s/(old store in |saved first, in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
 	s/and [0-9]+ in the new one/and N in the new one/"
 
-put() { check "put $*" ectl "$1" put "/app$2" "$3"; }
+put_app() { check "put $*" ectl "$1" put "/app$2" "$3"; }
 keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d ' '; }
 revision_of() { ectl "$1" get /app/ -w json | jq .header.revision; }
-has() { [ "$(keys "$1")" = "$2" ]; }
-both_have() { await 30 has src "$1" && await 30 has dst "$1"; }
+keys_are() { [ "$(keys "$1")" = "$2" ]; }
+both_have() { await 30 keys_are src "$1" && await 30 keys_are dst "$1"; }
 reports() { "$KVMIRROR" status -c app.yaml | grep "^$1" >/dev/null; }
 wipe() {
 	etcd_stop "$1"
@@ -33,15 +33,15 @@ wipe() {
 dies_after_writing() {
 	await 30 reports "$2: FOLLOWING"
 	check "pause" "$KVMIRROR" ctl pause "$2" -c app.yaml
-	put "$1" "$3" "$4"
+	put_app "$1" "$3" "$4"
 	etcd_stop "$1"
 	check "resume" "$KVMIRROR" ctl resume "$2" -c app.yaml
 	await 30 reports "$2: BACKOFF"
 }
 
-put src /color blue
-put src /db host=db1
-put src /size 3
+put_app src /color blue
+put_app src /db host=db1
+put_app src /size 3
 block "$PAGE" Prepare 1 yaml | sed "s/:2379/:$HERE/; s/:22379/:$THERE/" >app.yaml
 play "$PAGE" Prepare 1 console
 both_have "color=blue db=host=db1 size=3"
@@ -63,7 +63,7 @@ both_have "color=blue db=host=db2 size=3"
 play "$PAGE" "The old store is back" 2 console
 await 30 reports "app-back: FOLLOWING"
 play "$PAGE" "Fail back" 1 console
-put src /size 4
+put_app src /size 4
 both_have "color=blue db=host=db2 order/17=paid size=4"
 equal "a refill after the failback" "(exit 2)" \
 	"$(run '"$KVMIRROR" sync "$DST" "$SRC"' | tail -n 1)"
@@ -75,7 +75,7 @@ proc_kill follower
 etcd_stop src
 rm app.db*
 play "$PAGE" "The agent is lost" 1 console
-put dst /db host=db3
+put_app dst /db host=db3
 await 30 reports "app: CUT"
 etcd_restart src
 check "rejoin" "$KVMIRROR" failover app -c app.yaml --rejoin

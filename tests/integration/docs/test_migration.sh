@@ -215,8 +215,8 @@ expected() {
 	awk -F '\t' '/^-/ { delete last[substr($0, 2)]; next } { last[$1] = $0 }
 		END { for (key in last) print last[key] }' wrote wrote[0-9] | sort
 }
-# same WHAT: standard input has every key, and nothing else.
-same() {
+# same_as_expected WHAT: standard input has every key, and nothing else.
+same_as_expected() {
 	sort >found
 	expected >expected
 	diff expected found >differs || fail "$1: $(head -n 20 differs)"
@@ -249,7 +249,7 @@ play "$PAGE" "2. Copy and follow" 4
 printf '/config/db\thost=db2\n/config/late\tx\n' >>wrote
 play "$PAGE" "3. Decide about ephemeral znodes" 1
 play_switch "4. Switch" 1
-at_etcd | same "etcd"
+at_etcd | same_as_expected "etcd"
 
 note "they go on at etcd, while the ensemble loses a member, and gets it back"
 brokers etcd
@@ -267,10 +267,10 @@ await_writes
 play "$PAGE" "5. Switch back or finish" 1
 printf '/config/db\thost=db3\n' >>wrote
 play_switch "5. Switch back or finish" 2
-"$KVMIRROR" store tree "$SRC" | same "ZooKeeper"
+"$KVMIRROR" store tree "$SRC" | same_as_expected "ZooKeeper"
 
 note "again, and for good"
 play "$PAGE" "5. Switch back or finish" 3
-at_etcd | same "etcd"
+at_etcd | same_as_expected "etcd"
 
 echo PASS

@@ -16,18 +16,18 @@ PAGE=consul.md
 SOURCE="$(consul_uri old /app)?token=file:$T/old.token"
 TARGET="$(consul_uri new /copy)?token=file:$T/new.token"
 
-at() {
+typed_at_consul() {
 	PATH=$(dirname "$KVTEST_CONSUL"):$PATH CONSUL_HTTP_ADDR=$(consul_host "$1") \
-		CONSUL_HTTP_TOKEN=$ROOT_TOKEN typed "$2"
+		CONSUL_HTTP_TOKEN=$ROOT_TOKEN run_paragraph "$2"
 }
 save_token() { awk '$1 == "SecretID:" { print $2 }' check.out >"$1.token"; }
 
 grant_mirror() {
-	at old 1 && save_token old
-	at new 2 && save_token new
+	typed_at_consul old 1 && save_token old
+	typed_at_consul new 2 && save_token new
 }
-grant_switch() { at new 3; }
-grant_way_back() { at old 4; }
+grant_switch() { typed_at_consul new 3; }
+grant_way_back() { typed_at_consul old 4; }
 scenario
 
 note "a URI whose prefix is wider than the token's rules"

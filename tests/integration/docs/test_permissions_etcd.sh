@@ -23,11 +23,11 @@ cat >bin/etcdctl <<-END
 	exec $(command -v etcdctl) --endpoints "\$ENDPOINT" --user root:rootpw --command-timeout 60s "\$@"
 END
 chmod +x bin/etcdctl
-at() { PATH=$T/bin:$PATH ENDPOINT=$(etcd_endpoints "$1") typed "$2"; }
+typed_at_etcd() { PATH=$T/bin:$PATH ENDPOINT=$(etcd_endpoints "$1") run_paragraph "$2"; }
 
-grant_mirror() { at old 1 && at new 2; }
-grant_switch() { at new 4; }
-grant_way_back() { at old 5; }
+grant_mirror() { typed_at_etcd old 1 && typed_at_etcd new 2; }
+grant_switch() { typed_at_etcd new 4; }
+grant_way_back() { typed_at_etcd old 5; }
 scenario
 
 echo PASS

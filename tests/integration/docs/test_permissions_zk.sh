@@ -17,7 +17,7 @@ echo kvmirror:secret >digest
 PAGE=zookeeper.md
 SOURCE="$(zk_uri old /app)?digest=file:$T/digest"
 TARGET="$(zk_uri new /copy)?digest=file:$T/digest"
-typed 1
+run_paragraph 1
 HASH=$(cat check.out)
 
 # zk_cli NAME: zkCli.sh as the administrator, with commands from the standard input.
@@ -28,13 +28,13 @@ zk_cli() {
 		-cp "${ZK_JARS[old]}:$JARS/commons-cli.jar" org.apache.zookeeper.ZooKeeperMain \
 		-server "$(zk_endpoints "$1")" <cli.in
 }
-at() {
+typed_at_zk() {
 	manual "$2" >typed.in || fail "$PAGE has no paragraph $2"
 	zk_cli "$1" <<<"$(sed "s|HASH|$HASH|" typed.in)"
 }
 
-grant_mirror() { at old 2 && at new 3; }
-grant_switch() { at new 4; }
+grant_mirror() { typed_at_zk old 2 && typed_at_zk new 3; }
+grant_switch() { typed_at_zk new 4; }
 
 # inherited STORE NAME...: all znodes below /.kvmirror have its ACL, which is for two
 # users, and among them are znodes whose paths contain these names.
@@ -49,7 +49,7 @@ inherited() {
 }
 grant_way_back() {
 	inherited new /primary/
-	at old 5
+	typed_at_zk old 5
 }
 while_ha_runs() { inherited new /lock/ /head /log/s /log/w; }
 scenario
@@ -57,7 +57,7 @@ inherited old /notices/ /log/s /log/w
 
 note "instead of /.kvmirror, the user gets the permission to create it"
 zk_do new <<<$'delall /.kvmirror\nleave / c' || fail "the ACL of the root"
-switch failover app --force
+switch_with_rights failover app --force
 new_is_protected
 equal "what other users can read" "" "$(ZK_LOGIN[new]='' && zk_do new <<<'dump /.kvmirror' 2>/dev/null)"
 with_forget

@@ -18,9 +18,9 @@ recipe() {
 }
 chart_config() { recipe "$1" yaml | sed -n '/^config:/,/^extra/ s/^  //p'; }
 load() { eval "$(recipe "Load a checkout" sh | sed -E 's/ *(#.*)?$/ || return/')"; }
-keys() { ectl e get --prefix --keys-only "$1" | sed "s#^$1##" | xargs; }
+names_below() { ectl e get --prefix --keys-only "$1" | sed "s#^$1##" | xargs; }
 # The dot makes a final newline count.
-has() { [ "$(ectl e get --print-value-only "$1" && echo .)" = "$2"$'\n.' ]; }
+has_text() { [ "$(ectl e get --print-value-only "$1" && echo .)" = "$2"$'\n.' ]; }
 point() { ln -s "$2" next && mv -T next "$1"; }
 stop_and_wipe() {
 	proc_stop agent || fail "the agent ended with $?"
@@ -44,8 +44,8 @@ recipe "Files for Traefik" yaml >origin/http.yml
 check "clone" git clone --recurse-submodules origin repo
 check "load" load
 OWN=$(echo http/routers/web/{entryPoints/0,priority,rule,service,tls} http/services/web/loadBalancer/servers/0/url)
-equal "the keys" "http/middlewares/again/retry/attempts $OWN" "$(keys traefik/)"
-check "no final newline" has traefik/http/routers/web/priority 10
+equal "the keys" "http/middlewares/again/retry/attempts $OWN" "$(names_below traefik/)"
+check "no final newline" has_text traefik/http/routers/web/priority 10
 
 if [ -n "${KVTEST_TRAEFIK:-}" ]; then
 	note "Traefik"
@@ -61,19 +61,19 @@ rm -rf repo
 check "clone" git clone origin repo
 echo private >repo/secret.txt
 check "load" load
-equal "the keys" "$OWN secret" "$(keys traefik/)"
+equal "the keys" "$OWN secret" "$(names_below traefik/)"
 
 note "a link that is swapped, as by git-sync"
 check "clone" git clone origin git/1
 point git/current 1
 chart_config "Follow a branch" >git.yaml
 agent_start agent run -c git.yaml
-await 20 has /app/http/routers/web/service web
+await 20 has_text /app/http/routers/web/service web
 cp -r git/1 git/2
 sed -i 's/service: web/service: other/' git/2/http.yml
 point git/current 2
-await 20 has /app/http/routers/web/service other
-equal "the keys" "$OWN" "$(keys /app/)"
+await 20 has_text /app/http/routers/web/service other
+equal "the keys" "$OWN" "$(names_below /app/)"
 stop_and_wipe
 
 note "a ConfigMap, as the kubelet mounts it"
@@ -84,10 +84,10 @@ point settings/..data ..2026_1
 ln -s ..data/db.yml settings/
 chart_config "A ConfigMap as the source" >configmap.yaml
 agent_start agent run -c configmap.yaml
-await 20 has /app/db/host a
+await 20 has_text /app/db/host a
 point settings/..data ..2026_2
-await 20 has /app/db/host b
-equal "the keys" db/host "$(keys /app/)"
+await 20 has_text /app/db/host b
+equal "the keys" db/host "$(names_below /app/)"
 stop_and_wipe
 
 note "values that differ by site"
@@ -97,8 +97,8 @@ echo 'host: paris' >repo/sites/paris/db.yml
 echo paris >repo/sites/paris/site
 recipe "Values that differ by site" yaml >paris.yaml
 agent_start agent run -c paris.yaml
-await 20 has /app/db/port 5432
-await 20 has /app/db/host paris
+await 20 has_text /app/db/port 5432
+await 20 has_text /app/db/host paris
 rm repo/sites/paris/db.yml
-await 20 has /app/db/host central
+await 20 has_text /app/db/host central
 stop_and_wipe

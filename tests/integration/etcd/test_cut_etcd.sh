@@ -51,11 +51,11 @@ end_start() {
 		--initial-cluster "$1=http://127.0.0.1:2380" \
 		--logger zap --log-outputs stderr \
 		--experimental-watch-progress-notify-interval 1s
-	await 60 ctl "$1" endpoint health
+	await 60 etcdctl_in "$1" endpoint health
 }
 
 # Inside the server's namespace: no cut is in the way.
-ctl() {
+etcdctl_in() {
 	local end=$1
 
 	shift
@@ -77,15 +77,15 @@ heal_link() {
 	ip -n "kvt$$$1" neigh del "$NET.$(($2 * 4 + 1))" dev net0 2>/dev/null
 }
 
-dump() { ctl "$1" get / --prefix | paste -d' ' - -; }
-same() { diff <(dump s) <(dump t) >"$T/same.out"; }
+dump_end() { etcdctl_in "$1" get / --prefix | paste -d' ' - -; }
+ends_are_same() { diff <(dump_end s) <(dump_end t) >"$T/same.out"; }
 
-status() {
+cut_status() {
 	"$KVMIRROR_RELEASE" status --state "$T/state" --json 2>/dev/null |
 		sed -n "s/.*\"$1\":\(\"[^\"]*\"\|[^,}]*\).*/\1/p" | tr -d '"'
 }
-phase_is() { [ "$(status phase)" = "$1" ]; }
-phase_is_not() { [ "$(status phase)" != "$1" ]; }
+cut_phase_is() { [ "$(cut_status phase)" = "$1" ]; }
+phase_is_not() { [ "$(cut_status phase)" != "$1" ]; }
 
 # changes FROM TO VALUE: puts, and every fifth key deleted.
 changes() {
@@ -98,7 +98,7 @@ changes() {
 			printf 'put /k%d %s-%d\n' "$i" "$3" "$i"
 		fi
 	done | while read -r -a words; do
-		printf '\n%s\n\n\n' "${words[*]}" | ctl s txn >/dev/null ||
+		printf '\n%s\n\n\n' "${words[*]}" | etcdctl_in s txn >/dev/null ||
 			exit 1
 	done || fail "changes $*"
 }
@@ -108,8 +108,8 @@ end_start t 1
 changes 1 60 first
 agent_start agent sync "etcd://$NET.2:2379/" "etcd://$NET.6:2379/" \
 	--state "$T/state" --follow --log-level info
-await 30 phase_is FOLLOWING
-await 30 same
+await 30 cut_phase_is FOLLOWING
+await 30 ends_are_same
 
 # cut_case WHAT NAME N both|answers
 cut_case() {
@@ -120,10 +120,10 @@ cut_case() {
 	changes 30 50 "$2-$4-later"
 	proc_alive agent || fail "$1: the agent ended"
 	heal_link "$2" "$3"
-	await 90 phase_is FOLLOWING
-	await 60 same
-	equal "$1: conflicts" 0 "$(status conflicts)"
-	equal "$1: reconciles" 1 "$(status reconciles)"
+	await 90 cut_phase_is FOLLOWING
+	await 60 ends_are_same
+	equal "$1: conflicts" 0 "$(cut_status conflicts)"
+	equal "$1: reconciles" 1 "$(cut_status reconciles)"
 }
 
 cut_case "the source's link" s 0 both

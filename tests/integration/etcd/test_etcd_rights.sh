@@ -25,8 +25,8 @@ add_user() {
 }
 # to PREFIX [USER]: the target. Without a user, the certificate names one.
 to() { B="$(etcd_uri b "$1")?$CERT${2:+&user=$2&password=file:$T/pw}"; }
-# put_all VALUE KEY...: in transactions of 100.
-put_all() {
+# put_in_batches VALUE KEY...: in transactions of 100.
+put_in_batches() {
 	printf "put /app/%s $1\n" "${@:2}" | split -l 100 - "$T/txn."
 	for part in "$T"/txn.*; do
 		{ echo && cat "$part" && printf '\n\n'; } | ectl a txn >/dev/null ||
@@ -34,17 +34,17 @@ put_all() {
 		rm "$part"
 	done
 }
-has() { [ "$(ectl b get --print-value-only "$1")" = "$2" ]; }
+b_has() { [ "$(ectl b get --print-value-only "$1")" = "$2" ]; }
 keys_at() { ectl b get --keys-only --prefix "$1" | grep -c .; }
-listed() { "$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine; }
-quarantined() {
+quarantine_list() { "$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine; }
+quarantined_keys_are() {
 	"$KVMIRROR_RELEASE" status "$A" "$B" --json |
 		jq -e ".routes[0].quarantine == $1"
 }
-once() { "$KVMIRROR" sync "$A" "$B" >once.log 2>&1; }
+sync_a_to_b() { "$KVMIRROR" sync "$A" "$B" >once.log 2>&1; }
 
 # More keys than a plain transaction takes, with denied ones between others.
-put_all 1 open/{1..200} secret/{1..150} one one-more top/{1..20} zoo
+put_in_batches 1 open/{1..200} secret/{1..150} one one-more top/{1..20} zoo
 
 # ---- a single pass: rights of two roles, for a prefix, a key, and a range -------
 add_user part
@@ -55,29 +55,29 @@ admin role grant-permission more write /copy/one
 admin role grant-permission more write /copy/top/ /copy/zoo
 admin user grant-role part more
 to /copy part
-once
+sync_a_to_b
 equal "a pass that leaves keys out" 1 $?
 equal "keys that were written" 221 "$(keys_at /copy/)"
 equal "keys that are listed" \
 	"$(printf '/%s\n' one-more secret/{1..150} zoo | LC_ALL=C sort)" \
-	"$(listed | cut -f 1 | LC_ALL=C sort)"
-listed | grep -q "/zoo	.*no right to write it.*user part has no role" ||
-	fail "the reason: $(listed | tail -n 1)"
+	"$(quarantine_list | cut -f 1 | LC_ALL=C sort)"
+quarantine_list | grep -q "/zoo	.*no right to write it.*user part has no role" ||
+	fail "the reason: $(quarantine_list | tail -n 1)"
 
 # ---- a route that follows loses a right, and gets all -------------------------
 agent_start live sync "$A" "$B" --follow
-put_all 2 open/1 secret/1 top/1
-await 30 has /copy/top/1 2
-has /copy/open/1 2 || fail "open/1 is missing"
+put_in_batches 2 open/1 secret/1 top/1
+await 30 b_has /copy/top/1 2
+b_has /copy/open/1 2 || fail "open/1 is missing"
 admin role revoke-permission more /copy/top/ /copy/zoo
 ectl a del /app/top/2 >/dev/null
-put_all 3 top/1 open/1
-await 30 has /copy/open/1 3
-await 30 quarantined 154
-has /copy/top/1 2 && has /copy/top/2 1 || fail "a denied key has changed"
+put_in_batches 3 top/1 open/1
+await 30 b_has /copy/open/1 3
+await 30 quarantined_keys_are 154
+b_has /copy/top/1 2 && b_has /copy/top/2 1 || fail "a denied key has changed"
 
 admin role grant-permission more write /copy/ --from-key
-await 120 quarantined 0
+await 120 quarantined_keys_are 0
 await 30 "$KVMIRROR" diff "$A" "$B"
 ! grep -q FAILED live.log || fail "the route stopped"
 proc_stop live || fail "SIGTERM ended with $?"
@@ -88,7 +88,7 @@ add_user "$NAME"
 admin role grant-permission "$NAME" read /cert/ --prefix=true
 admin role grant-permission "$NAME" readwrite /cert/open/ --prefix=true
 to /cert
-once
+sync_a_to_b
 equal "a pass with a certificate" 1 $?
 equal "keys that were written" 200 "$(keys_at /cert/)"
 
@@ -98,17 +98,17 @@ admin role grant-permission reader read /read/ --prefix=true
 admin role grant-permission reader readwrite /read0 --from-key
 admin role grant-permission reader readwrite /a /read/
 to /read reader
-once
+sync_a_to_b
 equal "a user who may only read" 3 $?
 grep -q "user reader may not write below this prefix" once.log ||
 	fail "it says: $(cat once.log)"
-quarantined 0 >/dev/null || fail "keys were quarantined: $(listed)"
+quarantined_keys_are 0 >/dev/null || fail "keys were quarantined: $(quarantine_list)"
 
 # ---- ETCDCTL_USER is not used, and the error says what to write instead ----------
 etcd_auth a
-ETCDCTL_USER=root:hush once
+ETCDCTL_USER=root:hush sync_a_to_b
 grep -q "ETCDCTL_USER is set.*user=NAME&password=env:" once.log ||
 	fail "no hint: $(cat once.log)"
 ! grep hush once.log || fail "the password is printed"
-once
+sync_a_to_b
 ! grep ETCDCTL_USER once.log || fail "a hint without the variable"

@@ -6,7 +6,7 @@ need sqlite3
 need python3
 export XDG_STATE_HOME=$T/xdg
 
-conf() { # conf TARGET: a folder that holds the file, as the kubelet writes it
+mount_conf() { # mount_conf TARGET: a folder that holds the file, as the kubelet writes it
 	local dir
 
 	dir=$(mktemp -d "$T/etc/..XXXXXX")
@@ -23,7 +23,7 @@ C
 mkdir "$T/etc"
 ln -s ..data/kvmirror.yaml "$T/etc/kvmirror.yaml"
 check "make the source" "$KVMIRROR" store put "sqlite:$T/a.db" /k v
-conf one
+mount_conf one
 
 # A line for each message that the service sends.
 cat >"$T/systemd.py" <<'P'
@@ -35,20 +35,20 @@ while True:
 P
 proc_start systemd python3 "$T/systemd.py" "$T/notify"
 await 20 test -S "$T/notify"
-said() { grep -qE -- "$1" "$T/systemd.log"; }
-says() { await 60 said "$1" || fail "systemd never heard '$1': $(cat "$T/systemd.log")"; }
+systemd_heard() { grep -qE -- "$1" "$T/systemd.log"; }
+await_notification() { await 60 systemd_heard "$1" || fail "systemd never heard '$1': $(cat "$T/systemd.log")"; }
 
 NOTIFY_SOCKET=$T/notify WATCHDOG_USEC=200000 \
 	proc_start run "$KVMIRROR" run -c "$T/etc/kvmirror.yaml" --watch
-says '^READY=1'
-says '^STATUS=1 follow'
-says '^WATCHDOG=1'
-copied() { [ "$("$KVMIRROR_RELEASE" store get "sqlite:$T/$1.db" /k 2>/dev/null)" = v ]; }
-await 60 copied one || fail "the first copy never came"
+await_notification '^READY=1'
+await_notification '^STATUS=1 follow'
+await_notification '^WATCHDOG=1'
+file_has_copy() { [ "$("$KVMIRROR_RELEASE" store get "sqlite:$T/$1.db" /k 2>/dev/null)" = v ]; }
+await 60 file_has_copy one || fail "the first copy never came"
 
-conf two
-await 60 copied two || fail "the changed file was never read"
-says '^RELOADING=1 MONOTONIC_USEC=[0-9]+'
+mount_conf two
+await 60 file_has_copy two || fail "the changed file was never read"
+await_notification '^RELOADING=1 MONOTONIC_USEC=[0-9]+'
 kill -TERM "${PROC_PID[run]}"
-says '^STOPPING=1'
+await_notification '^STOPPING=1'
 proc_wait run || fail "run ended with $?"

@@ -37,8 +37,8 @@ no_race() {
 	fail "the thread sanitizer has found a fault"
 }
 
-# order WHAT: gives the order to every route.
-order() {
+# command_all WHAT: gives the order to every route.
+command_all() {
 	local name code
 
 	for name in "${ALL[@]}"; do
@@ -58,19 +58,19 @@ is_mirrored() {
 	done
 	[ "$(store_dump left /app)" = "$(store_dump right /app)" ]
 }
-all_follow() {
+api_says_all_follow() {
 	[ "$(curl -sf --noproxy '*' "$URL/api/v1/status" |
 		grep -o '"phase":"FOLLOWING"' | wc -l)" = "${#ALL[@]}" ]
 }
-settled_or_ended() { proc_ended agent || { is_mirrored && all_follow; }; }
-settle() {
+settled_or_ended() { proc_ended agent || { is_mirrored && api_says_all_follow; }; }
+settle_without_race() {
 	await 60 settled_or_ended
 	no_race
 	proc_alive agent || fail "the agent has ended"
 }
 
-# change N: at the source, and at both sides of the pair.
-change() {
+# change_sources N: at the source, and at both sides of the pair.
+change_sources() {
 	store_fill a /app 1 20 "value$1"
 	store_del a "/app/k$((100 + $1))"
 	store_put left "/app/left$1" x
@@ -87,23 +87,23 @@ for path in metrics api/v1/status; do
 	proc_start "${path##*/}" sh -c 'exec curl -s --noproxy "*" --rate 100/s "$0" >/dev/null' \
 		"$URL/$path?[1-1000000]"
 done
-settle
+settle_without_race
 
 note "following"
-change 0
-settle
+change_sources 0
+settle_without_race
 
 for round in 1 2 3; do
 	note "restarts, round $round"
-	order pause
-	change "$round"
-	order resume
-	settle
-	order reconcile
-	settle
+	command_all pause
+	change_sources "$round"
+	command_all resume
+	settle_without_race
+	command_all reconcile
+	settle_without_race
 done
-order verify
-settle
+command_all verify
+settle_without_race
 
 proc_alive metrics && proc_alive status || fail "a client has stopped reading"
 proc_stop agent

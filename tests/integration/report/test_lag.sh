@@ -9,22 +9,22 @@ need sqlite3
 
 TARGET=$T/target.db
 
-status() {
+status_number() {
 	"$KVMIRROR_RELEASE" status --state "$T/$1.state" --json 2>/dev/null |
 		sed -n "s/.*\"$2\":\([0-9]*\).*/\1/p"
 }
-arrived() {
+arrived_in_file() {
 	[ "$(sqlite3 -cmd '.timeout 20000' "$TARGET" \
 		"SELECT CAST(value AS TEXT) FROM kv WHERE key = '/$1/x'")" = "$2" ]
 }
-# fresh NAME: all is at the target, and the agent knows.
-fresh() {
+# lag_is_small NAME: all is at the target, and the agent knows.
+lag_is_small() {
 	local lag
 
-	lag=$(status "$1" lag_ms)
+	lag=$(status_number "$1" lag_ms)
 	[ -n "$lag" ] && [ "$lag" -lt 30000 ]
 }
-frozen() { [ "$(line_do "$1" freeze "$2")" -gt 0 ]; }
+freeze_link() { [ "$(line_do "$1" freeze "$2")" -gt 0 ]; }
 
 # falls_silent NAME PORT URI-SCHEME SILENCE PUT...: a route from the server behind
 # PORT. Its connections that are silent for so long are frozen. PUT writes "2".
@@ -34,15 +34,15 @@ falls_silent() {
 	line_start "$name-line" "$2"
 	agent_start "$name" sync "$3://127.0.0.1:${LINE_PORT[$name-line]}/app" \
 		"sqlite:$TARGET?prefix=/$name" --state "$T/$name.state" --follow
-	await 60 arrived "$name" 1
-	await 60 fresh "$name"
-	await 60 frozen "$name-line" "$silence"
+	await 60 arrived_in_file "$name" 1
+	await 60 lag_is_small "$name"
+	await 60 freeze_link "$name-line" "$silence"
 	check "$name: change" "${@:5}"
 	since=$(clock)
-	while ! arrived "$name" 2; do
+	while ! arrived_in_file "$name" 2; do
 		asked=$(clock)
-		lag=$(status "$name" lag_ms)
-		arrived "$name" 2 && break
+		lag=$(status_number "$name" lag_ms)
+		arrived_in_file "$name" 2 && break
 		[ "${lag:-0}" -ge $((asked - since - 20)) ] ||
 			fail "$name: lag ${lag:-none} after $((asked - since)) ms"
 		most=$lag
@@ -50,7 +50,7 @@ falls_silent() {
 		sleep 0.2
 	done
 	note "$name: arrived after $(($(clock) - since)) ms, lag up to $most ms"
-	await 60 fresh "$name"
+	await 60 lag_is_small "$name"
 	proc_stop "$name" || fail "$name ended with $?"
 }
 

@@ -32,8 +32,8 @@ end_of() {
 		"SELECT substr(CAST(value AS TEXT), -4) FROM kv WHERE key = '$2'"
 }
 
-# passes WHAT SOURCE TARGET: a copy, one with nothing to do, one after changes.
-passes() {
+# measure_passes WHAT SOURCE TARGET: a copy, one with nothing to do, one after changes.
+measure_passes() {
 	local sync=("$KVMIRROR" sync --quiet "$2" "$3" --state)
 
 	crossed "${sync[@]}" "$T/state-$1"
@@ -67,7 +67,7 @@ change_target() {
 	ectl etcd put /app/k9 drift >/dev/null
 	ectl etcd del /app/k10 >/dev/null
 }
-passes target "sqlite:$FILE" "$far/app"
+measure_passes target "sqlite:$FILE" "$far/app"
 equal "a value of the target's own" 0009 \
 	"$(ectl etcd get /app/k9 --print-value-only | tail -c 5)"
 
@@ -77,7 +77,7 @@ change_source() {
 	sqlite3 "$T/copy.db" "UPDATE kv SET value = 'drift' WHERE key = '/k13';
 		DELETE FROM kv WHERE key = '/k14'"
 }
-passes source "$far/app" "sqlite:$T/copy.db"
+measure_passes source "$far/app" "sqlite:$T/copy.db"
 equal "a changed value" news "$(end_of "$T/copy.db" /k11)"
 equal "a value of the copy's own" 0013 "$(end_of "$T/copy.db" /k13)"
 
@@ -113,8 +113,8 @@ change_zk_source() {
 	meddle "sqlite:$T/zk.db" 740
 }
 far=zk://127.0.0.1:${LINE_PORT[zk-line]}
-passes zk_target "sqlite:$FILE" "$far/app"
-passes zk_source "$far/app" "sqlite:$T/zk.db"
+measure_passes zk_target "sqlite:$FILE" "$far/app"
+measure_passes zk_source "$far/app" "sqlite:$T/zk.db"
 
 # Consul is asked for versions where its values are large.
 need_consul
@@ -129,7 +129,7 @@ change_consul() {
 		DELETE FROM kv WHERE key = '/k14'"
 }
 LINE=consul-line
-passes consul "consul://127.0.0.1:${LINE_PORT[consul-line]}/app" "sqlite:$T/consul.db"
+measure_passes consul "consul://127.0.0.1:${LINE_PORT[consul-line]}/app" "sqlite:$T/consul.db"
 equal "a changed value" news "$(end_of "$T/consul.db" /k11)"
 equal "a value of the copy's own" 0013 "$(end_of "$T/consul.db" /k13)"
 
@@ -139,7 +139,7 @@ change_consul_target() {
 	meddle "$(consul_uri consul /copy)" 760
 }
 far=consul://127.0.0.1:${LINE_PORT[consul-line]}
-passes consul_target "sqlite:$FILE" "$far/copy"
+measure_passes consul_target "sqlite:$FILE" "$far/copy"
 session=$(consul_call consul PUT /v1/session/create '{}' | cut -d'"' -f4)
 equal "acquire" true "$(consul_call consul PUT "/v1/kv/copy/k7x?acquire=$session")"
 sqlite3 "$FILE" "DELETE FROM kv WHERE key = '/k7x'"

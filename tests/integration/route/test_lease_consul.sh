@@ -18,9 +18,6 @@ mirror() {
 	STATE=$T/state-$ROUTES
 	AGENT=agent-$ROUTES
 }
-keep() { follow --leases keep --lease-ttl $TTL; }
-said() { grep -q "$1" "$T/$AGENT.log"; }
-has_passed() { [ "$SECONDS" -gt "$UNTIL" ]; }
 no_conflict() {
 	status_is conflicts 0 || fail "conflicts: $(status conflicts)"
 }
@@ -52,7 +49,6 @@ e_version() { ectl e get "$1" -w fields | sed -n 's/^"ModRevision" : //p'; }
 e_is_gone() { [ -z "$(e_lease "$1")" ]; }
 e_is_leased() { [ "$(e_lease "$1")" -gt 0 ] 2>/dev/null; }
 e_is_plain() { [ "$(e_lease "$1")" = 0 ]; }
-grant() { ectl e lease grant 1000 | awk '{print $2}'; }
 # etcd_put KEY VALUE [LEASE]
 etcd_put() {
 	# shellcheck disable=SC2086
@@ -67,7 +63,7 @@ consul_put /s/l1 one "acquire=$S"
 consul_put /s/l2 two "acquire=$S"
 consul_put /s/p plain
 mirror "$(consul_uri c /s)" "$(etcd_uri e /t)"
-keep
+follow_with_leases
 await 30 e_is_leased /t/l1
 await 30 e_is_leased /t/l2
 await 30 e_is_plain /t/p
@@ -95,8 +91,8 @@ LEASE=$(e_lease /t/l1)
 VERSION=$(e_version /t/l1)
 proc_kill "$AGENT"
 : >"$T/$AGENT.log"
-keep
-said "attached to the lease" || fail "it is another lease"
+follow_with_leases
+agent_logged "attached to the lease" || fail "it is another lease"
 # For longer than it stands when nobody renews it.
 UNTIL=$((SECONDS + TTL + 5))
 await $((TTL + 15)) has_passed
@@ -113,12 +109,12 @@ e_is_plain /t/p || fail "/t/p went, too"
 
 note "keys of a lease hang on a session"
 TTL=10
-L=$(grant)
+L=$(grant_lease)
 etcd_put /from/l1 one "$L"
 etcd_put /from/l2 two "$L"
 etcd_put /from/p plain
 mirror "$(etcd_uri e /from)" "$(consul_uri c /to)"
-keep
+follow_with_leases
 await 30 c_is_held /to/l1
 await 30 c_is_held /to/l2
 await 30 c_is_plain /to/p
@@ -137,7 +133,7 @@ await 30 c_is_plain /to/p
 note "a lease of the source ends"
 ectl e lease revoke "$L" >/dev/null
 await 30 c_is_gone /to/l1
-L=$(grant)
+L=$(grant_lease)
 etcd_put /from/l1 one "$L"
 await 30 c_is_held /to/l1
 await 30 status_is leased 1
@@ -147,8 +143,8 @@ S=$(c_session /to/l1)
 VERSION=$(consul_field /to/l1 ModifyIndex)
 proc_kill "$AGENT"
 : >"$T/$AGENT.log"
-keep
-said "attached to the lease" || fail "it is another session"
+follow_with_leases
+agent_logged "attached to the lease" || fail "it is another session"
 UNTIL=$((SECONDS + 2 * TTL + 5))
 await $((2 * TTL + 15)) has_passed
 equal "the session" "$S" "$(c_session /to/l1)"
@@ -162,7 +158,7 @@ c_is_plain /to/l2 || fail "/to/l2 went, too"
 c_is_plain /to/p || fail "/to/p went, too"
 
 note "... and comes back too late: they are put again, and it is no conflict"
-keep
+follow_with_leases
 await 30 c_is_held /to/l1
 await 30 status_is leased 1
 no_conflict
@@ -171,8 +167,8 @@ note "the session is ended at the target while the agent runs"
 S=$(c_session /to/l1)
 consul_call c PUT "/v1/session/destroy/$S" >/dev/null
 etcd_put /from/l2 zwei "$L"
-is_another() { c_is_held /to/l1 && [ "$(c_session /to/l1)" != "$S" ]; }
-await 60 is_another
+has_new_session() { c_is_held /to/l1 && [ "$(c_session /to/l1)" != "$S" ]; }
+await 60 has_new_session
 await 60 c_is_held /to/l2
 no_conflict
 follow_stop
@@ -203,6 +199,6 @@ grep -q "session:read" "$T/check.out" || fail "it does not say which right"
 check "without leases" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE"
 e_is_plain /d/l1 || fail "/d/l1 is not there"
 KVTEST_TOKEN=$(token more "$KEYS session_prefix \\\"\\\" { policy = \\\"read\\\" }")
-keep
+follow_with_leases
 await 30 e_is_leased /d/l1
 follow_stop

@@ -13,8 +13,8 @@ need jq sqlite3
 
 export XDG_STATE_HOME=$T/xdg
 
-# says WHAT CODE TEXT ARGUMENTS...: TEXT "": nothing is left out.
-says() {
+# exits_saying WHAT CODE TEXT ARGUMENTS...: TEXT "": nothing is left out.
+exits_saying() {
 	local what=$1 want=$2 text=$3 code=0
 
 	shift 3
@@ -38,45 +38,45 @@ ectl e put zeta 1 >/dev/null
 store_put e /app/x 1
 
 for call in list tree; do
-	says "store $call" 0 "4 keys are left out" store $call "$E"
-	says "store $call, a prefix" 0 "raw_prefix=traefik/" store $call "$E/traefik"
-	says "store $call, no such directory" 1 "left out" store $call "$E" /traefik
-	says "store $call, a directory" 0 "" store $call "$E" /app
-	says "store $call, confirmed" 0 "" store $call "$E?prefix=/"
-	says "store $call, raw" 0 "" store $call "$E?raw_prefix=traefik/"
+	exits_saying "store $call" 0 "4 keys are left out" store $call "$E"
+	exits_saying "store $call, a prefix" 0 "raw_prefix=traefik/" store $call "$E/traefik"
+	exits_saying "store $call, no such directory" 1 "left out" store $call "$E" /traefik
+	exits_saying "store $call, a directory" 0 "" store $call "$E" /app
+	exits_saying "store $call, confirmed" 0 "" store $call "$E?prefix=/"
+	exits_saying "store $call, raw" 0 "" store $call "$E?raw_prefix=traefik/"
 done
-says "planned" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db" --dry-run
-says "whole store" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db"
-says "whole store" 1 "for example traefik/http/1: to include such keys" \
+exits_saying "planned" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db" --dry-run
+exits_saying "whole store" 1 "4 keys are left out" sync "$E" "sqlite:$T/all.db"
+exits_saying "whole store" 1 "for example traefik/http/1: to include such keys" \
 	diff "$E" "sqlite:$T/all.db"
-says "with JSON" 1 "4 keys" sync "$E" "sqlite:$T/all.db" --json
+exits_saying "with JSON" 1 "4 keys" sync "$E" "sqlite:$T/all.db" --json
 equal "with JSON" 4 "$(jq .left_out "$T/out")"
-says "those with a slash" 0 "" sync "$E?prefix=/" "sqlite:$T/all.db"
-says "those with a slash" 0 "" diff "$E?prefix=/" "sqlite:$T/all.db"
-says "no such prefix" 1 "3 keys are left out" sync "$E/traefik" "sqlite:$T/t.db"
-says "no such prefix" 1 "with ?raw_prefix=traefik/" sync "$E/traefik" \
+exits_saying "those with a slash" 0 "" sync "$E?prefix=/" "sqlite:$T/all.db"
+exits_saying "those with a slash" 0 "" diff "$E?prefix=/" "sqlite:$T/all.db"
+exits_saying "no such prefix" 1 "3 keys are left out" sync "$E/traefik" "sqlite:$T/t.db"
+exits_saying "no such prefix" 1 "with ?raw_prefix=traefik/" sync "$E/traefik" \
 	"sqlite:$T/t.db"
-says "as told" 0 "" sync "$E?raw_prefix=traefik/" "sqlite:$T/t.db"
+exits_saying "as told" 0 "" sync "$E?raw_prefix=traefik/" "sqlite:$T/t.db"
 equal "as told" "/http/1 1 /http/2 2 /http/3 3" \
 	"$(sql t "SELECT key, value FROM kv" | tr '|\n' '  ' | xargs)"
 etcd_start other
-says "every key" 0 "" sync "$E?raw_prefix=" "$(etcd_uri other)?raw_prefix="
+exits_saying "every key" 0 "" sync "$E?raw_prefix=" "$(etcd_uri other)?raw_prefix="
 equal "every key" "$(ectl e get "" --prefix)" "$(ectl other get "" --prefix)"
-says "a prefix that has keys" 0 "" sync "$E/app" "sqlite:$T/app.db"
+exits_saying "a prefix that has keys" 0 "" sync "$E/app" "sqlite:$T/app.db"
 cat >"$T/two.yaml" <<END
 routes:
   - {name: app, source: "$E/app", target: "sqlite:$T/app.db"}
   - {name: proxy, source: "$E/traefik", target: "sqlite:$T/t.db"}
 END
-says "one of two routes" 1 "diff: proxy: 3 keys are left out" diff -c "$T/two.yaml"
+exits_saying "one of two routes" 1 "diff: proxy: 3 keys are left out" diff -c "$T/two.yaml"
 
 # What somebody wrote into a file by hand.
 sql app "INSERT INTO kv(key, value) VALUES('loose', 1)"
-says "a file" 1 "1 key is left out, as the name does not begin with '/', for" \
+exits_saying "a file" 1 "1 key is left out, as the name does not begin with '/', for" \
 	sync "sqlite:$T/app.db" "$E/file"
 
 # ---- the value of the prefix -------------------------------------------------
-uri_of() {
+prefix_uri() {
 	if [ "$1" = c ]; then
 		consul_uri c "$2"
 	else
@@ -90,7 +90,7 @@ value_of() {
 		store_get "$1" "$2"
 	fi
 }
-value_is() { [ "$(value_of "$1" "$2")" = "$3" ]; }
+stored_value_is() { [ "$(value_of "$1" "$2")" = "$3" ]; }
 put_value() {
 	if [ "$1" = c ]; then
 		consul_call c PUT "/v1/kv$2" "$3" >/dev/null
@@ -117,30 +117,30 @@ carries() {
 	local from to
 
 	note "from $1 to $2"
-	from=$(uri_of "$1" /own)
-	to=$(uri_of "$2" "/from-$1")
+	from=$(prefix_uri "$1" /own)
+	to=$(prefix_uri "$2" "/from-$1")
 	put_value "$1" /own first
 	put_value "$1" /own/below 1
-	says "$1: left out" 0 "" sync "$from" "$to"
+	exits_saying "$1: left out" 0 "" sync "$from" "$to"
 	grep -q "the value of the prefix itself is left out" "$T/err" ||
 		fail "$1: nothing says that the value is left out"
-	says "$1: diff without it" 0 "the prefix itself (5 B) is not compared" \
+	exits_saying "$1: diff without it" 0 "the prefix itself (5 B) is not compared" \
 		diff "$from" "$to"
-	says "$1: pass" 0 "" sync "$from" "$to" --prefix-value copy
+	exits_saying "$1: pass" 0 "" sync "$from" "$to" --prefix-value copy
 	grep -q "the value of the prefix" "$T/err" && fail "$1: $(cat "$T/err")"
-	value_is "$2" "/from-$1" first || fail "$2: $(value_of "$2" "/from-$1")"
-	says "$1: diff" 0 "" diff "$from" "$to" --prefix-value copy
+	stored_value_is "$2" "/from-$1" first || fail "$2: $(value_of "$2" "/from-$1")"
+	exits_saying "$1: diff" 0 "" diff "$from" "$to" --prefix-value copy
 	grep -q "the value of the prefix" "$T/err" && fail "$1: $(cat "$T/err")"
 	agent_start "$1$2" sync "$from" "$to" --prefix-value copy --follow
 	put_value "$1" /own/below 2
-	await 60 value_is "$2" "/from-$1/below" 2
+	await 60 stored_value_is "$2" "/from-$1/below" 2
 	put_value "$1" /own second
-	await 60 value_is "$2" "/from-$1" second
+	await 60 stored_value_is "$2" "/from-$1" second
 	del_value "$1" /own
-	await 60 value_is "$2" "/from-$1" ""
-	value_is "$2" "/from-$1/below" 2 || fail "$2: the rest went, too"
+	await 60 stored_value_is "$2" "/from-$1" ""
+	stored_value_is "$2" "/from-$1/below" 2 || fail "$2: the rest went, too"
 	proc_stop "$1$2" || fail "$1$2 ended with $?"
-	says "$1: diff" 0 "" diff "$from" "$to" --prefix-value copy
+	exits_saying "$1: diff" 0 "" diff "$from" "$to" --prefix-value copy
 }
 carries e z
 carries z c
@@ -151,34 +151,34 @@ carries f e
 raw_is() { [ "$(ectl e get "$1" --print-value-only)" = "$2" ]; }
 RAW="$E?raw_prefix=traefik/"
 ectl e put traefik/ top >/dev/null
-says "at the raw prefix" 1 "" diff "$RAW" "sqlite:$T/t.db"
+exits_saying "at the raw prefix" 1 "" diff "$RAW" "sqlite:$T/t.db"
 equal "at the raw prefix" "missing /" "$(head -n 1 "$T/out")"
-says "to a folder key" 0 "" sync "$RAW" "$(uri_of c /traefik)"
-value_is c /traefik/ top || fail "Consul has no folder key"
+exits_saying "to a folder key" 0 "" sync "$RAW" "$(prefix_uri c /traefik)"
+stored_value_is c /traefik/ top || fail "Consul has no folder key"
 for prefix in back/ open; do
-	says "from a folder key" 0 "" sync "$(uri_of c /traefik)" "$E?raw_prefix=$prefix"
+	exits_saying "from a folder key" 0 "" sync "$(prefix_uri c /traefik)" "$E?raw_prefix=$prefix"
 	raw_is "$prefix" top || fail "etcd lacks $prefix"
-	says "from a folder key" 0 "" diff "$E?raw_prefix=$prefix" "$RAW"
+	exits_saying "from a folder key" 0 "" diff "$E?raw_prefix=$prefix" "$RAW"
 done
-for to in "$(uri_of z /traefik)" "$(etcd_uri other)?raw_prefix=" "$(uri_of c "")"; do
-	says "no name at $to" 1 "1 key could not be copied" sync "$RAW" "$to"
+for to in "$(prefix_uri z /traefik)" "$(etcd_uri other)?raw_prefix=" "$(prefix_uri c "")"; do
+	exits_saying "no name at $to" 1 "1 key could not be copied" sync "$RAW" "$to"
 done
-says "escaped" 0 "" sync "$RAW" "$(uri_of z /escaped)" --escape percent
-value_is z /escaped/% top || fail "ZooKeeper lacks /escaped/%"
+exits_saying "escaped" 0 "" sync "$RAW" "$(prefix_uri z /escaped)" --escape percent
+stored_value_is z /escaped/% top || fail "ZooKeeper lacks /escaped/%"
 # The source cannot hold the name of a key that only the target has.
-says "extra" 1 "" diff "$(uri_of z /traefik)" "$E?raw_prefix=back/"
+exits_saying "extra" 1 "" diff "$(prefix_uri z /traefik)" "$E?raw_prefix=back/"
 equal "extra" "extra /" "$(cat "$T/out")"
 for how in --dry-run --quiet; do
-	says "extra $how" 0 "" sync "$(uri_of z /traefik)" "$E?raw_prefix=back/" \
+	exits_saying "extra $how" 0 "" sync "$(prefix_uri z /traefik)" "$E?raw_prefix=back/" \
 		--delete all "$how"
 done
 raw_is back/ "" || fail "back/ was not deleted"
 ectl e put back/ again >/dev/null
-agent_start held sync "$(uri_of z /traefik)" "$E?raw_prefix=back/" --delete all \
+agent_start held sync "$(prefix_uri z /traefik)" "$E?raw_prefix=back/" --delete all \
 	--max-delete 0 --follow --state "$T/held.state"
-hold() { "$KVMIRROR" status --state "$T/held.state" --json | jq -er '.routes[0].hold'; }
-await 30 hold
-check "release" "$KVMIRROR" ctl release sync --hold "$(hold)" --state "$T/held.state"
+hold_reason() { "$KVMIRROR" status --state "$T/held.state" --json | jq -er '.routes[0].hold'; }
+await 30 hold_reason
+check "release" "$KVMIRROR" ctl release sync --hold "$(hold_reason)" --state "$T/held.state"
 await 30 raw_is back/ ""
 proc_stop held || fail "sync ended with $?"
 agent_start raw sync "$RAW" "$E?raw_prefix=again/" --follow
@@ -228,24 +228,24 @@ leaves_out() {
 	local from to="sqlite:$T/copy-$1.db"
 
 	note "leased keys of $1"
-	from=$(uri_of "$1" /leased)
+	from=$(prefix_uri "$1" /leased)
 	put_value "$1" /leased/plain 1
 	lease_value "$1" /leased/held 2
 	lease_value "$1" /leased/taken 3
-	says "$1: counted" 0 "2 keys are attached to a lease or session" sync "$from" "$to"
+	exits_saying "$1: counted" 0 "2 keys are attached to a lease or session" sync "$from" "$to"
 	equal "$1: said once" 1 "$(grep -c "example /held.*--leases skip" "$T/err")"
-	says "$1: counted again" 0 "example /held" sync "$from" "$to" --json
+	exits_saying "$1: counted again" 0 "example /held" sync "$from" "$to" --json
 	equal "$1: in JSON" 2 "$(jq .made_lasting "$T/out")"
 	copy_is "$1" "/held|2 /plain|1 /taken|3" || fail "$1: not all are there"
 
 	check "$1: somebody's" "$KVMIRROR" store put "$to" /taken theirs
-	says "$1: left out" 0 "" sync "$from" "$to" --leases skip --json
+	exits_saying "$1: left out" 0 "" sync "$from" "$to" --leases skip --json
 	equal "$1: none is left" 0 "$(jq .made_lasting "$T/out")"
 	copy_is "$1" "/plain|1 /taken|theirs" ||
 		fail "$1: $(sql "copy-$1" "SELECT key, value FROM kv")"
 	check "$1: somebody's" "$KVMIRROR" store delete "$to" /taken
-	says "$1: equal" 0 "" diff "$from" "$to" --leases skip
-	says "$1: but for them" 1 "" diff "$from" "$to"
+	exits_saying "$1: equal" 0 "" diff "$from" "$to" --leases skip
+	exits_saying "$1: but for them" 1 "" diff "$from" "$to"
 
 	agent_start "skip-$1" sync "$from" "$to" --leases skip --follow
 	lease_value "$1" /leased/new 4
@@ -257,7 +257,7 @@ leaves_out() {
 	unlease_value "$1" /leased/held 8
 	await 60 copy_is "$1" "/held|8 /last|5 /plain|7"
 	proc_stop "skip-$1" || fail "skip-$1 ended with $?"
-	says "$1: equal" 0 "" diff "$from" "$to" --leases skip
+	exits_saying "$1: equal" 0 "" diff "$from" "$to" --leases skip
 }
 leaves_out e
 leaves_out z
@@ -269,7 +269,7 @@ rm -r "$T"/copy-c.db* "$XDG_STATE_HOME"
 SESSION=$(consul_call c PUT /v1/session/create '{"TTL":"1h","LockDelay":"0s"}' |
 	jq -r .ID)
 leaves_out c
-agent_start ends sync "$(uri_of c /leased)" "sqlite:$T/copy-c.db" --leases skip --follow
+agent_start ends sync "$(prefix_uri c /leased)" "sqlite:$T/copy-c.db" --leases skip --follow
 lease_value c /leased/last 9
 await 60 copy_is c "/held|8 /plain|7"
 consul_call c PUT "/v1/session/destroy/$SESSION" >/dev/null
@@ -277,8 +277,8 @@ await 60 copy_is c "/held|8 /last|9 /new|4 /plain|7 /taken|3"
 proc_stop ends || fail "ends ended with $?"
 
 note "a file has none"
-says "a file" 0 "" sync "$(uri_of f /own)" "$(uri_of e /file-own)" --leases skip
-value_is e /file-own/below 2 || fail "a file: not copied"
+exits_saying "a file" 0 "" sync "$(prefix_uri f /own)" "$(prefix_uri e /file-own)" --leases skip
+stored_value_is e /file-own/below 2 || fail "a file: not copied"
 
 note "however many there are"
 for i in {1..60}; do
@@ -286,12 +286,12 @@ for i in {1..60}; do
 done | { echo && cat && printf '\n\n'; } | ectl e txn >/dev/null
 store_put e /many/plain 1
 store_put e /many/short 1
-says "many" 0 "60 keys" sync "$(uri_of e /many)" "sqlite:$T/copy-many.db"
+exits_saying "many" 0 "60 keys" sync "$(prefix_uri e /many)" "sqlite:$T/copy-many.db"
 store_del e /many/short
-says "as planned" 0 "" sync "$(uri_of e /many)" "sqlite:$T/copy-many.db" \
+exits_saying "as planned" 0 "" sync "$(prefix_uri e /many)" "sqlite:$T/copy-many.db" \
 	--leases skip --dry-run
 equal "as planned" 61 "$(grep -c ^delete "$T/out")"
-says "none waits" 0 "" sync "$(uri_of e /many)" "sqlite:$T/copy-many.db" \
+exits_saying "none waits" 0 "" sync "$(prefix_uri e /many)" "sqlite:$T/copy-many.db" \
 	--leases skip
 copy_is many "/plain|1" || fail "some are left"
 exec 8>&-
@@ -306,7 +306,7 @@ drops() {
 	shift 2
 	STATE=$T/attrs-$(cksum <<<"$2" | cut -d ' ' -f 1).db
 	for how in --dry-run --quiet; do
-		says "$* $how" 0 "$text" sync "$@" --state "$STATE" "$how" --json
+		exits_saying "$* $how" 0 "$text" sync "$@" --state "$STATE" "$how" --json
 		equal "$* $how" "$n" "$(tail -n 1 "$T/out" | jq .attrs_dropped)"
 		[ "$n" -gt 0 ] || ! grep "drop" "$T/err" || fail "$*: a false alarm"
 	done
@@ -316,14 +316,14 @@ drops() {
 flag() { consul_call c PUT "/v1/kv/flags$1?flags=$2" "${3:-x}" >/dev/null; }
 
 note "Flags"
-FLAGS=$(uri_of c /flags)
+FLAGS=$(prefix_uri c /flags)
 flag /plain 0
 drops 0 "" "$FLAGS" "$E/flags"
 flag /job/.lock 3304740253564472344
 flag "/odd%20puts=7" 1
 drops 2 "drops the Flags of 2 keys, for example /job/.lock:" "$FLAGS" "$E/flags"
-drops 2 "Flags of 2 keys" "$FLAGS" "$(uri_of z /flags)" --escape percent
-drops 0 "" "$FLAGS" "$(uri_of c /flags-kept)"
+drops 2 "Flags of 2 keys" "$FLAGS" "$(prefix_uri z /flags)" --escape percent
+drops 0 "" "$FLAGS" "$(prefix_uri c /flags-kept)"
 drops 1 "Flags of 1 key, for example /odd" "$FLAGS" "$E/flags" --exclude '/job/**'
 flag "" 1
 drops 3 "Flags of 3 keys" "$FLAGS" "$E/flags" --prefix-value copy
@@ -343,41 +343,41 @@ STATE=$T/attrs-live.db
 for run in 1 2; do
 	agent_start flags sync "$FLAGS-live" "$E/flags-live" --state "$STATE" --follow
 	if [ $run = 1 ]; then
-		await 60 value_is e /flags-live/a x
+		await 60 stored_value_is e /flags-live/a x
 		await 60 dropped_is 0
 		flag -live/a 5
 		await 60 dropped_is 1
 		grep -q "attributes are dropped" "$T/flags.log" || fail "no warning in the log"
 		flag -live/b 5
 		flag -live/a 6 again
-		await 60 value_is e /flags-live/a again
+		await 60 stored_value_is e /flags-live/a again
 		dropped_is 2 || fail "a key counts twice: $(status_of)"
 		del_value c /flags-live/b
-		await 60 value_is e /flags-live/b ""
+		await 60 stored_value_is e /flags-live/b ""
 	else
 		flag -live/a 0 last
-		await 60 value_is e /flags-live/a last
+		await 60 stored_value_is e /flags-live/a last
 	fi
 	proc_stop flags || fail "flags ended with $?"
 	dropped_is $((2 - run)) || fail "after run $run: $(status_of)"
 done
 
 note "ACLs"
-ACLS=$(uri_of z /acls)
+ACLS=$(prefix_uri z /acls)
 zk_do z <<<$'put /acls/open 1\nput /acls/dir/secret 2'
 # The server's own /zookeeper/config has an ACL, and is not in the tree.
-drops 0 "" "$(uri_of z "")" "sqlite:$T/whole.db"
+drops 0 "" "$(prefix_uri z "")" "sqlite:$T/whole.db"
 # A directory, and a znode whose ACL the server shows without its hash.
 zk_do z owner:password <<<$'leave /acls/dir rwcda\nleave /acls/dir/secret r'
 drops 2 "drops the ACL of 2 keys, for example /dir:" "$ACLS" "$E/acls"
-value_is e /acls/dir/secret 2 || fail "a readable znode was not copied"
-drops 2 "acls=copy" "$ACLS" "$(uri_of z /acls-open)"
+stored_value_is e /acls/dir/secret 2 || fail "a readable znode was not copied"
+drops 2 "acls=copy" "$ACLS" "$(prefix_uri z /acls-open)"
 zk_do z owner:password <<<"del /acls/dir/secret"
-drops 0 "" "$ACLS?acls=copy" "$(uri_of z /acls-kept)?acls=copy"
+drops 0 "" "$ACLS?acls=copy" "$(prefix_uri z /acls-kept)?acls=copy"
 
 note "a pass reads a sample of the ACLs, a dry run all"
 zk_do z owner:password <<<$'put /sample 1\nfill /sample 1500 1\nleave /sample/k999 r'
-says "all ACLs" 0 "ACL of 1 key, for example /k999" sync "$(uri_of z /sample)" \
+exits_saying "all ACLs" 0 "ACL of 1 key, for example /k999" sync "$(prefix_uri z /sample)" \
 	"sqlite:$T/sample.db" --dry-run
-says "a sample" 0 "ACL of at least 1 key, for example /k999" sync \
-	"$(uri_of z /sample)" "sqlite:$T/sample.db"
+exits_saying "a sample" 0 "ACL of at least 1 key, for example /k999" sync \
+	"$(prefix_uri z /sample)" "sqlite:$T/sample.db"

@@ -20,9 +20,9 @@ sqlite3 "$T/file.db" "WITH RECURSIVE n(i) AS
 	INSERT INTO kv(key, value) SELECT printf('/app/%d/k%d', i % 20, i), 'v' FROM n" ||
 	fail "fill"
 
-put() { check "put $1" "$KVMIRROR_RELEASE" store put "$SOURCE" "$@"; }
-has() { [ "$(ectl e get --print-value-only "/$NAME$1")" = "$2" ]; }
-is() {
+put_at_source() { check "put $1" "$KVMIRROR_RELEASE" store put "$SOURCE" "$@"; }
+copy_has() { [ "$(ectl e get --print-value-only "/$NAME$1")" = "$2" ]; }
+state_field_is() {
 	[ "$("$KVMIRROR_RELEASE" status --state "$STATE" --json |
 		jq -r ".routes[0].$1")" = "$2" ]
 }
@@ -30,8 +30,8 @@ is() {
 # changes until one arrives.
 ROUND=0
 watches() {
-	put /z-probe $((++ROUND))
-	! has /z-probe ''
+	put_at_source /z-probe $((++ROUND))
+	! copy_has /z-probe ''
 }
 
 # during_a_copy NAME SOURCE
@@ -44,24 +44,24 @@ during_a_copy() {
 		"$FILE" "$SOURCE" --state "$T/state-fill-$NAME"
 	agent_start "$NAME" sync "$SOURCE" "$target" --follow --max-writes 10 \
 		--state "$STATE"
-	await 60 is phase RECONCILING
+	await 60 state_field_is phase RECONCILING
 	await 120 watches
-	put /z-old 1
-	put /z-new 1
-	await 60 has /z-old 1
-	await 60 has /z-new 1
-	put /z-old 2
+	put_at_source /z-old 1
+	put_at_source /z-new 1
+	await 60 copy_has /z-old 1
+	await 60 copy_has /z-new 1
+	put_at_source /z-old 2
 	check "delete" "$KVMIRROR_RELEASE" store delete "$SOURCE" /z-new
-	await 60 has /z-old 2
+	await 60 copy_has /z-old 2
 	# Consul's deletes are inferred, and wait for the end.
-	[ "$NAME" = consul ] || await 60 has /z-new ''
-	is phase RECONCILING || fail "$NAME: the copy has ended too early"
+	[ "$NAME" = consul ] || await 60 copy_has /z-new ''
+	state_field_is phase RECONCILING || fail "$NAME: the copy has ended too early"
 
 	check "no limit" "$KVMIRROR_RELEASE" ctl limit --max-writes 0 --state "$STATE"
-	await 180 is phase FOLLOWING
-	await 60 has /z-new ''
+	await 180 state_field_is phase FOLLOWING
+	await 60 copy_has /z-new ''
 	await 60 "$KVMIRROR_RELEASE" diff "$SOURCE" "$target"
-	is conflicts 0 || fail "$NAME: conflicts"
+	state_field_is conflicts 0 || fail "$NAME: conflicts"
 	proc_stop "$NAME" || fail "$NAME: SIGTERM ended with $?"
 }
 

@@ -11,14 +11,14 @@ AGENT=agent
 
 # ---- the source --------------------------------------------------------------
 
-put() { ectl e put "/s$1" "$2" >/dev/null || fail "put $1"; }
-del() { ectl e del "/s$1" >/dev/null || fail "del $1"; }
+put_source() { ectl e put "/s$1" "$2" >/dev/null || fail "put $1"; }
+del_source() { ectl e del "/s$1" >/dev/null || fail "del $1"; }
 
 # ---- the targets, as others see them -----------------------------------------
 
-is() { [ "$(value "$1" "$2")" = "$3" ]; }
-# held KIND KEY: does it hang on a lease or session?
-held() {
+target_value_is() { [ "$(value "$1" "$2")" = "$3" ]; }
+# is_owned KIND KEY: does it hang on a lease or session?
+is_owned() {
 	case $1 in
 	etcd) [ "$(ectl e get "/t$2" -w fields |
 		sed -n 's/^"Lease" : //p')" -gt 0 ] ;;
@@ -35,7 +35,7 @@ version() {
 		sed 's/.*"ModifyIndex":\([0-9]*\).*/\1/' ;;
 	esac
 }
-all() { # COMMAND KEY...: of each kind
+for_all_kinds() { # COMMAND KEY...: of each kind
 	local kind
 
 	for kind in $KINDS; do
@@ -53,17 +53,17 @@ service() {
 	mkfifo "$1.in"
 	proc_start "$1" bash -c "exec '$ZKHAND' $(zk_endpoints z) <>'$1.in'"
 }
-# register NAME KEY VALUE: as clients do it: etcd and Consul take over what is
+# register_everywhere NAME KEY VALUE: as clients do it: etcd and Consul take over what is
 # there, ZooKeeper's delete it first.
-register() {
+register_everywhere() {
 	ectl e put "--lease=${LEASE[$1]}" "/t$2" "$3" >/dev/null || fail "$2"
 	equal "acquire $2" true "$(consul_call c PUT \
 		"/v1/kv/t$2?acquire=${SESSION[$1]}" "$3")"
 	printf 'del /t%s\nephemeral /t%s %s\n' "$2" "$2" "$3" >"$1.in"
-	await 30 held zk "$2"
+	await 30 is_owned zk "$2"
 }
-# ends NAME: with all that it registered.
-ends() {
+# end_owner NAME: with all that it registered.
+end_owner() {
 	ectl e lease revoke "${LEASE[$1]}" >/dev/null || fail "revoke"
 	consul_call c PUT "/v1/session/destroy/${SESSION[$1]}" >/dev/null
 	echo quit >"$1.in"
@@ -72,8 +72,8 @@ ends() {
 
 # ---- the agent ---------------------------------------------------------------
 
-# run [OPTION: VALUE]: until all routes follow.
-run() {
+# start_three_routes [OPTION: VALUE]: until all routes follow.
+start_three_routes() {
 	cat >conf.yaml <<-END
 		state: $STATE
 		routes:
@@ -82,103 +82,100 @@ run() {
 		  - {name: consul, source: '$(etcd_uri e /s)', target: '$(consul_uri c /t)'$1}
 	END
 	agent_start "$AGENT" run -c conf.yaml
-	await 30 follow_all
+	await 30 three_follow
 }
-follow_all() {
+three_follow() {
 	[ "$("$KVMIRROR_RELEASE" status -c conf.yaml | grep -c ': FOLLOWING')" = 3 ]
 }
-stop() {
-	proc_stop "$AGENT" || fail "$AGENT: exit code $? after SIGTERM"
-}
-# count KIND COUNTER NUMBER
-count() {
+# counter_is KIND COUNTER NUMBER
+counter_is() {
 	[ "$("$KVMIRROR_RELEASE" status "$1" -c conf.yaml --json | jq ".routes[0].counters.$2")" = "$3" ]
 }
 # passed: what was written at the source before is at the targets.
 PASSED=0
 passed() {
 	PASSED=$((PASSED + 1))
-	put /passed $PASSED
-	await 30 all is /passed $PASSED
+	put_source /passed $PASSED
+	await 30 for_all_kinds target_value_is /passed $PASSED
 }
-lists() { # KIND KEY
+lists_foreign() { # KIND KEY
 	"$KVMIRROR_RELEASE" status -c conf.yaml --list foreign | grep -qF "$2"
 }
 
 zk_do z <<<"null /t"
 service one
-put /both 1
-put /moved 1
-put /down 1
-put /other source
-put /p plain
-register one /both 1
-register one /other target
+put_source /both 1
+put_source /moved 1
+put_source /down 1
+put_source /other source
+put_source /p plain
+register_everywhere one /both 1
+register_everywhere one /other target
 
 note "registered in both from the start: foreign, and not written"
-BEFORE=$(all version /both)
-# planned URI: what a first copy would do with these two.
-planned() {
+BEFORE=$(for_all_kinds version /both)
+# planned_actions URI: what a first copy would do with these two.
+planned_actions() {
 	"$KVMIRROR" sync "$(etcd_uri e /s)" "$1" --state plan --dry-run --quiet |
 		grep -E ' /(both|other)\b' | cut -f1
 }
 for uri in "$(etcd_uri e /t)" "$(zk_uri z /t)" "$(consul_uri c /t)"; do
-	equal "planned for $uri" $'foreign /both\nput /other' "$(planned "$uri")"
+	equal "planned for $uri" $'foreign /both\nput /other' "$(planned_actions "$uri")"
 done
-run ""
-await 30 all is /p plain
-equal "/both" "$BEFORE" "$(all version /both)"
-all lists /both || fail "/both is not listed"
+start_three_routes ""
+await 30 for_all_kinds target_value_is /p plain
+equal "/both" "$BEFORE" "$(for_all_kinds version /both)"
+for_all_kinds lists_foreign /both || fail "/both is not listed"
 
 note "other data is a conflict, and the source wins: a plain key"
-await 30 all is /other source
-all held /other && fail "/other hangs on a lease"
-all count conflicts 1 || fail "conflicts"
+await 30 for_all_kinds target_value_is /other source
+for_all_kinds is_owned /other && fail "/other hangs on a lease"
+for_all_kinds counter_is conflicts 1 || fail "conflicts"
 
 note "a registration moves while the agent runs; then the old one ends"
-await 30 all is /moved 1
-register one /moved 1
-del /both
-del /moved
+await 30 for_all_kinds target_value_is /moved 1
+register_everywhere one /moved 1
+del_source /both
+del_source /moved
 passed
-all is /both 1 || fail "/both is gone"
-all is /moved 1 || fail "/moved is gone"
-all count conflicts 1 || fail "conflicts"
-all lists /moved || fail "/moved is not listed"
+for_all_kinds target_value_is /both 1 || fail "/both is gone"
+for_all_kinds target_value_is /moved 1 || fail "/moved is gone"
+for_all_kinds counter_is conflicts 1 || fail "conflicts"
+for_all_kinds lists_foreign /moved || fail "/moved is not listed"
 
 note "it moves while the agent is down, which resumes"
-stop
-register one /down 1
-run ""
-del /down
+stop_current
+register_everywhere one /down 1
+start_three_routes ""
+del_source /down
 passed
-all is /down 1 || fail "/down is gone"
+for_all_kinds target_value_is /down 1 || fail "/down is gone"
 
 note "likewise, and the old one has ended, too; the target wins"
-put /late 1
+put_source /late 1
 passed
-await 30 all is /late 1
-stop
-register one /late 1
-del /late
-run ", conflict: target-wins"
+await 30 for_all_kinds target_value_is /late 1
+stop_current
+register_everywhere one /late 1
+del_source /late
+start_three_routes ", conflict: target-wins"
 passed
-all is /late 1 || fail "/late is gone"
-all held /late || fail "/late was written"
-all count conflicts 1 || fail "conflicts"
+for_all_kinds target_value_is /late 1 || fail "/late is gone"
+for_all_kinds is_owned /late || fail "/late was written"
+for_all_kinds counter_is conflicts 1 || fail "conflicts"
 
 note "they go with their session, and only then"
-ends one
-await 30 all is /down ""
-await 30 all is /late ""
-all is /other source || fail "/other went, too"
-stop
+end_owner one
+await 30 for_all_kinds target_value_is /down ""
+await 30 for_all_kinds target_value_is /late ""
+for_all_kinds target_value_is /other source || fail "/other went, too"
+stop_current
 
 note "a restore from a file leaves registrations alone, and names them"
 service two
-register two /r-live new
-register two /r-same 1
-BEFORE=$(all version /r-live)
+register_everywhere two /r-live new
+register_everywhere two /r-same 1
+BEFORE=$(for_all_kinds version /r-live)
 for pair in live:old same:1 gone:back; do
 	check "put" "$KVMIRROR" store put 'sqlite:file.db?history=1h' "/r-${pair%:*}" "${pair#*:}"
 done
@@ -196,11 +193,11 @@ for uri in "$(etcd_uri e /t)" "$(zk_uri z /t)" "$(consul_uri c /t)"; do
 	done
 done
 refuse "repair" 1 "$KVMIRROR" diff 'sqlite:file.db?at=r4' "$(etcd_uri e /t)" --repair
-equal "/r-live" "$BEFORE" "$(all version /r-live)"
-all held /r-same || fail "/r-same was written"
-all is /r-gone back || fail "/r-gone was not restored"
-ends two
-await 30 all is /r-live ""
+equal "/r-live" "$BEFORE" "$(for_all_kinds version /r-live)"
+for_all_kinds is_owned /r-same || fail "/r-same was written"
+for_all_kinds target_value_is /r-gone back || fail "/r-gone was not restored"
+end_owner two
+await 30 for_all_kinds target_value_is /r-live ""
 check "without the client" "$KVMIRROR" sync sqlite:file.db "$(zk_uri z /t)" --state restore-zk
-is zk /r-live old || fail "/r-live was not restored"
+target_value_is zk /r-live old || fail "/r-live was not restored"
 note done

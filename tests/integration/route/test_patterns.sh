@@ -6,16 +6,16 @@ cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
 
 said_once() { equal "lines with \"$1\" in: $(cat check.out)" 1 "$(grep -cF -- "$1" check.out)"; }
-copied() { sqlite3 to.db 'SELECT key FROM kv ORDER BY key' | paste -s -d ' '; }
-copy() {
+copied_keys() { sqlite3 to.db 'SELECT key FROM kv ORDER BY key' | paste -s -d ' '; }
+copy_afresh() {
 	rm -rf to.db* state
 	check "sync $*" "$KVMIRROR" sync sqlite:from.db sqlite:to.db "$@"
 }
 # warns TEXT OPTION...: in a dry run, and in a first copy.
 warns() {
-	copy "${@:2}" --dry-run
+	copy_afresh "${@:2}" --dry-run
 	said_once "$1"
-	copy "${@:2}"
+	copy_afresh "${@:2}"
 	said_once "$1"
 }
 
@@ -24,24 +24,24 @@ for key in /app /secrets/db /tls.key /web/tls.key /x.key/a; do
 done
 
 note "an exclude without a slash"
-copy --exclude '*.key' --exclude db
-equal "keys" "/app /x.key/a" "$(copied)"
+copy_afresh --exclude '*.key' --exclude db
+equal "keys" "/app /x.key/a" "$(copied_keys)"
 said_once "'**/*.key/**' does"
 check "a restore spares what the backup left out" "$KVMIRROR" sync sqlite:to.db sqlite:from.db --delete all
 equal "keys" 5 "$(sqlite3 from.db 'SELECT count(*) FROM kv')"
 
 note "other patterns keep their meaning"
-copy --exclude '*/tls.key' --exclude '**db' --quiet
-equal "keys" "/app /web/tls.key /x.key/a" "$(copied)"
+copy_afresh --exclude '*/tls.key' --exclude '**db' --quiet
+equal "keys" "/app /web/tls.key /x.key/a" "$(copied_keys)"
 equal "warnings" "" "$(grep 'this pattern' check.out)"
 warns "'**/*secret*/**' does" --exclude '*secret*'
 warns "'**/*.key' matches" --include '*.key' --include /app
-equal "keys" /app "$(copied)"
+equal "keys" /app "$(copied_keys)"
 for directory in /secrets /secrets/; do
 	warns "such as /secrets/db; '/secrets/**' does" --exclude "$directory"
 	warns "'/secrets/**' matches the keys below" --include "$directory"
 done
-copy --exclude /secrets --exclude '/secrets/**'
+copy_afresh --exclude /secrets --exclude '/secrets/**'
 equal "warnings about a whole tree" "" "$(grep 'this pattern' check.out)"
 
 note "each pattern that matches nothing is named, but only at first"
@@ -55,6 +55,6 @@ said_once "stay at the target"
 note "such an exclude is saved differently than before, so its route compares once"
 saved_as_name() { sqlite3 state/kvmirror/*.db "SELECT instr(filters, 'exclude_name') > 0 FROM route"; }
 equal "*.key" 1 "$(saved_as_name)"
-copy --exclude '**.key'
+copy_afresh --exclude '**.key'
 equal "**.key" 0 "$(saved_as_name)"
 echo PASS

@@ -16,15 +16,13 @@ store_start e etcd
 store_start z zk
 store_start f sqlite
 
-once() { kvmirror sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
-target_dump() { store_dump "$R_TARGET" "$R_TARGET_PREFIX"; }
 target_put() { store_put "$R_TARGET" "$R_TARGET_PREFIX$1" "$2"; }
-files() { compgen -G "$STATE-saved-*.sqlite" | sort; }
-n_files() { files | wc -l; }
+saved_paths() { compgen -G "$STATE-saved-*.sqlite" | sort; }
+n_files() { saved_paths | wc -l; }
 files_are() { [ "$(n_files)" = "$1" ]; }
-saved() { sqlite3 -cmd '.timeout 10000' "$1" "SELECT key || ' ' || value FROM kv ORDER BY key"; }
-field() { "$KVMIRROR_RELEASE" status --state "$STATE" --json | jq -r ".routes[0].$1"; }
-field_is() { [ "$(field "$1")" = "$2" ]; }
+saved_in_file() { sqlite3 -cmd '.timeout 10000' "$1" "SELECT key || ' ' || value FROM kv ORDER BY key"; }
+state_field() { "$KVMIRROR_RELEASE" status --state "$STATE" --json | jq -r ".routes[0].$1"; }
+field_is() { [ "$(state_field "$1")" = "$2" ]; }
 # paste_command COMMAND: as a user would, in another directory.
 paste_command() { check "paste: $1" env -C "$T/elsewhere" bash -c "$1"; }
 last_line() { tail -n 1 "$T/check.out"; }
@@ -37,16 +35,16 @@ for target in e z f; do
 	route e "/wrong-$target" "$target" /production
 	[ "$target" != f ] || TARGET='sqlite:f.db?prefix=/production'
 	before=$(target_dump)
-	check "dry run" once --delete all --dry-run
+	check "dry run" sync_route --delete all --dry-run
 	grep -q '30 values of the target would be saved' "$T/check.out" ||
 		fail "no count in the plan: $(cat "$T/check.out")"
-	check "sync" once --delete all --quiet
+	check "sync" sync_route --delete all --quiet
 	grep -q '30 values of the target were saved and replaced' "$T/check.out" ||
 		fail "no count: $(cat "$T/check.out")"
 	command=$(last_line)
 	check "it has overwritten the target" same
-	equal "one file, for its owner alone" 600 "$(stat -c %a $(files))"
-	equal "the list" 30 "$(kvmirror status --state "$STATE" --list replaced | grep -cF "$(files)")"
+	equal "one file, for its owner alone" 600 "$(stat -c %a $(saved_paths))"
+	equal "the list" 30 "$(kvmirror status --state "$STATE" --list replaced | grep -cF "$(saved_paths)")"
 	equal "status has the same command" "$command" "  $(env -C "$T" kvmirror status --state "$STATE" --json |
 		jq -r '.routes[0].replaced.restore')"
 	paste_command "$command"
@@ -56,11 +54,11 @@ done
 note "nothing is saved of superseded values"
 store_fill e /plain 1 100 one
 route e /plain z /plain
-check "first copy" once
+check "first copy" sync_route
 store_fill e /plain 1 50 two
 source_del /k100
-equal "the plan" 0 "$(once --dry-run --json | tail -n 1 | jq .would_save)"
-check "second run" once --json
+equal "the plan" 0 "$(sync_route --dry-run --json | tail -n 1 | jq .would_save)"
+check "second run" sync_route --json
 equal "its result" null "$(grep '^{"index' "$T/check.out" | jq .replaced)"
 follow
 store_fill e /plain 1 60 three
@@ -83,34 +81,34 @@ for round in 1 2; do
 done
 equal "files" 1 "$(n_files)"
 equal "the values" $'/.kvmirror/later/k3~HASH theirs-2\n/k3 theirs-1' \
-	"$(saved "$(files)" | sed 's/~[0-9a-f]*/~HASH/')"
+	"$(saved_in_file "$(saved_paths)" | sed 's/~[0-9a-f]*/~HASH/')"
 await 10 field_is replaced.values 2
-check "the log names the file" grep -q "replaced values are saved.*$(files)" "$T/$AGENT.log"
+check "the log names the file" grep -q "replaced values are saved.*$(saved_paths)" "$T/$AGENT.log"
 
 note "a comparison has a file of its own"
 target_put /k4 drifted
 check "reconcile" kvmirror ctl reconcile sync --state "$STATE"
 await 30 same
-equal "the newer file" '/k4 drifted' "$(saved "$(files | tail -n 1)")"
+equal "the newer file" '/k4 drifted' "$(saved_in_file "$(saved_paths | tail -n 1)")"
 follow_stop
-check "restore the first file" kvmirror sync "sqlite:$(files | head -n 1)" "$(store_uri f /first)"
+check "restore the first file" kvmirror sync "sqlite:$(saved_paths | head -n 1)" "$(store_uri f /first)"
 equal "only the first value comes back" '/k3 theirs-1' "$(store_dump f /first)"
 
 note "files expire, but not that of a rejoin"
 rejoin=$STATE-saved-sync-1798273617.sqlite
-cp "$(files | head -n 1)" "$T/copy" && cp "$T/copy" "$rejoin"
+cp "$(saved_paths | head -n 1)" "$T/copy" && cp "$T/copy" "$rejoin"
 touch -d '31 days ago' "$rejoin" "$(compgen -G "$STATE-saved-*-replaced.sqlite" | sort | head -n 1)"
-check "a longer time" once --keep-replaced 32d
+check "a longer time" sync_route --keep-replaced 32d
 equal "files" 3 "$(n_files)"
-check "the default" once
+check "the default" sync_route
 equal "files" 2 "$(n_files)"
 check "the rejoin's file" test -e "$rejoin"
-refuse "a time without a unit" 2 once --keep-replaced 30
+refuse "a time without a unit" 2 sync_route --keep-replaced 30
 
 note "off"
 store_fill z /off 1 3 theirs
 route e /plain z /off
-check "sync" once --keep-replaced off
+check "sync" sync_route --keep-replaced off
 check "both sides" same
 equal "files" 0 "$(n_files)"
 
@@ -118,8 +116,8 @@ note "the value of the prefix itself"
 store_put e /own ours
 store_put z /own theirs
 route e /own z /own
-check "sync" once --prefix-value copy
-equal "the value" '/.kvmirror/prefix-value theirs' "$(saved "$(files)")"
+check "sync" sync_route --prefix-value copy
+equal "the value" '/.kvmirror/prefix-value theirs' "$(saved_in_file "$(saved_paths)")"
 
 note "the source is restored from an old backup"
 store_start s sqlite
@@ -127,20 +125,20 @@ store_fill s /app 1 20 old
 check "backup" sqlite3 s.db '.backup backup.db'
 store_fill s /app 1 30 new
 route s /app e /mirror
-check "first copy" once
+check "first copy" sync_route
 newer=$(target_dump)
 rm -f s.db*
 cp backup.db s.db
 follow --max-delete 100%
 await 30 same
-metric() {
+socket_metric() {
 	curl -sS --unix-socket "$(cat "$STATE-admin")" http://localhost/metrics |
 		awk -v n="$1{" 'index($0, n) == 1 { print $2 }'
 }
 await 10 field_is replaced.values 30
-equal "the count" 30 "$(metric kvmirror_route_saved_values_total)"
-[ "$(metric kvmirror_route_rollback_timestamp_seconds | cut -d. -f1)" -gt 0 ] || fail "no time for the alert"
-equal "health" degraded "$(field health.level)"
+equal "the count" 30 "$(socket_metric kvmirror_route_saved_values_total)"
+[ "$(socket_metric kvmirror_route_rollback_timestamp_seconds | cut -d. -f1)" -gt 0 ] || fail "no time for the alert"
+equal "health" degraded "$(state_field health.level)"
 follow_stop
 paste_command "$(kvmirror status --state "$STATE" | sed -n 's/^  to bring back the 30 values of [^ ]* //p')"
 equal "the newer values" "$newer" "$(target_dump)"
@@ -149,7 +147,7 @@ note "held deletes: a key that returns, and a release"
 store_start w sqlite
 store_fill w /app 1 60 only
 route w /app e /last-copy
-check "first copy" once
+check "first copy" sync_route
 only=$(target_dump)
 rm -f w.db*
 store_start w sqlite
@@ -159,12 +157,12 @@ await 30 field_is held_keys 60
 await 30 is_held
 source_put /k1 default
 await 30 target_is /k1 default
-equal "the returning key's value" '/k1 only-1' "$(saved "$(files)")"
+equal "the returning key's value" '/k1 only-1' "$(saved_in_file "$(saved_paths)")"
 await 30 field_is held_keys 59
-check "release" kvmirror ctl release sync --state "$STATE" --hold "$(field hold)"
+check "release" kvmirror ctl release sync --state "$STATE" --hold "$(state_field hold)"
 await 30 same
 equal "files" 2 "$(n_files)"
-equal "all values" "$only" "$(for file in $(files); do saved "$file"; done | LC_ALL=C sort)"
+equal "all values" "$only" "$(for file in $(saved_paths); do saved_in_file "$file"; done | LC_ALL=C sort)"
 follow_stop
 
 note "without room, only those keys wait"
@@ -173,16 +171,16 @@ store_put z /full/k1 theirs
 route e /full z /full
 huge=$STATE-saved-sync-20260101T000000.000Z-replaced.sqlite
 truncate -s $(($(stat -f -c '%a * %S' "$T") * 2)) "$huge"
-refuse "sync" 1 once
+refuse "sync" 1 sync_route
 equal "the target" $'/k1 theirs\n/k2 ours-2\n/k3 ours-3' "$(target_dump)"
 check "list" kvmirror status --state "$STATE" --list quarantine
 grep -q '^/k1.*keep_replaced' "$T/check.out" || fail "the reason: $(cat "$T/check.out")"
 follow
-is_not_fine() { field health.reason | grep -q keep_replaced; }
+is_not_fine() { state_field health.reason | grep -q keep_replaced; }
 await 30 is_not_fine
 rm "$huge"
 await 60 same
-equal "the value" '/k1 theirs' "$(saved "$(files)")"
+equal "the value" '/k1 theirs' "$(saved_in_file "$(saved_paths)")"
 follow_stop
 
 note "after --forget, the route's own copies are saved too"
@@ -195,29 +193,29 @@ check "cutover" kvmirror cutover r -c forgot.yaml --quiet 100ms
 source_put /k1 stray
 check "forget" kvmirror cutover r -c forgot.yaml --forget
 await 30 same
-equal "the value" '/k1 copied-1' "$(saved "$(files)")"
+equal "the value" '/k1 copied-1' "$(saved_in_file "$(saved_paths)")"
 proc_stop forgot
 
 note "a folder's changes supersede, also after a restart"
 mkdir folder
 for name in a b c d; do echo -n one >"folder/$name"; done
 SOURCE=dir:$T/folder TARGET=$(store_uri e /folder) STATE=$T/state-folder
-check "first copy" once
+check "first copy" sync_route
 echo -n two >folder/a
 rm folder/b
-check "second run" once
+check "second run" sync_route
 equal "the target" $'/a two\n/c one\n/d one' "$(store_dump e /folder)"
 equal "files" 0 "$(n_files)"
 
 note "a restore has no state file"
 check "history" kvmirror store put 'sqlite:history.db?history=1d' /k past
 store_put e /restored/k present
-restore() { kvmirror sync 'sqlite:history.db?at=r2' "$(store_uri e /restored)"; }
-check "restore" restore
+restore_r2() { kvmirror sync 'sqlite:history.db?at=r2' "$(store_uri e /restored)"; }
+check "restore" restore_r2
 grep -qF "$XDG_STATE_HOME/kvmirror/" "$T/check.out" || fail "its file: $(cat "$T/check.out")"
 paste_command "$(last_line)"
 equal "undone" present "$(store_get e /restored/k)"
-XDG_STATE_HOME=/dev/null/none check "without a directory" restore
+XDG_STATE_HOME=/dev/null/none check "without a directory" restore_r2
 grep -q 'replaced values are not saved' "$T/check.out" || fail "no warning: $(cat "$T/check.out")"
 equal "it goes on" past "$(store_get e /restored/k)"
 
@@ -226,8 +224,8 @@ store_fill e /killed 1 5 ours
 store_fill z /killed 1 5 theirs
 route e /killed z /killed
 before=$(target_dump)
-KVMIRROR_POINTS=apply.rescued=kill refuse "sync" 137 once
+KVMIRROR_POINTS=apply.rescued=kill refuse "sync" 137 sync_route
 equal "the target is unchanged" "$before" "$(target_dump)"
-equal "the values are on the disk" "$before" "$(saved "$(files)")"
+equal "the values are on the disk" "$before" "$(saved_in_file "$(saved_paths)")"
 
 echo PASS

@@ -7,30 +7,30 @@
 
 AGENT=agent
 
-put() { ectl e put "/$1" "$2" >/dev/null || fail "put $1"; }
-del() { ectl e del "/$1" >/dev/null || fail "del $1"; }
+put_at_root() { ectl e put "/$1" "$2" >/dev/null || fail "put $1"; }
+del_at_root() { ectl e del "/$1" >/dev/null || fail "del $1"; }
 
-# all KEY VALUE: at each target.
-all() {
+# all_targets_have KEY VALUE: at each target.
+all_targets_have() {
 	local kind
 
 	for kind in $KINDS; do
 		[ "$(value "$kind" "$1")" = "$2" ] || return 1
 	done
 }
-# stays KEY VALUE: also behind what was written to both sources before.
+# value_stays KEY VALUE: also behind what was written to both sources before.
 PASSED=0
-stays() {
+value_stays() {
 	PASSED=$((PASSED + 1))
-	put one/passed-one $PASSED
-	put two/passed-two $PASSED
-	await 30 all /passed-one $PASSED
-	await 30 all /passed-two $PASSED
-	all "$1" "$2" || fail "$1 is not '$2' everywhere"
+	put_at_root one/passed-one $PASSED
+	put_at_root two/passed-two $PASSED
+	await 30 all_targets_have /passed-one $PASSED
+	await 30 all_targets_have /passed-two $PASSED
+	all_targets_have "$1" "$2" || fail "$1 is not '$2' everywhere"
 }
 
-# conf FIRST SECOND [OPTION: VALUE]: routes from /FIRST and from /SECOND.
-conf() {
+# gather_conf FIRST SECOND [OPTION: VALUE]: routes from /FIRST and from /SECOND.
+gather_conf() {
 	local source
 
 	echo "state: $T/state" >conf.yaml
@@ -43,14 +43,13 @@ conf() {
 		END
 	done
 }
-run() {
+start_six_routes() {
 	agent_start "$AGENT" run -c conf.yaml
-	await 30 follow_all
+	await 30 six_follow
 }
-follow_all() {
+six_follow() {
 	[ "$("$KVMIRROR_RELEASE" status -c conf.yaml | grep -c ': FOLLOWING')" = 6 ]
 }
-stop() { proc_stop "$AGENT" || fail "$AGENT: exit code $? after SIGTERM"; }
 # sum FIELD: over all routes.
 sum() {
 	"$KVMIRROR_RELEASE" status -c conf.yaml --json | tr '{' '\n' |
@@ -58,82 +57,82 @@ sum() {
 }
 
 zk_do z <<<"null /t"
-conf one two
+gather_conf one two
 note "both have it from the start: the first one's value, and no conflict"
-put one/shared 1
-put two/shared 2
-put one/a 1
-put two/b 2
-run
-stays /shared 1
-all /a 1 || fail /a
-all /b 2 || fail /b
+put_at_root one/shared 1
+put_at_root two/shared 2
+put_at_root one/a 1
+put_at_root two/b 2
+start_six_routes
+value_stays /shared 1
+all_targets_have /a 1 || fail /a
+all_targets_have /b 2 || fail /b
 equal conflicts 0 "$(sum conflicts)"
 equal "foreign keys" 0 "$(sum foreign)"
 "$KVMIRROR" status -c conf.yaml --key /shared >out || fail "status: $?"
 equal "who yields" 3 "$(grep -c "another route writes it" out)"
 
 note "the second source changes it: nothing"
-put two/shared 22
-stays /shared 1
+put_at_root two/shared 22
+value_stays /shared 1
 
 note "the first source deletes it: the second one's value"
-del one/shared
-await 30 all /shared 22
-put two/shared 23
-await 30 all /shared 23
+del_at_root one/shared
+await 30 all_targets_have /shared 22
+put_at_root two/shared 23
+await 30 all_targets_have /shared 23
 
 note "the first source has it again"
-put one/shared 11
-await 30 all /shared 11
-stays /shared 11
+put_at_root one/shared 11
+await 30 all_targets_have /shared 11
+value_stays /shared 11
 
 note "the second deletes it, and the first: then it is gone"
-del two/shared
-stays /shared 11
-del one/shared
-await 30 all /shared ""
+del_at_root two/shared
+value_stays /shared 11
+del_at_root one/shared
+await 30 all_targets_have /shared ""
 
 note "the first one deletes what the second has changed, while the agent is killed"
-put one/late 1
-put two/late 2
-stays /late 1
+put_at_root one/late 1
+put_at_root two/late 2
+value_stays /late 1
 proc_kill "$AGENT"
-put two/late 22
-del one/late
-run
-await 30 all /late 22
-stays /late 22
+put_at_root two/late 22
+del_at_root one/late
+start_six_routes
+await 30 all_targets_have /late 22
+value_stays /late 22
 
 note "policies are for what users write"
-stop
-put one/late 1
-conf one two ", conflict: target-wins"
-run
-await 30 all /late 1
-stays /late 1
-del one/late
-await 30 all /late 22
-stop
-put one/late 1
-conf one two ", conflict: stop"
-run
-await 30 all /late 1
-del one/late
-await 30 all /late 22
+stop_current
+put_at_root one/late 1
+gather_conf one two ", conflict: target-wins"
+start_six_routes
+await 30 all_targets_have /late 1
+value_stays /late 1
+del_at_root one/late
+await 30 all_targets_have /late 22
+stop_current
+put_at_root one/late 1
+gather_conf one two ", conflict: stop"
+start_six_routes
+await 30 all_targets_have /late 1
+del_at_root one/late
+await 30 all_targets_have /late 22
 equal conflicts 0 "$(sum conflicts)"
 
 note "the other order, by a reload"
-put one/late 1
-await 30 all /late 1
-conf two one
+put_at_root one/late 1
+await 30 all_targets_have /late 1
+gather_conf two one
 proc_signal "$AGENT" HUP
-await 30 all /late 22
-stays /late 22
-del two/late
-await 30 all /late 1
+await 30 all_targets_have /late 22
+value_stays /late 22
+del_at_root two/late
+await 30 all_targets_have /late 1
 equal "foreign keys" 0 "$(sum foreign)"
-stop
+stop_current
 
 note "check says who shares a target, and who has the say"
 "$KVMIRROR" check -c conf.yaml >out || fail "check: $?"
@@ -148,25 +147,25 @@ cat >conf.yaml <<-END
 	  - {name: one, source: '$(etcd_uri e /one)', target: 'sqlite:$T/given.db'}
 	  - {name: two, source: '$(etcd_uri e /two)', target: 'sqlite:$T/given.db'}
 END
-# tells ROUTE TEXT [OPTION...]: status has this text.
-tells() { "$KVMIRROR_RELEASE" status "$1" -c conf.yaml "${@:3}" >out && grep -q "$2" out; }
+# status_mentions ROUTE TEXT [OPTION...]: status has this text.
+status_mentions() { "$KVMIRROR_RELEASE" status "$1" -c conf.yaml "${@:3}" >out && grep -q "$2" out; }
 agent_start "$AGENT" run -c conf.yaml
-await 30 tells one ': FOLLOWING'
-await 30 tells two ': FOLLOWING'
-put one/given 1
-await 30 tells one ': mirrored' --key /given
-put two/given 2
-await 30 tells two 'another route writes it' --key /given
+await 30 status_mentions one ': FOLLOWING'
+await 30 status_mentions two ': FOLLOWING'
+put_at_root one/given 1
+await 30 status_mentions one ': mirrored' --key /given
+put_at_root two/given 2
+await 30 status_mentions two 'another route writes it' --key /given
 check "pause" "$KVMIRROR" ctl pause two -c conf.yaml
-await 30 tells two ': PAUSED'
-del two/given
-del one/given
-await 30 tells one '/given: \(deleted\|not known\)' --key /given
+await 30 status_mentions two ': PAUSED'
+del_at_root two/given
+del_at_root one/given
+await 30 status_mentions one '/given: \(deleted\|not known\)' --key /given
 equal "it is left to the second" 1 "$("$KVMIRROR" store get "sqlite:$T/given.db" /given)"
 # A route takes the keys that it was given before the changes of its source.
 check "resume" "$KVMIRROR" ctl resume two -c conf.yaml
-await 30 tells two '^  deleted ' --key /given
+await 30 status_mentions two '^  deleted ' --key /given
 grep -q ': given up by the route that owned it$' out || fail "$(cat out)"
 refuse "it is gone" 1 "$KVMIRROR" store exists "sqlite:$T/given.db" /given
-stop
+stop_current
 note done

@@ -23,8 +23,8 @@ write_on() {
 	done
 }
 
-# passes KIND URI WHAT KEY: a copy and one with nothing to do, while KEY is written.
-passes() {
+# passes_beside_writer KIND URI WHAT KEY: a copy and one with nothing to do, while KEY is written.
+passes_beside_writer() {
 	local kind=$1 uri=$2 what=$3 key=$4 writer turn
 
 	touch "$T/busy"
@@ -56,8 +56,8 @@ for kind in etcd zk consul sqlite; do
 		uri=$(store_uri "$kind" /app)
 	fi
 	check "$kind: fill" "$KVMIRROR" sync "sqlite:$T/many.db" "$uri"
-	passes "$kind" "$uri" beside /other
-	passes "$kind" "$uri" within /app/k
+	passes_beside_writer "$kind" "$uri" beside /other
+	passes_beside_writer "$kind" "$uri" within /app/k
 done
 
 # What answers no progress request proves its position by reads.
@@ -66,4 +66,4 @@ proc_start proxy etcd grpc-proxy start --endpoints "$(etcd_endpoints etcd)" \
 	--listen-addr "127.0.0.1:${PORTS[0]}"
 PROXY=127.0.0.1:${PORTS[0]}
 await 60 etcdctl --endpoints "$PROXY" get /app/k1
-passes etcd "etcd://$PROXY/app" proxy /other
+passes_beside_writer etcd "etcd://$PROXY/app" proxy /other

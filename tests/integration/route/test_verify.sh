@@ -17,8 +17,8 @@ KEYS=3000
 free_ports 1
 HEALTH=127.0.0.1:${PORTS[0]}
 
-# fill SERVER FROM: 100 keys in one transaction.
-fill() {
+# fill_hundred SERVER FROM: 100 keys in one transaction.
+fill_hundred() {
 	local i
 
 	{
@@ -44,54 +44,51 @@ config() {
 	END
 	mv "$T/new.yaml" "$T/run.yaml"
 }
-field() { "$KVMIRROR_RELEASE" status -c "$T/run.yaml" --json | jq -rc ".routes[0].$1"; }
-is() { [ "$(field "$1")" = "$2" ]; }
-ctl() { "$KVMIRROR_RELEASE" ctl "$@" -c "$T/run.yaml"; }
-differences() {
+listed_differences() {
 	"$KVMIRROR_RELEASE" status -c "$T/run.yaml" --list differences |
 		awk '{ print $3, $2 }' | paste -sd,
 }
-# metrics NAME: the values of kvmirror_route_verify_NAME, each behind its kind.
-metrics() {
+# verify_metrics NAME: the values of kvmirror_route_verify_NAME, each behind its kind.
+verify_metrics() {
 	curl -sS --noproxy '*' "http://$HEALTH/metrics" |
 		sed -nE "/^kvmirror_route_verify_$1[{]/ {
 			s/.*kind=\"([a-z]+)\".* /\1 /; s/.*[}] //; p }" | paste -sd,
 }
-counted() { [ "$(metrics differences)" = "$1" ]; }
-ended_at() { [ "$(metrics last_success_timestamp_seconds | jq '. * 1000 | round')" = "$1" ]; }
+counted() { [ "$(verify_metrics differences)" = "$1" ]; }
+ended_at() { [ "$(verify_metrics last_success_timestamp_seconds | jq '. * 1000 | round')" = "$1" ]; }
 # A whole pass that began after now.
-verify() {
+verify_app() {
 	local before
 
-	before=$(field verify.ended_ms)
-	check "verify" ctl verify app
-	await 60 is command null
-	[ "$(field verify.ended_ms)" != "$before" ] || fail "no pass has ended"
+	before=$(run_field verify.ended_ms)
+	check "verify" ctl_run verify app
+	await 60 run_field_is command null
+	[ "$(run_field verify.ended_ms)" != "$before" ] || fail "no pass has ended"
 }
 
-for ((i = 0; i < KEYS; i += 100)); do fill src "$i"; done
+for ((i = 0; i < KEYS; i += 100)); do fill_hundred src "$i"; done
 config "rate: 1000000"
 agent_start agent run -c "$T/run.yaml"
-await 60 is phase FOLLOWING
-equal "nothing was compared" null "$(field verify)"
+await 60 run_field_is phase FOLLOWING
+equal "nothing was compared" null "$(run_field verify)"
 
 note "what somebody changes at the target"
 ectl dst put /app/k00007 theirs >/dev/null
-verify
+verify_app
 await 30 counted "missing 0,extra 0,changed 1"
 ectl dst del /app/k00500 >/dev/null
 ectl dst put /app/foreign theirs >/dev/null
-verify
-equal "differences" "changed /k00007,missing /k00500" "$(differences)"
+verify_app
+equal "differences" "changed /k00007,missing /k00500" "$(listed_differences)"
 equal "keys" "$((KEYS + 1)) 1 0 1" \
-	"$(field 'verify | "\(.keys) \(.missing) \(.extra) \(.changed)"')"
+	"$(run_field 'verify | "\(.keys) \(.missing) \(.extra) \(.changed)"')"
 "$KVMIRROR_RELEASE" status -c "$T/run.yaml" | grep -q '^    changed /k00007$' ||
 	fail "the text names no key"
 await 30 counted "missing 1,extra 0,changed 1"
-await 30 ended_at "$(field verify.ended_ms)"
+await 30 ended_at "$(run_field verify.ended_ms)"
 
 note "a busy source, and no false difference"
-busy() {
+write_until_enough() {
 	local i=0
 
 	while [ ! -e "$T/enough" ]; do
@@ -101,21 +98,21 @@ busy() {
 			ectl src txn >/dev/null || return 1
 	done
 }
-busy &
+write_until_enough &
 BUSY=$!
 ectl dst put /app/k01500 theirs >/dev/null
-verify
-verify
+verify_app
+verify_app
 touch "$T/enough"
 wait "$BUSY" || fail "the busy writer has failed"
 equal "differences of a busy route" "changed /k01500" \
-	"$(differences | tr , '\n' | grep -v 'k00007\|k00500' | paste -sd,)"
+	"$(listed_differences | tr , '\n' | grep -v 'k00007\|k00500' | paste -sd,)"
 
 note "kill -9 in the middle"
 config "rate: 100"
-check "reload" ctl reload
-before=$(field verify.ended_ms)
-check "verify" ctl verify app
+check "reload" ctl_run reload
+before=$(run_field verify.ended_ms)
+check "verify" ctl_run verify app
 shows_progress() { "$KVMIRROR" status --state "$T/run.state" | grep -q 'verify: running, '; }
 await 30 shows_progress
 part_is_saved() { [ "$(sqlite3 -readonly "$T/run.state" 'SELECT keys FROM verify')" -gt 0 ]; }
@@ -124,24 +121,24 @@ proc_kill agent
 config "rate: 1000000"
 agent_start agent run -c "$T/run.yaml"
 await 60 grep -q '"verify continues".*"keys":[1-9]' "$T/agent.log"
-await 60 is command null
-[ "$(field verify.ended_ms)" != "$before" ] || fail "no pass has ended"
+await 60 run_field_is command null
+[ "$(run_field verify.ended_ms)" != "$before" ] || fail "no pass has ended"
 
 note "a pass is ended, and what differs is put right"
 config "rate: 100"
-check "reload" ctl reload
-before=$(field verify.ended_ms)
-check "verify" ctl verify app
-runs() { [ "$(field verify.running)" != null ]; }
+check "reload" ctl_run reload
+before=$(run_field verify.ended_ms)
+check "verify" ctl_run verify app
+runs() { [ "$(run_field verify.running)" != null ]; }
 await 60 runs
-check "cancel" ctl cancel app
-await 60 is verify.running null
-equal "it did not end by itself" "$before" "$(field verify.ended_ms)"
-equal "no command" null "$(field command)"
+check "cancel" ctl_run cancel app
+await 60 run_field_is verify.running null
+equal "it did not end by itself" "$before" "$(run_field verify.ended_ms)"
+equal "no command" null "$(run_field command)"
 config "rate: 1000000, repair: yes, every: 1s"
-check "reload" ctl reload
-await 60 is 'verify | [.missing, .extra, .changed]' '[0,0,0]'
-equal "the metric of its interval" 1 "$(metrics interval_seconds | jq '. + 0')"
+check "reload" ctl_run reload
+await 60 run_field_is 'verify | [.missing, .extra, .changed]' '[0,0,0]'
+equal "the metric of its interval" 1 "$(verify_metrics interval_seconds | jq '. + 0')"
 equal "what was changed" v1500 "$(ectl dst get --print-value-only /app/k01500)"
 equal "somebody else's" theirs "$(ectl dst get --print-value-only /app/foreign)"
 
@@ -149,10 +146,10 @@ note "what the target keeps is no difference, and is counted"
 config "rate: 1000000, repair: yes"
 sed 's/^    verify:/    drift: keep\n&/' "$T/run.yaml" >"$T/keep.yaml"
 mv "$T/keep.yaml" "$T/run.yaml"
-check "reload" ctl reload
-await 60 is phase FOLLOWING
+check "reload" ctl_run reload
+await 60 run_field_is phase FOLLOWING
 ectl dst put /app/k01500 theirs >/dev/null
-verify
+verify_app
 "$KVMIRROR_RELEASE" status -c "$T/run.yaml" |
 	grep -q 'no differences except for 1 key that the target keeps$' ||
 	fail "the key that the target keeps is not counted"

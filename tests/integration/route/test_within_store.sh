@@ -10,8 +10,8 @@ need_consul
 export XDG_STATE_HOME=$T/xdg
 cd "$T" || exit 1
 
-# refused WHAT TEXT ARGUMENTS...
-refused() {
+# overlap_refused WHAT TEXT ARGUMENTS...
+overlap_refused() {
 	local what=$1 text=$2 code=0
 
 	shift 2
@@ -22,24 +22,23 @@ refused() {
 }
 
 tree() { "$KVMIRROR" store tree "$1" || fail "tree $1"; }
-gone() { ! "$KVMIRROR" store exists "$1" "$2"; }
-put() { check "put $2" "$KVMIRROR" store put "$1" "$2" "$3"; }
+key_is_gone() { ! "$KVMIRROR" store exists "$1" "$2"; }
 
 # within KIND ROOT PREFIXED: the whole store, and the URI of /new/app in it.
 within() {
 	local kind=$1 root=$2 inner=$3 apart key
 	apart=(--exclude /new/app --exclude '/new/app/**')
 
-	put "$root" /a/1 one
-	put "$root" /b two
-	put "$root" /new/other three
+	expect_put "$root" /a/1 one
+	expect_put "$root" /b two
+	expect_put "$root" /new/other three
 
 	# What is missing is named; less is not enough.
-	refused "$kind: no filter" "exclude /new/app and /new/app/**" \
+	overlap_refused "$kind: no filter" "exclude /new/app and /new/app/**" \
 		sync "$root" "$inner"
-	refused "$kind: children only" overlap sync "$root" "$inner" \
+	overlap_refused "$kind: children only" overlap sync "$root" "$inner" \
 		--exclude '/new/app/*' --exclude /new/app
-	refused "$kind: source inside" "exclude /new/app and /new/app/**" \
+	overlap_refused "$kind: source inside" "exclude /new/app and /new/app/**" \
 		sync "$inner" "$root"
 
 	check "$kind: sync" "$KVMIRROR" sync "$root" "$inner" "${apart[@]}"
@@ -54,8 +53,8 @@ within() {
 		    source: "$root"
 		    target: "$inner"
 	END
-	refused "$kind: check" "exclude /new/app and" check -c "$kind.yaml"
-	refused "$kind: run" "exclude /new/app and" run -c "$kind.yaml"
+	overlap_refused "$kind: check" "exclude /new/app and" check -c "$kind.yaml"
+	overlap_refused "$kind: run" "exclude /new/app and" run -c "$kind.yaml"
 	cat >>"$kind.yaml" <<-'END'
 		    exclude: [/new/app, "/new/app/**"]
 		    max_delete: 100% # below all keys are deleted
@@ -64,16 +63,16 @@ within() {
 	agent_start "$kind" run -c "$kind.yaml"
 	# A key that is deleted before the route has seen it would be foreign.
 	await 60 grep -q '"reconciled"' "$T/$kind.log"
-	put "$root" /b "two more"
+	expect_put "$root" /b "two more"
 	check "$kind: delete" "$KVMIRROR" store delete "$root" /a/1
 	# The tree of the copy is empty for a moment: ZooKeeper then shows its
 	# root as a key.
 	check "$kind: delete" "$KVMIRROR" store delete "$root" /new/other
 	check "$kind: delete" "$KVMIRROR" store delete "$root" /b
 	for key in /a/1 /new/other /b; do
-		await 60 gone "$inner" "$key"
+		await 60 key_is_gone "$inner" "$key"
 	done
-	put "$root" /last 1
+	expect_put "$root" /last 1
 	await 60 "$KVMIRROR" store exists "$inner" /last
 	check "$kind: settled" "$KVMIRROR" wait move --lag 5s -c "$kind.yaml"
 	equal "$kind: nothing comes back" "$(printf '/last\t1\n/new/app/last\t1')" \
@@ -81,7 +80,7 @@ within() {
 	proc_stop "$kind" || fail "$kind: run ended with $?"
 
 	# The other way: what is below the source is not written to, nor deleted.
-	put "$inner" /app/x 1
+	expect_put "$inner" /app/x 1
 	check "$kind: source inside" "$KVMIRROR" sync "$inner" "$root" \
 		"${apart[@]}" --delete all --max-delete 100%
 	equal "$kind: source inside" \
@@ -96,5 +95,5 @@ within zk "$(zk_uri z)" "$(zk_uri z /new/app)"
 consul_start c
 check "the fixture's own key" "$KVMIRROR" store delete "$(consul_uri c)" /kvtest-ready
 within consul "$(consul_uri c)" "$(consul_uri c /new/app)"
-put "sqlite:$T/f.db" /b 1
+expect_put "sqlite:$T/f.db" /b 1
 within sqlite "sqlite:$T/f.db" "sqlite:$T/f.db?prefix=/new/app"

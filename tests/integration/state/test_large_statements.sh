@@ -8,44 +8,43 @@ cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
 KVMIRROR=$KVMIRROR_RELEASE
 
-sql() { sqlite3 -bail -cmd '.timeout 10000' "$@" || fail "sqlite3 $*"; }
-# fill FILE N BYTES: N keys with long names, and values of that size.
-fill() {
-	sql "$1" "INSERT INTO kv SELECT printf('/many/%0100d', value), hex(randomblob($3 / 2))
+# fill_random FILE N BYTES: N keys with long names, and values of that size.
+fill_random() {
+	file_sql "$1" "INSERT INTO kv SELECT printf('/many/%0100d', value), hex(randomblob($3 / 2))
 		FROM generate_series(1, $2)"
 }
-status() { "$KVMIRROR" status --state run.db --json | jq -er ".routes[0] | $1"; }
+status_query() { "$KVMIRROR" status --state run.db --json | jq -er ".routes[0] | $1"; }
 
 note "a release of many deletes"
 check "the source" "$KVMIRROR" store put sqlite:source.db /first 1
-fill source.db 30000 2
+fill_random source.db 30000 2
 check "the first copy" "$KVMIRROR" sync sqlite:source.db sqlite:target.db --state run.db
 rm source.db
 check "another source" "$KVMIRROR" store put sqlite:source.db /first 1
 agent_start agent sync sqlite:source.db sqlite:target.db --state run.db --follow
-await 60 status '.phase == "HELD"'
-check "release" "$KVMIRROR" ctl release --hold "$(status .hold)" --state run.db --timeout 5m
-await 60 status '.phase == "FOLLOWING" and .keys == 1'
-equal "keys at the target" 1 "$(sql target.db 'SELECT count(*) FROM kv')"
+await 60 status_query '.phase == "HELD"'
+check "release" "$KVMIRROR" ctl release --hold "$(status_query .hold)" --state run.db --timeout 5m
+await 60 status_query '.phase == "FOLLOWING" and .keys == 1'
+equal "keys at the target" 1 "$(file_sql target.db 'SELECT count(*) FROM kv')"
 proc_stop agent || fail "the agent ended with $?"
 
 # expired FILE: its history has 5,000 deleted keys that are too old to keep.
 expired() {
 	check "a file with history" "$KVMIRROR" store put "sqlite:$1?history=1h" /first 1
-	fill "$1" 5000 500
-	sql "$1" "DELETE FROM kv WHERE key <> '/first'; UPDATE kv_times SET ms = ms - 2 * 3600 * 1000"
+	fill_random "$1" 5000 500
+	file_sql "$1" "DELETE FROM kv WHERE key <> '/first'; UPDATE kv_times SET ms = ms - 2 * 3600 * 1000"
 	# They have aged while the file was written, not in one long pause.
-	sql "$1" "UPDATE kv SET value = 1; DELETE FROM kv_gaps"
+	file_sql "$1" "UPDATE kv SET value = 1; DELETE FROM kv_gaps"
 }
-versions() { sql "$1" 'SELECT count(*) FROM kv_past'; }
+past_count() { file_sql "$1" 'SELECT count(*) FROM kv_past'; }
 
 note "a backup prunes many versions"
 expired backup.db
-before=$(versions backup.db)
+before=$(past_count backup.db)
 check "a change" "$KVMIRROR" store put sqlite:source.db /second 2
 check "the backup" "$KVMIRROR" sync sqlite:source.db 'sqlite:backup.db?history=1h'
 equal "the change" 2 "$("$KVMIRROR" store get sqlite:backup.db /second)"
-check "old versions are gone" test "$(versions backup.db)" -lt "$before"
+check "old versions are gone" test "$(past_count backup.db)" -lt "$before"
 
 note "a large history is switched off"
 expired off.db

@@ -5,10 +5,9 @@
 need sqlite3 jq script
 
 cd "$T" || exit 1
-keys() { "$KVMIRROR_RELEASE" status --state "$1" --json | jq '.routes[0].keys'; }
-has_keys() { [ "$(keys dir/s.db)" = "$1" ]; }
-said() { grep -qF -- "$1" check.out || fail "no '$1' in: $(cat check.out)"; }
-waits() { grep -q 'state file is in use, waiting' "$1.log"; }
+key_count() { "$KVMIRROR_RELEASE" status --state "$1" --json | jq '.routes[0].keys'; }
+has_keys() { [ "$(key_count dir/s.db)" = "$1" ]; }
+waits_for_state() { grep -q 'state file is in use, waiting' "$1.log"; }
 
 free_ports 1
 check "source" "$KVMIRROR" store put sqlite:source.db /a 1
@@ -28,13 +27,13 @@ note "backup"
 umask 0
 check "backup" "$KVMIRROR" ctl backup copy.db -c run.yaml
 equal "mode" 600 "$(stat -c %a copy.db)"
-equal "keys, which are only in the WAL" 1 "$(keys copy.db)"
+equal "keys, which are only in the WAL" 1 "$(key_count copy.db)"
 check "source" "$KVMIRROR" store put sqlite:source.db /b 2
 await 30 has_keys 2
 check "over an earlier one" "$KVMIRROR" ctl backup copy.db --state dir/s.db
-equal "keys" 2 "$(keys copy.db)"
+equal "keys" 2 "$(key_count copy.db)"
 "$KVMIRROR" ctl backup - -c run.yaml | cat >piped.db || fail "backup to a pipe"
-equal "piped" "ok 2" "$(sqlite3 piped.db 'PRAGMA integrity_check') $(keys piped.db)"
+equal "piped" "ok 2" "$(sqlite3 piped.db 'PRAGMA integrity_check') $(key_count piped.db)"
 refuse "a full disk" 3 bash -c '"$0" ctl backup - -c run.yaml >/dev/full' "$KVMIRROR"
 refuse "a terminal" 2 script -qec "$KVMIRROR ctl backup - -c run.yaml" /dev/null
 said "is a terminal"
@@ -56,13 +55,13 @@ equal "schema" 8 "$(sqlite3 old-copy.db 'PRAGMA user_version')"
 
 note "a second agent waits: it can be stopped, gives up, or takes over"
 agent_start stopped run -c run.yaml
-await 30 waits stopped
+await 30 waits_for_state stopped
 proc_stop stopped 2 || fail "SIGTERM during the wait: exit code $?"
 proc_wait late
 equal "exit code after the wait" 3 $?
 grep -q "in use by process $(proc_pid first)" late.log || fail "no process ID"
 agent_start second run -c run.yaml
-await 30 waits second
+await 30 waits_for_state second
 proc_stop first || fail "first: exit code $?"
 check "source" "$KVMIRROR" store put sqlite:source.db /c 3
 await 30 has_keys 3

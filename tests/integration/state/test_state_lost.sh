@@ -6,9 +6,8 @@
 need sqlite3 jq
 
 cd "$T" || exit 1
-sql() { sqlite3 -bail -cmd '.timeout 10000' "$@" || fail "sqlite3 $1"; }
-put() { sql source.db "REPLACE INTO kv(key, value) VALUES('$1', '$2')"; }
-has() { "$KVMIRROR" store exists "sqlite:$1" "$2"; }
+put_by_sql() { file_sql source.db "REPLACE INTO kv(key, value) VALUES('$1', '$2')"; }
+file_has_key() { "$KVMIRROR" store exists "sqlite:$1" "$2"; }
 phases() {
 	"$KVMIRROR_RELEASE" status -c run.yaml --json |
 		jq -r '[.routes[].phase] | unique | join(" ")'
@@ -34,9 +33,9 @@ cat >run.yaml <<-YAML
 	  - {name: idle, source: 'sqlite:idle.db', target: 'sqlite:idle2.db'}
 YAML
 agent_start witness sync sqlite:source.db sqlite:witness.db --follow --state w.db
-await 30 has witness.db /a
+await 30 file_has_key witness.db /a
 
-start() {
+start_afresh() {
 	rm -rf dir agent.log
 	agent_start agent run -c run.yaml
 	await 30 all_are "FOLLOWING HELD"
@@ -45,9 +44,9 @@ start() {
 stops_writing() {
 	await 30 logs_phase FAILED
 	grep -q "error=.*$1" agent.log || fail "no '$1' in the log"
-	put "/after-$2" 1
-	await 30 has witness.db "/after-$2"
-	refuse "$2: written after the state was lost" 1 has target.db "/after-$2"
+	put_by_sql "/after-$2" 1
+	await 30 file_has_key witness.db "/after-$2"
+	refuse "$2: written after the state was lost" 1 file_has_key target.db "/after-$2"
 }
 # Nor does it when the agent is ended.
 ends_with_3() {
@@ -55,23 +54,23 @@ ends_with_3() {
 
 	proc_stop agent || code=$?
 	equal "$1: exit code" 3 "$code"
-	refuse "$1: written at the end" 1 has target.db "/after-$1"
+	refuse "$1: written at the end" 1 file_has_key target.db "/after-$1"
 }
 
 # ---- renamed, and put back ---------------------------------------------------
-start
+start_afresh
 mv dir/s.db dir/away.db
 stops_writing removed renamed
 refuse "status of a lost file" 3 "$KVMIRROR" status -c run.yaml
 grep -q "dir/s.db was removed while an agent" check.out || fail "$(cat check.out)"
 mv dir/away.db dir/s.db
-await 20 has target.db /after-renamed
+await 20 file_has_key target.db /after-renamed
 await 20 all_are "FOLLOWING HELD"
 proc_stop agent || fail "put back: SIGTERM ended with $?"
 
 # ---- replaced ----------------------------------------------------------------
-start
-sql dir/s.db ".backup '$T/copy.db'"
+start_afresh
+file_sql dir/s.db ".backup '$T/copy.db'"
 mv copy.db dir/s.db
 stops_writing replaced replaced
 await 10 all_are FAILED
@@ -81,12 +80,12 @@ ends_with_3 replaced
 
 # ---- what is beside it, its folder -------------------------------------------
 for part in wal shm lock; do
-	start
+	start_afresh
 	rm "dir/s.db-$part"
 	stops_writing "s.db-$part" "$part"
 	ends_with_3 "$part"
 done
-start
+start_afresh
 rm -rf dir
 stops_writing removed folder
 ends_with_3 folder
@@ -94,7 +93,7 @@ ends_with_3 folder
 # ---- a file system that becomes read-only ------------------------------------
 # The folder is mounted over itself, in a mount table of the agent's own.
 if unshare -m true 2>unshare.out; then
-	start
+	start_afresh
 	proc_stop agent || fail "SIGTERM ended with $?"
 	proc_start agent unshare -m sh -c 'mkfifo now && { read -r x <now
 		mount --bind dir dir && mount -o remount,bind,ro dir; } &
@@ -109,8 +108,8 @@ else
 fi
 
 # ---- one-shots: exactly between two steps ------------------------------------
-# once POINT: `sync` stops there, its state is removed, it goes on.
-once() {
+# sync_stopped_at POINT: `sync` stops there, its state is removed, it goes on.
+sync_stopped_at() {
 	local code=0
 
 	rm -f once.db* one.db*
@@ -124,9 +123,9 @@ once() {
 	grep -q '^kvmirror: sync: state file one.db: it was removed' once.log ||
 		fail "$1: no reason is told"
 }
-once apply.intent_saved
-refuse "the batch left for the target" 1 has once.db /a
-once apply.saved
+sync_stopped_at apply.intent_saved
+refuse "the batch left for the target" 1 file_has_key once.db /a
+sync_stopped_at apply.saved
 
 proc_stop witness || fail "witness: $?"
 echo PASS

@@ -54,8 +54,8 @@ equal "no server: exit code" 1 "$code"
 grep -q '127.0.0.1:1' "$T/out" || fail "no server: $(cat "$T/out")"
 
 # ---- programs ------------------------------------------------------------------
-# compile NAME: a program of library/, as its users would.
-compile() {
+# compile_example NAME: a program of library/, as its users would.
+compile_example() {
 	# shellcheck disable=SC2046
 	check "compile $1" cc -std=c99 -Wall -Wextra -Werror \
 		"$ROOT/tests/integration/store/library/$1.c" \
@@ -63,7 +63,7 @@ compile() {
 }
 
 # Keys with a time of their own. The servers wait side by side.
-compile leases
+compile_example leases
 for uri in "$(etcd_uri e /leases)" "$(zk_uri z /leases)" "$(consul_uri c /leases)"; do
 	check "leave a lease" "$T/leases" "$uri" leave
 	proc_start "leases-${uri%%:*}" "$T/leases" "$uri"
@@ -84,7 +84,7 @@ the lease holds
 done
 
 # Settings that are followed, also while the server is away.
-compile config
+compile_example config
 proc_start config "$T/config" "$(etcd_uri e /app)"
 ectl e put /app/config/a 1 >/dev/null
 await 20 grep -qx '/config/a = 1' "$T/config.log"
@@ -99,7 +99,7 @@ ectl e put /app/config/stop now >/dev/null
 proc_wait config || fail "config"
 
 # One leader at a time: when it is killed, the other one follows.
-compile leader
+compile_example leader
 for uri in "$(etcd_uri e /app)" "$(zk_uri z /app)" "$(consul_uri c /app)" "sqlite:$T/l.db"; do
 	kind=${uri%%:*}
 	proc_start "first-$kind" "$T/leader" "$uri" first
@@ -117,7 +117,7 @@ for uri in "$(etcd_uri e /app)" "$(zk_uri z /app)" "$(consul_uri c /app)" "sqlit
 done
 
 # Many threads, one client.
-compile fill
+compile_example fill
 for uri in "$(etcd_uri e /app)" "$(zk_uri z /app)" "$(consul_uri c /app)" "sqlite:$T/f.db"; do
 	equal "fill ${uri%%:*}" '200 made, 200 there
 the watcher saw them' "$("$T/fill" "$uri" 2>&1)"

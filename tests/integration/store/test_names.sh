@@ -75,8 +75,8 @@ reachable() {
 	done
 }
 
-# fails_with TEXT ARGUMENT...: the command does not wait for a lookup to end.
-fails_with() {
+# lookup_fails_with TEXT ARGUMENT...: the command does not wait for a lookup to end.
+lookup_fails_with() {
 	refuse "$1" 3 timeout 100 "$KVMIRROR" "${@:2}" --timeout 1500ms
 	grep -q "$1" check.out || fail "${*:2}: expected '$1': $(cat check.out)"
 }
@@ -106,13 +106,13 @@ fi
 note "errors say that it was the lookup"
 name_is dead.test silent
 for kind in $KINDS; do
-	fails_with 'unknown.test.*the name lookup failed' \
+	lookup_fails_with 'unknown.test.*the name lookup failed' \
 		store put "$(uri "$kind" unknown.test)?timeout_ms=400" /k v
-	fails_with 'dead.test.*the name lookup timed out' \
+	lookup_fails_with 'dead.test.*the name lookup timed out' \
 		store put "$(uri "$kind" dead.test)?timeout_ms=400" /k v
 done
-fails_with 'the name lookup failed' status --admin http://unknown.test:1
-fails_with 'the name lookup timed out' status --admin http://dead.test:1
+lookup_fails_with 'the name lookup failed' status --admin http://unknown.test:1
+lookup_fails_with 'the name lookup timed out' status --admin http://dead.test:1
 
 note "TLS asks for the name, and checks the certificate against it"
 check "certificates" "$FIXTURES/make_certs.sh" certs
@@ -125,13 +125,13 @@ for kind in $KINDS; do
 	check "$kind with server_name" "$KVMIRROR" store put \
 		"${kind}s://other.test$tls&server_name=localhost" /k v
 	equal "$kind: SNI" 'SNI localhost' "$(grep SNI 127.0.0.9.log | sort -u)"
-	fails_with certificate store put "${kind}s://other.test$tls" /k v
+	lookup_fails_with certificate store put "${kind}s://other.test$tls" /k v
 done
 proc_kill 127.0.0.9
 
 # ---- an agent ----------------------------------------------------------------
 
-has_value() {
+change_is() {
 	[ "$("$KVMIRROR_RELEASE" store get "$(uri "$1" 127.0.0.1)" /change)" = "$2" ]
 }
 
@@ -143,12 +143,12 @@ change_arrives() {
 	CHANGES=$((CHANGES + 1))
 	check "a change" "$KVMIRROR_RELEASE" store put sqlite:source.db /change "$CHANGES"
 	for kind in ${*:-$KINDS}; do
-		await 10 has_value "$kind" "$CHANGES"
+		await 10 change_is "$kind" "$CHANGES"
 	done
 	[ $# -gt 0 ] || await 10 list_has_value "$CHANGES"
 }
 
-route() { echo "  - {name: $1, source: '$2', target: '$3'}"; }
+quoted_route() { echo "  - {name: $1, source: '$2', target: '$3'}"; }
 
 note "names without an answer delay no other name"
 name_is store.test 127.0.0.2
@@ -158,15 +158,15 @@ CONSUL="consul://store.test:${PORT[consul]}"
 	echo "routes:"
 	for kind in $KINDS; do
 		name_is "dead-$kind.test" silent
-		route "dead-$kind" "$(uri "$kind" "dead-$kind.test")" "sqlite:dead-$kind.db"
+		quoted_route "dead-$kind" "$(uri "$kind" "dead-$kind.test")" "sqlite:dead-$kind.db"
 	done
-	route etcd sqlite:source.db "$(uri etcd store.test)?timeout_ms=3s"
+	quoted_route etcd sqlite:source.db "$(uri etcd store.test)?timeout_ms=3s"
 	# libzookeeper writes to a single server, and our own client to a list.
-	route zk sqlite:source.db "$(uri zk store.test)?timeout_ms=3s"
-	route zk-list sqlite:source.db \
+	quoted_route zk sqlite:source.db "$(uri zk store.test)?timeout_ms=3s"
+	quoted_route zk-list sqlite:source.db \
 		"$(uri zk "store.test:${PORT[zk]},dead-zk.test")-list?timeout_ms=3s"
-	route consul sqlite:source.db "$CONSUL/app?timeout_ms=3s"
-	route from-consul "$CONSUL/other?timeout_ms=3s" sqlite:from-consul.db
+	quoted_route consul sqlite:source.db "$CONSUL/app?timeout_ms=3s"
+	quoted_route from-consul "$CONSUL/other?timeout_ms=3s" sqlite:from-consul.db
 } >agent.yaml
 check "a source" "$KVMIRROR_RELEASE" store put sqlite:source.db /change 0
 agent_start agent run -c agent.yaml --log-level debug

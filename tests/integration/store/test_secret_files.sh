@@ -8,8 +8,6 @@ need_consul
 
 cd "$T" || exit 1
 umask 077
-has() { [ "$("$KVMIRROR" store get "$1" "$2" 2>/dev/null)" = "$3" ]; }
-put() { check "put" "$KVMIRROR" store put "$@"; }
 # replace FILE TEXT: at once, as secrets are mounted.
 replace() {
 	printf '%s' "$2" >"$1.new"
@@ -23,14 +21,14 @@ etcd_auth e
 replace user m
 replace pw $'mpw\r\n' # as an editor of Windows leaves it
 E="$(etcd_uri e /m)?user=file:user&password=file:pw"
-put sqlite:etcd.db /a 1
+expect_put sqlite:etcd.db /a 1
 agent_start etcd sync --follow sqlite:etcd.db "$E" --state etcd.state
-await 30 has "$E" /a 1
+await 30 key_is "$E" /a 1
 
 replace pw second
 ectl e user passwd m --interactive=false <<<second >/dev/null || fail "passwd"
-put sqlite:etcd.db /a 2
-await 30 has "$E" /a 2
+expect_put sqlite:etcd.db /a 2
+await 30 key_is "$E" /a 2
 await 10 renewed etcd 1
 
 ectl e user add n:npw >/dev/null && ectl e user grant-role n m >/dev/null ||
@@ -38,16 +36,16 @@ ectl e user add n:npw >/dev/null && ectl e user grant-role n m >/dev/null ||
 replace user n
 replace pw npw
 ectl e user delete m >/dev/null || fail "user delete"
-put sqlite:etcd.db /a 3
-await 30 has "$E" /a 3
+expect_put sqlite:etcd.db /a 3
+await 30 key_is "$E" /a 3
 
 # The server first: the route fails, and comes back when the file is there.
 ectl e user passwd n --interactive=false <<<final >/dev/null || fail "passwd"
-put sqlite:etcd.db /a 4
+expect_put sqlite:etcd.db /a 4
 fails() { "$KVMIRROR_RELEASE" status --state etcd.state | grep -q FAILED; }
 await 30 fails
 replace pw final
-await 60 has "$E" /a 4
+await 60 key_is "$E" /a 4
 grep -E 'mpw|second|npw|final' etcd.log && fail "a password is in the log"
 proc_stop etcd || fail "etcd: SIGTERM ended with $?"
 etcd_stop e
@@ -72,26 +70,26 @@ for reader in fast general; do
 	S="$(zk_uri z /app)?reader=$reader&digest=file:digest"
 	agent_start "$reader" sync --follow "$S" "sqlite:$reader.db" \
 		--state "$reader.state"
-	await 30 has "sqlite:$reader.db" /sec 1
+	await 30 key_is "sqlite:$reader.db" /sec 1
 done
-put sqlite:zk.db /a 1
+expect_put sqlite:zk.db /a 1
 agent_start copy sync --follow sqlite:zk.db \
 	"$(zk_uri z /copy)?digest=file:digest" --state copy.state
-await 30 has "$(zk_uri z /copy)" /a 1
+await 30 key_is "$(zk_uri z /copy)" /a 1
 
 replace digest joe:new
 lock_for /app/sec joe:old joe:new
 lock_for /copy joe:old joe:new
 zk_do z joe:new <<<'put /app/sec 2'
-put sqlite:zk.db /b 2
+expect_put sqlite:zk.db /b 2
 for reader in fast general; do
-	await 30 has "sqlite:$reader.db" /sec 2
+	await 30 key_is "sqlite:$reader.db" /sec 2
 	await 10 renewed "$reader" 1
 	equal "$reader: quarantine" '' \
 		"$("$KVMIRROR_RELEASE" status --state "$reader.state" --list quarantine)"
 	proc_stop "$reader" || fail "$reader: SIGTERM ended with $?"
 done
-await 30 has "$(zk_uri z /copy)" /b 2
+await 30 key_is "$(zk_uri z /copy)" /b 2
 renewed copy 1 || fail "the target took the old digest"
 proc_stop copy || fail "copy: SIGTERM ended with $?"
 zk_stop z
@@ -115,14 +113,14 @@ consul_restart c
 TLS="ca=$T/certs/ca.pem&cert=$T/certs/client.pem&key=file:$T/certs/client.key"
 S="$(etcd_uri t /app)?$TLS"
 D="consuls://127.0.0.1:$PORT/app?$TLS"
-put "$S" /a 1
+expect_put "$S" /a 1
 agent_start tls sync --follow "$S" "$D" --state tls.state
-await 30 has "$(consul_uri c /app)" /a 1
+await 30 key_is "$(consul_uri c /app)" /a 1
 certs
 etcd_restart t
 consul_restart c
-put "$S" /a 2
-await 60 has "$(consul_uri c /app)" /a 2
+expect_put "$S" /a 2
+await 60 key_is "$(consul_uri c /app)" /a 2
 proc_stop tls || fail "tls: SIGTERM ended with $?"
 for uri in "$S" "$D"; do
 	"$KVMIRROR" store get "${uri/ca=*ca.pem/insecure_skip_verify=yes}" /a \
@@ -155,12 +153,12 @@ chmod 755 "$T"
 replace token ''
 printf 'anonymous' >token
 chmod 644 token
-tells() {
+readable_warnings() {
 	"$KVMIRROR" store get "$(consul_uri c /app)?token=file:token" /a 2>&1 |
 		grep -c "a secret file is readable by every user of this machine.*token"
 }
 [ "$(stat -c %A "$(dirname "$T")" | cut -c 10)" != x ] ||
-	equal "warnings" 1 "$(tells)"
+	equal "warnings" 1 "$(readable_warnings)"
 chmod 700 "$T"
-equal "warnings in a closed folder" 0 "$(tells)"
+equal "warnings in a closed folder" 0 "$(readable_warnings)"
 echo PASS

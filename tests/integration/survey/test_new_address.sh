@@ -14,23 +14,23 @@ store_start zk zk
 store_start other sqlite
 consul_start consul
 
-put() { check "put $1 $2" "$KVMIRROR_RELEASE" store put "$1" "$2" "$3"; }
-del() { check "delete $1 $2" "$KVMIRROR_RELEASE" store delete "$1" "$2"; }
-fill() { for key in a b c d; do put "$1" "/$key" "$2"; done; }
-once() { "$KVMIRROR" sync "$1" "$2" --state "$STATE"; }
+expect_release_put() { check "put $1 $2" "$KVMIRROR_RELEASE" store put "$1" "$2" "$3"; }
+expect_del() { check "delete $1 $2" "$KVMIRROR_RELEASE" store delete "$1" "$2"; }
+fill_four() { for key in a b c d; do expect_release_put "$1" "/$key" "$2"; done; }
+sync_between() { "$KVMIRROR" sync "$1" "$2" --state "$STATE"; }
 saved_files() { compgen -G "$STATE-saved-*" | wc -l; }
 
-# refused WHAT SOURCE TARGET
-refused() {
+# state_refused WHAT SOURCE TARGET
+state_refused() {
 	local code=0
 
-	once "$2" "$3" 2>refused.out || code=$?
+	sync_between "$2" "$3" 2>refused.out || code=$?
 	equal "$1" 2 "$code"
 	grep -q 'belongs to a different' refused.out || fail "$1: $(cat refused.out)"
 }
 
-# address KIND PREFIX: sets OLD, the first URI of a tree.
-address() {
+# set_old_address KIND PREFIX: sets OLD, the first URI of a tree.
+set_old_address() {
 	case $1 in
 	sqlite) OLD=sqlite:$T$2.db ;;
 	dir) OLD=dir:$T$2 ;;
@@ -38,8 +38,8 @@ address() {
 	esac
 }
 
-# move KIND PREFIX: sets NEW, the URI at which the tree is afterwards.
-move() {
+# move_store KIND PREFIX: sets NEW, the URI at which the tree is afterwards.
+move_store() {
 	local port
 
 	case $1 in
@@ -62,7 +62,7 @@ move() {
 
 # A key that was deleted meanwhile is deleted, and a changed one is no conflict.
 continues() {
-	check "$1: sync" once "$2" "$3"
+	check "$1: sync" sync_between "$2" "$3"
 	check "$1: diff" "$KVMIRROR_RELEASE" diff "$2" "$3"
 	equal "$1: keys" 3 "$(status keys)"
 	equal "$1: foreign keys" 0 "$(status foreign)"
@@ -73,23 +73,23 @@ for kind in etcd zk consul sqlite dir; do
 	note "$kind as the source"
 	STATE=$T/state-source-$kind
 	TARGET=$(store_uri other "/from-$kind")
-	address "$kind" "/source-$kind"
-	fill "$OLD" one
-	check "first copy" once "$OLD" "$TARGET"
-	move "$kind" "/source-$kind"
-	put "$NEW" /a two
-	del "$NEW" /b
+	set_old_address "$kind" "/source-$kind"
+	fill_four "$OLD" one
+	check "first copy" sync_between "$OLD" "$TARGET"
+	move_store "$kind" "/source-$kind"
+	expect_release_put "$NEW" /a two
+	expect_del "$NEW" /b
 	continues "$kind source" "$NEW" "$TARGET"
 
 	note "$kind as the target"
 	STATE=$T/state-target-$kind
 	SOURCE=$(store_uri other "/to-$kind")
-	address "$kind" "/target-$kind"
-	fill "$SOURCE" one
-	check "first copy" once "$SOURCE" "$OLD"
-	move "$kind" "/target-$kind"
-	put "$SOURCE" /a two
-	del "$SOURCE" /b
+	set_old_address "$kind" "/target-$kind"
+	fill_four "$SOURCE" one
+	check "first copy" sync_between "$SOURCE" "$OLD"
+	move_store "$kind" "/target-$kind"
+	expect_release_put "$SOURCE" /a two
+	expect_del "$SOURCE" /b
 	continues "$kind target" "$SOURCE" "$NEW"
 	equal "$kind target: saved files" 0 "$(saved_files)"
 done
@@ -97,26 +97,26 @@ done
 note "etcd shows its past if every key has changed"
 STATE=$T/state-past
 TARGET=$(store_uri other /past)
-address etcd /past
-fill "$OLD" one
-check "first copy" once "$OLD" "$TARGET"
-move etcd /past
-fill "$NEW" two
-del "$NEW" /b
+set_old_address etcd /past
+fill_four "$OLD" one
+check "first copy" sync_between "$OLD" "$TARGET"
+move_store etcd /past
+fill_four "$NEW" two
+expect_del "$NEW" /b
 continues "past" "$NEW" "$TARGET"
 
 note "other stores"
 for kind in sqlite dir; do
 	STATE=$T/state-twin-$kind
 	TARGET=$(store_uri other "/twin-$kind")
-	address "$kind" "/second-$kind"
+	set_old_address "$kind" "/second-$kind"
 	NEW=$OLD
-	fill "$NEW" one
-	address "$kind" "/first-$kind"
-	fill "$OLD" one
-	check "first copy" once "$OLD" "$TARGET"
-	refused "a second $kind with equal keys" "$NEW" "$TARGET"
-	check "the state is unchanged" once "$OLD" "$TARGET"
+	fill_four "$NEW" one
+	set_old_address "$kind" "/first-$kind"
+	fill_four "$OLD" one
+	check "first copy" sync_between "$OLD" "$TARGET"
+	state_refused "a second $kind with equal keys" "$NEW" "$TARGET"
+	check "the state is unchanged" sync_between "$OLD" "$TARGET"
 done
 
 echo PASS

@@ -11,7 +11,7 @@ consul_start b
 store_start f sqlite
 A=$(consul_host a) B=$(consul_host b)
 
-has() { [ "$(consul_call "$1" GET "/v1/kv/$2?raw")" = "$3" ]; }
+consul_has() { [ "$(consul_call "$1" GET "/v1/kv/$2?raw")" = "$3" ]; }
 has_only_its_own() {
 	equal "keys at $1" '["kvtest-ready"]' "$(consul_call "$1" GET '/v1/kv/?keys' | jq -c .)"
 }
@@ -37,7 +37,7 @@ cat >"$T/client.hcl" <<-END
 END
 consul_restart client
 consul_kill b
-configure app "$(store_uri f /app)" "consul://$B,$(consul_host client),$A/app"
+configure_route app "$(store_uri f /app)" "consul://$B,$(consul_host client),$A/app"
 run_agent
 check "wait" km wait app --timeout 60
 check "a cutover could switch" km cutover app --dry-run
@@ -54,7 +54,7 @@ stop_agent
 consul_kill client
 store_put f /app/k1 new
 run_agent
-await 30 has a app/k1 new
+await 30 consul_has a app/k1 new
 await_stray target "$B"
 has_only_its_own b
 stop_agent

@@ -13,7 +13,6 @@ STORE_KIND[e1]=etcd STORE_KIND[e2]=etcd
 FIRST=$(etcd_endpoints e1)
 MEMBERS=${ETCD_CLUSTER[e1]}
 
-has() { [ "$(store_get "$1" "$2")" = "$3" ]; }
 stray_is_empty() { equal "keys at the stray member" '' "$(ectl e1 get '' --prefix)"; }
 # Its data is kept, so that it can return.
 split_off() {
@@ -32,13 +31,13 @@ repair() {
 
 note "members that are restarted or hang are no strays"
 store_fill f /app 1 20 old
-configure in "$(store_uri f /app)" "$(etcd_uri e /in)" 'ha: {ttl: 10s}'
+configure_route in "$(store_uri f /app)" "$(etcd_uri e /in)" 'ha: {ttl: 10s}'
 run_agent
-await 30 has e2 /in/k20 old-20
+await 30 store_has e2 /in/k20 old-20
 etcd_restart e1
 etcd_freeze e3
 store_put f /app/k1 restarted
-await 60 has e2 /in/k1 restarted
+await 60 store_has e2 /in/k1 restarted
 etcd_thaw e3
 await 60 km cutover in --dry-run
 no_alarm "a restarted member"
@@ -46,7 +45,7 @@ no_alarm "a restarted member"
 note "the target's first member splits off while the agent runs"
 split_off
 store_put f /app/k2 new
-await 60 has e2 /in/k2 new
+await 60 store_has e2 /in/k2 new
 await_stray target "$FIRST"
 
 note "and is still left alone after a restart"
@@ -54,7 +53,7 @@ stop_agent
 store_put f /app/k3 new
 run_agent
 check "wait" km wait in --timeout 60
-check "the cluster has the change" has e2 /in/k3 new
+check "the cluster has the change" store_has e2 /in/k3 new
 await_stray target "$FIRST"
 check "diff" km diff in
 check "diff --owned" km diff in --owned
@@ -89,7 +88,7 @@ free_ports 1
 ETCD_MORE[e1]+=" --force-new-cluster --listen-peer-urls http://127.0.0.1:${PORTS[0]}"
 etcd_restart e1
 etcd_healthy e2
-configure forced "$(store_uri f /app)" "$(etcd_uri e /forced)"
+configure_route forced "$(store_uri f /app)" "$(etcd_uri e /forced)"
 run_agent
 await_stray target "$FIRST"
 stop_agent
@@ -98,12 +97,12 @@ ETCD_MORE[e1]=$usual
 repair
 
 note "a stray member of the source has other values"
-once() { "$KVMIRROR" sync "$(etcd_uri e /in)" "$(store_uri f /out)" --state "$T/out.state"; }
-check "first copy" once
+sync_out() { "$KVMIRROR" sync "$(etcd_uri e /in)" "$(store_uri f /out)" --state "$T/out.state"; }
+check "first copy" sync_out
 split_off
 store_fill e1 /in 1 20 wrong
 store_put e2 /in/k4 right
-check "second copy" once
+check "second copy" sync_out
 said "stray server $FIRST"
 equal "the copy" "$(store_dump e2 /in)" "$(store_dump f /out)"
 

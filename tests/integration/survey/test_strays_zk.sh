@@ -11,12 +11,11 @@ store_start b zk
 store_start f sqlite
 A=$(zk_endpoints a) B=$(zk_endpoints b)
 
-has() { [ "$(store_get "$1" "$2")" = "$3" ]; }
 is_empty() { equal "keys at $1" '' "$(store_dump "$1" "$2")"; }
 
 note "a new route writes nothing"
 store_fill f /app 1 20 old
-configure new "$(store_uri f /app)" "zk://$A,$B/new"
+configure_route new "$(store_uri f /app)" "zk://$A,$B/new"
 run_agent
 await 30 json_has health.reason "not one store"
 refuse "cutover" 1 km cutover new
@@ -27,7 +26,7 @@ is_empty b /new
 note "two addresses of one server agree"
 : >"$T/agent.log"
 line_start other "${ZK_PORT[a]}" 0 0
-configure twice "$(store_uri f /app)" "zk://$A,127.0.0.1:${LINE_PORT[other]}/twice"
+configure_route twice "$(store_uri f /app)" "zk://$A,127.0.0.1:${LINE_PORT[other]}/twice"
 run_agent
 check "wait" km wait twice --timeout 60
 check "a cutover could switch" km cutover twice --dry-run
@@ -36,9 +35,9 @@ no_alarm "one server"
 
 note "the second server appears while the route runs"
 zk_kill b
-configure app "$(store_uri f /app)" "zk://$A,$B/app" 'ha: {ttl: 10s}'
+configure_route app "$(store_uri f /app)" "zk://$A,$B/app" 'ha: {ttl: 10s}'
 run_agent
-await 30 has a /app/k20 old-20
+await 30 store_has a /app/k20 old-20
 await_fine
 zk_restart b
 await_stray target "$B"
@@ -48,11 +47,11 @@ zk_kill a
 store_put f /app/k1 new
 await 30 json_has error "cannot be asked"
 zk_restart a
-await 60 has a /app/k1 new
+await 60 store_has a /app/k1 new
 stop_agent
 store_put f /app/k2 new
 run_agent
-await 60 has a /app/k2 new
+await 60 store_has a /app/k2 new
 is_empty b /app
 is_empty b /.kvmirror
 

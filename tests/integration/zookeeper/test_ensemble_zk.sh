@@ -71,8 +71,8 @@ for round in 1 2 3 4; do
 done
 equal "read as a whole" 1 "$(grep -c '"reconcile"' "$T/$AGENT.log")"
 
-# all COMMAND...: on every node, then started anew.
-all() {
+# restart_all_nodes COMMAND...: on every node, then started anew.
+restart_all_nodes() {
 	local node
 
 	for node in ${ZK_NODES[z]}; do
@@ -101,13 +101,13 @@ for node in ${ZK_NODES[z]}; do
 done
 source_put /k5 lost
 await 30 target_is /k5 lost
-all bring_back
+restart_all_nodes bring_back
 await 90 target_is /k5 v-5
 source_put /k6 alive
 await 60 target_is /k6 alive
 settled "restored"
 note "rebuilt from nothing: nothing is deleted"
-all drop
+restart_all_nodes drop
 await 90 is_held
 equal "kept" 299 "$(target_count)"
 follow_stop

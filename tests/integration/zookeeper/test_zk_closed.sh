@@ -10,8 +10,8 @@ zk_start s --next
 zk_start t --next
 S=$(zk_uri s /app)
 
-has() { "$KVMIRROR" store tree "sqlite:$T/$1.db" / | grep -qx "$2"; }
-copied() { equal "$1" "$3" "$(zk_do t joe:pw <<<"get $2")"; }
+tree_has_line() { "$KVMIRROR" store tree "sqlite:$T/$1.db" / | grep -qx "$2"; }
+expect_copy() { equal "$1" "$3" "$(zk_do t joe:pw <<<"get $2")"; }
 
 # ---- a source ------------------------------------------------------------------
 zk_do s joe:pw <<-END
@@ -30,11 +30,11 @@ for reader in fast general; do
 		put /app/shut/$reader/deep 1
 		put /app/$reader 1
 	END
-	await 30 has "$reader" "/$reader"$'\t1'
+	await 30 tree_has_line "$reader" "/$reader"$'\t1'
 	proc_stop "$reader"
 	! grep -q '"trouble"' "$reader.log" || fail "$reader: it was stopped"
 done
-has fast $'/shut/fast/deep\t1' || fail "an open znode was told, and not carried"
+tree_has_line fast $'/shut/fast/deep\t1' || fail "an open znode was told, and not carried"
 
 # ---- a target, a lock ----------------------------------------------------------
 zk_do t joe:pw <<-END
@@ -46,18 +46,18 @@ note "a target"
 zk_do s joe:pw <<<"delall /app/shut"
 T_IN=$(zk_uri t /shut/in)
 check "a first copy" "$KVMIRROR" sync "$S" "$T_IN/copy" --state "$T/t.state"
-copied "it was made" /shut/in/copy/a 1
+expect_copy "it was made" /shut/in/copy/a 1
 zk_do s <<-END
 	put /app/a 2
 	del /app/fast
 	del /app/general
 END
 check "changes" "$KVMIRROR" sync "$S" "$T_IN/copy" --state "$T/t.state"
-copied "a change" /shut/in/copy/a 2
-copied "a delete" /shut/in/copy/fast ""
+expect_copy "a change" /shut/in/copy/a 2
+expect_copy "a delete" /shut/in/copy/fast ""
 check "the last key goes" "$KVMIRROR" store delete "$T_IN" /copy --recursive
-copied "... and its parents, up to the prefix" /shut/in/copy ""
-copied "what others have there stays" /shut/in/x 1
+expect_copy "... and its parents, up to the prefix" /shut/in/copy ""
+expect_copy "what others have there stays" /shut/in/x 1
 
 note "a key that may be written, and not read"
 zk_do t joe:pw <<-END
@@ -65,13 +65,13 @@ zk_do t joe:pw <<-END
 	leave /w/dir wcd
 END
 check "put" "$KVMIRROR" store put "$(zk_uri t /w)" /dir 3
-copied "it was written" /w/dir 3
+expect_copy "it was written" /w/dir 3
 check "delete" "$KVMIRROR" store delete "$(zk_uri t /w)" /dir
-copied "a directory is left" /w/dir/x 1
-copied "... that holds nothing" /w/dir ""
+expect_copy "a directory is left" /w/dir/x 1
+expect_copy "... that holds nothing" /w/dir ""
 
 note "a lock"
 for key in /l /deep/er; do
 	check "lock $key" "$KVMIRROR" store lock "$T_IN" "$key" -- true
 done
-copied "its parents went with it" /shut/in/deep ""
+expect_copy "its parents went with it" /shut/in/deep ""

@@ -8,16 +8,16 @@
 need_zk
 zk_start z
 
-target() { "$KVMIRROR" store tree "sqlite:$T/$1.db" /; }
-listed() { "$KVMIRROR_RELEASE" status --state "$T/$1.state" --list quarantine; }
-is_listed() { listed "$1" | grep -q "^/sec[[:space:]].*does not let it be read"; }
-is_clear() { [ -z "$(listed "$1")" ]; }
-has() { target "$1" | grep -qx "$2"; }
+file_tree() { "$KVMIRROR" store tree "sqlite:$T/$1.db" /; }
+quarantine_of() { "$KVMIRROR_RELEASE" status --state "$T/$1.state" --list quarantine; }
+is_listed() { quarantine_of "$1" | grep -q "^/sec[[:space:]].*does not let it be read"; }
+none_is_hidden() { [ -z "$(quarantine_of "$1")" ]; }
+file_has_line() { file_tree "$1" | grep -qx "$2"; }
 
 ALL=$'/a\tva\n/sec\ttop\n/sec-2\tq\n/sec/x\tvx\n/sec/y\tvy\n/z\tvz'
 
-# fill PREFIX
-fill() {
+# fill_hidden PREFIX
+fill_hidden() {
 	zk_do z <<-END
 		put $1/a va
 		put $1/sec top
@@ -29,15 +29,15 @@ fill() {
 }
 
 # One pass after the other; further options of the route behind.
-passes() {
+hidden_in_passes() {
 	local name=$1 reader=$2 uri
 
 	shift 2
 	uri="$(zk_uri z "/$name")?reader=$reader"
-	fill "/$name"
+	fill_hidden "/$name"
 	check "first copy" "$KVMIRROR" sync "$uri" "sqlite:$T/$name.db" \
 		--state "$T/$name.state" "$@"
-	equal "first copy" "$ALL" "$(target "$name")"
+	equal "first copy" "$ALL" "$(file_tree "$name")"
 
 	zk_do z joe:pw <<<"closeoff /$name/sec"
 	zk_do z <<<"put /$name/z vz2"
@@ -47,8 +47,8 @@ passes() {
 		"$(grep -E '^(delete|quarantine) ' "$T/check.out" | cut -f1)"
 	refuse "a pass with a closed znode" 1 "$KVMIRROR" sync "$uri" \
 		"sqlite:$T/$name.db" --state "$T/$name.state" "$@"
-	equal "nothing went" "${ALL/vz/vz2}" "$(target "$name")"
-	is_listed "$name" || fail "not in quarantine: $(listed "$name")"
+	equal "nothing went" "${ALL/vz/vz2}" "$(file_tree "$name")"
+	is_listed "$name" || fail "not in quarantine: $(quarantine_of "$name")"
 	refuse "tree" 1 "$KVMIRROR" store tree "$uri" /
 	grep -qx "/sec" "$T/check.out" || fail "not told: $(cat "$T/check.out")"
 	grep -q "1 key is not readable" "$T/check.out" || fail "nothing said"
@@ -68,38 +68,38 @@ passes() {
 	zk_do z <<<"del /$name/sec/y"
 	check "opened again" "$KVMIRROR" sync "$uri" "sqlite:$T/$name.db" \
 		--state "$T/$name.state" "$@"
-	is_clear "$name" || fail "still listed: $(listed "$name")"
+	none_is_hidden "$name" || fail "still listed: $(quarantine_of "$name")"
 	check "equal at last" "$KVMIRROR" diff "$uri" "sqlite:$T/$name.db" "$@"
 }
 
 # While it is followed: what changed just before it was closed off is known to
 # be there, and not what it is.
-followed() {
+hidden_while_following() {
 	local name=$1 uri
 
 	uri="$(zk_uri z "/$1")?reader=$2"
-	fill "/$name"
+	fill_hidden "/$name"
 	agent_start "$name" sync --follow "$uri" "sqlite:$T/$name.db" \
 		--state "$T/$name.state"
-	await 30 has "$name" $'/z\tvz'
+	await 30 file_has_line "$name" $'/z\tvz'
 	proc_freeze "$name"
 	zk_do z <<<"put /$name/sec top2"
 	zk_do z joe:pw <<<"closeoff /$name/sec"
 	proc_thaw "$name"
 	await 30 is_listed "$name"
-	has "$name" $'/sec\ttop' || fail "the old value went: $(target "$name")"
+	file_has_line "$name" $'/sec\ttop' || fail "the old value went: $(file_tree "$name")"
 	zk_do z joe:pw <<<"openup /$name/sec"
 	# It is looked at again now and then; the next pass settles it.
 	proc_stop "$name"
 	check "opened again" "$KVMIRROR" sync "$uri" "sqlite:$T/$name.db" \
 		--state "$T/$name.state"
-	has "$name" $'/sec\ttop2' || fail "not carried: $(target "$name")"
-	is_clear "$name" || fail "still listed: $(listed "$name")"
+	file_has_line "$name" $'/sec\ttop2' || fail "not carried: $(file_tree "$name")"
+	none_is_hidden "$name" || fail "still listed: $(quarantine_of "$name")"
 }
 
-passes p1 fast
-passes p2 general
+hidden_in_passes p1 fast
+hidden_in_passes p2 general
 # Where names are mapped, the order is made anew.
-passes p3 fast --escape percent
-followed f1 fast
-followed f2 general
+hidden_in_passes p3 fast --escape percent
+hidden_while_following f1 fast
+hidden_while_following f2 general

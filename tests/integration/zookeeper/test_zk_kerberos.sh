@@ -69,23 +69,23 @@ zk_start s authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationPro
 	sessionRequireClientSASLAuth=true
 U="zk://localhost:${ZK_PORT[s]}/app?sasl=gssapi&timeout_ms=600000"
 
-# refused REASON URI
-refused() {
+# kerberos_refused REASON URI
+kerberos_refused() {
 	refuse "$1" 3 "$KVMIRROR" store get "$2" /a
 	grep -q "$1" "$T/check.out" || fail "why? $(cat "$T/check.out")"
 }
 
 note "nobody without a ticket or a keytab"
 export KRB5CCNAME=FILE:$T/tickets
-refused "Kerberos: No Kerberos credentials available.*KRB5_CLIENT_KTNAME" "$U"
+kerberos_refused "Kerberos: No Kerberos credentials available.*KRB5_CLIENT_KTNAME" "$U"
 
 note "a keytab, whose ticket is kept in a file or in memory"
 check "in memory" env KRB5CCNAME=MEMORY: KRB5_CLIENT_KTNAME="$T/joe.keytab" \
 	"$KVMIRROR" store put "$U" /a one
-refused "No Kerberos credentials" "$U"
+kerberos_refused "No Kerberos credentials" "$U"
 check "in a file" env KRB5_CLIENT_KTNAME="$T/joe.keytab" \
 	"$KVMIRROR" store put "$U" /a two
-refused "Server kafka/localhost@KVMIRROR.TEST not found" "$U&sasl_server=kafka"
+kerberos_refused "Server kafka/localhost@KVMIRROR.TEST not found" "$U&sasl_server=kafka"
 check "the name in full" "$KVMIRROR" store get "$U&sasl_server=zookeeper/localhost" /a
 
 note "a ticket: no Kerberos server is needed any more"
@@ -98,11 +98,11 @@ check "a source" "$KVMIRROR" store put "sqlite:$T/a.db" /b 1
 check "sync" "$KVMIRROR" sync "sqlite:$T/a.db" "$U"
 
 note "a Kerberos server that is away is waited for"
-at_target() { [ "$("$KVMIRROR_RELEASE" store get "$U" "$1" 2>/dev/null)" = "$2" ]; }
+kerberos_reads() { [ "$("$KVMIRROR_RELEASE" store get "$U" "$1" 2>/dev/null)" = "$2" ]; }
 proc_start live env KRB5CCNAME=MEMORY: KRB5_CLIENT_KTNAME="$T/joe.keytab" \
 	"$KVMIRROR" sync "sqlite:$T/a.db" "$U" --follow --log-level debug
 await 60 grep -q "Cannot contact any KDC" live.log
 kdc_start
 check "a change" "$KVMIRROR_RELEASE" store put "sqlite:$T/a.db" /b 2
-await 90 at_target /b 2
+await 90 kerberos_reads /b 2
 proc_stop live || fail "the route ended with $?"

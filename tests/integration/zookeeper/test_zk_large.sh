@@ -15,8 +15,8 @@ A=$(zk_uri a /app)
 B=$(zk_uri b /copy)
 FILE="sqlite:$T/values.db"
 
-# size URI KEY: bytes of the value there.
-size() { "$KVMIRROR" store get "$1" "$2" | wc -c; }
+# value_size URI KEY: bytes of the value there.
+value_size() { "$KVMIRROR" store get "$1" "$2" | wc -c; }
 
 head -c 3000000 /dev/zero | tr '\0' v >large
 head -c 1000 /dev/zero | tr '\0' s >small
@@ -27,7 +27,7 @@ done
 
 note "without the option a large value is refused, and holds nothing up"
 refuse "a first copy" 1 "$KVMIRROR" sync "$FILE" "$A" --state "$T/1.state"
-equal "the others are there" 1000 "$(size "$A" /small)"
+equal "the others are there" 1000 "$(value_size "$A" /small)"
 "$KVMIRROR_RELEASE" status --state "$T/1.state" --list quarantine >listed
 equal "all of them are listed" 12 "$(grep -c '^/large' listed)"
 
@@ -35,7 +35,7 @@ note "with it they are carried, and read again"
 A="$A?jute_maxbuffer=$MAX"
 B="$B?jute_maxbuffer=$MAX"
 check "a first copy" "$KVMIRROR" sync "$FILE" "$A" --state "$T/1.state"
-equal "a large one" 3000000 "$(size "$A" /large7)"
+equal "a large one" 3000000 "$(value_size "$A" /large7)"
 for reader in fast general; do
 	check "ZooKeeper to ZooKeeper, $reader" "$KVMIRROR" sync \
 		"$A&reader=$reader" "$B" --state "$T/$reader.state"

@@ -13,9 +13,9 @@ zk_start b enforceQuota=true
 A=$(zk_uri a /app)
 B=$(zk_uri b /copy)
 
-at_target() { [ "$(zk_do b joe:pw <<<"get /copy$1")" = "$2" ]; }
-listed() { "$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine | grep "^$1	"; }
-is_clear() { [ -z "$("$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine)" ]; }
+joe_reads_copy() { [ "$(zk_do b joe:pw <<<"get /copy$1")" = "$2" ]; }
+is_refused() { "$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine | grep "^$1	"; }
+none_is_refused() { [ -z "$("$KVMIRROR_RELEASE" status "$A" "$B" --list quarantine)" ]; }
 
 zk_do a <<-END
 	put /app/a/1 x
@@ -23,7 +23,7 @@ zk_do a <<-END
 	put /app/c/1 x
 END
 agent_start live sync "$A" "$B" --follow
-await 30 at_target /c/1 x
+await 30 joe_reads_copy /c/1 x
 
 note "a quota on /copy/a"
 zk_do b <<-END
@@ -32,33 +32,33 @@ zk_do b <<-END
 	put /zookeeper/quota/copy/a/zookeeper_stats count=2,bytes=1
 END
 zk_do a <<<"put /app/a/2 y"
-await 30 listed /a/2
-listed /a/2 | grep -q "key /a/2: the quota" || fail "why? $(listed /a/2)"
+await 30 is_refused /a/2
+is_refused /a/2 | grep -q "key /a/2: the quota" || fail "why? $(is_refused /a/2)"
 zk_do a <<<"put /app/b/2 y"
-await 30 at_target /b/2 y
+await 30 joe_reads_copy /b/2 y
 
 note "an ACL on /copy/c/1"
 zk_do b joe:pw <<<"leave /copy/c/1 r"
 zk_do a <<<"put /app/c/1 y"
-await 30 listed /c/1
-listed /c/1 | grep -q "key /c/1: the server refuses" ||
-	fail "why? $(listed /c/1)"
+await 30 is_refused /c/1
+is_refused /c/1 | grep -q "key /c/1: the server refuses" ||
+	fail "why? $(is_refused /c/1)"
 zk_do a <<<"put /app/c/2 y"
-await 30 at_target /c/2 y
-at_target /c/1 x || fail "the old value went"
+await 30 joe_reads_copy /c/2 y
+joe_reads_copy /c/1 x || fail "the old value went"
 
 note "one trouble ends, and many keys stay refused that stand before it"
 for i in $(seq 10 40); do echo "put /app/a/$i y"; done | zk_do a
-await 30 listed /a/40
+await 30 is_refused /a/40
 zk_do b joe:pw <<<"openup /copy/c/1"
-await 90 at_target /c/1 y
-listed /a/2 >/dev/null || fail "a quota is no quota any more"
+await 90 joe_reads_copy /c/1 y
+is_refused /a/2 >/dev/null || fail "a quota is no quota any more"
 
 note "the other one ends"
 zk_do b <<<"delall /zookeeper/quota/copy"
-await 90 at_target /a/2 y
-await 90 at_target /a/40 y
-await 30 is_clear
+await 90 joe_reads_copy /a/2 y
+await 90 joe_reads_copy /a/40 y
+await 30 none_is_refused
 ! grep -q BACKOFF\\\|FAILED live.log || fail "the route stopped"
 proc_stop live || fail "SIGTERM ended with $?"
 

@@ -42,33 +42,33 @@ login() { printf 'sasl=digest-md5&user=%s&password=file:%s' "$1" "$T/$2.password
 JOE=$(login joe joe)
 SECURE="zks://127.0.0.1:$TLS/app?$LONG&ca=$T/certs/ca.pem&$JOE"
 
-# refused REASON ARGUMENTS...
-refused() {
+# sasl_refused REASON ARGUMENTS...
+sasl_refused() {
 	refuse "$2 $3" 3 "$KVMIRROR" "${@:2}"
 	grep -q "$1" "$T/check.out" || fail "why? $(cat "$T/check.out")"
 }
 
 # nobody REASON URI: neither reads nor writes nor locks.
 nobody() {
-	refused "$1" store get "$2" /a
-	refused "$1" store put "$2" /a 1
-	refused "$1" store lock "$2" /l -- true
+	sasl_refused "$1" store get "$2" /a
+	sasl_refused "$1" store put "$2" /a 1
+	sasl_refused "$1" store lock "$2" /l -- true
 }
 
 note "without credentials, and with others"
 check "a source" "$KVMIRROR" store put "sqlite:$T/a.db" /a 1
 nobody "requires authentication: add" "$S&reader=general"
-refused "requires authentication" store get "$S&reader=fast" /a
-refused "requires authentication" sync "$S" "sqlite:$T/b.db"
-refused "requires authentication" sync "sqlite:$T/a.db" "$S"
+sasl_refused "requires authentication" store get "$S&reader=fast" /a
+sasl_refused "requires authentication" sync "$S" "sqlite:$T/b.db"
+sasl_refused "requires authentication" sync "sqlite:$T/a.db" "$S"
 export DIGEST=joe:right
-refused "than the option digest: add sasl=" store get "$S&digest=env:DIGEST" /a
-refused "requires authentication" store get "$(zk_uri open /app)?$LONG" /a
+sasl_refused "than the option digest: add sasl=" store get "$S&digest=env:DIGEST" /a
+sasl_refused "requires authentication" store get "$(zk_uri open /app)?$LONG" /a
 
 note "a wrong password; a server without SASL"
 nobody "SASL: the server refuses user joe" "$S&$(login joe wrong)"
-refused "refuses user joe" sync "sqlite:$T/a.db" "$S&$(login joe wrong)"
-refused "or is not set up for SASL" store get "$(zk_uri plain)?$LONG&$JOE" /a
+sasl_refused "refuses user joe" sync "sqlite:$T/a.db" "$S&$(login joe wrong)"
+sasl_refused "or is not set up for SASL" store get "$(zk_uri plain)?$LONG&$JOE" /a
 # A server in FIPS mode gives the same answer to the first message.
 grep -q "zookeeper.fips-mode=false" "$T/check.out" || fail "why? $(cat "$T/check.out")"
 ! grep -q "and password" "$T/check.out" || fail "the password is blamed"
@@ -83,11 +83,11 @@ for uri in "$S&$JOE" "$SECURE"; do
 	check "delete" "$KVMIRROR" store delete "$uri" /d/a
 done
 proc_start live "$KVMIRROR" sync "sqlite:$T/a.db" "$SECURE" --follow
-at_target() { [ "$("$KVMIRROR_RELEASE" store get "$S&$JOE" "$1" 2>/dev/null)" = "$2" ]; }
-await 60 at_target /a 1
+sasl_reads() { [ "$("$KVMIRROR_RELEASE" store get "$S&$JOE" "$1" 2>/dev/null)" = "$2" ]; }
+await 60 sasl_reads /a 1
 zk_restart s
 check "a change" "$KVMIRROR_RELEASE" store put "sqlite:$T/a.db" /a 2
-await 60 at_target /a 2
+await 60 sasl_reads /a 2
 proc_stop live || fail "the route ended with $?"
 check "equal" "$KVMIRROR" diff "sqlite:$T/a.db" "$S&$JOE"
 
@@ -118,5 +118,5 @@ proc_start live "$KVMIRROR" sync "sqlite:$T/a.db" "$S&$(login joe late)" --follo
 await 60 grep -q "refuses user joe" live.log
 printf right >late.password
 check "a change" "$KVMIRROR_RELEASE" store put "sqlite:$T/a.db" /a 3
-await 90 at_target /a 3
+await 90 sasl_reads /a 3
 proc_stop live || fail "the route ended with $?"

@@ -66,19 +66,19 @@ for name in text json; do
 	printf "del /$name/shut/n-%010d\n" 0 1 | zk_do a
 	printf '%s\n' "put /$name/shut x" "leave /$name/shut rw" | zk_do c joe:pw
 done
-follows() {
+route_follows() {
 	"$KVMIRROR_RELEASE" status "$1" -c "$T/run.yaml" --json |
 		jq -e '.routes[0].phase == "FOLLOWING"'
 }
 agent_start shut run -c "$T/run.yaml"
-await 60 follows text
+await 60 route_follows text
 refuse "dry run" 1 "$KVMIRROR" cutover text -c "$T/run.yaml" --dry-run
 grep -q "blocking: 1 counter .*/shut from 0 to 2" "$T/check.out" || fail "$(cat "$T/check.out")"
 refuse "cutover" 1 "$KVMIRROR" cutover text -c "$T/run.yaml" --quiet 0.2
 check "accepted" "$KVMIRROR" cutover text -c "$T/run.yaml" --quiet 0.2 --accept-differences
 grep -q "^1 counter of sequential names .*/shut.*: new sequential names there may already exist" \
 	"$T/check.out" || fail "no warning: $(cat "$T/check.out")"
-await 60 follows json
+await 60 route_follows json
 check "cutover" "$KVMIRROR" cutover json -c "$T/run.yaml" --quiet 0.2 --json --accept-differences
 equal "counters_behind" '[1,"/shut"]' \
 	"$(jq -c '.counters_behind | [.count, .keys[].key]' "$T/check.out")"
@@ -86,10 +86,10 @@ proc_stop shut || fail "run ended with $?"
 
 note "back from another kind of store, counters are above the names made there"
 DB=sqlite:$T/new.db
-put() { check "put" "$KVMIRROR" store put "$DB" "$1" x; }
-del() { check "delete" "$KVMIRROR" store delete "$DB" "$1"; }
-has() { [ "$(zk_do c <<<"get $1")" = x ]; }
-lacks() { ! has "$1"; }
+put_item() { check "put" "$KVMIRROR" store put "$DB" "$1" x; }
+del_item() { check "delete" "$KVMIRROR" store delete "$DB" "$1"; }
+item_exists() { [ "$(zk_do c <<<"get $1")" = x ]; }
+item_is_missing() { ! item_exists "$1"; }
 back() { "$KVMIRROR" cutover home --back -c "$T/run.yaml" --quiet 0.2 "$@" >"$T/out" 2>&1; }
 blocked_by() {
 	! back --dry-run || fail "not blocked by: $1"
@@ -102,14 +102,14 @@ cat >"$T/run.yaml" <<-END
 	  - {name: home, source: "$(zk_uri c /home)", target: "$DB"}
 END
 agent_start home run -c "$T/run.yaml"
-await 60 follows home
+await 60 route_follows home
 check "cutover" "$KVMIRROR" cutover home -c "$T/run.yaml" --quiet 0.2
-for key in /queue/n-0000000041 /done/n-0000000070 /times/1700000000 /far/n-0005000000; do put $key; done
-await 30 has /home/far/n-0005000000
+for key in /queue/n-0000000041 /done/n-0000000070 /times/1700000000 /far/n-0005000000; do put_item $key; done
+await 30 item_exists /home/far/n-0005000000
 blocked_by "cannot be raised, such as that of /far from 1 to 5000001"
-del /far/n-0005000000
-del /done/n-0000000070
-await 30 lacks /home/done/n-0000000070
+del_item /far/n-0005000000
+del_item /done/n-0000000070
+await 30 item_is_missing /home/done/n-0000000070
 note "without TTL znodes, only an empty znode can have disappeared by itself"
 zk_do c <<<$'del /home/plain\ndel /home/locks'
 blocked_by "1 key differs between source and target, such as /plain"

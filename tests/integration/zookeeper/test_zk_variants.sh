@@ -17,7 +17,6 @@ KEEPER=zk://127.0.0.1:${PORTS[0]}
 proc_start relay python3 "$FIXTURES/../tools/keeper_relay.py" "${PORTS[0]}" "${ZK_PORT[z1]}"
 await 30 grep -q listening "$T/relay.log"
 
-said() { grep -q "$1" "$T/$AGENT.log"; }
 explained() { grep -q "$1" "$T/check.out" || fail "why? $(cat "$T/check.out")"; }
 # keeper_route PREFIX [QUERY]
 keeper_route() {
@@ -65,12 +64,12 @@ zk_do z <<-END
 END
 await 30 target_is /c 3
 follow_stop
-! said Keeper || fail "ZooKeeper was taken for Keeper"
+! agent_logged Keeper || fail "ZooKeeper was taken for Keeper"
 
 note "a server whose events name the watch, and that does not say who it is"
 keeper_route /unnamed
 changes_arrive
-said "does not report which znode has changed" || fail "the log does not say why"
+agent_logged "does not report which znode has changed" || fail "the log does not say why"
 
 note "... when the prefix's znode changes in the same transaction"
 keeper_route /masked
@@ -92,7 +91,7 @@ keeper_route /insists "?reader=fast"
 source_put /k old
 follow
 source_put /k new
-await 30 said "ClickHouse Keeper: remove reader=fast"
+await 30 agent_logged "ClickHouse Keeper: remove reader=fast"
 await 30 phase_is FAILED
 follow_stop
 
@@ -100,8 +99,8 @@ note "Keeper is recognized at once"
 zk_do z <<<'put /keeper/api_version 2'
 keeper_route /named
 changes_arrive
-said "the server is ClickHouse Keeper" || fail "the log does not name Keeper"
-! said "does not report" || fail "a recursive watch was tried"
+agent_logged "the server is ClickHouse Keeper" || fail "the log does not name Keeper"
+! agent_logged "does not report" || fail "a recursive watch was tried"
 for reader in auto fast; do
 	pass=("$KEEPER/named?reader=$reader" "$(store_uri f "/$reader")" --state "$T/$reader.state")
 	check "a single pass" "$KVMIRROR" sync "${pass[@]}"
@@ -113,7 +112,7 @@ done
 note "WatchManagerOptimized"
 route o /o f /o
 changes_arrive
-! said '"level":"warn"' || fail "the route was interrupted"
+! agent_logged '"level":"warn"' || fail "the route was interrupted"
 check "a single pass" "$KVMIRROR" sync "$SOURCE" "$(store_uri f /o2)" --state "$T/o2.state"
 refuse "reader=fast" 3 "$KVMIRROR" sync "$SOURCE?reader=fast" "$(store_uri f /o3)" \
 	--state "$T/o3.state"

@@ -4,9 +4,8 @@ need jq sqlite3
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
 
-said() { grep -qF -- "$1" check.out || fail "no '$1' in: $(cat check.out)"; }
 not_said() { ! grep -qF -- "$1" check.out || fail "'$1' is in: $(cat check.out)"; }
-version_of() { sqlite3 "$1" 'SELECT version FROM kv_meta'; }
+format_version() { sqlite3 "$1" 'SELECT version FROM kv_meta'; }
 newest() { sqlite3 "$1" "SELECT 'r' || max(revision) FROM kv_log"; }
 
 # from_manual PATTERN: the arguments of the manual's command that matches.
@@ -24,8 +23,8 @@ stop_backup() { proc_stop backup || fail "the backup ended with $?"; }
 # restore SCHEME [OPTION...]
 restore() { eval "check restore \"\$KVMIRROR\" $(from_manual "'sqlite:$1") \"\${@:2}\""; }
 
-# wipe KIND NAME
-wipe() {
+# wipe_server KIND NAME
+wipe_server() {
 	"$1_stop" "$2"
 	rm -rf "$T/data-$2"
 	"$1_restart" "$2"

@@ -103,8 +103,8 @@ mirrored() { [ "$(dump old "/$1")" = "$(dump new "/$1")" ]; }
 
 # ---- the agents --------------------------------------------------------------
 
-# configure AGENT: also fills its tree.
-configure() {
+# configure_agent AGENT: also fills its tree.
+configure_agent() {
 	mkdir "$1"
 	cat >"$1/run.yaml" <<-END
 		state: $T/$1/state
@@ -116,24 +116,24 @@ configure() {
 	puts "/$1/k" 30 1 | write old || fail "fill /$1"
 }
 
-start() { agent_start "$1" run -c "$1/run.yaml"; }
+start_named() { agent_start "$1" run -c "$1/run.yaml"; }
 lose_state() { rm -f "$1/state" "$1/state-wal" "$1/state-shm"; }
-ctl() { "$KVMIRROR_RELEASE" "${@:2}" -c "$1/run.yaml"; }
+agent_cli() { "$KVMIRROR_RELEASE" "${@:2}" -c "$1/run.yaml"; }
 
 # in_phase AGENT ROUTE PHASE
 in_phase() {
-	ctl "$1" status "$2" --json | grep "\"phase\":\"$3\"" >/dev/null
+	agent_cli "$1" status "$2" --json | grep "\"phase\":\"$3\"" >/dev/null
 }
 
-# order AGENT ARGUMENT...: starts a command; `succeeds AGENT` waits for it.
-order() {
+# start_command AGENT ARGUMENT...: starts a command; `succeeds AGENT` waits for it.
+start_command() {
 	: >"order-$1.log"
 	agent_start "order-$1" "${@:2}" -c "$1/run.yaml"
 }
 succeeds() { proc_wait "order-$1" || fail "$1: the command exited with $?"; }
 
-# saved AGENT: sorted lines "/KEY VALUE" of all files that its rejoins wrote.
-saved() {
+# saved_by_agent AGENT: sorted lines "/KEY VALUE" of all files that its rejoins wrote.
+saved_by_agent() {
 	local file
 
 	for file in "$1"/state-saved-*.sqlite; do
@@ -159,8 +159,8 @@ matrix() {
 	shift
 	AGENTS=("${@/#/$fate-}")
 	for a in "${AGENTS[@]}"; do
-		configure "$a"
-		start "$a"
+		configure_agent "$a"
+		start_named "$a"
 	done
 	[ "$fate" != restored ] || backup old
 	for a in "${AGENTS[@]}"; do
@@ -184,7 +184,7 @@ matrix() {
 
 	if [ "$fate" = silent ]; then proc_freeze old; else proc_kill old; fi
 	for a in "${AGENTS[@]}"; do
-		order "$a" failover app
+		start_command "$a" failover app
 	done
 	for a in "${AGENTS[@]}"; do
 		succeeds "$a"
@@ -218,7 +218,7 @@ matrix() {
 		*-old) proc_kill "$a" && lose_state "$a" && mv "$a/earlier" "$a/state" ;;
 		*-lost) lose_state "$a" ;;
 		esac
-		[[ $a = *-running || $a = *-frozen ]] || start "$a"
+		[[ $a = *-running || $a = *-frozen ]] || start_named "$a"
 	done
 	for a in "${AGENTS[@]}"; do
 		await 30 grep 'the old store answers after a failover' "$a.log"
@@ -237,11 +237,11 @@ rejoin_all() {
 		# Far more than the fuse would let through.
 		puts "/$a/only" 60 stray | write old || fail "write to /$a"
 		dump old "/$a" | LC_ALL=C comm -23 - "$a/expected" >"$a/different"
-		order "$a" failover app --rejoin --timeout 30s
+		start_command "$a" failover app --rejoin --timeout 30s
 	done
 	for a in "${AGENTS[@]}"; do
 		succeeds "$a"
-		equal "$a: the saved keys" "$(cat "$a/different")" "$(saved "$a")"
+		equal "$a: the saved keys" "$(cat "$a/different")" "$(saved_by_agent "$a")"
 		check "$a: their number" grep "^saved $(wc -l <"$a/different") keys " "order-$a.log"
 		equal "$a: the primary" "$(cat "$a/expected")" "$(dump new "/$a")"
 		equal "$a: the old store" "$(cat "$a/expected")" "$(dump old "/$a")"
@@ -250,7 +250,7 @@ rejoin_all() {
 	for a in "${AGENTS[@]}"; do
 		await 20 mirrored "$a"
 		await 20 in_phase "$a" app-back FOLLOWING
-		order "$a" cutover app --back --quiet 0.2
+		start_command "$a" cutover app --back --quiet 0.2
 	done
 	for a in "${AGENTS[@]}"; do
 		succeeds "$a"
@@ -277,16 +277,16 @@ wiped_source() {
 
 	note "the source is wiped while the route runs"
 	AGENTS=("$a")
-	configure "$a"
+	configure_agent "$a"
 	puts "/$a/more" 90 1 | write old || fail "fill /$a"
-	start "$a"
+	start_named "$a"
 	await 20 in_phase "$a" app FOLLOWING
 	await 20 mirrored "$a"
 	expected=$(dump new "/$a")
-	refuse "a healthy source" 1 ctl "$a" failover app
+	refuse "a healthy source" 1 agent_cli "$a" failover app
 	revive old wiped
 	await 60 in_phase "$a" app HELD
-	check "failover" ctl "$a" failover app
+	check "failover" agent_cli "$a" failover app
 	grep -q '^held deletes.*: 120 keys' check.out || fail "not named: $(cat check.out)"
 	! grep 'complete up to' check.out || fail "that is the index of the wiped store"
 	await 10 in_phase "$a" app CUT
@@ -294,10 +294,10 @@ wiped_source() {
 
 	occupy old "/$a/client"
 	proc_freeze "$a"
-	refuse "a rejoin behind the agent's back" 3 ctl "$a" failover app --rejoin --timeout 0.2
+	refuse "a rejoin behind the agent's back" 3 agent_cli "$a" failover app --rejoin --timeout 0.2
 	grep -q 'does not answer' check.out || fail "$(cat check.out)"
 	proc_thaw "$a"
-	check "rejoin" ctl "$a" failover app --rejoin
+	check "rejoin" agent_cli "$a" failover app --rejoin
 	grep -q '^left alone.*/client' check.out || fail "not named: $(cat check.out)"
 	await 20 in_phase "$a" app-back FOLLOWING
 	equal "the old store" "/client mine"$'\n'"$expected" "$(dump old "/$a")"
@@ -311,27 +311,27 @@ dead_after_cutover() {
 
 	note "failover --back"
 	AGENTS=("$a")
-	configure "$a"
-	start "$a"
+	configure_agent "$a"
+	start_named "$a"
 	await 20 in_phase "$a" app FOLLOWING
-	check "cutover" ctl "$a" cutover app --quiet 0.2
+	check "cutover" agent_cli "$a" cutover app --quiet 0.2
 	backup new
 	puts "/$a/k" 8 2 | write new || fail "write to /$a"
 	await 20 mirrored "$a"
 	proc_kill new
-	check "failover --back" ctl "$a" failover app --back
+	check "failover --back" agent_cli "$a" failover app --back
 	printf 'put /%s/k1 3\ndel /%s/k2\n' "$a" "$a" | write old || fail "write to /$a"
 	expected=$(dump old "/$a")
 	proc_kill "$a"
 	lose_state "$a"
 	revive new restored
-	start "$a"
+	start_named "$a"
 	await 30 in_phase "$a" app CUT
-	check "rejoin" ctl "$a" failover app --rejoin
+	check "rejoin" agent_cli "$a" failover app --rejoin
 	await 20 in_phase "$a" app FOLLOWING
 	equal "the primary" "$expected" "$(dump old "/$a")"
 	equal "the mirror" "$expected" "$(dump new "/$a")"
-	equal "the saved keys" "$(seq -f '/k%g 1' 8)" "$(saved "$a")"
+	equal "the saved keys" "$(seq -f '/k%g 1' 8)" "$(saved_by_agent "$a")"
 	stop_all
 }
 
@@ -388,7 +388,7 @@ writer_start() {
 	PROC_PID['writer']=$!
 	await 10 test -s "$1.acked"
 }
-has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
+has_line_count() { [ "$(wc -l <"$1")" -ge "$2" ]; }
 
 # disturbed OLD_STORE POINTS ARGUMENT...: something is killed during the command,
 # which is then repeated until it succeeds.
@@ -403,15 +403,15 @@ disturbed() {
 	if [ "$victim" = point ]; then
 		note "$*: without an agent, killed at $PICK"
 		proc_kill oracle
-		KVMIRROR_POINTS=$PICK=kill order oracle "$@"
+		KVMIRROR_POINTS=$PICK=kill start_command oracle "$@"
 		proc_wait order-oracle
 	else
 		note "$*: $victim is killed"
 		[ "$victim" != agent ] || await 30 serves
-		order oracle "$@"
+		start_command oracle "$@"
 		nap 400
 		case $victim in
-		agent) proc_kill oracle && start oracle ;;
+		agent) proc_kill oracle && start_named oracle ;;
 		command) proc_kill order-oracle ;;
 		*) revive "$victim" ;;
 		esac
@@ -422,26 +422,26 @@ disturbed() {
 	AGENT_FATE=$PICK
 	[ "$PICK" != loses-state ] || { proc_kill oracle && lose_state oracle; }
 	[ "$PICK" = stays ] || await 30 serves
-	await 30 repeat "$@"
+	await 30 repeat_command "$@"
 	await 30 serves
 }
 
 # An agent does not start while a command without one holds the state file.
 serves() {
-	proc_alive oracle || start oracle
-	ctl oracle ctl log-level info
+	proc_alive oracle || start_named oracle
+	agent_cli oracle ctl log-level info
 }
 
-# follows MIRROR PRIMARY: an agent that has lost its state leaves the keys that
+# oracle_follows MIRROR PRIMARY: an agent that has lost its state leaves the keys that
 # were deleted meanwhile.
-follows() {
+oracle_follows() {
 	if [ "$AGENT_FATE" = loses-state ]; then
 		[ -z "$(LC_ALL=C comm -13 <(dump "$1" /oracle) <(dump "$2" /oracle))" ]
 	else
 		mirrored oracle
 	fi
 }
-repeat() { ctl oracle "$@" >>repeated.log 2>&1; }
+repeat_command() { agent_cli oracle "$@" >>repeated.log 2>&1; }
 
 # lost_writes DEAD PRIMARY: prints each key whose last acknowledged write is gone.
 # A write to the dead store may be in a saved file instead, and a later one may
@@ -451,7 +451,7 @@ lost_writes() {
 		sed 's|^put /oracle|before |' "$1.acked"
 		sed 's|^... /oracle|after |' "$2.acked"
 		dump "$2" /oracle | sed 's/^/primary /'
-		saved oracle | sed 's/^/saved /; s/~[^ ]*//'
+		saved_by_agent oracle | sed 's/^/saved /; s/~[^ ]*//'
 	} | awk '
 		$1 == "before" { before[$2] = $3 + 0 }
 		$1 == "after" { after[$2] = $3 }
@@ -474,8 +474,8 @@ oracle() {
 
 	SEED=${SEED:-$1}
 	AGENTS=(oracle)
-	configure oracle
-	start oracle
+	configure_agent oracle
+	start_named oracle
 	RANDOM=$SEED
 	for ((round = 1; round <= ${ROUNDS:-2}; round++)); do
 		note "oracle, seed $SEED, round $round: $dead dies"
@@ -485,7 +485,7 @@ oracle() {
 		pick runs dies dies
 		if [ "$PICK" = dies ]; then
 			proc_kill oracle
-			await 10 has_lines "$dead.acked" $(($(wc -l <"$dead.acked") + 6))
+			await 10 has_line_count "$dead.acked" $(($(wc -l <"$dead.acked") + 6))
 		fi
 		proc_kill "$dead"
 		kill -KILL -- "-$(proc_pid writer)" 2>/dev/null
@@ -499,7 +499,7 @@ oracle() {
 			failover app --rejoin
 		touch stop
 		proc_wait writer || fail "the primary refused a write"
-		await 30 follows "$dead" "$primary"
+		await 30 oracle_follows "$dead" "$primary"
 		equal "seed $SEED, round $round: lost writes" "" "$(lost_writes "$dead" "$primary")"
 
 		if [ "$dead" = old ]; then
@@ -510,3 +510,6 @@ oracle() {
 	done
 	stop_all
 }
+
+# change_at SERVER: like write, but a failure ends the test.
+change_at() { write "$1" || fail "write to $1"; }

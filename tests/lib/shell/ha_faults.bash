@@ -72,19 +72,19 @@ ha_configure() {
 shows() {
 	look "$1" && jq -e "INDEX(.routes[]; .name) | $2" "$1-status.log"
 }
-look() { ctl "$1" status --json >"$1-status.log"; }
+look() { agent_cli "$1" status --json >"$1-status.log"; }
 
-# roles ROLE AGENT...: how often they have it. This is polled for long, and jq is
+# count_in_role ROLE AGENT...: how often they have it. This is polled for long, and jq is
 # slow to start.
-roles() {
+count_in_role() {
 	local agent
 
 	for agent in "${@:2}"; do
 		look "$agent" && grep -o "\"role\":\"$1\"" "$agent-status.log"
 	done | wc -l
 }
-leads() { [ "$(roles leader "$1")" = "$RUNNING" ]; }
-agreed() { [ "$(roles leader a b)" = "$RUNNING" ] && [ "$(roles standby a b)" = "$RUNNING" ]; }
+leads() { [ "$(count_in_role leader "$1")" = "$RUNNING" ]; }
+agreed() { [ "$(count_in_role leader a b)" = "$RUNNING" ] && [ "$(count_in_role standby a b)" = "$RUNNING" ]; }
 
 # seldom COMMAND...: for a long wait. Each status makes a standby read its journals.
 seldom() { "$@" || { sleep 0.7 && false; }; }
@@ -92,7 +92,7 @@ seldom() { "$@" || { sleep 0.7 && false; }; }
 # join AGENT: starts it without a state file, beside the other.
 join() {
 	lose_state "$1"
-	start "$1"
+	start_named "$1"
 	await 30 agreed
 }
 
@@ -103,7 +103,6 @@ network() {
 
 # ---- the stores --------------------------------------------------------------
 
-change() { write "$1" || fail "write to $1"; }
 compact() { check "compact" ectl old compact "$(ectl old get / -w json | jq .header.revision)"; }
 
 # journals STORE: prints the keys of the locks and journals, except those of the
@@ -131,8 +130,8 @@ gap() {
 		done
 		echo "put /odd/yielded $ROUND"
 		dump new /copy | tail -n 2 | sed '1s|\(.*\) .*|put /copy\1 gap|; 2s|\(.*\) .*|del /copy\1|'
-	} | change old
-	printf 'del /moved/k%s\nput /moved/k30 %s\n' "$ROUND" "$ROUND" | change new
+	} | change_at old
+	printf 'del /moved/k%s\nput /moved/k30 %s\n' "$ROUND" "$ROUND" | change_at new
 }
 
 # ---- what must hold ----------------------------------------------------------
@@ -165,25 +164,25 @@ switch_on() {
 
 	note "ha is switched on"
 	for route in live odd held paused moved; do
-		puts "/$route/k" 30 1 | change old
+		puts "/$route/k" 30 1 | change_at old
 	done
 	for i in {10..39}; do
-		puts "/copy/$i-" 100 1 | change old
+		puts "/copy/$i-" 100 1 | change_at old
 	done
-	{ puts /held/lost 60 1 && echo 'put /odd/yielded ours'; } | change old
+	{ puts /held/lost 60 1 && echo 'put /odd/yielded ours'; } | change_at old
 	head -c 1700000 /dev/zero | tr '\0' v | ectl old put /odd/large >/dev/null || fail "put"
-	printf 'put /odd/%s theirs\n' foreign yielded | change new
+	printf 'put /odd/%s theirs\n' foreign yielded | change_at new
 	HA='' ha_configure
-	start a
+	start_named a
 	await 30 shows a 'del(.copy) | all(.phase == "FOLLOWING")'
 	check "routes without ha have no journal" no_journals
 	ha_configure
-	check "reload" ctl a ctl reload
+	check "reload" agent_cli a ctl reload
 	await 30 leads a
 	await 30 shows a '.paused.phase == "FOLLOWING" and .moved.phase == "FOLLOWING"'
-	check "pause" ctl a ctl pause paused
+	check "pause" agent_cli a ctl pause paused
 	PAUSED=$(dump new /paused)
-	check "cutover" ctl a cutover moved --quiet 0.2
+	check "cutover" agent_cli a cutover moved --quiet 0.2
 	await 30 shows a '.["moved-back"].phase == "FOLLOWING"'
 }
 
@@ -195,7 +194,7 @@ all_stopped() {
 	check "delete" ectl old del --prefix /held/lost
 	gap
 	compact
-	start b
+	start_named b
 	await 60 shows b '.held | .phase == "HELD" and .held_keys == 60'
 	HOLD=$(jq -r '.routes[] | select(.name == "held").hold' b-status.log)
 	intact b
@@ -214,14 +213,14 @@ terminated() {
 killed() {
 	note "kill -9"
 	join "$2"
-	echo 'put /live/last 1' | change old
+	echo 'put /live/last 1' | change_at old
 	await 30 has new /live '/last 1'
 	proc_kill "$1"
-	echo 'del /live/last' | change old
+	echo 'del /live/last' | change_at old
 	gap
 	proc_kill "$2"
 	lose_state "$2"
-	start "$2"
+	start_named "$2"
 	intact "$2"
 }
 
@@ -230,17 +229,17 @@ killed() {
 outlived() {
 	join "$2"
 	$3
-	echo 'put /live/late 1' | change old
+	echo 'put /live/late 1' | change_at old
 	gap
 	await 60 seldom leads "$2"
-	echo 'del /live/late' | change old
+	echo 'del /live/late' | change_at old
 	intact "$2"
-	check "pause" ctl "$2" ctl pause live
+	check "pause" agent_cli "$2" ctl pause live
 	$4
 	await 60 agreed
 	proc_stop "$1" || fail "exit code $? after SIGTERM"
 	check "the old leader wrote nothing" mirrored live
-	check "resume" ctl "$2" ctl resume live
+	check "resume" agent_cli "$2" ctl resume live
 	intact "$2"
 }
 frozen() {
@@ -261,17 +260,17 @@ switch_off() {
 	proc_stop "$1" || fail "exit code $? after SIGTERM"
 	gap
 	HA='' COPY_LIMIT='' ha_configure
-	start "$1"
+	start_named "$1"
 	await 30 no_journals
 	await 30 shows "$1" ".held.hold == \"$HOLD\" and .paused.phase == \"PAUSED\""
-	check "release" ctl "$1" ctl release held --hold "$HOLD"
-	check "resume" ctl "$1" ctl resume paused
+	check "release" agent_cli "$1" ctl release held --hold "$HOLD"
+	check "resume" agent_cli "$1" ctl resume paused
 	for route in copy live held paused moved; do
 		await 60 mirrored "$route"
 	done
 	await 30 shows "$1" '.copy.seeded and (del(.odd) | all(.conflicts + .foreign == 0))'
 	for route in copy live odd held paused; do
-		check "diff" ctl "$1" diff --owned "$route"
+		check "diff" agent_cli "$1" diff --owned "$route"
 	done
 	proc_stop "$1" || fail "exit code $? after SIGTERM"
 	check "no journal is left" no_journals
@@ -284,7 +283,7 @@ restored() {
 
 	note "the target is restored while a route is paused"
 	COPY_LIMIT='' ha_configure
-	start "$1"
+	start_named "$1"
 	await 30 leads "$1"
 	await 30 shows "$1" '.live.phase == "FOLLOWING"'
 	join "$2"
@@ -292,7 +291,7 @@ restored() {
 	backup new
 	check "delete" ectl old del --prefix /live/k1
 	await 30 mirrored live
-	check "pause" ctl "$1" ctl pause live
+	check "pause" agent_cli "$1" ctl pause live
 	await 30 shows "$2" '.live.paused'
 	proc_kill "$1"
 	revive new restored
@@ -307,7 +306,7 @@ chained() {
 	agent_start next sync "$("${STORE_KIND[new]}_uri" new)" "$(etcd_uri old /next)" \
 		--follow --state next.state
 	await 30 grep '"reconciled"' next.log
-	echo 'put /held/k30 chained' | change old
+	echo 'put /held/k30 chained' | change_at old
 	await 30 has old /next/held '/k30 chained'
 	proc_stop next || fail "exit code $? after SIGTERM"
 	equal "copied journals" "" "$(ectl old get --keys-only --prefix /next/.kvmirror)"
@@ -324,13 +323,13 @@ teammate() {
 		echo "  - {name: $3$i, source: '$(etcd_uri old "/team/$i")'," \
 			"target: '$("${STORE_KIND[new]}_uri" new "/team/$i")'}"
 	done >>"$1/run.yaml"
-	start "$1"
+	start_named "$1"
 }
 # has_routes AGENT LEAST MOST
 has_routes() {
 	local n
 
-	n=$(roles leader "$1")
+	n=$(count_in_role leader "$1")
 	((n >= $2 && n <= $3))
 }
 
@@ -338,7 +337,7 @@ spread() {
 	local agent
 
 	note "routes are spread, and go to the highest priority"
-	seq -f 'put /team/%g/k 1' 6 | change old
+	seq -f 'put /team/%g/k 1' 6 | change_at old
 	teammate x 0 r
 	teammate y 0 r
 	await 60 seldom has_routes x 2 4
@@ -346,7 +345,7 @@ spread() {
 	teammate z 1 r
 	await 60 seldom has_routes z 6 6
 	teammate renamed 9 other
-	seq -f 'put /team/%g/k 2' 6 | change old
+	seq -f 'put /team/%g/k 2' 6 | change_at old
 	await 30 mirrored team
 	await 30 shows renamed \
 		'all(.ha.role == "standby" and (.health.reason // "" | test("another name")))'

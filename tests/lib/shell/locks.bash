@@ -1,8 +1,8 @@
 # locks.bash: what `kvmirror store lock` has to show on every kind of store.
 # Source it after lib.sh.
 
-# code WANT ARGUMENTS...: kvmirror must end with WANT.
-code() {
+# exits_with WANT ARGUMENTS...: kvmirror must end with WANT.
+exits_with() {
 	local want=$1 got=0
 
 	shift
@@ -31,12 +31,12 @@ lock_stands_beside_its_key() {
 	local uri=$2
 
 	note "$1: a lock stands beside its key"
-	code 0 store put "$uri" /lock before
-	code 0 store lock "$uri" /lock --try -- \
+	exits_with 0 store put "$uri" /lock before
+	exits_with 0 store lock "$uri" /lock --try -- \
 		"$KVMIRROR" store put "$uri" /lock mine
-	code 0 store lock "$uri" /lock --try -- true
+	exits_with 0 store lock "$uri" /lock --try -- true
 	equal "$1: the key" mine "$("$KVMIRROR" store get "$uri" /lock)"
-	code 0 store delete "$uri" /lock
+	exits_with 0 store delete "$uri" /lock
 }
 
 key_is_missing() {
@@ -49,26 +49,26 @@ lock_at_its_key() {
 	local uri=$2
 
 	note "$1: --at-key shows the holder at the key, and replaces no data"
-	code 0 store put "$uri" /lock data
-	code 1 store lock "$uri" /lock --at-key -- true
+	exits_with 0 store put "$uri" /lock data
+	exits_with 1 store lock "$uri" /lock --at-key -- true
 	error_has "the key contains data"
-	code 0 store delete "$uri" /lock
-	code 0 store lock "$uri" /lock --at-key -- "$KVMIRROR" store get "$uri" /lock
+	exits_with 0 store delete "$uri" /lock
+	exits_with 0 store lock "$uri" /lock --at-key -- "$KVMIRROR" store get "$uri" /lock
 	grep -q "^$(hostname) [0-9]" out || fail "$1: at the key: $(cat out)"
-	code 1 store get "$uri" /lock
+	exits_with 1 store get "$uri" /lock
 
 	note "$1: the value goes when its holder dies, although nobody takes the lock"
 	holder "$1-holder" "$uri" --at-key --ttl 2
 	proc_kill "$1-holder"
 	await 60 key_is_missing "$uri" /lock
-	code 0 store lock "$uri" /lock --at-key -- true
+	exits_with 0 store lock "$uri" /lock --at-key -- true
 }
 
 # lock_wait_is_bounded NAME URI: another holds it, and who waits says who.
 lock_wait_is_bounded() {
 	note "$1: --timeout bounds the wait"
 	holder "$1-holder" "$2"
-	code 1 store lock "$2" /lock --timeout 0.5 -- true
+	exits_with 1 store lock "$2" /lock --timeout 0.5 -- true
 	error_has "another client holds it ($(hostname)"
 	error_has "--timeout"
 	touch go
@@ -86,5 +86,5 @@ lock_broken_by_hand() {
 	test -e ended || fail "$1: the command was not told to end"
 	grep -q 'the lock is lost' "$1-holder.log" ||
 		fail "$1: not a word of the loss"
-	code 0 store lock "$2" /lock --try -- true
+	exits_with 0 store lock "$2" /lock --try -- true
 }

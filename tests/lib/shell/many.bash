@@ -65,7 +65,7 @@ put_lines() {
 }
 
 # The target's keys of that name, as "KEY VALUE", sorted.
-target_dump() {
+dump_of_key() {
 	ectl dst get /t/ --prefix | paste -d' ' - - | grep "/$1 " |
 		LC_ALL=C sort
 }
@@ -73,7 +73,7 @@ target_dump() {
 have() {
 	local j
 
-	target_dump "$1" >"$T/have.out"
+	dump_of_key "$1" >"$T/have.out"
 	for ((j = $3; j <= $4; j++)); do
 		printf '/t/%d/%s %s-%d\n' "$j" "$1" "$2" "$j"
 	done | LC_ALL=C sort | diff - "$T/have.out" >"$T/have.diff"
@@ -100,7 +100,7 @@ conf_write() {
 	} >"$CONF.new" && mv "$CONF.new" "$CONF" || fail "write $CONF"
 }
 
-in_phase() {
+count_in_phase() {
 	"$KVMIRROR_RELEASE" status -c "$CONF" --json >"$T/status.json" &&
 		[ "$(grep -c "\"phase\": *\"$1\"" "$T/status.json")" = "$2" ]
 }
@@ -168,7 +168,7 @@ many_reload() {
 	put_all third d 1 $((N + 1))
 	await 60 have_all_but_5 third d
 	# What is outside now was let go, and is not written any more.
-	equal "an excluded key" "/t/7/none x-7" "$(target_dump none)"
+	equal "an excluded key" "/t/7/none x-7" "$(dump_of_key none)"
 	for want in '"route removed","route":"r5"' \
 		'"route added","route":"r'$((N + 1))'"' \
 		'"route changed","route":"r7"' \
@@ -184,7 +184,7 @@ many_reload() {
 have_all_but_5() {
 	local j
 
-	target_dump "$1" >"$T/have.out"
+	dump_of_key "$1" >"$T/have.out"
 	for ((j = 1; j <= N + 1; j++)); do
 		[ "$j" = 5 ] || printf '/t/%d/%s %s-%d\n' "$j" "$1" "$2" "$j"
 	done | LC_ALL=C sort | diff - "$T/have.out" >"$T/have.diff"

@@ -25,11 +25,11 @@ take_scrape() {
 	agent_start agent run -c "$T/mirror.yaml"
 	await 20 test -s "$T/state.db-admin"
 	read -r socket <"$T/state.db-admin"
-	await 20 follows "$socket"
+	await 20 metrics_say_following "$socket"
 	cp "$T/now" "$T/scrape"
 }
 
-follows() {
+metrics_say_following() {
 	curl -sf --unix-socket "$1" http://localhost/metrics >"$T/now" &&
 		grep -qxF 'kvmirror_route_phase{route="app",phase="following"} 1' \
 			"$T/now"

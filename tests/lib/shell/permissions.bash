@@ -22,20 +22,18 @@ manual() {
 		n == wanted' "$FIXTURES/../../deploy/docs/$PAGE" | grep .
 }
 
-# typed N: runs that paragraph as a script, which ends at the first error.
-typed() {
+# run_paragraph N: runs that paragraph as a script, which ends at the first error.
+run_paragraph() {
 	manual "$1" >typed.sh || fail "$PAGE has no paragraph $1"
 	check "$(cat typed.sh)" bash -e typed.sh
 }
 
-change() { write "$1" || fail "write to $1"; }
-copied() { [ "$(dump old /app)" = "$(dump new /copy)" ]; }
-says() { grep -q -- "$1" check.out || fail "it does not say '$1': $(cat check.out)"; }
-has_role() { ctl "$1" status "$2" --json | grep "\"role\":\"$3\"" >/dev/null; }
+trees_are_equal() { [ "$(dump old /app)" = "$(dump new /copy)" ]; }
+has_role() { agent_cli "$1" status "$2" --json | grep "\"role\":\"$3\"" >/dev/null; }
 one_follows() { in_phase a "$1" FOLLOWING || in_phase b "$1" FOLLOWING; }
 
-# switch ARGUMENT...: a command that must succeed, and have access to the marks.
-switch() {
+# switch_with_rights ARGUMENT...: a command that must succeed, and have access to the marks.
+switch_with_rights() {
 	check "$*" "$KVMIRROR" "$@" -c b/run.yaml
 	! grep -E 'cut: yes|cannot be (read|written)' check.out || fail "$*: no access to a mark"
 }
@@ -45,9 +43,9 @@ switch() {
 protected() {
 	local state=$T/unaware-$((++UNAWARE))
 
-	echo "put $2/k1 primary-$UNAWARE" | change "$1"
+	echo "put $2/k1 primary-$UNAWARE" | change_at "$1"
 	refuse "a sync to the primary" 2 "$KVMIRROR" sync "$3" "$4" --state "$state"
-	says "its mark /.kvmirror/primary/"
+	said_like "its mark /.kvmirror/primary/"
 	has "$1" "$2" "/k1 primary-$UNAWARE" || fail "the primary was overwritten"
 }
 UNAWARE=0
@@ -56,32 +54,32 @@ old_is_protected() { protected old /app "$TARGET" "$SOURCE"; }
 
 # is_mirrored_from STORE PREFIX N: a put, a new key and a delete are mirrored.
 is_mirrored_from() {
-	change "$1" <<-END
+	change_at "$1" <<-END
 		put $2/k2 round-$3
 		put $2/dir/round-$3 new
 		del $2/k$3
 	END
-	await 30 copied
+	await 30 trees_are_equal
 }
 
 with_sync() {
 	note "sync"
 	check "a first copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state sync.state
-	check "the copy" copied
-	printf 'put /app/k2 changed\ndel /app/k3\n' | change old
+	check "the copy" trees_are_equal
+	printf 'put /app/k2 changed\ndel /app/k3\n' | change_at old
 	check "a second pass" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state sync.state
-	check "the changes" copied
+	check "the changes" trees_are_equal
 	check "diff" "$KVMIRROR" diff "$SOURCE" "$TARGET"
 }
 
-is_fit() { ctl "$1" status app --json | grep '"unfit":null' >/dev/null; }
-is_denied() { ctl "$1" status app --json | grep '"needs_person".*"unfit":"[^"]*: source: ' >/dev/null; }
+is_fit() { agent_cli "$1" status app --json | grep '"unfit":null' >/dev/null; }
+is_denied() { agent_cli "$1" status app --json | grep '"needs_person".*"unfit":"[^"]*: source: ' >/dev/null; }
 
 without_login() {
 	note "a standby without a login at the source"
 	mkdir c
 	sed "s|$T/b/|$T/c/|; s|source: \"[^\"]*\"|source: \"${SOURCE%%\?*}\"|" b/run.yaml >c/run.yaml
-	start c
+	start_named c
 	await 20 is_denied c
 	proc_stop c || fail "c: exit code $? after SIGTERM"
 }
@@ -101,12 +99,12 @@ with_ha() {
 			  - {name: app, source: "$SOURCE", target: "$TARGET"}
 		END
 	done
-	start a
+	start_named a
 	await 20 in_phase a app FOLLOWING
-	start b
+	start_named b
 	await 20 has_role b app standby
 	is_mirrored_from old /app 4
-	check "wait at a standby" ctl b wait app
+	check "wait at a standby" agent_cli b wait app
 	check "the standby could take over" is_fit b
 	without_login
 
@@ -114,24 +112,24 @@ with_ha() {
 	proc_stop a || fail "a: exit code $? after SIGTERM"
 	await 30 in_phase b app FOLLOWING
 	is_mirrored_from old /app 5
-	check "diff --owned" ctl b diff app --owned
-	start a
+	check "diff --owned" agent_cli b diff app --owned
+	start_named a
 	await 20 has_role a app standby
 	while_ha_runs
 }
 
 with_failover() {
 	note "failover, while the source can only be read"
-	switch failover app --force
+	switch_with_rights failover app --force
 	new_is_protected
-	refuse "a rejoin" 1 ctl b failover app --rejoin
-	says "rejoin refused: .*grant access"
+	refuse "a rejoin" 1 agent_cli b failover app --rejoin
+	said_like "rejoin refused: .*grant access"
 }
 
 with_rejoin() {
 	note "rejoin"
-	echo "put /app/stray 1" | change old
-	switch failover app --rejoin --save saved.db
+	echo "put /app/stray 1" | change_at old
+	switch_with_rights failover app --rejoin --save saved.db
 	equal "the saved keys" "/k1 /stray" "$(sqlite3 saved.db 'SELECT key FROM kv ORDER BY key' | xargs)"
 	await 30 one_follows app-back
 	is_mirrored_from new /copy 6
@@ -139,18 +137,18 @@ with_rejoin() {
 
 with_cutover() {
 	note "cutover --back"
-	switch cutover app --back --quiet 0.1
+	switch_with_rights cutover app --back --quiet 0.1
 	old_is_protected
 	await 30 one_follows app
 	is_mirrored_from old /app 7
 
 	note "cutover"
-	switch cutover app --dry-run
-	switch cutover app --quiet 0.1
+	switch_with_rights cutover app --dry-run
+	switch_with_rights cutover app --quiet 0.1
 	new_is_protected
 	await 30 one_follows app-back
 	is_mirrored_from new /copy 8
-	switch cutover app --finish
+	switch_with_rights cutover app --finish
 	AGENTS=(a b)
 	stop_all
 	new_is_protected
@@ -160,14 +158,14 @@ with_cutover() {
 with_forget() {
 	note "cutover --forget"
 	sed -i '/^ha:/d' b/run.yaml
-	switch cutover app --forget
+	switch_with_rights cutover app --forget
 	check "a sync to the former primary" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$T/unaware-$((++UNAWARE))"
-	check "the copy" copied
+	check "the copy" trees_are_equal
 }
 
 # scenario: everything, each part with no more than it needs.
 scenario() {
-	puts /app/k 10 1 | change old
+	puts /app/k 10 1 | change_at old
 	grant_mirror
 	with_sync
 	grant_switch

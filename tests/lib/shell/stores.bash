@@ -67,6 +67,7 @@ store_get() {
 		sql "$1" "SELECT value FROM kv WHERE key = '$2'"
 	fi
 }
+store_has() { [ "$(store_get "$1" "$2")" = "$3" ]; }
 
 # store_fill NAME PREFIX FROM TO VALUE: keys PREFIX/kFROM .. with VALUE-N, a
 # hundred at a time.
@@ -117,6 +118,7 @@ follow() {
 		--follow --log-level info "$@"
 	await 30 follows_since "${before:-0}"
 }
+follow_with_leases() { follow --leases keep --lease-ttl $TTL "$@"; }
 follows_since() {
 	[ "$(status updated_ms)" -ne "$1" ] && phase_is FOLLOWING
 }
@@ -150,4 +152,5 @@ source_put() { store_put "$R_SOURCE" "$R_SOURCE_PREFIX$1" "$2"; }
 source_del() { store_del "$R_SOURCE" "$R_SOURCE_PREFIX$1"; }
 target_get() { store_get "$R_TARGET" "$R_TARGET_PREFIX$1"; }
 target_is() { [ "$(target_get "$1")" = "$2" ]; }
+target_dump() { store_dump "$R_TARGET" "$R_TARGET_PREFIX"; }
 target_count() { store_dump "$R_TARGET" "$R_TARGET_PREFIX" | wc -l; }

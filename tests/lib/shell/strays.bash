@@ -3,8 +3,8 @@
 
 CONF=$T/kvmirror.yaml
 
-# configure NAME SOURCE TARGET [LINE]: one route, with a state file of its own.
-configure() {
+# configure_route NAME SOURCE TARGET [LINE]: one route, with a state file of its own.
+configure_route() {
 	STATE=$T/$1.state
 	cat >"$CONF" <<-END
 		state: $STATE
@@ -15,22 +15,20 @@ configure() {
 }
 
 km() { "$KVMIRROR" "$@" -c "$CONF"; }
-json() { "$KVMIRROR_RELEASE" status -c "$CONF" --json 2>/dev/null | jq -cr ".routes[0].$1"; }
-json_is() { [ "$(json "$1")" = "$2" ]; }
-json_has() { [[ $(json "$1") == *"$2"* ]]; }
-said() { grep -qF -- "$1" "$T/check.out" || fail "no '$1' in: $(cat "$T/check.out")"; }
+conf_json() { "$KVMIRROR_RELEASE" status -c "$CONF" --json 2>/dev/null | jq -cr ".routes[0].$1"; }
+conf_json_is() { [ "$(conf_json "$1")" = "$2" ]; }
+json_has() { [[ $(conf_json "$1") == *"$2"* ]]; }
 
 run_agent() {
 	agent_start agent run -c "$CONF"
 	await 30 km health
 }
-stop_agent() { proc_stop agent || fail "the agent's exit code is $?"; }
-await_fine() { await 30 json_is health.level fine; }
+await_fine() { await 30 conf_json_is health.level fine; }
 
 # await_stray SIDE SERVER: status and the metric name it, and only it.
 await_stray() {
-	await 30 json_is stray_servers "[{\"side\":\"$1\",\"server\":\"$2\"}]"
-	equal "health" needs_person "$(json health.level)"
+	await 30 conf_json_is stray_servers "[{\"side\":\"$1\",\"server\":\"$2\"}]"
+	equal "health" needs_person "$(conf_json health.level)"
 	curl -sS --unix-socket "$(cat "$STATE-admin")" http://localhost/metrics |
 		grep "^kvmirror_route_stray_servers{.*side=\"$1\"} 1\$" >/dev/null ||
 		fail "the metric does not count the stray server"

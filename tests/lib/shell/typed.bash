@@ -77,7 +77,7 @@ kvmirror() {
 
 # In the background, at a terminal of its own: known as "follower". Its output is
 # its log.
-follow() {
+start_follower() {
 	: >"$T/follower.log"
 	TOLD=0
 	# Without the end of the pipe that a client of this test reads.
@@ -124,7 +124,7 @@ type_in() {
 		;;
 	*'--follow &')
 		command=${command#kvmirror }
-		eval "follow ${command%&}"
+		eval "start_follower ${command%&}"
 		ask=(follower_said)
 		;;
 	'kill %1')
