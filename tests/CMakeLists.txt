@@ -139,6 +139,9 @@ foreach(source ${UNIT_TESTS})
   kv_test(unit/${name} unit ${name})
 endforeach()
 
+target_compile_definitions(test_route_scripts PRIVATE
+  KVTEST_STORIES="${PROJECT_SOURCE_DIR}/tests/unit/route/stories")
+
 # Calls that these tests make fail.
 target_link_options(test_resolve PRIVATE -Wl,--wrap=getaddrinfo)
 foreach(call state_stamp_load state_stamp_save state_record_take)

@@ -80,7 +80,7 @@ static bool must_happen(const char *counter)
 {
 	static const char *const of_ha[] = {HA_COUNT_MAP(SEEDS_NAME) "fenced"};
 	/* These need --plant or --far. "kept_equal" comes once in thousands of
-	 * seeds, as no value is put twice: test_route_identity.c makes it
+	 * seeds, as no value is put twice: identity.story makes it
 	 * happen. */
 	static const char *const optional[] = {"planted", "writes_behind",
 					       "out_of_turn", "kept_equal"};

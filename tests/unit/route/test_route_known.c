@@ -164,66 +164,6 @@ static void not_after_a_scan_of_several_states(void **state)
 	world_finish(w);
 }
 
-/* A single pass ends, although the watch has nothing to tell any more. */
-static void a_pass_ends_in_silence(void **state)
-{
-	struct world *w = relisting_world();
-
-	(void)state;
-	w->source.kind.silent = true;
-	w->one_shot = true;
-	start(w);
-	settle(w);
-	assert_true(has(&w->target, "/a", "1"));
-	assert_int_equal(status_of(w).end_index, w->source.index);
-	assert_int_equal(status_of(w).saved, w->source.index);
-	world_finish(w);
-}
-
-static void steps(struct world *w, unsigned n)
-{
-	while (n-- > 0) {
-		step(w);
-	}
-}
-
-/* The source's delete of a key is refused, as somebody changed it at the
- * target. It is read; there is it again, and gone before the watch has looked:
- * nobody tells of that. */
-static void put_and_gone(unsigned put_after, unsigned gone_after)
-{
-	struct world *w = relisting_world();
-	uint64_t gone;
-
-	start(w);
-	settle(w);
-	put(&w->target, "/b", "theirs", FAKE_FOREIGN);
-	del(&w->source, "/b", FAKE_OWNER);
-	while (w->counts.guards_failed == 0) {
-		step(w);
-	}
-	steps(w, put_after);
-	put(&w->source, "/b", "3", FAKE_OWNER);
-	steps(w, gone_after);
-	del(&w->source, "/b", FAKE_OWNER);
-	gone = w->source.index;
-	put(&w->source, "/a", "3", FAKE_OWNER);
-	while (status_of(w).saved < gone) {
-		step(w);
-	}
-	assert_true(has(&w->target, "/b", NULL));
-	world_finish(w);
-}
-
-/* What is saved as applied is at the target, whenever the key went. */
-static void nothing_is_saved_ahead(void **state)
-{
-	(void)state;
-	for (unsigned i = 0; i < 40; i++) {
-		put_and_gone(i / 4, i % 4);
-	}
-}
-
 /* The same of a key that the source does not let be read while it is there. It
  * is found so by who asks for it by name; or, where somebody has written it at
  * the target, by who reads both sides. */
@@ -364,93 +304,6 @@ static void a_delete_is_as_of_the_answer(void **state)
 	}
 }
 
-/* A queue of which nothing is left by the next start, but for newer ones. */
-#define QUEUE 60
-
-static void fill_queue(struct world *w, char letter)
-{
-	char name[16];
-
-	for (unsigned i = 0; i < QUEUE; i++) {
-		(void)snprintf(name, sizeof name, "/q/%c%02u", letter, i);
-		put(&w->source, name, "1", FAKE_OWNER);
-	}
-}
-
-static void empty_queue(struct world *w, char letter)
-{
-	char name[16];
-
-	for (unsigned i = 0; i < QUEUE; i++) {
-		(void)snprintf(name, sizeof name, "/q/%c%02u", letter, i);
-		del(&w->source, name, FAKE_OWNER);
-	}
-}
-
-static struct world *queue_world(void)
-{
-	struct world *w = relisting_world();
-
-	w->source.kind.runs = true;
-	w->conf.max_delete.kind = CONF_FUSE_DEFAULT;
-	fill_queue(w, 'a');
-	start(w);
-	settle(w);
-	return w;
-}
-
-static void what_went_in_one_run_was_deleted(void **state)
-{
-	struct world *w = queue_world();
-
-	(void)state;
-	stop(w);
-	empty_queue(w, 'a');
-	fill_queue(w, 'b');
-	start(w);
-	settle(w);
-	assert_int_equal(w->reconciles, 0);
-	assert_false(has(&w->target, "/q/a00", "1"));
-	/* So where only the connection is lost. */
-	fake_cut(&w->source);
-	empty_queue(w, 'b');
-	fill_queue(w, 'c');
-	settle(w);
-	assert_int_equal(w->reconciles, 0);
-	assert_false(has(&w->target, "/q/b00", "1"));
-	assert_true(has(&w->target, "/q/c00", "1"));
-	world_finish(w);
-}
-
-/* Restored as it was, and further than ever by now. */
-static void another_run_proves_nothing(void **state)
-{
-	struct world *w = queue_world();
-
-	(void)state;
-	stop(w);
-	fake_rewind(&w->source, w->source.index);
-	empty_queue(w, 'a');
-	fill_queue(w, 'b');
-	start(w);
-	while (status_of(w).phase != ROUTE_HELD) {
-		step(w);
-	}
-	assert_true(has(&w->target, "/q/a00", "1"));
-	/* They were gone before this run: it does not prove their deletes. */
-	stop(w);
-	empty_queue(w, 'b');
-	fill_queue(w, 'c');
-	start(w);
-	while (status_of(w).phase != ROUTE_HELD ||
-	       has(&w->target, "/q/b59", "1")) {
-		step(w);
-	}
-	assert_int_equal(w->reconciles, 0);
-	assert_true(has(&w->target, "/q/a00", "1"));
-	world_finish(w);
-}
-
 /* Both sides have /left, and differ; a cutover has left it alone. */
 static void leave_alone(struct world *w, int64_t route)
 {
@@ -513,13 +366,9 @@ int main(void)
 	    cmocka_unit_test(not_beside_yielded_keys),
 	    cmocka_unit_test(not_beside_kept_drift),
 	    cmocka_unit_test(not_after_a_scan_of_several_states),
-	    cmocka_unit_test(a_pass_ends_in_silence),
-	    cmocka_unit_test(nothing_is_saved_ahead),
 	    cmocka_unit_test(a_closed_key_goes_too),
 	    cmocka_unit_test(the_rest_of_a_transaction_comes),
 	    cmocka_unit_test(a_delete_is_as_of_the_answer),
-	    cmocka_unit_test(what_went_in_one_run_was_deleted),
-	    cmocka_unit_test(another_run_proves_nothing),
 	    cmocka_unit_test(a_key_left_alone_goes_too),
 	};
 

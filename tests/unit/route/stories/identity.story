@@ -1,0 +1,62 @@
+# Is a store still the one that it was? If in doubt, the route reconciles.
+
+define identities SOURCE TARGET
+source set identity $1; target set identity $2
+
+== identities that become known during a restart raise no doubt
+identities '' ''; source put /a 1; start; settle; stop
+identities s t; start; settle; expect reconciled = 0
+
+== a newly identified store is doubted if no key is as the route left it
+identities '' ''; source put /a 1; source put /b 1; start; settle; stop
+target set identity t; target put /a x; target put /b x
+start; settle; expect reconciled = 1 and /a = 1
+
+== a target that loses its identity is doubted
+source put /a 1; start; settle; set reconciled 0
+target disconnect; target set identity ''; target delete /a; step 200
+source put /b 1; settle; expect reconciled = 1 and /a = 1
+
+== an unknown source holds the route until the keys return
+set max_delete default; source put /a 1; start; settle
+source restore 0; source set identity ''; until phase = HELD; expect /a = 1
+source set identity s2; source put /a 1; settle; expect /a = 1
+
+== an old key proves nothing, since a backup has it too
+# There are so many younger keys that the probe asks for no other.
+set relists 1; source put /old 1; source put /young/00..11 1
+start; settle; stop; source delete /young/00..11
+start; settle; expect reconciled = 1 and /young/00 = none
+
+== the last state that was seen is proof, though the change is compacted away
+source put /old 1; start; settle
+source begin; source commit  # a write outside of the tree
+settle; stop; let seen = source.index
+source put /old 2; source put /young/00 1; source compact $seen
+start; settle; expect reconciled = 0 and /old = 2
+
+== an outdated key shows that the target was rolled back
+source put /a 1; source put /b 1; start; settle; let backup = target.index
+source put /a 2; source put /b 2; source put /c 1; settle
+target rewind $backup; source put /a 3
+until /c = 1; settle; expect /a = 3 and /b = 2
+
+== missing keys show that the target was rolled back
+source put /a 1; start; settle; let backup = target.index
+source put /b 1; source put /c 1; settle
+target rewind $backup; source put /b 2
+until /c = 1; settle; expect /b = 2
+
+== a target that is replaced while the source is idle is filled again
+source put /a 1; start; settle
+target replace; expect /a != 1; until /a = 1
+
+== the old index of an unchanged value is not a rollback
+target set keeps_equal 1; source put /a 1; start; settle
+source put /b 1; settle; set reconciled 0
+source put /a 1; settle; expect stores.kept_equal = 1
+source put /a 2; settle; expect /a = 2 and reconciled = 0
+
+== one key that somebody deleted at the target raises no doubt
+source put /a 1; source put /b 1; start; settle; set reconciled 0
+target delete /b; source put /b 2; settle; expect /b = 2 and reconciled = 0

@@ -1,0 +1,58 @@
+# A person releases the deletes that wait.
+
+define lose KEYS
+source begin; source delete $1; source commit
+
+define hold_100_of_200
+set relists 1; set max_delete default
+source put /k000..199 1; start; settle; expect hold = 0
+lose /k000..099; until phase = HELD; until held_keys >= 100
+step 500; expect count:/k = 200 and hold != 0
+
+define cannot_release HOLD
+try release $1; expect answer = KV_KEY_MODIFIED
+
+== a release covers only what the person has seen
+hold_100_of_200; let first = hold
+# The id survives a restart, a reconcile, and the return of a key.
+stop; start; until phase = HELD; expect hold = $first
+ctl reconcile; until phase = RECONCILING; step 20
+expect hold = 0; cannot_release $first
+until phase = HELD; step 500; expect hold = $first
+source put /k000 back; until /k000 = back; step 500
+expect held_keys = 99 and hold = $first
+# More deletes make it another hold.
+lose /k100..159; until held_keys >= 159; step 500; expect hold != $first
+cannot_release $first; step 2000; expect count:/k = 200
+let second = hold; ctl release $second; until count:/k <= 41; settle
+expect /k000 = back and command = none and hold = 0
+# Twice is no error, and lets nothing more through.
+ctl release $second; source put /k000..199 1; settle
+lose /k000..099; until phase = HELD; step 2000; expect count:/k = 200
+cannot_release $second
+
+== released deletes do not count towards the hour's limit
+hold_100_of_200; ctl release; until count:/k <= 100; settle
+lose /k100..104; until count:/k <= 95; settle
+
+== a key that the source has again is not deleted
+hold_100_of_200; let seen = hold
+ctl pause; source put /k007 1
+ctl release $seen; expect command = release; step 1000; expect count:/k = 200
+stop; start; ctl resume; until count:/k <= 101; settle
+expect /k007 = 1 and count:/k = 101
+
+== the rest of a canceled release waits again
+hold_100_of_200; ctl release; until count:/k <= 199
+ctl cancel; step 2000
+expect count:/k > 150 and count:/k <= 199
+expect command = none and phase = HELD
+let waiting = held_keys
+expect count:/k >= 100+$waiting and count:/k <= 100+$waiting
+
+== a conflict cannot be released
+set conflict stop; source put /a 1; target put /a 2
+start; until phase = HELD; expect hold = 0
+cannot_release 1; expect answer.text contains conflict
+# The message's advice works.
+target put /a 1; ctl reconcile; settle
