@@ -1,4 +1,4 @@
-/* expand.c: see expand.h. */
+/* expand.c: replaces ${VAR}, ${VAR:-default} and ~ in a value of the file. */
 #include "conf/expand.h"
 
 #include <stdio.h>

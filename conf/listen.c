@@ -1,4 +1,4 @@
-/* listen.c: see listen.h. */
+/* listen.c: who may ask a running agent over HTTP, and where. */
 #include "conf/listen.h"
 
 #include <arpa/inet.h>

@@ -1,4 +1,4 @@
-/* suggest.c: see suggest.h. */
+/* suggest.c: the options that make a suggested command work as printed. */
 #include "conf/suggest.h"
 
 #include "store/base/files/path.h"

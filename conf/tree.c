@@ -1,4 +1,5 @@
-/* tree.c: see tree.h. The tree is built from libyaml's events, because its own
+/* tree.c: reads a YAML file into a tree of nodes, with aliases and merge
+ * keys resolved. The tree is built from libyaml's events, because its own
  * loader has no limits, and is quadratic in depth and in anchors. */
 #include "conf/tree.h"
 

@@ -1,4 +1,4 @@
-/* saved_files.c: see saved_files.h. */
+/* saved_files.c: the files beside a state file that hold replaced values. */
 #include "state/saved_files.h"
 
 #include <dirent.h>

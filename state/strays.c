@@ -1,4 +1,4 @@
-/* strays.c: see strays.h. */
+/* strays.c: the servers that were found not to be the store of their URI. */
 #include "state/strays.h"
 
 #include "state/state_int.h"

@@ -1,4 +1,4 @@
-/* access.c: see access.h.
+/* access.c: decides who may do what at `admin.listen`.
  *
  *   Host       a loopback name, the address that it listens at, or one of
  *              `hosts`. Else a page of another site could reach the agent by a

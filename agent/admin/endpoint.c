@@ -1,4 +1,5 @@
-/* endpoint.c: see endpoint.h.
+/* endpoint.c: the agent's HTTP endpoint: health, metrics, status, commands,
+ * and the page for people.
  *
  *   request --> check_cb: may it come in here? --> ask_cb --> api_ask
  *

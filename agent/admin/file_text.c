@@ -1,4 +1,4 @@
-/* file_text.c: see file_text.h. */
+/* file_text.c: the text of a small file, such as a token or a certificate. */
 #include "agent/admin/file_text.h"
 
 #include <errno.h>

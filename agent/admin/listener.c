@@ -1,4 +1,4 @@
-/* listener.c: see listener.h.
+/* listener.c: one listening socket of the agent.
  *
  *   listening socket --accept--> renew() --web_take--> the newest web server
  */

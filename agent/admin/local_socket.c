@@ -1,4 +1,5 @@
-/* local_socket.c: see local_socket.h.
+/* local_socket.c: the unix socket of an agent, and the file that says where
+ * it is.
  *
  * Agents that start at the same moment must not replace each other's sockets.
  * So each locks the folder (flock) while it looks whether a socket is in use

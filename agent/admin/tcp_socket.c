@@ -1,4 +1,4 @@
-/* tcp_socket.c: see tcp_socket.h. */
+/* tcp_socket.c: listens at an address. */
 #include "agent/admin/tcp_socket.h"
 
 #include <arpa/inet.h>

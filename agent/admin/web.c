@@ -1,5 +1,6 @@
-/* web.c: see web.h. libmicrohttpd has an epoll descriptor, which the loop
- * watches, and says when it has to run even if nothing comes.
+/* web.c: answers HTTP requests on the event loop. libmicrohttpd has an epoll
+ * descriptor, which the loop watches, and says when it has to run even if
+ * nothing comes.
  *
  *   epoll descriptor readable, timer --> run() --> access_cb
  *     first call     make the request, check()

@@ -1,4 +1,4 @@
-/* admin_client.c: see admin_client.h. */
+/* admin_client.c: asks a running agent over HTTP, and waits for the answer. */
 #include "agent/cli/admin_client.h"
 
 #include <ctype.h>

@@ -1,5 +1,5 @@
-/* announce.c: see announce.h. Twice a second it looks at the status of all
- * routes.
+/* announce.c: shows on a terminal what an agent does, in place of log lines.
+ * Twice a second it looks at the status of all routes.
  *
  *   copies that have ended --> a sentence for each route, or their sum
  *   all routes follow      --> "Following ..."

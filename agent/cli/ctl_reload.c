@@ -1,4 +1,4 @@
-/* ctl_reload.c: see ctl_reload.h. */
+/* ctl_reload.c: what `ctl reload` says about the routes that it has changed. */
 #include "agent/cli/ctl_reload.h"
 
 #include "agent/cli/clock.h"

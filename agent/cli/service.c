@@ -1,4 +1,4 @@
-/* service.c: see service.h. */
+/* service.c: what `run` does for whoever supervises it. */
 #include "agent/cli/service.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* summary.c: see summary.h. */
+/* summary.c: what a copy has done, or how far it is, as text for people. */
 #include "agent/cli/summary.h"
 
 #include <inttypes.h>

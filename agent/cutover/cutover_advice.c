@@ -1,4 +1,4 @@
-/* cutover_advice.c: see cutover_advice.h. */
+/* cutover_advice.c: what a refusal says about the state of a route's switch. */
 #include "agent/cutover/cutover_advice.h"
 
 #include "agent/process/agent_int.h"

@@ -1,4 +1,4 @@
-/* cutover_keys.c: see cutover_keys.h. */
+/* cutover_keys.c: keeps the short lists of keys that reports show. */
 #include "agent/cutover/cutover_keys.h"
 
 #include <stdio.h>

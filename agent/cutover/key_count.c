@@ -1,4 +1,5 @@
-/* key_count.c: see key_count.h. */
+/* key_count.c: finds out whether a route's target has at least a given
+ * number of keys. */
 #include "agent/cutover/key_count.h"
 
 #include "agent/process/agent_int.h"

@@ -1,6 +1,6 @@
-/* old_store.c: see old_store.h. Callbacks record what has happened, and step()
- * starts whatever can be started. A round judges the keys that were queued when
- * it began. */
+/* old_store.c: finds stray writes while ROUTE-back runs. Callbacks record
+ * what has happened, and step() starts whatever can be started. A round
+ * judges the keys that were queued when it began. */
 #include <stdio.h>
 #include <stdlib.h>
 

@@ -1,4 +1,5 @@
-/* lead.c: see lead.h. A lead has at most one call for the lock under way, and
+/* lead.c: decides which of several agents runs a route, by a lock in the
+ * route's target. A lead has at most one call for the lock under way, and
  * beside it at most one task:
  *
  *   without the lock:  HEAD --> READ, if the head has changed

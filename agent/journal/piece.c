@@ -1,4 +1,4 @@
-/* piece.c: see piece.h. */
+/* piece.c: the keys and values of a journal, as README.md describes them. */
 #include "agent/journal/piece.h"
 
 #include <ctype.h>

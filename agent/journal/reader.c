@@ -1,5 +1,6 @@
-/* reader.c: see reader.h. A callback records that its work has ended, and wakes
- * step(), which begins the next stage. */
+/* reader.c: brings a state file up to date with a route's journal. A
+ * callback records that its work has ended, and wakes step(), which begins
+ * the next stage. */
 #include "agent/journal/reader.h"
 
 #include "store/base/log.h"

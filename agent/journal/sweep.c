@@ -1,5 +1,6 @@
-/* sweep.c: see sweep.h. It lists a page, deletes what is obsolete in it, and
- * lists the next one. A callback records its result, and wakes step(). */
+/* sweep.c: deletes the records of a journal that are no longer needed. It
+ * lists a page, deletes what is obsolete in it, and lists the next one. A
+ * callback records its result, and wakes step(). */
 #include "agent/journal/sweep.h"
 
 #include "agent/journal/bulletin.h"

@@ -1,5 +1,6 @@
-/* check.c: see check.h. store_name makes a store object from a URI that can be
- * compared with others, but is not connected. */
+/* check.c: checks a configuration with all its routes without opening a
+ * store. store_name makes a store object from a URI that can be compared
+ * with others, but is not connected. */
 #include "agent/process/check.h"
 
 #include "agent/process/find_pairs.h"

@@ -1,4 +1,4 @@
-/* empty_store.c: see empty_store.h. Writes and watches are refused. */
+/* empty_store.c: a store without keys. Writes and watches are refused. */
 #include "agent/process/empty_store.h"
 
 #include <libgen.h>

@@ -1,4 +1,5 @@
-/* file_watch.c: see file_watch.h. */
+/* file_watch.c: notices when a file was changed or replaced, also through
+ * the links by which Kubernetes swaps mounted files. */
 #include "agent/process/file_watch.h"
 
 static bool is_same(const struct stat *a, const struct stat *b)

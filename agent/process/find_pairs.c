@@ -1,7 +1,7 @@
-/* find_pairs.c: see find_pairs.h. A breadth-first search: from the target of
- * the route to all routes that read what is written there, and on from their
- * targets. If one of these leads to the source of the first route, it is a
- * ring.
+/* find_pairs.c: finds routes that lead back to where they begin. A
+ * breadth-first search: from the target of the route to all routes that read
+ * what is written there, and on from their targets. If one of these leads to
+ * the source of the first route, it is a ring.
  */
 #include "agent/process/find_pairs.h"
 

@@ -1,4 +1,5 @@
-/* prune.c: see prune.h. */
+/* prune.c: removes files of replaced values once they are older than their
+ * route's `keep_replaced`. */
 #include "agent/process/agent_int.h"
 #include "state/saved_files.h"
 #include "store/base/job.h"

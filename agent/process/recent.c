@@ -1,4 +1,5 @@
-/* recent.c: see recent.h. */
+/* recent.c: the lag and the writes of a route in the last ten minutes, which
+ * the status page plots. */
 #include "agent/process/recent.h"
 
 void recent_add(struct recent *h, struct recent_sample s)

@@ -1,4 +1,4 @@
-/* shared_stores.c: see shared_stores.h. */
+/* shared_stores.c: the stores that the routes of a process read from. */
 #include "agent/process/shared_stores.h"
 
 #include "store/base/hash.h"

@@ -1,4 +1,5 @@
-/* state_watch.c: see state_watch.h. */
+/* state_watch.c: notices when the state file is removed or replaced while
+ * the agent runs, even if no route saves anything. */
 #include "agent/process/state_watch.h"
 
 #define CHECK_MS 1000

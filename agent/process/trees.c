@@ -1,5 +1,6 @@
-/* trees.c: see trees.h. A trie over the keys of store_index_keys(), with a node
- * for each byte. The keys that match one are above and below its node. */
+/* trees.c: an index of the sources and targets of routes. A trie over the
+ * keys of store_index_keys(), with a node for each byte. The keys that match
+ * one are above and below its node. */
 #include "agent/process/trees.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* usage.c: see usage.h. */
+/* usage.c: what the agent's process uses, and what its stores take, for
+ * metrics. */
 #include "agent/process/usage.h"
 
 #include <limits.h>

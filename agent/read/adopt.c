@@ -1,4 +1,4 @@
-/* adopt.c: see adopt.h. */
+/* adopt.c: a pass over both stores that writes to neither. */
 #include "agent/read/adopt.h"
 
 #include "store/store_ops.h"

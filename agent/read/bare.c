@@ -1,4 +1,4 @@
-/* bare.c: see bare.h. */
+/* bare.c: decides about keys that a scan read without their values. */
 #include "agent/read/bare.h"
 
 /* A key on another client's lease is compared without that lease. The row's

@@ -1,6 +1,7 @@
-/* diff.c: see diff.h. The merge runs until DIFF_KEYS keys differ, or their
- * values fill PENDING_BYTES. Then it pauses, and the stages SOURCE, TARGET and
- * LISTED check these keys again. */
+/* diff.c: finds the keys in which a source and a target differ, in flat
+ * memory. The merge runs until DIFF_KEYS keys differ, or their values fill
+ * PENDING_BYTES. Then it pauses, and the stages SOURCE, TARGET and LISTED
+ * check these keys again. */
 #include "agent/read/diff.h"
 
 #include "agent/read/forecast.h"

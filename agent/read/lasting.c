@@ -1,4 +1,4 @@
-/* lasting.c: see lasting.h. */
+/* lasting.c: warns of keys that will stay at the target for ever. */
 #include "agent/read/lasting.h"
 
 #include <inttypes.h>

@@ -1,4 +1,5 @@
-/* pace.c: see pace.h. */
+/* pace.c: how fast a number grows: keys a second, over the last 10 to 20
+ * seconds. */
 #include "agent/read/pace.h"
 
 #define PACE_MARK_MS 10000

@@ -1,4 +1,4 @@
-/* paced.c: see paced.h. */
+/* paced.c: a scan that keeps to a budget of bytes per second. */
 #include "agent/read/paced.h"
 
 #include "agent/rules/content.h"

@@ -1,4 +1,6 @@
-/* rescue.c: see rescue.h. One batch is filled while the other one is saved. */
+/* rescue.c: saves keys of the old store to an SQLite store file, before a
+ * rejoin overwrites or deletes them. One batch is filled while the other one
+ * is saved. */
 #include "agent/read/rescue.h"
 
 #include <inttypes.h>

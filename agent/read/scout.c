@@ -1,4 +1,5 @@
-/* scout.c: see scout.h. One pull is under way at a time, and its changes are in
+/* scout.c: a watch that runs beside a scan, for a source whose watch
+ * compares lists. One pull is under way at a time, and its changes are in
  * the backlog before the next one. */
 #include "agent/read/scout.h"
 

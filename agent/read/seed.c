@@ -1,6 +1,6 @@
-/* seed.c: see seed.h. This file runs the pass: it feeds the window with batches
- * and pauses the merge while there is no room. What is done about a single key
- * is in seed_key.c.
+/* seed.c: compares both stores in one pass, and writes the differences. This
+ * file runs the pass: it feeds the window with batches and pauses the merge
+ * while there is no room. What is done about a single key is in seed_key.c.
  *
  * Every event ends in seed_step(), which starts whatever can be started. */
 #include "agent/read/seed_int.h"

@@ -1,4 +1,5 @@
-/* verify.c: see verify.h. */
+/* verify.c: compares both stores of a route while it follows the source, in
+ * flat memory. */
 #include "agent/read/verify.h"
 
 #include "agent/rules/backoff.h"

@@ -1,4 +1,4 @@
-/* json.c: see json.h. */
+/* json.c: adds members to JSON objects (jansson), and reads them. */
 
 #include "agent/report/json.h"
 

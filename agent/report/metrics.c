@@ -1,4 +1,4 @@
-/* metrics.c: see metrics.h.
+/* metrics.c: all that Prometheus reads, in its text format.
  *
  *   agent_status, agent_counts --> struct figures, one a route
  *        --> for each row of the table, for each route: a sample

@@ -1,5 +1,5 @@
-/* metrics_out.c: see metrics_out.h. An agent with 200 routes has some 12,000
- * samples, so they are written without printf. */
+/* metrics_out.c: writes Prometheus's text format. An agent with 200 routes
+ * has some 12,000 samples, so they are written without printf. */
 #include "agent/report/metrics_out.h"
 
 #include <stdio.h>

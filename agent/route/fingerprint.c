@@ -1,7 +1,8 @@
-/* fingerprint.c: see fingerprint.h. A text is a list of fields, each
- * "LENGTH:NAME=LENGTH:VALUE" and a newline. The lengths keep a value from being
- * read as another field. The state files of users have these texts: do not
- * change what a route is described by. */
+/* fingerprint.c: describes a route as text, which the state keeps beside the
+ * ledger. A text is a list of fields, each "LENGTH:NAME=LENGTH:VALUE" and a
+ * newline. The lengths keep a value from being read as another field. The
+ * state files of users have these texts: do not change what a route is
+ * described by. */
 #include "agent/route/fingerprint.h"
 
 #include "agent/rules/identity/identity.h"

@@ -1,4 +1,6 @@
-/* history_check.c: see history_check.h for what is compared.
+/* history_check.c: checks whether both stores still have the history that
+ * the route's checkpoint and ledger were made with. See history_check.h for
+ * what is compared.
  *
  *   rows_work --> read_both --> check_marks --> judge_answers --> finish
  *                                                 `--> read_past --> finish

@@ -1,4 +1,5 @@
-/* login_hint.c: see login_hint.h. */
+/* login_hint.c: explains a refused login to users who expect kvmirror to
+ * read the environment variables of `consul` or `etcdctl`. */
 #include "agent/route/login_hint.h"
 
 #include <stdlib.h>

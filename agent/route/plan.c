@@ -1,4 +1,4 @@
-/* plan.c: see plan.h.
+/* plan.c: what a dry run prints: for each key what a run would do.
  *
  *   plan_flush --> find_refused_work --> read_source --> read_cb
  */

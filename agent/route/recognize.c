@@ -1,4 +1,4 @@
-/* recognize.c: see recognize.h. */
+/* recognize.c: gathers the evidence for agent/rules/identity/sameness.h. */
 #include "agent/route/recognize.h"
 
 #include <sys/stat.h>

@@ -1,4 +1,5 @@
-/* route_lease.c: see route_lease.h. */
+/* route_lease.c: what the setting `leases` needs: which stores can do it,
+ * how they are opened, and which routes may have it. */
 #include "agent/route/route_lease.h"
 
 #include "agent/upkeep/lease.h"

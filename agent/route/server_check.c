@@ -1,4 +1,4 @@
-/* server_check.c: see server_check.h. */
+/* server_check.c: checks that the servers of a URI are one store. */
 #include "agent/route/server_check.h"
 
 #include "agent/rules/identity/identity.h"

@@ -1,4 +1,5 @@
-/* stage.c: see stage.h. There is no I/O and no clock here. */
+/* stage.c: the stages of a route, and which one follows which. There is no
+ * I/O and no clock here. */
 #include "agent/route/stage.h"
 
 static enum route_stage after_load(const struct stage_facts *f)

@@ -1,5 +1,6 @@
-/* turns.c: see turns.h. A turn that is given back passes to the next route in a
- * task of its own, as the caller may stand inside a callback of a route. */
+/* turns.c: limits how many routes of a process reconcile at once. A turn
+ * that is given back passes to the next route in a task of its own, as the
+ * caller may stand inside a callback of a route. */
 #include "agent/route/turns.h"
 
 /* Gives free turns to those who wait, in the order in which they asked. */

@@ -1,4 +1,4 @@
-/* backoff.c: see backoff.h. */
+/* backoff.c: how long to wait before the next try, and when to give up. */
 #include "agent/rules/backoff.h"
 
 #define FIRST_MS 50

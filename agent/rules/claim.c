@@ -1,4 +1,4 @@
-/* claim.c: see claim.h. */
+/* claim.c: what a claim is worth, given the target's key. */
 #include "agent/rules/claim.h"
 
 struct state_row claim_to_row(const struct state_row *claim,

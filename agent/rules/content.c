@@ -1,4 +1,5 @@
-/* content.c: see content.h. */
+/* content.c: what a key holds: its value, the attributes that a backend
+ * keeps beside it, and whether the key is leased. */
 #include "agent/rules/content.h"
 
 bool content_eq(struct content a, struct content b)

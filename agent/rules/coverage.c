@@ -1,4 +1,4 @@
-/* coverage.c: see coverage.h. */
+/* coverage.c: which keys of its source a backup was meant to have. */
 #include "agent/rules/coverage.h"
 
 #include "agent/rules/filter.h"

@@ -1,4 +1,4 @@
-/* damage.c: see damage.h. */
+/* damage.c: decides from a sample whether the target has lost data. */
 #include "agent/rules/damage.h"
 
 #include "store/base/base.h"

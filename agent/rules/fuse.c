@@ -1,4 +1,4 @@
-/* fuse.c: see fuse.h. */
+/* fuse.c: protects the target from a source that lost its keys. */
 #include "agent/rules/fuse.h"
 
 #include <inttypes.h>

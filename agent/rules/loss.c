@@ -1,4 +1,5 @@
-/* loss.c: see loss.h. */
+/* loss.c: notices that a route has lost more than half of its keys within
+ * ten minutes, no matter how they were deleted. */
 #include "agent/rules/loss.h"
 
 #include "store/base/status.h"

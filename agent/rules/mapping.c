@@ -1,4 +1,4 @@
-/* mapping.c: see mapping.h.
+/* mapping.c: turns a source's key into the target's name of it, and back.
  *
  *   any bytes --encode--> znode path
  *   znode path --decode--> any bytes, encoded again to check the name */

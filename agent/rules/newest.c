@@ -1,4 +1,4 @@
-/* newest.c: see newest.h. */
+/* newest.c: the newest keys of a ledger that is behind its open intents. */
 #include "agent/rules/newest.h"
 
 #include <stdlib.h>

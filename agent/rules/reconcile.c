@@ -1,5 +1,5 @@
-/* reconcile.c: see reconcile.h. reconcile() goes through the special cases
- * first; what is left is this table:
+/* reconcile.c: decides what to do with one key. reconcile() goes through the
+ * special cases first; what is left is this table:
  *
  *                   target lacks it      target has it
  *   source lacks it   forget the row       ours? delete it : foreign

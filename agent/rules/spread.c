@@ -1,4 +1,4 @@
-/* spread.c: see spread.h. */
+/* spread.c: chooses the agent that should lead each route with `ha`. */
 #include "agent/rules/spread.h"
 
 struct group {

@@ -1,4 +1,5 @@
-/* superseded.c: see superseded.h. */
+/* superseded.c: decides whether a write may destroy a value without saving
+ * it. */
 #include "agent/rules/superseded.h"
 
 /* A reconcile takes the index from rows of an earlier history. */

@@ -1,4 +1,4 @@
-/* probe.c: see probe.h. */
+/* probe.c: asks one server the question of a witness. */
 #include "agent/survey/probe.h"
 
 #include "agent/rules/identity/identity.h"

@@ -1,4 +1,5 @@
-/* witness.c: see witness.h. A witness has one of three questions:
+/* witness.c: what one route knows of the store at one of its ends. A witness
+ * has one of three questions:
  *
  *   the ledger has rows       the versions of the newest ones
  *   only the journal of `ha`  whether the server has it: a standby that has

@@ -1,5 +1,6 @@
-/* board.c: see board.h. One request is under way at a time. Its callback wakes
- * step(), which takes the result and begins what next_task() names. */
+/* board.c: the cards of all agents that use one meta prefix of one target.
+ * One request is under way at a time. Its callback wakes step(), which takes
+ * the result and begins what next_task() names. */
 #include "agent/team/board.h"
 
 #include "agent/rules/backoff.h"

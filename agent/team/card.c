@@ -1,4 +1,4 @@
-/* card.c: see card.h. */
+/* card.c: what an agent with `ha` tells the others about itself. */
 #include "agent/team/card.h"
 
 #include <ctype.h>

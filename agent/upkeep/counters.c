@@ -1,4 +1,5 @@
-/* counters.c: see counters.h. */
+/* counters.c: raises the target's counters of sequential names (ZooKeeper)
+ * to the source's. */
 #include "agent/upkeep/counters.h"
 
 #include "agent/rules/filter.h"

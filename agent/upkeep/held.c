@@ -1,4 +1,4 @@
-/* held.c: see held.h. */
+/* held.c: deletes that wait for a person. */
 #include "agent/upkeep/held.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* known.c: see known.h. */
+/* known.c: the keys that the source had, read from the ledger. */
 #include "agent/upkeep/known.h"
 
 #include "agent/rules/filter.h"

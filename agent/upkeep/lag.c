@@ -1,4 +1,4 @@
-/* lag.c: see lag.h. */
+/* lag.c: measures how far the target is behind the source. */
 #include "agent/upkeep/lag.h"
 
 #include "store/extra/backup.h"

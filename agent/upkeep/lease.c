@@ -1,4 +1,5 @@
-/* lease.c: see lease.h. */
+/* lease.c: with `leases: keep`, gets the lease at the target to which the
+ * copies of leased keys are attached. */
 #include "agent/upkeep/lease.h"
 
 #include "agent/write/position.h"

@@ -1,4 +1,5 @@
-/* left_out.c: see left_out.h. */
+/* left_out.c: finds keys that a reader may expect of a source's URI, but
+ * that the URI leaves out. */
 #include "agent/upkeep/left_out.h"
 
 #include "state/summary.h"

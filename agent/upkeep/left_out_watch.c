@@ -1,4 +1,5 @@
-/* left_out_watch.c: see left_out_watch.h. */
+/* left_out_watch.c: keeps the count of names without a leading slash
+ * current. */
 #include "agent/upkeep/left_out_watch.h"
 
 #include "agent/write/topic.h"

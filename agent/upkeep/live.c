@@ -1,4 +1,5 @@
-/* live.c: see live.h. */
+/* live.c: saves the status of a running route in the state file, where
+ * `kvmirror status` reads it. */
 #include "agent/upkeep/live.h"
 
 #include "store/base/log.h"

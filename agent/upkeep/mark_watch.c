@@ -1,4 +1,4 @@
-/* mark_watch.c: see mark_watch.h. */
+/* mark_watch.c: checks whether the route's target has become primary. */
 #include "agent/upkeep/mark_watch.h"
 
 #define MARKS_MS 60000

@@ -1,4 +1,5 @@
-/* prefix.c: see prefix.h. */
+/* prefix.c: copies the value at the source's prefix itself (prefix_value:
+ * copy). */
 #include "agent/upkeep/prefix.h"
 
 #include "agent/write/recheck.h"

@@ -1,4 +1,4 @@
-/* progress.c: see progress.h. */
+/* progress.c: how far a reconcile is, and what the last one has done. */
 #include "agent/upkeep/progress.h"
 
 void copy_begin(struct copy *copy)

@@ -1,4 +1,5 @@
-/* record.c: see record.h. */
+/* record.c: what a route remembers for its health: outages, refused keys,
+ * and the loss of most keys. */
 #include "agent/upkeep/record.h"
 
 #include "store/base/log.h"

@@ -1,4 +1,4 @@
-/* room.c: see room.h. */
+/* room.c: tries keys again that a route has left out. */
 #include "agent/upkeep/room.h"
 
 #include "agent/write/recheck.h"

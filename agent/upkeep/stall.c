@@ -1,4 +1,4 @@
-/* stall.c: see stall.h. */
+/* stall.c: ends a one-shot when nothing has moved for a time. */
 #include "agent/upkeep/stall.h"
 
 #include <inttypes.h>

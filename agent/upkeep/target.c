@@ -1,4 +1,5 @@
-/* target.c: see target.h. */
+/* target.c: checks that the target of a following route still has what the
+ * route wrote. */
 #include "agent/upkeep/target.h"
 
 #include "agent/write/history.h"

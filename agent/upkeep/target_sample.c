@@ -1,4 +1,5 @@
-/* target_sample.c: see target_sample.h. */
+/* target_sample.c: reads a few keys at the target, and compares them with
+ * the ledger. */
 #include "agent/upkeep/target_sample.h"
 
 #define NEWEST 4

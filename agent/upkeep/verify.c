@@ -1,4 +1,5 @@
-/* verify.c: see verify.h. */
+/* verify.c: compares both stores while the route follows, at intervals or
+ * when a person asks (`verify`). */
 #include "agent/upkeep/verify.h"
 
 #include "agent/write/recheck.h"

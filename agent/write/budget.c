@@ -1,5 +1,6 @@
-/* budget.c: see budget.h. `credit` counts thousandths of a byte, so that a
- * millisecond adds exactly `rate` of them. */
+/* budget.c: limits how many bytes, or keys, pass in a second. `credit`
+ * counts thousandths of a byte, so that a millisecond adds exactly `rate` of
+ * them. */
 #include "agent/write/budget.h"
 
 #define PARTS 1000

@@ -1,4 +1,4 @@
-/* command_text.c: see command_text.h. */
+/* command_text.c: the arguments of a command that a person can paste. */
 #include "agent/write/command_text.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* counts.c: see counts.h. */
+/* counts.c: what a route has done since the process began, for metrics. */
 #include "agent/write/counts.h"
 
 #include <string.h>

@@ -1,4 +1,5 @@
-/* deletes.c: see deletes.h. */
+/* deletes.c: decides whether a key that the source lacks may be deleted at
+ * the target. */
 #include "agent/write/deletes.h"
 
 #include "agent/rules/fuse.h"

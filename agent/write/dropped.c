@@ -1,4 +1,5 @@
-/* dropped.c: see dropped.h. */
+/* dropped.c: counts the source's keys that have an attribute which the route
+ * does not copy. */
 #include "agent/write/dropped.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* env.c: see env.h. */
+/* env.c: what all parts of one route share. */
 #include "agent/write/env.h"
 
 #include "agent/write/deletes.h"

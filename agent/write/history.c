@@ -1,4 +1,5 @@
-/* history.c: see history.h. */
+/* history.c: tracks whether both stores are still those that the ledger
+ * describes. */
 #include "agent/write/history.h"
 
 #include <stdio.h>

@@ -1,5 +1,6 @@
-/* key_table.c: see key_table.h. Open addressing: a key's first slot comes from
- * the first bytes of its hash. At most half of the slots are used. */
+/* key_table.c: a hash table from keys to two numbers, whose meaning is up to
+ * the user. Open addressing: a key's first slot comes from the first bytes
+ * of its hash. At most half of the slots are used. */
 #include "agent/write/key_table.h"
 
 #define FIRST_CAP 16

@@ -1,4 +1,4 @@
-/* named.c: see named.h. */
+/* named.c: reads keys by name. */
 #include "agent/write/named.h"
 
 #include <stdlib.h>

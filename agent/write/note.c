@@ -1,4 +1,4 @@
-/* note.c: see note.h. */
+/* note.c: builds the note that tells the next leader what a write does. */
 #include "agent/write/note.h"
 
 #include "state/record/records.h"

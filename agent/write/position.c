@@ -1,4 +1,4 @@
-/* position.c: see position.h. */
+/* position.c: how far a route has come, in indexes of the source. */
 #include "agent/write/position.h"
 
 void position_load(struct route_env *env, const struct state_checkpoint *cp)

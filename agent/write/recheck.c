@@ -1,4 +1,5 @@
-/* recheck.c: see recheck.h. */
+/* recheck.c: keys that a route reads again although its stream brings no
+ * change of them. */
 #include "agent/write/recheck.h"
 
 void recheck_add(struct batch *b, struct slice key, struct slice source_key,

@@ -1,5 +1,5 @@
-/* reread.c: see reread.h. The hash table has a fixed size, as keys do not stay
- * in it for long. */
+/* reread.c: keys whose delete the source's watch may never report. The hash
+ * table has a fixed size, as keys do not stay in it for long. */
 #include "agent/write/reread.h"
 
 #include <xxhash.h>

@@ -1,6 +1,7 @@
-/* reverse.c: see reverse.h. The two routes cannot block each other for ever: a
- * batch is admitted only after the batch before it was. So a batch that is at
- * work never waits for one that is not admitted yet. */
+/* reverse.c: coordinates the two routes of a pair. The two routes cannot
+ * block each other for ever: a batch is admitted only after the batch before
+ * it was. So a batch that is at work never waits for one that is not
+ * admitted yet. */
 #include "agent/write/reverse.h"
 
 #include "agent/write/recheck.h"

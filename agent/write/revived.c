@@ -1,4 +1,4 @@
-/* revived.c: see revived.h. */
+/* revived.c: keys that a restore of the target has brought back. */
 #include "agent/write/revived.h"
 
 #include "agent/write/deletes.h"

@@ -1,4 +1,4 @@
-/* shared.c: see shared.h. */
+/* shared.c: coordinates routes that write to the same tree. */
 #include "agent/write/shared.h"
 
 #include "agent/write/recheck.h"

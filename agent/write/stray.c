@@ -1,4 +1,4 @@
-/* stray.c: see stray.h. */
+/* stray.c: detects other writers at the old store after a cutover. */
 #include "agent/write/stray.h"
 
 /* Can the key have disappeared without a delete? ZooKeeper removes an empty

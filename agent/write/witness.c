@@ -1,4 +1,5 @@
-/* witness.c: see witness.h. */
+/* witness.c: remembers which keys the route has written since its target was
+ * last found intact. */
 #include "agent/write/witness.h"
 
 /* So many of the last writes stay after a check: a later restore undoes them.

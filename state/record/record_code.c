@@ -1,6 +1,7 @@
-/* record_code.c: see record_code.h. Numbers take 7 bits a byte, the lowest
- * first. Bytes and lists follow their length. A key is stored as the length of
- * what it shares with the key before it, and the rest. */
+/* record_code.c: the format of bases, segments and notes. Numbers take 7
+ * bits a byte, the lowest first. Bytes and lists follow their length. A key
+ * is stored as the length of what it shares with the key before it, and the
+ * rest. */
 #include "state/record/record_code.h"
 
 #include <inttypes.h>

@@ -1,4 +1,5 @@
-/* record_merge.c: see record_merge.h. agent/journal/README.md has the rules. */
+/* record_merge.c: what a replay keeps of the file that it replaces.
+ * agent/journal/README.md has the rules. */
 #include "state/record/record_merge.h"
 
 #define PAGE_ROWS 4096

@@ -1,4 +1,4 @@
-/* record_notes.c: see record_notes.h.
+/* record_notes.c: what a replay makes of the notes that no segment covers.
  *
  *   a conclusive note, at a take-over --> the rows that its leader has saved
  *   any other note                    --> open intents

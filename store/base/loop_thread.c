@@ -1,5 +1,6 @@
-/* loop_thread.c: see loop_thread.h. The mailbox keeps the loop running; when it
- * is closed, the loop ends as soon as everything else on it has ended. */
+/* loop_thread.c: an event loop on a thread of its own, and calls into it
+ * that wait for their end. The mailbox keeps the loop running; when it is
+ * closed, the loop ends as soon as everything else on it has ended. */
 #include "store/base/loop_thread.h"
 
 #include <signal.h>

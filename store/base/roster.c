@@ -1,4 +1,4 @@
-/* roster.c: see roster.h. */
+/* roster.c: which of the servers of a URI may be used. */
 #include "store/base/roster.h"
 
 #include "store/base/mem.h"

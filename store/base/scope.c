@@ -1,4 +1,4 @@
-/* scope.c: see scope.h. */
+/* scope.c: owns pending work: jobs of a worker, requests, and timers. */
 #include "store/base/scope.h"
 
 void scope_init(struct scope *s, struct sched *sched, struct sched_task *owner)

@@ -1,4 +1,4 @@
-/* folder.c: see folder.h. */
+/* folder.c: opens what is inside the store's folder, and nothing else. */
 #include "store/dir/folder.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* inherit.c: see inherit.h. */
+/* inherit.c: gives a new file the owner and permissions of the file that it
+ * will replace. */
 #include "store/dir/inherit.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* place.c: see place.h. */
+/* place.c: resolves and compares the paths of folders. */
 #include "store/dir/place.h"
 
 #include <errno.h>

@@ -1,4 +1,4 @@
-/* write.c: see write.h. */
+/* write.c: puts and deletes files. */
 #include "store/dir/write.h"
 
 #include <errno.h>

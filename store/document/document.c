@@ -1,4 +1,4 @@
-/* document.c: see document.h. */
+/* document.c: turns the text of one file into keys and values. */
 #include <stdlib.h>
 
 #include "store/document/reader.h"

@@ -1,4 +1,5 @@
-/* measure.c: see measure.h. */
+/* measure.c: how long the requests of stores take, and how often they
+ * connect again. */
 #include "store/extra/measure.h"
 
 #include "store/calls/store_impl.h"

@@ -1,5 +1,6 @@
-/* keys.c: see keys.h. A "name" is what the document has, and a "key" is what
- * the store shows: with the prefix /app, Consul's name app/x is the key /x. */
+/* keys.c: the keys that a URI selects from a document. A "name" is what the
+ * document has, and a "key" is what the store shows: with the prefix /app,
+ * Consul's name app/x is the key /x. */
 #include "store/file/keys.h"
 
 #include "store/base/files/input.h"

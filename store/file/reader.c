@@ -1,4 +1,4 @@
-/* reader.c: see reader.h. */
+/* reader.c: reads a file that others edit or replace. */
 #include "store/file/reader.h"
 
 #include <errno.h>

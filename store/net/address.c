@@ -1,4 +1,4 @@
-/* address.c: see address.h. The only caller of getaddrinfo(). */
+/* address.c: the IP addresses of a host. The only caller of getaddrinfo(). */
 #include "store/net/address.h"
 
 #include <errno.h>

@@ -1,4 +1,5 @@
-/* names.c: see names.h.
+/* names.c: the host names of this process, with their last good answers and
+ * the lookups that are under way.
  *
  * The table belongs to the process: it outlives every store and loop, and so
  * may a thread. Therefore its memory comes from libc, and not from kv_malloc,

@@ -1,4 +1,4 @@
-/* moment.c: see moment.h. */
+/* moment.c: the values of the options `at` and `history`. */
 #include "store/sqlite/moment.h"
 
 #include <stdio.h>

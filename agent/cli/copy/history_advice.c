@@ -1,4 +1,4 @@
-/* history_advice.c: see history_advice.h. */
+/* history_advice.c: the patterns and commands that `store history` prints. */
 #include "agent/cli/copy/history_advice.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* restore_report.c: see restore_report.h. */
+/* restore_report.c: what `sync` and `diff --repair` say about a restore. */
 #include "agent/cli/copy/restore_report.h"
 
 #include <inttypes.h>

@@ -1,4 +1,5 @@
-/* store_args.c: see store_args.h. */
+/* store_args.c: what `kvmirror store` does with its arguments before it
+ * opens the store. */
 #include "agent/cli/store/store_args.h"
 
 #include <unistd.h>

@@ -1,4 +1,5 @@
-/* store_export.c: see store_export.h. */
+/* store_export.c: `store tree --format consul`, which prints what `consul kv
+ * import` reads. */
 #include "agent/cli/store/store_export.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* store_print.c: see store_print.h. */
+/* store_print.c: prints the pairs and changes that a store returns. */
 #include "agent/cli/store/store_print.h"
 
 #include <inttypes.h>

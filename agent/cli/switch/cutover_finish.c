@@ -1,4 +1,4 @@
-/* cutover_finish.c: see cutover_finish.h. */
+/* cutover_finish.c: `kvmirror cutover --finish`. */
 #include "agent/cli/switch/cutover_finish.h"
 
 #include <inttypes.h>

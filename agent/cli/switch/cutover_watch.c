@@ -1,4 +1,5 @@
-/* cutover_watch.c: see cutover_watch.h. */
+/* cutover_watch.c: what `kvmirror cutover` and `failover` know of the routes
+ * that they wait for, and how they show it. */
 #include "agent/cli/switch/cutover_watch.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* freezer.c: see freezer.h. */
+/* freezer.c: runs the command of `cutover --freeze`. */
 #include "agent/cli/switch/freezer.h"
 
 #include <signal.h>

@@ -1,5 +1,6 @@
-/* primary.c: see primary.h. It hands requests to the keepers, and reports what
- * they know. keeper_step.c does the work. */
+/* primary.c: keeps track of which store of a route is primary. It hands
+ * requests to the keepers, and reports what they know. keeper_step.c does
+ * the work. */
 #include "agent/cutover/keeper/keeper.h"
 
 void primary_wake(struct agent_route *r)

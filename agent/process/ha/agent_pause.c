@@ -1,4 +1,4 @@
-/* agent_pause.c: see agent_pause.h.
+/* agent_pause.c: the pause of a route with `ha`, for agent_command().
  *
  *   save --> look, look ... --> route_command --> the answer
  *              ^------ the lead was lost --'

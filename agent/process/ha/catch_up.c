@@ -1,4 +1,5 @@
-/* catch_up.c: see catch_up.h. A round ends by canceling the scope. */
+/* catch_up.c: lets a standby find out how far the leader has come, for
+ * `wait`. A round ends by canceling the scope. */
 #include "agent/process/ha/catch_up.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* fitness.c: see fitness.h. */
+/* fitness.c: checks whether this agent could lead a route with `ha`. */
 #include <stdio.h>
 
 #include "agent/process/ha/fitness_int.h"

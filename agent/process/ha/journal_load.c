@@ -1,4 +1,5 @@
-/* journal_load.c: see journal_load.h. It has a loop and a worker of its own. */
+/* journal_load.c: reads a route's journal for a command that runs no route.
+ * It has a loop and a worker of its own. */
 #include "agent/process/ha/journal_load.h"
 
 #include "agent/journal/reader.h"

@@ -1,4 +1,5 @@
-/* key_check.c: see key_check.h. */
+/* key_check.c: checks whether the leader has copied the current values of
+ * some keys. */
 #include "agent/process/ha/key_check.h"
 
 #include <stdlib.h>

@@ -1,4 +1,4 @@
-/* lag_proof.c: see lag_proof.h.
+/* lag_proof.c: what a standby can prove about a route's lag, for `status`.
  *
  *   lag_proof_renew --> a turn --> a round --> behind: a second round
  */

@@ -1,6 +1,7 @@
-/* backlog.c: see backlog.h. A page of the table becomes a batch. When the batch
- * is saved, one job removes the page's rows and reads the next page. A row
- * stays if a newer change has replaced it in the meantime. */
+/* backlog.c: keeps changes until they cannot get in the way of a reconcile's
+ * scan. A page of the table becomes a batch. When the batch is saved, one
+ * job removes the page's rows and reads the next page. A row stays if a
+ * newer change has replaced it in the meantime. */
 #include "agent/read/follow/backlog.h"
 
 #include "agent/read/change.h"

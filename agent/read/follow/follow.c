@@ -1,6 +1,6 @@
-/* follow.c: see follow.h. This file starts and ends a follow, and reports
- * whether anything is under way. The watch is in follow_pull.c, the lane in
- * follow_lane.c.
+/* follow.c: follows the source's changes and brings them to the target in
+ * order. This file starts and ends a follow, and reports whether anything is
+ * under way. The watch is in follow_pull.c, the lane in follow_lane.c.
  *
  * Every event ends in follow_step(), which starts whatever can be started. */
 #include "agent/read/follow/follow_int.h"

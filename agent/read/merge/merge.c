@@ -1,5 +1,6 @@
-/* merge.c: see merge.h. Joins three streams: two stores (merge_side.c) and the
- * ledger (merge_ledger.c).
+/* merge.c: reads the source, the target and the ledger side by side and
+ * reports what each of them has of a key, one key after the other. Joins
+ * three streams: two stores (merge_side.c) and the ledger (merge_ledger.c).
  *
  *   source  b c e        Each stream has a head, its next key. The smallest
  *   target  a b d        head is reported; every stream that has this key

@@ -1,5 +1,6 @@
-/* sorter.c: see sorter.h. First, every page of the source is put into the
- * table, each in a job of the worker. Then the table is read page by page. */
+/* sorter.c: returns a source's keys in the order of the target's names.
+ * First, every page of the source is put into the table, each in a job of
+ * the worker. Then the table is read page by page. */
 #include "agent/read/merge/sorter.h"
 
 #include "agent/rules/filter.h"

@@ -1,4 +1,4 @@
-/* agreement.c: see agreement.h. */
+/* agreement.c: decides whether the servers of a URI are one store. */
 #include "agent/rules/identity/agreement.h"
 
 static bool has_answered(const struct agreement_server *s)

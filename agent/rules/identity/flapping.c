@@ -1,4 +1,4 @@
-/* flapping.c: see flapping.h. */
+/* flapping.c: detects an address that alternates between different stores. */
 #include "agent/rules/identity/flapping.h"
 
 #define FIRST_WAIT_MS ((uint64_t)30000)

@@ -1,4 +1,4 @@
-/* identity.c: see identity.h. */
+/* identity.c: compares a store's identity with the saved one. */
 #include "agent/rules/identity/identity.h"
 
 #include <stdio.h>

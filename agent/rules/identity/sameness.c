@@ -1,4 +1,5 @@
-/* sameness.c: see sameness.h. */
+/* sameness.c: decides whether the store at a new address is the one in the
+ * ledger. */
 #include "agent/rules/identity/sameness.h"
 
 #include "agent/rules/content.h"

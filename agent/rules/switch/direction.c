@@ -1,4 +1,5 @@
-/* direction.c: see direction.h. */
+/* direction.c: which direction runs between two stores, and which primary
+ * mark or notice is to be written. */
 #include "agent/rules/switch/direction.h"
 
 static const struct mark none;

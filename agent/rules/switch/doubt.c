@@ -1,4 +1,4 @@
-/* doubt.c: see doubt.h. */
+/* doubt.c: decides whether a route must wait for a person before it writes. */
 #include "agent/rules/switch/doubt.h"
 
 /* Forgets what was counted for the previous cause. */

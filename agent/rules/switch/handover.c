@@ -1,4 +1,5 @@
-/* handover.c: see handover.h. */
+/* handover.c: detects that a route's source has handed over to a third
+ * store. */
 #include "agent/rules/switch/handover.h"
 
 #include <string.h>

@@ -1,4 +1,4 @@
-/* backup.c: see backup.h. */
+/* backup.c: saves what a restore needs beside the keys. */
 #include "agent/upkeep/backup/backup.h"
 
 #include "agent/rules/coverage.h"

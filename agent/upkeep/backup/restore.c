@@ -1,4 +1,5 @@
-/* restore.c: see restore.h. */
+/* restore.c: checks a restore against the file's records, and restores
+ * parent znodes. */
 #include "agent/upkeep/backup/restore.h"
 
 #include <inttypes.h>

@@ -1,5 +1,6 @@
-/* batch.c: see batch.h. A hash table with open addressing finds a key's item,
- * so that a thousand changes of one key need one item. */
+/* batch.c: keys that go to the target together, with the newest change of
+ * each. A hash table with open addressing finds a key's item, so that a
+ * thousand changes of one key need one item. */
 #include "agent/write/apply/batch.h"
 
 #include <xxhash.h>

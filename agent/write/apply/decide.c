@@ -1,4 +1,5 @@
-/* decide.c: see decide.h. */
+/* decide.c: turns what both stores have of a key into the next step of its
+ * batch item. */
 #include "agent/write/apply/decide.h"
 
 #include "agent/rules/coverage.h"

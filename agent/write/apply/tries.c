@@ -1,4 +1,5 @@
-/* tries.c: see tries.h. */
+/* tries.c: what an item of a batch knows about the attempts to write its
+ * key. */
 #include "agent/write/apply/tries.h"
 
 #include "agent/write/apply/batch.h"

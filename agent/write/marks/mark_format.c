@@ -1,4 +1,4 @@
-/* mark_format.c: see mark_format.h. */
+/* mark_format.c: writes and parses primary marks and notices. */
 #include "agent/write/marks/mark_format.h"
 
 #include <ctype.h>

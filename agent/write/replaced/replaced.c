@@ -1,4 +1,5 @@
-/* replaced.c: see replaced.h. Callbacks only record and wake step(), which
+/* replaced.c: saves the values that a route is about to overwrite or delete,
+ * unless they are superseded. Callbacks only record and wake step(), which
  * takes a group of requests through its stages. */
 #include "agent/write/replaced/replaced.h"
 

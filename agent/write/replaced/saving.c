@@ -1,4 +1,5 @@
-/* saving.c: see saving.h. */
+/* saving.c: puts values into an SQLite store before they are destroyed
+ * elsewhere. */
 #include "agent/write/replaced/saving.h"
 
 #include <inttypes.h>

@@ -1,4 +1,4 @@
-/* input.c: see input.h. */
+/* input.c: reads a whole file or pipe into memory. */
 #include "store/base/files/input.h"
 
 #include <errno.h>

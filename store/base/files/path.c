@@ -1,4 +1,4 @@
-/* path.c: see path.h. */
+/* path.c: makes paths absolute. */
 #include "store/base/files/path.h"
 
 #include <limits.h>

@@ -1,4 +1,4 @@
-/* secret_file.c: see secret_file.h. */
+/* secret_file.c: files that hold a password, a token or a private key. */
 #include "store/base/files/secret_file.h"
 
 #include <limits.h>

@@ -1,4 +1,4 @@
-/* base64.c: see base64.h. */
+/* base64.c: bytes as base64 text (RFC 4648), and back. */
 #include "store/base/text/base64.h"
 
 #define COMMON "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789"

@@ -1,5 +1,6 @@
-/* duration.c: see duration.h. The arithmetic is in whole numbers, so that 0.29
- * s are 290 ms, in every locale. */
+/* duration.c: durations that people write, in options, settings and
+ * requests. The arithmetic is in whole numbers, so that 0.29 s are 290 ms,
+ * in every locale. */
 #include "store/base/text/duration.h"
 
 #include <inttypes.h>

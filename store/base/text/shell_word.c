@@ -1,4 +1,4 @@
-/* shell_word.c: see shell_word.h. */
+/* shell_word.c: a name or a path as one word of a command in a message. */
 #include "store/base/text/shell_word.h"
 
 #include <stdbool.h>

@@ -1,4 +1,4 @@
-/* consul_head.c: see consul_head.h. */
+/* consul_head.c: reads the header lines of an answer. */
 #include "store/consul/client/consul_head.h"
 
 #include <strings.h>

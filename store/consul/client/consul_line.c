@@ -1,4 +1,5 @@
-/* consul_line.c: see consul_line.h. */
+/* consul_line.c: estimates the round trip and the rate of the link to a
+ * server. */
 #include "store/consul/client/consul_line.h"
 
 /* What a fast line carries in a microsecond. */

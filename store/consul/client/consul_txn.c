@@ -1,4 +1,5 @@
-/* consul_txn.c: see consul_txn.h.
+/* consul_txn.c: writes the bodies of /v1/txn, which carry many operations,
+ * and reads the answers.
  *
  *   txn_begin, txn_add ..., txn_end --> PUT /v1/txn --> txn_parse
  *                      GET /v1/kv/PREFIX?recurse --> txn_parse_pairs

@@ -1,4 +1,5 @@
-/* consul_fetch.c: see consul_fetch.h.
+/* consul_fetch.c: reads many keys by name, in transactions that run side by
+ * side.
  *
  *   lane: [items from..to] --> txn --> all there: results
  *                           ^      `-> some missing or denied: marked --.

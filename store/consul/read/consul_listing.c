@@ -1,4 +1,4 @@
-/* consul_listing.c: see consul_listing.h. */
+/* consul_listing.c: what a scan keeps from one page to the next. */
 #include "store/consul/read/consul_listing.h"
 
 /* Listings are kept for so many scans, and for so long without use; their

@@ -1,4 +1,6 @@
-/* consul_names.c: see consul_names.h. Pure, no I/O. */
+/* consul_names.c: a compact, sorted list of key names, and the reader that
+ * fills it from the JSON of a `?keys` answer while that arrives. Pure, no
+ * I/O. */
 #include "store/consul/read/consul_names.h"
 
 #include <stdlib.h>

@@ -1,4 +1,5 @@
-/* etcd_near.c: see etcd_near.h. An example, with pages of 100 keys:
+/* etcd_near.c: guesses how far a page of a scan will reach. An example, with
+ * pages of 100 keys:
  *
  *   page      /a/0500 ... /a/0599    100 keys, at a distance of 1
  *   end       /a/075                 1.5 pages further

@@ -1,4 +1,4 @@
-/* zk_inherit.c: see zk_inherit.h. */
+/* zk_inherit.c: the ACL that a new znode inherits from its parent. */
 #include "store/zookeeper/client/zk_inherit.h"
 
 #include "store/base/log.h"

@@ -1,4 +1,4 @@
-/* zk_hosts.c: see zk_hosts.h. */
+/* zk_hosts.c: the addresses of all servers, for libzookeeper. */
 #include "store/zookeeper/write/zk_hosts.h"
 
 #include <stdio.h>
