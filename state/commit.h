@@ -54,7 +54,7 @@ struct state_commit {
 	const struct state_intent *keep_intents;
 	size_t n_keep_intents;
 	int64_t *keep_id;
-	/* Added to the journal, which keeps the newest STATE_JOURNAL_MAX of a
+	/* Added to the journal, which keeps the newest STATE_CONFLICTS_MAX of a
 	 * route. */
 	const struct state_conflict *conflicts;
 	size_t n_conflicts;
@@ -84,7 +84,7 @@ struct state_commit {
 	uint64_t purge_tombstones;
 	const struct state_checkpoint *checkpoint; /* saved */
 };
-#define STATE_JOURNAL_MAX 100000
+#define STATE_CONFLICTS_MAX 100000
 #define STATE_DELETED_MAX 10000
 
 int state_commit(struct state *st, const struct state_commit *c,

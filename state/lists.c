@@ -56,7 +56,8 @@ int conflicts_add(struct state *st, const struct state_commit *c,
 	t->journal += (int64_t)c->n_conflicts;
 	q = sql_open(st, SQL_CONFLICT_TRIM);
 	sql_int(&q, c->route);
-	sql_int(&q, now.journal + (int64_t)c->n_conflicts - STATE_JOURNAL_MAX);
+	sql_int(&q,
+		now.journal + (int64_t)c->n_conflicts - STATE_CONFLICTS_MAX);
 	(void)sql_run(&q);
 	return sql_close(&q, err);
 }

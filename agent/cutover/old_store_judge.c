@@ -112,7 +112,7 @@ static void ledger_work(void *ctx)
 	}
 	if (status == KV_OK) {
 		status = state_conflict_page(
-		    st, w->route, w->seq, STATE_JOURNAL_MAX, &c->arena,
+		    st, w->route, w->seq, STATE_CONFLICTS_MAX, &c->arena,
 		    &c->conflicts, &c->seqs, &c->n_conflicts, &c->err);
 	}
 	c->err.status = status;

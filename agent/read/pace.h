@@ -12,14 +12,14 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-struct pace_mark {
+struct pace_sample {
 	uint64_t ms;
 	uint64_t keys;
 };
 
 struct pace {
-	struct pace_mark old;
-	struct pace_mark young;
+	struct pace_sample old;
+	struct pace_sample young;
 };
 
 /* Starts at 0 keys. */

@@ -272,14 +272,14 @@ static void init_upkeep(struct route *r)
 	counters_init(&r->counters, u);
 	r->held = (struct held){.u = u, .once = &r->recover};
 	r->known.u = u;
-	r->lag = (struct lag){.u = u, .record = &r->record};
+	r->lag = (struct lag){.u = u, .incidents = &r->incidents};
 	r->lease.u = u;
 	left_out_watch_init(&r->left_out, u);
 	r->live.u = u;
 	r->marks.u = u;
 	r->marks.of_source = r->p.source_marks;
 	r->prefix.u = u;
-	r->record.u = u;
+	r->incidents.u = u;
 	r->room.u = u;
 	r->stall = (struct stall){.u = u,
 				  .raising = &r->counters.req,

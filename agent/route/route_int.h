@@ -228,7 +228,7 @@ struct route {
 	struct live live;
 	struct mark_watch marks;
 	struct prefix_watch prefix;
-	struct record record;
+	struct incidents incidents;
 	struct room room;
 	struct stall stall;
 	struct target_watch target;

@@ -38,12 +38,12 @@ static int save_replaced(struct state *st, struct route_load *l,
 					     .checkpoint =
 						 &reverse->checkpoint};
 
-		history_mark(&theirs, &reverse->checkpoint);
+		history_to_checkpoint(&theirs, &reverse->checkpoint);
 		if (state_commit(st, &first, &l->err) != KV_OK) {
 			return l->err.status;
 		}
 	}
-	history_mark(&l->history, &l->cp);
+	history_to_checkpoint(&l->history, &l->cp);
 	return state_commit(st, &c, &l->err);
 }
 
@@ -294,8 +294,8 @@ static void load_work(void *ctx)
 static void take_over(struct route *r, struct route_load *l)
 {
 	env_loaded(&r->env, &l->cp, &l->counts);
-	record_loaded(&r->record,
-		      !r->lag.loaded && l->before.lag_ms < KEPT_UP_MS);
+	incidents_loaded(&r->incidents,
+			 !r->lag.loaded && l->before.lag_ms < KEPT_UP_MS);
 	lag_loaded(&r->lag, &l->before);
 	verifier_loaded(&r->verify);
 	route_steer_loaded(r);

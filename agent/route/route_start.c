@@ -266,7 +266,7 @@ void route_history_checked(struct history_check *check)
 	}
 	r->u.trouble = false;
 	r->trouble.both_answered = true;
-	record_answers(&r->record);
+	incidents_answers(&r->incidents);
 	kv_err_clear(&r->trouble.error);
 	if (r->stage <= STAGE_TURN) {
 		route_work_done(r, STAGE_CHECK); /* or CHECK comes next */

@@ -60,8 +60,8 @@ void route_set_phase(struct route *r, enum route_phase phase)
 	r->phase = phase;
 	r->shown.phase_since_ms =
 	    (phase == ROUTE_BACKOFF || phase == ROUTE_FAILED) &&
-		    record_in_outage(&r->record)
-		? r->record.outage.since_ms
+		    incidents_in_outage(&r->incidents)
+		? r->incidents.outage.since_ms
 		: sched_wall(r->env.sched);
 	live_save_soon(&r->live);
 	if (r->p.changed != NULL) {
@@ -121,11 +121,11 @@ static void say_what_it_waits_for(const struct route *r, struct kv_err *err)
 			       r->env.pair.reverse->conf->name);
 		return;
 	}
-	if (r->trouble.error.status == KV_OK && r->record.refused > 0 &&
-	    record_in_outage(&r->record)) {
-		err->tags = r->record.outage.error.tags;
+	if (r->trouble.error.status == KV_OK && r->incidents.refused > 0 &&
+	    incidents_in_outage(&r->incidents)) {
+		err->tags = r->incidents.outage.error.tags;
 		(void)snprintf(err->text, sizeof err->text, "%s",
-			       r->record.outage.error.text);
+			       r->incidents.outage.error.text);
 		return;
 	}
 	if (r->stage != STAGE_TURN) {
@@ -220,12 +220,12 @@ void route_status(const struct route *r, struct route_status *out)
 	say_what_it_waits_for(r, &out->error);
 	out->exit_status = r->restart.exit_status;
 	out->end_index = r->scan.end_index;
-	out->refused = record_refused(&r->record);
-	out->outage = r->record.outage;
+	out->refused = incidents_refused(&r->incidents);
+	out->outage = r->incidents.outage;
 	out->awaits_turn = r->stage == STAGE_TURN;
 	memcpy(out->sameness, r->sameness, sizeof out->sameness);
 	out->target_may_lack = r->target.is_postponed;
-	out->lost_ms = r->record.lost_ms;
+	out->lost_ms = r->incidents.lost_ms;
 	out->health.level = r->shown.level;
 	out->health.since_ms = r->shown.level_since_ms;
 	out->health = route_health(out, sched_wall(r->env.sched));

@@ -90,7 +90,7 @@ void route_begin_follow(struct route *r)
 		follow_go_live(&r->follow); /* it was open during the scan */
 	}
 	env_limit(&r->env, false);
-	record_update(&r->record, lag_ms(&r->lag));
+	incidents_update(&r->incidents, lag_ms(&r->lag));
 	prefix_watch_follow(&r->prefix);
 	counters_keep(&r->counters);
 	backup_follow(&r->files.backup);
@@ -172,7 +172,7 @@ static void on_up_to_date(struct follow *f)
 	struct route *r = f->ctx;
 
 	lag_update(&r->lag);
-	record_update(&r->record, lag_ms(&r->lag));
+	incidents_update(&r->incidents, lag_ms(&r->lag));
 	verifier_moved(&r->verify);
 	route_wake(r);
 }
@@ -182,7 +182,7 @@ static void on_asked(struct follow *f, uint64_t index, uint64_t asked_ms)
 	struct route *r = f->ctx;
 
 	lag_asked(&r->lag, index, asked_ms);
-	record_update(&r->record, lag_ms(&r->lag));
+	incidents_update(&r->incidents, lag_ms(&r->lag));
 	live_note_lag(&r->live, lag_ms(&r->lag));
 	backup_step(&r->files.backup);
 }

@@ -59,7 +59,7 @@ static void note_trouble(struct route *r, const struct kv_err *err)
 		  LOG_S("reason", err->text));
 	r->trouble.logged = *err;
 	count_error(&r->env.counts, err, sched_wall(r->env.sched));
-	record_error(&r->record, err);
+	incidents_error(&r->incidents, err);
 }
 
 /* A server that is starting may refuse credentials that it knows: Consul says
@@ -71,7 +71,7 @@ static void note_trouble(struct route *r, const struct kv_err *err)
 static bool is_lasting(const struct route *r, const struct kv_err *err)
 {
 	if (err->status == KV_DENIED) {
-		return sched_now(r->env.sched) - r->record.denied_ms >=
+		return sched_now(r->env.sched) - r->incidents.denied_ms >=
 		       DENIED_MS;
 	}
 	return kv_status_class(err->status) == KV_CLASS_FATAL;
@@ -242,8 +242,8 @@ void route_state_changed(struct route *r, const struct kv_err *err)
 
 void route_progress(struct route *r)
 {
-	record_update(&r->record, lag_ms(&r->lag));
-	if (!r->u.trouble && !record_in_outage(&r->record)) {
+	incidents_update(&r->incidents, lag_ms(&r->lag));
+	if (!r->u.trouble && !incidents_in_outage(&r->incidents)) {
 		backoff_reset(&r->trouble.backoff);
 		kv_err_clear(&r->trouble.logged);
 	}

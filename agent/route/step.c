@@ -123,18 +123,18 @@ static const struct {
 
 static bool retries_denied_write(const struct route *r)
 {
-	const struct record *c = &r->record;
+	const struct incidents *c = &r->incidents;
 
-	return r->phase == ROUTE_FAILED && record_in_outage(c) &&
+	return r->phase == ROUTE_FAILED && incidents_in_outage(c) &&
 	       c->outage.error.status == KV_DENIED &&
 	       !follow_is_idle(&r->follow);
 }
 
 static enum route_phase phase_of_following(const struct route *r)
 {
-	const struct record *c = &r->record;
+	const struct incidents *c = &r->incidents;
 
-	if (record_is_denied(c) || retries_denied_write(r)) {
+	if (incidents_is_denied(c) || retries_denied_write(r)) {
 		return ROUTE_FAILED; /* a retry proves nothing yet */
 	}
 	if (r->held.unknown) {

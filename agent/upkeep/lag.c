@@ -10,7 +10,7 @@ static size_t count_reached(const struct lag *l)
 	size_t n = 0;
 
 	if (l->n == 0 || !upkeep_streams(l->u) ||
-	    record_refused(l->record) > 0) {
+	    incidents_refused(l->incidents) > 0) {
 		return 0;
 	}
 	reached = follow_reached(l->u->stream);

@@ -15,7 +15,7 @@
 #ifndef KV_UPKEEP_LAG_H
 #define KV_UPKEEP_LAG_H
 
-#include "agent/upkeep/record.h"
+#include "agent/upkeep/incidents.h"
 #include "agent/upkeep/upkeep.h"
 #include "state/summary.h"
 
@@ -30,7 +30,7 @@ struct lag_moment {
 
 struct lag {
 	struct upkeep *u;
-	const struct record *record;
+	const struct incidents *incidents;
 	uint64_t source_index; /* the source's latest one */
 	uint64_t fresh_ms;     /* the target equals the source of then */
 	uint64_t proven_ms;    /* the same, by an answer in this run; or 0 */

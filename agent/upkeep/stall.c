@@ -29,13 +29,13 @@ static void check(void *ctx)
 	struct stall *s = ctx;
 	struct upkeep *u = s->u;
 	uint64_t now = sched_now(u->env->sched);
-	uint64_t mark = progress_of(s);
+	uint64_t work_done = progress_of(s);
 
 	/* The time does not count while the route waits for its turn, for the
 	 * other direction, for its limits, or because of an error. */
-	if (mark != s->mark || u->trouble || u->run->canceled ||
+	if (work_done != s->work_done || u->trouble || u->run->canceled ||
 	    u->mode == UPKEEP_WAITS || u->env->pace.throttled.waiting > 0) {
-		s->mark = mark;
+		s->work_done = work_done;
 		s->since_ms = now;
 	}
 	if (now - s->since_ms < s->timeout_ms) {

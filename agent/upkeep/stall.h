@@ -15,8 +15,8 @@ struct stall {
 	const struct restore *restore;
 	uint64_t timeout_ms;
 	struct scope_timer timer;
-	uint64_t mark;	   /* grows with all that the route does */
-	uint64_t since_ms; /* when it last grew */
+	uint64_t work_done; /* grows with all that the route does */
+	uint64_t since_ms;  /* when it last grew */
 };
 
 /* The caller has set the members up to timeout_ms. */

@@ -72,7 +72,7 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 	set_identity(h->target_identity, target->identity);
 	set_identity(cp->source_identity, source->identity);
 	set_identity(cp->target_identity, target->identity);
-	history_mark(h, cp);
+	history_to_checkpoint(h, cp);
 	if (h->new_source && !store_capabilities(env->source)->local_indexes) {
 		cp->replaced.earlier_history = 1;
 	}
@@ -142,7 +142,8 @@ enum env_sign history_take_sign(struct route_env *env)
 	return sign;
 }
 
-void history_mark(const struct env_history *h, struct state_checkpoint *cp)
+void history_to_checkpoint(const struct env_history *h,
+			   struct state_checkpoint *cp)
 {
 	if (h->new_source) {
 		set_identity(cp->source_identity,
@@ -158,7 +159,7 @@ bool history_is_marked(const struct env_history *h,
 {
 	struct state_checkpoint marked = *cp;
 
-	history_mark(h, &marked);
+	history_to_checkpoint(h, &marked);
 	return strcmp(marked.source_identity, cp->source_identity) == 0 &&
 	       strcmp(marked.target_identity, cp->target_identity) == 0;
 }

@@ -55,7 +55,8 @@ enum env_sign history_take_sign(struct route_env *env);
  * The mark stays until a reconcile has given all rows indexes of the new
  * history: with the new identity in the checkpoint, a run after a crash would
  * trust the old indexes. A job of the worker passes a copy of env->history. */
-void history_mark(const struct env_history *h, struct state_checkpoint *cp);
+void history_to_checkpoint(const struct env_history *h,
+			   struct state_checkpoint *cp);
 /* Does the checkpoint already have these marks? */
 bool history_is_marked(const struct env_history *h,
 		       const struct state_checkpoint *cp);

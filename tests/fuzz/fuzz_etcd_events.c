@@ -143,7 +143,7 @@ static void mark(struct play *p)
 	if (!p->open && p->n == p->n_sent) {
 		p->revision++;
 		p->whole = true;
-		FUZZ_CHECK(etcd_events_mark(&p->e, p->revision) == KV_OK);
+		FUZZ_CHECK(etcd_events_progress(&p->e, p->revision) == KV_OK);
 	}
 }
 

@@ -60,14 +60,15 @@ static void keep_replaced(struct oneshot *o, const struct agent_route *r)
 static bool is_stuck(struct oneshot *o)
 {
 	uint64_t now = sched_now(agent_sched(o->agent));
-	uint64_t mark = o->last.scanned + o->last.written + o->last.applied;
+	uint64_t work_done =
+	    o->last.scanned + o->last.written + o->last.applied;
 
 	if (o->last.phase != ROUTE_BACKOFF || o->follow) {
 		return false;
 	}
-	if (o->trouble_ms == 0 || mark != o->mark) {
+	if (o->trouble_ms == 0 || work_done != o->work_done) {
 		o->trouble_ms = KV_MAX(now, 1);
-		o->mark = mark;
+		o->work_done = work_done;
 	}
 	o->stuck = now - o->trouble_ms >= o->timeout_ms;
 	return o->stuck;

@@ -23,7 +23,7 @@ struct oneshot {
 	/* Since when the route is in BACKOFF without progress, and how many
 	 * keys it had handled by then. */
 	uint64_t trouble_ms;
-	uint64_t mark;
+	uint64_t work_done;
 	bool is_stateless; /* [in] see cli_args */
 	/* Keys that were not copied, and that `status` could not name: those
 	 * that were spared and, in a restore, the first quarantined ones. */

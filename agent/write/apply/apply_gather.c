@@ -87,7 +87,7 @@ void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
 	    stray_kind(env, target, &it->row) == NULL) {
 		it->decision = STRAY_NONE_LOST;
 	}
-	if (it->journal == JOURNAL_NOT) {
+	if (it->report == CONFLICT_UNREPORTED) {
 		ENV_COUNT(env, conflicts);
 		if (it->repair) {
 			ENV_COUNT(env, repaired);
@@ -99,7 +99,7 @@ void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
 		    LOG_S("decision", it->decision),
 		    LOG_H("source", source->present ? &source->hash : NULL),
 		    LOG_H("target", target->present ? &target->hash : NULL));
-		it->journal = JOURNAL_COUNTED;
+		it->report = CONFLICT_COUNTED;
 	}
 	g->conflicts[c->n_conflicts++] =
 	    (struct state_conflict){.key = it->key,
@@ -168,7 +168,7 @@ void gather_item(struct apply *a, struct batch_item *it, struct gather *g,
 					   .source_index = it->source_index,
 					   .why = delete_why_text(it->why)};
 	}
-	if (it->conflict && it->journal != JOURNAL_SAVED) {
+	if (it->conflict && it->report != CONFLICT_SAVED) {
 		gather_conflict(a, it, g, c);
 	}
 	if (it->listed == LISTED_QUARANTINED) {

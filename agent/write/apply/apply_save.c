@@ -57,7 +57,7 @@ static void save_work(struct worker_job *job)
 static bool is_unjournaled(const struct batch_item *it)
 {
 	return it->step == ITEM_WRITE && it->conflict &&
-	       it->journal != JOURNAL_SAVED;
+	       it->report != CONFLICT_SAVED;
 }
 
 static void save_free(struct apply *a)
@@ -80,7 +80,7 @@ static void journal_done(struct apply *a)
 		struct batch_item *it = &a->batch->items[i];
 
 		if (is_unjournaled(it)) {
-			it->journal = JOURNAL_SAVED;
+			it->report = CONFLICT_SAVED;
 		}
 	}
 	journal_sync(a->env->journal);

@@ -50,10 +50,10 @@ enum item_hold {
 };
 
 /* How far a conflict of the item is recorded. */
-enum item_journal {
-	JOURNAL_NOT,
-	JOURNAL_COUNTED, /* counted and logged, but its save may have failed */
-	JOURNAL_SAVED	 /* in the state's journal */
+enum item_report {
+	CONFLICT_UNREPORTED,
+	CONFLICT_COUNTED, /* counted and logged, but its save may have failed */
+	CONFLICT_SAVED	  /* in the state's list of conflicts */
 };
 
 /* What other routes that write the same tree mean for the key, see shared.h. */
@@ -133,7 +133,7 @@ struct batch_item {
 	bool conflict; /* source and target both changed: journal it */
 	bool repair;   /* a user changed our key, and we put it back */
 	bool stopped;  /* `conflict: stop`: it stops the route */
-	enum item_journal journal;
+	enum item_report report;
 	const char *decision; /* for the journal: who wins */
 	/* What the stores had when the key was last decided. */
 	struct reconcile_side conflict_source;

@@ -26,7 +26,7 @@
 #define ETCD_LINE_RIDERS 100
 
 /* A revision that a server had reached, and the connection that showed it. */
-struct etcd_mark {
+struct etcd_position {
 	uint64_t epoch;
 	uint64_t revision;
 };
@@ -38,8 +38,8 @@ struct etcd_client {
 	struct secret user; /* its text is NULL: no authentication */
 	struct secret password;
 
-	struct share share;    /* counts the stores that use the client */
-	struct etcd_mark seen; /* set by etcd_origin() */
+	struct share share;	   /* counts the stores that use the client */
+	struct etcd_position seen; /* set by etcd_origin() */
 
 	/* private */
 	size_t cur; /* the server in use, or the next one to try */

@@ -12,7 +12,7 @@ void etcd_origin(const struct etcd *e, const Etcdserverpb__ResponseHeader *h,
 	out->index = (uint64_t)h->revision;
 	out->epoch = epoch;
 	if (epoch != 0) {
-		e->client->seen = (struct etcd_mark){epoch, out->index};
+		e->client->seen = (struct etcd_position){epoch, out->index};
 	}
 }
 

@@ -118,7 +118,7 @@ int etcd_events_add(struct etcd_events *e, Etcdserverpb__WatchResponse *r,
 	return KV_OK;
 }
 
-int etcd_events_mark(struct etcd_events *e, uint64_t revision)
+int etcd_events_progress(struct etcd_events *e, uint64_t revision)
 {
 	struct message *m =
 	    list_empty(&e->messages) ? NULL : message_of(e->messages.prev);

@@ -2,7 +2,7 @@
  * I/O.
  *
  *   events   --> etcd_events_add  --> messages --> etcd_events_take --> batch
- *   progress --> etcd_events_mark -----^
+ *   progress --> etcd_events_progress -----^
  *
  * A transaction (a revision) is returned as a whole. If its last fragment has
  * not come yet, it waits. Only with `force`, when the buffer is full, it is
@@ -41,7 +41,7 @@ int etcd_events_add(struct etcd_events *e, Etcdserverpb__WatchResponse *m,
 
 /* Call this when the server has reported that all events up to `revision` were
  * sent. KV_NO_MEMORY. */
-int etcd_events_mark(struct etcd_events *e, uint64_t revision) KV_MUSTCHECK;
+int etcd_events_progress(struct etcd_events *e, uint64_t revision) KV_MUSTCHECK;
 
 /* Makes the next batch, with its changes, index and `partial`. *out is NULL if
  * nothing can be returned yet. After KV_NO_MEMORY events are missing, and the

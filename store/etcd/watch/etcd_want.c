@@ -187,7 +187,8 @@ static void take_page(struct etcd_watch *ew,
 		/* The position stays: the events that the proof does not notice
 		 * are not skipped. */
 		store_watch_confirmed(ew->w, ew->proof_revision);
-	} else if (etcd_events_mark(&ew->events, ew->proof_revision) != KV_OK) {
+	} else if (etcd_events_progress(&ew->events, ew->proof_revision) !=
+		   KV_OK) {
 		wait_longer(ew);
 		return;
 	}

@@ -270,8 +270,8 @@ static void on_response(struct etcd_watch *ew, Etcdserverpb__WatchResponse *m,
 	if (m->n_events > 0) {
 		rv = etcd_events_add(&ew->events, m, arena, &err);
 	} else if (m->header != NULL && m->header->revision > 0 &&
-		   etcd_events_mark(&ew->events,
-				    (uint64_t)m->header->revision) != KV_OK) {
+		   etcd_events_progress(
+		       &ew->events, (uint64_t)m->header->revision) != KV_OK) {
 		rv = kv_fail(&err, KV_NO_MEMORY, "etcd: no memory for events");
 	}
 	if (rv != KV_OK) {

@@ -22,8 +22,8 @@ struct etcd_write {
 	/* In the arena, after the write was denied; else NULL. */
 	struct etcd_rights *rights;
 	/* See etcd_full.c. */
-	struct etcd_mark before; /* seen before the write was sent */
-	size_t n_reads;		 /* not 0: its keys are being read */
+	struct etcd_position before; /* seen before the write was sent */
+	size_t n_reads;		     /* not 0: its keys are being read */
 	/* See etcd_behind.c. */
 	bool waits; /* for its turn: no call has been started */
 	struct sched_timer head_start;

@@ -257,18 +257,18 @@ static void progress_comes_behind_what_it_stands_for(void **state)
 
 	(void)state;
 	etcd_events_init(&e, &keys, 10);
-	assert_int_equal(etcd_events_mark(&e, 20), KV_OK);
-	assert_int_equal(etcd_events_mark(&e, 25), KV_OK);
+	assert_int_equal(etcd_events_progress(&e, 20), KV_OK);
+	assert_int_equal(etcd_events_progress(&e, 25), KV_OK);
 	b = take(&e, false);
 	assert_non_null(b);
 	assert_int_equal(b->n, 0);
 	assert_int_equal(b->index, 25);
 	store_batch_free(b);
 	/* nothing new in it */
-	assert_int_equal(etcd_events_mark(&e, 25), KV_OK);
+	assert_int_equal(etcd_events_progress(&e, 25), KV_OK);
 	assert_null(take(&e, false));
 	one(&e, "/p/a", 30, 30, false);
-	assert_int_equal(etcd_events_mark(&e, 33), KV_OK);
+	assert_int_equal(etcd_events_progress(&e, 33), KV_OK);
 	one(&e, "/p/b", 34, 34, false);
 	b = take(&e, false);
 	assert_int_equal(b->n, 2);
@@ -369,7 +369,7 @@ static int run_with_failures(void *ctx)
 		k->m.events = k->events;
 		rv = etcd_events_add(&e, &k->m, &k->arena, &err);
 		if (rv == KV_OK) {
-			rv = etcd_events_mark(&e, 11 + i);
+			rv = etcd_events_progress(&e, 11 + i);
 		}
 		if (rv == KV_OK) {
 			rv = etcd_events_take(&e, false, &b);

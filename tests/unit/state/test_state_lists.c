@@ -117,7 +117,7 @@ static void test_deletes(void **state)
 /* The journal keeps its newest, and only so many. */
 static void test_journal_is_bounded(void **state)
 {
-	enum { AT_ONCE = 5000, ROUNDS = STATE_JOURNAL_MAX / AT_ONCE + 1 };
+	enum { AT_ONCE = 5000, ROUNDS = STATE_CONFLICTS_MAX / AT_ONCE + 1 };
 	struct state_conflict *x = calloc(AT_ONCE, sizeof *x);
 	struct state_commit c = {.conflicts = x, .n_conflicts = AT_ONCE};
 	struct state_conflict *rows;
@@ -136,11 +136,11 @@ static void test_journal_is_bounded(void **state)
 	for (int i = 0; i < ROUNDS; i++) {
 		OK(&w, state_commit(w.st, &c, &w.err));
 	}
-	OK(&w, state_conflict_page(w.st, w.route, 0, STATE_JOURNAL_MAX + 9,
+	OK(&w, state_conflict_page(w.st, w.route, 0, STATE_CONFLICTS_MAX + 9,
 				   &w.arena, &rows, &seqs, &n, &w.err));
-	assert_int_equal(n, STATE_JOURNAL_MAX);
+	assert_int_equal(n, STATE_CONFLICTS_MAX);
 	assert_int_equal(seqs[n - 1], AT_ONCE * ROUNDS);
-	assert_int_equal(seqs[n - 1] - seqs[0], STATE_JOURNAL_MAX - 1);
+	assert_int_equal(seqs[n - 1] - seqs[0], STATE_CONFLICTS_MAX - 1);
 	world_tear_down(&w);
 	free(x);
 }

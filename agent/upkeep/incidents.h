@@ -1,23 +1,23 @@
-/* record.h: what a route remembers for its health (health.c): outages,
+/* incidents.h: what a route remembers for its health (health.c): outages,
  * refused keys, and the loss of most keys.
  *
  * An outage begins with an error or a refused key. It outlasts the retries, as
  * a target that answers may still deny the next write, and ends when the route
  * has moved on or caught up. */
-#ifndef KV_UPKEEP_RECORD_H
-#define KV_UPKEEP_RECORD_H
+#ifndef KV_UPKEEP_INCIDENTS_H
+#define KV_UPKEEP_INCIDENTS_H
 
 #include "agent/rules/loss.h"
 #include "agent/upkeep/upkeep.h"
 
-struct record {
+struct incidents {
 	struct upkeep *u;
 	struct route_outage outage;
 	uint64_t began_ms, error_ms; /* its start and last error, sched_now() */
 	/* When access was first denied in it; UINT64_MAX: never. */
 	uint64_t denied_ms;
 	uint64_t work_at_error;
-	uint64_t refused;      /* the last result of record_refused() */
+	uint64_t refused;      /* the last result of incidents_refused() */
 	uint64_t written;      /* env.counts.written at the last update */
 	bool accepted;	       /* a write, since denied_alone was set */
 	uint64_t denied_alone; /* keys denied while others were accepted */
@@ -27,18 +27,18 @@ struct record {
 };
 
 /* Begins an outage, or continues the present one. */
-void record_error(struct record *c, const struct kv_err *err);
+void incidents_error(struct incidents *c, const struct kv_err *err);
 /* Both stores have passed the check of their history. */
-void record_answers(struct record *c);
+void incidents_answers(struct incidents *c);
 /* The state was read. `kept_up`: this is the first time, and the last agent had
  * no lag worth mentioning. */
-void record_loaded(struct record *c, bool kept_up);
+void incidents_loaded(struct incidents *c, bool kept_up);
 /* Call this when something was saved, or the watch is up to date. */
-void record_update(struct record *c, uint64_t lag_ms);
-bool record_in_outage(const struct record *c);
+void incidents_update(struct incidents *c, uint64_t lag_ms);
+bool incidents_in_outage(const struct incidents *c);
 /* Does the target deny every key that it is sent? */
-bool record_is_denied(const struct record *c);
+bool incidents_is_denied(const struct incidents *c);
 /* See route_status.refused. */
-uint64_t record_refused(const struct record *c);
+uint64_t incidents_refused(const struct incidents *c);
 
-#endif /* KV_UPKEEP_RECORD_H */
+#endif /* KV_UPKEEP_INCIDENTS_H */

@@ -1,6 +1,6 @@
-/* record.c: what a route remembers for its health: outages, refused keys,
+/* incidents.c: what a route remembers for its health: outages, refused keys,
  * and the loss of most keys. */
-#include "agent/upkeep/record.h"
+#include "agent/upkeep/incidents.h"
 
 #include "store/base/log.h"
 #include "store/base/text/duration.h"
@@ -10,19 +10,19 @@
  * as many as the route mirrors, without accepting a write in between. */
 #define DENIED_IN_A_ROW 5
 
-bool record_in_outage(const struct record *c)
+bool incidents_in_outage(const struct incidents *c)
 {
 	return c->outage.since_ms != 0 && c->outage.ended_ms == 0;
 }
 
-static uint64_t work_done(const struct record *c)
+static uint64_t work_done(const struct incidents *c)
 {
 	return c->u->env->counts.written + c->u->env->counts.scanned;
 }
 
-void record_error(struct record *c, const struct kv_err *err)
+void incidents_error(struct incidents *c, const struct kv_err *err)
 {
-	if (!record_in_outage(c)) {
+	if (!incidents_in_outage(c)) {
 		c->outage = (struct route_outage){
 		    .since_ms = sched_wall(c->u->env->sched)};
 		c->began_ms = sched_now(c->u->env->sched);
@@ -39,14 +39,14 @@ void record_error(struct record *c, const struct kv_err *err)
 	c->work_at_error = work_done(c);
 }
 
-void record_answers(struct record *c)
+void incidents_answers(struct incidents *c)
 {
 	if (c->outage.course == OUTAGE_FAILS) {
 		c->outage.course = OUTAGE_RECOVERS;
 	}
 }
 
-bool record_is_denied(const struct record *c)
+bool incidents_is_denied(const struct incidents *c)
 {
 	uint64_t denied = c->u->env->lists.classes[STATE_CLASS_DENIED];
 
@@ -56,11 +56,11 @@ bool record_is_denied(const struct record *c)
 		   KV_MIN(c->u->env->lists.keys, DENIED_IN_A_ROW);
 }
 
-uint64_t record_refused(const struct record *c)
+uint64_t incidents_refused(const struct incidents *c)
 {
 	const uint64_t *n = c->u->env->lists.classes;
 	uint64_t now = n[STATE_CLASS_OTHER] + /* no room */
-		       (record_is_denied(c) ? n[STATE_CLASS_DENIED] : 0);
+		       (incidents_is_denied(c) ? n[STATE_CLASS_DENIED] : 0);
 
 	/* A reconcile empties the quarantine before it tries the keys. */
 	return c->u->mode == UPKEEP_FOLLOWS || !c->u->env->follows
@@ -68,7 +68,7 @@ uint64_t record_refused(const struct record *c)
 		   : KV_MAX(now, c->refused);
 }
 
-static void note_refusals(struct record *c)
+static void note_refusals(struct incidents *c)
 {
 	uint64_t denied = c->u->env->lists.classes[STATE_CLASS_DENIED];
 	const char *unsaved = replaced_trouble(c->u->env->disk.replaced);
@@ -88,12 +88,12 @@ static void note_refusals(struct record *c)
 	} else if (c->accepted) {
 		c->denied_alone = UINT64_MAX;
 	}
-	c->refused = record_refused(c);
+	c->refused = incidents_refused(c);
 	if (!c->u->env->follows || c->refused == 0 || c->u->trouble ||
 	    c->u->mode != UPKEEP_FOLLOWS) {
 		return;
 	}
-	if (record_is_denied(c)) {
+	if (incidents_is_denied(c)) {
 		(void)kv_fail_tagged(
 		    &err, KV_DENIED, KV_TAG_TARGET,
 		    "target: all writes are denied; give kvmirror's "
@@ -106,22 +106,22 @@ static void note_refusals(struct record *c)
 		    "target: no room for new values; free some space "
 		    "or raise its quota");
 	}
-	record_error(c, &err);
+	incidents_error(c, &err);
 }
 
 /* Is the route following its source, with nothing to do? */
-static bool follows_idly(const struct record *c)
+static bool follows_idly(const struct incidents *c)
 {
 	return c->u->mode == UPKEEP_FOLLOWS && follow_is_open(c->u->stream) &&
 	       follow_is_idle(c->u->stream);
 }
 
-static void maybe_end_outage(struct record *c, uint64_t lag_ms)
+static void maybe_end_outage(struct incidents *c, uint64_t lag_ms)
 {
 	uint64_t now = sched_now(c->u->env->sched);
 	char lasted[DURATION_TEXT_MAX];
 
-	if (!record_in_outage(c) || c->u->trouble ||
+	if (!incidents_in_outage(c) || c->u->trouble ||
 	    (c->u->env->follows && c->refused > 0)) {
 		return;
 	}
@@ -138,7 +138,7 @@ static void maybe_end_outage(struct record *c, uint64_t lag_ms)
 	upkeep_want(c->u)->status_changed = true;
 }
 
-static void note_keys(struct record *c)
+static void note_keys(struct incidents *c)
 {
 	/* Keys that a changed filter lets go are not lost. */
 	uint64_t released = c->u->env->counts.done.released;
@@ -159,7 +159,7 @@ static void note_keys(struct record *c)
 	}
 }
 
-void record_update(struct record *c, uint64_t lag_ms)
+void incidents_update(struct incidents *c, uint64_t lag_ms)
 {
 	if (!c->u->run->canceled && !c->u->life->canceled) {
 		note_keys(c);
@@ -168,12 +168,12 @@ void record_update(struct record *c, uint64_t lag_ms)
 	}
 }
 
-void record_loaded(struct record *c, bool kept_up)
+void incidents_loaded(struct incidents *c, bool kept_up)
 {
 	/* Then its denied keys did not count as lag. */
 	if (kept_up && c->u->env->lists.keys > 0) {
 		c->denied_alone = c->u->env->lists.classes[STATE_CLASS_DENIED];
 	}
-	c->refused = record_refused(c);
+	c->refused = incidents_refused(c);
 	note_keys(c);
 }
