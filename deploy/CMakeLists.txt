@@ -63,7 +63,7 @@ install(DIRECTORY ${PROJECT_SOURCE_DIR}/conf/samples/
 # that those links work. README.md has the table of contents.
 block()
   set(root ${PROJECT_SOURCE_DIR})
-  file(GLOB top RELATIVE ${root} ${root}/README.md)
+  file(GLOB top RELATIVE ${root} ${root}/README.md ${root}/.github/CONTRIBUTING.md)
   file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE ${root}
     docs/*.png docs/*.json helm/values.yaml *.md ${root}/conf/samples/*.yaml
     ${root}/agent/*.md ${root}/conf/*.md ${root}/state/*.md ${root}/store/*.md ${root}/tests/*.md)
@@ -112,6 +112,9 @@ set(CPACK_COMPONENTS_ALL kvmirror lib dev)
 set(CPACK_DEBIAN_FILE_NAME DEB-DEFAULT)
 set(CPACK_DEBIAN_PACKAGE_SHLIBDEPS ON)
 set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS ON)
+set(CPACK_DEBIAN_PACKAGE_GENERATE_SHLIBS_POLICY ">=")
+# Packages that were built against an earlier release depend on exactly this version.
+set(CPACK_DEBIAN_LIB_PACKAGE_PROVIDES "libkvstore0 (= 0.1.0)")
 set(CPACK_DEBIAN_PACKAGE_CONTROL_STRICT_PERMISSION ON)
 set(CPACK_DEBIAN_KVMIRROR_PACKAGE_NAME kvmirror)
 set(CPACK_DEBIAN_KVMIRROR_PACKAGE_SECTION admin)
