@@ -195,7 +195,7 @@ static int next_request(struct store_single *req)
 	if (p->left > 0) {
 		return delete_some(req);
 	}
-	if (paging_has_next(p->page)) {
+	if (p->page->more) {
 		return scan_page(req);
 	}
 	if (p->self) {
