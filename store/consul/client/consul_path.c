@@ -261,7 +261,7 @@ void consul_index_path(const struct consul *c, struct http_call *call,
 {
 	const struct uri *u = c->st->uri;
 	struct arena scratch = {0};
-	struct slice prefix = {0};
+	struct slice prefix = slice_str("");
 	struct slice name;
 
 	if (u->prefix_n > 1) {
