@@ -116,10 +116,9 @@
 	X(LEDGER_ANY, "SELECT 1 FROM ledger WHERE route = ? AND key >= ?"      \
 		      " AND key <= ? LIMIT 1")                                 \
 	X(LEDGER_NEW_RUN,                                                      \
-	  "INSERT INTO ledger(source_index, version_a, version_b, hash, sum,"  \
-	  " leased, route, key, kind) VALUES " LEDGER_VALUES_4                 \
-	  ", " LEDGER_VALUES_4 ", " LEDGER_VALUES_4 ", " LEDGER_VALUES_4       \
-	  " ON CONFLICT(route, key) DO NOTHING")                               \
+	  "INSERT OR IGNORE INTO ledger(source_index, version_a, version_b,"   \
+	  " hash, sum, leased, route, key, kind) VALUES " LEDGER_VALUES_4      \
+	  ", " LEDGER_VALUES_4 ", " LEDGER_VALUES_4 ", " LEDGER_VALUES_4)      \
 	X(LEDGER_DROP, "DELETE FROM ledger WHERE route = ? AND key = ?")       \
 	X(LEDGER_PURGE, "DELETE FROM ledger INDEXED BY ledger_gone"            \
 			" WHERE route = ? AND kind = 2 AND source_index <= ?") \

@@ -111,7 +111,11 @@ uint64_t apply_wait_until(const struct apply *a, const struct batch_item *it)
 		   a->env->history.new_target) {
 		until = a->env->open.lands_until_ms;
 	}
-	return until <= sched_now(a->env->sched) ? 0 : until;
+	/* Most items never wait, and the clock need not be read for them. */
+	if (until == 0 || until <= sched_now(a->env->sched)) {
+		return 0;
+	}
+	return until;
 }
 
 /* The timer has fired: items whose time is over are read again. */

@@ -410,7 +410,6 @@ void apply_lookup_start(struct apply *a)
 	    arena_alloc(&a->scratch, b->n * sizeof *a->lookup_rows);
 	a->intents = arena_alloc(&a->scratch, b->n * sizeof *a->intents);
 	apply_prepare_claims(a);
-	memset(a->lookup_rows, 0, b->n * sizeof *a->lookup_rows);
 	a->lookup_wall_ms = sched_wall(a->env->sched);
 	a->counts = false;
 	a->n_lookup = 0;
@@ -421,6 +420,7 @@ void apply_lookup_start(struct apply *a)
 
 		a->counts = a->counts || it->why == DELETE_FOUND;
 		if (wants_row(it)) {
+			a->lookup_rows[a->n_lookup] = (struct state_row){0};
 			a->lookup_keys[a->n_lookup++] = it->key;
 			if (wants_claim(a, it)) {
 				a->claim_keys[a->n_claims++] = it->key;

@@ -9,7 +9,7 @@
 struct zk_read_request {
 	struct zk_query query;
 	struct zk_read *read;
-	size_t *items; /* their indexes in zk_read.items */
+	size_t first; /* where its n items begin in zk_read.items */
 	enum zk_op *ops;
 	size_t n;
 	bool started;
@@ -41,7 +41,7 @@ static int take_reply(struct zk_read_request *a)
 		if (!zk_get_reply(&c->body, a->ops[i], a->multi, &res)) {
 			break;
 		}
-		r->item(r, a->items[i], &res);
+		r->item(r, a->first + i, &res);
 	}
 	/* A multiRead must end after its last answer. */
 	if (i < a->n ||
@@ -125,7 +125,7 @@ static void send_multi(struct zk_session *s, struct zk_read *r,
 	zk_call_begin(&a->query.call, ZK_OP_MULTI_READ);
 	for (i = 0; i < a->n; i++) {
 		zk_put_multi_read(&a->query.call.frame, a->ops[i],
-				  r->items[a->items[i]].path);
+				  r->items[a->first + i].path);
 	}
 	zk_put_multi_end(&a->query.call.frame);
 	send_request(s, r, a);
@@ -136,49 +136,61 @@ static void failed_cb(struct sched_task *task)
 	end_read(kv_container_of(task, struct zk_read, failed));
 }
 
-/* Allocates one block for the requests, followed by the indexes and types
- * of their items. False: no memory. */
-static bool alloc_requests(struct zk_read *r, size_t *cap)
+/* Does the item share a request with the one before it? In the fast way,
+ * neighbours that may be part of a multiRead do. */
+static bool joins_previous(const struct zk_read *r, size_t i, bool fast)
 {
-	size_t one = sizeof(struct zk_read_request) + sizeof(size_t) +
-		     sizeof(enum zk_op);
-
-	*cap = KV_MAX(r->n, (size_t)1);
-	r->requests = kv_calloc(*cap, one);
-	return r->requests != NULL;
+	return fast && i > 0 && fits_multi(r->items[i - 1].op) &&
+	       fits_multi(r->items[i].op);
 }
 
-/* Gives each item to a request. In the fast way, neighbours that may be part of
- * a multiRead share one. */
-static void group_items(struct zk_read *r, size_t cap, bool fast)
+static size_t count_requests(const struct zk_read *r, bool fast)
 {
-	struct zk_read_request *a = NULL;
-	size_t *items = (size_t *)(void *)(r->requests + cap);
-	enum zk_op *ops = (enum zk_op *)(void *)(items + cap);
-	size_t i;
+	size_t n = 0;
 
-	for (i = 0; i < r->n; i++) {
-		items[i] = i;
-		ops[i] = r->items[i].op;
-		if (!fast || a == NULL || !fits_multi(ops[i]) ||
-		    !fits_multi(a->ops[0])) {
-			a = &r->requests[r->n_requests++];
-			a->items = &items[i];
-			a->ops = &ops[i];
+	for (size_t i = 0; i < r->n; i++) {
+		if (!joins_previous(r, i, fast)) {
+			n++;
 		}
-		a->n++;
 	}
+	return n;
+}
+
+/* Gives each item to a request. One block has the requests, followed by the
+ * types of their items. False: no memory. */
+static bool group_items(struct zk_read *r, bool fast)
+{
+	size_t n = count_requests(r, fast);
+	enum zk_op *ops;
+
+	r->requests =
+	    kv_calloc(1, n * sizeof *r->requests + r->n * sizeof *ops);
+	if (r->requests == NULL) {
+		return false;
+	}
+	ops = (enum zk_op *)(void *)(r->requests + n);
+	for (size_t i = 0; i < r->n; i++) {
+		ops[i] = r->items[i].op;
+		if (!joins_previous(r, i, fast)) {
+			r->requests[r->n_requests].first = i;
+			r->requests[r->n_requests].ops = &ops[i];
+			r->n_requests++;
+		}
+		r->requests[r->n_requests - 1].n++;
+	}
+	POST(r->n_requests == n);
+	return true;
 }
 
 void zk_read_start(struct zk_session *s, struct zk_read *r)
 {
 	bool fast = s->up && s->fast;
-	size_t i, cap;
+	size_t i;
 
 	PRE(r->n > 0 && r->item != NULL && r->done != NULL);
 	kv_err_clear(&r->err);
 	r->bytes = r->n_requests = r->pending = 0;
-	if (!alloc_requests(r, &cap)) {
+	if (!group_items(r, fast)) {
 		r->failed.run = failed_cb;
 		(void)kv_fail(&r->err, KV_NO_MEMORY,
 			      "zookeeper: no memory to read");
@@ -189,7 +201,6 @@ void zk_read_start(struct zk_session *s, struct zk_read *r)
 		/* Another server may not know multiRead. */
 		r->need_epoch = s->epoch;
 	}
-	group_items(r, cap, fast);
 	r->pending = r->n_requests;
 	for (i = 0; i < r->n_requests; i++) {
 		struct zk_read_request *a = &r->requests[i];
@@ -198,7 +209,7 @@ void zk_read_start(struct zk_session *s, struct zk_read *r)
 			send_multi(s, r, a);
 		} else {
 			put_single(&a->query.call, a->ops[0],
-				   r->items[a->items[0]].path);
+				   r->items[a->first].path);
 			send_request(s, r, a);
 		}
 	}

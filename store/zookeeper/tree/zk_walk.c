@@ -59,6 +59,9 @@ void zk_entry_free(struct zk_walk *w, struct path_entry *e)
 	if (e->partner != NULL) {
 		e->partner->partner = NULL;
 	}
+	if (w->finished == &e->link) {
+		w->finished = e->link.prev;
+	}
 	list_remove(&e->link);
 	w->nodes -= e->kind == NODE;
 	w->bytes -= e->kind == NODE ? e->bytes : 0;
@@ -198,7 +201,7 @@ static struct path_entry *front(struct zk_walk *w)
 
 	while ((l = list_first(&w->entries)) != NULL) {
 		e = kv_container_of(l, struct path_entry, link);
-		if (e->kind != LISTED || e->pos < e->n_names) {
+		if (!zk_entry_is_used_up(e)) {
 			return e;
 		}
 		note_low(w, e->zxid);
@@ -234,6 +237,9 @@ void zk_walk_pop(struct zk_walk *w)
 	note_low(w, e->zxid);
 	zk_entry_free(w, e);
 	w->popped++;
+	if (w->n_finished > 0) {
+		w->n_finished--;
+	}
 }
 
 bool zk_walk_is_done(struct zk_walk *w)
@@ -325,6 +331,7 @@ struct zk_walk *zk_walk_open(const struct zk_walk_params *p)
 		w->ahead.limit = ZK_AHEAD_MOST;
 	}
 	list_init(&w->entries);
+	w->finished = &w->entries;
 	list_init(&w->batches);
 	w->task.run = zk_walk_turn;
 	if (!fill_first(w, p)) {

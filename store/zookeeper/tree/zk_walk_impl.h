@@ -75,6 +75,10 @@ struct batch {
 struct zk_walk {
 	struct zk_walk_params p;
 	struct list entries;
+	/* The entries up to this one need no more requests, and n_finished of
+	 * them are NODEs. &entries: there are none. */
+	struct list *finished;
+	size_t n_finished;
 	struct list batches;
 	size_t n_batches;
 	size_t in_flight;  /* items of batches that are not answered */
@@ -104,6 +108,12 @@ struct zk_walk {
 static inline struct slice zk_entry_path(const struct path_entry *e)
 {
 	return slice_of(e->path, e->path_n);
+}
+
+/* Is it a LISTED all of whose names have got their entries? */
+static inline bool zk_entry_is_used_up(const struct path_entry *e)
+{
+	return e->kind == LISTED && e->pos == e->n_names;
 }
 
 /* ---- zk_walk.c ---- */

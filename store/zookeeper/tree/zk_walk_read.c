@@ -118,7 +118,7 @@ static const struct path_entry *first_entry(const struct zk_walk *w)
 		const struct path_entry *e =
 		    kv_container_of(l, const struct path_entry, link);
 
-		if (e->kind != LISTED || e->pos < e->n_names) {
+		if (!zk_entry_is_used_up(e)) {
 			return e;
 		}
 	}
@@ -638,12 +638,31 @@ static size_t due_names(const struct zk_walk *w,
 		   : zk_ahead_room(&w->ahead, listed->folder);
 }
 
-/* Goes through the list from the front: makes entries from listings, and
- * requests what is due. False: no memory, and the walk has failed. */
+/* Returns the first entry that may still need a request. With a slow consumer,
+ * thousands of finished ones are in front of it. */
+static struct list *skip_finished(struct zk_walk *w)
+{
+	while (w->finished->next != &w->entries) {
+		const struct path_entry *e =
+		    kv_container_of(w->finished->next, struct path_entry, link);
+
+		if (e->kind == NODE && e->known) {
+			w->n_finished++;
+		} else if (!zk_entry_is_used_up(e)) {
+			break;
+		}
+		w->finished = w->finished->next;
+	}
+	POST(w->n_finished <= w->nodes);
+	return w->finished->next;
+}
+
+/* Goes through the list: makes entries from listings, and requests what is due.
+ * False: no memory, and the walk has failed. */
 static bool request_due(struct zk_walk *w, struct filling *f)
 {
-	struct list *l = w->entries.next, *before;
-	size_t nodes = 0, passed = 0, most = window(w), due;
+	struct list *l = skip_finished(w), *before;
+	size_t nodes = w->n_finished, passed = 0, most = window(w), due;
 
 	w->again = false;
 	w->popped = 0;
