@@ -378,6 +378,32 @@ static void a_page_bounded_by_bytes_holds_one(void **state)
 	assert_true(pages >= 10);
 }
 
+/* Reads the tree as a first copy does, and returns the number of its keys. The
+ * backend may begin with small pages, but they must grow. */
+static size_t read_with_count(struct world *w, size_t most_pages)
+{
+	struct slice after = NOTHING;
+	size_t n = 0;
+	bool more = true;
+
+	for (size_t pages = 1; more; pages++) {
+		struct call *c = scan_with(
+		    w, (struct store_scan){.after = after, .count = true});
+		const struct store_page *p;
+
+		assert_in_range(pages, 1, most_pages);
+		expect_status(c, KV_OK);
+		p = c->u.scan.page;
+		for (size_t i = 0; i < p->n; i++) {
+			assert_true(slice_cmp(after, p->pairs[i].key) < 0);
+			after = p->pairs[i].key;
+		}
+		n += p->n;
+		more = p->more;
+	}
+	return n;
+}
+
 static void many_keys(void **state)
 {
 	struct world *w = *state;
@@ -403,6 +429,7 @@ static void many_keys(void **state)
 	assert_non_null(all);
 	(void)read_all(w, w->st, store_scan, S(""), 77, &n);
 	assert_int_equal(n, total);
+	assert_int_equal(read_with_count(w, 20), total);
 }
 
 /* With `count` the first page says how many keys follow. Later pages may. */

@@ -19,6 +19,10 @@
 /* A first page with a limit up to this is mostly the only one: little is read
  * ahead for it. */
 #define FEW ((uint32_t)16)
+/* A scan that counts its keys is a long one. Its first page has this many keys,
+ * and each later one twice as many, up to scan_page. A copy can then start to
+ * write while the walk is still listing directories and sampling ACLs. */
+#define FIRST_PAGE ((uint32_t)256)
 /* How many walks are kept for next pages, how long, and how much memory each
  * may take. */
 #define MAX_IDLE ((size_t)4)
@@ -38,6 +42,7 @@ struct cursor {
 	bool spare_values;    /* as in the request */
 	enum store_acls acls; /* likewise */
 	uint64_t idle_ms;     /* since when */
+	uint32_t page_keys;   /* of the next page, if it has no limit */
 	/* For store_page.left: */
 	uint64_t znodes; /* below the directory; 0: not known */
 	uint64_t passed; /* how many of them the pages so far have passed */
@@ -296,8 +301,7 @@ static void finish_page(struct scan *s)
 static bool is_full(const struct scan *s)
 {
 	const struct store_scan *req = s->req;
-	uint32_t limit =
-	    req->limit == 0 ? s->zk->st->caps.scan_page : req->limit;
+	uint32_t limit = req->limit == 0 ? s->cursor->page_keys : req->limit;
 	size_t max = req->max_bytes == 0 ? DEFAULT_BYTES : req->max_bytes;
 
 	return req->keys == NULL && s->page->n > 0 &&
@@ -439,6 +443,7 @@ static void complete_page(struct scan *s)
 	zk_origin(zk, &page->origin);
 	page->more = !zk_walk_is_done(c->walk);
 	c->keys += page->n;
+	c->page_keys = KV_MIN(2 * c->page_keys, zk->st->caps.scan_page);
 	if (page->more) {
 		page->left = keys_left(c);
 		zk_walk_go(c->walk);
@@ -509,6 +514,7 @@ static bool name_paths(struct scan *s, struct zk_walk_params *p)
 /* PRE: connected. */
 static bool open_walk(struct scan *s)
 {
+	bool begins_long_scan = s->req->count && s->req->after.n == 0;
 	bool reads_acls =
 	    s->zk->dir_keys || (s->zk->copy_acls && !s->req->names_only);
 	struct zk_walk_params p = {
@@ -527,6 +533,8 @@ static bool open_walk(struct scan *s)
 	}
 	s->cursor->spare_values = s->req->spare_values;
 	s->cursor->acls = s->req->acls;
+	s->cursor->page_keys =
+	    begins_long_scan ? FIRST_PAGE : s->zk->st->caps.scan_page;
 	/* The change of an ACL does not show in a key's version. */
 	p.spare_values =
 	    s->req->spare_values && s->req->keys == NULL && !p.acls;
