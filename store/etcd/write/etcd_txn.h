@@ -62,18 +62,6 @@ void etcd_fail_ops(struct etcd_write *w);
 bool etcd_guard_holds(const struct store_op *op,
 		      const Etcdserverpb__KeyValue *kv);
 
-/* Fills in p->success: the put or delete. */
-void etcd_fill_op(struct etcd_write *w, struct etcd_parts *p,
-		  const struct store_op *op, ProtobufCBinaryData key);
-/* Fills in p->compare, the guard, and p->failure, which reads the key. */
-void etcd_fill_guard(struct etcd_parts *p, const struct store_op *op,
-		     ProtobufCBinaryData key);
-/* Adds the condition that the lock is still held. False: memory is out. */
-bool etcd_fill_fence(struct etcd_write *w, Etcdserverpb__TxnRequest *m,
-		     struct etcd_parts *p);
-/* Fills in p->success: the put of the note. False: memory is out. */
-bool etcd_fill_note(struct etcd_write *w, struct etcd_parts *p);
-
 /* A compare has failed. Was it that of the write's lock? Then sets the results
  * of all operations. The lock's key is the first one that the answer has read.
  */
@@ -88,6 +76,22 @@ bool etcd_op_done(struct store_op *op, const Etcdserverpb__ResponseOp *m,
  * the write, if it has none. False: this is not the answer to a read. */
 bool etcd_guard_read(struct etcd_write *w, struct store_op *op,
 		     const Etcdserverpb__ResponseOp *m);
+
+/* ---- etcd_write_pack.c */
+
+/* Sets the path and the frame of w->call. No frame: memory is out. */
+void etcd_write_pack(struct etcd_write *w);
+/* Fills in p->success: the put or delete. */
+void etcd_fill_op(struct etcd_write *w, struct etcd_parts *p,
+		  const struct store_op *op, ProtobufCBinaryData key);
+/* Fills in p->compare, the guard, and p->failure, which reads the key. */
+void etcd_fill_guard(struct etcd_parts *p, const struct store_op *op,
+		     ProtobufCBinaryData key);
+/* Adds the condition that the lock is still held. False: memory is out. */
+bool etcd_fill_fence(struct etcd_write *w, Etcdserverpb__TxnRequest *m,
+		     struct etcd_parts *p);
+/* Fills in p->success: the put of the note. False: memory is out. */
+bool etcd_fill_note(struct etcd_write *w, struct etcd_parts *p);
 
 /* ---- etcd_full.c */
 

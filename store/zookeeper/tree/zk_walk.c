@@ -192,6 +192,21 @@ static void note_low(struct zk_walk *w, int64_t at)
 	w->low = w->low == 0 ? at : KV_MIN(w->low, at);
 }
 
+const struct path_entry *zk_walk_first(const struct zk_walk *w)
+{
+	const struct list *l;
+
+	for (l = w->entries.next; l != &w->entries; l = l->next) {
+		const struct path_entry *e =
+		    kv_container_of(l, const struct path_entry, link);
+
+		if (!zk_entry_is_used_up(e)) {
+			return e;
+		}
+	}
+	return NULL;
+}
+
 /* The first entry, or NULL at the end of the walk. Frees the listings in front
  * of it that are used up. */
 static struct path_entry *front(struct zk_walk *w)

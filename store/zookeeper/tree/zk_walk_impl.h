@@ -2,8 +2,8 @@
  *
  *   zk_walk.c       the list of entries: made from listings, returned at the
  *                   front
- *   zk_walk_read.c  the requests: which entries are read next, and what the
- *                   answers make of them
+ *   zk_walk_read.c  the requests: which entries are read next
+ *   zk_walk_take.c  what the answers make of the entries
  */
 #ifndef KV_ZK_WALK_IMPL_H
 #define KV_ZK_WALK_IMPL_H
@@ -125,9 +125,23 @@ void zk_entry_free(struct zk_walk *w, struct path_entry *e);
  * memory, and the walk has failed. */
 bool zk_walk_unroll(struct zk_walk *w, struct path_entry *listed,
 		    size_t n) KV_MUSTCHECK;
+/* The first entry that is not used up. NULL: the walk is at its end. */
+const struct path_entry *zk_walk_first(const struct zk_walk *w);
+
+/* ---- zk_walk_take.c ---- */
+
+/* Take an answer for a NODE (its ACL, or else its data) or for a TO_LIST. An
+ * error also fails the walk. */
+int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
+		      const struct zk_reply *res, bool acl);
+int zk_walk_take_list(struct zk_walk *w, struct path_entry *e,
+		      const struct zk_reply *res);
 
 /* ---- zk_walk_read.c ---- */
 
+/* May the sample of ACLs take another likely znode, within so many thousands?
+ * The allowance grows with the tree. */
+bool zk_walk_may_probe(const struct zk_walk *w, size_t thousands);
 /* The function of zk_walk.task: sends requests, and calls moved(). */
 void zk_walk_turn(struct sched_task *task);
 
