@@ -72,12 +72,29 @@ static void append(char word[MAX_WIDTH], const char *text, size_t n)
 	word[used + n] = '\0';
 }
 
-/* A number, a time in milliseconds ("10s", "2m"), or a sum of those. */
+static bool says(const struct statement *st, const char *word,
+		 unsigned arguments)
+{
+	return is(st->word[0], word) && st->n == 1 + arguments;
+}
+
+static void drop_word(struct statement *st)
+{
+	assert_true(st->n > 1);
+	st->n--;
+	memmove(st->word, st->word + 1, st->n * sizeof st->word[0]);
+}
+
+/* A number, a time in milliseconds ("10s", "2m"), a sum of those, or
+ * "forever". */
 static uint64_t number(const char *text)
 {
 	char *end;
 	uint64_t n = strtoull(text, &end, 10);
 
+	if (is(text, "forever")) {
+		return UINT64_MAX;
+	}
 	if (end == text) {
 		script_fail("'%s' is not a number", text);
 	}
@@ -94,16 +111,20 @@ static uint64_t number(const char *text)
 	return n;
 }
 
-/* A later variable hides an earlier one of the same name. */
-static void add_variable(const char *name, const char *value)
+static void set_variable(const char *name, const char *value)
 {
-	unsigned i = script.n_variables;
+	unsigned i = 0;
 
+	while (i < script.n_variables && !is(script.variables[i].name, name)) {
+		i++;
+	}
 	assert_true(i < MAX_VARIABLES);
 	memset(&script.variables[i], 0, sizeof script.variables[i]);
 	append(script.variables[i].name, name, strlen(name));
 	append(script.variables[i].value, value, strlen(value));
-	script.n_variables++;
+	if (i == script.n_variables) {
+		script.n_variables++;
+	}
 }
 
 static const char *variable(const char *name, const struct statement *call)

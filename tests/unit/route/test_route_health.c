@@ -1,5 +1,5 @@
-/* test_route_health.c: a route's health as a table, the loss of most keys, and
- * what a route makes of a target that is full or read-only. */
+/* test_route_health.c: a route's health as a table, and the loss of most keys.
+ * The cases with a running route are in stories/health.story. */
 #include "tests/unit/route/test_route_world.h"
 
 #define MINUTE 60000ULL
@@ -86,138 +86,11 @@ static void losses(void **state)
 	}
 }
 
-static void pass_time(struct world *w, uint64_t ms)
-{
-	uint64_t end = w->sched.now_ms + ms;
-
-	while (w->sched.now_ms < end) {
-		step(w);
-	}
-}
-
-static struct world *following(void)
-{
-	struct world *w = world_init();
-
-	put(&w->source, "/a", "1", FAKE_OWNER);
-	start(w);
-	settle(w);
-	return w;
-}
-
-static void check_recovery(struct world *w, uint64_t least_ms)
-{
-	struct route_status st;
-
-	pass_time(w, 11 * MINUTE);
-	st = status_of(w);
-	assert_int_equal(st.phase, ROUTE_FOLLOWING);
-	assert_int_equal(st.health.level, HEALTH_FINE);
-	assert_true(st.outage.ended_ms >= st.outage.since_ms + least_ms);
-	assert_string_equal(count_side_name(&st.outage.error), "target");
-	world_finish(w);
-}
-
-static void full_target_is_lag_across_a_restart(void **state)
-{
-	struct world *w = following();
-	struct route_counts counts;
-
-	(void)state;
-	w->target.no_space_until_ms = UINT64_MAX;
-	while (status_of(w).refused == 0) { /* a full server takes some puts */
-		put(&w->source, "/b", w->source.index % 2 ? "1" : "2",
-		    FAKE_OWNER);
-		pass_time(w, 1);
-	}
-	pass_time(w, 5000);
-	route_counts(w->route, &counts);
-	assert_true(counts.errors[COUNT_ERROR_NO_SPACE] > 0);
-	assert_int_equal(counts.sides[COUNT_SOURCE] + counts.sides[COUNT_AGENT],
-			 0);
-	stop(w);
-	start(w);
-	settle(w);
-	pass_time(w, 1000);
-	assert_int_equal(status_of(w).refused, 1);
-	assert_true(status_of(w).lag_ms >= 6000);
-	assert_non_null(strstr(status_of(w).health.reason, "no room"));
-	w->target.no_space_until_ms = 0;
-	check_recovery(w, 1000);
-}
-
-static void read_only_target_stays_failed(void **state)
-{
-	struct world *w = following();
-	uint64_t since;
-
-	(void)state;
-	w->target.denied_until_ms = UINT64_MAX;
-	put(&w->source, "/a", "2", FAKE_OWNER);
-	pass_time(w, 20000);
-	since = status_of(w).phase_since_ms;
-	for (uint64_t end = w->sched.now_ms + 3 * MINUTE; w->sched.now_ms < end;
-	     step(w)) {
-		assert_int_equal(status_of(w).phase, ROUTE_FAILED);
-		assert_int_equal(status_of(w).health.since_ms, since);
-	}
-	w->target.denied_until_ms = 0;
-	check_recovery(w, 3 * MINUTE);
-}
-
-/* A server that is starting may refuse credentials that it knows. */
-static void brief_refusal_after_an_outage_is_no_failure(void **state)
-{
-	struct world *w = following();
-	uint64_t end = w->sched.now_ms + MINUTE;
-
-	(void)state;
-	w->target.outage_until_ms = w->sched.now_ms + 10000;
-	put(&w->source, "/a", "2", FAKE_OWNER);
-	pass_time(w, 9000);
-	w->target.denied_until_ms = UINT64_MAX;
-	while (status_of(w).outage.error.status != KV_DENIED) {
-		assert_true(w->sched.now_ms < end);
-		step(w);
-	}
-	pass_time(w, 1);
-	assert_int_not_equal(status_of(w).phase, ROUTE_FAILED);
-	w->target.denied_until_ms = 0;
-	check_recovery(w, 5000);
-}
-
-static void told_deletes_are_a_loss(void **state)
-{
-	struct world *w = world_init();
-	struct route_counts counts;
-	char key[16];
-
-	(void)state;
-	for (unsigned i = 0; i < 20; i++) {
-		(void)snprintf(key, sizeof key, "/k%02u", i);
-		put(&w->source, key, "1", FAKE_OWNER);
-	}
-	start(w);
-	for (unsigned i = 0; i < 20; i++) {
-		settle(w);
-		route_counts(w->route, &counts);
-		assert_int_equal(counts.mass_deletes, i > 10);
-		(void)snprintf(key, sizeof key, "/k%02u", i);
-		del(&w->source, key, FAKE_OWNER);
-	}
-	assert_int_equal(status_of(w).health.level, HEALTH_DEGRADED);
-	world_finish(w);
-}
-
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(table),
 	    cmocka_unit_test(losses),
-	    cmocka_unit_test(told_deletes_are_a_loss),
-	    cmocka_unit_test(full_target_is_lag_across_a_restart),
-	    cmocka_unit_test(read_only_target_stays_failed),
-	    cmocka_unit_test(brief_refusal_after_an_outage_is_no_failure),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,7 +1,6 @@
-/* test_route_lease.c: `leases: keep`: what hangs on the lease at the target,
- * what becomes of it when the agent or the lease ends, and that none of it is
- * taken for somebody's doing. And `leases: skip`: what is leased is not there.
- */
+/* test_route_lease.c: `leases: keep` and `leases: skip`, where the test needs
+ * the internals of the route, its state or a store. The other cases are in
+ * stories/lease.story. */
 #include "agent/route/route_lease.h"
 #include "state/commit.h"
 #include "tests/unit/route/test_route_world.h"
@@ -85,96 +84,6 @@ static void step_until(struct world *w, bool (*is)(const struct world *w))
 	assert_true(is(w));
 }
 
-static void leased_keys_hang_on_one_lease(void **state)
-{
-	struct world *w = begin();
-	struct state_lease lease;
-
-	(void)state;
-	start(w);
-	settle(w);
-	assert_true(is_mirrored(w));
-	lease = saved_lease(w);
-	assert_string_equal(lease.id, "1");
-	assert_int_equal(lease.ttl_ms, TTL_MS);
-	/* It is kept alive. */
-	pass(w, 5 * TTL_MS);
-	assert_true(is_mirrored(w));
-	/* The stream, too. */
-	put(&w->source, "/l3", "5^", FAKE_OWNER);
-	put(&w->source, "/l1", "4^", FAKE_OWNER);
-	del(&w->source, "/l2", FAKE_OWNER);
-	settle(w);
-	assert_true(hangs(w, "/l3"));
-	assert_true(has(&w->target, "/l1", "4^") && hangs(w, "/l1"));
-	assert_true(has(&w->target, "/l2", NULL));
-	assert_int_equal(counters(w)->reconciles, 1);
-	finish(w);
-}
-
-static void leased_and_plain_are_two_things(void **state)
-{
-	struct world *w = begin();
-
-	(void)state;
-	start(w);
-	settle(w);
-	put(&w->source, "/l1", "1", FAKE_OWNER);
-	put(&w->source, "/p", "3^", FAKE_OWNER);
-	settle(w);
-	assert_true(has(&w->target, "/l1", "1"));
-	assert_true(has(&w->target, "/p", "3^") && hangs(w, "/p"));
-	/* By a reconcile as well. */
-	stop(w);
-	put(&w->source, "/l1", "1^", FAKE_OWNER);
-	put(&w->source, "/p", "3", FAKE_OWNER);
-	fake_compact(&w->source, w->source.index);
-	start(w);
-	settle(w);
-	assert_true(is_mirrored(w));
-	finish(w);
-}
-
-static void a_restart_in_time_attaches(void **state)
-{
-	struct world *w = begin();
-	uint64_t version;
-
-	(void)state;
-	start(w);
-	settle(w);
-	version = at(&w->target, slice_str("/l1"))->version.a;
-	stop(w);
-	w->sched.now_ms += TTL_MS / 2;
-	start(w);
-	settle(w);
-	assert_int_equal(w->reconciles, 0);
-	pass(w, 2 * TTL_MS);
-	assert_true(is_mirrored(w));
-	assert_int_equal(at(&w->target, slice_str("/l1"))->version.a, version);
-	assert_string_equal(saved_lease(w).id, "1");
-	finish(w);
-}
-
-static void a_restart_too_late_puts_them_again(void **state)
-{
-	struct world *w = begin();
-
-	(void)state;
-	start(w);
-	settle(w);
-	stop(w);
-	sleep_until_gone(w);
-	start(w);
-	settle(w);
-	assert_int_equal(w->reconciles, 1);
-	assert_true(is_mirrored(w));
-	assert_string_equal(saved_lease(w).id, "2");
-	pass(w, 2 * TTL_MS);
-	assert_true(is_mirrored(w));
-	finish(w);
-}
-
 static bool is_seeding(const struct world *w)
 {
 	return w->route->stage == STAGE_SEED;
@@ -215,37 +124,6 @@ static void no_policy_minds(void **state)
 		assert_true(has(&w->target, "/many7", NULL));
 		finish(w);
 	}
-}
-
-static void a_lease_that_is_lost_is_replaced(void **state)
-{
-	struct world *w = begin();
-
-	(void)state;
-	start(w);
-	settle(w);
-	fake_lease_end(w->target.leases);
-	assert_null(at(&w->target, slice_str("/l1")));
-	step_until(w, is_mirrored);
-	settle(w);
-	assert_string_equal(saved_lease(w).id, "2");
-	finish(w);
-}
-
-/* A write finds out before the next renewal. */
-static void a_write_finds_it_gone(void **state)
-{
-	struct world *w = begin();
-
-	(void)state;
-	start(w);
-	settle(w);
-	fake_lease_end(w->target.leases);
-	put(&w->source, "/l3", "7^", FAKE_OWNER);
-	settle(w);
-	assert_true(is_mirrored(w));
-	assert_true(hangs(w, "/l3"));
-	finish(w);
 }
 
 static bool has_lost(const struct world *w)
@@ -308,52 +186,6 @@ static void another_time_asks_for_another_lease(void **state)
 	/* The old one ends; nothing hangs on it any more. */
 	pass(w, 2 * TTL_MS);
 	assert_true(is_mirrored(w));
-	finish(w);
-}
-
-static void leases_are_not_kept_any_more(void **state)
-{
-	struct world *w = begin();
-
-	(void)state;
-	start(w);
-	settle(w);
-	stop(w);
-	w->conf.leases = CONF_LEASES_DROP;
-	w->store_flags = 0;
-	start(w);
-	settle(w);
-	assert_true(has(&w->target, "/l1", "1"));
-	pass(w, 2 * TTL_MS);
-	assert_true(has(&w->target, "/l1", "1"));
-	assert_true(has(&w->target, "/l2", "2"));
-	assert_true(has(&w->target, "/p", "3"));
-	/* And back. */
-	stop(w);
-	w->conf.leases = CONF_LEASES_KEEP;
-	w->store_flags = STORE_LEASES;
-	start(w);
-	settle(w);
-	assert_true(is_mirrored(w));
-	finish(w);
-}
-
-/* They expired before; and a settled row says nothing of it. */
-static void not_kept_and_gone(void **state)
-{
-	struct world *w = begin();
-
-	(void)state;
-	start(w);
-	settle(w);
-	stop(w);
-	sleep_until_gone(w);
-	w->conf.leases = CONF_LEASES_DROP;
-	w->store_flags = 0;
-	start(w);
-	settle(w);
-	assert_true(has(&w->target, "/l1", "1"));
-	assert_true(has(&w->target, "/l2", "2"));
 	finish(w);
 }
 
@@ -531,55 +363,6 @@ static void older_skips_are_compared_once(void **state)
 	finish(w);
 }
 
-/* No delete may be inferred here, and none is. */
-static void skipped_keys_go_and_come(void **state)
-{
-	(void)state;
-	for (int relists = 0; relists <= 1; relists++) {
-		struct world *w = begin_skip(relists);
-
-		start(w);
-		settle(w);
-		assert_true(is_skipped(w));
-		put(&w->source, "/l1", "4", FAKE_OWNER);
-		put(&w->source, "/p", "5^", FAKE_OWNER);
-		put(&w->source, "/l3", "6^", FAKE_OWNER);
-		settle(w);
-		assert_true(has(&w->target, "/l1", "4"));
-		assert_true(has(&w->target, "/p", NULL));
-		assert_true(has(&w->target, "/l3", NULL));
-		/* So it is where nobody followed. */
-		stop(w);
-		put(&w->source, "/l1", "7^", FAKE_OWNER);
-		put(&w->source, "/p", "8", FAKE_OWNER);
-		start(w);
-		settle(w);
-		assert_true(has(&w->target, "/l1", NULL));
-		assert_true(has(&w->target, "/p", "8"));
-		assert_int_equal(status_of(w).held_keys, 0);
-		finish(w);
-	}
-}
-
-static void skipped_keys_leave_what_others_wrote(void **state)
-{
-	struct world *w = begin_skip(false);
-
-	(void)state;
-	put(&w->target, "/l1", "theirs", FAKE_FOREIGN);
-	start(w);
-	settle(w);
-	assert_true(has(&w->target, "/l1", "theirs"));
-	assert_true(has(&w->target, "/l2", NULL));
-	assert_int_equal(status_of(w).foreign, 1);
-	/* Likewise in the stream. */
-	put(&w->target, "/p", "theirs", FAKE_FOREIGN);
-	put(&w->source, "/p", "4^", FAKE_OWNER);
-	settle(w);
-	assert_true(has(&w->target, "/p", "theirs"));
-	finish(w);
-}
-
 static void an_end_at_any_step_of_skip(void **state)
 {
 	bool done = false;
@@ -744,25 +527,15 @@ static void writes_shrink_as_the_lease_grows(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(leased_keys_hang_on_one_lease),
-	    cmocka_unit_test(leased_and_plain_are_two_things),
-	    cmocka_unit_test(a_restart_in_time_attaches),
-	    cmocka_unit_test(a_restart_too_late_puts_them_again),
 	    cmocka_unit_test(no_policy_minds),
-	    cmocka_unit_test(a_lease_that_is_lost_is_replaced),
-	    cmocka_unit_test(a_write_finds_it_gone),
 	    cmocka_unit_test(silence_is_taken_for_a_loss),
 	    cmocka_unit_test(a_key_that_expired_in_the_stream),
 	    cmocka_unit_test(another_time_asks_for_another_lease),
-	    cmocka_unit_test(leases_are_not_kept_any_more),
-	    cmocka_unit_test(not_kept_and_gone),
 	    cmocka_unit_test(what_hangs_on_somebodys_lease_stays),
 	    cmocka_unit_test(an_older_ledger_is_compared_once),
 	    cmocka_unit_test(an_end_between_lease_and_reconcile),
 	    cmocka_unit_test(an_end_at_any_step),
 	    cmocka_unit_test(older_skips_are_compared_once),
-	    cmocka_unit_test(skipped_keys_go_and_come),
-	    cmocka_unit_test(skipped_keys_leave_what_others_wrote),
 	    cmocka_unit_test(an_end_at_any_step_of_skip),
 	    cmocka_unit_test(what_cannot_be_kept_is_refused),
 	    cmocka_unit_test(writes_shrink_as_the_lease_grows),

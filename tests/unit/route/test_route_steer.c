@@ -1,9 +1,6 @@
-/* test_route_steer.c: commands to a route, where the test needs its clock or
- * its internals. The other cases are in stories/pause.story and release.story.
- */
+/* test_route_steer.c: commands to a route, where the test needs its internals.
+ * The other cases are in stories/pause.story and release.story. */
 #include "tests/unit/route/test_route_world.h"
-
-#define DAYS_MS UINT64_C(1000000000)
 
 struct order {
 	struct route_command c;
@@ -17,12 +14,10 @@ static void answered(struct route_command *c)
 
 /* Gives the order, and returns its answer. */
 static struct kv_err give(struct world *w, enum route_order order,
-			  uint64_t hold, uint64_t until_ms)
+			  uint64_t hold)
 {
-	struct order o = {.c = {.order = order,
-				.hold = hold,
-				.until_ms = until_ms,
-				.done = answered}};
+	struct order o = {
+	    .c = {.order = order, .hold = hold, .done = answered}};
 
 	route_command(w->route, &o.c);
 	assert_int_equal(o.answers, 0);
@@ -35,7 +30,7 @@ static struct kv_err give(struct world *w, enum route_order order,
 
 static void ok(struct world *w, enum route_order order)
 {
-	struct kv_err err = give(w, order, 0, 0);
+	struct kv_err err = give(w, order, 0);
 
 	assert_string_equal(err.text, "");
 	assert_int_equal(err.status, KV_OK);
@@ -61,45 +56,6 @@ static void check_rest(struct world *w, const char *key)
 	assert_true(status_of(w).paused);
 	assert_int_equal(w->target.index, index);
 	assert_true(has(&w->target, key, NULL));
-}
-
-/* Its end is on the wall clock: also while no agent runs. */
-static void a_pause_ends_by_itself(void **state)
-{
-	struct world *w = world_init();
-	uint64_t until;
-
-	(void)state;
-	start(w);
-	settle(w);
-	until = sched_wall(&w->sched.base);
-	assert_int_equal(give(w, ROUTE_ORDER_PAUSE, 0, until).status,
-			 KV_BAD_ARGUMENT);
-	settle(w);
-	until += 60000;
-	assert_int_equal(give(w, ROUTE_ORDER_PAUSE, 0, until).status, KV_OK);
-	assert_int_equal(status_of(w).paused_until_ms, until);
-	put(&w->source, "/a", "1", FAKE_OWNER);
-	while (sched_wall(&w->sched.base) < until) {
-		assert_true(has(&w->target, "/a", NULL));
-		step(w);
-	}
-	settle(w);
-	assert_true(has(&w->target, "/a", "1"));
-	until = sched_wall(&w->sched.base) + 60000;
-	assert_int_equal(give(w, ROUTE_ORDER_PAUSE, 0, until).status, KV_OK);
-	/* A longer one takes its place. */
-	assert_int_equal(give(w, ROUTE_ORDER_PAUSE, 0, until + DAYS_MS).status,
-			 KV_OK);
-	w->sched.now_ms += 120000;
-	check_rest(w, "/b");
-	stop(w);
-	w->sched.now_ms += DAYS_MS;
-	start(w);
-	settle(w);
-	assert_true(has(&w->target, "/b", "later"));
-	assert_int_equal(w->reconciles, 0);
-	world_finish(w);
 }
 
 /* What stops a route by itself is no pause: it is not saved as one. */
@@ -217,8 +173,8 @@ static void a_released_delete_waits_for_a_late_put(void **state)
 	(void)state;
 	env->open.lands_until_ms = sched_now(env->sched) + 60000;
 	env_open_put_add(env, slice_str("/k000"));
-	assert_int_equal(
-	    give(w, ROUTE_ORDER_RELEASE, status_of(w).hold, 0).status, KV_OK);
+	assert_int_equal(give(w, ROUTE_ORDER_RELEASE, status_of(w).hold).status,
+			 KV_OK);
 	until_gone(w, 101);
 	assert_false(has(&w->target, "/k000", NULL));
 	put(&w->source, "/later", "1", FAKE_OWNER);
@@ -257,7 +213,6 @@ static void a_close_answers_all(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(a_pause_ends_by_itself),
 	    cmocka_unit_test(only_a_person_pauses),
 	    cmocka_unit_test(a_released_delete_waits_for_a_late_put),
 	    cmocka_unit_test(a_close_answers_all),

@@ -68,3 +68,18 @@ source put /k000..009 1; start; settle
 ctl pause; ctl reconcile; expect command = reconcile; does_not_copy /a
 ctl cancel; expect command = none
 ctl resume; settle; expect counters.reconciles = 1
+
+define step_without KEY
+expect $1 = none; step 1
+
+== a pause ends by the wall clock, even while no agent runs
+start; settle; let from = wall
+try pause $from; expect answer = KV_BAD_ARGUMENT; settle
+ctl pause $from+1m
+expect paused_until_ms >= $from+1m and paused_until_ms <= $from+1m
+source put /a 1; while wall < $from+1m step_without /a
+settle; expect /a = 1
+# A longer pause replaces a shorter one.
+let from = wall; ctl pause $from+1m; ctl pause $from+1m+1000000s
+jump 2m; does_not_copy /b
+stop; jump 1000000s; start; settle; expect /b = later and reconciled = 0

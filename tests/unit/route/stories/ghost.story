@@ -1,0 +1,102 @@
+# A ghost is a write with an unknown outcome that may still land at the target,
+# even after the agent that sent it was killed. Here it may take 10 seconds, so
+# a route that needs less than a second has not waited for one.
+
+define two_keys
+target set write_timeout 10s
+source put /k one; source put /other one; start; settle
+
+# Kills the agent when the intent is saved and the write has been sent.
+define crash_in_write FATE
+target set fate $1; target set holds_writes 1
+let writes = target.held_writes; until target.held_writes > $writes
+expect state.intents > 0; crash
+target set holds_writes 0; target set latency 2
+
+define crash_with_ghost
+crash_in_write later; expect target.has_late_writes = 1
+
+define lose_answer FATE
+target set fate $1; target set lost_write 1000
+until stores.unknown_$1 > 0; target set lost_write 0
+
+define ghosts_land
+until target.has_late_writes = 0
+
+define soon KEY = VALUE
+let since = now; until $1 $2 $3; expect now < $since+1s
+
+== a put that is guarded by a version cannot bring a deleted key back
+lab; two_keys; source put /k two; crash_with_ghost
+source delete /k; start; soon /k = none
+step 2000; settle; expect created:/k = 1
+
+== a put that has landed cannot land again
+lab; two_keys; source put /new one; crash_in_write done; expect /new = one
+source delete /new; start; soon /new = none
+settle; expect created:/new = 1
+
+== a delete waits for a ghost, and other keys do not
+lab; two_keys; source put /new one; crash_with_ghost; expect /new = none
+source delete /new; source put /other two; start; soon /other = two
+source put /k two; soon /k = two
+let last = source.index; expect saved < $last
+settle; ghosts_land
+let landed = now; until /new = none; expect now <= $landed+20s
+settle; expect created:/new <= 1
+
+== a route that starts over does not wait for an old ghost
+lab; two_keys; source put /new one; lose_answer done
+source put /new two; settle; expect state.intents > 0
+jump 10s; reconcile; source delete /new; soon /new = none; settle
+
+== a ghost is deleted although the source reports no deletes
+lab relists; two_keys; source put /new one; crash_with_ghost
+# The new watch never knows the key, since the ledger does not have it yet.
+source delete /new; source put /other two; start; until /other = two
+until /new = one; until /new = none; settle; expect created:/new = 1
+
+== the ghost of a put that was retried is remembered across a crash
+lab; two_keys; source put /new one; lose_answer later
+settle; expect /new = one and target.has_late_writes = 1
+crash; source delete /new; start; ghosts_land
+until /new = none; settle; expect created:/new = 1
+
+== the ghost of an expired key is deleted, although neither store had the key
+lab leases; target set write_timeout 10s; source put /k one^; start; settle
+crash; target end_lease; expect /k = none
+start; crash_with_ghost; source delete /k
+start; ghosts_land; until /k = none; settle; expect /k = none
+
+== the agent stops without waiting for a ghost, whose intent is saved
+lab; two_keys; source put /new one; crash_with_ghost
+source delete /new; source put /other two; start; soon /other = two
+let asked = now; stop; expect now < $asked+1s
+
+== the first put may still land after the second one has
+lab; two_keys; source put /new one; crash_with_ghost
+start; crash_in_write done; start; settle
+source delete /new; settle; ghosts_land
+until /new = none; settle; expect created:/new = 1
+
+== an inferred delete that waits for a ghost counts towards max_delete
+lab relists; two_keys; set max_delete 1
+source put /new one; lose_answer later; settle
+let open = state.intents; source delete /new; until state.intents > $open
+expect /new != none
+crash; source delete /k; start; until /new = none
+step 2000; expect /k != none
+
+== a delete whose answer was lost has its reason
+lab; two_keys; expect why_deleted:/k = none
+source delete /k; lose_answer done; expect /k = none
+settle; expect why_deleted:/k = 'reported by the source'
+
+== a delete that landed during a crash has its reason
+lab; two_keys; expect why_deleted:/k = none
+source delete /k; crash_in_write done; start; expect /k = none
+settle; expect why_deleted:/k = 'reported by the source'
+
+== a key that somebody else deleted first is not listed as deleted by the route
+lab; two_keys; target delete /k; source delete /k
+settle; expect why_deleted:/k = none

@@ -1,0 +1,47 @@
+# A route's health when the target is full or read-only, or most keys are lost.
+
+define follow
+source put /a 1; start; settle
+
+define recovers_from_outage_of TIME
+wait 11m; expect phase = FOLLOWING and health = fine and outage.side = target
+let began = outage.since_ms; expect outage.ended_ms >= $began+$1
+
+define change_a_key
+let value = source.index; source put /b $value; wait 1
+
+== a full target counts as lag, also after a restart
+follow; target set full_until forever
+while refused = 0 change_a_key # a full server still takes some puts
+wait 5s; expect counts.no_space_errors > 0
+expect counts.source_errors = 0 and counts.agent_errors = 0
+stop; start; settle; wait 1s
+expect refused = 1 and lag_ms >= 6s and health.reason contains 'no room'
+target set full_until 0; recovers_from_outage_of 1s
+
+define stay_failed_since TIME
+expect phase = FAILED and health.since_ms = $1; step 1
+
+== a route with a read-only target stays failed during its retries
+follow; target set denied_until forever; source put /a 2; wait 20s
+let failed = phase_since_ms; let from = now
+while now < $from+3m stay_failed_since $failed
+target set denied_until 0; recovers_from_outage_of 3m
+
+== a brief refusal after an outage is not a failure
+follow; let from = now; target set down_until $from+10s
+source put /a 2; wait 9s
+# A server that is starting may refuse credentials that it knows.
+target set denied_until forever; until outage.error = KV_DENIED
+expect now < $from+1m; wait 1; expect phase != FAILED
+target set denied_until 0; recovers_from_outage_of 5s
+
+# The keys are /k1 to /k20, so their number names the last one.
+define check_and_delete_one MASS_DELETES
+expect counts.mass_deletes = $1
+let last = count:/k; source delete /k$last; settle
+
+== reported deletes of more than half of the keys are one mass delete
+source put /k1..20 1; start; settle
+repeat 11 check_and_delete_one 0; repeat 8 check_and_delete_one 1
+expect counts.mass_deletes = 1; source delete /k1; expect health = degraded

@@ -1,0 +1,80 @@
+# Leased keys under `leases: keep`, `drop` and `skip`. A value that ends in ^ is
+# leased. The route's lease at the target lasts one minute.
+
+define three_keys LEASES
+set leases $1; source put /l1 1^; source put /l2 2^; source put /p 3
+start; settle
+
+define all_mirrored
+expect /l1 = 1^ and /l2 = 2^ and /p = 3
+expect leased:/l1 = 1 and leased:/l2 = 1
+
+define no_conflict_or_drift
+expect counters.conflicts = 0 and counters.repaired = 0
+
+define stop_until_expired
+stop; jump 1m+1; until /l1 = none; expect /l2 = none and /p != none
+
+== leased keys share one lease, which is kept alive
+three_keys keep; all_mirrored
+expect state.lease = 1 and state.lease_ttl = 60000
+wait 5m; all_mirrored
+source put /l3 5^; source put /l1 4^; source delete /l2; settle
+expect leased:/l3 = 1 and /l1 = 4^ and leased:/l1 = 1
+expect /l2 = none and counters.reconciles = 1; no_conflict_or_drift
+
+== a key that only gains or loses its lease is copied again
+three_keys keep; source put /l1 1; source put /p 3^; settle
+expect /l1 = 1 and /p = 3^ and leased:/p = 1
+# A reconcile does the same.
+stop; source put /l1 1^; source put /p 3; source compact
+start; settle; all_mirrored; no_conflict_or_drift
+
+== a restart in time keeps the lease
+three_keys keep; let first = version:/l1
+stop; jump 30s; start; settle; expect reconciled = 0
+wait 2m; all_mirrored
+expect version:/l1 = $first and state.lease = 1; no_conflict_or_drift
+
+== a late restart puts the keys again
+three_keys keep; stop_until_expired; start; settle
+all_mirrored; expect reconciled.times = 1 and state.lease = 2
+wait 2m; all_mirrored; no_conflict_or_drift
+
+== a lost lease is replaced
+three_keys keep; target end_lease; expect /l1 = none
+until /l1 = 1^ and /l2 = 2^; all_mirrored
+settle; expect state.lease = 2; no_conflict_or_drift
+
+== a write finds the lease gone before the next renewal does
+three_keys keep; target end_lease; source put /l3 7^; settle
+all_mirrored; expect leased:/l3 = 1; no_conflict_or_drift
+
+== the setting changes from keep to drop, and back
+three_keys keep; stop; set leases drop; start; settle; expect /l1 = 1
+wait 2m; expect /l1 = 1 and /l2 = 2 and /p = 3
+stop; set leases keep; start; settle; all_mirrored; no_conflict_or_drift
+
+== keys that expired before the change to drop are copied again
+three_keys keep; stop_until_expired; set leases drop; start; settle
+expect /l1 = 1 and /l2 = 2; no_conflict_or_drift
+
+# With max_delete 0, any inferred delete would hold the route.
+define copy_then_skip
+set max_delete 0; three_keys drop; expect /l1 = 1 and /l2 = 2
+stop; set leases skip
+
+== skip deletes a key that gains a lease, and copies one that loses it
+vary relists 0..1; set relists $relists; copy_then_skip
+start; settle; expect /l1 = none and /l2 = none and /p = 3
+source put /l1 4; source put /p 5^; source put /l3 6^
+settle; expect /l1 = 4 and /p = none and /l3 = none
+stop; source put /l1 7^; source put /p 8
+start; settle; expect /l1 = none and /p = 8 and held_keys = 0
+no_conflict_or_drift
+
+== skip leaves what others wrote
+copy_then_skip; target put /l1 theirs
+start; settle; expect /l1 = theirs and /l2 = none and foreign = 1
+target put /p theirs; source put /p 4^
+settle; expect /p = theirs; no_conflict_or_drift

@@ -1,0 +1,61 @@
+# A route compares both stores while it follows.
+
+define mirror KEYS
+source put $1 1; start; settle; expect verify.ended_ms = 0
+
+define next_end
+let before = verify.ended_ms; until verify.ended_ms != $before
+
+define compare
+let before = verify.ended_ms; ctl verify
+until verify.ended_ms != $before; until command = none
+
+define differences MISSING EXTRA CHANGED
+expect verify.missing = $1 and verify.extra = $2 and verify.changed = $3
+expect verify.began_ms = 0
+
+define tamper
+target put /k007 theirs; target delete /k100; target put /theirs 1
+source forget /k150
+
+== changes at the target are found
+mirror /k000..199; compare; differences 0 0 0; expect verify.ended_keys = 200
+tamper; compare; differences 1 1 1
+expect verify.n_first = 3 and verify.first = /k007
+# A change at the source repairs the key, as the next comparison shows.
+source put /k007 2; settle; differences 1 1 1
+compare; differences 1 1 0
+# A reconcile repairs all of them, and nobody has to ask for a comparison.
+set reconciled 0; reconcile; until reconciled = 1; settle
+until verify.found = 0; differences 0 0 0
+
+== nothing is a difference until a throttled route has caught up
+mirror /k000..019; set max_writes 1; set limit all; reload
+source put /k000..005 2; target put /k010 theirs; let last = source.index
+ctl verify; expect verify.found = 0
+until verify.found > 0; expect applied >= $last
+until verify.began_ms = 0; differences 0 0 1
+
+== repairs need no reconcile
+mirror /k000..199; set verify_repair yes; tamper; compare; differences 0 0 0
+expect /k007 = 1 and /k100 = 1 and /k150 = none
+expect /theirs = 1 and counters.reconciles = 1
+# Too many deletes at once wait for a person, as everywhere.
+set max_delete default; source forget /k000..099; compare
+expect /k099 = 1 and held_keys >= 50 and held_keys <= 100
+
+== a comparison continues after a restart, and keeps to its rate
+mirror /k000..199; set verify_rate 10; target put /k007 theirs
+ctl verify; until verify.keys >= 100; stop; start; until verify.keys > 0
+expect verify.keys >= 40 and verify.keys <= 200
+expect verify.ended_ms = 0 and verify.changed = 1
+let began = verify.began_ms; next_end
+expect verify.ended_keys = 200 and verify.ended_ms >= $began+19s
+# A canceled one forgets how far it was.
+ctl verify; until verify.keys >= 100; ctl cancel; until verify.began_ms = 0
+differences 0 0 1; expect verify.keys = 0
+
+== comparisons follow their schedule
+mirror /k000..019; set verify_every 60m; reload
+next_end; let first = verify.ended_ms; next_end
+expect verify.ended_ms >= $first+60m and verify.ended_ms <= $first+60m+100s
