@@ -27,6 +27,9 @@
 
 static void free_conf(struct agent_route *r)
 {
+	PRE(r->route == NULL && r->lead == NULL);
+	PRE(r->source == NULL && r->target == NULL);
+	PRE(list_empty(&r->link) && list_empty(&r->by_name));
 	trees_remove(&r->agent->trees, &r->end);
 	survey_release(&r->claims);
 	seat_leave(r->seat, r);
@@ -79,6 +82,7 @@ static void lead_closed_cb(void *ctx)
 	struct agent_route *r = ctx;
 	const struct agent_route *namesake = agent_find(r->agent, r->conf.name);
 
+	PRE(r->route == NULL && r->lead == NULL);
 	agent_marks_close(&r->at);
 	agent_share_later(r->agent);
 	/* After a refused reload, other routes may refer to this one instead
@@ -110,6 +114,7 @@ static void close_route(void *ctx)
 	const struct lead *lead = agent_lead(r);
 	bool lost = lead != NULL && lead_status(lead).role == LEAD_LOST;
 
+	PRE(r->removed);
 	if (r->route != NULL) {
 		route_close(r->route, lost ? 0 : DRAIN_MS, route_closed_cb, r);
 	} else {
@@ -220,6 +225,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 	struct leases_flags flags;
 	int status = leases_open_flags(a->p.registry, &r->conf, &flags, err);
 
+	PRE(r->source == NULL && r->target == NULL);
 	if (status != KV_OK) {
 		return status;
 	}
@@ -304,6 +310,8 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	};
 	int status = !is_pass(r) ? agent_check_cut(a, &r->conf, err) : KV_OK;
 
+	PRE(r->route == NULL && !r->removed);
+	PRE(!r->cut);
 	r->refused = status != KV_OK;
 	if (!is_pass(r)) { /* a rejoin has saved all that it replaces */
 		p.saves = a->saves;
@@ -370,6 +378,7 @@ static void wait_and_retry(struct agent_route *r)
 	struct sched *s = r->agent->p.sched;
 	uint64_t delay = backoff_next(&r->backoff, sched_random(s));
 
+	PRE(r->started && !is_pass(r));
 	LOG_WARN("route cannot be opened, trying again",
 		 LOG_S("route", r->conf.name), LOG_S("error", r->error.text),
 		 LOG_U("delay_ms", delay));
@@ -382,6 +391,7 @@ static void wait_and_retry(struct agent_route *r)
 
 static void run(struct agent_route *r)
 {
+	PRE(r->started && r->route != NULL);
 	survey_prepare(&r->claims);
 	if (r->lead != NULL) {
 		agent_start_lead(r);
@@ -506,6 +516,7 @@ int agent_open_pass(struct agent *a, struct conf_route *conf,
 	struct agent_route *r = new_route(a, conf);
 	int status;
 
+	PRE(pass->ended != NULL);
 	r->pass = *pass;
 	r->started = true;
 	status = open_route(r, err);

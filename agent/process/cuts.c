@@ -360,6 +360,7 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	struct mark newest = {0};
 	bool needs_proof = false;
 
+	PRE(at->agent != NULL);
 	for (struct agent_cut *cut = NULL;
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
 		struct mark m = agent_cut_mark(cut);
@@ -419,7 +420,7 @@ struct agent_cut *agent_copy_to_former(struct agent *a,
 				 agent_cut_mark(cut).generation);
 	struct agent_cut *copy = agent_need_cut(a, name);
 
-	PRE(cut->row.stores != NULL);
+	PRE(cut->row.stores != NULL && copy != cut);
 	kv_free(name);
 	kv_free((char *)copy->row.stores);
 	copy->row = cut->row;

@@ -47,6 +47,7 @@ static void prune_done(struct worker_job *job)
 	struct agent *a = kv_container_of(job, struct agent, prune.job);
 	struct prune *p = &a->prune;
 
+	PRE(p->is_busy);
 	p->is_busy = false;
 	key_table_clear(&p->routes);
 	if (!a->stopping) {
@@ -94,6 +95,7 @@ static void prune_fire(struct sched_timer *timer)
 	struct agent *a = kv_container_of(timer, struct agent, prune.timer);
 	struct prune *p = &a->prune;
 
+	PRE(!p->is_busy);
 	if (a->stopping) {
 		return;
 	}

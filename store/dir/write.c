@@ -160,6 +160,7 @@ static int stage(struct batch *b, struct item *it)
 	int at = open_deepest(b, it, &it->part), fd, rv = KV_OK;
 	struct timespec now;
 
+	PRE(it->op->kind == STORE_OP_PUT && it->temp[0] == '\0');
 	if (at < 0) {
 		return fail(b, it, errno);
 	}
@@ -230,6 +231,7 @@ static int place(struct batch *b, struct item *it, int at, const char *name,
 {
 	int from = folder_open(b->f, it->path, it->part), rv = KV_OK;
 
+	PRE(it->temp[0] != '\0');
 	if (from < 0 ||
 	    (replace ? renameat(from, it->temp, at, name)
 		     : folder_rename_new(from, it->temp, at, name)) != 0) {

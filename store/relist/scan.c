@@ -18,6 +18,7 @@ void relist_free_read(struct read *rd)
 
 static struct store_scan *scan_of(const struct read *rd)
 {
+	PRE(rd->req != NULL);
 	return kv_container_of(rd->req, struct store_scan, req);
 }
 
@@ -217,6 +218,7 @@ static void serve_scan(struct read *rd)
 				slice_cmp(req->after, req->dir) > 0 ? req->after
 								    : req->dir);
 
+	PRE(req->keys == NULL && page->n == 0);
 	list_remove(&rd->wait.link);
 	r->paged_ms = sched_now(r->st->sched);
 	page->at = r->origin.index;

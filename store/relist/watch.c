@@ -62,6 +62,7 @@ static void answer(struct watch *s, struct store_batch *b)
 {
 	struct store_next *req = s->req;
 
+	PRE(req != NULL && req->req.impl == NULL);
 	if (b == NULL && s->err.status == KV_OK) {
 		(void)no_memory(&s->err);
 	}
@@ -108,6 +109,7 @@ static void on_known(void *ctx, int status, struct store_page *page)
 {
 	struct watch *s = ctx;
 
+	PRE(s->paging);
 	s->paging = false;
 	if (s->w == NULL) {
 		store_page_free(page);
@@ -201,6 +203,7 @@ static void begin_round(struct watch *s)
 	const struct entries *t = &s->r->table;
 	size_t n = 0;
 
+	PRE(s->began && !s->compares && s->end == 0);
 	if (s->has_older_keys && s->wait.index < s->r->revealed) {
 		(void)kv_fail(&s->err, KV_HISTORY_LOST,
 			      "%s: keys can be read again that could not be "
@@ -254,6 +257,7 @@ static void changes_done(struct worker_job *job)
 		relist_free_read(rd);
 		return;
 	}
+	PRE(s->next + rd->page->n <= s->n);
 	rd->req->impl = NULL;
 	b = store_batch_new();
 	if (relist_learn(rd) != KV_OK) {
@@ -291,6 +295,7 @@ static void read_changes(struct watch *s)
 {
 	struct read *rd = relist_new_read(s->r, &s->req->req, changes_done);
 
+	PRE(s->req->req.impl == NULL && !s->paging);
 	for (size_t i = s->next;
 	     rd != NULL && i < s->n && rd->page->n < PAGE_KEYS; i++) {
 		const struct entry *e =

@@ -69,6 +69,7 @@ void agent_reopen(struct agent_route *r)
 	struct lead_sharing sharing = {0};
 	struct kv_err err = {0};
 
+	PRE(r->pass.ended == NULL);
 	if (r->lead != NULL) {
 		sharing = lead_sharing(r->lead->lead);
 	}
@@ -233,6 +234,7 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 	char *uri;
 	int status;
 
+	PRE(r->lead == NULL && r->target != NULL);
 	if (!needs_lead(r)) {
 		return KV_OK;
 	}
@@ -266,6 +268,7 @@ int agent_open_lead(struct agent_route *r, struct journal **journal,
 
 void agent_start_lead(struct agent_route *r)
 {
+	PRE(r->lead != NULL);
 	set_journaled(r, true);
 	if (runs_once(r)) {
 		sched_timer_start(r->agent->p.sched, &r->lead->limit, ONCE_MS);
