@@ -175,7 +175,7 @@ static const struct cli_command commands[] = {
 	 "  0  the route has caught up\n"
 	 "  1  the route did not catch up within --timeout\n"
 	 "  2  invalid command line, or no such route\n"
-	 "  3  no agent answered\n"},
+	 "  3  no agent answered, or the route was cut over or has failed over\n"},
 	{"cutover", CUTOVER, 1, CLI_ARGS_MAX, cmd_cutover,
 	 .synopsis = "ROUTE... [options]",
 	 .summary = "switch applications from the source to the target",

@@ -91,6 +91,25 @@ static const char *foreign_text(const struct fuse_in *in, const char *before,
 	return text;
 }
 
+/* "3 of 5 mirrored keys and 60 foreign keys". The number of all keys at the
+ * target is not known, since the route may leave some out. */
+static const char *missing_text(const struct fuse_in *in, char text[160])
+{
+	uint64_t keys = KV_MAX(keys_before(in), in->deletes);
+	char foreign[96];
+
+	if (in->deletes == 0) {
+		(void)snprintf(text, 160, "%" PRIu64 " of the target's keys",
+			       in->foreign);
+	} else {
+		(void)snprintf(text, 160,
+			       "%" PRIu64 " of %" PRIu64 " mirrored %s%s",
+			       in->deletes, keys, plural(keys, "key", "keys"),
+			       foreign_text(in, " and ", foreign));
+	}
+	return text;
+}
+
 /* How a person allows the deletes. */
 static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
 {
@@ -114,8 +133,7 @@ static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
 static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    char *reason, size_t cap)
 {
-	char what[256], foreign[96], how[KV_ERR_TEXT_MAX];
-	uint64_t keys = KV_MAX(keys_before(in), in->deletes);
+	char what[320], foreign[96], missing[160], how[KV_ERR_TEXT_MAX];
 
 	if (in->source_empty) {
 		(void)snprintf(
@@ -133,21 +151,17 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 			       in->deletes + in->foreign);
 	} else if (cause == STATE_HOLD_EMPTY) {
 		(void)snprintf(what, sizeof what,
-			       "the source was empty, and still lacks %" PRIu64
-			       " of %" PRIu64 " mirrored %s%s",
-			       in->deletes, keys, plural(keys, "key", "keys"),
-			       foreign_text(in, " and ", foreign));
+			       "the source was empty, and still lacks %s",
+			       missing_text(in, missing));
 	} else {
 		(void)snprintf(
 		    what, sizeof what,
-		    "%s%" PRIu64 " of %" PRIu64
-		    " mirrored %s%s %s absent at the source (%" PRIu64
+		    "%s%s %s absent at the source (%" PRIu64
 		    " more deleted in the last hour)",
 		    in->hold.replaced
 			? "the source was replaced or rolled back, and "
 			: "",
-		    in->deletes, keys, plural(keys, "key", "keys"),
-		    foreign_text(in, " and ", foreign),
+		    missing_text(in, missing),
 		    plural(in->deletes + in->foreign, "is", "are"), in->recent);
 	}
 	(void)snprintf(

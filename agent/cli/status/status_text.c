@@ -403,6 +403,13 @@ static void print_stray_servers(struct out *o, const json_t *r)
 	}
 }
 
+/* Does the line "held" give the same reason as the health? */
+static bool is_explained_by_hold(const json_t *r, const json_t *health)
+{
+	return text(r, "held") != NULL && !is_phase(r, "CUT") &&
+	       strcmp(word(r, "held"), word(health, "reason")) == 0;
+}
+
 static void print_health(struct out *o, const json_t *r)
 {
 	const json_t *h = json_object_get(r, "health");
@@ -413,7 +420,11 @@ static void print_health(struct out *o, const json_t *r)
 			   ? "degraded"
 			   : "needs a person",
 		       time_text(number(h, "since_ms"), when));
-	print_line(o, "  ", label, h, "reason");
+	if (is_explained_by_hold(r, h)) {
+		out_text(o, "  %s: the route is held (see below)\n", label);
+	} else {
+		print_line(o, "  ", label, h, "reason");
+	}
 }
 
 static void print_differences(struct out *o, const json_t *r)

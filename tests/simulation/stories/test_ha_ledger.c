@@ -224,6 +224,7 @@ static void claims_keep_their_hold(void **state KV_UNUSED)
 	erase(east, "/app/a");
 	AWAIT(has(west, "/app/a", NULL));
 	run(host_b, "status", 0, "30 of 53 mirrored keys are absent");
+	run(host_b, "status", 0, "Z: the route is held (see below)\n");
 }
 
 static void a_ledger_in_doubt_claims_nothing(void **state KV_UNUSED)

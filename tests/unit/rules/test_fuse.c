@@ -154,6 +154,18 @@ static void test_table(void **state)
 	}
 }
 
+static void test_reason_with_only_foreign_keys(void **state)
+{
+	struct fuse_in in = {
+	    .rule = {CONF_FUSE_PERCENT, 20}, .foreign = 40, .ledger = 1};
+	char reason[KV_ERR_TEXT_MAX];
+
+	(void)state;
+	(void)fuse_judge(&in, reason, sizeof reason);
+	assert_ptr_equal(strstr(reason, "40 of the target's keys are absent"),
+			 reason);
+}
+
 #define MINUTE_MS (60ULL * 1000)
 
 /* Whatever the minute that a delete falls into: it counts for the next hour,
@@ -214,6 +226,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_table),
+	    cmocka_unit_test(test_reason_with_only_foreign_keys),
 	    cmocka_unit_test(test_clock_was_ahead),
 	    cmocka_unit_test(test_hour_slides),
 	    cmocka_unit_test(test_hour_is_bounded),
