@@ -20,6 +20,7 @@
 #define QUIET_MS 5000
 #define TIMEOUT_MS 60000
 #define TIME_MAX_MS 86400000
+#define MARKS_MS 1000 /* see await_marks */
 
 struct finish {
 	struct cutover_finish finish;
@@ -138,9 +139,29 @@ static enum cutover_kind kind_of(const json_t *body)
 	return is_set(body, "failover") ? CUTOVER_FAILOVER : CUTOVER_PLANNED;
 }
 
-static int begin(struct agent *a, struct agent_route *r, const json_t *body,
-		 struct kv_err *err)
+/* With `ha`, another agent may just have made the rejoin that a route seems to
+ * await. So the keeper gets a moment to read the marks before a cutover is
+ * refused. KV_CANNOT_LOCK: the request is to be repeated. */
+static int await_marks(struct agent_route **routes, size_t n,
+		       struct kv_err *err)
 {
+	int status = KV_OK;
+
+	for (size_t i = 0; i < n; i++) {
+		if (agent_conf(routes[i])->ha_ttl_ms != 0 &&
+		    agent_awaits_rejoin(routes[i])) {
+			primary_wake(routes[i]);
+			status = kv_fail(err, KV_CANNOT_LOCK,
+					 "the primary marks are being read");
+		}
+	}
+	return status;
+}
+
+static int begin(const struct api_call *c, struct agent_route *r,
+		 const json_t *body, struct kv_err *err)
+{
+	struct agent *a = c->api->agent;
 	struct agent_route *routes[CUTOVER_GROUP_MAX] = {r};
 	size_t n = 1;
 	static const struct duration_bounds bounds = {.max_ms = TIME_MAX_MS};
@@ -169,6 +190,11 @@ static int begin(struct agent *a, struct agent_route *r, const json_t *body,
 	if (status == KV_OK) {
 		status = take_others(a, json_object_get(body, "with"), o.kind,
 				     routes, &n, err);
+	}
+	/* The client waits for the answer only as long as its timeout. */
+	if (status == KV_OK && o.kind == CUTOVER_PLANNED &&
+	    api_waited_ms(c) < KV_MIN(MARKS_MS, o.timeout_ms / 2)) {
+		status = await_marks(routes, n, err);
 	}
 	return status == KV_OK ? agent_cutover(routes, n, &o, err) : status;
 }
@@ -200,7 +226,7 @@ void api_cutover(struct api_call *c)
 		cutover_file_seen(c->api->agent, c->route,
 				  json_text_of(body, "file_seen"));
 		answer_status(c->api, c->q, c->route);
-	} else if (begin(c->api->agent, r, body, &err) != KV_OK) {
+	} else if (begin(c, r, body, &err) != KV_OK) {
 		api_fail_command(c, &err);
 	} else {
 		answer_status(c->api, c->q, c->route);

@@ -117,10 +117,11 @@ uint64_t primary_next_generation(struct agent *a, const char *name);
 /* The switch of this generation is off: removes the route's pending mark. */
 void primary_withdraw(struct agent *a, const char *name, uint64_t generation);
 
-/* ---- for hooks.c ---- */
-
 /* Has the route's keeper read the marks soon. */
 void primary_wake(struct agent_route *r);
+
+/* ---- for hooks.c ---- */
+
 void primary_stop_all(struct agent *a);
 void primary_free_all(struct agent *a);
 

@@ -248,6 +248,33 @@ static void one_write_does_not_announce_a_cutover(void **state KV_UNUSED)
 	assert_false(has_printed(cutover, "freeze:"));
 }
 
+static void fail_over_with_two_agents(void)
+{
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	run(host_a, "failover app --force", 0, "");
+	pass_time(10 * SECONDS);
+}
+
+static void a_cutover_follows_a_rejoin_elsewhere(void **state KV_UNUSED)
+{
+	fail_over_with_two_agents();
+	run(host_b, "cutover app --back", 1, "--rejoin");
+	run(host_a, "failover app --rejoin", 0, "");
+	run(host_b, "cutover app --back", 0, "");
+	mirrors_from(host_b, "app", east);
+}
+
+static void a_second_rejoin_elsewhere_does_nothing(void **state KV_UNUSED)
+{
+	fail_over_with_two_agents();
+	run(host_a, "failover app --rejoin", 0, "");
+	put(east, "/app/stray", "1");
+	run(host_b, "failover app --rejoin", 0, "is running already");
+	assert_true(has(east, "/app/stray", "1"));
+	mirrors_from(host_b, "app", west);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -265,6 +292,8 @@ int main(int argc, char **argv)
 	    STORY(no_writer_stops_before_the_announcement),
 	    STORY(a_command_races_with_the_start_of_a_cutover),
 	    STORY(one_write_does_not_announce_a_cutover),
+	    STORY(a_cutover_follows_a_rejoin_elsewhere),
+	    STORY(a_second_rejoin_elsewhere_does_nothing),
 	};
 
 	story_take_arguments(argc, argv);
