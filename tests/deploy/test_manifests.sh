@@ -10,6 +10,25 @@ PYTHON=/usr/bin/python3
 "$PYTHON" -c 'import yaml' 2>/dev/null || skip "no python3 with yaml"
 manifests() { "$PYTHON" -B "$(dirname "$0")/manifests.py" "$@"; }
 
+# The manual's command gives the commit to the Dockerfile, which passes it on to the
+# compiler and the label. No image is built for this.
+check "make a repository" git init -q "$TREE"
+check "make a commit" git -C "$TREE" -c user.name=test -c user.email=test@example.org \
+	commit -q --allow-empty --no-gpg-sign -m test
+commit=$(git -C "$TREE" rev-parse HEAD)
+printf '#!/bin/sh\necho "$*"\n' | install -D /dev/stdin "$T/stubs/podman"
+PATH=$T/stubs:$PATH typed "podman build"
+check "the build argument" grep -qF -e "--build-arg REVISION=$commit " "$T/typed.out"
+rm -rf "$TREE/.git" # .dockerignore leaves it out
+# An argument is visible from its ARG to the end of that stage.
+sed -n '/^ARG REVISION=/,/^FROM /p' "$DEPLOY/Dockerfile" |
+	sed "s/\"\$REVISION\"/$commit/" >"$T/steps"
+check "the image's label" grep -qF "org.opencontainers.image.revision=$commit" "$T/steps"
+mapfile -t defines < <(grep -oE -e '-D\w+=\w+' "$T/steps")
+check "configure as the Dockerfile does" cmake -S "$TREE" -B "$T/build" "${defines[@]}"
+check "the program's revision" grep -q "KVMIRROR_REVISION=[^ ]*$commit" \
+	"$T/build/compile_commands.json"
+
 # Every copy of the version is the program's.
 equal "the program's version" "kvmirror $VERSION" "$("$KVMIRROR" version)"
 check "copy the version" "$TREE/deploy/copy-version.sh"
