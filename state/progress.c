@@ -296,7 +296,7 @@ int state_checkpoint_load(struct state *st, int64_t route,
 	sql_int(&q, route);
 	if (sql_next(&q)) {
 		checkpoint_read(&q, route, cp);
-	} else if (q.rc == SQLITE_DONE) {
+	} else if (q.query.at_end) {
 		no_route(&q);
 	}
 	return sql_close(&q, err);
@@ -406,7 +406,7 @@ int tally_get(struct state *st, int64_t route, struct tally *t,
 		if (sql_get_int(&q) != tally_sum(route, numbers)) {
 			sql_stop(&q, KV_BROKEN, "a route's counts");
 		}
-	} else if (q.rc == SQLITE_DONE) {
+	} else if (q.query.at_end) {
 		no_route(&q);
 	}
 	return sql_close(&q, err);

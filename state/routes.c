@@ -24,7 +24,7 @@ static int sweep_step(struct state *st, enum sql_id id, int64_t route,
 	struct sql q = sql_open(st, id);
 
 	sql_int(&q, route);
-	if (sqlite3_bind_parameter_count(q.stmt) > 1) {
+	if (sqlite3_bind_parameter_count(q.query.s) > 1) {
 		sql_int(&q, SWEEP_ROWS);
 	}
 	*changed = sql_run(&q);

@@ -113,131 +113,109 @@ int sql_fail(struct state *st, int rc, struct kv_err *err)
 
 struct sql sql_open(struct state *st, enum sql_id id)
 {
-	struct sql q = {.st = st, .stmt = st->stmts[id]};
+	struct sql q = {.st = st, .query = {.s = st->stmts[id]}};
 
 	PRE(IN(0, (int)id, SQL_COUNT - 1));
-	if (q.stmt != NULL) {
-		PRE(!sqlite3_stmt_busy(q.stmt));
+	if (q.query.s != NULL) {
+		PRE(!sqlite3_stmt_busy(q.query.s));
 		return q;
 	}
 	errno = 0;
-	q.rc = sqlite3_prepare_v3(st->db, sql_texts[id], -1,
-				  SQLITE_PREPARE_PERSISTENT, &q.stmt, NULL);
+	q.query.rc =
+	    sqlite3_prepare_v3(st->db, sql_texts[id], -1,
+			       SQLITE_PREPARE_PERSISTENT, &q.query.s, NULL);
 	st->errnum = errno;
-	st->stmts[id] = q.stmt;
+	st->stmts[id] = q.query.s;
 	return q;
 }
 
-static bool has_failed(const struct sql *q)
+struct sql sql_open_once(struct state *st, const char *text)
 {
-	return q->status != KV_OK ||
-	       (q->rc != SQLITE_OK && q->rc != SQLITE_ROW &&
-		q->rc != SQLITE_DONE);
+	return (struct sql){.st = st, .query = query_prepare(st->db, text)};
 }
 
 bool sql_is_ok(const struct sql *q)
 {
-	return !has_failed(q);
-}
-
-static bool can_go(const struct sql *q)
-{
-	return q->rc == SQLITE_OK && q->status == KV_OK;
+	return q->query.rc == SQLITE_OK;
 }
 
 void sql_int(struct sql *q, int64_t value)
 {
-	if (can_go(q)) {
-		q->rc = sqlite3_bind_int64(q->stmt, ++q->param, value);
-	}
+	sql_u64(q, (uint64_t)value);
 }
 
 void sql_u64(struct sql *q, uint64_t value)
 {
-	sql_int(q, (int64_t)value);
+	query_bind_uint(&q->query, ++q->param, value);
 }
 
 void sql_blob(struct sql *q, struct slice bytes)
 {
-	if (can_go(q)) {
-		/* A NULL pointer would bind NULL, not an empty blob. */
-		q->rc = sqlite3_bind_blob64(q->stmt, ++q->param,
-					    bytes.n == 0 ? (const void *)""
-							 : bytes.p,
-					    bytes.n, SQLITE_STATIC);
-	}
+	query_bind_bytes(&q->query, ++q->param, bytes);
 }
 
 void sql_text(struct sql *q, const char *text)
 {
 	PRE(text != NULL);
-	if (can_go(q)) {
-		q->rc = sqlite3_bind_text(q->stmt, ++q->param, text, -1,
-					  SQLITE_STATIC);
-	}
+	query_bind_string(&q->query, ++q->param, text);
 }
 
 void sql_null(struct sql *q)
 {
-	if (can_go(q)) {
-		q->rc = sqlite3_bind_null(q->stmt, ++q->param);
-	}
+	query_bind_null(&q->query, ++q->param);
 }
 
 bool sql_next(struct sql *q)
 {
-	if (q->status != KV_OK || (q->rc != SQLITE_OK && q->rc != SQLITE_ROW)) {
+	bool has_row;
+
+	if (!query_can_step(&q->query)) {
 		return false;
 	}
 	if (q->st->in_tx && sqlite3_get_autocommit(q->st->db) != 0) {
 		/* SQLite has rolled the transaction back. The next statement
 		 * would be saved without the earlier ones. */
-		q->rc = SQLITE_ABORT_ROLLBACK;
+		q->query.rc = SQLITE_ABORT_ROLLBACK;
 		return false;
 	}
 	errno = 0;
-	q->rc = sqlite3_step(q->stmt);
+	has_row = query_next(&q->query);
 	q->st->errnum = errno;
 	q->column = 0;
-	return q->rc == SQLITE_ROW;
+	return has_row;
 }
 
 int64_t sql_run(struct sql *q)
 {
 	while (sql_next(q)) {
 	}
-	return q->rc == SQLITE_DONE ? sqlite3_changes64(q->st->db) : 0;
+	return q->query.at_end ? sqlite3_changes64(q->st->db) : 0;
 }
 
 void sql_again(struct sql *q)
 {
-	if (q->status == KV_OK &&
-	    (q->rc == SQLITE_DONE || q->rc == SQLITE_ROW)) {
-		q->rc = sqlite3_reset(q->stmt);
-		q->param = 0;
-	}
+	query_rewind(&q->query);
+	q->param = 0;
 }
 
 int64_t sql_get_int(struct sql *q)
 {
-	return sqlite3_column_int64(q->stmt, q->column++);
+	return (int64_t)sql_get_u64(q);
 }
 
 uint64_t sql_get_u64(struct sql *q)
 {
-	return (uint64_t)sql_get_int(q);
+	return query_uint(&q->query, q->column++);
 }
 
 struct slice sql_get_blob(struct sql *q)
 {
-	int i = q->column++;
-	const void *p = sqlite3_column_blob(q->stmt, i);
-	int n = sqlite3_column_bytes(q->stmt, i);
+	struct slice bytes = stmt_column(q->query.s, q->column++);
 
-	if (p == NULL && sqlite3_errcode(q->st->db) == SQLITE_NOMEM) {
+	if (bytes.p == NULL && sqlite3_errcode(q->st->db) == SQLITE_NOMEM) {
 		sql_stop(q, KV_NO_MEMORY, "no memory to read a row");
 	}
-	return slice_of(p, p == NULL || n < 0 ? 0 : (size_t)n);
+	return bytes;
 }
 
 void sql_get_text(struct sql *q, char *buf, size_t cap)
@@ -265,28 +243,37 @@ char *sql_get_string(struct sql *q, struct arena *arena)
 void sql_stop(struct sql *q, int status, const char *what)
 {
 	PRE(status != KV_OK);
-	if (q->status == KV_OK && !has_failed(q)) {
+	if (sql_is_ok(q)) {
+		q->query.rc = SQLITE_ABORT;
 		q->status = status;
 		q->what = what;
 	}
 }
 
+static int first_error(const struct sql *q, struct kv_err *err)
+{
+	if (sql_is_ok(q)) {
+		return KV_OK;
+	}
+	if (q->status == KV_BROKEN) {
+		return sql_broken(q->st, q->what, err);
+	}
+	if (q->status != KV_OK) {
+		return kv_fail(err, q->status, "state file %s: %s", q->st->path,
+			       q->what);
+	}
+	return sql_fail(q->st, q->query.rc, err);
+}
+
 int sql_close(struct sql *q, struct kv_err *err)
 {
-	int status = KV_OK;
+	/* Closing can change SQLite's message, so read that first. */
+	int status = first_error(q, err);
+	int rc KV_UNUSED = query_close(&q->query);
 
-	if (q->status == KV_BROKEN) {
-		status = sql_broken(q->st, q->what, err);
-	} else if (q->status != KV_OK) {
-		status = kv_fail(err, q->status, "state file %s: %s",
-				 q->st->path, q->what);
-	} else if (has_failed(q)) {
-		status = sql_fail(q->st, q->rc, err);
-	}
-	if (q->stmt != NULL) {
-		/* returns the error of the last step again */
-		(void)sqlite3_reset(q->stmt);
-		(void)sqlite3_clear_bindings(q->stmt);
+	POST((rc == SQLITE_OK) == (status == KV_OK));
+	if (q->query.s != NULL && !q->query.is_own) {
+		(void)sqlite3_clear_bindings(q->query.s);
 	}
 	return status;
 }
@@ -451,15 +438,8 @@ int sql_exec(struct state *st, const char *text, struct kv_err *err)
 int sql_number(struct state *st, const char *text, int64_t *value,
 	       struct kv_err *err)
 {
-	struct sql q = {.st = st};
-	int status;
+	struct sql q = sql_open_once(st, text);
 
-	*value = 0;
-	q.rc = sqlite3_prepare_v2(st->db, text, -1, &q.stmt, NULL);
-	if (sql_next(&q)) {
-		*value = sql_get_int(&q);
-	}
-	status = sql_close(&q, err);
-	(void)sqlite3_finalize(q.stmt);
-	return status;
+	*value = sql_next(&q) ? sql_get_int(&q) : 0;
+	return sql_close(&q, err);
 }

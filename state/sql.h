@@ -14,6 +14,7 @@
 #include <sqlite3.h>
 
 #include "state/state.h"
+#include "store/base/query.h"
 
 /* Rows of the ledger that one statement adds. */
 #define LEDGER_RUN 16
@@ -340,17 +341,20 @@ enum sql_id {
 	    SQL_COUNT
 };
 
+/* A query on the state file. It counts parameters and columns, and its errors
+ * name the file. */
 struct sql {
 	struct state *st;
-	sqlite3_stmt *stmt; /* NULL: could not be prepared */
-	int rc;		    /* SQLite's code of the first error */
-	int status;	    /* KV_ code set by sql_stop */
-	const char *what;   /* the text for it */
+	struct query query;
+	int status;	  /* KV_ code set by sql_stop */
+	const char *what; /* the text for it */
 	int param;
 	int column;
 };
 
 struct sql sql_open(struct state *st, enum sql_id id);
+/* The same for a statement that is not kept. */
+struct sql sql_open_once(struct state *st, const char *text);
 /* Bind the next parameter. Bytes and text must stay valid until sql_again or
  * sql_close. */
 void sql_int(struct sql *q, int64_t value);

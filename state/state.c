@@ -149,17 +149,14 @@ static int make_file(struct state *st, struct kv_err *err)
 
 static int ensure_wal(struct state *st, struct kv_err *err)
 {
-	struct sql q = {.st = st};
+	struct sql q = sql_open_once(st, "PRAGMA journal_mode = WAL");
 	char mode[16] = "";
 	int status;
 
-	q.rc = sqlite3_prepare_v2(st->db, "PRAGMA journal_mode = WAL", -1,
-				  &q.stmt, NULL);
 	if (sql_next(&q)) {
 		sql_get_text(&q, mode, sizeof mode);
 	}
 	status = sql_close(&q, err);
-	(void)sqlite3_finalize(q.stmt);
 	if (status == KV_OK && strcmp(mode, "wal") != 0) {
 		status = kv_fail(
 		    err, KV_DENIED,
@@ -172,7 +169,7 @@ static int ensure_wal(struct state *st, struct kv_err *err)
 
 static int check_small(struct state *st, struct kv_err *err)
 {
-	struct sql q = {.st = st};
+	struct sql q;
 	char text[128] = "";
 	int64_t size = 0;
 	int status = sql_number(st,
@@ -183,13 +180,11 @@ static int check_small(struct state *st, struct kv_err *err)
 	if (status != KV_OK || size > CHECK_SIZE) {
 		return status;
 	}
-	q.rc = sqlite3_prepare_v2(st->db, "PRAGMA quick_check(1)", -1, &q.stmt,
-				  NULL);
+	q = sql_open_once(st, "PRAGMA quick_check(1)");
 	if (sql_next(&q)) {
 		sql_get_text(&q, text, sizeof text);
 	}
 	status = sql_close(&q, err);
-	(void)sqlite3_finalize(q.stmt);
 	if (status == KV_OK && strcmp(text, "ok") != 0) {
 		for (char *p = text; (p = strchr(p, '\n')) != NULL;) {
 			*p = ' '; /* an error text is one line */

@@ -13,6 +13,7 @@
 #include <stdatomic.h>
 #include <sys/types.h>
 
+#include "store/base/query.h"
 #include "store/extra/backup.h"
 #include "store/sqlite/schema.h"
 #include "store/store_ops.h"
@@ -247,12 +248,6 @@ int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err);
 void kvfile_origin(const struct kvfile *f, const struct kvfile_head *head,
 		   struct store_origin *origin);
 
-/* The bytes of a column. They are valid until the next sqlite3_step(). p is
- * NULL if it is empty, or if memory is out (the handle's error is then
- * SQLITE_NOMEM). */
-struct slice kvfile_column(sqlite3_stmt *s, int col);
-/* Binds bytes as a BLOB. They must stay until the statement is done. */
-int kvfile_bind_bytes(sqlite3_stmt *s, int at, struct slice bytes) KV_MUSTCHECK;
 /* Binds bytes as TEXT if they are UTF-8 without a NUL, so that people can read
  * them in the file. Else as a BLOB. */
 int kvfile_bind_text(sqlite3_stmt *s, int at, struct slice bytes) KV_MUSTCHECK;

@@ -40,7 +40,7 @@ static int read_attrs(struct kvfile *f, sqlite3_stmt *row, enum store_kept kept,
 	if (kept == STORE_KEPT_NONE || !f->has[SCHEMA_ATTRS]) {
 		return SQLITE_OK;
 	}
-	query_bind_bytes(&q, 1, kvfile_column(row, 0));
+	query_bind_bytes(&q, 1, stmt_column(row, 0));
 	query_bind_uint(&q, 2, (uint64_t)sqlite3_column_int64(row, 1));
 	if (query_step(&q) && query_uint(&q, 0) == kind_of(kept)) {
 		*out = query_copy(&q, 1, a);

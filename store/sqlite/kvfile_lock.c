@@ -123,7 +123,7 @@ static int check_row(struct kvfile *f, struct kvfile_hold *hold,
 		hold->until_ms = query_uint(&q, 0);
 		if (hold->until_ms > hold->now_ms) {
 			hold->holder =
-			    slice_dup(hold->arena, kvfile_column(q.s, 1));
+			    slice_dup(hold->arena, stmt_column(q.s, 1));
 			rv = KV_CANNOT_LOCK;
 		}
 	}

@@ -132,7 +132,7 @@ static bool is_in_wal_mode(struct kvfile *f)
 {
 	struct query q = query_open(f, "PRAGMA journal_mode");
 	bool is_wal =
-	    query_step(&q) && slice_eq(kvfile_column(q.s, 0), slice_str("wal"));
+	    query_step(&q) && slice_eq(stmt_column(q.s, 0), slice_str("wal"));
 
 	return query_close(&q) == SQLITE_OK && is_wal;
 }
@@ -220,7 +220,7 @@ int kvfile_find(struct kvfile *f, struct slice key, sqlite3_stmt **row)
 	int rc;
 
 	(void)sqlite3_reset(s);
-	rc = kvfile_bind_bytes(s, 1, key);
+	rc = stmt_bind_bytes(s, 1, key);
 	if (rc == SQLITE_OK) {
 		rc = sqlite3_step(s);
 	}
@@ -248,8 +248,8 @@ int kvfile_rows(struct kvfile *f, const struct kvfile_range *r, bool values)
 					 (int64_t)f->view.at.revision);
 		(void)sqlite3_bind_int(f->rows, 4, values);
 	}
-	rc = kvfile_bind_bytes(f->rows, 1, r->low);
-	return rc == SQLITE_OK ? kvfile_bind_bytes(f->rows, 2, r->high) : rc;
+	rc = stmt_bind_bytes(f->rows, 1, r->low);
+	return rc == SQLITE_OK ? stmt_bind_bytes(f->rows, 2, r->high) : rc;
 }
 
 /* In a view, a key has a row if it exists now, and one for each of its deletes.
@@ -270,9 +270,9 @@ int kvfile_next_row(struct kvfile *f, sqlite3_stmt **row)
 			*row = s;
 			break;
 		}
-		key = kvfile_column(s, 0);
+		key = stmt_column(s, 0);
 		if (sqlite3_data_count(was) > 0 &&
-		    slice_eq(key, kvfile_column(was, 0))) {
+		    slice_eq(key, stmt_column(was, 0))) {
 			continue;
 		}
 		rc = find_past(f, key, row);
@@ -291,10 +291,10 @@ static int add_event(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 		     struct store_history *req, size_t limit)
 {
 	struct store_event e = {
-	    .key = store_relative_key(st, kvfile_column(s, 0)),
+	    .key = store_relative_key(st, stmt_column(s, 0)),
 	    .revision = column_uint(s, 1),
 	    .deleted = sqlite3_column_type(s, 2) == SQLITE_NULL,
-	    .value = kvfile_column(s, 2)};
+	    .value = stmt_column(s, 2)};
 	bool outside, repeated;
 
 	if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {

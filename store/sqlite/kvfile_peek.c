@@ -31,7 +31,7 @@ static struct store_record copy_record(struct query *q, struct arena *arena)
 static void add_record(const struct peeking *p, struct query *q)
 {
 	struct store_peek *peek = p->peek;
-	struct slice tree = kvfile_column(q->s, 0);
+	struct slice tree = stmt_column(q->s, 0);
 	bool is_above = is_within(p->prefix, tree);
 
 	if (!is_above && !is_within(tree, p->prefix)) {
@@ -101,7 +101,7 @@ static void add_parent(const struct peeking *p, struct query *q)
 {
 	struct store_parents *list = &p->peek->parents;
 	struct store_parent parent = query_parent(q);
-	struct slice stored = kvfile_column(q->s, 5);
+	struct slice stored = stmt_column(q->s, 5);
 
 	if (!is_within(stored, p->prefix)) {
 		return;
@@ -156,7 +156,7 @@ static int show_gone(const struct peeking *p)
 	    "1 AND " IS_GONE " GROUP BY 1 ORDER BY 2");
 
 	while (query_step(&q)) {
-		p->peek->see_gone(p->peek->ctx, kvfile_column(q.s, 0),
+		p->peek->see_gone(p->peek->ctx, stmt_column(q.s, 0),
 				  query_uint(&q, 1));
 	}
 	return query_close(&q);
@@ -165,7 +165,7 @@ static int show_gone(const struct peeking *p)
 static int show_key(const struct peeking *p, sqlite3_stmt *row,
 		    struct arena *scratch)
 {
-	struct slice key = kvfile_column(row, 0), acl = {0};
+	struct slice key = stmt_column(row, 0), acl = {0};
 	int rc;
 
 	if (key.n == 0 || !slice_below(key, p->prefix)) {

@@ -86,7 +86,7 @@ static int add_pair(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 		    bool value, struct store_page *page, size_t *cap,
 		    struct kv_err *err)
 {
-	struct slice key = store_relative_key(st, kvfile_column(s, 0));
+	struct slice key = store_relative_key(st, stmt_column(s, 0));
 	struct store_pair *pair;
 
 	if (sqlite3_errcode(f->h) == SQLITE_NOMEM) {
@@ -96,7 +96,7 @@ static int add_pair(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 		return KV_OK;
 	}
 	pair = store_page_add(page, cap, key,
-			      value ? kvfile_column(s, 2) : slice_of(NULL, 0));
+			      value ? stmt_column(s, 2) : slice_of(NULL, 0));
 	if (pair == NULL || sqlite3_errcode(f->h) == SQLITE_NOMEM) {
 		return no_memory(err);
 	}
@@ -267,7 +267,7 @@ static int count_rows(struct kvfile *f, struct slice low, struct slice high,
 
 	while (rc == SQLITE_OK && (rc = kvfile_next_row(f, &s)) == SQLITE_ROW) {
 		if (page->total++ == 0 &&
-		    store_page_add(page, &cap, kvfile_column(s, 0),
+		    store_page_add(page, &cap, stmt_column(s, 0),
 				   slice_of(NULL, 0)) == NULL) {
 			return no_memory(err);
 		}
@@ -379,7 +379,7 @@ static int add_change(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 		      struct store_batch *batch, size_t *cap,
 		      struct kv_err *err)
 {
-	struct slice key = store_relative_key(st, kvfile_column(s, 0));
+	struct slice key = store_relative_key(st, stmt_column(s, 0));
 	bool gone = sqlite3_column_int(s, 3) != 0;
 	struct store_change *c;
 
@@ -390,7 +390,7 @@ static int add_change(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 		return KV_OK;
 	}
 	c = store_batch_add(batch, cap, key,
-			    gone ? slice_of(NULL, 0) : kvfile_column(s, 2));
+			    gone ? slice_of(NULL, 0) : stmt_column(s, 2));
 	if (c == NULL || sqlite3_errcode(f->h) == SQLITE_NOMEM) {
 		return no_memory(err);
 	}
@@ -476,7 +476,7 @@ static int add_present(struct kvfile *f, const struct store *st,
 		return kvfile_fail(f, rc, "reading a key", err);
 	}
 	change = store_batch_add(b, &cap, store_relative_key(st, key),
-				 kvfile_column(s, 2));
+				 stmt_column(s, 2));
 	if (change == NULL || sqlite3_errcode(f->h) == SQLITE_NOMEM) {
 		return no_memory(err);
 	}

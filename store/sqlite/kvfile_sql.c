@@ -97,29 +97,13 @@ int kvfile_fail(struct kvfile *f, int rc, const char *what, struct kv_err *err)
 
 /* ---- bytes ---------------------------------------------------------------*/
 
-struct slice kvfile_column(sqlite3_stmt *s, int col)
-{
-	const void *p = sqlite3_column_blob(s, col);
-	int n = sqlite3_column_bytes(s, col);
-
-	return slice_of(p, p == NULL ? 0 : (size_t)n);
-}
-
-int kvfile_bind_bytes(sqlite3_stmt *s, int at, struct slice bytes)
-{
-	/* A NULL pointer would bind NULL. */
-	return sqlite3_bind_blob64(s, at,
-				   bytes.n == 0 ? "" : (const void *)bytes.p,
-				   bytes.n, SQLITE_STATIC);
-}
-
 int kvfile_bind_text(sqlite3_stmt *s, int at, struct slice bytes)
 {
 	if (bytes.n == 0) {
 		return sqlite3_bind_text(s, at, "", 0, SQLITE_STATIC);
 	}
 	if (memchr(bytes.p, 0, bytes.n) != NULL || !slice_is_utf8(bytes)) {
-		return kvfile_bind_bytes(s, at, bytes);
+		return stmt_bind_bytes(s, at, bytes);
 	}
 	return sqlite3_bind_text64(s, at, (const char *)bytes.p, bytes.n,
 				   SQLITE_STATIC, SQLITE_UTF8);
@@ -139,53 +123,32 @@ int kvfile_run(struct kvfile *f, enum kvfile_stmt which, int64_t *out)
 
 struct query query_open(struct kvfile *f, const char *sql)
 {
-	struct query q = {.is_own = true};
+	struct query q = query_prepare(f->h, sql);
 
-	q.rc = sqlite3_prepare_v2(f->h, sql, -1, &q.s, NULL);
+	q.ignores_extra = true;
 	return q;
 }
 
 struct query query_of(struct kvfile *f, enum kvfile_stmt which)
 {
-	return (struct query){.s = f->stmts[which]};
-}
-
-static bool takes(const struct query *q, int at)
-{
-	return q->rc == SQLITE_OK && at <= sqlite3_bind_parameter_count(q->s);
-}
-
-void query_bind_uint(struct query *q, int at, uint64_t n)
-{
-	if (takes(q, at)) {
-		q->rc = sqlite3_bind_int64(q->s, at, (int64_t)n);
-	}
-}
-
-void query_bind_bytes(struct query *q, int at, struct slice bytes)
-{
-	if (takes(q, at)) {
-		q->rc = kvfile_bind_bytes(q->s, at, bytes);
-	}
+	return (struct query){.s = f->stmts[which], .ignores_extra = true};
 }
 
 void query_bind_text(struct query *q, int at, struct slice bytes)
 {
-	if (takes(q, at)) {
+	if (query_can_bind(q, at)) {
 		q->rc = kvfile_bind_text(q->s, at, bytes);
 	}
 }
 
 bool query_step(struct query *q)
 {
-	int rc = q->rc == SQLITE_OK ? sqlite3_step(q->s) : q->rc;
+	bool has_row = query_next(q);
 
-	if (rc == SQLITE_DONE) {
-		(void)sqlite3_reset(q->s);
-	} else if (rc != SQLITE_ROW) {
-		q->rc = rc;
+	if (q->at_end) {
+		query_rewind(q);
 	}
-	return rc == SQLITE_ROW;
+	return has_row;
 }
 
 bool query_need_row(struct query *q)
@@ -196,14 +159,9 @@ bool query_need_row(struct query *q)
 	return q->rc == SQLITE_OK;
 }
 
-uint64_t query_uint(const struct query *q, int col)
-{
-	return (uint64_t)sqlite3_column_int64(q->s, col);
-}
-
 struct slice query_copy(struct query *q, int col, struct arena *a)
 {
-	struct slice bytes = slice_dup(a, kvfile_column(q->s, col));
+	struct slice bytes = slice_dup(a, stmt_column(q->s, col));
 
 	if (bytes.p == NULL ||
 	    sqlite3_errcode(sqlite3_db_handle(q->s)) == SQLITE_NOMEM) {
@@ -215,21 +173,11 @@ struct slice query_copy(struct query *q, int col, struct arena *a)
 
 struct store_parent query_parent(const struct query *q)
 {
-	return (struct store_parent){.key = kvfile_column(q->s, 0),
-				     .attrs = kvfile_column(q->s, 1),
+	return (struct store_parent){.key = stmt_column(q->s, 0),
+				     .attrs = stmt_column(q->s, 1),
 				     .counter = query_uint(q, 2),
 				     .is_directory = query_uint(q, 3) != 0,
 				     .is_optional = query_uint(q, 4) != 0};
-}
-
-int query_close(struct query *q)
-{
-	if (q->is_own) {
-		(void)sqlite3_finalize(q->s);
-	} else {
-		(void)sqlite3_reset(q->s);
-	}
-	return q->rc;
 }
 
 int query_finish(struct query *q)

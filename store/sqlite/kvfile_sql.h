@@ -11,31 +11,20 @@ bool kvfile_is_canceled(const struct kvfile *f);
 /* Runs a statement without parameters. *out: the number that it returns. */
 int kvfile_run(struct kvfile *f, enum kvfile_stmt which, int64_t *out);
 
-/* A statement that remembers its first error, and does nothing after it. */
-struct query {
-	sqlite3_stmt *s;
-	int rc;
-	bool is_own;
-};
-
+/* These cursors ignore a parameter that the statement does not use. */
 struct query query_open(struct kvfile *f, const char *sql);
 struct query query_of(struct kvfile *f, enum kvfile_stmt which);
-/* A parameter that the statement does not use is ignored. */
-void query_bind_uint(struct query *q, int at, uint64_t n);
-void query_bind_bytes(struct query *q, int at, struct slice bytes);
 /* Binds as kvfile_bind_text() does. */
 void query_bind_text(struct query *q, int at, struct slice bytes);
-/* True: there is a row. After the last one, the query can be run again. */
+/* Like query_next(), but rewinds the query after its last row. */
 bool query_step(struct query *q);
 /* Like query_step(), but a missing row means that the file is corrupt. */
 bool query_need_row(struct query *q);
-uint64_t query_uint(const struct query *q, int col);
 /* A column's bytes, in the arena. */
 struct slice query_copy(struct query *q, int col, struct arena *a);
 /* The parent in these first columns. It is valid until the next step. */
 #define KVFILE_PARENT "key, attrs, counter, directory, optional"
 struct store_parent query_parent(const struct query *q);
-int query_close(struct query *q) KV_MUSTCHECK;
 /* Runs a statement that returns no rows, and closes it. */
 int query_finish(struct query *q) KV_MUSTCHECK;
 
