@@ -73,15 +73,9 @@ void apply_advanced(struct apply *a)
 	}
 }
 
-void apply_submit(struct apply *a, struct worker_job *job)
+enum job_start apply_job_start(const struct apply *a)
 {
-	struct worker_group *group = state_group(a->env->state);
-
-	if (a->patient) {
-		worker_submit_patient(a->env->worker, job, group);
-	} else {
-		worker_submit_grouped(a->env->worker, job, group);
-	}
+	return a->patient ? JOB_PATIENT : JOB_IN_TURN;
 }
 
 /* How long a batch that is given up waits for the answer to its write. If the

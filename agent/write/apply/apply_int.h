@@ -5,6 +5,7 @@
 #define KV_APPLY_INT_H
 
 #include "agent/write/apply/apply.h"
+#include "store/base/job.h"
 
 /* ---- apply.c */
 
@@ -25,8 +26,8 @@ void apply_advanced(struct apply *a);
 /* Frees the batch, and leaves the apply idle. */
 void apply_end_batch(struct apply *a);
 
-/* Hands a job to the state's worker, which may run it together with others. */
-void apply_submit(struct apply *a, struct worker_job *job);
+/* When the state's worker should start a lookup or a save of this batch. */
+enum job_start apply_job_start(const struct apply *a);
 
 /* Until when the item has to wait before it can be written or read; 0: it need
  * not wait. */

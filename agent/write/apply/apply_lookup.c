@@ -399,6 +399,13 @@ void apply_prepare_claims(struct apply *a)
 	shared_others(a->env, &a->scratch, &a->others);
 }
 
+/* A single change should not wait until a thread wakes. */
+static bool is_small(const struct apply *a)
+{
+	return a->n_intents <= LOOKUP_FEW && a->n_lookup <= LOOKUP_FEW &&
+	       a->n_claims == 0 && !a->counts;
+}
+
 void apply_lookup_start(struct apply *a)
 {
 	struct batch *b = a->batch;
@@ -432,14 +439,7 @@ void apply_lookup_start(struct apply *a)
 	}
 	a->request = REQUEST_LOOKUP;
 	a->waiting = false;
-	a->lookup_job.work = lookup_work;
-	a->lookup_job.done = lookup_done;
-	/* A single change should not wait until a thread wakes. */
-	if (a->n_intents <= LOOKUP_FEW && a->n_lookup <= LOOKUP_FEW &&
-	    a->n_claims == 0 && !a->counts) {
-		worker_submit_quick(a->env->worker, &a->lookup_job,
-				    state_group(a->env->state));
-	} else {
-		apply_submit(a, &a->lookup_job);
-	}
+	job_submit_grouped(a->env->worker, &a->lookup_job, lookup_work,
+			   lookup_done, state_group(a->env->state),
+			   is_small(a) ? JOB_QUICK : apply_job_start(a));
 }

@@ -112,10 +112,9 @@ static void reads_done(struct apply *a)
 	apply_prepare_claims(a);
 	a->claim_keys = a->read[APPLY_TARGET].keys;
 	a->n_claims = a->read[APPLY_TARGET].n_keys;
-	a->lookup_job.work = claims_work;
-	a->lookup_job.done = claims_done;
-	worker_submit_grouped(a->env->worker, &a->lookup_job,
-			      state_group(a->env->state));
+	job_submit_grouped(a->env->worker, &a->lookup_job, claims_work,
+			   claims_done, state_group(a->env->state),
+			   JOB_IN_TURN);
 }
 
 static void read_cb(struct named *read)

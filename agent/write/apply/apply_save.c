@@ -204,8 +204,6 @@ static void save_open(struct apply *a, struct gather *g)
 
 	arena_init(arena);
 	a->save = s;
-	a->save_job.work = save_work;
-	a->save_job.done = save_done;
 	c->rows = g->rows = arena_alloc(arena, n * sizeof *g->rows);
 	c->reverse_rows = g->reverse_rows =
 	    arena_alloc(arena, n * sizeof *g->reverse_rows);
@@ -393,7 +391,8 @@ void apply_save_start(struct apply *a)
 	c->purge_tombstones =
 	    b->move && !a->stopped && !a->save->part ? a->env->pos.cp.index : 0;
 	a->request = REQUEST_SAVE;
-	apply_submit(a, &a->save_job);
+	job_submit_grouped(a->env->worker, &a->save_job, save_work, save_done,
+			   state_group(a->env->state), apply_job_start(a));
 }
 
 void apply_journal_start(struct apply *a)
@@ -409,8 +408,8 @@ void apply_journal_start(struct apply *a)
 		}
 	}
 	a->save->cp = a->env->pos.cp;
-	worker_submit_grouped(a->env->worker, &a->save_job,
-			      state_group(a->env->state));
+	job_submit_grouped(a->env->worker, &a->save_job, save_work, save_done,
+			   state_group(a->env->state), JOB_IN_TURN);
 }
 
 bool apply_journal_needed(const struct apply *a)
@@ -459,6 +458,7 @@ bool apply_save_known(struct apply *a)
 		return false;
 	}
 	a->request = REQUEST_SAVE;
-	apply_submit(a, &a->save_job);
+	job_submit_grouped(a->env->worker, &a->save_job, save_work, save_done,
+			   state_group(a->env->state), apply_job_start(a));
 	return true;
 }
