@@ -11,6 +11,7 @@
  *                                    `--not found-----> KV_CANNOT_LOCK
  */
 #include "store/calls/store_impl.h"
+#include "store/extra/paging.h"
 
 struct fence {
 	struct store_write *write;
@@ -219,7 +220,7 @@ static int read_on(struct fence *f)
 {
 	struct store_page *page = f->scan.page;
 	struct slice dir = f->scan.dir;
-	struct slice after = slice_dup(&f->arena, page->pairs[page->n - 1].key);
+	struct slice after = slice_dup(&f->arena, paging_after(page));
 	store_scan_cb cb = f->scan.cb;
 
 	store_page_free(page);
@@ -243,7 +244,7 @@ static void scanned(struct store_scan *scan)
 		(void)kv_fail(&req->err, KV_CANCELED, "write: canceled");
 	} else {
 		found = find_token(scan->page, req->lock_token);
-		if (found == NULL && scan->page->more && scan->page->n > 0) {
+		if (found == NULL && paging_has_next(scan->page)) {
 			if (read_on(f) == KV_OK) {
 				return;
 			}

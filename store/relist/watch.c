@@ -1,6 +1,7 @@
 /* watch.c: returns the changes of the table to a watch. */
 #include <stdlib.h>
 
+#include "store/extra/paging.h"
 #include "store/relist/relist_int.h"
 
 /* A change that a watch has yet to return. */
@@ -129,10 +130,9 @@ static void on_known(void *ctx, int status, struct store_page *page)
 			add_todo(s, (struct todo){.key = key, .gone = true});
 		}
 	}
-	s->compares = status == KV_OK && page->more && page->n > 0;
+	s->compares = status == KV_OK && paging_has_next(page);
 	if (s->compares) {
-		s->known_to =
-		    slice_dup(&s->arena, page->pairs[page->n - 1].key);
+		s->known_to = slice_dup(&s->arena, paging_after(page));
 		if (s->known_to.p == NULL) {
 			(void)no_memory(&s->err);
 		}

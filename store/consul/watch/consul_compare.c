@@ -7,6 +7,7 @@
 #include "store/base/point.h"
 #include "store/consul/watch/consul_watch.h"
 #include "store/extra/garbled.h"
+#include "store/extra/paging.h"
 
 static void compare(struct consul_watch *cw);
 static void on_known(void *ctx, int status, struct store_page *page);
@@ -270,9 +271,7 @@ static bool add_known(struct consul_watch *cw, const struct store_page *page)
 /* Notes the page's last key, behind which the next page begins. */
 static bool note_after(struct consul_watch *cw, const struct store_page *page)
 {
-	arena_reset(&cw->after_arena);
-	cw->known_after =
-	    slice_dup(&cw->after_arena, page->pairs[page->n - 1].key);
+	cw->known_after = paging_copy_after(page, &cw->after_arena);
 	return cw->known_after.p != NULL;
 }
 
@@ -297,7 +296,7 @@ static void on_known(void *ctx, int status, struct store_page *page)
 		watch_fail(cw, &err);
 		return;
 	}
-	more = page->more && page->n > 0;
+	more = paging_has_next(page);
 	ok = add_known(cw, page) && (!more || note_after(cw, page));
 	store_page_free(page);
 	if (!ok) {

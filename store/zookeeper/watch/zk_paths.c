@@ -11,6 +11,7 @@
  * When the caller knows all keys (zk_watch_knows_all), no walk is needed: each
  * znode that was created since is in a directory whose children have changed.
  */
+#include "store/extra/paging.h"
 #include "store/zookeeper/watch/zk_resume.h"
 
 /* ---- known keys ---------------------------------------------------------- */
@@ -49,10 +50,10 @@ static bool turn_page(struct zk_resume *r)
 {
 	struct store_page *page = r->page;
 
-	r->known_end = !page->more || page->n == 0;
+	r->known_end = !paging_has_next(page);
 	arena_reset(&r->after);
 	if (!r->known_end) {
-		r->last = slice_dup(&r->after, page->pairs[page->n - 1].key);
+		r->last = slice_dup(&r->after, paging_after(page));
 	}
 	store_page_free(page);
 	r->page = NULL;
