@@ -65,7 +65,8 @@ block()
   set(root ${PROJECT_SOURCE_DIR})
   file(GLOB top RELATIVE ${root} ${root}/README.md ${root}/.github/CONTRIBUTING.md)
   file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE ${root}
-    docs/*.png docs/*.json helm/values.yaml *.md ${root}/conf/samples/*.yaml
+    docs/*.png docs/*.json helm/values.yaml prometheus/rules.yml grafana/*.json
+    *.md ${root}/conf/samples/*.yaml
     ${root}/agent/*.md ${root}/conf/*.md ${root}/state/*.md ${root}/store/*.md ${root}/tests/*.md)
   foreach(page ${top} ${pages})
     cmake_path(GET page PARENT_PATH folder)
