@@ -63,6 +63,12 @@ echo private >repo/secret.txt
 check "load" load
 equal "the keys" "$OWN secret" "$(names_below traefik/)"
 
+note "a CI job without a state file, whose checkout lacks most keys"
+rm repo/http.yml
+XDG_STATE_HOME=$T/new-state load >load.log 2>&1 && fail "the load succeeded"
+check "the reason" grep -q 'the deletes are held' load.log
+equal "the keys" "$OWN secret" "$(names_below traefik/)"
+
 note "a link that is swapped, as by git-sync"
 check "clone" git clone origin git/1
 point git/current 1
