@@ -1,5 +1,5 @@
 #!/bin/bash
-# quickstart.sh: installs the build tools on Debian 12, builds kvmirror, and runs a
+# quickstart.sh: installs the build tools on Debian 12 or 13, builds kvmirror, and runs a
 # demo. The demo mirrors a few hundred settings from this machine's /etc between two
 # SQLite files, changes some of them, and compares both files.
 # Afterwards, `cmake --install build` and cpack work without another build.
