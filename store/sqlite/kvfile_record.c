@@ -1,6 +1,6 @@
-/* kvfile_record.c: STORE_SAVE_RECORD (see store/extra/backup.h). It changes no
- * key, so it uses no revision and prunes no history. schema_backup.c explains
- * the tables. */
+/* kvfile_record.c: saves what a backup covers, for STORE_SAVE_RECORD (see
+ * store/extra/backup.h). It changes no key, so it uses no revision and prunes
+ * no history. schema_backup.c explains the tables. */
 #include "store/sqlite/kvfile_sql.h"
 
 struct saving {

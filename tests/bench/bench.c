@@ -1,4 +1,4 @@
-/* bench.c: see bench.h; the command line, and what all commands share. */
+/* bench.c: kvbench's command line, and what all of its commands share. */
 #include "tests/bench/bench.h"
 
 #include <errno.h>

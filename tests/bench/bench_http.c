@@ -1,4 +1,5 @@
-/* bench_http.c: see bench_http.h. */
+/* bench_http.c: sends HTTP requests on the bench's loop, with the Consul
+ * backend's client. */
 #include "tests/bench/bench_http.h"
 
 #include "store/net/endpoint.h"

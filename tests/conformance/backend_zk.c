@@ -1,4 +1,5 @@
-/* backend_zk.c: see backend_zk.h. One server a group, one subtree a test. */
+/* backend_zk.c: runs the conformance suite against ZooKeeper. One server a
+ * group, one subtree a test. */
 #include "tests/conformance/backend_zk.h"
 
 #include <stdio.h>

@@ -1,7 +1,7 @@
 # shellcheck shell=bash
 # Eight names stand at the top, and no other visible one (build folders, which
-# git ignores, aside). No folder is crowded, and no shell helper of the tests is
-# defined twice.
+# git ignores, aside). No folder is crowded, no shell helper of the tests is
+# defined twice, and each C file begins with a comment that says what it is for.
 NAMES='agent store state conf deploy tests CMakeLists.txt README.md'
 MAX_FILES=40
 
@@ -26,6 +26,18 @@ repeated_helpers() {
 			{ first[$2] = $1 }'
 }
 
+# After the file's name, the first line needs two words, neither of them "see".
+undescribed_files() {
+	# shellcheck disable=SC2016
+	sources "$1" | (cd "$1" && xargs -r awk 'FNR == 1 {
+		is_comment = sub(/^\/\* +([^ ]+\.[ch]:?)?/, "")
+		sub(/\*\/.*/, "")
+		sub(/(^|[ (])[Ss]ee .*/, "")
+		if (!is_comment || NF < 2)
+			print FILENAME ": the first comment must say what the file is for"
+	}')
+}
+
 check() {
 	local root=$1 name faults bad=0
 
@@ -41,7 +53,7 @@ check() {
 		printf '%s is missing at the top\n' "$name"
 		bad=1
 	done
-	faults=$(crowded_folders "$root"; repeated_helpers "$root")
+	faults=$(crowded_folders "$root"; repeated_helpers "$root"; undescribed_files "$root")
 	if [ -n "$faults" ]; then
 		printf '%s\n' "$faults"
 		bad=1
@@ -65,7 +77,11 @@ good() {
 	done
 	printf '%s() { :; }\n' one grant_mirror >"$1/tests/a.sh"
 	printf '%s() { :; }\n' two grant_mirror >"$1/tests/b.bash"
+	echo '/* a.c: adds numbers; see a.h. */' >"$1/tests/a.c"
 }
+bad_no_first_comment() { echo '#include <stdio.h>' >"$1/store/b.h"; }
+bad_only_a_name() { echo '/* a.c */' >"$1/tests/a.c"; }
+bad_only_a_reference() { echo '/* a.c: see a.h. */' >"$1/tests/a.c"; }
 bad_crowded() { : >"$1/agent/full/more"; }
 bad_repeated_helper() { echo 'one() { true; }' >>"$1/tests/b.bash"; }
 bad_extra() { mkdir "$1/src"; }

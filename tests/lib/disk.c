@@ -1,4 +1,5 @@
-/* disk.c: see disk.h. */
+/* disk.c: a VFS for SQLite that simulates a crash, a full disk or the loss of
+ * unsynced data. */
 #include "tests/lib/disk.h"
 
 #include <errno.h>

@@ -1,5 +1,5 @@
-/* http_relay.c: see http_relay.h. Requests are passed on whole, answers piece
- * by piece. */
+/* http_relay.c: a relay that shows a test each HTTP request before the server
+ * gets it. Requests are passed on whole, answers piece by piece. */
 #include "tests/lib/http_relay.h"
 
 #include <setjmp.h>

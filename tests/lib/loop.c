@@ -1,4 +1,4 @@
-/* loop.c: see loop.h. */
+/* loop.c: runs a libuv loop for a test, and checks that it closes cleanly. */
 #include "tests/lib/loop.h"
 
 #include <setjmp.h>

@@ -1,5 +1,6 @@
-/* mem_store.c: see mem_store.h. Everything has a fixed size, so that only what
- * is handed out can run out of memory. */
+/* mem_store.c: a backend in memory, whose requests complete when the test says
+ * so. Everything has a fixed size, so that only what is handed out can run out
+ * of memory. */
 #include "tests/lib/mem_store.h"
 
 #include <stdio.h>

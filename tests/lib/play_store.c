@@ -1,4 +1,5 @@
-/* play_store.c: see play_store.h. */
+/* play_store.c: a backend for tests of watches, which answers when and how the
+ * test says. */
 #include "tests/lib/play_store.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* zk_played.c: see zk_played.h. */
+/* zk_played.c: a fake ZooKeeper server that runs on the test's own loop. */
 #include "tests/lib/zk_played_int.h"
 
 #include <setjmp.h>

@@ -1,4 +1,5 @@
-/* suite.c: see suite.h. */
+/* suite.c: sets up the stores and routes for the scenarios of a pair, waits for
+ * conditions, and compares both ends. */
 #include "tests/pairs/suite.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* beside.c: see beside.h. */
+/* beside.c: simulates other watchers that share the route's source store. */
 #include "beside.h"
 
 #include <stdio.h>

@@ -1,4 +1,5 @@
-/* fake_store.c: see fake_store.h: opening, requests under way, scans. */
+/* fake_store.c: the simulated backend: opening, requests under way, and
+ * scans. */
 #include "fake_impl.h"
 
 #include <stdio.h>

@@ -1,4 +1,4 @@
-/* fake_world.c: see fake_world.h. */
+/* fake_world.c: keeps the keys and the history of a simulated server. */
 #include "fake_world.h"
 
 #include <stdio.h>

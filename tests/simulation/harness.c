@@ -1,4 +1,4 @@
-/* harness.c: see harness.h. */
+/* harness.c: gives simulated routes a state, its worker and fake stores. */
 #include "harness.h"
 
 #include "trace.h"

@@ -1,4 +1,4 @@
-/* lab.c: see lab.h. */
+/* lab.c: runs one route or a pair over fake stores, step by step. */
 #include "lab.h"
 
 #include <stdio.h>

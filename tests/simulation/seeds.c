@@ -1,4 +1,4 @@
-/* seeds.c: see seeds.h. */
+/* seeds.c: parses a simulation's command line, and runs its seeds. */
 #include "seeds.h"
 
 #include <fcntl.h>

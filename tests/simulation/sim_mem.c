@@ -1,4 +1,5 @@
-/* sim_mem.c: see sim_mem.h. */
+/* sim_mem.c: tracks the agent's allocations, to free them after a simulated
+ * crash and to find leaks. */
 #include "sim_mem.h"
 
 #include <execinfo.h>

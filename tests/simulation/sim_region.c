@@ -1,4 +1,5 @@
-/* sim_region.c: see sim_region.h. */
+/* sim_region.c: allocates memory that outlives a simulated crash, and is taken
+ * back when the next seed begins. */
 #include "sim_region.h"
 
 #include <stdlib.h>

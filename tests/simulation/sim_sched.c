@@ -1,4 +1,5 @@
-/* sim_sched.c: see sim_sched.h. */
+/* sim_sched.c: a scheduler with a simulated clock, which runs what is due in
+ * random order. */
 #include "sim_sched.h"
 
 static uint64_t now_ms(struct sched *s)

@@ -1,4 +1,4 @@
-/* state_copy.c: see state_copy.h. */
+/* state_copy.c: keeps the contents of a state file across a simulated crash. */
 #include "state_copy.h"
 
 #include <stdlib.h>

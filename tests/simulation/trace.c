@@ -1,4 +1,4 @@
-/* trace.c: see trace.h. */
+/* trace.c: keeps the trace and the first failure of the running seed. */
 #include "trace.h"
 
 #include <stdarg.h>

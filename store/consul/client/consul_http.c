@@ -1,5 +1,5 @@
-/* consul_http.c: calls; see consul_http.h. consul_loop.c connects curl with the
- * loop. */
+/* consul_http.c: makes HTTP calls to the Consul servers. consul_loop.c connects
+ * curl with the loop. */
 #include "store/consul/client/consul_http.h"
 
 #include <linux/sockios.h>

@@ -1,4 +1,5 @@
-/* zk_parents.c: STORE_LIST_PARENTS (see backup.h).
+/* zk_parents.c: lists the parent znodes that a backup needs, for
+ * STORE_LIST_PARENTS (see backup.h).
  *
  *   read the prefix's znode --> walk its tree --> read the parents' ACLs
  *

@@ -1,4 +1,5 @@
-/* history.c: see history.h. Pure. */
+/* history.c: checks, without I/O, that the target's history of each key follows
+ * from the source's. */
 #include "tests/lib/integration/history.h"
 
 #include <stdarg.h>

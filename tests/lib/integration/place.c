@@ -1,4 +1,5 @@
-/* place.c: see place.h: what all kinds share.
+/* place.c: a test's direct access to one end of a route. This file has what all
+ * kinds of store share.
  *
  *   place.h --> place.c --> place_sqlite.c, place_etcd.c, place_zk.c,
  *                           place_consul.c, place_dir.c

@@ -1,4 +1,4 @@
-/* program.c: see program.h. */
+/* program.c: runs kvmirror as a child process, and reads its status. */
 #include "tests/lib/integration/program.h"
 
 #include <jansson.h>

@@ -1,4 +1,5 @@
-/* two.c: see two.h. */
+/* two.c: mirrors two real stores to each other while clients write to both, and
+ * checks the result. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
