@@ -127,6 +127,9 @@ function(find_tests out pattern)
   set(${out} ${files} PARENT_SCOPE)
 endfunction()
 
+add_library(sqlite_setup OBJECT unit/sqlite_setup.c)
+target_link_libraries(sqlite_setup PUBLIC PkgConfig::SQLITE)
+
 find_tests(UNIT_TESTS unit/test_*.c)
 foreach(source ${UNIT_TESTS})
   get_filename_component(name ${source} NAME_WE)
@@ -135,6 +138,9 @@ foreach(source ${UNIT_TESTS})
   if(name MATCHES "^test_(route_|silence|journal_lead)")
     # Over the played stores of the simulation.
     target_link_libraries(${name} PRIVATE sim_core)
+  endif()
+  if(NOT name STREQUAL "test_state_lists") # it reads SQLite's memory statistics
+    target_link_libraries(${name} PRIVATE sqlite_setup)
   endif()
   kv_test(unit/${name} unit ${name})
 endforeach()

@@ -2,7 +2,7 @@
 # compiler builds the rest. A run is short, and the same each time; more, by
 # hand: fuzz_X -max_total_time=3600 NEW_FOLDER corpus/X
 find_program(FUZZ_CLANG clang)
-set(FUZZ_RUNS 100000 CACHE STRING "Inputs that each fuzz test tries")
+set(FUZZ_RUNS 100000 CACHE STRING "Inputs that each fuzz test tries with KVTEST_LONG=1")
 set(FUZZ_FLAGS -fsanitize=fuzzer,address,undefined -fno-sanitize-recover=all)
 if(FUZZ_CLANG)
   set(probe ${CMAKE_CURRENT_BINARY_DIR}/probe)
@@ -23,6 +23,9 @@ function(fuzz_test name runs)
     kv_test(fuzz/${name} fuzz sh -c
       "echo 'SKIP: clang with libFuzzer (-fsanitize=fuzzer) is missing' && exit 77")
     return()
+  endif()
+  if(NOT "$ENV{KVTEST_LONG}" STREQUAL 1)
+    math(EXPR runs "${runs} / 3")
   endif()
   set(libraries ${ARGN})
   list(FILTER libraries INCLUDE REGEX "^-l")

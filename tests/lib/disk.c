@@ -20,7 +20,7 @@ void disk_copy(const char *from, const char *to)
 {
 	char bytes[65536];
 	int in = open(from, O_RDONLY | O_CLOEXEC);
-	int out = open(to, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, 0600);
+	int out = open(to, O_WRONLY | O_CREAT | O_CLOEXEC, 0600);
 	ssize_t n;
 
 	if (in < 0 || out < 0) {
@@ -30,6 +30,11 @@ void disk_copy(const char *from, const char *to)
 		if (write(out, bytes, (size_t)n) != n) {
 			abort();
 		}
+	}
+	/* After O_TRUNC, ext4 would write the file to disk when it is closed.
+	 */
+	if (ftruncate(out, lseek(out, 0, SEEK_CUR)) != 0) {
+		abort();
 	}
 	(void)close(in);
 	(void)close(out);

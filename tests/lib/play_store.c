@@ -24,16 +24,16 @@ struct slice play_key(unsigned key, char buf[16])
 bool play_at(const struct play *p, unsigned key, uint64_t index,
 	     uint64_t *changed)
 {
-	bool there = false;
+	for (size_t i = p->n_log; i > 0; i--) {
+		const struct play_event *e = &p->log[i - 1];
 
-	*changed = 0;
-	for (size_t i = 0; i < p->n_log && p->log[i].index <= index; i++) {
-		if (p->log[i].key == key) {
-			there = p->log[i].present;
-			*changed = p->log[i].index;
+		if (e->key == key && e->index <= index) {
+			*changed = e->index;
+			return e->present;
 		}
 	}
-	return there;
+	*changed = 0;
+	return false;
 }
 
 /* ---- the history --------------------------------------------------------- */

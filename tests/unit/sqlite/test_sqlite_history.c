@@ -4,6 +4,7 @@
 
 #include "store/base/text/time_text.h"
 #include "store/sqlite/moment.h"
+#include "tests/lib/long_run.h"
 #include "tests/unit/sqlite/test_sqlite_past.h"
 
 struct listing {
@@ -271,11 +272,23 @@ static void compare_all(struct world *w, const struct model *m)
 	    0);
 }
 
+/* Under ThreadSanitizer, further seeds use the threads in the same way, and
+ * the_file_stops_growing works on one thread. */
+static bool checks_only_threads(void)
+{
+#ifdef __SANITIZE_THREAD__
+	return !is_long_run();
+#else
+	return false;
+#endif
+}
+
 /* KVTEST_SEEDS=100 tries more. */
 static void views_match_the_model(void **state KV_UNUSED)
 {
 	const char *text = getenv("KVTEST_SEEDS");
-	unsigned long seeds = text == NULL ? 3 : strtoul(text, NULL, 10);
+	unsigned long usual = checks_only_threads() ? 1 : 3;
+	unsigned long seeds = text == NULL ? usual : strtoul(text, NULL, 10);
 
 	for (uint32_t seed = 1; seed <= seeds; seed++) {
 		static struct model m;
@@ -543,5 +556,8 @@ int main(void)
 	    cmocka_unit_test(views_match_the_model)};
 
 	sqlite3_vfs_find(NULL)->xCurrentTimeInt64 = tell_time;
+	if (checks_only_threads()) {
+		cmocka_set_skip_filter("the_file_stops_growing");
+	}
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }

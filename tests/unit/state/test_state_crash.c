@@ -163,7 +163,24 @@ enum { STEPS = KV_COUNT(steps) };
 /* What a state says after `n` steps; "" where there is none yet. */
 struct album {
 	char *pictures[STEPS + 1];
+	struct world empty; /* a file that was only created */
+	/* How many disk operations step_open takes without and with a file. */
+	long ops_to_create, ops_to_open;
 };
+
+static long count_ops_of_open(struct world *w)
+{
+	struct disk disk;
+	long n;
+
+	disk_insert(&disk);
+	disk_arm(&disk, DISK_FINE, 0);
+	world_open(w);
+	n = disk.n;
+	world_close(w);
+	disk_remove(&disk);
+	return n;
+}
 
 static char *picture_of(struct life *l, size_t n)
 {
@@ -191,13 +208,58 @@ static void album_fill(struct album *a)
 		a->pictures[i + 1] = picture_of(&l, i + 1);
 	}
 	world_tear_down(&l.w);
+	world_set_up(&a->empty);
+	a->ops_to_create = count_ops_of_open(&a->empty);
+	a->ops_to_open = count_ops_of_open(&a->empty);
+}
+
+/* Prepares a life with a fault at its disk operation `at`, and returns the
+ * number for disk_arm(). Creating the tables is slow, so a life whose fault
+ * comes after that starts with a copy. */
+static long life_set_up(struct life *l, const struct album *a, long at)
+{
+	memset(l, 0, sizeof *l);
+	world_set_up(&l->w);
+	if (at < a->ops_to_create) {
+		return at;
+	}
+	disk_copy(a->empty.path, l->w.path);
+	return at - a->ops_to_create + a->ops_to_open;
 }
 
 static void album_free(struct album *a)
 {
+	world_tear_down(&a->empty);
 	for (size_t i = 0; i <= STEPS; i++) {
 		free(a->pictures[i]);
 	}
+}
+
+/* The operations of a life without a fault, and those that a copy has saved. */
+static long count_ops_of_life(const struct album *a, long at)
+{
+	struct disk disk;
+	struct life l;
+	long saved = at - life_set_up(&l, a, at);
+
+	disk_insert(&disk);
+	disk_arm(&disk, DISK_FINE, 0);
+	for (size_t i = 0; i < STEPS; i++) {
+		OK(&l.w, steps[i](&l, &l.w.err));
+	}
+	world_tear_down(&l.w);
+	disk_remove(&disk);
+	return saved + disk.n;
+}
+
+static void test_a_copy_hides_no_operation(void **state KV_UNUSED)
+{
+	struct album a;
+
+	album_fill(&a);
+	assert_int_equal(count_ops_of_life(&a, 0),
+			 count_ops_of_life(&a, a.ops_to_create));
+	album_free(&a);
 }
 
 /* ---- killed */
@@ -279,10 +341,9 @@ static void kill_everywhere(enum disk_fault fault)
 	album_fill(&a);
 	for (at = 0; met; at++) {
 		struct life l;
+		long op = life_set_up(&l, &a, at);
 
-		memset(&l, 0, sizeof l);
-		world_set_up(&l.w);
-		met = live_in_child(&l, s, fault, at, 0, false);
+		met = live_in_child(&l, s, fault, op, 0, false);
 		check_after_kill(&l, &a, s->done);
 		world_tear_down(&l.w);
 	}
@@ -358,12 +419,11 @@ static void check_after_cut(struct life *l, const struct album *a, size_t done)
 }
 
 /* A file that was made and closed; what it was then is synced. */
-static void make_synced(struct life *l)
+static void make_synced(struct life *l, const struct album *a)
 {
 	char synced[320];
 
-	world_open(&l->w);
-	world_close(&l->w);
+	disk_copy(a->empty.path, l->w.path);
 	(void)snprintf(synced, sizeof synced, "%s.synced", l->w.path);
 	disk_copy(l->w.path, synced);
 }
@@ -394,7 +454,7 @@ static void test_power_cut(void **state)
 
 		memset(&l, 0, sizeof l);
 		world_set_up(&l.w);
-		make_synced(&l);
+		make_synced(&l, &a);
 		met = live_in_child(&l, s, DISK_KILL, at, 0, true);
 		keep(&l, "");
 		keep(&l, "-wal");
@@ -463,11 +523,10 @@ static void fail_everywhere(enum disk_fault fault, int want)
 	disk.hit = true;
 	for (at = 0; disk.hit; at++) {
 		struct life l;
+		long op = life_set_up(&l, &a, at);
 		char *text;
 
-		memset(&l, 0, sizeof l);
-		world_set_up(&l.w);
-		disk_arm(&disk, fault, at);
+		disk_arm(&disk, fault, op);
 		live_with_fault(&l, &disk, &a, want);
 		disk_disarm(&disk);
 		text = picture_of(&l, STEPS);
@@ -844,6 +903,7 @@ static void test_wal_is_bounded(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(test_a_copy_hides_no_operation),
 	    cmocka_unit_test(test_killed_before_each_write),
 	    cmocka_unit_test(test_killed_within_each_write),
 	    cmocka_unit_test(test_power_cut),

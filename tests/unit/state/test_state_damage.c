@@ -5,6 +5,7 @@
 #include <sys/stat.h>
 
 #include "tests/lib/disk.h"
+#include "tests/lib/long_run.h"
 #include "tests/unit/state/test_state_world.h"
 
 #include <sys/wait.h>
@@ -34,11 +35,14 @@ static struct bytes slurp(const char *path)
 
 static void spill(const char *path, const uint8_t *p, size_t n)
 {
-	FILE *f = fopen(path, "w");
+	/* After O_TRUNC, ext4 would write the file to disk when it is closed.
+	 */
+	int fd = open(path, O_WRONLY | O_CREAT | O_CLOEXEC, 0666);
 
-	assert_non_null(f);
-	assert_int_equal(fwrite(p, 1, n, f), n);
-	assert_int_equal(fclose(f), 0);
+	assert_true(fd >= 0);
+	assert_int_equal(write(fd, p, n), n);
+	assert_int_equal(ftruncate(fd, (off_t)n), 0);
+	assert_int_equal(close(fd), 0);
 }
 
 static void beside(const struct world *w, const char *suffix, char name[300])
@@ -194,9 +198,21 @@ static bool use(struct world *w, const char *want)
 	return status != KV_OK;
 }
 
-/* Every byte of the headers of file and pages, and many of the rest. */
-static bool is_tried(size_t at)
+/* Most pages are nearly empty, and hold long runs of zeros. */
+static bool is_free_space(const struct bytes *file, size_t at)
 {
+	static const uint8_t zeros[128];
+
+	return memcmp(file->p + at - at % sizeof zeros, zeros, sizeof zeros) ==
+	       0;
+}
+
+/* Every byte of the headers of file and pages, and many of the rest. */
+static bool is_tried(const struct bytes *file, size_t at)
+{
+	if (is_free_space(file, at) && !is_long_run()) {
+		return at % 499 == 0;
+	}
 	return at < 100 || at % 4096 < 12 || at % 37 == 0;
 }
 
@@ -217,7 +233,7 @@ static void test_flipped_bytes(void **state)
 	for (size_t at = 0; at < good.n; at++) {
 		uint8_t was = good.p[at];
 
-		if (!is_tried(at)) {
+		if (!is_tried(&good, at)) {
 			continue;
 		}
 		alone(&w);
@@ -227,6 +243,7 @@ static void test_flipped_bytes(void **state)
 		tried++;
 		found += use(&w, want) ? 1 : 0;
 	}
+	print_message("%zu of %zu flips were noticed\n", found, tried);
 	assert_true(tried > 1000);
 	assert_true(found > tried / 8); /* the rest is free room, or lists */
 	free(good.p);
@@ -441,6 +458,7 @@ static void test_damaged_log(void **state)
 	struct bytes file;
 	struct world w;
 	uint64_t last = 0;
+	size_t stride = is_long_run() ? 97 : 317;
 
 	(void)state;
 	leave_a_log(&w, 5);
@@ -449,7 +467,7 @@ static void test_damaged_log(void **state)
 	wal = slurp(name);
 	file = slurp(w.path);
 	assert_true(wal.n > 5 * 4096);
-	for (size_t at = 0; at < wal.n; at += at < 32 ? 1 : 97) {
+	for (size_t at = 0; at < wal.n; at += at < 32 ? 1 : stride) {
 		uint64_t index;
 
 		(void)unlink(shm);

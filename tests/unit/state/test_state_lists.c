@@ -545,6 +545,7 @@ static void test_dirty_spills(void **state)
 	memset(value, 'v', SIZE);
 	world_begin(&w);
 	before = sqlite3_memory_used();
+	assert_true(before > 0); /* the statistics are on */
 	(void)sqlite3_memory_highwater(1);
 	for (uint64_t i = 0; i < N; i++) {
 		struct state_backlog d;
