@@ -16,6 +16,9 @@ libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libcmocka-dev'
 QUICK_TESTS='^unit/|^released/(store_calls|test_released_(cli|files))$|^conformance/sqlite/'
 QUICK_TESTS+='|^simulation/(fake|echo|replay|stories-.*|.*-sanitized)$'
 QUICK_TESTS+='|^gates/(includes|threads|memory|points|format|layout|links|clarity|knots)$'
+# Those of them that take too long.
+QUICK_EXCEPT='^unit/test_(state_(crash|damage)|sqlite_(history|disk))$'
+QUICK_EXCEPT+='|^simulation/stories-ha_(cost|team|pause)$'
 
 apt() { printf 'apt:%s\n' "$@"; }
 
@@ -100,6 +103,7 @@ needs_of() {
 	simulation/stories-*) echo "asan:$name" ;;
 	simulation/walk-sanitized) echo asan:walk ;;
 	simulation/walk*) echo release:walk ;;
+	simulation/ha-hours) echo release:stories-ha_cost ;;
 	simulation/replay | simulation/*-sanitized) echo asan:sim asan:duo asan:gather ;;
 	simulation/*) echo release:sim release:duo release:gather ;;
 	integration/*) integration_needs "$name" ;;

@@ -3,7 +3,7 @@
 # builds, runs ctest, and lists what was skipped. The exit code is ctest's.
 #
 #   run.sh           every test
-#   run.sh --quick   the tests that need no server; a few minutes
+#   run.sh --quick   the short tests that need no server; a few minutes
 #   run.sh -R NAME   these tests, with only the packages and targets they need
 #
 #   build-asan     Debug, AddressSanitizer and UndefinedBehaviorSanitizer: all
@@ -13,6 +13,7 @@
 #   build-clang    clang's warnings; only in a run of every test
 #
 # BUILD_ROOT=DIR puts these four folders outside the tree.
+# KVTEST_LONG=1 tries more random seeds and inputs.
 set -eu
 set -o pipefail
 
@@ -235,7 +236,7 @@ run_tests() {
 }
 
 if [ "${1:-}" = --quick ]; then
-	set -- -R "$QUICK_TESTS" "${@:2}"
+	set -- -R "$QUICK_TESTS" -E "$QUICK_EXCEPT" "${@:2}"
 fi
 prepare "$@"
 run_tests "$@"

@@ -4,12 +4,14 @@ add_library(sim_core STATIC beside.c fake_lease.c fake_member.c fake_store.c fak
   fake_world.c fake_write.c lab.c sim_mem.c sim_region.c sim_sched.c)
 target_sources(sim_core PRIVATE harness.c seeds.c state_copy.c trace.c)
 target_link_libraries(sim_core PUBLIC kv_agent)
+# Every step searches the lists of timers, which is slow without inlining.
+set_source_files_properties(sim_sched.c PROPERTIES COMPILE_OPTIONS $<$<CONFIG:Debug>:-O2>)
 
 add_executable(sim ha/ha_agent.c ha/ha_check.c ha/ha_run.c ha/ha_wrap.c
   route/sim_actors.c route/sim_agent.c route/sim_check.c route/sim_final.c
   route/sim_main.c route/sim_orders.c route/sim_plan.c route/sim_run.c
   route/sim_wrap.c)
-target_link_libraries(sim PRIVATE sim_core)
+target_link_libraries(sim PRIVATE sim_core sqlite_setup)
 target_link_options(sim PRIVATE -rdynamic)
 foreach(call begin commit route_open backlog_put backlog_drop backlog_clear sort_put
     orders_save group_begin group_end replay)
@@ -23,7 +25,7 @@ endforeach()
 # Two routes in opposite directions: a pair.
 add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_era.c pair/duo_main.c
   pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_steer.c)
-target_link_libraries(duo PRIVATE sim_core)
+target_link_libraries(duo PRIVATE sim_core sqlite_setup)
 target_link_options(duo PRIVATE -rdynamic)
 foreach(call state_commit reverse_hand_over reverse_note_rereads reverse_row reverse_admits
     env_is_overtaken reconcile)
@@ -32,7 +34,7 @@ endforeach()
 
 # Several routes that share their target.
 add_executable(gather gather.c)
-target_link_libraries(gather PRIVATE sim_core)
+target_link_libraries(gather PRIVATE sim_core sqlite_setup)
 
 add_executable(test_fake test_fake.c)
 target_link_libraries(test_fake PRIVATE sim_core PkgConfig::CMOCKA)
@@ -57,18 +59,20 @@ else()
   set(SIM_MANY_DUO duo)
   set(SIM_MANY_GATHER gather)
 endif()
-add_test(NAME simulation/seeds-1 COMMAND ${SIM_MANY} --seeds 1..7000 --coverage)
-add_test(NAME simulation/seeds-2 COMMAND ${SIM_MANY} --seeds 7001..10000 --coverage)
-add_test(NAME simulation/seeds-sanitized COMMAND sim --seeds 10001..10800)
-add_test(NAME simulation/far COMMAND ${SIM_MANY} --far --seeds 1..600)
-add_test(NAME simulation/far-sanitized COMMAND sim --far --seeds 601..660)
-add_test(NAME simulation/ha COMMAND ${SIM_MANY} --ha --seeds 1..1000 --coverage)
-add_test(NAME simulation/ha-far COMMAND ${SIM_MANY} --ha --far --seeds 1..60)
-add_test(NAME simulation/ha-sanitized COMMAND sim --ha --seeds 2001..2020 --repeat)
-add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000 --coverage)
-add_test(NAME simulation/pair-sanitized COMMAND duo --seeds 2001..2120)
-add_test(NAME simulation/gather COMMAND ${SIM_MANY_GATHER} --seeds 1..2000)
-add_test(NAME simulation/gather-sanitized COMMAND gather --seeds 2001..2100)
+add_test(NAME simulation/seeds-1 COMMAND ${SIM_MANY} --seeds 1..7000 --coverage --enough 1500)
+add_test(NAME simulation/seeds-2
+  COMMAND ${SIM_MANY} --seeds 7001..10000 --coverage --enough 1000)
+add_test(NAME simulation/seeds-sanitized COMMAND sim --seeds 10001..10800 --enough 200)
+add_test(NAME simulation/far COMMAND ${SIM_MANY} --far --seeds 1..600 --enough 200)
+add_test(NAME simulation/far-sanitized COMMAND sim --far --seeds 601..660 --enough 20)
+add_test(NAME simulation/ha COMMAND ${SIM_MANY} --ha --seeds 1..1000 --coverage --enough 300)
+add_test(NAME simulation/ha-far COMMAND ${SIM_MANY} --ha --far --seeds 1..60 --enough 30)
+add_test(NAME simulation/ha-sanitized
+  COMMAND sim --ha --seeds 2001..2020 --repeat --enough 8)
+add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000 --coverage --enough 600)
+add_test(NAME simulation/pair-sanitized COMMAND duo --seeds 2001..2120 --enough 40)
+add_test(NAME simulation/gather COMMAND ${SIM_MANY_GATHER} --seeds 1..2000 --enough 500)
+add_test(NAME simulation/gather-sanitized COMMAND gather --seeds 2001..2100 --enough 30)
 add_test(NAME simulation/replay COMMAND sim --seeds 1..40 --repeat)
 
 # Seeds that each found a fault which few others show.
@@ -87,6 +91,24 @@ add_test(NAME simulation/gather-seed-54017724
   COMMAND ${SIM_MANY_GATHER} --seeds 54017724..54017724)
 list(APPEND SEED_TESTS simulation/gather-seed-54017724)
 
+# The search for a rare bug starts at a seed that has found it. If a change to the
+# agent alters that seed's run, the search goes on and only takes longer.
+set(FIRST_SEED_overtakes 212)
+set(FIRST_SEED_no-fence 526)
+set(FIRST_SEED_forgotten_restore 919)
+set(FIRST_SEED_no-rejoin 77)
+set(FIRST_SEED_no-pledge 191)
+set(FIRST_SEED_stale-look 185)
+
+# search_options(OUT PLANT LAST_SEED)
+function(search_options out plant last)
+  set(first 1)
+  if(DEFINED FIRST_SEED_${plant})
+    set(first ${FIRST_SEED_${plant}})
+  endif()
+  set(${out} --seeds ${first}..${last} --plant ${plant} --expect-found PARENT_SCOPE)
+endfunction()
+
 # Bugs that are planted must be found.
 foreach(plant lost-event no-guard lost-attrs early-checkpoint plain-rows
     lost-unreadable unpassed last-page sure-gap)
@@ -100,18 +122,18 @@ foreach(plant loose-blind early-report)
     COMMAND ${SIM_MANY} --seeds 1..1000 --plant ${plant} --expect-found)
   list(APPEND PLANT_TESTS simulation/plant-${plant})
 endforeach()
-add_test(NAME simulation/plant-overtakes
-  COMMAND ${SIM_MANY} --far --seeds 1..600 --plant overtakes --expect-found)
+search_options(search overtakes 3000)
+add_test(NAME simulation/plant-overtakes COMMAND ${SIM_MANY} --far ${search})
 list(APPEND PLANT_TESTS simulation/plant-overtakes)
 foreach(plant no-fence note-apart)
-  add_test(NAME simulation/ha-plant-${plant}
-    COMMAND ${SIM_MANY} --ha --seeds 1..2000 --plant ${plant} --expect-found)
+  search_options(search ${plant} 5000)
+  add_test(NAME simulation/ha-plant-${plant} COMMAND ${SIM_MANY} --ha ${search})
   list(APPEND PLANT_TESTS simulation/ha-plant-${plant})
 endforeach()
 # (forgotten_twin shows once in 30,000 seeds: test_reconcile has it directly.)
 foreach(plant lost_ask blind_watch unknown_echo no_waiting forgotten_restore)
-  add_test(NAME simulation/pair-plant-${plant}
-    COMMAND ${SIM_MANY_DUO} --seeds 1..20000 --plant ${plant} --expect-found)
+  search_options(search ${plant} 21000)
+  add_test(NAME simulation/pair-plant-${plant} COMMAND ${SIM_MANY_DUO} ${search})
   list(APPEND PLANT_TESTS simulation/pair-plant-${plant})
 endforeach()
 set_tests_properties(simulation/fake simulation/echo simulation/seeds-1 simulation/seeds-2

@@ -11,6 +11,7 @@
 
 #include "state/state.h"
 #include "store/base/log.h"
+#include "tests/lib/long_run.h"
 
 #define HUNG_SECONDS 60
 
@@ -18,6 +19,7 @@ enum { EXIT_USAGE = 2, EXIT_BROKEN = 3 };
 
 struct options {
 	uint64_t from, to;
+	uint64_t enough; /* 0: all seeds run */
 	unsigned plant;
 	bool verbose, coverage, keep_going, expect_found, repeat;
 	char replay[256]; /* the options that change what a seed does */
@@ -174,6 +176,31 @@ static bool fails_without_plant(struct seeds *s, uint64_t number)
 	return !ok;
 }
 
+/* Does --coverage still wait for this counter? */
+static bool is_missing(const struct seeds *s, size_t counter)
+{
+	const struct simulation *sim = s->sim;
+
+	if (s->counts[counter] > 0) {
+		return false;
+	}
+	return sim->must_happen == NULL ||
+	       sim->must_happen(sim->counters[counter]);
+}
+
+static bool has_run_enough(const struct seeds *s)
+{
+	if (s->opt.enough == 0 || s->ran < s->opt.enough || is_long_run()) {
+		return false;
+	}
+	for (size_t i = 0; s->opt.coverage && i < s->sim->n_counters; i++) {
+		if (is_missing(s, i)) {
+			return false;
+		}
+	}
+	return true;
+}
+
 static void run_all(struct seeds *s)
 {
 	const struct options *o = &s->opt;
@@ -190,6 +217,9 @@ static void run_all(struct seeds *s)
 		s->ran++;
 		s->failed += !ok;
 		if (!ok && (!survives || o->expect_found)) {
+			return;
+		}
+		if (has_run_enough(s)) {
 			return;
 		}
 	}
@@ -214,12 +244,9 @@ static bool is_covered(const struct seeds *s)
 	bool covered = true;
 
 	for (size_t i = 0; i < sim->n_counters; i++) {
-		const char *name = sim->counters[i];
-		bool required =
-		    sim->must_happen == NULL || sim->must_happen(name);
-
-		if (required && s->counts[i] == 0) {
-			(void)fprintf(s->out, "never happened: %s\n", name);
+		if (is_missing(s, i)) {
+			(void)fprintf(s->out, "never happened: %s\n",
+				      sim->counters[i]);
 			covered = false;
 		}
 	}
@@ -232,11 +259,12 @@ static bool verdict(const struct seeds *s)
 
 	if (o->plant != 0) {
 		(void)fprintf(s->out,
-			      "planted bug %s: found by %llu of the first %llu "
-			      "seeds\n",
+			      "planted bug %s: found by %llu of the seeds "
+			      "%llu..%llu\n",
 			      s->sim->plants[o->plant],
 			      (unsigned long long)s->failed,
-			      (unsigned long long)s->ran);
+			      (unsigned long long)o->from,
+			      (unsigned long long)(o->from + s->ran - 1));
 	} else {
 		print_counts(s);
 	}
@@ -258,6 +286,14 @@ static bool parse_seeds(const char *text, struct options *o)
 		o->to = strtoull(end + 2, &end, 10);
 	}
 	return *end == '\0' && o->from > 0 && o->from <= o->to;
+}
+
+static bool parse_enough(const char *text, struct options *o)
+{
+	char *end;
+
+	o->enough = strtoull(text, &end, 10);
+	return *end == '\0' && o->enough > 0;
 }
 
 static bool parse_plant(struct seeds *s, const char *name)
@@ -309,6 +345,9 @@ static int parse_option(struct seeds *s, const char *arg, const char *next)
 	if (strcmp(arg, "--seeds") == 0 || strcmp(arg, "--seed") == 0) {
 		return parse_seeds(next, &s->opt) ? 2 : 0;
 	}
+	if (strcmp(arg, "--enough") == 0) {
+		return parse_enough(next, &s->opt) ? 2 : 0;
+	}
 	if (strcmp(arg, "--plant") == 0) {
 		used = parse_plant(s, next) ? 2 : 0;
 	} else if (s->sim->option != NULL) {
@@ -342,7 +381,8 @@ static void print_usage(const struct simulation *sim)
 	(void)fprintf(stderr,
 		      "usage: %s --seeds A..B | --seed N  [--verbose] "
 		      "[--coverage] [--keep-going]\n"
-		      "       [--repeat] [--plant BUG] [--expect-found] %s\n",
+		      "       [--enough N] [--repeat] [--plant BUG] "
+		      "[--expect-found] %s\n",
 		      sim->name, sim->usage == NULL ? "" : sim->usage);
 	for (size_t i = 1; i < sim->n_plants; i++) {
 		(void)fprintf(stderr, "%s %s\n", i == 1 ? "bugs: " : "      ",

@@ -3,6 +3,8 @@
  *   --seeds 1..5000         runs the seeds, and prints what they exercised
  *   --seed 4711 --verbose   replays one seed, with its trace
  *   --coverage              fails unless every counter has counted something
+ *   --enough 500            stops after 500 seeds, or as soon after that as
+ *                           --coverage is met; KVTEST_LONG=1 overrides it
  *   --keep-going            goes on after a failed seed
  *   --repeat                runs each seed twice and compares the outcomes
  *   --plant NAME            plants a bug, and counts the seeds that find it

@@ -7,6 +7,15 @@ file(GLOB stories CONFIGURE_DEPENDS RELATIVE ${CMAKE_CURRENT_SOURCE_DIR} test_*.
 foreach(story ${stories})
   string(REGEX REPLACE "^test_(.*)\\.c$" "\\1" subject ${story})
   add_executable(stories-${subject} test_${subject}.c)
-  target_link_libraries(stories-${subject} PRIVATE sim_story sim_site)
+  target_link_libraries(stories-${subject} PRIVATE sim_story sim_site sqlite_setup)
   kv_test(simulation/stories-${subject} simulation stories-${subject})
 endforeach()
+
+# These stories repeat one change for hours, so they run from the optimised build.
+if(KVMIRROR_RELEASE_SIM)
+  get_filename_component(optimised ${KVMIRROR_RELEASE_SIM} DIRECTORY)
+  set(hours "a_change_a_*_is_cheap")
+  kv_test(simulation/ha-hours simulation ${optimised}/stories/stories-ha_cost)
+  set_property(TEST simulation/ha-hours APPEND PROPERTY ENVIRONMENT KVTEST_ONLY=${hours})
+  set_property(TEST simulation/stories-ha_cost APPEND PROPERTY ENVIRONMENT KVTEST_EXCEPT=${hours})
+endif()

@@ -3,6 +3,7 @@
 
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include "agent/report/json.h"
 #include "store/base/log.h"
@@ -48,6 +49,9 @@ void story_take_arguments(int argc, char **argv)
 	is_traced = argc > 1;
 	if (is_traced) {
 		cmocka_set_test_filter(argv[1]);
+	} else {
+		cmocka_set_test_filter(getenv("KVTEST_ONLY"));
+		cmocka_set_skip_filter(getenv("KVTEST_EXCEPT"));
 	}
 }
 

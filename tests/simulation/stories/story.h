@@ -5,6 +5,8 @@
  * between two of them happens at once.
  *
  *   stories-SUBJECT STORY   runs only that story, and prints its trace
+ *
+ * KVTEST_ONLY and KVTEST_EXCEPT select stories by a pattern, without a trace.
  */
 #ifndef STORY_H
 #define STORY_H

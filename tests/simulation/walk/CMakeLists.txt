@@ -15,7 +15,7 @@ add_executable(walk walk_apps.c walk_check.c walk_command.c walk_drills.c
   walk_faults.c walk_main.c
   walk_marks.c walk_members.c walk_operator.c walk_plan.c walk_plant.c walk_risks.c walk_runbook.c
   walk_leaders.c walk_status.c walk_time.c)
-target_link_libraries(walk PRIVATE sim_site)
+target_link_libraries(walk PRIVATE sim_site sqlite_setup)
 foreach(call agent_open_pass decide_write mark_write_start marks_are_fresh rescue_add
     route_command route_health route_open sqlite3_step)
   target_link_options(walk PRIVATE -Wl,--wrap=${call})
@@ -27,18 +27,19 @@ if(KVMIRROR_RELEASE_SIM)
 else()
   set(WALK_MANY walk)
 endif()
-kv_test(simulation/walk-1 simulation ${WALK_MANY} --seeds 1..1000 --coverage)
-kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage)
-kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat)
+kv_test(simulation/walk-1 simulation ${WALK_MANY} --seeds 1..1000 --coverage --enough 250)
+kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage --enough 250)
+kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat --enough 8)
 
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
     stale-look unsaved unrescued always-fine no-resume)
-  kv_test(simulation/walk-plant-${plant} simulation
-    ${WALK_MANY} --seeds 1..2000 --plant ${plant} --expect-found)
+  search_options(search ${plant} 3000)
+  kv_test(simulation/walk-plant-${plant} simulation ${WALK_MANY} ${search})
 endforeach()
 
 # Even a route that runs in the wrong direction destroys no value.
-kv_test(simulation/walk-wrong-way simulation ${WALK_MANY} --seeds 1..300 --plant wrong-way)
+kv_test(simulation/walk-wrong-way simulation
+  ${WALK_MANY} --seeds 1..300 --plant wrong-way --enough 100)
 
 # Known faults must be found when their events are allowed: see walk_risks.c. A
 # run ends at the first seed that fails.
