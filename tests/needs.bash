@@ -99,7 +99,7 @@ needs_of() {
 		echo asan:conformance
 		servers_named <<<"$name"
 		;;
-	simulation/fake | simulation/echo) echo "asan:test_$name" ;;
+	simulation/fake | simulation/echo | simulation/given) echo "asan:test_$name" ;;
 	simulation/stories-*) echo "asan:$name" ;;
 	simulation/walk-sanitized) echo asan:walk ;;
 	simulation/walk*) echo release:walk ;;

@@ -36,6 +36,10 @@ endforeach()
 add_executable(gather gather.c)
 target_link_libraries(gather PRIVATE sim_core sqlite_setup)
 
+add_executable(test_given test_given.c)
+target_link_libraries(test_given PRIVATE sim_core PkgConfig::CMOCKA)
+kv_test(simulation/given simulation test_given)
+
 add_executable(test_fake test_fake.c)
 target_link_libraries(test_fake PRIVATE sim_core PkgConfig::CMOCKA)
 add_test(NAME simulation/fake COMMAND test_fake)
@@ -87,9 +91,10 @@ foreach(seed 7123479 7289574 8134916 9401686 9402356 10013015
   add_test(NAME simulation/pair-seed-${seed} COMMAND ${SIM_MANY_DUO} --seed ${seed})
   list(APPEND SEED_TESTS simulation/pair-seed-${seed})
 endforeach()
-add_test(NAME simulation/gather-seed-54017724
-  COMMAND ${SIM_MANY_GATHER} --seeds 54017724..54017724)
-list(APPEND SEED_TESTS simulation/gather-seed-54017724)
+foreach(seed 54017724 129772196 129772225)
+  add_test(NAME simulation/gather-seed-${seed} COMMAND ${SIM_MANY_GATHER} --seed ${seed})
+  list(APPEND SEED_TESTS simulation/gather-seed-${seed})
+endforeach()
 
 # The search for a rare bug starts at a seed that has found it. If a change to the
 # agent alters that seed's run, the search goes on and only takes longer.

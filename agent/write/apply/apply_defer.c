@@ -106,11 +106,15 @@ static uint64_t known_to(const struct batch_item *parked)
 /* May a new batch apply its change of the key, and take the key back from the
  * park? Not if the parked item knows the change: the target may already have
  * shown a later one. A delete may be applied all the same if the source was
- * read and lacks the key. */
+ * read and lacks the key.
+ *
+ * A key that another route has given up stays in the park. A change is decided
+ * by our ledger, which knows nothing of the value that the other route has left
+ * at the target, so nobody would delete that value. */
 static bool may_take_back(const struct batch_item *it,
 			  const struct batch_item *parked)
 {
-	if (it->refused != NULL) {
+	if (it->refused != NULL || parked->shared.given) {
 		return false;
 	}
 	if (it->source_index > known_to(parked)) {
@@ -121,14 +125,12 @@ static bool may_take_back(const struct batch_item *it,
 }
 
 /* The item `it` of a new batch takes over the open intents of the parked item,
- * which ends, and what another route has left to it. */
+ * which ends. */
 static void take_back(struct batch *b, struct batch_item *it,
 		      struct batch_item *parked)
 {
 	tries_take_over(b, it, &parked->tries);
 	it->source_index = KV_MAX(it->source_index, known_to(parked));
-	it->shared.given = parked->shared.given;
-	it->shared.given_hash = parked->shared.given_hash;
 	batch_item_blank(parked);
 }
 
@@ -155,12 +157,19 @@ static void leave_recheck(const struct apply *park, struct batch_item *parked,
 {
 	leave_change(park, parked, it);
 	parked->asked = KV_MAX(parked->asked, it->asked);
-	if (parked->why != DELETE_REPORTED && parked->why != DELETE_SKIPPED) {
-		parked->why = DELETE_FOUND;
-	}
 	if (it->shared.given) {
 		parked->shared.given = true;
 		parked->shared.given_hash = it->shared.given_hash;
+	}
+	if (parked->why == DELETE_REPORTED || parked->why == DELETE_SKIPPED) {
+		return;
+	}
+	/* The fuse would hold another route's value as a foreign key, which a
+	 * release does not delete. */
+	if (parked->shared.given && !row_is_ours(&parked->row)) {
+		parked->why = DELETE_GIVEN;
+	} else {
+		parked->why = DELETE_FOUND;
 	}
 }
 
