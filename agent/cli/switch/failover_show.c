@@ -113,7 +113,7 @@ static const char *why_unknown(const json_t *c)
 	if (is_counted(c) && json_number_of(c, "found_keys") == 0) {
 		return "it is empty";
 	}
-	return "the first copy has not finished";
+	return "the first copy has not finished, or the journal has a gap";
 }
 
 /* What was found at the new primary. */

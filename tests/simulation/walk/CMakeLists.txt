@@ -31,6 +31,9 @@ kv_test(simulation/walk-1 simulation ${WALK_MANY} --seeds 1..1000 --coverage --e
 kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage --enough 250)
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat --enough 8)
 
+# A failover reads a journal with a gap.
+kv_test(simulation/walk-seed-803841 simulation ${WALK_MANY} --seed 803841)
+
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
     stale-look unsaved unrescued always-fine no-resume)
   search_options(search ${plant} 3000)
