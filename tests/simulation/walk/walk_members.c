@@ -23,6 +23,9 @@ static void written_to_stray(struct fake_world *world KV_UNUSED,
 			     struct fake_key *key,
 			     const struct store_op *op KV_UNUSED, void *ctx)
 {
+	if (key == NULL) {
+		return; /* the end of a write */
+	}
 	walk_fail(ctx, 2, "%.*s was written to a stray server", (int)key->key.n,
 		  (const char *)key->key.p);
 }
