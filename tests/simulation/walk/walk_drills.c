@@ -4,6 +4,11 @@
  */
 #include "walk.h"
 
+#include <stdio.h>
+
+#include "agent/journal/journal.h"
+#include "state/summary.h"
+
 #define SETTLE_MS 90000
 #define ARRIVAL_MS 600000
 
@@ -137,11 +142,38 @@ static void delete_journals(struct fake_world *world)
 	fake_end(world);
 }
 
+/* Has the node's file writes that it knows only from the leader's notes? */
+static bool awaits_segment(const struct drill *d, const struct node *n)
+{
+	const struct process *agent = n->machine->holder;
+	char route[WALK_WORD], name[2 * WALK_WORD];
+	struct state_summary *s = NULL;
+	struct arena arena = {0};
+	bool awaits = false;
+
+	(void)snprintf(name, sizeof name, "%s%s",
+		       node_route_name(n, d->tree, route),
+		       d->is_way_back ? "-back" : "");
+	if (agent != NULL &&
+	    state_summary_of(agent->held, name, &arena, &s, NULL) == KV_OK) {
+		awaits = s != NULL && s->intents > 0;
+	}
+	arena_free(&arena);
+	return awaits;
+}
+
 static void drill_empty_agent(const struct drill *d)
 {
 	struct walk *w = d->w;
 	struct view views[WALK_TREES];
 
+	/* A standby's ledger ends at the last segment that it has read.
+	 * `status` makes it read the journal. */
+	if (awaits_segment(d, d->second)) {
+		trace("the operator waits for the next segment");
+		walk_wait(w, JOURNAL_SEGMENT_LATEST_MS);
+		status_look(d->second, views);
+	}
 	end_agent(d->second);
 	end_agent(d->first);
 	fault_lose_state(d->first);

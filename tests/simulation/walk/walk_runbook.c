@@ -63,6 +63,7 @@ static void take_primary(struct walk *w, struct tree *t, enum site_world side)
 	t->may_have_leftovers = true;
 	tree_set_primary(w, t, side, false);
 	t->is_waived = t->is_waived || stays_waived;
+	check_traces(w); /* only this machine may know of the switch */
 }
 
 void runbook_decide(struct walk *w)
