@@ -53,7 +53,7 @@ static const char *objection(const char *path, const char *to)
 	}
 	/* SQLite would apply another database's WAL to the copy. */
 	if (!file_is_alone(to) ||
-	    (state_is_held(to, &taken, NULL) == KV_OK && taken)) {
+	    (state_is_in_use(to, &taken, NULL) == KV_OK && taken)) {
 		return "is in use, or has a -wal or -shm file beside it";
 	}
 	return NULL;

@@ -54,8 +54,8 @@ struct state_commit {
 	const struct state_intent *keep_intents;
 	size_t n_keep_intents;
 	int64_t *keep_id;
-	/* Added to the journal, which keeps the newest STATE_CONFLICTS_MAX of a
-	 * route. */
+	/* Added to the conflict list, which keeps the newest
+	 * STATE_CONFLICTS_MAX of a route. */
 	const struct state_conflict *conflicts;
 	size_t n_conflicts;
 	/* Added to the list of deletes, which keeps the newest

@@ -124,7 +124,7 @@ static long lock_pid(int fd)
 	return n > 0 ? strtol(text, NULL, 10) : 0;
 }
 
-static int lock_held(const char *path, int fd, struct kv_err *err)
+static int fail_in_use(const char *path, int fd, struct kv_err *err)
 {
 	long pid = lock_pid(fd);
 
@@ -140,8 +140,8 @@ static int lock_held(const char *path, int fd, struct kv_err *err)
 		       path);
 }
 
-/* state_is_held takes the lock for an instant to check it. An agent that starts
- * at that moment must not fail, so the lock is tried for a while. */
+/* state_is_in_use takes the lock for an instant to check it. An agent that
+ * starts at that moment must not fail, so the lock is tried for a while. */
 static int lock_try(int fd)
 {
 	struct timespec pause = {.tv_nsec = LOCK_PAUSE_NS};
@@ -186,21 +186,21 @@ int file_lock(const char *path, int *fd, struct kv_err *err)
 		return KV_OK;
 	}
 	status = errnum == EWOULDBLOCK
-		     ? lock_held(path, *fd, err)
+		     ? fail_in_use(path, *fd, err)
 		     : file_fail(path, "cannot lock it", errnum, err);
 	(void)close(*fd);
 	*fd = -1;
 	return status;
 }
 
-int state_is_held(const char *path, bool *held, struct kv_err *err)
+int state_is_in_use(const char *path, bool *in_use, struct kv_err *err)
 {
 	char *file = file_name(path);
 	char *name = file_beside(file, "-lock");
 	int status = KV_OK;
 	int fd;
 
-	*held = false;
+	*in_use = false;
 	kv_free(file);
 	fd = open(name, O_RDONLY | O_CLOEXEC);
 	kv_free(name);
@@ -211,8 +211,8 @@ int state_is_held(const char *path, bool *held, struct kv_err *err)
 				       err);
 	}
 	if (flock(fd, LOCK_SH | LOCK_NB) != 0) {
-		*held = errno == EWOULDBLOCK;
-		if (!*held) {
+		*in_use = errno == EWOULDBLOCK;
+		if (!*in_use) {
 			status = file_fail(path, "cannot check its lock", errno,
 					   err);
 		}

@@ -223,8 +223,8 @@ int held_all(struct state *st, enum sql_id table, int64_t route, bool released,
 			err);
 }
 
-int held_mark(struct state *st, int64_t route, bool released, int64_t *n,
-	      struct kv_err *err)
+int held_set_released(struct state *st, int64_t route, bool released,
+		      int64_t *n, struct kv_err *err)
 {
 	struct sql q = sql_open(st, SQL_HELD_RELEASE);
 	int status;
@@ -245,12 +245,12 @@ int held_mark(struct state *st, int64_t route, bool released, int64_t *n,
 }
 
 /* Does that, and saves since when they are released. */
-static int mark_held(struct state *st, int64_t route, const char *name,
-		     uint64_t release_ms, struct state_orders *o,
-		     struct kv_err *err)
+static int set_released(struct state *st, int64_t route, const char *name,
+			uint64_t release_ms, struct state_orders *o,
+			struct kv_err *err)
 {
 	int64_t n;
-	int status = held_mark(st, route, release_ms != 0, &n, err);
+	int status = held_set_released(st, route, release_ms != 0, &n, err);
 
 	if (status == KV_OK) {
 		status = state_orders_load(st, name, o, err);
@@ -306,7 +306,7 @@ int state_held_release(struct state *st, int64_t route, const char *name,
 	}
 	status = check_hold(st, route, hold, err);
 	if (status == KV_OK) {
-		status = mark_held(st, route, name, wall_ms, o, err);
+		status = set_released(st, route, name, wall_ms, o, err);
 	}
 	return tx_end(st, status, err);
 }
@@ -319,7 +319,7 @@ int state_held_keep(struct state *st, int64_t route, const char *name,
 	if (status != KV_OK) {
 		return status;
 	}
-	return tx_end(st, mark_held(st, route, name, 0, o, err), err);
+	return tx_end(st, set_released(st, route, name, 0, o, err), err);
 }
 
 int state_conflict_page(struct state *st, int64_t route, int64_t after_seq,

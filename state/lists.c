@@ -1,4 +1,4 @@
-/* lists.c: the lists of a route: conflicts (a journal), and the present
+/* lists.c: the lists of a route: past conflicts, and the present
  * quarantined keys, foreign keys and deletes that wait for a person. This is
  * how a commit changes them; list_pages.c reads them. */
 #include "state/state_int.h"
@@ -48,16 +48,16 @@ int conflicts_add(struct state *st, const struct state_commit *c,
 	}
 	status = tally_get(st, c->route, &now, err);
 	if (status == KV_OK) {
-		status = append(st, c, now.journal, err);
+		status = append(st, c, now.last_conflict, err);
 	}
 	if (status != KV_OK) {
 		return status;
 	}
-	t->journal += (int64_t)c->n_conflicts;
+	t->last_conflict += (int64_t)c->n_conflicts;
 	q = sql_open(st, SQL_CONFLICT_TRIM);
 	sql_int(&q, c->route);
-	sql_int(&q,
-		now.journal + (int64_t)c->n_conflicts - STATE_CONFLICTS_MAX);
+	sql_int(&q, now.last_conflict + (int64_t)c->n_conflicts -
+			STATE_CONFLICTS_MAX);
 	(void)sql_run(&q);
 	return sql_close(&q, err);
 }

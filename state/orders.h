@@ -57,7 +57,7 @@ struct state_cut {
 	const struct state_cut *with;
 };
 
-/* Part of the name of a record whose route has other stores now. */
+/* Part of the name of a cut row whose route has other stores now. */
 #define STATE_CUT_FORMER " as of generation "
 
 /* Does the route in the other direction run instead of the route? */

@@ -18,8 +18,8 @@
 #include "state/state_int.h"
 #include "state/summary.h"
 
-#define MARK_AT 1024 /* behind the text of the file */
-#define MARK_MAX 64
+#define TROUBLE_AT 1024 /* behind the text of the file */
+#define TROUBLE_MAX 64
 
 /* ---- where it is */
 
@@ -88,23 +88,23 @@ static bool lock_byte(int fd, int status, short type)
 {
 	struct flock byte = {.l_type = type,
 			     .l_whence = SEEK_SET,
-			     .l_start = MARK_AT + status,
+			     .l_start = TROUBLE_AT + status,
 			     .l_len = 1};
 
 	return fcntl(fd, F_OFD_SETLK, &byte) == 0;
 }
 
-void place_mark(struct state *st, int status)
+void place_show_trouble(struct state *st, int status)
 {
-	if (st->lock_fd < 0 || st->marked == status) {
+	if (st->lock_fd < 0 || st->shown_trouble == status) {
 		return;
 	}
-	if (st->marked != KV_OK) {
-		(void)lock_byte(st->lock_fd, st->marked, F_UNLCK);
+	if (st->shown_trouble != KV_OK) {
+		(void)lock_byte(st->lock_fd, st->shown_trouble, F_UNLCK);
 	}
-	st->marked = KV_OK;
+	st->shown_trouble = KV_OK;
 	if (status != KV_OK && lock_byte(st->lock_fd, status, F_WRLCK)) {
-		st->marked = status;
+		st->shown_trouble = status;
 	}
 }
 
@@ -138,15 +138,15 @@ int state_holder_trouble(const char *path)
 {
 	struct flock bytes = {.l_type = F_RDLCK,
 			      .l_whence = SEEK_SET,
-			      .l_start = MARK_AT,
-			      .l_len = MARK_MAX};
+			      .l_start = TROUBLE_AT,
+			      .l_len = TROUBLE_MAX};
 	int fd = open_lock(path);
 	int status = KV_OK;
 
 	if (fd >= 0) {
 		if (fcntl(fd, F_OFD_GETLK, &bytes) == 0 &&
 		    bytes.l_type != F_UNLCK) {
-			status = (int)(bytes.l_start - MARK_AT);
+			status = (int)(bytes.l_start - TROUBLE_AT);
 		}
 		(void)close(fd);
 	}

@@ -347,7 +347,7 @@ static void tally_numbers(struct tally *t, int64_t *numbers[TALLY_COLUMNS])
 	}
 	numbers[n++] = &t->quarantine;
 	numbers[n++] = &t->foreign;
-	numbers[n++] = &t->journal;
+	numbers[n++] = &t->last_conflict;
 	numbers[n++] = &t->held;
 	numbers[n++] = &t->hold;
 	for (int c = STATE_CLASS_OTHER + 1; c < STATE_CLASSES; c++) {
@@ -540,7 +540,7 @@ int state_live_save(struct state *st, int64_t route,
 	if (status == KV_OK) {
 		status = live_save(st, route, live, err);
 	}
-	place_mark(st, status);
+	place_show_trouble(st, status);
 	return status;
 }
 

@@ -199,7 +199,7 @@ static int64_t who_rereads(const struct state_commit *c,
 {
 	key->reread_left = key->left;
 	switch (key->how) {
-	case STATE_SHARE_HOLDS:
+	case STATE_SHARE_OWNS:
 		/* Both routes have put the key without knowing of each other.
 		 * Either may have been the last one to write. */
 		if (claim->holder == 0 && claim->shadows) {
@@ -297,32 +297,32 @@ static int yield_keys(struct state *st, const struct state_other *other,
 {
 	struct state_row *rows = arena_alloc(arena, n * sizeof *rows);
 	struct tally t = {0};
-	size_t held = 0;
+	size_t owned = 0;
 	int status;
 
 	status = ledger_read(st, other->route, keys, n, rows, err);
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
 		if (rows[i].kind == STATE_ROW_OWNED ||
 		    rows[i].kind == STATE_ROW_STALE) {
-			rows[held++] = (struct state_row){
+			rows[owned++] = (struct state_row){
 			    .key = keys[i],
 			    .kind = STATE_ROW_YIELDED,
 			    .source_index = rows[i].source_index};
 		}
 	}
-	if (status == KV_OK && held > 0) {
-		status = ledger_put(st, other->route, rows, held, &t, err);
+	if (status == KV_OK && owned > 0) {
+		status = ledger_put(st, other->route, rows, owned, &t, err);
 	}
-	if (status == KV_OK && held > 0) {
-		status = newest_note(st, other->route, rows, held, err);
+	if (status == KV_OK && owned > 0) {
+		status = newest_note(st, other->route, rows, owned, err);
 	}
 	return status == KV_OK ? tally_add(st, other->route, &t, err) : status;
 }
 
 /* Keys that this route owns are no foreign keys of the other route. When that
  * one has a lower rank, it yields them. */
-static int claim_held(struct state *st, const struct state_commit *c, size_t at,
-		      struct arena *arena, struct kv_err *err)
+static int claim_owned(struct state *st, const struct state_commit *c,
+		       size_t at, struct arena *arena, struct kv_err *err)
 {
 	const struct state_other *other = &c->others->list[at];
 	struct slice *keys = arena_alloc(arena, c->n_shared * sizeof *keys);
@@ -330,7 +330,7 @@ static int claim_held(struct state *st, const struct state_commit *c, size_t at,
 	int status;
 
 	for (size_t i = 0; i < c->n_shared; i++) {
-		if (c->shared[i].how == STATE_SHARE_HOLDS) {
+		if (c->shared[i].how == STATE_SHARE_OWNS) {
 			keys[n] =
 			    state_other_key(other, c->shared[i].key, arena);
 			n += keys[n].n > 0 ? 1 : 0;
@@ -357,7 +357,7 @@ int shared_settle(struct state *st, const struct state_commit *c,
 	arena_init(&arena);
 	status = settle_rereads(st, c, &arena, err);
 	for (size_t i = 0; status == KV_OK && i < c->others->n; i++) {
-		status = claim_held(st, c, i, &arena, err);
+		status = claim_owned(st, c, i, &arena, err);
 	}
 	arena_free(&arena);
 	return status;

@@ -51,8 +51,9 @@ struct state {
 	sqlite3 *db;
 	char *path; /* also for messages; "(memory)" when there is no file */
 	unsigned flags;
-	int lock_fd; /* -1: none */
-	int marked;  /* the status that place_mark was last called with */
+	int lock_fd;	   /* -1: none */
+	int shown_trouble; /* the status that place_show_trouble was last called
+			      with */
 	bool placed; /* `places` is filled in, and does not change any more */
 	struct place places[PLACE_FILES];
 	int errnum; /* errno of the last call of SQLite */
@@ -122,7 +123,7 @@ int place_note(struct state *st, struct kv_err *err) KV_MUSTCHECK;
 void place_free(struct state *st);
 /* Shows other processes that the agent cannot save anything, and why. KV_OK: it
  * can. */
-void place_mark(struct state *st, int status);
+void place_show_trouble(struct state *st, int status);
 
 /* ---- group.c */
 
@@ -165,7 +166,7 @@ struct tally {
 	int64_t rows[STATE_ROW_LEFT + 1]; /* by kind */
 	int64_t quarantine;
 	int64_t foreign;
-	int64_t journal; /* the last number given to a conflict */
+	int64_t last_conflict; /* the last number given to a conflict */
 	int64_t held;
 	int64_t hold; /* see held_change; it only grows */
 	/* Quarantined keys by their class; STATE_CLASS_OTHER is not saved. */
@@ -322,8 +323,8 @@ int held_all(struct state *st, enum sql_id table, int64_t route, bool released,
 	     struct arena *arena, struct state_held **rows, size_t *n,
 	     struct kv_err *err) KV_MUSTCHECK;
 /* Marks all held deletes as released, or none. *n: how many have changed. */
-int held_mark(struct state *st, int64_t route, bool released, int64_t *n,
-	      struct kv_err *err) KV_MUSTCHECK;
+int held_set_released(struct state *st, int64_t route, bool released,
+		      int64_t *n, struct kv_err *err) KV_MUSTCHECK;
 
 /* ---- stamp.c */
 

@@ -67,8 +67,8 @@ int state_summary_of(struct state *st, const char *name, struct arena *arena,
 		     struct state_summary **route,
 		     struct kv_err *err) KV_MUSTCHECK;
 /* Does an agent have the file open? Its lock tells. */
-int state_is_held(const char *path, bool *held,
-		  struct kv_err *err) KV_MUSTCHECK;
+int state_is_in_use(const char *path, bool *in_use,
+		    struct kv_err *err) KV_MUSTCHECK;
 /* Since when, by the wall clock in milliseconds. What state_live names as an
  * earlier time is of an agent before it. 0: unknown. */
 uint64_t state_holder_since(const char *path);

@@ -260,10 +260,10 @@ void store_closed(struct store *st)
 
 	PRE(st->closing == STORE_BACKEND);
 	while ((l = list_first(&st->holds)) != NULL) {
-		hold_free(kv_container_of(l, struct store_hold, link));
+		store_hold_free(kv_container_of(l, struct store_hold, link));
 	}
 	if (st->lease != NULL) {
-		hold_free(st->lease);
+		store_hold_free(st->lease);
 	}
 	st->closing = STORE_GONE;
 	st->close_task.run = finish_close;
@@ -296,10 +296,10 @@ void store_close(struct store *st, void (*closed)(void *ctx), void *ctx)
 	st->closed = closed;
 	st->closed_ctx = ctx;
 	for (l = st->holds.next; l != &st->holds; l = l->next) {
-		hold_mute(kv_container_of(l, struct store_hold, link));
+		store_hold_mute(kv_container_of(l, struct store_hold, link));
 	}
 	if (st->lease != NULL) {
-		hold_mute(st->lease);
+		store_hold_mute(st->lease);
 	}
 	for (l = st->outstanding.next; l != &st->outstanding; l = l->next) {
 		store_cancel(kv_container_of(l, struct store_req, link));

@@ -150,7 +150,7 @@ static int await_marks(struct agent_route **routes, size_t n,
 	for (size_t i = 0; i < n; i++) {
 		if (agent_conf(routes[i])->ha_ttl_ms != 0 &&
 		    agent_awaits_rejoin(routes[i])) {
-			primary_wake(routes[i]);
+			keeper_wake_route(routes[i]);
 			status = kv_fail(err, KV_CANNOT_LOCK,
 					 "the primary marks are being read");
 		}

@@ -28,7 +28,7 @@ static const char *shown_state(const char *path)
 /* The error when an agent has left no path of a socket. */
 static int fail_no_place(const char *state_path, int errnum, struct kv_err *err)
 {
-	bool held = false;
+	bool in_use = false;
 	int status;
 
 	if (errnum == EACCES) {
@@ -37,15 +37,15 @@ static int fail_no_place(const char *state_path, int errnum, struct kv_err *err)
 			       "user that the agent runs as",
 			       shown_state(state_path), strerror(errnum));
 	}
-	status = state_is_held(state_path, &held, err);
+	status = state_is_in_use(state_path, &in_use, err);
 	if (status != KV_OK) {
 		return status;
 	}
 	return kv_fail(err, KV_NOT_REACHABLE,
-		       held ? "the agent that uses the state file %s has no "
-			      "admin socket; " HOW_TO_NAME
-			    : "no agent is running with the state file %s: "
-			      "start it, or " HOW_TO_NAME,
+		       in_use ? "the agent that uses the state file %s has no "
+				"admin socket; " HOW_TO_NAME
+			      : "no agent is running with the state file %s: "
+				"start it, or " HOW_TO_NAME,
 		       shown_state(state_path));
 }
 
@@ -82,16 +82,16 @@ static int find_running(char **found, struct kv_err *err)
 	int status = state_files_list(&files, err);
 
 	for (size_t i = 0; i < files.n && status == KV_OK; i++) {
-		bool held = false;
+		bool in_use = false;
 
-		status = state_is_held(files.paths[i], &held, err);
-		if (status == KV_OK && held && *found != NULL) {
+		status = state_is_in_use(files.paths[i], &in_use, err);
+		if (status == KV_OK && in_use && *found != NULL) {
 			status = kv_fail(
 			    err, KV_BAD_ARGUMENT,
 			    "several agents are running, with %s and %s: "
 			    "select one with -c FILE or --state FILE",
 			    *found, files.paths[i]);
-		} else if (status == KV_OK && held) {
+		} else if (status == KV_OK && in_use) {
 			*found = kv_strdup(files.paths[i]);
 		}
 	}
@@ -146,20 +146,20 @@ static bool means_service(const struct cli *cli, const struct cli_args *args)
 	struct cli_args service = *args;
 	struct kv_err err = {0};
 	char *own = NULL, *path = NULL;
-	bool held = false, yes;
+	bool in_use = false, yes;
 	int found = find_running(&own, &err);
 
 	service.conf = SERVICE_CONF;
 	if (admin_state_of_conf(cli, &service, &path, &err) != KV_OK ||
-	    state_is_held(path, &held, &err) != KV_OK) {
-		held = false;
+	    state_is_in_use(path, &in_use, &err) != KV_OK) {
+		in_use = false;
 	}
 	if (own != NULL) {
 		/* In the container image, the service uses that folder. */
 		yes = found == KV_OK && path != NULL && strcmp(own, path) == 0;
 	} else {
-		yes =
-		    held || args->command->bit != STATUS || !has_state_files();
+		yes = in_use || args->command->bit != STATUS ||
+		      !has_state_files();
 	}
 	kv_free(own);
 	kv_free(path);

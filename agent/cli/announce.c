@@ -12,7 +12,7 @@
 #include <string.h>
 
 #include "agent/cli/summary.h"
-#include "agent/cutover/keeper/primary.h"
+#include "agent/cutover/keeper/keeper.h"
 #include "agent/write/topic.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"

@@ -181,7 +181,7 @@ static void gone_cb(void *ctx)
 
 /* Tells the agent which routes the reload will close, so that they do not count
  * when a new one is checked against the others. steps NULL: none. */
-static void mark_leaving(struct run *run, const struct step *steps, size_t n)
+static void flag_leaving(struct run *run, const struct step *steps, size_t n)
 {
 	struct agent_route *r = NULL;
 
@@ -212,7 +212,7 @@ static int open_fresh(struct run *run, struct conf *conf, struct step *steps,
 		steps[i].same = steps[i].old != NULL &&
 				conf_route_eq(r, agent_conf(steps[i].old));
 	}
-	mark_leaving(run, steps, conf->n_routes);
+	flag_leaving(run, steps, conf->n_routes);
 	for (i = 0; i < conf->n_routes && status == KV_OK; i++) {
 		if (!steps[i].same) {
 			status = add_route(run, &conf->routes[i],
@@ -225,7 +225,7 @@ static int open_fresh(struct run *run, struct conf *conf, struct step *steps,
 		}
 	}
 	if (status != KV_OK) {
-		mark_leaving(run, NULL, 0);
+		flag_leaving(run, NULL, 0);
 	}
 	return status;
 }
@@ -555,10 +555,10 @@ static void block_signals(bool block)
 static bool await_state(const char *path)
 {
 	const struct timespec pause = {.tv_nsec = STATE_POLL_MS * 1000000L};
-	bool held = false, stopped = false;
+	bool in_use = false, stopped = false;
 	sigset_t stops;
 
-	if (state_is_held(path, &held, NULL) != KV_OK || !held) {
+	if (state_is_in_use(path, &in_use, NULL) != KV_OK || !in_use) {
 		return true;
 	}
 	/* Process 1 of a container would ignore them by default. */
@@ -568,9 +568,10 @@ static bool await_state(const char *path)
 	(void)sigprocmask(SIG_BLOCK, &stops, NULL);
 	LOG_WARN("state file is in use, waiting for it", LOG_S("state", path),
 		 LOG_U("timeout_ms", STATE_WAIT_MS));
-	for (int ms = 0; held && !stopped && ms < STATE_WAIT_MS;
+	for (int ms = 0; in_use && !stopped && ms < STATE_WAIT_MS;
 	     ms += STATE_POLL_MS) {
-		held = state_is_held(path, &held, NULL) == KV_OK && held;
+		in_use =
+		    state_is_in_use(path, &in_use, NULL) == KV_OK && in_use;
 		/* Also when it is free: an agent closes its ports last. */
 		stopped = sigtimedwait(&stops, NULL, &pause) > 0;
 	}

@@ -4,7 +4,7 @@
 #include <stdio.h>
 #include <string.h>
 
-#include "agent/cutover/keeper/primary.h"
+#include "agent/cutover/keeper/keeper.h"
 #include "store/base/log.h"
 
 #define STATUS_MS 5000

@@ -8,7 +8,7 @@
  *   VERIFY   Compares both sides. The same pass builds the ledger of the
  *            reverse route (agent/read/adopt.h).
  *   SWITCH   When nothing has changed for `quiet_ms`, writes the primary mark
- *            to the target (primary.h). The route is cut, and the reverse route
+ *            to the target (keeper.h). The route is cut, and the reverse route
  *            starts.
  *
  * The route is called ROUTE, the other one ROUTE-back. The way back (`back`) is
@@ -27,7 +27,7 @@
 #ifndef KV_CUTOVER_H
 #define KV_CUTOVER_H
 
-#include "agent/cutover/keeper/primary.h"
+#include "agent/cutover/keeper/keeper.h"
 #include "agent/rules/findings.h"
 
 /* For agent_params.hooks. */

@@ -42,7 +42,7 @@ struct finishing {
 	struct old_store_look look;
 	uint64_t enough; /* see enough_keys */
 	struct key_count count;
-	struct primary_ask ask;
+	struct keeper_ask ask;
 };
 
 /* ---- what may be in the way ---- */
@@ -193,7 +193,7 @@ static const char *why_unchecked(const struct agent_route *r,
 
 /* ---- the stages ---- */
 
-static void answered_cb(struct primary_ask *q)
+static void answered_cb(struct keeper_ask *q)
 {
 	(void)scope_end(&kv_container_of(q, struct finishing, ask)->waiting);
 }
@@ -202,8 +202,7 @@ static void ask_keeper(struct finishing *x)
 {
 	x->ask.side = MARK_TARGET;
 	x->ask.done = answered_cb;
-	if (primary_ask(x->agent, x->cut->name, &x->ask, &x->ask.err) ==
-	    KV_OK) {
+	if (keeper_ask(x->agent, x->cut->name, &x->ask, &x->ask.err) == KV_OK) {
 		scope_begin(&x->scope, &x->waiting, NULL, NULL);
 	}
 }
@@ -211,7 +210,7 @@ static void ask_keeper(struct finishing *x)
 /* The keeper follows a switch that this agent has missed. */
 static void begin_marks(struct finishing *x, struct agent_route *r KV_UNUSED)
 {
-	x->ask = (struct primary_ask){.what = PRIMARY_LOOK};
+	x->ask = (struct keeper_ask){.what = PRIMARY_LOOK};
 	ask_keeper(x);
 }
 
@@ -270,13 +269,12 @@ static void begin_switch(struct finishing *x, struct agent_route *r KV_UNUSED)
 {
 	const struct state_cut *row = &x->cut->row;
 
-	x->ask =
-	    (struct primary_ask){.what = PRIMARY_SWITCH,
-				 .mark = {.way = MARK_FINISHED,
-					  .generation = row->generation + 1,
-					  .time_ms = row->cut_ms,
-					  .index = row->source_index},
-				 .command = "cutover --finish"};
+	x->ask = (struct keeper_ask){.what = PRIMARY_SWITCH,
+				     .mark = {.way = MARK_FINISHED,
+					      .generation = row->generation + 1,
+					      .time_ms = row->cut_ms,
+					      .index = row->source_index},
+				     .command = "cutover --finish"};
 	ask_keeper(x);
 }
 

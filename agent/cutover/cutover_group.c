@@ -83,7 +83,7 @@ static uint64_t common_generation(const struct cutover *c)
 	uint64_t generation = 0;
 
 	do {
-		uint64_t own = primary_next_generation(o->agent, o->name);
+		uint64_t own = keeper_next_generation_of(o->agent, o->name);
 
 		generation = KV_MAX(generation, own);
 	} while ((o = o->group.peer) != c);
@@ -123,7 +123,7 @@ static enum cutover_result call_off(struct cutover *c, const struct kv_err *err,
 		PRE(o->committed && scope_is_empty(&o->scope));
 		o->committed = false;
 		if (o->group.pledged != 0 && !unsure) {
-			primary_withdraw(o->agent, o->name, o->group.pledged);
+			keeper_withdraw(o->agent, o->name, o->group.pledged);
 		}
 	} while ((o = o->group.peer) != c);
 	if (c->keeper.ask.err.status == KV_KEY_MODIFIED) {
@@ -178,7 +178,7 @@ void cutover_begin_pledge(struct cutover *c)
 
 enum cutover_result cutover_check_pledge(struct cutover *c)
 {
-	struct primary_ask *q = &c->keeper.ask;
+	struct keeper_ask *q = &c->keeper.ask;
 	struct cutover *next = c->group.peer;
 
 	if (c->group.decides) {
@@ -188,10 +188,10 @@ enum cutover_result cutover_check_pledge(struct cutover *c)
 		return call_off(c, &q->err, false);
 	}
 	POINT("cutover.pledged");
-	/* Chains the records, so that the decider saves all of them. */
-	q->record.with = q->with;
+	/* Chains the cut rows, so that the decider saves all of them. */
+	q->cut_row.with = q->with;
 	q->with = NULL;
-	next->keeper.ask.with = &q->record;
+	next->keeper.ask.with = &q->cut_row;
 	give_turn(next);
 	return CUTOVER_PROCEED;
 }
@@ -206,7 +206,7 @@ enum cutover_result cutover_await_decision(struct cutover *c)
 static void let_others_follow(struct cutover *c)
 {
 	for (struct cutover *o = c->group.peer; o != c; o = o->group.peer) {
-		struct primary_ask *q = &o->keeper.ask;
+		struct keeper_ask *q = &o->keeper.ask;
 
 		PRE(q->what == PRIMARY_PLEDGE && scope_is_empty(&o->scope));
 		q->what = PRIMARY_SWITCH;
@@ -218,7 +218,7 @@ static void let_others_follow(struct cutover *c)
 
 enum cutover_result cutover_check_decision(struct cutover *c)
 {
-	const struct primary_ask *q = &c->keeper.ask;
+	const struct keeper_ask *q = &c->keeper.ask;
 
 	if (c->group.decides && !is_alone(c)) {
 		if (q->err.status != KV_OK) {

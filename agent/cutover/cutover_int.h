@@ -64,9 +64,9 @@ struct cutover_group {
 
 /* cutover_switch.c: a request to the route's keeper. */
 struct cutover_ask {
-	struct primary_ask ask;
+	struct keeper_ask ask;
 	struct scope_work asking;
-	char *lock; /* see primary_ask */
+	char *lock; /* see keeper_ask */
 };
 
 /* How many keys of a page go into the write that tests our rights. */
@@ -495,7 +495,7 @@ enum cutover_result cutover_check_decision(struct cutover *c);
 /* ---- failover.c ---- */
 
 /* Is the failover allowed? Then waits for the lead. */
-enum cutover_result failover_check_record(struct cutover *c);
+enum cutover_result failover_check_cut_row(struct cutover *c);
 /* Finds out what the state knows of the new primary. */
 void failover_begin_facts(struct cutover *c);
 enum cutover_result failover_check_facts(struct cutover *c);
@@ -506,7 +506,7 @@ void failover_begin_switch(struct cutover *c);
 
 void forget_begin_switch(struct cutover *c);
 /* With `ha`. */
-enum cutover_result forget_check_record(struct cutover *c);
+enum cutover_result forget_check_cut_row(struct cutover *c);
 void forget_begin_outrank(struct cutover *c);
 
 /* ---- forget_preview.c ---- */
@@ -527,7 +527,7 @@ enum cutover_result failover_check_count(struct cutover *c);
 /* Has the mirror taken over from a store that may be the primary, under another
  * name? A route that was released from that doubt runs, and says no. */
 bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror);
-enum cutover_result rejoin_check_record(struct cutover *c);
+enum cutover_result rejoin_check_cut_row(struct cutover *c);
 void rejoin_begin_adopt(struct cutover *c);
 void rejoin_begin_look(struct cutover *c);
 enum cutover_result rejoin_check_look(struct cutover *c);

@@ -1,5 +1,5 @@
 /* cutover_ledger.c: the ledger that a pass makes for the route that takes over.
- * Until the keeper (primary.h) switches, a row `cut` names it as half made, so
+ * Until the keeper (keeper.h) switches, a row `cut` names it as half made, so
  * that the next start drops it after a crash. */
 #include "agent/cutover/cutover_int.h"
 #include "store/base/log.h"

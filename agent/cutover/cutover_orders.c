@@ -83,7 +83,7 @@ static struct cutover *new_cutover(struct agent_route *r,
 				   const char *names)
 {
 	struct agent *a = r->agent;
-	const struct agent_cut *cut = agent_find_record(a, r->conf.name);
+	const struct agent_cut *cut = agent_find_cut_row(a, r->conf.name);
 	struct cutover *c = kv_calloc(1, sizeof *c);
 
 	c->agent = a;
@@ -113,7 +113,7 @@ static struct cutover *new_cutover(struct agent_route *r,
 	    .is_frozen = !o->freezes,
 	};
 	c->st.order.save = c->save;
-	/* The record says which store rejoins. */
+	/* The cut row says which store rejoins. */
 	cutover_set_direction(c, o->kind == CUTOVER_REJOIN
 				     ? cut != NULL && cut->row.back
 				     : o->back);

@@ -54,7 +54,7 @@ static const struct cutover_stage cutover_stages[] = {
 static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
-    {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_record},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
     {CUTOVER_LOOK,   AWAITS, failover_begin_count,   failover_check_count},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
@@ -65,7 +65,7 @@ static const struct cutover_stage failover_stages[] = {
 
 static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_record},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_look,      rejoin_check_look},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_preview,   rejoin_check_preview},
@@ -73,7 +73,7 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_adopt,     cutover_check_marks},
     /* The keeper may have followed a newer mark meanwhile. */
-    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_record},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_open_file},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_ledger, cutover_check_job},
     {CUTOVER_VERIFY, AWAITS, rejoin_begin_save,      rejoin_check_save},
@@ -91,14 +91,14 @@ static const struct cutover_stage forget_stages[] = {
     {CUTOVER_SWITCH, AWAITS, forget_begin_switch,    cutover_check_switch},
 };
 
-/* Other agents would restore a deleted mark from their records, as after a
+/* Other agents would restore a deleted mark from their cut rows, as after a
  * wipe. So with `ha`, a newer mark at the source outranks it instead. */
 static const struct cutover_stage forget_ha_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, forget_begin_preview,   forget_check_preview},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
-    {CUTOVER_LOOK,   POLLS,  NULL,                   forget_check_record},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   forget_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_SWITCH, AWAITS, forget_begin_outrank,   cutover_check_switch},
 };

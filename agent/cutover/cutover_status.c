@@ -56,7 +56,7 @@ const struct cutover_status *cutover_status(struct agent *a, const char *name)
 /* A ledger is half made until the keeper is about to write the mark. */
 bool cutover_died_unsent(struct agent *a, const char *name)
 {
-	const struct agent_cut *cut = agent_find_record(a, name);
+	const struct agent_cut *cut = agent_find_cut_row(a, name);
 
 	return cut != NULL && cut->was_interrupted;
 }

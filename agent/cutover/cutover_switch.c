@@ -1,9 +1,9 @@
-/* cutover_switch.c: a cutover's requests to the route's keeper (primary.h): to
+/* cutover_switch.c: a cutover's requests to the route's keeper (keeper.h): to
  * read the marks, and to switch. */
 #include "agent/cutover/cutover_int.h"
 #include "store/base/log.h"
 
-static void answered_cb(struct primary_ask *q)
+static void answered_cb(struct keeper_ask *q)
 {
 	(void)scope_end(&kv_container_of(q, struct cutover_ask, ask)->asking);
 }
@@ -15,19 +15,19 @@ static void cancel_ask(void *ctx)
 	struct cutover *c = ctx;
 
 	if (c->keeper.ask.what == PRIMARY_LOOK) {
-		primary_abandon(c->agent, c->name, &c->keeper.ask);
+		keeper_abandon(c->agent, c->name, &c->keeper.ask);
 		(void)scope_end(&c->keeper.asking);
 	}
 }
 
 void cutover_send(struct cutover *c)
 {
-	struct primary_ask *q = &c->keeper.ask;
+	struct keeper_ask *q = &c->keeper.ask;
 
 	PRE(q->what == PRIMARY_LOOK || (c->committed && !c->st.order.dry_run));
 	q->side = cutover_side(c);
 	q->done = answered_cb;
-	if (primary_ask(c->agent, c->name, q, &q->err) == KV_OK) {
+	if (keeper_ask(c->agent, c->name, q, &q->err) == KV_OK) {
 		scope_begin(&c->scope, &c->keeper.asking, cancel_ask, c);
 	}
 }
@@ -39,14 +39,14 @@ void cutover_begin_marks(struct cutover *c)
 	enum cutover_kind kind = c->st.order.kind;
 	bool copies_back = kind == CUTOVER_PLANNED || kind == CUTOVER_REJOIN;
 
-	c->keeper.ask = (struct primary_ask){.what = PRIMARY_LOOK,
-					     .tries_old = copies_back};
+	c->keeper.ask =
+	    (struct keeper_ask){.what = PRIMARY_LOOK, .tries_old = copies_back};
 	cutover_send(c);
 }
 
 enum cutover_result cutover_check_marks(struct cutover *c)
 {
-	const struct primary_ask *q = &c->keeper.ask;
+	const struct keeper_ask *q = &c->keeper.ask;
 
 	memcpy(c->st.unmarked, q->unmarked, sizeof c->st.unmarked);
 	if (q->err.status != KV_OK) {
@@ -72,14 +72,14 @@ void cutover_commit(struct cutover *c, const struct mark *mark)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
 	enum cutover_kind kind = c->st.order.kind;
-	struct primary_ask *q = &c->keeper.ask;
+	struct keeper_ask *q = &c->keeper.ask;
 
 	PRE(cutover_is_abortable(c) && c->st.step == CUTOVER_SWITCH);
 	PRE(scope_is_empty(&c->scope));
-	*q = (struct primary_ask){.what = PRIMARY_FORGET,
-				  .command = cutover_kind_name(kind),
-				  .reconciles = kind == CUTOVER_FORGET ||
-						c->adopt->later > 0};
+	*q = (struct keeper_ask){.what = PRIMARY_FORGET,
+				 .command = cutover_kind_name(kind),
+				 .reconciles = kind == CUTOVER_FORGET ||
+					       c->adopt->later > 0};
 	if (mark != NULL) {
 		q->what = PRIMARY_SWITCH;
 		q->mark = *mark;
@@ -113,7 +113,7 @@ static void log_switch(const struct cutover *c)
 /* A refusal promises that the route has not switched, and will not. */
 static enum cutover_result fail_switch(struct cutover *c)
 {
-	const struct primary_ask *q = &c->keeper.ask;
+	const struct keeper_ask *q = &c->keeper.ask;
 
 	c->committed = false;
 	c->st.is_contested =
@@ -127,7 +127,7 @@ static enum cutover_result fail_switch(struct cutover *c)
 
 enum cutover_result cutover_check_switch(struct cutover *c)
 {
-	const struct primary_ask *q = &c->keeper.ask;
+	const struct keeper_ask *q = &c->keeper.ask;
 	uint64_t now = cutover_now(c);
 
 	PRE(c->committed);

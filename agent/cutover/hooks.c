@@ -28,7 +28,7 @@ static void starting(struct agent_route *r)
 static int refuse_command(const struct agent_route *r, struct kv_err *err)
 {
 	const char *name = r->conf.name;
-	const struct agent_cut *cut = agent_find_record(r->agent, name);
+	const struct agent_cut *cut = agent_find_cut_row(r->agent, name);
 	const struct cutover_status *now = cutover_in_progress(r->agent, name);
 
 	if (now != NULL) {
@@ -87,16 +87,16 @@ static void stop(struct agent *a)
 {
 	cutover_stop_all(a);
 	finish_stop_all(a);
-	primary_stop_all(a);
+	keeper_stop_all(a);
 }
 
 static void closed(struct agent *a)
 {
 	cutover_free_all(a);
-	primary_free_all(a);
+	keeper_free_all(a);
 }
 
-const struct agent_hooks cutover_hooks = {.check_marks = primary_wake,
+const struct agent_hooks cutover_hooks = {.check_marks = keeper_wake_route,
 					  .starting = starting,
 					  .command = command,
 					  .find_switch = find_switch,

@@ -457,7 +457,7 @@ void old_store_open(struct agent_route *back)
 	w->back = back;
 	w->env = route_env_of(back->route);
 	w->env->way_back.cut_index =
-	    agent_find_record(a, agent_base_name(a, back->conf.name))
+	    agent_find_cut_row(a, agent_base_name(a, back->conf.name))
 		->row.source_index;
 	w->env->way_back.row_saved = old_store_row_saved_cb;
 	w->env->way_back.row_saved_ctx = w;

@@ -139,11 +139,11 @@ struct slice piece_value(const struct piece *p, struct slice key,
 				   (p->base ? BASE : 0U),
 			       p->after.term,
 			       p->after.seq,
-			       p->mark.journal,
-			       p->mark.covered,
-			       p->mark.base_bytes,
-			       p->mark.bytes,
-			       p->mark.pieces};
+			       p->tip.journal,
+			       p->tip.covered,
+			       p->tip.base_bytes,
+			       p->tip.bytes,
+			       p->tip.pieces};
 
 	for (size_t i = 0; i < NUMBERS; i++) {
 		v[i] = htole64(v[i]);
@@ -168,11 +168,11 @@ enum record_verdict piece_parse(const struct store_pair *pair, struct piece *p)
 			    .last = (v[0] & LAST) != 0,
 			    .base = (v[0] & BASE) != 0,
 			    .after = {v[1], v[2]},
-			    .mark = {.journal = v[3],
-				     .covered = v[4],
-				     .base_bytes = v[5],
-				     .bytes = v[6],
-				     .pieces = v[7]},
+			    .tip = {.journal = v[3],
+				    .covered = v[4],
+				    .base_bytes = v[5],
+				    .bytes = v[6],
+				    .pieces = v[7]},
 			    .bytes = slice_of(s.p + sizeof v, s.n - sizeof v)};
 	return RECORD_INTACT;
 }

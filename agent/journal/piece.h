@@ -11,7 +11,7 @@
 enum record_kind { KIND_PIECE = 's', KIND_NOTE = 'w' };
 
 /* What the journal is like at the end of a segment. */
-struct journal_mark {
+struct journal_tip {
 	uint64_t journal; /* its first term; 0: there is no journal */
 	struct state_position end;
 	/* The segments cover the notes of end.term below this number. */
@@ -25,7 +25,7 @@ struct piece {
 	bool first, last;
 	bool base;		     /* the segment is one */
 	struct state_position after; /* the piece before it */
-	struct journal_mark mark;    /* mark.end is its own position */
+	struct journal_tip tip;	     /* tip.end is its own position */
 	struct slice bytes;
 };
 
@@ -43,7 +43,7 @@ struct slice piece_value(const struct piece *p, struct slice key,
 struct slice note_value(struct slice note, struct slice key, struct arena *a);
 
 enum record_verdict { RECORD_INTACT, RECORD_DAMAGED, RECORD_NEWER };
-/* The results point into the pair. piece_parse leaves out p->mark.end. */
+/* The results point into the pair. piece_parse leaves out p->tip.end. */
 enum record_verdict piece_parse(const struct store_pair *pair, struct piece *p);
 enum record_verdict note_parse(const struct store_pair *pair,
 			       struct slice *note);

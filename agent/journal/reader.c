@@ -116,14 +116,14 @@ static void replay_work(void *ctx)
 	    .n_notes = c->notes.n,
 	    .settles = r->takes_over && !f->has_gap,
 	    /* Another leader has moved the keys to a lease of its own. */
-	    .keeps_lease = f->stamp.at.term == f->mark.end.term,
+	    .keeps_lease = f->stamp.at.term == f->tip.end.term,
 	    .has_gap = f->has_gap,
 	    .wall_ms = w->wall_ms,
-	    .is_unrelated = c->forks || f->stamp.journal != f->mark.journal,
+	    .is_unrelated = c->forks || f->stamp.journal != f->tip.journal,
 	    .compare_stores = r->compare_stores,
 	    .dropped_keys = &w->dropped_keys,
-	    .stamp = {.journal = f->mark.journal,
-		      .at = f->mark.end,
+	    .stamp = {.journal = f->tip.journal,
+		      .at = f->tip.end,
 		      .exact = !f->has_gap}};
 
 	r->err.status = state_replay(r->place->state, &replay, &r->err);
@@ -146,13 +146,13 @@ static bool file_is_newer(const struct reader_work *w)
 		return w->reader->takes_over &&
 		       w->target_index > w->chain.index;
 	}
-	if (!w->has_route || f->stamp.journal != f->mark.journal) {
+	if (!w->has_route || f->stamp.journal != f->tip.journal) {
 		return false;
 	}
 	/* The file of the last leader also has what is missing in a gap. */
-	return state_position_cmp(f->stamp.at, f->mark.end) > 0 ||
+	return state_position_cmp(f->stamp.at, f->tip.end) > 0 ||
 	       (f->has_gap && f->stamp.led &&
-		f->stamp.at.term == f->mark.end.term);
+		f->stamp.at.term == f->tip.end.term);
 }
 
 /* ---- records ---- */
@@ -167,12 +167,12 @@ static void end_segment(struct reader_work *w, const struct piece *last)
 		blobs_clear(&c->segments);
 		c->anchored = true;
 		f->has_gap = false;
-	} else if (state_position_cmp(c->first.after, f->mark.end) != 0) {
+	} else if (state_position_cmp(c->first.after, f->tip.end) != 0) {
 		f->has_gap = true;
 	}
 	blobs_add(&c->segments, c->part, c->part_n);
 	c->part = NULL;
-	f->mark = last->mark;
+	f->tip = last->tip;
 }
 
 /* A segment counts only with all its pieces. A leader that has died may have
@@ -181,11 +181,11 @@ static void add_piece(struct reader_work *w, const struct piece *p)
 {
 	struct journal_found *f = &w->reader->found;
 	struct chain *c = &w->chain;
-	int age = state_position_cmp(p->mark.end, f->stamp.at);
+	int age = state_position_cmp(p->tip.end, f->stamp.at);
 
 	if (c->tails && age <= 0) {
-		c->anchored = age == 0 && p->mark.journal == f->stamp.journal;
-		f->mark = p->mark;
+		c->anchored = age == 0 && p->tip.journal == f->stamp.journal;
+		f->tip = p->tip;
 		return;
 	}
 	if (age > 0 && state_position_cmp(p->after, f->stamp.at) < 0) {
@@ -205,7 +205,7 @@ static void add_piece(struct reader_work *w, const struct piece *p)
 		 1);
 	memcpy(c->part + c->part_n, p->bytes.p, p->bytes.n);
 	c->part_n += p->bytes.n;
-	c->part_end = p->mark.end;
+	c->part_end = p->tip.end;
 	if (p->last) {
 		end_segment(w, p);
 	}
@@ -217,7 +217,7 @@ static enum record_verdict add_record(struct reader_work *w,
 				      struct state_position at)
 {
 	struct journal_found *f = &w->reader->found;
-	struct state_position covered = {f->mark.end.term, f->mark.covered};
+	struct state_position covered = {f->tip.end.term, f->tip.covered};
 	enum record_verdict verdict;
 	struct slice note;
 	struct piece piece;
@@ -226,7 +226,7 @@ static enum record_verdict add_record(struct reader_work *w,
 	if (kind == KIND_PIECE) {
 		verdict = piece_parse(pair, &piece);
 		if (verdict == RECORD_INTACT) {
-			piece.mark.end = at;
+			piece.tip.end = at;
 			add_piece(w, &piece);
 			w->chain.index = pair->index;
 		}

@@ -14,7 +14,7 @@
 
 /* What a reader has found. */
 struct journal_found {
-	struct journal_mark mark;
+	struct journal_tip tip;
 	uint64_t term;	  /* the highest one that journal or file know of */
 	uint64_t notes;	  /* how many there are */
 	bool loaded;	  /* false: the file is newer */

@@ -32,7 +32,7 @@ static bool is_writing(const struct journal *j)
 
 static bool has_segment_of_term(const struct journal *j)
 {
-	return j->mark.end.term == j->term;
+	return j->tip.end.term == j->term;
 }
 
 static void become_due(void *ctx)
@@ -99,17 +99,17 @@ static void make_piece(struct journal *j)
 	p->base = s->base;
 	p->bytes = slice_of(s->p + j->sent, n);
 	if (p->first) {
-		p->mark = j->mark;
-		p->mark.covered = j->job.notes;
+		p->tip = j->tip;
+		p->tip.covered = j->job.notes;
 	}
 	if (p->first && p->base) {
-		p->mark.base_bytes = s->n;
-		p->mark.bytes = p->mark.pieces = 0;
+		p->tip.base_bytes = s->n;
+		p->tip.bytes = p->tip.pieces = 0;
 	}
-	p->after = p->mark.end;
-	p->mark.end = (struct state_position){j->term, ++j->pieces};
-	p->mark.bytes += n + PIECE_FIXED;
-	p->mark.pieces++;
+	p->after = p->tip.end;
+	p->tip.end = (struct state_position){j->term, ++j->pieces};
+	p->tip.bytes += n + PIECE_FIXED;
+	p->tip.pieces++;
 }
 
 /* A standby reads the journal again whenever this changes. */
@@ -133,17 +133,17 @@ static void segment_written(struct journal *j)
 	struct state_segment *s = &j->job.segment;
 
 	PRE(j->sent == s->n);
-	PRE(state_position_cmp(j->piece.mark.end, j->mark.end) > 0);
-	j->mark = j->piece.mark;
+	PRE(state_position_cmp(j->piece.tip.end, j->tip.end) > 0);
+	j->tip = j->piece.tip;
 	j->job.has_written = true;
 	j->job.written_serial = s->serial;
 	journal_pace_segment(j, s);
 	if (s->base) {
-		j->base = j->mark.end;
-		j->base.seq -= j->mark.pieces - 1;
+		j->base = j->tip.end;
+		j->base.seq -= j->tip.pieces - 1;
 	}
 	j->needs_sweep = j->needs_sweep || s->base ||
-			 j->unswept >= KV_MAX(UNSWEPT_MIN, j->mark.pieces / 4);
+			 j->unswept >= KV_MAX(UNSWEPT_MIN, j->tip.pieces / 4);
 	if (j->write.n_ops > 1) {
 		kv_free(j->head);
 		j->head = kv_memdup(j->ops[1].value.p, j->ops[1].value.n);
@@ -182,7 +182,7 @@ static void begin_write(struct journal *j)
 	}
 	arena_reset(&j->arena);
 	op[0] = (struct store_op){
-	    .key = record_key(dir, KIND_PIECE, j->piece.mark.end, &j->arena)};
+	    .key = record_key(dir, KIND_PIECE, j->piece.tip.end, &j->arena)};
 	op[0].value = piece_value(&j->piece, op[0].key, &j->arena);
 	op[1] = (struct store_op){.key = journal_key(dir, "head", &j->arena),
 				  .value = head_value(j)};
@@ -253,8 +253,8 @@ static void submit(struct journal *j, job_fn work)
 {
 	/* Until this term has a segment, the file is as old as it was. */
 	if (has_segment_of_term(j)) {
-		j->job.stamp.journal = j->mark.journal;
-		j->job.stamp.at = j->mark.end;
+		j->job.stamp.journal = j->tip.journal;
+		j->job.stamp.at = j->tip.end;
 		j->job.stamp.unshared_claims = false;
 	}
 	job_submit(j->place->worker, &j->job.job, work, job_ended);
@@ -415,7 +415,7 @@ static void begin_sweep(struct journal *j)
 	j->sweep = (struct sweep){.place = j->place,
 				  .lock = j->lock,
 				  .piece = j->base,
-				  .note = {j->term, j->mark.covered},
+				  .note = {j->term, j->tip.covered},
 				  .done = sweep_ended};
 	scope_begin(&j->scope, &j->sweep_work, cancel_sweep, &j->sweep);
 	sweep_start(&j->sweep);
@@ -487,10 +487,10 @@ static void check_invariants(const struct journal *j)
 	POST(j->scope.canceled == (j->stage >= JOURNAL_LOST));
 	POST(j->closes || j->stage != JOURNAL_ENDS);
 	POST(j->synced <= j->syncs);
-	POST(state_position_cmp(j->base, j->mark.end) <= 0);
+	POST(state_position_cmp(j->base, j->tip.end) <= 0);
 	if (is_writing(j) && has_segment_of_term(j)) {
-		POST(j->mark.end.seq <= j->pieces);
-		POST(j->mark.covered <= j->notes);
+		POST(j->tip.end.seq <= j->pieces);
+		POST(j->tip.covered <= j->notes);
 	}
 }
 
@@ -537,9 +537,9 @@ void journal_open(struct journal *j, struct journal_lock lock,
 	j->lock = lock;
 	j->was_loaded = found->loaded;
 	j->term = KV_MAX(sched_wall(j->place->sched), found->term + 1);
-	j->mark = found->mark;
+	j->tip = found->tip;
 	if (!found->loaded) {
-		j->mark.journal =
+		j->tip.journal =
 		    found->stamp.journal != 0 ? found->stamp.journal : j->term;
 	}
 	j->unswept = found->notes;
@@ -550,7 +550,7 @@ void journal_open(struct journal *j, struct journal_lock lock,
 	j->job.stamp.exact = false;
 	j->job.stamp.led = true;
 	journal_sync(j);
-	POST(j->term > j->mark.end.term);
+	POST(j->term > j->tip.end.term);
 }
 
 void journal_check(struct journal *j)

@@ -40,7 +40,7 @@ struct journal {
 	struct scope_work task_work;
 
 	/* ---- what the target has */
-	struct journal_mark mark;
+	struct journal_tip tip;
 	struct state_position
 	    base;	/* the first piece of this term's last one */
 	char *head;	/* its value; NULL: not known */

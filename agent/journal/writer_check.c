@@ -35,7 +35,7 @@ void journal_begin_check(struct journal *j)
 	if (state_position_cmp(c->at, j->base) < 0) {
 		c->at = j->base;
 	}
-	n = KV_MIN(j->mark.end.seq - c->at.seq + 1,
+	n = KV_MIN(j->tip.end.seq - c->at.seq + 1,
 		   IN(1, most, CHECK_MAX) ? most : CHECK_MAX);
 	arena_reset(&c->arena);
 	keys = arena_alloc(&c->arena, n * sizeof *keys);

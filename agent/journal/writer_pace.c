@@ -43,7 +43,7 @@ bool journal_halve_piece(struct journal *j)
 		return false;
 	}
 	p->bytes.n -= rest;
-	p->mark.bytes -= rest;
+	p->tip.bytes -= rest;
 	p->last = false;
 	j->pace.piece_bytes = p->bytes.n;
 	return true;
@@ -87,11 +87,11 @@ void journal_pace_segment(struct journal *j, const struct state_segment *s)
 /* Has the journal grown to twice of what a base would need? */
 static bool is_overgrown(const struct journal *j)
 {
-	uint64_t base = KV_MAX(j->mark.base_bytes, j->pace.rows * ROW_BYTES);
+	uint64_t base = KV_MAX(j->tip.base_bytes, j->pace.rows * ROW_BYTES);
 	size_t piece = journal_piece_bytes(j);
 
-	return j->mark.bytes > 2 * (base + piece) ||
-	       j->mark.pieces > PIECES_MAX + base / piece;
+	return j->tip.bytes > 2 * (base + piece) ||
+	       j->tip.pieces > PIECES_MAX + base / piece;
 }
 
 /* A base takes long, so it is not begun while the route waits. */

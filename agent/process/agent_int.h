@@ -1,6 +1,6 @@
 /* agent_int.h: the inside of an agent, shared by agent.c (opens and closes),
  * agent_routes.c (the routes), agent_near.c (pairs, and routes that share a
- * target), agent_command.c (commands), agent_lead.c (`ha`), cuts.c (records of
+ * target), agent_command.c (commands), agent_lead.c (`ha`), cuts.c (cut rows of
  * switches) and agent/cutover. */
 #ifndef KV_AGENT_INT_H
 #define KV_AGENT_INT_H
@@ -16,12 +16,12 @@
 #include "agent/survey/survey.h"
 #include "agent/write/key_table.h"
 
-/* The primary marks of a route's two stores, and the best record of them. */
+/* The primary marks of a route's two stores, and the best cut row of them. */
 struct agent_marks {
 	struct marks marks;
 	struct agent *agent;
-	/* Where marks.record comes from, or NULL. */
-	const struct agent_cut *record_of;
+	/* Where marks.cut_row comes from, or NULL. */
+	const struct agent_cut *best_cut;
 };
 
 /* What makes a route a pass: it runs once for a cutover or a rejoin. It is
@@ -114,10 +114,10 @@ struct agent_cut {
 	char *back; /* of the route in the other direction: NAME-back */
 	/* As it is saved; owns `stores`. It may record no switch at all. */
 	struct state_cut row;
-	bool forgotten; /* its keeper is about to remove the record */
+	bool forgotten; /* its keeper is about to remove the cut row */
 	/* The agent's start has found the half-made ledger of a command. */
 	bool was_interrupted;
-	struct keeper *keeper; /* or NULL; see primary.h */
+	struct keeper *keeper; /* or NULL; see keeper.h */
 };
 
 struct agent {
@@ -185,7 +185,7 @@ void agent_maybe_finish(struct agent *a);
 
 /* ---- left_behind.c ---- */
 
-/* Sets marks.recorded_handover. */
+/* Sets marks.saved_handover. */
 void agent_find_handover(struct agent_marks *at, const struct conf_route *conf);
 /* Completes the status of an open route. */
 void agent_add_handover(const struct agent_route *r, struct route_status *out);
@@ -197,21 +197,21 @@ void agent_add_handover(const struct agent_route *r, struct route_status *out);
 int agent_load_cuts(struct agent *a, struct kv_err *err) KV_MUSTCHECK;
 void agent_clear_cuts(struct agent *a);
 /* NULL: there is none. */
-struct agent_cut *agent_find_record(struct agent *a, const char *name);
+struct agent_cut *agent_find_cut_row(struct agent *a, const char *name);
 /* The same, but makes an empty one if there is none. */
 struct agent_cut *agent_need_cut(struct agent *a,
 				 const char *name) KV_MUSTCHECK;
-/* Copies a record to a name that no route has, since its route has other stores
- * now. It still counts for any route between its own stores. */
+/* Copies a cut row to a name that no route has, since its route has other
+ * stores now. It still counts for any route between its own stores. */
 struct agent_cut *agent_copy_to_former(struct agent *a,
 				       const struct agent_cut *cut);
 /* NULL: the route is not cut. */
 struct agent_cut *agent_find_cut(struct agent *a, const char *name);
-/* The record after `cut`, or with NULL the first one. NULL: no more. */
+/* The cut row after `cut`, or with NULL the first one. NULL: no more. */
 struct agent_cut *agent_next_cut(struct agent *a, const struct agent_cut *cut);
 /* The running ROUTE-back of a ROUTE, or NULL. */
 struct agent_route *agent_way_back(const struct agent_route *r);
-/* The record as a mark. */
+/* The cut row as a mark. */
 struct mark agent_row_mark(const struct state_cut *row);
 struct mark agent_cut_mark(const struct agent_cut *cut);
 /* ROUTE for such a ROUTE-back; otherwise `name`. */
@@ -230,14 +230,14 @@ void agent_marks_init(struct agent_marks *at, struct agent *a,
 		      const struct conf_route *conf, const struct store *source,
 		      const struct store *target);
 void agent_marks_close(struct agent_marks *at);
-/* Is the record about these two stores? *side: the one it makes primary. */
+/* Is the cut row about these two stores? *side: the one it makes primary. */
 bool agent_cut_matches(const struct agent_cut *cut,
 		       const struct conf_route *conf, const struct marks *m,
 		       enum mark_side *side);
-/* Finds the newest record of these two stores, under any route's name. */
+/* Finds the newest cut row of these two stores, under any route's name. */
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf);
 /* Does that for all open routes. */
-void agent_update_records(struct agent *a);
+void agent_update_cut_rows(struct agent *a);
 
 /* ---- agent_lead.c ---- */
 

@@ -297,7 +297,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	    .dry_run = a->p.dry_run,
 	    .repair = a->p.repair || rejoins,
 	    .rejoins = rejoins,
-	    .holds_at_mark = is_configured(r),
+	    .doubts_mark = is_configured(r),
 	    .adopt = r->pass.adopt,
 	    .keep_others = a->p.keep_others,
 	    /* Writers are waiting for a pass, so it skips the queue of
@@ -598,7 +598,7 @@ void agent_start(struct agent_route *r)
 	}
 	if (!r->removed &&
 	    (r->conf.ha_ttl_ms != 0 ||
-	     agent_find_record(r->agent, r->conf.name) != NULL)) {
+	     agent_find_cut_row(r->agent, r->conf.name) != NULL)) {
 		r->agent->p.hooks->check_marks(r);
 	}
 	if (r->removed || r->cut || r->agent->p.idle) {

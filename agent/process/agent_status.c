@@ -99,7 +99,7 @@ static void fill_status(const struct agent_route *r, struct route_status *out)
 	}
 	if (r->cut) {
 		const struct state_cut *cut =
-		    &agent_find_record(r->agent, r->conf.name)->row;
+		    &agent_find_cut_row(r->agent, r->conf.name)->row;
 		const struct agent_route *back = agent_way_back(r);
 
 		*out = (struct route_status){.name = r->conf.name,

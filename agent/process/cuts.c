@@ -1,10 +1,10 @@
-/* cuts.c: the state file's records of switches, as the agent knows them. The
+/* cuts.c: the state file's cut rows of switches, as the agent knows them. The
  * keepers of agent/cutover change them.
  *
  *   state file --agent_load_cuts--> a->cuts
  *        a route of the configuration that is cut: agent_add opens nothing
  *        its way back: agent_add_ways_back puts it into the configuration
- *        any route between the same stores: the record counts as a mark
+ *        any route between the same stores: the cut row counts as a mark
  */
 #include <inttypes.h>
 #include <stdio.h>
@@ -23,7 +23,7 @@ struct agent_cut *agent_next_cut(struct agent *a, const struct agent_cut *cut)
 				: kv_container_of(next, struct agent_cut, link);
 }
 
-static struct agent_cut *find_record(struct agent *a, struct slice name)
+static struct agent_cut *find_cut_row(struct agent *a, struct slice name)
 {
 	struct list *list = bucket_of(&a->cut_names, name);
 
@@ -38,14 +38,14 @@ static struct agent_cut *find_record(struct agent *a, struct slice name)
 	return NULL;
 }
 
-struct agent_cut *agent_find_record(struct agent *a, const char *name)
+struct agent_cut *agent_find_cut_row(struct agent *a, const char *name)
 {
-	return find_record(a, slice_str(name));
+	return find_cut_row(a, slice_str(name));
 }
 
 struct agent_cut *agent_find_cut(struct agent *a, const char *name)
 {
-	struct agent_cut *cut = agent_find_record(a, name);
+	struct agent_cut *cut = agent_find_cut_row(a, name);
 
 	return cut != NULL && cut->row.cut_ms != 0 ? cut : NULL;
 }
@@ -56,7 +56,7 @@ const char *agent_base_name(struct agent *a, const char *name)
 	const struct agent_cut *cut =
 	    dash == NULL
 		? NULL
-		: find_record(a, slice_of(name, (size_t)(dash - name)));
+		: find_cut_row(a, slice_of(name, (size_t)(dash - name)));
 
 	return cut != NULL && state_cut_runs_back(&cut->row) &&
 		       strcmp(cut->back, name) == 0
@@ -147,7 +147,7 @@ bool agent_has_reverse(const struct agent_route *r, const struct store *source,
 	return false;
 }
 
-/* ---- records as marks ---- */
+/* ---- cut rows as marks ---- */
 
 static int open_marks(struct marks *m, enum mark_side side, struct kv_err *err)
 {
@@ -200,19 +200,19 @@ void agent_marks_close(struct agent_marks *at)
 	*at = (struct agent_marks){0};
 }
 
-enum record_fit {
+enum cut_row_fit {
 	FIT_NONE,
 	FIT_SURE,
 	FIT_IF_MOVED /* a store has a new address; see marks.proof */
 };
 
-/* `turned`: the route runs in the direction of the record's way back. */
-static enum record_fit fit_one_way(const struct agent_cut *cut,
-				   const struct conf_route *conf,
-				   const struct marks *m, bool turned)
+/* `turned`: the route runs in the direction of the cut row's way back. */
+static enum cut_row_fit fit_one_way(const struct agent_cut *cut,
+				    const struct conf_route *conf,
+				    const struct marks *m, bool turned)
 {
 	bool is_own = strcmp(conf->name, turned ? cut->back : cut->name) == 0;
-	enum record_fit fit = FIT_NONE;
+	enum cut_row_fit fit = FIT_NONE;
 	char *stores, *filters;
 	struct slice saved;
 
@@ -234,13 +234,13 @@ static enum record_fit fit_one_way(const struct agent_cut *cut,
 }
 
 /* Sets *side like agent_cut_matches. */
-static enum record_fit fit_of(const struct agent_cut *cut,
-			      const struct conf_route *conf,
-			      const struct marks *m, enum mark_side *side)
+static enum cut_row_fit fit_of(const struct agent_cut *cut,
+			       const struct conf_route *conf,
+			       const struct marks *m, enum mark_side *side)
 {
 	for (int turned = 0; agent_cut_mark(cut).there && turned <= 1;
 	     turned++) {
-		enum record_fit fit = fit_one_way(cut, conf, m, turned == 1);
+		enum cut_row_fit fit = fit_one_way(cut, conf, m, turned == 1);
 
 		if (fit != FIT_NONE) {
 			*side = cut->row.back == (turned == 0) ? MARK_SOURCE
@@ -258,8 +258,8 @@ bool agent_cut_matches(const struct agent_cut *cut,
 	return fit_of(cut, conf, m, side) != FIT_NONE;
 }
 
-/* Is the record `m` of `cut` to be preferred to `best`? Records of schema 8 all
- * have generation 0. */
+/* Is the cut row `m` of `cut` to be preferred to `best`? Cut rows of schema 8
+ * all have generation 0. */
 static bool is_better(const struct agent_marks *at, const struct agent_cut *cut,
 		      const struct mark *m, const struct mark *best)
 {
@@ -277,7 +277,7 @@ static bool is_former(const struct agent_cut *cut)
 	return strstr(cut->name, STATE_CUT_FORMER) != NULL;
 }
 
-/* Was it the record of a route of this name, before a store was changed? */
+/* Was it the cut row of a route of this name, before a store was changed? */
 static bool is_former_of(const struct agent_cut *cut, const char *name)
 {
 	size_t n = strlen(name);
@@ -287,7 +287,7 @@ static bool is_former_of(const struct agent_cut *cut, const char *name)
 		       strlen(STATE_CUT_FORMER)) == 0;
 }
 
-/* May it be a record of this route, from before a store got a new address? The
+/* May it be a cut row of this route, from before a store got a new address? The
  * route may have been renamed in the same edit. `stores`: its fingerprint. */
 static bool may_be_of_route(struct agent *a, const struct agent_cut *cut,
 			    const char *name, struct slice stores)
@@ -309,7 +309,7 @@ static bool makes_target_primary(const struct state_cut *row)
 	return row->cut_ms != 0 && !row->back && row->finished_ms == 0;
 }
 
-/* Sets m->from to the record's source, unless that is the route's. */
+/* Sets m->from to the cut row's source, unless that is the route's. */
 static void name_other_source(const struct agent_cut *cut, const char *stores,
 			      struct mark *m)
 {
@@ -324,7 +324,7 @@ static void name_other_source(const struct agent_cut *cut, const char *stores,
 	kv_free(uri);
 }
 
-/* Sets marks.former, if the newest such record makes the target primary. */
+/* Sets marks.former, if the newest such cut row makes the target primary. */
 static void find_former(struct agent_marks *at, const struct conf_route *conf)
 {
 	const struct agent_cut *newest = NULL;
@@ -364,7 +364,7 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	for (struct agent_cut *cut = NULL;
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
 		struct mark m = agent_cut_mark(cut);
-		enum record_fit fit = fit_of(cut, conf, &at->marks, &side);
+		enum cut_row_fit fit = fit_of(cut, conf, &at->marks, &side);
 
 		needs_proof = needs_proof || fit == FIT_IF_MOVED;
 		if (fit != FIT_NONE && is_better(at, cut, &m, &newest)) {
@@ -373,17 +373,17 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 			primary = side;
 		}
 	}
-	at->record_of = best;
-	at->marks.record_needs_proof = needs_proof;
-	at->marks.record[primary] = newest;
-	at->marks.record[mark_other(primary)] = (struct mark){0};
+	at->best_cut = best;
+	at->marks.cut_row_needs_proof = needs_proof;
+	at->marks.cut_row[primary] = newest;
+	at->marks.cut_row[mark_other(primary)] = (struct mark){0};
 	if (agent_next_cut(at->agent, NULL) != NULL) {
 		find_former(at, conf);
 		agent_find_handover(at, conf);
 	}
 }
 
-void agent_update_records(struct agent *a)
+void agent_update_cut_rows(struct agent *a)
 {
 	for (struct agent_route *r = NULL; (r = agent_next(a, r)) != NULL;) {
 		if (r->at.agent != NULL) {
@@ -396,7 +396,7 @@ void agent_update_records(struct agent *a)
 
 struct agent_cut *agent_need_cut(struct agent *a, const char *name)
 {
-	struct agent_cut *cut = agent_find_record(a, name);
+	struct agent_cut *cut = agent_find_cut_row(a, name);
 
 	if (cut != NULL) {
 		return cut;
@@ -443,7 +443,7 @@ void agent_clear_cuts(struct agent *a)
 	}
 }
 
-/* A record of schema 8 does not name its stores, but the route's ledger does.
+/* A cut row of schema 8 does not name its stores, but the route's ledger does.
  */
 static const char *stores_of_ledger(struct agent *a, const char *name,
 				    struct arena *arena)

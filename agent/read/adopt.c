@@ -141,7 +141,7 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 	case RECONCILE_YIELD:
 	case RECONCILE_KEEP:
 	case RECONCILE_FOREIGN:
-	case RECONCILE_HOLD:
+	case RECONCILE_STOP:
 	default:
 		break;
 	}

@@ -76,7 +76,7 @@ static void add_to_inventory(struct forecast *f, const struct store_pair *p)
 	inventory_add(f->inventory, INVENTORY_VALUES, p->key, p->value.n, 0);
 	inventory_add(f->inventory, INVENTORY_NAMES, p->key, p->key.n, 0);
 	if (p->attrs.n > 0 && !slice_eq(p->attrs, caps->null_attrs) &&
-	    !store_holds_backups(f->source)) {
+	    !store_keeps_backups(f->source)) {
 		add_attribute(f, p->key, caps->hierarchical);
 	}
 }

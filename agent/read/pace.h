@@ -1,7 +1,7 @@
 /* pace.h: how fast a number grows: keys a second, over the last 10 to 20
  * seconds.
  *
- *   start        old mark      young mark      now
+ *   start        old sample    young sample     now
  *     |--- ... ----|-- 10 s ------|--- ... -----|
  *                  `---- the pace is measured --'
  *
@@ -24,7 +24,7 @@ struct pace {
 
 /* Starts at 0 keys. */
 void pace_start(struct pace *p, uint64_t now_ms);
-/* Would pace_note() set a mark now? */
+/* Would pace_note() take a sample now? */
 bool pace_is_due(const struct pace *p, uint64_t now_ms);
 /* Call this now and then while `keys` grows. */
 void pace_note(struct pace *p, uint64_t now_ms, uint64_t keys);

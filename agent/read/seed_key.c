@@ -168,8 +168,8 @@ static void add_row(struct seed *s, const struct merge_item *mi,
 	it->source_version = in->source.version;
 	it->target_index = in->target.index;
 	decide_conflict(it, in, out);
-	if (out->verdict != RECONCILE_HOLD) {
-		decide_record(it, in, out);
+	if (out->verdict != RECONCILE_STOP) {
+		decide_no_write(it, in, out);
 		/* Without a row there is nothing to drop. */
 		it->has_row =
 		    mi->row != NULL || out->row_kind != STATE_ROW_NONE;
@@ -313,7 +313,7 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 	case RECONCILE_DELETE:
 		add_delete(s, mi, in);
 		break;
-	case RECONCILE_HOLD:
+	case RECONCILE_STOP:
 		if (shared_is(s->env)) {
 			/* Another route may have put the target's value. */
 			add_read(s, mi);
@@ -349,7 +349,7 @@ static void report_decision(struct seed *s, const struct merge_item *item,
 		s->deletes++;
 	} else if (out->verdict == RECONCILE_DELETE) {
 		count_delete(s, item);
-	} else if (out->verdict == RECONCILE_HOLD &&
+	} else if (out->verdict == RECONCILE_STOP &&
 		   s->stop_reason[0] == '\0') {
 		explain_conflict(s, item);
 	}

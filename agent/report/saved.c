@@ -315,9 +315,9 @@ bool report_has_idle_route(struct report_file *f)
  * lock, somebody removed the file under that agent. */
 static int missing_file(const char *path, struct kv_err *err)
 {
-	bool held = false;
+	bool in_use = false;
 
-	if (state_is_held(path, &held, NULL) != KV_OK || !held) {
+	if (state_is_in_use(path, &in_use, NULL) != KV_OK || !in_use) {
 		return err->status;
 	}
 	return kv_fail(err, KV_BROKEN,
@@ -327,8 +327,8 @@ static int missing_file(const char *path, struct kv_err *err)
 		       path, path);
 }
 
-/* A failover drops the route's ledger. Adds the routes of which only the record
- * of their switch is left, keeping the order. */
+/* A failover drops the route's ledger. Adds the routes of which only the cut
+ * row of their switch is left, keeping the order. */
 static void add_cut_routes(struct report_file *f)
 {
 	struct state_summary *all =
@@ -371,7 +371,7 @@ int report_file_open(struct report_file *f, const char *path,
 						  : status;
 	}
 	arena_init(&f->arena);
-	status = state_is_held(path, &f->in_use, err);
+	status = state_is_in_use(path, &f->in_use, err);
 	f->trouble = f->in_use ? state_holder_trouble(path) : KV_OK;
 	f->since_ms = f->in_use ? state_holder_since(path) : 0;
 	if (status == KV_OK) {

@@ -70,7 +70,7 @@ static void count_row(struct plan *p, const struct reconcile_in *in,
 	enum state_row_kind is = out->row_kind;
 
 	if (out->verdict == RECONCILE_DELETE ||
-	    out->verdict == RECONCILE_HOLD) {
+	    out->verdict == RECONCILE_STOP) {
 		/* The ledger has the key until the delete is carried out. */
 		p->keys += !is_key(was) && in->n_intents > 0 ? 1 : 0;
 		return;

@@ -365,9 +365,9 @@ bool route_has_as_of(struct route *r, uint64_t when_ms)
 	/* All ask their store, so that the questions overlap. */
 	bool has_caught_up = lag_has_as_of(&r->lag, when_ms);
 	bool is_intact = target_watch_has_checked(&r->target, when_ms);
-	bool is_recorded = backup_has_as_of(&r->files.backup, when_ms);
+	bool is_saved = backup_has_as_of(&r->files.backup, when_ms);
 
-	return has_caught_up && is_intact && is_recorded;
+	return has_caught_up && is_intact && is_saved;
 }
 
 int route_raise_counters(struct route *r, struct route_raise *raise,

@@ -221,7 +221,7 @@ struct route_params {
 	struct marks *source_marks;
 	/* A mark that may name the source under another address puts the route
 	 * in doubt. false: it warns, saves what it replaces, and goes on. */
-	bool holds_at_mark;
+	bool doubts_mark;
 	/* Or NULL. Borrowed; start the route only when its lead is taken. */
 	struct journal *journal;
 	struct replaced_place saves;

@@ -25,7 +25,7 @@ static bool is_about_former_target(const struct route *r)
 {
 	const struct mark *mark = env_stranger(&r->env);
 
-	return mark_is_record(mark) && mark->from[0] == '\0';
+	return mark_is_cut_row(mark) && mark->from[0] == '\0';
 }
 
 static void explain_mark(const struct route *r, const char *counts, char *text,
@@ -34,8 +34,8 @@ static void explain_mark(const struct route *r, const char *counts, char *text,
 	const struct mark *mark = env_stranger(&r->env);
 	const char *route =
 	    r->env.marks != NULL ? r->env.marks->route : r->p.conf->name;
-	/* A standby may lack the record. */
-	bool needs_leader = mark_is_record(mark) && r->p.conf->ha_ttl_ms != 0;
+	/* A standby may lack the cut row. */
+	bool needs_leader = mark_is_cut_row(mark) && r->p.conf->ha_ttl_ms != 0;
 	const char *where = needs_leader ? " (at the leader)" : "";
 
 	if (is_about_former_target(r)) {
@@ -84,10 +84,10 @@ static void explain(const struct route *r, char *text, size_t cap)
 
 void route_recall_doubt(struct route *r)
 {
-	struct mark record = doubt_record(&r->env.pos.cp.doubt);
+	struct mark cut_row = doubt_cut_row(&r->env.pos.cp.doubt);
 
 	if (r->env.marks != NULL) {
-		marks_note_former(r->env.marks, &record);
+		marks_note_former(r->env.marks, &cut_row);
 	}
 	route_show_doubt(r);
 }
@@ -125,24 +125,24 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 {
 	struct state_checkpoint *cp = &r->env.pos.cp;
 	/* A person has just asked for a pass of a cutover or a rejoin. */
-	bool may_hold =
+	bool may_doubt =
 	    r->env.state != NULL && r->p.adopt == NULL && !r->p.rejoins;
 	struct doubt_facts facts = {
 	    .stranger = env_stranger(&r->env),
 	    .forgotten = r->env.marks != NULL ? r->env.marks->forgotten : 0,
-	    .holds_at_mark = may_hold && r->p.holds_at_mark,
+	    .doubts_mark = may_doubt && r->p.doubts_mark,
 	    .has_run = route_has_run(cp),
-	    .holds_rollback = may_hold && env_source_went_back(&r->env) &&
-			      r->p.conf->rollback == CONF_ROLLBACK_HOLD,
+	    .doubts_rollback = may_doubt && env_source_went_back(&r->env) &&
+			       r->p.conf->rollback == CONF_ROLLBACK_HOLD,
 	    .source = &r->check.source};
 
 	doubt_judge(&cp->doubt, &facts);
-	if (facts.stranger->there && !facts.holds_at_mark && !r->p.rejoins) {
+	if (facts.stranger->there && !facts.doubts_mark && !r->p.rejoins) {
 		warn_of_mark(r, facts.stranger);
 	}
 	route_show_doubt(r);
 	f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
-	f->accepts_marks = facts.holds_at_mark && r->env.marks != NULL &&
+	f->accepts_marks = facts.doubts_mark && r->env.marks != NULL &&
 			   r->load.cp.doubt.known == 0;
 	r->scan.cp.doubt = cp->doubt;
 	r->scan.overwrites = 0;

@@ -55,7 +55,7 @@ struct route_load {
 	bool is_from_journal;			   /* the ledger */
 	const char *reverse_name, *reverse_stores; /* NULL: it is in no pair */
 	struct env_history history;
-	bool holds_rollback; /* if its source is replaced */
+	bool doubts_rollback; /* if its source is replaced */
 
 	/* Stores with a new address, by mark_side; see route_recognize.c. */
 	enum sameness sameness[2];
@@ -339,7 +339,7 @@ int route_compare_addresses(struct state *st, struct route_load *l,
 void route_begin_recognize(struct route *r);
 /* The ledger is that of the present stores. Sets marks.proof if it is needed,
  * and `err` if the route must not go on. */
-void route_prove_record(struct route *r, struct kv_err *err);
+void route_prove_cut_row(struct route *r, struct kv_err *err);
 
 /* ---- route_start.c ---- */
 

@@ -27,7 +27,7 @@ static int save_replaced(struct state *st, struct route_load *l,
 	struct state_commit c = {.route = l->route, .checkpoint = &l->cp};
 
 	l->found_replaced =
-	    l->history.replaced && !history_is_marked(&l->history, &l->cp);
+	    l->history.replaced && !history_is_saved(&l->history, &l->cp);
 	if (!l->found_replaced) {
 		return KV_OK;
 	}
@@ -69,7 +69,7 @@ static void note_other_source(struct route_load *l)
 	bool is_suspect =
 	    l->sameness[MARK_SOURCE] == SAMENESS_NEW || l->may_be_backup;
 
-	if (l->holds_rollback && keeps_target && is_suspect) {
+	if (l->doubts_rollback && keeps_target && is_suspect) {
 		l->has_other_source = true;
 		l->history.new_source = true;
 		l->history.replaced = true;
@@ -339,7 +339,7 @@ static void load_done(void *ctx)
 	}
 	if (l->err.status == KV_OK &&
 	    !sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
-		route_prove_record(r, &l->err);
+		route_prove_cut_row(r, &l->err);
 	}
 	route_end_work(r, &l->err);
 }
@@ -379,9 +379,9 @@ void route_begin_load(struct route *r)
 	l->has_moved_source = last.has_moved_source;
 	l->may_be_backup = last.may_be_backup;
 	l->is_from_journal = journal_was_loaded(r->env.journal);
-	l->holds_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
-			    r->p.adopt == NULL &&
-			    !store_capabilities(r->env.source)->local_indexes;
+	l->doubts_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
+			     r->p.adopt == NULL &&
+			     !store_capabilities(r->env.source)->local_indexes;
 	l->job_filters = copy_text(&l->arena, l->filters);
 	if (reverse != NULL) {
 		l->reverse_name = copy_text(&l->arena, reverse->p.conf->name);

@@ -144,11 +144,11 @@ void route_begin_recognize(struct route *r)
 
 /* ---- after the last LOAD ---- */
 
-void route_prove_record(struct route *r, struct kv_err *err)
+void route_prove_cut_row(struct route *r, struct kv_err *err)
 {
 	struct marks *marks = r->env.marks;
 
-	if (marks == NULL || !marks->record_needs_proof) {
+	if (marks == NULL || !marks->cut_row_needs_proof) {
 		return;
 	}
 	/* A way back that has never run has nothing to recognize them by. */

@@ -416,7 +416,7 @@ static void on_backlog_trouble(struct backlog *d, const struct kv_err *err)
 	route_trouble(d->ctx, err);
 }
 
-static void on_backlog_held(struct backlog *d, const char *reason)
+static void on_backlog_conflict(struct backlog *d, const char *reason)
 {
 	route_stop_at_conflict(d->ctx, reason);
 }
@@ -445,6 +445,6 @@ void route_reconcile_init(struct route *r)
 	r->backlog.end = on_backlog_end;
 	r->backlog.moved = on_backlog_moved;
 	r->backlog.trouble = on_backlog_trouble;
-	r->backlog.held = on_backlog_held;
+	r->backlog.conflict = on_backlog_conflict;
 	r->backlog.aborted = on_backlog_aborted;
 }

@@ -167,7 +167,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 
 	note_verdict(r);
 	f->must_mark = r->env.history.replaced && !r->p.dry_run &&
-		       !history_is_marked(&r->env.history, &r->env.pos.cp);
+		       !history_is_saved(&r->env.history, &r->env.pos.cp);
 	if (f->must_mark) {
 		return;
 	}

@@ -260,7 +260,7 @@ void route_stream_init(struct route *r)
 	r->follow.moved = on_moved;
 	r->follow.lost = on_lost;
 	r->follow.trouble = on_trouble;
-	r->follow.held = on_conflict;
+	r->follow.conflict = on_conflict;
 	r->follow.aborted = on_aborted;
 }
 

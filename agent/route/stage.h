@@ -45,7 +45,7 @@ enum route_stage {
 	STAGE_QUIET, /* the watch pauses; what it has read enters the backlog */
 	STAGE_BACKLOG, /* applies the deletes and the changes during the scan */
 	STAGE_FINISH,  /* saves the checkpoint of the reconcile */
-	STAGE_BACKUP,  /* one-shot: saves its record in the target file */
+	STAGE_BACKUP,  /* one-shot: saves its manifest in the target file */
 	STAGE_RESTORE, /* one-shot: restores the parents of a ZooKeeper */
 	STAGE_COUNTERS, /* one-shot: raises the counters of sequential names */
 	STAGE_RELEASE,	/* one-shot: checks once whether held deletes may go */

@@ -8,15 +8,15 @@ bool content_eq(struct content a, struct content b)
 	       slice_eq(a.attrs, b.attrs) && a.leased == b.leased;
 }
 
-/* The hash of a leased key: that of its content and a mark, which no plain key
- * has. */
+/* The hash of a leased key: that of its content and a suffix, which no plain
+ * key has. */
 static struct kv_hash leased_hash(struct kv_hash plain)
 {
-	static const char mark[] = "leased";
-	uint8_t bytes[sizeof plain.b + sizeof mark];
+	static const char suffix[] = "leased";
+	uint8_t bytes[sizeof plain.b + sizeof suffix];
 
 	memcpy(bytes, plain.b, sizeof plain.b);
-	memcpy(bytes + sizeof plain.b, mark, sizeof mark);
+	memcpy(bytes + sizeof plain.b, suffix, sizeof suffix);
 	return kv_hash(slice_of(bytes, sizeof bytes));
 }
 

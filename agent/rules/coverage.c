@@ -92,25 +92,25 @@ static const char *next_value(struct slice *rest, const char *name)
 	return NULL;
 }
 
-const char *coverage_setting(const struct store_record *record,
+const char *coverage_setting(const struct store_manifest *manifest,
 			     const char *name)
 {
-	struct slice rest = record->settings;
+	struct slice rest = manifest->settings;
 	const char *value = next_value(&rest, name);
 
 	return value == NULL ? "" : value;
 }
 
-static bool has_setting(const struct store_record *record, const char *name)
+static bool has_setting(const struct store_manifest *manifest, const char *name)
 {
-	return coverage_setting(record, name)[0] != '\0';
+	return coverage_setting(manifest, name)[0] != '\0';
 }
 
-static bool matches(const struct store_record *record, const char *name,
+static bool matches(const struct store_manifest *manifest, const char *name,
 		    struct slice key,
 		    bool (*match)(const char *glob, struct slice key))
 {
-	struct slice rest = record->settings;
+	struct slice rest = manifest->settings;
 	const char *glob;
 
 	while ((glob = next_value(&rest, name)) != NULL) {
@@ -121,8 +121,8 @@ static bool matches(const struct store_record *record, const char *name,
 	return false;
 }
 
-static bool have_same(const struct store_record *a,
-		      const struct store_record *b, const char *name)
+static bool have_same(const struct store_manifest *a,
+		      const struct store_manifest *b, const char *name)
 {
 	struct slice rest_a = a->settings, rest_b = b->settings;
 
@@ -139,8 +139,8 @@ static bool have_same(const struct store_record *a,
 	}
 }
 
-bool coverage_replaces(const struct store_record *later,
-		       const struct store_record *earlier)
+bool coverage_replaces(const struct store_manifest *later,
+		       const struct store_manifest *earlier)
 {
 	if (!slice_eq(later->tree, earlier->tree)) {
 		return false;
@@ -151,27 +151,29 @@ bool coverage_replaces(const struct store_record *later,
 	return have_same(later, earlier, "include");
 }
 
-static bool record_has(const struct store_record *record, struct slice stored)
+static bool manifest_has(const struct store_manifest *manifest,
+			 struct slice stored)
 {
 	struct slice key;
 
-	if (slice_eq(stored, record->tree)) {
-		return has_setting(record, "prefix_value");
+	if (slice_eq(stored, manifest->tree)) {
+		return has_setting(manifest, "prefix_value");
 	}
-	if (!slice_below(stored, record->tree)) {
+	if (!slice_below(stored, manifest->tree)) {
 		return false;
 	}
-	key = slice_of(stored.p + record->tree.n, stored.n - record->tree.n);
-	if (matches(record, "exclude", key, glob_excludes)) {
+	key =
+	    slice_of(stored.p + manifest->tree.n, stored.n - manifest->tree.n);
+	if (matches(manifest, "exclude", key, glob_excludes)) {
 		return false;
 	}
-	return !has_setting(record, "include") ||
-	       matches(record, "include", key, glob_match);
+	return !has_setting(manifest, "include") ||
+	       matches(manifest, "include", key, glob_match);
 }
 
-/* The first record from `from` on that covers the key; c->n if none does. */
-static size_t find_record(const struct coverage *c, struct slice key,
-			  size_t from)
+/* The first manifest from `from` on that covers the key; c->n if none does. */
+static size_t find_manifest(const struct coverage *c, struct slice key,
+			    size_t from)
 {
 	struct bytes stored = {0};
 	size_t i = from;
@@ -181,7 +183,7 @@ static size_t find_record(const struct coverage *c, struct slice key,
 		append(&stored, key);
 	}
 	while (i < c->n &&
-	       !record_has(&c->records[i], slice_of(stored.p, stored.n))) {
+	       !manifest_has(&c->manifests[i], slice_of(stored.p, stored.n))) {
 		i++;
 	}
 	kv_free(stored.p);
@@ -190,7 +192,7 @@ static size_t find_record(const struct coverage *c, struct slice key,
 
 bool coverage_has(const struct coverage *c, struct slice key)
 {
-	return c->n == 0 || find_record(c, key, 0) < c->n;
+	return c->n == 0 || find_manifest(c, key, 0) < c->n;
 }
 
 /* A route from another kind of store may have a tree around the key's, and
@@ -200,18 +202,18 @@ bool coverage_has_kept(const struct coverage *c, struct slice key,
 {
 	size_t least_tree = 0;
 
-	for (size_t i = find_record(c, key, 0); i < c->n;
-	     i = find_record(c, key, i + 1)) {
-		const struct store_record *record = &c->records[i];
+	for (size_t i = find_manifest(c, key, 0); i < c->n;
+	     i = find_manifest(c, key, i + 1)) {
+		const struct store_manifest *manifest = &c->manifests[i];
 
-		if (record->kept == kept) {
-			return record->tree.n >= least_tree;
+		if (manifest->kept == kept) {
+			return manifest->tree.n >= least_tree;
 		}
-		if (record->kept == STORE_KEPT_ZNODES &&
+		if (manifest->kept == STORE_KEPT_ZNODES &&
 		    kept == STORE_KEPT_ACLS) {
 			return false;
 		}
-		least_tree = KV_MAX(least_tree, record->tree.n + 1);
+		least_tree = KV_MAX(least_tree, manifest->tree.n + 1);
 	}
 	return false;
 }

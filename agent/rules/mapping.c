@@ -23,7 +23,7 @@ static uint32_t code_point(const uint8_t *p, size_t n)
 
 /* Can a znode's name hold this character? ZooKeeper checks UTF-16 units and
  * refuses surrogates, so it refuses every character that needs two units. */
-static bool name_holds(uint32_t c)
+static bool is_allowed_in_name(uint32_t c)
 {
 	return c > 0x1f && c != '%' && !IN(0x7f, c, 0x9f) &&
 	       !IN(0xd800, c, 0xf8ff) && c < 0xfff0;
@@ -75,7 +75,7 @@ static void encode_segment(struct sink *s, struct slice seg, bool first)
 	while (i < seg.n) {
 		size_t n = slice_utf8_char(slice_of(seg.p + i, seg.n - i));
 
-		if (n == 0 || !name_holds(code_point(seg.p + i, n))) {
+		if (n == 0 || !is_allowed_in_name(code_point(seg.p + i, n))) {
 			n = KV_MAX(n, 1);
 			put_escaped(s, slice_of(seg.p + i, n));
 		} else {

@@ -251,7 +251,7 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 		out.decision = STATE_TARGET_WINS;
 		break;
 	case CONF_STOP:
-		out = verdict(RECONCILE_HOLD, row_kind(in));
+		out = verdict(RECONCILE_STOP, row_kind(in));
 		out.decision = STATE_STOPPED;
 		break;
 	case CONF_SOURCE_WINS:

@@ -138,7 +138,7 @@ enum reconcile_verdict {
 				 kept by `drift` or `delete` */
 	RECONCILE_FOREIGN,    /* not mirrored by this route: list it */
 	RECONCILE_QUARANTINE, /* cannot be carried; row STALE if mirrored */
-	RECONCILE_HOLD	      /* a conflict, and the policy is `stop` */
+	RECONCILE_STOP	      /* a conflict, and the policy is `stop` */
 };
 
 /* The reason that is shown for a key that is `spared`. */
@@ -146,9 +146,9 @@ enum reconcile_verdict {
 
 struct reconcile_out {
 	enum reconcile_verdict verdict;
-	bool conflict;	      /* write it to the journal and count it */
+	bool conflict;	      /* write it to the conflict list and count it */
 	bool repair;	      /* a foreign change to a mirrored key is undone */
-	const char *decision; /* for the journal; set with `conflict` */
+	const char *decision; /* for the conflict list; set with `conflict` */
 	/* Pair, with NOTHING: the sides differ, and the reverse route has to
 	 * decide. The caller must hand the key over to it. The reverse route
 	 * may not notice the key by itself, because the stores may have changed

@@ -13,7 +13,7 @@ const char *reconcile_verdict_name(enum reconcile_verdict v)
 					    [RECONCILE_FOREIGN] = "foreign",
 					    [RECONCILE_QUARANTINE] =
 						"quarantine",
-					    [RECONCILE_HOLD] = "hold"};
+					    [RECONCILE_STOP] = "hold"};
 
 	PRE((size_t)v < KV_COUNT(names));
 	return names[v];

@@ -22,7 +22,7 @@ bool superseded_by_row(struct superseded_route route,
 	       route.unproven.until)) {
 		return false;
 	}
-	return is_current && !route.was_held &&
+	return is_current && !route.was_in_doubt &&
 	       is_of_this_history(route, row->source_index);
 }
 
@@ -86,7 +86,8 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		const struct reconcile_out *out)
 {
 	PRE(in->target.present);
-	if (out->conflict || route.was_held || may_have_gone_back(route, in)) {
+	if (out->conflict || route.was_in_doubt ||
+	    may_have_gone_back(route, in)) {
 		return false;
 	}
 	if (in->row != NULL &&

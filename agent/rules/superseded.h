@@ -27,7 +27,7 @@ struct superseded_route {
 	 * That it lacks their keys proves no delete. */
 	struct index_range unproven;
 	/* The route carries out the release of a doubt. */
-	bool was_held;
+	bool was_in_doubt;
 };
 
 /* For a change of the source's present history, if the target has the value

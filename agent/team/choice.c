@@ -356,7 +356,7 @@ static bool is_meant_for_another(const struct seat *s)
 	       s->census.offered_to != s->table->team->id;
 }
 
-bool seat_hold_back(struct seat *s)
+bool seat_stand_aside(struct seat *s)
 {
 	struct lead *lead = s->table->team->p.hooks->lead(s->route);
 
@@ -395,7 +395,7 @@ void choice_review(struct seat *s)
 		    by.name);
 		return;
 	}
-	if (!seat_hold_back(s) && may_choose_again(s, is_barred)) {
+	if (!seat_stand_aside(s) && may_choose_again(s, is_barred)) {
 		if (s->choice == LEAD_ABSTAIN) {
 			s->choice = LEAD_PASS;
 		}

@@ -68,7 +68,7 @@ enum lead_choice seat_choose(struct seat *s, bool was_seized);
 
 /* Keeps the route's lead from competing for a lock that is offered to another
  * agent. False: there is no need. */
-bool seat_hold_back(struct seat *s);
+bool seat_stand_aside(struct seat *s);
 
 enum seat_difference {
 	SEAT_SAME,

@@ -149,7 +149,7 @@ static int read_rows(struct known *k, struct store_page *page)
 /* Marks the keys that the quarantine lists as unreadable at the source. The
  * watch has reported them as such before, and must report them again only when
  * they can be read. Both lists are sorted. */
-static int mark_hidden(struct known *k, struct store_page *page)
+static int flag_hidden(struct known *k, struct store_page *page)
 {
 	const struct route_env *env = k->u->env;
 	struct state_quarantined *listed;
@@ -189,7 +189,7 @@ static void page_work(void *ctx)
 	int rv = k->u->env->mapping != MAPPING_NONE ? read_sorted(k, k->page)
 						    : read_rows(k, k->page);
 
-	k->err.status = rv == KV_OK ? mark_hidden(k, k->page) : rv;
+	k->err.status = rv == KV_OK ? flag_hidden(k, k->page) : rv;
 }
 
 static void page_done(void *ctx)
@@ -235,7 +235,7 @@ static bool has_mark_in_tree(const struct known *k)
 	const struct marks *marks = k->u->env->marks;
 	const struct conf_route *conf = k->u->env->conf;
 
-	if (marks == NULL || !marks_have_record(marks)) {
+	if (marks == NULL || !marks_have_cut_row(marks)) {
 		return false;
 	}
 	return conf->meta_at[MARK_SOURCE].own != 0 ||

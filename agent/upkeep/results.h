@@ -68,15 +68,16 @@ struct restore_paths {
 /* What a one-shot from a file has found there, and done beside its keys. */
 struct restore_result {
 	bool is_on;
-	/* The file has a history or a record. Any other may be made by hand. */
+	/* The file has a history or a manifest. Any other may be made by
+	 * hand. */
 	bool is_backup;
-	/* Wall times, or 0: see store_record and store_peek. */
+	/* Wall times, or 0: see store_manifest and store_peek. */
 	uint64_t followed_ms, written_ms, asked_ms, revision_ms;
 	bool is_by_revision; /* at=rN */
 	uint64_t uncopied;
 	bool is_partial;    /* its first copy has not ended */
 	bool has_foreign;   /* keys that its source lacked */
-	uint64_t uncovered; /* keys to restore that no record covers */
+	uint64_t uncovered; /* keys to restore that no manifest covers */
 	bool lacks_flags, lacks_acls, lacks_counters;
 	struct restore_paths unsaved; /* directories whose ACL is not known */
 	/* Directories that were deleted later, and that the filters leave out.

@@ -223,7 +223,7 @@ struct superseded_route env_superseded(const struct route_env *env)
 	return (struct superseded_route){
 	    .has_no_history = store_capabilities(env->source)->local_indexes,
 	    .unproven = env->history.unproven,
-	    .was_held = env->pos.cp.doubt.released != 0,
+	    .was_in_doubt = env->pos.cp.doubt.released != 0,
 	    .stale_is_kept = keeps_deleted && env->lists.held == 0 &&
 			     !env->pos.cp.replaced.earlier_history};
 }

@@ -468,7 +468,7 @@ bool env_is_no_room(enum state_cause cause);
 
 /* Has the route not yet been stopped by this conflict (`conflict: stop`)? Notes
  * it. A conflict that is found again after a restart of the route is not
- * written to the journal again. */
+ * added to the conflict list again. */
 bool env_conflict_is_new(struct route_env *env, struct slice key,
 			 const struct kv_hash *source,
 			 const struct kv_hash *target);

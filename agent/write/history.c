@@ -154,12 +154,12 @@ void history_to_checkpoint(const struct env_history *h,
 	}
 }
 
-bool history_is_marked(const struct env_history *h,
-		       const struct state_checkpoint *cp)
+bool history_is_saved(const struct env_history *h,
+		      const struct state_checkpoint *cp)
 {
-	struct state_checkpoint marked = *cp;
+	struct state_checkpoint updated = *cp;
 
-	history_to_checkpoint(h, &marked);
-	return strcmp(marked.source_identity, cp->source_identity) == 0 &&
-	       strcmp(marked.target_identity, cp->target_identity) == 0;
+	history_to_checkpoint(h, &updated);
+	return strcmp(updated.source_identity, cp->source_identity) == 0 &&
+	       strcmp(updated.target_identity, cp->target_identity) == 0;
 }

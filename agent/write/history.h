@@ -52,13 +52,13 @@ void history_note_sign(struct route_env *env, enum env_sign sign);
 enum env_sign history_take_sign(struct route_env *env);
 
 /* Writes into a checkpoint which stores have another history than the ledger.
- * The mark stays until a reconcile has given all rows indexes of the new
+ * The flag stays until a reconcile has given all rows indexes of the new
  * history: with the new identity in the checkpoint, a run after a crash would
  * trust the old indexes. A job of the worker passes a copy of env->history. */
 void history_to_checkpoint(const struct env_history *h,
 			   struct state_checkpoint *cp);
-/* Does the checkpoint already have these marks? */
-bool history_is_marked(const struct env_history *h,
-		       const struct state_checkpoint *cp);
+/* Does the checkpoint already have these flags? */
+bool history_is_saved(const struct env_history *h,
+		      const struct state_checkpoint *cp);
 
 #endif /* KV_WRITE_HISTORY_H */

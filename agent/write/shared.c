@@ -300,7 +300,7 @@ static bool share_of(const struct batch_item *it, struct state_shared *out)
 						 ? it->shared.left_hash
 						 : it->shared.given_hash};
 	if (it->has_row && row_is_ours(&it->row)) {
-		out->how = STATE_SHARE_HOLDS;
+		out->how = STATE_SHARE_OWNS;
 		out->left = it->row.hash;
 		return true;
 	}

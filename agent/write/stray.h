@@ -7,7 +7,8 @@
 #include "agent/rules/reconcile.h"
 #include "agent/write/env.h"
 
-/* The decision in the journal of a conflict that replaces no stray write. */
+/* The decision in the conflict list of a conflict that replaces no stray
+ * write. */
 #define STRAY_NONE_LOST "source wins over an accepted difference"
 
 /* Compares what the old store has of a key with its row, which may be NULL.

@@ -177,7 +177,7 @@ int state_claims(struct state *st, const struct state_others *o,
 		 struct state_claim *claims, struct kv_err *err) KV_MUSTCHECK;
 
 enum state_share {
-	STATE_SHARE_HOLDS, /* the route owns the key */
+	STATE_SHARE_OWNS, /* the route owns the key */
 	/* a route of a higher rank owns it; this one leaves it alone */
 	STATE_SHARE_YIELDS,
 	STATE_SHARE_GIVES, /* the route owned the key, and gives it up */

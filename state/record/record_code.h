@@ -44,7 +44,7 @@ struct record_entry {
 	union {
 		struct state_fingerprint route; /* without the name */
 		struct state_commit commit;
-		bool released; /* see held_mark() */
+		bool released; /* see held_set_released() */
 		struct {
 			bool has_part;
 			struct state_verified part;

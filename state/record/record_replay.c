@@ -100,7 +100,8 @@ static int play_entry(struct player *p, struct record_entry *e, bool last)
 		e->commit.route = p->route;
 		return state_commit(p->st, &e->commit, p->err);
 	case RECORD_RELEASE:
-		return held_mark(p->st, p->route, e->released, &n, p->err);
+		return held_set_released(p->st, p->route, e->released, &n,
+					 p->err);
 	case RECORD_VERIFY:
 		return state_verify_save(p->st, p->route,
 					 e->verify.has_part ? &e->verify.part

@@ -132,7 +132,7 @@ static ssize_t read_up_to(int fd, char *buf, size_t cap)
 
 /* Does the text begin with a byte-order mark, for UTF-8 or UTF-16? Some editors
  * on Windows add one. */
-static bool begins_with_mark(const char *text, size_t n)
+static bool begins_with_bom(const char *text, size_t n)
 {
 	bool utf8 = n >= 3 && memcmp(text, "\xef\xbb\xbf", 3) == 0;
 	bool utf16 = n >= 2 && (memcmp(text, "\xff\xfe", 2) == 0 ||
@@ -155,7 +155,7 @@ static int check_file(const char *name, const char *path, const char *text,
 			       "file that contains only the value",
 			       name, shown_path(path), FILE_MAX - 1);
 	}
-	if (begins_with_mark(text, (size_t)n)) {
+	if (begins_with_bom(text, (size_t)n)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "option %s: %s begins with a byte-order mark; "
 			       "save it as plain UTF-8 text without the mark",
@@ -243,7 +243,7 @@ int option_resolve(const char *name, const char *value, char **out,
 /* The value of an option for a certificate or key is the name of its file. So
  * `file:` before it is an understandable mistake. Does this file hold PEM, and
  * not the name of another file? */
-static bool holds_pem(const char *path)
+static bool contains_pem(const char *path)
 {
 	static const char begins[] = "-----BEGIN ";
 	char text[4096];
@@ -269,7 +269,7 @@ static int resolve(const struct option_row *row, const char *value, char **out,
 	if (rv != KV_OK) {
 		return rv;
 	}
-	if (path != NULL && holds_pem(path)) {
+	if (path != NULL && contains_pem(path)) {
 		*out = path;
 		return KV_OK;
 	}

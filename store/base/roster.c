@@ -44,7 +44,7 @@ struct roster *roster_get(struct share_table *t, struct sched *sched,
 	return r;
 }
 
-struct roster *roster_hold(struct roster *r)
+struct roster *roster_retain(struct roster *r)
 {
 	if (r != NULL) {
 		r->share.users++;

@@ -71,7 +71,7 @@ struct roster *roster_get(struct share_table *t, struct sched *sched,
 			  const char *kind, char *const *endpoints,
 			  size_t n) KV_MUSTCHECK;
 /* Adds a user, and returns r. */
-struct roster *roster_hold(struct roster *r);
+struct roster *roster_retain(struct roster *r);
 void roster_drop(struct roster *r);
 
 /* ---- for those who use the servers. `r` may be NULL, as in the two above. */

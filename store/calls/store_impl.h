@@ -64,13 +64,14 @@ void silence_end(struct store *st);
 /* A new hold: a lock, or a lease if `key` is empty. Its time counts from
  * `sent_ms`. Its timers run, unless the store is closing. It is in no list yet.
  * After the key's bytes it has space for `more` bytes. NULL: memory is out. */
-struct store_hold *hold_new(struct store *st, struct slice key, size_t more,
-			    uint32_t ttl_ms, uint64_t sent_ms) KV_MUSTCHECK;
+struct store_hold *store_hold_new(struct store *st, struct slice key,
+				  size_t more, uint32_t ttl_ms,
+				  uint64_t sent_ms) KV_MUSTCHECK;
 /* Stops the timers of a hold. Its holder is not notified any more. */
-void hold_mute(struct store_hold *held);
-void hold_free(struct store_hold *held);
+void store_hold_mute(struct store_hold *held);
+void store_hold_free(struct store_hold *held);
 /* The lock of this key that the store holds, or NULL. */
-struct store_hold *hold_find(const struct store *st, struct slice key);
+struct store_hold *store_hold_find(const struct store *st, struct slice key);
 
 /* Starts to watch the key that stands for a lock (hold->record). If somebody
  * deletes or overwrites it, the lock is lost. NULL: memory is out. */

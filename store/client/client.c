@@ -67,7 +67,7 @@ static void close_begin(struct loop_call *call)
 	close_next(o);
 }
 
-void client_hold(struct kv_client *c)
+void client_retain(struct kv_client *c)
 {
 	(void)atomic_fetch_add(&c->refs, 1);
 }
@@ -393,7 +393,7 @@ int kv_list(struct kv_client *c, const char *dir, struct kv_entries *out,
 	int rv = KV_OK;
 
 	memset(out, 0, sizeof *out);
-	client_hold(c);
+	client_retain(c);
 	while (rv == KV_OK && more) {
 		struct scan_call o = {.call = {.begin = scan_begin},
 				      .c = c,

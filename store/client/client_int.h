@@ -21,7 +21,7 @@ struct kv_client {
 	struct list leases;  /* struct kv_lease */
 };
 
-void client_hold(struct kv_client *c);
+void client_retain(struct kv_client *c);
 /* Not on the loop thread. */
 void client_release(struct kv_client *c);
 

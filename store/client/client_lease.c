@@ -111,7 +111,7 @@ int kv_lease(struct kv_client *c, uint32_t ttl_ms, struct kv_lease **out,
 	if (l == NULL) {
 		return kv_fail(err, KV_NO_MEMORY, "lease: no memory");
 	}
-	client_hold(c);
+	client_retain(c);
 	l->c = c;
 	l->req = (struct store_lease_req){.ttl_ms = ttl_ms,
 					  .lost = lost,

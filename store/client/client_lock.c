@@ -63,7 +63,7 @@ static int take(struct kv_client *c, const char *key, bool at_key,
 		return kv_fail_tagged(err, KV_NO_MEMORY, KV_TAG_NAMES_KEY,
 				      "lock %s: no memory", key);
 	}
-	client_hold(c);
+	client_retain(c);
 	l->c = c;
 	l->req = (struct store_lock_req){
 	    .key = slice_str(l->key),

@@ -171,7 +171,7 @@ int kv_watch(struct kv_client *c, const char *dir, struct kv_watch **out,
 		kv_free(w);
 		return kv_fail(err, KV_NO_MEMORY, "watch %s: no memory", dir);
 	}
-	client_hold(c);
+	client_retain(c);
 	w->c = c;
 	w->call.begin = open_begin;
 	loop_thread_call(c->thread, &w->call);

@@ -15,7 +15,7 @@ bool store_leaves_attrs(const struct store *st)
 	return (st->flags & STORE_LEAVES_ATTRS) != 0;
 }
 
-bool store_holds_backups(const struct store *st)
+bool store_keeps_backups(const struct store *st)
 {
 	return st->ops->peek != NULL;
 }
@@ -93,7 +93,7 @@ void store_peek_free(struct store_peek *peek)
 {
 	store_parents_free(&peek->parents);
 	arena_free(&peek->arena);
-	kv_free(peek->records);
+	kv_free(peek->manifests);
 	kv_free(peek->former);
 	*peek = (struct store_peek){0};
 }
@@ -108,7 +108,7 @@ static void deliver(struct store_req *r)
 int store_backup(struct store *st, struct store_backup *req)
 {
 	PRE(req->cb != NULL && st->ops->backup != NULL);
-	PRE(store_holds_backups(st) == (req->action == STORE_SAVE_RECORD));
+	PRE(store_keeps_backups(st) == (req->action == STORE_SAVE_MANIFEST));
 	kv_err_clear(&req->err);
 	if (store_accepts(st, &req->err) != KV_OK) {
 		return req->err.status;

@@ -6,7 +6,7 @@
  *             stores are opened with the flags of store_backup_flags()
  *   parents   what ZooKeeper's keys do not show: counters of sequential names,
  *             and znodes that only have children
- *   records   which keys a route has copied, and until when
+ *   manifests which keys a route has copied, and until when
  */
 #ifndef KV_STORE_BACKUP_H
 #define KV_STORE_BACKUP_H
@@ -51,7 +51,7 @@ enum store_kept store_kept(const struct store *st);
 /* Do the server's keys have Flags or ACLs that a restore does not set? */
 bool store_leaves_attrs(const struct store *st);
 /* Is the store a file that can be a backup? */
-bool store_holds_backups(const struct store *st);
+bool store_keeps_backups(const struct store *st);
 /* Did the file keep a history at its last scan or write? */
 bool store_keeps_history(const struct store *st);
 
@@ -88,7 +88,7 @@ void store_parents_sort(struct store_parents *list);
 void store_parents_free(struct store_parents *list);
 
 /* What a route says about a tree that it writes. */
-struct store_record {
+struct store_manifest {
 	struct slice tree; /* its prefix in the file; set by store_peek() */
 	struct slice route;
 	struct slice settings; /* the store does not interpret them */
@@ -118,12 +118,12 @@ struct store_peek {
 	/* The last one of each route to the nearest tree that contains the
 	 * store's, or to a tree in it. Those of one tree are in the order in
 	 * which they began. */
-	struct store_record *records;
-	size_t n_records, cap_records;
+	struct store_manifest *manifests;
+	size_t n_manifests, cap_manifests;
 	/* The last one for each of the settings that routes have had until
 	 * then, the newest first. They have no
 	 * times. */
-	struct store_record *former;
+	struct store_manifest *former;
 	size_t n_former, cap_former;
 	struct store_parents parents;
 	struct arena arena;
@@ -132,7 +132,7 @@ struct store_peek {
 /* Reads the file of an open or named store, and blocks meanwhile. A file that
  * cannot be used has nothing to show: the store's first request will say why.
  * KV_TIMED_OUT, KV_NO_MEMORY. Call store_peek_free() in any case. PRE:
- * store_holds_backups(). */
+ * store_keeps_backups(). */
 int store_peek(const struct store *st, struct store_peek *peek,
 	       struct kv_err *err) KV_MUSTCHECK;
 void store_peek_free(struct store_peek *peek);
@@ -144,8 +144,8 @@ enum store_backup_action {
 	STORE_CREATE_PARENTS,
 	/* ZooKeeper: gives their ACL to the parents that have the open one. */
 	STORE_PROTECT_PARENTS,
-	/* A file: saves `record`, and `parents` unless that is NULL. */
-	STORE_SAVE_RECORD
+	/* A file: saves `manifest`, and `parents` unless that is NULL. */
+	STORE_SAVE_MANIFEST
 };
 
 struct store_backup {
@@ -156,14 +156,14 @@ struct store_backup {
 	 * it. */
 	bool (*carries)(const void *ctx, struct slice key);
 	const void *ctx;
-	struct store_record record; /* [in] SAVE */
-	/* [in] SAVE: the route has followed ever since its last record. */
+	struct store_manifest manifest; /* [in] SAVE */
+	/* [in] SAVE: the route has followed ever since its last manifest. */
 	bool continues;
 	/* [in] SAVE: do nothing, unless the tree has no key, or the route
 	 * begins to keep fewer attributes than the file has. */
 	bool only_if_first;
-	/* [in] SAVE: do nothing, unless the file has records. */
-	bool only_if_recorded;
+	/* [in] SAVE: do nothing, unless the file has manifests. */
+	bool only_if_has_manifest;
 	/* [in] SAVE: the source may have been wiped, and may be restored from
 	 * this file. A parent that it has lost keeps its ACL and counter until
 	 * the source has them again, for at most a day after the last such

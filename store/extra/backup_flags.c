@@ -57,8 +57,8 @@ static enum store_kept common_part(enum store_kept a, enum store_kept b)
 
 /* The most that any route has kept. A restore has to check that it copies no
  * keys of other routes. */
-static enum store_kept kept_by_records(const struct store *server,
-				       const struct store_peek *peek)
+static enum store_kept kept_by_manifests(const struct store *server,
+					 const struct store_peek *peek)
 {
 	enum store_kept wanted = kept_by_default(server);
 	enum store_kept kept = STORE_KEPT_NONE;
@@ -66,8 +66,9 @@ static enum store_kept kept_by_records(const struct store *server,
 	if (wanted == STORE_KEPT_ZNODES && !says(server, "acls", "open")) {
 		wanted = STORE_KEPT_ACLS;
 	}
-	for (size_t i = 0; i < peek->n_records; i++) {
-		kept = KV_MAX(kept, common_part(wanted, peek->records[i].kept));
+	for (size_t i = 0; i < peek->n_manifests; i++) {
+		kept =
+		    KV_MAX(kept, common_part(wanted, peek->manifests[i].kept));
 	}
 	return kept;
 }
@@ -84,14 +85,14 @@ static enum store_kept choose(const struct store *server,
 	/* A release that keeps no attributes may have written to a file that
 	 * has none yet. */
 	if (direction == RESTORES_FILE &&
-	    (!peek->has_attrs || peek->n_records == 0)) {
+	    (!peek->has_attrs || peek->n_manifests == 0)) {
 		return STORE_KEPT_NONE;
 	}
 	/* The two routes of a pair must agree from the start. */
-	if (direction == TO_FILE || peek->n_records == 0) {
+	if (direction == TO_FILE || peek->n_manifests == 0) {
 		return kept_by_backup(server);
 	}
-	return kept_by_records(server, peek);
+	return kept_by_manifests(server, peek);
 }
 
 struct end {
@@ -138,11 +139,11 @@ int store_backup_flags(const struct store_registry *r, const char *source,
 	if (are_valid && share_flags(from.st, to.st)) {
 		from.flags = to.flags = STORE_ATTRS;
 	}
-	if (are_valid && store_holds_backups(to.st)) {
+	if (are_valid && store_keeps_backups(to.st)) {
 		rv = set_flags(&from, &to, TO_FILE, err);
 		to.flags |= STORE_AS_TARGET;
 	}
-	if (are_valid && rv == KV_OK && store_holds_backups(from.st)) {
+	if (are_valid && rv == KV_OK && store_keeps_backups(from.st)) {
 		rv = set_flags(&to, &from,
 			       is_once ? RESTORES_FILE : FOLLOWS_FILE, err);
 		from.flags |= STORE_AS_SOURCE;

@@ -19,7 +19,7 @@ struct fence {
 	struct arena arena;
 };
 
-struct store_hold *hold_find(const struct store *st, struct slice key)
+struct store_hold *store_hold_find(const struct store *st, struct slice key)
 {
 	for (struct list *l = st->holds.next; l != &st->holds; l = l->next) {
 		struct store_hold *h =
@@ -97,7 +97,7 @@ static struct slice in_tree(struct arena *a, struct slice tree,
 	return slice_of(p, n);
 }
 
-/* The stored form of a lock's key or record, with a NUL behind it. */
+/* The stored form of a lock's key or contender key, with a NUL behind it. */
 static struct slice stored_lock(const struct store *st, struct arena *a,
 				struct slice key)
 {
@@ -142,7 +142,7 @@ static struct slice append(uint8_t **at, struct slice s)
 int store_fence(struct store *st, const struct store *locks, struct slice key,
 		uint64_t token, struct kv_err *err)
 {
-	const struct store_hold *h = hold_find(locks, key);
+	const struct store_hold *h = store_hold_find(locks, key);
 	char text[SLICE_PRINT_MAX], *tree;
 	struct store_fence *f = NULL;
 	struct arena arena = {0};
@@ -202,7 +202,7 @@ static const struct store_pair *find_token(const struct store_page *page,
 }
 
 /* Gives the write to the backend as if the user had just made it. */
-static void write_with_record(struct store_write *req, struct slice record)
+static void write_with_contender(struct store_write *req, struct slice record)
 {
 	struct store *st = req->req.store;
 
@@ -254,7 +254,7 @@ static void scanned(struct store_scan *scan)
 		}
 	}
 	if (found != NULL) {
-		write_with_record(req, found->key);
+		write_with_contender(req, found->key);
 	} else {
 		store_done(&req->req);
 	}
@@ -262,7 +262,7 @@ static void scanned(struct store_scan *scan)
 }
 
 /* Starts to read the lock's directory. */
-static int find_record(struct store *st, struct store_write *req)
+static int find_contender(struct store *st, struct store_write *req)
 {
 	struct fence *f = kv_calloc(1, sizeof *f);
 	int rv = KV_NO_MEMORY;
@@ -294,10 +294,10 @@ static int find_record(struct store *st, struct store_write *req)
 
 int fence_write(struct store *st, struct store_write *req)
 {
-	const struct store_hold *own = hold_find(st, req->lock_key);
+	const struct store_hold *own = store_hold_find(st, req->lock_key);
 
 	if (own == NULL || own->token != req->lock_token) {
-		return find_record(st, req);
+		return find_contender(st, req);
 	}
 	req->record = own->record;
 	return st->ops->write(st, req);

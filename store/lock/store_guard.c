@@ -23,7 +23,7 @@ struct lock_guard {
 	struct store *st;
 	uint64_t hold; /* its id */
 	uint64_t token;
-	struct slice record; /* the key; its bytes follow the struct */
+	struct slice contender; /* the key; its bytes follow the struct */
 	struct store_watch *watch;
 	struct store_next next;
 	struct store_single read;
@@ -72,14 +72,15 @@ static void again_fire(struct sched_timer *t)
 static void report_loss(struct lock_guard *g, const char *what)
 {
 	struct store_hold *h = store_hold_by_id(g->st, g->hold);
-	char key[SLICE_PRINT_MAX], record[SLICE_PRINT_MAX];
+	char key[SLICE_PRINT_MAX], contender[SLICE_PRINT_MAX];
 	struct kv_err err;
 
 	PRE(h != NULL);
-	(void)kv_fail_tagged(&err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
-			     "lock %s: another client %s its key %s",
-			     slice_print(h->key, key, sizeof key), what,
-			     slice_print(g->record, record, sizeof record));
+	(void)kv_fail_tagged(
+	    &err, KV_CANNOT_LOCK, KV_TAG_NAMES_KEY,
+	    "lock %s: another client %s its key %s",
+	    slice_print(h->key, key, sizeof key), what,
+	    slice_print(g->contender, contender, sizeof contender));
 	if (g->st->ops->overdue != NULL) {
 		g->st->ops->overdue(g->st, h);
 	}
@@ -112,7 +113,7 @@ static void read_cb(struct store_single *req)
 
 static void start_read(struct lock_guard *g)
 {
-	g->read.key = g->record;
+	g->read.key = g->contender;
 	g->read.cb = read_cb;
 	g->read.data = g;
 	g->reading = store_get(g->st, &g->read) == KV_OK;
@@ -158,7 +159,7 @@ static void next_cb(struct store_next *next)
 
 static void start_pull(struct lock_guard *g)
 {
-	struct store_watch_params p = {.key = g->record};
+	struct store_watch_params p = {.key = g->contender};
 
 	if (g->watch == NULL) {
 		g->watch = store_watch_open(g->st, &p);
@@ -200,7 +201,7 @@ struct lock_guard *guard_start(const struct store_hold *h)
 	g->st = h->store;
 	g->hold = h->id;
 	g->token = h->token;
-	g->record = slice_of(g + 1, h->record.n);
+	g->contender = slice_of(g + 1, h->record.n);
 	g->again.fire = again_fire;
 	g->again_ms = AGAIN_MS;
 	/* A backend may be calling this, so the first request must wait for a

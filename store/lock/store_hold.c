@@ -14,7 +14,7 @@
  */
 #include "store/calls/store_impl.h"
 
-void hold_mute(struct store_hold *h)
+void store_hold_mute(struct store_hold *h)
 {
 	h->lost = NULL;
 	h->kept = NULL;
@@ -26,9 +26,9 @@ void hold_mute(struct store_hold *h)
 	}
 }
 
-void hold_free(struct store_hold *h)
+void store_hold_free(struct store_hold *h)
 {
-	hold_mute(h);
+	store_hold_mute(h);
 	list_remove(&h->link);
 	if (h->store->lease == h) {
 		h->store->lease = NULL;
@@ -80,8 +80,9 @@ static void deadline_fire(struct sched_timer *t)
 	store_hold_lost(h, &err);
 }
 
-struct store_hold *hold_new(struct store *st, struct slice key, size_t more,
-			    uint32_t ttl_ms, uint64_t sent_ms)
+struct store_hold *store_hold_new(struct store *st, struct slice key,
+				  size_t more, uint32_t ttl_ms,
+				  uint64_t sent_ms)
 {
 	struct store_hold *h = kv_calloc(1, sizeof *h + key.n + more);
 	uint8_t *bytes = (uint8_t *)(h + 1);
@@ -109,7 +110,8 @@ struct store_hold *hold_new(struct store *st, struct slice key, size_t more,
 
 /* Makes the stored name of a lock, KEY lock_dir '/' name. The bytes of the key
  * already follow the struct; the others are appended. */
-static void set_record(struct store_hold *h, const char *dir, const char *name)
+static void set_contender(struct store_hold *h, const char *dir,
+			  const char *name)
 {
 	uint8_t *p = (uint8_t *)(h + 1);
 	size_t n = h->key.n, dir_n = strlen(dir), name_n = strlen(name);
@@ -127,7 +129,8 @@ struct store_hold *store_lock_add(struct store *st,
 {
 	const char *dir = st->ops->lock_dir;
 	size_t more = name == NULL ? 0 : strlen(dir) + 1 + strlen(name);
-	struct store_hold *h = hold_new(st, req->key, more, ttl_ms, sent_ms);
+	struct store_hold *h =
+	    store_hold_new(st, req->key, more, ttl_ms, sent_ms);
 
 	PRE((name == NULL) == (dir == NULL));
 	PRE(req->token != 0 && req->key.n > 0);
@@ -137,12 +140,12 @@ struct store_hold *store_lock_add(struct store *st,
 	h->token = req->token;
 	h->at_key = req->at_key;
 	if (name != NULL) {
-		set_record(h, dir, name);
+		set_contender(h, dir, name);
 	}
 	if (name != NULL && st->closing == STORE_OPEN) {
 		h->guard = guard_start(h);
 		if (h->guard == NULL) {
-			hold_free(h);
+			store_hold_free(h);
 			return NULL;
 		}
 	}
@@ -170,7 +173,7 @@ void store_hold_lost(struct store_hold *h, const struct kv_err *why)
 	void *ctx = h->lost_ctx;
 	struct kv_err err = *why;
 
-	hold_free(h);
+	store_hold_free(h);
 	if (lost != NULL) {
 		lost(ctx, &err);
 	}

@@ -16,7 +16,7 @@ struct store_hold *store_lease_add(struct store *st,
 				   uint32_t ttl_ms, uint64_t sent_ms)
 {
 	struct store_hold *h =
-	    hold_new(st, slice_of(NULL, 0), 0, ttl_ms, sent_ms);
+	    store_hold_new(st, slice_of(NULL, 0), 0, ttl_ms, sent_ms);
 
 	PRE(st->lease == NULL && st->leasing);
 	if (h != NULL) {
@@ -95,7 +95,7 @@ static void deliver_end(struct store_req *r)
 	struct store_lease_req *req =
 	    kv_container_of(r, struct store_lease_req, req);
 
-	hold_free(r->store->lease);
+	store_hold_free(r->store->lease);
 	req->cb(req);
 }
 
@@ -110,12 +110,12 @@ int store_lease_end(struct store *st, struct store_lease_req *req)
 		return kv_fail(&req->err, KV_KEY_NOT_FOUND,
 			       "lease_end: this store has no lease");
 	}
-	hold_mute(st->lease);
+	store_hold_mute(st->lease);
 	st->lease->ending = true;
 	req_begin(st, &req->req, STORE_REQ_LEASE, deliver_end);
 	rv = req_settle(&req->req, st->ops->lease_end(st, req), &req->err);
 	if (rv != KV_OK) {
-		hold_free(st->lease);
+		store_hold_free(st->lease);
 	}
 	return rv;
 }

@@ -69,7 +69,7 @@ static int check_lock(struct store *st, struct store_lock_req *req,
  * already. */
 static bool connect_holder(struct store *st, const struct store_lock_req *req)
 {
-	struct store_hold *h = hold_find(st, req->key);
+	struct store_hold *h = store_hold_find(st, req->key);
 
 	if (h == NULL || h->token != req->token) {
 		return false;
@@ -406,7 +406,7 @@ int store_lock(struct store *st, struct store_lock_req *req)
 	}
 	req->ttl_ms =
 	    req->ttl_ms == 0 ? TTL_DEFAULT : KV_MAX(req->ttl_ms, TTL_LEAST);
-	if (hold_find(st, req->key) != NULL) {
+	if (store_hold_find(st, req->key) != NULL) {
 		return kv_fail_tagged(&req->err, KV_CANNOT_LOCK,
 				      KV_TAG_NAMES_KEY,
 				      "lock %s: this store holds it already",
@@ -424,7 +424,7 @@ int store_lock(struct store *st, struct store_lock_req *req)
 
 static void free_unlocked(struct store_lock_req *req)
 {
-	hold_free(req->hold);
+	store_hold_free(req->hold);
 	req->hold = NULL;
 }
 
@@ -446,7 +446,7 @@ int store_unlock(struct store *st, struct store_lock_req *req)
 	if (rv != KV_OK) {
 		return rv;
 	}
-	h = hold_find(st, req->key);
+	h = store_hold_find(st, req->key);
 	if (h == NULL || h->ending || h->token != req->token) {
 		return kv_fail(&req->err, KV_KEY_NOT_FOUND,
 			       "unlock %s: this store does not hold it with "
@@ -454,7 +454,7 @@ int store_unlock(struct store *st, struct store_lock_req *req)
 			       slice_print(req->key, text, sizeof text));
 	}
 	POINT("lock.release");
-	hold_mute(h);
+	store_hold_mute(h);
 	h->ending = true;
 	req->hold = h;
 	req_begin(st, &req->req, STORE_REQ_LOCK, deliver_unlock);

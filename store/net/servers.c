@@ -133,7 +133,7 @@ int servers_read(const struct servers_text *t, struct servers *out,
 	memset(out, 0, sizeof *out);
 	out->use_tls = strcmp(t->scheme, t->tls_scheme) == 0;
 	out->tls.alpn = t->alpn;
-	out->roster = roster_hold(t->roster);
+	out->roster = roster_retain(t->roster);
 	rv = read_options(t, out, err);
 	if (rv == KV_OK) {
 		rv = check_options(t, out, err);

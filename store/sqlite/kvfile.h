@@ -268,9 +268,9 @@ int kvfile_scan(struct kvfile *f, const struct store *st,
 int kvfile_write(struct kvfile *f, const struct store *st,
 		 struct store_write *req) KV_MUSTCHECK;
 
-/* STORE_SAVE_RECORD: sets req->err. */
-int kvfile_save_record(struct kvfile *f, const struct store *st,
-		       struct store_backup *req) KV_MUSTCHECK;
+/* STORE_SAVE_MANIFEST: sets req->err. */
+int kvfile_save_manifest(struct kvfile *f, const struct store *st,
+			 struct store_backup *req) KV_MUSTCHECK;
 /* See store_peek(). */
 int kvfile_peek(struct kvfile *f, const struct store *st,
 		struct store_peek *peek, struct kv_err *err) KV_MUSTCHECK;
@@ -303,7 +303,7 @@ int kvfile_history(struct kvfile *f, const struct store *st,
 /* ---- locks: kvfile_lock.c ------------------------------------------------ */
 
 /* A lock, for the functions below. */
-struct kvfile_hold {
+struct kvfile_lock_row {
 	struct slice key;   /* the stored key */
 	struct slice value; /* the holder's text, for others to read */
 	bool at_key;	    /* see store_lock_req */
@@ -321,21 +321,21 @@ struct kvfile_hold {
 
 /* Gets the lock and sets its token. KV_CANNOT_LOCK, without a text: another
  * holder has it. KV_KEY_EXISTS, likewise: see store_lock_occupied(). */
-int kvfile_lock(struct kvfile *f, struct kvfile_hold *hold,
+int kvfile_lock(struct kvfile *f, struct kvfile_lock_row *lock,
 		struct kv_err *err) KV_MUSTCHECK;
 /* Prolongs the lock by ttl_ms. KV_CANNOT_LOCK: it is not held any more. */
-int kvfile_renew(struct kvfile *f, const struct kvfile_hold *hold,
+int kvfile_renew(struct kvfile *f, const struct kvfile_lock_row *lock,
 		 struct kv_err *err) KV_MUSTCHECK;
 /* Checks, without writing, that the lock is still held. KV_CANNOT_LOCK: it is
  * not. */
-int kvfile_check(struct kvfile *f, const struct kvfile_hold *hold,
+int kvfile_check(struct kvfile *f, const struct kvfile_lock_row *lock,
 		 struct kv_err *err) KV_MUSTCHECK;
 /* Releases the lock. KV_KEY_NOT_FOUND: it is not held any more. */
-int kvfile_unlock(struct kvfile *f, const struct kvfile_hold *hold,
+int kvfile_unlock(struct kvfile *f, const struct kvfile_lock_row *lock,
 		  struct kv_err *err) KV_MUSTCHECK;
 /* Like kvfile_check(), but inside a transaction that the caller has started. */
-int kvfile_holds(struct kvfile *f, const struct kvfile_hold *hold,
-		 struct kv_err *err) KV_MUSTCHECK;
+int kvfile_has_lock(struct kvfile *f, const struct kvfile_lock_row *lock,
+		    struct kv_err *err) KV_MUSTCHECK;
 
 /* Like kvfile_begin(), but first deletes the values of locks with at_key that
  * are over at f->now_ms, and then sets f->swept. */

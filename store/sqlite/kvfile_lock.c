@@ -75,14 +75,14 @@ static int fail_locking(struct kvfile *f, int rc, struct kv_err *err)
 }
 
 /* Sets err to `status`: the lock is not held any more. */
-static int is_over(const struct kvfile_hold *hold, int status,
+static int is_over(const struct kvfile_lock_row *lock, int status,
 		   struct kv_err *err)
 {
 	char key[SLICE_PRINT_MAX];
 
 	return kv_fail_tagged(err, status, KV_TAG_NAMES_KEY,
 			      "lock %s: it is not held any more",
-			      slice_print(hold->key, key, sizeof key));
+			      slice_print(lock->key, key, sizeof key));
 }
 
 /* Ends the transaction. Commits it only if rv is KV_OK. */
@@ -110,7 +110,7 @@ static int has_table(struct kvfile *f, const char *name, bool *out)
 /* ---- is it held? --------------------------------------------------------- */
 
 /* KV_CANNOT_LOCK: another holder has the lock, until hold->until_ms. */
-static int check_row(struct kvfile *f, struct kvfile_hold *hold,
+static int check_row(struct kvfile *f, struct kvfile_lock_row *lock,
 		     struct kv_err *err)
 {
 	struct query q = query_open(
@@ -118,12 +118,12 @@ static int check_row(struct kvfile *f, struct kvfile_hold *hold,
 	int rv = KV_OK;
 	int rc;
 
-	query_bind_bytes(&q, 1, hold->key);
+	query_bind_bytes(&q, 1, lock->key);
 	if (query_step(&q)) {
-		hold->until_ms = query_uint(&q, 0);
-		if (hold->until_ms > hold->now_ms) {
-			hold->holder =
-			    slice_dup(hold->arena, stmt_column(q.s, 1));
+		lock->until_ms = query_uint(&q, 0);
+		if (lock->until_ms > lock->now_ms) {
+			lock->holder =
+			    slice_dup(lock->arena, stmt_column(q.s, 1));
 			rv = KV_CANNOT_LOCK;
 		}
 	}
@@ -132,7 +132,7 @@ static int check_row(struct kvfile *f, struct kvfile_hold *hold,
 }
 
 /* The same for a lock of the older form. */
-static int check_old(struct kvfile *f, struct kvfile_hold *hold,
+static int check_old(struct kvfile *f, struct kvfile_lock_row *lock,
 		     struct kv_err *err)
 {
 	int64_t until;
@@ -142,39 +142,39 @@ static int check_old(struct kvfile *f, struct kvfile_hold *hold,
 
 	if (rc == SQLITE_OK && there) {
 		rc = run_sql(f, "SELECT until_ms FROM kv_lock WHERE key = ?1",
-			     hold->key, 0, 0, &until, &rows);
+			     lock->key, 0, 0, &until, &rows);
 	}
 	if (rc != SQLITE_OK) {
 		return fail_locking(f, rc, err);
 	}
-	if (rows == 0 || (uint64_t)until <= hold->now_ms) {
+	if (rows == 0 || (uint64_t)until <= lock->now_ms) {
 		return KV_OK;
 	}
-	hold->until_ms = (uint64_t)until;
+	lock->until_ms = (uint64_t)until;
 	return KV_CANNOT_LOCK;
 }
 
-static int check_free(struct kvfile *f, struct kvfile_hold *hold,
+static int check_free(struct kvfile *f, struct kvfile_lock_row *lock,
 		      struct kv_err *err)
 {
 	bool there;
 	int rc = has_table(f, "kv_hold", &there);
 	int rv = KV_OK;
 
-	if (hold->seize) {
+	if (lock->seize) {
 		return KV_OK;
 	}
 	if (rc != SQLITE_OK) {
 		return fail_locking(f, rc, err);
 	}
 	if (there) {
-		rv = check_row(f, hold, err);
+		rv = check_row(f, lock, err);
 	}
-	return rv == KV_OK ? check_old(f, hold, err) : rv;
+	return rv == KV_OK ? check_old(f, lock, err) : rv;
 }
 
-int kvfile_holds(struct kvfile *f, const struct kvfile_hold *hold,
-		 struct kv_err *err)
+int kvfile_has_lock(struct kvfile *f, const struct kvfile_lock_row *lock,
+		    struct kv_err *err)
 {
 	int64_t until = 0;
 	bool there = false;
@@ -185,29 +185,29 @@ int kvfile_holds(struct kvfile *f, const struct kvfile_hold *hold,
 		rc = run_sql(f,
 			     "SELECT until_ms FROM kv_hold "
 			     "WHERE key = ?1 AND token = ?2",
-			     hold->key, (int64_t)hold->token, 0, &until, &rows);
+			     lock->key, (int64_t)lock->token, 0, &until, &rows);
 	}
 	if (rc != SQLITE_OK) {
 		return fail_locking(f, rc, err);
 	}
-	return rows > 0 && (uint64_t)until > hold->now_ms
+	return rows > 0 && (uint64_t)until > lock->now_ms
 		   ? KV_OK
-		   : is_over(hold, KV_CANNOT_LOCK, err);
+		   : is_over(lock, KV_CANNOT_LOCK, err);
 }
 
 /* If the file was deleted, the lock is lost: whoever wants it next creates
  * another file and gets it. */
-int kvfile_check(struct kvfile *f, const struct kvfile_hold *hold,
+int kvfile_check(struct kvfile *f, const struct kvfile_lock_row *lock,
 		 struct kv_err *err)
 {
 	struct kvfile_head head;
 	int rv = kvfile_begin(f, KVFILE_READ_ONLY, &head, err);
 
 	if (rv == KV_OK) {
-		rv = kvfile_holds(f, hold, err);
+		rv = kvfile_has_lock(f, lock, err);
 		kvfile_end(f);
 	} else if (access(f->path, F_OK) != 0 && errno == ENOENT) {
-		rv = is_over(hold, KV_CANNOT_LOCK, err);
+		rv = is_over(lock, KV_CANNOT_LOCK, err);
 	}
 	return rv;
 }
@@ -235,27 +235,27 @@ static int clear_old(struct kvfile *f, struct slice key)
 }
 
 /* For at_key: creates the key. KV_KEY_EXISTS, without a text: it exists. */
-static int put_value(struct kvfile *f, const struct kvfile_hold *hold,
+static int put_value(struct kvfile *f, const struct kvfile_lock_row *lock,
 		     struct kv_err *err)
 {
-	struct store_op op = {.kind = STORE_OP_PUT, .value = hold->value};
+	struct store_op op = {.kind = STORE_OP_PUT, .value = lock->value};
 	int64_t ignored;
 	int rows;
 	int rc = run_sql(f, "SELECT 1 FROM kv k WHERE " KVFILE_BYTES " = ?1",
-			 hold->key, 0, 0, &ignored, &rows);
+			 lock->key, 0, 0, &ignored, &rows);
 
 	if (rows > 0) {
 		return KV_KEY_EXISTS;
 	}
 	if (rc == SQLITE_OK) {
-		rc = run_sql(f, VALUES_TABLE, hold->key, 0, 0, &ignored, &rows);
+		rc = run_sql(f, VALUES_TABLE, lock->key, 0, 0, &ignored, &rows);
 	}
 	if (rc == SQLITE_OK) {
-		rc = kvfile_do(f, &op, hold->key);
+		rc = kvfile_do(f, &op, lock->key);
 	}
 	if (rc == SQLITE_OK) {
 		rc = run_sql(f, "INSERT INTO kv_lock VALUES(?1, ?2, 0)",
-			     hold->key, (int64_t)op.index, 0, &ignored, &rows);
+			     lock->key, (int64_t)op.index, 0, &ignored, &rows);
 	}
 	return rc == SQLITE_OK ? KV_OK : fail_locking(f, rc, err);
 }
@@ -274,7 +274,8 @@ static int put_row(struct kvfile *f, struct slice key, uint64_t token,
 	return query_finish(&q);
 }
 
-static int take_lock(struct kvfile *f, struct kvfile_hold *hold, uint64_t index)
+static int take_lock(struct kvfile *f, struct kvfile_lock_row *lock,
+		     uint64_t index)
 {
 	const struct slice none = slice_of(NULL, 0);
 	int64_t last, ignored;
@@ -286,27 +287,28 @@ static int take_lock(struct kvfile *f, struct kvfile_hold *hold, uint64_t index)
 			     none, 0, 0, &last, &rows);
 	}
 	if (rc == SQLITE_OK) {
-		hold->token =
-		    KV_MAX(KV_MAX((uint64_t)last, index) + 1, hold->now_ms);
-		rc = put_row(f, none, hold->token, 0, none);
+		lock->token =
+		    KV_MAX(KV_MAX((uint64_t)last, index) + 1, lock->now_ms);
+		rc = put_row(f, none, lock->token, 0, none);
 	}
 	if (rc == SQLITE_OK) {
-		rc = put_row(f, hold->key, hold->token,
-			     hold->now_ms + hold->ttl_ms, hold->value);
+		rc = put_row(f, lock->key, lock->token,
+			     lock->now_ms + lock->ttl_ms, lock->value);
 	}
-	return rc == SQLITE_OK ? clear_old(f, hold->key) : rc;
+	return rc == SQLITE_OK ? clear_old(f, lock->key) : rc;
 }
 
 /* First checks in a read transaction whether the lock is free. Otherwise
  * programs that wait for a lock would block all writes again and again. */
-int kvfile_lock(struct kvfile *f, struct kvfile_hold *hold, struct kv_err *err)
+int kvfile_lock(struct kvfile *f, struct kvfile_lock_row *lock,
+		struct kv_err *err)
 {
 	struct kvfile_head head;
 	int rv = kvfile_begin(f, KVFILE_READ, &head, err);
 	int rc;
 
 	if (rv == KV_OK) {
-		rv = check_free(f, hold, err);
+		rv = check_free(f, lock, err);
 		kvfile_end(f);
 	}
 	if (rv == KV_OK) {
@@ -315,18 +317,18 @@ int kvfile_lock(struct kvfile *f, struct kvfile_hold *hold, struct kv_err *err)
 	if (rv != KV_OK) {
 		return rv;
 	}
-	rv = check_free(f, hold, err);
+	rv = check_free(f, lock, err);
 	if (rv == KV_OK) {
-		rc = take_lock(f, hold, head.index);
+		rc = take_lock(f, lock, head.index);
 		rv = rc == SQLITE_OK ? KV_OK : fail_locking(f, rc, err);
 	}
-	if (rv == KV_OK && hold->at_key) {
-		rv = put_value(f, hold, err);
+	if (rv == KV_OK && lock->at_key) {
+		rv = put_value(f, lock, err);
 	}
 	return end_transaction(f, rv, err);
 }
 
-int kvfile_renew(struct kvfile *f, const struct kvfile_hold *hold,
+int kvfile_renew(struct kvfile *f, const struct kvfile_lock_row *lock,
 		 struct kv_err *err)
 {
 	struct kvfile_head head;
@@ -338,20 +340,20 @@ int kvfile_renew(struct kvfile *f, const struct kvfile_hold *hold,
 	if (rv != KV_OK) {
 		return rv;
 	}
-	rv = kvfile_holds(f, hold, err);
+	rv = kvfile_has_lock(f, lock, err);
 	if (rv == KV_OK) {
 		rc = run_sql(f,
 			     "UPDATE kv_hold SET until_ms = ?3 "
 			     "WHERE key = ?1 AND token = ?2",
-			     hold->key, (int64_t)hold->token,
-			     (int64_t)(hold->now_ms + hold->ttl_ms), &ignored,
+			     lock->key, (int64_t)lock->token,
+			     (int64_t)(lock->now_ms + lock->ttl_ms), &ignored,
 			     &rows);
 		rv = rc == SQLITE_OK ? KV_OK : fail_locking(f, rc, err);
 	}
 	return end_transaction(f, rv, err);
 }
 
-int kvfile_unlock(struct kvfile *f, const struct kvfile_hold *hold,
+int kvfile_unlock(struct kvfile *f, const struct kvfile_lock_row *lock,
 		  struct kv_err *err)
 {
 	struct kvfile_head head;
@@ -368,15 +370,15 @@ int kvfile_unlock(struct kvfile *f, const struct kvfile_hold *hold,
 	if (rc == SQLITE_OK && there) {
 		rc = run_sql(
 		    f, "DELETE FROM kv_hold WHERE key = ?1 AND token = ?2",
-		    hold->key, (int64_t)hold->token, 0, &ignored, &rows);
+		    lock->key, (int64_t)lock->token, 0, &ignored, &rows);
 	}
 	if (rc == SQLITE_OK && rows > 0) {
-		rc = clear_old(f, hold->key);
+		rc = clear_old(f, lock->key);
 	}
 	if (rc != SQLITE_OK) {
 		rv = fail_locking(f, rc, err);
 	} else if (rows == 0) {
-		rv = is_over(hold, KV_KEY_NOT_FOUND, err);
+		rv = is_over(lock, KV_KEY_NOT_FOUND, err);
 	}
 	return end_transaction(f, rv, err);
 }

@@ -17,18 +17,19 @@ static bool is_within(struct slice key, struct slice tree)
 	return slice_eq(key, tree) || slice_below(key, tree);
 }
 
-static struct store_record copy_record(struct query *q, struct arena *arena)
+static struct store_manifest copy_manifest(struct query *q, struct arena *arena)
 {
-	return (struct store_record){.tree = query_copy(q, 0, arena),
-				     .settings = query_copy(q, 1, arena),
-				     .kept = (enum store_kept)query_uint(q, 2),
-				     .uncopied = query_uint(q, 3),
-				     .followed_ms = query_uint(q, 4)};
+	return (struct store_manifest){.tree = query_copy(q, 0, arena),
+				       .settings = query_copy(q, 1, arena),
+				       .kept =
+					   (enum store_kept)query_uint(q, 2),
+				       .uncopied = query_uint(q, 3),
+				       .followed_ms = query_uint(q, 4)};
 }
 
 /* Trees come in ascending order, so those above the prefix come first, and the
  * nearest of them last. */
-static void add_record(const struct peeking *p, struct query *q)
+static void add_manifest(const struct peeking *p, struct query *q)
 {
 	struct store_peek *peek = p->peek;
 	struct slice tree = stmt_column(q->s, 0);
@@ -37,21 +38,21 @@ static void add_record(const struct peeking *p, struct query *q)
 	if (!is_above && !is_within(tree, p->prefix)) {
 		return;
 	}
-	if (is_above && peek->n_records > 0 &&
-	    !slice_eq(peek->records[0].tree, tree)) {
-		peek->n_records = 0;
+	if (is_above && peek->n_manifests > 0 &&
+	    !slice_eq(peek->manifests[0].tree, tree)) {
+		peek->n_manifests = 0;
 	}
-	if (!kv_grow((void **)&peek->records, &peek->cap_records,
-		     peek->n_records + 1, sizeof *peek->records)) {
+	if (!kv_grow((void **)&peek->manifests, &peek->cap_manifests,
+		     peek->n_manifests + 1, sizeof *peek->manifests)) {
 		q->rc = SQLITE_NOMEM;
 		return;
 	}
-	peek->records[peek->n_records++] = copy_record(q, &peek->arena);
+	peek->manifests[peek->n_manifests++] = copy_manifest(q, &peek->arena);
 }
 
-/* A view from before a tree's first record gets only its settings: they are the
- * best guess at what the file has left out. */
-static int read_records(const struct peeking *p)
+/* A view from before a tree's first manifest gets only its settings: they are
+ * the best guess at what the file has left out. */
+static int read_manifests(const struct peeking *p)
 {
 	struct query q = query_open(
 	    p->f,
@@ -66,12 +67,12 @@ static int read_records(const struct peeking *p)
 
 	query_bind_uint(&q, 1, p->revision);
 	while (query_step(&q)) {
-		add_record(p, &q);
+		add_manifest(p, &q);
 	}
 	return query_close(&q);
 }
 
-static int read_former_records(const struct peeking *p)
+static int read_former_manifests(const struct peeking *p)
 {
 	struct store_peek *peek = p->peek;
 	struct query q = query_open(
@@ -84,7 +85,7 @@ static int read_former_records(const struct peeking *p)
 		if (kv_grow((void **)&peek->former, &peek->cap_former,
 			    peek->n_former + 1, sizeof *peek->former)) {
 			peek->former[peek->n_former++] =
-			    copy_record(&q, &peek->arena);
+			    copy_manifest(&q, &peek->arena);
 		} else {
 			q.rc = SQLITE_NOMEM;
 		}
@@ -234,11 +235,11 @@ static int read_all(const struct peeking *p)
 		p->peek->accepts_attrs =
 		    has[SCHEMA_ATTRS] || has[SCHEMA_ACCEPTS];
 	}
-	if (rc == SQLITE_OK && has[SCHEMA_RECORDS]) {
-		rc = read_records(p);
+	if (rc == SQLITE_OK && has[SCHEMA_MANIFESTS]) {
+		rc = read_manifests(p);
 	}
-	if (rc == SQLITE_OK && has[SCHEMA_RECORDS]) {
-		rc = read_former_records(p);
+	if (rc == SQLITE_OK && has[SCHEMA_MANIFESTS]) {
+		rc = read_former_manifests(p);
 	}
 	if (rc == SQLITE_OK && has[SCHEMA_ATTRS] && p->peek->with_parents) {
 		rc = read_parents(p);

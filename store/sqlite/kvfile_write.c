@@ -190,19 +190,19 @@ static void undo_results(struct store_write *req)
 }
 
 /* If the write depends on a lock, checks that it is still held. */
-static int check_hold(struct kvfile *f, struct store_write *req)
+static int check_lock(struct kvfile *f, struct store_write *req)
 {
-	struct kvfile_hold hold = {.token = req->lock.token,
-				   .now_ms = f->now_ms};
+	struct kvfile_lock_row lock = {.token = req->lock.token,
+				       .now_ms = f->now_ms};
 	struct arena arena = {0};
 	int rv;
 
 	if (req->lock.key.n == 0) {
 		return KV_OK;
 	}
-	hold.key = store_record_key(req, &arena);
-	rv = hold.key.p == NULL ? no_memory(&req->err)
-				: kvfile_holds(f, &hold, &req->err);
+	lock.key = store_record_key(req, &arena);
+	rv = lock.key.p == NULL ? no_memory(&req->err)
+				: kvfile_has_lock(f, &lock, &req->err);
 	arena_free(&arena);
 	return rv;
 }
@@ -248,7 +248,7 @@ int kvfile_write(struct kvfile *f, const struct store *st,
 			     "%s: " KVFILE_REPLACED, f->path);
 		goto err_all;
 	}
-	rv = check_hold(f, req);
+	rv = check_lock(f, req);
 	if (rv == KV_CANNOT_LOCK) {
 		kvfile_end(f);
 		return rv; /* check_write() has set all ops to KV_CANCELED */

@@ -78,7 +78,7 @@ enum schema_part {
 	SCHEMA_HISTORY,
 	SCHEMA_ATTRS,
 	SCHEMA_ACCEPTS, /* it may get SCHEMA_ATTRS without being asked */
-	SCHEMA_RECORDS,
+	SCHEMA_MANIFESTS,
 	SCHEMA_JUMPS, /* of the clock; only with SCHEMA_HISTORY */
 	SCHEMA_PARTS
 };

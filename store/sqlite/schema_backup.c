@@ -46,7 +46,7 @@ static const struct schema_object accepts[] = {
 
 /* One row for each time that a route has followed its source without a break
  * and with the same settings, from the revision `since` on. */
-static const struct schema_object records[] = {
+static const struct schema_object manifests[] = {
 	{"kv_backups",
 	 "CREATE TABLE kv_backups(id INTEGER PRIMARY KEY, tree BLOB NOT NULL, "
 	 "route BLOB NOT NULL, since INTEGER NOT NULL, settings BLOB NOT NULL, "
@@ -108,6 +108,6 @@ const struct schema_objects schema_parts[SCHEMA_PARTS] = {
     [SCHEMA_HISTORY] = {schema_history, KV_COUNT(schema_history)},
     [SCHEMA_ATTRS] = {attrs, KV_COUNT(attrs)},
     [SCHEMA_ACCEPTS] = {accepts, KV_COUNT(accepts)},
-    [SCHEMA_RECORDS] = {records, KV_COUNT(records)},
+    [SCHEMA_MANIFESTS] = {manifests, KV_COUNT(manifests)},
     [SCHEMA_JUMPS] = {jumps, KV_COUNT(jumps)},
 };

@@ -45,7 +45,7 @@ struct watch {
 	struct kv_err err;
 };
 
-/* A scan, a write, a record, or a page of the history. */
+/* A scan, a write, a manifest, or a page of the history. */
 struct job {
 	struct worker_job work;
 	struct backend *backend;
@@ -102,13 +102,13 @@ static void work_history(struct worker_job *work)
 	b->file.canceled = NULL;
 }
 
-static void work_record(struct worker_job *work)
+static void work_manifest(struct worker_job *work)
 {
 	struct job *job = job_of(work);
 	struct backend *b = job->backend;
 
 	b->file.canceled = &job->canceled;
-	(void)!kvfile_save_record(
+	(void)!kvfile_save_manifest(
 	    &b->file, b->store,
 	    kv_container_of(job->req, struct store_backup, req));
 	b->file.canceled = NULL;
@@ -172,7 +172,7 @@ static void done_write(struct worker_job *work)
 	finish_job(job);
 }
 
-static void done_record(struct worker_job *work)
+static void done_manifest(struct worker_job *work)
 {
 	sqlite_await_idle(job_of(work)->backend);
 	finish_job(job_of(work));
@@ -216,7 +216,8 @@ static int sqlite_history(struct store *st, struct store_history *req)
 
 static int sqlite_backup(struct store *st, struct store_backup *req)
 {
-	return submit_job(st, &req->req, work_record, done_record, &req->err);
+	return submit_job(st, &req->req, work_manifest, done_manifest,
+			  &req->err);
 }
 
 /* ---- changes ------------------------------------------------------------- */

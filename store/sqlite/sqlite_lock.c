@@ -22,7 +22,7 @@ struct lock_job {
 	struct worker_job work;
 	struct backend *backend;
 	struct store_lock_req *req;
-	struct kvfile_hold hold;
+	struct kvfile_lock_row row;
 	struct arena arena;
 	uint64_t held; /* for renew and check: id of the hold */
 	uint64_t sent_ms;
@@ -48,7 +48,7 @@ static void set_time(struct lock_job *job)
 {
 	struct sched *s = job->backend->store->sched;
 
-	job->hold.now_ms = sched_wall(s);
+	job->row.now_ms = sched_wall(s);
 	job->sent_ms = sched_now(s);
 }
 
@@ -64,12 +64,12 @@ static struct lock_job *lock_job_new(struct store *st, struct slice key,
 	job->backend = st->impl;
 	atomic_init(&job->canceled, false);
 	list_init(&job->link);
-	job->hold.key = store_stored_key(st, &job->arena, key);
-	job->hold.token = token;
-	job->hold.ttl_ms = ttl_ms;
-	job->hold.arena = &job->arena;
+	job->row.key = store_stored_key(st, &job->arena, key);
+	job->row.token = token;
+	job->row.ttl_ms = ttl_ms;
+	job->row.arena = &job->arena;
 	set_time(job);
-	if (job->hold.key.p == NULL) {
+	if (job->row.key.p == NULL) {
 		lock_job_free(job);
 		return NULL;
 	}
@@ -99,7 +99,7 @@ static void work_lock(struct worker_job *work)
 	kv_err_clear(&job->err);
 	job->backend->file.canceled = &job->canceled;
 	job->err.status =
-	    kvfile_lock(&job->backend->file, &job->hold, &job->err);
+	    kvfile_lock(&job->backend->file, &job->row, &job->err);
 	job->backend->file.canceled = NULL;
 }
 
@@ -114,7 +114,7 @@ static void end_lock(struct lock_job *job)
 static void start_wait(struct lock_job *job)
 {
 	uint64_t now = sched_wall(job->backend->store->sched);
-	uint64_t until = job->hold.until_ms;
+	uint64_t until = job->row.until_ms;
 
 	list_push_back(&job->backend->lockers, &job->link);
 	sched_timer_start(job->backend->store->sched, &job->again,
@@ -141,7 +141,7 @@ static void done_lock(struct worker_job *work)
 	struct store_lock_req *req = job->req;
 
 	if (job->err.status == KV_OK) {
-		req->token = job->hold.token;
+		req->token = job->row.token;
 		sqlite_wake_all(job->backend); /* at_key writes a key */
 		if (store_lock_add(job->backend->store, req, NULL, req->ttl_ms,
 				   job->sent_ms) == NULL) {
@@ -156,7 +156,7 @@ static void done_lock(struct worker_job *work)
 	} else if (atomic_load(&job->canceled)) {
 		(void)kv_fail(&req->err, KV_CANCELED, "lock: canceled");
 	} else if (req->try_only) {
-		(void)store_lock_taken(req, job->hold.holder);
+		(void)store_lock_taken(req, job->row.holder);
 	} else {
 		start_wait(job);
 		return;
@@ -174,9 +174,9 @@ int sqlite_lock(struct store *st, struct store_lock_req *req)
 	}
 	job = lock_job_new(st, req->key, 0, req->ttl_ms);
 	if (job != NULL) {
-		job->hold.value = req->value;
-		job->hold.at_key = req->at_key;
-		job->hold.seize = req->seize;
+		job->row.value = req->value;
+		job->row.at_key = req->at_key;
+		job->row.seize = req->seize;
 		job->again.fire = again_fire;
 		req->req.impl = job;
 	}
@@ -205,7 +205,7 @@ static void work_unlock(struct worker_job *work)
 {
 	struct lock_job *job = lock_job_of(work);
 
-	(void)!kvfile_unlock(&job->backend->file, &job->hold, &job->err);
+	(void)!kvfile_unlock(&job->backend->file, &job->row, &job->err);
 }
 
 /* Wakes watches and those who wait for a lock, as kvfile_check_changed() does
@@ -250,14 +250,14 @@ static void work_renew(struct worker_job *work)
 {
 	struct lock_job *job = lock_job_of(work);
 
-	(void)!kvfile_renew(&job->backend->file, &job->hold, &job->err);
+	(void)!kvfile_renew(&job->backend->file, &job->row, &job->err);
 }
 
 static void work_check(struct worker_job *work)
 {
 	struct lock_job *job = lock_job_of(work);
 
-	(void)!kvfile_check(&job->backend->file, &job->hold, &job->err);
+	(void)!kvfile_check(&job->backend->file, &job->row, &job->err);
 }
 
 /* A renewal or check has ended. Other errors are ignored: store_hold.c tries

@@ -94,7 +94,7 @@ static bool find_position(const struct hub *hub, const struct subscriber *sub,
 
 /* False if the user's request waits for an index that is still to come
  * (`want`): only its own feed can report that, or has been asked to. */
-static bool wants_no_mark(const struct subscriber *sub)
+static bool wants_no_progress(const struct subscriber *sub)
 {
 	const struct store_next *req = sub->w.next;
 	uint64_t reached = sub->feed->pulling ? 0 : sub->position;
@@ -105,7 +105,7 @@ static bool wants_no_mark(const struct subscriber *sub)
 static bool may_join(const struct subscriber *sub)
 {
 	return sub->opened && sub->settled && !sub->resuming &&
-	       sub->position > 0 && wants_no_mark(sub);
+	       sub->position > 0 && wants_no_progress(sub);
 }
 
 /* Moves a subscriber with its own feed into the hub, if possible. If its

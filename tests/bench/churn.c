@@ -42,7 +42,7 @@ struct slot {
 	char number[32];
 	uint8_t *values;
 	struct marker *marker; /* whose number is in it, or NULL */
-	uint64_t marked;
+	uint64_t marker_number;
 	bool busy;
 };
 
@@ -140,8 +140,9 @@ static void on_write(struct store_write *req)
 	if (req->err.status != KV_OK) {
 		bench_die("write: %s", req->err.text);
 	}
-	if (m != NULL && m->seen < s->marked) {
-		m->acked_us[s->marked % NUMBERS] = (int64_t)bench_now_us();
+	if (m != NULL && m->seen < s->marker_number) {
+		m->acked_us[s->marker_number % NUMBERS] =
+		    (int64_t)bench_now_us();
 	}
 	c->acked += req->n_ops;
 	s->busy = false;
@@ -156,7 +157,7 @@ static void set_op(struct slot *s, size_t i, struct slice key,
 	    (struct store_op){.kind = STORE_OP_PUT, .key = key, .value = value};
 }
 
-static void mark(struct slot *s, size_t i)
+static void put_marker(struct slot *s, size_t i)
 {
 	struct churn *c = s->c;
 	struct marker *m = &c->markers[c->next_marker++ % MARKERS];
@@ -165,7 +166,7 @@ static void mark(struct slot *s, size_t i)
 		bench_die("the target is too far behind");
 	}
 	s->marker = m;
-	s->marked = ++m->sent;
+	s->marker_number = ++m->sent;
 	m->acked_us[m->sent % NUMBERS] = 0;
 	(void)snprintf(s->number, sizeof s->number, "%llu",
 		       (unsigned long long)m->sent);
@@ -206,7 +207,7 @@ static void change(struct slot *s)
 		       slice_of(value, size));
 	}
 	if (c->writes++ % 2 == 0) {
-		mark(s, n - 1);
+		put_marker(s, n - 1);
 	}
 	write_ops(s, n);
 }
@@ -240,7 +241,7 @@ static void settle(struct churn *c, unsigned seconds)
 		while (s->busy) {
 			(void)uv_run(&c->b->uv, UV_RUN_ONCE);
 		}
-		mark(s, 0);
+		put_marker(s, 0);
 		write_ops(s, 1);
 	}
 	maybe_settled(c);

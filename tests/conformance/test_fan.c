@@ -86,12 +86,12 @@ static void change(struct fan *f, size_t key, const char *value)
 
 /* A last change, to another value than before; waits until all that are asked
  * have told all up to it. */
-static void settle(struct fan *f, const char *mark)
+static void settle(struct fan *f, const char *sentinel)
 {
 	uint64_t end = sched_now(f->w->sched) + WAIT_MS;
 	uint64_t index;
 
-	change(f, KEYS - 1, mark);
+	change(f, KEYS - 1, sentinel);
 	index = pair_of(f->w, name_of(f->w, KEYS - 1)).index;
 	for (size_t i = 0; i < TAILS; i++) {
 		struct tail *t = f->tails[i];
@@ -100,7 +100,7 @@ static void settle(struct fan *f, const char *mark)
 		       t->index < index) {
 			if (sched_now(f->w->sched) > end) {
 				fail_msg("watch %zu was not told of %s", i,
-					 mark);
+					 sentinel);
 			}
 			serve_all(f);
 		}
@@ -183,11 +183,11 @@ static void let_rest(struct fan *f, size_t i)
 /* They find together with a change or two. */
 static void expect_one_feed(struct fan *f)
 {
-	char mark[16];
+	char sentinel[16];
 
 	for (unsigned i = 0; i < 20 && count_feeds(f) > 1; i++) {
-		(void)snprintf(mark, sizeof mark, "together%u", i);
-		settle(f, mark);
+		(void)snprintf(sentinel, sizeof sentinel, "together%u", i);
+		settle(f, sentinel);
 		serve_all(f);
 	}
 	assert_int_equal(count_feeds(f), 1);
@@ -258,7 +258,7 @@ static void every_change_is_told_once(void **state)
 static void whoever_closes_leaves_the_others(void **state)
 {
 	struct world *w = *state;
-	char mark[16];
+	char sentinel[16];
 	struct fan f;
 
 	fan_open(&f, w);
@@ -270,8 +270,9 @@ static void whoever_closes_leaves_the_others(void **state)
 		f.tails[i] = NULL;
 		storm(&f, 10, 4 + (unsigned)i);
 		if (i + 1 < TAILS) {
-			(void)snprintf(mark, sizeof mark, "left %zu", i);
-			settle(&f, mark);
+			(void)snprintf(sentinel, sizeof sentinel, "left %zu",
+				       i);
+			settle(&f, sentinel);
 			assert_int_equal(count_feeds(&f), 1);
 		}
 		check_told(&f);
@@ -294,11 +295,11 @@ static void one_that_lags_holds_nobody_up(void **state)
 	let_rest(&f, 0);
 	stood = f.tails[0]->index;
 	for (unsigned i = 0; i < 8; i++) {
-		char mark[16];
+		char sentinel[16];
 
 		storm(&f, 3, 7 + i);
-		(void)snprintf(mark, sizeof mark, "on %u", i);
-		settle(&f, mark);
+		(void)snprintf(sentinel, sizeof sentinel, "on %u", i);
+		settle(&f, sentinel);
 	}
 	check_told(&f);
 	f.rests[0] = false;
@@ -317,9 +318,9 @@ static void one_that_lags_holds_nobody_up(void **state)
 	expect_one_feed(&f);
 }
 
-/* A mark is given to the one that wants it, though another waits for a change.
- */
-static void a_wanted_mark_is_given(void **state)
+/* A progress report is given to the one that wants it, though another waits for
+ * a change. */
+static void a_wanted_progress_report_is_given(void **state)
 {
 	struct world *w = *state;
 	struct fan f;
@@ -352,7 +353,7 @@ int group_fan(void)
 	    suite_test(every_change_is_told_once),
 	    suite_test(whoever_closes_leaves_the_others),
 	    suite_test(one_that_lags_holds_nobody_up),
-	    suite_test(a_wanted_mark_is_given),
+	    suite_test(a_wanted_progress_report_is_given),
 	};
 
 	return cmocka_run_group_tests_name("fan", tests, world_group_set_up,

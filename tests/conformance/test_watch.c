@@ -360,7 +360,8 @@ static void progress_counts_what_others_write(void **state)
 		expect_code(tail_pull(t, index), KV_OK);
 	}
 	assert_int_equal(t->n, 0);
-	/* The mark is a position to resume after: nothing is lost there. */
+	/* The progress report is a position to resume after: nothing is lost
+	 * there. */
 	tail_close(t);
 	t = tail_open(w, w->st, S("/mine"), t->index);
 	index = put_ok(w, "/mine/a", "1");
@@ -377,7 +378,7 @@ static void want_of_what_was_told_is_answered(void **state)
 	tail_init(t);
 	index = put_ok(w, "/a", "1");
 	tail_until(t, index);
-	/* Nothing new: the mark comes all the same, at once. */
+	/* Nothing new: the progress report comes all the same, at once. */
 	expect_code(tail_pull(t, index), KV_OK);
 	assert_int_equal(t->n, 1);
 	assert_true(t->index >= index);
@@ -399,7 +400,7 @@ static void a_pull_waits(void **state)
 		expect_missing(w, S("/none"));
 	}
 	while (c->called > 0) {
-		/* A progress mark is allowed. */
+		/* A progress report is allowed. */
 		expect_status(c, KV_OK);
 		assert_int_equal(c->u.next.batch->n, 0);
 		expect_code(tail_take(t, c), KV_OK);
@@ -833,7 +834,7 @@ static void a_silent_watch_is_confirmed(void **state)
 	h.written = put_ok(w, "/others/a", "1");
 	c = start_next(w, h.watch, 0);
 	for (unsigned i = 0; i < 60 && !(h.answered && h.reached); i++) {
-		if (c->called > 0) { /* a mark is as good */
+		if (c->called > 0) { /* a progress report is as good */
 			expect_status(c, KV_OK);
 			assert_int_equal(c->u.next.batch->n, 0);
 			c = start_next(w, h.watch, 0);

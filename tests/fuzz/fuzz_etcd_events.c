@@ -2,7 +2,7 @@
  * schedule of events that a server may send.
  *
  *   input: {0}, bytes --> etcd_unpack --> etcd_events_add --> etcd_events_take
- *          {1}, steps --> events, fragments, marks, pulls --> each event once,
+ *          {1}, steps --> events, parts, progress, pulls --> each event once,
  *                         in order, its transaction whole
  */
 #include "store/etcd/watch/etcd_events.h"
@@ -138,7 +138,7 @@ static void send(struct play *p, bool fragment)
 }
 
 /* Only where no transaction is on its way. */
-static void mark(struct play *p)
+static void report_progress(struct play *p)
 {
 	if (!p->open && p->n == p->n_sent) {
 		p->revision++;
@@ -205,7 +205,7 @@ static void any_schedule(struct slice in)
 		} else if (what < 12) {
 			send(&p, what % 3 == 0);
 		} else if (what < 16) {
-			mark(&p);
+			report_progress(&p);
 		} else {
 			(void)pull(&p, what % 4 == 0);
 		}

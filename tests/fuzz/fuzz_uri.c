@@ -101,7 +101,7 @@ static void any_text(const char *text)
 
 /* ---- passwords ----------------------------------------------------------- */
 
-/* The text stands between two marks, neither of which may come back. */
+/* The text stands between two sentinels, neither of which may come back. */
 static void check_silent(const char *before, const char *text,
 			 const char *behind)
 {

@@ -56,7 +56,7 @@ static bool has_hash(const char *line, const char *member)
 }
 
 /* With the hashes of both values. */
-static void journaled(struct suite *s, const char *name)
+static void expect_conflict(struct suite *s, const char *name)
 {
 	char *text = program_list(&s->agent, "conflicts", true);
 	char member[64];
@@ -82,7 +82,7 @@ static void seed_source_wins(struct suite *s)
 	CHECK(s, suite_is(s, TARGET, "/k1", "source"));
 	CHECK(s, suite_is(s, TARGET, "/k2", "source"));
 	CHECK(s, suite_conflicts(s) == 1);
-	journaled(s, "/k1");
+	expect_conflict(s, "/k1");
 	CHECK(s, !suite_listed(s, "conflicts", "/k3"));
 	foreign_is_left(s);
 	CHECK(s, program_diff(&s->agent, false) == 1);
@@ -98,7 +98,7 @@ static void seed_target_wins(struct suite *s)
 	CHECK(s, suite_is(s, TARGET, "/k1", "target"));
 	CHECK(s, suite_is(s, TARGET, "/k2", "source"));
 	CHECK(s, suite_conflicts(s) == 1);
-	journaled(s, "/k1");
+	expect_conflict(s, "/k1");
 	suite_put(s, SOURCE, "/k1", "newer");
 	suite_once(s, 0, "--conflict", "target-wins", NULL);
 	CHECK(s, suite_is(s, TARGET, "/k1", "target"));
@@ -127,7 +127,7 @@ static void seed_stop(struct suite *s)
 	disagreement(s);
 	suite_once(s, 1, "--conflict", "stop", NULL);
 	CHECK(s, suite_is(s, TARGET, "/k1", "target"));
-	journaled(s, "/k1");
+	expect_conflict(s, "/k1");
 	suite_start(s, "--conflict", "stop", NULL);
 	AWAIT(s, suite_held(s));
 	program_alive(&s->agent);
@@ -175,8 +175,8 @@ static void stream_source_wins(struct suite *s)
 	change_all(s);
 	AWAIT(s, suite_same(s, "/f1"));
 	AWAIT(s, suite_conflicts(s) == 3);
-	journaled(s, "/k1");
-	journaled(s, "/n1");
+	expect_conflict(s, "/k1");
+	expect_conflict(s, "/n1");
 	suite_put(s, TARGET, "/k1", "meddled");
 	suite_del(s, SOURCE, "/k1");
 	suite_put(s, SOURCE, "/k3", "newer");
@@ -213,7 +213,7 @@ static void stream_stop(struct suite *s)
 	AWAIT(s, suite_held(s));
 	program_alive(&s->agent);
 	CHECK(s, suite_is(s, TARGET, "/k1", "meddled"));
-	journaled(s, "/k1");
+	expect_conflict(s, "/k1");
 	suite_put(s, TARGET, "/k1", "new");
 	AWAIT(s, suite_phase_is(s, "FOLLOWING"));
 	suite_put(s, SOURCE, "/k1", "newer");

@@ -5,7 +5,7 @@
  *   round: a new prefix at the target, a new state file
  *     life: agent starts -> writer writes -> the agent ends at a point
  *     end: writer rests -> equal -> SIGTERM -> status, diff --owned,
- *          the target's record against the source's history
+ *          the target's capture against the source's history
  *
  * Each step between two saves has a point (store/base/point.h), and a life that
  * ends there: in the first copy, and in the stream. Some more lives end at any
@@ -348,7 +348,7 @@ static void run_round(struct crash *c, void (*lives)(struct crash *c))
 	suite_uri(s, SOURCE);
 	/* A build for users: its instants are closer to each other. */
 	s->agent.path = program_path();
-	place_record(s->place[TARGET], s->prefix[TARGET]);
+	place_capture(s->place[TARGET], s->prefix[TARGET]);
 	lives(c);
 	if (s->agent.pid <= 0) {
 		start(c);

@@ -70,7 +70,7 @@ static void far_away(struct suite *s)
 {
 	route(s, FAR_MS, 0);
 	mirrored(s, 200);
-	suite_mark(s);
+	suite_skip_log(s);
 	suite_fill(s, SOURCE, 1, 150, "new");
 	suite_clear(s, SOURCE, 151, 170);
 	suite_fill(s, SOURCE, 301, 320, "late");
@@ -171,7 +171,7 @@ static void silent(struct suite *s)
 {
 	route(s, 0, 0);
 	mirrored(s, 100);
-	suite_mark(s);
+	suite_skip_log(s);
 	suite_fill(s, SOURCE, 1, 20, "before");
 	tcp_proxy_stall(&s->line);
 	suite_fill(s, SOURCE, 11, 30, "meanwhile");
@@ -217,7 +217,7 @@ static void cut_in_stream(struct suite *s)
 
 	route(s, 10, 0);
 	mirrored(s, 100);
-	suite_mark(s);
+	suite_skip_log(s);
 	for (unsigned i = 0; i < 6; i++) {
 		uint64_t before = moved(s);
 

@@ -68,7 +68,7 @@ static void first_copy(struct suite *s)
 	CHECK(s, st.keys == KEYS + 16);
 	CHECK(s, st.foreign == 0);
 	/* Nothing is written twice. */
-	suite_mark(s);
+	suite_skip_log(s);
 	suite_once(s, 0, NULL);
 	CHECK(s, suite_logged(s, "\"written\":0"));
 }
@@ -146,7 +146,7 @@ static void resumes_where_it_stopped(struct suite *s)
 	suite_clear(s, SOURCE, 100, last);
 	suite_fill(s, SOURCE, KEYS + 1, KEYS + 20, "late");
 	suite_put(s, SOURCE, "/k100", "again");
-	suite_mark(s);
+	suite_skip_log(s);
 	suite_follow(s, NULL);
 	suite_settled(s, 0);
 	CHECK(s, suite_logged(s, "\"msg\":\"resume\"") == resumes);

@@ -32,7 +32,7 @@ static void alive(struct suite *s, const char *value)
 static void source_killed(struct suite *s)
 {
 	mirrored(s, 200);
-	suite_mark(s);
+	suite_skip_log(s);
 	for (int i = 0; i < 2; i++) {
 		suite_fill(s, SOURCE, 1, 20, i == 0 ? "killed" : "again");
 		place_kill(s->place[SOURCE]);
@@ -51,7 +51,7 @@ static void source_killed(struct suite *s)
 static void target_killed(struct suite *s)
 {
 	mirrored(s, 200);
-	suite_mark(s);
+	suite_skip_log(s);
 	for (int i = 0; i < 2; i++) {
 		suite_fill(s, SOURCE, 1, 20, i == 0 ? "killed" : "again");
 		place_kill(s->place[TARGET]);
@@ -171,7 +171,7 @@ static void history_lost_while_down(struct suite *s)
 	suite_clear(s, SOURCE, 31, 50);
 	suite_fill(s, SOURCE, 301, 310, "late");
 	place_compact(s->place[SOURCE]);
-	suite_mark(s);
+	suite_skip_log(s);
 	suite_follow(s, NULL);
 	suite_settled(s, 0);
 	CHECK(s, suite_logged(s, "\"msg\":\"reconcile"));

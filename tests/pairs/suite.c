@@ -96,7 +96,7 @@ void suite_route(struct suite *s)
 		       s->dir, n);
 	(void)snprintf(s->agent.log, sizeof s->agent.log, "%.400s/log-%u",
 		       s->dir, n);
-	s->mark = 0;
+	s->log_offset = 0;
 }
 
 /* ---- what a person does ---------------------------------------------------*/
@@ -290,14 +290,14 @@ bool suite_listed(struct suite *s, const char *what, const char *name)
 	return is;
 }
 
-void suite_mark(struct suite *s)
+void suite_skip_log(struct suite *s)
 {
-	s->mark = program_mark(&s->agent);
+	s->log_offset = program_log_size(&s->agent);
 }
 
 bool suite_logged(struct suite *s, const char *text)
 {
-	return program_logged(&s->agent, s->mark, text);
+	return program_logged(&s->agent, s->log_offset, text);
 }
 
 /* ---- judging --------------------------------------------------------------*/

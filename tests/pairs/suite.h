@@ -37,7 +37,7 @@ struct suite {
 	struct tcp_proxy line; /* port 0: there is none */
 	enum end far;	       /* the end behind it */
 	struct program agent;
-	size_t mark; /* of its log */
+	size_t log_offset; /* of its log */
 };
 
 /* Both stores started. `killed`: their servers will be, and routes are told not
@@ -85,7 +85,7 @@ long long suite_conflicts(struct suite *s);
 /* Is the key in `status --list WHAT`? */
 bool suite_listed(struct suite *s, const char *what, const char *name);
 /* From here on; was this logged since? */
-void suite_mark(struct suite *s);
+void suite_skip_log(struct suite *s);
 bool suite_logged(struct suite *s, const char *text);
 
 /* ---- judging --------------------------------------------------------------*/

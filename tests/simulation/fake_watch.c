@@ -5,7 +5,7 @@
  *             what the caller says it knows) --> differences --> batches
  *
  * The first answer of a watch is the init batch. A request for which there is
- * nothing waits until the world changes, or is answered by a progress mark.
+ * nothing waits until the world changes, or is answered by a progress report.
  */
 #include <stdlib.h>
 
@@ -84,7 +84,7 @@ static void answer_batch(struct fake_req *fr, struct store_batch *b)
 	trace_batch(w, b);
 	w->counts->batches++;
 	w->counts->partial_batches += b->partial;
-	w->counts->progress_marks += b->n == 0 && !b->init && !b->relisted;
+	w->counts->progress_reports += b->n == 0 && !b->init && !b->relisted;
 	fake_answer(fr);
 }
 
@@ -137,8 +137,8 @@ static void open_watch(struct fake_req *fr, struct fake_watch *fw)
 	answer_batch(fr, b);
 }
 
-/* Nothing to tell. True: answered with a mark all the same. */
-static bool mark(struct fake_req *fr, struct fake_watch *fw)
+/* Nothing to tell. True: answered with a progress report all the same. */
+static bool report_progress(struct fake_req *fr, struct fake_watch *fw)
 {
 	struct fake_world *w = fr->fs->w;
 	uint64_t want = next_of(fr)->want;
@@ -286,7 +286,7 @@ static bool fill_told(struct fake_req *fr, struct fake_watch *fw)
 	struct store_batch *b;
 
 	if (tx == NULL) {
-		return mark(fr, fw);
+		return report_progress(fr, fw);
 	}
 	if (tx->index <= w->compacted && !w->kind.watch_buffers) {
 		lose_history(fr);
@@ -621,7 +621,7 @@ static bool fill_inferred(struct fake_req *fr, struct fake_watch *fw)
 		hand_out(fr, fw);
 		return true;
 	}
-	return mark(fr, fw);
+	return report_progress(fr, fw);
 }
 
 /* ---- arrival ------------------------------------------------------------- */

@@ -138,7 +138,7 @@ struct fake_faults {
 	X(writes_behind)     \
 	X(out_of_turn)       \
 	X(batches)           \
-	X(progress_marks)    \
+	X(progress_reports)  \
 	X(confirms)          \
 	X(partial_batches)   \
 	X(relists)           \

@@ -64,25 +64,25 @@ void history_advice_init(struct history_advice *a, const struct store *file)
 	a->prefix = slice_dup(&a->arena, slice_of(u->prefix, u->prefix_n));
 }
 
-/* The record of the route that wrote these keys. NULL: there is none, or routes
- * from several sources may have. */
-static const struct store_record *find_record(const struct store_peek *peek,
-					      struct slice stored)
+/* The manifest of the route that wrote these keys. NULL: there is none, or
+ * routes from several sources may have. */
+static const struct store_manifest *find_manifest(const struct store_peek *peek,
+						  struct slice stored)
 {
-	const struct store_record *found = NULL;
+	const struct store_manifest *found = NULL;
 
-	for (size_t i = 0; i < peek->n_records; i++) {
-		const struct store_record *record = &peek->records[i];
+	for (size_t i = 0; i < peek->n_manifests; i++) {
+		const struct store_manifest *manifest = &peek->manifests[i];
 
-		if (!slice_below(stored, record->tree)) {
+		if (!slice_below(stored, manifest->tree)) {
 			continue;
 		}
 		if (found != NULL &&
 		    strcmp(coverage_setting(found, "source"),
-			   coverage_setting(record, "source")) != 0) {
+			   coverage_setting(manifest, "source")) != 0) {
 			return NULL;
 		}
-		found = record;
+		found = manifest;
 	}
 	return found;
 }
@@ -101,17 +101,18 @@ static char *view_word(const char *path, struct slice tree, uint64_t revision)
 	return word;
 }
 
-static char *target_words(const struct store_record *record)
+static char *target_words(const struct store_manifest *manifest)
 {
 	char *source, *words;
 	bool escapes, has_top;
 
-	if (record == NULL) {
+	if (manifest == NULL) {
 		return kv_strdup("TARGET");
 	}
-	source = command_word(coverage_setting(record, "source"));
-	escapes = strcmp(coverage_setting(record, "escape"), "percent") == 0;
-	has_top = strcmp(coverage_setting(record, "prefix_value"), "copy") == 0;
+	source = command_word(coverage_setting(manifest, "source"));
+	escapes = strcmp(coverage_setting(manifest, "escape"), "percent") == 0;
+	has_top =
+	    strcmp(coverage_setting(manifest, "prefix_value"), "copy") == 0;
 	words =
 	    kv_asprintf("%s%s%s", source, escapes ? " --escape percent" : "",
 			has_top ? " --prefix-value copy" : "");
@@ -185,10 +186,10 @@ static char *include_words(const struct history_advice *a,
 static char *command_for(const struct history_advice *a, struct slice stored,
 			 const struct history_delete *d)
 {
-	const struct store_record *record = find_record(&a->peek, stored);
-	struct slice tree = record == NULL ? a->prefix : record->tree;
+	const struct store_manifest *manifest = find_manifest(&a->peek, stored);
+	struct slice tree = manifest == NULL ? a->prefix : manifest->tree;
 	char *words[] = {view_word(a->path, tree, d->before),
-			 target_words(record),
+			 target_words(manifest),
 			 include_words(a, d, tree, stored)};
 	char *command = kv_asprintf(
 	    "kvmirror sync %s %s --include %s --conflict target-wins", words[0],

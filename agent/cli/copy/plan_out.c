@@ -97,7 +97,7 @@ static void keep_delete(struct plan_out *o, const struct route_plan *p)
 	struct route_plan held = *p;
 
 	keep(o, FOR_GOING, p);
-	held.verdict = RECONCILE_HOLD;
+	held.verdict = RECONCILE_STOP;
 	held.conflict = false;
 	held.reason = delete_why_text(DELETE_DOUBTED);
 	keep(o, FOR_HELD, &held);
@@ -156,7 +156,7 @@ static void copy_lines(struct plan_out *o, int other)
 void plan_out_end(struct plan_out *o, bool held)
 {
 	if (held) {
-		o->n[RECONCILE_HOLD] += o->n[RECONCILE_DELETE];
+		o->n[RECONCILE_STOP] += o->n[RECONCILE_DELETE];
 		o->n[RECONCILE_DELETE] = 0;
 	}
 	if (o->later.f != NULL) {
@@ -196,7 +196,7 @@ void plan_out_sum(const struct plan_out *o)
 	    [RECONCILE_KEEP] = "kept at the target",
 	    [RECONCILE_FOREIGN] = "of other clients left alone",
 	    [RECONCILE_QUARANTINE] = "that cannot be copied",
-	    [RECONCILE_HOLD] = "awaiting your decision",
+	    [RECONCILE_STOP] = "awaiting your decision",
 	};
 	const char *comma = "";
 	char part[64];

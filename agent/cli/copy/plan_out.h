@@ -13,7 +13,7 @@
 #include "agent/cli/out.h"
 #include "agent/route/route.h"
 
-#define PLAN_VERDICTS (RECONCILE_HOLD + 1)
+#define PLAN_VERDICTS (RECONCILE_STOP + 1)
 
 struct plan_out {
 	struct out *out;

@@ -274,11 +274,11 @@ int status_no_route(struct status *s)
 static int load_failed(struct status *s)
 {
 	struct kv_err err = {0};
-	bool held = false;
+	bool in_use = false;
 
 	if (s->err.status != KV_BAD_ARGUMENT || s->args->state != NULL ||
 	    admin_state_of_conf(s->cli, s->args, &s->state, &err) != KV_OK ||
-	    state_is_held(s->state, &held, &err) != KV_OK || !held) {
+	    state_is_in_use(s->state, &in_use, &err) != KV_OK || !in_use) {
 		return s->err.status;
 	}
 	s->code = cli_error(&s->err);

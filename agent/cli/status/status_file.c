@@ -103,7 +103,7 @@ static int show_status(struct file *f, const struct state_summary *r,
 	int status;
 
 	if (strstr(r->name, STATE_CUT_FORMER) != NULL && live == NULL) {
-		return KV_OK; /* it is a record, and no route */
+		return KV_OK; /* it is a cut row, and no route */
 	}
 	/* Without a configuration file the agent tells which routes there are.
 	 */

@@ -374,7 +374,7 @@ static int run(struct history *h, const struct cli *cli)
 	}
 	if (store_open(cli->registry, loop.sched, a->args[1], 0, &h->store,
 		       &h->err) == KV_OK) {
-		if (store_holds_backups(h->store)) {
+		if (store_keeps_backups(h->store)) {
 			history_advice_init(&h->advice, h->store);
 		}
 		read_page(h);

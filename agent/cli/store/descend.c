@@ -94,7 +94,7 @@ static bool is_child_of_ours(const struct processes *p, pid_t parent)
 
 /* Marks all descendants. Repeats until nothing changes, as a parent may come
  * after its children in the list. */
-static void mark(struct processes *p)
+static void flag_descendants(struct processes *p)
 {
 	pid_t self = getpid();
 	bool more = true;
@@ -132,7 +132,7 @@ bool descend_signal(int signum)
 	bool all = true;
 
 	read_all(&p);
-	mark(&p);
+	flag_descendants(&p);
 	for (size_t i = 0; i < p.n; i++) {
 		const struct process *x = &p.all[i];
 		pid_t to = x->group == own ? x->pid : -x->group;

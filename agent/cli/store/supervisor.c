@@ -1,4 +1,4 @@
-/* supervisor.c: the functions that the keeper calls. It starts the supervisor
+/* supervisor.c: the functions that the holder calls. It starts the supervisor
  * process, sends it messages over a pair of sockets, and waits for its answer.
  */
 #include "agent/cli/store/supervisor.h"

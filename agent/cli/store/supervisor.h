@@ -5,8 +5,8 @@
  *      RUN, TELL, STOP, UNTIL -->                          |--> its children
  *                           <-- ENDED                      `--> theirs ...
  *
- * The keeper is the process that holds the lock. The supervisor is a separate
- * process that only waits. When the keeper is killed, stopped or stuck, the
+ * The holder is the process that holds the lock. The supervisor is a separate
+ * process that only waits. When the holder is killed, stopped or stuck, the
  * supervisor sends SIGTERM to the command and to all that it started, and later
  * SIGKILL to those that still run.
  */
@@ -24,7 +24,7 @@
 struct supervisor_end {
 	int code;     /* of the command: its exit code, or 128 + signal */
 	int error;    /* errno: the command could not be started */
-	bool is_late; /* ended because the keeper did not extend its time */
+	bool is_late; /* ended because the holder did not extend its time */
 	bool is_dead; /* the supervisor was killed; so was the command */
 };
 

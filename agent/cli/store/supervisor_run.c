@@ -1,16 +1,16 @@
 /* supervisor_run.c: what the supervisor process does (see supervisor.h). It
- * waits for messages of the keeper, for the end of the command, and for the
+ * waits for messages of the holder, for the end of the command, and for the
  * clock.
  *
- *   IDLE --RUN--> the command runs --it exits--> ENDED is sent; the keeper goes
+ *   IDLE --RUN--> the command runs --it exits--> ENDED is sent; the holder goes
  *     |              |                   ^
  *     |              |--TELL--> ... ends when all that it started has, too
- *     |              |--STOP, the keeper is gone, the time is nearly over:
+ *     |              |--STOP, the holder is gone, the time is nearly over:
  *     |              `--> SIGTERM to all --> SIGKILL to whoever is left
- *     `-- the keeper is gone: exit
+ *     `-- the holder is gone: exit
  *
- * When the keeper ends for any reason, its socket closes, and the supervisor
- * sees that. A keeper that was stopped (SIGSTOP) no longer extends the time.
+ * When the holder ends for any reason, its socket closes, and the supervisor
+ * sees that. A holder that was stopped (SIGSTOP) no longer extends the time.
  */
 #include <errno.h>
 #include <fcntl.h>
@@ -41,7 +41,7 @@
 #define NEVER UINT64_MAX
 
 struct life {
-	int fd;	       /* socket to the keeper; -1: the keeper has ended */
+	int fd;	       /* socket to the holder; -1: the holder has ended */
 	int signals;   /* signalfd for SIGCHLD */
 	sigset_t mask; /* signal mask before ours, for the command */
 	char *const *argv;
@@ -71,7 +71,7 @@ static bool has_terminal(void)
 }
 
 /* Resets all signals for the command. A shell makes background jobs ignore
- * SIGINT, but the keeper passes SIGINT on, and the command must get it. SIGHUP
+ * SIGINT, but the holder passes SIGINT on, and the command must get it. SIGHUP
  * stays ignored under nohup. */
 static void reset_signals(const struct life *l)
 {
@@ -183,9 +183,9 @@ static void kill_all(struct life *l)
 		     (l->kills < KILLS_MAX ? KILL_AGAIN_MS : KILL_LATER_MS);
 }
 
-/* ---- the keeper ---------------------------------------------------------- */
+/* ---- the holder ---------------------------------------------------------- */
 
-static void lose_keeper(struct life *l)
+static void lose_holder(struct life *l)
 {
 	(void)close(l->fd);
 	l->fd = -1;
@@ -201,7 +201,7 @@ static void take_message(struct life *l)
 		return;
 	}
 	if (n != (ssize_t)sizeof m) {
-		lose_keeper(l);
+		lose_holder(l);
 		return;
 	}
 	switch (m.verb) {
@@ -223,7 +223,7 @@ static void take_message(struct life *l)
 	}
 }
 
-/* Sends the result to the keeper and waits until it closes the socket. */
+/* Sends the result to the holder and waits until it closes the socket. */
 static void report(struct life *l)
 {
 	struct supervisor_message m = {.verb = SUPERVISOR_ENDED, .end = l->end};
@@ -250,7 +250,7 @@ static bool is_done(const struct life *l)
 }
 
 /* Gives the supervisor another name than "kvmirror", so that `pkill kvmirror`
- * ends only the keeper. Overwrites the words of the command line, which lie one
+ * ends only the holder. Overwrites the words of the command line, which lie one
  * behind the other in memory, those of the command last. */
 static void change_name(char *const *argv)
 {
@@ -299,7 +299,7 @@ static void begin(struct life *l, int fd, char *const *argv)
 	(void)sigaddset(&child, SIGCHLD);
 	l->signals = signalfd(-1, &child, SFD_CLOEXEC | SFD_NONBLOCK);
 	if (l->signals < 0) {
-		_exit(CLI_FAILED); /* the keeper finds it dead */
+		_exit(CLI_FAILED); /* the holder finds it dead */
 	}
 	change_name(argv);
 	descend_adopt();

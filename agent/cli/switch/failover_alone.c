@@ -73,7 +73,7 @@ static int open_agent(struct alone *x, const struct cli *cli,
 					       : KV_KEY_NOT_FOUND;
 
 	x->has_ha = conf->n_routes > 0 && conf->routes[0].ha_ttl_ms != 0;
-	/* That agent's record would bring the mark back. */
+	/* That agent's cut row would bring the mark back. */
 	if (status == KV_CANNOT_LOCK && order->kind == CUTOVER_FORGET) {
 		return status;
 	}

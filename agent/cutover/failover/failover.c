@@ -10,9 +10,9 @@
 
 #define PAGE 1000
 
-static const struct state_cut *record_of(const struct cutover *c)
+static const struct state_cut *cut_row_of(const struct cutover *c)
 {
-	return &agent_find_record(c->agent, c->name)->row;
+	return &agent_find_cut_row(c->agent, c->name)->row;
 }
 
 /* With `ha`, takes the lead of the route that the switch ends. That stops its
@@ -56,12 +56,12 @@ static enum cutover_result repeat_failover(struct cutover *c)
 	return CUTOVER_PROCEED;
 }
 
-/* The marks are read, and the record is up to date. */
-enum cutover_result failover_check_record(struct cutover *c)
+/* The marks are read, and the cut row is up to date. */
+enum cutover_result failover_check_cut_row(struct cutover *c)
 {
 	bool back = c->st.order.back;
 	struct primary_status now;
-	bool has_switched = primary_status_of(record_of(c), &now);
+	bool has_switched = primary_status_of(cut_row_of(c), &now);
 	/* Until the first switch, the source is. */
 	bool is_primary = has_switched ? now.side == cutover_side(c) : back;
 
@@ -242,8 +242,8 @@ void failover_begin_facts(struct cutover *c)
 	/* A store that has yet to rejoin mirrors nothing. Any ledger of it is
 	 * what an interrupted rejoin has left in the journal. Nor does a ledger
 	 * describe a store that applications have written to since. */
-	bool is_mirror = !c->st.was_primary && !record_of(c)->waiting &&
-			 record_of(c)->finished_ms == 0;
+	bool is_mirror = !c->st.was_primary && !cut_row_of(c)->waiting &&
+			 cut_row_of(c)->finished_ms == 0;
 
 	if (!c->failover.repeats && is_mirror) {
 		cutover_begin_job(c, facts_work);
@@ -311,7 +311,7 @@ void failover_begin_switch(struct cutover *c)
 	struct mark mark = {.way = MARK_WAITING, .index = c->st.index};
 
 	if (c->failover.repeats) {
-		struct mark before = agent_row_mark(record_of(c));
+		struct mark before = agent_row_mark(cut_row_of(c));
 
 		mark.time_ms = before.time_ms;
 		mark.index = before.index;
@@ -328,13 +328,13 @@ void forget_begin_switch(struct cutover *c)
 	cutover_send(c);
 }
 
-enum cutover_result forget_check_record(struct cutover *c)
+enum cutover_result forget_check_cut_row(struct cutover *c)
 {
 	if (!c->st.order.dry_run) {
 		(void)snprintf(c->st.reason, sizeof c->st.reason,
 			       "forgotten: the source is primary");
 	}
-	if (record_of(c)->cut_ms == 0 &&
+	if (cut_row_of(c)->cut_ms == 0 &&
 	    !c->keeper.ask.has_stranger[MARK_TARGET]) {
 		return cutover_succeed(c);
 	}

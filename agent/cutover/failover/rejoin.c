@@ -13,17 +13,18 @@
 /* A primary that has none of so many keys is taken for the wrong store. */
 #define UNRELATED_KEYS 10
 
-static const struct state_cut *record_of(const struct cutover *c)
+static const struct state_cut *cut_row_of(const struct cutover *c)
 {
-	return &agent_find_record(c->agent, c->name)->row;
+	return &agent_find_cut_row(c->agent, c->name)->row;
 }
 
 /* ---- LOOK ---- */
 
-/* The store that is not primary, by the record. */
-static enum mark_side mirror_side(const struct state_cut *record)
+/* The store that is not primary, by the cut row. */
+static enum mark_side mirror_side(const struct state_cut *cut_row)
 {
-	return record->cut_ms != 0 && !record->back ? MARK_SOURCE : MARK_TARGET;
+	return cut_row->cut_ms != 0 && !cut_row->back ? MARK_SOURCE
+						      : MARK_TARGET;
 }
 
 bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror)
@@ -44,7 +45,7 @@ bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror)
 	return st.doubt.cause == STATE_DOUBT_MARK;
 }
 
-enum cutover_result rejoin_check_record(struct cutover *c)
+enum cutover_result rejoin_check_cut_row(struct cutover *c)
 {
 	struct primary_status now;
 	struct kv_err err = {0};
@@ -53,11 +54,11 @@ enum cutover_result rejoin_check_record(struct cutover *c)
 		return cutover_abort(c, CUTOVER_ABORTED,
 				     "route %s no longer exists", c->name);
 	}
-	c->failover.adopts = rejoin_is_in_doubt(c, mirror_side(record_of(c)));
+	c->failover.adopts = rejoin_is_in_doubt(c, mirror_side(cut_row_of(c)));
 	if (c->failover.adopts) {
-		now = (struct primary_status){.side = mirror_side(record_of(c)),
-					      .way = MARK_WAITING};
-	} else if (!primary_status_of(record_of(c), &now) ||
+		now = (struct primary_status){
+		    .side = mirror_side(cut_row_of(c)), .way = MARK_WAITING};
+	} else if (!primary_status_of(cut_row_of(c), &now) ||
 		   now.way == MARK_FINISHED) {
 		(void)cutover_refuse(c->agent, c->name,
 				     "does not wait for a store to rejoin",
@@ -86,7 +87,7 @@ void rejoin_begin_adopt(struct cutover *c)
 	if (c->failover.adopts) {
 		c->live = NULL; /* the keeper closes it */
 		c->keeper.ask =
-		    (struct primary_ask){.what = PRIMARY_LOOK, .adopts = true};
+		    (struct keeper_ask){.what = PRIMARY_LOOK, .adopts = true};
 		cutover_send(c);
 	}
 }
@@ -213,7 +214,7 @@ void rejoin_begin_switch(struct cutover *c)
 {
 	struct mark mark = {.way = MARK_RUNNING,
 			    .index = c->pass.target_index,
-			    .time_ms = record_of(c)->cut_ms};
+			    .time_ms = cut_row_of(c)->cut_ms};
 
 	cutover_commit(c, &mark);
 	cutover_send(c);

@@ -130,12 +130,12 @@ static int open_rescue(struct cutover *c, uint64_t failed_ms,
 
 enum cutover_result rejoin_open_file(struct cutover *c)
 {
-	const struct state_cut *record =
-	    &agent_find_record(c->agent, c->name)->row;
+	const struct state_cut *cut_row =
+	    &agent_find_cut_row(c->agent, c->name)->row;
 	struct kv_err err = {0};
 
-	PRE(record->waiting && c->rescue == NULL);
-	if (open_rescue(c, agent_row_mark(record).time_ms, &err) != KV_OK) {
+	PRE(cut_row->waiting && c->rescue == NULL);
+	if (open_rescue(c, agent_row_mark(cut_row).time_ms, &err) != KV_OK) {
 		return cutover_abort(
 		    c, CUTOVER_FAILED,
 		    "cannot save the old store's keys: %.300s; name another "

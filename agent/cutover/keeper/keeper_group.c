@@ -12,13 +12,13 @@
  * 2 has happened, and completes or removes the mark.
  *
  * A route that may not write its mark relies on the state file alone. It is
- * therefore made the first: its record, and with it all others, is the switch.
+ * therefore made the first: its cut row, and with it all others, is the switch.
  *
  * With `ha`, another agent may be between steps 1 and 2. Both depend on its
  * leads, so only the agent that has taken these may remove a pending mark.
  */
 #include "agent/cutover/cutover.h"
-#include "agent/cutover/keeper/keeper.h"
+#include "agent/cutover/keeper/keeper_int.h"
 #include "agent/write/marks/mark_format.h"
 
 static void take_verdict(struct keeper *k, uint64_t generation, bool switched)
@@ -28,9 +28,9 @@ static void take_verdict(struct keeper *k, uint64_t generation, bool switched)
 	keeper_wake(k);
 }
 
-void primary_withdraw(struct agent *a, const char *name, uint64_t generation)
+void keeper_withdraw(struct agent *a, const char *name, uint64_t generation)
 {
-	take_verdict(agent_find_record(a, name)->keeper, generation, false);
+	take_verdict(agent_find_cut_row(a, name)->keeper, generation, false);
 }
 
 /* The route that a pending mark names. NULL: the agent does not have it. */
@@ -47,7 +47,7 @@ static const char *find_first(struct agent *a, const struct mark *pending)
 	return NULL;
 }
 
-static void inquired_cb(struct primary_ask *q)
+static void inquired_cb(struct keeper_ask *q)
 {
 	struct keeper *k = kv_container_of(q, struct keeper, group.inquiry);
 
@@ -69,12 +69,12 @@ void keeper_inquire(struct keeper *k)
 	if (cutover_in_progress(k->agent, first) != NULL) {
 		return; /* step 2 may be yet to come */
 	}
-	g->inquiry = (struct primary_ask){.what = PRIMARY_INQUIRE,
-					  .side = k->decision.side,
-					  .mark = *k->decision.mark,
-					  .done = inquired_cb};
+	g->inquiry = (struct keeper_ask){.what = PRIMARY_INQUIRE,
+					 .side = k->decision.side,
+					 .mark = *k->decision.mark,
+					 .done = inquired_cb};
 	g->led_first = agent_leads(agent_find_running(k->agent, first));
-	if (primary_ask(k->agent, first, &g->inquiry, &err) == KV_OK) {
+	if (keeper_ask(k->agent, first, &g->inquiry, &err) == KV_OK) {
 		g->state = INQUIRY_SENT;
 	}
 }
@@ -82,7 +82,7 @@ void keeper_inquire(struct keeper *k)
 /* Takes the lead of the first route, so that the next inquiry is final. */
 static void seize_first(struct keeper *k)
 {
-	struct primary_ask *q = &k->group.inquiry;
+	struct keeper_ask *q = &k->group.inquiry;
 	struct agent_route *own = agent_find_running(k->agent, k->cut->name);
 	struct agent_route *first =
 	    agent_find_running(k->agent, find_first(k->agent, &q->mark));
@@ -95,7 +95,7 @@ static void seize_first(struct keeper *k)
 void keeper_take_inquiry(struct keeper *k)
 {
 	struct keeper_group *g = &k->group;
-	const struct primary_ask *q = &g->inquiry;
+	const struct keeper_ask *q = &g->inquiry;
 
 	if (g->state != INQUIRY_ANSWERED) {
 		return;

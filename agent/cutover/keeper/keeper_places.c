@@ -2,10 +2,10 @@
  *
  *   PREPARE  Before the mark: the ledger that the cutover has made is kept.
  *   SAVE     The state file records the switch, and which ledger is obsolete.
- *   CLOSE    ROUTE and ROUTE-back are closed, and reopened as the record says.
+ *   CLOSE    ROUTE and ROUTE-back are closed, and reopened as the cut row says.
  *   START    They are started. Then the obsolete ledger is dropped.
  */
-#include "agent/cutover/keeper/keeper.h"
+#include "agent/cutover/keeper/keeper_int.h"
 #include "agent/route/fingerprint.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
@@ -27,42 +27,42 @@ static void run_job(struct keeper *k, void (*work)(void *k))
 	}
 }
 
-/* ---- the record after the switch ---- */
+/* ---- the cut row after the switch ---- */
 
-static struct state_cut record_of(const struct keeper *k, enum mark_side side,
-				  const struct mark *mark)
+static struct state_cut cut_row_of(const struct keeper *k, enum mark_side side,
+				   const struct mark *mark)
 {
-	struct state_cut record = {.name = k->cut->name, .discard = ""};
+	struct state_cut cut_row = {.name = k->cut->name, .discard = ""};
 
 	if (mark == NULL) {
-		return record;
+		return cut_row;
 	}
 	PRE(mark->way != MARK_PENDING);
-	record.generation = mark->generation;
-	record.stores = k->stores.fingerprint;
+	cut_row.generation = mark->generation;
+	cut_row.stores = k->stores.fingerprint;
 	if (mark->way == MARK_FORGOTTEN) {
-		POST(state_cut_is_forgotten(&record));
-		return record;
+		POST(state_cut_is_forgotten(&cut_row));
+		return cut_row;
 	}
-	record.back = side == MARK_SOURCE;
-	record.waiting = mark->way == MARK_WAITING;
-	record.source_index = mark->index;
-	if (!record.back || record.waiting) {
-		record.cut_ms = KV_MAX(mark->time_ms, (uint64_t)1);
+	cut_row.back = side == MARK_SOURCE;
+	cut_row.waiting = mark->way == MARK_WAITING;
+	cut_row.source_index = mark->index;
+	if (!cut_row.back || cut_row.waiting) {
+		cut_row.cut_ms = KV_MAX(mark->time_ms, (uint64_t)1);
 	}
-	if (!record.back && mark->way == MARK_FINISHED) {
-		record.finished_ms = sched_wall(agent_sched(k->agent));
+	if (!cut_row.back && mark->way == MARK_FINISHED) {
+		cut_row.finished_ms = sched_wall(agent_sched(k->agent));
 	}
-	return record;
+	return cut_row;
 }
 
-static void plan_record(struct keeper *k, enum mark_side side,
-			const struct mark *mark)
+static void plan_cut_row(struct keeper *k, enum mark_side side,
+			 const struct mark *mark)
 {
 	const struct state_cut *was = &k->cut->row;
-	struct state_cut *next = &k->next.record;
+	struct state_cut *next = &k->next.cut_row;
 
-	*next = record_of(k, side, mark);
+	*next = cut_row_of(k, side, mark);
 	/* A failover drops the deletes that wait, with the whole ledger. */
 	if (state_cut_runs_back(was) && !state_cut_runs_back(next)) {
 		next->discard = k->cut->back;
@@ -83,14 +83,14 @@ static bool has_brought_pause(const struct keeper *k)
 void keeper_plan_switch(struct keeper *k, enum mark_side side,
 			const struct mark *mark)
 {
-	const struct primary_ask *q = k->ask;
+	const struct keeper_ask *q = k->ask;
 	struct keeper_switch *next = &k->next;
 	bool runs;
 
-	plan_record(k, side, mark);
+	plan_cut_row(k, side, mark);
 	next->former = NULL;
 	if (q != NULL) {
-		next->record.with = q->with;
+		next->cut_row.with = q->with;
 		next->marked = next->marked || q->decided;
 	}
 	k->group.undecided = false;
@@ -99,7 +99,7 @@ void keeper_plan_switch(struct keeper *k, enum mark_side side,
 	/* After a switch that was made elsewhere, or is forgotten, the ledger
 	 * of the route that runs may be of any age. With `ha`, the journal has
 	 * the ledger and its orders; but see is_forgotten_with_ha. */
-	runs = next->record.cut_ms == 0 || state_cut_runs_back(&next->record);
+	runs = next->cut_row.cut_ms == 0 || state_cut_runs_back(&next->cut_row);
 	next->reconcile_ms = 0;
 	if (runs && !keeper_has_ha(k) && (q == NULL || q->reconciles)) {
 		next->reconcile_ms = sched_wall(agent_sched(k->agent));
@@ -109,9 +109,9 @@ void keeper_plan_switch(struct keeper *k, enum mark_side side,
 	next->brought_pause = has_brought_pause(k);
 }
 
-/* ---- the record after a change of the configuration ---- */
+/* ---- the cut row after a change of the configuration ---- */
 
-/* Does the record stay with the route, although a store was replaced? */
+/* Does the cut row stay with the route, although a store was replaced? */
 static bool keeps_primary(const struct keeper *k)
 {
 	const struct state_cut *row = &k->cut->row;
@@ -124,13 +124,13 @@ static bool keeps_primary(const struct keeper *k)
 				     row->back ? "source" : "target");
 }
 
-/* Are the stores that have a new address those of the record? Only the ledger
+/* Are the stores that have a new address those of the cut row? Only the ledger
  * of a way back can show that. */
 static enum sameness proof_of_stores(const struct keeper *k)
 {
 	const struct agent_route *back = agent_find(k->agent, k->cut->back);
 
-	if (!k->stores.at.marks.record_needs_proof) {
+	if (!k->stores.at.marks.cut_row_needs_proof) {
 		return SAMENESS_NEW;
 	}
 	if (back == NULL || back->at.marks.proof == SAMENESS_UNCHANGED) {
@@ -150,8 +150,8 @@ bool keeper_plan_new_stores(struct keeper *k)
 	    proof == SAMENESS_UNKNOWN) {
 		return false;
 	}
-	*next = (struct keeper_switch){.record = *row, .marked = true};
-	next->record.stores = stores;
+	*next = (struct keeper_switch){.cut_row = *row, .marked = true};
+	next->cut_row.stores = stores;
 	k->again = true;
 	if (fingerprint_same(slice_str(row->stores), slice_str(stores))) {
 		return true; /* members of a cluster come and go */
@@ -160,26 +160,26 @@ bool keeper_plan_new_stores(struct keeper *k)
 		return true;
 	}
 	if (keeps_primary(k)) {
-		next->record.waiting = row->cut_ms != 0;
+		next->cut_row.waiting = row->cut_ms != 0;
 	} else {
 		next->former = agent_copy_to_former(k->agent, k->cut);
-		next->record = record_of(k, MARK_SOURCE, NULL);
-		next->record.with = &next->former->row;
+		next->cut_row = cut_row_of(k, MARK_SOURCE, NULL);
+		next->cut_row.with = &next->former->row;
 	}
 	if (state_cut_runs_back(row)) {
-		next->record.discard = k->cut->back;
+		next->cut_row.discard = k->cut->back;
 	}
 	return true;
 }
 
 /* ---- orders that go with a switch ---- */
 
-/* The route that runs by this record, at once or after a rejoin. */
+/* The route that runs by this cut row, at once or after a rejoin. */
 static const char *route_to_run(const struct keeper *k,
-				const struct state_cut *record)
+				const struct state_cut *cut_row)
 {
-	return record->cut_ms == 0 || record->back ? k->cut->name
-						   : k->cut->back;
+	return cut_row->cut_ms == 0 || cut_row->back ? k->cut->name
+						     : k->cut->back;
 }
 
 /* With `ha`, a pause that was in the journal has been ended or overruled by
@@ -217,7 +217,7 @@ static int move_pause(struct keeper *k)
 {
 	struct state *st = k->agent->state;
 	const char *from = route_to_run(k, &k->cut->row);
-	const char *to = route_to_run(k, &k->next.record);
+	const char *to = route_to_run(k, &k->next.cut_row);
 	struct state_orders old;
 	struct state_stamp stamp;
 
@@ -246,7 +246,7 @@ static int move_pause(struct keeper *k)
 static int save_order(struct keeper *k)
 {
 	const char *runs =
-	    k->next.record.cut_ms == 0 ? k->cut->name : k->cut->back;
+	    k->next.cut_row.cut_ms == 0 ? k->cut->name : k->cut->back;
 	struct route_command order = {.order = ROUTE_ORDER_RECONCILE};
 	struct state_orders orders;
 
@@ -271,12 +271,12 @@ static void prepare_work(void *ctx)
 	}
 }
 
-/* Another keeper will save the record of a pledge. */
-static void plan_pledge(struct keeper *k, struct primary_ask *q)
+/* Another keeper will save the cut row of a pledge. */
+static void plan_pledge(struct keeper *k, struct keeper_ask *q)
 {
-	plan_record(k, q->side, &q->mark);
-	q->record = k->next.record;
-	q->record.stores = NULL; /* freed when this round ends */
+	plan_cut_row(k, q->side, &q->mark);
+	q->cut_row = k->next.cut_row;
+	q->cut_row.stores = NULL; /* freed when this round ends */
 	if (q->reconciles && !keeper_has_ha(k)) {
 		k->next.reconcile_ms = q->mark.time_ms;
 	}
@@ -284,7 +284,7 @@ static void plan_pledge(struct keeper *k, struct primary_ask *q)
 
 void keeper_begin_prepare(struct keeper *k)
 {
-	struct primary_ask *q = k->ask;
+	struct keeper_ask *q = k->ask;
 
 	PRE(q != NULL && k->err.status == KV_OK);
 	k->next.reconcile_ms = 0;
@@ -307,8 +307,8 @@ static void save_work(void *ctx)
 		k->err.status = move_pause(k);
 	}
 	if (k->err.status == KV_OK) {
-		k->err.status = state_cut_save(k->agent->state, &k->next.record,
-					       NULL, &k->err);
+		k->err.status = state_cut_save(k->agent->state,
+					       &k->next.cut_row, NULL, &k->err);
 	}
 	POINT("cutover.switched");
 }
@@ -348,19 +348,19 @@ static struct agent_route *add_route(struct keeper *k, struct conf_route *conf)
 	return r;
 }
 
-/* Makes the planned record the one that the agent goes by. */
-static void take_record(struct keeper *k)
+/* Makes the planned cut row the one that the agent goes by. */
+static void take_cut_row(struct keeper *k)
 {
 	struct agent_cut *cut = k->cut;
-	const char *stores = k->next.record.stores;
+	const char *stores = k->next.cut_row.stores;
 
 	kv_free((char *)cut->row.stores);
-	cut->row = k->next.record;
+	cut->row = k->next.cut_row;
 	cut->row.discard = "";
 	cut->row.with = NULL;
 	cut->row.stores = stores == NULL ? NULL : kv_strdup(stores);
 	cut->forgotten = false;
-	agent_update_records(k->agent);
+	agent_update_cut_rows(k->agent);
 }
 
 /* --forget is the only switch with `ha` that makes no new ledger. */
@@ -372,7 +372,7 @@ static bool is_forgotten_with_ha(const struct keeper *k, bool was_cut)
 	       now->source_index == 0;
 }
 
-/* Replaces ROUTE and ROUTE-back by the routes that the new record asks for. */
+/* Replaces ROUTE and ROUTE-back by the routes that the new cut row asks for. */
 static void reopen_routes(struct keeper *k, struct agent_route *r, bool was_cut,
 			  bool ran_back)
 {
@@ -410,7 +410,7 @@ void keeper_begin_close(struct keeper *k)
 	bool was_cut = row->cut_ms != 0;
 	bool ran_back = state_cut_runs_back(row);
 
-	take_record(k);
+	take_cut_row(k);
 	if (r == NULL) {
 		return; /* a reload has taken it out of the file */
 	}
@@ -427,7 +427,7 @@ static void drop_work(void *ctx)
 {
 	struct keeper *k = ctx;
 	struct state *st = k->agent->state;
-	const char *ledger = k->next.record.discard;
+	const char *ledger = k->next.cut_row.discard;
 
 	if (ledger[0] == '\0') {
 		return;
@@ -455,6 +455,6 @@ void keeper_begin_start(struct keeper *k)
 
 void keeper_begin_drop_back(struct keeper *k)
 {
-	k->next.record.discard = k->cut->back;
+	k->next.cut_row.discard = k->cut->back;
 	run_job(k, drop_work);
 }

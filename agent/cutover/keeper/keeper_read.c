@@ -2,7 +2,7 @@
  * agent/rules/switch/direction.h what to do about them. */
 #include <stdio.h>
 
-#include "agent/cutover/keeper/keeper.h"
+#include "agent/cutover/keeper/keeper_int.h"
 #include "agent/process/ha/fitness.h"
 #include "agent/route/fingerprint.h"
 #include "conf/suggest.h"
@@ -72,7 +72,7 @@ static void learn_from_fitness(struct keeper *k, const struct agent_route *r,
 }
 
 /* The route that runs knows the identities of its stores, and may have a former
- * record from the journal. */
+ * cut row from the journal. */
 static void learn_from_route(struct keeper *k)
 {
 	bool back = state_cut_runs_back(&k->cut->row);
@@ -119,7 +119,7 @@ int keeper_open_stores(struct keeper *k, const struct agent_route *r)
 /* Only the needed side is read while writers wait for a switch. */
 static bool reads_side(const struct keeper *k, enum mark_side side)
 {
-	enum primary_request request = keeper_request(k);
+	enum keeper_ask_kind request = keeper_request(k);
 
 	return side == k->needed ||
 	       (request != PRIMARY_SWITCH && request != PRIMARY_PLEDGE);
@@ -249,7 +249,7 @@ static bool may_follow(const struct keeper *k)
 
 static bool may_restore(const struct keeper *k)
 {
-	if (k->agent->p.idle || k->stores.at.marks.record_needs_proof) {
+	if (k->agent->p.idle || k->stores.at.marks.cut_row_needs_proof) {
 		return false;
 	}
 	return keeper_now(k) >= k->restore_ms;
@@ -261,13 +261,13 @@ static bool may_notify(const struct keeper *k, enum mark_side side)
 	if (k->agent->p.idle && k->ask == NULL && !k->has_switched) {
 		return false;
 	}
-	if (k->ask == NULL && k->stores.at.marks.record_needs_proof) {
+	if (k->ask == NULL && k->stores.at.marks.cut_row_needs_proof) {
 		return false;
 	}
 	return keeper_now(k) >= k->side[side].notify_ms;
 }
 
-/* The records count only for the source. */
+/* The cut rows count only for the source. */
 static void note_other_primary(struct keeper *k)
 {
 	enum mark_side old = mark_other(k->ask->side);
@@ -291,7 +291,7 @@ void keeper_decide(struct keeper *k)
 	    .request = keeper_request(k),
 	    .needed = k->needed,
 	    .asked = k->ask == NULL ? NULL : &k->ask->mark,
-	    .owns_record = k->stores.at.record_of == k->cut,
+	    .owns_cut_row = k->stores.at.best_cut == k->cut,
 	    .adopts = k->ask != NULL && k->ask->adopts,
 	    .may_follow = may_follow(k),
 	    .may_restore = may_restore(k),

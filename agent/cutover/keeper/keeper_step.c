@@ -1,6 +1,6 @@
 /* keeper_step.c: the step function of a keeper. A keeper works in rounds. Each
  * begins by reading the marks, and does at most one thing about them. If the
- * route's stores have changed, a SAVE of its record comes first.
+ * route's stores have changed, a SAVE of its cut row comes first.
  *
  *   REST -> READ -+-> PREPARE ---> WRITE -+-> SAVE -> CLOSE -> START -> ANSWER
  *                 +-> DROP_BACK -> WRITE  +-> ANSWER
@@ -13,7 +13,7 @@
  */
 #include <stdio.h>
 
-#include "agent/cutover/keeper/keeper.h"
+#include "agent/cutover/keeper/keeper_int.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
@@ -24,7 +24,7 @@
 #define RETRY_MS 500
 #define PATIENCE_MS 10000 /* of a request, with retries */
 
-void keeper_answer(struct primary_ask *q, const struct kv_err *err)
+void keeper_answer(struct keeper_ask *q, const struct kv_err *err)
 {
 	list_remove(&q->link);
 	q->err = *err;
@@ -59,10 +59,10 @@ static enum keeper_stage write_decided(struct keeper *k)
 }
 
 /* The round has failed with k->err. A route whose group has switched follows
- * all the same; its mark is written later, from the record. */
+ * all the same; its mark is written later, from the cut row. */
 static enum keeper_stage give_up(struct keeper *k)
 {
-	struct primary_ask *q = k->ask;
+	struct keeper_ask *q = k->ask;
 
 	PRE(k->err.status != KV_OK);
 	if (q == NULL || !q->decided) {
@@ -78,7 +78,7 @@ static enum keeper_stage give_up(struct keeper *k)
 /* A store has failed with k->err. */
 static enum keeper_stage retry(struct keeper *k)
 {
-	const struct primary_ask *q = k->ask;
+	const struct keeper_ask *q = k->ask;
 
 	if (q == NULL) {
 		return give_up(k);
@@ -98,7 +98,7 @@ static enum keeper_stage retry(struct keeper *k)
 /* Switches without a mark, if anything else will remember it. */
 static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 {
-	struct primary_ask *q = k->ask;
+	struct keeper_ask *q = k->ask;
 
 	keeper_note_unmarked(k, verb, q->unmarked);
 	if (q->what == PRIMARY_PLEDGE) {
@@ -171,7 +171,7 @@ static enum keeper_stage after_rest(struct keeper *k)
 		return KEEPER_SAVE;
 	}
 	if (first != NULL) {
-		k->ask = kv_container_of(first, struct primary_ask, link);
+		k->ask = kv_container_of(first, struct keeper_ask, link);
 	} else if (k->cut->forgotten) {
 		k->next.marked = false;
 		return save(k, MARK_SOURCE, NULL);
@@ -225,8 +225,8 @@ static void log_news(const struct keeper *k, const struct mark *news)
 /* The round serves its request no more. A LOOK or INQUIRE gets another one. */
 static void yield_to_news(struct keeper *k, const struct mark *news)
 {
-	struct primary_ask *q = k->ask;
-	enum primary_request request = keeper_request(k);
+	struct keeper_ask *q = k->ask;
+	enum keeper_ask_kind request = keeper_request(k);
 	struct kv_err err = {0};
 
 	k->ask = NULL;
@@ -317,8 +317,8 @@ static bool has_forget_notice(const struct keeper *k, enum mark_side side)
 	       k->ask->mark.generation;
 }
 
-/* Other routes between these stores may have a record, too. */
-static enum keeper_stage forget_records(struct keeper *k)
+/* Other routes between these stores may have a cut row, too. */
+static enum keeper_stage forget_cut_rows(struct keeper *k)
 {
 	struct agent_cut *other = NULL;
 	enum mark_side side;
@@ -336,7 +336,7 @@ static enum keeper_stage forget_records(struct keeper *k)
 	    k->decision.mark != NULL && !has_forget_notice(k, MARK_SOURCE);
 	k->ask->stays_cut =
 	    k->decision.newest == &k->side[MARK_TARGET].read.found.near;
-	/* A notice outranks the old record, even if the new one is lost. */
+	/* A notice outranks the old cut row, even if the new one is lost. */
 	k->next.marked = has_forget_notice(k, MARK_SOURCE);
 	return save(k, MARK_SOURCE, k->decision.mark);
 }
@@ -359,7 +359,7 @@ static enum keeper_stage refuse_unknown(struct keeper *k)
 
 static enum keeper_stage after_read(struct keeper *k)
 {
-	struct primary_ask *q = k->ask;
+	struct keeper_ask *q = k->ask;
 
 	scope_timer_stop(&k->timer);
 	if (k->again) {
@@ -402,8 +402,8 @@ static enum keeper_stage after_read(struct keeper *k)
 	case ACTION_OMIT_MARK:
 		complete_request(k);
 		return KEEPER_PREPARE;
-	case ACTION_FORGET_RECORD:
-		return forget_records(k);
+	case ACTION_FORGET_CUT_ROW:
+		return forget_cut_rows(k);
 	case ACTION_REPORT_SWITCHED:
 	case ACTION_REPORT_NOT_SWITCHED:
 		PRE(q != NULL);
@@ -419,7 +419,7 @@ static enum keeper_stage after_read(struct keeper *k)
 
 static enum keeper_stage after_prepare(struct keeper *k)
 {
-	const struct primary_ask *q = k->ask;
+	const struct keeper_ask *q = k->ask;
 	/* A full disk must not prevent a failover. */
 	bool needs_ledger = q->mark.way == MARK_RUNNING;
 
@@ -436,7 +436,7 @@ static enum keeper_stage after_prepare(struct keeper *k)
 
 static enum keeper_stage after_failed_write(struct keeper *k)
 {
-	struct primary_ask *q = k->ask;
+	struct keeper_ask *q = k->ask;
 	int status = k->write.err.status;
 
 	/* If the switch is unsure, one more read shows whether an earlier write
@@ -460,7 +460,7 @@ static enum keeper_stage after_failed_write(struct keeper *k)
 /* A LOOK tries the new store, and with `ha` then the old one. */
 static enum keeper_stage after_trial(struct keeper *k, bool denied)
 {
-	struct primary_ask *q = k->ask;
+	struct keeper_ask *q = k->ask;
 	bool tries_old = q->tries_old && q->old_answers && keeper_has_ha(k);
 	bool was_old = k->write.side != q->side;
 
@@ -488,7 +488,7 @@ static enum keeper_stage after_mark(struct keeper *k)
 
 static enum keeper_stage after_write(struct keeper *k)
 {
-	enum primary_request request = keeper_request(k);
+	enum keeper_ask_kind request = keeper_request(k);
 	bool written = k->write.err.status == KV_OK;
 	bool denied = k->write.err.status == KV_DENIED;
 
@@ -541,7 +541,7 @@ static enum keeper_stage after_close(struct keeper *k)
 
 static void begin_answer(struct keeper *k)
 {
-	struct primary_ask *q = k->ask;
+	struct keeper_ask *q = k->ask;
 
 	k->settled = true;
 	k->ask = NULL;

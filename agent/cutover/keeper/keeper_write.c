@@ -3,7 +3,7 @@
 #include <stdio.h>
 #include <unistd.h>
 
-#include "agent/cutover/keeper/keeper.h"
+#include "agent/cutover/keeper/keeper_int.h"
 #include "store/base/log.h"
 
 /* Until a write that nobody has asked for is tried again. */
@@ -15,7 +15,7 @@ void keeper_plan_trial(struct keeper *k, enum mark_side side)
 	k->write = (struct mark_write){.what = MARK_TRY, .side = side};
 }
 
-static void plan_requested(struct mark_write *w, const struct primary_ask *q)
+static void plan_requested(struct mark_write *w, const struct keeper_ask *q)
 {
 	PRE(q != NULL && q->mark.there && q->mark.generation != 0);
 	w->mark = q->mark;

@@ -275,7 +275,7 @@ void agent_start_lead(struct agent_route *r)
 	}
 	lead_start(r->lead->lead);
 	if (r->seat != NULL) {
-		(void)seat_hold_back(r->seat);
+		(void)seat_stand_aside(r->seat);
 	}
 }
 

@@ -1,6 +1,6 @@
 /* left_behind.c: routes that read a store which another route has switched
  * away from (agent/rules/switch/handover.h). The notices in that store say so,
- * and the records in the state file, for a store that has denied its notice or
+ * and the cut rows in the state file, for a store that has denied its notice or
  * is down.
  */
 #include <stdio.h>
@@ -37,12 +37,12 @@ static void print_prefix(const struct store *tree, char text[HANDOVER_TEXT])
 	kv_free(prefix);
 }
 
-/* ---- what the records say ---- */
+/* ---- what the cut rows say ---- */
 
-/* Adds what the record says about its store at `side`, if the route reads it.
+/* Adds what the cut row says about its store at `side`, if the route reads it.
  */
-static void add_record(struct handovers *all, const struct agent_marks *at,
-		       const struct agent_cut *cut, enum mark_side side)
+static void add_cut_row(struct handovers *all, const struct agent_marks *at,
+			const struct agent_cut *cut, enum mark_side side)
 {
 	static const char *const names[] = {"source", "target"};
 	struct mark mark = agent_cut_mark(cut);
@@ -80,10 +80,10 @@ void agent_find_handover(struct agent_marks *at, const struct conf_route *conf)
 		    agent_cut_matches(cut, conf, &at->marks, &side)) {
 			continue;
 		}
-		add_record(&all, at, cut, MARK_SOURCE);
-		add_record(&all, at, cut, MARK_TARGET);
+		add_cut_row(&all, at, cut, MARK_SOURCE);
+		add_cut_row(&all, at, cut, MARK_TARGET);
 	}
-	at->marks.recorded_handover = handovers_conclude(&all);
+	at->marks.saved_handover = handovers_conclude(&all);
 }
 
 /* ---- for the status ---- */
@@ -111,7 +111,7 @@ void agent_add_handover(const struct agent_route *r, struct route_status *out)
 {
 	const struct handover *h = marks_handover(&r->at.marks);
 
-	/* No command could remove the record of a route that is gone. */
+	/* No command could remove the cut row of a route that is gone. */
 	if (h->route != NULL && agent_find(r->agent, h->route) == NULL) {
 		h = &r->at.marks.handover;
 	}

@@ -243,7 +243,7 @@ static void on_saved(struct apply *a)
 	}
 	if (a->stopped) {
 		log->running = false;
-		log->held(log, a->stop_reason);
+		log->conflict(log, a->stop_reason);
 		return;
 	}
 	log->moved(log);

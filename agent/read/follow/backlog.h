@@ -73,7 +73,7 @@ struct backlog {
 	/* The target or the state failed. Call backlog_retry later. */
 	void (*trouble)(struct backlog *log, const struct kv_err *err);
 	/* A conflict under the policy `stop` ended the drain. */
-	void (*held)(struct backlog *log, const char *reason);
+	void (*conflict)(struct backlog *log, const char *reason);
 	/* backlog_abort has finished. */
 	void (*aborted)(struct backlog *log);
 	void *ctx;

@@ -98,7 +98,7 @@ struct follow {
 	/* The target or the state failed. Call follow_retry later. */
 	void (*trouble)(struct follow *f, const struct kv_err *err);
 	/* A conflict under the policy `stop`: the route must stop. */
-	void (*held)(struct follow *f, const char *reason);
+	void (*conflict)(struct follow *f, const char *reason);
 	/* follow_abort has finished. */
 	void (*aborted)(struct follow *f);
 	void *ctx;

@@ -217,7 +217,7 @@ static void on_saved(struct apply *a)
 		return;
 	}
 	if (a->stopped) {
-		f->held(f, a->stop_reason);
+		f->conflict(f, a->stop_reason);
 		return;
 	}
 	f->moved(f);

@@ -4,7 +4,7 @@
 
 static const struct mark none;
 
-/* A mark, notice or record, and the side that it makes primary. */
+/* A mark, notice or cut row, and the side that it makes primary. */
 struct claim {
 	enum mark_side side;
 	const struct mark *mark;
@@ -37,7 +37,7 @@ static uint64_t generation_of(const struct mark *m)
 	return m->there ? m->generation : 0;
 }
 
-/* Orders the ways within one generation. A record is saved before its pending
+/* Orders the ways within one generation. A cut row is saved before its pending
  * mark is replaced, --forget voids only what is older, and a way back that has
  * stopped at one agent must not run at another. */
 static int weight_of(const struct mark *m)
@@ -104,18 +104,18 @@ static const struct mark *notice_at(const struct direction_in *in,
 	return &found->notice;
 }
 
-static struct claim best_record(const struct direction_in *in)
+static struct claim best_cut_row(const struct direction_in *in)
 {
 	return newer_claim(
-	    (struct claim){MARK_SOURCE, in->side[MARK_SOURCE].record},
-	    (struct claim){MARK_TARGET, in->side[MARK_TARGET].record});
+	    (struct claim){MARK_SOURCE, in->side[MARK_SOURCE].cut_row},
+	    (struct claim){MARK_TARGET, in->side[MARK_TARGET].cut_row});
 }
 
-/* The last switch or --forget. Of equal ones, a record wins over a mark, a mark
- * over a notice, and the source over the target. */
+/* The last switch or --forget. Of equal ones, a cut row wins over a mark, a
+ * mark over a notice, and the source over the target. */
 static struct claim last_decision(const struct direction_in *in)
 {
-	struct claim last = best_record(in);
+	struct claim last = best_cut_row(in);
 
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
 		if (!is_pending(mark_at(in, s))) {
@@ -134,10 +134,10 @@ static struct claim last_decision(const struct direction_in *in)
 static bool is_void(const struct direction_in *in, const struct mark *m)
 {
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
-		const struct mark *record = in->side[s].record;
+		const struct mark *cut_row = in->side[s].cut_row;
 		const struct mark *notice = notice_at(in, s);
 
-		if (is_forgotten(record) && !outranks(m, record)) {
+		if (is_forgotten(cut_row) && !outranks(m, cut_row)) {
 			return true;
 		}
 		if (is_forgotten(notice) && !outranks(m, notice)) {
@@ -169,7 +169,7 @@ static const struct mark *newest_for(const struct direction_in *in,
 	const struct mark *own = mark_at(in, side);
 
 	own = newer(own, notice_at(in, mark_other(side)));
-	own = newer(own, in->side[side].record);
+	own = newer(own, in->side[side].cut_row);
 	if (is_void(in, own)) {
 		own = &none;
 	}
@@ -230,24 +230,25 @@ static const struct mark *stranger_at(const struct direction_in *in,
 
 /* ---- a switch that was made elsewhere ---- */
 
-/* The record of a route that runs cannot say that its way back is finished.
+/* The cut row of a route that runs cannot say that its way back is finished.
  * Such a mark comes from a route in the other direction. */
-static bool is_recorded(const struct direction_in *in, struct claim last)
+static bool is_saved(const struct direction_in *in, struct claim last)
 {
-	const struct mark *record = in->side[MARK_SOURCE].record;
+	const struct mark *cut_row = in->side[MARK_SOURCE].cut_row;
 
-	if (last.mark == best_record(in).mark) {
+	if (last.mark == best_cut_row(in).mark) {
 		return true;
 	}
 	return last.side == MARK_SOURCE && last.mark->way == MARK_FINISHED &&
-	       is_switch(record) && record->generation >= last.mark->generation;
+	       is_switch(cut_row) &&
+	       cut_row->generation >= last.mark->generation;
 }
 
-/* Finds a decision that is newer than the route's own record. */
+/* Finds a decision that is newer than the route's own cut row. */
 static bool find_news(const struct direction_in *in, struct choice *news)
 {
 	struct claim last = last_decision(in);
-	bool is_known = in->owns_record && is_recorded(in, last);
+	bool is_known = in->owns_cut_row && is_saved(in, last);
 
 	*news = (struct choice){ACTION_FOLLOW, last.side, last.mark};
 	/* It may be from an earlier rehearsal, so no way back may start. */
@@ -314,7 +315,7 @@ static bool needs_notice(const struct direction_in *in, enum mark_side side,
 	return !notice->there || notice->generation < generation;
 }
 
-/* What the record asks of the store that it makes primary. */
+/* What the cut row asks of the store that it makes primary. */
 static enum direction_action to_keep_mark(const struct direction_in *in)
 {
 	const struct direction_side *s = &in->side[in->needed];
@@ -323,13 +324,13 @@ static enum direction_action to_keep_mark(const struct direction_in *in)
 	if (s->answer == DIRECTION_SILENT) {
 		return ACTION_NO_ANSWER;
 	}
-	if (!in->owns_record || !is_switch(s->record)) {
+	if (!in->owns_cut_row || !is_switch(s->cut_row)) {
 		return ACTION_NONE;
 	}
 	if (s->answer == DIRECTION_DENIED) {
 		return ACTION_UNREADABLE;
 	}
-	if (is_switch(mark) && mark->generation >= s->record->generation) {
+	if (is_switch(mark) && mark->generation >= s->cut_row->generation) {
 		return ACTION_IN_PLACE;
 	}
 	if (s->found->not_understood[MARK_PRIMARY].there) {
@@ -341,18 +342,18 @@ static enum direction_action to_keep_mark(const struct direction_in *in)
 /* The mark comes first, and then the notices. */
 static struct choice to_keep(const struct direction_in *in)
 {
-	const struct mark *record = in->side[in->needed].record;
+	const struct mark *cut_row = in->side[in->needed].cut_row;
 	struct choice for_mark = {to_keep_mark(in), in->needed, NULL};
 
-	if (for_mark.action == ACTION_RESTORE || !in->owns_record ||
-	    !record->there) {
+	if (for_mark.action == ACTION_RESTORE || !in->owns_cut_row ||
+	    !cut_row->there) {
 		return for_mark;
 	}
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
-		bool gets_notice = s != in->needed || is_forgotten(record);
+		bool gets_notice = s != in->needed || is_forgotten(cut_row);
 
-		if (gets_notice && needs_notice(in, s, record->generation)) {
-			return (struct choice){ACTION_NOTIFY, s, record};
+		if (gets_notice && needs_notice(in, s, cut_row->generation)) {
+			return (struct choice){ACTION_NOTIFY, s, cut_row};
 		}
 	}
 	return for_mark;
@@ -386,7 +387,7 @@ static enum direction_action to_report(const struct direction_in *in)
 {
 	const struct direction_side *s = &in->side[in->needed];
 
-	if (completes(s->record, in->asked) ||
+	if (completes(s->cut_row, in->asked) ||
 	    completes(&s->found->mark, in->asked) ||
 	    completes(notice_at(in, mark_other(in->needed)), in->asked)) {
 		return ACTION_REPORT_SWITCHED;
@@ -440,7 +441,8 @@ static struct choice to_forget(const struct direction_in *in)
 	/* Without any switch, the stores get no key. */
 	if (!has_begun && !last_decision(in).mark->there &&
 	    !stranger_at(in, MARK_TARGET)->there) {
-		return (struct choice){ACTION_FORGET_RECORD, MARK_SOURCE, NULL};
+		return (struct choice){ACTION_FORGET_CUT_ROW, MARK_SOURCE,
+				       NULL};
 	}
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
 		uint64_t generation =
@@ -450,7 +452,7 @@ static struct choice to_forget(const struct direction_in *in)
 			return (struct choice){ACTION_NOTIFY, s, in->asked};
 		}
 	}
-	return (struct choice){ACTION_FORGET_RECORD, MARK_SOURCE, in->asked};
+	return (struct choice){ACTION_FORGET_CUT_ROW, MARK_SOURCE, in->asked};
 }
 
 static struct choice choose(const struct direction_in *in)
@@ -481,7 +483,7 @@ static struct choice choose(const struct direction_in *in)
 
 static uint64_t highest_at(const struct direction_side *s)
 {
-	return KV_MAX(s->found->highest, generation_of(s->record));
+	return KV_MAX(s->found->highest, generation_of(s->cut_row));
 }
 
 struct direction_out direction(const struct direction_in *in)
@@ -492,7 +494,7 @@ struct direction_out direction(const struct direction_in *in)
 			 stranger_at(in, MARK_TARGET)},
 	    .forgotten = last_forget(in),
 	    .has_news = last_decision(in).mark->there &&
-			!is_recorded(in, last_decision(in)),
+			!is_saved(in, last_decision(in)),
 	    .highest = KV_MAX(highest_at(&in->side[MARK_SOURCE]),
 			      highest_at(&in->side[MARK_TARGET])),
 	    .action = choice.action,

@@ -2,19 +2,19 @@
  * or notice is to be written. There is no I/O and no clock here.
  *
  * Three things can say that a store is primary: its own mark, a notice in the
- * other store, and the record in the state file. The newest of them counts:
+ * other store, and the cut row in the state file. The newest of them counts:
  *
  *   for the target  for the source              route source -> target
  *   none            any                         runs
  *   generation G    none, unreadable, or <= G   is cut: writes nothing
  *   generation G    above G                     runs
  *
- * If the newest of all is pending, neither direction runs. A notice or record
+ * If the newest of all is pending, neither direction runs. A notice or cut row
  * of --forget voids all older ones of the same two trees. A mark at the target
  * or a notice at the source that is not understood cuts the route.
  *
  * A route (agent/write/marks/marks.h) uses `flow` and `stranger`. Its keeper
- * (agent/cutover/keeper/primary.h) carries out `action`.
+ * (agent/cutover/keeper/keeper.h) carries out `action`.
  */
 #ifndef KV_DIRECTION_H
 #define KV_DIRECTION_H
@@ -35,12 +35,12 @@ struct direction_side {
 	/* A read may have found something before it was denied or failed. */
 	const struct mark_findings *found;
 	/* If it makes this side primary. One of --forget is at either side. */
-	const struct mark *record;
+	const struct mark *cut_row;
 };
 
 /* What a keeper is asked to do. */
-enum primary_request {
-	/* Nothing: it keeps marks and record in agreement. */
+enum keeper_ask_kind {
+	/* Nothing: it keeps marks and cut row in agreement. */
 	PRIMARY_KEEP,
 	/* Tests whether a mark may be written at the side. */
 	PRIMARY_LOOK,
@@ -65,15 +65,16 @@ struct direction_in {
 	bool needs_switch;
 
 	/* The rest matters only to `action`. */
-	enum primary_request request;
+	enum keeper_ask_kind request;
 	/* The side of the request. For KEEP: the one that the route's own
-	 * record makes primary. */
+	 * cut row makes primary. */
 	enum mark_side needed;
 	/* SWITCH: the mark to be written. INQUIRE: the pending one. FORGET: the
 	 * notice, which is there from the first write on. */
 	const struct mark *asked;
-	/* The best record may be that of another route between these stores. */
-	bool owns_record;
+	/* The best cut row may be that of another route between these
+	 * stores. */
+	bool owns_cut_row;
 	bool adopts;	    /* LOOK: see ACTION_ADOPT */
 	bool may_follow;    /* the route can change places */
 	bool may_restore;   /* a missing mark may be written now */
@@ -100,8 +101,8 @@ enum direction_action {
 	ACTION_NOTIFY,	       /* write `mark` as a notice at `side` */
 	/* KEEP */
 	ACTION_NONE,
-	ACTION_IN_PLACE, /* `side` has the mark that the record expects */
-	ACTION_RESTORE,	 /* write the route's record as the mark at `side` */
+	ACTION_IN_PLACE, /* `side` has the mark that the cut row expects */
+	ACTION_RESTORE,	 /* write the route's cut row as the mark at `side` */
 	ACTION_INQUIRE,	 /* ask the first route about the pending `mark` */
 	ACTION_COMPLETE, /* replace it by a real one */
 	ACTION_WITHDRAW, /* delete it */
@@ -112,8 +113,8 @@ enum direction_action {
 	ACTION_MARK,	  /* write the requested mark at `side` */
 	ACTION_OMIT_MARK, /* only the state file can record the switch */
 	/* FORGET */
-	ACTION_DELETE,	      /* delete the mark at `side` */
-	ACTION_FORGET_RECORD, /* save `mark`; NULL: no record */
+	ACTION_DELETE,	       /* delete the mark at `side` */
+	ACTION_FORGET_CUT_ROW, /* save `mark`; NULL: no cut row */
 	/* INQUIRE */
 	ACTION_REPORT_SWITCHED,
 	ACTION_REPORT_NOT_SWITCHED
@@ -128,7 +129,7 @@ struct direction_out {
 	const struct mark *stranger[2];
 	/* The generation of --forget, if no switch has followed it; or 0. */
 	uint64_t forgotten;
-	bool has_news;	  /* the stores know more than the record */
+	bool has_news;	  /* the stores know more than the cut row */
 	uint64_t highest; /* of all generations; 0: there is none */
 
 	enum direction_action action;

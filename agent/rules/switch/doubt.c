@@ -34,7 +34,7 @@ static void accept_mark(struct state_doubt *d, const struct mark *mark)
 	}
 }
 
-struct mark doubt_record(const struct state_doubt *d)
+struct mark doubt_cut_row(const struct state_doubt *d)
 {
 	return (struct mark){.there = d->cause == STATE_DOUBT_MARK &&
 				      d->mark_is_record != 0,
@@ -51,7 +51,7 @@ static void judge_mark(struct state_doubt *d, const struct mark *mark)
 	}
 	d->mark = mark->generation;
 	d->mark_ms = mark->time_ms;
-	d->mark_is_record = mark_is_record(mark);
+	d->mark_is_record = mark_is_cut_row(mark);
 }
 
 /* ---- a source that went back ---- */
@@ -114,17 +114,17 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 	}
 	if (doubt_is_new_mark(d, mark)) {
 		judge_mark(d, mark);
-		if (f->holds_at_mark) {
+		if (f->doubts_mark) {
 			return;
 		}
 		doubt_release(d);
 	}
 	if (d->cause == STATE_DOUBT_MARK ||
-	    (d->cause == STATE_DOUBT_ROLLBACK && !f->holds_rollback)) {
+	    (d->cause == STATE_DOUBT_ROLLBACK && !f->doubts_rollback)) {
 		set_cause(d, STATE_DOUBT_NONE);
 		d->released = 1; /* the source may have changed meanwhile */
 	}
-	if (f->holds_rollback) {
+	if (f->doubts_rollback) {
 		judge_rollback(d, f->source);
 	}
 }

@@ -24,18 +24,18 @@
 struct doubt_facts {
 	const struct mark *stranger; /* see struct marks */
 	uint64_t forgotten;	     /* the same */
-	bool holds_at_mark; /* otherwise the route releases that cause itself */
-	bool has_run;	    /* it has a checkpoint */
-	bool holds_rollback; /* the source went back, under `rollback: hold` */
+	bool doubts_mark; /* otherwise the route releases that cause itself */
+	bool has_run;	  /* it has a checkpoint */
+	bool doubts_rollback; /* the source went back, under `rollback: hold` */
 	const struct store_origin *source;
 };
 
 /* Is the mark there, and not accepted? */
 bool doubt_is_new_mark(const struct state_doubt *d, const struct mark *mark);
 
-/* The record that is the cause, if one is. An agent that takes over the journal
- * may not have it in its own state file. */
-struct mark doubt_record(const struct state_doubt *d);
+/* The cut row that is the cause, if one is. An agent that takes over the
+ * journal may not have it in its own state file. */
+struct mark doubt_cut_row(const struct state_doubt *d);
 
 /* Sets d->cause. */
 void doubt_judge(struct state_doubt *d, const struct doubt_facts *f);

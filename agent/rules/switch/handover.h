@@ -3,7 +3,7 @@
  * Pure.
  *
  * The source may contain several trees that have switched. For each of them,
- * the newest mark, notice or record counts. */
+ * the newest mark, notice or cut row counts. */
 #ifndef KV_HANDOVER_H
 #define KV_HANDOVER_H
 
@@ -17,7 +17,7 @@ struct handover {
 	char tree[HANDOVER_TEXT]; /* its prefix, as in a mark */
 	/* The store that has taken over. "": none has, or it is the route's. */
 	char primary[HANDOVER_TEXT];
-	const char *route; /* whose record says so; NULL: a store does */
+	const char *route; /* whose cut row says so; NULL: a store does */
 	bool is_abandoned; /* no way back keeps the tree up to date */
 };
 

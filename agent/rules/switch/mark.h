@@ -1,6 +1,6 @@
-/* mark.h: what a primary mark says. A notice and a record of the state file say
- * the same, and use the same struct. agent/write/marks/marks.h reads and writes
- * marks and notices, and direction.h decides what follows from them. */
+/* mark.h: what a primary mark says. A notice and a cut row of the state file
+ * say the same, and use the same struct. agent/write/marks/marks.h reads and
+ * writes marks and notices, and direction.h decides what follows from them. */
 #ifndef KV_MARK_H
 #define KV_MARK_H
 
@@ -25,7 +25,7 @@ enum mark_way {
 	 * agent/cutover/keeper/keeper_group.c. */
 	MARK_PENDING,
 	/* No switch any more: --forget has undone all older ones. Only in a
-	 * notice or a record. */
+	 * notice or a cut row. */
 	MARK_FORGOTTEN
 };
 
@@ -53,14 +53,14 @@ struct mark {
 	 * mark_add_to_group. */
 	const char *group;
 	enum mark_kind kind;
-	char key[MARK_KEY_MAX]; /* "": it is a record of the state file */
+	char key[MARK_KEY_MAX]; /* "": it is a cut row of the state file */
 	struct store_version version;
 	/* The prefix of its own tree, if the route has keys there; or "". */
 	char tree[HANDOVER_TEXT];
-	bool is_of_other_route; /* a record under another name */
+	bool is_of_other_route; /* a cut row under another name */
 };
 
-static inline bool mark_is_record(const struct mark *m)
+static inline bool mark_is_cut_row(const struct mark *m)
 {
 	return m->there && m->key[0] == '\0';
 }

@@ -7,10 +7,10 @@
 #include "store/base/log.h"
 #include "store/history.h"
 
-/* The least time between two records, and the same for an idle file without a
+/* The least time between two manifests, and the same for an idle file without a
  * history. */
-#define RECORD_MS 1500U
-#define IDLE_RECORD_MS 60000U
+#define MANIFEST_MS 1500U
+#define IDLE_MANIFEST_MS 60000U
 /* A route that is not confirmed for this long has stopped following. */
 #define BREAK_MS 10000U
 /* The least time between two lists, if keys have changed and if not. */
@@ -23,9 +23,9 @@
 #define LAST_LIST_MS 2000U
 
 /* A one-shot from a file may restore its target, or back up its source. It
- * needs a record if it keeps a history, or leaves out keys of a file that is no
- * backup. Otherwise it only replaces an older record. */
-static bool needs_record(const struct route_env *env)
+ * needs a manifest if it keeps a history, or leaves out keys of a file that is
+ * no backup. Otherwise it only replaces an older manifest. */
+static bool needs_manifest(const struct route_env *env)
 {
 	bool has_filters = env->conf->n_include + env->conf->n_exclude > 0;
 
@@ -40,7 +40,7 @@ bool backup_is_on(const struct backup *b)
 	const struct route_env *env = b->u->env;
 	bool is_switch = env->adopt != NULL || env->rejoins;
 
-	if (!store_holds_backups(env->target) || b->u->dry_run || is_switch) {
+	if (!store_keeps_backups(env->target) || b->u->dry_run || is_switch) {
 		return false;
 	}
 	return !store_is_past(env->source);
@@ -61,7 +61,7 @@ static uint64_t source_index(const struct backup *b)
 	return KV_MAX(b->lag->source_index, b->u->stream->position);
 }
 
-/* Asks the source now, so that the next record need not wait for its turn. */
+/* Asks the source now, so that the next manifest need not wait for its turn. */
 static void ask_for_proof(struct backup *b)
 {
 	(void)lag_has_as_of(b->lag, sched_now(b->u->env->sched));
@@ -74,7 +74,7 @@ static void retry_cb(void *ctx)
 	backup_step(ctx);
 }
 
-/* Without its parents, a backup is incomplete. Without a new record, it only
+/* Without its parents, a backup is incomplete. Without a new manifest, it only
  * seems older than it is. */
 static void note_failure(struct backup *b)
 {
@@ -139,8 +139,8 @@ static void saved_cb(struct store_backup *req)
 		return;
 	}
 	b->has_failed = false;
-	b->has_record = true;
-	b->continues = req->record.followed_ms != 0;
+	b->has_manifest = true;
+	b->continues = req->manifest.followed_ms != 0;
 	b->complete_ms = b->completes_ms;
 	if (req->parents != NULL) {
 		store_parents_free(req->parents);
@@ -153,7 +153,7 @@ static void saved_cb(struct store_backup *req)
 }
 
 /* Every `sync` has the same name, so the source's prefix is part of it. */
-static void prepare_record(struct backup *b, enum coverage_flaw flaw)
+static void prepare_manifest(struct backup *b, enum coverage_flaw flaw)
 {
 	const struct route_env *env = b->u->env;
 	const struct uri *u = store_uri(env->source);
@@ -162,28 +162,29 @@ static void prepare_record(struct backup *b, enum coverage_flaw flaw)
 				  u->prefix);
 
 	arena_reset(&b->arena);
-	b->req = (struct store_backup){.action = STORE_SAVE_RECORD,
-				       .only_if_recorded = !needs_record(env),
-				       .epoch = env->history.target_epoch};
-	b->req.record.route = slice_dup(&b->arena, slice_str(route));
-	b->req.record.settings =
+	b->req =
+	    (struct store_backup){.action = STORE_SAVE_MANIFEST,
+				  .only_if_has_manifest = !needs_manifest(env),
+				  .epoch = env->history.target_epoch};
+	b->req.manifest.route = slice_dup(&b->arena, slice_str(route));
+	b->req.manifest.settings =
 	    coverage_settings(env->conf, u, source, flaw, &b->arena);
-	b->req.record.kept = store_kept(env->target);
+	b->req.manifest.kept = store_kept(env->target);
 	kv_free(source);
 	kv_free(route);
 }
 
 /* `wall_ms`: the file has all changes up to then; 0: not known. */
-static void save_record(struct backup *b, uint64_t wall_ms)
+static void save_manifest(struct backup *b, uint64_t wall_ms)
 {
 	const struct route_env *env = b->u->env;
 	bool holds_deletes = env->lists.held > 0;
 	bool has_only_foreign = env->lists.keys == 0 && env->lists.foreign > 0;
 
-	prepare_record(b, env->lists.foreign > 0 ? COVERAGE_FOREIGN
-						 : COVERAGE_WHOLE);
-	b->req.record.followed_ms = holds_deletes ? 0 : wall_ms;
-	b->req.record.uncopied = env->lists.quarantine;
+	prepare_manifest(b, env->lists.foreign > 0 ? COVERAGE_FOREIGN
+						   : COVERAGE_WHOLE);
+	b->req.manifest.followed_ms = holds_deletes ? 0 : wall_ms;
+	b->req.manifest.uncopied = env->lists.quarantine;
 	b->req.parents = b->list.state == LIST_READ ? &b->list.parents : NULL;
 	b->req.continues = b->continues;
 	b->req.doubts_source = holds_deletes || has_only_foreign;
@@ -205,7 +206,7 @@ void backup_begin_copy(struct backup *b)
 	if (!backup_is_on(b) || scope_is_pending(&b->asking)) {
 		return;
 	}
-	prepare_record(b, COVERAGE_COPYING);
+	prepare_manifest(b, COVERAGE_COPYING);
 	b->req.only_if_first = true;
 	b->req.cb = begun_cb;
 	b->req.data = b;
@@ -228,11 +229,11 @@ static void listed_cb(struct store_backup *req)
 	    list->has_new_acls || list->acl_sum != req->acl_sum;
 	list->acl_sum = req->acl_sum;
 	if (b->lists_last) {
-		save_record(b, 0);
+		save_manifest(b, 0);
 	} else if (b->u->env->follows) {
 		ask_for_proof(b);
 	} else {
-		save_record(b, b->once_wall_ms);
+		save_manifest(b, b->once_wall_ms);
 	}
 }
 
@@ -259,9 +260,9 @@ void backup_once(struct backup *b)
 	if (has_parents(b)) {
 		list_parents(b);
 	} else if (b->u->env->disk.covered != NULL) {
-		save_record(b, 0); /* its source may be an old backup */
+		save_manifest(b, 0); /* its source may be an old backup */
 	} else {
-		save_record(b, b->once_wall_ms);
+		save_manifest(b, b->once_wall_ms);
 	}
 }
 
@@ -293,7 +294,7 @@ static bool list_is_due(const struct backup *b)
 	       sched_now(env->sched) >= list->ended_ms + KV_MAX(least, rest);
 }
 
-static bool record_is_due(const struct backup *b)
+static bool manifest_is_due(const struct backup *b)
 {
 	const struct route_env *env = b->u->env;
 	bool is_idle = env->counts.written == b->written &&
@@ -304,7 +305,7 @@ static bool record_is_due(const struct backup *b)
 	}
 	return b->saved_ms == 0 || is_awaited(b) ||
 	       b->proven_ms >=
-		   b->saved_ms + (is_idle ? IDLE_RECORD_MS : RECORD_MS);
+		   b->saved_ms + (is_idle ? IDLE_MANIFEST_MS : MANIFEST_MS);
 }
 
 static void save_proof(struct backup *b)
@@ -317,7 +318,7 @@ static void save_proof(struct backup *b)
 	b->completes_ms =
 	    list_is_outdated(b) ? b->list.proven_ms : b->proven_ms;
 	b->completes_ms = KV_MAX(b->completes_ms, b->complete_ms);
-	save_record(b, sched_wall(env->sched) - age_ms);
+	save_manifest(b, sched_wall(env->sched) - age_ms);
 }
 
 static bool may_begin(const struct backup *b)
@@ -338,15 +339,15 @@ void backup_step(struct backup *b)
 		b->continues = false;
 	}
 	b->proven_ms = b->lag->proven_ms;
-	/* The first record ends a first copy, so it waits for the parents. */
-	if (!b->has_record && !has_parents(b)) {
+	/* The first manifest ends a first copy, so it waits for the parents. */
+	if (!b->has_manifest && !has_parents(b)) {
 		b->completes_ms = b->complete_ms;
-		save_record(b, 0);
+		save_manifest(b, 0);
 	} else if (b->proven_ms == 0) {
 		/* The file is still catching up. */
 	} else if (list_is_due(b)) {
 		list_parents(b);
-	} else if (record_is_due(b)) {
+	} else if (manifest_is_due(b)) {
 		save_proof(b);
 	}
 }
@@ -354,7 +355,7 @@ void backup_step(struct backup *b)
 void backup_follow(struct backup *b)
 {
 	if (backup_is_on(b)) {
-		b->has_record = false;
+		b->has_manifest = false;
 		b->saved_ms = 0;
 		b->list.state = LIST_NONE;
 		ask_for_proof(b);

@@ -1,11 +1,11 @@
 /* backup.h: a route to a file saves there what a restore needs beside the keys
- * (store/extra/backup.h): its record, and the parents of a ZooKeeper.
+ * (store/extra/backup.h): its manifest, and the parents of a ZooKeeper.
  *
- * A route that follows saves its record whenever the source has confirmed that
- * the file is up to date. No watch reports counters or ACLs, so it reads the
- * whole tree again after changes:
+ * A route that follows saves its manifest whenever the source has confirmed
+ * that the file is up to date. No watch reports counters or ACLs, so it reads
+ * the whole tree again after changes:
  *
- *   list the parents --> the file catches up --> save them with the record
+ *   list the parents --> the file catches up --> save them with the manifest
  *
  * By then the route has judged the deletes that the list reflects. While any
  * are held, the file loses no parent. A one-shot does all of this once, in the
@@ -44,19 +44,19 @@ struct backup {
 	bool finishes, lists_last;
 	struct scope_timer last_list;
 
-	bool has_record;    /* since the route began to follow */
+	bool has_manifest;  /* since the route began to follow */
 	bool continues;	    /* see store_backup */
 	uint64_t proven_ms; /* of `lag`, at the last step */
 	/* At the last save: that time, and the route's number of writes. */
 	uint64_t saved_ms, written;
-	/* Record and parents show the source of then; after the save under
+	/* Manifest and parents show the source of then; after the save under
 	 * way; and as a caller of backup_has_as_of() needs them. */
 	uint64_t complete_ms, completes_ms, wanted_ms;
 };
 
 /* Does the route write a file? */
 bool backup_is_on(const struct backup *b);
-/* Before a scan: marks a first copy as unfinished, until the next record. */
+/* Before a scan: marks a first copy as unfinished, until the next manifest. */
 void backup_begin_copy(struct backup *b);
 /* The stage BACKUP. */
 void backup_once(struct backup *b);

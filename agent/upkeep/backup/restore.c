@@ -1,4 +1,4 @@
-/* restore.c: checks a restore against the file's records, and restores
+/* restore.c: checks a restore against the file's manifests, and restores
  * parent znodes. */
 #include "agent/upkeep/backup/restore.h"
 
@@ -14,25 +14,25 @@
 
 static bool is_replaced(const struct store_peek *file, size_t i)
 {
-	for (size_t later = i + 1; later < file->n_records; later++) {
-		if (coverage_replaces(&file->records[later],
-				      &file->records[i])) {
+	for (size_t later = i + 1; later < file->n_manifests; later++) {
+		if (coverage_replaces(&file->manifests[later],
+				      &file->manifests[i])) {
 			return true;
 		}
 	}
 	return false;
 }
 
-static void drop_replaced_records(struct store_peek *file)
+static void drop_replaced_manifests(struct store_peek *file)
 {
 	size_t n = 0;
 
-	for (size_t i = 0; i < file->n_records; i++) {
+	for (size_t i = 0; i < file->n_manifests; i++) {
 		if (!is_replaced(file, i)) {
-			file->records[n++] = file->records[i];
+			file->manifests[n++] = file->manifests[i];
 		}
 	}
-	file->n_records = n;
+	file->n_manifests = n;
 }
 
 struct key_check {
@@ -71,7 +71,7 @@ static void see_key(void *ctx, struct slice key, struct slice acl)
 	}
 }
 
-/* Compares the keys to restore with the file's records and parents. */
+/* Compares the keys to restore with the file's manifests and parents. */
 static int check_keys(struct restore *r, const struct conf_route *conf,
 		      const struct store *source, struct kv_err *err)
 {
@@ -82,9 +82,9 @@ static int check_keys(struct restore *r, const struct conf_route *conf,
 	    .dirs = {.saved = &r->file.parents,
 		     .with_acls = kept == STORE_KEPT_ACLS,
 		     .needs_root =
-			 r->file.records[0].tree.n <= r->coverage.prefix.n},
+			 r->file.manifests[0].tree.n <= r->coverage.prefix.n},
 	    .former = {.prefix = r->coverage.prefix,
-		       .records = r->file.former,
+		       .manifests = r->file.former,
 		       .n = r->file.n_former},
 	    .kept = kept};
 	struct store_peek peek = {.see_key = see_key, .ctx = &check};
@@ -103,7 +103,7 @@ static int check_keys(struct restore *r, const struct conf_route *conf,
 		       check.unknown);
 }
 
-/* The record does not name the keys that were quarantined, or that the option
+/* The manifest does not name the keys that were quarantined, or that the option
  * `data` has hidden. */
 static int check_delete_all(const struct restore *r, const struct store *target,
 			    struct kv_err *err)
@@ -126,8 +126,9 @@ static int check_delete_all(const struct restore *r, const struct store *target,
 	if (!store_takes_option(target, "data")) {
 		return KV_OK;
 	}
-	for (size_t i = 0; i < r->file.n_records; i++) {
-		const char *had = coverage_setting(&r->file.records[i], "data");
+	for (size_t i = 0; i < r->file.n_manifests; i++) {
+		const char *had =
+		    coverage_setting(&r->file.manifests[i], "data");
 
 		if (had[0] != '\0' && strcmp(had, has) != 0) {
 			return kv_fail(
@@ -147,8 +148,8 @@ static void describe_file(struct restore *r, const struct store *target)
 
 	r->result = (struct restore_result){
 	    .is_on = true,
-	    .is_backup = file->has_history || file->n_records > 0,
-	    .followed_ms = file->n_records > 0 ? UINT64_MAX : 0,
+	    .is_backup = file->has_history || file->n_manifests > 0,
+	    .followed_ms = file->n_manifests > 0 ? UINT64_MAX : 0,
 	    .written_ms = file->written_ms,
 	    .asked_ms = file->asked_ms,
 	    .revision_ms = file->revision_ms,
@@ -160,14 +161,16 @@ static void describe_file(struct restore *r, const struct store *target)
 	} else {
 		r->result.lacks_flags = store_leaves_attrs(target);
 	}
-	for (size_t i = 0; i < file->n_records; i++) {
-		r->result.followed_ms =
-		    KV_MIN(r->result.followed_ms, file->records[i].followed_ms);
-		r->result.uncopied += file->records[i].uncopied;
-		if (coverage_setting(&file->records[i], "foreign")[0] != '\0') {
+	for (size_t i = 0; i < file->n_manifests; i++) {
+		r->result.followed_ms = KV_MIN(r->result.followed_ms,
+					       file->manifests[i].followed_ms);
+		r->result.uncopied += file->manifests[i].uncopied;
+		if (coverage_setting(&file->manifests[i], "foreign")[0] !=
+		    '\0') {
 			r->result.has_foreign = true;
 		}
-		if (coverage_setting(&file->records[i], "copying")[0] != '\0') {
+		if (coverage_setting(&file->manifests[i], "copying")[0] !=
+		    '\0') {
 			r->result.is_partial = true;
 		}
 	}
@@ -188,16 +191,16 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 	const struct uri *u = store_uri(source);
 	int rv;
 
-	if (!conf->is_once || !store_holds_backups(source)) {
+	if (!conf->is_once || !store_keeps_backups(source)) {
 		return KV_OK;
 	}
 	r->file.with_parents = store_kept_has_parents(store_kept(source));
 	rv = store_peek(source, &r->file, err);
-	drop_replaced_records(&r->file);
+	drop_replaced_manifests(&r->file);
 	r->coverage =
 	    (struct coverage){.prefix = slice_of(u->prefix, u->prefix_n),
-			      .records = r->file.records,
-			      .n = r->file.n_records};
+			      .manifests = r->file.manifests,
+			      .n = r->file.n_manifests};
 	describe_file(r, target);
 	if (rv == KV_OK && conf->delete_policy == CONF_DELETE_ALL) {
 		rv = check_delete_all(r, target, err);

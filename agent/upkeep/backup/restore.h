@@ -1,4 +1,4 @@
-/* restore.h: a one-shot from a file is a restore. It reads the file's records
+/* restore.h: a one-shot from a file is a restore. It reads the file's manifests
  * before it begins. After the keys of a ZooKeeper comes the stage RESTORE:
  *
  *   create missing directories --> raise counters --> set the parents' ACLs

@@ -324,8 +324,8 @@ static void start_step(struct apply *a)
 		a->waiting = true;
 	} else if (n[ITEM_WRITE] > 0 && apply_rescue_needed(a)) {
 		apply_rescue_start(a);
-	} else if (n[ITEM_WRITE] > 0 && apply_journal_needed(a)) {
-		apply_journal_start(a);
+	} else if (n[ITEM_WRITE] > 0 && apply_has_unsaved_conflicts(a)) {
+		apply_save_conflicts(a);
 	} else if (reads_first(a, n[ITEM_READ], ready)) {
 		apply_read_start(a);
 	} else if (ready > 0 && needs_look) {

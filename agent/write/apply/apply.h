@@ -62,15 +62,15 @@ struct apply_events {
  * no step starts until it has ended. */
 enum apply_request {
 	REQUEST_NONE,
-	REQUEST_LOOKUP,	 /* the job of LOOKUP */
-	REQUEST_CONFIRM, /* the read of CONFIRM, at the source */
-	REQUEST_MARKS,	 /* a check of the primary marks */
-	REQUEST_RESCUE,	 /* values are saved before they are replaced */
-	REQUEST_JOURNAL, /* a save of conflicts, before their write */
-	REQUEST_BUDGET,	 /* a write waits for its share of the limits */
-	REQUEST_WRITE,	 /* a write is sent and not answered yet */
-	REQUEST_READ,	 /* READ: both stores, then the other routes' ledgers */
-	REQUEST_SAVE	 /* the job of SAVE, or the last save of an abort */
+	REQUEST_LOOKUP,	   /* the job of LOOKUP */
+	REQUEST_CONFIRM,   /* the read of CONFIRM, at the source */
+	REQUEST_MARKS,	   /* a check of the primary marks */
+	REQUEST_RESCUE,	   /* values are saved before they are replaced */
+	REQUEST_CONFLICTS, /* a save of conflicts, before their write */
+	REQUEST_BUDGET,	   /* a write waits for its share of the limits */
+	REQUEST_WRITE,	   /* a write is sent and not answered yet */
+	REQUEST_READ, /* READ: both stores, then the other routes' ledgers */
+	REQUEST_SAVE  /* the job of SAVE, or the last save of an abort */
 };
 
 struct apply_save;

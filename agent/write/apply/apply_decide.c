@@ -253,11 +253,11 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	case RECONCILE_DELETE:
 		set_delete(a, it, &out, in);
 		return;
-	case RECONCILE_HOLD:
+	case RECONCILE_STOP:
 		stop_at_conflict(a, it);
 		return;
 	case RECONCILE_QUARANTINE:
-		decide_record(it, in, &out);
+		decide_no_write(it, in, &out);
 		done_or_wait(a, it, &in->target);
 		return;
 	case RECONCILE_NOTHING:
@@ -279,7 +279,7 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	default:
 		break;
 	}
-	decide_record(it, in, &out);
+	decide_no_write(it, in, &out);
 	if (out.yields) {
 		/* The value is the other route's: its version and hash are not
 		 * saved in our ledger. */

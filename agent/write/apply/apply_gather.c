@@ -1,5 +1,5 @@
 /* apply_gather.c: what each item of a batch has to save: its row, and its
- * entries in the lists and journals. apply_save.c saves it. */
+ * entries in the lists. apply_save.c saves it. */
 #include "agent/write/apply/apply_gather.h"
 #include "agent/write/position.h"
 #include "agent/write/reverse.h"

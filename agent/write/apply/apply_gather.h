@@ -49,8 +49,8 @@ struct gather {
 	struct state_deleted *deleted;
 };
 
-/* Adds the item's conflict to the journal. It is counted and logged once, even
- * if its save is tried again. */
+/* Adds the item's conflict to the conflict list. It is counted and logged once,
+ * even if its save is tried again. */
 void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
 		     struct state_commit *c);
 /* Adds to the commit all that an item which is done has to save. */

@@ -109,10 +109,10 @@ void apply_save_start(struct apply *a);
 /* For a batch that is given up: saves, once, the keys that are done. False:
  * nothing is saved. */
 bool apply_save_known(struct apply *a);
-/* A conflict that a write decides is saved in the journal before the write is
- * sent, as a crash after the write would else lose its record. Is there one
+/* A conflict that a write decides is saved in the conflict list before the
+ * write is sent, as a crash after the write would else lose it. Is there one
  * that is not saved yet? */
-bool apply_journal_needed(const struct apply *a);
-void apply_journal_start(struct apply *a);
+bool apply_has_unsaved_conflicts(const struct apply *a);
+void apply_save_conflicts(struct apply *a);
 
 #endif /* KV_APPLY_INT_H */

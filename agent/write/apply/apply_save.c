@@ -1,11 +1,11 @@
 /* apply_save.c: the step SAVE of a batch. One transaction of the state saves
- * the ledger's rows, the journal of conflicts, the lists (quarantine, foreign
+ * the ledger's rows, the lists (conflicts, quarantine, foreign
  * keys, deletes that wait) and the checkpoint, and ends the batch's intents.
  *
  *   items --> gather_item(), ... --> state_commit --> worker: save_work()
  *                                                      `--> loop: save_done()
  *
- * The same code saves conflicts before their write is sent (journal_...), and
+ * The same code saves conflicts before their write is sent, and
  * what is known of a batch that is given up (apply_save_known).
  */
 #include <stdlib.h>
@@ -53,8 +53,9 @@ static void save_work(struct worker_job *job)
 	}
 }
 
-/* Is it a conflict that a write decides, and that is not in the journal yet? */
-static bool is_unjournaled(const struct batch_item *it)
+/* Is it a conflict that a write decides, and that is not in the conflict list
+ * yet? */
+static bool is_unsaved_conflict(const struct batch_item *it)
 {
 	return it->step == ITEM_WRITE && it->conflict &&
 	       it->report != CONFLICT_SAVED;
@@ -68,8 +69,8 @@ static void save_free(struct apply *a)
 	a->save = NULL;
 }
 
-/* The conflicts are in the journal: their writes may be sent. */
-static void journal_done(struct apply *a)
+/* The conflicts are in the conflict list: their writes may be sent. */
+static void conflicts_saved(struct apply *a)
 {
 	save_free(a);
 	if (a->job_err.status != KV_OK && !a->aborting) {
@@ -79,7 +80,7 @@ static void journal_done(struct apply *a)
 	for (size_t i = 0; i < a->batch->n; i++) {
 		struct batch_item *it = &a->batch->items[i];
 
-		if (is_unjournaled(it)) {
+		if (is_unsaved_conflict(it)) {
 			it->report = CONFLICT_SAVED;
 		}
 	}
@@ -158,12 +159,12 @@ static void note_saved(struct apply *a)
 static void save_done(struct worker_job *job)
 {
 	struct apply *a = kv_container_of(job, struct apply, save_job);
-	bool was_journal = a->request == REQUEST_JOURNAL;
+	bool was_conflicts = a->request == REQUEST_CONFLICTS;
 
 	POINT("apply.saved");
 	a->request = REQUEST_NONE;
-	if (was_journal) {
-		journal_done(a);
+	if (was_conflicts) {
+		conflicts_saved(a);
 		return;
 	}
 	if (a->save->only_undone) {
@@ -229,7 +230,7 @@ static void save_open(struct apply *a, struct gather *g)
 	c->wall_ms = sched_wall(a->env->sched);
 	c->checkpoint = &s->cp;
 	s->cp = a->env->pos.cp;
-	s->part = a->aborting || a->request == REQUEST_JOURNAL;
+	s->part = a->aborting || a->request == REQUEST_CONFLICTS;
 }
 
 /* The batch's intents end, and those that are still needed are saved again. A
@@ -395,14 +396,14 @@ void apply_save_start(struct apply *a)
 			   state_group(a->env->state), apply_job_start(a));
 }
 
-void apply_journal_start(struct apply *a)
+void apply_save_conflicts(struct apply *a)
 {
 	struct gather g;
 
-	a->request = REQUEST_JOURNAL; /* save_open() reads it */
+	a->request = REQUEST_CONFLICTS; /* save_open() reads it */
 	save_open(a, &g);
 	for (size_t i = 0; i < a->batch->n; i++) {
-		if (is_unjournaled(&a->batch->items[i])) {
+		if (is_unsaved_conflict(&a->batch->items[i])) {
 			gather_conflict(a, &a->batch->items[i], &g,
 					&a->save->commit);
 		}
@@ -412,10 +413,10 @@ void apply_journal_start(struct apply *a)
 			   state_group(a->env->state), JOB_IN_TURN);
 }
 
-bool apply_journal_needed(const struct apply *a)
+bool apply_has_unsaved_conflicts(const struct apply *a)
 {
 	for (size_t i = 0; i < a->batch->n; i++) {
-		if (is_unjournaled(&a->batch->items[i])) {
+		if (is_unsaved_conflict(&a->batch->items[i])) {
 			return true;
 		}
 	}

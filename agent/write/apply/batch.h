@@ -130,11 +130,11 @@ struct batch_item {
 	bool released; /* it has waited, and may be carried out */
 
 	/* ---- a conflict */
-	bool conflict; /* source and target both changed: journal it */
+	bool conflict; /* source and target both changed: list it */
 	bool repair;   /* a user changed our key, and we put it back */
 	bool stopped;  /* `conflict: stop`: it stops the route */
 	enum item_report report;
-	const char *decision; /* for the journal: who wins */
+	const char *decision; /* for the conflict list: who wins */
 	/* What the stores had when the key was last decided. */
 	struct reconcile_side conflict_source;
 	struct reconcile_side conflict_target;

@@ -157,8 +157,8 @@ void decide_write(struct batch *b, struct batch_item *it,
 	it->unbind = out->unbind;
 }
 
-void decide_record(struct batch_item *it, const struct reconcile_in *in,
-		   const struct reconcile_out *out)
+void decide_no_write(struct batch_item *it, const struct reconcile_in *in,
+		     const struct reconcile_out *out)
 {
 	if (out->verdict == RECONCILE_FOREIGN) {
 		it->listed = LISTED_FOREIGN;

@@ -4,7 +4,7 @@
  *   the key at both stores --> decide_input() --> reconcile() --+
  *   its row of the ledger -/                                    |
  *                  write it:     decide_write()    <------------+
- *                  save its row: decide_record()   <------------'
+ *                  save its row: decide_no_write() <------------'
  *
  * The scan of a reconcile (seed_key.c) and the READ of single keys
  * (apply_decide.c) both go this way. For a change that the source's watch
@@ -33,7 +33,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in);
 
 /* Notes in the item how both sides differed, and whether that is a conflict for
- * the journal. */
+ * the conflict list. */
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out);
 
@@ -50,7 +50,7 @@ void decide_write(struct batch *b, struct batch_item *it,
 
 /* The target needs no write: sets the row and the list entry that are saved for
  * the key. Leaves the item's step alone. */
-void decide_record(struct batch_item *it, const struct reconcile_in *in,
-		   const struct reconcile_out *out);
+void decide_no_write(struct batch_item *it, const struct reconcile_in *in,
+		     const struct reconcile_out *out);
 
 #endif /* KV_DECIDE_H */

@@ -241,11 +241,11 @@ static void note_error(struct mark_read *r, const struct mark_scan *s)
 	}
 }
 
-void marks_note_former(struct marks *m, const struct mark *record)
+void marks_note_former(struct marks *m, const struct mark *cut_row)
 {
-	if (record->there &&
-	    (!m->former.there || record->generation > m->former.generation)) {
-		m->former = *record;
+	if (cut_row->there &&
+	    (!m->former.there || cut_row->generation > m->former.generation)) {
+		m->former = *cut_row;
 	}
 }
 
@@ -311,7 +311,7 @@ struct direction_side mark_read_result(const struct mark_read *r)
 {
 	struct direction_side side = {.answer = DIRECTION_ANSWERED,
 				      .found = &r->found,
-				      .record = &r->marks->record[r->side]};
+				      .cut_row = &r->marks->cut_row[r->side]};
 
 	PRE(!is_reading(r));
 	if (r->cb == NULL) {
@@ -328,8 +328,8 @@ struct direction_side mark_read_result(const struct mark_read *r)
 
 const struct handover *marks_handover(const struct marks *m)
 {
-	if (m->recorded_handover.generation > m->handover.generation) {
-		return &m->recorded_handover;
+	if (m->saved_handover.generation > m->handover.generation) {
+		return &m->saved_handover;
 	}
 	return &m->handover;
 }

@@ -4,7 +4,7 @@
  * primary, at META_PREFIX/primary/ID. It names its own tree, and the tree that
  * it took over from. The other store gets a notice of the same switch, at
  * META_PREFIX/notices/ID. The highest generation wins, and the state file's
- * record counts, too. agent/rules/switch/direction.h has the rule.
+ * cut row counts, too. agent/rules/switch/direction.h has the rule.
  *
  * Every write of a route is guarded, so it can destroy an application's value
  * only after it has read that value's version. That is why a route checks the
@@ -48,20 +48,20 @@ struct marks {
 	bool awaits_rejoin;
 	bool is_way_back; /* it runs only by virtue of a switch */
 	/* Called whenever a check finds that the route is cut, or that the
-	 * stores know more than the record. May be NULL. */
+	 * stores know more than the cut row. May be NULL. */
 	void (*found_news)(struct marks *m);
 	char identity[2][STORE_IDENTITY_MAX]; /* of `tree`; "": unknown */
-	struct mark record[2];
-	/* The record of a switch that may be the route's own, from before one
+	struct mark cut_row[2];
+	/* The cut row of a switch that may be the route's own, from before one
 	 * of its stores got a new address. It counts like a stranger's mark. */
 	struct mark former;
-	/* A store has a new address since `record` was made. The way back finds
-	 * out whether it is the same one, sets `proof`, and calls found_news.
-	 */
-	bool record_needs_proof;
+	/* A store has a new address since `cut_row` was made. The way back
+	 * finds out whether it is the same one, sets `proof`, and calls
+	 * found_news. */
+	bool cut_row_needs_proof;
 	enum sameness proof;
-	/* What the other routes' records say about the source. */
-	struct handover recorded_handover;
+	/* What the other routes' cut rows say about the source. */
+	struct handover saved_handover;
 	bool checked; /* marks_check has had a result */
 
 	/* The last result. */
@@ -76,13 +76,13 @@ struct marks {
 	uint64_t clear_ms;
 };
 
-static inline bool marks_have_record(const struct marks *m)
+static inline bool marks_have_cut_row(const struct marks *m)
 {
-	return m->record[MARK_SOURCE].there || m->record[MARK_TARGET].there;
+	return m->cut_row[MARK_SOURCE].there || m->cut_row[MARK_TARGET].there;
 }
 
-/* Makes `record` the former one, unless that is newer. */
-void marks_note_former(struct marks *m, const struct mark *record);
+/* Makes `cut_row` the former one, unless that is newer. */
+void marks_note_former(struct marks *m, const struct mark *cut_row);
 
 /* Has the source handed over to another route's store? Never NULL. */
 const struct handover *marks_handover(const struct marks *m);
@@ -128,7 +128,7 @@ struct mark_read {
 };
 bool mark_read_start(struct mark_read *r) KV_MUSTCHECK;
 void mark_read_cancel(struct mark_read *r);
-/* What a read that has ended has found out, with the record of that side. It
+/* What a read that has ended has found out, with the cut row of that side. It
  * points into `r` and r->marks. A read without `cb` was never started. */
 struct direction_side mark_read_result(const struct mark_read *r);
 

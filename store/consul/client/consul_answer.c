@@ -74,7 +74,7 @@ static bool is_page(const struct http_call *call)
 /* The text of an answer in one line; of a web page its title. */
 static const char *said(const struct http_call *call, char *buf, size_t cap)
 {
-	static const char mark[] = "<title>";
+	static const char needle[] = "<title>";
 	struct slice s = trimmed(slice_of(call->reply.p, call->reply.n));
 	char title[SLICE_PRINT_MAX / 2] = "without a title";
 	const uint8_t *from, *to;
@@ -82,9 +82,9 @@ static const char *said(const struct http_call *call, char *buf, size_t cap)
 	if (!is_page(call)) {
 		return slice_print(s, buf, cap);
 	}
-	from = memmem(s.p, s.n, mark, sizeof mark - 1);
+	from = memmem(s.p, s.n, needle, sizeof needle - 1);
 	if (from != NULL) {
-		from += sizeof mark - 1;
+		from += sizeof needle - 1;
 		to = memchr(from, '<', s.n - (size_t)(from - s.p));
 		s = slice_of(from, to == NULL ? 0 : (size_t)(to - from));
 		(void)slice_print(trimmed(s), title, sizeof title);

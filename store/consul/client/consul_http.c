@@ -519,7 +519,7 @@ static void translate(struct http_call *call, CURLcode rc)
 
 /* When a write may have reached the server, and there is no answer, nobody
  * knows whether it was done. */
-static void mark_unknown(struct http_call *call)
+static void set_outcome_unknown(struct http_call *call)
 {
 	if (call->mutates && call->sent && !call->wrong_epoch &&
 	    call->err.status != KV_OK) {
@@ -677,7 +677,7 @@ void http_finished(struct http_call *call, CURLcode rc)
 	if (rc == CURLE_OK ? try_after_answer(call) : try_next(call)) {
 		return;
 	}
-	mark_unknown(call);
+	set_outcome_unknown(call);
 	list_remove(&call->link);
 	end_call(call);
 	call->done(call);

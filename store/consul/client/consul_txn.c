@@ -79,14 +79,14 @@ static size_t last_of(struct slice s, const char *what)
 /* Parses "..., current modify index 10 != 12". */
 static uint64_t current_index(struct slice s)
 {
-	static const char mark[] = "current modify index ";
-	size_t at = last_of(s, mark);
+	static const char needle[] = "current modify index ";
+	size_t at = last_of(s, needle);
 	uint64_t x = 0;
 
 	if (at == s.n) {
 		return 0;
 	}
-	for (at += sizeof mark - 1; at < s.n && IN('0', s.p[at], '9'); at++) {
+	for (at += sizeof needle - 1; at < s.n && IN('0', s.p[at], '9'); at++) {
 		if (x > (UINT64_MAX - 9) / 10) {
 			return 0;
 		}
@@ -152,17 +152,17 @@ static void no_memory(struct parse *p)
 
 /* Flags go up to 2^64 - 1, but jansson refuses integers above 2^63 - 1. If the
  * body has Flags of 19 digits or more, this copies it to `out` with quotes
- * around those numbers. Otherwise `out` stays empty. The mark cannot occur
+ * around those numbers. Otherwise `out` stays empty. The needle cannot occur
  * inside a key, where quotes are escaped. */
 static void quote_large_flags(struct consul_buf *out, struct slice body)
 {
-	static const char mark[] = "\"Flags\":";
+	static const char needle[] = "\"Flags\":";
 	size_t copied = 0, at = 0;
 	const uint8_t *found;
 
-	while (at < body.n && (found = memmem(body.p + at, body.n - at, mark,
-					      sizeof mark - 1)) != NULL) {
-		size_t from = (size_t)(found - body.p) + sizeof mark - 1;
+	while (at < body.n && (found = memmem(body.p + at, body.n - at, needle,
+					      sizeof needle - 1)) != NULL) {
+		size_t from = (size_t)(found - body.p) + sizeof needle - 1;
 
 		while (from < body.n && body.p[from] <= ' ') {
 			from++; /* servers in development mode indent JSON */

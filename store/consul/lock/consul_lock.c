@@ -1,35 +1,39 @@
 /* consul_lock.c: locks. Each client that takes a lock has a session and a
- * record of its own.
+ * contender key of its own.
  *
  *   app/l                  the lock's key; only written with at_key
- *   app/l/_lock/<session>  a record: a key attached to the session in its
+ *   app/l/_lock/<session>  a contender key: attached to the session in its
  *                          name. Other keys below _lock/ are ignored
  *
- *   read _lock/ ------- has a record ------> another client has the lock
+ *   read _lock/ ----- has a contender -----> another client has the lock
  *       | has none                                 ^
  *       v                                          |
  *   create a session                         destroy the session
  *       |                                          ^
  *       v                                          |
- *   put our record and read _lock/ -- has another record
+ *   put our key and read _lock/ -- has another contender
  *       | has only ours
  *       v
  *   we have the lock
  *
- * The record is put and _lock/ is read in one transaction. If two clients do
- * that at the same time, the later one sees both records. With at_key, the
- * value is therefore written only afterwards, in a separate transaction.
+ * The contender key is put and _lock/ is read in one transaction. If two
+ * clients do that at the same time, the later one sees both contender keys.
+ * With at_key, the value is therefore written only afterwards, in a separate
+ * transaction.
  *
  * To seize the lock, that transaction first deletes all keys below _lock/.
  *
- * Unlocking deletes the record, then destroys the session. With at_key it only
- * destroys the session, which deletes both keys and never another client's.
+ * Unlocking deletes the contender key, then destroys the session. With at_key
+ * it only destroys the session, which deletes both keys and never another
+ * client's.
  *
- * The token is the index at which the record was put. Tokens grow, and a write
- * that relies on the lock checks that the record still has that index.
+ * The token is the index at which the contender key was put. Tokens grow, and a
+ * write that relies on the lock checks that the contender key still has that
+ * index.
  *
  * The owner counts the TTL from the time when it sent the request. It notices
- * other ways of losing the lock by watching the record (store_guard.c). */
+ * other ways of losing the lock by watching the contender key
+ * (store_guard.c). */
 #include "store/consul/lock/consul_lock.h"
 
 static struct store_lock_req *req_of(const struct session_call *l)
@@ -70,22 +74,23 @@ static void lock_acquired(struct session_call *l)
 	lock_end(l);
 }
 
-/* Is it a record: a key that is attached to the session in its name? */
-static bool is_record(const struct session_call *l, const struct txn_entry *e)
+/* Is it a contender key: a key that is attached to the session in its name? */
+static bool is_contender(const struct session_call *l,
+			 const struct txn_entry *e)
 {
 	return e->session.n > 0 && slice_starts(e->key, l->dir) &&
 	       slice_eq(slice_of(e->key.p + l->dir.n, e->key.n - l->dir.n),
 			e->session);
 }
 
-/* Returns the first record of another session, or NULL. */
+/* Returns the first contender key of another session, or NULL. */
 static const struct txn_entry *find_other(const struct session_call *l,
 					  const struct txn_answer *in)
 {
 	for (size_t i = 0; i < in->n_entries; i++) {
 		const struct txn_entry *e = &in->entries[i];
 
-		if (is_record(l, e) &&
+		if (is_contender(l, e) &&
 		    !slice_eq(e->session, slice_str(l->session))) {
 			return e;
 		}
@@ -126,8 +131,8 @@ static int check_txn(struct session_call *l, struct txn_answer *in,
 	return other == NULL ? KV_OK : store_lock_taken(req, other->value);
 }
 
-/* Sends a transaction of one or two operations. That which puts our record
- * makes room for it if the lock is seized. */
+/* Sends a transaction of one or two operations. That which puts our contender
+ * key makes room for it if the lock is seized. */
 static void start_txn(struct session_call *l, const struct txn_op *first,
 		      const struct txn_op *last,
 		      void (*done)(struct http_call *call))
@@ -180,9 +185,10 @@ static void put_value(struct session_call *l)
 		  on_value_put);
 }
 
-/* The first entry is our record, and the others are the keys below _lock/. They
- * must include our record. If they do not, the token may not read there, and
- * Consul may have left out another client's record, too. */
+/* The first entry is our contender key, and the others are the keys below
+ * _lock/. They must include our contender key. If they do not, the token may
+ * not read there, and Consul may have left out another client's contender key,
+ * too. */
 static void on_locked(struct http_call *call)
 {
 	struct session_call *l = call->ctx;
@@ -280,7 +286,7 @@ static void on_key_read(struct http_call *call)
 	}
 }
 
-static void on_records_read(struct http_call *call)
+static void on_contenders_read(struct http_call *call)
 {
 	struct session_call *l = call->ctx;
 	struct txn_answer in = {0};
@@ -318,7 +324,7 @@ int consul_lock(struct store *st, struct store_lock_req *req)
 	} else {
 		start_txn(l, NULL,
 			  &(struct txn_op){.verb = "get-tree", .key = l->dir},
-			  on_records_read);
+			  on_contenders_read);
 	}
 	return KV_OK;
 }
@@ -357,7 +363,7 @@ static bool start_unlock(struct consul *c, struct store_req *req,
 		session_call_free(l);
 		return false;
 	}
-	/* This deletes the record only if the session still has it. */
+	/* This deletes the contender key only if the session still has it. */
 	start_txn(l,
 		  &(struct txn_op){
 		      .verb = "unlock", .key = l->key, .session = l->session},

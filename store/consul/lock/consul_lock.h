@@ -31,8 +31,8 @@ struct session_call {
 	bool granting;	  /* no key was locked or deleted yet */
 	bool seizing;	  /* see store_lock_req.seize */
 	/* Stored keys of a lock, in the arena. */
-	struct slice key; /* the record */
-	struct slice dir; /* the prefix of all records */
+	struct slice key; /* the contender key */
+	struct slice dir; /* the prefix of all contender keys */
 	struct slice at;  /* the lock's key, for at_key */
 	struct arena arena;
 };

@@ -61,7 +61,7 @@ static void begin_names(struct http_call *call)
 
 	names_free(&f->garbled.names);
 	f->garbled.reader = (struct names_reader){
-	    .out = &f->garbled.names, .keep = keep_name, .marks_garbled = true};
+	    .out = &f->garbled.names, .keep = keep_name, .flags_garbled = true};
 }
 
 static int on_names(struct http_call *call, const uint8_t *p, size_t n)

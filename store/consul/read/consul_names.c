@@ -206,7 +206,7 @@ static void take_code(struct names_reader *r)
 		r->high = c;
 	} else if (IN(0xdc00, c, 0xdfff)) {
 		(void)broken(r);
-	} else if (c == 0xfffd && r->marks_garbled) {
+	} else if (c == 0xfffd && r->flags_garbled) {
 		put(r, (const uint8_t *)STORE_GARBLED_BYTE,
 		    strlen(STORE_GARBLED_BYTE));
 	} else {

@@ -65,7 +65,7 @@ struct names_reader {
 	const void *ctx;
 	/* Consul writes an invalid byte as the escape of U+FFFD, and the
 	 * character itself unescaped. Read the escape as STORE_GARBLED_BYTE. */
-	bool marks_garbled;
+	bool flags_garbled;
 	/* private */
 	int state;
 	int digits;    /* of \uXXXX, still to come */

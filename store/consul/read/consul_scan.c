@@ -266,7 +266,7 @@ static void begin_names(struct http_call *call)
 	s->reader = (struct names_reader){.out = &s->listing->names,
 					  .keep = keep_name,
 					  .ctx = s->listing,
-					  .marks_garbled = true};
+					  .flags_garbled = true};
 }
 
 static void fail_hidden(struct scan *s, struct slice key)

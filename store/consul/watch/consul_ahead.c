@@ -28,7 +28,7 @@ static bool is_wanted(const struct consul_watch *cw, size_t pos)
 {
 	const struct watch_ahead *a = &cw->ahead;
 
-	return (cw->marks[pos] & a->marks) != 0 && a->items[pos] == NULL;
+	return (cw->todo[pos] & a->todo) != 0 && a->items[pos] == NULL;
 }
 
 /* Finds the next run of wanted names. False: there is none. */
@@ -127,7 +127,7 @@ static void on_run(struct http_call *call)
 	}
 }
 
-void ahead_start(struct consul_watch *cw, uint8_t marks, size_t from, size_t to)
+void ahead_start(struct consul_watch *cw, uint8_t todo, size_t from, size_t to)
 {
 	struct watch_ahead *a = &cw->ahead;
 
@@ -136,7 +136,7 @@ void ahead_start(struct consul_watch *cw, uint8_t marks, size_t from, size_t to)
 		a->items = kv_calloc(cw->fresh.n, sizeof *a->items);
 		a->full = a->items == NULL;
 	}
-	a->marks = marks;
+	a->todo = todo;
 	a->at = a->wanted_to = from;
 	a->end = to;
 	for (size_t i = 0; i < PROBE_LANES; i++) {

@@ -74,8 +74,8 @@ static void end_checks(struct consul_watch *cw)
 		kv_free(cw->items);
 		cw->items = NULL;
 	}
-	kv_free(cw->marks);
-	cw->marks = NULL;
+	kv_free(cw->todo);
+	cw->todo = NULL;
 	names_free(&cw->known);
 	cw->known = cw->fresh;
 	cw->fresh = (struct consul_names){0};
@@ -158,7 +158,7 @@ static bool take_garbled(struct consul_watch *cw, const struct consul_item *it)
 static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 {
 	struct consul_name *name = &cw->fresh.names[it->pos];
-	bool made = (cw->marks[it->pos] & MARK_CREATED) != 0;
+	bool made = (cw->todo[it->pos] & TODO_CREATED) != 0;
 	const char *lost;
 	uint64_t at;
 	bool changed;
@@ -253,9 +253,9 @@ static void guess_next(struct consul_watch *cw, size_t most)
 	cw->guessed_to = from;
 	for (size_t n = 0; cw->guessed_to < cw->fresh.n && n < most;
 	     cw->guessed_to++) {
-		n += cw->marks[cw->guessed_to] != 0 ? 1 : 0;
+		n += cw->todo[cw->guessed_to] != 0 ? 1 : 0;
 	}
-	ahead_start(cw, MARK_CHECK, from, cw->guessed_to);
+	ahead_start(cw, TODO_CHECK, from, cw->guessed_to);
 }
 
 static void on_checked(struct fetch *f)
@@ -279,7 +279,7 @@ static void on_checked(struct fetch *f)
 		if (!(it->gone ? take_gone(cw, it) : take_listed(cw, it))) {
 			return;
 		}
-		if (!it->gone && (cw->marks[it->pos] & MARK_CREATED) == 0) {
+		if (!it->gone && (cw->todo[it->pos] & TODO_CREATED) == 0) {
 			known++;
 			changed += it->index > cw->found_to ? 1 : 0;
 		}
@@ -301,7 +301,7 @@ static void add_item(struct consul_watch *cw, const struct consul_names *x,
 	if (!gone) {
 		ahead_fill(cw, pos, it);
 	}
-	if (!gone && (cw->marks[pos] & MARK_CREATED) == 0 &&
+	if (!gone && (cw->todo[pos] & TODO_CREATED) == 0 &&
 	    x->names[pos].index != NAME_HIDDEN) {
 		it->expect = x->names[pos].index;
 	}
@@ -333,7 +333,7 @@ static void check_next(struct consul_watch *cw)
 	cw->n_items = 0;
 	for (; cw->at_fresh < cw->fresh.n && cw->n_items < most;
 	     cw->at_fresh++) {
-		if (cw->marks[cw->at_fresh] != 0) {
+		if (cw->todo[cw->at_fresh] != 0) {
 			add_item(cw, &cw->fresh, cw->at_fresh, false);
 		}
 	}
@@ -377,13 +377,13 @@ void section_probe_done(struct consul_watch *cw)
 	cw->at_gone = 0;
 	cw->guessed_to = 0;
 	for (size_t i = 0; i < cw->fresh.n; i++) {
-		created += (cw->marks[i] & MARK_CREATED) != 0 ? 1 : 0;
+		created += (cw->todo[i] & TODO_CREATED) != 0 ? 1 : 0;
 	}
 	/* With the caller's list, a name may be new only because the caller has
 	 * left it out. */
 	if (created > checks_a_trip(cw) &&
 	    (!cw->has_indexes || cw->w->known->complete)) {
-		ahead_start(cw, MARK_CREATED, 0, cw->fresh.n);
+		ahead_start(cw, TODO_CREATED, 0, cw->fresh.n);
 	} else {
 		check_next(cw);
 	}

@@ -51,7 +51,7 @@ static void begin_names(struct http_call *call)
 	cw->reader = (struct names_reader){.out = &cw->fresh,
 					   .keep = keep_name,
 					   .ctx = cw,
-					   .marks_garbled = true};
+					   .flags_garbled = true};
 }
 
 void names_start(struct consul_watch *cw, bool wait,
@@ -182,11 +182,11 @@ static bool compare_names(struct consul_watch *cw)
 				return false;
 			}
 		} else if (cmp > 0) {
-			cw->marks[k] = MARK_CREATED;
+			cw->todo[k] = TODO_CREATED;
 		} else {
 			now->names[k].index = old->names[i].index;
 			if (old->names[i].index == NAME_HIDDEN) {
-				cw->marks[k] = MARK_CHECK;
+				cw->todo[k] = TODO_CHECK;
 			}
 		}
 		cw->known_n += cmp <= 0;
@@ -211,9 +211,9 @@ static void compare(struct consul_watch *cw)
 	cw->plan_at = 0;
 	cw->has_values = false;
 	arena_free(&cw->values);
-	kv_free(cw->marks);
-	cw->marks = kv_calloc(KV_MAX(cw->fresh.n, 1), 1);
-	if (cw->marks == NULL || cw->fresh.n > UINT32_MAX) {
+	kv_free(cw->todo);
+	cw->todo = kv_calloc(KV_MAX(cw->fresh.n, 1), 1);
+	if (cw->todo == NULL || cw->fresh.n > UINT32_MAX) {
 		watch_fail_memory(cw);
 		return;
 	}
@@ -233,7 +233,7 @@ static void compare(struct consul_watch *cw)
 		return;
 	}
 	for (size_t i = 0; i < cw->fresh.n; i++) {
-		cw->marks[i] |= MARK_CHECK;
+		cw->todo[i] |= TODO_CHECK;
 	}
 	section_probe_done(cw);
 }

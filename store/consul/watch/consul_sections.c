@@ -18,10 +18,10 @@
 
 static void on_probe(struct http_call *call);
 
-static void mark_range(struct consul_watch *cw, size_t from, size_t to)
+static void flag_range(struct consul_watch *cw, size_t from, size_t to)
 {
 	for (; from < to; from++) {
-		cw->marks[from] |= MARK_CHECK;
+		cw->todo[from] |= TODO_CHECK;
 	}
 }
 
@@ -70,7 +70,7 @@ static size_t part_end(const struct consul_names *x, size_t from, size_t to,
 
 static bool are_created(const struct consul_watch *cw, size_t from, size_t to)
 {
-	while (from < to && (cw->marks[from] & MARK_CREATED) != 0) {
+	while (from < to && (cw->todo[from] & TODO_CREATED) != 0) {
 		from++;
 	}
 	return from == to;
@@ -89,7 +89,7 @@ static bool cut_range(struct consul_watch *cw, size_t from, size_t to,
 		size_t end = part_end(x, from, to, common);
 
 		if (end - from <= small || are_created(cw, from, end)) {
-			mark_range(cw, from, end);
+			flag_range(cw, from, end);
 		} else if (!push_range(cw, from, end,
 				       common_of(names_at(x, from),
 						 names_at(x, end - 1)))) {
@@ -204,7 +204,7 @@ static void on_probe(struct http_call *call)
 	http_call_reset(call);
 	if (call->head.index > cw->found_to || call->head.index == 0) {
 		if (r->to - r->from <= WATCH_SECTION) {
-			mark_range(cw, r->from, r->to);
+			flag_range(cw, r->from, r->to);
 		} else if (!cut_range(cw, r->from, r->to, SMALL) ||
 			   !use_lanes(cw)) {
 			watch_fail_memory(cw);

@@ -3,7 +3,7 @@
  *   consul_changes --> first pull: index (and names) --> init batch
  *                  --> the plan has changes left: values of the next ones
  *                                                    --> batch
- *                  --> `want` is reached: progress mark
+ *                  --> `want` is reached: progress report
  *                  --> pause, round --> watch_planned --> as above
  */
 #include "store/consul/watch/consul_watch.h"
@@ -12,7 +12,7 @@
  * bytes allows a millisecond of pause. */
 #define PAUSE_MIN_MS 20
 #define PAUSE_BYTES 1000
-/* When rounds find nothing, a progress mark is sent after this time. */
+/* When rounds find nothing, a progress report is sent after this time. */
 #define SILENCE_MS 5000
 /* Changes in a batch, and bytes of their values that are aimed at. */
 #define BATCH_ROWS 2048
@@ -49,7 +49,7 @@ static void free_watch(struct consul_watch *cw)
 	names_free(&cw->kept);
 	names_free(&cw->fresh);
 	kv_free(cw->plan);
-	kv_free(cw->marks);
+	kv_free(cw->todo);
 	kv_free(cw->items);
 	kv_free(cw->ranges);
 	ahead_clear(cw);
@@ -193,14 +193,14 @@ static void hand_out(struct consul_watch *cw, struct store_batch *b)
 		cw->delivered = KV_MAX(cw->delivered, b->index);
 	}
 	b->settled = !b->partial && is_settled(cw);
-	cw->marked_ms = sched_now(cw->c->st->sched);
+	cw->handed_ms = sched_now(cw->c->st->sched);
 	cw->next->batch = b;
 	answer_pull(cw);
 }
 
 /* Answers the pull with a batch without changes. relisted: it says how many
  * keys are gone. */
-static void hand_mark(struct consul_watch *cw, bool init, bool relisted)
+static void hand_progress(struct consul_watch *cw, bool init, bool relisted)
 {
 	struct store_batch *b = store_batch_new();
 
@@ -492,7 +492,7 @@ static void opened(struct consul_watch *cw)
 {
 	cw->delivered = cw->found_to;
 	cw->opened = true;
-	hand_mark(cw, true, false);
+	hand_progress(cw, true, false);
 }
 
 static void on_first_names(struct http_call *call)
@@ -622,8 +622,8 @@ void watch_planned(struct consul_watch *cw)
 	cw->delivered = cw->found_to;
 	store_watch_confirmed(cw->w, cw->unsure ? 0 : cw->delivered);
 	if (first || (cw->next->want != 0 && cw->next->want <= cw->delivered) ||
-	    now - cw->marked_ms > SILENCE_MS) {
-		hand_mark(cw, false, false);
+	    now - cw->handed_ms > SILENCE_MS) {
+		hand_progress(cw, false, false);
 	} else {
 		start_round(cw);
 	}
@@ -631,8 +631,8 @@ void watch_planned(struct consul_watch *cw)
 
 void watch_quiet(struct consul_watch *cw)
 {
-	if (sched_now(cw->c->st->sched) - cw->marked_ms > SILENCE_MS) {
-		hand_mark(cw, false, false);
+	if (sched_now(cw->c->st->sched) - cw->handed_ms > SILENCE_MS) {
+		hand_progress(cw, false, false);
 	} else {
 		start_round(cw);
 	}
@@ -644,13 +644,13 @@ static void step(struct consul_watch *cw)
 		start_first(cw);
 	} else if (cw->announce_gone) {
 		cw->announce_gone = false;
-		hand_mark(cw, false, true);
+		hand_progress(cw, false, true);
 	} else if (cw->plan_at < cw->plan_n && cw->has_values) {
 		take_values(cw);
 	} else if (cw->plan_at < cw->plan_n) {
 		start_batch(cw);
 	} else if (cw->next->want != 0 && cw->next->want <= cw->delivered) {
-		hand_mark(cw, false, false);
+		hand_progress(cw, false, false);
 	} else {
 		start_round(cw);
 	}

@@ -84,9 +84,9 @@ struct watch_ahead {
 	const struct txn_entry **items;
 	struct arena arena;
 	bool full; /* this round reads no more ahead */
-	/* Names [at, end) that have one of these marks are still to be read.
+	/* Names [at, end) that have one of these flags are still to be read.
 	 * Those in [at, wanted_to) have one. */
-	uint8_t marks;
+	uint8_t todo;
 	size_t at, wanted_to, end;
 };
 
@@ -144,9 +144,9 @@ struct consul_watch {
 	uint64_t began_bytes; /* http->bytes when the round began */
 	uint64_t got_bytes;   /* received in the last round */
 	uint64_t ended_ms;
-	uint64_t marked_ms; /* when the last batch was handed out */
+	uint64_t handed_ms; /* when the last batch was handed out */
 	struct consul_names fresh;
-	uint8_t *marks; /* a MARK_ for each name of `fresh` */
+	uint8_t *todo; /* a TODO_ for each name of `fresh` */
 	size_t at_fresh;
 	size_t at_gone;
 	bool mostly_changed; /* the last round found most keys changed */
@@ -183,7 +183,7 @@ struct consul_watch {
 	struct probe_lane lanes[PROBE_LANES];
 };
 
-enum { MARK_CREATED = 1, MARK_CHECK = 2 };
+enum { TODO_CREATED = 1, TODO_CHECK = 2 };
 
 static inline struct slice plan_key(const struct consul_watch *cw,
 				    const struct plan_row *r)
@@ -251,10 +251,9 @@ void section_probe_stop(struct consul_watch *cw);
 void section_probe_done(struct consul_watch *cw);
 
 /* Reads the values of the names [from, to) of `fresh` that have one of the
- * marks, as far as that pays. Ends with ahead_done, perhaps from inside.
+ * flags, as far as that pays. Ends with ahead_done, perhaps from inside.
  * section_probe_stop stops it. */
-void ahead_start(struct consul_watch *cw, uint8_t marks, size_t from,
-		 size_t to);
+void ahead_start(struct consul_watch *cw, uint8_t todo, size_t from, size_t to);
 void ahead_done(struct consul_watch *cw);
 /* Fills the item in if name number `pos` was read ahead.
  * The value is valid until ahead_clear. */

@@ -188,7 +188,7 @@ static void submit_answer(struct grpc *g)
  * measure the line, but none while one is not answered. For a small request
  * that is another read and another write. So the answer waits a little, unless
  * there are large requests, for which the server has to know the line. */
-void grpc_hold_answer(struct grpc *g, const uint8_t ping[8])
+void grpc_delay_answer(struct grpc *g, const uint8_t ping[8])
 {
 	if (g->pinged) {
 		submit_answer(g); /* to the one before */
@@ -369,7 +369,7 @@ void grpc_cancel(struct grpc_call *call)
 	(void)nghttp2_session_set_stream_user_data(g->session, call->id, NULL);
 	(void)nghttp2_submit_rst_stream(g->session, NGHTTP2_FLAG_NONE, call->id,
 					NGHTTP2_CANCEL);
-	call->held = 0;
+	call->unconsumed = 0;
 	flush(g);
 }
 
@@ -384,10 +384,10 @@ void grpc_pause(struct grpc_call *call, bool paused)
 		return;
 	}
 	call->paused = paused;
-	if (!paused && call->held > 0) {
+	if (!paused && call->unconsumed > 0) {
 		(void)nghttp2_session_consume_stream(call->g->session, call->id,
-						     call->held);
-		call->held = 0;
+						     call->unconsumed);
+		call->unconsumed = 0;
 		flush(call->g);
 	}
 }

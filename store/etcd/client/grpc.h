@@ -93,8 +93,8 @@ struct grpc_call {
 	size_t out_pos;
 	uint64_t moved; /* see grpc_moved */
 	struct grpc_inbox in;
-	size_t held; /* received while paused: the server may not send so many
-			bytes again before grpc_pause(false) */
+	size_t unconsumed; /* received while paused: the server may not send so
+			many bytes again before grpc_pause(false) */
 	bool paused;
 	bool ended;
 	int http_status;

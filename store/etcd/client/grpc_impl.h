@@ -37,7 +37,7 @@ struct grpc {
 	uint64_t moved;	    /* when a part of any request was last sent */
 	uint64_t ping_sent; /* when; 0: no PING waits for its answer */
 	/* A PING of the server that is not answered yet; see
-	 * grpc_hold_answer(). */
+	 * grpc_delay_answer(). */
 	bool pinged;
 	uint8_t ping[8];
 	struct sched_timer answer;
@@ -67,7 +67,7 @@ void grpc_finish_call(struct grpc_call *call, enum grpc_end end);
 
 /* The server has sent a PING. It is answered soon, or at once if the connection
  * is busy. */
-void grpc_hold_answer(struct grpc *g, const uint8_t ping[8]);
+void grpc_delay_answer(struct grpc *g, const uint8_t ping[8]);
 
 /* Records why the connection is lost. Only the first reason is kept. */
 void grpc_note_trouble(struct grpc *g, const struct kv_err *err);

@@ -40,7 +40,7 @@ static int on_data(nghttp2_session *session, uint8_t flags KV_UNUSED,
 
 	(void)nghttp2_session_consume_connection(session, n);
 	if (call != NULL && call->paused) {
-		call->held += n;
+		call->unconsumed += n;
 	} else {
 		(void)nghttp2_session_consume_stream(session, id, n);
 	}
@@ -114,7 +114,7 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame,
 /* The server has ended the stream: ends the call with the reason. */
 static void close_call(struct grpc_call *call, uint32_t error_code)
 {
-	call->held = 0;
+	call->unconsumed = 0;
 	if (call->has_status) {
 		grpc_finish_call(call, GRPC_END_STATUS);
 		return;
@@ -209,7 +209,7 @@ static int on_frame(nghttp2_session *session KV_UNUSED,
 		on_goaway(g, &frame->goaway);
 	} else if (frame->hd.type == NGHTTP2_PING &&
 		   (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0 && !g->closing) {
-		grpc_hold_answer(g, frame->ping.opaque_data);
+		grpc_delay_answer(g, frame->ping.opaque_data);
 	} else if (frame->hd.type == NGHTTP2_SETTINGS && !g->up &&
 		   (frame->hd.flags & NGHTTP2_FLAG_ACK) == 0) {
 		g->up = true;

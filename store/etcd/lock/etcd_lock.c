@@ -56,14 +56,14 @@ static void lock_memory(struct lease_call *c)
 	lock_end(c);
 }
 
-static void name_record(int64_t lease, char out[NAME_MAX_BYTES])
+static void name_contender(int64_t lease, char out[NAME_MAX_BYTES])
 {
 	(void)snprintf(out, NAME_MAX_BYTES, "%" PRIx64, (uint64_t)lease);
 }
 
 /* Does this key stand for a held lock: is it bound to the lease in its name? */
-static bool is_record(const struct lease_call *c,
-		      const Etcdserverpb__KeyValue *kv)
+static bool is_contender(const struct lease_call *c,
+			 const Etcdserverpb__KeyValue *kv)
 {
 	char name[NAME_MAX_BYTES];
 	size_t dir = c->dir.start.n;
@@ -71,7 +71,7 @@ static bool is_record(const struct lease_call *c,
 	if (kv->lease == 0 || kv->key.len < dir) {
 		return false;
 	}
-	name_record(kv->lease, name);
+	name_contender(kv->lease, name);
 	return slice_eq(slice_of(kv->key.data + dir, kv->key.len - dir),
 			slice_str(name));
 }
@@ -88,7 +88,7 @@ static bool is_free(struct lease_call *c, const Etcdserverpb__RangeResponse *m,
 	for (size_t i = 0; i < m->n_kvs; i++) {
 		const Etcdserverpb__KeyValue *kv = m->kvs[i];
 
-		if (is_record(c, kv)) {
+		if (is_contender(c, kv)) {
 			(void)store_lock_taken(
 			    req, slice_of(kv->value.data, kv->value.len));
 			lock_end(c);
@@ -112,7 +112,7 @@ static void lock_acquired(struct lease_call *c, uint64_t revision)
 	char name[NAME_MAX_BYTES];
 	struct store_hold *h;
 
-	name_record(c->lease, name);
+	name_contender(c->lease, name);
 	req_of(c)->token = revision;
 	h = store_lock_add(c->e->st, req_of(c), name, c->ttl_ms, c->sent_ms);
 	if (h == NULL) {
@@ -180,13 +180,13 @@ static void lock_put(struct etcd_call *call)
 
 /* The stored key that will stand for the lock, with a NUL behind it. p is NULL
  * if memory is out. */
-static struct slice record_key(struct lease_call *c)
+static struct slice contender_key(struct lease_call *c)
 {
 	char name[NAME_MAX_BYTES];
 	size_t n = c->dir.start.n;
 	uint8_t *p = arena_alloc(&c->arena, n + sizeof name);
 
-	name_record(c->lease, name);
+	name_contender(c->lease, name);
 	if (p != NULL) {
 		memcpy(p, c->dir.start.p, n);
 		memcpy(p + n, name, strlen(name) + 1);
@@ -254,7 +254,7 @@ static void start_put(struct lease_call *c)
 	Etcdserverpb__RequestOp *looks[] = {&hold.look, &value.look};
 	struct sweep before, after;
 	Etcdserverpb__RequestOp *seize[] = {&hold.op, &before.op, &after.op};
-	struct slice key = record_key(c);
+	struct slice key = contender_key(c);
 	struct slice at =
 	    etcd_keys_store(&c->e->keys, &c->arena, req_of(c)->key);
 

@@ -131,7 +131,7 @@ static void learn_size(struct etcd *e, size_t bytes, size_t n)
 
 /* ---- answers ------------------------------------------------------------- */
 
-static void mark_too_large(struct store_pair *pair)
+static void flag_too_large(struct store_pair *pair)
 {
 	pair->unreadable = true;
 	LOG_WARN_ONCE("etcd: a value is too large to be copied",
@@ -167,7 +167,7 @@ static bool take_kvs(struct scan *s, const Etcdserverpb__RangeResponse *m)
 			s->leases[s->n_leases++] = kv->lease;
 		}
 		if (s->no_value) {
-			mark_too_large(pair);
+			flag_too_large(pair);
 		} else {
 			pair->value = slice_of(kv->value.data, kv->value.len);
 			pair->version.a = (uint64_t)kv->mod_revision;

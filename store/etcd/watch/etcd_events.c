@@ -20,9 +20,9 @@ struct message {
 	size_t n;
 	size_t next; /* the first event that was not returned yet */
 	size_t size;
-	uint64_t mark; /* the message has no events, but reports that all up to
-			  this revision were sent */
-	bool lent;     /* the batch has taken its arena */
+	uint64_t progress_to; /* the message has no events, but reports that all
+			  up to this revision were sent */
+	bool lent;	      /* the batch has taken its arena */
 };
 
 static struct message *message_of(struct list *l)
@@ -129,7 +129,7 @@ int etcd_events_progress(struct etcd_events *e, uint64_t revision)
 	if (m == NULL) {
 		return KV_NO_MEMORY;
 	}
-	m->mark = KV_MAX(m->mark, revision);
+	m->progress_to = KV_MAX(m->progress_to, revision);
 	e->here = KV_MAX(e->here, revision);
 	return KV_OK;
 }
@@ -281,7 +281,7 @@ static int take_next(struct taker *t, struct message *m, bool *stop)
 	int rv;
 
 	if (m->next == m->n) {
-		e->position = KV_MAX(e->position, m->mark);
+		e->position = KV_MAX(e->position, m->progress_to);
 		drop_message(e, m);
 		return KV_OK;
 	}

@@ -111,7 +111,7 @@ void etcd_watch_no_memory(struct etcd_watch *ew)
 
 /* If the watch has reached the request's `want`, answers with a batch that has
  * no changes. */
-static void maybe_mark(struct etcd_watch *ew)
+static void maybe_report_progress(struct etcd_watch *ew)
 {
 	struct store_batch *b;
 
@@ -161,7 +161,7 @@ void etcd_watch_step(struct etcd_watch *ew)
 		return;
 	}
 	store_watch_confirmed(ew->w, ew->events.position);
-	maybe_mark(ew);
+	maybe_report_progress(ew);
 	if (ew->next != NULL) {
 		etcd_want_maybe_start(ew);
 	}

@@ -34,7 +34,7 @@ static bool may_show(const struct etcd_write *w, const struct store_op *op,
 	return op->guard == STORE_GUARD_NONE
 		   ? slice_eq(op->value,
 			      slice_of(kv->value.data, kv->value.len))
-		   : !etcd_guard_holds(op, kv);
+		   : !etcd_guard_is_met(op, kv);
 }
 
 /* Does the answer prove that nothing was done? For keys that were not read, it
@@ -54,7 +54,7 @@ static bool is_undone(const struct etcd_write *w,
 		if (may_show(w, op, kv)) {
 			return false;
 		}
-		proven = proven || etcd_guard_holds(op, kv);
+		proven = proven || etcd_guard_is_met(op, kv);
 	}
 	return proven;
 }

@@ -64,7 +64,7 @@ static void take_permission(struct etcd_rights *r, size_t n_ops,
 
 /* All roles are known: marks the operations that none of them allows. A guard
  * reads its key. */
-static void mark_denied(struct etcd_write *w)
+static void flag_denied(struct etcd_write *w)
 {
 	const struct etcd_rights *r = w->rights;
 	struct store_write *req = w->req;
@@ -152,7 +152,7 @@ static void answer_cb(struct etcd_call *c)
 			w->req->err = c->err;
 		}
 	} else if (r->n_asked == r->roles->n_roles) {
-		mark_denied(w);
+		flag_denied(w);
 	} else {
 		m.role = r->roles->roles[r->n_asked++];
 		if (ask(w, "/etcdserverpb.Auth/RoleGet", &m.base)) {

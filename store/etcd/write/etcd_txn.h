@@ -59,8 +59,8 @@ void etcd_write_end(struct etcd_write *w);
 /* Sets the status of all operations from the error of the write. */
 void etcd_fail_ops(struct etcd_write *w);
 /* Would the op be done if its key were `kv`? NULL: the key does not exist. */
-bool etcd_guard_holds(const struct store_op *op,
-		      const Etcdserverpb__KeyValue *kv);
+bool etcd_guard_is_met(const struct store_op *op,
+		       const Etcdserverpb__KeyValue *kv);
 
 /* A compare has failed. Was it that of the write's lock? Then sets the results
  * of all operations. The lock's key is the first one that the answer has read.

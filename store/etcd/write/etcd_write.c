@@ -93,8 +93,8 @@ static int guard_status(const struct store_op *op,
 							  : KV_KEY_MODIFIED;
 }
 
-bool etcd_guard_holds(const struct store_op *op,
-		      const Etcdserverpb__KeyValue *kv)
+bool etcd_guard_is_met(const struct store_op *op,
+		       const Etcdserverpb__KeyValue *kv)
 {
 	return op->guard == STORE_GUARD_NONE ||
 	       guard_status(op, kv) == KV_CANCELED;

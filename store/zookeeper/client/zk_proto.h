@@ -87,14 +87,14 @@ struct zk_stat {
 	int64_t pzxid;
 };
 
-/* The two marks of a parent that is kvmirror's; see "The marks" in zk_plan.h.
+/* The two tags of a parent that is kvmirror's; see "The tags" in zk_plan.h.
  */
-#define ZK_MARK 13
-#define ZK_MARK_MOD 16
+#define ZK_TAG 13
+#define ZK_TAG_MOD 16
 
 static inline bool zk_is_left_for_children(const struct zk_stat *s)
 {
-	return s->version % ZK_MARK_MOD == ZK_MARK;
+	return s->version % ZK_TAG_MOD == ZK_TAG;
 }
 
 static inline bool zk_is_made_here(const struct zk_stat *s)

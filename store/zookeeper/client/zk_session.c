@@ -193,17 +193,17 @@ static void fast_answered(struct zk_session *s, const struct zk_call *c)
 	int op, error;
 
 	if (c->error == ZK_OK) {
-		bool keeper =
+		bool is_clickhouse =
 		    zk_get_multi_result(&in, &op, &error) && error == ZK_OK;
 
-		s->fast = !keeper || s->way == ZK_WAY_FAST;
-		if (!s->fast && !s->keeper) {
+		s->fast = !is_clickhouse || s->way == ZK_WAY_FAST;
+		if (!s->fast && !s->is_clickhouse) {
 			LOG_INFO("zookeeper: the server is ClickHouse Keeper, "
 				 "using reader=general",
 				 LOG_S("host", e->host),
 				 LOG_S("port", e->port));
 		}
-		s->keeper = keeper;
+		s->is_clickhouse = is_clickhouse;
 		return;
 	}
 	s->probing++; /* so that this connection never counts as up */

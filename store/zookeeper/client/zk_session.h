@@ -107,8 +107,8 @@ struct zk_session {
 
 	/* May be read by all */
 	bool up;
-	bool fast;   /* the server knows multiRead and addWatch */
-	bool keeper; /* the server has the znodes of ClickHouse Keeper */
+	bool fast;	    /* the server knows multiRead and addWatch */
+	bool is_clickhouse; /* the server has the znodes of ClickHouse Keeper */
 	uint64_t epoch;
 	int64_t zxid;	      /* the greatest one in any reply so far */
 	struct zk_conn *conn; /* valid while up. Listeners may start calls on it

@@ -50,7 +50,7 @@ struct zk {
 	bool dir_keys;	    /* ... and data=all: a directory with an ACL of
 			       its own is a key */
 	bool keeps_dirs;    /* STORE_WAY_BACK: a directory is a key unless
-			       it has one of our marks (zk_plan.h) */
+			       it has one of our tags (zk_plan.h) */
 	bool inherits_acls; /* new znodes of writes get the parent's */
 	/* inherit_acls=yes: those of locks too, and kvmirror keeps access */
 	bool always_inherits;

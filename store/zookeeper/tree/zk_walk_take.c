@@ -6,7 +6,7 @@
 /* When values turn out larger than expected, and more data than this is in
  * memory, the data of znodes that are not at the front is freed and read again
  * later. The first ZK_AHEAD_SAMPLE values of a folder fit, with 1 MiB each. */
-#define HELD_BYTES ((size_t)17 * 1024 * 1024)
+#define BUFFERED_BYTES ((size_t)17 * 1024 * 1024)
 
 static bool copy_bytes(struct slice *to, struct slice from)
 {
@@ -105,7 +105,8 @@ int zk_walk_take_node(struct zk_walk *w, struct path_entry *e,
 		zk_ahead_answered(&w->ahead, e->folder, e->bytes,
 				  (size_t)KV_MAX(e->data.stat.num_children, 0));
 	}
-	if (w->bytes > HELD_BYTES && e->bytes > 0 && zk_walk_first(w) != e) {
+	if (w->bytes > BUFFERED_BYTES && e->bytes > 0 &&
+	    zk_walk_first(w) != e) {
 		forget_data(w, e);
 		return KV_OK;
 	}

@@ -121,7 +121,7 @@ static void event_cb(void *ctx, enum zk_event_type type, struct slice path)
 	/* ClickHouse Keeper reports changed children as changed data. */
 	if (type == ZK_EVENT_CHILD ||
 	    (type == ZK_EVENT_CHANGED &&
-	     (!known || r->zw->zk->session->keeper))) {
+	     (!known || r->zw->zk->session->is_clickhouse))) {
 		kinds |= ZK_FOUND_CHILDREN;
 	}
 	if (!add_found(r, path, kinds)) {

@@ -3,7 +3,7 @@
  *
  *   zk_changes --> step --> there is a batch: return it
  *                    |  `-- there are todos: way->pump reads them
- *                    `----- nothing changes, and the caller wants a mark: sync
+ *                    `----- nothing changes, and progress is wanted: sync
  *
  * Nothing is read before the caller asks for a batch. Until then, only the
  * paths of changed znodes are remembered.
@@ -137,13 +137,13 @@ static void answer_canceled(struct zk_watch *zw)
 	answer_err(zw, &err);
 }
 
-/* Returns a batch without changes, a mark, when the caller needs one:
- * - it asked for a mark at the index next->want, which is reached;
+/* Returns an empty batch, a progress report, when the caller needs one:
+ * - it asked for a progress report at the index next->want, which is reached;
  * - the watch has resumed, and there were no changes;
  * - the last batch was not settled: a later watch could not resume after its
  *   index without comparing the whole tree.
  * True: the request was answered, or the watch has ended. */
-static bool maybe_mark(struct zk_watch *zw)
+static bool maybe_report_progress(struct zk_watch *zw)
 {
 	uint64_t position = zw->gather.position;
 	bool wanted = zw->next->want != 0 && position >= zw->next->want;
@@ -164,7 +164,7 @@ static bool maybe_mark(struct zk_watch *zw)
 	return true;
 }
 
-/* ---- marks on request ---------------------------------------------------- */
+/* ---- progress on request ------------------------------------------------- */
 
 static void synced_cb(struct zk_call *c)
 {
@@ -240,7 +240,7 @@ static bool hand_out(struct zk_watch *zw)
 		answer_pull(zw, b);
 		return true;
 	}
-	return maybe_mark(zw);
+	return maybe_report_progress(zw);
 }
 
 static void step_live(struct zk_watch *zw)

@@ -30,7 +30,7 @@
 /* Directories whose Stats are read at once, and steps in a multi. */
 #define DIRS_MAX 256
 #define STEPS_MAX 1000
-/* The size of a multi. Its record in the server's log is larger than the
+/* The size of a multi. Its entry in the server's log is larger than the
  * request, and has the same limit. */
 #define MULTI_BYTES ((size_t)256 * 1024)
 /* A step without its two paths, at most. */

@@ -58,13 +58,13 @@ static size_t count_segments(struct slice path)
 static bool allocate(struct zk_plan *p, const struct store_op *ops,
 		     const struct slice *paths, size_t n)
 {
-	size_t i, marks = p->note == NULL ? 0 : ZK_MARK_MOD;
+	size_t i, tags = p->note == NULL ? 0 : ZK_TAG_MOD;
 	size_t most = p->note == NULL ? 0 : count_segments(p->note->key);
 
 	for (i = 0; i < n; i++) {
 		most += count_segments(paths[i]);
 		if (ops[i].kind == STORE_OP_DELETE || ops[i].value.n == 0) {
-			marks += ZK_MARK_MOD;
+			tags += ZK_TAG_MOD;
 		}
 	}
 	for (p->n_slots = 16; p->n_slots < 2 * most; p->n_slots *= 2) {
@@ -74,7 +74,7 @@ static bool allocate(struct zk_plan *p, const struct store_op *ops,
 	/* A node that is replaced, or created and set, takes two steps. One may
 	 * be both. The fence and the witness are two more. */
 	p->steps =
-	    arena_alloc(p->arena, (2 * most + marks + 3) * sizeof *p->steps);
+	    arena_alloc(p->arena, (2 * most + tags + 3) * sizeof *p->steps);
 	if (p->nodes == NULL || p->slots == NULL || p->steps == NULL) {
 		return false;
 	}

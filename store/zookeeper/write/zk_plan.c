@@ -76,7 +76,7 @@ static bool lacks_acl(const struct zk_plan *p, const struct zk_node *node)
 }
 
 /* Marks what must be read of each node. False: nothing. */
-static bool mark_reads(struct zk_plan *p)
+static bool flag_reads(struct zk_plan *p)
 {
 	bool any = false;
 	size_t i;
@@ -95,11 +95,11 @@ static bool mark_reads(struct zk_plan *p)
 	return any;
 }
 
-/* ---- marks --------------------------------------------------------------- */
+/* ---- tags ---------------------------------------------------------------- */
 
 /* Where directories are keys, one that was made here may have been taken for
  * the copy of such a key. It stays until that is deleted. */
-bool zk_plan_is_marked(const struct zk_plan *p, const struct zk_node *node)
+bool zk_plan_is_tagged(const struct zk_plan *p, const struct zk_node *node)
 {
 	return node->null && ((zk_is_made_here(&node->stat) && !p->all_dirs) ||
 			      zk_is_left_for_children(&node->stat));
@@ -107,7 +107,7 @@ bool zk_plan_is_marked(const struct zk_plan *p, const struct zk_node *node)
 
 /* ---- guards -------------------------------------------------------------- */
 
-static bool version_holds(const struct zk_node *node)
+static bool version_matches(const struct zk_node *node)
 {
 	return (uint64_t)node->stat.version + 1 == node->op->expect.a &&
 	       (uint64_t)node->stat.czxid == node->op->expect.b;
@@ -120,7 +120,7 @@ static bool is_free(const struct zk_plan *p, const struct zk_node *node)
 	bool is_dir_key =
 	    p->all_dirs && node->null && node->stat.num_children > 0;
 	bool made = is_dir_key && (zk_is_made_here(&node->stat) ||
-				   zk_plan_is_marked(p, node));
+				   zk_plan_is_tagged(p, node));
 
 	return (!node->key || made) && node->stat.data_length == 0 &&
 	       node->stat.ephemeral_owner == 0;
@@ -144,7 +144,7 @@ static int check_guard(const struct zk_plan *p, const struct zk_node *node)
 			return is_put(node) ? KV_KEY_MODIFIED
 					    : KV_KEY_NOT_FOUND;
 		}
-		return version_holds(node) ? KV_OK : KV_KEY_MODIFIED;
+		return version_matches(node) ? KV_OK : KV_KEY_MODIFIED;
 	default:
 		return is_put(node) || key ? KV_OK : KV_KEY_NOT_FOUND;
 	}
@@ -305,7 +305,7 @@ static bool decide_parent(const struct zk_plan *p, struct zk_node *node)
 		node->need_data = true;
 		return true;
 	}
-	if (!zk_plan_is_marked(p, node) && !(node->purged && node->null)) {
+	if (!zk_plan_is_tagged(p, node) && !(node->purged && node->null)) {
 		return false;
 	}
 	if (lacks_acl(p, node) ||
@@ -412,7 +412,7 @@ static bool has_fates(const struct zk_plan *p)
 
 enum zk_plan_next zk_plan_make(struct zk_plan *p)
 {
-	if (mark_reads(p)) {
+	if (flag_reads(p)) {
 		return ZK_PLAN_READ;
 	}
 	if (!check_guards(p)) {

@@ -24,7 +24,7 @@
  *     batch creates included), or is the prefix itself, its data is set to
  *     null instead.
  *   - When a parent loses its last child, it is deleted as well, if it has
- *     null data and one of the two marks below, is below the prefix, and is not
+ *     null data and one of the two tags below, is below the prefix, and is not
  *     put by the same batch. Any other parent is the application's. It stays,
  *     with its ACL and its counter of sequential names.
  *   - A put of null data in a znode with children would make no key, and the
@@ -46,15 +46,15 @@
  *     condition. As sets come first, a write that sets a key and wants others
  *     absent that exist tells whether the user may do both.
  *
- * The marks. ZooKeeper does not say who created a znode, and a mark must not
+ * The tags. ZooKeeper does not say who created a znode, and a tag must not
  * show in the tree or depend on a state file. So both are in the Stat:
  *   - "Made here": a znode that is created with null data is set to null in the
  *     same multi. It has data version 1, and its mzxid is its czxid.
  *   - "Only there for its children": when a key with children is deleted, null
- *     is set repeatedly, until the data version is ZK_MARK modulo ZK_MARK_MOD.
- *     A marked znode that must be set to null again gets this mark, too.
- * A client that writes the znode removes the mark, and one that gives it an ACL
- * overrides it. A client's znode is mistaken for a marked one only if it is
+ *     is set repeatedly, until the data version is ZK_TAG modulo ZK_TAG_MOD.
+ *     A tagged znode that must be set to null again gets this tag, too.
+ * A client that writes the znode removes the tag, and one that gives it an ACL
+ * overrides it. A client's znode is mistaken for a tagged one only if it is
  * open to all, and the client has set it to null in one of these two ways.
  *
  * The version of a created znode contains the zxid of the multi, which the
@@ -179,7 +179,7 @@ struct zk_plan {
 	size_t packet;	   /* largest request, in bytes */
 	bool dir_keys;	   /* null data with an ACL of its own is a key */
 	bool all_dirs;	   /* any null data is a key (STORE_DIRECTORIES) */
-	bool keeps_dirs;   /* so is null data without a mark (STORE_WAY_BACK) */
+	bool keeps_dirs;   /* so is null data without a tag (STORE_WAY_BACK) */
 	bool inherits;	   /* new znodes get the ACL of their parent */
 	/* NULL, or one more put, whose key is a path. Its znode is assumed to
 	 * be missing, and its parent to exist. It inherits its ACL. */
@@ -253,8 +253,8 @@ void zk_plan_note_missing(struct zk_plan *p, struct zk_node *node);
  * failed. */
 void zk_plan_note_sent(const struct zk_plan *p);
 
-/* Does the znode have null data, and one of the marks? */
-bool zk_plan_is_marked(const struct zk_plan *p, const struct zk_node *node);
+/* Does the znode have null data, and one of the tags? */
+bool zk_plan_is_tagged(const struct zk_plan *p, const struct zk_node *node);
 
 /* Is step i followed by a set of the same znode? */
 bool zk_plan_sets_again(const struct zk_plan *p, size_t i);

@@ -11,8 +11,8 @@
 #define HEADER_BYTES 9
 /* The open ACL: a vector with one entry, world:anyone. */
 #define OPEN_ACL_BYTES (4 + 4 + 4 + 5 + 4 + 6)
-/* The sets that mark a longer path might not fit into a request. */
-#define MARK_PATH_MOST 2048
+/* The sets that tag a longer path might not fit into a request. */
+#define TAG_PATH_MOST 2048
 
 /* ---- sizes --------------------------------------------------------------- */
 
@@ -77,7 +77,7 @@ static struct zk_step *add(struct zk_plan *p, enum zk_step_kind kind,
 	return s;
 }
 
-static bool holds_value(const struct zk_node *node)
+static bool carries_value(const struct zk_node *node)
 {
 	return node->op != NULL && node->op->kind == STORE_OP_PUT &&
 	       !zk_plan_puts_null(node);
@@ -85,7 +85,7 @@ static bool holds_value(const struct zk_node *node)
 
 static void set_data(struct zk_step *s)
 {
-	if (holds_value(s->node)) {
+	if (carries_value(s->node)) {
 		s->null = false;
 		s->data = s->node->op->value;
 	}
@@ -109,7 +109,7 @@ static struct zk_node *first_of(struct zk_plan *p, enum zk_fate fate,
 
 	for (i = 0; i < p->n_nodes; i++) {
 		if (p->nodes[i].fate == fate &&
-		    (!parent || !holds_value(&p->nodes[i]))) {
+		    (!parent || !carries_value(&p->nodes[i]))) {
 			return &p->nodes[i];
 		}
 	}
@@ -165,8 +165,8 @@ static void add_creates(struct zk_plan *p)
 		}
 		s = add(p, ZK_STEP_CREATE, node, -1);
 		s->ephemeral = is_leased(node);
-		/* The second condition marks it as made here. */
-		if (node == twice || (!holds_value(node) && !s->ephemeral &&
+		/* The second condition tags it as made here. */
+		if (node == twice || (!carries_value(node) && !s->ephemeral &&
 				      node->attrs.n == 0)) {
 			p->learn = p->n_steps;
 			s = add(p, ZK_STEP_SET, node, 0);
@@ -178,31 +178,31 @@ static void add_creates(struct zk_plan *p)
 /* The znode is set to null. Shall it be deleted with its last child? The delete
  * of a key with null data does not say so: its original may just have got a
  * child, and so be no key any more. */
-static bool gets_mark(const struct zk_plan *p, const struct zk_node *node)
+static bool gets_tag(const struct zk_plan *p, const struct zk_node *node)
 {
-	if (node->op == NULL || !node->below || node->path.n > MARK_PATH_MOST) {
+	if (node->op == NULL || !node->below || node->path.n > TAG_PATH_MOST) {
 		return false;
 	}
 	if (node->op->kind == STORE_OP_PUT) {
-		return zk_plan_is_marked(p, node) && !p->all_dirs;
+		return zk_plan_is_tagged(p, node) && !p->all_dirs;
 	}
 	if (node->op->status != KV_OK) {
 		return false;
 	}
 	return !node->null || node->custom_acl || p->all_dirs ||
-	       p->keeps_dirs || zk_plan_is_marked(p, node);
+	       p->keeps_dirs || zk_plan_is_tagged(p, node);
 }
 
-/* How often the znode is set, so that it has the mark or does not have it. */
+/* How often the znode is set, so that it has the tag or does not have it. */
 static uint32_t count_sets(const struct zk_plan *p, const struct zk_node *node)
 {
 	uint32_t next = (uint32_t)node->stat.version + 1;
-	uint32_t short_by = (ZK_MARK - next) % ZK_MARK_MOD;
+	uint32_t short_by = (ZK_TAG - next) % ZK_TAG_MOD;
 
-	if (holds_value(node)) {
+	if (carries_value(node)) {
 		return 1;
 	}
-	if (gets_mark(p, node)) {
+	if (gets_tag(p, node)) {
 		return 1 + short_by;
 	}
 	return short_by == 0 ? 2 : 1;
@@ -269,7 +269,7 @@ bool zk_plan_sets_again(const struct zk_plan *p, size_t i)
 	       p->steps[i + 1].node == p->steps[i].node;
 }
 
-/* The request is too large: keeps only the creates of parents with their marks,
+/* The request is too large: keeps only the creates of parents with their tags,
  * as many as fit. (The fence is the first step.) */
 static void keep_parents(struct zk_plan *p)
 {

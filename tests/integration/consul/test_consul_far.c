@@ -231,7 +231,7 @@ static void absence_is_newer_than_the_reported_key(void **state)
 
 /* ---- nothing moves ------------------------------------------------------- */
 
-static void await_mark(struct far *x, struct store_watch *watch)
+static void await_progress_report(struct far *x, struct store_watch *watch)
 {
 	struct kv_err err;
 	struct store_batch *b = ew_next(&x->w.e, watch, 0, &err);
@@ -256,9 +256,9 @@ static void a_quiet_tree_costs_little(void **state)
 	    (uint64_t)2 * HTTP_WAIT_LONG_MS;
 	watch = ew_watch_now(&x->w.e, x->far, "", 0, &index);
 	list = x->line.count->down - before;
-	await_mark(x, watch);
+	await_progress_report(x, watch);
 	before = x->line.count->down;
-	await_mark(x, watch);
+	await_progress_report(x, watch);
 	print_message("  first list %llu bytes, later %llu\n",
 		      (unsigned long long)list,
 		      (unsigned long long)(x->line.count->down - before));

@@ -57,7 +57,7 @@ static void put_plain(struct world *w, const char *name)
 /* Who holds it: "" or the id, to be freed. */
 static char *holder(struct world *w, const char *name)
 {
-	static const char mark[] = "\"Session\":\"";
+	static const char needle[] = "\"Session\":\"";
 	char path[256];
 	char *out = NULL;
 	char *at;
@@ -65,9 +65,9 @@ static char *holder(struct world *w, const char *name)
 
 	(void)snprintf(path, sizeof path, "/v1/kv/t/%s", name);
 	CHECK(consul_server_call(w->server, "GET", path, NULL, &out) == 200);
-	at = strstr(out, mark);
+	at = strstr(out, needle);
 	id = at == NULL ? strdup("")
-			: strndup(at + sizeof mark - 1, CONSUL_SESSION);
+			: strndup(at + sizeof needle - 1, CONSUL_SESSION);
 	free(out);
 	return id;
 }

@@ -258,7 +258,7 @@ static void apply(struct story *x, const struct store_batch *b)
 }
 
 /* The index of a change beside the tree: all that is in the tree is older. */
-static uint64_t mark(const struct cw *w)
+static uint64_t advance_index(const struct cw *w)
 {
 	static unsigned n;
 	char text[32];
@@ -289,7 +289,7 @@ static void catch_up(struct story *x, struct store_watch *watch)
 
 	do {
 		n = x->n;
-		want = mark(&x->w);
+		want = advance_index(&x->w);
 		do {
 			b = ew_next(&x->w.e, watch, want, &err);
 			CHECK_STATUS(err, KV_OK);

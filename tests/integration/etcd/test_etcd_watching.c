@@ -8,7 +8,7 @@
 
 #define V slice_str("v")
 
-/* Progress marks of the server must not answer in place of what is tested. */
+/* Progress reports of the server must not answer in place of what is tested. */
 static const char *const no_progress[] = {
     "--experimental-watch-progress-notify-interval=10m", NULL};
 

@@ -2,7 +2,7 @@
  * target's history of a key follows from it (G2).
  *
  *   writer --history_put, _gone--> the source's events, per key: 0, 1, 2 ...
- *   target's record --view_put, view_gone--> each one finds its event, never
+ *   target's capture --view_put, view_gone--> each one finds its event, never
  *                                            before the one before it
  *   end: view_final: what the target holds is what the source holds
  *
@@ -54,7 +54,7 @@ struct history_view {
 void view_init(struct history_view *v, const struct history *h);
 void view_free(struct history_view *v);
 
-/* The target's record, in its order; names relative to its prefix. False: must
+/* The target's capture, in its order; names relative to its prefix. False: must
  * not be, see `error`. */
 bool view_put(struct history_view *v, const char *name, const char *value,
 	      size_t n) KV_MUSTCHECK;

@@ -184,11 +184,11 @@ bool place_any(struct place *p, const char *prefix)
 	return p->ops->any(p, prefix);
 }
 
-void place_record(struct place *p, const char *prefix)
+void place_capture(struct place *p, const char *prefix)
 {
 	(void)snprintf(p->prefix, sizeof p->prefix, "%s", prefix);
-	if (p->ops->record != NULL) {
-		p->ops->record(p);
+	if (p->ops->capture != NULL) {
+		p->ops->capture(p);
 	}
 }
 

@@ -1,9 +1,9 @@
 /* place.h: one end of a route in tests with real stores: an etcd, a ZooKeeper
  * or a Consul server, or a file, as a person has it at hand: with ways to read
- * and to write that are not the agent's, a record of all that happened below a
+ * and to write that are not the agent's, a capture of all that happened below a
  * prefix that is not the product's own watch, and the server's life.
  *
- *   place_open -> write, get, each ... record, kill, freeze, wipe ... -> replay
+ *   place_open -> write, get, each ... capture, kill, wipe ... -> replay
  *   -> free
  *
  *             read and written by        recorded by
@@ -42,7 +42,7 @@ struct place_op {
 	size_t n;
 };
 
-/* A key below a prefix, its name relative to it. `value` NULL, in a record: it
+/* A key below a prefix, its name relative to it. `value` NULL, in a capture: it
  * was deleted. */
 typedef void (*place_each_fn)(void *ctx, const char *name, const char *value,
 			      size_t n);
@@ -86,9 +86,9 @@ void place_each(struct place *p, const char *prefix, place_each_fn each,
 /* Is there any? Quickly told. */
 bool place_any(struct place *p, const char *prefix);
 
-/* Records what happens below the prefix from now on. One record at a time. */
-void place_record(struct place *p, const char *prefix);
-/* Hands out the record up to now in its order, and ends it. */
+/* Records what happens below the prefix from now on. One capture at a time. */
+void place_capture(struct place *p, const char *prefix);
+/* Hands out the capture up to now in its order, and ends it. */
 void place_replay(struct place *p, place_each_fn each, void *ctx);
 
 /* A server: kill -9, and start it again where it was, healthy. */

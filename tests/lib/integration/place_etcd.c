@@ -11,14 +11,14 @@
 #include "tests/fixtures/http_hand.h"
 #include "tests/lib/integration/place_impl.h"
 
-enum { RECORD_MS = 120000 };
+enum { CAPTURE_MS = 120000 };
 
 struct place_etcd {
 	struct etcd_server *server;
 	struct http_hand *hand;
 	pid_t watch; /* 0: none */
-	char record[TEMP_PATH_MAX + 32];
-	unsigned records;
+	char capture[TEMP_PATH_MAX + 32];
+	unsigned captures;
 	unsigned wipes;
 	char backup[TEMP_PATH_MAX + 32];
 };
@@ -175,10 +175,10 @@ static bool etcd_any(struct place *p, const char *prefix)
 	return any;
 }
 
-/* ---- the record -----------------------------------------------------------*/
+/* ---- the capture ----------------------------------------------------------*/
 
 /* etcdctl resumes its watch by itself when the server was away. */
-static void etcd_record(struct place *p)
+static void etcd_capture(struct place *p)
 {
 	struct place_etcd *e = p->own;
 	char endpoints[300];
@@ -188,31 +188,31 @@ static void etcd_record(struct place *p)
 	PRE(e->watch == 0);
 	(void)snprintf(endpoints, sizeof endpoints, "--endpoints=%s",
 		       etcd_server_endpoints(e->server));
-	(void)snprintf(e->record, sizeof e->record, "%s/record-%u", p->dir,
-		       e->records++);
-	e->watch = process_start(argv, e->record);
+	(void)snprintf(e->capture, sizeof e->capture, "%s/record-%u", p->dir,
+		       e->captures++);
+	e->watch = process_start(argv, e->capture);
 	if (e->watch <= 0) {
 		place_give_up("etcdctl watch cannot be started");
 	}
 }
 
 /* A key whose name begins with the prefix and that is not below it, written
- * last, ends the record. */
-static char *whole_record(struct place *p, const char *end)
+ * last, ends the capture. */
+static char *whole_capture(struct place *p, const char *end)
 {
 	struct place_etcd *e = p->own;
-	unsigned long long limit = process_clock() + RECORD_MS;
-	char mark[96];
-	int n = snprintf(mark, sizeof mark, "PUT\n%s\nend\n", end);
+	unsigned long long limit = process_clock() + CAPTURE_MS;
+	char needle[96];
+	int n = snprintf(needle, sizeof needle, "PUT\n%s\nend\n", end);
 	struct place_op op = {end, "end", 3};
 
 	place_write(p, &op, 1);
 	for (;;) {
-		char *text = temp_read(e->record);
+		char *text = temp_read(e->capture);
 		size_t have = text == NULL ? 0 : strlen(text);
 
 		if (have >= (size_t)n &&
-		    strcmp(text + have - (size_t)n, mark) == 0) {
+		    strcmp(text + have - (size_t)n, needle) == 0) {
 			return text;
 		}
 		free(text);
@@ -242,7 +242,7 @@ static void etcd_replay(struct place *p, place_each_fn each, void *ctx)
 	char *text, *at;
 
 	(void)snprintf(end, sizeof end, "%s-end", p->prefix);
-	text = whole_record(p, end);
+	text = whole_capture(p, end);
 	process_kill(e->watch);
 	e->watch = 0;
 	for (at = text; *at != '\0';) {
@@ -337,7 +337,7 @@ const struct place_ops place_etcd_ops = {
     .get = etcd_get,
     .each = etcd_each,
     .any = etcd_any,
-    .record = etcd_record,
+    .capture = etcd_capture,
     .replay = etcd_replay,
     .kill = etcd_kill,
     .restart = etcd_restart,

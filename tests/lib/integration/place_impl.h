@@ -32,7 +32,7 @@ struct place_ops {
 	void (*each)(struct place *p, const char *prefix, place_each_fn each,
 		     void *ctx);
 	bool (*any)(struct place *p, const char *prefix);
-	void (*record)(struct place *p); /* NULL: by itself, or not at all */
+	void (*capture)(struct place *p); /* NULL: by itself, or not at all */
 	void (*replay)(struct place *p, place_each_fn each, void *ctx);
 	void (*kill)(struct place *p); /* NULL: no server */
 	void (*restart)(struct place *p);

@@ -236,9 +236,9 @@ static bool sqlite_any(struct place *p, const char *prefix)
 	return any;
 }
 
-/* ---- the record -----------------------------------------------------------*/
+/* ---- the capture ----------------------------------------------------------*/
 
-static void sqlite_record(struct place *p)
+static void sqlite_capture(struct place *p)
 {
 	sql(p, "BEGIN IMMEDIATE;"
 	       "CREATE TABLE IF NOT EXISTS record(id INTEGER PRIMARY KEY, "
@@ -352,7 +352,7 @@ const struct place_ops place_sqlite_ops = {
     .get = sqlite_get,
     .each = sqlite_each,
     .any = sqlite_any,
-    .record = sqlite_record,
+    .capture = sqlite_capture,
     .replay = sqlite_replay,
     .freeze = sqlite_freeze,
     .thaw = sqlite_thaw,

@@ -144,7 +144,7 @@ static bool zoo_any(struct place *p, const char *prefix)
 	return zk_hand_stat(z->hand, prefix, &st) && st.numChildren > 0;
 }
 
-/* ---- the record -----------------------------------------------------------*/
+/* ---- the capture ----------------------------------------------------------*/
 
 /* Reads the log for one prefix. Znodes that hold null are only parents: what
  * they are is kept, so that their deletes are told from those of keys. */

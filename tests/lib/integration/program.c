@@ -280,7 +280,7 @@ char *program_list(struct program *p, const char *what, bool json)
 	return text;
 }
 
-size_t program_mark(const struct program *p)
+size_t program_log_size(const struct program *p)
 {
 	char *log = temp_read(p->log);
 	size_t n = log == NULL ? 0 : strlen(log);

@@ -66,7 +66,7 @@ bool program_status(struct program *p, struct program_status *st) KV_MUSTCHECK;
 char *program_list(struct program *p, const char *what, bool json);
 
 /* How long the log is; is this text in what came since? */
-size_t program_mark(const struct program *p);
+size_t program_log_size(const struct program *p);
 bool program_logged(const struct program *p, size_t since, const char *text);
 
 /* The end of the log, on standard error. */

@@ -270,7 +270,7 @@ void two_no_echo(enum place_kind left, enum place_kind right,
 	struct two *t = two_open(left, right, "");
 	unsigned long users, seen = 0;
 
-	place_record(t->place[looked_at], prefixes[looked_at]);
+	place_capture(t->place[looked_at], prefixes[looked_at]);
 	for (unsigned i = 0; i < 40; i++) {
 		two_write_some(t, false);
 	}
@@ -309,8 +309,8 @@ void two_no_echo_far(enum place_kind left, enum place_kind right,
 	struct two *t = two_open(left, right, "");
 
 	two_lay_line(t, far, 50);
-	place_record(t->place[LEFT], prefixes[LEFT]);
-	place_record(t->place[RIGHT], prefixes[RIGHT]);
+	place_capture(t->place[LEFT], prefixes[LEFT]);
+	place_capture(t->place[RIGHT], prefixes[RIGHT]);
 	for (unsigned i = 0; i < 40; i++) {
 		two_write_some(t, false);
 	}

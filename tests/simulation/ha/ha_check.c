@@ -72,7 +72,7 @@ static bool piece_of(const struct sim *sim, const struct fake_key *k,
 	    kind != KIND_PIECE || piece_parse(&pair, p) != RECORD_INTACT) {
 		return false;
 	}
-	p->mark.end = at;
+	p->tip.end = at;
 	return true;
 }
 
@@ -93,8 +93,7 @@ static void note_piece(struct sim *sim, const struct fake_key *k)
 	if (p.base) {
 		ha->repairs = ha->repairs || p.first;
 		ha->damaged = ha->damaged && !(ha->repairs && p.last);
-		sim->counts->bases +=
-		    p.first && p.after.term == p.mark.end.term;
+		sim->counts->bases += p.first && p.after.term == p.tip.end.term;
 		sim->counts->later_pieces += !p.first;
 	}
 }
@@ -102,7 +101,7 @@ static void note_piece(struct sim *sim, const struct fake_key *k)
 void ha_check_journal(struct sim *sim)
 {
 	const struct fake_world *w = &sim->target;
-	struct journal_mark mark = {0};
+	struct journal_tip tip = {0};
 	size_t bytes = 0, others = 0, base;
 	bool whole = false;
 	struct piece p;
@@ -116,20 +115,19 @@ void ha_check_journal(struct sim *sim)
 		}
 		bytes += p.bytes.n;
 		if (p.first) {
-			whole = p.base ||
-				(whole &&
-				 state_position_cmp(p.after, mark.end) == 0);
+			whole = p.base || (whole && state_position_cmp(
+							p.after, tip.end) == 0);
 		}
-		mark = p.last ? p.mark : mark;
+		tip = p.last ? p.tip : tip;
 	}
-	base = KV_MAX(mark.base_bytes, 3 * sim->n_keys * 48);
+	base = KV_MAX(tip.base_bytes, 3 * sim->n_keys * 48);
 	if (sim->ha->setting == HA_ON && !whole) {
 		run_fail("the journal has a gap");
 	} else if (bytes > 2 * (base + w->kind.caps.max_bytes) ||
 		   others > 300) {
 		run_fail("the journal has %zu bytes and %zu other keys; its "
 			 "base has %llu bytes",
-			 bytes, others, (unsigned long long)mark.base_bytes);
+			 bytes, others, (unsigned long long)tip.base_bytes);
 	}
 }
 

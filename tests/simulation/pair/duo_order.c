@@ -27,7 +27,7 @@ static struct duo_rev *last(struct duo_history *h)
 	return &h->revs[h->n - 1];
 }
 
-/* A record for each revision that the world has of the key. */
+/* An entry for each revision that the world has of the key. */
 static struct duo_history *history(struct duo *d, struct duo_key *k,
 				   size_t side)
 {

@@ -37,7 +37,7 @@ struct sim_key {
 				 agent writes it again */
 	bool expired;	      /* went at the target with its lease, and was not
 				 written since */
-	bool owe_journal;     /* a conflict that the journal has to show */
+	bool owe_conflict;    /* a conflict that must be listed */
 	bool resurrected;     /* came back with a restored target */
 	unsigned overwritten; /* somebody else's value was replaced by ours */
 	size_t forgotten;     /* see sim_agent_forget_deletes() */
@@ -290,7 +290,7 @@ bool check_is_held_key(struct sim *sim, const struct sim_key *k);
 bool check_mirror(struct sim *sim, bool strict, char *why, size_t cap);
 /* At a crash: what the saved checkpoint claims is true. */
 void check_checkpoint(struct sim *sim);
-/* After convergence and a reconcile: lists, ledger, journal. */
+/* After convergence and a reconcile: lists, ledger, conflicts. */
 void check_lists(struct sim *sim);
 /* What a one-shot says it stands for is true. */
 void check_end_index(struct sim *sim, uint64_t index);

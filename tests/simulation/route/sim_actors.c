@@ -526,7 +526,7 @@ static bool was_let_go_since(const struct fake_key *fk,
 /* What a restore of the target brings back is nobody's: neither the value that
  * the ledger knows nor surely an older one of ours. What it lacks is gone as if
  * somebody had deleted it. */
-static void mark_resurrected(struct sim *sim)
+static void note_resurrected(struct sim *sim)
 {
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		struct sim_key *k = &sim->keys[i];
@@ -622,7 +622,7 @@ void actors_show_rewind(struct sim *sim)
 
 /* Before anything shows that the target went back, each key that it lost looks
  * as though somebody had been there. */
-static void mark_changed(struct sim *sim)
+static void flag_changed(struct sim *sim)
 {
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		struct sim_key *k = &sim->keys[i];
@@ -654,8 +654,8 @@ static bool rewind_target(struct sim *sim)
 		return false;
 	}
 	fake_rewind(&sim->target, to);
-	mark_resurrected(sim);
-	mark_changed(sim);
+	note_resurrected(sim);
+	flag_changed(sim);
 	state_copy_clear(&sim->old_state);
 	sim->era_dirty = true;
 	check_disturb(sim);
@@ -682,7 +682,7 @@ static void new_era(struct sim *sim)
 	check_disturb(sim); /* a write in flight may land during the restore */
 	fake_restore(w, to, false);
 	if (w == &sim->target) {
-		mark_resurrected(sim);
+		note_resurrected(sim);
 	} else {
 		sim->source_gone = true;
 	}

@@ -166,7 +166,7 @@ void sim_agent_went_back(struct sim *sim, size_t n_txs)
 	sim->state_lost = true;
 	sim->counts->older_states++;
 	for (size_t i = 0; i < sim->n_keys; i++) {
-		sim->keys[i].owe_journal = false; /* lost with it */
+		sim->keys[i].owe_conflict = false; /* lost with it */
 	}
 	for (size_t i = n_txs; i < sim->target.n_txs; i++) {
 		const struct fake_tx *tx = &sim->target.txs[i];

@@ -150,7 +150,7 @@ static void check_foreign(struct sim *sim, struct sim_key *k,
 			 KEY(k), VALUE(was->value),
 			 conf_conflict_name(sim->conf.conflict));
 	}
-	k->owe_journal = true;
+	k->owe_conflict = true;
 }
 
 /* ---- G5: whole transactions ---------------------------------------------- */

@@ -293,7 +293,7 @@ static void check_row(struct sim *sim, const struct lists *l,
 	}
 }
 
-static void check_journal(struct sim *sim, const struct lists *l)
+static void check_conflict_list(struct sim *sim, const struct lists *l)
 {
 	for (size_t i = 0; i < l->n_conflicts; i++) {
 		struct sim_key *k = sim_key_of_target(sim, l->conflicts[i].key);
@@ -305,11 +305,11 @@ static void check_journal(struct sim *sim, const struct lists *l)
 				 l->conflicts[i].decision);
 		}
 		if (k != NULL) {
-			k->owe_journal = false;
+			k->owe_conflict = false;
 		}
 	}
 	for (size_t i = 0; i < sim->n_keys; i++) {
-		if (sim->keys[i].owe_journal) {
+		if (sim->keys[i].owe_conflict) {
 			run_fail("G3: the conflict at %.*s is not in the "
 				 "journal",
 				 KEY(&sim->keys[i]));
@@ -334,7 +334,7 @@ void check_lists(struct sim *sim)
 		check_foreign_list(sim, &l, k);
 		check_row(sim, &l, k);
 	}
-	check_journal(sim, &l);
+	check_conflict_list(sim, &l);
 	sim->counts->quarantined += l.n_quarantine;
 	sim->counts->foreign_keys += l.n_foreign;
 out:

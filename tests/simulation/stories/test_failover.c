@@ -451,7 +451,7 @@ static void a_route_that_is_removed_does_not_rejoin(void **state KV_UNUSED)
 	expect_second_rejoin_to_save("uncopied");
 }
 
-/* The agent's record says that west is primary. */
+/* The agent's cut row says that west is primary. */
 static void a_rejoin_follows_a_newer_failover(void **state KV_UNUSED)
 {
 	fail_over(APP);

@@ -62,7 +62,7 @@ static void another_agent_learns_it_from_the_notice(void **state KV_UNUSED)
 	assert_false(is_left_behind(host_b));
 }
 
-static void the_record_is_enough(void **state KV_UNUSED)
+static void the_cut_row_is_enough(void **state KV_UNUSED)
 {
 	begin_mirror(APP BACKUP);
 	refuse(east, FAKE_WRITES, "/.kvmirror", KV_DENIED);
@@ -139,7 +139,7 @@ int main(int argc, char **argv)
 	    STORY(it_is_named_and_needs_a_person_after_finish),
 	    STORY(a_rejoin_keeps_the_source_up_to_date),
 	    STORY(another_agent_learns_it_from_the_notice),
-	    STORY(the_record_is_enough),
+	    STORY(the_cut_row_is_enough),
 	    STORY(a_route_that_leaves_the_tree_out_is_fine),
 	    STORY(an_old_store_may_become_a_mirror),
 	    STORY(without_route_and_notice_nothing_is_left),

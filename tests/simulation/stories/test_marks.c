@@ -136,7 +136,7 @@ no_mark_is_written_if_the_new_ledger_cannot_be_kept(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
-static void a_written_mark_counts_without_its_record(void **state KV_UNUSED)
+static void a_written_mark_counts_without_its_cut_row(void **state KV_UNUSED)
 {
 	struct process *cutover;
 
@@ -167,18 +167,18 @@ static void switches_without_mark(enum fake_access denied, const char *warning)
 }
 
 static void
-the_record_replaces_a_mark_that_may_not_be_written(void **state KV_UNUSED)
+the_cut_row_replaces_a_mark_that_may_not_be_written(void **state KV_UNUSED)
 {
 	switches_without_mark(FAKE_WRITES, "cannot be written");
 }
 
 static void
-the_record_replaces_a_mark_that_may_not_be_read(void **state KV_UNUSED)
+the_cut_row_replaces_a_mark_that_may_not_be_read(void **state KV_UNUSED)
 {
 	switches_without_mark(FAKE_READS, "cannot be read");
 }
 
-static void there_is_no_switch_without_mark_and_record(void **state KV_UNUSED)
+static void there_is_no_switch_without_mark_and_cut_row(void **state KV_UNUSED)
 {
 	struct process *cutover;
 
@@ -210,8 +210,8 @@ static void forget_fails_if_the_mark_cannot_be_deleted(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", west);
 }
 
-/* Otherwise the old name's record would bring the mark back. */
-static void forget_covers_the_record_of_an_earlier_name(void **state KV_UNUSED)
+/* Otherwise the old name's cut row would bring the mark back. */
+static void forget_covers_the_cut_row_of_an_earlier_name(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	run(host_a, "cutover app", 0, "");
@@ -427,13 +427,13 @@ int main(int argc, char **argv)
 	    STORY(a_mark_that_may_be_written_outlasts_a_full_state_file),
 	    STORY(a_mark_that_is_surely_not_written_is_given_up),
 	    STORY(no_mark_is_written_if_the_new_ledger_cannot_be_kept),
-	    STORY(a_written_mark_counts_without_its_record),
-	    STORY(the_record_replaces_a_mark_that_may_not_be_written),
-	    STORY(the_record_replaces_a_mark_that_may_not_be_read),
-	    STORY(there_is_no_switch_without_mark_and_record),
+	    STORY(a_written_mark_counts_without_its_cut_row),
+	    STORY(the_cut_row_replaces_a_mark_that_may_not_be_written),
+	    STORY(the_cut_row_replaces_a_mark_that_may_not_be_read),
+	    STORY(there_is_no_switch_without_mark_and_cut_row),
 	    STORY(a_failover_without_an_agent_needs_its_mark),
 	    STORY(forget_fails_if_the_mark_cannot_be_deleted),
-	    STORY(forget_covers_the_record_of_an_earlier_name),
+	    STORY(forget_covers_the_cut_row_of_an_earlier_name),
 	    STORY(a_paused_route_follows_a_failover),
 	    STORY(a_pause_outlasts_a_cutover_elsewhere),
 	    STORY(a_pause_outlasts_a_rejoin_elsewhere),

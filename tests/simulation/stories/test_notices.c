@@ -38,7 +38,7 @@ static void without_a_switch_the_stores_get_no_key(void **state KV_UNUSED)
 	assert_int_equal(count_keys(west, "/.kvmirror", ""), 0);
 }
 
-static void a_notice_outlasts_the_mark_and_the_record(void **state KV_UNUSED)
+static void a_notice_outlasts_the_mark_and_the_cut_row(void **state KV_UNUSED)
 {
 	struct fake_moment before;
 
@@ -263,7 +263,7 @@ static void the_key_that_tests_a_right_is_no_mark(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
-/* ---- a record belongs to two trees ---- */
+/* ---- a cut row belongs to two trees ---- */
 
 static void a_replaced_old_store_waits_for_a_rejoin(void **state KV_UNUSED)
 {
@@ -291,7 +291,7 @@ static void a_route_with_other_stores_is_a_new_one(void **state KV_UNUSED)
 	reload(host_a, APP_BETWEEN("fake://east:1/cfg", "fake://west:1/cfg"));
 	AWAIT(has(west, "/cfg/a", "1"));
 	assert_true(has(east, "/cfg/only", NULL));
-	/* The record still counts for its own trees. */
+	/* The cut row still counts for its own trees. */
 	kill_agent(host_a);
 	machine_write_conf(host_a, APP);
 	start_agent(host_a);
@@ -377,7 +377,7 @@ static void so_does_a_renamed_route_with_a_moved_source(void **state KV_UNUSED)
 	rename_and_move("east:2", "west:1");
 }
 
-static void so_does_a_leader_without_the_record(void **state KV_UNUSED)
+static void so_does_a_leader_without_the_cut_row(void **state KV_UNUSED)
 {
 	replace_primary();
 	put(west, "/app/a", "production");
@@ -418,7 +418,7 @@ static void an_empty_target_is_a_new_one(void **state KV_UNUSED)
 	run(host_a, "failover app --back", 1, "primary already");
 }
 
-/* The old store has a new identity and address, and the record is lost. */
+/* The old store has a new identity and address, and the cut row is lost. */
 static void lose_sight_of_old_store(const char *conf)
 {
 	begin_mirror(APP);
@@ -506,7 +506,7 @@ static void a_mark_is_known_by_its_key(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", west);
 }
 
-static void a_record_follows_the_members_of_a_cluster(void **state KV_UNUSED)
+static void a_cut_row_follows_the_members_of_a_cluster(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	run(host_a, "cutover app", 0, "");
@@ -633,7 +633,7 @@ int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(without_a_switch_the_stores_get_no_key),
-	    STORY(a_notice_outlasts_the_mark_and_the_record),
+	    STORY(a_notice_outlasts_the_mark_and_the_cut_row),
 	    STORY(a_dead_store_gets_its_notice_when_it_returns),
 	    STORY(a_command_without_an_agent_writes_a_notice),
 	    STORY(a_notice_that_is_denied_stops_nothing),
@@ -656,7 +656,7 @@ int main(int argc, char **argv)
 	    STORY(so_does_one_that_only_lacks_keys),
 	    STORY(so_does_a_renamed_route_with_a_moved_target),
 	    STORY(so_does_a_renamed_route_with_a_moved_source),
-	    STORY(so_does_a_leader_without_the_record),
+	    STORY(so_does_a_leader_without_the_cut_row),
 	    STORY(a_second_forget_protects_like_the_first),
 	    STORY(an_empty_target_is_a_new_one),
 	    STORY(a_route_in_doubt_can_rejoin),
@@ -665,7 +665,7 @@ int main(int argc, char **argv)
 	    STORY(forget_ends_a_doubt_without_ha),
 	    STORY(forget_ends_a_doubt_with_ha),
 	    STORY(a_mark_is_known_by_its_key),
-	    STORY(a_record_follows_the_members_of_a_cluster),
+	    STORY(a_cut_row_follows_the_members_of_a_cluster),
 	    STORY(no_change_follows_a_failover_elsewhere),
 	    STORY(no_change_follows_while_the_poll_fails),
 	    STORY(no_change_follows_from_a_frozen_agent),

@@ -6,7 +6,7 @@ foreach(call __assert_fail access clock_gettime curl_easy_cleanup curl_easy_geti
     curl_easy_init curl_easy_perform curl_easy_reset curl_easy_setopt fopen gethostname
     getpid isatty log_set_level nanosleep point_reach saved_files_list saved_files_room
     sigaction sigprocmask sigtimedwait
-    state_close state_is_held state_open suggest_set suggest_set_files)
+    state_close state_is_in_use state_open suggest_set suggest_set_files)
   target_link_options(sim_site INTERFACE -Wl,--wrap=${call})
 endforeach()
 

@@ -134,9 +134,9 @@ void files_drop(struct process *p)
 	close_state(p, p->states[1]);
 }
 
-WRAPPED(int, state_is_held, const char *path, bool *held, struct kv_err *err);
-int __wrap_state_is_held(const char *path KV_UNUSED, bool *held,
-			 struct kv_err *err KV_UNUSED)
+WRAPPED(int, state_is_in_use, const char *path, bool *held, struct kv_err *err);
+int __wrap_state_is_in_use(const char *path KV_UNUSED, bool *held,
+			   struct kv_err *err KV_UNUSED)
 {
 	*held = site_current()->machine->holder != NULL;
 	return KV_OK;

@@ -12,7 +12,7 @@
  *   walk_drills.c   pauses during faults, agents without a ledger, reused keys
  *   walk_apps.c     the applications, and what became of their values
  *   walk_faults.c   what goes wrong
- *   walk_marks.c    the marks and records that exist
+ *   walk_marks.c    the marks and cut rows that exist
  *   walk_risks.c    the kinds of event that expose known faults
  *   walk_check.c    what must hold of each write, and of each switch
  *   walk_plant.c    bugs that are planted on purpose
@@ -113,7 +113,7 @@ enum risk { RISK_UNNOTICED_RESTORE, RISKS };
 
 enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
 
-/* A mark or a notice in a store, or a record in a state file. */
+/* A mark or a notice in a store, or a cut row in a state file. */
 struct trace_of_switch {
 	uint64_t generation; /* 0: there is none, and the source is primary */
 	enum site_world primary;
@@ -488,13 +488,13 @@ void marks_refresh(struct walk *w, enum site_world side);
 struct trace_of_switch tree_mark(const struct tree *t);
 /* Can every machine still learn of the newest switch or --forget? */
 bool tree_has_trace(const struct walk *w, const struct tree *t);
-/* Are the node's clock, its record and the store at `side` all behind that
+/* Are the node's clock, its cut row and the store at `side` all behind that
  * switch? Without the other store, it cannot choose a higher generation. */
 bool node_is_behind(const struct node *n, const struct tree *t,
 		    enum site_world side);
-/* The newest record of the tree in a copy of a state file. */
-struct trace_of_switch record_in(struct slice state, const struct tree *t);
-struct trace_of_switch node_record(const struct node *n, const struct tree *t);
+/* The newest cut row of the tree in a copy of a state file. */
+struct trace_of_switch cut_row_in(struct slice state, const struct tree *t);
+struct trace_of_switch node_cut_row(const struct node *n, const struct tree *t);
 /* Does an agent run that takes the other store for the primary? */
 bool tree_has_unaware_agent(const struct walk *w, const struct tree *t);
 

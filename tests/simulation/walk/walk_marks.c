@@ -1,5 +1,5 @@
 /* walk_marks.c: the traces that a switch leaves: marks and notices in the
- * stores, and records in the state files. The operator knows nothing of them.
+ * stores, and cut rows in the state files. The operator knows nothing of them.
  * They decide which events are risky, and when checks are waived. */
 #include "state/orders.h"
 #include "walk.h"
@@ -98,27 +98,27 @@ struct trace_of_switch tree_mark(const struct tree *t)
 		     newer(t->notices[SITE_WEST], t->notices[SITE_EAST]));
 }
 
-/* ---- records ---- */
+/* ---- cut rows ---- */
 
-static struct trace_of_switch parse_record(const struct state_cut *row)
+static struct trace_of_switch parse_cut_row(const struct state_cut *row)
 {
-	struct trace_of_switch record = {.generation = row->generation,
-					 .primary =
-					     row->back ? SITE_EAST : SITE_WEST};
+	struct trace_of_switch cut_row = {.generation = row->generation,
+					  .primary = row->back ? SITE_EAST
+							       : SITE_WEST};
 
 	if (state_cut_is_forgotten(row)) {
-		record.way = WAY_FORGOTTEN;
-		record.primary = SITE_EAST;
+		cut_row.way = WAY_FORGOTTEN;
+		cut_row.primary = SITE_EAST;
 	} else if (row->waiting) {
-		record.way = WAY_WAITING;
+		cut_row.way = WAY_WAITING;
 	} else if (row->finished_ms != 0) {
-		record.way = WAY_FINISHED;
+		cut_row.way = WAY_FINISHED;
 	}
-	return record;
+	return cut_row;
 }
 
-static struct trace_of_switch read_record(struct state *st,
-					  const struct tree *t)
+static struct trace_of_switch read_cut_row(struct state *st,
+					   const struct tree *t)
 {
 	struct trace_of_switch newest = {0};
 	struct arena arena = {0};
@@ -129,44 +129,44 @@ static struct trace_of_switch read_record(struct state *st,
 	POST(status == KV_OK);
 	for (size_t i = 0; i < n; i++) {
 		if (strncmp(rows[i].name, t->name, strlen(t->name)) == 0) {
-			newest = newer(newest, parse_record(&rows[i]));
+			newest = newer(newest, parse_cut_row(&rows[i]));
 		}
 	}
 	arena_free(&arena);
 	return newest;
 }
 
-struct trace_of_switch record_in(struct slice state, const struct tree *t)
+struct trace_of_switch cut_row_in(struct slice state, const struct tree *t)
 {
-	struct trace_of_switch record = {0};
+	struct trace_of_switch cut_row = {0};
 	struct state *st;
 
 	if (state.n > 0) {
 		int status = state_from_dump(state.p, state.n, &st, NULL);
 
 		POST(status == KV_OK);
-		record = read_record(st, t);
+		cut_row = read_cut_row(st, t);
 		state_close(st);
 	}
-	return record;
+	return cut_row;
 }
 
-struct trace_of_switch node_record(const struct node *n, const struct tree *t)
+struct trace_of_switch node_cut_row(const struct node *n, const struct tree *t)
 {
 	const struct machine *m = n->machine;
 
-	return m->holder == NULL ? record_in(m->state, t)
-				 : read_record(m->holder->held, t);
+	return m->holder == NULL ? cut_row_in(m->state, t)
+				 : read_cut_row(m->holder->held, t);
 }
 
-/* --finish does not wait for its mark, so only a record may show it. */
+/* --finish does not wait for its mark, so only a cut row may show it. */
 static bool has_ended(const struct walk *w, const struct tree *t)
 {
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		struct trace_of_switch record = node_record(&w->nodes[i], t);
+		struct trace_of_switch cut_row = node_cut_row(&w->nodes[i], t);
 
-		if (record.way == WAY_FINISHED &&
-		    record.generation >= t->newest.generation) {
+		if (cut_row.way == WAY_FINISHED &&
+		    cut_row.generation >= t->newest.generation) {
 			return true;
 		}
 	}
@@ -176,10 +176,10 @@ static bool has_ended(const struct walk *w, const struct tree *t)
 bool tree_has_trace(const struct walk *w, const struct tree *t)
 {
 	enum site_world primary = t->newest.primary;
-	/* Such a record does not stay with a route that changes. */
+	/* Such a cut row does not stay with a route that changes. */
 	bool is_new_route =
 	    w->has_new_address[other_side(primary)] && has_ended(w, t);
-	bool all_have_record = true;
+	bool all_have_cut_row = true;
 
 	/* A notice about another address does not replace a machine's own. */
 	if (w->had_alias && t->newest.way == WAY_FORGOTTEN &&
@@ -191,18 +191,18 @@ bool tree_has_trace(const struct walk *w, const struct tree *t)
 	    t->marks[SITE_WEST].generation != 0) {
 		return false;
 	}
-	/* Notices and records name the primary by its address. */
+	/* Notices and cut rows name the primary by its address. */
 	if (w->has_new_address[primary] || is_new_route) {
 		return newer(t->marks[primary], t->notices[primary])
 			   .generation >= t->newest.generation;
 	}
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		if (node_record(&w->nodes[i], t).generation <
+		if (node_cut_row(&w->nodes[i], t).generation <
 		    t->newest.generation) {
-			all_have_record = false;
+			all_have_cut_row = false;
 		}
 	}
-	return all_have_record ||
+	return all_have_cut_row ||
 	       tree_mark(t).generation >= t->newest.generation;
 }
 
@@ -214,9 +214,9 @@ bool node_is_behind(const struct node *n, const struct tree *t,
 
 	for (size_t i = 0; i < n->w->n_nodes; i++) {
 		newest =
-		    KV_MAX(newest, node_record(&n->w->nodes[i], t).generation);
+		    KV_MAX(newest, node_cut_row(&n->w->nodes[i], t).generation);
 	}
-	known = KV_MAX(known, node_record(n, t).generation);
+	known = KV_MAX(known, node_cut_row(n, t).generation);
 	return known < newest && machine_wall_ms(n->machine) <= newest;
 }
 
@@ -226,7 +226,7 @@ bool tree_has_unaware_agent(const struct walk *w, const struct tree *t)
 		const struct node *n = &w->nodes[i];
 
 		if (node_has_agent(n) &&
-		    node_record(n, t).primary != t->primary) {
+		    node_cut_row(n, t).primary != t->primary) {
 			return true;
 		}
 	}

@@ -102,17 +102,18 @@ static bool has(const struct consul_buf *b, const char *text)
 /* Has all of a request come? */
 static bool is_whole(const struct consul_buf *in)
 {
-	static const char mark[] = "Content-Length: ";
+	static const char needle[] = "Content-Length: ";
 	const uint8_t *end = memmem(in->p, in->n, "\r\n\r\n", 4);
 	const char *length;
 
 	if (end == NULL) {
 		return false;
 	}
-	length = memmem(in->p, (size_t)(end - in->p), mark, sizeof mark - 1);
+	length =
+	    memmem(in->p, (size_t)(end - in->p), needle, sizeof needle - 1);
 	assert_non_null(length);
 	return in->n == (size_t)(end + 4 - in->p) +
-			    strtoul(length + sizeof mark - 1, NULL, 10);
+			    strtoul(length + sizeof needle - 1, NULL, 10);
 }
 
 static void on_bytes(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)

@@ -338,8 +338,8 @@ static struct store_batch *pull(struct world *w, uint64_t want)
 /* ---- tests --------------------------------------------------------------- */
 
 /* The store has moved to revision 12 by `keys`, and the stream has not told. A
- * mark for 12 must not come before the events do. */
-static void mark_waits_for(const struct key *keys, size_t n)
+ * progress report for 12 must not come before the events do. */
+static void progress_report_waits_for(const struct key *keys, size_t n)
 {
 	struct world w;
 	struct store_batch *b;
@@ -372,34 +372,34 @@ static void mark_waits_for(const struct key *keys, size_t n)
 	world_close(&w);
 }
 
-static void a_mark_waits_for_a_delete(void **state)
+static void a_progress_report_waits_for_a_delete(void **state)
 {
 	static const struct key keys[] = {{"/a", 3, 3, 12}};
 
 	(void)state;
-	mark_waits_for(keys, KV_COUNT(keys));
+	progress_report_waits_for(keys, KV_COUNT(keys));
 }
 
-static void a_mark_waits_for_a_put(void **state)
+static void a_progress_report_waits_for_a_put(void **state)
 {
 	static const struct key keys[] = {{"/a", 3, 12, 0}};
 
 	(void)state;
-	mark_waits_for(keys, KV_COUNT(keys));
+	progress_report_waits_for(keys, KV_COUNT(keys));
 }
 
 /* As many keys as before, and not the same ones. */
-static void a_mark_waits_for_an_exchange(void **state)
+static void a_progress_report_waits_for_an_exchange(void **state)
 {
 	static const struct key keys[] = {
 	    {"/a", 3, 3, 11}, {"/b", 4, 4, 0}, {"/c", 12, 12, 0}};
 
 	(void)state;
-	mark_waits_for(keys, KV_COUNT(keys));
+	progress_report_waits_for(keys, KV_COUNT(keys));
 }
 
 /* Others wrote elsewhere: nothing is on its way, and reads prove it. */
-static void a_mark_comes_where_nothing_moved(void **state)
+static void a_progress_report_comes_where_nothing_moved(void **state)
 {
 	struct world w;
 	struct store_batch *b;
@@ -708,10 +708,10 @@ static void kine_is_refused_by_name(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(a_mark_waits_for_a_delete),
-	    cmocka_unit_test(a_mark_waits_for_a_put),
-	    cmocka_unit_test(a_mark_waits_for_an_exchange),
-	    cmocka_unit_test(a_mark_comes_where_nothing_moved),
+	    cmocka_unit_test(a_progress_report_waits_for_a_delete),
+	    cmocka_unit_test(a_progress_report_waits_for_a_put),
+	    cmocka_unit_test(a_progress_report_waits_for_an_exchange),
+	    cmocka_unit_test(a_progress_report_comes_where_nothing_moved),
 	    cmocka_unit_test(a_compaction_as_the_watch_opens_is_noticed),
 	    cmocka_unit_test(keys_are_counted_when_it_matters),
 	    cmocka_unit_test(a_server_may_refuse_nested_transactions),

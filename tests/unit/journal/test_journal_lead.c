@@ -752,7 +752,7 @@ static void a_base_is_paid_for_at_any_size(void **state KV_UNUSED)
 			journal_pace_write(&j);
 			if (journal_what_to_take(&j) == STATE_TAKE_ROUTINE) {
 				journal_pace_segment(&j, &segment);
-				j.mark.pieces++;
+				j.tip.pieces++;
 			}
 		}
 		assert_true(writes >= 2 * rows);

@@ -40,8 +40,8 @@ static void version_1_stays_readable(void **state)
 	assert_int_equal(piece_parse(&pair, &p), RECORD_INTACT);
 	assert_true(p.first && p.base && !p.last);
 	assert_int_equal(p.after.seq, 2);
-	assert_int_equal(p.mark.covered, 4);
-	assert_int_equal(p.mark.pieces, 7);
+	assert_int_equal(p.tip.covered, 4);
+	assert_int_equal(p.tip.pieces, 7);
 	assert_true(slice_eq(p.bytes, slice_str("rows")));
 	assert_true(slice_eq(piece_value(&p, pair.key, &arena), pair.value));
 	arena_free(&arena);

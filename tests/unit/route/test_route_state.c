@@ -33,7 +33,7 @@ static void until_failed(struct world *w)
 	}
 }
 
-static size_t journaled(struct world *w)
+static size_t count_conflicts(struct world *w)
 {
 	struct state_conflict *rows;
 	struct kv_err err = {0};
@@ -50,7 +50,8 @@ static size_t journaled(struct world *w)
 	return n;
 }
 
-/* The journal has each conflict once, also where its first save failed. */
+/* The conflict list has each conflict once, also where its first save
+ * failed. */
 static void conflicts_outlast_a_failed_save(void **state)
 {
 	static const enum conf_conflict policies[] = {CONF_TARGET_WINS,
@@ -69,7 +70,7 @@ static void conflicts_outlast_a_failed_save(void **state)
 		until_failed(w);
 		allow(w);
 		settle(w);
-		assert_int_equal(journaled(w), 1);
+		assert_int_equal(count_conflicts(w), 1);
 		assert_int_equal(status_of(w).counters.conflicts, 1);
 		world_finish(w);
 	}

@@ -1,5 +1,5 @@
 /* Which direction runs, and what is written: some stories, and the rules that
- * hold for any marks, notices, records, answers and requests. */
+ * hold for any marks, notices, cut rows, answers and requests. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -25,20 +25,20 @@
 #define PENDING(g) MARK(g, MARK_PENDING)
 #define FORGOTTEN(g) MARK(g, MARK_FORGOTTEN)
 
-/* A store, and the record if that makes it primary. */
+/* A store, and the cut row if that makes it primary. */
 struct side {
 	enum direction_answer answer;
 	struct mark_findings has;
-	struct mark record;
+	struct mark cut_row;
 };
 
 static void set_sides(struct direction_in *in, const struct side *source,
 		      const struct side *target)
 {
 	in->side[S] = (struct direction_side){source->answer, &source->has,
-					      &source->record};
+					      &source->cut_row};
 	in->side[T] = (struct direction_side){target->answer, &target->has,
-					      &target->record};
+					      &target->cut_row};
 }
 
 /* ---- stories ---- */
@@ -46,7 +46,7 @@ static void set_sides(struct direction_in *in, const struct side *source,
 struct story {
 	const char *what;
 	struct side source, target;
-	enum primary_request request; /* its side is the target */
+	enum keeper_ask_kind request; /* its side is the target */
 	enum direction_flow flow;
 	enum direction_action action;
 	enum mark_side side;
@@ -59,30 +59,30 @@ static const struct story stories[] = {
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_NONE, T},
     {"right after a cutover",
      {.answer = ANSWERED},
-     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(1), .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_NOTIFY, S},
     {"... and when the old store has its notice",
      {ANSWERED, .has.notice = RUNNING(1)},
-     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(1), .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_IN_PLACE, T},
     {"the state file is lost",
      {.answer = ANSWERED}, {ANSWERED, .has.mark = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_FOLLOW, T},
     {"the primary is wiped",
-     {.answer = ANSWERED}, {ANSWERED, .record = RUNNING(1)},
+     {.answer = ANSWERED}, {ANSWERED, .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_RESTORE, T},
     {"both, and only the notice is left",
      {ANSWERED, .has.notice = RUNNING(1)}, {.answer = ANSWERED},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_FOLLOW, T},
     {"the primary is dead",
-     {ANSWERED, .has.notice = RUNNING(1)}, {SILENT, .record = RUNNING(1)},
+     {ANSWERED, .has.notice = RUNNING(1)}, {SILENT, .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_NO_ANSWER, T},
     {"only the state file may know of the switch",
-     {.answer = DENIED}, {DENIED, .record = RUNNING(1)},
+     {.answer = DENIED}, {DENIED, .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_UNREADABLE, T},
     {"another agent has switched back",
      {ANSWERED, .has.mark = RUNNING(2)},
-     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(1), .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, S},
     {"... and then the source has died",
      {.answer = SILENT},
@@ -90,14 +90,14 @@ static const struct story stories[] = {
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, S},
     {"another agent has failed back",
      {ANSWERED, .has.mark = WAITING(2)},
-     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(1), .cut_row = RUNNING(1)},
      PRIMARY_SWITCH, DIRECTION_AWAITS_REJOIN, ACTION_FOLLOW, S},
     {"a group's cutover was interrupted",
      {.answer = ANSWERED}, {ANSWERED, .has.mark = PENDING(1)},
      PRIMARY_KEEP, DIRECTION_UNDECIDED, ACTION_INQUIRE, T},
     {"... after the records were saved",
      {.answer = ANSWERED},
-     {ANSWERED, .has.mark = PENDING(1), .record = RUNNING(1)},
+     {ANSWERED, .has.mark = PENDING(1), .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_RESTORE, T},
     {"a failover needs no source",
      {.answer = SILENT}, {.answer = ANSWERED},
@@ -107,22 +107,22 @@ static const struct story stories[] = {
      PRIMARY_SWITCH, DIRECTION_RUNS, ACTION_OMIT_MARK, T},
     {"--forget needs both stores",
      {.answer = SILENT},
-     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(1), .cut_row = RUNNING(1)},
      PRIMARY_FORGET, DIRECTION_CUT, ACTION_NO_ANSWER, S},
     {"--forget deletes the older mark first",
-     {ANSWERED, .has.mark = RUNNING(2), .record = RUNNING(2)},
+     {ANSWERED, .has.mark = RUNNING(2), .cut_row = RUNNING(2)},
      {ANSWERED, .has.mark = RUNNING(1)},
      PRIMARY_FORGET, DIRECTION_RUNS, ACTION_DELETE, T},
     {"--forget leaves the mark of other trees, and writes nothing",
      {.answer = ANSWERED}, {ANSWERED, .has.near = RUNNING(1)},
-     PRIMARY_FORGET, DIRECTION_CUT, ACTION_FORGET_RECORD, S},
+     PRIMARY_FORGET, DIRECTION_CUT, ACTION_FORGET_CUT_ROW, S},
     {"a backup brings back a forgotten mark",
      {ANSWERED, .has.notice = FORGOTTEN(2)},
-     {ANSWERED, .has.mark = RUNNING(1), .record = FORGOTTEN(2)},
+     {ANSWERED, .has.mark = RUNNING(1), .cut_row = FORGOTTEN(2)},
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_NOTIFY, T},
     {"a backup brings back a forgotten record",
      {ANSWERED, .has.notice = FORGOTTEN(2)},
-     {SILENT, .record = RUNNING(1)},
+     {SILENT, .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_RUNS, ACTION_FOLLOW, T},
     {"... with its store at another address",
      {ANSWERED, .has.forgotten = {.there = true, .generation = 2,
@@ -135,7 +135,7 @@ static const struct story stories[] = {
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_ADOPT, T},
     {"a rehearsal with a third store was forgotten",
      {ANSWERED, .has = {.notice = RUNNING(1), .forgotten = FORGOTTEN(2)}},
-     {ANSWERED, .has.mark = RUNNING(1), .record = RUNNING(1)},
+     {ANSWERED, .has.mark = RUNNING(1), .cut_row = RUNNING(1)},
      PRIMARY_KEEP, DIRECTION_CUT, ACTION_IN_PLACE, T},
     {"a mark is damaged",
      {.answer = ANSWERED},
@@ -159,7 +159,7 @@ static void test_stories(void **state)
 					  .request = s->request,
 					  .needed = T,
 					  .asked = &unnumbered,
-					  .owns_record = true,
+					  .owns_cut_row = true,
 					  .may_follow = true,
 					  .may_restore = true,
 					  .may_notify = {true, true}};
@@ -195,7 +195,7 @@ static void a_stranger_counts_until_something_newer_does(void **state)
 	assert_true(is_in_doubt(empty, (struct side){.has.handed_over = 4}));
 	assert_false(is_in_doubt(empty, (struct side){.has.handed_over = 6}));
 	assert_false(is_in_doubt((struct side){.has.mark = RUNNING(6)}, empty));
-	assert_false(is_in_doubt((struct side){.record = RUNNING(6)}, empty));
+	assert_false(is_in_doubt((struct side){.cut_row = RUNNING(6)}, empty));
 	assert_false(
 	    is_in_doubt(empty, (struct side){.has.notice = RUNNING(6)}));
 }
@@ -203,7 +203,7 @@ static void a_stranger_counts_until_something_newer_does(void **state)
 /* ---- any situation ---- */
 
 #define SITUATIONS 50000
-/* Only their order matters. A record of schema 8 has generation 0. */
+/* Only their order matters. A cut row of schema 8 has generation 0. */
 #define GENERATIONS 4
 
 static uint64_t seed;
@@ -229,8 +229,8 @@ static void draw(struct side sides[2])
 {
 	static const enum direction_answer answers[] = {ANSWERED, ANSWERED,
 							DENIED, SILENT};
-	struct mark record = any_mark(MARK_FORGOTTEN);
-	bool is_forgotten = record.way == MARK_FORGOTTEN;
+	struct mark cut_row = any_mark(MARK_FORGOTTEN);
+	bool is_forgotten = cut_row.way == MARK_FORGOTTEN;
 
 	for (int side = S; side <= T; side++) {
 		struct side *s = &sides[side];
@@ -243,9 +243,9 @@ static void draw(struct side sides[2])
 		}
 	}
 	if (!is_forgotten && pick(8) == 0) {
-		record.generation = 0;
+		cut_row.generation = 0;
 	}
-	sides[pick(2)].record = record;
+	sides[pick(2)].cut_row = cut_row;
 }
 
 static void print_mark(const char *what, const struct mark *m)
@@ -263,7 +263,7 @@ static void report(const struct side sides[2], const char *rule)
 		print_mark("mark", &sides[side].has.mark);
 		print_mark("near", &sides[side].has.near);
 		print_mark("notice", &sides[side].has.notice);
-		print_mark("record", &sides[side].record);
+		print_mark("record", &sides[side].cut_row);
 	}
 	fail_msg("not true: %s", rule);
 }
@@ -309,7 +309,7 @@ static int forgotten_rank(const struct side sides[2])
 
 	for (int side = S; side <= T; side++) {
 		best =
-		    KV_MAX(best, rank_if(&sides[side].record, MARK_FORGOTTEN));
+		    KV_MAX(best, rank_if(&sides[side].cut_row, MARK_FORGOTTEN));
 		best = KV_MAX(best,
 			      rank_if(&sides[side].has.notice, MARK_FORGOTTEN));
 	}
@@ -321,7 +321,7 @@ static int rank_for(const struct side sides[2], enum mark_side side)
 {
 	int best = switch_rank(&sides[side].has.mark);
 
-	best = KV_MAX(best, switch_rank(&sides[side].record));
+	best = KV_MAX(best, switch_rank(&sides[side].cut_row));
 	best = KV_MAX(best, switch_rank(&sides[mark_other(side)].has.notice));
 	return best < forgotten_rank(sides) ? -1 : best;
 }
@@ -373,19 +373,19 @@ static void the_newest_switch_decides(void **state)
 
 /* ---- ... what the keeper does ---- */
 
-static enum mark_side side_of_record(const struct side sides[2])
+static enum mark_side side_of_cut_row(const struct side sides[2])
 {
-	return sides[S].record.there ? S : T;
+	return sides[S].cut_row.there ? S : T;
 }
 
 static struct direction_out decide(const struct side sides[2],
-				   enum primary_request request,
+				   enum keeper_ask_kind request,
 				   const struct mark *asked)
 {
 	struct direction_in in = {.request = request,
-				  .needed = side_of_record(sides),
+				  .needed = side_of_cut_row(sides),
 				  .asked = asked,
-				  .owns_record = true,
+				  .owns_cut_row = true,
 				  .may_follow = true,
 				  .may_restore = true,
 				  .may_notify = {true, true}};
@@ -398,13 +398,14 @@ static struct direction_out decide(const struct side sides[2],
 static bool carry_out(struct side sides[2], const struct direction_out *out)
 {
 	struct side *at = &sides[out->side];
-	struct mark mark = out->mark == NULL ? at->record : *out->mark;
+	struct mark mark = out->mark == NULL ? at->cut_row : *out->mark;
 
 	switch (out->action) {
 	case ACTION_FOLLOW:
-		RULE(rank(&mark) >= rank(&sides[side_of_record(sides)].record));
-		sides[mark_other(out->side)].record = (struct mark){0};
-		at->record = mark;
+		RULE(rank(&mark) >=
+		     rank(&sides[side_of_cut_row(sides)].cut_row));
+		sides[mark_other(out->side)].cut_row = (struct mark){0};
+		at->cut_row = mark;
 		return true;
 	case ACTION_RESTORE:
 		RULE(at->answer == ANSWERED && switch_rank(&mark) >= 0);
@@ -427,7 +428,7 @@ static bool carry_out(struct side sides[2], const struct direction_out *out)
 
 /* Returns the decision with which the rounds end. */
 static struct direction_out take_rounds(struct side sides[2],
-					enum primary_request request,
+					enum keeper_ask_kind request,
 					const struct mark *asked)
 {
 	struct direction_out out = decide(sides, request, asked);
@@ -443,19 +444,19 @@ static void check_keep(struct side sides[2])
 {
 	int last = KV_MAX(rank_for(sides, S), rank_for(sides, T));
 	struct direction_out out = take_rounds(sides, PRIMARY_KEEP, NULL);
-	enum mark_side primary = side_of_record(sides);
+	enum mark_side primary = side_of_cut_row(sides);
 	const struct side *old = &sides[mark_other(primary)];
 
 	if (out.action == ACTION_INQUIRE) {
 		RULE(out.mark->way == MARK_PENDING && rank(out.mark) > last);
 		return;
 	}
-	RULE(!out.has_news && switch_rank(&sides[primary].record) == last);
+	RULE(!out.has_news && switch_rank(&sides[primary].cut_row) == last);
 	if (last >= 0 && sides[primary].answer == ANSWERED) {
 		RULE(switch_rank(&sides[primary].has.mark) == last);
 	}
 	if (old->answer == ANSWERED) {
-		RULE(rank(&old->has.notice) == rank(&sides[primary].record));
+		RULE(rank(&old->has.notice) == rank(&sides[primary].cut_row));
 	}
 }
 
@@ -476,7 +477,7 @@ static void check_forget(struct side sides[2])
 		RULE(rank(&sides[T].has.mark) == rank(&before[T].has.mark));
 		return;
 	}
-	RULE(out.action == ACTION_FORGET_RECORD && out.mark == &notice);
+	RULE(out.action == ACTION_FORGET_CUT_ROW && out.mark == &notice);
 	RULE(!sides[S].has.mark.there && !sides[T].has.mark.there);
 	/* Either store and the state file may now go back to a backup. */
 	for (int kept = S; kept <= T; kept++) {
@@ -504,10 +505,10 @@ static void check_switch(struct side sides[2])
 	static const struct mark running = RUNNING(9);
 	static const struct mark finished = MARK(9, MARK_FINISHED);
 	int last = KV_MAX(rank_for(sides, S), rank_for(sides, T));
-	enum direction_answer answer = sides[side_of_record(sides)].answer;
+	enum direction_answer answer = sides[side_of_cut_row(sides)].answer;
 	struct direction_out out = decide(sides, PRIMARY_SWITCH, &running);
 
-	if (last > switch_rank(&sides[side_of_record(sides)].record)) {
+	if (last > switch_rank(&sides[side_of_cut_row(sides)].cut_row)) {
 		RULE(out.action == ACTION_FOLLOW && rank(out.mark) == last);
 	}
 	if (out.action == ACTION_FOLLOW) {
@@ -575,7 +576,7 @@ static void any_trace_shows_that_a_group_has_switched(void **state)
 	    inquire(up, (struct side){ANSWERED, .has.mark = RUNNING(1)}),
 	    ACTION_REPORT_NOT_SWITCHED);
 	assert_int_equal(
-	    inquire(up, (struct side){SILENT, .record = RUNNING(2)}),
+	    inquire(up, (struct side){SILENT, .cut_row = RUNNING(2)}),
 	    ACTION_REPORT_SWITCHED);
 	assert_int_equal(
 	    inquire((struct side){ANSWERED, .has.notice = RUNNING(2)}, down),

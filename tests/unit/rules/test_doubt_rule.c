@@ -16,7 +16,7 @@ static const struct mark first = {.there = true, .generation = 5, .time_ms = 4};
 static uint64_t judge_mark(struct state_doubt *d, const struct mark *mark)
 {
 	struct doubt_facts f = {
-	    .stranger = mark, .holds_at_mark = true, .has_run = true};
+	    .stranger = mark, .doubts_mark = true, .has_run = true};
 
 	doubt_judge(d, &f);
 	return d->cause;
@@ -25,7 +25,7 @@ static uint64_t judge_mark(struct state_doubt *d, const struct mark *mark)
 static uint64_t judge_source(struct state_doubt *d, struct store_origin source)
 {
 	struct doubt_facts f = {
-	    .stranger = &no_mark, .holds_rollback = true, .source = &source};
+	    .stranger = &no_mark, .doubts_rollback = true, .source = &source};
 
 	doubt_judge(d, &f);
 	return d->cause;
@@ -34,7 +34,7 @@ static uint64_t judge_source(struct state_doubt *d, struct store_origin source)
 static void an_older_checkpoint_accepts_marks_once(void **state KV_UNUSED)
 {
 	struct doubt_facts new_route = {.stranger = &first,
-					.holds_at_mark = true};
+					.doubts_mark = true};
 	struct state_doubt d = {0};
 
 	assert_int_equal(judge_mark(&d, &first), STATE_DOUBT_NONE);
@@ -80,8 +80,8 @@ static void two_causes_need_two_releases(void **state KV_UNUSED)
 {
 	struct store_origin source = {.index = 3};
 	struct doubt_facts f = {.stranger = &first,
-				.holds_at_mark = true,
-				.holds_rollback = true,
+				.doubts_mark = true,
+				.doubts_rollback = true,
 				.source = &source};
 	struct state_doubt d = {.known = 1};
 

@@ -79,7 +79,7 @@ static const struct row_case table[] = {
      .target = 'b',
      .version = 9,
      .conflict = CONF_STOP,
-     .verdict = RECONCILE_HOLD,
+     .verdict = RECONCILE_STOP,
      .is_conflict = true,
      .kind = N},
     {.what = "foreign",
@@ -280,7 +280,7 @@ static const struct row_case table[] = {
      .row_index = 5,
      .row_version = 9,
      .conflict = CONF_STOP,
-     .verdict = RECONCILE_HOLD,
+     .verdict = RECONCILE_STOP,
      .is_conflict = true,
      .kind = O},
     {.what = "deleted at the target",
@@ -939,8 +939,8 @@ static void check_pair(char left, char right, char last)
 			 writes(&there) && left == 0);
 	there = one_way(left, right, last, true, CONF_STOP);
 	back = one_way(right, left, last, false, CONF_STOP);
-	assert_int_equal(there.verdict == RECONCILE_HOLD, clash);
-	assert_int_equal(back.verdict == RECONCILE_HOLD, clash);
+	assert_int_equal(there.verdict == RECONCILE_STOP, clash);
+	assert_int_equal(back.verdict == RECONCILE_STOP, clash);
 }
 
 static void test_pair_has_one_decision(void **state)
@@ -1205,7 +1205,7 @@ static void test_file_spares_clients(void **state)
 	    {.file = true,
 	     .conflict = CONF_TARGET_WINS,
 	     .verdict = RECONCILE_YIELD},
-	    {.file = true, .conflict = CONF_STOP, .verdict = RECONCILE_HOLD},
+	    {.file = true, .conflict = CONF_STOP, .verdict = RECONCILE_STOP},
 	};
 
 	(void)state;

@@ -50,7 +50,7 @@ static const struct row_case table[] = {
     {"other data, target wins", 'a', 'b', N, .conflict = CONF_TARGET_WINS,
      .verdict = RECONCILE_YIELD, .is_conflict = true, .kind = Y},
     {"other data, stop", 'a', 'b', N, .conflict = CONF_STOP,
-     .verdict = RECONCILE_HOLD, .is_conflict = true, .kind = N},
+     .verdict = RECONCILE_STOP, .is_conflict = true, .kind = N},
     {"the source moved on after somebody registered", 'c', 'a', O, 'a',
      .verdict = RECONCILE_PUT, .is_conflict = true, .kind = O},
     {"likewise, target wins", 'c', 'a', O, 'a', .conflict = CONF_TARGET_WINS,

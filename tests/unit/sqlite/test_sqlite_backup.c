@@ -151,10 +151,10 @@ static void save_queue(struct world *w, uint64_t counter, bool only_adds)
 				     .counter = counter};
 	struct store_parents list = {.items = &queue, .n = counter > 0};
 	bool done = false;
-	struct store_backup req = {.action = STORE_SAVE_RECORD,
+	struct store_backup req = {.action = STORE_SAVE_MANIFEST,
 				   .parents = &list,
 				   .carries = carries_all,
-				   .record.followed_ms = (uint64_t)clock_ms,
+				   .manifest.followed_ms = (uint64_t)clock_ms,
 				   .doubts_source = only_adds,
 				   .only_adds = only_adds,
 				   .epoch = 1,
@@ -173,7 +173,7 @@ static uint64_t saved_counter(struct world *w, const char *options)
 	uint64_t counter;
 
 	assert_int_equal(store_peek(other, &peek, &w->err), KV_OK);
-	assert_int_equal(peek.n_records, 1);
+	assert_int_equal(peek.n_manifests, 1);
 	counter = peek.parents.n == 0 ? 0 : peek.parents.items[0].counter;
 	store_peek_free(&peek);
 	swap(w, &other);

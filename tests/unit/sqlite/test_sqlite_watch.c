@@ -143,7 +143,7 @@ static void own_writes_wake(void **state)
 	(void)world_put(&w, "/b/x", "1");
 	expect_told(&w, &a, "/b/x=1");
 	expect_told(&w, &b, "/b/x=1");
-	/* Elsewhere: a progress mark. */
+	/* Elsewhere: a progress report. */
 	ask_and_wait(&w, &b);
 	(void)world_put(&w, "/c", "1");
 	expect_told(&w, &b, "");
@@ -232,7 +232,7 @@ static void below_a_directory(void **state)
 	world_tear_down(&w);
 }
 
-static void wanted_mark(void **state)
+static void wanted_progress_report(void **state)
 {
 	struct world w;
 	struct puller p;
@@ -709,7 +709,7 @@ int main(void)
 	    cmocka_unit_test(from_now_and_resumed),
 	    cmocka_unit_test(one_key),
 	    cmocka_unit_test(below_a_directory),
-	    cmocka_unit_test(wanted_mark),
+	    cmocka_unit_test(wanted_progress_report),
 	    cmocka_unit_test(partial_pages),
 	    cmocka_unit_test(pages_by_bytes),
 	    cmocka_unit_test(trimmed_log),

@@ -126,10 +126,10 @@ static void test_one_at_a_time(void **state)
 	(void)snprintf(pid, sizeof pid, "process %ld", (long)getpid());
 	assert_non_null(strstr(w.err.text, pid));
 	assert_non_null(strstr(w.err.text, w.path));
-	OK(&w, state_is_held(w.path, &held, &w.err));
+	OK(&w, state_is_in_use(w.path, &held, &w.err));
 	assert_true(held);
 	world_close(&w);
-	OK(&w, state_is_held(w.path, &held, &w.err));
+	OK(&w, state_is_in_use(w.path, &held, &w.err));
 	assert_false(held);
 	world_open(&w);
 	world_tear_down(&w);
@@ -202,7 +202,7 @@ static void test_lock_through_a_link(void **state)
 	(void)snprintf(name, sizeof name, "%s-link", w.path);
 	assert_int_equal(symlink(w.path, name), 0);
 	FAILS(&w, KV_CANNOT_LOCK, state_open(name, 0, &other, &w.err));
-	OK(&w, state_is_held(name, &held, &w.err));
+	OK(&w, state_is_in_use(name, &held, &w.err));
 	assert_true(held);
 	world_tear_down(&w);
 }
@@ -228,9 +228,9 @@ static void test_held_of_nothing(void **state)
 
 	(void)state;
 	world_set_up(&w);
-	OK(&w, state_is_held(w.path, &held, &w.err));
+	OK(&w, state_is_in_use(w.path, &held, &w.err));
 	assert_false(held);
-	OK(&w, state_is_held("/nowhere/at/all", &held, &w.err));
+	OK(&w, state_is_in_use("/nowhere/at/all", &held, &w.err));
 	assert_false(held);
 	world_tear_down(&w);
 }

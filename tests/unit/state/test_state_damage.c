@@ -316,7 +316,7 @@ static void test_what_damage_says(void **state)
 	assert_non_null(strstr(w.err.text, w.path));
 	assert_non_null(strstr(w.err.text, "move it away"));
 	FAILS(&w, KV_BROKEN, state_open(w.path, STATE_READ, &w.st, &w.err));
-	OK(&w, state_is_held(w.path, &held, &w.err));
+	OK(&w, state_is_in_use(w.path, &held, &w.err));
 	assert_false(held);
 	/* It is as it was, and alone. */
 	assert_int_equal(files_in(w.dir), 1);

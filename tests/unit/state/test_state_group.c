@@ -230,7 +230,7 @@ static void a_second_run_tells_the_same_value(void **state)
 {
 	struct kv_hash ours = kv_hash(slice_str("ours"));
 	struct state_shared key = {
-	    .key = slice_str("/k"), .how = STATE_SHARE_HOLDS, .left = ours};
+	    .key = slice_str("/k"), .how = STATE_SHARE_OWNS, .left = ours};
 	struct state_other others[2] = {{0}};
 	struct state_others o = {.list = others, .n = 2, .before = 1};
 	struct state_commit c = {.others = &o, .shared = &key, .n_shared = 1};

@@ -114,8 +114,8 @@ static void test_deletes(void **state)
 	world_tear_down(&w);
 }
 
-/* The journal keeps its newest, and only so many. */
-static void test_journal_is_bounded(void **state)
+/* The conflict list keeps its newest, and only so many. */
+static void test_conflict_list_is_bounded(void **state)
 {
 	enum { AT_ONCE = 5000, ROUNDS = STATE_CONFLICTS_MAX / AT_ONCE + 1 };
 	struct state_conflict *x = calloc(AT_ONCE, sizeof *x);
@@ -648,7 +648,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_conflicts),
 	    cmocka_unit_test(test_deletes),
-	    cmocka_unit_test(test_journal_is_bounded),
+	    cmocka_unit_test(test_conflict_list_is_bounded),
 	    cmocka_unit_test(test_quarantine),
 	    cmocka_unit_test(test_foreign),
 	    cmocka_unit_test(test_held_comes_and_goes),

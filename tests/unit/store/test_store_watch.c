@@ -150,7 +150,7 @@ static void changes_are_pulled(void **state)
 	test_loop_until(&w->loop, &p.done);
 	assert_int_equal(p.n, 1);
 
-	/* A mark, when one is wanted. */
+	/* A progress report, when one is wanted. */
 	p.next.want = 5;
 	assert_int_equal(pull(watch, &p), KV_OK);
 	test_loop_until(&w->loop, &p.done);

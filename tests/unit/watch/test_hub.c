@@ -312,9 +312,9 @@ static void one_joins_from_anywhere(void **state)
 /* ---- who lags ------------------------------------------------------------ */
 
 /* Changes that users [1, MOST) read and user 0 does not. */
-/* A mark that is due is told, also to one who is taken into a hub before its
- * own feed has told it. */
-static void a_mark_that_is_due_comes(void **state)
+/* A progress report that is due is told, also to one who is taken into a hub
+ * before its own feed has told it. */
+static void a_progress_report_that_is_due_comes(void **state)
 {
 	struct world *w = *state;
 	struct user *a = &w->users[0], *b = &w->users[1];
@@ -570,7 +570,7 @@ int main(void)
 	    T(other_directories_and_keys_stand_alone),
 	    T(one_that_is_left_is_no_hub),
 	    T(one_joins_from_anywhere),
-	    T(a_mark_that_is_due_comes),
+	    T(a_progress_report_that_is_due_comes),
 	    T(one_that_lags_reads_the_log),
 	    T(one_that_lags_falls_out_and_goes_on),
 	    T(what_was_compacted_is_lost_to_who_lags),

@@ -1,7 +1,7 @@
 /* test_hub_random.c: watches of one store over one directory, by chance: they
- * open anywhere, pull, lag, want marks, cancel, close; connections are lost,
- * history is compacted away, memory refused. Whatever they share, each is told
- * what a watch of its own would have told it.
+ * open anywhere, pull, lag, want progress reports, cancel, close; connections
+ * are lost, history is compacted away, memory refused. Whatever they share,
+ * each is told what a watch of its own would have told it.
  *
  * Where changes are told, that is the history behind its first index: every
  * change once, in order, in whole transactions. Where they are inferred, that

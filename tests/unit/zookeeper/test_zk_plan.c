@@ -534,7 +534,7 @@ static void deepest_first_and_null_parents_go(void **state)
 	assert_true(slice_eq(w->plan.probe, slice_str("/")));
 }
 
-static void parents_without_a_mark_stay(void **state)
+static void parents_without_a_tag_stay(void **state)
 {
 	static const struct znode tree[] = {
 	    {"/new", NULL_DATA, 1, 0, 1, 0},	{"/new/k", 1, 0, 0, 1, 0},
@@ -552,7 +552,7 @@ static void parents_without_a_mark_stay(void **state)
 }
 
 /* A null leaf gets a child, and so is no key any more. */
-static void a_set_neither_gives_nor_takes_the_mark(void **state)
+static void a_set_neither_gives_nor_takes_the_tag(void **state)
 {
 	static const struct znode theirs[] = {{"/a", NULL_DATA, 0, 12, 1, 0}};
 	static const struct znode ours[] = {{"/a", NULL_MADE, 0, 1, 1, 0}};
@@ -997,8 +997,8 @@ int main(void)
 	    plan_test(a_key_with_children_is_emptied),
 	    plan_test(deepest_first_and_null_parents_go),
 	    plan_test(parents_stay),
-	    plan_test(parents_without_a_mark_stay),
-	    plan_test(a_set_neither_gives_nor_takes_the_mark),
+	    plan_test(parents_without_a_tag_stay),
+	    plan_test(a_set_neither_gives_nor_takes_the_tag),
 	    plan_test(a_directory_that_is_a_key_stays),
 	    plan_test(a_deleted_key_that_gets_a_child_stays),
 	    plan_test(an_acl_makes_a_key_of_a_directory),

@@ -1,4 +1,4 @@
-/* test_route_journal.c: a command for a route with `ha` is answered only when
+/* test_route_ha_pause.c: a command for a route with `ha` is answered only when
  * the next leader would know of it. */
 #include <setjmp.h>
 #include <stdarg.h>

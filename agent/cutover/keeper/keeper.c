@@ -1,9 +1,9 @@
-/* primary.c: keeps track of which store of a route is primary. It hands
+/* keeper.c: keeps track of which store of a route is primary. It hands
  * requests to the keepers, and reports what they know. keeper_step.c does
  * the work. */
-#include "agent/cutover/keeper/keeper.h"
+#include "agent/cutover/keeper/keeper_int.h"
 
-void primary_wake(struct agent_route *r)
+void keeper_wake_route(struct agent_route *r)
 {
 	struct agent *a = r->agent;
 	const char *name = agent_base_name(a, r->conf.name);
@@ -18,8 +18,8 @@ void primary_wake(struct agent_route *r)
 	keeper_wake(k);
 }
 
-int primary_ask(struct agent *a, const char *name, struct primary_ask *q,
-		struct kv_err *err)
+int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
+	       struct kv_err *err)
 {
 	struct keeper *k;
 
@@ -45,9 +45,9 @@ int primary_ask(struct agent *a, const char *name, struct primary_ask *q,
 	return KV_OK;
 }
 
-void primary_abandon(struct agent *a, const char *name, struct primary_ask *q)
+void keeper_abandon(struct agent *a, const char *name, struct keeper_ask *q)
 {
-	struct keeper *k = agent_find_record(a, name)->keeper;
+	struct keeper *k = agent_find_cut_row(a, name)->keeper;
 
 	PRE(q->what == PRIMARY_LOOK);
 	list_remove(&q->link);
@@ -57,9 +57,9 @@ void primary_abandon(struct agent *a, const char *name, struct primary_ask *q)
 	}
 }
 
-uint64_t primary_next_generation(struct agent *a, const char *name)
+uint64_t keeper_next_generation_of(struct agent *a, const char *name)
 {
-	return keeper_next_generation(agent_find_record(a, name)->keeper);
+	return keeper_next_generation(agent_find_cut_row(a, name)->keeper);
 }
 
 static void stop_keeper(struct keeper *k)
@@ -70,13 +70,13 @@ static void stop_keeper(struct keeper *k)
 	(void)kv_fail(&err, KV_CANCELED, "the agent is shutting down");
 	k->ask = NULL;
 	while ((first = list_first(&k->asks)) != NULL) {
-		keeper_answer(kv_container_of(first, struct primary_ask, link),
+		keeper_answer(kv_container_of(first, struct keeper_ask, link),
 			      &err);
 	}
 	scope_cancel(&k->scope);
 }
 
-void primary_stop_all(struct agent *a)
+void keeper_stop_all(struct agent *a)
 {
 	PRE(a->stopping);
 	for (struct agent_cut *c = NULL; (c = agent_next_cut(a, c)) != NULL;) {
@@ -86,7 +86,7 @@ void primary_stop_all(struct agent *a)
 	}
 }
 
-void primary_free_all(struct agent *a)
+void keeper_free_all(struct agent *a)
 {
 	for (struct agent_cut *c = NULL; (c = agent_next_cut(a, c)) != NULL;) {
 		PRE(c->keeper == NULL || c->keeper->stage == KEEPER_IDLE);
@@ -110,7 +110,8 @@ bool primary_status_of(const struct state_cut *row, struct primary_status *out)
 
 bool agent_primary(const struct agent_route *r, struct primary_status *out)
 {
-	const struct agent_cut *cut = agent_find_record(r->agent, r->conf.name);
+	const struct agent_cut *cut =
+	    agent_find_cut_row(r->agent, r->conf.name);
 	const struct keeper *k = cut == NULL ? NULL : cut->keeper;
 
 	if (cut == NULL || !primary_status_of(&cut->row, out)) {
@@ -127,7 +128,8 @@ bool agent_primary(const struct agent_route *r, struct primary_status *out)
 
 bool agent_is_settled(const struct agent_route *r)
 {
-	const struct agent_cut *cut = agent_find_record(r->agent, r->conf.name);
+	const struct agent_cut *cut =
+	    agent_find_cut_row(r->agent, r->conf.name);
 
 	if (cut != NULL && cut->keeper != NULL &&
 	    (!cut->keeper->settled || cut->keeper->group.undecided)) {

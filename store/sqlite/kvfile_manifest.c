@@ -1,4 +1,4 @@
-/* kvfile_record.c: saves what a backup covers, for STORE_SAVE_RECORD (see
+/* kvfile_manifest.c: saves what a backup covers, for STORE_SAVE_MANIFEST (see
  * store/extra/backup.h). It changes no key, so it uses no revision and prunes
  * no history. schema_backup.c explains the tables. */
 #include "store/sqlite/kvfile_sql.h"
@@ -35,11 +35,11 @@ static int close_both(struct query *a, struct query *b)
 	" >= CAST(" dir " || '/' AS BLOB) AND " KVFILE_BYTES " < CAST(" dir \
 	" || '0' AS BLOB)"
 
-/* ---- the record ---------------------------------------------------------- */
+/* ---- the manifest -------------------------------------------------------- */
 
-static int run_on_record(const struct saving *s, const char *sql)
+static int run_on_manifest(const struct saving *s, const char *sql)
 {
-	const struct store_record *r = &s->req->record;
+	const struct store_manifest *r = &s->req->manifest;
 	struct query q = open_on_tree(s, sql);
 
 	query_bind_bytes(&q, 4, r->route);
@@ -54,7 +54,7 @@ static int run_on_record(const struct saving *s, const char *sql)
 /* After a break, the route's last row must keep its time: a view from before
  * the break lacks what the source did meanwhile. The last row with certain
  * settings is never pruned, as keys of that time may remain. */
-static int save_record(const struct saving *s)
+static int save_manifest(const struct saving *s)
 {
 	static const char extend[] =
 	    "UPDATE kv_backups SET followed_ms = iif(?7 = 0, followed_ms, ?7) "
@@ -71,16 +71,16 @@ static int save_record(const struct saving *s)
 	    "OR since = ?2 AND ?7 > 0 AND id < last_insert_rowid()) "
 	    "AND id NOT IN (SELECT max(id) FROM kv_backups "
 	    "GROUP BY tree, settings, kept)";
-	int rc = kvfile_add_part(s->f, SCHEMA_RECORDS);
+	int rc = kvfile_add_part(s->f, SCHEMA_MANIFESTS);
 
 	if (rc == SQLITE_OK) {
-		rc = run_on_record(s, extend);
+		rc = run_on_manifest(s, extend);
 	}
 	if (rc != SQLITE_OK || sqlite3_changes(s->f->h) > 0) {
 		return rc;
 	}
-	rc = run_on_record(s, add);
-	return rc == SQLITE_OK ? run_on_record(s, prune) : rc;
+	rc = run_on_manifest(s, add);
+	return rc == SQLITE_OK ? run_on_manifest(s, prune) : rc;
 }
 
 /* ---- parents ------------------------------------------------------------- */
@@ -324,22 +324,23 @@ static int check_first_copy(const struct saving *s, bool *is_first)
 	int rc = find_any_key(s, &has_keys);
 
 	*is_first = !has_keys;
-	if (rc != SQLITE_OK || *is_first || !s->f->has[SCHEMA_RECORDS]) {
+	if (rc != SQLITE_OK || *is_first || !s->f->has[SCHEMA_MANIFESTS]) {
 		return rc;
 	}
 	q = open_on_tree(
 	    s, "SELECT 1 FROM kv_backups WHERE kept > ?5 AND ?5 IS NOT "
 	       "(SELECT kept FROM kv_backups WHERE tree = ?1 AND route = ?4 "
 	       "ORDER BY id DESC)");
-	query_bind_bytes(&q, 4, s->req->record.route);
-	query_bind_uint(&q, 5, s->req->record.kept);
+	query_bind_bytes(&q, 4, s->req->manifest.route);
+	query_bind_uint(&q, 5, s->req->manifest.kept);
 	*is_first = query_step(&q);
 	return query_close(&q);
 }
 
 static int save_all(struct saving *s)
 {
-	bool is_wanted = !s->req->only_if_recorded || s->f->has[SCHEMA_RECORDS];
+	bool is_wanted =
+	    !s->req->only_if_has_manifest || s->f->has[SCHEMA_MANIFESTS];
 	int rc = SQLITE_OK;
 
 	if (is_wanted && s->req->only_if_first) {
@@ -358,11 +359,11 @@ static int save_all(struct saving *s)
 	if (rc == SQLITE_OK && s->req->parents != NULL) {
 		rc = save_parents(s);
 	}
-	return rc == SQLITE_OK ? save_record(s) : rc;
+	return rc == SQLITE_OK ? save_manifest(s) : rc;
 }
 
-int kvfile_save_record(struct kvfile *f, const struct store *st,
-		       struct store_backup *req)
+int kvfile_save_manifest(struct kvfile *f, const struct store *st,
+			 struct store_backup *req)
 {
 	struct saving s = {.f = f,
 			   .req = req,
