@@ -12,19 +12,23 @@
 #   build-tsan     ThreadSanitizer, for the tests of code that has threads
 #   build-clang    clang's warnings; only in a run of every test
 #
-# BUILD_ROOT=DIR puts these four folders outside the tree.
-# KVTEST_LONG=1 tries more random seeds and inputs.
+# BUILD_ROOT=DIR puts these four folders outside the tree. DEBUG_FLAGS=-g lets a
+# debugger show variables. KVTEST_LONG=1 tries more random seeds and inputs.
 set -eu
 set -o pipefail
 
 ROOT=$(cd "$(dirname "$0")/.." && pwd)
 BUILD_ROOT=${BUILD_ROOT:-$ROOT}
 JOBS=$(nproc)
-CONSUL_MISSING=
+CONSUL_ERRORS=$BUILD_ROOT/build-asan/get-consul.log
 # shellcheck source=tests/needs.bash
 . "$ROOT/tests/needs.bash"
 # Another checkout of the same sources finds its objects in the cache, too.
 export CCACHE_BASEDIR=$ROOT CCACHE_NOHASHDIR=1
+# Without this, ccache preprocesses each new file before the compiler does.
+export CCACHE_DEPEND=1
+# Line numbers are enough for the sanitizers' reports, and quicker to compile and link.
+DEBUG_FLAGS=${DEBUG_FLAGS:--g1}
 
 say() { printf '\n=== %s\n' "$*"; }
 
@@ -77,8 +81,8 @@ fetch_consul() {
 	local dir=$BUILD_ROOT/build-asan/consul-bin
 
 	[ -x "$dir/consul" ] || say "fetching consul"
-	CONSUL_MISSING=$("$ROOT/tests/fixtures/get-consul.sh" "$dir" 2>&1) ||
-		printf '%s\n' "$CONSUL_MISSING"
+	"$ROOT/tests/fixtures/get-consul.sh" "$dir" >"$CONSUL_ERRORS" 2>&1 ||
+		cat "$CONSUL_ERRORS"
 }
 
 # Without Kubernetes and Helm, their tests are skipped, and the end of the run says so.
@@ -95,7 +99,7 @@ configure() {
 
 	shift
 	command -v ccache >/dev/null && launcher=ccache
-	cmake -S "$ROOT" -B "$dir" -G Ninja \
+	cmake -S "$ROOT" -B "$dir" -G Ninja -DCMAKE_C_FLAGS_DEBUG="$DEBUG_FLAGS" \
 		-DCMAKE_C_COMPILER_LAUNCHER="$launcher" -DKVMIRROR_WERROR=ON "$@" >"$dir.log" 2>&1 || {
 		cat "$dir.log"
 		exit 1
@@ -114,20 +118,16 @@ build() {
 	}
 }
 
-# The other compiler reads every file, for its warnings: it makes no code.
+# The other compiler reads every file, for its warnings: it makes no code. Starting
+# clang takes as long as reading a file, so each clang-check reads many.
 read_with_clang() {
-	local dir=$BUILD_ROOT/build-clang launcher
+	local dir=$BUILD_ROOT/build-clang
 
-	launcher=$(command -v ccache) || :
 	configure "$dir" -DCMAKE_BUILD_TYPE=RelWithDebInfo \
 		-DCMAKE_C_COMPILER=clang -DKVMIRROR_TESTS=ON
 	build "$dir" generated/agent/admin/page.c generated/store/etcd/etcd.pb-c.h
-	jq -r --arg launcher "$launcher" \
-		'.[] | "cd \(.directory) && \($launcher) \(.command)"' \
-		"$dir/compile_commands.json" |
-		sed 's/ -o [^ ]* -c / -fsyntax-only /' |
-		xargs -d '\n' -n 1 -P "$JOBS" sh -c 'sh -c "$0" || exit 255' \
-			>"$dir.log" 2>&1 || {
+	jq -r '.[].file' "$dir/compile_commands.json" |
+		xargs -d '\n' -n 50 -P "$JOBS" clang-check -p "$dir" >"$dir.log" 2>&1 || {
 		head -n 60 "$dir.log"
 		echo 'clang refuses a file'
 		exit 1
@@ -175,27 +175,42 @@ build_needed() {
 	build "$dir" $targets
 }
 
+# The packages and servers in NEEDS.
+fetch_needed() {
+	# shellcheck disable=SC2046
+	install_packages optional $(needed apt)
+	rm -f "$CONSUL_ERRORS"
+	! grep -qx consul <<<"$NEEDS" || fetch_consul
+	! grep -qx kubernetes <<<"$NEEDS" || ! can_be_root || fetch_kubernetes
+}
+
 # prepare CTEST OPTION...: installs and builds what the selected tests need.
 # shellcheck disable=SC2046,SC2086
 prepare() {
+	local missing fetching
+
 	mkdir -p "$BUILD_ROOT"
 	install_packages required $BUILD_PACKAGES
 	install_packages optional ccache
 	configure_asan
 	find_needs "$@"
-	if [ -n "$(missing_packages $(needed apt))" ]; then
-		install_packages optional $(needed apt)
-		configure_asan # it looks for clang and Python
-	fi
-	! grep -qx consul <<<"$NEEDS" || fetch_consul
-	! grep -qx kubernetes <<<"$NEEDS" || ! can_be_root || fetch_kubernetes
+	[ $# != 0 ] || NEEDS+=$'\napt:clang-tools'
+	missing=$(missing_packages $(needed apt))
+	# The builds ask git for the revision.
+	! grep -qx apt:git <<<"$NEEDS" || install_packages optional git
+	# apt and the downloads leave the CPUs half idle, so two builds run meanwhile.
+	fetch_needed &
+	fetching=$!
+	trap wait EXIT # a failed build must not leave apt running
+	build_needed release -DCMAKE_BUILD_TYPE=Release
+	build_needed tsan -DCMAKE_BUILD_TYPE=Debug -DKVMIRROR_SANITIZE=thread
+	wait "$fetching"
+	[ -z "$missing" ] || configure_asan # it looks for clang and Python
 	if [ $# = 0 ]; then
 		say "reading: clang"
 		read_with_clang
 		NEEDS+=$'\nasan:all' # the benchmarks must compile, too
 	fi
-	build_needed release -DCMAKE_BUILD_TYPE=Release
-	build_needed tsan -DCMAKE_BUILD_TYPE=Debug -DKVMIRROR_SANITIZE=thread
 	build_needed asan
 }
 
@@ -228,8 +243,8 @@ run_tests() {
 		code=$?
 	say "skipped"
 	skipped "$dir/Testing/Temporary/LastTest.log"
-	[ -z "$CONSUL_MISSING" ] ||
-		printf 'EVERY CONSUL TEST: %s\n' "$CONSUL_MISSING"
+	[ ! -s "$CONSUL_ERRORS" ] ||
+		printf 'EVERY CONSUL TEST: %s\n' "$(cat "$CONSUL_ERRORS")"
 	say "summary"
 	sed -n '/tests passed,/,$p' "$dir/ctest.log"
 	return "$code"
