@@ -12,7 +12,7 @@ tidy_one() {
 	flags=(-std=gnu11 -D_GNU_SOURCE '-DKVMIRROR_VERSION="0"' -I.
 		'-DKVMIRROR_REVISION=""' '-DKVMIRROR_BUILD_TYPE=""'
 		-isystem "$BUILD/generated/store/etcd")
-	key=$( (clang -E -P "${flags[@]}" "$file" 2>&1
+	key=$( (cc -E -P "${flags[@]}" "$file" 2>&1
 		grep -n NOLINT "$file"
 		cat "$ROOT/.clang-tidy" && echo "$TIDY_VERSION") |
 		sha256sum | cut -d' ' -f1)
@@ -29,7 +29,7 @@ tidy_one() {
 check() {
 	local root=$1 n
 
-	command -v clang-tidy >/dev/null && command -v clang >/dev/null || {
+	command -v clang-tidy >/dev/null || {
 		echo "SKIP: gate tidy: no clang-tidy"
 		return 77
 	}
@@ -41,8 +41,8 @@ check() {
 	n=$(sources "$root" | grep -v ^tests/ | grep -c '\.c$')
 	[ "$n" -gt 0 ] || { echo "no file was looked at"; return 1; }
 	sources "$root" | grep -v ^tests/ | grep '\.c$' | tr '\n' '\0' |
-		xargs -0 -n 1 -P 2 bash -c 'tidy_one "$0" "$1"' "$root" ||
-		return 1
+		nice -n 19 xargs -0 -n 1 -P "$(nproc)" \
+			bash -c 'tidy_one "$0" "$1"' "$root" || return 1
 }
 
 good() {
