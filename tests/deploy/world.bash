@@ -71,10 +71,11 @@ world_settings || world_skip "no mounts here"
 world_outside() { nsenter --net=/proc/self/fd/8 "$@"; }
 
 # podman as a user types it. A build gets the machine's network, and no image is
-# pulled.
+# pulled. Its compiler does not optimize: see quick-cc.sh.
 podman() {
 	if [ "$1" = build ]; then
 		world_outside podman build \
+			--volume "$WORLD_DIR/quick-cc.sh:/usr/local/bin/cc:ro" \
 			--network host --pull=never "${@:2}"
 	else
 		command podman "$@"
