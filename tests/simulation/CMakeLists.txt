@@ -102,6 +102,7 @@ set(FIRST_SEED_overtakes 212)
 set(FIRST_SEED_no-fence 526)
 set(FIRST_SEED_forgotten_restore 919)
 set(FIRST_SEED_no-rejoin 77)
+set(FIRST_SEED_low-generation 31)
 set(FIRST_SEED_no-pledge 191)
 set(FIRST_SEED_stale-look 185)
 
