@@ -57,6 +57,7 @@
 #            and as target, and the delay of a change (dir.sh)
 #   file     an export of FILE_KEYS (100000 1000000) keys: time and memory (file.sh)
 #   thin     first copy through a thin line, beside what the values alone take
+#   traffic  bytes of a second sync, and of TRAFFIC_SECONDS (100) idle (traffic.sh)
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)
@@ -128,7 +129,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin grow memory ha hacost team history backup inspect replaced dir file}
+	zktarget consultarget consulseed consulstream far thin traffic grow memory ha hacost team history backup inspect replaced dir file}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -980,6 +981,8 @@ part_limit() {
 . "$ROOT/tests/bench/grow.sh"
 # shellcheck source=tests/bench/many.sh
 . "$ROOT/tests/bench/many.sh"
+# shellcheck source=tests/bench/traffic.sh
+. "$ROOT/tests/bench/traffic.sh"
 # shellcheck source=tests/bench/ha.sh
 . "$ROOT/tests/bench/ha.sh"
 # shellcheck source=tests/bench/ha_cost.sh
