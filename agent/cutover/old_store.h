@@ -7,7 +7,7 @@
  *                            read by name, compare with ledger and intents
  *                                                    |
  *                                                    v
- *   ROUTE-back's journal of conflicts ---------> the count
+ *   ROUTE-back's conflict list ----------------> the count
  *
  * The scan runs whenever the watch is opened, and for `cutover --finish`.
  * Nothing is saved: the ledger shows the stray writes that the old store still

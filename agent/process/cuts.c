@@ -1,4 +1,4 @@
-/* cuts.c: the state file's cut rows of switches, as the agent knows them. The
+/* cuts.c: the agent's copy of the cut rows, which describe switches. The
  * keepers of agent/cutover change them.
  *
  *   state file --agent_load_cuts--> a->cuts

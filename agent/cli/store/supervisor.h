@@ -1,7 +1,7 @@
 /* supervisor.h: runs a command that must end when its lock is lost, even if the
  * kvmirror process that holds the lock is killed.
  *
- *   keeper (an event loop) <--- a pair of sockets ---> supervisor ---> command
+ *   holder (an event loop) <--- a pair of sockets ---> supervisor ---> command
  *      RUN, TELL, STOP, UNTIL -->                          |--> its children
  *                           <-- ENDED                      `--> theirs ...
  *

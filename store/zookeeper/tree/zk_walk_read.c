@@ -1,8 +1,7 @@
 /* zk_walk_read.c: the requests of a walk.
  *
  *   zk_walk_go --> request_due: entries near the front --> batches --> reader
- *   answer --> item_cb: zk_walk_take.c --> done_cb --> task: zk_walk_go,
- * moved()
+ *   answer --> item_cb: zk_walk_take.c --> done_cb --> zk_walk_turn
  */
 #include "store/zookeeper/tree/zk_walk_impl.h"
 

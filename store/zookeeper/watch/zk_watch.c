@@ -137,7 +137,7 @@ static void answer_canceled(struct zk_watch *zw)
 	answer_err(zw, &err);
 }
 
-/* Returns an empty batch, a progress report, when the caller needs one:
+/* Returns a progress report (an empty batch) when the caller needs one:
  * - it asked for a progress report at the index next->want, which is reached;
  * - the watch has resumed, and there were no changes;
  * - the last batch was not settled: a later watch could not resume after its
