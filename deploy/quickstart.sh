@@ -17,6 +17,8 @@ libzookeeper-mt-dev libprotobuf-c-dev protobuf-c-compiler
 protobuf-compiler libjansson-dev libcurl4-openssl-dev
 libyaml-dev libmicrohttpd-dev libgnutls28-dev libsasl2-dev sqlite3
 dpkg-dev file'
+# The build asks git which commit it is building.
+[ ! -e "$ROOT/.git" ] || command -v git >/dev/null || PACKAGES+=' git'
 FOLLOWER=
 BOLD=
 PLAIN=
