@@ -344,10 +344,11 @@ void api_fail_command(const struct api_call *c, const struct kv_err *err)
 	} else if (api_waited_ms(c) < LEAD_MS) {
 		api_ask_again(c);
 	} else {
-		api_error(c->q, 503,
-			  "the command was not carried out: %.400s; run it at "
-			  "the leader, or repeat it when that is resolved",
-			  err->text);
+		api_error(
+		    c->q, 503,
+		    "the command was not carried out: %.400s; repeat it "
+		    "when that is resolved or, with ha, run it at the leader",
+		    err->text);
 	}
 }
 

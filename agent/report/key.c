@@ -1,5 +1,5 @@
 /* key.c: explains one key: from its row in the ledger, the lists that it is in,
- * the journal of deletes, and what the filters say.
+ * the list of past deletes, and what the filters say.
  */
 #include "agent/report/report_int.h"
 #include "agent/rules/filter.h"
