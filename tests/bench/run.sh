@@ -57,7 +57,7 @@
 #            and as target, and the delay of a change (dir.sh)
 #   file     an export of FILE_KEYS (100000 1000000) keys: time and memory (file.sh)
 #   thin     first copy through a thin line, beside what the values alone take
-#   traffic  bytes of a second sync, and of TRAFFIC_SECONDS (100) idle (traffic.sh)
+#   traffic  bytes of a second sync, and of TRAFFIC_SECONDS (200) idle (traffic.sh)
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)

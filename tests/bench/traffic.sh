@@ -3,7 +3,7 @@
 # server while nothing changes. The other end of each route is a file.
 
 TRAFFIC_KEYS=20000
-TRAFFIC_SECONDS=${TRAFFIC_SECONDS:-100}
+TRAFFIC_SECONDS=${TRAFFIC_SECONDS:-200}
 
 # traffic_bytes LINK: so far, in both directions together.
 traffic_bytes() {
@@ -24,6 +24,8 @@ traffic_route() {
 
 	line_start "$link" "$PORT"
 	far_ends "$1" "$link" /k
+	# A backup of ZooKeeper would also list the tree for its directories.
+	[ "$1" = target ] || TO+="?attributes=drop"
 	seconds "$link" "$link"
 	before=$(traffic_bytes "$link")
 	seconds "$link" "$link"
@@ -44,6 +46,7 @@ part_traffic() {
 		traffic_route source
 		links+=("idle-$kind-source" "idle-$kind-target")
 	done
+	sleep "$TRAFFIC_SECONDS" # leaves out the checks that follow a start
 	for link in "${links[@]}"; do
 		before[$link]=$(traffic_bytes "$link")
 	done
