@@ -18,8 +18,8 @@ plain_text() {
 		"-I'${BUILD:-.}/generated/store/etcd'" "'$1/$3'")
 }
 
-# names FILE...: what POINT and POINT_FAILS are given there.
-names() {
+# point_names FILE...: what POINT and POINT_FAILS are given there.
+point_names() {
 	sed -n 's/.*\bPOINT\(_FAILS\)\?("\([^"]*\)").*/\2/p' "$@"
 }
 
@@ -41,13 +41,13 @@ check() {
 			echo "$file: cannot be preprocessed"
 			return 1
 		}
-		for name in point_reach KVMIRROR_POINTS $(names "$root/$file"); do
+		for name in point_reach KVMIRROR_POINTS $(point_names "$root/$file"); do
 			grep -qF "$name" <<<"$text" || continue
 			echo "$file: $name is in a build for users"
 			bad=1
 		done
 	done
-	diff <(cd "$root" && names "${users[@]}" | sort -u) \
+	diff <(cd "$root" && point_names "${users[@]}" | sort -u) \
 		<(sed -n 's/^ \*   \([a-z]*\.[a-z_]*\)  .*/\1/p' \
 			"$root/store/base/point.h" | sort -u) || {
 		echo "store/base/point.h does not name the points that there are"

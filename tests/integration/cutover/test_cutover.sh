@@ -208,7 +208,7 @@ cat >"$T/run.yaml" <<-END
 	     target: "sqlite:$T/read.db"}
 END
 looks() { kv_run cutover "$1" --dry-run "${@:2}"; }
-sources() {
+source_versions() {
 	ectl e get --prefix /read/ -w json | jq -c '[.header.revision, .kvs]'
 	printf 'stat /%s\n' nodes/{a,b,c} parent parent/{a,b,c} | zk_do z joe:pw
 }
@@ -216,7 +216,7 @@ start_run
 for name in nodes parent few read; do
 	await 20 run_phase_is "$name" FOLLOWING
 done
-sources >"$T/before"
+source_versions >"$T/before"
 for name in nodes parent read; do
 	refuse "$name" 1 looks "$name"
 	said_like "route $name-back, .* may not write to .*/$name"
@@ -228,14 +228,14 @@ check "too few keys to try it" looks few
 said_like "^look: could not check whether route few-back will have write access"
 zk_do z joe:pw >/dev/null <<<"leave /parent rcd"
 ectl e role grant-permission reader readwrite /read/ --prefix=true >/dev/null || fail "grant"
-sources >"$T/granted"
+source_versions >"$T/granted"
 for name in parent read; do
 	check "$name, with the right to write" looks "$name"
 	equal "$name" "no problems found; repeat the command without --dry-run to switch" \
 		"$(tail -n 1 "$T/check.out")"
 	! grep "could not check" "$T/check.out" || fail "$name was not checked"
 done
-sources >"$T/after"
+source_versions >"$T/after"
 check "the refused looks changed nothing" cmp "$T/before" "$T/granted"
 check "nor did the others" cmp "$T/granted" "$T/after"
 proc_stop agent || fail "run ended with $?"

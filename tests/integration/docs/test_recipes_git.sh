@@ -9,7 +9,7 @@ need git
 cd "$T" || exit 1
 etcd_start e
 
-kvmirror() { "$KVMIRROR" "$@"; }
+. "$FIXTURES/../lib/shell/plain.bash"
 git() { command git -c user.name=test -c user.email=test@example.org -c protocol.file.allow=always "$@"; }
 # recipe SECTION KIND. etcd also plays the web server behind Traefik.
 recipe() {

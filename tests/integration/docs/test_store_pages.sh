@@ -41,7 +41,7 @@ done
 need sqlite3
 awk '/^## / { inside = $0 == "## Creating an empty file" }
 	inside && /^```/ { on = !on; next } on' "$DOCS/sqlite.md" >"$T/empty.sh"
-kvmirror() { "$KVMIRROR" "$@"; }
+. "$FIXTURES/../lib/shell/plain.bash"
 export -f kvmirror
 export KVMIRROR
 equal "a file filled with SQL" $'/db/host\tdb1' "$(cd "$T" && bash -e empty.sh)"

@@ -12,7 +12,7 @@ etcd_start e
 consul_start c
 E=$(etcd_uri e) C=$(consul_uri c)
 
-kvmirror() { "$KVMIRROR" "$@"; }
+. "$FIXTURES/../lib/shell/plain.bash"
 consul_kv() { CONSUL_HTTP_ADDR=$(consul_host c) "$KVTEST_CONSUL" kv "$@"; }
 file_route_shows() { "$KVMIRROR_RELEASE" status -c agent.yaml --json | jq -e ".routes[0] | $1"; }
 has_failed_with() { file_route_shows ".phase == \"FAILED\" and (tostring | contains(\"$1\"))"; }
