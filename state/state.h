@@ -244,7 +244,7 @@ struct state_doubt {
 
 struct state_checkpoint {
 	/* All changes up to this index are in the target; 0: no first copy has
-	 * finished. */
+	 * finished, or no reconcile since a gap in the journal. */
 	uint64_t index;
 	/* The last reconcile has finished. While this is false, the next start
 	 * reconciles. */

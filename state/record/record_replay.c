@@ -73,7 +73,12 @@ static int play_head(struct player *p, struct record_head *h)
 	    state_lease_save(p->st, p->route, &h->lease, p->err) != KV_OK) {
 		return p->err->status;
 	}
-	h->cp.complete = h->cp.complete && !p->in->has_gap;
+	/* The target may have lost keys together with the segments that list
+	 * them, so no index holds until a reconcile has ended. */
+	if (p->in->has_gap) {
+		h->cp.complete = false;
+		h->cp.index = 0;
+	}
 	t = (struct tally){.hold = (int64_t)h->hold - t.hold};
 	if (tally_add(p->st, p->route, &t, p->err) != KV_OK ||
 	    checkpoint_save(p->st, p->route, &h->cp, p->err) != KV_OK ||

@@ -4,7 +4,6 @@
 
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
-#include "state/record/records.h"
 #include "state/summary.h"
 #include "store/base/text/shell_word.h"
 
@@ -186,22 +185,6 @@ static int list_facts(struct state *st, const struct state_summary *s,
 	return status;
 }
 
-/* Was the file last filled from a journal that may have had a gap? Then the
- * ledger may lack the same keys as the target, and so proves nothing. */
-static bool may_lack_rows(struct state *st, const char *route,
-			  const struct state_checkpoint *cp)
-{
-	struct state_stamp stamp;
-
-	if (cp->complete) {
-		return false;
-	}
-	if (state_stamp_load(st, route, &stamp, NULL) != KV_OK) {
-		return true;
-	}
-	return stamp.journal != 0 && !stamp.exact && !stamp.led;
-}
-
 /* A damaged state must not prevent a failover: then less is known. */
 static void facts_work(void *ctx)
 {
@@ -228,9 +211,6 @@ static void facts_work(void *ctx)
 		/* The index of such a source says nothing about the keys that
 		 * are held. */
 		f->index = f->source_went_back ? 0 : cp->index;
-		if (may_lack_rows(st, c->st.from, cp)) {
-			f->index = 0;
-		}
 		f->ms =
 		    s->live.wall_ms - KV_MIN(s->live.lag_ms, s->live.wall_ms);
 	}

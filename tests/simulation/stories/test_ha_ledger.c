@@ -288,6 +288,117 @@ static void ledgers_without_a_common_version_stay_apart(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "1"));
 }
 
+/* ---- a failover after a gap in the journal ---- */
+
+#define COMPLETE "is complete up to index"
+#define UNKNOWN "it is unknown how complete"
+
+/* The pause writes a segment that lists the key. */
+static void put_and_record(const char *key)
+{
+	put(east, key, "1");
+	pass_time(TTL);
+	run(host_a, "ctl pause app", 0, "");
+	run(host_a, "ctl resume app", 0, "");
+	pass_time(TTL);
+}
+
+/* Deletes the keys and journal records written between two indexes. */
+static void lose_writes(uint64_t after, uint64_t until)
+{
+	fake_begin(west);
+	for (size_t i = 0; i < west->n_keys; i++) {
+		struct fake_key *k = west->keys[i];
+
+		if (fake_now(k)->present &&
+		    IN(after + 1, fake_now(k)->index, until)) {
+			fake_delete(west, k->key, FAKE_FOREIGN);
+		}
+	}
+	fake_end(west);
+}
+
+/* The source and the leader die. The target loses /app/x together with the
+ * segment that lists it. */
+static void make_gap(void)
+{
+	uint64_t after, until;
+
+	begin_mirror(HA APP_WITH("rollback: hold"));
+	put_many(east, "/app/m", 1000); /* so that no new base is due soon */
+	put_and_record("/app/w");
+	after = west->index;
+	put_and_record("/app/x");
+	until = west->index;
+	put_and_record("/app/y");
+	kill_agent(host_a);
+	take_down(east);
+	lose_writes(after, until);
+	assert_true(has(west, "/app/x", NULL));
+	pass_time(3 * TTL);
+}
+
+static void let_lead(struct machine *m)
+{
+	start_agent(m);
+	pass_time(3 * TTL);
+}
+
+static void a_gap_leaves_completeness_unknown(void **state KV_UNUSED)
+{
+	make_gap();
+	run(host_b, "failover app", 0, UNKNOWN);
+}
+
+static void a_new_leader_remembers_a_gap(void **state KV_UNUSED)
+{
+	make_gap();
+	let_lead(host_b);
+	run(host_b, "failover app", 0, UNKNOWN);
+}
+
+static void a_gap_outlasts_two_changes_of_leader(void **state KV_UNUSED)
+{
+	make_gap();
+	let_lead(host_b);
+	kill_agent(host_b);
+	lose_state(host_a);
+	let_lead(host_a);
+	run(host_a, "failover app", 0, UNKNOWN);
+}
+
+static void a_reconcile_makes_up_for_a_gap(void **state KV_UNUSED)
+{
+	make_gap();
+	let_lead(host_b);
+	repair(east);
+	AWAIT(has(west, "/app/x", "1"));
+	run(host_b, "wait app", 0, "");
+	take_down(east);
+	run(host_b, "failover app", 0, COMPLETE);
+}
+
+static void a_gap_does_not_hide_a_rollback(void **state KV_UNUSED)
+{
+	make_gap();
+	let_lead(host_b);
+	fake_restore(east, east->index - 1, false);
+	repair(east);
+	pass_time(12 * TTL);
+	assert_true(has(west, "/app/y", "1"));
+	run(host_b, "status", 0, "the source went back");
+}
+
+static void a_take_over_without_a_gap_stays_complete(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	pass_time(TTL);
+	kill_agent(host_a);
+	take_down(east);
+	let_lead(host_b);
+	run(host_b, "failover app", 0, COMPLETE);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -305,6 +416,12 @@ int main(int argc, char **argv)
 	    STORY(claims_reveal_a_restored_source),
 	    STORY(a_late_ledger_may_have_another_address),
 	    STORY(ledgers_without_a_common_version_stay_apart),
+	    STORY(a_gap_leaves_completeness_unknown),
+	    STORY(a_new_leader_remembers_a_gap),
+	    STORY(a_gap_outlasts_two_changes_of_leader),
+	    STORY(a_reconcile_makes_up_for_a_gap),
+	    STORY(a_gap_does_not_hide_a_rollback),
+	    STORY(a_take_over_without_a_gap_stays_complete),
 	};
 
 	story_take_arguments(argc, argv);
