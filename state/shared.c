@@ -104,6 +104,18 @@ static int claim_rows(struct claims *c, struct kv_err *err)
 	return status;
 }
 
+/* Would the intent explain that the target lacks a key of ours? A delete
+ * without a version is never sent. A key that we own is given to us or to a
+ * route of a higher rank, so what a lower one has to read is from an earlier
+ * time. */
+static bool is_in_transit(const struct claims *c, const struct state_intent *in)
+{
+	if (in->to_reread) {
+		return c->before || c->other->route == c->self;
+	}
+	return in->is_delete && in->versioned;
+}
+
 static int claim_intents(struct claims *c, struct kv_err *err)
 {
 	bool own = c->other->route == c->self;
@@ -117,12 +129,18 @@ static int claim_intents(struct claims *c, struct kv_err *err)
 		struct claimed_key wanted = {.key = intents[i].key};
 		const struct claimed_key *found;
 
-		if (intents[i].is_delete || (own && !intents[i].to_reread) ||
+		if ((own && !intents[i].to_reread) ||
 		    unclaimed_has(c->st, ids[i])) {
 			continue;
 		}
 		found = bsearch(&wanted, c->keys, c->n, sizeof wanted, by_key);
 		if (found == NULL) {
+			continue;
+		}
+		if (is_in_transit(c, &intents[i])) {
+			found->claim->in_transit = true;
+		}
+		if (intents[i].is_delete) {
 			continue;
 		}
 		/* The value of a key that the other route has to read again is
@@ -208,7 +226,11 @@ static int64_t who_rereads(const struct state_commit *c,
 		}
 		return claim->holder;
 	case STATE_SHARE_YIELDS:
-		return claim->holder != 0 ? 0 : c->route;
+		if (claim->holder == 0) {
+			return c->route;
+		}
+		/* The holder may have adopted the value that was deleted. */
+		return key->may_have_deleted ? claim->holder : 0;
 	case STATE_SHARE_GIVES:
 		return claim->heir;
 	case STATE_SHARE_OFFERS:

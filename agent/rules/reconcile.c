@@ -350,7 +350,7 @@ static struct reconcile_out decide_missing(const struct reconcile_in *in)
 		return decide_yielded(in);
 	}
 	if (is_mirrored(in) && !intended_delete(in) && !was_leased(in) &&
-	    !in->target_expires) {
+	    !in->target_expires && !in->in_transit) {
 		return decide_drift(in);
 	}
 	return write_verdict(in, RECONCILE_PUT);

@@ -114,9 +114,10 @@ struct reconcile_in {
 
 	/* Other routes write to the same tree at the target;
 	 * agent/write/shared.h ranks them. */
-	bool outranked; /* a route of higher rank has the key */
-	bool wanted;	/* another route has the key, or would put it */
-	bool given;	/* another route had the key and has given it up */
+	bool outranked;	 /* a route of higher rank has the key */
+	bool wanted;	 /* another route has the key, or would put it */
+	bool given;	 /* another route had the key and has given it up */
+	bool in_transit; /* another route may have deleted it just now */
 	const struct state_put *others; /* values that they may have put */
 
 	enum conf_conflict conflict;

@@ -216,6 +216,7 @@ void shared_fill(const struct batch_item *it, const struct state_claim *claim,
 	in->outranked = claim->holder != 0;
 	in->wanted = claim->heir != 0;
 	in->given = it->shared.given;
+	in->in_transit = claim->in_transit;
 	in->others = claim->put;
 	if (in->given) {
 		*given = (struct state_put){.hash = it->shared.given_hash,
@@ -282,6 +283,20 @@ bool shared_may_offer(const struct route_env *env, const struct batch_item *it)
 
 /* ---- SAVE --------------------------------------------------------------- */
 
+/* The intent of a delete is saved before the row is known. If it has no
+ * version, the key was not ours, and nothing was sent. */
+static bool may_have_deleted(const struct batch_item *it)
+{
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		const struct state_intent *in = &it->tries.intents[i];
+
+		if (in->is_delete && in->versioned) {
+			return true;
+		}
+	}
+	return false;
+}
+
 /* Fills in what becomes of the key for the other routes. False: nothing that
  * they need to know. */
 static bool share_of(const struct batch_item *it, struct state_shared *out)
@@ -307,6 +322,7 @@ static bool share_of(const struct batch_item *it, struct state_shared *out)
 	if (it->shared.yields || it->shared.offered) {
 		out->how =
 		    it->shared.yields ? STATE_SHARE_YIELDS : STATE_SHARE_OFFERS;
+		out->may_have_deleted = may_have_deleted(it);
 		return true;
 	}
 	out->how = STATE_SHARE_GIVES;

@@ -169,6 +169,9 @@ struct state_claim {
 	 * `shadow`. */
 	bool shadows;
 	struct kv_hash shadow;
+	/* Another route is deleting the key, or has given it up to a route that
+	 * has not read it yet. */
+	bool in_transit;
 	struct state_put *put; /* values that the others put, or may have put */
 };
 
@@ -195,6 +198,7 @@ struct state_shared {
 	/* Of the value that the route has, or leaves, at the target; all zeros:
 	 * none. */
 	struct kv_hash left;
+	bool may_have_deleted; /* the route may have sent a delete of the key */
 	/* Results: the route that has to read the key again (0: none), the id
 	 * of its intent, and the hash of the value that was left for it. A
 	 * commit may run twice (worker.h), so its input stays as it is. */

@@ -1,6 +1,7 @@
 /* test_given.c: with a shared target, a route is given a key that waits in its
  * park. Its source lacks the key, so it must delete the value that the other
- * route has left, and no other value. The test plays the other route.
+ * route has left, and no other value. Also, a key that the other route has
+ * deleted is no conflict. The test plays the other route.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -72,14 +73,12 @@ static void put_and_delete(struct lab *l)
 }
 
 /* A put gets no answer, so the key waits. Then the other route gives it up. */
-static void give_parked_key(struct lab *l)
+static void park_and_give(struct lab *l)
 {
 	struct kv_hash left =
 	    content_hash((struct content){.value = slice_str("left")});
 	struct batch *b;
 
-	start_shared(l);
-	lab_put(&l->target, KEY, "left", FAKE_FOREIGN);
 	l->target.faults.lost_write = 1000;
 	put_and_delete(l);
 	l->target.faults.lost_write = 0;
@@ -92,6 +91,20 @@ static void give_parked_key(struct lab *l)
 	assert_true(b != NULL && b->items[0].shared.given);
 }
 
+static void give_parked_key(struct lab *l)
+{
+	start_shared(l);
+	lab_put(&l->target, KEY, "left", FAKE_FOREIGN);
+	park_and_give(l);
+}
+
+static void free_lab(struct lab *l)
+{
+	lab_finish(l);
+	region_free(&l->region);
+	test_free(l);
+}
+
 /* `value`: what the target must have in the end; NULL: nothing. */
 static void finish(struct lab *l, const char *value)
 {
@@ -102,9 +115,7 @@ static void finish(struct lab *l, const char *value)
 		assert_true(lab_has(&l->target, KEY, value));
 	}
 	assert_true(lab_rest(l));
-	lab_finish(l);
-	region_free(&l->region);
-	test_free(l);
+	free_lab(l);
 }
 
 static void later_changes_do_not_strand_the_value(void **state KV_UNUSED)
@@ -156,6 +167,146 @@ static void the_fuse_is_not_asked_again(void **state KV_UNUSED)
 	finish(l, NULL);
 }
 
+/* No fuse has allowed the delete of a key that is in the route's own ledger. */
+static void the_fuse_holds_an_own_key(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(false);
+
+	l->conf.max_delete.kind = CONF_FUSE_COUNT;
+	l->conf.max_delete.n = 0;
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	start_shared(l);
+	park_and_give(l);
+	run_for(l, 3 * (uint64_t)LATE_MS);
+	assert_true(lab_has(&l->target, KEY, "ours"));
+	free_lab(l);
+}
+
+/* ---- the target lacks a key of the route's ------------------------------- */
+
+enum whose { OWN, HIGHER, LOWER };
+
+/* Gives the other route a ledger, and returns its row in the state. */
+static int64_t link_other(struct lab *l, enum whose rank)
+{
+	struct state_fingerprint fp = {
+	    .name = "other", .stores = "other", .filters = ""};
+	struct shared_other *other = kv_calloc(1, sizeof *other);
+	enum state_match match;
+	struct kv_err err = {0};
+
+	other->name = fp.name;
+	shared_link(&l->route->env, other, 1, rank == HIGHER ? 1 : 0,
+		    (struct arena){0});
+	assert_int_equal(
+	    state_route_open(l->state, &fp, &other->route, &match, &err),
+	    KV_OK);
+	return other->route;
+}
+
+static void open_intent(struct lab *l, int64_t route, struct state_intent in)
+{
+	struct kv_err err = {0};
+	int64_t id;
+
+	in.key = slice_str(KEY);
+	assert_int_equal(
+	    state_begin(l->state, route, NULL, 0, NULL, &in, 1, 0, &id, &err),
+	    KV_OK);
+}
+
+static struct lab *mirror_key(enum conf_conflict policy)
+{
+	struct lab *l = new_lab(true);
+
+	l->conf.conflict = policy;
+	lab_put(&l->source, KEY, "old", FAKE_OWNER);
+	lab_start(l);
+	assert_true(lab_rest(l));
+	return l;
+}
+
+/* The key disappears while the intent is open. Then the source changes it. */
+static void lose_key(enum whose whose, struct state_intent in, bool is_conflict)
+{
+	static const enum conf_conflict policies[] = {
+	    CONF_SOURCE_WINS, CONF_TARGET_WINS, CONF_STOP};
+
+	for (size_t i = 0; i < KV_COUNT(policies); i++) {
+		struct lab *l = mirror_key(policies[i]);
+		int64_t other = link_other(l, whose);
+		struct route_status st;
+
+		open_intent(l, whose == OWN ? l->route->env.route : other, in);
+		lab_delete(&l->target, KEY, FAKE_FOREIGN);
+		lab_put(&l->source, KEY, "new", FAKE_OWNER);
+		run_for(l, 5000);
+		route_status(l->route, &st);
+		assert_int_equal(st.counters.conflicts > 0, is_conflict);
+		assert_int_equal(lab_has(&l->target, KEY, "new"),
+				 !is_conflict ||
+				     policies[i] == CONF_SOURCE_WINS);
+		free_lab(l);
+	}
+}
+
+static void another_routes_delete_is_no_conflict(void **state KV_UNUSED)
+{
+	struct state_intent sent = {.is_delete = true, .versioned = true};
+	struct state_intent given = {.to_reread = true};
+
+	lose_key(LOWER, sent, false);
+	lose_key(HIGHER, sent, false);
+	lose_key(OWN, given, false);
+	lose_key(HIGHER, given, false);
+}
+
+static void a_clients_delete_is_a_conflict(void **state KV_UNUSED)
+{
+	struct state_intent put = {.versioned = true};
+	struct state_intent never_sent = {.is_delete = true};
+	struct state_intent given = {.to_reread = true};
+
+	lose_key(LOWER, put, true);
+	lose_key(LOWER, never_sent, true);
+	lose_key(LOWER, given, true);
+}
+
+/* The route deletes a value that the other one has just adopted, and crashes.
+ * After the restart its source has the key again, so it yields the key. */
+static void the_holder_learns_of_a_delete(void **state KV_UNUSED)
+{
+	struct lab *l = mirror_key(CONF_STOP);
+	struct state_row row = {
+	    .key = slice_str(KEY), .kind = STATE_ROW_OWNED, .source_index = 1};
+	struct state_commit adopt = {
+	    .route = link_other(l, HIGHER), .rows = &row, .n_rows = 1};
+	struct state_intent *intents;
+	struct arena arena;
+	struct kv_err err = {0};
+	int64_t *ids;
+	size_t n;
+
+	lab_delete(&l->source, KEY, FAKE_OWNER);
+	while (lab_has(&l->target, KEY, "old")) {
+		lab_step(l);
+	}
+	lab_crash(l);
+	lab_put(&l->source, KEY, "new", FAKE_OWNER);
+	lab_start(l);
+	assert_int_equal(state_commit(l->state, &adopt, &err), KV_OK);
+	(void)link_other(l, HIGHER);
+	run_for(l, 3 * (uint64_t)LATE_MS);
+
+	arena_init(&arena);
+	assert_int_equal(state_intents_load(l->state, adopt.route, &arena,
+					    &intents, &ids, &n, &err),
+			 KV_OK);
+	assert_true(n > 0 && intents[0].to_reread);
+	arena_free(&arena);
+	free_lab(l);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -163,6 +314,10 @@ int main(void)
 	    cmocka_unit_test(a_clients_value_stays),
 	    cmocka_unit_test(later_changes_do_not_strand_the_value),
 	    cmocka_unit_test(the_fuse_is_not_asked_again),
+	    cmocka_unit_test(the_fuse_holds_an_own_key),
+	    cmocka_unit_test(another_routes_delete_is_no_conflict),
+	    cmocka_unit_test(a_clients_delete_is_a_conflict),
+	    cmocka_unit_test(the_holder_learns_of_a_delete),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);
