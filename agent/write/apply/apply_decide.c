@@ -135,8 +135,13 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 {
 	bool ours =
 	    reconcile_row_is_at_both(&it->row) || it->tries.n_intents > 0;
-	enum delete_verdict verdict = delete_judge(a->env, it->why, ours);
+	enum delete_verdict verdict;
 
+	/* The other route's fuse has judged only its own value. */
+	if (it->why == DELETE_GIVEN && row_is_ours(&it->row)) {
+		it->why = DELETE_FOUND;
+	}
+	verdict = delete_judge(a->env, it->why, ours);
 	if (verdict == DELETE_GO) {
 		if (it->why == DELETE_FOUND) {
 			it->why = DELETE_ABSENT; /* ask the fuse only once */
@@ -315,6 +320,9 @@ static void note_sign(struct route_env *env, const struct reconcile_in *in)
 
 	if (env->history.new_target || !row_is_ours(row)) {
 		return;
+	}
+	if (!in->target.present && (in->given || in->in_transit)) {
+		return; /* another route has deleted it */
 	}
 	if (in->target.present) {
 		if (in->target.version.b == row->version_b &&
