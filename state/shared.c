@@ -224,6 +224,9 @@ static int64_t who_rereads(const struct state_commit *c,
 			key->reread_left = claim->shadow;
 			return c->route;
 		}
+		if (claim->holder == 0 && key->may_be_gone) {
+			return c->route;
+		}
 		return claim->holder;
 	case STATE_SHARE_YIELDS:
 		if (claim->holder == 0) {

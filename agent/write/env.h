@@ -268,6 +268,9 @@ struct env_shared {
 	struct arena arena; /* for their texts */
 	size_t n_others;
 	size_t n_before;
+	bool is_scanning;
+	/* The keys that other routes have given up since the scan began. */
+	struct key_table given_up;
 };
 
 /* The way back after a cutover, see stray.h. Owner: old_store.c. */

@@ -96,10 +96,10 @@ void shared_link(struct route_env *env, struct shared_other *others, size_t n,
 	}
 	kv_free(env->shared.others);
 	arena_free(&env->shared.arena);
-	env->shared = (struct env_shared){.others = others,
-					  .arena = texts,
-					  .n_others = n,
-					  .n_before = n_before};
+	env->shared.others = others;
+	env->shared.arena = texts;
+	env->shared.n_others = n;
+	env->shared.n_before = n_before;
 }
 
 void shared_leave(struct route_env *env)
@@ -118,6 +118,13 @@ void shared_leave(struct route_env *env)
 		}
 	}
 	shared_link(env, NULL, 0, 0, (struct arena){0});
+	shared_set_scanning(env, false);
+}
+
+void shared_set_scanning(struct route_env *env, bool is_scanning)
+{
+	env->shared.is_scanning = is_scanning;
+	key_table_clear(&env->shared.given_up);
 }
 
 void shared_others(const struct route_env *env, struct arena *arena,
@@ -297,9 +304,23 @@ static bool may_have_deleted(const struct batch_item *it)
 	return false;
 }
 
+/* Does the item adopt a value that another route may have deleted since it was
+ * read? For a key that was read by name, that is always assumed. A scan may
+ * adopt too many keys to read them all again. */
+static bool may_be_gone(const struct route_env *env,
+			const struct batch_item *it)
+{
+	if (it->shared.was_ours || it->wrote) {
+		return false;
+	}
+	return it->read_index != 0 ||
+	       key_table_find(&env->shared.given_up, it->key) != NULL;
+}
+
 /* Fills in what becomes of the key for the other routes. False: nothing that
  * they need to know. */
-static bool share_of(const struct batch_item *it, struct state_shared *out)
+static bool share_of(const struct route_env *env, const struct batch_item *it,
+		     struct state_shared *out)
 {
 	/* We were given the key and have no use for it: the next route gets it.
 	 */
@@ -317,6 +338,7 @@ static bool share_of(const struct batch_item *it, struct state_shared *out)
 	if (it->has_row && row_is_ours(&it->row)) {
 		out->how = STATE_SHARE_OWNS;
 		out->left = it->row.hash;
+		out->may_be_gone = may_be_gone(env, it);
 		return true;
 	}
 	if (it->shared.yields || it->shared.offered) {
@@ -328,6 +350,24 @@ static bool share_of(const struct batch_item *it, struct state_shared *out)
 	out->how = STATE_SHARE_GIVES;
 	return passes || it->tries.n_intents > 0 ||
 	       (it->shared.was_ours && it->has_row);
+}
+
+/* A scan saves no intent before it adopts a value, so our commit may find no
+ * heir for a key that we give up. Commits run in the order in which they are
+ * gathered: either ours finds the scan's row, or the scan's finds this note. */
+static void note_given_up(const struct route_env *env, struct slice key,
+			  struct arena *arena)
+{
+	for (size_t i = 0; i < env->shared.n_others; i++) {
+		const struct shared_other *o = &env->shared.others[i];
+		struct state_other how = {.cut = o->cut, .add = o->add};
+
+		if (o->env != NULL && o->env->shared.is_scanning) {
+			(void)key_table_add(&o->env->shared.given_up,
+					    state_other_key(&how, key, arena),
+					    NULL, NULL);
+		}
+	}
 }
 
 void shared_gather(const struct route_env *env, const struct batch *b,
@@ -343,8 +383,16 @@ void shared_gather(const struct route_env *env, const struct batch *b,
 	shared_others(env, arena, others);
 	c->others = others;
 	for (size_t i = 0; i < b->n; i++) {
-		c->n_shared +=
-		    share_of(&b->items[i], &c->shared[c->n_shared]) ? 1 : 0;
+		struct state_shared *share = &c->shared[c->n_shared];
+
+		if (!share_of(env, &b->items[i], share)) {
+			continue;
+		}
+		if (share->how == STATE_SHARE_GIVES ||
+		    share->may_have_deleted) {
+			note_given_up(env, share->key, arena);
+		}
+		c->n_shared++;
 	}
 }
 

@@ -51,6 +51,9 @@ void shared_link(struct route_env *env, struct shared_other *others, size_t n,
  * says. */
 void shared_leave(struct route_env *env);
 
+/* Call this before a scan reads the target, and after its last save. */
+void shared_set_scanning(struct route_env *env, bool is_scanning);
+
 /* Does any other route share the target? */
 static inline bool shared_is(const struct route_env *env)
 {

@@ -199,6 +199,8 @@ struct state_shared {
 	 * none. */
 	struct kv_hash left;
 	bool may_have_deleted; /* the route may have sent a delete of the key */
+	bool
+	    may_be_gone; /* another may have deleted the value that it adopts */
 	/* Results: the route that has to read the key again (0: none), the id
 	 * of its intent, and the hash of the value that was left for it. A
 	 * commit may run twice (worker.h), so its input stays as it is. */

@@ -76,6 +76,8 @@ add_test(NAME simulation/ha-sanitized
 add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000 --coverage --enough 600)
 add_test(NAME simulation/pair-sanitized COMMAND duo --seeds 2001..2120 --enough 40)
 add_test(NAME simulation/gather COMMAND ${SIM_MANY_GATHER} --seeds 1..2000 --enough 500)
+add_test(NAME simulation/gather-moves
+  COMMAND ${SIM_MANY_GATHER} --moves --seeds 1..2000 --enough 500)
 add_test(NAME simulation/gather-sanitized COMMAND gather --seeds 2001..2100 --enough 30)
 add_test(NAME simulation/replay COMMAND sim --seeds 1..40 --repeat)
 
@@ -144,7 +146,7 @@ foreach(plant lost_ask blind_watch unknown_echo no_waiting forgotten_restore)
 endforeach()
 set_tests_properties(simulation/fake simulation/echo simulation/seeds-1 simulation/seeds-2
   simulation/seeds-sanitized simulation/far simulation/far-sanitized simulation/replay simulation/pair
-  simulation/pair-sanitized simulation/gather simulation/gather-sanitized
+  simulation/pair-sanitized simulation/gather simulation/gather-moves simulation/gather-sanitized
   simulation/ha simulation/ha-far simulation/ha-sanitized
   ${PLANT_TESTS} ${SEED_TESTS} PROPERTIES LABELS simulation TIMEOUT ${HUNG_SECONDS})
 add_subdirectory(walk)

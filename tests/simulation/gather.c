@@ -6,7 +6,8 @@
  *         whose source has it --> the same behind a reconcile, and no key of
  *         ours is listed as foreign --> close: nothing leaks
  *
- * Its options are those of seeds.h.
+ * Its options are those of seeds.h. With --moves, users move keys from one
+ * source to another, unchanged, while the routes reconcile.
  */
 #include <stdio.h>
 
@@ -25,6 +26,8 @@ static const char *const names[MOST + 1] = {"first", "second", "third",
 static const char *const keys[KEYS] = {"/a", "/a/b", "/c", "/d", "/d/e", "/f"};
 /* Of a user at the target. */
 static const char theirs[] = "/theirs";
+
+static bool with_moves;
 
 struct one {
 	char name[8];
@@ -173,6 +176,27 @@ static void user(struct gather *g)
 	fake_end(w);
 }
 
+static void move_key(struct gather *g)
+{
+	size_t to = (size_t)sim_below(&g->rand, g->n);
+	struct slice key = slice_str(keys[sim_below(&g->rand, KEYS)]);
+
+	for (size_t i = 0; i < g->n; i++) {
+		struct fake_world *w = &g->worlds[i];
+
+		fake_begin(w);
+		if (i == to) {
+			fake_put(w, key, slice_str("same"), FAKE_OWNER);
+		} else {
+			fake_delete(w, key, FAKE_OWNER);
+		}
+		fake_end(w);
+	}
+	if (is_up(g) && sim_chance(&g->rand, 1, 3)) {
+		route_reconcile(route_of(g, to));
+	}
+}
+
 static void step(struct gather *g)
 {
 	if (!sim_sched_step(&g->sched)) {
@@ -182,9 +206,11 @@ static void step(struct gather *g)
 
 static void storm(struct gather *g)
 {
+	void (*act)(struct gather *) = with_moves ? move_key : user;
+
 	for (unsigned i = 0; i < STORM_STEPS && !run_failed(); i++) {
 		if (sim_chance(&g->rand, 1, 20)) {
-			user(g);
+			act(g);
 		}
 		if (!is_up(g) && sim_chance(&g->rand, 1, 20)) {
 			start(g);
@@ -406,11 +432,22 @@ static uint64_t run_seed(const struct seeds_run *run)
 	return seeds_outcome(&g.sched);
 }
 
+static int take_option(const char *option, const char *next KV_UNUSED)
+{
+	if (strcmp(option, "--moves") != 0) {
+		return 0;
+	}
+	with_moves = true;
+	return 1;
+}
+
 int main(int argc, char **argv)
 {
 	static const char *const counters[] = {GATHER_COUNT_MAP(SEEDS_NAME)};
 	static const struct simulation gather = {.name = "gather",
 						 .run = run_seed,
+						 .option = take_option,
+						 .usage = "[--moves]",
 						 .counters = counters,
 						 .n_counters =
 						     KV_COUNT(counters)};
