@@ -51,7 +51,8 @@ set(LONG_TESTS
   "^integration/test_(zk_network|zk_watching|zk_backend|fanout)$ 200"
   "^integration/test_(library|two_way|ensemble|ha_faults) 200"
   "^pairs/(carry|.*/(outage|crash))$ 150"
-  "^unit/test_state_(crash|damage)$|^simulation/walk-[12]$ 150"
+  "^unit/test_state_(crash|damage)$|^simulation/(walk-[12]|seeds-.*)$ 150"
+  "^unit/test_(route_scripts|journal_lead)$ 60"
   "^conformance/.*/server$|^tsan/test_zk|^pairs/.*/line$|^released/test_ 60"
   "^integration/test_route_names$ 60")
 
