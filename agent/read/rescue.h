@@ -1,9 +1,8 @@
 /* rescue.h: saves keys of the old store to an SQLite store file, before a
  * rejoin overwrites or deletes them.
  *
- *   rescue_add ... --> a batch is full --> agent/write/replaced/saving.h -->
- * `moved` rescue_finish --> the last batch --> count the file's keys -->
- * `moved`
+ *   rescue_add ... --> a batch is full --> saving.h --> `moved`
+ *   rescue_finish --> the last batch --> count the file's keys --> `moved`
  *
  * Nothing in the file is ever overwritten, so an interrupted rejoin can be
  * repeated. If the file already has the key with another value, the new value

@@ -5,8 +5,7 @@
  *                                                then read the keys again
  *   the servers disagree, and the route is new
  *   or would accept a replacement            --> an error
- *   a former identity is back                --> an error
- * (rules/identity/flapping.h)
+ *   a former identity is back                --> an error (flapping.h)
  */
 #ifndef KV_SERVER_CHECK_H
 #define KV_SERVER_CHECK_H
