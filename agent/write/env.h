@@ -268,6 +268,7 @@ struct env_shared {
 	struct arena arena; /* for their texts */
 	size_t n_others;
 	size_t n_before;
+	uint64_t given_up_ms; /* when another route last gave up a key */
 	bool is_scanning;
 	/* The keys that other routes have given up since the scan began. */
 	struct key_table given_up;

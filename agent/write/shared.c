@@ -305,22 +305,23 @@ static bool may_have_deleted(const struct batch_item *it)
 }
 
 /* Does the item adopt a value that another route may have deleted since it was
- * read? For a key that was read by name, that is always assumed. A scan may
- * adopt too many keys to read them all again. */
-static bool may_be_gone(const struct route_env *env,
+ * read? A read by name is short, so any key that was given up meanwhile counts.
+ * A scan may adopt too many keys to read them all again. */
+static bool may_be_gone(const struct route_env *env, const struct batch *b,
 			const struct batch_item *it)
 {
 	if (it->shared.was_ours || it->wrote) {
 		return false;
 	}
-	return it->read_index != 0 ||
-	       key_table_find(&env->shared.given_up, it->key) != NULL;
+	if (it->read_index != 0) {
+		return env->shared.given_up_ms >= b->born_ms;
+	}
+	return key_table_find(&env->shared.given_up, it->key) != NULL;
 }
 
 /* Fills in what becomes of the key for the other routes. False: nothing that
  * they need to know. */
-static bool share_of(const struct route_env *env, const struct batch_item *it,
-		     struct state_shared *out)
+static bool share_of(const struct batch_item *it, struct state_shared *out)
 {
 	/* We were given the key and have no use for it: the next route gets it.
 	 */
@@ -338,7 +339,6 @@ static bool share_of(const struct route_env *env, const struct batch_item *it,
 	if (it->has_row && row_is_ours(&it->row)) {
 		out->how = STATE_SHARE_OWNS;
 		out->left = it->row.hash;
-		out->may_be_gone = may_be_gone(env, it);
 		return true;
 	}
 	if (it->shared.yields || it->shared.offered) {
@@ -362,7 +362,11 @@ static void note_given_up(const struct route_env *env, struct slice key,
 		const struct shared_other *o = &env->shared.others[i];
 		struct state_other how = {.cut = o->cut, .add = o->add};
 
-		if (o->env != NULL && o->env->shared.is_scanning) {
+		if (o->env == NULL) {
+			continue;
+		}
+		o->env->shared.given_up_ms = sched_now(env->sched);
+		if (o->env->shared.is_scanning) {
 			(void)key_table_add(&o->env->shared.given_up,
 					    state_other_key(&how, key, arena),
 					    NULL, NULL);
@@ -385,11 +389,13 @@ void shared_gather(const struct route_env *env, const struct batch *b,
 	for (size_t i = 0; i < b->n; i++) {
 		struct state_shared *share = &c->shared[c->n_shared];
 
-		if (!share_of(env, &b->items[i], share)) {
+		if (!share_of(&b->items[i], share)) {
 			continue;
 		}
-		if (share->how == STATE_SHARE_GIVES ||
-		    share->may_have_deleted) {
+		if (share->how == STATE_SHARE_OWNS) {
+			share->may_be_gone = may_be_gone(env, b, &b->items[i]);
+		} else if (share->how == STATE_SHARE_GIVES ||
+			   share->may_have_deleted) {
 			note_given_up(env, share->key, arena);
 		}
 		c->n_shared++;

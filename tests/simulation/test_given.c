@@ -72,20 +72,26 @@ static void put_and_delete(struct lab *l)
 	run_for(l, 1000);
 }
 
-/* A put gets no answer, so the key waits. Then the other route gives it up. */
-static void park_and_give(struct lab *l)
+static void give(struct lab *l)
 {
 	struct kv_hash left =
 	    content_hash((struct content){.value = slice_str("left")});
+	struct batch *b = batch_new(l->sched.now_ms);
+
+	shared_add_recheck(b, slice_str(KEY), slice_str(KEY), &left);
+	recheck_hand_over(&l->route->env, b);
+}
+
+/* A put gets no answer, so the key waits. Then the other route gives it up. */
+static void park_and_give(struct lab *l)
+{
 	struct batch *b;
 
 	l->target.faults.lost_write = 1000;
 	put_and_delete(l);
 	l->target.faults.lost_write = 0;
 
-	b = batch_new(l->sched.now_ms);
-	shared_add_recheck(b, slice_str(KEY), slice_str(KEY), &left);
-	recheck_hand_over(&l->route->env, b);
+	give(l);
 	run_for(l, 1000);
 	b = l->route->follow.park.batch;
 	assert_true(b != NULL && b->items[0].shared.given);
@@ -180,6 +186,29 @@ static void the_fuse_holds_an_own_key(void **state KV_UNUSED)
 	run_for(l, 3 * (uint64_t)LATE_MS);
 	assert_true(lab_has(&l->target, KEY, "ours"));
 	free_lab(l);
+}
+
+/* The route finds its own key absent before the watch does. Only a delete that
+ * the source reports may then pass the fuse. */
+static void delete_before_the_watch(bool reports_deletes)
+{
+	struct lab *l = new_lab(reports_deletes);
+
+	l->conf.max_delete.kind = CONF_FUSE_COUNT;
+	l->conf.max_delete.n = 0;
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	start_shared(l);
+	lab_delete(&l->source, KEY, FAKE_OWNER);
+	give(l);
+	run_for(l, 3 * (uint64_t)LATE_MS);
+	assert_int_equal(lab_has(&l->target, KEY, "ours"), !reports_deletes);
+	free_lab(l);
+}
+
+static void an_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
+{
+	delete_before_the_watch(true);
+	delete_before_the_watch(false);
 }
 
 /* ---- the target lacks a key of the route's ------------------------------- */
@@ -315,6 +344,7 @@ int main(void)
 	    cmocka_unit_test(later_changes_do_not_strand_the_value),
 	    cmocka_unit_test(the_fuse_is_not_asked_again),
 	    cmocka_unit_test(the_fuse_holds_an_own_key),
+	    cmocka_unit_test(an_own_delete_is_left_to_the_watch),
 	    cmocka_unit_test(another_routes_delete_is_no_conflict),
 	    cmocka_unit_test(a_clients_delete_is_a_conflict),
 	    cmocka_unit_test(the_holder_learns_of_a_delete),

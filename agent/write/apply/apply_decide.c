@@ -137,9 +137,10 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	    reconcile_row_is_at_both(&it->row) || it->tries.n_intents > 0;
 	enum delete_verdict verdict;
 
-	/* The other route's fuse has judged only its own value. */
+	/* The other route's fuse has judged only its own value. The delete of
+	 * ours is left to the watch. */
 	if (it->why == DELETE_GIVEN && row_is_ours(&it->row)) {
-		it->why = DELETE_FOUND;
+		it->why = DELETE_NOT;
 	}
 	verdict = delete_judge(a->env, it->why, ours);
 	if (verdict == DELETE_GO) {

@@ -166,7 +166,7 @@ static void leave_recheck(const struct apply *park, struct batch_item *parked,
 	}
 	/* The fuse would hold another route's value as a foreign key, which a
 	 * release does not delete. */
-	if (parked->shared.given) {
+	if (parked->shared.given && !row_is_ours(&parked->row)) {
 		parked->why = DELETE_GIVEN;
 	} else {
 		parked->why = DELETE_FOUND;
