@@ -60,6 +60,9 @@ static void claim_heir(const struct claims *c, struct state_claim *claim)
 	if (claim->heir == 0) {
 		claim->heir = c->other->route;
 	}
+	if (claim->lower_heir == 0 && !c->before) {
+		claim->lower_heir = c->other->route;
+	}
 }
 
 /* The other route has put this value, or is about to. */
@@ -236,6 +239,8 @@ static int64_t who_rereads(const struct state_commit *c,
 		return key->may_have_deleted ? claim->holder : 0;
 	case STATE_SHARE_GIVES:
 		return claim->heir;
+	case STATE_SHARE_PASSES:
+		return claim->lower_heir;
 	case STATE_SHARE_OFFERS:
 	default:
 		return claim->heir != 0 ? claim->heir : c->route;

@@ -243,6 +243,11 @@ static const struct state_put *find_put(const struct reconcile_in *in)
 	return p;
 }
 
+bool shared_is_routes_value(const struct reconcile_in *in)
+{
+	return find_put(in) != NULL;
+}
+
 bool shared_must_wait(const struct route_env *env, struct batch_item *it,
 		      const struct reconcile_in *in)
 {
@@ -319,6 +324,12 @@ static bool may_be_gone(const struct route_env *env, const struct batch *b,
 	return key_table_find(&env->shared.given_up, it->key) != NULL;
 }
 
+/* Will the other routes still take this one for an heir of the key? */
+static bool stays_heir(const struct batch_item *it)
+{
+	return it->row.kind == STATE_ROW_YIELDED || row_is_ours(&it->row);
+}
+
 /* Fills in what becomes of the key for the other routes. False: nothing that
  * they need to know. */
 static bool share_of(const struct batch_item *it, struct state_shared *out)
@@ -347,9 +358,12 @@ static bool share_of(const struct batch_item *it, struct state_shared *out)
 		out->may_have_deleted = may_have_deleted(it);
 		return true;
 	}
-	out->how = STATE_SHARE_GIVES;
-	return passes || it->tries.n_intents > 0 ||
-	       (it->shared.was_ours && it->has_row);
+	if (it->tries.n_intents > 0 || (it->shared.was_ours && it->has_row)) {
+		out->how = STATE_SHARE_GIVES;
+		return true;
+	}
+	out->how = stays_heir(it) ? STATE_SHARE_PASSES : STATE_SHARE_GIVES;
+	return passes;
 }
 
 /* A scan saves no intent before it adopts a value, so our commit may find no

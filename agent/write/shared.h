@@ -80,6 +80,8 @@ void shared_decide(const struct route_env *env, struct batch_item *it,
  * last as long as `in`. */
 void shared_fill(const struct batch_item *it, const struct state_claim *claim,
 		 struct state_put *given, struct reconcile_in *in);
+/* Has another route put the target's value? */
+bool shared_is_routes_value(const struct reconcile_in *in);
 /* Must the key be read again before it is decided? That is so when another
  * route may have written it since the target was read, or has written it and
  * not saved that yet. Sets the item's step and time where it has to wait. */

@@ -165,6 +165,7 @@ struct state_claim {
 	int64_t holder;
 	/* The first route that owns the key, or would put it; 0: none. */
 	int64_t heir;
+	int64_t lower_heir; /* the same among the routes of a lower rank */
 	/* A route of a lower rank owns the key, and put a value with the hash
 	 * `shadow`. */
 	bool shadows;
@@ -184,6 +185,10 @@ enum state_share {
 	/* a route of a higher rank owns it; this one leaves it alone */
 	STATE_SHARE_YIELDS,
 	STATE_SHARE_GIVES, /* the route owned the key, and gives it up */
+	/* It has no use for a key that it was given, but keeps its row and so
+	 * stays an heir. The key goes only to a lower rank: otherwise two such
+	 * routes would pass it back and forth forever. */
+	STATE_SHARE_PASSES,
 	/* The route gives the key up without deleting it. When no other route
 	 * takes it, this one has to. */
 	STATE_SHARE_OFFERS
@@ -199,8 +204,8 @@ struct state_shared {
 	 * none. */
 	struct kv_hash left;
 	bool may_have_deleted; /* the route may have sent a delete of the key */
-	bool
-	    may_be_gone; /* another may have deleted the value that it adopts */
+	/* Another route may have deleted the value that this one adopts. */
+	bool may_be_gone;
 	/* Results: the route that has to read the key again (0: none), the id
 	 * of its intent, and the hash of the value that was left for it. A
 	 * commit may run twice (worker.h), so its input stays as it is. */

@@ -82,19 +82,23 @@ static void give(struct lab *l)
 	recheck_hand_over(&l->route->env, b);
 }
 
-/* A put gets no answer, so the key waits. Then the other route gives it up. */
-static void park_and_give(struct lab *l)
+static void give_to_park(struct lab *l)
 {
 	struct batch *b;
 
+	give(l);
+	run_for(l, 10000);
+	b = l->route->follow.park.batch;
+	assert_true(b != NULL && b->items[0].shared.given);
+}
+
+/* A put gets no answer, so the key waits. Then the other route gives it up. */
+static void park_and_give(struct lab *l)
+{
 	l->target.faults.lost_write = 1000;
 	put_and_delete(l);
 	l->target.faults.lost_write = 0;
-
-	give(l);
-	run_for(l, 1000);
-	b = l->route->follow.park.batch;
-	assert_true(b != NULL && b->items[0].shared.given);
+	give_to_park(l);
 }
 
 static void give_parked_key(struct lab *l)
@@ -211,6 +215,50 @@ static void an_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
 	delete_before_the_watch(false);
 }
 
+/* The same for a key that leaves the park before the watch reports. */
+static void a_parked_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+
+	l->conf.max_delete.kind = CONF_FUSE_COUNT;
+	l->conf.max_delete.n = 0;
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	start_shared(l);
+	l->target.faults.lost_write = 1000;
+	l->target.screen = stall_writes;
+	lab_put(&l->source, KEY, "brief", FAKE_OWNER);
+	run_for(l, 1000);
+	l->source.screen = stall_watches;
+	lab_put(&l->source, "/other", "2", FAKE_OWNER);
+	run_for(l, 1000);
+	lab_delete(&l->source, KEY, FAKE_OWNER);
+	l->target.screen = NULL;
+	run_for(l, 1000);
+	l->target.faults.lost_write = 0;
+	give_to_park(l);
+	run_for(l, 2 * (uint64_t)LATE_MS);
+	assert_int_equal(l->route->env.lists.held, 0);
+	l->source.screen = NULL;
+	finish(l, NULL);
+}
+
+/* The other route's fuse has not judged a value that a client wrote later. */
+static void the_fuse_holds_a_clients_value(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+
+	l->conf.delete_policy = CONF_DELETE_ALL;
+	l->conf.max_delete.kind = CONF_FUSE_COUNT;
+	l->conf.max_delete.n = 0;
+	start_shared(l);
+	lab_put(&l->target, KEY, "theirs", FAKE_FOREIGN);
+	give(l);
+	run_for(l, 3 * (uint64_t)LATE_MS);
+	assert_true(lab_has(&l->target, KEY, "theirs"));
+	assert_int_equal(l->route->env.lists.held, 1);
+	free_lab(l);
+}
+
 /* ---- the target lacks a key of the route's ------------------------------- */
 
 enum whose { OWN, HIGHER, LOWER };
@@ -301,6 +349,25 @@ static void a_clients_delete_is_a_conflict(void **state KV_UNUSED)
 	lose_key(LOWER, given, true);
 }
 
+/* Has that route been given a key? */
+static bool must_reread(struct lab *l, int64_t route)
+{
+	struct state_intent *intents;
+	struct arena arena;
+	struct kv_err err = {0};
+	int64_t *ids;
+	size_t n;
+	bool must;
+
+	arena_init(&arena);
+	assert_int_equal(state_intents_load(l->state, route, &arena, &intents,
+					    &ids, &n, &err),
+			 KV_OK);
+	must = n > 0 && intents[0].to_reread;
+	arena_free(&arena);
+	return must;
+}
+
 /* The route deletes a value that the other one has just adopted, and crashes.
  * After the restart its source has the key again, so it yields the key. */
 static void the_holder_learns_of_a_delete(void **state KV_UNUSED)
@@ -310,11 +377,7 @@ static void the_holder_learns_of_a_delete(void **state KV_UNUSED)
 	    .key = slice_str(KEY), .kind = STATE_ROW_OWNED, .source_index = 1};
 	struct state_commit adopt = {
 	    .route = link_other(l, HIGHER), .rows = &row, .n_rows = 1};
-	struct state_intent *intents;
-	struct arena arena;
 	struct kv_err err = {0};
-	int64_t *ids;
-	size_t n;
 
 	lab_delete(&l->source, KEY, FAKE_OWNER);
 	while (lab_has(&l->target, KEY, "old")) {
@@ -326,14 +389,37 @@ static void the_holder_learns_of_a_delete(void **state KV_UNUSED)
 	assert_int_equal(state_commit(l->state, &adopt, &err), KV_OK);
 	(void)link_other(l, HIGHER);
 	run_for(l, 3 * (uint64_t)LATE_MS);
-
-	arena_init(&arena);
-	assert_int_equal(state_intents_load(l->state, adopt.route, &arena,
-					    &intents, &ids, &n, &err),
-			 KV_OK);
-	assert_true(n > 0 && intents[0].to_reread);
-	arena_free(&arena);
+	assert_true(must_reread(l, adopt.route));
 	free_lab(l);
+}
+
+/* Both routes have yielded the key to a client, and no source has it now. */
+static bool is_passed_on(enum whose rank)
+{
+	struct lab *l = mirror_key(CONF_TARGET_WINS);
+	struct state_row row = {.key = slice_str(KEY),
+				.kind = STATE_ROW_YIELDED,
+				.source_index = 1};
+	struct state_commit yield = {.rows = &row, .n_rows = 1};
+	struct kv_err err = {0};
+	bool passed;
+
+	lab_put(&l->target, KEY, "theirs", FAKE_FOREIGN);
+	lab_delete(&l->source, KEY, FAKE_OWNER);
+	assert_true(lab_rest(l));
+	yield.route = link_other(l, rank);
+	assert_int_equal(state_commit(l->state, &yield, &err), KV_OK);
+	give(l);
+	run_for(l, 5000);
+	passed = must_reread(l, yield.route);
+	finish(l, "theirs");
+	return passed;
+}
+
+static void a_key_is_not_passed_back_and_forth(void **state KV_UNUSED)
+{
+	assert_true(is_passed_on(LOWER));
+	assert_false(is_passed_on(HIGHER));
 }
 
 int main(void)
@@ -348,6 +434,9 @@ int main(void)
 	    cmocka_unit_test(another_routes_delete_is_no_conflict),
 	    cmocka_unit_test(a_clients_delete_is_a_conflict),
 	    cmocka_unit_test(the_holder_learns_of_a_delete),
+	    cmocka_unit_test(a_parked_own_delete_is_left_to_the_watch),
+	    cmocka_unit_test(the_fuse_holds_a_clients_value),
+	    cmocka_unit_test(a_key_is_not_passed_back_and_forth),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);

@@ -127,6 +127,31 @@ static void stop_at_conflict(struct apply *a, struct batch_item *it)
 	batch_item_done(it);
 }
 
+/* Why may a key be deleted that another route has given up? That route's fuse
+ * has judged only the value that it left. */
+static enum delete_why why_delete_given(const struct route_env *env,
+					const struct batch_item *it,
+					const struct reconcile_in *in)
+{
+	uint64_t index;
+
+	if (it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED) {
+		return it->why;
+	}
+	if (row_is_ours(&it->row)) {
+		/* The delete of our own key is left to the watch. */
+		return it->why == DELETE_GIVEN ? DELETE_NOT : it->why;
+	}
+	if (shared_is_routes_value(in) ||
+	    is_ours(env, it, &in->target, &index)) {
+		/* The fuse would hold the value as a foreign key, which a
+		 * release does not delete. */
+		return DELETE_GIVEN;
+	}
+	/* A client's value, under `delete: all`. */
+	return it->why == DELETE_GIVEN ? DELETE_FOUND : it->why;
+}
+
 /* The source lacks the key. True: it may be deleted at the target. False: it
  * stays there, and the item is set up for that. */
 static bool may_delete(const struct apply *a, struct batch_item *it,
@@ -137,10 +162,8 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	    reconcile_row_is_at_both(&it->row) || it->tries.n_intents > 0;
 	enum delete_verdict verdict;
 
-	/* The other route's fuse has judged only its own value. The delete of
-	 * ours is left to the watch. */
-	if (it->why == DELETE_GIVEN && row_is_ours(&it->row)) {
-		it->why = DELETE_NOT;
+	if (it->shared.given) {
+		it->why = why_delete_given(a->env, it, in);
 	}
 	verdict = delete_judge(a->env, it->why, ours);
 	if (verdict == DELETE_GO) {

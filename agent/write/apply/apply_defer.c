@@ -134,13 +134,19 @@ static void take_back(struct batch *b, struct batch_item *it,
 	batch_item_blank(parked);
 }
 
+/* Has the item a reason for a delete, apart from being given the key? */
+static bool has_own_reason(const struct batch_item *parked)
+{
+	return parked->why != DELETE_NOT && parked->why != DELETE_GIVEN;
+}
+
 /* Leaves the change to the park: the parked item will read both stores when its
  * time is over, and so finds the change. */
 static void leave_change(const struct apply *park, struct batch_item *parked,
 			 struct batch_item *it)
 {
 	if (it->is_delete &&
-	    (parked->why == DELETE_NOT || it->why == DELETE_REPORTED ||
+	    (!has_own_reason(parked) || it->why == DELETE_REPORTED ||
 	     it->why == DELETE_SKIPPED)) {
 		parked->why = it->why;
 	}
@@ -164,9 +170,7 @@ static void leave_recheck(const struct apply *park, struct batch_item *parked,
 	if (parked->why == DELETE_REPORTED || parked->why == DELETE_SKIPPED) {
 		return;
 	}
-	/* The fuse would hold another route's value as a foreign key, which a
-	 * release does not delete. */
-	if (parked->shared.given && !row_is_ours(&parked->row)) {
+	if (it->shared.given && !has_own_reason(parked)) {
 		parked->why = DELETE_GIVEN;
 	} else {
 		parked->why = DELETE_FOUND;
