@@ -189,6 +189,7 @@ static void the_fuse_holds_an_own_key(void **state KV_UNUSED)
 	park_and_give(l);
 	run_for(l, 3 * (uint64_t)LATE_MS);
 	assert_true(lab_has(&l->target, KEY, "ours"));
+	assert_int_equal(l->route->env.lists.held, 1);
 	free_lab(l);
 }
 
@@ -236,6 +237,7 @@ static void a_parked_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
 	run_for(l, 1000);
 	l->target.faults.lost_write = 0;
 	give_to_park(l);
+	give_to_park(l); /* a second time changes nothing */
 	run_for(l, 2 * (uint64_t)LATE_MS);
 	assert_int_equal(l->route->env.lists.held, 0);
 	l->source.screen = NULL;
@@ -263,21 +265,27 @@ static void the_fuse_holds_a_clients_value(void **state KV_UNUSED)
 
 enum whose { OWN, HIGHER, LOWER };
 
-/* Gives the other route a ledger, and returns its row in the state. */
-static int64_t link_other(struct lab *l, enum whose rank)
+static void open_ledger(struct lab *l, struct shared_other *other)
 {
 	struct state_fingerprint fp = {
-	    .name = "other", .stores = "other", .filters = ""};
-	struct shared_other *other = kv_calloc(1, sizeof *other);
+	    .name = other->name, .stores = other->name, .filters = ""};
 	enum state_match match;
 	struct kv_err err = {0};
 
-	other->name = fp.name;
-	shared_link(&l->route->env, other, 1, rank == HIGHER ? 1 : 0,
-		    (struct arena){0});
 	assert_int_equal(
 	    state_route_open(l->state, &fp, &other->route, &match, &err),
 	    KV_OK);
+}
+
+/* Gives the other route a ledger, and returns its row in the state. */
+static int64_t link_other(struct lab *l, enum whose rank)
+{
+	struct shared_other *other = kv_calloc(1, sizeof *other);
+
+	other->name = "other";
+	shared_link(&l->route->env, other, 1, rank == HIGHER ? 1 : 0,
+		    (struct arena){0});
+	open_ledger(l, other);
 	return other->route;
 }
 
@@ -393,33 +401,92 @@ static void the_holder_learns_of_a_delete(void **state KV_UNUSED)
 	free_lab(l);
 }
 
-/* Both routes have yielded the key to a client, and no source has it now. */
-static bool is_passed_on(enum whose rank)
+static void yield_key(struct lab *l, int64_t route)
 {
-	struct lab *l = mirror_key(CONF_TARGET_WINS);
 	struct state_row row = {.key = slice_str(KEY),
 				.kind = STATE_ROW_YIELDED,
 				.source_index = 1};
-	struct state_commit yield = {.rows = &row, .n_rows = 1};
+	struct state_commit yield = {.route = route, .rows = &row, .n_rows = 1};
 	struct kv_err err = {0};
-	bool passed;
+
+	assert_int_equal(state_commit(l->state, &yield, &err), KV_OK);
+}
+
+/* The route is given the key. Does it go on to one that has yielded it? */
+static bool is_passed_on(struct lab *l, enum whose rank)
+{
+	int64_t other = link_other(l, rank);
+
+	yield_key(l, other);
+	give(l);
+	run_for(l, 5000);
+	return must_reread(l, other);
+}
+
+/* The route has yielded the key to a client, and its source lacks it now. */
+static struct lab *yield_to_client(void)
+{
+	struct lab *l = mirror_key(CONF_TARGET_WINS);
 
 	lab_put(&l->target, KEY, "theirs", FAKE_FOREIGN);
 	lab_delete(&l->source, KEY, FAKE_OWNER);
 	assert_true(lab_rest(l));
-	yield.route = link_other(l, rank);
-	assert_int_equal(state_commit(l->state, &yield, &err), KV_OK);
-	give(l);
-	run_for(l, 5000);
-	passed = must_reread(l, yield.route);
-	finish(l, "theirs");
-	return passed;
+	return l;
 }
 
 static void a_key_is_not_passed_back_and_forth(void **state KV_UNUSED)
 {
-	assert_true(is_passed_on(LOWER));
-	assert_false(is_passed_on(HIGHER));
+	struct lab *l = yield_to_client();
+
+	assert_true(is_passed_on(l, LOWER));
+	finish(l, "theirs");
+
+	l = yield_to_client();
+	assert_false(is_passed_on(l, HIGHER));
+	finish(l, "theirs");
+}
+
+/* The route keeps its row until the watch reports the delete. */
+static void an_own_key_is_not_passed_back(void **state KV_UNUSED)
+{
+	struct lab *l = mirror_key(CONF_SOURCE_WINS);
+
+	l->source.screen = stall_watches;
+	lab_put(&l->source, "/other", "2", FAKE_OWNER);
+	run_for(l, 1000);
+	lab_put(&l->target, KEY, "theirs", FAKE_FOREIGN);
+	lab_delete(&l->source, KEY, FAKE_OWNER);
+	assert_false(is_passed_on(l, HIGHER));
+	free_lab(l);
+}
+
+static void a_route_without_a_row_passes_to_any_rank(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+
+	start_shared(l);
+	assert_true(is_passed_on(l, HIGHER));
+	finish(l, NULL);
+}
+
+/* A route that is skipped would never get the key. */
+static void a_key_is_passed_to_the_next_rank(void **state KV_UNUSED)
+{
+	struct lab *l = yield_to_client();
+	struct shared_other *others = kv_calloc(2, sizeof *others);
+
+	others[0].name = "second";
+	others[1].name = "third";
+	shared_link(&l->route->env, others, 2, 0, (struct arena){0});
+	for (size_t i = 0; i < 2; i++) {
+		open_ledger(l, &others[i]);
+		yield_key(l, others[i].route);
+	}
+	give(l);
+	run_for(l, 5000);
+	assert_true(must_reread(l, others[0].route));
+	assert_false(must_reread(l, others[1].route));
+	finish(l, "theirs");
 }
 
 int main(void)
@@ -437,6 +504,9 @@ int main(void)
 	    cmocka_unit_test(a_parked_own_delete_is_left_to_the_watch),
 	    cmocka_unit_test(the_fuse_holds_a_clients_value),
 	    cmocka_unit_test(a_key_is_not_passed_back_and_forth),
+	    cmocka_unit_test(an_own_key_is_not_passed_back),
+	    cmocka_unit_test(a_route_without_a_row_passes_to_any_rank),
+	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);
