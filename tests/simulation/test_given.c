@@ -193,6 +193,33 @@ static void the_fuse_holds_an_own_key(void **state KV_UNUSED)
 	free_lab(l);
 }
 
+/* The route's first put of the key lands late, so the ledger lacks the key. */
+static void put_lands_late(bool is_given)
+{
+	struct lab *l = new_lab(false);
+
+	l->conf.max_delete.kind = CONF_FUSE_COUNT;
+	l->conf.max_delete.n = 0;
+	start_shared(l);
+	l->target.fate = FATE_LATER;
+	l->target.faults.lost_write = 1000;
+	put_and_delete(l);
+	l->target.faults.lost_write = 0;
+	if (is_given) {
+		give_to_park(l);
+	}
+	run_for(l, 3 * (uint64_t)LATE_MS);
+	assert_true(lab_has(&l->target, KEY, "brief"));
+	assert_int_equal(l->route->env.lists.held, 1);
+	free_lab(l);
+}
+
+static void the_fuse_holds_a_late_put(void **state KV_UNUSED)
+{
+	put_lands_late(false);
+	put_lands_late(true);
+}
+
 /* The route finds its own key absent before the watch does. Only a delete that
  * the source reports may then pass the fuse. */
 static void delete_before_the_watch(bool reports_deletes)
@@ -217,13 +244,17 @@ static void an_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
 }
 
 /* The same for a key that leaves the park before the watch reports. */
-static void a_parked_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
+static void unpark_before_the_watch(bool in_ledger)
 {
 	struct lab *l = new_lab(true);
 
 	l->conf.max_delete.kind = CONF_FUSE_COUNT;
 	l->conf.max_delete.n = 0;
-	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	if (in_ledger) {
+		lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	} else {
+		l->target.fate = FATE_LATER;
+	}
 	start_shared(l);
 	l->target.faults.lost_write = 1000;
 	l->target.screen = stall_writes;
@@ -242,6 +273,12 @@ static void a_parked_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
 	assert_int_equal(l->route->env.lists.held, 0);
 	l->source.screen = NULL;
 	finish(l, NULL);
+}
+
+static void a_parked_own_delete_is_left_to_the_watch(void **state KV_UNUSED)
+{
+	unpark_before_the_watch(true);
+	unpark_before_the_watch(false);
 }
 
 /* The other route's fuse has not judged a value that a client wrote later. */
@@ -497,6 +534,7 @@ int main(void)
 	    cmocka_unit_test(later_changes_do_not_strand_the_value),
 	    cmocka_unit_test(the_fuse_is_not_asked_again),
 	    cmocka_unit_test(the_fuse_holds_an_own_key),
+	    cmocka_unit_test(the_fuse_holds_a_late_put),
 	    cmocka_unit_test(an_own_delete_is_left_to_the_watch),
 	    cmocka_unit_test(another_routes_delete_is_no_conflict),
 	    cmocka_unit_test(a_clients_delete_is_a_conflict),

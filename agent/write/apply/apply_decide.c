@@ -138,15 +138,14 @@ static enum delete_why why_delete_given(const struct route_env *env,
 	if (it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED) {
 		return it->why;
 	}
-	if (row_is_ours(&it->row)) {
-		/* The delete of our own key is left to the watch. */
-		return it->why == DELETE_GIVEN ? DELETE_NOT : it->why;
-	}
-	if (shared_is_routes_value(in) ||
-	    is_ours(env, it, &in->target, &index)) {
+	if (!row_is_ours(&it->row) && shared_is_routes_value(in)) {
 		/* The fuse would hold the value as a foreign key, which a
 		 * release does not delete. */
 		return DELETE_GIVEN;
+	}
+	if (is_ours(env, it, &in->target, &index)) {
+		/* The delete of our own key is left to the watch. */
+		return it->why == DELETE_GIVEN ? DELETE_NOT : it->why;
 	}
 	/* A client's value, under `delete: all`. */
 	return it->why == DELETE_GIVEN ? DELETE_FOUND : it->why;
