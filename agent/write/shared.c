@@ -217,12 +217,23 @@ void shared_decide(const struct route_env *env, struct batch_item *it,
 
 /* ---- READ --------------------------------------------------------------- */
 
+/* Does our source lack the key, while a route of a lower rank owns the target's
+ * value? Then that route decides on the delete, which its fuse may hold. */
+static bool is_left_to_owner(const struct state_claim *claim,
+			     const struct reconcile_in *in)
+{
+	if (in->source.present || !in->target.present) {
+		return false;
+	}
+	return claim->shadows && kv_hash_eq(&claim->shadow, &in->target.hash);
+}
+
 void shared_fill(const struct batch_item *it, const struct state_claim *claim,
 		 struct state_put *given, struct reconcile_in *in)
 {
 	in->outranked = claim->holder != 0;
 	in->wanted = claim->heir != 0;
-	in->given = it->shared.given;
+	in->given = it->shared.given && !is_left_to_owner(claim, in);
 	in->in_transit = claim->in_transit;
 	in->others = claim->put;
 	if (in->given) {

@@ -526,6 +526,31 @@ static void a_key_is_passed_to_the_next_rank(void **state KV_UNUSED)
 	finish(l, "theirs");
 }
 
+/* While this route was down, the other one gave the key up and put it again.
+ * Then its source lost the key, and its fuse holds the delete. */
+static void another_routes_held_value_stays(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+	struct state_row row = {
+	    .key = slice_str(KEY),
+	    .kind = STATE_ROW_STALE,
+	    .source_index = 1,
+	    .hash = content_hash((struct content){.value = slice_str("held")})};
+	struct state_commit hold = {.rows = &row, .n_rows = 1};
+	struct kv_err err = {0};
+
+	start_shared(l);
+	hold.route = link_other(l, LOWER);
+	open_intent(l, l->route->env.route,
+		    (struct state_intent){.to_reread = true});
+	lab_crash(l);
+	lab_put(&l->target, KEY, "held", FAKE_FOREIGN);
+	lab_start(l);
+	assert_int_equal(state_commit(l->state, &hold, &err), KV_OK);
+	(void)link_other(l, LOWER);
+	finish(l, "held");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -545,6 +570,7 @@ int main(void)
 	    cmocka_unit_test(an_own_key_is_not_passed_back),
 	    cmocka_unit_test(a_route_without_a_row_passes_to_any_rank),
 	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
+	    cmocka_unit_test(another_routes_held_value_stays),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);
