@@ -180,10 +180,14 @@ endif()
 
 # Of the tests with real servers, in integration/ and pairs/.
 set(KVMIRROR_RELEASE_BINARY "" CACHE FILEPATH
-  "A release build of the program, for crash loops (default: this build's)")
+  "The program in a release build with tests, for crash loops (default: this build's)")
 if(KVMIRROR_RELEASE_BINARY)
   set(release ${KVMIRROR_RELEASE_BINARY})
+  # The helpers in tools/ are started often, which is quicker without sanitizers.
+  get_filename_component(release_dir ${release} DIRECTORY)
+  set(tools ${release_dir}/tests)
 else()
+  set(tools ${CMAKE_CURRENT_BINARY_DIR})
   set(release $<TARGET_FILE:kvmirror>)
 endif()
 

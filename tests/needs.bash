@@ -61,7 +61,7 @@ integration_needs() {
 
 	text=$(integration_text "$name.c" && integration_text "$name.sh")
 	! integration_path "$name.c" >/dev/null || echo "asan:$name"
-	echo asan:kvmirror asan:zkhand asan:netline release:kvmirror
+	echo asan:kvmirror release:zkhand release:netline release:kvmirror
 	apt sqlite3 jq curl procps iproute2 util-linux
 	# place.h reaches every kind of store.
 	[[ $text != *place.h* ]] || text+=' etcd zk consul'

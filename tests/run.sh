@@ -136,10 +136,13 @@ read_with_clang() {
 
 # There are over 200 programs to link, and thousands of starts of them: gold
 # links faster, and a program starts faster with the sanitizers in it and at a
-# fixed address, where their large tables need no relocation.
+# fixed address, where their large tables need no relocation. With sanitizers,
+# gcc does not drop unused libraries by itself.
 configure_asan() {
+	local link='-fuse-ld=gold -no-pie -static-libasan -static-libubsan -Wl,--as-needed'
+
 	configure "$BUILD_ROOT/build-asan" -DCMAKE_BUILD_TYPE=Debug \
-		-DCMAKE_EXE_LINKER_FLAGS='-fuse-ld=gold -no-pie -static-libasan -static-libubsan' \
+		-DCMAKE_EXE_LINKER_FLAGS="$link" \
 		-DKVMIRROR_TESTS=ON -DKVMIRROR_SANITIZE=address,undefined \
 		-DKVMIRROR_RELEASE_BINARY="$BUILD_ROOT/build-release/kvmirror" \
 		-DKVMIRROR_RELEASE_SIM="$BUILD_ROOT/build-release/tests/simulation/sim" \

@@ -6,7 +6,7 @@ function(integration_test name)
   kv_test(integration/${name} integration ${ARGN})
   set_property(TEST integration/${name} APPEND PROPERTY ENVIRONMENT
     "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${release}"
-    "ZKHAND=$<TARGET_FILE:zkhand>" "NETLINE=$<TARGET_FILE:netline>"
+    "ZKHAND=${tools}/zkhand" "NETLINE=${tools}/netline"
     "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
   if(name MATCHES "_alone$")
     set_tests_properties(integration/${name} PROPERTIES RUN_SERIAL ON)

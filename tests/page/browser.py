@@ -1,5 +1,7 @@
 """What the tests of the page share: headless Chromium, and a test case that
 awaits what the page shows."""
+import atexit
+import functools
 import os
 import shutil
 import sys
@@ -57,13 +59,20 @@ def stop(driver):
     shutil.rmtree(driver.profile, ignore_errors=True)
 
 
+@functools.cache
+def shared_driver() -> webdriver.Chrome:
+    """The one browser of this process: starting it takes seconds."""
+    driver = start()
+    atexit.register(stop, driver)
+    return driver
+
+
 class PageTest(unittest.TestCase):
-    """One browser for all tests of a class. Elements are found by CSS."""
+    """A test in the shared browser. Elements are found by CSS."""
 
     @classmethod
     def setUpClass(cls):
-        cls.driver = start()
-        cls.addClassCleanup(stop, cls.driver)
+        cls.driver = shared_driver()
 
     def setUp(self):
         self.driver.get("about:blank")

@@ -277,17 +277,19 @@ static bool holds(struct suite *s, const char *name, const char *value,
  * grew over the limit keeps its old value until it is deleted. */
 static void carries_values(struct suite *s)
 {
-	char *value = malloc(BIG + 1);
+	size_t size = source_holds(s->kind[SOURCE]);
 	size_t most, over;
+	char *value;
 
-	assert_non_null(value);
-	for (size_t i = 0; i < BIG; i++) {
-		value[i] = (char)(i * 7 + i / 255);
-	}
 	suite_route(s);
 	over = too_large(s, s->kind[TARGET]);
-	most = KV_MIN(largest_value(s, s->kind[TARGET]),
-		      source_holds(s->kind[SOURCE]));
+	most = KV_MIN(largest_value(s, s->kind[TARGET]), size);
+	size = KV_MIN(size, over);
+	value = malloc(size);
+	assert_non_null(value);
+	for (size_t i = 0; i < size; i++) {
+		value[i] = (char)(i * 7 + i / 255);
+	}
 	suite_put(s, SOURCE, "/empty", "");
 	put_bytes(s, "/large", value, most);
 	put_bytes(s, "/grows", value, 10);

@@ -84,26 +84,22 @@ void two_write_for(struct two *t, unsigned ms, bool clash)
 
 /* ---- looking -------------------------------------------------------------*/
 
-static bool read_key(struct two *t, enum two_side side, char class,
+/* A missing key gives an empty value. */
+static void read_key(struct two *t, enum two_side side, char class,
 		     unsigned key, char value[TWO_VALUE_MAX])
 {
-	char file[TEMP_PATH_MAX + 16], name[TWO_NAME_MAX];
-	const char *argv[] = {t->agent.path, "store", "get",
-			      t->uri[side],  name,    NULL};
-	char *text;
-	int code;
+	char name[TWO_NAME_MAX];
+	size_t n = 0;
+	char *found;
 
-	(void)snprintf(file, sizeof file, "%s/get", t->dir);
-	(void)snprintf(name, sizeof name, "/%c/%u", class, key);
-	(void)remove(file);
-	code = process_run(argv, file, TWO_SETTLE_MS);
-	text = temp_read(file);
+	(void)snprintf(name, sizeof name, "%s/%c/%u", prefixes[side], class,
+		       key);
+	found = place_get(t->place[side], name, &n);
 	value[0] = '\0';
-	if (code == 0 && text != NULL) {
-		(void)snprintf(value, TWO_VALUE_MAX, "%s", text);
+	if (found != NULL) {
+		(void)snprintf(value, TWO_VALUE_MAX, "%.*s", (int)n, found);
 	}
-	free(text);
-	return code == 0 || code == 1;
+	free(found);
 }
 
 bool two_has(struct two *t, enum two_side side, char class, unsigned key,
@@ -111,7 +107,8 @@ bool two_has(struct two *t, enum two_side side, char class, unsigned key,
 {
 	char value[TWO_VALUE_MAX];
 
-	return read_key(t, side, class, key, value) && strcmp(value, want) == 0;
+	read_key(t, side, class, key, value);
+	return strcmp(value, want) == 0;
 }
 
 static void await_value(struct two *t, enum two_side side, char class,
@@ -141,6 +138,7 @@ void two_settle(struct two *t)
 			program_tell(&t->agent);
 			fail_msg("the two ends do not become equal");
 		}
+		process_nap();
 	}
 }
 
@@ -160,7 +158,7 @@ void two_expect_last(struct two *t)
 					 class, key, want);
 			}
 		}
-		assert_true(read_key(t, LEFT, 'x', key, value));
+		read_key(t, LEFT, 'x', key, value);
 		if (strcmp(value, t->both[LEFT][key].value) != 0 &&
 		    strcmp(value, t->both[RIGHT][key].value) != 0) {
 			fail_msg("/x/%u is '%s', which neither end wrote last",
