@@ -259,14 +259,21 @@ bool shared_is_routes_value(const struct reconcile_in *in)
 	return find_put(in) != NULL;
 }
 
+/* Does our ledger say who wrote the target's value? A tombstone does not: its
+ * hash may be that of another route's value. */
+static bool is_known_by_row(const struct reconcile_in *in)
+{
+	return in->row->kind != STATE_ROW_GONE &&
+	       kv_hash_eq(&in->row->hash, &in->target.hash);
+}
+
 bool shared_must_wait(const struct route_env *env, struct batch_item *it,
 		      const struct reconcile_in *in)
 {
 	const struct state_put *put = find_put(in);
 	uint64_t now = sched_now(env->sched);
 
-	if (in->outranked || !in->target.present ||
-	    kv_hash_eq(&in->row->hash, &in->target.hash)) {
+	if (in->outranked || !in->target.present || is_known_by_row(in)) {
 		return false;
 	}
 	if (put == NULL) {

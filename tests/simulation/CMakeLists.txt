@@ -93,7 +93,7 @@ foreach(seed 7123479 7289574 8134916 9401686 9402356 10013015
   add_test(NAME simulation/pair-seed-${seed} COMMAND ${SIM_MANY_DUO} --seed ${seed})
   list(APPEND SEED_TESTS simulation/pair-seed-${seed})
 endforeach()
-foreach(seed 54017724 129772196 129772225 129772813)
+foreach(seed 938945 939686 54017724 129772196 129772225 129772813)
   add_test(NAME simulation/gather-seed-${seed} COMMAND ${SIM_MANY_GATHER} --seed ${seed})
   list(APPEND SEED_TESTS simulation/gather-seed-${seed})
 endforeach()
