@@ -291,6 +291,33 @@ static void add_read_of_lent(struct seed *s, const struct merge_item *mi)
 	it->why = DELETE_NOT;
 }
 
+/* Was the key left to another route, whose value may still be there? Such a row
+ * has no version. */
+static bool was_left_to_route(const struct seed *s, const struct merge_item *mi)
+{
+	if (!shared_is(s->env) || mi->source == NULL || mi->target == NULL) {
+		return false;
+	}
+	return merge_has_row(mi, STATE_ROW_YIELDED) &&
+	       mi->row->version_a == 0 && mi->row->version_b == 0;
+}
+
+/* The scan finds nothing to write. Must the row be saved all the same? */
+static bool row_may_be_outdated(const struct seed *s,
+				const struct merge_item *mi)
+{
+	/* The routes may have been reordered. shared_decide() checks that
+	 * before the row is saved. */
+	if (was_left_to_route(s, mi)) {
+		return true;
+	}
+	/* The row names an index of the source's old history. Rows of other
+	 * kinds are saved or deleted anyway. */
+	return s->env->history.new_source &&
+	       (merge_has_row(mi, STATE_ROW_YIELDED) ||
+		merge_has_row(mi, STATE_ROW_LEFT));
+}
+
 static void apply_verdict(struct seed *s, const struct merge_item *mi,
 			  const struct reconcile_in *in,
 			  const struct reconcile_out *out)
@@ -299,11 +326,7 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 	case RECONCILE_NOTHING:
 		if (out->hand_over) {
 			add_read(s, mi);
-		} else if (s->env->history.new_source &&
-			   (merge_has_row(mi, STATE_ROW_YIELDED) ||
-			    merge_has_row(mi, STATE_ROW_LEFT))) {
-			/* The row names an index of the source's old history.
-			 * Rows of other kinds are saved or deleted anyway. */
+		} else if (row_may_be_outdated(s, mi)) {
 			add_row(s, mi, in, out);
 		}
 		break;

@@ -193,6 +193,22 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	return false;
 }
 
+/* May the value stay for another route to replace? That route takes it for
+ * superseded. So a value that has to be saved, or listed as a conflict, is
+ * deleted here first. */
+static bool may_offer(const struct route_env *env, const struct batch_item *it,
+		      const struct reconcile_out *out,
+		      const struct reconcile_in *in)
+{
+	if (!in->wanted || !shared_may_offer(env, it)) {
+		return false;
+	}
+	if (shared_is_routes_value(in)) {
+		return true;
+	}
+	return !out->conflict && !decide_rescues(env, in, out);
+}
+
 /* The verdict is DELETE: the source lacks the key. */
 static void set_delete(struct apply *a, struct batch_item *it,
 		       const struct reconcile_out *out,
@@ -202,7 +218,7 @@ static void set_delete(struct apply *a, struct batch_item *it,
 		return;
 	}
 	it->source_index = KV_MAX(it->source_index, in->source.index);
-	if (in->wanted && shared_may_offer(a->env, it)) {
+	if (may_offer(a->env, it, out, in)) {
 		/* Another route has the key, too: it takes the value over. */
 		it->conflict = false;
 		it->shared.offered = true;

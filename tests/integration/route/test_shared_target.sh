@@ -123,7 +123,18 @@ await 30 all_targets_have /late 22
 equal conflicts 0 "$(sum conflicts)"
 
 note "the other order, by a reload"
+stop_current
+gather_conf one two ", conflict: target-wins"
+start_six_routes
 put_at_root one/late 1
+await 30 all_targets_have /late 1
+value_stays /late 1
+gather_conf two one ", conflict: target-wins"
+proc_signal "$AGENT" HUP
+await 30 all_targets_have /late 22
+value_stays /late 22
+gather_conf one two
+proc_signal "$AGENT" HUP
 await 30 all_targets_have /late 1
 gather_conf two one
 proc_signal "$AGENT" HUP
@@ -167,5 +178,16 @@ check "resume" "$KVMIRROR" ctl resume two -c conf.yaml
 await 30 status_mentions two '^  deleted ' --key /given
 grep -q ': given up by the route that owned it$' out || fail "$(cat out)"
 refuse "it is gone" 1 "$KVMIRROR" store exists "sqlite:$T/given.db" /given
+
+note "a client's value is saved before the second route's replaces it"
+put_at_root one/edited 1
+await 30 status_mentions one ': mirrored' --key /edited
+put_at_root two/edited 2
+await 30 status_mentions two 'another route writes it' --key /edited
+put_key "sqlite:$T/given.db" /edited theirs
+del_at_root one/edited
+await 30 key_is "sqlite:$T/given.db" /edited 2
+check "the conflict is listed" status_mentions one /edited --list conflicts
+check "the value is saved" key_is "sqlite:$(compgen -G "$T/given.state-saved-one-*.sqlite")" /edited theirs
 stop_current
 note done
