@@ -67,11 +67,14 @@ static void claim_heir(const struct claims *c, struct state_claim *claim)
 
 /* The other route has put this value, or is about to. */
 static void claim_put(const struct claims *c, struct state_claim *claim,
-		      const struct kv_hash *put)
+		      const struct kv_hash *put, bool is_stale)
 {
 	struct state_put *p = arena_alloc(c->arena, sizeof *p);
 
-	*p = (struct state_put){*put, c->before, claim->put};
+	*p = (struct state_put){.hash = *put,
+				.before = c->before,
+				.is_stale = is_stale,
+				.next = claim->put};
 	claim->put = p;
 }
 
@@ -101,7 +104,8 @@ static int claim_rows(struct claims *c, struct kv_err *err)
 			if (c->before && claim->holder == 0) {
 				claim->holder = c->other->route;
 			}
-			claim_put(c, claim, &r->hash);
+			claim_put(c, claim, &r->hash,
+				  r->kind == STATE_ROW_STALE);
 		}
 	}
 	return status;
@@ -151,7 +155,7 @@ static int claim_intents(struct claims *c, struct kv_err *err)
 		if (!intents[i].to_reread) {
 			claim_heir(c, found->claim);
 		}
-		claim_put(c, found->claim, &intents[i].hash);
+		claim_put(c, found->claim, &intents[i].hash, false);
 	}
 	return status;
 }

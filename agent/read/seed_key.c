@@ -291,15 +291,20 @@ static void add_read_of_lent(struct seed *s, const struct merge_item *mi)
 	it->why = DELETE_NOT;
 }
 
-/* Was the key left to another route, whose value may still be there? Such a row
- * has no version. */
-static bool was_left_to_route(const struct seed *s, const struct merge_item *mi)
+/* The route has yielded the key. May the target have another route's value? The
+ * row has the version of a client's value, but never that of a route's. */
+static bool may_be_routes_value(const struct seed *s,
+				const struct merge_item *mi)
 {
-	if (!shared_is(s->env) || mi->source == NULL || mi->target == NULL) {
+	struct store_version yielded_to;
+
+	if (!shared_is(s->env) || mi->source == NULL || mi->target == NULL ||
+	    !merge_has_row(mi, STATE_ROW_YIELDED)) {
 		return false;
 	}
-	return merge_has_row(mi, STATE_ROW_YIELDED) &&
-	       mi->row->version_a == 0 && mi->row->version_b == 0;
+	yielded_to =
+	    (struct store_version){mi->row->version_a, mi->row->version_b};
+	return !store_version_eq(yielded_to, mi->target->version);
 }
 
 /* The scan finds nothing to write. Must the row be saved all the same? */
@@ -308,7 +313,7 @@ static bool row_may_be_outdated(const struct seed *s,
 {
 	/* The routes may have been reordered. shared_decide() checks that
 	 * before the row is saved. */
-	if (was_left_to_route(s, mi)) {
+	if (may_be_routes_value(s, mi)) {
 		return true;
 	}
 	/* The row names an index of the source's old history. Rows of other

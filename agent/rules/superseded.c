@@ -62,15 +62,22 @@ static bool is_value_of_intent(struct superseded_route route,
 	return false;
 }
 
-/* Has another route left the value behind, because its source deleted it? */
+/* Has another route left the value behind, because its source deleted it? Not
+ * if a route holds the delete of that value now. */
 static bool is_given_up(const struct reconcile_in *in)
 {
+	bool is_put = false;
+
 	for (const struct state_put *p = in->others; p != NULL; p = p->next) {
-		if (kv_hash_eq(&p->hash, &in->target.hash)) {
-			return in->given;
+		if (!kv_hash_eq(&p->hash, &in->target.hash)) {
+			continue;
 		}
+		if (p->is_stale) {
+			return false;
+		}
+		is_put = true;
 	}
-	return false;
+	return is_put && in->given;
 }
 
 static bool may_have_gone_back(struct superseded_route route,

@@ -155,7 +155,8 @@ struct slice state_other_key(const struct state_other *o, struct slice key,
 
 struct state_put {
 	struct kv_hash hash;
-	bool before; /* that route has a higher rank than this one */
+	bool before;   /* that route has a higher rank than this one */
+	bool is_stale; /* its row is STALE, for example because of a hold */
 	struct state_put *next;
 };
 

@@ -538,6 +538,7 @@ class Trouble(Played):
     def test_not_while_hidden(self):
         self.open(route("a"))
         self.see("#say", "The route is following")
+        self.addCleanup(self.driver.set_window_rect, 0, 0, 1280, 900)
         self.driver.minimize_window()
         self.until("a hidden page", lambda: self.script(
             "return document.hidden && !asked"))

@@ -526,29 +526,47 @@ static void a_key_is_passed_to_the_next_rank(void **state KV_UNUSED)
 	finish(l, "theirs");
 }
 
-/* While this route was down, the other one gave the key up and put it again.
- * Then its source lost the key, and its fuse holds the delete. */
-static void another_routes_held_value_stays(void **state KV_UNUSED)
+/* The other route's source has lost the key, and its fuse holds the delete. */
+static void hold_key(struct lab *l, int64_t route)
 {
-	struct lab *l = new_lab(true);
 	struct state_row row = {
 	    .key = slice_str(KEY),
 	    .kind = STATE_ROW_STALE,
 	    .source_index = 1,
 	    .hash = content_hash((struct content){.value = slice_str("held")})};
-	struct state_commit hold = {.rows = &row, .n_rows = 1};
+	struct state_commit hold = {.route = route, .rows = &row, .n_rows = 1};
 	struct kv_err err = {0};
 
+	lab_put(&l->target, KEY, "held", FAKE_FOREIGN);
+	assert_int_equal(state_commit(l->state, &hold, &err), KV_OK);
+}
+
+/* While this route was down, the other one gave the key up and put it again. */
+static void another_routes_held_value_stays(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+	int64_t other;
+
 	start_shared(l);
-	hold.route = link_other(l, LOWER);
+	other = link_other(l, LOWER);
 	open_intent(l, l->route->env.route,
 		    (struct state_intent){.to_reread = true});
 	lab_crash(l);
-	lab_put(&l->target, KEY, "held", FAKE_FOREIGN);
 	lab_start(l);
-	assert_int_equal(state_commit(l->state, &hold, &err), KV_OK);
+	hold_key(l, other);
 	(void)link_other(l, LOWER);
 	finish(l, "held");
+}
+
+static void a_held_value_stays_if_the_key_is_parked(void **state KV_UNUSED)
+{
+	for (int reports_deletes = 0; reports_deletes <= 1; reports_deletes++) {
+		struct lab *l = new_lab(reports_deletes);
+
+		give_parked_key(l);
+		hold_key(l, link_other(l, LOWER));
+		finish(l, "held");
+	}
 }
 
 int main(void)
@@ -571,6 +589,7 @@ int main(void)
 	    cmocka_unit_test(a_route_without_a_row_passes_to_any_rank),
 	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
 	    cmocka_unit_test(another_routes_held_value_stays),
+	    cmocka_unit_test(a_held_value_stays_if_the_key_is_parked),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);

@@ -135,6 +135,9 @@ static enum delete_why why_delete_given(const struct route_env *env,
 {
 	uint64_t index;
 
+	if (!in->given && !row_is_ours(&it->row)) {
+		return DELETE_NOT; /* another route owns the value again */
+	}
 	if (it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED) {
 		return it->why;
 	}
@@ -200,10 +203,13 @@ static bool may_offer(const struct route_env *env, const struct batch_item *it,
 		      const struct reconcile_out *out,
 		      const struct reconcile_in *in)
 {
+	bool is_in_ledger = row_is_ours(&it->row) &&
+			    kv_hash_eq(&it->row.hash, &in->target.hash);
+
 	if (!in->wanted || !shared_may_offer(env, it)) {
 		return false;
 	}
-	if (shared_is_routes_value(in)) {
+	if (shared_is_routes_value(in) && !is_in_ledger) {
 		return true;
 	}
 	return !out->conflict && !decide_rescues(env, in, out);

@@ -148,46 +148,4 @@ stop_current
 note "check says who shares a target, and who has the say"
 "$KVMIRROR" check -c conf.yaml >out || fail "check: $?"
 grep -q "two-zk.*one-zk" out || fail "$(cat out)"
-
-note "the first lets go of a key that the second has lost unawares: status says why it went"
-# A file as the target: at a server, a route deletes the key itself for as long as
-# a write from before its start could arrive.
-cat >conf.yaml <<-END
-	state: $T/given.state
-	routes:
-	  - {name: one, source: '$(etcd_uri e /one)', target: 'sqlite:$T/given.db'}
-	  - {name: two, source: '$(etcd_uri e /two)', target: 'sqlite:$T/given.db'}
-END
-# status_mentions ROUTE TEXT [OPTION...]: status has this text.
-status_mentions() { "$KVMIRROR_RELEASE" status "$1" -c conf.yaml "${@:3}" >out && grep -q "$2" out; }
-agent_start "$AGENT" run -c conf.yaml
-await 30 status_mentions one ': FOLLOWING'
-await 30 status_mentions two ': FOLLOWING'
-put_at_root one/given 1
-await 30 status_mentions one ': mirrored' --key /given
-put_at_root two/given 2
-await 30 status_mentions two 'another route writes it' --key /given
-check "pause" "$KVMIRROR" ctl pause two -c conf.yaml
-await 30 status_mentions two ': PAUSED'
-del_at_root two/given
-del_at_root one/given
-await 30 status_mentions one '/given: \(deleted\|not known\)' --key /given
-equal "it is left to the second" 1 "$("$KVMIRROR" store get "sqlite:$T/given.db" /given)"
-# A route takes the keys that it was given before the changes of its source.
-check "resume" "$KVMIRROR" ctl resume two -c conf.yaml
-await 30 status_mentions two '^  deleted ' --key /given
-grep -q ': given up by the route that owned it$' out || fail "$(cat out)"
-refuse "it is gone" 1 "$KVMIRROR" store exists "sqlite:$T/given.db" /given
-
-note "a client's value is saved before the second route's replaces it"
-put_at_root one/edited 1
-await 30 status_mentions one ': mirrored' --key /edited
-put_at_root two/edited 2
-await 30 status_mentions two 'another route writes it' --key /edited
-put_key "sqlite:$T/given.db" /edited theirs
-del_at_root one/edited
-await 30 key_is "sqlite:$T/given.db" /edited 2
-check "the conflict is listed" status_mentions one /edited --list conflicts
-check "the value is saved" key_is "sqlite:$(compgen -G "$T/given.state-saved-one-*.sqlite")" /edited theirs
-stop_current
 note done

@@ -145,6 +145,20 @@ static void another_routes_value_is_once_given_up(void **state KV_UNUSED)
 	assert_true(is_superseded(&k));
 }
 
+static void a_value_that_another_route_holds_is_not(void **state KV_UNUSED)
+{
+	struct state_put held = {.hash = kv_hash(slice_str("theirs")),
+				 .is_stale = true};
+	struct state_put given_earlier = {.hash = held.hash, .next = &held};
+	struct key k;
+
+	set_up(&k);
+	k.in.others = &given_earlier;
+	k.in.target.hash = held.hash;
+	k.in.given = true;
+	assert_false(is_superseded(&k));
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -155,6 +169,7 @@ int main(void)
 	    cmocka_unit_test(an_unanswered_write_is_the_routes_own),
 	    cmocka_unit_test(a_leased_key_is_known_by_its_version),
 	    cmocka_unit_test(another_routes_value_is_once_given_up),
+	    cmocka_unit_test(a_value_that_another_route_holds_is_not),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -1,0 +1,126 @@
+#!/usr/bin/env bash
+# test_shared_handover.sh: what becomes of the target's value when a key passes
+# from one route to another. The target is a file, because at a server a route
+# deletes the key itself for as long as a write from before its start could arrive.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+
+need_etcd
+cd "$T" || exit 1
+etcd_start e
+
+# handover_conf FIRST SECOND: the two routes of the current case, in that order.
+handover_conf() {
+	cat >conf.yaml <<-END
+		state: $T/$CASE.state
+		routes:
+		  - {name: $1, source: '$(etcd_uri e "/$CASE/$1")', target: '$TARGET'$OPTIONS}
+		  - {name: $2, source: '$(etcd_uri e "/$CASE/$2")', target: '$TARGET'$OPTIONS}
+	END
+}
+# source_puts ROUTE VALUE [KEY]
+source_puts() { ectl e put "/$CASE/$1${3:-/k}" "$2" >/dev/null || fail "put $1"; }
+source_deletes() { ectl e del "/$CASE/$1/k" >/dev/null || fail "del $1"; }
+# status_mentions ROUTE TEXT [OPTION...]
+status_mentions() {
+	"$KVMIRROR_RELEASE" status "$1" -c conf.yaml "${@:3}" >out
+	grep -q "$2" out
+}
+tell_route() { check "ctl $*" "$KVMIRROR_RELEASE" ctl "$@" -c conf.yaml; }
+# first_has_saved VALUE
+first_has_saved() { key_is "sqlite:$(compgen -G "$T/$CASE.state-saved-one-*.sqlite")" /k "$1"; }
+
+# share_key CASE [OPTION: VALUE]: starts an agent. Both sources get /k.
+share_key() {
+	CASE=$1 OPTIONS=${2:+, $2} TARGET=sqlite:$T/$1.db
+	handover_conf one two
+	source_puts one 1
+	source_puts one 1 /other
+	agent_start agent run -c conf.yaml
+	await 30 status_mentions one ': FOLLOWING'
+	await 30 status_mentions two ': FOLLOWING'
+	source_puts two 2
+	await 30 status_mentions two 'another route writes it' --key /k
+}
+end_sharing() { proc_stop agent || fail "the agent ended with $?"; }
+
+give_to_paused_route() {
+	tell_route pause two
+	await 30 status_mentions two ': PAUSED'
+	source_deletes one
+	await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
+	check "the value is left to the second route" key_is "$TARGET" /k 1
+}
+
+# The first route finds the key missing, holds its delete, and is told to go ahead.
+lose_and_release() {
+	end_sharing
+	source_deletes one
+	source_puts one 1 /later
+	check "compact" ectl e compact "$(server_revision e)"
+	agent_start agent run -c conf.yaml
+	await 30 status_mentions one 'ctl release'
+	tell_route release one --hold "$(grep -om1 -- '--hold [0-9]*' out | cut -d' ' -f2)"
+	await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
+}
+
+note "the second source has lost the key too: status says why it went"
+share_key lost
+give_to_paused_route
+source_deletes two
+# A route takes the keys that it was given before the changes of its source.
+tell_route resume two
+await 30 status_mentions two '^  deleted ' --key /k
+grep -q ': given up by the route that owned it$' out || fail "$(cat out)"
+refuse "it is gone" 1 "$KVMIRROR" store exists "$TARGET" /k
+end_sharing
+
+for keep in 30d off; do
+	note "a client's value is a conflict, with keep_replaced: $keep"
+	share_key "edited-$keep" "keep_replaced: $keep"
+	put_key "$TARGET" /k theirs
+	source_deletes one
+	await 30 key_is "$TARGET" /k 2
+	check "the conflict is listed" status_mentions one /k --list conflicts
+	[ "$keep" = off ] || check "the value is saved" first_has_saved theirs
+	end_sharing
+done
+
+note "a released value is saved"
+share_key released "max_delete: 0"
+lose_and_release
+await 30 key_is "$TARGET" /k 2
+check "the value is saved" first_has_saved 1
+end_sharing
+
+note "also if the second route was given the same value earlier"
+share_key again "max_delete: 0"
+give_to_paused_route
+source_puts one 1
+await 30 status_mentions one ': mirrored' --key /k
+lose_and_release
+tell_route resume two
+await 30 key_is "$TARGET" /k 2
+check "the value is saved" first_has_saved 1
+end_sharing
+
+note "a new order changes the winner under drift: keep"
+share_key reordered "drift: keep"
+handover_conf two one
+proc_signal agent HUP
+await 30 key_is "$TARGET" /k 2
+end_sharing
+
+note "also if the second route last saw a client's value"
+share_key yielded "drift: keep"
+source_deletes one
+await 30 status_mentions two ': mirrored' --key /k
+put_key "$TARGET" /k theirs
+tell_route reconcile two
+await 30 status_mentions two '"yielded"' --key /k --json
+source_puts one 11
+await 30 key_is "$TARGET" /k 11
+handover_conf two one
+proc_signal agent HUP
+await 30 key_is "$TARGET" /k 2
+end_sharing
+note done
