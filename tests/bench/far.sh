@@ -227,6 +227,17 @@ far_burst() {
 	done
 }
 
+# A backup of ZooKeeper reads the tree again for its directories. A restore asks
+# for the ACLs that new znodes inherit, which adds a round trip to each write.
+far_backup() {
+	FROM=zk://127.0.0.1:${LINE_PORT[far]}/k TO=sqlite:$T/to-backup
+	seconds far-backup backup
+	row "zk, 100 ms away: a backup, s" "$(median "$T/far-backup.n")" '' '' '' ''
+	FROM=$TO TO=zk://127.0.0.1:${LINE_PORT[far]}/restored
+	seconds far-restore restore
+	row "  its restore, s" "$(median "$T/far-restore.n")" '' '' '' ''
+}
+
 far_kind() {
 	local side where name
 
@@ -241,6 +252,11 @@ far_kind() {
 		for where in near far; do
 			far_ends "$side" "$where" \
 				"$([ "$side" = source ] && echo /k || echo "/$where")"
+			# Measure a plain copy, not a backup or a restore.
+			case $name in
+			zk-source) TO+='?attributes=drop' ;;
+			zk-target) TO+='?acls=open' ;;
+			esac
 			seconds "$name-copy-$where" "$name-$where"
 			seconds "$name-again-$where" "$name-$where"
 		done
@@ -251,6 +267,7 @@ far_kind() {
 		far_burst "$side"
 	done
 	far_stream
+	[ "$1" != zk ] || far_backup
 	proc_kill far
 	proc_stop "far-$1"
 	rm -rf "$T/data-far-$1" "$T"/from-* "$T"/to-* "$T"/lag-* "$T"/far.*
