@@ -291,29 +291,27 @@ static void add_read_of_lent(struct seed *s, const struct merge_item *mi)
 	it->why = DELETE_NOT;
 }
 
-/* The route has yielded the key. May the target have another route's value? The
- * row has the version of a client's value, but never that of a route's. */
+/* May the target have another route's value for a key that was yielded? The row
+ * has a hash only if the key was yielded to a client. */
 static bool may_be_routes_value(const struct seed *s,
-				const struct merge_item *mi)
+				const struct merge_item *mi,
+				const struct reconcile_in *in)
 {
-	struct store_version yielded_to;
-
-	if (!shared_is(s->env) || mi->source == NULL || mi->target == NULL ||
-	    !merge_has_row(mi, STATE_ROW_YIELDED)) {
+	if (!shared_is(s->env) || mi->source == NULL || mi->target == NULL) {
 		return false;
 	}
-	yielded_to =
-	    (struct store_version){mi->row->version_a, mi->row->version_b};
-	return !store_version_eq(yielded_to, mi->target->version);
+	return merge_has_row(mi, STATE_ROW_YIELDED) &&
+	       !kv_hash_eq(&mi->row->hash, &in->target.hash);
 }
 
 /* The scan finds nothing to write. Must the row be saved all the same? */
 static bool row_may_be_outdated(const struct seed *s,
-				const struct merge_item *mi)
+				const struct merge_item *mi,
+				const struct reconcile_in *in)
 {
 	/* The routes may have been reordered. shared_decide() checks that
 	 * before the row is saved. */
-	if (may_be_routes_value(s, mi)) {
+	if (may_be_routes_value(s, mi, in)) {
 		return true;
 	}
 	/* The row names an index of the source's old history. Rows of other
@@ -331,7 +329,7 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 	case RECONCILE_NOTHING:
 		if (out->hand_over) {
 			add_read(s, mi);
-		} else if (row_may_be_outdated(s, mi)) {
+		} else if (row_may_be_outdated(s, mi, in)) {
 			add_row(s, mi, in, out);
 		}
 		break;

@@ -68,6 +68,10 @@ static bool is_given_up(const struct reconcile_in *in)
 {
 	bool is_put = false;
 
+	if (in->row != NULL && in->row->kind == STATE_ROW_STALE &&
+	    is_value_of_row(in)) {
+		return false;
+	}
 	for (const struct state_put *p = in->others; p != NULL; p = p->next) {
 		if (!kv_hash_eq(&p->hash, &in->target.hash)) {
 			continue;

@@ -527,17 +527,17 @@ static void a_key_is_passed_to_the_next_rank(void **state KV_UNUSED)
 }
 
 /* The other route's source has lost the key, and its fuse holds the delete. */
-static void hold_key(struct lab *l, int64_t route)
+static void hold_key(struct lab *l, int64_t route, const char *value)
 {
 	struct state_row row = {
 	    .key = slice_str(KEY),
 	    .kind = STATE_ROW_STALE,
 	    .source_index = 1,
-	    .hash = content_hash((struct content){.value = slice_str("held")})};
+	    .hash = content_hash((struct content){.value = slice_str(value)})};
 	struct state_commit hold = {.route = route, .rows = &row, .n_rows = 1};
 	struct kv_err err = {0};
 
-	lab_put(&l->target, KEY, "held", FAKE_FOREIGN);
+	lab_put(&l->target, KEY, value, FAKE_FOREIGN);
 	assert_int_equal(state_commit(l->state, &hold, &err), KV_OK);
 }
 
@@ -553,20 +553,50 @@ static void another_routes_held_value_stays(void **state KV_UNUSED)
 		    (struct state_intent){.to_reread = true});
 	lab_crash(l);
 	lab_start(l);
-	hold_key(l, other);
+	hold_key(l, other, "held");
 	(void)link_other(l, LOWER);
 	finish(l, "held");
 }
 
+static bool is_held_by_other(struct lab *l)
+{
+	struct slice key = slice_str(KEY);
+	struct state_others others;
+	struct state_claim claim;
+	struct arena arena;
+	struct kv_err err = {0};
+	bool is_held = false;
+
+	arena_init(&arena);
+	shared_others(&l->route->env, &arena, &others);
+	assert_int_equal(
+	    state_claims(l->state, &others, &key, 1, &arena, &claim, &err),
+	    KV_OK);
+	for (const struct state_put *p = claim.put; p != NULL; p = p->next) {
+		is_held = is_held || p->is_stale;
+	}
+	arena_free(&arena);
+	return is_held;
+}
+
+static void hold_parked_key(bool reports_deletes, const char *value)
+{
+	struct lab *l = new_lab(reports_deletes);
+
+	give_parked_key(l);
+	hold_key(l, link_other(l, LOWER), value);
+	run_for(l, 3 * (uint64_t)LATE_MS);
+	assert_true(is_held_by_other(l));
+	finish(l, value);
+}
+
 static void a_held_value_stays_if_the_key_is_parked(void **state KV_UNUSED)
 {
-	for (int reports_deletes = 0; reports_deletes <= 1; reports_deletes++) {
-		struct lab *l = new_lab(reports_deletes);
-
-		give_parked_key(l);
-		hold_key(l, link_other(l, LOWER));
-		finish(l, "held");
-	}
+	hold_parked_key(true, "held");
+	hold_parked_key(false, "held");
+	/* The route's unanswered put had the same value. */
+	hold_parked_key(true, "brief");
+	hold_parked_key(false, "brief");
 }
 
 int main(void)

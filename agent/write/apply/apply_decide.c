@@ -135,9 +135,6 @@ static enum delete_why why_delete_given(const struct route_env *env,
 {
 	uint64_t index;
 
-	if (!in->given && !row_is_ours(&it->row)) {
-		return DELETE_NOT; /* another route owns the value again */
-	}
 	if (it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED) {
 		return it->why;
 	}
@@ -164,6 +161,13 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	    reconcile_row_is_at_both(&it->row) || it->tries.n_intents > 0;
 	enum delete_verdict verdict;
 
+	if (it->shared.given && !in->given && !row_is_ours(&it->row)) {
+		/* Another route owns the value again, and decides on it. */
+		it->source_index = KV_MAX(it->source_index, in->source.index);
+		batch_item_set_row(it, STATE_ROW_GONE, it->source_index, NULL);
+		done_or_wait(a, it, &in->target);
+		return false;
+	}
 	if (it->shared.given) {
 		it->why = why_delete_given(a->env, it, in);
 	}

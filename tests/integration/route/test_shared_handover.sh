@@ -43,6 +43,16 @@ share_key() {
 }
 end_sharing() { proc_stop agent || fail "the agent ended with $?"; }
 
+comparisons_of_first() { grep -c '"reconciled","route":"one"' agent.log; }
+first_has_compared() { [ "$(comparisons_of_first)" -gt "$1" ]; }
+compare_first() {
+	local before
+
+	before=$(comparisons_of_first)
+	tell_route reconcile one
+	await 30 first_has_compared "$before"
+}
+
 give_to_paused_route() {
 	tell_route pause two
 	await 30 status_mentions two ': PAUSED'
@@ -63,7 +73,7 @@ lose_and_release() {
 	await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
 }
 
-note "the second source has lost the key too: status says why it went"
+note "the second source has lost the key too: status says why it was deleted"
 share_key lost
 give_to_paused_route
 source_deletes two
@@ -92,7 +102,7 @@ await 30 key_is "$TARGET" /k 2
 check "the value is saved" first_has_saved 1
 end_sharing
 
-note "also if the second route was given the same value earlier"
+note "even if the second route was given the same value earlier"
 share_key again "max_delete: 0"
 give_to_paused_route
 source_puts one 1
@@ -110,7 +120,7 @@ proc_signal agent HUP
 await 30 key_is "$TARGET" /k 2
 end_sharing
 
-note "also if the second route last saw a client's value"
+note "even if the second route last saw a client's value"
 share_key yielded "drift: keep"
 source_deletes one
 await 30 status_mentions two ': mirrored' --key /k
@@ -118,9 +128,20 @@ put_key "$TARGET" /k theirs
 tell_route reconcile two
 await 30 status_mentions two '"yielded"' --key /k --json
 source_puts one 11
-await 30 key_is "$TARGET" /k 11
+await 30 status_mentions one ': mirrored' --key /k
+check "the first route has the key again" key_is "$TARGET" /k 11
 handover_conf two one
 proc_signal agent HUP
 await 30 key_is "$TARGET" /k 2
+end_sharing
+
+note "an accepted value stays if the client writes it again"
+share_key rewritten "conflict: target-wins"
+put_key "$TARGET" /k 2
+compare_first
+await 30 status_mentions two ': mirrored' --key /k
+put_key "$TARGET" /k 2
+compare_first
+check "the client's value stays" key_is "$TARGET" /k 2
 end_sharing
 note done

@@ -145,7 +145,7 @@ static void another_routes_value_is_once_given_up(void **state KV_UNUSED)
 	assert_true(is_superseded(&k));
 }
 
-static void a_value_that_another_route_holds_is_not(void **state KV_UNUSED)
+static void a_value_that_a_route_holds_is_not(void **state KV_UNUSED)
 {
 	struct state_put held = {.hash = kv_hash(slice_str("theirs")),
 				 .is_stale = true};
@@ -156,6 +156,11 @@ static void a_value_that_another_route_holds_is_not(void **state KV_UNUSED)
 	k.in.others = &given_earlier;
 	k.in.target.hash = held.hash;
 	k.in.given = true;
+	assert_false(is_superseded(&k));
+
+	given_earlier.next = NULL;
+	k.row.kind = STATE_ROW_STALE;
+	k.row.hash = held.hash;
 	assert_false(is_superseded(&k));
 }
 
@@ -169,7 +174,7 @@ int main(void)
 	    cmocka_unit_test(an_unanswered_write_is_the_routes_own),
 	    cmocka_unit_test(a_leased_key_is_known_by_its_version),
 	    cmocka_unit_test(another_routes_value_is_once_given_up),
-	    cmocka_unit_test(a_value_that_another_route_holds_is_not),
+	    cmocka_unit_test(a_value_that_a_route_holds_is_not),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
