@@ -168,14 +168,24 @@ static void change_all(struct suite *s)
 	AWAIT(s, suite_is(s, TARGET, "/k3", "new"));
 }
 
+/* Meddling can look like a restore, which makes the route start over. It then
+ * lists a conflict again if it had not yet sent the write. */
+static bool has_won_conflicts(struct suite *s, long long n)
+{
+	long long listed = suite_conflicts(s);
+
+	return suite_logged(s, "starting over") ? listed >= n : listed == n;
+}
+
 static void stream_source_wins(struct suite *s)
 {
 	agreement(s, NULL, NULL);
 	meddle(s);
 	change_all(s);
 	AWAIT(s, suite_same(s, "/f1"));
-	AWAIT(s, suite_conflicts(s) == 3);
+	AWAIT(s, has_won_conflicts(s, 3));
 	expect_conflict(s, "/k1");
+	CHECK(s, suite_listed(s, "conflicts", "/k2"));
 	expect_conflict(s, "/n1");
 	suite_put(s, TARGET, "/k1", "meddled");
 	suite_del(s, SOURCE, "/k1");
@@ -183,7 +193,9 @@ static void stream_source_wins(struct suite *s)
 	AWAIT(s, suite_is(s, TARGET, "/k3", "newer"));
 	/* A delete wins as well. */
 	AWAIT(s, suite_is(s, TARGET, "/k1", NULL));
-	AWAIT(s, suite_conflicts(s) == 4);
+	AWAIT(s, has_won_conflicts(s, 4));
+	AWAIT(s, suite_logged(s, "\"source\":\"absent\""));
+	CHECK(s, !suite_listed(s, "conflicts", "/k3"));
 	foreign_is_left(s);
 	suite_stop(s);
 }
