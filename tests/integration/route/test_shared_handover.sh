@@ -22,8 +22,7 @@ source_puts() { ectl e put "/$CASE/$1${3:-/k}" "$2" >/dev/null || fail "put $1";
 source_deletes() { ectl e del "/$CASE/$1/k" >/dev/null || fail "del $1"; }
 # status_mentions ROUTE TEXT [OPTION...]
 status_mentions() {
-	"$KVMIRROR_RELEASE" status "$1" -c conf.yaml "${@:3}" >out
-	grep -q "$2" out
+	"$KVMIRROR_RELEASE" status "$1" -c conf.yaml "${@:3}" >out && grep -q "$2" out
 }
 tell_route() { check "ctl $*" "$KVMIRROR_RELEASE" ctl "$@" -c conf.yaml; }
 # first_has_saved VALUE
@@ -90,7 +89,7 @@ for keep in 30d off; do
 	put_key "$TARGET" /k theirs
 	source_deletes one
 	await 30 key_is "$TARGET" /k 2
-	check "the conflict is listed" status_mentions one /k --list conflicts
+	check "the conflict is listed" status_mentions one '"key":"/k"' --list conflicts --json
 	[ "$keep" = off ] || check "the value is saved" first_has_saved theirs
 	end_sharing
 done
