@@ -1,7 +1,7 @@
 # kvmirror: libraries by folder (their link order is the direction of the
 # dependencies), the program, the tests.
 cmake_minimum_required(VERSION 3.25)
-project(kvmirror VERSION 0.4.0 LANGUAGES C) # after a change, run deploy/copy-version.sh
+project(kvmirror VERSION 0.5.0 LANGUAGES C) # after a change, run deploy/copy-version.sh
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
