@@ -75,9 +75,10 @@ struct store {
 	/* NULL, or a static text that follows "URI can only be a source: ".
 	 * Writes, and routes with this target, are then refused. */
 	const char *only_source;
-	/* NULL, or: would a file with this name give keys without its
-	 * extension? */
+	/* Unused. It remains for backends that set it. */
 	bool (*drops_extension)(const struct store *st, const char *name);
+	/* Only for the backends of this library; see files.h there. */
+	struct store_files *files;
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

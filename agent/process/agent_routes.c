@@ -235,9 +235,9 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		flags.source |= r->pass.adopt->since != 0 ? STORE_WAY_BACK : 0;
 	}
 	status =
-	    sources_get(&a->sources, a->p.registry, a->p.sched, r->conf.source,
-			flags.source | (is_target_of_other(r) ? create : 0),
-			&r->source, err);
+	    sources_get_for(&a->sources, a->p.registry, a->p.sched, &r->conf,
+			    flags.source | (is_target_of_other(r) ? create : 0),
+			    &r->source, err);
 	if (status != KV_OK) {
 		count_blame(err, COUNT_SOURCE);
 		return err->status;

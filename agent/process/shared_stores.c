@@ -1,6 +1,7 @@
 /* shared_stores.c: the stores that the routes of a process read from. */
 #include "agent/process/shared_stores.h"
 
+#include "agent/read/excluded_files.h"
 #include "store/base/hash.h"
 #include "store/base/mem.h"
 
@@ -9,6 +10,7 @@ struct source {
 	struct store *store;
 	unsigned flags; /* with which it was opened */
 	unsigned users;
+	bool is_private;
 };
 
 /* The list for all URIs with this file or first server, and this prefix. */
@@ -67,7 +69,7 @@ static struct source *find(struct sources *s, const struct uri *uri,
 	for (struct list *l = list->next; l != list; l = l->next) {
 		struct source *src = kv_container_of(l, struct source, link);
 
-		if (src->flags == flags &&
+		if (!src->is_private && src->flags == flags &&
 		    same_uri(store_uri(src->store), uri)) {
 			return src;
 		}
@@ -75,9 +77,17 @@ static struct source *find(struct sources *s, const struct uri *uri,
 	return NULL;
 }
 
-int sources_get(struct sources *s, const struct store_registry *registry,
-		struct sched *sched, const char *text, unsigned flags,
-		struct store **out, struct kv_err *err)
+static bool must_be_private(const struct conf_route *route,
+			    const struct store *st)
+{
+	return route != NULL && excluded_files_apply(route, st);
+}
+
+/* `route` may be NULL. */
+static int get(struct sources *s, const struct store_registry *registry,
+	       struct sched *sched, const char *text, unsigned flags,
+	       const struct conf_route *route, struct store **out,
+	       struct kv_err *err)
 {
 	struct source *src;
 	struct uri *uri;
@@ -89,7 +99,7 @@ int sources_get(struct sources *s, const struct store_registry *registry,
 	}
 	src = find(s, uri, flags);
 	uri_free(uri);
-	if (src != NULL) {
+	if (src != NULL && !must_be_private(route, src->store)) {
 		PRE(src->users > 0);
 		src->users++;
 		*out = src->store;
@@ -101,12 +111,30 @@ int sources_get(struct sources *s, const struct store_registry *registry,
 		kv_free(src);
 		return rv;
 	}
+	if (must_be_private(route, src->store)) {
+		src->is_private = true;
+		excluded_files_hide(route, src->store);
+	}
 	src->flags = flags;
 	src->users = 1;
 	list_init(&src->link);
 	list_push_back(list_of(s, store_uri(src->store)), &src->link);
 	*out = src->store;
 	return KV_OK;
+}
+
+int sources_get(struct sources *s, const struct store_registry *registry,
+		struct sched *sched, const char *uri, unsigned flags,
+		struct store **out, struct kv_err *err)
+{
+	return get(s, registry, sched, uri, flags, NULL, out, err);
+}
+
+int sources_get_for(struct sources *s, const struct store_registry *registry,
+		    struct sched *sched, const struct conf_route *route,
+		    unsigned flags, struct store **out, struct kv_err *err)
+{
+	return get(s, registry, sched, route->source, flags, route, out, err);
 }
 
 static struct source *source_of(struct sources *s, const struct store *st)

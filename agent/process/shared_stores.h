@@ -6,6 +6,7 @@
 #define KV_SHARED_STORES_H
 
 #include "agent/process/buckets.h"
+#include "conf/conf.h"
 #include "store/store.h"
 
 /* Zero-fill it before use. */
@@ -19,6 +20,13 @@ struct sources {
 int sources_get(struct sources *s, const struct store_registry *registry,
 		struct sched *sched, const char *uri, unsigned flags,
 		struct store **out, struct kv_err *err) KV_MUSTCHECK;
+
+/* The same for the source of a route. A folder from which the route excludes
+ * files is not shared. */
+int sources_get_for(struct sources *s, const struct store_registry *registry,
+		    struct sched *sched, const struct conf_route *route,
+		    unsigned flags, struct store **out,
+		    struct kv_err *err) KV_MUSTCHECK;
 
 /* Gives a store back; the caller may have no request outstanding there. The
  * last user closes it. `closed` (may be NULL) is called when that is done, or

@@ -1,6 +1,8 @@
-/* filter_log.c: logs the warnings of one scan about a route's filters. */
+/* filter_log.c: logs the warnings of a scan or a watch about a route's filters.
+ */
 #include "agent/read/filter_log.h"
 
+#include "agent/read/change.h"
 #include "agent/read/forecast.h"
 #include "store/base/log.h"
 #include "store/extra/backup.h"
@@ -15,6 +17,7 @@ void filter_log_begin(struct filter_log *l, const struct route_env *env)
 
 	if (env->adopt == NULL && !env->conf->way_back) {
 		pattern_use_init(&l->patterns, env->conf);
+		l->source = env->source;
 		l->names_unmatched = env->lists.keys == 0 && !restores_znodes;
 	}
 }
@@ -81,20 +84,49 @@ void filter_log_released(struct filter_log *l, struct slice key)
 	    key);
 }
 
-/* A pattern that can never match was named when the settings were read. */
-void filter_log_end(struct filter_log *l)
+static void warn_of_pattern(const struct filter_log *l, struct pattern *p)
 {
 	char text[KV_ERR_TEXT_MAX];
 
+	if (!p->is_logged) {
+		p->is_logged = true;
+		LOG_WARN("check this pattern",
+			 LOG_S("route", l->patterns.conf->name),
+			 LOG_S("reason", pattern_warning(p, text)));
+	}
+}
+
+void filter_log_changes(struct filter_log *l, const struct store_batch *batch)
+{
+	if (l->patterns.n == 0 || l->patterns.conf->n_exclude == 0) {
+		return;
+	}
+	for (size_t i = 0; i < batch->n; i++) {
+		if (!change_is_delete(l->patterns.conf, &batch->changes[i])) {
+			pattern_use_add(&l->patterns, batch->changes[i].key);
+		}
+	}
 	for (size_t i = 0; i < l->patterns.n; i++) {
-		const struct pattern *p = &l->patterns.patterns[i];
+		if (pattern_flaw_of(&l->patterns.patterns[i]) ==
+		    PATTERN_LEAKS) {
+			warn_of_pattern(l, &l->patterns.patterns[i]);
+		}
+	}
+}
+
+/* A pattern that can never match was named when the settings were read. */
+void filter_log_end(struct filter_log *l)
+{
+	if (l->patterns.n > 0) {
+		excluded_files_count(l->source, &l->patterns, NULL);
+	}
+	for (size_t i = 0; i < l->patterns.n; i++) {
+		struct pattern *p = &l->patterns.patterns[i];
 		enum pattern_flaw flaw = pattern_flaw_of(p);
 
 		if (flaw == PATTERN_LEAKS ||
 		    (flaw == PATTERN_UNMATCHED && l->names_unmatched)) {
-			LOG_WARN("check this pattern",
-				 LOG_S("route", l->patterns.conf->name),
-				 LOG_S("reason", pattern_warning(p, text)));
+			warn_of_pattern(l, p);
 		}
 	}
 	pattern_use_free(&l->patterns);

@@ -1,5 +1,6 @@
 /* filter_log.h: warns when a route's filters do not do what they seem to, as
- * far as a scan shows that. A dry run has findings instead (forecast.h). */
+ * far as a scan or a watch shows that. A dry run has findings instead
+ * (forecast.h). */
 #ifndef KV_FILTER_LOG_H
 #define KV_FILTER_LOG_H
 
@@ -9,6 +10,7 @@
 /* A zero-filled one logs nothing. */
 struct filter_log {
 	struct pattern_use patterns;
+	const struct store *source;
 	bool names_unmatched;
 	bool has_unlisted; /* see forecast_is_unlisted() */
 	bool has_released;
@@ -16,6 +18,8 @@ struct filter_log {
 
 void filter_log_begin(struct filter_log *l, const struct route_env *env);
 void filter_log_page(struct filter_log *l, const struct store_page *page);
+/* Warns at once of a key below an excluded name. */
+void filter_log_changes(struct filter_log *l, const struct store_batch *batch);
 /* The target has the copy of a key that the filters now leave out. */
 void filter_log_released(struct filter_log *l, struct slice key);
 /* May an unreadable key that is not included hide keys that are? */

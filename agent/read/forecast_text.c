@@ -4,6 +4,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "agent/read/excluded_files.h"
 #include "agent/read/forecast.h"
 #include "agent/write/dropped.h"
 #include "store/base/text/shown.h"
@@ -281,6 +282,10 @@ static void describe_settings(struct forecast *f)
 void forecast_finish(struct forecast *f)
 {
 	outline_finish(&f->outline);
+	if (f->purpose == FORECAST_COPY) {
+		excluded_files_count(f->source, &f->patterns,
+				     &f->seen[FINDING_EXCLUDED]);
+	}
 	add(f, FINDING_LEFT_OUT, f->saved.left_out, "%s",
 	    f->saved.left_out_text);
 	add_keys(f, FINDING_UNREADABLE, "unreadable",

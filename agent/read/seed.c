@@ -441,6 +441,7 @@ void seed_start(struct seed *s, bool dry)
 	    .worker = env->state == NULL ? NULL : env->worker,
 	    .state = env->state,
 	    .route = env->route,
+	    .has_new_filters = s->has_new_filters,
 	    .source_epoch = &env->history.source_epoch,
 	    .target_epoch = &env->history.target_epoch,
 	    .reads = &env->pace.bytes_in,

@@ -108,6 +108,7 @@ struct seed {
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct lasting lasting;
+	bool has_new_filters;	   /* the owner sets it: see merge_params */
 	struct filter_log filters; /* of a real run */
 	struct forecast *forecast; /* of a dry run, else NULL */
 	struct dropped dropped;	   /* goes on counting after the scan */

@@ -12,6 +12,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/read/excluded_files.h"
 #include "conf/glob.h"
 #include "conf/settings.h"
 #include "store/base/files/input.h"
@@ -143,6 +144,10 @@ void route_fingerprint(const struct conf_route *conf,
 
 	*filters = NULL;
 	append_filters(filters, conf);
+	/* Older versions copied the keys of such files. */
+	if (excluded_files_apply(conf, source)) {
+		append(filters, "exclude_files", "yes");
+	}
 	if (conf->meta_prefix != NULL) {
 		append(filters, "meta_prefix", conf->meta_prefix);
 	}

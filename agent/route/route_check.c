@@ -5,7 +5,6 @@
 #include "agent/route/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/rules/filter.h"
-#include "store/base/log.h"
 #include "store/extra/source.h"
 
 static int check_globs(char *const *globs, size_t n, const char *which,
@@ -15,42 +14,6 @@ static int check_globs(char *const *globs, size_t n, const char *which,
 	for (size_t i = 0; i < n; i++) {
 		if (check(globs[i], err) != KV_OK) {
 			return kv_wrap(err, "%s", which);
-		}
-	}
-	return KV_OK;
-}
-
-/* As in "secrets.*" or "*.y*ml". */
-static bool has_wild_extension(const char *glob)
-{
-	const char *dot = strrchr(glob, '.');
-
-	if (dot == NULL || dot == glob || dot[-1] == '/') {
-		return false;
-	}
-	return strchr(dot, '/') == NULL && strpbrk(dot, "*?") != NULL;
-}
-
-/* An exclude that names a file would publish what it is meant to keep out. */
-static int check_extensions(const struct conf_route *conf,
-			    const struct store *source, struct kv_err *err)
-{
-	for (size_t i = 0; i < conf->n_exclude; i++) {
-		if (store_drops_extensions(source) &&
-		    has_wild_extension(conf->exclude[i])) {
-			LOG_WARN_ONCE("this exclude matches keys, not the "
-				      "names of stripped or expanded files",
-				      LOG_S("route", conf->name),
-				      LOG_S("exclude", conf->exclude[i]));
-		}
-		if (store_drops_extension(source, conf->exclude[i])) {
-			return kv_fail(
-			    err, KV_BAD_ARGUMENT,
-			    "exclude '%s' would leave out no file: patterns "
-			    "match keys, and strip or expand removes this "
-			    "extension; to leave out a/b%s, exclude '/a/b' and "
-			    "'/a/b/**'",
-			    conf->exclude[i], strrchr(conf->exclude[i], '.'));
 		}
 	}
 	return KV_OK;
@@ -161,9 +124,6 @@ int route_check(const struct conf_route *conf, const struct store *source,
 	if (rv == KV_OK) {
 		rv = check_globs(conf->exclude, conf->n_exclude, "exclude",
 				 glob_check_exclude, err);
-	}
-	if (rv == KV_OK) {
-		rv = check_extensions(conf, source, err);
 	}
 	if (rv != KV_OK) {
 		return rv;

@@ -189,6 +189,7 @@ void route_begin_seed(struct route *r)
 	r->scan.run = r->check.source.run;
 	r->scan.keys = r->env.lists.keys;
 	plan_begin(&r->plan);
+	r->seed.has_new_filters = r->load.match == STATE_ROUTE_FILTERS;
 	seed_start(&r->seed, r->p.dry_run);
 	route_meanwhile_begin(r);
 	left_out_begin(&r->left_out.found, r->env.source, on_left_out);

@@ -77,7 +77,7 @@ static bool misses(const struct pattern_use *u, const struct pattern *p,
 	       filter_pass(u->conf, key) == p->excludes;
 }
 
-void pattern_use_add(struct pattern_use *u, struct slice key)
+void pattern_use_add_match(struct pattern_use *u, struct slice key)
 {
 	for (size_t i = 0; i < u->n; i++) {
 		struct pattern *p = &u->patterns[i];
@@ -87,6 +87,15 @@ void pattern_use_add(struct pattern_use *u, struct slice key)
 					     ? glob_excludes(p->glob, key)
 					     : glob_match(p->glob, key);
 		}
+	}
+}
+
+void pattern_use_add(struct pattern_use *u, struct slice key)
+{
+	pattern_use_add_match(u, key);
+	for (size_t i = 0; i < u->n; i++) {
+		struct pattern *p = &u->patterns[i];
+
 		if (p->example[0] == '\0' && misses(u, p, key)) {
 			(void)slice_print(key, p->example, sizeof p->example);
 		}

@@ -18,7 +18,8 @@ struct pattern {
 	char *glob;
 	bool excludes;
 	bool has_matched;
-	char *below; /* the glob for the keys below it, or NULL */
+	bool is_logged; /* for the owner */
+	char *below;	/* the glob for the keys below it, or NULL */
 	char
 	    example[SLICE_PRINT_MAX]; /* such a key that it has missed, or "" */
 };
@@ -34,6 +35,8 @@ void pattern_use_init(struct pattern_use *u, const struct conf_route *conf);
 void pattern_use_free(struct pattern_use *u);
 /* Call this for each key of the source, whether it passes or not. */
 void pattern_use_add(struct pattern_use *u, struct slice key);
+/* For an excluded file, or one of its keys: only notes which patterns match. */
+void pattern_use_add_match(struct pattern_use *u, struct slice key);
 
 enum pattern_flaw pattern_flaw_of(const struct pattern *p);
 /* Writes the warning, and returns `text`. PRE: it has a flaw. */

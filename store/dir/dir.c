@@ -92,6 +92,13 @@ static int dir_list(struct store *st, struct relist_listing *out, bool watched,
 			   watched ? &d->notice : NULL, out, err);
 }
 
+static bool dir_listed(struct store *st)
+{
+	struct dir *d = st->impl;
+
+	return excluded_publish(&d->folder.excluded);
+}
+
 static int dir_begin_reads(struct store *st, struct kv_err *err)
 {
 	struct dir *d = st->impl;
@@ -272,16 +279,6 @@ static int read_shape(const struct uri *u, struct shape *shape,
 	return rv;
 }
 
-/* The store need not be open. */
-static bool drops_extension(const struct store *st, const char *name)
-{
-	struct shape shape = {0};
-	struct kv_err err = {0};
-
-	return read_shape(st->uri, &shape, &err) == KV_OK &&
-	       shape_extension_of(&shape, slice_str(name)) != NULL;
-}
-
 /* Reads all options into the store and `backend`. */
 static int configure(struct store *st, struct relist_backend *backend,
 		     struct kv_err *err)
@@ -312,7 +309,8 @@ static int configure(struct store *st, struct relist_backend *backend,
 		    "remove the options trim, strip, expand and hidden";
 	}
 	if (d->folder.shape.n_extensions > 0) {
-		st->drops_extension = drops_extension;
+		excluded_init(&d->folder.excluded, st, &d->folder.shape);
+		st->files = &d->folder.excluded.calls;
 	}
 	d->busy.wait_ms = d->folder.create ? 0 : (uint32_t)wait;
 	d->busy.quiet_ms = backend->quiet_ms;
@@ -370,6 +368,7 @@ static int dir_open(struct store *st, struct kv_err *err)
 		return kv_fail(err, KV_NO_MEMORY, "no memory to open a store");
 	}
 	relist_explain_unreadable(d->relist);
+	relist_on_listed(d->relist, dir_listed);
 	/* A writer must learn of every new version, for its guards. */
 	if (!f->create) {
 		relist_set_digest(d->relist, read_digest);
@@ -390,6 +389,7 @@ static void worker_closed(void *ctx)
 	dir_notice_free(&d->notice);
 	folder_leave(&d->folder);
 	list_memory_free(&d->memory);
+	excluded_free(&d->folder.excluded);
 	dir_events_free(&d->events);
 	busy_free(&d->busy);
 	kv_free(d->folder.path);

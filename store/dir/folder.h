@@ -13,7 +13,7 @@
 #include <sys/stat.h>
 
 #include "store/base/status.h"
-#include "store/dir/shape.h"
+#include "store/dir/excluded.h"
 
 struct busy;
 
@@ -22,6 +22,7 @@ struct folder {
 	mode_t mode; /* of the files that we write */
 	bool create; /* it is a target: create it, and tidy it up */
 	struct shape shape;
+	struct excluded excluded;
 	struct busy *busy;
 	/* The URI has `mode`, so it also applies to files that we replace. */
 	bool mode_is_given;

@@ -52,6 +52,8 @@ bool found_add(struct found *found, struct found_file file, struct slice scope)
 {
 	struct found_file *copy =
 	    arena_memdup(&found->arena, &file, sizeof file);
+	struct found_file **list =
+	    file.is_excluded ? &found->excluded : &found->files;
 	bool ok = true;
 
 	if (copy == NULL) {
@@ -62,11 +64,14 @@ bool found_add(struct found *found, struct found_file file, struct slice scope)
 	if (copy->top.p == NULL || copy->path == NULL) {
 		return false;
 	}
-	copy->next = found->files;
-	found->files = copy;
+	copy->next = *list;
+	*list = copy;
 	if (file.why != NULL) {
 		copy->why = copy_text(found, file.why);
 		return copy->why != NULL;
+	}
+	if (file.is_excluded) {
+		return true;
 	}
 	if (file.expanded == NULL) {
 		return add_key(

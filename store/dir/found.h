@@ -12,18 +12,20 @@
 struct found_file {
 	struct slice top; /* the stored key at or below which its keys are */
 	const char *path; /* for messages */
-	struct store_version version;	/* unless it is expanded */
-	struct expanded_file *expanded; /* or NULL */
-	const char *why;		/* it cannot be read; or NULL */
+	const struct extension *extension; /* that it loses, or NULL */
+	struct store_version version;	   /* unless it is expanded */
+	struct expanded_file *expanded;	   /* or NULL */
+	const char *why;		   /* it cannot be read; or NULL */
 	bool may_have_keys_below;
-	/* private */
-	struct found_file *next;
+	bool is_excluded;
+	struct found_file *next; /* set by found_add() */
 };
 
 /* Fill it with zeros at first. */
 struct found {
 	struct arena arena;
 	struct found_file *files;
+	struct found_file *excluded; /* these give no keys */
 	struct found_key *keys;
 	size_t n, cap;
 };

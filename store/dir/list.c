@@ -225,6 +225,11 @@ int list_folder(const struct store *st, struct folder *f,
 	if (rv == KV_OK && !l.is_whole) {
 		rv = cover_parts(&l, out);
 	}
+	if (rv == KV_OK &&
+	    !excluded_update(&f->excluded, l.is_whole ? NULL : &l.parts,
+			     l.walk.found.excluded)) {
+		rv = folder_fail(f, "list", "", ENOMEM, err);
+	}
 	if (rv == KV_OK) {
 		rv = found_deliver(&l.walk.found, st, f, out, err);
 	}

@@ -25,7 +25,8 @@ struct lookup {
 	unsigned
 	    n_files; /* that give the key, or are in its place and unreadable */
 	bool has_value;
-	bool is_hidden; /* something unreadable is above it */
+	/* Something unreadable is above it, or an excluded file has it. */
+	bool is_hidden;
 	struct slice value;
 	struct store_version version;
 	struct entry e; /* ENTRY_FAILED ends the lookup */
@@ -109,6 +110,26 @@ static void read_expanded(struct lookup *l, const struct extension *x)
 	}
 }
 
+/* May the excluded file l->e have the key? Such a key is not reported as
+ * missing, because that would confirm its delete. */
+static bool is_in_excluded(struct lookup *l, const struct extension *x)
+{
+	struct slice rest = slice_of(l->key.p + l->end, l->key.n - l->end);
+	const struct expanded_file *file = NULL;
+
+	if (l->e.kind == ENTRY_FILE && x->expands) {
+		file = expanded_read(l->expanded, l->f, l->at, &l->e,
+				     slice_of(l->key.p, l->end), x);
+	}
+	if (file != NULL) {
+		return document_find(&file->document, rest) != NULL;
+	}
+	if (l->e.kind == ENTRY_UNREADABLE) {
+		return entry_may_be_file(&l->e);
+	}
+	return l->e.kind == ENTRY_FILE;
+}
+
 /* Tries the segment with an extension. */
 static void try_extension(struct lookup *l, const struct extension *x)
 {
@@ -118,6 +139,10 @@ static void try_extension(struct lookup *l, const struct extension *x)
 		return;
 	}
 	look_for_file(l, name);
+	if (excluded_matches(&l->f->excluded, slice_of(l->key.p, l->end), x)) {
+		l->is_hidden |= is_in_excluded(l, x);
+		return;
+	}
 	if (l->e.kind == ENTRY_FILE && x->expands) {
 		read_expanded(l, x);
 	} else if (l->e.kind == ENTRY_FILE) {

@@ -146,6 +146,9 @@ static int add(struct walk *w, const struct level *in, const char *name,
 	}
 	file.path = path_in(w, in, name);
 	file.why = w->e.kind == ENTRY_UNREADABLE ? w->e.why : NULL;
+	file.is_excluded =
+	    file.extension != NULL &&
+	    excluded_matches(&w->f->excluded, file.top, file.extension);
 	return found_add(&w->found, file, w->scope) ? KV_OK : no_memory(w);
 }
 
@@ -167,6 +170,7 @@ static int add_unreadable(struct walk *w, const struct level *in,
 		rv = add(
 		    w, in, name,
 		    (struct found_file){.top = shape_stem(&w->f->shape, key),
+					.extension = x,
 					.may_have_keys_below = x->expands});
 	}
 	return rv;
@@ -177,7 +181,8 @@ static int list_file(struct walk *w, const struct level *in, const char *name,
 		     struct slice key)
 {
 	const struct extension *x = shape_extension_of(&w->f->shape, key);
-	struct found_file file = {.top = shape_stem(&w->f->shape, key)};
+	struct found_file file = {.top = shape_stem(&w->f->shape, key),
+				  .extension = x};
 	bool expands = x != NULL && x->expands;
 	struct entry *e = &w->e;
 

@@ -16,13 +16,3 @@ bool store_is_stream(const struct store *st)
 {
 	return st->is_stream;
 }
-
-bool store_drops_extension(const struct store *st, const char *name)
-{
-	return st->drops_extension != NULL && st->drops_extension(st, name);
-}
-
-bool store_drops_extensions(const struct store *st)
-{
-	return st->drops_extension != NULL;
-}

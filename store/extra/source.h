@@ -12,10 +12,4 @@ int store_check_writable(const struct store *st,
 /* Do its keys come from standard input or a pipe? Then they never change. */
 bool store_is_stream(const struct store *st);
 
-/* Is it a folder whose keys lack the extension that this file name has? */
-bool store_drops_extension(const struct store *st, const char *name);
-
-/* ... or any extension? */
-bool store_drops_extensions(const struct store *st);
-
 #endif /* KV_SOURCE_H */

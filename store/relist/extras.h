@@ -18,6 +18,10 @@ void relist_set_unsure(struct relist *r, bool is_unsure);
  * relist_add_unreadable() gets. */
 void relist_explain_unreadable(struct relist *r);
 
+/* `listed` is called on the loop before scans and watches see a listing. `list`
+ * does not run meanwhile. It returns false if memory is out. */
+void relist_on_listed(struct relist *r, bool (*listed)(struct store *st));
+
 /* ---- for `list`, on the worker ---- */
 
 /* If not, it is enough to list what has changed since the last call. */

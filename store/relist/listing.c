@@ -66,6 +66,11 @@ void relist_set_digest(struct relist *r,
 	r->digest = digest;
 }
 
+void relist_on_listed(struct relist *r, bool (*listed)(struct store *st))
+{
+	r->on_listed = listed;
+}
+
 static void on_timer(struct sched_timer *timer)
 {
 	struct relist *r = kv_container_of(timer, struct relist, timer);
@@ -109,8 +114,10 @@ static void list_work(struct worker_job *job)
 static void use_listing(struct relist *r)
 {
 	struct listing_job *j = &r->listing;
+	bool ok = r->on_listed == NULL || r->on_listed(r->st);
 
-	if (!relist_enter_listing(r, &j->found)) {
+	if (!ok || !relist_enter_listing(r, &j->found)) {
+		relist_clear_listing(&j->found);
 		(void)no_memory(&j->err);
 		r->wants_all = true;
 		return;

@@ -49,6 +49,7 @@ struct relist {
 	struct worker *worker;
 	struct relist_backend be;
 	uint64_t (*digest)(struct store_version version); /* or NULL */
+	bool (*on_listed)(struct store *st);		  /* or NULL */
 	struct entries table;				  /* sorted */
 	struct list by_index; /* its entries, with the latest change last */
 	size_t n_gone;	      /* how many of them are deletes */

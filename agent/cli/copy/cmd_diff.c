@@ -23,6 +23,7 @@
 #include "agent/process/host.h"
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
+#include "agent/read/excluded_files.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "agent/survey/survey.h"
@@ -317,6 +318,7 @@ static int open_all(struct job *j)
 	}
 	if (status == KV_OK) {
 		marks_hide(j->conf, j->source, j->target);
+		excluded_files_hide(j->conf, j->source);
 		claim_servers(j);
 	}
 	if (status == KV_OK && j->args->repair) {

@@ -11,6 +11,7 @@
 #include "agent/process/empty_store.h"
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
+#include "agent/read/excluded_files.h"
 #include "agent/report/inspect.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
@@ -110,6 +111,7 @@ static void start(struct inspect *in)
 
 	marks_hide(conf, in->source,
 		   in->target != NULL ? in->target : in->source);
+	excluded_files_hide(conf, in->source);
 	survey_claim(&in->claims, &home, conf);
 	in->inventory.depth = in->args->depth == 0 ? DEPTH : in->args->depth;
 	in->forecast =

@@ -58,7 +58,7 @@ void backlog_put_change(struct backlog_put *put, const struct store_change *c)
 				    .inferred = c->inferred};
 	struct env_key mapped;
 
-	if (c->action == STORE_GET || !filter_pass(env->conf, c->key)) {
+	if (!change_passes(env->conf, env->source, c)) {
 		return;
 	}
 	env_map(env->mapping, env->source, env->target, c->key, content_none(),

@@ -21,6 +21,7 @@
 #ifndef KV_FOLLOW_H
 #define KV_FOLLOW_H
 
+#include "agent/read/filter_log.h"
 #include "agent/read/follow/backlog.h"
 #include "agent/write/apply/apply.h"
 
@@ -52,8 +53,9 @@ struct follow {
 	 * backlog. */
 	struct store_batch *pulled;
 	uint64_t pulled_ms; /* when it came in */
-	bool more;	    /* a transaction or a re-list is not complete: the
-			       rest comes with the next pull */
+	struct filter_log filters;
+	bool more; /* a transaction or a re-list is not complete: the
+		      rest comes with the next pull */
 	struct backlog_put put; /* on its way into the backlog */
 	bool put_failed;	/* follow_retry sends it again */
 

@@ -119,7 +119,7 @@ static void change_to_batch(struct follow *f, const struct store_change *c)
 	struct content content = change_content(f->env->conf, c);
 	size_t bytes = c->key.n + content_size(content);
 
-	if (c->action == STORE_GET || !filter_pass(f->env->conf, c->key)) {
+	if (!change_passes(f->env->conf, f->env->source, c)) {
 		return;
 	}
 	if (f->open != NULL && f->open->n > 0 &&
@@ -240,6 +240,7 @@ static void finish_pulled(struct follow *f)
 
 	f->position = KV_MAX(f->position, b->index);
 	f->more = b->partial;
+	filter_log_changes(&f->filters, b);
 	f->pulled = NULL;
 	store_batch_free(b);
 	f->moved(f);
@@ -464,6 +465,8 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 	reread_clear(&f->env->reread);
 	f->env->watch.relists =
 	    !store_capabilities(f->env->source)->told_deletes;
+	filter_log_clear(&f->filters);
+	filter_log_begin(&f->filters, f->env);
 	f->mode = mode;
 	f->paused = false;
 	f->no_pulls = false;

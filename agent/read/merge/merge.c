@@ -75,6 +75,28 @@ static bool report_nameless(struct merge *m)
 	return go_on;
 }
 
+/* For a key that the source has not listed: it is left out, rather than absent,
+ * if it belongs to an excluded file. That file may be missing, as in a fresh
+ * clone. But what was copied under the same filters came from another file. */
+static void check_excluded_files(struct merge *m, struct merge_item *item)
+{
+	bool is_from_other_file = item->row != NULL && !m->p.has_new_filters;
+	enum store_which_files which = STORE_FILES_POSSIBLE;
+	char file[SLICE_PRINT_MAX];
+
+	if (is_from_other_file || item->outside) {
+		which = STORE_FILES_LISTED;
+	}
+	if (!store_find_excluded_file(m->p.source, item->source_key, which,
+				      file)) {
+		return;
+	}
+	item->outside = true;
+	if (item->target != NULL) {
+		excluded_copies_add(&m->excluded, file, item->key);
+	}
+}
+
 /* Finds the source's name of the key, and whether the filter lets it through.
  */
 static void fill_source_key(struct merge *m, struct merge_item *item)
@@ -94,6 +116,7 @@ static void fill_source_key(struct merge *m, struct merge_item *item)
 		return;
 	}
 	item->outside = !filter_pass(m->p.conf, item->source_key);
+	check_excluded_files(m, item);
 	/* The source cannot be asked for a name that it cannot hold. */
 	if (item->row == NULL && store_check(m->p.source, item->source_key, 0,
 					     NULL) == KV_INVALID_KEY) {
@@ -207,6 +230,7 @@ static void free_merge(struct merge *m)
 		merge_key_free(&sides[i]->last_head);
 	}
 	merge_hidden_free(m);
+	excluded_copies_free(&m->excluded);
 	sorter_free(m->source.sorter);
 	merge_key_free(&m->ledger.after);
 	merge_key_free(&m->passed);
@@ -263,6 +287,7 @@ void merge_step(struct merge *m)
 		if (m->source.has_head && m->source.head.key.n == 0) {
 			m->running = report_nameless(m) && m->running;
 		} else if (smallest_key(m).n == 0) {
+			excluded_copies_warn(&m->excluded, m->p.conf);
 			report_end(m, &ok);
 		} else {
 			m->running = report_next_key(m) && m->running;

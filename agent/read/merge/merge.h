@@ -83,6 +83,8 @@ struct merge_params {
 	struct state *state;
 	bool sort_only; /* do not read the ledger */
 	int64_t route;	/* its row in the state */
+	/* The ledger may have keys that the filters now leave out. */
+	bool has_new_filters;
 	/* The connections (store_origin.epoch) on which the caller has checked
 	 * the identity of the stores. If a page comes from another connection,
 	 * the merge ends with KV_NOT_REACHABLE and can be resumed after another

@@ -2,6 +2,7 @@
 #ifndef KV_MERGE_INT_H
 #define KV_MERGE_INT_H
 
+#include "agent/read/excluded_files.h"
 #include "agent/read/merge/merge.h"
 #include "agent/read/merge/sorter.h"
 #include "agent/read/pace.h"
@@ -84,6 +85,7 @@ struct merge {
 	uint64_t count;	       /* see merge_source_count */
 	struct key_buf passed; /* see merge_passed */
 	bool left_out;	       /* see merge_item */
+	struct excluded_copies excluded;
 	/* See merge_progress.c. */
 	struct tally tally; /* of the pages up to source.page */
 	struct pace pace;

@@ -34,10 +34,6 @@ for option in trim=yes strip=txt expand=json hidden=skip; do
 	refuse "$option at a target" 2 "$KVMIRROR" sync "$TARGET" "dir:out?$option"
 done
 check "a dry run into a new folder" "$KVMIRROR" sync "$SOURCE" dir:out --dry-run
-refuse "an exclude that names a file" 2 "$KVMIRROR" sync "$SOURCE" "$TARGET" --exclude app.yml
-said "patterns match keys"
-check "an exclude that may name one" "$KVMIRROR" sync "$SOURCE" "$TARGET" --exclude 'app.*' --dry-run
-said "not the names of stripped or expanded files"
 refuse "a failed export" 1 "$KVMIRROR" sync file:- "$TARGET" <<<'Error: context deadline exceeded'
 check "no target is created" test ! -e out
 

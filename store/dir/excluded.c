@@ -1,0 +1,338 @@
+/* excluded.c: matches the names of files, and finds the excluded file of a key.
+ */
+#include "store/dir/excluded.h"
+
+#include "store/dir/found.h"
+
+#define NAME_BYTES (PATH_MAX + SHAPE_EXTENSION_BYTES + sizeof "..")
+
+struct excluded_file {
+	struct slice_map keys; /* the stored ones */
+	bool is_unreadable;    /* it may have any key below its name */
+};
+
+/* ---- names ---- */
+
+static struct slice join(struct slice start, struct slice end,
+			 uint8_t bytes[NAME_BYTES])
+{
+	PRE(start.n + end.n <= NAME_BYTES);
+	memcpy(bytes, start.p, start.n);
+	memcpy(bytes + start.n, end.p, end.n);
+	return slice_of(bytes, start.n + end.n);
+}
+
+/* Turns a file's stored name into what store_globs.match expects. */
+static struct slice path_of(const struct excluded *x, struct slice name,
+			    uint8_t bytes[NAME_BYTES])
+{
+	const struct uri *u = x->st->uri;
+	size_t slash = folder_part((const char *)name.p, name.n) - 1;
+
+	if (slash >= u->prefix_n) {
+		return slice_of(name.p + u->prefix_n, name.n - u->prefix_n);
+	}
+	return join(slice_str(".."), slice_of(name.p + slash, name.n - slash),
+		    bytes);
+}
+
+bool excluded_matches(const struct excluded *x, struct slice top,
+		      const struct extension *extension)
+{
+	uint8_t name[NAME_BYTES], bytes[NAME_BYTES];
+	struct slice path =
+	    path_of(x, join(top, slice_str(extension->text), name), bytes);
+
+	for (size_t i = 0; i < x->patterns.n; i++) {
+		if (x->patterns.match(x->patterns.globs[i], path)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Does a pattern match the path, but not every file with its extension? */
+static bool is_singled_out(const struct excluded *x, struct slice path,
+			   const struct extension *extension)
+{
+	uint8_t bytes[NAME_BYTES];
+	struct slice any_file =
+	    join(slice_str("/\1\1"), slice_str(extension->text), bytes);
+
+	for (size_t i = 0; i < x->patterns.n; i++) {
+		const char *glob = x->patterns.globs[i];
+
+		if (x->patterns.match(glob, path) &&
+		    !x->patterns.match(glob, any_file)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* ---- listings ---- */
+
+static void clear_files(struct slice_map *files)
+{
+	for (size_t i = 0; i < files->n; i++) {
+		struct excluded_file *file = files->items[i]->value;
+
+		slice_map_clear(&file->keys);
+	}
+	slice_map_clear(files);
+}
+
+static bool is_in_parts(const struct slice_map *parts, struct slice top)
+{
+	for (size_t n = 1; n < top.n; n++) {
+		if (top.p[n] == '/' &&
+		    slice_map_get(parts, slice_of(top.p, n)) != NULL) {
+			return true;
+		}
+	}
+	return slice_map_get(parts, top) != NULL;
+}
+
+static bool add_key(struct excluded_file *file, struct slice top,
+		    struct slice rest)
+{
+	uint8_t *key = kv_malloc(top.n + rest.n);
+	bool ok;
+
+	if (key == NULL) {
+		return false;
+	}
+	memcpy(key, top.p, top.n);
+	if (rest.n > 0) {
+		memcpy(key + top.n, rest.p, rest.n);
+	}
+	ok = slice_map_put(&file->keys, slice_of(key, top.n + rest.n), 0) !=
+	     NULL;
+	kv_free(key);
+	return ok;
+}
+
+static bool add_file(struct excluded *x, const struct found_file *found)
+{
+	uint8_t bytes[NAME_BYTES];
+	struct slice name =
+	    join(found->top, slice_str(found->extension->text), bytes);
+	struct excluded_file *file =
+	    slice_map_put(&x->listed, name, sizeof *file);
+	bool ok = true;
+
+	if (file == NULL) {
+		return false;
+	}
+	file->is_unreadable = found->why != NULL;
+	if (found->expanded == NULL) {
+		return add_key(file, found->top, slice_of(NULL, 0));
+	}
+	for (size_t i = 0; ok && i < found->expanded->document.n; i++) {
+		ok = add_key(file, found->top,
+			     found->expanded->document.pairs[i].key);
+	}
+	return ok;
+}
+
+bool excluded_update(struct excluded *x, const struct slice_map *parts,
+		     const struct found_file *files)
+{
+	for (size_t i = x->listed.n; i-- > 0;) {
+		struct slice name = x->listed.items[i]->key;
+		struct excluded_file *file = x->listed.items[i]->value;
+
+		if (parts == NULL ||
+		    is_in_parts(parts, shape_stem(x->shape, name))) {
+			x->has_news = true;
+			slice_map_clear(&file->keys);
+			slice_map_remove(&x->listed, name);
+		}
+	}
+	for (; files != NULL; files = files->next) {
+		x->has_news = true;
+		if (!add_file(x, files)) {
+			return false;
+		}
+	}
+	return true;
+}
+
+static bool copy_file(struct slice_map *files,
+		      const struct slice_map_item *item)
+{
+	const struct excluded_file *from = item->value;
+	struct excluded_file *to = slice_map_put(files, item->key, sizeof *to);
+
+	if (to == NULL) {
+		return false;
+	}
+	to->is_unreadable = from->is_unreadable;
+	for (size_t i = 0; i < from->keys.n; i++) {
+		if (slice_map_put(&to->keys, from->keys.items[i]->key, 0) ==
+		    NULL) {
+			return false;
+		}
+	}
+	return true;
+}
+
+bool excluded_publish(struct excluded *x)
+{
+	struct slice_map copy = {0};
+
+	if (!x->has_news) {
+		return true;
+	}
+	for (size_t i = 0; i < x->listed.n; i++) {
+		if (!copy_file(&copy, x->listed.items[i])) {
+			clear_files(&copy);
+			return false;
+		}
+	}
+	clear_files(&x->published);
+	x->published = copy;
+	x->has_news = false;
+	return true;
+}
+
+/* ---- the calls of files.h ---- */
+
+static bool exclude(struct store_files *calls, struct store_globs patterns)
+{
+	struct excluded *x = kv_container_of(calls, struct excluded, calls);
+	char **globs =
+	    (char **)arena_alloc(&x->arena, (patterns.n + 1) * sizeof *globs);
+
+	PRE(x->patterns.n == 0);
+	if (globs == NULL) {
+		return false;
+	}
+	for (size_t i = 0; i < patterns.n; i++) {
+		globs[i] = arena_memdup(&x->arena, patterns.globs[i],
+					strlen(patterns.globs[i]) + 1);
+		if (globs[i] == NULL) {
+			return false;
+		}
+	}
+	x->patterns = patterns;
+	x->patterns.globs = globs;
+	return true;
+}
+
+struct search {
+	const struct excluded *x;
+	struct slice key; /* the stored one */
+	enum store_which_files which;
+};
+
+static bool is_in_file(const struct search *s, struct slice name,
+		       const struct extension *extension)
+{
+	const struct excluded_file *file =
+	    slice_map_get(&s->x->published, name);
+	struct slice path = store_relative_key(s->x->st, name);
+
+	if (s->which == STORE_FILES_POSSIBLE) {
+		return path.n > 0 && is_singled_out(s->x, path, extension);
+	}
+	if (file == NULL) {
+		return false;
+	}
+	return file->is_unreadable ||
+	       slice_map_get(&file->keys, s->key) != NULL;
+}
+
+/* Tries the files whose name without the extension is `top`. */
+static bool search_at(const struct search *s, struct slice top,
+		      char path[SLICE_PRINT_MAX])
+{
+	for (size_t i = 0; i < s->x->shape->n_extensions; i++) {
+		const struct extension *extension = &s->x->shape->extensions[i];
+		uint8_t bytes[NAME_BYTES];
+		struct slice name =
+		    join(top, slice_str(extension->text), bytes);
+
+		if ((extension->expands || top.n == s->key.n) &&
+		    is_in_file(s, name, extension)) {
+			(void)slice_print(slice_of(name.p + 1, name.n - 1),
+					  path, SLICE_PRINT_MAX);
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool search(struct search s, char path[SLICE_PRINT_MAX])
+{
+	for (size_t n = 1; n <= s.key.n && n < PATH_MAX; n++) {
+		bool ends_segment = n == s.key.n || s.key.p[n] == '/';
+
+		if (ends_segment && search_at(&s, slice_of(s.key.p, n), path)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool find(const struct store_files *calls, struct slice key,
+		 enum store_which_files which, char path[SLICE_PRINT_MAX])
+{
+	const struct excluded *x =
+	    kv_container_of(calls, struct excluded, calls);
+	struct arena arena = {0};
+	struct slice stored;
+	bool is_found;
+
+	path[0] = '\0';
+	if (x->patterns.n == 0) {
+		return false;
+	}
+	stored = store_stored_key(x->st, &arena, key);
+	if (stored.p == NULL) {
+		return true; /* out of memory: this answer deletes nothing */
+	}
+	is_found = search((struct search){x, stored, STORE_FILES_LISTED}, path);
+	if (!is_found && which == STORE_FILES_POSSIBLE) {
+		is_found = search((struct search){x, stored, which}, path);
+	}
+	arena_free(&arena);
+	return is_found;
+}
+
+static void visit(const struct store_files *calls,
+		  struct store_files_visitor visitor)
+{
+	const struct excluded *x =
+	    kv_container_of(calls, struct excluded, calls);
+	uint8_t bytes[NAME_BYTES];
+
+	for (size_t i = 0; i < x->published.n; i++) {
+		const struct slice_map_item *item = x->published.items[i];
+		const struct excluded_file *file = item->value;
+
+		visitor.file(visitor.ctx, path_of(x, item->key, bytes));
+		for (size_t k = 0; k < file->keys.n; k++) {
+			struct slice key =
+			    store_relative_key(x->st, file->keys.items[k]->key);
+
+			if (key.n > 0) {
+				visitor.key(visitor.ctx, key);
+			}
+		}
+	}
+}
+
+void excluded_init(struct excluded *x, const struct store *st,
+		   const struct shape *shape)
+{
+	*x = (struct excluded){
+	    .calls = {exclude, find, visit}, .st = st, .shape = shape};
+}
+
+void excluded_free(struct excluded *x)
+{
+	clear_files(&x->listed);
+	clear_files(&x->published);
+	arena_free(&x->arena);
+}

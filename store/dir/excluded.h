@@ -1,0 +1,43 @@
+/* excluded.h: keeps track of the stripped and expanded files that a pattern
+ * excludes. It implements store/extra/files.h.
+ *
+ * Such a file is still parsed: with app.yml beside an excluded app.json, only
+ * the content shows which keys below /app are excluded. */
+#ifndef KV_DIR_EXCLUDED_H
+#define KV_DIR_EXCLUDED_H
+
+#include "store/base/slice_map.h"
+#include "store/dir/shape.h"
+#include "store/extra/files.h"
+
+struct found_file;
+
+struct excluded {
+	struct store_files calls;
+	const struct store *st;
+	const struct shape *shape;
+	struct store_globs patterns;
+	struct arena arena; /* for the patterns */
+	/* Both map a file's stored key, with its extension, to its keys. */
+	struct slice_map listed;    /* for listings, on the worker */
+	struct slice_map published; /* a copy for the loop */
+	bool has_news;		    /* the copy is out of date */
+};
+
+void excluded_init(struct excluded *x, const struct store *st,
+		   const struct shape *shape);
+void excluded_free(struct excluded *x);
+
+/* Is the file excluded that has this stored key and extension? */
+bool excluded_matches(const struct excluded *x, struct slice top,
+		      const struct extension *extension);
+
+/* Replaces the files at and below the stored keys `parts`, or all of them if
+ * that is NULL, with the list `files`. False: memory is out. */
+bool excluded_update(struct excluded *x, const struct slice_map *parts,
+		     const struct found_file *files) KV_MUSTCHECK;
+
+/* Call this on the loop, between two listings. False: memory is out. */
+bool excluded_publish(struct excluded *x) KV_MUSTCHECK;
+
+#endif /* KV_DIR_EXCLUDED_H */

@@ -1,0 +1,30 @@
+/* files.c: passes the calls about excluded files on to the backend. */
+#include "store/extra/files.h"
+
+#include "store/store_ops.h"
+
+bool store_drops_extensions(const struct store *st)
+{
+	return st->files != NULL;
+}
+
+bool store_exclude_files(struct store *st, struct store_globs globs)
+{
+	return st->files == NULL || st->files->exclude(st->files, globs);
+}
+
+bool store_find_excluded_file(const struct store *st, struct slice key,
+			      enum store_which_files which,
+			      char path[SLICE_PRINT_MAX])
+{
+	return st->files != NULL &&
+	       st->files->find(st->files, key, which, path);
+}
+
+void store_visit_excluded_files(const struct store *st,
+				struct store_files_visitor visitor)
+{
+	if (st->files != NULL) {
+		st->files->visit(st->files, visitor);
+	}
+}
