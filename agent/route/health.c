@@ -5,6 +5,7 @@
 #include <stdio.h>
 
 #include "agent/route/health.h"
+#include "agent/rules/no_keys.h"
 #include "conf/suggest.h"
 #include "store/base/roster.h"
 
@@ -169,6 +170,13 @@ static void find_stray_servers(const struct route_status *s,
 			     sides[i], s->stray_servers[i]->text);
 		}
 	}
+}
+
+bool route_never_had_key(const struct route_status *s)
+{
+	return s->counters.reconciles > 0 && s->phase != ROUTE_CUT &&
+	       !has_had_keys(&s->counters,
+			     s->keys + s->conflicts_open + s->quarantine);
 }
 
 struct route_health route_health(const struct route_status *s, uint64_t now_ms)

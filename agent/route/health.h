@@ -1,4 +1,4 @@
-/* health.h: the part of health.c that needs no struct route_status. */
+/* health.h: what health.c offers besides route_health(). */
 #ifndef KV_HEALTH_H
 #define KV_HEALTH_H
 
@@ -7,5 +7,9 @@
 /* An error needs a person if it cannot pass by itself, or has lasted long. */
 enum health_level health_of_trouble(const struct kv_err *err, uint64_t since_ms,
 				    uint64_t now_ms);
+
+/* Has the route read its source, but never found a key to copy? That deserves a
+ * warning, and leaves the health level alone. */
+bool route_never_had_key(const struct route_status *s);
 
 #endif /* KV_HEALTH_H */

@@ -1,7 +1,9 @@
 /* route_stream.c: the source's watch, from the stage WATCH on, and the stage
  * FOLLOW. */
+#include "agent/route/health.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/identity/identity.h"
+#include "agent/rules/no_keys.h"
 #include "agent/write/history.h"
 #include "store/base/log.h"
 
@@ -80,6 +82,17 @@ void route_doubt_target(struct route *r)
 	}
 }
 
+static void warn_of_no_keys(const struct route *r)
+{
+	struct route_status status;
+
+	route_status(r, &status);
+	if (r->p.follow && route_never_had_key(&status)) {
+		LOG_WARN_ONCE(NO_KEYS_WARNING, LOG_S("route", r->p.conf->name),
+			      LOG_S("source", store_uri(r->env.source)->shown));
+	}
+}
+
 void route_begin_follow(struct route *r)
 {
 	route_end_turn(r);
@@ -97,6 +110,7 @@ void route_begin_follow(struct route *r)
 	room_follow(&r->room);
 	target_watch_follow(&r->target);
 	left_out_watch_count(&r->left_out);
+	warn_of_no_keys(r);
 	held_begin(&r->held);
 	verifier_step(&r->verify);
 	route_recheck_target(r); /* it may have been restored during the scan */

@@ -320,6 +320,13 @@ class OneRoute(Played):
         self.see("#hold-line", "kvmirror ctl release --hold 7 "
                  "--state /var/lib/kvmirror/mirror.db -- -a")
 
+    def test_no_keys(self) -> None:
+        self.open(route("a", no_keys_reason=MARKUP), route("b"), at="#route=a")
+        self.see("#no-keys-why", MARKUP)
+        self.script("location.hash = 'route=b'")
+        self.see("#r-name", "b")
+        self.assertEqual(self.texts("#r-no-keys"), [])
+
     def test_left_out(self):
         self.open(route("a", left_out=2, left_out_reason=MARKUP), route("b"),
                   at="#route=a")

@@ -26,6 +26,7 @@
 #include "agent/read/excluded_files.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
+#include "agent/rules/no_keys.h"
 #include "agent/survey/survey.h"
 #include "agent/upkeep/left_out.h"
 #include "state/summary.h"
@@ -55,6 +56,7 @@ struct job {
 	struct diff_out lines;
 	uint64_t equal;
 	bool different;
+	bool source_has_keys;
 	bool stopped; /* by a signal */
 	struct kv_err err;
 };
@@ -66,6 +68,7 @@ static bool found_cb(void *ctx, const struct diff_entry *e)
 	struct job *j = ctx;
 
 	j->different = true;
+	j->source_has_keys |= e->source.present;
 	progress_hide(&j->progress);
 	diff_out_line(&j->lines, e);
 	if (e->source.unreadable) {
@@ -120,6 +123,7 @@ static void end_cb(void *ctx, const struct kv_err *err)
 	progress_stop(&j->progress);
 	j->err = *err;
 	j->equal = diff_equal(j->diff);
+	j->source_has_keys |= j->equal > 0;
 	if (j->left_out.busy) {
 		left_out_cancel(&j->left_out);
 	} else if (err->status == KV_OK) {
@@ -535,6 +539,43 @@ static int report_left_out(const struct job *j)
 	return CLI_OK;
 }
 
+static bool state_shows_keys(const struct job *j)
+{
+	struct state *state = NULL;
+	struct state_summary *row = NULL;
+	struct arena arena = {0};
+	struct kv_err err = {0};
+	bool has_keys = false;
+
+	if (!has_state(j) ||
+	    state_open(j->state_path, STATE_READ, &state, &err) != KV_OK) {
+		return false;
+	}
+	if (state_summary_of(state, j->conf->name, &arena, &row, &err) ==
+		KV_OK &&
+	    row != NULL) {
+		has_keys = has_had_keys(&row->checkpoint.counters,
+					row->keys + row->quarantine);
+	}
+	arena_free(&arena);
+	state_close(state);
+	return has_keys;
+}
+
+static void warn_of_no_keys(const struct job *j)
+{
+	bool is_in_sum = !j->different && progress_has_terminal();
+
+	if (j->source_has_keys || j->left_out.names > 0 || is_in_sum ||
+	    state_shows_keys(j)) {
+		return;
+	}
+	(void)cli_complain(
+	    CLI_OK,
+	    "diff: %s%sthe source has no keys to compare; " NO_KEYS_ADVICE,
+	    j->is_one_of_many ? j->label : "", j->is_one_of_many ? ": " : "");
+}
+
 /* Compares and perhaps repairs one route. A repair takes the strings of
  * j->conf. */
 static int run_job(struct job *j)
@@ -555,6 +596,7 @@ static int run_job(struct job *j)
 		return cli_error(&j->err);
 	}
 	code = report_left_out(j);
+	warn_of_no_keys(j);
 	diff_out_sum(&j->lines, j->equal);
 	if (!j->different || !out_ok(j->out)) {
 		return code;

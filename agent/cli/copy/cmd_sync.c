@@ -20,6 +20,8 @@
 #include "agent/process/check.h"
 #include "agent/process/host.h"
 #include "agent/report/report.h"
+#include "agent/route/health.h"
+#include "agent/rules/no_keys.h"
 #include "conf/suggest.h"
 #include "store/base/text/time_text.h"
 
@@ -113,6 +115,8 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(object, "foreign", st->foreign);
 	json_add_uint(object, "held_keys", st->held_keys);
 	json_add_uint(object, "left_out", st->left_out);
+	json_add_text(object, "no_keys_reason",
+		      route_never_had_key(st) ? NO_KEYS_WARNING : NULL);
 	json_add_uint(object, "made_lasting", st->lasting);
 	report_dropped(object, &st->dropped);
 	json_add_uint(object, "yielded", st->conflicts_open);
@@ -259,6 +263,17 @@ static void warn_of_prefix_value(const struct route_status *st)
 	}
 }
 
+/* A restore, and keys that the URI leaves out, have more exact messages. */
+static void warn_of_no_keys(const struct sync *s)
+{
+	const struct route_status *st = &s->shot.last;
+
+	if (route_never_had_key(st) && !s->args->restores &&
+	    st->left_out == 0) {
+		(void)cli_complain(CLI_OK, "sync: " NO_KEYS_WARNING);
+	}
+}
+
 /* Says which keys the source's URI leaves out. Returns the exit code, which was
  * `code` so far. */
 static int report_left_out(const struct route_status *st, int code)
@@ -280,6 +295,7 @@ static int report_done(struct sync *s)
 		return report_left_out(st, report_plan(s));
 	}
 	warn_of_prefix_value(st);
+	warn_of_no_keys(s);
 	oneshot_warn(&s->shot, "sync");
 	if (st->held != NULL || st->phase == ROUTE_HELD) {
 		(void)oneshot_report(&s->shot, s->args, "sync");

@@ -79,6 +79,7 @@ static void print_row(struct out *o, const json_t *r, const char *level,
 	}
 	print_below(o, "",
 		    json_text_of(json_object_get(r, "health"), "reason"));
+	print_below(o, "warning: ", json_text_of(r, "no_keys_reason"));
 }
 
 void status_print_table(struct out *o, const json_t *routes)

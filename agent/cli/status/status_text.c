@@ -30,6 +30,7 @@ static void print_counts(struct out *o, const json_t *r)
 		 number(c, "repaired"));
 	print_line(o, "  ", "warning", r, "attrs_dropped_reason");
 	status_print_left_out(o, r);
+	print_line(o, "  ", "warning", r, "no_keys_reason");
 	if (number(r, "held_keys") > 0) {
 		out_text(o, "  pending deletes %" PRIu64 "\n",
 			 number(r, "held_keys"));

@@ -1,0 +1,19 @@
+/* no_keys.h: recognizes a route that has never had a key. Its prefix is
+ * probably mistyped, yet each of its runs succeeds. */
+#ifndef KV_NO_KEYS_H
+#define KV_NO_KEYS_H
+
+#include "state/state.h"
+
+#define NO_KEYS_ADVICE \
+	"check the source's prefix, its permissions and the filters"
+#define NO_KEYS_WARNING "the route has never had a key to copy; " NO_KEYS_ADVICE
+
+/* `keys`: those that are mirrored, yielded or in quarantine. Deletes do not
+ * count, because `delete: all` also deletes keys that the source never had. */
+static inline bool has_had_keys(const struct state_counters *c, uint64_t keys)
+{
+	return keys + c->puts + c->adopted + c->conflicts + c->released > 0;
+}
+
+#endif /* KV_NO_KEYS_H */

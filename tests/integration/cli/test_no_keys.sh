@@ -1,0 +1,60 @@
+#!/usr/bin/env bash
+# test_no_keys.sh: a route that has never had a key says so, without a terminal,
+# and without failing.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need jq
+
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/states
+WARNING='never had a key'
+TYPO='sqlite:live.db?prefix=/confgi'
+put_key sqlite:live.db /config/a 1
+
+for night in 1 2; do
+	expect_error "night $night" 0 "$WARNING" sync "$TYPO" sqlite:backup.db --quiet --json
+	out_has "the result" "$WARNING"
+done
+expect_error "diff" 0 "no keys to compare" diff "$TYPO" sqlite:backup.db
+out_is "differences" ''
+run_expecting "status" 0 status "$TYPO" sqlite:backup.db
+out_has "status" "$WARNING"
+put_key sqlite:filtered.db /foreign 1
+expect_error "a filter" 0 "$WARNING" sync sqlite:live.db sqlite:filtered.db --include /none
+
+note "a source that has become empty is not mistyped"
+QUEUE='sqlite:live.db?prefix=/queue'
+put_key "$QUEUE" /job 1
+check "sync" "$KVMIRROR" sync "$QUEUE" sqlite:queue.db
+check "delete" "$KVMIRROR" store delete "$QUEUE" /job
+for command in sync diff; do
+	run_expecting "$command" 0 $command "$QUEUE" sqlite:queue.db --max-delete 100%
+	equal "warnings of $command" 0 "$(grep -c "check the source's prefix" err)"
+done
+
+note "an agent; the keys of the pair come from one side, and one route is overridden"
+cat >run.yaml <<-YAML
+	state: run.db
+	routes:
+	  - {name: typo, source: "$TYPO", target: "sqlite:typo.db"}
+	  - {name: west, source: "sqlite:queue.db", target: "sqlite:live.db?prefix=/config"}
+	  - {name: east, source: "sqlite:live.db?prefix=/config", target: "sqlite:queue.db"}
+	  - {name: upper, source: "sqlite:live.db?prefix=/upper", target: "sqlite:both.db"}
+	  - {name: lower, source: "sqlite:live.db?prefix=/lower", target: "sqlite:both.db"}
+YAML
+put_key sqlite:live.db /upper/a 1
+put_key sqlite:live.db /lower/a 2
+routes_without_keys_are() {
+	kv_here status --json | jq -e --arg names "$1" '.routes |
+		all(.phase == "FOLLOWING" and .health.level == "fine") and
+		(map(select(.no_keys_reason).name) | join(" ")) == $names'
+}
+start_here
+await 30 routes_without_keys_are typo
+await 30 grep -q "$WARNING" agent.log
+equal "the log" "warn typo" "$(grep "$WARNING" agent.log | jq -r '"\(.level) \(.route)"')"
+check "status" kv_here status
+said "$WARNING"
+put_key "$TYPO" /a 1
+await 30 routes_without_keys_are ''
+stop_agent
+echo PASS
