@@ -250,13 +250,12 @@ bool conf_is_offered(const char *word)
 
 /* YAML has other words for `yes` and `no`, and programs that write a file
  * again, such as helm, use them. */
-static const char *plain_yes_no(const char *text, const char *const *choices)
+static const char *plain_yes_no(const char *text)
 {
 	static const char *const words[] = {"no",  "false", "off",
 					    "yes", "true",  "on"};
 
-	for (size_t i = 0; strcmp(choices[0], "no") == 0 && i < KV_COUNT(words);
-	     i++) {
+	for (size_t i = 0; i < KV_COUNT(words); i++) {
 		if (strcasecmp(text, words[i]) == 0) {
 			return words[i / 3 * 3];
 		}
@@ -272,7 +271,9 @@ static int choose(const char *name, const char *text,
 	char word[SHOWN_MAX];
 	unsigned i;
 
-	text = plain_yes_no(text, choices);
+	if (strcmp(choices[0], "no") == 0) {
+		text = plain_yes_no(text);
+	}
 	for (i = 0; choices[i] != NULL; i++) {
 		if (strcasecmp(choices[i], text) == 0) {
 			*out = i;
@@ -388,7 +389,7 @@ static int set_keep_time(uint64_t *out, const char *name, const char *text,
 	bool has_unit = text[strspn(text, "0123456789.")] != '\0';
 	char word[SHOWN_MAX];
 
-	if (strcasecmp(text, "off") == 0) {
+	if (strcmp(plain_yes_no(text), "no") == 0) {
 		*out = CONF_KEEP_OFF;
 		return KV_OK;
 	}

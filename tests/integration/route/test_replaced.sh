@@ -105,12 +105,15 @@ equal "files" 2 "$(n_files)"
 check "the rejoin's file" test -e "$rejoin"
 refuse "a time without a unit" 2 sync_route --keep-replaced 30
 
-note "off"
-store_fill z /off 1 3 theirs
-route e /plain z /off
-check "sync" sync_route --keep-replaced off
-check "both sides" same
-equal "files" 0 "$(n_files)"
+note "off, which Helm renders as false"
+for off in off false; do
+	store_fill z "/$off" 1 3 theirs
+	route e /plain z "/$off"
+	check "sync" sync_route --keep-replaced "$off"
+	check "both sides" same
+	equal "files" 0 "$(n_files)"
+done
+refuse "true is not a time" 2 sync_route --keep-replaced true
 
 note "the value of the prefix itself"
 store_put e /own ours
