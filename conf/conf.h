@@ -125,6 +125,8 @@ struct conf_route {
 	unsigned line;	  /* where it begins in the file; 0: command line */
 	bool has_mistake; /* see conf_check */
 	bool way_back;	  /* not a setting: made by conf_route_reverse */
+	/* Not a setting: the file gives `rollback` a value. */
+	bool sets_rollback;
 	/* Not a setting: `sync` or `diff` of two URIs, without --follow. */
 	bool is_once;
 };

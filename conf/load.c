@@ -302,6 +302,7 @@ static void take_route(struct load *l, const struct node *map)
 	l->route = &c->routes[c->n_routes++];
 	conf_route_init(l->route);
 	l->route->line = map->line;
+	l->route->sets_rollback = value_of(map, "rollback") != NULL;
 	walk(l, ROUTE, map);
 	l->route->has_mistake = l->n_mistakes > before;
 	if (l->status != KV_OK || name == NULL || l->route->name == NULL) {

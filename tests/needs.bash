@@ -15,7 +15,7 @@ libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libcmocka-dev'
 # The tests of `run.sh --quick`: none of them starts a server.
 QUICK_TESTS='^unit/|^released/(store_calls|test_released_(cli|files))$|^conformance/sqlite/'
 QUICK_TESTS+='|^simulation/(fake|echo|replay|stories-.*|.*-sanitized)$'
-QUICK_TESTS+='|^gates/(includes|threads|memory|points|format|layout|links|clarity|knots)$'
+QUICK_TESTS+='|^gates/(includes|threads|memory|points|format|layout|links|examples|clarity|knots)$'
 # Those of them that take too long.
 QUICK_EXCEPT='^unit/test_(state_(crash|damage)|sqlite_(history|disk))$'
 QUICK_EXCEPT+='|^simulation/stories-ha_(cost|team|pause)$'
@@ -120,7 +120,7 @@ needs_of() {
 		echo asan:kvmirror
 		apt chromium chromium-driver python3-selenium sqlite3
 		;;
-	gates/clarity) apt python3 ;;
+	gates/clarity | gates/examples) apt python3 ;;
 	gates/knots) echo asan:kvmirror apt:python3 ;;
 	gates/format) apt clang-format ;;
 	gates/tidy)

@@ -330,6 +330,19 @@ static int prepare_endpoint(struct run *run, const struct conf *conf,
 	return status;
 }
 
+static void warn_of_rollback(const struct conf *conf)
+{
+	for (size_t i = 0; i < conf->n_routes; i++) {
+		const struct conf_route *r = &conf->routes[i];
+		struct kv_err warning = {0};
+
+		if (check_rollback_is_set(r, &warning) != KV_OK) {
+			LOG_WARN("check this route", LOG_S("route", r->name),
+				 LOG_S("reason", warning.text));
+		}
+	}
+}
+
 /* Reads the file again. The error is logged, too. */
 static int reload(struct run *run, struct kv_err *err)
 {
@@ -365,6 +378,7 @@ static int reload(struct run *run, struct kv_err *err)
 	if (status == KV_OK) {
 		run->file = file;
 		cli_log_set(&log); /* not for a file that is refused */
+		warn_of_rollback(conf);
 		endpoint_commit(run->endpoint, doors);
 		apply_steps(run, steps, conf);
 		steps = NULL;
@@ -527,6 +541,7 @@ static int prepare(struct run *run, struct kv_err *err)
 		status = cli_apply_log(run->args, run->conf, err);
 	}
 	if (status == KV_OK) {
+		warn_of_rollback(run->conf);
 		status = cli_state_path(run->cli, run->args, run->conf,
 					&run->state_path, err);
 	}

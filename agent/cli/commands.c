@@ -17,10 +17,10 @@ static const struct cli_command commands[] = {
 	{"sync", SYNC, 2, 2, cmd_sync,
 	 .synopsis = "SOURCE TARGET [options]",
 	 .summary = "copy keys from one store to another",
-	 .common = "follow dry-run include exclude conflict delete json quiet",
+	 .common = "follow dry-run include exclude conflict delete rollback json quiet",
 	 .example =
 	 "  kvmirror sync zk://zk1:2181/app etcd://etcd1:2379/app\n"
-	 "  kvmirror sync etcd://etcd1:2379/app sqlite:app.db --follow\n",
+	 "  kvmirror sync etcd://etcd1:2379/app sqlite:app.db --follow --rollback hold\n",
 	 .help =
 	 "Copies the keys of SOURCE to TARGET and exits. With --follow, it keeps\n"
 	 "running and copies each change as it happens. A key that was copied earlier\n"
@@ -345,7 +345,7 @@ static void usage_all(FILE *f)
 	(void)fprintf(f, "kvmirror copies keys from one key-value store to "
 			 "another and keeps the copy\nup to date.\n\n"
 			 "Example:\n  kvmirror sync zk://zk1:2181/app "
-			 "etcd://etcd1:2379/app --follow\n\nCommands:\n");
+			 "etcd://etcd1:2379/app\n\nCommands:\n");
 	for (size_t i = 0; i < KV_COUNT(commands); i++) {
 		(void)fprintf(f, "  kvmirror %-12s%s\n", commands[i].name,
 			      commands[i].summary);

@@ -4,6 +4,7 @@
 #include "agent/process/check.h"
 
 #include "agent/process/find_pairs.h"
+#include "agent/route/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/write/shared.h"
 
@@ -307,6 +308,31 @@ int check_ha(const struct store_registry *registry, const struct conf *conf,
 	}
 	forget_stores(&p);
 	return rv;
+}
+
+static bool can_go_back(const char *source)
+{
+	struct uri *u = NULL;
+	bool can = uri_parse(source, &u, NULL) == KV_OK &&
+		   !fingerprint_is_known_by_path(u);
+
+	uri_free(u);
+	return can;
+}
+
+int check_rollback_is_set(const struct conf_route *route,
+			  struct kv_err *warning)
+{
+	if (route->ha_ttl_ms == 0 || route->sets_rollback || route->way_back ||
+	    !can_go_back(route->source)) {
+		return KV_OK;
+	}
+	return kv_fail(
+	    warning, KV_BAD_ARGUMENT,
+	    "`rollback` is not set, so a restored source replaces "
+	    "the target's newer values, and with `ha` they are saved "
+	    "only on the leader's disk; set `rollback: hold`, or "
+	    "`rollback: follow` to accept that");
 }
 
 int check_routes(const struct store_registry *registry, const struct conf *conf,

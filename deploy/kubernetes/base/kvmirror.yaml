@@ -5,3 +5,5 @@ routes:
   - name: app
     source: etcd://etcd-a:2379/app
     target: etcd://etcd-b:2379/app
+    rollback: hold
+    verify: {every: 24h}

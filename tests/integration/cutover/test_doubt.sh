@@ -114,5 +114,29 @@ equal "its value" stray "$(target_get /k1)"
 note "init writes the setting"
 check "init" kvmirror init "$SOURCE" "$TARGET"
 said "    rollback: hold"
+said "    verify: {every: 24h}"
+
+note "check and the log warn of a route with ha that does not set it"
+cat >ha.yaml <<END
+state: ha.db
+x-safe: &safe {rollback: hold}
+routes:
+  - {name: unset, source: "$SOURCE", target: "$(store_uri e /ha/1)"}
+  - {name: holds, source: "$SOURCE", target: "$(store_uri e /ha/2)", <<: *safe}
+  - {name: follows, source: "$SOURCE", target: "$(store_uri e /ha/3)", rollback: follow}
+  - {name: folder, source: "dir:folder", target: "$(store_uri e /ha/4)"}
+END
+rollback_warnings() { [ "$(grep -c 'rollback. is not set' "$2")" = "$1" ]; }
+run_expecting "check" 0 check ha.yaml
+check "no warning without ha" rollback_warnings 0 err
+echo 'ha: true' >>ha.yaml
+run_expecting "check" 0 check ha.yaml
+check "one warning" rollback_warnings 1 err
+check "its place" grep "ha.yaml:4: warning: route 'unset'" err
+agent_start ha run -c ha.yaml
+check "wait" kvmirror wait unset -c ha.yaml --timeout 120s
+check "a warning at the start" rollback_warnings 1 ha.log
+check "reload" kvmirror ctl reload -c ha.yaml
+await 30 rollback_warnings 2 ha.log
 
 echo PASS

@@ -77,4 +77,6 @@ gzip -dc "$FIXTURES/../released/file-3-consul.db.gz" >first.db
 consul kv delete -recurse app/
 check "restore" "$KVMIRROR" sync 'sqlite:first.db?at=0s' "$APP"
 equal "everything" "$before" "$(consul_contents)"
+
+drill_beside_application consul c "$APP"
 echo PASS

@@ -135,4 +135,6 @@ agent_start slow sync "$APP" sqlite:half.db --leases skip --max-writes 1 --state
 await 30 "$KVMIRROR" store exists sqlite:half.db /next/1
 proc_kill slow
 check "restore" "$KVMIRROR" sync sqlite:half.db "$APP"
+
+drill_beside_application etcd e "$APP"
 echo PASS

@@ -268,4 +268,6 @@ note "the first file of version 3 stays readable"
 gzip -dc "$FIXTURES/../released/file-3-zk.db.gz" >first.db
 check "restore" "$KVMIRROR" sync 'sqlite:first.db?at=0s&prefix=/app' "$(digest_uri /first)" --prefix-value copy
 equal "everything" "$before" "$(zk_contents /first)"
+
+drill_beside_application zk z "$(digest_uri /app)"
 echo PASS

@@ -50,6 +50,7 @@ note "the source is wiped, and refilled"
 wipe src
 revision=$(revision_of dst)
 play "$PAGE" "Refill the source" 1 console
+await 30 reports "app: FOLLOWING"
 both_have "color=blue db=host=db1 size=3"
 # A held key is read before it is written, because its value may have to be saved.
 equal "the target's revision after a refill with equal values" "$revision" "$(revision_of dst)"
@@ -129,9 +130,10 @@ shop put /shop/db host=db2
 shop put /shop/order/17 paid
 play "$PAGE" "Find the moment" 1 console
 play "$PAGE" "Compare and restore" 1 console
+play "$PAGE" "Compare and restore" 2 console
 await 30 items_at_target 20
 
-note "the source is wiped, and the backup route holds the deletes"
+note "the source is wiped, and the backup route is held"
 await 30 file_has /item/9
 wipe src
 backup_is() { "$KVMIRROR" status backup -c shop.yaml | grep "^backup: $1" >/dev/null; }
@@ -139,5 +141,26 @@ await 30 backup_is HELD
 check "restore" "$KVMIRROR" sync 'sqlite:backup.db?at=0s' "$SHOP"
 await 30 backup_is FOLLOWING
 equal "restored keys" 44 "$(ectl src get --prefix /shop/ | wc -l)"
+
+note "after a wipe, an application writes a default and keeps up its heartbeat"
+proc_kill follower
+rm app.db*
+check "clear the target" ectl dst del --prefix /
+put_app src /db host=db1
+put_app src /heartbeat 1
+play "$PAGE" Prepare 1 console
+wipe src
+await 30 reports "app: HELD"
+put_app src /db default
+# The heartbeat comes between the page's `sync` and its `ctl resume`.
+kvmirror() {
+	"$KVMIRROR" "$@" || return
+	[ "$1" != sync ] || put_app src /heartbeat 2
+}
+FREE='^kvmirror sync' play "$PAGE" "Refill the source" 1 console
+await 30 conf_shows app '.doubt | .overwrites == 1 and .deletes == 0'
+play "$PAGE" "Get the routes running again" 1 console
+put_app src /heartbeat 3
+both_have "db=host=db1 heartbeat=3"
 
 echo PASS

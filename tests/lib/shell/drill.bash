@@ -16,7 +16,7 @@ from_manual() {
 backed_up() { check "wait" "$KVMIRROR" wait sync --state backup.state --timeout 60s; }
 # start_backup SCHEME [OPTION...]
 start_backup() {
-	eval "agent_start backup $(from_manual "'?$1:") --state backup.state \"\${@:2}\""
+	eval "agent_start backup $(from_manual "'?$1:.* --follow") --state backup.state \"\${@:2}\""
 	backed_up
 }
 stop_backup() { proc_stop backup || fail "the backup ended with $?"; }
@@ -29,3 +29,31 @@ wipe_server() {
 	rm -rf "$T/data-$2"
 	"$1_restart" "$2"
 }
+
+# drill_beside_application KIND NAME URI: the whole page, in a folder of its own.
+# After the wipe, an application writes a default and keeps up its heartbeat.
+drill_beside_application() {
+	local kind=$1 server=$2 app=$3 file=sqlite:$1.db
+
+	note "a wipe and a restore beside a running application"
+	[ "$kind" != zk ] || file+='?prefix=/app'
+	mkdir beside && cd beside || exit 1
+	put_key "$app" /setting real
+	put_key "$app" /heartbeat 1
+	start_backup "$kind"
+	wipe_server "$kind" "$server"
+	put_key "$app" /setting default
+	put_key "$app" /heartbeat 2
+	await 60 backup_is_in_doubt
+	stop_backup
+	restore "$kind"
+	check "the real value is back" key_is "$app" /setting real
+	put_key "$app" /heartbeat 3
+	eval "check accept \"\$KVMIRROR\" $(from_manual "'?$kind:.* --rollback follow") --state backup.state"
+	put_key "$app" /heartbeat 4
+	start_backup "$kind"
+	check "the backup runs again" key_is "$file" /heartbeat 4
+	stop_backup
+	cd "$T" || exit 1
+}
+backup_is_in_doubt() { "$KVMIRROR" status --state backup.state --json | jq -e '.routes[0].doubt'; }

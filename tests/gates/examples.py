@@ -1,0 +1,61 @@
+"""examples.py ROOT: lists the shipped examples that would copy a restored source.
+
+It reads text instead of YAML, because routes also appear in comments and in
+the manual's here-documents.
+"""
+import re
+import sys
+from pathlib import Path
+
+FOLDERS = ("agent", "conf", "deploy", "state", "store")
+SUFFIXES = (".md", ".yaml", ".yml", ".sh", ".txt")
+HELP = "agent/cli/commands.c"
+
+# A list item, with the lines below it that are indented further or empty.
+ITEM = re.compile(r"^([ #>]*)- (.*\n(?:\1 .*\n|\n)*)", re.M)
+SOURCE = re.compile(r"(?:^|[{,]) *source: (\S+)", re.M)
+FOLLOWING_SYNC = re.compile(r"kvmirror sync (\S+) [^`#\n]*(?:--follow|-f)\b[^`#\n]*")
+
+
+def can_go_back(source):
+    return not source.lstrip("'\"").startswith(("dir:", "file:"))
+
+
+def route_faults(text):
+    for item in ITEM.finditer(text):
+        margin, body = item.groups()
+        settings = re.sub("#.*", "", body.replace("\n" + margin, "\n"))
+        source = SOURCE.search(settings)
+        if not source or not can_go_back(source[1]):
+            continue
+        if "rollback: hold" not in settings:
+            yield f"the route from {source[1]} lacks `rollback: hold`"
+        if not re.search(r"verify:[\s{]*(every: )?24h", settings):
+            yield f"the route from {source[1]} lacks a daily `verify`"
+
+
+def command_faults(text):
+    for command in FOLLOWING_SYNC.finditer(text.replace("\\\n", " ")):
+        if can_go_back(command[1]) and "--rollback hold" not in command[0]:
+            yield f"`{command[0]}` lacks --rollback hold"
+
+
+def shipped_files(root):
+    yield from root.glob("*.md")
+    yield from root.glob(HELP)
+    for folder in FOLDERS:
+        for suffix in SUFFIXES:
+            yield from root.glob(f"{folder}/**/*{suffix}")
+
+
+def main(root):
+    code = 0
+    for path in sorted(shipped_files(root)):
+        text = path.read_text(encoding="utf-8")
+        for fault in [*route_faults(text), *command_faults(text)]:
+            print(f"{path.relative_to(root)}: {fault}")
+            code = 1
+    return code
+
+
+sys.exit(main(Path(sys.argv[1])))

@@ -1,0 +1,38 @@
+# shellcheck shell=bash
+# People copy examples. Each one that follows a store has `rollback: hold`, and
+# each route also has a daily `verify`.
+EXAMPLES=$(dirname "${BASH_SOURCE[0]}")/examples.py
+
+check() {
+	command -v python3 >/dev/null || { echo "SKIP: gate examples: no python3"; return 77; }
+	python3 "$EXAMPLES" "$1"
+}
+
+good() {
+	put "$1/conf/a.yaml" <<'END'
+routes:
+  - name: folder
+    source: dir:config
+  - name: app
+    source: etcd://a/app
+
+    rollback: hold
+    verify:
+      # How often.
+      every: 24h
+END
+	sed 's/^./# &/' "$1/conf/a.yaml" | put "$1/deploy/values.yaml"
+	put "$1/README.md" <<'END'
+kvmirror sync zk://a etcd://b
+kvmirror sync dir:config etcd://b --follow
+kvmirror sync zk://a etcd://b \
+    --follow --rollback hold
+END
+}
+bad_follow() { sed -i s/hold/follow/ "$1/conf/a.yaml"; }
+bad_commented_out() { sed -i 's/rollback/# &/' "$1/conf/a.yaml"; }
+bad_no_verify() { sed -i /every/d "$1/conf/a.yaml"; }
+bad_other_route() { sed -i 's|dir:config|zk://a|' "$1/conf/a.yaml"; }
+bad_one_line() { echo '  - {name: b, source: "zk://a"}' >>"$1/conf/a.yaml"; }
+bad_in_comment() { sed -i /rollback/d "$1/deploy/values.yaml"; }
+bad_command() { sed -i 's/ --rollback hold//' "$1/README.md"; }
