@@ -20,6 +20,18 @@ char *saved_file_path(const char *state, const char *route,
  * kv_free. */
 char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 
+/* A route's routine saves share one file a day. The time in its name is the
+ * start of that day in UTC, which no other file has. */
+static inline uint64_t saved_file_day(uint64_t time_ms)
+{
+	return time_ms - time_ms % ((uint64_t)24 * 3600 * 1000);
+}
+
+static inline bool saved_file_is_routine(uint64_t time_ms)
+{
+	return time_ms == saved_file_day(time_ms);
+}
+
 struct saved_file {
 	const char *path;
 	const char *route;   /* see saved_file_route */

@@ -120,7 +120,8 @@ static void retry_later(struct diff *d, const struct kv_err *err)
 {
 	enum kv_class class = kv_status_class(err->status);
 
-	if (class != KV_CLASS_RETRY && class != KV_CLASS_RESYNC) {
+	if ((class != KV_CLASS_RETRY && class != KV_CLASS_RESYNC) ||
+	    kv_err_has(err, KV_TAG_WENT_BACK)) {
 		end_diff(d, err);
 		return;
 	}
@@ -520,6 +521,7 @@ struct diff *diff_open(const struct diff_params *p)
 				  .sort_only = !p->owned,
 				  .count = true,
 				  .after = p->after,
+				  .has_witnesses = p->has_witnesses,
 				  .source_now = p->source_now,
 				  .source_epoch = p->source_epoch,
 				  .target_epoch = p->target_epoch,

@@ -72,6 +72,7 @@ struct diff_params {
 	/* Also report znodes of forecast_is_unlisted(), ahead of their turn. */
 	bool with_unlisted;
 	struct slice after; /* begin after this key; it is copied */
+	bool has_witnesses; /* with `owned`: see merge_params */
 	/* The comparison takes long: see merge_params for these four. */
 	bool source_now;
 	const uint64_t *source_epoch;

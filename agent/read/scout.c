@@ -12,7 +12,7 @@ static bool is_checked(const struct scout *s, const struct store_origin *o)
 {
 	return o->epoch == s->env->history.source_epoch &&
 	       identity_judge(s->env->history.source_identity, o->identity) ==
-		   IDENTITY_SAME;
+		   HISTORY_SAME;
 }
 
 /* False: the scout cannot go on. */

@@ -448,6 +448,7 @@ void seed_start(struct seed *s, bool dry)
 	    .count = env->lists.keys == 0,
 	    .skip_values = env->history.versions_are_enough && !dry &&
 			   !needs_flags && env->adopt == NULL,
+	    .has_witnesses = env_has_witnesses(env) && !dry,
 	    .source_page = on_source_page,
 	    .acls = dry ? STORE_ACLS_ALL : STORE_ACLS_SAMPLE,
 	    .item = seed_item,

@@ -139,9 +139,8 @@ static void add_write(struct seed *s, const struct merge_item *mi,
 		      const struct reconcile_out *out)
 {
 	size_t size = mi->key.n + content_size(content_of_pair(mi->source));
-	const struct store_pair *replaced =
-	    decide_rescues(s->env, in, out) ? mi->target : NULL;
-	size_t old_size = replaced == NULL ? 0 : replaced->value.n;
+	enum save_need need = decide_save_need(s->env, in, out, false);
+	size_t old_size = need == SAVE_NOT ? 0 : mi->target->value.n;
 	struct batch_item *it;
 
 	if (s->writes != NULL &&
@@ -152,7 +151,8 @@ static void add_write(struct seed *s, const struct merge_item *mi,
 	it = new_write(s, mi, &in->source.hash);
 	it->source_version = in->source.version;
 	s->writes->bytes += old_size;
-	decide_write(s->writes, it, out, replaced);
+	decide_rescue(s->writes, it, need, mi->target);
+	decide_write(it, out);
 	decide_conflict(it, in, out);
 }
 
@@ -214,7 +214,7 @@ static void add_delete(struct seed *s, const struct merge_item *mi,
 
 	count_delete(s, mi);
 	backlog_put_add(&s->put, &row);
-	if (s->env->history.new_source && mi->row != NULL) {
+	if (env_doubts_source(s->env) && mi->row != NULL) {
 		/* The key is deleted later, from the backlog. Until then its
 		 * row must not keep an index of the source's old history. */
 		struct batch_item *it = new_row(s, mi);
@@ -316,7 +316,7 @@ static bool row_may_be_outdated(const struct seed *s,
 	}
 	/* The row names an index of the source's old history. Rows of other
 	 * kinds are saved or deleted anyway. */
-	return s->env->history.new_source &&
+	return env_doubts_source(s->env) &&
 	       (merge_has_row(mi, STATE_ROW_YIELDED) ||
 		merge_has_row(mi, STATE_ROW_LEFT));
 }
@@ -384,12 +384,26 @@ static void report_decision(struct seed *s, const struct merge_item *item,
 	}
 }
 
+static bool is_row_ahead(const struct route_env *env,
+			 const struct merge_item *item)
+{
+	if (item->row == NULL || env->adopt != NULL) {
+		return false;
+	}
+	/* The index may be one of another history. During such a scan, only the
+	 * reverse route of a pair saves rows. */
+	if (env_doubts_source(env) && env->pair.reverse == NULL) {
+		return false;
+	}
+	return item->row->source_index >
+	       KV_MAX(item->source_at, item->source->index);
+}
+
 /* Is the scan too old to decide about this key? That is so in three cases:
  *   - Both sides lack it, but a put of ours may still arrive at the target.
  *   - The reverse route of a pair left a write of this key open. What the
  *     source has may be our own value.
- *   - The source of a pair has another history, and the row names a later index
- *     than the scan. The reverse route may have saved this row just now.
+ *   - The row names a later index than the scan, so it was saved since.
  *
  * In a pair, a key that the source lacks is never treated this way: after the
  * source was wiped, all keys look like this, and the fuse must see their
@@ -402,15 +416,11 @@ static bool scan_is_too_old(const struct seed *s, const struct merge_item *item)
 		return item->target == NULL &&
 		       env_open_put_until(s->env, item->key) > 0;
 	}
-	if (reverse == NULL) {
-		return false;
-	}
-	if (key_table_find(&reverse->pair.open_keys, item->source_key) !=
-	    NULL) {
+	if (reverse != NULL && key_table_find(&reverse->pair.open_keys,
+					      item->source_key) != NULL) {
 		return true;
 	}
-	return s->env->history.new_source && item->row != NULL &&
-	       item->row->source_index > item->source_at;
+	return is_row_ahead(s->env, item);
 }
 
 /* The decision needs a value that the scan did not read. The key is read again,
@@ -440,7 +450,7 @@ static bool lacks_value(const struct seed *s, const struct merge_item *mi,
 		return true;
 	}
 	return out->verdict == RECONCILE_PUT && mi->target_is_bare &&
-	       decide_rescues(s->env, in, out);
+	       decide_save_need(s->env, in, out, false) != SAVE_NOT;
 }
 
 static void count_item(struct seed *s, const struct merge_item *item)

@@ -367,6 +367,7 @@ struct verify *verify_open(const struct verify_params *p)
 				 .state = env->state,
 				 .route = env->route,
 				 .after = p->after,
+				 .has_witnesses = env_has_witnesses(env),
 				 .source_now = true,
 				 .source_epoch = &env->history.source_epoch,
 				 .target_epoch = &env->history.target_epoch,

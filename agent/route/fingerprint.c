@@ -471,7 +471,8 @@ char *fingerprint_plain_uri(const struct store_registry *registry,
 
 static bool is_known(const char *identity)
 {
-	return identity[0] != '\0' && !identity_is_unsure(identity);
+	return identity[0] != '\0' &&
+	       identity_history(identity) == HISTORY_SAME;
 }
 
 enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,

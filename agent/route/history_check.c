@@ -3,7 +3,8 @@
  * what is compared.
  *
  *   rows_work --> read_both --> check_marks --> judge_answers --> finish
- *                                                 `--> read_past --> finish
+ *                                                    | after a gap
+ *   older_work --> read at the checkpoint --> at each row's index --> finish
  */
 #include "agent/route/history_check.h"
 
@@ -21,8 +22,8 @@ enum { SOURCE, TARGET };
 static bool check_servers(struct history_check *c)
 {
 	const struct server_finding found[] = {
-	    {c->source.identity, c->new_source, c->doubt_source},
-	    {c->target.identity, c->new_target, c->doubt_target}};
+	    {c->source.identity, c->source_history},
+	    {c->target.identity, c->target_history}};
 
 	if (c->canceled) {
 		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
@@ -42,9 +43,8 @@ static void finish(struct history_check *c)
 	if (has_result && c->err.status == KV_OK) {
 		history_checked(c->env, &c->source, &c->target);
 	}
-	named_free(&c->read[SOURCE]);
-	named_free(&c->read[TARGET]);
-	named_free(&c->past);
+	sample_free(&c->read[SOURCE]);
+	sample_free(&c->read[TARGET]);
 	if (!has_result) {
 		return;
 	}
@@ -60,56 +60,21 @@ static size_t most_keys(const struct history_check *c)
 		      store_capabilities(c->env->target)->max_ops);
 }
 
-/* ---- comparing with the ledger ---- */
-
-static void judge_identity(const char *saved, const struct store_origin *o,
-			   bool *other, bool *doubt)
+/* Finishes after an error, or if the check is canceled. */
+static bool goes_on(struct history_check *c, const struct kv_err *err)
 {
-	enum identity_verdict v = identity_judge(saved, o->identity);
-
-	*other = v == IDENTITY_OTHER;
-	*doubt = v == IDENTITY_DOUBT;
-}
-
-/* Compares the source's keys with the ledger; sets c->matches, c->moved and
- * c->new_source. *first: the newest key is as the ledger has it. */
-static void judge_source_keys(struct history_check *c, bool *first)
-{
-	c->matches = 0;
-	c->moved = 0;
-	*first = false;
-	for (size_t i = 0; i < c->n; i++) {
-		const struct state_row *row = &c->rows[i];
-		const struct store_pair *pair =
-		    named_find(&c->read[SOURCE], c->source_keys[i]);
-
-		if (pair == NULL) {
-			continue; /* the source's log says nothing of it */
-		}
-		if (pair->unreadable) {
-			/* Its row may have an older index than the key, but
-			 * not a later one. */
-			c->new_source =
-			    c->new_source || (pair->index > 0 &&
-					      pair->index < row->source_index);
-			continue;
-		}
-		if (!pair->gone && pair->index == row->source_index) {
-			c->matches++;
-			*first = *first || i == 0;
-		} else if (pair->index < row->source_index ||
-			   (pair->index <= c->saved_to &&
-			    !c->env->pair.active)) {
-			/* The key went back, or it has a change that the watch
-			 * should have reported before the checkpoint. In a pair
-			 * the second is normal: what the reverse route writes
-			 * may leave the row as it was. */
-			c->new_source = true;
-		} else {
-			c->moved++; /* the watch will report that change */
-		}
+	c->err = *err;
+	if (c->canceled && c->err.status == KV_OK) {
+		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
 	}
+	if (c->err.status != KV_OK) {
+		finish(c);
+		return false;
+	}
+	return true;
 }
+
+/* ---- the target ---- */
 
 /* Has the lease of the ledger's leased keys been alive all the time? */
 static bool is_kept(const struct route_env *env)
@@ -117,225 +82,270 @@ static bool is_kept(const struct route_env *env)
 	return env->conf->leases == CONF_LEASES_KEEP && !env->leases.fresh;
 }
 
-static void judge_target(struct history_check *c)
+/* Counts the keys that have ended with their lease. */
+static size_t count_expired(const struct history_check *c)
 {
-	const char *saved = c->env->history.new_target
-				? c->env->history.target_identity
-				: c->env->pos.cp.target_identity;
-	size_t absent = 0;
-	size_t matches = 0;
-	size_t n = c->n_written;
+	const struct sample *s = &c->read[TARGET];
+	size_t n = 0;
 
-	judge_identity(saved, &c->target, &c->new_target, &c->doubt_target);
-	c->new_target = c->new_target || c->target.index < c->target_index;
-	if (c->env->history.new_target) {
-		return;
-	}
-	for (size_t i = 0; i < c->n_written; i++) {
-		const struct state_row *row = &c->written[i];
-		const struct store_pair *pair =
-		    named_find(&c->read[TARGET], row->key);
-
-		if (pair != NULL && pair->unreadable) {
-			n--; /* its version is unknown */
-		} else if (pair == NULL && row->leased && !is_kept(c->env)) {
-			n--; /* it ended with its lease */
-		} else if (pair == NULL) {
-			absent++;
-		} else if (pair->version.b == row->version_b &&
-			   pair->version.a == row->version_a) {
-			matches++;
-		} else if (pair->version.b == row->version_b &&
-			   pair->version.a < row->version_a) {
-			c->new_target = true;
+	for (size_t i = 0; i < s->n && !is_kept(c->env); i++) {
+		if (s->keys[i].finding == ROW_MISSING &&
+		    s->keys[i].row.leased) {
+			n++;
 		}
+	}
+	return n;
+}
+
+static enum history judge_target_keys(struct history_check *c,
+				      bool has_identity)
+{
+	const struct sample *s = &c->read[TARGET];
+	size_t missing = sample_count(s, ROW_MISSING) - count_expired(c);
+	size_t same = sample_count(s, ROW_SAME);
+	size_t present = same + sample_count(s, ROW_NEWER);
+
+	c->target_lacks = missing > 0;
+	if (sample_count(s, ROW_OLDER) > 0) {
+		return HISTORY_REPLACED;
 	}
 	/* In a pair users delete keys on both sides, so missing keys prove
 	 * nothing. */
-	if (n >= DAMAGE_ENOUGH_MISSING && absent == n && !c->env->pair.active) {
-		c->new_target = true;
+	if (present == 0 && missing >= DAMAGE_ENOUGH_MISSING &&
+	    !c->env->pair.active) {
+		return HISTORY_REPLACED;
 	}
-	c->target_lacks = absent > 0;
-	c->doubt_target = c->doubt_target || (c->strict && absent > 0);
+	if (missing > 0 && (present == 0 || c->strict)) {
+		return HISTORY_DOUBTED;
+	}
 	/* If no identity was saved, only a key that matches proves that it is
 	 * the same store. */
-	if (n > 0 && (absent == n || (saved[0] == '\0' && matches == 0))) {
-		c->doubt_target = true;
+	return !has_identity && present > 0 && same == 0 ? HISTORY_DOUBTED
+							 : HISTORY_SAME;
+}
+
+static void judge_target(struct history_check *c)
+{
+	const char *saved = history_known_identity(c->env, MARK_TARGET);
+
+	c->target_history = identity_judge(saved, c->target.identity);
+	if (c->target.index < c->target_index) {
+		c->target_history = HISTORY_REPLACED;
+	}
+	if (!env_has_new_target(c->env)) {
+		enum history by_keys = judge_target_keys(c, saved[0] != '\0');
+
+		c->target_history = KV_MAX(c->target_history, by_keys);
 	}
 }
 
 /* ---- the source's past ---- */
 
-/* Reads the keys at the source as of the index `at`. */
-static void read_past(struct history_check *c, uint64_t at,
-		      void (*cb)(struct named *past))
+/* A doubt that the route has already is no reason to start over. */
+static void doubt_source(struct history_check *c)
 {
-	named_free(&c->past);
-	c->past = (struct named){.store = c->env->source,
-				 .names_only = true,
-				 .at = at,
-				 .cb = cb,
-				 .data = c};
-	for (size_t i = 0; i < c->n; i++) {
-		named_add(&c->past, c->source_keys[i]);
+	if (!env_doubts_source(c->env)) {
+		c->source_history = KV_MAX(c->source_history, HISTORY_DOUBTED);
 	}
-	named_start(&c->past);
+	c->is_unproven = true;
 }
 
-static void fail_at_source(struct history_check *c, const struct kv_err *err)
+/* The keys are as of their rows' indexes. In the same history, each was written
+ * at just that index. */
+static void own_indexes_cb(struct sample *s)
 {
-	c->err = *err;
-	count_blame(&c->err, COUNT_SOURCE);
-	c->source_failed = true;
-	finish(c);
-}
+	struct history_check *c = s->data;
 
-/* Of the newest keys, some are gone, and only older ones are as the ledger has
- * them. They were deleted, or the source has gone back to just before them. */
-static void note_unproven(struct history_check *c)
-{
-	struct index_range *known = &c->env->history.unproven;
-	struct index_range found = {0};
+	if (!goes_on(c, &s->err)) {
+		return;
+	}
+	for (size_t i = 0; i < s->n; i++) {
+		const struct sample_key *k = &s->keys[i];
 
-	for (size_t i = 0; i < c->n && found.after == 0; i++) {
-		uint64_t index = c->rows[i].source_index;
-		const struct store_pair *pair =
-		    named_find(&c->read[SOURCE], c->source_keys[i]);
-
-		if (pair == NULL) {
-			found.until = KV_MAX(found.until, index);
-		} else if (pair->index == index) {
-			found.after = index;
+		if (k->finding == ROW_OLDER ||
+		    (k->finding == ROW_MISSING && k->view == SAMPLE_PAST)) {
+			c->source_history = HISTORY_REPLACED;
 		}
 	}
-	if (found.until <= found.after) {
-		return;
-	}
-	/* The keys of an earlier check may not be deleted yet. */
-	if (known->until > found.after) {
-		found.after = KV_MIN(found.after, known->after);
-		found.until = KV_MAX(found.until, known->until);
-	}
-	*known = found;
-}
-
-/* For a source that cannot read its past. It has the same history if one of the
- * keys is as the ledger has it, or if every one has a later change. Older keys
- * of the ledger would prove nothing: a backup has them, too. */
-static void judge_by_other_keys(struct history_check *c)
-{
-	c->doubt_source = c->matches == 0 && c->moved < c->n;
-	if (c->matches > 0) {
-		note_unproven(c);
-	}
 	finish(c);
 }
 
-/* The keys as of the checkpoint are here. In the same history the newest key of
- * the ledger has its newest change there. */
-static void newest_before_stop_done(struct named *req)
+/* Judges a key as of the checkpoint. False: it differs from its row, and only a
+ * read at the row's index can show why. */
+static bool judge_at_checkpoint(struct history_check *c,
+				const struct sample_key *k)
 {
-	struct history_check *c = req->data;
-	const struct store_pair *pair;
+	bool has_changed =
+	    k->finding == ROW_NEWER && change_is_covered(k->pair, k->at);
+	bool is_missing = k->finding == ROW_MISSING;
 
-	if (req->err.status != KV_OK && req->err.status != KV_HISTORY_LOST) {
-		fail_at_source(c, &req->err);
-		return;
+	if (k->finding == ROW_OLDER) {
+		c->source_history = HISTORY_REPLACED;
+	} else if (has_changed || (is_missing && k->view == SAMPLE_PAST)) {
+		/* What the reverse route of a pair writes may leave a row as it
+		 * was. */
+		if (!c->env->pair.active) {
+			doubt_source(c);
+		}
+		return false;
+	} else if (is_missing || k->view == SAMPLE_COMPACTED) {
+		c->is_unproven = true;
+	} else if (k->finding == ROW_SAME && k->with_value &&
+		   !row_has_content(&k->row, k->pair)) {
+		doubt_source(c);
 	}
-	pair = req->page == NULL ? NULL : named_find(req, c->source_keys[0]);
-	c->doubt_source = pair == NULL || pair->unreadable ||
-			  pair->index != c->rows[0].source_index;
-	finish(c);
+	return true;
 }
 
-/* The keys as of the newest row's index are here. In the same history the key
- * of that row was changed at just that index. */
-static void newest_change_done(struct named *req)
+static void checkpoint_cb(struct sample *s)
 {
-	struct history_check *c = req->data;
-	const struct store_pair *pair;
+	struct history_check *c = s->data;
+	enum sample_view newest = s->keys[0].view;
 
-	if (req->err.status == KV_HISTORY_LOST && c->saved_to > req->at) {
-		read_past(c, c->saved_to, newest_before_stop_done);
+	if (!goes_on(c, &s->err)) {
 		return;
 	}
-	if (req->err.status == KV_HISTORY_LOST) {
-		c->doubt_source = true; /* the past is compacted away */
-		finish(c);
-		return;
+	if ((newest == SAMPLE_COMPACTED && !c->newest_matches) ||
+	    (newest == SAMPLE_PRESENT && !c->looks_familiar)) {
+		doubt_source(c);
 	}
-	if (req->err.status != KV_OK) {
-		fail_at_source(c, &req->err);
-		return;
+	for (size_t i = 0; i < s->n; i++) {
+		struct sample_key *k = &s->keys[i];
+
+		k->is_skipped = judge_at_checkpoint(c, k);
+		k->at = k->row.source_index;
+		k->with_value = false;
 	}
-	if (req->page->at != c->rows[0].source_index) {
-		judge_by_other_keys(c);
-		return;
-	}
-	pair = named_find(req, c->source_keys[0]);
-	if (pair != NULL && pair->unreadable) {
-		judge_by_other_keys(c);
-		return;
-	}
-	c->new_source = pair == NULL || pair->index != c->rows[0].source_index;
-	finish(c);
+	s->cb = own_indexes_cb;
+	sample_read(s);
 }
 
-static void judge_answers(struct history_check *c)
+/* Runs on the worker. Without a checkpoint, a reconcile reads all keys anyway.
+ */
+static void older_work(struct worker_job *job)
 {
-	struct state_checkpoint *cp = &c->env->pos.cp;
-	bool newest = false;
+	struct history_check *c =
+	    kv_container_of(job, struct history_check, job);
+	const struct route_env *env = c->env;
+	struct state_intent *intents = NULL;
+	int64_t *ids = NULL;
+	size_t n = 0;
 
-	judge_identity(c->env->history.new_source
-			   ? c->env->history.source_identity
-			   : cp->source_identity,
-		       &c->source, &c->new_source, &c->doubt_source);
+	c->n_older = 0;
+	if (c->saved_to == 0 ||
+	    state_ledger_ages(env->state, env->route, c->rows[0].source_index,
+			      &c->arena, &c->older, &c->n_older,
+			      &c->err) != KV_OK ||
+	    state_intents_load(env->state, env->route, &c->arena, &intents,
+			       &ids, &n, &c->err) != KV_OK) {
+		return;
+	}
+	c->n_older = newest_without_open(c->older, c->n_older, intents, n);
+}
+
+static void older_done(struct worker_job *job)
+{
+	struct history_check *c =
+	    kv_container_of(job, struct history_check, job);
+	struct sample *s = &c->read[SOURCE];
+
+	if (!goes_on(c, &c->err)) {
+		return;
+	}
+	sample_add(s, c->older, c->n_older);
+	for (size_t i = 0; i < s->n; i++) {
+		s->keys[i].at =
+		    KV_MAX(c->saved_to, s->keys[i].row.source_index);
+	}
+	/* After a restore, a heartbeat may get the same indexes again, but
+	 * seldom the same value. A changed setting can change the hash, too. */
+	s->keys[0].with_value = c->env->pos.cp.complete;
+	s->cb = checkpoint_cb;
+	sample_read(s);
+}
+
+/* ---- the source's present ---- */
+
+static void judge_source_origin(struct history_check *c)
+{
+	c->source_history = identity_judge(
+	    history_known_identity(c->env, MARK_SOURCE), c->source.identity);
 	/* The ledger's indexes were made up by another store object. They are
 	 * no sign of a replaced source, and no place to resume from. */
 	if (store_capabilities(c->env->source)->local_indexes &&
 	    c->source.run != c->env->history.source_run &&
 	    (c->n > 0 || c->source_index > 0)) {
-		c->doubt_source = true;
-		c->source_index = 0;
+		c->source_history = KV_MAX(c->source_history, HISTORY_DOUBTED);
 		c->source_forgot = true;
+	} else if (c->source.index < c->source_index) {
+		c->source_history = HISTORY_REPLACED;
 	}
-	c->new_source = c->new_source || c->source.index < c->source_index;
-	/* If the source was replaced, the ledger has indexes of the old one
-	 * until a reconcile has ended. */
-	if (!c->env->history.new_source && !c->source_forgot) {
-		judge_source_keys(c, &newest);
+}
+
+static void judge_source_keys(struct history_check *c)
+{
+	const struct sample *s = &c->read[SOURCE];
+
+	for (size_t i = 0; i < s->n; i++) {
+		const struct sample_key *k = &s->keys[i];
+		/* The watch should have reported that change. What the reverse
+		 * route of a pair writes may leave a row as it was. */
+		bool was_missed = k->finding == ROW_NEWER &&
+				  change_is_covered(k->pair, c->saved_to) &&
+				  !c->env->pair.active;
+
+		if (k->finding == ROW_OLDER || was_missed) {
+			c->source_history = HISTORY_REPLACED;
+		}
 	}
+	c->newest_matches = s->keys[0].finding == ROW_SAME;
+	c->looks_familiar =
+	    sample_count(s, ROW_SAME) > 0 || sample_count(s, ROW_NEWER) == s->n;
+}
+
+static void judge_answers(struct history_check *c)
+{
+	const struct route_env *env = c->env;
+	bool has_gap =
+	    c->has_gap || c->source.epoch != env->history.source_epoch;
+	bool needs_proof = has_gap && !c->read[SOURCE].unbroken;
+
 	judge_target(c);
-	if (c->canceled) {
-		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
-	}
-	/* `unbroken`: the source itself says that its history went on. */
-	if (c->canceled || c->n == 0 || newest || c->new_source ||
-	    c->doubt_source || c->env->history.new_source ||
-	    c->read[SOURCE].page->unbroken) {
+	judge_source_origin(c);
+	if (c->read[SOURCE].n == 0 || !env_has_witnesses(env)) {
 		finish(c);
+		return;
+	}
+	judge_source_keys(c);
+	if (!needs_proof || c->source_history == HISTORY_REPLACED) {
+		finish(c);
+	} else if (store_capabilities(env->source)->told_deletes) {
+		job_submit(env->worker, &c->job, older_work, older_done);
 	} else {
-		read_past(c, c->rows[0].source_index, newest_change_done);
+		c->is_unproven = true;
+		if (!c->looks_familiar) {
+			doubt_source(c);
+		}
+		finish(c);
 	}
 }
 
 /* ---- reading both stores ---- */
 
+static bool has_answered(const struct history_check *c, int side)
+{
+	return c->read[side].err.status == KV_OK;
+}
+
 static void reads_done(struct history_check *c)
 {
-	for (int side = SOURCE; side <= TARGET; side++) {
-		if (c->read[side].page == NULL) {
-			c->err = c->read[side].err;
-			count_blame(&c->err, side == SOURCE ? COUNT_SOURCE
-							    : COUNT_TARGET);
-			c->source_failed = side == SOURCE;
-			finish(c);
-			return;
-		}
+	int failed = has_answered(c, SOURCE) ? TARGET : SOURCE;
+
+	if (goes_on(c, &c->read[failed].err)) {
+		c->source = c->read[SOURCE].origin;
+		c->target = c->read[TARGET].origin;
+		judge_answers(c);
 	}
-	c->source = c->read[SOURCE].page->origin;
-	c->target = c->read[TARGET].page->origin;
-	judge_answers(c);
 }
 
 /* That the target is primary matters more than that the source is down. */
@@ -344,8 +354,8 @@ static void marks_checked(struct marks_check *m)
 	struct history_check *c =
 	    kv_container_of(m, struct history_check, marks);
 
-	if (m->err.status == KV_OK || (c->read[SOURCE].page == NULL &&
-				       m->err.status != KV_BAD_ARGUMENT)) {
+	if (m->err.status == KV_OK ||
+	    (!has_answered(c, SOURCE) && m->err.status != KV_BAD_ARGUMENT)) {
 		reads_done(c);
 		return;
 	}
@@ -360,7 +370,7 @@ static void check_marks(struct history_check *c)
 	const char *saved[2] = {c->env->pos.cp.source_identity,
 				c->env->pos.cp.target_identity};
 
-	if (marks == NULL || c->read[TARGET].page == NULL) {
+	if (marks == NULL || !has_answered(c, TARGET)) {
 		reads_done(c);
 		return;
 	}
@@ -370,14 +380,13 @@ static void check_marks(struct history_check *c)
 		return;
 	}
 	for (int side = SOURCE; side <= TARGET; side++) {
-		const struct store_page *page = c->read[side].page;
-
 		(void)snprintf(marks->identity[side], STORE_IDENTITY_MAX, "%s",
-			       page != NULL ? page->origin.identity
-					    : saved[side]);
+			       has_answered(c, side)
+				   ? c->read[side].origin.identity
+				   : saved[side]);
 	}
 	c->marks = (struct marks_check){.marks = marks, .cb = marks_checked};
-	if (c->read[SOURCE].page != NULL) {
+	if (has_answered(c, SOURCE)) {
 		c->marks.source = MARKS_NEED_SOURCE;
 	}
 	if (!marks_check_start(&c->marks)) {
@@ -385,7 +394,7 @@ static void check_marks(struct history_check *c)
 	}
 }
 
-static void read_cb(struct named *read)
+static void read_cb(struct sample *read)
 {
 	struct history_check *c = read->data;
 
@@ -396,38 +405,28 @@ static void read_cb(struct named *read)
 
 static void read_both(struct history_check *c)
 {
+	const struct route_env *env = c->env;
 	size_t most = KV_MIN(most_keys(c), HISTORY_CHECK_KEYS);
-	size_t n = 0;
+	uint64_t run = env->history.source_run;
 
-	c->read[SOURCE] = (struct named){.store = c->env->source,
-					 .needs_origin = true,
-					 .names_only = true,
-					 .with_gone = true,
-					 .since = c->env->pos.pulled_run,
-					 .cb = read_cb,
-					 .data = c};
-	c->read[TARGET] = (struct named){.store = c->env->target,
-					 .needs_origin = true,
-					 .names_only = true,
-					 .cb = read_cb,
-					 .data = c};
-	/* Rows without a source key are left out. */
-	for (size_t i = 0; i < c->n && n < most; i++) {
-		if (mapping_to_source(c->env->mapping, c->rows[i].key,
-				      &c->arena, &c->source_keys[n],
-				      NULL) == KV_OK) {
-			named_add(&c->read[SOURCE], c->source_keys[n]);
-			c->rows[n++] = c->rows[i];
-		}
-	}
-	c->n = n;
-	c->n_written = KV_MIN(c->n_written, most);
-	for (size_t i = 0; i < c->n_written; i++) {
-		named_add(&c->read[TARGET], c->written[i].key);
-	}
+	c->read[SOURCE] =
+	    (struct sample){.store = env->source,
+			    .side = ROW_AT_SOURCE,
+			    .mapping = env->mapping,
+			    .since = run != 0 ? run : env->pos.pulled_run,
+			    .cb = read_cb,
+			    .data = c};
+	c->read[TARGET] = (struct sample){
+	    .store = env->target,
+	    .side = row_side_of_target(store_capabilities(env->target)),
+	    .cb = read_cb,
+	    .data = c};
+	c->n = KV_MIN(c->n, most);
+	sample_add(&c->read[SOURCE], c->rows, c->n);
+	sample_add(&c->read[TARGET], c->written, KV_MIN(c->n_written, most));
 	c->pending = 2;
-	named_start(&c->read[SOURCE]);
-	named_start(&c->read[TARGET]);
+	sample_read(&c->read[SOURCE]);
+	sample_read(&c->read[TARGET]);
 }
 
 static void rows_work(struct worker_job *job)
@@ -460,14 +459,10 @@ static void rows_done(struct worker_job *job)
 	struct history_check *c =
 	    kv_container_of(job, struct history_check, job);
 
-	if (c->canceled && c->err.status == KV_OK) {
-		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
-	}
-	if (c->err.status != KV_OK) {
-		finish(c);
+	if (!goes_on(c, &c->err)) {
 		return;
 	}
-	if (c->n > 0 && !c->env->history.new_source) {
+	if (c->n > 0 && env_has_witnesses(c->env)) {
 		/* The reverse route of a pair may have seen a later state of
 		 * the source, and saved rows of it. */
 		c->source_index =
@@ -509,12 +504,10 @@ void history_check_clear(struct history_check *c)
 
 static void begin(struct history_check *c)
 {
-	c->new_source = false;
-	c->new_target = false;
-	c->doubt_source = false;
-	c->doubt_target = false;
+	c->source_history = HISTORY_SAME;
+	c->target_history = HISTORY_SAME;
+	c->is_unproven = false;
 	c->source_forgot = false;
-	c->source_failed = false;
 	c->target_lacks = false;
 	c->saved_to = c->env->pos.cp.complete || c->env->pos.cp.keeps_drift
 			  ? c->env->pos.saved
@@ -532,10 +525,11 @@ static void begin(struct history_check *c)
 	job_submit(c->env->worker, &c->job, rows_work, rows_done);
 }
 
-void history_check_start(struct history_check *c)
+void history_check_start(struct history_check *c, bool has_gap)
 {
 	PRE(!c->running);
 	c->running = true;
+	c->has_gap = has_gap;
 	c->canceled = false;
 	server_check_begin(&c->servers);
 	begin(c);
@@ -549,7 +543,6 @@ void history_check_cancel(struct history_check *c)
 	c->canceled = true;
 	marks_check_cancel(&c->marks);
 	server_check_cancel(&c->servers);
-	named_cancel(&c->read[SOURCE]);
-	named_cancel(&c->read[TARGET]);
-	named_cancel(&c->past);
+	sample_cancel(&c->read[SOURCE]);
+	sample_cancel(&c->read[TARGET]);
 }

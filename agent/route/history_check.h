@@ -8,32 +8,32 @@
  * overtaken. The check combines what there is:
  *
  *   the newest rows of the ledger --> read their keys at source and target
- *     new_source,    another identity, an index that went back, or a known key
- *     new_target     with a version that it cannot have
- *     doubt_source,  no known key is as the ledger has it
- *     doubt_target
- *     none of them   the same history
+ *     HISTORY_REPLACED  another identity, an index that went back, or a known
+ *                       key with a version that it cannot have
+ *     HISTORY_DOUBTED   no known key is as the ledger has it
+ *     HISTORY_SAME      neither
+ *
+ * After a gap, that is not enough for the source: its newest keys may be
+ * heartbeats. Its history is proven if
+ *
+ *   ZooKeeper      a server has run without a break since before the gap
+ *   etcd, SQLite   keys of all ages were, at the checkpoint, as the ledger has
+ *                  them
+ *
+ * Otherwise it `is_unproven`, and the route lists all keys (route_audit.c).
  *
  * The check fails if the primary marks say that the route must not write
  * (marks.h), or if the server that has answered cannot be believed
  * (server_check.h).
- *
- * In doubt the route reconciles, which is safe and costs a scan.
- *
- * If the newest key was changed at the source since, a second read settles it:
- *
- *   the source can read the past (etcd)   the key as of that change; if that is
- *                                         compacted away, as of the checkpoint
- *   it cannot                             the other keys decide
  */
 #ifndef KV_HISTORY_CHECK_H
 #define KV_HISTORY_CHECK_H
 
+#include "agent/read/sample.h"
 #include "agent/route/server_check.h"
 #include "agent/write/env.h"
-#include "agent/write/named.h"
 
-/* The most keys that are read. */
+/* So many of the newest keys are read. */
 #define HISTORY_CHECK_KEYS 8
 
 struct history_check {
@@ -45,12 +45,10 @@ struct history_check {
 	bool is_from_journal;
 	struct state_row *rows, *written;
 	size_t n, n_written;
-	struct slice source_keys[HISTORY_CHECK_KEYS]; /* of `rows` */
-	/* Requests: the first read of both stores, then of the source's past.
-	 */
-	struct named read[2];
-	unsigned pending; /* outstanding ones of `read` */
-	struct named past;
+	struct state_row *older; /* see state_ledger_ages() */
+	size_t n_older;
+	struct sample read[2]; /* source, target */
+	unsigned pending;      /* outstanding ones of `read` */
 	struct marks_check marks;
 	struct server_check servers;
 	bool running;
@@ -61,21 +59,21 @@ struct history_check {
 	uint64_t saved_to; /* source changes up to here are saved; 0: unknown */
 	uint64_t source_index;
 	uint64_t target_index;
-	size_t matches; /* keys that the source has as the ledger does */
-	size_t moved;	/* keys that the source has changed or deleted since */
+	bool has_gap;
+	/* What the source's newest keys are like at present. */
+	bool newest_matches;
+	bool looks_familiar; /* one matches, or each has a later change */
 
 	/* [in] Set before history_check_start, for one check: a key of the
 	 * ledger was missing at the target. Any other missing key then makes
-	 * doubt_target. */
+	 * the target doubted. */
 	bool strict;
 
 	/* Results. */
-	struct kv_err err;  /* a store or the state could not be read */
-	bool source_failed; /* ... and it was the source */
-	bool new_source;    /* another store, or another history of it */
-	bool new_target;
-	bool doubt_source; /* nothing proves that its history is the same */
-	bool doubt_target;
+	struct kv_err err; /* a store or the state could not be read */
+	enum history source_history;
+	enum history target_history;
+	bool is_unproven;   /* see above */
 	bool source_forgot; /* the doubt is routine: caps.local_indexes */
 	bool target_lacks;  /* one of the keys that were read is missing */
 	struct store_origin source;
@@ -90,8 +88,8 @@ void history_check_init(struct history_check *c, struct route_env *env,
 void history_check_clear(struct history_check *c);
 /* Starts a check; it must not be running. `done` is called once, later. If
  * c->err.status is KV_OK then, env has the epochs of the connections that were
- * checked. */
-void history_check_start(struct history_check *c);
+ * checked. `has_gap`: the route's watch has not been running all the time. */
+void history_check_start(struct history_check *c, bool has_gap);
 /* Asks for an early end. `done` is still called, with KV_CANCELED or the
  * result. */
 void history_check_cancel(struct history_check *c);

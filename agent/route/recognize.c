@@ -6,29 +6,35 @@
 #include "agent/route/fingerprint.h"
 #include "agent/write/apply/batch.h"
 
-/* So many of the newest rows are sampled, and so many of the first ones. */
+/* So many of the newest rows are sampled, so many of the first ones, and up to
+ * so many old ones: the others may all be heartbeats. */
 #define SAMPLE_ROWS 16
 
 /* ---- on the worker ---- */
-
-static bool is_sampled(const struct recognize_sample *s, struct slice key)
-{
-	for (size_t i = 0; i < s->n; i++) {
-		if (slice_eq(s->rows[i].key, key)) {
-			return true;
-		}
-	}
-	return false;
-}
 
 static void add_to_sample(struct recognize_sample *s,
 			  const struct state_row *rows, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (row_is_ours(&rows[i]) && !is_sampled(s, rows[i].key)) {
+		if (row_is_ours(&rows[i])) {
 			s->rows[s->n++] = rows[i];
 		}
 	}
+}
+
+static int add_old_rows(struct state *st, int64_t route, struct arena *arena,
+			struct recognize_sample *s, struct kv_err *err)
+{
+	struct state_row *rows;
+	size_t n;
+	int status = state_ledger_ages(st, route, s->rows[0].source_index,
+				       arena, &rows, &n, err);
+	size_t taken = KV_MIN(n, (size_t)SAMPLE_ROWS);
+
+	if (status == KV_OK && taken > 0) {
+		add_to_sample(s, rows + n - taken, taken);
+	}
+	return status;
 }
 
 int recognize_take_sample(struct state *st, int64_t route, struct arena *arena,
@@ -39,7 +45,7 @@ int recognize_take_sample(struct state *st, int64_t route, struct arena *arena,
 	int status =
 	    state_ledger_newest(st, route, SAMPLE_ROWS, arena, &rows, &n, err);
 
-	out->rows = arena_alloc(arena, sizeof *out->rows * SAMPLE_ROWS * 2);
+	out->rows = arena_alloc(arena, sizeof *out->rows * SAMPLE_ROWS * 3);
 	out->n = 0;
 	if (status != KV_OK) {
 		return status;
@@ -47,10 +53,11 @@ int recognize_take_sample(struct state *st, int64_t route, struct arena *arena,
 	add_to_sample(out, rows, n);
 	status = state_ledger_page(st, route, slice_str(""), SAMPLE_ROWS, arena,
 				   &rows, &n, err);
-	if (status == KV_OK) {
-		add_to_sample(out, rows, n);
+	if (status != KV_OK) {
+		return status;
 	}
-	return status;
+	add_to_sample(out, rows, n);
+	return out->n == 0 ? KV_OK : add_old_rows(st, route, arena, out, err);
 }
 
 bool recognize_has_left_old_path(const char *saved, const char *now,
@@ -72,47 +79,14 @@ bool recognize_has_left_old_path(const char *saved, const char *now,
 
 /* ---- at the store ---- */
 
-/* Empty: no source key maps to the row's. */
-static struct slice key_at(struct recognize *x, const struct state_row *row)
+static void note_keys(struct recognize *x)
 {
-	struct slice key = row->key;
+	for (size_t i = 0; i < x->read.n; i++) {
+		const struct sample_key *k = &x->read.keys[i];
 
-	if (x->side == MARK_SOURCE &&
-	    mapping_to_source(x->mapping, row->key, x->arena, &key, NULL) !=
-		KV_OK) {
-		return slice_str("");
-	}
-	return key;
-}
-
-/* Reads the first `n` keys of the sample, as of the index `at` unless it is 0.
- */
-static void read_sample(struct recognize *x, size_t n, uint64_t at,
-			void (*cb)(struct named *read))
-{
-	named_free(&x->read);
-	x->read = (struct named){.store = x->store,
-				 .needs_origin = true,
-				 .at = at,
-				 .cb = cb,
-				 .data = x};
-	for (size_t i = 0; i < n; i++) {
-		named_add(&x->read, key_at(x, &x->sample.rows[i]));
-	}
-	named_start(&x->read);
-}
-
-static void note_keys(struct recognize *x, size_t n)
-{
-	for (size_t i = 0; i < n; i++) {
-		const struct state_row *row = &x->sample.rows[i];
-		const struct store_pair *pair =
-		    named_find(&x->read, key_at(x, row));
-
-		if (x->side == MARK_SOURCE) {
-			sameness_note_source(&x->evidence, row, pair);
-		} else {
-			sameness_note_target(&x->evidence, row, pair);
+		if (!k->is_skipped) {
+			sameness_note(&x->evidence, k->finding, &k->row,
+				      k->pair);
 		}
 	}
 }
@@ -128,6 +102,10 @@ static void note_origin(struct recognize *x, const struct store_origin *origin)
 	bool has_own_identity =
 	    store_uri(st)->path != NULL || store_capabilities(st)->hierarchical;
 
+	/* The doubt has taken the identity's place, so the keys must decide. */
+	if (identity_history(saved) == HISTORY_DOUBTED) {
+		saved = "";
+	}
 	x->evidence = (struct sameness_evidence){
 	    .identity = identity_judge(saved, origin->identity),
 	    .identity_is_unique = has_own_identity && saved[0] != '\0',
@@ -140,7 +118,7 @@ static void note_origin(struct recognize *x, const struct store_origin *origin)
 
 static void end(struct recognize *x)
 {
-	named_free(&x->read);
+	sample_free(&x->read);
 	x->done(x);
 }
 
@@ -158,46 +136,72 @@ static bool goes_on(struct recognize *x)
 	return true;
 }
 
-static void past_cb(struct named *read)
+static void past_cb(struct sample *read)
 {
 	struct recognize *x = read->data;
 
-	if (read->err.status == KV_HISTORY_LOST) {
-		end(x);
-	} else if (goes_on(x)) {
-		note_keys(x, 1);
+	if (goes_on(x)) {
+		note_keys(x);
 		end(x);
 	}
 }
 
-static void present_cb(struct named *read)
+/* Reads the newest key as it was when its row was saved. */
+static void read_past(struct recognize *x)
+{
+	struct sample_key *newest = &x->read.keys[0];
+
+	newest->at = x->side == MARK_SOURCE ? newest->row.source_index
+					    : newest->row.version_a;
+	for (size_t i = 1; i < x->read.n; i++) {
+		x->read.keys[i].is_skipped = true;
+	}
+	x->read.cb = past_cb;
+	sample_read(&x->read);
+}
+
+static void present_cb(struct sample *read)
 {
 	struct recognize *x = read->data;
-	const struct state_row *newest = x->sample.rows;
 
 	if (!goes_on(x)) {
 		return;
 	}
-	note_origin(x, &read->page->origin);
-	note_keys(x, x->sample.n);
-	if (!sameness_lacks_only_a_match(&x->evidence) &&
-	    !sameness_may_be_backup(&x->evidence)) {
+	note_origin(x, &read->origin);
+	note_keys(x);
+	if (sameness_lacks_only_a_match(&x->evidence)) {
+		read_past(x);
+	} else {
 		end(x);
-		return;
 	}
-	read_sample(x, 1,
-		    x->side == MARK_SOURCE ? newest->source_index
-					   : newest->version_a,
-		    past_cb);
 }
 
 void recognize_start(struct recognize *x)
 {
-	read_sample(x, x->sample.n, 0, present_cb);
+	bool is_source = x->side == MARK_SOURCE;
+
+	x->read = (struct sample){
+	    .store = x->store,
+	    .side = is_source
+			? ROW_AT_SOURCE
+			: row_side_of_target(store_capabilities(x->store)),
+	    .mapping = x->mapping,
+	    .cb = present_cb,
+	    .data = x};
+	for (size_t i = 0; i < x->sample.n; i++) {
+		/* The other rows do not describe the source's value. */
+		if (!is_source || x->sample.rows[i].kind == STATE_ROW_OWNED) {
+			sample_add(&x->read, &x->sample.rows[i], 1);
+		}
+	}
+	for (size_t i = 0; i < x->read.n; i++) {
+		x->read.keys[i].with_value = true;
+	}
+	sample_read(&x->read);
 }
 
 void recognize_cancel(struct recognize *x)
 {
 	x->is_canceled = true;
-	named_cancel(&x->read);
+	sample_cancel(&x->read);
 }

@@ -4,12 +4,12 @@
 #ifndef KV_RECOGNIZE_H
 #define KV_RECOGNIZE_H
 
+#include "agent/read/sample.h"
 #include "agent/rules/identity/sameness.h"
 #include "agent/rules/mapping.h"
 #include "agent/rules/switch/mark.h"
-#include "agent/write/named.h"
 
-/* Some rows of a ledger, the newest one first. */
+/* Some rows of a ledger, the newest one first. Keys may repeat. */
 struct recognize_sample {
 	struct state_row *rows;
 	size_t n;
@@ -42,7 +42,7 @@ struct recognize {
 	char identity[STORE_IDENTITY_MAX];
 
 	/* private */
-	struct named read;
+	struct sample read;
 	bool is_canceled;
 };
 

@@ -174,7 +174,8 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 		return;
 	}
 	if (in->target.present &&
-	    !superseded(env_superseded(&r->env), in, d->out)) {
+	    superseded_save_need(env_superseded(&r->env), in, d->out,
+				 !in->skipped) != SAVE_NOT) {
 		r->scan.rescues++;
 	}
 }

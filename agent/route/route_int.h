@@ -7,6 +7,7 @@
  *   route_trouble.c    errors and restarts
  *   route_load.c       LOAD: reads what the state knows of the route
  *   route_start.c      after CHECK: resume, or reconcile?
+ *   route_audit.c      AUDIT: has any key of the source gone back?
  *   route_doubt.c      COUNT and DOUBT: a route that waits for a person
  *   route_recover.c    RECOVER: settles writes that an earlier run left open
  *   route_reconcile.c  PREPARE to FINISH: compares both stores as a whole
@@ -60,9 +61,7 @@ struct route_load {
 	/* Stores with a new address, by mark_side; see route_recognize.c. */
 	enum sameness sameness[2];
 	bool has_left_old_path[2];
-	/* These two last until LOAD has noted them. */
-	bool has_moved_source;
-	bool may_be_backup; /* see sameness_may_be_backup */
+	bool has_moved_source; /* until LOAD has noted it */
 	char identity[2][STORE_IDENTITY_MAX];
 	struct recognize_sample sample;
 
@@ -96,11 +95,21 @@ struct route_recognition {
 	struct recognize store; /* that is being read */
 };
 
-/* See route_reconcile.c. */
+/* See route_audit.c. */
+struct route_audit {
+	struct scope_work work;
+	struct merge *merge; /* NULL: none is open, or it is being closed */
+	uint64_t checkpoint; /* 0: the ledger is incomplete */
+	uint64_t unknown_keys;
+	bool has_missed_change;
+};
+
+/* The passes over all keys. See route_reconcile.c. */
 struct route_scan {
+	struct route_audit audit;
 	struct scope_job job; /* of DOUBT, PREPARE and FINISH */
 	struct state_checkpoint cp;
-	struct env_history history;
+	enum history source_history;
 	bool needs_deleted; /* see revived_load */
 	struct key_table deleted;
 	struct kv_err err;
@@ -180,6 +189,10 @@ struct route_files {
 	struct backup backup;
 	struct restore restore;
 };
+
+/* A reason to reconcile. */
+#define ROUTE_SOURCE_REPLACED \
+	"the source is a different store, or was rolled back"
 
 #define ROUTE_MACHINES 7
 
@@ -290,6 +303,8 @@ bool route_pause_is_over(const struct state_orders *o, uint64_t wall_ms);
 /* Call this when something has failed. The route waits, checks both stores and
  * continues. A one-shot ends if the error is fatal, or outlasts its timeout. */
 void route_trouble(struct route *r, const struct kv_err *err);
+/* The same for a pass over all keys. */
+void route_scan_trouble(struct route *r, const struct kv_err *err);
 /* Ends the stage with the result of its job, once the journal has that, too.
  * After an error it begins again. */
 void route_end_work(struct route *r, const struct kv_err *err);
@@ -348,6 +363,15 @@ void route_history_checked(struct history_check *check);
 /* Takes over the result of the stage CHECK, and fills in what follows from it.
  */
 void route_conclude_check(struct route *r, struct stage_facts *f);
+
+/* ---- route_audit.c ---- */
+
+/* After a check: must all keys be listed before the route reconciles, or before
+ * it opens its watch? */
+bool route_needs_audit(const struct route *r, bool reconciles);
+void route_begin_audit(struct route *r);
+/* Continues an audit that an error has stopped, if there is one. */
+void route_retry_audit(struct route *r);
 
 /* ---- route_doubt.c ---- */
 

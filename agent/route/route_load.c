@@ -21,13 +21,11 @@
 static int save_replaced(struct state *st, struct route_load *l,
 			 struct state_summary *reverse)
 {
-	struct env_history theirs = {.new_source = l->history.new_target,
-				     .new_target = l->history.new_source,
-				     .replaced = true};
+	const struct env_history *h = &l->history;
+	bool is_replaced = KV_MAX(h->source, h->target) == HISTORY_REPLACED;
 	struct state_commit c = {.route = l->route, .checkpoint = &l->cp};
 
-	l->found_replaced =
-	    l->history.replaced && !history_is_saved(&l->history, &l->cp);
+	l->found_replaced = is_replaced && !history_is_saved(h, &l->cp);
 	if (!l->found_replaced) {
 		return KV_OK;
 	}
@@ -38,12 +36,13 @@ static int save_replaced(struct state *st, struct route_load *l,
 					     .checkpoint =
 						 &reverse->checkpoint};
 
-		history_to_checkpoint(&theirs, &reverse->checkpoint);
+		history_to_checkpoint(h->target, h->source,
+				      &reverse->checkpoint);
 		if (state_commit(st, &first, &l->err) != KV_OK) {
 			return l->err.status;
 		}
 	}
-	history_to_checkpoint(&l->history, &l->cp);
+	history_to_checkpoint(h->source, h->target, &l->cp);
 	return state_commit(st, &c, &l->err);
 }
 
@@ -66,13 +65,11 @@ static bool is_of_these_stores(const struct route_load *l,
 static void note_other_source(struct route_load *l)
 {
 	bool keeps_target = l->sameness[MARK_TARGET] != SAMENESS_NEW;
-	bool is_suspect =
-	    l->sameness[MARK_SOURCE] == SAMENESS_NEW || l->may_be_backup;
+	bool is_new = l->sameness[MARK_SOURCE] == SAMENESS_NEW;
 
-	if (l->doubts_rollback && keeps_target && is_suspect) {
+	if (l->doubts_rollback && keeps_target && is_new) {
 		l->has_other_source = true;
-		l->history.new_source = true;
-		l->history.replaced = true;
+		l->history.source = HISTORY_REPLACED;
 	}
 }
 
@@ -120,7 +117,7 @@ static int load_route_row(struct route *r, struct route_load *l)
 		l->route = saved == NULL || is_other ? 0 : saved->route;
 		return KV_OK;
 	}
-	if (is_other || l->may_be_backup) {
+	if (is_other) {
 		note_other_source(l);
 	}
 	if (!is_other && sameness_of_either(l->sameness, SAMENESS_SAME)) {
@@ -139,7 +136,7 @@ static void follow_folders(const struct route *r, struct route_load *l)
 		if (l->identity[s][0] != '\0' &&
 		    l->sameness[s] == SAMENESS_SAME &&
 		    fingerprint_is_known_by_path(store_uri(stores[s])) &&
-		    !identity_is_unsure(saved[s])) {
+		    identity_history(saved[s]) == HISTORY_SAME) {
 			memcpy(saved[s], l->identity[s], STORE_IDENTITY_MAX);
 		}
 	}
@@ -202,13 +199,13 @@ static int find_reverse(struct route *r, struct route_load *l,
 static void join_knowledge(struct state_checkpoint *cp,
 			   const struct state_checkpoint *reverse)
 {
-	if (!identity_is_unsure(reverse->target_identity)) {
+	if (identity_history(reverse->target_identity) == HISTORY_SAME) {
 		(void)identity_learn(cp->source_identity,
 				     reverse->target_identity);
 		cp->source_index =
 		    KV_MAX(cp->source_index, reverse->target_index);
 	}
-	if (!identity_is_unsure(reverse->source_identity)) {
+	if (identity_history(reverse->source_identity) == HISTORY_SAME) {
 		(void)identity_learn(cp->target_identity,
 				     reverse->source_identity);
 		cp->target_index =
@@ -307,16 +304,14 @@ static void take_over(struct route *r, struct route_load *l)
 		l->match = STATE_ROUTE_NEW;
 	}
 	if (l->has_other_source) {
-		history_note_replaced(&r->env, true, false);
+		history_note(&r->env, HISTORY_REPLACED, HISTORY_SAME);
 	}
 	/* No sample can rule out a restore, so the ledger's indexes are not
 	 * trusted until a reconcile has ended. */
 	if (l->has_moved_source &&
 	    !sameness_of_either(l->sameness, SAMENESS_UNKNOWN)) {
-		history_note_verdict(
-		    &r->env, (struct history_verdict){.doubt_source = true});
+		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 		l->has_moved_source = false;
-		l->may_be_backup = false;
 	}
 	if (l->found_replaced) {
 		route_restart_reverse(r);
@@ -377,7 +372,6 @@ void route_begin_load(struct route *r)
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);
 	l->has_moved_source = last.has_moved_source;
-	l->may_be_backup = last.may_be_backup;
 	l->is_from_journal = journal_was_loaded(r->env.journal);
 	l->doubts_rollback = r->p.conf->rollback == CONF_ROLLBACK_HOLD &&
 			     r->p.adopt == NULL &&

@@ -23,7 +23,7 @@
 static bool ledger_decides(const struct route *r)
 {
 	return r->p.follow && !r->p.dry_run && r->env.pair.reverse == NULL &&
-	       !r->env.history.new_source && !r->env.history.new_target;
+	       !env_doubts_source(&r->env) && !env_has_new_target(&r->env);
 }
 
 static void timer_fire(void *ctx)

@@ -81,18 +81,12 @@ static void recognized_cb(struct recognize *x)
 	struct route *r = kv_container_of(x, struct route, recognition.store);
 
 	if (x->err.status != KV_OK) {
-		struct kv_err err = x->err;
-
-		count_blame(&err, x->side == MARK_SOURCE ? COUNT_SOURCE
-							 : COUNT_TARGET);
-		end(r, &err);
+		end(r, &x->err);
 		return;
 	}
 	memcpy(r->load.identity[x->side], x->identity, STORE_IDENTITY_MAX);
 	r->load.sameness[x->side] = sameness_judge(&x->evidence);
 	if (r->load.sameness[x->side] == SAMENESS_SAME) {
-		r->load.may_be_backup = r->load.may_be_backup ||
-					sameness_may_be_backup(&x->evidence);
 		r->load.has_moved_source =
 		    r->load.has_moved_source || x->side == MARK_SOURCE;
 		LOG_INFO("the same store has a new address",

@@ -51,14 +51,15 @@ static void prepare_work(void *ctx)
 				 .checkpoint = &r->scan.cp};
 
 	/* Tombstones have indexes of the source. */
-	c.purge_tombstones = r->scan.history.new_source ? INT64_MAX : 0;
+	c.purge_tombstones =
+	    r->scan.source_history != HISTORY_SAME ? INT64_MAX : 0;
 	if ((r->scan.needs_deleted &&
 	     revived_load(r->env.state, r->env.route, &r->scan.deleted,
 			  &r->scan.err) != KV_OK) ||
 	    r->p.dry_run) {
 		return;
 	}
-	if (r->scan.history.new_source && r->scan.history.replaced) {
+	if (r->scan.source_history == HISTORY_REPLACED) {
 		forget_intent_indexes(l, &c);
 	}
 	if (state_commit(r->env.state, &c, &r->scan.err) != KV_OK) {
@@ -87,7 +88,7 @@ static void submit(struct route *r, void (*work)(void *ctx),
 		   void (*done)(void *ctx))
 {
 	r->scan.cp = r->env.pos.cp;
-	r->scan.history = r->env.history;
+	r->scan.source_history = r->env.history.source;
 	kv_err_clear(&r->scan.err);
 	scope_submit(&r->run, &r->scan.job, r->env.worker, work, done, r);
 }
@@ -225,17 +226,7 @@ static void on_seed_moved(struct seed *s)
 
 static void on_seed_trouble(struct seed *s, const struct kv_err *err)
 {
-	struct route *r = s->ctx;
-
-	if (err->status == KV_BROKEN && r->p.follow &&
-	    !kv_err_has(err, KV_TAG_DOCUMENT)) {
-		/* The same page would fail in the same way again. */
-		route_restart_later(
-		    r, err,
-		    "a store's response was not understood during a reconcile");
-		return;
-	}
-	route_trouble(r, err);
+	route_scan_trouble(s->ctx, err);
 }
 
 static void on_seed_aborted(struct seed *s)

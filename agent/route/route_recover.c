@@ -27,7 +27,7 @@ static bool is_settled(const struct route *r, size_t i)
 {
 	/* If a store was replaced, indexes of the ledger and of the intent may
 	 * belong to different histories. */
-	return !r->env.history.replaced &&
+	return !env_has_replaced_store(&r->env) &&
 	       tries_intent_is_over(&r->load.intents[i], &r->load.rows[i]);
 }
 
@@ -124,7 +124,7 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 		return;
 	}
 	it = batch_item(b, in.key, source_key, &found);
-	if (r->env.history.new_source) {
+	if (env_doubts_source(&r->env)) {
 		/* An index of the old source must not be saved again. */
 		in.source_index = 0;
 	}
@@ -132,6 +132,10 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 	it->step = ITEM_READ;
 	it->is_delete = in.is_delete;
 	it->why = recover_why(r, it, settled);
+	/* The intent is saved before the value is. During a reconcile, it may
+	 * be that of an inferred delete from any source. */
+	it->across_gap =
+	    delete_is_inferred(it->why) || r->load.cp.hold.reconciling != 0;
 	it->source_index = in.source_index;
 	it->hash = in.hash;
 	it->row = r->load.rows[i];

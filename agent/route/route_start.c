@@ -14,16 +14,21 @@ static const char *source_reason(const struct route *r)
 	if (r->check.source_forgot) {
 		return "the source keeps no history to resume from";
 	}
-	if (r->check.new_source) {
-		return "the source is a different store, or was rolled back";
+	if (r->check.source_history == HISTORY_REPLACED) {
+		return ROUTE_SOURCE_REPLACED;
 	}
-	if (r->check.doubt_source) {
+	if (r->env.history.source == HISTORY_REPLACED) {
+		return "the source was a different store, or was rolled back";
+	}
+	if (env_doubts_source(&r->env)) {
 		return "nothing at the source proves that its history is "
 		       "unchanged";
 	}
-	return r->env.history.new_source
-		   ? "the source was a different store, or was rolled back"
-		   : NULL;
+	/* Such a watch would replay another history, and never notice. */
+	if (r->check.is_unproven && route_reports_deletes(r)) {
+		return "the source no longer has the history needed to resume";
+	}
+	return NULL;
 }
 
 /* Says why a reconcile is needed; NULL: the route can resume. The texts are in
@@ -74,10 +79,10 @@ static const char *reconcile_reason(const struct route *r)
 	if (source_reason(r) != NULL) {
 		return source_reason(r);
 	}
-	if (r->env.history.new_target) {
+	if (env_has_new_target(&r->env)) {
 		return "the target is a different store, or was rolled back";
 	}
-	if (r->check.doubt_target) {
+	if (r->check.target_history == HISTORY_DOUBTED) {
 		return "no known key proves that the stores are the same";
 	}
 	/* A scan would not find the last values of deleted keys. */
@@ -92,14 +97,16 @@ static const char *reconcile_reason(const struct route *r)
 static enum count_why why_class_of(const struct route *r)
 {
 	const struct route_env *env = &r->env;
-	bool doubts_source = env->history.new_source && !r->check.source_forgot;
-	bool doubts_target = env->history.restored;
+	bool doubts_source = env_doubts_source(env) && !r->check.source_forgot;
+	bool doubts_target = env->history.target != HISTORY_SAME;
+	bool is_compacted =
+	    r->p.follow && r->check.is_unproven && route_reports_deletes(r);
 
 	if (env->pos.cp.counters.reconciles == 0) {
 		return COUNT_WHY_FIRST_COPY;
 	}
-	if (doubts_source || doubts_target || env->history.replaced ||
-	    r->trouble.history_lost) {
+	if (doubts_source || doubts_target || env_has_replaced_store(env) ||
+	    is_compacted || r->trouble.history_lost) {
 		return COUNT_WHY_HISTORY_LOST;
 	}
 	if (r->load.match == STATE_ROUTE_FILTERS) {
@@ -111,19 +118,15 @@ static enum count_why why_class_of(const struct route *r)
 		   : COUNT_WHY_OTHER;
 }
 
-/* A source in doubt is treated as a new one: the reconcile compares hashes, not
- * indexes. */
+/* An earlier run may have found a store replaced, and not finished its
+ * reconcile. */
 static void note_verdict(struct route *r)
 {
-	const struct history_check *c = &r->check;
-	struct history_verdict v = {.new_source = c->new_source,
-				    .new_target = c->new_target,
-				    .doubt_source = c->doubt_source,
-				    .doubt_target = c->doubt_target,
-				    .source_went_back =
-					c->source.index < c->source_index};
+	const struct state_checkpoint *cp = &r->env.pos.cp;
 
-	history_note_verdict(&r->env, v);
+	history_note(&r->env, r->check.source_history, r->check.target_history);
+	history_note(&r->env, identity_history(cp->source_identity),
+		     identity_history(cp->target_identity));
 }
 
 static void turn_begins(struct turn *turn)
@@ -140,10 +143,10 @@ static bool versions_are_enough(const struct route *r)
 
 	return env->pos.cp.complete && env->pos.cp.owners && !r->p.repair &&
 	       r->p.adopt == NULL && r->load.match == STATE_ROUTE_SAME &&
-	       !env->history.new_source && !env->history.new_target &&
-	       !env->history.replaced && !env->leases.fresh &&
-	       !env->history.restored && env->pair.reverse == NULL &&
-	       !env->pair.active && env->shared.n_others == 0;
+	       env->history.source == HISTORY_SAME &&
+	       env->history.target == HISTORY_SAME && !env->leases.fresh &&
+	       env->pair.reverse == NULL && !env->pair.active &&
+	       env->shared.n_others == 0;
 }
 
 /* Is a changed setting the only cause of the reconcile? Then nobody has asked
@@ -156,9 +159,10 @@ static bool keeps_drift(const struct route *r)
 	bool asked = !r->p.follow || r->p.repair ||
 		     r->u.orders.reconcile_ms != 0 || has_no_reason;
 
-	return changed && !asked && !env->history.new_source &&
-	       !env->history.new_target &&
-	       !(r->check.doubt_target && r->check.target_lacks);
+	return changed && !asked && !env_doubts_source(env) &&
+	       !env_has_new_target(env) &&
+	       !(r->check.target_history == HISTORY_DOUBTED &&
+		 r->check.target_lacks);
 }
 
 void route_conclude_check(struct route *r, struct stage_facts *f)
@@ -166,7 +170,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	const char *why;
 
 	note_verdict(r);
-	f->must_mark = r->env.history.replaced && !r->p.dry_run &&
+	f->must_mark = env_has_replaced_store(&r->env) && !r->p.dry_run &&
 		       !history_is_saved(&r->env.history, &r->env.pos.cp);
 	if (f->must_mark) {
 		return;
@@ -180,13 +184,14 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	if (f->awaits_turn) {
 		return;
 	}
+	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->restart.why_class = why_class_of(r);
 	r->env.pos.cp.keeps_drift = why != NULL && keeps_drift(r);
 	r->restart.reconciles = why != NULL;
 	r->restart.why = why;
 	history_begin(&r->env, &r->check.source, &r->check.target,
 		      versions_are_enough(r));
-	if (r->env.history.new_source) {
+	if (env_doubts_source(&r->env)) {
 		r->follow.position = 0;
 	}
 	mark_watch_start(&r->marks);
@@ -204,13 +209,14 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 /* The check after an error has found a store replaced, or in doubt. */
 static void restart_after_check(struct route *r)
 {
-	const char *why = source_reason(r);
+	const char *why;
 
-	if (r->check.doubt_target) {
+	if (r->check.target_history != HISTORY_SAME) {
 		r->trouble.target_doubted_ms = sched_now(r->env.sched);
 	}
 	note_verdict(r);
-	if (r->env.history.replaced) {
+	why = source_reason(r);
+	if (env_has_replaced_store(&r->env)) {
 		route_restart_reverse(r);
 	}
 	route_restart(r, why != NULL ? why
@@ -222,19 +228,35 @@ static void restart_after_check(struct route *r)
  * stage again whose job has failed. */
 static void resume(struct route *r)
 {
-	env_saw_source(&r->env, &r->check.source);
-	env_saw_target(&r->env, &r->check.target);
+	history_continue(&r->env, &r->check.source, &r->check.target);
 	if (!apply_is_idle(&r->recover)) {
 		apply_retry(&r->follow.park);
 		apply_retry(&r->recover);
 		return;
 	}
+	route_retry_audit(r);
 	route_reopen_watch(r);
 	follow_retry(&r->follow);
 	seed_retry(&r->seed);
 	plan_retry(&r->plan);
 	backlog_retry(&r->backlog);
 	route_meanwhile_send(r);
+}
+
+/* The check after an error has found nothing wrong. Is that too little to
+ * continue where the route has stopped? */
+static bool must_prove_history(const struct route *r)
+{
+	if (!r->check.is_unproven || r->p.adopt != NULL || r->p.dry_run) {
+		return false;
+	}
+	if (r->stage == STAGE_FOLLOW) {
+		return route_needs_audit(r, false);
+	}
+	/* A scan compares the remaining keys itself, and must get to its end on
+	 * a bad link. It begins again only if the server has really restarted.
+	 */
+	return r->check.source.run != 0;
 }
 
 /* The rejoin has not saved the values that the primary had, too. */
@@ -260,7 +282,8 @@ void route_history_checked(struct history_check *check)
 		route_trouble(r, &check->err);
 		return;
 	}
-	if (r->p.rejoins && (check->new_source || check->doubt_source)) {
+	if (r->p.rejoins && (check->source_history != HISTORY_SAME ||
+			     env_source_went_back(&r->env))) {
 		give_up_rejoin(r);
 		return;
 	}
@@ -270,9 +293,11 @@ void route_history_checked(struct history_check *check)
 	kv_err_clear(&r->trouble.error);
 	if (r->stage <= STAGE_TURN) {
 		route_work_done(r, STAGE_CHECK); /* or CHECK comes next */
-	} else if (check->new_source || check->new_target ||
-		   check->doubt_source || check->doubt_target) {
+	} else if (check->source_history != HISTORY_SAME ||
+		   check->target_history != HISTORY_SAME) {
 		restart_after_check(r);
+	} else if (must_prove_history(r)) {
+		route_stop(r); /* the stage CHECK leads to AUDIT */
 	} else if (!route_stop_at_new_mark(r)) {
 		resume(r);
 	}

@@ -42,7 +42,7 @@ void route_reopen_watch(struct route *r)
 
 static void restart_with_new_target(struct route *r, const char *why)
 {
-	history_note_replaced(&r->env, false, true);
+	history_note(&r->env, HISTORY_SAME, HISTORY_REPLACED);
 	route_restart_reverse(r);
 	route_restart(r, why);
 }
@@ -62,8 +62,7 @@ void route_recheck_target(struct route *r)
 	} else if (sign == ENV_SIGN_EMPTIED) {
 		restart_with_new_target(r, "the target has lost its keys");
 	} else if (sign == ENV_SIGN_DOUBT) {
-		history_note_verdict(
-		    &r->env, (struct history_verdict){.doubt_target = true});
+		history_note(&r->env, HISTORY_SAME, HISTORY_DOUBTED);
 		route_restart(r, "several keys at the target are missing or "
 				 "changed: it may have been restored");
 	} else if (sign == ENV_SIGN_LOST && !r->env.pair.active &&
@@ -120,13 +119,13 @@ void route_begin_follow(struct route *r)
 
 static bool is_same_source(struct route *r, const struct store_origin *origin)
 {
-	enum identity_verdict v =
+	enum history v =
 	    identity_judge(r->env.history.source_identity, origin->identity);
 
-	if (v == IDENTITY_OTHER) {
-		history_note_replaced(&r->env, true, false);
+	if (v == HISTORY_REPLACED) {
+		history_note(&r->env, HISTORY_REPLACED, HISTORY_SAME);
 	}
-	return v == IDENTITY_SAME;
+	return v == HISTORY_SAME;
 }
 
 static void note_position(struct route *r)

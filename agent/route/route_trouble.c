@@ -20,6 +20,12 @@
 /* A route in trouble gives its turn to others after this time. */
 #define ROUTE_PATIENCE_MS 10000
 
+/* Could the source have been restored without the route's watch noticing? */
+static bool has_gap(const struct route *r)
+{
+	return r->stage <= STAGE_TURN || r->trouble.watch_lost;
+}
+
 static void retry(void *ctx)
 {
 	struct route *r = ctx;
@@ -34,7 +40,7 @@ static void retry(void *ctx)
 		route_wake(r);
 	} else if (!r->check.running) {
 		r->trouble.checked_ms = sched_now(r->env.sched);
-		history_check_start(&r->check);
+		history_check_start(&r->check, has_gap(r));
 	}
 }
 
@@ -171,6 +177,17 @@ static void back_off(struct route *r, const struct kv_err *err)
 	}
 }
 
+/* LOAD saves the finding, so that it outlasts the key that has proved it. */
+static void restart_after_rollback(struct route *r, const struct kv_err *err)
+{
+	LOG_WARN("the source went back", LOG_S("route", r->p.conf->name),
+		 LOG_S("reason", err->text));
+	history_note(&r->env, HISTORY_REPLACED, HISTORY_SAME);
+	route_restart_reverse(r);
+	route_restart(r, ROUTE_SOURCE_REPLACED);
+	route_stop(r); /* also if it is being closed */
+}
+
 void route_trouble(struct route *r, const struct kv_err *err)
 {
 	struct kv_err hinted = *err;
@@ -178,6 +195,10 @@ void route_trouble(struct route *r, const struct kv_err *err)
 	PRE(err->status != KV_OK);
 	route_wake(r); /* what has failed may have been the last work */
 	if (r->run.canceled || r->stage >= STAGE_HELD) {
+		return;
+	}
+	if (kv_err_has(err, KV_TAG_WENT_BACK)) {
+		restart_after_rollback(r, err);
 		return;
 	}
 	login_hint_add_side(&hinted, r->p.conf->source, r->p.conf->target);
@@ -207,6 +228,19 @@ void route_trouble(struct route *r, const struct kv_err *err)
 	back_off(r, &hinted);
 }
 
+void route_scan_trouble(struct route *r, const struct kv_err *err)
+{
+	if (err->status == KV_BROKEN && r->p.follow &&
+	    !kv_err_has(err, KV_TAG_DOCUMENT)) {
+		/* The same page would fail in the same way again. */
+		route_restart_later(
+		    r, err,
+		    "a store's response was not understood during a reconcile");
+		return;
+	}
+	route_trouble(r, err);
+}
+
 void route_end_work(struct route *r, const struct kv_err *err)
 {
 	r->work = err->status == KV_OK ? WORK_DONE : WORK_FAILED;
@@ -222,7 +256,7 @@ void route_check_history(struct route *r)
 	if (!r->u.trouble) {
 		r->u.trouble = true;
 		r->trouble.since_ms = sched_now(r->env.sched);
-		history_check_start(&r->check);
+		history_check_start(&r->check, has_gap(r));
 	}
 }
 
@@ -321,8 +355,8 @@ void route_restart_reverse(struct route *r)
 		return;
 	}
 	/* Its last commits may still save what it knew before. */
-	history_note_replaced(&reverse->env, r->env.history.new_target,
-			      r->env.history.new_source);
+	history_note(&reverse->env, r->env.history.target,
+		     r->env.history.source);
 	route_restart(reverse, "the other direction found that a store was "
 			       "replaced or rolled back");
 }

@@ -2,6 +2,7 @@
 #include "agent/route/server_check.h"
 
 #include "agent/rules/identity/identity.h"
+#include "agent/write/history.h"
 #include "store/base/text/duration.h"
 #include "store/extra/member.h"
 
@@ -55,8 +56,7 @@ bool server_check_ask(struct server_check *c,
 {
 	for (int side = SOURCE; side <= TARGET; side++) {
 		struct server_check_end *end = &c->ends[side];
-		bool is_suspect =
-		    found[side].is_other || found[side].is_doubted;
+		bool is_suspect = found[side].history != HISTORY_SAME;
 
 		if (is_suspect && end->roster != NULL &&
 		    end->roster->verdicts == end->verdicts &&
@@ -78,21 +78,15 @@ void server_check_cancel(struct server_check *c)
 
 /* ---- judging ---- */
 
-/* The identity of the store that the route has worked with last. */
 static const char *known_identity(const struct route_env *env, int side)
 {
-	const struct env_history *h = &env->history;
-
-	if (side == SOURCE) {
-		return h->new_source ? h->source_identity
-				     : env->pos.cp.source_identity;
-	}
-	return h->new_target ? h->target_identity : env->pos.cp.target_identity;
+	return history_known_identity(env, side == SOURCE ? MARK_SOURCE
+							  : MARK_TARGET);
 }
 
 static uint64_t hash_of(const char *identity)
 {
-	return identity[0] == '\0' || identity_is_unsure(identity)
+	return identity[0] == '\0' || identity_history(identity) != HISTORY_SAME
 		   ? 0
 		   : identity_hash(slice_str(identity));
 }
@@ -102,10 +96,7 @@ static int judge_agreement(const struct server_check *c, int side,
 			   struct kv_err *err)
 {
 	const char *complaint = roster_complaint(c->ends[side].roster);
-	/* An unfinished reconcile of a doubt looks like a replacement. */
-	bool is_replaced =
-	    found->is_other &&
-	    strcmp(known_identity(c->env, side), IDENTITY_DOUBTED) != 0;
+	bool is_replaced = found->history == HISTORY_REPLACED;
 
 	if (complaint == NULL || !(is_new || is_replaced)) {
 		return KV_OK;

@@ -17,8 +17,7 @@
 /* What the check of the history has found at one end. */
 struct server_finding {
 	const char *identity; /* that the store has reported */
-	bool is_other;
-	bool is_doubted;
+	enum history history;
 };
 
 struct server_check_end {

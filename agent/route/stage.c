@@ -15,6 +15,11 @@ static enum route_stage after_load(const struct stage_facts *f)
 	return f->has_new_address ? STAGE_RECOGNIZE : STAGE_CHECK;
 }
 
+static enum route_stage after_audit(const struct stage_facts *f)
+{
+	return f->reconciles ? STAGE_PREPARE : STAGE_RECOVER;
+}
+
 static enum route_stage after_check(const struct stage_facts *f)
 {
 	if (f->needs_lease) {
@@ -35,7 +40,7 @@ static enum route_stage after_check(const struct stage_facts *f)
 	if (f->accepts_marks && !f->reconciles) {
 		return STAGE_DOUBT; /* PREPARE would save that, too */
 	}
-	return f->reconciles ? STAGE_PREPARE : STAGE_RECOVER;
+	return f->needs_audit ? STAGE_AUDIT : after_audit(f);
 }
 
 /* Each of these needs other kinds of store, so at most one applies. */
@@ -74,6 +79,8 @@ static enum route_stage after_work(const struct stage_facts *f)
 						    : STAGE_CHECK;
 	case STAGE_TURN:
 		return STAGE_CHECK; /* the last check is out of date */
+	case STAGE_AUDIT:
+		return after_audit(f);
 	case STAGE_COUNT:
 		return STAGE_DOUBT;
 	case STAGE_PREPARE:

@@ -8,6 +8,7 @@
  *                            +-> TURN -> CHECK
  *                            +-> COUNT -> DOUBT -> HELD    (it is in doubt)
  *                            +-> DOUBT -> WAIT             (after an upgrade)
+ *                            +-> AUDIT -> one of the next two
  *                            +-> RECOVER -> FOLLOW         (it resumes)
  *                            `-> PREPARE -> RECOVER -> WATCH -> SEED
  *
@@ -35,6 +36,7 @@ enum route_stage {
 	STAGE_CHECK,	 /* checks the history of both stores */
 	STAGE_LEASE,	 /* gets the lease at the target */
 	STAGE_TURN,	 /* waits while other routes reconcile */
+	STAGE_AUDIT,	 /* lists the source: has any key gone back? */
 	STAGE_COUNT,	 /* in doubt: counts what a reconcile would destroy */
 	STAGE_DOUBT,	 /* saves the doubt, or that there is none */
 	STAGE_RECOVER,	 /* settles writes that an earlier run left open */
@@ -85,6 +87,7 @@ struct stage_facts {
 	bool is_in_doubt;
 	bool
 	    accepts_marks; /* an older version's checkpoint has yet to say so */
+	bool needs_audit;
 	bool reconciles;
 	bool awaits_turn;
 

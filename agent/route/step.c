@@ -51,7 +51,7 @@ static void begin_check(struct route *r)
 	if (r->previous == STAGE_LOAD) {
 		reverse_loaded(&r->env);
 	}
-	history_check_start(&r->check);
+	history_check_start(&r->check, true);
 }
 
 static void begin_lease(struct route *r)
@@ -99,6 +99,7 @@ static const struct {
     [STAGE_CHECK]    = {begin_check,         ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_LEASE]    = {begin_lease,         ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_TURN]     = {begin_turn,          ROUTE_PROBING,     UPKEEP_WAITS},
+    [STAGE_AUDIT]    = {route_begin_audit,   ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_COUNT]    = {route_begin_count,   ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_DOUBT]    = {route_begin_doubt,   ROUTE_PROBING,     UPKEEP_STARTS},
     [STAGE_RECOVER]  = {route_begin_recover, ROUTE_RECONCILING, UPKEEP_RECONCILES},

@@ -3,30 +3,37 @@
 
 #include <stdlib.h>
 
-static bool is_deleted_since(const struct state_row *row,
-			     const struct state_intent *intents, size_t n)
+static size_t remove_key(struct state_row *rows, size_t n, struct slice key)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (intents[i].is_delete &&
-		    slice_eq(intents[i].key, row->key)) {
-			return true;
+		if (slice_eq(rows[i].key, key)) {
+			memmove(&rows[i], &rows[i + 1],
+				(n - i - 1) * sizeof *rows);
+			return n - 1;
 		}
 	}
-	return false;
+	return n;
 }
 
 size_t newest_without_deleted(struct state_row *rows, size_t n,
 			      const struct state_intent *intents,
 			      size_t n_intents)
 {
-	size_t kept = 0;
-
-	for (size_t i = 0; i < n; i++) {
-		if (!is_deleted_since(&rows[i], intents, n_intents)) {
-			rows[kept++] = rows[i];
+	for (size_t i = 0; i < n_intents; i++) {
+		if (intents[i].is_delete) {
+			n = remove_key(rows, n, intents[i].key);
 		}
 	}
-	return kept;
+	return n;
+}
+
+size_t newest_without_open(struct state_row *rows, size_t n,
+			   const struct state_intent *intents, size_t n_intents)
+{
+	for (size_t i = 0; i < n_intents; i++) {
+		n = remove_key(rows, n, intents[i].key);
+	}
+	return n;
 }
 
 static int newest_first(const void *x, const void *y)
@@ -70,7 +77,9 @@ size_t newest_at_source(const struct state_row *rows, size_t n,
 			    .key = in->key,
 			    .kind = in->is_delete ? STATE_ROW_GONE
 						  : STATE_ROW_OWNED,
-			    .source_index = in->source_index};
+			    .source_index = in->source_index,
+			    .hash = in->hash,
+			    .leased = in->leased};
 		}
 	}
 	*out = all;

@@ -13,8 +13,13 @@ size_t newest_without_deleted(struct state_row *rows, size_t n,
 			      const struct state_intent *intents,
 			      size_t n_intents);
 
+/* The same for keys with any open intent. */
+size_t newest_without_open(struct state_row *rows, size_t n,
+			   const struct state_intent *intents,
+			   size_t n_intents);
+
 /* The last changes of the source that the rows and the intents know of, one for
- * each key that it has, newest first. Only `key` and `source_index` count.
+ * each key that it has, newest first. They may lack their versions.
  * Returns how many there are in *out, which is in the arena. */
 size_t newest_at_source(const struct state_row *rows, size_t n,
 			const struct state_intent *intents, size_t n_intents,

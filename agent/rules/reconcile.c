@@ -193,11 +193,12 @@ static bool is_left_alone(const struct reconcile_in *in)
 }
 
 /* Was the source read at an older index than the ledger already knows for this
- * key? Acting on it would bring back an old value. */
+ * key? Acting on it would bring back an old value. An old key in a recent read
+ * is not stale: it is what the source has. */
 static bool is_stale_read(const struct reconcile_in *in)
 {
 	return !in->new_source && in->row != NULL &&
-	       in->source.index < in->row->source_index;
+	       KV_MAX(in->source.index, in->source_at) < in->row->source_index;
 }
 
 static struct reconcile_out verdict(enum reconcile_verdict v,

@@ -56,6 +56,8 @@ struct reconcile_side {
 struct reconcile_in {
 	struct reconcile_side source;
 	struct reconcile_side target;
+	/* The source was read as of this index; 0: not known. */
+	uint64_t source_at;
 	/* Both stores have the key with the same value and attributes; leases
 	 * are not compared. Needed only with target.other_lease. */
 	bool same_data;

@@ -17,11 +17,6 @@ bool superseded_by_row(struct superseded_route route,
 	bool is_current = row->kind == STATE_ROW_OWNED ||
 			  (row->kind == STATE_ROW_STALE && stale_counts);
 
-	if (is_delete && !route.has_no_history &&
-	    IN(route.unproven.after + 1, row->source_index,
-	       route.unproven.until)) {
-		return false;
-	}
 	return is_current && !route.was_in_doubt &&
 	       is_of_this_history(route, row->source_index);
 }
@@ -45,6 +40,14 @@ static bool has_changed_since(struct superseded_route route,
 			      const struct reconcile_in *in, uint64_t index)
 {
 	return route.has_no_history || (index != 0 && in->source.index > index);
+}
+
+/* A key that differs without a later index has not been changed by a client. */
+static bool is_newer_than_row(struct superseded_route route,
+			      const struct reconcile_in *in)
+{
+	return !in->source.present ||
+	       has_changed_since(route, in, in->row->source_index);
 }
 
 static bool is_value_of_intent(struct superseded_route route,
@@ -103,8 +106,33 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	}
 	if (in->row != NULL &&
 	    superseded_by_row(route, in->row, !in->source.present) &&
-	    is_value_of_row(in)) {
+	    is_value_of_row(in) && is_newer_than_row(route, in)) {
 		return true;
 	}
 	return is_value_of_intent(route, in) || is_given_up(in);
+}
+
+/* Is a doubt about the source's history the only reason to save the value? */
+static bool is_merely_doubted(struct superseded_route route,
+			      const struct reconcile_in *in,
+			      const struct reconcile_out *out)
+{
+	if (!in->new_source || in->replaced || out->conflict ||
+	    route.was_in_doubt) {
+		return false;
+	}
+	return in->row != NULL && in->row->kind == STATE_ROW_OWNED &&
+	       is_value_of_row(in);
+}
+
+enum save_need superseded_save_need(struct superseded_route route,
+				    const struct reconcile_in *in,
+				    const struct reconcile_out *out,
+				    bool across_gap)
+{
+	if (superseded(route, in, out)) {
+		return across_gap && !in->source.present ? SAVE_ROUTINE
+							 : SAVE_NOT;
+	}
+	return is_merely_doubted(route, in, out) ? SAVE_ROUTINE : SAVE_REQUIRED;
 }

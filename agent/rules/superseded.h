@@ -10,11 +10,6 @@
 
 #include "agent/rules/reconcile.h"
 
-/* The source indexes above `after`, up to `until`. */
-struct index_range {
-	uint64_t after, until;
-};
-
 /* What the route as a whole contributes to the proof. */
 struct superseded_route {
 	/* The source is a folder. It has no history that could go back, so each
@@ -23,9 +18,6 @@ struct superseded_route {
 	/* Rows of kind STALE are copies that `delete: never` has kept.
 	 * Otherwise they may stand for a hold, or for an earlier history. */
 	bool stale_is_kept;
-	/* The source may have lost the changes with these indexes in a restore.
-	 * That it lacks their keys proves no delete. */
-	struct index_range unproven;
 	/* The route carries out the release of a doubt. */
 	bool was_in_doubt;
 };
@@ -38,5 +30,21 @@ bool superseded_by_row(struct superseded_route route,
 /* For a key that the target has, and a verdict that writes it. */
 bool superseded(struct superseded_route route, const struct reconcile_in *in,
 		const struct reconcile_out *out);
+
+enum save_need {
+	SAVE_NOT,
+	/* The source has most likely superseded the value, but a restore that
+	 * left no trace would look the same. The write goes ahead even if the
+	 * value cannot be saved. */
+	SAVE_ROUTINE,
+	SAVE_REQUIRED
+};
+
+/* For the same keys as superseded(). `across_gap`: if the source lacks the key,
+ * it went missing while no watch was running. */
+enum save_need superseded_save_need(struct superseded_route route,
+				    const struct reconcile_in *in,
+				    const struct reconcile_out *out,
+				    bool across_gap);
 
 #endif /* KV_SUPERSEDED_H */

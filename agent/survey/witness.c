@@ -12,6 +12,7 @@
 
 #include "agent/journal/piece.h"
 #include "agent/rules/identity/identity.h"
+#include "agent/rules/identity/row_compare.h"
 #include "agent/write/marks/marks.h"
 
 void witness_clear(struct witness *w)
@@ -95,10 +96,10 @@ void witness_recall(struct witness *w, struct state *state)
 		return;
 	}
 	identity = is_target ? cp.target_identity : cp.source_identity;
-	if (strcmp(identity, IDENTITY_UNSURE) == 0) {
+	if (identity_history(identity) == HISTORY_REPLACED) {
 		return; /* the ledger describes a store that was replaced */
 	}
-	if (!identity_is_unsure(identity)) {
+	if (identity_history(identity) == HISTORY_SAME) {
 		memcpy(w->identity, identity, sizeof w->identity);
 	}
 	w->index = is_target ? cp.target_index : cp.source_index;
@@ -175,31 +176,19 @@ static uint64_t trait_of_key(const struct store_pair *pair)
 	return identity_hash(slice_of(parts, sizeof parts));
 }
 
-static enum agreement_fit fit_of_numbers(uint64_t known, uint64_t shown)
-{
-	if (shown == known) {
-		return FIT_PROVEN;
-	}
-	return shown < known ? FIT_OTHER : FIT_POSSIBLE;
-}
-
 static enum agreement_fit fit_of_key(const struct witness *w,
 				     const struct state_row *row,
 				     const struct store_pair *pair)
 {
-	if (pair == NULL) {
-		return FIT_UNPROVEN;
-	}
-	if (pair->unreadable) {
-		return FIT_POSSIBLE;
-	}
-	if (w->side == SURVEY_SOURCE) {
-		return fit_of_numbers(row->source_index, pair->index);
-	}
-	if (pair->version.b != row->version_b) {
-		return FIT_POSSIBLE; /* it was deleted and made again */
-	}
-	return fit_of_numbers(row->version_a, pair->version.a);
+	static const enum agreement_fit fits[] = {[ROW_UNKNOWN] = FIT_POSSIBLE,
+						  [ROW_MISSING] = FIT_UNPROVEN,
+						  [ROW_SAME] = FIT_PROVEN,
+						  [ROW_NEWER] = FIT_POSSIBLE,
+						  [ROW_OLDER] = FIT_OTHER};
+	enum row_side side =
+	    w->side == SURVEY_SOURCE ? ROW_AT_SOURCE : ROW_AT_TARGET;
+
+	return fits[row_compare(side, row, pair)];
 }
 
 static const struct store_pair *find_pair(const struct store_page *page,
@@ -251,7 +240,7 @@ void witness_judge(const struct witness *w, const struct store_scan *scan,
 		answer->traits[TRAIT_KEY] =
 		    trait_of_key(page->n > 0 ? &page->pairs[0] : NULL);
 	}
-	if (identity_judge(w->identity, origin->identity) != IDENTITY_SAME ||
+	if (identity_judge(w->identity, origin->identity) != HISTORY_SAME ||
 	    (knows_store(w) && origin->index < w->index)) {
 		answer->fit = FIT_OTHER;
 	}

@@ -242,28 +242,32 @@ static bool has_mark_in_tree(const struct known *k)
 	       conf->meta_at[MARK_SOURCE].usual != 0;
 }
 
-/* Does the list name every key that the source had at the index `after`? */
-static bool is_complete(const struct known *k, uint64_t after)
+bool known_has_all_keys(const struct known *k)
 {
 	const struct state_checkpoint *cp = &k->u->env->pos.cp;
 
 	/* The ledger lacks keys of the source in these cases:
 	 * - in a pair, or with a shared target, other routes change our rows
 	 *   without our checkpoint;
-	 * - changes are on their way, and not saved yet;
 	 * - keys are quarantined, yielded, or left alone by a cutover: the
 	 *   pages leave them out;
 	 * - filters, or `leases: skip`, leave keys out;
 	 * - a primary mark is never mirrored. */
 	return !has_mark_in_tree(k) && k->u->env->pair.reverse == NULL &&
-	       k->u->env->shared.n_others == 0 &&
-	       k->u->mode == UPKEEP_FOLLOWS && cp->complete && cp->exact &&
-	       after == cp->index && follow_is_idle(k->u->stream) &&
+	       k->u->env->shared.n_others == 0 && cp->complete && cp->exact &&
 	       k->u->env->lists.quarantine == 0 &&
 	       k->u->env->lists.yielded == 0 && k->u->env->lists.left == 0 &&
 	       k->u->env->conf->leases != CONF_LEASES_SKIP &&
 	       k->u->env->conf->n_include == 0 &&
 	       k->u->env->conf->n_exclude == 0;
+}
+
+/* Does the list name every key that the source had at the index `after`? Not
+ * while changes are on their way. */
+static bool is_complete(const struct known *k, uint64_t after)
+{
+	return known_has_all_keys(k) && k->u->mode == UPKEEP_FOLLOWS &&
+	       after == k->u->env->pos.cp.index && follow_is_idle(k->u->stream);
 }
 
 /* See store_known.run. */

@@ -25,6 +25,8 @@ struct known {
 };
 
 void known_clear(struct known *k);
+/* Does the ledger have every key that the source had at the checkpoint? */
+bool known_has_all_keys(const struct known *k);
 /* The list for a watch that begins after this index. */
 struct store_known *known_list(struct known *k, uint64_t after);
 

@@ -10,7 +10,7 @@
 
 static void finish(struct target_sample *t)
 {
-	named_free(&t->read);
+	sample_free(&t->read);
 	arena_free(&t->arena);
 	t->is_running = false;
 	if (!t->scope->canceled) {
@@ -63,11 +63,6 @@ static bool has_ordered_versions(const struct target_sample *t)
 	return !store_capabilities(t->env->target)->local_indexes;
 }
 
-static bool is_older(struct store_version x, struct store_version y)
-{
-	return x.b < y.b || (x.b == y.b && x.a < y.a);
-}
-
 /* For damage_key.written. A version of ZooKeeper has only the index at which
  * the key was created. That is enough: a later write that is undone leaves an
  * older version. */
@@ -95,25 +90,25 @@ static bool has_other_writers(const struct route_env *env)
 	       env->conf->way_back;
 }
 
-/* `pair`: the target's, or NULL. A key with another version counts as changed
- * until its value is read. */
+/* A key with another version counts as changed until its value is read. */
 static enum damage_finding judge_put(const struct target_sample *t,
-				     const struct state_row *row,
-				     const struct store_pair *pair)
+				     const struct sample_key *k)
 {
-	if (pair == NULL) {
-		return may_vanish(t->env, row) ? DAMAGE_KEY_UNKNOWN
-					       : DAMAGE_KEY_MISSING;
-	}
-	if (store_version_eq(pair->version, version_of(row))) {
+	switch (k->finding) {
+	case ROW_MISSING:
+		return may_vanish(t->env, &k->row) ? DAMAGE_KEY_UNKNOWN
+						   : DAMAGE_KEY_MISSING;
+	case ROW_SAME:
 		return DAMAGE_KEY_INTACT;
-	}
-	if (has_ordered_versions(t) &&
-	    is_older(pair->version, version_of(row))) {
+	case ROW_OLDER:
 		return DAMAGE_KEY_OLDER;
+	case ROW_NEWER:
+		return has_other_writers(t->env) ? DAMAGE_KEY_UNKNOWN
+						 : DAMAGE_KEY_CHANGED;
+	case ROW_UNKNOWN:
+	default:
+		return DAMAGE_KEY_UNKNOWN;
 	}
-	return has_other_writers(t->env) ? DAMAGE_KEY_UNKNOWN
-					 : DAMAGE_KEY_CHANGED;
 }
 
 /* Has a key that the route deleted come back as it was? A key that stays as the
@@ -122,28 +117,28 @@ static bool is_revived(const struct target_sample *t,
 		       struct store_version deleted,
 		       const struct store_pair *pair)
 {
+	struct state_row before = {.kind = STATE_ROW_OWNED,
+				   .version_a = deleted.a,
+				   .version_b = deleted.b};
+	enum row_finding finding = row_compare(t->read.side, &before, pair);
+
 	if (pair == NULL || pair->directory || deleted.a == 0) {
 		return false;
 	}
-	return store_version_eq(pair->version, deleted) ||
-	       (has_ordered_versions(t) && is_older(pair->version, deleted));
+	return finding == ROW_SAME || finding == ROW_OLDER;
 }
 
 static struct damage_key judge_key(const struct target_sample *t, size_t i)
 {
-	const struct state_row *row = &t->rows[i];
-	const struct store_pair *pair = named_find(&t->read, t->names[i]);
+	const struct sample_key *k = &t->read.keys[i];
 	bool is_deleted =
-	    row->kind == STATE_ROW_NONE || row->kind == STATE_ROW_GONE;
+	    k->row.kind == STATE_ROW_NONE || k->row.kind == STATE_ROW_GONE;
 	struct damage_key key = {.finding = DAMAGE_KEY_UNKNOWN};
 
-	if (pair != NULL && pair->unreadable) {
-		return key;
-	}
-	if (row->kind == STATE_ROW_OWNED) {
-		key.finding = judge_put(t, row, pair);
-		key.written = written_at(t, version_of(row));
-	} else if (is_deleted && is_revived(t, t->deleted[i], pair)) {
+	if (k->row.kind == STATE_ROW_OWNED) {
+		key.finding = judge_put(t, k);
+		key.written = written_at(t, version_of(&k->row));
+	} else if (is_deleted && is_revived(t, t->deleted[i], k->pair)) {
 		key.finding = DAMAGE_KEY_OLDER;
 	}
 	return key;
@@ -210,42 +205,23 @@ void target_sample_go_on(struct target_sample *t, const struct kv_err *err)
 
 static void cancel_read(void *read)
 {
-	named_cancel(read);
-}
-
-static void prepare_read(struct target_sample *t, void (*cb)(struct named *n))
-{
-	named_free(&t->read);
-	t->read = (struct named){.store = t->env->target,
-				 .epoch = t->epoch,
-				 .side = "target",
-				 .cb = cb,
-				 .data = t};
+	sample_cancel(read);
 }
 
 static void start_read(struct target_sample *t)
 {
 	scope_begin(t->scope, &t->reading, cancel_read, &t->read);
-	named_start(&t->read);
+	sample_read(&t->read);
 }
 
 static bool end_read(struct target_sample *t)
 {
 	(void)scope_end(&t->reading);
 	t->err = t->read.err;
-	count_blame(&t->err, COUNT_TARGET);
 	return goes_on(t);
 }
 
-static bool has_value_of(const struct store_pair *pair,
-			 const struct state_row *row)
-{
-	struct kv_hash hash = content_hash(content_of_pair(pair));
-
-	return kv_hash_eq(&hash, &row->hash);
-}
-
-static void values_cb(struct named *read)
+static void values_cb(struct sample *read)
 {
 	struct target_sample *t = read->data;
 
@@ -253,14 +229,14 @@ static void values_cb(struct named *read)
 		return;
 	}
 	for (size_t i = 0; i < t->n; i++) {
-		const struct store_pair *pair = named_find(read, t->names[i]);
+		const struct store_pair *pair = read->keys[i].pair;
 
 		if (t->keys[i].finding != DAMAGE_KEY_CHANGED) {
 			continue;
 		}
 		if (pair == NULL || pair->unreadable) {
 			t->keys[i].finding = DAMAGE_KEY_UNKNOWN;
-		} else if (has_value_of(pair, &t->rows[i])) {
+		} else if (row_has_content(&t->rows[i], pair)) {
 			t->keys[i].finding = DAMAGE_KEY_REWRITTEN;
 		}
 	}
@@ -273,7 +249,23 @@ static void values_cb(struct named *read)
 	}
 }
 
-static void versions_cb(struct named *read)
+static void read_changed_values(struct target_sample *t)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < t->n; i++) {
+		struct sample_key *k = &t->read.keys[i];
+
+		k->with_value =
+		    t->keys[i].finding == DAMAGE_KEY_CHANGED && n < VALUES_MAX;
+		k->is_skipped = !k->with_value;
+		n += k->with_value ? 1 : 0;
+	}
+	t->read.cb = values_cb;
+	start_read(t);
+}
+
+static void versions_cb(struct sample *read)
 {
 	struct target_sample *t = read->data;
 
@@ -291,13 +283,7 @@ static void versions_cb(struct named *read)
 		finish(t);
 		return;
 	}
-	prepare_read(t, values_cb);
-	for (size_t i = 0; i < t->n && read->n_keys < VALUES_MAX; i++) {
-		if (t->keys[i].finding == DAMAGE_KEY_CHANGED) {
-			named_add(read, t->names[i]);
-		}
-	}
-	start_read(t);
+	read_changed_values(t);
 }
 
 /* ---- the ledger ---- */
@@ -341,12 +327,19 @@ static void rows_done(void *ctx)
 	if (!goes_on(t)) {
 		return;
 	}
-	t->sample.n = t->n;
-	prepare_read(t, versions_cb);
-	t->read.names_only = true;
-	for (size_t i = 0; i < t->n; i++) {
-		named_add(&t->read, t->names[i]);
+	if (t->n == 0) {
+		finish(t);
+		return;
 	}
+	t->sample.n = t->n;
+	t->read = (struct sample){
+	    .store = t->env->target,
+	    .side = row_side_of_target(store_capabilities(t->env->target)),
+	    .epoch = t->epoch,
+	    .cb = versions_cb,
+	    .data = t};
+	sample_add(&t->read, t->rows, t->n);
+	POST(t->read.n == t->n);
 	start_read(t);
 }
 

@@ -16,9 +16,9 @@
 #ifndef KV_UPKEEP_TARGET_SAMPLE_H
 #define KV_UPKEEP_TARGET_SAMPLE_H
 
+#include "agent/read/sample.h"
 #include "agent/rules/damage.h"
 #include "agent/write/env.h"
-#include "agent/write/named.h"
 #include "store/base/scope.h"
 
 /* Fill it with zeros before its first use. */
@@ -49,7 +49,7 @@ struct target_sample {
 	struct damage_sample sample;
 	struct scope_job job;
 	struct scope_work reading;
-	struct named read;
+	struct sample read;
 	bool is_running;
 };
 

@@ -289,6 +289,11 @@ static void failed_cb(void *ctx, const struct kv_err *err)
 {
 	struct verifier *v = ctx;
 
+	if (kv_err_has(err, KV_TAG_WENT_BACK)) {
+		upkeep_want(v->u)->error = *err; /* the route starts over */
+		end_run(v, 0);
+		return;
+	}
 	LOG_WARN("verify failed, trying again later",
 		 LOG_S("route", v->u->env->conf->name),
 		 LOG_S("error", err->text));

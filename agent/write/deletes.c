@@ -65,8 +65,7 @@ void delete_reconcile_begins(struct route_env *env)
 
 	begin_hold(env);
 	hold->reconciling = 1;
-	hold->replaced |=
-	    env->history.new_source && env->history.replaced ? 1 : 0;
+	hold->replaced |= env->history.source == HISTORY_REPLACED ? 1 : 0;
 }
 
 void delete_reconcile_ends(struct route_env *env)

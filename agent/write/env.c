@@ -196,7 +196,7 @@ void env_count_unsaved(struct route_env *env, const char *why,
 
 bool env_source_went_back(const struct route_env *env)
 {
-	return env->history.new_source && env->history.replaced &&
+	return env->history.source == HISTORY_REPLACED &&
 	       !store_capabilities(env->source)->local_indexes;
 }
 
@@ -222,7 +222,6 @@ struct superseded_route env_superseded(const struct route_env *env)
 
 	return (struct superseded_route){
 	    .has_no_history = store_capabilities(env->source)->local_indexes,
-	    .unproven = env->history.unproven,
 	    .was_in_doubt = env->pos.cp.doubt.released != 0,
 	    .stale_is_kept = keeps_deleted && env->lists.held == 0 &&
 			     !env->pos.cp.replaced.earlier_history};

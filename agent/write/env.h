@@ -29,6 +29,7 @@
 
 #include "agent/journal/journal.h"
 #include "agent/rules/content.h"
+#include "agent/rules/identity/identity.h"
 #include "agent/rules/mapping.h"
 #include "agent/rules/superseded.h"
 #include "agent/rules/switch/doubt.h"
@@ -106,25 +107,17 @@ struct env_history {
 	 * over another connection is discarded. */
 	uint64_t source_epoch;
 	uint64_t target_epoch;
-	/* The source's origin.run when the route began; 0: it has yet to. */
+	/* The source's origin.run when the route last began or continued; 0: it
+	 * has yet to. */
 	uint64_t source_run;
 	/* The identities that were found by the check; "": not known yet. */
 	char source_identity[STORE_IDENTITY_MAX];
 	char target_identity[STORE_IDENTITY_MAX];
-	/* The source (the target) has, or may have, another history than the
-	 * one that the ledger was made with: do not compare its indexes (its
-	 * versions) with those of the ledger. A finished reconcile clears
-	 * both. */
-	bool new_source;
-	bool new_target;
-	/* One of the two surely has another history, and the ledger may hold
-	 * rows of both. False: there is at most a doubt. */
-	bool replaced;
-	struct index_range unproven; /* see superseded_route */
-	/* The target may have been restored since the last reconcile. */
-	bool restored;
-	/* The scan of a reconcile is over: each row of the ledger has an index
-	 * of the source's present history, although new_source is still set. */
+	/* A finished reconcile makes both HISTORY_SAME. */
+	enum history source;
+	enum history target;
+	/* The scan of that reconcile is over, so each row of the ledger already
+	 * has an index of the source's present history. */
 	bool stamped;
 	/* Both stores surely have the ledger's history, and no other route
 	 * changes its rows: a key whose version is unchanged has its old value,
@@ -411,11 +404,39 @@ uint32_t env_delete_page(const struct route_env *env);
  * bounded, as changes that wait are lag. */
 void env_limit(struct route_env *env, bool reconciles);
 
+/* May the source have another history than the ledger? Then keys are compared
+ * by their hashes, and not by their indexes. */
+static inline bool env_doubts_source(const struct route_env *env)
+{
+	return env->history.source != HISTORY_SAME;
+}
+
+/* Does the target have another history? Then its versions must not be compared
+ * with those of the ledger. */
+static inline bool env_has_new_target(const struct route_env *env)
+{
+	return env->history.target == HISTORY_REPLACED;
+}
+
+/* Is it certain that one of the stores has another history? */
+static inline bool env_has_replaced_store(const struct route_env *env)
+{
+	return env->history.source == HISTORY_REPLACED ||
+	       env_has_new_target(env);
+}
+
+/* Would a source key that is older than its row be news of a rollback? */
+static inline bool env_has_witnesses(const struct route_env *env)
+{
+	return env->history.source != HISTORY_REPLACED &&
+	       !store_capabilities(env->source)->local_indexes;
+}
+
 /* Do the ledger's source indexes belong to the source's present history? Only
  * then may they be compared with indexes that the source reports. */
 static inline bool env_has_current_indexes(const struct route_env *env)
 {
-	return !env->history.new_source || env->history.stamped;
+	return !env_doubts_source(env) || env->history.stamped;
 }
 
 /* Is it certain that the source went back or was replaced, and has no reconcile

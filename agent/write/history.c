@@ -28,36 +28,41 @@ void history_checked(struct route_env *env, const struct store_origin *source,
 	env->history.target_epoch = target->epoch;
 }
 
-/* A source in doubt is treated as a new one: the reconcile compares hashes, not
- * indexes. `replaced` is set only if it is certain. */
-void history_note_verdict(struct route_env *env, struct history_verdict v)
+void history_continue(struct route_env *env, const struct store_origin *source,
+		      const struct store_origin *target)
 {
-	struct env_history *h = &env->history;
-	const struct state_checkpoint *cp = &env->pos.cp;
-	/* The identity in the checkpoint may itself be a doubt. Then only an
-	 * index that went back makes it certain. */
-	bool sure = h->new_source || !identity_is_unsure(cp->source_identity) ||
-		    v.source_went_back;
-	/* An earlier run found a store replaced, and did not finish its
-	 * reconcile. */
-	bool unfinished = strcmp(cp->source_identity, IDENTITY_UNSURE) == 0 ||
-			  strcmp(cp->target_identity, IDENTITY_UNSURE) == 0;
-	bool source_replaced = v.new_source && sure;
-	bool target_replaced =
-	    v.new_target && !identity_is_unsure(cp->target_identity);
-
-	h->new_source = h->new_source || v.new_source || v.doubt_source;
-	h->new_target = h->new_target || v.new_target;
-	h->restored = h->restored || h->new_target || v.doubt_target;
-	h->replaced =
-	    h->replaced || unfinished || source_replaced || target_replaced;
+	env->history.source_run = source->run;
+	env_saw_source(env, source);
+	env_saw_target(env, target);
 }
 
-void history_note_replaced(struct route_env *env, bool source, bool target)
+void history_note(struct route_env *env, enum history source,
+		  enum history target)
 {
-	env->history.new_source = env->history.new_source || source;
-	env->history.new_target = env->history.new_target || target;
-	env->history.replaced = true;
+	env->history.source = KV_MAX(env->history.source, source);
+	env->history.target = KV_MAX(env->history.target, target);
+}
+
+/* While a reconcile is due, the checkpoint has no real identity. */
+const char *history_known_identity(const struct route_env *env,
+				   enum mark_side side)
+{
+	if (side == MARK_SOURCE) {
+		return env_doubts_source(env) ? env->history.source_identity
+					      : env->pos.cp.source_identity;
+	}
+	return env_has_new_target(env) ? env->history.target_identity
+				       : env->pos.cp.target_identity;
+}
+
+void history_fail_went_back(struct slice source_key, struct kv_err *err)
+{
+	char key[SLICE_PRINT_MAX];
+
+	(void)kv_fail_tagged(err, KV_HISTORY_LOST,
+			     KV_TAG_SOURCE | KV_TAG_WENT_BACK,
+			     "key %s has lost a change that was already copied",
+			     slice_print(source_key, key, sizeof key));
 }
 
 void history_begin(struct route_env *env, const struct store_origin *source,
@@ -67,31 +72,30 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 	struct state_checkpoint *cp = &env->pos.cp;
 
 	h->versions_are_enough = versions_are_enough;
-	h->source_run = source->run;
 	set_identity(h->source_identity, source->identity);
 	set_identity(h->target_identity, target->identity);
 	set_identity(cp->source_identity, source->identity);
 	set_identity(cp->target_identity, target->identity);
-	history_to_checkpoint(h, cp);
-	if (h->new_source && !store_capabilities(env->source)->local_indexes) {
+	history_to_checkpoint(h->source, h->target, cp);
+	if (env_doubts_source(env) &&
+	    !store_capabilities(env->source)->local_indexes) {
 		cp->replaced.earlier_history = 1;
 	}
-	if (h->new_source) {
+	if (env_doubts_source(env)) {
 		cp->source_index = 0;
 		position_reset(env);
 		env_overtaken_clear(env);
 	}
-	if (h->new_target) {
+	if (env_has_new_target(env)) {
 		cp->target_index = 0;
 		position_set_incomplete(env);
 	}
-	if (h->restored || cp->counters.reconciles == 0) {
+	if (h->target != HISTORY_SAME || cp->counters.reconciles == 0) {
 		witness_reset(&h->witnesses);
 	} else if (cp->keeps_drift) {
 		h->witnesses.knows_checked = false; /* older changes may stay */
 	}
-	env_saw_source(env, source);
-	env_saw_target(env, target);
+	history_continue(env, source, target);
 }
 
 void history_set_stamped(struct route_env *env, bool stamped)
@@ -103,10 +107,8 @@ void history_reconciled(struct route_env *env)
 {
 	struct env_history *h = &env->history;
 
-	h->new_source = false;
-	h->new_target = false;
-	h->replaced = false;
-	h->restored = false;
+	h->source = HISTORY_SAME;
+	h->target = HISTORY_SAME;
 	set_identity(env->pos.cp.source_identity, h->source_identity);
 	set_identity(env->pos.cp.target_identity, h->target_identity);
 }
@@ -142,15 +144,13 @@ enum env_sign history_take_sign(struct route_env *env)
 	return sign;
 }
 
-void history_to_checkpoint(const struct env_history *h,
+void history_to_checkpoint(enum history source, enum history target,
 			   struct state_checkpoint *cp)
 {
-	if (h->new_source) {
-		set_identity(cp->source_identity,
-			     h->replaced ? IDENTITY_UNSURE : IDENTITY_DOUBTED);
-	}
-	if (h->new_target) {
-		set_identity(cp->target_identity, IDENTITY_UNSURE);
+	identity_set_history(cp->source_identity, source);
+	/* A target that is only doubted keeps its versions. */
+	if (target == HISTORY_REPLACED) {
+		identity_set_history(cp->target_identity, target);
 	}
 }
 
@@ -159,7 +159,7 @@ bool history_is_saved(const struct env_history *h,
 {
 	struct state_checkpoint updated = *cp;
 
-	history_to_checkpoint(h, &updated);
+	history_to_checkpoint(h->source, h->target, &updated);
 	return strcmp(updated.source_identity, cp->source_identity) == 0 &&
 	       strcmp(updated.target_identity, cp->target_identity) == 0;
 }

@@ -11,24 +11,25 @@
 
 #include "agent/write/env.h"
 
-/* What a check of both stores has found. */
-struct history_verdict {
-	bool new_source;
-	bool new_target;
-	bool doubt_source; /* it may have another history */
-	bool doubt_target;
-	bool source_went_back; /* its index is lower than it has been */
-};
-
 /* The checkpoint was loaded. Another process may have saved it. */
 void history_loaded(struct route_env *env);
 /* A check has succeeded over the connections of these answers. */
 void history_checked(struct route_env *env, const struct store_origin *source,
 		     const struct store_origin *target);
-/* Takes over what a check has found. */
-void history_note_verdict(struct route_env *env, struct history_verdict v);
-/* The source or the target, or both, surely have another history. */
-void history_note_replaced(struct route_env *env, bool source, bool target);
+/* The route continues after an error, with the stores that gave these answers.
+ */
+void history_continue(struct route_env *env, const struct store_origin *source,
+		      const struct store_origin *target);
+/* Adds to what is known of both stores. HISTORY_SAME changes nothing. */
+void history_note(struct route_env *env, enum history source,
+		  enum history target);
+/* The identity of the store that the route has worked with last, for
+ * identity_judge(). */
+const char *history_known_identity(const struct route_env *env,
+				   enum mark_side side);
+/* Sets *err to say that this key proves a rollback of the source. A route that
+ * gets this error starts over. */
+void history_fail_went_back(struct slice source_key, struct kv_err *err);
 
 /* The route starts with the stores that gave these answers. It forgets all
  * indexes of a store that has another history. `versions_are_enough`: see
@@ -52,12 +53,12 @@ void history_note_sign(struct route_env *env, enum env_sign sign);
 enum env_sign history_take_sign(struct route_env *env);
 
 /* Writes into a checkpoint which stores have another history than the ledger.
- * The flag stays until a reconcile has given all rows indexes of the new
+ * That stays until a reconcile has given all rows indexes of the new
  * history: with the new identity in the checkpoint, a run after a crash would
- * trust the old indexes. A job of the worker passes a copy of env->history. */
-void history_to_checkpoint(const struct env_history *h,
+ * trust the old indexes. */
+void history_to_checkpoint(enum history source, enum history target,
 			   struct state_checkpoint *cp);
-/* Does the checkpoint already have these flags? */
+/* Does the checkpoint already say so? */
 bool history_is_saved(const struct env_history *h,
 		      const struct state_checkpoint *cp);
 

@@ -3,6 +3,8 @@
 
 #include <stdlib.h>
 
+#include "store/extra/page_nodes.h"
+
 /* The keys of one scan if the store sets no limit. */
 #define SCAN_KEYS 1024
 
@@ -127,6 +129,31 @@ const struct store_pair *named_find(const struct named *n, struct slice key)
 {
 	return bsearch(&key, n->page->pairs, n->page->n, sizeof *n->page->pairs,
 		       compare_with_pair);
+}
+
+static uint64_t other_index_of(const struct named *n, struct slice key)
+{
+	for (size_t i = 0; i < n->n_scans; i++) {
+		for (const struct store_node *node = n->scans[i].page->nodes;
+		     node != NULL; node = node->next) {
+			if (slice_eq(node->key, key)) {
+				return node->other_index;
+			}
+		}
+	}
+	return 0;
+}
+
+enum row_finding named_compare(const struct named *n, struct slice key,
+			       enum row_side side, const struct state_row *row)
+{
+	enum row_finding finding = row_compare(side, row, named_find(n, key));
+
+	if (finding == ROW_OLDER && side == ROW_AT_SOURCE &&
+	    other_index_of(n, key) >= row->source_index) {
+		return ROW_UNKNOWN;
+	}
+	return finding;
 }
 
 void named_free(struct named *n)

@@ -8,6 +8,7 @@
 #ifndef KV_NAMED_H
 #define KV_NAMED_H
 
+#include "agent/rules/identity/row_compare.h"
 #include "store/store.h"
 
 /* The caller sets the first members, and zeroes the rest. */
@@ -58,6 +59,10 @@ bool named_has(const struct named *n, struct slice key);
 /* The key's pair, or NULL if the store lacks it. The read must have succeeded.
  */
 const struct store_pair *named_find(const struct named *n, struct slice key);
+/* row_compare() for a key that was read. A znode whose index may be its mzxid
+ * or its pzxid is older only if both are. */
+enum row_finding named_compare(const struct named *n, struct slice key,
+			       enum row_side side, const struct state_row *row);
 /* Frees the keys and the answers, but leaves `err`. It must not be busy. */
 void named_free(struct named *n);
 

@@ -7,7 +7,7 @@
 bool revived_needs_list(const struct route_env *env)
 {
 	/* In a pair, a key that only the target has is the other route's. */
-	return env->history.restored && !env->pair.active &&
+	return env->history.target != HISTORY_SAME && !env->pair.active &&
 	       env->adopt == NULL &&
 	       env->conf->delete_policy == CONF_DELETE_OWNED;
 }
@@ -74,7 +74,7 @@ void revived_end(struct route_env *env)
 	uint64_t others =
 	    env->lists.foreign - KV_MIN(v->foreign_before, env->lists.foreign);
 
-	if (env->history.restored && v->found + others > 0) {
+	if (env->history.target != HISTORY_SAME && v->found + others > 0) {
 		LOG_WARN("keys that the source lacks have appeared at the "
 			 "target, which was probably restored",
 			 LOG_S("route", env->conf->name),

@@ -76,6 +76,14 @@ int state_ledger_newest(struct state *st, int64_t route, size_t n,
 			struct arena *arena, struct state_row **rows,
 			size_t *found, struct kv_err *err) KV_MUSTCHECK;
 
+/* Reads OWNED rows of all ages, the newest first: about four for each doubling
+ * of their distance from the source index `newest`. However many keys are
+ * rewritten all the time, some of these rows are from just before them. This
+ * passes over the whole ledger. */
+int state_ledger_ages(struct state *st, int64_t route, uint64_t newest,
+		      struct arena *arena, struct state_row **rows,
+		      size_t *found, struct kv_err *err) KV_MUSTCHECK;
+
 /* Reads the first n OWNED rows in the order of their keys, and then the last n
  * in reverse order. A short ledger gives some rows twice. */
 int state_ledger_ends(struct state *st, int64_t route, size_t n,

@@ -76,6 +76,8 @@ enum kv_tag {
 	 * again is cheap. */
 	KV_TAG_DOCUMENT = 1 << 8,
 	KV_TAG_REMEDY = 1 << 9, /* general advice would mislead */
+	/* With KV_HISTORY_LOST: a key proves that the store went back. */
+	KV_TAG_WENT_BACK = 1 << 10,
 };
 
 /* Text and tags take 512 bytes together: compiled programs rely on that. */

@@ -1,6 +1,6 @@
 /* page_nodes.h: what the pairs of a ZooKeeper's page do not show. A scan with
  * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. So
- * does a read of STORE_PREFIX_KEY. A folder's pages list only `is_closed`. This
+ * does a read by name. A folder's pages list only `is_closed`. This
  * header is not installed. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
@@ -13,6 +13,9 @@ struct store_node {
 	struct slice key;
 	uint64_t counter; /* the number in its next sequential name */
 	uint64_t children;
+	/* Its pzxid, if that is its index with another ACL or another `data`;
+	 * otherwise 0. */
+	uint64_t other_index;
 	/* It cannot be read, and may have children. Every scan lists these. */
 	bool is_closed;
 	bool

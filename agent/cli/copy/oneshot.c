@@ -213,12 +213,14 @@ void oneshot_report_replaced(const struct oneshot *o, const char *command)
 		return;
 	}
 	if (last < n) {
-		(void)cli_complain(
-		    CLI_OK,
-		    "%s: earlier runs have saved values too, in other files; "
-		    "`status --list replaced` names them",
-		    command);
+		(void)cli_complain(CLI_OK,
+				   "%s: the saved values are in several files; "
+				   "`status --list replaced` names them",
+				   command);
 		(void)snprintf(which, sizeof which, "the last %" PRIu64, last);
+	} else if (last > n) {
+		(void)snprintf(which, sizeof which, "all %" PRIu64 " of today",
+			       last);
 	} else {
 		(void)snprintf(which, sizeof which, "%s",
 			       plural(n, "it", "them"));

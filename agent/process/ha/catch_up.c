@@ -283,8 +283,9 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 		c->oldest = (struct lag_moment){0}; /* the source went back */
 	}
 	if (source->index < cp->index ||
+	    identity_history(cp->source_identity) != HISTORY_SAME ||
 	    identity_judge(cp->source_identity, source->identity) ==
-		IDENTITY_OTHER) {
+		HISTORY_REPLACED) {
 		end_round(c, "the source was replaced or restored, and the "
 			     "leader has not compared it yet");
 		return;

@@ -44,7 +44,10 @@ struct follow {
 	uint64_t want; /* see follow_want */
 
 	/* How far it has come, as indexes of the source. */
-	uint64_t position;   /* everything up to here was pulled */
+	uint64_t position; /* everything up to here was pulled */
+	/* The source's index when the watch was opened. What it reports up to
+	 * there has happened during a gap. */
+	uint64_t opened_at;
 	uint64_t moved_to;   /* everything up to here is in a batch or done */
 	uint64_t settled_at; /* the newest index at which store_batch.settled
 				was set */

@@ -77,6 +77,8 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	it->refused = gone ? NULL : mapped->refused;
 	it->cause = mapped->cause;
 	it->why = delete_why_of(f->env, gone, c->inferred, c->leased);
+	it->across_gap =
+	    delete_is_inferred(it->why) && f->position < f->opened_at;
 }
 
 /* Reports the change to the owner. Under `leases: skip`, deletes are only
@@ -311,6 +313,7 @@ static void on_watch_ready(struct follow *f, struct store_batch *b)
 
 	f->position = KV_MAX(f->position, b->index);
 	f->moved_to = KV_MAX(f->moved_to, b->index);
+	f->opened_at = origin.index;
 	store_batch_free(b);
 	f->ready(f, &origin);
 }
@@ -389,6 +392,11 @@ static uint64_t wanted_index(const struct follow *f)
 	if (f->want > f->position) {
 		return f->want;
 	}
+	/* Otherwise the first delete would count as one from before the watch.
+	 */
+	if (f->env->watch.relists && f->opened_at > f->position) {
+		return f->opened_at;
+	}
 	return f->env->watch.relists &&
 		       (f->env->pair.reverse != NULL || f->env->reread.n > 0)
 		   ? f->position + 1
@@ -454,6 +462,7 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 		f->settled_at = 0;
 	}
 	f->position = after;
+	f->opened_at = 0;
 	p.asked = f->asked == NULL ? NULL : on_asked;
 	f->watch = store_watch_open(f->env->source, &p);
 	if (follow_pull_waits(f)) {

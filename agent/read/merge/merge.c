@@ -140,7 +140,8 @@ static void fill_source(struct merge *m, struct merge_item *item)
 	item->cause = m->source.head.cause;
 }
 
-/* Reports the smallest key and moves past it. False: item() wants to pause. */
+/* Reports the smallest key and moves past it, if merge_admits() it. False:
+ * item() wants to pause. */
 static bool report_next_key(struct merge *m)
 {
 	struct merge_item item = {0};
@@ -170,6 +171,9 @@ static bool report_next_key(struct merge *m)
 		item.cause = STATE_CAUSE_TARGET_HIDDEN;
 	}
 	fill_source_key(m, &item);
+	if (!merge_admits(m, &item)) {
+		return true;
+	}
 	if (!item.outside || item.row != NULL) {
 		item.left_out = m->left_out;
 		m->left_out = false;
@@ -214,7 +218,8 @@ static const struct kv_err *first_error(const struct merge *m)
 
 static bool is_busy(const struct merge *m)
 {
-	return m->source.busy || m->target.busy || m->ledger.busy;
+	return m->source.busy || m->target.busy || m->ledger.busy ||
+	       named_is_busy(&m->reread);
 }
 
 static void free_merge(struct merge *m)
@@ -270,7 +275,7 @@ void merge_step(struct merge *m)
 		}
 		return;
 	}
-	while (m->running && !stop_on_error(m)) {
+	while (m->running && !named_is_busy(&m->reread) && !stop_on_error(m)) {
 		bool source = merge_side_ready(&m->source);
 		bool target = merge_side_ready(&m->target);
 		bool ledger = merge_ledger_ready(m);
@@ -370,6 +375,7 @@ void merge_close(struct merge *m, void (*closed)(void *ctx), void *ctx)
 	if (m->target.busy) {
 		paced_cancel(&m->target.scan);
 	}
+	named_cancel(&m->reread);
 	sched_post(m->p.sched, &m->task);
 }
 

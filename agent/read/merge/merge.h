@@ -103,6 +103,9 @@ struct merge_params {
 	/* Read keys without values from a store that reports versions with the
 	 * names. */
 	bool skip_values;
+	/* If a key and its row prove that the source went back, end with
+	 * history_fail_went_back() instead of reporting the key. */
+	bool has_witnesses;
 	/* NULL, or called with each page as the source has sent it. */
 	void (*source_page)(void *ctx, const struct store_page *page);
 	enum store_acls acls; /* which ACLs of the source are read for that */

@@ -7,6 +7,7 @@
 #include "agent/read/merge/sorter.h"
 #include "agent/read/pace.h"
 #include "agent/write/env.h"
+#include "agent/write/named.h"
 
 /* A copy of a key, which lives longer than the page that it is from. */
 struct key_buf {
@@ -75,6 +76,9 @@ struct merge {
 	struct side source;
 	struct side target;
 	struct ledger ledger;
+	/* See merge_witness.c. */
+	struct named reread;
+	bool is_head_reread;
 	struct arena scratch; /* for the head of the source */
 	struct arena inverse; /* for merge_item.source_key */
 	struct sched_task task;
@@ -111,6 +115,11 @@ const struct store_pair *merge_side_pair(const struct side *s);
 /* Moves past the head. */
 void merge_side_advance(struct side *s);
 struct sorter *merge_open_sorter(struct merge *m);
+
+/* merge_witness.c */
+/* May the item be reported? If not, m->source.err is set, or m->reread has been
+ * started. */
+bool merge_admits(struct merge *m, const struct merge_item *item);
 
 /* merge_progress.c */
 /* Call it now and then, to measure how many keys a second are handled. */

@@ -5,21 +5,36 @@
 
 #include "store/base/hash.h"
 
-bool identity_is_unsure(const char *saved)
+#define SAVED_DOUBTED "??"
+#define SAVED_REPLACED "?"
+
+enum history identity_history(const char *saved)
 {
-	return strcmp(saved, IDENTITY_UNSURE) == 0 ||
-	       strcmp(saved, IDENTITY_DOUBTED) == 0;
+	if (strcmp(saved, SAVED_REPLACED) == 0) {
+		return HISTORY_REPLACED;
+	}
+	return strcmp(saved, SAVED_DOUBTED) == 0 ? HISTORY_DOUBTED
+						 : HISTORY_SAME;
 }
 
-enum identity_verdict identity_judge(const char *saved, const char *reported)
+void identity_set_history(char saved[STORE_IDENTITY_MAX], enum history history)
 {
+	if (history > identity_history(saved)) {
+		(void)snprintf(saved, STORE_IDENTITY_MAX, "%s",
+			       history == HISTORY_REPLACED ? SAVED_REPLACED
+							   : SAVED_DOUBTED);
+	}
+}
+
+enum history identity_judge(const char *saved, const char *reported)
+{
+	if (identity_history(saved) != HISTORY_SAME) {
+		return identity_history(saved);
+	}
 	if (saved[0] == '\0' || strcmp(saved, reported) == 0) {
-		return IDENTITY_SAME;
+		return HISTORY_SAME;
 	}
-	if (reported[0] == '\0' && !identity_is_unsure(saved)) {
-		return IDENTITY_DOUBT;
-	}
-	return IDENTITY_OTHER;
+	return reported[0] == '\0' ? HISTORY_DOUBTED : HISTORY_REPLACED;
 }
 
 bool identity_learn(char saved[STORE_IDENTITY_MAX], const char *reported)

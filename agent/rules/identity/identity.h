@@ -4,31 +4,37 @@
  *
  *   saved \ reported   ""       the same   another one
  *   ""                 same     -          same: it has become known
- *   "?", "??"          other    -          other
- *   any other          doubt    same       other
+ *   "?"                replaced -          replaced
+ *   "??"               doubted  -          doubted
+ *   any other          doubted  same       replaced
  *
  * A store reports "" while it holds nothing by which its history could be told
  * from another. If it had an identity before, its content is gone: everything
  * was deleted, or the store was wiped.
  *
- * No store reports "?" or "??". They are saved while the ledger still has rows
- * of an old history, and make the next start reconcile again. "??" means that
- * the history was only in doubt. */
+ * No store reports "?" or "??". A checkpoint has them in place of the identity
+ * to save an enum history, so that the next start reconciles again. */
 #ifndef KV_IDENTITY_H
 #define KV_IDENTITY_H
 
 #include "store/store.h"
 
-#define IDENTITY_UNSURE "?"
-#define IDENTITY_DOUBTED "??"
+/* What is known of a store's history, compared with the one that the ledger was
+ * made with. A greater value overrides a smaller one. */
+enum history {
+	HISTORY_SAME,
+	HISTORY_DOUBTED, /* it may be another */
+	HISTORY_REPLACED /* the store went back, or is another store */
+};
 
-enum identity_verdict { IDENTITY_SAME, IDENTITY_DOUBT, IDENTITY_OTHER };
-
-/* Is it "?" or "??"? */
-bool identity_is_unsure(const char *saved);
+/* The history that a checkpoint's identity stands for. Unless that is
+ * HISTORY_SAME, the text is no store's identity. */
+enum history identity_history(const char *saved);
+/* The reverse of that. It never lowers the saved history. */
+void identity_set_history(char saved[STORE_IDENTITY_MAX], enum history history);
 
 /* The table above. */
-enum identity_verdict identity_judge(const char *saved, const char *reported);
+enum history identity_judge(const char *saved, const char *reported);
 
 /* Copies the reported identity to `saved` if none was known. True: it did. */
 bool identity_learn(char saved[STORE_IDENTITY_MAX], const char *reported);

@@ -2,8 +2,6 @@
  * ledger. */
 #include "agent/rules/identity/sameness.h"
 
-#include "agent/rules/content.h"
-
 const char *sameness_name(enum sameness s)
 {
 	static const char *const names[] = {NULL, "unknown", "same", "new"};
@@ -12,66 +10,29 @@ const char *sameness_name(enum sameness s)
 	return names[s];
 }
 
-static bool has_value(const struct store_pair *pair,
-		      const struct state_row *row)
+void sameness_note(struct sameness_evidence *e, enum row_finding finding,
+		   const struct state_row *row, const struct store_pair *pair)
 {
-	struct kv_hash hash = content_hash(content_of_pair(pair));
+	bool is_equal, is_znode;
 
-	return kv_hash_eq(&hash, &row->hash);
-}
-
-/* `version` and `known` are the key's, in the store and in the ledger. True: it
- * matches. */
-static bool note_key(struct sameness_evidence *e, bool is_equal,
-		     uint64_t version, uint64_t known)
-{
-	if (is_equal && (e->is_folder || version == known)) {
+	e->asked++;
+	if (pair == NULL || pair->gone) {
+		return;
+	}
+	is_equal = row_has_content(row, pair);
+	is_znode = pair->version.b != 0; /* its ACL changes without a version */
+	if (e->is_folder) {
+		e->matches += is_equal ? 1 : 0;
+	} else if (finding == ROW_SAME && is_equal) {
 		e->matches++;
-		return true;
-	}
-	if (!e->is_folder && version <= known) {
+	} else if (finding == ROW_OLDER || (finding == ROW_SAME && !is_znode)) {
 		e->contradictions++;
-	}
-	return false;
-}
-
-void sameness_note_source(struct sameness_evidence *e,
-			  const struct state_row *row,
-			  const struct store_pair *pair)
-{
-	/* The other rows do not describe the source's value. */
-	if (row->kind != STATE_ROW_OWNED) {
-		return;
-	}
-	e->asked++;
-	if (pair == NULL) {
-		e->newest_missing =
-		    KV_MAX(e->newest_missing, row->source_index);
-	} else if (!pair->unreadable &&
-		   note_key(e, has_value(pair, row), pair->index,
-			    row->source_index)) {
-		e->newest_match = KV_MAX(e->newest_match, row->source_index);
-	}
-}
-
-void sameness_note_target(struct sameness_evidence *e,
-			  const struct state_row *row,
-			  const struct store_pair *pair)
-{
-	e->asked++;
-	if (pair == NULL || pair->unreadable) {
-		return;
-	}
-	/* Otherwise the key was deleted and created again. */
-	if (e->is_folder || pair->version.b == row->version_b) {
-		(void)note_key(e, has_value(pair, row), pair->version.a,
-			       row->version_a);
 	}
 }
 
 static bool is_ruled_out(const struct sameness_evidence *e)
 {
-	return e->identity != IDENTITY_SAME || e->went_back ||
+	return e->identity != HISTORY_SAME || e->went_back ||
 	       e->contradictions > 0;
 }
 
@@ -81,12 +42,6 @@ bool sameness_lacks_only_a_match(const struct sameness_evidence *e)
 		return false;
 	}
 	return e->asked > 0 && e->matches == 0;
-}
-
-bool sameness_may_be_backup(const struct sameness_evidence *e)
-{
-	return !e->is_folder && !is_ruled_out(e) &&
-	       e->newest_missing > e->newest_match;
 }
 
 enum sameness sameness_judge(const struct sameness_evidence *e)

@@ -17,7 +17,7 @@
 #define KV_SAMENESS_H
 
 #include "agent/rules/identity/identity.h"
-#include "state/ledger/ledger.h"
+#include "agent/rules/identity/row_compare.h"
 
 /* What has become of one of a route's stores in the configuration. */
 enum sameness {
@@ -38,7 +38,7 @@ static inline bool sameness_of_either(const enum sameness both[2],
 }
 
 struct sameness_evidence {
-	enum identity_verdict identity;
+	enum history identity;
 	bool identity_is_unique;
 	bool went_back; /* its index is lower than it has been */
 	bool is_folder;
@@ -47,24 +47,14 @@ struct sameness_evidence {
 	size_t asked;
 	size_t matches;
 	size_t contradictions;
-	/* At a source: the indexes of the newest key that matches, and of the
-	 * newest one that is missing. */
-	uint64_t newest_match;
-	uint64_t newest_missing;
 };
 
 /* Counts one key of the ledger. `pair` is NULL if the store lacks it. */
-void sameness_note_source(struct sameness_evidence *e,
-			  const struct state_row *row,
-			  const struct store_pair *pair);
-void sameness_note_target(struct sameness_evidence *e,
-			  const struct state_row *row,
-			  const struct store_pair *pair);
+void sameness_note(struct sameness_evidence *e, enum row_finding finding,
+		   const struct state_row *row, const struct store_pair *pair);
 
 /* Would one matching key turn SAMENESS_NEW into SAMENESS_SAME? */
 bool sameness_lacks_only_a_match(const struct sameness_evidence *e);
-/* May the source be a backup from just before its missing keys? */
-bool sameness_may_be_backup(const struct sameness_evidence *e);
 /* SAMENESS_SAME or SAMENESS_NEW. */
 enum sameness sameness_judge(const struct sameness_evidence *e);
 /* Is it the same by more than a lack of evidence? An empty ledger fits any

@@ -102,7 +102,7 @@ uint64_t apply_wait_until(const struct apply *a, const struct batch_item *it)
 		until = env_open_put_until(a->env, it->key);
 	} else if (it->step == ITEM_WRITE &&
 		   it->tries.earlier != WRITES_ANSWERED &&
-		   a->env->history.new_target) {
+		   env_has_new_target(a->env)) {
 		until = a->env->open.lands_until_ms;
 	}
 	/* Most items never wait, and the clock need not be read for them. */
@@ -322,7 +322,7 @@ static void start_step(struct apply *a)
 		apply_confirm_start(a);
 	} else if (apply_is_behind(a) && ready + n[ITEM_DONE] < a->batch->n) {
 		a->waiting = true;
-	} else if (n[ITEM_WRITE] > 0 && apply_rescue_needed(a)) {
+	} else if (apply_rescue_needed(a)) {
 		apply_rescue_start(a);
 	} else if (n[ITEM_WRITE] > 0 && apply_has_unsaved_conflicts(a)) {
 		apply_save_conflicts(a);

@@ -76,12 +76,10 @@ static void set_write(struct apply *a, struct batch_item *it,
 		      const struct reconcile_out *out,
 		      const struct reconcile_in *in)
 {
-	const struct store_pair *replaced = NULL;
-
-	if (decide_rescues(a->env, in, out)) {
-		replaced = named_find(&a->read[APPLY_TARGET], it->key);
-	}
-	decide_write(a->batch, it, out, replaced);
+	decide_rescue(a->batch, it,
+		      decide_save_need(a->env, in, out, it->across_gap),
+		      named_find(&a->read[APPLY_TARGET], it->key));
+	decide_write(it, out);
 }
 
 /* The verdict is PUT: write the source's value. */
@@ -175,6 +173,7 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	if (verdict == DELETE_GO) {
 		if (it->why == DELETE_FOUND) {
 			it->why = DELETE_ABSENT; /* ask the fuse only once */
+			it->across_gap = true;
 		}
 		return true;
 	}
@@ -216,7 +215,8 @@ static bool may_offer(const struct route_env *env, const struct batch_item *it,
 	if (shared_is_routes_value(in) && !is_in_ledger) {
 		return true;
 	}
-	return !out->conflict && !decide_rescues(env, in, out);
+	return !out->conflict &&
+	       decide_save_need(env, in, out, it->across_gap) != SAVE_REQUIRED;
 }
 
 /* The verdict is DELETE: the source lacks the key. */
@@ -228,8 +228,17 @@ static void set_delete(struct apply *a, struct batch_item *it,
 		return;
 	}
 	it->source_index = KV_MAX(it->source_index, in->source.index);
+	if (!it->is_delete) {
+		batch_set(a->batch, it, content_none(), true, it->source_index);
+	}
 	if (may_offer(a->env, it, out, in)) {
 		/* Another route has the key, too: it takes the value over. */
+		if (decide_save_need(a->env, in, out, it->across_gap) ==
+		    SAVE_ROUTINE) {
+			decide_rescue(
+			    a->batch, it, SAVE_ROUTINE,
+			    named_find(&a->read[APPLY_TARGET], it->key));
+		}
 		it->conflict = false;
 		it->shared.offered = true;
 		it->shared.left_hash = in->target.hash;
@@ -238,9 +247,6 @@ static void set_delete(struct apply *a, struct batch_item *it,
 		    &(struct reconcile_side){.version = in->target.version});
 		done_or_wait(a, it, &in->target);
 		return;
-	}
-	if (!it->is_delete) {
-		batch_set(a->batch, it, content_none(), true, it->source_index);
 	}
 	set_write(a, it, out, in);
 }
@@ -269,6 +275,14 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 		 * report a delete. */
 		batch_item_set_row(it, STATE_ROW_NONE, in->source.index, NULL);
 	}
+	if (out->hand_over && env_source_went_back(env) && in->source.present &&
+	    row_is_ours(&it->row) && in->source.index <= it->row.source_index) {
+		/* The reverse route may be paused. Until it has written the
+		 * key, the row would prove the same rollback again and again.
+		 */
+		it->row.source_index = 0;
+		it->has_row = true;
+	}
 	if (it->tries.n_intents > 0 && env->pair.reverse != NULL) {
 		/* A write of ours without an answer may have been done, and
 		 * then replaced by what the target has now. The reverse route
@@ -294,6 +308,7 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	it->leave = out.hand_over;
 	it->shared.yields = out.yields;
 	it->shared.offered = false;
+	it->rescue = SAVE_NOT;
 	it->target_at = a->read[APPLY_TARGET].page->at;
 	it->listed = LISTED_NOT;
 	it->spared = false;
@@ -362,20 +377,22 @@ static bool is_changed_by_client(const struct reconcile_in *in)
 
 /* Notes a sign that the target was set back: it has an older version of a key
  * of ours than the ledger, or lacks the key. */
-static void note_sign(struct route_env *env, const struct reconcile_in *in)
+static void note_sign(struct route_env *env, const struct reconcile_in *in,
+		      const struct store_pair *target)
 {
+	enum row_side side =
+	    row_side_of_target(store_capabilities(env->target));
 	const struct state_row *row = in->row;
 	enum env_sign sign = ENV_SIGN_NONE;
 
-	if (env->history.new_target || !row_is_ours(row)) {
+	if (env_has_new_target(env) || !row_is_ours(row)) {
 		return;
 	}
 	if (!in->target.present && (in->given || in->in_transit)) {
 		return; /* another route has deleted it */
 	}
 	if (in->target.present) {
-		if (in->target.version.b == row->version_b &&
-		    in->target.version.a < row->version_a) {
+		if (row_compare(side, row, target) == ROW_OLDER) {
 			sign = ENV_SIGN_BACK;
 		}
 	} else if (!intents_have_delete(in->intents, in->n_intents)) {
@@ -467,7 +484,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	}
 	in.row = &row;
 	reconcile_keep_index(&in);
-	note_sign(env, &in);
+	note_sign(env, &in, target);
 	tries_judge_puts(env, it, &in.target);
 	apply_verdict(a, it, &in, source);
 	tries_judge_delete(env, it, &row, &in.target);

@@ -18,17 +18,25 @@
 /* So few keys are looked up without waking the worker's thread. */
 #define LOOKUP_FEW 16
 
+/* Must the target's value be read, in order to save it? */
+static bool needs_old_value(const struct route_env *env,
+			    const struct batch_item *it)
+{
+	if (!row_is_ours(&it->row) || !replaced_is_on(env->disk.replaced)) {
+		return false;
+	}
+	return it->across_gap ||
+	       !superseded_by_row(env_superseded(env), &it->row, it->is_delete);
+}
+
 void apply_write_by_row(const struct apply *a, struct batch_item *it)
 {
-	const struct route_env *env = a->env;
-
-	if (row_is_ours(&it->row) && replaced_is_on(env->disk.replaced) &&
-	    !superseded_by_row(env_superseded(env), &it->row, it->is_delete)) {
+	if (needs_old_value(a->env, it)) {
 		it->step = ITEM_READ;
 		return;
 	}
 	it->step = ITEM_WRITE;
-	it->rescues = false;
+	it->rescue = SAVE_NOT;
 	if (row_is_ours(&it->row)) {
 		it->guard = STORE_GUARD_VERSION;
 		it->expect.a = it->row.version_a;
@@ -97,6 +105,8 @@ static void delete_by_row(struct apply *a, struct batch_item *it)
 		if (it->tries.earlier == WRITES_ANSWERED) {
 			tries_forget_intents(it);
 		}
+	} else if (it->why == DELETE_ABSENT && needs_old_value(a->env, it)) {
+		it->step = ITEM_READ; /* that confirms the absence, too */
 	} else if (delete_is_inferred(it->why) && watch_has_asked(a->env, it)) {
 		apply_judge_absent(a, it);
 	} else if (delete_is_inferred(it->why)) {
@@ -181,8 +191,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 	} else if (it->refused != NULL) {
 		apply_quarantine_by_row(it);
 	} else if (row->kind == STATE_ROW_YIELDED ||
-		   row->kind == STATE_ROW_LEFT || env->history.new_source ||
-		   env->history.new_target) {
+		   row->kind == STATE_ROW_LEFT || env_doubts_source(env) ||
+		   env_has_new_target(env)) {
 		it->step = ITEM_READ;
 	} else if (may_repeat_values(env) && repeats_value(it)) {
 		/* In a pair, the change brings back the value that both sides

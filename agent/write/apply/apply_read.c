@@ -6,6 +6,7 @@
  *          `--> scan(target, keys) --'
  */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/history.h"
 #include "agent/write/shared.h"
 
 /* While the usual size of a value is not known, so many keys are read at once:
@@ -55,6 +56,28 @@ static void learn_size(struct apply *a)
 	env_adapt_value_size(a->env, usual);
 }
 
+/* Sets *err if a key proves that the source went back. The rows were loaded
+ * before this read began, so it cannot be stale. */
+static void check_witnesses(const struct apply *a, struct kv_err *err)
+{
+	const struct named *source = &a->read[APPLY_SOURCE];
+	const struct named *target = &a->read[APPLY_TARGET];
+
+	for (size_t i = 0; i < target->n_keys; i++) {
+		const struct batch_item *it =
+		    batch_find(a->batch, target->keys[i]);
+
+		if (named_compare(source, it->source_key, ROW_AT_SOURCE,
+				  &it->row) == ROW_OLDER ||
+		    row_index_is_reused(&it->row,
+					named_find(source, it->source_key),
+					named_find(target, it->key))) {
+			history_fail_went_back(it->source_key, err);
+			return;
+		}
+	}
+}
+
 /* READ has ended: decides the keys, or reports the error. */
 static void end_reads(struct apply *a, struct kv_err *err)
 {
@@ -67,6 +90,9 @@ static void end_reads(struct apply *a, struct kv_err *err)
 			dropped_note_page(a->dropped, source->scans[i].page,
 					  false);
 		}
+	}
+	if (err->status == KV_OK && !a->aborting && env_has_witnesses(a->env)) {
+		check_witnesses(a, err);
 	}
 	if (err->status == KV_OK && !a->aborting) {
 		env_adapt_reads(a->env, sched_now(a->env->sched) - a->read_ms);

@@ -2,7 +2,7 @@
  * value that is not superseded waits until that value is on the disk. Its guard
  * names the version that was saved, so it can destroy no other.
  *
- *   items with `rescues` --> replaced_save() --+--> saved: WRITE
+ *   items with `rescue` ---> replaced_save() --+--> saved: WRITE
  *                                              `--> not saved: quarantine
  */
 #include "agent/write/apply/apply_int.h"
@@ -13,7 +13,8 @@
 
 static bool waits_for_rescue(const struct batch_item *it)
 {
-	return it->step == ITEM_WRITE && it->rescues;
+	return it->rescue != SAVE_NOT &&
+	       (it->step == ITEM_WRITE || it->shared.offered);
 }
 
 bool apply_rescue_needed(const struct apply *a)
@@ -29,6 +30,9 @@ bool apply_rescue_needed(const struct apply *a)
 static enum replaced_occasion occasion_of(const struct route_env *env,
 					  const struct batch_item *it)
 {
+	if (it->rescue == SAVE_ROUTINE) {
+		return REPLACED_ROUTINE;
+	}
 	if (!env->follows || env->pos.cp.hold.reconciling) {
 		return REPLACED_PASS;
 	}
@@ -51,7 +55,7 @@ static void rescued_cb(struct replaced_request *q)
 	for (size_t i = 0; i < q->n; i++) {
 		struct batch_item *it = &a->batch->items[a->op_items[i]];
 
-		it->rescues = false;
+		it->rescue = SAVE_NOT;
 		if (q->err.status != KV_OK) {
 			leave_unwritten(a, it);
 		}
@@ -90,8 +94,9 @@ void apply_rescue_start(struct apply *a)
 		}
 		if (q->n == 0) {
 			q->occasion = occasion_of(a->env, it);
-		} else if (q->occasion != occasion_of(a->env, it) ||
-			   bytes + weight_of(it) > SAVING_BYTES) {
+		} else if (q->occasion != occasion_of(a->env, it)) {
+			continue;
+		} else if (bytes + weight_of(it) > SAVING_BYTES) {
 			break;
 		}
 		bytes += weight_of(it);

@@ -423,6 +423,15 @@ bool apply_has_unsaved_conflicts(const struct apply *a)
 	return false;
 }
 
+static bool may_save_early(const struct apply *a, const struct batch_item *it)
+{
+	/* The other route would replace a value that is not saved yet. */
+	if (it->shared.offered && it->rescue != SAVE_NOT) {
+		return false;
+	}
+	return !it->look_again && (!it->needs_marks || a->env->marks == NULL);
+}
+
 /* A write that was answered has to be in the ledger. Otherwise the next start
  * would compare the target with an older value, and take our write for
  * somebody's change. */
@@ -442,8 +451,7 @@ bool apply_save_known(struct apply *a)
 		const struct batch_item *it = &a->batch->items[i];
 
 		known = known || (it->step == ITEM_DONE && it->has_row);
-		can = !it->look_again &&
-		      (!it->needs_marks || a->env->marks == NULL);
+		can = may_save_early(a, it);
 	}
 	a->gave_up = true;
 	if (can && known) {

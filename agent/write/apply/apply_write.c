@@ -370,7 +370,7 @@ static void write_cb(struct store_write *req)
 
 static void op_fill(struct store_op *op, const struct batch_item *it)
 {
-	PRE(!it->rescues);
+	PRE(it->rescue == SAVE_NOT);
 	memset(op, 0, sizeof *op);
 	op->kind = it->is_delete ? STORE_OP_DELETE : STORE_OP_PUT;
 	op->guard = it->guard;

@@ -145,7 +145,7 @@ void batch_copy_item(struct batch *b, const struct batch_item *it)
 			 it->source_index, &found);
 
 	PRE(!found || to->relevance == ITEM_BLANK);
-	PRE(it->step != ITEM_WRITE || !it->rescues);
+	PRE(it->step != ITEM_WRITE || it->rescue == SAVE_NOT);
 	copy.key = to->key;
 	copy.source_key = to->source_key;
 	copy.content = to->content;

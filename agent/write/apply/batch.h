@@ -80,6 +80,9 @@ struct batch_item {
 	struct content content;
 	struct kv_hash hash; /* of `content` */
 	bool is_delete;
+	/* The key went missing while no watch was running, and the source has
+	 * not reported its delete. */
+	bool across_gap;
 	enum delete_why why;	/* why the key may be deleted */
 	const char *refused;	/* why it cannot be copied; NULL: it can */
 	enum state_cause cause; /* of `refused` */
@@ -96,8 +99,10 @@ struct batch_item {
 	enum store_guard guard;	     /* WRITE, like the next two */
 	struct store_version expect; /* for STORE_GUARD_VERSION */
 	bool unbind;		     /* see store_op */
-	/* WRITE: the target's value, `replaced`, has yet to be saved. */
-	bool rescues;
+	/* Whether the target's value, `replaced`, has yet to be saved. That
+	 * comes before a WRITE, and before the value is offered to another
+	 * route. */
+	enum save_need rescue;
 	struct slice replaced;
 
 	/* ---- what the ledger says */

@@ -57,14 +57,15 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	*in = (struct reconcile_in){
 	    .source = side_of(read->source, read->source_at),
 	    .target = side_of(read->target, read->target_at),
+	    .source_at = read->source_at,
 	    .row = read->row,
 	    .pair = env->pair.active,
 	    .same_kind = store_carries_attrs(env->source) &&
 			 store_kept(env->source) == STORE_KEPT_NONE,
 	    .prefer_source = env->pair.prefer_source,
-	    .replaced = env->history.replaced,
-	    .new_source = env->history.new_source,
-	    .new_target = env->history.new_target,
+	    .replaced = env_has_replaced_store(env),
+	    .new_source = env_doubts_source(env),
+	    .new_target = env_has_new_target(env),
 	    .keep_leases = env->conf->leases == CONF_LEASES_KEEP,
 	    .takes_over = takes_over,
 	    /* After a switch, the old store's clients have no claim. */
@@ -121,15 +122,19 @@ void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 	it->conflict_target = in->target;
 }
 
-bool decide_rescues(const struct route_env *env, const struct reconcile_in *in,
-		    const struct reconcile_out *out)
+enum save_need decide_save_need(const struct route_env *env,
+				const struct reconcile_in *in,
+				const struct reconcile_out *out,
+				bool across_gap)
 {
 	bool writes =
 	    out->verdict == RECONCILE_PUT || out->verdict == RECONCILE_DELETE;
 
-	return writes && in->target.present &&
-	       replaced_is_on(env->disk.replaced) &&
-	       !superseded(env_superseded(env), in, out);
+	if (!writes || !in->target.present ||
+	    !replaced_is_on(env->disk.replaced)) {
+		return SAVE_NOT;
+	}
+	return superseded_save_need(env_superseded(env), in, out, across_gap);
 }
 
 /* A put may change only the attributes or the lease, and a directory has no
@@ -143,14 +148,18 @@ static bool destroys_value(const struct batch_item *it,
 	return it->is_delete || !slice_eq(it->content.value, old->value);
 }
 
-void decide_write(struct batch *b, struct batch_item *it,
-		  const struct reconcile_out *out,
-		  const struct store_pair *replaced)
+void decide_rescue(struct batch *b, struct batch_item *it, enum save_need need,
+		   const struct store_pair *old)
 {
-	it->rescues = replaced != NULL && destroys_value(it, replaced);
-	if (it->rescues) {
-		it->replaced = slice_dup(&b->replaced, replaced->value);
+	it->rescue = SAVE_NOT;
+	if (need != SAVE_NOT && destroys_value(it, old)) {
+		it->rescue = need;
+		it->replaced = slice_dup(&b->replaced, old->value);
 	}
+}
+
+void decide_write(struct batch_item *it, const struct reconcile_out *out)
+{
 	it->step = ITEM_WRITE;
 	it->guard = out->guard;
 	it->expect = out->expect;

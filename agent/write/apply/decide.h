@@ -37,16 +37,21 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 void decide_conflict(struct batch_item *it, const struct reconcile_in *in,
 		     const struct reconcile_out *out);
 
-/* Would the verdict destroy a value that has to be saved first? */
-bool decide_rescues(const struct route_env *env, const struct reconcile_in *in,
-		    const struct reconcile_out *out);
+/* Would the verdict destroy a value that has to be saved first? `across_gap`:
+ * see struct batch_item. */
+enum save_need decide_save_need(const struct route_env *env,
+				const struct reconcile_in *in,
+				const struct reconcile_out *out,
+				bool across_gap);
+
+/* Has the item save the target's pair `old`, which may be NULL with SAVE_NOT.
+ * The item must have its new content. */
+void decide_rescue(struct batch *b, struct batch_item *it, enum save_need need,
+		   const struct store_pair *old);
 
 /* The verdict is PUT or DELETE: the item is to be written with the verdict's
- * guard. It must have its new content. `replaced`: the target's pair if
- * decide_rescues() says so, otherwise NULL. */
-void decide_write(struct batch *b, struct batch_item *it,
-		  const struct reconcile_out *out,
-		  const struct store_pair *replaced);
+ * guard. */
+void decide_write(struct batch_item *it, const struct reconcile_out *out);
 
 /* The target needs no write: sets the row and the list entry that are saved for
  * the key. Leaves the item's step alone. */

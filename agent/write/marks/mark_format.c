@@ -136,7 +136,7 @@ static json_t *describe(const struct store *tree, const char *identity)
 		}
 	}
 	/* All Consuls report the same identity. */
-	if (identity[0] != '\0' && !identity_is_unsure(identity) &&
+	if (identity[0] != '\0' && identity_history(identity) == HISTORY_SAME &&
 	    strcmp(store_backend(tree), "consul") != 0) {
 		json_object_set_new(t, "identity", json_string(identity));
 	}

@@ -32,9 +32,10 @@ struct replaced {
 	struct scope scope;
 	struct list queue; /* of struct replaced_request */
 	struct file files[REPLACED_OCCASIONS];
-	uint64_t newest_ms; /* of all of their names */
+	uint64_t newest_ms; /* of their names, except for routine files */
 	bool gave_up;	    /* see replaced_place.is_optional */
-	struct kv_err err;  /* of the last group */
+	struct kv_err err;  /* of the last group that was not routine */
+	struct env_log_limit skipped; /* routine values that were not saved */
 
 	/* ---- the group of requests under way */
 	enum { IDLE, MEASURES, SAVES } activity;
@@ -44,6 +45,7 @@ struct replaced {
 	size_t n, cap;
 	uint64_t bytes; /* that they will take */
 	struct scope_job measuring;
+	uint64_t today_ms; /* for that job */
 	struct kv_err measure_err;
 	uint64_t room; /* the job's result, less what was saved since */
 	struct saving saving;
@@ -103,6 +105,21 @@ static void close_file(void *ctx)
 	r->logged = (struct env_log_limit){0};
 }
 
+/* An earlier run may have begun today's file. */
+static const struct file *routine_file(struct replaced *r)
+{
+	const struct state_replaced *known = &r->env->pos.cp.replaced;
+	struct file *f = &r->files[REPLACED_ROUTINE];
+	uint64_t today = saved_file_day(sched_wall(r->env->sched));
+
+	if (f->time_ms != today) {
+		*f = (struct file){
+		    .time_ms = today,
+		    .values = known->file_ms == today ? known->file_values : 0};
+	}
+	return f;
+}
+
 static const struct file *file_of_group(struct replaced *r)
 {
 	struct file *f = &r->files[r->occasion];
@@ -110,9 +127,15 @@ static const struct file *file_of_group(struct replaced *r)
 	bool is_over = r->occasion == REPLACED_STREAM &&
 		       now - f->began_ms >= STREAM_FILE_MS;
 
+	if (r->occasion == REPLACED_ROUTINE) {
+		return routine_file(r);
+	}
 	if (f->time_ms == 0 || is_over) {
 		r->newest_ms =
 		    KV_MAX(sched_wall(r->env->sched), r->newest_ms + 1);
+		if (saved_file_is_routine(r->newest_ms)) {
+			r->newest_ms++;
+		}
 		*f = (struct file){.time_ms = r->newest_ms, .began_ms = now};
 	}
 	return f;
@@ -179,15 +202,31 @@ static void take_group(struct replaced *r)
 	} while (first != NULL && fits_group(r, request_of(first)));
 }
 
+static void warn_of_skipped(struct replaced *r, const struct kv_err *err)
+{
+	uint64_t n = env_log_due(r->env, &r->skipped, r->n);
+
+	if (n > 0) {
+		LOG_WARN("replaced values are not saved",
+			 LOG_S("route", r->env->conf->name), LOG_U("values", n),
+			 LOG_S("reason", err->text));
+	}
+}
+
 /* The applies go on in a task of their own, so `r` stays valid. */
 static void answer_group(struct replaced *r, const struct kv_err *err)
 {
+	struct kv_err answer = {0};
 	struct list *first;
 
 	r->activity = IDLE;
-	r->err = *err;
+	if (r->occasion != REPLACED_ROUTINE) {
+		r->err = answer = *err;
+	} else if (err->status != KV_OK) {
+		warn_of_skipped(r, err);
+	}
 	while ((first = list_pop_front(&r->group)) != NULL) {
-		request_of(first)->err = *err;
+		request_of(first)->err = answer;
 		request_of(first)->done(request_of(first));
 	}
 	scope_timer_start(&r->scope, &r->idle, IDLE_MS, close_file, r);
@@ -211,6 +250,33 @@ static void fail_group(struct replaced *r, const struct kv_err *err)
 
 /* ---- MEASURES ---- */
 
+/* Runs on the worker. Removes routine files, the oldest first, until the group
+ * fits. Today's files make room only for values that must be saved. */
+static void make_room(struct replaced *r)
+{
+	uint64_t before =
+	    r->occasion == REPLACED_ROUTINE ? r->today_ms : UINT64_MAX;
+	struct kv_err *err = &r->measure_err;
+	struct arena arena = {0};
+	struct saved_file *files = NULL;
+	size_t n = 0;
+
+	err->status = saved_files_list(r->place.state, &arena, &files, &n, err);
+	for (size_t i = 0; i < n && r->room < r->bytes && err->status == KV_OK;
+	     i++) {
+		const struct saved_file *f = &files[i];
+
+		if (saved_file_is_routine(f->time_ms) && f->time_ms < before &&
+		    saved_file_remove(f->path, err) == KV_OK) {
+			LOG_WARN("routine saves are removed to make room",
+				 LOG_S("file", f->path));
+			err->status =
+			    saved_files_room(r->place.state, &r->room, err);
+		}
+	}
+	arena_free(&arena);
+}
+
 static void measure_work(void *ctx)
 {
 	struct replaced *r = ctx;
@@ -224,6 +290,9 @@ static void measure_work(void *ctx)
 	}
 	r->measure_err.status =
 	    saved_files_room(r->place.state, &r->room, &r->measure_err);
+	if (r->measure_err.status == KV_OK && r->room < r->bytes) {
+		make_room(r);
+	}
 }
 
 static void wake(void *ctx)
@@ -288,8 +357,12 @@ static void count_values(struct replaced *r, uint64_t n)
 	}
 	env->counts.saved_values += n;
 	known->values += n;
-	known->file_ms = r->open.time_ms;
-	known->file_values = r->open.values;
+	/* The status names one file. A routine save must not hide one that the
+	 * route has had to make today. */
+	if (r->occasion != REPLACED_ROUTINE || r->newest_ms < r->open.time_ms) {
+		known->file_ms = r->open.time_ms;
+		known->file_values = r->open.values;
+	}
 	if (env_source_went_back(env)) {
 		known->rollback_ms = sched_wall(env->sched);
 	}
@@ -326,6 +399,7 @@ static void begin_group(struct replaced *r)
 		begin_save(r);
 	} else {
 		r->activity = MEASURES;
+		r->today_ms = saved_file_day(sched_wall(r->env->sched));
 		scope_submit(&r->scope, &r->measuring, r->env->worker,
 			     measure_work, wake, r);
 	}

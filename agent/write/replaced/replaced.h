@@ -35,6 +35,7 @@ enum replaced_occasion {
 	REPLACED_PASS,	  /* a comparison, or all that a one-shot does */
 	REPLACED_RELEASE, /* held deletes that are carried out */
 	REPLACED_STREAM,  /* single keys, within an hour */
+	REPLACED_ROUTINE, /* SAVE_ROUTINE, within a day; it never fails */
 	REPLACED_OCCASIONS
 };
 

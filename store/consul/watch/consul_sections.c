@@ -187,6 +187,24 @@ static void start_idle(struct consul_watch *cw)
 	}
 }
 
+/* Has the range changed, if its list has this index? After a restore, the index
+ * is lower than one that a key of the range has had. */
+static bool has_changed(const struct consul_watch *cw,
+			const struct probe_range *r, uint64_t index)
+{
+	if (index > cw->found_to || index == 0) {
+		return true;
+	}
+	for (size_t i = r->from; i < r->to; i++) {
+		uint64_t known = cw->fresh.names[i].index;
+
+		if (known > index && known < NAME_HIDDEN) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void on_probe(struct http_call *call)
 {
 	struct probe_lane *lane = call->ctx;
@@ -202,7 +220,7 @@ static void on_probe(struct http_call *call)
 		return;
 	}
 	http_call_reset(call);
-	if (call->head.index > cw->found_to || call->head.index == 0) {
+	if (has_changed(cw, r, call->head.index)) {
 		if (r->to - r->from <= WATCH_SECTION) {
 			flag_range(cw, r->from, r->to);
 		} else if (!cut_range(cw, r->from, r->to, SMALL) ||

@@ -369,7 +369,8 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 	bool is_prefix = slice_eq(n->path, slice_str(s->zk->root));
 	struct store_node node;
 
-	if (s->req->acls != STORE_ACLS_ALL && !is_prefix) {
+	if (s->req->acls != STORE_ACLS_ALL && s->req->keys == NULL &&
+	    !is_prefix) {
 		return true;
 	}
 	node =
@@ -378,6 +379,9 @@ static bool add_node(struct scan *s, const struct zk_walk_node *n)
 				.children = (uint64_t)n->data.stat.num_children,
 				.is_hidden = !is_prefix && !is_directory &&
 					     !zk_is_key(s->zk, &n->data)};
+	if (n->data.null || node.children == 0) {
+		node.other_index = (uint64_t)n->data.stat.pzxid;
+	}
 	return (node.counter == 0 && !node.is_hidden) ||
 	       store_page_add_node(s->page, node);
 }

@@ -66,7 +66,7 @@ static void changed(struct route *r, void *ctx KV_UNUSED)
 
 	route_status(r, &st);
 	trace("%s: phase %s%s%s%s%s%s", st.name, route_phase_name(st.phase),
-	      r->env.history.replaced ? " (replaced)" : "",
+	      env_has_replaced_store(&r->env) ? " (replaced)" : "",
 	      st.held == NULL ? "" : ", held: ", st.held == NULL ? "" : st.held,
 	      st.error.status == KV_OK ? "" : ", error: ",
 	      st.error.status == KV_OK ? "" : st.error.text);

@@ -401,8 +401,8 @@ static bool is_stamping(const struct sim *sim, const struct fake_world *w)
 
 	return sim->agent.life == LIFE_UP && r != NULL &&
 	       r->stage > STAGE_CHECK &&
-	       (w == &sim->source ? r->env.history.new_source
-				  : r->env.history.new_target);
+	       (w == &sim->source ? env_doubts_source(&r->env)
+				  : env_has_new_target(&r->env));
 }
 
 /* Is the index less than what the agent has seen of it? */

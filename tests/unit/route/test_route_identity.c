@@ -6,15 +6,15 @@
 static void the_table(void **state)
 {
 	(void)state;
-	assert_int_equal(identity_judge("", ""), IDENTITY_SAME);
-	assert_int_equal(identity_judge("", "x"), IDENTITY_SAME);
-	assert_int_equal(identity_judge("x", "x"), IDENTITY_SAME);
-	assert_int_equal(identity_judge("x", "y"), IDENTITY_OTHER);
-	assert_int_equal(identity_judge("x", ""), IDENTITY_DOUBT);
-	assert_int_equal(identity_judge(IDENTITY_UNSURE, "x"), IDENTITY_OTHER);
-	assert_int_equal(identity_judge(IDENTITY_UNSURE, ""), IDENTITY_OTHER);
-	assert_int_equal(identity_judge(IDENTITY_DOUBTED, "x"), IDENTITY_OTHER);
-	assert_int_equal(identity_judge(IDENTITY_DOUBTED, ""), IDENTITY_OTHER);
+	assert_int_equal(identity_judge("", ""), HISTORY_SAME);
+	assert_int_equal(identity_judge("", "x"), HISTORY_SAME);
+	assert_int_equal(identity_judge("x", "x"), HISTORY_SAME);
+	assert_int_equal(identity_judge("x", "y"), HISTORY_REPLACED);
+	assert_int_equal(identity_judge("x", ""), HISTORY_DOUBTED);
+	assert_int_equal(identity_judge("?", "x"), HISTORY_REPLACED);
+	assert_int_equal(identity_judge("?", ""), HISTORY_REPLACED);
+	assert_int_equal(identity_judge("??", "x"), HISTORY_DOUBTED);
+	assert_int_equal(identity_judge("??", ""), HISTORY_DOUBTED);
 }
 
 static void it_is_learned_once(void **state)

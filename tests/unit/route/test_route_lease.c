@@ -117,7 +117,7 @@ static void no_policy_minds(void **state)
 		del(&w->source, "/many7", FAKE_OWNER);
 		start(w);
 		step_until(w, is_seeding);
-		assert_false(w->route->env.history.new_target);
+		assert_false(env_has_new_target(&w->route->env));
 		settle(w);
 		assert_true(is_mirrored(w));
 		assert_true(has(&w->target, "/many8", "x^"));

@@ -181,7 +181,7 @@ static void an_old_intent_is_over(void **state)
 	fake_compact(&l->target, l->target.index);
 	lab_start(l);
 	for (unsigned i = 0; !lab_has(&l->target, "/b", "2") ||
-			     !l->back.route->env.history.new_source;
+			     !env_doubts_source(&l->back.route->env);
 	     i++) {
 		assert_true(i < LAB_STEPS_MAX);
 		lab_step(l);
@@ -586,13 +586,13 @@ static void both_start_over_at_once(void **state)
 	fake_rewind(&l->target, index);
 	assert_true(lab_has(&l->target, "/b", "1"));
 	lab_put(&l->source, "/b", "3", FAKE_OWNER);
-	for (unsigned i = 0; !l->route->env.history.replaced; i++) {
+	for (unsigned i = 0; !env_has_replaced_store(&l->route->env); i++) {
 		assert_true(i < LAB_STEPS_MAX);
-		assert_false(l->back.route->env.history.replaced);
+		assert_false(env_has_replaced_store(&l->back.route->env));
 		lab_step(l);
 	}
-	assert_true(l->back.route->env.history.replaced);
-	assert_true(l->back.route->env.history.new_source);
+	assert_true(env_has_replaced_store(&l->back.route->env));
+	assert_true(env_doubts_source(&l->back.route->env));
 	assert_true(lab_rest(l));
 	assert_true(lab_has(&l->source, "/b", "3"));
 	assert_true(lab_has(&l->target, "/b", "3"));
@@ -605,12 +605,12 @@ static void a_first_start_doubts_nothing(void **state)
 	struct lab *l = begin_never_asked();
 
 	(void)state;
-	assert_false(l->back.route->env.history.replaced);
+	assert_false(env_has_replaced_store(&l->back.route->env));
 	give(l, ROUTE_ORDER_RESUME);
 	for (unsigned i = 0; !lab_rests(l); i++) {
 		assert_true(i < LAB_STEPS_MAX);
-		assert_false(l->route->env.history.new_source);
-		assert_false(l->route->env.history.new_target);
+		assert_false(env_doubts_source(&l->route->env));
+		assert_false(env_has_new_target(&l->route->env));
 		lab_step(l);
 	}
 	end(l);

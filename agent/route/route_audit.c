@@ -1,0 +1,138 @@
+/* route_audit.c: the stage AUDIT lists all keys of the source, and compares
+ * their indexes with the ledger, before the route writes anything.
+ *
+ * It runs after a gap, if the check of the history (history_check.h) has no
+ * proof either way. The few keys that the check reads may all be heartbeats,
+ * which applications rewrite right after a restore.
+ *
+ *   a key is older than its row        the source went back (merge.h)
+ *   a change that the watch missed     the source is doubted
+ *   an old key that the ledger lacks   a reconcile: no watch would report it
+ *   none of these                      the route continues
+ */
+#include "agent/route/route_int.h"
+#include "agent/write/history.h"
+#include "agent/write/topic.h"
+#include "store/base/log.h"
+
+/* A watch that cannot resume (Consul's) does all this when it is opened, if
+ * the ledger has every key. ZooKeeper's only asks for newer changes. */
+static bool watch_audits(const struct route *r)
+{
+	return !store_capabilities(r->env.source)->resumable &&
+	       known_has_all_keys(&r->known);
+}
+
+bool route_needs_audit(const struct route *r, bool reconciles)
+{
+	if (!env_has_witnesses(&r->env) || r->check.n == 0 ||
+	    r->p.adopt != NULL) {
+		return false;
+	}
+	/* It cannot start over once it has printed a part of its plan. */
+	if (r->p.dry_run) {
+		return true;
+	}
+	return r->check.is_unproven && (reconciles || !watch_audits(r));
+}
+
+static bool note_key(void *ctx, const struct merge_item *item)
+{
+	struct route *r = ctx;
+	struct route_audit *a = &r->scan.audit;
+
+	if (item->source == NULL ||
+	    !change_is_covered(item->source, a->checkpoint)) {
+		return true;
+	}
+	if (merge_has_row(item, STATE_ROW_OWNED)) {
+		/* What the reverse route of a pair writes may leave a row as it
+		 * was. */
+		if (row_compare(ROW_AT_SOURCE, item->row, item->source) ==
+			ROW_NEWER &&
+		    !r->env.pair.active) {
+			a->has_missed_change = true;
+		}
+	} else if (item->row == NULL ||
+		   item->row->source_index > item->source->index) {
+		a->unknown_keys++;
+	}
+	return true;
+}
+
+static void merge_closed(void *ctx)
+{
+	struct route *r = ctx;
+	struct route_audit *a = &r->scan.audit;
+
+	if (!scope_end(&a->work)) {
+		return;
+	}
+	if (a->has_missed_change) {
+		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
+		route_restart(r,
+			      "the source has changes that it never reported");
+	} else if (a->unknown_keys > r->env.lists.quarantine &&
+		   !r->restart.reconciles) {
+		route_restart(r, "the source has keys that it never reported");
+	} else {
+		route_work_done(r, STAGE_AUDIT);
+	}
+}
+
+static void close_merge(void *ctx)
+{
+	struct route *r = ctx;
+
+	if (r->scan.audit.merge != NULL) {
+		merge_close(r->scan.audit.merge, merge_closed, r);
+		r->scan.audit.merge = NULL;
+	}
+}
+
+static void merge_ended(void *ctx, const struct kv_err *err)
+{
+	if (err->status == KV_OK) {
+		close_merge(ctx);
+	} else {
+		route_scan_trouble(ctx, err);
+	}
+}
+
+void route_begin_audit(struct route *r)
+{
+	struct route_env *env = &r->env;
+	struct route_audit *a = &r->scan.audit;
+	struct merge_params p = {.sched = env->sched,
+				 .source = env->source,
+				 .conf = env->conf,
+				 .mapping = env->mapping,
+				 .worker = env->worker,
+				 .state = env->state,
+				 .route = env->route,
+				 .source_epoch = &env->history.source_epoch,
+				 .reads = &env->pace.bytes_in,
+				 .skip_values = true,
+				 .has_witnesses = true,
+				 .item = note_key,
+				 .end = merge_ended,
+				 .ctx = r};
+
+	/* So the same finding cannot restart the route twice. */
+	ERGO(env_doubts_source(env), !env->pos.cp.complete);
+	LOG_STEP("checking that no key of the source went back",
+		 LOG_S("route", r->p.conf->name),
+		 LOG_U("keys", env->lists.keys));
+	*a = (struct route_audit){
+	    .merge = merge_open(&p),
+	    .checkpoint = env->pos.cp.complete ? env->pos.saved : 0};
+	scope_begin(&r->run, &a->work, close_merge, r);
+	merge_start(a->merge);
+}
+
+void route_retry_audit(struct route *r)
+{
+	if (r->scan.audit.merge != NULL) {
+		merge_resume(r->scan.audit.merge);
+	}
+}
