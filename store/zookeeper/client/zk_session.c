@@ -217,10 +217,11 @@ static void fast_answered(struct zk_session *s, const struct zk_call *c)
 
 static void probe_cb(struct zk_call *c);
 
-static void start_probe(struct zk_session *s, size_t i)
+static void start_probe(struct zk_session *s, size_t i,
+			void (*done)(struct zk_call *c))
 {
 	s->probes[i].data = s;
-	s->probes[i].done = probe_cb;
+	s->probes[i].done = done;
 	s->probing++;
 	zk_call_start(s->conn, &s->probes[i]);
 }
@@ -244,8 +245,39 @@ static void maybe_probe_fast(struct zk_session *s)
 		zk_put_multi_read(&c->frame, ZK_OP_GET_DATA,
 				  slice_str("/keeper/api_version"));
 		zk_put_multi_end(&c->frame);
-		start_probe(s, ZK_PROBE_FAST);
+		start_probe(s, ZK_PROBE_FAST, probe_cb);
 	}
+}
+
+/* A new leader reports the zxid 0 of its epoch, which is no transaction. Its
+ * followers report the previous epoch until there is one, and so seem to have
+ * gone back. Usually our session is that transaction, but a local one is not.
+ */
+static bool is_unused_epoch(int64_t zxid)
+{
+	return zxid > 0 && (uint32_t)zxid == 0;
+}
+
+static void epoch_used_cb(struct zk_call *c)
+{
+	struct zk_session *s = c->data;
+
+	if (!zk_call_is_lost(c)) {
+		s->probing--;
+		zk_session_probe_done(s);
+	}
+}
+
+/* A check changes nothing, but gets a zxid, even if it is denied. */
+static void use_epoch(struct zk_session *s)
+{
+	struct zk_call *c = &s->probes[ZK_PROBE_EPOCH];
+
+	zk_call_begin(c, ZK_OP_MULTI);
+	zk_put_multi_op(&c->frame, ZK_OP_CHECK);
+	zk_put_check(&c->frame, slice_str("/"), ZK_ANY_VERSION);
+	zk_put_multi_end(&c->frame);
+	start_probe(s, ZK_PROBE_EPOCH, epoch_used_cb);
 }
 
 static void probe_cb(struct zk_call *c)
@@ -265,6 +297,8 @@ static void probe_cb(struct zk_call *c)
 	s->probing--;
 	if (c == &s->probes[ZK_PROBE_FAST]) {
 		fast_answered(s, c);
+	} else if (is_unused_epoch(c->zxid)) {
+		use_epoch(s);
 	}
 	zk_session_probe_done(s);
 }
@@ -290,7 +324,7 @@ static void up_cb(void *ctx)
 	memset(p, 0, sizeof s->probes);
 	zk_call_begin(&p[ZK_PROBE_SYNC], ZK_OP_SYNC);
 	zk_put_path(&p[ZK_PROBE_SYNC].frame, slice_str("/"));
-	start_probe(s, ZK_PROBE_SYNC);
+	start_probe(s, ZK_PROBE_SYNC, probe_cb);
 	s->syncs++;
 	zk_roots_probe(s);
 	maybe_probe_fast(s);

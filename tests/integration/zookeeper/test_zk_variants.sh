@@ -141,3 +141,20 @@ for node in z1 z2; do
 		explained localSessionsUpgradingEnabled
 	done
 done
+
+note "with local sessions, no transaction follows an election"
+elect() {
+	local leader
+
+	leader=$(zk_leader z)
+	zk_kill "$leader"
+	zk_restart "$leader"
+	zk_ready z1
+	zk_ready z2
+}
+store_fill z /elected 1 5 v
+route z /elected f /elected
+check "first copy" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" --rollback hold
+elect
+check "after the election" "$KVMIRROR" sync "$SOURCE" "$TARGET" --state "$STATE" --rollback hold
+equal "alarms" '' "$(grep 'stray\|disagree' "$T/check.out")"
