@@ -1,4 +1,4 @@
-/* names.c: the host names of this process, with their last good answers and
+/* names.c: the host names of this process, with their last answers and
  * the lookups that are under way.
  *
  * The table belongs to the process: it outlives every store and loop, and so
@@ -19,7 +19,7 @@
 
 struct name {
 	struct list link;
-	struct addresses last_good;
+	struct addresses last_answer;
 	struct addresses silent; /* at most one */
 	bool under_way; /* a thread looks it up, and uses this struct */
 	uint64_t began_ms;
@@ -37,10 +37,10 @@ static uint64_t now_ms(void)
 	return uv_hrtime() / 1000000;
 }
 
-/* The last good answer, beginning after its silent address. */
+/* The last answer, beginning after its silent address. */
 static struct addresses in_order(const struct name *name)
 {
-	const struct addresses *known = &name->last_good;
+	const struct addresses *known = &name->last_answer;
 	struct addresses ordered = *known;
 	size_t first = 0;
 
@@ -63,6 +63,13 @@ static void end_wait(struct name_waiter *w, int error)
 	w->name = NULL;
 }
 
+/* "No such name" and "no address" are answers, too. The name's former address
+ * may belong to another server by now, as that of a deleted pod soon does. */
+static bool is_answer(int error)
+{
+	return error == 0 || error == UV_EAI_NONAME || error == UV_EAI_NODATA;
+}
+
 static void *look_up(void *arg)
 {
 	struct name *name = arg;
@@ -74,8 +81,8 @@ static void *look_up(void *arg)
 	error = addresses_look_up(name->host, &found);
 
 	(void)pthread_mutex_lock(&lock);
-	if (error == 0) {
-		name->last_good = found;
+	if (is_answer(error)) {
+		name->last_answer = found;
 	}
 	while ((l = list_first(&name->waiters)) != NULL) {
 		struct name_waiter *w =
@@ -162,7 +169,7 @@ bool names_ask(const char *host, struct name_waiter *w,
 		w->name = name;
 		list_init(&w->link);
 		list_push_back(&name->waiters, &w->link);
-		state->has_answer = name->last_good.n > 0;
+		state->has_answer = name->last_answer.n > 0;
 		state->waited_ms = now_ms() - name->began_ms;
 	}
 	(void)pthread_mutex_unlock(&lock);

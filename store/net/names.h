@@ -29,7 +29,7 @@ struct name_waiter {
 
 /* What is known of a name when somebody asks for it. */
 struct name_state {
-	bool has_answer;    /* an earlier lookup has succeeded */
+	bool has_answer;    /* its last answer had an address */
 	uint64_t waited_ms; /* for how long its lookup has been under way */
 };
 

@@ -1,11 +1,10 @@
 /* resolve.h: finds the addresses of a host without blocking the loop. All
  * backends get their addresses here, when they need a new connection.
  *
- *   an IP address ------------------------------------> done: that address
- *   a name --> lookup (names.h) --answered------------> done: its addresses
- *                 `--failed, or takes too long--+-----> done: the last good
- * ones
- *                                               `-----> done: none
+ *   an IP address ------------------------------> done: that address
+ *   a name --> lookup (names.h) --found---------> done: its addresses
+ *                 |--no such name---------------> done: none
+ *                 `--failed, or takes too long--> done: its last answer, if any
  *
  * The system does the lookup, so /etc/hosts, nsswitch.conf and search domains
  * apply. Every request asks it again: a server that has moved is found by the

@@ -1,6 +1,7 @@
 #!/usr/bin/env python3
 """address_relay.py [--certs DIR] ADDRESS PORT...: gives the servers on these ports of 127.0.0.1 another address.
 
+The port of each connection is printed.
 With --certs (see make_certs.sh) clients must use TLS, and the name that each asks for is printed.
 """
 import argparse
@@ -19,6 +20,7 @@ async def copy(reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> No
 
 
 async def relay(port: int, from_client: asyncio.StreamReader, to_client: asyncio.StreamWriter) -> None:
+    print("connection", port, flush=True)
     from_server, to_server = await asyncio.open_connection("127.0.0.1", port)
     await asyncio.gather(copy(from_client, to_server), copy(from_server, to_client))
 

@@ -5,8 +5,9 @@
  *          `--------resolve_start --> resolved_cb --> curl, or the call fails
  *
  * curl decides by itself when it opens a connection, so every call carries the
- * addresses. They are kept until a call to that server fails, or until its last
- * connection is closed. The URL has the name, for TLS and the Host header.
+ * addresses. They are kept until a call or a connection to that server fails,
+ * or until its last connection is closed. The URL has the name, for TLS and the
+ * Host header.
  */
 #include "store/consul/client/consul_loop.h"
 

@@ -340,6 +340,7 @@ static bool attempt(struct http_call *call)
 	call->body_at = 0;
 	call->reply.n = 0;
 	call->too_long = false;
+	call->needs_lookup = false;
 	call->head = (struct http_head){0};
 	call->data_status = KV_OK;
 	call->why[0] = '\0';
@@ -612,6 +613,10 @@ static void on_failure(struct http_call *call, CURLcode rc, uint64_t epoch)
 	translate(call, rc);
 	if (call->wrong_epoch || call->data_status != KV_OK ||
 	    call->err.status == KV_NO_MEMORY) {
+		return;
+	}
+	if (call->needs_lookup) {
+		call->attempts++; /* the server was not tried */
 		return;
 	}
 	c->failed_ms = sched_now(c->sched);

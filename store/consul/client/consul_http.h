@@ -195,6 +195,7 @@ struct http_call {
 	struct curl_slist *to; /* address to connect to instead of the URL's */
 	struct curl_slist *addresses; /* of the server's name */
 	struct resolve *lookup;	      /* finds them; NULL: none is under way */
+	bool needs_lookup;  /* so this attempt was not allowed to connect */
 	bool looked_up;	    /* an attempt of this call has had a lookup */
 	unsigned secrets_n; /* http_secrets_n when its secrets were taken */
 	bool was_strict;    /* it used strict_path */

@@ -115,17 +115,27 @@ static bool is_open_to(const struct http_socket *s, size_t server)
 	return s->server == server && inode_of(s->fd) == s->inode;
 }
 
+/* curl replaces a connection that it finds dead, and would use the addresses
+ * that the call was given before. Another server may have them by now. */
+static bool has_outdated_addresses(const struct http_call *call)
+{
+	const struct http_host *host = &call->client->hosts[call->server];
+
+	return host->is_name && !host->known && !call->looked_up;
+}
+
 static curl_socket_t on_open(void *ctx, curlsocktype purpose KV_UNUSED,
 			     struct curl_sockaddr *address)
 {
-	const struct http_call *call = ctx;
+	struct http_call *call = ctx;
 	struct http_client *c = call->client;
 	struct http_socket *s = kv_calloc(1, sizeof *s);
 	struct http_poll *p = kv_calloc(1, sizeof *p);
 	struct http_socket *stale;
 	int most = UNSENT_MAX;
 
-	if (s == NULL || p == NULL) {
+	call->needs_lookup = has_outdated_addresses(call);
+	if (call->needs_lookup || s == NULL || p == NULL) {
 		goto err_free;
 	}
 	s->fd = socket(address->family, address->socktype | SOCK_CLOEXEC,
@@ -203,6 +213,7 @@ static int on_close(void *ctx, curl_socket_t fd)
 	if (s != NULL) {
 		if (!c->we_close && !s->ended_by_us && s->epoch == c->epoch &&
 		    loop_peer_left(fd)) {
+			c->hosts[s->server].known = false;
 			http_raise(c);
 		}
 		if (s->answered && !has_other_connection(c, s)) {

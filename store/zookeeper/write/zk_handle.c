@@ -9,8 +9,8 @@
  *                          on the worker        handle closed
  *
  * The library gets addresses instead of names (zk_hosts.h). While it has no
- * connection, the names are looked up again and again. If one has a new
- * address, the library is closed, and opened again for the same session.
+ * connection, the names are looked up again and again. If the addresses
+ * change, the library is closed, and opened again for the same session.
  * zoo_set_servers cannot be used for that: it may close a socket that the
  * library's thread is using, without failing the requests that were sent over
  * it.
@@ -381,7 +381,7 @@ static void open_session(struct zk_lib_handle *h)
 	worker_submit(h->worker, &s->job);
 }
 
-/* Does the session wait for a connection that only a new address may bring? */
+/* Does the session try to connect to addresses that are out of date? */
 static bool must_move(const struct zk_lib_session *s)
 {
 	bool connecting = s->h->opened && !s->up && !s->dead;

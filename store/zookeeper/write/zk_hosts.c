@@ -47,15 +47,22 @@ static void report_soon(struct zk_hosts *h)
 	}
 }
 
+static bool are_same(const struct addresses *a, const struct addresses *b)
+{
+	for (size_t i = 0; i < a->n; i++) {
+		if (!addresses_have(b, &a->all[i])) {
+			return false;
+		}
+	}
+	return a->n == b->n;
+}
+
 static void resolved_cb(void *ctx, const struct resolved *r)
 {
 	struct host *host = ctx;
 
-	for (size_t i = 0; i < r->addresses.n; i++) {
-		if (!addresses_have(&host->resolved.addresses,
-				    &r->addresses.all[i])) {
-			host->all->news = true;
-		}
+	if (!are_same(&r->addresses, &host->resolved.addresses)) {
+		host->all->news = true;
 	}
 	host->lookup = NULL;
 	host->resolved = *r;

@@ -24,7 +24,7 @@ void zk_hosts_free(struct zk_hosts *h);
 /* Looks up each server whose lookup is not under way. */
 void zk_hosts_look_up(struct zk_hosts *h);
 
-/* Has a server got another address since the last zk_hosts_take()? */
+/* Has a server gained or lost an address since the last zk_hosts_take()? */
 bool zk_hosts_have_news(const struct zk_hosts *h);
 
 /* Sets *list to a new string "address:port,address:port". KV_NOT_REACHABLE: no

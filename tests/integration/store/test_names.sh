@@ -16,7 +16,7 @@ if [ -z "${KVTEST_OWN_NETWORK:-}" ]; then
 fi
 . "$(dirname "$0")/../../fixtures/lib.sh"
 [ -n "${KVTEST_OWN_NETWORK:-}" ] || skip "cannot make network and mount namespaces"
-need python3 ip ss openssl
+need python3 ip ss openssl jq
 need_etcd
 need_zk
 need_consul
@@ -210,6 +210,48 @@ change_arrives
 relay_start 127.0.0.6
 proc_kill 127.0.0.5
 change_arrives
+
+note "the address of a withdrawn name is not used, as another server may get it"
+has_no_address() {
+	"$KVMIRROR_RELEASE" status -c agent.yaml --json |
+		jq -e --arg name "$1" '.routes[] | select(.name == $name) | .error | test("lookup failed")' >/dev/null
+}
+has_queries() { [ "$(queries '^store.test$')" -ge "$1" ]; }
+# libzookeeper may still be closing.
+old_address_is_left_alone() {
+	relay_start 127.0.0.6
+	await 30 has_queries $(($(queries '^store.test$') + 20))
+	proc_kill 127.0.0.6
+	! grep -q connection 127.0.0.6.log
+}
+name_is store.test
+proc_kill 127.0.0.6
+check "a change" "$KVMIRROR_RELEASE" store put sqlite:source.db /change withdrawn
+for kind in $KINDS; do
+	await 30 has_no_address "$kind"
+done
+await 10 old_address_is_left_alone
+relay_start 127.0.0.6
+name_is store.test 127.0.0.6
+change_arrives
+
+note "Consul's idle connections are not replaced without a lookup"
+# On a busy machine, the lookup may take so long that the last answer is used.
+move_is_seen_at_once() {
+	proc_freeze agent
+	proc_kill 127.0.0.6
+	relay_start 127.0.0.6
+	relay_start 127.0.0.7
+	name_is store.test 127.0.0.7
+	proc_thaw agent
+	change_arrives consul
+	cp 127.0.0.6.log old-address.log
+	name_is store.test 127.0.0.5 127.0.0.6
+	proc_kill 127.0.0.7
+	change_arrives
+	! grep -q "connection ${PORT[consul]}" old-address.log
+}
+await 20 move_is_seen_at_once
 
 note "the last good answer is used while the name gets none"
 name_is store.test silent

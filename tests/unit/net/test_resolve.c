@@ -28,7 +28,8 @@ struct host {
 	atomic_uint lookups;
 	sem_t asked;
 	sem_t answered;
-	_Atomic(const char *) address; /* NULL: there is no such name */
+	_Atomic(const char *) address; /* NULL: the lookup fails */
+	atomic_int failure;	       /* with this code */
 };
 
 /* Filled before the first lookup. */
@@ -53,7 +54,7 @@ int __wrap_getaddrinfo(const char *name, const char *port,
 	(void)sem_post(&h->asked);
 	(void)sem_wait(&h->answered);
 	address = h->address;
-	return address == NULL ? EAI_NONAME
+	return address == NULL ? h->failure
 			       : __real_getaddrinfo(address, port, hints, out);
 }
 
@@ -62,6 +63,7 @@ static struct host *new_host(void)
 	static size_t used;
 
 	assert_true(used < HOSTS_MAX);
+	hosts[used].failure = EAI_NONAME;
 	return &hosts[used++];
 }
 
@@ -214,9 +216,34 @@ static void a_failing_name_has_its_last_answer(void **state KV_UNUSED)
 	resolved_explain(&q.got, text, sizeof text);
 	assert_string_equal(text, "refused (at its last known address; the "
 				  "name lookup timed out)");
+	h->failure = EAI_AGAIN;
 	await_answer(&l, &q, h, NULL);
 	expect(&l, &q, "192.0.2.1",
-	       "the name lookup failed: unknown node or service");
+	       "the name lookup failed: temporary failure");
+	test_loop_close(&l);
+}
+
+static void a_withdrawn_name_has_no_address(void **state KV_UNUSED)
+{
+	static const int answers[] = {EAI_NONAME, EAI_NODATA};
+	struct test_loop l;
+	struct request q;
+
+	test_loop_open(&l);
+	for (size_t i = 0; i < KV_COUNT(answers); i++) {
+		struct host *h = new_host();
+
+		learn(&l, h, "192.0.2.1");
+		h->failure = answers[i];
+		await_answer(&l, &q, h, NULL);
+		assert_int_equal(q.got.addresses.n, 0);
+		h->failure = EAI_AGAIN;
+		await_answer(&l, &q, h, NULL);
+		expect(&l, &q, NULL,
+		       "the name lookup failed: temporary failure");
+		await_answer(&l, &q, h, "192.0.2.2");
+		expect(&l, &q, "192.0.2.2", "");
+	}
 	test_loop_close(&l);
 }
 
@@ -290,6 +317,7 @@ int main(void)
 	    cmocka_unit_test(loops_share_one_lookup),
 	    cmocka_unit_test(each_request_asks_again),
 	    cmocka_unit_test(a_failing_name_has_its_last_answer),
+	    cmocka_unit_test(a_withdrawn_name_has_no_address),
 	    cmocka_unit_test(a_lookup_outlives_its_loop),
 	    cmocka_unit_test(a_request_is_canceled_after_its_answer),
 	    cmocka_unit_test(any_allocation_may_fail),
