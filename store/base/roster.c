@@ -65,11 +65,17 @@ void roster_drop(struct roster *r)
 void roster_watch_start(struct roster *r, struct roster_watch *w)
 {
 	PRE(w->task.run != NULL);
-	if (r != NULL && !w->is_started) {
-		w->is_started = true;
-		list_init(&w->link);
-		list_push_back(&r->watches, &w->link);
+	if (r == NULL || w->is_started) {
+		return;
 	}
+	/* Without a connection, nobody would have noticed a server's restart.
+	 */
+	if (!roster_is_in_use(r)) {
+		r->fresh_until_ms = 0;
+	}
+	w->is_started = true;
+	list_init(&w->link);
+	list_push_back(&r->watches, &w->link);
 }
 
 void roster_watch_stop(struct roster_watch *w)

@@ -296,6 +296,20 @@ static void failover_warns(void **state KV_UNUSED)
 	assert_untouched();
 }
 
+/* The command has no connection to the old store whose loss it would notice. */
+static void notice_is_not_written_to_a_new_stray(void **state KV_UNUSED)
+{
+	struct process *failover;
+
+	begin_mirror(MEMBERS);
+	kill_agent(host_a);
+	failover = start(host_a, "failover app --force");
+	await_point("cutover.marked");
+	split_off(east);
+	ends(failover, 0, "");
+	assert_untouched();
+}
+
 /* The standby has no ledger. The journal shows it which servers are right. */
 static void standby_takes_over_beside_a_stray(void **state KV_UNUSED)
 {
@@ -524,6 +538,7 @@ int main(int argc, char **argv)
 	    STORY(replacement_of_the_store_is_followed),
 	    STORY(replacement_waits_for_agreement),
 	    STORY(failover_warns),
+	    STORY(notice_is_not_written_to_a_new_stray),
 	    STORY(standby_takes_over_beside_a_stray),
 	    STORY(new_route_waits_for_agreement),
 	    STORY(new_route_waits_beside_an_old_one),
