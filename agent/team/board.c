@@ -24,6 +24,7 @@ enum task { NO_TASK, TASK_LEASE, TASK_FRONTS, TASK_LIST, TASK_WRITE, TASK_END };
 struct cards {
 	struct card *items;
 	size_t n, cap;
+	struct store_version own_front; /* if this agent's card is among them */
 };
 
 struct board {
@@ -266,6 +267,9 @@ static enum card_fit gather(struct board *b, struct card *card,
 		return fit;
 	}
 	card->id = id_of_front(front);
+	if (card->id == b->id) {
+		all->own_front = front->version;
+	}
 	mem_grow((void **)&all->items, &all->cap, all->n + 1, sizeof *card);
 	all->items[all->n++] = *card;
 	return fit;
@@ -443,6 +447,14 @@ static void begin_write(struct board *b)
 		add_put(b, b->list_key, card_print_list(&b->posted));
 	}
 	add_put(b, b->front_key, card_print_front(&b->posted));
+	/* A restore may have taken the stored card since it was read. Other
+	 * agents would ignore a front without its list. */
+	if (stored != NULL) {
+		struct store_op *front = &b->ops[b->write.n_ops - 1];
+
+		front->guard = STORE_GUARD_VERSION;
+		front->expect = b->cards.own_front;
+	}
 	b->request = &b->write.req;
 	if (store_write(b->store, &b->write) != KV_OK) {
 		write_ended(&b->write);

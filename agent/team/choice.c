@@ -344,6 +344,7 @@ static void note_bar(struct seat *s, bool is_barred)
 		s->barred_since_ms = 0;
 	} else if (s->barred_since_ms == 0) {
 		s->barred_since_ms = sched_wall(s->table->team->p.sched);
+		s->table->team->p.hooks->barred(s->route);
 	}
 }
 

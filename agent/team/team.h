@@ -33,6 +33,8 @@ struct team_hooks {
 	 * the log. */
 	void (*step_down)(void *route, const char *why,
 			  const char *other_agent);
+	/* It no longer competes for its lock, so nothing shows it a switch. */
+	void (*barred)(void *route);
 };
 
 struct team_params {

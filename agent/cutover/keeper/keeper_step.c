@@ -566,16 +566,18 @@ static bool expects_news(const struct keeper *k)
 	return keeper_has_ha(k) && row->cut_ms != 0;
 }
 
-/* Is there a mark to keep, or a paused route that would miss a new one? */
+/* Is there a mark to keep, or a route that would miss a new one, because it is
+ * paused or may not lead? */
 static bool has_work(const struct keeper *k, const struct agent_route *r)
 {
 	struct route_status st;
+	struct kv_err bar = {0};
 
 	if (k->group.undecided || agent_cut_mark(k->cut).there) {
 		return true;
 	}
 	agent_status(r, &st);
-	return st.paused;
+	return st.paused || agent_check_bar(r, &bar) != KV_OK;
 }
 
 static enum keeper_stage after_answer(struct keeper *k)

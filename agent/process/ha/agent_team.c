@@ -105,6 +105,15 @@ static void step_down_hook(void *route, const char *why,
 	agent_reopen(r);
 }
 
+static void barred_hook(void *route)
+{
+	struct agent_route *r = route;
+
+	if (lead_hook(route) != NULL && !r->agent->stopping) {
+		r->agent->p.hooks->check_marks(r);
+	}
+}
+
 static void emptied_cb(void *ctx)
 {
 	agent_maybe_finish(ctx);
@@ -115,7 +124,7 @@ static void emptied_cb(void *ctx)
 void agent_take_seat(struct agent_route *r)
 {
 	static const struct team_hooks hooks = {look_hook, lead_hook,
-						step_down_hook};
+						step_down_hook, barred_hook};
 	struct agent *a = r->agent;
 	bool stands_by = a->p.follow && !a->p.dry_run && !a->p.idle;
 	char name[CARD_NAME_MAX];

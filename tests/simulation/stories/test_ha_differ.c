@@ -243,7 +243,31 @@ static void cards_return_after_a_wipe(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "1"));
 }
 
+static void a_card_that_changes_during_a_wipe_is_whole(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	pass_time(TTL);
+	stall(west, FAKE_WRITES, "/.kvmirror/ha/agents");
+	reload(host_a, HA_WITH("priority: 1") APP);
+	AWAIT(refusals(west) > 0);
+	fake_rewind(west, west->born);
+	repair(west);
+	pass_time(2 * TTL);
+	start_with(host_b, HA SHOP);
+	pass_time(2 * TTL);
+	assert_int_equal(led_by(host_a) + led_by(host_b), 1);
+}
+
 /* ---- commands ---- */
+
+static void a_waiting_name_learns_of_a_failover(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP, HA SHOP);
+	pass_time(TTL);
+	run(host_a, "failover app --force", 0, "");
+	pass_time(70 * SECONDS);
+	assert_ptr_equal(primary_of(host_b, "shop"), west);
+}
 
 /* Without cards, as beside an older version. */
 static void a_dry_run_applies_no_other_settings(void **state KV_UNUSED)
@@ -306,6 +330,8 @@ int main(int argc, char **argv)
 	    STORY(agents_work_without_cards),
 	    STORY(damaged_cards_are_ignored),
 	    STORY(cards_return_after_a_wipe),
+	    STORY(a_card_that_changes_during_a_wipe_is_whole),
+	    STORY(a_waiting_name_learns_of_a_failover),
 	    STORY(a_dry_run_applies_no_other_settings),
 	    STORY(another_limit_does_not_refuse_commands),
 	    STORY(a_pause_of_both_names_outlasts_the_first),
