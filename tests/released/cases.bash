@@ -1,13 +1,15 @@
 # cases.bash: what make.sh and the tests of a released version share.
 
-# rehome_marks FROM TO: the marks in new.db name the old store by its path, in
-# which they encode the folder.
+# rehome_marks FROM TO: the marks in new.db and the notices in old.db name the
+# other store by its path, in which they encode the folder.
 rehome_marks() {
-	local to
+	local to file
 
 	to=$(jq -rn --arg to "$2" '$to | @uri | gsub("%2F"; "/") | gsub("%3A"; ":") | gsub("~"; "%7E")')
-	check "marks" sqlite3 -bail new.db "UPDATE kv SET value = replace(value, '\"$1/', '\"$to/')
-		WHERE CAST(key AS TEXT) LIKE '/.kvmirror/%'"
+	for file in new.db old.db; do
+		check "marks" sqlite3 -bail $file "UPDATE kv SET value = replace(value, '\"$1/', '\"$to/')
+			WHERE CAST(key AS TEXT) LIKE '/.kvmirror/%'"
+	done
 }
 
 # released_unpack FOLDER DIR: the released files in the new folder DIR, where
@@ -16,11 +18,11 @@ released_unpack() {
 	local file
 
 	mkdir "$2" && cd "$2" || fail "mkdir $2"
-	for file in "$1"/*.db.gz; do
+	for file in "$1"/*.gz; do
 		gzip -dc "$file" >"$(basename "$file" .gz)" || fail "$file"
 	done
 	cp "$1"/*.yaml .
-	for file in run.db sync.db steered.db; do
+	for file in run.db sync.db steered.db guarded.db; do
 		[ ! -e "$file" ] || check "rehome" "$REHOME" "$PWD" "$file"
 	done
 	[ ! -e new.db ] || rehome_marks /released "$PWD"
@@ -66,6 +68,13 @@ cases() {
 		answer history-key store history sqlite:history.db /changed --json
 		answer past store tree 'sqlite:history.db?at=r4' --json
 		code history-no-key store history sqlite:history.db /none
+	fi
+
+	if [ -e guarded.db ]; then
+		answer status-doubt status -c guarded.yaml doubt --json
+		answer list-replaced status -c run.yaml plain --list replaced --json
+		answer inspect inspect "$a" "$b" --json
+		answer flags store tree 'sqlite:flags.db?at=0s' --json
 	fi
 
 	# ---- diff: 1 when the sides differ

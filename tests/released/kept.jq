@@ -9,7 +9,10 @@
 # revisions a write makes.
 def is_free:
   IN("reason", "held", "error", "explanation", "help", "time_ms",
-    "updated_ms", "now_ms", "lag_ms", "scanned");
+    "updated_ms", "now_ms", "lag_ms", "scanned", "text", "last_write", "file_ms");
+
+# A later version may save more values, but not fewer.
+def may_grow: endswith(".would_save") or test("^sync\\.replaced\\.(file_)?values$");
 
 def is_written: IN("put", "put-there", "sync", "sync-text", "watch", "watch-text");
 def without_index:
@@ -17,6 +20,9 @@ def without_index:
   else with_entries(select(.key | IN("index", "version")).value |=
     if type == "number" then 0 else . end)
   end;
+
+# A file of saved values has the time in its name.
+def without_time: gsub("[0-9T.]+Z-replaced"; "TIME-replaced");
 
 def is_named: type == "array" and all(type == "object" and has("name"));
 def is_list: type == "array" and all(type != "object" and type != "array");
@@ -42,6 +48,7 @@ def lost($old; $new; $at):
   # "this|that": what an option takes
   elif ($old | type) == "string" and ($old | contains("|")) then
     (($old | split("|")) - ($new | split("|")))[] | "\($at): \(.) is gone"
+  elif ($at | may_grow) and $new >= $old then empty
   elif $old != $new then
     "\($at): was \($old | tojson), is \($new | tojson)"
   else empty
@@ -49,6 +56,7 @@ def lost($old; $new; $at):
 
 def lines($answers; $case):
   [$answers[] | select(.case == $case).line
+   | walk(if type == "string" then without_time else . end)
    | if $case | is_written then without_index else . end];
 
 ($old | map(.case) | unique[]) as $case

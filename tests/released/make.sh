@@ -15,12 +15,18 @@
 #                         over, their state, and their two stores
 #   history.db            since b13fbb8c: a backup with history, of file version 2
 #   etcd/                 since b13fbb8c: see make_etcd.sh, which is run afterwards
+#   *-replaced.sqlite     since d5fd5efc: the values that the routes have saved
+#   flags.db              since d5fd5efc: a backup with attributes, of file version 3
+#   guarded.yaml, guarded.db, older.db, mirror.db
+#                         since d5fd5efc: a route in doubt, and one from a folder
+#                         that has copied the keys of an excluded file
 #   codes, answers.json   what the commands of cases.bash said
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/cases.bash"
 need sqlite3 jq gzip
 
 KVMIRROR=$(realpath "$1")
+KVMIRROR_RELEASE=$KVMIRROR
 REHOME=$(realpath "$2")
 FOLDER=$(realpath -m "$3")
 [ ! -e "$FOLDER" ] || fail "$FOLDER is there already"
@@ -43,6 +49,7 @@ cat >run.yaml <<-'YAML'
 	  - name: plain
 	    source: sqlite:source.db?prefix=/plain
 	    target: sqlite:target.db?prefix=/plain
+	    keep_replaced: 3650d
 	  - name: yield
 	    source: sqlite:source.db?prefix=/yield
 	    target: sqlite:target.db?prefix=/yield
@@ -153,17 +160,53 @@ back_up
 file_sql live.db "DELETE FROM kv WHERE key = '/deleted'; INSERT INTO kv VALUES('/added', '1')"
 back_up
 
+echo '[{"key": "a", "flags": 7, "value": "MQ=="}]' >export.json
+check "flags.db" "$KVMIRROR" sync file:export.json 'sqlite:flags.db?history=36500d' --state flags.state
+
+# ---- a source that went back, and a folder -----------------------------------
+cat >guarded.yaml <<-'YAML'
+	state: guarded.db
+	routes:
+	  - name: doubt
+	    source: sqlite:older.db
+	    target: sqlite:mirror.db?prefix=/doubt
+	    rollback: hold
+	  - name: folder
+	    source: dir:checkout?expand=yaml
+	    target: sqlite:mirror.db?prefix=/folder
+	    exclude: ["*secret*"]
+	    delete: all
+YAML
+mkdir checkout
+echo 'a: 1' | tee checkout/app.yml checkout/secrets.yml >checkout/old-secrets.yml
+put_key sqlite:older.db /a older
+cp older.db snapshot.db
+put_key sqlite:older.db /a newer
+agent_start agent run -c guarded.yaml
+for name in doubt folder; do
+	await 30 "$KVMIRROR" wait $name -c guarded.yaml
+done
+stop_agent
+mv snapshot.db older.db
+agent_start agent run -c guarded.yaml
+await 30 conf_shows guarded '.doubt != null'
+check "wait" "$KVMIRROR" wait folder -c guarded.yaml
+stop_agent
+
 # ---- keeping it --------------------------------------------------------------
 file_sql run.db 'PRAGMA wal_checkpoint(TRUNCATE)' >/dev/null
 # The folder of the stores is another one wherever they are tried.
-check "rehome" "$REHOME" /released run.db sync.db steered.db
+check "rehome" "$REHOME" /released run.db sync.db steered.db guarded.db
 rehome_marks "$T" /released
 mkdir -p "$FOLDER"
-for file in source target run sync old new steered history; do
+for file in source target run sync old new steered history flags guarded older mirror; do
 	[ ! -e "$file.db-wal" ] || fail "$file.db is still open"
 	gzip -9n <"$file.db" >"$FOLDER/$file.db.gz"
 done
-cp run.yaml steered.yaml "$FOLDER/"
+for file in *-replaced.sqlite; do
+	gzip -9n <"$file" >"$FOLDER/$file.gz"
+done
+cp run.yaml steered.yaml guarded.yaml "$FOLDER/"
 
 released_unpack "$FOLDER" "$T/cases"
 cases_run "$FOLDER/codes" "$FOLDER/answers.json"

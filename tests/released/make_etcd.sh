@@ -4,8 +4,9 @@
 # of a build with tests.
 #
 #   old.snapshot, new.snapshot  two etcds; route R copies /R from old to new
-#   switched.yaml, switched.db  routes with every kind of primary mark
+#   switched.yaml, switched.db  routes with every kind of primary mark and notice
 #   ha.yaml, ha.db              routes with a journal, and their last leader's file
+#   cards.json                  since d5fd5efc: that leader's card, which is on a lease
 . "$(dirname "$0")/etcd.bash"
 need sqlite3
 
@@ -80,6 +81,9 @@ stop_agent
 
 # The leader dies after a write that only a note of the journal tells of.
 start_released ha apply.write_answered=kill "app/$ODD"
+for part in routes agents; do
+	ectl new get --prefix /.kvmirror/ha/$part/ -w json | jq -c '.kvs[] | {key, value}'
+done >cards.json
 put_at_server old /app/odd/landed 1
 await 30 proc_ended agent
 proc_kill agent
@@ -96,6 +100,6 @@ done
 for file in {old,new}.snapshot {switched,ha}.db; do
 	gzip -9n <"$file" >"$FOLDER/$file.gz"
 done
-cp switched.yaml ha.yaml hold "$FOLDER/"
+cp switched.yaml ha.yaml hold cards.json "$FOLDER/"
 ls -l "$FOLDER"
 echo PASS

@@ -103,6 +103,25 @@ journals_go_on() {
 	stop_agent
 }
 
+# The notice at the old store is enough to refuse the old direction.
+notices_protect() {
+	check "remove the marks" ectl new del --prefix /.kvmirror/primary/
+	refuse "sync without a mark" 2 "$KVMIRROR" sync "$(etcd_uri old /moved)" "$(etcd_uri new /moved)"
+}
+
+# cards_are_read FILE: an agent stands by if that card has its route under another name.
+cards_are_read() {
+	local key value
+
+	while read -r key value; do
+		base64 -d <<<"$value" | ectl new put "$key" >/dev/null || fail "put $key"
+	done < <(jq -r '"\(.key | @base64d) \(.value)"' "$1")
+	sed -i 's/"paused"/"renamed"/' ha.yaml
+	agent_start agent run -c ha.yaml
+	await 30 released_shows ha renamed '.phase == "STANDBY" and (.health.reason | test("another name"))'
+	stop_agent
+}
+
 for folder in "$HERE"/*/etcd; do
 	note "$folder, with its state files"
 	restore_released "$folder"
@@ -111,10 +130,19 @@ for folder in "$HERE"/*/etcd; do
 	marks_steer
 	journals_go_on "$(cat "$folder/hold")"
 
+	if [ -e "$folder/cards.json" ]; then
+		note "$folder, with only its notices"
+		restore_released "$folder"
+		notices_protect
+	fi
+
 	note "$folder, without them"
 	restore_released "$folder"
 	marks_protect
 	marks_steer
 	journals_go_on "$(cat "$folder/hold")"
+	if [ -e "$folder/cards.json" ]; then
+		cards_are_read "$folder/cards.json"
+	fi
 done
 echo PASS

@@ -164,6 +164,46 @@ history_goes_on() {
 		"$(file_sql restored.db "SELECT key || '=' || hex(value) FROM kv ORDER BY key" | paste -sd' ')"
 }
 
+# A saved value is still listed, and can be brought back.
+saved_values_return() {
+	local file
+
+	file=$("$KVMIRROR" status -c run.yaml plain --list replaced --json | jq -r 'select(.key == "/both").file')
+	check "sync" "$KVMIRROR" sync "sqlite:$file" 'sqlite:target.db?prefix=/plain'
+	check "the saved value" released_key_is sqlite:target.db /plain/both theirs
+}
+
+attributes_are_kept() {
+	equal "file version" 3 "$(file_sql flags.db 'SELECT version FROM kv_meta')"
+	echo '[{"key": "a", "flags": 7, "value": "MQ=="}]' >export.json
+	check "the same flags" "$KVMIRROR" diff file:export.json sqlite:flags.db
+	sed -i s/7/8/ export.json
+	refuse "other flags" 1 "$KVMIRROR" diff file:export.json sqlite:flags.db
+}
+
+# A doubt lasts until its release. The copies of excluded files stay as they are,
+# whether or not the files still exist.
+guards_hold() {
+	local hold name
+
+	hold=$(conf_shows guarded .hold | jq -r .)
+	echo '    max_delete: 100%' >>guarded.yaml # at this path, the folder counts as replaced
+	mkdir checkout
+	echo 'b: 2' >checkout/app.yml
+	echo 'a: 2' >checkout/secrets.yml
+	agent_start agent run -c guarded.yaml
+	await 30 conf_shows guarded '.phase == "HELD" and .doubt.cause == "rollback"'
+	await 30 "$KVMIRROR" diff -c guarded.yaml folder
+	check "the newer value" released_key_is sqlite:mirror.db /doubt/a newer
+	check "release, by the old ID" "$KVMIRROR" ctl release doubt --hold "$hold" -c guarded.yaml
+	await 30 released_key_is sqlite:mirror.db /doubt/a older
+	stop_agent
+	for name in secrets old-secrets; do
+		check "the copy of $name.yml" released_key_is sqlite:mirror.db /folder/$name/a 1
+		check "its warning" grep -q "excluded file.*/$name/a" "$T/agent.log"
+	done
+}
+
 # takes_over_from FILE: the target of the route `plain` gets a mark that names a
 # store like the route's source.
 takes_over_from() {
@@ -202,6 +242,11 @@ for folder in "$HERE"/*/; do
 	store_serves source
 	store_serves target
 	[ ! -e steered.db ] || steering_holds
+	if [ -e guarded.db ]; then
+		saved_values_return
+		attributes_are_kept
+		guards_hold
+	fi
 	history_begins
 	[ ! -e history.db ] || history_goes_on
 done

@@ -18,8 +18,8 @@ expect_error "diff" 0 "no keys to compare" diff "$TYPO" sqlite:backup.db
 out_is "differences" ''
 run_expecting "status" 0 status "$TYPO" sqlite:backup.db
 out_has "status" "$WARNING"
-put_key sqlite:filtered.db /foreign 1
-expect_error "a filter" 0 "$WARNING" sync sqlite:live.db sqlite:filtered.db --include /none
+check "a filter" "$KVMIRROR" sync sqlite:live.db sqlite:filtered.db --include /none
+said "$WARNING"
 
 note "a source that has become empty is not mistyped"
 QUEUE='sqlite:live.db?prefix=/queue'

@@ -1,0 +1,10 @@
+/* headers.c: compiles only while the installed headers offer all that they did
+ * in each release. make_headers.py writes the lists. */
+#define HAS_TYPE(what, type)                                                 \
+	_Static_assert(__builtin_types_compatible_p(__typeof__(what), type), \
+		       #what)
+#define FUNCTION(name, type) HAS_TYPE(name, type)
+#define MEMBER(of, name, type) HAS_TYPE(((struct of *)0)->name, type)
+#define CONSTANT(name) HAS_TYPE(name, int)
+
+#include "tests/released/d5fd5efc/headers.inc"
