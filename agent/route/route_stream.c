@@ -83,8 +83,14 @@ void route_doubt_target(struct route *r)
 
 static void warn_of_no_keys(const struct route *r)
 {
+	const struct route_env *reverse = r->env.pair.reverse;
 	struct route_status status;
 
+	/* One side of a pair may start empty. */
+	if (reverse != NULL &&
+	    (r->seed.at_target > 0 || reverse->lists.keys > 0)) {
+		return;
+	}
 	route_status(r, &status);
 	if (r->p.follow && route_never_had_key(&status)) {
 		LOG_WARN_ONCE(NO_KEYS_WARNING, LOG_S("route", r->p.conf->name),
