@@ -69,6 +69,7 @@ struct route_load {
 	struct state_checkpoint cp;
 	bool has_other_source;	/* than its last ledger */
 	enum state_match match; /* are the saved fingerprints the same? */
+	bool has_new_filters;	/* see merge_params */
 	/* Writes that an earlier run left open, in the order of the state;
 	 * `ids` and `rows` (of the ledger) belong to them one by one. */
 	struct state_intent *intents;

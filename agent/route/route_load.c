@@ -98,6 +98,10 @@ static int load_route_row(struct route *r, struct route_load *l)
 		return l->err.status;
 	}
 	has_ledger = saved != NULL && saved->stores[0] != '\0';
+	/* A comparison that was interrupted may have been for new filters. */
+	l->has_new_filters =
+	    has_ledger && (!saved->checkpoint.complete ||
+			   strcmp(saved->filters, fp.filters) != 0);
 	if (has_ledger && route_compare_addresses(st, l, saved) != KV_OK) {
 		return l->err.status;
 	}
@@ -295,6 +299,7 @@ static void take_over(struct route *r, struct route_load *l)
 			 !r->lag.loaded && l->before.lag_ms < KEPT_UP_MS);
 	lag_loaded(&r->lag, &l->before);
 	verifier_loaded(&r->verify);
+	r->seed.has_new_filters = l->has_new_filters;
 	route_steer_loaded(r);
 	route_recall_doubt(r);
 	if (l->match == STATE_ROUTE_STORES) {

@@ -190,7 +190,6 @@ void route_begin_seed(struct route *r)
 	r->scan.run = r->check.source.run;
 	r->scan.keys = r->env.lists.keys;
 	plan_begin(&r->plan);
-	r->seed.has_new_filters = r->load.match == STATE_ROUTE_FILTERS;
 	seed_start(&r->seed, r->p.dry_run);
 	route_meanwhile_begin(r);
 	left_out_begin(&r->left_out.found, r->env.source, on_left_out);
@@ -369,6 +368,7 @@ static void end_reconcile(struct route *r)
 	    watched || (seed_source_is_one(&r->seed) && !r->scout.found),
 	    r->scan.run == r->check.source.run ? r->scan.run : 0);
 	r->env.leases.fresh = false;
+	r->seed.has_new_filters = false;
 	r->restart.reconciles = false;
 	r->restart.why = NULL;
 	r->trouble.history_lost = false;

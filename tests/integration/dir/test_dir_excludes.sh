@@ -60,6 +60,8 @@ done
 
 note "an excluded file may be missing, or broken"
 rm repo/secrets.yml
+with_excludes sync removed.db --state removed.state --dry-run --json
+equal "the plan" /app/b "$(grep '^{' check.out | jq -r '.key // empty')"
 for file in kept removed; do
 	with_excludes sync $file.db --state $file.state "${DELETE_ALL[@]}"
 	equal "$file file" "$KEPT" "$(names_in_file $file.db)"

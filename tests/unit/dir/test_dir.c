@@ -1,6 +1,7 @@
 /* test_dir.c: the store dir: as files on disk. What it has in common with other
  * stores is in tests/conformance. */
 #include "store/dir/names.h"
+#include "store/extra/files.h"
 #include "tests/lib/sweep.h"
 #include "tests/unit/dir/test_dir_world.h"
 
@@ -413,6 +414,61 @@ static void any_allocation_may_fail(void **state KV_UNUSED)
 	sh(&w, "rmdir \"$PWD\""); /* it is empty again */
 }
 
+static bool is_same_path(const char *glob, struct slice path)
+{
+	return slice_eq(slice_str(glob), path);
+}
+
+static int exclude_once(void *ctx)
+{
+	char glob[] = "/secret.txt", file[SLICE_PRINT_MAX];
+	char *globs[] = {glob};
+	struct world w = {0};
+	struct store_scan scan = {0};
+	struct store_page *page = NULL;
+	int rv = KV_NO_MEMORY;
+
+	test_loop_open(&w.loop);
+	if (w.loop.sched != NULL) {
+		rv = store_register(&w.registry, &store_dir_ops, &w.err);
+	}
+	if (rv == KV_OK) {
+		rv = store_open(&w.registry, w.loop.sched, ctx, 0, &w.st,
+				&w.err);
+	}
+	if (rv == KV_OK &&
+	    !store_exclude_files(
+		w.st, (struct store_globs){globs, 1, is_same_path})) {
+		rv = KV_NO_MEMORY;
+	}
+	if (rv == KV_OK) {
+		page = world_scan(&w, &scan);
+		rv = w.err.status;
+	}
+	if (page != NULL) {
+		assert_int_equal(page->n, 0);
+		assert_true(store_find_excluded_file(w.st, slice_str("/secret"),
+						     STORE_FILES_LISTED, file));
+	}
+	store_page_free(page);
+	world_close(&w);
+	store_registry_free(&w.registry);
+	test_loop_close(&w.loop);
+	return rv;
+}
+
+static void a_file_stays_excluded_if_memory_is_out(void **state KV_UNUSED)
+{
+	struct world w = {.dir = "/tmp/kvmirror-dir-XXXXXX"};
+	char uri[128];
+
+	assert_non_null(mkdtemp(w.dir));
+	sh(&w, "echo 1 >secret.txt");
+	(void)snprintf(uri, sizeof uri, "dir:%s?strip=txt", w.dir);
+	assert_true(sweep_run(exclude_once, uri) > 20);
+	sh(&w, "rm secret.txt && rmdir \"$PWD\"");
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -437,6 +493,7 @@ int main(void)
 	    in_a_folder(a_config_map_is_followed),
 	    in_a_folder(a_folder_inside_another_overlaps),
 	    cmocka_unit_test(any_allocation_may_fail),
+	    cmocka_unit_test(a_file_stays_excluded_if_memory_is_out),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
