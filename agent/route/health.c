@@ -175,8 +175,7 @@ static void find_stray_servers(const struct route_status *s,
 bool route_never_had_key(const struct route_status *s)
 {
 	return s->counters.reconciles > 0 && s->phase != ROUTE_CUT &&
-	       !has_had_keys(&s->counters,
-			     s->keys + s->conflicts_open + s->quarantine);
+	       !has_had_keys(&s->counters, s->keys + s->quarantine);
 }
 
 struct route_health route_health(const struct route_status *s, uint64_t now_ms)

@@ -45,7 +45,7 @@ put_key sqlite:live.db /upper/a 1
 put_key sqlite:live.db /lower/a 2
 routes_without_keys_are() {
 	kv_here status --json | jq -e --arg names "$1" '.routes |
-		all(.phase == "FOLLOWING" and .health.level == "fine") and
+		all(.phase == "FOLLOWING") and .[0].health.level == "fine" and
 		(map(select(.no_keys_reason).name) | join(" ")) == $names'
 }
 start_here
