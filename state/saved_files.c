@@ -21,6 +21,8 @@
 #define TIME_CHARS (sizeof "20261227T010203.456Z" - 1)
 /* What follows ROUTE. */
 #define TAIL_CHARS (1 + TIME_CHARS + sizeof ENDING - 1)
+#define DATE_CHARS (sizeof "20261227" - 1)
+#define ROUTINE_TAIL_CHARS (1 + DATE_CHARS + sizeof ENDING - 1)
 #define BUSY_MS 5000
 
 /* ---- names ---- */
@@ -65,9 +67,12 @@ char *saved_file_path(const char *state, const char *route, uint64_t time_ms)
 	char when[TIME_TEXT_MAX];
 	char *path;
 
+	(void)time_text_compact(time_ms, when);
+	if (saved_file_is_routine(time_ms)) {
+		when[DATE_CHARS] = '\0';
+	}
 	path = kv_asprintf("%s%s" MIDDLE "%s-%s" ENDING, directory,
-			   base_name(state), word,
-			   time_text_compact(time_ms, when));
+			   base_name(state), word, when);
 	kv_free(directory);
 	kv_free(word);
 	return path;
@@ -99,24 +104,44 @@ static bool parse_tail(const char *tail, uint64_t *time_ms)
 	return true;
 }
 
-/* Sets f->route and f->time_ms. False: the file is not one of this state's. */
+static bool parse_routine_tail(const char *tail, uint64_t *time_ms)
+{
+	struct tm tm = {0};
+	const char *rest = strptime(tail, "-%Y%m%d", &tm);
+
+	if (rest == NULL || strcmp(rest, ENDING) != 0) {
+		return false;
+	}
+	*time_ms = (uint64_t)timegm(&tm) * 1000;
+	return true;
+}
+
+/* Sets what the name says. False: the file is not one of this state's. */
 static bool parse_name(const char *state, const char *name, struct arena *arena,
 		       struct saved_file *f)
 {
 	size_t own = strlen(base_name(state));
 	size_t head = own + strlen(MIDDLE);
 	size_t n = strlen(name);
+	size_t tail = ROUTINE_TAIL_CHARS;
 	char *route;
 
-	if (n <= head + TAIL_CHARS ||
-	    strncmp(name, base_name(state), own) != 0 ||
+	if (n <= head + tail || strncmp(name, base_name(state), own) != 0 ||
 	    strncmp(name + own, MIDDLE, strlen(MIDDLE)) != 0) {
 		return false;
 	}
+	f->is_routine = parse_routine_tail(name + n - tail, &f->time_ms);
+	if (!f->is_routine) {
+		tail = TAIL_CHARS;
+		if (n <= head + tail ||
+		    !parse_tail(name + n - tail, &f->time_ms)) {
+			return false;
+		}
+	}
 	route = arena_memdup(arena, name + head, n - head + 1);
-	route[n - head - TAIL_CHARS] = '\0';
+	route[n - head - tail] = '\0';
 	f->route = route;
-	return parse_tail(name + n - TAIL_CHARS, &f->time_ms);
+	return true;
 }
 
 /* ---- the directory ---- */

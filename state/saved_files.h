@@ -2,6 +2,7 @@
  * (agent/write/replaced/replaced.h). Each is an SQLite store with the name
  *
  *   STATE-saved-ROUTE-20261227T010203.456Z-replaced.sqlite
+ *   STATE-saved-ROUTE-20261227-replaced.sqlite      (routine saves)
  *
  * The file of a rejoin has another ending, so these functions never see it.
  * Except for the names, they block. */
@@ -20,8 +21,8 @@ char *saved_file_path(const char *state, const char *route,
  * kv_free. */
 char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 
-/* A route's routine saves share one file a day. The time in its name is the
- * start of that day in UTC, which no other file has. */
+/* A route's routine saves share one file a day. Its time is the start of that
+ * day in UTC, which no other new file gets. */
 static inline uint64_t saved_file_day(uint64_t time_ms)
 {
 	return time_ms - time_ms % ((uint64_t)24 * 3600 * 1000);
@@ -38,6 +39,7 @@ struct saved_file {
 	uint64_t time_ms;    /* in its name */
 	uint64_t written_ms; /* when it was last changed */
 	uint64_t bytes;
+	bool is_routine;
 };
 
 /* Lists the files of all routes into the arena, the oldest first. A missing

@@ -601,6 +601,24 @@ static void hand_out(struct fake_req *fr, struct fake_watch *fw)
 	answer_batch(fr, b);
 }
 
+/* A watch that cannot resume compares every index, as Consul's does. */
+static bool finds_older_key(const struct fake_watch *fw)
+{
+	if (fw->fs->w->kind.caps.resumable || fw->known == NULL) {
+		return false;
+	}
+	for (size_t i = 0; i < fw->known->n; i++) {
+		const struct store_pair *p = &fw->known->pairs[i];
+		const struct fake_key *k = fake_find_for(fw->fs, p->key);
+
+		if (k != NULL && fake_now(k)->present &&
+		    fake_now(k)->index < p->index) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static bool fill_inferred(struct fake_req *fr, struct fake_watch *fw)
 {
 	const struct fake_world *w = fr->fs->w;
@@ -611,6 +629,10 @@ static bool fill_inferred(struct fake_req *fr, struct fake_watch *fw)
 		return true; /* answered later */
 	}
 	if (fw->queue == NULL && (fw->listed == 0 || w->index > fw->listed)) {
+		if (finds_older_key(fw)) {
+			lose_history(fr);
+			return true;
+		}
 		relist(fw);
 		if (fw->queue->n == 0) {
 			store_batch_free(fw->queue);

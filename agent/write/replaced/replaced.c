@@ -266,7 +266,7 @@ static void make_room(struct replaced *r)
 	     i++) {
 		const struct saved_file *f = &files[i];
 
-		if (saved_file_is_routine(f->time_ms) && f->time_ms < before &&
+		if (f->is_routine && f->time_ms < before &&
 		    saved_file_remove(f->path, err) == KV_OK) {
 			LOG_WARN("routine saves are removed to make room",
 				 LOG_S("file", f->path));

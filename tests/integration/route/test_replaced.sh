@@ -56,7 +56,6 @@ store_fill e /plain 1 100 one
 route e /plain z /plain
 check "first copy" sync_route
 store_fill e /plain 1 50 two
-source_del /k100
 equal "the plan" 0 "$(sync_route --dry-run --json | tail -n 1 | jq .would_save)"
 check "second run" sync_route --json
 equal "its result" null "$(grep '^{"index' "$T/check.out" | jq .replaced)"
@@ -186,6 +185,36 @@ await 60 same
 equal "the value" '/k1 theirs' "$(saved_in_file "$(saved_paths)")"
 follow_stop
 
+note "keys that go missing between two runs share a file a day"
+store_fill z /nightly 1 5 only
+route z /nightly e /nightly
+check "first copy" sync_route
+first_day=$(date -u +%Y%m%d)
+for key in k1 k2; do
+	source_del "/$key"
+	equal "the plan" 1 "$(sync_route --dry-run --json | tail -n 1 | jq .would_save)"
+	check "sync" sync_route
+done
+equal "the values" $'/k1 only-1\n/k2 only-2' "$(for file in $(saved_paths); do saved_in_file "$file"; done)"
+if [ "$first_day" = "$(date -u +%Y%m%d)" ]; then
+	equal "the file" "$STATE-saved-sync-$first_day-replaced.sqlite" "$(saved_paths)"
+fi
+equal "the list" 2 "$(kvmirror status --state "$STATE" --list replaced | grep -c '^/k')"
+
+note "without room, routine saves are removed first, and then skipped"
+huge=$STATE-saved-sync-20260101-replaced.sqlite
+truncate -s $(($(stat -f -c '%a * %S' "$T") * 2)) "$huge"
+target_put /k3 theirs
+check "a conflict" sync_route
+check "the old routine file is gone" test ! -e "$huge"
+huge=$STATE-saved-sync-20260101T000000.000Z-replaced.sqlite
+truncate -s $(($(stat -f -c '%a * %S' "$T") * 2)) "$huge"
+source_del /k4
+check "a delete" sync_route
+grep -q 'values are not saved' "$T/check.out" || fail "no warning: $(cat "$T/check.out")"
+check "both sides" same
+check "the other file has stayed" rm "$huge"
+
 note "after --forget, the route's own copies are saved too"
 store_fill f /forgot 1 3 copied
 route f /forgot z /forgot
@@ -208,7 +237,7 @@ echo -n two >folder/a
 rm folder/b
 check "second run" sync_route
 equal "the target" $'/a two\n/c one\n/d one' "$(store_dump e /folder)"
-equal "files" 0 "$(n_files)"
+equal "only the missing file is saved" '/b one' "$(saved_in_file "$(saved_paths)")"
 
 note "a restore has no state file"
 check "history" kvmirror store put 'sqlite:history.db?history=1d' /k past

@@ -68,8 +68,7 @@ static void the_newest_keys_may_have_been_lost(void **state KV_UNUSED)
 	erase(east, "/app/a");
 	start_agent(host_a);
 	AWAIT(has(west, "/app/new", NULL) && has(west, "/app/a", NULL));
-	assert_true(is_saved("/new", "only"));
-	assert_false(is_saved("/a", "1"));
+	assert_true(is_saved("/new", "only") && is_saved("/a", "1"));
 }
 
 static void a_source_at_a_new_address_may_be_a_backup(void **state KV_UNUSED)

@@ -164,6 +164,42 @@ static void a_value_that_a_route_holds_is_not(void **state KV_UNUSED)
 	assert_false(is_superseded(&k));
 }
 
+static void only_a_later_change_supersedes(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up(&k);
+	k.in.source = (struct reconcile_side){.present = true, .index = 5};
+	assert_false(is_superseded(&k));
+	k.in.source.index++;
+	assert_true(is_superseded(&k));
+}
+
+static enum save_need need_of(const struct key *k, bool across_gap)
+{
+	return superseded_save_need(k->route, &k->in, &k->out, across_gap);
+}
+
+static void a_save_is_routine_without_a_finding(void **state KV_UNUSED)
+{
+	struct key k;
+
+	set_up(&k);
+	assert_int_equal(need_of(&k, false), SAVE_NOT);
+	assert_int_equal(need_of(&k, true), SAVE_ROUTINE);
+	k.in.new_source = true;
+	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
+	k.in.replaced = true;
+	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
+
+	set_up(&k);
+	k.in.new_source = k.out.conflict = true;
+	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
+	k.out.conflict = false;
+	k.row.kind = STATE_ROW_STALE; /* its delete was held */
+	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -175,6 +211,8 @@ int main(void)
 	    cmocka_unit_test(a_leased_key_is_known_by_its_version),
 	    cmocka_unit_test(another_routes_value_is_once_given_up),
 	    cmocka_unit_test(a_value_that_a_route_holds_is_not),
+	    cmocka_unit_test(only_a_later_change_supersedes),
+	    cmocka_unit_test(a_save_is_routine_without_a_finding),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

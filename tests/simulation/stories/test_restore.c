@@ -1,0 +1,253 @@
+/* test_restore.c: a restored source is noticed, although its index is ahead
+ * again and its newest keys are heartbeats. */
+#include <stdio.h>
+
+#include "story.h"
+
+#define HOLDS APP_WITH("rollback: hold")
+#define HEARTBEATS 12
+
+static void like_zookeeper(void)
+{
+	infer_deletes(east);
+	east->kind.caps.resumable = true;
+	east->kind.runs = true;
+}
+
+/* Each round is one transaction with constant values, so after a restore the
+ * heartbeats pass through the very same states again. */
+static void beat(unsigned rounds)
+{
+	for (unsigned round = 0; round < rounds; round++) {
+		fake_begin(east);
+		for (unsigned i = 0; i < HEARTBEATS; i++) {
+			char key[32];
+
+			(void)snprintf(key, sizeof key, "/app/0-node%02u", i);
+			fake_put(east, slice_str(key), slice_str("up"),
+				 FAKE_OWNER);
+		}
+		fake_end(east);
+	}
+}
+
+static void settle(void)
+{
+	run(host_a, "wait app", 0, "");
+	pass_time(10 * SECONDS);
+}
+
+/* Returns the index of a backup that lacks the changes of /app/b and /app/new.
+ */
+static uint64_t mirror_beyond_backup(const char *conf)
+{
+	uint64_t backup;
+
+	begin_mirror(conf);
+	beat(1);
+	backup = east->index;
+	put(east, "/app/new", "newer");
+	put(east, "/app/b", "newer");
+	beat(20);
+	settle();
+	return backup;
+}
+
+static void restore(uint64_t backup)
+{
+	unsigned lost = (unsigned)(east->index - backup);
+
+	fake_restore(east, backup, false);
+	beat(lost + 5);
+}
+
+/* The target must stay as it is at this call. */
+static void holds(void)
+{
+	uint64_t index = west->index;
+
+	pass_time(60 * SECONDS);
+	run(host_a, "status", 0, "went back or was replaced");
+	assert_int_equal(west->index, index);
+}
+
+static void etcd_shows_it_in_older_keys(void **state KV_UNUSED)
+{
+	restore(mirror_beyond_backup(HOLDS));
+	holds();
+}
+
+static void etcd_shows_a_lost_key_in_its_past(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(HOLDS);
+	backup = east->index;
+	put(east, "/app/new", "newer");
+	beat(20);
+	settle();
+	restore(backup);
+	holds();
+}
+
+static void a_compacted_etcd_is_listed_first(void **state KV_UNUSED)
+{
+	uint64_t backup = mirror_beyond_backup(HOLDS);
+
+	kill_agent(host_a);
+	restore(backup);
+	put(east, "/app/a", "rewritten");
+	fake_compact(east, east->index);
+	start_agent(host_a);
+	holds();
+}
+
+static void zookeeper_is_listed_after_a_restart(void **state KV_UNUSED)
+{
+	like_zookeeper();
+	restore(mirror_beyond_backup(HOLDS));
+	holds();
+}
+
+static void consul_is_restored_without_a_gap(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	fake_rewind(east, mirror_beyond_backup(HOLDS));
+	beat(1);
+	holds();
+}
+
+static void the_verdict_outlasts_its_witness(void **state KV_UNUSED)
+{
+	like_zookeeper();
+	restore(mirror_beyond_backup(HOLDS));
+	holds();
+	kill_agent(host_a);
+	put(east, "/app/b", "rewritten");
+	start_agent(host_a);
+	holds();
+}
+
+static void a_route_that_follows_saves_and_copies(void **state KV_UNUSED)
+{
+	like_zookeeper();
+	restore(mirror_beyond_backup(APP));
+	AWAIT(has(west, "/app/b", "1") && has(west, "/app/new", NULL));
+	assert_int_equal(count_keys(disk, "", "newer"), 2);
+	mirrors_from(host_a, "app", east);
+}
+
+/* The sample has /app/c in place of /app/b, which is about as old. In the new
+ * history, `key` is written at the index of the lost change. */
+static void restore_past_the_sample(const char *key)
+{
+	uint64_t backup;
+
+	begin_mirror(HOLDS);
+	backup = east->index;
+	put(east, "/app/b", "newer");
+	put(east, "/app/c", "2");
+	beat(40);
+	settle();
+	fake_restore(east, backup, false);
+	put(east, key, "other");
+	put(east, "/app/c", "2");
+	beat(45);
+	settle();
+}
+
+static void verify_finds_what_the_sample_misses(void **state KV_UNUSED)
+{
+	restore_past_the_sample("/cfg/a");
+	run(host_a, "ctl verify app", 0, "");
+	holds();
+}
+
+static void a_reconcile_finds_it_too(void **state KV_UNUSED)
+{
+	restore_past_the_sample("/cfg/a");
+	run(host_a, "ctl reconcile app", 0, "");
+	holds();
+}
+
+static void another_value_at_an_index_is_proof(void **state KV_UNUSED)
+{
+	restore_past_the_sample("/app/b");
+	run(host_a, "ctl verify app", 0, "");
+	holds();
+}
+
+/* Their rows have the index of the listing that lacked them. */
+static void held_keys_return_with_their_old_indexes(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	like_zookeeper();
+	east->kind.runs = false;
+	begin_mirror(APP_WITH("rollback: hold, max_delete: 1"));
+	backup = east->index;
+	erase(east, "/app/a");
+	erase(east, "/app/b");
+	pass_time(30 * SECONDS);
+	run(host_a, "status", 0, "HELD");
+	restore(backup);
+	pass_time(60 * SECONDS);
+	run(host_a, "status", 0, "FOLLOWING");
+	assert_true(has(west, "/app/a", "1") && has(west, "/app/b", "1"));
+}
+
+static void only_a_delete_in_a_gap_is_saved(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	begin_mirror(HOLDS);
+	kill_agent(host_a);
+	erase(east, "/app/a");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", NULL));
+	assert_int_equal(count_keys(disk, "/a", "1"), 1);
+
+	settle();
+	kill_agent(host_a);
+	put(east, "/cfg/a", "2");
+	start_agent(host_a);
+	pass_time(SECONDS);
+	erase(east, "/app/b");
+	AWAIT(has(west, "/app/b", NULL));
+	assert_int_equal(count_keys(disk, "", ""), 1);
+}
+
+static void a_routine_save_stops_nothing(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	begin_mirror(HOLDS);
+	kill_agent(host_a);
+	erase(east, "/app/a");
+	refuse(disk, FAKE_WRITES, "", KV_BROKEN);
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", NULL));
+	assert_true(refusals(disk) > 0);
+	settle();
+	run(host_a, "status --json", 0, "\"fine\"");
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest tests[] = {
+	    STORY(etcd_shows_it_in_older_keys),
+	    STORY(etcd_shows_a_lost_key_in_its_past),
+	    STORY(a_compacted_etcd_is_listed_first),
+	    STORY(zookeeper_is_listed_after_a_restart),
+	    STORY(consul_is_restored_without_a_gap),
+	    STORY(the_verdict_outlasts_its_witness),
+	    STORY(a_route_that_follows_saves_and_copies),
+	    STORY(verify_finds_what_the_sample_misses),
+	    STORY(a_reconcile_finds_it_too),
+	    STORY(another_value_at_an_index_is_proof),
+	    STORY(held_keys_return_with_their_old_indexes),
+	    STORY(only_a_delete_in_a_gap_is_saved),
+	    STORY(a_routine_save_stops_nothing),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
