@@ -104,6 +104,11 @@ static bool text_arg(struct api_call *c, const char *name, char **out,
 	return *out != NULL;
 }
 
+static bool is_within_lag(const struct route_status *st, uint64_t lag_ms)
+{
+	return st->seeded && !st->is_one_tree && st->lag_ms <= lag_ms;
+}
+
 void api_synced(struct api_call *c)
 {
 	static const struct duration_bounds bounds = {.max_ms = LAG_MAX_MS};
@@ -148,7 +153,7 @@ void api_synced(struct api_call *c)
 	} else if (web_arg(c->q, "exact", &exact) || !agent_leads(r)
 		       ? st.refused == 0 &&
 			     agent_has_as_of(r, lag + api_waited_ms(c), &why)
-		       : st.seeded && st.lag_ms <= lag) {
+		       : is_within_lag(&st, lag)) {
 		api_json(c->q, 200,
 			 report_route(c->api->agent, r, &c->api->process));
 	} else if (why != NULL && api_waited_ms(c) < STANDBY_MS) {

@@ -39,8 +39,10 @@ void cutover_begin_marks(struct cutover *c)
 	enum cutover_kind kind = c->st.order.kind;
 	bool copies_back = kind == CUTOVER_PLANNED || kind == CUTOVER_REJOIN;
 
-	c->keeper.ask =
-	    (struct keeper_ask){.what = PRIMARY_LOOK, .tries_old = copies_back};
+	c->keeper.ask = (struct keeper_ask){.what = PRIMARY_LOOK,
+					    .tries_old = copies_back,
+					    .needs_two_ends = copies_back,
+					    .is_dry_run = c->st.order.dry_run};
 	cutover_send(c);
 }
 

@@ -127,6 +127,18 @@ static void fail(struct old_store *w, const struct kv_err *err)
 	answer(w, now(w) - KV_MIN(now(w), (uint64_t)PATIENCE_MS), err->text);
 }
 
+/* The old store's address leads to the primary, whose clients are no strays. */
+static void fail_at_one_tree(struct old_store *w)
+{
+	struct kv_err err = {0};
+
+	cutover_clear_keys(&w->shown.changed);
+	w->back->stray = 0;
+	(void)kv_fail(&err, KV_BAD_ARGUMENT,
+		      "both addresses lead to one store");
+	fail(w, &err);
+}
+
 /* ---- which keys to look at ---- */
 
 static void close_watch(struct old_store *w)
@@ -438,6 +450,8 @@ static void step(struct sched_task *task)
 	}
 	if (at < w->retry_ms) {
 		wake_after(w, w->retry_ms - at);
+	} else if (ends_verdict(w->env->marks) == TREES_ONE) {
+		fail_at_one_tree(w);
 	} else if (!knows_ledger(w)) {
 		wake_after(w, LOAD_POLL_MS);
 	} else if (open_store(w)) {

@@ -27,7 +27,9 @@ static bool check_servers(struct history_check *c)
 
 	if (c->canceled) {
 		(void)kv_fail(&c->err, KV_CANCELED, "canceled");
-	} else if (server_check_ask(&c->servers, found)) {
+	} else if (server_check_ask(&c->servers, found) ||
+		   server_check_look(&c->servers, &c->source, &c->target,
+				     c->marks.lowest_index)) {
 		return false;
 	} else {
 		c->err.status =

@@ -177,6 +177,7 @@ static void init_machines(struct route *r)
 	struct scope_work *w = r->machines;
 
 	history_check_init(&r->check, &r->env, route_history_checked, r);
+	r->check.servers.is_dry_run = r->p.dry_run;
 	route_reconcile_init(r);
 	route_meanwhile_init(r);
 	route_stream_init(r);

@@ -175,6 +175,7 @@ struct route_status {
 	const char *source_tree; /* the prefix that it has handed over */
 	uint64_t source_abandoned_ms;
 	bool target_may_lack; /* keys, and its comparison is postponed */
+	bool is_one_tree;     /* its two ends, see write/ends/ends.h */
 	/* For the source and the target: its stray servers, or NULL. Only the
 	 * agent fills this in. */
 	const struct roster_verdict *stray_servers[2];

@@ -336,6 +336,8 @@ void route_stop_at_conflict(struct route *r, const char *reason);
 /* Restarts a route that writes, if a check of the marks has given it a cause
  * for doubt. True: it has. */
 bool route_stop_at_new_mark(struct route *r);
+/* Reports trouble if a key has shown that both ends are one tree. */
+void route_stop_at_one_tree(struct route *r);
 /* Ends the route in DONE with this status: a one-shot, or a route whose stores
  * have never answered. route_close still has to free it. */
 void route_done(struct route *r, int status);

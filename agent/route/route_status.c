@@ -225,6 +225,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->awaits_turn = r->stage == STAGE_TURN;
 	memcpy(out->sameness, r->sameness, sizeof out->sameness);
 	out->target_may_lack = r->target.is_postponed;
+	out->is_one_tree = ends_verdict(r->env.marks) == TREES_ONE;
 	out->lost_ms = r->incidents.lost_ms;
 	out->health.level = r->shown.level;
 	out->health.since_ms = r->shown.level_since_ms;

@@ -17,6 +17,8 @@
 #define ROUTE_FAILED_MS 30000
 /* The wait after a KV_TAG_DOCUMENT: a corrected file should count at once. */
 #define ROUTE_DOCUMENT_MS 500
+/* The wait while both ends are one tree. */
+#define ROUTE_ONE_TREE_MS 5000
 /* A route in trouble gives its turn to others after this time. */
 #define ROUTE_PATIENCE_MS 10000
 
@@ -145,11 +147,39 @@ bool route_stop_at_new_mark(struct route *r)
 	return true;
 }
 
+void route_stop_at_one_tree(struct route *r)
+{
+	bool is_at_work =
+	    r->stage > STAGE_TURN && r->stage < STAGE_HELD && !r->run.canceled;
+	struct kv_err err = {0};
+
+	if (is_at_work && !r->u.trouble &&
+	    ends_verdict(r->env.marks) == TREES_ONE) {
+		(void)ends_refuse(r->env.marks, &err);
+		route_trouble(r, &err);
+	}
+}
+
+/* Its batches may be waiting for ours, and so never find out. */
+static void tell_reverse_of_one_tree(const struct route *r)
+{
+	struct route *reverse = route_reverse(r);
+
+	if (reverse != NULL && ends_verdict(r->env.marks) == TREES_ONE) {
+		ends_share(r->env.marks, reverse->env.marks);
+		route_wake(reverse);
+	}
+}
+
 /* The wait in the phase FAILED. */
-static uint64_t failed_delay(const struct kv_err *err, uint64_t backoff_ms)
+static uint64_t failed_delay(const struct route *r, const struct kv_err *err,
+			     uint64_t backoff_ms)
 {
 	if (kv_err_has(err, KV_TAG_DOCUMENT)) {
 		return ROUTE_DOCUMENT_MS;
+	}
+	if (ends_verdict(r->env.marks) == TREES_ONE) {
+		return ROUTE_ONE_TREE_MS;
 	}
 	return KV_MAX(backoff_ms, ROUTE_FAILED_MS);
 }
@@ -172,8 +202,8 @@ static void back_off(struct route *r, const struct kv_err *err)
 					  KV_MAX(t->checked_ms, t->since_ms),
 				      sched_random(r->env.sched));
 		route_set_phase(r, lasting ? ROUTE_FAILED : ROUTE_BACKOFF);
-		route_retry_after(r,
-				  lasting ? failed_delay(err, delay) : delay);
+		route_retry_after(r, lasting ? failed_delay(r, err, delay)
+					     : delay);
 	}
 }
 
@@ -220,6 +250,7 @@ void route_trouble(struct route *r, const struct kv_err *err)
 	r->trouble.error = hinted;
 	note_trouble(r, &hinted);
 	if (!r->u.trouble) {
+		tell_reverse_of_one_tree(r);
 		r->u.trouble = true;
 		r->trouble.since_ms = sched_now(r->env.sched);
 	} else if (scope_timer_running(&r->trouble.timer) || r->check.running) {
@@ -340,7 +371,8 @@ void route_restart_later(struct route *r, const struct kv_err *err,
 		r->trouble.error = *err;
 		route_set_phase(r, fatal ? ROUTE_FAILED : ROUTE_BACKOFF);
 		route_restart(r, why);
-		r->restart.delay_ms = fatal ? failed_delay(err, delay) : delay;
+		r->restart.delay_ms =
+		    fatal ? failed_delay(r, err, delay) : delay;
 	}
 }
 

@@ -1,4 +1,5 @@
-/* server_check.c: checks that the servers of a URI are one store. */
+/* server_check.c: checks that the servers of a URI are one store, and that
+ * those of the two URIs are not. */
 #include "agent/route/server_check.h"
 
 #include "agent/rules/identity/identity.h"
@@ -42,6 +43,8 @@ void server_check_init(struct server_check *c, struct route_env *env,
 void server_check_begin(struct server_check *c)
 {
 	PRE(!is_asking(c));
+	c->has_looked = false;
+	kv_err_clear(&c->look.err);
 	c->ends[SOURCE].roster = store_roster(c->env->source);
 	c->ends[TARGET].roster = store_roster(c->env->target);
 	for (int side = SOURCE; side <= TARGET; side++) {
@@ -69,11 +72,78 @@ bool server_check_ask(struct server_check *c,
 
 void server_check_cancel(struct server_check *c)
 {
+	ends_look_cancel(&c->look);
 	for (int side = SOURCE; side <= TARGET; side++) {
 		if (c->ends[side].watch.is_started) {
 			sched_post(c->env->sched, &c->ends[side].watch.task);
 		}
 	}
+}
+
+/* ---- looking at both ends ---- */
+
+/* A user who never switches and has no `ha` gets no key of kvmirror's own. */
+static bool may_probe(const struct server_check *c)
+{
+	const struct route_env *env = c->env;
+	bool has_switched =
+	    marks_have_cut_row(env->marks) || env->marks->stranger.there;
+
+	return !c->is_dry_run && (has_switched || env->journal != NULL);
+}
+
+static void looked_cb(struct ends_look *l)
+{
+	struct server_check *c = kv_container_of(l, struct server_check, look);
+
+	c->asked(c);
+}
+
+bool server_check_look(struct server_check *c,
+		       const struct store_origin *source,
+		       const struct store_origin *target, uint64_t later_index)
+{
+	struct route_env *env = c->env;
+	struct marks *m = env->marks;
+	uint64_t serial;
+
+	if (m == NULL) {
+		return false;
+	}
+	serial = m->ends.serial;
+	ends_connected(m, source, target, later_index);
+	/* Something else may have copied keys while the route was paused. But a
+	 * route in doubt has no watch, and sees only such older changes. */
+	if (env->pos.cp.doubt.cause == STATE_DOUBT_NONE) {
+		ends_discount(m, KV_MAX(source->index, target->index));
+	}
+	if (c->has_looked && serial == m->ends.serial) {
+		return false;
+	}
+	if (!ends_look_is_due(m, may_probe(c))) {
+		return false;
+	}
+	c->has_looked = true;
+	c->look = (struct ends_look){.marks = m,
+				     .trees = {env->source, env->target},
+				     .may_probe = may_probe(c),
+				     .cb = looked_cb};
+	ends_look_start(&c->look);
+	return true;
+}
+
+static int judge_ends(const struct server_check *c, struct kv_err *err)
+{
+	enum one_tree verdict = ends_verdict(c->env->marks);
+
+	if (verdict == TREES_ONE) {
+		return ends_refuse(c->env->marks, err);
+	}
+	if (verdict == TREES_ALIKE && c->look.err.status != KV_OK) {
+		*err = c->look.err;
+		return err->status;
+	}
+	return KV_OK;
 }
 
 /* ---- judging ---- */
@@ -139,6 +209,9 @@ int server_check_judge(struct server_check *c,
 	bool is_new = !has_rows && known_identity(c->env, SOURCE)[0] == '\0' &&
 		      known_identity(c->env, TARGET)[0] == '\0';
 
+	if (judge_ends(c, err) != KV_OK) {
+		return err->status;
+	}
 	for (int side = SOURCE; side <= TARGET; side++) {
 		if (judge_agreement(c, side, &found[side], is_new, err) !=
 			KV_OK ||

@@ -6,11 +6,14 @@
  *   the servers disagree, and the route is new
  *   or would accept a replacement            --> an error
  *   a former identity is back                --> an error (flapping.h)
+ *   both addresses may lead to one store     --> look, then read the keys again
+ *   they do                                  --> an error (write/ends/ends.h)
  */
 #ifndef KV_SERVER_CHECK_H
 #define KV_SERVER_CHECK_H
 
 #include "agent/rules/identity/flapping.h"
+#include "agent/write/ends/ends_look.h"
 #include "agent/write/env.h"
 #include "store/base/roster.h"
 
@@ -31,6 +34,9 @@ struct server_check_end {
 struct server_check {
 	struct route_env *env;
 	struct server_check_end ends[2]; /* source, target */
+	struct ends_look look;
+	bool has_looked; /* since the check began */
+	bool is_dry_run; /* set by the route */
 	void (*asked)(struct server_check *c);
 };
 
@@ -38,6 +44,11 @@ void server_check_init(struct server_check *c, struct route_env *env,
 		       void (*asked)(struct server_check *c));
 /* A check of the history begins. */
 void server_check_begin(struct server_check *c);
+/* Both stores have answered; see ends_connected() for the arguments. True: it
+ * looks whether they are one, and `asked` is called later. */
+bool server_check_look(struct server_check *c,
+		       const struct store_origin *source,
+		       const struct store_origin *target, uint64_t later_index);
 /* Asks the other servers if the findings call for it, unless they have been
  * asked since the check began. True: `asked` is called later. */
 bool server_check_ask(struct server_check *c,

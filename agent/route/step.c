@@ -219,6 +219,7 @@ static bool is_drained(struct route *r)
 /* Cancels the stage if it cannot continue, or has nothing left to do. */
 static void maybe_stop(struct route *r)
 {
+	route_stop_at_one_tree(r);
 	(void)route_stop_at_new_mark(r);
 	if (r->u.mode >= UPKEEP_RECONCILES && lease_is_needed(&r->lease)) {
 		route_restart(

@@ -24,6 +24,7 @@ struct mark_poll {
 	uint64_t sum; /* of the keys and values that the request has found */
 
 	uint64_t last_sum;
+	uint64_t last_epoch;
 	/* When the first answer with `last_sum` came; 0: none has. */
 	uint64_t same_since_ms;
 	struct mark_poll_user *last_user; /* it waits for the scan to end */
@@ -52,6 +53,9 @@ static void tell_user(const struct mark_poll *p, struct mark_poll_user *u)
 {
 	struct marks *m = u->marks;
 
+	if (p->scan.origin.epoch > p->last_epoch) {
+		u->reconnected(u, p->scan.origin.epoch);
+	}
 	if (m->clear_ms > p->same_since_ms) {
 		m->clear_ms = KV_MAX(m->clear_ms, p->asked_ms);
 	} else {
@@ -69,6 +73,7 @@ static void take_answer(struct mark_poll *p)
 	for (struct list *l = p->users.next; l != &p->users; l = l->next) {
 		tell_user(p, kv_container_of(l, struct mark_poll_user, link));
 	}
+	p->last_epoch = KV_MAX(p->last_epoch, p->scan.origin.epoch);
 }
 
 static uint64_t pause_ms(const struct mark_poll *p)

@@ -19,6 +19,8 @@ struct mark_poll_user {
 	struct marks *marks; /* [in] its target's store must be open */
 	/* [in] The marks may have changed since the route's last check. */
 	void (*changed)(struct mark_poll_user *u);
+	/* [in] The store has answered over a new connection. */
+	void (*reconnected)(struct mark_poll_user *u, uint64_t epoch);
 
 	/* private */
 	struct mark_poll *poll;

@@ -43,6 +43,19 @@ static void marks_changed(struct mark_poll_user *u)
 	check(kv_container_of(u, struct mark_watch, poll), MARKS_SKIP_SOURCE);
 }
 
+/* The target's name may lead to the source now. Only changes after the check
+ * can prove that, so an idle route does not put it off until the next one. */
+static void target_reconnected(struct mark_poll_user *user, uint64_t epoch)
+{
+	struct upkeep *u = kv_container_of(user, struct mark_watch, poll)->u;
+	const struct ends *ends = &user->marks->ends;
+
+	if (ends->could_overlap && epoch > ends->epochs[MARK_TARGET] &&
+	    upkeep_may_work(u)) {
+		upkeep_want(u)->check_history = true;
+	}
+}
+
 static void source_cb(struct mark_read *r)
 {
 	struct mark_watch *m = r->data;
@@ -91,6 +104,7 @@ void mark_watch_start(struct mark_watch *m)
 	if (store_uri(marks->tree[MARK_TARGET])->path == NULL) {
 		m->poll.marks = marks;
 		m->poll.changed = marks_changed;
+		m->poll.reconnected = target_reconnected;
 		mark_poll_join(&m->poll, m->u->run);
 	}
 }

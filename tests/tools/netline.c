@@ -8,6 +8,7 @@
  *   shape DELAY_MS RATE   each way; RATE: bytes a second, 0: without limit
  *   stall, resume         nothing moves until then
  *   cut                   ends every connection
+ *   point PORT            the same, and new ones lead to that port
  *   freeze SILENCE_MS     freezes those that have been silent for so long, and
  *                         prints their number
  *   count                 prints the bytes delivered to the server, and back
@@ -23,6 +24,7 @@ static bool command(struct tcp_proxy *p, const char *line)
 {
 	unsigned delay;
 	uint64_t rate;
+	int port;
 
 	if (sscanf(line, "shape %u %" SCNu64, &delay, &rate) == 2) {
 		tcp_proxy_shape(p, delay, rate);
@@ -32,6 +34,8 @@ static bool command(struct tcp_proxy *p, const char *line)
 		tcp_proxy_resume(p);
 	} else if (strcmp(line, "cut") == 0) {
 		tcp_proxy_cut(p);
+	} else if (sscanf(line, "point %d", &port) == 1) {
+		tcp_proxy_point(p, port);
 	} else if (sscanf(line, "freeze %u", &delay) == 1) {
 		printf("%u\n", tcp_proxy_freeze(p, delay));
 		return true;

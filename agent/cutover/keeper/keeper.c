@@ -34,7 +34,8 @@ int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
 	list_push_back(&k->asks, &q->link);
 	keeper_wake(k);
 	/* The request does not wait for a read that nobody has asked for. */
-	if (k->ask == NULL && k->stage == KEEPER_READ) {
+	if (k->ask == NULL &&
+	    (k->stage == KEEPER_READ || k->stage == KEEPER_ENDS)) {
 		keeper_start_over(k);
 	}
 	/* Nor does it wait for a notice, whose store may just have died. */

@@ -74,6 +74,10 @@ struct keeper_ask {
 	/* [in] for LOOK: with `ha`, fail unless the other side takes a journal.
 	 */
 	bool tries_old;
+	/* [in] for LOOK: fail if both addresses lead to one store. A dry run of
+	 * a first switch writes no probe to find that out. */
+	bool needs_two_ends;
+	bool is_dry_run;
 	/* [in] for LOOK: a stranger's mark at the side becomes the route's own
 	 * cut row, so that the other store can rejoin. */
 	bool adopts;

@@ -3,6 +3,7 @@
  *   keeper.c         the requests, and what is reported
  *   keeper_step.c    the stages of a round, and which one follows which
  *   keeper_read.c    READ, and the input of agent/rules/switch/direction.h
+ *   keeper_ends.c    ENDS
  *   keeper_write.c   WRITE
  *   keeper_places.c  PREPARE, DROP_BACK, SAVE, CLOSE and START
  *   keeper_group.c   pending marks
@@ -12,12 +13,14 @@
 
 #include "agent/cutover/keeper/keeper.h"
 #include "agent/process/agent_int.h"
+#include "agent/write/ends/ends_look.h"
 #include "store/base/scope.h"
 
 enum keeper_stage {
 	KEEPER_IDLE,	  /* no round is planned, and its stores are closed */
 	KEEPER_REST,	  /* waits for the next round */
 	KEEPER_READ,	  /* reads the marks */
+	KEEPER_ENDS,	  /* makes sure that the two stores are not one */
 	KEEPER_PREPARE,	  /* makes a cutover's new ledger survive a restart */
 	KEEPER_DROP_BACK, /* drops the ledger of a switch that is off */
 	KEEPER_WRITE,	  /* writes, deletes or tries a mark */
@@ -86,8 +89,9 @@ struct keeper {
 	struct keeper_stores stores;
 	struct keeper_side side[2];
 	struct direction_out decision;
+	struct ends_look ends;
 	struct mark_write write;
-	struct scope_work writing;
+	struct scope_work writing; /* either of these two */
 	struct keeper_switch next;
 	struct scope_job job;
 	struct kv_err err; /* of the job, and then of the round */
@@ -139,6 +143,12 @@ void keeper_start_over(struct keeper *k);
 void keeper_decide(struct keeper *k);
 /* A generation above all that the keeper has seen. */
 uint64_t keeper_next_generation(const struct keeper *k);
+
+/* ---- keeper_ends.c ---- */
+
+void keeper_begin_ends(struct keeper *k);
+/* After ENDS: are the stores one, although k->decision needs two? */
+bool keeper_has_one_end(const struct keeper *k);
 
 /* ---- keeper_write.c ---- */
 

@@ -184,6 +184,7 @@ void keeper_start_over(struct keeper *k)
 	PRE(k->ask == NULL);
 	k->again = true;
 	cancel_reads(k);
+	ends_look_cancel(&k->ends);
 }
 
 /* ---- what the marks say ---- */

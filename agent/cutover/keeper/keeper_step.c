@@ -4,7 +4,7 @@
  *
  *   REST -> READ -+-> PREPARE ---> WRITE -+-> SAVE -> CLOSE -> START -> ANSWER
  *                 +-> DROP_BACK -> WRITE  +-> ANSWER
- *                 +-> WRITE               `-> REST, to read and try again
+ *                 +-> ENDS ------> WRITE  `-> REST, to read and try again
  *                 +-> SAVE
  *                 `-> ANSWER -> REST or IDLE
  *
@@ -391,13 +391,13 @@ static enum keeper_stage after_read(struct keeper *k)
 	case ACTION_RESTORE:
 	case ACTION_COMPLETE:
 	case ACTION_TRY:
-		return write_decided(k);
+		return KEEPER_ENDS;
 	case ACTION_DELETE:
 	case ACTION_NOTIFY:
 		if (q != NULL) {
 			complete_request(k);
 		}
-		return write_decided(k);
+		return KEEPER_ENDS;
 	case ACTION_MARK:
 	case ACTION_OMIT_MARK:
 		complete_request(k);
@@ -413,6 +413,22 @@ static enum keeper_stage after_read(struct keeper *k)
 	default:
 		return succeed(k);
 	}
+}
+
+/* ---- ENDS ---- */
+
+static enum keeper_stage after_ends(struct keeper *k)
+{
+	if (k->ends.err.status != KV_OK) {
+		k->err = k->ends.err;
+		return retry(k);
+	}
+	if (keeper_has_one_end(k)) {
+		(void)ends_refuse(&k->stores.at.marks, &k->err);
+		k->err.status = KV_KEY_MODIFIED; /* a refusal, not a failure */
+		return KEEPER_ANSWER;
+	}
+	return k->again ? succeed(k) : write_decided(k);
 }
 
 /* ---- PREPARE ---- */
@@ -613,6 +629,7 @@ static const struct {
     [KEEPER_IDLE]      = {begin_idle,             after_idle},
     [KEEPER_REST]      = {begin_rest,             after_rest},
     [KEEPER_READ]      = {keeper_begin_read,      after_read},
+    [KEEPER_ENDS]      = {keeper_begin_ends,      after_ends},
     [KEEPER_PREPARE]   = {keeper_begin_prepare,   after_prepare},
     [KEEPER_DROP_BACK] = {keeper_begin_drop_back, write_decided},
     [KEEPER_WRITE]     = {keeper_begin_write,     after_write},

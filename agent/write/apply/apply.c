@@ -3,6 +3,7 @@
  *
  *   LOOKUP   apply_lookup.c
  *   CONFIRM  apply_confirm.c
+ *   ENDS     apply_ends.c
  *   RESCUE   apply_rescue.c
  *   WRITE    apply_write.c; apply_turn.c keeps the order of batches
  *   READ     apply_read.c reads both stores, apply_decide.c decides
@@ -322,6 +323,8 @@ static void start_step(struct apply *a)
 		apply_confirm_start(a);
 	} else if (apply_is_behind(a) && ready + n[ITEM_DONE] < a->batch->n) {
 		a->waiting = true;
+	} else if (ready > 0 && !apply_ends_allow(a)) {
+		apply_ends_start(a);
 	} else if (apply_rescue_needed(a)) {
 		apply_rescue_start(a);
 	} else if (n[ITEM_WRITE] > 0 && apply_has_unsaved_conflicts(a)) {
@@ -387,6 +390,7 @@ void apply_start(struct apply *a, struct batch *b)
 	a->limit = UINT32_MAX;
 	a->all_done = false;
 	a->n_writes = 0;
+	a->ends.is_trial = false;
 	a->write.n_ops = 0;
 	apply_step(a);
 }
@@ -428,6 +432,7 @@ void apply_abort(struct apply *a)
 	a->aborting = true;
 	sched_timer_stop(&a->timer);
 	apply_write_withdraw(a);
+	apply_ends_cancel(a);
 	if (a->request == REQUEST_NONE) {
 		apply_step_later(a);
 		return;

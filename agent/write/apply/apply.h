@@ -31,6 +31,7 @@
 
 #include "agent/write/apply/batch.h"
 #include "agent/write/dropped.h"
+#include "agent/write/ends/ends_look.h"
 #include "agent/write/named.h"
 #include "agent/write/replaced/replaced.h"
 
@@ -64,6 +65,7 @@ enum apply_request {
 	REQUEST_NONE,
 	REQUEST_LOOKUP,	   /* the job of LOOKUP */
 	REQUEST_CONFIRM,   /* the read of CONFIRM, at the source */
+	REQUEST_ENDS,	   /* a look at both ends, or the wait after it */
 	REQUEST_MARKS,	   /* a check of the primary marks */
 	REQUEST_RESCUE,	   /* values are saved before they are replaced */
 	REQUEST_CONFLICTS, /* a save of conflicts, before their write */
@@ -74,6 +76,18 @@ enum apply_request {
 };
 
 struct apply_save;
+
+/* See apply_ends.c. */
+struct apply_ends {
+	struct ends_look look;
+	/* The first write of the batch at the last look, and at how many looks
+	 * before that it was the same. */
+	struct kv_hash key;
+	uint64_t put_index; /* 0: a delete */
+	struct store_version expect;
+	unsigned repeats;
+	bool is_trial; /* the next write */
+};
 
 struct apply {
 	struct route_env *env;
@@ -183,6 +197,7 @@ struct apply {
 	unsigned reads_pending;
 	uint64_t read_ms; /* when the reads started */
 
+	struct apply_ends ends;
 	struct marks_check marks;
 	bool has_checked_marks;		  /* just now, for the next step */
 	struct journal_wait journal_wait; /* before WRITE */

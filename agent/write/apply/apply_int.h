@@ -115,4 +115,25 @@ bool apply_save_known(struct apply *a);
 bool apply_has_unsaved_conflicts(const struct apply *a);
 void apply_save_conflicts(struct apply *a);
 
+/* ---- apply_ends.c */
+
+/* May the batch be written without the step ENDS? */
+bool apply_ends_allow(const struct apply *a);
+void apply_ends_start(struct apply *a);
+void apply_ends_cancel(struct apply *a);
+/* Call this before each write is sent. */
+void apply_ends_note_write(struct apply *a);
+
+/* The item's write was not done, and READ decides again. */
+static inline void apply_read_instead(const struct apply *a,
+				      struct batch_item *it)
+{
+	it->step = ITEM_READ;
+	if (a->env->pair.active && it->tries.earlier != WRITES_OPEN) {
+		/* The value that is there now is not ours, so the intents say
+		 * nothing. */
+		tries_forget_intents(it);
+	}
+}
+
 #endif /* KV_APPLY_INT_H */

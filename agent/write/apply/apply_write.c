@@ -176,12 +176,7 @@ static bool op_result(struct apply *a, struct batch_item *it,
 	case KV_KEY_MODIFIED:
 	case KV_KEY_EXISTS:
 	case KV_KEY_NOT_FOUND:
-		it->step = ITEM_READ;
-		if (a->env->pair.active && it->tries.earlier != WRITES_OPEN) {
-			/* Our write was not done: the value that is there now
-			 * is not ours, so the intents say nothing. */
-			tries_forget_intents(it);
-		}
+		apply_read_instead(a, it);
 		return true;
 	case KV_TOO_LARGE:
 	case KV_INVALID_KEY:
@@ -425,6 +420,9 @@ static void write_prepare(struct apply *a)
 
 	most = budget_most(&a->env->pace.keys_out, most);
 	most = KV_MAX(KV_MIN(most, b->n), 1);
+	if (a->ends.is_trial) {
+		most = 1;
+	}
 	arena_reset(&a->scratch);
 	a->ops = arena_alloc(&a->scratch, most * sizeof *a->ops);
 	a->op_items = arena_alloc(&a->scratch, most * sizeof *a->op_items);
@@ -493,6 +491,11 @@ static void write_send(struct apply *a)
 		a->request = REQUEST_NONE;
 		return;
 	}
+	if (!apply_ends_allow(a)) { /* there is a new connection by now */
+		a->request = REQUEST_NONE;
+		apply_step_later(a);
+		return;
+	}
 	if (check_place(a->env, &err) != KV_OK) {
 		a->request = REQUEST_NONE;
 		apply_trouble(a, &err);
@@ -501,6 +504,7 @@ static void write_send(struct apply *a)
 	if (a->env->journal != NULL) {
 		note_add(a);
 	}
+	apply_ends_note_write(a);
 	a->target_was = a->env->pos.cp.target_index;
 	a->write.epoch = a->env->history.target_epoch;
 	a->write.cb = write_cb;

@@ -54,6 +54,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 {
 	bool takes_over = env->conf->way_back || env->adopt != NULL;
 
+	ends_saw_key(env->marks, read->source, read->target);
 	*in = (struct reconcile_in){
 	    .source = side_of(read->source, read->source_at),
 	    .target = side_of(read->target, read->target_at),

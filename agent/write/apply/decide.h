@@ -28,7 +28,8 @@ struct decide_read {
 };
 
 /* Fills `in` with both sides, the row and the route's policies. The caller adds
- * what only it knows, such as open intents; that part is zeroed. */
+ * what only it knows, such as open intents; that part is zeroed. The key also
+ * counts as evidence for ends.h. */
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in);
 

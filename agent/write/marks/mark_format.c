@@ -461,6 +461,17 @@ static bool may_concern_route(const struct reading *r)
 	return backend[0] == '\0' || same_text(r->there, r->other, "backend");
 }
 
+/* Does the value name the store in which it was found, by identity and address?
+ * Then it was written for the other side: a name has moved since, or the store
+ * is a snapshot of the other one. */
+static bool names_own_store(const struct reading *r)
+{
+	const char *identity = text_of(r->there, "identity");
+
+	return strcmp(identity, r->m->identity[r->side]) == 0 &&
+	       shares_address(r->there, r->own, r->m->tree[r->side]);
+}
+
 static bool names_other_store(const struct reading *r)
 {
 	/* Clusters that were set up alike have equal identities. A notice about
@@ -473,7 +484,8 @@ static bool names_other_store(const struct reading *r)
 	if (!is_same_kind_of_place(r->there, r->other)) {
 		return false;
 	}
-	if (trusts_identity && has_same(r->there, r->other, "identity")) {
+	if (trusts_identity && has_same(r->there, r->other, "identity") &&
+	    !names_own_store(r)) {
 		return true;
 	}
 	if (alias != NULL && shares_address(r->there, r->other, alias)) {

@@ -22,6 +22,7 @@ const char *mark_directory(enum mark_kind kind)
 
 static void take_page(struct mark_scan *s, const struct store_page *page)
 {
+	s->origin = page->origin;
 	for (size_t i = 0; i < page->n; i++) {
 		if (page->pairs[i].unreadable) {
 			s->denied = true;

@@ -17,6 +17,7 @@ struct mark_scan {
 	struct kv_err err;		 /* KV_DENIED is no error here */
 	bool denied;			 /* some or all keys may not be read */
 	bool busy;
+	struct store_origin origin; /* of the last page */
 
 	/* private */
 	bool canceled;

@@ -272,6 +272,7 @@ static void scanned_cb(struct mark_scan *s)
 
 	note_error(r, s);
 	if (!is_reading(r)) {
+		r->origin = r->scans[MARK_PRIMARY].origin;
 		add_former(r);
 		r->found.handover = handovers_conclude(&r->handovers);
 		r->cb(r);

@@ -19,6 +19,7 @@
 
 #include "agent/rules/identity/sameness.h"
 #include "agent/rules/switch/direction.h"
+#include "agent/write/ends/ends.h"
 #include "agent/write/marks/mark_scan.h"
 
 /* So long after a route has asked for the marks, it may act on the answer. */
@@ -74,6 +75,8 @@ struct marks {
 	struct handover handover; /* of the source, when it was last read */
 	/* No mark cut the route at this time of sched_now(); 0: one does. */
 	uint64_t clear_ms;
+
+	struct ends ends; /* are the two trees one? */
 };
 
 static inline bool marks_have_cut_row(const struct marks *m)
@@ -120,6 +123,7 @@ struct mark_read {
 	void *data;			 /* [in] */
 	struct kv_err err;		 /* KV_DENIED is no error here */
 	struct mark_findings found;
+	struct store_origin origin; /* all zero if no page has come */
 
 	/* private */
 	uint64_t id;		   /* in the keys that the route would write */
@@ -147,6 +151,7 @@ struct marks_check {
 	/* KV_BAD_ARGUMENT with marks->cut: it may not. Any other error: that is
 	 * not known. A pending mark sets marks->cut, too. */
 	struct kv_err err;
+	uint64_t lowest_index; /* that either store has reported, or 0 */
 
 	/* private */
 	uint64_t began_ms;

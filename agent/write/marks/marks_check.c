@@ -176,11 +176,23 @@ static void end_check(struct marks_check *c)
 	c->cb(c);
 }
 
+static uint64_t lowest_index(const struct marks_check *c)
+{
+	uint64_t source = c->reads[MARK_SOURCE].origin.index;
+	uint64_t target = c->reads[MARK_TARGET].origin.index;
+
+	if (source == 0 || target == 0) {
+		return KV_MAX(source, target);
+	}
+	return KV_MIN(source, target);
+}
+
 static void take_result(struct marks_check *c)
 {
 	struct marks *m = c->marks;
 	struct direction_out out = judge(c);
 
+	c->lowest_index = lowest_index(c);
 	m->checked = true;
 	m->cut = out.flow != DIRECTION_RUNS;
 	m->is_denied =

@@ -100,7 +100,7 @@ static void set_words(struct process *p, char *line)
 			       p->machine->socket_path);
 		add_word(p, "--admin");
 		add_word(p, url);
-	} else {
+	} else if (strcmp(p->argv[1], "sync") != 0) {
 		add_word(p, "-c");
 		add_word(p, p->machine->conf_path);
 	}

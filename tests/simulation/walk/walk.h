@@ -10,6 +10,7 @@
  *   walk_leaders.c  which agent leads
  *   walk_runbook.c  the way back to a mirror that follows
  *   walk_drills.c   pauses during faults, agents without a ledger, reused keys
+ *   walk_names.c    the mirror's name leads to the primary for a while
  *   walk_apps.c     the applications, and what became of their values
  *   walk_faults.c   what goes wrong
  *   walk_marks.c    the marks and cut rows that exist
@@ -89,6 +90,7 @@
 	X(states_lost)        \
 	X(states_restored)    \
 	X(stores_moved)       \
+	X(names_repointed)    \
 	X(stray_servers)      \
 	X(routes_renamed)     \
 	X(settings_changed)   \
@@ -423,6 +425,11 @@ void runbook_recover(struct walk *w);
 
 /* Check 6. Call it after runbook_recover. */
 void drills_run(struct walk *w);
+
+/* ---- walk_names.c ---- */
+
+/* Call it after runbook_recover, with which it also ends. */
+void names_repoint(struct walk *w);
 
 /* ---- walk_apps.c ---- */
 

@@ -36,6 +36,9 @@ static void take_walk(struct walk *w)
 	}
 	if (!run_failed() && !w->checks_only_values && walk_one_in(w, 3)) {
 		drills_run(w);
+	} else if (!run_failed() && !w->checks_only_values &&
+		   walk_one_in(w, 4)) {
+		names_repoint(w);
 	}
 	if (!run_failed()) {
 		stop_agents(w);

@@ -30,6 +30,8 @@
 	/* The marks are never read, so routes run the wrong way. It breaks \
 	 * no promise of check 2. */                                        \
 	X(WRONG_WAY, "wrong-way")                                           \
+	/* Two addresses always count as two stores. */                     \
+	X(ONTO_ITSELF, "onto-itself")                                       \
 	/* Health is "fine", whatever the route does. */                    \
 	X(ALWAYS_FINE, "always-fine")                                       \
 	/* A paused route cannot be resumed. */                             \
@@ -148,6 +150,20 @@ WRAPPED(bool, marks_are_fresh, const struct marks *m);
 bool __wrap_marks_are_fresh(const struct marks *m)
 {
 	return planted == STALE_LOOK || __real_marks_are_fresh(m);
+}
+
+/* ---- a route onto itself ---- */
+
+WRAPPED(void, ends_connected, struct marks *m,
+	const struct store_origin *source, const struct store_origin *target,
+	uint64_t later_index);
+void __wrap_ends_connected(struct marks *m, const struct store_origin *source,
+			   const struct store_origin *target,
+			   uint64_t later_index)
+{
+	if (planted != ONTO_ITSELF) {
+		__real_ends_connected(m, source, target, later_index);
+	}
 }
 
 /* ---- what the operator sees, and orders ---- */
