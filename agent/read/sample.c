@@ -137,6 +137,7 @@ void sample_read(struct sample *s)
 		struct sample_key *k = &s->keys[i];
 
 		k->view = SAMPLE_PRESENT;
+		k->previous = k->finding;
 		k->finding = ROW_UNKNOWN;
 		k->pair = NULL;
 		if (!k->is_skipped) {

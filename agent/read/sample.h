@@ -30,6 +30,7 @@ struct sample_key {
 	/* Results, valid until the next read. */
 	enum sample_view view;
 	enum row_finding finding;
+	enum row_finding previous;     /* the finding of the read before */
 	const struct store_pair *pair; /* or NULL */
 };
 

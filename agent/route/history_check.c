@@ -172,6 +172,15 @@ static void own_indexes_cb(struct sample *s)
 	finish(c);
 }
 
+/* Can the row be behind the checkpoint within one history? What the reverse
+ * route of a pair writes may leave a row as it was. So may a put that the route
+ * has dropped, because the key was deleted by then. */
+static bool may_lag(const struct history_check *c, const struct sample_key *k)
+{
+	return c->env->pair.active ||
+	       (k->finding == ROW_NEWER && k->previous == ROW_MISSING);
+}
+
 /* Judges a key as of the checkpoint. False: it differs from its row, and only a
  * read at the row's index can show why. */
 static bool judge_at_checkpoint(struct history_check *c,
@@ -184,9 +193,7 @@ static bool judge_at_checkpoint(struct history_check *c,
 	if (k->finding == ROW_OLDER) {
 		c->source_history = HISTORY_REPLACED;
 	} else if (has_changed || (is_missing && k->view == SAMPLE_PAST)) {
-		/* What the reverse route of a pair writes may leave a row as it
-		 * was. */
-		if (!c->env->pair.active) {
+		if (!may_lag(c, k)) {
 			doubt_source(c);
 		}
 		return false;

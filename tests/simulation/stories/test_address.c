@@ -273,12 +273,13 @@ static void a_possible_backup_has_its_values_saved(void **state KV_UNUSED)
 	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
 }
 
-static void a_possible_backup_is_held(void **state KV_UNUSED)
+static void a_possible_backup_causes_no_doubt(void **state KV_UNUSED)
 {
 	move_to_backup(APP_WITH("rollback: hold"),
 		       BETWEEN("east:2", "west:1", ", rollback: hold"));
-	run(host_a, "status", 0, "went back or was replaced");
-	assert_true(has(west, "/app/a", "newer"));
+	mirrors_from(host_a, "app", east);
+	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
+	assert_int_equal(count_keys(disk, "/new", "only"), 1);
 }
 
 /* No key of the sample shows the restore. */
@@ -329,7 +330,7 @@ int main(int argc, char **argv)
 	    STORY(a_new_old_store_waits_for_a_rejoin),
 	    STORY(an_unproven_primary_gets_no_mark),
 	    STORY(a_possible_backup_has_its_values_saved),
-	    STORY(a_possible_backup_is_held),
+	    STORY(a_possible_backup_causes_no_doubt),
 	    STORY(a_moved_source_is_compared_in_full),
 	    STORY(the_past_shows_that_it_is_none),
 	};

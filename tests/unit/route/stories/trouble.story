@@ -28,7 +28,8 @@ source set refused 0; settle; expect /k39 = one
 
 == the target keeps a key that becomes unreadable during the scan
 lab; source put /k00..98 one; start; settle
-let scans = stores.scans; reconcile; until stores.scans >= $scans+6
+reconcile; until phase = RECONCILING
+let scans = stores.scans; until stores.scans >= $scans+4
 source begin; source put /k39 two; source deny /k39; source commit
 expect phase = RECONCILING
 settle; expect /k39 = one and quarantine = 1
