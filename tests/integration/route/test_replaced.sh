@@ -199,7 +199,7 @@ equal "the values" $'/k1 only-1\n/k2 only-2' "$(for file in $(saved_paths); do s
 if [ "$first_day" = "$(date -u +%Y%m%d)" ]; then
 	equal "the file" "$STATE-saved-sync-$first_day-replaced.sqlite" "$(saved_paths)"
 fi
-equal "the list" 2 "$(kvmirror status --state "$STATE" --list replaced | grep -c '^/k')"
+equal "the list" 2 "$(kvmirror status --state "$STATE" --list replaced | grep -c '/k[12]\b')"
 
 note "without room, routine saves are removed first, and then skipped"
 huge=$STATE-saved-sync-20260101-replaced.sqlite
