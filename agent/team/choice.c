@@ -25,6 +25,35 @@ static const struct card_entry *stored_entry(const struct seat *s)
 	return e != NULL && e->source == s->entry.source ? e : NULL;
 }
 
+/* Is it a route that this agent has, too, from another source to another
+ * target? Its entry shows up here if the names of both targets lead to one
+ * store. ROUTE-back must not wait for ROUTE then: only a leader can report that
+ * fault. */
+static bool is_own_route_elsewhere(const struct seat *s,
+				   const struct card_entry *e)
+{
+	struct list *tables = &s->table->team->tables;
+
+	if (e->address == s->entry.address) {
+		return false;
+	}
+	for (struct list *l = tables->next; l != tables; l = l->next) {
+		const struct table *table =
+		    kv_container_of(l, struct table, link);
+
+		for (size_t i = 0; table != s->table && i < table->n; i++) {
+			const struct seat *own = table->seats[i];
+
+			if (own->route != NULL &&
+			    card_entry_cmp(&own->entry, e) == 0 &&
+			    own->entry.address != s->entry.address) {
+				return true;
+			}
+		}
+	}
+	return false;
+}
+
 /* The twin of this route that has been on the card the longest, or NULL. */
 static const struct card_entry *find_twin(const struct seat *s,
 					  const struct card *card)
@@ -36,6 +65,7 @@ static const struct card_entry *find_twin(const struct seat *s,
 
 	for (size_t i = 0; i < n; i++) {
 		if (card_are_twins(&s->entry, &entries[i]) &&
+		    !is_own_route_elsewhere(s, &entries[i]) &&
 		    (eldest == NULL || entries[i].since < eldest->since)) {
 			eldest = &entries[i];
 		}

@@ -266,6 +266,24 @@ static void the_way_back_stops_while_all_is_quiet(void **state KV_UNUSED)
 	expect_recovery(east);
 }
 
+static void a_team_reports_its_way_back(void **state KV_UNUSED)
+{
+	set_up_alike();
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	pass_time(30 * SECONDS);
+	run(host_a, "cutover app", 0, "");
+	pass_time(30 * SECONDS);
+	point(east, west);
+	pass_time(90 * SECONDS);
+	run(host_a, "status", 0, ONE_STORE);
+	run(host_b, "status", 0, ONE_STORE);
+	run(host_a, "wait app-back --timeout 10s", 1, "");
+	run(host_b, "wait app-back --timeout 10s", 1, "");
+	work(west);
+	expect_recovery(east);
+}
+
 static void equal_identities_do_not_turn_the_route(void **state KV_UNUSED)
 {
 	set_up_alike();
@@ -418,6 +436,7 @@ int main(int argc, char **argv)
 	    STORY(a_target_inside_the_source_gets_one_key),
 	    STORY(a_busy_source_inside_the_target_stops),
 	    STORY(the_way_back_stops_while_all_is_quiet),
+	    STORY(a_team_reports_its_way_back),
 	    STORY(equal_identities_do_not_turn_the_route),
 	    STORY(the_primary_leads_to_the_old_store),
 	    STORY(a_denied_probe_leaves_it_to_the_keys),
