@@ -134,6 +134,27 @@ static void turn_begins(struct turn *turn)
 	route_work_done(kv_container_of(turn, struct route, turn), STAGE_TURN);
 }
 
+/* The routes of a pair get their turns together. Neither can write until the
+ * other has settled its open writes, which a route does only in its turn. */
+static bool take_turn(struct route *r)
+{
+	struct route *reverse = route_reverse(r);
+
+	r->turn.begin = turn_begins;
+	if (reverse != NULL && reverse->turn.at == TURN_TAKEN) {
+		turns_force(r->p.turns, &r->turn);
+		return true;
+	}
+	if (!turns_take(r->p.turns, &r->turn)) {
+		return false;
+	}
+	if (reverse != NULL && reverse->turn.at == TURN_AWAITED) {
+		turns_force(r->p.turns, &reverse->turn);
+		turn_begins(&reverse->turn);
+	}
+	return true;
+}
+
 /* May the scan take a key for unchanged because its version is, without reading
  * the value? Only if both stores surely have the history of the last complete
  * scan, and if no other route changes rows of the ledger during this one. */
@@ -177,10 +198,8 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	}
 	route_judge_doubt(r, f);
 	why = reconcile_reason(r);
-	r->turn.begin = turn_begins;
 	f->reconciles = why != NULL;
-	f->awaits_turn = why != NULL && r->p.turns != NULL &&
-			 !turns_take(r->p.turns, &r->turn);
+	f->awaits_turn = why != NULL && r->p.turns != NULL && !take_turn(r);
 	if (f->awaits_turn) {
 		return;
 	}

@@ -45,6 +45,17 @@ bool turns_take(struct turns *t, struct turn *turn)
 	return turn->at == TURN_TAKEN;
 }
 
+void turns_force(struct turns *t, struct turn *turn)
+{
+	if (turn->at == TURN_AWAITED) {
+		list_remove(&turn->link);
+	}
+	if (turn->at != TURN_TAKEN) {
+		t->n++;
+		turn->at = TURN_TAKEN;
+	}
+}
+
 void turns_give_back(struct turns *t, struct turn *turn)
 {
 	if (turn->at == TURN_AWAITED) {

@@ -149,11 +149,52 @@ static void one_at_a_time(void **state)
 	test_free(l);
 }
 
+/* A route cannot write before its reverse route has started. With one turn for
+ * both, neither may wait for the other to give it back. */
+static void share_a_turn(bool is_free)
+{
+	struct lab *l = begin(&(struct lab_kind){
+	    .told = true, .atomic = true, .at = true, .pair = true});
+	struct turn other = {.begin = opened_cb};
+	struct turns turns;
+
+	turns_init(&turns, &l->sched.base, 1);
+	l->turns = &turns;
+	lab_put(&l->source, "/a", "one", FAKE_OWNER);
+	lab_put(&l->target, "/b", "two", FAKE_FOREIGN);
+	lab_start(l);
+	if (!is_free) {
+		assert_true(turns_take(&turns, &other));
+		step_until(l, waits_its_turn);
+		lab_steps(l, 200);
+		turns_give_back(&turns, &other);
+	}
+	assert_true(lab_rest(l));
+	assert_true(lab_has(&l->target, "/a", "one"));
+	assert_true(lab_has(&l->source, "/b", "two"));
+	turns_clear(&turns);
+	lab_finish(l);
+	region_free(&l->region);
+	test_free(l);
+}
+
+static void a_pair_shares_a_free_turn(void **state KV_UNUSED)
+{
+	share_a_turn(true);
+}
+
+static void a_pair_shares_an_awaited_turn(void **state KV_UNUSED)
+{
+	share_a_turn(false);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(a_write_stops_the_scan),
 	    cmocka_unit_test(one_at_a_time),
+	    cmocka_unit_test(a_pair_shares_a_free_turn),
+	    cmocka_unit_test(a_pair_shares_an_awaited_turn),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
