@@ -50,7 +50,7 @@ set(LONG_TESTS
   "^(page|deploy)/ 900" # deploy: one after the other
   "^integration/test_(zk_network|zk_watching|zk_backend|fanout)$ 200"
   "^integration/test_(library|two_way|ensemble|ha_faults) 200"
-  "^pairs/(carry|.*/(outage|crash))$ 150"
+  "^pairs/(carry|.*/(outage|crash|restore|no_doubt))$ 150"
   "^unit/test_state_(crash|damage)$|^simulation/(walk-[12]|seeds-.*)$ 150"
   "^unit/test_(route_scripts|journal_lead)$ 60"
   "^conformance/.*/server$|^tsan/test_zk|^pairs/.*/line$|^released/test_ 60"

@@ -107,6 +107,11 @@ needs_of() {
 	simulation/replay | simulation/*-sanitized) echo asan:sim asan:duo asan:gather ;;
 	simulation/*) echo release:sim release:duo release:gather ;;
 	integration/*) integration_needs "$name" ;;
+	pairs/*/restore | pairs/*/no_doubt)
+		echo asan:kvmirror release:kvmirror release:zkhand release:netline
+		apt sqlite3 jq curl util-linux
+		servers_named <<<"$name"
+		;;
 	pairs/*)
 		echo asan:pair asan:carry asan:kvmirror release:kvmirror
 		servers_named <<<"${name/carry/etcd zk consul}"

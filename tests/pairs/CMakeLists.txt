@@ -11,7 +11,9 @@ target_link_libraries(carry PRIVATE kv_pairs)
 function(pairs_test name)
   kv_test(pairs/${name} integration ${ARGN})
   set_property(TEST pairs/${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${release}")
+    "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${release}"
+    "ZKHAND=${tools}/zkhand" "NETLINE=${tools}/netline"
+    "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
 endfunction()
 
 # The two groups that start servers again and again take as long as all others
@@ -46,6 +48,16 @@ endforeach()
 # Each kind of target loses its data. The kind of the source does not matter.
 foreach(target ${kinds} dir)
   pairs_test(sqlite-to-${target}/loss pair sqlite ${target} loss)
+endforeach()
+
+# Each kind of server as a busy source. The kind of the target does not matter.
+foreach(source etcd etcd-bumped zk consul)
+  pairs_test(${source}-to-etcd/restore
+    bash ${CMAKE_CURRENT_SOURCE_DIR}/restore.sh ${source})
+endforeach()
+foreach(source etcd zk consul)
+  pairs_test(${source}-to-etcd/no_doubt
+    bash ${CMAKE_CURRENT_SOURCE_DIR}/no_doubt.sh ${source})
 endforeach()
 
 # One end behind a line: each kind of server once as source, and once as target.
