@@ -284,6 +284,19 @@ static void a_team_reports_its_way_back(void **state KV_UNUSED)
 	expect_recovery(east);
 }
 
+static void a_fixed_address_repairs_the_way_back(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	point(east, west);
+	expect_no_writes(west, "app-back");
+	erase(west, "/app/a");
+	reload(host_a, "routes:\n- {name: app, source: 'fake://east-b:1/app', "
+		       "target: 'fake://west:1/app'}\n");
+	mirrors_from(host_a, "app", west);
+	AWAIT(has(east, "/app/a", NULL));
+}
+
 static void equal_identities_do_not_turn_the_route(void **state KV_UNUSED)
 {
 	set_up_alike();
@@ -437,6 +450,7 @@ int main(int argc, char **argv)
 	    STORY(a_busy_source_inside_the_target_stops),
 	    STORY(the_way_back_stops_while_all_is_quiet),
 	    STORY(a_team_reports_its_way_back),
+	    STORY(a_fixed_address_repairs_the_way_back),
 	    STORY(equal_identities_do_not_turn_the_route),
 	    STORY(the_primary_leads_to_the_old_store),
 	    STORY(a_denied_probe_leaves_it_to_the_keys),
