@@ -148,6 +148,14 @@ change_arrives() {
 	[ $# -gt 0 ] || await 10 list_has_value "$CHANGES"
 }
 
+# succeeds_once FUNCTION: unlike await, this shows why a wait in it has failed.
+succeeds_once() {
+	for _ in {1..10}; do
+		"$1" && return
+	done
+	fail "never true: $1"
+}
+
 quoted_route() { echo "  - {name: $1, source: '$2', target: '$3'}"; }
 
 note "names without an answer delay no other name"
@@ -230,7 +238,7 @@ check "a change" "$KVMIRROR_RELEASE" store put sqlite:source.db /change withdraw
 for kind in $KINDS; do
 	await 30 has_no_address "$kind"
 done
-await 10 old_address_is_left_alone
+succeeds_once old_address_is_left_alone
 relay_start 127.0.0.6
 name_is store.test 127.0.0.6
 change_arrives
@@ -251,7 +259,7 @@ move_is_seen_at_once() {
 	change_arrives
 	! grep -q "connection ${PORT[consul]}" old-address.log
 }
-await 20 move_is_seen_at_once
+succeeds_once move_is_seen_at_once
 
 note "the last good answer is used while the name gets none"
 name_is store.test silent
