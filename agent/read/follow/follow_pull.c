@@ -54,6 +54,13 @@ void follow_seal(struct follow *f)
 	f->open = NULL;
 }
 
+/* Did the change happen before the watch was opened? A restored store may have
+ * reached just the index at which the watch resumes. */
+static bool is_from_gap(const struct follow *f, const struct store_change *c)
+{
+	return f->position < f->opened_at || c->index <= f->opened_at;
+}
+
 static void fill_item(struct follow *f, const struct store_change *c,
 		      const struct env_key *mapped)
 {
@@ -77,8 +84,7 @@ static void fill_item(struct follow *f, const struct store_change *c,
 	it->refused = gone ? NULL : mapped->refused;
 	it->cause = mapped->cause;
 	it->why = delete_why_of(f->env, gone, c->inferred, c->leased);
-	it->across_gap =
-	    delete_is_inferred(it->why) && f->position < f->opened_at;
+	it->across_gap = delete_is_inferred(it->why) && is_from_gap(f, c);
 }
 
 /* Reports the change to the owner. Under `leases: skip`, deletes are only

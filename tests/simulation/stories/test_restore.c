@@ -216,6 +216,21 @@ static void only_a_delete_in_a_gap_is_saved(void **state KV_UNUSED)
 	assert_int_equal(count_keys(disk, "", ""), 1);
 }
 
+static void a_gap_may_end_at_the_checkpoint(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	like_zookeeper();
+	begin_mirror(APP);
+	backup = east->index;
+	put(east, "/app/new", "newer");
+	settle();
+	fake_restore(east, backup, false);
+	put(east, "/cfg/a", "2");
+	AWAIT(has(west, "/app/new", NULL));
+	assert_int_equal(count_keys(disk, "/new", "newer"), 1);
+}
+
 static void a_routine_save_stops_nothing(void **state KV_UNUSED)
 {
 	infer_deletes(east);
@@ -245,6 +260,7 @@ int main(int argc, char **argv)
 	    STORY(another_value_at_an_index_is_proof),
 	    STORY(held_keys_return_with_their_old_indexes),
 	    STORY(only_a_delete_in_a_gap_is_saved),
+	    STORY(a_gap_may_end_at_the_checkpoint),
 	    STORY(a_routine_save_stops_nothing),
 	};
 
