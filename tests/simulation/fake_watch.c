@@ -483,6 +483,9 @@ static void queue_puts(struct fake_watch *fw, size_t *cap,
 		if ((p != NULL && p->index == r->index) || drops(w)) {
 			continue;
 		}
+		if (w->kind.only_newer && r->index <= fw->cursor) {
+			continue;
+		}
 		c = add_change(fw, fw->queue, cap, k->key, r);
 		c->action = p == NULL ? STORE_SET : STORE_UPDATE;
 		c->index = r->index;
@@ -602,17 +605,34 @@ static void hand_out(struct fake_req *fr, struct fake_watch *fw)
 }
 
 /* A watch that cannot resume compares every index, as Consul's does. */
-static bool finds_older_key(const struct fake_watch *fw)
+static bool is_of_other_history(const struct fake_watch *fw,
+				const struct fake_key *k)
 {
-	if (fw->fs->w->kind.caps.resumable || fw->known == NULL) {
+	const struct store_pair *known =
+	    known_find(fw, fake_client_key(fw->fs, k->key));
+	uint64_t index = fake_now(k)->index;
+
+	if (known != NULL && index < known->index) {
+		return true;
+	}
+	if (!fw->fs->w->kind.only_newer || index > fw->cursor) {
 		return false;
 	}
-	for (size_t i = 0; i < fw->known->n; i++) {
-		const struct store_pair *p = &fw->known->pairs[i];
-		const struct fake_key *k = fake_find_for(fw->fs, p->key);
+	if (known == NULL) {
+		return fw->listed != 0 || fw->w->known->complete;
+	}
+	return known->index != 0 && known->index != index;
+}
 
-		if (k != NULL && fake_now(k)->present &&
-		    fake_now(k)->index < p->index) {
+static bool finds_other_history(const struct fake_watch *fw)
+{
+	const struct fake_world *w = fw->fs->w;
+
+	for (size_t i = 0; i < w->n_keys; i++) {
+		const struct fake_key *k = w->keys[i];
+
+		if (fake_now(k)->present && in_dir(fw, k->key) &&
+		    is_of_other_history(fw, k)) {
 			return true;
 		}
 	}
@@ -629,7 +649,7 @@ static bool fill_inferred(struct fake_req *fr, struct fake_watch *fw)
 		return true; /* answered later */
 	}
 	if (fw->queue == NULL && (fw->listed == 0 || w->index > fw->listed)) {
-		if (finds_older_key(fw)) {
+		if (!w->kind.caps.resumable && finds_other_history(fw)) {
 			lose_history(fr);
 			return true;
 		}

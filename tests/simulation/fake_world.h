@@ -89,6 +89,9 @@ struct fake_kind {
 	/* As Consul: a write that puts what is there changes nothing, and is
 	 * answered with the key's old index. */
 	bool keeps_equal;
+	/* As Consul and ZooKeeper: a watch that compares lists reports no put
+	 * at an index that it has passed. A restore makes such puts. */
+	bool only_newer;
 	/* Writes may be sent behind others. With `goes_on`, one that fails does
 	 * not stop those behind it; see store_room_behind(). */
 	bool has_room;

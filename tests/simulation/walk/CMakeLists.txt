@@ -13,11 +13,11 @@ endforeach()
 # An operator's random walk on a site: see walk.h.
 add_executable(walk walk_apps.c walk_check.c walk_command.c walk_drills.c
   walk_faults.c walk_main.c walk_names.c
-  walk_marks.c walk_members.c walk_operator.c walk_plan.c walk_plant.c walk_risks.c walk_runbook.c
-  walk_leaders.c walk_status.c walk_time.c)
+  walk_marks.c walk_members.c walk_operator.c walk_plan.c walk_plant.c walk_rollback.c walk_runbook.c
+  walk_leaders.c walk_limits.c walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site sqlite_setup)
-foreach(call agent_open_pass decide_write mark_write_start marks_are_fresh rescue_add
-    ends_connected route_command route_health route_open sqlite3_step)
+foreach(call agent_open_pass decide_rescue mark_write_start marks_are_fresh rescue_add
+    ends_connected route_command route_health route_open row_compare sqlite3_step)
   target_link_options(walk PRIVATE -Wl,--wrap=${call})
 endforeach()
 
@@ -31,11 +31,8 @@ kv_test(simulation/walk-1 simulation ${WALK_MANY} --seeds 1..1000 --coverage --e
 kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage --enough 250)
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat --enough 8)
 
-# A failover reads a journal with a gap.
-kv_test(simulation/walk-seed-803841 simulation ${WALK_MANY} --seed 803841)
-
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
-    stale-look unsaved unrescued always-fine no-resume onto-itself)
+    stale-look unsaved unrescued no-witness always-fine no-resume onto-itself)
   search_options(search ${plant} 3000)
   kv_test(simulation/walk-plant-${plant} simulation ${WALK_MANY} ${search})
 endforeach()
@@ -43,12 +40,3 @@ endforeach()
 # Even a route that runs in the wrong direction destroys no value.
 kv_test(simulation/walk-wrong-way simulation
   ${WALK_MANY} --seeds 1..300 --plant wrong-way --enough 100)
-
-# Known faults must be found when their events are allowed: see walk_risks.c. A
-# run ends at the first seed that fails.
-foreach(risk unnoticed-restore)
-  kv_test(simulation/walk-finds-${risk} simulation
-    ${WALK_MANY} --seeds 1..2000 --with ${risk})
-  set_tests_properties(simulation/walk-finds-${risk} PROPERTIES
-    PASS_REGULAR_EXPRESSION "check [1-5]: [^\n]* after ${risk}")
-endforeach()

@@ -9,12 +9,13 @@
  *   walk_status.c   what `status` shows, and whether that is true
  *   walk_leaders.c  which agent leads
  *   walk_runbook.c  the way back to a mirror that follows
+ *   walk_rollback.c the primary of such a mirror is restored
  *   walk_drills.c   pauses during faults, agents without a ledger, reused keys
  *   walk_names.c    the mirror's name leads to the primary for a while
  *   walk_apps.c     the applications, and what became of their values
  *   walk_faults.c   what goes wrong
  *   walk_marks.c    the marks and cut rows that exist
- *   walk_risks.c    the kinds of event that expose known faults
+ *   walk_limits.c   what is not guaranteed after a restore
  *   walk_check.c    what must hold of each write, and of each switch
  *   walk_plant.c    bugs that are planted on purpose
  *
@@ -31,6 +32,7 @@
  *      follows. Only a fault, a pause or a failover takes a cutover's lead.
  *   6. With `ha`, a pause lasts until a resume, and no ledger is lost while a
  *      state file has it.
+ *   7. With `rollback: hold`, a route waits if a key of its source went back.
  *
  * Checks 1 and 3 are waived once faults have left a machine without any trace
  * of the last switch. Check 2 never is.
@@ -43,7 +45,10 @@
 #include "site.h"
 
 #define WALK_TREES 2
-#define WALK_KEYS 12
+/* The most keys of a tree that change now and then, and that are heartbeats. */
+#define WALK_PLAIN_KEYS 12
+#define WALK_HEARTBEATS 11
+#define WALK_KEYS (WALK_PLAIN_KEYS + WALK_HEARTBEATS)
 #define WALK_WORD 32
 #define WALK_SERVERS 64
 /* One that the operator waits for, and one that is typed meanwhile. */
@@ -95,6 +100,9 @@
 	X(routes_renamed)     \
 	X(settings_changed)   \
 	X(values_written)     \
+	X(heartbeats)         \
+	X(restores_overtaken) \
+	X(rollbacks_held)     \
 	X(sessions)           \
 	X(waits_checked)      \
 	X(stray_writes)       \
@@ -109,9 +117,6 @@ struct walk_counts {
 	WALK_COUNT_MAP(X)
 #undef X
 };
-
-/* See walk_risks.c. */
-enum risk { RISK_UNNOTICED_RESTORE, RISKS };
 
 enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
 
@@ -131,9 +136,8 @@ struct value {
 	/* Only the mirror had its key when a ledger was lost, so it is foreign.
 	 */
 	bool is_orphan;
-	/* The primary's index when it had the value, and was restored without a
-	 * new identity. 0: that has not happened. */
-	uint64_t restored_at;
+	/* A restore that broke no connection has taken its key from a store. */
+	bool is_lost_unseen;
 	bool has_been_at[2]; /* by site_world */
 };
 
@@ -253,6 +257,8 @@ struct walk {
 
 	/* The plan. */
 	size_t n_trees, n_keys, n_nodes;
+	size_t n_heartbeats; /* the last keys of each tree */
+	size_t n_constant;   /* the last heartbeats, which keep their values */
 	bool has_ha;
 	bool has_sessions;	/* clients hold keys on leases */
 	bool renames;		/* routes, which excludes cutovers of several */
@@ -269,18 +275,16 @@ struct walk {
 	struct sim_event next_write;
 	unsigned writes_left;
 
-	uint64_t trouble_ms;	  /* the last fault, start or switch */
-	bool has_switched;	  /* or has tried to */
-	bool has_new_address[2];  /* on any machine, by site_world */
-	bool has_old_identity[2]; /* after a restore, by site_world */
-	bool had_alias;		  /* on one machine only */
+	uint64_t trouble_ms;	 /* the last fault, start or switch */
+	bool has_switched;	 /* or has tried to */
+	bool has_new_address[2]; /* on any machine, by site_world */
+	bool had_alias;		 /* on one machine only */
 	/* The last command that may have switched was a cutover of both trees,
 	 * which had the same primary before. */
 	bool switched_together;
 	bool had_two_writers;	 /* of one tree, at the same time */
 	bool had_odd_settings;	 /* with which a mirror may differ for good */
 	bool checks_only_values; /* check 2, as a planted bug breaks others */
-	bool risks_taken[RISKS];
 };
 
 static inline bool walk_one_in(struct walk *w, uint64_t n)
@@ -416,10 +420,17 @@ void status_follow_advice(struct node *n);
 
 /* ---- walk_runbook.c ---- */
 
+/* A node that has an agent, or will soon. */
+struct node *runbook_ensure_agent(struct walk *w);
 /* Repairs everything, and finds out which stores are primary. */
 void runbook_decide(struct walk *w);
 /* Check 5. */
 void runbook_recover(struct walk *w);
+
+/* ---- walk_rollback.c ---- */
+
+/* Check 7. Call it after runbook_recover. */
+void rollback_run(struct walk *w);
 
 /* ---- walk_drills.c ---- */
 
@@ -447,8 +458,8 @@ bool value_is_saved(const struct walk *w, size_t number);
 bool value_exists(const struct walk *w, size_t number);
 /* Call this when a ledger is lost. */
 void values_note_orphans(struct walk *w);
-/* Sets value.restored_at, before the restore. */
-void values_note_restore(struct walk *w, enum site_world side);
+/* Sets value.is_lost_unseen, after such a restore. */
+void values_note_rewind(struct walk *w, enum site_world side);
 /* A cutover has left these values at its new primary, and copies none back. */
 void values_note_left_alone(struct walk *w, const struct tree *t);
 /* From now on, a route may take the mirror's clients for applications. */
@@ -458,6 +469,8 @@ void values_write_off(struct walk *w);
 
 /* Writes a new value, or deletes the key, at the primary. */
 void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes);
+/* The applications whose primary is that store write all their heartbeats. */
+void apps_beat(struct walk *w, enum site_world side);
 /* The applications make some writes from now on. */
 void apps_wake(struct walk *w);
 void apps_end_sessions(struct walk *w, const struct tree *t);
@@ -481,6 +494,10 @@ void fault_freeze_others(const struct node *n);
 void fault_outage(struct walk *w, enum site_world side, uint64_t until_ms);
 /* The store is wiped, or goes back to a backup. */
 void fault_restore(struct walk *w, enum site_world side);
+void fault_restore_to(struct walk *w, enum site_world side,
+		      struct fake_moment to, bool gets_identity);
+/* Gives the agent the configuration of n->setup. */
+void node_reload(struct node *n);
 void fault_lose_state(struct node *n);
 /* Ends all outages, cuts and freezes. */
 void faults_heal(struct walk *w);
@@ -505,16 +522,15 @@ struct trace_of_switch node_cut_row(const struct node *n, const struct tree *t);
 /* Does an agent run that takes the other store for the primary? */
 bool tree_has_unaware_agent(const struct walk *w, const struct tree *t);
 
-/* ---- walk_risks.c ---- */
+/* ---- walk_limits.c ---- */
 
-/* Switches kinds of event on: "NAME,NAME" or "all". False: a name is wrong. */
-bool risks_allow(const char *names);
-/* May an event of this kind happen? If so, a failure will mention it. */
-bool risk_take(struct walk *w, enum risk risk);
-/* "; after NAME, NAME", or "". */
-const char *risks_taken(const struct walk *w);
-/* Is a known fault a reason why the route may not have repaired its mirror? */
-bool risks_excuse_mirror(struct walk *w, const struct tree *t);
+/* Is the key older at `source` than the copy that a route has made of it? */
+bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
+		   enum site_world source);
+/* May the copy of this value be deleted unsaved? Without a gap, a restore that
+ * has lost only new keys looks like their deletion. */
+bool limit_looks_deleted(const struct walk *w, size_t value,
+			 enum site_world source);
 
 /* ---- walk_check.c ---- */
 
@@ -522,10 +538,6 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...) KV_PRINTF(3, 4);
 /* For fake_world.applied. */
 void check_each_write(struct fake_world *world, struct fake_key *key,
 		      const struct store_op *op, void *ctx);
-/* Has the primary a key at the same index as before a restore? */
-bool tree_has_reused_index(const struct walk *w, const struct tree *t);
-/* Does the mirror lack a change that has an index from before a restore? */
-bool tree_lacks_reused_index(const struct walk *w, const struct tree *t);
 /* The first key in which the mirror differs, or WALK_KEYS. */
 size_t tree_first_difference(const struct walk *w, const struct tree *t);
 /* A cutover has exited with 0. Call this before tree_set_primary. */

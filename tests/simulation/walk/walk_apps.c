@@ -91,14 +91,15 @@ void values_note_orphans(struct walk *w)
 	}
 }
 
-void values_note_restore(struct walk *w, enum site_world side)
+void values_note_rewind(struct walk *w, enum site_world side)
 {
 	for (size_t i = 1; i < w->n_values; i++) {
-		const struct tree *t = w->values[i].tree;
-		bool may_be_source = t->primary == side || t->is_undecided;
+		struct value *v = &w->values[i];
+		const struct fake_key *k = tree_key(w, v->tree, v->key, side);
 
-		if (may_be_source && is_at(w, i, side)) {
-			w->values[i].restored_at = w->site.worlds[side].index;
+		if (k != NULL && !fake_now(k)->present &&
+		    value_number(fake_now(k) - 1) == i) {
+			v->is_lost_unseen = true;
 		}
 	}
 }
@@ -208,6 +209,39 @@ static bool may_write(const struct walk *w, const struct tree *t)
 	       !is_down(w, t->primary);
 }
 
+/* ---- heartbeats ---- */
+
+static void beat(struct walk *w, struct tree *t, size_t key)
+{
+	size_t value = value_number(tree_rev(w, t, key, t->primary));
+	bool is_constant = key >= w->n_keys - w->n_constant;
+
+	w->counts->heartbeats++;
+	if (!is_constant || value == 0) {
+		apps_write(w, t, key, false);
+	} else if (!w->site.worlds[t->primary].kind.keeps_equal) {
+		bool is_owed = w->values[value].is_owed;
+
+		supersede(w, t, key, t->primary);
+		w->values[value].is_owed = is_owed;
+		change(w, t, key, t->primary, value);
+	}
+}
+
+void apps_beat(struct walk *w, enum site_world side)
+{
+	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+		if (t->primary != side || t->primary_is_wiped ||
+		    !may_write(w, t)) {
+			continue;
+		}
+		for (size_t key = w->n_keys - w->n_heartbeats; key < w->n_keys;
+		     key++) {
+			beat(w, t, key);
+		}
+	}
+}
+
 /* ---- sessions ---- */
 
 #define SESSION_KEY "/session"
@@ -256,7 +290,7 @@ static void write_fire(struct sim_event *e)
 {
 	struct walk *w = kv_container_of(e, struct walk, next_write);
 	struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
-	size_t key = walk_pick(w, w->n_keys);
+	size_t key = walk_pick(w, w->n_keys - w->n_heartbeats);
 
 	if (w->has_sessions && walk_one_in(w, 6)) {
 		set_session(w, t, t->primary,
@@ -273,6 +307,8 @@ static void write_fire(struct sim_event *e)
 	if (--w->writes_left > 0) {
 		sim_event_start(&w->site.clock, e, false,
 				walk_pick(w, walk_one_in(w, 2) ? 30 : 600));
+	} else {
+		apps_beat(w, t->primary);
 	}
 }
 

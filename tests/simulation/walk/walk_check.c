@@ -19,7 +19,7 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...)
 	(void)vsnprintf(text, sizeof text, fmt, args);
 	va_end(args);
 	text[strcspn(text, "\n")] = '\0';
-	run_fail("check %d: %s%s", check, text, risks_taken(w));
+	run_fail("check %d: %s", check, text);
 }
 
 /* ---- each write ---- */
@@ -103,66 +103,6 @@ static void check_primary(struct walk *w, const struct write *x)
 	}
 }
 
-/* A restore has let an application's value get the version of a copy. */
-static bool has_version_of_copy(const struct write *x)
-{
-	for (const struct fake_rev *r = x->stored->revs; r < x->before; r++) {
-		if (r->writer == FAKE_AGENT && r->era != x->before->era &&
-		    x->before->writer != FAKE_AGENT &&
-		    store_version_eq(r->version, x->before->version)) {
-			return true;
-		}
-	}
-	return false;
-}
-
-/* Did an earlier history have another value at the index of this revision? */
-static bool reuses_index(const struct fake_key *k, const struct fake_rev *rev)
-{
-	for (const struct fake_rev *r = k->revs; r < rev; r++) {
-		if (r->index == rev->index &&
-		    value_number(r) != value_number(rev)) {
-			return true;
-		}
-	}
-	return false;
-}
-
-static bool has_reused_index(const struct walk *w, const struct tree *t,
-			     enum site_world side)
-{
-	for (size_t key = 0; w->has_old_identity[side] && key < w->n_keys;
-	     key++) {
-		const struct fake_key *k = tree_key(w, t, key, side);
-
-		for (size_t i = 0; k != NULL && i < k->n; i++) {
-			if (k->revs[i].era == fake_now(k)->era &&
-			    reuses_index(k, &k->revs[i])) {
-				return true;
-			}
-		}
-	}
-	return false;
-}
-
-bool tree_has_reused_index(const struct walk *w, const struct tree *t)
-{
-	return has_reused_index(w, t, t->primary);
-}
-
-/* The source has lost the value in a restore, and its index has caught up.
- * Unless its history shows that, it looks like ordinary changes. */
-static bool seems_superseded(const struct walk *w, const struct write *x)
-{
-	const struct fake_world *source = &w->site.worlds[other_side(x->side)];
-	uint64_t restored_at = w->values[x->old_value].restored_at;
-
-	if (restored_at != 0 && tree_has_reused_index(w, x->tree)) {
-		return true;
-	}
-	return !source->kind.at && IN(1, restored_at, source->index);
-}
-
 static void check_not_lost(struct walk *w, const struct write *x)
 {
 	if (x->old_value == 0 || !w->values[x->old_value].is_owed) {
@@ -170,8 +110,8 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 	if (value_is_saved(w, x->old_value)) {
 		w->counts->values_saved++;
-	} else if ((has_version_of_copy(x) || seems_superseded(w, x)) &&
-		   !risk_take(w, RISK_UNNOTICED_RESTORE)) {
+	} else if (x->new_value == 0 &&
+		   limit_looks_deleted(w, x->old_value, other_side(x->side))) {
 		values_write_off(w);
 	} else if (!value_exists(w, x->old_value)) {
 		walk_fail(w, 2, "the only copy of %.*s = v%zu is destroyed",
@@ -249,28 +189,6 @@ size_t tree_first_difference(const struct walk *w, const struct tree *t)
 	return WALK_KEYS;
 }
 
-bool tree_lacks_reused_index(const struct walk *w, const struct tree *t)
-{
-	const struct fake_world *primary = &w->site.worlds[t->primary];
-	size_t key = tree_first_difference(w, t);
-	const struct fake_key *k;
-
-	if (key == WALK_KEYS || !w->has_old_identity[t->primary]) {
-		return false;
-	}
-	k = tree_key(w, t, key, t->primary);
-	if (k == NULL || fake_now(k)->start) {
-		return false;
-	}
-	for (size_t i = 0; i < primary->n_txs; i++) {
-		if (primary->txs[i].index == fake_now(k)->index &&
-		    primary->txs[i].era != fake_now(k)->era) {
-			return true;
-		}
-	}
-	return false;
-}
-
 void check_cutover(struct walk *w, const struct tree *t)
 {
 	size_t key = tree_first_difference(w, t);
@@ -329,10 +247,6 @@ void check_failover(struct walk *w, const struct tree *t, enum site_world side,
 	}
 	if (strstr(output, "left alone since") != NULL) {
 		return; /* it has named the exceptions */
-	}
-	if (has_reused_index(w, t, other_side(side)) &&
-	    !risk_take(w, RISK_UNNOTICED_RESTORE)) {
-		return;
 	}
 	index = strtoull(at + strlen(claim), NULL, 10);
 	w->counts->claims_checked++;

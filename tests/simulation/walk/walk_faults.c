@@ -5,6 +5,11 @@
 
 #include "walk.h"
 
+#define INDEX_RAISE 1000
+/* Heartbeats use so many of the indexes that a restored store gives out again.
+ */
+#define CATCH_UP_MOST 60
+
 static enum site_world any_side(struct walk *w)
 {
 	return walk_one_in(w, 2) ? SITE_EAST : SITE_WEST;
@@ -239,50 +244,67 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
 	check_traces(w);
 }
 
-static bool is_only_mirror(const struct walk *w, enum site_world side)
+/* As a snapshot that is restored into a running Consul. */
+static bool may_rewind(const struct fake_world *world, struct fake_moment to)
 {
-	for (size_t i = 0; i < w->n_trees; i++) {
-		if (w->trees[i].primary == side || w->trees[i].is_undecided) {
-			return false;
-		}
-	}
-	return true;
+	return world->kind.keeps_equal && to.index >= world->born &&
+	       to.era == world->era;
 }
 
-/* As a snapshot that is restored into a running Consul. At a source, that can
- * pass for ordinary changes. */
-static bool may_rewind(struct walk *w, enum site_world side,
-		       struct fake_moment to)
-{
-	const struct fake_world *world = &w->site.worlds[side];
-
-	if (!world->kind.keeps_equal || to.index < world->born ||
-	    to.era != world->era) {
-		return false;
-	}
-	return is_only_mirror(w, side) || risk_take(w, RISK_UNNOTICED_RESTORE);
-}
-
-void fault_restore(struct walk *w, enum site_world side)
+/* Before any agent sees the restored store, its index passes the former one. */
+static void overtake(struct walk *w, enum site_world side, uint64_t former)
 {
 	struct fake_world *world = &w->site.worlds[side];
-	struct fake_moment to = draw_moment(w, world);
-	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
 
-	if (!gets_identity) {
-		w->has_old_identity[side] = true;
-		values_note_restore(w, side);
+	w->counts->restores_overtaken++;
+	if (walk_one_in(w, 2)) {
+		/* An election, or etcd's --bump-revision --mark-compacted. */
+		trace("%s: its index is raised", world->name);
+		world->index = KV_MAX(world->index, former) + INDEX_RAISE;
+		fake_compact(world, world->index);
 	}
+	while (world->index <= former) {
+		uint64_t before = world->index;
+
+		if (former - before < CATCH_UP_MOST) {
+			apps_beat(w, side);
+		}
+		if (world->index == before) {
+			world->index++; /* a write outside the trees */
+		}
+	}
+}
+
+void fault_restore_to(struct walk *w, enum site_world side,
+		      struct fake_moment to, bool gets_identity)
+{
+	struct fake_world *world = &w->site.worlds[side];
+	uint64_t former = world->index;
+
 	w->trouble_ms = walk_now(w);
 	trace("%s: goes back to index %llu of era %u%s", world->name,
 	      (unsigned long long)to.index, to.era,
 	      gets_identity ? ", with a new identity" : "");
-	if (may_rewind(w, side, to)) {
+	if (may_rewind(world, to)) {
 		fake_rewind(world, to.index);
+		values_note_rewind(w, side);
 	} else {
 		fake_restore_moment(world, to, gets_identity);
 	}
 	note_restore(w, side, to.index == 0);
+	if (to.index != 0 && !walk_one_in(w, 3)) {
+		overtake(w, side, former);
+		apps_beat(w, side);
+	}
+}
+
+void fault_restore(struct walk *w, enum site_world side)
+{
+	const struct fake_world *world = &w->site.worlds[side];
+	struct fake_moment to = draw_moment(w, world);
+	bool gets_identity = world->identity[0] != '\0' && walk_one_in(w, 2);
+
+	fault_restore_to(w, side, to, gets_identity);
 }
 
 static void restore_store(struct node *n)
@@ -334,7 +356,7 @@ static void restore_state(struct node *n)
 
 /* ---- configurations ---- */
 
-static void reload(struct node *n)
+void node_reload(struct node *n)
 {
 	node_write_conf(n);
 	if (node_has_agent(n)) {
@@ -388,7 +410,7 @@ static void move_store(struct node *n)
 	}
 	n->setup.ports[side]++;
 	if (is_alias) {
-		reload(n);
+		node_reload(n);
 		return;
 	}
 	trace("%s: has moved", w->site.worlds[side].name);
@@ -414,7 +436,7 @@ static void rename_route(struct node *n)
 	if (walk_one_in(w, 2)) {
 		/* With `ha`, each name has a lock of its own. */
 		w->had_two_writers = w->had_two_writers || w->has_ha;
-		reload(n);
+		node_reload(n);
 	} else {
 		roll_out(w, n);
 	}
@@ -424,7 +446,7 @@ static void change_settings(struct node *n)
 {
 	n->w->counts->settings_changed++;
 	n->setup.settings = plan_draw_settings(n->w);
-	reload(n);
+	node_reload(n);
 }
 
 /* ---- one of them ---- */

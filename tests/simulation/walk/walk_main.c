@@ -1,8 +1,4 @@
-/* walk_main.c: the command line of the walk (see seeds.h), and one walk.
- *
- *   --with NAME,NAME   also draws events that expose known faults; see
- *                      walk_risks.c. `--with all` draws every kind.
- */
+/* walk_main.c: the command line of the walk (see seeds.h), and one walk. */
 #include <stdlib.h>
 
 #include "../seeds.h"
@@ -40,6 +36,9 @@ static void take_walk(struct walk *w)
 		   walk_one_in(w, 4)) {
 		names_repoint(w);
 	}
+	if (!run_failed() && !w->checks_only_values && walk_one_in(w, 3)) {
+		rollback_run(w);
+	}
 	if (!run_failed()) {
 		stop_agents(w);
 	}
@@ -64,11 +63,6 @@ static uint64_t run(const struct seeds_run *seed)
 	return outcome;
 }
 
-static int take_option(const char *option, const char *next)
-{
-	return strcmp(option, "--with") == 0 && risks_allow(next) ? 2 : 0;
-}
-
 int main(int argc, char **argv)
 {
 	static const char *const counters[] = {WALK_COUNT_MAP(SEEDS_NAME)};
@@ -77,9 +71,7 @@ int main(int argc, char **argv)
 					.plants = plant_names,
 					.n_plants = n_plant_names,
 					.counters = counters,
-					.n_counters = KV_COUNT(counters),
-					.option = take_option,
-					.usage = "[--with all|NAME,NAME]"};
+					.n_counters = KV_COUNT(counters)};
 
 	return seeds_main(&walk, argc, argv);
 }

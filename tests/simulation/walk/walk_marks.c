@@ -1,6 +1,6 @@
 /* walk_marks.c: the traces that a switch leaves: marks and notices in the
  * stores, and cut rows in the state files. The operator knows nothing of them.
- * They decide which events are risky, and when checks are waived. */
+ * They decide when checks are waived. */
 #include "state/orders.h"
 #include "walk.h"
 

@@ -18,19 +18,28 @@ static void draw_kind(struct walk *w, struct fake_world *world)
 
 	c->told_deletes = !walk_one_in(w, 3);
 	c->leases = true;
-	c->resumable = c->told_deletes;
 	c->max_ops = 4 + (uint32_t)walk_pick(w, 12);
 	c->scan_page = 2 + (uint32_t)walk_pick(w, 20);
 	c->write_timeout_ms = write_timeouts[walk_pick(w, 3)];
 	k->at = c->told_deletes;
 	k->czxid = !c->told_deletes && walk_one_in(w, 2);
 	k->keeps_equal = !c->told_deletes && !k->czxid;
+	c->resumable = !k->keeps_equal;
+	k->only_newer = true;
 	k->watch_buffers = walk_one_in(w, 2);
 	k->silent = true;
 	k->latency = (unsigned)walk_pick(w, walk_one_in(w, 2) ? 5 : 60);
 	if (k->keeps_equal) {
 		world->identity[0] = '\0'; /* Consul has none */
 	}
+}
+
+static const char *name_of_kind(const struct fake_kind *k)
+{
+	if (k->at) {
+		return "etcd";
+	}
+	return k->czxid ? "ZooKeeper" : "Consul";
 }
 
 static void draw_server(struct walk *w, struct fake_world *world)
@@ -46,10 +55,10 @@ static void draw_server(struct walk *w, struct fake_world *world)
 	}
 	world->applied = check_each_write;
 	world->ctx = w;
-	trace("%s: %s deletes, identity '%s', late writes %u ms, silence %llu "
+	trace("%s: like %s, identity '%s', late writes %u ms, silence %llu "
 	      "ms, %u in 1000 writes lost",
-	      world->name, world->kind.caps.told_deletes ? "told" : "inferred",
-	      world->identity, world->kind.caps.write_timeout_ms,
+	      world->name, name_of_kind(&world->kind), world->identity,
+	      world->kind.caps.write_timeout_ms,
 	      (unsigned long long)world->silence_ms, world->faults.lost_write);
 }
 
@@ -150,13 +159,26 @@ static void draw_nodes(struct walk *w)
 	}
 }
 
+/* Usually they are more than the newest keys that a route checks. */
+static void draw_heartbeats(struct walk *w)
+{
+	w->n_heartbeats =
+	    walk_one_in(w, 4) ? 1 : WALK_HEARTBEATS - walk_pick(w, 3);
+	w->n_constant = walk_pick(w, w->n_heartbeats + 1);
+	w->n_keys += w->n_heartbeats;
+}
+
 void plan_draw(struct walk *w)
 {
 	static const char *const names[WALK_TREES] = {"app", "cfg"};
 	static const unsigned fault_percents[] = {5, 20, 35};
 
 	w->n_trees = walk_one_in(w, 3) ? 2 : 1;
-	w->n_keys = 2 + walk_pick(w, walk_one_in(w, 2) ? 3 : WALK_KEYS - 1);
+	w->n_keys =
+	    2 + walk_pick(w, walk_one_in(w, 2) ? 3 : WALK_PLAIN_KEYS - 1);
+	if (walk_one_in(w, 2)) {
+		draw_heartbeats(w);
+	}
 	w->n_nodes = 1 + walk_pick(w, SITE_MACHINES);
 	w->has_ha = walk_one_in(w, 3);
 	w->has_sessions = walk_one_in(w, 4);

@@ -2,39 +2,42 @@
  * them. Each changes what the product's code passes to another of its parts. */
 #include "agent/process/agent_int.h"
 #include "agent/read/rescue.h"
+#include "agent/rules/identity/row_compare.h"
 #include "agent/write/apply/decide.h"
 #include "site_int.h"
 #include "walk.h"
 
 /* X(constant, name) */
-#define PLANT_MAP(X)                                                        \
-	X(NO_BUG, "none")                                                   \
-	/* In agent/cutover: */                                             \
-	/* A failover starts the reverse route without a rejoin. */         \
-	X(NO_REJOIN, "no-rejoin")                                           \
-	/* A new mark does not outrank the other store's. */                \
-	X(LOW_GENERATION, "low-generation")                                 \
-	/* A switch whose mark may have been written is given up. */        \
-	X(UNSURE_GIVEN_UP, "unsure-given-up")                               \
-	/* Of several routes, the later ones get no pending mark. */        \
-	X(NO_PLEDGE, "no-pledge")                                           \
-	/* The second pass of a rejoin overwrites what was not saved. */    \
-	X(REJOIN_OVERWRITES, "rejoin-overwrites")                           \
-	/* Elsewhere: */                                                    \
-	/* A look at the marks never expires. */                            \
-	X(STALE_LOOK, "stale-look")                                         \
-	/* A rejoin does not save one of the keys. */                       \
-	X(UNSAVED, "unsaved")                                               \
-	/* A route does not save the value of one key. */                   \
-	X(UNRESCUED, "unrescued")                                           \
-	/* The marks are never read, so routes run the wrong way. It breaks \
-	 * no promise of check 2. */                                        \
-	X(WRONG_WAY, "wrong-way")                                           \
-	/* Two addresses always count as two stores. */                     \
-	X(ONTO_ITSELF, "onto-itself")                                       \
-	/* Health is "fine", whatever the route does. */                    \
-	X(ALWAYS_FINE, "always-fine")                                       \
-	/* A paused route cannot be resumed. */                             \
+#define PLANT_MAP(X)                                                         \
+	X(NO_BUG, "none")                                                    \
+	/* In agent/cutover: */                                              \
+	/* A failover starts the reverse route without a rejoin. */          \
+	X(NO_REJOIN, "no-rejoin")                                            \
+	/* A new mark does not outrank the other store's. */                 \
+	X(LOW_GENERATION, "low-generation")                                  \
+	/* A switch whose mark may have been written is given up. */         \
+	X(UNSURE_GIVEN_UP, "unsure-given-up")                                \
+	/* Of several routes, the later ones get no pending mark. */         \
+	X(NO_PLEDGE, "no-pledge")                                            \
+	/* The second pass of a rejoin overwrites what was not saved. */     \
+	X(REJOIN_OVERWRITES, "rejoin-overwrites")                            \
+	/* Elsewhere: */                                                     \
+	/* A look at the marks never expires. */                             \
+	X(STALE_LOOK, "stale-look")                                          \
+	/* A rejoin does not save one of the keys. */                        \
+	X(UNSAVED, "unsaved")                                                \
+	/* A route does not save the value of one key. */                    \
+	X(UNRESCUED, "unrescued")                                            \
+	/* A key of the source that is older than its row proves nothing. */ \
+	X(NO_WITNESS, "no-witness")                                          \
+	/* The marks are never read, so routes run the wrong way. It breaks  \
+	 * no promise of check 2. */                                         \
+	X(WRONG_WAY, "wrong-way")                                            \
+	/* Two addresses always count as two stores. */                      \
+	X(ONTO_ITSELF, "onto-itself")                                        \
+	/* Health is "fine", whatever the route does. */                     \
+	X(ALWAYS_FINE, "always-fine")                                        \
+	/* A paused route cannot be resumed. */                              \
 	X(NO_RESUME, "no-resume")
 
 #define CONSTANT(constant, name) constant,
@@ -119,15 +122,31 @@ void __wrap_rescue_add(struct rescue *r, struct slice key, struct slice value)
 
 /* ---- saving ---- */
 
-WRAPPED(void, decide_write, struct batch *b, struct batch_item *it,
-	const struct reconcile_out *out, const struct store_pair *replaced);
-void __wrap_decide_write(struct batch *b, struct batch_item *it,
-			 const struct reconcile_out *out,
-			 const struct store_pair *replaced)
+WRAPPED(void, decide_rescue, struct batch *b, struct batch_item *it,
+	enum save_need need, const struct store_pair *old);
+void __wrap_decide_rescue(struct batch *b, struct batch_item *it,
+			  enum save_need need, const struct store_pair *old)
 {
 	bool skips = planted == UNRESCUED && slice_eq(it->key, slice_str("/b"));
 
-	__real_decide_write(b, it, out, skips ? NULL : replaced);
+	__real_decide_rescue(b, it, skips ? SAVE_NOT : need, old);
+}
+
+/* ---- a restored source ---- */
+
+WRAPPED(enum row_finding, row_compare, enum row_side side,
+	const struct state_row *row, const struct store_pair *pair);
+enum row_finding __wrap_row_compare(enum row_side side,
+				    const struct state_row *row,
+				    const struct store_pair *pair)
+{
+	enum row_finding finding = __real_row_compare(side, row, pair);
+
+	if (planted == NO_WITNESS && side == ROW_AT_SOURCE &&
+	    finding == ROW_OLDER) {
+		return ROW_UNKNOWN;
+	}
+	return finding;
 }
 
 /* ---- the old direction ---- */

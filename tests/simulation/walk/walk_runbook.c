@@ -10,7 +10,7 @@
 
 /* ---- which store is primary? ---- */
 
-static struct node *ensure_agent(struct walk *w)
+struct node *runbook_ensure_agent(struct walk *w)
 {
 	struct node *n = &w->nodes[walk_pick(w, w->n_nodes)];
 
@@ -68,7 +68,7 @@ static void take_primary(struct walk *w, struct tree *t, enum site_world side)
 
 void runbook_decide(struct walk *w)
 {
-	struct node *n = ensure_agent(w);
+	struct node *n = runbook_ensure_agent(w);
 	struct view views[WALK_TREES];
 	bool is_waived = w->trees[0].is_waived || w->trees[1].is_waived;
 
@@ -185,8 +185,7 @@ static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 	} else if (v->hold[0] != '\0') {
 		c->verb = VERB_RELEASE;
 		(void)snprintf(c->hold, sizeof c->hold, "%s", v->hold);
-	} else if (has_stray(w, t) || w->had_odd_settings ||
-		   risks_excuse_mirror(w, t)) {
+	} else if (has_stray(w, t) || w->had_odd_settings) {
 		c->verb = VERB_RECONCILE;
 	} else {
 		return false;
@@ -254,7 +253,7 @@ void runbook_recover(struct walk *w)
 	struct node *n;
 
 	runbook_decide(w);
-	n = ensure_agent(w);
+	n = runbook_ensure_agent(w);
 	trace("the operator tidies up");
 	tidy_up(w, n);
 	for (unsigned round = 0; round < ROUNDS && left > 0 && !run_failed();

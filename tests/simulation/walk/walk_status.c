@@ -240,8 +240,7 @@ static void check_health(struct walk *w, const struct tree *t,
 {
 	size_t key = lacking_key(w, t, since_ms);
 
-	if (key == WALK_KEYS || t->is_undecided || t->is_waived ||
-	    risks_excuse_mirror(w, t)) {
+	if (key == WALK_KEYS || t->is_undecided || t->is_waived) {
 		return;
 	}
 	w->counts->lacks_watched++;
@@ -299,9 +298,6 @@ void status_wait(struct node *n)
 	walk_await(w, p);
 	if (p->code != 0 || t->is_undecided || t->is_waived ||
 	    w->had_odd_settings) {
-		return;
-	}
-	if (risks_excuse_mirror(w, t)) {
 		return;
 	}
 	w->counts->waits_checked++;

@@ -1,0 +1,53 @@
+/* walk_limits.c: the limits of the guarantees after a restore that keeps the
+ * store's identity (deploy/docs/guarantees.md). Each excuses single keys.
+ *
+ * One limit needs no code: an application that rewrites a key gives up its
+ * earlier values, also those that a restore has taken from the primary. */
+#include "walk.h"
+
+/* The last revision with that value from before a restore, or NULL. */
+static const struct fake_rev *lost_rev(const struct fake_key *k, size_t value)
+{
+	for (size_t i = k == NULL ? 0 : k->n; i > 0; i--) {
+		const struct fake_rev *r = &k->revs[i - 1];
+
+		if (r->era < fake_now(k)->era && value_number(r) == value) {
+			return r;
+		}
+	}
+	return NULL;
+}
+
+bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
+		   enum site_world source)
+{
+	const struct fake_rev *now = tree_rev(w, t, key, source);
+	const struct fake_rev *copy = tree_rev(w, t, key, other_side(source));
+	const struct fake_rev *copied;
+
+	if (now == NULL || copy == NULL || copy->writer != FAKE_AGENT ||
+	    value_number(now) == value_number(copy)) {
+		return false;
+	}
+	copied = lost_rev(tree_key(w, t, key, source), value_number(copy));
+	return copied != NULL && now->index < copied->index;
+}
+
+static size_t count_witnesses(const struct walk *w, const struct tree *t,
+			      enum site_world source)
+{
+	size_t n = 0;
+
+	for (size_t key = 0; key < w->n_keys; key++) {
+		n += key_went_back(w, t, key, source);
+	}
+	return n;
+}
+
+bool limit_looks_deleted(const struct walk *w, size_t value,
+			 enum site_world source)
+{
+	const struct value *v = &w->values[value];
+
+	return v->is_lost_unseen && count_witnesses(w, v->tree, source) == 0;
+}
