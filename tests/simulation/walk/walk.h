@@ -527,10 +527,9 @@ bool tree_has_unaware_agent(const struct walk *w, const struct tree *t);
 /* Is the key older at `source` than the copy that a route has made of it? */
 bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
 		   enum site_world source);
-/* May the copy of this value be deleted unsaved? Without a gap, a restore that
- * has lost only new keys looks like their deletion. */
-bool limit_looks_deleted(const struct walk *w, size_t value,
-			 enum site_world source);
+/* May the copy of `value` be replaced unsaved, as nothing shows the restore? */
+bool limits_excuse_loss(const struct walk *w, size_t value, size_t new_value,
+			enum site_world source);
 
 /* ---- walk_check.c ---- */
 

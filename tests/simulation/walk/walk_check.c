@@ -110,8 +110,8 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 	if (value_is_saved(w, x->old_value)) {
 		w->counts->values_saved++;
-	} else if (x->new_value == 0 &&
-		   limit_looks_deleted(w, x->old_value, other_side(x->side))) {
+	} else if (limits_excuse_loss(w, x->old_value, x->new_value,
+				      other_side(x->side))) {
 		values_write_off(w);
 	} else if (!value_exists(w, x->old_value)) {
 		walk_fail(w, 2, "the only copy of %.*s = v%zu is destroyed",

@@ -44,10 +44,36 @@ static size_t count_witnesses(const struct walk *w, const struct tree *t,
 	return n;
 }
 
-bool limit_looks_deleted(const struct walk *w, size_t value,
-			 enum site_world source)
+/* Without a gap, a restore that has lost only new keys looks like their
+ * deletion. */
+static bool looks_deleted(const struct value *v, size_t new_value)
+{
+	return new_value == 0 && v->is_lost_unseen;
+}
+
+/* A second restore has brought back an earlier history, in which an application
+ * wrote the key at a higher index. */
+static bool looks_rewritten(const struct fake_key *k, size_t value,
+			    size_t new_value)
+{
+	const struct fake_rev *lost = lost_rev(k, value);
+	const struct fake_rev *restored = lost_rev(k, new_value);
+
+	if (new_value == 0 || lost == NULL || restored == NULL) {
+		return false;
+	}
+	return restored->era != lost->era && restored->index > lost->index;
+}
+
+bool limits_excuse_loss(const struct walk *w, size_t value, size_t new_value,
+			enum site_world source)
 {
 	const struct value *v = &w->values[value];
+	const struct fake_key *k = tree_key(w, v->tree, v->key, source);
 
-	return v->is_lost_unseen && count_witnesses(w, v->tree, source) == 0;
+	if (count_witnesses(w, v->tree, source) > 0) {
+		return false;
+	}
+	return looks_deleted(v, new_value) ||
+	       looks_rewritten(k, value, new_value);
 }

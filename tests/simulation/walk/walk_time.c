@@ -41,6 +41,15 @@ void node_start(struct node *n, uint64_t delay_ms)
 	sim_event_start(&n->w->site.clock, &n->restart, false, delay_ms);
 }
 
+/* A start may have to write the state file. An agent that runs must go on. */
+static bool could_not_start(const struct node *n)
+{
+	const struct process *agent = n->agent;
+
+	return agent->code == 3 && agent->started_ms == walk_now(n->w) &&
+	       agent->started_ms < n->machine->disk_full_until_ms;
+}
+
 static void supervise(struct node *n)
 {
 	const struct process *agent = n->agent;
@@ -50,7 +59,7 @@ static void supervise(struct node *n)
 	}
 	/* It gives up if a command keeps its state file for too long. */
 	if (agent->code != PROCESS_KILLED && n->machine->holder == NULL &&
-	    (agent->code != 0 || !n->was_told_to_stop)) {
+	    !could_not_start(n) && (agent->code != 0 || !n->was_told_to_stop)) {
 		walk_fail(n->w, 3, "an agent has exited with %d: %s",
 			  agent->code, agent->output);
 	}
