@@ -105,7 +105,7 @@ set(FIRST_SEED_no-fence 526)
 set(FIRST_SEED_forgotten_restore 919)
 set(FIRST_SEED_no-rejoin 37)
 set(FIRST_SEED_no-pledge 54)
-set(FIRST_SEED_stale-look 409)
+set(FIRST_SEED_stale-look 464)
 
 # search_options(OUT PLANT LAST_SEED)
 function(search_options out plant last)

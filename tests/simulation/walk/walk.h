@@ -527,6 +527,8 @@ bool tree_has_unaware_agent(const struct walk *w, const struct tree *t);
 /* Is the key older at `source` than the copy that a route has made of it? */
 bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
 		   enum site_world source);
+/* Call this right after a restore that has kept the identity. */
+void limits_note_restore(struct walk *w, enum site_world side);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */
 bool limits_excuse_loss(const struct walk *w, size_t value, size_t new_value,
 			enum site_world source);

@@ -291,6 +291,9 @@ void fault_restore_to(struct walk *w, enum site_world side,
 	} else {
 		fake_restore_moment(world, to, gets_identity);
 	}
+	if (!gets_identity) {
+		limits_note_restore(w, side);
+	}
 	note_restore(w, side, to.index == 0);
 	if (to.index != 0 && !walk_one_in(w, 3)) {
 		overtake(w, side, former);

@@ -77,3 +77,19 @@ bool limits_excuse_loss(const struct walk *w, size_t value, size_t new_value,
 	return looks_deleted(v, new_value) ||
 	       looks_rewritten(k, value, new_value);
 }
+
+/* At a mirror, such a second restore looks like the writes of a client. */
+void limits_note_restore(struct walk *w, enum site_world side)
+{
+	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+		for (size_t key = 0; key < w->n_keys && side != t->primary;
+		     key++) {
+			const struct fake_rev *now = tree_rev(w, t, key, side);
+
+			if (now != NULL && now[-1].present &&
+			    now->index > now[-1].index) {
+				t->keys[key].has_stray = true;
+			}
+		}
+	}
+}
