@@ -210,6 +210,8 @@ void process_signal(struct process *p, int signum)
 		sim_event_start(&p->scheds[0], &p->signal, true, 0);
 	} else if (signum == SIGTERM) {
 		process_kill(p);
+	} else {
+		p->has_blocked_hangup = true;
 	}
 }
 

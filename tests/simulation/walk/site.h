@@ -87,6 +87,7 @@ struct process {
 	struct loop *signaled; /* the loop that handles signals, or NULL */
 	struct sim_event signal;
 	int signum;
+	bool has_blocked_hangup; /* SIGHUP came before it had a handler */
 	struct state *states[2]; /* that it has open, or NULL */
 	struct state *held;	 /* the one of them that is the file, or NULL */
 };

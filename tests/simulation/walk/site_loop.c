@@ -183,8 +183,14 @@ int __wrap_sigaction(int signum, const struct sigaction *action,
 WRAPPED(int, sigprocmask, int how, const sigset_t *set, sigset_t *before);
 int __wrap_sigprocmask(int how, const sigset_t *set, sigset_t *before)
 {
-	return __real_sigprocmask(how, site_current() == NULL ? set : NULL,
-				  before);
+	struct process *p = site_current();
+
+	if (p != NULL && p->has_blocked_hangup && how == SIG_UNBLOCK &&
+	    sigismember(set, SIGHUP) == 1) {
+		p->has_blocked_hangup = false;
+		process_signal(p, SIGHUP);
+	}
+	return __real_sigprocmask(how, p == NULL ? set : NULL, before);
 }
 
 WRAPPED(void, log_set_level, enum log_level level);
