@@ -315,7 +315,7 @@ enum cutover_result forget_check_cut_row(struct cutover *c)
 			       "forgotten: the source is primary");
 	}
 	if (cut_row_of(c)->cut_ms == 0 &&
-	    !c->keeper.ask.has_stranger[MARK_TARGET]) {
+	    c->keeper.ask.stranger[MARK_TARGET] == 0) {
 		return cutover_succeed(c);
 	}
 	if (!c->st.old_answers) {

@@ -32,7 +32,7 @@ bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror)
 	const struct agent_route *r = agent_find(c->agent, c->name);
 	struct route_status st;
 
-	if (!c->keeper.ask.has_stranger[mirror]) {
+	if (c->keeper.ask.stranger[mirror] == 0) {
 		return false;
 	}
 	if (agent_way_back(r) != NULL) {
@@ -45,8 +45,20 @@ bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror)
 	return st.doubt.cause == STATE_DOUBT_MARK;
 }
 
+/* Neither mark names the other store, so either direction would be a guess. */
+static enum cutover_result refuse_two_primaries(struct cutover *c)
+{
+	return cutover_abort(
+	    c, CUTOVER_ABORTED,
+	    "both stores have taken over from a store at another address. If "
+	    "the applications use the target, first run `kvmirror failover %s "
+	    "--force%s`. If they use the source, add --back to that",
+	    ROUTE_WORD(c->name), c->options);
+}
+
 enum cutover_result rejoin_check_cut_row(struct cutover *c)
 {
+	const uint64_t *stranger = c->keeper.ask.stranger;
 	struct primary_status now;
 	struct kv_err err = {0};
 
@@ -58,6 +70,9 @@ enum cutover_result rejoin_check_cut_row(struct cutover *c)
 	if (c->failover.adopts) {
 		now = (struct primary_status){
 		    .side = mirror_side(cut_row_of(c)), .way = MARK_WAITING};
+		if (stranger[mark_other(now.side)] > stranger[now.side]) {
+			return refuse_two_primaries(c);
+		}
 	} else if (!primary_status_of(cut_row_of(c), &now) ||
 		   now.way == MARK_FINISHED) {
 		(void)cutover_refuse(c->agent, c->name,

@@ -93,8 +93,10 @@ struct keeper_ask {
 	/* After an error of SWITCH, the direction is not the requested one.
 	 * KV_KEY_MODIFIED: somebody else has switched the route. */
 	struct kv_err err;
-	bool old_answers;     /* LOOK */
-	bool has_stranger[2]; /* LOOK: see mark_findings */
+	bool old_answers; /* LOOK */
+	/* LOOK: the generation of each side's mark_findings.stranger; 0: none.
+	 */
+	uint64_t stranger[2];
 	/* LOOK: the old store has handed over to this one already, or "". */
 	char other_primary[HANDOVER_TEXT];
 	char unmarked[KV_ERR_TEXT_MAX]; /* why no mark can be used, or "" */

@@ -309,7 +309,10 @@ void keeper_decide(struct keeper *k)
 	action = k->decision.action;
 	for (int side = MARK_SOURCE; k->ask != NULL && side <= MARK_TARGET;
 	     side++) {
-		k->ask->has_stranger[side] = k->decision.stranger[side]->there;
+		const struct mark *stranger = k->decision.stranger[side];
+
+		k->ask->stranger[side] =
+		    stranger->there ? stranger->generation : 0;
 	}
 	if (in.request == PRIMARY_LOOK) {
 		note_other_primary(k);

@@ -265,6 +265,43 @@ static void a_similar_mark_waits_for_a_release(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
+/* West never hears of the failover back. Then both stores move. */
+static void choose_between_two_marks(const char *failover,
+				     struct fake_world *primary)
+{
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "switched");
+	take_down(west);
+	run(host_a, "failover app --back --force", 0, "");
+	kill_agent(host_a);
+	lose_state(host_a);
+	repair(west);
+	fake_restore(east, east->index, true);
+	fake_restore(west, west->index, true);
+	put(primary, "/app/a", "newer");
+	machine_write_conf(
+	    host_a, "routes:\n- {name: app, source: 'fake://east:2/app', "
+		    "target: 'fake://west:2/app'}\n");
+	start_agent(host_a);
+	await_phase(host_a, "HELD");
+	run(host_a, "failover app --rejoin", 1, "both stores have taken over");
+	run(host_a, failover, 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(has(east, "/app/a", "newer") &&
+		    has(west, "/app/a", "newer"));
+	mirrors_from(host_a, "app", primary);
+}
+
+static void of_two_marks_the_target_is_chosen(void **state KV_UNUSED)
+{
+	choose_between_two_marks("failover app --force", west);
+}
+
+static void of_two_marks_the_source_is_chosen(void **state KV_UNUSED)
+{
+	choose_between_two_marks("failover app --force --back", east);
+}
+
 /* The standby site knows the source by another address, and cannot reach it. */
 static void fail_over_elsewhere(void)
 {
@@ -359,6 +396,8 @@ int main(int argc, char **argv)
 	    STORY(nor_does_it_without_an_agent),
 	    STORY(the_journal_has_the_doubt_and_its_release),
 	    STORY(a_similar_mark_waits_for_a_release),
+	    STORY(of_two_marks_the_target_is_chosen),
+	    STORY(of_two_marks_the_source_is_chosen),
 	    STORY(an_idle_route_finds_the_mark),
 	    STORY(forget_saves_the_routes_own_copies),
 	    STORY(forget_saves_them_with_ha),

@@ -211,6 +211,21 @@ static struct node *find_leader(struct node *n, const struct tree *t)
 	return n;
 }
 
+/* A rejoin may ask which store the applications use. */
+static void run_remedy(struct walk *w, struct command *c)
+{
+	const struct process *p = command_start(w, c);
+
+	commands_await(w);
+	if (p != NULL &&
+	    strstr(p->output, "both stores have taken over") != NULL) {
+		c->verb = VERB_FAILOVER;
+		c->back = c->trees[0]->primary == SITE_EAST;
+		c->force = true;
+		command_run(w, c);
+	}
+}
+
 /* One round for one tree. True: nothing is left to do. */
 static bool recover(struct node *n, struct tree *t, const struct view *v)
 {
@@ -241,7 +256,7 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 	    strstr(v->trouble, "this agent cannot show") != NULL) {
 		c.node = find_leader(n, t);
 	}
-	command_run(w, &c);
+	run_remedy(w, &c);
 	return false;
 }
 
