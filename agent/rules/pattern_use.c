@@ -124,7 +124,7 @@ const char *pattern_warning(const struct pattern *p, char text[KV_ERR_TEXT_MAX])
 	if (flaw == PATTERN_LEAKS) {
 		(void)snprintf(text, KV_ERR_TEXT_MAX,
 			       "exclude '%.130s' does not leave out the keys "
-			       "below it, such as %.130s; '%.140s' does",
+			       "below it, such as %.130s; exclude '%.140s' too",
 			       p->glob, p->example, p->below);
 	} else if (flaw == PATTERN_NEVER_MATCHES) {
 		(void)snprintf(

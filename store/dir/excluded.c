@@ -36,15 +36,28 @@ static struct slice path_of(const struct excluded *x, struct slice name,
 		    bytes);
 }
 
+static bool ends_with(const char *glob, const struct extension *extension)
+{
+	size_t n = strlen(glob), tail = strlen(extension->text);
+
+	return n >= tail && strcmp(glob + n - tail, extension->text) == 0;
+}
+
+/* A pattern that names a file may well begin at the folder, and not below the
+ * URI's prefix. Ignoring it would publish that file. */
 bool excluded_matches(const struct excluded *x, struct slice top,
 		      const struct extension *extension)
 {
 	uint8_t name[NAME_BYTES], bytes[NAME_BYTES];
-	struct slice path =
-	    path_of(x, join(top, slice_str(extension->text), name), bytes);
+	struct slice whole = join(top, slice_str(extension->text), name);
+	struct slice path = path_of(x, whole, bytes);
 
 	for (size_t i = 0; i < x->patterns.n; i++) {
-		if (x->patterns.match(x->patterns.globs[i], path)) {
+		const char *glob = x->patterns.globs[i];
+
+		if (x->patterns.match(glob, path) ||
+		    (ends_with(glob, extension) &&
+		     x->patterns.match(glob, whole))) {
 			return true;
 		}
 	}

@@ -26,7 +26,7 @@ done
 note "an exclude without a slash"
 copy_afresh --exclude '*.key' --exclude db
 equal "keys" "/app /x.key/a" "$(copied_keys)"
-said_once "'**/*.key/**' does"
+said_once "exclude '**/*.key/**' too"
 check "a restore spares what the backup left out" "$KVMIRROR" sync sqlite:to.db sqlite:from.db --delete all
 equal "keys" 5 "$(sqlite3 from.db 'SELECT count(*) FROM kv')"
 
@@ -34,11 +34,11 @@ note "other patterns keep their meaning"
 copy_afresh --exclude '*/tls.key' --exclude '**db' --quiet
 equal "keys" "/app /web/tls.key /x.key/a" "$(copied_keys)"
 equal "warnings" "" "$(grep 'this pattern' check.out)"
-warns "'**/*secret*/**' does" --exclude '*secret*'
+warns "exclude '**/*secret*/**' too" --exclude '*secret*'
 warns "'**/*.key' matches" --include '*.key' --include /app
 equal "keys" /app "$(copied_keys)"
 for directory in /secrets /secrets/; do
-	warns "such as /secrets/db; '/secrets/**' does" --exclude "$directory"
+	warns "such as /secrets/db; exclude '/secrets/**' too" --exclude "$directory"
 	warns "'/secrets/**' matches the keys below" --include "$directory"
 done
 copy_afresh --exclude /secrets --exclude '/secrets/**'
