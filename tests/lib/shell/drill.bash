@@ -11,12 +11,12 @@ newest() { sqlite3 "$1" "SELECT 'r' || max(revision) FROM kv_log"; }
 # from_manual PATTERN: the arguments of the manual's command that matches.
 from_manual() {
 	grep -E "^kvmirror sync $1" "$FIXTURES/../../deploy/docs/backup.md" |
-		sed -E "s/^kvmirror //; s|//[a-z]+1:[0-9]+|//$SERVER|"
+		sed -E "s/^kvmirror //; s|//[a-z]+1:[0-9]+|//$SERVER|; s/--state [a-z]+/--state backup/"
 }
 backed_up() { check "wait" "$KVMIRROR" wait sync --state backup.state --timeout 60s; }
 # start_backup SCHEME [OPTION...]
 start_backup() {
-	eval "agent_start backup $(from_manual "'?$1:.* --follow") --state backup.state \"\${@:2}\""
+	eval "agent_start backup $(from_manual "'?$1:.* --follow") \"\${@:2}\""
 	backed_up
 }
 stop_backup() { proc_stop backup || fail "the backup ended with $?"; }
@@ -49,7 +49,7 @@ drill_beside_application() {
 	restore "$kind"
 	check "the real value is back" key_is "$app" /setting real
 	put_key "$app" /heartbeat 3
-	eval "check accept \"\$KVMIRROR\" $(from_manual "'?$kind:.* --rollback follow") --state backup.state"
+	eval "check accept \"\$KVMIRROR\" $(from_manual "'?$kind:.* --rollback follow")"
 	put_key "$app" /heartbeat 4
 	start_backup "$kind"
 	check "the backup runs again" key_is "$file" /heartbeat 4
