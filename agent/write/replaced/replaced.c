@@ -82,10 +82,13 @@ static void log_file(const struct replaced *r)
 {
 	const struct conf_route *conf = r->env->conf;
 	char *command = replaced_command(r->path, conf->target);
+	enum log_level level = saved_file_is_routine(r->open.time_ms)
+				   ? LOG_LEVEL_INFO
+				   : LOG_LEVEL_WARN;
 
-	LOG_OUTCOME("replaced values are saved", LOG_S("route", conf->name),
-		    LOG_U("values", r->open.values), LOG_S("file", r->path),
-		    LOG_S("restore", command));
+	LOG_TOPIC(TOPIC_OUTCOME, level, "replaced values are saved",
+		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
+		  LOG_S("file", r->path), LOG_S("restore", command));
 	kv_free(command);
 }
 
@@ -345,6 +348,16 @@ static void conclude_measure(struct replaced *r)
 	}
 }
 
+/* The status names one file. A routine one must not hide another of the same
+ * day, except that a single pass has to name a file of its own. */
+static bool is_shown(const struct replaced *r)
+{
+	uint64_t other_ms =
+	    r->env->follows ? r->env->pos.cp.replaced.file_ms : r->newest_ms;
+
+	return r->occasion != REPLACED_ROUTINE || other_ms <= r->open.time_ms;
+}
+
 static void count_values(struct replaced *r, uint64_t n)
 {
 	struct route_env *env = r->env;
@@ -357,9 +370,7 @@ static void count_values(struct replaced *r, uint64_t n)
 	}
 	env->counts.saved_values += n;
 	known->values += n;
-	/* The status names one file. A routine save must not hide one that the
-	 * route has had to make today. */
-	if (r->occasion != REPLACED_ROUTINE || r->newest_ms < r->open.time_ms) {
+	if (is_shown(r)) {
 		known->file_ms = r->open.time_ms;
 		known->file_values = r->open.values;
 	}

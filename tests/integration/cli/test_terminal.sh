@@ -31,7 +31,8 @@ type_at_terminal() {
 plain_screen() {
 	grep -Ev '^(\^C$|Copying|Comparing|Waiting|kvmirror: sync: the file )' "$T/screen" |
 		sed -E 's/ in ([0-9]+ h )?([0-9]+ min )?[0-9.]+ s/ in TIME/
-			s/^index [0-9]+/index N/; s/--state [^ ]*/--state FILE/'
+			s/^index [0-9]+/index N/; s/--state [^ ]*/--state FILE/
+			s/sqlite:[^ ]*-replaced.sqlite/SAVED/'
 }
 screen_is() { equal "$1: the screen" "$2" "$(plain_screen)"; }
 
@@ -59,7 +60,9 @@ sql b "INSERT INTO kv(key, value) VALUES('/mine', 1)"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
 screen_is "one of each" "Copied 1 of 2 keys (11 B) and deleted 1 key in TIME; 1 foreign key left alone.
   see kvmirror status --state FILE --list foreign
-index N"
+index N
+kvmirror: sync: 1 value of the target was saved and replaced; to bring it back, run:
+  kvmirror sync SAVED sqlite:$T/b.db"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --quiet
 screen_is "quiet" "index N"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --log-level info

@@ -93,11 +93,9 @@ await 20 prefix_value_is a yields /gone ''
 note "somebody has changed the target"
 put_below b app /a changed
 "$KVMIRROR" store delete 'sqlite:b.db?prefix=/app' /b >/dev/null
-proc_stop agent || fail "run ended with $?"
-# The source loses a key, and its history does not say so.
+# The source loses a key, and its history does not say so. A restart would notice.
 file_sql a.db "BEGIN IMMEDIATE; DELETE FROM kv WHERE key = '/app/hidden';
 	DELETE FROM kv_log WHERE key = CAST('/app/hidden' AS BLOB); COMMIT"
-agent_start agent run -c run.yaml
 await 20 is_phase app FOLLOWING
 refuse "differences" 1 cutover_briefly app
 for line in "changed /a" "missing /b" "extra /hidden"; do

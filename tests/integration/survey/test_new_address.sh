@@ -18,7 +18,6 @@ expect_release_put() { check "put $1 $2" "$KVMIRROR_RELEASE" store put "$1" "$2"
 expect_del() { check "delete $1 $2" "$KVMIRROR_RELEASE" store delete "$1" "$2"; }
 fill_four() { for key in a b c d; do expect_release_put "$1" "/$key" "$2"; done; }
 sync_between() { "$KVMIRROR" sync "$1" "$2" --state "$STATE"; }
-saved_files() { compgen -G "$STATE-saved-*" | wc -l; }
 
 # state_refused WHAT SOURCE TARGET
 state_refused() {
@@ -91,7 +90,8 @@ for kind in etcd zk consul sqlite dir; do
 	expect_release_put "$SOURCE" /a two
 	expect_del "$SOURCE" /b
 	continues "$kind target" "$SOURCE" "$NEW"
-	equal "$kind target: saved files" 0 "$(saved_files)"
+	equal "$kind target: only the deleted key is saved" /b \
+		"$("$KVMIRROR_RELEASE" status --state "$STATE" --list replaced | cut -f 2)"
 done
 
 note "etcd shows its past if every key has changed"
