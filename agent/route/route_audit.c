@@ -68,6 +68,8 @@ static void merge_closed(void *ctx)
 	if (!scope_end(&a->work)) {
 		return;
 	}
+	/* That is no proof: the watch also misses changes that an ACL hides for
+	 * a while. */
 	if (a->has_missed_change) {
 		history_note(&r->env, HISTORY_DOUBTED, HISTORY_SAME);
 		route_restart(r,
@@ -118,7 +120,8 @@ void route_begin_audit(struct route *r)
 				 .end = merge_ended,
 				 .ctx = r};
 
-	/* So the same finding cannot restart the route twice. */
+	/* A doubted source has no checkpoint, so a missed change restarts the
+	 * route only once. */
 	ERGO(env_doubts_source(env), !env->pos.cp.complete);
 	LOG_STEP("checking that no key of the source went back",
 		 LOG_S("route", r->p.conf->name),

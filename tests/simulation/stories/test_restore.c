@@ -97,6 +97,7 @@ static void a_compacted_etcd_is_listed_first(void **state KV_UNUSED)
 	kill_agent(host_a);
 	restore(backup);
 	put(east, "/app/a", "rewritten");
+	put_many(east, "/app/a-", 2000); /* a scan writes before it gets to b */
 	fake_compact(east, east->index);
 	start_agent(host_a);
 	holds();
@@ -175,6 +176,69 @@ static void another_value_at_an_index_is_proof(void **state KV_UNUSED)
 	restore_past_the_sample("/app/b");
 	run(host_a, "ctl verify app", 0, "");
 	holds();
+}
+
+/* `prefer` names the winner from the view of the route that reads east. */
+#define PAIR(prefer)                                           \
+	APP_WITH("rollback: hold, prefer: " prefer)            \
+	"- {name: back, source: 'fake://west:1/app', target: " \
+	"'fake://east:1/app', rollback: hold}\n"
+
+static void restore_east_of_pair(const char *conf)
+{
+	uint64_t backup = mirror_beyond_backup(conf);
+
+	kill_agent(host_a);
+	restore(backup);
+	put(east, "/app/a", "after the restore");
+	start_agent(host_a);
+}
+
+static void a_pair_holds_if_its_winner_is_restored(void **state KV_UNUSED)
+{
+	restore_east_of_pair(PAIR("source"));
+	holds();
+}
+
+static void a_pair_refills_its_restored_loser(void **state KV_UNUSED)
+{
+	restore_east_of_pair(PAIR("target"));
+	AWAIT(has(east, "/app/b", "newer") && has(east, "/app/new", "newer"));
+	settle();
+	assert_int_equal(count_keys(west, "/app", "newer"), 2);
+	assert_int_equal(count_keys(disk, "", "after the restore"), 1);
+}
+
+/* The sample leaves out a key with an open write. */
+static void a_read_by_name_finds_it(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(HOLDS);
+	backup = east->index;
+	put(east, "/app/b", "newer");
+	beat(20);
+	settle();
+	refuse(west, FAKE_WRITES, "/app", KV_NOT_REACHABLE);
+	put(east, "/app/b", "newest");
+	AWAIT(refusals(west) > 0);
+	kill_agent(host_a);
+	restore(backup);
+	repair(west);
+	start_agent(host_a);
+	holds();
+}
+
+/* Its new index is between its row's and the checkpoint. */
+static void a_change_that_no_watch_reports_is_copied(void **state KV_UNUSED)
+{
+	like_zookeeper();
+	fake_restore(east, mirror_beyond_backup(APP), false);
+	beat(5);
+	put(east, "/app/b", "default");
+	beat(40);
+	AWAIT(has(west, "/app/b", "default") && has(west, "/app/new", NULL));
+	assert_int_equal(count_keys(disk, "", "newer"), 2);
 }
 
 /* Their rows have the index of the listing that lacked them. */
@@ -258,6 +322,10 @@ int main(int argc, char **argv)
 	    STORY(verify_finds_what_the_sample_misses),
 	    STORY(a_reconcile_finds_it_too),
 	    STORY(another_value_at_an_index_is_proof),
+	    STORY(a_pair_holds_if_its_winner_is_restored),
+	    STORY(a_pair_refills_its_restored_loser),
+	    STORY(a_read_by_name_finds_it),
+	    STORY(a_change_that_no_watch_reports_is_copied),
 	    STORY(held_keys_return_with_their_old_indexes),
 	    STORY(only_a_delete_in_a_gap_is_saved),
 	    STORY(a_gap_may_end_at_the_checkpoint),
