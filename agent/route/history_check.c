@@ -181,29 +181,31 @@ static bool may_lag(const struct history_check *c, const struct sample_key *k)
 	       (k->finding == ROW_NEWER && k->previous == ROW_MISSING);
 }
 
-/* Judges a key as of the checkpoint. False: it differs from its row, and only a
+/* Was the key, as of the checkpoint, changed or deleted after its row? Only a
  * read at the row's index can show why. */
-static bool judge_at_checkpoint(struct history_check *c,
+static bool has_unreported_change(const struct sample_key *k)
+{
+	if (k->finding == ROW_MISSING) {
+		return k->view == SAMPLE_PAST;
+	}
+	return k->finding == ROW_NEWER && change_is_covered(k->pair, k->at);
+}
+
+static void judge_at_checkpoint(struct history_check *c,
 				const struct sample_key *k)
 {
-	bool has_changed =
-	    k->finding == ROW_NEWER && change_is_covered(k->pair, k->at);
-	bool is_missing = k->finding == ROW_MISSING;
-
 	if (k->finding == ROW_OLDER) {
 		c->source_history = HISTORY_REPLACED;
-	} else if (has_changed || (is_missing && k->view == SAMPLE_PAST)) {
+	} else if (has_unreported_change(k)) {
 		if (!may_lag(c, k)) {
 			doubt_source(c);
 		}
-		return false;
-	} else if (is_missing || k->view == SAMPLE_COMPACTED) {
+	} else if (k->finding == ROW_MISSING || k->view == SAMPLE_COMPACTED) {
 		c->is_unproven = true;
 	} else if (k->finding == ROW_SAME && k->with_value &&
 		   !row_has_content(&k->row, k->pair)) {
 		doubt_source(c);
 	}
-	return true;
 }
 
 static void checkpoint_cb(struct sample *s)
@@ -221,7 +223,8 @@ static void checkpoint_cb(struct sample *s)
 	for (size_t i = 0; i < s->n; i++) {
 		struct sample_key *k = &s->keys[i];
 
-		k->is_skipped = judge_at_checkpoint(c, k);
+		judge_at_checkpoint(c, k);
+		k->is_skipped = !has_unreported_change(k);
 		k->at = k->row.source_index;
 		k->with_value = false;
 	}
@@ -312,6 +315,23 @@ static void judge_source_keys(struct history_check *c)
 	    sample_count(s, ROW_SAME) > 0 || sample_count(s, ROW_NEWER) == s->n;
 }
 
+/* Is the target still the store that the route has written, while the source is
+ * no longer the one that it has read? If they look alike too, the source's name
+ * has most likely moved. Comparing them would then adopt every key of the
+ * target, and the real source would later replace those values unsaved. */
+static bool has_only_source_changed(const struct history_check *c)
+{
+	if (c->target_history == HISTORY_REPLACED) {
+		return false;
+	}
+	if (c->source_history == HISTORY_REPLACED) {
+		return true;
+	}
+	/* Consul has no identity, and the target's index may be the higher. */
+	return sample_count(&c->read[SOURCE], ROW_SAME) == 0 &&
+	       sample_count(&c->read[TARGET], ROW_SAME) > 0;
+}
+
 static void judge_answers(struct history_check *c)
 {
 	const struct route_env *env = c->env;
@@ -326,6 +346,9 @@ static void judge_answers(struct history_check *c)
 		return;
 	}
 	judge_source_keys(c);
+	if (has_only_source_changed(c)) {
+		c->servers.suspect_key = c->rows[0].key;
+	}
 	if (!needs_proof || c->source_history == HISTORY_REPLACED) {
 		finish(c);
 	} else if (store_capabilities(env->source)->told_deletes) {
@@ -518,6 +541,7 @@ static void begin(struct history_check *c)
 	c->is_unproven = false;
 	c->source_forgot = false;
 	c->target_lacks = false;
+	c->servers.suspect_key = slice_of(NULL, 0);
 	c->saved_to = c->env->pos.cp.complete || c->env->pos.cp.keeps_drift
 			  ? c->env->pos.saved
 			  : 0;

@@ -105,6 +105,7 @@ bool server_check_look(struct server_check *c,
 {
 	struct route_env *env = c->env;
 	struct marks *m = env->marks;
+	bool is_suspect;
 	uint64_t serial;
 
 	if (m == NULL) {
@@ -120,13 +121,16 @@ bool server_check_look(struct server_check *c,
 	if (c->has_looked && serial == m->ends.serial) {
 		return false;
 	}
-	if (!ends_look_is_due(m, may_probe(c))) {
+	is_suspect = ends_verdict(m) == TREES_ALIKE && c->suspect_key.n > 0;
+	if (!is_suspect && !ends_look_is_due(m, may_probe(c))) {
 		return false;
 	}
 	c->has_looked = true;
 	c->look = (struct ends_look){.marks = m,
 				     .trees = {env->source, env->target},
 				     .may_probe = may_probe(c),
+				     .needs_difference = is_suspect,
+				     .keys = {c->suspect_key},
 				     .cb = looked_cb};
 	ends_look_start(&c->look);
 	return true;

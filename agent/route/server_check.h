@@ -37,6 +37,9 @@ struct server_check {
 	struct ends_look look;
 	bool has_looked; /* since the check began */
 	bool is_dry_run; /* set by the route */
+	/* Set by the check of the history: a mirrored key if the source's name
+	 * may have moved to the target, and otherwise empty. */
+	struct slice suspect_key;
 	void (*asked)(struct server_check *c);
 };
 

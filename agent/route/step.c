@@ -50,6 +50,7 @@ static void begin_check(struct route *r)
 {
 	if (r->previous == STAGE_LOAD) {
 		reverse_loaded(&r->env);
+		ends_question(r->env.marks, r->env.pos.cp.source_index);
 	}
 	history_check_start(&r->check, true);
 }

@@ -142,6 +142,17 @@ void fake_set_member(struct fake_world *w, size_t member, struct fake_member to)
 	*m = to;
 }
 
+void fake_redirect(struct fake_world *w, struct fake_world *to)
+{
+	struct list *l;
+
+	w->members[0].stray = to;
+	while ((l = list_pop_front(&w->stores)) != NULL) {
+		kv_container_of(l, struct fake_store, link)->w = to;
+		list_push_back(&to->stores, l);
+	}
+}
+
 /* A world without an identity names its cluster, as Consul does its leader. */
 int fake_identify(struct store *st, struct store_identify *req)
 {

@@ -353,6 +353,9 @@ void fake_cut(struct fake_world *w);
 /* Changes a server of the world, which breaks the connections to it. */
 void fake_set_member(struct fake_world *w, size_t member,
 		     struct fake_member to);
+/* Sends the requests for `w` to another world, as a load balancer does that
+ * keeps its connections. */
+void fake_redirect(struct fake_world *w, struct fake_world *to);
 
 /* The watches that are open report nothing any more, and nobody notices. */
 void fake_deafen(struct fake_world *w);

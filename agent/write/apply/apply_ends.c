@@ -123,6 +123,7 @@ void apply_ends_start(struct apply *a)
 	struct route_env *env = a->env;
 	const struct batch_item *first = first_ready(a);
 	const struct batch_item *newest = newest_put(a->batch);
+	bool is_last_before_trial = a->ends.repeats + 1 == TRIAL_READS;
 	struct kv_err err = {0};
 
 	PRE(first != NULL);
@@ -136,8 +137,7 @@ void apply_ends_start(struct apply *a)
 	    .marks = env->marks,
 	    .trees = {env->source, env->target},
 	    .keys = {first->key, newest != NULL ? newest->key : first->key},
-	    .searches = a->ends.repeats + 1 == TRIAL_READS &&
-			!env->marks->ends.has_tried,
+	    .searches = is_last_before_trial && !env->marks->ends.has_tried,
 	    .cb = looked};
 	a->request = REQUEST_ENDS;
 	ends_look_start(&a->ends.look);

@@ -176,6 +176,8 @@ static bool op_result(struct apply *a, struct batch_item *it,
 	case KV_KEY_MODIFIED:
 	case KV_KEY_EXISTS:
 	case KV_KEY_NOT_FOUND:
+		/* In one tree, the change itself has broken the guard. */
+		ends_question(a->env->marks, a->env->pos.cp.source_index);
 		apply_read_instead(a, it);
 		return true;
 	case KV_TOO_LARGE:

@@ -50,6 +50,13 @@ static bool could_overlap(const struct marks *m, bool *is_nested)
 	return overlaps;
 }
 
+static void forget_looks(struct ends *e)
+{
+	e->serial++;
+	e->has_probed = false;
+	e->has_tried = false;
+}
+
 static void start_over(struct marks *m, const struct store_origin *source,
 		       const struct store_origin *target)
 {
@@ -57,9 +64,7 @@ static void start_over(struct marks *m, const struct store_origin *source,
 
 	e->epochs[MARK_SOURCE] = source->epoch;
 	e->epochs[MARK_TARGET] = target->epoch;
-	e->serial++;
-	e->has_probed = false;
-	e->has_tried = false;
+	forget_looks(e);
 	e->new_after = KV_MAX(source->index, target->index);
 	e->could_overlap = could_overlap(m, &e->is_nested);
 	if (!e->could_overlap) {
@@ -92,6 +97,16 @@ void ends_connected(struct marks *m, const struct store_origin *source,
 	if (later_index != 0 &&
 	    later_index < KV_MAX(source->index, target->index)) {
 		e->verdict = TREES_TWO;
+	}
+}
+
+void ends_question(struct marks *m, uint64_t index)
+{
+	if (m != NULL && m->ends.could_overlap &&
+	    m->ends.verdict == TREES_TWO) {
+		m->ends.verdict = TREES_ALIKE;
+		forget_looks(&m->ends);
+		ends_discount(m, index);
 	}
 }
 

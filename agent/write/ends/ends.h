@@ -4,10 +4,10 @@
  *   a new connection --> ALIKE --a difference--> TWO
  *                          `--a shared write--> ONE --a difference--> TWO
  *
- * A route writes freely only with TWO, which lasts as long as its connections.
- * Nearly always, the answers to its check of the history already differ.
- * Otherwise it has to look (ends_look.h): at once if it may write a probe, and
- * else before it writes a key (apply/apply_ends.c). */
+ * A route writes freely only with TWO, which lasts until a connection changes
+ * or ends_question() is called. Nearly always, the answers to its check of the
+ * history already differ. Otherwise it has to look (ends_look.h): at once if it
+ * may write a probe, and else before it writes a key (apply/apply_ends.c). */
 #ifndef KV_ENDS_H
 #define KV_ENDS_H
 
@@ -46,6 +46,10 @@ int ends_refuse(const struct marks *m, struct kv_err *err);
  * reported to a request that was sent after both answers; 0: there is none. */
 void ends_connected(struct marks *m, const struct store_origin *source,
 		    const struct store_origin *target, uint64_t later_index);
+/* Takes back the verdict TWO, because a load balancer can be repointed without
+ * breaking a connection. `index` is the latest that is known of the source.
+ * `m` may be NULL. */
+void ends_question(struct marks *m, uint64_t index);
 /* Changes up to this index prove nothing. `m` may be NULL. */
 void ends_discount(struct marks *m, uint64_t index);
 /* The route has read a key at both ends. Each argument may be NULL. */

@@ -24,6 +24,7 @@ struct ends_look_run {
 	struct store *stores[2];
 	struct slice keys[KEYS_MAX];
 	size_t n_keys;
+	bool compares_indexes; /* see read_own_trees() */
 	struct named reads[ONE_TREE_READINGS];
 	size_t n_reads;
 
@@ -124,6 +125,7 @@ static void put_cb(struct store_write *w)
 	}
 	free_reads(r);
 	memcpy(r->stores, r->marks->store, sizeof r->stores);
+	r->compares_indexes = false;
 	r->keys[0] = slice_str(r->probe);
 	r->n_keys = 1;
 	read_next(r);
@@ -153,7 +155,9 @@ static enum one_tree judge_key(const struct ends_look_run *r, struct slice key)
 
 	for (size_t i = 0; i < r->n_reads; i++) {
 		readings[i].index = r->reads[i].page->origin.index;
-		readings[i].pair = named_find(&r->reads[i], key);
+		if (!r->compares_indexes) {
+			readings[i].pair = named_find(&r->reads[i], key);
+		}
 	}
 	return one_tree_judge(readings, r->n_reads, r->marks->ends.new_after);
 }
@@ -173,6 +177,9 @@ static void find_shared_write(struct ends_look_run *r)
 {
 	struct ends *e = &r->marks->ends;
 
+	if (r->look->needs_difference) {
+		e->verdict = TREES_ONE;
+	}
 	/* A trial delete leaves no key, but it has moved the source's index. */
 	if (e->has_tried && r->reads[0].page->origin.index > e->tried_index) {
 		e->verdict = TREES_ONE;
@@ -201,9 +208,32 @@ static bool has_reconnected(const struct ends_look_run *r)
 				r->reads[last - 2].page->origin.epoch;
 }
 
+static bool may_read_own_trees(const struct ends_look_run *r)
+{
+	return !r->compares_indexes && r->probe[0] == '\0' &&
+	       r->look->trees[0] != NULL;
+}
+
+/* With narrow rights, each end shows only the route's own tree. Their keys
+ * cannot be compared, but the read of any key brings the store's index. */
+static void read_own_trees(struct ends_look_run *r)
+{
+	free_reads(r);
+	memcpy(r->stores, r->look->trees, sizeof r->stores);
+	r->compares_indexes = true;
+	r->keys[0] = slice_str("/probe");
+	r->n_keys = 1;
+	read_next(r);
+}
+
 static void read_cb(struct named *read)
 {
 	struct ends_look_run *r = read->data;
+
+	if (read->err.status == KV_DENIED && may_read_own_trees(r)) {
+		read_own_trees(r);
+		return;
+	}
 
 	if (read->page != NULL && has_reconnected(r)) {
 		(void)kv_fail(&read->err, KV_NOT_REACHABLE,

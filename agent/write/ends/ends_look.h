@@ -16,6 +16,8 @@ struct ends_look {
 	bool may_probe;		/* [in] */
 	/* [in] First scan the source for a new write, to read that key too. */
 	bool searches;
+	/* [in] The ends count as one unless the look finds a difference. */
+	bool needs_difference;
 	/* [in] Keys of the route, or empty. They are used only at the start. */
 	struct slice keys[2];
 	void (*cb)(struct ends_look *l); /* [in] */

@@ -149,6 +149,63 @@ static void a_source_that_lists_leads_to_the_target(void **state KV_UNUSED)
 	expect_no_writes(west, "app");
 }
 
+/* As between two Consuls, of which `ahead` has the higher index. */
+static void point_away_and_back(struct fake_world *ahead)
+{
+	set_up_alike();
+	infer_deletes(east);
+	infer_deletes(west);
+	put_many(ahead, "/elsewhere", 100);
+	put(west, "/app/own", "foreign");
+	begin_mirror(APP);
+	pass_time(10 * SECONDS);
+	point(east, west);
+	pass_time(30 * SECONDS);
+	expect_refusal("app");
+	put(west, "/app/a", "newer");
+	pass_time(30 * SECONDS);
+	point(east, east);
+	put(east, "/app/a", "from east");
+	AWAIT(has(west, "/app/a", "from east"));
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/own", "foreign"));
+	assert_int_equal(count_keys(disk, "", "newer"), 1);
+}
+
+static void a_target_that_is_behind_is_not_adopted(void **state KV_UNUSED)
+{
+	point_away_and_back(east);
+}
+
+static void a_target_that_is_ahead_is_not_adopted(void **state KV_UNUSED)
+{
+	point_away_and_back(west);
+}
+
+static void a_scheduled_sync_fails_while_all_is_quiet(void **state KV_UNUSED)
+{
+	put_many(east, "/app/k", 5);
+	ends(site_spawn(host_a, SYNC "%s", host_a->state_path), 0, "");
+	point(east, west);
+	for (int night = 0; night < 2; night++) {
+		ends(site_spawn(host_a, SYNC "%s", host_a->state_path), 2,
+		     ONE_STORE);
+	}
+	point(east, east);
+	ends(site_spawn(host_a, SYNC "%s --rollback hold", host_a->state_path),
+	     0, "");
+}
+
+static void a_balancer_keeps_its_connections(void **state KV_UNUSED)
+{
+	set_up_alike();
+	put_many(east, "/elsewhere", 100);
+	begin_mirror(APP);
+	pass_time(10 * SECONDS);
+	fake_redirect(west, east);
+	expect_no_writes(east, "app");
+}
+
 static void release_hold(void)
 {
 	struct process *p = start(host_a, "status");
@@ -413,6 +470,18 @@ static void a_snapshot_gets_a_nested_copy(void **state KV_UNUSED)
 	expect_no_alarm();
 }
 
+/* Each end may read only its own prefix, so only the indexes can be compared.
+ */
+static void narrow_rights_cause_no_delay(void **state KV_UNUSED)
+{
+	make_snapshot();
+	refuse(west, FAKE_READS, "/app/sub", KV_DENIED);
+	start_with(BETWEEN("/app", "/app/copy", ""));
+	put_many(east, "/app/sub/new", 20);
+	pass_time(SECONDS);
+	assert_int_equal(count_keys(west, "/app/copy/", ""), 25);
+}
+
 static void copies_within_one_store(const char *conf)
 {
 	point(west, east);
@@ -440,6 +509,10 @@ int main(int argc, char **argv)
 	    STORY(one_change_is_enough),
 	    STORY(the_advice_keeps_the_newer_values),
 	    STORY(a_source_that_lists_leads_to_the_target),
+	    STORY(a_target_that_is_behind_is_not_adopted),
+	    STORY(a_target_that_is_ahead_is_not_adopted),
+	    STORY(a_scheduled_sync_fails_while_all_is_quiet),
+	    STORY(a_balancer_keeps_its_connections),
 	    STORY(a_release_allows_no_write),
 	    STORY(a_pair_stops),
 	    STORY(a_single_pass_fails),
@@ -459,6 +532,7 @@ int main(int argc, char **argv)
 	    STORY(different_indexes_need_no_look),
 	    STORY(a_pair_may_count_alike),
 	    STORY(a_snapshot_gets_a_nested_copy),
+	    STORY(narrow_rights_cause_no_delay),
 	    STORY(two_prefixes_may_share_a_store),
 	    STORY(an_excluded_target_may_be_inside),
 	};
