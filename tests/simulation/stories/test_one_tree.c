@@ -474,12 +474,12 @@ static void a_snapshot_gets_a_nested_copy(void **state KV_UNUSED)
  */
 static void narrow_rights_cause_no_delay(void **state KV_UNUSED)
 {
-	make_snapshot();
+	set_up_alike();
 	refuse(west, FAKE_READS, "/app/sub", KV_DENIED);
 	start_with(BETWEEN("/app", "/app/copy", ""));
 	put_many(east, "/app/sub/new", 20);
 	pass_time(SECONDS);
-	assert_int_equal(count_keys(west, "/app/copy/", ""), 25);
+	assert_int_equal(count_keys(west, "/app/copy/", ""), 20);
 }
 
 static void copies_within_one_store(const char *conf)
