@@ -211,14 +211,19 @@ static struct node *find_leader(struct node *n, const struct tree *t)
 	return n;
 }
 
-/* A rejoin may ask which store the applications use. */
+/* If the command is refused, the operator does what the refusal says. */
 static void run_remedy(struct walk *w, struct command *c)
 {
 	const struct process *p = command_start(w, c);
 
 	commands_await(w);
-	if (p != NULL &&
-	    strstr(p->output, "both stores have taken over") != NULL) {
+	if (p == NULL) {
+		return;
+	}
+	if (strstr(p->output, "run the command there") != NULL) {
+		c->node = find_leader(c->node, c->trees[0]);
+		command_run(w, c);
+	} else if (strstr(p->output, "both stores have taken over") != NULL) {
 		c->verb = VERB_FAILOVER;
 		c->back = c->trees[0]->primary == SITE_EAST;
 		c->force = true;
