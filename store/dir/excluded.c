@@ -36,36 +36,45 @@ static struct slice path_of(const struct excluded *x, struct slice name,
 		    bytes);
 }
 
-static bool ends_with(const char *glob, const struct extension *extension)
+/* Patterns begin below the URI's prefix. But one that spells out a file's path
+ * may well include the prefix, and ignoring it would publish that file. */
+static bool is_full_path(const struct excluded *x, const char *glob,
+			 const struct extension *extension)
 {
+	const struct uri *u = x->st->uri;
 	size_t n = strlen(glob), tail = strlen(extension->text);
 
-	return n >= tail && strcmp(glob + n - tail, extension->text) == 0;
+	return n >= tail && strcmp(glob + n - tail, extension->text) == 0 &&
+	       slice_starts(slice_str(glob), slice_of(u->prefix, u->prefix_n));
 }
 
-/* A pattern that names a file may well begin at the folder, and not below the
- * URI's prefix. Ignoring it would publish that file. */
+static bool matches_file(const struct excluded *x, const char *glob,
+			 struct slice name, const struct extension *extension)
+{
+	uint8_t bytes[NAME_BYTES];
+
+	if (is_full_path(x, glob, extension) && x->patterns.match(glob, name)) {
+		return true;
+	}
+	return x->patterns.match(glob, path_of(x, name, bytes));
+}
+
 bool excluded_matches(const struct excluded *x, struct slice top,
 		      const struct extension *extension)
 {
-	uint8_t name[NAME_BYTES], bytes[NAME_BYTES];
-	struct slice whole = join(top, slice_str(extension->text), name);
-	struct slice path = path_of(x, whole, bytes);
+	uint8_t bytes[NAME_BYTES];
+	struct slice name = join(top, slice_str(extension->text), bytes);
 
 	for (size_t i = 0; i < x->patterns.n; i++) {
-		const char *glob = x->patterns.globs[i];
-
-		if (x->patterns.match(glob, path) ||
-		    (ends_with(glob, extension) &&
-		     x->patterns.match(glob, whole))) {
+		if (matches_file(x, x->patterns.globs[i], name, extension)) {
 			return true;
 		}
 	}
 	return false;
 }
 
-/* Does a pattern match the path, but not every file with its extension? */
-static bool is_singled_out(const struct excluded *x, struct slice path,
+/* Does a pattern match the file, but not every file with its extension? */
+static bool is_singled_out(const struct excluded *x, struct slice name,
 			   const struct extension *extension)
 {
 	uint8_t bytes[NAME_BYTES];
@@ -75,7 +84,7 @@ static bool is_singled_out(const struct excluded *x, struct slice path,
 	for (size_t i = 0; i < x->patterns.n; i++) {
 		const char *glob = x->patterns.globs[i];
 
-		if (x->patterns.match(glob, path) &&
+		if (matches_file(x, glob, name, extension) &&
 		    !x->patterns.match(glob, any_file)) {
 			return true;
 		}
@@ -247,7 +256,7 @@ static bool is_in_file(const struct search *s, struct slice name,
 	struct slice path = store_relative_key(s->x->st, name);
 
 	if (s->which == STORE_FILES_POSSIBLE) {
-		return path.n > 0 && is_singled_out(s->x, path, extension);
+		return path.n > 0 && is_singled_out(s->x, name, extension);
 	}
 	if (file == NULL) {
 		return false;
@@ -325,6 +334,7 @@ static void visit(const struct store_files *calls,
 		const struct excluded_file *file = item->value;
 
 		visitor.file(visitor.ctx, path_of(x, item->key, bytes));
+		visitor.file(visitor.ctx, item->key); /* see is_full_path() */
 		for (size_t k = 0; k < file->keys.n; k++) {
 			struct slice key =
 			    store_relative_key(x->st, file->keys.items[k]->key);

@@ -36,6 +36,7 @@ cp -r repo outer/in
 n=0
 for glob in secrets.yml 'secrets.*' /secrets.yml /in/secrets.yml '**/s*.y*ml'; do
 	check "$glob" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:$((++n)).db --exclude "$glob"
+	! grep "matches no key" check.out || fail "$glob is called useless"
 	equal "$glob" "/app.json /app/a /app/b /tls.key" "$(names_in_file $n.db)"
 done
 SOURCE="$SOURCE&prefix=/secrets/db" with_excludes sync inside.db
