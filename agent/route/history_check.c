@@ -126,14 +126,20 @@ static enum history judge_target_keys(struct history_check *c,
 							 : HISTORY_SAME;
 }
 
+static enum history judge_target_origin(const struct history_check *c)
+{
+	if (c->target.index < c->target_index) {
+		return HISTORY_REPLACED;
+	}
+	return identity_judge(history_known_identity(c->env, MARK_TARGET),
+			      c->target.identity);
+}
+
 static void judge_target(struct history_check *c)
 {
 	const char *saved = history_known_identity(c->env, MARK_TARGET);
 
-	c->target_history = identity_judge(saved, c->target.identity);
-	if (c->target.index < c->target_index) {
-		c->target_history = HISTORY_REPLACED;
-	}
+	c->target_history = judge_target_origin(c);
 	if (!env_has_new_target(c->env)) {
 		enum history by_keys = judge_target_keys(c, saved[0] != '\0');
 
@@ -321,7 +327,9 @@ static void judge_source_keys(struct history_check *c)
  * target, and the real source would later replace those values unsaved. */
 static bool has_only_source_changed(const struct history_check *c)
 {
-	if (c->target_history == HISTORY_REPLACED) {
+	/* Missing keys do not count: the applications may have moved first. */
+	if (judge_target_origin(c) == HISTORY_REPLACED ||
+	    sample_count(&c->read[TARGET], ROW_OLDER) > 0) {
 		return false;
 	}
 	if (c->source_history == HISTORY_REPLACED) {

@@ -45,14 +45,16 @@ bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror)
 	return st.doubt.cause == STATE_DOUBT_MARK;
 }
 
-/* Neither mark names the other store, so either direction would be a guess. */
+/* The supposed old store has the newer mark. Neither mark names the other
+ * store, so either direction would be a guess. */
 static enum cutover_result refuse_two_primaries(struct cutover *c)
 {
 	return cutover_abort(
 	    c, CUTOVER_ABORTED,
 	    "both stores have taken over from a store at another address. If "
 	    "the applications use the target, first run `kvmirror failover %s "
-	    "--force%s`. If they use the source, add --back to that",
+	    "--force%s`. If they use the source, add --back to that. Then "
+	    "rejoin",
 	    ROUTE_WORD(c->name), c->options);
 }
 

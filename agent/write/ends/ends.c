@@ -90,8 +90,10 @@ void ends_connected(struct marks *m, const struct store_origin *source,
 	    e->epochs[MARK_TARGET] != target->epoch) {
 		start_over(m, source, target);
 	}
-	if (may_compare_identities(m) &&
-	    one_tree_identities_differ(source->identity, target->identity)) {
+	e->has_two_identities =
+	    may_compare_identities(m) &&
+	    one_tree_identities_differ(source->identity, target->identity);
+	if (e->has_two_identities) {
 		e->verdict = TREES_TWO;
 	}
 	if (later_index != 0 &&
@@ -155,6 +157,9 @@ void ends_saw_key(struct marks *m, const struct store_pair *source,
 	if (ends_verdict(m) != TREES_ALIKE || m->ends.is_nested ||
 	    m->ends.has_tried) {
 		return;
+	}
+	if (m->ends.has_two_identities) {
+		return; /* only a look can show that this has changed */
 	}
 	/* An empty value may be one that a scan has left out. */
 	if (one_tree_shares_write(source, target, m->ends.new_after) &&

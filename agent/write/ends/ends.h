@@ -21,10 +21,11 @@ struct marks;
 struct ends {
 	enum one_tree verdict;
 	uint64_t epochs[2]; /* of the connections, by mark_side */
-	uint64_t serial;    /* counts their changes */
+	uint64_t serial;    /* grows whenever earlier looks stop counting */
 	bool could_overlap; /* by their backends and prefixes */
 	bool is_nested;	    /* one prefix is below the other */
-	bool has_probed;    /* over these connections */
+	bool has_two_identities; /* at the last check of the history */
+	bool has_probed;	 /* over these connections */
 	/* Changes up to this index may be in a snapshot, or may have been
 	 * copied by the reverse route. */
 	uint64_t new_after;

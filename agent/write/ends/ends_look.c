@@ -164,6 +164,11 @@ static enum one_tree judge_key(const struct ends_look_run *r, struct slice key)
 
 static bool ends_differ(const struct ends_look_run *r)
 {
+	if (r->marks->ends.has_two_identities && r->n_reads >= 2 &&
+	    one_tree_identities_differ(r->reads[0].page->origin.identity,
+				       r->reads[1].page->origin.identity)) {
+		return true;
+	}
 	for (size_t i = 0; i < r->n_keys; i++) {
 		if (judge_key(r, r->keys[i]) == TREES_TWO) {
 			return true;

@@ -182,6 +182,23 @@ static void a_target_that_is_ahead_is_not_adopted(void **state KV_UNUSED)
 	point_away_and_back(west);
 }
 
+/* They drain a queue at the target while kvmirror keeps its connection. */
+static void the_applications_move_first(void **state KV_UNUSED)
+{
+	char key[32];
+
+	begin_mirror(APP);
+	for (unsigned job = 0; job < 10; job++) {
+		(void)snprintf(key, sizeof key, "/app/job%u", job);
+		put(east, key, "queued");
+		AWAIT(has(west, key, "queued"));
+		erase(west, key);
+	}
+	point(east, west);
+	pass_time(30 * SECONDS);
+	expect_refusal("app");
+}
+
 static void a_scheduled_sync_fails_while_all_is_quiet(void **state KV_UNUSED)
 {
 	put_many(east, "/app/k", 5);
@@ -448,6 +465,20 @@ static void different_indexes_need_no_look(void **state KV_UNUSED)
 	assert_int_equal(east->counts->scans_of_keys, reads);
 }
 
+static void an_application_may_write_to_both(void **state KV_UNUSED)
+{
+	static const char *const values[] = {"1", "2", "3", "4"};
+
+	start_with(APP);
+	for (size_t i = 0; i < KV_COUNT(values); i++) {
+		put(west, "/app/a", values[i]);
+		put(east, "/app/a", values[i]);
+		assert_int_equal(east->index, west->index);
+		pass_time(SECONDS);
+		expect_no_alarm();
+	}
+}
+
 static void a_pair_may_count_alike(void **state KV_UNUSED)
 {
 	make_snapshot();
@@ -475,9 +506,9 @@ static void a_snapshot_gets_a_nested_copy(void **state KV_UNUSED)
 static void narrow_rights_cause_no_delay(void **state KV_UNUSED)
 {
 	set_up_alike();
-	refuse(west, FAKE_READS, "/app/sub", KV_DENIED);
+	refuse(west, FAKE_READS, "/app/added", KV_DENIED);
 	start_with(BETWEEN("/app", "/app/copy", ""));
-	put_many(east, "/app/sub/new", 20);
+	put_many(east, "/app/added", 20);
 	pass_time(SECONDS);
 	assert_int_equal(count_keys(west, "/app/copy/", ""), 20);
 }
@@ -511,6 +542,7 @@ int main(int argc, char **argv)
 	    STORY(a_source_that_lists_leads_to_the_target),
 	    STORY(a_target_that_is_behind_is_not_adopted),
 	    STORY(a_target_that_is_ahead_is_not_adopted),
+	    STORY(the_applications_move_first),
 	    STORY(a_scheduled_sync_fails_while_all_is_quiet),
 	    STORY(a_balancer_keeps_its_connections),
 	    STORY(a_release_allows_no_write),
@@ -530,6 +562,7 @@ int main(int argc, char **argv)
 	    STORY(the_primary_does_not_rejoin_itself),
 	    STORY(a_snapshot_is_a_second_store),
 	    STORY(different_indexes_need_no_look),
+	    STORY(an_application_may_write_to_both),
 	    STORY(a_pair_may_count_alike),
 	    STORY(a_snapshot_gets_a_nested_copy),
 	    STORY(narrow_rights_cause_no_delay),
