@@ -99,6 +99,13 @@ static size_t count_expired(const struct history_check *c)
 	return n;
 }
 
+/* A store that went back gives out the same versions again. */
+static bool has_reused_version(const struct sample_key *k)
+{
+	return k->finding == ROW_SAME && k->with_value &&
+	       !row_has_content(&k->row, k->pair);
+}
+
 static enum history judge_target_keys(struct history_check *c,
 				      bool has_identity)
 {
@@ -119,6 +126,11 @@ static enum history judge_target_keys(struct history_check *c,
 	}
 	if (missing > 0 && (present == 0 || c->strict)) {
 		return HISTORY_DOUBTED;
+	}
+	for (size_t i = 0; i < s->n; i++) {
+		if (has_reused_version(&s->keys[i])) {
+			return HISTORY_DOUBTED;
+		}
 	}
 	/* If no identity was saved, only a key that matches proves that it is
 	 * the same store. */
@@ -208,8 +220,7 @@ static void judge_at_checkpoint(struct history_check *c,
 		}
 	} else if (k->finding == ROW_MISSING || k->view == SAMPLE_COMPACTED) {
 		c->is_unproven = true;
-	} else if (k->finding == ROW_SAME && k->with_value &&
-		   !row_has_content(&k->row, k->pair)) {
+	} else if (has_reused_version(k)) {
 		doubt_source(c);
 	}
 }
@@ -464,6 +475,10 @@ static void read_both(struct history_check *c)
 	c->n = KV_MIN(c->n, most);
 	sample_add(&c->read[SOURCE], c->rows, c->n);
 	sample_add(&c->read[TARGET], c->written, KV_MIN(c->n_written, most));
+	/* Until a reconcile has ended, a changed setting can explain a hash. */
+	for (size_t i = 0; i < c->read[TARGET].n; i++) {
+		c->read[TARGET].keys[i].with_value = env->pos.cp.complete;
+	}
 	c->pending = 2;
 	sample_read(&c->read[SOURCE]);
 	sample_read(&c->read[TARGET]);

@@ -69,6 +69,22 @@ static void delete_tree(void)
 
 /* ---- restores ---- */
 
+/* A guard with the ledger's version would let the delete through. */
+static void a_reused_version_is_not_our_copy(void **state KV_UNUSED)
+{
+	uint64_t backup = begin_checked(APP);
+
+	copy("/app/a", "copied");
+	pass_time(MINUTE);
+	kill_agent(host_a);
+	fake_restore(west, backup, false);
+	put(west, "/app/a", "theirs");
+	erase(east, "/app/a");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/a", NULL));
+	assert_int_equal(count_keys(disk, "/a", "theirs"), 1);
+}
+
 static void an_idle_route_notices_a_restore(void **state KV_UNUSED)
 {
 	uint64_t backup = begin_checked(APP);
@@ -295,6 +311,7 @@ static void a_postponed_comparison_is_not_fine(void **state KV_UNUSED)
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
+	    STORY(a_reused_version_is_not_our_copy),
 	    STORY(an_idle_route_notices_a_restore),
 	    STORY(a_busy_route_notices_a_restore),
 	    STORY(a_restore_that_undoes_only_a_delete),
