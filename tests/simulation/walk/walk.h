@@ -165,6 +165,7 @@ struct tree {
 	/* A command's outcome is unknown, so the applications wait. */
 	bool is_undecided;
 	bool writers_stopped; /* for a command that is running */
+	bool has_local_pause; /* its agent takes the lead as soon as it may */
 
 	/* What has happened to it. */
 	struct trace_of_switch marks[2]; /* now, by site_world */

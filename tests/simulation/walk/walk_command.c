@@ -154,6 +154,16 @@ static bool overrules(const struct command *c)
 	       (c->verb == VERB_FAILOVER && !c->dry_run);
 }
 
+static bool have_one_known_primary(const struct walk *w)
+{
+	const struct tree *t = w->trees;
+
+	if (walk_is_undecided(w) || t[0].is_waived || t[1].is_waived) {
+		return false;
+	}
+	return t[0].primary == t[1].primary;
+}
+
 static void note_start(struct walk *w, const struct command *c)
 {
 	struct tree *t = c->trees[0];
@@ -161,9 +171,8 @@ static void note_start(struct walk *w, const struct command *c)
 	w->counts->commands++;
 	w->has_switched = w->has_switched || changes_marks(c);
 	if (command_switches(c)) {
-		w->switched_together = c->n_trees > 1 && !c->overlaps &&
-				       !walk_is_undecided(w) &&
-				       t->primary == c->trees[1]->primary;
+		w->switched_together =
+		    c->n_trees > 1 && !c->overlaps && have_one_known_primary(w);
 	}
 	if (c->verb == VERB_FORGET && !c->dry_run) {
 		t->may_have_leftovers = true;
@@ -316,6 +325,11 @@ static void check_lead_kept(struct walk *w, const struct command *c)
 {
 	const struct process *p = c->process;
 
+	for (size_t i = 0; i < c->n_trees; i++) {
+		if (c->trees[i]->has_local_pause) {
+			return;
+		}
+	}
 	if (c->is_overruled || walk_calm_since(w) >= p->started_ms) {
 		return;
 	}
@@ -331,6 +345,12 @@ static void take_result(struct walk *w, struct command *c)
 	int code = c->process->code;
 
 	check_lead_kept(w, c);
+	if (c->verb == VERB_PAUSE &&
+	    strstr(c->process->output, "paused only at this agent") != NULL) {
+		c->trees[0]->has_local_pause = true;
+	} else if (c->verb == VERB_RESUME && code == 0) {
+		c->trees[0]->has_local_pause = false;
+	}
 	w->counts->commands_refused += code == 1;
 	w->counts->commands_failed += code == 3;
 	if (code == 0 && !c->dry_run) {
