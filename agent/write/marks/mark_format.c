@@ -474,10 +474,14 @@ static bool names_own_store(const struct reading *r)
 
 static bool names_other_store(const struct reading *r)
 {
+	const struct mark *cut_row = &r->m->cut_row[MARK_TARGET];
+	bool has_turned = cut_row->there && cut_row->way != MARK_FORGOTTEN;
 	/* Clusters that were set up alike have equal identities. A notice about
-	 * one of them must not turn round the source's route to another. */
+	 * one of them must not turn round the source's route to another. Once
+	 * the route has turned, it must see the same notices as its way back.
+	 */
 	bool trusts_identity =
-	    r->kind == MARK_PRIMARY || r->side == MARK_TARGET;
+	    r->kind == MARK_PRIMARY || r->side == MARK_TARGET || has_turned;
 	const struct store *alias = alias_for(
 	    r->m, mark_other(r->side), r->kind, way_of(r->here, r->kind));
 

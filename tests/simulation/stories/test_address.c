@@ -309,6 +309,29 @@ static void the_past_shows_that_it_is_none(void **state KV_UNUSED)
 	expect_ledger(west);
 }
 
+/* Its backup has the mark of an earlier cutover. Only the old store's notice
+ * has the failover, under the previous address. */
+static void a_moved_primary_with_an_old_mark_rejoins(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	backup = west->index;
+	take_down(east);
+	run(host_a, "failover app --force", 0, "");
+	repair(east);
+	pass_time(120 * SECONDS);
+	kill_agent(host_a);
+	lose_state(host_a);
+	fake_restore(west, backup, false);
+	machine_write_conf(host_a, TARGET_MOVED);
+	start_agent(host_a);
+	pass_time(60 * SECONDS);
+	run(host_a, "failover app --rejoin", 0, "rejoined");
+	mirrors_from(host_a, "app", west);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -321,6 +344,7 @@ int main(int argc, char **argv)
 	    STORY(a_move_is_no_rollback),
 	    STORY(a_standby_may_have_another_address),
 	    STORY(a_pair_keeps_both_ledgers),
+	    STORY(a_moved_primary_with_an_old_mark_rejoins),
 	    STORY(another_identity_is_a_new_store),
 	    STORY(a_store_that_was_set_up_alike_is_new),
 	    STORY(another_prefix_is_a_new_store),
