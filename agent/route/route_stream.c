@@ -70,6 +70,9 @@ void route_recheck_target(struct route *r)
 		    sched_now(r->env.sched) - doubted > TARGET_DOUBT_MS)) {
 		r->check.strict = true;
 		route_check_history(r);
+		/* The newest keys may be heartbeats that were just copied
+		 * again. */
+		target_watch_hurry(&r->target);
 	}
 }
 

@@ -7,6 +7,7 @@
 /* With the time that a check takes, a loss is noticed within a minute. */
 #define ASK_MS 50000
 #define RETRY_MS 5000
+#define SOON_MS 1000
 #define SOURCE_SILENT_MS 60000
 
 /* A client that keeps writing the same keys as the route must not keep it
@@ -173,6 +174,12 @@ void target_watch_follow(struct target_watch *t)
 	t->is_postponed = false;
 	scope_timer_start(t->u->run, &t->source_timer, SOURCE_SILENT_MS,
 			  check_source, t);
+	tick(t);
+}
+
+void target_watch_hurry(struct target_watch *t)
+{
+	t->due_ms = KV_MIN(t->due_ms, sched_now(t->u->env->sched) + SOON_MS);
 	tick(t);
 }
 

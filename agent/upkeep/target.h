@@ -42,6 +42,8 @@ struct target_watch {
 
 /* Call this when the route begins to follow. */
 void target_watch_follow(struct target_watch *t);
+/* Brings the next check forward. */
+void target_watch_hurry(struct target_watch *t);
 /* Has the target been checked since `when_ms`, and compared in full if that was
  * needed? If not, it is asked now. */
 bool target_watch_has_checked(struct target_watch *t, uint64_t when_ms);

@@ -69,6 +69,23 @@ static void delete_tree(void)
 
 /* ---- restores ---- */
 
+static void heartbeats_do_not_hide_a_loss(void **state KV_UNUSED)
+{
+	(void)begin_checked(APP);
+	run(host_a, WAIT, 0, "");
+	delete_tree();
+	fake_begin(east);
+	for (unsigned i = 10; i < 20; i++) {
+		char key[32];
+
+		(void)snprintf(key, sizeof key, "/app/k%03u", i);
+		fake_put(east, slice_str(key), slice_str("2"), FAKE_OWNER);
+	}
+	fake_end(east);
+	pass_time(3 * SECONDS);
+	assert_true(is_mirrored(""));
+}
+
 /* A guard with the ledger's version would let the delete through. */
 static void a_reused_version_is_not_our_copy(void **state KV_UNUSED)
 {
@@ -311,6 +328,7 @@ static void a_postponed_comparison_is_not_fine(void **state KV_UNUSED)
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
+	    STORY(heartbeats_do_not_hide_a_loss),
 	    STORY(a_reused_version_is_not_our_copy),
 	    STORY(an_idle_route_notices_a_restore),
 	    STORY(a_busy_route_notices_a_restore),
