@@ -69,6 +69,13 @@ static void note_epoch(struct portion *p, uint64_t epoch)
 	}
 }
 
+/* While this holds, a listing reads only a few values. Keys that were read by
+ * name do not count, as they need not be typical. */
+static bool must_judge_sizes(const struct listing *l)
+{
+	return l->kind == FETCH_GET && !l->c->sizes_judged;
+}
+
 /* The first values of the store are here. If they are large, a caller that
  * knows the keys' indexes had better ask for names only. */
 static void judge_sizes(struct portion *p)
@@ -76,8 +83,7 @@ static void judge_sizes(struct portion *p)
 	struct listing *l = p->listing;
 	size_t n = 0, bytes = 0;
 
-	if (l->c->sizes_judged || l->kind != FETCH_GET ||
-	    store_tells_leases(l->c->st)) {
+	if (!must_judge_sizes(l)) {
 		return;
 	}
 	for (size_t i = 0; i < p->n; i++) {
@@ -85,6 +91,9 @@ static void judge_sizes(struct portion *p)
 		bytes += p->items[i].value.n;
 	}
 	l->c->sizes_judged = n > 0;
+	if (store_tells_leases(l->c->st)) {
+		return;
+	}
 	l->undecided = n > 0 && bytes / n >= LARGE_VALUE;
 	l->c->st->caps.names_tell_versions = l->undecided;
 }
@@ -223,7 +232,7 @@ static size_t names_for_page(const struct listing *l)
 	if (l->kind == FETCH_CHECK) {
 		return n;
 	}
-	if (l->c->pair_size == 0) {
+	if (must_judge_sizes(l)) {
 		n = KV_MIN(n, FIRST_NAMES);
 	}
 	return KV_MIN(n, KV_MAX(l->room_bytes / size, 1));
@@ -256,8 +265,7 @@ static void read_ahead(struct listing *l)
 	size_t most = line_ahead(&l->c->http->line);
 	size_t bytes = 0, busy = 0;
 
-	if (!l->whole || l->undecided ||
-	    (l->c->pair_size == 0 && l->kind == FETCH_GET)) {
+	if (!l->whole || l->undecided || must_judge_sizes(l)) {
 		return;
 	}
 	for (struct list *i = l->portions.next; i != &l->portions;
