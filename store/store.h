@@ -231,6 +231,8 @@ struct store_caps {
 	/* The store has no indexes of its own: each store object makes them up.
 	 * Compare two indexes only if they have the same origin.run. */
 	bool local_indexes;
+	/* A key's attrs can change while its version stays, as ACLs do. */
+	bool unversioned_attrs;
 };
 
 /* ---- opening ------------------------------------------------------------- */

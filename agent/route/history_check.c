@@ -99,6 +99,15 @@ static size_t count_expired(const struct history_check *c)
 	return n;
 }
 
+/* Must a key with its row's version also have its row's hash? Not if its ACL
+ * may have changed, or a setting for which no reconcile has ended yet. */
+static bool version_implies_hash(const struct route_env *env,
+				 const struct store *st)
+{
+	return env->pos.cp.complete &&
+	       !store_capabilities(st)->unversioned_attrs;
+}
+
 /* A store that went back gives out the same versions again. */
 static bool has_reused_version(const struct sample_key *k)
 {
@@ -287,8 +296,8 @@ static void older_done(struct worker_job *job)
 		    KV_MAX(c->saved_to, s->keys[i].row.source_index);
 	}
 	/* After a restore, a heartbeat may get the same indexes again, but
-	 * seldom the same value. A changed setting can change the hash, too. */
-	s->keys[0].with_value = c->env->pos.cp.complete;
+	 * seldom the same value. */
+	s->keys[0].with_value = version_implies_hash(c->env, c->env->source);
 	s->cb = checkpoint_cb;
 	sample_read(s);
 }
@@ -475,9 +484,9 @@ static void read_both(struct history_check *c)
 	c->n = KV_MIN(c->n, most);
 	sample_add(&c->read[SOURCE], c->rows, c->n);
 	sample_add(&c->read[TARGET], c->written, KV_MIN(c->n_written, most));
-	/* Until a reconcile has ended, a changed setting can explain a hash. */
 	for (size_t i = 0; i < c->read[TARGET].n; i++) {
-		c->read[TARGET].keys[i].with_value = env->pos.cp.complete;
+		c->read[TARGET].keys[i].with_value =
+		    version_implies_hash(env, env->target);
 	}
 	c->pending = 2;
 	sample_read(&c->read[SOURCE]);

@@ -269,6 +269,7 @@ static void set_caps(struct store *st, const struct zk *zk)
 	caps->resumable = true;
 	caps->hierarchical = true;
 	caps->null_attrs = zk_attrs_null();
+	caps->unversioned_attrs = zk->copy_acls;
 	caps->denies_keys = true;
 	caps->leases = true;
 	caps->max_ops = ZK_MAX_OPS;

@@ -27,6 +27,13 @@ for command in 'leave /acl/dir rwca' 'openup /acl/dir'; do
 	equal "the ACL" "$(zk_do z <<<'acls /acl/dir')" "$(zk_do z <<<'acls /acl-copy/dir' | sed s/-copy//)"
 done
 
+note "nor does an ACL that is changed at the target, where the version stays"
+zk_do z <<<'leave /acl-copy/key rwca'
+agent_start acl sync "$SOURCE" "$TARGET" --follow --state "$STATE" --rollback hold
+await 30 grep -qE '"(resume|reconcile)"' acl.log
+check "it resumes" grep -q '"resume"' acl.log
+proc_stop acl
+
 note "a restore of ZooKeeper brings back a deleted key, which no watch reports"
 store_fill z /app 1 20 old
 route z /app f /from-zk
