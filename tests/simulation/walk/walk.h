@@ -530,6 +530,8 @@ bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
 		   enum site_world source);
 /* Call this right after a restore that has kept the identity. */
 void limits_note_restore(struct walk *w, enum site_world side);
+/* Call this if its index has passed the former one before any agent saw it. */
+void limits_note_overtaken(struct walk *w, enum site_world side);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */
 bool limits_excuse_loss(const struct walk *w, size_t value, size_t new_value,
 			enum site_world source);

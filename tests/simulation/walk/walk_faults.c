@@ -298,6 +298,9 @@ void fault_restore_to(struct walk *w, enum site_world side,
 	if (to.index != 0 && !walk_one_in(w, 3)) {
 		overtake(w, side, former);
 		apps_beat(w, side);
+		if (!gets_identity) {
+			limits_note_overtaken(w, side);
+		}
 	}
 }
 

@@ -18,19 +18,28 @@ static const struct fake_rev *lost_rev(const struct fake_key *k, size_t value)
 	return NULL;
 }
 
-bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
-		   enum site_world source)
+/* The revision that the mirror's other value is a copy of, if a restore has
+ * taken it from `source`. NULL otherwise, and if the key is missing there. */
+static const struct fake_rev *lost_original(const struct walk *w,
+					    const struct tree *t, size_t key,
+					    enum site_world source)
 {
 	const struct fake_rev *now = tree_rev(w, t, key, source);
 	const struct fake_rev *copy = tree_rev(w, t, key, other_side(source));
-	const struct fake_rev *copied;
 
 	if (now == NULL || copy == NULL || copy->writer != FAKE_AGENT ||
 	    value_number(now) == value_number(copy)) {
-		return false;
+		return NULL;
 	}
-	copied = lost_rev(tree_key(w, t, key, source), value_number(copy));
-	return copied != NULL && now->index < copied->index;
+	return lost_rev(tree_key(w, t, key, source), value_number(copy));
+}
+
+bool key_went_back(const struct walk *w, const struct tree *t, size_t key,
+		   enum site_world source)
+{
+	const struct fake_rev *lost = lost_original(w, t, key, source);
+
+	return lost != NULL && tree_rev(w, t, key, source)->index < lost->index;
 }
 
 static size_t count_witnesses(const struct walk *w, const struct tree *t,
@@ -90,6 +99,49 @@ void limits_note_restore(struct walk *w, enum site_world side)
 			    now->index > now[-1].index) {
 				t->keys[key].has_stray = true;
 			}
+		}
+	}
+}
+
+/* A listing has no values, so a key looks unchanged if an application has
+ * rewritten it at the very index of the value that the restore took. */
+static void note_reused_indexes(const struct walk *w, struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		const struct fake_rev *lost =
+		    lost_original(w, t, key, t->primary);
+
+		if (lost != NULL &&
+		    tree_rev(w, t, key, t->primary)->index == lost->index) {
+			t->keys[key].has_stray = true;
+		}
+	}
+}
+
+/* If a mirror has lost just one key, a client may have deleted it. */
+static void note_single_loss(const struct walk *w, struct tree *t)
+{
+	size_t n_different = 0, last = 0;
+
+	for (size_t key = 0; key < w->n_keys; key++) {
+		if (value_number(tree_rev(w, t, key, t->primary)) !=
+		    value_number(tree_rev(w, t, key, tree_mirror(t)))) {
+			n_different++;
+			last = key;
+		}
+	}
+	if (n_different == 1 && tree_rev(w, t, last, tree_mirror(t)) == NULL) {
+		t->keys[last].has_stray = true;
+	}
+}
+
+void limits_note_overtaken(struct walk *w, enum site_world side)
+{
+	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+		if (side == t->primary) {
+			note_reused_indexes(w, t);
+		} else {
+			note_single_loss(w, t);
 		}
 	}
 }
