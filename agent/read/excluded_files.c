@@ -38,11 +38,11 @@ struct count {
 	struct finding *keys;
 };
 
-static void file_cb(void *ctx, struct slice path)
+static void glob_cb(void *ctx, const char *glob)
 {
 	struct count *count = ctx;
 
-	pattern_use_add_match(count->patterns, path);
+	pattern_use_note_exclude(count->patterns, glob);
 }
 
 static void key_cb(void *ctx, struct slice key)
@@ -61,7 +61,7 @@ void excluded_files_count(const struct store *source,
 	struct count count = {patterns, keys};
 
 	store_visit_excluded_files(
-	    source, (struct store_files_visitor){file_cb, key_cb, &count});
+	    source, (struct store_files_visitor){glob_cb, key_cb, &count});
 }
 
 void excluded_copies_add(struct excluded_copies *c, const char *file,

@@ -77,6 +77,17 @@ static bool misses(const struct pattern_use *u, const struct pattern *p,
 	       filter_pass(u->conf, key) == p->excludes;
 }
 
+void pattern_use_note_exclude(struct pattern_use *u, const char *glob)
+{
+	for (size_t i = 0; i < u->n; i++) {
+		struct pattern *p = &u->patterns[i];
+
+		if (p->excludes && strcmp(p->glob, glob) == 0) {
+			p->has_matched = true;
+		}
+	}
+}
+
 void pattern_use_add_match(struct pattern_use *u, struct slice key)
 {
 	for (size_t i = 0; i < u->n; i++) {

@@ -35,7 +35,9 @@ void pattern_use_init(struct pattern_use *u, const struct conf_route *conf);
 void pattern_use_free(struct pattern_use *u);
 /* Call this for each key of the source, whether it passes or not. */
 void pattern_use_add(struct pattern_use *u, struct slice key);
-/* For an excluded file, or one of its keys: only notes which patterns match. */
+/* For an exclude that matches a file. */
+void pattern_use_note_exclude(struct pattern_use *u, const char *glob);
+/* For a key of an excluded file: only notes which patterns match. */
 void pattern_use_add_match(struct pattern_use *u, struct slice key);
 
 enum pattern_flaw pattern_flaw_of(const struct pattern *p);

@@ -36,24 +36,24 @@ static struct slice path_of(const struct excluded *x, struct slice name,
 		    bytes);
 }
 
-/* Patterns begin below the URI's prefix. But one that spells out a file's path
- * may well include the prefix, and ignoring it would publish that file. */
-static bool is_full_path(const struct excluded *x, const char *glob,
-			 const struct extension *extension)
+/* Patterns begin below the URI's prefix. But one that spells out a file's
+ * extension may well include the prefix, and ignoring it would publish that
+ * file. */
+static bool may_be_full_path(const char *glob, struct slice name)
 {
-	const struct uri *u = x->st->uri;
-	size_t n = strlen(glob), tail = strlen(extension->text);
+	const char *extension = strrchr(glob, '.');
+	size_t n = extension == NULL ? 0 : strlen(extension);
 
-	return n >= tail && strcmp(glob + n - tail, extension->text) == 0 &&
-	       slice_starts(slice_str(glob), slice_of(u->prefix, u->prefix_n));
+	return n > 0 && n <= name.n &&
+	       memcmp(name.p + name.n - n, extension, n) == 0;
 }
 
 static bool matches_file(const struct excluded *x, const char *glob,
-			 struct slice name, const struct extension *extension)
+			 struct slice name)
 {
 	uint8_t bytes[NAME_BYTES];
 
-	if (is_full_path(x, glob, extension) && x->patterns.match(glob, name)) {
+	if (may_be_full_path(glob, name) && x->patterns.match(glob, name)) {
 		return true;
 	}
 	return x->patterns.match(glob, path_of(x, name, bytes));
@@ -66,7 +66,7 @@ bool excluded_matches(const struct excluded *x, struct slice top,
 	struct slice name = join(top, slice_str(extension->text), bytes);
 
 	for (size_t i = 0; i < x->patterns.n; i++) {
-		if (matches_file(x, x->patterns.globs[i], name, extension)) {
+		if (matches_file(x, x->patterns.globs[i], name)) {
 			return true;
 		}
 	}
@@ -84,7 +84,7 @@ static bool is_singled_out(const struct excluded *x, struct slice name,
 	for (size_t i = 0; i < x->patterns.n; i++) {
 		const char *glob = x->patterns.globs[i];
 
-		if (matches_file(x, glob, name, extension) &&
+		if (matches_file(x, glob, name) &&
 		    !x->patterns.match(glob, any_file)) {
 			return true;
 		}
@@ -327,14 +327,16 @@ static void visit(const struct store_files *calls,
 {
 	const struct excluded *x =
 	    kv_container_of(calls, struct excluded, calls);
-	uint8_t bytes[NAME_BYTES];
 
 	for (size_t i = 0; i < x->published.n; i++) {
 		const struct slice_map_item *item = x->published.items[i];
 		const struct excluded_file *file = item->value;
 
-		visitor.file(visitor.ctx, path_of(x, item->key, bytes));
-		visitor.file(visitor.ctx, item->key); /* see is_full_path() */
+		for (size_t g = 0; g < x->patterns.n; g++) {
+			if (matches_file(x, x->patterns.globs[g], item->key)) {
+				visitor.glob(visitor.ctx, x->patterns.globs[g]);
+			}
+		}
 		for (size_t k = 0; k < file->keys.n; k++) {
 			struct slice key =
 			    store_relative_key(x->st, file->keys.items[k]->key);

@@ -24,7 +24,7 @@ enum store_which_files {
 };
 
 struct store_files_visitor {
-	void (*file)(void *ctx, struct slice path);
+	void (*glob)(void *ctx, const char *glob); /* one that matches a file */
 	void (*key)(void *ctx, struct slice key);
 	void *ctx;
 };
@@ -52,7 +52,7 @@ bool store_find_excluded_file(const struct store *st, struct slice key,
 			      enum store_which_files which,
 			      char path[SLICE_PRINT_MAX]);
 
-/* Reports the excluded files of the last listing, and their keys. */
+/* Reports the patterns and the keys of the last listing's excluded files. */
 void store_visit_excluded_files(const struct store *st,
 				struct store_files_visitor visitor);
 

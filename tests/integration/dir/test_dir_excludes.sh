@@ -34,11 +34,14 @@ with_excludes diff new.db
 mkdir -p outer
 cp -r repo outer/in
 n=0
-for glob in secrets.yml 'secrets.*' /secrets.yml /in/secrets.yml '**/s*.y*ml'; do
+for glob in secrets.yml 'secrets.*' /secrets.yml /in/secrets.yml '/i*/secrets.yml' '**/s*.y*ml'; do
 	check "$glob" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:$((++n)).db --exclude "$glob"
 	! grep "matches no key" check.out || fail "$glob is called useless"
 	equal "$glob" "/app.json /app/a /app/b /tls.key" "$(names_in_file $n.db)"
 done
+check "two patterns" "$KVMIRROR" sync 'dir:outer?expand=yaml&prefix=/in' sqlite:two.db \
+	--exclude secrets.yml --exclude '/in/secret*'
+grep -q "matches no key" check.out || fail "a pattern that excludes nothing counts as used"
 SOURCE="$SOURCE&prefix=/secrets/db" with_excludes sync inside.db
 equal "a prefix inside the file" "" "$(names_in_file inside.db)"
 
