@@ -32,23 +32,19 @@ foreach(call state_commit reverse_hand_over reverse_note_rereads reverse_row rev
   target_link_options(duo PRIVATE -Wl,--wrap=${call})
 endforeach()
 
-# Several routes that share their target.
-add_executable(gather gather.c)
-target_link_libraries(gather PRIVATE sim_core sqlite_setup)
-
 add_executable(test_given test_given.c)
 target_link_libraries(test_given PRIVATE sim_core PkgConfig::CMOCKA)
 kv_test(simulation/given simulation test_given)
 
 add_executable(test_fake test_fake.c)
 target_link_libraries(test_fake PRIVATE sim_core PkgConfig::CMOCKA)
-add_test(NAME simulation/fake COMMAND test_fake)
+kv_test(simulation/fake simulation test_fake)
 
 # The bug old_echo of pair/duo_plant.c shows once in 70,000 seeds: here is its story.
 add_executable(test_echo test_echo.c)
 target_link_libraries(test_echo PRIVATE sim_core PkgConfig::CMOCKA)
 target_link_options(test_echo PRIVATE -Wl,--wrap=env_is_overtaken)
-add_test(NAME simulation/echo COMMAND test_echo)
+kv_test(simulation/echo simulation test_echo)
 
 # The many seeds run from an optimised build where there is one; some of them
 # with the sanitizers, too.
@@ -63,39 +59,32 @@ else()
   set(SIM_MANY_DUO duo)
   set(SIM_MANY_GATHER gather)
 endif()
-add_test(NAME simulation/seeds-1 COMMAND ${SIM_MANY} --seeds 1..7000 --coverage --enough 1500)
-add_test(NAME simulation/seeds-2
-  COMMAND ${SIM_MANY} --seeds 7001..10000 --coverage --enough 1000)
-add_test(NAME simulation/seeds-sanitized COMMAND sim --seeds 10001..10800 --enough 200)
-add_test(NAME simulation/far COMMAND ${SIM_MANY} --far --seeds 1..600 --enough 200)
-add_test(NAME simulation/far-sanitized COMMAND sim --far --seeds 601..660 --enough 20)
-add_test(NAME simulation/ha COMMAND ${SIM_MANY} --ha --seeds 1..1000 --coverage --enough 300)
-add_test(NAME simulation/ha-far COMMAND ${SIM_MANY} --ha --far --seeds 1..60 --enough 30)
-add_test(NAME simulation/ha-sanitized
-  COMMAND sim --ha --seeds 2001..2020 --repeat --enough 8)
-add_test(NAME simulation/pair COMMAND ${SIM_MANY_DUO} --seeds 1..2000 --coverage --enough 600)
-add_test(NAME simulation/pair-sanitized COMMAND duo --seeds 2001..2120 --enough 40)
-add_test(NAME simulation/gather COMMAND ${SIM_MANY_GATHER} --seeds 1..2000 --enough 500)
-add_test(NAME simulation/gather-moves
-  COMMAND ${SIM_MANY_GATHER} --moves --seeds 1..2000 --enough 500)
-add_test(NAME simulation/gather-sanitized COMMAND gather --seeds 2001..2100 --enough 30)
-add_test(NAME simulation/replay COMMAND sim --seeds 1..40 --repeat)
+kv_test(simulation/seeds-1 simulation ${SIM_MANY} --seeds 1..7000 --coverage --enough 1500)
+kv_test(simulation/seeds-2 simulation
+  ${SIM_MANY} --seeds 7001..10000 --coverage --enough 1000)
+kv_test(simulation/seeds-sanitized simulation sim --seeds 10001..10800 --enough 200)
+kv_test(simulation/far simulation ${SIM_MANY} --far --seeds 1..600 --enough 200)
+kv_test(simulation/far-sanitized simulation sim --far --seeds 601..660 --enough 20)
+kv_test(simulation/ha simulation ${SIM_MANY} --ha --seeds 1..1000 --coverage --enough 300)
+kv_test(simulation/ha-far simulation ${SIM_MANY} --ha --far --seeds 1..60 --enough 30)
+kv_test(simulation/ha-sanitized simulation
+  sim --ha --seeds 2001..2020 --repeat --enough 8)
+kv_test(simulation/pair simulation ${SIM_MANY_DUO} --seeds 1..2000 --coverage --enough 600)
+kv_test(simulation/pair-sanitized simulation duo --seeds 2001..2120 --enough 40)
+kv_test(simulation/replay simulation sim --seeds 1..40 --repeat)
 
 # Seeds that each found a fault which few others show.
 foreach(seed 7030822 7031070 7033788 7084409 7147775 7230954 8039878 8183109 20162935
     40009821 40058998 82046582 310013179 330003160 340036947
     360154606 410004623)
-  add_test(NAME simulation/seed-${seed} COMMAND ${SIM_MANY} --seed ${seed})
-  list(APPEND SEED_TESTS simulation/seed-${seed})
+  kv_test(simulation/seed-${seed} simulation ${SIM_MANY} --seed ${seed})
 endforeach()
 foreach(seed 7123479 7289574 8134916 9401686 9402356 10013015
     11004193 40075057)
-  add_test(NAME simulation/pair-seed-${seed} COMMAND ${SIM_MANY_DUO} --seed ${seed})
-  list(APPEND SEED_TESTS simulation/pair-seed-${seed})
+  kv_test(simulation/pair-seed-${seed} simulation ${SIM_MANY_DUO} --seed ${seed})
 endforeach()
 foreach(seed 938945 939686 54017724 129772196 129772225 129772813)
-  add_test(NAME simulation/gather-seed-${seed} COMMAND ${SIM_MANY_GATHER} --seed ${seed})
-  list(APPEND SEED_TESTS simulation/gather-seed-${seed})
+  kv_test(simulation/gather-seed-${seed} simulation ${SIM_MANY_GATHER} --seed ${seed})
 endforeach()
 
 # The search for a rare bug starts at a seed that has found it. If a change to the
@@ -119,34 +108,27 @@ endfunction()
 # Bugs that are planted must be found.
 foreach(plant lost-event no-guard lost-attrs early-checkpoint plain-rows
     lost-unreadable unpassed last-page sure-gap)
-  add_test(NAME simulation/plant-${plant}
-    COMMAND ${SIM_MANY} --seeds 1..200 --plant ${plant} --expect-found)
-  list(APPEND PLANT_TESTS simulation/plant-${plant})
+  kv_test(simulation/plant-${plant} simulation
+    ${SIM_MANY} --seeds 1..200 --plant ${plant} --expect-found)
 endforeach()
 # Few seeds have a loose write, or a kill between two calls of the state.
 foreach(plant loose-blind early-report)
-  add_test(NAME simulation/plant-${plant}
-    COMMAND ${SIM_MANY} --seeds 1..1000 --plant ${plant} --expect-found)
-  list(APPEND PLANT_TESTS simulation/plant-${plant})
+  kv_test(simulation/plant-${plant} simulation
+    ${SIM_MANY} --seeds 1..1000 --plant ${plant} --expect-found)
 endforeach()
 search_options(search overtakes 3000)
-add_test(NAME simulation/plant-overtakes COMMAND ${SIM_MANY} --far ${search})
-list(APPEND PLANT_TESTS simulation/plant-overtakes)
+kv_test(simulation/plant-overtakes simulation ${SIM_MANY} --far ${search})
 foreach(plant no-fence note-apart)
   search_options(search ${plant} 5000)
-  add_test(NAME simulation/ha-plant-${plant} COMMAND ${SIM_MANY} --ha ${search})
-  list(APPEND PLANT_TESTS simulation/ha-plant-${plant})
+  kv_test(simulation/ha-plant-${plant} simulation ${SIM_MANY} --ha ${search})
 endforeach()
 # (forgotten_twin shows once in 30,000 seeds: test_reconcile has it directly.)
 foreach(plant lost_ask blind_watch unknown_echo no_waiting forgotten_restore)
   search_options(search ${plant} 21000)
-  add_test(NAME simulation/pair-plant-${plant} COMMAND ${SIM_MANY_DUO} ${search})
-  list(APPEND PLANT_TESTS simulation/pair-plant-${plant})
+  kv_test(simulation/pair-plant-${plant} simulation ${SIM_MANY_DUO} ${search})
 endforeach()
-set_tests_properties(simulation/fake simulation/echo simulation/seeds-1 simulation/seeds-2
-  simulation/seeds-sanitized simulation/far simulation/far-sanitized simulation/replay simulation/pair
-  simulation/pair-sanitized simulation/gather simulation/gather-moves simulation/gather-sanitized
-  simulation/ha simulation/ha-far simulation/ha-sanitized
-  ${PLANT_TESTS} ${SEED_TESTS} PROPERTIES LABELS simulation TIMEOUT ${HUNG_SECONDS})
+
+# In the build folder, the name gather belongs to the program.
+add_subdirectory(gather gather-build)
 add_subdirectory(walk)
 add_subdirectory(stories)

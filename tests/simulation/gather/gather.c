@@ -11,9 +11,9 @@
  */
 #include <stdio.h>
 
+#include "../harness.h"
+#include "../seeds.h"
 #include "agent/write/shared.h"
-#include "harness.h"
-#include "seeds.h"
 
 #define MOST HARNESS_ROUTES
 #define KEYS 6
