@@ -176,12 +176,17 @@ static bool fails_without_plant(struct seeds *s, uint64_t number)
 	return !ok;
 }
 
+static bool counts_excuse(const char *counter)
+{
+	return slice_starts(slice_str(counter), slice_str("excused_"));
+}
+
 /* Does --coverage still wait for this counter? */
 static bool is_missing(const struct seeds *s, size_t counter)
 {
 	const struct simulation *sim = s->sim;
 
-	if (s->counts[counter] > 0) {
+	if (s->counts[counter] > 0 || counts_excuse(sim->counters[counter])) {
 		return false;
 	}
 	return sim->must_happen == NULL ||
@@ -233,7 +238,7 @@ static void print_counts(const struct seeds *s)
 		      (unsigned long long)s->ran,
 		      (unsigned long long)s->failed);
 	for (size_t i = 0; i < s->sim->n_counters; i++) {
-		(void)fprintf(s->out, "  %-22s %llu\n", s->sim->counters[i],
+		(void)fprintf(s->out, "  %-32s %llu\n", s->sim->counters[i],
 			      (unsigned long long)s->counts[i]);
 	}
 }

@@ -43,6 +43,8 @@ struct simulation {
 	const char *const *plants;
 	size_t n_plants;
 
+	/* A counter named excused_REASON counts how often a check accepted what
+	 * would otherwise be a failure. --coverage never requires it. */
 	const char *const *counters;
 	size_t n_counters;
 	/* Does --coverage require this counter? NULL: it requires all. */
