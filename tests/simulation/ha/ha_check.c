@@ -51,6 +51,7 @@ static void note_hold(struct sim *sim)
 		const struct fake_key *fk = fake_find(&sim->source, k->source);
 		bool absent = fk == NULL || !fake_now(fk)->present;
 
+		k->hold_lost = false;
 		k->held = absent && check_is_held_key(sim, k)
 			      ? source_revs(sim, k)
 			      : 0;
@@ -151,15 +152,16 @@ void ha_applied(struct fake_world *w, struct fake_key *key,
 		check_applied(w, key, op, ctx);
 		return;
 	}
-	if (w->sender != w->holder && w->sender > ha->unfenced &&
-	    !is_card(key->key)) {
+	if (w->sender != w->holder && !is_card(key->key) &&
+	    !EXCUSED(sim->counts, ha_unfenced, w->sender <= ha->unfenced)) {
 		run_fail("client %u wrote %.*s, and %u has the lock", w->sender,
 			 KEY(key->key), w->holder);
 	}
 	if (!fake_is_meta(key->key)) {
 		k = sim_key_of_target(sim, key->key);
 		if (k != NULL && op->kind == STORE_OP_DELETE && !k->shown &&
-		    k->held == source_revs(sim, k)) {
+		    k->held == source_revs(sim, k) &&
+		    !EXCUSED(sim->counts, ha_hold_lost, k->hold_lost)) {
 			run_fail("%.*s was held, and nobody released it",
 				 KEY(key->key));
 		}
@@ -241,9 +243,12 @@ static void note_holder(struct sim *sim)
 	}
 	trace("the state goes back%s", pause ? ", with its pause" : "");
 	sim_agent_went_back(sim, 0);
-	sim->person.rests = sim->person.rests && (pause || !ha->pause_at_risk);
+	if (sim->person.rests &&
+	    EXCUSED(sim->counts, ha_pause_lost, !pause && ha->pause_at_risk)) {
+		sim->person.rests = false;
+	}
 	for (size_t i = 0; i < sim->n_keys; i++) {
-		sim->keys[i].held = 0;
+		sim->keys[i].hold_lost = true;
 	}
 }
 

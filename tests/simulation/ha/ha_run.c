@@ -344,7 +344,7 @@ static size_t count_held(struct sim *sim)
 	size_t n = 0;
 
 	for (size_t i = 0; i < sim->n_keys; i++) {
-		n += sim->keys[i].held != 0 &&
+		n += sim->keys[i].held != 0 && !sim->keys[i].hold_lost &&
 		     check_is_held_key(sim, &sim->keys[i]);
 	}
 	return n;

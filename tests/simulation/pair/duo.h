@@ -19,6 +19,7 @@
 #ifndef DUO_H
 #define DUO_H
 
+#include "../excuse.h"
 #include "../harness.h"
 #include "../trace.h"
 #include "state/commit.h"
@@ -91,8 +92,6 @@ struct duo_plan {
 	X(user_deletes)  \
 	X(agent_writes)  \
 	X(clashes)       \
-	X(unheard)       \
-	X(ghosts)        \
 	X(asked)         \
 	X(conflicts)     \
 	X(held)          \
@@ -102,9 +101,27 @@ struct duo_plan {
 	X(rows_checked)  \
 	X(converged)
 
+/* Likewise, see excuse.h. */
+#define DUO_EXCUSE_MAP(X)              \
+	X(excused_extra_write)         \
+	X(excused_row_without_version) \
+	X(excused_row_after_fault)     \
+	X(excused_order_late_write)    \
+	X(excused_order_over_ghost)    \
+	X(excused_order_looks_copied)  \
+	X(excused_order_state_lost)    \
+	X(excused_order_changed_back)  \
+	X(excused_order_lost_answer)   \
+	X(excused_backup_at_both)      \
+	X(excused_backup_late_write)   \
+	X(excused_backup_older_state)  \
+	X(excused_ghost)               \
+	X(excused_late_in_pause)
+
 struct duo_counts {
 #define X(name) uint64_t name;
 	DUO_COUNT_MAP(X)
+	DUO_EXCUSE_MAP(X)
 #undef X
 };
 

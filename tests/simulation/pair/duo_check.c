@@ -68,7 +68,8 @@ void duo_user_wrote(struct duo *d, size_t side, struct duo_key *k)
 static void check_number(struct duo *d, struct duo_key *k)
 {
 	k->writes++;
-	if (d->strict && k->writes > k->count[0] + k->count[1]) {
+	if (k->writes > k->count[0] + k->count[1] &&
+	    !EXCUSED(d->counts, extra_write, !d->strict)) {
 		run_fail("%.*s: %u writes of kvmirror, and %u of users", KEY(k),
 			 k->writes, k->count[0] + k->count[1]);
 	}
@@ -197,9 +198,11 @@ static void check_row(struct duo *d, size_t route, const struct duo_key *k,
 	if (row->kind != STATE_ROW_OWNED || !kv_hash_eq(&row->hash, &hash)) {
 		run_fail("%.*s: the row of %s says another value", KEY(k),
 			 d->conf[route].name);
-	} else if (d->strict && row->version_a != 0 &&
-		   (row->version_a != fake_now(fk)->version.a ||
-		    row->version_b != fake_now(fk)->version.b)) {
+	} else if ((row->version_a != fake_now(fk)->version.a ||
+		    row->version_b != fake_now(fk)->version.b) &&
+		   !EXCUSED(d->counts, row_without_version,
+			    row->version_a == 0) &&
+		   !EXCUSED(d->counts, row_after_fault, !d->strict)) {
 		run_fail("%.*s: the row of %s has version %llu, not %llu",
 			 KEY(k), d->conf[route].name,
 			 (unsigned long long)row->version_a,

@@ -293,24 +293,17 @@ static uint64_t run_seed(const struct seeds_run *run)
 	return outcome;
 }
 
-/* The two exceptions happen once in some thousand seeds. */
-static bool must_happen(const char *counter)
-{
-	return strcmp(counter, "ghosts") != 0 &&
-	       strcmp(counter, "unheard") != 0;
-}
-
 int main(int argc, char **argv)
 {
 	static const char *const plants[] = {DUO_PLANT_MAP(SEEDS_NAME)};
-	static const char *const counters[] = {DUO_COUNT_MAP(SEEDS_NAME)};
+	static const char *const counters[] = {DUO_COUNT_MAP(SEEDS_NAME)
+						   DUO_EXCUSE_MAP(SEEDS_NAME)};
 	static const struct simulation duo = {.name = "duo",
 					      .run = run_seed,
 					      .plants = plants,
 					      .n_plants = KV_COUNT(plants),
 					      .counters = counters,
-					      .n_counters = KV_COUNT(counters),
-					      .must_happen = must_happen};
+					      .n_counters = KV_COUNT(counters)};
 
 	return seeds_main(&duo, argc, argv);
 }

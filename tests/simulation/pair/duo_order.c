@@ -161,23 +161,42 @@ static bool looks_carried(const struct duo *d, const struct duo_key *k,
 	return false;
 }
 
-static void judge(struct duo *d, const struct duo_key *k, size_t to,
-		  const struct duo_rev *over, const struct duo_rev *carried,
-		  struct duo_value was)
+/* May kvmirror be wrong about which value is the newer one? */
+static bool may_misjudge(struct duo *d, const struct duo_key *k, size_t to,
+			 size_t from, const struct duo_rev *over,
+			 struct duo_value was)
 {
+	return EXCUSED(d->counts, order_late_write, d->worlds[to].late) ||
+	       EXCUSED(d->counts, order_over_ghost, over->ghost) ||
+	       EXCUSED(d->counts, order_looks_copied,
+		       looks_carried(d, k, 1 - to, from, over, was)) ||
+	       EXCUSED(d->counts, order_state_lost, d->state_lost);
+}
+
+/* Revision `from` of the other side has replaced `over`, whose value was `was`.
+ */
+static void judge(struct duo *d, const struct duo_key *k, size_t to,
+		  size_t from, const struct duo_rev *over, struct duo_value was)
+{
+	const struct duo_rev *carried = &k->history[1 - to].revs[from];
+
 	if (is_newer(over->known, carried->known)) {
-		run_fail("%.*s: an older change won at the %s", KEY(k),
-			 d->worlds[to].name);
-	} else if (!covers(carried->known, over->known) &&
-		   d->plan.prefer_left != (to == 1) &&
-		   !duo_same(was, k->base)) {
-		run_fail("%.*s: both sides had changed it, and the one that "
-			 "is not preferred won at the %s",
-			 KEY(k), d->worlds[to].name);
+		if (!may_misjudge(d, k, to, from, over, was)) {
+			run_fail("%.*s: an older change won at the %s", KEY(k),
+				 d->worlds[to].name);
+		}
 	} else if (!covers(carried->known, over->known)) {
 		d->counts->clashes++;
+		if (d->plan.prefer_left != (to == 1) &&
+		    !EXCUSED(d->counts, order_changed_back,
+			     duo_same(was, k->base)) &&
+		    !may_misjudge(d, k, to, from, over, was)) {
+			run_fail("%.*s: both sides had changed it, and the one "
+				 "that is not preferred won at the %s",
+				 KEY(k), d->worlds[to].name);
+		}
 	} else if (is_newer(over->clock, carried->clock)) {
-		d->counts->unheard++;
+		d->counts->excused_order_lost_answer++;
 	}
 }
 
@@ -216,8 +235,7 @@ static bool is_backup_over_newer(const struct duo *d, const struct duo_key *k,
 	size_t start = restored(fk);
 	struct duo_value lost;
 
-	if (start == 0 || d->worlds[side].era > 0 || d->worlds[side].late ||
-	    d->plan.older_state || d->plan.prefer_left != (side == 0)) {
+	if (start == 0 || d->plan.prefer_left != (side == 0)) {
 		return false;
 	}
 	lost = (struct duo_value){fk->revs[start - 1].present,
@@ -239,7 +257,10 @@ void duo_order_wrote(struct duo *d, size_t side, struct duo_key *k)
 	struct duo_rev carried;
 
 	last(h)->by_us = true;
-	if (is_backup_over_newer(d, k, side, was)) {
+	if (is_backup_over_newer(d, k, side, was) &&
+	    !EXCUSED(d->counts, backup_at_both, d->worlds[side].era > 0) &&
+	    !EXCUSED(d->counts, backup_late_write, d->worlds[side].late) &&
+	    !EXCUSED(d->counts, backup_older_state, d->plan.older_state)) {
 		run_fail("%.*s: a restored backup won at the %s", KEY(k),
 			 d->worlds[side].name);
 	}
@@ -253,15 +274,12 @@ void duo_order_wrote(struct duo *d, size_t side, struct duo_key *k)
 		/* It came too late to be held back, and is like a user's; but
 		 * kvmirror may still know it for its own, and not what it
 		 * covered. */
-		d->counts->ghosts++;
+		d->counts->excused_ghost++;
 		last(h)->ghost = true;
 		duo_order_user(d, side, k);
 		return;
 	}
-	if (!d->state_lost && !d->worlds[side].late && !over.ghost &&
-	    !looks_carried(d, k, 1 - side, from, &over, was)) {
-		judge(d, k, side, &over, &carried, was);
-	}
+	judge(d, k, side, from, &over, was);
 	merge(last(h)->clock, carried.clock);
 	last(h)->from = from;
 	if (d->strict) {

@@ -80,7 +80,8 @@ void duo_steer_crash(struct duo *d, bool older)
 
 void duo_steer_wrote(struct duo *d, size_t route, struct slice key)
 {
-	if (d->person.orders[route].rests && !d->worlds[1 - route].late) {
+	if (d->person.orders[route].rests &&
+	    !EXCUSED(d->counts, late_in_pause, d->worlds[1 - route].late)) {
 		run_fail("%.*s was written by a paused route", (int)key.n,
 			 (const char *)key.p);
 	}

@@ -18,6 +18,7 @@
 #define SIM_H
 
 #include "../beside.h"
+#include "../excuse.h"
 #include "../harness.h"
 #include "../trace.h"
 #include "agent/rules/mapping.h"
@@ -45,6 +46,7 @@ struct sim_key {
 				 released it */
 	size_t held; /* with --ha: its delete waited when the source's key had
 			so many revisions */
+	bool hold_lost; /* a damaged journal may have lost that */
 };
 
 struct sim_plan {
@@ -144,10 +146,66 @@ struct sim_plan {
 	X(later_pieces)     \
 	X(timed_takeovers)
 
+/* Likewise, see excuse.h. */
+#define SIM_EXCUSE_MAP(X)                \
+	X(excused_touched_by_policy)     \
+	X(excused_touched_until_scan)    \
+	X(excused_orphan_differs)        \
+	X(excused_delete_never)          \
+	X(excused_orphan_stays)          \
+	X(excused_resurrected)           \
+	X(excused_foreign_stays)         \
+	X(excused_once_uncarried)        \
+	X(excused_once_skipped)          \
+	X(excused_uncarried)             \
+	X(excused_clients_lease)         \
+	X(excused_held_delete)           \
+	X(excused_orphan_conflict)       \
+	X(excused_hold_conflict)         \
+	X(excused_hold_deletes)          \
+	X(excused_hold_earlier_deletes)  \
+	X(excused_hold_returned)         \
+	X(excused_late_put)              \
+	X(excused_maybe_adopted)         \
+	X(excused_unordered_target)      \
+	X(excused_fuse_released)         \
+	X(excused_fuse_hour_over)        \
+	X(excused_fuse_proven_deletes)   \
+	X(excused_fuse_new_filter)       \
+	X(excused_fuse_skipped_keys)     \
+	X(excused_fuse_delete_all)       \
+	X(excused_fuse_state_lost)       \
+	X(excused_late_in_dry_run)       \
+	X(excused_scope_new_filter)      \
+	X(excused_scope_delete_all)      \
+	X(excused_claim_uncarried)       \
+	X(excused_claim_delete_never)    \
+	X(excused_claim_deleted_later)   \
+	X(excused_claim_touched)         \
+	X(excused_claim_orphan)          \
+	X(excused_claim_filtered)        \
+	X(excused_claim_expired)         \
+	X(excused_claim_new_era)         \
+	X(excused_claim_state_lost)      \
+	X(excused_claim_outgrown)        \
+	X(excused_claim_no_room_or_scan) \
+	X(excused_claim_held)            \
+	X(excused_claim_beyond_source)   \
+	X(excused_claim_open_intent)     \
+	X(excused_drain_timeout)         \
+	X(excused_drain_fault)           \
+	X(excused_saved_new_era)         \
+	X(excused_saved_in_doubt)        \
+	X(excused_late_in_pause)         \
+	X(excused_ha_unfenced)           \
+	X(excused_ha_hold_lost)          \
+	X(excused_ha_pause_lost)
+
 struct sim_counts {
 #define X(name) uint64_t name;
 	SIM_COUNT_MAP(X)
 	HA_COUNT_MAP(X)
+	SIM_EXCUSE_MAP(X)
 #undef X
 };
 
@@ -286,8 +344,10 @@ void check_expired(struct fake_world *w, struct fake_key *key, void *ctx);
 void check_step(struct sim *sim);
 /* Does the target equal the mapped source, as far as it should? False: why
  * not is in `why`. */
-bool check_is_held_key(struct sim *sim, const struct sim_key *k);
 bool check_mirror(struct sim *sim, bool strict, char *why, size_t cap);
+/* The same while waiting. It is no verdict, and so counts no excuses. */
+bool check_looks_equal(struct sim *sim, bool strict);
+bool check_is_held_key(struct sim *sim, const struct sim_key *k);
 /* At a crash: what the saved checkpoint claims is true. */
 void check_checkpoint(struct sim *sim);
 /* After convergence and a reconcile: lists, ledger, conflicts. */

@@ -87,7 +87,8 @@ static void check_order(struct sim *sim, struct sim_key *k,
 	}
 	if (find_rev(sim, fk, k->pos, r, &at)) {
 		k->pos = at;
-	} else if (find_rev(sim, fk, 0, r, &at) && is_nobodys_fault(sim, k)) {
+	} else if (find_rev(sim, fk, 0, r, &at) &&
+		   EXCUSED(sim->counts, late_put, is_nobodys_fault(sim, k))) {
 		k->pos = at;
 		k->touched = true;
 	} else if (find_rev(sim, fk, 0, r, &at)) {
@@ -131,15 +132,22 @@ static void check_foreign(struct sim *sim, struct sim_key *k,
 			  const struct fake_rev *was, bool is_delete)
 {
 	bool wins = sim->conf.conflict == CONF_SOURCE_WINS;
+	bool is_allowed = wins;
 
-	if (!was->present || was->writer != FAKE_FOREIGN ||
-	    may_be_adopted(sim, k, was)) {
+	if (!was->present || was->writer != FAKE_FOREIGN) {
+		return;
+	}
+	if (is_delete) {
+		is_allowed = sim->conf.delete_policy == CONF_DELETE_ALL ||
+			     (wins && ever_ours(sim, k));
+	}
+	if (may_be_adopted(sim, k, was)) {
+		sim->counts->excused_maybe_adopted += !is_allowed;
 		return;
 	}
 	k->overwritten++;
 	if (is_delete) {
-		if (sim->conf.delete_policy != CONF_DELETE_ALL &&
-		    !(wins && ever_ours(sim, k))) {
+		if (!is_allowed) {
 			run_fail("G3: foreign %.*s = %.*s was deleted", KEY(k),
 				 VALUE(was->value));
 		}
@@ -260,7 +268,8 @@ static void check_tx(struct sim *sim, const struct fake_tx *tx,
 			 (unsigned long long)tx->index, KEY(shown),
 			 KEY(behind));
 	} else if (*later != NULL && behind != NULL &&
-		   !sim->target.kind.goes_on) {
+		   !EXCUSED(sim->counts, unordered_target,
+			    sim->target.kind.goes_on)) {
 		run_fail("order: %.*s has overtaken %.*s of transaction %llu",
 			 KEY(*later), KEY(behind),
 			 (unsigned long long)tx->index);
@@ -294,6 +303,23 @@ static void check_transactions(struct sim *sim)
 /* Older deletes do not count. */
 #define FUSE_HOUR_MS (3600U * 1000U)
 
+/* May the agent have deleted more keys than max_delete allows? */
+static bool may_exceed_fuse(struct sim *sim)
+{
+	/* A filter that leaves a key out forgets that its delete got no answer.
+	 */
+	return EXCUSED(sim->counts, fuse_released, sim->person.released) ||
+	       EXCUSED(sim->counts, fuse_hour_over,
+		       sim->sched.now_ms >= FUSE_HOUR_MS) ||
+	       EXCUSED(sim->counts, fuse_proven_deletes,
+		       sim->source.kind.runs) ||
+	       EXCUSED(sim->counts, fuse_new_filter, sim->plan.new_filter) ||
+	       EXCUSED(sim->counts, fuse_skipped_keys, sim->plan.skip) ||
+	       EXCUSED(sim->counts, fuse_delete_all,
+		       sim->conf.delete_policy == CONF_DELETE_ALL) ||
+	       EXCUSED(sim->counts, fuse_state_lost, sim->state_lost);
+}
+
 /* Deletes that only the empty start of an era explains. */
 static void check_delete(struct sim *sim, struct sim_key *k)
 {
@@ -304,13 +330,8 @@ static void check_delete(struct sim *sim, struct sim_key *k)
 	if (sim->conf.delete_policy == CONF_DELETE_NEVER) {
 		run_fail("%.*s was deleted under delete: never", KEY(k));
 	}
-	/* (A filter that leaves a key out forgets that its delete got no
-	 * answer.) */
 	if (m->kind == CONF_FUSE_COUNT && !sim->plan.told &&
-	    !sim->person.released && sim->sched.now_ms < FUSE_HOUR_MS &&
-	    !sim->source.kind.runs && !sim->plan.new_filter &&
-	    !sim->plan.skip && sim->conf.delete_policy == CONF_DELETE_OWNED &&
-	    !sim->state_lost && sim->agent_deletes > m->n) {
+	    sim->agent_deletes > m->n && !may_exceed_fuse(sim)) {
 		run_fail("fuse: %llu inferred deletes, %llu are allowed",
 			 (unsigned long long)sim->agent_deletes,
 			 (unsigned long long)m->n);
@@ -353,11 +374,14 @@ void check_applied(struct fake_world *w, struct fake_key *key,
 		run_fail("%.*s was written without a guard", KEY(k));
 	}
 	orders_written(sim, k);
-	if (sim->writes_forbidden && !w->late) {
+	if (sim->writes_forbidden &&
+	    !EXCUSED(sim->counts, late_in_dry_run, w->late)) {
 		run_fail("%.*s was written in a dry run", KEY(k));
 	}
-	if (!sim->plan.new_filter && !sim_in_scope(sim, k) &&
-	    sim->conf.delete_policy != CONF_DELETE_ALL) {
+	if (!sim_in_scope(sim, k) &&
+	    !EXCUSED(sim->counts, scope_new_filter, sim->plan.new_filter) &&
+	    !EXCUSED(sim->counts, scope_delete_all,
+		     sim->conf.delete_policy == CONF_DELETE_ALL)) {
 		run_fail("%.*s is out of scope and was written", KEY(k));
 	}
 	check_foreign(sim, k, &key->revs[key->n - 2],
@@ -385,12 +409,6 @@ void check_expired(struct fake_world *w, struct fake_key *key, void *ctx)
 }
 
 /* ---- what a position claims ---------------------------------------------- */
-
-static bool is_special(const struct sim *sim, const struct sim_key *k)
-{
-	return k->touched || k->orphan || k->released || k->refused ||
-	       k->expired || !sim_in_scope(sim, k);
-}
 
 /* Was the key deleted after that index? Then the delete is still to be told,
  * and until then an older value may stand for the one that went. */
@@ -498,19 +516,15 @@ static bool reaches(const struct sim *sim, const struct sim_key *k,
 	if (fk == NULL) {
 		return true;
 	}
-	if (is_deleted_later(sim, fk, index)) {
-		return true;
-	}
 	r = fake_at(&sim->source, fk, index);
 	if (r == NULL || !sim_shows(sim, r)) {
-		if (!t->present ||
-		    sim->conf.delete_policy == CONF_DELETE_NEVER) {
+		if (!t->present) {
 			return true;
 		}
 		/* A later put, then. */
 		return shows_later(sim, fk, t, index + 1);
 	}
-	return !sim_fits(sim, r) || shows_later(sim, fk, t, r->index);
+	return shows_later(sim, fk, t, r->index);
 }
 
 static bool is_intended(const struct state_intent *intents, size_t n,
@@ -524,21 +538,50 @@ static bool is_intended(const struct state_intent *intents, size_t n,
 	return false;
 }
 
+/* May the target lack what the source had at that index? */
+static bool may_be_behind(struct sim *sim, const struct sim_key *k,
+			  uint64_t index)
+{
+	const struct fake_key *fk = at_source(sim, k);
+	const struct fake_rev *r = fake_at(&sim->source, fk, index);
+	bool existed = r != NULL && sim_shows(sim, r);
+	bool never_deletes = sim->conf.delete_policy == CONF_DELETE_NEVER;
+
+	return EXCUSED(sim->counts, claim_uncarried,
+		       k->refused || (existed && !sim_fits(sim, r))) ||
+	       EXCUSED(sim->counts, claim_delete_never,
+		       !existed && never_deletes) ||
+	       EXCUSED(sim->counts, claim_deleted_later,
+		       is_deleted_later(sim, fk, index)) ||
+	       EXCUSED(sim->counts, claim_touched, k->touched) ||
+	       EXCUSED(sim->counts, claim_orphan, k->orphan) ||
+	       EXCUSED(sim->counts, claim_filtered, k->released) ||
+	       EXCUSED(sim->counts, claim_expired, k->expired) ||
+	       EXCUSED(sim->counts, claim_new_era, sim->era_dirty) ||
+	       EXCUSED(sim->counts, claim_state_lost, sim->state_lost) ||
+	       EXCUSED(sim->counts, claim_outgrown,
+		       is_outgrown(sim, k, index)) ||
+	       EXCUSED(sim->counts, claim_no_room_or_scan,
+		       is_quarantined(sim, k, true)) ||
+	       EXCUSED(sim->counts, claim_held, check_is_held_key(sim, k));
+}
+
 static void check_claim(struct sim *sim, uint64_t index,
 			const struct state_intent *intents, size_t n,
 			const char *who)
 {
-	if (index == 0 || sim->era_dirty || index > sim->source.index) {
+	if (index == 0 || EXCUSED(sim->counts, claim_beyond_source,
+				  index > sim->source.index)) {
 		return;
 	}
-	sim->counts->checkpoints_checked++;
+	sim->counts->checkpoints_checked += !sim->era_dirty && !sim->state_lost;
 	for (size_t i = 0; i < sim->n_keys; i++) {
 		const struct sim_key *k = &sim->keys[i];
 
-		if (!is_special(sim, k) && !is_intended(intents, n, k) &&
-		    !reaches(sim, k, index) && !is_outgrown(sim, k, index) &&
-		    !is_quarantined(sim, k, true) &&
-		    !check_is_held_key(sim, k)) {
+		if (sim_in_scope(sim, k) && !reaches(sim, k, index) &&
+		    !EXCUSED(sim->counts, claim_open_intent,
+			     is_intended(intents, n, k)) &&
+		    !may_be_behind(sim, k, index)) {
 			run_fail("%s claims source index %llu, and the target "
 				 "does not have %.*s of then",
 				 who, (unsigned long long)index, KEY(k));
@@ -568,10 +611,8 @@ void check_checkpoint(struct sim *sim)
 	if (n > 0) {
 		sim->left_open = m > 0;
 		sim->counts->crashes_open_intents += m > 0;
-		if (!sim->state_lost) {
-			check_claim(sim, routes[0].checkpoint.index, intents, m,
-				    "the checkpoint in the file");
-		}
+		check_claim(sim, routes[0].checkpoint.index, intents, m,
+			    "the checkpoint in the file");
 	}
 	arena_free(&a);
 }
@@ -596,9 +637,10 @@ void check_drained(struct sim *sim)
 	struct arena arena;
 	struct kv_err err = {0};
 	size_t n = 0;
+	bool timed_out = a->drain_until_ms <= sim->sched.now_ms;
+	bool had_fault = a->drain_faults != check_faults(sim);
 
-	if (a->drain_until_ms <= sim->sched.now_ms ||
-	    a->drain_faults != check_faults(sim)) {
+	if (a->drain_until_ms == 0) {
 		return;
 	}
 	arena_init(&arena);
@@ -606,10 +648,13 @@ void check_drained(struct sim *sim)
 	    n == 0) {
 		run_fail("state_summaries: %s", err.text);
 	} else if (routes[0].checkpoint.index < a->drain_seen) {
-		run_fail("drained to %llu, and had seen %llu",
-			 (unsigned long long)routes[0].checkpoint.index,
-			 (unsigned long long)a->drain_seen);
-	} else {
+		if (!EXCUSED(sim->counts, drain_timeout, timed_out) &&
+		    !EXCUSED(sim->counts, drain_fault, had_fault)) {
+			run_fail("drained to %llu, and had seen %llu",
+				 (unsigned long long)routes[0].checkpoint.index,
+				 (unsigned long long)a->drain_seen);
+		}
+	} else if (!timed_out && !had_fault) {
 		sim->counts->drained += a->drain_saved < a->drain_seen;
 	}
 	arena_free(&arena);
@@ -652,23 +697,21 @@ static void check_positions(struct sim *sim)
 			 route_phase_name(st->phase));
 	}
 	if (st->saved != sim->last_saved) {
-		if (st->saved < sim->last_saved && sim->source.era == 0 &&
-		    (st->saved > 0 || !may_doubt(sim))) {
+		if (st->saved < sim->last_saved &&
+		    !EXCUSED(sim->counts, saved_new_era, sim->source.era > 0) &&
+		    !EXCUSED(sim->counts, saved_in_doubt,
+			     st->saved == 0 && may_doubt(sim))) {
 			run_fail("saved went back from %llu to %llu",
 				 (unsigned long long)sim->last_saved,
 				 (unsigned long long)st->saved);
 		}
 		sim->last_saved = st->saved;
-		if (!sim->state_lost) {
-			check_claim(sim, st->saved, NULL, 0, "saved");
-		}
+		check_claim(sim, st->saved, NULL, 0, "saved");
 	}
 }
 
 static void look_for_sync(struct sim *sim)
 {
-	char why[256];
-
 	if (sim->agent.status.phase != ROUTE_FOLLOWING) {
 		sim->in_sync = false;
 		return;
@@ -677,7 +720,7 @@ static void look_for_sync(struct sim *sim)
 	    sim->sched.steps % 8 != 0 ||
 	    sim->agent.status.seen < sim->source.index ||
 	    !list_empty(&sim->target.late_writes) ||
-	    !check_mirror(sim, false, why, sizeof why)) {
+	    !check_looks_equal(sim, false)) {
 		return;
 	}
 	sim->in_sync = true;

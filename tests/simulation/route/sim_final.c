@@ -33,11 +33,14 @@ static bool may_differ(const struct sim *sim, const struct sim_key *k,
 
 	if (k->touched) {
 		/* The stream does not see what others do at the target. */
-		return !strict || theirs || sim->conf.drift == CONF_DRIFT_KEEP;
+		return EXCUSED(sim->counts, touched_by_policy,
+			       theirs || sim->conf.drift == CONF_DRIFT_KEEP) ||
+		       EXCUSED(sim->counts, touched_until_scan, !strict);
 	}
 	/* What hung on a lease that the agent does not remember is somebody's,
 	 * and missed when it ends. */
-	return k->orphan && (theirs || (!strict && sim->plan.leases));
+	return EXCUSED(sim->counts, orphan_differs,
+		       k->orphan && (theirs || (!strict && sim->plan.leases)));
 }
 
 /* Had the source a value that the target cannot carry? A target's value that
@@ -72,18 +75,25 @@ static bool was_skipped(const struct sim *sim, const struct sim_key *k)
 static bool may_stay(const struct sim *sim, const struct sim_key *k,
 		     const struct fake_rev *t, bool strict)
 {
-	if (sim->conf.delete_policy == CONF_DELETE_NEVER || k->orphan ||
-	    k->resurrected) {
+	if (EXCUSED(sim->counts, delete_never,
+		    sim->conf.delete_policy == CONF_DELETE_NEVER) ||
+	    EXCUSED(sim->counts, orphan_stays, k->orphan) ||
+	    EXCUSED(sim->counts, resurrected, k->resurrected)) {
 		return true;
 	}
 	if (t->writer == FAKE_FOREIGN || k->released) {
 		/* What a filter let go is left in place, and nobody's. */
-		return !strict || sim->conf.delete_policy != CONF_DELETE_ALL ||
-		       sim->conf.conflict != CONF_SOURCE_WINS ||
-		       sim->conf.drift == CONF_DRIFT_KEEP;
+		bool must_go = strict &&
+			       sim->conf.delete_policy == CONF_DELETE_ALL &&
+			       sim->conf.conflict == CONF_SOURCE_WINS &&
+			       sim->conf.drift != CONF_DRIFT_KEEP;
+
+		return EXCUSED(sim->counts, foreign_stays, !must_go);
 	}
-	return k->touched && (may_differ(sim, k, strict) ||
-			      was_uncarried(sim, k) || was_skipped(sim, k));
+	return k->touched &&
+	       (may_differ(sim, k, strict) ||
+		EXCUSED(sim->counts, once_uncarried, was_uncarried(sim, k)) ||
+		EXCUSED(sim->counts, once_skipped, was_skipped(sim, k)));
 }
 
 /* With `leases: skip`, not even `delete: all` takes a client's leased key. */
@@ -103,8 +113,8 @@ static bool check_key(struct sim *sim, const struct sim_key *k, bool strict,
 		return true;
 	}
 	if (sim_shows(sim, s)) {
-		if (!is_carried(sim, k, s) ||
-		    (t->present && slice_eq(s->value, t->value)) ||
+		if ((t->present && slice_eq(s->value, t->value)) ||
+		    EXCUSED(sim->counts, uncarried, !is_carried(sim, k, s)) ||
 		    may_differ(sim, k, strict)) {
 			return true;
 		}
@@ -114,12 +124,14 @@ static bool check_key(struct sim *sim, const struct sim_key *k, bool strict,
 		    t->present ? "has " : "lacks it", VALUE(t->value));
 		return false;
 	}
-	if (!t->present || is_spared(sim, t)) {
+	if (!t->present ||
+	    EXCUSED(sim->counts, clients_lease, is_spared(sim, t))) {
 		return true;
 	}
 	if (may_stay(sim, k, t, strict) ||
-	    (sim->agent.status.phase == ROUTE_HELD &&
-	     check_is_held_key(sim, k))) {
+	    EXCUSED(sim->counts, held_delete,
+		    sim->agent.status.phase == ROUTE_HELD &&
+			check_is_held_key(sim, k))) {
 		return true;
 	}
 	(void)snprintf(why, cap, "%.*s: source lacks it, target has %.*s",
@@ -135,6 +147,16 @@ bool check_mirror(struct sim *sim, bool strict, char *why, size_t cap)
 		}
 	}
 	return true;
+}
+
+bool check_looks_equal(struct sim *sim, bool strict)
+{
+	struct sim_counts before = *sim->counts;
+	char why[256];
+	bool is_equal = check_mirror(sim, strict, why, sizeof why);
+
+	*sim->counts = before;
+	return is_equal;
 }
 
 /* ---- the lists ----------------------------------------------------------- */
@@ -298,7 +320,9 @@ static void check_conflict_list(struct sim *sim, const struct lists *l)
 	for (size_t i = 0; i < l->n_conflicts; i++) {
 		struct sim_key *k = sim_key_of_target(sim, l->conflicts[i].key);
 
-		if (k == NULL || (!k->touched && !k->orphan)) {
+		if (k == NULL ||
+		    (!k->touched &&
+		     !EXCUSED(sim->counts, orphan_conflict, k->orphan))) {
 			run_fail("G3: a conflict that was none: %.*s (%s)",
 				 (int)l->conflicts[i].key.n,
 				 (const char *)l->conflicts[i].key.p,
@@ -418,9 +442,12 @@ bool check_held_ok(struct sim *sim)
 	if (sim->conf.conflict == CONF_STOP) {
 		for (size_t i = 0; i < sim->n_keys; i++) {
 			if (sim->keys[i].touched || sim->keys[i].orphan) {
+				sim->counts->excused_hold_conflict++;
 				return true;
 			}
 		}
 	}
-	return may_hold_now(sim) || (sim->could_hold && count_extras(sim) > 0);
+	return EXCUSED(sim->counts, hold_deletes, may_hold_now(sim)) ||
+	       EXCUSED(sim->counts, hold_earlier_deletes,
+		       sim->could_hold && count_extras(sim) > 0);
 }

@@ -79,7 +79,7 @@ static void check_done(struct sim *sim)
 	trace("agent: done, %s, index %llu", kv_status_name(st->exit_status),
 	      (unsigned long long)st->end_index);
 	if (st->exit_status == KV_OK && st->held == NULL &&
-	    !sim->agent.dry_run && !sim->state_lost) {
+	    !sim->agent.dry_run) {
 		check_end_index(sim, st->end_index);
 	}
 }
@@ -151,10 +151,7 @@ static bool is_down(struct sim *sim)
 
 static bool mirrors(struct sim *sim, bool strict)
 {
-	char why[256];
-
-	return sim->sched.steps % 16 == 0 &&
-	       check_mirror(sim, strict, why, sizeof why);
+	return sim->sched.steps % 16 == 0 && check_looks_equal(sim, strict);
 }
 
 static bool is_held(const struct sim *sim)
@@ -264,7 +261,7 @@ static void rest_following(struct sim *sim)
 		fail_converge(sim, false, "after it was held");
 		return;
 	}
-	if (is_held(sim)) {
+	if (EXCUSED(sim->counts, hold_returned, is_held(sim))) {
 		return;
 	}
 	sim_run_for(sim, grace);
