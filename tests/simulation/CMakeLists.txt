@@ -73,20 +73,6 @@ kv_test(simulation/pair simulation ${SIM_MANY_DUO} --seeds 1..2000 --coverage --
 kv_test(simulation/pair-sanitized simulation duo --seeds 2001..2120 --enough 40)
 kv_test(simulation/replay simulation sim --seeds 1..40 --repeat)
 
-# Seeds that each found a fault which few others show.
-foreach(seed 7030822 7031070 7033788 7084409 7147775 7230954 8039878 8183109 20162935
-    40009821 40058998 82046582 310013179 330003160 340036947
-    360154606 410004623)
-  kv_test(simulation/seed-${seed} simulation ${SIM_MANY} --seed ${seed})
-endforeach()
-foreach(seed 7123479 7289574 8134916 9401686 9402356 10013015
-    11004193 40075057)
-  kv_test(simulation/pair-seed-${seed} simulation ${SIM_MANY_DUO} --seed ${seed})
-endforeach()
-foreach(seed 938945 939686 54017724 129772196 129772225 129772813)
-  kv_test(simulation/gather-seed-${seed} simulation ${SIM_MANY_GATHER} --seed ${seed})
-endforeach()
-
 # The search for a rare bug starts at a seed that has found it. If a change to the
 # agent alters that seed's run, the search goes on and only takes longer.
 set(FIRST_SEED_overtakes 212)

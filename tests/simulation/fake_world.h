@@ -376,8 +376,7 @@ void fake_settle(struct fake_world *w);
 
 /* Does the target take loose writes, and of how many ops? Other writes have at
  * least `least` ops. Drawn from numbers of its own: the other choices of a seed
- * stay. With the present streams, the single seeds in CMakeLists.txt draw none,
- * and so show what they are there for. */
+ * stay. */
 void fake_draw_loose(struct fake_kind *k, uint64_t seed, uint64_t stream,
 		     uint32_t least);
 

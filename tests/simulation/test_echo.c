@@ -10,6 +10,7 @@
 #include <cmocka.h>
 
 #include "agent/route/route_int.h"
+#include "agent/write/history.h"
 #include "lab.h"
 #include "store/base/log.h"
 
@@ -44,16 +45,12 @@ static unsigned times(const struct fake_world *w, const char *key,
 	return n;
 }
 
-/* The source puts /k, the agent writes it to the target and gets no answer. The
- * back route already has the echo, and waits with it. Then the source deletes
- * the key, and the target changes it. Returns how often the source had the old
- * value: more than once, if the echo was copied back. */
-static unsigned play(void)
+/* The source puts /k. The agent's write to the target will get no answer. */
+static struct lab *begin(void)
 {
 	struct lab_kind kind = {
 	    .told = true, .atomic = true, .at = true, .pair = true};
 	struct lab *l = test_calloc(1, sizeof *l);
-	unsigned n;
 
 	lab_init(l, &kind);
 	lab_put(&l->source, "/other", "1", FAKE_OWNER);
@@ -62,13 +59,25 @@ static unsigned play(void)
 	l->target.fate = FATE_DONE;
 	l->target.faults.lost_write = 1000;
 	lab_put(&l->source, "/k", "old", FAKE_OWNER);
+	return l;
+}
+
+static void until_echo_waits(struct lab *l)
+{
 	for (unsigned i = 0; list_empty(&l->back.route->env.pair.blocked);
 	     i++) {
 		assert_true(i < LAB_STEPS_MAX);
 		lab_step(l);
 	}
+}
+
+/* The target changes the key. Returns how often the source had the old value:
+ * more than once, if the echo was copied back. */
+static unsigned finish(struct lab *l)
+{
+	unsigned n;
+
 	l->target.faults.lost_write = 0;
-	lab_delete(&l->source, "/k", FAKE_OWNER);
 	lab_put(&l->target, "/k", "newer", FAKE_FOREIGN);
 	assert_true(lab_rest(l));
 	assert_true(lab_has(&l->source, "/k", "newer"));
@@ -78,6 +87,16 @@ static unsigned play(void)
 	region_free(&l->region);
 	test_free(l);
 	return n;
+}
+
+/* The back route already has the echo when the source deletes the key. */
+static unsigned play(void)
+{
+	struct lab *l = begin();
+
+	until_echo_waits(l);
+	lab_delete(&l->source, "/k", FAKE_OWNER);
+	return finish(l);
 }
 
 static void an_old_echo_is_ignored(void **state)
@@ -95,11 +114,43 @@ static void without_it_the_old_value_returns(void **state)
 	assert_int_equal(play(), 2);
 }
 
+static int stall_key(struct fake_world *w KV_UNUSED, enum fake_access access,
+		     struct slice key)
+{
+	if (access == FAKE_READS && slice_eq(key, slice_str("/k"))) {
+		return FAKE_STALLS;
+	}
+	return KV_OK;
+}
+
+/* The back route doubts its source's history, and its scan finds the echo. */
+static void a_scan_in_doubt_ignores_an_old_echo(void **state KV_UNUSED)
+{
+	struct lab *l = begin();
+	struct route *back = l->back.route;
+
+	forgets = false;
+	l->target.screen = stall_key;
+	until_echo_waits(l);
+	lab_delete(&l->source, "/k", FAKE_OWNER);
+	history_note(&back->env, HISTORY_DOUBTED, HISTORY_SAME);
+	route_reconcile(back);
+	for (unsigned i = 0; back->stage != STAGE_SEED; i++) {
+		assert_true(i < LAB_STEPS_MAX);
+		lab_step(l);
+	}
+	until_echo_waits(l);
+	assert_true(env_doubts_source(&back->env));
+	l->target.screen = NULL;
+	assert_int_equal(finish(l), 1);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(an_old_echo_is_ignored),
 	    cmocka_unit_test(without_it_the_old_value_returns),
+	    cmocka_unit_test(a_scan_in_doubt_ignores_an_old_echo),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);

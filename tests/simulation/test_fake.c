@@ -523,6 +523,34 @@ static void test_patience(void **state)
 	}
 }
 
+/* After a jump of the clock, the events that are due run in any order. */
+static void test_no_request_overtakes_an_overdue_write(void **state KV_UNUSED)
+{
+	for (uint64_t seed = 0; seed < 40; seed++) {
+		struct store_op op = put_op("/a", "late");
+		struct store_scan req = {.limit = 1};
+		struct lab lab;
+
+		open_lab(&lab, seed, "fake://target:1");
+		lab.target.kind.latency = 0;
+		lab.target.fate = FATE_LATER;
+		lab.target.faults.lost_write = 1000;
+		write_ops(&lab, &op, 1, 0);
+		lab.target.faults.lost_write = 0;
+		lab.sched.now_ms += 1000;
+		if (seed % 2 == 0) {
+			scan(&lab, &req);
+			assert_true(lab.page->n == 1 || lab.page->more);
+			store_page_free(lab.page);
+		} else {
+			op = put_op("/a", "next");
+			write_ops(&lab, &op, 1, 0);
+			assert_int_equal(lab.status, KV_KEY_EXISTS);
+		}
+		close_lab(&lab);
+	}
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -535,6 +563,7 @@ int main(void)
 	    cmocka_unit_test(test_watch_inferred),
 	    cmocka_unit_test(test_restore),
 	    cmocka_unit_test(test_patience),
+	    cmocka_unit_test(test_no_request_overtakes_an_overdue_write),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

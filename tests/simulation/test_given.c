@@ -136,6 +136,10 @@ static void later_changes_do_not_strand_the_value(void **state KV_UNUSED)
 	lab_put(&l->source, KEY, "brief", FAKE_OWNER);
 	l->target.screen = stall_writes;
 	run_for(l, 1000);
+	/* The change has left the key in the park. */
+	assert_non_null(l->route->follow.park.batch);
+	assert_int_not_equal(l->route->follow.park.batch->items[0].relevance,
+			     ITEM_BLANK);
 	/* The route finds the key absent long before its watch reports that. */
 	l->source.screen = stall_watches;
 	lab_put(&l->source, "/other", "2", FAKE_OWNER);
@@ -599,6 +603,26 @@ static void a_held_value_stays_if_the_key_is_parked(void **state KV_UNUSED)
 	hold_parked_key(false, "brief");
 }
 
+/* No other route claims the value that was read. One of them may just have
+ * replaced it, so only a second read shows that it is a client's. */
+static void a_tombstone_does_not_identify_a_value(void **state KV_UNUSED)
+{
+	struct lab *l = mirror_key(CONF_TARGET_WINS);
+	const struct route_env *env = &l->route->env;
+	struct state_row row = {.kind = STATE_ROW_OWNED,
+				.hash = kv_hash(slice_str("left"))};
+	struct reconcile_in in = {
+	    .row = &row,
+	    .target = {.present = true, .hash = row.hash, .version = {7, 0}}};
+	struct batch_item it = {.step = ITEM_READ};
+
+	assert_false(shared_must_wait(env, &it, &in));
+	row.kind = STATE_ROW_GONE;
+	assert_true(shared_must_wait(env, &it, &in));
+	assert_false(shared_must_wait(env, &it, &in));
+	free_lab(l);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -620,6 +644,7 @@ int main(void)
 	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
 	    cmocka_unit_test(another_routes_held_value_stays),
 	    cmocka_unit_test(a_held_value_stays_if_the_key_is_parked),
+	    cmocka_unit_test(a_tombstone_does_not_identify_a_value),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);

@@ -100,6 +100,7 @@ static void write_keys(struct fake_world *f, const char *keys,
 static void set_store(struct fake_world *f, const char *name, const char *value)
 {
 	SETTING("runs", f->kind.runs, bool)
+	SETTING("czxid", f->kind.czxid, bool)
 	SETTING("silent", f->kind.silent, bool)
 	SETTING("keeps_equal", f->kind.keeps_equal, bool)
 	SETTING("latency", f->kind.latency, unsigned)
@@ -114,6 +115,8 @@ static void set_store(struct fake_world *f, const char *name, const char *value)
 	if (is(name, "identity")) {
 		assert_true(strlen(value) < sizeof f->identity);
 		memcpy(f->identity, value, strlen(value) + 1);
+	} else if (is(name, "fate") && is(value, "never")) {
+		f->fate = FATE_NEVER;
 	} else if (is(name, "fate") && is(value, "done")) {
 		f->fate = FATE_DONE;
 	} else if (is(name, "fate") && is(value, "later")) {

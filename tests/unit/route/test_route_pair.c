@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "agent/route/route_int.h"
+#include "agent/write/reverse.h"
 #include "store/base/log.h"
 #include "tests/simulation/lab.h"
 
@@ -616,6 +617,98 @@ static void a_first_start_doubts_nothing(void **state)
 	end(l);
 }
 
+/* ---- what a route must not forget ---- */
+
+#define STEP_UNTIL(l, condition)                          \
+	for (unsigned steps = 0; !(condition); steps++) { \
+		assert_true(steps < LAB_STEPS_MAX);       \
+		lab_step(l);                              \
+	}
+
+/* If the write were not saved, both sides would seem to have changed. */
+static void the_route_that_ends_last_saves_its_write(void **state KV_UNUSED)
+{
+	struct lab *l = begin_equal();
+	struct harness *h = &l->harness;
+
+	harness_close_route(h, 1, 0);
+	STEP_UNTIL(l, h->routes[1].route == NULL);
+	lab_put(&l->source, "/a", "2", FAKE_OWNER);
+	STEP_UNTIL(l, lab_has(&l->target, "/a", "2"));
+	harness_close(h, 0);
+	STEP_UNTIL(l, harness_has_closed(h));
+	harness_exit(h);
+
+	lab_put(&l->target, "/a", "3", FAKE_FOREIGN);
+	lab_start(l);
+	assert_true(lab_rest(l));
+	assert_true(lab_has(&l->source, "/a", "3"));
+	end(l);
+}
+
+/* The back route has read a key of the source at `index`, and saves its row
+ * only now. Is the route asked to read that key again? */
+static bool late_row_is_rechecked(struct lab *l, uint64_t index)
+{
+	struct apply late = {.env = &l->back.route->env};
+	struct batch_item it = {.source_key = slice_str("/a"),
+				.has_row = true,
+				.row.kind = STATE_ROW_OWNED,
+				.target_index = index,
+				.target_at = index};
+
+	return reverse_must_recheck(&late, &it);
+}
+
+/* A row from before the scan or the checkpoint could hide a delete. */
+static void a_pause_keeps_how_far_the_source_was_read(void **state KV_UNUSED)
+{
+	struct lab *l = begin_equal();
+	uint64_t before = l->source.index;
+
+	assert_false(late_row_is_rechecked(l, before));
+	route_reconcile(l->route);
+	lab_delete(&l->source, "/a", FAKE_OWNER);
+	STEP_UNTIL(l, l->route->stage == STAGE_SEED);
+	give(l, ROUTE_ORDER_PAUSE);
+	give(l, ROUTE_ORDER_RESUME);
+	STEP_UNTIL(l, l->route->stage == STAGE_CHECK);
+	assert_true(late_row_is_rechecked(l, before));
+	assert_true(lab_rest(l));
+
+	before = l->source.index;
+	lab_delete(&l->source, "/b", FAKE_OWNER);
+	assert_true(lab_rest(l));
+	give(l, ROUTE_ORDER_PAUSE);
+	give(l, ROUTE_ORDER_RESUME);
+	STEP_UNTIL(l, l->route->stage == STAGE_CHECK);
+	assert_true(late_row_is_rechecked(l, before));
+	end(l);
+}
+
+/* With too many keys to read again, the route replaces its watch. Both watches
+ * use the same request, so no retry may begin while that is under way. */
+static void a_new_watch_waits_for_the_last_pull(void **state KV_UNUSED)
+{
+	struct lab *l = begin(&(struct lab_kind){.atomic = true, .pair = true});
+	struct route *r;
+
+	lab_put(&l->source, "/a", "1", FAKE_OWNER);
+	lab_start(l);
+	assert_true(lab_rest(l));
+	r = l->route;
+	STEP_UNTIL(l, r->follow.pulling);
+	r->env.reread.lost = true;
+	sched_post(r->env.sched, r->env.watch.task);
+	STEP_UNTIL(l, r->trouble.watch_lost);
+	assert_false(r->follow.pulling);
+
+	lab_put(&l->source, "/a", "2", FAKE_OWNER);
+	assert_true(lab_rest(l));
+	assert_true(lab_has(&l->target, "/a", "2"));
+	end(l);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -632,6 +725,9 @@ int main(void)
 	    cmocka_unit_test(the_last_write_is_looked_at),
 	    cmocka_unit_test(a_paused_direction_leaves_the_other),
 	    cmocka_unit_test(what_was_not_sent_is_not_done),
+	    cmocka_unit_test(the_route_that_ends_last_saves_its_write),
+	    cmocka_unit_test(a_pause_keeps_how_far_the_source_was_read),
+	    cmocka_unit_test(a_new_watch_waits_for_the_last_pull),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);

@@ -39,6 +39,7 @@ static void set_leases(struct world *w, const char *value)
 static void do_set(const char *name, const char *value)
 {
 	SETTING("one_shot", the_world()->one_shot, bool)
+	SETTING("dry_run", the_world()->dry_run, bool)
 	SETTING("reconciled", the_world()->reconciles, unsigned)
 	SETTING("hurry", PART(sched)->hurry, unsigned)
 	SETTING("target_max_value", (*PART(to))->caps.max_value, unsigned)
@@ -57,6 +58,8 @@ static void do_set(const char *name, const char *value)
 		PART(conf)->limit = CONF_LIMIT_ALL;
 	} else if (is(name, "verify_repair") && is(value, "yes")) {
 		PART(conf)->verify_repair = CONF_REPAIR_YES;
+	} else if (is(name, "drift") && is(value, "keep")) {
+		PART(conf)->drift = CONF_DRIFT_KEEP;
 	} else if (is(name, "conflict") && is(value, "stop")) {
 		PART(conf)->conflict = CONF_STOP;
 	} else {

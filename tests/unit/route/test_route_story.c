@@ -7,6 +7,7 @@
 
 #include <cmocka.h>
 
+#include "agent/route/route_int.h"
 #include "store/base/log.h"
 #include "tests/simulation/lab.h"
 
@@ -78,6 +79,9 @@ static void a_write_stops_the_scan(void **state)
 			step_until(l, is_held);
 			assert_true(lab_has(&l->target, "/a", "theirs"));
 			assert_true(lab_has(&l->target, "/x00", "theirs"));
+			/* The backlog may not write what was not compared. */
+			assert_false(
+			    seed_lend(&l->route->seed, slice_str("/x98")));
 			stopped += l->target.guards_failed > 0;
 		}
 		end(l);

@@ -29,6 +29,7 @@ struct world {
 	struct conf_route conf;
 	unsigned store_flags;
 	bool one_shot;
+	bool dry_run;
 	uint64_t timeout_ms;
 	struct state *state;
 	struct store_registry registry;
@@ -37,6 +38,7 @@ struct world {
 	struct route *route;
 	unsigned closing;
 	unsigned reconciles; /* times the phase was RECONCILING */
+	unsigned planned;    /* keys that dry runs have reported */
 };
 
 KV_UNUSED static void put(struct fake_world *w, const char *key,
@@ -124,6 +126,13 @@ KV_UNUSED static void changed(struct route *r, void *ctx)
 	w->reconciles += st.phase == ROUTE_RECONCILING;
 }
 
+KV_UNUSED static void count_planned(struct route *r KV_UNUSED,
+				    const struct route_plan *plan KV_UNUSED,
+				    void *ctx)
+{
+	((struct world *)ctx)->planned++;
+}
+
 KV_UNUSED static void start(struct world *w)
 {
 	struct kv_err err = {0};
@@ -131,6 +140,8 @@ KV_UNUSED static void start(struct world *w)
 				 .state = w->state,
 				 .conf = &w->conf,
 				 .follow = !w->one_shot,
+				 .dry_run = w->dry_run,
+				 .plan = count_planned,
 				 .timeout_ms = w->timeout_ms,
 				 .changed = changed,
 				 .ctx = w};

@@ -18,7 +18,8 @@ crash_in_write later; expect target.has_late_writes = 1
 
 define lose_answer FATE
 target set fate $1; target set lost_write 1000
-until stores.unknown_$1 > 0; target set lost_write 0
+let lost = stores.unknown_$1; until stores.unknown_$1 > $lost
+target set lost_write 0
 
 define ghosts_land
 until target.has_late_writes = 0
@@ -100,3 +101,47 @@ settle; expect why_deleted:/k = 'reported by the source'
 == a key that somebody else deleted first is not listed as deleted by the route
 lab; two_keys; target delete /k; source delete /k
 settle; expect why_deleted:/k = none
+
+== a delete whose answer was lost keeps its reason when a change ends the wait
+lab; two_keys; source delete /k; lose_answer later
+source put /k one; ghosts_land; expect /k = none
+source delete /k; settle; expect why_deleted:/k = 'reported by the source'
+
+== a key that is deleted, put and deleted in one batch counts twice towards max_delete
+lab relists; source put /third one; set max_delete 2; two_keys
+source delete /k; lose_answer done; expect /k = none
+source put /k two; lose_answer done; expect /k = two
+source delete /k; until /k = none; settle
+source delete /third; wait 1m; expect /third = one and held_keys = 1
+
+== a put that replaces a client's value is not taken for the ghost before it
+lab; two_keys; source put /new one; lose_answer later
+target put /new theirs; crash_in_write done
+expect /new = one and target.has_late_writes = 1
+source delete /new; start; ghosts_land
+wait 1m; expect /new = none and created:/new = 1
+
+== a put waits for a ghost whose version a restored target gives out again
+lab; target set czxid 1; two_keys; let backup = target.index
+source put /k two; settle; target rewind $backup
+source put /k three; crash_with_ghost
+source put /k four; start; ghosts_land; expect /k != three
+settle; expect /k = four
+
+== a released delete that waits for a ghost is not retried after a restart
+lab relists; set max_delete 0; two_keys
+source put /new one; lose_answer later; settle
+source delete /new; until phase = HELD
+ctl release; until log:'keys are deferred' = 1; crash
+start; until /new = none; expect log:'applying the held deletes' = 0
+
+== a held delete that is allowed while its key waits for a ghost is applied later
+lab relists; set max_delete 0; two_keys; source delete /k; until phase = HELD
+source put /k two; crash_in_write never; source delete /k
+set max_delete 1; start; wait 1m
+expect /k = none and log:'applying the held deletes' = 1
+
+== a skipped key that loses its lease arrives with the rest of its transaction
+set leases skip; two_keys; source put /k two^; lose_answer done
+source begin; source put /k three; source put /other three; source commit
+until /k = three; expect /other = three

@@ -52,3 +52,9 @@ lab; source put /a 'much more than the target can ever take'
 start; settle; expect quarantine = 1
 set target_max_value 64; wait 61m; settle
 expect /a != none and quarantine = 0
+
+== drift: keep does not hold back a value that the target has never had
+set drift keep; source put /k 1; start; settle
+set target_max_value 4; source put /k too-long; settle; expect quarantine = 1
+target put /k own; set target_max_value 64
+reconcile; wait 1m; expect /k = too-long
