@@ -12,11 +12,12 @@ endforeach()
 
 # An operator's random walk on a site: see walk.h.
 add_executable(walk walk_apps.c walk_check.c walk_command.c walk_drills.c
-  walk_faults.c walk_main.c walk_names.c
+  walk_compare.c walk_copies.c walk_faults.c walk_main.c walk_names.c
   walk_marks.c walk_members.c walk_operator.c walk_plan.c walk_plant.c walk_rollback.c walk_runbook.c
   walk_leaders.c walk_limits.c walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site sqlite_setup)
 foreach(call agent_open_pass decide_rescue mark_write_start marks_are_fresh rescue_add
+    batch_change
     ends_connected route_command route_health route_open row_compare sqlite3_step)
   target_link_options(walk PRIVATE -Wl,--wrap=${call})
 endforeach()
@@ -32,7 +33,8 @@ kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage 
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat --enough 8)
 
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
-    stale-look unsaved unrescued no-witness always-fine no-resume onto-itself)
+    stale-look unsaved unrescued no-witness always-fine no-resume onto-itself
+    dropped-delete)
   search_options(search ${plant} 3000)
   kv_test(simulation/walk-plant-${plant} simulation ${WALK_MANY} ${search})
 endforeach()

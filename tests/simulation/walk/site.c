@@ -133,6 +133,9 @@ struct process *site_spawn(struct machine *m, const char *fmt, ...)
 	va_end(args);
 	p->machine = m;
 	p->pid = ++s->last_pid;
+	region_grow(&s->region, (void **)&s->machine_of, &s->cap_machine_of,
+		    p->pid + 1, sizeof(struct machine *));
+	s->machine_of[p->pid] = m;
 	p->started_ms = site_now(s);
 	p->output = region_alloc(&s->region, 1);
 	trace("%s/%u$ kvmirror %s", m->name, p->pid, line);

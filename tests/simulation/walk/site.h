@@ -102,6 +102,8 @@ struct site {
 	struct process *running[SITE_PROCESSES];
 	size_t n_running;
 	unsigned last_pid;
+	struct machine **machine_of; /* by pid, also of ended processes */
+	size_t cap_machine_of;
 	struct slice fresh_state; /* a state file without routes */
 
 	/* Each may be NULL. */

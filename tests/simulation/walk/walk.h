@@ -16,6 +16,9 @@
  *   walk_faults.c   what goes wrong
  *   walk_marks.c    the marks and cut rows that exist
  *   walk_limits.c   what is not guaranteed after a restore
+ *   walk_excuses.h  why a check may accept what looks like a failure
+ *   walk_copies.c   when the excuse of a key begins and ends
+ *   walk_compare.c  compares a mirror with its primary
  *   walk_check.c    what must hold of each write, and of each switch
  *   walk_plant.c    bugs that are planted on purpose
  *
@@ -26,7 +29,7 @@
  *      or in a saved file, unless a fault itself destroyed it.
  *   3. `status` names the primary that the operator was told, and exit codes
  *      are true.
- *   4. Health is not "fine" for long while the mirror lacks values, or at
+ *   4. Health is not "fine" for long while the mirror lacks a change, or at
  *      a standby that could not take over.
  *   5. With both stores up, documented commands lead back to a mirror that
  *      follows. Only a fault, a pause or a failover takes a cutover's lead.
@@ -43,6 +46,7 @@
 #include <jansson.h>
 
 #include "site.h"
+#include "walk_excuses.h"
 
 #define WALK_TREES 2
 /* The most keys of a tree that change now and then, and that are heartbeats. */
@@ -110,12 +114,14 @@
 	X(claims_checked)     \
 	X(primaries_checked)  \
 	X(lacks_watched)      \
+	X(calm_comparisons)   \
 	X(mirrors_following)
 
 struct walk_counts {
 #define X(name) uint64_t name;
 	WALK_COUNT_MAP(X)
 #undef X
+	uint64_t excused[EXCUSE_END - 1]; /* without EXCUSE_NONE */
 };
 
 enum way { WAY_RUNNING, WAY_WAITING, WAY_FINISHED, WAY_FORGOTTEN };
@@ -132,10 +138,11 @@ struct trace_of_switch {
 struct value {
 	struct tree *tree;
 	size_t key;
-	bool is_owed; /* check 2 applies to it */
-	/* Only the mirror had its key when a ledger was lost, so it is foreign.
-	 */
-	bool is_orphan;
+	bool is_owed;		    /* check 2 applies to it */
+	bool is_replaced_at_mirror; /* by a client */
+	/* A route that may run the wrong way takes that client for an
+	 * application. */
+	bool looks_superseded;
 	/* A restore that broke no connection has taken its key from a store. */
 	bool is_lost_unseen;
 	bool has_been_at[2]; /* by site_world */
@@ -143,7 +150,12 @@ struct value {
 
 struct tree_key {
 	uint64_t changed_ms; /* in either store */
-	bool has_stray;	     /* a client has ever written it at the mirror */
+	/* By node: why its ledger may not know the mirror's copy. */
+	enum excuse unknown[SITE_MACHINES];
+	enum excuse unnoticed; /* why a route may miss that it differs */
+	bool has_drifted;      /* a client or a restore changed it last, at the
+				  mirror */
+	size_t left_alone;     /* the value that a cutover does not copy back */
 };
 
 /* The last successful switch, as the operator saw it. */
@@ -171,11 +183,11 @@ struct tree {
 	struct trace_of_switch marks[2]; /* now, by site_world */
 	struct trace_of_switch notices[2];
 	struct trace_of_switch newest; /* of all that the stores ever had */
-	bool is_waived;		       /* checks 1 and 3 */
+	enum excuse waiver;	       /* checks 1 and 3 */
 	bool primary_is_wiped;	       /* so the applications are down */
 	bool mirror_is_damaged;
-	/* Without its ledger, a route leaves keys that only the mirror has. */
-	bool may_have_leftovers;
+	uint64_t ledger_lost_ms;  /* the last time, on any machine */
+	uint64_t told_generation; /* `newest` when the primary was last set */
 };
 
 /* What a machine's configuration says. */
@@ -284,7 +296,6 @@ struct walk {
 	 * which had the same primary before. */
 	bool switched_together;
 	bool had_two_writers;	 /* of one tree, at the same time */
-	bool had_odd_settings;	 /* with which a mirror may differ for good */
 	bool checks_only_values; /* check 2, as a planted bug breaks others */
 };
 
@@ -312,6 +323,17 @@ static inline enum site_world other_side(enum site_world side)
 static inline enum site_world tree_mirror(const struct tree *t)
 {
 	return other_side(t->primary);
+}
+
+static inline bool tree_is_waived(const struct tree *t)
+{
+	return t->waiver != EXCUSE_NONE;
+}
+
+/* Why may the primary be another store than the operator believes? */
+static inline enum excuse tree_waiver(const struct tree *t)
+{
+	return t->is_undecided ? EXCUSE_UNDECIDED : t->waiver;
 }
 
 static inline bool walk_has_new_address(const struct walk *w)
@@ -457,14 +479,10 @@ struct tree *tree_of_key(struct walk *w, struct slice stored, size_t *key);
 size_t value_number(const struct fake_rev *r);
 bool value_is_saved(const struct walk *w, size_t number);
 bool value_exists(const struct walk *w, size_t number);
-/* Call this when a ledger is lost. */
-void values_note_orphans(struct walk *w);
 /* Sets value.is_lost_unseen, after such a restore. */
 void values_note_rewind(struct walk *w, enum site_world side);
-/* A cutover has left these values at its new primary, and copies none back. */
-void values_note_left_alone(struct walk *w, const struct tree *t);
 /* From now on, a route may take the mirror's clients for applications. */
-void tree_waive(struct walk *w, struct tree *t);
+void tree_waive(struct walk *w, struct tree *t, enum excuse why);
 /* Values that a fault has destroyed are owed no longer. */
 void values_write_off(struct walk *w);
 
@@ -499,6 +517,8 @@ void fault_restore_to(struct walk *w, enum site_world side,
 		      struct fake_moment to, bool gets_identity);
 /* Gives the agent the configuration of n->setup. */
 void node_reload(struct node *n);
+/* Writes that configuration, for the next start of the agent. */
+void node_set_up(struct node *n, struct setup setup);
 void fault_lose_state(struct node *n);
 /* Ends all outages, cuts and freezes. */
 void faults_heal(struct walk *w);
@@ -533,22 +553,70 @@ void limits_note_restore(struct walk *w, enum site_world side);
 /* Call this if its index has passed the former one before any agent saw it. */
 void limits_note_overtaken(struct walk *w, enum site_world side);
 /* May the copy of `value` be replaced unsaved, as nothing shows the restore? */
-bool limits_excuse_loss(const struct walk *w, size_t value, size_t new_value,
-			enum site_world source);
+enum excuse limits_excuse_loss(const struct walk *w, size_t value,
+			       size_t new_value, enum site_world source);
+
+/* ---- walk_copies.c ---- */
+
+/* No ledger may know what the mirror has at that key. */
+void copy_note_unknown(struct tree *t, size_t key, enum excuse why);
+/* The ledger of that node, or of every node, may be gone or outdated. */
+void copies_lose_ledger(const struct node *n, struct tree *t, enum excuse why);
+void copies_lose_ledgers(struct walk *w, struct tree *t, enum excuse why);
+/* Call this after a cutover: the keys that differ stay as they are. */
+void copies_note_left_alone(struct walk *w, struct tree *t, enum excuse why);
+/* The node makes a ledger for a new direction, which the others lack. */
+void copies_note_new_ledger(const struct node *n, struct tree *t);
+/* A route of that node has written the key at the mirror. */
+void copy_note_written(const struct node *n, struct tree *t, size_t key);
+/* Since that time, the route has caught up, has compared both stores in full,
+ * or has rejoined. This ends excuses of keys that have not changed meanwhile.
+ */
+void copies_note_adopted(const struct node *n, struct tree *t,
+			 uint64_t since_ms);
+void copies_note_compared(struct walk *w, struct tree *t, uint64_t since_ms);
+void copies_note_rejoin(const struct node *n, struct tree *t,
+			uint64_t since_ms);
+
+/* ---- walk_compare.c ---- */
+
+struct comparison {
+	uint64_t before_ms; /* only keys that last changed before; 0: all */
+	bool is_full;	    /* no difference may be unnoticed, or a conflict */
+	bool allows_held;   /* the route holds deletes, and says so */
+};
+
+struct verdict {
+	bool is_accepted;
+	char letter; /* if not: the name of a key that has no excuse */
+	enum excuse excuses[WALK_KEYS];
+};
+
+bool key_differs(const struct walk *w, const struct tree *t, size_t key);
+struct verdict tree_compare(const struct walk *w, const struct tree *t,
+			    struct comparison how);
+/* Is a full comparison accepted? This counts no excuse. */
+bool tree_is_mirrored(const struct walk *w, const struct tree *t);
+/* Adds a key that differs. */
+void verdict_add(struct verdict *v, size_t key, enum excuse why);
+/* Returns v->is_accepted, and if so counts the excuses. */
+bool walk_accepts(struct walk *w, const struct verdict *v);
 
 /* ---- walk_check.c ---- */
 
 void walk_fail(struct walk *w, int check, const char *fmt, ...) KV_PRINTF(3, 4);
+/* Call this only if a check would fail. Counts the excuse; false: it is none.
+ */
+bool walk_excuses(struct walk *w, enum excuse why);
 /* For fake_world.applied. */
 void check_each_write(struct fake_world *world, struct fake_key *key,
 		      const struct store_op *op, void *ctx);
-/* The first key in which the mirror differs, or WALK_KEYS. */
-size_t tree_first_difference(const struct walk *w, const struct tree *t);
 /* A cutover has exited with 0. Call this before tree_set_primary. */
-void check_cutover(struct walk *w, const struct tree *t);
-/* A failover to `side` has printed this. */
-void check_failover(struct walk *w, const struct tree *t, enum site_world side,
-		    const char *output);
+void check_cutover(struct walk *w, const struct command *c,
+		   const struct tree *t);
+/* The same for a failover to `side`. */
+void check_failover(struct walk *w, const struct command *c,
+		    const struct tree *t, enum site_world side);
 /* Call this after a fault: waives checks if no trace of a switch is left. */
 void check_traces(struct walk *w);
 

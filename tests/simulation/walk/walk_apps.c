@@ -78,19 +78,6 @@ bool value_exists(const struct walk *w, size_t number)
 	       value_is_saved(w, number);
 }
 
-void values_note_orphans(struct walk *w)
-{
-	for (size_t i = 1; i < w->n_values; i++) {
-		struct value *v = &w->values[i];
-		const struct tree *t = v->tree;
-
-		if (is_at(w, i, tree_mirror(t)) &&
-		    value_number(tree_rev(w, t, v->key, t->primary)) == 0) {
-			v->is_orphan = true;
-		}
-	}
-}
-
 void values_note_rewind(struct walk *w, enum site_world side)
 {
 	for (size_t i = 1; i < w->n_values; i++) {
@@ -104,23 +91,12 @@ void values_note_rewind(struct walk *w, enum site_world side)
 	}
 }
 
-void values_note_left_alone(struct walk *w, const struct tree *t)
-{
-	for (size_t key = 0; key < w->n_keys; key++) {
-		size_t value =
-		    value_number(tree_rev(w, t, key, tree_mirror(t)));
-
-		if (value != 0 && !is_at(w, value, t->primary)) {
-			w->values[value].is_orphan = true;
-		}
-	}
-}
-
 void values_write_off(struct walk *w)
 {
 	for (size_t i = 1; i < w->n_values; i++) {
 		if (w->values[i].is_owed && !value_exists(w, i)) {
 			trace("v%zu is destroyed, and not by kvmirror", i);
+			(void)walk_excuses(w, EXCUSE_DESTROYED_BY_FAULT);
 			w->values[i].is_owed = false;
 		}
 	}
@@ -178,21 +154,25 @@ static void supersede(struct walk *w, const struct tree *t, size_t key,
 	}
 }
 
-void tree_waive(struct walk *w, struct tree *t)
+void tree_waive(struct walk *w, struct tree *t, enum excuse why)
 {
-	t->is_waived = true;
+	t->waiver = why;
 	for (size_t key = 0; key < w->n_keys; key++) {
-		size_t value = value_number(tree_rev(w, t, key, t->primary));
+		struct value *v =
+		    &w->values[value_number(tree_rev(w, t, key, t->primary))];
 
-		if (t->keys[key].has_stray &&
-		    w->values[value].has_been_at[tree_mirror(t)]) {
-			w->values[value].is_owed = false;
+		if (v->is_replaced_at_mirror) {
+			v->looks_superseded = true;
 		}
 	}
 }
 
 void apps_write(struct walk *w, struct tree *t, size_t key, bool deletes)
 {
+	if (!deletes || tree_rev(w, t, key, t->primary) != NULL) {
+		t->keys[key].unnoticed = EXCUSE_NONE;
+		t->keys[key].has_drifted = false;
+	}
 	supersede(w, t, key, t->primary);
 	change(w, t, key, t->primary, deletes ? 0 : new_value(w, t, key));
 	w->counts->values_written++;
@@ -330,17 +310,30 @@ static bool may_stray(const struct walk *w, const struct tree *t)
 	       !is_down(w, tree_mirror(t));
 }
 
+static void note_replaced_at_mirror(struct walk *w, const struct tree *t,
+				    size_t key)
+{
+	bool may_run_wrong_way = w->checks_only_values || tree_is_waived(t);
+
+	for (size_t i = 1; i < w->n_values; i++) {
+		struct value *v = &w->values[i];
+
+		if (v->tree == t && v->key == key &&
+		    v->has_been_at[tree_mirror(t)]) {
+			v->is_replaced_at_mirror = true;
+			v->looks_superseded |= may_run_wrong_way;
+		}
+	}
+}
+
 static void write_stray(struct walk *w, struct tree *t, size_t key,
 			size_t number)
 {
-	/* A route that runs the wrong way takes this client for an application.
-	 */
-	if (w->checks_only_values || t->is_waived) {
-		supersede(w, t, key, tree_mirror(t));
-	}
+	note_replaced_at_mirror(w, t, key);
 	change(w, t, key, tree_mirror(t), number);
-	t->keys[key].has_stray = true;
-	t->may_have_leftovers = true;
+	t->keys[key].unnoticed = EXCUSE_DRIFT;
+	t->keys[key].has_drifted = true;
+	copy_note_unknown(t, key, EXCUSE_CLIENTS_KEY);
 	w->counts->stray_writes++;
 	values_write_off(w);
 }

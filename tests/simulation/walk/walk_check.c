@@ -22,6 +22,15 @@ void walk_fail(struct walk *w, int check, const char *fmt, ...)
 	run_fail("check %d: %s", check, text);
 }
 
+bool walk_excuses(struct walk *w, enum excuse why)
+{
+	if (why == EXCUSE_NONE) {
+		return false;
+	}
+	w->counts->excused[why - 1]++;
+	return true;
+}
+
 /* ---- each write ---- */
 
 /* So long after a switch, a write that was under way may still land. */
@@ -84,14 +93,20 @@ static bool is_handing_over(const struct walk *w, const struct tree *t)
 	       command_on(w, t, VERB_FORGET) != NULL;
 }
 
-static void check_primary(struct walk *w, const struct write *x)
+static enum excuse excuse_write(const struct walk *w, const struct write *x)
 {
-	const struct tree *t = x->tree;
-
-	if (t->is_undecided || t->is_waived || is_handing_over(w, t)) {
-		return;
+	if (is_handing_over(w, x->tree)) {
+		return EXCUSE_HANDING_OVER;
 	}
 	if (is_late_change(w, x)) {
+		return EXCUSE_LATE_CHANGE;
+	}
+	return tree_waiver(x->tree);
+}
+
+static void check_primary(struct walk *w, const struct write *x)
+{
+	if (walk_excuses(w, excuse_write(w, x))) {
 		return;
 	}
 	if (x->new_value == 0) {
@@ -103,6 +118,15 @@ static void check_primary(struct walk *w, const struct write *x)
 	}
 }
 
+static enum excuse excuse_loss(const struct walk *w, const struct write *x)
+{
+	if (w->values[x->old_value].looks_superseded) {
+		return EXCUSE_LOOKS_SUPERSEDED;
+	}
+	return limits_excuse_loss(w, x->old_value, x->new_value,
+				  other_side(x->side));
+}
+
 static void check_not_lost(struct walk *w, const struct write *x)
 {
 	if (x->old_value == 0 || !w->values[x->old_value].is_owed) {
@@ -110,12 +134,36 @@ static void check_not_lost(struct walk *w, const struct write *x)
 	}
 	if (value_is_saved(w, x->old_value)) {
 		w->counts->values_saved++;
-	} else if (limits_excuse_loss(w, x->old_value, x->new_value,
-				      other_side(x->side))) {
-		values_write_off(w);
-	} else if (!value_exists(w, x->old_value)) {
+		return;
+	}
+	if (value_exists(w, x->old_value)) {
+		return;
+	}
+	if (walk_excuses(w, excuse_loss(w, x))) {
+		w->values[x->old_value].is_owed = false;
+	} else {
 		walk_fail(w, 2, "the only copy of %.*s = v%zu is destroyed",
 			  SHOWN(x->stored->key), x->old_value);
+	}
+}
+
+static const struct node *node_of(const struct walk *w, unsigned pid)
+{
+	PRE(pid > 0 && pid <= w->site.last_pid);
+	return &w->nodes[w->site.machine_of[pid] - w->site.machines];
+}
+
+/* Copies of leased keys are outside the guarantee for the primary. */
+static void count_session_write(struct walk *w, struct slice key,
+				enum site_world side)
+{
+	struct slice name = slice_of(key.p + 1, key.n - 1);
+
+	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
+		if (side == t->primary &&
+		    slice_starts(name, slice_str(t->name))) {
+			(void)walk_excuses(w, EXCUSE_SESSION_KEY);
+		}
 	}
 }
 
@@ -140,6 +188,7 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 		return;
 	}
 	if (is_session_key(key->key)) {
+		count_session_write(w, key->key, side);
 		return;
 	}
 	x.tree = tree_of_key(w, key->key, &x.key);
@@ -157,55 +206,51 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 	w->values[x.new_value].has_been_at[side] = true;
 	if (side == x.tree->primary) {
 		check_primary(w, &x);
+	} else {
+		copy_note_written(node_of(w, world->sender), x.tree, x.key);
 	}
 	check_not_lost(w, &x);
 }
 
 /* ---- switches ---- */
 
-/* A key that only one store has may be foreign to the route: it was deleted at
- * the source, or the source lost it, while no ledger knew it, and a switch may
- * have followed. */
-static bool may_be_leftover(const struct walk *w, const struct tree *t,
-			    size_t value)
+/* Why may the new primary differ from what the command has seen or said? */
+static enum excuse excuse_command(const struct command *c, const struct tree *t)
 {
-	if (!t->may_have_leftovers && !w->had_odd_settings) {
-		return false;
+	if (c->accept) {
+		return EXCUSE_ACCEPTED;
 	}
-	return value == 0 || !w->values[value].is_owed ||
-	       w->values[value].is_orphan;
+	if (c->overlaps) {
+		return EXCUSE_COMMANDS_OVERLAP;
+	}
+	if (c->saw_restore) {
+		return EXCUSE_RESTORE_IN_COMMAND;
+	}
+	return tree_waiver(t);
 }
 
-size_t tree_first_difference(const struct walk *w, const struct tree *t)
+void check_cutover(struct walk *w, const struct command *c,
+		   const struct tree *t)
 {
-	for (size_t key = 0; key < w->n_keys; key++) {
-		size_t value = value_number(tree_rev(w, t, key, t->primary));
-		size_t copy = value_number(tree_rev(w, t, key, tree_mirror(t)));
+	struct verdict v =
+	    tree_compare(w, t, (struct comparison){.is_full = true});
 
-		if (value != copy && !may_be_leftover(w, t, value)) {
-			return key;
-		}
-	}
-	return WALK_KEYS;
-}
-
-void check_cutover(struct walk *w, const struct tree *t)
-{
-	size_t key = tree_first_difference(w, t);
-
-	if (key != WALK_KEYS && !t->is_waived) {
+	if (!walk_accepts(w, &v) && !walk_excuses(w, excuse_command(c, t))) {
 		walk_fail(w, 3,
 			  "cutover has succeeded, but /%s/%c differs at the "
 			  "new primary",
-			  t->name, (char)('a' + key));
+			  t->name, v.letter);
 	}
 }
 
 /* Has the store at `side` what the other one had at that moment, or what has
- * replaced it? */
-static bool is_complete(const struct walk *w, const struct tree *t,
-			enum site_world side, struct fake_moment moment)
+ * replaced it? The command has reported `n_named` keys as exceptions. */
+static bool is_complete(struct walk *w, const struct tree *t,
+			enum site_world side, struct fake_moment moment,
+			uint64_t n_named)
 {
+	struct verdict v = {.is_accepted = true};
+
 	for (size_t key = 0; key < w->n_keys; key++) {
 		const struct fake_key *old =
 		    tree_key(w, t, key, other_side(side));
@@ -213,44 +258,58 @@ static bool is_complete(const struct walk *w, const struct tree *t,
 		    old == NULL ? 0 : value_number(fake_then(old, moment));
 		size_t has = value_number(tree_rev(w, t, key, side));
 
-		if (had != 0 && w->values[had].is_owed && has < had &&
-		    !w->values[had].is_orphan && !t->keys[key].has_stray) {
-			return false;
+		if (!w->values[had].is_owed || has >= had) {
+			continue;
+		}
+		if (n_named > 0) {
+			n_named--;
+			verdict_add(&v, key, EXCUSE_NAMED_BY_FAILOVER);
+		} else {
+			verdict_add(&v, key, t->keys[key].unnoticed);
 		}
 	}
-	return true;
+	return walk_accepts(w, &v);
 }
 
 /* An index may have been used in several eras. One of them must bear it out. */
-static bool is_true_claim(const struct walk *w, const struct tree *t,
-			  enum site_world side, uint64_t index)
+static bool is_true_claim(struct walk *w, const struct tree *t,
+			  enum site_world side, uint64_t index,
+			  uint64_t n_named)
 {
 	const struct fake_world *old = &w->site.worlds[other_side(side)];
 
 	for (uint32_t era = 0; era <= old->era; era++) {
-		if (is_complete(w, t, side, (struct fake_moment){era, index})) {
+		if (is_complete(w, t, side, (struct fake_moment){era, index},
+				n_named)) {
 			return true;
 		}
 	}
 	return false;
 }
 
-void check_failover(struct walk *w, const struct tree *t, enum site_world side,
-		    const char *output)
+static uint64_t count_named_keys(const char *output)
+{
+	static const char label[] = "so missing or out of date: ";
+	const char *at = strstr(output, label);
+
+	return at == NULL ? 0 : strtoull(at + strlen(label), NULL, 10);
+}
+
+void check_failover(struct walk *w, const struct command *c,
+		    const struct tree *t, enum site_world side)
 {
 	static const char claim[] = "is complete up to index ";
-	const char *at = strstr(output, claim);
+	const char *at = strstr(c->process->output, claim);
 	uint64_t index;
 
-	if (at == NULL || w->had_odd_settings || t->is_waived) {
+	if (at == NULL) {
 		return;
-	}
-	if (strstr(output, "left alone since") != NULL) {
-		return; /* it has named the exceptions */
 	}
 	index = strtoull(at + strlen(claim), NULL, 10);
 	w->counts->claims_checked++;
-	if (!is_true_claim(w, t, side, index)) {
+	if (!is_true_claim(w, t, side, index,
+			   count_named_keys(c->process->output)) &&
+	    !walk_excuses(w, excuse_command(c, t))) {
 		walk_fail(w, 3,
 			  "failover calls the new primary of %s complete up to "
 			  "index %llu, and it is not",
@@ -263,10 +322,10 @@ void check_traces(struct walk *w)
 	for (size_t i = 0; i < w->n_trees; i++) {
 		struct tree *t = &w->trees[i];
 
-		if (!t->is_waived && !tree_has_trace(w, t)) {
+		if (!tree_is_waived(t) && !tree_has_trace(w, t)) {
 			trace("no trace of the last switch of %s is left",
 			      t->name);
-			tree_waive(w, t);
+			tree_waive(w, t, EXCUSE_WAIVED_NO_TRACE);
 		}
 	}
 }

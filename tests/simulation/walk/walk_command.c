@@ -158,7 +158,8 @@ static bool have_one_known_primary(const struct walk *w)
 {
 	const struct tree *t = w->trees;
 
-	if (walk_is_undecided(w) || t[0].is_waived || t[1].is_waived) {
+	if (walk_is_undecided(w) || tree_is_waived(&t[0]) ||
+	    tree_is_waived(&t[1])) {
 		return false;
 	}
 	return t[0].primary == t[1].primary;
@@ -174,8 +175,8 @@ static void note_start(struct walk *w, const struct command *c)
 		w->switched_together =
 		    c->n_trees > 1 && !c->overlaps && have_one_known_primary(w);
 	}
-	if (c->verb == VERB_FORGET && !c->dry_run) {
-		t->may_have_leftovers = true;
+	if (c->verb == VERB_REJOIN && !c->dry_run) {
+		copies_note_new_ledger(c->node, t);
 	}
 }
 
@@ -232,6 +233,7 @@ void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
 {
 	const struct fake_world *old = &w->site.worlds[other_side(side)];
 
+	t->told_generation = t->newest.generation;
 	if (side == t->primary) {
 		t->last.was_failover = t->last.was_failover || was_failover;
 		return;
@@ -245,17 +247,8 @@ void tree_set_primary(struct walk *w, struct tree *t, enum site_world side,
 				       .old_store = {old->era, old->index}};
 	t->mirror_is_damaged = t->primary_is_wiped;
 	t->primary_is_wiped = false;
-	t->is_waived = false;
+	t->waiver = EXCUSE_NONE;
 	for (size_t key = 0; key < w->n_keys; key++) {
-		size_t value = value_number(tree_rev(w, t, key, side));
-		size_t had =
-		    value_number(tree_rev(w, t, key, other_side(side)));
-
-		/* A cutover leaves a foreign key where it is. */
-		if (!was_failover && value != 0 && had == 0 &&
-		    t->may_have_leftovers) {
-			w->values[value].is_orphan = true;
-		}
 		t->keys[key].changed_ms = walk_now(w);
 	}
 }
@@ -266,19 +259,20 @@ static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 	    c->back || c->verb == VERB_FORGET ? SITE_EAST : SITE_WEST;
 	bool is_sure = !t->is_undecided && !c->overlaps && !c->saw_restore;
 
-	if (c->verb == VERB_CUTOVER && is_sure && !c->accept) {
-		check_cutover(w, t);
-	}
-	if (c->verb == VERB_FAILOVER && is_sure) {
-		check_failover(w, t, side, c->process->output);
-	}
-	if (c->verb != VERB_CUTOVER || c->accept) {
-		t->may_have_leftovers = true;
-	}
 	if (c->verb == VERB_CUTOVER) {
-		values_note_left_alone(w, t);
+		check_cutover(w, c, t);
+		copies_note_compared(w, t, c->process->started_ms);
+		copies_note_adopted(c->node, t, c->process->started_ms);
+		copies_note_new_ledger(c->node, t);
+		tree_set_primary(w, t, side, false);
+		copies_note_left_alone(w, t, EXCUSE_OLD_STORE_ONLY);
+	} else if (c->verb == VERB_FAILOVER) {
+		check_failover(w, c, t, side);
+		tree_set_primary(w, t, side, true);
+	} else {
+		tree_set_primary(w, t, side, true);
+		copies_lose_ledgers(w, t, EXCUSE_FORGOTTEN);
 	}
-	tree_set_primary(w, t, side, c->verb != VERB_CUTOVER);
 	/* A group's later routes may have only a pending mark so far. */
 	if (is_sure && c->n_trees > 1 && t->newest.primary != side) {
 		t->newest.generation++;
@@ -286,7 +280,7 @@ static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 		t->newest.way = WAY_RUNNING;
 	}
 	if (c->is_behind) {
-		tree_waive(w, t);
+		tree_waive(w, t, EXCUSE_WAIVED_CLOCK);
 	}
 	check_traces(w); /* a fault may have struck while the command ran */
 }
@@ -321,20 +315,27 @@ static bool outcome_is_unknown(const struct command *c)
 
 /* Only a fault, a pause or a failover takes the lead from a cutover that has
  * stopped the writers. */
+static enum excuse excuse_lost_lead(const struct walk *w,
+				    const struct command *c)
+{
+	for (size_t i = 0; i < c->n_trees; i++) {
+		if (c->is_overruled || c->trees[i]->has_local_pause) {
+			return EXCUSE_LEAD_OVERRULED;
+		}
+	}
+	if (walk_calm_since(w) >= c->process->started_ms) {
+		return EXCUSE_LEAD_LOST_IN_FAULT;
+	}
+	return EXCUSE_NONE;
+}
+
 static void check_lead_kept(struct walk *w, const struct command *c)
 {
 	const struct process *p = c->process;
 
-	for (size_t i = 0; i < c->n_trees; i++) {
-		if (c->trees[i]->has_local_pause) {
-			return;
-		}
-	}
-	if (c->is_overruled || walk_calm_since(w) >= p->started_ms) {
-		return;
-	}
 	if (strstr(p->output, "freeze:") != NULL &&
-	    strstr(p->output, "has lost the lead") != NULL) {
+	    strstr(p->output, "has lost the lead") != NULL &&
+	    !walk_excuses(w, excuse_lost_lead(w, c))) {
 		walk_fail(w, 5, "the cutover of %s has lost its lead in a calm",
 			  c->trees[0]->name);
 	}
@@ -355,6 +356,11 @@ static void take_result(struct walk *w, struct command *c)
 	w->counts->commands_failed += code == 3;
 	if (code == 0 && !c->dry_run) {
 		count_success(w->counts, c);
+	}
+	/* A rejoin also succeeds if it has nothing to do. */
+	if (code == 0 && strstr(c->process->output, "rejoined:") != NULL) {
+		copies_note_rejoin(c->node, c->trees[0],
+				   c->process->started_ms);
 	}
 	for (size_t i = 0; command_switches(c) && i < c->n_trees; i++) {
 		struct tree *t = c->trees[i];

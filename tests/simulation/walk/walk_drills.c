@@ -34,7 +34,10 @@ static void await_mirror(const struct drill *d, const char *after)
 	struct walk *w = d->w;
 
 	for (uint64_t ms = 0; ms < ARRIVAL_MS && !run_failed(); ms += 1000) {
-		if (tree_first_difference(w, d->tree) == WALK_KEYS) {
+		struct verdict v = tree_compare(
+		    w, d->tree, (struct comparison){.is_full = true});
+
+		if (walk_accepts(w, &v)) {
 			return;
 		}
 		walk_wait(w, 1000);
@@ -162,6 +165,11 @@ static bool awaits_segment(const struct drill *d, const struct node *n)
 	return awaits;
 }
 
+static enum excuse excuse_held(const struct view *v)
+{
+	return v->hold[0] == '\0' ? EXCUSE_NONE : EXCUSE_DELETE_HELD;
+}
+
 static void drill_empty_agent(const struct drill *d)
 {
 	struct walk *w = d->w;
@@ -185,7 +193,7 @@ static void drill_empty_agent(const struct drill *d)
 	/* The delete is inferred, so the fuse may hold it. */
 	status_look(d->second, views);
 	if (copy_of_first_key(d) != 0 &&
-	    views[d->tree - w->trees].hold[0] == '\0') {
+	    !walk_excuses(w, excuse_held(&views[d->tree - w->trees]))) {
 		walk_fail(w, 6, "an agent without a ledger has lost a delete");
 	}
 	w->counts->ledger_drills++;
@@ -209,7 +217,13 @@ static void drill_reused_key(const struct drill *d)
 	}
 	walk_wait(w, SETTLE_MS);
 	if (copy_of_first_key(d) != 0) {
-		return; /* the fuse holds the delete */
+		struct view views[WALK_TREES];
+
+		status_look(d->second, views);
+		if (!walk_excuses(w, excuse_held(&views[d->tree - w->trees]))) {
+			walk_fail(w, 6, "a delete is neither copied nor held");
+		}
+		return;
 	}
 	apps_put_stray(w, d->tree, 0);
 	theirs = copy_of_first_key(d);
@@ -242,8 +256,8 @@ void drills_run(struct walk *w)
 			  .first = &w->nodes[0],
 			  .second = &w->nodes[1]};
 
-	if (!w->has_ha || w->n_nodes < 2 || w->had_odd_settings ||
-	    d.tree->is_waived || d.tree->primary_is_wiped) {
+	if (!w->has_ha || w->n_nodes < 2 || tree_is_waived(d.tree) ||
+	    d.tree->primary_is_wiped) {
 		return;
 	}
 	trace("the operator prepares a drill");
@@ -255,8 +269,7 @@ void drills_run(struct walk *w)
 	apps_write(w, d.tree, 0, false);
 	walk_wait(w, SETTLE_MS);
 	if (!is_ready(&d, d.first) || !is_ready(&d, d.second) ||
-	    w->writes_left > 0 ||
-	    tree_first_difference(w, d.tree) != WALK_KEYS) {
+	    w->writes_left > 0 || !tree_is_mirrored(w, d.tree)) {
 		return;
 	}
 	if (walk_one_in(w, 3)) {

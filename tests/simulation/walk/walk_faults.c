@@ -23,13 +23,6 @@ static uint64_t draw_end(struct walk *w)
 	return walk_now(w) + 1 + walk_pick(w, longest_ms[walk_pick(w, 4)]);
 }
 
-static void allow_leftovers(struct walk *w)
-{
-	for (size_t i = 0; i < w->n_trees; i++) {
-		w->trees[i].may_have_leftovers = true;
-	}
-}
-
 /* ---- processes ---- */
 
 static void kill_agent(struct node *n)
@@ -218,11 +211,23 @@ static struct fake_moment draw_moment(struct walk *w,
 	return (struct fake_moment){world->txs[i].era, world->txs[i].index};
 }
 
+static void note_restored_copies(const struct walk *w, struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		const struct fake_key *k = tree_key(w, t, key, tree_mirror(t));
+
+		if (k != NULL && value_number(fake_now(k)) !=
+				     value_number(fake_now(k) - 1)) {
+			copy_note_unknown(t, key, EXCUSE_REAPPEARED);
+			t->keys[key].has_drifted = true;
+		}
+	}
+}
+
 static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
 {
 	marks_refresh(w, side);
 	values_write_off(w);
-	allow_leftovers(w);
 	for (size_t i = 0; i < WALK_COMMANDS; i++) {
 		w->commands[i].saw_restore = true;
 	}
@@ -233,6 +238,7 @@ static void note_restore(struct walk *w, enum site_world side, bool is_wipe)
 			t->primary_is_wiped = t->primary_is_wiped || is_wipe;
 			w->counts->primaries_wiped += is_wipe;
 		} else {
+			note_restored_copies(w, t);
 			t->mirror_is_damaged = true;
 			w->counts->mirrors_wiped += is_wipe;
 			w->counts->mirrors_restored += !is_wipe;
@@ -330,8 +336,9 @@ static bool replace_state(struct node *n, struct slice state)
 	}
 	node_kill(n);
 	n->machine->state = state;
-	allow_leftovers(n->w);
-	values_note_orphans(n->w);
+	for (size_t i = 0; i < n->w->n_trees; i++) {
+		copies_lose_ledger(n, &n->w->trees[i], EXCUSE_STATE_LOST);
+	}
 	check_traces(n->w);
 	return true;
 }
@@ -370,6 +377,19 @@ void node_reload(struct node *n)
 	}
 }
 
+void node_set_up(struct node *n, struct setup setup)
+{
+	struct walk *w = n->w;
+
+	for (size_t i = 0; i < w->n_trees; i++) {
+		if (setup.names[i] != n->setup.names[i]) {
+			copies_lose_ledger(n, &w->trees[i], EXCUSE_RENAMED);
+		}
+	}
+	n->setup = setup;
+	node_write_conf(n);
+}
+
 /* All agents end before any has the new addresses and names of `from`. */
 static void roll_out(struct walk *w, const struct node *from)
 {
@@ -380,8 +400,7 @@ static void roll_out(struct walk *w, const struct node *from)
 
 		node_kill(n);
 		setup.settings = n->setup.settings;
-		n->setup = setup;
-		node_write_conf(n);
+		node_set_up(n, setup);
 	}
 }
 
@@ -399,6 +418,16 @@ static bool is_recognizable(const struct walk *w, enum site_world side)
 	return world->kind.at && world->era == 0 && world->compacted == 0;
 }
 
+static void note_move(struct walk *w, enum site_world side)
+{
+	if (is_recognizable(w, side)) {
+		return;
+	}
+	for (size_t i = 0; i < w->n_trees; i++) {
+		copies_lose_ledgers(w, &w->trees[i], EXCUSE_STORE_MOVED);
+	}
+}
+
 /* The store moves, or is rebuilt elsewhere, or one machine gets another address
  * of it. */
 static void move_store(struct node *n)
@@ -411,9 +440,7 @@ static void move_store(struct node *n)
 	w->had_alias = w->had_alias || is_alias;
 	check_traces(w);
 	w->counts->stores_moved++;
-	if (!is_recognizable(w, side)) {
-		allow_leftovers(w);
-	}
+	note_move(w, side);
 	n->setup.ports[side]++;
 	if (is_alias) {
 		node_reload(n);
@@ -423,6 +450,7 @@ static void move_store(struct node *n)
 	w->site.worlds[side].first_port = n->setup.ports[side];
 	if (walk_one_in(w, 2)) {
 		fault_restore(w, side);
+		note_move(w, side);
 	}
 	roll_out(w, n);
 }
@@ -430,15 +458,15 @@ static void move_store(struct node *n)
 static void rename_route(struct node *n)
 {
 	struct walk *w = n->w;
-	unsigned *name;
+	size_t tree;
 
 	if (!w->renames) {
 		return;
 	}
 	w->counts->routes_renamed++;
-	allow_leftovers(w);
-	name = &n->setup.names[walk_pick(w, w->n_trees)];
-	*name = (*name + 1) % 3;
+	tree = walk_pick(w, w->n_trees);
+	n->setup.names[tree] = (n->setup.names[tree] + 1) % 3;
+	copies_lose_ledger(n, &w->trees[tree], EXCUSE_RENAMED);
 	if (walk_one_in(w, 2)) {
 		/* With `ha`, each name has a lock of its own. */
 		w->had_two_writers = w->had_two_writers || w->has_ha;

@@ -74,31 +74,61 @@ static bool looks_rewritten(const struct fake_key *k, size_t value,
 	return restored->era != lost->era && restored->index > lost->index;
 }
 
-bool limits_excuse_loss(const struct walk *w, size_t value, size_t new_value,
-			enum site_world source)
+enum excuse limits_excuse_loss(const struct walk *w, size_t value,
+			       size_t new_value, enum site_world source)
 {
 	const struct value *v = &w->values[value];
 	const struct fake_key *k = tree_key(w, v->tree, v->key, source);
 
 	if (count_witnesses(w, v->tree, source) > 0) {
-		return false;
+		return EXCUSE_NONE;
 	}
-	return looks_deleted(v, new_value) ||
-	       looks_rewritten(k, value, new_value);
+	if (looks_deleted(v, new_value)) {
+		return EXCUSE_LOOKS_DELETED;
+	}
+	if (looks_rewritten(k, value, new_value)) {
+		return EXCUSE_LOOKS_REWRITTEN;
+	}
+	return EXCUSE_NONE;
 }
 
 /* At a mirror, such a second restore looks like the writes of a client. */
+static void note_newer_copies(const struct walk *w, struct tree *t)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		const struct fake_rev *now =
+		    tree_rev(w, t, key, tree_mirror(t));
+
+		if (now != NULL && now[-1].present &&
+		    now->index > now[-1].index) {
+			t->keys[key].unnoticed = EXCUSE_MIRROR_LOOKS_EDITED;
+		}
+	}
+}
+
+/* A route that resumes from etcd samples the keys that it mirrors. A deleted
+ * key that the restore brings back is not among them. */
+static void note_revived_keys(const struct walk *w, struct tree *t)
+{
+	if (!w->site.worlds[t->primary].kind.at) {
+		return;
+	}
+	for (size_t key = 0; key < w->n_keys; key++) {
+		const struct fake_rev *now = tree_rev(w, t, key, t->primary);
+
+		if (now != NULL && !now[-1].present) {
+			t->keys[key].unnoticed = EXCUSE_NOT_IN_SAMPLE;
+		}
+	}
+}
+
 void limits_note_restore(struct walk *w, enum site_world side)
 {
 	for (struct tree *t = w->trees; t < w->trees + w->n_trees; t++) {
-		for (size_t key = 0; key < w->n_keys && side != t->primary;
-		     key++) {
-			const struct fake_rev *now = tree_rev(w, t, key, side);
-
-			if (now != NULL && now[-1].present &&
-			    now->index > now[-1].index) {
-				t->keys[key].has_stray = true;
-			}
+		if (side == t->primary) {
+			note_revived_keys(w, t);
+		} else {
+			note_newer_copies(w, t);
 		}
 	}
 }
@@ -113,7 +143,7 @@ static void note_reused_indexes(const struct walk *w, struct tree *t)
 
 		if (lost != NULL &&
 		    tree_rev(w, t, key, t->primary)->index == lost->index) {
-			t->keys[key].has_stray = true;
+			t->keys[key].unnoticed = EXCUSE_REUSED_INDEX;
 		}
 	}
 }
@@ -124,14 +154,13 @@ static void note_single_loss(const struct walk *w, struct tree *t)
 	size_t n_different = 0, last = 0;
 
 	for (size_t key = 0; key < w->n_keys; key++) {
-		if (value_number(tree_rev(w, t, key, t->primary)) !=
-		    value_number(tree_rev(w, t, key, tree_mirror(t)))) {
+		if (key_differs(w, t, key)) {
 			n_different++;
 			last = key;
 		}
 	}
 	if (n_different == 1 && tree_rev(w, t, last, tree_mirror(t)) == NULL) {
-		t->keys[last].has_stray = true;
+		t->keys[last].unnoticed = EXCUSE_SINGLE_LOSS;
 	}
 }
 

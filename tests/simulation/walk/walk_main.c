@@ -63,9 +63,12 @@ static uint64_t run(const struct seeds_run *seed)
 	return outcome;
 }
 
+#define EXCUSE_NAME(constant, name) "excused_" #name,
+
 int main(int argc, char **argv)
 {
-	static const char *const counters[] = {WALK_COUNT_MAP(SEEDS_NAME)};
+	static const char *const counters[] = {WALK_COUNT_MAP(SEEDS_NAME)
+						   EXCUSE_MAP(EXCUSE_NAME)};
 	const struct simulation walk = {.name = "walk",
 					.run = run,
 					.plants = plant_names,

@@ -24,7 +24,7 @@ static bool has_one_primary(const struct walk *w)
 	for (size_t i = 0; i < w->n_trees; i++) {
 		const struct tree *t = &w->trees[i];
 
-		if (t->primary != w->trees[0].primary || t->is_waived ||
+		if (t->primary != w->trees[0].primary || tree_is_waived(t) ||
 		    t->is_undecided || t->primary_is_wiped) {
 			return false;
 		}
@@ -101,7 +101,7 @@ void names_repoint(struct walk *w)
 	/* Until the proof, a route takes the primary for a new target, and
 	 * forgets the keys that are deleted there. */
 	for (size_t i = 0; i < w->n_trees; i++) {
-		w->trees[i].may_have_leftovers = true;
+		copies_lose_ledgers(w, &w->trees[i], EXCUSE_ONTO_ITSELF);
 	}
 	if (!run_failed()) {
 		runbook_recover(w);

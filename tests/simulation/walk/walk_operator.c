@@ -189,9 +189,6 @@ static void start_agent(struct walk *w)
 	bool is_needed = !node_has_agent(usual_node(w));
 
 	if (!n->wants_agent && (w->has_ha || is_needed || walk_one_in(w, 3))) {
-		for (size_t i = 0; !w->has_ha && i < w->n_trees; i++) {
-			w->trees[i].may_have_leftovers |= w->n_nodes > 1;
-		}
 		node_start(n, 0);
 	}
 }
@@ -202,8 +199,7 @@ static void look_around(struct walk *w)
 	for (size_t i = 0; i < w->n_trees; i++) {
 		struct tree *t = &w->trees[i];
 
-		if (!t->primary_is_wiped &&
-		    tree_first_difference(w, t) == WALK_KEYS) {
+		if (!t->primary_is_wiped && tree_is_mirrored(w, t)) {
 			t->mirror_is_damaged = false;
 		}
 	}

@@ -82,7 +82,6 @@ const char *plan_draw_settings(struct walk *w)
 	if (!walk_one_in(w, 6)) {
 		return usual[walk_pick(w, KV_COUNT(usual))];
 	}
-	w->had_odd_settings = true;
 	return odd[walk_pick(w, KV_COUNT(odd))];
 }
 

@@ -28,6 +28,8 @@
 	X(UNSAVED, "unsaved")                                                \
 	/* A route does not save the value of one key. */                    \
 	X(UNRESCUED, "unrescued")                                            \
+	/* The way back ignores the deletes of one key in its watch. */      \
+	X(DROPPED_DELETE, "dropped-delete")                                  \
 	/* A key of the source that is older than its row proves nothing. */ \
 	X(NO_WITNESS, "no-witness")                                          \
 	/* The marks are never read, so routes run the wrong way. It breaks  \
@@ -130,6 +132,36 @@ void __wrap_decide_rescue(struct batch *b, struct batch_item *it,
 	bool skips = planted == UNRESCUED && slice_eq(it->key, slice_str("/b"));
 
 	__real_decide_rescue(b, it, skips ? SAVE_NOT : need, old);
+}
+
+/* ---- the way back ---- */
+
+static bool all_trees_have_moved(void)
+{
+	for (size_t i = 0; i < walk->n_trees; i++) {
+		if (walk->trees[i].primary != SITE_WEST) {
+			return false;
+		}
+	}
+	return true;
+}
+
+/* The ledger keeps its row, so any full comparison repairs the damage. */
+WRAPPED(struct batch_item *, batch_change, struct batch *b, struct slice key,
+	struct slice source_key, struct content content, bool is_delete,
+	uint64_t index, bool *found);
+struct batch_item *__wrap_batch_change(struct batch *b, struct slice key,
+				       struct slice source_key,
+				       struct content content, bool is_delete,
+				       uint64_t index, bool *found)
+{
+	if (planted == DROPPED_DELETE && is_delete &&
+	    slice_eq(key, slice_str("/b")) && all_trees_have_moved()) {
+		trace("the planted bug drops a delete");
+		key = source_key = slice_str("/none");
+	}
+	return __real_batch_change(b, key, source_key, content, is_delete,
+				   index, found);
 }
 
 /* ---- a restored source ---- */

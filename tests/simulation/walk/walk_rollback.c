@@ -98,12 +98,11 @@ static bool is_mirrored(struct node *n, const struct tree *t)
 	struct view views[WALK_TREES];
 	const struct view *v = &views[t - w->trees];
 
-	if (t->is_waived || w->writes_left > 0) {
+	if (tree_is_waived(t) || w->writes_left > 0) {
 		return false;
 	}
 	status_look(n, views);
-	return v->is_fine && v->way == WAY_RUNNING &&
-	       tree_first_difference(w, t) == WALK_KEYS;
+	return v->is_fine && v->way == WAY_RUNNING && tree_is_mirrored(w, t);
 }
 
 void rollback_run(struct walk *w)

@@ -19,9 +19,6 @@ struct node *runbook_ensure_agent(struct walk *w)
 			return &w->nodes[i];
 		}
 	}
-	for (size_t i = 0; i < w->n_trees; i++) {
-		w->trees[i].may_have_leftovers |= w->n_nodes > 1;
-	}
 	node_start(n, 0);
 	return n;
 }
@@ -57,12 +54,21 @@ static void take_primary(struct walk *w, struct tree *t, enum site_world side)
 {
 	/* A backup may bring back a switch that was lost. A paused route with
 	 * other addresses learns of one only when it runs. */
-	bool may_not_know = t->is_waived || walk_has_new_address(w);
+	bool may_not_know = tree_is_waived(t) || walk_has_new_address(w);
 	bool stays_waived = may_not_know && t->newest.primary != side;
+	enum excuse waiver =
+	    tree_is_waived(t) ? t->waiver : EXCUSE_WAIVED_ADDRESS;
+	bool may_have_switched =
+	    side != t->primary || t->newest.generation != t->told_generation;
 
-	t->may_have_leftovers = true;
 	tree_set_primary(w, t, side, false);
-	t->is_waived = t->is_waived || stays_waived;
+	if (may_have_switched) {
+		copies_lose_ledgers(w, t, EXCUSE_UNSEEN_SWITCH);
+		copies_note_left_alone(w, t, EXCUSE_UNSEEN_SWITCH);
+	}
+	if (stays_waived) {
+		t->waiver = waiver;
+	}
 	check_traces(w); /* only this machine may know of the switch */
 }
 
@@ -70,7 +76,8 @@ void runbook_decide(struct walk *w)
 {
 	struct node *n = runbook_ensure_agent(w);
 	struct view views[WALK_TREES];
-	bool is_waived = w->trees[0].is_waived || w->trees[1].is_waived;
+	enum excuse waiver =
+	    w->trees[tree_is_waived(&w->trees[0]) ? 0 : 1].waiver;
 
 	trace("the operator waits until status shows the direction");
 	await_settled(w);
@@ -80,13 +87,14 @@ void runbook_decide(struct walk *w)
 
 		if (!views[i].is_known) {
 			walk_fail(w, 5, "status does not show %s", t->name);
-		} else if (t->is_undecided || t->is_waived) {
+		} else if (t->is_undecided || tree_is_waived(t)) {
 			take_primary(w, t, views[i].primary);
 			t->is_undecided = false;
 		}
 	}
-	if (w->switched_together && !is_waived &&
-	    w->trees[0].primary != w->trees[1].primary) {
+	if (w->switched_together &&
+	    w->trees[0].primary != w->trees[1].primary &&
+	    !walk_excuses(w, waiver)) {
 		walk_fail(w, 3,
 			  "a cutover of two routes has switched only one");
 	}
@@ -117,40 +125,56 @@ static void tidy_up(struct walk *w, struct node *first)
 		} else if (memcmp(&n->setup, &setup,
 				  offsetof(struct setup, settings)) != 0 ||
 			   n->setup.settings[0] != '\0') {
-			n->setup = setup;
-			node_write_conf(n);
+			node_set_up(n, setup);
 			node_stop(n);
 		}
 	}
 }
 
-static bool has_stray(const struct walk *w, const struct tree *t)
+/* Do keys differ, and only such as the route cannot notice? With any other
+ * difference, a reconcile would hide that the route has dropped a change. */
+static bool needs_reconcile(struct walk *w, const struct tree *t)
 {
-	for (size_t key = 0; key < w->n_keys; key++) {
-		if (t->keys[key].has_stray) {
-			return true;
-		}
-	}
-	return false;
+	struct verdict v = tree_compare(w, t, (struct comparison){0});
+
+	return !tree_is_mirrored(w, t) && walk_accepts(w, &v);
 }
 
-/* A new value must arrive, too. */
-static bool follows(struct walk *w, struct tree *t, const struct view *v)
+static bool is_equal(const struct walk *w, const struct tree *t)
 {
+	struct verdict v =
+	    tree_compare(w, t, (struct comparison){.is_full = true});
+
+	if (!v.is_accepted) {
+		trace("the mirror differs in /%s/%c", t->name, v.letter);
+	}
+	return v.is_accepted;
+}
+
+/* A new value and a delete must arrive, too. They are made only once the stores
+ * are equal, as they could replace a change that was dropped. */
+static bool follows(struct node *n, struct tree *t, const struct view *v)
+{
+	struct walk *w = n->w;
+	uint64_t since_ms = walk_now(w);
+	struct verdict verdict;
 	size_t key;
 
 	if (strcmp(v->phase, "FOLLOWING") != 0 || t->is_undecided ||
-	    t->primary_is_wiped) {
+	    t->primary_is_wiped || !is_equal(w, t)) {
 		return false;
 	}
-	apps_write(w, t, walk_pick(w, w->n_keys), false);
+	key = walk_pick(w, w->n_keys);
+	apps_write(w, t, key, false);
 	walk_wait(w, COPY_MS);
-	key = tree_first_difference(w, t);
-	if (key != WALK_KEYS) {
-		trace("the mirror differs in /%s/%c", t->name,
-		      (char)('a' + key));
+	if (!is_equal(w, t)) {
+		return false;
 	}
-	return key == WALK_KEYS;
+	copies_note_adopted(n, t, since_ms);
+	apps_write(w, t, (key + 1) % w->n_keys, true);
+	walk_wait(w, COPY_MS);
+	verdict = tree_compare(w, t, (struct comparison){.is_full = true});
+	return walk_accepts(w, &verdict);
 }
 
 static bool is_empty(const struct walk *w, const struct tree *t,
@@ -185,7 +209,7 @@ static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 	} else if (v->hold[0] != '\0') {
 		c->verb = VERB_RELEASE;
 		(void)snprintf(c->hold, sizeof c->hold, "%s", v->hold);
-	} else if (has_stray(w, t) || w->had_odd_settings) {
+	} else if (needs_reconcile(w, t)) {
 		c->verb = VERB_RECONCILE;
 	} else {
 		return false;
@@ -243,13 +267,14 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 	if (!v->is_known) {
 		return false;
 	}
-	if (t->is_waived && v->primary != t->primary) {
+	if (tree_is_waived(t) && v->primary != t->primary) {
 		take_primary(w, t, v->primary);
 	}
 	if (v->way == WAY_FINISHED && !t->primary_is_wiped) {
-		return true; /* the operator has given up the mirror */
+		/* The operator has given up the mirror. */
+		return walk_excuses(w, EXCUSE_FINISHED);
 	}
-	if (follows(w, t, v)) {
+	if (follows(n, t, v)) {
 		w->counts->mirrors_following++;
 		return true;
 	}

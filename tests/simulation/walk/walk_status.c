@@ -13,6 +13,9 @@
 /* A standby notices within this time that it could not work: two `ttl`. */
 #define UNFIT_MS 20000
 
+/* Without trouble, a change has arrived after this time. */
+#define CAUGHT_UP_MS 100000
+
 #define ADVICE_MAX 8
 
 /* ---- status --json ---- */
@@ -129,6 +132,15 @@ static bool has_same_routes(const struct walk *w)
 	return !walk_has_new_address(w);
 }
 
+/* Why may a standby be unfit, or a route have no leader? */
+static enum excuse excuse_standby(const struct walk *w)
+{
+	if (!is_settled(w)) {
+		return EXCUSE_NOT_SETTLED;
+	}
+	return has_same_routes(w) ? EXCUSE_NONE : EXCUSE_OTHER_ROUTES;
+}
+
 static void check_standby(const struct node *n, const struct view *v)
 {
 	struct walk *w = n->w;
@@ -141,7 +153,7 @@ static void check_standby(const struct node *n, const struct view *v)
 		walk_fail(w, 4, "the standby on %s is fine, but could not work",
 			  n->machine->name);
 	}
-	if (v->is_unfit && is_settled(w) && has_same_routes(w)) {
+	if (v->is_unfit && !walk_excuses(w, excuse_standby(w))) {
 		walk_fail(w, 4,
 			  "the standby on %s could work, but denies it: %s",
 			  n->machine->name, v->trouble);
@@ -150,12 +162,49 @@ static void check_standby(const struct node *n, const struct view *v)
 
 /* A machine with other names or addresses may stand by for a switched route,
  * and so has no next leader. It must not call that fine. */
-static bool shows_former_leader(const struct walk *w, const struct view *v)
+static bool shows_former_leader(struct walk *w, const struct view *v)
 {
-	bool has_next_leader = is_settled(w) && has_same_routes(w);
-
 	return strcmp(v->phase, "CLOSED") == 0 &&
-	       (v->is_fine || has_next_leader);
+	       (v->is_fine || !walk_excuses(w, excuse_standby(w)));
+}
+
+/* Why may `status` name another primary than the operator was told? */
+static enum excuse excuse_direction(const struct walk *w, const struct tree *t,
+				    const struct view *v)
+{
+	if (!is_settled(w)) {
+		return EXCUSE_NOT_SETTLED;
+	}
+	/* A machine with other addresses may not learn of a switch. That does
+	 * no harm as long as it copies nothing. */
+	if (walk_has_new_address(w) && copies_nothing(v)) {
+		return EXCUSE_IDLE_AT_NEW_ADDRESS;
+	}
+	return tree_waiver(t);
+}
+
+/* A route that follows after a long calm has copied every older change. This
+ * comes before the operator tidies up, which could repair a dropped one. */
+static void check_caught_up(const struct node *n, struct tree *t,
+			    const struct view *v)
+{
+	struct walk *w = n->w;
+	struct comparison how = {0};
+	struct verdict verdict;
+
+	if (!is_settled(w) || copies_nothing(v) || v->is_standby ||
+	    v->primary != t->primary || strcmp(v->phase, "FOLLOWING") != 0) {
+		return;
+	}
+	w->counts->calm_comparisons++;
+	how.before_ms = walk_now(w) - CAUGHT_UP_MS;
+	verdict = tree_compare(w, t, how);
+	if (walk_accepts(w, &verdict)) {
+		copies_note_adopted(n, t, how.before_ms);
+	} else if (!walk_excuses(w, tree_waiver(t))) {
+		walk_fail(w, 4, "the route on %s follows, but /%s/%c differs",
+			  n->machine->name, t->name, verdict.letter);
+	}
 }
 
 static void check_view(struct node *n, const struct tree *t,
@@ -171,16 +220,10 @@ static void check_view(struct node *n, const struct tree *t,
 		walk_fail(w, 4, "status on %s shows a former leader of %s",
 			  n->machine->name, t->name);
 	}
-	if (!is_settled(w) || t->is_undecided || t->is_waived) {
-		return;
-	}
-	/* A machine with other addresses may not learn of a switch. That does
-	 * no harm as long as it copies nothing. */
-	if (walk_has_new_address(w) && copies_nothing(v)) {
-		return;
-	}
-	w->counts->primaries_checked++;
-	if (v->primary != t->primary) {
+	w->counts->primaries_checked +=
+	    excuse_direction(w, t, v) == EXCUSE_NONE;
+	if (v->primary != t->primary &&
+	    !walk_excuses(w, excuse_direction(w, t, v))) {
 		walk_fail(w, 3,
 			  "the operator was told that %s is the primary of %s, "
 			  "but status on %s names the other store",
@@ -204,30 +247,13 @@ void status_look(struct node *n, struct view views[WALK_TREES])
 		if (views[i].is_known) {
 			check_view(n, &w->trees[i], &views[i]);
 			check_standby(n, &views[i]);
+			check_caught_up(n, &w->trees[i], &views[i]);
 		}
 	}
 	json_decref(status);
 }
 
 /* ---- health ---- */
-
-/* A key whose value the mirror has lacked since then; WALK_KEYS: none. Another
- * client's write at the mirror goes unnoticed until the next comparison. */
-static size_t lacking_key(const struct walk *w, const struct tree *t,
-			  uint64_t since_ms)
-{
-	for (size_t key = 0; key < w->n_keys; key++) {
-		size_t value = value_number(tree_rev(w, t, key, t->primary));
-		size_t copy = value_number(tree_rev(w, t, key, tree_mirror(t)));
-
-		if (w->values[value].is_owed && value != copy &&
-		    !w->values[value].is_orphan && !t->keys[key].has_stray &&
-		    t->keys[key].changed_ms <= since_ms) {
-			return key;
-		}
-	}
-	return WALK_KEYS;
-}
 
 static bool claims_health(const struct view *v)
 {
@@ -238,19 +264,17 @@ static void check_health(struct walk *w, const struct tree *t,
 			 uint64_t since_ms,
 			 const unsigned fine_looks[SITE_MACHINES])
 {
-	size_t key = lacking_key(w, t, since_ms);
+	struct verdict v =
+	    tree_compare(w, t, (struct comparison){.before_ms = since_ms + 1});
 
-	if (key == WALK_KEYS || t->is_undecided || t->is_waived) {
-		return;
-	}
-	w->counts->lacks_watched++;
+	w->counts->lacks_watched += !v.is_accepted;
 	for (size_t i = 0; i < w->n_nodes; i++) {
-		if (fine_looks[i] == LOOKS) {
-			walk_fail(w, 4,
-				  "health on %s stays fine while the mirror "
-				  "lacks the value of /%s/%c",
-				  w->nodes[i].machine->name, t->name,
-				  (char)('a' + key));
+		if (fine_looks[i] == LOOKS && !walk_accepts(w, &v) &&
+		    !walk_excuses(w, tree_waiver(t))) {
+			walk_fail(
+			    w, 4,
+			    "health on %s stays fine while /%s/%c differs",
+			    w->nodes[i].machine->name, t->name, v.letter);
 		}
 	}
 }
@@ -284,29 +308,40 @@ void status_watch(struct walk *w)
 
 /* ---- wait ---- */
 
+static bool holds_deletes(struct node *n, const struct tree *t)
+{
+	struct view views[WALK_TREES];
+
+	status_look(n, views);
+	return views[t - n->w->trees].hold[0] != '\0';
+}
+
 void status_wait(struct node *n)
 {
 	struct walk *w = n->w;
 	const struct tree *t = &w->trees[walk_pick(w, w->n_trees)];
-	uint64_t since_ms = walk_now(w);
+	struct comparison how = {.before_ms = walk_now(w)};
 	char name[WALK_WORD];
 	struct process *p = site_spawn(n->machine, "wait %s%s --timeout 5s",
 				       node_route_name(n, t, name),
 				       t->primary == SITE_WEST ? "-back" : "");
-	size_t key;
+	struct verdict v, if_held;
 
 	walk_await(w, p);
-	if (p->code != 0 || t->is_undecided || t->is_waived ||
-	    w->had_odd_settings) {
+	if (p->code != 0) {
 		return;
 	}
 	w->counts->waits_checked++;
-	key = lacking_key(w, t, since_ms - 1);
-	if (key != WALK_KEYS) {
-		walk_fail(w, 3,
-			  "wait has succeeded, but the mirror lacks the value "
-			  "of /%s/%c",
-			  t->name, (char)('a' + key));
+	/* Both come first, because time passes while `status` runs. */
+	v = tree_compare(w, t, how);
+	how.allows_held = true;
+	if_held = tree_compare(w, t, how);
+	if (!v.is_accepted && holds_deletes(n, t)) {
+		v = if_held;
+	}
+	if (!walk_accepts(w, &v) && !walk_excuses(w, tree_waiver(t))) {
+		walk_fail(w, 3, "wait has succeeded, but /%s/%c differs",
+			  t->name, v.letter);
 	}
 }
 
@@ -380,7 +415,7 @@ void status_follow_advice(struct node *n)
 		    strstr(p->output, "warning: a release overwrites") !=
 			NULL) {
 			trace("the operator ignores the warning");
-			tree_waive(w, c->trees[0]);
+			tree_waive(w, c->trees[0], EXCUSE_WAIVED_RELEASE);
 		}
 		/* The advice is only for a source that is the old store. */
 		if (c->verb == VERB_REJOIN &&

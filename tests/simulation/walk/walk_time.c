@@ -50,6 +50,15 @@ static bool could_not_start(const struct node *n)
 	       agent->started_ms < n->machine->disk_full_until_ms;
 }
 
+static enum excuse excuse_exit(const struct node *n)
+{
+	/* It gives up if a command keeps its state file for too long. */
+	if (n->machine->holder != NULL) {
+		return EXCUSE_STATE_IN_USE;
+	}
+	return could_not_start(n) ? EXCUSE_DISK_FULL : EXCUSE_NONE;
+}
+
 static void supervise(struct node *n)
 {
 	const struct process *agent = n->agent;
@@ -57,9 +66,9 @@ static void supervise(struct node *n)
 	if (agent == NULL || !process_has_ended(agent)) {
 		return;
 	}
-	/* It gives up if a command keeps its state file for too long. */
-	if (agent->code != PROCESS_KILLED && n->machine->holder == NULL &&
-	    !could_not_start(n) && (agent->code != 0 || !n->was_told_to_stop)) {
+	if (agent->code != PROCESS_KILLED &&
+	    (agent->code != 0 || !n->was_told_to_stop) &&
+	    !walk_excuses(n->w, excuse_exit(n))) {
 		walk_fail(n->w, 3, "an agent has exited with %d: %s",
 			  agent->code, agent->output);
 	}
@@ -185,6 +194,7 @@ void walk_await(struct walk *w, const struct process *p)
 			walk_step(w, end_ms);
 		} else if (walk_calm_since(w) == SITE_FOREVER) {
 			/* It may rightly wait for a store that is down. */
+			(void)walk_excuses(w, EXCUSE_STORE_DOWN);
 			faults_heal(w);
 			end_ms += HUNG_MS;
 		} else {
