@@ -32,6 +32,15 @@ kv_test(simulation/walk-1 simulation ${WALK_MANY} --seeds 1..1000 --coverage --e
 kv_test(simulation/walk-2 simulation ${WALK_MANY} --seeds 1001..2000 --coverage --enough 250)
 kv_test(simulation/walk-sanitized simulation walk --seeds 2001..2025 --repeat --enough 8)
 
+# Where the search for a bug starts: see search_options().
+set(FIRST_SEED_no-rejoin 38)
+set(FIRST_SEED_unsure-given-up 21)
+set(FIRST_SEED_no-pledge 54)
+set(FIRST_SEED_stale-look 464)
+set(FIRST_SEED_unrescued 26)
+set(FIRST_SEED_always-fine 22)
+set(FIRST_SEED_no-resume 19)
+
 foreach(plant no-rejoin low-generation unsure-given-up no-pledge rejoin-overwrites
     stale-look unsaved unrescued no-witness always-fine no-resume onto-itself
     dropped-delete)
