@@ -240,6 +240,7 @@ struct command {
 	bool is_overruled; /* by a pause or a failover, which may take its lead
 			    */
 	bool is_behind;	   /* see node_is_behind */
+	bool lacks_state;  /* its machine had no state file at the start */
 	bool saw_restore; /* of either store, which voids what it has checked */
 };
 

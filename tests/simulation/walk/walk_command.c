@@ -203,6 +203,8 @@ struct process *command_start(struct walk *w, const struct command *typed)
 	c->is_behind = c->verb == VERB_FAILOVER &&
 		       node_is_behind(c->node, c->trees[0],
 				      c->back ? SITE_EAST : SITE_WEST);
+	c->lacks_state =
+	    c->node->machine->holder == NULL && c->node->machine->state.n == 0;
 	c->process = spawn(c, writers_go_on && !c->dry_run);
 	return c->process;
 }
@@ -285,6 +287,19 @@ static void take_switch(struct walk *w, const struct command *c, struct tree *t)
 	check_traces(w); /* a fault may have struck while the command ran */
 }
 
+/* The exit code is also 0 if there was nothing to do. */
+static void take_rejoin(const struct walk *w, const struct command *c)
+{
+	const struct process *p = c->process;
+
+	if (c->lacks_state && p->ran_loop && !w->has_ha) {
+		copies_lose_ledger(c->node, c->trees[0], EXCUSE_REJOIN_ALONE);
+	}
+	if (strstr(p->output, "rejoined:") != NULL) {
+		copies_note_rejoin(c->node, c->trees[0], p->started_ms);
+	}
+}
+
 static void count_success(struct walk_counts *n, const struct command *c)
 {
 	n->cutovers += c->verb == VERB_CUTOVER;
@@ -357,10 +372,8 @@ static void take_result(struct walk *w, struct command *c)
 	if (code == 0 && !c->dry_run) {
 		count_success(w->counts, c);
 	}
-	/* A rejoin also succeeds if it has nothing to do. */
-	if (code == 0 && strstr(c->process->output, "rejoined:") != NULL) {
-		copies_note_rejoin(c->node, c->trees[0],
-				   c->process->started_ms);
+	if (c->verb == VERB_REJOIN && !c->dry_run) {
+		take_rejoin(w, c);
 	}
 	for (size_t i = 0; command_switches(c) && i < c->n_trees; i++) {
 		struct tree *t = c->trees[i];

@@ -17,6 +17,8 @@
 	X(STATE_LOST, state_lost)                                        \
 	/* An agent with another ledger wrote it (state-file.md). */     \
 	X(OTHER_LEDGER, other_ledger)                                    \
+	/* A rejoin without a state file did (disaster-recovery.md). */  \
+	X(REJOIN_ALONE, rejoin_alone)                                    \
 	/* A renamed route starts from scratch (settings.md). */         \
 	X(RENAMED, renamed)                                              \
 	/* So does one that cannot recognize a store (state-file.md). */ \
