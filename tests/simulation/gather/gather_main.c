@@ -1,0 +1,93 @@
+/* gather_main.c: the command line, and the course of a seed.
+ *
+ * It has the options of seeds.h, and two for known_faults.c:
+ *
+ *   --strict [FAULT]  known faults fail a seed, or only this one does
+ *   --rare            --coverage also requires the rare ones
+ */
+#include "gather.h"
+
+#define STORM_STEPS 750
+
+struct gather the_gather;
+
+static bool covers_rare;
+
+static void storm(struct gather *g)
+{
+	trace("storm");
+	plan_start_faults(g);
+	for (unsigned i = 0; i < STORM_STEPS && !run_failed(); i++) {
+		users_act(g);
+		operator_act(g);
+		if (!is_up(g) && one_in(g, 20)) {
+			process_start(g);
+		} else if (is_up(g) && g->plan.faults && one_in(g, 300)) {
+			process_crash(g);
+		}
+		process_step(g);
+	}
+	plan_end_faults(g);
+	if (!is_up(g) && !run_failed()) {
+		process_start(g);
+	}
+}
+
+static uint64_t run_seed(const struct seeds_run *run)
+{
+	static void (*const course[])(struct gather *) = {
+	    storm, check_lull, storm, check_lull, check_rest, process_stop};
+	struct gather *g = &the_gather;
+
+	*g = (struct gather){.counts = run->counts};
+	plant_set((enum gather_plant)run->plant);
+	plan_draw(g, run);
+	harness_init(&g->harness, &g->sched, run->mem);
+	harness_load_state(&g->harness, run->fresh_state);
+	for (size_t i = 0; i < KV_COUNT(course) && !run_failed(); i++) {
+		course[i](g);
+	}
+	harness_free(&g->harness);
+	return seeds_outcome(&g->sched);
+}
+
+static int take_option(const char *option, const char *next)
+{
+	if (strcmp(option, "--rare") == 0) {
+		covers_rare = true;
+		return 1;
+	}
+	if (strcmp(option, "--strict") != 0) {
+		return 0;
+	}
+	if (next[0] == '\0' || next[0] == '-') {
+		return known_faults_forbid(NULL) ? 1 : 0;
+	}
+	return known_faults_forbid(next) ? 2 : 0;
+}
+
+static bool must_happen(const char *counter)
+{
+	return covers_rare || !known_fault_is_rare(counter);
+}
+
+#define KNOWN_NAME(name) "known_" #name,
+
+int main(int argc, char **argv)
+{
+	static const char *const plants[] = {GATHER_PLANT_MAP(SEEDS_NAME)};
+	static const char *const counters[] = {GATHER_COUNT_MAP(SEEDS_NAME)
+						   KNOWN_FAULT_MAP(KNOWN_NAME)};
+	static const struct simulation gather = {
+	    .name = "gather",
+	    .run = run_seed,
+	    .plants = plants,
+	    .n_plants = KV_COUNT(plants),
+	    .counters = counters,
+	    .n_counters = KV_COUNT(counters),
+	    .must_happen = must_happen,
+	    .option = take_option,
+	    .usage = "[--strict [FAULT]] [--rare]"};
+
+	return seeds_main(&gather, argc, argv);
+}

@@ -1,0 +1,327 @@
+/* model.c: what the checks know about each key. Writes and sources come from
+ * the fake stores. Adoptions and holds show only in the state file. */
+#include "agent/write/env.h"
+#include "gather.h"
+#include "state/commit.h"
+#include "state/lists.h"
+
+#define POLL_MS 2000
+
+size_t key_number(struct slice key)
+{
+	size_t k = 0;
+
+	while (k < KEYS && !slice_eq(key, slice_str(key_names[k]))) {
+		k++;
+	}
+	return k;
+}
+
+/* ---- the stores ---- */
+
+struct slice source_value_at(const struct gather_route *r, size_t key,
+			     uint64_t index)
+{
+	const struct fake_key *k =
+	    fake_find(&r->source, slice_str(key_names[key]));
+	const struct fake_rev *rev =
+	    k == NULL ? NULL : fake_at(&r->source, k, index);
+
+	return rev != NULL && rev->present ? rev->value : slice_str("");
+}
+
+struct slice source_value(const struct gather_route *r, size_t key)
+{
+	return source_value_at(r, key, r->source.index);
+}
+
+bool source_changed_since(const struct gather_route *r, size_t key,
+			  uint64_t index)
+{
+	const struct fake_key *k =
+	    fake_find(&r->source, slice_str(key_names[key]));
+
+	return k != NULL && fake_now(k)->index > index;
+}
+
+const struct gather_route *model_winner(const struct gather *g, size_t key)
+{
+	const struct gather_route *winner = NULL;
+
+	for (size_t i = 0; i < g->n; i++) {
+		const struct gather_route *r = &g->routes[i];
+
+		if (r->keys[key].is_excluded || source_value(r, key).n == 0) {
+			continue;
+		}
+		if (winner == NULL || r->rank < winner->rank) {
+			winner = r;
+		}
+	}
+	return winner;
+}
+
+bool model_is_copy_of(const struct gather *g, const struct gather_route *r,
+		      size_t key)
+{
+	struct slice value = g->keys[key].value;
+
+	return value.n > 0 && slice_eq(value, r->keys[key].copy.value);
+}
+
+void model_note_write(struct gather *g, const struct gather_route *writer,
+		      size_t key, struct slice value)
+{
+	g->may_conflict[key] |= writer == NULL;
+	g->keys[key] =
+	    (struct target_key){.value = value, .is_clients = writer == NULL};
+	if (writer != NULL) {
+		g->keys[key].decided_ms = writer->keys[key].looked_up_ms;
+	}
+	for (size_t i = 0; i < g->n; i++) {
+		struct gather_route *r = &g->routes[i];
+
+		if (writer == NULL && value.n == 0) {
+			r->keys[key].has_met_client = true;
+		} else if (r == writer) {
+			r->keys[key].has_met_client = false;
+		}
+		/* An owner recognizes its value if that comes back. */
+		if (r == writer || !model_owns(r, key)) {
+			r->keys[key].copy = (struct copy){0};
+		}
+	}
+}
+
+/* ---- the state file ---- */
+
+bool model_owns(const struct gather_route *r, size_t key)
+{
+	return r->keys[key].row == STATE_ROW_OWNED ||
+	       r->keys[key].row == STATE_ROW_STALE;
+}
+
+struct intents model_intents(const struct gather *g,
+			     const struct gather_route *r, size_t key)
+{
+	struct state_intent *intents;
+	struct kv_err err = {0};
+	struct arena arena;
+	struct intents found = {0};
+	int64_t *ids;
+	size_t n = 0;
+
+	arena_init(&arena);
+	if (state_intents_load(g->harness.state, r->id, &arena, &intents, &ids,
+			       &n, &err) != KV_OK) {
+		run_fail("intents: %s", err.text);
+	}
+	for (size_t i = 0; i < n; i++) {
+		if (key_number(intents[i].key) == key) {
+			found.any = true;
+			found.puts_same_value |= slice_eq(
+			    g->keys[key].value,
+			    source_value_at(r, key, intents[i].source_index));
+			found.write |= !intents[i].to_reread;
+			found.hand_over |= intents[i].to_reread;
+		}
+	}
+	arena_free(&arena);
+	return found;
+}
+
+bool model_lists_release(const struct gather *g, const struct gather_route *r,
+			 size_t key)
+{
+	struct kv_err err = {0};
+	struct state_held *rows;
+	struct arena arena;
+	bool found = false;
+	size_t n = 0;
+
+	arena_init(&arena);
+	if (state_released_page(g->harness.state, r->id, KEYS, &arena, &rows,
+				&n, &err) != KV_OK) {
+		run_fail("released deletes: %s", err.text);
+	}
+	for (size_t i = 0; i < n && !found; i++) {
+		found = key_number(rows[i].key) == key;
+	}
+	arena_free(&arena);
+	return found;
+}
+
+static void note_orphan(struct gather *g, const struct gather_route *r,
+			size_t key)
+{
+	if (r->keys[key].is_excluded && model_intents(g, r, key).hand_over) {
+		g->keys[key].is_orphan = true;
+	}
+}
+
+void model_note_filter(struct gather *g, struct gather_route *r, size_t key,
+		       bool excludes)
+{
+	g->may_conflict[key] |= excludes;
+	r->keys[key].is_excluded = excludes;
+	r->keys[key].copy.was_excluded |= excludes;
+	note_orphan(g, r, key);
+}
+
+static void read_rows(struct gather *g, struct gather_route *r)
+{
+	static const char *const kinds[] = {
+	    [STATE_ROW_NONE] = "unknown", [STATE_ROW_OWNED] = "owned",
+	    [STATE_ROW_STALE] = "stale",  [STATE_ROW_YIELDED] = "yielded",
+	    [STATE_ROW_GONE] = "gone",	  [STATE_ROW_LEFT] = "left"};
+	struct state_row rows[KEYS];
+	struct slice keys[KEYS];
+	struct kv_err err = {0};
+
+	for (size_t k = 0; k < KEYS; k++) {
+		keys[k] = slice_str(key_names[k]);
+	}
+	if (state_ledger_get(g->harness.state, r->id, keys, KEYS, rows, &err) !=
+	    KV_OK) {
+		run_fail("ledger: %s", err.text);
+		return;
+	}
+	for (size_t k = 0; k < KEYS; k++) {
+		if (r->keys[k].row != rows[k].kind) {
+			trace("ledger of %s: %s is %s", r->name, key_names[k],
+			      kinds[rows[k].kind]);
+		}
+		r->keys[k].row = rows[k].kind;
+		note_orphan(g, r, k);
+	}
+}
+
+static void note_hold(struct gather *g, struct gather_route *r, size_t key,
+		      uint64_t index)
+{
+	struct route_key *rk = &r->keys[key];
+
+	if ((index != 0) != (rk->held_index != 0)) {
+		trace("ledger of %s: %s is %s", r->name, key_names[key],
+		      index != 0 ? "held" : "no longer held");
+		g->counts->holds += index != 0;
+	}
+	rk->held_index = index;
+	if (index > rk->copy.index && rk->row == STATE_ROW_STALE) {
+		rk->copy.was_held = true;
+	}
+}
+
+static void read_holds(struct gather *g, struct gather_route *r)
+{
+	uint64_t indexes[KEYS + 1] = {0};
+	struct kv_err err = {0};
+	struct state_held *rows;
+	struct arena arena;
+	size_t n = 0;
+
+	arena_init(&arena);
+	if (state_held_page(g->harness.state, r->id, slice_str(""), KEYS,
+			    &arena, &rows, &n, &err) != KV_OK) {
+		run_fail("held deletes: %s", err.text);
+	}
+	for (size_t i = 0; i < n; i++) {
+		indexes[key_number(rows[i].key)] = rows[i].source_index;
+	}
+	arena_free(&arena);
+	for (size_t k = 0; k < KEYS; k++) {
+		note_hold(g, r, k, indexes[k]);
+	}
+}
+
+void model_read_state(struct gather *g)
+{
+	g->has_new_commit = false;
+	for (size_t i = 0; i < g->n; i++) {
+		if (g->routes[i].id != 0) {
+			read_rows(g, &g->routes[i]);
+			read_holds(g, &g->routes[i]);
+		}
+	}
+}
+
+void model_note_lookup(struct gather *g, int64_t route,
+		       const struct slice *keys, size_t n)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		for (size_t j = 0; g->routes[i].id == route && j < n; j++) {
+			size_t k = key_number(keys[j]);
+
+			if (k < KEYS) {
+				g->routes[i].keys[k].looked_up_ms =
+				    g->sched.now_ms;
+			}
+		}
+	}
+}
+
+bool model_polls(const struct gather *g, const struct gather_route *r,
+		 size_t key)
+{
+	return r->keys[key].looked_up_ms + POLL_MS > g->sched.now_ms;
+}
+
+/* The route saves that the target has its source's value. */
+static void note_owned(const struct gather *g, struct gather_route *r,
+		       const struct state_row *row)
+{
+	const struct fake_key *key = fake_find(&r->source, row->key);
+	const struct fake_rev *rev =
+	    key == NULL ? NULL : fake_at(&r->source, key, row->source_index);
+
+	if (rev != NULL && rev->present) {
+		struct route_key *rk = &r->keys[key_number(row->key)];
+
+		rk->row_value = rev->value;
+		rk->row_ms = g->sched.now_ms;
+		if (!slice_eq(rk->copy.value, rev->value) ||
+		    rk->copy.index != rev->index || rk->copy.was_excluded) {
+			rk->copy.adopted_ms = g->sched.now_ms;
+		}
+		rk->copy = (struct copy){.value = rev->value,
+					 .index = rev->index,
+					 .adopted_ms = rk->copy.adopted_ms,
+					 .was_excluded = rk->is_excluded};
+	}
+}
+
+static void note_commit(struct gather *g, struct gather_route *r,
+			const struct state_commit *c)
+{
+	if (r->id == 0 && route_of(g, r) != NULL) {
+		r->id = route_env_of(route_of(g, r))->route;
+	}
+	if (r->id != c->route) {
+		return;
+	}
+	for (size_t i = 0; i < c->n_conflicts; i++) {
+		check_conflict(g, r, key_number(c->conflicts[i].key));
+	}
+	for (size_t i = 0; i < c->n_rows; i++) {
+		if (c->rows[i].kind == STATE_ROW_OWNED) {
+			note_owned(g, r, &c->rows[i]);
+		}
+	}
+}
+
+int __real_state_commit(struct state *st, const struct state_commit *c,
+			struct kv_err *err);
+int __wrap_state_commit(struct state *st, const struct state_commit *c,
+			struct kv_err *err);
+
+int __wrap_state_commit(struct state *st, const struct state_commit *c,
+			struct kv_err *err)
+{
+	struct gather *g = &the_gather;
+
+	g->has_new_commit = true;
+	for (size_t i = 0; i < g->n; i++) {
+		note_commit(g, &g->routes[i], c);
+	}
+	return __real_state_commit(st, c, err);
+}

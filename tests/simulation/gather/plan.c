@@ -1,0 +1,123 @@
+/* plan.c: draws a seed's stores, routes and kinds of events. */
+#include "gather.h"
+
+const char *const key_names[KEYS] = {"/a", "/a/b", "/c", "/d", "/d/e", "/f"};
+
+static void draw_world(struct gather *g, const struct seeds_run *run, size_t i)
+{
+	static const char *const names[ROUTES + 1] = {"red", "green", "blue",
+						      "target"};
+	bool is_source = i < ROUTES;
+	struct fake_world *w = is_source ? &g->routes[i].source : &g->target;
+	struct store_caps *c = &w->kind.caps;
+
+	fake_world_init(w, names[i], &g->sched, run->region);
+	sim_rand_init(&w->rand, run->number, 10 + i);
+	w->counts = &g->fake_counts;
+	w->trace = trace_is_on() ? trace_world : NULL;
+	w->applied = check_applied;
+	w->ctx = g;
+	w->kind.at = one_in(g, 2);
+	w->kind.czxid = !is_source && one_in(g, 2);
+	w->kind.watch_buffers = true;
+	w->kind.latency = (unsigned)sim_range(&g->rand, 1, 20);
+	c->atomic = one_in(g, 2);
+	c->told_deletes = !is_source || one_in(g, 2);
+	c->resumable = c->told_deletes;
+	c->sorted_keys = true;
+	c->max_ops = 8;
+	c->max_bytes = 4096;
+	c->max_value = 64;
+	c->max_key = 48;
+	c->write_timeout_ms = 200;
+	c->scan_page = 3;
+	g->sched.worlds[i] = w;
+}
+
+static void draw_route(struct gather *g, size_t i, bool has_fuse)
+{
+	static const struct conf_max_delete off = {CONF_FUSE_PERCENT, 100};
+	static const struct conf_max_delete fuses[] = {{CONF_FUSE_DEFAULT, 0},
+						       {CONF_FUSE_COUNT, 0},
+						       {CONF_FUSE_COUNT, 1},
+						       {CONF_FUSE_PERCENT, 50}};
+	struct gather_route *r = &g->routes[i];
+
+	(void)snprintf(r->name, sizeof r->name, "%s", r->source.name);
+	r->number = i;
+	r->rank = i;
+	r->conf = (struct conf_route){.name = r->name,
+				      .conflict = g->plan.conflict,
+				      .exclude = r->exclude,
+				      .max_delete = off};
+	if (has_fuse) {
+		r->conf.max_delete =
+		    fuses[sim_below(&g->rand, KV_COUNT(fuses))];
+	}
+	trace("route %s: its source's deletes are %s", r->name,
+	      r->source.kind.caps.told_deletes ? "reported" : "inferred");
+}
+
+static void draw_events(struct gather *g)
+{
+	static const enum conf_conflict policies[] = {
+	    CONF_SOURCE_WINS, CONF_TARGET_WINS, CONF_STOP};
+	struct gather_plan *p = &g->plan;
+
+	p->moves = one_in(g, 3);
+	p->faults = one_in(g, 2);
+	p->pauses = one_in(g, 2);
+	p->reorders = one_in(g, 3);
+	/* With faults a value of ours may be taken for a client's. */
+	p->conflict = p->faults
+			  ? CONF_SOURCE_WINS
+			  : policies[sim_below(&g->rand, KV_COUNT(policies))];
+	/* Both cause conflicts, and the operator resolves none. */
+	if (p->conflict != CONF_STOP) {
+		p->filters = one_in(g, 3);
+		p->clients = one_in(g, 3);
+	}
+	trace("conflict: %s%s", conf_conflict_name(p->conflict),
+	      p->faults ? ", faults" : "");
+}
+
+void plan_draw(struct gather *g, const struct seeds_run *run)
+{
+	bool has_fuse;
+
+	sim_rand_init(&g->rand, run->number, 1);
+	sim_sched_init(&g->sched, run->number);
+	trace_set_clock(&g->sched);
+	g->n = (size_t)sim_range(&g->rand, 2, ROUTES);
+	has_fuse = !one_in(g, 3);
+	draw_events(g);
+	for (size_t i = 0; i <= ROUTES; i++) {
+		draw_world(g, run, i);
+	}
+	for (size_t i = 0; i < g->n; i++) {
+		draw_route(g, i, has_fuse);
+	}
+	fake_begin(&g->target);
+	fake_put(&g->target, slice_str(FOREIGN_KEY), slice_str("x"),
+		 FAKE_FOREIGN);
+	fake_end(&g->target);
+}
+
+void plan_start_faults(struct gather *g)
+{
+	static const struct fake_faults faults = {
+	    .cut = 5, .unreachable = 5, .lost_write = 20, .timed_out = 5};
+
+	for (size_t i = 0; g->plan.faults && i <= ROUTES; i++) {
+		if (one_in(g, 2)) {
+			g->sched.worlds[i]->faults = faults;
+		}
+	}
+}
+
+void plan_end_faults(struct gather *g)
+{
+	for (size_t i = 0; i <= ROUTES; i++) {
+		g->sched.worlds[i]->faults = (struct fake_faults){0};
+	}
+}

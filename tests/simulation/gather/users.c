@@ -1,0 +1,78 @@
+/* users.c: the applications that write to the sources and to the target. */
+#include "gather.h"
+
+/* The only value that is written more than once. */
+#define COMMON_VALUE "same"
+
+static struct slice new_value(struct gather *g)
+{
+	char text[16];
+
+	(void)snprintf(text, sizeof text, "%u", ++g->values);
+	return region_dup(g->target.region, slice_str(text));
+}
+
+static void write_key(struct fake_world *w, size_t key, struct slice value,
+		      enum fake_writer writer)
+{
+	trace("user of %s: %s = %.*s at %llu", w->name, key_names[key],
+	      VALUE_ARGS(value), (unsigned long long)w->index + 1);
+	fake_begin(w);
+	if (value.n > 0) {
+		fake_put(w, slice_str(key_names[key]), value, writer);
+	} else {
+		fake_delete(w, slice_str(key_names[key]), writer);
+	}
+	fake_end(w);
+}
+
+static void change_source(struct gather *g, size_t key)
+{
+	struct slice value = {0};
+
+	if (sim_chance(&g->rand, 3, 5)) {
+		value = one_in(g, 6) ? slice_str(COMMON_VALUE) : new_value(g);
+	}
+	write_key(&any_route(g)->source, key, value, FAKE_OWNER);
+}
+
+static void move_key(struct gather *g, size_t key)
+{
+	const struct gather_route *to = any_route(g);
+
+	for (size_t i = 0; i < g->n; i++) {
+		struct gather_route *r = &g->routes[i];
+
+		write_key(&r->source, key,
+			  slice_str(r == to ? COMMON_VALUE : ""), FAKE_OWNER);
+	}
+	if (is_up(g) && one_in(g, 3)) {
+		route_reconcile(route_of(g, to));
+	}
+}
+
+static void change_target(struct gather *g, size_t key)
+{
+	bool deletes = g->keys[key].value.n > 0 && one_in(g, 3);
+	struct slice value = deletes ? slice_str("") : new_value(g);
+
+	g->counts->client_writes++;
+	write_key(&g->target, key, value, FAKE_FOREIGN);
+	model_note_write(g, NULL, key, value);
+}
+
+void users_act(struct gather *g)
+{
+	size_t key = (size_t)sim_below(&g->rand, KEYS);
+
+	if (!one_in(g, 20)) {
+		return;
+	}
+	if (g->plan.clients && one_in(g, 8)) {
+		change_target(g, key);
+	} else if (g->plan.moves) {
+		move_key(g, key);
+	} else {
+		change_source(g, key);
+	}
+}
