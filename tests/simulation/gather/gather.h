@@ -25,30 +25,48 @@
 extern const char *const key_names[KEYS];
 
 /* Counted over all seeds. X(name). */
-#define GATHER_COUNT_MAP(X)                                                    \
-	X(crashes)                                                             \
-	X(restarts)                                                            \
-	X(pauses)                                                              \
-	X(holds) X(releases) X(reorders) X(filter_changes) X(client_writes)    \
-	    X(yielded) X(conflicts) X(destroyed_superseded) X(destroyed_saved) \
-		X(destroyed_after_hold) X(excused_late_write)                  \
-		    X(excused_old_order) X(excused_judged_twice)               \
-			X(excused_released) X(excused_equal_value)             \
-			    X(excused_paused) X(excused_held)                  \
-				X(excused_foreign) X(excused_drift)            \
-				    X(excused_target_wins)                     \
-					X(excused_accepted_change)             \
-					    X(excused_unsure_writer)
+#define GATHER_COUNT_MAP(X)     \
+	X(crashes)              \
+	X(restarts)             \
+	X(pauses)               \
+	X(holds)                \
+	X(releases)             \
+	X(reorders)             \
+	X(filter_changes)       \
+	X(client_writes)        \
+	X(yielded)              \
+	X(conflicts)            \
+	X(destroyed_superseded) \
+	X(destroyed_saved)      \
+	X(destroyed_after_hold) \
+	X(excused_late_write)   \
+	X(excused_old_order)    \
+	X(excused_judged_twice) \
+	X(excused_released)     \
+	X(excused_equal_value)  \
+	X(excused_paused)       \
+	X(excused_held)         \
+	X(excused_foreign)      \
+	X(excused_drift)        \
+	X(excused_target_wins)  \
+	X(excused_accepted_change) X(excused_unsure_writer)
 
 /* See known_faults.c. X(name). */
-#define KNOWN_FAULT_MAP(X)                                                  \
-	X(held_unsaved)                                                     \
-	X(excluded_unsaved) X(live_copy_unsaved) X(adoption_race)           \
-	    X(deletes_others_copy) X(writes_excluded) X(orphan)             \
-		X(waits_behind_pause) X(false_empty) X(unowned_hold)        \
-		    X(release_reused) X(overtakes_earlier) X(adoption_lost) \
-			X(claims_clients_key) X(reorder_disowns)            \
-			    X(excluded_open_put)
+#define KNOWN_FAULT_MAP(X)     \
+	X(held_unsaved)        \
+	X(excluded_unsaved)    \
+	X(live_copy_unsaved)   \
+	X(adoption_race)       \
+	X(deletes_others_copy) \
+	X(writes_excluded)     \
+	X(orphan)              \
+	X(waits_behind_pause)  \
+	X(false_empty)         \
+	X(unowned_hold)        \
+	X(release_reused)      \
+	X(overtakes_earlier)   \
+	X(adoption_lost)       \
+	X(claims_clients_key) X(reorder_disowns) X(excluded_open_put)
 
 struct gather_counts {
 #define X(name) uint64_t name;
@@ -58,12 +76,14 @@ struct gather_counts {
 };
 
 /* See plant.c. X(name). */
-#define GATHER_PLANT_MAP(X)                                                 \
-	X(none)                                                             \
-	X(unsaved_conflict)                                                 \
-	X(unsaved_hold)                                                     \
-	X(unsaved_override) X(no_rank) X(lost_hand_over) X(unasked_release) \
-	    X(forgotten_pause) X(ignored_policy)
+#define GATHER_PLANT_MAP(X) \
+	X(none)             \
+	X(unsaved_conflict) \
+	X(unsaved_hold)     \
+	X(unsaved_override) \
+	X(no_rank)          \
+	X(lost_hand_over)   \
+	X(unasked_release) X(forgotten_pause) X(ignored_policy)
 
 enum gather_plant {
 #define X(name) GATHER_PLANT_##name,
