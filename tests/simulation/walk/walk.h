@@ -594,6 +594,8 @@ struct verdict {
 };
 
 bool key_differs(const struct walk *w, const struct tree *t, size_t key);
+/* Why may the ledger of an agent in service not know the mirror's copy? */
+enum excuse copy_why_unknown(const struct walk *w, const struct tree_key *k);
 struct verdict tree_compare(const struct walk *w, const struct tree *t,
 			    struct comparison how);
 /* Is a full comparison accepted? This counts no excuse. */

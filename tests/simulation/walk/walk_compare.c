@@ -25,7 +25,7 @@ static bool has_journal(const struct walk *w)
 	       w->site.worlds[SITE_WEST].era == 0;
 }
 
-static enum excuse why_unknown(const struct walk *w, const struct tree_key *k)
+enum excuse copy_why_unknown(const struct walk *w, const struct tree_key *k)
 {
 	for (size_t i = 0; i < w->n_nodes; i++) {
 		enum excuse why = k->unknown[i];
@@ -50,14 +50,14 @@ static enum excuse excuse_extra(const struct walk *w, const struct tree_key *k,
 	if (how.allows_held) {
 		return EXCUSE_DELETE_HELD;
 	}
-	return why_unknown(w, k);
+	return copy_why_unknown(w, k);
 }
 
 /* Why may the mirror lack that value of the primary? */
 static enum excuse excuse_lack(const struct walk *w, const struct tree_key *k,
 			       size_t value, struct comparison how)
 {
-	bool may_conflict = why_unknown(w, k) != EXCUSE_NONE;
+	bool may_conflict = copy_why_unknown(w, k) != EXCUSE_NONE;
 
 	if (value == k->left_alone) {
 		return EXCUSE_LEFT_ALONE;

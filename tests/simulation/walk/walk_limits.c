@@ -48,7 +48,10 @@ static size_t count_witnesses(const struct walk *w, const struct tree *t,
 	size_t n = 0;
 
 	for (size_t key = 0; key < w->n_keys; key++) {
-		n += key_went_back(w, t, key, source);
+		/* Only a key in the ledger can show a restore. */
+		if (copy_why_unknown(w, &t->keys[key]) == EXCUSE_NONE) {
+			n += key_went_back(w, t, key, source);
+		}
 	}
 	return n;
 }
