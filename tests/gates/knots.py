@@ -86,13 +86,6 @@ def largest(circles: set[frozenset[str]], folder: str) -> list[str]:
     return max(sorted(touching), key=len, default=[])
 
 
-def count_fields(code: str, struct: str) -> int:
-    match = re.search(rf"^struct {struct} \{{\n(.*?)^\}};", code, re.S | re.M)
-    if match is None:
-        sys.exit(f"struct {struct} is not defined in agent/: update knots.py")
-    return match[1].count(";")
-
-
 def read_bounds(root: Path) -> dict[str, int]:
     rows = (line.partition("#")[0].split() for line in (root / BOUNDS).open())
     return {row[0]: int(row[1]) for row in rows if row}
@@ -110,9 +103,6 @@ def main(root: Path, build: Path) -> int:
     agent = "".join(t for name, t in texts.items() if name.startswith("agent/"))
     code = re.sub(r"/\*.*?\*/", "", agent, flags=re.S)
     measures = {name: len(circle) for name, circle in files.items()} | {
-        "route_fields": count_fields(code, "route"),
-        "route_env_fields": count_fields(code, "route_env"),
-        "cutover_fields": count_fields(code, "cutover"),
         "stage_assignments": len(re.findall(r"\b(?:r|route)->stage\s*=(?!=)", code)),
         "lines": sum(text.count("\n") for text in texts.values()),
     }

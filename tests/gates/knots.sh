@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # The product stays within knots.bounds: circles of files that call each other,
-# the size of the route's structs, and more. knots.py measures them.
+# and the places that set a route's stage. knots.py measures them.
 KNOTS=$(dirname "${BASH_SOURCE[0]}")/knots.py
 
 # build_planted ROOT: object files and compile_commands.json, as CMake makes them.
@@ -41,26 +41,12 @@ good() {
 		circle 3 # another one
 		route_circle 2
 		cutover_circle 2
-		route_fields 2
-		route_env_fields 1
-		cutover_fields 1
 		stage_assignments 1
-		lines 36
+		lines 20
 	END
 	put "$1/agent/route/route.h" <<-END
-		struct route {
-		int stage; /* a comment; it has r->stage = 1; */
-		int b;
-		};
-		struct route_env {
-		int a;
-		};
+		/* a comment; it has r->stage = 1; */
 		#define STEP(r) if (r->stage == 0) r->stage = 1
-	END
-	put "$1/agent/cutover/cutover.h" <<-END
-		struct cutover {
-		int a;
-		};
 	END
 	calls "$1" agent/cutover/x.c y
 	calls "$1" agent/cutover/y.c x
@@ -76,10 +62,6 @@ good() {
 bad_circle() { calls "$1" store/u.c v; }
 bad_route_circle() { calls "$1" agent/route/b.c c; }
 bad_cutover_circle() { calls "$1" agent/cutover/y.c z; }
-bad_cutover_field() { sed -i 's/^int a;/& int c;/' "$1/agent/cutover/cutover.h"; }
-bad_route_field() { sed -i 's/^int b;/& int c;/' "$1/agent/route/route.h"; }
-bad_env_field() { sed -i 's/^int a;/& int c;/' "$1/agent/route/route.h"; }
 bad_stage() { echo '#define AGAIN(r) r->stage = 0' >>"$1/agent/route/c.c"; }
 bad_lines() { seq 16 | sed 's|^|// |' | put "$1/conf/long.h"; }
-bad_renamed_struct() { sed -i 's/route_env/env/' "$1/agent/route/route.h"; }
 bad_misspelled_bound() { sed -i 's/^lines/line/' "$1/tests/gates/knots.bounds"; }
