@@ -276,12 +276,19 @@ struct call *start_unlock(struct world *w, struct store *st,
 	return c;
 }
 
+/* Consul grants no less than 10 s, and ZooKeeper may lose a shorter session on
+ * a busy machine. */
+uint32_t lease_ms(const struct world *w)
+{
+	return strncmp(w->be->name, "etcd", 4) == 0 ? 5000 : 10000;
+}
+
 struct call *start_lease(struct world *w, struct store *st, const char *id)
 {
 	struct call *c = call_new(w, st, CALL_LEASE);
 
 	(void)snprintf(c->u.lease.id, sizeof c->u.lease.id, "%s", id);
-	c->u.lease.ttl_ms = LEASE_MS;
+	c->u.lease.ttl_ms = lease_ms(w);
 	c->u.lease.lost = on_lost;
 	c->u.lease.lost_ctx = c;
 	call_begin(c);
@@ -572,7 +579,7 @@ size_t limit_of(size_t cap)
 void need(bool have, const char *what)
 {
 	if (!have) {
-		print_message("SKIP: this backend has no %s\n", what);
+		print_message("not applicable: this backend has no %s\n", what);
 		skip();
 	}
 }

@@ -231,9 +231,9 @@ struct call *start_lock_for(struct world *w, struct store *st, struct slice key,
 /* Gives back what `held` got. */
 struct call *start_unlock(struct world *w, struct store *st,
 			  const struct call *held);
-/* Every server grants that much, and a busy machine does not lose it. */
-enum { LEASE_MS = 10000 };
-/* Of LEASE_MS, or of what `id` names. */
+/* The TTL of the tests' leases, which several of them wait out. */
+uint32_t lease_ms(const struct world *w);
+/* Of lease_ms(), or of what `id` names. */
 struct call *start_lease(struct world *w, struct store *st, const char *id);
 struct call *start_lease_end(struct world *w, struct store *st);
 

@@ -2,7 +2,12 @@
  * whose keys go with it. */
 #include "tests/conformance/suite.h"
 
-enum { GONE_MS = 60000, PAST_MS = LEASE_MS + LEASE_MS / 5 };
+enum { GONE_MS = 60000 };
+
+static uint32_t past_lease_ms(const struct world *w)
+{
+	return lease_ms(w) + 2000;
+}
 
 static struct store *open_telling(struct world *w)
 {
@@ -313,7 +318,7 @@ static void a_lease_is_kept_alive(void **state)
 
 	assert_true(lease->u.lease.fresh);
 	expect_status(put_leased(w, st, "/a", "1"), KV_OK);
-	(void)world_run_until(w, &never, PAST_MS);
+	(void)world_run_until(w, &never, past_lease_ms(w));
 	assert_int_equal(lease->lost, 0);
 	p = get(w, st, "/a");
 	expect_leased(&p, true, true);
@@ -350,7 +355,7 @@ static void it_is_attached_to_again(void **state)
 	again = do_lease(w, st, first->u.lease.id);
 	assert_false(again->u.lease.fresh);
 	assert_string_equal(again->u.lease.id, first->u.lease.id);
-	(void)world_run_until(w, &never, PAST_MS);
+	(void)world_run_until(w, &never, past_lease_ms(w));
 	after = get(w, st, "/a");
 	expect_leased(&after, true, true);
 	assert_true(store_version_eq(before.version, after.version));

@@ -48,8 +48,9 @@ await 30 joe_reads_copy /c/2 y
 joe_reads_copy /c/1 x || fail "the old value went"
 
 note "one trouble ends, and many keys stay refused that stand before it"
-for i in $(seq 10 40); do echo "put /app/a/$i y"; done | zk_do a
-await 30 is_refused /a/40
+# With /a/2, they fill one retry (ROOM_KEYS). Each further retry doubles the wait.
+for i in $(seq 10 24); do echo "put /app/a/$i y"; done | zk_do a
+await 30 is_refused /a/24
 zk_do b joe:pw <<<"openup /copy/c/1"
 await 90 joe_reads_copy /c/1 y
 is_refused /a/2 >/dev/null || fail "a quota is no quota any more"
@@ -57,7 +58,7 @@ is_refused /a/2 >/dev/null || fail "a quota is no quota any more"
 note "the other one ends"
 zk_do b <<<"delall /zookeeper/quota/copy"
 await 90 joe_reads_copy /a/2 y
-await 90 joe_reads_copy /a/40 y
+await 90 joe_reads_copy /a/24 y
 await 30 none_is_refused
 ! grep -q BACKOFF\\\|FAILED live.log || fail "the route stopped"
 proc_stop live || fail "SIGTERM ended with $?"
