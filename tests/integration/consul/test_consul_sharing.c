@@ -197,7 +197,7 @@ int main(int argc, char **argv)
 	};
 
 	if (consul_server_program() == NULL) {
-		fprintf(stderr, "skipped: no consul\n");
+		fprintf(stderr, "SKIP: no consul\n");
 		return 77;
 	}
 	if (argc > 1) {

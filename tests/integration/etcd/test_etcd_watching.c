@@ -606,7 +606,7 @@ int main(int argc, char **argv)
 	};
 
 	if (!etcd_server_available()) {
-		fprintf(stderr, "skipped: no etcd and etcdctl to start\n");
+		fprintf(stderr, "SKIP: no etcd and etcdctl to start\n");
 		return 77;
 	}
 	if (argc > 1) {

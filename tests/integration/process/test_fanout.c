@@ -204,6 +204,7 @@ static struct fan *fan_open(enum place_kind kind)
 	uint64_t x = 1;
 
 	if (place_missing(kind) != NULL || !etcd_server_available()) {
+		print_message("SKIP: a server is missing\n");
 		skip();
 	}
 	memset(&f, 0, sizeof f);

@@ -162,6 +162,7 @@ static void so_it_does_on_an_old_server(void **state)
 {
 	(void)state;
 	if (servers[1] == NULL) {
+		print_message("SKIP: no ZooKeeper 3.4\n");
 		skip();
 	}
 	queues_go_on(servers[1], "auto");
@@ -245,7 +246,7 @@ int main(void)
 	int failed;
 
 	if (missing != NULL) {
-		fprintf(stderr, "skipped: %s\n", missing);
+		fprintf(stderr, "SKIP: %s\n", missing);
 		return 77;
 	}
 	servers[0] = zk_server_start(&plain);

@@ -291,7 +291,7 @@ int main(int argc, char **argv)
 	int rv;
 
 	if (missing != NULL) {
-		(void)fprintf(stderr, "skipped: %s\n", missing);
+		(void)fprintf(stderr, "SKIP: %s\n", missing);
 		return 77;
 	}
 	if (argc > 1) {
@@ -300,7 +300,7 @@ int main(int argc, char **argv)
 	rv = run(&(struct zk_options){0});
 	missing = zk_server_next_missing();
 	if (missing != NULL) {
-		print_message("not tried with 3.9: %s\n", missing);
+		print_message("SKIP: ZooKeeper 3.9: %s\n", missing);
 		return rv;
 	}
 	return rv + run(&(struct zk_options){.next = true});

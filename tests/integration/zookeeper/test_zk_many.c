@@ -265,7 +265,7 @@ int main(void)
 	int rv;
 
 	if (missing != NULL) {
-		(void)fprintf(stderr, "skipped: %s\n", missing);
+		(void)fprintf(stderr, "SKIP: %s\n", missing);
 		return 77;
 	}
 	(void)signal(SIGPIPE, SIG_IGN);

@@ -227,7 +227,7 @@ int main(int argc, char **argv)
 	int failed;
 
 	if (zk_server_missing(false) != NULL) {
-		fprintf(stderr, "skipped: %s\n", zk_server_missing(false));
+		fprintf(stderr, "SKIP: %s\n", zk_server_missing(false));
 		return 77;
 	}
 	if (argc > 1) {

@@ -789,7 +789,7 @@ int main(int argc, char **argv)
 	int rv;
 
 	if (missing != NULL) {
-		(void)fprintf(stderr, "skipped: %s\n", missing);
+		(void)fprintf(stderr, "SKIP: %s\n", missing);
 		return 77;
 	}
 	if (argc > 1) {

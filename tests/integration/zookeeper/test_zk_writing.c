@@ -1046,7 +1046,7 @@ int main(int argc, char **argv)
 	int failed;
 
 	if (missing != NULL) {
-		fprintf(stderr, "skipped: %s\n", missing);
+		fprintf(stderr, "SKIP: %s\n", missing);
 		return 77;
 	}
 	over_tls = argc > 1 && strcmp(argv[1], "tls") == 0;

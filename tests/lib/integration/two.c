@@ -206,6 +206,7 @@ struct two *two_open(enum place_kind left, enum place_kind right,
 	uint32_t seed = 0;
 
 	if (place_missing(left) != NULL || place_missing(right) != NULL) {
+		print_message("SKIP: a server is missing\n");
 		skip();
 	}
 	memset(&t, 0, sizeof t);

@@ -303,6 +303,7 @@ static void denied_files_are_unreadable(void **state)
 	sh(w, "chmod 755 . d; cd d; mkdir shut kept; touch f shut/k; "
 	      "chmod 0 f shut; chmod 555 kept");
 	if (getuid() == 0 && seteuid(65534) != 0) {
+		print_message("SKIP: cannot act as another user\n");
 		skip();
 	}
 	assert_unreadable(w, "/f /shut");

@@ -37,6 +37,7 @@ static mode_t put(struct world *w, const char *key, const char *name)
 static void need_other_users(const struct world *w)
 {
 	if (getuid() != 0 || chown(path_of(w, ""), NOBODY, 7) != 0) {
+		print_message("SKIP: only root can act as another user\n");
 		skip();
 	}
 	sh(w, "chmod 755 .");
@@ -61,6 +62,7 @@ static void give_acl(const struct world *w, const char *name, const char *kind)
 		  acl_entry(ACL_OTHER, ACL_READ)}};
 
 	if (setxattr(path_of(w, name), kind, &acl, sizeof acl, 0) != 0) {
+		print_message("SKIP: the file system has no ACLs\n");
 		skip();
 	}
 }

@@ -713,7 +713,8 @@ static void test_full_tmpfs(void **state)
 	world_tear_down(&w);
 	assert_true(WIFEXITED(ws));
 	if (WEXITSTATUS(ws) == 77) {
-		skip(); /* not root, or no mounts here */
+		print_message("SKIP: no mount namespace\n");
+		skip();
 	}
 	assert_int_equal(WEXITSTATUS(ws), 0);
 }
