@@ -1,7 +1,8 @@
 # The tests. One executable a file in unit/, linked with everything; lib/ holds
 # what tests share, fixtures/ what starts real servers. Labels: unit, fuzz,
-# conformance, simulation, integration, page, gates, deploy, tsan. A test that
-# cannot run here ends with 77 and says why: skipped.
+# conformance, simulation, integration, page, gates, deploy, tsan, runner, and those
+# of runner/sets.cmake. A test that cannot run here prints "SKIP: REASON" and exits
+# with 77.
 pkg_check_modules(CMOCKA REQUIRED IMPORTED_TARGET cmocka)
 
 file(GLOB FIXTURES CONFIGURE_DEPENDS fixtures/*.c)
@@ -36,69 +37,14 @@ set(KVTEST_TMPDIR ${CMAKE_BINARY_DIR}/test-tmp)
 file(MAKE_DIRECTORY ${KVTEST_TMPDIR})
 
 # What takes long to make, and outlives the build folder.
-if(DEFINED ENV{XDG_CACHE_HOME})
+if(NOT "$ENV{XDG_CACHE_HOME}" STREQUAL "")
   set(KVTEST_CACHE $ENV{XDG_CACHE_HOME}/kvmirror-tests)
 else()
   set(KVTEST_CACHE $ENV{HOME}/.cache/kvmirror-tests)
 endif()
 
-# Long tests begin first: else the processors wait for one of them at the end.
-# (From its second run on, ctest goes by what it has measured.) A pattern for
-# names, and about how many seconds.
-set(LONG_TESTS
-  "^gates/tidy$ 1000"
-  "^(page|deploy)/ 900" # deploy: one after the other
-  "^integration/test_(zk_network|zk_watching|zk_backend|fanout)$ 200"
-  "^integration/test_(library|two_way|ensemble|ha_faults) 200"
-  "^pairs/(carry|.*/(outage|crash|restore|no_doubt))$ 150"
-  "^unit/test_state_(crash|damage)$|^simulation/(walk-[12]|seeds-.*)$ 150"
-  "^unit/test_(route_scripts|journal_lead)$ 60"
-  "^conformance/.*/server$|^tsan/test_zk|^pairs/.*/line$|^released/test_ 60"
-  "^integration/test_route_names$ 60")
-
-# These tests hardly use a CPU: they wait for leases and timeouts. Together they
-# would fill all of ctest's places and leave the CPUs idle. So they run one after
-# another in as many queues as there are CPUs, beside the other tests. A pattern
-# for names, and about how many seconds.
-set(WAITING_TESTS
-  "^integration/test_zk_refused$ 190"
-  "^integration/test_(lease_zk|lease_consul|etcd_rights)$ 110"
-  "^conformance/(consul|etcd|zk).*/lease$ 60"
-  "^integration/test_(consul_watching|etcd_backend|cut_etcd)$ 70"
-  "^integration/test_(lease_etcd|etcd_watching|lag|single_pass)$ 45"
-  "^integration/test_(consul_lease|consul_relayed|cli_lock_consul|zk_gone|names)$ 30"
-  "^conformance/(consul/lock|(consul|etcd).*/server)$ 30")
-include(ProcessorCount)
-ProcessorCount(cpus) # 0 if unknown, which gives two queues
-foreach(queue RANGE 1 ${cpus})
-  set_property(GLOBAL APPEND PROPERTY QUEUES "0:${queue}") # SECONDS:NUMBER
-endforeach()
-
-# join_shortest_queue(NAME SECONDS)
-function(join_shortest_queue name seconds)
-  get_property(queues GLOBAL PROPERTY QUEUES)
-  list(SORT queues COMPARE NATURAL)
-  list(POP_FRONT queues shortest)
-  string(REGEX MATCH "(.*):(.*)" shortest ${shortest})
-  math(EXPR total "${CMAKE_MATCH_1} + ${seconds}")
-  set_property(GLOBAL PROPERTY QUEUES ${queues} "${total}:${CMAKE_MATCH_2}")
-  # With this cost it starts as soon as its queue is free.
-  set_tests_properties(${name} PROPERTIES COST 800
-    RESOURCE_LOCK waiting-${CMAKE_MATCH_2})
-endfunction()
-
-# seconds_of(OUT NAME ROW...): the seconds of the first row that matches, or 0.
-function(seconds_of out name)
-  set(${out} 0 PARENT_SCOPE)
-  foreach(row ${ARGN})
-    string(REPLACE " " ";" row ${row})
-    list(POP_BACK row seconds)
-    if(name MATCHES "${row}")
-      set(${out} ${seconds} PARENT_SCOPE)
-      return()
-    endif()
-  endforeach()
-endfunction()
+include(runner/sets.cmake)
+include(runner/schedule.cmake)
 
 # After this long a test counts as hung. It says nothing about speed: on a busy
 # machine a test gets a tenth of a processor.
@@ -108,14 +54,29 @@ set(HUNG_SECONDS 3000)
 function(kv_test name label)
   add_test(NAME ${name} COMMAND ${ARGN})
   set_tests_properties(${name} PROPERTIES LABELS ${label} TIMEOUT ${HUNG_SECONDS}
-    SKIP_RETURN_CODE 77 ENVIRONMENT "TMPDIR=${KVTEST_TMPDIR}")
-  seconds_of(waits ${name} ${WAITING_TESTS})
-  seconds_of(lasts ${name} ${LONG_TESTS})
-  if(waits)
-    join_shortest_queue(${name} ${waits})
-  elseif(lasts)
-    set_tests_properties(${name} PROPERTIES COST ${lasts})
+    SKIP_RETURN_CODE 77 ENVIRONMENT "TMPDIR=${KVTEST_TMPDIR}"
+    ENVIRONMENT_MODIFICATION "PATH=path_list_prepend:${KVTEST_CACHE}/bin")
+  add_to_sets(${name})
+  schedule_test(${name})
+endfunction()
+
+set(KVMIRROR_RELEASE_BINARY "" CACHE FILEPATH
+  "The program in a release build with tests, for crash loops (default: this build's)")
+
+# kv_program_test(NAME LABEL COMMAND...): a test that runs kvmirror and the tools,
+# with the environment that fixtures/lib.sh describes. What is started often is
+# quicker without sanitizers, but the basic tests make do with one build.
+function(kv_program_test name label)
+  set_of(set ${name})
+  set(fast ${PROJECT_BINARY_DIR})
+  if(KVMIRROR_RELEASE_BINARY AND set STREQUAL "extended")
+    get_filename_component(fast ${KVMIRROR_RELEASE_BINARY} DIRECTORY)
   endif()
+  kv_test(${name} ${label} ${ARGN})
+  set_property(TEST ${name} APPEND PROPERTY ENVIRONMENT
+    "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${fast}/kvmirror"
+    "ZKHAND=${fast}/tests/zkhand" "NETLINE=${fast}/tests/netline"
+    "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
 endfunction()
 
 # find_tests(OUT PATTERN): the matching files in all subfolders. They are sorted
@@ -178,18 +139,10 @@ if(KVMIRROR_TSAN_DIR)
     "TSAN_OPTIONS=second_deadlock_stack=1:halt_on_error=1:suppressions=${CMAKE_CURRENT_SOURCE_DIR}/fixtures/tsan_zookeeper.supp")
 endif()
 
-# Of the tests with real servers, in integration/ and pairs/.
-set(KVMIRROR_RELEASE_BINARY "" CACHE FILEPATH
-  "The program in a release build with tests, for crash loops (default: this build's)")
-if(KVMIRROR_RELEASE_BINARY)
-  set(release ${KVMIRROR_RELEASE_BINARY})
-  # The helpers in tools/ are started often, which is quicker without sanitizers.
-  get_filename_component(release_dir ${release} DIRECTORY)
-  set(tools ${release_dir}/tests)
-else()
-  set(tools ${CMAKE_CURRENT_BINARY_DIR})
-  set(release $<TARGET_FILE:kvmirror>)
-endif()
+foreach(name test_summary test_sets)
+  kv_test(runner/${name} runner
+    bash ${CMAKE_CURRENT_SOURCE_DIR}/runner/${name}.sh ${CMAKE_BINARY_DIR})
+endforeach()
 
 foreach(folder fuzz conformance simulation integration page released pairs gates
     bench deploy)

@@ -1000,6 +1000,7 @@ part_limit() {
 # shellcheck source=tests/bench/replaced.sh
 . "$ROOT/tests/bench/replaced.sh"
 
+type -P etcd >/dev/null || "$FIXTURES/get-program.sh" etcd
 need_etcd
 need awk realpath
 for part in $PARTS; do

@@ -3,9 +3,8 @@
 file(GLOB DEPLOY_TESTS CONFIGURE_DEPENDS test_*.sh)
 foreach(script ${DEPLOY_TESTS})
   get_filename_component(name ${script} NAME_WE)
-  kv_test(deploy/${name} deploy ${BASH_PROGRAM} ${script})
+  kv_program_test(deploy/${name} deploy ${BASH_PROGRAM} ${script})
   set_property(TEST deploy/${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${release}"
     "KVDEPLOY_CACHE=${KVTEST_CACHE}/deploy")
   file(STRINGS ${script} images REGEX "/world\\.bash")
   if(images) # world.bash lets one test at a time use them

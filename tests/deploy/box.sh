@@ -51,9 +51,10 @@ init() {
 	mount --bind / "$root" # not recursive, so that it keeps no other mounts busy
 	mount -o remount,bind,ro "$root"
 	mount -t tmpfs -o mode=755 tmpfs "$root/run"
-	mkdir "$root$CLUSTER" "$root/run/kubernetes"
+	mkdir "$root$CLUSTER" "$root/run/kubernetes" "$root/run/cache"
 	mount --bind "$CLUSTER" "$root$CLUSTER"
 	mount --bind -o ro "$KUBERNETES_BIN/.." "$root/run/kubernetes"
+	mount --bind -o ro "$KVTEST_CACHE" "$root/run/cache"
 	for name in lib log tmp; do
 		mkdir -p "$DIR/$name"
 		mount --bind "$DIR/$name" "$root/var/$name"
@@ -103,7 +104,7 @@ init) init ;;
 run)
 	join_cgroups init
 	exec nsenter -t "$(<"$DIR/pid")" -m -u -i -n -p -C env -i TMPDIR=/var/tmp \
-		PATH=/run/kubernetes/bin:/usr/sbin:/usr/bin:/sbin:/bin "${@:3}"
+		PATH=/run/kubernetes/bin:/run/cache/bin:/usr/sbin:/usr/bin:/sbin:/bin "${@:3}"
 	;;
 remove)
 	while read -r dir; do

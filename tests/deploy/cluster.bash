@@ -6,11 +6,11 @@
 # 10.77.0.10, node N is 10.77.0.1N, and its pods are in 10.78.N.0/24. The cluster has no
 # Services and no StorageClass, and it accepts NetworkPolicies without enforcing them.
 : "${KVDEPLOY_WORLD:?source world.bash first}"
-need containerd ctr /usr/lib/cni/bridge dnsmasq catatonit openssl etcd findmnt
+need containerd ctr dnsmasq catatonit openssl etcd findmnt
 KUBERNETES_BIN=$("$WORLD_DIR/get-kubernetes.sh" --path 2>&1) || skip "$KUBERNETES_BIN"
 findmnt -t cgroup -O memory >/dev/null || skip "the nodes need cgroup v1"
 # $CLUSTER has the same path here and in the boxes.
-export KUBERNETES_BIN CLUSTER=/run/cluster KUBECONFIG=/run/cluster/admin.conf
+export KUBERNETES_BIN KVTEST_CACHE CLUSTER=/run/cluster KUBECONFIG=/run/cluster/admin.conf
 export KUBECACHEDIR=$T/kube HELM_CACHE_HOME=$T/helm HELM_CONFIG_HOME=$T/helm HELM_DATA_HOME=$T/helm
 PATH=$KUBERNETES_BIN:$PATH
 API=10.77.0.10
@@ -89,7 +89,7 @@ node_start() {
 		restrict_oom_score_adj = true
 		disable_apparmor = true
 		disable_hugetlb_controller = true
-		cni = {bin_dir = "/usr/lib/cni", conf_dir = "$dir"}
+		cni = {bin_dir = "/run/cache/containerd/usr/lib/cni", conf_dir = "$dir"}
 	END
 	# Eviction and image collection are off, because the disk and the memory are this
 	# machine's. syncFrequency delivers a changed ConfigMap or Secret sooner.

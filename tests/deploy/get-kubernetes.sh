@@ -7,19 +7,19 @@ set -eu
 KUBERNETES=1.34.3 HELM=4.2.0
 DIR=${XDG_CACHE_HOME:-$HOME/.cache}/kvmirror-tests/kubernetes-$KUBERNETES-helm-$HELM
 
+if [ ! -e "$DIR/complete" ] && ! command -v micromamba >/dev/null; then
+	echo "no micromamba to install Kubernetes and Helm" >&2
+	exit 1
+fi
 if [ "${1:-}" = --path ]; then
 	[ -e "$DIR/complete" ] && echo "$DIR/bin" && exit
-	echo "no Kubernetes and Helm: tests/run.sh installs them if micromamba is available" >&2
+	echo "Kubernetes and Helm were not downloaded" >&2
 	exit 1
 fi
 mkdir -p "${DIR%/*}"
 exec 9>"$DIR.lock"
 flock 9
 [ ! -e "$DIR/complete" ] || exit 0
-command -v micromamba >/dev/null || {
-	echo "no micromamba to install Kubernetes and Helm" >&2
-	exit 1
-}
 # micromamba writes into $HOME, so it gets one of its own.
 rm -rf "$DIR" "$DIR.root"
 mkdir "$DIR.root"

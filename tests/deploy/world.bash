@@ -55,6 +55,8 @@ world_settings() {
 		runtime = "runc"
 		cgroup_manager = "cgroupfs"
 		events_logger = "file"
+		[engine.runtimes]
+		runc = ["$(command -v runc)"]
 		[network]
 		network_backend = "netavark"
 	END

@@ -3,11 +3,7 @@
 # this build is: with sanitizers) and KVMIRROR_RELEASE. Two may run at a time;
 # one that ends in _alone runs by itself.
 function(integration_test name)
-  kv_test(integration/${name} integration ${ARGN})
-  set_property(TEST integration/${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${release}"
-    "ZKHAND=${tools}/zkhand" "NETLINE=${tools}/netline"
-    "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
+  kv_program_test(integration/${name} integration ${ARGN})
   if(name MATCHES "_alone$")
     set_tests_properties(integration/${name} PROPERTIES RUN_SERIAL ON)
   endif()
@@ -38,8 +34,8 @@ foreach(script ${INTEGRATION_SH})
 endforeach()
 
 if(KVMIRROR_TSAN_DIR)
-  kv_test(tsan/test_threads tsan
+  kv_program_test(tsan/test_threads tsan
     setarch -R ${BASH_PROGRAM} ${CMAKE_CURRENT_SOURCE_DIR}/process/test_threads.sh)
   set_property(TEST tsan/test_threads APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=${KVMIRROR_TSAN_DIR}/kvmirror" "KVMIRROR_RELEASE=${release}")
+    "KVMIRROR=${KVMIRROR_TSAN_DIR}/kvmirror")
 endif()

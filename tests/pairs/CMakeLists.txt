@@ -9,11 +9,15 @@ add_executable(carry carry.c)
 target_link_libraries(carry PRIVATE kv_pairs)
 
 function(pairs_test name)
-  kv_test(pairs/${name} integration ${ARGN})
-  set_property(TEST pairs/${name} APPEND PROPERTY ENVIRONMENT
-    "KVMIRROR=$<TARGET_FILE:kvmirror>" "KVMIRROR_RELEASE=${release}"
-    "ZKHAND=${tools}/zkhand" "NETLINE=${tools}/netline"
-    "KVTEST_CONSUL=${CMAKE_BINARY_DIR}/consul-bin/consul")
+  kv_program_test(pairs/${name} integration ${ARGN})
+endfunction()
+
+# kvmirror writes to one ZooKeeper address through libzookeeper, and to a list of
+# addresses through its own client.
+function(zk_list_test source group)
+  set(name ${source}-to-zk-list/${group})
+  pairs_test(${name} pair ${source} zk ${group})
+  set_property(TEST pairs/${name} APPEND PROPERTY ENVIRONMENT "KVTEST_ZK_LIST=1")
 endfunction()
 
 # The two groups that start servers again and again take as long as all others
@@ -33,6 +37,9 @@ foreach(group outage crash conflict mirror deletes)
           (group STREQUAL outage AND odd) OR (group STREQUAL crash AND NOT odd))
         pairs_test(${source}-to-${target}/${group}
           pair ${source} ${target} ${group})
+        if(target STREQUAL zk AND group MATCHES "outage|crash")
+          zk_list_test(${source} ${group})
+        endif()
       endif()
     endforeach()
     math(EXPR turn "${turn} + 1") # like a chess board

@@ -136,14 +136,16 @@ for from in "--state s.db" "--admin unix:$(cat s.db-admin)"; do
 	out_has "a key that nobody knows" "app: /theirs/%2542: not known"
 done
 note "an agent of another user"
-other=(setpriv --reuid 65534 --regid 65534 --clear-groups)
-if [ "$(id -u)" = 0 ] && "${other[@]}" "$KVMIRROR" version >/dev/null 2>&1; then
+if [ "$(id -u)" = 0 ]; then
 	code=0
-	"${other[@]}" "$KVMIRROR" wait app --admin "unix:$(cat s.db-admin)" \
-		--timeout 10m >out 2>err || code=$?
+	# By its descriptor, because the build may be in a private folder.
+	setpriv --reuid 65534 --regid 65534 --clear-groups /proc/self/fd/7 wait app \
+		--admin "unix:$(cat s.db-admin)" --timeout 10m 7<"$KVMIRROR" >out 2>err || code=$?
 	equal "wait for another user's agent" 3 "$code"
 	grep -q "Permission denied; run this as the user" err ||
 		fail "another user's agent: $(cat err)"
+else
+	skip_part "only root can act as another user"
 fi
 
 run_expecting "an excluded key" 0 status --admin "unix:$(cat s.db-admin)" "it's 2" --key /no

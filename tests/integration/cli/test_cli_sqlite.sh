@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # test_cli_sqlite.sh: every command of the command line against the embedded
 # store, and what each says and does about bad input.
+TMPDIR=/tmp # another user must reach $T, and the build may be in a private folder
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need jq sqlite3 setpriv
 
@@ -427,13 +428,14 @@ as_nobody() {
 	fi
 }
 chmod 755 "$T"
-if as_nobody test -x "$KVMIRROR"; then
+install "$KVMIRROR" program
+if as_nobody test -x "$T/program"; then
 	mkdir closed
 	chmod 555 closed
 	cp a.db plain.db
 	chmod 444 plain.db
 	code=0
-	as_nobody "$KVMIRROR" sync sqlite:plain.db sqlite:closed/t.db \
+	as_nobody "$T/program" sync sqlite:plain.db sqlite:closed/t.db \
 		--state closed/s.db >out 2>err || code=$?
 	equal "no permission for the state" 3 $code
 	equal "no permission: one line" 1 "$(grep -c '^kvmirror: ' err)"
@@ -441,20 +443,20 @@ if as_nobody test -x "$KVMIRROR"; then
 	mkdir open
 	chmod 777 open
 	code=0
-	as_nobody "$KVMIRROR" sync sqlite:plain.db sqlite:closed/t.db \
+	as_nobody "$T/program" sync sqlite:plain.db sqlite:closed/t.db \
 		--state open/s.db >out 2>err || code=$?
 	equal "no permission for the target" 3 $code
 	grep -q "closed/t.db" err || fail "no permission: $(cat err)"
 	chmod 000 plain.db
 	code=0
-	as_nobody "$KVMIRROR" sync sqlite:plain.db sqlite:open/t.db \
+	as_nobody "$T/program" sync sqlite:plain.db sqlite:open/t.db \
 		--state open/s.db >out 2>err || code=$?
 	equal "no permission for the source" 3 $code
 	grep -q "plain.db" err || fail "no permission: $(cat err)"
 	cp typo.yaml secret.yaml
 	chmod 000 secret.yaml
 	code=0
-	as_nobody "$KVMIRROR" check -c secret.yaml >out 2>err || code=$?
+	as_nobody "$T/program" check -c secret.yaml >out 2>err || code=$?
 	equal "no permission for the configuration" 2 $code
 	# run_expecting: the others go on, and it comes when the permission does
 	mkdir wait
@@ -472,15 +474,15 @@ if as_nobody test -x "$KVMIRROR"; then
 	run_as=()
 	[ "$(id -u)" != 0 ] ||
 		run_as=(setpriv --reuid 65534 --regid 65534 --clear-groups)
-	proc_start patient "${run_as[@]}" "$KVMIRROR" run -c wait.yaml
-	await 30 "$KVMIRROR" store exists sqlite:wait/ta.db /a
+	proc_start patient "${run_as[@]}" "$T/program" run -c wait.yaml
+	await 30 "$T/program" store exists sqlite:wait/ta.db /a
 	proc_alive patient || fail "run: one closed store ended it"
 	grep -q "wait/b.db" patient.log || fail "run: the closed store is not told"
 	chmod 666 wait/b.db
-	await 60 "$KVMIRROR" store exists sqlite:wait/tb.db /a
+	await 60 "$T/program" store exists sqlite:wait/tb.db /a
 	proc_stop patient || fail "run: SIGTERM ended with $?"
 else
-	note "nobody may run $KVMIRROR: permissions not tested"
+	skip_part "the user nobody cannot run a program in /tmp"
 fi
 
 # disk full: at the target, at the state
@@ -526,7 +528,7 @@ if unshare -m sh -c 'mount -t tmpfs -o size=400k none "$0"' small 2>err; then
 	run_expecting "with room, it goes on" 0 sync sqlite:big.db sqlite:t2.db --state full2.db
 	run_expecting "equal" 0 diff sqlite:big.db sqlite:t2.db
 else
-	note "no small disk can be made: disk full not tested"
+	skip_part "no mount namespace"
 fi
 
 # one state file that cannot be read does not hide the others

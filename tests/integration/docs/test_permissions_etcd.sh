@@ -7,7 +7,7 @@
 need_etcd
 STORE_KIND=([old]=etcd [new]=etcd)
 for name in old new; do
-	etcd_start "$name" --bcrypt-cost=4
+	etcd_start "$name"
 	etcd_auth "$name"
 done
 echo secret >password

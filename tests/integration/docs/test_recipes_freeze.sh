@@ -12,7 +12,7 @@ cd "$T" || exit 1
 ROOT_TOKEN=3a4b5c6d-0000-4000-8000-00000000aaaa
 CONSUL_TOKEN[c]=$ROOT_TOKEN
 consul_start c "acl { enabled = true default_policy = \"deny\" tokens { master = \"$ROOT_TOKEN\" } }"
-etcd_start old --bcrypt-cost=4
+etcd_start old
 etcd_start new
 
 kvmirror() { "$KVMIRROR" "$@" --quiet 1s; }

@@ -67,10 +67,9 @@ check "zk put" "$KVMIRROR_RELEASE" store put "$(zk_uri zk /app)" /x 1
 falls_silent from-zk "${ZK_PORT[zk]}" zk 0 \
 	"$KVMIRROR_RELEASE" store put "$(zk_uri zk /app)" /x 2
 
-if [ -x "${KVTEST_CONSUL:-}" ]; then
-	consul_start consul
-	check "consul put" consul_call consul PUT /v1/kv/app/x 1
-	falls_silent from-consul "${CONSUL_PORT[consul]}" consul 5000 \
-		consul_call consul PUT /v1/kv/app/x 2
-fi
+need_consul
+consul_start consul
+check "consul put" consul_call consul PUT /v1/kv/app/x 1
+falls_silent from-consul "${CONSUL_PORT[consul]}" consul 5000 \
+	consul_call consul PUT /v1/kv/app/x 2
 echo PASS

@@ -104,7 +104,7 @@ if unshare -m true 2>unshare.out; then
 	await 10 all_are FAILED
 	ends_with_3 readonly
 else
-	note "no mounts here: a read-only file system is not tested"
+	skip_part "no mount namespace"
 fi
 
 # ---- one-shots: exactly between two steps ------------------------------------

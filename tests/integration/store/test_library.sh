@@ -37,6 +37,8 @@ if command -v c++ >/dev/null; then
 	printf 'extern "C" {\n#include <store/client.h>\n}\n' >"$T/client.cc"
 	# shellcheck disable=SC2046
 	check "C++" c++ -Wall -Werror -fsyntax-only $(pkg-config --cflags kvstore) "$T/client.cc"
+else
+	skip_part "no c++"
 fi
 
 etcd_start e

@@ -11,7 +11,7 @@ need_zk
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/xdg
 SUITE=$(. /etc/os-release && echo "${VERSION_CODENAME:-}")
-KRB=${KVTEST_DEBS:-${XDG_CACHE_HOME:-$HOME/.cache}/kvmirror-tests}/krb5-$SUITE
+KRB=${KVTEST_DEBS:-$KVTEST_CACHE}/krb5-$SUITE
 "$FIXTURES/get-deb.sh" "$KRB" "$SUITE" krb5-kdc krb5-admin-server libkdb5-10 \
 	libkadm5srv-mit12 libkadm5clnt-mit12 libgssrpc4 libverto1 libverto-libev1 \
 	libev4 >"$T/deb.log" 2>&1 || skip "Kerberos: $(head -n 1 "$T/deb.log")"

@@ -67,13 +67,20 @@ static void zoo_end(struct place *p)
 	zk_server_free(place_zk(p));
 }
 
+/* With KVTEST_ZK_LIST, the URI is a list of two names of the server. */
 static void zoo_uri(const struct place *p, const char *prefix,
 		    char buf[PLACE_URI_MAX])
 {
 	const struct place_zoo *z = p->own;
+	const char *address = zk_server_endpoints(z->server);
 
-	(void)snprintf(buf, PLACE_URI_MAX, "zk://%s%s",
-		       zk_server_endpoints(z->server), prefix);
+	if (getenv("KVTEST_ZK_LIST") == NULL) {
+		(void)snprintf(buf, PLACE_URI_MAX, "zk://%s%s", address,
+			       prefix);
+	} else {
+		(void)snprintf(buf, PLACE_URI_MAX, "zk://%s,localhost%s%s",
+			       address, strchr(address, ':'), prefix);
+	}
 }
 
 /* ---- reading and writing --------------------------------------------------*/

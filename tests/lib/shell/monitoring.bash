@@ -38,7 +38,7 @@ metrics_say_following() {
 # Sets PROMTOOL to the one of this machine's Debian release. It is unpacked into
 # the same folder as other packages that tests need, see need_zk_next.
 need_promtool() {
-	local dir=${KVTEST_DEBS:-${XDG_CACHE_HOME:-$HOME/.cache}/kvmirror-tests}
+	local dir=${KVTEST_DEBS:-$KVTEST_CACHE}
 	local suite
 
 	suite=$(. /etc/os-release && printf '%s' "${VERSION_CODENAME:-}")

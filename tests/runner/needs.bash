@@ -3,22 +3,13 @@
 #
 #   apt:PACKAGE      a Debian package
 #   asan:TARGET      a target of build-asan; likewise release: and tsan:
-#   consul           the Consul server, which Debian 12 does not have
-#   kubernetes       Kubernetes and Helm, from conda-forge
+#   get:NAME         a program that is unpacked into the cache, and not installed
 
 # Without these, no test can be built.
 BUILD_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev
 libxxhash-dev libnghttp2-dev libssl-dev libzookeeper-mt-dev libprotobuf-c-dev
 protobuf-c-compiler protobuf-compiler libjansson-dev libcurl4-openssl-dev
-libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libcmocka-dev'
-
-# The tests of `run.sh --quick`: none of them starts a server.
-QUICK_TESTS='^unit/|^released/(store_calls|test_released_(cli|files))$|^conformance/sqlite/'
-QUICK_TESTS+='|^simulation/(fake|echo|replay|stories-.*|.*-sanitized)$'
-QUICK_TESTS+='|^gates/(includes|threads|memory|points|format|layout|links|examples|clarity|knots)$'
-# Those of them that take too long.
-QUICK_EXCEPT='^unit/test_(state_(crash|damage)|sqlite_(history|disk))$'
-QUICK_EXCEPT+='|^simulation/stories-ha_(cost|team|pause)$'
+libmicrohttpd-dev libgnutls28-dev libsasl2-dev libyaml-dev libcmocka-dev python3'
 
 apt() { printf 'apt:%s\n' "$@"; }
 
@@ -27,10 +18,10 @@ servers_named() {
 	local text
 
 	text=$(cat)
-	[[ $text != *etcd* ]] || apt etcd-server etcd-client
+	[[ $text != *etcd* ]] || echo get:etcd
 	[[ $text != *zk* ]] || apt libzookeeper-java libslf4j-java \
 		default-jre-headless libsasl2-modules
-	[[ $text != *consul* ]] || echo consul
+	[[ $text != *consul* ]] || echo get:consul
 	apt openssl ca-certificates
 }
 
@@ -61,7 +52,7 @@ integration_needs() {
 
 	text=$(integration_text "$name.c" && integration_text "$name.sh")
 	! integration_path "$name.c" >/dev/null || echo "asan:$name"
-	echo asan:kvmirror release:zkhand release:netline release:kvmirror
+	echo asan:kvmirror release:zkhand release:netline release:kvmirror get:jq
 	apt sqlite3 jq curl procps iproute2 util-linux
 	# place.h reaches every kind of store.
 	[[ $text != *place.h* ]] || text+=' etcd zk consul'
@@ -108,7 +99,7 @@ needs_of() {
 	simulation/*) echo release:sim release:duo release:gather ;;
 	integration/*) integration_needs "$name" ;;
 	pairs/*/restore | pairs/*/no_doubt)
-		echo asan:kvmirror release:kvmirror release:zkhand release:netline
+		echo asan:kvmirror release:kvmirror release:zkhand release:netline get:jq
 		apt sqlite3 jq curl util-linux
 		servers_named <<<"$name"
 		;;
@@ -117,13 +108,14 @@ needs_of() {
 		servers_named <<<"${name/carry/etcd zk consul}"
 		;;
 	released/*)
-		echo asan:kvmirror asan:tests/released/all
+		echo asan:kvmirror asan:tests/released/all get:jq
 		apt sqlite3 jq
-		[[ $name != *etcd ]] || apt etcd-server etcd-client iproute2 util-linux
+		[[ $name != *etcd ]] || echo get:etcd apt:iproute2 apt:util-linux
 		;;
 	page/*)
 		echo asan:kvmirror
-		apt chromium chromium-driver python3-selenium sqlite3
+		# Without dbus-x11, Chromium would bring a system bus and an init system.
+		apt chromium chromium-driver dbus-x11 python3-selenium sqlite3
 		;;
 	gates/clarity | gates/examples) apt python3 ;;
 	gates/knots) echo asan:kvmirror apt:python3 ;;
@@ -132,18 +124,22 @@ needs_of() {
 		echo asan:kv_etcd_proto
 		apt clang clang-tidy
 		;;
-	gates/*) ;;
+	gates/points) echo asan:kv_etcd_proto apt:jq ;;
+	gates/* | runner/*) ;;
 	deploy/*)
-		echo asan:kvmirror release:kvmirror release:kvstore release:deploy_files
+		echo get:jq asan:kvmirror release:kvmirror release:kvstore release:deploy_files
 		apt build-essential sqlite3 jq curl procps iproute2 util-linux systemd \
-			file lintian python3-yaml podman runc netavark aardvark-dns catatonit \
-			nftables iptables mmdebstrap
+			file lintian python3-yaml mmdebstrap
 		servers_named <<<'etcd zk'
-		[ "$name" != test_cluster ] || apt containerd containernetworking-plugins dnsmasq-base
-		[[ $name != test_cluster && $name != test_manifests ]] || echo kubernetes
+		# What the unpacked podman uses.
+		apt conmon golang-github-containers-common libdevmapper1.02.1 libgpgme11 \
+			libseccomp2 libsubid4 netavark aardvark-dns catatonit iptables
+		echo get:podman
+		[ "$name" != test_cluster ] || echo get:containerd apt:dnsmasq-base
+		[[ $name != test_cluster && $name != test_manifests ]] || echo get:kubernetes
 		;;
 	*)
-		echo "tests/needs.bash does not say what $1 needs" >&2
+		echo "tests/runner/needs.bash does not say what $1 needs" >&2
 		return 1
 		;;
 	esac

@@ -1,0 +1,91 @@
+# builds.bash: the builds of run.sh, in these folders below BUILD_ROOT:
+#
+#   build-asan     Debug, AddressSanitizer and UndefinedBehaviorSanitizer: all
+#                  tests run from here, and the basic ones need no other build
+#   build-release  for crash loops, long simulations and packages
+#   build-tsan     ThreadSanitizer, for the tests of code that has threads
+#   build-clang    clang's warnings
+
+# Another checkout of the same sources finds its objects in the cache, too.
+export CCACHE_BASEDIR=$ROOT CCACHE_NOHASHDIR=1
+# Without this, ccache preprocesses each new file before the compiler does.
+export CCACHE_DEPEND=1
+# Line numbers are enough for the sanitizers' reports, and quicker to compile and link.
+DEBUG_FLAGS=${DEBUG_FLAGS:--g1}
+
+# configure DIR OPTION...
+configure() {
+	local dir=$1 launcher=
+
+	shift
+	command -v ccache >/dev/null && launcher=ccache
+	cmake -S "$ROOT" -B "$dir" -G Ninja -DCMAKE_C_FLAGS_DEBUG="$DEBUG_FLAGS" \
+		-DCMAKE_C_COMPILER_LAUNCHER="$launcher" -DKVMIRROR_WERROR=ON "$@" >"$dir.log" 2>&1 || {
+		cat "$dir.log"
+		exit 1
+	}
+}
+
+# show_progress NAME: shows every few seconds how far ninja's output has got.
+show_progress() {
+	local steps next=$((SECONDS + 5))
+
+	while read -r steps _; do
+		[[ $SECONDS -ge $next && $steps =~ ^\[([0-9]+)/([0-9]+)\]$ ]] || continue
+		echo "build-$1: ${BASH_REMATCH[1]} of ${BASH_REMATCH[2]} steps"
+		next=$((SECONDS + 10))
+	done
+}
+
+# build_targets NAME [TARGET...]: in build-NAME.
+build_targets() {
+	local dir=$BUILD_ROOT/build-$1
+
+	[ $# -gt 1 ] || return 0
+	say "building in $dir"
+	NINJA_STATUS='[%f/%t] ' ninja -C "$dir" -j "$JOBS" "${@:2}" 2>&1 |
+		tee "$dir.log" | show_progress "$1" || {
+		grep -v '^\[' "$dir.log" | tail -n 60
+		echo "the build failed, see $dir.log"
+		exit 1
+	}
+}
+
+# build_variant NAME "TARGETS" CMAKE OPTION...: without targets, it does nothing.
+build_variant() {
+	[ -n "$2" ] || return 0
+	configure "$BUILD_ROOT/build-$1" -DKVMIRROR_TESTS=ON "${@:3}"
+	# shellcheck disable=SC2086
+	build_targets "$1" $2
+}
+
+# The other compiler reads every file, for its warnings: it makes no code. Starting
+# clang takes as long as reading a file, so each clang-check reads many.
+read_with_clang() {
+	local dir=$BUILD_ROOT/build-clang
+
+	configure "$dir" -DCMAKE_BUILD_TYPE=RelWithDebInfo \
+		-DCMAKE_C_COMPILER=clang -DKVMIRROR_TESTS=ON
+	build_targets clang generated/agent/admin/page.c generated/store/etcd/etcd.pb-c.h
+	jq -r '.[].file' "$dir/compile_commands.json" |
+		xargs -d '\n' -n 50 -P "$JOBS" clang-check -p "$dir" >"$dir.log" 2>&1 || {
+		head -n 60 "$dir.log"
+		echo 'clang refuses a file'
+		exit 1
+	}
+}
+
+# There are over 200 programs to link, and thousands of starts of them: gold
+# links faster, and a program starts faster with the sanitizers in it and at a
+# fixed address, where their large tables need no relocation. With sanitizers,
+# gcc does not drop unused libraries by itself.
+configure_asan() {
+	local link='-fuse-ld=gold -no-pie -static-libasan -static-libubsan -Wl,--as-needed'
+
+	configure "$ASAN" -DCMAKE_BUILD_TYPE=Debug \
+		-DCMAKE_EXE_LINKER_FLAGS="$link" \
+		-DKVMIRROR_TESTS=ON -DKVMIRROR_SANITIZE=address,undefined \
+		-DKVMIRROR_RELEASE_BINARY="$BUILD_ROOT/build-release/kvmirror" \
+		-DKVMIRROR_RELEASE_SIM="$BUILD_ROOT/build-release/tests/simulation/sim" \
+		-DKVMIRROR_TSAN_DIR="$BUILD_ROOT/build-tsan"
+}
