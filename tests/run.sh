@@ -120,7 +120,7 @@ fetch_needed() {
 	for name in $(needed get); do
 		case $name in
 		consul) "$ROOT/tests/fixtures/get-consul.sh" "$ASAN/consul-bin" ;;
-		kubernetes) ! can_be_root || "$ROOT/tests/deploy/get-kubernetes.sh" ;;
+		kubernetes) "$ROOT/tests/deploy/get-kubernetes.sh" ;;
 		*) "$ROOT/tests/fixtures/get-program.sh" "$name" ;;
 		esac || say "could not fetch $name"
 	done
@@ -138,6 +138,8 @@ prepare() {
 		install_packages optional $early
 		configure_asan
 	fi
+	# sudo must ask for its password before the builds fill the screen.
+	[ -z "$(missing_packages $(needed apt))" ] || can_be_root || :
 	# apt and the downloads leave the CPUs half idle, so the builds run meanwhile.
 	fetch_needed &
 	fetching=$!

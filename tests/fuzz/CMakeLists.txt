@@ -22,6 +22,7 @@ function(fuzz_test name runs)
   if(NOT FUZZ_MISSING STREQUAL 0)
     kv_test(fuzz/${name} fuzz sh -c
       "echo 'SKIP: clang with libFuzzer (-fsanitize=fuzzer) is missing' && exit 77")
+    add_custom_target(${name}) # tests/run.sh builds it by name
     return()
   endif()
   if(NOT "$ENV{KVTEST_LONG}" STREQUAL 1)

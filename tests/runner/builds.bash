@@ -64,6 +64,12 @@ build_variant() {
 read_with_clang() {
 	local dir=$BUILD_ROOT/build-clang
 
+	# Only without root, and so not in .ci/run: a failed installation ends the run.
+	if ! hash clang clang-check jq 2>/dev/null && ! can_be_root; then
+		say "skipped: clang's warnings: no clang, clang-check or jq"
+		return
+	fi
+
 	configure "$dir" -DCMAKE_BUILD_TYPE=RelWithDebInfo \
 		-DCMAKE_C_COMPILER=clang -DKVMIRROR_TESTS=ON
 	build_targets clang generated/agent/admin/page.c generated/store/etcd/etcd.pb-c.h

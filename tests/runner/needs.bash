@@ -129,7 +129,7 @@ needs_of() {
 	deploy/*)
 		echo get:jq asan:kvmirror release:kvmirror release:kvstore release:deploy_files
 		apt build-essential sqlite3 jq curl procps iproute2 util-linux systemd \
-			file lintian python3-yaml mmdebstrap
+			file lintian python3-yaml mmdebstrap git
 		servers_named <<<'etcd zk'
 		# What the unpacked podman uses.
 		apt conmon golang-github-containers-common libdevmapper1.02.1 libgpgme11 \

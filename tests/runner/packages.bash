@@ -9,9 +9,16 @@ as_root() {
 	fi
 }
 
-# On a terminal, sudo may ask for the password.
+# On a terminal, sudo may ask for the password, but not again after a refusal.
 can_be_root() {
-	[ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null || { [ -t 1 ] && sudo -v 2>/dev/null; }
+	if [ "$(id -u)" = 0 ] || sudo -n true 2>/dev/null; then
+		return 0
+	fi
+	if [ -t 1 ] && [ -z "${SUDO_REFUSED:-}" ] && sudo -v 2>/dev/null; then
+		return 0
+	fi
+	SUDO_REFUSED=yes
+	return 1
 }
 
 # missing_packages PACKAGE...

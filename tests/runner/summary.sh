@@ -55,6 +55,10 @@ if [ -z "$total" ]; then
 	echo "ctest did not finish, see $OUTPUT"
 	exit 1
 fi
+if [ "$(grep -acE '^[0-9]+/[0-9]+ Testing: ' "$DETAILS")" -lt "$total" ]; then
+	echo "cannot tell what was skipped: another ctest has overwritten $DETAILS"
+	exit 1
+fi
 failed=$(listed_below 'The following tests FAILED:')
 skips=$(find_skips)
 unexpected=$(while read -r test why; do

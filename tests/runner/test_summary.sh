@@ -3,9 +3,9 @@
 . "$(dirname "$0")/../fixtures/lib.sh"
 cd "$T" || exit
 
-# ends_with CI_CODE OTHER_CODE TEXT NAME SCRIPT: runs a passing test and the test
+# expect_summary CI_CODE OTHER_CODE TEXT NAME SCRIPT: runs a passing test and the test
 # NAME, and expects these exit codes in CI and elsewhere, and this text.
-ends_with() {
+expect_summary() {
 	local summary=("$FIXTURES/../runner/summary.sh" ctest.out Testing/Temporary/LastTest.log)
 
 	echo "$5" >script
@@ -23,18 +23,21 @@ ends_with() {
 CASE='echo " 1 SKIPPED TEST(S)"'
 CGROUP='echo "SKIP: test_cluster: the nodes need cgroup v1"'
 
-ends_with 0 0 "2 passed, 0 failed, 0 skipped" a true
-ends_with 1 1 "1 passed, 1 failed, 0 skipped" a false
-ends_with 1 0 "skipped: a: no consul" a 'echo SKIP: no consul; exit 77'
-ends_with 1 0 "skipped: a: no reason given" a 'exit 77'
+expect_summary 0 0 "2 passed, 0 failed, 0 skipped" a true
+expect_summary 1 1 "1 passed, 1 failed, 0 skipped" a false
+expect_summary 1 0 "skipped: a: no consul" a 'echo SKIP: no consul; exit 77'
+expect_summary 1 0 "skipped: a: no reason given" a 'exit 77'
 
 note "a part of a test"
-ends_with 1 0 "1 passed, 0 failed, 1 skipped" a 'echo SKIP: no git'
-ends_with 1 0 "skipped: a: no reason given" a "$CASE"
-ends_with 0 0 "2 passed" a "echo not applicable: no locks; $CASE"
-ends_with 1 0 "no reason given" a "echo not applicable: no locks; $CASE; $CASE"
+expect_summary 1 0 "1 passed, 0 failed, 1 skipped" a 'echo SKIP: no git'
+expect_summary 1 0 "skipped: a: no reason given" a "$CASE"
+expect_summary 0 0 "2 passed" a "echo not applicable: no locks; $CASE"
+expect_summary 1 0 "no reason given" a "echo not applicable: no locks; $CASE; $CASE"
 
 note "the list must name both the test and what the machine lacks"
-ends_with 0 0 "1 passed, 0 failed, 1 skipped" deploy/test_cluster "$CGROUP; exit 77"
-ends_with 1 0 "cgroup v1" deploy/test_image "$CGROUP; exit 77"
-ends_with 1 0 "no podman" deploy/test_cluster 'echo SKIP: no podman; exit 77'
+expect_summary 0 0 "1 passed, 0 failed, 1 skipped" deploy/test_cluster "$CGROUP; exit 77"
+expect_summary 1 0 "cgroup v1" deploy/test_image "$CGROUP; exit 77"
+expect_summary 1 0 "no podman" deploy/test_cluster 'echo SKIP: no podman; exit 77'
+
+note "a log that lacks the tests proves nothing"
+refuse "an empty log" 1 "$FIXTURES/../runner/summary.sh" ctest.out /dev/null
