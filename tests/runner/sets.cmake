@@ -13,6 +13,7 @@ set(BASIC_TESTS
   "integration/test_(migration|readme)")
 set(BASIC_EXCEPT
   "gates/tidy"
+  "unit/test_(state_crash|state_damage|sqlite_history)"
   "simulation/stories-ha_(cost|team|pause)")
 
 # tests/run.sh --quick. None of these tests starts a server.
@@ -22,7 +23,7 @@ set(QUICK_TESTS
   "conformance/sqlite/.*")
 set(QUICK_EXCEPT ${BASIC_EXCEPT}
   "released/test_released_etcd"
-  "unit/test_(state_crash|state_damage|sqlite_history|sqlite_disk)")
+  "unit/test_sqlite_disk")
 
 # matches_any(OUT NAME PATTERN...)
 function(matches_any out name)
