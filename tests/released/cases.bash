@@ -163,7 +163,7 @@ cases_run() {
 		shift
 		XDG_STATE_HOME=$PWD/none "$KVMIRROR" status "$@" 2>case.err
 		jq -ncR --arg case "$name" \
-			'{case: $case, line: (input | capture("kvmirror/(?<file>[^ ]*)"))}' \
+			'{case: $case, line: (input | capture("/none/kvmirror/(?<file>[^ ]*)"))}' \
 			case.err >>"$answers" || fail "$name: $(cat case.err)"
 	}
 	: >"$codes"
