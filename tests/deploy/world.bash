@@ -8,6 +8,8 @@
 WORLD_DIR=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 KVDEPLOY_CACHE=${KVDEPLOY_CACHE:-${TMPDIR:-/tmp}/kvmirror-deploy}
 
+PATH=${XDG_CACHE_HOME:-$HOME/.cache}/kvmirror-tests/bin:$PATH # has podman
+
 world_skip() {
 	printf 'SKIP: %s: %s\n' "$(basename "$0" .sh)" "$*"
 	exit 77

@@ -419,6 +419,18 @@ static void test_nul_byte(void **state)
 	assert_int_equal(conf_load(path, &c, NULL), KV_BAD_ARGUMENT);
 }
 
+/* Root can read any file. */
+static int load_without_root(struct conf **c, struct kv_err *err)
+{
+	uid_t user = geteuid();
+	int status;
+
+	assert_int_equal(seteuid(user == 0 ? 65534 : user), 0);
+	status = conf_load(path, c, err);
+	assert_int_equal(seteuid(user), 0);
+	return status;
+}
+
 static void test_file(void **state)
 {
 	struct conf *c;
@@ -429,11 +441,9 @@ static void test_file(void **state)
 			 KV_KEY_NOT_FOUND);
 	assert_non_null(strstr(err.text, "/nonexistent/x.yaml"));
 	assert_int_equal(conf_load("/tmp", &c, &err), KV_BROKEN);
-	if (geteuid() != 0) {
-		assert_int_equal(chmod(path, 0), 0);
-		assert_int_equal(conf_load(path, &c, &err), KV_DENIED);
-		assert_int_equal(chmod(path, 0600), 0);
-	}
+	assert_int_equal(chmod(path, 0), 0);
+	assert_int_equal(load_without_root(&c, &err), KV_DENIED);
+	assert_int_equal(chmod(path, 0600), 0);
 }
 
 static void test_set(void **state)

@@ -390,21 +390,22 @@ static void test_no_permission(void **state)
 
 	(void)state;
 	make_readable(&w);
-	if (geteuid() == 0) {
-		/* The folder: no lock file can be made. */
-		assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
-		/* The lock file can be opened, the rest not. */
-		(void)snprintf(lock, sizeof lock, "%s-lock", w.path);
-		assert_int_equal(chmod(lock, 0666), 0);
-		assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
-		/* The folder too, but not the file. */
-		assert_int_equal(chmod(w.dir, 0777), 0);
-		assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
-		/* Not even to be read. */
-		assert_int_equal(chmod(w.path, 0600), 0);
-		assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
-		assert_int_equal(as_nobody(&w, open_for_read), KV_DENIED);
-	}
+	(void)snprintf(lock, sizeof lock, "%s-lock", w.path);
+	/* Nothing can be written. */
+	assert_int_equal(chmod(w.dir, 0555), 0);
+	assert_int_equal(chmod(w.path, 0444), 0);
+	assert_int_equal(chmod(lock, 0444), 0);
+	assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
+	/* Only the lock file can. */
+	assert_int_equal(chmod(lock, 0666), 0);
+	assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
+	/* The folder too, but not the file. */
+	assert_int_equal(chmod(w.dir, 0777), 0);
+	assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
+	/* The file cannot even be read. */
+	assert_int_equal(chmod(w.path, 0), 0);
+	assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
+	assert_int_equal(as_nobody(&w, open_for_read), KV_DENIED);
 	world_tear_down(&w);
 }
 
@@ -414,11 +415,10 @@ static void test_no_permission_for_the_folder(void **state)
 
 	(void)state;
 	world_set_up(&w);
-	if (geteuid() == 0) {
-		(void)snprintf(w.path, sizeof w.path, "%s/new/s.db", w.dir);
-		assert_int_equal(chmod(w.dir, 0755), 0);
-		assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
-	}
+	(void)snprintf(w.path, sizeof w.path, "%s/new/s.db", w.dir);
+	assert_int_equal(chmod(w.dir, 0555), 0);
+	assert_int_equal(as_nobody(&w, open_for_write), KV_DENIED);
+	assert_int_equal(chmod(w.dir, 0700), 0);
 	world_tear_down(&w);
 }
 
@@ -450,9 +450,9 @@ static void test_read_only_folder_with_a_wal(void **state)
 	assert_non_null(f);
 	(void)fputs("something", f);
 	assert_int_equal(fclose(f), 0);
-	if (geteuid() == 0) {
-		assert_int_equal(as_nobody(&w, open_for_read), KV_DENIED);
-	}
+	assert_int_equal(chmod(w.dir, 0555), 0);
+	assert_int_equal(as_nobody(&w, open_for_read), KV_DENIED);
+	assert_int_equal(chmod(w.dir, 0700), 0);
 	world_tear_down(&w);
 }
 
