@@ -321,6 +321,7 @@ bool known_faults_forbid(const char *name);
 
 /* Does it take thousands of seeds to see this counter count? */
 bool known_fault_is_rare(const char *counter);
+void known_faults_begin_seed(void);
 
 /* ---- plant.c ---- */
 

@@ -40,6 +40,7 @@ static uint64_t run_seed(const struct seeds_run *run)
 	struct gather *g = &the_gather;
 
 	*g = (struct gather){.counts = run->counts};
+	known_faults_begin_seed();
 	plant_set((enum gather_plant)run->plant);
 	plan_draw(g, run);
 	harness_init(&g->harness, &g->sched, run->mem);

@@ -5,9 +5,14 @@
  * `gather --seeds 1..5000 --strict NAME` stops at a seed that shows it.
  * --coverage fails once a fault no longer occurs: then remove its function, and
  * its name from KNOWN_FAULT_MAP. For the faults in known_fault_is_rare(), that
- * takes `gather --seeds 1..100000 --coverage --rare --enough 1`.
+ * takes `gather --seeds 1..100000 --coverage --rare --enough 1`. If one of
+ * those becomes common, it hides a new fault, and fails the run.
  */
 #include "gather.h"
+
+/* A rare fault shows in a few seeds of a run, and in one more for so many. */
+#define RARE_SEEDS_MIN 3
+#define SEEDS_PER_RARE 500
 
 /* Does another route have a copy of the target's value that passes the test? */
 static bool other_copy(const struct gather *g, const struct finding *f,
@@ -34,6 +39,15 @@ static bool was_held_and_excluded(const struct gather_route *r,
 				  const struct finding *f)
 {
 	return r->keys[f->key].copy.was_held && was_excluded(r, f);
+}
+
+static bool was_excluded_before_saving(const struct gather_route *r,
+				       const struct finding *f)
+{
+	const struct route_key *rk = &r->keys[f->key];
+
+	return was_excluded(r, f) &&
+	       rk->row_ms < the_gather.keys[f->key].decided_ms;
 }
 
 static bool is_owned_and_excluded(const struct gather_route *r,
@@ -183,6 +197,11 @@ static bool is_orphan(const struct gather *g, const struct finding *f)
 			  f->symptom == WRONG_AFTER_RECONCILE ||
 			  f->symptom == LISTS_AS_FOREIGN;
 
+	/* A reconcile must replace a foreign value if the policy says so. */
+	if (f->symptom == WRONG_AFTER_RECONCILE && f->route != NULL &&
+	    g->plan.conflict == CONF_SOURCE_WINS) {
+		return false;
+	}
 	return is_at_rest && g->keys[f->key].is_orphan;
 }
 
@@ -304,20 +323,31 @@ static bool is_excluded_open_put(const struct gather *g,
 	if (f->symptom != WRONG_VALUE || f->route == NULL || !g->plan.faults) {
 		return false;
 	}
-	return model_owns(f->route, f->key) && other_copy(g, f, was_excluded);
+	return model_owns(f->route, f->key) &&
+	       other_copy(g, f, was_excluded_before_saving);
 }
 
 /* ---- the verdict ---- */
 
-static struct {
-	const char *name;
+static struct known_fault {
+	const char *name, *counter;
 	bool (*matches)(const struct gather *g, const struct finding *f);
 	bool is_forbidden;
+	uint64_t n_seeds;   /* that have shown it */
+	uint64_t last_seed; /* the last of them, as a value of seeds_begun */
 } faults[] = {
-#define X(fault) {.name = #fault, .matches = is_##fault},
+#define X(fault) \
+	{.name = #fault, .counter = "known_" #fault, .matches = is_##fault},
     KNOWN_FAULT_MAP(X)
 #undef X
 };
+
+static uint64_t seeds_begun;
+
+void known_faults_begin_seed(void)
+{
+	seeds_begun++;
+}
 
 bool known_faults_forbid(const char *name)
 {
@@ -345,6 +375,20 @@ bool known_fault_is_rare(const char *counter)
 		}
 	}
 	return false;
+}
+
+static void count_seed(struct known_fault *fault)
+{
+	if (fault->last_seed != seeds_begun) {
+		fault->last_seed = seeds_begun;
+		fault->n_seeds++;
+	}
+}
+
+static bool has_become_common(const struct known_fault *fault)
+{
+	return known_fault_is_rare(fault->counter) &&
+	       fault->n_seeds > RARE_SEEDS_MIN + seeds_begun / SEEDS_PER_RARE;
 }
 
 static void fail_with(const struct finding *f, const char *fault)
@@ -403,8 +447,13 @@ void report_finding(struct gather *g, enum symptom symptom,
 		}
 		trace("known fault: %s", faults[i].name);
 		g->counts->known[i]++;
+		count_seed(&faults[i]);
 		if (faults[i].is_forbidden) {
 			fail_with(&f, faults[i].name);
+		} else if (has_become_common(&faults[i])) {
+			run_fail("a rare fault has become common; replay with "
+				 "--strict %s",
+				 faults[i].name);
 		}
 		return;
 	}

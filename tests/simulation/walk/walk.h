@@ -156,6 +156,7 @@ struct tree_key {
 	bool has_drifted;      /* a client or a restore changed it last, at the
 				  mirror */
 	size_t left_alone;     /* the value that a cutover does not copy back */
+	bool is_delete_due; /* a route that knows the copy has to delete it */
 };
 
 /* The last successful switch, as the operator saw it. */
@@ -570,6 +571,9 @@ void copies_note_left_alone(struct walk *w, struct tree *t, enum excuse why);
 void copies_note_new_ledger(const struct node *n, struct tree *t);
 /* A route of that node has written the key at the mirror. */
 void copy_note_written(const struct node *n, struct tree *t, size_t key);
+/* The primary has deleted the key while the route on `n` was following. The
+ * ledgers and settings of other machines do not excuse that route. */
+void copy_note_deleted(const struct node *n, struct tree *t, size_t key);
 /* Since that time, the route has caught up, has compared both stores in full,
  * or has rejoined. This ends excuses of keys that have not changed meanwhile.
  */

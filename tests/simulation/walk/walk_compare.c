@@ -44,6 +44,9 @@ enum excuse copy_why_unknown(const struct walk *w, const struct tree_key *k)
 static enum excuse excuse_extra(const struct walk *w, const struct tree_key *k,
 				struct comparison how)
 {
+	if (k->is_delete_due) {
+		return EXCUSE_NONE;
+	}
 	if (has_setting(w, "delete: never")) {
 		return EXCUSE_DELETE_NEVER;
 	}

@@ -98,6 +98,14 @@ void copy_note_written(const struct node *n, struct tree *t, size_t key)
 	}
 }
 
+void copy_note_deleted(const struct node *n, struct tree *t, size_t key)
+{
+	struct tree_key *k = &t->keys[key];
+
+	k->is_delete_due = k->unknown[n - n->w->nodes] == EXCUSE_NONE &&
+			   strstr(n->setup.settings, "delete: never") == NULL;
+}
+
 void copies_note_adopted(const struct node *n, struct tree *t,
 			 uint64_t since_ms)
 {

@@ -171,7 +171,9 @@ static bool follows(struct node *n, struct tree *t, const struct view *v)
 		return false;
 	}
 	copies_note_adopted(n, t, since_ms);
-	apps_write(w, t, (key + 1) % w->n_keys, true);
+	key = (key + 1) % w->n_keys;
+	apps_write(w, t, key, true);
+	copy_note_deleted(n, t, key);
 	walk_wait(w, COPY_MS);
 	verdict = tree_compare(w, t, (struct comparison){.is_full = true});
 	return walk_accepts(w, &verdict);
