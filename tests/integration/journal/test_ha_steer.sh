@@ -185,8 +185,14 @@ await 20 cli_value_is "$NEW" /n "$N"
 await_roles r
 
 note "failover without an agent"
+# The position of a first copy gets into the journal up to a second after it.
+journal_has_position() {
+	cli_at none failover r --force --dry-run --json | jq -e '.index > 0' >/dev/null
+}
+await 20 journal_has_position
+rm -f none/state.db*
 check "failover" cli_at none failover r --force --json
-check "it has read the journal" jq -e '.index > 0' check.out
+equal "it has read the journal" true "$(jq '.index > 0' check.out)"
 restart_without_state $L
 await 20 phase_at_is a r CUT
 await 20 phase_at_is b r CUT
