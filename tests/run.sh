@@ -52,6 +52,8 @@ read_options() {
 			;;
 		-R | --tests-regex | -L | --label-regex | -I | --tests-information)
 			[ $# -gt 1 ] || refuse_usage "$1 needs a value"
+			[[ $1 != -R || " ${OPTIONS[*]} " != *" -R "* ]] ||
+				refuse_usage "give -R only once, as in -R 'one|other'"
 			selects=yes
 			OPTIONS+=("$1" "$2")
 			shift
@@ -109,12 +111,14 @@ find_needs() {
 }
 
 # needed KIND: the names after "KIND:" in NEEDS.
-needed() { sed -n "s/^$1://p" <<<"$NEEDS"; }
+needed() { sed -n "s/^$1://p" <<<"$NEEDS" | sort -u; }
 
 # If a download fails, the tests that need it are skipped.
 fetch_needed() {
 	local name
 
+	trap '' INT
+	trap exit TERM # takes effect when the current command has ended
 	# shellcheck disable=SC2046
 	install_packages optional $(needed apt)
 	for name in $(needed get); do
@@ -124,6 +128,15 @@ fetch_needed() {
 		*) "$ROOT/tests/fixtures/get-program.sh" "$name" ;;
 		esac || say "could not fetch $name"
 	done
+}
+
+# stop_fetching PID: after Ctrl-C or a failed build. Interrupting dpkg would leave
+# packages half installed.
+stop_fetching() {
+	if kill "$1" 2>/dev/null; then
+		say "stopping as soon as the current installation or download has ended"
+		wait "$1" || :
+	fi
 }
 
 # Installs and builds what NEEDS lists.
@@ -143,12 +156,14 @@ prepare() {
 	# apt and the downloads leave the CPUs half idle, so the builds run meanwhile.
 	fetch_needed &
 	fetching=$!
-	trap wait EXIT # a failed build must not leave apt running
+	# shellcheck disable=SC2064
+	trap "stop_fetching $fetching" EXIT
 	build_targets asan $(needed asan)
 	build_variant release "$(needed release)" -DCMAKE_BUILD_TYPE=Release
 	build_variant tsan "$(needed tsan)" -DCMAKE_BUILD_TYPE=Debug -DKVMIRROR_SANITIZE=thread
 	! kill -0 "$fetching" 2>/dev/null || say "waiting for downloads"
 	wait "$fetching"
+	trap - EXIT
 	[ "$SET" != extended ] || read_with_clang
 }
 
@@ -177,6 +192,7 @@ run_tests() {
 	return "$code"
 }
 
+trap 'exit 130' INT
 read_options "$@"
 mkdir -p "$BUILD_ROOT"
 # shellcheck disable=SC2086

@@ -487,7 +487,7 @@ static const char *consul_missing(void)
 {
 	return consul_server_program() != NULL
 		   ? NULL
-		   : "no consul to start (tests/fixtures/get-consul.sh)";
+		   : "no consul (tests/run.sh downloads it)";
 }
 
 static void *consul_start(const struct consul_options *o)
