@@ -76,7 +76,7 @@ static void say_copy(struct announce *a, const char *name,
 	}
 	(void)snprintf(line, sizeof line, "%s%s%s%s%s.",
 		       name == NULL ? "" : name, name == NULL ? "" : ": ", copy,
-		       rest[0] == '\0' ? "" : "; ", rest);
+		       rest[0] == '\0' ? "" : ". ", rest);
 	progress_say(&a->line, line);
 }
 
@@ -113,6 +113,7 @@ static void add_to_sum(struct announce *a, const struct copy_result *c)
 	a->n_sum++;
 	a->sum.keys += c->keys;
 	a->sum.put += c->put;
+	a->sum.equal += c->equal;
 	a->sum.bytes += c->bytes;
 	a->sum.deleted += c->deleted;
 	a->sum.conflicts += c->conflicts;

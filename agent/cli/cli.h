@@ -50,6 +50,8 @@ struct cli_args {
 	bool help;
 	bool follow;
 	bool watch;
+	bool wait; /* `ctl verify` */
+	bool continue_sync;
 	bool dry_run;
 	bool json;
 	bool quiet;

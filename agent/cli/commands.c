@@ -26,7 +26,7 @@ static const struct cli_command commands[] = {
 	 "running and copies each change as it happens. A key that was copied earlier\n"
 	 "and is no longer in SOURCE is deleted from TARGET.\n"
 	 "\n"
-	 "The output \"index N\" means that TARGET has all changes of SOURCE up to N.\n"
+	 "In a pipe, \"index N\" means that TARGET has all changes of SOURCE up to N.\n"
 	 "After an interruption, run the same command again to continue.\n"
 	 "\n"
 	 "To restore an earlier state from an SQLite file with history, give a SOURCE\n"

@@ -9,7 +9,7 @@
 #include "store/base/text/shown.h"
 
 /* A part of a text: a number with its unit. */
-#define PART_MAX 64
+#define PART_MAX 80
 
 static void KV_PRINTF(3, 4)
     add_text(char *buf, size_t cap, const char *fmt, ...)
@@ -116,7 +116,7 @@ void summary_copy(const struct copy_result *c, char *buf, size_t cap)
 		say_nothing_copied(c, buf, cap);
 		return;
 	}
-	if (c->put > 0 && c->put < c->keys) {
+	if (c->put > 0 && c->put < c->keys && c->refused > 0) {
 		add_text(buf, cap, "Copied ");
 		add_number(buf, cap, c->put);
 		add_text(
@@ -139,6 +139,11 @@ void summary_copy(const struct copy_result *c, char *buf, size_t cap)
 	}
 	add_text(buf, cap, " in %s",
 		 duration_about(part, sizeof part, c->took_ms));
+	if (c->put > 0 && c->equal > 0) {
+		add_text(
+		    buf, cap, "; %s already equal",
+		    summary_count(part, sizeof part, c->equal, "was", "were"));
+	}
 }
 
 const char *summary_rest(const struct route_status *st, bool quarantine,
@@ -151,8 +156,8 @@ const char *summary_rest(const struct route_status *st, bool quarantine,
 	    {quarantine ? st->quarantine : 0, "key could not be copied",
 	     "keys could not be copied", "quarantine"},
 	    {st->copied.conflicts, "conflict", "conflicts", "conflicts"},
-	    {st->foreign, "foreign key left alone", "foreign keys left alone",
-	     "foreign"},
+	    {st->foreign, "key exists only at the target, and was kept",
+	     "keys exist only at the target, and were kept", "foreign"},
 	};
 	const char *list = NULL;
 	char part[PART_MAX];
@@ -162,7 +167,7 @@ const char *summary_rest(const struct route_status *st, bool quarantine,
 		if (parts[i].n == 0) {
 			continue;
 		}
-		add_text(buf, cap, "%s%s", list == NULL ? "" : ", ",
+		add_text(buf, cap, "%s%s", list == NULL ? "" : "; ",
 			 summary_count(part, sizeof part, parts[i].n,
 				       parts[i].one, parts[i].many));
 		list = list == NULL ? parts[i].list : list;

@@ -21,10 +21,10 @@ void summary_progress(const struct copy_progress *p, char *buf, size_t cap);
  * MB) in 4 s". */
 void summary_copy(const struct copy_result *c, char *buf, size_t cap);
 
-/* What the copy has found besides: "2 keys could not be carried, 1 conflict".
+/* What the copy has found besides: "2 keys could not be copied; 1 conflict".
  * "": nothing. Returns the name of the list that `kvmirror status --list` shows
  * of the first of these, or NULL. `quarantine`: also name keys that could not
- * be carried. */
+ * be copied. */
 const char *summary_rest(const struct route_status *st, bool quarantine,
 			 char *buf, size_t cap);
 

@@ -467,6 +467,14 @@ static void count_item(struct seed *s, const struct merge_item *item)
 	}
 }
 
+static bool is_equal(const struct reconcile_in *in)
+{
+	if (!in->source.present || !in->target.present || in->uncarried) {
+		return false;
+	}
+	return kv_hash_eq(&in->source.hash, &in->target.hash);
+}
+
 bool seed_item(void *ctx, const struct merge_item *item)
 {
 	struct seed *s = ctx;
@@ -512,6 +520,7 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		add_read_for_value(s, item, &in);
 	} else {
 		out = reconcile(&in);
+		s->env->counts.found_equal += is_equal(&in);
 		lasting_note(&s->lasting, s->env->conf, item, &out);
 		if (s->dry) {
 			report_decision(s, item, &in, &out);

@@ -136,6 +136,7 @@ void plan_add(struct plan *p, const struct seed_decision *d)
 	if (d->item->source != NULL) {
 		plan.bytes =
 		    plan.key.n + content_size(content_of_pair(d->item->source));
+		plan.value_bytes = d->item->source->value.n;
 	}
 	count_row(p, d->in, d->out);
 	if (p->n > 0 || plan.verdict == RECONCILE_DELETE ||

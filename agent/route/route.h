@@ -198,6 +198,7 @@ struct route_plan {
 	struct slice source_key; /* n == 0: no source key maps to it */
 	const char *reason;	 /* of a quarantine or conflict; may be NULL */
 	uint64_t bytes;		 /* of the key and its content, if it is put */
+	uint64_t value_bytes;	 /* of its value alone */
 };
 
 struct route_params {

@@ -3,6 +3,7 @@
 
 void copy_begin(struct copy *copy)
 {
+	copy->found_equal = copy->u->env->counts.found_equal;
 	if (copy->open) {
 		return; /* it starts over after an error */
 	}
@@ -10,6 +11,7 @@ void copy_begin(struct copy *copy)
 	copy->began_ms = sched_now(copy->u->env->sched);
 	copy->written = copy->u->env->counts.written;
 	copy->bytes = copy->u->env->counts.written_bytes;
+	copy->value_bytes = copy->u->env->counts.value_bytes;
 	copy->counters = copy->u->env->pos.cp.counters;
 }
 
@@ -29,6 +31,15 @@ static uint64_t all_filtered(const struct copy *copy)
 		   : 0;
 }
 
+/* A scan that starts over also finds the keys equal that it has just put. */
+static uint64_t count_equal(const struct copy *copy)
+{
+	uint64_t found = copy->u->env->counts.found_equal - copy->found_equal;
+	uint64_t put = KV_MIN(copy->last.put, copy->last.keys);
+
+	return KV_MIN(found, copy->last.keys - put);
+}
+
 void copy_end(struct copy *copy)
 {
 	const struct state_counters *c = &copy->u->env->pos.cp.counters;
@@ -37,7 +48,8 @@ void copy_end(struct copy *copy)
 	copy->last.n++;
 	copy->last.keys = seed_source_count(copy->seed);
 	copy->last.put = gain(c->puts, copy->counters.puts);
-	copy->last.bytes = copy->u->env->counts.written_bytes - copy->bytes;
+	copy->last.bytes = copy->u->env->counts.value_bytes - copy->value_bytes;
+	copy->last.equal = count_equal(copy);
 	copy->last.deleted = gain(c->deletes, copy->counters.deletes);
 	copy->last.conflicts = gain(c->conflicts, copy->counters.conflicts);
 	copy->last.refused = copy->u->env->lists.quarantine;

@@ -19,6 +19,8 @@ struct copy {
 	uint64_t began_ms;
 	uint64_t written;
 	uint64_t bytes;
+	uint64_t value_bytes;
+	uint64_t found_equal;
 	struct state_counters counters;
 	struct copy_result last;
 };

@@ -21,7 +21,8 @@ struct copy_result {
 			     is 0 */
 	uint64_t keys;	  /* of the source */
 	uint64_t put;	  /* of them, those written to the target */
-	uint64_t bytes;	  /* of these */
+	uint64_t bytes;	  /* of their values */
+	uint64_t equal;	  /* keys that needed no write */
 	uint64_t deleted; /* at the target */
 	uint64_t conflicts;
 	uint64_t refused; /* keys in quarantine at its end */

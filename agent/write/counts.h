@@ -76,14 +76,16 @@ enum count_side { COUNT_SOURCE, COUNT_TARGET, COUNT_AGENT, COUNT_SIDES };
 struct route_counts {
 	/* The same as the checkpoint's, see ENV_COUNT. */
 	struct state_counters done;
-	uint64_t written; /* keys */
-	uint64_t written_bytes;
+	uint64_t written;	/* keys */
+	uint64_t written_bytes; /* of keys, values and attributes */
+	uint64_t value_bytes;	/* of the values that were put */
 	/* Writes that wait for room: at the target, or for the value that they
 	 * would replace. */
 	uint64_t no_room;
 	uint64_t saved_values; /* see replaced.h */
 	uint64_t batches;      /* writes that the target has answered */
 	uint64_t scanned;      /* keys that reconciles have compared */
+	uint64_t found_equal;  /* of them, those that were equal already */
 	uint64_t conflicts[COUNT_DECISIONS];
 	uint64_t reconciles[COUNT_WHYS]; /* finished */
 	uint64_t errors[COUNT_ERRORS];

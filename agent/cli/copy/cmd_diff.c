@@ -660,7 +660,10 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 		j.label = j.conf->name;
 		j.is_one_of_many = only == NULL && conf->n_routes > 1;
 		j.file = conf;
-		LOG_INFO("comparing", LOG_S("route", j.label));
+		if (!progress_has_terminal() ||
+		    !announce_replaces_log(j.args, NULL)) {
+			LOG_INFO("comparing", LOG_S("route", j.label));
+		}
 		code = run_job(&j);
 		worst = KV_MAX(worst, code);
 	}

@@ -137,7 +137,7 @@ static void report_index(struct sync *s, uint64_t index)
 {
 	if (s->args->json) {
 		report_json(s, index);
-	} else {
+	} else if (!s->out.terminal) { /* only scripts have a use for it */
 		out_text(&s->out, "index %" PRIu64 "\n", index);
 	}
 }

@@ -110,6 +110,7 @@ void plan_out_line(struct plan_out *o, const struct route_plan *p)
 	o->conflicts += p->conflict ? 1 : 0;
 	if (p->verdict == RECONCILE_PUT) {
 		o->bytes += p->bytes;
+		o->value_bytes += p->value_bytes;
 	}
 	/* These change only the ledger: they are counted, not listed. */
 	if (p->verdict == RECONCILE_ADOPT || p->verdict == RECONCILE_FORGET) {
@@ -211,8 +212,9 @@ void plan_out_sum(const struct plan_out *o)
 		    summary_count(part, sizeof part, o->n[v], "key", "keys"),
 		    fates[v]);
 		if (v == RECONCILE_PUT) {
-			out_text(o->out, " (%s)",
-				 summary_bytes(part, sizeof part, o->bytes));
+			out_text(
+			    o->out, " (%s)",
+			    summary_bytes(part, sizeof part, o->value_bytes));
 		}
 		comma = ",";
 	}

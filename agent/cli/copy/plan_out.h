@@ -21,7 +21,8 @@ struct plan_out {
 	struct out later; /* the temporary file; f is NULL without one */
 	uint64_t n[PLAN_VERDICTS]; /* keys with each verdict */
 	uint64_t conflicts;
-	uint64_t bytes; /* of the puts */
+	uint64_t bytes;	      /* of the puts */
+	uint64_t value_bytes; /* of the values alone, as `inspect` counts */
 };
 
 void plan_out_init(struct plan_out *o, struct out *out, bool json);

@@ -31,6 +31,7 @@ static void count_written(struct apply *a, struct batch_item *it)
 			  LOG_S("why", delete_why_text(it->why)));
 	} else {
 		ENV_COUNT(env, puts);
+		env->counts.value_bytes += it->content.value.n;
 	}
 	env->counts.written++;
 	env->counts.written_bytes += it->key.n + content_size(it->content);

@@ -40,7 +40,7 @@ done
 
 note "a plan"
 piped 0 sync "$E/app" "$E/copy" --dry-run
-ends_with "plan: 3 keys to copy (9 B)"
+ends_with "plan: 3 keys to copy (3 B)"
 piped 0 sync "$E/app" "$E/copy" --dry-run --json
 one_line_with '"would_write_bytes":9'
 piped 0 sync "$E/app" "$E/copy"

@@ -31,7 +31,7 @@ type_at_terminal() {
 plain_screen() {
 	grep -Ev '^(\^C$|Copying|Comparing|Waiting|kvmirror: sync: the file )' "$T/screen" |
 		sed -E 's/ in ([0-9]+ h )?([0-9]+ min )?[0-9.]+ s/ in TIME/
-			s/^index [0-9]+/index N/; s/--state [^ ]*/--state FILE/
+			s/--state [^ ]*/--state FILE/
 			s/sqlite:[^ ]*-replaced.sqlite/SAVED/'
 }
 screen_is() { equal "$1: the screen" "$2" "$(plain_screen)"; }
@@ -44,11 +44,9 @@ done
 A=$(store_uri a /app)
 
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
-screen_is "first copy" "Copied 3 keys (9 B) in TIME.
-index N"
+screen_is "first copy" "Copied 3 keys (3 B) in TIME."
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
-screen_is "nothing to do" "Nothing to copy: compared 3 keys in TIME.
-index N"
+screen_is "nothing to do" "Nothing to copy: compared 3 keys in TIME."
 for dry in "" --dry-run; do
 	type_at_terminal 0 sync "$A" "sqlite:$T/none.db" --include '/app/**' $dry
 	grep -qF "No key matches the filters: the source has 3 keys;" "$T/screen" ||
@@ -58,16 +56,16 @@ store_put a /app/1 changed
 store_del a /app/2
 sql b "INSERT INTO kv(key, value) VALUES('/mine', 1)"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
-screen_is "one of each" "Copied 1 of 2 keys (11 B) and deleted 1 key in TIME; 1 foreign key left alone.
+screen_is "one of each" "Copied 1 key (7 B) and deleted 1 key in TIME; 1 was already equal. 1 key exists only at the target, and was kept.
   see kvmirror status --state FILE --list foreign
-index N
 kvmirror: sync: 1 value of the target was saved and replaced; to bring it back, run:
   kvmirror sync SAVED sqlite:$T/b.db"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --quiet
-screen_is "quiet" "index N"
+screen_is "quiet" ""
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --log-level info
 grep -q 'msg="reconciled"' "$T/screen" || fail "no log line: $(cat "$T/screen")"
 check "no terminal" "$KVMIRROR" sync "$A" "sqlite:$T/b.db"
+grep -Eq '^index [0-9]+$' "$T/check.out" || fail "no index in a pipe"
 grep -q '^{"time":.*"msg":"reconciled"' "$T/check.out" ||
 	fail "no log line in JSON: $(cat "$T/check.out")"
 type_at_terminal 3 sync "etcd://127.0.0.1:1" "sqlite:$T/c.db" --timeout 2
@@ -80,9 +78,8 @@ store_start zk zk
 sql a "INSERT INTO kv(key, value) VALUES('/app/odd//name', 1)"
 type_at_terminal 1 sync "$A" "$(store_uri zk /odd)"
 screen_is "a name that ZooKeeper does not take" \
-	"Copied 2 of 3 keys (12 B) in TIME.
-kvmirror: sync: 1 key could not be copied; see kvmirror status --state FILE --list quarantine
-index N"
+	"Copied 2 of 3 keys (8 B) in TIME.
+kvmirror: sync: 1 key could not be copied; see kvmirror status --state FILE --list quarantine"
 
 # ---- following ---------------------------------------------------------------
 
@@ -111,17 +108,15 @@ press_ctrl_c() {
 follow_typed sync "$A" "sqlite:$T/f.db" --follow
 await 30 is_shown '^Following'
 press_ctrl_c
-screen_is "following" "Copied 3 keys (23 B) in TIME.
+screen_is "following" "Copied 3 keys (9 B) in TIME.
 Following; stop with Ctrl-C.
-Stopping.
-index N"
+Stopping."
 follow_typed sync "$A" "sqlite:$T/f.db" --follow
 await 30 is_shown '^Following'
 press_ctrl_c
 screen_is "following again" \
 	"Following from where the last run stopped; stop with Ctrl-C.
-Stopping.
-index N"
+Stopping."
 
 cat >"$T/run.yaml" <<END
 state: $T/run.state
@@ -134,8 +129,8 @@ await 30 is_shown '^Following'
 press_ctrl_c
 equal "run: the routes" "Following 2 routes; stop with Ctrl-C.
 Stopping.
-one: copied 3 keys (23 B) in TIME.
-two: copied 3 keys (23 B) in TIME." "$(plain_screen | sort)"
+one: copied 3 keys (9 B) in TIME.
+two: copied 3 keys (9 B) in TIME." "$(plain_screen | sort)"
 
 # ---- the status of several routes is a table ---------------------------------
 table() { sed -E 's/ +[0-9.]+ s / LAG /; s/([^ ]) +/\1 /g' "$T/screen" | head -n "$1"; }

@@ -92,7 +92,13 @@ static void copies(void **state)
 	     "Copied 12,034 keys (3.1 MB) in 4 s"},
 	    {{.keys = 1, .put = 1, .bytes = 7, .took_ms = 4},
 	     "Copied 1 key (7 B) in 0.1 s"},
-	    {{.keys = 300, .put = 5, .bytes = 2000, .took_ms = 1000},
+	    {{.keys = 300, .put = 5, .equal = 295, .took_ms = 1000},
+	     "Copied 5 keys (0 B) in 1 s; 295 were already equal"},
+	    {{.keys = 300,
+	      .put = 5,
+	      .refused = 295,
+	      .bytes = 2000,
+	      .took_ms = 1000},
 	     "Copied 5 of 300 keys (2.0 kB) in 1 s"},
 	    /* A key that changed meanwhile was copied twice. */
 	    {{.keys = 300, .put = 301, .bytes = 2000, .took_ms = 1000},
@@ -128,13 +134,15 @@ static void what_else_was_found(void **state)
 	st.foreign = 1;
 	assert_string_equal(summary_rest(&st, true, buf, sizeof buf),
 			    "foreign");
-	assert_string_equal(buf, "1 foreign key left alone");
+	assert_string_equal(buf,
+			    "1 key exists only at the target, and was kept");
 	st.quarantine = 2;
 	st.copied.conflicts = 1000;
 	assert_string_equal(summary_rest(&st, true, buf, sizeof buf),
 			    "quarantine");
-	assert_string_equal(buf, "2 keys could not be copied, 1,000 "
-				 "conflicts, 1 foreign key left alone");
+	assert_string_equal(
+	    buf, "2 keys could not be copied; 1,000 "
+		 "conflicts; 1 key exists only at the target, and was kept");
 	assert_string_equal(summary_rest(&st, false, buf, sizeof buf),
 			    "conflicts");
 }
