@@ -8,6 +8,7 @@
 
 #include "agent/admin/api.h"
 #include "agent/admin/page.h"
+#include "agent/cutover/cutover_advice.h"
 #include "agent/process/recent.h"
 #include "conf/suggest.h"
 #include "store/base/job.h"
@@ -134,11 +135,9 @@ void api_synced(struct api_call *c)
 	kv_free(text);
 	agent_status(r, &st);
 	if (agent_awaits_rejoin(r)) {
-		api_error(
-		    c->q, 409,
-		    "route %s has failed over and copies nothing; when the old "
-		    "store is back, run kvmirror failover %s --rejoin%s",
-		    c->route, ROUTE_WORD(c->route), suggest_switch_options());
+		(void)cutover_refuse(c->api->agent, c->route,
+				     CUTOVER_FAILED_OVER, &err);
+		api_error(c->q, 409, "%s", err.text);
 	} else if (agent_runs_back(r)) {
 		api_error(c->q, 409,
 			  "route %s was cut over: changes at its source are no "

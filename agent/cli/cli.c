@@ -50,6 +50,8 @@ static const struct cli_option own_options[] = {
 	 "the same as the argument ROUTE, for a name that begins with '-'"},
 	{"follow", 'f', NULL, SYNC, KIND_FLAG, AT(follow),
 	 "keep running and copy each change, until Ctrl-C or SIGTERM"},
+	{"stateless", 0, NULL, SYNC, KIND_FLAG, AT(is_stateless),
+	 "use no state file: compare all keys, as in a first copy"},
 	{"watch", 0, NULL, RUN, KIND_FLAG, AT(watch),
 	 "reload the configuration file when it changes"},
 	{"dry-run", 'n', NULL, SYNC, KIND_FLAG, AT(dry_run),

@@ -30,8 +30,9 @@ struct cli_args {
 	struct conf_route route; /* --conflict, --include ... */
 	bool route_given;	 /* at least one of these was given */
 	bool restores;		 /* SOURCE is a view of the past */
-	/* SOURCE is such a view, or a pipe without --state. The ledger of an
-	 * earlier run would make this one delete what that one wrote. */
+	/* --stateless, or SOURCE is such a view, or a pipe without --state. The
+	 * ledger of an earlier run would make this one delete what that one
+	 * wrote. */
 	bool is_stateless;
 	const char *conf; /* -c */
 	const char *state;

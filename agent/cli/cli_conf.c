@@ -91,7 +91,7 @@ static int check_uri(const struct cli *cli, const char *uri, enum cli_use use,
 	}
 	if (status == KV_OK && once != NULL) {
 		once->restores = store_is_past(named);
-		once->is_stateless =
+		once->is_stateless |=
 		    once->restores ||
 		    (store_is_stream(named) && once->state == NULL);
 	} else if (status == KV_OK && store_is_past(named)) {

@@ -6,6 +6,7 @@
 #include "agent/cli/out.h"
 #include "agent/process/check.h"
 #include "agent/route/fingerprint.h"
+#include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "state/orders.h"
 #include "store/base/files/path.h"
@@ -37,11 +38,14 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 			continue;
 		}
 		if (cuts[i].waiting) {
-			out_text(o,
-				 "route %s has failed over; nothing is copied "
-				 "until `kvmirror failover %s --rejoin%s`\n",
-				 cuts[i].name, LONG_ROUTE_WORD(cuts[i].name),
-				 suggest_switch_options());
+			char *ways = ways_after_failover(
+			    cuts[i].name, cuts[i].back, SIZE_MAX);
+
+			out_text(
+			    o,
+			    "route %s has failed over; nothing is copied; %s\n",
+			    cuts[i].name, ways);
+			kv_free(ways);
 			continue;
 		}
 		if (cuts[i].finished_ms == 0) {

@@ -2,6 +2,7 @@
 #include "agent/cutover/cutover_advice.h"
 
 #include "agent/process/agent_int.h"
+#include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
@@ -18,10 +19,6 @@ static struct advice advice_for(const struct agent_cut *cut)
 		return (struct advice){"to switch to its target", "cutover",
 				       ""};
 	}
-	if (cut->row.waiting) {
-		return (struct advice){"when the old store is back", "failover",
-				       " --rejoin"};
-	}
 	if (cut->row.finished_ms != 0) {
 		return (struct advice){
 		    "remove it from the configuration, or, to make the old "
@@ -34,8 +31,21 @@ static struct advice advice_for(const struct agent_cut *cut)
 int cutover_refuse(struct agent *a, const char *name, const char *problem,
 		   struct kv_err *err)
 {
-	struct advice advice = advice_for(agent_find_cut(a, name));
+	const struct agent_cut *cut = agent_find_cut(a, name);
+	struct advice advice = advice_for(cut);
 
+	if (cut != NULL && cut->row.waiting) {
+		size_t used =
+		    sizeof "route  ; " + strlen(name) + strlen(problem);
+		char *ways = ways_after_failover(
+		    name, cut->row.back,
+		    sizeof err->text - KV_MIN(used, sizeof err->text));
+
+		(void)kv_fail(err, KV_KEY_MODIFIED, "route %s %s; %s", name,
+			      problem, ways);
+		kv_free(ways);
+		return err->status;
+	}
 	return kv_fail(err, KV_KEY_MODIFIED,
 		       "route %s %s; %s, run kvmirror %s %s%s%s", name, problem,
 		       advice.purpose, advice.command, ROUTE_WORD(name),

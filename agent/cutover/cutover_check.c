@@ -5,6 +5,7 @@
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/route/route_lease.h"
+#include "agent/rules/advice/ways_out.h"
 #include "agent/rules/filter.h"
 #include "conf/suggest.h"
 #include "store/base/text/duration.h"
@@ -242,13 +243,21 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 
 	agent_status(c->live, &st);
 	if (st.phase != ROUTE_FOLLOWING || st.paused) {
-		const char *why = st.held != NULL ? st.held : st.error.text;
+		const char *why = st.error.text;
 
 		if (st.paused) {
 			return kv_fail(err, KV_KEY_MODIFIED,
 				       "route %s is paused: kvmirror ctl "
 				       "resume %s%s",
 				       name, ROUTE_WORD(name), c->options);
+		}
+		if (st.held != NULL) {
+			return kv_fail(err, KV_KEY_MODIFIED,
+				       "route %s must follow first (phase "
+				       "FOLLOWING), but is HELD: %s; `kvmirror "
+				       "status %s%s` shows what you can do",
+				       name, wait_summary(st.held_for),
+				       ROUTE_WORD(name), c->options);
 		}
 		if (why[0] == '\0') {
 			return kv_fail(

@@ -7,6 +7,7 @@
 #include "agent/cutover/old_store.h"
 #include "agent/process/ha/catch_up.h"
 #include "agent/process/ha/fitness.h"
+#include "agent/report/advice.h"
 #include "agent/report/build_info.h"
 #include "agent/report/report_int.h"
 
@@ -163,6 +164,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	}
 	add_own_health(route, r);
 	add_differences(route, r);
+	advice_from_agent(route, a, r);
 	return route;
 }
 

@@ -2,6 +2,7 @@
  * `kvmirror cutover`, which waits for its end. */
 #include <stdio.h>
 
+#include "agent/report/advice.h"
 #include "agent/report/inspect.h"
 #include "agent/report/report_int.h"
 #include "conf/suggest.h"
@@ -110,12 +111,13 @@ static void next_of_failover(const struct cutover_status *st,
 		    st->order.force ? " --force" : "",
 		    suggest_switch_options());
 	} else if (st->order.kind == CUTOVER_FAILOVER) {
-		(void)snprintf(text, cap,
-			       "point the applications at %.250s. When the old "
-			       "store is back, keep them away from it, and run "
-			       "`kvmirror failover %s --rejoin%s`",
-			       primary, LONG_ROUTE_WORD(st->name),
-			       suggest_switch_options());
+		char *ways = advice_line_after_failover(st, cap / 2);
+
+		(void)snprintf(
+		    text, cap,
+		    "point the applications at %.250s. Afterwards, %s", primary,
+		    ways);
+		kv_free(ways);
 	} else if (st->order.back) {
 		(void)snprintf(
 		    text, cap, "route %s mirrors its source as before%s",
@@ -324,6 +326,8 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	add_findings(object, st);
 	add_failover(object, st);
 	add_old_only(object, st);
+	(void)json_object_set_new(object, "advice",
+				  advice_after_failover(a, st));
 	json_add_text(object, "next",
 		      next_of(a, st, target == NULL ? "the target" : target,
 			      next, sizeof next));

@@ -3,8 +3,10 @@
  */
 #include <time.h>
 
+#include "agent/report/advice.h"
 #include "agent/report/report_int.h"
 #include "agent/route/fingerprint.h"
+#include "agent/rules/advice/ways_out.h"
 #include "agent/upkeep/left_out.h"
 
 /* The route's last switch; all zeros: it has had none. */
@@ -91,6 +93,21 @@ static bool has_finished(const struct state_summary *r)
 	       strcmp(r->live.phase, route_phase_name(ROUTE_DONE)) == 0;
 }
 
+/* The file has the reason only in words, but its lists show which it is. */
+static enum wait_reason held_for(const struct state_summary *r)
+{
+	if (r->checkpoint.doubt.hold != 0) {
+		return wait_reason_of_doubt(&r->checkpoint.doubt);
+	}
+	if (r->live.held[0] == '\0') {
+		return WAIT_NONE;
+	}
+	if (r->held > 0 || r->checkpoint.hold.cause != STATE_HOLD_NONE) {
+		return wait_reason_of_deletes(&r->checkpoint.hold);
+	}
+	return WAIT_CONFLICT;
+}
+
 static void fill(const struct report_file *f, const struct state_summary *r,
 		 bool removed, struct report_status *out)
 {
@@ -110,6 +127,7 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->foreign = r->foreign;
 	st->held_keys = r->held;
 	st->held = r->live.held[0] == '\0' ? NULL : r->live.held;
+	st->held_for = held_for(r);
 	st->hold = r->hold;
 	st->seeded = r->checkpoint.complete;
 	st->intents = r->intents;
@@ -267,6 +285,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 		st->health = report_health(&s, f->opened_ms);
 	}
 	*out = status_json(&s);
+	advice_from_file(*out, f);
 	kv_free(source);
 	kv_free(target);
 	return KV_OK;

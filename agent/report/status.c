@@ -3,6 +3,7 @@
 
 #include "agent/report/report_int.h"
 #include "agent/route/health.h"
+#include "agent/rules/advice/ways_out.h"
 #include "agent/rules/no_keys.h"
 #include "agent/survey/survey.h"
 #include "agent/write/dropped.h"
@@ -319,6 +320,34 @@ static void add_source_primary(json_t *object, const struct route_status *r)
 	add_number(part, "since_ms", r->source_abandoned_ms);
 }
 
+static enum wait_reason wait_reason_of(const struct report_status *s)
+{
+	static const char *const idle[] = {"CUT", "STOPPED", "UNCONFIGURED"};
+
+	if (strcmp(s->phase, "CUT") == 0 && s->primary != NULL &&
+	    s->primary->way == MARK_WAITING) {
+		return s->primary->side == MARK_SOURCE ? WAIT_FAILED_BACK
+						       : WAIT_FAILED_OVER;
+	}
+	for (size_t i = 0; i < KV_COUNT(idle); i++) {
+		if (strcmp(s->phase, idle[i]) == 0) {
+			return WAIT_NONE;
+		}
+	}
+	return route_wait_reason(&s->route);
+}
+
+/* advice.h completes it. */
+static void add_advice(json_t *object, enum wait_reason reason)
+{
+	if (reason == WAIT_NONE) {
+		json_add_text(object, "advice", NULL);
+	} else {
+		json_add_text(json_add_object(object, "advice"), "reason",
+			      wait_reason_name(reason));
+	}
+}
+
 json_t *status_json(const struct report_status *s)
 {
 	const struct route_status *r = &s->route;
@@ -342,6 +371,7 @@ json_t *status_json(const struct report_status *s)
 	json_add_text(object, "held", r->held);
 	add_hold(object, r->hold);
 	add_doubt(object, &r->doubt);
+	add_advice(object, wait_reason_of(s));
 	add_replaced(object, s);
 	add_errors(object, s);
 	json_add_bool(object, "seeded", r->seeded);

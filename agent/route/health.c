@@ -112,13 +112,19 @@ static void find_stops(const struct route_status *s, uint64_t now_ms,
 	     fresh, "the target is far behind the source");
 }
 
+static uint64_t count_differences(const struct route_status *s)
+{
+	const uint64_t *n = s->verify.n;
+
+	return n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED];
+}
+
 /* What the target lacks although the route works. */
 static void find_gaps(const struct route_status *s, uint64_t now_ms,
 		      struct route_health *h)
 {
-	const uint64_t *n = s->verify.n;
 	uint64_t rollback_ms = s->replaced.rollback_ms;
-	uint64_t differ = n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED];
+	uint64_t differ = count_differences(s);
 
 	find(h, differ > 0, HEALTH_NEEDS_PERSON, 0,
 	     "verify found differences in %" PRIu64 " key%s", KEYS(differ));
@@ -170,6 +176,29 @@ static void find_stray_servers(const struct route_status *s,
 			     sides[i], s->stray_servers[i]->text);
 		}
 	}
+}
+
+static bool is_source_down(const struct route_status *s)
+{
+	bool is_in_outage = s->outage.since_ms != 0 && s->outage.ended_ms == 0;
+	const struct kv_err *err = is_in_outage ? &s->outage.error : &s->error;
+
+	return err->text[0] != '\0' && (err->tags & KV_TAG_SOURCE) != 0 &&
+	       kv_status_class(err->status) != KV_CLASS_FATAL;
+}
+
+enum wait_reason route_wait_reason(const struct route_status *s)
+{
+	if (s->held_for != WAIT_NONE) {
+		return s->held_for;
+	}
+	if (s->paused) {
+		return WAIT_PAUSED;
+	}
+	if (is_source_down(s)) {
+		return s->keys > 0 ? WAIT_SOURCE_DOWN : WAIT_NONE;
+	}
+	return count_differences(s) > 0 ? WAIT_KEYS_DIFFER : WAIT_NONE;
 }
 
 bool route_never_had_key(const struct route_status *s)

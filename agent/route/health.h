@@ -8,6 +8,10 @@
 enum health_level health_of_trouble(const struct kv_err *err, uint64_t since_ms,
 				    uint64_t now_ms);
 
+/* Why a route that is not cut waits. A hold comes before a pause, because one
+ * of its ways out begins with a pause. */
+enum wait_reason route_wait_reason(const struct route_status *s);
+
 /* Has the route read its source, but never found a key to copy? That deserves a
  * warning, and leaves the health level alone. */
 bool route_never_had_key(const struct route_status *s);

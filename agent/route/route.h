@@ -33,6 +33,7 @@
 
 #include "agent/journal/journal.h"
 #include "agent/route/turns.h"
+#include "agent/rules/advice/wait_reason.h"
 #include "agent/rules/identity/sameness.h"
 #include "agent/rules/reconcile.h"
 #include "agent/upkeep/results.h"
@@ -138,7 +139,10 @@ struct route_status {
 	 * `follow`: the age of the oldest change that is not applied, 0: there
 	 * is none. See upkeep/lag.h. */
 	uint64_t lag_ms;
-	const char *held; /* reason, or NULL */
+	enum wait_reason held_for;
+	const char *held; /* that reason in words, or NULL */
+	bool
+	    has_unowned_keys; /* at the target, when a doubt was last counted */
 	/* The doubt, or else the deletes that wait: the id is another one as
 	 * soon as others wait, or more. 0: none wait, or they are being counted
 	 * anew. */

@@ -12,6 +12,7 @@
 #include <stdio.h>
 
 #include "agent/route/route_int.h"
+#include "agent/rules/advice/ways_out.h"
 #include "agent/write/reverse.h"
 #include "conf/suggest.h"
 #include "state/commit.h"
@@ -98,10 +99,10 @@ void route_show_doubt(struct route *r)
 
 	if (r->env.pos.cp.doubt.hold != 0) {
 		explain(r, reason, sizeof reason);
-		held_set(&r->held, reason);
-		r->held.is_doubt = true;
-	} else if (r->held.is_doubt) {
-		held_clear_doubt(&r->held);
+		held_set(&r->held, wait_reason_of_doubt(&r->env.pos.cp.doubt),
+			 reason);
+	} else if (wait_is_doubt(r->held.why)) {
+		held_end(&r->held);
 	}
 }
 
@@ -187,6 +188,7 @@ bool route_end_count(struct route *r)
 	if (d->cause == STATE_DOUBT_NONE) {
 		return false;
 	}
+	r->scan.has_unowned_keys = r->seed.at_target > r->env.lists.keys;
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
 	/* An empty target is simply a new one. */
@@ -232,9 +234,9 @@ static void save_done(void *ctx)
 	r->env.pos.cp.doubt = r->scan.cp.doubt;
 	route_show_doubt(r);
 	live_save_soon(&r->live);
-	if (r->held.is_doubt) {
+	if (wait_is_doubt(r->held.why)) {
 		explain(r, reason, sizeof reason);
-		route_stop_at_conflict(r, reason);
+		route_hold(r, r->held.why, reason);
 	} else {
 		route_stop(r);
 	}

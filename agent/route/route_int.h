@@ -122,6 +122,7 @@ struct route_scan {
 	uint64_t overwrites;
 	uint64_t deletes;
 	uint64_t rescues; /* of these, the values that are not superseded */
+	bool has_unowned_keys; /* the target has more keys than the ledger */
 };
 
 /* An error has stopped something (upkeep.trouble). The timer starts the next
@@ -332,7 +333,7 @@ void route_restart_later(struct route *r, const struct kv_err *err,
 void route_restart_reverse(struct route *r);
 /* Stops the route because of a conflict under `stop`, or a doubt. It restarts
  * after some time to see whether the cause is still there. A one-shot ends. */
-void route_stop_at_conflict(struct route *r, const char *reason);
+void route_hold(struct route *r, enum wait_reason why, const char *reason);
 /* Restarts a route that writes, if a check of the marks has given it a cause
  * for doubt. True: it has. */
 bool route_stop_at_new_mark(struct route *r);

@@ -17,6 +17,7 @@
  * follows later begins at the index of the scan.
  */
 #include "agent/route/route_int.h"
+#include "agent/rules/advice/ways_out.h"
 #include "agent/write/history.h"
 #include "agent/write/position.h"
 #include "agent/write/topic.h"
@@ -147,11 +148,11 @@ static void end_dry_run(struct route *r)
 	if (route_end_count(r)) {
 		route_done(r, KV_OK);
 	} else if (r->seed.stop_reason[0] != '\0') {
-		route_stop_at_conflict(r, r->seed.stop_reason);
+		route_hold(r, WAIT_CONFLICT, r->seed.stop_reason);
 	} else if (scan_deletes_must_wait(r, reason, sizeof reason) &&
 		   held_cause(&r->held, confirmed, reason, sizeof reason) !=
 		       STATE_HOLD_NONE) {
-		route_stop_at_conflict(r, reason);
+		route_hold(r, WAIT_DELETES_HELD, reason);
 	} else {
 		route_done(r, KV_OK);
 	}
@@ -207,7 +208,7 @@ static void on_seed_end(struct seed *s)
 	r->scan.end_index = seed_source_end(s);
 	r->held.source_empty = seed_source_count(s) == 0;
 	if (s->stopped) {
-		route_stop_at_conflict(r, s->stop_reason);
+		route_hold(r, WAIT_CONFLICT, s->stop_reason);
 		return;
 	}
 	if (r->p.dry_run) {
@@ -372,7 +373,9 @@ static void end_reconcile(struct route *r)
 	r->restart.reconciles = false;
 	r->restart.why = NULL;
 	r->trouble.history_lost = false;
-	r->held.is_held = r->env.lists.held > 0; /* until they are judged */
+	/* Deletes count as held until they are judged. */
+	r->held.why = r->env.lists.held > 0 ? wait_reason_of_deletes(&cp->hold)
+					    : WAIT_NONE;
 	r->env.counts.reconciles[r->restart.why_class]++;
 	LOG_STEP("reconciled", LOG_S("route", r->p.conf->name),
 		 LOG_U("index", cp->index), LOG_U("scanned", r->seed.scanned),
@@ -410,7 +413,7 @@ static void on_backlog_trouble(struct backlog *d, const struct kv_err *err)
 
 static void on_backlog_conflict(struct backlog *d, const char *reason)
 {
-	route_stop_at_conflict(d->ctx, reason);
+	route_hold(d->ctx, WAIT_CONFLICT, reason);
 }
 
 static void on_backlog_aborted(struct backlog *d)

@@ -205,7 +205,7 @@ static void recover_saved(struct apply *a)
 	if (r->run.canceled) {
 		route_wake(r);
 	} else if (a->stopped) {
-		route_stop_at_conflict(r, a->stop_reason);
+		route_hold(r, WAIT_CONFLICT, a->stop_reason);
 	} else if (r->stage == STAGE_RELEASE) {
 		held_begin(&r->held); /* the next page of held deletes */
 	} else {

@@ -214,7 +214,9 @@ void route_status(const struct route *r, struct route_status *out)
 	out->written_bytes = r->env.counts.written_bytes;
 	out->source_index = KV_MAX(r->lag.source_index, out->seen);
 	out->lag_ms = lag_ms(&r->lag);
-	out->held = r->held.is_held ? r->held.reason : NULL;
+	out->held_for = r->held.why;
+	out->has_unowned_keys = r->scan.has_unowned_keys;
+	out->held = r->held.why != WAIT_NONE ? r->held.reason : NULL;
 	add_commands(r, out);
 	out->error = r->trouble.error;
 	say_what_it_waits_for(r, &out->error);

@@ -157,15 +157,18 @@ static void save_work(void *ctx)
 
 /* ---- commands, one after the other ---- */
 
+/* A route in doubt begins nothing. */
+static bool has_begun_reconcile(const struct route *r)
+{
+	return r->u.orders.reconcile_ms != 0 && r->env.route != 0 &&
+	       !r->env.pos.cp.complete && !wait_is_doubt(r->held.why);
+}
+
 /* Does the order make no sense now? Then err says why, and what to do. */
 static void maybe_refuse(const struct route *r, const struct route_command *c,
 			 struct kv_err *err)
 {
-	if (r->held.is_doubt) {
-		return; /* nothing has started, and a release is checked later
-			 */
-	}
-	if (c->order == ROUTE_ORDER_RELEASE && r->held.is_held &&
+	if (c->order == ROUTE_ORDER_RELEASE && r->held.why == WAIT_CONFLICT &&
 	    r->env.lists.held == 0) {
 		(void)kv_fail(
 		    err, KV_KEY_MODIFIED,
@@ -174,9 +177,7 @@ static void maybe_refuse(const struct route *r, const struct route_command *c,
 		    "both sides, or change the `conflict` setting, then "
 		    "request a reconcile, which overwrites differing keys at "
 		    "the target as that setting allows");
-	} else if (c->order == ROUTE_ORDER_CANCEL &&
-		   r->u.orders.reconcile_ms != 0 && r->env.route != 0 &&
-		   !r->env.pos.cp.complete) {
+	} else if (c->order == ROUTE_ORDER_CANCEL && has_begun_reconcile(r)) {
 		(void)kv_fail(
 		    err, KV_KEY_MODIFIED,
 		    "the reconcile has started and cannot be canceled: the "
@@ -410,7 +411,7 @@ static void end_one_shot(struct route *r)
 	    "start it with run or sync --follow, then run kvmirror ctl resume "
 	    "%s%s",
 	    ROUTE_WORD(r->env.conf->name), suggest_options());
-	held_set(&r->held, text);
+	held_set(&r->held, WAIT_PAUSED, text);
 	route_done(r, KV_OK);
 }
 
@@ -483,7 +484,7 @@ static void release_route(struct route *r)
 	}
 	LOG_INFO("released", LOG_S("route", r->p.conf->name));
 	r->env.pos.cp.doubt.hold = 0;
-	held_clear_doubt(&r->held);
+	held_end(&r->held);
 	if (r->restart.after == STAGE_HELD) {
 		r->restart.after = STAGE_WAIT;
 	}

@@ -264,7 +264,7 @@ static void on_trouble(struct follow *f, const struct kv_err *err)
 
 static void on_conflict(struct follow *f, const char *reason)
 {
-	route_stop_at_conflict(f->ctx, reason);
+	route_hold(f->ctx, WAIT_CONFLICT, reason);
 }
 
 static void on_aborted(struct follow *f)

@@ -393,7 +393,7 @@ void route_restart_reverse(struct route *r)
 			       "replaced or rolled back");
 }
 
-void route_stop_at_conflict(struct route *r, const char *reason)
+void route_hold(struct route *r, enum wait_reason why, const char *reason)
 {
 	if (r->life.canceled) {
 		route_stop(r); /* later changes must not be written */
@@ -402,7 +402,7 @@ void route_stop_at_conflict(struct route *r, const char *reason)
 	if (r->restart.after == STAGE_DONE || r->stage == STAGE_DONE) {
 		return;
 	}
-	held_set(&r->held, reason);
+	held_set(&r->held, why, reason);
 	if (!r->p.follow) {
 		route_done(r, KV_OK);
 		return;

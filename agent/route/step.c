@@ -142,7 +142,7 @@ static enum route_phase phase_of_following(const struct route *r)
 	if (r->held.unknown) {
 		return r->phase;
 	}
-	return r->held.is_held ? ROUTE_HELD : ROUTE_FOLLOWING;
+	return r->held.why != WAIT_NONE ? ROUTE_HELD : ROUTE_FOLLOWING;
 }
 
 /* An error, or the cause of a restart, stays in the phase until it is over. */
@@ -161,8 +161,8 @@ static void show_phase(struct route *r)
 		phase = ROUTE_PROBING;
 	} else if (phase == ROUTE_LOADING && route_is_paused(r)) {
 		phase = ROUTE_PAUSED;
-	} else if (r->held.is_doubt && r->p.follow && !route_is_paused(r) &&
-		   r->stage != STAGE_DONE) {
+	} else if (wait_is_doubt(r->held.why) && r->p.follow &&
+		   !route_is_paused(r) && r->stage != STAGE_DONE) {
 		phase = ROUTE_HELD; /* also while it is checked again */
 	}
 	route_set_phase(r, phase);

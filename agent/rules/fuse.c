@@ -110,23 +110,24 @@ static const char *missing_text(const struct fuse_in *in, char text[160])
 	return text;
 }
 
-/* How a person allows the deletes. */
+/* What a person can do. */
 static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
 {
 	uint64_t all = in->deletes + in->foreign + in->recent;
 
 	if (in->follows) {
-		(void)snprintf(
-		    text, KV_ERR_TEXT_MAX,
-		    "the release command that `kvmirror status%s` shows",
-		    suggest_options());
+		(void)snprintf(text, KV_ERR_TEXT_MAX,
+			       "`kvmirror status%s` shows what you can do",
+			       suggest_options());
 		return text;
 	}
 	if (in->source_empty) {
-		return "--max-delete 100%";
+		return "check the source, or allow them with --max-delete 100%";
 	}
-	(void)snprintf(text, KV_ERR_TEXT_MAX, "--max-delete %" PRIu64,
-		       KV_MAX(all, in->hold.needs_count));
+	(void)snprintf(
+	    text, KV_ERR_TEXT_MAX,
+	    "check the source, or allow them with --max-delete %" PRIu64,
+	    KV_MAX(all, in->hold.needs_count));
 	return text;
 }
 
@@ -164,10 +165,8 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    missing_text(in, missing),
 		    plural(in->deletes + in->foreign, "is", "are"), in->recent);
 	}
-	(void)snprintf(
-	    reason, cap,
-	    "%s; the deletes are held: check the source, or allow them with %s",
-	    what, advice(in, how));
+	(void)snprintf(reason, cap, "%s; the deletes are held: %s", what,
+		       advice(in, how));
 }
 
 enum state_hold_cause fuse_judge(const struct fuse_in *in, char *reason,

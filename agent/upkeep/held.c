@@ -3,6 +3,7 @@
 
 #include <stdio.h>
 
+#include "agent/rules/advice/ways_out.h"
 #include "agent/write/recheck.h"
 #include "agent/write/topic.h"
 #include "state/commit.h"
@@ -11,21 +12,20 @@
 #define JUDGE_MAX_MS (5U * 60 * 1000)
 #define JUDGE_MIN_MS 5000
 
-void held_set(struct held *h, const char *reason)
+void held_set(struct held *h, enum wait_reason why, const char *reason)
 {
 	if (strcmp(h->reason, reason) != 0) {
 		LOG_TOPIC(TOPIC_OUTCOME, LOG_LEVEL_ERROR, "held",
 			  LOG_S("route", h->u->env->conf->name),
 			  LOG_S("reason", reason));
 	}
-	h->is_held = true;
+	h->why = why;
 	(void)snprintf(h->reason, sizeof h->reason, "%s", reason);
 }
 
-void held_clear_doubt(struct held *h)
+void held_end(struct held *h)
 {
-	h->is_doubt = false;
-	h->is_held = false;
+	h->why = WAIT_NONE;
 	h->reason[0] = '\0';
 	backoff_reset(&h->backoff);
 }
@@ -33,13 +33,11 @@ void held_clear_doubt(struct held *h)
 /* No delete waits any more. */
 static void end_hold(struct held *h)
 {
-	if (h->is_held) {
+	if (h->why != WAIT_NONE) {
 		LOG_INFO("no deletes are held any more",
 			 LOG_S("route", h->u->env->conf->name));
 	}
-	h->is_held = false;
-	h->reason[0] = '\0';
-	backoff_reset(&h->backoff);
+	held_end(h);
 }
 
 /* No released delete is left: the order is carried out. */
@@ -238,7 +236,8 @@ static void act_on_judgement(struct held *h)
 		judge(h); /* nobody is told before the cause is saved */
 		return;
 	} else {
-		held_set(h, reason);
+		held_set(h, wait_reason_of_deletes(&u->env->pos.cp.hold),
+			 reason);
 		judge_later(h);
 	}
 	h->unknown = false;
@@ -277,7 +276,7 @@ static void judge(struct held *h)
 
 void held_begin(struct held *h)
 {
-	h->unknown = h->u->env->lists.held > 0 && !h->is_held;
+	h->unknown = h->u->env->lists.held > 0 && h->why == WAIT_NONE;
 	judge(h);
 }
 

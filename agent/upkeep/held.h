@@ -10,6 +10,7 @@
 #ifndef KV_UPKEEP_HELD_H
 #define KV_UPKEEP_HELD_H
 
+#include "agent/rules/advice/wait_reason.h"
 #include "agent/rules/backoff.h"
 #include "agent/upkeep/upkeep.h"
 #include "agent/write/deletes.h"
@@ -19,10 +20,8 @@ struct held {
 	struct apply *once; /* applies the deletes of a one-shot */
 	bool source_empty;  /* the last scan found no key at the source */
 
-	/* Deletes are held, or a conflict or a doubt has stopped the route. */
-	bool is_held;
-	bool is_doubt;
-	char reason[KV_ERR_TEXT_MAX];
+	enum wait_reason why;	      /* the route is HELD, or WAIT_NONE */
+	char reason[KV_ERR_TEXT_MAX]; /* the same in words */
 	struct backoff backoff;
 	struct scope_timer timer;
 	/* How many waited when they were last judged. UINT64_MAX: judge them
@@ -47,9 +46,9 @@ struct held {
 
 void held_clear(struct held *h);
 /* Notes why the route is HELD, and logs the reason if it is new. */
-void held_set(struct held *h, const char *reason);
-/* The route is not in doubt any more. */
-void held_clear_doubt(struct held *h);
+void held_set(struct held *h, enum wait_reason why, const char *reason);
+/* The route is not held any more. */
+void held_end(struct held *h);
 /* How long to wait before the cause is checked again. The time grows. */
 uint64_t held_delay_ms(struct held *h);
 /* Like delete_must_wait(), for keys whose absence a read by name has confirmed.

@@ -475,8 +475,15 @@ static int start(struct sync *s, const struct cli *cli, struct kv_err *err)
 /* Checks the command line and completes the route. */
 static int prepare(struct sync *s, const struct cli *cli, struct kv_err *err)
 {
-	int status = cli_route_of_args(cli, s->args, err);
+	bool needs_state = s->args->follow || s->args->state != NULL;
+	int status;
 
+	if (s->args->is_stateless && needs_state) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "sync: --stateless cannot be combined with "
+			       "--follow or --state");
+	}
+	status = cli_route_of_args(cli, s->args, err);
 	if (status == KV_OK && s->args->follow && s->args->dry_run) {
 		status =
 		    kv_fail(err, KV_BAD_ARGUMENT,

@@ -79,6 +79,8 @@ void status_print_leader(struct out *o, const json_t *route);
 void status_print_left_out(struct out *o, const json_t *route);
 /* Prints max_writes and max_bytes, if there are any. */
 void status_print_limits(struct out *o, const json_t *route);
+/* Prints the ways out in a member `advice`, which may be null. */
+void status_print_advice(struct out *o, const json_t *advice);
 /* Prints a route's status. */
 void status_print_route(struct out *o, const struct cli_args *args,
 			const json_t *route);

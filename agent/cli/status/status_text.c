@@ -83,68 +83,20 @@ static void print_replaced(struct out *o, const json_t *replaced)
 	print_line(o, "  ", label, replaced, "restore");
 }
 
-/* What a release of the route does. */
-static const char *release_effect(const json_t *r)
-{
-	const char *cause = text(json_object_get(r, "doubt"), "cause");
-
-	if (cause == NULL) {
-		return "to allow these deletes";
-	}
-	if (strcmp(cause, "mark") == 0) {
-		return "warning: a release overwrites what applications have "
-		       "written to the target; only if the source is not the "
-		       "old store";
-	}
-	return "to make the target equal to this source";
-}
-
-/* The line to type when deletes are held, or the route is in doubt. */
-static void print_release(struct out *o, const json_t *r)
-{
-	if (text(r, "hold") == NULL || is_phase(r, "STOPPED") ||
-	    is_phase(r, "UNCONFIGURED")) {
-		return; /* nothing waits, or no agent could do it */
-	}
-	out_text(o, "  %s: kvmirror ctl release %s --hold %s%s\n",
-		 release_effect(r), LONG_ROUTE_WORD(word(r, "name")),
-		 text(r, "hold"), suggest_options());
-}
-
-static const char *when_to_rejoin(const json_t *answers)
-{
-	if (json_is_true(answers)) {
-		return "the old store is back:";
-	}
-	if (json_is_false(answers)) {
-		return "the old store is down; when it is back,";
-	}
-	return "when the old store is back,";
-}
-
-/* The next step after a failover. */
-static void print_rejoin(struct out *o, const struct cli_args *a,
-			 const json_t *r)
+/* What the old store of a failover is doing. */
+static const char *old_store_state(const json_t *r)
 {
 	const json_t *answers =
 	    json_object_get(json_object_get(r, "primary"), "old_store_answers");
 
 	if (strcmp(word(json_object_get(r, "command"), "name"), "rejoin") ==
 	    0) {
-		out_text(o, "  the old store is rejoining: keep applications "
-			    "away from it\n");
-		return;
+		return "is rejoining: keep applications away from it";
 	}
-	out_text(
-	    o,
-	    "  %s keep applications away from it, and run: kvmirror failover "
-	    "%s --rejoin%s%s\n",
-	    when_to_rejoin(answers), LONG_ROUTE_WORD(word(r, "name")),
-	    /* needed without an agent */
-	    a->admin == NULL && a->conf == NULL && !json_is_boolean(answers)
-		? " -c FILE"
-		: "",
-	    suggest_switch_options());
+	if (json_is_boolean(answers)) {
+		return json_is_true(answers) ? "is back" : "is down";
+	}
+	return "has not been checked";
 }
 
 #define OLD_KEYS_MAX 5
@@ -204,8 +156,7 @@ static void print_cutover(struct out *o, const json_t *r)
 }
 
 /* Which store is primary, if the route has ever switched. */
-static void print_primary(struct out *o, const struct cli_args *a,
-			  const json_t *r)
+static void print_primary(struct out *o, const json_t *r)
 {
 	const json_t *p = json_object_get(r, "primary");
 	char when[TIME_TEXT_MAX];
@@ -217,7 +168,8 @@ static void print_primary(struct out *o, const struct cli_args *a,
 	if (awaits_rejoin(r)) {
 		out_text(o,
 			 "  the route has failed over: nothing is mirrored\n");
-		print_rejoin(o, a, r);
+		out_text(o, "  the old store %s\n", old_store_state(r));
+		status_print_advice(o, json_object_get(r, "advice"));
 	} else if (is_phase(r, "CUT")) {
 		out_text(o, "  the route was cut over and no longer writes\n");
 		print_old_store(o, json_object_get(r, "old_store"));
@@ -489,7 +441,16 @@ void status_print_leader(struct out *o, const json_t *r)
 	}
 }
 
-void status_print_route(struct out *o, const struct cli_args *args,
+/* A source that went back makes the route start over, but a hold leaves the
+ * target as it was. */
+static bool has_full_copy(const json_t *r)
+{
+	return is_true(r, "seeded") ||
+	       strcmp(word(json_object_get(r, "doubt"), "cause"), "rollback") ==
+		   0;
+}
+
+void status_print_route(struct out *o, const struct cli_args *args KV_UNUSED,
 			const json_t *r)
 {
 	char lag[32];
@@ -505,7 +466,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");
 	print_cutover(o, r);
-	print_primary(o, args, r);
+	print_primary(o, r);
 	if (is_phase(r, "CUT")) {
 		return;
 	}
@@ -514,7 +475,7 @@ void status_print_route(struct out *o, const struct cli_args *args,
 		 ", lag %s%s\n",
 		 number(r, "seen"), number(r, "applied"), number(r, "saved"),
 		 lag_text(number(r, "lag_ms"), lag),
-		 is_true(r, "seeded") ? "" : ", full copy not finished");
+		 has_full_copy(r) ? "" : ", full copy not finished");
 	print_pause(o, r);
 	status_print_limits(o, r);
 	print_progress(o, json_object_get(r, "progress"));
@@ -523,8 +484,8 @@ void status_print_route(struct out *o, const struct cli_args *args,
 	print_replaced(o, json_object_get(r, "replaced"));
 	print_verify(o, r);
 	print_line(o, "  ", "held", r, "held");
-	print_release(o, r);
 	print_line(o, "  ", "last error", r, "error");
+	status_print_advice(o, json_object_get(r, "advice"));
 	print_outage(o, json_object_get(r, "outage"));
 	print_line(o, "  ", "state", r, "state");
 }

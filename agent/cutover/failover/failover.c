@@ -91,8 +91,8 @@ enum cutover_result failover_check_cut_row(struct cutover *c)
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
 		    "the %s has not rejoined since the last failover, and "
-		    "lacks all changes since then; run kvmirror failover %s "
-		    "--rejoin%s first, or use --force to make it primary "
+		    "lacks all changes since then; `kvmirror status %s%s` "
+		    "shows how to mirror again, and --force makes it primary "
 		    "anyway",
 		    back ? "source" : "target", ROUTE_WORD(c->name),
 		    c->options);

@@ -5,6 +5,7 @@
 #include "agent/cutover/keeper/keeper_int.h"
 #include "agent/process/ha/fitness.h"
 #include "agent/route/fingerprint.h"
+#include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/text/shell_word.h"
@@ -215,18 +216,17 @@ static void note_old_store(struct keeper *k)
 	const struct state_cut *row = &k->cut->row;
 	enum mark_side old = row->back ? MARK_TARGET : MARK_SOURCE;
 	bool was_back = k->old_is_back;
-	char advice[KV_ERR_TEXT_MAX];
+	char *advice;
 
 	k->old_is_back = row->waiting && k->side[old].answers;
 	if (!k->old_is_back || was_back || k->agent->p.idle) {
 		return;
 	}
-	(void)snprintf(advice, sizeof advice,
-		       "run kvmirror failover %s --rejoin%s",
-		       ROUTE_WORD(k->cut->name), suggest_switch_options());
+	advice = ways_after_failover(k->cut->name, row->back, KV_ERR_TEXT_MAX);
 	LOG_WARN("the old store answers after a failover: keep applications "
 		 "away from it",
 		 LOG_S("route", k->cut->name), LOG_S("advice", advice));
+	kv_free(advice);
 }
 
 /* Can ROUTE and ROUTE-back change places? */

@@ -28,7 +28,8 @@ static bool has_trouble(const struct route_status *st)
 		return true;
 	}
 	/* An outage ends with a change that is copied, and these copy none. */
-	if (st->paused || st->doubt.hold != 0 || st->awaits_turn) {
+	if (st->paused || wait_is_doubt(st->held_for) ||
+	    st->held_for == WAIT_CONFLICT || st->awaits_turn) {
 		return false;
 	}
 	return st->outage.since_ms != 0 && st->outage.ended_ms == 0 &&

@@ -128,11 +128,12 @@ static void refuse(struct marks_check *c, const struct direction_out *out)
 		    mark->first);
 		break;
 	case DIRECTION_AWAITS_REJOIN:
-		(void)kv_fail(&c->err, KV_BAD_ARGUMENT,
-			      NOTHING "the target may have changes from before "
-				      "a failover; run kvmirror failover %s "
-				      "--rejoin%s",
-			      ROUTE_WORD(m->route), suggest_switch_options());
+		(void)kv_fail(
+		    &c->err, KV_BAD_ARGUMENT,
+		    NOTHING
+		    "the target may have changes from before "
+		    "a failover; `kvmirror status %s%s` shows what you can do",
+		    ROUTE_WORD(m->route), suggest_options());
 		break;
 	case DIRECTION_NOT_UNDERSTOOD:
 		marks_refuse_unknown(

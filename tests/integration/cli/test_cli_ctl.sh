@@ -225,7 +225,7 @@ agent_start agent run -c c.yaml --log-format text
 # line ROUTE: what `status` tells to type
 line() {
 	"$KVMIRROR" status -c c.yaml "$1" |
-		sed -n 's/^  to allow these deletes: kvmirror //p'
+		sed -n 's/^  If the keys were deleted on purpose.*: kvmirror //p'
 }
 has_line() { [ -n "$(line "$1")" ]; }
 await 60 has_line app

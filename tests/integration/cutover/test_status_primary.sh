@@ -70,7 +70,8 @@ said "has failed over"
 mv "$T/away" "$T/old"
 await 20 status_matches '.primary.old_store_answers'
 check "status" kv_conf status
-said "the old store is back: keep applications away from it"
+said "the old store is back"
+said "If it was a rehearsal"
 said "kvmirror failover app --rejoin -c $T/run.yaml"
 scrape_socket 1 1
 

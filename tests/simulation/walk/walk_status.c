@@ -373,7 +373,8 @@ static void take_name(struct walk *w, const char *word, struct command *c)
 	}
 }
 
-/* Reads the command that begins at `text`. False: it changes nothing. */
+/* Reads the command that begins at `text`. False: it changes nothing, or
+ * it moves the primary, which walk_runbook.c decides. */
 static bool parse_advice(struct node *n, const char *text, struct command *c)
 {
 	char line[256], *rest = NULL;
@@ -392,7 +393,8 @@ static bool parse_advice(struct node *n, const char *text, struct command *c)
 		}
 		before = word;
 	}
-	return c->verb != VERB_RELOAD && c->trees[0] != NULL;
+	return c->verb != VERB_RELOAD && c->verb != VERB_FAILOVER &&
+	       c->verb != VERB_FORGET && c->trees[0] != NULL;
 }
 
 void status_follow_advice(struct node *n)
@@ -412,8 +414,7 @@ void status_follow_advice(struct node *n)
 		struct command *c = &advice[walk_pick(w, count)];
 
 		if (c->verb == VERB_RELEASE &&
-		    strstr(p->output, "warning: a release overwrites") !=
-			NULL) {
+		    strstr(p->output, "is not the old store") != NULL) {
 			trace("the operator ignores the warning");
 			tree_waive(w, c->trees[0], EXCUSE_WAIVED_RELEASE);
 		}

@@ -1,0 +1,19 @@
+/* advice.h: the member `advice` of a route's status. status_json() gives it
+ * only its reason. These functions add the ways out once the status is
+ * complete, which at a standby includes the leader's part. */
+#ifndef KV_REPORT_ADVICE_H
+#define KV_REPORT_ADVICE_H
+
+#include "agent/report/report.h"
+
+void advice_from_agent(json_t *route, struct agent *a,
+		       const struct agent_route *r);
+void advice_from_file(json_t *route, const struct report_file *f);
+
+/* The same for the result of a failover: an object, or one line. */
+json_t *advice_after_failover(struct agent *a,
+			      const struct cutover_status *st) KV_MUSTCHECK;
+char *advice_line_after_failover(const struct cutover_status *st,
+				 size_t room) KV_MUSTCHECK;
+
+#endif /* KV_REPORT_ADVICE_H */

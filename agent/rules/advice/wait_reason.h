@@ -1,0 +1,37 @@
+/* wait_reason.h: why a route waits. ways_out.c has a row for each reason. */
+#ifndef KV_WAIT_REASON_H
+#define KV_WAIT_REASON_H
+
+#include <stdbool.h>
+
+/* X(NAME, its name in JSON and in the table) */
+/* clang-format off */
+#define WAIT_REASON_MAP(X) \
+	X(SOURCE_DOWN, source_down) \
+	X(PAUSED, paused) \
+	X(DELETES_HELD, deletes_held) \
+	X(TARGET_WENT_BACK, target_went_back) \
+	X(SOURCE_WENT_BACK, source_went_back) \
+	X(MAYBE_OLD_STORE, maybe_old_store) \
+	X(CONFLICT, conflict) \
+	X(KEYS_DIFFER, keys_differ) \
+	X(FAILED_OVER, failed_over) \
+	X(FORCED_FAILOVER, forced_failover) \
+	X(FAILED_BACK, failed_back)
+/* clang-format on */
+
+enum wait_reason {
+	WAIT_NONE,
+#define X(NAME, name) WAIT_##NAME,
+	WAIT_REASON_MAP(X)
+#undef X
+};
+
+/* See agent/rules/switch/doubt.h. */
+static inline bool wait_is_doubt(enum wait_reason reason)
+{
+	return reason == WAIT_SOURCE_WENT_BACK ||
+	       reason == WAIT_MAYBE_OLD_STORE;
+}
+
+#endif /* KV_WAIT_REASON_H */

@@ -1,0 +1,267 @@
+/* ways_out.c: the table from the reason why a route waits to its ways out.
+ * tests/simulation/stories/test_ways_out.c takes each of them. */
+#include "agent/rules/advice/ways_out.h"
+
+/* clang-format off */
+
+/* ---- the ways ---- */
+
+#define RESUME "kvmirror ctl resume {route}{options}"
+#define RELEASE_STEPS \
+	{{"kvmirror ctl release {route} --hold {hold}{options}", 0}, \
+	 {RESUME, WAY_IS_PAUSED}}
+
+static const struct way preview_failover = {
+	.name = "preview",
+	.when = "If {source} is lost, preview a failover to {target}",
+	.needs = WAY_CAN_FAIL_OVER,
+	.steps = {{"kvmirror failover {base}{back} --dry-run{switch}", 0}}};
+
+static const struct way resume = {
+	.name = "resume",
+	.when = "If the pause is no longer needed, copy changes again",
+	.effect = WAY_OVERWRITES_TARGET,
+	.steps = {{RESUME, 0}}};
+
+static const struct way fail_over = {
+	.name = "failover",
+	.when = "If data was lost, and the applications can move to {target}, fail over",
+	.needs = WAY_CAN_FAIL_OVER,
+	.steps = {{"kvmirror failover {base}{back}{switch}", 0}}};
+
+/* The dry run is always there, because other clients may have added keys to the
+ * target since the route last listed it. */
+static const struct way refill = {
+	.name = "refill",
+	.when = "If data was lost, and the applications stay, copy it back",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.needs = WAY_CAN_REFILL,
+	.steps = {{"Stop the applications that use {source}.", 0},
+		  {"kvmirror ctl pause {route}{options}", 0},
+		  {"The target has keys that the route does not own. Check the "
+		   "dry run, and add --exclude for them.", WAY_HAS_UNOWNED_KEYS},
+		  {"kvmirror sync {refill} --dry-run", 0},
+		  {"kvmirror sync {refill}", 0},
+		  {RESUME, 0},
+		  {"kvmirror wait {route}{options}", 0},
+		  {"Start the applications.", 0}}};
+
+static const struct way repair_source = {
+	.name = "repair",
+	.when = "If data was lost, and you have it elsewhere, put it back",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.unless = WAY_CAN_REFILL,
+	.steps = {{"Restore the keys in {source}. The route continues when it "
+		   "has nothing left to overwrite or delete.", 0},
+		  {RESUME, WAY_IS_PAUSED}}};
+
+static const struct way release_deletes = {
+	.name = "release",
+	.when = "If the keys were deleted on purpose, delete their copies",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = WAY_HAS_HOLD_ID,
+	.steps = RELEASE_STEPS};
+
+static const struct way keep_revived = {
+	.name = "keep",
+	.when = "If you still need some of these keys, put them back",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.steps = {{"kvmirror status {route} --list held{options}", 0},
+		  {"Write those keys to {source}.", 0}}};
+
+static const struct way accept_source = {
+	.name = "release",
+	.when = "If {source} has the data that you want, copy it",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = WAY_HAS_HOLD_ID,
+	.steps = RELEASE_STEPS};
+
+/* A standby may lack the cut row that causes the doubt. */
+static const struct way rejoin_renamed = {
+	.name = "rejoin",
+	.when = "If {source} is the old store, and {target} is up to date, rejoin",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.steps = {{"Run this at the agent that leads the route.", WAY_IS_STANDBY},
+		  {"kvmirror failover {base} --rejoin{switch}", 0}}};
+
+static const struct way accept_new_source = {
+	.name = "release",
+	.when = "If {source} is not the old store, and its values should win, copy them",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = WAY_HAS_HOLD_ID,
+	.steps = RELEASE_STEPS};
+
+/* A reverse route never lets its target win. */
+static const struct way let_target_win = {
+	.name = "target_wins",
+	.when = "If {target} may keep its own values, skip such keys",
+	.needs = WAY_CAN_RELOAD,
+	.unless = WAY_IS_REVERSE,
+	.steps = {{"Set `conflict: target-wins` in the configuration.", 0},
+		  {"kvmirror ctl reload{options}", 0}}};
+
+static const struct way take_targets_values = {
+	.name = "take_target",
+	.when = "If the values in {target} are right, use them",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.steps = {{"Make the keys in {source} equal to those in {target}.", 0},
+		  {"kvmirror ctl reconcile {route}{options}", 0}}};
+
+static const struct way take_sources_values = {
+	.name = "take_source",
+	.when = "If the values in {source} are right, use them",
+	.effect = WAY_OVERWRITES_TARGET,
+	.steps = {{"Make the keys in {target} equal to those in {source}.", 0},
+		  {"kvmirror ctl reconcile {route}{options}", 0}}};
+
+static const struct way list_differences = {
+	.name = "list",
+	.when = "If you do not know which store is right, list the keys",
+	.steps = {{"kvmirror status {route} --list differences{options}", 0}}};
+
+static const struct way reconcile = {
+	.name = "reconcile",
+	.when = "If the values in {source} are right, copy them again",
+	.effect = WAY_OVERWRITES_TARGET,
+	.steps = {{"kvmirror ctl reconcile {route}{options}", 0}}};
+
+static const struct way end_rehearsal = {
+	.name = "forget",
+	.when = "If it was a rehearsal, and the applications never left {source}",
+	.effect = WAY_OVERWRITES_TARGET,
+	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
+
+static const struct way rejoin_source = {
+	.name = "rejoin",
+	.when = "If the applications use {target}, and {source} is back",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.steps = {{"kvmirror failover {route} --rejoin{switch}", 0}}};
+
+static const struct way rejoin_target = {
+	.name = "rejoin",
+	.when = "If the applications use {source}, and {target} is back",
+	.effect = WAY_OVERWRITES_TARGET,
+	.steps = {{"kvmirror failover {route} --rejoin{switch}", 0}}};
+
+static const struct way undo_failover_back = {
+	.name = "failover",
+	.when = "If the applications never left {target}",
+	.steps = {{"kvmirror failover {route} --force{switch}", 0}}};
+
+/* ---- the reasons ---- */
+
+struct row {
+	const char *summary;
+	const struct way *ways[WAYS_MAX];
+};
+
+static const struct row source_down = {
+	"cannot reach the source",
+	{&preview_failover}};
+static const struct row paused = {
+	"the route is paused",
+	{&resume}};
+static const struct row deletes_held = {
+	"keys are missing from the source",
+	{&fail_over, &refill, &repair_source, &release_deletes}};
+static const struct row target_went_back = {
+	"the target was restored, and deleted keys have reappeared there",
+	{&keep_revived, &release_deletes}};
+static const struct row source_went_back = {
+	"the source went back or was replaced",
+	{&fail_over, &refill, &repair_source, &accept_source}};
+static const struct row maybe_old_store = {
+	"the target may be primary, and the source may be the old store",
+	{&rejoin_renamed, &accept_new_source}};
+static const struct row conflict = {
+	"a conflict has stopped the route",
+	{&let_target_win, &take_targets_values, &take_sources_values}};
+static const struct row keys_differ = {
+	"verify found differences",
+	{&list_differences, &take_targets_values, &reconcile}};
+static const struct row failed_over = {
+	"{target} is primary after a failover, and nothing is mirrored",
+	{&rejoin_source, &end_rehearsal}};
+static const struct row forced_failover = {
+	"{target} is primary after a forced failover, and nothing is mirrored",
+	{&end_rehearsal, &rejoin_source}};
+static const struct row failed_back = {
+	"{source} is primary after a failover, and nothing is mirrored",
+	{&undo_failover_back, &rejoin_target}};
+
+/* clang-format on */
+
+/* A reason without a row does not compile. */
+static const struct {
+	const char *name;
+	const struct row *row;
+} table[] = {
+#define X(NAME, name) [WAIT_##NAME] = {#name, &(name)},
+    WAIT_REASON_MAP(X)
+#undef X
+};
+
+const char *wait_reason_name(enum wait_reason reason)
+{
+	PRE(reason != WAIT_NONE);
+	return table[reason].name;
+}
+
+enum wait_reason wait_reason_named(const char *name)
+{
+	for (size_t i = WAIT_NONE + 1; i < KV_COUNT(table); i++) {
+		if (strcmp(table[i].name, name) == 0) {
+			return (enum wait_reason)i;
+		}
+	}
+	return WAIT_NONE;
+}
+
+const char *wait_summary(enum wait_reason reason)
+{
+	PRE(reason != WAIT_NONE);
+	return table[reason].row->summary;
+}
+
+enum wait_reason wait_reason_of_doubt(const struct state_doubt *doubt)
+{
+	return doubt->cause == STATE_DOUBT_MARK ? WAIT_MAYBE_OLD_STORE
+						: WAIT_SOURCE_WENT_BACK;
+}
+
+enum wait_reason wait_reason_of_deletes(const struct state_hold *hold)
+{
+	return hold->cause == STATE_HOLD_REVIVED ? WAIT_TARGET_WENT_BACK
+						 : WAIT_DELETES_HELD;
+}
+
+static bool has_all(const struct situation *s, unsigned facts)
+{
+	return (s->facts & facts) == facts;
+}
+
+size_t ways_out(const struct situation *s, const struct way *found[WAYS_MAX])
+{
+	const struct way *const *ways;
+	size_t n = 0;
+
+	PRE(s->reason != WAIT_NONE);
+	ways = table[s->reason].row->ways;
+	for (size_t i = 0; i < WAYS_MAX && ways[i] != NULL; i++) {
+		if (has_all(s, ways[i]->needs) &&
+		    (s->facts & ways[i]->unless) == 0) {
+			found[n++] = ways[i];
+		}
+	}
+	return n;
+}
+
+bool way_step_applies(const struct way_step *step, const struct situation *s)
+{
+	return step->text != NULL && has_all(s, step->needs);
+}
+
+bool way_step_is_command(const struct way_step *step)
+{
+	return strncmp(step->text, "kvmirror ", strlen("kvmirror ")) == 0;
+}

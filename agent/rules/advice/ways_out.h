@@ -1,0 +1,88 @@
+/* ways_out.h: what a person can do about a route that waits. `status`, the
+ * page, JSON and refusals all take their advice from the table in ways_out.c.
+ */
+#ifndef KV_WAYS_OUT_H
+#define KV_WAYS_OUT_H
+
+#include "agent/rules/advice/wait_reason.h"
+#include "state/state.h"
+
+#define WAYS_MAX 5
+#define WAY_STEPS_MAX 10
+
+/* What a way or one of its steps can depend on. */
+enum way_fact {
+	WAY_CAN_FAIL_OVER = 1 << 0,
+	WAY_CAN_REFILL = 1 << 1, /* situation.refill is set */
+	WAY_CAN_RELOAD = 1 << 2,
+	WAY_HAS_HOLD_ID = 1 << 3,
+	WAY_HAS_UNOWNED_KEYS = 1 << 4, /* at the target */
+	WAY_IS_PAUSED = 1 << 5,
+	WAY_IS_REVERSE = 1 << 6, /* the route is ROUTE-back */
+	WAY_IS_STANDBY = 1 << 7
+};
+
+struct situation {
+	enum wait_reason reason;
+	unsigned facts; /* of enum way_fact */
+	const char *route;
+	const char *base;	     /* ROUTE of a ROUTE-back; NULL: `route` */
+	const char *source, *target; /* short names; NULL: "the source" */
+	const char *hold;
+	const char *refill; /* the arguments of `sync`, see refill.h */
+	/* NULL: suggest_switch_options() */
+	const char *switch_options;
+};
+
+enum way_effect {
+	WAY_KEEPS_BOTH,
+	WAY_OVERWRITES_SOURCE,
+	WAY_OVERWRITES_TARGET
+};
+
+struct way_step {
+	const char *text; /* a command to paste, or a sentence */
+	unsigned needs;	  /* of enum way_fact: all of these */
+};
+
+/* Its texts have {placeholders}: see way_expand(). */
+struct way {
+	const char *name;
+	const char *when; /* the condition, and what the way does */
+	enum way_effect effect;
+	unsigned needs, unless; /* all of these facts, and none of those */
+	struct way_step steps[WAY_STEPS_MAX];
+};
+
+/* ---- ways_out.c ---- */
+
+const char *wait_reason_name(enum wait_reason reason);
+/* WAIT_NONE if no reason has that name. */
+enum wait_reason wait_reason_named(const char *name);
+/* What has happened, with placeholders. */
+const char *wait_summary(enum wait_reason reason);
+
+/* The reasons for which a checkpoint holds a route. */
+enum wait_reason wait_reason_of_doubt(const struct state_doubt *doubt);
+enum wait_reason wait_reason_of_deletes(const struct state_hold *hold);
+
+/* Finds the ways that apply, and returns their number. The way that is most
+ * likely to keep the newest data comes first. */
+size_t ways_out(const struct situation *s, const struct way *found[WAYS_MAX]);
+bool way_step_applies(const struct way_step *step, const struct situation *s);
+bool way_step_is_command(const struct way_step *step);
+
+/* ---- ways_text.c: each returns a new string ---- */
+
+char *way_expand(const char *text, const struct situation *s) KV_MUSTCHECK;
+/* "If ..., fail over (overwrites nothing)" */
+char *way_heading(const struct way *way,
+		  const struct situation *s) KV_MUSTCHECK;
+/* All ways out in one line, for a refusal. If that takes more than `room`
+ * bytes, or a way has several steps, it refers to `status` instead. */
+char *ways_out_line(const struct situation *s, size_t room) KV_MUSTCHECK;
+/* That line for a route that awaits a rejoin. */
+char *ways_after_failover(const char *route, bool is_source_primary,
+			  size_t room) KV_MUSTCHECK;
+
+#endif /* KV_WAYS_OUT_H */
