@@ -38,8 +38,9 @@ static int show_cuts(const struct cli *cli, const struct cli_args *args,
 			continue;
 		}
 		if (cuts[i].waiting) {
-			char *ways = ways_after_failover(
-			    cuts[i].name, cuts[i].back, SIZE_MAX);
+			char *ways = ways_out_line(
+			    cuts[i].name,
+			    wait_after_failover(cuts[i].back, false), SIZE_MAX);
 
 			out_text(
 			    o,

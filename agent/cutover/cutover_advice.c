@@ -1,6 +1,7 @@
 /* cutover_advice.c: what a refusal says about the state of a route's switch. */
 #include "agent/cutover/cutover_advice.h"
 
+#include "agent/cutover/keeper/keeper.h"
 #include "agent/process/agent_int.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
@@ -28,23 +29,38 @@ static struct advice advice_for(const struct agent_cut *cut)
 	return (struct advice){"to switch back", "cutover", " --back"};
 }
 
+enum wait_reason cutover_wait_reason(struct agent *a, const char *name)
+{
+	const struct agent_route *r = agent_find(a, name);
+	struct primary_status st;
+
+	if (r == NULL || !agent_primary(r, &st) || st.way != MARK_WAITING) {
+		return WAIT_NONE;
+	}
+	return primary_wait_reason(&st);
+}
+
+static int refuse_with_ways(const char *name, const char *problem,
+			    enum wait_reason reason, struct kv_err *err)
+{
+	size_t used = sizeof "route  ; " + strlen(name) + strlen(problem);
+	size_t room = sizeof err->text - KV_MIN(used, sizeof err->text);
+	char *ways = ways_out_line(name, reason, room);
+	int status = kv_fail(err, KV_KEY_MODIFIED, "route %s %s; %s", name,
+			     problem, ways);
+
+	kv_free(ways);
+	return status;
+}
+
 int cutover_refuse(struct agent *a, const char *name, const char *problem,
 		   struct kv_err *err)
 {
-	const struct agent_cut *cut = agent_find_cut(a, name);
-	struct advice advice = advice_for(cut);
+	enum wait_reason reason = cutover_wait_reason(a, name);
+	struct advice advice = advice_for(agent_find_cut(a, name));
 
-	if (cut != NULL && cut->row.waiting) {
-		size_t used =
-		    sizeof "route  ; " + strlen(name) + strlen(problem);
-		char *ways = ways_after_failover(
-		    name, cut->row.back,
-		    sizeof err->text - KV_MIN(used, sizeof err->text));
-
-		(void)kv_fail(err, KV_KEY_MODIFIED, "route %s %s; %s", name,
-			      problem, ways);
-		kv_free(ways);
-		return err->status;
+	if (reason != WAIT_NONE) {
+		return refuse_with_ways(name, problem, reason, err);
 	}
 	return kv_fail(err, KV_KEY_MODIFIED,
 		       "route %s %s; %s, run kvmirror %s %s%s%s", name, problem,

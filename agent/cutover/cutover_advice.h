@@ -8,6 +8,9 @@
 #define CUTOVER_FINISHED "was cut over, and the cutover is finished"
 #define CUTOVER_FAILED_OVER "has failed over and copies nothing"
 
+/* WAIT_NONE, unless the route awaits a rejoin. */
+enum wait_reason cutover_wait_reason(struct agent *a, const char *name);
+
 /* Refuses a command that does not fit the state of route `name`: "route NAME
  * PROBLEM; ", and the command that does fit. Returns KV_KEY_MODIFIED. */
 int cutover_refuse(struct agent *a, const char *name, const char *problem,

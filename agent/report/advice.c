@@ -1,6 +1,7 @@
 /* advice.c: finds a route's situation, and reports its ways out. */
 #include "agent/report/advice.h"
 
+#include "agent/cutover/cutover_advice.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/refill.h"
 #include "agent/rules/advice/ways_out.h"
@@ -156,13 +157,6 @@ static bool can_refill(const struct agent_route *r)
 	       !store_capabilities(r->source)->local_indexes;
 }
 
-/* The route was healthy, so this is probably a rehearsal. */
-static bool was_forced(const struct cutover_status *st)
-{
-	return st != NULL && st->order.kind == CUTOVER_FAILOVER &&
-	       st->end == CUTOVER_DONE && st->needs_force;
-}
-
 void advice_from_agent(json_t *route, struct agent *a,
 		       const struct agent_route *r)
 {
@@ -173,10 +167,6 @@ void advice_from_agent(json_t *route, struct agent *a,
 	if (s.reason == WAIT_NONE) {
 		set_advice(route, &s);
 		return;
-	}
-	if (s.reason == WAIT_FAILED_OVER &&
-	    was_forced(cutover_status(a, r->conf.name))) {
-		s.reason = WAIT_FORCED_FAILOVER;
 	}
 	agent_status(r, &st);
 	s.base = agent_base_name(a, r->conf.name);
@@ -202,33 +192,33 @@ void advice_from_file(json_t *route, const struct report_file *f)
 	kv_free(options);
 }
 
-static struct situation after_failover(const struct cutover_status *st)
+/* The route may have rejoined since. */
+static enum wait_reason reason_after(struct agent *a,
+				     const struct cutover_status *st)
 {
-	struct situation s = {.reason = WAIT_FAILED_OVER, .route = st->name};
+	enum wait_reason now = cutover_wait_reason(a, st->name);
 
-	if (st->order.back) {
-		s.reason = WAIT_FAILED_BACK;
-	} else if (was_forced(st)) {
-		s.reason = WAIT_FORCED_FAILOVER;
-	}
-	return s;
+	return now != WAIT_NONE
+		   ? now
+		   : wait_after_failover(st->order.back, st->needs_force);
 }
 
 json_t *advice_after_failover(struct agent *a, const struct cutover_status *st)
 {
 	const struct agent_route *r = agent_find(a, st->name);
+	struct situation s = {.reason = reason_after(a, st), .route = st->name};
 
 	if (r == NULL || st->order.kind != CUTOVER_FAILOVER ||
 	    st->end != CUTOVER_DONE) {
 		return json_null();
 	}
-	return advice_json(after_failover(st), agent_uri(r, AGENT_SOURCE),
+	return advice_json(s, agent_uri(r, AGENT_SOURCE),
 			   agent_uri(r, AGENT_TARGET));
 }
 
 char *advice_line_after_failover(const struct cutover_status *st, size_t room)
 {
-	struct situation s = after_failover(st);
-
-	return ways_out_line(&s, room);
+	return ways_out_line(
+	    st->name, wait_after_failover(st->order.back, st->needs_force),
+	    room);
 }

@@ -326,8 +326,7 @@ static enum wait_reason wait_reason_of(const struct report_status *s)
 
 	if (strcmp(s->phase, "CUT") == 0 && s->primary != NULL &&
 	    s->primary->way == MARK_WAITING) {
-		return s->primary->side == MARK_SOURCE ? WAIT_FAILED_BACK
-						       : WAIT_FAILED_OVER;
+		return primary_wait_reason(s->primary);
 	}
 	for (size_t i = 0; i < KV_COUNT(idle); i++) {
 		if (strcmp(s->phase, idle[i]) == 0) {

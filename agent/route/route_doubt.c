@@ -149,6 +149,7 @@ void route_judge_doubt(struct route *r, struct stage_facts *f)
 	r->scan.overwrites = 0;
 	r->scan.deletes = 0;
 	r->scan.rescues = 0;
+	r->scan.destroys_data = false;
 }
 
 /* ---- COUNT ---- */
@@ -159,6 +160,16 @@ void route_begin_count(struct route *r)
 	env_limit(&r->env, true);
 	route_give_intents_to_scan(r);
 	seed_start(&r->seed, true);
+}
+
+/* A key on a lease lasts only as long as its client, so no refill of the source
+ * can make it equal. */
+static bool is_transient(const struct reconcile_in *in)
+{
+	if (in->source.present) {
+		return in->source.leased || in->source.other_lease;
+	}
+	return in->row != NULL && in->row->leased;
 }
 
 void route_count_decision(struct route *r, const struct seed_decision *d)
@@ -174,11 +185,22 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	} else {
 		return;
 	}
+	r->scan.destroys_data |= !is_transient(in);
 	if (in->target.present &&
 	    superseded_save_need(env_superseded(&r->env), in, d->out,
 				 !in->skipped) != SAVE_NOT) {
 		r->scan.rescues++;
 	}
+}
+
+static bool has_nothing_to_lose(const struct route *r,
+				const struct state_doubt *d)
+{
+	if (d->cause == STATE_DOUBT_ROLLBACK) {
+		return !r->scan.destroys_data;
+	}
+	/* An empty target is simply a new one. */
+	return is_about_former_target(r) && r->seed.at_target == 0;
 }
 
 bool route_end_count(struct route *r)
@@ -191,9 +213,7 @@ bool route_end_count(struct route *r)
 	r->scan.has_unowned_keys = r->seed.at_target > r->env.lists.keys;
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
-	/* An empty target is simply a new one. */
-	if (d->cause == STATE_DOUBT_MARK && is_about_former_target(r) &&
-	    r->seed.at_target == 0) {
+	if (has_nothing_to_lose(r, d)) {
 		doubt_release(d);
 	}
 	if (r->p.dry_run) {

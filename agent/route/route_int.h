@@ -121,7 +121,8 @@ struct route_scan {
 	/* A scan that writes nothing: the keys that it would destroy. */
 	uint64_t overwrites;
 	uint64_t deletes;
-	uint64_t rescues; /* of these, the values that are not superseded */
+	uint64_t rescues;   /* of these, the values that are not superseded */
+	bool destroys_data; /* one of these keys is not on a lease */
 	bool has_unowned_keys; /* the target has more keys than the ledger */
 };
 

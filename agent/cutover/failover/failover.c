@@ -288,13 +288,17 @@ enum cutover_result failover_check_facts(struct cutover *c)
 
 void failover_begin_switch(struct cutover *c)
 {
-	struct mark mark = {.way = MARK_WAITING, .index = c->st.index};
+	struct mark mark = {.way = MARK_WAITING,
+			    .index = c->st.index,
+			    .is_forced = c->st.needs_force};
 
 	if (c->failover.repeats) {
 		struct mark before = agent_row_mark(cut_row_of(c));
 
 		mark.time_ms = before.time_ms;
 		mark.index = before.index;
+		mark.is_forced = cutover_wait_reason(c->agent, c->name) ==
+				 WAIT_FORCED_FAILOVER;
 	}
 	cutover_commit(c, &mark);
 	cutover_send(c);

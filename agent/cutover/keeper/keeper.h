@@ -26,6 +26,7 @@ struct primary_status {
 	const char *unmarked;
 	bool old_asked;	  /* the agent has probed the other store */
 	bool old_answers; /* ... and it answered the last time */
+	bool is_forced;	  /* see struct mark */
 };
 
 /* False: the route has had no switch, or is a ROUTE-back. Valid until the loop
@@ -38,6 +39,13 @@ static inline bool agent_awaits_rejoin(const struct agent_route *r)
 	struct primary_status st;
 
 	return agent_primary(r, &st) && st.way == MARK_WAITING;
+}
+
+/* The reason for which such a route waits. */
+static inline enum wait_reason
+primary_wait_reason(const struct primary_status *st)
+{
+	return wait_after_failover(st->side == MARK_SOURCE, st->is_forced);
 }
 
 /* Was the route cut over, so that ROUTE-back runs in its place? */

@@ -101,6 +101,7 @@ struct keeper {
 	bool has_switched; /* by a request */
 	uint64_t highest;  /* of all generations seen */
 	bool old_is_back;  /* after a failover; the log has said so */
+	bool is_forced;	   /* of the target's mark */
 	char unmarked[KV_ERR_TEXT_MAX];
 	uint64_t restore_ms; /* no missing mark is written before this time */
 	struct keeper_group group;

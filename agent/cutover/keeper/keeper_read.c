@@ -195,6 +195,17 @@ static bool was_read(const struct keeper_side *s)
 	return s->read.cb != NULL;
 }
 
+static void note_forced(struct keeper *k)
+{
+	const struct keeper_side *target = &k->side[MARK_TARGET];
+
+	if (keeper_request(k) == PRIMARY_SWITCH) {
+		k->is_forced = k->ask->mark.is_forced;
+	} else if (was_read(target) && target->answers) {
+		k->is_forced = target->read.found.mark.is_forced;
+	}
+}
+
 static void note_answers(struct keeper *k)
 {
 	/* Both sides, since a switch may follow that changes which is old. */
@@ -206,6 +217,7 @@ static void note_answers(struct keeper *k)
 			s->answers = s->read.err.status == KV_OK;
 		}
 	}
+	note_forced(k);
 	if (keeper_request(k) == PRIMARY_LOOK) {
 		k->ask->old_answers = k->side[mark_other(k->needed)].answers;
 	}
@@ -222,7 +234,9 @@ static void note_old_store(struct keeper *k)
 	if (!k->old_is_back || was_back || k->agent->p.idle) {
 		return;
 	}
-	advice = ways_after_failover(k->cut->name, row->back, KV_ERR_TEXT_MAX);
+	advice = ways_out_line(k->cut->name,
+			       wait_after_failover(row->back, k->is_forced),
+			       SIZE_MAX);
 	LOG_WARN("the old store answers after a failover: keep applications "
 		 "away from it",
 		 LOG_S("route", k->cut->name), LOG_S("advice", advice));

@@ -34,4 +34,13 @@ static inline bool wait_is_doubt(enum wait_reason reason)
 	       reason == WAIT_MAYBE_OLD_STORE;
 }
 
+static inline enum wait_reason wait_after_failover(bool is_source_primary,
+						   bool was_forced)
+{
+	if (is_source_primary) {
+		return WAIT_FAILED_BACK;
+	}
+	return was_forced ? WAIT_FORCED_FAILOVER : WAIT_FAILED_OVER;
+}
+
 #endif /* KV_WAIT_REASON_H */

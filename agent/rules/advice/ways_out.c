@@ -187,7 +187,7 @@ static const struct row forced_failover = {
 	{&end_rehearsal, &rejoin_source}};
 static const struct row failed_back = {
 	"{source} is primary after a failover, and nothing is mirrored",
-	{&undo_failover_back, &rejoin_target}};
+	{&rejoin_target, &undo_failover_back}};
 
 /* clang-format on */
 

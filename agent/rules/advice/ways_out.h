@@ -78,11 +78,10 @@ char *way_expand(const char *text, const struct situation *s) KV_MUSTCHECK;
 /* "If ..., fail over (overwrites nothing)" */
 char *way_heading(const struct way *way,
 		  const struct situation *s) KV_MUSTCHECK;
-/* All ways out in one line, for a refusal. If that takes more than `room`
- * bytes, or a way has several steps, it refers to `status` instead. */
-char *ways_out_line(const struct situation *s, size_t room) KV_MUSTCHECK;
-/* That line for a route that awaits a rejoin. */
-char *ways_after_failover(const char *route, bool is_source_primary,
-			  size_t room) KV_MUSTCHECK;
+/* The ways out in one line, for a refusal. It is only for reasons whose ways
+ * are single commands that always apply, as after a failover. If the line would
+ * take more than `room` bytes, it refers to `status` instead. */
+char *ways_out_line(const char *route, enum wait_reason reason,
+		    size_t room) KV_MUSTCHECK;
 
 #endif /* KV_WAYS_OUT_H */

@@ -86,31 +86,21 @@ static void append_way(char **line, const struct way *way,
 	kv_free(command);
 }
 
-char *ways_out_line(const struct situation *s, size_t room)
+char *ways_out_line(const char *route, enum wait_reason reason, size_t room)
 {
+	struct situation s = {.reason = reason, .route = route};
 	const struct way *ways[WAYS_MAX];
-	size_t n = ways_out(s, ways);
+	size_t n = ways_out(&s, ways);
 	char *line = kv_strdup("");
-	bool fits = n > 0;
 
-	for (size_t i = 0; i < n && fits; i++) {
-		append_way(&line, ways[i], s);
-		fits = ways[i]->steps[1].text == NULL && strlen(line) <= room;
+	for (size_t i = 0; i < n; i++) {
+		PRE(ways[i]->steps[1].text == NULL);
+		append_way(&line, ways[i], &s);
 	}
-	if (!fits) {
+	if (strlen(line) > room) {
 		replace(&line, way_expand("`kvmirror status {route}{options}` "
 					  "shows what you can do",
-					  s));
+					  &s));
 	}
 	return line;
-}
-
-char *ways_after_failover(const char *route, bool is_source_primary,
-			  size_t room)
-{
-	struct situation s = {.reason = is_source_primary ? WAIT_FAILED_BACK
-							  : WAIT_FAILED_OVER,
-			      .route = route};
-
-	return ways_out_line(&s, room);
 }

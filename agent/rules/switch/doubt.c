@@ -139,9 +139,6 @@ void doubt_counted(struct state_doubt *d, uint64_t overwrites, uint64_t deletes,
 	}
 	d->overwrites = overwrites;
 	d->deletes = deletes;
-	if (d->cause == STATE_DOUBT_ROLLBACK && overwrites + deletes == 0) {
-		doubt_release(d);
-	}
 }
 
 void doubt_release(struct state_doubt *d)

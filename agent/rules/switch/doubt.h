@@ -40,7 +40,7 @@ struct mark doubt_cut_row(const struct state_doubt *d);
 /* Sets d->cause. */
 void doubt_judge(struct state_doubt *d, const struct doubt_facts *f);
 /* A comparison has counted the keys that a reconcile would overwrite and
- * delete. Sets d->hold, or ends the doubt. */
+ * delete. Sets d->hold. */
 void doubt_counted(struct state_doubt *d, uint64_t overwrites, uint64_t deletes,
 		   uint64_t wall_ms);
 void doubt_release(struct state_doubt *d);

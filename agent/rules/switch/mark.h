@@ -45,6 +45,9 @@ struct mark {
 	uint64_t undone_ms;
 	uint64_t index; /* of the old store at the switch; 0: unknown */
 	enum mark_way way;
+	/* A failover from a healthy store: probably a rehearsal. Only advice
+	 * uses it. */
+	bool is_forced;
 	char by[128];			   /* which command, on which host */
 	char identity[STORE_IDENTITY_MAX]; /* of the old store, or "" */
 	char first[128];		   /* of a pending mark */

@@ -213,6 +213,9 @@ char *mark_format(const struct marks *m, enum mark_side side,
 	if (mark->way == MARK_PENDING) {
 		json_object_set_new(all, "first", json_string(mark->first));
 	}
+	if (mark->is_forced) {
+		json_object_set_new(all, "forced", json_true());
+	}
 	if (mark->undone_ms != 0) {
 		json_object_set_new(all, "undone_ms",
 				    json_integer((json_int_t)mark->undone_ms));
@@ -386,6 +389,7 @@ static void take_mark(const json_t *mark, enum mark_kind kind, struct mark *out)
 	out->undone_ms = number_of(mark, "undone_ms");
 	out->index = number_of(mark, "index");
 	out->way = way_of(mark, kind);
+	out->is_forced = json_is_true(json_object_get(mark, "forced"));
 	take_printable(out->by, sizeof out->by, text_of(mark, "by"));
 	take_printable(out->first, sizeof out->first, text_of(mark, "first"));
 	take_place(out->from, sizeof out->from, other);

@@ -119,25 +119,28 @@ static void after_a_failover(void **state KV_UNUSED)
 {
 	static const struct refused commands[] = {{"cutover app", 1},
 						  {"cutover app --back", 1},
-						  {"failover app --back", 1},
 						  {"ctl resume app", 3},
 						  {"wait app", 3},
 						  {NULL, 0}};
 
 	begin_mirror(APP);
 	run(host_a, "failover app --force", 0, "");
+	run(host_a, "failover app --back", 1, "kvmirror status app");
+	all_name(commands, "cutover app --forget");
 	follow(commands, "failover app --rejoin");
 }
 
 static void after_a_failover_back(void **state KV_UNUSED)
 {
-	static const struct refused commands[] = {
-	    {"cutover app", 1},		 {"cutover app --back", 1},
-	    {"cutover app --finish", 1}, {"failover app", 1},
-	    {"ctl resume app", 3},	 {NULL, 0}};
+	static const struct refused commands[] = {{"cutover app", 1},
+						  {"cutover app --back", 1},
+						  {"cutover app --finish", 1},
+						  {"ctl resume app", 3},
+						  {NULL, 0}};
 
 	cut_over();
 	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app", 1, "kvmirror status app");
 	follow(commands, "failover app --rejoin");
 }
 

@@ -252,7 +252,7 @@ static void a_similar_mark_waits_for_a_release(void **state KV_UNUSED)
 	status = start(host_a, "status");
 	ends(status, 0, "kvmirror failover app --rejoin");
 	rejoin = strstr(status->output, "--rejoin");
-	assert_non_null(strstr(rejoin, "warning"));
+	assert_non_null(strstr(rejoin, "is not the old store"));
 	assert_non_null(strstr(rejoin, "kvmirror ctl release app --hold"));
 
 	release(host_a, &s, 0);

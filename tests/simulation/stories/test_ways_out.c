@@ -1,0 +1,425 @@
+/* test_ways_out.c: goes through the table of ways out. Each story brings one
+ * situation about, pastes one way from `status`, lets two minutes pass, and
+ * checks both stores. */
+#include <stdio.h>
+
+#include "agent/report/json.h"
+#include "agent/rules/advice/ways_out.h"
+#include "story.h"
+
+#define KEY "/app/a"
+#define HOLDS APP_WITH("rollback: hold")
+#define ALL_FACTS (2U * WAY_IS_STANDBY)
+
+/* ---- situations ---- */
+
+static void put_and_mirror(const char *value)
+{
+	put(east, KEY, value);
+	run(host_a, "wait app", 0, "");
+}
+
+static void lose_source(void)
+{
+	begin_mirror(APP);
+	take_down(east);
+}
+
+static void pause_route(void)
+{
+	begin_mirror(APP);
+	run(host_a, "ctl pause app", 0, "");
+	put(east, KEY, "east");
+}
+
+static void wipe_source(void)
+{
+	begin_mirror(APP);
+	fake_restore(east, 0, true);
+}
+
+/* An application rewrites /app/b, its heartbeat, after the restore. */
+static void go_back(void)
+{
+	uint64_t backup = east->index;
+
+	put(east, "/app/added", "1");
+	put_and_mirror("newer");
+	fake_restore(east, backup, false);
+	put(east, "/app/b", "beat");
+}
+
+static void restore_source(void)
+{
+	begin_mirror(HOLDS);
+	go_back();
+}
+
+static void restore_source_and_pause(void)
+{
+	restore_source();
+	pass_time(60 * SECONDS);
+	run(host_a, "ctl pause app", 0, "");
+}
+
+static void restore_source_of_team(void)
+{
+	begin_mirror(HA HOLDS);
+	start_agent(host_b);
+	go_back();
+}
+
+static void cut_over(const char *conf)
+{
+	begin_mirror(conf);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "wait app-back", 0, "");
+}
+
+static void restore_new_primary(void)
+{
+	uint64_t backup;
+
+	cut_over(HOLDS);
+	backup = west->index;
+	put(west, KEY, "newer");
+	run(host_a, "wait app-back", 0, "");
+	fake_restore(west, backup, false);
+}
+
+static void empty_new_primary(void)
+{
+	infer_deletes(west);
+	cut_over(APP);
+	erase(west, KEY);
+	erase(west, "/app/b");
+	erase(west, "/app/c");
+}
+
+static void restore_target(void)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	backup = west->index;
+	erase(east, KEY);
+	put(east, "/app/b", "2");
+	run(host_a, "wait app", 0, "");
+	fake_restore(west, backup, false);
+}
+
+static void write_both(void)
+{
+	put(west, KEY, "west");
+	put(east, KEY, "east");
+}
+
+static void fail_over(void)
+{
+	begin_mirror(APP);
+	take_down(east);
+	run(host_a, "failover app", 0, "--forget");
+	repair(east);
+	write_both();
+}
+
+static void rehearse(void)
+{
+	begin_mirror(APP);
+	run(host_a, "failover app --force", 0, "--forget");
+	write_both();
+}
+
+static void rehearse_and_lose_agent(void)
+{
+	rehearse();
+	kill_agent(host_a);
+	lose_state(host_a);
+	start_agent(host_a);
+}
+
+static void fail_back(void)
+{
+	cut_over(APP);
+	run(host_a, "failover app --back --force", 0, "");
+	write_both();
+}
+
+static void rename_old_store(void)
+{
+	begin_mirror(APP);
+	take_down(east);
+	run(host_a, "failover app", 0, "");
+	kill_agent(host_a);
+	lose_state(host_a);
+	repair(east);
+	fake_restore(east, east->index, true);
+	write_both();
+	machine_write_conf(
+	    host_a, "routes:\n- {name: app, source: 'fake://east:2/app', "
+		    "target: 'fake://west:1/app'}\n");
+	start_agent(host_a);
+}
+
+static void stop_at_conflict(void)
+{
+	begin_mirror(APP_WITH("conflict: stop"));
+	write_both();
+}
+
+static void verify_drift(void)
+{
+	begin_mirror(APP);
+	put(west, KEY, "west");
+	run(host_a, "ctl verify app", 0, "");
+}
+
+/* ---- what the operator does where a step is no command ---- */
+
+static void set_target_wins(void)
+{
+	machine_write_conf(host_a, APP_WITH("conflict: target-wins"));
+}
+
+static void copy_to_east(void)
+{
+	put(east, KEY, "west");
+}
+
+static void copy_to_west(void)
+{
+	put(west, KEY, "east");
+}
+
+static void put_back_east(void)
+{
+	put(east, KEY, "1");
+}
+
+static void put_back_west(void)
+{
+	put(west, KEY, "1");
+	put(west, "/app/b", "1");
+	put(west, "/app/c", "1");
+}
+
+static void put_back_newer(void)
+{
+	put(west, KEY, "newer");
+}
+
+/* ---- the stories ---- */
+
+static struct trial {
+	enum wait_reason reason;
+	enum wait_reason reason_after;
+	const char *way;
+	size_t place; /* among the ways that are shown */
+	void (*bring_about)(void);
+	const char *at_east, *at_west; /* KEY in the end; NULL: absent */
+	void (*by_hand)(void);
+} trials[] = {
+    /* clang-format off */
+	{WAIT_SOURCE_DOWN, WAIT_SOURCE_DOWN, "preview", 0, lose_source, "1", "1", NULL},
+	{WAIT_PAUSED, WAIT_NONE, "resume", 0, pause_route, "east", "east", NULL},
+
+	{WAIT_DELETES_HELD, WAIT_FAILED_OVER, "failover", 0, wipe_source, NULL, "1", NULL},
+	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source, "1", "1", NULL},
+	{WAIT_DELETES_HELD, WAIT_NONE, "release", 2, wipe_source, NULL, NULL, NULL},
+	{WAIT_DELETES_HELD, WAIT_NONE, "repair", 1, empty_new_primary, "1", "1", put_back_west},
+
+	{WAIT_TARGET_WENT_BACK, WAIT_NONE, "keep", 0, restore_target, "1", "1", put_back_east},
+	{WAIT_TARGET_WENT_BACK, WAIT_NONE, "release", 1, restore_target, NULL, NULL, NULL},
+
+	{WAIT_SOURCE_WENT_BACK, WAIT_FAILED_OVER, "failover", 0, restore_source, "1", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_source, "newer", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "release", 2, restore_source, "1", "1", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_FAILED_OVER, "failover", 0, restore_source_and_pause, "1", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "release", 2, restore_source_and_pause, "1", "1", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_source_of_team, "newer", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_FAILED_BACK, "failover", 0, restore_new_primary, "newer", "1", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "repair", 1, restore_new_primary, "newer", "newer", put_back_newer},
+
+	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "rejoin", 0, rename_old_store, "west", "west", NULL},
+	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "release", 1, rename_old_store, "east", "east", NULL},
+
+	{WAIT_CONFLICT, WAIT_NONE, "target_wins", 0, stop_at_conflict, "east", "west", set_target_wins},
+	{WAIT_CONFLICT, WAIT_NONE, "take_target", 1, stop_at_conflict, "west", "west", copy_to_east},
+	{WAIT_CONFLICT, WAIT_NONE, "take_source", 2, stop_at_conflict, "east", "east", copy_to_west},
+
+	{WAIT_KEYS_DIFFER, WAIT_KEYS_DIFFER, "list", 0, verify_drift, "1", "west", NULL},
+	{WAIT_KEYS_DIFFER, WAIT_NONE, "take_target", 1, verify_drift, "west", "west", copy_to_east},
+	{WAIT_KEYS_DIFFER, WAIT_NONE, "reconcile", 2, verify_drift, "1", "1", NULL},
+
+	{WAIT_FAILED_OVER, WAIT_NONE, "rejoin", 0, fail_over, "west", "west", NULL},
+	{WAIT_FAILED_OVER, WAIT_NONE, "forget", 1, fail_over, "east", "east", NULL},
+	{WAIT_FORCED_FAILOVER, WAIT_NONE, "forget", 0, rehearse, "east", "east", NULL},
+	{WAIT_FORCED_FAILOVER, WAIT_NONE, "forget", 0, rehearse_and_lose_agent, "east", "east", NULL},
+	{WAIT_FORCED_FAILOVER, WAIT_NONE, "rejoin", 1, rehearse, "west", "west", NULL},
+	{WAIT_FAILED_BACK, WAIT_NONE, "rejoin", 0, fail_back, "east", "east", NULL},
+	{WAIT_FAILED_BACK, WAIT_FAILED_OVER, "failover", 1, fail_back, "east", "west", NULL},
+    /* clang-format on */
+};
+
+/* At the standby, if there is one. */
+static struct machine *operator_host(void)
+{
+	return agent_on(host_b) != NULL ? host_b : host_a;
+}
+
+/* The status of the route that waits, or NULL. */
+static json_t *find_waiting_route(void)
+{
+	struct process *p = start(operator_host(), "status --json");
+	json_t *status, *route, *found = NULL;
+	size_t i;
+
+	ends(p, 0, "\"advice\"");
+	status = json_loads(p->output, 0, NULL);
+	json_array_foreach(json_object_get(status, "routes"), i, route)
+	{
+		if (json_is_object(json_object_get(route, "advice"))) {
+			assert_null(found);
+			found = json_incref(route);
+		}
+	}
+	json_decref(status);
+	return found;
+}
+
+static void expect_reason(const json_t *route, enum wait_reason reason)
+{
+	assert_string_equal(
+	    json_text_of(json_object_get(route, "advice"), "reason"),
+	    reason == WAIT_NONE ? "" : wait_reason_name(reason));
+}
+
+/* The site adds the options that select the agent. */
+static void paste(const char *command)
+{
+	char line[256], *options;
+
+	(void)snprintf(line, sizeof line, "%s", command + strlen("kvmirror "));
+	options = strstr(line, " --admin ");
+	if (options != NULL) {
+		*options = '\0';
+	}
+	run(operator_host(), line, 0, "");
+}
+
+static void take_steps(const struct trial *t, const json_t *steps)
+{
+	struct process *screen = start(operator_host(), "status");
+
+	for (size_t i = 0; i < json_array_size(steps); i++) {
+		const char *command =
+		    json_text_of(json_array_get(steps, i), "command");
+
+		ends(screen, 0, command);
+		if (command[0] != '\0') {
+			paste(command);
+		} else if (t->by_hand != NULL) {
+			t->by_hand();
+		}
+	}
+}
+
+/* A store must change exactly if the way says that it overwrites it. */
+static void expect_true_effect(const struct trial *t, const json_t *route,
+			       const json_t *way)
+{
+	const char *uri = json_text_of(route, json_text_of(way, "overwrites"));
+	const char *heading = json_text_of(way, "text");
+
+	assert_int_equal(strstr(uri, "east") == NULL,
+			 has(east, KEY, t->at_east));
+	assert_int_equal(strstr(uri, "west") == NULL,
+			 has(west, KEY, t->at_west));
+	assert_int_equal(strstr(uri, "east") == NULL,
+			 strstr(heading, "(overwrites east") == NULL);
+	assert_int_equal(strstr(uri, "west") == NULL,
+			 strstr(heading, "(overwrites west") == NULL);
+}
+
+static void take_way(void **state)
+{
+	const struct trial *t = *state;
+	json_t *route, *ways, *way;
+
+	t->bring_about();
+	pass_time(60 * SECONDS);
+	route = find_waiting_route();
+	expect_reason(route, t->reason);
+	ways = json_object_get(json_object_get(route, "advice"), "ways");
+	way = json_array_get(ways, t->place);
+	assert_string_equal(json_text_of(way, "name"), t->way);
+	expect_true_effect(t, route, way);
+	take_steps(t, json_object_get(way, "steps"));
+	json_decref(route);
+
+	pass_time(120 * SECONDS);
+	assert_true(has(east, KEY, t->at_east));
+	assert_true(has(west, KEY, t->at_west));
+	route = find_waiting_route();
+	expect_reason(route, t->reason_after);
+	json_decref(route);
+	if (t->reason_after == WAIT_NONE) {
+		run(host_a, "wait", 0, "");
+	}
+}
+
+static bool has_trial(enum wait_reason reason, const char *way)
+{
+	for (size_t i = 0; i < KV_COUNT(trials); i++) {
+		if (trials[i].reason == reason &&
+		    strcmp(trials[i].way, way) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static void expect_trials_of(enum wait_reason reason)
+{
+	struct situation s = {.reason = reason};
+	const struct way *ways[WAYS_MAX];
+	size_t total = 0;
+
+	for (s.facts = 0; s.facts < ALL_FACTS; s.facts++) {
+		size_t n = ways_out(&s, ways);
+
+		for (size_t i = 0; i < n; i++) {
+			if (!has_trial(reason, ways[i]->name)) {
+				fail_msg("no story takes the way %s out of %s",
+					 ways[i]->name,
+					 wait_reason_name(reason));
+			}
+		}
+		total += n;
+	}
+	assert_true(total > 0);
+}
+
+static void every_way_has_a_story(void **state KV_UNUSED)
+{
+#define X(NAME, name) expect_trials_of(WAIT_##NAME);
+	WAIT_REASON_MAP(X)
+#undef X
+}
+
+int main(int argc, char **argv)
+{
+	static char names[KV_COUNT(trials)][64];
+	struct CMUnitTest stories[KV_COUNT(trials) + 1] = {
+	    cmocka_unit_test(every_way_has_a_story)};
+
+	for (size_t i = 0; i < KV_COUNT(trials); i++) {
+		(void)snprintf(names[i], sizeof names[i], "%zu_%s_%s", i,
+			       wait_reason_name(trials[i].reason),
+			       trials[i].way);
+		stories[i + 1] = (struct CMUnitTest){
+		    names[i], take_way, story_open, story_close, &trials[i]};
+	}
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(stories, NULL, NULL);
+}
