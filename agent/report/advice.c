@@ -198,9 +198,8 @@ static enum wait_reason reason_after(struct agent *a,
 {
 	enum wait_reason now = cutover_wait_reason(a, st->name);
 
-	return now != WAIT_NONE
-		   ? now
-		   : wait_after_failover(st->order.back, st->needs_force);
+	return now != WAIT_NONE ? now
+				: wait_after_failover(st->order.back, false);
 }
 
 json_t *advice_after_failover(struct agent *a, const struct cutover_status *st)
@@ -216,9 +215,8 @@ json_t *advice_after_failover(struct agent *a, const struct cutover_status *st)
 			   agent_uri(r, AGENT_TARGET));
 }
 
-char *advice_line_after_failover(const struct cutover_status *st, size_t room)
+char *advice_line_after_failover(struct agent *a,
+				 const struct cutover_status *st, size_t room)
 {
-	return ways_out_line(
-	    st->name, wait_after_failover(st->order.back, st->needs_force),
-	    room);
+	return ways_out_line(st->name, reason_after(a, st), room);
 }

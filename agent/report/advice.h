@@ -13,7 +13,8 @@ void advice_from_file(json_t *route, const struct report_file *f);
 /* The same for the result of a failover: an object, or one line. */
 json_t *advice_after_failover(struct agent *a,
 			      const struct cutover_status *st) KV_MUSTCHECK;
-char *advice_line_after_failover(const struct cutover_status *st,
+char *advice_line_after_failover(struct agent *a,
+				 const struct cutover_status *st,
 				 size_t room) KV_MUSTCHECK;
 
 #endif /* KV_REPORT_ADVICE_H */

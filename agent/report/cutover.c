@@ -56,7 +56,7 @@ static void add_findings(json_t *object, const struct cutover_status *st)
 	"primary again"
 
 /* What a person does after a failover, a rejoin or --forget. */
-static void next_of_failover(const struct cutover_status *st,
+static void next_of_failover(struct agent *a, const struct cutover_status *st,
 			     const char *primary, char *text, size_t cap)
 {
 	const char *back = st->order.back ? " --back" : "";
@@ -111,7 +111,7 @@ static void next_of_failover(const struct cutover_status *st,
 		    st->order.force ? " --force" : "",
 		    suggest_switch_options());
 	} else if (st->order.kind == CUTOVER_FAILOVER) {
-		char *ways = advice_line_after_failover(st, cap / 2);
+		char *ways = advice_line_after_failover(a, st, cap / 2);
 
 		(void)snprintf(
 		    text, cap,
@@ -146,7 +146,7 @@ static const char *next_of(struct agent *a, const struct cutover_status *st,
 		return NULL;
 	}
 	if (st->order.kind != CUTOVER_PLANNED) {
-		next_of_failover(st, target, text, cap);
+		next_of_failover(a, st, target, text, cap);
 	} else if (st->end == CUTOVER_LOOKED) {
 		bool warns = false;
 

@@ -102,7 +102,7 @@ groups:
             Either many keys are missing from the source and their deletes need
             your approval, or the route has stopped because of a conflict or
             because the target may have newer data. kvmirror status shows the
-            cause and the command to run.
+            cause and every way out.
           runbook: deploy/docs/monitoring.md#kvmirrorheld
 
       - alert: KvmirrorFailed
@@ -195,9 +195,9 @@ groups:
         annotations:
           summary: Route {{ $labels.route }} has failed over and has no mirror.
           description: >-
-            Changes at the new primary are not copied anywhere. Repair or
-            replace the old store, keep applications away from it, and run
-            kvmirror failover {{ $labels.route }} --rejoin.
+            Changes at the new primary are not copied anywhere. To see how to
+            mirror again, or to end a rehearsal, run kvmirror status
+            {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
           runbook: deploy/docs/monitoring.md#kvmirrorfailedover
 
       - alert: KvmirrorOldStoreBack
@@ -209,9 +209,9 @@ groups:
           summary: >-
             The old store of route {{ $labels.route }} is back after a failover.
           description: >-
-            Its data is out of date, and writes to it do not reach the primary.
-            Keep applications away from it, and run kvmirror failover
-            {{ $labels.route }} --rejoin.
+            Both stores accept writes, and nothing is mirrored. Find out which
+            one the applications use. To see the ways out, run kvmirror status
+            {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
           runbook: deploy/docs/monitoring.md#kvmirroroldstoreback
 
       - alert: KvmirrorOldStoreChanged
@@ -285,9 +285,8 @@ groups:
             Route {{ $labels.route }} has keys that differ ({{ $value }}).
           description: >-
             Another client changed these keys in the target, or a store lost
-            them. kvmirror status --list differences lists them. kvmirror ctl
-            reconcile {{ $labels.route }} overwrites them in the target, even if
-            they are newer there.
+            them. kvmirror status shows how to list them, and how to make either
+            store win.
           runbook: deploy/docs/monitoring.md#kvmirrordiffers
 
       # The timestamp is 0 until the first comparison has finished.

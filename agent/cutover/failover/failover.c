@@ -217,15 +217,18 @@ static void facts_work(void *ctx)
 	arena_free(&arena);
 }
 
+/* A store that has yet to rejoin mirrors nothing. Any ledger of it is what an
+ * interrupted rejoin has left in the journal. Nor does a ledger describe a
+ * store that applications have written to since. */
+static bool promotes_mirror(const struct cutover *c)
+{
+	return !c->st.was_primary && !cut_row_of(c)->waiting &&
+	       cut_row_of(c)->finished_ms == 0;
+}
+
 void failover_begin_facts(struct cutover *c)
 {
-	/* A store that has yet to rejoin mirrors nothing. Any ledger of it is
-	 * what an interrupted rejoin has left in the journal. Nor does a ledger
-	 * describe a store that applications have written to since. */
-	bool is_mirror = !c->st.was_primary && !cut_row_of(c)->waiting &&
-			 cut_row_of(c)->finished_ms == 0;
-
-	if (!c->failover.repeats && is_mirror) {
+	if (!c->failover.repeats && promotes_mirror(c)) {
 		cutover_begin_job(c, facts_work);
 	}
 }
@@ -290,7 +293,8 @@ void failover_begin_switch(struct cutover *c)
 {
 	struct mark mark = {.way = MARK_WAITING,
 			    .index = c->st.index,
-			    .is_forced = c->st.needs_force};
+			    .is_forced =
+				c->st.needs_force && promotes_mirror(c)};
 
 	if (c->failover.repeats) {
 		struct mark before = agent_row_mark(cut_row_of(c));

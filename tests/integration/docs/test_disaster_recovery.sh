@@ -29,6 +29,12 @@ wipe() {
 	rm -rf "data-$1"
 	etcd_restart "$1"
 }
+# paste_refill ROUTE FILE: runs the lines of that way out, as `status` prints them.
+paste_refill() {
+	"$KVMIRROR" status "$1" -c "$2" | sed -n '/# Stop the app/,/# Start the app/p' >refill.sh
+	check "status shows a refill" test -s refill.sh
+	PATH=$(dirname "$KVMIRROR"):$PATH check "the refill" bash -e refill.sh
+}
 # dies_after_writing STORE ROUTE KEY VALUE: the write is never mirrored.
 dies_after_writing() {
 	await 30 reports "$2: FOLLOWING"
@@ -138,7 +144,7 @@ await 30 file_has /item/9
 wipe src
 backup_is() { "$KVMIRROR" status backup -c shop.yaml | grep "^backup: $1" >/dev/null; }
 await 30 backup_is HELD
-check "restore" "$KVMIRROR" sync 'sqlite:backup.db?at=0s' "$SHOP"
+paste_refill backup shop.yaml
 await 30 backup_is FOLLOWING
 equal "restored keys" 44 "$(ectl src get --prefix /shop/ | wc -l)"
 
@@ -162,5 +168,23 @@ await 30 conf_shows app '.doubt | .overwrites == 1 and .deletes == 0'
 play "$PAGE" "Get the routes running again" 1 console
 put_app src /heartbeat 3
 both_have "db=host=db1 heartbeat=3"
+
+note "the refill that status shows, with a filter, a lock and another client's keys"
+proc_kill follower
+printf '    %s\n' 'exclude: ["/local/**"]' 'leases: keep' >>app.yaml
+check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
+play "$PAGE" Prepare 1 console
+put_app dst /local/x 1
+put_app dst /theirs 1
+for round in 1 2; do
+	wipe src
+	put_app src /db default
+	put_app src /heartbeat "after-$round"
+	await 30 reports "app: HELD"
+	paste_refill app app.yaml
+	equal "warnings of other keys" $((2 - round)) "$(grep -c 'does not own' refill.sh)"
+	equal "the source" "db=host=db1 heartbeat=3 theirs=1" "$(keys src)"
+	await 30 reports "app: FOLLOWING"
+done
 
 echo PASS

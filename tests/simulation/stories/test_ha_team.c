@@ -317,6 +317,22 @@ static void a_paused_leader_needs_no_source(void **state KV_UNUSED)
 	await_text(host_b, LEADS, 3 * TTL);
 }
 
+/* An outage ends with a change that is copied, but this route copies none. */
+static void a_leader_that_a_conflict_has_stopped_stays(void **state KV_UNUSED)
+{
+	begin_with_standby(HA APP_WITH("conflict: stop"),
+			   HA APP_WITH("conflict: stop"));
+	count_terms_from_now();
+	put(west, "/app/a", "west");
+	refuse(west, FAKE_WRITES, "/app", KV_NOT_REACHABLE);
+	put(east, "/app/a", "east");
+	AWAIT(refusals(west) > 0);
+	repair(west);
+	await_text(host_a, "HELD", TTL);
+	pass_time(12 * TTL);
+	assert_int_equal(terms, 0);
+}
+
 static void an_unfit_standby_leaves_the_lead_alone(void **state KV_UNUSED)
 {
 	begin_with_standby(HA APP, HA APP);
@@ -447,6 +463,7 @@ int main(int argc, char **argv)
 	    STORY(an_outage_is_not_held_against_a_leader),
 	    STORY(a_route_in_doubt_has_not_failed),
 	    STORY(a_paused_leader_needs_no_source),
+	    STORY(a_leader_that_a_conflict_has_stopped_stays),
 	    STORY(an_unfit_standby_leaves_the_lead_alone),
 	    STORY(a_paused_route_fails_over_at_a_standby),
 	    STORY(an_unfit_agent_is_not_fine_as_the_leader),
