@@ -33,6 +33,7 @@ struct api {
 	bool ready;    /* the configuration is loaded and the state file open */
 	bool draining; /* the agent ends */
 	struct report_process process;
+	const struct conf_listen *admin; /* the section `admin` */
 	/* Without a configuration file: process.config is NULL. */
 	struct metrics_extra config;
 	/* Reads the configuration file again; NULL: there is none. */

@@ -44,9 +44,24 @@ void api_metrics(struct api_call *c)
 					     .n = n});
 }
 
+/* What a command needs at `admin.listen`. NULL: there is no such listener. */
+static const char *command_access(const struct conf_listen *admin)
+{
+	if (admin->listen == NULL) {
+		return NULL;
+	}
+	if (admin->token_file != NULL) {
+		return "token";
+	}
+	return admin->client_ca_file != NULL ? "certificate" : "none";
+}
+
 void api_status(struct api_call *c)
 {
-	api_json(c->q, 200, report_agent(c->api->agent, &c->api->process));
+	json_t *status = report_agent(c->api->agent, &c->api->process);
+
+	json_add_text(status, "command_access", command_access(c->api->admin));
+	api_json(c->q, 200, status);
 }
 
 void api_one_route(struct api_call *c)

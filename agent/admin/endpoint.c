@@ -397,6 +397,7 @@ int endpoint_open(const struct endpoint_params *p, struct endpoint **out,
 	    .process = {.started_ms = sched_wall(agent_sched(p->agent)),
 			.state = p->state_path,
 			.config = p->conf_path},
+	    .admin = &e->admin,
 	    .reload = p->reload,
 	    .ctx = p->ctx};
 	endpoint_loaded(e, NULL);

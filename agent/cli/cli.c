@@ -94,6 +94,8 @@ static const struct cli_option own_options[] = {
 	{"repair", 0, NULL, DIFF, KIND_FLAG, AT(repair),
 	 "write the differences to the target, following the route's "
 	 "settings"},
+	{"verbose", 'v', NULL, STATUS, KIND_FLAG, AT(verbose),
+	 "show every route with its phase, indexes and counters, as in a pipe"},
 	{"list", 0, "WHAT", STATUS, KIND_TEXT, AT(list),
 	 "list keys, one per line: conflicts, quarantine (could not be "
 	 "copied), foreign (written by other clients), held (deletes "

@@ -56,6 +56,7 @@ struct cli_args {
 	bool dry_run;
 	bool json;
 	bool quiet;
+	bool verbose;
 	bool owned;
 	bool repair;
 	bool recursive;

@@ -94,14 +94,14 @@ static const struct cli_command commands[] = {
 	 "  2  invalid command line or configuration\n"
 	 "  3  failed, for example because the state file is in use or damaged\n"},
 	{"status", STATUS, 0, 2, cmd_status,
-	 .synopsis = "[SOURCE TARGET | -c FILE [ROUTE]] [options]",
+	 .synopsis = "[ROUTE | SOURCE TARGET] [options]",
 	 .summary = "show the progress and errors of each route",
-	 .common = "config list key json",
+	 .common = "config verbose list key json",
 	 .example =
 	 "  kvmirror status -c kvmirror.yaml\n"
 	 "  kvmirror status -c kvmirror.yaml app --list conflicts\n",
 	 .help =
-	 "Shows the phase, progress and last error of each route. It asks the running\n"
+	 "Shows the state of each route, and what to do about it. It asks the running\n"
 	 "agent, or reads the state file if no agent is running.\n"
 	 "\n"
 	 "Give SOURCE TARGET for a copy made by `sync`, -c FILE for the routes of\n"

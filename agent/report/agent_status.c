@@ -9,6 +9,7 @@
 #include "agent/process/ha/fitness.h"
 #include "agent/report/advice.h"
 #include "agent/report/build_info.h"
+#include "agent/report/overview.h"
 #include "agent/report/report_int.h"
 
 #define DIFFERENCES_MAX 16
@@ -190,5 +191,6 @@ json_t *report_agent(struct agent *a, const struct report_process *p)
 	while ((r = agent_next(a, r)) != NULL) {
 		json_array_append_new(routes, report_route(a, r, p));
 	}
+	overview_add_all(routes);
 	return object;
 }

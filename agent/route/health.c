@@ -9,8 +9,6 @@
 #include "conf/suggest.h"
 #include "store/base/roster.h"
 
-/* A larger lag is worth a look. */
-#define BEHIND_MS 60000
 /* What should pass by itself needs a person when it has lasted so long. */
 #define PATIENCE_MS (10ULL * 60 * 1000)
 /* A pause without an end has probably been forgotten after this time. */
@@ -93,7 +91,7 @@ static void find_stops(const struct route_status *s, uint64_t now_ms,
 		     s->paused_until_ms != 0
 			 ? HEALTH_DEGRADED
 			 : by_age(s->paused_since_ms, now_ms, FORGOTTEN_MS),
-		     s->paused_since_ms, "the route is paused");
+		     s->paused_since_ms, HEALTH_PAUSED);
 		return; /* it lags on purpose */
 	}
 	find(h, out || s->phase == ROUTE_BACKOFF,
@@ -108,8 +106,9 @@ static void find_stops(const struct route_status *s, uint64_t now_ms,
 		     "the first copy has not finished");
 		return;
 	}
-	find(h, s->lag_ms > BEHIND_MS, by_age(fresh, now_ms, PATIENCE_MS),
-	     fresh, "the target is far behind the source");
+	find(h, s->lag_ms > HEALTH_BEHIND_MS,
+	     by_age(fresh, now_ms, PATIENCE_MS), fresh,
+	     "the target is far behind the source");
 }
 
 static uint64_t count_differences(const struct route_status *s)

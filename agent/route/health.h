@@ -4,6 +4,11 @@
 
 #include "agent/route/route.h"
 
+/* A larger lag is worth a look. */
+#define HEALTH_BEHIND_MS 60000
+/* The reason of a route that has no worse problem than its pause. */
+#define HEALTH_PAUSED "the route is paused"
+
 /* An error needs a person if it cannot pass by itself, or has lasted long. */
 enum health_level health_of_trouble(const struct kv_err *err, uint64_t since_ms,
 				    uint64_t now_ms);

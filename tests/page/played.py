@@ -32,13 +32,31 @@ def built_page(path):
     return page, "".join(re.findall(r'"([^"]*)"', csp))
 
 
-LEVELS = {"FAILED": "needs_person", "HELD": "needs_person",
-          "BACKOFF": "degraded"}
+STATES = {"FOLLOWING": "in_sync", "STANDBY": "in_sync", "CUT": "switched",
+          "RECONCILING": "copying", "BACKOFF": "retrying", "PAUSED": "paused",
+          "FAILED": "needs_you", "HELD": "needs_you"}
+LEVELS = {"needs_you": "needs_you", "retrying": "warning", "paused": "warning"}
 
 
-def health(level="fine", reason=None):
-    """A route's health since 17 minutes."""
-    return {"level": level, "reason": reason, "since_ms": now_ms() - 1020000}
+def overview(state: str, reason: str | None = None, **members) -> dict:
+    """The overview of a route that has been in this state for 17 minutes."""
+    return {"state": state, "level": LEVELS.get(state, "fine"),
+            "reason": reason, "since_ms": now_ms() - 1020000, "warnings": [],
+            "reverse": None, **members}
+
+
+def way(name: str, command: str) -> dict:
+    """A way out that has a sentence and a command."""
+    return {"name": name, "text": f"If you want to {name}",
+            "steps": [{"text": "Look first.", "command": None},
+                      {"text": None, "command": command}]}
+
+
+def completed(r: dict) -> dict:
+    """The route with an overview and advice, unless the test has set them."""
+    ways = [way("release", f"kvmirror ctl release --hold {r['hold']}")]
+    return {"overview": overview(STATES[r["phase"]], r["held"] or r["error"]),
+            "advice": {"ways": ways} if r["hold"] else None, **r}
 
 
 def route(name, phase="FOLLOWING", **members):
@@ -56,12 +74,9 @@ def route(name, phase="FOLLOWING", **members):
         "updated_ms": now_ms(), "state": "/var/lib/kvmirror/mirror.db",
         "paused": None, "command": None, "progress": None, "written": 0,
         "written_bytes": 0, "counters": {"puts": 0, "deletes": 0},
-        "primary": None, "health": health(),
+        "primary": None, "left_alone": 0,
     }
     answer.update(members)
-    if "health" not in members:
-        answer["health"] = health(LEVELS.get(phase, "fine"), (
-            answer["held"] or answer["error"]) if phase in LEVELS else None)
     return answer
 
 
@@ -73,7 +88,7 @@ class PlayedAgent:
             "state": "/var/lib/kvmirror/mirror.db",
             "state_absolute": "/var/lib/kvmirror/mirror.db",
             "config": "/etc/kvmirror/mirror.yaml", "config_error": None,
-            "routes": [],
+            "command_access": "token", "routes": [],
         }
         self.lists = {}         # (route, list) -> entries
         self.explained = {}     # key as bytes -> answer
@@ -124,7 +139,7 @@ class PlayedAgent:
             if body.get("hold") != r["hold"]:
                 return 409, {"error": "the hold is another by now: look again"}
             r.update(phase="FOLLOWING", hold=None, held=None, held_keys=0,
-                     doubt=None, health=health())
+                     doubt=None)
         elif what == "reconcile":
             r.update(command={"name": "reconcile", "since_ms": now_ms()})
         elif what == "cancel":
@@ -198,7 +213,8 @@ class _Handler(BaseHTTPRequestHandler):
         parts = [urllib.parse.unquote(x) for x in url.path.split("/")[3:]]
         query = dict(urllib.parse.parse_qsl(url.query, encoding="latin-1"))
         if parts == ["status"]:
-            self.send(200, {**p.status, "now_ms": now_ms()})
+            routes = [completed(r) for r in p.status["routes"]]
+            self.send(200, {**p.status, "routes": routes, "now_ms": now_ms()})
         elif len(parts) == 3 and parts[2] == "recent":
             self.send(200, {"steps": p.steps.get(parts[1], [
                 {"ms": 10000, "written": 0, "lag_ms": 900}] * 60)})

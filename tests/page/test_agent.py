@@ -95,7 +95,7 @@ class Agent(browser.PageTest):
         self.fill(300)
         self.start()
         self.open()
-        self.see("#say", "The route is following")
+        self.see("#say", "The route is fine")
         self.see("#routes tbody", "300")
         self.click("#routes .name a")
         self.see("#r-stores", f"sqlite:{self.folder}/target.db")
@@ -114,7 +114,7 @@ class Agent(browser.PageTest):
         self.assertEqual(self.keys(), 300)
         self.click("[data-order=resume]")
         self.click("#ask-yes")
-        self.see("#r-state", "Following")
+        self.see("#r-state", "In sync")
         self.see("#r-keys", "301")
         self.assertEqual(self.keys(), 301)
         # A page that is opened now knows of the lag during the pause.
@@ -127,6 +127,13 @@ class Agent(browser.PageTest):
         self.click("[data-order=reconcile]")
         self.click("#ask-yes")
         self.until("the dialog's end", lambda: not self.texts("#ask"))
+
+        self.assertEqual(self.texts("#read-only"), [])
+        conf = CONF.format(port=self.port, folder=self.folder)
+        self.write("mirror.yaml", conf.replace("token_file", "# token_file"))
+        self.agent.send_signal(signal.SIGHUP)
+        self.see("#read-only", "Read-only: set admin.token_file")
+        self.assertEqual(self.all("[data-order]:enabled"), [])
 
         self.stop()
         self.see("#say", "The agent is not responding")
@@ -147,7 +154,7 @@ class Agent(browser.PageTest):
         self.click("[data-order=release]")
         self.see("#ask-text", "100 keys will be deleted at")
         self.type("#token", TOKEN + Keys.ENTER)
-        self.see("#r-state", "Following")
+        self.see("#r-state", "In sync")
         self.see("#r-keys", "200")
         self.assertEqual(self.keys(), 200)
 
@@ -156,11 +163,11 @@ class Agent(browser.PageTest):
         self.fill(100)
         self.start()
         self.see("#hold-size", "100 keys of 200 would be deleted")
-        line = self.texts("#hold-line")[0]
+        line = self.texts("[data-way=release] pre")[0]
         self.assertTrue(line.startswith("kvmirror ctl release app --hold "))
         subprocess.run(line, shell=True, check=True, env={
             **os.environ, "PATH": os.path.dirname(KVMIRROR) + ":/usr/bin:/bin"})
-        self.see("#r-state", "Following")
+        self.see("#r-state", "In sync")
         self.see("#r-keys", "100")
         self.assertEqual(self.keys(), 100)
 

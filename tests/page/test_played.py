@@ -10,10 +10,11 @@ import unittest
 from selenium.webdriver.common.keys import Keys
 
 import browser
-from played import TOKEN, PlayedAgent, health, now_ms, route
+from played import TOKEN, PlayedAgent, now_ms, overview, route, way
 
 MARKUP = "<img src=x onerror=document.title='bad'>\"'&lt;</script>"
 ROWS = "#routes tbody"
+RELEASE = "[data-way=release] pre"
 
 
 class Played(browser.PageTest):
@@ -38,52 +39,44 @@ class Routes(Played):
         error = "connect 10.0.0.7:2379: " + "refused; " * 40 + "the end"
         self.open(
             route("b-follows"), route("a-follows"),
-            route("behind", health=health("degraded", "far behind")),
-            route("full", health=health("needs_person", "no space")),
+            route("lacks", overview=overview(
+                "in_sync", level="warning", warnings=["2 keys in quarantine"])),
+            route("full", overview=overview("needs_you", "no space")),
             route("copies", "RECONCILING", seeded=False,
                   progress={"keys": 41, "bytes": 1, "total": 100,
                             "keys_per_s": 1, "left_s": 59}),
-            route("compares", "RECONCILING"), route("starts", "PROBING"),
             route("paused", "PAUSED",
                   paused={"since_ms": now_ms(), "until_ms": None}),
             route("no-server", "BACKOFF", error=error),
             route("held", "HELD", held="many keys are missing", hold="1"),
-            route("failed", "FAILED", error="denied"),
-            route("drains", "DRAINING"),
-            route("has-quarantine", "RECONCILING", quarantine=2,
-                  health=health("degraded", "2 keys in quarantine")))
-        self.see("#say", "2 following, 1 in another phase, 1 starting, "
-                 "2 reconciling, 1 copying, 1 paused, 1 degraded, "
-                 "1 in backoff, 1 needing a person, 1 held, 1 failed")
-        self.assertEqual(self.texts("#say .warn"),
-                         ["2 reconciling", "1 degraded", "1 in backoff"])
+            route("failed", "FAILED", error="denied"))
+        self.see("#say", "3 need you, 3 warnings, 3 fine")
+        self.assertEqual(self.texts("#say .warn"), ["3 warnings"])
         self.assertEqual(self.names(), [
-            "failed", "held", "full", "no-server", "behind", "has-quarantine",
-            "paused", "copies", "compares", "starts", "drains", "a-follows",
-            "b-follows"])
-        states = self.texts("#routes .state")
-        self.assertEqual(states[:8], [
-            "Failed", "Held", "Needs a person", "Backoff", "Degraded",
-            "Reconciling", "Paused", "First copy 41 %"])
+            "failed", "full", "held", "no-server", "paused", "lacks", "copies",
+            "a-follows", "b-follows"])
+        self.assertEqual(self.texts("#routes .state")[2:8], [
+            "Needs you", "Retrying", "Paused", "In sync", "Copying 41 %",
+            "In sync"])
         self.assertEqual(len(self.all("#routes tbody.bad")), 3)
         self.assertEqual(len(self.all("#routes .good")), 2)
         self.assertEqual([t.strip() for t in self.texts("#routes .why p")], [
-            "denied", "many keys are missing", "no space", error, "far behind",
+            "denied", "no space", "many keys are missing", error,
             "2 keys in quarantine"])
         self.see("#routes .stores", "zk://zk1.example:2181/full "
                  "\u2192 etcd://etcd1.example:2379/copy/full")
         self.script("location.hash = 'route=full'")
-        self.see("#r-health.bad", "Needs a person for 17 min")
-        self.see("#health-why", "no space")
+        self.see("#r-means", "For 17 min")
+        self.see("#r-health.bad", "no space")
 
     def test_a_change_moves_the_row(self):
         self.open(route("a"), route("b"), route("c"))
-        self.see("#say", "All 3 routes are following")
+        self.see("#say", "All 3 routes are fine")
         self.agent.find("c").update(phase="FAILED", error="denied")
-        self.see("#say", "2 following, 1 failed")
+        self.see("#say", "1 needs you, 2 fine")
         self.assertEqual(self.names(), ["c", "a", "b"])
         self.agent.status["routes"].pop(0)
-        self.see("#say", "1 following, 1 failed")
+        self.see("#say", "1 needs you, 1 fine")
         self.assertEqual(self.names(), ["c", "b"])
 
     def test_empty(self):
@@ -96,14 +89,14 @@ class Routes(Played):
         self.open(*[route(f"app-{i}") for i in range(30)],
                   route("app-held", "HELD", hold="1"),
                   route("db-held", "HELD", hold="1"))
-        self.see("#say", "30 following, 2 held")
-        self.click("#say a:last-child")
+        self.see("#say", "2 need you, 30 fine")
+        self.click("#say a:first-child")
         self.see("#shown", "2 of 32 routes")
         self.assertEqual(self.names(), ["app-held", "db-held"])
         self.type("#name", "DB")
         self.see("#shown", "1 of 32 routes")
         self.assertEqual(self.names(), ["db-held"])
-        self.assertTrue(self.driver.current_url.endswith("#phase=held&name=DB"))
+        self.assertIn("#level=needs_you&name=DB", self.driver.current_url)
         self.driver.refresh()
         self.see("#shown", "1 of 32 routes")
         self.assertEqual(self.names(), ["db-held"])
@@ -166,11 +159,8 @@ class OneRoute(Played):
         self.open(self.held(120), route("other"))
         self.click(f"{ROWS} a")
         self.see("#hold-size", "120 keys of 400 would be deleted at the target")
-        self.see("#hold-line", "kvmirror ctl release 'it'\\''s held' --hold 77 "
-                 "--state /var/lib/kvmirror/mirror.db")
+        self.see(RELEASE, "--hold 77")
         self.see("#hold-names", "/key/7")
-        self.see("#r-hold", "Disaster recovery")
-        self.see("#hold-failover", "kvmirror failover 'it'\\''s held' --state")
         self.click("[data-order=release]")
         self.see("#ask-text", "120 keys will be deleted at etcd://etcd1.example")
         # While the agent looks at a wrong token, the page goes on asking.
@@ -182,7 +172,7 @@ class OneRoute(Played):
                          ["/api/v1/routes/it%27s%20held/release"])
         self.type("#token", TOKEN)
         self.click("#ask-yes")
-        self.see("#r-state", "Following")
+        self.see("#r-state", "In sync")
         self.assertEqual(self.agent.commands, [
             ("/api/v1/routes/it's held/release", {"hold": "77"})])
         self.assertEqual(self.texts("#r-hold"), [])
@@ -190,20 +180,17 @@ class OneRoute(Played):
     def test_doubt(self) -> None:
         doubt = {"cause": "mark", "overwrites": 30, "deletes": 2}
         self.open(route("a", "HELD", hold="77", held=MARKUP, doubt=doubt),
-                  at="#route=a")
+                  at="#route=a&list=held")
         self.see("#hold-size", "30 keys would be overwritten and 2 deleted")
-        self.see("#hold-why", MARKUP)
+        self.see("#r-health", MARKUP)
         self.see("#r-means", "Nothing is written")
-        self.see("#doubt-keep-line", "kvmirror failover a --rejoin --state")
-        self.see("#doubt-release", "Warning")
-        self.see("#doubt-line", "kvmirror ctl release a --hold 77")
+        self.see("[data-list=held]", "Held 32")
+        self.see("#list-end", "32 keys; kvmirror diff lists them.")
         self.assertEqual(self.texts("#hold-deletes"), [])
-        doubt["cause"] = "rollback"
-        self.see("#doubt-keep-line", "kvmirror failover a --state")
-        self.click("#hold-doubt [data-order=release]")
+        self.click("[data-order=release]")
         self.see("#ask-text", "30 keys would be overwritten and 2 deleted at etcd:")
         self.type("#token", TOKEN + Keys.ENTER)
-        self.see("#r-state", "Following")
+        self.see("#r-state", "In sync")
         self.assertEqual(self.agent.commands,
                          [("/api/v1/routes/a/release", {"hold": "77"})])
 
@@ -236,7 +223,7 @@ class OneRoute(Played):
         self.type("#token", TOKEN + Keys.ENTER)
         self.see("#ask-error", "the hold is another by now")
         self.click("#ask-no")
-        self.see("#hold-line", "--hold 78")
+        self.see(RELEASE, "--hold 78")
         self.assertEqual(self.agent.find("it's held")["phase"], "HELD")
 
     def test_old_store_changed(self):
@@ -244,57 +231,60 @@ class OneRoute(Played):
                "keys": [{"kind": "created", "key": MARKUP},
                         {"kind": "deleted", "key": "/gone"}]}
         self.open(route("a"), route("app", "CUT", old_store=old,
-                                    health=health("needs_person", "stray")))
-        self.see("#say .bad", "1 with a changed old store")
+                                    overview=overview("needs_you")))
+        self.see("#say .bad", "1 needs you")
         self.click(f"{ROWS} a")
         self.see("#stray-title", "changed 2 keys at the old store")
         self.see("#stray-keys", "deleted /gone")
         old.update(changed=0, keys=[])
-        self.see("#r-state", "Cut over")
-        self.assertEqual(self.texts("#r-stray"), [])
+        self.until("no box", lambda: self.texts("#r-stray") == [])
 
     def test_standby(self):
         ha = {"role": "standby", "leader": MARKUP, "phase": "FOLLOWING", "error": None}
         app = route("app", "STANDBY", ha=ha)
         self.open(route("a"), app)
-        self.see("#say", "1 following, 1 on standby")
+        self.see("#say", "All 2 routes are fine")
         self.see(ROWS, "The leader is " + MARKUP)
         # Trouble at the leader must show here, too.
         ha.update(phase="HELD")
-        app.update(hold="7", held_keys=9, health=health("needs_person", "held"))
-        self.see("#say .bad", "1 held")
+        app.update(hold="7", held_keys=9, overview=overview("needs_you"))
+        self.see("#say .bad", "1 needs you")
         self.click(f"{ROWS} a")
         self.see("#r-means", "This agent is a standby")
         self.see("#r-stores", MARKUP)
-        self.see("#hold-line", "--hold 7")
+        self.see(RELEASE, "--hold 7")
 
     def test_failover(self):
-        primary = {"side": "target", "store": "etcd://new", "generation": 1,
-                   "way_back": "waiting", "since_ms": now_ms(),
-                   "unmarked": MARKUP, "old_store_answers": False}
-        app = route("app", "CUT", primary=primary,
-                    health=health("needs_person", "failed over"))
-        self.open(route("a"), app)
-        self.see("#say .bad", "1 failed over")
-        self.assertEqual(self.names(), ["app", "a"])
+        primary = {"store": "etcd://new", "way_back": "waiting", "since_ms": 0,
+                   "old_store_answers": False}
+        ways = [way("forget", MARKUP), way("rejoin", "kvmirror x")]
+        self.open(route("app", "CUT", primary=primary, advice={"ways": ways},
+                        overview=overview("needs_you")), at="#route=app")
+        self.see("#r-means", "The old store is down.")
+        self.see("#r-stores", "etcd://new, since 1970")
+        self.assertEqual(self.texts("#ways p, #route pre"), [
+            "If you want to forget", "Look first.", MARKUP,
+            "If you want to rejoin", "Look first.", "kvmirror x"])
+        self.assertEqual(self.texts("[data-order]"), [])
+
+    def test_switched(self) -> None:
+        primary = {"store": "etcd://new", "way_back": "running", "since_ms": 0}
+        app = route("app", "CUT", keys=0, primary=primary,
+                    overview=overview("needs_you", reverse="app-back"))
+        self.open(app, route("app-back", "HELD", hold="7", keys=212))
+        self.see("#say", "1 needs you")
+        self.see("[data-label=keys]", "212")
+        self.assertEqual(self.names(), ["app"])
         self.click(f"{ROWS} a")
-        self.see("#rejoin-title", "The old store is down")
-        self.see("#r-stores", "The target, since")
-        self.see("#rejoin-line", "kvmirror failover app --rejoin --state /var")
-        self.see("#unmarked-why", MARKUP)
-        self.see("#r-unmarked", "cut: yes")
-        self.assertEqual(self.texts("#r-buttons"), [])
-        primary.update(old_store_answers=True, unmarked=None)
-        self.see("#rejoin-title", "The old store is back")
-        self.assertEqual(self.texts("#r-unmarked"), [])
-        # After the rejoin, the new primary loses its keys.
-        primary.update(way_back="running")
-        app.update(health=health())
-        self.agent.status["routes"].append(route("app-back", "HELD", hold="1"))
-        self.see("#say", "1 following, 1 cut over, 1 held")
-        self.assertEqual(self.texts("#r-rejoin"), [])
-        self.script("location.hash = 'route=app-back'")
-        self.see("#hold-failover", "kvmirror failover app --back --state")
+        self.click("[data-order=release]")
+        self.type("#token", TOKEN + Keys.ENTER)
+        self.until("the release", lambda: self.agent.commands)
+        self.assertEqual(self.agent.commands,
+                         [("/api/v1/routes/app-back/release", {"hold": "7"})])
+        primary.update(way_back="finished")
+        app.update(overview=overview("switched"))
+        self.see("#r-means", "The switch is final.")
+        self.assertEqual(self.texts("#r-keys"), [])
 
     def test_cutover_under_way(self):
         self.open(route("a", command={"name": "cutover",
@@ -307,34 +297,25 @@ class OneRoute(Played):
     def test_last_outage(self):
         outage = {"since_ms": 0, "ended_ms": 300000, "side": "target",
                   "error": MARKUP}
-        self.open(route("a", outage=outage, error="refused",
-                        error_side="source"), at="#route=a")
+        self.open(route("a", outage=outage), at="#route=a")
         self.see("#r-outage", "Last outage at the target: 5 min, until 1970")
         self.see("#outage-text", MARKUP)
-        self.see("#error-when", "Last error at the source")
         outage.update(ended_ms=None)
         self.until("no past outage", lambda: not self.texts("#r-outage"))
 
-    def test_name_like_an_option(self):
-        self.open(route("-a", "HELD", hold="7"), at="#route=-a")
-        self.see("#hold-line", "kvmirror ctl release --hold 7 "
-                 "--state /var/lib/kvmirror/mirror.db -- -a")
-
-    def test_no_keys(self) -> None:
-        self.open(route("a", no_keys_reason=MARKUP), route("b"), at="#route=a")
-        self.see("#no-keys-why", MARKUP)
+    def test_warnings(self) -> None:
+        warned = overview("in_sync", level="warning", warnings=[MARKUP, "two"])
+        self.open(route("a", overview=warned), route("b"), at="#route=a")
+        self.see("#r-health.warn", MARKUP)
+        self.see("#r-health.warn", "two")
         self.script("location.hash = 'route=b'")
         self.see("#r-name", "b")
-        self.assertEqual(self.texts("#r-no-keys"), [])
+        self.assertEqual(self.texts("#r-health"), [])
 
-    def test_left_out(self):
-        self.open(route("a", left_out=2, left_out_reason=MARKUP), route("b"),
-                  at="#route=a")
-        self.see("#r-left-out", "Some keys of the source are not mirrored")
-        self.see("#left-out-why", MARKUP)
-        self.script("location.hash = 'route=b'")
-        self.see("#r-name", "b")
-        self.assertEqual(self.texts("#r-left-out"), [])
+    def test_no_zeros(self) -> None:
+        self.open(route("a", written=80, written_bytes=390), at="#route=a")
+        self.see("#r-keys", "Mirrored")
+        self.assertEqual(self.texts("#r-keys dd"), ["1,204", "80 keys (390 B)"])
 
     def test_stray_servers(self) -> None:
         strays = [{"side": "target", "server": "etcd-0:2379"}]
@@ -347,7 +328,7 @@ class OneRoute(Played):
     def test_conflict_holds(self):
         self.open(route("a", "HELD", held="a conflict at /x", conflicts=1),
                   at="#route=a")
-        self.see("#hold-why", "a conflict at /x")
+        self.see("#r-health", "a conflict at /x")
         self.assertEqual(self.texts("[data-order=release]"), [])
 
     def test_commands(self):
@@ -360,7 +341,7 @@ class OneRoute(Played):
         self.assertEqual(self.texts("[data-order=pause]"), [])
         # The token is asked for once, also after a reload.
         self.driver.refresh()
-        for order, shown in (("resume", "Following"),
+        for order, shown in (("resume", "In sync"),
                              ("reconcile", "reconcile"), ("cancel", "")):
             self.click(f"[data-order={order}]")
             self.see("#ask-title", "a")
@@ -380,7 +361,7 @@ class OneRoute(Played):
         self.open(route("a", "RECONCILING", seeded=False, progress={
             "keys": 250000, "bytes": 3 << 20, "total": 1000000,
             "keys_per_s": 20400, "left_s": 37}), at="#route=a")
-        self.see("#r-state", "First copy 25 %")
+        self.see("#r-state", "Copying 25 %")
         self.see("#progress-text", "250,000 keys \u00b7 3.0 MiB \u00b7 "
                  "20,400 keys per second \u00b7 about 37 s left")
         self.agent.find("a")["progress"].update(total=None, left_s=None,
@@ -517,7 +498,7 @@ class Trouble(Played):
         self.open(route("a"))
         self.see("#gone", "It reports: the agent is stopping.")
         self.agent.error = None
-        self.see("#say", "The route is following")
+        self.see("#say", "The route is fine")
 
     def test_reading_wants_the_token(self):
         self.agent.read_token = True
@@ -527,14 +508,14 @@ class Trouble(Played):
         self.see("#login-error", "wrong token")
         self.script("document.getElementById('login-token').value = ''")
         self.type("#login-token", TOKEN + Keys.ENTER)
-        self.see("#say", "The route is following")
+        self.see("#say", "The route is fine")
 
     def test_token_of_before(self):
         """The agent's token was changed. Reading needs none."""
         self.open(route("a"))
         self.script("sessionStorage.setItem('token', 'of before')")
         self.driver.refresh()
-        self.see("#say", "The route is following")
+        self.see("#say", "The route is fine")
         self.assertEqual(self.agent.refused, ["/api/v1/status"])
 
     def test_configuration_refused(self):
@@ -544,7 +525,7 @@ class Trouble(Played):
 
     def test_not_while_hidden(self):
         self.open(route("a"))
-        self.see("#say", "The route is following")
+        self.see("#say", "The route is fine")
         self.addCleanup(self.driver.set_window_rect, 0, 0, 1280, 900)
         self.driver.minimize_window()
         self.until("a hidden page", lambda: self.script(
@@ -597,10 +578,10 @@ class Looks(Played):
 
     def test_keyboard(self):
         self.open(route("a", "FAILED", error="denied"), route("b"))
-        self.see("#say", "1 following, 1 failed")
+        self.see("#say", "1 needs you, 1 fine")
         focus = "return document.activeElement.textContent"
         body = self.all("body")[0]
-        for wanted in ("1 following", "1 failed", "", "a"):
+        for wanted in ("1 needs you", "1 fine", "", "a"):
             self.driver.switch_to.active_element.send_keys(Keys.TAB)
             self.assertEqual(self.script(focus), wanted)
         self.assertNotEqual(self.script(
@@ -623,7 +604,7 @@ class Looks(Played):
         self.see(ROWS, "missing")
         self.assert_fits()
         self.click(f"{ROWS} a")
-        self.see("#hold-line", "release a")
+        self.see(RELEASE, "release")
         self.assert_fits()
         self.click("[data-order=release]")
         self.see("#ask-text", "3 keys will be deleted")

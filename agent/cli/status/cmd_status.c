@@ -1,7 +1,8 @@
 /* cmd_status.c: `kvmirror status`: shows routes, lists of keys, or one key.
  *
  *   --state, -c, SOURCE TARGET: one state file;  no argument: all files of the
- *   default folder;  --admin: an agent, wherever it runs
+ *   default folder;  --admin: an agent, wherever it runs;  only ROUTE: the
+ *   agent that runs with a file of the default folder
  *
  *   the file, its agent --> JSON objects --> --json: one object, or one a line
  *                                        --> else: text
@@ -10,10 +11,9 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <time.h>
-#include <unistd.h>
 
 #include "agent/cli/state_path.h"
-#include "agent/cli/status/status_int.h"
+#include "agent/cli/status/status_members.h"
 #include "agent/report/report.h"
 #include "conf/suggest.h"
 #include "state/state.h"
@@ -40,10 +40,13 @@ void status_take_process(struct status *s, const json_t *agent)
 	}
 }
 
-void status_add_route(struct status *s, json_t *route)
+void status_add_route(struct status *s, json_t *route, json_t *reverse)
 {
-	if (!s->args->json && !s->terminal) {
-		status_print_route(&s->out, s->args, route);
+	if (text(json_object_get(route, "overview"), "reverse") != NULL) {
+		json_array_append(s->reverses, reverse);
+	}
+	if (!s->args->json && !s->is_brief) {
+		status_print_route(&s->out, route);
 	}
 	json_array_append_new(s->routes, route);
 }
@@ -63,6 +66,18 @@ void status_note_standby(struct status *s, const json_t *route)
 		    "%s: this agent is a standby; it shows the journal of %s",
 		    name, json_text_of(ha, "leader"));
 	}
+}
+
+void status_note_doubt(struct status *s, const char *name, uint64_t keys)
+{
+	if (keys == 0 || strcmp(s->args->list, "held") != 0) {
+		return;
+	}
+	(void)cli_complain(CLI_OK,
+			   "%s: %" PRIu64
+			   " %s for your decision; kvmirror diff lists %s",
+			   name, keys, plural(keys, "key waits", "keys wait"),
+			   plural(keys, "it", "them"));
 }
 
 /* Prints an entry or a key as JSON. Routes of different files have the same
@@ -179,6 +194,11 @@ static int show_folder(struct status *s)
 	return status;
 }
 
+static bool names_agent(const struct cli_args *a)
+{
+	return a->conf != NULL || a->state != NULL || a->admin != NULL;
+}
+
 static int show(struct status *s)
 {
 	char *path;
@@ -190,7 +210,12 @@ static int show(struct status *s)
 	if (s->conf == NULL && s->args->state == NULL && s->args->n_args == 0) {
 		return show_folder(s);
 	}
-	status = cli_state_path(s->cli, s->args, s->conf, &path, &s->err);
+	if (s->only != NULL && !names_agent(s->args)) {
+		status = admin_find_state(s->cli, s->args, &path, &s->err);
+	} else {
+		status =
+		    cli_state_path(s->cli, s->args, s->conf, &path, &s->err);
+	}
 	if (status == KV_OK) {
 		if (s->args->conf == NULL) {
 			suggest_set(&(struct suggest_agent){.state = path});
@@ -204,11 +229,16 @@ static int show(struct status *s)
 
 /* ---- the command ---- */
 
+static bool looks_like_uri(const char *argument)
+{
+	return strchr(argument, ':') != NULL;
+}
+
 static int check_args(struct status *s)
 {
 	struct cli_args *a = s->args;
 	struct kv_err *err = &s->err;
-	char word[SHOWN_MAX];
+	char shown[SHOWN_MAX];
 
 	if (a->admin != NULL &&
 	    (a->conf != NULL || a->state != NULL || a->n_args > 1)) {
@@ -221,7 +251,7 @@ static int check_args(struct status *s)
 		    err, KV_BAD_ARGUMENT,
 		    "status: --list %s, expected conflicts, "
 		    "quarantine, foreign, held, differences or replaced",
-		    shown_word(a->list, word));
+		    shown_word(a->list, shown));
 	}
 	if (a->list != NULL && a->key != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
@@ -231,7 +261,7 @@ static int check_args(struct status *s)
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "status: --key %s: a key begins with '/' and is "
 			       "relative to the store's prefix",
-			       shown_word(a->key, word));
+			       shown_word(a->key, shown));
 	}
 	if (a->n_args == 2 && a->conf != NULL) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
@@ -241,11 +271,9 @@ static int check_args(struct status *s)
 	if (a->n_args == 1) {
 		s->only = a->args[0];
 	}
-	if (a->n_args == 1 && a->conf == NULL && a->state == NULL &&
-	    a->admin == NULL) {
+	if (a->n_args == 1 && !names_agent(a) && looks_like_uri(s->only)) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "status: give SOURCE and TARGET, or name the "
-			       "ROUTE together with -c FILE or --state FILE");
+			       "status: give SOURCE and TARGET, or a ROUTE");
 	}
 	return KV_OK;
 }
@@ -262,10 +290,10 @@ static bool may_be_configured(const struct conf *conf, const char *name)
 
 int status_no_route(struct status *s)
 {
-	char word[SHOWN_MAX];
+	char shown[SHOWN_MAX];
 
 	return kv_fail(&s->err, KV_BAD_ARGUMENT, "%s: no route named %s",
-		       s->args->conf, shown_word(s->only, word));
+		       s->args->conf, shown_word(s->only, shown));
 }
 
 /* The configuration file is wrong. If an agent still runs with the older one,
@@ -325,6 +353,7 @@ static uint64_t wall_ms(void)
 
 static void make_object(struct status *s)
 {
+	s->reverses = json_array();
 	s->object = json_object();
 	s->routes = json_add_array(s->object, "routes");
 	for (size_t i = 0; i < KV_COUNT(process_members); i++) {
@@ -336,15 +365,14 @@ static void make_object(struct status *s)
 /* Prints what needs all routes to be known. */
 static void finish_text(struct status *s)
 {
-	size_t n = json_array_size(s->routes);
-
-	if (s->terminal && n == 1) {
-		status_print_route(&s->out, s->args,
-				   json_array_get(s->routes, 0));
-	} else if (s->terminal && n > 1) {
-		status_print_table(&s->out, s->routes);
+	if (s->is_brief) {
+		status_print_screen(&s->out, s->object, s->reverses);
+	} else {
+		status_print_sum(&s->out, s->object);
 	}
-	status_print_sum(&s->out, s->object);
+	print_line(&s->out, "",
+		   "the agent is still using its previous configuration",
+		   s->object, "config_error");
 }
 
 int cmd_status(const struct cli *cli, struct cli_args *args)
@@ -353,7 +381,7 @@ int cmd_status(const struct cli *cli, struct cli_args *args)
 	int code;
 
 	out_init(&s.out);
-	s.terminal = isatty(STDOUT_FILENO) == 1;
+	s.is_brief = s.out.terminal && !args->verbose;
 	make_object(&s);
 	if (prepare(&s) != KV_OK || show(&s) != KV_OK) {
 		code = cli_error(&s.err);
@@ -367,6 +395,7 @@ int cmd_status(const struct cli *cli, struct cli_args *args)
 		code = s.code;
 	}
 	json_decref(s.object);
+	json_decref(s.reverses);
 	conf_free(s.conf);
 	kv_free(s.state);
 	return out_finish(&s.out, code);

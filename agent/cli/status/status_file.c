@@ -11,6 +11,7 @@
 #include <stdlib.h>
 
 #include "agent/cli/status/status_int.h"
+#include "agent/report/overview.h"
 #include "agent/report/report.h"
 #include "agent/write/key_table.h"
 #include "store/base/text/shown.h"
@@ -22,7 +23,8 @@
 struct file {
 	struct status *s;
 	struct report_file saved;
-	json_t *agent; /* what its agent answered, or NULL */
+	json_t *agent;	/* what its agent answered, or NULL */
+	bool is_silent; /* its agent was asked, and did not answer */
 	/* By the name of a route. a: its position in the agent's answer, plus
 	 * 1; b: not 0 if it is in the configuration. */
 	struct key_table names;
@@ -47,6 +49,7 @@ static void ask_agent(struct file *f)
 		    KV_OK) {
 			status_take_process(f->s, f->agent);
 		}
+		f->is_silent = err.status == KV_NOT_REACHABLE;
 	}
 	admin_client_close(&c);
 }
@@ -95,28 +98,96 @@ static void update(json_t *saved, json_t *live)
 
 /* ---- a route, a list, a key ---- */
 
-static int show_status(struct file *f, const struct state_summary *r,
-		       bool removed)
+static int by_name(const void *name, const void *route)
+{
+	return strcmp(name, ((const struct state_summary *)route)->name);
+}
+
+static const struct state_summary *saved_route(const struct file *f,
+					       const char *name)
+{
+	return bsearch(name, f->saved.routes, f->saved.n,
+		       sizeof *f->saved.routes, by_name);
+}
+
+static int read_status(struct file *f, const struct state_summary *r,
+		       bool removed, json_t **route)
 {
 	json_t *live = live_route(f, r->name);
-	json_t *route;
 	int status;
 
-	if (strstr(r->name, STATE_CUT_FORMER) != NULL && live == NULL) {
-		return KV_OK; /* it is a cut row, and no route */
-	}
 	/* Without a configuration file the agent tells which routes there are.
 	 */
 	removed |= f->s->conf == NULL && f->agent != NULL && live == NULL;
-	status = report_saved(&f->saved, r, removed, &route, &f->s->err);
-	if (status != KV_OK) {
-		return status;
+	status = report_saved(&f->saved, r, removed, route, &f->s->err);
+	if (status == KV_OK && live != NULL) {
+		update(*route, live);
 	}
-	if (live != NULL) {
-		update(route, live);
+	return status;
+}
+
+/* Leaves *reverse as it is if the route has no reverse route. */
+static int read_reverse(struct file *f, const json_t *route, json_t **reverse)
+{
+	char *name = overview_reverse_name(route);
+	struct state_summary none = {.name = name};
+	const struct state_summary *r;
+	int status;
+
+	if (name == NULL) {
+		return KV_OK;
 	}
-	status_add_route(f->s, route);
-	return KV_OK;
+	r = saved_route(f, name);
+	status = read_status(f, r == NULL ? &none : r, false, reverse);
+	kv_free(name);
+	return status;
+}
+
+/* The state file of a running agent may show a route as healthy, although it
+ * has long stopped. */
+static void check_confirmed(const struct file *f, json_t *route)
+{
+	if (!f->saved.in_use ||
+	    live_route(f, json_text_of(route, "name")) != NULL) {
+		return;
+	}
+	if (f->agent != NULL) {
+		overview_add_problem(route, true,
+				     "the agent does not run this route; "
+				     "reload its configuration");
+	} else if (f->is_silent) {
+		overview_add_problem(
+		    route, true,
+		    "the agent does not answer; this is its last saved status");
+	} else {
+		overview_add_problem(route, false,
+				     "the agent could not be asked; this is "
+				     "its last saved status");
+	}
+}
+
+static int show_status(struct file *f, const struct state_summary *r,
+		       bool removed)
+{
+	json_t *route = NULL, *reverse = NULL;
+	int status;
+
+	if (strstr(r->name, STATE_CUT_FORMER) != NULL &&
+	    live_route(f, r->name) == NULL) {
+		return KV_OK; /* it is a cut row, and no route */
+	}
+	status = read_status(f, r, removed, &route);
+	if (status == KV_OK) {
+		status = read_reverse(f, route, &reverse);
+	}
+	if (status == KV_OK) {
+		overview_add(route, reverse);
+		check_confirmed(f, route);
+		status_add_route(f->s, json_incref(route), reverse);
+	}
+	json_decref(route);
+	json_decref(reverse);
+	return status;
 }
 
 /* Reads and prints page by page, as a list may be long. */
@@ -130,8 +201,13 @@ static int show_list(struct file *f, const struct state_summary *r)
 				.list = s->args->list,
 				.limit = REPORT_PAGE_MAX};
 	json_t *page = NULL;
+	const struct state_doubt *doubt = &r->checkpoint.doubt;
 	int status;
 
+	if (doubt->hold != 0) {
+		status_note_doubt(s, r->name,
+				  doubt->overwrites + doubt->deletes);
+	}
 	do {
 		json_t *before = page;
 
@@ -192,18 +268,6 @@ static int show_route(struct file *f, const struct state_summary *r)
 }
 
 /* ---- which routes ---- */
-
-static int by_name(const void *name, const void *route)
-{
-	return strcmp(name, ((const struct state_summary *)route)->name);
-}
-
-static const struct state_summary *saved_route(const struct file *f,
-					       const char *name)
-{
-	return bsearch(name, f->saved.routes, f->saved.n,
-		       sizeof *f->saved.routes, by_name);
-}
 
 /* Shows the routes of the configuration file, in its order. A route that never
  * ran has no row in the state file, and is shown with zeros. */

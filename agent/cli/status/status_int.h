@@ -4,7 +4,8 @@
  *   status_file.c   one state file, with what its agent says
  *   status_remote.c an agent at --admin URL
  *   status_text.c   the objects as text
- *   status_table.c  several routes at a terminal
+ *   status_screen.c which routes a terminal shows
+ *   status_brief.c  one route on a terminal
  */
 #ifndef KV_STATUS_INT_H
 #define KV_STATUS_INT_H
@@ -19,9 +20,10 @@ struct status {
 	char *state; /* of a -c that is wrong, see cmd_status.c; else NULL */
 	const char *only; /* the argument ROUTE, or NULL: all routes */
 	struct out out;
-	bool terminal;	/* routes are printed at the end, several as a table */
-	json_t *object; /* the result of --json */
-	json_t *routes; /* its member `routes`: all that are shown */
+	bool is_brief;	  /* the short form, which is printed at the end */
+	json_t *object;	  /* the result of --json */
+	json_t *routes;	  /* its member `routes`: all that are shown */
+	json_t *reverses; /* the reverse routes that their overviews cover */
 	/* The state file that is shown; NULL: it is the only one. */
 	const char *file;
 	size_t n_agents; /* whose answer is in `object` */
@@ -49,8 +51,12 @@ int status_show_remote(struct status *s) KV_MUSTCHECK;
 
 /* Takes what an agent says about its process over into the result. */
 void status_take_process(struct status *s, const json_t *agent);
-/* Shows a route, or adds it to the result of --json. Takes over `route`. */
-void status_add_route(struct status *s, json_t *route);
+/* Shows a route, or adds it to the result of --json. Takes over `route`, which
+ * has its overview. `reverse` is its reverse route, or NULL. */
+void status_add_route(struct status *s, json_t *route, json_t *reverse);
+/* Before --list held: a route in doubt counts the `keys` that wait, but has no
+ * list of them. Says so on standard error. */
+void status_note_doubt(struct status *s, const char *name, uint64_t keys);
 /* Before --list or --key: says on standard error if the agent's `route` shows a
  * standby. If the journal was not read, the command fails at its end. */
 void status_note_standby(struct status *s, const json_t *route);
@@ -82,17 +88,36 @@ void status_print_limits(struct out *o, const json_t *route);
 /* Prints the ways out in a member `advice`, which may be null. */
 void status_print_advice(struct out *o, const json_t *advice);
 /* Prints a route's status. */
-void status_print_route(struct out *o, const struct cli_args *args,
-			const json_t *route);
-/* Prints one line for each route, those in trouble first. */
-void status_print_table(struct out *o, const json_t *routes);
-/* Prints what concerns all routes of the result: how many there are in each
- * phase, which ones need a look, and whether the agent has refused its
- * configuration. */
+void status_print_route(struct out *o, const json_t *route);
+/* Prints how many routes of the result there are in each phase, and which ones
+ * need a look. */
 void status_print_sum(struct out *o, const json_t *result);
 /* Prints an entry of the list. */
 void status_print_entry(struct out *o, const char *list, const json_t *entry);
 /* Prints what is known of a key. */
 void status_print_key(struct out *o, const json_t *known);
+
+/* ---- the short form ---- */
+
+struct status_brief {
+	const json_t *route;   /* with its overview */
+	const json_t *reverse; /* or NULL */
+	uint64_t now_ms;
+};
+
+/* Prints the routes of the result, problems first. Those in `reverses` are
+ * shown as a part of their switched routes. */
+void status_print_screen(struct out *o, const json_t *result,
+			 const json_t *reverses);
+/* Prints the route's state and warnings. */
+void status_print_headline(struct out *o, const struct status_brief *b);
+/* Prints its stores, what is in progress, and the ways out. */
+void status_print_explanation(struct out *o, const struct status_brief *b);
+
+/* The lines that it shares with the long form. */
+void status_print_progress(struct out *o, const json_t *p);
+void status_print_verify(struct out *o, const json_t *route);
+void status_print_cutover(struct out *o, const json_t *route);
+void status_print_old_keys(struct out *o, const json_t *old);
 
 #endif /* KV_STATUS_INT_H */

@@ -30,18 +30,9 @@ static inline const char *word(const json_t *object, const char *name)
 	return text(object, name) == NULL ? "?" : text(object, name);
 }
 
-/* Prints "LABEL: TEXT" unless the member is null. The text may be a server's:
- * control characters become blanks. */
-static inline void print_line(struct out *o, const char *indent,
-			      const char *label, const json_t *object,
-			      const char *name)
+/* The text may be a server's: control characters become blanks. */
+static inline void print_blanked(struct out *o, const char *p)
 {
-	const char *p = text(object, name);
-
-	if (p == NULL) {
-		return;
-	}
-	out_text(o, "%s%s: ", indent, label);
 	while (*p != '\0') {
 		size_t n = 0;
 
@@ -55,6 +46,20 @@ static inline void print_line(struct out *o, const char *indent,
 			p++;
 		}
 	}
+}
+
+/* Prints "LABEL: TEXT" unless the member is null. */
+static inline void print_line(struct out *o, const char *indent,
+			      const char *label, const json_t *object,
+			      const char *name)
+{
+	const char *p = text(object, name);
+
+	if (p == NULL) {
+		return;
+	}
+	out_text(o, "%s%s: ", indent, label);
+	print_blanked(o, p);
 	out_text(o, "\n");
 }
 
@@ -78,6 +83,18 @@ static inline const char *phase_of(const json_t *r)
 static inline bool is_phase(const json_t *r, const char *phase)
 {
 	return strcmp(phase_of(r), phase) == 0;
+}
+
+static inline bool is_standby(const json_t *r)
+{
+	return strcmp(word(json_object_get(r, "ha"), "role"), "standby") == 0;
+}
+
+static inline const char *leader_of(const json_t *r)
+{
+	const char *leader = text(json_object_get(r, "ha"), "leader");
+
+	return leader != NULL ? leader : "not known";
 }
 
 /* Has the route failed over, so that nothing is mirrored? */

@@ -5,6 +5,7 @@
  *     --key ---> GET /api/v1/routes/ROUTE/key?key=KEY
  */
 #include "agent/cli/status/status_int.h"
+#include "agent/report/overview.h"
 #include "store/base/text/shown.h"
 
 /* Asks for a path, and frees it. */
@@ -68,28 +69,48 @@ static int show_key(struct status *s, struct admin_client *c, const char *name)
 	return status_show_key(s, read_key, &r);
 }
 
-static int show_route(struct status *s, struct admin_client *c, json_t *route,
-		      bool named)
+static json_t *find_reverse(const json_t *routes, const json_t *route)
 {
+	const char *name =
+	    json_text_of(json_object_get(route, "overview"), "reverse");
+
+	for (size_t i = 0; name[0] != '\0' && i < json_array_size(routes);
+	     i++) {
+		json_t *other = json_array_get(routes, i);
+
+		if (strcmp(json_text_of(other, "name"), name) == 0) {
+			return other;
+		}
+	}
+	return NULL;
+}
+
+static int show_route(struct status *s, struct admin_client *c,
+		      const json_t *routes, json_t *route)
+{
+	bool named = s->only == NULL && json_array_size(routes) > 1;
+	const json_t *doubt = json_object_get(route, "doubt");
 	const char *name = json_string_value(json_object_get(route, "name"));
 
 	if (!status_is_plain(s)) {
 		status_note_standby(s, route);
 	}
 	if (s->args->list != NULL) {
+		status_note_doubt(s, name,
+				  json_number_of(doubt, "overwrites") +
+				      json_number_of(doubt, "deletes"));
 		return show_list(s, c, name, named);
 	}
 	if (s->args->key != NULL) {
 		return show_key(s, c, name);
 	}
-	status_add_route(s, json_incref(route));
+	status_add_route(s, json_incref(route), find_reverse(routes, route));
 	return KV_OK;
 }
 
 static int show_routes(struct status *s, struct admin_client *c,
 		       const json_t *routes)
 {
-	bool named = s->only == NULL && json_array_size(routes) > 1;
 	bool found = s->only == NULL;
 	char word[SHOWN_MAX];
 	json_t *route;
@@ -103,7 +124,7 @@ static int show_routes(struct status *s, struct admin_client *c,
 
 		if (name != NULL && status_wants(s, name)) {
 			found = true;
-			status = show_route(s, c, route, named);
+			status = show_route(s, c, routes, route);
 		}
 		if (status != KV_OK) {
 			return status;
@@ -127,6 +148,8 @@ int status_show_remote(struct status *s)
 	}
 	if (status == KV_OK) {
 		status_take_process(s, agent);
+		/* The agent may be of another version. */
+		overview_add_all(json_object_get(agent, "routes"));
 		status = show_routes(s, &c, json_object_get(agent, "routes"));
 	}
 	json_decref(agent);

@@ -82,6 +82,4 @@ void status_print_sum(struct out *o, const json_t *result)
 		print_phases(o, routes);
 		print_sick(o, routes);
 	}
-	print_line(o, "", "the agent is still using its previous configuration",
-		   result, "config_error");
 }

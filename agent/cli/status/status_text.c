@@ -37,7 +37,7 @@ static void print_counts(struct out *o, const json_t *r)
 	}
 }
 
-static void print_progress(struct out *o, const json_t *p)
+void status_print_progress(struct out *o, const json_t *p)
 {
 	struct copy_progress copy = {.keys = number(p, "keys"),
 				     .bytes = number(p, "bytes"),
@@ -101,20 +101,11 @@ static const char *old_store_state(const json_t *r)
 
 #define OLD_KEYS_MAX 5
 
-/* What other clients have changed at the old store since a cutover. */
-static void print_old_store(struct out *o, const json_t *old)
+void status_print_old_keys(struct out *o, const json_t *old)
 {
 	const json_t *keys = json_object_get(old, "keys");
-	char count[SUMMARY_MAX];
 	struct arena arena;
 
-	if (number(old, "changed") > 0) {
-		out_text(o,
-			 "  warning: other clients have changed %s at the old "
-			 "store since the cutover\n",
-			 summary_count(count, sizeof count,
-				       number(old, "changed"), "key", "keys"));
-	}
 	arena_init(&arena);
 	for (size_t i = 0; i < json_array_size(keys) && i < OLD_KEYS_MAX; i++) {
 		const json_t *entry = json_array_get(keys, i);
@@ -124,6 +115,21 @@ static void print_old_store(struct out *o, const json_t *old)
 		out_text(o, "\n");
 	}
 	arena_free(&arena);
+}
+
+/* What other clients have changed at the old store since a cutover. */
+static void print_old_store(struct out *o, const json_t *old)
+{
+	char count[SUMMARY_MAX];
+
+	if (number(old, "changed") > 0) {
+		out_text(o,
+			 "  warning: other clients have changed %s at the old "
+			 "store since the cutover\n",
+			 summary_count(count, sizeof count,
+				       number(old, "changed"), "key", "keys"));
+	}
+	status_print_old_keys(o, old);
 	if (number(old, "overwritten") > 0) {
 		out_text(o,
 			 "  the reverse route has overwritten %" PRIu64
@@ -135,7 +141,7 @@ static void print_old_store(struct out *o, const json_t *old)
 }
 
 /* A cutover may have outlived the command that started it. */
-static void print_cutover(struct out *o, const json_t *r)
+void status_print_cutover(struct out *o, const json_t *r)
 {
 	const json_t *command = json_object_get(r, "command");
 	char when[TIME_TEXT_MAX];
@@ -227,7 +233,7 @@ static void print_pause(struct out *o, const json_t *r)
 
 /* What verify has found, and how far it is. Keys whose own value the target
  * keeps, because of `conflict` or `drift`, do not count as differences. */
-static void print_verify(struct out *o, const json_t *r)
+void status_print_verify(struct out *o, const json_t *r)
 {
 	const json_t *v = json_object_get(r, "verify");
 	uint64_t yielded = number(r, "yielded");
@@ -450,8 +456,7 @@ static bool has_full_copy(const json_t *r)
 		   0;
 }
 
-void status_print_route(struct out *o, const struct cli_args *args KV_UNUSED,
-			const json_t *r)
+void status_print_route(struct out *o, const json_t *r)
 {
 	char lag[32];
 
@@ -465,7 +470,7 @@ void status_print_route(struct out *o, const struct cli_args *args KV_UNUSED,
 	print_stray_servers(o, r);
 	print_line(o, "  ", "source", r, "source");
 	print_line(o, "  ", "target", r, "target");
-	print_cutover(o, r);
+	status_print_cutover(o, r);
 	print_primary(o, r);
 	if (is_phase(r, "CUT")) {
 		return;
@@ -478,11 +483,11 @@ void status_print_route(struct out *o, const struct cli_args *args KV_UNUSED,
 		 has_full_copy(r) ? "" : ", full copy not finished");
 	print_pause(o, r);
 	status_print_limits(o, r);
-	print_progress(o, json_object_get(r, "progress"));
+	status_print_progress(o, json_object_get(r, "progress"));
 	print_counts(o, r);
 	print_quarantine(o, r);
 	print_replaced(o, json_object_get(r, "replaced"));
-	print_verify(o, r);
+	status_print_verify(o, r);
 	print_line(o, "  ", "held", r, "held");
 	print_line(o, "  ", "last error", r, "error");
 	status_print_advice(o, json_object_get(r, "advice"));

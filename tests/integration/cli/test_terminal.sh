@@ -60,6 +60,9 @@ screen_is "one of each" "Copied 1 key (7 B) and deleted 1 key in TIME; 1 was alr
   see kvmirror status --state FILE --list foreign
 kvmirror: sync: 1 value of the target was saved and replaced; to bring it back, run:
   kvmirror sync SAVED sqlite:$T/b.db"
+type_at_terminal 0 status "$A" "sqlite:$T/b.db"
+equal "the status of a sync" "sync: done, 2 keys
+  1 overwritten value is saved (--list replaced)" "$(sed 's/, as of .*//; 2d' "$T/screen")"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --quiet
 screen_is "quiet" ""
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db" --log-level info
@@ -132,25 +135,35 @@ Stopping.
 one: copied 3 keys (9 B) in TIME.
 two: copied 3 keys (9 B) in TIME." "$(plain_screen | sort)"
 
-# ---- the status of several routes is a table ---------------------------------
-table() { sed -E 's/ +[0-9.]+ s / LAG /; s/([^ ]) +/\1 /g' "$T/screen" | head -n "$1"; }
+# ---- status ------------------------------------------------------------------
+headlines() { sed -E '/^ /d; s/[0-9.]+ s behind/LAG/; s/([0-9-]+ )?[0-9:]+ UTC/TIME/' "$T/screen"; }
 
 type_at_terminal 0 status -c "$T/run.yaml"
-equal "the table without an agent" "ROUTE HEALTH PHASE LAG KEYS QUARANTINE
-one needs a person STOPPED LAG 3 0
-  no agent is running" "$(table 3)"
-agent_start table run -c "$T/run.yaml"
+equal "without an agent" "one: needs you: no agent is running
+two: needs you: no agent is running" "$(headlines)"
+sed -i '/^state:/d' "$T/run.yaml" # so that it is found without -c
+agent_start routes run -c "$T/run.yaml"
 await 30 "$KVMIRROR" wait one -c "$T/run.yaml"
 check "pause" "$KVMIRROR" ctl pause two -c "$T/run.yaml"
 type_at_terminal 0 status -c "$T/run.yaml"
-equal "trouble comes first" "ROUTE HEALTH PHASE LAG KEYS QUARANTINE
-two degraded PAUSED LAG 3 0
-  the route is paused
-one fine FOLLOWING LAG 3 0" "$(table 4)"
-type_at_terminal 0 status one -c "$T/run.yaml"
-equal "one route has the long form" "one: FOLLOWING" "$(table 1)"
+equal "problems come first" "two: paused since TIME
+one: in sync, 3 keys, LAG" "$(headlines)"
+type_at_terminal 0 status one
+equal "the lines of a healthy route" 2 "$(wc -l <"$T/screen")"
+type_at_terminal 0 status one --verbose
+equal "--verbose has the long form" "one: FOLLOWING" "$(headlines)"
 equal "so has a pipe" 2 "$("$KVMIRROR" status -c "$T/run.yaml" | grep -c '^  source: ')"
-proc_stop table
+
+kill -STOP "$(proc_pid routes)"
+type_at_terminal 0 status one --timeout 1
+kill -CONT "$(proc_pid routes)"
+equal "a frozen agent" "one: needs you: the agent does not answer; this is its last saved status" "$(headlines)"
+
+check "cutover" "$KVMIRROR" cutover one --quiet 100ms
+check "wait" "$KVMIRROR" wait one-back
+type_at_terminal 0 status -c "$T/run.yaml"
+equal "one entry for both directions" "one: switched (3 keys, LAG)" "$(headlines | sed -n 's/ to .* (/ (/; /^one/p')"
+proc_stop routes
 
 # ---- how many keys there are -------------------------------------------------
 # At so many bytes a second, the copy takes some seconds, and the progress line

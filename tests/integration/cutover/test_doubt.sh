@@ -51,6 +51,8 @@ agent_start "$AGENT" sync "$SOURCE" "$TARGET" --state "$STATE" --follow --rollba
 await 30 state_json_is phase HELD
 equal "the ID after a restart" "$hold" "$(state_json hold)"
 equal "the metric" 30 "$(held_keys)"
+check "--list held" kvmirror status --state "$STATE" --list held
+said "30 keys wait for your decision; kvmirror diff lists them"
 equal "nothing is written" "$newer" "$(target_dump)"
 check "release" bash -c "$(printed 'ctl release')"
 await 30 same
