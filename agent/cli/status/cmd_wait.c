@@ -27,16 +27,22 @@ struct wait {
 	uint64_t end_ms;
 	struct kv_err err; /* why it still waits */
 	bool reached;	   /* an agent has answered the last question */
+	bool saw_ready;	   /* /readyz has succeeded */
 };
 
 /* Can the answer become another without a change of the command line? An agent
- * that is starting does not know its routes yet. */
-static bool may_change(struct admin_client *c, int status)
+ * that is starting does not know its routes yet, so only a question after
+ * it was seen ready counts. */
+static bool may_change(struct wait *w, struct admin_client *c, int status)
 {
 	struct kv_err err = {0};
 
 	if (status == KV_BAD_ARGUMENT && c->code == 404) {
-		return admin_client_get(c, "/readyz", NULL, &err) != KV_OK;
+		bool was_ready = w->saw_ready;
+
+		w->saw_ready =
+		    admin_client_get(c, "/readyz", NULL, &err) == KV_OK;
+		return !was_ready || !w->saw_ready;
 	}
 	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT;
 }
@@ -131,7 +137,7 @@ static int ask(struct wait *w, bool *again)
 		status = get_synced(w, &c);
 	}
 	w->reached = c.code != 0;
-	*again = may_change(&c, status);
+	*again = may_change(w, &c, status);
 	admin_client_close(&c);
 	return status;
 }

@@ -324,11 +324,11 @@ static void a_leader_that_a_conflict_has_stopped_stays(void **state KV_UNUSED)
 			   HA APP_WITH("conflict: stop"));
 	count_terms_from_now();
 	put(west, "/app/a", "west");
-	refuse(west, FAKE_WRITES, "/app", KV_NOT_REACHABLE);
 	put(east, "/app/a", "east");
-	AWAIT(refusals(west) > 0);
-	repair(west);
 	await_text(host_a, "HELD", TTL);
+	refuse(west, FAKE_READS, "/app", KV_NOT_REACHABLE);
+	AWAIT(refusals(west) > 1);
+	repair(west);
 	pass_time(12 * TTL);
 	assert_int_equal(terms, 0);
 }
