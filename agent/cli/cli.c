@@ -113,6 +113,9 @@ static const struct cli_option own_options[] = {
 	{"for", 0, "TIME", CTL, KIND_TIME, AT(for_ms),
 	 "pause: resume after this time, such as 30m or 1h (default: stay "
 	 "paused)"},
+	{"wait", 0, NULL, CTL, KIND_FLAG, AT(wait),
+	 "verify: wait for the result and print it; fail after --timeout "
+	 "without progress"},
 	{"lag", 0, "TIME", WAIT, KIND_TIME, AT(lag_ms),
 	 "only wait until the target is at most this far behind"},
 	{"ready", 0, NULL, HEALTH, KIND_FLAG, AT(ready),

@@ -132,7 +132,7 @@ static const struct cli_command commands[] = {
 	{"ctl", CTL, 1, 2, cmd_ctl,
 	 .synopsis = "ACTION [ROUTE] [options]",
 	 .summary = "pause, resume or otherwise control a running agent",
-	 .common = "config for hold max-writes max-bytes",
+	 .common = "config for wait hold max-writes max-bytes",
 	 .example =
 	 "  kvmirror ctl pause app -c kvmirror.yaml --for 1h\n"
 	 "  kvmirror ctl resume app -c kvmirror.yaml\n",
@@ -144,8 +144,8 @@ static const struct cli_command commands[] = {
 	 "  resume ROUTE       continue after a pause\n"
 	 "  reconcile ROUTE    compare both sides in full and overwrite the target's\n"
 	 "                     keys that differ, even if they are newer\n"
-	 "  verify ROUTE       compare both sides and report the differences, while\n"
-	 "                     the route keeps copying changes\n"
+	 "  verify ROUTE       start comparing both sides while the route keeps\n"
+	 "                     copying changes; with --wait, print the result\n"
 	 "  release ROUTE --hold ID\n"
 	 "                     allow the deletes that `status` shows as held, once,\n"
 	 "                     or let a route in doubt write again\n"
@@ -159,8 +159,9 @@ static const struct cli_command commands[] = {
 	 "                     `-` writes the copy to standard output\n",
 	 .exit_codes =
 	 "  0  success\n"
+	 "  1  verify --wait has found differences\n"
 	 "  2  invalid command line, or no such route\n"
-	 "  3  the agent refused the command or did not answer\n"},
+	 "  3  the agent refused or did not answer, or verify --wait has no result\n"},
 	{"wait", WAIT, 0, 1, cmd_wait,
 	 .synopsis = "[ROUTE] [options]",
 	 .summary = "wait until a route has caught up",

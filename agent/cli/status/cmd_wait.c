@@ -12,6 +12,7 @@
 #include "agent/cli/admin_client.h"
 #include "agent/cli/clock.h"
 #include "agent/cli/status/status_members.h"
+#include "agent/cli/summary.h"
 #include "store/base/text/duration.h"
 
 /* The pause between two questions grows to this. */
@@ -159,12 +160,52 @@ static int wait_for_route(struct wait *w)
 	return KV_OK;
 }
 
+/* Also names the keys that the command does not wait for. */
+static void say_caught_up(struct wait *w, struct out *o)
+{
+	char *path = admin_route_path(w->route, NULL);
+	char part[SUMMARY_MAX];
+	struct admin_client c = {0};
+	json_t *route = NULL;
+	int status = admin_client_find(&c, w->cli, w->args, &w->err);
+
+	c.timeout_ms = ANSWER_MIN_MS;
+	if (status != KV_OK ||
+	    admin_client_get(&c, path, &route, &w->err) != KV_OK) {
+		route = NULL;
+	}
+	if (w->args->lag_ms == 0) {
+		out_text(o, "%s has caught up", w->route);
+	} else {
+		out_text(o, "%s is at most %s behind", w->route,
+			 duration_text(w->args->lag_ms, part));
+	}
+	if (number(route, "held_keys") > 0) {
+		out_text(o, "; %s for your decision",
+			 summary_count(part, sizeof part,
+				       number(route, "held_keys"),
+				       "delete waits", "deletes wait"));
+	}
+	if (number(route, "quarantine") > 0) {
+		out_text(o, "; %s could not be copied",
+			 summary_count(part, sizeof part,
+				       number(route, "quarantine"), "key",
+				       "keys"));
+	}
+	out_text(o, ".\n");
+	json_decref(route);
+	admin_client_close(&c);
+	kv_free(path);
+}
+
 int cmd_wait(const struct cli *cli, struct cli_args *args)
 {
 	struct wait w = {.cli = cli, .args = args, .start_ms = cli_now_ms()};
 	char time[DURATION_TEXT_MAX];
 	int code = CLI_OK;
+	struct out o;
 
+	out_init(&o);
 	if (args->n_args > 0) {
 		w.route = kv_strdup(args->args[0]);
 	}
@@ -178,7 +219,9 @@ int cmd_wait(const struct cli *cli, struct cli_args *args)
 		}
 		code = cli_error(&w.err);
 		code = late ? CLI_DIFFERENT : code;
+	} else if (o.terminal) {
+		say_caught_up(&w, &o);
 	}
 	kv_free(w.route);
-	return code;
+	return out_finish(&o, code);
 }

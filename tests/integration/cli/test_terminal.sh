@@ -154,6 +154,17 @@ type_at_terminal 0 status one --verbose
 equal "--verbose has the long form" "one: FOLLOWING" "$(headlines)"
 equal "so has a pipe" 2 "$("$KVMIRROR" status -c "$T/run.yaml" | grep -c '^  source: ')"
 
+answers_with() {
+	type_at_terminal 0 "${@:2}" -c "$T/run.yaml"
+	screen_is "${*:2}" "$1"
+}
+answers_with "Verification cannot start yet: two is paused." ctl verify two
+answers_with "two is no longer paused." ctl resume two
+answers_with "one has caught up." wait one
+answers_with "The agent answers." health
+answers_with "3 keys are equal." diff one
+answers_with "Verification started; status will show the result." ctl verify one
+
 kill -STOP "$(proc_pid routes)"
 type_at_terminal 0 status one --timeout 1
 kill -CONT "$(proc_pid routes)"

@@ -19,7 +19,7 @@ BROKERS=2
 KVMIRROR=$KVMIRROR_RELEASE
 PAGE=deploy/docs/migrate-zookeeper.md
 # What these print depends on the tree, and on who is there.
-FREE='^kvmirror (inspect|store tree|sync|status|cutover)'
+FREE='^kvmirror (inspect|store tree|sync|status|ctl verify|cutover)'
 cd "$T" || exit 1
 
 # ---- the ensemble ------------------------------------------------------------

@@ -56,15 +56,7 @@ verify_metrics() {
 }
 counted() { [ "$(verify_metrics differences)" = "$1" ]; }
 ended_at() { [ "$(verify_metrics last_success_timestamp_seconds | jq '. * 1000 | round')" = "$1" ]; }
-# A whole pass that began after now.
-verify_app() {
-	local before
-
-	before=$(run_field verify.ended_ms)
-	check "verify" ctl_run verify app
-	await 60 run_field_is command null
-	[ "$(run_field verify.ended_ms)" != "$before" ] || fail "no pass has ended"
-}
+verify_finds_differences() { refuse "verify" 1 ctl_run verify app --wait; }
 
 for ((i = 0; i < KEYS; i += 100)); do fill_hundred src "$i"; done
 config "rate: 1000000"
@@ -74,11 +66,14 @@ equal "nothing was compared" null "$(run_field verify)"
 
 note "what somebody changes at the target"
 ectl dst put /app/k00007 theirs >/dev/null
-verify_app
+verify_finds_differences
 await 30 counted "missing 0,extra 0,changed 1"
 ectl dst del /app/k00500 >/dev/null
 ectl dst put /app/foreign theirs >/dev/null
-verify_app
+verify_finds_differences
+equal "the result" "changed /k00007
+missing /k00500
+app: compared 3,001 keys; 2 differ." "$(cat "$T/check.out")"
 equal "differences" "changed /k00007,missing /k00500" "$(listed_differences)"
 equal "keys" "$((KEYS + 1)) 1 0 1" \
 	"$(run_field 'verify | "\(.keys) \(.missing) \(.extra) \(.changed)"')"
@@ -101,8 +96,8 @@ write_until_enough() {
 write_until_enough &
 BUSY=$!
 ectl dst put /app/k01500 theirs >/dev/null
-verify_app
-verify_app
+verify_finds_differences
+verify_finds_differences
 touch "$T/enough"
 wait "$BUSY" || fail "the busy writer has failed"
 equal "differences of a busy route" "changed /k01500" \
@@ -149,7 +144,8 @@ mv "$T/keep.yaml" "$T/run.yaml"
 check "reload" ctl_run reload
 await 60 run_field_is phase FOLLOWING
 ectl dst put /app/k01500 theirs >/dev/null
-verify_app
+check "verify" ctl_run verify app --wait
+said "not counting 1 key where the target wins"
 "$KVMIRROR_RELEASE" status -c "$T/run.yaml" |
 	grep -q 'no differences except for 1 key that the target keeps$' ||
 	fail "the key that the target keeps is not counted"

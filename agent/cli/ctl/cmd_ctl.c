@@ -10,9 +10,10 @@
 #include <unistd.h>
 
 #include "agent/cli/admin_client.h"
-#include "agent/cli/ctl_reload.h"
+#include "agent/cli/ctl/ctl_reload.h"
+#include "agent/cli/ctl/ctl_show.h"
+#include "agent/cli/ctl/ctl_verify.h"
 #include "agent/cli/out.h"
-#include "agent/cli/status/status_int.h"
 #include "conf/suggest.h"
 #include "state/state.h"
 #include "store/base/text/shown.h"
@@ -85,6 +86,12 @@ static int check_args(const struct cli_args *a, const struct order *order,
 		    "ctl %s takes no --for: it applies only to pause",
 		    order->word);
 	}
+	if (a->wait && strcmp(order->word, "verify") != 0) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "ctl %s takes no --wait: it applies only to verify",
+		    order->word);
+	}
 	if (a->hold != NULL && !order->takes_hold) {
 		return kv_fail(err, KV_BAD_ARGUMENT, "ctl %s takes no --hold",
 			       order->word);
@@ -153,47 +160,84 @@ static json_t *body_of(const struct cli_args *a, const struct order *order)
 	return json_object();
 }
 
-/* Sends the order. *answer is the agent's answer. */
-static int give_order(struct admin_client *c, const struct cli_args *a,
-		      const struct order *order, json_t **answer,
-		      struct kv_err *err)
+/* The route's status, or NULL. The command itself reports any error. */
+static json_t *read_route(struct admin_client *c, const char *name)
 {
-	char *name = NULL, *path;
-	int status = KV_OK;
+	char *path = admin_route_path(name, NULL);
+	struct kv_err err = {0};
+	json_t *route = NULL;
+	int status = admin_client_get(c, path, &route, &err);
 
-	if (order->takes == TAKES_ROUTE && a->n_args < 2) {
-		status = only_route(c, order->word, &name, err);
-	}
-	if (status != KV_OK) {
-		return status;
-	}
-	if (order->takes == TAKES_ROUTE) {
-		path = admin_route_path(name != NULL ? name : a->args[1],
-					order->word);
-	} else {
-		path = kv_asprintf("/api/v1/%s", order->word);
-	}
-	status = admin_client_post(c, path, body_of(a, order), answer, err);
 	kv_free(path);
-	kv_free(name);
-	return status;
+	return status == KV_OK ? route : NULL;
 }
 
 static void show_answer(struct out *o, const struct cli_args *a,
-			const json_t *answer)
+			const json_t *before, json_t *answer)
 {
 	json_t *route = json_object_get(answer, "route");
 
 	if (a->json) {
-		out_json(o,
-			 json_incref(route != NULL ? route : (json_t *)answer));
+		out_json(o, json_incref(route != NULL ? route : answer));
 	} else if (json_is_object(route)) {
-		status_print_phase(o, route);
-		status_print_limits(o, route);
-		status_print_left_out(o, route);
+		ctl_show(o, a->args[0], before, route);
 	} else if (json_is_string(json_object_get(answer, "file"))) {
 		reload_show(o, answer);
 	}
+}
+
+/* `name` is NULL unless the order is for a route. Returns the exit code. */
+static int give_order(struct admin_client *c, const struct cli_args *a,
+		      const struct order *order, const char *name,
+		      struct out *o)
+{
+	char *path = name != NULL ? admin_route_path(name, order->word)
+				  : kv_asprintf("/api/v1/%s", order->word);
+	json_t *before = NULL, *answer = NULL;
+	struct kv_err err = {0};
+	int code = CLI_OK;
+
+	if (o->terminal && strcmp(order->word, "resume") == 0) {
+		before = read_route(c, name);
+	}
+	if (admin_client_post(c, path, body_of(a, order), &answer, &err) ==
+	    KV_OK) {
+		reload_await_stores(c, answer);
+		show_answer(o, a, before, answer);
+	} else {
+		code = cli_error(&err);
+	}
+	json_decref(before);
+	json_decref(answer);
+	kv_free(path);
+	return code;
+}
+
+static int ask_agent(const struct cli *cli, const struct cli_args *a,
+		     const struct order *order, struct out *o)
+{
+	struct admin_client c = {0};
+	struct kv_err err = {0};
+	char *name = NULL;
+	int code, status = admin_client_find(&c, cli, a, &err);
+
+	if (status == KV_OK && order->takes == TAKES_ROUTE) {
+		if (a->n_args > 1) {
+			name = kv_strdup(a->args[1]);
+		} else {
+			status = only_route(&c, order->word, &name, &err);
+		}
+	}
+	if (status != KV_OK) {
+		code = cli_error(&err);
+	} else if (a->wait) {
+		code = ctl_verify_and_wait(cli, a, name, o);
+	} else {
+		code = give_order(&c, a, order, name, o);
+	}
+	kv_free(name);
+	admin_client_close(&c);
+	return code;
 }
 
 static int backup(const struct cli *cli, const struct cli_args *a,
@@ -243,9 +287,7 @@ static int backup(const struct cli *cli, const struct cli_args *a,
 int cmd_ctl(const struct cli *cli, struct cli_args *args)
 {
 	const struct order *order = find_order(args->args[0]);
-	struct admin_client c = {0};
 	struct kv_err err = {0};
-	json_t *answer = NULL;
 	struct out o;
 	int code = CLI_OK;
 
@@ -256,14 +298,8 @@ int cmd_ctl(const struct cli *cli, struct cli_args *args)
 	if (order->takes == TAKES_FILE) {
 		code = backup(cli, args, &o, &err) == KV_OK ? CLI_OK
 							    : cli_error(&err);
-	} else if (admin_client_find(&c, cli, args, &err) != KV_OK ||
-		   give_order(&c, args, order, &answer, &err) != KV_OK) {
-		code = cli_error(&err);
 	} else {
-		reload_await_stores(&c, answer);
-		show_answer(&o, args, answer);
+		code = ask_agent(cli, args, order, &o);
 	}
-	json_decref(answer);
-	admin_client_close(&c);
 	return out_finish(&o, code);
 }

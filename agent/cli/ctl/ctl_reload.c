@@ -1,5 +1,5 @@
 /* ctl_reload.c: what `ctl reload` says about the routes that it has changed. */
-#include "agent/cli/ctl_reload.h"
+#include "agent/cli/ctl/ctl_reload.h"
 
 #include "agent/cli/clock.h"
 #include "agent/report/json.h"
