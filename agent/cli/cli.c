@@ -54,6 +54,9 @@ static const struct cli_option own_options[] = {
 	 "use no state file: compare all keys, as in a first copy"},
 	{"watch", 0, NULL, RUN, KIND_FLAG, AT(watch),
 	 "reload the configuration file when it changes"},
+	{"continue-sync", 0, NULL, RUN, KIND_FLAG, AT(continue_sync),
+	 "continue from an earlier `sync` between the same stores, and delete "
+	 "its copies of keys that the source no longer has; needed only once"},
 	{"dry-run", 'n', NULL, SYNC, KIND_FLAG, AT(dry_run),
 	 "print what would be done, without writing anything"},
 	{"dry-run", 'n', NULL, CUTOVER | FAILOVER, KIND_FLAG, AT(dry_run),

@@ -14,6 +14,7 @@
 #include "agent/admin/endpoint.h"
 #include "agent/cli/announce.h"
 #include "agent/cli/cli.h"
+#include "agent/cli/copy/earlier_sync.h"
 #include "agent/cli/out.h"
 #include "agent/cli/service.h"
 #include "agent/cutover/cutover.h"
@@ -80,6 +81,26 @@ static int add_ways_back(struct run *run, struct conf *conf, struct kv_err *err)
 	int status = agent_add_ways_back(run->host.agent, conf, err);
 
 	return status == KV_OK ? status : kv_wrap(err, "%s", run->args->conf);
+}
+
+/* Call this before the agent takes the routes of `conf`. */
+static int check_earlier_sync(const struct run *run, const struct conf *conf,
+			      struct kv_err *err)
+{
+	struct earlier_sync e = {.registry = run->cli->registry,
+				 .args = run->args,
+				 .conf = conf,
+				 .state_path = run->state_path,
+				 .agent = run->host.agent,
+				 .is_for_terminal =
+				     progress_has_terminal() &&
+				     announce_replaces_log(run->args, conf)};
+
+	if (run->args->continue_sync && e.agent == NULL) {
+		return earlier_sync_continue(&e, err);
+	}
+	earlier_sync_warn(&e);
+	return KV_OK;
 }
 
 /* ---- reload -------------------------------------------------------------- */
@@ -369,6 +390,9 @@ static int reload(struct run *run, struct kv_err *err)
 		status = prepare_endpoint(run, conf, &doors, err);
 	}
 	if (status == KV_OK) {
+		status = check_earlier_sync(run, conf, err);
+	}
+	if (status == KV_OK) {
 		status = add_ways_back(run, conf, err);
 	}
 	if (status == KV_OK) {
@@ -492,6 +516,9 @@ static int start(struct run *run, struct kv_err *err)
 	status =
 	    check_state_outside(p.registry, p.state_path, run->conf->routes,
 				run->conf->n_routes, err);
+	if (status == KV_OK) {
+		status = check_earlier_sync(run, run->conf, err);
+	}
 	if (status == KV_OK) {
 		status = host_open(&run->host, &p, err);
 	}

@@ -1,5 +1,5 @@
-/* record_merge.c: what a replay keeps of the file that it replaces.
- * agent/journal/README.md has the rules. */
+/* record_merge.c: what a replay keeps of the file that it replaces, and what a
+ * route inherits from another file. agent/journal/README.md has the rules. */
 #include "state/record/record_merge.h"
 
 #define PAGE_ROWS 4096
@@ -53,6 +53,7 @@ bool merge_orders(const struct state_replay *in, const struct state_stamp *was,
 
 struct merger {
 	struct state *st;
+	struct state *from_file; /* has the route `from`; may be `st` */
 	int64_t from, to;
 	bool only_claims; /* the journal has seen the other rows */
 	uint64_t added;
@@ -150,8 +151,8 @@ static int visit_all(struct merger *m, page_fn visit)
 
 	while (status == KV_OK && n == PAGE_ROWS) {
 		arena_reset(&page);
-		status = state_ledger_page(m->st, m->from, after, PAGE_ROWS,
-					   &page, &rows, &n, m->err);
+		status = state_ledger_page(m->from_file, m->from, after,
+					   PAGE_ROWS, &page, &rows, &n, m->err);
 		if (status == KV_OK && n > 0) {
 			after = slice_dup(&places, rows[n - 1].key);
 			status = visit_page(m, visit, rows, n, &page);
@@ -171,7 +172,7 @@ static bool knows_every_key(const struct state_summary *journal,
 }
 
 /* A claim may end in a delete, so the source must be the same, and trusted. */
-static int compare_sources(struct merger *m, const struct state_replay *in,
+static int compare_sources(struct merger *m, state_compare_stores compare,
 			   const struct state_summary *journal,
 			   const struct state_summary *own, bool *is_same)
 {
@@ -179,8 +180,8 @@ static int compare_sources(struct merger *m, const struct state_replay *in,
 	int status = KV_OK;
 
 	if (own->checkpoint.doubt.cause == STATE_DOUBT_NONE &&
-	    in->compare_stores != NULL) {
-		stores = in->compare_stores(own, journal);
+	    compare != NULL) {
+		stores = compare(own, journal);
 	}
 	*is_same = stores == STATE_STORES_SAME;
 	if (stores == STATE_STORES_UNSURE) {
@@ -266,6 +267,7 @@ static int merge_into(struct state *st, const struct state_replay *in,
 		      struct kv_err *err)
 {
 	struct merger m = {.st = st,
+			   .from_file = st,
 			   .from = own->route,
 			   .to = journal->route,
 			   .only_claims = !in->is_unrelated,
@@ -274,7 +276,8 @@ static int merge_into(struct state *st, const struct state_replay *in,
 
 	if (m.from == m.to) {
 		*has_claims = true; /* no base has replaced them */
-	} else if (compare_sources(&m, in, journal, own, &is_same) != KV_OK) {
+	} else if (compare_sources(&m, in->compare_stores, journal, own,
+				   &is_same) != KV_OK) {
 		return err->status;
 	} else if (!is_same) {
 		*in->dropped_keys = own->keys;
@@ -306,4 +309,88 @@ int merge_ledger(struct state *st, const struct state_replay *in,
 	}
 	arena_free(&arena);
 	return status;
+}
+
+/* ---- the ledger of another file */
+
+/* A route that has never run takes over what is known of the stores, so that it
+ * notices if one of them has been replaced since. */
+static int add_heir(struct state *st, const struct state_inherit *in,
+		    struct kv_err *err)
+{
+	const struct state_checkpoint *from = &in->from->checkpoint;
+	struct state_checkpoint cp = {.doubt.known = 1};
+	struct state_commit c = {.checkpoint = &cp};
+	enum state_match match;
+	int status = state_route_find(st, in->route.name, &c.route, err);
+
+	if (status != KV_OK || c.route != 0) {
+		return status;
+	}
+	memcpy(cp.source_identity, from->source_identity,
+	       sizeof cp.source_identity);
+	memcpy(cp.target_identity, from->target_identity,
+	       sizeof cp.target_identity);
+	status = state_route_open(st, &in->route, &c.route, &match, err);
+	return status == KV_OK ? state_commit(st, &c, err) : status;
+}
+
+/* With `ha`, the next replay of the journal must keep the claims. */
+static int note_unshared_claims(struct state *st, const char *name,
+				struct kv_err *err)
+{
+	struct state_stamp stamp;
+	int status = state_stamp_load(st, name, &stamp, err);
+
+	if (status != KV_OK || stamp.journal == 0) {
+		return status;
+	}
+	stamp.unshared_claims = true;
+	return state_stamp_save(st, name, &stamp, err);
+}
+
+static int inherit_into(struct state *st, const struct state_inherit *in,
+			struct state_summary *heir, bool *is_trusted,
+			struct kv_err *err)
+{
+	struct merger m = {.st = st,
+			   .from_file = in->file,
+			   .from = in->from->route,
+			   .to = heir->route,
+			   .err = err};
+	int status =
+	    compare_sources(&m, in->compare_stores, heir, in->from, is_trusted);
+
+	if (status == KV_OK && *is_trusted &&
+	    !knows_every_key(heir, in->from)) {
+		status = visit_all(&m, claim_page);
+	}
+	if (status != KV_OK || m.added == 0) {
+		return status;
+	}
+	status = order_reconcile(st, heir, in->from, err);
+	return status == KV_OK ? note_unshared_claims(st, heir->name, err)
+			       : status;
+}
+
+int state_inherit(struct state *st, const struct state_inherit *in,
+		  bool *is_trusted, struct kv_err *err)
+{
+	struct arena arena = {0};
+	struct state_summary *heir = NULL;
+	int status, ended;
+
+	state_group_begin(st);
+	status = add_heir(st, in, err);
+	if (status == KV_OK) {
+		status =
+		    state_summary_of(st, in->route.name, &arena, &heir, err);
+	}
+	if (status == KV_OK) {
+		status = inherit_into(st, in, heir, is_trusted, err);
+	}
+	arena_free(&arena);
+	st->in_group.failed |= status != KV_OK;
+	ended = state_group_end(st, status == KV_OK ? err : NULL);
+	return status != KV_OK ? status : ended;
 }

@@ -133,4 +133,19 @@ struct state_replay {
 int state_replay(struct state *st, const struct state_replay *r,
 		 struct kv_err *err) KV_MUSTCHECK;
 
+/* ---- inheriting */
+
+struct state_inherit {
+	struct state *file; /* another state file, which is only read */
+	const struct state_summary *from; /* a route in it */
+	struct state_fingerprint route;	  /* the heir; added if it is new */
+	state_compare_stores compare_stores;
+};
+
+/* Gives a route claims (ledger.h) to the keys that only the other ledger has,
+ * and makes it reconcile. If the source of that ledger was another one or was
+ * in doubt, *is_trusted is false, and nothing is claimed. */
+int state_inherit(struct state *st, const struct state_inherit *in,
+		  bool *is_trusted, struct kv_err *err) KV_MUSTCHECK;
+
 #endif /* KV_STATE_RECORDS_H */

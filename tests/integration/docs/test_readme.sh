@@ -17,6 +17,8 @@ block "$FIRST" "As a service" 1 yaml >"$T/one.yaml"
 check "the file of $FIRST" "$KVMIRROR" check -c "$T/one.yaml"
 block README.md "With real stores" 1 yaml >"$T/readme.yaml"
 check "the file of README.md" "$KVMIRROR" check -c "$T/readme.yaml"
+equal "it is what init writes" "$(cat "$T/readme.yaml")" \
+	"$("$KVMIRROR" init zk://zk1:2181/app etcd://etcd1:2379/app | grep -Ev '^ *(#|$)')"
 block deploy/docs/install.md systemd 1 yaml >"$T/unit.yaml"
 check "the file of install.md" "$KVMIRROR" check -c "$T/unit.yaml"
 

@@ -1,0 +1,71 @@
+#!/usr/bin/env bash
+# test_sync_then_run.sh: a new route finds the state file of an earlier `sync`, and
+# the command that it suggests removes the keys that were deleted in between.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need jq sqlite3 script
+
+export XDG_STATE_HOME="$T/it's state"
+cd "$T" || exit
+
+keys_in_file() { file_sql "$1" 'SELECT key FROM kv ORDER BY key' | paste -sd ' '; }
+has_only_keys() { [ "$(keys_in_file "$1")" = "$2" ]; }
+advised_command() { jq -r "select(.advice and .route == \"$1\").command" agent.log; }
+append_route() { echo "- {name: $1, source: 'sqlite:$2.db', target: 'sqlite:$1.db'}" >>run.yaml; }
+# first_line_is TEXT ARGUMENTS...: at a terminal.
+first_line_is() {
+	script -qec "$(printf '%q ' "$KVMIRROR" "${@:2}" -c run.yaml)" /dev/null </dev/null >typed
+	equal "${*:2}" "$1" "$(head -n 1 typed | tr -d '\r')"
+}
+
+put_key sqlite:a.db /kept 1
+file_sql a.db "INSERT INTO kv(key, value) VALUES('/gone', 1), ('/taken', 1)"
+put_key sqlite:emptied.db /only 1
+for name in first added unstarted; do
+	check "sync" "$KVMIRROR" sync sqlite:a.db sqlite:$name.db
+done
+check "sync" "$KVMIRROR" sync sqlite:emptied.db sqlite:held.db
+file_sql emptied.db "DELETE FROM kv"
+file_sql a.db "DELETE FROM kv WHERE key != '/kept'; INSERT INTO kv(key, value) VALUES('/brief', 1)"
+file_sql first.db "UPDATE kv SET value = 'theirs' WHERE key = '/taken'"
+
+note "a new route warns, at the start and at a reload"
+echo routes: >run.yaml
+append_route first a
+append_route unrelated a
+start_here
+check "wait" kv_here wait first
+append_route added a
+check "reload" kv_here ctl reload
+check "wait" kv_here wait added
+stop_agent
+equal "nothing is deleted unasked" "/brief /gone /kept /taken" "$(keys_in_file first.db)"
+COMMAND=$(advised_command first)
+[[ $COMMAND == "kvmirror run --continue-sync "* ]] || fail "no advice in: $(cat agent.log)"
+equal "after a reload" "$COMMAND" "$(advised_command added)"
+equal "other stores" "" "$(advised_command unrelated)"
+
+note "the advice keeps what both ledgers know"
+file_sql a.db "DELETE FROM kv WHERE key = '/brief'"
+append_route unstarted a
+append_route held emptied
+eval "agent_start agent ${COMMAND#kvmirror }"
+first_line_is "first has caught up." wait first
+equal "another client's value stays" "/kept /taken" "$(keys_in_file first.db)"
+await 30 has_only_keys added.db /kept
+await 30 has_only_keys unstarted.db /kept
+check "saved values" kv_here status first --list replaced
+said /gone
+
+note "it does not empty a target"
+first_line_is "held has caught up; 1 delete waits for your decision." wait held
+first_line_is "held is not paused; it waits for your decision." ctl resume held
+first_line_is "The agent answers; 1 route needs you." health
+equal "the copy" /only "$(keys_in_file held.db)"
+stop_agent
+
+note "a route that has run does not warn"
+: >agent.log
+start_here
+check "wait" kv_here wait first
+stop_agent
+equal "no advice" "" "$(advised_command first)"
