@@ -5,7 +5,11 @@ void copy_begin(struct copy *copy)
 {
 	copy->found_equal = copy->u->env->counts.found_equal;
 	if (copy->open) {
-		return; /* it starts over after an error */
+		/* It starts over after an error. The keys that it has written
+		 * will be found equal, and must not count twice. */
+		copy->found_equal +=
+		    copy->u->env->counts.written - copy->written;
+		return;
 	}
 	copy->open = true;
 	copy->began_ms = sched_now(copy->u->env->sched);
@@ -31,13 +35,11 @@ static uint64_t all_filtered(const struct copy *copy)
 		   : 0;
 }
 
-/* A scan that starts over also finds the keys equal that it has just put. */
 static uint64_t count_equal(const struct copy *copy)
 {
-	uint64_t found = copy->u->env->counts.found_equal - copy->found_equal;
-	uint64_t put = KV_MIN(copy->last.put, copy->last.keys);
+	uint64_t found = copy->u->env->counts.found_equal;
 
-	return KV_MIN(found, copy->last.keys - put);
+	return found - KV_MIN(found, copy->found_equal);
 }
 
 void copy_end(struct copy *copy)
