@@ -10,6 +10,7 @@
 #include "conf/glob.h"
 #include "conf/settings.h"
 #include "store/base/text/duration.h"
+#include "store/base/text/no_scheme.h"
 #include "store/base/text/shown.h"
 
 static const char *const levels[] = {"debug", "info", "warn", "error", NULL};
@@ -460,11 +461,7 @@ static int set_uri(char **out, const char *name, const char *text,
 				"ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+.-");
 
 	if (n == 0 || text[n] != ':') {
-		/* The text is not repeated: it may be a misplaced password. */
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s: expected a URI such as "
-			       "etcd://host:2379/prefix or sqlite:FILE",
-			       name);
+		return no_scheme_fail(name, text, err);
 	}
 	return set_string(out, name, text, err);
 }

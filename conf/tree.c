@@ -85,6 +85,13 @@ static void parser_failed(struct reader *r)
 	size_t line = 0, i = 0;
 	char why[256];
 
+	/* An unquoted pattern that begins with '*' looks like an alias. */
+	if (p->context != NULL &&
+	    strcmp(p->context, "while scanning an alias") == 0) {
+		stop(r, p->context_mark.line + 1,
+		     "put the pattern in quotes, because it begins with *");
+		return;
+	}
 	/* For a wrong encoding, libyaml knows the offset but not the line. */
 	while (i < r->n && (encoding ? i < p->problem_offset
 				     : line < p->problem_mark.line)) {
@@ -249,8 +256,8 @@ static void read_node(struct reader *r, struct node **out, unsigned depth)
 			n->next = n->value = NULL;
 		} else {
 			refuse(r, line,
-			       "not YAML: this alias has no anchor before it; "
-			       "put a glob in quotes");
+			       "put the pattern in quotes; as an alias, it has "
+			       "no anchor before it");
 		}
 	} else if (e->type == YAML_SCALAR_EVENT) {
 		named = anchor(r, e->data.scalar.anchor);

@@ -4,6 +4,7 @@
 
 #include "store/base/options.h"
 #include "store/base/share.h"
+#include "store/base/text/shown.h"
 #include "store/calls/store_impl.h"
 
 static bool has_scheme(const struct store_ops *ops, const char *scheme)
@@ -163,16 +164,12 @@ static const char *scheme_of_port(unsigned long port, bool tls)
 	}
 }
 
-int registry_refuse(const struct store_registry *r, const struct uri *u,
-		    struct kv_err *err)
+/* The port of the first server, or 0. */
+static unsigned long first_port(const struct uri *u)
 {
-	/* In a URI with an '@', what looks like the scheme may be a user's
-	 * name: do not repeat it. */
-	bool shown = strchr(u->text, '@') == NULL;
-	bool tls = strcmp(u->scheme, "https") == 0;
-	const char *scheme = NULL, *port = "";
-	char schemes[256], hint[160] = "", *end;
+	const char *port = "";
 	unsigned long number;
+	char *end;
 
 	/* HOST:PORT is parsed as the scheme HOST with the path PORT. */
 	if (u->n_endpoints == 0) {
@@ -181,25 +178,61 @@ int registry_refuse(const struct store_registry *r, const struct uri *u,
 		port = strrchr(u->endpoints[0], ':') + 1;
 	}
 	number = strtoul(port, &end, 10);
-	if (strchr(",/", *end) == NULL) {
-		number = 0;
+	return strchr(",/", *end) != NULL ? number : 0;
+}
+
+/* The scheme of the backend that "zookeeper", "etcdv3" or "consol" means, or
+ * NULL. */
+static const char *similar_scheme(const struct store_registry *r,
+				  const char *typed)
+{
+	for (size_t i = 0; i < r->n; i++) {
+		const struct store_ops *ops = r->ops[i];
+		bool wants_tls =
+		    typed[strlen(typed) - 1] == 's' && ops->schemes[1] != NULL;
+
+		if (strncmp(typed, ops->name, strlen(ops->name)) == 0 ||
+		    shown_typos(typed, ops->name) != SIZE_MAX) {
+			return ops->schemes[wants_tls ? 1 : 0];
+		}
 	}
-	scheme = scheme_of_port(number, tls);
-	if (scheme != NULL && registry_find(r, scheme) != NULL) {
-		(void)snprintf(
-		    hint, sizeof hint,
-		    "; begin the URI with %s://, as in %s://HOST:%lu/PREFIX",
-		    scheme, scheme, number);
-	} else if (number != 0 || tls || strcmp(u->scheme, "http") == 0) {
-		(void)snprintf(hint, sizeof hint,
-			       "; the scheme names the kind of store, as in "
-			       "etcd%s://HOST:PORT/PREFIX",
-			       tls ? "s" : "");
+	return NULL;
+}
+
+int registry_refuse(const struct store_registry *r, const struct uri *u,
+		    struct kv_err *err)
+{
+	/* In a URI with an '@', what looks like the scheme may be a user's
+	 * name: do not repeat it. */
+	bool shown = strchr(u->text, '@') == NULL;
+	bool tls = strcmp(u->scheme, "https") == 0;
+	const char *usual = scheme_of_port(first_port(u), tls);
+	const char *similar = similar_scheme(r, u->scheme);
+	char schemes[256];
+
+	if (u->n_endpoints == 0 && first_port(u) != 0) {
+		return kv_fail(err, KV_BACKEND_NOT_SUPPORTED,
+			       "put %s:// before the address",
+			       usual != NULL ? usual
+					     : "zk://, etcd:// or consul");
+	}
+	if (tls || strcmp(u->scheme, "http") == 0) {
+		const char *either =
+		    tls ? "etcds:// or consuls" : "etcd:// or consul";
+
+		return kv_fail(err, KV_BACKEND_NOT_SUPPORTED,
+			       "write %s:// instead of %s://",
+			       usual != NULL ? usual : either, u->scheme);
+	}
+	if (similar != NULL) {
+		return kv_fail(err, KV_BACKEND_NOT_SUPPORTED,
+			       "unknown scheme; write %s:%s", similar,
+			       u->n_endpoints > 0 ? "//" : "PATH");
 	}
 	return kv_fail(
 	    err, KV_BACKEND_NOT_SUPPORTED,
-	    "no backend for the scheme%s%.40s%s; supported schemes: %s",
-	    shown ? " " : "", shown ? u->scheme : "", hint,
+	    "no backend for the scheme%s%.40s; supported schemes: %s",
+	    shown ? " " : "", shown ? u->scheme : "",
 	    list_schemes(r, schemes, sizeof schemes));
 }
 

@@ -10,6 +10,8 @@
 
 #include <ctype.h>
 
+#include "store/base/text/no_scheme.h"
+
 static int fail_memory(struct kv_err *err)
 {
 	return kv_fail(err, KV_NO_MEMORY, "URI: out of memory");
@@ -68,10 +70,7 @@ static int parse_scheme(struct uri *u, const char *text, const char **rest,
 				   "ABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789+-.");
 
 	if (n == 0 || text[n] != ':') {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "URI: it does not begin with a scheme; expected "
-			       "something like etcd://host:2379/prefix or "
-			       "sqlite:FILE");
+		return no_scheme_fail("URI", text, err);
 	}
 	u->scheme = kv_memdup(text, n);
 	if (u->scheme == NULL) {
@@ -405,6 +404,20 @@ static int parse_servers(struct uri *u, const char *p, size_t n,
 	}
 }
 
+/* Does one of the servers begin with a scheme of its own? */
+static bool repeats_scheme(const char *p, size_t n)
+{
+	const char *at = memmem(p, n, "://", 3);
+
+	if (at == NULL || strchr(p, '@') != NULL) {
+		return false;
+	}
+	while (at > p && isalpha((unsigned char)at[-1])) {
+		at--;
+	}
+	return at == p || at[-1] == ',';
+}
+
 static int parse_place(struct uri *u, const char *p, size_t n,
 		       struct kv_err *err)
 {
@@ -413,6 +426,16 @@ static int parse_place(struct uri *u, const char *p, size_t n,
 	}
 	if (n == 2 || p[2] == '/') {
 		return set_path(u, p + 2, n - 2, err);
+	}
+	if (repeats_scheme(p + 2, n - 2)) {
+		/* etcdctl takes a list of http:// addresses. */
+		bool is_http = strncmp(u->scheme, "http", 4) == 0;
+
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "URI: write the scheme once: "
+			       "%s%.40s://host1:port,host2:port/prefix",
+			       is_http ? "etcd" : "",
+			       u->scheme + (is_http ? 4 : 0));
 	}
 	return parse_servers(u, p + 2, n - 2, err);
 }

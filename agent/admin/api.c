@@ -5,6 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "agent/report/no_route.h"
 #include "conf/suggest.h"
 #include "store/base/text/err_text.h"
 #include "store/base/text/shown.h"
@@ -358,9 +359,10 @@ struct agent_route *api_route(struct api_call *c)
 	char word[SHOWN_MAX];
 
 	if (r == NULL && c->api->ready) {
-		api_error(c->q, 404,
-			  "no route named %s: `kvmirror status%s` lists them",
-			  shown_word(c->route, word), suggest_options());
+		struct kv_err err;
+
+		(void)no_route_in_agent(c->api->agent, c->route, &err);
+		api_error(c->q, 404, "%s", err.text);
 	} else if (r == NULL) {
 		api_error(c->q, 404, "no route named %s: the agent is starting",
 			  shown_word(c->route, word));

@@ -14,8 +14,7 @@
  */
 #include "agent/admin/api.h"
 #include "agent/cutover/cutover.h"
-#include "conf/suggest.h"
-#include "store/base/text/shown.h"
+#include "agent/report/no_route.h"
 
 #define QUIET_MS 5000
 #define TIMEOUT_MS 60000
@@ -100,8 +99,6 @@ static int take_others(struct agent *a, const json_t *with,
 		       enum cutover_kind kind, struct agent_route **routes,
 		       size_t *n, struct kv_err *err)
 {
-	char word[SHOWN_MAX];
-
 	if (with == NULL || json_is_null(with)) {
 		return KV_OK;
 	}
@@ -118,11 +115,8 @@ static int take_others(struct agent *a, const json_t *with,
 
 		routes[*n] = name == NULL ? NULL : agent_find(a, name);
 		if (routes[(*n)++] == NULL) {
-			return kv_fail(
-			    err, KV_BAD_ARGUMENT,
-			    "no route named %s: `kvmirror status%s` lists them",
-			    shown_word(name == NULL ? "" : name, word),
-			    suggest_options());
+			return no_route_in_agent(a, name == NULL ? "" : name,
+						 err);
 		}
 	}
 	return KV_OK;

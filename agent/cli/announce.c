@@ -12,6 +12,7 @@
 #include <string.h>
 
 #include "agent/cli/summary.h"
+#include "agent/cli/waiting.h"
 #include "agent/cutover/keeper/keeper.h"
 #include "agent/write/topic.h"
 #include "conf/suggest.h"
@@ -57,6 +58,7 @@ struct sight {
 	bool fresh; /* a copy has ended just now: the next look announces it */
 	bool first; /* one of them makes its first copy */
 	struct copy_progress sum;
+	const struct agent_route *probing; /* one that connects, or NULL */
 	bool trouble;
 	char waits[KV_ERR_TEXT_MAX +
 		   128]; /* why one of them waits; "": none does */
@@ -243,6 +245,9 @@ static void look_at_all(struct announce *a, uint64_t now, struct sight *s)
 				      suggest_options());
 		}
 		look_at(a, &st, s);
+		if (st.phase == ROUTE_PROBING) {
+			s->probing = r;
+		}
 		s->fresh =
 		    s->fresh || (st.copied.n > 0 && st.copied.ended_ms >= now);
 		if (!is_news(a, &st.copied, now)) {
@@ -273,8 +278,14 @@ static bool fill_line(const struct announce *a, const struct sight *s,
 	char progress[SUMMARY_MAX], of[64] = "";
 
 	if (s->waits[0] != '\0' && (s->copying == 0 || s->all == 1)) {
-		(void)snprintf(buf, cap, "Waiting: %s", s->waits);
+		(void)snprintf(buf, cap, PROGRESS_WAITING "%s", s->waits);
 		return true;
+	}
+	if (s->copying == 0 && s->probing != NULL && !a->follows) {
+		(void)snprintf(buf, cap, "Waiting for an answer from %s or %s",
+			       agent_uri(s->probing, AGENT_SOURCE),
+			       agent_uri(s->probing, AGENT_TARGET));
+		return progress_age_ms(&a->line) >= WAITING_SILENT_MS;
 	}
 	if (s->copying == 0) {
 		return false;
@@ -332,7 +343,9 @@ void announce_start(struct announce *a, struct agent *agent,
 void announce_only_errors(void)
 {
 	if (progress_has_terminal()) {
-		topic_set_muted(topic_muted() | TOPICS_OF_A_COPY);
+		/* There is no progress line to show why it waits. */
+		topic_set_muted(topic_muted() |
+				(TOPICS_OF_A_COPY & ~TOPIC_RETRY));
 	}
 }
 

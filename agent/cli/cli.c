@@ -521,9 +521,9 @@ static int take_args(int argc, char **argv, struct cli_args *a,
 	if (a->help) {
 		return KV_OK;
 	}
-	/* `check FILE` is short for `check -c FILE`. */
-	if (c->bit == CHECK && n == 1 && a->conf == NULL) {
-		return take_option(a, find_option('c', CHECK), argv[optind],
+	/* FILE is short for -c FILE. */
+	if ((c->bit & (CHECK | RUN)) != 0 && n == 1 && a->conf == NULL) {
+		return take_option(a, find_option('c', c->bit), argv[optind],
 				   err);
 	}
 	if (n < c->min_args || n > c->max_args) {

@@ -13,6 +13,9 @@
 /* What every command gets beside its arguments. */
 struct cli {
 	const struct store_registry *registry;
+	/* False for commands that ask an agent, which has its own environment.
+	 */
+	bool warns_of_uris;
 };
 
 #define CLI_ARGS_MAX 64

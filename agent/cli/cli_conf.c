@@ -9,6 +9,8 @@
 #include "agent/cli/state_path.h"
 #include "agent/process/agent.h"
 #include "agent/process/check.h"
+#include "agent/read/slashes.h"
+#include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/pattern_use.h"
 #include "conf/suggest.h"
@@ -43,6 +45,32 @@ static void warn_of_includes(const struct conf_route *r)
 			    "check this pattern", LOG_S("route", r->name),
 			    LOG_S("reason", pattern_warning(&include, text)));
 		}
+	}
+}
+
+static void warn_of_slashes(const struct cli *cli, const struct conf_route *r)
+{
+	struct store *source = NULL, *target = NULL;
+	char text[KV_ERR_TEXT_MAX];
+
+	if (store_name(cli->registry, r->source, &source, NULL) == KV_OK &&
+	    store_name(cli->registry, r->target, &target, NULL) == KV_OK &&
+	    slashes_differ(source, target, text, sizeof text)) {
+		LOG_WARN_ONCE("keys are renamed", LOG_S("route", r->name),
+			      LOG_S("reason", text));
+	}
+	store_forget(source);
+	store_forget(target);
+}
+
+/* Warns of valid URIs that are unlikely to copy what the user expects. */
+static void warn_of_uris(const struct cli *cli, const struct conf_route *r,
+			 bool has_findings)
+{
+	login_hint_warn(r->source);
+	login_hint_warn(r->target);
+	if (!has_findings) {
+		warn_of_slashes(cli, r);
 	}
 }
 
@@ -127,6 +155,9 @@ static int check_uris(const struct cli *cli, const char *path,
 		}
 	}
 	if (status == KV_OK && !r->has_mistake) {
+		if (cli->warns_of_uris) {
+			warn_of_uris(cli, r, false);
+		}
 		status = leases_check(cli->registry, r, err);
 		if (status != KV_OK) {
 			r->has_mistake = true;
@@ -227,7 +258,11 @@ int cli_route_of_args(const struct cli *cli, struct cli_args *args,
 	if (!has_findings) {
 		warn_of_includes(r);
 	}
-	return prepare_stores(cli, args, err);
+	status = prepare_stores(cli, args, err);
+	if (status == KV_OK) {
+		warn_of_uris(cli, r, has_findings);
+	}
+	return status;
 }
 
 static int state_path(const struct cli *cli, const struct cli_args *args,

@@ -34,6 +34,9 @@ enum {
 /* Prints the options of a command with their help, the common ones first. */
 void cli_print_options(FILE *f, const struct cli_command *c);
 
+/* Is `word` an ACTION of `ctl`? */
+bool ctl_has_action(const char *word);
+
 /* Is `word` probably a misspelling of `known`? */
 bool cli_resembles(const char *word, const char *known);
 

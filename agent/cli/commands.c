@@ -80,7 +80,7 @@ static const struct cli_command commands[] = {
 	 "  2  the file is invalid or unreadable, or the command line is invalid\n"
 	 "  3  the check itself failed\n"},
 	{"run", RUN, 0, 0, cmd_run,
-	 .synopsis = "-c FILE [options]",
+	 .synopsis = "FILE | -c FILE [options]",
 	 .summary = "run the routes of a configuration file as an agent",
 	 .common = "config watch admin-listen health-listen",
 	 .example =
@@ -327,6 +327,12 @@ static int unknown_command(const char *name, struct kv_err *err)
 {
 	char word[SHOWN_MAX], hint[64] = "; see";
 
+	if (ctl_has_action(name)) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "unknown command '%s'; did you mean ctl %s?",
+			       name, name);
+	}
+
 	for (size_t i = KV_COUNT(commands); i-- > 0;) {
 		if (cli_resembles(name, commands[i].name)) {
 			(void)snprintf(hint, sizeof hint,
@@ -341,16 +347,44 @@ static int unknown_command(const char *name, struct kv_err *err)
 
 /* ---- usage texts -------------------------------------------------------- */
 
+#define COPYING (SYNC | INSPECT | DIFF | STORE)
+#define RUNNING (INIT | CHECK | RUN | STATUS | CTL | WAIT | HEALTH)
+#define SWITCHING (CUTOVER | FAILOVER)
+
+static void usage_group(FILE *f, const char *title, unsigned bits)
+{
+	(void)fprintf(f, "\n%s:\n", title);
+	for (size_t i = 0; i < KV_COUNT(commands); i++) {
+		if ((commands[i].bit & bits) != 0) {
+			(void)fprintf(f, "  kvmirror %-12s%s\n",
+				      commands[i].name, commands[i].summary);
+		}
+	}
+}
+
+static void usage_others(FILE *f)
+{
+	const char *before = "\nAlso: ";
+
+	for (size_t i = 0; i < KV_COUNT(commands); i++) {
+		if ((commands[i].bit & (COPYING | RUNNING | SWITCHING)) == 0) {
+			(void)fprintf(f, "%s%s", before, commands[i].name);
+			before = ", ";
+		}
+	}
+	(void)fprintf(f, "\n");
+}
+
 static void usage_all(FILE *f)
 {
 	(void)fprintf(f, "kvmirror copies keys from one key-value store to "
 			 "another and keeps the copy\nup to date.\n\n"
 			 "Example:\n  kvmirror sync zk://zk1:2181/app "
-			 "etcd://etcd1:2379/app\n\nCommands:\n");
-	for (size_t i = 0; i < KV_COUNT(commands); i++) {
-		(void)fprintf(f, "  kvmirror %-12s%s\n", commands[i].name,
-			      commands[i].summary);
-	}
+			 "etcd://etcd1:2379/app\n");
+	usage_group(f, "Copy keys", COPYING);
+	usage_group(f, "Run a mirror", RUNNING);
+	usage_group(f, "Switch stores", SWITCHING);
+	usage_others(f);
 	(void)fprintf(f, "\nA store is named by a URI: "
 			 "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"
 			 "consul://HOST:8500/PREFIX, sqlite:FILE or "
@@ -436,6 +470,8 @@ int cli_main(const struct store_registry *registry, int argc, char **argv)
 		code = cli_error(&err);
 		code = args.command->bit == HEALTH ? CLI_DIFFERENT : code;
 	} else {
+		cli.warns_of_uris =
+		    (args.command->bit & (STATUS | CONTROL)) == 0;
 		code = args.command->run(&cli, &args);
 	}
 	cli_args_clear(&args);

@@ -43,9 +43,12 @@ int cli_error(const struct kv_err *err)
 
 void cli_advise(struct kv_err *err)
 {
+	size_t n = strlen(err->text);
 	const char *advice;
 
-	if (kv_err_has(err, KV_TAG_REMEDY)) {
+	/* These errors have more precise advice already. */
+	if (kv_err_has(err, KV_TAG_REMEDY | KV_TAG_CERTIFICATE |
+				KV_TAG_LOGIN_HINT)) {
 		return;
 	}
 	switch (err->status) {
@@ -55,10 +58,6 @@ void cli_advise(struct kv_err *err)
 		    "check that the server is running and the URI is correct";
 		break;
 	case KV_DENIED:
-		/* A login does not help if the certificate was the problem. */
-		if (kv_err_has(err, KV_TAG_CERTIFICATE | KV_TAG_LOGIN_HINT)) {
-			return;
-		}
 		advice = "check the credentials and permissions";
 		break;
 	case KV_NO_SPACE:
@@ -67,7 +66,10 @@ void cli_advise(struct kv_err *err)
 	default:
 		return;
 	}
-	kv_append(err, "; %s", advice);
+	/* So has one that ends with a question. */
+	if (n == 0 || err->text[n - 1] != '?') {
+		kv_append(err, "; %s", advice);
+	}
 }
 
 int cli_complain(int code, const char *fmt, ...)

@@ -13,7 +13,6 @@
 
 #define EVERY_MS 500
 #define CLEAR "\r\033[K"
-#define TEXT_MAX 512
 
 static void show(const char *text, size_t n)
 {
@@ -89,9 +88,33 @@ void progress_hide(struct progress *p)
 	}
 }
 
+/* Makes the text fit. A longer one would go on in a second line, which CLEAR
+ * leaves. */
+static void shorten(struct progress *p, char *text)
+{
+	bool is_error =
+	    strncmp(text, PROGRESS_WAITING, strlen(PROGRESS_WAITING)) == 0;
+	size_t width = columns() - 1;
+	char whole[PROGRESS_TEXT_MAX];
+
+	(void)snprintf(whole, sizeof whole, "%s", text);
+	drop_middle(text, width);
+	if (!is_error) {
+		p->explained[0] = '\0';
+	} else if (strlen(text) > width && p->explained[0] == '\0') {
+		(void)snprintf(p->explained, sizeof p->explained, "%s", whole);
+		progress_say(p, whole);
+	}
+	if (is_error && strcmp(p->explained, whole) == 0) {
+		(void)snprintf(text, PROGRESS_TEXT_MAX,
+			       "Waiting, and still trying.");
+	}
+	progress_fit(text, width);
+}
+
 static void draw(struct progress *p)
 {
-	char text[TEXT_MAX], line[sizeof(text) + sizeof(CLEAR)];
+	char text[PROGRESS_TEXT_MAX], line[sizeof(text) + sizeof(CLEAR)];
 
 	text[0] = '\0';
 	if (!p->text(p->ctx, text, sizeof(text))) {
@@ -99,9 +122,7 @@ static void draw(struct progress *p)
 		return;
 	}
 	out_blank_controls(text);
-	drop_middle(text, columns() - 1);
-	/* A longer one would go on in a second line, which CLEAR leaves. */
-	progress_fit(text, columns() - 1);
+	shorten(p, text);
 	(void)snprintf(line, sizeof(line), CLEAR "%s", text);
 	show(line, strlen(line));
 	p->shown = true;
@@ -123,9 +144,15 @@ void progress_start(struct progress *p, struct sched *sched,
 		return;
 	}
 	p->running = true;
+	p->began_ms = sched_now(sched);
 	p->timer.fire = fire_cb;
 	log_set_sink(log_cb, p);
 	sched_timer_start(sched, &p->timer, EVERY_MS);
+}
+
+uint64_t progress_age_ms(const struct progress *p)
+{
+	return sched_now(p->sched) - p->began_ms;
 }
 
 void progress_say(struct progress *p, const char *text)

@@ -5,6 +5,11 @@
 
 #include "store/base/sched.h"
 
+/* Begins a line with an error. If such a line is too long for the terminal, it
+ * is also printed once in full, because it ends with the advice. */
+#define PROGRESS_WAITING "Waiting: "
+#define PROGRESS_TEXT_MAX 512
+
 struct progress {
 	struct sched *sched;
 	struct sched_timer timer;
@@ -12,7 +17,10 @@ struct progress {
 	bool (*text)(void *ctx, char *buf, size_t cap);
 	void *ctx;
 	bool running;
-	bool shown; /* the line is on the terminal */
+	uint64_t began_ms;
+	char
+	    explained[PROGRESS_TEXT_MAX]; /* the error printed in full, or "" */
+	bool shown;			  /* the line is on the terminal */
 };
 
 /* Is standard error a terminal? Otherwise nothing is shown. */
@@ -23,6 +31,8 @@ bool progress_has_terminal(void);
  * goes. */
 void progress_start(struct progress *p, struct sched *sched,
 		    bool (*text)(void *ctx, char *buf, size_t cap), void *ctx);
+/* The time since progress_start. */
+uint64_t progress_age_ms(const struct progress *p);
 /* Prints a line that stays. It may be called at any time, also without
  * progress_start. Bytes that do not print become blanks. */
 void progress_say(struct progress *p, const char *text);

@@ -11,6 +11,7 @@
 #include "agent/rules/reconcile.h"
 #include "state/lists.h"
 #include "store/base/job.h"
+#include "store/base/text/duration.h"
 #include "store/extra/backup.h"
 #include "store/extra/page_nodes.h"
 
@@ -51,7 +52,7 @@ struct diff {
 	uint64_t since;	 /* keys since reached() was called */
 	struct slice at; /* the last key, in `arena`; set for reached() */
 	bool can_begin;
-	struct kv_err last; /* the last error that was retried */
+	struct kv_err last; /* the error that is being retried */
 	bool closing;
 	bool merge_closed;
 	struct sched_task close_task;
@@ -91,19 +92,27 @@ static void end_ok(struct diff *d)
 static void deadline_fire(struct sched_timer *timer)
 {
 	struct diff *d = kv_container_of(timer, struct diff, deadline);
-	uint64_t idle = sched_now(d->p.sched) - d->moved_ms;
+	uint64_t idle = diff_silent_ms(d);
+	char time[DURATION_TEXT_MAX];
 	struct kv_err err = {0};
 
 	if (idle < d->p.timeout_ms) {
 		sched_timer_start(d->p.sched, timer, d->p.timeout_ms - idle);
 		return;
 	}
-	(void)kv_fail(
-	    &err, KV_TIMED_OUT, "no answer from %s%s%s for %llu ms%s%s",
-	    store_uri(d->p.source)->shown, d->p.target == NULL ? "" : " or ",
-	    d->p.target == NULL ? "" : store_uri(d->p.target)->shown,
-	    (unsigned long long)d->p.timeout_ms,
-	    d->last.text[0] == '\0' ? "" : ": ", d->last.text);
+	(void)duration_text(d->p.timeout_ms, time);
+	if (d->last.status != KV_OK) {
+		(void)kv_fail_tagged(&err, KV_TIMED_OUT, d->last.tags,
+				     "gave up after %s: %s", time,
+				     d->last.text);
+	} else {
+		(void)kv_fail(
+		    &err, KV_TIMED_OUT, "no answer from %s%s%s for %s",
+		    store_uri(d->p.source)->shown,
+		    d->p.target == NULL ? "" : " or ",
+		    d->p.target == NULL ? "" : store_uri(d->p.target)->shown,
+		    time);
+	}
 	end_diff(d, &err);
 }
 
@@ -112,6 +121,7 @@ static void note_answer(struct diff *d)
 {
 	d->moved_ms = sched_now(d->p.sched);
 	backoff_reset(&d->backoff);
+	kv_err_clear(&d->last);
 }
 
 /* An error. If it may pass, the same step is repeated after a pause; otherwise
@@ -119,13 +129,17 @@ static void note_answer(struct diff *d)
 static void retry_later(struct diff *d, const struct kv_err *err)
 {
 	enum kv_class class = kv_status_class(err->status);
+	struct kv_err advised = *err;
 
 	if ((class != KV_CLASS_RETRY && class != KV_CLASS_RESYNC) ||
 	    kv_err_has(err, KV_TAG_WENT_BACK)) {
 		end_diff(d, err);
 		return;
 	}
-	d->last = *err;
+	if (d->p.retries != NULL) {
+		d->p.retries(d->p.ctx, &advised);
+	}
+	d->last = advised;
 	sched_timer_start(d->p.sched, &d->retry,
 			  backoff_next(&d->backoff, sched_random(d->p.sched)));
 }
@@ -573,6 +587,16 @@ void diff_resume(struct diff *d)
 void diff_progress(const struct diff *d, struct merge_progress *out)
 {
 	merge_progress(d->merge, out);
+}
+
+const struct kv_err *diff_trouble(const struct diff *d)
+{
+	return &d->last;
+}
+
+uint64_t diff_silent_ms(const struct diff *d)
+{
+	return sched_now(d->p.sched) - d->moved_ms;
 }
 
 uint64_t diff_count(const struct diff *d)

@@ -86,6 +86,8 @@ struct diff_params {
 	/* Called for each difference; `entry` is valid during the call. Return
 	 * false to stop: `end` is then called with KV_OK. */
 	bool (*found)(void *ctx, const struct diff_entry *entry);
+	/* Called for an error that is retried, and may add advice to it. */
+	void (*retries)(void *ctx, struct kv_err *err);
 	/* Called once, at the end or with the error that stopped it. Do not
 	 * free the diff here; call diff_close. */
 	void (*end)(void *ctx, const struct kv_err *err);
@@ -104,6 +106,10 @@ uint64_t diff_count(const struct diff *d);
 uint64_t diff_equal(const struct diff *d);
 /* Has the source had no key so far? */
 bool diff_source_is_empty(const struct diff *d);
+/* The error that is being retried. Its status is KV_OK if there is none. */
+const struct kv_err *diff_trouble(const struct diff *d);
+/* How long no store has answered. */
+uint64_t diff_silent_ms(const struct diff *d);
 /* How far the comparison is. */
 void diff_progress(const struct diff *d, struct merge_progress *out);
 /* Is the key listed as quarantined or foreign, which explains a difference?

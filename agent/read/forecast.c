@@ -4,6 +4,7 @@
 
 #include <stdio.h>
 
+#include "agent/read/slashes.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
 #include "store/extra/backup.h"
@@ -125,6 +126,10 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 	}
 	if (!filter_skips(f->conf, p->leased) && is_renamed(f, p->key)) {
 		finding_add_key(&f->seen[FINDING_RENAMED], p->key);
+	}
+	if (f->target != NULL && !f->conf->way_back &&
+	    slashes_are_doubled(f->source, f->target, p->key)) {
+		finding_add_key(&f->seen[FINDING_DOUBLED], p->key);
 	}
 }
 

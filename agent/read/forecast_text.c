@@ -6,13 +6,15 @@
 
 #include "agent/read/excluded_files.h"
 #include "agent/read/forecast.h"
+#include "agent/read/slashes.h"
 #include "agent/write/dropped.h"
 #include "store/base/text/shown.h"
 #include "store/extra/backup.h"
 
 static bool fails(const struct forecast *f, enum finding_kind kind)
 {
-	if (f->target == NULL || kind == FINDING_EMPTY) {
+	if (f->target == NULL || kind == FINDING_EMPTY ||
+	    kind == FINDING_DOUBLED) {
 		return false;
 	}
 	if (kind == FINDING_CONFLICT) {
@@ -213,6 +215,23 @@ bool forecast_resets_revisions(const struct store *from, const struct store *to)
 	       !store_same_place(from, to);
 }
 
+static void describe_slashes(struct forecast *f)
+{
+	char text[KV_ERR_TEXT_MAX];
+
+	if (f->seen[FINDING_DOUBLED].n > 0) {
+		add_keys(f, FINDING_DOUBLED, "renamed with a second slash",
+			 is_backend(f->target, "etcd")
+			     ? "to keep the names, give both URIs the same "
+			       "raw_prefix"
+			     : "to keep the names, replace the source's "
+			       "raw_prefix with a prefix");
+	} else if (!f->conf->way_back &&
+		   slashes_differ(f->source, f->target, text, sizeof text)) {
+		add(f, FINDING_RENAMED, KV_MAX(f->keys, 1), "%s", text);
+	}
+}
+
 static void describe_changed(struct forecast *f)
 {
 	const struct state_dropped *dropped = &f->saved.dropped;
@@ -226,6 +245,7 @@ static void describe_changed(struct forecast *f)
 	describe_counters(f);
 	add_keys(f, FINDING_RENAMED, "renamed at the target",
 		 "the setting `escape` changes such names");
+	describe_slashes(f);
 	add(f, FINDING_REVISION,
 	    forecast_resets_revisions(f->source, f->target),
 	    "the revisions of the two stores are unrelated: when applications "

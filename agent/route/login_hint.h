@@ -1,13 +1,16 @@
-/* login_hint.h: explains a refused login to users who expect kvmirror to read
+/* login_hint.h: hints for users who expect kvmirror to read
  * the environment variables of `consul` or `etcdctl`. */
 #ifndef KV_LOGIN_HINT_H
 #define KV_LOGIN_HINT_H
 
 #include "store/base/status.h"
 
-/* If the store of `uri` denied access, the URI has no credentials and such a
- * variable is set, adds the URI option to use to the error text. The variable's
- * value is never shown. `uri` may be NULL. */
+/* Warns once if a Consul URI has no token although the environment has one.
+ * Consul does not refuse such a listing, but leaves keys out. `uri` may be
+ * NULL. */
+void login_hint_warn(const char *uri);
+/* If a login or a certificate was refused, adds the options that `uri` lacks
+ * although their variables are set. No value is shown. `uri` may be NULL. */
 void login_hint_add(struct kv_err *err, const char *uri);
 /* The same with the URI of the side that the error comes from. */
 void login_hint_add_side(struct kv_err *err, const char *source,

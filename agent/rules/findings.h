@@ -35,6 +35,7 @@
 	X(TOO_LARGE,    "too_large",       true) \
 	X(BAD_NAME,     "bad_name",        true) \
 	X(OCCUPIED,     "occupied",        true) \
+	X(DOUBLED,      "doubled_slash",   true) \
 	X(UNLISTED,     "unlisted",        true) \
 	X(UNREADABLE,   "unreadable",      true)
 /* clang-format on */

@@ -44,22 +44,27 @@ static void explain(struct left_out *b, struct slice first)
 			 slice_print(first, name, sizeof name));
 	size_t at = KV_MIN((size_t)n, sizeof b->text - 1);
 
-	if (store_takes_option(b->source, "raw_prefix")) {
-		n = snprintf(
-		    b->text + at, sizeof b->text - at,
-		    "to include such keys, replace the prefix in the URI "
-		    "with ?raw_prefix=%s%s",
-		    u->prefix_n > 0 ? u->prefix + 1 : "",
-		    u->prefix_n > 0 ? "/" : "");
-	} else {
+	if (!store_takes_option(b->source, "raw_prefix")) {
 		n = snprintf(b->text + at, sizeof b->text - at,
 			     "only names that begin with '/' are copied");
+	} else if (u->prefix_n > 0) {
+		n = snprintf(
+		    b->text + at, sizeof b->text - at,
+		    "to include such keys, replace the prefix with "
+		    "?raw_prefix=%s/, in both URIs if the target is etcd",
+		    u->prefix + 1);
+	} else {
+		n = snprintf(
+		    b->text + at, sizeof b->text - at,
+		    "to include such keys, add ?raw_prefix= to both URIs (the "
+		    "target must be etcd, or /x becomes //x)");
 	}
 	at = KV_MIN(at + (size_t)n, sizeof b->text - 1);
-	(void)snprintf(b->text + at, sizeof b->text - at, "%s",
-		       u->prefix_n > 0 ? ""
-				       : "; add ?prefix=/ to confirm that you "
-					 "want only the other keys");
+	(void)snprintf(
+	    b->text + at, sizeof b->text - at, "%s",
+	    u->prefix_n > 0
+		? ""
+		: "; to do without them, add ?prefix=/ to the source's URI");
 }
 
 static void clear_names(struct left_out *b)

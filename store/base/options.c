@@ -448,33 +448,64 @@ int option_bool(const struct option_row *rows, const struct option_value *given,
 	return rv;
 }
 
-/* Names an unknown option by its position, unless it resembles a known one. If
- * a password contains an '&', the rest of it looks like the name of an option.
- */
-static int fail_unknown(const struct option_row *rows, const char *name,
-			size_t at, struct kv_err *err)
+/* How unlike a known option is this name? SIZE_MAX: they have nothing in
+ * common. Other clients have names such as cacert, timeout and tls_key. */
+static size_t unlikeness(const char *name, const char *known)
 {
-	char list[320] = "";
-	char word[SHOWN_MAX + 8];
-	size_t n = 0;
-	int got;
+	enum { SAME_START = 100, SAME_END };
+	size_t n = strlen(name), k = strlen(known), common = KV_MIN(n, k);
+	size_t typos = shown_typos(name, known);
 
-	(void)snprintf(word, sizeof word,
-		       "option number %zu (not counting prefix)", at + 1);
-	for (; rows != NULL && rows->name != NULL; rows++) {
-		if (shown_name(name, rows->name)) {
-			(void)snprintf(word, sizeof word, "option '%s'", name);
-		}
-		got = snprintf(list + n, sizeof list - n, "%s%s",
-			       n == 0 ? "" : ", ", rows->name);
-		if (got < 0 || (size_t)got >= sizeof list - n) {
-			break;
-		}
-		n += (size_t)got;
+	if (typos != SIZE_MAX || common < 2) {
+		return typos;
 	}
-	return kv_fail(err, KV_BAD_ARGUMENT,
-		       "%s is not known; the options are: prefix%s%s", word,
-		       n == 0 ? "" : ", ", list);
+	if (strncasecmp(name, known, common) == 0) {
+		return SAME_START;
+	}
+	return strcasecmp(name + n - common, known + k - common) == 0
+		   ? SAME_END
+		   : SIZE_MAX;
+}
+
+static const char *closest_option(const struct option_row *rows,
+				  const char *name)
+{
+	const char *closest = "prefix";
+	size_t least = unlikeness(name, closest);
+
+	for (; rows != NULL && rows->name != NULL; rows++) {
+		if (unlikeness(name, rows->name) < least) {
+			closest = rows->name;
+			least = unlikeness(name, closest);
+		}
+	}
+	return least == SIZE_MAX ? NULL : closest;
+}
+
+/* Does not repeat the name: if a password contains an '&', the rest of it looks
+ * like an option. `previous` is the option before it, or NULL. */
+static int fail_unknown(const struct option_row *rows, const char *name,
+			const char *previous, struct kv_err *err)
+{
+	const char *closest = closest_option(rows, name);
+	struct kv_err list;
+
+	/* It is another backend's option, and `prefix` would not replace it. */
+	if (strcmp(name, "raw_prefix") == 0) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "this kind of store has no option raw_prefix");
+	}
+	if (closest != NULL) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "unknown option; did you mean %s?", closest);
+	}
+	(void)kv_fail(&list, KV_BAD_ARGUMENT, "the options are: prefix");
+	for (; rows != NULL && rows->name != NULL; rows++) {
+		kv_append(&list, ", %s", rows->name);
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT, "unknown option%s%s; %s",
+		       previous == NULL ? "" : " after ",
+		       previous == NULL ? "" : previous, list.text);
 }
 
 static int check_one(const struct option_row *rows,
@@ -513,13 +544,15 @@ int options_check(const struct option_row *rows,
 	int rv;
 
 	for (i = 0; i < n; i++) {
+		const char *previous = i == 0 ? NULL : given[i - 1].name;
+
 		if (find_given(given, i, given[i].name) != NULL) {
 			return kv_fail(err, KV_BAD_ARGUMENT,
 				       "option %s is given twice",
 				       given[i].name);
 		}
 		rv = find_row(rows, given[i].name) == NULL
-			 ? fail_unknown(rows, given[i].name, i, err)
+			 ? fail_unknown(rows, given[i].name, previous, err)
 			 : check_one(rows, &given[i], err);
 		if (rv != KV_OK) {
 			return rv;

@@ -70,7 +70,7 @@ const char *option_chosen(const struct option_row *rows,
 
 /* Checks the options of a URI: each is in the table, has a value of its type
  * and is given once, and secrets are given as env:, file: or cred:. The error
- * names the wrong option and lists the known ones. Outside of a service that
+ * suggests a known option, or lists them. Outside of a service that
  * gets credentials, of cred: only the form is checked. */
 int options_check(const struct option_row *rows,
 		  const struct option_value *given, size_t n,

@@ -265,6 +265,8 @@ int servers_unreachable(const struct servers *s, const char *who,
 			struct kv_err *err)
 {
 	char text[KV_ERR_TEXT_MAX];
+	/* These tags are kept if all errors have them. */
+	unsigned tags = KV_TAG_CERTIFICATE | KV_TAG_REMEDY;
 	int status = KV_OK;
 	size_t i, n = 0;
 
@@ -281,6 +283,7 @@ int servers_unreachable(const struct servers *s, const char *who,
 		}
 		n += (size_t)snprintf(text + n, sizeof text - n, "%s%s",
 				      n == 0 ? "" : "; ", e->text);
+		tags &= e->tags;
 		status = status == KV_OK || status == e->status
 			     ? e->status
 			     : KV_NOT_REACHABLE;
@@ -290,6 +293,9 @@ int servers_unreachable(const struct servers *s, const char *who,
 			       "%s: no server answered in time (%s:%s%s)", who,
 			       s->all[0].host, s->all[0].port,
 			       s->n > 1 ? ", ..." : "");
+	}
+	if (tags != 0) { /* the text says what to change */
+		return kv_fail_tagged(err, status, tags, "%s: %s", who, text);
 	}
 	return kv_fail(err, status, "%s: no server can be used: %s", who, text);
 }

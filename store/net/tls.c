@@ -3,10 +3,12 @@
 #include "store/net/tls.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <limits.h>
 #include <openssl/err.h>
 #include <openssl/ssl.h>
 #include <openssl/x509v3.h>
+#include <unistd.h>
 
 #include "store/base/text/shown.h"
 
@@ -38,6 +40,33 @@ static int no_passphrase(char *buf KV_UNUSED, int size KV_UNUSED,
 	return -1;
 }
 
+/* The error for the file of an option, from which OpenSSL could not load
+ * `content`. */
+static int fail_file(const char *option, const char *path, const char *content,
+		     struct kv_err *err)
+{
+	const char *why = complaint();
+	const char *shown = shown_path(path);
+	int error = access(path, R_OK) == 0 ? 0 : errno;
+
+	if (error == ENOENT && shown != path) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the %s file does not exist", option);
+	}
+	if (error == ENOENT) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the %s file does not exist: %s", option, shown);
+	}
+	if (error != 0) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "cannot read the %s file %s: %s", option, shown,
+			       strerror(error));
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "option %s: %s contains no usable %s (%s)", option,
+		       shown, content, why);
+}
+
 static int load_ca(SSL_CTX *ctx, const struct tls_config *c, struct kv_err *err)
 {
 	if (c->ca == NULL) {
@@ -50,10 +79,7 @@ static int load_ca(SSL_CTX *ctx, const struct tls_config *c, struct kv_err *err)
 		return KV_OK;
 	}
 	if (SSL_CTX_load_verify_locations(ctx, c->ca, NULL) != 1) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "option ca: %s contains no usable CA certificate (%s)",
-		    shown_path(c->ca), complaint());
+		return fail_file("ca", c->ca, "CA certificate", err);
 	}
 	return KV_OK;
 }
@@ -67,16 +93,11 @@ static int load_pair(SSL_CTX *ctx, const struct tls_config *c,
 		return KV_OK;
 	}
 	if (SSL_CTX_use_certificate_chain_file(ctx, c->cert) != 1) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "option cert: %s contains no usable certificate (%s)",
-		    shown_path(c->cert), complaint());
+		return fail_file("cert", c->cert, "certificate", err);
 	}
 	if (SSL_CTX_use_PrivateKey_file(ctx, key, SSL_FILETYPE_PEM) != 1) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "option key: %s contains no usable private key for %s (%s)",
-		    shown_path(key), shown_path(c->cert), complaint());
+		return fail_file("key", key, "private key for the certificate",
+				 err);
 	}
 	return KV_OK;
 }
@@ -254,8 +275,8 @@ static int session_err(struct tls *t, int ssl_error, struct kv_err *err)
 		    X509_verify_cert_error_string(verify));
 	}
 	if (ERR_GET_REASON(e) == SSL_R_WRONG_VERSION_NUMBER) {
-		hint = ": is it a clear text port (a scheme that ends in s "
-		       "uses TLS)?";
+		tags |= KV_TAG_REMEDY;
+		hint = "; " TLS_CLEAR_TEXT_ADVICE;
 	} else if (ERR_GET_REASON(e) > SSL_AD_REASON_OFFSET) {
 		tags |= KV_TAG_CERTIFICATE;
 		hint = t->has_cert ? ": does it accept our client certificate?"

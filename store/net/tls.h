@@ -13,6 +13,9 @@
 #include "store/base/slice.h"
 #include "store/base/status.h"
 
+#define TLS_CLEAR_TEXT_ADVICE \
+	"if it is a clear text port, remove the final s from the scheme"
+
 /* All strings may be NULL. */
 struct tls_config {
 	char *ca;	   /* PEM file of trusted CAs; NULL: the system's */

@@ -227,13 +227,17 @@ static void end_of_stream(struct wire *w, ssize_t nread)
 {
 	struct kv_err err;
 
-	(void)kv_fail(&err, KV_NOT_REACHABLE, "%s:%s: %s%s", w->host, w->port,
-		      nread == UV_EOF ? "the server closed the connection"
-				      : uv_strerror((int)nread),
-		      w->phase == HANDSHAKE
-			  ? " in the TLS handshake: is it a clear text port (a "
-			    "scheme that ends in s uses TLS)?"
-			  : "");
+	if (w->phase == HANDSHAKE) {
+		(void)kv_fail_tagged(
+		    &err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+		    "%s:%s ended the TLS handshake; " TLS_CLEAR_TEXT_ADVICE,
+		    w->host, w->port);
+	} else {
+		(void)kv_fail(
+		    &err, KV_NOT_REACHABLE, "%s:%s: %s", w->host, w->port,
+		    nread == UV_EOF ? "the server closed the connection"
+				    : uv_strerror((int)nread));
+	}
 	go_down(w, &err);
 }
 

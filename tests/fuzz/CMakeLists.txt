@@ -74,13 +74,13 @@ fuzz_test(fuzz_zk_conn ${FUZZ_RUNS} ${BASE} store/base/sched.c
   store/zookeeper/client/zk_conn_receive.c store/zookeeper/client/zk_conn_auth.c)
 fuzz_test(fuzz_glob ${FUZZ_RUNS} ${BASE} store/base/text/shown.c conf/glob.c
   agent/rules/filter.c)
-fuzz_test(fuzz_uri ${FUZZ_RUNS} ${BASE} store/uri.c)
+fuzz_test(fuzz_uri ${FUZZ_RUNS} ${BASE} store/uri.c store/base/text/no_scheme.c)
 fuzz_test(fuzz_options 20000 ${BASE} store/base/options.c store/base/text/duration.c
   store/base/text/shown.c)
 # libyaml is not seen by the fuzzer, and slow.
 fuzz_test(fuzz_conf 5000 ${BASE} conf/conf.c conf/conf_route.c conf/settings.c conf/glob.c
   conf/expand.c conf/listen.c conf/load.c conf/mistakes.c conf/tree.c
-  conf/lint.c conf/suggest.c store/base/files/path.c
+  conf/lint.c conf/suggest.c store/base/files/path.c store/base/text/no_scheme.c
   store/base/text/duration.c store/base/text/shell_word.c store/base/text/shown.c -lyaml)
 fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.c -ljansson)
 fuzz_test(fuzz_consul_txn ${FUZZ_RUNS} ${BASE} store/consul/client/consul_txn.c

@@ -18,19 +18,20 @@
 #include "agent/cli/state_path.h"
 #include "agent/cli/store/store_print.h"
 #include "agent/cli/summary.h"
+#include "agent/cli/waiting.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/ha/journal_load.h"
 #include "agent/process/host.h"
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
 #include "agent/read/excluded_files.h"
+#include "agent/report/no_route.h"
 #include "agent/route/login_hint.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/no_keys.h"
 #include "agent/survey/survey.h"
 #include "agent/upkeep/left_out.h"
 #include "state/summary.h"
-#include "store/base/text/shown.h"
 
 struct job {
 	const struct cli *cli;
@@ -151,6 +152,14 @@ static void signal_cb(void *ctx, int signum)
 	}
 }
 
+static void retries_cb(void *ctx, struct kv_err *err)
+{
+	const struct job *j = ctx;
+
+	login_hint_add_side(err, j->conf->source, j->conf->target);
+	waiting_log(diff_trouble(j->diff), err);
+}
+
 static bool text_cb(void *ctx, char *buf, size_t cap)
 {
 	struct job *j = ctx;
@@ -160,6 +169,10 @@ static bool text_cb(void *ctx, char *buf, size_t cap)
 
 	if (j->diff == NULL) {
 		return false;
+	}
+	if (waiting_line(diff_trouble(j->diff), diff_silent_ms(j->diff),
+			 j->source, j->target, buf, cap)) {
+		return true;
 	}
 	diff_progress(j->diff, &m);
 	p.keys = m.keys;
@@ -342,6 +355,7 @@ static int open_all(struct job *j)
 				 .route = j->route,
 				 .timeout_ms = j->args->timeout_ms,
 				 .found = found_cb,
+				 .retries = retries_cb,
 				 .end = end_cb,
 				 .ctx = j};
 	j->diff = diff_open(&p);
@@ -643,7 +657,6 @@ static int add_way_back(struct job *j, struct conf *conf, const char *name)
 
 static int run_routes(struct job *base, struct conf *conf, const char *only)
 {
-	char word[SHOWN_MAX];
 	int worst = CLI_OK;
 	bool found = false;
 	size_t i;
@@ -668,8 +681,8 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 		worst = KV_MAX(worst, code);
 	}
 	if (!found) {
-		return cli_complain(CLI_USAGE, "%s: no route named %s",
-				    base->args->conf, shown_word(only, word));
+		(void)no_route_in_conf(conf, only, &base->err);
+		return cli_error(&base->err);
 	}
 	return worst;
 }

@@ -8,6 +8,7 @@
 #include "agent/cli/copy/inspect_show.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
+#include "agent/cli/waiting.h"
 #include "agent/process/empty_store.h"
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
@@ -85,6 +86,15 @@ static void end_cb(void *ctx, const struct kv_err *err)
 	}
 }
 
+static void retries_cb(void *ctx, struct kv_err *err)
+{
+	const struct inspect *in = ctx;
+
+	login_hint_add_side(err, in->args->route.source,
+			    in->args->route.target);
+	waiting_log(diff_trouble(in->diff), err);
+}
+
 static bool text_cb(void *ctx, char *buf, size_t cap)
 {
 	const struct inspect *in = ctx;
@@ -92,6 +102,10 @@ static bool text_cb(void *ctx, char *buf, size_t cap)
 	struct merge_progress m;
 	char text[SUMMARY_MAX];
 
+	if (waiting_line(diff_trouble(in->diff), diff_silent_ms(in->diff),
+			 in->source, in->target, buf, cap)) {
+		return true;
+	}
 	diff_progress(in->diff, &m);
 	p = (struct copy_progress){
 	    .keys = m.keys,
@@ -126,6 +140,7 @@ static void start(struct inspect *in)
 					    .state = in->scratch,
 					    .timeout_ms = in->args->timeout_ms,
 					    .forecast = in->forecast,
+					    .retries = retries_cb,
 					    .end = end_cb,
 					    .ctx = in});
 	progress_start(&in->progress, in->loop.sched, text_cb, in);

@@ -10,6 +10,7 @@
 #include <unistd.h>
 
 #include "agent/cli/admin_client.h"
+#include "agent/cli/cli_int.h"
 #include "agent/cli/ctl/ctl_reload.h"
 #include "agent/cli/ctl/ctl_show.h"
 #include "agent/cli/ctl/ctl_verify.h"
@@ -49,6 +50,11 @@ static const struct order *find_order(const char *word)
 		}
 	}
 	return NULL;
+}
+
+bool ctl_has_action(const char *word)
+{
+	return find_order(word) != NULL;
 }
 
 static int check_args(const struct cli_args *a, const struct order *order,

@@ -14,6 +14,7 @@
 
 #include "agent/cli/state_path.h"
 #include "agent/cli/status/status_members.h"
+#include "agent/report/no_route.h"
 #include "agent/report/report.h"
 #include "conf/suggest.h"
 #include "state/state.h"
@@ -290,10 +291,7 @@ static bool may_be_configured(const struct conf *conf, const char *name)
 
 int status_no_route(struct status *s)
 {
-	char shown[SHOWN_MAX];
-
-	return kv_fail(&s->err, KV_BAD_ARGUMENT, "%s: no route named %s",
-		       s->args->conf, shown_word(s->only, shown));
+	return no_route_in_conf(s->conf, s->only, &s->err);
 }
 
 /* The configuration file is wrong. If an agent still runs with the older one,

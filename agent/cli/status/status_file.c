@@ -11,10 +11,10 @@
 #include <stdlib.h>
 
 #include "agent/cli/status/status_int.h"
+#include "agent/report/no_route.h"
 #include "agent/report/overview.h"
 #include "agent/report/report.h"
 #include "agent/write/key_table.h"
-#include "store/base/text/shown.h"
 
 /* An agent that does not answer must not keep anybody waiting. */
 #define ASK_MS 5000
@@ -333,7 +333,6 @@ static int show_all(struct file *f)
 {
 	struct status *s = f->s;
 	bool found = false;
-	char word[SHOWN_MAX];
 	int status = KV_OK;
 
 	for (size_t i = 0; i < f->saved.n && status == KV_OK; i++) {
@@ -349,9 +348,17 @@ static int show_all(struct file *f)
 		return status;
 	}
 	if (s->only != NULL) {
-		return kv_fail(&s->err, KV_BAD_ARGUMENT,
-			       "%s: no route named %s", f->saved.path,
-			       shown_word(s->only, word));
+		struct no_route known = {.wanted = s->only};
+
+		for (size_t i = 0; i < f->saved.n; i++) {
+			const char *name = f->saved.routes[i].name;
+
+			if (strstr(name, STATE_CUT_FORMER) == NULL) {
+				no_route_add(&known, name);
+			}
+		}
+		(void)no_route_fail(&known, &s->err);
+		return kv_wrap(&s->err, "%s", f->saved.path);
 	}
 	if (!s->args->json && status_is_plain(s)) {
 		out_text(&s->out, "%s: no route has run with this file yet\n",

@@ -5,8 +5,8 @@
  *     --key ---> GET /api/v1/routes/ROUTE/key?key=KEY
  */
 #include "agent/cli/status/status_int.h"
+#include "agent/report/no_route.h"
 #include "agent/report/overview.h"
-#include "store/base/text/shown.h"
 
 /* Asks for a path, and frees it. */
 static int get(struct status *s, struct admin_client *c, char *path,
@@ -112,7 +112,7 @@ static int show_routes(struct status *s, struct admin_client *c,
 		       const json_t *routes)
 {
 	bool found = s->only == NULL;
-	char word[SHOWN_MAX];
+	struct no_route known = {.wanted = s->only};
 	json_t *route;
 	size_t i;
 
@@ -125,15 +125,14 @@ static int show_routes(struct status *s, struct admin_client *c,
 		if (name != NULL && status_wants(s, name)) {
 			found = true;
 			status = show_route(s, c, routes, route);
+		} else if (name != NULL) {
+			no_route_add(&known, name);
 		}
 		if (status != KV_OK) {
 			return status;
 		}
 	}
-	return found
-		   ? KV_OK
-		   : kv_fail(&s->err, KV_BAD_ARGUMENT, "%s: no route named %s",
-			     c->where, shown_word(s->only, word));
+	return found ? KV_OK : no_route_fail(&known, &s->err);
 }
 
 int status_show_remote(struct status *s)

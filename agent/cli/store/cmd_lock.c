@@ -18,7 +18,9 @@
 #include <unistd.h>
 
 #include "agent/cli/cli.h"
+#include "agent/cli/progress.h"
 #include "agent/cli/store/supervisor.h"
+#include "agent/cli/waiting.h"
 #include "agent/process/loop.h"
 #include "agent/route/login_hint.h"
 #include "agent/rules/backoff.h"
@@ -39,8 +41,9 @@ struct locker {
 	uint64_t deadline_ms;
 	struct sched_timer limit;
 	struct patience patience;
-	struct kv_err last; /* why the last attempt failed */
-	uint64_t asked_ms;  /* when the last attempt began */
+	struct progress progress; /* runs until the first answer */
+	struct kv_err last;	  /* why the last attempt failed */
+	uint64_t asked_ms;	  /* when the last attempt began */
 	bool waits;   /* the lock is taken: the next attempt waits for it */
 	bool waiting; /* store_lock has not called back yet */
 	bool running; /* the command runs */
@@ -54,6 +57,7 @@ struct locker {
 static void end_command(struct locker *k, int code)
 {
 	k->code = code;
+	progress_stop(&k->progress);
 	sched_timer_stop(&k->retry);
 	sched_timer_stop(&k->limit);
 	supervisor_close(&k->supervisor);
@@ -64,6 +68,7 @@ static void end_error(struct locker *k, const struct kv_err *err)
 {
 	struct kv_err told = *err;
 
+	progress_stop(&k->progress);
 	(void)kv_wrap(&told, "store lock");
 	if (err->status == KV_CANNOT_LOCK || err->status == KV_KEY_EXISTS) {
 		end_command(k, cli_complain(CLI_DIFFERENT, "%s", told.text));
@@ -117,6 +122,7 @@ static void give_back(struct locker *k)
 static void stop_waiting(struct locker *k)
 {
 	k->stopped = true;
+	progress_stop(&k->progress);
 	if (k->waiting) {
 		store_cancel(&k->lock.req);
 	} else if (sched_timer_running(&k->retry)) {
@@ -202,6 +208,7 @@ static void start_limit(struct locker *k)
 
 static void failed(struct locker *k, const struct kv_err *err)
 {
+	struct kv_err previous = k->last;
 	uint64_t now = sched_now(k->loop.sched);
 
 	if (k->stopped) {
@@ -210,12 +217,14 @@ static void failed(struct locker *k, const struct kv_err *err)
 	}
 	if (err->status != KV_CANCELED) {
 		k->last = *err;
+		login_hint_add(&k->last, k->args->args[1]);
 	}
 	if (k->deadline_ms != 0 && time_left(k) == 0) {
 		end_late(k);
 		return;
 	}
 	if (err->status == KV_CANNOT_LOCK && !k->args->try_only) {
+		progress_stop(&k->progress);
 		if (!k->waits) {
 			LOG_INFO("waiting for a lock",
 				 LOG_S("reason", err->text));
@@ -233,6 +242,7 @@ static void failed(struct locker *k, const struct kv_err *err)
 		end_error(k, err);
 		return;
 	}
+	waiting_log(&previous, &k->last);
 	start_limit(k);
 	sched_timer_start(
 	    k->loop.sched, &k->retry,
@@ -248,6 +258,7 @@ static void lock_cb(struct store_lock_req *req)
 		failed(k, &req->err);
 		return;
 	}
+	progress_stop(&k->progress);
 	sched_timer_stop(&k->limit);
 	if (k->stopped) {
 		k->code = CLI_FAILED;
@@ -283,6 +294,14 @@ static void try_lock(struct locker *k)
 		return;
 	}
 	k->waiting = true;
+}
+
+static bool text_cb(void *ctx, char *buf, size_t cap)
+{
+	const struct locker *k = ctx;
+
+	return waiting_line(&k->last, progress_age_ms(&k->progress), k->store,
+			    NULL, buf, cap);
 }
 
 static void retry_fire(struct sched_timer *t)
@@ -368,6 +387,7 @@ static int start(struct locker *k, const struct cli *cli, struct kv_err *err)
 	(void)gethostname(host, sizeof host - 1);
 	(void)snprintf(k->value, sizeof k->value, "%s %ld", host,
 		       (long)getpid());
+	progress_start(&k->progress, k->loop.sched, text_cb, k);
 	k->retry.fire = retry_fire;
 	k->limit.fire = limit_fire;
 	if (k->args->timeout_given) {

@@ -12,13 +12,16 @@
 
 #include "agent/cli/cli.h"
 #include "agent/cli/out.h"
+#include "agent/cli/progress.h"
 #include "agent/cli/store/store_args.h"
 #include "agent/cli/store/store_export.h"
 #include "agent/cli/store/store_print.h"
+#include "agent/cli/waiting.h"
 #include "agent/process/loop.h"
 #include "agent/route/login_hint.h"
 #include "agent/rules/backoff.h"
 #include "agent/upkeep/left_out.h"
+#include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
 #include "store/extra/paging.h"
 
@@ -73,7 +76,8 @@ struct call {
 	struct backoff backoff;
 	struct sched_timer retry;
 	struct sched_timer deadline;
-	struct kv_err last; /* the last failure */
+	struct kv_err last;	  /* the last failure */
+	struct progress progress; /* runs until the first answer */
 	bool timed_out;
 	bool stopped; /* by a signal */
 	bool ended;
@@ -86,6 +90,7 @@ static void end_call(struct call *c, int code)
 {
 	PRE(!c->ended);
 	c->ended = true;
+	progress_stop(&c->progress);
 	c->code = code;
 	sched_timer_stop(&c->retry);
 	sched_timer_stop(&c->deadline);
@@ -100,6 +105,7 @@ static void end_failed(struct call *c, const struct kv_err *err)
 {
 	struct kv_err told = *err;
 
+	progress_stop(&c->progress);
 	(void)kv_wrap(&told, "store %s", c->row->name);
 	if (err->status == KV_KEY_NOT_FOUND) {
 		end_call(c, cli_complain(CLI_DIFFERENT, "%s", told.text));
@@ -112,15 +118,19 @@ static void end_failed(struct call *c, const struct kv_err *err)
 
 static void end_timed_out(struct call *c)
 {
+	char time[DURATION_TEXT_MAX];
 	struct kv_err err = {0};
 
-	(void)kv_fail(&err, KV_TIMED_OUT,
-		      "store %s: no answer from %s within %" PRIu64 " ms%s%s",
-		      c->row->name, store_uri(c->store)->shown,
-		      c->args->timeout_ms, c->last.text[0] == '\0' ? "" : ": ",
-		      c->last.text);
-	cli_advise(&err);
-	end_call(c, cli_error(&err));
+	(void)duration_text(c->args->timeout_ms, time);
+	if (c->last.status != KV_OK) {
+		(void)kv_fail_tagged(&err, KV_TIMED_OUT, c->last.tags,
+				     "gave up after %s: %s", time,
+				     c->last.text);
+	} else {
+		(void)kv_fail(&err, KV_TIMED_OUT, "no answer from %s for %s",
+			      store_uri(c->store)->shown, time);
+	}
+	end_failed(c, &err);
 }
 
 /* Is it an error that may pass by itself? */
@@ -187,7 +197,11 @@ static void failed(struct call *c, const struct kv_err *err)
 		/* A watch that has printed changes would miss some. */
 		end_failed(c, err);
 	} else {
-		c->last = *err;
+		struct kv_err hinted = *err;
+
+		login_hint_add(&hinted, c->args->args[1]);
+		waiting_log(&c->last, &hinted);
+		c->last = hinted;
 		retry_later(c);
 	}
 }
@@ -225,9 +239,21 @@ static void submit(struct call *c)
 }
 
 /* The outstanding request has called back. */
-static void answered(struct call *c)
+static void answered(struct call *c, const struct kv_err *err)
 {
 	c->outstanding = NULL;
+	if (!is_passing(err->status)) {
+		progress_stop(&c->progress);
+	}
+}
+
+static bool text_cb(void *ctx, char *buf, size_t cap)
+{
+	const struct call *c = ctx;
+
+	return c->single.deleted == 0 &&
+	       waiting_line(&c->last, progress_age_ms(&c->progress), c->store,
+			    NULL, buf, cap);
 }
 
 /* ---- printing ------------------------------------------------------------ */
@@ -294,7 +320,7 @@ static void single_cb(struct store_single *req)
 	struct call *c = kv_container_of(req, struct call, single);
 	bool missing;
 
-	answered(c);
+	answered(c, &req->err);
 	if (req->err.status != KV_OK) {
 		failed(c, &req->err);
 		return;
@@ -370,7 +396,7 @@ static void left_out_cb(struct left_out *b)
 {
 	struct call *c = kv_container_of(b, struct call, left_out);
 
-	answered(c);
+	answered(c, &b->scan.err);
 	if (b->names > 0) {
 		out_flush(&c->out);
 		(void)cli_complain(CLI_OK, "store %s: %s", c->row->name,
@@ -403,7 +429,7 @@ static void scan_cb(struct store_scan *req)
 	bool more, absent;
 	size_t i;
 
-	answered(c);
+	answered(c, &req->err);
 	if (req->err.status == KV_KEY_NOT_FOUND && !c->timed_out) {
 		if (!try_other_name(c)) {
 			find_left_out(c, true);
@@ -492,7 +518,7 @@ static void next_cb(struct store_next *req)
 	struct call *c = kv_container_of(req, struct call, next);
 	bool more;
 
-	answered(c);
+	answered(c, &req->err);
 	if (c->ended) {
 		return;
 	}
@@ -626,6 +652,8 @@ static int start(struct call *c, const struct cli *cli, struct kv_err *err)
 		    status == KV_KEY_NOT_FOUND ? KV_BAD_ARGUMENT : err->status;
 		return kv_wrap(err, "store %s", c->row->name);
 	}
+	login_hint_warn(c->args->args[1]);
+	progress_start(&c->progress, c->loop.sched, text_cb, c);
 	c->retry.fire = retry_fire;
 	c->deadline.fire = deadline_fire;
 	sched_timer_start(c->loop.sched, &c->deadline, c->args->timeout_ms);

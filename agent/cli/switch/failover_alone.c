@@ -6,9 +6,9 @@
 #include "agent/cli/switch/failover.h"
 #include "agent/process/ha/journal_load.h"
 #include "agent/process/host.h"
+#include "agent/report/no_route.h"
 #include "agent/report/report.h"
 #include "store/base/options.h"
-#include "store/base/text/shown.h"
 
 #define POLL_MS 20
 #define JOURNAL_MS 10000
@@ -152,7 +152,6 @@ static int begin(struct alone *x, struct conf *conf,
 		 const struct cutover_order *order, struct kv_err *err)
 {
 	struct agent_route *r;
-	char word[SHOWN_MAX];
 	int status = agent_add_ways_back(x->host.agent, conf, err);
 
 	for (size_t i = 0; status == KV_OK && i < conf->n_routes; i++) {
@@ -160,9 +159,7 @@ static int begin(struct alone *x, struct conf *conf,
 	}
 	r = agent_find(x->host.agent, x->name);
 	if (status == KV_OK && r == NULL) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "the configuration has no route named %s",
-			       shown_word(x->name, word));
+		return no_route_in_agent(x->host.agent, x->name, err);
 	}
 	if (status == KV_OK && x->has_ha && order->kind == CUTOVER_FAILOVER) {
 		load_journal(x, r, order->back);

@@ -83,7 +83,7 @@ static void note(struct fitness_tree *t, struct finding *f,
 	bool was_known = f->is_known;
 
 	if (err.status != KV_OK) {
-		login_hint_add(&err, store_uri(t->store)->shown);
+		login_hint_add(&err, store_uri(t->store)->text);
 		count_blame(&err, COUNT_SOURCE);
 	}
 	if (!finding_set(f, &err, t->login->sched)) {

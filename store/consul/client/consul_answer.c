@@ -127,6 +127,11 @@ int http_check(struct http_call *call, bool empty_ok)
 		    "namespace and partition from the URI",
 		    c->bases[c->cur]);
 	}
+	if (call->code == 400 && says(call, "HTTPS")) {
+		return kv_fail(&call->err, KV_BROKEN,
+			       "consul: %s uses TLS; write consuls://",
+			       c->bases[c->cur]);
+	}
 	if (http_is_limited(call)) {
 		return kv_fail(
 		    &call->err, KV_NOT_REACHABLE,

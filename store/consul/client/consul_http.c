@@ -487,6 +487,7 @@ static void translate(struct http_call *call, CURLcode rc)
 	    call->why[0] != '\0' ? call->why : curl_easy_strerror(rc);
 	const char *hint = "";
 	int status = KV_NOT_REACHABLE;
+	unsigned tags = 0;
 
 	if (call->wrong_epoch) {
 		fail_epoch(call);
@@ -505,17 +506,26 @@ static void translate(struct http_call *call, CURLcode rc)
 		status = KV_NO_MEMORY;
 	} else if (is_trust(rc)) {
 		status = KV_DENIED;
+		tags = KV_TAG_CERTIFICATE;
 		hint = " (the server's certificate: options ca and "
 		       "server_name)";
+	} else if (strstr(why, "alert") != NULL &&
+		   strstr(why, "certificate") != NULL) {
+		/* curl has no code for the alerts of TLS. */
+		tags = KV_TAG_CERTIFICATE;
+		hint = " (options cert and key)";
+	} else if (rc == CURLE_SSL_CONNECT_ERROR &&
+		   strstr(why, "wrong version") != NULL) {
+		tags = KV_TAG_REMEDY;
+		why = "this port does not use TLS; write consul://";
 	} else if (rc == CURLE_OPERATION_TIMEDOUT) {
 		status = KV_TIMED_OUT;
 	} else if (rc == CURLE_SEND_ERROR) {
 		/* curl may say no more than "select/poll returned error". */
 		hint = " (the connection was lost)";
 	}
-	(void)kv_fail_tagged(&call->err, status,
-			     is_trust(rc) ? KV_TAG_CERTIFICATE : 0,
-			     "consul: %s: %s%s", c->bases[c->cur], why, hint);
+	(void)kv_fail_tagged(&call->err, status, tags, "consul: %s: %s%s",
+			     c->bases[c->cur], why, hint);
 }
 
 /* When a write may have reached the server, and there is no answer, nobody

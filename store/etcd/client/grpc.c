@@ -132,12 +132,14 @@ static void nghttp2_trouble(struct grpc *g, int code)
 
 	if (code == NGHTTP2_ERR_NOMEM) {
 		(void)kv_fail(&err, KV_NO_MEMORY, "no memory for HTTP/2");
+	} else if (!g->up) {
+		(void)kv_fail_tagged(&err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+				     "%s does not speak HTTP/2; use etcd's "
+				     "client port, and etcds:// for TLS",
+				     g->authority);
 	} else {
-		(void)kv_fail(&err, KV_NOT_REACHABLE, "%s: HTTP/2: %s%s",
-			      g->authority, nghttp2_strerror(code),
-			      g->up ? ""
-				    : " (is it an etcd client port, and is "
-				      "TLS on, etcds://, where it should be?)");
+		(void)kv_fail(&err, KV_NOT_REACHABLE, "%s: HTTP/2: %s",
+			      g->authority, nghttp2_strerror(code));
 	}
 	grpc_note_trouble(g, &err);
 }
@@ -474,11 +476,10 @@ static void wire_down_cb(void *ctx, const struct kv_err *why)
 					 "certificate (options cert and key)?");
 	} else if (g->wire_up && !g->up && !g->heard_any &&
 		   strcmp(g->scheme, "http") == 0) {
-		(void)kv_fail(&err, err.status,
-			      "%s before it spoke HTTP/2: is it an etcd client "
-			      "port, and is TLS on (etcds://) where it should "
-			      "be?",
-			      why->text);
+		(void)kv_fail_tagged(
+		    &err, err.status, KV_TAG_REMEDY,
+		    "%s closed the connection; if it uses TLS, write etcds://",
+		    g->authority);
 	}
 	go_down(g, &err);
 }

@@ -264,12 +264,12 @@ static void explain_handshake(struct zk_conn *c, struct kv_err *err)
 			      err->text, (uint64_t)c->last_zxid);
 		return;
 	}
-	(void)kv_fail(
-	    err, KV_NOT_REACHABLE,
-	    "%s, in the handshake: check that the server has a quorum and "
-	    "accepts more connections, that this is a ZooKeeper client port, "
-	    "and whether it needs TLS (zks://)",
-	    err->text);
+	(void)kv_fail_tagged(
+	    err, KV_NOT_REACHABLE, KV_TAG_REMEDY,
+	    "%s closed the connection in the handshake; %scheck the port, the "
+	    "quorum and maxClientCnxns",
+	    c->server,
+	    c->over_tls ? "" : "if it uses TLS, write zks://, or else ");
 }
 
 static void wire_down_cb(void *ctx, const struct kv_err *why)

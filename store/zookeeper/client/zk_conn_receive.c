@@ -178,8 +178,9 @@ static void down_too_big(struct zk_conn *c)
 	struct kv_err err;
 
 	if (c->phase != ZK_UP) {
-		zk_conn_bad_data(
-		    c, "this is not a ZooKeeper server: is it a client port?");
+		zk_conn_bad_data(c,
+				 "this is not a ZooKeeper server: is it a "
+				 "client port? If it uses TLS, write zks://");
 		return;
 	}
 	(void)kv_fail(&err, KV_NOT_REACHABLE,

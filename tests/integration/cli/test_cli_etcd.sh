@@ -131,6 +131,10 @@ etcd_start sealed --tls
 expect_error "unknown authority" 3 "the server's certificate is not accepted" \
 	store get "$(etcd_uri sealed /m)" /x
 ! grep -q password err || fail "it is not our password: $(cat err)"
+ETCDCTL_CACERT=ca.pem expect_error "etcdctl's CA" 3 "ETCDCTL_CACERT is not read; add ?ca=" \
+	inspect "$(etcd_uri sealed /m)"
+! grep -q credentials err || fail "it is not our login: $(cat err)"
+expect_error "no CA file" 2 "the ca file does not exist" inspect "$(etcd_uri sealed /m)?ca=none.pem"
 expect_error "no such variable" 2 "variable is not set" \
 	sync "$L?user=m&password=env:NOWHERE" sqlite:l.db
 expect_error "outside of what the user may" 3 "permi" \

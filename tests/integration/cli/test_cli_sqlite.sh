@@ -30,6 +30,7 @@ expect_error "no such policy" 2 "target-wins, stop" sync sqlite:a sqlite:b --con
 ! grep -q newest err || fail "an error offers what is always refused: newest"
 run_expecting "no command" 2
 expect_error "unknown command" 2 "frob" frob
+expect_error "an action of ctl" 2 "did you mean ctl pause?" pause
 expect_error "unknown option" 2 "--frob" sync sqlite:a sqlite:b --frob
 expect_error "missing argument" 2 "missing" sync sqlite:a
 expect_error "lock without a command" 2 "COMMAND is missing" store lock sqlite:a /x
@@ -43,7 +44,9 @@ out_has "backends --json" '"name":"etcd"'
 # ---- help --------------------------------------------------------------------
 run_expecting "help" 0 --help
 commands=$(awk '/^  kvmirror [a-z]+  +[a-z]/ { print $2 }' out)
-equal "commands with a description" 16 "$(wc -w <<<"$commands")"
+equal "the groups" "Copy Run Switch" "$(awk '/^[A-Z][a-z]* [a-z ]*:$/ { print $1 }' out | xargs)"
+commands+=$(sed -n 's/^Also://p' out | tr -d ,)
+equal "commands" 16 "$(wc -w <<<"$commands")"
 for command in $commands; do
 	run_expecting "help of $command" 0 "$command" --help
 	sed -n 2p out | grep -q "kvmirror $command" || fail "$command: no example first"
@@ -86,13 +89,9 @@ while read -r address hint; do
 	printf 'routes:\n- {name: a, source: "sqlite:a", target: "%s"}\n' "$address" >address.yaml
 	expect_error "$address in a file" 2 "$hint" check address.yaml
 done <<'LIST'
-http://localhost:2379 etcd://HOST:2379
-https://localhost:2379/app etcds://HOST:2379
-localhost:2379 etcd://HOST:2379
-127.0.0.1:8500/app consul://HOST:8500
-localhost:2181,localhost:2182/app zk://HOST:2181
-localhost:1 etcd://HOST:PORT
-http://localhost etcd://HOST:PORT
+http://localhost:2379 write etcd:// instead of http://
+localhost:1 put zk://, etcd:// or consul:// before the address
+. for a folder, write dir:.
 LIST
 
 # ---- check -------------------------------------------------------------------
@@ -111,13 +110,13 @@ cat >typo.yaml <<-'END'
 	    conflit: stop
 END
 expect_error "typo" 2 "typo.yaml:6: unknown setting 'conflit'" check -c typo.yaml
-expect_error "typo, run" 2 "typo.yaml:6: unknown setting 'conflit'" run -c typo.yaml
+expect_error "typo, run" 2 "typo.yaml:6: unknown setting 'conflit'" run typo.yaml
 sed 's/conflit: stop/conflict: soon/' typo.yaml >typo2.yaml
 expect_error "bad value" 2 "typo2.yaml:6: conflict: 'soon'" check -c typo2.yaml
 sed 's/conflit: stop/conflict: stop/; s/sqlite:b.db/frob:b/' typo.yaml >typo3.yaml
 expect_error "bad scheme" 2 "typo3.yaml:3: route 'a': target" check -c typo3.yaml
 sed 's/conflit: stop/conflict: stop/; s/b.db/b.db?frob=1/' typo.yaml >typo4.yaml
-expect_error "bad option" 2 "option number 1 (not counting prefix) is not known;" check -c typo4.yaml
+expect_error "bad option" 2 "unknown option;" check -c typo4.yaml
 # Variables: status needs only those of `state`.
 cat >vars.yaml <<-'END'
 	state: ~/vars.db
@@ -315,7 +314,7 @@ expect_error "the same, planned" 2 "a separate --state file" \
 run_expecting "status after another pair" 0 status --state "$STATE"
 out_has "status after another pair" "keys 4, conflicts 0"
 expect_error "status of no file" 3 "none.db" status --state none.db
-expect_error "status of no route" 2 "named 'x'" status --state "$STATE" x
+expect_error "status of no route" 2 "named 'x'; the only route is sync" status --state "$STATE" x
 expect_error "status --list what" 2 "--list 'x'" status --list x
 
 # diff: all three kinds, both formats, odd keys
@@ -384,7 +383,7 @@ run_expecting "filter off" 0 sync $A $B
 
 # ---- bad input -----------------------------------------------------------------
 expect_error "unknown scheme" 2 "no backend for the scheme frob" sync frob:a $B
-expect_error "unknown option of a URI" 2 "is not known; the options are: prefix, log" sync "$A?frob=1" $B
+expect_error "unknown option of a URI" 2 "unknown option; the options are: prefix, log" sync "$A?frob=1" $B
 expect_error "no URI" 2 "expected a URI" sync here there
 expect_error "source not there" 2 "source" sync sqlite:none.db $B
 [ ! -e none.db ] || fail "a source was made"
@@ -397,7 +396,9 @@ expect_error "dry run that follows" 2 "cannot be combined" sync $A $B --dry-run 
 expect_error "unreachable source" 3 "127.0.0.1:1" sync --timeout 0.5 etcd://127.0.0.1:1/x $B
 expect_error "unreachable target" 3 "127.0.0.1:1" sync --timeout 0.5 $A etcd://127.0.0.1:1/x
 expect_error "unreachable, diff" 3 "127.0.0.1:1" diff --timeout 0.5 $A etcd://127.0.0.1:1/x
+equal "the reason is logged meanwhile" 1 "$(grep -c '"retrying".*connection refused' err)"
 expect_error "unreachable, store" 3 "127.0.0.1:1" store list --timeout 0.5 etcd://127.0.0.1:1/x
+equal "the reason is logged meanwhile" 1 "$(grep -c '"retrying".*connection refused' err)"
 expect_error "broken state" 3 "$T/typo.yaml" sync $A $B --state "$T/typo.yaml"
 grep -q conflit typo.yaml || fail "a file that is no state was written to"
 
@@ -643,7 +644,7 @@ out_has "status -c" '"name":"one","phase":"FOLLOWING"'
 out_has "status -c" '"name":"two","phase":"FOLLOWING"'
 run_expecting "status of one route" 0 status -c run.yaml two
 ! grep -q '^one:' out || fail "status of one route: $(cat out)"
-expect_error "status of no route" 2 "three" status -c run.yaml three
+expect_error "status of no route" 2 "'three'; the routes are one, two" status -c run.yaml three
 run_expecting "follows" 0 store put $A /b/live 1
 await 30 "$KVMIRROR" store exists sqlite:two.db /live
 
@@ -700,7 +701,7 @@ run_expecting "status of what went" 0 status -c run.yaml --json
 out_has "status of what went" '"name":"three","phase":"UNCONFIGURED"'
 run_expecting "diff of a file" 0 diff -c run.yaml
 run_expecting "diff of a route" 0 diff -c run.yaml two --owned
-expect_error "diff of no route" 2 "three" diff -c run.yaml three
+expect_error "diff of no route" 2 "'three'; the routes are two, one" diff -c run.yaml three
 expect_error "options beside -c" 2 "must be in the file" diff -c run.yaml --exclude '/x'
 expect_error "repair while the agent runs" 3 "$(proc_pid agent)" diff -c run.yaml --repair
 run_expecting "status --key with the file" 0 status -c run.yaml two --key /live

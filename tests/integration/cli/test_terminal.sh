@@ -75,6 +75,12 @@ type_at_terminal 3 sync "etcd://127.0.0.1:1" "sqlite:$T/c.db" --timeout 2
 equal "nobody there" 1 "$(plain_screen | wc -l)"
 grep -q '^Waiting: source: .*connect 127.0.0.1:1: connection refused' "$T/screen" ||
 	fail "it does not say what it waits for: $(cat "$T/screen")"
+for command in inspect "store list"; do
+	# shellcheck disable=SC2086
+	type_at_terminal 3 $command "etcd://127.0.0.1:1" --timeout 2
+	grep -q '^Waiting: .*connect 127.0.0.1:1: connection refused' "$T/screen" ||
+		fail "$command does not say what it waits for: $(cat "$T/screen")"
+done
 
 # ---- what cannot be carried --------------------------------------------------
 store_start zk zk

@@ -269,5 +269,6 @@ hinted store get "$BARE" /k1 || fail "store get: $(cat "$T/said")"
 hinted diff "$BARE" "$COPY" || fail "diff: $(cat "$T/said")"
 hinted sync "$BARE" "sqlite:$T/bare.db" --state "$T/bare.state" ||
 	fail "sync: $(cat "$T/said")"
+grep -q "Consul may hide keys" "$T/said" || fail "no warning: $(cat "$T/said")"
 echo 3a4b5c6d-0000-4000-8000-00000000bbbb >"$T/wrong"
 ! hinted store put "$BARE?token=file:$T/wrong" /k v || fail "a hint although the URI has a token"

@@ -46,7 +46,7 @@ await 20 "$KVMIRROR" health --state single.state
 refuse "no configuration" 2 "$KVMIRROR" cutover sync --state single.state
 said_like "file with .state: $(pwd -P)/single.state. and a route .name: sync."
 refuse "another name" 2 "$KVMIRROR" cutover app --state single.state
-said_like "kvmirror status .* lists them"
+said_like "the only route is sync"
 proc_stop single || fail "sync ended with $?"
 
 note "what the message tells a person to do: no second copy"

@@ -207,7 +207,7 @@ static void tls_that_cannot_be_says_why(void **state)
 	     "/t?ca=$/ca.pem&cert=$/client.pem&key=$/client.key"
 	     "&server_name=other.example",
 	     KV_DENIED, "not accepted"},
-	    {"etcd", "/t", KV_NOT_REACHABLE, "TLS"},
+	    {"etcd", "/t", KV_NOT_REACHABLE, "etcds://"},
 	};
 	struct ew w;
 	struct store *st;

@@ -107,7 +107,7 @@ quarantined_keys_are 0 >/dev/null || fail "keys were quarantined: $(quarantine_l
 # ---- ETCDCTL_USER is not used, and the error says what to write instead ----------
 etcd_auth a
 ETCDCTL_USER=root:hush sync_a_to_b
-grep -q "ETCDCTL_USER is set.*user=NAME&password=env:" once.log ||
+grep -q "ETCDCTL_USER is not read.*user=NAME&password=env:" once.log ||
 	fail "no hint: $(cat once.log)"
 ! grep hush once.log || fail "the password is printed"
 sync_a_to_b

@@ -62,6 +62,21 @@ equal "as told" "/http/1 1 /http/2 2 /http/3 3" \
 etcd_start other
 exits_saying "every key" 0 "" sync "$E?raw_prefix=" "$(etcd_uri other)?raw_prefix="
 equal "every key" "$(ectl e get "" --prefix)" "$(ectl other get "" --prefix)"
+exits_saying "both URIs" 1 "add ?raw_prefix= to both URIs" diff "$E" "$(etcd_uri other)"
+ectl other del "" --prefix >/dev/null
+cat >"$T/raw.yaml" <<END
+state: $T/raw.state
+routes:
+  - {name: raw, source: "$E?raw_prefix=", target: "$(etcd_uri other)"}
+END
+agent_start renaming run "$T/raw.yaml"
+check "raw_prefix in one URI" "$KVMIRROR" wait -c "$T/raw.yaml"
+grep -q "/x becomes //x" "$T/renaming.log" || fail "no warning: $(cat "$T/renaming.log")"
+refuse "a cutover to other names" 1 "$KVMIRROR" cutover raw -c "$T/raw.yaml"
+grep -q "1 key is renamed with a second slash, such as //app/x" "$T/check.out" ||
+	fail "no finding: $(cat "$T/check.out")"
+proc_stop renaming
+ectl other del "" --prefix >/dev/null
 exits_saying "a prefix that has keys" 0 "" sync "$E/app" "sqlite:$T/app.db"
 cat >"$T/two.yaml" <<END
 routes:

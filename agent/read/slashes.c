@@ -1,0 +1,77 @@
+/* slashes.c: compares the stored prefixes of a route; see slashes.h. */
+#include "agent/read/slashes.h"
+
+#include <stdio.h>
+
+static const char *raw_prefix(const struct store *st)
+{
+	const struct uri *u = store_uri(st);
+
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
+			return u->options[i].value;
+		}
+	}
+	return NULL;
+}
+
+/* What all stored names begin with, as a new string. */
+static char *name_start(const struct store *st)
+{
+	const char *raw = raw_prefix(st);
+
+	return raw != NULL ? kv_strdup(raw)
+			   : kv_asprintf("%s/", store_uri(st)->prefix);
+}
+
+static struct slice without_outer_slashes(const char *prefix)
+{
+	struct slice s = slice_str(prefix + strspn(prefix, "/"));
+
+	while (s.n > 0 && s.p[s.n - 1] == '/') {
+		s.n--;
+	}
+	return s;
+}
+
+static bool is_etcd(const struct store *st)
+{
+	return strcmp(store_backend(st), "etcd") == 0;
+}
+
+static bool ends_with_slash(const struct store *st)
+{
+	const char *raw = raw_prefix(st);
+
+	return raw == NULL || (raw[0] != '\0' && raw[strlen(raw) - 1] == '/');
+}
+
+bool slashes_differ(const struct store *source, const struct store *target,
+		    char *text, size_t cap)
+{
+	/* A file with a raw_prefix is etcd's export. */
+	bool has_etcd_names = is_etcd(source) || raw_prefix(source) != NULL;
+	const char *rest = ends_with_slash(source) ? "x" : "/x";
+	char *from = name_start(source), *to = name_start(target);
+	bool differ =
+	    has_etcd_names && is_etcd(target) && strcmp(from, to) != 0 &&
+	    slice_eq(without_outer_slashes(from), without_outer_slashes(to));
+
+	if (differ) {
+		(void)snprintf(
+		    text, cap,
+		    "every key is renamed, so that %.150s%s becomes %.150s%s: "
+		    "to keep the names, give both URIs the same raw_prefix",
+		    from, rest, to, rest);
+	}
+	kv_free(from);
+	kv_free(to);
+	return differ;
+}
+
+bool slashes_are_doubled(const struct store *source, const struct store *target,
+			 struct slice key)
+{
+	return key.n > 1 && key.p[1] == '/' && !ends_with_slash(source) &&
+	       ends_with_slash(target);
+}
