@@ -323,13 +323,16 @@ static void a_leader_that_a_conflict_has_stopped_stays(void **state KV_UNUSED)
 	begin_with_standby(HA APP_WITH("conflict: stop"),
 			   HA APP_WITH("conflict: stop"));
 	count_terms_from_now();
-	put(west, "/app/a", "west");
-	put(east, "/app/a", "east");
+	put(west, "/app/z", "west");
+	put(east, "/app/z", "east");
 	await_text(host_a, "HELD", TTL);
-	refuse(west, FAKE_READS, "/app", KV_NOT_REACHABLE);
-	AWAIT(refusals(west) > 1);
+	pass_time(24 * TTL); /* by now it rarely checks again */
+	erase(west, "/app/z");
+	refuse(west, FAKE_WRITES, "/app/z", KV_NOT_REACHABLE);
+	AWAIT(refusals(west) > 2);
+	put(west, "/app/z", "west");
 	repair(west);
-	pass_time(12 * TTL);
+	pass_time(6 * TTL);
 	assert_int_equal(terms, 0);
 }
 
