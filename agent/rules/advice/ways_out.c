@@ -25,7 +25,7 @@ static const struct way resume = {
 
 static const struct way fail_over = {
 	.name = "failover",
-	.when = "If data was lost, and the applications can move to {target}, fail over",
+	.when = "If {source} lost data, and applications can move to {target}",
 	.needs = WAY_CAN_FAIL_OVER,
 	.steps = {{"kvmirror failover {base}{back}{switch}", 0}}};
 
@@ -33,7 +33,7 @@ static const struct way fail_over = {
  * target since the route last listed it. */
 static const struct way refill = {
 	.name = "refill",
-	.when = "If data was lost, and the applications stay, copy it back",
+	.when = "If {source} lost data, and applications stay there, refill it",
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = WAY_CAN_REFILL,
 	.steps = {{"Stop the applications that use {source}.", 0},
@@ -48,11 +48,11 @@ static const struct way refill = {
 
 static const struct way repair_source = {
 	.name = "repair",
-	.when = "If data was lost, and you have it elsewhere, put it back",
+	.when = "If {source} lost data that you have elsewhere",
 	.effect = WAY_OVERWRITES_SOURCE,
 	.unless = WAY_CAN_REFILL,
-	.steps = {{"Restore the keys in {source}. The route continues when it "
-		   "has nothing left to overwrite or delete.", 0},
+	.steps = {{"Restore the keys in {source}. The route notices that "
+		   "within five minutes.", 0},
 		  {RESUME, WAY_IS_PAUSED}}};
 
 static const struct way release_deletes = {
@@ -71,7 +71,7 @@ static const struct way keep_revived = {
 
 static const struct way accept_source = {
 	.name = "release",
-	.when = "If {source} has the data that you want, copy it",
+	.when = "If {source} was reset on purpose, discard the newer data",
 	.effect = WAY_OVERWRITES_TARGET,
 	.needs = WAY_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
