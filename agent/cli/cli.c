@@ -80,6 +80,8 @@ static const struct cli_option own_options[] = {
 	{"save", 0, "FILE", FAILOVER, KIND_TEXT, AT(save),
 	 "the SQLite file in which --rejoin saves those values (default: a "
 	 "file beside the state file)"},
+	{"verbose", 'v', NULL, CUTOVER | FAILOVER, KIND_FLAG, AT(verbose),
+	 "show every step and the full findings, as in a pipe"},
 	{"freeze", 0, "COMMAND", CUTOVER, KIND_TEXT, AT(freeze),
 	 "a shell command that stops the writers (default: you stop them "
 	 "yourself)"},

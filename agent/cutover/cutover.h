@@ -136,6 +136,7 @@ struct cutover_status {
 	const char *names; /* the routes that switch together, for a shell */
 	const char *from;  /* the route that is cut: ROUTE, or ROUTE-back */
 	const char *to;	   /* the one that runs after it */
+	char *labels[2]; /* of ROUTE's stores, by agent_side: see store_label */
 	struct cutover_order order;
 	enum cutover_step step;
 	enum cutover_end end;
@@ -149,15 +150,17 @@ struct cutover_status {
 	bool is_unsure;
 	uint64_t began_ms; /* wall clock */
 	uint64_t took_ms[CUTOVER_STEPS];
-	uint64_t index; /* the source's, after the quiet period */
-	uint64_t equal; /* keys that both sides have */
-	uint64_t left;	/* keys that only the target has */
+	uint64_t index;	  /* the source's, after the quiet period */
+	bool is_compared; /* the next two are known */
+	uint64_t equal;	  /* keys that both sides have */
+	uint64_t left;	  /* keys that only the target has */
 	/* How long the writers were stopped, counted from the last change. */
 	uint64_t stood_ms;
 	bool lacks_notice; /* after --forget: it was denied at the source */
 	bool cut_by_other; /* after --forget: by the mark of another route */
 	bool still_cut;	   /* after `back`: the configuration says `cut: yes` */
 	bool is_frozen; /* FREEZE: cutover_frozen was called, or need not be */
+	bool awaits_route; /* LOOK: the route `from` does not follow yet */
 	enum cutover_rights rights;
 	char rights_reason[KV_ERR_TEXT_MAX]; /* unless CUTOVER_MAY_WRITE */
 	struct cutover_keys clients; /* at the source, on leases or sessions */
@@ -191,6 +194,12 @@ struct cutover_status {
 	struct cutover_keys overwritten, deleted;
 	struct forget_facts forget;
 };
+
+/* Is it ROUTE's source that is primary afterwards? */
+bool cutover_leads_to_source(const struct cutover_status *st);
+/* What messages call the store that is primary afterwards, and the other. */
+const char *cutover_new_label(const struct cutover_status *st);
+const char *cutover_old_label(const struct cutover_status *st);
 
 /* Begins a cutover of the `n` routes, which switch together. Only a planned
  * cutover takes more than one. If the same order is under way already, does

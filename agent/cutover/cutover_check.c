@@ -235,7 +235,7 @@ static int check_settings(const struct cutover *c, const struct agent_route *r,
 	return status;
 }
 
-int cutover_check_live(const struct cutover *c, struct kv_err *err)
+static int check_following(const struct cutover *c, struct kv_err *err)
 {
 	const char *name = c->live->conf.name;
 	char behind[DURATION_TEXT_MAX];
@@ -290,6 +290,35 @@ int cutover_check_live(const struct cutover *c, struct kv_err *err)
 			       c->st.order.back ? " --back" : "", c->options);
 	}
 	return KV_OK;
+}
+
+/* Will the route follow by itself, as far as is known? */
+static bool is_starting(const struct agent_route *r)
+{
+	struct route_status st;
+
+	agent_status(r, &st);
+	return st.phase < ROUTE_FOLLOWING && !st.paused &&
+	       st.error.status == KV_OK;
+}
+
+int cutover_check_live(const struct cutover *c, struct kv_err *err)
+{
+	return is_starting(c->live) ? KV_OK : check_following(c, err);
+}
+
+enum cutover_result cutover_await_route(struct cutover *c)
+{
+	struct kv_err err = {0};
+
+	c->st.awaits_route = is_starting(c->live) && !cutover_is_late(c);
+	if (c->st.awaits_route) {
+		return CUTOVER_WAIT;
+	}
+	if (check_following(c, &err) != KV_OK) {
+		return cutover_fail(c, &err);
+	}
+	return CUTOVER_PROCEED;
 }
 
 /* `sync --follow` has no configuration that could have a way back. */

@@ -141,18 +141,18 @@ enum cutover_result cutover_abort_late(struct cutover *c)
 	if (c->st.step == CUTOVER_FREEZE || writes) {
 		return cutover_abort(
 		    c, CUTOVER_ABORTED,
-		    "the source is still changing after %s: a client "
+		    "%s is still changing after %s: a client "
 		    "writes %s; stop that client too, and try again",
-		    time,
+		    cutover_old_label(&c->st), time,
 		    cutover_name_keys(&c->st.changing, keys, sizeof keys));
 	}
 	if (c->live->route != NULL && route_write_may_land(c->live->route)) {
 		return cutover_abort(c, CUTOVER_ABORTED,
-				     "after %s a write that the target has not "
+				     "after %s a write that %s has not "
 				     "answered may still change it; try again",
-				     time);
+				     time, cutover_new_label(&c->st));
 	}
 	return cutover_abort(
-	    c, CUTOVER_ABORTED,
-	    "after %s the target has not caught up with the source", time);
+	    c, CUTOVER_ABORTED, "after %s %s has not caught up with %s", time,
+	    cutover_new_label(&c->st), cutover_old_label(&c->st));
 }

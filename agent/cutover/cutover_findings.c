@@ -109,6 +109,16 @@ void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k)
 	}
 	finding_add_key(f, k->key[0]);
 	f->n = k->n;
+	(void)snprintf(
+	    f->brief, sizeof f->brief, "%" PRIu64 " %s %s%.100s): %s must %s.",
+	    f->n,
+	    store_capabilities(c->live->source)->hierarchical ? "ephemeral"
+							      : "leased",
+	    plural(f->n, "key (", "keys (such as "), f->example,
+	    plural(f->n, "its client", "their clients"),
+	    leases == CONF_LEASES_SKIP
+		? plural(f->n, "create it again", "create them again")
+		: "exit first");
 	if (leases == CONF_LEASES_SKIP) {
 		describe_keys(
 		    c, FINDING_LEASES, "key has a lease or session",
@@ -119,8 +129,7 @@ void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k)
 	}
 	cutover_find(
 	    c, FINDING_LEASES, f->n,
-	    "%" PRIu64
-	    " %s to leases or sessions of the source's clients, such "
+	    "%" PRIu64 " %s to leases or sessions of running clients, such "
 	    "as %.60s: %s. With leases: %s, as with %s, the switch waits until "
 	    "they end, and these keys are deleted with them. With leases: "
 	    "skip, "
@@ -129,6 +138,20 @@ void cutover_describe_leases(struct cutover *c, const struct cutover_keys *k)
 	    lease_life(c, life, sizeof life),
 	    leases == CONF_LEASES_KEEP ? "keep" : "drop",
 	    leases == CONF_LEASES_KEEP ? "drop" : "keep");
+}
+
+/* In both directions, these are keys of ROUTE's target. */
+static void describe_foreign(struct cutover *c)
+{
+	const struct finding *f = &c->st.found[FINDING_FOREIGN];
+
+	cutover_find(
+	    c, FINDING_FOREIGN, f->n,
+	    "%" PRIu64
+	    " %s only at %s, such as %s: the applications will %s such keys",
+	    f->n, plural(f->n, "foreign key exists", "foreign keys exist"),
+	    c->st.labels[AGENT_TARGET], f->example,
+	    c->st.order.back ? "no longer see" : "see");
 }
 
 void cutover_describe_compared(struct cutover *c)
@@ -152,16 +175,13 @@ void cutover_describe_compared(struct cutover *c)
 		     st.quarantine > 0 ? "quarantine" : "conflicts");
 	cutover_find(
 	    c, FINDING_DIFFERENT, different->n,
-	    "%" PRIu64 " %s between source and target, such as %s: find "
-	    "out what writes to the target; `kvmirror ctl reconcile %s%s` "
-	    "overwrites its changes with the source's values",
+	    "%" PRIu64
+	    " %s between the stores, such as %s: find out what writes to %s; "
+	    "`kvmirror ctl reconcile %s%s` overwrites its changes",
 	    different->n, plural(different->n, "key differs", "keys differ"),
 	    cutover_name_keys(different, keys, sizeof keys),
-	    ROUTE_WORD(c->st.from), c->options);
-	describe_keys(
-	    c, FINDING_FOREIGN, "foreign key exists in only one store",
-	    "foreign keys exist in only one store",
-	    "the route did not write them, and leaves them where they are");
+	    cutover_new_label(&c->st), ROUTE_WORD(c->st.from), c->options);
+	describe_foreign(c);
 	describe_keys(
 	    c, FINDING_EXPIRED, "znode has disappeared from ZooKeeper",
 	    "znodes have disappeared from ZooKeeper",
@@ -171,14 +191,10 @@ void cutover_describe_compared(struct cutover *c)
 	describe_keys(
 	    c, FINDING_STALE, "stale key is still in the new store",
 	    "stale keys are still in the new store",
-	    "the source has deleted them, but the route did not copy the "
+	    "applications have deleted them, but the route did not copy the "
 	    "deletes");
-	cutover_find(
-	    c, FINDING_REVISION,
-	    forecast_resets_revisions(c->live->source, c->live->target),
-	    "the revision is %" PRIu64 " in the old store and %" PRIu64
-	    " in the new one: " FORECAST_REVISION_ADVICE,
-	    c->st.index, c->pass.source_index);
+	forecast_revision(c->look.forecast, c->st.index, c->pass.source_index,
+			  &found[FINDING_REVISION]);
 }
 
 enum cutover_result cutover_check_findings(struct cutover *c)

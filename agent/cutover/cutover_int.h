@@ -193,6 +193,19 @@ struct cutover_count {
 	/* Rows of later changes are not compared, as the route may be writing.
 	 */
 	uint64_t last_index;
+	bool is_kubernetes; /* see forecast_is_kubernetes */
+};
+
+/* failover_old.c */
+struct cutover_old {
+	struct conf_route conf;	 /* of the route that the failover ends */
+	struct store *from, *to; /* of store_name() */
+	struct forecast *forecast;
+	struct scope_work reading;
+	struct scope_timer patience;
+	struct store_scan scan;
+	struct store_page *page;
+	struct arena after; /* holds scan.after */
 };
 
 struct cutover {
@@ -206,8 +219,8 @@ struct cutover {
 	/* The route that a planned cutover cuts, or ROUTE in a rejoin. NULL: it
 	 * was removed, or none is needed. */
 	struct agent_route *live;
-	/* For the cutover's own requests: the old store, or in a failover the
-	 * new one. */
+	/* For the cutover's own requests: the old store, or while a failover
+	 * counts, the new one. */
 	struct store *source;
 
 	const struct cutover_plan *plan;
@@ -240,6 +253,7 @@ struct cutover {
 	struct cutover_judge judge;
 	struct cutover_failover failover;
 	struct cutover_count count;
+	struct cutover_old old;
 	struct rescue *rescue; /* of a rejoin, or NULL */
 };
 
@@ -327,9 +341,11 @@ void cutover_stop_hearing(struct cutover *c);
 /* May the route be cut over? KV_KEY_MODIFIED: not now; KV_BAD_ARGUMENT: not as
  * it is configured. err is for the user. */
 int cutover_check(struct cutover *c, struct kv_err *err) KV_MUSTCHECK;
-/* Then, for a planned cutover: is c->live healthy? */
+/* Then, for a planned cutover: is c->live healthy, or still starting? */
 int cutover_check_live(const struct cutover *c,
 		       struct kv_err *err) KV_MUSTCHECK;
+/* Waits for a route that is starting, as it is right after another switch. */
+enum cutover_result cutover_await_route(struct cutover *c);
 /* The configuration of the route that runs afterwards. */
 int cutover_next_conf(const struct cutover *c, struct conf_route *out,
 		      struct kv_err *err) KV_MUSTCHECK;
@@ -520,6 +536,13 @@ enum cutover_result forget_check_preview(struct cutover *c);
 /* Reads the new primary, compares it with the ledger, and tests our rights. */
 void failover_begin_count(struct cutover *c);
 enum cutover_result failover_check_count(struct cutover *c);
+
+/* ---- failover_old.c ---- */
+
+/* Makes the findings, and reads the old store for that if it works. */
+void failover_begin_old(struct cutover *c);
+enum cutover_result failover_check_old(struct cutover *c);
+void failover_clear_old(struct cutover_old *old);
 
 /* ---- rejoin.c ---- */
 

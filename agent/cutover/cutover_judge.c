@@ -56,6 +56,7 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 {
 	struct cutover_judge *j = &c->judge;
 	bool extra = strcmp(kind, "extra") == 0;
+	bool is_old_only = extra && c->st.order.back;
 	bool quarantined = false;
 	int status;
 
@@ -65,7 +66,7 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 	      row->source_index > c->adopt->settled))) {
 		return KV_OK;
 	}
-	if (extra && c->st.order.back) {
+	if (is_old_only) {
 		cutover_add_key(&j->old_only, key, NULL);
 	}
 	status = state_quarantine_has(st, c->judge.ledger, key, &quarantined,
@@ -81,7 +82,10 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 	} else if (extra && row->kind == STATE_ROW_STALE) {
 		finding_add_key(&j->stale, key);
 	} else if (is_foreign(c, extra, row)) {
-		finding_add_key(&j->foreign, key);
+		/* The other list says better what becomes of its keys. */
+		if (!is_old_only) {
+			finding_add_key(&j->foreign, key);
+		}
 	} else {
 		cutover_add_key(&j->different, key, kind);
 	}

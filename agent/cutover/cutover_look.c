@@ -332,8 +332,8 @@ enum cutover_result cutover_check_look(struct cutover *c)
 	struct cutover_look *look = &c->look;
 
 	if (look->page == NULL) {
-		return cutover_abort(c, CUTOVER_FAILED,
-				     "cannot read the source: %s",
+		return cutover_abort(c, CUTOVER_FAILED, "cannot read %s: %s",
+				     cutover_old_label(&c->st),
 				     look->scan.err.text);
 	}
 	if (look->has_tried) {

@@ -1,6 +1,7 @@
 /* cutover_orders.c: begins and cancels cutovers, and ends them when their route
  * is removed or the agent stops. cutover_step.c takes the steps. */
 #include "agent/cutover/cutover_int.h"
+#include "agent/rules/advice/store_label.h"
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/text/shell_word.h"
@@ -49,6 +50,8 @@ static void free_cutover(struct cutover *c)
 	arena_free(&c->count.after);
 	kv_free(c->st.forget.saved_files);
 	kv_free(c->st.saved_file);
+	kv_free(c->st.labels[AGENT_SOURCE]);
+	kv_free(c->st.labels[AGENT_TARGET]);
 	kv_free(c->save);
 	kv_free(c->keeper.lock);
 	arena_free(&c->look.after);
@@ -84,6 +87,8 @@ static struct cutover *new_cutover(struct agent_route *r,
 {
 	struct agent *a = r->agent;
 	const struct agent_cut *cut = agent_find_cut_row(a, r->conf.name);
+	const char *source = agent_uri(r, AGENT_SOURCE);
+	const char *target = agent_uri(r, AGENT_TARGET);
 	struct cutover *c = kv_calloc(1, sizeof *c);
 
 	c->agent = a;
@@ -108,6 +113,8 @@ static struct cutover *new_cutover(struct agent_route *r,
 	c->st = (struct cutover_status){
 	    .name = c->name,
 	    .names = c->group.names,
+	    .labels[AGENT_SOURCE] = store_label(source, target),
+	    .labels[AGENT_TARGET] = store_label(target, source),
 	    .order = *o,
 	    .began_ms = sched_wall(agent_sched(a)),
 	    .is_frozen = !o->freezes,

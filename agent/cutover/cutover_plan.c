@@ -11,6 +11,7 @@ static enum cutover_result end_dry_run(struct cutover *c)
 
 /* clang-format off */
 static const struct cutover_stage cutover_stages[] = {
+    {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_await_route},
     /* LOOK finds whatever the later steps would, while the writers write. */
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
@@ -57,6 +58,7 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
     {CUTOVER_LOOK,   AWAITS, failover_begin_count,   failover_check_count},
+    {CUTOVER_LOOK,   AWAITS, failover_begin_old,     failover_check_old},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},

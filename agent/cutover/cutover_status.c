@@ -28,6 +28,23 @@ const char *cutover_kind_name(enum cutover_kind kind)
 	return names[kind];
 }
 
+bool cutover_leads_to_source(const struct cutover_status *st)
+{
+	return st->order.back || st->order.kind == CUTOVER_FORGET;
+}
+
+const char *cutover_new_label(const struct cutover_status *st)
+{
+	return st
+	    ->labels[cutover_leads_to_source(st) ? AGENT_SOURCE : AGENT_TARGET];
+}
+
+const char *cutover_old_label(const struct cutover_status *st)
+{
+	return st
+	    ->labels[cutover_leads_to_source(st) ? AGENT_TARGET : AGENT_SOURCE];
+}
+
 struct cutover *cutover_next(struct agent *a, const struct cutover *c)
 {
 	struct list *l = c == NULL ? a->cutovers.next : c->link.next;

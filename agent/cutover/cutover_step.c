@@ -123,6 +123,7 @@ static void close_stores(struct cutover *c)
 	c->look.page = NULL;
 	store_page_free(c->count.page);
 	c->count.page = NULL;
+	failover_clear_old(&c->old);
 	if (c->source != NULL) {
 		sources_put(&c->agent->sources, c->source, NULL, NULL);
 		c->source = NULL;

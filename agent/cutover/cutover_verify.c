@@ -41,6 +41,7 @@ enum cutover_result cutover_check_compare(struct cutover *c)
 	if (cutover_check_pass(c) == CUTOVER_OVER) {
 		return CUTOVER_OVER;
 	}
+	c->st.is_compared = true;
 	c->st.equal = c->adopt->equal;
 	c->st.left = c->adopt->left;
 	return CUTOVER_PROCEED;

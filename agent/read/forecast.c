@@ -10,6 +10,9 @@
 #include "store/extra/backup.h"
 #include "store/extra/page_nodes.h"
 
+/* Where an API server keeps its objects by default. */
+#define KUBERNETES_PREFIX "/registry"
+
 static void closed_cb(void *ctx, struct slice path,
 		      const struct outline_node *node)
 {
@@ -41,6 +44,8 @@ struct forecast *forecast_new(const struct conf_route *conf,
 	f->source = source;
 	f->target = target;
 	f->purpose = purpose;
+	f->is_kubernetes =
+	    strcmp(store_uri(source)->prefix, KUBERNETES_PREFIX) == 0;
 	f->outline = (struct outline){.closed = closed_cb, .ctx = f};
 	pattern_use_init(&f->patterns, conf);
 	return f;
@@ -105,6 +110,14 @@ bool forecast_is_unlisted(const struct conf_route *conf,
 	       filter_wants_below(conf, node->key);
 }
 
+bool forecast_is_kubernetes(const struct store_pair *pair)
+{
+	static const char magic[] = "k8s"; /* with its NUL */
+
+	return slice_below(pair->key, slice_str(KUBERNETES_PREFIX)) ||
+	       slice_starts(pair->value, slice_of(magic, sizeof magic));
+}
+
 static void add_pair(struct forecast *f, const struct store_pair *p)
 {
 	bool is_leased = p->leased || p->other_lease;
@@ -117,6 +130,9 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 		return;
 	}
 	f->keys++;
+	if (forecast_is_kubernetes(p)) {
+		f->is_kubernetes = true;
+	}
 	outline_add_key(&f->outline, p->key, p->value.n, is_leased);
 	if (f->inventory != NULL) {
 		add_to_inventory(f, p);

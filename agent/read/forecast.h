@@ -5,7 +5,7 @@
  *   settings, and what the state has saved ------'
  *
  * A cutover gives it no items, as its route already knows what has arrived. A
- * failover cannot give it pages either. */
+ * failover has pages only if the old store still works. */
 #ifndef KV_FORECAST_H
 #define KV_FORECAST_H
 
@@ -13,10 +13,6 @@
 #include "agent/rules/findings.h"
 #include "agent/rules/inventory.h"
 #include "agent/rules/pattern_use.h"
-
-#define FORECAST_REVISION_ADVICE                                             \
-	"clients that remember a revision, such as Kubernetes' controllers " \
-	"and kubelets, must be restarted"
 
 enum forecast_purpose { FORECAST_COPY, FORECAST_CUTOVER, FORECAST_FAILOVER };
 
@@ -43,6 +39,8 @@ struct forecast {
 	struct inventory *inventory;
 	struct forecast_saved saved;
 	size_t prefix_value; /* its bytes, if it is left out */
+	bool has_all_pages;  /* of a failover: it has read the whole source */
+	bool is_kubernetes;  /* the tree is that of an API server */
 
 	/* Counts and examples. Some have the store's reason as their text. */
 	struct finding seen[FINDING_KINDS];
@@ -82,8 +80,10 @@ bool forecast_fails(const struct forecast *f);
 /* Is the znode outside of the filters, but hides keys that they ask for? */
 bool forecast_is_unlisted(const struct conf_route *conf,
 			  const struct store_node *node);
-/* Would a client that moves between the stores be misled by its revision? */
-bool forecast_resets_revisions(const struct store *from,
-			       const struct store *to);
+bool forecast_is_kubernetes(const struct store_pair *pair);
+/* Sets the finding about clients that move between the stores, and remember an
+ * etcd revision or a zxid. The indexes are those of the stores; 0: unknown. */
+void forecast_revision(const struct forecast *f, uint64_t old_index,
+		       uint64_t new_index, struct finding *out);
 
 #endif /* KV_FORECAST_H */

@@ -194,9 +194,10 @@ static void describe_counters(struct forecast *f)
 	if (advice == NULL) {
 		return;
 	}
-	if (f->purpose == FORECAST_FAILOVER) {
+	if (f->purpose == FORECAST_FAILOVER && !f->has_all_pages) {
 		add(f, FINDING_COUNTERS_LOST, 1,
-		    "the counters of sequential names were not copied: %s",
+		    "if applications use sequential names, their counters were "
+		    "not copied: %s",
 		    advice);
 	} else {
 		add(f, FINDING_COUNTERS_LOST, seen->n,
@@ -209,10 +210,73 @@ static void describe_counters(struct forecast *f)
 	}
 }
 
-bool forecast_resets_revisions(const struct store *from, const struct store *to)
+static void describe_revision(const struct forecast *f, uint64_t old_index,
+			      uint64_t new_index, struct finding *out)
 {
-	return is_backend(from, "etcd") && is_backend(to, "etcd") &&
-	       !store_same_place(from, to);
+	const char *examples =
+	    f->is_kubernetes ? ", such as Kubernetes' controllers and kubelets"
+			     : "";
+	char fact[128] = "the revisions of the two stores are unrelated";
+
+	if (new_index != 0) {
+		(void)snprintf(fact, sizeof fact,
+			       "the revision is %" PRIu64
+			       " in the old store and %" PRIu64
+			       " in the new one",
+			       old_index, new_index);
+	}
+	out->n = 1;
+	(void)snprintf(
+	    out->text, sizeof out->text,
+	    "%s: at the switch, restart clients that remember a revision%s",
+	    fact, examples);
+	(void)snprintf(out->brief, sizeof out->brief,
+		       "Restart clients that remember a revision%s.", examples);
+}
+
+/* A server closes the connection of a client that has seen a later zxid than
+ * its own. The client never learns why, and keeps trying. */
+static void describe_zxid(uint64_t old_index, uint64_t new_index,
+			  struct finding *out)
+{
+	char fact[128] = "the new store's zxid may be lower";
+
+	if (new_index > old_index) {
+		return;
+	}
+	if (new_index != 0) {
+		(void)snprintf(fact, sizeof fact,
+			       "the zxid is 0x%" PRIx64
+			       " in the old store and 0x%" PRIx64
+			       " in the new one",
+			       old_index, new_index);
+	}
+	out->n = 1;
+	(void)snprintf(out->text, sizeof out->text,
+		       "%s: at the switch, restart all clients, because "
+		       "ZooKeeper refuses one that has seen a higher zxid",
+		       fact);
+	(void)snprintf(out->brief, sizeof out->brief,
+		       "Restart all clients, because ZooKeeper refuses one "
+		       "that has seen a higher zxid.");
+}
+
+static bool are_two(const struct forecast *f, const char *backend)
+{
+	return is_backend(f->source, backend) &&
+	       is_backend(f->target, backend) &&
+	       !store_same_place(f->source, f->target);
+}
+
+void forecast_revision(const struct forecast *f, uint64_t old_index,
+		       uint64_t new_index, struct finding *out)
+{
+	*out = (struct finding){0};
+	if (are_two(f, "etcd")) {
+		describe_revision(f, old_index, new_index, out);
+	} else if (are_two(f, "zookeeper")) {
+		describe_zxid(old_index, new_index, out);
+	}
 }
 
 static void describe_slashes(struct forecast *f)
@@ -235,6 +299,7 @@ static void describe_slashes(struct forecast *f)
 static void describe_changed(struct forecast *f)
 {
 	const struct state_dropped *dropped = &f->saved.dropped;
+	struct finding *revision = &f->seen[FINDING_REVISION];
 	char text[KV_ERR_TEXT_MAX];
 
 	if (dropped_text(dropped, text, sizeof text) != NULL) {
@@ -246,10 +311,8 @@ static void describe_changed(struct forecast *f)
 	add_keys(f, FINDING_RENAMED, "renamed at the target",
 		 "the setting `escape` changes such names");
 	describe_slashes(f);
-	add(f, FINDING_REVISION,
-	    forecast_resets_revisions(f->source, f->target),
-	    "the revisions of the two stores are unrelated: when applications "
-	    "switch, " FORECAST_REVISION_ADVICE);
+	forecast_revision(f, 0, 0, revision);
+	add(f, FINDING_REVISION, revision->n, "%s", revision->text);
 }
 
 /* ---- what is at the target ---- */
@@ -280,23 +343,40 @@ static void describe_target(struct forecast *f)
 		       "--delete all");
 }
 
-/* ---- a source that cannot be read ---- */
+/* ---- a failover ---- */
+
+/* With `leases: keep`, the ledger knows these keys. */
+static void describe_lost_leases(struct forecast *f)
+{
+	bool are_copied = f->conf->leases == CONF_LEASES_DROP;
+
+	if (!store_has_leases(f->source) ||
+	    f->conf->leases == CONF_LEASES_KEEP) {
+		return;
+	}
+	if (f->has_all_pages) {
+		add_keys(f, FINDING_LEASES, "on a lease or session",
+			 are_copied ? "the copies never expire, so delete "
+				      "those of locks and registrations"
+				    : "leases: skip has left such keys out, so "
+				      "their clients must create them again");
+	} else {
+		add(f, FINDING_LEASES, 1,
+		    "if clients had locks or other leased keys, %s",
+		    are_copied ? "delete their copies, which never expire"
+			       : "they must create them again (leases: skip)");
+	}
+}
 
 static void describe_settings(struct forecast *f)
 {
-	add(f, FINDING_EXCLUDED, f->patterns.n > 0,
+	bool may_exclude = f->has_all_pages ? f->seen[FINDING_EXCLUDED].n > 0
+					    : f->patterns.n > 0;
+
+	add(f, FINDING_EXCLUDED, may_exclude,
 	    "keys that the route's include and exclude leave out were not "
 	    "mirrored");
-	if (!store_has_leases(f->source)) {
-		return;
-	}
-	add(f, FINDING_LEASES, f->conf->leases == CONF_LEASES_DROP,
-	    "with leases: drop, copies of keys on a lease or session are "
-	    "persistent: delete any locks and registrations of the old store's "
-	    "clients");
-	add(f, FINDING_LEASES, f->conf->leases == CONF_LEASES_SKIP,
-	    "leases: skip has left out any keys on a lease or session, so "
-	    "their clients must create them again");
+	describe_lost_leases(f);
 }
 
 void forecast_finish(struct forecast *f)

@@ -2,10 +2,13 @@
  * `kvmirror cutover`, which waits for its end. */
 #include <stdio.h>
 
+#include "agent/process/agent_int.h"
 #include "agent/report/advice.h"
 #include "agent/report/inspect.h"
 #include "agent/report/report_int.h"
+#include "agent/write/replaced/replaced.h"
 #include "conf/suggest.h"
+#include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
 
 static void add_keys(json_t *object, const char *name,
@@ -245,6 +248,57 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 	}
 }
 
+/* The command that copies the values in `file` to the new primary. */
+static void add_restore(json_t *object, const struct agent_route *r,
+			const struct cutover_status *st, const char *file)
+{
+	const struct conf_route *conf = agent_conf(r);
+	char *copy = replaced_command(
+	    file, cutover_leads_to_source(st) ? conf->source : conf->target);
+	/* The ledger of an earlier copy would make this one skip keys. */
+	char *command = kv_asprintf("%s --stateless", copy);
+
+	json_add_text(object, "restore", command);
+	kv_free(command);
+	kv_free(copy);
+}
+
+/* After --forget, it is the route that saves values, once it runs again. */
+static void add_forgotten(json_t *object, struct agent *a,
+			  const struct agent_route *r,
+			  const struct cutover_status *st)
+{
+	struct route_status route;
+	char *file;
+
+	agent_status(r, &route);
+	if (route.replaced.file_ms < st->began_ms || !agent_leads(r)) {
+		add_restore(object, r, st, "FILE");
+		return;
+	}
+	file =
+	    saved_file_path(a->p.state_path, st->name, route.replaced.file_ms);
+	json_add_text(object, "saved_file", file);
+	json_add_uint(object, "saved_keys", route.replaced.file_values);
+	add_restore(object, r, st, file);
+	kv_free(file);
+}
+
+static void add_saved(json_t *object, struct agent *a,
+		      const struct cutover_status *st)
+{
+	const struct agent_route *r = agent_find(a, st->name);
+
+	if (r == NULL) {
+		return;
+	}
+	if (st->is_saved && st->saved > 0) {
+		add_restore(object, r, st, st->saved_file);
+	} else if (st->forget.saved_files != NULL && st->end == CUTOVER_DONE) {
+		add_forgotten(object, a, r, st);
+	}
+}
+
 /* It is null if a failover cannot tell. */
 static void add_old_only(json_t *object, const struct cutover_status *st)
 {
@@ -280,6 +334,8 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	json_add_text(object, "route", st->name);
 	json_add_text(object, "kind", cutover_kind_name(st->order.kind));
 	json_add_text(object, "primary", target);
+	json_add_text(object, "primary_name", cutover_new_label(st));
+	json_add_text(object, "other_name", cutover_old_label(st));
 	json_add_text(object, "from", st->from);
 	json_add_text(object, "to", st->to);
 	json_add_text(object, "step", cutover_step_name(st->step));
@@ -293,6 +349,10 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	json_add_bool(object, "outcome_unknown", st->is_unsure);
 	json_add_uint(object, "since_ms", st->began_ms);
 	json_add_bool(object, "frozen", st->is_frozen);
+	json_add_bool(object, "awaits_route",
+		      st->awaits_route && st->end == CUTOVER_RUNS);
+	json_add_bool(object, "compared", st->is_compared);
+	json_add_bool(object, "still_cut", st->still_cut);
 	steps = json_add_object(object, "took_ms");
 	for (int i = 0; i < CUTOVER_STEPS; i++) {
 		json_add_uint(steps, cutover_step_name((enum cutover_step)i),
@@ -325,6 +385,7 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		      st->stray_servers[0] == '\0' ? NULL : st->stray_servers);
 	add_findings(object, st);
 	add_failover(object, st);
+	add_saved(object, a, st);
 	add_old_only(object, st);
 	(void)json_object_set_new(object, "advice",
 				  advice_after_failover(a, st));
@@ -355,6 +416,8 @@ json_t *report_cutover(struct agent *a, const char *name)
 	}
 	json_add_text(object, "phase",
 		      r == NULL ? NULL : route_phase_name(route.phase));
+	json_add_bool(object, "starting",
+		      r != NULL && route.phase < ROUTE_FOLLOWING);
 	json_add_bool(object, "settled", r != NULL && agent_is_settled(r));
 	json_add_bool(object, "leads", st != NULL && leads(a, st->from));
 	json_add_bool(object, "died_before_switch",

@@ -12,6 +12,9 @@ void report_finding(json_t *list, enum finding_kind kind, const char *level,
 	json_add_text(entry, "example",
 		      f->example[0] == '\0' ? NULL : f->example);
 	json_add_text(entry, "text", f->text);
+	if (f->brief[0] != '\0') {
+		json_add_text(entry, "brief", f->brief);
+	}
 	json_array_append_new(list, entry);
 }
 

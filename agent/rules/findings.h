@@ -51,6 +51,8 @@ struct finding {
 	uint64_t n; /* keys; 1 if it is not about keys; 0: none */
 	char example[SLICE_PRINT_MAX];	/* the first key, or "" */
 	char text[2 * KV_ERR_TEXT_MAX]; /* what it means, and what to do */
+	/* A short sentence that replaces the text on a terminal, or "". */
+	char brief[256];
 };
 
 const char *finding_name(enum finding_kind kind);

@@ -90,7 +90,7 @@ void outline_add_counter(struct outline *o, struct slice key, uint64_t counter,
 	struct outline_node *node = move_to(o, key);
 
 	node->counter = KV_MAX(node->counter, counter);
-	node->is_emptied = counter > 10 * children;
+	node->is_emptied = counter > 10 * KV_MAX(children, (uint64_t)1);
 }
 
 void outline_finish(struct outline *o)

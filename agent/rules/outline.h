@@ -17,7 +17,8 @@ struct outline_node {
 	uint64_t children, leased_children, sequential;
 	/* The number in its next sequential name, as far as it is known. */
 	uint64_t counter;
-	bool is_emptied; /* a znode that has lost over 90% of its children */
+	/* A znode that has had more than 10 children, and lost over 90%. */
+	bool is_emptied;
 };
 
 /* Fill it with zeros, and set the first two. */

@@ -18,6 +18,8 @@
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/switch/cutover_finish.h"
 #include "agent/cli/switch/cutover_watch.h"
+#include "agent/cli/switch/result_text.h"
+#include "agent/cli/switch/saved_values.h"
 #include "conf/suggest.h"
 #include "store/base/files/path.h"
 #include "store/base/text/shell_word.h"
@@ -30,6 +32,8 @@
 /* A failover that takes the lead elsewhere switches within this time. A second
  * cutover takes longer, and is not waited for. */
 #define CONTEST_MS 3000
+/* How long --forget waits for the route to save what it replaces. */
+#define SAVING_MS 10000
 
 #define SUPERSEDED                                                         \
 	"the result is unknown, because another command has been started " \
@@ -500,6 +504,30 @@ static void outwait_other_agents(struct watch *w)
 	}
 }
 
+/* After --forget, only the route's first comparison shows which file has the
+ * values. The command has succeeded, whatever happens here. */
+static void report_saved_values(struct watch *w)
+{
+	json_t *answer = json_incref(w->answers[0]);
+	uint64_t end_ms = cli_now_ms() + SAVING_MS;
+	struct kv_err err = {0};
+
+	w->client.timeout_ms = PROBE_MS;
+	while (ask(w, &err) == KV_OK && !watch_is_superseded(w) &&
+	       watch_has(w, "done")) {
+		json_decref(answer);
+		answer = json_incref(w->answers[0]);
+		if (!result_is(answer, "starting") || interrupted != 0 ||
+		    cli_now_ms() >= end_ms) {
+			break;
+		}
+		cli_sleep_ms(PAUSE_MS);
+	}
+	saved_values_print(&w->out, json_object_get(answer, "cutover"),
+			   result_has(answer, "phase", "FOLLOWING"));
+	json_decref(answer);
+}
+
 static int run(struct watch *w)
 {
 	const struct cli_args *a = w->args;
@@ -542,6 +570,10 @@ static int run(struct watch *w)
 	status = wait_for_end(w);
 	if (status == CLI_OK) {
 		outwait_other_agents(w);
+	}
+	if (status == CLI_OK &&
+	    saved_values_are_expected(watch_cutover(w, 0))) {
+		report_saved_values(w);
 	}
 	return status;
 }

@@ -3,6 +3,7 @@
 
 #include <inttypes.h>
 
+#include "agent/cli/switch/result_text.h"
 #include "agent/report/json.h"
 #include "store/base/text/shown.h"
 
@@ -28,7 +29,7 @@ static void print_keys(struct out *o, const json_t *old)
 }
 
 static void print_finished(struct out *o, const json_t *old, const char *route,
-			   bool dry_run)
+			   const struct cli_args *args)
 {
 	uint64_t n = json_number_of(old, "changed");
 
@@ -44,16 +45,17 @@ static void print_finished(struct out *o, const json_t *old, const char *route,
 			 "writes by other clients: %s\n",
 			 json_text_of(old, "unchecked"));
 	}
-	if (dry_run) {
+	if (args->dry_run) {
 		out_text(o,
 			 "route %s can be finished; repeat the command without "
 			 "--dry-run to give up the old store\n",
 			 route);
 		return;
 	}
-	out_text(o,
-		 "finished: changes are no longer copied back; remove route %s "
-		 "from the configuration\n",
+	out_text(o, "%s route %s, or stop the agent if it is the last.\n",
+		 result_is_brief(o, args)
+		     ? "Finished. Remove"
+		     : "finished: changes are no longer copied back; remove",
 		 route);
 }
 
@@ -86,7 +88,7 @@ static void print_result(struct out *o, const struct cli_args *args,
 		out_text(o, "warning: %s\n", json_string_value(left_behind));
 	}
 	if (err->status == KV_OK) {
-		print_finished(o, old, route, args->dry_run);
+		print_finished(o, old, route, args);
 	}
 }
 

@@ -4,36 +4,42 @@
 #include <inttypes.h>
 
 #include "agent/cli/admin_client.h"
-#include "agent/cli/switch/failover.h"
+#include "agent/cli/switch/result_text.h"
 
-void cutover_print_looked(struct out *o, const json_t *c)
+void cutover_print_rights(struct out *o, const json_t *c, const char *lead)
 {
 	const json_t *may_write = json_object_get(c, "may_write");
-	const json_t *f;
-	size_t i;
 
 	if (json_text_of(c, "unmarked")[0] != '\0') {
 		out_text(o,
-			 "look: %s, so only the state file will know of the "
+			 "%s%s, so only the state file will know of the "
 			 "cutover; grant access, set meta_prefix, or add `cut: "
 			 "yes` afterwards\n",
-			 json_text_of(c, "unmarked"));
+			 lead, json_text_of(c, "unmarked"));
 	}
 	/* Without a reason, the cutover has ended before that test. */
 	if (json_is_null(may_write) &&
 	    json_text_of(c, "may_write_reason")[0] != '\0') {
 		out_text(o,
-			 "look: could not check whether route %s will have "
+			 "%scould not check whether route %s will have "
 			 "write access: %s\n",
-			 json_text_of(c, "to"),
+			 lead, json_text_of(c, "to"),
 			 json_text_of(c, "may_write_reason"));
 	}
+}
+
+void cutover_print_looked(struct out *o, const json_t *c)
+{
+	const json_t *f;
+	size_t i;
+
+	cutover_print_rights(o, c, "look: ");
 	json_array_foreach(json_object_get(c, "findings"), i, f)
 	{
 		out_text(o, "look: %s: %s\n", json_text_of(f, "level"),
 			 json_text_of(f, "text"));
 	}
-	failover_print_old_only(o, c, "look: warning: ");
+	result_print_old_only(o, c, "look: warning: ");
 }
 
 void cutover_print_behind(struct out *o, const json_t *c)
@@ -45,7 +51,7 @@ void cutover_print_behind(struct out *o, const json_t *c)
 		out_text(
 		    o, "%" PRIu64 " %s of sequential names could not be raised",
 		    n, n == 1 ? "counter" : "counters");
-		failover_print_keys(o, behind);
+		result_print_keys(o, behind);
 		out_text(o, ": new sequential names there may already exist\n");
 	}
 }

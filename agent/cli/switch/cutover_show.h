@@ -5,6 +5,8 @@
 
 #include "agent/cli/out.h"
 
+/* Permissions that are missing or untested. Each line begins with `lead`. */
+void cutover_print_rights(struct out *o, const json_t *c, const char *lead);
 /* What is known before the writers stop. */
 void cutover_print_looked(struct out *o, const json_t *c);
 /* Parents whose next sequential name may exist already. */

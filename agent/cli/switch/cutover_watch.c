@@ -5,6 +5,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/switch/cutover_show.h"
+#include "agent/cli/switch/result_text.h"
 #include "conf/suggest.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
@@ -143,25 +144,48 @@ bool watch_is_off(const struct watch *w)
 
 /* ---- what a person reads ---- */
 
-static void show_looked(struct watch *w)
+static bool is_brief(const struct watch *w)
 {
-	for (size_t i = 0; i < w->args->n_args; i++) {
-		if (w->args->n_args > 1) {
-			out_text(&w->out, "look: route %s\n", w->args->args[i]);
-		}
-		cutover_print_looked(&w->out, watch_cutover(w, i));
+	return result_is_brief(&w->out, w->args);
+}
+
+static void show_route_looked(struct watch *w, size_t route)
+{
+	const json_t *c = watch_cutover(w, route);
+
+	if (is_brief(w)) {
+		screen_print_looked(&w->out, w->args, c);
+		return;
+	}
+	if (w->args->n_args > 1) {
+		out_text(&w->out, "look: route %s\n", w->args->args[route]);
+	}
+	cutover_print_looked(&w->out, c);
+	if (result_finding(c, "revision") != NULL) {
+		w->has_shown_revision = true;
 	}
 }
 
-static void print_leases(struct out *o, uint64_t keys, uint64_t left_ms)
+static void show_looked(struct watch *w)
 {
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		show_route_looked(w, i);
+	}
+}
+
+static void print_leases(struct watch *w, uint64_t keys, uint64_t left_ms)
+{
+	struct out *o = &w->out;
 	char left[DURATION_TEXT_MAX];
 
 	if (keys == 0) {
-		out_text(o, "verify: comparing both sides again\n");
+		if (!is_brief(w)) {
+			out_text(o, "verify: comparing both sides again\n");
+		}
 		return;
 	}
-	out_text(o, "verify: waiting for the %s of %" PRIu64 " %s to end",
+	out_text(o, "%s for the %s of %" PRIu64 " %s to end",
+		 is_brief(w) ? "Waiting" : "verify: waiting",
 		 plural(keys, "lease or session", "leases or sessions"), keys,
 		 plural(keys, "key", "keys"));
 	if (left_ms > 0) {
@@ -191,53 +215,98 @@ static void show_leases(struct watch *w)
 	}
 	w->awaited_keys = keys;
 	w->awaited_ms = w->heard_ms;
-	print_leases(&w->out, keys, left_ms);
+	print_leases(w, keys, left_ms);
 	out_flush(&w->out);
+}
+
+/* The store that all routes leave. */
+static const char *old_store_of(const struct watch *w)
+{
+	const char *first = result_old_store(watch_cutover(w, 0));
+
+	for (size_t i = 1; i < w->args->n_args; i++) {
+		if (strcmp(first, result_old_store(watch_cutover(w, i))) != 0) {
+			return "the stores that the applications leave";
+		}
+	}
+	return first;
+}
+
+static void print_step(struct watch *w, size_t step)
+{
+	struct out *o = &w->out;
+	char quiet[DURATION_TEXT_MAX];
+
+	if (step == CUTOVER_LOOK) {
+		out_text(
+		    o,
+		    "look: comparing both sides while the writers still run\n");
+	} else if (step == CUTOVER_FREEZE) {
+		out_text(
+		    o,
+		    "freeze: %s; waiting for %s without writes to the source\n",
+		    w->args->freeze == NULL ? "stop the writers now"
+					    : "stopping the writers",
+		    duration_text(w->args->quiet_ms, quiet));
+	} else if (step == CUTOVER_DRAIN) {
+		out_text(o, "drain: copying the last changes to the target\n");
+	} else if (step == CUTOVER_VERIFY) {
+		out_text(o, "verify: comparing both sides\n");
+	}
+}
+
+static void show_step(struct watch *w, size_t step)
+{
+	if (step == CUTOVER_FREEZE) {
+		show_looked(w);
+		w->told = w->told || w->args->freeze == NULL;
+	}
+	if (!is_brief(w)) {
+		print_step(w, step);
+	} else if (step == CUTOVER_FREEZE) {
+		screen_print_freeze(&w->out, w->args, old_store_of(w));
+	}
+}
+
+/* Says what keeps a person waiting. */
+static void show_delays(struct watch *w, size_t step)
+{
+	for (size_t i = 0; i < w->args->n_args; i++) {
+		const json_t *c = watch_cutover(w, i);
+
+		if (!result_has(c, "result", "running")) {
+			continue;
+		}
+		if (step == CUTOVER_LOOK) {
+			screen_print_looking(&w->screen, &w->out, c,
+					     w->heard_ms);
+		} else {
+			screen_print_changing(&w->screen, &w->out, c,
+					      w->heard_ms);
+		}
+	}
 }
 
 void watch_show_steps(struct watch *w)
 {
-	struct out *o = &w->out;
-	char quiet[DURATION_TEXT_MAX];
 	/* No writers are stopped for a cutover that is off already. */
 	size_t now = watch_is_off(w) && w->shown <= CUTOVER_FREEZE
 			 ? CUTOVER_LOOK
 			 : watch_step(w);
 
-	while (!w->args->json && w->kind == CUTOVER_PLANNED &&
-	       w->shown <= now) {
-		switch (w->shown++) {
-		case 0:
-			out_text(o, "look: comparing both sides while the "
-				    "writers still run\n");
-			break;
-		case 1:
-			show_looked(w);
-			w->told = w->told || w->args->freeze == NULL;
-			out_text(o,
-				 "freeze: %s; waiting for %s without writes to "
-				 "the source\n",
-				 w->args->freeze == NULL
-				     ? "stop the writers now"
-				     : "stopping the writers",
-				 duration_text(w->args->quiet_ms, quiet));
-			break;
-		case 2:
-			out_text(
-			    o,
-			    "drain: copying the last changes to the target\n");
-			break;
-		case 3:
-			out_text(o, "verify: comparing both sides\n");
-			break;
-		default:
-			break;
-		}
-		out_flush(o);
+	if (w->args->json || w->kind != CUTOVER_PLANNED) {
+		return;
 	}
-	if (!w->args->json && !watch_is_off(w)) {
+	while (w->shown <= now) {
+		show_step(w, w->shown++);
+	}
+	if (!watch_is_off(w)) {
 		show_leases(w);
+		if (is_brief(w)) {
+			show_delays(w, now);
+		}
 	}
+	out_flush(&w->out);
 }
 
 const char *watch_advice(const struct watch *w)
@@ -265,13 +334,10 @@ static void print_switched(struct out *o, const json_t *c)
 				json_number_of(c, "writers_stood_ms")));
 }
 
-static void show_success(struct watch *w)
+static void print_success(struct watch *w)
 {
 	const char *said = "";
 
-	if (w->args->dry_run) {
-		show_looked(w);
-	}
 	for (size_t i = 0; i < w->args->n_args; i++) {
 		const json_t *c = watch_cutover(w, i);
 
@@ -279,12 +345,31 @@ static void show_success(struct watch *w)
 			print_switched(&w->out, c);
 		}
 		cutover_print_behind(&w->out, c);
+		/* The old ZooKeeper may have got ahead since the first step. */
+		if (!w->has_shown_revision) {
+			result_print_restart(&w->out, c, "warning: ");
+		}
 		if (strcmp(json_text_of(c, "next"), said) != 0) {
 			said = json_text_of(c, "next");
 			out_text(&w->out, "%s\n", said);
 		}
-		failover_print_unmarked(&w->out, w->args, c);
+		result_print_unmarked(&w->out, w->args, c);
 	}
+}
+
+static void show_success(struct watch *w)
+{
+	if (w->args->dry_run) {
+		show_looked(w);
+	}
+	if (!is_brief(w)) {
+		print_success(w);
+		return;
+	}
+	for (size_t i = 0; !w->args->dry_run && i < w->args->n_args; i++) {
+		screen_print_switched(&w->out, w->args, watch_cutover(w, i));
+	}
+	screen_print_next(&w->out, w->args);
 }
 
 /* Names each route that is itself a cause. */
@@ -302,11 +387,7 @@ static void show_failure(struct watch *w)
 		}
 		if (!w->args->json &&
 		    strcmp(json_text_of(c, "step"), "look") == 0) {
-			if (n > 1) {
-				out_text(&w->out, "look: route %s\n",
-					 w->args->args[i]);
-			}
-			cutover_print_looked(&w->out, c);
+			show_route_looked(w, i);
 		}
 		if (!w->args->json) {
 			cutover_print_different(&w->out, c);

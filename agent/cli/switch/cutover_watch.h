@@ -4,6 +4,7 @@
 #define KV_CLI_CUTOVER_WATCH_H
 
 #include "agent/cli/admin_client.h"
+#include "agent/cli/switch/cutover_screen.h"
 #include "agent/cli/switch/failover.h"
 #include "agent/cli/switch/freezer.h"
 
@@ -31,6 +32,8 @@ struct watch {
 	size_t shown; /* steps that a person has read of */
 	/* The last line about leases: its number of keys, and its time. */
 	uint64_t awaited_keys, awaited_ms;
+	struct cutover_screen screen;
+	bool has_shown_revision; /* that finding */
 	struct freezer freezer;
 	uint64_t freeze_ms; /* when it was started */
 	bool told; /* the writers were told to stop, or --freeze was started */

@@ -4,6 +4,7 @@
 #include <unistd.h>
 
 #include "agent/cli/switch/failover.h"
+#include "agent/cli/switch/saved_values.h"
 #include "agent/process/ha/journal_load.h"
 #include "agent/process/host.h"
 #include "agent/report/no_route.h"
@@ -206,6 +207,10 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 			       "keys that are deleted at the primary until "
 			       "then stay in the old store as foreign keys\n");
 		}
+	}
+	if (code == CLI_OK && order->kind == CUTOVER_FORGET) {
+		saved_values_print(o, json_object_get(x.report, "cutover"),
+				   false);
 	}
 	host_close(&x.host);
 	options_defer_reading(false);

@@ -233,42 +233,15 @@ void failover_begin_facts(struct cutover *c)
 	}
 }
 
-/* The old store may be dead, so only its URI and the state say what it had. */
-static void find_from_settings(struct cutover *c, const struct conf_route *conf)
-{
-	const struct store_registry *registry = c->agent->p.registry;
-	bool back = c->st.order.back;
-	struct store *from = NULL, *to = NULL;
-
-	if (store_name(registry, back ? conf->target : conf->source, &from,
-		       NULL) == KV_OK &&
-	    store_name(registry, back ? conf->source : conf->target, &to,
-		       NULL) == KV_OK) {
-		struct forecast *f =
-		    forecast_new(conf, from, to, FORECAST_FAILOVER);
-
-		f->saved = c->failover.saved;
-		forecast_finish(f);
-		cutover_take_forecast(c, f);
-		forecast_free(f);
-	}
-	store_forget(from);
-	store_forget(to);
-}
-
 enum cutover_result failover_check_facts(struct cutover *c)
 {
 	const struct agent_route *live = agent_find(c->agent, c->st.from);
-	const struct agent_route *route = agent_find(c->agent, c->name);
 	struct failover_facts *f = &c->st.facts;
 	struct route_status now = {0};
 	bool is_held;
 
 	if (c->failover.repeats) {
 		return CUTOVER_PROCEED;
-	}
-	if (route != NULL) {
-		find_from_settings(c, &route->conf);
 	}
 	*f = c->failover.facts;
 	c->failover.facts = (struct failover_facts){0};

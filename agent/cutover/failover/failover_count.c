@@ -376,6 +376,9 @@ static void count_page(struct cutover_count *count,
 
 		count->found.keys += counts ? 1 : 0;
 		count->is_extra[i] = counts && !p->leased && !p->other_lease;
+		if (counts && forecast_is_kubernetes(p)) {
+			count->is_kubernetes = true;
+		}
 	}
 }
 

@@ -30,12 +30,10 @@ zk_do z >/dev/null <<-END || fail "no tree"
 	put /app/a/secret 333
 	closeoff /app/a/secret
 	put /app/ids
-	next /app/ids
-	next /app/ids
-	next /app/ids
-	del /app/ids/n-0000000000
-	del /app/ids/n-0000000001
-	del /app/ids/n-0000000002
+	$(printf 'next /app/ids\n%.0s' {0..10})
+	$(printf 'del /app/ids/n-%010d\n' {0..10})
+	put /app/a-b/ordinary
+	del /app/a-b/ordinary
 	null /app/live
 	null /app/queue
 	next /app/queue
@@ -52,7 +50,7 @@ equal "children" '"/ 5; /a 2"' "$(inspect_rows 'most_children[:2]')"
 equal "values" '"/a/deep/er/k 5; /a/secret 3"' "$(inspect_rows 'largest_values[:2]')"
 equal "names" '"/queue/n-0000000000 19"' "$(inspect_rows 'longest_names[:1]')"
 equal "leases" '"/live 1"' "$(inspect_rows leased_subtrees)"
-equal "counters" '"/ids 3 0; /queue 1 1"' "$(inspect_rows counters)"
+equal "counters" '"/ids 11 0; /queue 1 1"' "$(inspect_rows counters)"
 equal "findings" '"prefix_value 1 null"' "$(inspect_findings)"
 check "--depth" inspect "$ZK" --json --depth 1 --include '/a/**'
 equal "subtrees" '"/a 8 2"' "$(inspect_rows subtrees)"
@@ -60,7 +58,7 @@ equal "counters" '""' "$(inspect_rows counters)"
 check "the URI's options" inspect "$ZK&data=leaves&ephemerals=skip" --json --prefix-value copy
 equal "findings" '"hidden 2 /a"' "$(inspect_findings)"
 check "the prefix's own counter" inspect "$(zk_uri z /app/ids)" --json
-equal "counters" '"/ 3 0"' "$(inspect_rows counters)"
+equal "counters" '"/ 11 0"' "$(inspect_rows counters)"
 printf '%s\n' "put /mixed/plain" "put /mixed/"{1..12} "del /mixed/"{1..12} | zk_do z || fail "no counter"
 check "a counter beside another child" inspect "$(zk_uri z /mixed)" --json
 equal "counters" '"/ 13 0"' "$(inspect_rows counters)"
@@ -97,10 +95,15 @@ done
 check "cutover" "$KVMIRROR" cutover zk -c c.yaml --dry-run --json
 equal "cutover" "$LOST" "$(inspect_findings)"
 check "failover" "$KVMIRROR" failover zk -c c.yaml --dry-run --json
-equal "failover" '"counters_lost 1 null; dropped 1 /a/secret; leases 1 null"' "$(inspect_findings)"
+equal "failover" '"counters_lost 2 /ids; dropped 1 /a/secret; leases 1 /live/1"' "$(inspect_findings)"
+check "failover" "$KVMIRROR" failover etcd -c c.yaml --dry-run --json
+equal "a source without leases" '"revision 1 null"' "$(inspect_findings)"
+not_said kubelets
 proc_stop agent
+check "put" ectl b put /two/registry/pods/a v
 check "failover without an agent" "$KVMIRROR" failover etcd -c c.yaml --dry-run
-said "clients that remember a revision"
+said "clients that remember a revision, such as Kubernetes' controllers and kubelets"
+said "if clients had locks"
 check "to ZooKeeper" inspect "$ZK" "$(zk_uri z /copy)"
 said "--counters keep"
 check "with that option" inspect "$ZK" "$(zk_uri z /copy)" --counters keep --json

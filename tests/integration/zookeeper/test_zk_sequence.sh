@@ -47,9 +47,14 @@ agent_start run run -c "$T/run.yaml"
 await 60 grep -q "counters of sequential names raised" "$T/run.log"
 equal "behind a route that follows" 40 "$(next c /app/log)"
 queue /app/log 5
+check "dry run" "$KVMIRROR" failover queue -c "$T/run.yaml" --dry-run
+said "zxid may be lower: at the switch, restart all clients"
 check "dry run" "$KVMIRROR" cutover queue -c "$T/run.yaml" --dry-run
+said_like "the zxid is 0x.* restart all clients"
 check "cutover" "$KVMIRROR" cutover queue -c "$T/run.yaml" --quiet 0.2
 equal "after a cutover" 45 "$(next c /app/log)"
+check "back to the higher zxid" "$KVMIRROR" cutover queue -c "$T/run.yaml" --back --dry-run
+not_said zxid
 proc_stop run || fail "run ended with $?"
 
 note "a parent whose ACL refuses the steps blocks the cutover"
@@ -112,7 +117,7 @@ del_item /done/n-0000000070
 await 30 item_is_missing /home/done/n-0000000070
 note "without TTL znodes, only an empty znode can have disappeared by itself"
 zk_do c <<<$'del /home/plain\ndel /home/locks'
-blocked_by "1 key differs between source and target, such as /plain"
+blocked_by "1 key differs between the stores, such as /plain"
 zk_do c <<<"put /home/plain x"
 back || fail "--back: $(cat "$T/out")"
 equal "above a name that exists" 42 "$(next c /home/queue)"

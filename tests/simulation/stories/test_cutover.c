@@ -77,7 +77,7 @@ static void a_source_that_cannot_be_listed_blocks(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
 	refuse(east, FAKE_READS, "/app", KV_TIMED_OUT);
-	run(host_a, "cutover app", 3, "cannot read the source");
+	run(host_a, "cutover app", 3, "cannot read east:1");
 	expect_no_switch();
 }
 

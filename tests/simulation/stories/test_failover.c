@@ -523,9 +523,9 @@ static void delete_while_the_state_is_lost(void)
 	run(host_a, "wait app-back", 0, "");
 }
 
-#define REVIVES_B                                                              \
-	"1 key that only the source has becomes live, even if it was deleted " \
-	"at the target: /b\n"
+#define REVIVES_B                                                          \
+	"1 key that only east:1 has becomes live, even if it was deleted " \
+	"at west:1: /b\n"
 
 static void
 a_cutover_back_names_the_keys_that_it_revives(void **state KV_UNUSED)
@@ -543,7 +543,7 @@ a_failover_back_names_the_keys_that_it_revives(void **state KV_UNUSED)
 	run(host_a, "failover app --back --dry-run", 0, REVIVES_B);
 	kill_agent(host_a);
 	run(host_b, "failover app --back", 0,
-	    "it is unknown which keys only the source has");
+	    "it is unknown which keys only east:1 has");
 }
 
 static void

@@ -243,7 +243,8 @@ static ssize_t write_output(void *ctx KV_UNUSED, const char *bytes, size_t n)
 WRAPPED(int, isatty, int fd);
 int __wrap_isatty(int fd)
 {
-	return site_current() == NULL ? __real_isatty(fd) : 0;
+	return site_current() == NULL ? __real_isatty(fd)
+				      : site_current()->has_terminal;
 }
 
 void files_open(struct site *s)

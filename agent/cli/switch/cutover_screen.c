@@ -1,0 +1,144 @@
+/* cutover_screen.c: a planned cutover on a terminal. It names the stores,
+ * because "source" and "target" swap their meanings with --back. */
+#include "agent/cli/switch/cutover_screen.h"
+
+#include "agent/cli/summary.h"
+#include "agent/cli/switch/cutover_show.h"
+#include "agent/cli/switch/result_text.h"
+#include "conf/suggest.h"
+#include "store/base/text/duration.h"
+#include "store/base/text/shell_word.h"
+
+/* A shorter wait needs no explanation. */
+#define SILENT_MS 1000
+/* The time between two lines about writes. */
+#define CHANGING_MS 5000
+
+void screen_print_looking(struct cutover_screen *s, struct out *o,
+			  const json_t *c, uint64_t now_ms)
+{
+	if (s->look_ms == 0) {
+		s->look_ms = now_ms;
+	}
+	if (now_ms - s->look_ms < SILENT_MS) {
+		return;
+	}
+	if (result_is(c, "awaits_route")) {
+		if (!s->has_explained_route) {
+			out_text(o, "Waiting for route %s to catch up.\n",
+				 json_text_of(c, "from"));
+		}
+		s->has_explained_route = true;
+	} else if (!s->has_explained_look) {
+		out_text(o, "Reading both stores; the applications can keep "
+			    "running.\n");
+		s->has_explained_look = true;
+	}
+}
+
+/* Ends a line that says what was done. */
+static void print_equal(struct out *o, const struct cli_args *args,
+			const json_t *c)
+{
+	char keys[SUMMARY_MAX];
+
+	if (args->n_args > 1) {
+		out_text(o, " (route %s)", json_text_of(c, "route"));
+	}
+	out_text(o, ": %s equal.\n",
+		 summary_count(keys, sizeof keys,
+			       json_number_of(c, "equal_keys"), "key is",
+			       "keys are"));
+}
+
+void screen_print_looked(struct out *o, const struct cli_args *args,
+			 const json_t *c)
+{
+	if (result_is(c, "compared")) {
+		out_text(o, "Comparing %s with %s", result_old_store(c),
+			 result_new_store(c));
+		print_equal(o, args, c);
+	}
+	cutover_print_rights(o, c, "  ");
+	result_print_findings(o, c);
+	result_print_old_only(o, c, "  ");
+	if (args->dry_run) {
+		result_print_restart(o, c, "  At the switch: ");
+	}
+}
+
+void screen_print_freeze(struct out *o, const struct cli_args *args,
+			 const char *store)
+{
+	char quiet[DURATION_TEXT_MAX];
+
+	out_text(o, "%s Waiting for %s without writes to %s.\n",
+		 args->freeze == NULL ? "Stop the writers now."
+				      : "Stopping the writers.",
+		 duration_text(args->quiet_ms, quiet), store);
+}
+
+void screen_print_changing(struct cutover_screen *s, struct out *o,
+			   const json_t *c, uint64_t now_ms)
+{
+	const json_t *keys =
+	    json_object_get(json_object_get(c, "changing"), "keys");
+	const json_t *latest = json_array_get(keys, json_array_size(keys) - 1);
+	char key[SLICE_PRINT_MAX];
+	struct arena arena = {0};
+
+	if (latest == NULL || !result_is(c, "frozen") ||
+	    !result_has(c, "step", "freeze")) {
+		return;
+	}
+	if (s->changing_ms == 0) {
+		s->changing_ms = now_ms + SILENT_MS;
+	}
+	(void)slice_print(json_get_key(latest, "key", &arena), key, sizeof key);
+	arena_free(&arena);
+	if (now_ms >= s->changing_ms && strcmp(key, s->changing) != 0) {
+		out_text(o, "  Still changing: %s\n", key);
+		memcpy(s->changing, key, sizeof key);
+		s->changing_ms = now_ms + CHANGING_MS;
+	}
+}
+
+void screen_print_switched(struct out *o, const struct cli_args *args,
+			   const json_t *c)
+{
+	out_text(o, "Switched");
+	print_equal(o, args, c);
+	cutover_print_behind(o, c);
+	result_print_unmarked(o, args, c);
+	result_print_restart(o, c, "");
+	/* The agent explains why nothing is mirrored, now or after a restart.
+	 */
+	if (json_is_null(json_object_get(c, "primary")) ||
+	    result_is(c, "still_cut")) {
+		result_print_sentence(o, "", json_text_of(c, "next"));
+	} else {
+		out_text(o, "Start the applications on %s\n",
+			 json_text_of(c, "primary"));
+	}
+}
+
+static void print_command(struct out *o, const struct cli_args *args,
+			  const char *label, const char *option)
+{
+	out_text(o, "  %-12s kvmirror cutover", label);
+	for (size_t i = 0; i < args->n_args; i++) {
+		out_text(o, " %s", LONG_ROUTE_WORD(args->args[i]));
+	}
+	out_text(o, " %s%s\n", option, suggest_switch_options());
+}
+
+void screen_print_next(struct out *o, const struct cli_args *args)
+{
+	if (args->dry_run) {
+		out_text(o, "Nothing blocks the switch. Repeat the command "
+			    "without --dry-run.\n");
+	} else if (!args->back) {
+		print_command(o, args, "Go back:", "--back");
+		print_command(o, args, "Make final:", "--finish");
+	}
+}

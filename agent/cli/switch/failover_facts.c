@@ -1,0 +1,151 @@
+/* failover_facts.c: what a failover, a rejoin or --forget has found. */
+#include "agent/cli/switch/failover_facts.h"
+
+#include <inttypes.h>
+
+#include "agent/cli/switch/result_text.h"
+#include "store/base/text/shown.h"
+
+bool failover_has_facts(const json_t *c)
+{
+	if (!result_has(c, "kind", "failover")) {
+		return false;
+	}
+	return result_has(c, "reason", "") || failover_is_counted(c) ||
+	       result_is(c, "state_known");
+}
+
+bool failover_is_counted(const json_t *c)
+{
+	return json_is_integer(json_object_get(c, "found_keys"));
+}
+
+const char *failover_why_unknown(const json_t *c)
+{
+	if (json_text_of(c, "read_error")[0] != '\0') {
+		return "it cannot be read";
+	}
+	if (!json_is_true(json_object_get(c, "state_known"))) {
+		return "no state file knows the route";
+	}
+	if (result_count(c, "changed") > 0) {
+		return "it was restored, or another client has written to it";
+	}
+	if (json_is_true(json_object_get(c, "source_went_back"))) {
+		return "the old store was wiped or rolled back";
+	}
+	if (failover_is_counted(c) && json_number_of(c, "found_keys") == 0) {
+		return "it is empty";
+	}
+	return "the first copy has not finished, or the journal has a gap";
+}
+
+void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
+{
+	char warning[32];
+
+	(void)snprintf(warning, sizeof warning, "%swarning: ", lead);
+	result_print_list(o, c, "missing", "%scopied to it, but missing", lead);
+	result_print_list(o, c, "changed",
+			  "%scopied to it, but with another value now", lead);
+	result_print_list(o, c, "left_alone",
+			  "%sleft alone since a cutover or a conflict, so "
+			  "missing or out of date",
+			  lead);
+	if (json_text_of(c, "write_error")[0] != '\0') {
+		out_text(o,
+			 "%sit refuses kvmirror's writes, and may refuse those "
+			 "of the applications: %s\n",
+			 warning, json_text_of(c, "write_error"));
+	}
+	if (json_text_of(c, "stray_servers")[0] != '\0') {
+		out_text(o,
+			 "%s%s; applications that reach a stray server lose "
+			 "what they write\n",
+			 warning, json_text_of(c, "stray_servers"));
+	}
+	result_print_old_only(o, c, warning);
+	result_print_list(o, c, "held",
+			  "%sheld deletes, which a failover drops", lead);
+	result_print_list(o, c, "quarantined",
+			  "%squarantined, so missing or out of date", lead);
+	result_print_list(o, c, "expiring",
+			  "%son kvmirror's own lease, and will expire", lead);
+}
+
+void failover_print_rejoin(struct out *o, const json_t *c, const char *store)
+{
+	const char *file = json_text_of(c, "saved_file");
+	uint64_t saved = json_number_of(c, "saved_keys");
+
+	if (!result_has(c, "result", "done")) {
+		result_print_list(o, c, "overwritten",
+				  "to be saved and overwritten at %s", store);
+		result_print_list(o, c, "deleted",
+				  "to be saved and deleted at %s", store);
+	}
+	if (file[0] != '\0') {
+		out_text(o, "saved %" PRIu64 " %s of %s in %s\n", saved,
+			 plural(saved, "key", "keys"), store, file);
+	}
+	result_print_list(
+	    o, c, "clients",
+	    "left alone, because they belong to other clients' sessions");
+}
+
+void failover_print_forget(struct out *o, const json_t *c, const char *store)
+{
+	bool overwrites =
+	    result_has(c, "conflict", conf_conflict_name(CONF_SOURCE_WINS));
+	bool deletes =
+	    !result_has(c, "delete", conf_delete_name(CONF_DELETE_NEVER));
+	const char *files = json_text_of(c, "saved_files");
+
+	if (json_object_get(c, "overwritten") == NULL) {
+		return;
+	}
+	if (result_count(c, "overwritten") == 0) {
+		out_text(o, "no value at %s will be overwritten\n", store);
+	} else if (overwrites) {
+		result_print_list(o, c, "overwritten",
+				  "to be overwritten at %s", store);
+	} else {
+		result_print_list(o, c, "overwritten",
+				  "different at %s, and subject to the route's "
+				  "conflict policy",
+				  store);
+	}
+	if (result_has(c, "delete", conf_delete_name(CONF_DELETE_ALL))) {
+		result_print_list(o, c, "deleted", "to be deleted at %s",
+				  store);
+	} else if (deletes) {
+		result_print_list(o, c, "deleted",
+				  "only at %s, and to be deleted if the route "
+				  "has written them",
+				  store);
+	}
+	if (result_count(c, "overwritten") == 0 &&
+	    (!deletes || result_count(c, "deleted") == 0)) {
+		return;
+	}
+	if (files[0] == '\0') {
+		out_text(o, "warning: these values are not saved, because "
+			    "keep_replaced is off\n");
+	} else {
+		out_text(o,
+			 "what applications have written there is saved first, "
+			 "in %s\n",
+			 files);
+	}
+}
+
+void failover_print_no_mark(struct out *o, const json_t *c)
+{
+	if (json_text_of(c, "unmarked")[0] != '\0') {
+		out_text(o,
+			 "%s, so only a running agent's state file would know "
+			 "of the switch; grant access, set meta_prefix, or add "
+			 "`cut: yes` afterwards\n",
+			 json_text_of(c, "unmarked"));
+	}
+}

@@ -1,0 +1,60 @@
+/* saved_values.c: the commands write to the primary. At the other store, the
+ * route would replace the values again. */
+#include "agent/cli/switch/saved_values.h"
+
+#include "agent/cli/summary.h"
+#include "agent/cli/switch/result_text.h"
+#include "conf/suggest.h"
+#include "store/base/text/shell_word.h"
+
+bool saved_values_are_expected(const json_t *c)
+{
+	return result_has(c, "result", "done") &&
+	       json_text_of(c, "saved_files")[0] != '\0' &&
+	       result_count(c, "overwritten") + result_count(c, "deleted") > 0;
+}
+
+/* The saved values may be older than the primary's, or those of a rehearsal.
+ * So the command that overwrites nothing comes first. */
+static void print_commands(struct out *err, const json_t *c)
+{
+	const char *command = json_text_of(c, "restore");
+	const char *primary = result_new_store(c);
+
+	out_text(err,
+		 "  To bring back only the keys that %s lacks (overwrites "
+		 "nothing):\n      %s --conflict target-wins\n",
+		 primary, command);
+	out_text(err,
+		 "  If the saved values are the right ones, bring back all "
+		 "(overwrites %s):\n      %s\n",
+		 primary, command);
+}
+
+void saved_values_print(struct out *o, const json_t *c, bool is_final)
+{
+	struct out err = {.f = stderr, .terminal = o->terminal};
+	uint64_t saved = json_number_of(c, "saved_keys");
+	char values[SUMMARY_MAX];
+
+	if (json_text_of(c, "restore")[0] == '\0') {
+		return;
+	}
+	out_flush(o);
+	if (saved > 0) {
+		out_text(&err, "Saved %s of %s%s.\n",
+			 summary_count(values, sizeof values, saved, "value",
+				       "values"),
+			 result_old_store(c), is_final ? "" : " so far");
+		print_commands(&err, c);
+	} else if (!is_final && saved_values_are_expected(c)) {
+		out_text(&err,
+			 "The agent that runs the route saves the values of "
+			 "%s. There, this names the FILE:\n      kvmirror "
+			 "status %s --list replaced%s\n",
+			 result_old_store(c),
+			 LONG_ROUTE_WORD(json_text_of(c, "route")),
+			 suggest_options());
+		print_commands(&err, c);
+	}
+}
