@@ -7,10 +7,10 @@
  */
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
+#include "agent/rules/advice/store_label.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
-#include "store/uri.h"
 
 #define DAY_MS (24ULL * 3600 * 1000)
 
@@ -91,15 +91,10 @@ static void print_keys_and_lag(struct out *o, const struct status_brief *b)
 /* Names a store by its first server, if that tells it from the other one. */
 static void print_store(struct out *o, const char *uri, const char *other)
 {
-	struct uri *parsed = NULL;
-	const char *name = uri;
+	char *label = store_label(uri, other);
 
-	if (uri_parse(uri, &parsed, NULL) == KV_OK && parsed->n_endpoints > 0 &&
-	    strstr(other, parsed->endpoints[0]) == NULL) {
-		name = parsed->endpoints[0];
-	}
-	print_blanked(o, name);
-	uri_free(parsed);
+	print_blanked(o, label);
+	kv_free(label);
 }
 
 /* Continues the word "switched". */

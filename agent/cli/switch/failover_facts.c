@@ -73,27 +73,32 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 			  "%son kvmirror's own lease, and will expire", lead);
 }
 
-void failover_print_rejoin(struct out *o, const json_t *c, const char *store)
+void failover_print_rejoin(struct out *o, const json_t *c, const char *store,
+			   const char *lead)
 {
 	const char *file = json_text_of(c, "saved_file");
 	uint64_t saved = json_number_of(c, "saved_keys");
 
 	if (!result_has(c, "result", "done")) {
 		result_print_list(o, c, "overwritten",
-				  "to be saved and overwritten at %s", store);
+				  "%sto be saved and overwritten at %s", lead,
+				  store);
 		result_print_list(o, c, "deleted",
-				  "to be saved and deleted at %s", store);
+				  "%sto be saved and deleted at %s", lead,
+				  store);
 	}
 	if (file[0] != '\0') {
-		out_text(o, "saved %" PRIu64 " %s of %s in %s\n", saved,
+		out_text(o, "%ssaved %" PRIu64 " %s of %s in %s\n", lead, saved,
 			 plural(saved, "key", "keys"), store, file);
 	}
 	result_print_list(
 	    o, c, "clients",
-	    "left alone, because they belong to other clients' sessions");
+	    "%sleft alone, because they belong to other clients' sessions",
+	    lead);
 }
 
-void failover_print_forget(struct out *o, const json_t *c, const char *store)
+void failover_print_forget(struct out *o, const json_t *c, const char *store,
+			   const char *lead)
 {
 	bool overwrites =
 	    result_has(c, "conflict", conf_conflict_name(CONF_SOURCE_WINS));
@@ -105,37 +110,43 @@ void failover_print_forget(struct out *o, const json_t *c, const char *store)
 		return;
 	}
 	if (result_count(c, "overwritten") == 0) {
-		out_text(o, "no value at %s will be overwritten\n", store);
+		out_text(o, "%sno value at %s will be overwritten\n", lead,
+			 store);
 	} else if (overwrites) {
 		result_print_list(o, c, "overwritten",
-				  "to be overwritten at %s", store);
+				  "%sto be overwritten at %s", lead, store);
 	} else {
-		result_print_list(o, c, "overwritten",
-				  "different at %s, and subject to the route's "
-				  "conflict policy",
-				  store);
+		result_print_list(
+		    o, c, "overwritten",
+		    "%sdifferent at %s, and subject to the route's "
+		    "conflict policy",
+		    lead, store);
 	}
 	if (result_has(c, "delete", conf_delete_name(CONF_DELETE_ALL))) {
-		result_print_list(o, c, "deleted", "to be deleted at %s",
-				  store);
+		result_print_list(o, c, "deleted", "%sto be deleted at %s",
+				  lead, store);
 	} else if (deletes) {
-		result_print_list(o, c, "deleted",
-				  "only at %s, and to be deleted if the route "
-				  "has written them",
-				  store);
+		result_print_list(
+		    o, c, "deleted",
+		    "%sonly at %s, and to be deleted if the route "
+		    "has written them",
+		    lead, store);
 	}
 	if (result_count(c, "overwritten") == 0 &&
 	    (!deletes || result_count(c, "deleted") == 0)) {
 		return;
 	}
 	if (files[0] == '\0') {
-		out_text(o, "warning: these values are not saved, because "
-			    "keep_replaced is off\n");
-	} else {
 		out_text(o,
-			 "what applications have written there is saved first, "
-			 "in %s\n",
-			 files);
+			 "%swarning: these values are not saved, because "
+			 "keep_replaced is off\n",
+			 lead);
+	} else {
+		out_text(
+		    o,
+		    "%swhat applications have written there is saved first, "
+		    "in %s\n",
+		    lead, files);
 	}
 }
 

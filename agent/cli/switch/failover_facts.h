@@ -13,8 +13,10 @@ const char *failover_why_unknown(const json_t *c);
 /* Prints what is wrong with the new primary. Each line begins with `lead`. */
 void failover_print_flaws(struct out *o, const json_t *c, const char *lead);
 /* Print what the command does to the store that is called `store`. */
-void failover_print_rejoin(struct out *o, const json_t *c, const char *store);
-void failover_print_forget(struct out *o, const json_t *c, const char *store);
+void failover_print_rejoin(struct out *o, const json_t *c, const char *store,
+			   const char *lead);
+void failover_print_forget(struct out *o, const json_t *c, const char *store,
+			   const char *lead);
 /* For a dry run: says if the switch would leave no mark. */
 void failover_print_no_mark(struct out *o, const json_t *c);
 

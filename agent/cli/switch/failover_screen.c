@@ -75,41 +75,43 @@ static void print_ways_out(struct out *o, const struct cli_args *args,
 	status_print_advice(o, advice);
 }
 
-static void print_done(struct out *o, const struct cli_args *args,
-		       const json_t *c)
+static void print_headline(struct out *o, const struct cli_args *args,
+			   const json_t *c, bool is_done)
 {
 	const char *reason = json_text_of(c, "reason");
 
 	if (args->forget) {
-		out_text(o, "Forgotten: %s is primary again.\n",
-			 result_new_store(c));
+		out_text(o, "%s %s primary again.\n", result_new_store(c),
+			 is_done ? "is" : "would become");
 	} else if (reason[0] != '\0') {
 		result_print_sentence(o, "", reason); /* it was done before */
 	} else if (args->rejoin) {
-		out_text(o, "Rejoined: %s is a mirror of %s.\n",
-			 result_old_store(c), result_new_store(c));
+		out_text(o, "%s %s a mirror of %s.\n", result_old_store(c),
+			 is_done ? "is now" : "would become",
+			 result_new_store(c));
 	}
-	result_print_unmarked(o, args, c);
-	print_ways_out(o, args, c);
 }
 
 void failover_screen(struct out *o, const struct cli_args *args,
 		     const json_t *c)
 {
 	bool is_done = result_has(c, "result", "done");
-	bool has_looked = result_has(c, "result", "looked");
+	bool has_succeeded = is_done || result_has(c, "result", "looked");
 
+	if (has_succeeded) {
+		print_headline(o, args, c, is_done);
+	}
 	if (failover_has_facts(c)) {
 		print_new_primary(o, c, is_done);
 	} else if (args->rejoin) {
-		failover_print_rejoin(o, c, result_old_store(c));
-	} else if (args->forget && (is_done || has_looked)) {
-		failover_print_forget(o, c, result_old_store(c));
+		failover_print_rejoin(o, c, result_old_store(c), "  ");
+	} else if (args->forget && has_succeeded) {
+		failover_print_forget(o, c, result_old_store(c), "  ");
 	}
 	if (is_done) {
-		print_done(o, args, c);
-	} else if (has_looked) {
-		result_print_sentence(o, "", json_text_of(c, "reason"));
+		result_print_unmarked(o, args, c);
+		print_ways_out(o, args, c);
+	} else if (has_succeeded) {
 		failover_print_no_mark(o, c);
 		result_print_sentence(o, "", json_text_of(c, "next"));
 	}

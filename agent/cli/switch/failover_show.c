@@ -84,7 +84,7 @@ static void print_success(struct out *o, const struct cli_args *args,
 	const char *reason = json_text_of(c, "reason");
 
 	if (args->forget) {
-		failover_print_forget(o, c, "the target");
+		failover_print_forget(o, c, "the target", "");
 	}
 	if (reason[0] != '\0') {
 		out_text(o, "%s\n", reason);
@@ -111,7 +111,7 @@ static void print_lines(struct out *o, const struct cli_args *args,
 		print_findings(o, c);
 	}
 	if (args->rejoin) {
-		failover_print_rejoin(o, c, "the old store");
+		failover_print_rejoin(o, c, "the old store", "");
 	}
 	if (exit_code_of(c) == CLI_OK) {
 		print_success(o, args, c);

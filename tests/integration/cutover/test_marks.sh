@@ -162,7 +162,7 @@ start_here
 await 20 release_phase_is app CUT
 file_value_is b.db /a last || fail "the last write is lost"
 check "rejoin" kv_here failover app --rejoin --json
-file_value_is "$(jq -r .saved_file check.out)" /a last || fail "the last write is not saved"
+file_value_is "$(head -n 1 check.out | jq -r .saved_file)" /a last || fail "the last write is not saved"
 await 20 release_phase_is app FOLLOWING
 await_file_value b.db /a newer
 stop_agent

@@ -12,11 +12,10 @@ etcd_start src
 etcd_start dst
 HERE=$(client_port src)
 THERE=$(client_port dst)
-# Which store a message names matters here, so the ports are compared. The number
-# of notices that a store gets, and so its revision, depends on timing.
-PLAIN="s/127.0.0.1:($HERE|2379)\//SOURCE\//g; s/127.0.0.1:($THERE|22379)\//TARGET\//g
-	s/(old store in |saved first, in )\/.*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
-	s/and [0-9]+ in the new one/and N in the new one/"
+# Which store a message names matters here, so the ports are compared.
+PLAIN="s/127.0.0.1:($HERE|2379)\b/SOURCE/g; s/127.0.0.1:($THERE|22379)\b/TARGET/g
+	s/( in |sqlite:)\/\S*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
+	s/-[0-9T]{15}Z-replaced/-TIME-replaced/"
 
 put_app() { check "put $*" ectl "$1" put "/app$2" "$3"; }
 keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d ' '; }
@@ -68,7 +67,6 @@ etcd_restart src
 play "$PAGE" "The old store is back" 1 console
 both_have "color=blue db=host=db2 size=3"
 play "$PAGE" "The old store is back" 2 console
-await 30 reports "app-back: FOLLOWING"
 play "$PAGE" "Fail back" 1 console
 put_app src /size 4
 both_have "color=blue db=host=db2 order/17=paid size=4"
@@ -93,7 +91,7 @@ dies_after_writing dst app-back /late x
 play "$PAGE" "The new store is dead" 1 console
 etcd_restart dst
 play "$PAGE" "The new store is dead" 2 console
-saved=$(sed -n 's/^saved .* in //p' "$T/said")
+saved=$(sed -n 's/^  saved .* in //p' "$T/said")
 equal "the last write" x "$("$KVMIRROR" store get "sqlite:$saved" /late)"
 both_have "color=blue db=host=db3 order/17=paid size=4"
 

@@ -168,7 +168,7 @@ lines() { if [ -e "$1" ]; then wc -l <"$1"; else echo 0; fi; }
 has_lines() { [ "$(lines "$1")" -ge "$2" ]; }
 
 stop_when_told() {
-	until grep -q "^freeze: stop the writers now" said; do
+	until grep -q "^Stop the writers now" said; do
 		sleep 0.05
 	done
 	touch stop

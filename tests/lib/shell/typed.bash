@@ -36,7 +36,8 @@ block() {
 plain() {
 	sed -E -e "${PLAIN:-}" -e 's/[[:space:]]+$//; s/[0-9-]{10}T[0-9:]{8}Z/WHEN/
 		s/ in [0-9.]+ s/ in N s/; s/stopped for [0-9.]+ m?s/stopped for N s/
-		s/(at (zk|etcd):.*127\.0\.0\.1):[0-9]+/\1:PORT/
+		s/(at (zk|etcd):.*127\.0\.0\.1):[0-9]+/\1:PORT/; s/[0-9:]{8} UTC/WHEN/
+		/^(Comparing|Stop the|Start the) /s/(127\.0\.0\.1):[0-9]+/\1:PORT/g
 		s/(index|behind)[= ][0-9]+/\1 N/g; s/[0-9]+ ms/N ms/
 		s/(seen|applied|saved) [0-9]+/\1 N/g
 		s/^(  (source|target): .*127\.0\.0\.1):[0-9]+/\1:PORT/
@@ -61,11 +62,21 @@ screen() {
 		grep -Ev '^(Copying|Comparing|Planning|Waiting|\^C$)' | grep .
 }
 
+# A switch at a terminal, line by line, without what only a slow one prints.
+switch_screen() {
+	script -qefc "$(printf '%q ' "$KVMIRROR" "$@")" /dev/null </dev/null |
+		sed -uE 's/\r//; /^(Waiting for route|Reading both stores)/d'
+	return "${PIPESTATUS[0]}"
+}
+
 # At a terminal, where sync says what it did. Elsewhere it logs.
 kvmirror() {
 	local code=0
 
-	if [ "$1" != sync ]; then
+	if [[ $1 =~ ^(cutover|failover)$ && /dev/stdout -ef $T/said ]]; then
+		switch_screen "$@"
+		return
+	elif [ "$1" != sync ]; then
 		command "$KVMIRROR" "$@"
 		return
 	fi

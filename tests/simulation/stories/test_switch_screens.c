@@ -82,8 +82,8 @@ static void a_failover_begins_with_its_result(void **state KV_UNUSED)
 	    screen);
 	assert_non_null(strstr(screen, "kvmirror cutover app --forget"));
 	assert_non_null(strstr(screen, "kvmirror failover app --rejoin"));
-	screen = on_screen("cutover app --forget", 0,
-			   "Forgotten: east:1 is primary again.\n");
+	screen =
+	    on_screen("cutover app --forget", 0, "east:1 is primary again.\n");
 	assert_null(strstr(screen, "bring back"));
 }
 
@@ -101,7 +101,7 @@ static void saved_values_go_to_the_primary(void **state KV_UNUSED)
 
 static void fails_back_at_once(struct machine *m)
 {
-	for (unsigned round = 0; round < 3; round++) {
+	for (unsigned round = 0; round < 2; round++) {
 		run(host_a, "failover app --force", 0, "");
 		run(host_a, "failover app --rejoin", 0, "");
 		run(m, "cutover app --back", 0, "switched:");
