@@ -19,6 +19,41 @@ groups:
             (systemctl status kvmirror) or the pod, and read the end of its log.
           runbook: deploy/docs/monitoring.md#kvmirrorabsent
 
+      # A deleted Deployment leaves no `up == 0` behind, so these two rules
+      # compare with the last day. KvmirrorAbsent covers the loss of all agents.
+      - alert: KvmirrorVanished
+        expr: >-
+          group by (job) (last_over_time(kvmirror_build_info[1d]))
+          unless on(job) kvmirror_build_info
+          and on() kvmirror_build_info
+        for: 5m
+        labels:
+          severity: critical
+        annotations:
+          summary: All agents of job {{ $labels.job }} have vanished.
+          description: >-
+            Their routes are not mirrored. Check the Deployment or the service.
+            If you have removed it on purpose, silence this alert for a day.
+          runbook: deploy/docs/monitoring.md#kvmirrorvanished
+
+      # Several Deployments may share a job. The extra pod of a rolling update
+      # does not last 15 minutes, and so is not missed afterwards.
+      - alert: KvmirrorVanished
+        expr: >-
+          count by (job) (kvmirror_build_info)
+          < max_over_time(
+          min_over_time(count by (job) (kvmirror_build_info)[15m:1m])[1d:5m])
+        for: 5m
+        labels:
+          severity: warning
+        annotations:
+          summary: Job {{ $labels.job }} has fewer agents than before.
+          description: >-
+            The missing agent's routes are not mirrored, unless a standby has
+            taken over. Check the Deployments or services. If you have removed
+            it on purpose, silence this alert for a day.
+          runbook: deploy/docs/monitoring.md#kvmirrorvanished
+
       # The agents that run a route with `ha` must have the same job label.
       - alert: KvmirrorNoLeader
         expr: max by (job, route) (kvmirror_route_leader) == 0

@@ -63,7 +63,7 @@ def check_query(where, query, labels):
     for group in re.findall(
         r"\b(?:by|without|on|ignoring)\s*\(([^)]*)\)", query
     ):
-        for label in re.split(r"[\s,]+", group.strip()):
+        for label in re.findall(r"[^\s,]+", group):
             if label not in known:
                 fault(where, f"no metric there has a label {label}")
     return known

@@ -212,6 +212,39 @@ tests:
           - labels: ALERTS{alertname="KvmirrorAbsent",alertstate="firing",severity="critical"}
             value: 1
 
+  # After 30 minutes, job "gone" loses its only agent for 20 minutes, and
+  # "shared" loses one of two. "rolled" only replaces its pod.
+  - name: one of two Deployments vanishes
+    interval: 1m
+    input_series:
+      - series: kvmirror_build_info{job="gone",instance="a"}
+        values: 1x30 stale
+      - series: kvmirror_build_info{job="gone",instance="b"}
+        values: _x50 1x20
+      - series: kvmirror_build_info{job="shared",instance="c"}
+        values: 1x70
+      - series: kvmirror_build_info{job="shared",instance="d"}
+        values: 1x30 stale
+      - series: kvmirror_build_info{job="rolled",instance="e"}
+        values: 1x30 stale
+      - series: kvmirror_build_info{job="rolled",instance="f"}
+        values: _x27 1x43
+    promql_expr_test:
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 34m
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 40m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorVanished",alertstate="firing",job="gone",severity="critical"}
+            value: 1
+          - labels: ALERTS{alertname="KvmirrorVanished",alertstate="firing",job="shared",severity="warning"}
+            value: 1
+      - expr: ALERTS{alertstate="firing"}
+        eval_time: 65m
+        exp_samples:
+          - labels: ALERTS{alertname="KvmirrorVanished",alertstate="firing",job="shared",severity="warning"}
+            value: 1
+
   # "stuck" reads nothing. "busy" reads, "writes" has read all and writes, and
   # "waits" has not had its turn: others are copied first.
   - name: first copies
