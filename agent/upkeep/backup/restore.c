@@ -6,6 +6,7 @@
 
 #include "agent/rules/filter.h"
 #include "agent/upkeep/backup/restore_dirs.h"
+#include "agent/upkeep/backup/restore_place.h"
 
 /* A running backup is confirmed at least this often. */
 #define CONFIRMED_MS 3500U
@@ -202,6 +203,9 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 			      .manifests = r->file.manifests,
 			      .n = r->file.n_manifests};
 	describe_file(r, target);
+	if (rv == KV_OK) {
+		rv = restore_check_place(&r->file, u, store_uri(target), err);
+	}
 	if (rv == KV_OK && conf->delete_policy == CONF_DELETE_ALL) {
 		rv = check_delete_all(r, target, err);
 	}
