@@ -78,6 +78,11 @@
 	  " quarantine = ?, foreign_keys = ?, journal = ?, held = ?,"          \
 	  " hold = ?, too_large = ?, bad_name = ?, unreadable = ?,"            \
 	  " denied = ?, left_alone = ?, tally_sum = ? WHERE route = ?")        \
+	X(LEDGER_LEASED_PAGE,                                                  \
+	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
+	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
+	  " WHERE route = ? AND leased = 1 AND kind = ? AND key > ?"           \
+	  " ORDER BY key LIMIT ?")                                             \
 	X(LEDGER_PAGE,                                                         \
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased, key FROM ledger WHERE route = ? AND key > ? ORDER BY key " \

@@ -37,6 +37,7 @@ static void free_route(struct route *r)
 	held_clear(&r->held);
 	known_clear(&r->known);
 	room_clear(&r->room);
+	vacated_clear(&r->vacated);
 	verifier_clear(&r->verify);
 	history_check_clear(&r->check);
 	scout_clear(&r->scout);
@@ -288,6 +289,7 @@ static void init_upkeep(struct route *r)
 				  .restore = &r->files.restore,
 				  .timeout_ms = r->p.timeout_ms};
 	r->target = (struct target_watch){.u = u, .lag = &r->lag};
+	r->vacated.u = u;
 	r->verify.u = u;
 	r->verify.lag = &r->lag;
 	r->verify.left_out = &r->left_out;

@@ -39,6 +39,7 @@
 #include "agent/upkeep/room.h"
 #include "agent/upkeep/stall.h"
 #include "agent/upkeep/target.h"
+#include "agent/upkeep/vacated.h"
 #include "agent/upkeep/verify.h"
 
 /* LOAD's job works on this alone, as `status` reads the route meanwhile. */
@@ -248,6 +249,7 @@ struct route {
 	struct room room;
 	struct stall stall;
 	struct target_watch target;
+	struct vacated vacated;
 	struct verifier verify;
 };
 

@@ -315,6 +315,7 @@ void route_step(struct route *r)
 	}
 	follow_stop_pulls(&r->follow, held_maybe_judge(&r->held));
 	backup_step(&r->files.backup);
+	vacated_maybe_check(&r->vacated);
 	show_phase(r);
 	route_maybe_answer(r, false);
 }

@@ -297,17 +297,16 @@ bool reconcile_row_is_leased(const struct reconcile_in *in,
 
 /* The ledger's row is YIELDED: the target won earlier, or its change was kept.
  * The two sides still differ. If the target was replaced by another server, a
- * missing key was never there. */
+ * missing key was never there. If it was leased, it went with its client. */
 static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 {
-	bool expired = !in->target.present && in->row->leased;
 	bool keeps_drift = in->drift == CONF_DRIFT_KEEP || in->keeps_drift;
 
-	if (in->new_target && !in->target.present) {
+	if (!in->target.present && (in->new_target || in->row->leased)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (in->conflict == CONF_TARGET_WINS ||
-	    (keeps_drift && source_is_unchanged(in) && !expired)) {
+	    (keeps_drift && source_is_unchanged(in))) {
 		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED);
 	}
 	if (!in->target.present) {

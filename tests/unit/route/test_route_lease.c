@@ -212,6 +212,62 @@ static void what_hangs_on_somebodys_lease_stays(void **state)
 	finish(w);
 }
 
+static void put_on_lease(struct world *w, const char *key,
+			 const struct fake_lease *lease)
+{
+	fake_begin(&w->target);
+	fake_put(&w->target, slice_str(key), slice_str("1^"), FAKE_FOREIGN);
+	fake_bind(&w->target, slice_str(key), lease->id);
+	fake_end(&w->target);
+}
+
+/* The lease of /l1 ends, perhaps while no agent runs. `staying` other keys come
+ * before it in the ledger, and their client lives on. */
+static void outlive_a_lease(enum conf_conflict conflict, bool restarts,
+			    unsigned staying)
+{
+	struct world *w = begin();
+	struct fake_lease *ends = fake_lease_new(&w->target, 10000000);
+	struct fake_lease *stays = fake_lease_new(&w->target, 10000000);
+
+	w->conf.conflict = conflict;
+	put_on_lease(w, "/l1", ends);
+	for (unsigned i = 0; i < staying; i++) {
+		char key[16];
+
+		(void)snprintf(key, sizeof key, "/a%u", i);
+		put(&w->source, key, "1^", FAKE_OWNER);
+		put_on_lease(w, key, stays);
+	}
+	start(w);
+	settle(w);
+	pass(w, 12000);
+	assert_int_equal(at(&w->target, slice_str("/l1"))->lease, ends->id);
+	if (restarts) {
+		stop(w);
+		fake_lease_end(ends);
+		start(w);
+	} else {
+		fake_lease_end(ends);
+	}
+	pass(w, 12000);
+	assert_true(is_mirrored(w));
+	assert_int_equal(at(&w->target, slice_str("/a0"))->lease, stays->id);
+	assert_int_equal(status_of(w).foreign, staying);
+	assert_int_equal(status_of(w).conflicts_open, staying);
+	assert_int_equal(counters(w)->reconciles, 1);
+	finish(w);
+}
+
+static void a_clients_key_is_copied_once_it_is_gone(void **state)
+{
+	(void)state;
+	outlive_a_lease(CONF_SOURCE_WINS, false, 260); /* two pages */
+	outlive_a_lease(CONF_SOURCE_WINS, true, 1);
+	outlive_a_lease(CONF_TARGET_WINS, false, 1);
+	outlive_a_lease(CONF_STOP, true, 1);
+}
+
 /* An older kvmirror took an equal key for its own, whoever had it there. Its
  * ledger is compared once before a delete is believed. */
 static void an_older_ledger_is_compared_once(void **state)
@@ -532,6 +588,7 @@ int main(void)
 	    cmocka_unit_test(a_key_that_expired_in_the_stream),
 	    cmocka_unit_test(another_time_asks_for_another_lease),
 	    cmocka_unit_test(what_hangs_on_somebodys_lease_stays),
+	    cmocka_unit_test(a_clients_key_is_copied_once_it_is_gone),
 	    cmocka_unit_test(an_older_ledger_is_compared_once),
 	    cmocka_unit_test(an_end_between_lease_and_reconcile),
 	    cmocka_unit_test(an_end_at_any_step),
