@@ -24,6 +24,7 @@
 #define DATE_CHARS (sizeof "20261227" - 1)
 #define ROUTINE_TAIL_CHARS (1 + DATE_CHARS + sizeof ENDING - 1)
 #define BUSY_MS 5000
+#define COUNT_BUSY_MS 100
 
 /* ---- names ---- */
 
@@ -88,6 +89,14 @@ char *saved_file_pattern(const char *state, const char *route)
 	kv_free(directory);
 	kv_free(word);
 	return pattern;
+}
+
+bool saved_file_has_name(const char *path)
+{
+	size_t n = strlen(path);
+
+	return n > strlen(ENDING) &&
+	       strcmp(path + n - strlen(ENDING), ENDING) == 0;
 }
 
 /* Reads what follows ROUTE. False: it is not the tail of such a name. */
@@ -227,6 +236,46 @@ int saved_files_list(const char *state, struct arena *arena,
 	return status;
 }
 
+static int by_number(const void *x, const void *y)
+{
+	const uint64_t *a = x, *b = y;
+
+	return (*a > *b) - (*a < *b);
+}
+
+uint64_t *saved_files_of_route(const char *state, const char *route, size_t *n)
+{
+	char *directory = directory_of(state);
+	char *word = saved_file_route(state, route);
+	DIR *dir = opendir(directory);
+	const struct dirent *entry;
+	struct arena arena = {0};
+	uint64_t *times = NULL;
+	size_t cap = 0;
+
+	*n = 0;
+	while (dir != NULL && (entry = readdir(dir)) != NULL) {
+		struct saved_file f = {0};
+
+		if (strstr(entry->d_name, word) != NULL &&
+		    parse_name(state, entry->d_name, &arena, &f) &&
+		    strcmp(f.route, word) == 0) {
+			mem_grow((void **)&times, &cap, *n + 1, sizeof *times);
+			times[(*n)++] = f.time_ms;
+		}
+	}
+	if (times != NULL) {
+		qsort(times, *n, sizeof *times, by_number);
+	}
+	if (dir != NULL) {
+		(void)closedir(dir);
+	}
+	arena_free(&arena);
+	kv_free(word);
+	kv_free(directory);
+	return times;
+}
+
 static int find_free_bytes(const char *state, uint64_t *bytes,
 			   struct kv_err *err)
 {
@@ -335,4 +384,24 @@ int saved_file_keys(const char *path, struct slice after, size_t limit,
 	}
 	(void)sqlite3_close(db);
 	return status;
+}
+
+uint64_t saved_file_count(const char *path)
+{
+	sqlite3 *db = NULL;
+	sqlite3_stmt *s = NULL;
+	int rc = sqlite3_open_v2(path, &db, SQLITE_OPEN_READWRITE, NULL);
+	uint64_t n = 0;
+
+	if (rc == SQLITE_OK) {
+		(void)sqlite3_busy_timeout(db, COUNT_BUSY_MS);
+		rc = sqlite3_prepare_v2(db, "SELECT count(*) FROM kv", -1, &s,
+					NULL);
+	}
+	if (rc == SQLITE_OK && sqlite3_step(s) == SQLITE_ROW) {
+		n = (uint64_t)sqlite3_column_int64(s, 0);
+	}
+	(void)sqlite3_finalize(s);
+	(void)sqlite3_close(db);
+	return n;
 }

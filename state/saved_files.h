@@ -21,6 +21,9 @@ char *saved_file_path(const char *state, const char *route,
  * kv_free. */
 char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 
+/* Does the path end like that of such a file? */
+bool saved_file_has_name(const char *path);
+
 /* A route's routine saves share one file a day. Its time is the start of that
  * day in UTC, which no other new file gets. */
 static inline uint64_t saved_file_day(uint64_t time_ms)
@@ -48,6 +51,11 @@ int saved_files_list(const char *state, struct arena *arena,
 		     struct saved_file **files, size_t *n,
 		     struct kv_err *err) KV_MUSTCHECK;
 
+/* The times of one route's files, the oldest first, for kv_free. It reads only
+ * their names. A directory that cannot be read has none. */
+uint64_t *saved_files_of_route(const char *state, const char *route,
+			       size_t *n) KV_MUSTCHECK;
+
 /* How many more bytes the files may take: together they get at most half of the
  * space that would be free without them. Creates the directory if it is
  * missing. */
@@ -58,6 +66,9 @@ int saved_files_room(const char *state, uint64_t *bytes,
 int saved_file_keys(const char *path, struct slice after, size_t limit,
 		    struct arena *arena, struct slice **keys, size_t *n,
 		    struct kv_err *err) KV_MUSTCHECK;
+
+/* The number of its values; 0 if it cannot be read at once. */
+uint64_t saved_file_count(const char *path);
 
 int saved_file_remove(const char *path, struct kv_err *err) KV_MUSTCHECK;
 

@@ -9,6 +9,7 @@
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
 #include "agent/rules/reconcile.h"
+#include "agent/write/replaced/bring_back.h"
 #include "state/lists.h"
 #include "store/base/job.h"
 #include "store/base/text/duration.h"
@@ -550,8 +551,9 @@ struct diff *diff_open(const struct diff_params *p)
 	PRE(!p->owned || (p->worker != NULL && p->state != NULL));
 	d->p = *p;
 	d->p.after = slice_of(NULL, 0); /* the caller's memory */
-	d->mapping = mapping_choose(p->conf->escape == CONF_ESCAPE_PERCENT,
-				    from->hierarchical, to->hierarchical);
+	d->mapping = mapping_choose(
+	    p->conf->escape == CONF_ESCAPE_PERCENT,
+	    bring_back_reads_paths(p->source, p->target), to->hierarchical);
 	d->pending_max = KV_MIN(DIFF_KEYS, KV_MIN(from->max_ops, to->max_ops));
 	d->pending_max = KV_MAX(d->pending_max, 1);
 	d->retry.fire = retry_fire;

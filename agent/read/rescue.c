@@ -89,7 +89,7 @@ static void step(struct rescue *r)
 	r->busy = true;
 	if (b->n > 0) {
 		r->save = (struct saving){.file = r->file,
-					  .later = "",
+					  .aside = "",
 					  .pairs = b->pairs,
 					  .n = b->n,
 					  .cb = saved_cb};

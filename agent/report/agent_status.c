@@ -46,6 +46,20 @@ static void add_leader(json_t *route, json_t *saved, bool failing)
 	(void)json_object_update_existing(route, saved);
 }
 
+/* The journal counts the saved values of all agents. A standby has the files
+ * from the times when it led. */
+static void add_own_files(json_t *route, struct report_status *s)
+{
+	const json_t *all = json_object_get(route, "replaced");
+
+	s->route.replaced = (struct state_replaced){
+	    .values = json_number_of(all, "values"),
+	    .file_ms = json_number_of(all, "file_ms"),
+	    .file_values = json_number_of(all, "file_values"),
+	    .rollback_ms = json_number_of(all, "rollback_ms")};
+	status_json_replaced(route, s);
+}
+
 /* What a standby has found against itself wins over a better health of the
  * leader. */
 static void add_own_health(json_t *route, const struct agent_route *r)
@@ -137,7 +151,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	    *saved = json_object_get(p->leaders, agent_conf(r)->name);
 	struct report_status s = {.source = agent_uri(r, AGENT_SOURCE),
 				  .target = agent_uri(r, AGENT_TARGET),
-				  .whole_target = agent_conf(r)->target,
+				  .stores = bring_back_of(agent_conf(r)),
 				  .updated_ms = sched_wall(agent_sched(a)),
 				  .state = p->state,
 				  .limits = agent_conf(r),
@@ -162,6 +176,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	route = status_json(&s);
 	if (saved != NULL && s.ha.role == AGENT_STANDBY) {
 		add_leader(route, saved, s.route.phase != ROUTE_STANDBY);
+		add_own_files(route, &s);
 	}
 	add_own_health(route, r);
 	add_differences(route, r);

@@ -40,17 +40,6 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 /* Adds the members about attributes that a route does not copy. */
 void report_dropped(json_t *object, const struct state_dropped *d);
 
-struct report_replaced {
-	uint64_t values; /* how many were saved */
-	const struct state_replaced *known;
-	const char *state; /* what the files are named after, or NULL */
-	const char *route;
-	const char *target; /* a URI, or NULL */
-};
-/* The member `replaced`: the count, and the last file with the command that
- * restores it. null: no value was saved. */
-json_t *report_replaced(const struct report_replaced *r) KV_MUSTCHECK;
-
 /* {"phase":"FOLLOWING","cutover":{...}}: the last cutover of the route since
  * the agent began; null: there was none. */
 json_t *report_cutover(struct agent *a, const char *name) KV_MUSTCHECK;

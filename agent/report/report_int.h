@@ -4,6 +4,7 @@
 #ifndef KV_REPORT_INT_H
 #define KV_REPORT_INT_H
 
+#include "agent/report/replaced.h"
 #include "agent/report/report.h"
 
 /* A number that is not known: null in JSON. */
@@ -16,7 +17,7 @@ struct report_status {
 	const char *phase; /* also STOPPED, and others that no route has */
 	bool done;	   /* STOPPED, because a `sync` has finished */
 	const char *source, *target; /* URIs without secrets */
-	const char *whole_target;    /* with its options, if they are known */
+	struct bring_back stores;    /* with their options, if they are known */
 	uint64_t error_ms;	     /* 0: not known */
 	uint64_t updated_ms;
 	const char *command_agent; /* runs route.command; NULL: this one */
@@ -35,6 +36,8 @@ struct report_status {
 const char *report_difference_kind(enum state_difference_kind kind);
 
 json_t *status_json(const struct report_status *s);
+/* Sets its member `replaced`. */
+void status_json_replaced(json_t *object, const struct report_status *s);
 
 /* Judges a status that comes from a state file. */
 struct route_health report_health(const struct report_status *s,

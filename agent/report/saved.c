@@ -207,16 +207,34 @@ struct route_health report_health(const struct report_status *s,
 static const struct report_view file_view = {
     .proof.why = "a standby's state file cannot tell; ask a running agent"};
 
-/* NULL: the configuration is not known, or does not have the route. */
-static const char *configured_target(const struct report_file *f,
-				     const struct state_summary *r)
+/* The stores of a route that has saved values. Only the configuration has their
+ * options. `saved` is the route's fingerprint, or NULL. */
+static struct bring_back stores_of(const struct report_file *f,
+				   const struct report_status *s,
+				   const char *saved)
 {
-	const struct conf_route *route = NULL;
+	const char *name = s->route.name;
 
-	if (f->conf != NULL && r->checkpoint.replaced.values > 0) {
-		route = conf_find_route(f->conf, r->name);
+	for (size_t i = 0; f->conf != NULL && i < f->conf->n_routes; i++) {
+		const struct conf_route *route = &f->conf->routes[i];
+		struct bring_back stores = bring_back_of(route);
+		size_t n = strlen(route->name);
+
+		if (strcmp(name, route->name) == 0) {
+			return stores;
+		}
+		if (strncmp(name, route->name, n) == 0 &&
+		    strcmp(name + n, "-back") == 0) {
+			stores.source = route->target;
+			stores.target = route->source;
+			return stores;
+		}
 	}
-	return route == NULL ? NULL : route->target;
+	return (struct bring_back){
+	    .source = s->source,
+	    .target = s->target,
+	    .escapes = saved != NULL && fingerprint_escapes(saved),
+	    .is_once = s->done && strcmp(name, "sync") == 0};
 }
 
 int report_saved(struct report_file *f, const struct state_summary *r,
@@ -274,7 +292,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	st->refused = counts.classes[STATE_CLASS_OTHER];
 	s.source = source;
 	s.target = target;
-	s.whole_target = configured_target(f, r);
+	s.stores = stores_of(f, &s, stores);
 	if (removed) { /* it is not expected to work */
 		st->health.since_ms = s.updated_ms;
 	} else if (standby && cut->cut_ms == 0) {

@@ -258,15 +258,17 @@ static void add_stray_servers(json_t *object, const struct route_status *s)
 	}
 }
 
-static void add_replaced(json_t *object, const struct report_status *s)
+void status_json_replaced(json_t *object, const struct report_status *s)
 {
-	struct report_replaced r = {
-	    .values = s->route.replaced.values,
-	    .known = &s->route.replaced,
-	    .state = s->state,
-	    .route = s->route.name,
-	    .target = s->whole_target != NULL ? s->whole_target : s->target};
+	struct report_replaced r = {.values = s->route.replaced.values,
+				    .known = &s->route.replaced,
+				    .state = s->state,
+				    .route = s->route.name,
+				    .stores = s->stores,
+				    .has_ha = s->ha.role != AGENT_ALONE};
 
+	r.stores.target_is_primary =
+	    s->primary != NULL && s->primary->side == MARK_TARGET;
 	(void)json_object_set_new(object, "replaced", report_replaced(&r));
 }
 
@@ -371,7 +373,7 @@ json_t *status_json(const struct report_status *s)
 	add_hold(object, r->hold);
 	add_doubt(object, &r->doubt);
 	add_advice(object, wait_reason_of(s));
-	add_replaced(object, s);
+	status_json_replaced(object, s);
 	add_errors(object, s);
 	json_add_bool(object, "seeded", r->seeded);
 	add_number(object, "intents", r->intents);

@@ -452,6 +452,19 @@ char *fingerprint_uri(const char *stores, const char *side)
 	return uri;
 }
 
+bool fingerprint_escapes(const char *stores)
+{
+	struct slice text = slice_str(stores);
+	struct field f;
+
+	while (take_field(&text, &f)) {
+		if (is_named(&f, "escape")) {
+			return slice_eq(f.value, slice_str("percent"));
+		}
+	}
+	return false;
+}
+
 char *fingerprint_plain_uri(const struct store_registry *registry,
 			    const char *uri)
 {

@@ -37,6 +37,9 @@ void route_fingerprint(const struct conf_route *conf,
  * text does not have that side. */
 char *fingerprint_uri(const char *stores, const char *side) KV_MUSTCHECK;
 
+/* Does a `stores` text say `escape: percent`? */
+bool fingerprint_escapes(const char *stores);
+
 /* Returns the path of one store of a `stores` text, or "", for kv_free. */
 char *fingerprint_saved_path(const char *stores, const char *side) KV_MUSTCHECK;
 

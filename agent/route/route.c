@@ -5,6 +5,7 @@
 #include "agent/route/route_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/write/recheck.h"
+#include "agent/write/replaced/bring_back.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "store/base/log.h"
@@ -241,9 +242,10 @@ static void init_env(struct route *r)
 	env->logged.not_copied = not_copied_cb;
 	env->source = r->p.source;
 	env->target = r->p.target;
-	env->mapping = mapping_choose(
-	    r->p.conf->escape == CONF_ESCAPE_PERCENT,
-	    store_capabilities(r->p.source)->hierarchical, caps->hierarchical);
+	env->mapping =
+	    mapping_choose(r->p.conf->escape == CONF_ESCAPE_PERCENT,
+			   bring_back_reads_paths(r->p.source, r->p.target),
+			   caps->hierarchical);
 	env_init(env, r->p.batch_ops);
 	env->disk.replaced = replaced_open(env, &r->p.saves);
 }

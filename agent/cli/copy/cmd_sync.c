@@ -122,9 +122,8 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(object, "yielded", st->conflicts_open);
 	json_add_text(object, "held", st->held);
 	json_add_text(object, "state", s->state_path);
-	(void)json_object_set(object, "replaced",
-			      s->shot.replaced != NULL ? s->shot.replaced
-						       : json_null());
+	(void)json_object_set_new(object, "replaced",
+				  oneshot_replaced(&s->shot));
 	add_restore_json(s, object);
 	if (s->args->dry_run) {
 		plan_out_sum_json(&s->plan, object);

@@ -5,11 +5,13 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "agent/cli/copy/replaced_out.h"
 #include "agent/cli/copy/restore_report.h"
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
 #include "agent/report/inspect.h"
+#include "agent/report/replaced.h"
 #include "agent/report/report.h"
 #include "agent/write/dropped.h"
 #include "agent/write/topic.h"
@@ -40,19 +42,6 @@ static void keep_status(struct oneshot *o, const struct route_status *st)
 		(void)snprintf(o->held, sizeof(o->held), "%s", st->held);
 		o->last.held = o->held;
 	}
-}
-
-static void keep_replaced(struct oneshot *o, const struct agent_route *r)
-{
-	struct report_replaced replaced = {.values = o->last.saved_values,
-					   .known = &o->last.replaced,
-					   .state =
-					       agent_saves_beside(o->agent),
-					   .route = agent_conf(r)->name,
-					   .target = agent_conf(r)->target};
-
-	json_decref(o->replaced);
-	o->replaced = report_replaced(&replaced);
 }
 
 /* Has the route been in BACKOFF for timeout_ms without progress? Then a disk is
@@ -99,9 +88,12 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 	if (o->done) {
 		return;
 	}
+	if (o->conf.name == NULL) {
+		conf_route_copy(agent_conf(r), &o->conf);
+		o->began_ms = sched_wall(agent_sched(o->agent));
+	}
 	agent_status(r, &st);
 	keep_status(o, &st);
-	keep_replaced(o, r);
 	o->deletes_all = agent_conf(r)->delete_policy == CONF_DELETE_ALL;
 	o->worked = o->worked || st.phase == ROUTE_FOLLOWING || st.written > 0;
 	if (agent_signal(o->agent) == 0 && is_over(o)) {
@@ -203,41 +195,30 @@ void oneshot_warn(const struct oneshot *o, const char *command)
 	}
 }
 
+json_t *oneshot_replaced(const struct oneshot *o)
+{
+	struct report_replaced r = {.values = o->last.saved_values,
+				    .known = &o->last.replaced,
+				    .state = agent_saves_beside(o->agent),
+				    .route = o->conf.name,
+				    .stores = bring_back_of(&o->conf),
+				    .pass_ms = o->follow ? 0 : o->began_ms};
+
+	return report_replaced(&r);
+}
+
 void oneshot_report_replaced(const struct oneshot *o, const char *command)
 {
-	uint64_t n = json_number_of(o->replaced, "values");
-	uint64_t last = json_number_of(o->replaced, "file_values");
-	char values[64], which[96] = "";
+	json_t *replaced = oneshot_replaced(o);
 
-	if (json_text_of(o->replaced, "restore")[0] == '\0') {
-		return;
-	}
-	if (last < n) {
-		(void)cli_complain(CLI_OK,
-				   "%s: the saved values are in several files; "
-				   "`status --list replaced` names them",
-				   command);
-		(void)snprintf(which, sizeof which, "the last %" PRIu64, last);
-	} else if (last > n) {
-		(void)snprintf(which, sizeof which, "all %" PRIu64 " of today",
-			       last);
-	} else {
-		(void)snprintf(which, sizeof which, "%s",
-			       plural(n, "it", "them"));
-	}
-	(void)cli_complain(
-	    CLI_OK,
-	    "%s: %s of the target %s saved and replaced; to bring %s back, "
-	    "run:",
-	    command, summary_count(values, sizeof values, n, "value", "values"),
-	    plural(n, "was", "were"), which);
-	(void)fprintf(stderr, "  %s\n", json_text_of(o->replaced, "restore"));
+	replaced_out(command, replaced, o->follow ? 0 : o->last.copied.deleted);
+	json_decref(replaced);
 }
 
 void oneshot_free(struct oneshot *o)
 {
 	topic_set_muted(0);
-	json_decref(o->replaced);
+	conf_route_clear(&o->conf);
 	json_decref(o->not_copied);
 	json_decref(o->findings);
 	key_table_clear(&o->named);

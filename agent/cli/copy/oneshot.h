@@ -33,7 +33,8 @@ struct oneshot {
 	uint64_t planned_puts, planned_deletes; /* of a dry run */
 	json_t *findings;			/* likewise, or NULL */
 	bool deletes_all;
-	json_t *replaced; /* see report_replaced; of this run */
+	struct conf_route conf; /* a copy, which outlasts the route */
+	uint64_t began_ms;	/* by the wall clock */
 };
 
 /* Keeps out of the log what the command reports at its end, until oneshot_free.
@@ -52,6 +53,8 @@ int oneshot_report(const struct oneshot *o, const struct cli_args *args,
 		   const char *command);
 /* Warns of keys that have arrived without their attributes or leases. */
 void oneshot_warn(const struct oneshot *o, const char *command);
+/* report_replaced() for this run, once it has ended. */
+json_t *oneshot_replaced(const struct oneshot *o) KV_MUSTCHECK;
 /* Says how many values the run has replaced, and how to bring them back. Call
  * it last, however the run has ended. */
 void oneshot_report_replaced(const struct oneshot *o, const char *command);

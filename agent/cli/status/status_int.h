@@ -83,6 +83,12 @@ const char *status_shown_phase(const json_t *route);
 void status_print_leader(struct out *o, const json_t *route);
 /* Prints the warning about keys that the source's URI leaves out, if any. */
 void status_print_left_out(struct out *o, const json_t *route);
+/* How many saved values the route has on its agent's machine. */
+uint64_t status_saved_values(const json_t *route);
+/* Prints the commands that bring saved values back, if there are any. */
+void status_print_bring_back(struct out *o, const json_t *route);
+/* Prints both. */
+void status_print_replaced(struct out *o, const json_t *route);
 /* Prints max_writes and max_bytes, if there are any. */
 void status_print_limits(struct out *o, const json_t *route);
 /* Prints the ways out in a member `advice`, which may be null. */

@@ -64,25 +64,6 @@ static void print_quarantine(struct out *o, const json_t *r)
 		 LONG_ROUTE_WORD(word(r, "name")), suggest_options());
 }
 
-/* How many values were saved, and the line that restores the last of them. */
-static void print_replaced(struct out *o, const json_t *replaced)
-{
-	char values[SUMMARY_MAX], when[TIME_TEXT_MAX], label[2 * SUMMARY_MAX];
-
-	if (!json_is_object(replaced)) {
-		return;
-	}
-	out_text(o, "  %s saved before being replaced\n",
-		 summary_count(values, sizeof values,
-			       number(replaced, "values"), "value", "values"));
-	(void)snprintf(label, sizeof label, "to bring back the %s of %s",
-		       summary_count(values, sizeof values,
-				     number(replaced, "file_values"), "value",
-				     "values"),
-		       time_text(number(replaced, "file_ms"), when));
-	print_line(o, "  ", label, replaced, "restore");
-}
-
 /* What the old store of a failover is doing. */
 static const char *old_store_state(const json_t *r)
 {
@@ -486,7 +467,7 @@ void status_print_route(struct out *o, const json_t *r)
 	status_print_progress(o, json_object_get(r, "progress"));
 	print_counts(o, r);
 	print_quarantine(o, r);
-	print_replaced(o, json_object_get(r, "replaced"));
+	status_print_replaced(o, r);
 	status_print_verify(o, r);
 	print_line(o, "  ", "held", r, "held");
 	print_line(o, "  ", "last error", r, "error");

@@ -101,7 +101,8 @@ void apply_rescue_start(struct apply *a)
 		}
 		bytes += weight_of(it);
 		a->op_items[q->n] = i;
-		pairs[q->n++] = (struct saved_pair){it->key, it->replaced};
+		pairs[q->n++] =
+		    (struct saved_pair){.key = it->key, .value = it->replaced};
 	}
 	a->request = REQUEST_RESCUE;
 	replaced_save(a->env->disk.replaced, q);

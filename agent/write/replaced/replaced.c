@@ -3,9 +3,8 @@
  * takes a group of requests through its stages. */
 #include "agent/write/replaced/replaced.h"
 
-#include "agent/write/command_text.h"
 #include "agent/write/env.h"
-#include "agent/write/marks/mark_format.h"
+#include "agent/write/replaced/bring_back.h"
 #include "agent/write/topic.h"
 #include "state/saved_files.h"
 #include "store/base/log.h"
@@ -59,36 +58,23 @@ struct replaced {
 	struct env_log_limit logged;
 };
 
-/* ---- the command that restores a file ---- */
-
-char *replaced_command(const char *file, const char *target)
-{
-	char *escaped = mark_escape(slice_str(file));
-	char *uris[] = {kv_asprintf("sqlite:%s", escaped), command_uri(target)};
-	char *words[] = {command_word(uris[0]), command_word(uris[1])};
-	char *command = kv_asprintf("kvmirror sync %s %s", words[0], words[1]);
-
-	for (size_t i = 0; i < KV_COUNT(uris); i++) {
-		kv_free(uris[i]);
-		kv_free(words[i]);
-	}
-	kv_free(escaped);
-	return command;
-}
-
 /* ---- the open file ---- */
 
 static void log_file(const struct replaced *r)
 {
 	const struct conf_route *conf = r->env->conf;
-	char *command = replaced_command(r->path, conf->target);
+	struct bring_back stores = bring_back_of(conf);
+	enum bring_back_way way = bring_back_way(&stores);
+	char *command = bring_back_command(&stores, way, r->path);
 	enum log_level level = saved_file_is_routine(r->open.time_ms)
 				   ? LOG_LEVEL_INFO
 				   : LOG_LEVEL_WARN;
 
 	LOG_TOPIC(TOPIC_OUTCOME, level, "replaced values are saved",
 		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
-		  LOG_S("file", r->path), LOG_S("restore", command));
+		  LOG_S("file", r->path),
+		  LOG_S("overwrites", bring_back_overwrites(way)),
+		  LOG_S("bring_back", command));
 	kv_free(command);
 }
 
@@ -323,7 +309,8 @@ static void begin_save(struct replaced *r)
 	r->activity = SAVES;
 	r->room -= r->bytes;
 	r->saving = (struct saving){.file = r->store,
-				    .later = REPLACED_LATER,
+				    .aside = REPLACED_EARLIER,
+				    .newest_wins = true,
 				    .pairs = r->pairs,
 				    .n = r->n,
 				    .cb = saved_cb};

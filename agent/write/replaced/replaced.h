@@ -18,7 +18,7 @@ struct route_env;
 
 /* No route copies keys below this prefix, so the command that restores a file
  * leaves them out. */
-#define REPLACED_LATER CONF_META_DEFAULT "/later"
+#define REPLACED_EARLIER CONF_META_DEFAULT "/earlier"
 
 /* Where a route saves values. */
 struct replaced_place {
@@ -64,9 +64,5 @@ void replaced_save(struct replaced *r, struct replaced_request *q);
 void replaced_end(struct replaced *r, enum replaced_occasion occasion);
 /* Why the last values could not be saved; NULL: they could, or `r` is NULL. */
 const char *replaced_trouble(const struct replaced *r);
-
-/* The `kvmirror sync` command that copies a file's values to the store with the
- * URI `target`, for kv_free. */
-char *replaced_command(const char *file, const char *target) KV_MUSTCHECK;
 
 #endif /* KV_REPLACED_H */

@@ -27,26 +27,53 @@ int saving_open(const struct store_registry *registry, struct sched *sched,
 static void finish(struct saving *s, const struct kv_err *err)
 {
 	s->err = *err;
-	s->written = err->status == KV_OK ? s->write.n_ops : 0;
+	s->written = err->status == KV_OK ? s->written : 0;
 	arena_free(&s->arena);
 	s->cb(s);
 }
 
+static void write_next(struct saving *s);
+
 static void written_cb(struct store_write *w)
 {
-	finish(w->data, &w->err);
+	if (w->err.status == KV_OK) {
+		write_next(w->data);
+	} else {
+		finish(w->data, &w->err);
+	}
 }
 
-/* The name of a value whose key the file has already. */
-static struct slice later_key(struct saving *s, const struct saved_pair *pair)
+/* One write is enough, unless many or large values are put aside. */
+static void write_next(struct saving *s)
 {
-	size_t head = strlen(s->later);
+	size_t n = 0, bytes = 0;
+
+	if (s->n_ops == 0) {
+		finish(s, &(struct kv_err){0});
+		return;
+	}
+	for (; n < s->n_ops && n < SAVING_KEYS && bytes <= SAVING_BYTES; n++) {
+		bytes += s->ops[n].key.n + s->ops[n].value.n;
+	}
+	s->write = (struct store_write){
+	    .ops = s->ops, .n_ops = n, .cb = written_cb, .data = s};
+	s->ops += n;
+	s->n_ops -= n;
+	if (store_write(s->file, &s->write) != KV_OK) {
+		finish(s, &s->write.err);
+	}
+}
+
+/* The name of a value whose key has another one. */
+static struct slice aside_key(struct saving *s, const struct saved_pair *pair)
+{
+	size_t head = strlen(s->aside);
 	size_t n = head + pair->key.n;
 	char *name = arena_alloc(&s->arena, n + SUFFIX_BYTES + 1);
 	uint64_t hash;
 
 	memcpy(&hash, kv_hash(pair->value).b, sizeof hash);
-	memcpy(name, s->later, head);
+	memcpy(name, s->aside, head);
 	memcpy(name + head, pair->key.p, pair->key.n);
 	(void)snprintf(name + n, SUFFIX_BYTES + 1, "~%016" PRIx64, hash);
 	return slice_of(name, n + SUFFIX_BYTES);
@@ -57,37 +84,84 @@ static bool repeats_key(const struct saving *s, size_t i)
 	return i > 0 && slice_eq(s->pairs[i - 1].key, s->pairs[i].key);
 }
 
-/* Fills s->write with the values that are not among those of `page`. */
-static void plan_write(struct saving *s, const struct store_page *page)
+/* Does one of the pairs have this value? */
+static bool has_value(const struct saved_pair *pairs, size_t n,
+		      struct slice value)
 {
-	struct store_op *ops = arena_alloc(&s->arena, s->n * sizeof *ops);
-	size_t n = 0, at = 0;
-
-	for (size_t i = 0; i < s->n; i++) {
-		const struct saved_pair *pair = &s->pairs[i];
-		struct store_op op = {.kind = STORE_OP_PUT,
-				      .guard = STORE_GUARD_ABSENT,
-				      .key = pair->key,
-				      .value = pair->value};
-		const struct slice *has = NULL;
-
-		if (repeats_key(s, i)) {
-			has = &s->pairs[i - 1].value;
-		} else if (at < page->n &&
-			   slice_eq(page->pairs[at].key, pair->key)) {
-			has = &page->pairs[at++].value;
+	for (size_t i = 0; i < n; i++) {
+		if (slice_eq(pairs[i].value, value)) {
+			return true;
 		}
-		if (has != NULL && slice_eq(*has, pair->value)) {
+	}
+	return false;
+}
+
+static void put_aside(struct saving *s, const struct saved_pair *pair)
+{
+	s->ops[s->n_ops++] =
+	    (struct store_op){.kind = STORE_OP_PUT,
+			      .guard = STORE_GUARD_NONE,
+			      .key = aside_key(s, pair),
+			      .value = slice_dup(&s->arena, pair->value)};
+}
+
+/* Plans the writes for the `n` values of one key. `has` is the key in the file,
+ * or NULL. Its value is put aside before it is overwritten. */
+static void plan_key(struct saving *s, const struct saved_pair *pairs, size_t n,
+		     const struct store_pair *has)
+{
+	struct store_op put = {.kind = STORE_OP_PUT,
+			       .guard = STORE_GUARD_ABSENT,
+			       .key = pairs[0].key,
+			       .value =
+				   has != NULL ? has->value : pairs[0].value};
+
+	if (s->newest_wins) {
+		put.value = pairs[n - 1].value;
+	}
+	for (size_t i = 0; i < n; i++) {
+		struct slice value = pairs[i].value;
+
+		if (has_value(pairs, i, value) ||
+		    (has != NULL && slice_eq(has->value, value))) {
 			continue;
 		}
-		if (has != NULL) {
-			op.guard = STORE_GUARD_NONE;
-			op.key = later_key(s, pair);
+		s->written++;
+		if (!slice_eq(value, put.value)) {
+			put_aside(s, &pairs[i]);
 		}
-		ops[n++] = op;
 	}
-	s->write = (struct store_write){
-	    .ops = ops, .n_ops = n, .cb = written_cb, .data = s};
+	if (has != NULL) {
+		if (slice_eq(has->value, put.value)) {
+			return;
+		}
+		put_aside(s, &(struct saved_pair){.key = put.key,
+						  .value = has->value});
+		put.guard = STORE_GUARD_VERSION;
+		put.expect = has->version;
+	}
+	s->ops[s->n_ops++] = put;
+}
+
+/* Fills s->ops. `page` has what the file has of the keys. */
+static void plan_writes(struct saving *s, const struct store_page *page)
+{
+	size_t first = 0, at = 0;
+
+	s->ops = arena_alloc(&s->arena, 2 * s->n * sizeof *s->ops);
+	for (size_t end = 1; end <= s->n; end++) {
+		const struct store_pair *has = NULL;
+
+		if (end < s->n && repeats_key(s, end)) {
+			continue;
+		}
+		if (at < page->n &&
+		    slice_eq(page->pairs[at].key, s->pairs[first].key)) {
+			has = &page->pairs[at++];
+		}
+		plan_key(s, &s->pairs[first], end - first, has);
+		first = end;
+	}
 }
 
 static void read_cb(struct store_scan *scan)
@@ -98,11 +172,9 @@ static void read_cb(struct store_scan *scan)
 		finish(s, &scan->err);
 		return;
 	}
-	plan_write(s, scan->page);
+	plan_writes(s, scan->page);
 	store_page_free(scan->page);
-	if (s->write.n_ops == 0 || store_write(s->file, &s->write) != KV_OK) {
-		written_cb(&s->write);
-	}
+	write_next(s);
 }
 
 static int by_key(const void *x, const void *y)
@@ -110,7 +182,8 @@ static int by_key(const void *x, const void *y)
 	const struct saved_pair *a = x, *b = y;
 	int order = slice_cmp(a->key, b->key);
 
-	return order != 0 ? order : slice_cmp(a->value, b->value);
+	return order != 0 ? order
+			  : (a->order > b->order) - (a->order < b->order);
 }
 
 static void rename_prefix_key(struct saving *s)
@@ -133,6 +206,9 @@ void saving_start(struct saving *s)
 
 	PRE(IN(1, s->n, SAVING_KEYS));
 	rename_prefix_key(s);
+	for (size_t i = 0; i < s->n; i++) {
+		s->pairs[i].order = i;
+	}
 	qsort(s->pairs, s->n, sizeof *s->pairs, by_key);
 	for (size_t i = 0; i < s->n; i++) {
 		if (!repeats_key(s, i)) {

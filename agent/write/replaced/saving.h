@@ -4,9 +4,9 @@
  *
  *   read the keys in the file --> write those that it lacks --> cb
  *
- * Nothing in the file is ever overwritten. If it has a key with another value,
- * the new value is put at LATER KEY~HASH. When `cb` reports success, the values
- * are on the disk.
+ * No value in the file is ever lost. If it has a key with another value, one of
+ * the two is put at ASIDE KEY~HASH. When `cb` reports success, the values are
+ * on the disk.
  */
 #ifndef KV_SAVING_H
 #define KV_SAVING_H
@@ -23,14 +23,16 @@
 
 struct saved_pair {
 	struct slice key, value;
+	size_t order; /* private */
 };
 
 /* Zero it, and set the members marked [in]. */
 struct saving {
-	struct store *file;	      /* [in] */
-	const char *later;	      /* [in] a prefix, or "" */
-	struct saved_pair *pairs;     /* [in] borrowed; they are sorted */
-	size_t n;		      /* [in] 1 to SAVING_KEYS */
+	struct store *file;	  /* [in] */
+	const char *aside;	  /* [in] a prefix, or "" */
+	bool newest_wins;	  /* [in] else a key keeps its first value */
+	struct saved_pair *pairs; /* [in] oldest first; they get sorted */
+	size_t n;		  /* [in] 1 to SAVING_KEYS */
 	void (*cb)(struct saving *s); /* [in] called once, perhaps at once */
 	struct kv_err err;
 	size_t written; /* values that the file did not have */
@@ -38,6 +40,8 @@ struct saving {
 	/* private */
 	struct arena arena;
 	struct store_scan scan;
+	struct store_op *ops; /* those that are not sent yet */
+	size_t n_ops;
 	struct store_write write;
 };
 

@@ -58,7 +58,7 @@ sql b "INSERT INTO kv(key, value) VALUES('/mine', 1)"
 type_at_terminal 0 sync "$A" "sqlite:$T/b.db"
 screen_is "one of each" "Copied 1 key (7 B) and deleted 1 key in TIME; 1 was already equal. 1 key exists only at the target, and was kept.
   see kvmirror status --state FILE --list foreign
-kvmirror: sync: 1 value of the target was saved and replaced; to bring it back, run:
+kvmirror: sync: Deleted 1 key. To undo (overwrites the target):
   kvmirror sync SAVED sqlite:$T/b.db"
 type_at_terminal 0 status "$A" "sqlite:$T/b.db"
 equal "the status of a sync" "sync: done, 2 keys

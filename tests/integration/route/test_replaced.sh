@@ -25,6 +25,8 @@ state_field() { "$KVMIRROR_RELEASE" status --state "$STATE" --json | jq -r ".rou
 field_is() { [ "$(state_field "$1")" = "$2" ]; }
 # paste_command COMMAND: as a user would, in another directory.
 paste_command() { check "paste: $1" env -C "$T/elsewhere" bash -c "$1"; }
+# printed_for STORE [OPTION...]: the commands in the status that overwrite it.
+printed_for() { kvmirror status --state "$STATE" "${@:2}" | sed -n "s/^  .* (overwrites the $1): //p"; }
 last_line() { tail -n 1 "$T/check.out"; }
 
 for target in e z f; do
@@ -39,14 +41,13 @@ for target in e z f; do
 	grep -q '30 values of the target would be saved' "$T/check.out" ||
 		fail "no count in the plan: $(cat "$T/check.out")"
 	check "sync" sync_route --delete all --quiet
-	grep -q '30 values of the target were saved and replaced' "$T/check.out" ||
+	grep -q '30 values of the target were saved and then overwritten or deleted. To undo (overwrites the target):' "$T/check.out" ||
 		fail "no count: $(cat "$T/check.out")"
 	command=$(last_line)
 	check "it has overwritten the target" same
 	equal "one file, for its owner alone" 600 "$(stat -c %a $(saved_paths))"
 	equal "the list" 30 "$(kvmirror status --state "$STATE" --list replaced | grep -cF "$(saved_paths)")"
-	equal "status has the same command" "$command" "  $(env -C "$T" kvmirror status --state "$STATE" --json |
-		jq -r '.routes[0].replaced.restore')"
+	equal "status has the same command" "$command" "  $(printed_for target)"
 	paste_command "$command"
 	equal "what the command brings back" "$before" "$(target_dump)"
 done
@@ -73,15 +74,15 @@ await 30 same
 equal "files" 0 "$(n_files)"
 
 note "conflicts of the stream share a file, which keeps each value of a key"
-for round in 1 2; do
+for round in 2 3 1; do
 	target_put /k3 "theirs-$round"
 	source_put /k3 "ours-$round"
 	await 30 target_is /k3 "ours-$round"
 done
 equal "files" 1 "$(n_files)"
-equal "the values" $'/.kvmirror/later/k3~HASH theirs-2\n/k3 theirs-1' \
-	"$(saved_in_file "$(saved_paths)" | sed 's/~[0-9a-f]*/~HASH/')"
-await 10 field_is replaced.values 2
+equal "the values" $'/.kvmirror/earlier/k3~HASH theirs-2\n/.kvmirror/earlier/k3~HASH theirs-3\n/k3 theirs-1' \
+	"$(saved_in_file "$(saved_paths)" | sed 's/~[0-9a-f]*/~HASH/' | LC_ALL=C sort)"
+await 10 field_is replaced.values 3
 check "the log names the file" grep -q "replaced values are saved.*$(saved_paths)" "$T/$AGENT.log"
 
 note "a comparison has a file of its own"
@@ -91,7 +92,7 @@ await 30 same
 equal "the newer file" '/k4 drifted' "$(saved_in_file "$(saved_paths | tail -n 1)")"
 follow_stop
 check "restore the first file" kvmirror sync "sqlite:$(saved_paths | head -n 1)" "$(store_uri f /first)"
-equal "only the first value comes back" '/k3 theirs-1' "$(store_dump f /first)"
+equal "only the newest value comes back" '/k3 theirs-1' "$(store_dump f /first)"
 
 note "files expire, but not that of a rejoin"
 rejoin=$STATE-saved-sync-1798273617.sqlite
@@ -141,9 +142,69 @@ await 10 field_is replaced.values 30
 equal "the count" 30 "$(socket_metric kvmirror_route_saved_values_total)"
 [ "$(socket_metric kvmirror_route_rollback_timestamp_seconds | cut -d. -f1)" -gt 0 ] || fail "no time for the alert"
 equal "health" degraded "$(state_field health.level)"
+target_put /k1 theirs
+source_put /k1 ours
+await 10 field_is replaced.values 31
+commands=$(printed_for source)
+equal "a later conflict does not hide the rollback's file" 2 "$(wc -l <<<"$commands")"
+for round in 1 2; do
+	paste_command "$(head -n 1 <<<"$commands")"
+	await 30 same
+	equal "the newer values are in both stores" "$newer" "$(target_dump)"
+done
+equal "that has saved nothing more" 31 "$(state_field replaced.values)"
 follow_stop
-paste_command "$(kvmirror status --state "$STATE" | sed -n 's/^  to bring back the 30 values of [^ ]* //p')"
-equal "the newer values" "$newer" "$(target_dump)"
+check "the last words" grep -qxF "  $(head -n 1 <<<"$commands")" "$T/$AGENT.log"
+
+note "the source gets its own names back"
+for stores in "e z /a%b /a%25b" "z e /a%25b /a%b"; do
+	read -r from to name mapped <<<"$stores"
+	route "$from" "/names-$from" "$to" "/names-$from"
+	source_put "$name" ours
+	target_put "$mapped" theirs
+	follow --escape percent
+	follow_stop
+	paste_command "$(printed_for source)"
+	equal "the source" "$name theirs" "$(store_dump "$from" "/names-$from")"
+done
+
+note "a source that cannot be written"
+echo '{"k": "ours"}' >document.json
+route f /unused e /document
+SOURCE=file:$T/document.json
+target_put /k theirs
+follow
+paste_command "$(kvmirror status --state "$STATE" | grep -o 'kvmirror \(ctl pause\|sync\) .*')"
+equal "the route and its target" "PAUSED theirs" "$(state_field phase) $(target_get /k)"
+follow_stop
+
+note "with ha, each agent shows its own files"
+route f /team e /team
+source_put /k ours
+target_put /k theirs
+for agent in one two; do
+	printf 'state: %s\nha: {ttl: 15s}\nroutes: [{name: r, source: "%s", target: "%s"}]\n' \
+		"$T/$agent.db" "$SOURCE" "$TARGET" >$agent.yaml
+	agent_start $agent run -c $agent.yaml
+	STATE=$T/$agent.db
+	await 30 field_is replaced.values 1
+done
+proc_stop one
+await 30 field_is phase FOLLOWING
+equal "the new leader" "" "$(kvmirror status -c two.yaml | grep 'saved before\|kvmirror sync')"
+target_put /k again
+source_put /k changed
+await 30 target_is /k changed
+agent_start one run -c one.yaml
+for agent in one two; do
+	STATE=$T/$agent.db
+	await 30 field_is replaced.values 2
+	check "status" kvmirror status -c $agent.yaml
+	said "  1 value saved before"
+	said "(overwrites the source): kvmirror sync sqlite:$(saved_paths) "
+done
+proc_stop one
+proc_stop two
 
 note "held deletes: a key that returns, and a release"
 store_start w sqlite
@@ -193,13 +254,23 @@ first_day=$(date -u +%Y%m%d)
 for key in k1 k2; do
 	source_del "/$key"
 	equal "the plan" 1 "$(sync_route --dry-run --json | tail -n 1 | jq .would_save)"
-	check "sync" sync_route
+	check "sync" sync_route --json
+	said "Deleted 1 key. To undo (overwrites the target):"
 done
 equal "the values" $'/k1 only-1\n/k2 only-2' "$(for file in $(saved_paths); do saved_in_file "$file"; done)"
 if [ "$first_day" = "$(date -u +%Y%m%d)" ]; then
 	equal "the file" "$STATE-saved-sync-$first_day-replaced.sqlite" "$(saved_paths)"
 fi
 equal "the list" 2 "$(kvmirror status --state "$STATE" --list replaced | grep -c '/k[12]\b')"
+
+note "a repair that saves to two files prints both commands"
+source_del /k5
+target_put /k3 drifted
+before=$(target_dump)
+check "repair" kvmirror diff "$SOURCE" "$TARGET" --state "$STATE" --repair --json
+paste_command "$(grep '^  kvmirror sync' "$T/check.out")"
+equal "the values" "$before" "$(target_dump | grep -v '^/k[12] ')"
+check "clean up" sync_route --delete all
 
 note "without room, routine saves are removed first, and then skipped"
 huge=$STATE-saved-sync-20260101-replaced.sqlite
@@ -226,6 +297,16 @@ source_put /k1 stray
 check "forget" kvmirror cutover r -c forgot.yaml --forget
 await 30 same
 equal "the value" '/k1 copied-1' "$(saved_in_file "$(saved_paths)")"
+
+note "after a cutover, values go to the new store"
+check "cutover" kvmirror cutover r -c forgot.yaml --quiet 100ms
+source_put /k2 stray
+target_put /k2 new
+await 30 same
+paste_command "$(printed_for source r-back)"
+await 30 same
+equal "the reverse route's value" stray "$(target_get /k2)"
+equal "nothing is advised for the old store" "" "$(printed_for source r | grep 'kvmirror sync')"
 proc_stop forgot
 
 note "a folder's changes supersede, also after a restart"
@@ -250,6 +331,18 @@ equal "undone" present "$(store_get e /restored/k)"
 XDG_STATE_HOME=/dev/null/none check "without a directory" restore_r2
 grep -q 'replaced values are not saved' "$T/check.out" || fail "no warning: $(cat "$T/check.out")"
 equal "it goes on" past "$(store_get e /restored/k)"
+
+note "a backup is not restored below its own place"
+store_put z /nested top
+store_put z /nested/k backed-up
+nested=$(store_uri z /nested)
+check "backup" kvmirror sync "$nested" "sqlite:$T/nested.db?prefix=/nested" --prefix-value copy
+store_del z /nested/k
+refuse "without the prefix" 2 kvmirror sync "sqlite:$T/nested.db" "$nested"
+paste_command "kvmirror sync $(sed -n 's/^kvmirror.*URI with \(.*\)\. To nest.*/\1/p' "$T/check.out") '$nested'"
+equal "the restored keys" '/k backed-up' "$(store_dump z /nested)"
+check "on purpose" kvmirror sync 'sqlite:nested.db?prefix=/' "$nested"
+equal "the nested key" backed-up "$(store_get z /nested/nested/k)"
 
 note "a kill between the save and the write"
 store_fill e /killed 1 5 ours

@@ -1,0 +1,112 @@
+/* status_replaced.c: the lines of a status about saved values. */
+#include "agent/cli/status/status_int.h"
+#include "agent/cli/status/status_members.h"
+#include "agent/cli/summary.h"
+#include "conf/suggest.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/time_text.h"
+
+static bool has_agent(const json_t *route)
+{
+	return !is_phase(route, "STOPPED") && !is_phase(route, "UNCONFIGURED");
+}
+
+uint64_t status_saved_values(const json_t *route)
+{
+	const json_t *replaced = json_object_get(route, "replaced");
+	const json_t *files = json_object_get(replaced, "bring_back");
+	bool has_more = number(replaced, "files") > json_array_size(files);
+	uint64_t n = 0;
+
+	if (text(replaced, "file") == NULL) {
+		return 0;
+	}
+	if (files == NULL) { /* the agent is of an older version */
+		return number(replaced, "values");
+	}
+	if (has_more && !json_is_object(json_object_get(route, "ha"))) {
+		return number(replaced, "values");
+	}
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		n += number(json_array_get(files, i), "file_values");
+	}
+	return n;
+}
+
+static void print_file(struct out *o, const json_t *route, const json_t *file)
+{
+	const char *store =
+	    word(json_object_get(route, "replaced"), "overwrites");
+	char values[SUMMARY_MAX], when[TIME_TEXT_MAX], label[2 * SUMMARY_MAX];
+
+	(void)snprintf(label, sizeof label,
+		       "if you need the %s of %s back (overwrites the %s)",
+		       summary_count(values, sizeof values,
+				     number(file, "file_values"), "value",
+				     "values"),
+		       time_text(number(file, "file_ms"), when), store);
+	print_line(o, "  ", label, file, "command");
+	if (strcmp(store, "source") == 0 && !has_agent(route)) {
+		print_line(o, "  ",
+			   "or, if the route will not run again (overwrites "
+			   "the target)",
+			   file, "restore");
+	}
+}
+
+static void print_pause(struct out *o, const json_t *route)
+{
+	out_text(o, "  the route replaces them again until you have edited "
+		    "the source's files\n");
+	if (has_agent(route) && !is_phase(route, "PAUSED")) {
+		out_text(o,
+			 "  if you need them back sooner, first run: kvmirror "
+			 "ctl pause %s%s\n",
+			 LONG_ROUTE_WORD(word(route, "name")),
+			 suggest_options());
+	}
+}
+
+void status_print_bring_back(struct out *o, const json_t *route)
+{
+	const json_t *replaced = json_object_get(route, "replaced");
+	const json_t *files = json_object_get(replaced, "bring_back");
+	size_t n = json_array_size(files);
+	char more[SUMMARY_MAX];
+
+	if (json_is_true(json_object_get(replaced, "needs_pause"))) {
+		print_pause(o, route);
+	}
+	for (size_t i = 0; i < n; i++) {
+		print_file(o, route, json_array_get(files, i));
+	}
+	if (number(replaced, "files") > n) {
+		out_text(o,
+			 "  to see the keys of %s: kvmirror status %s --list "
+			 "replaced%s\n",
+			 summary_count(more, sizeof more,
+				       number(replaced, "files") - n,
+				       "more saved file", "more saved files"),
+			 LONG_ROUTE_WORD(word(route, "name")),
+			 suggest_options());
+	}
+}
+
+void status_print_replaced(struct out *o, const json_t *route)
+{
+	const json_t *replaced = json_object_get(route, "replaced");
+	uint64_t here = status_saved_values(route);
+	char values[SUMMARY_MAX];
+
+	if (here > 0) {
+		out_text(o, "  %s saved before being replaced\n",
+			 summary_count(values, sizeof values, here, "value",
+				       "values"));
+	}
+	status_print_bring_back(o, route);
+	if (here < number(replaced, "values") &&
+	    json_is_object(json_object_get(route, "ha"))) {
+		out_text(o, "  other agents may have files of replaced values; "
+			    "run status there\n");
+	}
+}

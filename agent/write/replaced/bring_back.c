@@ -1,0 +1,87 @@
+/* bring_back.c: the command that brings back the values of a saved file. */
+#include "agent/write/replaced/bring_back.h"
+
+#include <strings.h>
+
+#include "agent/write/command_text.h"
+#include "agent/write/marks/mark_format.h"
+#include "state/saved_files.h"
+
+static bool has_scheme(const char *uri, const char *scheme)
+{
+	size_t n = strlen(scheme);
+
+	return strncasecmp(uri, scheme, n) == 0 && uri[n] == ':';
+}
+
+/* A document cannot be written, and a folder is usually a checkout. */
+static bool is_edited_by_hand(const char *uri)
+{
+	return has_scheme(uri, "file") || has_scheme(uri, "dir");
+}
+
+static bool has_znodes(const char *uri)
+{
+	return has_scheme(uri, "zk") || has_scheme(uri, "zks");
+}
+
+struct bring_back bring_back_of(const struct conf_route *conf)
+{
+	return (struct bring_back){.source = conf->source,
+				   .target = conf->target,
+				   .escapes =
+				       conf->escape == CONF_ESCAPE_PERCENT,
+				   .is_once = conf->is_once};
+}
+
+enum bring_back_way bring_back_way(const struct bring_back *b)
+{
+	bool is_restore = b->is_once && has_scheme(b->source, "sqlite");
+
+	if (b->target_is_primary || is_restore) {
+		return BRING_BACK_TO_TARGET;
+	}
+	if (is_edited_by_hand(b->source)) {
+		return b->is_once ? BRING_BACK_TO_TARGET
+				  : BRING_BACK_TO_PAUSED_TARGET;
+	}
+	if (b->is_once && !b->source_went_back) {
+		return BRING_BACK_TO_TARGET;
+	}
+	return BRING_BACK_TO_SOURCE;
+}
+
+const char *bring_back_overwrites(enum bring_back_way way)
+{
+	return way == BRING_BACK_TO_SOURCE ? "source" : "target";
+}
+
+char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
+			 const char *file)
+{
+	const char *store = way == BRING_BACK_TO_SOURCE ? b->source : b->target;
+	bool renames = b->escapes && has_znodes(store) != has_znodes(b->target);
+	char *escaped = mark_escape(slice_str(file));
+	char *uris[] = {kv_asprintf("sqlite:%s", escaped), command_uri(store)};
+	char *words[] = {command_word(uris[0]), command_word(uris[1])};
+	char *command = kv_asprintf("kvmirror sync %s %s%s", words[0], words[1],
+				    renames ? " --escape percent" : "");
+
+	for (size_t i = 0; i < KV_COUNT(uris); i++) {
+		kv_free(uris[i]);
+		kv_free(words[i]);
+	}
+	kv_free(escaped);
+	return command;
+}
+
+bool bring_back_reads_paths(const struct store *source,
+			    const struct store *target)
+{
+	const char *path = store_uri(source)->path;
+
+	if (path != NULL && saved_file_has_name(path)) {
+		return !store_capabilities(target)->hierarchical;
+	}
+	return store_capabilities(source)->hierarchical;
+}

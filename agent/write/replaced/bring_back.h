@@ -1,0 +1,42 @@
+/* bring_back.h: the command that brings back the values of a saved file.
+ *
+ * A route makes its target equal to its source, so values stay only if they are
+ * written to the source. They go to the target if nothing will replace them
+ * there, or if the source is not for kvmirror to write. */
+#ifndef KV_BRING_BACK_H
+#define KV_BRING_BACK_H
+
+#include "conf/conf.h"
+#include "store/store.h"
+
+/* The route that has saved the values. */
+struct bring_back {
+	const char *source, *target; /* URIs */
+	bool escapes;		     /* escape: percent */
+	bool is_once;		     /* a `sync` without --follow */
+	bool source_went_back;	     /* that is why the values were saved */
+	bool target_is_primary;	     /* the route has switched since */
+};
+
+enum bring_back_way {
+	BRING_BACK_TO_SOURCE,
+	BRING_BACK_TO_TARGET,
+	BRING_BACK_TO_PAUSED_TARGET /* they stay until the route runs again */
+};
+
+/* Fills in what the settings say. The result borrows from them. */
+struct bring_back bring_back_of(const struct conf_route *conf);
+enum bring_back_way bring_back_way(const struct bring_back *b);
+/* "source" or "target" */
+const char *bring_back_overwrites(enum bring_back_way way);
+/* The `kvmirror sync` command, for kv_free. */
+char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
+			 const char *file) KV_MUSTCHECK;
+
+/* For mapping_choose(): are the keys of `source` paths of znodes? A saved file
+ * has the names of its route's target, so `--escape percent` says that they are
+ * of the other kind than those of the store that gets them back. */
+bool bring_back_reads_paths(const struct store *source,
+			    const struct store *target);
+
+#endif /* KV_BRING_BACK_H */
