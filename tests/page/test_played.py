@@ -195,17 +195,18 @@ class OneRoute(Played):
                          [("/api/v1/routes/a/release", {"hold": "77"})])
 
     def test_replaced(self) -> None:
-        replaced = {"values": 31, "file_values": 30, "file_ms": now_ms(),
-                    "file": "/x.sqlite", "restore": "kvmirror sync " + MARKUP}
+        file = {"file_values": 30, "file_ms": now_ms(), "command": "kvmirror sync " + MARKUP}
+        replaced = {"values": 31, "file": "/x.sqlite", "overwrites": "source", "bring_back": [file]}
         self.agent.lists["a", "replaced"] = [
             {"key": "/db", "time_ms": now_ms(), "file": "/x.sqlite"}]
         self.open(route("a", replaced=replaced), at="#route=a&list=replaced")
-        self.see("#replaced-size", "31 values saved")
+        self.see("#replaced-size", "30 values saved")
+        self.see("#replaced-text", "(overwrites the source)")
         self.see("#replaced-text", "the 30 values")
         self.see("#replaced-line", "kvmirror sync " + MARKUP)
         self.see("#route", "/db")
         self.see("#route", "/x.sqlite")
-        replaced.update(file=None, restore=None)  # the file has expired
+        replaced.update(file=None, bring_back=[])  # the file has expired
         self.until("no box", lambda: self.texts("#r-replaced") == [])
 
     def test_another_hold(self):
