@@ -111,6 +111,7 @@ void status_add_page(struct status *s, const json_t *page, bool named)
 			    json_string_value(json_object_get(entry, "route")));
 		}
 		status_print_entry(&s->out, s->args->list, entry);
+		s->has_entries = true;
 	}
 }
 
@@ -373,6 +374,17 @@ static void finish_text(struct status *s)
 		   s->object, "config_error");
 }
 
+/* The brief status refers to the list of saved values, not to the command. */
+static void finish_list(struct status *s)
+{
+	if (s->out.terminal && s->has_entries &&
+	    strcmp(s->args->list, "replaced") == 0) {
+		out_text(&s->out,
+			 "To see the command that brings values back, "
+			 "use --verbose instead of --list replaced.\n");
+	}
+}
+
 int cmd_status(const struct cli *cli, struct cli_args *args)
 {
 	struct status s = {.cli = cli, .args = args};
@@ -389,6 +401,8 @@ int cmd_status(const struct cli *cli, struct cli_args *args)
 	} else {
 		if (status_is_plain(&s)) {
 			finish_text(&s);
+		} else {
+			finish_list(&s);
 		}
 		code = s.code;
 	}

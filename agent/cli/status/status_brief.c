@@ -287,7 +287,7 @@ static void print_list_option(struct out *o, const struct status_brief *b,
 static void print_lists(struct out *o, const struct status_brief *b,
 			const json_t *r)
 {
-	const json_t *replaced = json_object_get(r, "replaced");
+	uint64_t saved = status_saved_values(r);
 	char count[SUMMARY_MAX];
 
 	if (number(r, "quarantine") > 0 && !is_phase(r, "CUT")) {
@@ -296,14 +296,14 @@ static void print_lists(struct out *o, const struct status_brief *b,
 		out_text(o, " could not be copied");
 		print_list_option(o, b, r, "quarantine");
 	}
-	/* Without a file, the values have expired or are at another agent. */
-	if (text(replaced, "file") != NULL) {
+	if (saved > 0) {
 		out_text(o, "  %s saved",
-			 summary_count(
-			     count, sizeof count, number(replaced, "values"),
-			     "overwritten value is", "overwritten values are"));
+			 summary_count(count, sizeof count, saved,
+				       "overwritten value is",
+				       "overwritten values are"));
 		print_list_option(o, b, r, "replaced");
 	}
+	status_print_rollback(o, r);
 }
 
 static void print_work(struct out *o, const json_t *r)

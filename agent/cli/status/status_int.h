@@ -26,7 +26,8 @@ struct status {
 	json_t *reverses; /* the reverse routes that their overviews cover */
 	/* The state file that is shown; NULL: it is the only one. */
 	const char *file;
-	size_t n_agents; /* whose answer is in `object` */
+	bool has_entries; /* --list has printed some as text */
+	size_t n_agents;  /* whose answer is in `object` */
 	struct kv_err err;
 	int code; /* exit code for files that could not be shown */
 };
@@ -85,10 +86,10 @@ void status_print_leader(struct out *o, const json_t *route);
 void status_print_left_out(struct out *o, const json_t *route);
 /* How many saved values the route has on its agent's machine. */
 uint64_t status_saved_values(const json_t *route);
-/* Prints the commands that bring saved values back, if there are any. */
-void status_print_bring_back(struct out *o, const json_t *route);
-/* Prints both. */
+/* Prints that number, and the commands that bring the values back. */
 void status_print_replaced(struct out *o, const json_t *route);
+/* Prints these commands only if the source has recently gone back. */
+void status_print_rollback(struct out *o, const json_t *route);
 /* Prints max_writes and max_bytes, if there are any. */
 void status_print_limits(struct out *o, const json_t *route);
 /* Prints the ways out in a member `advice`, which may be null. */

@@ -6,6 +6,8 @@
 #include "store/base/text/shell_word.h"
 #include "store/base/text/time_text.h"
 
+#define RECENT_MS ((uint64_t)3600 * 1000) /* as long as its alert fires */
+
 static bool has_agent(const json_t *route)
 {
 	return !is_phase(route, "STOPPED") && !is_phase(route, "UNCONFIGURED");
@@ -67,7 +69,7 @@ static void print_pause(struct out *o, const json_t *route)
 	}
 }
 
-void status_print_bring_back(struct out *o, const json_t *route)
+static void print_commands(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
 	const json_t *files = json_object_get(replaced, "bring_back");
@@ -92,9 +94,19 @@ void status_print_bring_back(struct out *o, const json_t *route)
 	}
 }
 
+static void print_elsewhere(struct out *o, const json_t *route)
+{
+	uint64_t all = number(json_object_get(route, "replaced"), "values");
+
+	if (status_saved_values(route) < all &&
+	    json_is_object(json_object_get(route, "ha"))) {
+		out_text(o, "  other agents may have files of replaced values; "
+			    "run status there\n");
+	}
+}
+
 void status_print_replaced(struct out *o, const json_t *route)
 {
-	const json_t *replaced = json_object_get(route, "replaced");
 	uint64_t here = status_saved_values(route);
 	char values[SUMMARY_MAX];
 
@@ -103,10 +115,16 @@ void status_print_replaced(struct out *o, const json_t *route)
 			 summary_count(values, sizeof values, here, "value",
 				       "values"));
 	}
-	status_print_bring_back(o, route);
-	if (here < number(replaced, "values") &&
-	    json_is_object(json_object_get(route, "ha"))) {
-		out_text(o, "  other agents may have files of replaced values; "
-			    "run status there\n");
+	print_commands(o, route);
+	print_elsewhere(o, route);
+}
+
+void status_print_rollback(struct out *o, const json_t *route)
+{
+	uint64_t ms = number(json_object_get(route, "replaced"), "rollback_ms");
+
+	if (ms != 0 && number(route, "updated_ms") < ms + RECENT_MS) {
+		print_commands(o, route);
+		print_elsewhere(o, route);
 	}
 }
