@@ -93,10 +93,10 @@ char *saved_file_pattern(const char *state, const char *route)
 
 bool saved_file_has_name(const char *path)
 {
-	size_t n = strlen(path);
+	const char *middle = strstr(base_name(path), MIDDLE);
+	const char *extension = middle == NULL ? NULL : strrchr(middle, '.');
 
-	return n > strlen(ENDING) &&
-	       strcmp(path + n - strlen(ENDING), ENDING) == 0;
+	return extension != NULL && strcmp(extension, ".sqlite") == 0;
 }
 
 /* Reads what follows ROUTE. False: it is not the tail of such a name. */

@@ -4,7 +4,7 @@
  *   STATE-saved-ROUTE-20261227T010203.456Z-replaced.sqlite
  *   STATE-saved-ROUTE-20261227-replaced.sqlite      (routine saves)
  *
- * The file of a rejoin has another ending, so these functions never see it.
+ * The file of a rejoin has another ending, so it is never listed.
  * Except for the names, they block. */
 #ifndef KV_STATE_SAVED_FILES_H
 #define KV_STATE_SAVED_FILES_H
@@ -21,7 +21,7 @@ char *saved_file_path(const char *state, const char *route,
  * kv_free. */
 char *saved_file_pattern(const char *state, const char *route) KV_MUSTCHECK;
 
-/* Does the path end like that of such a file? */
+/* Is it named like such a file, or like that of a rejoin? */
 bool saved_file_has_name(const char *path);
 
 /* A route's routine saves share one file a day. Its time is the start of that

@@ -6,7 +6,7 @@
 #include "agent/report/advice.h"
 #include "agent/report/inspect.h"
 #include "agent/report/report_int.h"
-#include "agent/write/replaced/replaced.h"
+#include "agent/write/replaced/bring_back.h"
 #include "conf/suggest.h"
 #include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
@@ -253,8 +253,12 @@ static void add_restore(json_t *object, const struct agent_route *r,
 			const struct cutover_status *st, const char *file)
 {
 	const struct conf_route *conf = agent_conf(r);
-	char *copy = replaced_command(
-	    file, cutover_leads_to_source(st) ? conf->source : conf->target);
+	bool to_source = cutover_leads_to_source(st);
+	struct bring_back mirror = {
+	    .source = to_source ? conf->source : conf->target,
+	    .target = to_source ? conf->target : conf->source,
+	    .escapes = conf->escape == CONF_ESCAPE_PERCENT};
+	char *copy = bring_back_command(&mirror, BRING_BACK_TO_SOURCE, file);
 	/* The ledger of an earlier copy would make this one skip keys. */
 	char *command = kv_asprintf("%s --stateless", copy);
 
