@@ -18,4 +18,23 @@ bool waiting_line(const struct kv_err *last, uint64_t silent_ms,
 		  const struct store *store, const struct store *other,
 		  char *buf, size_t cap);
 
+/* For a command without a progress line: prints the reason, unless it is NULL
+ * or empty, or *said is set. Then sets *said. */
+void waiting_say(const char *reason, bool *said);
+
+/* ZooKeeper's writes and locks keep connecting until their timeout, while its
+ * reads fail at once. So if an answer is late, a read finds out why. */
+struct waiting_probe {
+	struct store *store;
+	struct kv_err *last; /* gets the reason, unless it has one */
+	struct sched_timer timer;
+	struct store_single read;
+};
+
+/* The arguments must last until the store has closed. */
+void waiting_probe_start(struct waiting_probe *p, struct store *store,
+			 struct slice key, struct kv_err *last);
+/* Call it at the first answer, and before closing the store. */
+void waiting_probe_stop(struct waiting_probe *p);
+
 #endif /* KV_WAITING_H */

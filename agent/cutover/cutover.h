@@ -243,6 +243,8 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 /* The last cutover of the route since the agent began; NULL: there was none.
  * Valid until the loop turns. */
 const struct cutover_status *cutover_status(struct agent *a, const char *name);
+/* The error of a store that this cutover is retrying, or NULL. */
+const char *cutover_retrying(struct agent *a, const char *name);
 
 /* Has the agent's start found proof that the last agent died in a cutover of
  * the route, and before it had sent the mark? */

@@ -70,6 +70,17 @@ const struct cutover_status *cutover_status(struct agent *a, const char *name)
 	return c == NULL ? NULL : &c->st;
 }
 
+const char *cutover_retrying(struct agent *a, const char *name)
+{
+	const struct cutover *c = cutover_named(a, name);
+
+	if (c == NULL || c->st.end != CUTOVER_RUNS ||
+	    c->keeper.ask.retrying[0] == '\0') {
+		return NULL;
+	}
+	return c->keeper.ask.retrying;
+}
+
 /* A ledger is half made until the keeper is about to write the mark. */
 bool cutover_died_unsent(struct agent *a, const char *name)
 {

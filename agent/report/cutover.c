@@ -380,6 +380,10 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		json_add_uint(object, "awaited_keys", st->staying.n);
 		json_add_uint(object, "lease_left_ms", st->lease_left_ms);
 	}
+	if (cutover_retrying(a, st->name) != NULL) {
+		json_add_text(object, "retrying",
+			      cutover_retrying(a, st->name));
+	}
 	add_keys(object, "counters_behind", &st->behind);
 	add_keys(object, "changing", &st->changing);
 	add_keys(object, "different", &st->different);

@@ -120,13 +120,18 @@ static void join_errors(const struct survey *s, struct kv_err *out)
 {
 	const char *first = s->members[0].err.text;
 
-	(void)kv_fail(out, KV_NOT_REACHABLE, "%s", first);
+	/* These tags are kept if all errors have them. */
+	(void)kv_fail_tagged(out, KV_NOT_REACHABLE,
+			     s->members[0].err.tags &
+				 (KV_TAG_CERTIFICATE | KV_TAG_REMEDY),
+			     "%s", first);
 	for (size_t i = 1; i < s->n; i++) {
 		const char *text = s->members[i].err.text;
 		size_t n = strlen(out->text);
 
 		(void)snprintf(out->text + n, sizeof out->text - n, "; %s",
 			       text + common_start(first, text));
+		out->tags &= s->members[i].err.tags;
 	}
 }
 

@@ -11,8 +11,10 @@
 
 #include "agent/cli/admin_client.h"
 #include "agent/cli/clock.h"
+#include "agent/cli/progress.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
+#include "agent/cli/waiting.h"
 #include "store/base/text/duration.h"
 
 /* The pause between two questions grows to this. */
@@ -26,6 +28,7 @@ struct wait {
 	char *route; /* NULL until the agent has named its only one */
 	uint64_t start_ms;
 	uint64_t end_ms;
+	bool said_down, said_no_agent;
 	struct kv_err err; /* why it still waits */
 	bool reached;	   /* an agent has answered the last question */
 	bool saw_ready;	   /* /readyz has succeeded */
@@ -143,6 +146,20 @@ static int ask(struct wait *w, bool *again)
 	return status;
 }
 
+/* Reports a server that does not answer. Scripts often wait for a local agent
+ * to start, so only a terminal shows that. */
+static void say_why(struct wait *w)
+{
+	bool is_down = w->reached ? strstr(w->err.text, " is BACKOFF") != NULL
+				  : w->args->admin != NULL;
+
+	if (is_down) {
+		waiting_say(w->err.text, &w->said_down);
+	} else if (!w->reached && progress_has_terminal()) {
+		waiting_say(w->err.text, &w->said_no_agent);
+	}
+}
+
 static int wait_for_route(struct wait *w)
 {
 	uint64_t pause = PAUSE_MIN_MS;
@@ -153,6 +170,9 @@ static int wait_for_route(struct wait *w)
 
 		if (!again || now >= w->end_ms) {
 			return w->err.status;
+		}
+		if (now - w->start_ms >= WAITING_SILENT_MS) {
+			say_why(w);
 		}
 		cli_sleep_ms(KV_MIN(pause, w->end_ms - now));
 		pause = KV_MIN(2 * pause, PAUSE_MAX_MS);

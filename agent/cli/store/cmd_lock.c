@@ -42,8 +42,9 @@ struct locker {
 	struct sched_timer limit;
 	struct patience patience;
 	struct progress progress; /* runs until the first answer */
-	struct kv_err last;	  /* why the last attempt failed */
-	uint64_t asked_ms;	  /* when the last attempt began */
+	struct waiting_probe probe;
+	struct kv_err last; /* why the last attempt failed */
+	uint64_t asked_ms;  /* when the last attempt began */
 	bool waits;   /* the lock is taken: the next attempt waits for it */
 	bool waiting; /* store_lock has not called back yet */
 	bool running; /* the command runs */
@@ -54,10 +55,16 @@ struct locker {
 
 /* ---- the end -------------------------------------------------------------*/
 
+static void stop_progress(struct locker *k)
+{
+	progress_stop(&k->progress);
+	waiting_probe_stop(&k->probe);
+}
+
 static void end_command(struct locker *k, int code)
 {
 	k->code = code;
-	progress_stop(&k->progress);
+	stop_progress(k);
 	sched_timer_stop(&k->retry);
 	sched_timer_stop(&k->limit);
 	supervisor_close(&k->supervisor);
@@ -68,7 +75,7 @@ static void end_error(struct locker *k, const struct kv_err *err)
 {
 	struct kv_err told = *err;
 
-	progress_stop(&k->progress);
+	stop_progress(k);
 	(void)kv_wrap(&told, "store lock");
 	if (err->status == KV_CANNOT_LOCK || err->status == KV_KEY_EXISTS) {
 		end_command(k, cli_complain(CLI_DIFFERENT, "%s", told.text));
@@ -122,7 +129,7 @@ static void give_back(struct locker *k)
 static void stop_waiting(struct locker *k)
 {
 	k->stopped = true;
-	progress_stop(&k->progress);
+	stop_progress(k);
 	if (k->waiting) {
 		store_cancel(&k->lock.req);
 	} else if (sched_timer_running(&k->retry)) {
@@ -224,7 +231,7 @@ static void failed(struct locker *k, const struct kv_err *err)
 		return;
 	}
 	if (err->status == KV_CANNOT_LOCK && !k->args->try_only) {
-		progress_stop(&k->progress);
+		stop_progress(k);
 		if (!k->waits) {
 			LOG_INFO("waiting for a lock",
 				 LOG_S("reason", err->text));
@@ -258,7 +265,7 @@ static void lock_cb(struct store_lock_req *req)
 		failed(k, &req->err);
 		return;
 	}
-	progress_stop(&k->progress);
+	stop_progress(k);
 	sched_timer_stop(&k->limit);
 	if (k->stopped) {
 		k->code = CLI_FAILED;
@@ -388,6 +395,8 @@ static int start(struct locker *k, const struct cli *cli, struct kv_err *err)
 	(void)snprintf(k->value, sizeof k->value, "%s %ld", host,
 		       (long)getpid());
 	progress_start(&k->progress, k->loop.sched, text_cb, k);
+	waiting_probe_start(&k->probe, k->store, slice_str(k->args->args[2]),
+			    &k->last);
 	k->retry.fire = retry_fire;
 	k->limit.fire = limit_fire;
 	if (k->args->timeout_given) {

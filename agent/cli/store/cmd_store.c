@@ -78,6 +78,7 @@ struct call {
 	struct sched_timer deadline;
 	struct kv_err last;	  /* the last failure */
 	struct progress progress; /* runs until the first answer */
+	struct waiting_probe probe;
 	bool timed_out;
 	bool stopped; /* by a signal */
 	bool ended;
@@ -86,11 +87,17 @@ struct call {
 
 /* ---- the end, and trying again ------------------------------------------- */
 
+static void stop_progress(struct call *c)
+{
+	progress_stop(&c->progress);
+	waiting_probe_stop(&c->probe);
+}
+
 static void end_call(struct call *c, int code)
 {
 	PRE(!c->ended);
 	c->ended = true;
-	progress_stop(&c->progress);
+	stop_progress(c);
 	c->code = code;
 	sched_timer_stop(&c->retry);
 	sched_timer_stop(&c->deadline);
@@ -105,7 +112,7 @@ static void end_failed(struct call *c, const struct kv_err *err)
 {
 	struct kv_err told = *err;
 
-	progress_stop(&c->progress);
+	stop_progress(c);
 	(void)kv_wrap(&told, "store %s", c->row->name);
 	if (err->status == KV_KEY_NOT_FOUND) {
 		end_call(c, cli_complain(CLI_DIFFERENT, "%s", told.text));
@@ -243,7 +250,7 @@ static void answered(struct call *c, const struct kv_err *err)
 {
 	c->outstanding = NULL;
 	if (!is_passing(err->status)) {
-		progress_stop(&c->progress);
+		stop_progress(c);
 	}
 }
 
@@ -654,6 +661,9 @@ static int start(struct call *c, const struct cli *cli, struct kv_err *err)
 	}
 	login_hint_warn(c->args->args[1]);
 	progress_start(&c->progress, c->loop.sched, text_cb, c);
+	if (c->row->use == CLI_WRITES) {
+		waiting_probe_start(&c->probe, c->store, c->key, &c->last);
+	}
 	c->retry.fire = retry_fire;
 	c->deadline.fire = deadline_fire;
 	sched_timer_start(c->loop.sched, &c->deadline, c->args->timeout_ms);

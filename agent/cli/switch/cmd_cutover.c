@@ -20,6 +20,7 @@
 #include "agent/cli/switch/cutover_watch.h"
 #include "agent/cli/switch/result_text.h"
 #include "agent/cli/switch/saved_values.h"
+#include "agent/cli/waiting.h"
 #include "conf/suggest.h"
 #include "store/base/files/path.h"
 #include "store/base/text/shell_word.h"
@@ -382,6 +383,11 @@ static int wait_for_end(struct watch *w)
 		w->must_cancel = w->must_cancel || interrupted != 0;
 		if (!w->must_cancel) {
 			watch_show_steps(w);
+		}
+		if (!w->args->json) {
+			waiting_say(
+			    json_text_of(watch_cutover(w, 0), "retrying"),
+			    &w->said_waiting);
 		}
 		freeze(w);
 		look_for_file(w);

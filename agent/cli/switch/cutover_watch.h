@@ -38,6 +38,7 @@ struct watch {
 	uint64_t freeze_ms; /* when it was started */
 	bool told; /* the writers were told to stop, or --freeze was started */
 	bool must_cancel, canceled;
+	bool said_waiting;
 	uint64_t heard_ms; /* when the agent last answered */
 };
 

@@ -5,6 +5,7 @@
 
 #include "agent/cli/switch/failover.h"
 #include "agent/cli/switch/saved_values.h"
+#include "agent/cli/waiting.h"
 #include "agent/process/ha/journal_load.h"
 #include "agent/process/host.h"
 #include "agent/report/no_route.h"
@@ -20,6 +21,7 @@ struct alone {
 	struct sched_timer timer;
 	json_t *report; /* once the order has ended */
 	bool has_ha;
+	bool said_waiting;
 	bool stateless; /* what it does is recorded in no state file */
 };
 
@@ -36,6 +38,8 @@ static void poll_fire(struct sched_timer *t)
 	    cutover_status(x->host.agent, x->name);
 
 	if (st->end == CUTOVER_RUNS) {
+		waiting_say(cutover_retrying(x->host.agent, x->name),
+			    &x->said_waiting);
 		sched_timer_start(agent_sched(x->host.agent), t, POLL_MS);
 		return;
 	}
@@ -177,6 +181,7 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 	char *path = NULL;
 	int code;
 
+	x.said_waiting = args->json;	/* only text has that line */
 	log_set_level(LOG_LEVEL_ERROR); /* the result says it all */
 	if (load_conf(cli, args, order, &conf, &err) != KV_OK ||
 	    cli_state_path(cli, args, conf, &path, &err) != KV_OK ||

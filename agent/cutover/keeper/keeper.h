@@ -101,7 +101,9 @@ struct keeper_ask {
 	/* After an error of SWITCH, the direction is not the requested one.
 	 * KV_KEY_MODIFIED: somebody else has switched the route. */
 	struct kv_err err;
-	bool old_answers; /* LOOK */
+	char
+	    retrying[KV_ERR_TEXT_MAX]; /* until `done`: the last error, or "" */
+	bool old_answers;	       /* LOOK */
 	/* LOOK: the generation of each side's mark_findings.stranger; 0: none.
 	 */
 	uint64_t stranger[2];

@@ -28,6 +28,7 @@ void keeper_answer(struct keeper_ask *q, const struct kv_err *err)
 {
 	list_remove(&q->link);
 	q->err = *err;
+	q->retrying[0] = '\0';
 	q->done(q);
 }
 
@@ -83,6 +84,7 @@ static enum keeper_stage retry(struct keeper *k)
 	if (q == NULL) {
 		return give_up(k);
 	}
+	memcpy(k->ask->retrying, k->err.text, sizeof k->err.text);
 	/* A switch whose mark may have been written cannot be given up: the
 	 * writers would return to a store that is no longer primary. */
 	if (q->unsure) {

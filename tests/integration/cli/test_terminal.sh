@@ -75,11 +75,21 @@ type_at_terminal 3 sync "etcd://127.0.0.1:1" "sqlite:$T/c.db" --timeout 2
 equal "nobody there" 1 "$(plain_screen | wc -l)"
 grep -q '^Waiting: source: .*connect 127.0.0.1:1: connection refused' "$T/screen" ||
 	fail "it does not say what it waits for: $(cat "$T/screen")"
-for command in inspect "store list"; do
-	# shellcheck disable=SC2086
-	type_at_terminal 3 $command "etcd://127.0.0.1:1" --timeout 2
-	grep -q '^Waiting: .*connect 127.0.0.1:1: connection refused' "$T/screen" ||
-		fail "$command does not say what it waits for: $(cat "$T/screen")"
+echo "routes: [{name: a, source: '$A', target: 'etcd://127.0.0.1:1'}]" >"$T/dead.yaml"
+# says_why ARGUMENTS...: without a terminal, and while it keeps trying.
+says_why() {
+	agent_start "dead-$1" "$@"
+	await 60 grep -Eq '(^Waiting|"retrying").*127.0.0.1:1: connection refused' "$T/dead-$1.log"
+}
+type_at_terminal 3 inspect "etcd://127.0.0.1:1" --timeout 2
+grep -q '^Waiting: source: .*connect 127.0.0.1:1: connection refused' "$T/screen" ||
+	fail "inspect does not say what it waits for: $(cat "$T/screen")"
+says_why store put "zk://127.0.0.1:1?timeout_ms=1h" /a 1
+agent_start dead-run run "$T/dead.yaml"
+says_why wait -c "$T/dead.yaml"
+says_why failover a -c "$T/dead.yaml" --dry-run
+for name in failover wait run store; do
+	proc_stop "dead-$name" || true
 done
 
 # ---- what cannot be carried --------------------------------------------------
