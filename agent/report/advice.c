@@ -4,9 +4,9 @@
 #include "agent/cutover/cutover_advice.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/refill.h"
+#include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
-#include "store/uri.h"
 
 /* ---- the object ---- */
 
@@ -46,29 +46,17 @@ static json_t *way_json(const struct way *way, const struct situation *s)
 	return object;
 }
 
-/* The first server or the file of a URI, as a new string. NULL: not known. */
-static char *short_name(const char *text)
-{
-	struct uri *u = NULL;
-	char *name;
-
-	if (text == NULL || uri_parse(text, &u, NULL) != KV_OK) {
-		return NULL;
-	}
-	name = kv_strdup(u->n_endpoints > 0 ? u->endpoints[0] : u->shown);
-	uri_free(u);
-	return name;
-}
-
 static json_t *advice_json(struct situation s, const char *source_uri,
 			   const char *target_uri)
 {
-	char *source = short_name(source_uri), *target = short_name(target_uri);
+	char *source = store_label(source_uri, target_uri);
+	char *target = store_label(target_uri, source_uri);
 	const struct way *ways[WAYS_MAX];
 	size_t n = ways_out(&s, ways);
 	json_t *object = json_object(), *list;
 
-	if (source != NULL && target != NULL && strcmp(source, target) != 0) {
+	/* Otherwise the URIs are unknown, or differ only in their options. */
+	if (strcmp(source, target) != 0) {
 		s.source = source;
 		s.target = target;
 	}

@@ -1,5 +1,5 @@
 # Alerts for kvmirror: each one needs action from an operator.
-# deploy/docs/monitoring.md has a section on what to do for each alert.
+# deploy/docs/on-call.md has a section on what to do for each alert.
 # The commands in the descriptions find the packaged service or the container's
 # agent. For any other agent, add -c FILE to them.
 #
@@ -17,7 +17,7 @@ groups:
           description: >-
             Nothing is mirrored while no agent is running. Check the service
             (systemctl status kvmirror) or the pod, and read the end of its log.
-          runbook: deploy/docs/monitoring.md#kvmirrorabsent
+          runbook: deploy/docs/on-call.md#kvmirrorabsent
 
       # A deleted Deployment leaves no `up == 0` behind, so these two rules
       # compare with the last day. KvmirrorAbsent covers the loss of all agents.
@@ -34,7 +34,7 @@ groups:
           description: >-
             Their routes are not mirrored. Check the Deployment or the service.
             If you have removed it on purpose, silence this alert for a day.
-          runbook: deploy/docs/monitoring.md#kvmirrorvanished
+          runbook: deploy/docs/on-call.md#kvmirrorvanished
 
       # Several Deployments may share a job. The extra pod of a rolling update
       # does not last 15 minutes, and so is not missed afterwards.
@@ -52,7 +52,7 @@ groups:
             The missing agent's routes are not mirrored, unless a standby has
             taken over. Check the Deployments or services. If you have removed
             it on purpose, silence this alert for a day.
-          runbook: deploy/docs/monitoring.md#kvmirrorvanished
+          runbook: deploy/docs/on-call.md#kvmirrorvanished
 
       # The agents that run a route with `ha` must have the same job label.
       - alert: KvmirrorNoLeader
@@ -66,7 +66,7 @@ groups:
             Either no agent can get the route's lock in the target, and nothing
             is mirrored, or Prometheus cannot reach the leader. kvmirror status
             shows the error, or names the leader.
-          runbook: deploy/docs/monitoring.md#kvmirrornoleader
+          runbook: deploy/docs/on-call.md#kvmirrornoleader
 
       # A source that is down for all agents has other alerts.
       - alert: KvmirrorUnfit
@@ -81,7 +81,7 @@ groups:
           description: >-
             It cannot read the source or write its state file, or it has other
             stores than the leader. kvmirror status at that agent shows why.
-          runbook: deploy/docs/monitoring.md#kvmirrorunfit
+          runbook: deploy/docs/on-call.md#kvmirrorunfit
 
       # Paused routes lag on purpose. Held and failed routes have their own
       # alerts.
@@ -102,7 +102,7 @@ groups:
             Check the route's last error with kvmirror status. Usually a store
             is not responding, or the source is changing faster than the target
             accepts writes.
-          runbook: deploy/docs/monitoring.md#kvmirrorbehind
+          runbook: deploy/docs/on-call.md#kvmirrorbehind
 
       - alert: KvmirrorBehind
         expr: >-
@@ -121,7 +121,7 @@ groups:
             Check the route's last error with kvmirror status. Usually a store
             is not responding, or the source is changing faster than the target
             accepts writes.
-          runbook: deploy/docs/monitoring.md#kvmirrorbehind
+          runbook: deploy/docs/on-call.md#kvmirrorbehind
 
       # A route that a conflict has stopped leaves the held phase each time it
       # checks again. keep_firing_for keeps the alert from flapping.
@@ -138,7 +138,7 @@ groups:
             your approval, or the route has stopped because of a conflict or
             because the target may have newer data. kvmirror status shows the
             cause and every way out.
-          runbook: deploy/docs/monitoring.md#kvmirrorheld
+          runbook: deploy/docs/on-call.md#kvmirrorheld
 
       - alert: KvmirrorFailed
         expr: kvmirror_route_phase{phase="failed"} == 1
@@ -151,7 +151,7 @@ groups:
             The error will not clear by itself. For example, credentials were
             rejected or the state file was removed. kvmirror status shows the
             error.
-          runbook: deploy/docs/monitoring.md#kvmirrorfailed
+          runbook: deploy/docs/on-call.md#kvmirrorfailed
 
       - alert: KvmirrorMassDelete
         expr: increase(kvmirror_route_mass_deletes_total[30m]) > 0
@@ -163,7 +163,7 @@ groups:
             They were deleted at the source within ten minutes, and the target
             has followed. If that was a mistake, see "Somebody deleted the
             wrong prefix" in deploy/docs/disaster-recovery.md.
-          runbook: deploy/docs/monitoring.md#kvmirrormassdelete
+          runbook: deploy/docs/on-call.md#kvmirrormassdelete
 
       - alert: KvmirrorRollback
         expr: >-
@@ -177,7 +177,7 @@ groups:
             The target had other values, which were saved and replaced. To see
             the command that brings them back, run kvmirror status
             {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
-          runbook: deploy/docs/monitoring.md#kvmirrorrollback
+          runbook: deploy/docs/on-call.md#kvmirrorrollback
 
       - alert: KvmirrorPaused
         expr: kvmirror_route_phase{phase="paused"} == 1
@@ -189,7 +189,7 @@ groups:
           description: >-
             Its target is out of date. To continue, run kvmirror ctl resume
             {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
-          runbook: deploy/docs/monitoring.md#kvmirrorpaused
+          runbook: deploy/docs/on-call.md#kvmirrorpaused
 
       - alert: KvmirrorStrayServer
         expr: kvmirror_route_stray_servers > 0
@@ -204,7 +204,7 @@ groups:
             Applications that reach the stray server see other data. To see
             which it is, run kvmirror status {{ $labels.route }}
             -c /etc/kvmirror/kvmirror.yaml
-          runbook: deploy/docs/monitoring.md#kvmirrorstrayserver
+          runbook: deploy/docs/on-call.md#kvmirrorstrayserver
 
       # For the causes that no other alert of the route reports.
       - alert: KvmirrorUnhealthy
@@ -220,7 +220,7 @@ groups:
           description: >-
             To see why, run kvmirror status {{ $labels.route }}
             -c /etc/kvmirror/kvmirror.yaml
-          runbook: deploy/docs/monitoring.md#kvmirrorunhealthy
+          runbook: deploy/docs/on-call.md#kvmirrorunhealthy
 
       - alert: KvmirrorFailedOver
         expr: kvmirror_route_awaiting_rejoin == 1
@@ -233,7 +233,7 @@ groups:
             Changes at the new primary are not copied anywhere. To see how to
             mirror again, or to end a rehearsal, run kvmirror status
             {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
-          runbook: deploy/docs/monitoring.md#kvmirrorfailedover
+          runbook: deploy/docs/on-call.md#kvmirrorfailedover
 
       - alert: KvmirrorOldStoreBack
         expr: kvmirror_route_old_store_back == 1
@@ -247,7 +247,7 @@ groups:
             Both stores accept writes, and nothing is mirrored. Find out which
             one the applications use. To see the ways out, run kvmirror status
             {{ $labels.route }} -c /etc/kvmirror/kvmirror.yaml
-          runbook: deploy/docs/monitoring.md#kvmirroroldstoreback
+          runbook: deploy/docs/on-call.md#kvmirroroldstoreback
 
       - alert: KvmirrorOldStoreChanged
         expr: kvmirror_route_old_store_changed_keys > 0
@@ -261,7 +261,7 @@ groups:
           description: >-
             The new store lacks the changes of {{ $value }} keys. kvmirror
             status names them. Find the client and move it to the new store.
-          runbook: deploy/docs/monitoring.md#kvmirroroldstorechanged
+          runbook: deploy/docs/on-call.md#kvmirroroldstorechanged
 
       # A route in the phase "starting" may be queued behind other copies.
       - alert: KvmirrorFirstCopyStuck
@@ -280,7 +280,7 @@ groups:
           description: >-
             No key has been read or written for 30 minutes. Check the last error
             with kvmirror status, and check the servers of both stores.
-          runbook: deploy/docs/monitoring.md#kvmirrorfirstcopystuck
+          runbook: deploy/docs/on-call.md#kvmirrorfirstcopystuck
 
       - alert: KvmirrorQuarantine
         expr: sum without (reason) (kvmirror_route_quarantined_keys) > 0
@@ -294,7 +294,7 @@ groups:
             The target cannot store these keys, or rejects them. kvmirror status
             --list quarantine shows the reasons. Fix the cause, or exclude the
             keys.
-          runbook: deploy/docs/monitoring.md#kvmirrorquarantine
+          runbook: deploy/docs/on-call.md#kvmirrorquarantine
 
       # A conflict that stops the route fires KvmirrorHeld instead.
       - alert: KvmirrorConflicts
@@ -309,7 +309,7 @@ groups:
             Both sides changed the same key, and one value was discarded.
             kvmirror status --list conflicts lists the keys. Find out which
             client writes to the target.
-          runbook: deploy/docs/monitoring.md#kvmirrorconflicts
+          runbook: deploy/docs/on-call.md#kvmirrorconflicts
 
       - alert: KvmirrorDiffers
         expr: sum without (kind) (kvmirror_route_verify_differences) > 0
@@ -322,7 +322,7 @@ groups:
             Another client changed these keys in the target, or a store lost
             them. kvmirror status shows how to list them, and how to make either
             store win.
-          runbook: deploy/docs/monitoring.md#kvmirrordiffers
+          runbook: deploy/docs/on-call.md#kvmirrordiffers
 
       # The timestamp is 0 until the first comparison has finished.
       - alert: KvmirrorDiffers
@@ -338,7 +338,7 @@ groups:
             The scheduled comparison (verify) has not finished for
             {{ $value | humanizeDuration }}. kvmirror status shows its progress,
             and the agent's log reports any failure.
-          runbook: deploy/docs/monitoring.md#kvmirrordiffers
+          runbook: deploy/docs/on-call.md#kvmirrordiffers
 
       - alert: KvmirrorConfigRejected
         expr: kvmirror_config_last_reload_successful == 0
@@ -351,7 +351,7 @@ groups:
           description: >-
             The agent is running with its previous configuration and would not
             start with the current file. kvmirror status shows the error.
-          runbook: deploy/docs/monitoring.md#kvmirrorconfigrejected
+          runbook: deploy/docs/on-call.md#kvmirrorconfigrejected
 
       # An agent stops mirroring when it cannot write its state file.
       - alert: KvmirrorDiskLow
@@ -368,4 +368,4 @@ groups:
           description: >-
             Mirroring stops when the disk is full. Free some space on the disk
             that holds the state file.
-          runbook: deploy/docs/monitoring.md#kvmirrordisklow
+          runbook: deploy/docs/on-call.md#kvmirrordisklow

@@ -31,20 +31,32 @@ static const struct way fail_over = {
 
 /* The dry run is always there, because other clients may have added keys to the
  * target since the route last listed it. */
-static const struct way refill = {
+#define REFILL_STEPS(options) \
+	{{"Stop the applications that use {source}.", 0}, \
+	 {"kvmirror ctl pause {route}{options}", 0}, \
+	 {"The target has keys that the route does not own. Check the dry run, " \
+	  "and add --exclude for them.", WAY_HAS_UNOWNED_KEYS}, \
+	 {"kvmirror sync {refill}" options " --dry-run", 0}, \
+	 {"kvmirror sync {refill}" options, 0}, \
+	 {RESUME, 0}, \
+	 {"kvmirror wait {route}{options}", 0}, \
+	 {"Start the applications.", 0}}
+
+static const struct way refill_all = {
 	.name = "refill",
 	.when = "If {source} lost data, and applications stay there, refill it",
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = WAY_CAN_REFILL,
-	.steps = {{"Stop the applications that use {source}.", 0},
-		  {"kvmirror ctl pause {route}{options}", 0},
-		  {"The target has keys that the route does not own. Check the "
-		   "dry run, and add --exclude for them.", WAY_HAS_UNOWNED_KEYS},
-		  {"kvmirror sync {refill} --dry-run", 0},
-		  {"kvmirror sync {refill}", 0},
-		  {RESUME, 0},
-		  {"kvmirror wait {route}{options}", 0},
-		  {"Start the applications.", 0}}};
+	.steps = REFILL_STEPS("")};
+
+/* While only deletes are held, the route copies all other changes. A key that
+ * differs is therefore newer at the source. */
+static const struct way refill_missing = {
+	.name = "refill",
+	.when = "If {source} lost data, and applications stay there, refill it",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.needs = WAY_CAN_REFILL,
+	.steps = REFILL_STEPS(" --conflict target-wins")};
 
 static const struct way repair_source = {
 	.name = "repair",
@@ -163,13 +175,13 @@ static const struct row paused = {
 	{&resume}};
 static const struct row deletes_held = {
 	"keys are missing from the source",
-	{&fail_over, &refill, &repair_source, &release_deletes}};
+	{&fail_over, &refill_missing, &repair_source, &release_deletes}};
 static const struct row target_went_back = {
 	"the target was restored, and deleted keys have reappeared there",
 	{&keep_revived, &release_deletes}};
 static const struct row source_went_back = {
 	"the source went back or was replaced",
-	{&fail_over, &refill, &repair_source, &accept_source}};
+	{&fail_over, &refill_all, &repair_source, &accept_source}};
 static const struct row maybe_old_store = {
 	"the target may be primary, and the source may be the old store",
 	{&rejoin_renamed, &accept_new_source}};

@@ -74,7 +74,7 @@ static void log_file(const struct replaced *r)
 		  LOG_S("route", conf->name), LOG_U("values", r->open.values),
 		  LOG_S("file", r->path),
 		  LOG_S("overwrites", bring_back_overwrites(way)),
-		  LOG_S("bring_back", command));
+		  LOG_S("restore", command));
 	kv_free(command);
 }
 

@@ -84,7 +84,7 @@ def check_rules(text, labels):
         for label in re.findall(r"\$labels\.(\w+)", block):
             if label not in known:
                 fault(name, f"its text names a label {label}")
-        if f"runbook: deploy/docs/monitoring.md#{name.lower()}\n" not in block:
+        if f"runbook: deploy/docs/on-call.md#{name.lower()}\n" not in block:
             fault(name, "its runbook is not its heading in the manual")
         names.setdefault(name, set()).update(metrics_of(expr[1]))
     return names
@@ -149,7 +149,7 @@ def check_metrics_page(page, types, labels):
 
 
 def check_alerts_page(page, alerts):
-    """monitoring.md has a section, which begins with a severity, for exactly these alerts."""
+    """on-call.md has a section, which begins with a severity, for exactly these alerts."""
     found = re.findall(r"(?m)^### (Kvmirror\w+)\n\n(?:Critical|Warning): ", page)
     if set(found) != set(alerts):
         fault("manual", f"alerts of the sections: {set(found) ^ set(alerts)}")
@@ -174,7 +174,7 @@ def main():
     with open(root + "/deploy/grafana/kvmirror.json", encoding="utf-8") as f:
         queries = check_dashboard(json.load(f), labels)
     check_shown(alerts, queries)
-    with open(root + "/deploy/docs/monitoring.md", encoding="utf-8") as f:
+    with open(root + "/deploy/docs/on-call.md", encoding="utf-8") as f:
         check_alerts_page(f.read(), alerts)
     with open(root + "/deploy/docs/metrics.md", encoding="utf-8") as f:
         check_metrics_page(f.read(), types, labels)

@@ -120,7 +120,7 @@ tests:
                 Check the route's last error with kvmirror status. Usually a
                 store is not responding, or the source is changing faster than
                 the target accepts writes.
-              runbook: deploy/docs/monitoring.md#kvmirrorbehind
+              runbook: deploy/docs/on-call.md#kvmirrorbehind
 
   - name: stores are down for half an hour
     interval: 1m
@@ -321,7 +321,7 @@ tests:
                 The target cannot store these keys, or rejects them. kvmirror
                 status --list quarantine shows the reasons. Fix the cause, or
                 exclude the keys.
-              runbook: deploy/docs/monitoring.md#kvmirrorquarantine
+              runbook: deploy/docs/on-call.md#kvmirrorquarantine
 
   # A conflict that stops the route has an alert of its own.
   - name: conflicts

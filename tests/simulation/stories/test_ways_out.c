@@ -38,6 +38,15 @@ static void wipe_source(void)
 	fake_restore(east, 0, true);
 }
 
+/* The route has yet to copy a change of /app/b. */
+static void wipe_source_and_lag(void)
+{
+	wipe_source();
+	pass_time(60 * SECONDS);
+	run(host_a, "ctl pause app", 0, "");
+	put(east, "/app/b", "newer");
+}
+
 /* An application rewrites /app/b, its heartbeat, after the restore. */
 static void go_back(void)
 {
@@ -191,6 +200,11 @@ static void copy_to_west(void)
 	put(west, KEY, "east");
 }
 
+static void expect_newer_kept(void)
+{
+	assert_true(has(east, "/app/b", "newer"));
+}
+
 static void put_back_east(void)
 {
 	put(east, KEY, "1");
@@ -225,6 +239,7 @@ static struct trial {
 
 	{WAIT_DELETES_HELD, WAIT_FAILED_OVER, "failover", 0, wipe_source, NULL, "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source, "1", "1", NULL},
+	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source_and_lag, "1", "1", expect_newer_kept},
 	{WAIT_DELETES_HELD, WAIT_NONE, "release", 2, wipe_source, NULL, NULL, NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "repair", 1, empty_new_primary, "1", "1", put_back_west},
 
