@@ -80,16 +80,38 @@ static bool should_run_back(const json_t *r)
 
 /* ---- texts ---- */
 
+static bool is_source_wiped(const json_t *r)
+{
+	const json_t *doubt = json_object_get(r, "doubt");
+	uint64_t keys = json_number_of(r, "keys");
+
+	return strcmp(json_text_of(doubt, "cause"), "rollback") == 0 &&
+	       keys > 0 && json_number_of(doubt, "overwrites") == 0 &&
+	       json_number_of(doubt, "deletes") == keys;
+}
+
+static const char *held_text(const json_t *r)
+{
+	const char *held = json_text_of(r, "held");
+
+	if (held[0] != '\0' && is_source_wiped(r)) {
+		return "the source has lost all mirrored keys";
+	}
+	return held;
+}
+
 /* After a failover, only the advice names the store that is primary. */
 static const char *health_text(const json_t *r)
 {
 	const char *summary = text_in(r, "advice", "summary");
+	const char *reason = text_in(r, "health", "reason");
 
 	if (strcmp(text_in(r, "primary", "way_back"), "waiting") == 0 &&
 	    summary[0] != '\0') {
 		return summary;
 	}
-	return text_in(r, "health", "reason");
+	return strcmp(reason, json_text_of(r, "held")) == 0 ? held_text(r)
+							    : reason;
 }
 
 static bool blames_store(const char *text)
@@ -241,9 +263,6 @@ static void add_switch_warnings(json_t *overview, const json_t *r)
 	const char *unmarked = text_in(r, "primary", "unmarked");
 
 	add_warning(overview,
-		    "the old store could not be checked for changes: ",
-		    text_in(r, "old_store", "unchecked"));
-	add_warning(overview,
 		    "only the state file records the switch: ", unmarked);
 	if (unmarked[0] != '\0' && has_phase(r, "CUT")) {
 		add_warning(overview, "",
@@ -254,7 +273,7 @@ static void add_switch_warnings(json_t *overview, const json_t *r)
 
 static void add_warnings(json_t *overview, const json_t *r, const char *label)
 {
-	static const char *const members[] = {"held", "error", "no_keys_reason",
+	static const char *const members[] = {"error", "no_keys_reason",
 					      "left_out_reason",
 					      "attrs_dropped_reason"};
 	const char *health = health_text(r);
@@ -271,6 +290,7 @@ static void add_warnings(json_t *overview, const json_t *r, const char *label)
 	    strcmp(json_text_of(overview, "state"), state_names[PAUSED]) != 0) {
 		add_warning(overview, label, HEALTH_PAUSED);
 	}
+	add_warning(overview, label, held_text(r));
 	for (size_t i = 0; i < KV_COUNT(members); i++) {
 		add_warning(overview, label, json_text_of(r, members[i]));
 	}
@@ -324,6 +344,12 @@ static void add_reverse(json_t *overview, const json_t *route,
 		set_state(overview, reverse, label);
 	}
 	add_warnings(overview, reverse, label);
+	/* A standby leaves that check to the leader. */
+	if (strcmp(text_in(reverse, "ha", "role"), "standby") != 0) {
+		add_warning(overview,
+			    "the old store could not be checked for changes: ",
+			    text_in(route, "old_store", "unchecked"));
+	}
 	if (is_switched) {
 		json_add_text(overview, "level", level_of(overview, reverse));
 	}

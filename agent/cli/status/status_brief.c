@@ -222,6 +222,11 @@ static bool is_in_target_outage(const json_t *r)
 	       number(outage, "ended_ms") == 0;
 }
 
+static bool has_changed_old_store(const json_t *r)
+{
+	return number(json_object_get(r, "old_store"), "changed") > 0;
+}
+
 static bool is_behind(const struct status_brief *b)
 {
 	if (is_state(b, "copying")) {
@@ -240,7 +245,11 @@ static void print_old_store(struct out *o, const json_t *r)
 		out_text(o, "  The old store %s.\n",
 			 json_is_true(answers) ? "answers" : "is down");
 	}
-	status_print_old_keys(o, json_object_get(r, "old_store"));
+	if (has_changed_old_store(r)) {
+		out_text(o, "  The new store lacks these changes. Find the "
+			    "application, and move it there.\n");
+		status_print_old_keys(o, json_object_get(r, "old_store"));
+	}
 }
 
 /* What the target is worth while the route is in trouble. */
@@ -340,7 +349,7 @@ void status_print_explanation(struct out *o, const struct status_brief *b)
 	}
 	print_stores(o, active_of(b));
 	print_leader(o, active_of(b));
-	if (is_behind(b)) {
+	if (is_behind(b) && !has_changed_old_store(b->route)) {
 		print_target(o, b);
 	}
 	for (size_t i = 0; i < KV_COUNT(routes) && routes[i] != NULL; i++) {

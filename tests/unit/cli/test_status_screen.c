@@ -136,6 +136,10 @@ static void decisions(void **state KV_UNUSED)
 		"  Warning: the route is paused\n" STORES
 		"  This agent is a standby; the leader is b.\n"
 		"  The target still has 213 keys.\n");
+	expect_route("'hold': '7', 'held': 'went back', " HEALTH("needs_person", "went back")
+		", 'doubt': {'cause': 'rollback', 'deletes': 213}", "needs_you",
+		"app: needs you: the source has lost all mirrored keys\n" STORES
+		"  The target still has 213 keys.\n");
 	expect_route(CUT("waiting") ", " HEALTH("needs_person", "failed over") ", "
 		"'advice': {'summary': 'e:2 is primary', "
 		"'ways': [{'text': 'If so', 'steps': [{'command': 'kvmirror x'}]}]}", "needs_you",
@@ -157,6 +161,13 @@ static void switches(void **state KV_UNUSED)
 		"app: needs you: reverse route app-back: denied\n"
 		"  Switched to e:2 at 00:01:00 UTC; the reverse route is app-back.\n"
 		"  etcd://e:2/app -> zk://z:1/app\n");
+	expect_screen(json_pack("[oo]",
+		route("app", CUT("running") ", 'old_store': {'unchecked': 'not the leader'}"),
+		route("app-back", REVERSE ", " STANDBY("FOLLOWING"))), "fine",
+		"app: switched to e:2 at 00:01:00 UTC; changes are copied back to z:1 "
+		"(213 keys, 0.8 s behind)\n"
+		"  etcd://e:2/app -> zk://z:1/app\n"
+		"  This agent is a standby; the leader is b.\n");
 	expect_route(CUT("running"), "warning",
 		"app: switched to e:2 at 00:01:00 UTC; nothing is mirrored, with 1 warning\n"
 		"  Warning: the reverse route is not running\n"
