@@ -37,9 +37,9 @@ plain() {
 	sed -E -e "${PLAIN:-}" -e 's/[[:space:]]+$//; s/[0-9-]{10}T[0-9:]{8}Z/WHEN/
 		s/ in [0-9.]+ s/ in N s/; s/stopped for [0-9.]+ m?s/stopped for N s/
 		s/(at (zk|etcd):.*127\.0\.0\.1):[0-9]+/\1:PORT/; s/[0-9:]{8} UTC/WHEN/
-		/^(Comparing|Stop the|Start the) /s/(127\.0\.0\.1):[0-9]+/\1:PORT/g
+		/^(Comparing|Stop the|Start the|  \S+ ->) /s/(127\.0\.0\.1):[0-9]+/\1:PORT/g
 		s/(index|behind)[= ][0-9]+/\1 N/g; s/[0-9]+ ms/N ms/
-		s/(seen|applied|saved) [0-9]+/\1 N/g
+		s/[0-9.]+ s behind/N s behind/; s/[0-9-]{10} WHEN/WHEN/
 		s/^(  (source|target): .*127\.0\.0\.1):[0-9]+/\1:PORT/
 		s/(source|target)=[0-9a-f]{16}\b/\1=KEYED/g
 		s/sqlite:\S*-replaced\.sqlite (etcd:..127\.0\.0\.1):[0-9]+/sqlite:SAVED \1:PORT/
@@ -62,8 +62,8 @@ screen() {
 		grep -Ev '^(Copying|Comparing|Planning|Waiting|\^C$)' | grep .
 }
 
-# A switch at a terminal, line by line, without what only a slow one prints.
-switch_screen() {
+# A command at a terminal, line by line, without what only a slow switch prints.
+lines_at_terminal() {
 	script -qefc "$(printf '%q ' "$KVMIRROR" "$@")" /dev/null </dev/null |
 		sed -uE 's/\r//; /^(Waiting for route|Reading both stores)/d'
 	return "${PIPESTATUS[0]}"
@@ -73,8 +73,8 @@ switch_screen() {
 kvmirror() {
 	local code=0
 
-	if [[ $1 =~ ^(cutover|failover)$ && /dev/stdout -ef $T/said ]]; then
-		switch_screen "$@"
+	if [[ $1 =~ ^(cutover|failover|status)$ && /dev/stdout -ef $T/said ]]; then
+		lines_at_terminal "$@"
 		return
 	elif [ "$1" != sync ]; then
 		command "$KVMIRROR" "$@"
