@@ -187,7 +187,10 @@ kill -CONT "$(proc_pid routes)"
 equal "a frozen agent" "one: needs you: the agent does not answer; this is its last saved status" "$(headlines)"
 
 check "cutover" "$KVMIRROR" cutover one --quiet 100ms
-check "wait" "$KVMIRROR" wait one-back
+has_settled_switch() {
+	"$KVMIRROR" status one --json | jq -e '.routes[0].overview | .state == "switched" and .level == "fine"'
+}
+await 30 has_settled_switch
 type_at_terminal 0 status -c "$T/run.yaml"
 equal "one entry for both directions" "one: switched (3 keys, LAG)" "$(headlines | sed -n 's/ to .* (/ (/; /^one/p')"
 proc_stop routes
