@@ -38,8 +38,13 @@ enum conf_rollback { CONF_ROLLBACK_FOLLOW, CONF_ROLLBACK_HOLD };
 /* A key with a lease or session at the source: copied as a plain key, copied
  * and bound to a lease of kvmirror, or not copied. */
 enum conf_leases { CONF_LEASES_DROP, CONF_LEASES_KEEP, CONF_LEASES_SKIP };
-/* Counters of sequential names: as the target has them, or as the source. */
-enum conf_counters { CONF_COUNTERS_DROP, CONF_COUNTERS_KEEP };
+/* Counters of sequential names: as the target has them, as the source, or above
+ * the names at the target. */
+enum conf_counters {
+	CONF_COUNTERS_DROP,
+	CONF_COUNTERS_KEEP,
+	CONF_COUNTERS_NAMES
+};
 /* The value of the key that is the prefix itself: not copied, or copied. */
 enum conf_prefix_value { CONF_PREFIX_VALUE_SKIP, CONF_PREFIX_VALUE_COPY };
 #define CONF_LEASE_TTL 60 /* seconds */

@@ -11,7 +11,7 @@ static const char *const drifts[] = {"repair", "keep", NULL};
 static const char *const rollbacks[] = {"follow", "hold", NULL};
 static const char *const leases[] = {"drop", "keep", "skip", NULL};
 static const char *const prefix_values[] = {"skip", "copy", NULL};
-static const char *const counters[] = {"drop", "keep", NULL};
+static const char *const counters[] = {"drop", "keep", "names", NULL};
 static const char *const limits[] = {"reconcile", "all", NULL};
 static const char *const no_yes[] = {"no", "yes", NULL};
 static const char *const prefers[] = {"first", "source", "target", NULL};
@@ -88,9 +88,9 @@ const struct conf_setting conf_settings[] = {
 		 "(default) or copy"},
 	{"counters", "counters", CONF_CHOICE, AT(counters), .words = counters,
 	 .flags = CONF_SYNC_ONLY, .arg = "HOW",
-	 .help = "the counters of sequential znodes, between two ZooKeepers:"
-		 " drop (restart at 0; default) or keep (continue at the "
-		 "target)"},
+	 .help = "the counters of sequential znodes at the target: drop (restart "
+		 "at 0; default), keep (continue those of a ZooKeeper source) or "
+		 "names (continue above the copied names; not with --follow)"},
 	{"prefer", NULL, CONF_CHOICE, AT(prefer), .words = prefers},
 	{"cut", NULL, CONF_CHOICE, AT(cut), .words = no_yes},
 	{"meta_prefix", "meta-prefix", CONF_PREFIX, AT(meta_prefix),

@@ -122,7 +122,8 @@ static bool text_arg(struct api_call *c, const char *name, char **out,
 
 static bool is_within_lag(const struct route_status *st, uint64_t lag_ms)
 {
-	return st->seeded && !st->is_one_tree && st->lag_ms <= lag_ms;
+	return st->seeded && !st->is_one_tree && !st->is_target_doubted &&
+	       st->lag_ms <= lag_ms;
 }
 
 void api_synced(struct api_call *c)

@@ -26,6 +26,8 @@
 #include "agent/read/pace.h"
 #include "agent/write/apply/apply.h"
 
+#define SEED_UNOWNED_MAX 120
+
 #define SEED_WINDOW_MAX 64
 
 /* Dry run: what would be done about one key. Valid during the call. */
@@ -102,9 +104,12 @@ struct seed {
 	/* Counters of this pass, in keys. */
 	uint64_t scanned;
 	uint64_t
-	    at_target;	  /* of these, keys of the route that the target has */
-	uint64_t bare;	  /* scanned without a value that was needed */
-	uint64_t deletes; /* mirrored, missing at the source */
+	    at_target; /* of these, keys of the route that the target has */
+	/* The first keys that only the target has, and that are not mirrored:
+	 * "/a, /b". */
+	char unowned[SEED_UNOWNED_MAX];
+	uint64_t bare;		  /* scanned without a value that was needed */
+	uint64_t deletes;	  /* mirrored, missing at the source */
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
 	struct lasting lasting;

@@ -453,6 +453,28 @@ static bool lacks_value(const struct seed *s, const struct merge_item *mi,
 	       decide_save_need(s->env, in, out, false) != SAVE_NOT;
 }
 
+static bool is_unowned(const struct merge_item *item)
+{
+	if (item->target == NULL || item->target->directory ||
+	    item->source != NULL || item->outside) {
+		return false;
+	}
+	return item->row == NULL || (item->row->kind != STATE_ROW_OWNED &&
+				     item->row->kind != STATE_ROW_STALE);
+}
+
+static void name_unowned(struct seed *s, struct slice key)
+{
+	char name[SEED_UNOWNED_MAX / 2];
+	size_t n = strlen(s->unowned);
+
+	if (n + strlen(", ") + sizeof name <= sizeof s->unowned) {
+		(void)snprintf(s->unowned + n, sizeof s->unowned - n, "%s%s",
+			       n == 0 ? "" : ", ",
+			       slice_print(key, name, sizeof name));
+	}
+}
+
 static void count_item(struct seed *s, const struct merge_item *item)
 {
 	uint64_t next;
@@ -461,6 +483,9 @@ static void count_item(struct seed *s, const struct merge_item *item)
 	s->scanned++;
 	s->env->counts.scanned++;
 	s->at_target += item->target != NULL && !item->outside;
+	if (is_unowned(item)) {
+		name_unowned(s, item->key);
+	}
 	if (item->source != NULL &&
 	    store_name_number(item->key, &next, &sure)) {
 		s->has_numbered_key = true;

@@ -7,6 +7,12 @@
 #include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
+#include "store/extra/backup.h"
+
+/* How far apart a rollback's saves and its hold can be. */
+#define SAME_ROLLBACK_MS ((uint64_t)24 * 3600 * 1000)
+/* Single saves share a file for so long. */
+#define SHARED_FILE_MS ((uint64_t)3600 * 1000)
 
 /* ---- the object ---- */
 
@@ -98,6 +104,32 @@ static bool part_is(const json_t *route, const char *part, const char *name,
 		      value) == 0;
 }
 
+/* Under `rollback: follow`, the route replaces the target's newer values at
+ * once, and holds only the deletes. A way out that keeps the data needs those
+ * too. */
+static void note_replaced(struct situation *s, const json_t *route)
+{
+	const json_t *replaced = json_object_get(route, "replaced");
+	const json_t *file =
+	    json_array_get(json_object_get(replaced, "bring_back"), 0);
+	uint64_t held_ms =
+	    json_number_of(json_object_get(route, "health"), "since_ms");
+
+	if (json_is_true(json_object_get(route, "held_after_rollback")) &&
+	    json_is_true(json_object_get(file, "of_rollback")) &&
+	    json_number_of(replaced, "rollback_ms") + SAME_ROLLBACK_MS >
+		held_ms) {
+		s->facts |= WAY_HAS_REPLACED;
+		s->saved_to_source =
+		    json_text_of(file, "command") + strlen("kvmirror ");
+		s->saved_to_target =
+		    json_text_of(file, "restore") + strlen("kvmirror ");
+	} else if (json_number_of(replaced, "file_ms") + SHARED_FILE_MS >
+		   held_ms) {
+		s->facts |= WAY_HAS_SAVED;
+	}
+}
+
 /* What the status itself shows. The result borrows from it. */
 static struct situation situation_of(const json_t *route)
 {
@@ -110,6 +142,10 @@ static struct situation situation_of(const json_t *route)
 	if (part_is(route, "command", "name", "rejoin")) {
 		s.reason = WAIT_NONE; /* a way has been chosen */
 	}
+	if (s.reason == WAIT_DELETES_HELD) {
+		note_replaced(&s, route);
+	}
+	note(&s, WAY_FOLLOWS, true);
 	note(&s, WAY_HAS_HOLD_ID, s.hold[0] != '\0');
 	note(&s, WAY_IS_PAUSED,
 	     json_is_object(json_object_get(route, "paused")));
@@ -131,8 +167,7 @@ static bool can_fail_over(const struct agent_route *r)
 	       !agent_has_reverse(r, r->source, r->target);
 }
 
-/* After a switch, the marks refuse a copy from the mirror to the primary; a
- * failover and a rejoin do that job. A folder belongs to whoever edits it. */
+/* A folder belongs to whoever edits it. */
 static bool can_refill(const struct agent_route *r)
 {
 	struct primary_status primary;
@@ -145,27 +180,85 @@ static bool can_refill(const struct agent_route *r)
 	       !store_capabilities(r->source)->local_indexes;
 }
 
-void advice_from_agent(json_t *route, struct agent *a,
-		       const struct agent_route *r)
+/* Has another route from this source failed over and rejoined since this one
+ * last copied? Then this route's target, such as a backup, has the older data.
+ */
+static bool has_source_rejoined(const struct agent_route *r,
+				const struct route_status *st)
 {
-	struct situation s = situation_of(route);
-	struct route_status st;
-	char *refill;
+	uint64_t now_ms = sched_wall(agent_sched(r->agent));
+	uint64_t copied_ms = now_ms - KV_MIN(st->lag_ms, now_ms);
+	struct agent_route *other = NULL;
+	struct primary_status primary;
 
-	if (s.reason == WAIT_NONE) {
-		set_advice(route, &s);
-		return;
+	while ((other = agent_next(r->agent, other)) != NULL) {
+		bool has_same_source =
+		    other != r && strcmp(agent_uri(other, AGENT_SOURCE),
+					 agent_uri(r, AGENT_SOURCE)) == 0;
+
+		if (has_same_source && agent_primary(other, &primary) &&
+		    primary.way == MARK_RUNNING &&
+		    primary.since_ms > copied_ms) {
+			return true;
+		}
 	}
+	return false;
+}
+
+/* Adds what only the process that runs the route knows. */
+static json_t *advice_of_route(struct situation s, const struct agent_route *r)
+{
+	bool has_znodes =
+	    r->source != NULL && store_has_counters(r->source, r->source);
+	char *refill = refill_arguments(&r->conf, has_znodes), *unowned = NULL;
+	struct route_status st;
+	json_t *advice;
+
 	agent_status(r, &st);
-	s.base = agent_base_name(a, r->conf.name);
-	s.refill = refill = refill_arguments(&r->conf);
+	if (st.unowned != NULL) {
+		unowned = kv_asprintf(", such as %s", st.unowned);
+	}
+	if (s.reason == WAIT_SOURCE_WENT_BACK && has_source_rejoined(r, &st)) {
+		s.reason = WAIT_SOURCE_REJOINED;
+	}
+	s.base = agent_base_name(r->agent, r->conf.name);
+	s.refill = refill;
+	s.unowned = unowned;
 	note(&s, WAY_CAN_FAIL_OVER, can_fail_over(r));
 	note(&s, WAY_CAN_REFILL, can_refill(r));
-	note(&s, WAY_CAN_RELOAD, a->p.reload);
+	note(&s, WAY_HAS_CONFIG, r->agent->p.reload);
 	note(&s, WAY_IS_REVERSE, r->conf.way_back);
-	note(&s, WAY_HAS_UNOWNED_KEYS, st.has_unowned_keys);
-	set_advice(route, &s);
+	note(&s, WAY_HAS_UNOWNED_KEYS,
+	     unowned != NULL || r->conf.delete_policy == CONF_DELETE_NEVER);
+	note(&s, WAY_DROPS_LEASES,
+	     r->conf.leases == CONF_LEASES_DROP && r->source != NULL &&
+		 store_has_leases(r->source));
+	note(&s, WAY_DROPS_ATTRS,
+	     st.dropped.n > 0 || (has_znodes && store_leaves_attrs(r->source)));
+	advice = advice_json(s, agent_uri(r, AGENT_SOURCE),
+			     agent_uri(r, AGENT_TARGET));
 	kv_free(refill);
+	kv_free(unowned);
+	return advice;
+}
+
+void advice_from_agent(json_t *route, const struct agent_route *r)
+{
+	struct situation s = situation_of(route);
+
+	(void)json_object_set_new(
+	    route, "advice",
+	    s.reason == WAIT_NONE ? json_null() : advice_of_route(s, r));
+}
+
+json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason)
+{
+	struct situation s = {.reason = reason, .route = r->conf.name};
+
+	if (reason != WAIT_DELETES_HELD && reason != WAIT_SOURCE_WENT_BACK) {
+		return NULL; /* the other ways need an agent */
+	}
+	return advice_of_route(s, r);
 }
 
 void advice_from_file(json_t *route, const struct report_file *f)
@@ -173,6 +266,7 @@ void advice_from_file(json_t *route, const struct report_file *f)
 	struct situation s = situation_of(route);
 	char *options = kv_asprintf(" -c FILE%s", suggest_switch_options());
 
+	note(&s, WAY_HAS_CONFIG, f->conf != NULL);
 	if (f->conf == NULL) {
 		s.switch_options = options; /* needed without an agent */
 	}

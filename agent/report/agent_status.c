@@ -180,7 +180,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 	}
 	add_own_health(route, r);
 	add_differences(route, r);
-	advice_from_agent(route, a, r);
+	advice_from_agent(route, r);
 	return route;
 }
 

@@ -257,14 +257,12 @@ static void add_restore(json_t *object, const struct agent_route *r,
 	struct bring_back mirror = {
 	    .source = to_source ? conf->source : conf->target,
 	    .target = to_source ? conf->target : conf->source,
-	    .escapes = conf->escape == CONF_ESCAPE_PERCENT};
-	char *copy = bring_back_command(&mirror, BRING_BACK_TO_SOURCE, file);
-	/* The ledger of an earlier copy would make this one skip keys. */
-	char *command = kv_asprintf("%s --stateless", copy);
+	    .escapes = conf->escape == CONF_ESCAPE_PERCENT,
+	    .is_stateless = true};
+	char *command = bring_back_command(&mirror, BRING_BACK_TO_SOURCE, file);
 
 	json_add_text(object, "restore", command);
 	kv_free(command);
-	kv_free(copy);
 }
 
 /* After --forget, it is the route that saves values, once it runs again. */

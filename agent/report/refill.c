@@ -45,7 +45,7 @@ static void add_uri(char **line, const char *uri, const char *suffix)
 	kv_free(absolute);
 }
 
-char *refill_arguments(const struct conf_route *conf)
+char *refill_arguments(const struct conf_route *conf, bool source_has_counters)
 {
 	char *line = NULL;
 
@@ -69,6 +69,8 @@ char *refill_arguments(const struct conf_route *conf)
 	}
 	if (conf->counters == CONF_COUNTERS_KEEP) {
 		add_option(&line, "--counters", "keep");
+	} else if (source_has_counters && !refill_is_from_backup(conf)) {
+		add_option(&line, "--counters", "names");
 	}
 	if (conf->leases != CONF_LEASES_DROP) {
 		add_option(&line, "--leases", "skip"); /* revive no locks */

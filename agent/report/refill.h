@@ -8,6 +8,7 @@
 bool refill_is_from_backup(const struct conf_route *conf);
 /* What follows `kvmirror sync`, as a new string. The copy has the route's
  * filters and mapping, and deletes nothing. */
-char *refill_arguments(const struct conf_route *conf) KV_MUSTCHECK;
+char *refill_arguments(const struct conf_route *conf,
+		       bool source_has_counters) KV_MUSTCHECK;
 
 #endif /* KV_REFILL_H */

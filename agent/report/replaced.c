@@ -75,6 +75,7 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_text(object, "file", path);
 	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
+	json_add_bool(object, "of_rollback", time_ms == f->rollback);
 	kv_free(path);
 	kv_free(command);
 	kv_free(restore);

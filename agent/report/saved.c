@@ -128,6 +128,8 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->held_keys = r->held;
 	st->held = r->live.held[0] == '\0' ? NULL : r->live.held;
 	st->held_for = held_for(r);
+	st->held_after_rollback =
+	    r->held > 0 && r->checkpoint.hold.replaced != 0;
 	st->hold = r->hold;
 	st->seeded = r->checkpoint.complete;
 	st->intents = r->intents;

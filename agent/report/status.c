@@ -322,20 +322,23 @@ static void add_source_primary(json_t *object, const struct route_status *r)
 	add_number(part, "since_ms", r->source_abandoned_ms);
 }
 
-static enum wait_reason wait_reason_of(const struct report_status *s)
+static enum wait_reason wait_reason_of_cut(const struct report_status *s)
 {
-	static const char *const idle[] = {"CUT", "STOPPED", "UNCONFIGURED"};
-
-	if (strcmp(s->phase, "CUT") == 0 && s->primary != NULL &&
-	    s->primary->way == MARK_WAITING) {
+	if (s->primary != NULL && s->primary->way == MARK_WAITING) {
 		return primary_wait_reason(s->primary);
 	}
-	for (size_t i = 0; i < KV_COUNT(idle); i++) {
-		if (strcmp(s->phase, idle[i]) == 0) {
-			return WAIT_NONE;
-		}
+	return s->route.stray > 0 ? WAIT_OLD_STORE_CHANGED : WAIT_NONE;
+}
+
+static enum wait_reason wait_reason_of(const struct report_status *s)
+{
+	if (s->done || strcmp(s->phase, "UNCONFIGURED") == 0) {
+		return WAIT_NONE;
 	}
-	return route_wait_reason(&s->route);
+	if (strcmp(s->phase, "CUT") == 0) {
+		return wait_reason_of_cut(s);
+	}
+	return s->route.stopped ? WAIT_NO_AGENT : route_wait_reason(&s->route);
 }
 
 /* advice.h completes it. */
@@ -370,6 +373,7 @@ json_t *status_json(const struct report_status *s)
 	add_positions(object, r);
 	add_counts(object, r);
 	json_add_text(object, "held", r->held);
+	json_add_bool(object, "held_after_rollback", r->held_after_rollback);
 	add_hold(object, r->hold);
 	add_doubt(object, &r->doubt);
 	add_advice(object, wait_reason_of(s));

@@ -125,6 +125,9 @@ static void find_gaps(const struct route_status *s, uint64_t now_ms,
 	uint64_t rollback_ms = s->replaced.rollback_ms;
 	uint64_t differ = count_differences(s);
 
+	find(h, s->is_target_doubted, HEALTH_NEEDS_PERSON, 0,
+	     "the target went back or was replaced; the other route of the "
+	     "pair waits for your decision");
 	find(h, differ > 0, HEALTH_NEEDS_PERSON, 0,
 	     "verify found differences in %" PRIu64 " key%s", KEYS(differ));
 	find(h, s->lost_ms != 0 && now_ms < s->lost_ms + LOSS_SHOWN_MS,

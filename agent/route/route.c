@@ -369,7 +369,8 @@ bool route_has_as_of(struct route *r, uint64_t when_ms)
 {
 	/* All ask their store, so that the questions overlap. */
 	bool has_caught_up = lag_has_as_of(&r->lag, when_ms);
-	bool is_intact = target_watch_has_checked(&r->target, when_ms);
+	bool is_intact = target_watch_has_checked(&r->target, when_ms) &&
+			 !reverse_doubts_target(&r->env);
 	bool is_saved = backup_has_as_of(&r->files.backup, when_ms);
 
 	return has_caught_up && is_intact && is_saved;

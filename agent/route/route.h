@@ -140,9 +140,9 @@ struct route_status {
 	 * is none. See upkeep/lag.h. */
 	uint64_t lag_ms;
 	enum wait_reason held_for;
-	const char *held; /* that reason in words, or NULL */
-	bool
-	    has_unowned_keys; /* at the target, when a doubt was last counted */
+	const char *held;	  /* that reason in words, or NULL */
+	bool held_after_rollback; /* the held deletes date from one */
+	const char *unowned; /* see struct seed; as of the last scan, or NULL */
 	/* The doubt, or else the deletes that wait: the id is another one as
 	 * soon as others wait, or more. 0: none wait, or they are being counted
 	 * anew. */
@@ -178,8 +178,9 @@ struct route_status {
 	const char *source_primary;
 	const char *source_tree; /* the prefix that it has handed over */
 	uint64_t source_abandoned_ms;
-	bool target_may_lack; /* keys, and its comparison is postponed */
-	bool is_one_tree;     /* its two ends, see write/ends/ends.h */
+	bool target_may_lack;	/* keys, and its comparison is postponed */
+	bool is_target_doubted; /* by the other route of its pair */
+	bool is_one_tree;	/* its two ends, see write/ends/ends.h */
 	/* For the source and the target: its stray servers, or NULL. Only the
 	 * agent fills this in. */
 	const struct roster_verdict *stray_servers[2];

@@ -109,6 +109,12 @@ int route_check(const struct conf_route *conf, const struct store *source,
 			       "counters: keep needs ZooKeeper at both ends; "
 			       "remove the setting");
 	}
+	if (conf->counters == CONF_COUNTERS_NAMES &&
+	    !(conf->is_once && store_has_counters(target, target))) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "counters: names is only for a single sync to "
+			       "ZooKeeper; remove the setting");
+	}
 	if (conf->drift == CONF_DRIFT_KEEP &&
 	    store_capabilities(source)->local_indexes) {
 		return kv_fail(err, KV_BAD_ARGUMENT,

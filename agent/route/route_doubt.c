@@ -193,11 +193,22 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	}
 }
 
+/* A person has resumed the route since it was held, as at the end of a refill,
+ * and only keys on leases still differ. The hold's ID and the serial are times.
+ */
+static bool is_refilled(const struct route *r)
+{
+	uint64_t hold = r->env.pos.cp.doubt.hold;
+
+	return hold != 0 && state_pause_serial(&r->u.orders) > hold &&
+	       !r->scan.destroys_data;
+}
+
 static bool has_nothing_to_lose(const struct route *r,
 				const struct state_doubt *d)
 {
 	if (d->cause == STATE_DOUBT_ROLLBACK) {
-		return !r->scan.destroys_data;
+		return d->overwrites + d->deletes == 0 || is_refilled(r);
 	}
 	/* An empty target is simply a new one. */
 	return is_about_former_target(r) && r->seed.at_target == 0;
@@ -210,7 +221,6 @@ bool route_end_count(struct route *r)
 	if (d->cause == STATE_DOUBT_NONE) {
 		return false;
 	}
-	r->scan.has_unowned_keys = r->seed.at_target > r->env.lists.keys;
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
 	if (has_nothing_to_lose(r, d)) {

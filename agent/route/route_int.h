@@ -124,7 +124,7 @@ struct route_scan {
 	uint64_t deletes;
 	uint64_t rescues;   /* of these, the values that are not superseded */
 	bool destroys_data; /* one of these keys is not on a lease */
-	bool has_unowned_keys; /* the target has more keys than the ledger */
+	char unowned[SEED_UNOWNED_MAX]; /* of the last scan that ended */
 };
 
 /* An error has stopped something (upkeep.trouble). The timer starts the next

@@ -200,6 +200,7 @@ static void on_seed_end(struct seed *s)
 {
 	struct route *r = s->ctx;
 
+	memcpy(r->scan.unowned, s->unowned, sizeof r->scan.unowned);
 	if (r->stage == STAGE_COUNT) {
 		(void)route_end_count(r);
 		route_work_done(r, STAGE_COUNT);

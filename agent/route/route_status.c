@@ -215,7 +215,9 @@ void route_status(const struct route *r, struct route_status *out)
 	out->source_index = KV_MAX(r->lag.source_index, out->seen);
 	out->lag_ms = lag_ms(&r->lag);
 	out->held_for = r->held.why;
-	out->has_unowned_keys = r->scan.has_unowned_keys;
+	out->held_after_rollback =
+	    r->env.lists.held > 0 && r->env.pos.cp.hold.replaced != 0;
+	out->unowned = r->scan.unowned[0] != '\0' ? r->scan.unowned : NULL;
 	out->held = r->held.why != WAIT_NONE ? r->held.reason : NULL;
 	add_commands(r, out);
 	out->error = r->trouble.error;
@@ -227,6 +229,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->awaits_turn = r->stage == STAGE_TURN;
 	memcpy(out->sameness, r->sameness, sizeof out->sameness);
 	out->target_may_lack = r->target.is_postponed;
+	out->is_target_doubted = reverse_doubts_target(&r->env);
 	out->is_one_tree = ends_verdict(r->env.marks) == TREES_ONE;
 	out->lost_ms = r->incidents.lost_ms;
 	out->health.level = r->shown.level;

@@ -254,7 +254,7 @@ static struct stage_facts gather_facts(struct route *r)
 	    .dry_run = r->p.dry_run,
 	    .adopts = r->p.adopt != NULL,
 	    .reports_deletes = route_reports_deletes(r),
-	    .keeps_counters = r->p.conf->counters == CONF_COUNTERS_KEEP,
+	    .keeps_counters = r->p.conf->counters != CONF_COUNTERS_DROP,
 	    .writes_backup = backup_is_on(&r->files.backup),
 	    .restores_parents = restore_has_parents(&r->files.restore),
 	    .needs_lease = lease_is_needed(&r->lease),

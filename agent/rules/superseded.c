@@ -125,6 +125,17 @@ static bool is_merely_doubted(struct superseded_route route,
 	       is_value_of_row(in);
 }
 
+/* Our leased copy of a key that is gone: nobody should bring a dead lock back.
+ */
+static bool is_ended_lease(const struct reconcile_in *in)
+{
+	if (in->source.present || in->row == NULL) {
+		return false;
+	}
+	return in->row->kind == STATE_ROW_OWNED && in->row->leased &&
+	       is_value_of_row(in);
+}
+
 enum save_need superseded_save_need(struct superseded_route route,
 				    const struct reconcile_in *in,
 				    const struct reconcile_out *out,
@@ -134,5 +145,8 @@ enum save_need superseded_save_need(struct superseded_route route,
 		return across_gap && !in->source.present ? SAVE_ROUTINE
 							 : SAVE_NOT;
 	}
-	return is_merely_doubted(route, in, out) ? SAVE_ROUTINE : SAVE_REQUIRED;
+	if (is_merely_doubted(route, in, out) || is_ended_lease(in)) {
+		return SAVE_ROUTINE;
+	}
+	return SAVE_REQUIRED;
 }

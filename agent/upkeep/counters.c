@@ -25,6 +25,9 @@ static uint64_t least(void *ctx, struct slice parent)
  * counters, the names at the target decide. */
 static struct store *original(const struct counters *c)
 {
+	if (c->u->env->conf->counters == CONF_COUNTERS_NAMES) {
+		return c->u->env->target;
+	}
 	return c->u->env->conf->way_back &&
 		       !store_has_counters(c->u->env->target, c->u->env->source)
 		   ? c->u->env->target
@@ -84,6 +87,7 @@ static bool begin(struct counters *c)
 					 .ctx = c,
 					 .cb = raised_cb,
 					 .data = c};
+	c->req.names = c->u->env->conf->counters == CONF_COUNTERS_NAMES;
 	if (c->now != NULL && c->u->env->conf->way_back) {
 		c->req.names = true;
 		c->req.since = c->now->since;
@@ -148,7 +152,7 @@ void counters_init(struct counters *c, struct upkeep *u)
 
 void counters_keep(struct counters *c)
 {
-	if (c->u->env->conf->counters == CONF_COUNTERS_KEEP &&
+	if (c->u->env->conf->counters != CONF_COUNTERS_DROP &&
 	    !scope_is_pending(&c->raising) && !begin(c)) {
 		ended(c);
 	}

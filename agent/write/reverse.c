@@ -222,6 +222,14 @@ bool reverse_waits_for_paused(const struct route_env *env)
 	       !list_empty(&env->pair.blocked);
 }
 
+bool reverse_doubts_target(const struct route_env *env)
+{
+	const struct route_env *reverse = env->pair.reverse;
+
+	return reverse != NULL && reverse->pos.cp.doubt.hold != 0 &&
+	       reverse->pos.cp.doubt.cause == STATE_DOUBT_ROLLBACK;
+}
+
 void reverse_hand_over(struct route_env *env, struct batch *b)
 {
 	if (env->pair.reverse == NULL) {

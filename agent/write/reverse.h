@@ -67,6 +67,10 @@ bool reverse_is_stuck(const struct route_env *env);
  * left a write open? */
 bool reverse_waits_for_paused(const struct route_env *env);
 
+/* Is the reverse route in doubt because its source, our target, went back?
+ * Nothing refills that store until a person has decided. */
+bool reverse_doubts_target(const struct route_env *env);
+
 /* Gives the reverse route a batch of keys to read (recheck.h). Without a
  * reverse route the batch is freed: the state keeps the keys. */
 void reverse_hand_over(struct route_env *env, struct batch *b);

@@ -56,9 +56,11 @@ struct merger {
 	struct state *from_file; /* has the route `from`; may be `st` */
 	int64_t from, to;
 	bool only_claims; /* the journal has seen the other rows */
+	bool keeps_rows;  /* `to` has never run, so the rows are still true */
 	uint64_t added;
 	/* Keys that both ledgers have at the same index of the source. */
 	uint64_t equal_values, other_values;
+	uint64_t older_keys; /* at a lower index in `to` than in `from` */
 	struct kv_err *err;
 };
 
@@ -96,7 +98,8 @@ static int claim_page(struct merger *m, struct state_row *rows,
 	for (size_t i = 0; i < n; i++) {
 		if (theirs[i].kind == STATE_ROW_NONE &&
 		    is_worth_claiming(m, &rows[i])) {
-			rows[c.n_rows++] = claim_of(&rows[i]);
+			rows[c.n_rows++] =
+			    m->keeps_rows ? rows[i] : claim_of(&rows[i]);
 		}
 	}
 	m->added += c.n_rows;
@@ -113,11 +116,13 @@ static int compare_page(struct merger *m, struct state_row *rows,
 {
 	for (size_t i = 0; i < n; i++) {
 		if (!describes_source(&rows[i]) ||
-		    !describes_source(&theirs[i]) ||
-		    rows[i].source_index != theirs[i].source_index) {
+		    !describes_source(&theirs[i])) {
 			continue;
 		}
-		if (kv_hash_eq(&rows[i].hash, &theirs[i].hash)) {
+		if (rows[i].source_index != theirs[i].source_index) {
+			m->older_keys +=
+			    theirs[i].source_index < rows[i].source_index;
+		} else if (kv_hash_eq(&rows[i].hash, &theirs[i].hash)) {
 			m->equal_values++;
 		} else {
 			m->other_values++;
@@ -357,10 +362,18 @@ static int inherit_into(struct state *st, const struct state_inherit *in,
 			   .from_file = in->file,
 			   .from = in->from->route,
 			   .to = heir->route,
+			   .keeps_rows =
+			       heir->keys == 0 &&
+			       heir->checkpoint.counters.reconciles == 0,
 			   .err = err};
 	int status =
 	    compare_sources(&m, in->compare_stores, heir, in->from, is_trusted);
 
+	if (status == KV_OK && *is_trusted) {
+		/* A key that went back shows a restore in between. */
+		status = visit_all(&m, compare_page);
+		*is_trusted = m.older_keys == 0;
+	}
 	if (status == KV_OK && *is_trusted &&
 	    !knows_every_key(heir, in->from)) {
 		status = visit_all(&m, claim_page);

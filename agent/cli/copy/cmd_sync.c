@@ -15,6 +15,7 @@
 #include "agent/cli/copy/restore_report.h"
 #include "agent/cli/out.h"
 #include "agent/cli/state_path.h"
+#include "agent/cli/status/status_int.h"
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/check.h"
@@ -283,6 +284,18 @@ static int report_left_out(const struct route_status *st, int code)
 	return cli_complain(CLI_DIFFERENT, "sync: %s", st->left_out_text);
 }
 
+/* The way that keeps the data comes before the message that names the other. */
+static void print_advice(const struct sync *s)
+{
+	struct out err = {.f = stderr};
+
+	if (json_array_size(json_object_get(s->shot.advice, "ways")) > 0) {
+		(void)cli_complain(CLI_OK, "sync: %s",
+				   json_text_of(s->shot.advice, "summary"));
+		status_print_advice(&err, s->shot.advice);
+	}
+}
+
 /* The route has ended without an error. Were all keys copied? */
 static int report_done(struct sync *s)
 {
@@ -302,6 +315,7 @@ static int report_done(struct sync *s)
 		if (s->args->json) {
 			report_json(s, st->saved);
 		}
+		print_advice(s);
 		return cli_complain(CLI_DIFFERENT, "sync: held: %s",
 				    st->held == NULL ? "reason unknown"
 						     : st->held);

@@ -10,6 +10,7 @@
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/summary.h"
+#include "agent/report/advice.h"
 #include "agent/report/inspect.h"
 #include "agent/report/replaced.h"
 #include "agent/report/report.h"
@@ -98,6 +99,7 @@ void oneshot_changed(struct oneshot *o, const struct agent_route *r)
 	o->worked = o->worked || st.phase == ROUTE_FOLLOWING || st.written > 0;
 	if (agent_signal(o->agent) == 0 && is_over(o)) {
 		o->done = true;
+		o->advice = advice_for_pass(r, st.held_for);
 		if (st.forecast != NULL) {
 			o->findings = report_findings(st.forecast);
 		}
@@ -221,6 +223,7 @@ void oneshot_free(struct oneshot *o)
 	conf_route_clear(&o->conf);
 	json_decref(o->not_copied);
 	json_decref(o->findings);
+	json_decref(o->advice);
 	key_table_clear(&o->named);
 }
 

@@ -32,6 +32,7 @@ struct oneshot {
 	uint64_t spared;
 	uint64_t planned_puts, planned_deletes; /* of a dry run */
 	json_t *findings;			/* likewise, or NULL */
+	json_t *advice; /* of a pass that was held, or NULL */
 	bool deletes_all;
 	struct conf_route conf; /* a copy, which outlasts the route */
 	uint64_t began_ms;	/* by the wall clock */

@@ -258,6 +258,7 @@ static void print_target(struct out *o, const struct status_brief *b)
 	const json_t *r = active_of(b);
 	uint64_t lag_ms = number(r, "lag_ms");
 	bool is_held = text(r, "hold") != NULL;
+	bool is_in_doubt = json_is_object(json_object_get(r, "doubt"));
 	/* A standby, or a file without an agent, gives the lag as of now. */
 	uint64_t taken_ms = is_phase(r, "STOPPED") || is_standby(r)
 				? b->now_ms
@@ -274,7 +275,7 @@ static void print_target(struct out *o, const struct status_brief *b)
 	print_keys(o, number(r, "keys"));
 	if (!is_held && !is_true(r, "seeded")) {
 		out_text(o, ", but the full copy has not finished");
-	} else if (!is_held && lag_ms > 0) {
+	} else if (lag_ms > 0 && (!is_held || is_in_doubt)) {
 		print_time(o, b, ", as of ",
 			   taken_ms - KV_MIN(lag_ms, taken_ms));
 	}

@@ -2,6 +2,7 @@
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
+#include "agent/rules/advice/store_label.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/time_text.h"
@@ -119,12 +120,45 @@ void status_print_replaced(struct out *o, const json_t *route)
 	print_elsewhere(o, route);
 }
 
+static void print_way_back(struct out *o, const json_t *route,
+			   const json_t *file)
+{
+	char *source =
+	    store_label(word(route, "source"), word(route, "target"));
+	char values[SUMMARY_MAX];
+
+	out_text(o, "  If %s lost data, bring back the %s (overwrites %s):\n",
+		 source,
+		 summary_count(values, sizeof values,
+			       number(file, "file_values"), "replaced value",
+			       "replaced values"),
+		 source);
+	out_text(o, "      %s --dry-run\n", word(file, "command"));
+	out_text(o, "      # Add --exclude for keys that applications have "
+		    "changed since.\n");
+	out_text(o, "      %s\n", word(file, "command"));
+	out_text(o,
+		 "  This is shown for an hour, even if the values are back.\n");
+	kv_free(source);
+}
+
 void status_print_rollback(struct out *o, const json_t *route)
 {
-	uint64_t ms = number(json_object_get(route, "replaced"), "rollback_ms");
+	const json_t *replaced = json_object_get(route, "replaced");
+	const json_t *file =
+	    json_array_get(json_object_get(replaced, "bring_back"), 0);
+	uint64_t ms = number(replaced, "rollback_ms");
 
-	if (ms != 0 && number(route, "updated_ms") < ms + RECENT_MS) {
-		print_commands(o, route);
-		print_elsewhere(o, route);
+	if (ms == 0 || number(route, "updated_ms") >= ms + RECENT_MS) {
+		return;
 	}
+	if (!is_true(file, "of_rollback") ||
+	    strcmp(word(replaced, "overwrites"), "source") != 0) {
+		print_commands(o, route);
+	} else if (!is_true(route, "held_after_rollback") ||
+		   !has_agent(route)) {
+		print_way_back(o, route,
+			       file); /* else the ways out include it */
+	}
+	print_elsewhere(o, route);
 }

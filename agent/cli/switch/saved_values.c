@@ -22,7 +22,7 @@ static void print_commands(struct out *err, const json_t *c)
 	const char *primary = result_new_store(c);
 
 	out_text(err,
-		 "  To bring back only the keys that %s lacks (overwrites "
+		 "  If you need saved keys that %s lacks (overwrites "
 		 "nothing):\n      %s --conflict target-wins\n",
 		 primary, command);
 	out_text(err,

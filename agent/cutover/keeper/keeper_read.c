@@ -201,7 +201,8 @@ static void note_forced(struct keeper *k)
 
 	if (keeper_request(k) == PRIMARY_SWITCH) {
 		k->is_forced = k->ask->mark.is_forced;
-	} else if (was_read(target) && target->answers) {
+	} else if (was_read(target) && target->answers &&
+		   target->read.found.mark.there) {
 		k->is_forced = target->read.found.mark.is_forced;
 	}
 }

@@ -7,14 +7,17 @@
 /* X(NAME, its name in JSON and in the table) */
 /* clang-format off */
 #define WAIT_REASON_MAP(X) \
+	X(NO_AGENT, no_agent) \
 	X(SOURCE_DOWN, source_down) \
 	X(PAUSED, paused) \
 	X(DELETES_HELD, deletes_held) \
 	X(TARGET_WENT_BACK, target_went_back) \
 	X(SOURCE_WENT_BACK, source_went_back) \
+	X(SOURCE_REJOINED, source_rejoined) \
 	X(MAYBE_OLD_STORE, maybe_old_store) \
 	X(CONFLICT, conflict) \
 	X(KEYS_DIFFER, keys_differ) \
+	X(OLD_STORE_CHANGED, old_store_changed) \
 	X(FAILED_OVER, failed_over) \
 	X(FORCED_FAILOVER, forced_failover) \
 	X(FAILED_BACK, failed_back)

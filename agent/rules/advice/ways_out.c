@@ -11,6 +11,35 @@
 	{{"kvmirror ctl release {route} --hold {hold}{options}", 0}, \
 	 {RESUME, WAY_IS_PAUSED}}
 
+#define FAIL_OVER_STEPS \
+	{"kvmirror failover {base}{back}{switch}", 0}, \
+	{BRING_BACK_NOTE, WAY_HAS_REPLACED}, \
+	{"kvmirror {saved_to_target}", WAY_HAS_REPLACED}
+#define BRING_BACK_NOTE "Bring back the newer values that the route has already replaced."
+/* What the target could not keep. */
+#define REPAIRS_BY_HAND \
+	{"The route has replaced values during the hold. If that was by an " \
+	 "application's defaults, `status --verbose` shows how to undo it.", WAY_HAS_SAVED}, \
+	{"Keys come back without their ACLs or flags, so znodes are open to " \
+	 "everybody. Set those again.", WAY_DROPS_ATTRS}, \
+	{"Delete any locks and registrations that came back: without their " \
+	 "leases, they never expire.", WAY_DROPS_LEASES}
+
+static const struct way start_agent = {
+	.name = "start",
+	.when = "If no other agent runs the route, start its service, or run it here",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = WAY_HAS_CONFIG,
+	.steps = {{"kvmirror run{switch}", 0}}};
+
+static const struct way repeat_command = {
+	.name = "start",
+	.when = "If the route should go on",
+	.effect = WAY_OVERWRITES_TARGET,
+	.unless = WAY_HAS_CONFIG,
+	.steps = {{"Start its sync or its service again. If the route is held, "
+		   "that shows what you can do.", 0}}};
+
 static const struct way preview_failover = {
 	.name = "preview",
 	.when = "If {source} is lost, preview a failover to {target}",
@@ -27,19 +56,22 @@ static const struct way fail_over = {
 	.name = "failover",
 	.when = "If {source} lost data, and applications can move to {target}",
 	.needs = WAY_CAN_FAIL_OVER,
-	.steps = {{"kvmirror failover {base}{back}{switch}", 0}}};
+	.steps = {FAIL_OVER_STEPS}};
 
 /* The dry run is always there, because other clients may have added keys to the
  * target since the route last listed it. */
 #define REFILL_STEPS(options) \
 	{{"Stop the applications that use {source}.", 0}, \
-	 {"kvmirror ctl pause {route}{options}", 0}, \
-	 {"The target has keys that the route does not own. Check the dry run, " \
-	  "and add --exclude for them.", WAY_HAS_UNOWNED_KEYS}, \
+	 {"kvmirror ctl pause {route}{options}", WAY_FOLLOWS}, \
 	 {"kvmirror sync {refill}" options " --dry-run", 0}, \
+	 {"Check that list before you go on. The target has keys that the route " \
+	  "does not own{unowned}. Add --exclude for them.", WAY_HAS_UNOWNED_KEYS}, \
 	 {"kvmirror sync {refill}" options, 0}, \
-	 {RESUME, 0}, \
-	 {"kvmirror wait {route}{options}", 0}, \
+	 {BRING_BACK_NOTE, WAY_HAS_REPLACED}, \
+	 {"kvmirror {saved_to_source}", WAY_HAS_REPLACED}, \
+	 {RESUME, WAY_FOLLOWS}, \
+	 {"kvmirror wait {route}{options}", WAY_FOLLOWS}, \
+	 REPAIRS_BY_HAND, \
 	 {"Start the applications.", 0}}
 
 static const struct way refill_all = {
@@ -58,10 +90,25 @@ static const struct way refill_missing = {
 	.needs = WAY_CAN_REFILL,
 	.steps = REFILL_STEPS(" --conflict target-wins")};
 
+/* After a switch, the marks refuse a plain copy from the mirror to the primary. */
+static const struct way refill_by_switching = {
+	.name = "round_trip",
+	.when = "If {source} lost data, and applications stay there, make it equal to {target}",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.needs = WAY_CAN_FAIL_OVER,
+	.unless = WAY_CAN_REFILL,
+	.steps = {{"Stop the applications that use {source}, and keep them stopped until the end.", 0},
+		  FAIL_OVER_STEPS,
+		  {"kvmirror failover {base} --rejoin{switch}", 0},
+		  {"kvmirror cutover {base}{forth}{switch}", 0},
+		  REPAIRS_BY_HAND,
+		  {"Start the applications.", 0}}};
+
 static const struct way repair_source = {
 	.name = "repair",
 	.when = "If {source} lost data that you have elsewhere",
 	.effect = WAY_OVERWRITES_SOURCE,
+	.needs = WAY_FOLLOWS,
 	.unless = WAY_CAN_REFILL,
 	.steps = {{"Restore the keys in {source}. The route notices that "
 		   "within five minutes.", 0},
@@ -83,7 +130,14 @@ static const struct way keep_revived = {
 
 static const struct way accept_source = {
 	.name = "release",
-	.when = "If {source} was reset on purpose, discard the newer data",
+	.when = "If {source} is right as it is, discard what differs",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = WAY_HAS_HOLD_ID,
+	.steps = RELEASE_STEPS};
+
+static const struct way accept_rejoined = {
+	.name = "release",
+	.when = "If {source} has the current data again, copy it",
 	.effect = WAY_OVERWRITES_TARGET,
 	.needs = WAY_HAS_HOLD_ID,
 	.steps = RELEASE_STEPS};
@@ -107,7 +161,7 @@ static const struct way accept_new_source = {
 static const struct way let_target_win = {
 	.name = "target_wins",
 	.when = "If {target} may keep its own values, skip such keys",
-	.needs = WAY_CAN_RELOAD,
+	.needs = WAY_HAS_CONFIG,
 	.unless = WAY_IS_REVERSE,
 	.steps = {{"Set `conflict: target-wins` in the configuration.", 0},
 		  {"kvmirror ctl reload{options}", 0}}};
@@ -116,20 +170,36 @@ static const struct way take_targets_values = {
 	.name = "take_target",
 	.when = "If the values in {target} are right, use them",
 	.effect = WAY_OVERWRITES_SOURCE,
-	.steps = {{"Make the keys in {source} equal to those in {target}.", 0},
+	.steps = {{"With your own client, copy the conflicting keys from {target} to {source}.", 0},
 		  {"kvmirror ctl reconcile {route}{options}", 0}}};
 
 static const struct way take_sources_values = {
 	.name = "take_source",
 	.when = "If the values in {source} are right, use them",
 	.effect = WAY_OVERWRITES_TARGET,
-	.steps = {{"Make the keys in {target} equal to those in {source}.", 0},
+	.steps = {{"With your own client, copy the conflicting keys from {source} to {target}.", 0},
 		  {"kvmirror ctl reconcile {route}{options}", 0}}};
 
 static const struct way list_differences = {
 	.name = "list",
 	.when = "If you do not know which store is right, list the keys",
 	.steps = {{"kvmirror status {route} --list differences{options}", 0}}};
+
+/* A reconcile would overwrite the values that have not been copied yet. */
+static const struct way keep_targets_values = {
+	.name = "take_target",
+	.when = "If the values in {target} are right, use them",
+	.effect = WAY_OVERWRITES_SOURCE,
+	.steps = {{"With your own client, copy the conflicting keys from {target} to {source}.", 0},
+		  {"kvmirror ctl verify {route} --wait{options}", 0}}};
+
+static const struct way move_client = {
+	.name = "move",
+	.when = "If an application still uses {source}, move it",
+	.effect = WAY_OVERWRITES_TARGET,
+	.steps = {{"Point that application at {target}, and restart it.", 0},
+		  {"Repeat there each of its changes that you need, and undo "
+		   "the others in {source}.", 0}}};
 
 static const struct way reconcile = {
 	.name = "reconcile",
@@ -157,7 +227,7 @@ static const struct way rejoin_target = {
 
 static const struct way undo_failover_back = {
 	.name = "failover",
-	.when = "If the applications never left {target}",
+	.when = "If the applications never left {target}, and it has lost nothing",
 	.steps = {{"kvmirror failover {route} --force{switch}", 0}}};
 
 /* ---- the reasons ---- */
@@ -167,6 +237,9 @@ struct row {
 	const struct way *ways[WAYS_MAX];
 };
 
+static const struct row no_agent = {
+	"no agent is running",
+	{&start_agent, &repeat_command}};
 static const struct row source_down = {
 	"cannot reach the source",
 	{&preview_failover}};
@@ -175,13 +248,16 @@ static const struct row paused = {
 	{&resume}};
 static const struct row deletes_held = {
 	"keys are missing from the source",
-	{&fail_over, &refill_missing, &repair_source, &release_deletes}};
+	{&fail_over, &refill_missing, &refill_by_switching, &repair_source, &release_deletes}};
 static const struct row target_went_back = {
 	"the target was restored, and deleted keys have reappeared there",
 	{&keep_revived, &release_deletes}};
 static const struct row source_went_back = {
 	"the source went back or was replaced",
-	{&fail_over, &refill_all, &repair_source, &accept_source}};
+	{&fail_over, &refill_all, &refill_by_switching, &repair_source, &accept_source}};
+static const struct row source_rejoined = {
+	"another route has refilled the source",
+	{&accept_rejoined}};
 static const struct row maybe_old_store = {
 	"the target may be primary, and the source may be the old store",
 	{&rejoin_renamed, &accept_new_source}};
@@ -190,7 +266,10 @@ static const struct row conflict = {
 	{&let_target_win, &take_targets_values, &take_sources_values}};
 static const struct row keys_differ = {
 	"verify found differences",
-	{&list_differences, &take_targets_values, &reconcile}};
+	{&list_differences, &keep_targets_values, &reconcile}};
+static const struct row old_store_changed = {
+	"other clients have written to the old store",
+	{&move_client}};
 static const struct row failed_over = {
 	"{target} is primary after a failover, and nothing is mirrored",
 	{&rejoin_source, &end_rehearsal}};

@@ -8,18 +8,25 @@
 #include "state/state.h"
 
 #define WAYS_MAX 5
-#define WAY_STEPS_MAX 10
+#define WAY_STEPS_MAX 16
 
 /* What a way or one of its steps can depend on. */
 enum way_fact {
 	WAY_CAN_FAIL_OVER = 1 << 0,
 	WAY_CAN_REFILL = 1 << 1, /* situation.refill is set */
-	WAY_CAN_RELOAD = 1 << 2,
+	WAY_HAS_CONFIG = 1 << 2,
 	WAY_HAS_HOLD_ID = 1 << 3,
 	WAY_HAS_UNOWNED_KEYS = 1 << 4, /* at the target */
 	WAY_IS_PAUSED = 1 << 5,
 	WAY_IS_REVERSE = 1 << 6, /* the route is ROUTE-back */
-	WAY_IS_STANDBY = 1 << 7
+	WAY_IS_STANDBY = 1 << 7,
+	WAY_FOLLOWS = 1 << 8, /* it is not a single `sync` */
+	WAY_DROPS_LEASES = 1 << 9,
+	WAY_HAS_REPLACED = 1
+			   << 10, /* newer values, before it held the deletes */
+	WAY_HAS_SAVED = 1 << 11,  /* other values, during the hold */
+	WAY_DROPS_ATTRS = 1 << 12,
+	WAY_ALL_FACTS = (1 << 13) - 1
 };
 
 struct situation {
@@ -29,7 +36,10 @@ struct situation {
 	const char *base;	     /* ROUTE of a ROUTE-back; NULL: `route` */
 	const char *source, *target; /* short names; NULL: "the source" */
 	const char *hold;
-	const char *refill; /* the arguments of `sync`, see refill.h */
+	const char *refill;  /* the arguments of `sync`, see refill.h */
+	const char *unowned; /* ", such as KEY", or NULL */
+	/* With WAY_HAS_REPLACED: what follows `kvmirror` to bring them back. */
+	const char *saved_to_source, *saved_to_target;
 	/* NULL: suggest_switch_options() */
 	const char *switch_options;
 };

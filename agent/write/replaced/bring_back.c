@@ -56,6 +56,17 @@ const char *bring_back_overwrites(enum bring_back_way way)
 	return way == BRING_BACK_TO_SOURCE ? "source" : "target";
 }
 
+static const char *state_option(const struct bring_back *b,
+				enum bring_back_way way)
+{
+	if (b->is_stateless) {
+		return " --stateless";
+	}
+	/* A second paste must not undo what applications wrote after the first.
+	 */
+	return way == BRING_BACK_TO_SOURCE ? " --drift keep" : "";
+}
+
 char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 			 const char *file)
 {
@@ -64,7 +75,8 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 	char *escaped = mark_escape(slice_str(file));
 	char *uris[] = {kv_asprintf("sqlite:%s", escaped), command_uri(store)};
 	char *words[] = {command_word(uris[0]), command_word(uris[1])};
-	char *command = kv_asprintf("kvmirror sync %s %s%s", words[0], words[1],
+	char *command = kv_asprintf("kvmirror sync %s %s%s%s", words[0],
+				    words[1], state_option(b, way),
 				    renames ? " --escape percent" : "");
 
 	for (size_t i = 0; i < KV_COUNT(uris); i++) {

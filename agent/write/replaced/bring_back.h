@@ -16,6 +16,9 @@ struct bring_back {
 	bool is_once;		     /* a `sync` without --follow */
 	bool source_went_back;	     /* that is why the values were saved */
 	bool target_is_primary;	     /* the route has switched since */
+	/* The file is copied in steps, so the ledger of one would make the next
+	 * skip keys. */
+	bool is_stateless;
 };
 
 enum bring_back_way {

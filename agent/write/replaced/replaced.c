@@ -361,7 +361,8 @@ static void count_values(struct replaced *r, uint64_t n)
 		known->file_ms = r->open.time_ms;
 		known->file_values = r->open.values;
 	}
-	if (env_source_went_back(env)) {
+	if (env_source_went_back(env) &&
+	    !saved_file_is_routine(r->open.time_ms)) {
 		known->rollback_ms = sched_wall(env->sched);
 	}
 	if (env_log_due(env, &r->logged, n) > 0) {

@@ -54,12 +54,14 @@ run_from check.out "ctl resume app"
 await 20 kv_pasted wait app --timeout 1s
 
 SOCKET=$(cat "it's here/state.db-admin")
-curl -s --unix-socket "$SOCKET" http://localhost/api/v1/routes/nope | jq -r .error >http
-(cd / && run_from "$T/http" status) || exit
-said "app: FOLLOWING"
-refuse "through --admin" 2 kvmirror wait nope --admin "unix:$SOCKET"
-said "\`kvmirror status --admin "
-run_from check.out status
+curl -s --unix-socket "$SOCKET" -X POST -H 'Content-Type: application/json' -d '{}' \
+	http://localhost/api/v1/routes/app/pause | jq -r '.route.advice.ways[0].steps[0].command' >http
+(cd / && run_from "$T/http" "ctl resume app") || exit
+check "pause" kv_pasted ctl pause app
+check "through --admin" kvmirror status --admin "unix:$SOCKET"
+said "kvmirror ctl resume app --admin "
+run_from check.out "ctl resume app"
+await 20 kv_pasted wait app --timeout 1s
 
 refuse "advice from a later step" 1 kvmirror failover app --admin "unix:$SOCKET"
 said "\`kvmirror cutover app --admin "

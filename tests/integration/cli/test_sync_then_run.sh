@@ -49,6 +49,8 @@ file_sql a.db "DELETE FROM kv WHERE key = '/brief'"
 append_route unstarted a
 append_route held emptied
 eval "agent_start agent ${COMMAND#kvmirror }"
+check "wait" kv_here wait first
+check "wait" kv_here wait held
 first_line_is "first has caught up." wait first
 equal "another client's value stays" "/kept /taken" "$(keys_in_file first.db)"
 await 30 has_only_keys added.db /kept
@@ -69,3 +71,35 @@ start_here
 check "wait" kv_here wait first
 stop_agent
 equal "no advice" "" "$(advised_command first)"
+
+note "it does not hide a restore behind heartbeats, and leaves shared keys alone"
+put_key sqlite:old.db /k old
+sqlite3 old.db '.backup backup.db'
+put_key sqlite:old.db /k new
+put_key sqlite:old.db /later 1
+put_key sqlite:a.db /dropped 1
+for name in fresh ran; do
+	check "sync" "$KVMIRROR" sync sqlite:old.db sqlite:$name.db
+done
+check "sync" "$KVMIRROR" sync sqlite:a.db sqlite:shared.db
+sqlite3 old.db '.restore backup.db'
+file_sql old.db "$(seq 12 | sed "s|.*|REPLACE INTO kv(key, value) VALUES('/beat', &);|")"
+file_sql a.db "DELETE FROM kv WHERE key = '/dropped'"
+append_route ran old
+start_here
+check "wait" kv_here wait ran
+stop_agent
+append_route shared a
+cat >>run.yaml <<-END
+	- {name: other, source: 'sqlite:emptied.db', target: 'sqlite:shared.db'}
+	- {name: fresh, source: 'sqlite:old.db', target: 'sqlite:fresh.db', rollback: hold}
+END
+eval "agent_start agent ${COMMAND#kvmirror }"
+is_in_doubt() { kv_here status fresh --json | jq -e '.routes[0].doubt' | grep -q rollback; }
+await 30 is_in_doubt
+check "wait" kv_here wait ran
+check "wait" kv_here wait shared
+equal "a route that had not run" "/k /later" "$(keys_in_file fresh.db)"
+equal "one that had" "/beat /k /later" "$(keys_in_file ran.db)"
+equal "a shared target" "/dropped /kept" "$(keys_in_file shared.db)"
+stop_agent

@@ -169,6 +169,7 @@ both_have "db=host=db1 heartbeat=3"
 
 note "the refill that status shows, with a filter, a lock and another client's keys"
 proc_kill follower
+rm app.db*
 printf '    %s\n' 'exclude: ["/local/**"]' 'leases: keep' >>app.yaml
 check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
 play "$PAGE" Prepare 1 console
@@ -180,9 +181,25 @@ for round in 1 2; do
 	put_app src /heartbeat "after-$round"
 	await 30 reports "app: HELD"
 	paste_refill app app.yaml
-	equal "warnings of other keys" $((2 - round)) "$(grep -c 'does not own' refill.sh)"
+	equal "warnings of other keys" $((2 - round)) "$(grep -c 'does not own, such as /theirs' refill.sh)"
 	equal "the source" "db=host=db1 heartbeat=3 theirs=1" "$(keys src)"
 	await 30 reports "app: FOLLOWING"
+	check "a dead lock raises no alarm" conf_shows app '.health.level == "fine"'
 done
+
+note "under rollback: follow, the refill also brings back what the route has replaced"
+proc_kill follower
+sed -i '/rollback: hold/d' app.yaml
+wipe src
+put_app src /db default
+play "$PAGE" Prepare 1 console
+await 30 conf_shows app '.held_keys == 2 and .advice.reason == "deletes_held"'
+await 30 keys_are dst "db=default heartbeat=3 local/x=1 theirs=1"
+await 30 reports ".*# Bring back"
+paste_refill app app.yaml
+equal "the source" "db=host=db1 heartbeat=3 theirs=1" "$(keys src)"
+put_app src /db host=db2
+PATH=$(dirname "$KVMIRROR"):$PATH check "a second paste" bash -c "$(grep -e -replaced.sqlite refill.sh)"
+equal "the source" "db=host=db2 heartbeat=3 theirs=1" "$(keys src)"
 
 echo PASS

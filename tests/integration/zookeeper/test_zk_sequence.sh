@@ -129,3 +129,9 @@ code=0
 equal "another kind of store" 2 "$code"
 grep -q "counters: keep needs ZooKeeper at both ends" "$T/err" ||
 	fail "another kind of store: $(cat "$T/err")"
+
+note "a refill continues above the names that it copies"
+zk_do a <<<"put /mirror/queue/n-0000000017 x"
+check "the copy" "$KVMIRROR" sync "$(zk_uri a /mirror)" "$(zk_uri c /refilled)" --counters names
+equal "the next name" 18 "$(next c /refilled/queue)"
+refuse "with --follow" 2 "$KVMIRROR" sync "$A" "$C" --counters names --follow

@@ -37,7 +37,7 @@ plain() {
 	sed -E -e "${PLAIN:-}" -e 's/[[:space:]]+$//; s/[0-9-]{10}T[0-9:]{8}Z/WHEN/
 		s/ in [0-9.]+ s/ in N s/; s/stopped for [0-9.]+ m?s/stopped for N s/
 		s/(at (zk|etcd):.*127\.0\.0\.1):[0-9]+/\1:PORT/; s/[0-9:]{8} UTC/WHEN/
-		/^(Comparing|Stop the|Start the|  \S+ ->) /s/(127\.0\.0\.1):[0-9]+/\1:PORT/g
+		/^(Comparing|Stop the|Start the|  If|      \S+|  \S+ ->) /s/(127\.0\.0\.1):[0-9]+/\1:PORT/g
 		s/(index|behind)[= ][0-9]+/\1 N/g; s/[0-9]+ ms/N ms/
 		s/[0-9.]+ s behind/N s behind/; s/[0-9-]{10} WHEN/WHEN/
 		s/^(  (source|target): .*127\.0\.0\.1):[0-9]+/\1:PORT/

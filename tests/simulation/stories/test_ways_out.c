@@ -9,7 +9,6 @@
 
 #define KEY "/app/a"
 #define HOLDS APP_WITH("rollback: hold")
-#define ALL_FACTS (2U * WAY_IS_STANDBY)
 
 /* ---- situations ---- */
 
@@ -94,6 +93,38 @@ static void restore_new_primary(void)
 	put(west, KEY, "newer");
 	run(host_a, "wait app-back", 0, "");
 	fake_restore(west, backup, false);
+}
+
+static void restore_after_switch_back(void)
+{
+	cut_over(HOLDS);
+	run(host_a, "cutover app --back", 0, "");
+	go_back();
+}
+
+static void rejoin_by_other_route(void)
+{
+	begin_mirror(HOLDS "- {name: dr, source: 'fake://east:1/app', target: "
+			   "'fake://west:1/dr', rollback: hold}\n");
+	run(host_a, "wait dr", 0, "");
+	fake_restore(east, 0, true);
+	pass_time(60 * SECONDS);
+	run(host_a, "failover dr", 0, "");
+	put(west, "/dr/a", "newer");
+	run(host_a, "failover dr --rejoin", 0, "");
+}
+
+static void write_to_old_store(void)
+{
+	cut_over(APP);
+	put(east, KEY, "east");
+}
+
+static void lose_agent(void)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	put(east, KEY, "east");
 }
 
 static void empty_new_primary(void)
@@ -234,6 +265,8 @@ static struct trial {
 	void (*by_hand)(void);
 } trials[] = {
     /* clang-format off */
+	{WAIT_NO_AGENT, WAIT_NONE, "start", 0, lose_agent, "east", "east", NULL},
+	{WAIT_OLD_STORE_CHANGED, WAIT_NONE, "move", 0, write_to_old_store, "east", "east", copy_to_west},
 	{WAIT_SOURCE_DOWN, WAIT_SOURCE_DOWN, "preview", 0, lose_source, "1", "1", NULL},
 	{WAIT_PAUSED, WAIT_NONE, "resume", 0, pause_route, "east", "east", NULL},
 
@@ -241,7 +274,8 @@ static struct trial {
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source, "1", "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source_and_lag, "1", "1", expect_newer_kept},
 	{WAIT_DELETES_HELD, WAIT_NONE, "release", 2, wipe_source, NULL, NULL, NULL},
-	{WAIT_DELETES_HELD, WAIT_NONE, "repair", 1, empty_new_primary, "1", "1", put_back_west},
+	{WAIT_DELETES_HELD, WAIT_NONE, "round_trip", 1, empty_new_primary, "1", "1", NULL},
+	{WAIT_DELETES_HELD, WAIT_NONE, "repair", 2, empty_new_primary, "1", "1", put_back_west},
 
 	{WAIT_TARGET_WENT_BACK, WAIT_NONE, "keep", 0, restore_target, "1", "1", put_back_east},
 	{WAIT_TARGET_WENT_BACK, WAIT_NONE, "release", 1, restore_target, NULL, NULL, NULL},
@@ -253,8 +287,11 @@ static struct trial {
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "release", 2, restore_source_and_pause, "1", "1", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_source_of_team, "newer", "newer", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_FAILED_BACK, "failover", 0, restore_new_primary, "newer", "1", NULL},
-	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "repair", 1, restore_new_primary, "newer", "newer", put_back_newer},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "round_trip", 1, restore_new_primary, "newer", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "round_trip", 1, restore_after_switch_back, "newer", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "repair", 2, restore_new_primary, "newer", "newer", put_back_newer},
 
+	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, rejoin_by_other_route, "newer", "newer", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "rejoin", 0, rename_old_store, "west", "west", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "release", 1, rename_old_store, "east", "east", NULL},
 
@@ -282,10 +319,17 @@ static struct machine *operator_host(void)
 	return agent_on(host_b) != NULL ? host_b : host_a;
 }
 
+/* Without an agent, it reads the state file. */
+static struct process *start_status(const char *options)
+{
+	return site_spawn(operator_host(), "status %s%s", options,
+			  process_has_ended(agent_on(host_a)) ? " -c" : "");
+}
+
 /* The status of the route that waits, or NULL. */
 static json_t *find_waiting_route(void)
 {
-	struct process *p = start(operator_host(), "status --json");
+	struct process *p = start_status("--json");
 	json_t *status, *route, *found = NULL;
 	size_t i;
 
@@ -319,12 +363,16 @@ static void paste(const char *command)
 	if (options != NULL) {
 		*options = '\0';
 	}
-	run(operator_host(), line, 0, "");
+	if (strncmp(line, "run", strlen("run")) == 0) {
+		start_agent(operator_host());
+	} else {
+		run(operator_host(), line, 0, "");
+	}
 }
 
 static void take_steps(const struct trial *t, const json_t *steps)
 {
-	struct process *screen = start(operator_host(), "status");
+	struct process *screen = start_status("");
 
 	for (size_t i = 0; i < json_array_size(steps); i++) {
 		const char *command =
@@ -379,8 +427,39 @@ static void take_way(void **state)
 	expect_reason(route, t->reason_after);
 	json_decref(route);
 	if (t->reason_after == WAIT_NONE) {
-		run(host_a, "wait", 0, "");
+		run(host_a,
+		    primary_of(host_a, "app") == west ? "wait app-back"
+						      : "wait app",
+		    0, "");
 	}
+}
+
+/* A tired operator pastes the commands, and overlooks the comments. */
+static void skipping_a_step_keeps_the_chosen_values(void **state KV_UNUSED)
+{
+	json_t *route, *ways;
+	char *way;
+
+	verify_drift();
+	pass_time(60 * SECONDS);
+	route = find_waiting_route();
+	ways = json_object_get(json_object_get(route, "advice"), "ways");
+	way = json_dumps(json_array_get(ways, 1), 0);
+	assert_non_null(strstr(way, "take_target"));
+	assert_null(strstr(way, "reconcile"));
+	kv_free(way);
+	json_decref(route);
+}
+
+static void a_pair_is_not_in_sync_with_a_wiped_store(void **state KV_UNUSED)
+{
+	begin_mirror(HOLDS "- {name: back, source: 'fake://west:1/app', "
+			   "target: 'fake://east:1/app', rollback: hold}\n");
+	run(host_a, "wait back", 0, "");
+	fake_restore(east, 0, true);
+	pass_time(60 * SECONDS);
+	run(host_a, "status back", 0, "needs a person");
+	run(host_a, "wait back --timeout 5s", 1, "the target went back");
 }
 
 static bool has_trial(enum wait_reason reason, const char *way)
@@ -400,7 +479,7 @@ static void expect_trials_of(enum wait_reason reason)
 	const struct way *ways[WAYS_MAX];
 	size_t total = 0;
 
-	for (s.facts = 0; s.facts < ALL_FACTS; s.facts++) {
+	for (s.facts = 0; s.facts <= WAY_ALL_FACTS; s.facts++) {
 		size_t n = ways_out(&s, ways);
 
 		for (size_t i = 0; i < n; i++) {
@@ -425,14 +504,16 @@ static void every_way_has_a_story(void **state KV_UNUSED)
 int main(int argc, char **argv)
 {
 	static char names[KV_COUNT(trials)][64];
-	struct CMUnitTest stories[KV_COUNT(trials) + 1] = {
+	struct CMUnitTest stories[KV_COUNT(trials) + 3] = {
+	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
+	    STORY(skipping_a_step_keeps_the_chosen_values),
 	    cmocka_unit_test(every_way_has_a_story)};
 
 	for (size_t i = 0; i < KV_COUNT(trials); i++) {
 		(void)snprintf(names[i], sizeof names[i], "%zu_%s_%s", i,
 			       wait_reason_name(trials[i].reason),
 			       trials[i].way);
-		stories[i + 1] = (struct CMUnitTest){
+		stories[i + 3] = (struct CMUnitTest){
 		    names[i], take_way, story_open, story_close, &trials[i]};
 	}
 	story_take_arguments(argc, argv);
