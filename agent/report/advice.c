@@ -221,6 +221,10 @@ static json_t *advice_of_route(struct situation s, const struct agent_route *r)
 	if (s.reason == WAIT_SOURCE_WENT_BACK && has_source_rejoined(r, &st)) {
 		s.reason = WAIT_SOURCE_REJOINED;
 	}
+	if ((s.facts & WAY_HAS_REPLACED) == 0) {
+		note(&s, WAY_HAS_SAVED,
+		     st.held_after_rollback && st.replaced.rollback_ms != 0);
+	}
 	s.base = agent_base_name(r->agent, r->conf.name);
 	s.refill = refill;
 	s.unowned = unowned;

@@ -11,15 +11,17 @@
 	{{"kvmirror ctl release {route} --hold {hold}{options}", 0}, \
 	 {RESUME, WAY_IS_PAUSED}}
 
-#define FAIL_OVER_STEPS \
-	{"kvmirror failover {base}{back}{switch}", 0}, \
-	{BRING_BACK_NOTE, WAY_HAS_REPLACED}, \
-	{"kvmirror {saved_to_target}", WAY_HAS_REPLACED}
-#define BRING_BACK_NOTE "Bring back the newer values that the route has already replaced."
-/* What the target could not keep. */
+#define FAIL_OVER "kvmirror failover {base}{back}{switch}"
+#define BRING_BACK_STEPS(command) \
+	{"kvmirror " command " --dry-run", WAY_HAS_REPLACED}, \
+	{"Bring back these newer values, which the route has replaced. Add " \
+	 "--exclude for keys that applications have changed since.", WAY_HAS_REPLACED}, \
+	{"kvmirror " command, WAY_HAS_REPLACED}
+#define SAVED_NOTE \
+	{"The route has also replaced values. If the earlier ones are right, " \
+	 "`status --verbose` shows how to bring them back.", WAY_HAS_SAVED}
 #define REPAIRS_BY_HAND \
-	{"The route has replaced values during the hold. If that was by an " \
-	 "application's defaults, `status --verbose` shows how to undo it.", WAY_HAS_SAVED}, \
+	SAVED_NOTE, \
 	{"Keys come back without their ACLs or flags, so znodes are open to " \
 	 "everybody. Set those again.", WAY_DROPS_ATTRS}, \
 	{"Delete any locks and registrations that came back: without their " \
@@ -56,7 +58,17 @@ static const struct way fail_over = {
 	.name = "failover",
 	.when = "If {source} lost data, and applications can move to {target}",
 	.needs = WAY_CAN_FAIL_OVER,
-	.steps = {FAIL_OVER_STEPS}};
+	.unless = WAY_HAS_REPLACED,
+	.steps = {{FAIL_OVER, 0}, SAVED_NOTE}};
+
+static const struct way fail_over_and_bring_back = {
+	.name = "failover",
+	.when = "If {source} lost data, and applications can move to {target}",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = WAY_CAN_FAIL_OVER | WAY_HAS_REPLACED,
+	.steps = {{FAIL_OVER, 0},
+		  BRING_BACK_STEPS("{saved_to_target}"),
+		  {"Only now start the applications on {target}.", 0}}};
 
 /* The dry run is always there, because other clients may have added keys to the
  * target since the route last listed it. */
@@ -67,8 +79,7 @@ static const struct way fail_over = {
 	 {"Check that list before you go on. The target has keys that the route " \
 	  "does not own{unowned}. Add --exclude for them.", WAY_HAS_UNOWNED_KEYS}, \
 	 {"kvmirror sync {refill}" options, 0}, \
-	 {BRING_BACK_NOTE, WAY_HAS_REPLACED}, \
-	 {"kvmirror {saved_to_source}", WAY_HAS_REPLACED}, \
+	 BRING_BACK_STEPS("{saved_to_source}"), \
 	 {RESUME, WAY_FOLLOWS}, \
 	 {"kvmirror wait {route}{options}", WAY_FOLLOWS}, \
 	 REPAIRS_BY_HAND, \
@@ -98,7 +109,8 @@ static const struct way refill_by_switching = {
 	.needs = WAY_CAN_FAIL_OVER,
 	.unless = WAY_CAN_REFILL,
 	.steps = {{"Stop the applications that use {source}, and keep them stopped until the end.", 0},
-		  FAIL_OVER_STEPS,
+		  {FAIL_OVER, 0},
+		  BRING_BACK_STEPS("{saved_to_target}"),
 		  {"kvmirror failover {base} --rejoin{switch}", 0},
 		  {"kvmirror cutover {base}{forth}{switch}", 0},
 		  REPAIRS_BY_HAND,
@@ -248,7 +260,8 @@ static const struct row paused = {
 	{&resume}};
 static const struct row deletes_held = {
 	"keys are missing from the source",
-	{&fail_over, &refill_missing, &refill_by_switching, &repair_source, &release_deletes}};
+	{&fail_over, &fail_over_and_bring_back, &refill_missing, &refill_by_switching,
+	 &repair_source, &release_deletes}};
 static const struct row target_went_back = {
 	"the target was restored, and deleted keys have reappeared there",
 	{&keep_revived, &release_deletes}};

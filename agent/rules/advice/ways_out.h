@@ -7,7 +7,7 @@
 #include "agent/rules/advice/wait_reason.h"
 #include "state/state.h"
 
-#define WAYS_MAX 5
+#define WAYS_MAX 6
 #define WAY_STEPS_MAX 16
 
 /* What a way or one of its steps can depend on. */
@@ -24,7 +24,7 @@ enum way_fact {
 	WAY_DROPS_LEASES = 1 << 9,
 	WAY_HAS_REPLACED = 1
 			   << 10, /* newer values, before it held the deletes */
-	WAY_HAS_SAVED = 1 << 11,  /* other values, during the hold */
+	WAY_HAS_SAVED = 1 << 11,  /* values that may be of use */
 	WAY_DROPS_ATTRS = 1 << 12,
 	WAY_ALL_FACTS = (1 << 13) - 1
 };

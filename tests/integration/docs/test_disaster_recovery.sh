@@ -196,6 +196,7 @@ play "$PAGE" Prepare 1 console
 await 30 conf_shows app '.held_keys == 2 and .advice.reason == "deletes_held"'
 await 30 keys_are dst "db=default heartbeat=3 local/x=1 theirs=1"
 await 30 reports ".*# Bring back"
+check "the failover admits it" conf_shows app '.advice.ways[0].overwrites == "target"'
 paste_refill app app.yaml
 equal "the source" "db=host=db1 heartbeat=3 theirs=1" "$(keys src)"
 put_app src /db host=db2
