@@ -7,7 +7,6 @@
 #include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
-#include "store/extra/backup.h"
 
 /* How far apart a rollback's saves and its hold can be. */
 #define SAME_ROLLBACK_MS ((uint64_t)24 * 3600 * 1000)
@@ -114,11 +113,15 @@ static void note_replaced(struct situation *s, const json_t *route)
 	    json_array_get(json_object_get(replaced, "bring_back"), 0);
 	uint64_t held_ms =
 	    json_number_of(json_object_get(route, "health"), "since_ms");
-
-	if (json_is_true(json_object_get(route, "held_after_rollback")) &&
-	    json_is_true(json_object_get(file, "of_rollback")) &&
+	bool has_replaced =
+	    json_is_true(json_object_get(route, "held_after_rollback")) &&
 	    json_number_of(replaced, "rollback_ms") + SAME_ROLLBACK_MS >
-		held_ms) {
+		held_ms;
+
+	if (has_replaced &&
+	    !json_is_true(json_object_get(file, "of_rollback"))) {
+		s->facts |= WAY_LACKS_SAVED_FILE;
+	} else if (has_replaced) {
 		s->facts |= WAY_HAS_REPLACED;
 		s->saved_to_source =
 		    json_text_of(file, "command") + strlen("kvmirror ");
@@ -221,7 +224,7 @@ static json_t *advice_of_route(struct situation s, const struct agent_route *r)
 	if (s.reason == WAIT_SOURCE_WENT_BACK && has_source_rejoined(r, &st)) {
 		s.reason = WAIT_SOURCE_REJOINED;
 	}
-	if ((s.facts & WAY_HAS_REPLACED) == 0) {
+	if ((s.facts & (WAY_HAS_REPLACED | WAY_LACKS_SAVED_FILE)) == 0) {
 		note(&s, WAY_HAS_SAVED,
 		     st.held_after_rollback && st.replaced.rollback_ms != 0);
 	}
@@ -238,7 +241,8 @@ static json_t *advice_of_route(struct situation s, const struct agent_route *r)
 	     r->conf.leases == CONF_LEASES_DROP && r->source != NULL &&
 		 store_has_leases(r->source));
 	note(&s, WAY_DROPS_ATTRS,
-	     st.dropped.n > 0 || (has_znodes && store_leaves_attrs(r->source)));
+	     st.dropped.n > 0 ||
+		 (has_znodes && !store_carries_attrs(r->source)));
 	advice = advice_json(s, agent_uri(r, AGENT_SOURCE),
 			     agent_uri(r, AGENT_TARGET));
 	kv_free(refill);

@@ -18,8 +18,9 @@
 static void add_leader(json_t *route, json_t *saved, bool failing)
 {
 	static const char *const own[] = {
-	    "phase",	 "phase_since_ms", "source", "target", "primary",
-	    "old_store", "state",	   "limits", "ha",     "stray_servers"};
+	    "phase",   "phase_since_ms", "source",	  "target",
+	    "primary", "old_store",	 "state",	  "limits",
+	    "ha",      "stray_servers",	 "holds_rollback"};
 	static const char *const trouble[] = {
 	    "health", "lag_ms", "error", "error_side", "error_ms", "outage"};
 	json_t *ha = json_object_get(route, "ha");

@@ -374,6 +374,9 @@ json_t *status_json(const struct report_status *s)
 	add_counts(object, r);
 	json_add_text(object, "held", r->held);
 	json_add_bool(object, "held_after_rollback", r->held_after_rollback);
+	json_add_bool(object, "holds_rollback",
+		      s->limits != NULL &&
+			  s->limits->rollback == CONF_ROLLBACK_HOLD);
 	add_hold(object, r->hold);
 	add_doubt(object, &r->doubt);
 	add_advice(object, wait_reason_of(s));

@@ -284,16 +284,15 @@ static int report_left_out(const struct route_status *st, int code)
 	return cli_complain(CLI_DIFFERENT, "sync: %s", st->left_out_text);
 }
 
-/* The way that keeps the data comes before the message that names the other. */
-static void print_advice(const struct sync *s)
+static int report_held(const struct sync *s)
 {
+	const char *reason = s->shot.last.held;
 	struct out err = {.f = stderr};
+	int code = cli_complain(CLI_DIFFERENT, "sync: held: %s",
+				reason == NULL ? "reason unknown" : reason);
 
-	if (json_array_size(json_object_get(s->shot.advice, "ways")) > 0) {
-		(void)cli_complain(CLI_OK, "sync: %s",
-				   json_text_of(s->shot.advice, "summary"));
-		status_print_advice(&err, s->shot.advice);
-	}
+	status_print_advice(&err, s->shot.advice);
+	return code;
 }
 
 /* The route has ended without an error. Were all keys copied? */
@@ -315,10 +314,7 @@ static int report_done(struct sync *s)
 		if (s->args->json) {
 			report_json(s, st->saved);
 		}
-		print_advice(s);
-		return cli_complain(CLI_DIFFERENT, "sync: held: %s",
-				    st->held == NULL ? "reason unknown"
-						     : st->held);
+		return report_held(s);
 	}
 	code = report_left_out(st, report_not_copied(s));
 	report_index(s, st->end_index);

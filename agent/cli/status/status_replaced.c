@@ -152,6 +152,9 @@ void status_print_rollback(struct out *o, const json_t *route)
 	if (ms == 0 || number(route, "updated_ms") >= ms + RECENT_MS) {
 		return;
 	}
+	if (is_true(route, "holds_rollback")) {
+		return; /* a person has chosen to discard these values */
+	}
 	if (!is_true(file, "of_rollback") ||
 	    strcmp(word(replaced, "overwrites"), "source") != 0) {
 		print_commands(o, route);

@@ -6,6 +6,7 @@
 #include "agent/cli/summary.h"
 #include "agent/cli/switch/failover_facts.h"
 #include "agent/cli/switch/result_text.h"
+#include "conf/suggest.h"
 #include "store/base/text/time_text.h"
 
 #define DATE_LENGTH 10 /* in a time_text */
@@ -46,6 +47,12 @@ static void print_new_primary(struct out *o, const json_t *c, bool is_done)
 	} else if (json_number_of(c, "complete_index") == 0) {
 		out_text(o, "  It is unknown how complete it is: %s.\n",
 			 failover_why_unknown(c));
+	}
+	if (result_is(c, "source_went_back") && result_count(c, "held") > 0) {
+		out_text(o,
+			 "  The route may have replaced newer values. To list "
+			 "them: kvmirror status --list replaced%s\n",
+			 suggest_options());
 	}
 	failover_print_flaws(o, c, "  ");
 	result_print_findings(o, c);

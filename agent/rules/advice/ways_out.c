@@ -18,6 +18,9 @@
 	 "--exclude for keys that applications have changed since.", WAY_HAS_REPLACED}, \
 	{"kvmirror " command, WAY_HAS_REPLACED}
 #define SAVED_NOTE \
+	{"The newest values are still missing: another agent has replaced and " \
+	 "saved them. Run `status --verbose` at each agent, and bring them back.", \
+	 WAY_LACKS_SAVED_FILE}, \
 	{"The route has also replaced values. If the earlier ones are right, " \
 	 "`status --verbose` shows how to bring them back.", WAY_HAS_SAVED}
 #define REPAIRS_BY_HAND \
@@ -108,7 +111,7 @@ static const struct way refill_by_switching = {
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = WAY_CAN_FAIL_OVER,
 	.unless = WAY_CAN_REFILL,
-	.steps = {{"Stop the applications that use {source}, and keep them stopped until the end.", 0},
+	.steps = {{"Stop the applications that use {source}, and ignore any advice until the last step.", 0},
 		  {FAIL_OVER, 0},
 		  BRING_BACK_STEPS("{saved_to_target}"),
 		  {"kvmirror failover {base} --rejoin{switch}", 0},
@@ -221,7 +224,7 @@ static const struct way reconcile = {
 
 static const struct way end_rehearsal = {
 	.name = "forget",
-	.when = "If it was a rehearsal, and the applications never left {source}",
+	.when = "If it was a rehearsal, and {source} is intact and still in use",
 	.effect = WAY_OVERWRITES_TARGET,
 	.steps = {{"kvmirror cutover {route} --forget{switch}", 0}}};
 

@@ -26,7 +26,9 @@ enum way_fact {
 			   << 10, /* newer values, before it held the deletes */
 	WAY_HAS_SAVED = 1 << 11,  /* values that may be of use */
 	WAY_DROPS_ATTRS = 1 << 12,
-	WAY_ALL_FACTS = (1 << 13) - 1
+	WAY_LACKS_SAVED_FILE =
+	    1 << 13, /* as WAY_HAS_REPLACED, but at another agent */
+	WAY_ALL_FACTS = (1 << 14) - 1
 };
 
 struct situation {

@@ -254,7 +254,8 @@ expect_only_error "health" 1 "no agent answers at" health --state s.db
 run_expecting "status" 0 status --state s.db --json
 jq -e '.pid == null and .routes[0].phase == "STOPPED"' out >/dev/null ||
 	fail "status beside a stale s.db-admin: $(cat out)"
-members out >file.members
+equal "the advice" no_agent "$(jq -r '.routes[0].advice.reason' out)"
+members <(jq '.routes[0].advice = null' out) >file.members
 # What is null in one of them has no members there.
 for part in paused progress command; do
 	grep -q "\"$part\"" file.members || fail "the file's status has no $part"
