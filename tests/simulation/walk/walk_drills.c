@@ -75,6 +75,18 @@ static void end_agent(struct node *n)
 	node_kill(n);
 }
 
+/* The fuse rightly holds the delete of a source's last key. */
+static bool has_other_keys(const struct drill *d)
+{
+	for (size_t key = 1; key < d->w->n_keys; key++) {
+		if (value_number(
+			tree_rev(d->w, d->tree, key, d->tree->primary)) != 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void pause_during_outage(const struct drill *d)
 {
 	struct walk *w = d->w;
@@ -86,7 +98,7 @@ static void pause_during_outage(const struct drill *d)
 	if (walk_one_in(w, 2)) {
 		node_kill(d->first);
 	}
-	apps_write(w, d->tree, 0, walk_one_in(w, 2));
+	apps_write(w, d->tree, 0, walk_one_in(w, 2) && has_other_keys(d));
 	walk_wait(w, walk_pick(w, 30000));
 	faults_heal(w);
 }

@@ -139,7 +139,7 @@ static void decisions(void **state KV_UNUSED)
 	expect_route("'hold': '7', 'held': 'went back', " HEALTH("needs_person", "went back")
 		", 'doubt': {'cause': 'rollback', 'deletes': 213}", "needs_you",
 		"app: needs you: the source has lost all mirrored keys\n" STORES
-		"  The target still has 213 keys.\n");
+		"  The target still has 213 keys, as of 00:09:59 UTC.\n");
 	expect_route(CUT("waiting") ", " HEALTH("needs_person", "failed over") ", "
 		"'advice': {'summary': 'e:2 is primary', "
 		"'ways': [{'text': 'If so', 'steps': [{'command': 'kvmirror x'}]}]}", "needs_you",

@@ -126,8 +126,8 @@ static void what_a_copy_has_done(void **state)
 	assert_int_equal(c.n, 1);
 	assert_int_equal(c.keys, N_KEYS);
 	assert_int_equal(c.put, N_KEYS - 1);
-	assert_int_equal(c.bytes, (N_KEYS - 1) * strlen("/k000"
-							"12345"));
+	assert_int_equal(c.bytes, (N_KEYS - 1) * strlen("12345"));
+	assert_int_equal(c.equal, 1);
 	assert_int_equal(c.deleted, 0);
 	assert_true(c.took_ms >= 1000);
 
