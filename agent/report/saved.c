@@ -170,6 +170,29 @@ static int load_verify(struct report_file *f, int64_t route,
 	return status;
 }
 
+/* The agent may drop the route's ledger at any time, as a switch does. Then the
+ * lists are empty, and the file is not damaged. */
+static int load_lists(struct report_file *f, const struct state_summary *r,
+		      struct state_list_counts *counts,
+		      struct verify_status *verify, struct kv_err *err)
+{
+	int status = state_count_lists(f->state, r->route, counts, err);
+	struct kv_err ignored = {0};
+	int64_t now = 0;
+
+	if (status == KV_OK) {
+		status = load_verify(f, r->route, verify, err);
+	}
+	if (status == KV_BROKEN &&
+	    state_route_find(f->state, r->name, &now, &ignored) == KV_OK &&
+	    now != r->route) {
+		*counts = (struct state_list_counts){0};
+		kv_err_clear(err);
+		return KV_OK;
+	}
+	return status;
+}
+
 /* When an agent cannot open the stores of a route, it saves the reason by the
  * route's name. The newer one of both states counts, except that a standby
  * has the leader's. */
@@ -264,10 +287,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 		now.live.phase[0] = now.live.held[0] = now.live.error[0] = '\0';
 	}
 	if (status == KV_OK && r->route != 0) {
-		status = state_count_lists(f->state, r->route, &counts, err);
-	}
-	if (status == KV_OK && r->route != 0) {
-		status = load_verify(f, r->route, &st->verify, err);
+		status = load_lists(f, r, &counts, &st->verify, err);
 	}
 	if (status == KV_OK) {
 		status = left_out_load(f->state, r->name, &st->left_out,

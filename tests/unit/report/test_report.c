@@ -231,6 +231,24 @@ static void test_file(void **state)
 	world_tear_down(&w);
 }
 
+/* A switch drops a ledger while `status` is reading the file. */
+static void test_dropped_meanwhile(void **state KV_UNUSED)
+{
+	struct report_file f;
+	struct world w;
+	json_t *route;
+
+	world_begin(&w);
+	OK(&w, report_file_open(&f, w.path, &w.err));
+	OK(&w, state_cut_discard(w.st, "other", "", "main", &w.err));
+	OK(&w, state_cut_sweep(w.st, &w.err));
+	OK(&w, report_saved(&f, &f.routes[0], false, &route, &w.err));
+	assert_string_equal(text(route, "name"), "main");
+	json_decref(route);
+	report_file_close(&f);
+	world_tear_down(&w);
+}
+
 /* An agent has the file open. What one before it has saved is not its phase. */
 static void test_running(void **state)
 {
@@ -261,9 +279,12 @@ static void test_running(void **state)
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
-	    cmocka_unit_test(test_lists),   cmocka_unit_test(test_wrong_cursor),
-	    cmocka_unit_test(test_key),	    cmocka_unit_test(test_file),
+	    cmocka_unit_test(test_lists),
+	    cmocka_unit_test(test_wrong_cursor),
+	    cmocka_unit_test(test_key),
+	    cmocka_unit_test(test_file),
 	    cmocka_unit_test(test_running),
+	    cmocka_unit_test(test_dropped_meanwhile),
 	};
 
 	json_use_kv_malloc();
