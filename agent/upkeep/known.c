@@ -284,16 +284,17 @@ static uint64_t run_of(const struct known *k)
 						     : 0;
 }
 
+/* The ledger changes while the watch reads it: keys are read again by name and
+ * copied, and a reverse route writes to the source. So a late index in a row is
+ * no sign of a restore. Finding those is the job of route_audit.c. */
 struct store_known *known_list(struct known *k, uint64_t after)
 {
-	k->list =
-	    (struct store_known){.complete = is_complete(k, after),
-				 .run = run_of(k),
-				 .n = k->u->env->lists.keys,
-				 /* The reverse route writes to the source. */
-				 .later = k->u->env->pair.reverse != NULL,
-				 .next = next_page,
-				 .omits = omits};
+	k->list = (struct store_known){.complete = is_complete(k, after),
+				       .run = run_of(k),
+				       .n = k->u->env->lists.keys,
+				       .later = true,
+				       .next = next_page,
+				       .omits = omits};
 	return &k->list;
 }
 
