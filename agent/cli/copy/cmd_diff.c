@@ -12,7 +12,7 @@
 #include "agent/cli/announce.h"
 #include "agent/cli/cli.h"
 #include "agent/cli/copy/diff_out.h"
-#include "agent/cli/copy/oneshot.h"
+#include "agent/cli/copy/diff_repair.h"
 #include "agent/cli/out.h"
 #include "agent/cli/progress.h"
 #include "agent/cli/state_path.h"
@@ -21,7 +21,6 @@
 #include "agent/cli/waiting.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/ha/journal_load.h"
-#include "agent/process/host.h"
 #include "agent/process/loop.h"
 #include "agent/read/diff.h"
 #include "agent/read/excluded_files.h"
@@ -381,152 +380,6 @@ static int compare(struct job *j)
 	return j->err.status;
 }
 
-/* ---- repair -------------------------------------------------------------- */
-
-struct repair {
-	struct oneshot shot;
-	struct announce announce;
-};
-
-static void changed_cb(struct agent_route *r, void *ctx)
-{
-	struct repair *repair = ctx;
-
-	oneshot_changed(&repair->shot, r);
-}
-
-static void plan_cb(struct agent_route *r, const struct route_plan *p,
-		    void *ctx)
-{
-	struct repair *repair = ctx;
-
-	(void)r;
-	oneshot_note_key(&repair->shot, p);
-}
-
-static void stopping_cb(void *ctx)
-{
-	struct repair *repair = ctx;
-
-	announce_stop(&repair->announce);
-}
-
-static int repair_report(struct repair *repair, const struct cli_args *args)
-{
-	const struct oneshot *shot = &repair->shot;
-	const struct route_status *st = &shot->last;
-	struct kv_err err = {0};
-	char keys[64];
-	int code;
-
-	if (!shot->done) {
-		return cli_complain(CLI_FAILED,
-				    "diff: the repair was interrupted by a "
-				    "signal; run the same command to continue");
-	}
-	if (oneshot_failed(shot, &err) || agent_state_lost(shot->agent, &err)) {
-		(void)kv_wrap(&err, "diff: repair");
-		cli_advise(&err);
-		return cli_error(&err);
-	}
-	announce_result(&repair->announce, st);
-	oneshot_warn(shot, "diff: repair");
-	code = oneshot_report(shot, args, "diff: repair");
-	if (st->held != NULL || st->phase == ROUTE_HELD) {
-		return cli_complain(CLI_DIFFERENT, "diff: repair: held: %s",
-				    st->held == NULL ? "reason unknown"
-						     : st->held);
-	}
-	LOG_INFO("repaired", LOG_U("written", st->written),
-		 LOG_U("index", st->end_index));
-	if (st->quarantine > 0) {
-		return cli_complain(
-		    CLI_DIFFERENT, "diff: repair: %s could not be copied",
-		    summary_count(keys, sizeof keys, st->quarantine, "key",
-				  "keys"));
-	}
-	return code;
-}
-
-/* Is there a state file? Without one, a key that the source lacks may belong to
- * somebody else, and a repair deletes nothing. */
-static bool has_state(const struct job *j)
-{
-	return j->state_path != NULL && access(j->state_path, F_OK) == 0;
-}
-
-/* Tries to open the state file for --repair, so that an error shows before both
- * stores are compared. */
-static int check_repair(struct job *j)
-{
-	struct state *state = NULL;
-	int status;
-
-	if (!j->args->repair || !has_state(j)) {
-		return KV_OK;
-	}
-	status = state_open(j->state_path, 0, &state, &j->err);
-	if (status != KV_OK) {
-		return kv_wrap(&j->err, "diff: cannot repair");
-	}
-	state_close(state);
-	return KV_OK;
-}
-
-static int repair(struct job *j)
-{
-	struct repair repair = {
-	    .shot = {.timeout_ms = j->args->timeout_ms,
-		     .is_stateless = j->args->is_stateless}};
-	char *saves_beside = state_path_of_restores();
-	unsigned spills = j->args->is_stateless ? STATE_SPILLS : 0;
-	struct agent_params p = {
-	    .hooks = &cutover_hooks,
-	    .registry = j->cli->registry,
-	    .state_path = j->state_path,
-	    .state_flags = has_state(j) ? 0 : STATE_MEMORY | spills,
-	    .saves_beside = saves_beside,
-	    .repair = true,
-	    .keep_others = j->args->conf == NULL,
-	    .timeout_ms = j->args->timeout_ms,
-	    .changed = changed_cb,
-	    .plan = plan_cb,
-	    .stopping = stopping_cb,
-	    .ctx = &repair,
-	};
-	struct host host = {0};
-	struct agent_route *r;
-	int code;
-
-	if (!has_state(j) && j->conf->ha_ttl_ms == 0 && !j->args->restores) {
-		j->conf->delete_policy = CONF_DELETE_NEVER;
-	}
-	kv_err_clear(&j->err);
-	if (host_open(&host, &p, &j->err) != KV_OK) {
-		kv_free(saves_beside);
-		(void)kv_wrap(&j->err, "diff: cannot repair");
-		return cli_error(&j->err);
-	}
-	repair.shot.agent = host.agent;
-	if (agent_add(repair.shot.agent, j->conf, &r, &j->err) != KV_OK) {
-		code = cli_error(&j->err);
-	} else {
-		oneshot_mute_log(&repair.shot);
-		announce_start(&repair.announce, repair.shot.agent,
-			       ANNOUNCE_PASS, j->state_path,
-			       announce_replaces_log(j->args, NULL));
-		agent_start(r);
-		host_run(&host);
-		code = repair_report(&repair, j->args);
-		oneshot_report_replaced(&repair.shot, "diff: repair");
-		announce_restore_log(&repair.announce);
-	}
-	host_close(&host);
-	oneshot_free(&repair.shot);
-	kv_free(saves_beside);
-	return code;
-}
-
 /* ---- the command --------------------------------------------------------- */
 
 /* Says what of the source was not compared. Returns the exit code for it. */
@@ -561,7 +414,7 @@ static bool state_shows_keys(const struct job *j)
 	struct kv_err err = {0};
 	bool has_keys = false;
 
-	if (!has_state(j) ||
+	if (j->state_path == NULL ||
 	    state_open(j->state_path, STATE_READ, &state, &err) != KV_OK) {
 		return false;
 	}
@@ -615,8 +468,16 @@ static int run_job(struct job *j)
 	if (!j->different || !out_ok(j->out)) {
 		return code;
 	}
-	differs = j->args->repair ? repair(j) : CLI_DIFFERENT;
+	differs = j->args->repair
+		      ? diff_repair(j->cli, j->args, j->conf, j->state_path)
+		      : CLI_DIFFERENT;
 	return KV_MAX(code, differs);
+}
+
+static int check_repair(struct job *j)
+{
+	return j->args->repair ? diff_check_repair(j->state_path, &j->err)
+			       : KV_OK;
 }
 
 static int run_pair(struct job *j)
