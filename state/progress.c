@@ -22,11 +22,14 @@
 #define HOLD_MAP(X)    \
 	X(known)       \
 	X(reconciling) \
-	X(keys) X(replaced) X(cause) X(needs_count) X(needs_percent)
+	X(keys) X(replaced) X(cause) X(needs_count) X(needs_percent) X(began_ms)
 #define HOLD_NUMBERS (sizeof(struct state_hold) / sizeof(uint64_t))
 /* Likewise, those of struct state_replaced, as replaced_NAME. */
 #define REPLACED_MAP(X) \
-	X(values) X(file_ms) X(file_values) X(rollback_ms) X(earlier_history)
+	X(values)       \
+	X(file_ms)      \
+	X(file_values)  \
+	X(rollback_ms) X(earlier_history) X(loss_from_ms) X(loss_to_ms)
 #define REPLACED_NUMBERS (sizeof(struct state_replaced) / sizeof(uint64_t))
 /* Likewise, those of struct state_doubt, as doubt_NAME. */
 #define DOUBT_MAP(X)        \

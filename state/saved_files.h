@@ -36,6 +36,14 @@ static inline bool saved_file_is_routine(uint64_t time_ms)
 	return time_ms == saved_file_day(time_ms);
 }
 
+/* While deletes are held: has the route replaced values that the source had
+ * lost, as it does under `rollback: follow`, or when a missing key returns? */
+static inline bool hold_has_saved_files(const struct state_checkpoint *cp)
+{
+	return cp->hold.began_ms != 0 &&
+	       cp->hold.began_ms == cp->replaced.loss_from_ms;
+}
+
 struct saved_file {
 	const char *path;
 	const char *route;   /* see saved_file_route */

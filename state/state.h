@@ -190,6 +190,7 @@ struct state_hold {
 	/* The smallest `max_delete` that ends the hold, in either unit. */
 	uint64_t needs_count;
 	uint64_t needs_percent;
+	uint64_t began_ms; /* when keys were first found missing, wall clock */
 };
 
 /* The values that a route has saved before it replaced them (saved_files.h).
@@ -202,6 +203,10 @@ struct state_replaced {
 	uint64_t rollback_ms;
 	/* The ledger may have rows of an earlier history of the source. */
 	uint64_t earlier_history;
+	/* The files that were begun between these times have what the source
+	 * lost when it last went back, or its deletes were held. The first is
+	 * the `began_ms` of that hold. */
+	uint64_t loss_from_ms, loss_to_ms;
 };
 
 /* Why a route is in doubt. The numbers are saved. */

@@ -174,7 +174,7 @@ struct tally {
 };
 
 /* The counters of a checkpoint, its hold and more as one text. */
-#define COUNTERS_MAX 2560
+#define COUNTERS_MAX 2816
 void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX]);
 void counters_parse(const char *text, struct state_checkpoint *cp);
 

@@ -4,14 +4,11 @@
 #include "agent/cutover/cutover_advice.h"
 #include "agent/process/agent_int.h"
 #include "agent/report/refill.h"
+#include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
+#include "agent/write/command_text.h"
 #include "conf/suggest.h"
-
-/* How far apart a rollback's saves and its hold can be. */
-#define SAME_ROLLBACK_MS ((uint64_t)24 * 3600 * 1000)
-/* Single saves share a file for so long. */
-#define SHARED_FILE_MS ((uint64_t)3600 * 1000)
 
 /* ---- the object ---- */
 
@@ -31,7 +28,38 @@ static json_t *step_json(const struct way_step *step, const struct situation *s)
 	return object;
 }
 
-static json_t *way_json(const struct way *way, const struct situation *s)
+/* Saved files whose values a way out brings back. */
+struct lost_values {
+	json_t *files; /* see report_files_of_loss() */
+	struct bring_back stores;
+};
+
+static void add_step(json_t *steps, const struct way_step *step,
+		     struct situation s, const struct lost_values *lost)
+{
+	if (!way_step_is_for_each_file(step)) {
+		json_array_append_new(steps, step_json(step, &s));
+		return;
+	}
+	PRE(lost != NULL);
+	for (size_t i = 0; i < json_array_size(lost->files); i++) {
+		const char *path =
+		    json_text_of(json_array_get(lost->files, i), "file");
+		char *to_source = bring_back_command(
+		    &lost->stores, BRING_BACK_TO_SOURCE, path);
+		char *to_target = bring_back_command(
+		    &lost->stores, BRING_BACK_TO_TARGET, path);
+
+		s.saved_to_source = to_source + strlen("kvmirror ");
+		s.saved_to_target = to_target + strlen("kvmirror ");
+		json_array_append_new(steps, step_json(step, &s));
+		kv_free(to_source);
+		kv_free(to_target);
+	}
+}
+
+static json_t *way_json(const struct way *way, const struct situation *s,
+			const struct lost_values *lost)
 {
 	static const char *const sides[] = {[WAY_KEEPS_BOTH] = NULL,
 					    [WAY_OVERWRITES_SOURCE] = "source",
@@ -44,15 +72,15 @@ static json_t *way_json(const struct way *way, const struct situation *s)
 	steps = json_add_array(object, "steps");
 	for (size_t i = 0; i < WAY_STEPS_MAX; i++) {
 		if (way_step_applies(&way->steps[i], s)) {
-			json_array_append_new(steps,
-					      step_json(&way->steps[i], s));
+			add_step(steps, &way->steps[i], *s, lost);
 		}
 	}
 	return object;
 }
 
-static json_t *advice_json(struct situation s, const char *source_uri,
-			   const char *target_uri)
+/* `lost` is needed only with WAY_HAS_REPLACED. */
+static json_t *advice_json(struct situation s, const struct lost_values *lost,
+			   const char *source_uri, const char *target_uri)
 {
 	char *source = store_label(source_uri, target_uri);
 	char *target = store_label(target_uri, source_uri);
@@ -69,7 +97,7 @@ static json_t *advice_json(struct situation s, const char *source_uri,
 	add_new_text(object, "summary", way_expand(wait_summary(s.reason), &s));
 	list = json_add_array(object, "ways");
 	for (size_t i = 0; i < n; i++) {
-		json_array_append_new(list, way_json(ways[i], &s));
+		json_array_append_new(list, way_json(ways[i], &s, lost));
 	}
 	kv_free(source);
 	kv_free(target);
@@ -81,7 +109,7 @@ static void set_advice(json_t *route, const struct situation *s)
 	json_t *advice = json_null();
 
 	if (s->reason != WAIT_NONE) {
-		advice = advice_json(*s, json_text_of(route, "source"),
+		advice = advice_json(*s, NULL, json_text_of(route, "source"),
 				     json_text_of(route, "target"));
 	}
 	(void)json_object_set_new(route, "advice", advice);
@@ -103,34 +131,22 @@ static bool part_is(const json_t *route, const char *part, const char *name,
 		      value) == 0;
 }
 
-/* Under `rollback: follow`, the route replaces the target's newer values at
- * once, and holds only the deletes. A way out that keeps the data needs those
- * too. */
-static void note_replaced(struct situation *s, const json_t *route)
+/* While deletes are held, the route copies all other changes, even if they
+ * replace the only copy of a value. A way out that keeps the data needs those
+ * values too. Returns their files, or NULL. */
+static json_t *note_replaced(struct situation *s, const json_t *route)
 {
-	const json_t *replaced = json_object_get(route, "replaced");
-	const json_t *file =
-	    json_array_get(json_object_get(replaced, "bring_back"), 0);
-	uint64_t held_ms =
-	    json_number_of(json_object_get(route, "health"), "since_ms");
-	bool has_replaced =
-	    json_is_true(json_object_get(route, "held_after_rollback")) &&
-	    json_number_of(replaced, "rollback_ms") + SAME_ROLLBACK_MS >
-		held_ms;
+	bool has_ha = json_is_object(json_object_get(route, "ha"));
+	json_t *files;
 
-	if (has_replaced &&
-	    !json_is_true(json_object_get(file, "of_rollback"))) {
-		s->facts |= WAY_LACKS_SAVED_FILE;
-	} else if (has_replaced) {
-		s->facts |= WAY_HAS_REPLACED;
-		s->saved_to_source =
-		    json_text_of(file, "command") + strlen("kvmirror ");
-		s->saved_to_target =
-		    json_text_of(file, "restore") + strlen("kvmirror ");
-	} else if (json_number_of(replaced, "file_ms") + SHARED_FILE_MS >
-		   held_ms) {
-		s->facts |= WAY_HAS_SAVED;
+	if (s->reason != WAIT_DELETES_HELD ||
+	    !json_is_true(json_object_get(route, "hold_has_saved"))) {
+		return NULL;
 	}
+	files = report_files_of_loss(json_object_get(route, "replaced"));
+	note(s, WAY_HAS_REPLACED, json_array_size(files) > 0);
+	note(s, WAY_SAVED_ELSEWHERE, json_array_size(files) == 0 && has_ha);
+	return files;
 }
 
 /* What the status itself shows. The result borrows from it. */
@@ -145,9 +161,7 @@ static struct situation situation_of(const json_t *route)
 	if (part_is(route, "command", "name", "rejoin")) {
 		s.reason = WAIT_NONE; /* a way has been chosen */
 	}
-	if (s.reason == WAIT_DELETES_HELD) {
-		note_replaced(&s, route);
-	}
+
 	note(&s, WAY_FOLLOWS, true);
 	note(&s, WAY_HAS_HOLD_ID, s.hold[0] != '\0');
 	note(&s, WAY_IS_PAUSED,
@@ -209,8 +223,11 @@ static bool has_source_rejoined(const struct agent_route *r,
 }
 
 /* Adds what only the process that runs the route knows. */
-static json_t *advice_of_route(struct situation s, const struct agent_route *r)
+static json_t *advice_of_route(struct situation s, const json_t *route,
+			       const struct agent_route *r)
 {
+	struct lost_values lost = {.files = note_replaced(&s, route),
+				   .stores = bring_back_of(&r->conf)};
 	bool has_znodes =
 	    r->source != NULL && store_has_counters(r->source, r->source);
 	char *refill = refill_arguments(&r->conf, has_znodes), *unowned = NULL;
@@ -223,10 +240,6 @@ static json_t *advice_of_route(struct situation s, const struct agent_route *r)
 	}
 	if (s.reason == WAIT_SOURCE_WENT_BACK && has_source_rejoined(r, &st)) {
 		s.reason = WAIT_SOURCE_REJOINED;
-	}
-	if ((s.facts & (WAY_HAS_REPLACED | WAY_LACKS_SAVED_FILE)) == 0) {
-		note(&s, WAY_HAS_SAVED,
-		     st.held_after_rollback && st.replaced.rollback_ms != 0);
 	}
 	s.base = agent_base_name(r->agent, r->conf.name);
 	s.refill = refill;
@@ -243,8 +256,12 @@ static json_t *advice_of_route(struct situation s, const struct agent_route *r)
 	note(&s, WAY_DROPS_ATTRS,
 	     st.dropped.n > 0 ||
 		 (has_znodes && !store_carries_attrs(r->source)));
-	advice = advice_json(s, agent_uri(r, AGENT_SOURCE),
+	note(&s, WAY_INHERITS_ACLS,
+	     (s.facts & WAY_DROPS_ATTRS) != 0 &&
+		 command_needs_inherited_acls(r->conf.source));
+	advice = advice_json(s, &lost, agent_uri(r, AGENT_SOURCE),
 			     agent_uri(r, AGENT_TARGET));
+	json_decref(lost.files);
 	kv_free(refill);
 	kv_free(unowned);
 	return advice;
@@ -256,17 +273,22 @@ void advice_from_agent(json_t *route, const struct agent_route *r)
 
 	(void)json_object_set_new(
 	    route, "advice",
-	    s.reason == WAIT_NONE ? json_null() : advice_of_route(s, r));
+	    s.reason == WAIT_NONE ? json_null() : advice_of_route(s, route, r));
 }
 
 json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason)
 {
+	struct report_process process = {.state = agent_saves_beside(r->agent)};
 	struct situation s = {.reason = reason, .route = r->conf.name};
+	json_t *route, *advice;
 
 	if (reason != WAIT_DELETES_HELD && reason != WAIT_SOURCE_WENT_BACK) {
 		return NULL; /* the other ways need an agent */
 	}
-	return advice_of_route(s, r);
+	route = report_route(r->agent, r, &process);
+	advice = advice_of_route(s, route, r);
+	json_decref(route);
+	return advice;
 }
 
 void advice_from_file(json_t *route, const struct report_file *f)
@@ -301,7 +323,7 @@ json_t *advice_after_failover(struct agent *a, const struct cutover_status *st)
 	    st->end != CUTOVER_DONE) {
 		return json_null();
 	}
-	return advice_json(s, agent_uri(r, AGENT_SOURCE),
+	return advice_json(s, NULL, agent_uri(r, AGENT_SOURCE),
 			   agent_uri(r, AGENT_TARGET));
 }
 

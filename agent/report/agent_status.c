@@ -57,7 +57,11 @@ static void add_own_files(json_t *route, struct report_status *s)
 	    .values = json_number_of(all, "values"),
 	    .file_ms = json_number_of(all, "file_ms"),
 	    .file_values = json_number_of(all, "file_values"),
-	    .rollback_ms = json_number_of(all, "rollback_ms")};
+	    .rollback_ms = json_number_of(all, "rollback_ms"),
+	    .loss_from_ms = json_number_of(all, "loss_from_ms"),
+	    .loss_to_ms = json_number_of(all, "loss_to_ms")};
+	s->route.hold_has_saved =
+	    json_is_true(json_object_get(route, "hold_has_saved"));
 	status_json_replaced(route, s);
 }
 

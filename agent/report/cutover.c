@@ -224,6 +224,8 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 		json_add_bool(object, "state_known", st->facts.known);
 		json_add_bool(object, "source_went_back",
 			      st->facts.source_went_back);
+		json_add_bool(object, "hold_has_saved",
+			      st->facts.hold_has_saved);
 		add_known(object, "complete_index", st->facts.index);
 		add_known(object, "complete_ms", st->facts.ms);
 		add_keys(object, "held", &st->facts.held);

@@ -47,11 +47,12 @@ static void add_uri(char **line, const char *uri, const char *suffix)
 
 char *refill_arguments(const struct conf_route *conf, bool source_has_counters)
 {
-	char *line = NULL;
+	char *line = NULL, *source = command_uri_to_write(conf->source);
 
 	add_uri(&line, conf->target,
 		refill_is_from_backup(conf) ? "&at=0s" : "");
-	add_uri(&line, conf->source, "");
+	add_word(&line, source);
+	kv_free(source);
 	add_option(&line, "--delete", "never");
 	/* The ledger of an earlier refill would make this one skip keys. */
 	add_word(&line, "--stateless");

@@ -5,9 +5,7 @@
 
 #include "state/saved_files.h"
 
-/* A file that was begun this long before a rollback's last save is not its. */
-#define ROLLBACK_LASTS_MS ((uint64_t)3600 * 1000)
-/* For so long, later files do not hide that of a rollback. */
+/* For so long, later files do not hide those of a rollback. */
 #define ROLLBACK_SHOWN_MS ((uint64_t)24 * 3600 * 1000)
 
 /* The route's files on this machine. Each is known by the time in its name. */
@@ -15,26 +13,30 @@ struct files {
 	const struct report_replaced *r;
 	uint64_t *times; /* the oldest first */
 	size_t n;
-	uint64_t rollback; /* the file of a recent rollback, or 0 */
 	enum bring_back_way way;
 };
 
-static uint64_t find_rollback(const struct files *f)
+static bool has_recent_loss(const struct files *f)
 {
-	uint64_t saved_ms = f->r->known->rollback_ms;
-	uint64_t found = 0;
+	uint64_t rollback_ms = f->r->known->rollback_ms;
 
-	if (saved_ms < f->r->pass_ms ||
-	    saved_ms + ROLLBACK_SHOWN_MS < f->times[f->n - 1]) {
-		return 0;
+	if (f->r->hold_has_saved) {
+		return true;
 	}
-	for (size_t i = 0; i < f->n && f->times[i] <= saved_ms; i++) {
-		if (!saved_file_is_routine(f->times[i]) &&
-		    saved_ms - f->times[i] < ROLLBACK_LASTS_MS) {
-			found = f->times[i];
-		}
+	return rollback_ms >= f->r->pass_ms &&
+	       rollback_ms + ROLLBACK_SHOWN_MS >= f->times[f->n - 1];
+}
+
+static bool is_of_loss(const struct files *f, uint64_t time_ms)
+{
+	const struct state_replaced *known = f->r->known;
+
+	if (!has_recent_loss(f) || saved_file_is_routine(time_ms)) {
+		return false;
 	}
-	return found;
+	/* An older version did not record when its hold began. */
+	return known->loss_from_ms != 0 &&
+	       IN(known->loss_from_ms, time_ms, known->loss_to_ms);
 }
 
 static uint64_t find_last(const struct files *f)
@@ -75,20 +77,24 @@ static json_t *describe(const struct files *f, uint64_t time_ms)
 	json_add_text(object, "file", path);
 	json_add_text(object, "restore", restore);
 	json_add_text(object, "command", command);
-	json_add_bool(object, "of_rollback", time_ms == f->rollback);
+	json_add_bool(object, "of_loss", is_of_loss(f, time_ms));
 	kv_free(path);
 	kv_free(command);
 	kv_free(restore);
 	return object;
 }
 
-/* Is an earlier file shown too, after files with `shown` values? */
-static bool is_wanted(const struct files *f, uint64_t time_ms, uint64_t shown)
+/* Is the file shown, after newer ones with `shown` values? */
+static bool is_wanted(const struct files *f, uint64_t time_ms, uint64_t last,
+		      uint64_t shown)
 {
 	uint64_t since_ms = f->r->pass_ms;
 
+	if (time_ms == last) {
+		return true;
+	}
 	if (since_ms == 0) {
-		return time_ms == f->rollback;
+		return is_of_loss(f, time_ms);
 	}
 	if (saved_file_is_routine(time_ms)) {
 		since_ms = saved_file_day(since_ms);
@@ -100,18 +106,20 @@ static bool is_wanted(const struct files *f, uint64_t time_ms, uint64_t shown)
 static void add_files(json_t *object, const struct files *f)
 {
 	json_t *list = json_object_get(object, "bring_back");
-	uint64_t last = find_last(f);
-	json_t *file = describe(f, last);
-	uint64_t shown = json_number_of(file, "file_values");
+	uint64_t last = find_last(f), shown = 0;
 
-	(void)json_object_update_existing(object, file);
-	(void)json_array_append_new(list, file);
 	for (size_t i = f->n; i-- > 0;) {
-		if (f->times[i] < last && is_wanted(f, f->times[i], shown)) {
-			file = describe(f, f->times[i]);
-			shown += json_number_of(file, "file_values");
-			(void)json_array_insert_new(list, 0, file);
+		json_t *file;
+
+		if (!is_wanted(f, f->times[i], last, shown)) {
+			continue;
 		}
+		file = describe(f, f->times[i]);
+		shown += json_number_of(file, "file_values");
+		if (f->times[i] == last) {
+			(void)json_object_update_existing(object, file);
+		}
+		(void)json_array_insert_new(list, 0, file);
 	}
 }
 
@@ -119,40 +127,76 @@ static void add_way(json_t *object, struct files *f)
 {
 	struct bring_back stores = f->r->stores;
 
-	stores.source_went_back = f->rollback != 0;
+	stores.source_went_back = has_recent_loss(f);
 	f->way = bring_back_way(&stores);
 	json_add_text(object, "overwrites", bring_back_overwrites(f->way));
 	json_add_bool(object, "needs_pause",
 		      f->way == BRING_BACK_TO_PAUSED_TARGET);
 }
 
+/* A failover drops the route's checkpoint, but not its files. */
+static uint64_t count_after_failover(const struct files *f)
+{
+	uint64_t values;
+	char *path;
+
+	if (f->n == 0) {
+		return 0;
+	}
+	path = saved_file_path(f->r->state, f->r->route, f->times[f->n - 1]);
+	values = saved_file_count(path);
+	kv_free(path);
+	return values;
+}
+
 json_t *report_replaced(const struct report_replaced *r)
 {
 	struct files f = {.r = r};
+	uint64_t values = r->values;
 	json_t *object;
 
-	if (r->values == 0) {
-		return json_null();
-	}
-	if (r->state != NULL) {
+	if (r->state != NULL && (values > 0 || r->has_failed_over)) {
 		f.times = saved_files_of_route(r->state, r->route, &f.n);
 	}
+	if (values == 0) {
+		values = count_after_failover(&f);
+	}
+	if (values == 0) {
+		kv_free(f.times);
+		return json_null();
+	}
 	object = json_object();
-	json_add_uint(object, "values", r->values);
+	json_add_uint(object, "values", values);
 	json_add_uint(object, "file_ms", r->known->file_ms);
 	json_add_uint(object, "file_values", r->known->file_values);
 	json_add_text(object, "file", NULL);
 	json_add_text(object, "restore", NULL);
 	json_add_uint(object, "rollback_ms", r->known->rollback_ms);
+	json_add_uint(object, "loss_from_ms", r->known->loss_from_ms);
+	json_add_uint(object, "loss_to_ms", r->known->loss_to_ms);
 	json_add_uint(object, "files", f.n);
 	json_add_text(object, "overwrites", NULL);
 	json_add_bool(object, "needs_pause", false);
 	(void)json_add_array(object, "bring_back");
 	if (f.n > 0 && r->stores.source != NULL && r->stores.target != NULL) {
-		f.rollback = find_rollback(&f);
+
 		add_way(object, &f);
 		add_files(object, &f);
 	}
 	kv_free(f.times);
 	return object;
+}
+
+json_t *report_files_of_loss(const json_t *replaced)
+{
+	json_t *found = json_array(), *file;
+	size_t i;
+
+	json_array_foreach(json_object_get(replaced, "bring_back"), i, file)
+	{
+		if (json_is_true(json_object_get(file, "of_loss"))) {
+			(void)json_array_insert(found, 0, file);
+		}
+	}
+	return found;
 }

@@ -13,6 +13,8 @@ struct report_replaced {
 	const char *state; /* what the files are named after, or NULL */
 	const char *route;
 	struct bring_back stores; /* its URIs are NULL if they are not known */
+	bool hold_has_saved;	  /* see hold_has_saved_files() */
+	bool has_failed_over;	  /* and the old store has yet to rejoin */
 	bool has_ha; /* `known` may describe another agent's file */
 	/* For the result of a single pass: when it began. Otherwise 0. */
 	uint64_t pass_ms;
@@ -21,5 +23,10 @@ struct report_replaced {
 /* The member `replaced`: the count, and the files on this machine with the
  * commands that bring them back. null: no value was saved. */
 json_t *report_replaced(const struct report_replaced *r) KV_MUSTCHECK;
+
+/* The entries of its `bring_back` that have what the source has lost, as a new
+ * array. The oldest comes last, because it has the values from before the loss.
+ * A later one may have defaults that applications wrote afterwards. */
+json_t *report_files_of_loss(const json_t *replaced) KV_MUSTCHECK;
 
 #endif /* KV_REPORT_REPLACED_H */

@@ -8,6 +8,7 @@
 #include "agent/route/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/upkeep/left_out.h"
+#include "state/saved_files.h"
 
 /* The route's last switch; all zeros: it has had none. */
 static const struct state_cut *cut_of(const struct report_file *f,
@@ -128,8 +129,8 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->held_keys = r->held;
 	st->held = r->live.held[0] == '\0' ? NULL : r->live.held;
 	st->held_for = held_for(r);
-	st->held_after_rollback =
-	    r->held > 0 && r->checkpoint.hold.replaced != 0;
+	st->hold_has_saved =
+	    r->held > 0 && hold_has_saved_files(&r->checkpoint);
 	st->hold = r->hold;
 	st->seeded = r->checkpoint.complete;
 	st->intents = r->intents;
@@ -262,6 +263,12 @@ static struct bring_back stores_of(const struct report_file *f,
 	    .is_once = s->done && strcmp(name, "sync") == 0};
 }
 
+static bool has_team(const struct report_file *f)
+{
+	return f->conf != NULL && f->conf->n_routes > 0 &&
+	       f->conf->routes[0].ha_ttl_ms != 0;
+}
+
 int report_saved(struct report_file *f, const struct state_summary *r,
 		 bool removed, json_t **out, struct kv_err *err)
 {
@@ -323,6 +330,12 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 				  f->opened_ms);
 	} else {
 		st->health = report_health(&s, f->opened_ms);
+		if (st->stopped && has_team(f) && cut->cut_ms == 0) {
+			(void)snprintf(st->health.reason,
+				       sizeof st->health.reason,
+				       "no agent is running on this host; "
+				       "another one may lead the route");
+		}
 	}
 	*out = status_json(&s);
 	advice_from_file(*out, f);

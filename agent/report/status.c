@@ -265,8 +265,10 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 				    .state = s->state,
 				    .route = s->route.name,
 				    .stores = s->stores,
+				    .hold_has_saved = s->route.hold_has_saved,
 				    .has_ha = s->ha.role != AGENT_ALONE};
 
+	r.has_failed_over = s->route.awaits_rejoin;
 	r.stores.target_is_primary =
 	    s->primary != NULL && s->primary->side == MARK_TARGET;
 	(void)json_object_set_new(object, "replaced", report_replaced(&r));
@@ -373,7 +375,7 @@ json_t *status_json(const struct report_status *s)
 	add_positions(object, r);
 	add_counts(object, r);
 	json_add_text(object, "held", r->held);
-	json_add_bool(object, "held_after_rollback", r->held_after_rollback);
+	json_add_bool(object, "hold_has_saved", r->hold_has_saved);
 	json_add_bool(object, "holds_rollback",
 		      s->limits != NULL &&
 			  s->limits->rollback == CONF_ROLLBACK_HOLD);

@@ -3,6 +3,7 @@
 
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
+#include "state/saved_files.h"
 #include "store/base/log.h"
 
 const char *route_phase_name(enum route_phase phase)
@@ -215,8 +216,8 @@ void route_status(const struct route *r, struct route_status *out)
 	out->source_index = KV_MAX(r->lag.source_index, out->seen);
 	out->lag_ms = lag_ms(&r->lag);
 	out->held_for = r->held.why;
-	out->held_after_rollback =
-	    r->env.lists.held > 0 && r->env.pos.cp.hold.replaced != 0;
+	out->hold_has_saved =
+	    r->env.lists.held > 0 && hold_has_saved_files(&r->env.pos.cp);
 	out->unowned = r->scan.unowned[0] != '\0' ? r->scan.unowned : NULL;
 	out->held = r->held.why != WAIT_NONE ? r->held.reason : NULL;
 	add_commands(r, out);

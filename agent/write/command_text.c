@@ -35,3 +35,42 @@ char *command_uri(const char *text)
 	free(cwd);
 	return whole != NULL ? whole : kv_strdup(text);
 }
+
+static bool has_option(const struct uri *u, const char *name)
+{
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, name) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static bool has_zookeeper_login(const struct uri *u)
+{
+	if (strcmp(u->scheme, "zks") == 0 && has_option(u, "cert")) {
+		return true;
+	}
+	return has_option(u, "digest") || has_option(u, "sasl");
+}
+
+bool command_needs_inherited_acls(const char *uri)
+{
+	struct uri *u = NULL;
+	bool needs;
+
+	if (uri_parse(uri, &u, NULL) != KV_OK) {
+		return false;
+	}
+	needs = has_zookeeper_login(u) && !has_option(u, "inherit_acls");
+	uri_free(u);
+	return needs;
+}
+
+char *command_uri_to_write(const char *text)
+{
+	if (command_needs_inherited_acls(text)) {
+		return kv_asprintf("%s&inherit_acls=yes", text);
+	}
+	return command_uri(text);
+}

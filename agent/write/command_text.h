@@ -1,5 +1,5 @@
-/* command_text.h: the arguments of a command that a person can paste. Both
- * functions return a new string. */
+/* command_text.h: the arguments of a command that a person can paste. Strings
+ * that are returned are new. */
 #ifndef KV_COMMAND_TEXT_H
 #define KV_COMMAND_TEXT_H
 
@@ -9,5 +9,11 @@
 char *command_word(const char *text) KV_MUSTCHECK;
 /* The URI with an absolute path, so that it works in any directory. */
 char *command_uri(const char *text) KV_MUSTCHECK;
+
+/* Does the URI log in to ZooKeeper, and leave open which ACL a new znode gets?
+ * Values that are put back there must not become readable by everybody. */
+bool command_needs_inherited_acls(const char *uri);
+/* command_uri() for a store that gets values back. */
+char *command_uri_to_write(const char *text) KV_MUSTCHECK;
 
 #endif /* KV_COMMAND_TEXT_H */

@@ -43,8 +43,9 @@ static void begin_hold(struct route_env *env)
 	struct state_hold *hold = &env->pos.cp.hold;
 
 	if (env->lists.held == 0 && !hold->reconciling) {
-		*hold =
-		    (struct state_hold){.keys = env->lists.keys, .known = 1};
+		*hold = (struct state_hold){.keys = env->lists.keys,
+					    .known = 1,
+					    .began_ms = sched_wall(env->sched)};
 	}
 }
 

@@ -2,6 +2,7 @@
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
+#include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
@@ -14,12 +15,21 @@ static bool has_agent(const json_t *route)
 	return !is_phase(route, "STOPPED") && !is_phase(route, "UNCONFIGURED");
 }
 
+static uint64_t count_values(const json_t *files)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		n += number(json_array_get(files, i), "file_values");
+	}
+	return n;
+}
+
 uint64_t status_saved_values(const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
 	const json_t *files = json_object_get(replaced, "bring_back");
 	bool has_more = number(replaced, "files") > json_array_size(files);
-	uint64_t n = 0;
 
 	if (text(replaced, "file") == NULL) {
 		return 0;
@@ -30,10 +40,7 @@ uint64_t status_saved_values(const json_t *route)
 	if (has_more && !json_is_object(json_object_get(route, "ha"))) {
 		return number(replaced, "values");
 	}
-	for (size_t i = 0; i < json_array_size(files); i++) {
-		n += number(json_array_get(files, i), "file_values");
-	}
-	return n;
+	return count_values(files);
 }
 
 static void print_file(struct out *o, const json_t *route, const json_t *file)
@@ -120,8 +127,16 @@ void status_print_replaced(struct out *o, const json_t *route)
 	print_elsewhere(o, route);
 }
 
+static void print_each(struct out *o, const json_t *files, const char *options)
+{
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		out_text(o, "      %s%s\n",
+			 word(json_array_get(files, i), "command"), options);
+	}
+}
+
 static void print_way_back(struct out *o, const json_t *route,
-			   const json_t *file)
+			   const json_t *files)
 {
 	char *source =
 	    store_label(word(route, "source"), word(route, "target"));
@@ -129,14 +144,13 @@ static void print_way_back(struct out *o, const json_t *route,
 
 	out_text(o, "  If %s lost data, bring back the %s (overwrites %s):\n",
 		 source,
-		 summary_count(values, sizeof values,
-			       number(file, "file_values"), "replaced value",
-			       "replaced values"),
+		 summary_count(values, sizeof values, count_values(files),
+			       "replaced value", "replaced values"),
 		 source);
-	out_text(o, "      %s --dry-run\n", word(file, "command"));
+	print_each(o, files, " --dry-run");
 	out_text(o, "      # Add --exclude for keys that applications have "
 		    "changed since.\n");
-	out_text(o, "      %s\n", word(file, "command"));
+	print_each(o, files, "");
 	out_text(o,
 		 "  This is shown for an hour, even if the values are back.\n");
 	kv_free(source);
@@ -145,9 +159,8 @@ static void print_way_back(struct out *o, const json_t *route,
 void status_print_rollback(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
-	const json_t *file =
-	    json_array_get(json_object_get(replaced, "bring_back"), 0);
 	uint64_t ms = number(replaced, "rollback_ms");
+	json_t *files;
 
 	if (ms == 0 || number(route, "updated_ms") >= ms + RECENT_MS) {
 		return;
@@ -155,13 +168,16 @@ void status_print_rollback(struct out *o, const json_t *route)
 	if (is_true(route, "holds_rollback")) {
 		return; /* a person has chosen to discard these values */
 	}
-	if (!is_true(file, "of_rollback") ||
-	    strcmp(word(replaced, "overwrites"), "source") != 0) {
+	if (is_true(route, "hold_has_saved") && has_agent(route)) {
+		return; /* the ways out bring them back */
+	}
+	files = report_files_of_loss(replaced);
+	if (json_array_size(files) > 0 &&
+	    strcmp(word(replaced, "overwrites"), "source") == 0) {
+		print_way_back(o, route, files);
+	} else {
 		print_commands(o, route);
-	} else if (!is_true(route, "held_after_rollback") ||
-		   !has_agent(route)) {
-		print_way_back(o, route,
-			       file); /* else the ways out include it */
 	}
 	print_elsewhere(o, route);
+	json_decref(files);
 }

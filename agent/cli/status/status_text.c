@@ -454,6 +454,7 @@ void status_print_route(struct out *o, const json_t *r)
 	status_print_cutover(o, r);
 	print_primary(o, r);
 	if (is_phase(r, "CUT")) {
+		status_print_replaced(o, r);
 		return;
 	}
 	out_text(o,

@@ -4,6 +4,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/switch/result_text.h"
+#include "conf/suggest.h"
 #include "store/base/text/shown.h"
 
 bool failover_has_facts(const json_t *c)
@@ -63,6 +64,13 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 			 "%s%s; applications that reach a stray server lose "
 			 "what they write\n",
 			 warning, json_text_of(c, "stray_servers"));
+	}
+	if (result_is(c, "hold_has_saved")) {
+		out_text(o,
+			 "%sthe route has replaced values that the old store "
+			 "had lost. To see how to bring them back: kvmirror "
+			 "status --verbose%s\n",
+			 warning, suggest_options());
 	}
 	result_print_old_only(o, c, warning);
 	result_print_list(o, c, "held",

@@ -48,12 +48,6 @@ static void print_new_primary(struct out *o, const json_t *c, bool is_done)
 		out_text(o, "  It is unknown how complete it is: %s.\n",
 			 failover_why_unknown(c));
 	}
-	if (result_is(c, "source_went_back") && result_count(c, "held") > 0) {
-		out_text(o,
-			 "  The route may have replaced newer values. To list "
-			 "them: kvmirror status --list replaced%s\n",
-			 suggest_options());
-	}
 	failover_print_flaws(o, c, "  ");
 	result_print_findings(o, c);
 	result_print_restart(o, c, is_done ? "" : "  At the switch: ");

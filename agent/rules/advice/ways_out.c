@@ -14,19 +14,16 @@
 #define FAIL_OVER "kvmirror failover {base}{back}{switch}"
 #define BRING_BACK_STEPS(command) \
 	{"kvmirror " command " --dry-run", WAY_HAS_REPLACED}, \
-	{"Bring back these newer values, which the route has replaced. Add " \
-	 "--exclude for keys that applications have changed since.", WAY_HAS_REPLACED}, \
+	{"Bring back these values from before the loss. Add --exclude for keys " \
+	 "whose present values are right.", WAY_HAS_REPLACED}, \
 	{"kvmirror " command, WAY_HAS_REPLACED}
 #define SAVED_NOTE \
-	{"The newest values are still missing: another agent has replaced and " \
-	 "saved them. Run `status --verbose` at each agent, and bring them back.", \
-	 WAY_LACKS_SAVED_FILE}, \
-	{"The route has also replaced values. If the earlier ones are right, " \
-	 "`status --verbose` shows how to bring them back.", WAY_HAS_SAVED}
+	{"The values that another agent has replaced and saved are still missing.", \
+	 WAY_SAVED_ELSEWHERE}
 #define REPAIRS_BY_HAND \
 	SAVED_NOTE, \
-	{"Keys come back without their ACLs or flags, so znodes are open to " \
-	 "everybody. Set those again.", WAY_DROPS_ATTRS}, \
+	{"Keys come back without their own ACLs or flags. Set those again.", \
+	 WAY_DROPS_ATTRS}, \
 	{"Delete any locks and registrations that came back: without their " \
 	 "leases, they never expire.", WAY_DROPS_LEASES}
 
@@ -57,6 +54,13 @@ static const struct way resume = {
 	.effect = WAY_OVERWRITES_TARGET,
 	.steps = {{RESUME, 0}}};
 
+static const struct way ask_other_agent = {
+	.name = "other_agent",
+	.when = "If {source} lost data, continue at the agent that has saved the newest values",
+	.needs = WAY_SAVED_ELSEWHERE,
+	.steps = {{"Run `kvmirror status {route}` on the other agents' hosts. "
+		   "Continue here only if none shows saved values.", 0}}};
+
 static const struct way fail_over = {
 	.name = "failover",
 	.when = "If {source} lost data, and applications can move to {target}",
@@ -78,6 +82,8 @@ static const struct way fail_over_and_bring_back = {
 #define REFILL_STEPS(options) \
 	{{"Stop the applications that use {source}.", 0}, \
 	 {"kvmirror ctl pause {route}{options}", WAY_FOLLOWS}, \
+	 {"New znodes get the ACL of their parent. Create protected parents first, " \
+	  "or everybody can read them.", WAY_INHERITS_ACLS}, \
 	 {"kvmirror sync {refill}" options " --dry-run", 0}, \
 	 {"Check that list before you go on. The target has keys that the route " \
 	  "does not own{unowned}. Add --exclude for them.", WAY_HAS_UNOWNED_KEYS}, \
@@ -263,8 +269,8 @@ static const struct row paused = {
 	{&resume}};
 static const struct row deletes_held = {
 	"keys are missing from the source",
-	{&fail_over, &fail_over_and_bring_back, &refill_missing, &refill_by_switching,
-	 &repair_source, &release_deletes}};
+	{&ask_other_agent, &fail_over, &fail_over_and_bring_back, &refill_missing,
+	 &refill_by_switching, &repair_source, &release_deletes}};
 static const struct row target_went_back = {
 	"the target was restored, and deleted keys have reappeared there",
 	{&keep_revived, &release_deletes}};
@@ -371,4 +377,9 @@ bool way_step_applies(const struct way_step *step, const struct situation *s)
 bool way_step_is_command(const struct way_step *step)
 {
 	return strncmp(step->text, "kvmirror ", strlen("kvmirror ")) == 0;
+}
+
+bool way_step_is_for_each_file(const struct way_step *step)
+{
+	return way_step_is_command(step) && step->needs == WAY_HAS_REPLACED;
 }

@@ -7,7 +7,7 @@
 #include "agent/rules/advice/wait_reason.h"
 #include "state/state.h"
 
-#define WAYS_MAX 6
+#define WAYS_MAX 7
 #define WAY_STEPS_MAX 16
 
 /* What a way or one of its steps can depend on. */
@@ -22,12 +22,12 @@ enum way_fact {
 	WAY_IS_STANDBY = 1 << 7,
 	WAY_FOLLOWS = 1 << 8, /* it is not a single `sync` */
 	WAY_DROPS_LEASES = 1 << 9,
-	WAY_HAS_REPLACED = 1
-			   << 10, /* newer values, before it held the deletes */
-	WAY_HAS_SAVED = 1 << 11,  /* values that may be of use */
-	WAY_DROPS_ATTRS = 1 << 12,
-	WAY_LACKS_SAVED_FILE =
-	    1 << 13, /* as WAY_HAS_REPLACED, but at another agent */
+	WAY_DROPS_ATTRS = 1 << 10,
+	WAY_INHERITS_ACLS = 1 << 11, /* the refill does */
+	/* During the hold, the route has replaced values that the source had
+	 * lost. Their files are on this machine, or they are not. */
+	WAY_HAS_REPLACED = 1 << 12,
+	WAY_SAVED_ELSEWHERE = 1 << 13,
 	WAY_ALL_FACTS = (1 << 14) - 1
 };
 
@@ -40,7 +40,8 @@ struct situation {
 	const char *hold;
 	const char *refill;  /* the arguments of `sync`, see refill.h */
 	const char *unowned; /* ", such as KEY", or NULL */
-	/* With WAY_HAS_REPLACED: what follows `kvmirror` to bring them back. */
+	/* For way_step_is_for_each_file(): what follows `kvmirror` to bring
+	 * back the values of one file. */
 	const char *saved_to_source, *saved_to_target;
 	/* NULL: suggest_switch_options() */
 	const char *switch_options;
@@ -83,6 +84,8 @@ enum wait_reason wait_reason_of_deletes(const struct state_hold *hold);
 size_t ways_out(const struct situation *s, const struct way *found[WAYS_MAX]);
 bool way_step_applies(const struct way_step *step, const struct situation *s);
 bool way_step_is_command(const struct way_step *step);
+/* Is it repeated for each file of WAY_HAS_REPLACED? */
+bool way_step_is_for_each_file(const struct way_step *step);
 
 /* ---- ways_text.c: each returns a new string ---- */
 

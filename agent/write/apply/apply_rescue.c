@@ -27,11 +27,25 @@ bool apply_rescue_needed(const struct apply *a)
 	return false;
 }
 
+/* An application may write its defaults to a source that has lost its keys. */
+static bool returns_during_hold(const struct route_env *env,
+				const struct batch_item *it)
+{
+	if (env->pos.cp.hold.cause == STATE_HOLD_NONE ||
+	    env_source_went_back(env)) {
+		return false;
+	}
+	return !it->is_delete && !it->conflict;
+}
+
 static enum replaced_occasion occasion_of(const struct route_env *env,
 					  const struct batch_item *it)
 {
 	if (it->rescue == SAVE_ROUTINE) {
 		return REPLACED_ROUTINE;
+	}
+	if (returns_during_hold(env, it)) {
+		return REPLACED_RETURNED;
 	}
 	if (!env->follows || env->pos.cp.hold.reconciling) {
 		return REPLACED_PASS;

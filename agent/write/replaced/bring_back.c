@@ -73,7 +73,8 @@ char *bring_back_command(const struct bring_back *b, enum bring_back_way way,
 	const char *store = way == BRING_BACK_TO_SOURCE ? b->source : b->target;
 	bool renames = b->escapes && has_znodes(store) != has_znodes(b->target);
 	char *escaped = mark_escape(slice_str(file));
-	char *uris[] = {kv_asprintf("sqlite:%s", escaped), command_uri(store)};
+	char *uris[] = {kv_asprintf("sqlite:%s", escaped),
+			command_uri_to_write(store)};
 	char *words[] = {command_word(uris[0]), command_word(uris[1])};
 	char *command = kv_asprintf("kvmirror sync %s %s%s%s", words[0],
 				    words[1], state_option(b, way),

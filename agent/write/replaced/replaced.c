@@ -109,19 +109,40 @@ static const struct file *routine_file(struct replaced *r)
 	return f;
 }
 
+/* Does the group have values that the source has lost? */
+static bool saves_loss(const struct replaced *r)
+{
+	if (r->occasion == REPLACED_ROUTINE) {
+		return false;
+	}
+	return r->occasion == REPLACED_RETURNED || env_source_went_back(r->env);
+}
+
+static bool needs_new_file(const struct replaced *r, const struct file *f)
+{
+	if (f->time_ms == 0) {
+		return true;
+	}
+	if (saves_loss(r)) {
+		return f->time_ms < r->env->pos.cp.hold.began_ms;
+	}
+	return r->occasion == REPLACED_STREAM &&
+	       sched_now(r->env->sched) - f->began_ms >= STREAM_FILE_MS;
+}
+
 static const struct file *file_of_group(struct replaced *r)
 {
 	struct file *f = &r->files[r->occasion];
 	uint64_t now = sched_now(r->env->sched);
-	bool is_over = r->occasion == REPLACED_STREAM &&
-		       now - f->began_ms >= STREAM_FILE_MS;
+	/* The hold may have begun at an agent whose clock is ahead. */
+	uint64_t wall_ms =
+	    KV_MAX(sched_wall(r->env->sched), r->env->pos.cp.hold.began_ms);
 
 	if (r->occasion == REPLACED_ROUTINE) {
 		return routine_file(r);
 	}
-	if (f->time_ms == 0 || is_over) {
-		r->newest_ms =
-		    KV_MAX(sched_wall(r->env->sched), r->newest_ms + 1);
+	if (needs_new_file(r, f)) {
+		r->newest_ms = KV_MAX(wall_ms, r->newest_ms + 1);
 		if (saved_file_is_routine(r->newest_ms)) {
 			r->newest_ms++;
 		}
@@ -361,8 +382,11 @@ static void count_values(struct replaced *r, uint64_t n)
 		known->file_ms = r->open.time_ms;
 		known->file_values = r->open.values;
 	}
-	if (env_source_went_back(env) &&
-	    !saved_file_is_routine(r->open.time_ms)) {
+	if (saves_loss(r)) {
+		known->loss_from_ms = env->pos.cp.hold.began_ms;
+		known->loss_to_ms = KV_MAX(r->newest_ms, known->loss_to_ms);
+	}
+	if (saves_loss(r) && env_source_went_back(env)) {
 		known->rollback_ms = sched_wall(env->sched);
 	}
 	if (env_log_due(env, &r->logged, n) > 0) {

@@ -32,10 +32,11 @@ struct replaced_place {
 
 /* What shares a file. */
 enum replaced_occasion {
-	REPLACED_PASS,	  /* a comparison, or all that a one-shot does */
-	REPLACED_RELEASE, /* held deletes that are carried out */
-	REPLACED_STREAM,  /* single keys, within an hour */
-	REPLACED_ROUTINE, /* SAVE_ROUTINE, within a day; it never fails */
+	REPLACED_PASS,	   /* a comparison, or all that a one-shot does */
+	REPLACED_RELEASE,  /* held deletes that are carried out */
+	REPLACED_RETURNED, /* keys that return to the source during one hold */
+	REPLACED_STREAM,   /* single keys, within an hour */
+	REPLACED_ROUTINE,  /* SAVE_ROUTINE, within a day; it never fails */
 	REPLACED_OCCASIONS
 };
 

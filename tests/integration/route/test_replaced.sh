@@ -190,6 +190,8 @@ for agent in one two; do
 	await 30 field_is replaced.values 1
 done
 proc_stop one
+check "status" kvmirror status -c one.yaml
+said "no agent is running on this host"
 await 30 field_is phase FOLLOWING
 equal "the new leader" "" "$(kvmirror status -c two.yaml | grep 'saved before\|kvmirror sync')"
 target_put /k again

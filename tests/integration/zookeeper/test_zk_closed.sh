@@ -75,3 +75,15 @@ for key in /l /deep/er; do
 	check "lock $key" "$KVMIRROR" store lock "$T_IN" "$key" -- true
 done
 expect_copy "its parents went with it" /shut/in/deep ""
+
+# ---- a refill ------------------------------------------------------------------
+note "the printed refill keeps a protected tree protected"
+export LOGIN=joe:pw XDG_STATE_HOME=$T/xdg
+mirror_secrets() { "$KVMIRROR" sync "$(zk_uri s /secrets)?digest=env:LOGIN" "dir:$T/secrets" --state "$T/secrets.state"; }
+zk_do s joe:pw <<<"put /secrets/db/password x"
+check "a first copy" mirror_secrets
+zk_do s joe:pw <<<$'delall /secrets/db\ncloseoff /secrets'
+refuse "the source is empty" 1 mirror_secrets
+said "Create protected parents first"
+PATH=$(dirname "$KVMIRROR"):$PATH check "the refill" bash -ec "$(grep '^ *kvmirror sync' "$T/check.out")"
+equal "protected znodes" 3 "$(zk_do s joe:pw <<<"acls /secrets" | grep -vc world)"

@@ -77,6 +77,14 @@ static void restore_source_of_team(void)
 	go_back();
 }
 
+/* The leader saves the newer value, and holds the delete of /app/added. */
+static void follow_restore_in_team(void)
+{
+	begin_mirror(HA APP);
+	start_agent(host_b);
+	go_back();
+}
+
 static void cut_over(const char *conf)
 {
 	begin_mirror(conf);
@@ -270,6 +278,7 @@ static struct trial {
 	{WAIT_SOURCE_DOWN, WAIT_SOURCE_DOWN, "preview", 0, lose_source, "1", "1", NULL},
 	{WAIT_PAUSED, WAIT_NONE, "resume", 0, pause_route, "east", "east", NULL},
 
+	{WAIT_DELETES_HELD, WAIT_DELETES_HELD, "other_agent", 0, follow_restore_in_team, "1", "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_FAILED_OVER, "failover", 0, wipe_source, NULL, "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source, "1", "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source_and_lag, "1", "1", expect_newer_kept},

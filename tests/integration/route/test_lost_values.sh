@@ -1,0 +1,76 @@
+#!/usr/bin/env bash
+# test_lost_values.sh: while deletes are held, a route may replace the only copy
+# of other values. The ways out that keep the data bring those back too.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need sqlite3 jq
+. "$(dirname "$0")/../../lib/shell/stores.bash"
+export XDG_STATE_HOME=$T/xdg
+PATH=$(dirname "$KVMIRROR"):$PATH
+cd "$T" || exit
+
+store_start t sqlite
+
+# begin NAME: mirrors 20 keys. An earlier backup has older values of 10.
+begin() {
+	store_start "$1" sqlite
+	store_fill "$1" /app 1 10 old
+	check "backup" sqlite3 "$1.db" '.backup backup.db'
+	store_fill "$1" /app 1 20 new
+	route "$1" /app t "/$1"
+	printf 'state: %s\nroutes: [{name: sync, source: "%s", target: "%s"}]\n' "$STATE" "$SOURCE" "$TARGET" >c.yaml
+	check "first copy" sync_route
+	NEWEST=$(target_dump)
+}
+wipe_store_file() {
+	rm -f "$1".db*
+	store_start "$1" sqlite
+}
+copy_backup_over() {
+	rm -f "$1".db*
+	cp backup.db "$1.db"
+}
+paste_printed_refill() {
+	check "the refill" bash -ec "$(sed -n '/# Stop the app/,/# Start the app/p' "$T/check.out")"
+}
+
+note "a single sync: a default in the wiped source, and then a restore"
+begin once
+wipe_store_file once
+source_put /k1 default
+refuse "after the wipe" 1 sync_route
+copy_backup_over once
+refuse "after the restore" 1 sync_route
+refuse "a run that saves nothing" 1 sync_route
+paste_printed_refill
+equal "the source" "$NEWEST" "$(store_dump once /app)"
+check "the next run" sync_route
+equal "the target" "$NEWEST" "$(target_dump)"
+
+note "an agent: a default returns during the hold, after an unrelated conflict"
+begin held
+store_put t /held/k2 theirs
+check "the conflict" sync_route
+wipe_store_file held
+agent_start held run -c c.yaml
+await 30 conf_shows c '.advice.reason == "deletes_held" and (.hold_has_saved | not)'
+source_put /k1 default
+await 30 target_is /k1 default
+await 30 conf_shows c .hold_has_saved
+check "status" kvmirror status -c c.yaml
+paste_printed_refill
+equal "the source" "$NEWEST" "$(store_dump held /app)"
+await 30 same
+proc_stop held
+
+note "a failover points to the values, and status still has them afterwards"
+begin over
+copy_backup_over over
+agent_start over run -c c.yaml
+await 30 conf_shows c '.advice.reason == "deletes_held"'
+check "failover" kvmirror failover sync -c c.yaml
+said "the route has replaced values that the old store had lost"
+check "bring them back" bash -ec "$(kvmirror status -c c.yaml | grep -o 'kvmirror sync sqlite.*')"
+equal "the new primary" "$NEWEST" "$(target_dump)"
+proc_stop over
+
+echo PASS
