@@ -19,17 +19,19 @@
 
 /* The members of struct state_hold. Each is saved as hold_NAME unless it is 0.
  */
-#define HOLD_MAP(X)    \
-	X(known)       \
-	X(reconciling) \
-	X(keys) X(replaced) X(cause) X(needs_count) X(needs_percent) X(began_ms)
+#define HOLD_MAP(X)                                                      \
+	X(known)                                                         \
+	X(reconciling)                                                   \
+	X(keys)                                                          \
+	X(replaced) X(cause) X(needs_count) X(needs_percent) X(began_ms) \
+	    X(saved)
 #define HOLD_NUMBERS (sizeof(struct state_hold) / sizeof(uint64_t))
 /* Likewise, those of struct state_replaced, as replaced_NAME. */
 #define REPLACED_MAP(X) \
 	X(values)       \
 	X(file_ms)      \
 	X(file_values)  \
-	X(rollback_ms) X(earlier_history) X(loss_from_ms) X(loss_to_ms)
+	X(rollback_ms) X(earlier_history) X(rollback_from_ms)
 #define REPLACED_NUMBERS (sizeof(struct state_replaced) / sizeof(uint64_t))
 /* Likewise, those of struct state_doubt, as doubt_NAME. */
 #define DOUBT_MAP(X)        \
@@ -57,7 +59,7 @@ static_assert(COUNTERS_MAX >
 		  1 STATE_COUNTER_MAP(X) +
 		      (5 + HOLD_NUMBERS) * (sizeof "hold_needs_percent" + 22) +
 		      REPLACED_NUMBERS *
-			  (sizeof "replaced_earlier_history" + 22) +
+			  (sizeof "replaced_rollback_from_ms" + 22) +
 		      DOUBT_NUMBERS * (sizeof "doubt_accepted_mark_ms" + 22) +
 		      2 * STATE_FORMER * (sizeof "earlier_source" + 22) +
 		      sizeof EXAMPLE + SLICE_PRINT_MAX,

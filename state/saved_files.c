@@ -17,6 +17,7 @@
 
 #define MIDDLE "-saved-"
 #define ENDING "-replaced.sqlite"
+#define LOST "-lost"
 #define SECONDS_FORMAT "%Y%m%dT%H%M%S"
 #define TIME_CHARS (sizeof "20261227T010203.456Z" - 1)
 /* What follows ROUTE. */
@@ -39,7 +40,7 @@ char *saved_file_route(const char *state, const char *route)
 {
 	/* SQLite keeps files with longer names beside a database. */
 	size_t longest = strlen(base_name(state)) + strlen(MIDDLE) +
-			 strlen(route) + TAIL_CHARS + strlen("-journal");
+			 strlen(route) + TAIL_CHARS + strlen(LOST "-journal");
 	struct kv_hash hash = kv_hash(slice_str(route));
 	char hex[KV_HASH_HEX_MAX];
 
@@ -61,7 +62,8 @@ static char *directory_of(const char *state)
 	return whole;
 }
 
-char *saved_file_path(const char *state, const char *route, uint64_t time_ms)
+char *saved_file_name(const char *state, const char *route, uint64_t time_ms,
+		      bool is_lost)
 {
 	char *directory = directory_of(state);
 	char *word = saved_file_route(state, route);
@@ -72,11 +74,26 @@ char *saved_file_path(const char *state, const char *route, uint64_t time_ms)
 	if (saved_file_is_routine(time_ms)) {
 		when[DATE_CHARS] = '\0';
 	}
-	path = kv_asprintf("%s%s" MIDDLE "%s-%s" ENDING, directory,
-			   base_name(state), word, when);
+	path = kv_asprintf("%s%s" MIDDLE "%s-%s%s" ENDING, directory,
+			   base_name(state), word, when, is_lost ? LOST : "");
 	kv_free(directory);
 	kv_free(word);
 	return path;
+}
+
+bool saved_file_is_lost(const char *state, const char *route, uint64_t time_ms)
+{
+	char *path = saved_file_name(state, route, time_ms, true);
+	bool exists = access(path, F_OK) == 0;
+
+	kv_free(path);
+	return exists;
+}
+
+char *saved_file_path(const char *state, const char *route, uint64_t time_ms)
+{
+	return saved_file_name(state, route, time_ms,
+			       saved_file_is_lost(state, route, time_ms));
 }
 
 char *saved_file_pattern(const char *state, const char *route)
@@ -105,8 +122,11 @@ static bool parse_tail(const char *tail, uint64_t *time_ms)
 	struct tm tm = {0};
 	const char *rest = strptime(tail, "-" SECONDS_FORMAT ".", &tm);
 
-	if (rest == NULL || strspn(rest, "0123456789") != 3 ||
-	    strcmp(rest + 3, "Z" ENDING) != 0) {
+	if (rest == NULL || strspn(rest, "0123456789") != 3) {
+		return false;
+	}
+	if (strcmp(rest + 3, "Z" ENDING) != 0 &&
+	    strcmp(rest + 3, "Z" LOST ENDING) != 0) {
 		return false;
 	}
 	*time_ms = (uint64_t)timegm(&tm) * 1000 + strtoul(rest, NULL, 10);
@@ -141,7 +161,9 @@ static bool parse_name(const char *state, const char *name, struct arena *arena,
 	}
 	f->is_routine = parse_routine_tail(name + n - tail, &f->time_ms);
 	if (!f->is_routine) {
-		tail = TAIL_CHARS;
+		bool is_lost = strstr(name + n - tail, LOST) != NULL;
+
+		tail = TAIL_CHARS + (is_lost ? strlen(LOST) : 0);
 		if (n <= head + tail ||
 		    !parse_tail(name + n - tail, &f->time_ms)) {
 			return false;

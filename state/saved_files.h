@@ -2,7 +2,12 @@
  * (agent/write/replaced/replaced.h). Each is an SQLite store with the name
  *
  *   STATE-saved-ROUTE-20261227T010203.456Z-replaced.sqlite
+ *   STATE-saved-ROUTE-20261227T010203.456Z-lost-replaced.sqlite
  *   STATE-saved-ROUTE-20261227-replaced.sqlite      (routine saves)
+ *
+ * A "lost" file has values that the source had lost: it went back, or their
+ * deletes were held. The name says so, because a checkpoint may be older than
+ * the file, and ends with a failover.
  *
  * The file of a rejoin has another ending, so it is never listed.
  * Except for the names, they block. */
@@ -14,7 +19,12 @@
 /* ROUTE in these names, for kv_free: the route's name, or its hash if the name
  * cannot be part of a file's. `state` is the path of the state file. */
 char *saved_file_route(const char *state, const char *route) KV_MUSTCHECK;
-/* The absolute path of the file that was begun at `time_ms`, for kv_free. */
+/* The absolute path for a file that is begun at `time_ms`, for kv_free. */
+char *saved_file_name(const char *state, const char *route, uint64_t time_ms,
+		      bool is_lost) KV_MUSTCHECK;
+/* Is there a "lost" file of that time? */
+bool saved_file_is_lost(const char *state, const char *route, uint64_t time_ms);
+/* saved_file_name() of a file that exists. */
 char *saved_file_path(const char *state, const char *route,
 		      uint64_t time_ms) KV_MUSTCHECK;
 /* The absolute path of all the route's files, with a * for the time. For
@@ -34,14 +44,6 @@ static inline uint64_t saved_file_day(uint64_t time_ms)
 static inline bool saved_file_is_routine(uint64_t time_ms)
 {
 	return time_ms == saved_file_day(time_ms);
-}
-
-/* While deletes are held: has the route replaced values that the source had
- * lost, as it does under `rollback: follow`, or when a missing key returns? */
-static inline bool hold_has_saved_files(const struct state_checkpoint *cp)
-{
-	return cp->hold.began_ms != 0 &&
-	       cp->hold.began_ms == cp->replaced.loss_from_ms;
 }
 
 struct saved_file {

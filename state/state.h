@@ -191,6 +191,7 @@ struct state_hold {
 	uint64_t needs_count;
 	uint64_t needs_percent;
 	uint64_t began_ms; /* when keys were first found missing, wall clock */
+	uint64_t saved;	   /* values in "lost" files since, see saved_files.h */
 };
 
 /* The values that a route has saved before it replaced them (saved_files.h).
@@ -201,12 +202,9 @@ struct state_replaced {
 	uint64_t file_values; /* in that file */
 	/* When values were last saved because the source had gone back. */
 	uint64_t rollback_ms;
+	uint64_t rollback_from_ms; /* state_hold.began_ms at that time */
 	/* The ledger may have rows of an earlier history of the source. */
 	uint64_t earlier_history;
-	/* The files that were begun between these times have what the source
-	 * lost when it last went back, or its deletes were held. The first is
-	 * the `began_ms` of that hold. */
-	uint64_t loss_from_ms, loss_to_ms;
 };
 
 /* Why a route is in doubt. The numbers are saved. */

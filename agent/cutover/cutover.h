@@ -117,7 +117,7 @@ struct failover_facts {
 	bool known; /* it has a ledger of the route */
 	bool is_in_doubt;
 	bool source_went_back; /* and the route is held for that reason */
-	bool hold_has_saved;   /* see hold_has_saved_files() */
+	bool hold_has_saved;   /* see state_hold.saved */
 	/* The store has all that the old one had up to here; 0: unknown. */
 	uint64_t index, ms;
 	struct cutover_keys held, quarantined;

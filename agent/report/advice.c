@@ -140,12 +140,14 @@ static json_t *note_replaced(struct situation *s, const json_t *route)
 	json_t *files;
 
 	if (s->reason != WAIT_DELETES_HELD ||
-	    !json_is_true(json_object_get(route, "hold_has_saved"))) {
+	    json_number_of(route, "hold_began_ms") == 0) {
 		return NULL;
 	}
 	files = report_files_of_loss(json_object_get(route, "replaced"));
 	note(s, WAY_HAS_REPLACED, json_array_size(files) > 0);
-	note(s, WAY_SAVED_ELSEWHERE, json_array_size(files) == 0 && has_ha);
+	note(s, WAY_SAVED_ELSEWHERE,
+	     has_ha && report_count_values(files) <
+			   json_number_of(route, "hold_saved"));
 	return files;
 }
 

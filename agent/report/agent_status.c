@@ -58,10 +58,8 @@ static void add_own_files(json_t *route, struct report_status *s)
 	    .file_ms = json_number_of(all, "file_ms"),
 	    .file_values = json_number_of(all, "file_values"),
 	    .rollback_ms = json_number_of(all, "rollback_ms"),
-	    .loss_from_ms = json_number_of(all, "loss_from_ms"),
-	    .loss_to_ms = json_number_of(all, "loss_to_ms")};
-	s->route.hold_has_saved =
-	    json_is_true(json_object_get(route, "hold_has_saved"));
+	    .rollback_from_ms = json_number_of(all, "rollback_from_ms")};
+	s->route.hold_began_ms = json_number_of(route, "hold_began_ms");
 	status_json_replaced(route, s);
 }
 

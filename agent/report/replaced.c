@@ -13,34 +13,52 @@ struct files {
 	const struct report_replaced *r;
 	uint64_t *times; /* the oldest first */
 	size_t n;
+	uint64_t loss_ms; /* see find_loss() */
 	enum bring_back_way way;
 };
 
-static bool has_recent_loss(const struct files *f)
+static uint64_t newest_lost_file(const struct files *f)
 {
-	uint64_t rollback_ms = f->r->known->rollback_ms;
-
-	if (f->r->hold_has_saved) {
-		return true;
+	for (size_t i = f->n; i-- > 0;) {
+		if (saved_file_is_lost(f->r->state, f->r->route, f->times[i])) {
+			return f->times[i];
+		}
 	}
-	return rollback_ms >= f->r->pass_ms &&
-	       rollback_ms + ROLLBACK_SHOWN_MS >= f->times[f->n - 1];
+	return 0;
+}
+
+/* When the source began to lose the values that may be needed now, or 0. */
+static uint64_t find_loss(const struct files *f)
+{
+	const struct report_replaced *r = f->r;
+	uint64_t rollback_ms = r->known->rollback_ms;
+
+	if (r->hold_began_ms != 0) {
+		return r->hold_began_ms;
+	}
+	if (r->has_failed_over) { /* which has dropped the checkpoint */
+		uint64_t newest_ms = newest_lost_file(f);
+
+		return newest_ms - KV_MIN(ROLLBACK_SHOWN_MS, newest_ms);
+	}
+	if (rollback_ms < r->pass_ms ||
+	    rollback_ms + ROLLBACK_SHOWN_MS < f->times[f->n - 1]) {
+		return 0;
+	}
+	return r->known->rollback_from_ms;
 }
 
 static bool is_of_loss(const struct files *f, uint64_t time_ms)
 {
-	const struct state_replaced *known = f->r->known;
-
-	if (!has_recent_loss(f) || saved_file_is_routine(time_ms)) {
-		return false;
-	}
-	/* An older version did not record when its hold began. */
-	return known->loss_from_ms != 0 &&
-	       IN(known->loss_from_ms, time_ms, known->loss_to_ms);
+	return f->loss_ms != 0 && time_ms >= f->loss_ms &&
+	       saved_file_is_lost(f->r->state, f->r->route, time_ms);
 }
 
 static uint64_t find_last(const struct files *f)
 {
+	if (f->r->values == 0) {
+		return newest_lost_file(f);
+	}
 	for (size_t i = 0; i < f->n; i++) {
 		if (f->times[i] == f->r->known->file_ms) {
 			return f->times[i];
@@ -102,11 +120,15 @@ static bool is_wanted(const struct files *f, uint64_t time_ms, uint64_t last,
 	return shown < f->r->values && time_ms >= since_ms;
 }
 
-/* The oldest file comes first, so that the commands leave the newest values. */
+/* The files of a loss come first, and the oldest of them last: it has the
+ * values from before the loss, while a later one may have applications'
+ * defaults. The others follow in the order of time, so that their newest values
+ * win. */
 static void add_files(json_t *object, const struct files *f)
 {
 	json_t *list = json_object_get(object, "bring_back");
 	uint64_t last = find_last(f), shown = 0;
+	size_t n_lost = 0;
 
 	for (size_t i = f->n; i-- > 0;) {
 		json_t *file;
@@ -119,7 +141,10 @@ static void add_files(json_t *object, const struct files *f)
 		if (f->times[i] == last) {
 			(void)json_object_update_existing(object, file);
 		}
-		(void)json_array_insert_new(list, 0, file);
+		(void)json_array_insert_new(list, n_lost, file);
+		if (json_is_true(json_object_get(file, "of_loss"))) {
+			n_lost++;
+		}
 	}
 }
 
@@ -127,40 +152,44 @@ static void add_way(json_t *object, struct files *f)
 {
 	struct bring_back stores = f->r->stores;
 
-	stores.source_went_back = has_recent_loss(f);
+	stores.source_went_back =
+	    f->loss_ms != 0 && is_of_loss(f, newest_lost_file(f));
 	f->way = bring_back_way(&stores);
 	json_add_text(object, "overwrites", bring_back_overwrites(f->way));
 	json_add_bool(object, "needs_pause",
 		      f->way == BRING_BACK_TO_PAUSED_TARGET);
 }
 
-/* A failover drops the route's checkpoint, but not its files. */
-static uint64_t count_after_failover(const struct files *f)
+/* The checkpoint has no count after a failover, or a kill. */
+static uint64_t count_lost(const struct files *f)
 {
-	uint64_t values;
-	char *path;
+	uint64_t values = 0;
 
-	if (f->n == 0) {
-		return 0;
+	for (size_t i = 0; i < f->n; i++) {
+		if (is_of_loss(f, f->times[i])) {
+			char *path = saved_file_path(f->r->state, f->r->route,
+						     f->times[i]);
+
+			values += saved_file_count(path);
+			kv_free(path);
+		}
 	}
-	path = saved_file_path(f->r->state, f->r->route, f->times[f->n - 1]);
-	values = saved_file_count(path);
-	kv_free(path);
 	return values;
 }
 
 json_t *report_replaced(const struct report_replaced *r)
 {
+	bool may_have_files =
+	    r->values > 0 || r->hold_began_ms != 0 || r->has_failed_over;
 	struct files f = {.r = r};
-	uint64_t values = r->values;
+	uint64_t values;
 	json_t *object;
 
-	if (r->state != NULL && (values > 0 || r->has_failed_over)) {
+	if (r->state != NULL && may_have_files) {
 		f.times = saved_files_of_route(r->state, r->route, &f.n);
 	}
-	if (values == 0) {
-		values = count_after_failover(&f);
-	}
+	f.loss_ms = f.n > 0 ? find_loss(&f) : 0;
+	values = r->values > 0 ? r->values : count_lost(&f);
 	if (values == 0) {
 		kv_free(f.times);
 		return json_null();
@@ -172,8 +201,7 @@ json_t *report_replaced(const struct report_replaced *r)
 	json_add_text(object, "file", NULL);
 	json_add_text(object, "restore", NULL);
 	json_add_uint(object, "rollback_ms", r->known->rollback_ms);
-	json_add_uint(object, "loss_from_ms", r->known->loss_from_ms);
-	json_add_uint(object, "loss_to_ms", r->known->loss_to_ms);
+	json_add_uint(object, "rollback_from_ms", r->known->rollback_from_ms);
 	json_add_uint(object, "files", f.n);
 	json_add_text(object, "overwrites", NULL);
 	json_add_bool(object, "needs_pause", false);
@@ -195,8 +223,18 @@ json_t *report_files_of_loss(const json_t *replaced)
 	json_array_foreach(json_object_get(replaced, "bring_back"), i, file)
 	{
 		if (json_is_true(json_object_get(file, "of_loss"))) {
-			(void)json_array_insert(found, 0, file);
+			(void)json_array_append(found, file);
 		}
 	}
 	return found;
+}
+
+uint64_t report_count_values(const json_t *files)
+{
+	uint64_t n = 0;
+
+	for (size_t i = 0; i < json_array_size(files); i++) {
+		n += json_number_of(json_array_get(files, i), "file_values");
+	}
+	return n;
 }

@@ -13,7 +13,7 @@ struct report_replaced {
 	const char *state; /* what the files are named after, or NULL */
 	const char *route;
 	struct bring_back stores; /* its URIs are NULL if they are not known */
-	bool hold_has_saved;	  /* see hold_has_saved_files() */
+	uint64_t hold_began_ms;	  /* 0: no deletes are held */
 	bool has_failed_over;	  /* and the old store has yet to rejoin */
 	bool has_ha; /* `known` may describe another agent's file */
 	/* For the result of a single pass: when it began. Otherwise 0. */
@@ -25,8 +25,9 @@ struct report_replaced {
 json_t *report_replaced(const struct report_replaced *r) KV_MUSTCHECK;
 
 /* The entries of its `bring_back` that have what the source has lost, as a new
- * array. The oldest comes last, because it has the values from before the loss.
- * A later one may have defaults that applications wrote afterwards. */
+ * array. */
 json_t *report_files_of_loss(const json_t *replaced) KV_MUSTCHECK;
+/* The number of values in such entries. */
+uint64_t report_count_values(const json_t *files);
 
 #endif /* KV_REPORT_REPLACED_H */

@@ -8,7 +8,6 @@
 #include "agent/route/fingerprint.h"
 #include "agent/rules/advice/ways_out.h"
 #include "agent/upkeep/left_out.h"
-#include "state/saved_files.h"
 
 /* The route's last switch; all zeros: it has had none. */
 static const struct state_cut *cut_of(const struct report_file *f,
@@ -129,8 +128,10 @@ static void fill(const struct report_file *f, const struct state_summary *r,
 	st->held_keys = r->held;
 	st->held = r->live.held[0] == '\0' ? NULL : r->live.held;
 	st->held_for = held_for(r);
-	st->hold_has_saved =
-	    r->held > 0 && hold_has_saved_files(&r->checkpoint);
+	if (r->held > 0) {
+		st->hold_began_ms = r->checkpoint.hold.began_ms;
+		st->hold_saved = r->checkpoint.hold.saved;
+	}
 	st->hold = r->hold;
 	st->seeded = r->checkpoint.complete;
 	st->intents = r->intents;

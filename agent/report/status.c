@@ -265,7 +265,7 @@ void status_json_replaced(json_t *object, const struct report_status *s)
 				    .state = s->state,
 				    .route = s->route.name,
 				    .stores = s->stores,
-				    .hold_has_saved = s->route.hold_has_saved,
+				    .hold_began_ms = s->route.hold_began_ms,
 				    .has_ha = s->ha.role != AGENT_ALONE};
 
 	r.has_failed_over = s->route.awaits_rejoin;
@@ -375,7 +375,8 @@ json_t *status_json(const struct report_status *s)
 	add_positions(object, r);
 	add_counts(object, r);
 	json_add_text(object, "held", r->held);
-	json_add_bool(object, "hold_has_saved", r->hold_has_saved);
+	add_number(object, "hold_began_ms", known(r->hold_began_ms));
+	add_number(object, "hold_saved", r->hold_saved);
 	json_add_bool(object, "holds_rollback",
 		      s->limits != NULL &&
 			  s->limits->rollback == CONF_ROLLBACK_HOLD);

@@ -140,8 +140,9 @@ struct route_status {
 	 * is none. See upkeep/lag.h. */
 	uint64_t lag_ms;
 	enum wait_reason held_for;
-	const char *held;    /* that reason in words, or NULL */
-	bool hold_has_saved; /* see hold_has_saved_files() */
+	const char *held; /* that reason in words, or NULL */
+	/* Of the hold, while deletes are held: see struct state_hold. */
+	uint64_t hold_began_ms, hold_saved;
 	const char *unowned; /* see struct seed; as of the last scan, or NULL */
 	/* The doubt, or else the deletes that wait: the id is another one as
 	 * soon as others wait, or more. 0: none wait, or they are being counted

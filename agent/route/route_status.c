@@ -3,7 +3,6 @@
 
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
-#include "state/saved_files.h"
 #include "store/base/log.h"
 
 const char *route_phase_name(enum route_phase phase)
@@ -216,8 +215,10 @@ void route_status(const struct route *r, struct route_status *out)
 	out->source_index = KV_MAX(r->lag.source_index, out->seen);
 	out->lag_ms = lag_ms(&r->lag);
 	out->held_for = r->held.why;
-	out->hold_has_saved =
-	    r->env.lists.held > 0 && hold_has_saved_files(&r->env.pos.cp);
+	if (r->env.lists.held > 0) {
+		out->hold_began_ms = r->env.pos.cp.hold.began_ms;
+		out->hold_saved = r->env.pos.cp.hold.saved;
+	}
 	out->unowned = r->scan.unowned[0] != '\0' ? r->scan.unowned : NULL;
 	out->held = r->held.why != WAIT_NONE ? r->held.reason : NULL;
 	add_commands(r, out);

@@ -214,7 +214,8 @@ static void carry_hold(struct state_summary *journal,
 		return;
 	}
 	if (!has_hold(journal)) {
-		*to = (struct state_hold){.began_ms = from->began_ms};
+		*to = (struct state_hold){.began_ms = from->began_ms,
+					  .saved = from->saved};
 	}
 	to->known = to->reconciling = 1;
 	to->keys = KV_MAX(to->keys, from->keys);

@@ -15,16 +15,6 @@ static bool has_agent(const json_t *route)
 	return !is_phase(route, "STOPPED") && !is_phase(route, "UNCONFIGURED");
 }
 
-static uint64_t count_values(const json_t *files)
-{
-	uint64_t n = 0;
-
-	for (size_t i = 0; i < json_array_size(files); i++) {
-		n += number(json_array_get(files, i), "file_values");
-	}
-	return n;
-}
-
 uint64_t status_saved_values(const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
@@ -40,7 +30,7 @@ uint64_t status_saved_values(const json_t *route)
 	if (has_more && !json_is_object(json_object_get(route, "ha"))) {
 		return number(replaced, "values");
 	}
-	return count_values(files);
+	return report_count_values(files);
 }
 
 static void print_file(struct out *o, const json_t *route, const json_t *file)
@@ -144,8 +134,9 @@ static void print_way_back(struct out *o, const json_t *route,
 
 	out_text(o, "  If %s lost data, bring back the %s (overwrites %s):\n",
 		 source,
-		 summary_count(values, sizeof values, count_values(files),
-			       "replaced value", "replaced values"),
+		 summary_count(values, sizeof values,
+			       report_count_values(files), "replaced value",
+			       "replaced values"),
 		 source);
 	print_each(o, files, " --dry-run");
 	out_text(o, "      # Add --exclude for keys that applications have "
@@ -168,7 +159,7 @@ void status_print_rollback(struct out *o, const json_t *route)
 	if (is_true(route, "holds_rollback")) {
 		return; /* a person has chosen to discard these values */
 	}
-	if (is_true(route, "hold_has_saved") && has_agent(route)) {
+	if (number(route, "hold_saved") > 0 && has_agent(route)) {
 		return; /* the ways out bring them back */
 	}
 	files = report_files_of_loss(replaced);

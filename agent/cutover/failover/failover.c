@@ -4,7 +4,6 @@
 
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
-#include "state/saved_files.h"
 #include "state/summary.h"
 #include "store/base/text/shell_word.h"
 
@@ -209,7 +208,7 @@ static void facts_work(void *ctx)
 		f->is_in_doubt = cp->doubt.cause != STATE_DOUBT_NONE;
 		f->source_went_back = cp->doubt.cause == STATE_DOUBT_ROLLBACK ||
 				      (s->held > 0 && cp->hold.replaced != 0);
-		f->hold_has_saved = s->held > 0 && hold_has_saved_files(cp);
+		f->hold_has_saved = s->held > 0 && cp->hold.saved > 0;
 		/* The index of such a source says nothing about the keys that
 		 * are held. */
 		f->index = f->source_went_back ? 0 : cp->index;

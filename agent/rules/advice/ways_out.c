@@ -56,10 +56,10 @@ static const struct way resume = {
 
 static const struct way ask_other_agent = {
 	.name = "other_agent",
-	.when = "If {source} lost data, continue at the agent that has saved the newest values",
+	.when = "If {source} lost data, first find the values that another agent has saved",
 	.needs = WAY_SAVED_ELSEWHERE,
 	.steps = {{"Run `kvmirror status {route}` on the other agents' hosts. "
-		   "Continue here only if none shows saved values.", 0}}};
+		   "Take a way out where they are, and bring back those of each agent.", 0}}};
 
 static const struct way fail_over = {
 	.name = "failover",

@@ -25,7 +25,7 @@ enum way_fact {
 	WAY_DROPS_ATTRS = 1 << 10,
 	WAY_INHERITS_ACLS = 1 << 11, /* the refill does */
 	/* During the hold, the route has replaced values that the source had
-	 * lost. Their files are on this machine, or they are not. */
+	 * lost. Some are saved on this machine, or at another agent. */
 	WAY_HAS_REPLACED = 1 << 12,
 	WAY_SAVED_ELSEWHERE = 1 << 13,
 	WAY_ALL_FACTS = (1 << 14) - 1

@@ -22,6 +22,7 @@ struct file {
 	uint64_t time_ms;  /* in its name; 0: it is not begun */
 	uint64_t began_ms; /* the same by sched_now() */
 	uint64_t values;
+	bool is_lost; /* see saved_files.h */
 };
 
 struct replaced {
@@ -120,7 +121,7 @@ static bool saves_loss(const struct replaced *r)
 
 static bool needs_new_file(const struct replaced *r, const struct file *f)
 {
-	if (f->time_ms == 0) {
+	if (f->time_ms == 0 || f->is_lost != saves_loss(r)) {
 		return true;
 	}
 	if (saves_loss(r)) {
@@ -146,7 +147,9 @@ static const struct file *file_of_group(struct replaced *r)
 		if (saved_file_is_routine(r->newest_ms)) {
 			r->newest_ms++;
 		}
-		*f = (struct file){.time_ms = r->newest_ms, .began_ms = now};
+		*f = (struct file){.time_ms = r->newest_ms,
+				   .began_ms = now,
+				   .is_lost = saves_loss(r)};
 	}
 	return f;
 }
@@ -160,8 +163,8 @@ static int open_file(struct replaced *r, struct kv_err *err)
 	}
 	close_file(r);
 	r->open = *f;
-	r->path =
-	    saved_file_path(r->place.state, r->env->conf->name, f->time_ms);
+	r->path = saved_file_name(r->place.state, r->env->conf->name,
+				  f->time_ms, f->is_lost);
 	return saving_open(r->place.registry, r->env->sched, r->path, &r->store,
 			   err);
 }
@@ -382,11 +385,11 @@ static void count_values(struct replaced *r, uint64_t n)
 		known->file_ms = r->open.time_ms;
 		known->file_values = r->open.values;
 	}
-	if (saves_loss(r)) {
-		known->loss_from_ms = env->pos.cp.hold.began_ms;
-		known->loss_to_ms = KV_MAX(r->newest_ms, known->loss_to_ms);
+	if (r->open.is_lost) {
+		env->pos.cp.hold.saved += n;
 	}
-	if (saves_loss(r) && env_source_went_back(env)) {
+	if (r->open.is_lost && env_source_went_back(env)) {
+		known->rollback_from_ms = env->pos.cp.hold.began_ms;
 		known->rollback_ms = sched_wall(env->sched);
 	}
 	if (env_log_due(env, &r->logged, n) > 0) {

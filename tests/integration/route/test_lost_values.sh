@@ -46,20 +46,34 @@ equal "the source" "$NEWEST" "$(store_dump once /app)"
 check "the next run" sync_route
 equal "the target" "$NEWEST" "$(target_dump)"
 
-note "an agent: a default returns during the hold, after an unrelated conflict"
-begin held
-store_put t /held/k2 theirs
-check "the conflict" sync_route
-wipe_store_file held
-agent_start held run -c c.yaml
-await 30 conf_shows c '.advice.reason == "deletes_held" and (.hold_has_saved | not)'
-source_put /k1 default
-await 30 target_is /k1 default
-await 30 conf_shows c .hold_has_saved
-check "status" kvmirror status -c c.yaml
+note "a kill before the checkpoint counts the saved values"
+begin killed
+copy_backup_over killed
+KVMIRROR_POINTS=apply.write_answered=kill refuse "sync" 137 sync_route
+refuse "the next run" 1 sync_route
 paste_printed_refill
-equal "the source" "$NEWEST" "$(store_dump held /app)"
-await 30 same
+equal "the source" "$NEWEST" "$(store_dump killed /app)"
+
+note "an agent: a default returns during each hold, after an unrelated conflict"
+begin held
+agent_start held run -c c.yaml
+for round in 1 2; do
+	source_put /k1 "round-$round"
+	await 30 same
+	check "wait" kvmirror wait sync -c c.yaml
+	wipe_store_file held
+	await 30 conf_shows c '.advice.reason == "deletes_held" and .hold_saved == 0'
+	store_put t "/held/other$round" theirs
+	source_put "/other$round" ours
+	await 30 target_is "/other$round" ours
+	NEWEST=$(target_dump)
+	source_put /k1 default
+	await 30 target_is /k1 default
+	check "status" kvmirror status -c c.yaml
+	paste_printed_refill
+	equal "the source" "$NEWEST" "$(store_dump held /app)"
+	await 30 conf_shows c '.phase == "FOLLOWING"'
+done
 proc_stop held
 
 note "a failover points to the values, and status still has them afterwards"
@@ -67,6 +81,8 @@ begin over
 copy_backup_over over
 agent_start over run -c c.yaml
 await 30 conf_shows c '.advice.reason == "deletes_held"'
+source_put /k20 default
+await 30 target_is /k20 default
 check "failover" kvmirror failover sync -c c.yaml
 said "the route has replaced values that the old store had lost"
 check "bring them back" bash -ec "$(kvmirror status -c c.yaml | grep -o 'kvmirror sync sqlite.*')"
