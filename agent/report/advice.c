@@ -293,12 +293,29 @@ json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason)
 	return advice;
 }
 
+/* Without an agent, the stores are not open, and only their URIs are known. */
+static bool is_between_servers(const struct conf *conf, const char *name)
+{
+	for (size_t i = 0; conf != NULL && i < conf->n_routes; i++) {
+		const struct conf_route *r = &conf->routes[i];
+
+		if (strcmp(r->name, name) == 0) {
+			return strstr(r->source, "://") != NULL &&
+			       strstr(r->target, "://") != NULL;
+		}
+	}
+	return false;
+}
+
 void advice_from_file(json_t *route, const struct report_file *f)
 {
 	struct situation s = situation_of(route);
 	char *options = kv_asprintf(" -c FILE%s", suggest_switch_options());
 
 	note(&s, WAY_HAS_CONFIG, f->conf != NULL);
+	note(&s, WAY_HAS_NO_AGENT, !f->in_use);
+	note(&s, WAY_CAN_FAIL_OVER,
+	     !f->in_use && is_between_servers(f->conf, s.route));
 	if (f->conf == NULL) {
 		s.switch_options = options; /* needed without an agent */
 	}

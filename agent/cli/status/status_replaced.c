@@ -9,6 +9,7 @@
 #include "store/base/text/time_text.h"
 
 #define RECENT_MS ((uint64_t)3600 * 1000) /* as long as its alert fires */
+#define DAY_MS (24 * RECENT_MS)
 
 static bool has_agent(const json_t *route)
 {
@@ -147,12 +148,27 @@ static void print_way_back(struct out *o, const json_t *route,
 	kv_free(source);
 }
 
+/* Then the new primary may lack the saved values. */
+static bool has_failed_over_after_loss(const json_t *route)
+{
+	uint64_t saved_ms =
+	    number(json_object_get(route, "replaced"), "file_ms");
+	uint64_t switched_ms =
+	    number(json_object_get(route, "primary"), "since_ms");
+
+	return awaits_rejoin(route) && saved_ms + DAY_MS > switched_ms;
+}
+
 void status_print_rollback(struct out *o, const json_t *route)
 {
 	const json_t *replaced = json_object_get(route, "replaced");
 	uint64_t ms = number(replaced, "rollback_ms");
 	json_t *files;
 
+	if (has_failed_over_after_loss(route)) {
+		print_commands(o, route);
+		return;
+	}
 	if (ms == 0 || number(route, "updated_ms") >= ms + RECENT_MS) {
 		return;
 	}

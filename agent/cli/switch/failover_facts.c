@@ -74,7 +74,7 @@ void failover_print_flaws(struct out *o, const json_t *c, const char *lead)
 	}
 	result_print_old_only(o, c, warning);
 	result_print_list(o, c, "held",
-			  "%sheld deletes, which a failover drops", lead);
+			  "%sheld deletes, which a failover cancels", lead);
 	result_print_list(o, c, "quarantined",
 			  "%squarantined, so missing or out of date", lead);
 	result_print_list(o, c, "expiring",

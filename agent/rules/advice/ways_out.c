@@ -82,6 +82,8 @@ static const struct way fail_over_and_bring_back = {
 #define REFILL_STEPS(options) \
 	{{"Stop the applications that use {source}.", 0}, \
 	 {"kvmirror ctl pause {route}{options}", WAY_FOLLOWS}, \
+	 {"If they have written since this was shown, run `status` again, and " \
+	  "use its steps.", WAY_FOLLOWS}, \
 	 {"New znodes get the ACL of their parent. Create protected parents first, " \
 	  "or everybody can read them.", WAY_INHERITS_ACLS}, \
 	 {"kvmirror sync {refill}" options " --dry-run", 0}, \
@@ -228,6 +230,13 @@ static const struct way reconcile = {
 	.effect = WAY_OVERWRITES_TARGET,
 	.steps = {{"kvmirror ctl reconcile {route}{options}", 0}}};
 
+/* Only the primary mark says whether a failover was forced. */
+static const struct way ask_agent = {
+	.name = "start",
+	.when = "If you do not know why it failed over, start the agent, and run `status` again",
+	.needs = WAY_HAS_NO_AGENT,
+	.steps = {{"kvmirror run{switch}", 0}}};
+
 static const struct way end_rehearsal = {
 	.name = "forget",
 	.when = "If it was a rehearsal, and {source} is intact and still in use",
@@ -260,7 +269,7 @@ struct row {
 
 static const struct row no_agent = {
 	"no agent is running",
-	{&start_agent, &repeat_command}};
+	{&start_agent, &repeat_command, &preview_failover}};
 static const struct row source_down = {
 	"cannot reach the source",
 	{&preview_failover}};
@@ -294,7 +303,7 @@ static const struct row old_store_changed = {
 	{&move_client}};
 static const struct row failed_over = {
 	"{target} is primary after a failover, and nothing is mirrored",
-	{&rejoin_source, &end_rehearsal}};
+	{&ask_agent, &rejoin_source, &end_rehearsal}};
 static const struct row forced_failover = {
 	"{target} is primary after a forced failover, and nothing is mirrored",
 	{&end_rehearsal, &rejoin_source}};

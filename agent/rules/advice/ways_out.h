@@ -28,7 +28,8 @@ enum way_fact {
 	 * lost. Some are saved on this machine, or at another agent. */
 	WAY_HAS_REPLACED = 1 << 12,
 	WAY_SAVED_ELSEWHERE = 1 << 13,
-	WAY_ALL_FACTS = (1 << 14) - 1
+	WAY_HAS_NO_AGENT = 1 << 14,
+	WAY_ALL_FACTS = (1 << 15) - 1
 };
 
 struct situation {

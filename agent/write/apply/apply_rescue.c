@@ -31,8 +31,12 @@ bool apply_rescue_needed(const struct apply *a)
 static bool returns_during_hold(const struct route_env *env,
 				const struct batch_item *it)
 {
-	if (env->pos.cp.hold.cause == STATE_HOLD_NONE ||
-	    env_source_went_back(env)) {
+	const struct state_hold *hold = &env->pos.cp.hold;
+	/* A reconcile makes the list of held deletes anew. */
+	bool is_held = hold->reconciling ? hold->cause != STATE_HOLD_NONE
+					 : env->lists.held > 0;
+
+	if (!is_held || env_source_went_back(env)) {
 		return false;
 	}
 	return !it->is_delete && !it->conflict;

@@ -116,6 +116,9 @@ static bool saves_loss(const struct replaced *r)
 	if (r->occasion == REPLACED_ROUTINE) {
 		return false;
 	}
+	if (r->occasion == REPLACED_RELEASE) {
+		return r->env->pos.cp.hold.replaced != 0;
+	}
 	return r->occasion == REPLACED_RETURNED || env_source_went_back(r->env);
 }
 
@@ -389,6 +392,9 @@ static void count_values(struct replaced *r, uint64_t n)
 		env->pos.cp.hold.saved += n;
 	}
 	if (r->open.is_lost && env_source_went_back(env)) {
+		/* So a command that was shown also covers keys that return
+		 * later. */
+		r->files[REPLACED_RETURNED] = r->open;
 		known->rollback_from_ms = env->pos.cp.hold.began_ms;
 		known->rollback_ms = sched_wall(env->sched);
 	}

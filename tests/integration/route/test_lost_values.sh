@@ -76,6 +76,28 @@ for round in 1 2; do
 done
 proc_stop held
 
+note "a refill that was shown before a default returned"
+begin early
+copy_backup_over early
+agent_start early run -c c.yaml
+await 30 conf_shows c '.advice.reason == "deletes_held"'
+kvmirror status -c c.yaml >screen
+source_put /k20 default
+await 30 target_is /k20 default
+check "the earlier screen" cat screen
+paste_printed_refill
+equal "the source" "$NEWEST" "$(store_dump early /app)"
+proc_stop early
+
+note "deletes that follow a rollback later belong to it"
+begin late
+copy_backup_over late
+agent_start late run -c c.yaml
+await 30 conf_shows c '.advice.reason == "deletes_held"'
+check "release" bash -ec "$(kvmirror status -c c.yaml | grep -o 'kvmirror ctl release.*')"
+await 30 conf_shows c '[.replaced.bring_back[] | select(.of_loss).file_values] == [10, 10]'
+proc_stop late
+
 note "a failover points to the values, and status still has them afterwards"
 begin over
 copy_backup_over over

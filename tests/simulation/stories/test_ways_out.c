@@ -178,10 +178,21 @@ static void rehearse(void)
 	write_both();
 }
 
-static void rehearse_and_lose_agent(void)
+static void rehearse_and_stop_agent(void)
 {
 	rehearse();
 	kill_agent(host_a);
+}
+
+static void lose_site(void)
+{
+	lose_source();
+	kill_agent(host_a);
+}
+
+static void rehearse_and_lose_agent(void)
+{
+	rehearse_and_stop_agent();
 	lose_state(host_a);
 	start_agent(host_a);
 }
@@ -274,6 +285,7 @@ static struct trial {
 } trials[] = {
     /* clang-format off */
 	{WAIT_NO_AGENT, WAIT_NONE, "start", 0, lose_agent, "east", "east", NULL},
+	{WAIT_NO_AGENT, WAIT_NO_AGENT, "preview", 1, lose_site, "1", "1", NULL},
 	{WAIT_OLD_STORE_CHANGED, WAIT_NONE, "move", 0, write_to_old_store, "east", "east", copy_to_west},
 	{WAIT_SOURCE_DOWN, WAIT_SOURCE_DOWN, "preview", 0, lose_source, "1", "1", NULL},
 	{WAIT_PAUSED, WAIT_NONE, "resume", 0, pause_route, "east", "east", NULL},
@@ -312,6 +324,7 @@ static struct trial {
 	{WAIT_KEYS_DIFFER, WAIT_NONE, "take_target", 1, verify_drift, "west", "west", copy_to_east},
 	{WAIT_KEYS_DIFFER, WAIT_NONE, "reconcile", 2, verify_drift, "1", "1", NULL},
 
+	{WAIT_FAILED_OVER, WAIT_FORCED_FAILOVER, "start", 0, rehearse_and_stop_agent, "east", "west", NULL},
 	{WAIT_FAILED_OVER, WAIT_NONE, "rejoin", 0, fail_over, "west", "west", NULL},
 	{WAIT_FAILED_OVER, WAIT_NONE, "forget", 1, fail_over, "east", "east", NULL},
 	{WAIT_FORCED_FAILOVER, WAIT_NONE, "forget", 0, rehearse, "east", "east", NULL},
@@ -369,6 +382,10 @@ static void paste(const char *command)
 
 	(void)snprintf(line, sizeof line, "%s", command + strlen("kvmirror "));
 	options = strstr(line, " --admin ");
+	if (options != NULL) {
+		*options = '\0';
+	}
+	options = strstr(line, " -c ");
 	if (options != NULL) {
 		*options = '\0';
 	}
