@@ -10,8 +10,11 @@
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
 
-/* A primary that has none of so many keys is taken for the wrong store. */
-#define UNRELATED_KEYS 10
+/* A primary that lacks so many keys, and this share of them, is taken for
+ * wiped. Applications recreate a few keys at once, such as heartbeats and
+ * defaults. */
+#define LOST_KEYS 10
+#define LOST_PERCENT 75
 
 static const struct state_cut *cut_row_of(const struct cutover *c)
 {
@@ -155,11 +158,22 @@ void rejoin_begin_preview(struct cutover *c)
 /* How the primary shows that it has lost its data, or NULL. */
 static const char *sign_of_loss(const struct adopt_replaced *found)
 {
-	if (found->at_source == 0 && found->deleted.n > 0) {
+	uint64_t lost = found->deleted.n;
+	bool lacks_most = 100 * lost > LOST_PERCENT * (lost + found->at_both);
+	/* Otherwise clients have probably just added keys to the old store. */
+	bool rest_differs = 2 * found->overwritten.n > found->at_both;
+
+	if (found->at_source == 0 && lost > 0) {
 		return "is empty";
 	}
-	if (found->at_both == 0 && found->deleted.n >= UNRELATED_KEYS) {
+	if (lost < LOST_KEYS) {
+		return NULL;
+	}
+	if (found->at_both == 0) {
 		return "has none of the old store's keys";
+	}
+	if (lacks_most && rest_differs) {
+		return "lacks most of the old store's keys";
 	}
 	return NULL;
 }
