@@ -19,12 +19,11 @@
 
 /* The members of struct state_hold. Each is saved as hold_NAME unless it is 0.
  */
-#define HOLD_MAP(X)                                                      \
-	X(known)                                                         \
-	X(reconciling)                                                   \
-	X(keys)                                                          \
-	X(replaced) X(cause) X(needs_count) X(needs_percent) X(began_ms) \
-	    X(saved)
+/* clang-format off */
+#define HOLD_MAP(X) \
+	X(known) X(reconciling) X(keys) X(replaced) X(cause) \
+	X(needs_count) X(needs_percent) X(began_ms) X(saved)
+/* clang-format on */
 #define HOLD_NUMBERS (sizeof(struct state_hold) / sizeof(uint64_t))
 /* Likewise, those of struct state_replaced, as replaced_NAME. */
 #define REPLACED_MAP(X) \

@@ -7,7 +7,9 @@
 #include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
+#include "agent/rules/fuse.h"
 #include "agent/write/command_text.h"
+#include "agent/write/env.h"
 #include "conf/suggest.h"
 
 /* ---- the object ---- */
@@ -199,6 +201,13 @@ static bool can_refill(const struct agent_route *r)
 	       !store_capabilities(r->source)->local_indexes;
 }
 
+static bool is_sibling(const struct agent_route *r,
+		       const struct agent_route *other)
+{
+	return other != r && strcmp(agent_uri(other, AGENT_SOURCE),
+				    agent_uri(r, AGENT_SOURCE)) == 0;
+}
+
 /* Has another route from this source failed over and rejoined since this one
  * last copied? Then this route's target, such as a backup, has the older data.
  */
@@ -211,17 +220,48 @@ static bool has_source_rejoined(const struct agent_route *r,
 	struct primary_status primary;
 
 	while ((other = agent_next(r->agent, other)) != NULL) {
-		bool has_same_source =
-		    other != r && strcmp(agent_uri(other, AGENT_SOURCE),
-					 agent_uri(r, AGENT_SOURCE)) == 0;
-
-		if (has_same_source && agent_primary(other, &primary) &&
+		if (is_sibling(r, other) && agent_primary(other, &primary) &&
 		    primary.way == MARK_RUNNING &&
 		    primary.since_ms > copied_ms) {
 			return true;
 		}
 	}
 	return false;
+}
+
+/* Has another route from this source begun to follow since this one is held,
+ * without giving up any of its values? That is how a refill ends. */
+static bool has_sibling_resumed(const struct agent_route *r,
+				const struct route_status *st)
+{
+	struct agent_route *other = NULL;
+	struct route_status theirs;
+
+	while ((other = agent_next(r->agent, other)) != NULL) {
+		if (!is_sibling(r, other) ||
+		    other->conf.rollback != CONF_ROLLBACK_HOLD) {
+			continue;
+		}
+		agent_status(other, &theirs);
+		if (theirs.phase == ROUTE_FOLLOWING &&
+		    theirs.phase_since_ms > st->health.since_ms &&
+		    theirs.replaced.rollback_ms < st->health.since_ms) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Keys that disappear one by one are deleted until there are too many. */
+static bool has_deleted_lately(const struct agent_route *r)
+{
+	struct state_checkpoint cp;
+
+	if (r->route == NULL) {
+		return false;
+	}
+	cp = route_env_of(r->route)->pos.cp;
+	return fuse_recent(&cp, sched_wall(agent_sched(r->agent))) > 0;
 }
 
 /* Adds what only the process that runs the route knows. */
@@ -243,6 +283,10 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	if (s.reason == WAIT_SOURCE_WENT_BACK && has_source_rejoined(r, &st)) {
 		s.reason = WAIT_SOURCE_REJOINED;
 	}
+	note(&s, WAY_SIBLING_RESUMED,
+	     s.reason == WAIT_SOURCE_WENT_BACK && has_sibling_resumed(r, &st));
+	note(&s, WAY_HAS_DELETED,
+	     s.reason == WAIT_DELETES_HELD && has_deleted_lately(r));
 	s.base = agent_base_name(r->agent, r->conf.name);
 	s.refill = refill;
 	s.unowned = unowned;

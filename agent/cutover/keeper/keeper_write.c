@@ -45,6 +45,7 @@ void keeper_plan_write(struct keeper *k)
 		plan_requested(w, k->ask);
 	} else if (d->action == ACTION_RESTORE) {
 		w->mark = agent_cut_mark(k->cut);
+		w->mark.is_forced = k->is_forced && w->mark.way == MARK_WAITING;
 	} else if (d->action == ACTION_NOTIFY) {
 		w->previous = found->notice;
 		w->mark = *d->mark;

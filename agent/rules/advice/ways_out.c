@@ -17,11 +17,13 @@
 	{"Bring back these values from before the loss. Add --exclude for keys " \
 	 "whose present values are right.", WAY_HAS_REPLACED}, \
 	{"kvmirror " command, WAY_HAS_REPLACED}
-#define SAVED_NOTE \
+#define STILL_MISSING \
 	{"The values that another agent has replaced and saved are still missing.", \
-	 WAY_SAVED_ELSEWHERE}
+	 WAY_SAVED_ELSEWHERE}, \
+	{"Keys that went missing before the hold began are gone from both stores. " \
+	 "Restore those that you need from a backup.", WAY_HAS_DELETED}
 #define REPAIRS_BY_HAND \
-	SAVED_NOTE, \
+	STILL_MISSING, \
 	{"Keys come back without their own ACLs or flags. Set those again.", \
 	 WAY_DROPS_ATTRS}, \
 	{"Delete any locks and registrations that came back: without their " \
@@ -66,7 +68,7 @@ static const struct way fail_over = {
 	.when = "If {source} lost data, and applications can move to {target}",
 	.needs = WAY_CAN_FAIL_OVER,
 	.unless = WAY_HAS_REPLACED,
-	.steps = {{FAIL_OVER, 0}, SAVED_NOTE}};
+	.steps = {{FAIL_OVER, 0}, STILL_MISSING}};
 
 static const struct way fail_over_and_bring_back = {
 	.name = "failover",
@@ -94,7 +96,7 @@ static const struct way fail_over_and_bring_back = {
 	 {RESUME, WAY_FOLLOWS}, \
 	 {"kvmirror wait {route}{options}", WAY_FOLLOWS}, \
 	 REPAIRS_BY_HAND, \
-	 {"Start the applications.", 0}}
+	 {"Start the applications, unless a copy has failed, or the route still waits.", 0}}
 
 static const struct way refill_all = {
 	.name = "refill",
@@ -163,6 +165,14 @@ static const struct way accept_rejoined = {
 	.when = "If {source} has the current data again, copy it",
 	.effect = WAY_OVERWRITES_TARGET,
 	.needs = WAY_HAS_HOLD_ID,
+	.steps = RELEASE_STEPS};
+
+/* A second refill would undo what applications have written since the first. */
+static const struct way accept_refilled = {
+	.name = "refilled",
+	.when = "If you have already refilled these keys of {source} for another route, copy them",
+	.effect = WAY_OVERWRITES_TARGET,
+	.needs = WAY_HAS_HOLD_ID | WAY_SIBLING_RESUMED,
 	.steps = RELEASE_STEPS};
 
 /* A standby may lack the cut row that causes the doubt. */
@@ -285,7 +295,8 @@ static const struct row target_went_back = {
 	{&keep_revived, &release_deletes}};
 static const struct row source_went_back = {
 	"the source went back or was replaced",
-	{&fail_over, &refill_all, &refill_by_switching, &repair_source, &accept_source}};
+	{&accept_refilled, &fail_over, &refill_all, &refill_by_switching, &repair_source,
+	 &accept_source}};
 static const struct row source_rejoined = {
 	"another route has refilled the source",
 	{&accept_rejoined}};

@@ -8,7 +8,7 @@
 #include "state/state.h"
 
 #define WAYS_MAX 7
-#define WAY_STEPS_MAX 16
+#define WAY_STEPS_MAX 20
 
 /* What a way or one of its steps can depend on. */
 enum way_fact {
@@ -29,7 +29,9 @@ enum way_fact {
 	WAY_HAS_REPLACED = 1 << 12,
 	WAY_SAVED_ELSEWHERE = 1 << 13,
 	WAY_HAS_NO_AGENT = 1 << 14,
-	WAY_ALL_FACTS = (1 << 15) - 1
+	WAY_HAS_DELETED = 1 << 15,     /* absent keys, in the last hour */
+	WAY_SIBLING_RESUMED = 1 << 16, /* another route from the source */
+	WAY_ALL_FACTS = (1 << 17) - 1
 };
 
 struct situation {

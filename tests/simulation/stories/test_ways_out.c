@@ -110,13 +110,30 @@ static void restore_after_switch_back(void)
 	go_back();
 }
 
-static void rejoin_by_other_route(void)
+static void wipe_source_of_two_routes(void)
 {
 	begin_mirror(HOLDS "- {name: dr, source: 'fake://east:1/app', target: "
 			   "'fake://west:1/dr', rollback: hold}\n");
 	run(host_a, "wait dr", 0, "");
 	fake_restore(east, 0, true);
 	pass_time(60 * SECONDS);
+}
+
+static void refill_by_other_route(void)
+{
+	wipe_source_of_two_routes();
+	run(host_a, "ctl pause dr", 0, "");
+	put(east, KEY, "1");
+	put(east, "/app/b", "1");
+	put(east, "/app/c", "1");
+	run(host_a, "ctl resume dr", 0, "");
+	run(host_a, "wait dr", 0, "");
+	put(east, KEY, "newer");
+}
+
+static void rejoin_by_other_route(void)
+{
+	wipe_source_of_two_routes();
 	run(host_a, "failover dr", 0, "");
 	put(west, "/dr/a", "newer");
 	run(host_a, "failover dr --rejoin", 0, "");
@@ -195,6 +212,18 @@ static void rehearse_and_lose_agent(void)
 	rehearse_and_stop_agent();
 	lose_state(host_a);
 	start_agent(host_a);
+}
+
+static void rehearse_and_restore_target(void)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	backup = west->index;
+	run(host_a, "failover app --force", 0, "");
+	fake_restore(west, backup, false);
+	write_both();
+	AWAIT(count_marks(west, "waiting") == 1);
 }
 
 static void fail_back(void)
@@ -312,6 +341,7 @@ static struct trial {
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "round_trip", 1, restore_after_switch_back, "newer", "newer", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "repair", 2, restore_new_primary, "newer", "newer", put_back_newer},
 
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refilled", 0, refill_by_other_route, "newer", "newer", NULL},
 	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, rejoin_by_other_route, "newer", "newer", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "rejoin", 0, rename_old_store, "west", "west", NULL},
 	{WAIT_MAYBE_OLD_STORE, WAIT_NONE, "release", 1, rename_old_store, "east", "east", NULL},
@@ -329,6 +359,7 @@ static struct trial {
 	{WAIT_FAILED_OVER, WAIT_NONE, "forget", 1, fail_over, "east", "east", NULL},
 	{WAIT_FORCED_FAILOVER, WAIT_NONE, "forget", 0, rehearse, "east", "east", NULL},
 	{WAIT_FORCED_FAILOVER, WAIT_NONE, "forget", 0, rehearse_and_lose_agent, "east", "east", NULL},
+	{WAIT_FORCED_FAILOVER, WAIT_NONE, "forget", 0, rehearse_and_restore_target, "east", "east", NULL},
 	{WAIT_FORCED_FAILOVER, WAIT_NONE, "rejoin", 1, rehearse, "west", "west", NULL},
 	{WAIT_FAILED_BACK, WAIT_NONE, "rejoin", 0, fail_back, "east", "east", NULL},
 	{WAIT_FAILED_BACK, WAIT_FAILED_OVER, "failover", 1, fail_back, "east", "west", NULL},
@@ -488,6 +519,30 @@ static void a_pair_is_not_in_sync_with_a_wiped_store(void **state KV_UNUSED)
 	run(host_a, "wait back --timeout 5s", 1, "the target went back");
 }
 
+static void defaults_do_not_hide_a_wiped_primary(void **state KV_UNUSED)
+{
+	put_many(east, "/app/k", 20);
+	fail_over();
+	fake_restore(west, 0, true);
+	put(west, KEY, "default");
+	pass_time(60 * SECONDS);
+	run(host_a, "failover app --rejoin", 1,
+	    "lacks most of the old store's keys");
+	assert_true(has(east, KEY, "east"));
+}
+
+static void the_ways_admit_earlier_deletes(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	begin_mirror(APP);
+	erase(east, KEY);
+	AWAIT(has(west, KEY, NULL));
+	erase(east, "/app/b");
+	erase(east, "/app/c");
+	pass_time(60 * SECONDS);
+	run(host_a, "status app", 0, "are gone from both stores");
+}
+
 static bool has_trial(enum wait_reason reason, const char *way)
 {
 	for (size_t i = 0; i < KV_COUNT(trials); i++) {
@@ -530,7 +585,9 @@ static void every_way_has_a_story(void **state KV_UNUSED)
 int main(int argc, char **argv)
 {
 	static char names[KV_COUNT(trials)][64];
-	struct CMUnitTest stories[KV_COUNT(trials) + 3] = {
+	struct CMUnitTest stories[KV_COUNT(trials) + 5] = {
+	    STORY(defaults_do_not_hide_a_wiped_primary),
+	    STORY(the_ways_admit_earlier_deletes),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
 	    cmocka_unit_test(every_way_has_a_story)};
@@ -539,7 +596,7 @@ int main(int argc, char **argv)
 		(void)snprintf(names[i], sizeof names[i], "%zu_%s_%s", i,
 			       wait_reason_name(trials[i].reason),
 			       trials[i].way);
-		stories[i + 3] = (struct CMUnitTest){
+		stories[i + 5] = (struct CMUnitTest){
 		    names[i], take_way, story_open, story_close, &trials[i]};
 	}
 	story_take_arguments(argc, argv);
