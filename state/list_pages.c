@@ -1,5 +1,5 @@
-/* list_pages.c: reads the lists of a route (lists.c), page by page or one key,
- * and marks the deletes that a person has released. */
+/* list_pages.c: reads the lists of a route (lists.c), page by page or one key.
+ */
 #include "state/state_int.h"
 
 static struct slice get_key(struct sql *q, struct arena *arena)
@@ -221,105 +221,6 @@ int held_all(struct state *st, enum sql_id table, int64_t route, bool released,
 	sql_int(&q, released);
 	return sql_rows(&q, arena, sizeof **rows, read_held, (void **)rows, n,
 			err);
-}
-
-int held_set_released(struct state *st, int64_t route, bool released,
-		      int64_t *n, struct kv_err *err)
-{
-	struct sql q = sql_open(st, SQL_HELD_RELEASE);
-	int status;
-
-	record_release(st, route, released);
-	sql_int(&q, released);
-	sql_int(&q, route);
-	*n = sql_run(&q);
-	status = sql_close(&q, err);
-	if (status != KV_OK || released) {
-		return status;
-	}
-	/* During a reconcile the held deletes are in a second table. */
-	q = sql_open(st, SQL_HELD_BEFORE_KEEP);
-	sql_int(&q, route);
-	(void)sql_run(&q);
-	return sql_close(&q, err);
-}
-
-/* Does that, and saves since when they are released. */
-static int set_released(struct state *st, int64_t route, const char *name,
-			uint64_t release_ms, struct state_orders *o,
-			struct kv_err *err)
-{
-	int64_t n;
-	int status = held_set_released(st, route, release_ms != 0, &n, err);
-
-	if (status == KV_OK) {
-		status = state_orders_load(st, name, o, err);
-	}
-	if (status == KV_OK && (n > 0 || release_ms == 0)) {
-		o->release_ms = release_ms;
-		status = orders_save(st, name, o, err);
-	}
-	return status;
-}
-
-/* Is `hold` what waits now? */
-static int check_hold(struct state *st, int64_t route, uint64_t hold,
-		      struct kv_err *err)
-{
-	struct state_checkpoint cp;
-	struct tally t;
-	int status = state_checkpoint_load(st, route, &cp, err);
-
-	if (status == KV_OK) {
-		status = tally_get(st, route, &t, err);
-	}
-	if (status != KV_OK) {
-		return status;
-	}
-	if (!cp.complete) {
-		return kv_fail(
-		    err, KV_KEY_MODIFIED,
-		    "nothing is released: both stores are being compared, and "
-		    "the held deletes are being counted again; review them "
-		    "when the comparison has finished");
-	}
-	if (hold_id(&t) != hold) {
-		return kv_fail(err, KV_KEY_MODIFIED,
-			       t.held == 0
-				   ? "nothing is released: no deletes are held"
-				   : "nothing is released: the held deletes "
-				     "have changed; review them, and release "
-				     "them with the ID that the status shows");
-	}
-	return KV_OK;
-}
-
-int state_held_release(struct state *st, int64_t route, const char *name,
-		       uint64_t hold, uint64_t wall_ms, struct state_orders *o,
-		       struct kv_err *err)
-{
-	int status = tx_begin(st, SQL_BEGIN_WRITE, err);
-
-	PRE(wall_ms != 0);
-	if (status != KV_OK) {
-		return status;
-	}
-	status = check_hold(st, route, hold, err);
-	if (status == KV_OK) {
-		status = set_released(st, route, name, wall_ms, o, err);
-	}
-	return tx_end(st, status, err);
-}
-
-int state_held_keep(struct state *st, int64_t route, const char *name,
-		    struct state_orders *o, struct kv_err *err)
-{
-	int status = tx_begin(st, SQL_BEGIN_WRITE, err);
-
-	if (status != KV_OK) {
-		return status;
-	}
-	return tx_end(st, set_released(st, route, name, 0, o, err), err);
 }
 
 int state_conflict_page(struct state *st, int64_t route, int64_t after_seq,

@@ -284,9 +284,15 @@ static int held_add(struct state *st, const struct state_commit *c,
 {
 	struct sql before;
 	struct sql q;
+	uint64_t id;
+	int status;
 
 	if (c->n_hold == 0) {
 		return KV_OK;
+	}
+	status = joined_begin(st, c->route, &id, err);
+	if (status != KV_OK) {
+		return status;
 	}
 	before = sql_open(st, SQL_HELD_BEFORE);
 	q = sql_open(st, SQL_HELD_ADD);
@@ -304,7 +310,10 @@ static int held_add(struct state *st, const struct state_commit *c,
 		sql_blob(&q, h->key);
 		if (sql_run(&q) > 0) {
 			t->held++;
-			t->hold += known ? 0 : hold_step(h);
+			if (!known) {
+				t->hold += hold_step(h);
+				joined_add(st, c->route, id, h->key);
+			}
 		}
 		sql_again(&q);
 	}

@@ -120,11 +120,10 @@ int state_held_has(struct state *st, int64_t route, struct slice key, bool *has,
 /* How many of the waiting deletes are of foreign keys. */
 int state_held_foreign(struct state *st, int64_t route, uint64_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;
-/* Releases all deletes that wait: state_released_page() reads them from then
- * on. `hold` is their id as a person saw it. KV_KEY_MODIFIED: by now others
- * wait, or more, or a reconcile is counting them; nothing is changed. Deletes
- * that are added later are not released. Saves orders->release_ms = wall_ms
- * with it; `o` is what is saved then. */
+/* Releases the deletes that have waited since their ID was `hold`:
+ * state_released_page() reads them from then on. KV_KEY_MODIFIED: the ID is not
+ * known or covers none, or a reconcile is counting them; nothing is changed.
+ * Saves orders->release_ms = wall_ms with it; `o` is what is saved then. */
 int state_held_release(struct state *st, int64_t route, const char *name,
 		       uint64_t hold, uint64_t wall_ms, struct state_orders *o,
 		       struct kv_err *err) KV_MUSTCHECK;

@@ -16,6 +16,7 @@
 /* ---- the counters as text */
 
 #define EXAMPLE "example "
+#define PEAK "peak_" /* and a place in fuse_peaks */
 
 /* The members of struct state_hold. Each is saved as hold_NAME unless it is 0.
  */
@@ -61,9 +62,36 @@ static_assert(COUNTERS_MAX >
 			  (sizeof "replaced_rollback_from_ms" + 22) +
 		      DOUBT_NUMBERS * (sizeof "doubt_accepted_mark_ms" + 22) +
 		      2 * STATE_FORMER * (sizeof "earlier_source" + 22) +
+		      (1 + STATE_FUSE_OLDER) * (sizeof PEAK + 23) +
 		      sizeof EXAMPLE + SLICE_PRINT_MAX,
 	      "the counters fit");
 #undef X
+
+static char *print_peaks(const struct state_checkpoint *cp, char *p)
+{
+	for (size_t i = 0; i < KV_COUNT(cp->fuse_peaks); i++) {
+		if (cp->fuse_peaks[i] != 0) {
+			p += sprintf(p, PEAK "%zu=%" PRIu64 " ", i,
+				     cp->fuse_peaks[i]);
+		}
+	}
+	return p;
+}
+
+static void set_peak(struct state_checkpoint *cp, struct slice name,
+		     uint64_t value)
+{
+	size_t i;
+
+	if (name.n != strlen(PEAK) + 1 ||
+	    !slice_starts(name, slice_str(PEAK))) {
+		return;
+	}
+	i = (size_t)name.p[name.n - 1] - '0';
+	if (i < KV_COUNT(cp->fuse_peaks)) {
+		cp->fuse_peaks[i] = value;
+	}
+}
 
 void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 {
@@ -102,6 +130,7 @@ void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 	}
 	FORMER_MAP(X)
 #undef X
+	p = print_peaks(cp, p);
 	if (cp->keeps_drift && !cp->complete) {
 		p += sprintf(p, "keeps_drift=1 ");
 	}
@@ -134,6 +163,7 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 	} else if (slice_eq(given, slice_str("dropped_attr"))) {
 		cp->dropped.attr = value;
 	}
+	set_peak(cp, given, value);
 
 #define X(member, help)                            \
 	if (slice_eq(given, slice_str(#member))) { \

@@ -248,6 +248,8 @@
 	X(HELD_FORGET, "DELETE FROM held_before WHERE route = ?")              \
 	X(HELD_RELEASE, "UPDATE held SET released = ?1 WHERE route = ?2"       \
 			" AND released <> ?1")                                 \
+	X(HELD_UNRELEASE,                                                      \
+	  "UPDATE held SET released = 0 WHERE route = ? AND key = ?")          \
 	X(HELD_RELEASED,                                                       \
 	  "SELECT key, source_index, wall_ms, is_foreign FROM held"            \
 	  " INDEXED BY held_released WHERE route = ? AND released = 1"         \

@@ -273,6 +273,9 @@ struct state_checkpoint {
 	uint64_t fuse_since_ms;
 	uint64_t fuse_deletes;
 	uint64_t fuse_older[STATE_FUSE_OLDER];
+	/* The most mirrored keys in each of these periods, the
+	 * present one first. 0: an older version has counted the deletes. */
+	uint64_t fuse_peaks[1 + STATE_FUSE_OLDER];
 	struct state_hold hold;
 	struct state_replaced replaced;
 	struct state_doubt doubt;

@@ -174,7 +174,7 @@ struct tally {
 };
 
 /* The counters of a checkpoint, its hold and more as one text. */
-#define COUNTERS_MAX 2816
+#define COUNTERS_MAX 3072
 void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX]);
 void counters_parse(const char *text, struct state_checkpoint *cp);
 
@@ -252,6 +252,17 @@ void walk_change(struct walk *w, struct slice key, int rows);
 
 /* ---- cache.c */
 
+/* A delete that has joined a hold, see release.c. */
+struct joined {
+	uint64_t id_before; /* of the hold */
+	uint64_t key_hash;
+};
+
+struct joined_log {
+	struct joined *entries; /* the oldest first */
+	size_t n, cap;
+};
+
 struct memory {
 	int64_t route;
 	struct newest newest;
@@ -261,6 +272,7 @@ struct memory {
 	 */
 	uint8_t *settled; /* from kv_malloc */
 	size_t n_settled;
+	struct joined_log joined; /* likewise */
 };
 
 struct memory *memory_of(struct state *st, int64_t route);
@@ -322,6 +334,14 @@ int deleted_all(struct state *st, int64_t route, struct arena *arena,
 int held_all(struct state *st, enum sql_id table, int64_t route, bool released,
 	     struct arena *arena, struct state_held **rows, size_t *n,
 	     struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- release.c */
+
+/* Call the first before a commit adds held deletes, and the second with its
+ * `id` for each one that is new. */
+int joined_begin(struct state *st, int64_t route, uint64_t *id,
+		 struct kv_err *err) KV_MUSTCHECK;
+void joined_add(struct state *st, int64_t route, uint64_t id, struct slice key);
 /* Marks all held deletes as released, or none. *n: how many have changed. */
 int held_set_released(struct state *st, int64_t route, bool released,
 		      int64_t *n, struct kv_err *err) KV_MUSTCHECK;

@@ -261,7 +261,8 @@ static bool has_deleted_lately(const struct agent_route *r)
 		return false;
 	}
 	cp = route_env_of(r->route)->pos.cp;
-	return fuse_recent(&cp, sched_wall(agent_sched(r->agent))) > 0;
+	return fuse_recent_net(&cp, sched_wall(agent_sched(r->agent)),
+			       cp.hold.keys) > 0;
 }
 
 /* Adds what only the process that runs the route knows. */

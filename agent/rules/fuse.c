@@ -91,11 +91,24 @@ static const char *foreign_text(const struct fuse_in *in, const char *before,
 	return text;
 }
 
+/* After a wipe or a restore, new keys would only hide how much was lost.
+ * Otherwise the absent keys may be new ones themselves. */
+static uint64_t keys_shown(const struct fuse_in *in)
+{
+	bool has_lost_data =
+	    in->hold.replaced || in->hold.cause == STATE_HOLD_EMPTY;
+
+	if (has_lost_data && in->deletes <= keys_before(in)) {
+		return keys_before(in);
+	}
+	return KV_MAX(in->ledger, in->deletes);
+}
+
 /* "3 of 5 mirrored keys and 60 foreign keys". The number of all keys at the
  * target is not known, since the route may leave some out. */
 static const char *missing_text(const struct fuse_in *in, char text[160])
 {
-	uint64_t keys = KV_MAX(keys_before(in), in->deletes);
+	uint64_t keys = keys_shown(in);
 	char foreign[96];
 
 	if (in->deletes == 0) {
@@ -107,6 +120,16 @@ static const char *missing_text(const struct fuse_in *in, char text[160])
 			       in->deletes, keys, plural(keys, "key", "keys"),
 			       foreign_text(in, " and ", foreign));
 	}
+	return text;
+}
+
+static const char *recent_text(const struct fuse_in *in, char text[64])
+{
+	if (in->recent == 0) {
+		return "";
+	}
+	(void)snprintf(text, 64, " (%" PRIu64 " more deleted in the last hour)",
+		       in->recent);
 	return text;
 }
 
@@ -134,7 +157,8 @@ static const char *advice(const struct fuse_in *in, char text[KV_ERR_TEXT_MAX])
 static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 		    char *reason, size_t cap)
 {
-	char what[320], foreign[96], missing[160], how[KV_ERR_TEXT_MAX];
+	char what[320], foreign[96], recent[64], missing[160],
+	    how[KV_ERR_TEXT_MAX];
 
 	if (in->source_empty) {
 		(void)snprintf(
@@ -156,14 +180,13 @@ static void explain(const struct fuse_in *in, enum state_hold_cause cause,
 			       missing_text(in, missing));
 	} else {
 		(void)snprintf(
-		    what, sizeof what,
-		    "%s%s %s absent at the source (%" PRIu64
-		    " more deleted in the last hour)",
+		    what, sizeof what, "%s%s %s absent at the source%s",
 		    in->hold.replaced
 			? "the source was replaced or rolled back, and "
 			: "",
 		    missing_text(in, missing),
-		    plural(in->deletes + in->foreign, "is", "are"), in->recent);
+		    plural(in->deletes + in->foreign, "is", "are"),
+		    recent_text(in, recent));
 	}
 	(void)snprintf(reason, cap, "%s; the deletes are held: %s", what,
 		       advice(in, how));
@@ -218,6 +241,9 @@ static void move_slots(struct state_checkpoint *cp, uint64_t now)
 		}
 		cp->fuse_older[0] = cp->fuse_deletes;
 		cp->fuse_deletes = 0;
+		memmove(&cp->fuse_peaks[1], &cp->fuse_peaks[0],
+			STATE_FUSE_OLDER * sizeof cp->fuse_peaks[0]);
+		cp->fuse_peaks[0] = 0;
 	}
 }
 
@@ -233,8 +259,44 @@ uint64_t fuse_recent(struct state_checkpoint *cp, uint64_t now)
 	return sum;
 }
 
-void fuse_count(struct state_checkpoint *cp, uint64_t now)
+uint64_t fuse_recent_net(struct state_checkpoint *cp, uint64_t now,
+			 uint64_t keys)
+{
+	uint64_t recent = fuse_recent(cp, now), peak = keys;
+
+	for (size_t i = 0; i < KV_COUNT(cp->fuse_peaks); i++) {
+		uint64_t deletes =
+		    i == 0 ? cp->fuse_deletes : cp->fuse_older[i - 1];
+
+		if (deletes > 0 && cp->fuse_peaks[i] == 0) {
+			return recent; /* the peak is not known */
+		}
+		peak = KV_MAX(peak, cp->fuse_peaks[i]);
+	}
+	return KV_MIN(recent, peak - keys);
+}
+
+void fuse_note_keys(struct state_checkpoint *cp, uint64_t now, uint64_t keys)
 {
 	move_slots(cp, now);
+	if (cp->fuse_peaks[0] == 0) {
+		/* An older version may have counted some without a peak. */
+		cp->fuse_peaks[0] = KV_MAX(keys + cp->fuse_deletes, 1);
+	}
+	cp->fuse_peaks[0] = KV_MAX(cp->fuse_peaks[0], keys);
+}
+
+void fuse_count(struct state_checkpoint *cp, uint64_t now)
+{
+	fuse_note_keys(cp, now, 0); /* the peak may be in the slot before */
 	cp->fuse_deletes++;
+}
+
+void fuse_excuse(struct state_checkpoint *cp)
+{
+	for (size_t i = 0; i < KV_COUNT(cp->fuse_peaks); i++) {
+		if (cp->fuse_peaks[i] > 1) {
+			cp->fuse_peaks[i]--;
+		}
+	}
 }

@@ -5,7 +5,8 @@
  * these cases:
  *   - Within the last hour, more than 50 mirrored keys would be deleted, and
  *     they are more than 20 % of all. If the source was replaced or went back,
- *     20 % are enough.
+ *     20 % are enough. Earlier deletes count only as far as the mirrored keys
+ *     have fallen from their peak, so jobs and locks can come and go.
  *   - None of at least 10 mirrored keys is left.
  *   - With --max-delete, which replaces these two rules: more keys than it
  *     allows would be deleted. Foreign keys count, too (`delete: all`). A
@@ -55,7 +56,15 @@ void fuse_remember(struct state_hold *hold, enum state_hold_cause cause,
 /* How many deletes count as those of the last hour? `now` is the wall clock in
  * milliseconds. If the clock was set back, none is forgotten. */
 uint64_t fuse_recent(struct state_checkpoint *cp, uint64_t now);
+/* The same, but no more than the mirrored keys have fallen from their peak in
+ * that hour to `keys`. */
+uint64_t fuse_recent_net(struct state_checkpoint *cp, uint64_t now,
+			 uint64_t keys);
+/* Notes how many keys are mirrored, before some are found missing. */
+void fuse_note_keys(struct state_checkpoint *cp, uint64_t now, uint64_t keys);
 /* Counts one delete that was carried out. */
 void fuse_count(struct state_checkpoint *cp, uint64_t now);
+/* Notes a delete that a person has allowed: it is no fall from the peak. */
+void fuse_excuse(struct state_checkpoint *cp);
 
 #endif /* KV_FUSE_H */

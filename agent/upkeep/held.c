@@ -12,9 +12,19 @@
 #define JUDGE_MAX_MS (5U * 60 * 1000)
 #define JUDGE_MIN_MS 5000
 
+/* The numbers in a reason change with each delete, but it stays one hold. */
+static bool is_new_hold(const struct held *h, enum wait_reason why,
+			const char *reason)
+{
+	if (why != h->why || h->reason[0] == '\0') {
+		return true;
+	}
+	return why == WAIT_CONFLICT && strcmp(h->reason, reason) != 0;
+}
+
 void held_set(struct held *h, enum wait_reason why, const char *reason)
 {
-	if (strcmp(h->reason, reason) != 0) {
+	if (is_new_hold(h, why, reason)) {
 		LOG_TOPIC(TOPIC_OUTCOME, LOG_LEVEL_ERROR, "held",
 			  LOG_S("route", h->u->env->conf->name),
 			  LOG_S("reason", reason));

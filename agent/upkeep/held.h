@@ -45,7 +45,7 @@ struct held {
 };
 
 void held_clear(struct held *h);
-/* Notes why the route is HELD, and logs the reason if it is new. */
+/* Notes why the route is HELD, and logs each hold once. */
 void held_set(struct held *h, enum wait_reason why, const char *reason);
 /* The route is not held any more. */
 void held_end(struct held *h);

@@ -36,12 +36,23 @@ enum delete_why delete_why_of(const struct route_env *env, bool is_delete,
 	return env->fuse.tripped ? DELETE_DOUBTED : DELETE_ABSENT;
 }
 
+/* The mirrored keys that the source is not known to lack. */
+static uint64_t present_keys(const struct route_env *env)
+{
+	return env->lists.keys - KV_MIN(env->lists.held, env->lists.keys);
+}
+
 /* Keys may go missing next. Unless deletes already wait, or a reconcile is
  * finding out which ones do, the fuse forgets the last hold. */
 static void begin_hold(struct route_env *env)
 {
 	struct state_hold *hold = &env->pos.cp.hold;
+	uint64_t keys = present_keys(env);
 
+	/* Not later: new keys may be copied before the missing ones are
+	 * deleted. */
+	fuse_note_keys(&env->pos.cp, sched_wall(env->sched),
+		       keys - KV_MIN(env->fuse.pending, keys));
 	if (env->lists.held == 0 && !hold->reconciling) {
 		*hold = (struct state_hold){.keys = env->lists.keys,
 					    .known = 1,
@@ -75,10 +86,20 @@ void delete_reconcile_ends(struct route_env *env)
 	env->fuse = (struct env_fuse){0};
 }
 
-static enum state_hold_cause ask_fuse(struct route_env *env,
-				      const struct delete_load *load,
-				      const struct state_hold *hold,
-				      char *reason, size_t cap)
+/* The deletes of the last hour that count, if `keys` are left. */
+static uint64_t count_recent(struct route_env *env, uint64_t keys)
+{
+	uint64_t now = sched_wall(env->sched);
+
+	if (env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {
+		return fuse_recent(&env->pos.cp, now);
+	}
+	return fuse_recent_net(&env->pos.cp, now, keys);
+}
+
+static enum state_hold_cause
+ask_fuse(struct route_env *env, const struct delete_load *load, uint64_t recent,
+	 const struct state_hold *hold, char *reason, size_t cap)
 {
 	struct fuse_in in = {.rule = env->conf->max_delete,
 			     .deletes = load->ours,
@@ -87,10 +108,9 @@ static enum state_hold_cause ask_fuse(struct route_env *env,
 			     .yielded = load->yielded,
 			     .source_empty = load->source_empty,
 			     .follows = env->follows,
+			     .recent = recent + env->fuse.pending,
 			     .hold = *hold};
 
-	in.recent = fuse_recent(&env->pos.cp, sched_wall(env->sched)) +
-		    env->fuse.pending;
 	return fuse_judge(&in, reason, cap);
 }
 
@@ -98,7 +118,8 @@ enum state_hold_cause delete_must_wait(struct route_env *env,
 				       const struct delete_load *load,
 				       char *reason, size_t cap)
 {
-	return ask_fuse(env, load, &env->pos.cp.hold, reason, cap);
+	return ask_fuse(env, load, count_recent(env, load->keys),
+			&env->pos.cp.hold, reason, cap);
 }
 
 /* The list does not name deletes that already wait, so it is judged by itself:
@@ -112,8 +133,7 @@ void delete_judge_list(struct route_env *env, uint64_t missing)
 	    .keys = env->lists.keys,
 	    .yielded = env->lists.yielded,
 	    .source_empty = missing + env->lists.yielded >= env->lists.keys};
-	struct state_hold alone = {
-	    .keys = env->lists.keys - KV_MIN(env->lists.held, env->lists.keys)};
+	struct state_hold alone = {.keys = present_keys(env)};
 	char reason[KV_ERR_TEXT_MAX];
 
 	begin_hold(env);
@@ -121,7 +141,7 @@ void delete_judge_list(struct route_env *env, uint64_t missing)
 		return; /* the scan's deletes may still be in the backlog */
 	}
 	env->fuse.tripped =
-	    ask_fuse(env, &load,
+	    ask_fuse(env, &load, count_recent(env, present_keys(env)),
 		     env->pos.cp.hold.reconciling ? &env->pos.cp.hold : &alone,
 		     reason, sizeof reason) != STATE_HOLD_NONE;
 	if (!env->fuse.tripped) {
@@ -197,6 +217,9 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 void delete_count(struct route_env *env, enum delete_why why, bool ours)
 {
 	if (why == DELETE_RELEASED || env->fuse.is_released || env->rejoins) {
+		if (ours) {
+			fuse_excuse(&env->pos.cp);
+		}
 		return;
 	}
 	if (ours || env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {

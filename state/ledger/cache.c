@@ -60,6 +60,7 @@ void memory_free(struct state *st)
 	memory_forget(st);
 	for (size_t i = 0; i < st->n_memories; i++) {
 		kv_free(st->memories[i]->settled);
+		kv_free(st->memories[i]->joined.entries);
 		kv_free(st->memories[i]);
 	}
 	kv_free(st->memories);

@@ -246,6 +246,7 @@ static void carry_hour(struct state_checkpoint *to,
 		to->fuse_since_ms = from->fuse_since_ms;
 		to->fuse_deletes = from->fuse_deletes;
 		memcpy(to->fuse_older, from->fuse_older, sizeof to->fuse_older);
+		memcpy(to->fuse_peaks, from->fuse_peaks, sizeof to->fuse_peaks);
 	}
 }
 

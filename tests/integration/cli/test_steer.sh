@@ -60,7 +60,7 @@ put_in_src c/10 changed
 await 30 dst_value_is c/10 changed
 
 before=$(dst_revision)
-refuse "the id of the first loss" 3 ctl_run release app --hold "$first"
+refuse "an id that was never shown" 3 ctl_run release app --hold $((first + 1))
 grep -q "held deletes have changed" "$T/check.out" || fail "$(cat "$T/check.out")"
 put_in_src c/11 changed
 await 30 dst_value_is c/11 changed

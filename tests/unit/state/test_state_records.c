@@ -163,6 +163,17 @@ static void some_release(struct world *w)
 
 	OK(w, state_summary_of(w->st, "main", &w->arena, &s, &w->err));
 	if (s->hold != 0 && pick(4) > 0) {
+		/* A delete that joins later must also keep waiting at a
+		 * standby. */
+		struct state_held later = {.key = some_key(w), .wall_ms = 7};
+		struct state_commit c = {
+		    .route = w->route, .hold = &later, .n_hold = pick(2)};
+
+		if (c.n_hold > 0) {
+			OK(w, state_held_keep(w->st, w->route, "main", &o,
+					      &w->err));
+			OK(w, state_commit(w->st, &c, &w->err));
+		}
 		OK(w, state_held_release(w->st, w->route, "main", s->hold, 5,
 					 &o, &w->err));
 	} else {
@@ -199,6 +210,7 @@ static void some_change(struct world *w)
 	if (what == 0) {
 		(void)world_route(w, pick(4) == 0 ? "c>d" : "a>b",
 				  pick(2) ? "" : "-/x");
+		some_commit(w); /* a new route has no text of counters yet */
 	} else if (what < 3) {
 		failed_group(w);
 	} else if (what < 8) {

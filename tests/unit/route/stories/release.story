@@ -21,8 +21,9 @@ expect hold = 0; cannot_release $first
 until phase = HELD; step 500; expect hold = $first
 source put /k000 back; until /k000 = back; step 500
 expect held_keys = 99 and hold = $first
-# More deletes make it another hold.
+# More deletes change the id, and a restart voids the earlier one.
 lose /k100..159; until held_keys >= 159; step 500; expect hold != $first
+stop; start; until phase = HELD
 cannot_release $first; step 2000; expect count:/k = 200
 let second = hold; ctl release $second; until count:/k <= 41; settle
 expect /k000 = back and command = none and hold = 0
@@ -30,6 +31,42 @@ expect /k000 = back and command = none and hold = 0
 ctl release $second; source put /k000..199 1; settle
 lose /k000..099; until phase = HELD; step 2000; expect count:/k = 200
 cannot_release $second
+
+== an earlier id releases the keys that have waited ever since
+hold_100_of_200; let first = hold
+source put /k000 back; until /k000 = back
+source begin; source delete /k000; source delete /k100..159; source commit
+until held_keys >= 160; step 500; let second = hold
+source put /n000..099 1; until count:/n >= 100
+lose /n000..059; until held_keys >= 220; step 500
+expect held contains '220 of 300 mirrored'
+cannot_release 1+$first
+ctl release $first; until count:/k <= 101; step 2000
+expect count:/k = 101 and /k000 = back and phase = HELD and held_keys = 121
+cannot_release $first
+ctl release $second; until count:/k <= 40; step 2000
+expect count:/n = 100 and phase = HELD and held_keys = 60
+expect log:'the deletes are held' = 1
+
+define jobs
+source put /job00..19 1; settle; lose /job00..19; until count:/job <= 0; settle
+
+== keys that come and go do not use up the hour's limit
+set relists 1; set max_delete default
+source put /k000..199 1; start; settle
+jobs; jobs; jobs; stop; start; jobs; jobs
+# A release is no fall from the peak.
+lose /k000..099; until held_keys >= 100; until phase = HELD
+ctl release; until count:/k <= 100; settle; jobs; jobs
+# A slow loss is still held, 50 keys below the peak.
+lose /k100..129; until count:/k <= 70; settle; stop; start; settle
+lose /k130; until phase = HELD; step 2000; expect count:/k = 70
+
+== an explicit limit counts every delete
+set relists 1; set max_delete 50
+source put /k000..199 1; start; settle; jobs; jobs
+source put /job00..19 1; settle; lose /job00..19
+until phase = HELD; expect count:/job = 20
 
 == released deletes do not count towards the hour's limit
 hold_100_of_200; ctl release; until count:/k <= 100; settle
