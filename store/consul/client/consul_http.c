@@ -5,6 +5,7 @@
 #include <linux/sockios.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
+#include <uv.h>
 
 #include "store/base/log.h"
 #include "store/consul/client/consul_loop.h"
@@ -479,6 +480,19 @@ static bool is_trust(CURLcode rc)
 	       rc == CURLE_SSL_ISSUER_ERROR;
 }
 
+/* curl's own text repeats the address, and leaves out the cause. */
+static const char *why_not_connected(const struct http_call *call,
+				     const char *curl_text)
+{
+	long os_errno = 0;
+
+	(void)curl_easy_getinfo(call->easy, CURLINFO_OS_ERRNO, &os_errno);
+	if (os_errno == 0) {
+		return curl_text;
+	}
+	return uv_strerror(uv_translate_sys_error((int)os_errno));
+}
+
 /* Sets call->err for curl's code. */
 static void translate(struct http_call *call, CURLcode rc)
 {
@@ -518,6 +532,8 @@ static void translate(struct http_call *call, CURLcode rc)
 		   strstr(why, "wrong version") != NULL) {
 		tags = KV_TAG_REMEDY;
 		why = "this port does not use TLS; write consul://";
+	} else if (rc == CURLE_COULDNT_CONNECT) {
+		why = why_not_connected(call, why);
 	} else if (rc == CURLE_OPERATION_TIMEDOUT) {
 		status = KV_TIMED_OUT;
 	} else if (rc == CURLE_SEND_ERROR) {
