@@ -94,7 +94,8 @@ void session_create(struct session_call *l, uint32_t ttl_ms,
 		"\"LockDelay\":\"0s\",\"NodeChecks\":[],\"TTL\":\"");
 	buf_num(&l->call.body, s);
 	buf_str(&l->call.body, "s\"}");
-	session_put(l, "create", done);
+	l->created = done;
+	session_put(l, "create", session_check_datacenter);
 }
 
 int session_take_grant(struct session_call *l, struct consul_grant *grant,

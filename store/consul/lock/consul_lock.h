@@ -35,6 +35,10 @@ struct session_call {
 	struct slice dir; /* the prefix of all contender keys */
 	struct slice at;  /* the lock's key, for at_key */
 	struct arena arena;
+	/* Of session_create: its `done`, and the error while it is explained.
+	 */
+	void (*created)(struct http_call *call);
+	struct kv_err refusal;
 };
 
 /* `req`: the request that waits, or NULL. `session` may be empty. Returns NULL
@@ -55,6 +59,9 @@ void session_put(struct session_call *l, const char *what,
 /* Creates a session that deletes its keys when it ends. Sets l->ttl_ms. */
 void session_create(struct session_call *l, uint32_t ttl_ms,
 		    void (*done)(struct http_call *call));
+/* consul_datacenter.c. Passes the answer to `create` on to l->created. If the
+ * agent is in the wrong datacenter, call->err says so by then. */
+void session_check_datacenter(struct http_call *call);
 /* Reads the answer to `create` or `renew`, and sets l->session. */
 int session_take_grant(struct session_call *l, struct consul_grant *grant,
 		       struct kv_err *err) KV_MUSTCHECK;

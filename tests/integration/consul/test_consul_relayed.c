@@ -405,6 +405,64 @@ static void only_enterprise_has_namespaces(void **state)
 			 404);
 }
 
+/* ---- sessions ------------------------------------------------------------ */
+
+static const char *as_unregistered(void *ctx KV_UNUSED, const char *request)
+{
+	if (strstr(request, "/v1/session/create") == NULL) {
+		return NULL;
+	}
+	return "500 Internal Server Error\nMissing node registration";
+}
+
+static const char *as_unregistered_without_catalog(void *ctx,
+						   const char *request)
+{
+	if (strstr(request, "/v1/catalog/") != NULL) {
+		return "403 Forbidden\nnot through this proxy";
+	}
+	return as_unregistered(ctx, request);
+}
+
+static void note_lease_answer(struct store_lease_req *req)
+{
+	*(bool *)req->data = true;
+}
+
+static void a_missing_node_is_final_only_in_another_datacenter(void **state)
+{
+	static const struct {
+		const char *path;
+		const char *(*instead)(void *ctx, const char *request);
+		int status;
+		const char *text;
+	} cases[] = {
+	    {"/node", as_unregistered, KV_NOT_REACHABLE, "Missing node"},
+	    {"/node?dc=dc1", as_unregistered, KV_NOT_REACHABLE, "Missing node"},
+	    {"/node?dc=dc2", as_unregistered, KV_BAD_ARGUMENT,
+	     "datacenter dc2"},
+	    {"/node?dc=dc2", as_unregistered_without_catalog, KV_NOT_REACHABLE,
+	     "Missing node"},
+	};
+
+	(void)state;
+	for (size_t i = 0; i < KV_COUNT(cases); i++) {
+		bool answered = false;
+		struct store_lease_req req = {.cb = note_lease_answer,
+					      .data = &answered};
+		struct world w;
+
+		world_open(&w);
+		w.relay.instead = cases[i].instead;
+		world_store(&w, cases[i].path);
+		CHECK(store_lease(w.st, &req) == KV_OK);
+		test_loop_until(&w.e.loop, &answered);
+		CHECK_STATUS(req.err, cases[i].status);
+		CHECK_TEXT(req.err, cases[i].text);
+		world_close(&w);
+	}
+}
+
 /* ---- rate limits --------------------------------------------------------- */
 
 #define LEADER_LIMIT                                                           \
@@ -643,6 +701,8 @@ int main(void)
 	    cmocka_unit_test(a_page_is_no_answer),
 	    cmocka_unit_test(every_call_names_the_namespace),
 	    cmocka_unit_test(only_enterprise_has_namespaces),
+	    cmocka_unit_test(
+		a_missing_node_is_final_only_in_another_datacenter),
 	    cmocka_unit_test(a_refused_call_is_repeated),
 	    cmocka_unit_test(a_limit_that_lets_nothing_through),
 	    cmocka_unit_test(all_arrives_behind_rpc_rate),
