@@ -9,6 +9,7 @@
 
 #include "agent/cutover/cutover.h"
 #include "agent/cutover/cutover_keys.h"
+#include "agent/cutover/session_trial.h"
 #include "agent/process/agent_int.h"
 #include "agent/read/adopt.h"
 #include "agent/read/forecast.h"
@@ -86,6 +87,11 @@ struct cutover_look {
 	struct forecast *forecast;
 	/* Of the clients that were listed; 0: unknown. */
 	uint64_t lease_left_ms;
+};
+
+/* cutover_sessions.c */
+struct cutover_sessions {
+	struct session_trial lock, lease;
 };
 
 /* cutover_quiet.c: the writers at the source. Times are of sched_now(). */
@@ -242,6 +248,7 @@ struct cutover {
 	struct cutover_group group;
 	struct cutover_ask keeper;
 	struct cutover_look look;
+	struct cutover_sessions sessions;
 	struct cutover_quiet quiet;
 	struct cutover_index index;
 	struct cutover_counters counters;
@@ -390,6 +397,12 @@ enum cutover_result cutover_check_leases(struct cutover *c);
 /* The same for these keys, in two parts. The second one notes the finding. */
 void cutover_read_leases(struct cutover *c, const struct cutover_keys *k);
 void cutover_take_leases(struct cutover *c, const struct cutover_keys *k);
+
+/* ---- cutover_sessions.c ---- */
+
+/* Tries the lock and the lease of the route that runs afterwards. */
+void cutover_begin_sessions(struct cutover *c);
+enum cutover_result cutover_check_sessions(struct cutover *c);
 
 /* ---- cutover_counters.c ---- */
 

@@ -30,6 +30,7 @@
  *   consul.names          a watch has listed all names, and compared none
  *   zk.names              a watch has listed a directory, and compared nothing
  *   cutover.look          a cutover has looked at the source; may fail
+ *   cutover.sessions      it is about to try a lock and a lease there
  *   cutover.freeze        it waits for silence; may fail
  *   cutover.drain         it waits until the target has everything; may fail
  *   cutover.verify        it is about to compare both sides; may fail

@@ -89,4 +89,42 @@ for target in "$(zk_uri z /m/NAME)" "$(consul_uri c /m/NAME)?token=file:$T/token
 	said_like "/m/.kvmirror/primary/"
 done
 
+note "the first step tries the lock and the lease of the way back"
+ectl e role grant-permission m readwrite /marks/primary/ --prefix=true >/dev/null || fail "grant"
+ectl e put /m/open/k 1 >/dev/null || fail "put"
+printf '%s\n' 'put /m/open/k 1' 'put /m/shut/ha/x 1' 'leave /m/shut/ha r' |
+	zk_do z joe:pw >/dev/null || fail "ACL"
+echo "${CONSUL_TOKEN[c]}" >master
+# route_from NAME SOURCE META_PREFIX
+route_from() {
+	echo "  - {name: $1, source: '$2', meta_prefix: $3, leases: keep,"
+	echo "     target: '$(consul_uri c "/new/$1")?token=file:$T/master'}"
+}
+cat >run.yaml <<-END
+	state: ha.state
+	ha: {ttl: 60s}
+	routes:
+	$(route_from etcd-open "$(etcd_uri e /m/open)?$LOGIN" /m/meta)
+	$(route_from zk-open "$(zk_uri z /m/open)" /m/meta)
+	$(route_from etcd-shut "$(etcd_uri e /m/old)?$LOGIN" /marks)
+	$(route_from zk-shut "$(zk_uri z /m/old)" /m/shut)
+	$(route_from consul-shut "$(consul_uri c /m/old)?token=file:$T/token" /m/meta)
+END
+start_here
+for name in {etcd,zk,consul}-shut; do
+	await 60 release_phase_is "$name" FOLLOWING
+	refuse "$name" 1 kv_here cutover "$name" --freeze "touch frozen"
+	said "route $name-back needs a lock"
+	said "; grant "
+	[ ! -e frozen ] || fail "the writers were stopped"
+done
+for name in {etcd,zk}-open; do
+	await 60 release_phase_is "$name" FOLLOWING
+	check "$name" kv_here cutover "$name" --dry-run
+done
+equal "etcd's leases" "found 0 leases" "$(ectl e lease list)"
+equal "etcd's keys" "" "$(ectl e get --prefix --keys-only /m/meta)"
+equal "znodes" "" "$(zk_do z <<<'acls /m' | grep /m/meta)"
+stop_agent
+
 echo PASS

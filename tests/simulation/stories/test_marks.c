@@ -367,6 +367,58 @@ a_cutover_needs_room_for_the_journal_at_the_old_store(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 }
 
+/* Returns when the cutover has asked the old store for the way back's lock. */
+static struct process *cut_over_until_lock(void)
+{
+	struct process *cutover;
+
+	begin_mirror(HA APP);
+	cutover = start(host_a, "cutover app");
+	await_point("cutover.sessions");
+	return cutover;
+}
+
+static void
+the_trial_of_the_lock_outlasts_a_short_outage(void **state KV_UNUSED)
+{
+	struct process *cutover = cut_over_until_lock();
+
+	take_down(east);
+	pass_time(5 * SECONDS);
+	repair(east);
+	ends(cutover, 0, "");
+	mirrors_from(host_a, "app", west);
+}
+
+static void the_trial_of_the_lock_gives_up(void **state KV_UNUSED)
+{
+	struct process *cutover = cut_over_until_lock();
+
+	take_down(east);
+	ends(cutover, 3, "app-back needs a lock");
+	repair(east);
+	mirrors_from(host_a, "app", east);
+}
+
+static void the_trial_of_the_lock_can_be_canceled(void **state KV_UNUSED)
+{
+	struct process *cutover = cut_over_until_lock();
+
+	take_down(east);
+	run(host_a, "ctl cancel app", 0, "");
+	ends(cutover, 1, "cancel");
+}
+
+static void an_aborted_trial_releases_its_lock(void **state KV_UNUSED)
+{
+	struct process *cutover = cut_over_until_lock();
+
+	AWAIT(count_keys(east, "/ha/app-back", "") == 1);
+	reload(host_a, HA CFG);
+	ends(cutover, 1, "");
+	assert_int_equal(count_keys(east, "/ha/app-back", ""), 0);
+}
+
 static void forget_with_ha_needs_the_target_too(void **state KV_UNUSED)
 {
 	begin_mirror(HA APP);
@@ -443,6 +495,10 @@ int main(int argc, char **argv)
 	    STORY(an_agent_that_has_lost_the_lead_writes_no_mark),
 	    STORY(a_mark_that_landed_before_the_lead_was_lost_counts),
 	    STORY(a_cutover_needs_room_for_the_journal_at_the_old_store),
+	    STORY(the_trial_of_the_lock_outlasts_a_short_outage),
+	    STORY(the_trial_of_the_lock_gives_up),
+	    STORY(the_trial_of_the_lock_can_be_canceled),
+	    STORY(an_aborted_trial_releases_its_lock),
 	    STORY(forget_with_ha_needs_the_target_too),
 	    STORY(a_cutover_that_loses_the_lead_to_a_failover_says_so),
 	    STORY(forget_with_ha_needs_its_mark_at_the_source),

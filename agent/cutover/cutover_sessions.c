@@ -1,0 +1,113 @@
+/* cutover_sessions.c: does the old store grant the lock (`ha`) and the lease
+ * (`leases: keep`) of the route that runs afterwards? The keeper has tried to
+ * write below the meta prefix there, and cutover_look.c in the tree. */
+#include "agent/cutover/cutover_int.h"
+#include "agent/route/route_lease.h"
+#include "agent/upkeep/lease.h"
+#include "store/base/point.h"
+
+static bool open_store(const struct cutover *c, struct session_trial *t,
+		       const char *uri, unsigned flags)
+{
+	return store_open(c->agent->p.registry, agent_sched(c->agent), uri,
+			  flags, &t->store, &t->err) == KV_OK;
+}
+
+/* The lock is in the journal's directory, so taking it also tests the right to
+ * read and write there. */
+static void try_lock(struct cutover *c, const struct conf_route *next)
+{
+	struct session_trial *t = &c->sessions.lock;
+	char *uri = marks_uri(c->source, next->meta_prefix);
+	char *dir = journal_dir(next->meta_prefix, next->name, c->source);
+
+	if (open_store(c, t, uri, 0)) {
+		t->lock_key = kv_asprintf("%s/lock", dir);
+		t->ttl_ms = next->ha_ttl_ms;
+		session_trial_start(t, &c->scope);
+	}
+	kv_free(dir);
+	kv_free(uri);
+}
+
+static void try_lease(struct cutover *c, const struct conf_route *next)
+{
+	struct session_trial *t = &c->sessions.lease;
+	struct leases_flags flags;
+
+	if (leases_open_flags(c->agent->p.registry, next, &flags, &t->err) ==
+		KV_OK &&
+	    open_store(c, t, next->target, flags.target)) {
+		t->ttl_ms = leases_ttl_ms(next);
+		session_trial_start(t, &c->scope);
+	}
+}
+
+void cutover_begin_sessions(struct cutover *c)
+{
+	/* A lock in a file needs only the right to write, which the keeper has
+	 * tested. Taking it would leave a table behind. */
+	bool is_file = store_uri(c->source)->path != NULL;
+	struct conf_route next;
+	struct kv_err err = {0};
+
+	if (cutover_next_conf(c, &next, &err) != KV_OK) {
+		cutover_fail(c, &err);
+		return;
+	}
+	POINT("cutover.sessions");
+	if (next.ha_ttl_ms != 0 && !is_file) {
+		try_lock(c, &next);
+	}
+	if (next.leases == CONF_LEASES_KEEP) {
+		try_lease(c, &next);
+	}
+	conf_route_clear(&next);
+}
+
+static const char *advice_for(const struct cutover *c, const struct kv_err *err)
+{
+	if (err->status != KV_DENIED) {
+		return "";
+	}
+	if (strcmp(store_backend(c->source), "consul") == 0) {
+		return "; grant access there, including session:write";
+	}
+	return "; grant access there";
+}
+
+/* VERIFY needs the lock, so --accept-differences would not help. */
+static enum cutover_result refuse_lock(struct cutover *c,
+				       const struct kv_err *err)
+{
+	bool is_refusal = kv_status_class(err->status) == KV_CLASS_FATAL;
+
+	return cutover_abort(
+	    c, is_refusal ? CUTOVER_ABORTED : CUTOVER_FAILED,
+	    "with `ha`, route %s needs a lock below %s/ha at %s: %s%s",
+	    c->st.to, mark_meta(c->live->conf.meta_prefix),
+	    cutover_old_label(&c->st), err->text, advice_for(c, err));
+}
+
+/* The switch itself needs no lease. The route would wait for one afterwards, as
+ * it does for the right to write. */
+static void note_no_lease(struct cutover *c, const struct kv_err *err)
+{
+	cutover_find(c, FINDING_RIGHTS, 1,
+		     "with `leases: keep`, route %s needs a lease at %s: %s%s",
+		     c->st.to, cutover_old_label(&c->st), err->text,
+		     advice_for(c, err));
+}
+
+enum cutover_result cutover_check_sessions(struct cutover *c)
+{
+	const struct cutover_sessions *s = &c->sessions;
+
+	if (s->lock.err.status != KV_OK) {
+		return refuse_lock(c, &s->lock.err);
+	}
+	if (s->lease.err.status != KV_OK && c->st.rights != CUTOVER_DENIED) {
+		note_no_lease(c, &s->lease.err);
+	}
+	return CUTOVER_PROCEED;
+}
