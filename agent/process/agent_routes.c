@@ -243,7 +243,7 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		return err->status;
 	}
 	if (a->p.dry_run) {
-		flags.target |= STORE_ASKS_LIMITS;
+		flags.target |= STORE_PREDICTS_WRITES;
 	}
 	status = store_open(a->p.registry, a->p.sched, r->conf.target,
 			    flags.target | create, &r->target, err);

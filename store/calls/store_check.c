@@ -6,6 +6,11 @@
 #include <stdlib.h>
 
 #include "store/calls/store_impl.h"
+#include "store/extra/limits.h"
+
+/* Every server is assumed to accept a value of this size. It is well below the
+ * default limits, because those can be lowered. */
+#define SMALL_VALUE ((size_t)64 * 1024)
 
 struct slice check_strip_dir(struct slice dir)
 {
@@ -147,6 +152,17 @@ int store_check_attrs(const struct store *st, struct slice key,
 				 KV_MAX(caps->max_bytes, caps->max_alone), err);
 	}
 	return st->fence == NULL ? KV_OK : check_fenced(st, key, whole, err);
+}
+
+bool store_limits_matter(const struct store *st, size_t value_size)
+{
+	return (st->flags & STORE_PREDICTS_WRITES) != 0 &&
+	       value_size > SMALL_VALUE;
+}
+
+void store_want_limits(struct store *st)
+{
+	st->flags |= STORE_ASKS_LIMITS;
 }
 
 /* ---- requests ------------------------------------------------------------ */

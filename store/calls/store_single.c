@@ -6,6 +6,7 @@
  *   delete, recursive      -> purge.c
  */
 #include "store/calls/store_impl.h"
+#include "store/extra/refused.h"
 
 void store_single_free(struct store_single *req)
 {
@@ -58,7 +59,13 @@ static int fail_unreadable(struct store_single *req)
 {
 	char text[SLICE_PRINT_MAX];
 
-	if (req->req.store->why_unreadable != NULL) {
+	if (store_has_refused_name(req->req.store, req->key)) {
+		return kv_fail_tagged(
+		    &req->err, KV_DENIED, KV_TAG_NAMES_KEY | KV_TAG_REMEDY,
+		    "key %s cannot be read: " STORE_REFUSED_REASON,
+		    slice_print(req->key, text, sizeof text));
+	}
+	if (store_hiding_keys(req->req.store) != NULL) {
 		return kv_fail_tagged(&req->err, KV_DENIED,
 				      KV_TAG_NAMES_KEY | KV_TAG_REMEDY,
 				      "key %s cannot be read from its file; "

@@ -301,6 +301,7 @@ static int consul_open(struct store *st, struct kv_err *err)
 	}
 	c->st = st;
 	c->quiet_ms = CONSUL_QUIET_MS;
+	st->why_unreadable = consul_why_unreadable;
 	list_init(&c->listings);
 	rv = find_client(st, c, err);
 	if (rv != KV_OK) {
@@ -319,6 +320,7 @@ static void free_consul(struct consul *c)
 {
 	free_texts(c);
 	consul_sessions_free(&c->sessions);
+	slice_map_clear(&c->refused);
 	store_closed(c->st);
 }
 

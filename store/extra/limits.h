@@ -1,14 +1,26 @@
-/* limits.h: limits that only the server knows. It is not installed. */
+/* limits.h: limits that only the server knows. It is not installed.
+ *
+ * A backend finds them with an oversized request that cannot write anything.
+ * Servers and proxies log that as an error, so it is sent only on demand. */
 #ifndef KV_STORE_LIMITS_H
 #define KV_STORE_LIMITS_H
 
-/* Another flag of store_open(); backup.h has the bits next to it. */
+#include "store/store.h"
+
+/* More flags of a store; backup.h has the bits next to them. */
 enum {
-	/* For a caller that predicts writes without sending them. Once a scan
-	   has succeeded, store_check_attrs() refuses values that are too large
-	   for the server. Nothing is written to find the limit. If the server
-	   does not name it, its default is assumed. */
-	STORE_ASKS_LIMITS = 1 << 19
+	/* For store_open(): the caller predicts writes without sending them. */
+	STORE_PREDICTS_WRITES = 1 << 19,
+	/* Set by store_want_limits(). */
+	STORE_ASKS_LIMITS = 1 << 20
 };
+
+/* Must the server's limit be known to predict the write of such a value? */
+bool store_limits_matter(const struct store *st, size_t value_size);
+
+/* Once a scan that begins after this call has succeeded, store_check_attrs()
+ * refuses values that are too large for the server. If the server does not name
+ * its limit, its default is assumed. */
+void store_want_limits(struct store *st);
 
 #endif /* KV_STORE_LIMITS_H */

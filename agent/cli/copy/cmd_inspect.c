@@ -165,7 +165,7 @@ static int open_target(struct inspect *in, unsigned flags)
 {
 	int status = store_open(
 	    in->cli->registry, in->loop.sched, in->args->route.target,
-	    flags | STORE_ASKS_LIMITS, &in->target, &in->err);
+	    flags | STORE_PREDICTS_WRITES, &in->target, &in->err);
 
 	if (status == KV_KEY_NOT_FOUND) {
 		kv_err_clear(&in->err);

@@ -11,6 +11,7 @@
 #include "agent/read/merge/merge_int.h"
 
 #include "agent/rules/filter.h"
+#include "store/extra/refused.h"
 
 void merge_key_set(struct key_buf *b, struct slice key)
 {
@@ -167,7 +168,9 @@ static bool report_next_key(struct merge *m)
 			 !item.skipped;
 	if (item.target != NULL && item.target->unreadable &&
 	    item.refused == NULL) {
-		item.refused = ENV_TARGET_HIDDEN;
+		item.refused = store_has_refused_name(m->p.target, item.key)
+				   ? STORE_REFUSED_REASON
+				   : ENV_TARGET_HIDDEN;
 		item.cause = STATE_CAUSE_TARGET_HIDDEN;
 	}
 	fill_source_key(m, &item);
@@ -291,6 +294,8 @@ void merge_step(struct merge *m)
 		}
 		if (m->source.has_head && m->source.head.key.n == 0) {
 			m->running = report_nameless(m) && m->running;
+		} else if (merge_needs_limits(m)) {
+			merge_ask_limits(m);
 		} else if (smallest_key(m).n == 0) {
 			excluded_copies_warn(&m->excluded, m->p.conf);
 			report_end(m, &ok);

@@ -76,9 +76,10 @@ struct merge {
 	struct side source;
 	struct side target;
 	struct ledger ledger;
-	/* See merge_witness.c. */
+	/* See merge_witness.c and merge_limits.c. */
 	struct named reread;
 	bool is_head_reread;
+	bool has_limits;
 	struct arena scratch; /* for the head of the source */
 	struct arena inverse; /* for merge_item.source_key */
 	struct sched_task task;
@@ -115,6 +116,14 @@ const struct store_pair *merge_side_pair(const struct side *s);
 /* Moves past the head. */
 void merge_side_advance(struct side *s);
 struct sorter *merge_open_sorter(struct merge *m);
+/* Sets m->source.head: its name at the target, and whether it fits there. */
+void merge_map_source_head(struct merge *m);
+
+/* merge_limits.c */
+/* Must the target's limits be known before the source's head is reported? */
+bool merge_needs_limits(const struct merge *m);
+/* Starts m->reread, which finds them. */
+void merge_ask_limits(struct merge *m);
 
 /* merge_witness.c */
 /* May the item be reported? If not, m->source.err is set, or m->reread has been

@@ -47,7 +47,7 @@ static void show_source_page(void *side, const struct store_page *page)
 	}
 }
 
-static void map_source_head(struct merge *m)
+void merge_map_source_head(struct merge *m)
 {
 	const struct store_pair *pair = merge_side_pair(&m->source);
 
@@ -65,10 +65,6 @@ static void keep_page(struct side *s, struct store_page *page)
 	}
 	if (s == &s->m->source && s->sorter == NULL) {
 		show_source_page(s, page);
-	}
-	/* With its first answer, the target may have learned its limits. */
-	if (s == &s->m->target && s->page == NULL && s->m->source.has_head) {
-		map_source_head(s->m);
 	}
 	PRE(s->ahead == NULL);
 	s->ahead = page;
@@ -218,7 +214,7 @@ static bool fill_head(struct side *s)
 	if (!filter_pass(m->p.conf, pair->key)) {
 		return false;
 	}
-	map_source_head(m);
+	merge_map_source_head(m);
 	m->count++;
 	if (s->head.key.n == 0) {
 		return !filter_skips(m->p.conf, pair->leased);

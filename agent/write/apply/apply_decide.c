@@ -10,6 +10,7 @@
 #include "agent/write/apply/decide.h"
 #include "agent/write/history.h"
 #include "agent/write/shared.h"
+#include "store/extra/refused.h"
 
 /* The key needs no write. The item is done, or waits for an earlier write that
  * may still land. */
@@ -477,7 +478,10 @@ static void decide_item(struct apply *a, struct batch_item *it,
 		it->cause = mapped.cause;
 		if (it->refused == NULL && target != NULL &&
 		    target->unreadable) {
-			it->refused = ENV_TARGET_HIDDEN;
+			it->refused =
+			    store_has_refused_name(env->target, it->key)
+				? STORE_REFUSED_REASON
+				: ENV_TARGET_HIDDEN;
 			it->cause = STATE_CAUSE_TARGET_HIDDEN;
 		}
 		in.uncarried = it->refused != NULL;

@@ -6,7 +6,7 @@
 #include "agent/write/stray.h"
 #include "agent/write/topic.h"
 #include "store/base/log.h"
-#include "store/extra/unreadable.h"
+#include "store/extra/refused.h"
 
 /* The class under which the key is counted. */
 static enum state_class class_of(const struct route_env *env,
@@ -18,6 +18,9 @@ static enum state_class class_of(const struct route_env *env,
 	if (it->cause == STATE_CAUSE_NO_ROOM ||
 	    it->cause == STATE_CAUSE_UNSAVED) {
 		return STATE_CLASS_OTHER;
+	}
+	if (store_has_refused_name(env->target, it->key)) {
+		return STATE_CLASS_NAME;
 	}
 	if (it->cause == STATE_CAUSE_SOURCE_HIDDEN ||
 	    it->cause == STATE_CAUSE_TARGET_HIDDEN) {

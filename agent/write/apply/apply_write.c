@@ -298,6 +298,11 @@ static void write_result(struct apply *a)
 		/* If no operation is to blame, the write as a whole was too
 		 * large: half as many are tried. */
 		if (some_op_failed(a)) {
+			if (err->status == KV_INVALID_KEY &&
+			    a->write.n_ops > 1) {
+				env_count_split(a->env,
+						"the target refuses a key");
+			}
 			note_failures(a);
 			ops_results(a, false);
 		} else if (a->write.n_ops == 1) {

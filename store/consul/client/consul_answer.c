@@ -10,10 +10,23 @@ static bool says(const struct http_call *call, const char *what)
 	       memmem(call->reply.p, call->reply.n, what, strlen(what)) != NULL;
 }
 
-/* 1.21.5 refuses some names in paths, with status 500. */
-bool http_refuses_name(const struct http_call *call)
+/* Since 1.21.5, Consul refuses some names in paths, with status 500. */
+static bool refuses_name(const struct http_call *call)
 {
 	return call->code == 500 && says(call, "invalid key name");
+}
+
+bool http_is_refused(const struct http_call *call)
+{
+	if (call->err.status != KV_OK || call->probing) {
+		return false;
+	}
+	return call->code == 400 || refuses_name(call);
+}
+
+bool http_demands_strict(const struct http_call *call)
+{
+	return says(call, "keys should respect");
 }
 
 /* rpc_rate answers 429. request_limits answers 429, or 503 for what only the
@@ -145,9 +158,7 @@ int http_check(struct http_call *call, bool empty_ok)
 		status = KV_DENIED;
 	} else if (call->code == 413) {
 		status = KV_TOO_LARGE;
-	} else if (http_refuses_name(call)) {
-		status = call->mutates ? KV_INVALID_KEY : KV_BROKEN;
-	} else if (call->code >= 500) {
+	} else if (call->code >= 500 && !refuses_name(call)) {
 		status = server_trouble(call);
 	} else {
 		status = KV_BROKEN;

@@ -580,22 +580,31 @@ static bool try_secrets(struct http_call *call)
 	return attempt_again(call);
 }
 
-/* The server refuses the name in the path: it is asked with strict_path from
- * here on. */
+/* The server refuses the name in the path: strict_path takes over. Other
+ * calls keep their paths unless they would be refused too, because a strict
+ * path may list far more names. */
 static bool try_strict(struct http_call *call)
 {
 	if (call->strict_path.n == 0 || call->was_strict ||
-	    !http_refuses_name(call)) {
+	    !http_is_refused(call)) {
 		return false;
 	}
-	call->client->strict = true;
+	if (http_demands_strict(call)) {
+		call->client->strict = true;
+	}
+	buf_free(&call->path);
+	call->path = call->strict_path;
+	call->strict_path = (struct consul_buf){0};
 	return attempt_again(call);
 }
 
-/* The token lacks the rights for the call: the paths of if_denied take over. */
+/* The token lacks the rights for the call, or its name is refused: the paths of
+ * if_denied take over. */
 static bool try_if_denied(struct http_call *call)
 {
-	if (call->if_denied.path.n == 0 || !http_lacks_rights(call)) {
+	bool is_denied = http_lacks_rights(call) || http_is_refused(call);
+
+	if (call->if_denied.path.n == 0 || !is_denied) {
 		return false;
 	}
 	buf_free(&call->path);

@@ -146,7 +146,8 @@ struct http_call {
 	 * empty: no server refuses this one. */
 	struct consul_buf strict_path;
 	/* The two paths of a request that is sent instead if the token lacks
-	 * the rights for this one; empty: there is none. */
+	 * the rights for this one, or its name is refused; empty: there is
+	 * none. */
 	struct {
 		struct consul_buf path;
 		struct consul_buf strict_path;
@@ -240,8 +241,11 @@ bool http_going(const struct http_call *call);
  * PRE: the call is not under way. */
 void http_call_reset(struct http_call *call);
 
-/* Did the server refuse the name in the path of the request? */
-bool http_refuses_name(const struct http_call *call);
+/* Did the server refuse the request in a way that a name in it may explain?
+ * Then nothing was done. Call it before http_check. */
+bool http_is_refused(const struct http_call *call);
+/* Does that refusal show that the server needs every strict_path? */
+bool http_demands_strict(const struct http_call *call);
 
 /* Did a rate limit refuse the call? Then it was not done. */
 bool http_is_limited(const struct http_call *call);

@@ -11,6 +11,7 @@
 #ifndef KV_CONSUL_IMPL_H
 #define KV_CONSUL_IMPL_H
 
+#include "store/base/slice_map.h"
 #include "store/consul/client/consul_http.h"
 #include "store/consul/client/consul_txn.h"
 #include "store/store_ops.h"
@@ -70,7 +71,8 @@ struct consul {
 	struct consul_sessions sessions;
 	struct http_call ops_call; /* finds out txn_ops */
 	bool ops_asked;
-	bool has_limit; /* see consul_limit.c */
+	bool has_limit;		  /* see consul_limit.c */
+	struct slice_map refused; /* see consul_refused.c */
 	/* session calls that no request waits for */
 	struct list locks;
 	struct sched_timer locks_end; /* how long closing waits for them */
@@ -131,6 +133,10 @@ size_t consul_url_part(struct slice prefix, bool strict);
 /* The stored name of a key (prefix + key), in the arena. p NULL: no memory. */
 struct slice consul_stored(const struct consul *c, struct arena *a,
 			   struct slice key) KV_MUSTCHECK;
+/* A stored name that every server accepts if it accepts the prefix, likewise.
+ */
+struct slice consul_plain_name(const struct consul *c,
+			       struct arena *a) KV_MUSTCHECK;
 /* The beginning of all stored names below `dir` ("" or "/a"), likewise. */
 struct slice consul_stored_dir(const struct consul *c, struct arena *a,
 			       struct slice dir) KV_MUSTCHECK;
@@ -161,8 +167,16 @@ bool consul_needs_limit(const struct consul *c);
 void consul_ask_limit(struct consul *c, struct http_call *call);
 /* Lowers the caps if the answer names a limit, and resets the call. */
 void consul_take_limit(struct consul *c, struct http_call *call);
-/* A scan has succeeded: assumes the default if the limit is still unknown. */
+/* The scan that asked has succeeded: assumes the default if the limit is still
+ * unknown. */
 void consul_settle_limit(struct consul *c);
+
+/* consul_refused.c. Notes a stored name that the server has refused. */
+void consul_note_refused(struct consul *c, struct slice name, bool in_read);
+bool consul_was_refused(const struct consul *c, struct slice name);
+/* Was a read refused so recently that another one is pointless? */
+bool consul_refuses_read(const struct consul *c, struct slice name);
+const char *consul_why_unreadable(const struct store *st, struct slice key);
 
 int consul_identify(struct store *st, struct store_identify *req);
 void consul_identify_cancel(struct store_req *req);

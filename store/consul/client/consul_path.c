@@ -23,6 +23,11 @@ struct slice consul_stored(const struct consul *c, struct arena *a,
 	return s.p == NULL ? s : slice_of(s.p + 1, s.n - 1);
 }
 
+struct slice consul_plain_name(const struct consul *c, struct arena *a)
+{
+	return consul_stored(c, a, slice_str("/kvmirror-no-such-key"));
+}
+
 struct slice consul_stored_dir(const struct consul *c, struct arena *a,
 			       struct slice dir)
 {

@@ -6,6 +6,9 @@
  *                           |------------------ the others again <------'
  *                           `-- half of them <-- the answer is too long
  *
+ * If the server refuses a whole transaction, the names that are to blame count
+ * as hidden (consul_search.h), and the others are read again.
+ *
  * When one operation of a transaction fails, the answer has errors only. A
  * check uses that: its last operation always fails, and unchanged keys cost no
  * byte in the answer. */
@@ -40,6 +43,33 @@ static void fail_memory(struct fetch *f)
 
 	(void)kv_fail(&err, KV_NO_MEMORY, "consul: no memory for a read");
 	fail_fetch(f, &err);
+}
+
+static void note_epoch(struct fetch *f, uint64_t epoch)
+{
+	f->epoch = f->epoch == 0 ? epoch : KV_MIN(f->epoch, epoch);
+}
+
+static void hide_refused(struct consul_item *it)
+{
+	it->state = ITEM_HIDDEN;
+	it->refused = true;
+}
+
+static void hide_known_refusals(struct fetch_lane *lane)
+{
+	struct fetch *f = lane->fetch;
+
+	for (size_t i = lane->from; i < lane->to; i++) {
+		struct consul_item *it = &f->items[i];
+
+		if (it->state == ITEM_UNKNOWN &&
+		    consul_refuses_read(f->consul, it->key)) {
+			hide_refused(it);
+			/* The fetch may end without any request. */
+			note_epoch(f, f->consul->http->epoch);
+		}
+	}
 }
 
 /* How many items one transaction may read. */
@@ -79,6 +109,7 @@ static bool send_lane(struct fetch_lane *lane)
 	const struct consul_item *last = NULL;
 	size_t n = 0;
 
+	hide_known_refusals(lane);
 	txn_begin(&call->body);
 	for (size_t i = lane->from; i < lane->to; i++) {
 		if (f->items[i].state == ITEM_UNKNOWN) {
@@ -203,6 +234,8 @@ static void stop_lanes(struct fetch *f)
 	for (size_t i = 0; i < FETCH_LANES; i++) {
 		http_cancel(&f->lanes[i].call);
 		http_call_reset(&f->lanes[i].call);
+		search_free(f->lanes[i].search);
+		f->lanes[i].search = NULL;
 	}
 	http_cancel(&f->sessions_call);
 	http_call_reset(&f->sessions_call);
@@ -427,13 +460,80 @@ void fetch_sessions_done(struct fetch *f)
 	}
 }
 
+/* The lane's transaction has been dealt with. */
+static void continue_lane(struct fetch_lane *lane)
+{
+	struct fetch *f = lane->fetch;
+
+	f->busy--;
+	http_call_reset(&lane->call);
+	if (f->err.status == KV_OK) {
+		if (ask_lane(lane)) {
+			f->busy++;
+		} else {
+			(void)start_lane(lane);
+		}
+	} else {
+		stop_lanes(f);
+	}
+	if (f->busy == 0) {
+		maybe_done(f);
+	}
+}
+
+static void on_searched(struct name_search *s)
+{
+	struct fetch_lane *lane = s->ctx;
+	struct fetch *f = lane->fetch;
+
+	if (s->err.status != KV_OK) {
+		fail_fetch(f, &s->err);
+	}
+	for (size_t i = 0; i < s->n; i++) {
+		if (s->suspects[i].refused) {
+			hide_refused(&f->items[s->suspects[i].pos]);
+		}
+	}
+	search_free(s);
+	lane->search = NULL;
+	continue_lane(lane);
+}
+
+static void search_lane(struct fetch_lane *lane)
+{
+	struct fetch *f = lane->fetch;
+	struct name_search *s = search_new(f->consul, lane->to - lane->from);
+
+	if (s == NULL) {
+		fail_memory(f);
+		continue_lane(lane);
+		return;
+	}
+	for (size_t i = lane->from; i < lane->to; i++) {
+		if (f->items[i].state == ITEM_UNKNOWN) {
+			s->suspects[s->n++] =
+			    (struct suspect){.verb = "check-index",
+					     .key = f->items[i].key,
+					     .pos = i};
+		}
+	}
+	s->how = f->how;
+	s->done = on_searched;
+	s->ctx = lane;
+	lane->search = s;
+	search_start(s, &lane->call);
+}
+
 static void on_answer(struct http_call *call)
 {
 	struct fetch_lane *lane = call->ctx;
 	struct fetch *f = lane->fetch;
 
-	f->busy--;
-	f->epoch = f->epoch == 0 ? call->epoch : KV_MIN(f->epoch, call->epoch);
+	note_epoch(f, call->epoch);
+	if (http_is_refused(call)) {
+		search_lane(lane);
+		return;
+	}
 	if (is_too_many(f, call)) {
 		struct kv_err err;
 
@@ -450,19 +550,7 @@ static void on_answer(struct http_call *call)
 	} else {
 		take_answer(lane);
 	}
-	http_call_reset(call);
-	if (f->err.status == KV_OK) {
-		if (ask_lane(lane)) {
-			f->busy++;
-		} else {
-			(void)start_lane(lane);
-		}
-	} else {
-		stop_lanes(f);
-	}
-	if (f->busy == 0) {
-		maybe_done(f);
-	}
+	continue_lane(lane);
 }
 
 static void run_done(struct sched_task *task)

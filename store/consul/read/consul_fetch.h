@@ -26,7 +26,7 @@
 #ifndef KV_CONSUL_FETCH_H
 #define KV_CONSUL_FETCH_H
 
-#include "store/consul/client/consul_impl.h"
+#include "store/consul/client/consul_search.h"
 #include "store/consul/read/consul_names.h"
 
 #define FETCH_LANES 32
@@ -40,7 +40,7 @@ enum item_state {
 	ITEM_HERE,
 	ITEM_MISSING,
 	/* The token may not read it. After a get the key exists; after a check
-	 * nobody knows. A key with a garbled name is hidden, too. */
+	 * nobody knows. A key with a garbled or refused name is hidden, too. */
 	ITEM_HIDDEN
 };
 
@@ -50,6 +50,7 @@ struct consul_item {
 	uint32_t state;	  /* enum item_state */
 	uint32_t pos;	  /* for the caller's use */
 	bool gone;	  /* for the caller's use */
+	bool refused;	  /* it is hidden because the server refuses its name */
 	uint64_t index;
 	uint64_t flags;
 	struct slice value; /* in the arena */
@@ -67,8 +68,9 @@ struct fetch;
 struct fetch_lane {
 	struct fetch *fetch;
 	struct http_call call;
-	size_t from, to; /* items that are in the transaction */
-	size_t end;	 /* items [to, end) are the lane's next ones */
+	struct name_search *search; /* if `call` was refused; else NULL */
+	size_t from, to;	    /* items that are in the transaction */
+	size_t end; /* items [to, end) are the lane's next ones */
 };
 
 /* One read of many keys. The caller owns the struct: fill a zeroed one in, pass
@@ -118,9 +120,8 @@ void fetch_sessions_done(struct fetch *f);
  * exist, and then calls f->done. */
 void fetch_find_garbled(struct fetch *f);
 void fetch_stop_garbled(struct fetch *f);
-/* May an entry with this name, in the answer to `?recurse`, be that of another
- * key? Then the key has to be read by name. */
-bool fetch_is_ambiguous(struct slice name);
+/* Must the key be read by name, although the answer to `?recurse` has it? */
+bool fetch_needs_name(const struct consul *c, struct slice name);
 
 /* Fills an item in from its entry in an answer. */
 void fetch_take(struct consul *c, struct consul_item *it,

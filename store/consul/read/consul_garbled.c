@@ -7,8 +7,14 @@
 #include "store/consul/read/consul_fetch.h"
 #include "store/extra/garbled.h"
 
-bool fetch_is_ambiguous(struct slice name)
+bool fetch_needs_name(const struct consul *c, struct slice name)
 {
+	/* A watch reports such a key only once. If a scan then copied it, the
+	 * copy would become outdated without being quarantined. */
+	if (consul_was_refused(c, name)) {
+		return true;
+	}
+	/* The entry may be that of another key. */
 	return name.n > 0 && memmem(name.p, name.n, STORE_REPLACEMENT,
 				    strlen(STORE_REPLACEMENT)) != NULL;
 }

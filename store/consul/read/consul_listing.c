@@ -158,7 +158,8 @@ static void take_pairs(struct portion *p, const struct txn_answer *in)
 			   0) {
 			k++;
 		}
-		if (cmp == 0 && !fetch_is_ambiguous(p->items[i].key)) {
+		if (cmp == 0 &&
+		    !fetch_needs_name(p->listing->c, p->items[i].key)) {
 			fetch_take(p->listing->c, &p->items[i],
 				   &in->entries[k++]);
 		}

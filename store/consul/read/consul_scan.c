@@ -48,6 +48,7 @@ struct scan {
 	 */
 	bool ready;
 	bool more;
+	bool asked_limit;
 };
 
 static void fill_page(struct scan *s);
@@ -102,7 +103,9 @@ static void end_page(struct scan *s, bool more)
 		s->more = more;
 		return;
 	}
-	consul_settle_limit(s->c);
+	if (s->asked_limit) {
+		consul_settle_limit(s->c);
+	}
 	page->more = more;
 	page->left = more ? l->names.n - l->next : 0;
 	page->at = KV_MIN(l != NULL ? l->at : s->known, s->index);
@@ -616,6 +619,7 @@ static void on_limit(struct http_call *call)
 {
 	struct scan *s = call->ctx;
 
+	s->asked_limit = true;
 	consul_take_limit(s->c, call);
 	begin_scan(s);
 }

@@ -153,7 +153,7 @@ void ahead_fill(struct consul_watch *cw, size_t pos, struct consul_item *it)
 	const struct txn_entry **items = cw->ahead.items;
 
 	if (items != NULL && items[pos] != NULL &&
-	    !fetch_is_ambiguous(it->key)) {
+	    !fetch_needs_name(cw->c, it->key)) {
 		fetch_take(cw->c, it, items[pos]);
 	}
 }

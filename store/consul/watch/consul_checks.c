@@ -139,13 +139,18 @@ static const char *check_known(const struct consul_watch *cw, uint64_t was,
 	return NULL;
 }
 
-/* A key with a garbled name stays in the list. It is reported once, as a put
- * whose value cannot be read. False: the watch has failed. */
-static bool take_garbled(struct consul_watch *cw, const struct consul_item *it)
+/* A key with a garbled or refused name stays in the list. It is reported once,
+ * as a put whose value cannot be read. False: the watch has failed. */
+static bool take_bad_name(struct consul_watch *cw, const struct consul_item *it)
 {
 	struct consul_name *name = &cw->fresh.names[it->pos];
 	bool is_new = name->index != NAME_HIDDEN && cw->target > cw->found_to;
 
+	if (it->refused && !is_new) {
+		/* A scan may have read it by prefix, so it counts as hidden
+		 * only once a round with a new index has reported that. */
+		return true;
+	}
 	name->index = NAME_HIDDEN;
 	if (is_new && !add_row(cw, cw->target, it->pos, ROW_PUT)) {
 		watch_fail_memory(cw);
@@ -163,8 +168,9 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 	uint64_t at;
 	bool changed;
 
-	if (it->state == ITEM_HIDDEN && store_is_garbled(it->key)) {
-		return take_garbled(cw, it);
+	if (it->state == ITEM_HIDDEN &&
+	    (it->refused || store_is_garbled(it->key))) {
+		return take_bad_name(cw, it);
 	}
 	if (it->state == ITEM_MISSING || it->state == ITEM_HIDDEN) {
 		/* The key was deleted, or the token lost the right to read it,
@@ -224,6 +230,10 @@ static bool take_gone(struct consul_watch *cw, const struct consul_item *it)
 	} else if (it->state == ITEM_HIDDEN && cw->one_key) {
 		watch_fail_hidden(cw, it->key);
 		return false;
+	} else if (it->refused) {
+		/* No later round could prove its absence either. If the name
+		 * were kept, the watch would stay unsure for ever. */
+		ok = reported || add_row(cw, cw->target, it->pos, ROW_HIDDEN);
 	} else if (it->state == ITEM_HIDDEN) {
 		ok = watch_keep_known(cw, it->key, NAME_HIDDEN) &&
 		     (reported || add_row(cw, cw->target, it->pos, ROW_HIDDEN));

@@ -146,8 +146,10 @@ static bool note_missing(struct consul_watch *cw,
 {
 	struct slice name = names_at(old, i);
 	bool hidden = old->names[i].index == NAME_HIDDEN;
+	bool has_bad_name =
+	    store_is_garbled(name) || consul_was_refused(cw->c, name);
 
-	if (hidden && !cw->check_hidden && !store_is_garbled(name)) {
+	if (hidden && !cw->check_hidden && !has_bad_name) {
 		return watch_keep_known(cw, name, NAME_HIDDEN);
 	}
 	return names_add(&cw->gone, name, hidden ? NAME_HIDDEN : 0);

@@ -210,9 +210,10 @@ static void on_probe(struct http_call *call)
 	struct probe_lane *lane = call->ctx;
 	struct consul_watch *cw = lane->cw;
 	struct probe_range *r = &lane->range;
+	bool is_refused = http_is_refused(call);
 
 	cw->probing--;
-	if (http_check(call, true) != KV_OK) {
+	if (!is_refused && http_check(call, true) != KV_OK) {
 		watch_fail(cw, &call->err);
 		return;
 	}
@@ -220,7 +221,9 @@ static void on_probe(struct http_call *call)
 		return;
 	}
 	http_call_reset(call);
-	if (has_changed(cw, r, call->head.index)) {
+	if (is_refused) {
+		flag_range(cw, r->from, r->to);
+	} else if (has_changed(cw, r, call->head.index)) {
 		if (r->to - r->from <= WATCH_SECTION) {
 			flag_range(cw, r->from, r->to);
 		} else if (!cut_range(cw, r->from, r->to, SMALL) ||
@@ -271,9 +274,10 @@ static void on_tombstone(struct http_call *call)
 	struct probe_lane *lane = call->ctx;
 	struct consul_watch *cw = lane->cw;
 	struct plan_row *row = &cw->plan[lane->range.from];
+	bool is_refused = http_is_refused(call);
 
 	cw->probing--;
-	if (http_check(call, true) != KV_OK) {
+	if (!is_refused && http_check(call, true) != KV_OK) {
 		watch_fail(cw, &call->err);
 		return;
 	}

@@ -292,7 +292,7 @@ static void note_read(struct consul_watch *cw, struct consul_name *name,
 {
 	if (it->state == ITEM_HIDDEN) {
 		name->index = NAME_HIDDEN;
-		cw->unsure = true;
+		cw->unsure = cw->unsure || !it->refused;
 	} else if (it->index != name->index) {
 		name->index = 0;
 		cw->unsure = true;

@@ -85,16 +85,48 @@ static void read_version(struct consul_writing *w)
 
 /* ---- the put ------------------------------------------------------------- */
 
+static void on_plain_name(struct http_call *call)
+{
+	struct consul_writing *w = call->ctx;
+
+	if (http_lacks_rights(call) || http_check(call, false) == KV_OK) {
+		refuse(w, "that server refuses its name in a URL");
+	} else {
+		consul_write_fail(w, &call->err);
+	}
+}
+
+/* The key is to blame only if the server accepts a similar put. That one writes
+ * nothing, because no key has its index. */
+static void try_plain_name(struct consul_writing *w)
+{
+	struct txn_op put = {.key = consul_plain_name(w->c, &w->arena),
+			     .has_index = true,
+			     .index = TXN_NO_INDEX};
+
+	http_call_reset(&w->call);
+	if (put.key.p == NULL) {
+		w->call.path.failed = true;
+	} else if (consul_url_part(put.key, true) < put.key.n) {
+		/* The prefix may be what the server refuses. */
+		put.key = slice_str("kvmirror-no-such-key");
+	}
+	buf_str(&w->call.body, "-");
+	consul_put_path(w->c, &w->call.path, &put);
+	w->call.mutates = false;
+	w->call.done = on_plain_name;
+	http_start(w->c->http, &w->call);
+}
+
 static void on_put(struct http_call *call)
 {
 	struct consul_writing *w = call->ctx;
 	struct slice reply = slice_of(call->reply.p, call->reply.n);
-	int rv = http_check(call, false);
 
 	w->epoch = call->epoch;
-	if (rv == KV_INVALID_KEY || (rv == KV_BROKEN && call->code == 400)) {
-		refuse(w, "that server refuses its name in a URL");
-	} else if (rv != KV_OK) {
+	if (http_is_refused(call)) {
+		try_plain_name(w);
+	} else if (http_check(call, false) != KV_OK) {
 		consul_write_fail(w, &call->err);
 	} else if (slice_starts(reply, slice_str("true"))) {
 		read_version(w);

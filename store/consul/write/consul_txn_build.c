@@ -183,13 +183,12 @@ static void add_delete(struct consul_writing *w, size_t i,
 	}
 }
 
-static void add_lock_check(struct consul_writing *w)
+struct txn_op consul_lock_check_of(const struct consul_writing *w)
 {
-	add_op(w, CONSUL_LOCK_CHECK, true,
-	       &(struct txn_op){.verb = "check-index",
-				.key = w->lock_key,
-				.has_index = true,
-				.index = w->req->lock.token});
+	return (struct txn_op){.verb = "check-index",
+			       .key = w->lock_key,
+			       .has_index = true,
+			       .index = w->req->lock.token};
 }
 
 void consul_compose(struct consul_writing *w)
@@ -199,7 +198,9 @@ void consul_compose(struct consul_writing *w)
 
 	txn_begin(&w->call.body);
 	if (w->lock_key.n > 0) {
-		add_lock_check(w);
+		struct txn_op check = consul_lock_check_of(w);
+
+		add_op(w, CONSUL_LOCK_CHECK, true, &check);
 	}
 	for (size_t i = 0; i < req->n_ops; i++) {
 		if (req->ops[i].kind == STORE_OP_PUT) {

@@ -25,11 +25,12 @@ static void free_write(struct consul_writing *w)
 	http_cancel(&w->call);
 	http_call_reset(&w->call);
 	fetch_cancel(&w->fetch);
+	search_free(w->search);
 	arena_free(&w->arena);
 	kv_free(w);
 }
 
-static void end_write(struct consul_writing *w)
+void consul_write_end(struct consul_writing *w)
 {
 	struct store_write *req = w->req;
 
@@ -55,7 +56,7 @@ void consul_write_fail(struct consul_writing *w, const struct kv_err *why)
 	if (req->n_ops == 1 && kv_status_class(status) == KV_CLASS_KEY) {
 		req->ops[0].status = status;
 	}
-	end_write(w);
+	consul_write_end(w);
 }
 
 /* ---- the end ------------------------------------------------------------- */
@@ -70,7 +71,7 @@ void consul_write_succeed(struct consul_writing *w)
 			req->ops[i].index = w->index;
 		}
 	}
-	end_write(w);
+	consul_write_end(w);
 }
 
 /* Everything was deleted. When the index cannot be read, only the index is
@@ -139,7 +140,7 @@ static void fail_lock_lost(struct consul_writing *w, const struct txn_error *e)
 				     "consul: cannot check the lock: %s",
 				     slice_print(e->text, text, sizeof text));
 	}
-	end_write(w);
+	consul_write_end(w);
 }
 
 /* The lease's session has ended, and its keys are deleted. The write ends
@@ -155,7 +156,7 @@ static void fail_lease_gone(struct consul_writing *w)
 		      "consul: the session of the leased keys has ended");
 	w->req->err = err;
 	set_statuses(w->req, KV_CANCELED);
-	end_write(w);
+	consul_write_end(w);
 	h = store_hold_by_id(st, id);
 	if (h != NULL) {
 		store_hold_lost(h, &err);
@@ -171,7 +172,7 @@ static void fail_delayed(struct consul_writing *w, const struct txn_error *e)
 	set_statuses(w->req, KV_CANCELED);
 	(void)kv_fail(&w->req->err, KV_TIMED_OUT, "consul: %s",
 		      slice_print(e->text, text, sizeof text));
-	end_write(w);
+	consul_write_end(w);
 }
 
 static void take_errors(struct consul_writing *w, const struct txn_answer *in)
@@ -197,7 +198,7 @@ static void take_errors(struct consul_writing *w, const struct txn_answer *in)
 			    req,
 			    e->trouble == TXN_DENIED ? KV_DENIED : KV_BROKEN,
 			    slice_print(e->text, text, sizeof text));
-			end_write(w);
+			consul_write_end(w);
 			return;
 		}
 		if (e->trouble == TXN_NO_SESSION && w->lease != 0) {
@@ -224,7 +225,7 @@ static void take_errors(struct consul_writing *w, const struct txn_answer *in)
 			      "consul: a transaction failed and does not say "
 			      "why");
 	}
-	end_write(w);
+	consul_write_end(w);
 }
 
 /* Takes a put's version from the last of its entries. */
@@ -325,6 +326,8 @@ static void on_txn(struct http_call *call)
 	if (call->err.status == KV_OK &&
 	    (call->code == 200 || call->code == 409)) {
 		take_answer(w);
+	} else if (http_is_refused(call) && w->req->n_ops > 0) {
+		consul_write_refused(w);
 	} else if (http_check(call, false) == KV_TOO_LARGE) {
 		fail_too_large(w);
 	} else {
@@ -528,7 +531,7 @@ int consul_write(struct store *st, struct store_write *req)
 	if (req->epoch != 0 && req->epoch != c->http->epoch) {
 		(void)kv_fail(&req->err, KV_NOT_REACHABLE,
 			      "consul: " STORE_EPOCH_OVER);
-		end_write(w);
+		consul_write_end(w);
 		return KV_OK;
 	}
 	w->fetch.consul = c;

@@ -34,6 +34,7 @@ struct consul_writing {
 	struct consul_sent *sent;
 	size_t n_sent;
 	struct http_call call;
+	struct name_search *search; /* if `call` was refused; else NULL */
 	uint64_t index;
 	uint64_t epoch;
 };
@@ -56,6 +57,11 @@ bool consul_can_check_inside(const struct consul_writing *w);
 void consul_compose(struct consul_writing *w);
 /* The put as an operation that leaves the key's session as it is. */
 struct txn_op consul_put_of(const struct consul_writing *w, size_t i);
+/* The check of the lock that the write relies on. */
+struct txn_op consul_lock_check_of(const struct consul_writing *w);
+
+/* Ends a write whose transaction was refused. PRE: it has operations. */
+void consul_write_refused(struct consul_writing *w);
 
 /* Sends the write's only put by itself, because it is larger than a transaction
  * may be. PRE: consul_compose was called. */
@@ -66,5 +72,7 @@ void consul_put_large(struct consul_writing *w);
  * status is set already. */
 void consul_write_fail(struct consul_writing *w, const struct kv_err *why);
 void consul_write_succeed(struct consul_writing *w);
+/* Likewise, when the request has all its results. */
+void consul_write_end(struct consul_writing *w);
 
 #endif /* KV_CONSUL_WRITE_H */

@@ -55,6 +55,7 @@ struct scan {
 			  name */
 	size_t cap;
 	bool local;
+	bool asked_limit;
 	/* For store_scan.lease_left: the leases that are yet to be looked up.
 	 */
 	int64_t *leases;
@@ -68,7 +69,9 @@ static void end_scan(struct scan *s, const struct kv_err *err)
 	struct store_scan *req = s->req;
 
 	if (err == NULL) {
-		etcd_settle_limit(s->e);
+		if (s->asked_limit) {
+			etcd_settle_limit(s->e);
+		}
 		req->page = s->page;
 	} else {
 		req->err = *err;
@@ -615,6 +618,7 @@ static void limit_cb(struct etcd_call *call)
 {
 	struct scan *s = kv_container_of(call, struct scan, call);
 
+	s->asked_limit = true;
 	etcd_take_limit(s->e, call);
 	send_request(s);
 }

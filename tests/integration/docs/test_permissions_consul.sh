@@ -28,6 +28,13 @@ grant_mirror() {
 }
 grant_switch() { typed_at_consul new 3; }
 grant_way_back() { typed_at_consul old 4; }
+after_sync() {
+	note "the smallest policies leave no denied request in the servers' logs"
+	agent_start smallest sync --follow "$SOURCE" "$TARGET" --state sync.state
+	is_mirrored_from old /app 9
+	proc_stop smallest || fail "sync: exit code $? after SIGTERM"
+	equal "denied requests" "" "$(grep -h 'Request error.*Permission denied' old.log new.log)"
+}
 scenario
 
 note "a URI whose prefix is wider than the token's rules"

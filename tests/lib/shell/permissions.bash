@@ -83,7 +83,8 @@ without_login() {
 	await 20 is_denied c
 	proc_stop c || fail "c: exit code $? after SIGTERM"
 }
-# A test may define this again.
+# A test may define these again.
+after_sync() { :; }
 while_ha_runs() { :; }
 
 with_ha() {
@@ -168,6 +169,7 @@ scenario() {
 	puts /app/k 10 1 | change_at old
 	grant_mirror
 	with_sync
+	after_sync
 	grant_switch
 	with_ha
 	with_failover

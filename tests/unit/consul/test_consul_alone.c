@@ -132,6 +132,8 @@ static void on_bytes(uv_stream_t *s, ssize_t n, const uv_buf_t *buf)
 	if (has(&p->in, "PUT /v1/kv/x/a?flags=7&cas=0 ")) {
 		w->puts++;
 		answer(p, w->put);
+	} else if (has(&p->in, "PUT /v1/kv/x/kvmirror-no-such-key?")) {
+		answer(p, (struct says){200, "false"});
 	} else if (has(&p->in, "\"get\"")) {
 		w->reading = true;
 		answer(p, w->read);
