@@ -143,6 +143,8 @@ static const struct api_path paths[] = {
 	{"POST", ROUTE "/release", API_COMMAND, api_order},
 	{"POST", ROUTE "/cancel", API_COMMAND, api_order},
 	{"POST", ROUTE "/limit", API_COMMAND, api_limit},
+	{"GET", "/api/v1/failover", API_READ, api_failover_status},
+	{"POST", "/api/v1/failover", API_COMMAND, api_failover},
 	{"POST", "/api/v1/reload", API_COMMAND, api_reload},
 	{"POST", "/api/v1/log-level", API_COMMAND, api_log_level},
 };

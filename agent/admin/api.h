@@ -1,5 +1,5 @@
 /* api.h: the paths that the agent answers. One table (api.c) has them all; the
- * handlers are in api_get.c, api_post.c and api_cutover.c.
+ * handlers are in api_get.c, api_post.c, api_cutover.c and api_failover.c.
  *
  *   GET  /                              the page
  *        /livez /healthz /readyz /metrics
@@ -11,6 +11,7 @@
  *        /api/v1/routes/NAME/key?key=%2Fa                   one key, explained
  *   POST /api/v1/routes/NAME/ORDER      pause, resume, ...
  *        /api/v1/routes/NAME/cutover    GET reports its progress
+ *        /api/v1/failover               the same for several routes
  *        /api/v1/reload, /api/v1/log-level
  *
  * An error is {"error":"what, where and what to do"}. To add a path, write a
@@ -120,6 +121,10 @@ char *api_decode(struct slice text, size_t *n);
  * that the request is about. May take over c->route. */
 void api_after_journals(struct api_call *c, void (*answer)(struct api_call *c));
 
+/* The defaults for "quiet" and "timeout" of a switch. */
+#define API_QUIET_MS 5000
+#define API_SWITCH_MS 60000
+
 void api_page(struct api_call *c);
 void api_metrics(struct api_call *c);
 void api_status(struct api_call *c);
@@ -132,6 +137,8 @@ void api_order(struct api_call *c);
 void api_limit(struct api_call *c);
 void api_cutover(struct api_call *c);
 void api_cutover_status(struct api_call *c);
+void api_failover(struct api_call *c);
+void api_failover_status(struct api_call *c);
 void api_reload(struct api_call *c);
 void api_log_level(struct api_call *c);
 

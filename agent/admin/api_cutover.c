@@ -16,8 +16,6 @@
 #include "agent/cutover/cutover.h"
 #include "agent/report/no_route.h"
 
-#define QUIET_MS 5000
-#define TIMEOUT_MS 60000
 #define TIME_MAX_MS 86400000
 #define MARKS_MS 1000 /* see await_marks */
 
@@ -163,8 +161,8 @@ static int begin(const struct api_call *c, struct agent_route *r,
 				  .dry_run = is_set(body, "dry_run"),
 				  .freezes = is_set(body, "freezes"),
 				  .accept = is_set(body, "accept"),
-				  .quiet_ms = QUIET_MS,
-				  .timeout_ms = TIMEOUT_MS};
+				  .quiet_ms = API_QUIET_MS,
+				  .timeout_ms = API_SWITCH_MS};
 	const json_t *save = json_object_get(body, "save");
 	int status = api_take_time(body, "quiet", &bounds, &o.quiet_ms, err);
 

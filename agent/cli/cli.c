@@ -69,6 +69,8 @@ static const struct cli_option own_options[] = {
 	{"forget", 0, NULL, CUTOVER, KIND_FLAG, AT(forget),
 	 "remove the primary marks after a rehearsal; the route overwrites "
 	 "its target again"},
+	{"all", 0, NULL, FAILOVER, KIND_FLAG, AT(all),
+	 "take all routes that need no --force, except backups"},
 	{"back", 0, NULL, FAILOVER, KIND_FLAG, AT(back),
 	 "the target is primary and dead: make the source primary again"},
 	{"force", 0, NULL, FAILOVER, KIND_FLAG, AT(force),

@@ -66,6 +66,7 @@ struct cli_args {
 	bool try_only;
 	bool at_key;
 	bool ready;
+	bool all;
 	bool back;
 	bool finish;
 	bool forget;

@@ -198,24 +198,26 @@ static const struct cli_command commands[] = {
 	 "  1  aborted or refused; the command has not switched, and will not\n"
 	 "  2  invalid command line, or the route cannot be reversed\n"
 	 "  3  the cutover failed, or its result is unknown\n"},
-	{"failover", FAILOVER, 1, 1, cmd_failover,
-	 .synopsis = "ROUTE [options]",
+	{"failover", FAILOVER, 0, CLI_ARGS_MAX, cmd_failover,
+	 .synopsis = "ROUTE... | --all [options]",
 	 .summary = "make the target primary when the source is dead",
-	 .common = "config dry-run rejoin back force",
+	 .common = "config dry-run all rejoin back force",
 	 .example =
 	 "  kvmirror failover app -c kvmirror.yaml --dry-run\n"
 	 "  kvmirror failover app -c kvmirror.yaml\n"
+	 "  kvmirror failover --all -c kvmirror.yaml\n"
 	 "  kvmirror failover app -c kvmirror.yaml --rejoin\n",
 	 .help =
 	 "Makes the target of a route primary without the source, and reports how\n"
 	 "complete the target is. From then on, nothing from the old store overwrites\n"
 	 "it. With -c, this works even if the agent and its state file are gone.\n"
+	 "Several routes fail over independently, and the exit code is the worst.\n"
 	 "\n"
 	 "When the old store is back, --rejoin saves the values that only it has,\n"
 	 "makes it equal to the new primary, and keeps it so as ROUTE-back.\n",
 	 .exit_codes =
 	 "  0  success\n"
-	 "  1  refused, for example because the source still answers\n"
+	 "  1  refused, as when the source still answers, or --all took no route\n"
 	 "  2  invalid command line, or the route cannot be reversed\n"
 	 "  3  the failover failed, or its result is unknown\n"},
 	{"health", HEALTH, 0, 0, cmd_health,

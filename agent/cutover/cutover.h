@@ -66,6 +66,10 @@ enum cutover_kind {
 struct cutover_order {
 	enum cutover_kind kind;
 	bool force; /* fail over or rejoin although that may lose data */
+	/* Of `failover --all`: skip the route if it would need `force`. */
+	bool is_for_all;
+	/* Another route of the same command whose source overlaps, or "". */
+	char rival[128];
 	/* Of a rejoin: the file for the old store's keys, or NULL. */
 	const char *save;
 	/* The client looks for that file once it is complete, and the rejoin
@@ -142,7 +146,8 @@ struct cutover_status {
 	enum cutover_step step;
 	enum cutover_end end;
 	char reason[KV_ERR_TEXT_MAX];
-	bool by_peer; /* the reason is that of another route of the group */
+	bool is_skipped; /* it was aborted because --all does not take it */
+	bool by_peer;	 /* the reason is that of another route of the group */
 	/* Another process may be switching the route, and may have caused the
 	 * abort. */
 	bool is_contested;
@@ -244,6 +249,9 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 /* The last cutover of the route since the agent began; NULL: there was none.
  * Valid until the loop turns. */
 const struct cutover_status *cutover_status(struct agent *a, const char *name);
+/* That of the next route, or with NULL of the first. NULL: no more. */
+const struct cutover_status *
+cutover_next_status(struct agent *a, const struct cutover_status *st);
 /* The error of a store that this cutover is retrying, or NULL. */
 const char *cutover_retrying(struct agent *a, const char *name);
 

@@ -181,6 +181,14 @@ struct cutover_failover {
 	bool is_seeded; /* likewise: the route's first comparison has ended */
 };
 
+/* failover_all.c: the journal of a route that another agent leads. */
+struct cutover_all {
+	struct lead_read read;
+	struct scope_work reading;
+	bool has_journal;    /* it is read, and the job has yet to begin */
+	bool runs_elsewhere; /* the result of the job: the route is not held */
+};
+
 /* failover_count.c: what is at the new primary. */
 struct cutover_count {
 	enum { COUNT_READS, COUNT_COMPARES, COUNT_TRIES } doing;
@@ -259,6 +267,7 @@ struct cutover {
 	struct cutover_leases leases;
 	struct cutover_judge judge;
 	struct cutover_failover failover;
+	struct cutover_all all;
 	struct cutover_count count;
 	struct cutover_old old;
 	struct rescue *rescue; /* of a rejoin, or NULL */
@@ -311,7 +320,8 @@ void cutover_answer_cancel(struct cutover *c);
 
 /* ---- cutover_plan.c ---- */
 
-const struct cutover_plan *cutover_plan_for(enum cutover_kind kind, bool ha);
+const struct cutover_plan *cutover_plan_for(const struct cutover_order *o,
+					    bool ha);
 
 /* ---- cutover_status.c ---- */
 
@@ -531,6 +541,8 @@ enum cutover_result failover_check_facts(struct cutover *c);
 /* Without --force, refuses if a cutover would do, or the store lacks its keys.
  */
 enum cutover_result failover_check_force(struct cutover *c);
+/* Among several routes, refuses one that would make a second primary. */
+enum cutover_result failover_check_rival(struct cutover *c);
 void failover_begin_switch(struct cutover *c);
 
 void forget_begin_switch(struct cutover *c);
@@ -543,6 +555,15 @@ void forget_begin_outrank(struct cutover *c);
 /* Finds out what the route will overwrite and delete afterwards. */
 void forget_begin_preview(struct cutover *c);
 enum cutover_result forget_check_preview(struct cutover *c);
+
+/* ---- failover_all.c: each check may skip the route ---- */
+
+enum cutover_result failover_all_check_marks(struct cutover *c);
+enum cutover_result failover_all_check_back(struct cutover *c);
+void failover_all_begin_journal(struct cutover *c);
+enum cutover_result failover_all_check_journal(struct cutover *c);
+enum cutover_result failover_all_check_cut_row(struct cutover *c);
+enum cutover_result failover_all_check_force(struct cutover *c);
 
 /* ---- failover_count.c ---- */
 

@@ -78,7 +78,8 @@ static bool is_same_order(const struct cutover_order *now,
 	       now->dry_run == o->dry_run && now->freezes == o->freezes &&
 	       now->accept == o->accept && now->quiet_ms == o->quiet_ms &&
 	       now->timeout_ms == o->timeout_ms &&
-	       now->checks_file == o->checks_file;
+	       now->checks_file == o->checks_file &&
+	       now->is_for_all == o->is_for_all;
 }
 
 static struct cutover *new_cutover(struct agent_route *r,
@@ -237,8 +238,8 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 		c->group.is_named_first = i == 0;
 		LOG_INFO(cutover_kind_name(o->kind), LOG_S("route", c->name),
 			 LOG_S("from", c->st.from), LOG_S("to", c->st.to));
-		cutover_start(c, cutover_plan_for(
-				     o->kind, routes[i]->conf.ha_ttl_ms != 0));
+		cutover_start(
+		    c, cutover_plan_for(o, routes[i]->conf.ha_ttl_ms != 0));
 	}
 	return status;
 }

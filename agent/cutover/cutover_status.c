@@ -70,6 +70,15 @@ const struct cutover_status *cutover_status(struct agent *a, const char *name)
 	return c == NULL ? NULL : &c->st;
 }
 
+const struct cutover_status *
+cutover_next_status(struct agent *a, const struct cutover_status *st)
+{
+	const struct cutover *c = cutover_next(
+	    a, st == NULL ? NULL : kv_container_of(st, struct cutover, st));
+
+	return c == NULL ? NULL : &c->st;
+}
+
 const char *cutover_retrying(struct agent *a, const char *name)
 {
 	const struct cutover *c = cutover_named(a, name);

@@ -27,6 +27,9 @@
 #   many     2,500 and 10,000 routes between two etcds: does the processor time
 #            of check, start, status, a scrape, reloads and the stop grow faster
 #            than the number of routes? (many.sh)
+#   failover `failover --all` of FAILOVER_ROUTES (50) routes beside the failover of
+#            one, for FAILOVER_MODES (agent alone ha), and a source that is
+#            FAILOVER_FATES (refusing silent) (failover.sh)
 #   zkread   a ZooKeeper tree of ZK_KEYS znodes read both ways, beside a plain
 #            client that keeps 256 requests in flight
 #   zkmem    memory of a watch over that tree, both ways
@@ -128,7 +131,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	PROGRAM=$(realpath "$1")
 	shift
 fi
-PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many zkread zkmem zkseed zkresume zklag \
+PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover zkread zkmem zkseed zkresume zklag \
 	zktarget consultarget consulseed consulstream far thin traffic grow memory ha hacost team history backup inspect replaced dir file}
 
 build_bench() {
@@ -981,6 +984,8 @@ part_limit() {
 . "$ROOT/tests/bench/grow.sh"
 # shellcheck source=tests/bench/many.sh
 . "$ROOT/tests/bench/many.sh"
+# shellcheck source=tests/bench/failover.sh
+. "$ROOT/tests/bench/failover.sh"
 # shellcheck source=tests/bench/traffic.sh
 . "$ROOT/tests/bench/traffic.sh"
 # shellcheck source=tests/bench/ha.sh

@@ -11,13 +11,13 @@
  */
 #include <errno.h>
 #include <inttypes.h>
-#include <signal.h>
 #include <unistd.h>
 
 #include "agent/cli/clock.h"
 #include "agent/cli/status/status_int.h"
 #include "agent/cli/switch/cutover_finish.h"
 #include "agent/cli/switch/cutover_watch.h"
+#include "agent/cli/switch/interrupt.h"
 #include "agent/cli/switch/result_text.h"
 #include "agent/cli/switch/saved_values.h"
 #include "agent/cli/waiting.h"
@@ -26,10 +26,6 @@
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
 
-#define PAUSE_MS 100
-#define PROBE_MS 5000
-/* So long the agent may be away: it may be starting again. */
-#define AWAY_MS 30000
 /* A failover that takes the lead elsewhere switches within this time. A second
  * cutover takes longer, and is not waited for. */
 #define CONTEST_MS 3000
@@ -39,45 +35,6 @@
 #define SUPERSEDED                                                         \
 	"the result is unknown, because another command has been started " \
 	"for the route since"
-
-static volatile sig_atomic_t interrupted;
-static char last_words[SUGGEST_MAX + 128]; /* for the second signal */
-
-/* The first signal asks the agent to cancel. An agent that does not answer must
- * not hold the user: the second signal ends the command. */
-static void on_signal(int signum)
-{
-	if (interrupted != 0) {
-		(void)!write(STDERR_FILENO, last_words, strlen(last_words));
-		_exit(CLI_FAILED);
-	}
-	interrupted = signum;
-}
-
-/* A lost terminal cancels, too. It may send its signal twice. */
-static void on_hangup(int signum)
-{
-	interrupted = signum;
-}
-
-static void catch_signals(void)
-{
-	const struct sigaction action = {.sa_handler = on_signal};
-	const struct sigaction hangup = {.sa_handler = on_hangup};
-	struct sigaction before;
-
-	(void)snprintf(last_words, sizeof last_words,
-		       "kvmirror: the cutover may still be running; "
-		       "`kvmirror status%s` will show the result\n",
-		       suggest_options());
-	(void)sigaction(SIGINT, &action, NULL);
-	(void)sigaction(SIGTERM, &action, NULL);
-	/* Under nohup, the cutover is meant to outlast the terminal. */
-	if (sigaction(SIGHUP, NULL, &before) == 0 &&
-	    before.sa_handler != SIG_IGN) {
-		(void)sigaction(SIGHUP, &hangup, NULL);
-	}
-}
 
 /* Sends `body` to a route, or asks it if that is NULL. Frees `body`. */
 static int call(struct watch *w, size_t route, const char *what, json_t *body,
@@ -202,7 +159,7 @@ static int refresh(struct watch *w, bool at_once, struct kv_err *err)
 
 	for (;; at_once = false) {
 		if (!at_once) {
-			cli_sleep_ms(PAUSE_MS);
+			cli_sleep_ms(SWITCH_PAUSE_MS);
 		}
 		kv_err_clear(err);
 		if (ask(w, err) == KV_OK) {
@@ -215,7 +172,7 @@ static int refresh(struct watch *w, bool at_once, struct kv_err *err)
 			freezer_end(&w->freezer);
 			w->must_cancel = true;
 		}
-		if (cli_now_ms() - w->heard_ms > AWAY_MS) {
+		if (cli_now_ms() - w->heard_ms > SWITCH_AWAY_MS) {
 			/* Whatever the last error was, the outcome is unknown.
 			 */
 			err->status = KV_UNKNOWN_OUTCOME;
@@ -267,7 +224,7 @@ static int end_after_restart(struct watch *w)
 		if (refresh(w, false, &err) != KV_OK) {
 			return cli_error(&err);
 		}
-		if (cli_now_ms() - since > AWAY_MS) {
+		if (cli_now_ms() - since > SWITCH_AWAY_MS) {
 			watch_show_result(w, "failed", "the agent has exited");
 			return cli_complain(
 			    CLI_FAILED,
@@ -337,7 +294,7 @@ static int end_contested(struct watch *w)
 		if (waited_ms >= CONTEST_MS && is_settled(w, &cut)) {
 			return watch_show_end(w);
 		}
-		if (waited_ms >= AWAY_MS) {
+		if (waited_ms >= SWITCH_AWAY_MS) {
 			return end_overtaken(
 			    w, "another agent has taken the route over, and "
 			       "this one cannot read the primary marks");
@@ -380,7 +337,7 @@ static int wait_for_end(struct watch *w)
 		status = refresh(w, true, &err);
 	}
 	while (status == KV_OK && is_running(w)) {
-		w->must_cancel = w->must_cancel || interrupted != 0;
+		w->must_cancel = w->must_cancel || is_interrupted();
 		if (!w->must_cancel) {
 			watch_show_steps(w);
 		}
@@ -484,8 +441,9 @@ static int find_agent(struct watch *w, bool optional, struct kv_err *err)
 	int status = admin_client_find(&w->client, w->cli, w->args, err);
 
 	if (status == KV_OK && optional) {
-		w->client.timeout_ms =
-		    w->args->timeout_given ? w->args->timeout_ms : PROBE_MS;
+		w->client.timeout_ms = w->args->timeout_given
+					   ? w->args->timeout_ms
+					   : SWITCH_PROBE_MS;
 		status = call(w, 0, "cutover", NULL, NULL, err);
 		status = status != KV_OK && w->client.code == 0
 			     ? KV_NOT_REACHABLE
@@ -518,16 +476,16 @@ static void report_saved_values(struct watch *w)
 	uint64_t end_ms = cli_now_ms() + SAVING_MS;
 	struct kv_err err = {0};
 
-	w->client.timeout_ms = PROBE_MS;
+	w->client.timeout_ms = SWITCH_PROBE_MS;
 	while (ask(w, &err) == KV_OK && !watch_is_superseded(w) &&
 	       watch_has(w, "done")) {
 		json_decref(answer);
 		answer = json_incref(w->answers[0]);
-		if (!result_is(answer, "starting") || interrupted != 0 ||
+		if (!result_is(answer, "starting") || is_interrupted() ||
 		    cli_now_ms() >= end_ms) {
 			break;
 		}
-		cli_sleep_ms(PAUSE_MS);
+		cli_sleep_ms(SWITCH_PAUSE_MS);
 	}
 	saved_values_print(&w->out, json_object_get(answer, "cutover"),
 			   result_has(answer, "phase", "FOLLOWING"));
@@ -559,7 +517,7 @@ static int run(struct watch *w)
 		    "%.400s; with -c FILE this command needs no agent",
 		    err.text);
 	}
-	catch_signals();
+	interrupt_catch("cutover");
 	if (status == KV_OK && a->finish) {
 		return cutover_finish_route(&w->client, &w->out, a, a->args[0]);
 	}
@@ -624,7 +582,7 @@ static int check_each(const struct cli *cli, const struct cli_args *args)
 	for (size_t i = 0; i < args->n_args; i++) {
 		int code = command_for(cli, args, i);
 
-		if (interrupted != 0 && i + 1 < args->n_args) {
+		if (is_interrupted() && i + 1 < args->n_args) {
 			return cli_complain(CLI_DIFFERENT, "interrupted");
 		}
 		worst = KV_MAX(worst, code);
@@ -644,7 +602,7 @@ static int change_each(const struct cli *cli, const struct cli_args *args)
 	if (args->n_args > 1) {
 		code = check_each(cli, &check);
 	}
-	if (code != CLI_OK || interrupted != 0) {
+	if (code != CLI_OK || is_interrupted()) {
 		return cli_complain(KV_MAX(code, CLI_DIFFERENT),
 				    "no route was changed");
 	}
@@ -653,7 +611,7 @@ static int change_each(const struct cli *cli, const struct cli_args *args)
 		if (code == CLI_DIFFERENT && i > 0) {
 			code = CLI_FAILED; /* 1 says that nothing has changed */
 		}
-		if ((code != CLI_OK || interrupted != 0) &&
+		if ((code != CLI_OK || is_interrupted()) &&
 		    i + 1 < args->n_args) {
 			code = cli_complain(code == CLI_OK ? CLI_FAILED : code,
 					    "stopped at route %s; the routes "
@@ -664,7 +622,7 @@ static int change_each(const struct cli *cli, const struct cli_args *args)
 	return code;
 }
 
-int cmd_cutover(const struct cli *cli, struct cli_args *args)
+static int check_names(const struct cli_args *args)
 {
 	char word[SHOWN_MAX];
 
@@ -672,11 +630,19 @@ int cmd_cutover(const struct cli *cli, struct cli_args *args)
 		for (size_t k = 0; k < i; k++) {
 			if (strcmp(args->args[i], args->args[k]) == 0) {
 				return cli_complain(
-				    CLI_USAGE,
-				    "cutover: route %s is named twice",
+				    CLI_USAGE, "%s: route %s is named twice",
+				    args->command->name,
 				    shown_word(args->args[i], word));
 			}
 		}
+	}
+	return CLI_OK;
+}
+
+int cmd_cutover(const struct cli *cli, struct cli_args *args)
+{
+	if (check_names(args) != CLI_OK) {
+		return CLI_USAGE;
 	}
 	if (!args->finish && !args->forget) {
 		return command(cli, args, CUTOVER_PLANNED);
@@ -686,6 +652,12 @@ int cmd_cutover(const struct cli *cli, struct cli_args *args)
 
 int cmd_failover(const struct cli *cli, struct cli_args *args)
 {
+	if (check_names(args) != CLI_OK) {
+		return CLI_USAGE;
+	}
+	if (!failover_is_single(args)) {
+		return failover_many(cli, args);
+	}
 	return command(cli, args,
 		       args->rejoin ? CUTOVER_REJOIN : CUTOVER_FAILOVER);
 }

@@ -4,10 +4,12 @@
 #include <unistd.h>
 
 #include "agent/cli/switch/failover.h"
+#include "agent/cli/switch/many_results.h"
 #include "agent/cli/switch/saved_values.h"
 #include "agent/cli/waiting.h"
 #include "agent/process/ha/journal_load.h"
 #include "agent/process/host.h"
+#include "agent/report/failovers.h"
 #include "agent/report/no_route.h"
 #include "agent/report/report.h"
 #include "store/base/options.h"
@@ -17,9 +19,11 @@
 
 struct alone {
 	struct host host;
-	const char *name;
+	const char *name; /* of a single route */
 	struct sched_timer timer;
-	json_t *report; /* once the order has ended */
+	json_t *report;		     /* once its order has ended */
+	struct many_results results; /* of several routes */
+	bool has_switched;
 	bool has_ha;
 	bool said_waiting;
 	bool stateless; /* what it does is recorded in no state file */
@@ -50,6 +54,20 @@ static void poll_fire(struct sched_timer *t)
 	sched_timer_start(
 	    agent_sched(x->host.agent), t,
 	    st->end == CUTOVER_DONE && !st->order.dry_run ? MARKS_TRUST_MS : 0);
+}
+
+static void poll_many_fire(struct sched_timer *t)
+{
+	struct alone *x = kv_container_of(t, struct alone, timer);
+	struct agent *a = x->host.agent;
+
+	many_update(&x->results, report_failovers(a));
+	if (many_is_running(&x->results)) {
+		sched_timer_start(agent_sched(a), t, SWITCH_PAUSE_MS);
+		return;
+	}
+	t->fire = stop_fire;
+	sched_timer_start(agent_sched(a), t, many_trust_left_ms(&x->results));
 }
 
 static void stopping_cb(void *ctx)
@@ -102,26 +120,38 @@ static int open_agent(struct alone *x, const struct cli *cli,
 
 /* The journal knows best what the new primary has, but a failover must also
  * work without it. */
-static void load_journal(struct alone *x, const struct agent_route *r,
-			 bool back)
+static void load_journals(struct alone *x, const struct failover_set *set)
 {
-	struct conf_route conf = {0};
+	struct agent *a = x->host.agent;
+	struct conf_route *confs = kv_calloc(set->n + 1, sizeof *confs);
 	struct kv_err err = {0};
+	size_t n = 0;
 
-	(back ? conf_route_reverse : conf_route_copy)(agent_conf(r), &conf);
-	if (agent_load_journal(x->host.agent, &conf, JOURNAL_MS, &err) !=
-	    KV_OK) {
+	for (size_t i = 0; x->has_ha && i < set->n; i++) {
+		const struct failover_member *m = &set->members[i];
+
+		if (m->err.status == KV_OK &&
+		    m->order.kind == CUTOVER_FAILOVER) {
+			(m->order.back ? conf_route_reverse : conf_route_copy)(
+			    agent_conf(agent_find(a, m->name)), &confs[n++]);
+		}
+	}
+	if (n > 0 &&
+	    agent_load_journals(a, confs, n, JOURNAL_MS, &err) != KV_OK) {
 		(void)cli_complain(CLI_OK,
 				   "%s; what is reported about the new primary "
 				   "may be out of date",
 				   err.text);
 	}
-	conf_route_clear(&conf);
+	for (size_t i = 0; i < n; i++) {
+		conf_route_clear(&confs[i]);
+	}
+	kv_free(confs);
 }
 
 /* A failover needs only the secrets of the store that becomes primary. Others
  * may be lost, and a store without its secret counts as one that does not
- * answer. */
+ * answer. Among several routes, it fails only its own. */
 static int load_conf(const struct cli *cli, const struct cli_args *args,
 		     const struct cutover_order *order, struct conf **conf,
 		     struct kv_err *err)
@@ -135,7 +165,10 @@ static int load_conf(const struct cli *cli, const struct cli_args *args,
 	}
 	options_defer_reading(true);
 	status = cli_load_conf(cli, args->conf, conf, err);
-	r = status == KV_OK ? conf_find_route(*conf, args->args[0]) : NULL;
+	if (status != KV_OK || !failover_is_single(args)) {
+		return status;
+	}
+	r = conf_find_route(*conf, args->args[0]);
 	if (r == NULL) {
 		return status;
 	}
@@ -153,29 +186,80 @@ static int load_conf(const struct cli *cli, const struct cli_args *args,
 	return KV_OK;
 }
 
-static int begin(struct alone *x, struct conf *conf,
-		 const struct cutover_order *order, struct kv_err *err)
+static int add_routes(struct agent *a, struct conf *conf, struct kv_err *err)
 {
 	struct agent_route *r;
-	int status = agent_add_ways_back(x->host.agent, conf, err);
+	int status = agent_add_ways_back(a, conf, err);
 
 	for (size_t i = 0; status == KV_OK && i < conf->n_routes; i++) {
-		status = agent_add(x->host.agent, &conf->routes[i], &r, err);
+		status = agent_add(a, &conf->routes[i], &r, err);
 	}
-	r = agent_find(x->host.agent, x->name);
-	if (status == KV_OK && r == NULL) {
-		return no_route_in_agent(x->host.agent, x->name, err);
+	return status;
+}
+
+static void run_loop(struct alone *x, void (*poll)(struct sched_timer *t))
+{
+	x->timer.fire = poll;
+	sched_timer_start(agent_sched(x->host.agent), &x->timer, 0);
+	host_run(&x->host);
+}
+
+static int await_single(struct alone *x, const struct cli_args *args,
+			struct failover_member *m, struct out *o)
+{
+	int code;
+
+	if (agent_find(x->host.agent, x->name) == NULL) {
+		(void)no_route_in_agent(x->host.agent, x->name, &m->err);
 	}
-	if (status == KV_OK && x->has_ha && order->kind == CUTOVER_FAILOVER) {
-		load_journal(x, r, order->back);
+	if (m->err.status != KV_OK) {
+		return cli_error(&m->err);
 	}
-	return status == KV_OK ? agent_cutover(&r, 1, order, err) : status;
+	run_loop(x, poll_fire);
+	if (x->report == NULL) {
+		return cli_complain(
+		    CLI_FAILED,
+		    "interrupted; repeat the command, which is safe");
+	}
+	code = failover_show(o, args, json_object_get(x->report, "cutover"));
+	x->has_switched = code == CLI_OK && !args->dry_run;
+	return code;
+}
+
+static int await_many(struct alone *x, const struct cli_args *args,
+		      const struct failover_set *set, struct out *o)
+{
+	many_begin(&x->results, o, args,
+		   report_failover_set(x->host.agent, set));
+	run_loop(x, poll_many_fire);
+	many_give_up(&x->results, "interrupted");
+	x->has_switched = x->results.switched_ms != 0;
+	return many_end(&x->results);
+}
+
+static int carry_out(struct alone *x, const struct cli_args *args,
+		     const struct cutover_order *order, struct out *o)
+{
+	struct failover_set set = {0};
+	int code;
+
+	failover_set_choose(&set, x->host.agent, args->args, args->n_args,
+			    order);
+	load_journals(x, &set);
+	failover_set_begin(&set, x->host.agent);
+	if (failover_is_single(args)) {
+		code = await_single(x, args, &set.members[0], o);
+	} else {
+		code = await_many(x, args, &set, o);
+	}
+	failover_set_clear(&set);
+	return code;
 }
 
 int failover_alone(const struct cli *cli, const struct cli_args *args,
 		   const struct cutover_order *order, struct out *o)
 {
-	struct alone x = {.name = args->args[0], .timer = {.fire = poll_fire}};
+	struct alone x = {.name = args->args[0]};
 	struct conf *conf = NULL;
 	struct kv_err err = {0};
 	char *path = NULL;
@@ -186,20 +270,12 @@ int failover_alone(const struct cli *cli, const struct cli_args *args,
 	if (load_conf(cli, args, order, &conf, &err) != KV_OK ||
 	    cli_state_path(cli, args, conf, &path, &err) != KV_OK ||
 	    open_agent(&x, cli, conf, path, order, &err) != KV_OK ||
-	    begin(&x, conf, order, &err) != KV_OK) {
+	    add_routes(x.host.agent, conf, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
-		sched_timer_start(agent_sched(x.host.agent), &x.timer, 0);
-		host_run(&x.host);
-		code =
-		    x.report == NULL
-			? cli_complain(
-			      CLI_FAILED,
-			      "interrupted; repeat the command, which is safe")
-			: failover_show(o, args,
-					json_object_get(x.report, "cutover"));
+		code = carry_out(&x, args, order, o);
 	}
-	if (code == CLI_OK && !args->json && !order->dry_run) {
+	if (x.has_switched && !args->json) {
 		out_text(o,
 			 "no agent answered; an agent that runs or starts "
 			 "later %s\n",

@@ -11,8 +11,7 @@
 
 #define DATE_LENGTH 10 /* in a time_text */
 
-/* " as of 03:22:50 UTC", with the date if that is not the command's. */
-static void print_as_of(struct out *o, const json_t *c)
+void failover_print_as_of(struct out *o, const json_t *c)
 {
 	char then[TIME_TEXT_MAX], now[TIME_TEXT_MAX];
 
@@ -39,7 +38,7 @@ static void print_new_primary(struct out *o, const json_t *c, bool is_done)
 			 summary_count(keys, sizeof keys,
 				       json_number_of(c, "found_keys"), "key",
 				       "keys"));
-		print_as_of(o, c);
+		failover_print_as_of(o, c);
 	}
 	out_text(o, ".%s\n", is_done ? " Nothing is mirrored." : "");
 	if (result_count(c, "missing") > 0) {

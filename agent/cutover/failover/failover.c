@@ -123,6 +123,32 @@ enum cutover_result failover_check_force(struct cutover *c)
 	return CUTOVER_PROCEED;
 }
 
+enum cutover_result failover_check_rival(struct cutover *c)
+{
+	const struct cutover_order *o = &c->st.order;
+	const char *other = c->keeper.ask.other_primary;
+
+	if (o->force || c->failover.repeats || c->st.was_primary) {
+		return CUTOVER_PROCEED;
+	}
+	if (o->is_for_all && other[0] != '\0') {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "the old store has already handed over to %s, so this "
+		    "would make two primaries",
+		    other);
+	}
+	/* Routes that return to one source make one primary. */
+	if (o->rival[0] != '\0' && !o->back) {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "its source overlaps that of route %s, which would make "
+		    "two primaries; name only one of them",
+		    o->rival);
+	}
+	return CUTOVER_PROCEED;
+}
+
 /* ---- what the state knows of the new primary ---- */
 
 static int list_leased(struct state *st, int64_t route,

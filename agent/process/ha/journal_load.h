@@ -10,8 +10,10 @@
 int journal_load(const struct store_registry *registry,
 		 const struct conf_route *conf, struct state *state,
 		 uint64_t timeout_ms, struct kv_err *err) KV_MUSTCHECK;
-/* The same into the state of an idle agent, before its loop runs. */
-int agent_load_journal(struct agent *a, const struct conf_route *conf,
-		       uint64_t timeout_ms, struct kv_err *err) KV_MUSTCHECK;
+/* The same for `n` routes at once, into the state of an idle agent, before its
+ * loop runs. One route's error does not stop the others. */
+int agent_load_journals(struct agent *a, const struct conf_route *confs,
+			size_t n, uint64_t timeout_ms,
+			struct kv_err *err) KV_MUSTCHECK;
 
 #endif /* KV_JOURNAL_LOAD_H */

@@ -11,5 +11,6 @@ stop_all
 dead_after_cutover
 wiped_source
 oracle 1
+lost_site
 
 echo PASS

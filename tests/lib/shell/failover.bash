@@ -305,6 +305,35 @@ wiped_source() {
 	stop_all
 }
 
+# Two routes fail over with one command, which is repeated without the agent.
+# The old server stays dead.
+lost_site() {
+	local a=site
+
+	note "failover --all"
+	configure_agent "$a"
+	puts /site2/k 5 1 | write old || fail "fill /site2"
+	cat >>"$a/run.yaml" <<-END
+		  - name: second
+		    source: $("${STORE_KIND[old]}_uri" old /site2)
+		    target: $("${STORE_KIND[new]}_uri" new /site2)
+		  - name: backup
+		    source: $("${STORE_KIND[old]}_uri" old "/$a")
+		    target: sqlite:$T/$a/backup.db?history=1d
+	END
+	start_named "$a"
+	await 60 in_phase "$a" app FOLLOWING
+	await 60 in_phase "$a" second FOLLOWING
+	proc_kill old
+	check "failover --all" agent_cli "$a" failover --all --json --timeout 60s
+	equal "the results" 'app done 30,second done 5,backup skipped null' \
+		"$(jq -r '[.routes[] | "\(.route) \(.result) \(.found_keys)"] | join(",")' check.out)"
+	check "the second mark" has_mark new /site2
+	proc_stop "$a" || fail "$a: exit code $? after SIGTERM"
+	check "the same without an agent" agent_cli "$a" failover --all
+	equal "the repeated routes" 2 "$(grep -c ': already failed over' check.out)"
+}
+
 # The new store dies after a planned cutover, and returns from a backup.
 dead_after_cutover() {
 	local a=moved expected

@@ -1,0 +1,154 @@
+/* failover_all.c: the stages by which `failover --all` skips a route that would
+ * need --force. It finds that out early, so that a healthy route keeps its
+ * leader, and its target is not read. */
+#include "agent/cutover/cutover_int.h"
+#include "state/summary.h"
+
+/* How long the new store is retried while the old one answers. */
+#define RETRY_MS 1500
+
+static const char *old_side(const struct cutover *c)
+{
+	return c->st.order.back ? "target" : "source";
+}
+
+static const char *new_side(const struct cutover *c)
+{
+	return c->st.order.back ? "source" : "target";
+}
+
+static enum cutover_result skip(struct cutover *c, const char *side,
+				const char *why)
+{
+	c->st.is_skipped = true;
+	return cutover_abort(c, CUTOVER_ABORTED, "the %s %s", side, why);
+}
+
+static bool is_held_here(const struct cutover *c)
+{
+	const struct agent_route *r = agent_find(c->agent, c->st.from);
+	struct route_status st;
+
+	if (r == NULL) {
+		return false;
+	}
+	agent_status(r, &st);
+	return st.phase == ROUTE_HELD;
+}
+
+/* ---- the marks ---- */
+
+/* A route that leads into the lost site has lost only its mirror. */
+enum cutover_result failover_all_check_marks(struct cutover *c)
+{
+	const struct keeper_ask *q = &c->keeper.ask;
+	bool has_ended = scope_is_empty(&c->scope);
+	bool is_retried =
+	    q->retrying[0] != '\0' && cutover_now(c) - c->stage_ms >= RETRY_MS;
+	bool has_failed = has_ended && q->err.status != KV_OK;
+
+	if ((is_retried || has_failed) && q->old_answers && !is_held_here(c)) {
+		c->st.old_answers = true;
+		c->st.is_skipped = true;
+		return cutover_abort(c, CUTOVER_ABORTED,
+				     "the %s still answers; %s", old_side(c),
+				     has_failed ? q->err.text : q->retrying);
+	}
+	return has_ended ? cutover_check_marks(c) : CUTOVER_WAIT;
+}
+
+/* A route that has failed back counts, so that the command can be repeated. */
+static bool is_switched(const struct cutover *c)
+{
+	struct primary_status now;
+
+	if (!primary_status_of(&agent_find_cut_row(c->agent, c->name)->row,
+			       &now)) {
+		return false;
+	}
+	return now.side == MARK_TARGET || now.way == MARK_WAITING;
+}
+
+enum cutover_result failover_all_check_back(struct cutover *c)
+{
+	if (c->st.order.back && !is_switched(c)) {
+		return skip(c, "source", "is primary already");
+	}
+	return CUTOVER_PROCEED;
+}
+
+/* ---- a route that another agent leads ---- */
+
+static void journal_work(void *ctx)
+{
+	struct cutover *c = ctx;
+	struct state_summary *s = NULL;
+	struct arena arena = {0};
+
+	if (state_summary_of(c->agent->state, c->st.from, &arena, &s, NULL) ==
+		KV_OK &&
+	    s != NULL) {
+		c->all.runs_elsewhere =
+		    s->held == 0 &&
+		    s->checkpoint.doubt.cause == STATE_DOUBT_NONE &&
+		    strcmp(s->live.phase, route_phase_name(ROUTE_HELD)) != 0;
+	}
+	arena_free(&arena);
+}
+
+static void journal_cb(struct lead_read *q)
+{
+	struct cutover_all *all = kv_container_of(q, struct cutover_all, read);
+
+	all->has_journal = q->err.status == KV_OK;
+	(void)scope_end(&all->reading);
+}
+
+/* If the old store answers, only a held route fails over. The journal shows a
+ * hold without a change of leader. */
+void failover_all_begin_journal(struct cutover *c)
+{
+	const struct agent_route *r = agent_find(c->agent, c->st.from);
+
+	if (r == NULL || agent_lead(r) == NULL || agent_leads(r) ||
+	    !c->st.old_answers) {
+		return;
+	}
+	c->all.read.done = journal_cb;
+	scope_begin(&c->scope, &c->all.reading, NULL, NULL);
+	lead_read(agent_lead(r), &c->all.read);
+}
+
+enum cutover_result failover_all_check_journal(struct cutover *c)
+{
+	if (c->all.has_journal) {
+		c->all.has_journal = false;
+		cutover_begin_job(c, journal_work);
+		return CUTOVER_WAIT;
+	}
+	if (c->all.runs_elsewhere) {
+		return skip(c, old_side(c), "still answers");
+	}
+	return CUTOVER_PROCEED;
+}
+
+/* ---- what a single failover refuses ---- */
+
+enum cutover_result failover_all_check_cut_row(struct cutover *c)
+{
+	enum cutover_result result = failover_check_cut_row(c);
+
+	c->st.is_skipped = c->ending == CUTOVER_ABORTED;
+	return result;
+}
+
+enum cutover_result failover_all_check_force(struct cutover *c)
+{
+	if (c->st.needs_force) {
+		return skip(c, old_side(c), "still answers");
+	}
+	if (c->st.damage[0] != '\0') {
+		return skip(c, new_side(c), c->st.damage);
+	}
+	return CUTOVER_PROCEED;
+}
