@@ -238,6 +238,10 @@ static enum cut_row_fit fit_of(const struct agent_cut *cut,
 			       const struct conf_route *conf,
 			       const struct marks *m, enum mark_side *side)
 {
+	if (cut->row.stores != NULL &&
+	    fingerprint_is_apart(cut->row.stores, m->tree[MARK_SOURCE])) {
+		return FIT_NONE;
+	}
 	for (int turned = 0; agent_cut_mark(cut).there && turned <= 1;
 	     turned++) {
 		enum cut_row_fit fit = fit_one_way(cut, conf, m, turned == 1);

@@ -7,6 +7,7 @@
 
 #include "agent/rules/identity/identity.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <limits.h>
 #include <stdio.h>
@@ -368,6 +369,32 @@ char *fingerprint_saved_path(const char *stores, const char *side)
 	struct slice path = value_of(side_of(slice_str(stores), side), "path");
 
 	return kv_asprintf("%.*s", (int)path.n, (const char *)path.p);
+}
+
+/* Do they differ before either ends, or has an escape? */
+static bool prefixes_part(struct slice saved, const char *now)
+{
+	for (size_t i = 0; i < saved.n && now[i] != '\0' && now[i] != '%';
+	     i++) {
+		if (saved.p[i] != (uint8_t)now[i]) {
+			return isalnum(saved.p[i]) && isalnum((uint8_t)now[i]);
+		}
+	}
+	return false;
+}
+
+bool fingerprint_is_apart(const char *stores, const struct store *tree)
+{
+	struct slice text = slice_str(stores), name = slice_str("prefix");
+	struct field f;
+
+	while (take_field(&text, &f)) {
+		if (slice_eq(f.name, name) &&
+		    !prefixes_part(f.value, store_uri(tree)->prefix)) {
+			return false;
+		}
+	}
+	return text.n == 0;
 }
 
 bool fingerprint_same_policies(struct slice saved, struct slice now)

@@ -74,4 +74,8 @@ bool fingerprint_one_has_moved(struct slice saved, struct slice now);
  * target? */
 bool fingerprint_same_policies(struct slice saved, struct slice now);
 
+/* A quick test for loops over many cut rows. True: the prefixes alone show that
+ * neither of these stores has a key in common with `tree`. */
+bool fingerprint_is_apart(const char *stores, const struct store *tree);
+
 #endif /* KV_FINGERPRINT_H */

@@ -76,7 +76,10 @@ void agent_find_handover(struct agent_marks *at, const struct conf_route *conf)
 
 	for (const struct agent_cut *cut = NULL;
 	     (cut = agent_next_cut(at->agent, cut)) != NULL;) {
-		if (cut->row.stores == NULL || !agent_cut_mark(cut).there ||
+		if (cut->row.stores == NULL ||
+		    fingerprint_is_apart(cut->row.stores,
+					 at->marks.tree[MARK_SOURCE]) ||
+		    !agent_cut_mark(cut).there ||
 		    agent_cut_matches(cut, conf, &at->marks, &side)) {
 			continue;
 		}
