@@ -276,6 +276,7 @@ uint64_t fuse_recent_net(struct state_checkpoint *cp, uint64_t now,
 	return KV_MIN(recent, peak - keys);
 }
 
+/* A peak is at least 1, because 0 means that it is not known. */
 void fuse_note_keys(struct state_checkpoint *cp, uint64_t now, uint64_t keys)
 {
 	move_slots(cp, now);

@@ -39,7 +39,9 @@ enum delete_why delete_why_of(const struct route_env *env, bool is_delete,
 /* The mirrored keys that the source is not known to lack. */
 static uint64_t present_keys(const struct route_env *env)
 {
-	return env->lists.keys - KV_MIN(env->lists.held, env->lists.keys);
+	uint64_t gone = env->lists.held + env->fuse.unsaved;
+
+	return env->lists.keys - KV_MIN(gone, env->lists.keys);
 }
 
 /* Keys may go missing next. Unless deletes already wait, or a reconcile is
@@ -225,5 +227,6 @@ void delete_count(struct route_env *env, enum delete_why why, bool ours)
 	if (ours || env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {
 		fuse_count(&env->pos.cp, sched_wall(env->sched));
 	}
+	env->fuse.unsaved += ours ? 1 : 0;
 	env->fuse.pending -= env->fuse.pending > 0 ? 1 : 0;
 }

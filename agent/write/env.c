@@ -128,6 +128,7 @@ void env_take_counts(struct route_env *env,
 		     const struct state_list_counts *counts)
 {
 	env->lists = *counts;
+	env->fuse.unsaved = 0;
 }
 
 void env_take_held(struct route_env *env,

@@ -179,6 +179,8 @@ struct env_position {
 struct env_fuse {
 	/* How many the fuse has allowed that are not carried out yet. */
 	uint64_t pending;
+	/* How many were carried out since lists.keys was counted. */
+	uint64_t unsaved;
 	/* The list of the source that is being worked on lacks too many keys:
 	 * their deletes wait for a person. */
 	bool tripped;

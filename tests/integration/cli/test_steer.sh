@@ -56,6 +56,7 @@ await 30 run_field_is held_keys 120
 await 30 run_field_is phase HELD
 both=$(run_field hold)
 [ "$first" != "$both" ] || fail "both losses have the id $both"
+equal "log lines for one hold" 1 "$(grep -c "the deletes are held" "$T/agent.log")"
 put_in_src c/10 changed
 await 30 dst_value_is c/10 changed
 

@@ -106,6 +106,8 @@ static void the_id_is_of_what_was_added(void **state)
 	commit_held(&w, "/b", false, false);
 	second = hold_of(&w);
 	assert_true(second > first);
+	world_reopen(&w); /* which key came later is forgotten */
+	assert_int_equal(release(&w, first), KV_KEY_MODIFIED);
 	unhold(&w, "/a");
 	assert_int_equal(hold_of(&w), second);
 	commit_held(&w, "/a", false, false); /* again: another delete */

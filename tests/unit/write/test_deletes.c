@@ -143,8 +143,20 @@ static void deletes_of_an_older_version_count_in_full(void **state KV_UNUSED)
 	assert_int_equal(judge_missing(env), DELETE_HOLD);
 
 	delete_count(env, DELETE_ABSENT, true);
-	env->lists.keys--;
+
 	delete_judge_list(env, 1);
+	assert_int_equal(judge_missing(env), DELETE_HOLD);
+}
+
+static void deletes_count_before_they_are_saved(void **state KV_UNUSED)
+{
+	struct route_env *env = mirrored(200);
+
+	delete_judge_list(env, 45);
+	for (int i = 0; i < 45; i++) {
+		delete_count(env, DELETE_ABSENT, true);
+	}
+	delete_judge_list(env, 45);
 	assert_int_equal(judge_missing(env), DELETE_HOLD);
 }
 
@@ -157,6 +169,7 @@ int main(void)
 	    cmocka_unit_test(keys_found_absent_one_by_one_trip_the_fuse),
 	    cmocka_unit_test(a_key_found_absent_waits_with_the_others),
 	    cmocka_unit_test(a_hold_of_an_older_version_stays),
+	    cmocka_unit_test(deletes_count_before_they_are_saved),
 	    cmocka_unit_test(deletes_of_an_older_version_count_in_full),
 	    cmocka_unit_test(only_unattended_deletes_count_for_the_hour),
 	};

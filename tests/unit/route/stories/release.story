@@ -21,10 +21,8 @@ expect hold = 0; cannot_release $first
 until phase = HELD; step 500; expect hold = $first
 source put /k000 back; until /k000 = back; step 500
 expect held_keys = 99 and hold = $first
-# More deletes change the id, and a restart voids the earlier one.
+# More deletes change the id.
 lose /k100..159; until held_keys >= 159; step 500; expect hold != $first
-stop; start; until phase = HELD
-cannot_release $first; step 2000; expect count:/k = 200
 let second = hold; ctl release $second; until count:/k <= 41; settle
 expect /k000 = back and command = none and hold = 0
 # Twice is no error, and lets nothing more through.
@@ -42,11 +40,10 @@ lose /n000..059; until held_keys >= 220; step 500
 expect held contains '220 of 300 mirrored'
 cannot_release 1+$first
 ctl release $first; until count:/k <= 101; step 2000
-expect count:/k = 101 and /k000 = back and phase = HELD and held_keys = 121
+expect count:/k = 101 and /k000 = back; expect phase = HELD and held_keys = 121
 cannot_release $first
 ctl release $second; until count:/k <= 40; step 2000
 expect count:/n = 100 and phase = HELD and held_keys = 60
-expect log:'the deletes are held' = 1
 
 define jobs
 source put /job00..19 1; settle; lose /job00..19; until count:/job <= 0; settle
