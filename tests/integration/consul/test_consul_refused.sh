@@ -58,6 +58,9 @@ await 60 counts_values to two 49
 await 60 lists_refused to 'a%20b' 'k120/../x' taboo frozen 'new '
 
 note "known names are not searched for again"
+change_names set app settled k122
+await 60 counts_values from settled 1
+await 60 counts_values to settled 1
 before=$(grep -c '^400 .*:app/' relay.log)
 change_names set app three k121
 await 60 counts_values from three 1
