@@ -562,7 +562,6 @@ enum cutover_result failover_all_check_marks(struct cutover *c);
 enum cutover_result failover_all_check_back(struct cutover *c);
 void failover_all_begin_journal(struct cutover *c);
 enum cutover_result failover_all_check_journal(struct cutover *c);
-enum cutover_result failover_all_check_cut_row(struct cutover *c);
 enum cutover_result failover_all_check_force(struct cutover *c);
 
 /* ---- failover_count.c ---- */

@@ -73,7 +73,7 @@ static const struct cutover_stage failover_all_stages[] = {
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_back},
     {CUTOVER_LOOK,   AWAITS, failover_all_begin_journal, failover_all_check_journal},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
-    {CUTOVER_LOOK,   POLLS,  NULL,                   failover_all_check_cut_row},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_force},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_rival},

@@ -73,6 +73,12 @@ static void print_success(struct out *o, const struct cli_args *args,
 	if (result_count(c, "missing") > 0) {
 		out_text(o, "; it is incomplete");
 	}
+	/* Such a route may have nothing to do with the lost site. */
+	if (result_is(c, "source_answers") && !args->force &&
+	    !was_done_before) {
+		out_text(o, "; it was held, and %s still answers",
+			 result_old_store(c));
+	}
 }
 
 static void print_need_of_force(struct out *o, const struct cli_args *args,

@@ -56,7 +56,7 @@ static enum cutover_result repeat_failover(struct cutover *c)
 }
 
 /* The marks are read, and the cut row is up to date. */
-enum cutover_result failover_check_cut_row(struct cutover *c)
+static enum cutover_result check_direction(struct cutover *c)
 {
 	bool back = c->st.order.back;
 	struct primary_status now;
@@ -98,6 +98,20 @@ enum cutover_result failover_check_cut_row(struct cutover *c)
 		    c->options);
 	}
 	c->st.was_primary = is_primary;
+	return CUTOVER_PROCEED;
+}
+
+enum cutover_result failover_check_cut_row(struct cutover *c)
+{
+	enum cutover_result result = check_direction(c);
+
+	/* --all skips what needs --force. Trouble with the lead is a refusal.
+	 */
+	c->st.is_skipped =
+	    c->st.order.is_for_all && c->ending == CUTOVER_ABORTED;
+	if (result != CUTOVER_PROCEED || c->failover.repeats) {
+		return result;
+	}
 	return await_lead(c, agent_find(c->agent, c->st.from));
 }
 

@@ -3,6 +3,7 @@
  * leader, and its target is not read. */
 #include "agent/cutover/cutover_int.h"
 #include "state/summary.h"
+#include "store/base/text/shell_word.h"
 
 /* How long the new store is retried while the old one answers. */
 #define RETRY_MS 1500
@@ -38,7 +39,27 @@ static bool is_held_here(const struct cutover *c)
 
 /* ---- the marks ---- */
 
-/* A route that leads into the lost site has lost only its mirror. */
+/* A route that leads into the lost site has lost only its mirror, unless it has
+ * switched to that site. */
+static enum cutover_result skip_inbound(struct cutover *c, const char *error)
+{
+	struct primary_status now;
+	bool has_switched = primary_status_of(
+	    &agent_find_cut_row(c->agent, c->name)->row, &now);
+
+	c->st.old_answers = true;
+	c->st.is_skipped = true;
+	if (has_switched && now.side == MARK_TARGET && !c->st.order.back) {
+		return cutover_abort(
+		    c, CUTOVER_ABORTED,
+		    "its target is primary, and does not answer; if it is "
+		    "lost, run kvmirror failover %s --back%s",
+		    ROUTE_WORD(c->name), c->options);
+	}
+	return cutover_abort(c, CUTOVER_ABORTED, "the %s still answers; %s",
+			     old_side(c), error);
+}
+
 enum cutover_result failover_all_check_marks(struct cutover *c)
 {
 	const struct keeper_ask *q = &c->keeper.ask;
@@ -48,11 +69,7 @@ enum cutover_result failover_all_check_marks(struct cutover *c)
 	bool has_failed = has_ended && q->err.status != KV_OK;
 
 	if ((is_retried || has_failed) && q->old_answers && !is_held_here(c)) {
-		c->st.old_answers = true;
-		c->st.is_skipped = true;
-		return cutover_abort(c, CUTOVER_ABORTED,
-				     "the %s still answers; %s", old_side(c),
-				     has_failed ? q->err.text : q->retrying);
+		return skip_inbound(c, has_failed ? q->err.text : q->retrying);
 	}
 	return has_ended ? cutover_check_marks(c) : CUTOVER_WAIT;
 }
@@ -134,21 +151,17 @@ enum cutover_result failover_all_check_journal(struct cutover *c)
 
 /* ---- what a single failover refuses ---- */
 
-enum cutover_result failover_all_check_cut_row(struct cutover *c)
-{
-	enum cutover_result result = failover_check_cut_row(c);
-
-	c->st.is_skipped = c->ending == CUTOVER_ABORTED;
-	return result;
-}
-
 enum cutover_result failover_all_check_force(struct cutover *c)
 {
 	if (c->st.needs_force) {
 		return skip(c, old_side(c), "still answers");
 	}
-	if (c->st.damage[0] != '\0') {
-		return skip(c, new_side(c), c->st.damage);
+	if (c->st.damage[0] == '\0') {
+		return CUTOVER_PROCEED;
 	}
-	return CUTOVER_PROCEED;
+	if (!c->st.count.is_done) { /* another attempt may succeed */
+		return cutover_abort(c, CUTOVER_FAILED, "the %s %s",
+				     new_side(c), c->st.damage);
+	}
+	return skip(c, new_side(c), c->st.damage);
 }

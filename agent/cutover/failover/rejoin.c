@@ -161,7 +161,7 @@ static const char *sign_of_loss(const struct adopt_replaced *found)
 	uint64_t lost = found->deleted.n;
 	bool lacks_most = 100 * lost > LOST_PERCENT * (lost + found->at_both);
 	/* Otherwise clients have probably just added keys to the old store. */
-	bool rest_differs = 2 * found->overwritten.n > found->at_both;
+	bool rest_differs = 2 * found->overwritten.n >= found->at_both;
 
 	if (found->at_source == 0 && lost > 0) {
 		return "is empty";

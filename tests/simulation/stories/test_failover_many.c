@@ -155,6 +155,26 @@ static void back_takes_only_switched_routes(void **state KV_UNUSED)
 	}
 }
 
+static void a_lost_primary_needs_back(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	run(host_a, "cutover app", 0, "");
+	take_down(west);
+	type(host_a, "failover --all", 1);
+	shows_once("if it is lost, run kvmirror failover app --back");
+	shows_once("cfg: skipped: the source still answers");
+}
+
+static void an_unread_target_is_an_error(void **state KV_UNUSED)
+{
+	lose_east(APP_AND_CFG);
+	refuse(west, FAKE_READS, "/cfg", KV_TIMED_OUT);
+	type(host_a, "failover --all", 3);
+	shows_once("cfg: error: the target cannot be read");
+	repair(west);
+	run(host_a, "failover --all", 0, "2 of 2 routes failed over");
+}
+
 static void missing_keys_are_named(void **state KV_UNUSED)
 {
 	json_t *result, *cfg;
@@ -202,6 +222,7 @@ static void a_standby_takes_only_held_routes(void **state KV_UNUSED)
 	shows_once("app: skipped: the source still answers\n");
 	shows_once("cfg: failed over");
 	shows_once("held deletes");
+	shows_once("; it was held, and east");
 	run(host_a, "status app", 0, LEADS);
 }
 
@@ -272,6 +293,8 @@ int main(int argc, char **argv)
 	    STORY(all_needs_no_agent_or_state_file),
 	    STORY(overlapping_sources_are_refused),
 	    STORY(back_takes_only_switched_routes),
+	    STORY(a_lost_primary_needs_back),
+	    STORY(an_unread_target_is_an_error),
 	    STORY(missing_keys_are_named),
 	    STORY(a_killed_agent_leaves_unknown_results),
 	    STORY(a_standby_takes_only_held_routes),
