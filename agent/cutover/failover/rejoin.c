@@ -155,13 +155,21 @@ void rejoin_begin_preview(struct cutover *c)
 	}
 }
 
-/* How the primary shows that it has lost its data, or NULL. */
-static const char *sign_of_loss(const struct adopt_replaced *found)
+/* That tells a wipe from clients that have added keys to the old store. */
+static bool has_lost_mark(const struct cutover *c)
 {
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	struct primary_status now;
+
+	return r != NULL && agent_primary(r, &now) && now.has_lost_mark;
+}
+
+/* How the primary shows that it has lost its data, or NULL. */
+static const char *sign_of_loss(const struct cutover *c)
+{
+	const struct adopt_replaced *found = &c->adopt->replaced;
 	uint64_t lost = found->deleted.n;
 	bool lacks_most = 100 * lost > LOST_PERCENT * (lost + found->at_both);
-	/* Otherwise clients have probably just added keys to the old store. */
-	bool rest_differs = 2 * found->overwritten.n >= found->at_both;
 
 	if (found->at_source == 0 && lost > 0) {
 		return "is empty";
@@ -172,7 +180,7 @@ static const char *sign_of_loss(const struct adopt_replaced *found)
 	if (found->at_both == 0) {
 		return "has none of the old store's keys";
 	}
-	if (lacks_most && rest_differs) {
+	if (lacks_most && has_lost_mark(c)) {
 		return "lacks most of the old store's keys";
 	}
 	return NULL;
@@ -181,7 +189,7 @@ static const char *sign_of_loss(const struct adopt_replaced *found)
 enum cutover_result rejoin_check_preview(struct cutover *c)
 {
 	const struct adopt_replaced *found = &c->adopt->replaced;
-	const char *sign = sign_of_loss(found);
+	const char *sign = sign_of_loss(c);
 
 	if (cutover_check_pass(c) == CUTOVER_OVER) {
 		return CUTOVER_OVER;

@@ -27,6 +27,8 @@ struct primary_status {
 	bool old_asked;	  /* the agent has probed the other store */
 	bool old_answers; /* ... and it answered the last time */
 	bool is_forced;	  /* see struct mark */
+	/* This agent has had to write the mark again since the switch. */
+	bool has_lost_mark;
 };
 
 /* False: the route has had no switch, or is a ROUTE-back. Valid until the loop

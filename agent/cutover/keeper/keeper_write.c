@@ -42,8 +42,10 @@ void keeper_plan_write(struct keeper *k)
 	*w = (struct mark_write){
 	    .what = MARK_PUT, .side = d->side, .previous = found->mark};
 	if (d->action == ACTION_MARK) {
+		k->has_lost_mark = false;
 		plan_requested(w, k->ask);
 	} else if (d->action == ACTION_RESTORE) {
+		k->has_lost_mark = true;
 		w->mark = agent_cut_mark(k->cut);
 		w->mark.is_forced = k->is_forced && w->mark.way == MARK_WAITING;
 	} else if (d->action == ACTION_NOTIFY) {
