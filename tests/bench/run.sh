@@ -39,6 +39,8 @@
 #            target: time, requests
 #   zklag    one put at a time, ZooKeeper to etcd
 #   zktarget first copy, file to ZooKeeper, beside one client's bare multis
+#   zklist   first copy, file to a list of three ZooKeeper servers, beside the
+#            same through libzookeeper to one of them (zk_list.sh)
 #   consultarget  first copy, file to Consul, beside one client's bare
 #            transactions
 #   consulseed    first copy, Consul to Consul, beside the naive scheme: the
@@ -132,7 +134,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover zkread zkmem zkseed zkresume zklag \
-	zktarget consultarget consulseed consulstream far thin traffic grow memory ha hacost team history backup inspect replaced dir file}
+	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory ha hacost team history backup inspect replaced dir file}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -1004,6 +1006,8 @@ part_limit() {
 . "$ROOT/tests/bench/inspect.sh"
 # shellcheck source=tests/bench/replaced.sh
 . "$ROOT/tests/bench/replaced.sh"
+# shellcheck source=tests/bench/zk_list.sh
+. "$ROOT/tests/bench/zk_list.sh"
 
 type -P etcd >/dev/null || "$FIXTURES/get-program.sh" etcd
 need_etcd
