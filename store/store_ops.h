@@ -30,6 +30,7 @@ struct roster;
 struct slice_map;
 struct store_backup;
 struct store_identify;
+struct store_revalidate;
 struct store_peek;
 
 /* An open store. */
@@ -322,13 +323,14 @@ struct store_ops {
 	/* See struct store_history. NULL: the backend keeps no history. */
 	int (*history)(struct store *st, struct store_history *req);
 
-	/* Only for the backends of this library; see member.h and backup.h
-	 * there. */
+	/* Only for the backends of this library; see member.h, backup.h and
+	 * revalidate.h there. */
 	int (*identify)(struct store *st, struct store_identify *req);
 	int (*backup)(struct store *st, struct store_backup *req);
 	int (*peek)(const struct store *st, struct store_peek *peek,
 		    struct kv_err *err);
 	unsigned kept; /* enum store_kept: what a backup keeps by default */
+	int (*revalidate)(struct store *st, struct store_revalidate *req);
 };
 
 /* Kinds of requests (req->kind), for `cancel`. */
@@ -342,7 +344,8 @@ enum {
 	STORE_REQ_COUNTERS,
 	STORE_REQ_HISTORY,
 	STORE_REQ_IDENTIFY,
-	STORE_REQ_BACKUP
+	STORE_REQ_BACKUP,
+	STORE_REQ_REVALIDATE
 };
 
 /* The error text, after "BACKEND: ", of a write that was not sent because the

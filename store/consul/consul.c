@@ -358,6 +358,9 @@ static void consul_cancel(struct store *st KV_UNUSED, struct store_req *req)
 		consul_scan_cancel(
 		    kv_container_of(req, struct store_scan, req));
 		break;
+	case STORE_REQ_REVALIDATE:
+		consul_revalidate_cancel(req);
+		break;
 	case STORE_REQ_WRITE:
 		consul_write_cancel(
 		    kv_container_of(req, struct store_write, req));
@@ -425,6 +428,7 @@ const struct store_ops store_consul_ops = {
     .open = consul_open,
     .check = consul_check,
     .scan = consul_scan,
+    .revalidate = consul_revalidate,
     .changes = consul_changes,
     .confirm = consul_confirm,
     .unwatch = consul_unwatch,

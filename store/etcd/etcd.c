@@ -313,6 +313,9 @@ static void etcd_cancel(struct store *st KV_UNUSED, struct store_req *req)
 	case STORE_REQ_SCAN:
 		etcd_scan_cancel(kv_container_of(req, struct store_scan, req));
 		break;
+	case STORE_REQ_REVALIDATE:
+		etcd_revalidate_cancel(req);
+		break;
 	case STORE_REQ_WRITE:
 		etcd_write_cancel(
 		    kv_container_of(req, struct store_write, req));
@@ -364,6 +367,7 @@ const struct store_ops store_etcd_ops = {
     .open = etcd_open,
     .check = etcd_check,
     .scan = etcd_scan,
+    .revalidate = etcd_revalidate,
     .changes = etcd_changes,
     .unwatch = etcd_unwatch,
     .write = etcd_write,

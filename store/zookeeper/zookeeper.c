@@ -367,6 +367,7 @@ static int zk_open(struct store *st, struct kv_err *err)
 	zk_root_add(zk->session, &zk->root_znode);
 	set_caps(st, zk);
 	zk_walks_init(zk);
+	list_init(&zk->watched_dirs);
 	zk_locks_init(zk);
 	zk_leases_init(zk);
 	return KV_OK;
@@ -393,6 +394,7 @@ static void zk_close(struct store *st)
 	struct zk *zk = zk_of(st);
 
 	zk_walks_clear(zk);
+	zk_watched_dirs_clear(zk);
 	zk_locks_close(zk, locks_closed, zk);
 }
 
@@ -418,6 +420,9 @@ static void zk_cancel(struct store *st KV_UNUSED, struct store_req *req)
 	switch (req->kind) {
 	case STORE_REQ_SCAN:
 		zk_scan_cancel(kv_container_of(req, struct store_scan, req));
+		break;
+	case STORE_REQ_REVALIDATE:
+		zk_revalidate_cancel(req);
 		break;
 	case STORE_REQ_WRITE:
 		zk_write_cancel(kv_container_of(req, struct store_write, req));
@@ -467,6 +472,7 @@ const struct store_ops store_zookeeper_ops = {
     .open = zk_open,
     .check = zk_check,
     .scan = zk_scan,
+    .revalidate = zk_revalidate,
     .changes = zk_changes,
     .confirm = zk_confirm,
     .unwatch = zk_unwatch,

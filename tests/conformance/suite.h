@@ -384,6 +384,10 @@ void named_keys_that_are_missing_are_left_out(void **state);
 void named_keys_that_are_shut_are_not_missing(void **state);
 void named_keys_that_are_all_shut(void **state);
 void named_keys_of_lost_credentials_are_no_answer(void **state);
+/* test_revalidate.c: likewise. */
+void a_listing_stays_current_while_other_keys_change(void **state);
+void any_change_outdates_a_listing(void **state);
+void a_listing_of_another_connection_is_not_current(void **state);
 int group_keys(void);
 int group_scan(void);
 int group_write(void);

@@ -413,6 +413,9 @@ int group_single(void)
 	    suite_test(named_keys_that_are_missing_are_left_out),
 	    suite_test(named_keys_that_are_shut_are_not_missing),
 	    suite_test(named_keys_that_are_all_shut),
+	    suite_test(a_listing_stays_current_while_other_keys_change),
+	    suite_test(any_change_outdates_a_listing),
+	    suite_test(a_listing_of_another_connection_is_not_current),
 	    suite_test(named_keys_of_lost_credentials_are_no_answer),
 	};
 

@@ -79,6 +79,8 @@ void listing_tidy(struct consul *c);
 /* For the backend's table; see consul_scan.c. */
 int consul_scan(struct store *st, struct store_scan *req);
 void consul_scan_cancel(struct store_scan *req);
+int consul_revalidate(struct store *st, struct store_revalidate *req);
+void consul_revalidate_cancel(struct store_req *req);
 /* Frees what scans keep between pages. */
 void consul_scan_forget(struct consul *c);
 

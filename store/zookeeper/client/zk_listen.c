@@ -239,6 +239,13 @@ void zk_session_listen(struct zk_session *s, struct zk_listener *l)
 	sched_post(s->sched, &s->task);
 }
 
+void zk_session_listen_now(struct zk_session *s, struct zk_listener *l)
+{
+	PRE(s->up);
+	zk_session_listen(s, l);
+	l->notified = true;
+}
+
 void zk_session_unlisten(struct zk_listener *l)
 {
 	list_remove(&l->link);

@@ -219,6 +219,8 @@ void zk_query_start(struct zk_session *s, struct zk_query *a);
 void zk_query_cancel(struct zk_query *a);
 
 void zk_session_listen(struct zk_session *s, struct zk_listener *l);
+/* The listener gets events from now on, without a call of up(). PRE: up. */
+void zk_session_listen_now(struct zk_session *s, struct zk_listener *l);
 void zk_session_unlisten(struct zk_listener *l);
 /* Does any listener have exactly this path? */
 bool zk_session_has_listener(struct zk_session *s, struct slice path);

@@ -62,8 +62,9 @@ struct zk {
 				   or close */
 	void (*leases_closed)(void *ctx); /* set while closing */
 	void *leases_ctx;
-	char *root;	       /* path of the prefix, or "/" */
-	struct zk_walks walks; /* kept for the next pages of scans */
+	char *root;		  /* path of the prefix, or "/" */
+	struct zk_walks walks;	  /* kept for the next pages of scans */
+	struct list watched_dirs; /* see zk_revalidate.c */
 	size_t node_size; /* bytes per znode in recent replies; 0: none yet */
 };
 
@@ -136,6 +137,8 @@ int zk_identify(struct store *st, struct store_identify *req);
 
 int zk_scan(struct store *st, struct store_scan *req);
 void zk_scan_cancel(struct store_scan *req);
+int zk_revalidate(struct store *st, struct store_revalidate *req);
+void zk_revalidate_cancel(struct store_req *req);
 int zk_changes(struct store_watch *w, struct store_next *req);
 bool zk_confirm(struct store_watch *w);
 void zk_changes_cancel(struct store_next *req);
@@ -166,6 +169,7 @@ void zk_parents_restore_cancel(struct store_backup *req);
 void zk_walks_init(struct zk *zk);
 /* Frees the walks that are kept for the next pages. */
 void zk_walks_clear(struct zk *zk);
+void zk_watched_dirs_clear(struct zk *zk);
 
 void zk_locks_init(struct zk *zk);
 /* Releases all locks, then calls `closed`. When there is no lock, `closed` is
