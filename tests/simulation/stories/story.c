@@ -156,7 +156,7 @@ struct process *agent_on(const struct machine *m)
 void start_agent(struct machine *m)
 {
 	story.agents[m - story.site.machines] = start(m, "run");
-	AWAIT(m->listener != NULL);
+	AWAIT(agent_on(m)->is_ready);
 }
 
 void kill_agent(struct machine *m)

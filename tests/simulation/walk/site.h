@@ -74,8 +74,9 @@ struct process {
 	int code;		  /* once it has ended */
 	char *output;		  /* of both streams, with a NUL at the end */
 	size_t output_n, output_cap;
-	bool has_posted;   /* it has sent a command to an agent */
-	bool ran_loop;	   /* it has had an event loop, as an agent has */
+	bool has_posted; /* it has sent a command to an agent */
+	bool ran_loop;	 /* it has had an event loop, as an agent has */
+	bool is_ready;	 /* an agent that has told commands where it listens */
 	bool has_terminal; /* set it before the process runs */
 
 	/* Private. */

@@ -64,6 +64,7 @@ int local_socket_note(struct local_socket *s KV_UNUSED,
 		      const char *state_path KV_UNUSED,
 		      struct kv_err *err KV_UNUSED)
 {
+	site_current()->is_ready = true;
 	return KV_OK;
 }
 
