@@ -1,8 +1,8 @@
 /* cutover_group.c: several routes that switch together. Each has a cutover of
  * its own, and they wait for each other twice: at the end of LOOK, and before
- * the switch. They then take turns at the three steps of keeper_group.c:
+ * the switch. They then take the three steps of keeper_group.c:
  *
- *   the others pledge, in turn --> one decides --> the others follow
+ *   the others pledge --> one decides --> the others follow
  *
  * A single route is a group of one, which decides.
  */
@@ -39,12 +39,6 @@ enum cutover_result cutover_await_peers(struct cutover *c)
 }
 
 /* ---- the commitment ---- */
-
-static void give_turn(struct cutover *c)
-{
-	c->group.has_turn = true;
-	scope_wake(&c->scope);
-}
 
 /* Sets group.trees. */
 static void name_others(struct cutover *c)
@@ -98,18 +92,17 @@ void cutover_commit_group(struct cutover *c)
 	struct cutover *decider = choose_decider(c), *o = c;
 
 	decider->group.decides = true;
+	name_others(decider);
 	if (!is_alone(c)) {
 		mark.generation = common_generation(c);
 		mark_set_first(&mark, decider->name);
 	}
 	do {
-		name_others(o);
 		mark.index = o->st.index;
 		mark.group = o->group.trees;
 		cutover_commit(o, &mark);
 		scope_wake(&o->scope);
 	} while ((o = o->group.peer) != c);
-	give_turn(decider->group.peer);
 }
 
 /* The switch is off, because of c. `unsure`: the deciding mark may have been
@@ -121,14 +114,14 @@ static enum cutover_result call_off(struct cutover *c, const struct kv_err *err,
 
 	do {
 		PRE(o->committed && scope_is_empty(&o->scope));
-		o->committed = false;
+		cutover_set_committed(o, false);
 		if (o->group.pledged != 0 && !unsure) {
 			keeper_withdraw(o->agent, o->name, o->group.pledged);
 		}
+		if (o->keeper.ask.err.status == KV_KEY_MODIFIED) {
+			o->st.is_contested = c->st.is_contested = true;
+		}
 	} while ((o = o->group.peer) != c);
-	if (c->keeper.ask.err.status == KV_KEY_MODIFIED) {
-		c->st.is_contested = true;
-	}
 	return cutover_fail(c, err);
 }
 
@@ -148,25 +141,6 @@ static const char *find_obstacle(const struct cutover *c)
 	return NULL;
 }
 
-enum cutover_result cutover_await_turn(struct cutover *c)
-{
-	struct cutover *o = c;
-	struct kv_err err = {0};
-
-	if (!c->group.has_turn) {
-		return CUTOVER_WAIT;
-	}
-	do {
-		const char *obstacle = find_obstacle(o);
-
-		if (obstacle != NULL) {
-			(void)kv_fail(&err, KV_KEY_MODIFIED, "%s", obstacle);
-			return call_off(o, &err, false);
-		}
-	} while ((o = o->group.peer) != c);
-	return CUTOVER_PROCEED;
-}
-
 void cutover_begin_pledge(struct cutover *c)
 {
 	if (!c->group.decides) {
@@ -178,29 +152,60 @@ void cutover_begin_pledge(struct cutover *c)
 
 enum cutover_result cutover_check_pledge(struct cutover *c)
 {
-	struct keeper_ask *q = &c->keeper.ask;
-	struct cutover *next = c->group.peer;
+	struct cutover *decider = c;
 
-	if (c->group.decides) {
-		return CUTOVER_PROCEED;
+	if (!c->group.decides && c->keeper.ask.err.status == KV_OK) {
+		POINT("cutover.pledged");
 	}
-	if (q->err.status != KV_OK) {
-		return call_off(c, &q->err, false);
+	c->group.awaits_decision = true;
+	while (!decider->group.decides) {
+		decider = decider->group.peer;
 	}
-	POINT("cutover.pledged");
-	/* Chains the cut rows, so that the decider saves all of them. */
-	q->cut_row.with = q->with;
-	q->with = NULL;
-	next->keeper.ask.with = &q->cut_row;
-	give_turn(next);
+	scope_wake(&decider->scope);
+	return CUTOVER_PROCEED;
+}
+
+static bool awaits_decision(const struct cutover *c)
+{
+	return c->group.awaits_decision;
+}
+
+/* Chains the others' cut rows, so that the decider saves all of them. */
+static void collect_cut_rows(struct cutover *c)
+{
+	for (struct cutover *o = c->group.peer; o != c; o = o->group.peer) {
+		o->keeper.ask.cut_row.with = c->keeper.ask.with;
+		c->keeper.ask.with = &o->keeper.ask.cut_row;
+	}
+}
+
+/* All pledges have ended. This is the last chance to call the switch off. */
+static enum cutover_result decide(struct cutover *c)
+{
+	struct cutover *o = c;
+	struct kv_err err = {0};
+
+	do {
+		const char *obstacle = find_obstacle(o);
+
+		if (o->keeper.ask.err.status != KV_OK) {
+			return call_off(o, &o->keeper.ask.err, false);
+		}
+		if (obstacle != NULL) {
+			(void)kv_fail(&err, KV_KEY_MODIFIED, "%s", obstacle);
+			return call_off(o, &err, false);
+		}
+	} while ((o = o->group.peer) != c);
+	collect_cut_rows(c);
 	return CUTOVER_PROCEED;
 }
 
 enum cutover_result cutover_await_decision(struct cutover *c)
 {
-	bool may_switch = c->group.decides || c->keeper.ask.decided;
-
-	return may_switch ? CUTOVER_PROCEED : CUTOVER_WAIT;
+	if (!c->group.decides) {
+		return c->keeper.ask.decided ? CUTOVER_PROCEED : CUTOVER_WAIT;
+	}
+	return cutover_all(c, awaits_decision) ? decide(c) : CUTOVER_WAIT;
 }
 
 static void let_others_follow(struct cutover *c)

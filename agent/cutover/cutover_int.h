@@ -59,7 +59,7 @@ struct cutover_group {
 	bool is_named_first;  /* in the command */
 	bool is_ready;	      /* it has passed LOOK */
 	bool decides;	      /* its mark is the switch of all */
-	bool has_turn;	      /* it sends the next request to a keeper */
+	bool awaits_decision; /* its pledge has ended, well or not */
 	uint64_t pledged;     /* the generation of its pending mark, or 0 */
 };
 
@@ -508,6 +508,7 @@ enum cutover_result cutover_check_marks(struct cutover *c);
 /* Plans the switch, with the way, index and time of `mark`; NULL: forget.
  * Nothing can abort the cutover any more. */
 void cutover_commit(struct cutover *c, const struct mark *mark);
+void cutover_set_committed(struct cutover *c, bool committed);
 /* Sends the planned request to the keeper. */
 void cutover_send(struct cutover *c);
 /* Ends the cutover as the keeper's answer says. */
@@ -521,8 +522,6 @@ bool cutover_all(const struct cutover *c, bool (*is)(const struct cutover *c));
 enum cutover_result cutover_await_peers(struct cutover *c);
 /* All routes are silent and verified: commits them to the switch. */
 void cutover_commit_group(struct cutover *c);
-/* Waits until the routes before this one have their pending marks. */
-enum cutover_result cutover_await_turn(struct cutover *c);
 /* Writes a pending mark, unless this route decides. */
 void cutover_begin_pledge(struct cutover *c);
 enum cutover_result cutover_check_pledge(struct cutover *c);

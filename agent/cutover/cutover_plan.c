@@ -46,8 +46,7 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_findings},
     {CUTOVER_VERIFY, AWAITS, NULL,                   cutover_check_verdict},
     {CUTOVER_SWITCH, POLLS,  cutover_begin_silence,  cutover_check_silence},
-    /* It is committed. A single route passes the next three at once. */
-    {CUTOVER_SWITCH, AWAITS, NULL,                   cutover_await_turn},
+    /* It is committed. A single route passes the next two at once. */
     {CUTOVER_SWITCH, AWAITS, cutover_begin_pledge,   cutover_check_pledge},
     {CUTOVER_SWITCH, AWAITS, NULL,                   cutover_await_decision},
     {CUTOVER_SWITCH, AWAITS, cutover_send,           cutover_check_decision},

@@ -70,6 +70,14 @@ static void fence(struct cutover *c, const struct lead *lead)
 	k->ask.lock = k->lock;
 }
 
+void cutover_set_committed(struct cutover *c, bool committed)
+{
+	c->committed = committed;
+	if (c->live != NULL) {
+		c->live->at.marks.is_switching = committed;
+	}
+}
+
 void cutover_commit(struct cutover *c, const struct mark *mark)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
@@ -96,7 +104,7 @@ void cutover_commit(struct cutover *c, const struct mark *mark)
 			 LOG_U("keys", c->adopt->later));
 	}
 	c->st.still_cut = r != NULL && r->conf.cut == CONF_CUT_YES;
-	c->committed = true;
+	cutover_set_committed(c, true);
 }
 
 static void log_switch(const struct cutover *c)
@@ -117,7 +125,7 @@ static enum cutover_result fail_switch(struct cutover *c)
 {
 	const struct keeper_ask *q = &c->keeper.ask;
 
-	c->committed = false;
+	cutover_set_committed(c, false);
 	c->st.is_contested =
 	    q->err.status == KV_KEY_MODIFIED || q->is_overtaken;
 	c->st.is_unsure = q->unsure;

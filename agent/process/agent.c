@@ -219,6 +219,7 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	list_init(&a->passes);
 	list_init(&a->cuts);
 	list_init(&a->mark_polls);
+	list_init(&a->mark_dirs);
 	list_init(&a->cutovers);
 	list_init(&a->finishes);
 	list_init(&a->fitness_logins);

@@ -141,6 +141,7 @@ struct agent {
 	struct list passes;	/* see struct agent_pass */
 	struct list cuts;	/* struct agent_cut, as they are saved */
 	struct list mark_polls; /* see agent/upkeep/mark_poll.h */
+	struct list mark_dirs;	/* see agent/write/marks/mark_scan.h */
 	struct list cutovers;	/* the last one of each route, see cutover.h */
 	struct list finishes;	/* `cutover --finish` that are under way */
 	struct list fitness_logins;	   /* see fitness_source.c */
@@ -236,8 +237,10 @@ bool agent_cut_matches(const struct agent_cut *cut,
 		       enum mark_side *side);
 /* Finds the newest cut row of these two stores, under any route's name. */
 void agent_marks_update(struct agent_marks *at, const struct conf_route *conf);
-/* Does that for all open routes. */
-void agent_update_cut_rows(struct agent *a);
+/* Replaces the cut row by a copy of `row`, and updates the routes that either
+ * of them concerns. */
+void agent_replace_cut_row(struct agent *a, struct agent_cut *cut,
+			   const struct state_cut *row);
 
 /* ---- agent_lead.c ---- */
 

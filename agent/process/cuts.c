@@ -184,6 +184,7 @@ void agent_marks_init(struct agent_marks *at, struct agent *a,
 		      .conf = conf,
 		      .sched = a->p.sched,
 		      .polls = &a->mark_polls,
+		      .all_dirs = &a->mark_dirs,
 		      .tree = {source, target},
 		      .open = open_marks,
 		      .find_alias = find_alias}};
@@ -191,6 +192,7 @@ void agent_marks_init(struct agent_marks *at, struct agent *a,
 
 void agent_marks_close(struct agent_marks *at)
 {
+	marks_release(&at->marks);
 	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
 		if (at->marks.store[side] != NULL) {
 			sources_put(&at->agent->sources, at->marks.store[side],
@@ -387,13 +389,37 @@ void agent_marks_update(struct agent_marks *at, const struct conf_route *conf)
 	}
 }
 
-void agent_update_cut_rows(struct agent *a)
+/* `stores`: of the cut row. Without them, it goes by the route's name. */
+static bool may_concern(const struct agent_cut *cut, const char *stores,
+			const struct agent_route *r)
 {
+	if (stores == NULL) {
+		return strcmp(r->conf.name, cut->name) == 0 ||
+		       strcmp(r->conf.name, cut->back) == 0;
+	}
+	return !fingerprint_is_apart(stores, r->at.marks.tree[MARK_SOURCE]);
+}
+
+void agent_replace_cut_row(struct agent *a, struct agent_cut *cut,
+			   const struct state_cut *row)
+{
+	char *old_stores = (char *)cut->row.stores;
+
+	cut->row = *row;
+	cut->row.discard = "";
+	cut->row.with = NULL;
+	cut->row.stores = row->stores == NULL ? NULL : kv_strdup(row->stores);
+	cut->forgotten = false;
 	for (struct agent_route *r = NULL; (r = agent_next(a, r)) != NULL;) {
-		if (r->at.agent != NULL) {
+		if (r->at.agent == NULL) {
+			continue;
+		}
+		if (may_concern(cut, old_stores, r) ||
+		    may_concern(cut, cut->row.stores, r)) {
 			agent_marks_update(&r->at, &r->conf);
 		}
 	}
+	kv_free(old_stores);
 }
 
 /* ---- loading ---- */

@@ -13,8 +13,7 @@ struct mark_poll {
 	struct list link; /* in marks.polls, as long as it has users */
 	struct list users;
 	struct sched *sched;
-	struct store *store; /* kept open by the users */
-	char *meta;
+	struct mark_dir *dirs[2]; /* by mark_kind; the users keep them */
 	/* For ways back, which --forget ends with a notice alone. */
 	bool reads_notices;
 
@@ -33,13 +32,12 @@ struct mark_poll {
 static void close_poll(struct mark_poll *p)
 {
 	(void)scope_end(&p->last_user->work);
-	kv_free(p->meta);
 	kv_free(p);
 }
 
 /* ---- one request ---- */
 
-static void add_pair(struct mark_scan *s, const struct store_pair *pair)
+static void add_pair(struct mark_scan *s, const struct stored_mark *pair)
 {
 	struct mark_poll *p = s->data;
 	struct kv_hash both[] = {kv_hash(pair->key), kv_hash(pair->value)};
@@ -114,15 +112,11 @@ static void scanned_cb(struct mark_scan *s)
 
 static void start_scan(struct mark_poll *p, enum mark_kind kind)
 {
-	p->scan = (struct mark_scan){.store = p->store,
-				     .meta = p->meta,
-				     .kind = kind,
+	p->scan = (struct mark_scan){.dir = p->dirs[kind],
 				     .each = add_pair,
 				     .cb = scanned_cb,
 				     .data = p};
-	if (!mark_scan_start(&p->scan)) {
-		sched_timer_start(p->sched, &p->timer, AFTER_ERROR_MS);
-	}
+	mark_scan_start(&p->scan);
 }
 
 static void ask(struct sched_timer *t)
@@ -136,27 +130,22 @@ static void ask(struct sched_timer *t)
 
 /* ---- its users ---- */
 
-static bool serves(const struct mark_poll *p, const struct marks *m)
+static struct mark_poll *need_poll(struct marks *m)
 {
-	return p->store == m->store[MARK_TARGET] &&
-	       p->reads_notices == m->is_way_back &&
-	       strcmp(p->meta, mark_meta(m->meta)) == 0;
-}
-
-static struct mark_poll *need_poll(const struct marks *m)
-{
+	struct mark_dir *marks = marks_dir(m, MARK_TARGET, MARK_PRIMARY);
+	struct mark_dir *notices = marks_dir(m, MARK_TARGET, MARK_NOTICE);
 	struct mark_poll *p;
 
 	for (struct list *l = m->polls->next; l != m->polls; l = l->next) {
 		p = kv_container_of(l, struct mark_poll, link);
-		if (serves(p, m)) {
+		if (p->dirs[MARK_PRIMARY] == marks &&
+		    p->reads_notices == m->is_way_back) {
 			return p;
 		}
 	}
 	p = kv_malloc(sizeof *p);
 	*p = (struct mark_poll){.sched = m->sched,
-				.store = m->store[MARK_TARGET],
-				.meta = kv_strdup(mark_meta(m->meta)),
+				.dirs = {marks, notices},
 				.reads_notices = m->is_way_back,
 				.timer.fire = ask};
 	list_init(&p->users);

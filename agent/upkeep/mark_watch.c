@@ -6,8 +6,12 @@
 static void checked_cb(struct marks_check *c)
 {
 	struct mark_watch *m = kv_container_of(c, struct mark_watch, check);
+	/* The marks of the route's own switch are no fault. The route cannot
+	 * write without a check of its own, and keeps listening to the source.
+	 */
+	bool is_expected = c->marks->cut && c->marks->is_switching;
 
-	if (scope_end(&m->checking) && c->err.status != KV_OK) {
+	if (scope_end(&m->checking) && c->err.status != KV_OK && !is_expected) {
 		upkeep_want(m->u)->error = c->err;
 	}
 }
@@ -30,11 +34,17 @@ static void check(struct mark_watch *m, enum marks_source source)
 	}
 }
 
+static void repeat_later(struct mark_watch *m, void (*read)(void *m))
+{
+	scope_timer_start(m->u->run, &m->timer,
+			  mark_scan_pause(m->u->env->sched, MARKS_MS), read, m);
+}
+
 static void check_both(void *ctx)
 {
 	struct mark_watch *m = ctx;
 
-	scope_timer_start(m->u->run, &m->timer, MARKS_MS, check_both, m);
+	repeat_later(m, check_both);
 	check(m, MARKS_TRY_SOURCE);
 }
 
@@ -75,7 +85,7 @@ static void read_source(void *ctx)
 {
 	struct mark_watch *m = ctx;
 
-	scope_timer_start(m->u->run, &m->timer, MARKS_MS, read_source, m);
+	repeat_later(m, read_source);
 	if (m->u->draining || scope_is_pending(&m->checking)) {
 		return;
 	}
@@ -99,7 +109,7 @@ void mark_watch_start(struct mark_watch *m)
 	if (marks == NULL) {
 		return;
 	}
-	scope_timer_start(m->u->run, &m->timer, MARKS_MS, check_both, m);
+	repeat_later(m, check_both);
 	/* A file is near enough to be read when a change needs it. */
 	if (store_uri(marks->tree[MARK_TARGET])->path == NULL) {
 		m->poll.marks = marks;

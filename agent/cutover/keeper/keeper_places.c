@@ -348,21 +348,6 @@ static struct agent_route *add_route(struct keeper *k, struct conf_route *conf)
 	return r;
 }
 
-/* Makes the planned cut row the one that the agent goes by. */
-static void take_cut_row(struct keeper *k)
-{
-	struct agent_cut *cut = k->cut;
-	const char *stores = k->next.cut_row.stores;
-
-	kv_free((char *)cut->row.stores);
-	cut->row = k->next.cut_row;
-	cut->row.discard = "";
-	cut->row.with = NULL;
-	cut->row.stores = stores == NULL ? NULL : kv_strdup(stores);
-	cut->forgotten = false;
-	agent_update_cut_rows(k->agent);
-}
-
 /* --forget is the only switch with `ha` that makes no new ledger. */
 static bool is_forgotten_with_ha(const struct keeper *k, bool was_cut)
 {
@@ -410,7 +395,7 @@ void keeper_begin_close(struct keeper *k)
 	bool was_cut = row->cut_ms != 0;
 	bool ran_back = state_cut_runs_back(row);
 
-	take_cut_row(k);
+	agent_replace_cut_row(k->agent, k->cut, &k->next.cut_row);
 	if (r == NULL) {
 		return; /* a reload has taken it out of the file */
 	}

@@ -601,6 +601,7 @@ static bool has_work(const struct keeper *k, const struct agent_route *r)
 static enum keeper_stage after_answer(struct keeper *k)
 {
 	const struct agent_route *r = agent_find(k->agent, k->cut->name);
+	uint64_t period_ms;
 
 	if (!list_empty(&k->asks)) {
 		return rest(k, 0);
@@ -618,7 +619,8 @@ static enum keeper_stage after_answer(struct keeper *k)
 	if (!has_work(k, r)) {
 		return KEEPER_IDLE;
 	}
-	return rest(k, expects_news(k) ? WAITING_ROUND_MS : ROUND_MS);
+	period_ms = expects_news(k) ? WAITING_ROUND_MS : ROUND_MS;
+	return rest(k, mark_scan_pause(agent_sched(k->agent), period_ms));
 }
 
 /* ---- the step ---- */

@@ -28,12 +28,9 @@ static struct store *name_tree(const struct agent *a, const char *uri)
 
 static void print_prefix(const struct store *tree, char text[HANDOVER_TEXT])
 {
-	size_t n = 0;
-	char *prefix = store_tree_prefix(tree, &n);
-	char *escaped = mark_escape(slice_of(prefix, n));
+	char *prefix = mark_prefix(tree);
 
-	(void)snprintf(text, HANDOVER_TEXT, "%s", escaped);
-	kv_free(escaped);
+	(void)snprintf(text, HANDOVER_TEXT, "%s", prefix);
 	kv_free(prefix);
 }
 

@@ -51,6 +51,16 @@ char *mark_escape(struct slice bytes)
 	return text;
 }
 
+char *mark_prefix(const struct store *tree)
+{
+	size_t n = 0;
+	char *bytes = store_tree_prefix(tree, &n);
+	char *text = mark_escape(slice_of(bytes, n));
+
+	kv_free(bytes);
+	return text;
+}
+
 /* Undoes mark_escape in place, and returns the number of bytes. */
 static size_t unescape(char *text)
 {
@@ -155,16 +165,21 @@ static char *dump(const json_t *value)
 char *mark_add_to_group(const char *group, const char *route,
 			const struct store *old, const struct store *primary)
 {
-	json_t *all = json_loads(group == NULL ? "[]" : group, 0, NULL);
 	json_t *entry = describe(primary, "");
-	char *text;
+	char *text, *longer;
 
 	json_object_set_new(entry, "from", describe(old, ""));
 	json_object_set_new(entry, "route", json_string(route));
-	json_array_append_new(all, entry);
-	text = dump(all);
-	json_decref(all);
-	return text;
+	text = dump(entry);
+	json_decref(entry);
+	if (group == NULL) {
+		longer = kv_asprintf("[%s]", text);
+	} else {
+		longer = kv_asprintf("%.*s,%s]", (int)strlen(group) - 1, group,
+				     text);
+	}
+	kv_free(text);
+	return longer;
 }
 
 /* After a switch, the old store itself has a notice for agents that reach it by
@@ -557,13 +572,34 @@ static enum mark_relation relate(const struct reading *r,
 	return names_other_store(r) ? MARK_NEAR : MARK_STRANGER;
 }
 
+static json_t *load(struct slice value)
+{
+	return json_loadb(value.n == 0 ? "" : (const char *)value.p, value.n, 0,
+			  NULL);
+}
+
+void mark_summarize(struct stored_mark *m, enum mark_kind kind,
+		    struct arena *arena)
+{
+	json_t *stored = load(m->value);
+	struct reading r = {.here = stored,
+			    .there =
+				json_object_get(stored, other_member[kind])};
+
+	if (is_understood(&r)) {
+		m->prefix =
+		    slice_dup(arena, slice_str(text_of(stored, "prefix")));
+		m->generation = number_of(stored, "generation");
+	}
+	json_decref(stored);
+}
+
 enum mark_relation mark_parse(const struct marks *m, enum mark_side side,
 			      enum mark_kind kind, struct slice value,
 			      struct mark *out)
 {
 	enum mark_side far = mark_other(side);
-	json_t *stored = json_loadb(value.n == 0 ? "" : (const char *)value.p,
-				    value.n, 0, NULL);
+	json_t *stored = load(value);
 	json_t *own = describe(m->tree[side], "");
 	json_t *other = describe(m->tree[far], m->identity[far]);
 	struct reading r = {.m = m,

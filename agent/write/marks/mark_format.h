@@ -12,9 +12,10 @@
  * keys begin with. Prefixes and paths are percent-encoded. A later version may
  * add members; these keep their meaning.
  *
- * The marks of a cutover of several routes have "group": an array of the other
- * new trees, each like `from`, with its "route" and its own "from". A mark with
- * "way_back":"pending" has "first", the name of a route.
+ * The mark that decides a cutover of several routes has "group": an array of
+ * the other new trees, each like `from`, with its "route" and its own "from".
+ * It is for people; no version reads it. A mark with "way_back":"pending" has
+ * "first", the name of a route.
  *
  * A notice has "other" in place of "from": the tree that has taken over. With
  * "way_back":"forgotten", neither of the two trees has, and "undone_ms" may be
@@ -61,6 +62,12 @@ enum mark_relation mark_parse(const struct marks *m, enum mark_side side,
 			      enum mark_kind kind, struct slice value,
 			      struct mark *out);
 
+/* Sets the prefix and the generation from the value. */
+void mark_summarize(struct stored_mark *m, enum mark_kind kind,
+		    struct arena *arena);
+
+/* The "prefix" of a tree, for kv_free. */
+char *mark_prefix(const struct store *tree) KV_MUSTCHECK;
 /* Percent-encodes all but letters, digits and "/._-:". For kv_free. */
 char *mark_escape(struct slice bytes) KV_MUSTCHECK;
 

@@ -1,34 +1,60 @@
-/* mark_scan.h: reads all of a store's primary marks, or all of its notices. */
+/* mark_scan.h: reads all of a store's primary marks, or all of its notices.
+ *
+ * The routes of a process share these reads. A scan is answered by the next
+ * request that is sent, never by one that is under way, so it sees every mark
+ * that was written before it began. */
 #ifndef KV_MARK_SCAN_H
 #define KV_MARK_SCAN_H
 
 #include "agent/rules/switch/mark.h"
 
+/* The directory of one kind in one store. */
+struct mark_dir;
+
+/* Finds it in the process's list `all`, or adds it. `store` was opened with
+ * marks_uri(); keep it open until mark_dir_put(). `meta` may be NULL. */
+struct mark_dir *mark_dir_get(struct list *all, struct store *store,
+			      const char *meta, enum mark_kind kind);
+/* The caller's scans must have ended. NULL is allowed. */
+void mark_dir_put(struct mark_dir *d);
+
+/* A key of such a directory. */
+struct stored_mark {
+	struct slice key, value;
+	struct store_version version;
+	/* From the value, so that routes of other trees need not parse it. They
+	 * are empty and 0 if it is not understood. */
+	struct slice prefix;
+	uint64_t generation;
+};
+
 /* Zero it, and set the members marked [in]. */
 struct mark_scan {
-	struct store *store; /* [in] opened with marks_uri() */
-	const char
-	    *meta; /* [in] meta_prefix, or NULL; used only at the start */
-	enum mark_kind kind; /* [in] */
+	struct mark_dir *dir; /* [in] */
 	/* [in] Called for each key that may be read. */
-	void (*each)(struct mark_scan *s, const struct store_pair *pair);
-	void (*cb)(struct mark_scan *s); /* [in] */
+	void (*each)(struct mark_scan *s, const struct stored_mark *stored);
+	void (*cb)(struct mark_scan *s); /* [in] always called, later */
 	void *data;			 /* [in] */
+	enum mark_kind kind;		 /* of `dir` */
 	struct kv_err err;		 /* KV_DENIED is no error here */
 	bool denied;			 /* some or all keys may not be read */
 	bool busy;
-	struct store_origin origin; /* of the last page */
+	struct store_origin origin; /* of the last answer */
 
 	/* private */
-	bool canceled;
-	char dir[MARK_KEY_MAX];
-	struct store_scan scan;
-	struct store_page *last;
+	struct list link;
+	struct sched_task canceled;
 };
 
-/* False: `cb` is not called, and `err` says why. */
-bool mark_scan_start(struct mark_scan *s) KV_MUSTCHECK;
+void mark_scan_start(struct mark_scan *s);
 void mark_scan_cancel(struct mark_scan *s);
+
+/* How long to wait for the next of a series of scans, at most `period_ms`. All
+ * that use the same period then scan at the same time, and share a request. */
+static inline uint64_t mark_scan_pause(struct sched *s, uint64_t period_ms)
+{
+	return period_ms - sched_now(s) % period_ms;
+}
 
 /* The meta prefix that the setting stands for. */
 const char *mark_meta(const char *setting);

@@ -131,6 +131,27 @@ static bool is_open(struct marks *m, enum mark_side side, struct kv_err *err)
 	return m->store[side] != NULL || m->open(m, side, err) == KV_OK;
 }
 
+struct mark_dir *marks_dir(struct marks *m, enum mark_side side,
+			   enum mark_kind kind)
+{
+	PRE(m->store[side] != NULL);
+	if (m->dirs[side][kind] == NULL) {
+		m->dirs[side][kind] =
+		    mark_dir_get(m->all_dirs, m->store[side], m->meta, kind);
+	}
+	return m->dirs[side][kind];
+}
+
+void marks_release(struct marks *m)
+{
+	for (int side = MARK_SOURCE; side <= MARK_TARGET; side++) {
+		for (int kind = MARK_PRIMARY; kind <= MARK_NOTICE; kind++) {
+			mark_dir_put(m->dirs[side][kind]);
+			m->dirs[side][kind] = NULL;
+		}
+	}
+}
+
 static void make_key(const struct marks *m, enum mark_kind kind, uint64_t id,
 		     char key[MARK_KEY_MAX])
 {
@@ -140,17 +161,25 @@ static void make_key(const struct marks *m, enum mark_kind kind, uint64_t id,
 
 /* ---- reading one side ---- */
 
-static bool has_id(const struct mark_read *r, enum mark_kind kind,
-		   const struct store_pair *pair, uint64_t id)
+static bool is_trial(const struct mark_read *r, const struct stored_mark *pair)
 {
 	char key[MARK_KEY_MAX];
 
-	make_key(r->marks, kind, id, key);
-	return slice_eq(pair->key, slice_str(key));
+	make_key(r->marks, MARK_PRIMARY, TRIAL_ID, key);
+	return pair->value.n == 0 && slice_eq(pair->key, slice_str(key));
+}
+
+static bool is_of_other_tree(const struct mark_read *r,
+			     const struct stored_mark *pair)
+{
+	struct slice own = slice_str(r->prefix);
+
+	return !slice_starts(own, pair->prefix) &&
+	       !slice_starts(pair->prefix, own);
 }
 
 static void keep_newer(struct mark *kept, const struct mark *mark,
-		       const struct store_pair *pair)
+		       const struct stored_mark *pair)
 {
 	if (kept->there && kept->generation >= mark->generation) {
 		return;
@@ -183,23 +212,24 @@ static void note_handover(struct mark_read *r, const struct mark *mark,
 	handovers_add(&r->handovers, &event);
 }
 
-static void take_pair(struct mark_scan *s, const struct store_pair *pair)
+static void take_pair(struct mark_scan *s, const struct stored_mark *pair)
 {
 	struct mark_read *r = s->data;
 	struct mark_findings *found = &r->found;
+	bool has_own_key = slice_eq(pair->key, slice_str(r->keys[s->kind]));
 	enum mark_relation relation;
 	struct mark mark;
 
-	if (pair->value.n == 0 && has_id(r, MARK_PRIMARY, pair, TRIAL_ID)) {
+	found->highest = KV_MAX(found->highest, pair->generation);
+	if (!has_own_key && (is_of_other_tree(r, pair) || is_trial(r, pair))) {
 		return;
 	}
 	relation = mark_parse(r->marks, r->side, s->kind, pair->value, &mark);
 	/* An agent that knows the other store by another address may have
 	 * replaced the value, but it has kept the key. */
-	if (mark.there && has_id(r, s->kind, pair, r->id)) {
+	if (mark.there && has_own_key) {
 		relation = MARK_EXACT;
 	}
-	found->highest = KV_MAX(found->highest, mark.generation);
 	note_handover(r, &mark, relation);
 	switch (relation) {
 	case MARK_EXACT:
@@ -273,6 +303,8 @@ static void scanned_cb(struct mark_scan *s)
 	note_error(r, s);
 	if (!is_reading(r)) {
 		r->origin = r->scans[MARK_PRIMARY].origin;
+		kv_free(r->prefix);
+		r->prefix = NULL;
 		add_former(r);
 		r->found.handover = handovers_conclude(&r->handovers);
 		r->cb(r);
@@ -281,24 +313,24 @@ static void scanned_cb(struct mark_scan *s)
 
 bool mark_read_start(struct mark_read *r)
 {
-	if (!is_open(r->marks, r->side, &r->err)) {
+	struct marks *m = r->marks;
+	uint64_t id;
+
+	if (!is_open(m, r->side, &r->err)) {
 		return false;
 	}
-	r->id = mark_id(r->marks, r->side);
+	id = mark_id(m, r->side);
+	r->prefix = mark_prefix(m->tree[r->side]);
 	for (enum mark_kind kind = MARK_PRIMARY; kind <= MARK_NOTICE; kind++) {
-		struct mark_scan *s = &r->scans[kind];
-
-		*s = (struct mark_scan){.store = r->marks->store[r->side],
-					.meta = r->marks->meta,
-					.kind = kind,
-					.each = take_pair,
-					.cb = scanned_cb,
-					.data = r};
-		if (!mark_scan_start(s)) {
-			note_error(r, s);
-		}
+		make_key(m, kind, id, r->keys[kind]);
+		r->scans[kind] =
+		    (struct mark_scan){.dir = marks_dir(m, r->side, kind),
+				       .each = take_pair,
+				       .cb = scanned_cb,
+				       .data = r};
+		mark_scan_start(&r->scans[kind]);
 	}
-	return is_reading(r);
+	return true;
 }
 
 void mark_read_cancel(struct mark_read *r)

@@ -35,10 +35,12 @@ struct marks {
 	const struct conf_route *conf; /* for its filters; may be NULL */
 	struct sched *sched;
 	struct list *polls;	     /* of the whole process, see mark_poll.h */
+	struct list *all_dirs;	     /* likewise, see mark_scan.h */
 	const struct store *tree[2]; /* the route's stores; need not be open */
 	/* Opened with marks_uri(). If one is NULL when it is needed, `open` is
-	 * called to set it. The owner closes them. */
+	 * called to set it. The owner closes them after marks_release(). */
 	struct store *store[2];
+	struct mark_dir *dirs[2][2]; /* in these, by side and mark_kind */
 	int (*open)(struct marks *m, enum mark_side side, struct kv_err *err);
 	/* May be NULL. Returns that tree at the address of another agent with
 	 * `ha`, if it is known to be the same store; otherwise NULL. */
@@ -48,6 +50,8 @@ struct marks {
 	 * has yet to rejoin. */
 	bool awaits_rejoin;
 	bool is_way_back; /* it runs only by virtue of a switch */
+	/* A command of this process is writing the marks that end the route. */
+	bool is_switching;
 	/* Called whenever a check finds that the route is cut, or that the
 	 * stores know more than the cut row. May be NULL. */
 	void (*found_news)(struct marks *m);
@@ -78,6 +82,12 @@ struct marks {
 
 	struct ends ends; /* are the two trees one? */
 };
+
+/* Gives back the directories. No request may be under way. */
+void marks_release(struct marks *m);
+/* PRE: the store of that side is open. */
+struct mark_dir *marks_dir(struct marks *m, enum mark_side side,
+			   enum mark_kind kind);
 
 static inline bool marks_have_cut_row(const struct marks *m)
 {
@@ -126,8 +136,9 @@ struct mark_read {
 	struct store_origin origin; /* all zero if no page has come */
 
 	/* private */
-	uint64_t id;		   /* in the keys that the route would write */
-	struct mark_scan scans[2]; /* by mark_kind */
+	char keys[2][MARK_KEY_MAX]; /* that the route would write, by kind */
+	char *prefix;		    /* of the route's tree, as in a mark */
+	struct mark_scan scans[2];  /* by mark_kind */
 	struct handovers handovers;
 };
 bool mark_read_start(struct mark_read *r) KV_MUSTCHECK;

@@ -119,13 +119,13 @@ static void refuse(struct marks_check *c, const struct direction_out *out)
 
 	switch (out->flow) {
 	case DIRECTION_UNDECIDED:
-		(void)kv_fail(
-		    &c->err, KV_NOT_REACHABLE,
-		    NOTHING "a cutover of several routes was interrupted, and "
-			    "the primary mark of route %s decides whether it "
-			    "has switched. An agent needs that route in its "
-			    "configuration, and must reach its stores",
-		    mark->first);
+		(void)kv_fail(&c->err, KV_NOT_REACHABLE,
+			      NOTHING
+			      "a cutover of several routes has not ended, and "
+			      "the primary mark of route %s decides whether it "
+			      "has switched. An agent needs that route in its "
+			      "configuration, and must reach its stores",
+			      mark->first);
 		break;
 	case DIRECTION_AWAITS_REJOIN:
 		(void)kv_fail(

@@ -147,6 +147,77 @@ all_switch_if_two_routes_may_not_write_their_marks(void **state KV_UNUSED)
 	all_mirror_from(host_a, west);
 }
 
+/* A route in BACKOFF would also stop listening to its source. */
+static void its_own_pending_mark_does_not_stop_a_route(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	begin_mirror(APP_AND_OWN_CFG);
+	cutover = cut_over_until("cutover.switch");
+	stall(west, FAKE_WRITES, MARKS);
+	pass_time(4 * SECONDS);
+	assert_int_equal(count_keys(west, CFG_MARKS, "pending"), 1);
+	run(host_a, "status cfg --json", 0, "\"FOLLOWING\"");
+	repair(west);
+	ends(cutover, 0, "");
+	all_mirror_from(host_a, west);
+}
+
+/* ---- its cost ---- */
+
+#define FOUR APP_AND_CFG ROUTE("db", "") ROUTE("web", "")
+
+static void begin_four(void)
+{
+	put(east, "/db/a", "1");
+	put(east, "/web/a", "1");
+	begin_mirror(FOUR);
+}
+
+static void all_routes_pledge_at_the_same_time(void **state KV_UNUSED)
+{
+	struct process *cutover;
+
+	put(east, "/db/a", "1");
+	begin_mirror(APP_AND_OWN_CFG ROUTE("db", ""));
+	cutover = start(host_a, "cutover app cfg db");
+	await_point("cutover.switch");
+	stall(west, FAKE_WRITES, CFG_MARKS);
+	pass_time(1 * SECONDS);
+	assert_int_equal(count_keys(west, MARKS, "pending"), 1);
+	assert_int_equal(count_keys(west, MARKS, "running"), 0);
+	repair(west);
+	ends(cutover, 0, "");
+}
+
+static void only_the_deciding_mark_lists_the_group(void **state KV_UNUSED)
+{
+	begin_four();
+	run(host_a, "cutover app cfg db web", 0, "");
+	assert_int_equal(count_marks(west, "running"), 4);
+	assert_int_equal(count_keys(west, MARKS, "\"group\""), 1);
+}
+
+static unsigned idle_reads_of_marks(void)
+{
+	pass_time(20 * SECONDS);
+	refuse(west, FAKE_READS, MARKS, KV_OK);
+	pass_time(120 * SECONDS);
+	return refusals(west);
+}
+
+static void switched_routes_share_their_reads(void **state KV_UNUSED)
+{
+	unsigned of_four;
+
+	begin_four();
+	run(host_a, "cutover app cfg", 0, "");
+	run(host_a, "cutover db web", 0, "");
+	of_four = idle_reads_of_marks();
+	reload(host_a, APP);
+	assert_in_range(of_four, 1, 2 * idle_reads_of_marks());
+}
+
 /* ---- the agent is killed ---- */
 
 static void
@@ -339,6 +410,10 @@ int main(int argc, char **argv)
 	    STORY(a_pending_mark_stays_while_the_command_runs),
 	    STORY(a_route_that_may_not_write_its_mark_decides),
 	    STORY(all_switch_if_two_routes_may_not_write_their_marks),
+	    STORY(its_own_pending_mark_does_not_stop_a_route),
+	    STORY(all_routes_pledge_at_the_same_time),
+	    STORY(only_the_deciding_mark_lists_the_group),
+	    STORY(switched_routes_share_their_reads),
 	    STORY(a_stray_key_is_copied_although_the_agent_is_killed),
 	    STORY(the_ledger_of_a_withdrawn_switch_is_dropped),
 	    STORY(a_pending_mark_is_withdrawn_before_the_decision),
