@@ -30,6 +30,9 @@
 #   failover `failover --all` of FAILOVER_ROUTES (50) routes beside the failover of
 #            one, for FAILOVER_MODES (agent alone ha), and a source that is
 #            FAILOVER_FATES (refusing silent) (failover.sh)
+#   group    a cutover of GROUP_ROUTES (64) routes between GROUP_PAIRS: the writers'
+#            pause, bytes, and GROUP_SECONDS (120) of idle traffic before and
+#            after it; GROUP_SETTINGS is added to the configuration (group.sh)
 #   zkread   a ZooKeeper tree of ZK_KEYS znodes read both ways, beside a plain
 #            client that keeps 256 requests in flight
 #   zkmem    memory of a watch over that tree, both ways
@@ -133,7 +136,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	PROGRAM=$(realpath "$1")
 	shift
 fi
-PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover zkread zkmem zkseed zkresume zklag \
+PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover group zkread zkmem zkseed zkresume zklag \
 	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory ha hacost team history backup inspect replaced dir file}
 
 build_bench() {
@@ -988,6 +991,8 @@ part_limit() {
 . "$ROOT/tests/bench/many.sh"
 # shellcheck source=tests/bench/failover.sh
 . "$ROOT/tests/bench/failover.sh"
+# shellcheck source=tests/bench/group.sh
+. "$ROOT/tests/bench/group.sh"
 # shellcheck source=tests/bench/traffic.sh
 . "$ROOT/tests/bench/traffic.sh"
 # shellcheck source=tests/bench/ha.sh
