@@ -6,6 +6,7 @@
 #include "agent/rules/no_keys.h"
 #include "agent/write/history.h"
 #include "store/base/log.h"
+#include "store/extra/confirm.h"
 
 /* Missing keys at the target lead to a check of its history at most this often,
  * because anybody may delete keys there. */
@@ -306,6 +307,10 @@ void route_hear(struct route *r, void (*heard)(void *ctx, struct slice key),
 void route_want(struct route *r, uint64_t index)
 {
 	follow_want(&r->follow, index);
+	/* ZooKeeper and Consul act on that only with the next pull. */
+	if (r->follow.watch != NULL) {
+		store_watch_confirm(r->follow.watch, index);
+	}
 }
 
 bool route_has_passed(const struct route *r, uint64_t index)

@@ -17,6 +17,7 @@
 #include "store/watch/hub.h"
 
 #include "store/base/mem.h"
+#include "store/extra/confirm.h"
 
 /* The shortest and the longest pause between two questions. */
 #define PAUSE_MS ((uint64_t)2000)
@@ -135,6 +136,22 @@ static void maybe_confirm(struct feed *f, uint64_t index)
 		   now - f->confirm_ms >= st->question->patience_ms) {
 		end_stalled(f);
 	}
+}
+
+void store_watch_confirm(struct store_watch *w, uint64_t index)
+{
+	struct subscriber *sub = subscriber_of(w);
+	struct feed *f = sub->hub != NULL ? sub->hub->feed : sub->feed;
+
+	if (f == NULL || !wants_answers(w)) {
+		return;
+	}
+	f->rests_until_ms = 0;
+	if (f->w.confirm != 0) {
+		/* Otherwise a rest would follow the earlier confirmation. */
+		f->w.confirm = KV_MAX(f->w.confirm, index);
+	}
+	maybe_confirm(f, index);
 }
 
 static void notify(const struct subscriber *sub)

@@ -8,6 +8,7 @@
 #include <cmocka.h>
 
 #include "store/base/mem.h"
+#include "store/extra/confirm.h"
 #include "store/watch/hub.h"
 #include "tests/simulation/fake_store.h"
 
@@ -210,6 +211,26 @@ static void neighbours_of_many(void **state)
 	check_neighbours(MOST);
 }
 
+/* A slow confirmation is followed by a long rest, which a cutover must not wait
+ * for while the writers are stopped. */
+static void confirmed_on_demand(void **state)
+{
+	struct world *w = world_open(1);
+	struct store_watch *watch = w->users[0].watch;
+
+	(void)state;
+	w->source.kind.confirm_ms = 500;
+	write_key(w, NULL);
+	run(w, 4 * SECOND);
+	write_key(w, NULL);
+	run(w, 4 * SECOND);
+	assert_true(store_watch_reached(watch) < w->source.index);
+	store_watch_confirm(watch, w->source.index);
+	run(w, 600);
+	assert_int_equal(store_watch_reached(watch), w->source.index);
+	world_close(w);
+}
+
 /* All who share a dead watch are told. */
 static void check_stalled(size_t n)
 {
@@ -293,6 +314,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(neighbours),
 	    cmocka_unit_test(neighbours_of_many),
+	    cmocka_unit_test(confirmed_on_demand),
 	    cmocka_unit_test(a_dead_watch),
 	    cmocka_unit_test(a_dead_watch_of_many),
 	    cmocka_unit_test(two_stores),
