@@ -1,267 +1,13 @@
 /* cmd_store.c: `kvmirror store`: reads or writes one store from the shell. A
  * table has a row for each call (get, put ...) with the function that sends it.
- * A call that fails because no server answers is repeated until --timeout.
- *
- *   argv --> call table --> submit --> callback --> print --> close
- *               ^                         |
- *               `-- backoff <-- no server
- */
+ * store_call.c runs the call. */
 #include <curl/curl.h>
 #include <inttypes.h>
-#include <signal.h>
 
-#include "agent/cli/cli.h"
-#include "agent/cli/out.h"
-#include "agent/cli/progress.h"
-#include "agent/cli/store/store_args.h"
-#include "agent/cli/store/store_export.h"
+#include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
-#include "agent/cli/waiting.h"
-#include "agent/process/loop.h"
-#include "agent/route/login_hint.h"
-#include "agent/rules/backoff.h"
-#include "agent/upkeep/left_out.h"
-#include "store/base/text/duration.h"
 #include "store/base/text/shown.h"
 #include "store/extra/paging.h"
-
-struct call;
-
-enum call_kind {
-	CALL_GET,
-	CALL_PUT,
-	CALL_DELETE,
-	CALL_EXISTS,
-	CALL_LIST,
-	CALL_TREE,
-	CALL_WATCH
-};
-
-/* One kind of call. */
-struct call_row {
-	const char *name;
-	enum call_kind kind;
-	size_t min_args; /* KEY, VALUE */
-	size_t max_args;
-	enum cli_use use;
-	bool (*submit)(struct call *c, struct kv_err *err);
-};
-
-struct call {
-	struct cli_args *args;
-	const struct call_row *row;
-	struct loop loop;
-	struct store *store;
-	unsigned open_flags;
-	struct out out;
-	struct store_export exported;
-	struct slice key;
-	char *decoded; /* KEY with its %XX decoded, once the literal one is
-			  absent */
-	struct slice value;
-	struct input input; /* value from standard input */
-	struct store_single single;
-	struct store_scan scan;
-	struct store_watch *watch;
-	struct store_next next;
-	struct arena after;  /* last key of a page */
-	uint64_t changes;    /* shown */
-	uint64_t deleted;    /* keys that `delete --recursive` had deleted
-				at the last deadline */
-	uint64_t unreadable; /* pairs that were shown without their value */
-	bool begun;	     /* a watch has answered */
-	bool has_explained;  /* a name was not UTF-8 */
-	struct left_out left_out;
-	struct store_req *outstanding;
-	struct backoff backoff;
-	struct sched_timer retry;
-	struct sched_timer deadline;
-	struct kv_err last;	  /* the last failure */
-	struct progress progress; /* runs until the first answer */
-	struct waiting_probe probe;
-	bool timed_out;
-	bool stopped; /* by a signal */
-	bool ended;
-	int code;
-};
-
-/* ---- the end, and trying again ------------------------------------------- */
-
-static void stop_progress(struct call *c)
-{
-	progress_stop(&c->progress);
-	waiting_probe_stop(&c->probe);
-}
-
-static void end_call(struct call *c, int code)
-{
-	PRE(!c->ended);
-	c->ended = true;
-	stop_progress(c);
-	c->code = code;
-	sched_timer_stop(&c->retry);
-	sched_timer_stop(&c->deadline);
-	if (c->watch != NULL) {
-		store_watch_close(c->watch);
-		c->watch = NULL;
-	}
-	store_close(c->store, NULL, NULL);
-}
-
-static void end_failed(struct call *c, const struct kv_err *err)
-{
-	struct kv_err told = *err;
-
-	stop_progress(c);
-	(void)kv_wrap(&told, "store %s", c->row->name);
-	if (err->status == KV_KEY_NOT_FOUND) {
-		end_call(c, cli_complain(CLI_DIFFERENT, "%s", told.text));
-	} else {
-		login_hint_add(&told, c->args->args[1]);
-		cli_advise(&told);
-		end_call(c, cli_error(&told));
-	}
-}
-
-static void end_timed_out(struct call *c)
-{
-	char time[DURATION_TEXT_MAX];
-	struct kv_err err = {0};
-
-	(void)duration_text(c->args->timeout_ms, time);
-	if (c->last.status != KV_OK) {
-		(void)kv_fail_tagged(&err, KV_TIMED_OUT, c->last.tags,
-				     "gave up after %s: %s", time,
-				     c->last.text);
-	} else {
-		(void)kv_fail(&err, KV_TIMED_OUT, "no answer from %s for %s",
-			      store_uri(c->store)->shown, time);
-	}
-	end_failed(c, &err);
-}
-
-/* Is it an error that may pass by itself? */
-static bool is_passing(int status)
-{
-	return status == KV_NOT_REACHABLE || status == KV_TIMED_OUT;
-}
-
-static void submit(struct call *c);
-
-static void retry_later(struct call *c)
-{
-	uint64_t delay = backoff_next(&c->backoff, sched_random(c->loop.sched));
-
-	if (c->watch != NULL) {
-		store_watch_close(c->watch);
-		c->watch = NULL;
-	}
-	sched_timer_start(c->loop.sched, &c->retry, delay);
-}
-
-/* Call this when a read has found nothing. If KEY may be a name as `list`
- * prints it, this reads the decoded name. If that fails, too, it reads KEY
- * again, so that the result is about what was typed. False: nothing is left to
- * try. */
-static bool try_other_name(struct call *c)
-{
-	enum call_kind kind = c->row->kind;
-	int n = 0;
-
-	if (kind == CALL_PUT || kind == CALL_DELETE || kind == CALL_WATCH ||
-	    c->key.n == 0 || c->timed_out) {
-		return false;
-	}
-	if (c->decoded == NULL) {
-		c->decoded = curl_easy_unescape(NULL, c->args->args[2], 0, &n);
-		if (c->decoded == NULL || (size_t)n == c->key.n) {
-			return false;
-		}
-		c->key = slice_of(c->decoded, (size_t)n);
-	} else if (c->key.p == (const uint8_t *)c->decoded) {
-		c->key = slice_str(c->args->args[2]);
-	} else {
-		return false;
-	}
-	sched_timer_start(c->loop.sched, &c->retry, 0);
-	return true;
-}
-
-/* Handles a call that failed: repeats it later, or ends the command. */
-static void failed(struct call *c, const struct kv_err *err)
-{
-	if ((err->status == KV_KEY_NOT_FOUND ||
-	     err->status == KV_BAD_ARGUMENT) &&
-	    try_other_name(c)) {
-		return;
-	}
-	if (c->stopped) {
-		end_call(c, CLI_OK);
-	} else if (c->timed_out &&
-		   (is_passing(err->status) || err->status == KV_CANCELED)) {
-		end_timed_out(c);
-	} else if (!is_passing(err->status) || c->begun) {
-		/* A watch that has printed changes would miss some. */
-		end_failed(c, err);
-	} else {
-		struct kv_err hinted = *err;
-
-		login_hint_add(&hinted, c->args->args[1]);
-		waiting_log(&c->last, &hinted);
-		c->last = hinted;
-		retry_later(c);
-	}
-}
-
-static void retry_fire(struct sched_timer *timer)
-{
-	submit(kv_container_of(timer, struct call, retry));
-}
-
-static void deadline_fire(struct sched_timer *timer)
-{
-	struct call *c = kv_container_of(timer, struct call, deadline);
-
-	if (c->single.deleted > c->deleted) {
-		/* The server is still deleting a large tree. */
-		c->deleted = c->single.deleted;
-		sched_timer_start(c->loop.sched, timer, c->args->timeout_ms);
-		return;
-	}
-	c->timed_out = true;
-	if (c->outstanding != NULL) {
-		store_cancel(c->outstanding);
-	} else {
-		end_timed_out(c);
-	}
-}
-
-static void submit(struct call *c)
-{
-	struct kv_err err = {0};
-
-	if (!c->row->submit(c, &err)) {
-		failed(c, &err);
-	}
-}
-
-/* The outstanding request has called back. */
-static void answered(struct call *c, const struct kv_err *err)
-{
-	c->outstanding = NULL;
-	if (!is_passing(err->status)) {
-		stop_progress(c);
-	}
-}
-
-static bool text_cb(void *ctx, char *buf, size_t cap)
-{
-	const struct call *c = ctx;
-
-	return c->single.deleted == 0 &&
-	       waiting_line(&c->last, progress_age_ms(&c->progress), c->store,
-			    NULL, buf, cap);
-}
 
 /* ---- printing ------------------------------------------------------------ */
 
@@ -327,17 +73,17 @@ static void single_cb(struct store_single *req)
 	struct call *c = kv_container_of(req, struct call, single);
 	bool missing;
 
-	answered(c, &req->err);
+	call_answered(c, &req->err);
 	if (req->err.status != KV_OK) {
-		failed(c, &req->err);
+		call_failed(c, &req->err);
 		return;
 	}
 	missing = c->row->kind == CALL_EXISTS && !req->found;
-	if (missing && try_other_name(c)) {
+	if (missing && call_try_other_name(c)) {
 		return;
 	}
 	print_single(c);
-	end_call(c, missing ? CLI_DIFFERENT : CLI_OK);
+	call_end(c, missing ? CLI_DIFFERENT : CLI_OK);
 }
 
 typedef int (*single_fn)(struct store *st, struct store_single *req);
@@ -396,21 +142,21 @@ static void end_scan(struct call *c)
 	if (c->args->format != NULL) {
 		code = export_end(&c->exported, &c->out, code);
 	}
-	end_call(c, code);
+	call_end(c, code);
 }
 
 static void left_out_cb(struct left_out *b)
 {
 	struct call *c = kv_container_of(b, struct call, left_out);
 
-	answered(c, &b->scan.err);
+	call_answered(c, &b->scan.err);
 	if (b->names > 0) {
 		out_flush(&c->out);
 		(void)cli_complain(CLI_OK, "store %s: %s", c->row->name,
 				   b->text);
 	}
 	if (c->scan.err.status != KV_OK) {
-		end_failed(c, &c->scan.err);
+		call_end_failed(c, &c->scan.err);
 	} else {
 		end_scan(c);
 	}
@@ -436,15 +182,15 @@ static void scan_cb(struct store_scan *req)
 	bool more, absent;
 	size_t i;
 
-	answered(c, &req->err);
+	call_answered(c, &req->err);
 	if (req->err.status == KV_KEY_NOT_FOUND && !c->timed_out) {
-		if (!try_other_name(c)) {
+		if (!call_try_other_name(c)) {
 			find_left_out(c, true);
 		}
 		return;
 	}
 	if (req->err.status != KV_OK) {
-		failed(c, &req->err);
+		call_failed(c, &req->err);
 		return;
 	}
 	for (i = 0; i < page->n; i++) {
@@ -460,7 +206,7 @@ static void scan_cb(struct store_scan *req)
 	/* A page is an answer, so the next one has the whole --timeout. */
 	sched_timer_start(c->loop.sched, &c->deadline, c->args->timeout_ms);
 	backoff_reset(&c->backoff);
-	if (absent && try_other_name(c)) {
+	if (absent && call_try_other_name(c)) {
 		return;
 	}
 	if (!out_ok(&c->out)) {
@@ -468,7 +214,7 @@ static void scan_cb(struct store_scan *req)
 	} else if (!more) {
 		find_left_out(c, absent);
 	} else {
-		submit(c);
+		call_submit(c);
 	}
 }
 
@@ -525,12 +271,12 @@ static void next_cb(struct store_next *req)
 	struct call *c = kv_container_of(req, struct call, next);
 	bool more;
 
-	answered(c, &req->err);
+	call_answered(c, &req->err);
 	if (c->ended) {
 		return;
 	}
 	if (req->err.status != KV_OK) {
-		failed(c, &req->err);
+		call_failed(c, &req->err);
 		return;
 	}
 	c->begun = true;
@@ -540,9 +286,9 @@ static void next_cb(struct store_next *req)
 	req->batch = NULL;
 	out_flush(&c->out);
 	if (!more || c->stopped || !out_ok(&c->out)) {
-		end_call(c, CLI_OK);
+		call_end(c, CLI_OK);
 	} else {
-		submit(c);
+		call_submit(c);
 	}
 }
 
@@ -628,64 +374,6 @@ static int prepare_store(struct call *c, const struct cli *cli,
 	return status == KV_OK ? KV_OK : kv_wrap(err, "store %s", c->row->name);
 }
 
-static void signal_cb(void *ctx, int signum)
-{
-	struct call *c = ctx;
-
-	(void)signum;
-	c->stopped = true;
-	if (!c->ended && c->outstanding != NULL) {
-		store_cancel(c->outstanding);
-	}
-}
-
-static int start(struct call *c, const struct cli *cli, struct kv_err *err)
-{
-	static const int signums[] = {SIGTERM, SIGINT};
-	int status = KV_OK;
-
-	if (c->row->kind == CALL_WATCH) {
-		status = loop_signals(&c->loop, signums, KV_COUNT(signums),
-				      signal_cb, c, err);
-	}
-	if (status == KV_OK) {
-		status =
-		    store_open(cli->registry, c->loop.sched, c->args->args[1],
-			       c->open_flags, &c->store, err);
-	}
-	if (status != KV_OK) {
-		/* The file of an SQLite store does not exist. */
-		err->status =
-		    status == KV_KEY_NOT_FOUND ? KV_BAD_ARGUMENT : err->status;
-		return kv_wrap(err, "store %s", c->row->name);
-	}
-	login_hint_warn(c->args->args[1]);
-	progress_start(&c->progress, c->loop.sched, text_cb, c);
-	if (c->row->use == CLI_WRITES) {
-		waiting_probe_start(&c->probe, c->store, c->key, &c->last);
-	}
-	c->retry.fire = retry_fire;
-	c->deadline.fire = deadline_fire;
-	sched_timer_start(c->loop.sched, &c->deadline, c->args->timeout_ms);
-	submit(c);
-	return KV_OK;
-}
-
-static int run(struct call *c, const struct cli *cli, struct kv_err *err)
-{
-	int status = loop_open(&c->loop, err);
-
-	if (status != KV_OK) {
-		return status;
-	}
-	arena_init(&c->after);
-	status = start(c, cli, err);
-	loop_close(&c->loop);
-	store_single_free(&c->single);
-	arena_free(&c->after);
-	return status;
-}
-
 int cmd_store(const struct cli *cli, struct cli_args *args)
 {
 	struct call c = {.args = args};
@@ -707,7 +395,7 @@ int cmd_store(const struct cli *cli, struct cli_args *args)
 	    store_args_key(args, &c.key, &err) != KV_OK ||
 	    prepare_store(&c, cli, &err) != KV_OK ||
 	    store_args_value(args, &c.input, &c.value, &err) != KV_OK ||
-	    run(&c, cli, &err) != KV_OK) {
+	    call_run(&c, cli, &err) != KV_OK) {
 		code = cli_error(&err);
 	} else {
 		code = c.code;

@@ -1,0 +1,99 @@
+/* store_call.h: one call of `kvmirror store`. If it fails because no server
+ * answers, it is repeated until --timeout.
+ *
+ *   call_run --> submit --> callback --> print --> call_end
+ *                  ^           |
+ *                  `- backoff -' no server
+ */
+#ifndef KV_CLI_STORE_CALL_H
+#define KV_CLI_STORE_CALL_H
+
+#include "agent/cli/cli.h"
+#include "agent/cli/out.h"
+#include "agent/cli/progress.h"
+#include "agent/cli/store/store_args.h"
+#include "agent/cli/store/store_export.h"
+#include "agent/cli/waiting.h"
+#include "agent/process/loop.h"
+#include "agent/rules/backoff.h"
+#include "agent/upkeep/left_out.h"
+
+struct call;
+
+enum call_kind {
+	CALL_GET,
+	CALL_PUT,
+	CALL_DELETE,
+	CALL_EXISTS,
+	CALL_LIST,
+	CALL_TREE,
+	CALL_WATCH
+};
+
+/* One kind of call. */
+struct call_row {
+	const char *name;
+	enum call_kind kind;
+	size_t min_args; /* KEY, VALUE */
+	size_t max_args;
+	enum cli_use use;
+	bool (*submit)(struct call *c, struct kv_err *err);
+};
+
+struct call {
+	struct cli_args *args;
+	const struct call_row *row;
+	struct loop loop;
+	struct store *store;
+	unsigned open_flags;
+	struct out out;
+	struct store_export exported;
+	struct slice key;
+	char *decoded; /* KEY with its %XX decoded, once the literal one is
+			  absent */
+	struct slice value;
+	struct input input; /* value from standard input */
+	struct store_single single;
+	struct store_scan scan;
+	struct store_watch *watch;
+	struct store_next next;
+	struct arena after;  /* last key of a page */
+	uint64_t changes;    /* shown */
+	uint64_t deleted;    /* keys that `delete --recursive` had deleted
+				at the last deadline */
+	uint64_t unreadable; /* pairs that were shown without their value */
+	bool begun;	     /* a watch has answered */
+	bool has_explained;  /* a name was not UTF-8 */
+	struct left_out left_out;
+	struct store_req *outstanding;
+	struct backoff backoff;
+	struct sched_timer retry;
+	struct sched_timer deadline;
+	struct kv_err last;	  /* the last failure */
+	struct progress progress; /* runs until the first answer */
+	struct waiting_probe probe;
+	bool timed_out;
+	bool stopped; /* by a signal */
+	bool ended;
+	int code;
+};
+
+/* Opens the store, and runs the loop until the call has ended. */
+int call_run(struct call *c, const struct cli *cli, struct kv_err *err);
+
+/* Sends the next request. */
+void call_submit(struct call *c);
+/* The outstanding request has called back. */
+void call_answered(struct call *c, const struct kv_err *err);
+/* Handles a call that failed: repeats it later, or ends the command. */
+void call_failed(struct call *c, const struct kv_err *err);
+/* Call this when a read has found nothing. If KEY may be a name as `list`
+ * prints it, this reads the decoded name. If that fails, too, it reads KEY
+ * again, so that the result is about what was typed. False: nothing is left to
+ * try. */
+bool call_try_other_name(struct call *c);
+/* Ends the command with this exit code, or with this error. */
+void call_end(struct call *c, int code);
+void call_end_failed(struct call *c, const struct kv_err *err);
+
+#endif /* KV_CLI_STORE_CALL_H */
