@@ -5,11 +5,10 @@
 #include <linux/sockios.h>
 #include <stdio.h>
 #include <sys/ioctl.h>
-#include <uv.h>
 
 #include "store/base/log.h"
+#include "store/consul/client/consul_failure.h"
 #include "store/consul/client/consul_loop.h"
-#include "store/store_ops.h"
 
 static void end_call(struct http_call *call)
 {
@@ -375,15 +374,6 @@ void http_submitted(struct http_call *call)
 	silence_start(call);
 }
 
-/* The epoch that the call needs has ended. */
-static void fail_epoch(struct http_call *call)
-{
-	(void)kv_fail(&call->err, KV_NOT_REACHABLE, "consul: %s",
-		      call->mutates
-			  ? STORE_EPOCH_OVER
-			  : "the connection that the watch relied on was lost");
-}
-
 void http_fail_later(struct http_call *call)
 {
 	list_remove(&call->link);
@@ -398,7 +388,7 @@ static bool attempt_again(struct http_call *call)
 	}
 	kv_err_clear(&call->err);
 	if (call->need_epoch != 0 && call->need_epoch != call->client->epoch) {
-		fail_epoch(call);
+		failure_set_epoch(call);
 		return false;
 	}
 	return admit_server(call) ? attempt(call) : call->err.status == KV_OK;
@@ -440,7 +430,7 @@ void http_start(struct http_client *c, struct http_call *call)
 			      "consul: no memory for a call");
 		http_fail_later(call);
 	} else if (call->need_epoch != 0 && call->need_epoch != c->epoch) {
-		fail_epoch(call);
+		failure_set_epoch(call);
 		http_fail_later(call);
 	} else {
 		admit_call(call);
@@ -472,87 +462,6 @@ void http_call_reset(struct http_call *call)
 }
 
 /* ---- ending -------------------------------------------------------------- */
-
-static bool is_trust(CURLcode rc)
-{
-	return rc == CURLE_PEER_FAILED_VERIFICATION ||
-	       rc == CURLE_SSL_CERTPROBLEM || rc == CURLE_SSL_CACERT_BADFILE ||
-	       rc == CURLE_SSL_ISSUER_ERROR;
-}
-
-/* curl's own text repeats the address, and leaves out the cause. */
-static const char *why_not_connected(const struct http_call *call,
-				     const char *curl_text)
-{
-	long os_errno = 0;
-
-	(void)curl_easy_getinfo(call->easy, CURLINFO_OS_ERRNO, &os_errno);
-	if (os_errno == 0) {
-		return curl_text;
-	}
-	return uv_strerror(uv_translate_sys_error((int)os_errno));
-}
-
-/* Sets call->err for curl's code. */
-static void translate(struct http_call *call, CURLcode rc)
-{
-	const struct http_client *c = call->client;
-	const char *why =
-	    call->why[0] != '\0' ? call->why : curl_easy_strerror(rc);
-	const char *hint = "";
-	int status = KV_NOT_REACHABLE;
-	unsigned tags = 0;
-
-	if (call->wrong_epoch) {
-		fail_epoch(call);
-		return;
-	}
-	if (call->data_status != KV_OK) {
-		(void)kv_fail(&call->err, call->data_status,
-			      "consul: %s: cannot accept a response: %s",
-			      c->bases[c->cur],
-			      call->too_long
-				  ? "it is larger than any valid response"
-				  : kv_status_text(call->data_status));
-		return;
-	}
-	if (rc == CURLE_OUT_OF_MEMORY) {
-		status = KV_NO_MEMORY;
-	} else if (is_trust(rc)) {
-		status = KV_DENIED;
-		tags = KV_TAG_CERTIFICATE;
-		hint = " (the server's certificate: options ca and "
-		       "server_name)";
-	} else if (strstr(why, "alert") != NULL &&
-		   strstr(why, "certificate") != NULL) {
-		/* curl has no code for the alerts of TLS. */
-		tags = KV_TAG_CERTIFICATE;
-		hint = " (options cert and key)";
-	} else if (rc == CURLE_SSL_CONNECT_ERROR &&
-		   strstr(why, "wrong version") != NULL) {
-		tags = KV_TAG_REMEDY;
-		why = "this port does not use TLS; write consul://";
-	} else if (rc == CURLE_COULDNT_CONNECT) {
-		why = why_not_connected(call, why);
-	} else if (rc == CURLE_OPERATION_TIMEDOUT) {
-		status = KV_TIMED_OUT;
-	} else if (rc == CURLE_SEND_ERROR) {
-		/* curl may say no more than "select/poll returned error". */
-		hint = " (the connection was lost)";
-	}
-	(void)kv_fail_tagged(&call->err, status, tags, "consul: %s: %s%s",
-			     c->bases[c->cur], why, hint);
-}
-
-/* When a write may have reached the server, and there is no answer, nobody
- * knows whether it was done. */
-static void set_outcome_unknown(struct http_call *call)
-{
-	if (call->mutates && call->sent && !call->wrong_epoch &&
-	    call->err.status != KV_OK) {
-		call->err.status = KV_UNKNOWN_OUTCOME;
-	}
-}
 
 static bool try_next(struct http_call *call)
 {
@@ -645,7 +554,7 @@ static void on_failure(struct http_call *call, CURLcode rc, uint64_t epoch)
 {
 	struct http_client *c = call->client;
 
-	translate(call, rc);
+	failure_translate(call, rc);
 	if (call->wrong_epoch || call->data_status != KV_OK ||
 	    call->err.status == KV_NO_MEMORY) {
 		return;
@@ -717,7 +626,7 @@ void http_finished(struct http_call *call, CURLcode rc)
 	if (rc == CURLE_OK ? try_after_answer(call) : try_next(call)) {
 		return;
 	}
-	set_outcome_unknown(call);
+	failure_set_outcome(call);
 	list_remove(&call->link);
 	end_call(call);
 	call->done(call);
@@ -728,7 +637,7 @@ void http_failed(struct http_call *call)
 	list_remove(&call->link);
 	abandon(call);
 	if (call->err.status == KV_OK) {
-		fail_epoch(call);
+		failure_set_epoch(call);
 	}
 	end_call(call);
 	call->done(call);
