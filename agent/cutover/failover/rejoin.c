@@ -155,13 +155,11 @@ void rejoin_begin_preview(struct cutover *c)
 	}
 }
 
-/* That tells a wipe from clients that have added keys to the old store. */
+/* That tells a wipe from clients that have added keys to the old store. Without
+ * the right to use marks, there was none to lose. */
 static bool has_lost_mark(const struct cutover *c)
 {
-	const struct agent_route *r = agent_find(c->agent, c->name);
-	struct primary_status now;
-
-	return r != NULL && agent_primary(r, &now) && now.has_lost_mark;
+	return c->keeper.ask.has_lost_mark && c->st.unmarked[0] == '\0';
 }
 
 /* How the primary shows that it has lost its data, or NULL. */

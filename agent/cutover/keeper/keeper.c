@@ -121,7 +121,6 @@ bool agent_primary(const struct agent_route *r, struct primary_status *out)
 	out->unmarked =
 	    k == NULL || k->unmarked[0] == '\0' ? NULL : k->unmarked;
 	out->is_forced = k != NULL && k->is_forced;
-	out->has_lost_mark = k != NULL && k->has_lost_mark;
 	out->old_asked = k != NULL && out->way != MARK_FINISHED &&
 			 k->side[mark_other(out->side)].was_asked;
 	out->old_answers =

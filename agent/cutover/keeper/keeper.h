@@ -27,8 +27,6 @@ struct primary_status {
 	bool old_asked;	  /* the agent has probed the other store */
 	bool old_answers; /* ... and it answered the last time */
 	bool is_forced;	  /* see struct mark */
-	/* This agent has had to write the mark again since the switch. */
-	bool has_lost_mark;
 };
 
 /* False: the route has had no switch, or is a ROUTE-back. Valid until the loop
@@ -106,6 +104,9 @@ struct keeper_ask {
 	char
 	    retrying[KV_ERR_TEXT_MAX]; /* until `done`: the last error, or "" */
 	bool old_answers;	       /* LOOK */
+	/* LOOK: the side has no mark for the route, or has it only because
+	 * an agent has written it again. */
+	bool has_lost_mark;
 	/* LOOK: the generation of each side's mark_findings.stranger; 0: none.
 	 */
 	uint64_t stranger[2];

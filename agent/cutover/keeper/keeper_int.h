@@ -16,6 +16,9 @@
 #include "agent/write/ends/ends_look.h"
 #include "store/base/scope.h"
 
+/* How mark.by begins if no command has asked for the mark. */
+#define BY_STATE_FILE "the state file of"
+
 enum keeper_stage {
 	KEEPER_IDLE,	  /* no round is planned, and its stores are closed */
 	KEEPER_REST,	  /* waits for the next round */
@@ -97,12 +100,11 @@ struct keeper {
 	struct kv_err err; /* of the job, and then of the round */
 
 	/* What the rounds have found out. */
-	bool settled;	    /* one has ended since the lead was lost */
-	bool has_switched;  /* by a request */
-	uint64_t highest;   /* of all generations seen */
-	bool old_is_back;   /* after a failover; the log has said so */
-	bool is_forced;	    /* of the target's mark */
-	bool has_lost_mark; /* see struct primary_status */
+	bool settled;	   /* one has ended since the lead was lost */
+	bool has_switched; /* by a request */
+	uint64_t highest;  /* of all generations seen */
+	bool old_is_back;  /* after a failover; the log has said so */
+	bool is_forced;	   /* of the target's mark */
 	char unmarked[KV_ERR_TEXT_MAX];
 	uint64_t restore_ms; /* no missing mark is written before this time */
 	struct keeper_group group;

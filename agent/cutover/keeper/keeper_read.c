@@ -297,6 +297,18 @@ static void note_other_primary(struct keeper *k)
 	memcpy(k->ask->other_primary, h->primary, sizeof h->primary);
 }
 
+static bool has_lost_mark(const struct keeper *k)
+{
+	const struct mark_findings *found = &k->side[k->needed].read.found;
+
+	/* The switch may have been made under another address. */
+	if (found->stranger.there) {
+		return false;
+	}
+	return !found->mark.there || slice_starts(slice_str(found->mark.by),
+						  slice_str(BY_STATE_FILE));
+}
+
 void keeper_decide(struct keeper *k)
 {
 	struct direction_in in = {
@@ -331,6 +343,7 @@ void keeper_decide(struct keeper *k)
 	}
 	if (in.request == PRIMARY_LOOK) {
 		note_other_primary(k);
+		k->ask->has_lost_mark = has_lost_mark(k);
 	}
 	if (in.request == PRIMARY_KEEP) {
 		k->group.undecided = action == ACTION_INQUIRE ||

@@ -42,10 +42,8 @@ void keeper_plan_write(struct keeper *k)
 	*w = (struct mark_write){
 	    .what = MARK_PUT, .side = d->side, .previous = found->mark};
 	if (d->action == ACTION_MARK) {
-		k->has_lost_mark = false;
 		plan_requested(w, k->ask);
 	} else if (d->action == ACTION_RESTORE) {
-		k->has_lost_mark = true;
 		w->mark = agent_cut_mark(k->cut);
 		w->mark.is_forced = k->is_forced && w->mark.way == MARK_WAITING;
 	} else if (d->action == ACTION_NOTIFY) {
@@ -82,7 +80,7 @@ void keeper_begin_write(struct keeper *k)
 
 	(void)gethostname(host, sizeof host - 1);
 	(void)snprintf(w->mark.by, sizeof w->mark.by, "%s %.40s on %s",
-		       has_command ? k->ask->command : "the state file of",
+		       has_command ? k->ask->command : BY_STATE_FILE,
 		       k->cut->name, host);
 	w->marks = &k->stores.at.marks;
 	w->cb = written_cb;

@@ -519,6 +519,13 @@ static void a_pair_is_not_in_sync_with_a_wiped_store(void **state KV_UNUSED)
 	run(host_a, "wait back --timeout 5s", 1, "the target went back");
 }
 
+static void expect_wipe_to_stop_rejoin(struct machine *m)
+{
+	run(m, "failover app --rejoin", 1,
+	    "lacks most of the old store's keys");
+	assert_true(has(east, KEY, "east"));
+}
+
 static void defaults_do_not_hide_a_wiped_primary(void **state KV_UNUSED)
 {
 	put_many(east, "/app/k", 20);
@@ -526,9 +533,21 @@ static void defaults_do_not_hide_a_wiped_primary(void **state KV_UNUSED)
 	fake_restore(west, 0, true);
 	put(west, KEY, "default");
 	pass_time(60 * SECONDS);
-	run(host_a, "failover app --rejoin", 1,
-	    "lacks most of the old store's keys");
-	assert_true(has(east, KEY, "east"));
+	expect_wipe_to_stop_rejoin(host_a);
+	kill_agent(host_a);
+	expect_wipe_to_stop_rejoin(host_b);
+	start_agent(host_a);
+	expect_wipe_to_stop_rejoin(host_a);
+}
+
+static void a_wiped_primary_is_found_without_an_agent(void **state KV_UNUSED)
+{
+	put_many(east, "/app/k", 20);
+	fail_over();
+	kill_agent(host_a);
+	fake_restore(west, 0, true);
+	put(west, KEY, "default");
+	expect_wipe_to_stop_rejoin(host_a);
 }
 
 static void the_ways_admit_earlier_deletes(void **state KV_UNUSED)
@@ -587,6 +606,7 @@ int main(int argc, char **argv)
 	static char names[KV_COUNT(trials)][64];
 	struct CMUnitTest stories[KV_COUNT(trials) + 5] = {
 	    STORY(defaults_do_not_hide_a_wiped_primary),
+	    STORY(a_wiped_primary_is_found_without_an_agent),
 	    STORY(the_ways_admit_earlier_deletes),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
