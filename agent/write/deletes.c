@@ -36,10 +36,19 @@ enum delete_why delete_why_of(const struct route_env *env, bool is_delete,
 	return env->fuse.tripped ? DELETE_DOUBTED : DELETE_ABSENT;
 }
 
-/* The mirrored keys that the source is not known to lack. */
+/* What the fuse compares with its peak. Held keys count until they are deleted:
+ * otherwise a hold would use up the hour's limit, and its release would lower a
+ * peak that never included them. */
+static uint64_t mirrored_keys(const struct route_env *env)
+{
+	return env->lists.keys - KV_MIN(env->fuse.unsaved, env->lists.keys);
+}
+
+/* The mirrored keys that the source is not known to lack. The unsaved deletes
+ * may be held ones. */
 static uint64_t present_keys(const struct route_env *env)
 {
-	uint64_t gone = env->lists.held + env->fuse.unsaved;
+	uint64_t gone = KV_MAX(env->lists.held, env->fuse.unsaved);
 
 	return env->lists.keys - KV_MIN(gone, env->lists.keys);
 }
@@ -49,7 +58,7 @@ static uint64_t present_keys(const struct route_env *env)
 static void begin_hold(struct route_env *env)
 {
 	struct state_hold *hold = &env->pos.cp.hold;
-	uint64_t keys = present_keys(env);
+	uint64_t keys = mirrored_keys(env);
 
 	/* Not later: new keys may be copied before the missing ones are
 	 * deleted. */
@@ -143,7 +152,7 @@ void delete_judge_list(struct route_env *env, uint64_t missing)
 		return; /* the scan's deletes may still be in the backlog */
 	}
 	env->fuse.tripped =
-	    ask_fuse(env, &load, count_recent(env, present_keys(env)),
+	    ask_fuse(env, &load, count_recent(env, mirrored_keys(env)),
 		     env->pos.cp.hold.reconciling ? &env->pos.cp.hold : &alone,
 		     reason, sizeof reason) != STATE_HOLD_NONE;
 	if (!env->fuse.tripped) {
@@ -218,6 +227,7 @@ enum delete_verdict delete_judge(struct route_env *env, enum delete_why why,
 /* Deletes of foreign keys count only if the user has set `max_delete`. */
 void delete_count(struct route_env *env, enum delete_why why, bool ours)
 {
+	env->fuse.unsaved += ours ? 1 : 0;
 	if (why == DELETE_RELEASED || env->fuse.is_released || env->rejoins) {
 		if (ours) {
 			fuse_excuse(&env->pos.cp);
@@ -227,6 +237,5 @@ void delete_count(struct route_env *env, enum delete_why why, bool ours)
 	if (ours || env->conf->max_delete.kind != CONF_FUSE_DEFAULT) {
 		fuse_count(&env->pos.cp, sched_wall(env->sched));
 	}
-	env->fuse.unsaved += ours ? 1 : 0;
 	env->fuse.pending -= env->fuse.pending > 0 ? 1 : 0;
 }

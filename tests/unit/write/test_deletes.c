@@ -160,6 +160,30 @@ static void deletes_count_before_they_are_saved(void **state KV_UNUSED)
 	assert_int_equal(judge_missing(env), DELETE_HOLD);
 }
 
+static void carry_out(struct route_env *env, enum delete_why why, uint64_t n)
+{
+	struct state_list_counts counts = env->lists;
+
+	for (uint64_t i = 0; i < n; i++) {
+		delete_count(env, why, true);
+	}
+	counts.keys -= n;
+	counts.held -= why == DELETE_RELEASED ? n : 0;
+	env_take_counts(env, &counts);
+}
+
+static void a_release_does_not_excuse_other_deletes(void **state KV_UNUSED)
+{
+	struct route_env *env = mirrored(300);
+
+	env->lists.held = 100; /* for more than an hour */
+	delete_judge_list(env, 45);
+	carry_out(env, DELETE_ABSENT, 45);
+	carry_out(env, DELETE_RELEASED, 100);
+	delete_judge_list(env, 45);
+	assert_int_equal(judge_missing(env), DELETE_HOLD);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -169,6 +193,7 @@ int main(void)
 	    cmocka_unit_test(keys_found_absent_one_by_one_trip_the_fuse),
 	    cmocka_unit_test(a_key_found_absent_waits_with_the_others),
 	    cmocka_unit_test(a_hold_of_an_older_version_stays),
+	    cmocka_unit_test(a_release_does_not_excuse_other_deletes),
 	    cmocka_unit_test(deletes_count_before_they_are_saved),
 	    cmocka_unit_test(deletes_of_an_older_version_count_in_full),
 	    cmocka_unit_test(only_unattended_deletes_count_for_the_hour),

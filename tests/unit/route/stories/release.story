@@ -59,6 +59,19 @@ ctl release; until count:/k <= 100; settle; jobs; jobs
 lose /k100..129; until count:/k <= 70; settle; stop; start; settle
 lose /k130; until phase = HELD; step 2000; expect count:/k = 70
 
+define replace OLD NEW
+source begin; source delete $1; source put $2 1; source commit; wait 10s
+
+== a hold by the hour's limit expires although keys come and go
+set relists 1; set max_delete default
+source put /k000..179 1; source put /job00..19 1; start; settle
+lose /k000..044; until count:/k <= 135; settle
+lose /k045..054; until phase = HELD
+replace /job00..19 /job20..39; replace /job20..39 /job40..59
+replace /job40..59 /job60..79; replace /job60..79 /job80..99
+expect phase = HELD and count:/k = 135
+wait 80m; expect phase = FOLLOWING and count:/k = 125 and count:/job = 20
+
 == an explicit limit counts every delete
 set relists 1; set max_delete 50
 source put /k000..199 1; start; settle; jobs; jobs
