@@ -215,7 +215,8 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 
 bool watch_keep_known(struct consul_watch *cw, struct slice key, uint64_t index)
 {
-	cw->unsure = true;
+	/* A hidden key is reported once, so no change of it is outstanding. */
+	cw->unsure = cw->unsure || index != NAME_HIDDEN;
 	return names_add(&cw->kept, key, index);
 }
 
@@ -232,7 +233,7 @@ static bool take_gone(struct consul_watch *cw, const struct consul_item *it)
 		return false;
 	} else if (it->refused) {
 		/* No later round could prove its absence either. If the name
-		 * were kept, the watch would stay unsure for ever. */
+		 * were kept, the watch would never be settled. */
 		ok = reported || add_row(cw, cw->target, it->pos, ROW_HIDDEN);
 	} else if (it->state == ITEM_HIDDEN) {
 		ok = watch_keep_known(cw, it->key, NAME_HIDDEN) &&

@@ -171,6 +171,12 @@ put_in_consul k1 new
 await 30 target_has_line $'/k1\tnew'
 put_in_consul secret/s10 "changed in the dark"
 
+note "hidden keys do not keep the route behind"
+for value in 1 2; do
+	equal "a change outside the tree" true "$(consul_call c PUT /v1/kv/other $value)"
+	check "wait" "$KVMIRROR" wait --state "$T/$NAME.state" --timeout 20s
+done
+
 note "a restart"
 proc_stop "$NAME"
 follow_into_file
