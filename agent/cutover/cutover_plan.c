@@ -52,22 +52,9 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_SWITCH, AWAITS, cutover_send,           cutover_check_decision},
 };
 
+/* With --all, the failover_all_ checks skip a route as soon as it would need
+ * --force. */
 static const struct cutover_stage failover_stages[] = {
-    {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
-    {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_cut_row},
-    {CUTOVER_LOOK,   AWAITS, failover_begin_facts,   failover_check_facts},
-    {CUTOVER_LOOK,   AWAITS, failover_begin_count,   failover_check_count},
-    {CUTOVER_LOOK,   AWAITS, failover_begin_old,     failover_check_old},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_rival},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
-    {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  cutover_check_switch},
-};
-
-/* The same for --all, which skips a route as soon as it would need --force. */
-static const struct cutover_stage failover_all_stages[] = {
     {CUTOVER_LOOK,   POLLS,  cutover_begin_marks,    failover_all_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_back},
     {CUTOVER_LOOK,   AWAITS, failover_all_begin_journal, failover_all_check_journal},
@@ -81,6 +68,7 @@ static const struct cutover_stage failover_all_stages[] = {
     {CUTOVER_LOOK,   AWAITS, failover_begin_old,     failover_check_old},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
     {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  cutover_check_switch},
 };
 
@@ -137,13 +125,8 @@ const struct cutover_plan *cutover_plan_for(const struct cutover_order *o,
 {
 	static const struct cutover_plan forget_ha = {
 	    forget_ha_stages, KV_COUNT(forget_ha_stages), CUTOVER_LOOK};
-	static const struct cutover_plan failover_all = {
-	    failover_all_stages, KV_COUNT(failover_all_stages), CUTOVER_LOOK};
 
 	PRE((size_t)o->kind < KV_COUNT(plans));
-	if (o->is_for_all) {
-		PRE(o->kind == CUTOVER_FAILOVER && !o->force);
-		return &failover_all;
-	}
+	PRE(!o->is_for_all || (o->kind == CUTOVER_FAILOVER && !o->force));
 	return o->kind == CUTOVER_FORGET && ha ? &forget_ha : &plans[o->kind];
 }

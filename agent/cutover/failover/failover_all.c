@@ -1,6 +1,6 @@
 /* failover_all.c: the stages by which `failover --all` skips a route that would
  * need --force. It finds that out early, so that a healthy route keeps its
- * leader, and its target is not read. */
+ * leader, and its target is not read. A named route passes them all. */
 #include "agent/cutover/cutover_int.h"
 #include "state/summary.h"
 #include "store/base/text/shell_word.h"
@@ -60,18 +60,33 @@ static enum cutover_result skip_inbound(struct cutover *c, const char *error)
 			     old_side(c), error);
 }
 
-enum cutover_result failover_all_check_marks(struct cutover *c)
+/* Why only the old store answers, or NULL. */
+static const char *why_inbound(const struct cutover *c)
 {
 	const struct keeper_ask *q = &c->keeper.ask;
-	bool has_ended = scope_is_empty(&c->scope);
-	bool is_retried =
-	    q->retrying[0] != '\0' && cutover_now(c) - c->stage_ms >= RETRY_MS;
-	bool has_failed = has_ended && q->err.status != KV_OK;
+	uint64_t waited_ms = cutover_now(c) - c->stage_ms;
 
-	if ((is_retried || has_failed) && q->old_answers && !is_held_here(c)) {
-		return skip_inbound(c, has_failed ? q->err.text : q->retrying);
+	if (!q->old_answers) {
+		return NULL;
 	}
-	return has_ended ? cutover_check_marks(c) : CUTOVER_WAIT;
+	if (q->err.status != KV_OK) {
+		return q->err.text;
+	}
+	if (q->retrying[0] != '\0' && waited_ms >= RETRY_MS) {
+		return q->retrying;
+	}
+	return NULL;
+}
+
+enum cutover_result failover_all_check_marks(struct cutover *c)
+{
+	const char *why = c->st.order.is_for_all ? why_inbound(c) : NULL;
+
+	if (why != NULL && !is_held_here(c)) {
+		return skip_inbound(c, why);
+	}
+	return scope_is_empty(&c->scope) ? cutover_check_marks(c)
+					 : CUTOVER_WAIT;
 }
 
 /* A route that has failed back counts, so that the command can be repeated. */
@@ -88,7 +103,7 @@ static bool is_switched(const struct cutover *c)
 
 enum cutover_result failover_all_check_back(struct cutover *c)
 {
-	if (c->st.order.back && !is_switched(c)) {
+	if (c->st.order.is_for_all && c->st.order.back && !is_switched(c)) {
 		return skip(c, "source", "is primary already");
 	}
 	return CUTOVER_PROCEED;
@@ -127,8 +142,10 @@ void failover_all_begin_journal(struct cutover *c)
 {
 	const struct agent_route *r = agent_find(c->agent, c->st.from);
 
-	if (r == NULL || agent_lead(r) == NULL || agent_leads(r) ||
-	    !c->st.old_answers) {
+	if (!c->st.order.is_for_all || !c->st.old_answers) {
+		return;
+	}
+	if (r == NULL || agent_lead(r) == NULL || agent_leads(r)) {
 		return;
 	}
 	c->all.read.done = journal_cb;
@@ -153,6 +170,9 @@ enum cutover_result failover_all_check_journal(struct cutover *c)
 
 enum cutover_result failover_all_check_force(struct cutover *c)
 {
+	if (!c->st.order.is_for_all) {
+		return CUTOVER_PROCEED;
+	}
 	if (c->st.needs_force) {
 		return skip(c, old_side(c), "still answers");
 	}
