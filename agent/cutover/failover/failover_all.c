@@ -66,6 +66,11 @@ static const char *why_inbound(const struct cutover *c)
 	const struct keeper_ask *q = &c->keeper.ask;
 	uint64_t waited_ms = cutover_now(c) - c->stage_ms;
 
+	if (waited_ms >= KEEPER_SILENT_MS &&
+	    keeper_has_heard_only_old(c->agent, c->name, q)) {
+		return c->st.order.back ? "the source does not"
+					: "the target does not";
+	}
 	if (!q->old_answers) {
 		return NULL;
 	}

@@ -46,6 +46,20 @@ int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
 	return KV_OK;
 }
 
+bool keeper_has_heard_only_old(struct agent *a, const char *name,
+			       const struct keeper_ask *q)
+{
+	const struct keeper *k = agent_find_cut_row(a, name)->keeper;
+	const struct keeper_side *old = &k->side[mark_other(q->side)];
+
+	PRE(q->what == PRIMARY_LOOK);
+	if (k->ask != q || !scope_is_pending(&k->side[q->side].reading)) {
+		return false;
+	}
+	return !scope_is_pending(&old->reading) &&
+	       old->read.err.status == KV_OK;
+}
+
 void keeper_abandon(struct agent *a, const char *name, struct keeper_ask *q)
 {
 	struct keeper *k = agent_find_cut_row(a, name)->keeper;

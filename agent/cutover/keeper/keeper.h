@@ -129,6 +129,11 @@ struct keeper_ask {
 /* KV_CANCELED: the agent is stopping, and `done` is not called. */
 int keeper_ask(struct agent *a, const char *name, struct keeper_ask *q,
 	       struct kv_err *err) KV_MUSTCHECK;
+/* While one store of a route answers, the other gets this long. */
+#define KEEPER_SILENT_MS 5000
+/* Does this LOOK wait for its side, while the other one has answered? */
+bool keeper_has_heard_only_old(struct agent *a, const char *name,
+			       const struct keeper_ask *q);
 /* Takes back a LOOK that has not been answered. */
 void keeper_abandon(struct agent *a, const char *name, struct keeper_ask *q);
 

@@ -11,8 +11,6 @@
 #include "store/base/text/shell_word.h"
 
 #define READ_MS 20000
-/* Once the needed side has answered, the other one gets this long. */
-#define OTHER_MS 5000
 
 /* ---- the stores ---- */
 
@@ -147,8 +145,8 @@ static void read_cb(struct mark_read *r)
 		(void)kv_fail(&r->err, KV_TIMED_OUT, "timed out");
 	}
 	if (scope_end(&k->side[r->side].reading) && r->side == k->needed) {
-		scope_timer_start(&k->scope, &k->timer, OTHER_MS, cancel_reads,
-				  k);
+		scope_timer_start(&k->scope, &k->timer, KEEPER_SILENT_MS,
+				  cancel_reads, k);
 	}
 }
 

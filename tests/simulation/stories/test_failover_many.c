@@ -1,5 +1,6 @@
 /* test_failover_many.c: several routes fail over with one command, and each has
  * a result of its own. */
+#include <signal.h>
 #include <stdio.h>
 
 #include "agent/report/json.h"
@@ -205,6 +206,47 @@ static void a_killed_agent_leaves_unknown_results(void **state KV_UNUSED)
 	assert_int_equal(count_marks(west, "waiting"), 2);
 }
 
+static void ctrl_c_cancels_the_routes_that_wait(void **state KV_UNUSED)
+{
+	struct process *p;
+
+	lose_east(APP_AND_CFG);
+	stall(west, FAKE_READS, "/cfg");
+	p = start(host_a, "failover --all");
+	await_point("cutover.marked");
+	p->is_interrupted = true;
+	ends(p, 1, "cfg: refused: it was canceled\n1 of 2 routes failed over");
+	repair(west);
+	pass_time(60 * SECONDS);
+	assert_int_equal(count_marks(west, ""), 1);
+	run(host_a, "failover --all", 0, "2 of 2 routes failed over");
+}
+
+static void a_signal_ends_the_command_without_an_agent(void **state KV_UNUSED)
+{
+	struct process *p;
+
+	lose_east(APP_AND_CFG);
+	kill_agent(host_a);
+	stall(west, FAKE_READS, "/cfg");
+	p = start(host_a, "failover --all");
+	await_point("cutover.marked");
+	process_signal(p, SIGTERM);
+	ends(p, 3, "cfg: result unknown: interrupted");
+	repair(west);
+	run(host_a, "failover --all", 0, "2 of 2 routes failed over");
+}
+
+static void an_older_agent_takes_one_route_at_a_time(void **state KV_UNUSED)
+{
+	lose_east(APP_AND_CFG);
+	host_a->unknown_path = "/api/v1/failover";
+	run(host_a, "failover --all", 2, "the agent is too old");
+	run(host_a, "failover app cfg", 2, "name one route at a time");
+	assert_int_equal(count_marks(west, ""), 0);
+	run(host_a, "failover app", 0, "");
+}
+
 /* ---- ha ---- */
 
 static void a_standby_takes_only_held_routes(void **state KV_UNUSED)
@@ -284,6 +326,23 @@ static void routes_without_an_agent_share_the_waits(void **state KV_UNUSED)
 	expect_waits_to_be_shared(host_b);
 }
 
+static void a_route_into_a_silent_site_adds_no_wait(void **state KV_UNUSED)
+{
+	uint64_t began_ms, one_ms;
+
+	put(west, "/in/a", "1");
+	begin_mirror(APP_AND_CFG INBOUND);
+	stall(east, FAKE_READS, "/");
+	began_ms = story_now();
+	run(host_a, "failover app", 0, "");
+	one_ms = story_now() - began_ms;
+	began_ms = story_now();
+	type(host_a, "failover --all", 0);
+	assert_in_range(story_now() - began_ms, 0, one_ms + SECONDS);
+	shows_once("cfg: failed over");
+	shows_once("in: skipped: the source still answers; ");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -297,7 +356,11 @@ int main(int argc, char **argv)
 	    STORY(an_unread_target_is_an_error),
 	    STORY(missing_keys_are_named),
 	    STORY(a_killed_agent_leaves_unknown_results),
+	    STORY(ctrl_c_cancels_the_routes_that_wait),
+	    STORY(a_signal_ends_the_command_without_an_agent),
+	    STORY(an_older_agent_takes_one_route_at_a_time),
 	    STORY(a_standby_takes_only_held_routes),
+	    STORY(a_route_into_a_silent_site_adds_no_wait),
 	    STORY(routes_of_two_leaders_share_the_waits),
 	    STORY(routes_of_a_dead_leader_share_the_waits),
 	    STORY(routes_without_an_agent_share_the_waits),

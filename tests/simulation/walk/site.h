@@ -48,6 +48,8 @@ struct machine {
 	uint64_t links_cut_until_ms[SIM_WORLDS]; /* by site_world */
 	uint64_t disk_full_until_ms;		 /* see walk_faults.c */
 	int64_t clock_ahead_ms; /* applies to processes that start later */
+	/* The agent answers it with 404, like an older version; or NULL. */
+	const char *unknown_path;
 };
 
 enum process_wait {
@@ -78,6 +80,8 @@ struct process {
 	bool ran_loop;	 /* it has had an event loop, as an agent has */
 	bool is_ready;	 /* an agent that has told commands where it listens */
 	bool has_terminal; /* set it before the process runs */
+	/* Ctrl-C, for a command that waits for a switch at an agent. */
+	bool is_interrupted;
 
 	/* Private. */
 	struct sim_mem mem;

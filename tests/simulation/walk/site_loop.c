@@ -180,6 +180,12 @@ int __wrap_sigaction(int signum, const struct sigaction *action,
 				before);
 }
 
+WRAPPED(bool, is_interrupted, void);
+bool __wrap_is_interrupted(void)
+{
+	return site_current()->is_interrupted;
+}
+
 WRAPPED(int, sigprocmask, int how, const sigset_t *set, sigset_t *before);
 int __wrap_sigprocmask(int how, const sigset_t *set, sigset_t *before)
 {
