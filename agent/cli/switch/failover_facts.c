@@ -3,9 +3,19 @@
 
 #include <inttypes.h>
 
+#include "agent/cli/summary.h"
 #include "agent/cli/switch/result_text.h"
 #include "conf/suggest.h"
 #include "store/base/text/shown.h"
+#include "store/base/text/time_text.h"
+
+#define DATE_LENGTH 10 /* in a time_text */
+
+bool failover_has_succeeded(const json_t *c)
+{
+	return result_has(c, "result", "done") ||
+	       result_has(c, "result", "looked");
+}
 
 bool failover_has_facts(const json_t *c)
 {
@@ -19,6 +29,36 @@ bool failover_has_facts(const json_t *c)
 bool failover_is_counted(const json_t *c)
 {
 	return json_is_integer(json_object_get(c, "found_keys"));
+}
+
+/* With the date if that is not the command's. */
+static void print_as_of(struct out *o, const json_t *c)
+{
+	char then[TIME_TEXT_MAX], now[TIME_TEXT_MAX];
+
+	if (json_number_of(c, "complete_ms") == 0) {
+		return;
+	}
+	(void)time_text(json_number_of(c, "complete_ms"), then);
+	(void)time_text(json_number_of(c, "since_ms"), now);
+	out_text(o, " as of ");
+	if (strncmp(then, now, DATE_LENGTH) != 0) {
+		out_text(o, "%.*s ", DATE_LENGTH, then);
+	}
+	out_text(o, "%.8s UTC", then + DATE_LENGTH + 1);
+}
+
+void failover_print_keys(struct out *o, const json_t *c)
+{
+	char keys[SUMMARY_MAX];
+
+	if (failover_is_counted(c)) {
+		out_text(o, ", with %s",
+			 summary_count(keys, sizeof keys,
+				       json_number_of(c, "found_keys"), "key",
+				       "keys"));
+		print_as_of(o, c);
+	}
 }
 
 const char *failover_why_unknown(const json_t *c)

@@ -5,9 +5,13 @@
 
 #include "agent/cli/out.h"
 
+/* A dry run counts. */
+bool failover_has_succeeded(const json_t *c);
 /* Has the failover got as far as looking at the new primary? */
 bool failover_has_facts(const json_t *c);
 bool failover_is_counted(const json_t *c);
+/* Prints ", with 3 keys as of 03:22:50 UTC", as far as that is known. */
+void failover_print_keys(struct out *o, const json_t *c);
 /* Why the result has no `complete_index`. */
 const char *failover_why_unknown(const json_t *c);
 /* Prints what is wrong with the new primary. Each line begins with `lead`. */

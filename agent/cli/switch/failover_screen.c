@@ -3,43 +3,15 @@
 #include "agent/cli/switch/failover_screen.h"
 
 #include "agent/cli/status/status_int.h"
-#include "agent/cli/summary.h"
 #include "agent/cli/switch/failover_facts.h"
 #include "agent/cli/switch/result_text.h"
 #include "conf/suggest.h"
-#include "store/base/text/time_text.h"
-
-#define DATE_LENGTH 10 /* in a time_text */
-
-void failover_print_as_of(struct out *o, const json_t *c)
-{
-	char then[TIME_TEXT_MAX], now[TIME_TEXT_MAX];
-
-	if (json_number_of(c, "complete_ms") == 0) {
-		return;
-	}
-	(void)time_text(json_number_of(c, "complete_ms"), then);
-	(void)time_text(json_number_of(c, "since_ms"), now);
-	out_text(o, " as of ");
-	if (strncmp(then, now, DATE_LENGTH) != 0) {
-		out_text(o, "%.*s ", DATE_LENGTH, then);
-	}
-	out_text(o, "%.8s UTC", then + DATE_LENGTH + 1);
-}
 
 static void print_new_primary(struct out *o, const json_t *c, bool is_done)
 {
-	char keys[SUMMARY_MAX];
-
 	out_text(o, "%s %s primary", result_new_store(c),
 		 is_done ? "is now" : "would become");
-	if (failover_is_counted(c)) {
-		out_text(o, ", with %s",
-			 summary_count(keys, sizeof keys,
-				       json_number_of(c, "found_keys"), "key",
-				       "keys"));
-		failover_print_as_of(o, c);
-	}
+	failover_print_keys(o, c);
 	out_text(o, ".%s\n", is_done ? " Nothing is mirrored." : "");
 	if (result_count(c, "missing") > 0) {
 		out_text(o, "  It is incomplete.\n");
@@ -96,7 +68,7 @@ void failover_screen(struct out *o, const struct cli_args *args,
 		     const json_t *c)
 {
 	bool is_done = result_has(c, "result", "done");
-	bool has_succeeded = is_done || result_has(c, "result", "looked");
+	bool has_succeeded = failover_has_succeeded(c);
 
 	if (has_succeeded) {
 		print_headline(o, args, c, is_done);

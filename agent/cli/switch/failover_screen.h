@@ -9,7 +9,5 @@
 /* Prints all of the result `c`, except why it was refused or has failed. */
 void failover_screen(struct out *o, const struct cli_args *args,
 		     const json_t *c);
-/* " as of 03:22:50 UTC", with the date if that is not the command's. */
-void failover_print_as_of(struct out *o, const json_t *c);
 
 #endif /* KV_CLI_FAILOVER_SCREEN_H */

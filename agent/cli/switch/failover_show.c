@@ -51,8 +51,7 @@ static void print_findings(struct out *o, const json_t *c)
 
 static int exit_code_of(const json_t *c)
 {
-	if (result_has(c, "result", "done") ||
-	    result_has(c, "result", "looked")) {
+	if (failover_has_succeeded(c)) {
 		return CLI_OK;
 	}
 	return result_has(c, "result", "aborted") ? CLI_DIFFERENT : CLI_FAILED;

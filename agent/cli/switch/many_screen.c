@@ -1,9 +1,7 @@
 /* many_screen.c: one line for each route, and then what they have in common. */
 #include "agent/cli/switch/many_screen.h"
 
-#include "agent/cli/summary.h"
 #include "agent/cli/switch/failover_facts.h"
-#include "agent/cli/switch/failover_screen.h"
 #include "agent/cli/switch/many_warnings.h"
 #include "agent/cli/switch/result_text.h"
 #include "agent/rules/advice/ways_out.h"
@@ -32,12 +30,6 @@ static bool lacks_force(const struct cli_args *args, const json_t *c)
 	return result_is(c, "needs_force") && !args->force;
 }
 
-static bool has_succeeded(const json_t *c)
-{
-	return result_has(c, "result", "done") ||
-	       result_has(c, "result", "looked");
-}
-
 static const char *verb_of(const struct cli_args *args)
 {
 	if (args->rejoin) {
@@ -52,7 +44,6 @@ static void print_success(struct out *o, const struct cli_args *args,
 			  const json_t *c)
 {
 	bool was_done_before = !result_has(c, "reason", "");
-	char keys[SUMMARY_MAX];
 
 	if (args->rejoin) {
 		out_text(o, "%s",
@@ -63,13 +54,7 @@ static void print_success(struct out *o, const struct cli_args *args,
 	out_text(o, "%s to %s",
 		 was_done_before ? "already failed over" : verb_of(args),
 		 json_text_of(c, "primary"));
-	if (failover_is_counted(c)) {
-		out_text(o, ", with %s",
-			 summary_count(keys, sizeof keys,
-				       json_number_of(c, "found_keys"), "key",
-				       "keys"));
-		failover_print_as_of(o, c);
-	}
+	failover_print_keys(o, c);
 	if (result_count(c, "missing") > 0) {
 		out_text(o, "; it is incomplete");
 	}
@@ -109,7 +94,7 @@ void many_print_line(struct out *o, const struct cli_args *args,
 		     const json_t *c)
 {
 	out_text(o, "%s: ", json_text_of(c, "route"));
-	if (!has_succeeded(c)) {
+	if (!failover_has_succeeded(c)) {
 		char *reason = kv_strdup(json_text_of(c, "reason"));
 
 		out_blank_controls(reason);
@@ -232,7 +217,7 @@ static json_t *routes_where(const struct cli_args *args, const json_t *routes,
 
 static bool is_switched(const struct cli_args *args, const json_t *c)
 {
-	return has_succeeded(c) && !lacks_force(args, c);
+	return failover_has_succeeded(c) && !lacks_force(args, c);
 }
 
 /* Its applications have no store now, although the exit code may be 0. */
