@@ -356,6 +356,10 @@ struct kvfile_cursor {
 	uint64_t position; /* changes up to this revision were returned */
 	uint64_t unit;	   /* the present unit began after this revision */
 	uint32_t pages;	   /* the number of pages of this unit */
+	/* If the next page is larger than `room`, nothing is returned, and
+	 * `lacks_room` is set. */
+	size_t room;
+	bool lacks_room;
 };
 
 /* Reads the next changes. With KV_OK, *out is a batch, or NULL if there is

@@ -400,19 +400,22 @@ static int add_change(struct kvfile *f, const struct store *st, sqlite3_stmt *s,
 	return gone ? KV_OK : add_attrs(f, s, &batch->arena, &c->attrs, err);
 }
 
+static size_t size_with_row(const struct store_batch *b, sqlite3_stmt *s)
+{
+	return b->arena.total + (size_t)sqlite3_column_bytes(s, 0) +
+	       (size_t)sqlite3_column_bytes(s, 2);
+}
+
 static bool batch_full(const struct store_batch *b, sqlite3_stmt *s)
 {
-	size_t next = (size_t)sqlite3_column_bytes(s, 0) +
-		      (size_t)sqlite3_column_bytes(s, 2);
-
 	return b->n >= PAGE_KEYS ||
-	       (b->n > 0 && b->arena.total + next > PAGE_BYTES);
+	       (b->n > 0 && size_with_row(b, s) > PAGE_BYTES);
 }
 
 /* Fills the batch with the changes after the cursor. Sets *more if there are
  * more of them. */
 static int change_rows(struct kvfile *f, const struct store *st,
-		       const struct kvfile_cursor *c, struct store_batch *b,
+		       struct kvfile_cursor *c, struct store_batch *b,
 		       bool *more, struct kv_err *err)
 {
 	struct query q = query_of(f, KVFILE_CHANGES);
@@ -426,6 +429,10 @@ static int change_rows(struct kvfile *f, const struct store *st,
 
 		if (batch_full(b, q.s)) {
 			*more = true;
+			return KV_OK;
+		}
+		if (size_with_row(b, q.s) > c->room) {
+			c->lacks_room = true;
 			return KV_OK;
 		}
 		status = add_change(f, st, q.s, b, &cap, err);
@@ -534,7 +541,8 @@ static int next_answer(struct kvfile *f, const struct store *st,
 		return KV_OK;
 	}
 	rv = change_rows(f, st, c, b, &more, err);
-	if (rv != KV_OK) {
+	*idle = c->lacks_room;
+	if (rv != KV_OK || *idle) {
 		return rv;
 	}
 	advance_cursor(c, head, more, b);

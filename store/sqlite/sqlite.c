@@ -19,6 +19,7 @@
 
 #include <sys/stat.h>
 
+#include "store/extra/allowance.h"
 #include "store/sqlite/place.h"
 #include "store/sqlite/schema.h"
 #include "store/sqlite/sqlite_impl.h"
@@ -28,6 +29,10 @@
 #define MAX_BYTES (MAX_VALUE + ((size_t)1 << 20))
 #define MAX_KEY ((size_t)64 << 10)
 #define SCAN_PAGE 2000
+/* So many stores keep their page caches, of up to 4 MiB each, between jobs. */
+#define CACHES_MAX 8
+
+static atomic_uint n_open_stores;
 
 struct watch {
 	struct kvfile_cursor
@@ -62,6 +67,13 @@ static struct job *job_of(struct worker_job *work)
 	return kv_container_of(work, struct job, work);
 }
 
+static void trim_cache(struct kvfile *f)
+{
+	if (f->h != NULL && atomic_load(&n_open_stores) > CACHES_MAX) {
+		(void)sqlite3_db_release_memory(f->h);
+	}
+}
+
 static void work_scan(struct worker_job *work)
 {
 	struct job *job = job_of(work);
@@ -72,6 +84,7 @@ static void work_scan(struct worker_job *work)
 	b->file.canceled = &job->canceled;
 	b->file.now_ms = job->now_ms;
 	(void)!kvfile_scan(&b->file, b->store, req);
+	trim_cache(&b->file);
 	job->has_history = b->file.has[SCHEMA_HISTORY];
 	b->file.canceled = NULL;
 }
@@ -86,6 +99,7 @@ static void work_write(struct worker_job *work)
 	b->file.canceled = &job->canceled;
 	b->file.now_ms = job->now_ms;
 	(void)!kvfile_write(&b->file, b->store, req);
+	trim_cache(&b->file);
 	job->has_history = b->file.has[SCHEMA_HISTORY];
 	b->file.canceled = NULL;
 }
@@ -124,6 +138,8 @@ static void publish_view(struct backend *b)
 static void submit_changes(struct watch *wi)
 {
 	wi->want = wi->req->want;
+	wi->cursor.room = watch_room(wi->req->req.watch);
+	wi->cursor.lacks_room = false;
 	worker_submit(wi->backend->worker, &wi->job);
 }
 
@@ -235,6 +251,7 @@ static void work_changes(struct worker_job *job)
 	f->canceled = &wi->canceled;
 	(void)!kvfile_changes(f, wi->backend->store, &wi->cursor, wi->want,
 			      &wi->batch, &wi->err);
+	trim_cache(f);
 	f->canceled = NULL;
 }
 
@@ -255,6 +272,15 @@ static void answer_canceled(struct watch *wi)
 	answer_watch(wi);
 }
 
+static void read_with_permit(struct store_watch *w)
+{
+	struct watch *wi = w->impl;
+
+	if (wi->req != NULL) {
+		submit_changes(wi);
+	}
+}
+
 static void done_changes(struct worker_job *job)
 {
 	struct watch *wi = watch_of(job);
@@ -271,9 +297,15 @@ static void done_changes(struct worker_job *job)
 		answer_watch(wi);
 	} else if (atomic_load(&wi->canceled)) {
 		answer_canceled(wi);
+	} else if (wi->cursor.lacks_room) {
+		if (watch_may_hold(wi->req->req.watch, wi->cursor.room + 1,
+				   read_with_permit)) {
+			submit_changes(wi);
+		}
 	} else if (wi->req->want > wi->want) {
 		submit_changes(wi);
 	} else {
+		watch_drained(wi->req->req.watch);
 		store_watch_confirmed(wi->req->req.watch, wi->cursor.position);
 		list_push_back(&wi->backend->waiting, &wi->link);
 	}
@@ -372,6 +404,9 @@ static int sqlite_changes(struct store_watch *w, struct store_next *req)
 	kv_err_clear(&wi->err);
 	atomic_store(&wi->canceled, false);
 	req->req.impl = wi;
+	if (wi->cursor.pages == 0) {
+		watch_drained(w); /* a permit covers all pages of a unit */
+	}
 	submit_changes(wi);
 	return KV_OK;
 }
@@ -428,7 +463,8 @@ static void sqlite_cancel(struct store *st KV_UNUSED, struct store_req *req)
 	}
 	wi = req->impl;
 	atomic_store(&wi->canceled, true);
-	if (!list_empty(&wi->link)) {
+	if (!list_empty(&wi->link) ||
+	    watch_permit_state(req->watch) == PERMIT_AWAITED) {
 		list_remove(&wi->link);
 		answer_canceled(wi);
 	}
@@ -564,6 +600,7 @@ static int sqlite_open(struct store *st, struct kv_err *err)
 		    kv_fail(err, KV_NO_MEMORY, "sqlite: cannot start a thread");
 		goto err_path;
 	}
+	atomic_fetch_add(&n_open_stores, 1);
 	set_caps(&st->caps);
 	st->caps.read_only = b->file.view.on;
 	return KV_OK;
@@ -581,6 +618,7 @@ static void worker_closed(void *ctx)
 	struct backend *b = ctx;
 
 	kv_free(b->path);
+	atomic_fetch_sub(&n_open_stores, 1);
 	store_closed(b->store);
 }
 

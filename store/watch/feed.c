@@ -72,6 +72,9 @@ static void deliver_answer(struct store_req *r)
 	assert_batch(f->w.store, f->next.batch);
 	f->pulling = false;
 	f->w.confirm = 0;
+	if (f->permit == PERMIT_AWAITED) {
+		f->permit = PERMIT_NONE;
+	}
 	if (f->next.batch != NULL && !f->next.batch->partial) {
 		f->reached = KV_MAX(f->reached, f->next.batch->index);
 	}

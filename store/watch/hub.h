@@ -43,6 +43,7 @@
 #define KV_HUB_H
 
 #include "store/calls/store_impl.h"
+#include "store/extra/allowance.h"
 
 /* The most that a log keeps for slow members. A single batch may be larger.
  * (The number of batches is in store->hub_batches, so that tests can lower it.)
@@ -64,6 +65,9 @@ struct feed {
 	uint64_t reached;
 	uint64_t confirm_ms;	 /* when w.confirm was set */
 	uint64_t rests_until_ms; /* it is not set again before */
+	/* See allowance.c. `go` is valid while the permit is awaited. */
+	enum permit_state permit;
+	void (*go)(struct store_watch *w);
 	/* The owner: one of these two. If both are NULL, the feed is freed as
 	 * soon as its request ends. */
 	struct subscriber *sub;
@@ -90,6 +94,9 @@ struct subscriber {
 	void (*asked)(void *ctx, uint64_t index, uint64_t asked_ms);
 	void (*confirmed)(void *ctx);
 	void *asked_ctx;
+	/* See store_watch_limit(); or NULL. */
+	const size_t *allowance;
+	struct sched_task *permit_changed;
 	/* If it is in a hub: */
 	struct hub *hub;
 	struct list link;
@@ -157,6 +164,14 @@ void feed_release(struct feed *f);
 void subscriber_on_answer(struct subscriber *sub);
 /* Records that the user gets batch b. */
 void subscriber_note(struct subscriber *sub, const struct store_batch *b);
+
+/* ---- allowance.c ----------------------------------------------------------*/
+
+/* Has its user look at store_watch_permit_state() again. */
+void subscriber_report_permit(const struct subscriber *sub);
+/* Ends the wait for a permit if the feed has gained a user without a limit, who
+ * would never give one. */
+void feed_waive_permit(struct feed *f);
 
 /* ---- silence.c ------------------------------------------------------------*/
 

@@ -127,6 +127,8 @@ static bool join_hub(struct hub *hub, struct subscriber *sub)
 	sub->waiting = own->pulling;
 	list_push_back(&hub->members, &sub->link);
 	feed_release(own);
+	subscriber_report_permit(sub);
+	feed_waive_permit(hub->feed);
 	return true;
 }
 

@@ -130,7 +130,7 @@ static void maybe_confirm(struct feed *f, uint64_t index)
 		f->w.confirm = index;
 		f->confirm_ms = now;
 	}
-	if (!st->ops->confirm(&f->w)) {
+	if (f->permit == PERMIT_AWAITED || !st->ops->confirm(&f->w)) {
 		f->confirm_ms = now;
 	} else if (f->w.confirm != 0 &&
 		   now - f->confirm_ms >= st->question->patience_ms) {

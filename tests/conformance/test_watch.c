@@ -1,6 +1,7 @@
 /* test_watch.c: watching: the first batch, order, resuming at any index,
  * deletes, transactions, progress, lost history. tail.c checks what holds for
  * every batch. */
+#include "store/extra/allowance.h"
 #include "tests/conformance/suite.h"
 
 static void the_first_batch_is_init(void **state)
@@ -37,6 +38,86 @@ static void a_put_is_told_as_it_was(void **state)
 	assert_true(store_version_eq(ch->version, p.version));
 	assert_true(ch->tx_end);
 	assert_false(ch->inferred);
+}
+
+/* The user of a watch with an allowance. */
+static struct {
+	struct sched_task task;
+	struct tail *tail;
+	bool refuses;
+	unsigned asked;
+} limited;
+
+static void permit_changed(struct sched_task *task KV_UNUSED)
+{
+	struct store_watch *watch = limited.tail->watch;
+
+	if (watch != NULL &&
+	    store_watch_permit_state(watch) == PERMIT_AWAITED) {
+		limited.asked++;
+		if (!limited.refuses) {
+			store_watch_permit(watch);
+		}
+	}
+}
+
+static struct tail *open_limited(struct world *w, bool refuses)
+{
+	static const size_t allowance = (size_t)64 * 1024;
+
+	if (strcmp(w->be->ops->name, "dir") == 0) {
+		skip(); /* its watch has no limit */
+	}
+	limited.task = (struct sched_task){.run = permit_changed};
+	limited.tail = tail_open(w, w->st, S(""), 0);
+	limited.refuses = refuses;
+	limited.asked = 0;
+	store_watch_limit(limited.tail->watch, &allowance, &limited.task);
+	tail_init(limited.tail);
+	return limited.tail;
+}
+
+static void put_ten_large(struct world *w)
+{
+	for (unsigned i = 0; i < 10; i++) {
+		struct call *c = do_put(w, w->st, world_key(w, "/large%u", i),
+					world_fill(w, 100000, 'x'));
+
+		assert_int_equal(c->status, KV_OK);
+	}
+}
+
+static void a_large_change_needs_a_permit(void **state)
+{
+	struct world *w = *state;
+	struct tail *t = open_limited(w, false);
+
+	(void)put_ok(w, "/small", "1");
+	tail_count(t, 1);
+	assert_int_equal(limited.asked, 0);
+	put_ten_large(w);
+	tail_count(t, 11);
+	assert_true(limited.asked > 0);
+	expect_bytes(t->changes[10].value, world_fill(w, 100000, 'x'));
+}
+
+static void a_watch_is_closed_while_it_awaits_a_permit(void **state)
+{
+	struct world *w = *state;
+	struct tail *t = open_limited(w, true);
+	struct call *c;
+
+	put_ten_large(w);
+	c = start_next(w, t->watch, 0);
+	for (unsigned i = 0; !world_run_until(w, &limited.asked, 20); i++) {
+		assert_true(i < 1000);
+		if (c->called > 0) { /* a progress report */
+			c = start_next(w, t->watch, 0);
+		}
+	}
+	tail_close(t);
+	call_wait(c);
+	assert_int_equal(c->status, KV_CANCELED);
 }
 
 /* The watch keeps copies of what it was opened with. */
@@ -883,6 +964,8 @@ int group_watch(void)
 	    suite_test(an_index_of_the_future_is_history_lost),
 	    suite_test(another_history_is_history_lost),
 	    suite_test(a_slow_reader_misses_nothing),
+	    suite_test(a_large_change_needs_a_permit),
+	    suite_test(a_watch_is_closed_while_it_awaits_a_permit),
 	    suite_test(watches_do_not_disturb_each_other),
 	    suite_test(pages_and_changes_join),
 	    suite_test(a_silent_watch_is_confirmed),

@@ -373,7 +373,22 @@ void ahead_done(struct consul_watch *cw)
 	check_next(cw);
 }
 
-void section_probe_done(struct consul_watch *cw)
+/* About how much memory the checks need, with the values that they may read. */
+static size_t bytes_for_checks(const struct consul_watch *cw)
+{
+	size_t checks = cw->gone.n, created = 0;
+
+	for (size_t i = 0; i < cw->fresh.n; i++) {
+		checks += cw->todo[i] != 0 ? 1 : 0;
+		created += (cw->todo[i] & TODO_CREATED) != 0 ? 1 : 0;
+	}
+	if (checks > checks_a_trip(cw)) {
+		return checks * WATCH_VALUE_GUESS; /* they may be read ahead */
+	}
+	return checks * sizeof *cw->items + created * WATCH_VALUE_GUESS;
+}
+
+static void start_checks(struct consul_watch *cw)
 {
 	size_t most = KV_MIN(cw->fresh.n + cw->gone.n, (size_t)CHUNK);
 	size_t created = 0;
@@ -397,5 +412,23 @@ void section_probe_done(struct consul_watch *cw)
 		ahead_start(cw, TODO_CREATED, 0, cw->fresh.n);
 	} else {
 		check_next(cw);
+	}
+}
+
+static void check_with_permit(struct store_watch *w)
+{
+	struct consul_watch *cw = *(struct consul_watch **)w->impl;
+
+	if (cw->next != NULL) {
+		/* The wait must not lengthen the pause after the round. */
+		cw->began_ms = sched_now(cw->c->st->sched);
+		start_checks(cw);
+	}
+}
+
+void section_probe_done(struct consul_watch *cw)
+{
+	if (watch_may_hold(cw->w, bytes_for_checks(cw), check_with_permit)) {
+		start_checks(cw);
 	}
 }

@@ -417,6 +417,25 @@ static void start_batch(struct consul_watch *cw)
 	fetch_start(&cw->fetch);
 }
 
+static void read_with_permit(struct store_watch *w)
+{
+	struct consul_watch *cw = *slot_of(w);
+
+	if (cw->next != NULL) {
+		start_batch(cw);
+	}
+}
+
+static void maybe_start_batch(struct consul_watch *cw)
+{
+	size_t rows = KV_MIN(cw->plan_n - cw->plan_at, (size_t)BATCH_ROWS);
+	size_t each = KV_MAX(cw->c->pair_size, WATCH_VALUE_GUESS);
+
+	if (watch_may_hold(cw->w, rows * each, read_with_permit)) {
+		start_batch(cw);
+	}
+}
+
 /* ---- the first batch ----------------------------------------------------- */
 
 static void hand_first(struct consul_watch *cw)
@@ -593,6 +612,7 @@ static void start_round(struct consul_watch *cw)
 	uint64_t now = sched_now(s);
 
 	ahead_clear(cw);
+	watch_drained(cw->w);
 	if (cw->next->want > cw->found_to && cw->next->want != cw->tried_want) {
 		/* `want` may be an index that does not exist yet */
 		cw->tried_want = cw->next->want;
@@ -649,7 +669,7 @@ static void step(struct consul_watch *cw)
 	} else if (cw->plan_at < cw->plan_n && cw->has_values) {
 		take_values(cw);
 	} else if (cw->plan_at < cw->plan_n) {
-		start_batch(cw);
+		maybe_start_batch(cw);
 	} else if (cw->next->want != 0 && cw->next->want <= cw->delivered) {
 		hand_progress(cw, false, false);
 	} else {

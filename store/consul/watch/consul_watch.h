@@ -39,6 +39,7 @@
 
 #include "store/consul/read/consul_fetch.h"
 #include "store/consul/read/consul_names.h"
+#include "store/extra/allowance.h"
 
 /* Sections of up to so many keys are not divided further. */
 #define WATCH_SECTION 256
@@ -49,6 +50,9 @@
 #define WATCH_LIST_BYTES 4096
 #define WATCH_LIST_MS 600000
 #define PROBE_LANES 32
+/* A changed value may be much larger than those seen so far. It counts as at
+ * least so many bytes against the watch's allowance. */
+#define WATCH_VALUE_GUESS ((size_t)8 * 1024)
 
 /* consul_name.index of a name that was listed, and whose key turned out to be
  * missing. */

@@ -371,7 +371,6 @@ void grpc_cancel(struct grpc_call *call)
 	(void)nghttp2_session_set_stream_user_data(g->session, call->id, NULL);
 	(void)nghttp2_submit_rst_stream(g->session, NGHTTP2_FLAG_NONE, call->id,
 					NGHTTP2_CANCEL);
-	call->unconsumed = 0;
 	flush(g);
 }
 
@@ -380,16 +379,37 @@ bool grpc_call_is_open(const struct grpc_call *call)
 	return call->g != NULL;
 }
 
-void grpc_pause(struct grpc_call *call, bool paused)
+size_t grpc_incoming(const struct grpc_call *call)
 {
-	if (call->g == NULL || call->paused == paused) {
-		return;
+	return call->in.body_n;
+}
+
+size_t grpc_missing(const struct grpc_call *call)
+{
+	return call->in.body_n - call->in.have;
+}
+
+size_t grpc_window(const struct grpc_call *call)
+{
+	int32_t n;
+
+	if (call->g == NULL) {
+		return 0;
 	}
-	call->paused = paused;
-	if (!paused && call->unconsumed > 0) {
-		(void)nghttp2_session_consume_stream(call->g->session, call->id,
-						     call->unconsumed);
-		call->unconsumed = 0;
+	n = nghttp2_session_get_stream_local_window_size(call->g->session,
+							 call->id);
+	return n < 0 ? 0 : (size_t)n;
+}
+
+void grpc_open_window(struct grpc_call *call, size_t bytes)
+{
+	size_t window = grpc_window(call);
+
+	PRE(bytes <= INT32_MAX);
+	if (call->g != NULL && bytes > window) {
+		(void)nghttp2_submit_window_update(call->g->session,
+						   NGHTTP2_FLAG_NONE, call->id,
+						   (int32_t)(bytes - window));
 		flush(call->g);
 	}
 }

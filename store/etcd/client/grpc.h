@@ -78,6 +78,9 @@ struct grpc_call {
 	/* May be NULL. `sent` has become true. The function must not call
 	 * anything of this header. */
 	void (*left)(struct grpc_call *call);
+	/* May be NULL. Bytes have come. A call that sets this must keep its
+	 * window open itself, with grpc_open_window(). */
+	void (*received)(struct grpc_call *call);
 
 	/* out */
 	bool sent; /* the whole request was given to the socket */
@@ -93,9 +96,6 @@ struct grpc_call {
 	size_t out_pos;
 	uint64_t moved; /* see grpc_moved */
 	struct grpc_inbox in;
-	size_t unconsumed; /* received while paused: the server may not send so
-			many bytes again before grpc_pause(false) */
-	bool paused;
 	bool ended;
 	int http_status;
 	bool has_status;
@@ -139,9 +139,16 @@ bool grpc_send(struct grpc_call *call, const uint8_t *p, size_t n) KV_MUSTCHECK;
 /* How many calls the server allows at a time. Only when `up`. */
 uint32_t grpc_max_streams(const struct grpc *g);
 
-/* While a call is paused, the server can send at most stream_window bytes on
- * it. Other calls of the connection are not affected. */
-void grpc_pause(struct grpc_call *call, bool paused);
+/* The size of the message that is being received, and how many of its bytes
+ * have yet to come. Both are 0 between messages. */
+size_t grpc_incoming(const struct grpc_call *call);
+size_t grpc_missing(const struct grpc_call *call);
+
+/* How many more bytes the server may send on this call. Other calls of the
+ * connection are not affected when that is 0. */
+size_t grpc_window(const struct grpc_call *call);
+/* Raises that to `bytes`, if it is less. */
+void grpc_open_window(struct grpc_call *call, size_t bytes);
 
 /* Ends the connection for this reason. `down` follows on a later turn of the
  * loop. */

@@ -39,9 +39,7 @@ static int on_data(nghttp2_session *session, uint8_t flags KV_UNUSED,
 	size_t size;
 
 	(void)nghttp2_session_consume_connection(session, n);
-	if (call != NULL && call->paused) {
-		call->unconsumed += n;
-	} else {
+	if (call == NULL || call->received == NULL) {
 		(void)nghttp2_session_consume_stream(session, id, n);
 	}
 	if (call != NULL) {
@@ -67,7 +65,10 @@ static int on_data(nghttp2_session *session, uint8_t flags KV_UNUSED,
 		(void)snprintf(call->text, sizeof call->text,
 			       "the answer is not a gRPC message");
 		grpc_end_call(call, end_of_failed_feed(fed));
-		break;
+		return 0;
+	}
+	if (call != NULL && call->received != NULL) {
+		call->received(call);
 	}
 	return 0;
 }
@@ -114,7 +115,6 @@ static int on_header(nghttp2_session *session, const nghttp2_frame *frame,
 /* The server has ended the stream: ends the call with the reason. */
 static void close_call(struct grpc_call *call, uint32_t error_code)
 {
-	call->unconsumed = 0;
 	if (call->has_status) {
 		grpc_finish_call(call, GRPC_END_STATUS);
 		return;

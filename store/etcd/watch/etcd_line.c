@@ -12,7 +12,8 @@
 
 #include "store/base/log.h"
 
-#define LINE_WINDOW (4u * 1024 * 1024)
+/* A stream begins with this window; etcd_window.c widens it. */
+#define LINE_WINDOW (64u * 1024)
 
 struct etcd_line {
 	struct list link; /* in client->lines, until it is dead */

@@ -9,7 +9,7 @@
  * Watches do not use the connection of the other calls. There, events would
  * have to wait for the pages of scans. A line carries up to 100 watches, or
  * fewer if the server allows fewer streams. A watch that is not read does not
- * slow down the others: see grpc_pause().
+ * slow down the others: see etcd_window.c.
  */
 #ifndef KV_ETCD_LINE_H
 #define KV_ETCD_LINE_H

@@ -66,7 +66,8 @@ static void wait_longer(struct etcd_watch *ew)
 static bool is_wanted(const struct etcd_watch *ew)
 {
 	return ew->next != NULL && ew->phase == WATCH_LIVE &&
-	       ew->init == NULL && wanted(ew) > ew->events.position;
+	       ew->init == NULL && wanted(ew) > ew->events.position &&
+	       watch_permit_state(ew->w) != PERMIT_AWAITED;
 }
 
 void etcd_want_maybe_start(struct etcd_watch *ew)

@@ -3,16 +3,10 @@
  *
  *   stream --> message --> decode --> events --> etcd_watch_step --> store_done
  *
- * When 4 MiB of events wait, the stream is paused until the user requests the
- * next batch. The server can then send only as much as the stream's window
- * allows, another 4 MiB.
- *
  * A watch that is lost is not opened again here. Its user gets the error,
  * checks whether the store still has the same history, and opens another watch.
  */
 #include "store/etcd/watch/etcd_watch.h"
-
-#define QUEUE_BYTES ((size_t)4 * 1024 * 1024)
 
 /* ---- ends ---------------------------------------------------------------- */
 
@@ -131,7 +125,7 @@ static void maybe_report_progress(struct etcd_watch *ew)
 void etcd_watch_step(struct etcd_watch *ew)
 {
 	struct store_batch *b = NULL;
-	bool full = ew->events.bytes >= QUEUE_BYTES;
+	bool full = etcd_window_is_full(ew);
 
 	if (ew->next == NULL ||
 	    (ew->phase != WATCH_LIVE && ew->phase != WATCH_ENDED)) {
@@ -143,17 +137,14 @@ void etcd_watch_step(struct etcd_watch *ew)
 		answer_batch(ew, b);
 		return;
 	}
+	etcd_window_note_drained(ew);
 	if (ew->lived && etcd_events_take(&ew->events, full, &b) != KV_OK) {
 		etcd_watch_no_memory(ew);
 		return;
 	}
-	/* If no batch could be made, the rest of a transaction is missing: it
-	 * must be let in, even if the buffer is full. */
-	if (b == NULL || ew->events.bytes < QUEUE_BYTES) {
-		grpc_pause(&ew->stream, false);
-	}
 	if (b != NULL) {
 		answer_batch(ew, b);
+		etcd_window_update(ew);
 		return;
 	}
 	if (ew->phase == WATCH_ENDED) {
@@ -162,6 +153,7 @@ void etcd_watch_step(struct etcd_watch *ew)
 	}
 	store_watch_confirmed(ew->w, ew->events.position);
 	maybe_report_progress(ew);
+	etcd_window_update(ew);
 	if (ew->next != NULL) {
 		etcd_want_maybe_start(ew);
 	}
@@ -277,9 +269,6 @@ static void on_response(struct etcd_watch *ew, Etcdserverpb__WatchResponse *m,
 	if (rv != KV_OK) {
 		etcd_watch_fail(ew, &err);
 		return;
-	}
-	if (ew->events.bytes >= QUEUE_BYTES) {
-		grpc_pause(&ew->stream, true);
 	}
 	if (ew->phase == WATCH_LIVE) {
 		etcd_watch_step(ew);

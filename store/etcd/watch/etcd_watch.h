@@ -3,6 +3,7 @@
  *   etcd_watch.c       receives events and returns batches
  *   etcd_watch_open.c  opens the watch, up to its first batch
  *   etcd_line.c        the connections, which watches share
+ *   etcd_window.c      decides how much the server may send
  *   etcd_want.c        finds out whether a silent watch has missed nothing
  */
 #ifndef KV_ETCD_WATCH_H
@@ -11,6 +12,7 @@
 #include "store/etcd/client/etcd_impl.h"
 #include "store/etcd/watch/etcd_events.h"
 #include "store/etcd/watch/etcd_line.h"
+#include "store/extra/allowance.h"
 
 /* The phases of a watch:
  *
@@ -114,6 +116,17 @@ void etcd_watch_done_cb(struct grpc_call *call);
 
 /* Answers the user's request, if there is one and something can be returned. */
 void etcd_watch_step(struct etcd_watch *ew);
+
+/* ---- etcd_window.c ------------------------------------------------------- */
+
+/* Do so many events wait that no more should be received? */
+bool etcd_window_is_full(struct etcd_watch *ew);
+/* Lets the server send what there is room for. A request that can be answered
+ * must be answered first. */
+void etcd_window_update(struct etcd_watch *ew);
+void etcd_window_received_cb(struct grpc_call *call);
+/* Gives up the permit if the user has all that it was needed for. */
+void etcd_window_note_drained(struct etcd_watch *ew);
 
 /* ---- etcd_want.c --------------------------------------------------------- */
 

@@ -66,6 +66,7 @@ static void create_watch(struct etcd_watch *ew)
 	s->out_n = ew->create_n;
 	s->message = etcd_watch_message_cb;
 	s->done = etcd_watch_done_cb;
+	s->received = etcd_window_received_cb;
 	ew->token_gen = ew->e->client->token_gen;
 	ew->phase = WATCH_CREATING;
 	if (ew->create == NULL ||

@@ -32,6 +32,9 @@
  * Another watch that resumes is cheaper then. */
 #define TODOS_MOST ((size_t)512 * 1024)
 #define TODOS_BYTES ((size_t)64 * 1024 * 1024)
+/* That memory is for all watches of a session. It is added up after so many
+ * todos. */
+#define SUM_EVERY 256
 
 /* ---- arming -------------------------------------------------------------- */
 
@@ -296,6 +299,34 @@ static void check_root(struct zk_watch *zw, enum zk_event_type type)
 	}
 }
 
+static size_t todo_bytes_of_session(const struct zk_watch *zw)
+{
+	struct list *all = &zw->zk->session->listeners;
+	size_t bytes = 0;
+
+	for (struct list *l = all->next; l != all; l = l->next) {
+		struct zk_listener *one =
+		    kv_container_of(l, struct zk_listener, link);
+
+		if (one->event == zw->listener.event) {
+			bytes += kv_container_of(one, struct zk_watch, listener)
+				     ->todos.bytes;
+		}
+	}
+	return bytes;
+}
+
+static bool has_too_many_todos(const struct zk_watch *zw)
+{
+	if (zw->todos.n > TODOS_MOST || zw->todos.bytes > TODOS_BYTES) {
+		return true;
+	}
+	/* An event adds up to two todos. */
+	return zw->todos.n % SUM_EVERY < 2 &&
+	       zw->todos.bytes > watch_room(zw->w) &&
+	       todo_bytes_of_session(zw) > TODOS_BYTES;
+}
+
 static void event(struct zk_watch *zw, enum zk_event_type type,
 		  struct slice path)
 {
@@ -313,7 +344,7 @@ static void event(struct zk_watch *zw, enum zk_event_type type,
 		zk_watch_no_memory(zw);
 		return;
 	}
-	if (zw->todos.n > TODOS_MOST || zw->todos.bytes > TODOS_BYTES) {
+	if (has_too_many_todos(zw)) {
 		zk_watch_fail_text(zw, KV_NOT_REACHABLE,
 				   "more has changed than a watch can "
 				   "remember: resume after the last index");

@@ -230,6 +230,22 @@ bool zk_gather_stage(struct zk_gather *g, uint64_t limit)
 	return true;
 }
 
+size_t zk_gather_staged_bytes(const struct zk_gather *g)
+{
+	size_t bytes = 0;
+
+	for (size_t i = g->staged_pos; i < g->n_staged; i++) {
+		bytes += g->staged[i]->value_n;
+	}
+	return bytes;
+}
+
+void zk_gather_drop(struct zk_gather *g, struct zk_change *change)
+{
+	drop_value(g, change);
+	change->dropped = true;
+}
+
 bool zk_gather_fill(struct zk_gather *g, struct zk_change *change,
 		    struct slice value, struct slice attrs)
 {

@@ -87,6 +87,10 @@ bool zk_gather_is_full(const struct zk_gather *g);
  * caller must then complete those with `dropped` or `lacks_acl`, or set their
  * `skip`, before it calls zk_gather_take. False: no memory. */
 bool zk_gather_stage(struct zk_gather *g, uint64_t limit) KV_MUSTCHECK;
+/* The size of the staged values, including dropped ones. */
+size_t zk_gather_staged_bytes(const struct zk_gather *g);
+/* Frees the value of a put. It is read again when it is staged. */
+void zk_gather_drop(struct zk_gather *g, struct zk_change *change);
 /* Sets the value of a dropped change. False: no memory. */
 bool zk_gather_fill(struct zk_gather *g, struct zk_change *change,
 		    struct slice value, struct slice attrs) KV_MUSTCHECK;

@@ -146,8 +146,12 @@ static void handle_answer(struct zk_resume *r, const struct reread *reread,
 	}
 }
 
+/* False: the watch has ended, or awaits a permit. */
 static bool reread_found(struct zk_resume *r)
 {
+	if (!zk_watch_may_read(r->zw, r->n_found)) {
+		return false;
+	}
 	while (r->n_rereads < REREADS_MOST && r->found_pos < r->n_found) {
 		const struct zk_found *f = &r->found[r->found_pos++];
 
@@ -181,6 +185,11 @@ void zk_resume_step(struct zk_watch *zw)
 	struct zk_resume *r = zw->resume;
 
 	if (r == NULL) {
+		const struct store_known *known = zw->w->known;
+
+		if (known != NULL && !zk_watch_may_read(zw, (size_t)known->n)) {
+			return;
+		}
 		r = zw->resume = zk_resume_new(zw);
 		if (r == NULL) {
 			zk_watch_no_memory(zw);

@@ -207,6 +207,56 @@ static void maybe_sync(struct zk_watch *zw)
 	zw->quiet_ms = KV_MIN(zw->quiet_ms * 2, (uint64_t)QUIET_MAX_MS);
 }
 
+/* ---- the allowance ------------------------------------------------------- */
+
+static struct zk_watch **slot(struct store_watch *w)
+{
+	return w->impl;
+}
+
+/* An estimate. If the values are larger, zk_watch_put() drops them. */
+static size_t bytes_to_read(const struct zk_watch *zw, size_t n)
+{
+	return n * (sizeof(struct zk_change) + zw->fetcher.bytes_each);
+}
+
+static void step_with_permit(struct store_watch *w)
+{
+	zk_watch_step_later(*slot(w));
+}
+
+bool zk_watch_may_read(struct zk_watch *zw, size_t n)
+{
+	return watch_may_hold(zw->w, bytes_to_read(zw, n), step_with_permit);
+}
+
+static void pump_with_permit(struct store_watch *w)
+{
+	struct zk_watch *zw = *slot(w);
+
+	if (zw->phase == ZK_WATCH_LIVE) {
+		zw->way->pump(zw);
+		zk_watch_step_later(zw);
+	}
+}
+
+/* A permit covers one round of reads. Otherwise a busy tree would keep it for
+ * ever. */
+static void read_todos(struct zk_watch *zw)
+{
+	size_t bytes = bytes_to_read(zw, zw->todos.n + zw->todos.n_sent);
+
+	if (zk_fetcher_is_idle(&zw->fetcher)) {
+		watch_drained(zw->w);
+	}
+	if (watch_permit_state(zw->w) == PERMIT_NONE &&
+	    watch_may_hold(zw->w, bytes, pump_with_permit)) {
+		zw->way->pump(zw);
+	} else {
+		zk_fetcher_pump(&zw->fetcher);
+	}
+}
+
 /* ---- steps --------------------------------------------------------------- */
 
 /* The index up to which all changes are in `gather`. */
@@ -228,7 +278,9 @@ static bool hand_out(struct zk_watch *zw)
 		zk_watch_no_memory(zw);
 		return true;
 	}
-	if (!zk_stage_is_complete(zw)) {
+	if (!watch_may_hold(zw->w, zk_gather_staged_bytes(&zw->gather),
+			    step_with_permit) ||
+	    !zk_stage_is_complete(zw)) {
 		return true;
 	}
 	if (zk_gather_take(&zw->gather, limit, &b) != KV_OK) {
@@ -248,7 +300,7 @@ static void step_live(struct zk_watch *zw)
 	if (hand_out(zw)) {
 		return;
 	}
-	zw->way->pump(zw);
+	read_todos(zw);
 	if (zw->phase == ZK_WATCH_LIVE && zk_fetcher_is_idle(&zw->fetcher)) {
 		maybe_sync(zw);
 	}
@@ -265,6 +317,9 @@ static void step(struct zk_watch *zw)
 	}
 	if (zw->phase == ZK_WATCH_ENDED) {
 		answer_err(zw, &zw->err);
+		return;
+	}
+	if (watch_permit_state(zw->w) == PERMIT_AWAITED) {
 		return;
 	}
 	if (zw->init != NULL) {
@@ -292,11 +347,6 @@ void zk_watch_step_later(struct zk_watch *zw)
 }
 
 /* ---- what store.c calls -------------------------------------------------- */
-
-static struct zk_watch **slot(struct store_watch *w)
-{
-	return w->impl;
-}
 
 static void fetcher_failed_cb(void *ctx, const struct kv_err *err)
 {

@@ -94,6 +94,9 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 		change = zk_gather_put(&zw->gather, key, d->data, attrs, index,
 				       zk_version(&d->stat));
 	}
+	if (change != NULL && zw->gather.value_bytes > watch_room(zw->w)) {
+		zk_gather_drop(&zw->gather, change);
+	}
 	if (change != NULL) {
 		change->is_null = d->null;
 		change->lacks_acl = zw->zk->copy_acls;
