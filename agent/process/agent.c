@@ -226,6 +226,7 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	usage_init(&a->usage, has_file ? p->state_path : NULL, p->sched);
 	turns_init(&a->turns, p->sched, RECONCILES_MAX);
 	turns_init(&a->proofs, p->sched, LAG_PROOFS_MAX);
+	permits_init(&a->permits, p->sched);
 	*out = a;
 	return KV_OK;
 }

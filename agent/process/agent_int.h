@@ -130,6 +130,7 @@ struct agent {
 	struct prune prune;
 	struct turns turns;  /* routes that may reconcile at once */
 	struct turns proofs; /* see lag_proof.h */
+	struct permits permits;
 	struct sources sources;
 	struct usage usage;
 	struct usage_disk first_disk;	 /* read on the worker, by agent_load */

@@ -303,6 +303,7 @@ static int open_route(struct agent_route *r, struct kv_err *err)
 	    /* Writers are waiting for a pass, so it skips the queue of
 	     * reconciles and has a timeout. */
 	    .turns = !is_pass(r) ? &a->turns : NULL,
+	    .permits = !is_pass(r) ? &a->permits : NULL,
 	    .timeout_ms = !is_pass(r) ? a->p.timeout_ms : PASS_SILENCE_MS,
 	    .changed = changed_cb,
 	    .plan = plan_cb,

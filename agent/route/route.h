@@ -32,6 +32,7 @@
 #define KV_ROUTE_H
 
 #include "agent/journal/journal.h"
+#include "agent/read/follow/permits.h"
 #include "agent/route/turns.h"
 #include "agent/rules/advice/wait_reason.h"
 #include "agent/rules/identity/sameness.h"
@@ -248,6 +249,8 @@ struct route_params {
 	/* Limits how many routes reconcile at once; must outlive the route.
 	 * NULL: no limit. */
 	struct turns *turns;
+	/* Likewise, limits the memory for their changes. */
+	struct permits *permits;
 	uint32_t batch_ops; /* operations a write; 0: as the target allows */
 	uint32_t window;    /* writes in flight of a reconcile; 0: the most */
 	/* May be NULL. The phase has changed, or the route has come to rest in

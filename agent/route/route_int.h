@@ -347,6 +347,8 @@ void route_stop_at_one_tree(struct route *r);
 void route_done(struct route *r, int status);
 /* Lets the next route reconcile. No effect when it is not this one's turn. */
 void route_end_turn(struct route *r);
+/* Other routes wait for the memory that its changes take. */
+void route_maybe_drop_changes(struct route *r);
 
 /* ---- route_load.c ---- */
 

@@ -268,6 +268,11 @@ static void on_conflict(struct follow *f, const char *reason)
 	route_hold(f->ctx, WAIT_CONFLICT, reason);
 }
 
+static void on_delays_others(struct follow *f)
+{
+	route_maybe_drop_changes(f->ctx);
+}
+
 static void on_aborted(struct follow *f)
 {
 	route_wake(f->ctx);
@@ -285,6 +290,10 @@ void route_stream_init(struct route *r)
 	r->follow.trouble = on_trouble;
 	r->follow.conflict = on_conflict;
 	r->follow.aborted = on_aborted;
+	r->follow.delays_others = on_delays_others;
+	if (r->p.permits != NULL) {
+		follow_share_memory(&r->follow, r->p.permits);
+	}
 }
 
 /* ---- for a cutover ---- */

@@ -376,6 +376,17 @@ void route_restart_later(struct route *r, const struct kv_err *err,
 	}
 }
 
+/* A FAILED route may wait for days, while its servers work well for others. It
+ * reads the changes again from its checkpoint. */
+void route_maybe_drop_changes(struct route *r)
+{
+	if (r->phase == ROUTE_FAILED && may_restart(r) &&
+	    scope_timer_running(&r->trouble.timer)) {
+		r->restart.delay_ms = failed_delay(r, &r->trouble.error, 0);
+		route_stop(r);
+	}
+}
+
 /* Until it restarts, the other route would take what the store has lost for
  * changes. One that has yet to read the state finds the news there. */
 void route_restart_reverse(struct route *r)

@@ -28,6 +28,7 @@ static void maybe_end_abort(struct follow *f)
 	}
 	drop_batches(f);
 	backlog_put_clear(&f->put);
+	follow_return_permit(f);
 	f->aborting = false;
 	f->mode = FOLLOW_OFF;
 	f->put_failed = false;
@@ -44,6 +45,7 @@ void follow_step(struct follow *f)
 	follow_deliver(f);
 	follow_maybe_write(f);
 	follow_maybe_pull(f);
+	follow_update_permit(f);
 }
 
 static void task_run(struct sched_task *task)
@@ -67,6 +69,7 @@ void follow_clear(struct follow *f)
 {
 	PRE(f->watch == NULL && !f->pulling && follow_lanes_idle(f));
 	drop_batches(f);
+	permit_leave(&f->permit);
 	sched_unpost(&f->task);
 	backlog_put_clear(&f->put);
 	follow_lanes_clear(f);
@@ -184,6 +187,8 @@ uint64_t follow_oldest_ms(const struct follow *f)
 		oldest = kv_container_of(first, struct batch, link)->born_ms;
 	} else if (f->open != NULL && f->open->n > 0) {
 		oldest = f->open->born_ms;
+	} else if (f->mode == FOLLOW_LIVE && f->pulled != NULL) {
+		oldest = f->pulled_ms;
 	}
 	if (f->park.batch != NULL) {
 		oldest = oldest == 0 ? f->park.batch->born_ms

@@ -23,6 +23,7 @@
 
 #include "agent/read/filter_log.h"
 #include "agent/read/follow/backlog.h"
+#include "agent/read/follow/permits.h"
 #include "agent/write/apply/apply.h"
 
 /* The most batches that are under way. */
@@ -83,6 +84,10 @@ struct follow {
 	bool window_is_shut; /* no batch can start until another one is saved */
 	struct sched_timer gap_timer;
 
+	/* For follow_permit.c. permit.all is NULL if there is no budget. */
+	struct permit permit;
+	bool has_used_permit; /* a portion was read with it */
+
 	bool aborting;
 	struct sched_task task;
 
@@ -104,6 +109,8 @@ struct follow {
 	void (*trouble)(struct follow *f, const struct kv_err *err);
 	/* A conflict under the policy `stop`: the route must stop. */
 	void (*conflict)(struct follow *f, const char *reason);
+	/* Other routes wait for memory that this one has held for long. */
+	void (*delays_others)(struct follow *f);
 	/* follow_abort has finished. */
 	void (*aborted)(struct follow *f);
 	void *ctx;
@@ -111,6 +118,8 @@ struct follow {
 
 /* Makes an idle follow in mode OFF. The caller then sets all callbacks. */
 void follow_init(struct follow *f, struct route_env *env, void *ctx);
+/* Makes it keep to a budget that it shares with other routes. */
+void follow_share_memory(struct follow *f, struct permits *permits);
 /* Frees its memory. The watch must be closed and no batch under way: call
  * follow_abort first. */
 void follow_clear(struct follow *f);

@@ -33,6 +33,14 @@ bool follow_lanes_idle(const struct follow *f);
 /* Starts the next batch if the target is free. */
 void follow_maybe_write(struct follow *f);
 
+/* follow_permit.c */
+/* May the pulled changes be put away? If not, follow_step() is called in time.
+ */
+bool follow_has_room(struct follow *f);
+/* Returns a permit that is no longer needed, and gets one for the watch. */
+void follow_update_permit(struct follow *f);
+void follow_return_permit(struct follow *f);
+
 /* follow_window.c */
 /* Records how long a write took. `alone`: none was ahead of it. */
 void follow_note_trip(struct follow *f, uint64_t took_ms, bool alone);

@@ -294,7 +294,7 @@ bool follow_pull_waits(const struct follow *f)
 void follow_deliver(struct follow *f)
 {
 	if (f->pulled == NULL || f->put.busy || f->put_failed ||
-	    follow_pull_waits(f)) {
+	    follow_pull_waits(f) || !follow_has_room(f)) {
 		return;
 	}
 	if (f->mode == FOLLOW_DRAIN) {
@@ -471,6 +471,10 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 	f->opened_at = 0;
 	p.asked = f->asked == NULL ? NULL : on_asked;
 	f->watch = store_watch_open(f->env->source, &p);
+	if (f->permit.all != NULL) {
+		store_watch_limit(f->watch, &f->permit.all->allowance,
+				  &f->task);
+	}
 	if (follow_pull_waits(f)) {
 		store_batch_free(f->pulled); /* the watch reports it again */
 		f->pulled = NULL;
@@ -492,12 +496,21 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 	sched_post(f->env->sched, &f->task);
 }
 
+/* The route may no longer need the permit that it holds or awaits. */
+static void wake_for_permit(struct follow *f)
+{
+	if (f->permit.state != PERMIT_NONE) {
+		sched_post(f->env->sched, &f->task);
+	}
+}
+
 void follow_close(struct follow *f)
 {
 	if (f->watch != NULL) {
 		store_watch_close(f->watch);
 		f->watch = NULL;
 		f->env->watch.relists = false;
+		wake_for_permit(f);
 	}
 }
 
@@ -519,6 +532,7 @@ void follow_want(struct follow *f, uint64_t index)
 void follow_pause(struct follow *f)
 {
 	f->paused = true;
+	wake_for_permit(f);
 }
 
 void follow_stop_pulls(struct follow *f, bool stop)

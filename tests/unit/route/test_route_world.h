@@ -31,6 +31,7 @@ struct world {
 	bool one_shot;
 	bool dry_run;
 	uint64_t timeout_ms;
+	struct permits *permits;
 	struct state *state;
 	struct store_registry registry;
 	struct store *from, *to;
@@ -143,6 +144,7 @@ KV_UNUSED static void start(struct world *w)
 				 .dry_run = w->dry_run,
 				 .plan = count_planned,
 				 .timeout_ms = w->timeout_ms,
+				 .permits = w->permits,
 				 .changed = changed,
 				 .ctx = w};
 

@@ -1,0 +1,217 @@
+/* test_route_permits.c: the memory budget of a process: who gets a permit, and
+ * a route among many others. */
+#include "tests/unit/route/test_route_world.h"
+
+#define RIVALS 12
+/* Room for a few changes. */
+#define ALLOWANCE 4096
+#define BURST 400
+
+/* Stands for another route. It is a follow, because a real one looks at its
+ * stores. */
+struct rival {
+	struct follow f;
+	bool has_dead_store;
+};
+
+static struct permits permits;
+static struct rival rivals[RIVALS];
+
+static void ignore(struct permit *p KV_UNUSED)
+{
+}
+
+static bool has_dead_store(const struct permit *p)
+{
+	for (size_t i = 0; i < RIVALS; i++) {
+		if (p == &rivals[i].f.permit) {
+			return rivals[i].has_dead_store;
+		}
+	}
+	return false;
+}
+
+static bool shares_delay(const struct permit *holder,
+			 const struct permit *other)
+{
+	return has_dead_store(holder) == has_dead_store(other);
+}
+
+static struct permit *rival(size_t i)
+{
+	return &rivals[i].f.permit;
+}
+
+static int set_up(void **state)
+{
+	static const struct permit_events events = {
+	    .granted = ignore, .shares_delay = shares_delay, .overdue = ignore};
+	struct world *w = world_init();
+
+	permits_init(&permits, &w->sched.base);
+	w->permits = &permits;
+	put(&w->source, "/first", "1", FAKE_OWNER);
+	start(w);
+	settle(w);
+	for (size_t i = 0; i < RIVALS; i++) {
+		rivals[i] = (struct rival){.f.env = &w->route->env};
+		permit_join(rival(i), &permits, &events);
+	}
+	permits.allowance = ALLOWANCE;
+	*state = w;
+	return 0;
+}
+
+static int tear_down(void **state)
+{
+	for (size_t i = 0; i < RIVALS; i++) {
+		permit_leave(rival(i));
+	}
+	world_finish(*state);
+	assert_true(list_empty(&permits.held) && list_empty(&permits.awaited));
+	return 0;
+}
+
+static void run_for(struct world *w, uint64_t ms)
+{
+	uint64_t end = w->sched.now_ms + ms;
+
+	while (w->sched.now_ms < end) {
+		step(w);
+	}
+}
+
+static void rivals_ask(size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		(void)permit_take(rival(i));
+	}
+}
+
+static size_t rivals_holding(void)
+{
+	size_t n = 0;
+
+	for (size_t i = 0; i < RIVALS; i++) {
+		n += rival(i)->state == PERMIT_HELD ? 1 : 0;
+	}
+	return n;
+}
+
+/* Returns when the route's permit is in that state. */
+static void burst_until(struct world *w, enum permit_state state)
+{
+	char key[16];
+
+	fake_begin(&w->source);
+	for (unsigned i = 0; i < BURST; i++) {
+		(void)snprintf(key, sizeof key, "/k%u", i);
+		fake_put(&w->source, slice_str(key), slice_str("v"),
+			 FAKE_OWNER);
+	}
+	fake_end(&w->source);
+	for (unsigned i = 0; w->route->follow.permit.state != state; i++) {
+		assert_true(i < STEPS_MAX);
+		step(w);
+	}
+}
+
+static void a_small_change_needs_no_permit(void **state)
+{
+	struct world *w = *state;
+
+	rivals_ask(RIVALS);
+	put(&w->source, "/a", "1", FAKE_OWNER);
+	settle(w);
+	assert_int_equal(rivals_holding(), PERMITS_MAX);
+}
+
+static void a_burst_keeps_its_place_in_the_queue(void **state)
+{
+	struct world *w = *state;
+	uint64_t pulled_ms;
+
+	rivals_ask(PERMITS_MAX);
+	burst_until(w, PERMIT_AWAITED);
+	rivals_ask(RIVALS);
+	run_for(w, PERMIT_EXTRA_MS / 2);
+	assert_false(rests(w));
+	permit_return(rival(0));
+	assert_false(permit_take(rival(0)));
+	pulled_ms = w->route->follow.pulled_ms;
+	run_for(w, PERMIT_EXTRA_MS / 2);
+	/* It has taken one portion, and queues again for the next. */
+	assert_true(w->route->follow.pulled_ms > pulled_ms);
+	assert_int_equal(w->route->follow.permit.state, PERMIT_AWAITED);
+	assert_int_equal(rival(PERMITS_MAX)->state, PERMIT_HELD);
+	for (size_t i = 0; i < RIVALS; i++) {
+		permit_return(rival(i));
+	}
+	settle(w);
+}
+
+static void a_dead_store_delays_only_its_own_routes(void **state)
+{
+	struct world *w = *state;
+
+	for (size_t i = 0; i < RIVALS; i++) {
+		rivals[i].has_dead_store = true;
+	}
+	rivals_ask(RIVALS);
+	burst_until(w, PERMIT_AWAITED);
+	settle(w);
+	assert_int_equal(rivals_holding(), PERMITS_MAX);
+}
+
+static void stuck_holders_cause_few_extra_permits(void **state)
+{
+	struct world *w = *state;
+
+	rivals_ask(PERMITS_MAX);
+	burst_until(w, PERMIT_AWAITED);
+	settle(w);
+	rivals_ask(RIVALS);
+	run_for(w, 10 * PERMIT_EXTRA_MS);
+	assert_int_equal(rivals_holding(), PERMITS_MAX + 3);
+}
+
+static void a_failed_route_gives_way(void **state)
+{
+	struct world *w = *state;
+
+	burst_until(w, PERMIT_HELD);
+	w->target.denied_until_ms = UINT64_MAX;
+	rivals_ask(PERMITS_MAX);
+	run_for(w, PERMIT_EXTRA_MS / 2);
+	assert_int_equal(rivals_holding(), PERMITS_MAX);
+	assert_int_equal(status_of(w).phase, ROUTE_FAILED);
+	w->target.denied_until_ms = 0;
+	settle(w);
+	assert_true(has(&w->target, "/k399", "v"));
+}
+
+static void a_route_drains_without_a_permit(void **state)
+{
+	struct world *w = *state;
+
+	rivals_ask(RIVALS);
+	burst_until(w, PERMIT_AWAITED);
+	stop(w);
+	assert_true(has(&w->target, "/k399", "v"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    TEST(a_small_change_needs_no_permit),
+	    TEST(a_burst_keeps_its_place_in_the_queue),
+	    TEST(a_dead_store_delays_only_its_own_routes),
+	    TEST(stuck_holders_cause_few_extra_permits),
+	    TEST(a_failed_route_gives_way),
+	    TEST(a_route_drains_without_a_permit),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
