@@ -61,6 +61,8 @@
 #            source in GROW_KINDS (grow.sh)
 #   memory   peak memory of a first copy with values of MEMORY_SIZES (1000 30000
 #            1000000) bytes (grow.sh)
+#   behind   peak memory of BEHIND_ROUTES (200) routes that are each 10 MB behind, for
+#            BEHIND_KINDS, BEHIND_CAUSES and BEHIND_SIZES (behind.sh)
 #   dir      a folder of DIR_FILES (10000 100000) files: time and memory as source
 #            and as target, and the delay of a change (dir.sh)
 #   file     an export of FILE_KEYS (100000 1000000) keys: time and memory (file.sh)
@@ -137,7 +139,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover group zkread zkmem zkseed zkresume zklag \
-	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory ha hacost team history backup inspect replaced dir file}
+	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost team history backup inspect replaced dir file}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -987,6 +989,8 @@ part_limit() {
 . "$ROOT/tests/bench/far.sh"
 # shellcheck source=tests/bench/grow.sh
 . "$ROOT/tests/bench/grow.sh"
+# shellcheck source=tests/bench/behind.sh
+. "$ROOT/tests/bench/behind.sh"
 # shellcheck source=tests/bench/many.sh
 . "$ROOT/tests/bench/many.sh"
 # shellcheck source=tests/bench/failover.sh
