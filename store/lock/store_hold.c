@@ -153,6 +153,17 @@ struct store_hold *store_lock_add(struct store *st,
 	return h;
 }
 
+/* The next renewal comes just before a third of the ttl has passed since the
+ * last one was sent. ZooKeeper's connection would send a ping at that time.
+ * A server that answers late gets a pause all the same. */
+static uint64_t until_renewal(const struct store_hold *h, uint64_t sent_ms)
+{
+	uint64_t due_ms = sent_ms + h->ttl_ms / 3 - 1;
+	uint64_t now = sched_now(h->store->sched);
+
+	return KV_MAX(due_ms, now + h->ttl_ms / 6) - now;
+}
+
 void store_hold_renewed(struct store_hold *h, uint64_t sent_ms)
 {
 	/* The answer of a server that hung may come after newer ones. */
@@ -160,7 +171,8 @@ void store_hold_renewed(struct store_hold *h, uint64_t sent_ms)
 	    sent_ms + h->ttl_ms < h->deadline.due_ms) {
 		return;
 	}
-	sched_timer_start(h->store->sched, &h->renew, h->ttl_ms / 3);
+	sched_timer_start(h->store->sched, &h->renew,
+			  until_renewal(h, sent_ms));
 	sched_timer_start(h->store->sched, &h->deadline, left(h, sent_ms));
 	if (h->kept != NULL) {
 		h->kept(h->lost_ctx, h->deadline.due_ms);

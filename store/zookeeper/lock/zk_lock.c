@@ -5,9 +5,9 @@
  *   lock    TAKING --the lowest--> OURS     taken by another one (try_only),
  *             |                     |       canceled, refused: RELEASING, then
  *             |                     |       the answer
- *   renew     |                     |--> sync, and the contender's Stat with a
- *             |                     |    watch, which fires when it is deleted
- *   unlock    `------RELEASING <----'
+ *   renew     |                     |--> sync; at first also the contender's
+ * Stat, |                     |    with a watch that reports its delete unlock
+ * `------RELEASING <----'
  *                        `--> ENDED: the session is closed
  *
  * When the connection is lost, zk_lasting.c makes another one for the same
@@ -225,6 +225,7 @@ static void renewed(struct zk_locking *k)
 		lose_lock(k, "another client deleted its znode");
 		return;
 	}
+	k->is_watched = c->error == ZK_OK;
 	if (c->error == ZK_OK && h != NULL) {
 		store_hold_renewed(h, k->asked_ms);
 	}
@@ -233,16 +234,35 @@ static void renewed(struct zk_locking *k)
 	}
 }
 
+/* The server sends a watch's event before any later answer. So our znode still
+ * exists if the sync was answered first. */
+static void synced(struct zk_locking *k)
+{
+	struct store_hold *h = store_hold_by_id(k->zk->st, k->lock_id);
+
+	if (k->fired || k->calls[RENEW_SYNC].error != ZK_OK) {
+		k->is_watched = false;
+		renew(k);
+	} else if (h != NULL) {
+		store_hold_renewed(h, k->asked_ms);
+	}
+}
+
 static void renew(struct zk_locking *k)
 {
+	bool needs_stat = !k->is_watched || k->fired;
+
 	if (!k->session.up || k->pending > 0) {
 		return;
 	}
 	k->fired = false;
-	zk_lock_begin(k, renewed);
+	k->is_watched = !needs_stat;
+	zk_lock_begin(k, needs_stat ? renewed : synced);
 	zk_lock_add_path(k, ZK_OP_SYNC, k->parent);
-	zk_lock_add_read(k, ZK_OP_EXISTS, zk_lock_path(k, slice_str(k->mine)),
-			 true);
+	if (needs_stat) {
+		zk_lock_add_read(k, ZK_OP_EXISTS,
+				 zk_lock_path(k, slice_str(k->mine)), true);
+	}
 	zk_lock_send(k);
 }
 
@@ -259,6 +279,7 @@ static void up_cb(void *ctx)
 		zk_lock_read_queue(k);
 		break;
 	case ZK_LOCK_OURS:
+		k->is_watched = false; /* watches end with their connection */
 		renew(k);
 		break;
 	case ZK_LOCK_RELEASING:

@@ -67,9 +67,10 @@ struct zk_locking {
 	size_t existing;     /* segments of the key that exist, for a create */
 	bool sent;	     /* a create was sent: our contender may exist */
 	bool waiting;	     /* for an event of `before` */
-	bool fired;	/* the event came before the answer to the request that
-			   set the watch was handled */
-	unsigned tries; /* see ZK_LOCK_TRIES */
+	bool fired;	 /* the event came before the answer to the request that
+			    set the watch was handled */
+	bool is_watched; /* a renewal has set a watch on our znode */
+	unsigned tries;	 /* see ZK_LOCK_TRIES */
 	uint64_t queue_read_ms; /* when the last read of the queue was sent */
 	uint64_t lock_id;	/* of its store_hold */
 	uint64_t token;

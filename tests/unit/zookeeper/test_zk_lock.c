@@ -473,6 +473,34 @@ static void a_hold_outlives_its_connection(void **state)
 	assert_int_equal(unlock_now(w, &l), KV_OK);
 }
 
+static void until_renewed(struct world *w)
+{
+	const struct store_hold *h = kv_container_of(
+	    list_first(&w->stores[0]->holds), struct store_hold, link);
+	uint64_t was = h->deadline.due_ms;
+
+	while (h->deadline.due_ms == was) {
+		assert_int_not_equal(uv_run(&w->loop.uv, UV_RUN_ONCE), 0);
+	}
+}
+
+static void a_watched_lock_is_renewed_by_one_request(void **state)
+{
+	struct world *w = *state;
+	struct lock l;
+	unsigned asked;
+
+	w->server.timeout_ms = 2000;
+	assert_int_equal(lock_now(w, w->stores[0], &l, "/l", true), KV_OK);
+	until_renewed(w);
+	asked = w->server.requests;
+	until_renewed(w);
+	assert_int_equal(w->server.requests, asked + 1);
+	played_delete(&w->server, contender(w, "/app/l")->path);
+	test_loop_until(&w->loop, &l.lost);
+	assert_non_null(strstr(l.why.text, "deleted"));
+}
+
 static void an_expired_session_loses_it(void **state)
 {
 	struct world *w = *state;
@@ -626,6 +654,7 @@ int main(void)
 	    T(a_lost_answer_makes_no_second_one),
 	    T(a_waiter_keeps_its_place),
 	    T(an_unlock_is_done_whatever_is_lost),
+	    T(a_watched_lock_is_renewed_by_one_request),
 	    T(a_hold_outlives_its_connection),
 	    T(an_expired_session_loses_it),
 	    T(a_session_that_ends_under_an_unlock),
