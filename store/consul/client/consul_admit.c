@@ -56,10 +56,12 @@ unsigned admit_waits(const struct http_client *c)
 	return c->waits + abandoned(c, 0);
 }
 
+/* A long wait needs a second place in reserve, because the server keeps it even
+ * if it is abandoned and replaced. A short one does not, so it counts half. */
 uint64_t http_wait_ms(const struct http_client *c, uint64_t most)
 {
-	unsigned n =
-	    c->waits + c->n_queued + abandoned(c, KEPT_MS(HTTP_WAIT_SHORT_MS));
+	unsigned n = c->waits - c->short_waits / 2 + c->n_queued +
+		     abandoned(c, KEPT_MS(HTTP_WAIT_SHORT_MS));
 
 	return n < stage_of(c)->long_waits
 		   ? most
@@ -169,6 +171,7 @@ static void pace(struct http_call *call)
 	if (call->wait_ms > 0) {
 		call->counted = true;
 		c->waits++;
+		c->short_waits += call->wait_ms <= HTTP_WAIT_SHORT_MS;
 		loop_set_limit(c);
 	}
 	if (call->need_epoch != 0 && !call->mutates) {

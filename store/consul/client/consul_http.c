@@ -22,6 +22,7 @@ static void end_call(struct http_call *call)
 	if (call->counted) {
 		call->counted = false;
 		c->waits--;
+		c->short_waits -= call->wait_ms <= HTTP_WAIT_SHORT_MS;
 		loop_set_limit(c);
 		sched_post(c->sched, &c->drain); /* the next one may wait now */
 	}

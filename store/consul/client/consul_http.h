@@ -46,7 +46,7 @@
 struct http_socket; /* private to consul_loop.c */
 
 /* So many calls may wait at the server at a time. When HTTP_WAITS_LONG or more
- * do, each waits HTTP_WAIT_SHORT_MS at most. */
+ * do, further ones wait HTTP_WAIT_SHORT_MS at most: see http_wait_ms(). */
 #define HTTP_WAITS_MAX 150
 #define HTTP_WAITS_LONG 75
 #define HTTP_WAIT_SHORT_MS 2000
@@ -124,6 +124,7 @@ struct http_client {
 	uint64_t refused_ms;
 	struct sched_timer admit; /* runs admit_next */
 	unsigned waits;		  /* calls that wait at the server */
+	unsigned short_waits;	  /* those of them that wait briefly */
 	bool warned;		  /* that calls had to be queued was logged */
 	unsigned polls;		  /* poll handles that are not closed yet */
 	uint64_t bytes;	    /* of all bodies received, as packed as they came */

@@ -315,15 +315,29 @@ static void on_known(void *ctx, int status, struct store_page *page)
 
 /* ---- the beginning ------------------------------------------------------- */
 
+/* A restore ends a wait early, even if it leaves the tree as it is. */
+static bool has_waited_in_full(const struct consul_watch *cw)
+{
+	uint64_t took_ms = sched_now(cw->c->st->sched) - cw->call.sent_ms;
+
+	return cw->call.wait_ms > 0 && took_ms >= cw->call.wait_ms;
+}
+
 static void on_names(struct http_call *call)
 {
 	struct consul_watch *cw = call->ctx;
+	bool has_run_out = has_waited_in_full(cw);
 	uint64_t index;
 
 	if (names_taken(cw, call, &index) != KV_OK) {
 		return;
 	}
 	POINT("consul.names");
+	if (has_run_out && quiet_may_wait_on(cw, index)) {
+		watch_quiet(cw);
+		return;
+	}
+	cw->list_index = index;
 	if (!cw->forced && index <= cw->found_to && quiet_is_same(cw)) {
 		quiet_check(cw);
 		return;

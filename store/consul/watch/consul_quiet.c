@@ -33,7 +33,7 @@ void quiet_check(struct consul_watch *cw)
  */
 static bool needs_lists(const struct consul_watch *cw)
 {
-	if (cw->one_key || cw->unsure || cw->found_hidden || cw->kept.n > 0) {
+	if (cw->unsure || cw->found_hidden || cw->kept.n > 0) {
 		return true;
 	}
 	for (size_t i = 0; i < cw->known.n; i++) {
@@ -44,7 +44,7 @@ static bool needs_lists(const struct consul_watch *cw)
 	return false;
 }
 
-bool quiet_is_same(const struct consul_watch *cw)
+static bool has_same_names(const struct consul_watch *cw)
 {
 	const struct consul_names *a = &cw->known, *b = &cw->fresh;
 
@@ -57,6 +57,21 @@ bool quiet_is_same(const struct consul_watch *cw)
 		}
 	}
 	return true;
+}
+
+bool quiet_is_same(const struct consul_watch *cw)
+{
+	return !cw->one_key && has_same_names(cw);
+}
+
+/* Short waits are checked as often as one long wait would be. */
+bool quiet_may_wait_on(const struct consul_watch *cw, uint64_t index)
+{
+	uint64_t now = sched_now(cw->c->st->sched);
+	bool is_check_due = now - cw->checked_ms >= cw->c->quiet_ms;
+	bool has_same_index = index == cw->list_index && index <= cw->found_to;
+
+	return !is_check_due && has_same_index && has_same_names(cw);
 }
 
 static void on_quiet(struct sched_timer *t)
@@ -75,8 +90,8 @@ void quiet_start(struct consul_watch *cw)
 	struct sched *s = cw->c->st->sched;
 
 	/* When many calls wait, waits are short anyway. */
-	if (cw->list_bytes <= WATCH_LIST_BYTES || needs_lists(cw) ||
-	    cw->call.wait_ms < HTTP_WAIT_LONG_MS ||
+	if (cw->list_bytes <= WATCH_LIST_BYTES || cw->one_key ||
+	    needs_lists(cw) || cw->call.wait_ms < HTTP_WAIT_LONG_MS ||
 	    sched_now(s) - cw->listed_ms > WATCH_LIST_MS) {
 		return;
 	}

@@ -151,6 +151,7 @@ bool watch_take_index(struct consul_watch *cw, struct http_call *call)
 		return false;
 	}
 	cw->global = call->head.index;
+	cw->checked_ms = sched_now(cw->c->st->sched);
 	http_call_reset(call);
 	if (cw->global < cw->found_to) {
 		watch_fail_lost(cw, "the store's index went back",
@@ -543,6 +544,7 @@ static void on_first_index(struct http_call *call)
 		return;
 	}
 	cw->global = KV_MAX(call->head.index, 1);
+	cw->checked_ms = sched_now(cw->c->st->sched);
 	http_call_reset(call);
 	if (cw->global < after) {
 		(void)kv_fail(&err, KV_HISTORY_LOST,

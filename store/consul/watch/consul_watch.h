@@ -176,7 +176,9 @@ struct consul_watch {
 	bool neighbours_denied;
 	/* length of the last list of names, as packed as it came */
 	uint64_t list_bytes;
-	uint64_t listed_ms; /* when it came */
+	uint64_t listed_ms;  /* when it came */
+	uint64_t list_index; /* the index of the tree that it showed */
+	uint64_t checked_ms; /* when the store's index was last read */
 	struct store_batch *batch;
 	size_t batch_from;
 
@@ -240,6 +242,9 @@ void quiet_start(struct consul_watch *cw);
 /* True when the list has exactly the known names, and no key has to be checked
  * for another reason. */
 bool quiet_is_same(const struct consul_watch *cw);
+/* A wait has run out, and its list has `index`. May the watch wait again
+ * without a check? */
+bool quiet_may_wait_on(const struct consul_watch *cw, uint64_t index);
 /* Nothing has changed for as long as a server waits: checks that the store's
  * index has not gone back, then calls watch_quiet. */
 void quiet_check(struct consul_watch *cw);

@@ -15,7 +15,8 @@ struct world {
 	struct http_relay relay;
 	struct store *st;
 	unsigned refused;
-	unsigned placed; /* operations that named the namespace */
+	unsigned placed;	/* operations that named the namespace */
+	unsigned waits, checks; /* blocking queries, and reads of the index */
 };
 
 static int group_set_up(void **state)
@@ -692,6 +693,58 @@ static void a_watch_is_confirmed_without_its_neighbours(void **state)
 	world_close(&w);
 }
 
+static const char *count_waits(void *ctx, const char *request)
+{
+	struct world *w = ctx;
+
+	w->waits += strstr(request, "&wait=") != NULL;
+	w->checks += strstr(request, "no-such-key") != NULL;
+	return NULL;
+}
+
+/* Pretends that so many other watches wait. Returns how long the next may. */
+static uint64_t crowd(struct http_client *http, unsigned n_long,
+		      unsigned n_short)
+{
+	http->waits = n_long + n_short;
+	http->short_waits = n_short;
+	return http_wait_ms(http, HTTP_WAIT_LONG_MS);
+}
+
+static void a_crowded_watch_costs_little(void **state KV_UNUSED)
+{
+	bool answered = false;
+	struct store_next next = {.cb = ew_next_cb, .data = &answered};
+	struct store_watch *watch;
+	struct http_client *http;
+	struct kv_err err;
+	uint64_t index;
+	struct world w;
+
+	world_open(&w);
+	w.relay.instead = count_waits;
+	world_store(&w, "/crowded");
+	http = consul_of(w.st)->http;
+	http->opened_ms -= (uint64_t)2 * HTTP_WAIT_LONG_MS;
+	assert_int_equal(crowd(http, 49, 50), HTTP_WAIT_LONG_MS);
+	assert_int_equal(crowd(http, 50, 50), HTTP_WAIT_SHORT_MS);
+
+	watch = ew_watch_now(&w.e, w.st, "", 0, &index);
+	ew_fill(&w.e, w.st, "", 1, 1);
+	store_batch_free(ew_next(&w.e, watch, 0, &err));
+	w.waits = w.checks = 0;
+	CHECK(store_watch_next(watch, &next) == KV_OK);
+	while (w.waits < 2 && !answered) {
+		(void)uv_run(&w.e.loop.uv, UV_RUN_ONCE);
+	}
+	assert_int_equal(w.checks, 0);
+	store_watch_close(watch);
+	test_loop_until(&w.e.loop, &answered);
+	store_batch_free(next.batch);
+	(void)crowd(http, 0, 0);
+	world_close(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -708,6 +761,7 @@ int main(void)
 	    cmocka_unit_test(all_arrives_behind_rpc_rate),
 	    cmocka_unit_test(a_page_is_asked_for_at_once),
 	    cmocka_unit_test(a_watch_is_confirmed_without_its_neighbours),
+	    cmocka_unit_test(a_crowded_watch_costs_little),
 	};
 
 	if (consul_server_program() == NULL) {
