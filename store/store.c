@@ -31,6 +31,9 @@ static void cancel_by_kind(struct store_req *req)
 	case STORE_REQ_FENCE:
 		fence_cancel(req);
 		break;
+	case STORE_REQ_POLL:
+		poll_cancel(req);
+		break;
 	default:
 		req->store->ops->cancel(req->store, req);
 	}

@@ -12,6 +12,7 @@
  */
 #include "agent/journal/lead_int.h"
 #include "store/base/log.h"
+#include "store/extra/poll.h"
 
 #define RETRY_MAX_MS 1000
 /* How long a lock in a restored target can outlast its TTL. */
@@ -153,6 +154,15 @@ static void poll_timer_fired(void *ctx)
 	lead_wake(l);
 }
 
+/* After the first quick polls, all routes poll together and share a request. */
+static uint64_t poll_delay(const struct lead *l)
+{
+	if (l->poll_ms < l->p.ttl_ms / 3) {
+		return l->poll_ms;
+	}
+	return store_poll_delay(l->p.place.sched, l->poll_ms);
+}
+
 /* At each poll a standby reads `head`, and a leader looks after its journal. */
 static void keep_polling(struct lead *l)
 {
@@ -164,7 +174,7 @@ static void keep_polling(struct lead *l)
 	}
 	if (!scope_timer_running(&l->poll) && l->role <= LEAD_LEADER) {
 		l->poll_ms = KV_MIN(2 * l->poll_ms, l->p.ttl_ms / 3);
-		scope_timer_start(&l->run, &l->poll, l->poll_ms,
+		scope_timer_start(&l->run, &l->poll, poll_delay(l),
 				  poll_timer_fired, l);
 	}
 }

@@ -6,6 +6,7 @@
 #include "agent/journal/lead_int.h"
 #include "store/base/job.h"
 #include "store/base/log.h"
+#include "store/extra/poll.h"
 
 /* ---- TASK_HEAD and TASK_READ ---- */
 
@@ -64,7 +65,7 @@ static void begin_head(struct lead *l)
 				      .n_keys = HEAD_KEYS - first,
 				      .cb = head_ended,
 				      .data = l};
-	if (store_scan(l->p.place.store, &l->head) != KV_OK) {
+	if (store_poll(l->p.place.store, &l->head) != KV_OK) {
 		head_ended(&l->head);
 	}
 }

@@ -1,6 +1,7 @@
 /* writer_check.c: checks that the target still has the pieces that a leader has
  * written. See journal_check(). */
 #include "agent/journal/writer.h"
+#include "store/extra/poll.h"
 
 #define CHECK_MAX 128U /* pieces that one check asks for */
 
@@ -52,7 +53,7 @@ void journal_begin_check(struct journal *j)
 	c->due = false;
 	c->begun = true;
 	scope_begin(&j->scope, &c->work, cancel_check, c);
-	if (store_scan(j->place->store, &c->scan) != KV_OK) {
+	if (store_poll(j->place->store, &c->scan) != KV_OK) {
 		check_ended(&c->scan);
 	}
 }

@@ -26,7 +26,8 @@ enum {
 	STORE_REQ_TREE = 32,
 	STORE_REQ_LOCK_WAIT,
 	STORE_REQ_WATCH,
-	STORE_REQ_FENCE
+	STORE_REQ_FENCE,
+	STORE_REQ_POLL
 };
 
 /* The phases of store_close(): see store.c. */
@@ -92,6 +93,7 @@ void turn_end(struct store_write *req);
 /* These cancel the inner request of a request that is made of several. */
 void single_cancel(struct store_req *req);
 void lock_wait_cancel(struct store_req *req);
+void poll_cancel(struct store_req *req);
 void tree_cancel(struct store_req *req);
 void watch_cancel(struct store_req *req);
 

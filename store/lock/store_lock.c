@@ -7,11 +7,16 @@
  *                   `-- watch the directory of the lock's keys until something
  *                       changes there, or a timer fires
  *
+ * The timer covers a watch that has fallen silent. If the holder's key is
+ * known, it polls that key, which takes one request for all waits of the store.
+ *
  * Backends with ops->lock_waits wait themselves. `wait_ms` limits both ways of
  * waiting.
  */
 #include "store/base/point.h"
 #include "store/calls/store_impl.h"
+#include "store/extra/holder.h"
+#include "store/extra/poll.h"
 
 #define TTL_DEFAULT 15000
 #define TTL_LEAST 1000
@@ -136,15 +141,48 @@ struct lock_wait {
 	struct slice dir;	   /* the directory of the lock's keys */
 	struct store_watch *watch; /* watches it */
 	struct store_next next;
+	uint64_t watched_to; /* the index of its last batch */
 	struct sched_timer timer;
-	bool trying;  /* `one` is under way */
-	bool pulling; /* `next` is under way */
-	bool again;   /* something has changed since the last try began */
-	bool over;    /* outer->err is set; the wait ends as soon as nothing is
-			 under way */
+	/* The key that made the last try fail, or an empty one. */
+	struct slice holder;
+	uint64_t holder_index;
+	struct store_scan poll; /* reads it */
+	bool polling;		/* `poll` is under way */
+	bool trying;		/* `one` is under way */
+	bool pulling;		/* `next` is under way */
+	bool again; /* something has changed since the last try began */
+	bool over;  /* outer->err is set; the wait ends as soon as nothing is
+		       under way */
 };
 
 static void wait_step(struct lock_wait *w);
+
+static void forget_holder(struct lock_wait *w)
+{
+	kv_free((void *)w->holder.p);
+	w->holder = slice_of(NULL, 0);
+}
+
+/* Without memory the holder stays unknown, and the timer tries the lock. */
+void store_lock_note_holder(struct store_lock_req *req, struct slice name,
+			    uint64_t index)
+{
+	struct lock_wait *w = req->wait;
+	uint8_t *key;
+
+	if (w == NULL) {
+		return;
+	}
+	PRE(w->holder.n == 0);
+	key = kv_malloc(w->dir.n + 1 + name.n);
+	if (key != NULL) {
+		memcpy(key, w->dir.p, w->dir.n);
+		key[w->dir.n] = '/';
+		memcpy(key + w->dir.n + 1, name.p, name.n);
+		w->holder = slice_of(key, w->dir.n + 1 + name.n);
+		w->holder_index = index;
+	}
+}
 
 /* Ends the wait and calls back, unless something is still under way. Then the
  * callback of that calls this again. */
@@ -152,7 +190,8 @@ static void wait_end(struct lock_wait *w)
 {
 	struct store_lock_req *req = w->outer;
 
-	if (w->trying || w->pulling) {
+	store_cancel(&w->poll.req);
+	if (w->trying || w->pulling || w->polling) {
 		return;
 	}
 	if (req->err.status == KV_OK && !connect_holder(w->st, req)) {
@@ -176,6 +215,7 @@ static void wait_end(struct lock_wait *w)
 	sched_timer_stop(&w->timer);
 	sched_timer_stop(&req->limit);
 	req->wait = NULL;
+	forget_holder(w);
 	arena_free(&w->arena);
 	kv_free(w);
 	req_finish(&req->req);
@@ -217,7 +257,8 @@ static void wait_try(struct lock_wait *w)
 {
 	struct store_lock_req *one = &w->one;
 
-	PRE(!w->trying);
+	PRE(!w->trying && !w->polling);
+	forget_holder(w);
 	w->again = false;
 	memset(one, 0, sizeof *one);
 	one->key = w->outer->key;
@@ -228,6 +269,7 @@ static void wait_try(struct lock_wait *w)
 	one->try_only = true;
 	one->cb = try_done;
 	one->data = w;
+	one->wait = w;
 	w->trying = true;
 	if (try_lock(w->st, one) != KV_OK) {
 		w->trying = false;
@@ -242,15 +284,30 @@ static void start_timer(struct lock_wait *w)
 	bool watched = w->pulling && !w->outer->at_key;
 
 	sched_timer_start(w->st->sched, &w->timer,
-			  watched ? TRY_ANYWAY_MS : TRY_AGAIN_MS);
+			  watched
+			      ? store_poll_delay(w->st->sched, TRY_ANYWAY_MS)
+			      : TRY_AGAIN_MS);
+}
+
+static void wait_watch(struct lock_wait *w);
+
+/* A later index counts even without changes: a watch that compares listings
+ * misses a holder that came and went. */
+static bool has_news(const struct lock_wait *w, const struct store_batch *b)
+{
+	return b->init || b->n > 0 || b->index != w->watched_to;
 }
 
 static void next_done(struct store_next *next)
 {
 	struct lock_wait *w = next->data;
 	bool ended = next->err.status != KV_OK;
+	bool is_news = !ended && has_news(w, next->batch);
 
 	w->pulling = false;
+	if (is_news) {
+		w->watched_to = next->batch->index;
+	}
 	store_batch_free(next->batch);
 	if (ended && w->watch != NULL) {
 		store_watch_close(w->watch);
@@ -260,9 +317,11 @@ static void next_done(struct store_next *next)
 		wait_end(w);
 	} else if (ended) {
 		start_timer(w); /* then try again, and open another watch */
-	} else {
+	} else if (is_news) {
 		w->again = true;
 		wait_step(w);
+	} else {
+		wait_watch(w);
 	}
 }
 
@@ -294,6 +353,10 @@ static void wait_step(struct lock_wait *w)
 	if (w->trying || w->over) {
 		return;
 	}
+	if (w->polling) {
+		store_cancel(&w->poll.req); /* poll_done tries again */
+		return;
+	}
 	if (w->again) {
 		wait_try(w);
 		return;
@@ -302,16 +365,54 @@ static void wait_step(struct lock_wait *w)
 	start_timer(w);
 }
 
+static bool shows_holder(const struct lock_wait *w,
+			 const struct store_page *page)
+{
+	return page != NULL && page->n == 1 &&
+	       page->pairs[0].index == w->holder_index;
+}
+
+static void poll_done(struct store_scan *poll)
+{
+	struct lock_wait *w = poll->data;
+
+	w->polling = false;
+	w->again = w->again || !shows_holder(w, poll->page);
+	if (poll->page == NULL && poll->err.status != KV_CANCELED && !w->over) {
+		/* A try would take as long again to find this error. */
+		w->outer->err = poll->err;
+		w->over = true;
+	}
+	store_page_free(poll->page);
+	if (w->over) {
+		wait_over(w);
+	} else {
+		wait_step(w);
+	}
+}
+
+/* False: only a try can show whether the lock is still taken. */
+static bool poll_holder(struct lock_wait *w)
+{
+	if (w->holder.n == 0 || w->trying || w->polling) {
+		return false;
+	}
+	w->poll = (struct store_scan){
+	    .keys = &w->holder, .n_keys = 1, .cb = poll_done, .data = w};
+	w->polling = store_poll(w->st, &w->poll) == KV_OK;
+	return w->polling;
+}
+
 static void wait_fire(struct sched_timer *t)
 {
 	struct lock_wait *w = kv_container_of(t, struct lock_wait, timer);
 
 	if (w->over) {
 		wait_end(w);
-		return;
+	} else if (!poll_holder(w)) {
+		w->again = true;
+		wait_step(w);
 	}
-	w->again = true;
-	wait_step(w);
 }
 
 void lock_wait_cancel(struct store_req *r)

@@ -5,6 +5,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
+#include "store/extra/holder.h"
+
 /* ---- the server's -------------------------------------------------------- */
 
 static void expire(struct sim_event *e)
@@ -130,17 +132,19 @@ static void end(struct fake_req *fr)
 	}
 }
 
-/* `dir` has the keys of a lock. */
-static bool is_locked(struct fake_world *w, struct slice dir)
+/* `dir` has the keys of a lock. NULL: it is free. */
+static const struct fake_key *find_holder(struct fake_world *w,
+					  struct slice dir)
 {
 	for (size_t i = 0; i < w->n_keys; i++) {
 		const struct fake_rev *r = fake_now(w->keys[i]);
 
 		if (r->present && slice_below(w->keys[i]->key, dir)) {
-			return fake_lease_find(w, r->lease) != NULL;
+			return fake_lease_find(w, r->lease) != NULL ? w->keys[i]
+								    : NULL;
 		}
 	}
-	return false;
+	return NULL;
 }
 
 /* Also if the lock's key was deleted, which a restore could bring back. */
@@ -167,8 +171,14 @@ static void lock(struct fake_req *fr, struct store_lock_req *req)
 	struct fake_lease *l;
 	struct store_hold *h;
 	struct fake_key *k;
+	const struct fake_key *holder = find_holder(w, slice_str(text));
 
-	if (is_locked(w, slice_str(text)) && !req->seize) {
+	if (holder != NULL && !req->seize) {
+		size_t dir = (size_t)n + 1;
+
+		store_lock_note_holder(
+		    req, slice_of(holder->key.p + dir, holder->key.n - dir),
+		    fake_now(holder)->index);
 		(void)store_lock_taken(req, slice_of(NULL, 0));
 		return;
 	}

@@ -36,6 +36,8 @@
  * (store_guard.c). */
 #include "store/consul/lock/consul_lock.h"
 
+#include "store/extra/holder.h"
+
 static struct store_lock_req *req_of(const struct session_call *l)
 {
 	return kv_container_of(l->req, struct store_lock_req, req);
@@ -128,7 +130,11 @@ static int check_txn(struct session_call *l, struct txn_answer *in,
 		    slice_print(in->errors[0].text, text, sizeof text));
 	}
 	other = find_other(l, in);
-	return other == NULL ? KV_OK : store_lock_taken(req, other->value);
+	if (other == NULL) {
+		return KV_OK;
+	}
+	store_lock_note_holder(req, other->session, other->index);
+	return store_lock_taken(req, other->value);
 }
 
 /* Sends a transaction of one or two operations. That which puts our contender

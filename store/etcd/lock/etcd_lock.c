@@ -25,6 +25,8 @@
 #include <inttypes.h>
 #include <stdio.h>
 
+#include "store/extra/holder.h"
+
 #define RANGE "/etcdserverpb.KV/Range"
 #define TXN "/etcdserverpb.KV/Txn"
 /* How often to try if others keep writing below _lock/ without holding the
@@ -89,6 +91,12 @@ static bool is_free(struct lease_call *c, const Etcdserverpb__RangeResponse *m,
 		const Etcdserverpb__KeyValue *kv = m->kvs[i];
 
 		if (is_contender(c, kv)) {
+			size_t dir = c->dir.start.n;
+
+			store_lock_note_holder(
+			    req,
+			    slice_of(kv->key.data + dir, kv->key.len - dir),
+			    (uint64_t)kv->mod_revision);
 			(void)store_lock_taken(
 			    req, slice_of(kv->value.data, kv->value.len));
 			lock_end(c);

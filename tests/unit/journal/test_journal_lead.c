@@ -83,6 +83,14 @@ static int write_or_fail(struct store *st, struct store_write *req)
 	return fake_store_ops.write(st, req);
 }
 
+static unsigned lock_tries;
+
+static int count_lock(struct store *st, struct store_lock_req *req)
+{
+	lock_tries++;
+	return fake_store_ops.lock(st, req);
+}
+
 /* ---- an agent ---- */
 
 static void ignore(void *ctx KV_UNUSED)
@@ -373,6 +381,7 @@ static int set_up(void **state KV_UNUSED)
 	world->target.kind.caps.max_value = 512;
 	ops = fake_store_ops;
 	ops.write = write_or_fail;
+	ops.lock = count_lock;
 	store_registry_free(&world->registry);
 	assert_int_equal(store_register(&world->registry, &ops, &err), KV_OK);
 	for (struct agent *x = agents; x < agents + KV_COUNT(agents); x++) {
@@ -759,6 +768,58 @@ static void a_base_is_paid_for_at_any_size(void **state KV_UNUSED)
 	}
 }
 
+/* ---- idle routes ---- */
+
+static uint64_t scans_in_a_minute(void)
+{
+	uint64_t before;
+
+	pass_time(2 * (uint64_t)TTL_MS);
+	before = world->target.counts->scans;
+	pass_time(60000);
+	return world->target.counts->scans - before;
+}
+
+static void standbys_of_a_store_share_their_reads(void **state KV_UNUSED)
+{
+	struct store *own = c->meta;
+	uint64_t alone;
+
+	world->sched.hurry = 0; /* a jump of the clock can split a round */
+	add_row(a, 'a', 0);
+	take_lead(a);
+	begin(b, LEAD_WAIT);
+	alone = scans_in_a_minute();
+	pass_time(123);
+	c->meta = b->meta;
+	begin(c, LEAD_WAIT);
+	c->meta = own;
+	pass_time(TTL_MS);
+	lock_tries = 0;
+	/* The minute may have one more poll of each store. */
+	assert_in_range(scans_in_a_minute(), 1, alone + 2);
+	assert_int_equal(lock_tries, 0);
+	end(c);
+}
+
+static int stall_watches(struct fake_world *w KV_UNUSED,
+			 enum fake_access access, struct slice key KV_UNUSED)
+{
+	return access == FAKE_WATCHES ? FAKE_STALLS : KV_OK;
+}
+
+static void a_standby_with_a_silent_watch_takes_over(void **state KV_UNUSED)
+{
+	world->target.screen = stall_watches;
+	add_row(a, 'a', 0);
+	take_lead(a);
+	begin(b, LEAD_WAIT);
+	pass_time(15000);
+	end(a);
+	pass_time(11000);
+	assert_int_equal(role_of(b), LEAD_LEADER);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -787,6 +848,8 @@ int main(void)
 	    TEST(a_base_that_fails_is_taken_again),
 	    TEST(a_piece_that_is_too_large_is_split),
 	    TEST(a_base_is_paid_for_at_any_size),
+	    TEST(standbys_of_a_store_share_their_reads),
+	    TEST(a_standby_with_a_silent_watch_takes_over),
 	    TEST(only_covered_notes_are_swept),
 	    TEST(a_route_name_stays_in_its_directory),
 	};
