@@ -72,6 +72,9 @@
 #            and without `ha`, a start without a state file, a hand-over, a
 #            take-over, and what a standby costs (ha.sh)
 #   hacost   the revisions and bytes that `ha` adds to an etcd (ha_cost.sh)
+#   haidle   the requests of HA_IDLE_ROUTES (100) idle routes on two agents, and how
+#            long one needs to take the routes of the other, which runs the
+#            program HA_IDLE_PARTNER if that is set (ha_idle.sh)
 #   team     TEAM_ROUTES (1000) routes with `ha` on one, two and four agents: the
 #            busiest one's processor time and memory, how long routes take to
 #            move, and an idle standby's requests (team.sh)
@@ -139,7 +142,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover group zkread zkmem zkseed zkresume zklag \
-	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost team history backup inspect replaced dir file}
+	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost haidle team history backup inspect replaced dir file}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -1003,6 +1006,8 @@ part_limit() {
 . "$ROOT/tests/bench/ha.sh"
 # shellcheck source=tests/bench/ha_cost.sh
 . "$ROOT/tests/bench/ha_cost.sh"
+# shellcheck source=tests/bench/ha_idle.sh
+. "$ROOT/tests/bench/ha_idle.sh"
 # shellcheck source=tests/bench/team.sh
 . "$ROOT/tests/bench/team.sh"
 # shellcheck source=tests/bench/dir.sh
