@@ -1,6 +1,8 @@
 /* mark_watch.c: checks whether the route's target has become primary. */
 #include "agent/upkeep/mark_watch.h"
 
+#include "store/extra/poll.h"
+
 #define MARKS_MS 60000
 
 static void checked_cb(struct marks_check *c)
@@ -37,7 +39,8 @@ static void check(struct mark_watch *m, enum marks_source source)
 static void repeat_later(struct mark_watch *m, void (*read)(void *m))
 {
 	scope_timer_start(m->u->run, &m->timer,
-			  mark_scan_pause(m->u->env->sched, MARKS_MS), read, m);
+			  store_poll_delay(m->u->env->sched, MARKS_MS), read,
+			  m);
 }
 
 static void check_both(void *ctx)

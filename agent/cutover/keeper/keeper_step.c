@@ -17,6 +17,7 @@
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
+#include "store/extra/poll.h"
 
 #define ROUND_MS 15000
 /* To notice that the old store is back, or that another agent has switched. */
@@ -620,7 +621,7 @@ static enum keeper_stage after_answer(struct keeper *k)
 		return KEEPER_IDLE;
 	}
 	period_ms = expects_news(k) ? WAITING_ROUND_MS : ROUND_MS;
-	return rest(k, mark_scan_pause(agent_sched(k->agent), period_ms));
+	return rest(k, store_poll_delay(agent_sched(k->agent), period_ms));
 }
 
 /* ---- the step ---- */

@@ -2,7 +2,8 @@
  *
  * The routes of a process share these reads. A scan is answered by the next
  * request that is sent, never by one that is under way, so it sees every mark
- * that was written before it began. */
+ * that was written before it began. Time periodic scans with
+ * store_poll_delay(), so that they coincide. */
 #ifndef KV_MARK_SCAN_H
 #define KV_MARK_SCAN_H
 
@@ -48,13 +49,6 @@ struct mark_scan {
 
 void mark_scan_start(struct mark_scan *s);
 void mark_scan_cancel(struct mark_scan *s);
-
-/* How long to wait for the next of a series of scans, at most `period_ms`. All
- * that use the same period then scan at the same time, and share a request. */
-static inline uint64_t mark_scan_pause(struct sched *s, uint64_t period_ms)
-{
-	return period_ms - sched_now(s) % period_ms;
-}
 
 /* The meta prefix that the setting stands for. */
 const char *mark_meta(const char *setting);

@@ -5,9 +5,9 @@
  *   lock    TAKING --the lowest--> OURS     taken by another one (try_only),
  *             |                     |       canceled, refused: RELEASING, then
  *             |                     |       the answer
- *   renew     |                     |--> sync; at first also the contender's
- * Stat, |                     |    with a watch that reports its delete unlock
- * `------RELEASING <----'
+ *   renew     |                     |--> sync; the first one also sets a watch
+ *             |                     |    that reports the contender's delete
+ *   unlock    `------RELEASING <----'
  *                        `--> ENDED: the session is closed
  *
  * When the connection is lost, zk_lasting.c makes another one for the same
