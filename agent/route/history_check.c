@@ -258,6 +258,56 @@ static void checkpoint_cb(struct sample *s)
 	sample_read(s);
 }
 
+static void read_at_checkpoint(struct sample *s, void (*cb)(struct sample *s))
+{
+	const struct history_check *c = s->data;
+
+	for (size_t i = 0; i < s->n; i++) {
+		s->keys[i].at =
+		    KV_MAX(c->saved_to, s->keys[i].row.source_index);
+	}
+	s->cb = cb;
+	sample_read(s);
+}
+
+static void present_cb(struct sample *s)
+{
+	if (goes_on(s->data, &s->err)) {
+		read_at_checkpoint(s, checkpoint_cb);
+	}
+}
+
+/* Does may_lag() have to know whether one of the older keys still exists? That
+ * is rare, so at first only the newest keys are read as they are now. */
+static bool needs_present(const struct sample *s)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		const struct sample_key *k = &s->keys[i];
+
+		if (k->finding == ROW_NEWER && k->previous == ROW_UNKNOWN &&
+		    has_unreported_change(k) && !may_lag(s->data, k)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+static void first_checkpoint_cb(struct sample *s)
+{
+	if (!goes_on(s->data, &s->err)) {
+		return;
+	}
+	if (!needs_present(s)) {
+		checkpoint_cb(s);
+		return;
+	}
+	for (size_t i = 0; i < s->n; i++) {
+		s->keys[i].at = 0;
+	}
+	s->cb = present_cb;
+	sample_read(s);
+}
+
 /* Runs on the worker. Without a checkpoint, a reconcile reads all keys anyway.
  */
 static void older_work(struct worker_job *job)
@@ -291,15 +341,10 @@ static void older_done(struct worker_job *job)
 		return;
 	}
 	sample_add(s, c->older, c->n_older);
-	for (size_t i = 0; i < s->n; i++) {
-		s->keys[i].at =
-		    KV_MAX(c->saved_to, s->keys[i].row.source_index);
-	}
 	/* After a restore, a heartbeat may get the same indexes again, but
 	 * seldom the same value. */
 	s->keys[0].with_value = version_implies_hash(c->env, c->env->source);
-	s->cb = checkpoint_cb;
-	sample_read(s);
+	read_at_checkpoint(s, first_checkpoint_cb);
 }
 
 /* ---- the source's present ---- */
