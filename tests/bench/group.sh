@@ -1,7 +1,8 @@
 # shellcheck shell=bash
 # group.sh: the part `group` of run.sh. It compares the cutover of many routes
 # with that of one route that has all their keys, and the traffic of the idle
-# routes after it with that before. Both servers have other clients that write.
+# routes after it with that before. With GROUP_BUSY=yes, another client writes to
+# each server once a second.
 
 GROUP_ROUTES=${GROUP_ROUTES:-64}
 GROUP_PAIRS=${GROUP_PAIRS:-etcd:etcd zk:etcd consul:consul}
@@ -15,6 +16,7 @@ group_server() {
 	line_start "$GROUP-$1-link" "$PORT"
 	GROUP_DIRECT[$1]=$2://127.0.0.1:$PORT
 	GROUP_URI[$1]=$2://127.0.0.1:${LINE_PORT[$GROUP-$1-link]}
+	[ "${GROUP_BUSY:-}" = yes ] || return 0
 	# shellcheck disable=SC2016
 	proc_start "$GROUP-$1-writer" bash -c \
 		'while sleep 1; do "$0" store put "$1/other" /beat "$SECONDS"; done' \
@@ -51,17 +53,18 @@ group_begin() {
 	await 120 site_is_copied "$SITE" "$1"
 }
 
-# group_cut_over ROUTES: sets GROUP_BYTES, and GROUP_MS to the time from --freeze
-# until the command lets the writers start again.
+# group_cut_over ROUTES: sets GROUP_BYTES, and the times from --freeze until the last
+# route has switched (GROUP_SWITCH_MS) and until the command ends (GROUP_MS).
 group_cut_over() {
 	local before
 
 	before=$(group_bytes)
 	# shellcheck disable=SC2046
 	check "the cutover" "$KVMIRROR" cutover $(seq -f r%g "$1") --quiet "$GROUP_QUIET" \
-		--freeze true -c "$T/$SITE.yaml" --state "$T/$SITE.state"
+		--freeze "date +%s%3N >'$T/frozen'" -c "$T/$SITE.yaml" --state "$T/$SITE.state"
+	GROUP_MS=$(($(date +%s%3N) - $(<"$T/frozen")))
 	GROUP_BYTES=$(($(group_bytes) - before))
-	GROUP_MS=$(grep -o 'writers_stood_ms":[0-9]*' "$T/$SITE.log" | cut -d: -f2 | sort -n | tail -n 1)
+	GROUP_SWITCH_MS=$(grep -o 'writers_stood_ms":[0-9]*' "$T/$SITE.log" | cut -d: -f2 | sort -n | tail -n 1)
 }
 
 # Prints bytes a second.
@@ -80,11 +83,11 @@ group_row() {
 }
 
 group_compare() {
-	local few=$((GROUP_ROUTES / 4)) one_ms few_bytes idle_before
+	local few=$((GROUP_ROUTES / 4)) one_ms one_switch_ms few_bytes idle_before
 
 	group_begin 1
 	group_cut_over 1
-	one_ms=$GROUP_MS
+	one_ms=$GROUP_MS one_switch_ms=$GROUP_SWITCH_MS
 	proc_kill "$SITE"
 
 	group_begin "$few"
@@ -96,6 +99,8 @@ group_compare() {
 	idle_before=$(group_idle)
 	group_cut_over "$GROUP_ROUTES"
 	group_row "pause, ms (peer: 1 route)" "$GROUP_MS" "$one_ms" 2
+	row "  until the switch, ms" "$GROUP_SWITCH_MS" "$one_switch_ms" \
+		"$(calc "$GROUP_SWITCH_MS / $one_switch_ms")" '' ''
 	group_row "bytes (peer: $few routes)" "$GROUP_BYTES" "$few_bytes" 6
 	group_row "idle bytes/s (peer: before)" "$(group_idle)" "$idle_before" 2
 	proc_kill "$SITE"
@@ -110,7 +115,7 @@ part_group() {
 		group_server new "${pair#*:}"
 		group_compare
 		for name in "$GROUP"-{old,new}{-writer,-link,}; do
-			proc_kill "$name"
+			! proc_alive "$name" || proc_kill "$name"
 		done
 	done
 }
