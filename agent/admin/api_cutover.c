@@ -26,11 +26,30 @@ struct finish {
 	char *route;
 };
 
+/* The answers of the other routes of its group, by name. */
+static json_t *report_peers(struct agent *a, const char *name)
+{
+	json_t *peers = json_object();
+
+	for (const char *peer = cutover_next_peer(a, name);
+	     strcmp(peer, name) != 0; peer = cutover_next_peer(a, peer)) {
+		json_object_set_new(peers, peer, report_cutover(a, peer));
+	}
+	return peers;
+}
+
 static void answer_status(struct api *api, struct web_request *q,
 			  const char *name)
 {
+	json_t *answer = report_cutover(api->agent, name);
+	struct slice value;
+
 	cutover_heartbeat(api->agent, name);
-	api_json(q, 200, report_cutover(api->agent, name));
+	if (web_arg(q, "peers", &value)) {
+		json_object_set_new(answer, "peers",
+				    report_peers(api->agent, name));
+	}
+	api_json(q, 200, answer);
 }
 
 static void finish_done(struct cutover_finish *f)

@@ -224,6 +224,9 @@ void cutover_file_seen(struct agent *a, const char *name, const char *id);
  * must keep saying so until the writers are stopped, or the cutover is aborted.
  */
 void cutover_heartbeat(struct agent *a, const char *name);
+/* The routes of a group form a ring. Returns the one after `name`, which is
+ * `name` itself if it is in no group. */
+const char *cutover_next_peer(struct agent *a, const char *name);
 
 /* What other clients have changed at the old store, see old_store.h. */
 struct old_store_status {

@@ -22,6 +22,13 @@ bool cutover_all(const struct cutover *c, bool (*is)(const struct cutover *c))
 	return false;
 }
 
+const char *cutover_next_peer(struct agent *a, const char *name)
+{
+	const struct cutover *c = cutover_named(a, name);
+
+	return c == NULL ? name : c->group.peer->name;
+}
+
 static bool is_alone(const struct cutover *c)
 {
 	return c->group.peer == c;

@@ -127,6 +127,21 @@ static void cancel(struct watch *w)
 
 /* ---- waiting ---- */
 
+/* The first route's answer has those of its group, unless the agent is of
+ * version 0.4 or no longer knows the group. */
+static int ask_peer(struct watch *w, size_t i, struct kv_err *err)
+{
+	json_t *answer = json_object_get(
+	    json_object_get(w->answers[0], "peers"), w->args->args[i]);
+
+	if (answer == NULL) {
+		return call(w, i, "cutover", NULL, &w->answers[i], err);
+	}
+	json_decref(w->answers[i]);
+	w->answers[i] = json_incref(answer);
+	return KV_OK;
+}
+
 static int ask(struct watch *w, struct kv_err *err)
 {
 	int status = KV_OK;
@@ -134,8 +149,13 @@ static int ask(struct watch *w, struct kv_err *err)
 	if (w->client.curl == NULL) {
 		status = admin_client_find(&w->client, w->cli, w->args, err);
 	}
-	for (size_t i = 0; status == KV_OK && i < w->args->n_args; i++) {
-		status = call(w, i, "cutover", NULL, &w->answers[i], err);
+	if (status == KV_OK) {
+		status = call(
+		    w, 0, w->args->n_args > 1 ? "cutover?peers=1" : "cutover",
+		    NULL, &w->answers[0], err);
+	}
+	for (size_t i = 1; status == KV_OK && i < w->args->n_args; i++) {
+		status = ask_peer(w, i, err);
 	}
 	return status;
 }

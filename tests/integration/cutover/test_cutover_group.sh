@@ -5,7 +5,7 @@
 #
 #   zk --one--> etcd     file --two--> zk     etcd --three--> file
 . "$(dirname "$0")/../../fixtures/lib.sh"
-need jq
+need jq curl
 need_etcd
 need_zk
 zk_start z
@@ -126,6 +126,9 @@ group_waits() {
 }
 group_waits
 equal "without a terminal" "kvmirror ctl cancel one -c run.yaml" "$(sed -n '1s/.*run: //p' typed.log)"
+equal "one answer has the whole group" '["one","three"]' \
+	"$(curl -s --unix-socket "$(<run.state-admin)" 'http://localhost/api/v1/routes/two/cutover?peers=1' |
+		jq -c '.peers | keys')"
 check "status" kv_here status three
 file_says "a cutover is in progress .* kvmirror ctl cancel three -c run.yaml"
 refuse "a part of the group" 1 kv_here cutover one --quiet 60 --timeout 90
