@@ -35,9 +35,10 @@
  *   cutover.drain         it waits until the target has everything; may fail
  *   cutover.verify        it is about to compare both sides; may fail
  *   cutover.verified      it has compared them; may fail
- *   cutover.switch        the primary mark is about to be written
- *   cutover.pledged       one of several routes has its pending mark
- *   cutover.marked        it is written, and the state does not know yet
+ *   cutover.pledge        one of several routes is about to get a pending mark
+ *   cutover.switch        the new ledger is about to be kept, before the switch
+ *   cutover.pledged       a route has its pending mark, and has kept its ledger
+ *   cutover.marked        the primary mark is written; the state does not know
  *   cutover.switched      the state knows, and the route still runs
  *   rejoin.previewed      both stores were compared, and nothing is saved yet
  *   rejoin.saved          the old store's keys are saved, and it is unchanged

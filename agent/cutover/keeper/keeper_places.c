@@ -1,6 +1,6 @@
 /* keeper_places.c: what a switch does to the state file and to the routes.
  *
- *   PREPARE  Before the mark: the ledger that the cutover has made is kept.
+ *   PREPARE  Before the switch: the ledger that the cutover has made is kept.
  *   SAVE     The state file records the switch, and which ledger is obsolete.
  *   CLOSE    ROUTE and ROUTE-back are closed, and reopened as the cut row says.
  *   START    They are started. Then the obsolete ledger is dropped.

@@ -8,6 +8,8 @@
  *                 +-> SAVE
  *                 `-> ANSWER -> REST or IDLE
  *
+ * A pledge takes WRITE, PREPARE and ANSWER, in that order.
+ *
  * A callback only wakes the step function. When the work of a stage has ended,
  * the stage's after_ function names the next one.
  */
@@ -105,7 +107,7 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 
 	keeper_note_unmarked(k, verb, q->unmarked);
 	if (q->what == PRIMARY_PLEDGE) {
-		return succeed(k);
+		return KEEPER_PREPARE;
 	}
 	if (q->needs_mark) {
 		(void)kv_fail(&k->err, KV_KEY_MODIFIED,
@@ -127,6 +129,14 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 	memcpy(k->unmarked, q->unmarked, sizeof k->unmarked);
 	k->next.marked = false;
 	return save(k, q->side, &q->mark);
+}
+
+static enum keeper_stage write_requested(struct keeper *k)
+{
+	if (k->decision.action == ACTION_OMIT_MARK) {
+		return switch_unmarked(k, "read");
+	}
+	return write_decided(k);
 }
 
 /* ---- IDLE and REST ---- */
@@ -360,6 +370,18 @@ static enum keeper_stage refuse_unknown(struct keeper *k)
 	return KEEPER_ANSWER;
 }
 
+/* A switch needs its ledger before its mark. A pledge writes its mark first:
+ * after a kill, only that mark gets a kept ledger dropped. */
+static enum keeper_stage begin_switch(struct keeper *k)
+{
+	complete_request(k);
+	if (k->ask->what != PRIMARY_PLEDGE) {
+		return KEEPER_PREPARE;
+	}
+	POINT("cutover.pledge");
+	return write_requested(k);
+}
+
 static enum keeper_stage after_read(struct keeper *k)
 {
 	struct keeper_ask *q = k->ask;
@@ -403,8 +425,7 @@ static enum keeper_stage after_read(struct keeper *k)
 		return KEEPER_ENDS;
 	case ACTION_MARK:
 	case ACTION_OMIT_MARK:
-		complete_request(k);
-		return KEEPER_PREPARE;
+		return begin_switch(k);
 	case ACTION_FORGET_CUT_ROW:
 		return forget_cut_rows(k);
 	case ACTION_REPORT_SWITCHED:
@@ -445,10 +466,7 @@ static enum keeper_stage after_prepare(struct keeper *k)
 	if (k->err.status != KV_OK && needs_ledger && !q->unsure) {
 		return KEEPER_ANSWER;
 	}
-	if (k->decision.action == ACTION_OMIT_MARK) {
-		return switch_unmarked(k, "read");
-	}
-	return write_decided(k);
+	return q->what == PRIMARY_PLEDGE ? succeed(k) : write_requested(k);
 }
 
 /* ---- WRITE ---- */
@@ -532,7 +550,7 @@ static enum keeper_stage after_write(struct keeper *k)
 	if (denied) {
 		return switch_unmarked(k, "written");
 	}
-	return request == PRIMARY_SWITCH ? after_mark(k) : succeed(k);
+	return request == PRIMARY_SWITCH ? after_mark(k) : KEEPER_PREPARE;
 }
 
 /* ---- SAVE and CLOSE ---- */

@@ -156,7 +156,7 @@ touch quiet
 wait $!
 
 note "killed before the first mark: none switches"
-for point in switch pledged pledged:2 switch:3; do
+for point in pledge switch pledged pledged:2 switch:3; do
 	cutover_killed_at "cutover.$point" old --freeze true
 	[ "$point" != switch:3 ] || equal "pending marks" 2 "$(pending)"
 	code=1 advice="start the writers again"

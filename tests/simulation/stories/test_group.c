@@ -39,7 +39,7 @@ none_switches_if_a_pending_mark_cannot_be_written(void **state KV_UNUSED)
 	struct process *cutover;
 
 	begin_mirror(APP_AND_OWN_CFG);
-	cutover = cut_over_until("cutover.switch");
+	cutover = cut_over_until("cutover.pledge");
 	refuse(west, FAKE_WRITES, CFG_MARKS, KV_TIMED_OUT);
 	ends(cutover, 3, "");
 	all_mirror_from(host_a, east);
@@ -64,7 +64,7 @@ static void none_switches_if_a_source_changes_meanwhile(void **state KV_UNUSED)
 	struct process *cutover;
 
 	begin_mirror(APP_AND_CFG);
-	cutover = cut_over_until("cutover.switch");
+	cutover = cut_over_until("cutover.pledge");
 	stall(west, FAKE_WRITES, MARKS);
 	put(east, "/app/b", "late");
 	pass_time(1 * SECONDS);
@@ -79,7 +79,7 @@ none_switches_if_a_route_is_reloaded_meanwhile(void **state KV_UNUSED)
 	struct process *cutover;
 
 	begin_mirror(APP_AND_CFG);
-	cutover = cut_over_until("cutover.switch");
+	cutover = cut_over_until("cutover.pledge");
 	stall(west, FAKE_WRITES, MARKS);
 	reload(host_a, APP_WITH("delete: never") ROUTE("cfg", ""));
 	pass_time(1 * SECONDS);
@@ -153,7 +153,7 @@ static void its_own_pending_mark_does_not_stop_a_route(void **state KV_UNUSED)
 	struct process *cutover;
 
 	begin_mirror(APP_AND_OWN_CFG);
-	cutover = cut_over_until("cutover.switch");
+	cutover = cut_over_until("cutover.pledge");
 	stall(west, FAKE_WRITES, MARKS);
 	pass_time(4 * SECONDS);
 	assert_int_equal(count_keys(west, CFG_MARKS, "pending"), 1);
@@ -181,7 +181,7 @@ static void all_routes_pledge_at_the_same_time(void **state KV_UNUSED)
 	put(east, "/db/a", "1");
 	begin_mirror(APP_AND_OWN_CFG ROUTE("db", ""));
 	cutover = start(host_a, "cutover app cfg db");
-	await_point("cutover.switch");
+	await_point("cutover.pledge");
 	stall(west, FAKE_WRITES, CFG_MARKS);
 	pass_time(1 * SECONDS);
 	assert_int_equal(count_keys(west, MARKS, "pending"), 1);
@@ -252,6 +252,19 @@ static void the_ledger_of_a_withdrawn_switch_is_dropped(void **state KV_UNUSED)
 	(void)cut_over_until("cutover.pledged");
 	assert_true(has_ledger(host_a, "cfg-back"));
 	kill_agent(host_a);
+	start_agent(host_a);
+	all_mirror_from(host_a, east);
+	assert_false(has_ledger(host_a, "cfg-back"));
+}
+
+static void the_ledger_of_an_unwritten_pledge_is_dropped(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	(void)cut_over_until("cutover.pledge");
+	refuse(west, FAKE_WRITES, MARKS, KV_TIMED_OUT);
+	pass_time(1 * SECONDS);
+	kill_agent(host_a);
+	repair(west);
 	start_agent(host_a);
 	all_mirror_from(host_a, east);
 	assert_false(has_ledger(host_a, "cfg-back"));
@@ -416,6 +429,7 @@ int main(int argc, char **argv)
 	    STORY(switched_routes_share_their_reads),
 	    STORY(a_stray_key_is_copied_although_the_agent_is_killed),
 	    STORY(the_ledger_of_a_withdrawn_switch_is_dropped),
+	    STORY(the_ledger_of_an_unwritten_pledge_is_dropped),
 	    STORY(a_pending_mark_is_withdrawn_before_the_decision),
 	    STORY(a_pending_mark_is_completed_after_the_decision),
 	    STORY(a_pending_mark_is_completed_after_a_finish),
