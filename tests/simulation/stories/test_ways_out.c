@@ -604,19 +604,21 @@ static void every_way_has_a_story(void **state KV_UNUSED)
 int main(int argc, char **argv)
 {
 	static char names[KV_COUNT(trials)][64];
-	struct CMUnitTest stories[KV_COUNT(trials) + 5] = {
+	const struct CMUnitTest fixed[] = {
 	    STORY(defaults_do_not_hide_a_wiped_primary),
 	    STORY(a_wiped_primary_is_found_without_an_agent),
 	    STORY(the_ways_admit_earlier_deletes),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
 	    cmocka_unit_test(every_way_has_a_story)};
+	struct CMUnitTest stories[KV_COUNT(fixed) + KV_COUNT(trials)];
 
+	memcpy(stories, fixed, sizeof fixed);
 	for (size_t i = 0; i < KV_COUNT(trials); i++) {
 		(void)snprintf(names[i], sizeof names[i], "%zu_%s_%s", i,
 			       wait_reason_name(trials[i].reason),
 			       trials[i].way);
-		stories[i + 5] = (struct CMUnitTest){
+		stories[KV_COUNT(fixed) + i] = (struct CMUnitTest){
 		    names[i], take_way, story_open, story_close, &trials[i]};
 	}
 	story_take_arguments(argc, argv);
