@@ -72,7 +72,10 @@ static void on_tree_index(struct http_call *call)
 	if (!same || index == 0) { /* without an index it is not Consul's */
 		return;		   /* it will be asked again */
 	}
-	if (index <= cw->found_to) {
+	if (index <= cw->found_to && cw->w->confirm > cw->confirm_to) {
+		/* store_watch_confirm() has asked for more meanwhile. */
+		(void)consul_confirm(cw->w);
+	} else if (index <= cw->found_to) {
 		store_watch_confirmed(cw->w, cw->confirm_to);
 	} else if (!cw->behind) {
 		cw->behind = true;

@@ -3,6 +3,7 @@
  * for all, a prefix for each test. */
 #include "store/consul/client/consul_impl.h"
 #include "store/consul/consul.h"
+#include "store/extra/confirm.h"
 #include "tests/fixtures/consul_server.h"
 #include "tests/fixtures/tcp_proxy.h"
 #include "tests/lib/http_relay.h"
@@ -745,6 +746,54 @@ static void a_crowded_watch_costs_little(void **state KV_UNUSED)
 	world_close(&w);
 }
 
+/* Without the store's index, no periodic confirmation begins. */
+static const char *hide_index(void *ctx, const char *request)
+{
+	(void)count_waits(ctx, request);
+	return strstr(request, "no-such-key") == NULL
+		   ? NULL
+		   : "403 Forbidden\nPermission denied";
+}
+
+static void a_confirmation_under_way_is_extended(void **state KV_UNUSED)
+{
+	bool confirmed = false, answered = false;
+	struct store_watch_params params = {.asked = ignore_index,
+					    .confirmed = note_confirmed,
+					    .asked_ctx = &confirmed};
+	struct store_next next = {.cb = ew_next_cb, .data = &answered};
+	struct store_watch *watch;
+	struct kv_err err;
+	uint64_t index;
+	struct world w;
+
+	world_open(&w);
+	world_store(&w, "/extended");
+	consul_of(w.st)->http->opened_ms -= (uint64_t)2 * HTTP_WAIT_LONG_MS;
+	watch = store_watch_open(w.st, &params);
+	store_batch_free(ew_next(&w.e, watch, 0, &err));
+	ew_fill(&w.e, w.st, "", 1, 1);
+	store_batch_free(ew_next(&w.e, watch, 0, &err));
+	w.relay.instead = hide_index;
+	CHECK(store_watch_next(watch, &next) == KV_OK);
+	while (w.waits == 0 && !answered) {
+		(void)uv_run(&w.e.loop.uv, UV_RUN_ONCE);
+	}
+	index = store_watch_reached(watch);
+	for (int i = 0; i < 2; i++) {
+		CHECK(consul_server_call(server, "PUT", "/v1/kv/beside",
+					 i == 0 ? "1" : "2", NULL) == 200);
+		store_watch_confirm(watch, ++index);
+	}
+	while (store_watch_reached(watch) < index && !answered) {
+		(void)uv_run(&w.e.loop.uv, UV_RUN_ONCE);
+	}
+	assert_false(answered);
+	store_watch_close(watch);
+	test_loop_until(&w.e.loop, &answered);
+	world_close(&w);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
@@ -762,6 +811,7 @@ int main(void)
 	    cmocka_unit_test(a_page_is_asked_for_at_once),
 	    cmocka_unit_test(a_watch_is_confirmed_without_its_neighbours),
 	    cmocka_unit_test(a_crowded_watch_costs_little),
+	    cmocka_unit_test(a_confirmation_under_way_is_extended),
 	};
 
 	if (consul_server_program() == NULL) {
