@@ -388,6 +388,7 @@ void named_keys_of_lost_credentials_are_no_answer(void **state);
 void a_listing_stays_current_while_other_keys_change(void **state);
 void any_change_outdates_a_listing(void **state);
 void a_listing_of_another_connection_is_not_current(void **state);
+void a_canceled_revalidation_hides_no_change(void **state);
 int group_keys(void);
 int group_scan(void);
 int group_write(void);

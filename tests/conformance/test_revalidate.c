@@ -120,3 +120,19 @@ void a_listing_of_another_connection_is_not_current(void **state)
 	}
 	assert_false(v.req.is_current);
 }
+
+void a_canceled_revalidation_hides_no_change(void **state)
+{
+	struct world *w = *state;
+	struct store_listing l;
+	struct revalidation v = {.req = {.listing = &l, .cb = revalidated_cb}};
+
+	fill_dir(w, "1");
+	l = list_dir(w);
+	(void)put_ok(w, "/d/old", "2");
+	expect_code(store_revalidate(w->st, &v.req), KV_OK);
+	store_cancel(&v.req.req);
+	assert_true(world_run_until(w, &v.called, ANSWER_MS));
+	expect_code(v.req.err.status, KV_CANCELED);
+	assert_false(revalidate(w, &l).is_current);
+}

@@ -416,6 +416,7 @@ int group_single(void)
 	    suite_test(a_listing_stays_current_while_other_keys_change),
 	    suite_test(any_change_outdates_a_listing),
 	    suite_test(a_listing_of_another_connection_is_not_current),
+	    suite_test(a_canceled_revalidation_hides_no_change),
 	    suite_test(named_keys_of_lost_credentials_are_no_answer),
 	};
 
