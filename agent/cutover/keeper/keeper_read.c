@@ -303,6 +303,9 @@ static bool has_lost_mark(const struct keeper *k)
 	if (found->stranger.there) {
 		return false;
 	}
+	if (found->mark.generation < k->cut->row.generation) {
+		return true; /* a backup has brought back an older one */
+	}
 	return !found->mark.there || slice_starts(slice_str(found->mark.by),
 						  slice_str(BY_STATE_FILE));
 }

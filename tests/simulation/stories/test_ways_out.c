@@ -550,6 +550,23 @@ static void a_wiped_primary_is_found_without_an_agent(void **state KV_UNUSED)
 	expect_wipe_to_stop_rejoin(host_a);
 }
 
+static void an_older_mark_does_not_hide_a_restore(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --back", 0, "");
+	backup = west->index;
+	put_many(east, "/app/k", 20);
+	mirrors_from(host_a, "app", east);
+	run(host_a, "failover app --force", 0, "");
+	kill_agent(host_a);
+	fake_restore(west, backup, false);
+	run(host_a, "failover app --rejoin", 1,
+	    "lacks most of the old store's keys");
+}
+
 static void the_ways_admit_earlier_deletes(void **state KV_UNUSED)
 {
 	infer_deletes(east);
@@ -607,6 +624,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest fixed[] = {
 	    STORY(defaults_do_not_hide_a_wiped_primary),
 	    STORY(a_wiped_primary_is_found_without_an_agent),
+	    STORY(an_older_mark_does_not_hide_a_restore),
 	    STORY(the_ways_admit_earlier_deletes),
 	    STORY(a_pair_is_not_in_sync_with_a_wiped_store),
 	    STORY(skipping_a_step_keeps_the_chosen_values),
