@@ -198,6 +198,46 @@ static char *join_names(struct agent_route *const *routes, size_t n)
 	return names;
 }
 
+static bool has_direction(const struct agent_route *r, bool back)
+{
+	if (!agent_is_settled(r) ||
+	    cutover_in_progress(r->agent, r->conf.name) != NULL) {
+		return false;
+	}
+	if (!back) {
+		return agent_runs_back(r);
+	}
+	return agent_find_cut(r->agent, r->conf.name) == NULL &&
+	       !agent_is_way_back(r->agent, r->conf.name);
+}
+
+/* A command is repeated when its result was unknown. The refusal of the first
+ * route would say nothing of the others, and its advice would split the group.
+ */
+static int check_not_done(struct agent_route *const *routes, size_t n,
+			  bool back, struct kv_err *err)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (!has_direction(routes[i], back)) {
+			return KV_OK;
+		}
+	}
+	if (back) {
+		return kv_fail(
+		    err, KV_KEY_MODIFIED,
+		    "none of these %zu routes is cut over, so there is "
+		    "nothing to switch back: point the applications at "
+		    "their sources",
+		    n);
+	}
+	return kv_fail(
+	    err, KV_KEY_MODIFIED,
+	    "all %zu routes were already cut over: point the "
+	    "applications at their targets. Add --back to this command to "
+	    "switch back, or --finish to make the cutover final",
+	    n);
+}
+
 int agent_cutover(struct agent_route *const *routes, size_t n,
 		  const struct cutover_order *given, struct kv_err *err)
 {
@@ -212,6 +252,9 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 	PRE(n == 1 || (n <= CUTOVER_GROUP_MAX && o->kind == CUTOVER_PLANNED));
 	/* The quiet period alone must not exceed the timeout. */
 	o->timeout_ms = KV_MAX(o->timeout_ms, o->quiet_ms);
+	if (n > 1) {
+		status = check_not_done(routes, n, o->back, err);
+	}
 	if (old == NULL || old->st.end != CUTOVER_RUNS ||
 	    !is_same_order(&old->st.order, o) ||
 	    strcmp(old->group.names, names) != 0) {

@@ -512,7 +512,8 @@ static void report_saved_values(struct watch *w)
 	json_decref(answer);
 }
 
-static int run(struct watch *w)
+/* `is_last`: no other route follows, so one wait covers all of them. */
+static int run(struct watch *w, bool is_last)
 {
 	const struct cli_args *a = w->args;
 	bool optional = w->kind != CUTOVER_PLANNED && a->conf != NULL;
@@ -552,7 +553,7 @@ static int run(struct watch *w)
 		return w->client.code == 409 ? CLI_DIFFERENT : code;
 	}
 	status = wait_for_end(w);
-	if (status == CLI_OK) {
+	if (status == CLI_OK && is_last) {
 		outwait_other_agents(w);
 	}
 	if (status == CLI_OK &&
@@ -563,7 +564,7 @@ static int run(struct watch *w)
 }
 
 static int command(const struct cli *cli, const struct cli_args *args,
-		   enum cutover_kind kind)
+		   enum cutover_kind kind, bool is_last)
 {
 	struct watch w = {
 	    .cli = cli,
@@ -573,7 +574,7 @@ static int command(const struct cli *cli, const struct cli_args *args,
 	int code;
 
 	out_init(&w.out);
-	code = run(&w);
+	code = run(&w, is_last);
 	for (size_t i = 0; i < args->n_args; i++) {
 		json_decref(w.answers[i]);
 	}
@@ -591,7 +592,8 @@ static int command_for(const struct cli *cli, const struct cli_args *args,
 	one.n_args = 1;
 	one.args[0] = args->args[route];
 	return command(cli, &one,
-		       args->forget ? CUTOVER_FORGET : CUTOVER_PLANNED);
+		       args->forget ? CUTOVER_FORGET : CUTOVER_PLANNED,
+		       route + 1 == args->n_args);
 }
 
 /* Reports the problems of all routes, and returns the highest exit code. */
@@ -665,7 +667,7 @@ int cmd_cutover(const struct cli *cli, struct cli_args *args)
 		return CLI_USAGE;
 	}
 	if (!args->finish && !args->forget) {
-		return command(cli, args, CUTOVER_PLANNED);
+		return command(cli, args, CUTOVER_PLANNED, true);
 	}
 	return args->dry_run ? check_each(cli, args) : change_each(cli, args);
 }
@@ -679,5 +681,5 @@ int cmd_failover(const struct cli *cli, struct cli_args *args)
 		return failover_many(cli, args);
 	}
 	return command(cli, args,
-		       args->rejoin ? CUTOVER_REJOIN : CUTOVER_FAILOVER);
+		       args->rejoin ? CUTOVER_REJOIN : CUTOVER_FAILOVER, true);
 }

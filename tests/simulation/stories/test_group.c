@@ -198,6 +198,27 @@ static void only_the_deciding_mark_lists_the_group(void **state KV_UNUSED)
 	assert_int_equal(count_keys(west, MARKS, "\"group\""), 1);
 }
 
+static void a_repeated_command_speaks_of_all_routes(void **state KV_UNUSED)
+{
+	begin_four();
+	run(host_a, "cutover app cfg", 0, "");
+	run(host_a, "cutover app cfg", 1, "all 2 routes were already cut over");
+	run(host_a, "cutover app db", 1, "route app was already cut over");
+	run(host_a, "cutover app cfg --back", 0, "");
+	run(host_a, "cutover app cfg --back", 1, "none of these 2 routes");
+}
+
+static void forget_waits_once_for_other_agents(void **state KV_UNUSED)
+{
+	uint64_t began_ms;
+
+	begin_four();
+	run(host_a, "cutover app cfg db web", 0, "");
+	began_ms = story_now();
+	run(host_a, "cutover app cfg db web --forget", 0, "");
+	assert_in_range(story_now() - began_ms, 2 * SECONDS, 4 * SECONDS);
+}
+
 static unsigned idle_reads_of_marks(void)
 {
 	pass_time(20 * SECONDS);
@@ -426,6 +447,8 @@ int main(int argc, char **argv)
 	    STORY(its_own_pending_mark_does_not_stop_a_route),
 	    STORY(all_routes_pledge_at_the_same_time),
 	    STORY(only_the_deciding_mark_lists_the_group),
+	    STORY(a_repeated_command_speaks_of_all_routes),
+	    STORY(forget_waits_once_for_other_agents),
 	    STORY(switched_routes_share_their_reads),
 	    STORY(a_stray_key_is_copied_although_the_agent_is_killed),
 	    STORY(the_ledger_of_a_withdrawn_switch_is_dropped),
