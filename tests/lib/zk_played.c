@@ -501,7 +501,7 @@ void played_open(struct played *p, struct test_loop *loop)
 	(void)uv_tcp_init(&loop->uv, &p->tcp);
 	(void)uv_ip4_addr("127.0.0.1", 0, &a);
 	assert_int_equal(uv_tcp_bind(&p->tcp, (struct sockaddr *)&a, 0), 0);
-	assert_int_equal(uv_listen((uv_stream_t *)&p->tcp, 16, accept_cb), 0);
+	assert_int_equal(uv_listen((uv_stream_t *)&p->tcp, 64, accept_cb), 0);
 	(void)uv_tcp_getsockname(&p->tcp, (struct sockaddr *)&a, &n);
 	(void)snprintf(p->endpoint, sizeof p->endpoint, "127.0.0.1:%d",
 		       ntohs(a.sin_port));

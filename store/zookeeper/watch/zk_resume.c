@@ -8,6 +8,10 @@
 #include "store/zookeeper/watch/zk_resume.h"
 
 #define REREADS_MOST ((size_t)1024)
+/* A server accepts 60 connections from one address by default. Hundreds of
+ * comparisons at once would also delay all its clients by seconds. */
+#define EXTRA_CONNS_MOST 16U
+#define RETRY_MS 20
 
 struct reread {
 	struct zk_fetch fetch;
@@ -180,14 +184,26 @@ struct zk_resume *zk_resume_new(struct zk_watch *zw)
 	return r;
 }
 
+/* For the fast way, which needs an extra connection. False: the step function
+ * runs again later. */
+static bool may_begin(struct zk_watch *zw)
+{
+	const struct zk_session *s = zw->zk->session;
+	const struct store_known *known = zw->w->known;
+
+	if (s->connections > EXTRA_CONNS_MOST) {
+		sched_timer_start(s->sched, &zw->quiet, RETRY_MS);
+		return false;
+	}
+	return known == NULL || zk_watch_may_read(zw, (size_t)known->n);
+}
+
 void zk_resume_step(struct zk_watch *zw)
 {
 	struct zk_resume *r = zw->resume;
 
 	if (r == NULL) {
-		const struct store_known *known = zw->w->known;
-
-		if (known != NULL && !zk_watch_may_read(zw, (size_t)known->n)) {
+		if (!may_begin(zw)) {
 			return;
 		}
 		r = zw->resume = zk_resume_new(zw);

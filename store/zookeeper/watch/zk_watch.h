@@ -105,7 +105,7 @@ struct zk_watch {
 	bool armed;	       /* the recursive watch was requested */
 	struct zk_call call;   /* addWatch; later the syncs of maybe_sync() */
 	bool calling;
-	struct sched_timer quiet; /* runs until the next sync may be sent */
+	struct sched_timer quiet; /* delays the next sync, or the resume */
 	uint64_t quiet_ms;
 
 	const struct zk_way_ops *way;

@@ -272,6 +272,51 @@ static void a_resume_reads_only_what_moved(void **state)
 	}
 }
 
+#define RESUMES 40
+
+static bool check_sessions(struct played *p)
+{
+	assert_in_range(played_sessions(p), 0, RESUMES / 2);
+	return false;
+}
+
+static void many_resumes_use_few_connections(void **state)
+{
+	struct {
+		struct mirror m;
+		struct store_watch *wa;
+		struct store_next req;
+		bool done;
+	} all[RESUMES] = {0}, *one;
+	struct kv_err err;
+	struct race r;
+
+	(void)state;
+	race_open(&r, "fast", "", false);
+	race_run(&r);
+	played_put(&r.server, "/t/k", "1");
+	r.server.rests = check_sessions;
+	for (one = all; one < all + RESUMES; one++) {
+		mirror_open(&one->m, &r.w, false);
+		one->m.index = (uint64_t)r.server.zxid - 1;
+		one->wa = watch_open(&one->m, r.st);
+		CHECK(pull(&one->m, &r.w, one->wa, 0, &err));
+	}
+	for (one = all; one < all + RESUMES; one++) {
+		one->req.cb = ew_next_cb;
+		one->req.data = &one->done;
+		assert_int_equal(store_watch_next(one->wa, &one->req), KV_OK);
+	}
+	for (one = all; one < all + RESUMES; one++) {
+		test_loop_until(&r.w.e.loop, &one->done);
+		CHECK(one->req.batch != NULL && one->req.batch->n == 1);
+		store_batch_free(one->req.batch);
+		store_watch_close(one->wa);
+		mirror_close(&one->m);
+	}
+	race_close(&r);
+}
+
 /* Two leaves get children while nobody watches. One of them is no key any more.
  */
 static void a_leaf_has_got_its_first_child(void **state)
@@ -576,6 +621,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(what_came_between_two_reads_is_watched),
 	    cmocka_unit_test(a_leaf_that_gets_a_child_is_no_key),
 	    cmocka_unit_test(a_resume_reads_only_what_moved),
+	    cmocka_unit_test(many_resumes_use_few_connections),
 	    cmocka_unit_test(a_leaf_has_got_its_first_child),
 	    cmocka_unit_test(nothing_is_missed_between_requests),
 	    cmocka_unit_test(of_one_key_nothing_is_missed_either),
