@@ -77,11 +77,11 @@ static struct tail *open_limited(struct world *w, bool refuses)
 	return limited.tail;
 }
 
-static void put_ten_large(struct world *w)
+static void put_ten_large(struct world *w, char fill)
 {
 	for (unsigned i = 0; i < 10; i++) {
 		struct call *c = do_put(w, w->st, world_key(w, "/large%u", i),
-					world_fill(w, 100000, 'x'));
+					world_fill(w, 100000, fill));
 
 		assert_int_equal(c->status, KV_OK);
 	}
@@ -95,10 +95,17 @@ static void a_large_change_needs_a_permit(void **state)
 	(void)put_ok(w, "/small", "1");
 	tail_count(t, 1);
 	assert_int_equal(limited.asked, 0);
-	put_ten_large(w);
+	put_ten_large(w, 'x');
 	tail_count(t, 11);
 	assert_true(limited.asked > 0);
 	expect_bytes(t->changes[10].value, world_fill(w, 100000, 'x'));
+	/* Other watches would wait for a permit that is kept. */
+	(void)put_ok(w, "/small", "2");
+	tail_count(t, 12);
+	limited.asked = 0;
+	put_ten_large(w, 'y');
+	tail_count(t, 22);
+	assert_true(limited.asked > 0);
 }
 
 static void a_watch_is_closed_while_it_awaits_a_permit(void **state)
@@ -107,7 +114,7 @@ static void a_watch_is_closed_while_it_awaits_a_permit(void **state)
 	struct tail *t = open_limited(w, true);
 	struct call *c;
 
-	put_ten_large(w);
+	put_ten_large(w, 'x');
 	c = start_next(w, t->watch, 0);
 	for (unsigned i = 0; !world_run_until(w, &limited.asked, 20); i++) {
 		assert_true(i < 1000);

@@ -1,5 +1,7 @@
 /* test_route_permits.c: the memory budget of a process: who gets a permit, and
  * a route among many others. */
+#include "agent/read/follow/follow_int.h"
+#include "store/watch/hub.h"
 #include "tests/unit/route/test_route_world.h"
 
 #define RIVALS 12
@@ -150,6 +152,45 @@ static void a_burst_keeps_its_place_in_the_queue(void **state)
 	settle(w);
 }
 
+static void a_holder_takes_no_more_while_others_wait(void **state)
+{
+	struct world *w = *state;
+	struct follow *f = &w->route->follow;
+	bool alone, with_rivals;
+
+	f->pulled = &(struct store_batch){.n = BURST};
+	alone = follow_has_room(f);
+	rivals_ask(PERMITS_MAX);
+	with_rivals = follow_has_room(f);
+	f->pulled = NULL;
+	assert_true(alone);
+	assert_false(with_rivals);
+}
+
+static void read_nothing(struct store_watch *watch KV_UNUSED)
+{
+}
+
+/* The fake store has no limit, so the test asks in its place. */
+static void a_watch_gets_the_permit_of_its_route(void **state)
+{
+	struct world *w = *state;
+	const struct follow *f = &w->route->follow;
+	struct store_watch *watch = &subscriber_of(f->watch)->feed->w;
+
+	rivals_ask(PERMITS_MAX);
+	assert_false(watch_may_hold(watch, ALLOWANCE + 1, read_nothing));
+	run_for(w, 1);
+	assert_int_equal(watch_permit_state(watch), PERMIT_AWAITED);
+	permit_return(rival(0));
+	run_for(w, 1);
+	assert_int_equal(watch_permit_state(watch), PERMIT_HELD);
+	assert_int_equal(f->permit.state, PERMIT_HELD);
+	watch_drained(watch);
+	run_for(w, 1);
+	assert_int_equal(f->permit.state, PERMIT_NONE);
+}
+
 static void a_dead_store_delays_only_its_own_routes(void **state)
 {
 	struct world *w = *state;
@@ -207,6 +248,8 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    TEST(a_small_change_needs_no_permit),
 	    TEST(a_burst_keeps_its_place_in_the_queue),
+	    TEST(a_holder_takes_no_more_while_others_wait),
+	    TEST(a_watch_gets_the_permit_of_its_route),
 	    TEST(a_dead_store_delays_only_its_own_routes),
 	    TEST(stuck_holders_cause_few_extra_permits),
 	    TEST(a_failed_route_gives_way),
