@@ -1,6 +1,6 @@
 /* cutover_group.c: several routes that switch together. Each has a cutover of
- * its own, and they wait for each other twice: at the end of LOOK, and before
- * the switch. They then take the three steps of keeper_group.c:
+ * its own, and they wait for each other in LOOK, and before the switch. They
+ * then take the three steps of keeper_group.c:
  *
  *   the others pledge --> one decides --> the others follow
  *
@@ -34,15 +34,14 @@ static bool is_alone(const struct cutover *c)
 	return c->group.peer == c;
 }
 
-static bool is_ready(const struct cutover *c)
-{
-	return c->group.is_ready;
-}
-
 enum cutover_result cutover_await_peers(struct cutover *c)
 {
-	c->group.is_ready = true;
-	return cutover_all(c, is_ready) ? CUTOVER_PROCEED : CUTOVER_WAIT;
+	for (struct cutover *o = c->group.peer; o != c; o = o->group.peer) {
+		if (o->stage < c->stage && o->ending == CUTOVER_RUNS) {
+			return CUTOVER_WAIT;
+		}
+	}
+	return CUTOVER_PROCEED;
 }
 
 /* ---- the commitment ---- */
@@ -66,7 +65,7 @@ static struct cutover *choose_decider(struct cutover *c)
 	struct cutover *o = c, *first = NULL, *unmarked = NULL;
 
 	do {
-		if (o->group.is_named_first) {
+		if (o->group.position == 0) {
 			first = o;
 		}
 		if (o->st.unmarked[0] != '\0') {

@@ -56,8 +56,7 @@ struct cutover_group {
 	struct cutover *peer; /* they form a ring; a single one is its own */
 	char *names;	      /* see cutover_status */
 	char *trees;	      /* see mark.group */
-	bool is_named_first;  /* in the command */
-	bool is_ready;	      /* it has passed LOOK */
+	size_t position;      /* among the names of the command */
 	bool decides;	      /* its mark is the switch of all */
 	bool awaits_decision; /* its pledge has ended, well or not */
 	uint64_t pledged;     /* the generation of its pending mark, or 0 */
@@ -410,8 +409,13 @@ void cutover_take_leases(struct cutover *c, const struct cutover_keys *k);
 
 /* ---- cutover_sessions.c ---- */
 
+/* The routes of a group ask one after another, because ZooKeeper lets a burst
+ * of connections exceed its limit. */
+enum cutover_result cutover_await_turn(struct cutover *c);
 /* Tries the lock and the lease of the route that runs afterwards. */
 void cutover_begin_sessions(struct cutover *c);
+enum cutover_result cutover_await_sessions(struct cutover *c);
+void cutover_end_sessions(struct cutover *c);
 enum cutover_result cutover_check_sessions(struct cutover *c);
 
 /* ---- cutover_counters.c ---- */
@@ -518,7 +522,7 @@ enum cutover_result cutover_check_switch(struct cutover *c);
 
 /* Is it true of every route of the group, c included? */
 bool cutover_all(const struct cutover *c, bool (*is)(const struct cutover *c));
-/* No writer stops before all routes of the group have passed LOOK. */
+/* Waits until each route of the group has reached this stage, or has ended. */
 enum cutover_result cutover_await_peers(struct cutover *c);
 /* All routes are silent and verified: commits them to the switch. */
 void cutover_commit_group(struct cutover *c);

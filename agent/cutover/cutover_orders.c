@@ -278,7 +278,7 @@ int agent_cutover(struct agent_route *const *routes, size_t n,
 			free_cutover(old);
 		}
 		c->group.peer = group[(i + 1) % made];
-		c->group.is_named_first = i == 0;
+		c->group.position = i;
 		LOG_INFO(cutover_kind_name(o->kind), LOG_S("route", c->name),
 			 LOG_S("from", c->st.from), LOG_S("to", c->st.to));
 		cutover_start(

@@ -30,7 +30,11 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_LOOK,   POLLS,  cutover_begin_catch_up, cutover_check_catch_up},
     {CUTOVER_LOOK,   AWAITS, cutover_end_preview,    cutover_check_judge},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
-    {CUTOVER_LOOK,   AWAITS, cutover_begin_sessions, cutover_check_sessions},
+    /* A group holds its sessions together, as a server limits their number. */
+    {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_await_turn},
+    {CUTOVER_LOOK,   POLLS,  cutover_begin_sessions, cutover_await_sessions},
+    {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_await_peers},
+    {CUTOVER_LOOK,   AWAITS, cutover_end_sessions,   cutover_check_sessions},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_findings},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_ledger, cutover_check_job},

@@ -6,6 +6,33 @@
 #include "agent/upkeep/lease.h"
 #include "store/base/point.h"
 
+/* After this time, the next route asks although this one has no answer. */
+#define TURN_MS 200
+
+static bool has_had_turn(const struct cutover *c,
+			 const struct cutover_stage *asking)
+{
+	if (c->ending != CUTOVER_RUNS || c->stage > asking) {
+		return true;
+	}
+	return c->stage == asking && cutover_now(c) - c->stage_ms >= TURN_MS;
+}
+
+enum cutover_result cutover_await_turn(struct cutover *c)
+{
+	const struct cutover *before = c;
+
+	while (before->group.peer != c) {
+		before = before->group.peer;
+	}
+	/* A dry run may have lost its first route to a later command. */
+	if (c->group.position <= before->group.position ||
+	    has_had_turn(before, c->stage + 1)) {
+		return CUTOVER_PROCEED;
+	}
+	return CUTOVER_WAIT;
+}
+
 static bool open_store(const struct cutover *c, struct session_trial *t,
 		       const char *uri, unsigned flags)
 {
@@ -65,8 +92,27 @@ void cutover_begin_sessions(struct cutover *c)
 	conf_route_clear(&next);
 }
 
+enum cutover_result cutover_await_sessions(struct cutover *c)
+{
+	bool are_known = session_trial_has_result(&c->sessions.lock) &&
+			 session_trial_has_result(&c->sessions.lease);
+
+	return are_known ? CUTOVER_PROCEED : CUTOVER_WAIT;
+}
+
+void cutover_end_sessions(struct cutover *c)
+{
+	session_trial_end(&c->sessions.lock);
+	session_trial_end(&c->sessions.lease);
+}
+
 static const char *advice_for(const struct cutover *c, const struct kv_err *err)
 {
+	if (kv_status_class(err->status) == KV_CLASS_RETRY &&
+	    strcmp(store_backend(c->source), "zookeeper") == 0) {
+		return "; each route needs a connection for it, so "
+		       "maxClientCnxns may be too low";
+	}
 	if (err->status != KV_DENIED) {
 		return "";
 	}
@@ -84,7 +130,7 @@ static enum cutover_result refuse_lock(struct cutover *c,
 
 	return cutover_abort(
 	    c, is_refusal ? CUTOVER_ABORTED : CUTOVER_FAILED,
-	    "with `ha`, route %s needs a lock below %s/ha at %s: %s%s",
+	    "with `ha`, route %s needs a lock below %s/ha at %s: %.300s%s",
 	    c->st.to, mark_meta(c->live->conf.meta_prefix),
 	    cutover_old_label(&c->st), err->text, advice_for(c, err));
 }

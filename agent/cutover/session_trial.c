@@ -1,7 +1,7 @@
 /* session_trial.c: takes a lock or a lease, and gives it back.
  *
- *   ask --granted--> give it back --> close the store
- *    ^  |--refused----------------------^
+ *   ask --granted--> session_trial_end --> close the store
+ *    ^  |--refused---------------------------^
  *    `--' an error that may pass
  */
 #include "agent/cutover/session_trial.h"
@@ -48,7 +48,8 @@ static void cancel_trial(void *ctx)
 
 	if (t->store != NULL) {
 		sched_timer_start(store_sched(t->store), &t->grace,
-				  t->is_asking ? GRACE_MS : 0);
+				  t->awaits_retry ? 0 : GRACE_MS);
+		session_trial_end(t);
 	}
 }
 
@@ -80,6 +81,19 @@ static void give_back(struct session_trial *t)
 	}
 }
 
+void session_trial_end(struct session_trial *t)
+{
+	if (t->is_granted) {
+		t->is_granted = false;
+		give_back(t);
+	}
+}
+
+bool session_trial_has_result(const struct session_trial *t)
+{
+	return t->is_granted || t->store == NULL;
+}
+
 /* ---- asking ---- */
 
 static bool should_retry(const struct session_trial *t)
@@ -97,14 +111,16 @@ static void take_answer(struct session_trial *t, const struct kv_err *err)
 	if (t->store == NULL) {
 		return; /* the grace period is over */
 	}
-	if (err->status == KV_OK) {
+	if (err->status == KV_OK && t->running.scope->canceled) {
 		give_back(t);
+	} else if (err->status == KV_OK) {
+		t->is_granted = true;
 	} else if (err->status == KV_CANNOT_LOCK) {
 		/* Another agent holds the lock, so the store does grant it. */
 		kv_err_clear(&t->err);
 		close_store(t);
 	} else if (should_retry(t)) {
-		t->is_asking = false;
+		t->awaits_retry = true;
 		scope_timer_start(t->running.scope, &t->retry, RETRY_MS, ask,
 				  t);
 	} else {
@@ -149,7 +165,7 @@ static void ask(void *ctx)
 {
 	struct session_trial *t = ctx;
 
-	t->is_asking = true;
+	t->awaits_retry = false;
 	if (t->lock_key != NULL) {
 		ask_for_lock(t);
 	} else {
