@@ -562,7 +562,7 @@ enum cutover_result forget_check_preview(struct cutover *c);
 /* ---- failover_all.c: each check may skip the route ---- */
 
 enum cutover_result failover_all_check_marks(struct cutover *c);
-enum cutover_result failover_all_check_back(struct cutover *c);
+enum cutover_result failover_all_check_primary(struct cutover *c);
 void failover_all_begin_journal(struct cutover *c);
 enum cutover_result failover_all_check_journal(struct cutover *c);
 enum cutover_result failover_all_check_force(struct cutover *c);

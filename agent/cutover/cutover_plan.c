@@ -60,7 +60,7 @@ static const struct cutover_stage cutover_stages[] = {
  * --force. */
 static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   POLLS,  cutover_begin_marks,    failover_all_check_marks},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_back},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_primary},
     {CUTOVER_LOOK,   AWAITS, failover_all_begin_journal, failover_all_check_journal},
     {CUTOVER_LOOK,   AWAITS, NULL,                   cutover_check_neighbours},
     {CUTOVER_LOOK,   POLLS,  NULL,                   failover_check_cut_row},

@@ -94,22 +94,24 @@ enum cutover_result failover_all_check_marks(struct cutover *c)
 					 : CUTOVER_WAIT;
 }
 
-/* A route that has failed back counts, so that the command can be repeated. */
-static bool is_switched(const struct cutover *c)
+/* Do the applications use the new store already, other than by a failover? The
+ * advice for a rehearsal would undo such a switch. A failover is not skipped,
+ * so that the command can be repeated. */
+static bool has_nothing_to_move(const struct cutover *c)
 {
 	struct primary_status now;
 
 	if (!primary_status_of(&agent_find_cut_row(c->agent, c->name)->row,
 			       &now)) {
-		return false;
+		return c->st.order.back;
 	}
-	return now.side == MARK_TARGET || now.way == MARK_WAITING;
+	return now.side == cutover_side(c) && now.way != MARK_WAITING;
 }
 
-enum cutover_result failover_all_check_back(struct cutover *c)
+enum cutover_result failover_all_check_primary(struct cutover *c)
 {
-	if (c->st.order.is_for_all && c->st.order.back && !is_switched(c)) {
-		return skip(c, "source", "is primary already");
+	if (c->st.order.is_for_all && has_nothing_to_move(c)) {
+		return skip(c, new_side(c), "is primary already");
 	}
 	return CUTOVER_PROCEED;
 }

@@ -343,10 +343,23 @@ static void a_route_into_a_silent_site_adds_no_wait(void **state KV_UNUSED)
 	shows_once("in: skipped: the source still answers; ");
 }
 
+static void all_leaves_a_cutover_alone(void **state KV_UNUSED)
+{
+	begin_mirror(APP_AND_CFG);
+	run(host_a, "cutover app", 0, "");
+	take_down(east);
+	type(host_a, "failover --all", 0);
+	shows_once("app: skipped: the target is primary already");
+	shows_once("kvmirror cutover cfg --forget");
+	repair(east);
+	mirrors_from(host_a, "app", west);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(one_refusal_does_not_stop_the_others),
+	    STORY(all_leaves_a_cutover_alone),
 	    STORY(force_and_rejoin_need_names),
 	    STORY(all_lists_the_routes_that_it_skips),
 	    STORY(all_needs_no_agent_or_state_file),
