@@ -255,7 +255,8 @@ run_expecting "status" 0 status --state s.db --json
 jq -e '.pid == null and .routes[0].phase == "STOPPED"' out >/dev/null ||
 	fail "status beside a stale s.db-admin: $(cat out)"
 equal "the advice" no_agent "$(jq -r '.routes[0].advice.reason' out)"
-members <(jq '.routes[].advice = null' out) >file.members
+# Whether there is a warning depends on how far the killed agent had come.
+members <(jq '.routes[] |= (.advice = null | .overview.warnings = [])' out) >file.members
 # What is null in one of them has no members there.
 for part in paused progress command; do
 	grep -q "\"$part\"" file.members || fail "the file's status has no $part"
