@@ -65,9 +65,8 @@ static struct tail *open_limited(struct world *w, bool refuses)
 {
 	static const size_t allowance = (size_t)64 * 1024;
 
-	if (strcmp(w->be->ops->name, "dir") == 0) {
-		skip(); /* its watch has no limit */
-	}
+	need(strcmp(w->be->ops->name, "dir") != 0,
+	     "limit on what a watch reads");
 	limited.task = (struct sched_task){.run = permit_changed};
 	limited.tail = tail_open(w, w->st, S(""), 0);
 	limited.refuses = refuses;
