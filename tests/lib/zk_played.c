@@ -27,7 +27,7 @@ struct peer {
 	struct played *server;
 	struct session *session;
 	uv_tcp_t tcp;
-	uint8_t in[65536];
+	uint8_t in[256 * 1024];
 	size_t n;
 	bool greeted;
 	bool closing;

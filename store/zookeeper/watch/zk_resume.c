@@ -189,13 +189,57 @@ struct zk_resume *zk_resume_new(struct zk_watch *zw)
 static bool may_begin(struct zk_watch *zw)
 {
 	const struct zk_session *s = zw->zk->session;
-	const struct store_known *known = zw->w->known;
 
 	if (s->connections > EXTRA_CONNS_MOST) {
 		sched_timer_start(s->sched, &zw->quiet, RETRY_MS);
 		return false;
 	}
-	return known == NULL || zk_watch_may_read(zw, (size_t)known->n);
+	return true;
+}
+
+static size_t bytes_found(const struct zk_resume *r)
+{
+	return r->found_names.total + r->n_found * sizeof(struct zk_change);
+}
+
+/* Hundreds of watches may be waiting for a permit. So a comparison that has
+ * found more than the allowance keeps neither its paths nor its connection
+ * while it waits. It is repeated with the permit. */
+static void start_over_with_permit(struct zk_resume *r)
+{
+	struct zk_watch *zw = r->zw;
+	size_t bytes = bytes_found(r);
+
+	if (r->n_rereads > 0) {
+		zk_fetcher_pump(&zw->fetcher); /* listings must end first */
+		return;
+	}
+	zk_resume_free(zw);
+	if (zk_watch_may_hold(zw, bytes)) {
+		zk_watch_step_later(zw);
+	}
+}
+
+/* True: r->found has all paths that have changed. False: `r` may be freed. */
+static bool find_changes(struct zk_resume *r)
+{
+	struct zk_watch *zw = r->zw;
+
+	if (r->on_watch_conn) {
+		return true; /* it has compared while it set its watches */
+	}
+	if (bytes_found(r) > watch_room(zw->w)) {
+		start_over_with_permit(r);
+		return false;
+	}
+	if (!zk_diff_step(r)) {
+		if (zw->phase != ZK_WATCH_ENDED) {
+			zk_fetcher_pump(&zw->fetcher);
+		}
+		return false;
+	}
+	zw->fetcher.bytes_each = 0; /* listings say nothing about values */
+	return true;
 }
 
 void zk_resume_step(struct zk_watch *zw)
@@ -212,21 +256,16 @@ void zk_resume_step(struct zk_watch *zw)
 			return;
 		}
 	}
-	if (r->phase != ZK_RESUME_REREAD) {
-		/* The general way has compared while it set its watches. */
-		bool end = r->on_watch_conn || zk_diff_step(r);
-
-		if (zw->phase == ZK_WATCH_ENDED) {
-			return; /* r is freed */
-		}
-		r->phase = end ? ZK_RESUME_REREAD : r->phase;
+	if (r->phase != ZK_RESUME_REREAD && !find_changes(r)) {
+		return;
 	}
-	if (r->phase == ZK_RESUME_REREAD && !reread_found(r)) {
+	r->phase = ZK_RESUME_REREAD;
+	if (!reread_found(r)) {
 		return;
 	}
 	zk_fetcher_pump(&zw->fetcher);
-	if (zw->phase == ZK_WATCH_RESUMING && r->phase == ZK_RESUME_REREAD &&
-	    r->n_rereads == 0 && r->found_pos == r->n_found &&
+	if (zw->phase == ZK_WATCH_RESUMING && r->n_rereads == 0 &&
+	    r->found_pos == r->n_found &&
 	    zw->way->limit(zw, UINT64_MAX) >= zw->base) {
 		uint64_t known = r->known;
 

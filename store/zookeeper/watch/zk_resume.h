@@ -7,7 +7,8 @@
  *   --> only these are read, on the watch's connection
  *   --> zk_gather, as one unit
  *
- * The values of unchanged znodes are never read, however old the index is.
+ * The values of unchanged znodes are never read, however old the index is. The
+ * paths that were found count against the watch's allowance.
  *
  * The fast way sends SetWatches on an extra connection, and closes that
  * afterwards. The general way needs the watches anyway, and sends it on the

@@ -225,9 +225,14 @@ static void step_with_permit(struct store_watch *w)
 	zk_watch_step_later(*slot(w));
 }
 
+bool zk_watch_may_hold(struct zk_watch *zw, size_t bytes)
+{
+	return watch_may_hold(zw->w, bytes, step_with_permit);
+}
+
 bool zk_watch_may_read(struct zk_watch *zw, size_t n)
 {
-	return watch_may_hold(zw->w, bytes_to_read(zw, n), step_with_permit);
+	return zk_watch_may_hold(zw, bytes_to_read(zw, n));
 }
 
 static void pump_with_permit(struct store_watch *w)
@@ -278,8 +283,7 @@ static bool hand_out(struct zk_watch *zw)
 		zk_watch_no_memory(zw);
 		return true;
 	}
-	if (!watch_may_hold(zw->w, zk_gather_staged_bytes(&zw->gather),
-			    step_with_permit) ||
+	if (!zk_watch_may_hold(zw, zk_gather_staged_bytes(&zw->gather)) ||
 	    !zk_stage_is_complete(zw)) {
 		return true;
 	}

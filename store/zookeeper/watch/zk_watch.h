@@ -140,8 +140,9 @@ void zk_watch_fail_text(struct zk_watch *zw, int status, const char *text);
 void zk_watch_no_memory(struct zk_watch *zw);
 /* Runs the step function on a later turn. */
 void zk_watch_step_later(struct zk_watch *zw);
-/* May the watch read so many znodes? If not, it takes its next step when it has
- * a permit (store/extra/allowance.h). */
+/* May the watch hold so many bytes, or read so many znodes? If not, it takes
+ * its next step when it has a permit (store/extra/allowance.h). */
+bool zk_watch_may_hold(struct zk_watch *zw, size_t bytes) KV_MUSTCHECK;
 bool zk_watch_may_read(struct zk_watch *zw, size_t n) KV_MUSTCHECK;
 
 /* zk_stage.c */

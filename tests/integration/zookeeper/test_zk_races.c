@@ -2,6 +2,9 @@
  * write between any two requests of the watch: what a real server does now and
  * then, here on purpose.
  */
+#include <malloc.h>
+
+#include "store/extra/allowance.h"
 #include "tests/lib/integration/test_zk_mirror.h"
 #include "tests/lib/zk_played.h"
 
@@ -317,6 +320,131 @@ static void many_resumes_use_few_connections(void **state)
 	race_close(&r);
 }
 
+/* ---- a resume within an allowance ---------------------------------------- */
+
+#define LIMITED_KEYS 1000
+#define ALLOWANCE ((size_t)64 * 1024)
+
+struct limited {
+	struct race r;
+	struct sched_task task;
+	struct sched_timer timer;
+	unsigned asked;	       /* for a permit */
+	int64_t bytes;	       /* that were allocated, less those freed */
+	int64_t bytes_waiting; /* while the permit was awaited */
+};
+
+static void *count_realloc(void *ctx, void *ptr, size_t size)
+{
+	struct limited *l = ctx;
+
+	l->bytes -= (int64_t)malloc_usable_size(ptr);
+	ptr = realloc(ptr, size);
+	l->bytes += (int64_t)malloc_usable_size(ptr);
+	return ptr;
+}
+
+static void count_free(void *ctx, void *ptr)
+{
+	struct limited *l = ctx;
+
+	l->bytes -= (int64_t)malloc_usable_size(ptr);
+	free(ptr);
+}
+
+/* Gives the permit as soon as the extra connection is closed. */
+static void give_permit(struct sched_timer *timer)
+{
+	struct limited *l = kv_container_of(timer, struct limited, timer);
+
+	if (played_sessions(&l->r.server) > 1) {
+		sched_timer_start(l->r.w.e.loop.sched, timer, 1);
+		return;
+	}
+	l->bytes_waiting = l->bytes;
+	store_watch_permit(l->r.wa);
+}
+
+static void permit_changed(struct sched_task *task)
+{
+	struct limited *l = kv_container_of(task, struct limited, task);
+
+	if (store_watch_permit_state(l->r.wa) == PERMIT_AWAITED) {
+		l->asked++;
+		sched_timer_start(l->r.w.e.loop.sched, &l->timer, 1);
+	}
+}
+
+/* Puts a key with a long name. The mirror already has it if it `is_known`. */
+static void put_long_name(struct race *r, unsigned number, bool is_known)
+{
+	char path[512];
+
+	(void)snprintf(path, sizeof path, "/t/%0400u", number);
+	played_put(&r->server, path, "1");
+	if (is_known) {
+		race_known(r, path + strlen("/t"), "1");
+	}
+}
+
+static void resume_limited(struct limited *l)
+{
+	static const size_t allowance = ALLOWANCE;
+	struct kv_mem_hooks hooks = {
+	    .realloc = count_realloc, .free = count_free, .ctx = l};
+	struct race *r = &l->r;
+	struct kv_err err;
+
+	r->m.settled = true;
+	r->wa = watch_open(&r->m, r->st);
+	l->task.run = permit_changed;
+	l->timer.fire = give_permit;
+	store_watch_limit(r->wa, &allowance, &l->task);
+	CHECK(pull(&r->m, &r->w, r->wa, 0, &err));
+	kv_mem_set_hooks(&hooks);
+	catch_up(&r->m, &r->w, r->st, r->wa);
+	kv_mem_set_hooks(NULL);
+	check_same(&r->m, &r->w, r->st);
+	sched_unpost(&l->task);
+}
+
+static void a_large_quiet_tree_resumes_without_a_permit(void **state)
+{
+	struct limited l = {0};
+
+	(void)state;
+	race_open(&l.r, "fast", "", true);
+	for (unsigned i = 0; i < LIMITED_KEYS; i++) {
+		put_long_name(&l.r, i, true);
+	}
+	l.r.m.known.n = LIMITED_KEYS;
+	played_put(&l.r.server, "/t/new", "1");
+	resume_limited(&l);
+	assert_int_equal(l.asked, 0);
+	race_close(&l.r);
+}
+
+static void a_resume_keeps_nothing_while_it_awaits_a_permit(void **state)
+{
+	struct limited l = {0};
+
+	(void)state;
+	race_open(&l.r, "fast", "", true);
+	for (unsigned i = 0; i < LIMITED_KEYS; i++) {
+		put_long_name(&l.r, i, true);
+	}
+	played_put(&l.r.server, "/t/gone", "1");
+	race_known(&l.r, "/gone", "1");
+	for (unsigned i = 0; i < LIMITED_KEYS; i++) {
+		put_long_name(&l.r, i, false);
+	}
+	played_delete(&l.r.server, "/t/gone");
+	resume_limited(&l);
+	assert_int_equal(l.asked, 1);
+	assert_true(l.bytes_waiting < (int64_t)ALLOWANCE);
+	race_close(&l.r);
+}
+
 /* Two leaves get children while nobody watches. One of them is no key any more.
  */
 static void a_leaf_has_got_its_first_child(void **state)
@@ -622,6 +750,8 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(a_leaf_that_gets_a_child_is_no_key),
 	    cmocka_unit_test(a_resume_reads_only_what_moved),
 	    cmocka_unit_test(many_resumes_use_few_connections),
+	    cmocka_unit_test(a_large_quiet_tree_resumes_without_a_permit),
+	    cmocka_unit_test(a_resume_keeps_nothing_while_it_awaits_a_permit),
 	    cmocka_unit_test(a_leaf_has_got_its_first_child),
 	    cmocka_unit_test(nothing_is_missed_between_requests),
 	    cmocka_unit_test(of_one_key_nothing_is_missed_either),
