@@ -127,6 +127,23 @@ void names_sort(struct consul_names *x)
 	x->n = n;
 }
 
+/* If that fails, the array keeps its size. */
+static void shrink(void **items, size_t *cap, size_t n, size_t size)
+{
+	void *p = n > 0 && n < *cap ? kv_realloc(*items, n * size) : NULL;
+
+	if (p != NULL) {
+		*items = p;
+		*cap = n;
+	}
+}
+
+void names_trim(struct consul_names *x)
+{
+	shrink((void **)&x->bytes, &x->bytes_cap, x->n_bytes, 1);
+	shrink((void **)&x->names, &x->names_cap, x->n, sizeof *x->names);
+}
+
 void names_free(struct consul_names *x)
 {
 	kv_free(x->bytes);

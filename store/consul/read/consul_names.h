@@ -41,6 +41,8 @@ bool names_add(struct consul_names *x, struct slice name,
 	       uint64_t index) KV_MUSTCHECK;
 /* Sorts the names bytewise and removes duplicates. */
 void names_sort(struct consul_names *x);
+/* Frees the room that was reserved for more names: up to half of the memory. */
+void names_trim(struct consul_names *x);
 /* Returns the position of the first name >= key. */
 size_t names_find(const struct consul_names *x, struct slice key);
 /* Finds a prefix that covers the names from number `from` on and few others,

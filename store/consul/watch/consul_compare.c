@@ -118,6 +118,7 @@ int names_taken(struct consul_watch *cw, struct http_call *call,
 		return rv;
 	}
 	names_sort(&cw->fresh);
+	names_trim(&cw->fresh);
 	return KV_OK;
 }
 

@@ -510,6 +510,24 @@ static void names_are_sorted_and_found(void **state)
 	names_free(&x);
 }
 
+static void a_trimmed_list_has_no_spare_room(void **state)
+{
+	struct consul_names x = {0};
+
+	(void)state;
+	names_trim(&x);
+	for (int i = 0; i < 1025; i++) {
+		assert_true(names_add(&x, s("abc"), 0));
+	}
+	names_trim(&x);
+	assert_int_equal(x.bytes_cap, 3 * 1025);
+	assert_int_equal(x.names_cap, 1025);
+	assert_true(names_add(&x, s("d"), 0));
+	assert_true(slice_eq(names_at(&x, 1024), s("abc")));
+	assert_true(slice_eq(names_at(&x, 1025), s("d")));
+	names_free(&x);
+}
+
 /* Names "x/0000" to "x/1999", and "x/a/b". */
 static void names_are_cut_where_a_beginning_ends(void **state)
 {
@@ -557,6 +575,7 @@ int main(void)
 	    cmocka_unit_test(a_name_has_an_end),
 	    cmocka_unit_test(broken_lists_are_refused),
 	    cmocka_unit_test(names_are_sorted_and_found),
+	    cmocka_unit_test(a_trimmed_list_has_no_spare_room),
 	    cmocka_unit_test(names_are_cut_where_a_beginning_ends),
 	};
 
