@@ -78,7 +78,7 @@ void *arena_room(struct arena *a, void **items, size_t *cap, size_t n,
 	if (n >= *cap) {
 		void *old = *items;
 
-		*cap = *cap == 0 ? 64 : *cap * 2;
+		*cap = *cap == 0 ? 1 : *cap * 2;
 		*items = arena_alloc(a, *cap * size);
 		if (n > 0) {
 			memcpy(*items, old, n * size);
