@@ -335,6 +335,7 @@ static void on_values(struct fetch *f)
 	}
 	kv_free(cw->items);
 	cw->items = NULL;
+	arena_free(&cw->values); /* the batch has copies */
 	set_end(cw, b);
 	cw->batch = NULL;
 	if (b->n == 0 && b->partial) {
@@ -372,8 +373,6 @@ static void take_values(struct consul_watch *cw)
 		watch_fail_memory(cw);
 		return;
 	}
-	cw->batch->arena = cw->values;
-	cw->values = (struct arena){0};
 	cw->batch_from = 0;
 	for (; cw->plan_at < cw->plan_n; cw->plan_at++) {
 		items[cw->plan_at] = *item_at(cw, cw->plan[cw->plan_at].pos);
@@ -413,7 +412,7 @@ static void start_batch(struct consul_watch *cw)
 				   .kind = FETCH_GET,
 				   .how = CONSUL_CONSISTENT,
 				   .leases = store_tells_leases(cw->c->st),
-				   .arena = &cw->batch->arena,
+				   .arena = &cw->values,
 				   .done = on_values};
 	fetch_start(&cw->fetch);
 }
