@@ -69,6 +69,12 @@ behind_wait() {
 	done
 }
 
+# `wait` would also wait for the watch to be confirmed, which a slow server is spared
+# for up to 30 s (store/watch/silence.c).
+behind_quiet_has() {
+	[ "$("$KVMIRROR" store tree --json "$TARGET/quiet" | jq '.value | length')" = $((($1 + 2) / 3 * 4)) ]
+}
+
 # behind_run KIND CAUSE SIZE
 behind_run() {
 	local all began quiet peak
@@ -97,7 +103,7 @@ behind_run() {
 	behind_wait quiet
 	quiet=$EPOCHREALTIME
 	behind_fill 1 20 quiet
-	behind_wait quiet
+	await 60 behind_quiet_has 20
 	quiet=$(calc "$EPOCHREALTIME - $quiet")
 	behind_wait "${all[@]}"
 	peak=$(awk '/^VmHWM/ { print int($2 / 1024) }' "/proc/$(proc_pid behind)/status")

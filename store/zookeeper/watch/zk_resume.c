@@ -211,8 +211,7 @@ static void start_over_with_permit(struct zk_resume *r)
 	size_t bytes = bytes_found(r);
 
 	if (r->n_rereads > 0) {
-		zk_fetcher_pump(&zw->fetcher); /* listings must end first */
-		return;
+		return; /* the fetcher still has listings */
 	}
 	zk_resume_free(zw);
 	if (zk_watch_may_hold(zw, bytes)) {

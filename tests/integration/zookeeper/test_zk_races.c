@@ -329,6 +329,7 @@ struct limited {
 	struct race r;
 	struct sched_task task;
 	struct sched_timer timer;
+	size_t allowance;
 	unsigned asked;	       /* for a permit */
 	int64_t bytes;	       /* that were allocated, less those freed */
 	int64_t bytes_waiting; /* while the permit was awaited */
@@ -389,7 +390,6 @@ static void put_long_name(struct race *r, unsigned number, bool is_known)
 
 static void resume_limited(struct limited *l)
 {
-	static const size_t allowance = ALLOWANCE;
 	struct kv_mem_hooks hooks = {
 	    .realloc = count_realloc, .free = count_free, .ctx = l};
 	struct race *r = &l->r;
@@ -399,7 +399,7 @@ static void resume_limited(struct limited *l)
 	r->wa = watch_open(&r->m, r->st);
 	l->task.run = permit_changed;
 	l->timer.fire = give_permit;
-	store_watch_limit(r->wa, &allowance, &l->task);
+	store_watch_limit(r->wa, &l->allowance, &l->task);
 	CHECK(pull(&r->m, &r->w, r->wa, 0, &err));
 	kv_mem_set_hooks(&hooks);
 	catch_up(&r->m, &r->w, r->st, r->wa);
@@ -410,7 +410,7 @@ static void resume_limited(struct limited *l)
 
 static void a_large_quiet_tree_resumes_without_a_permit(void **state)
 {
-	struct limited l = {0};
+	struct limited l = {.allowance = ALLOWANCE};
 
 	(void)state;
 	race_open(&l.r, "fast", "", true);
@@ -426,7 +426,7 @@ static void a_large_quiet_tree_resumes_without_a_permit(void **state)
 
 static void a_resume_keeps_nothing_while_it_awaits_a_permit(void **state)
 {
-	struct limited l = {0};
+	struct limited l = {.allowance = ALLOWANCE};
 
 	(void)state;
 	race_open(&l.r, "fast", "", true);
@@ -443,6 +443,37 @@ static void a_resume_keeps_nothing_while_it_awaits_a_permit(void **state)
 	assert_int_equal(l.asked, 1);
 	assert_true(l.bytes_waiting < (int64_t)ALLOWANCE);
 	race_close(&l.r);
+}
+
+/* Its directories are still being listed when it outgrows the allowance. */
+static void start_over_during_listings(size_t allowance)
+{
+	struct limited l = {.allowance = allowance};
+	char path[64];
+
+	race_open(&l.r, "fast", "", true);
+	for (unsigned i = 0; i < 100; i++) {
+		(void)snprintf(path, sizeof path, "/t/d%03u", i);
+		played_put(&l.r.server, path, NULL);
+		(void)snprintf(path, sizeof path, "/t/d%03u/old", i);
+		played_put(&l.r.server, path, "1");
+		race_known(&l.r, path + strlen("/t"), "1");
+	}
+	for (unsigned i = 0; i < 300; i++) {
+		(void)snprintf(path, sizeof path, "/t/d%03u/new%u", i / 3, i);
+		played_put(&l.r.server, path, "2");
+	}
+	resume_limited(&l);
+	assert_true(l.asked > 0);
+	race_close(&l.r);
+}
+
+static void a_resume_starts_over_at_any_step(void **state)
+{
+	(void)state;
+	for (size_t allowance = 8000; allowance <= 32000; allowance += 4000) {
+		start_over_during_listings(allowance);
+	}
 }
 
 /* Two leaves get children while nobody watches. One of them is no key any more.
@@ -752,6 +783,7 @@ int main(int argc, char **argv)
 	    cmocka_unit_test(many_resumes_use_few_connections),
 	    cmocka_unit_test(a_large_quiet_tree_resumes_without_a_permit),
 	    cmocka_unit_test(a_resume_keeps_nothing_while_it_awaits_a_permit),
+	    cmocka_unit_test(a_resume_starts_over_at_any_step),
 	    cmocka_unit_test(a_leaf_has_got_its_first_child),
 	    cmocka_unit_test(nothing_is_missed_between_requests),
 	    cmocka_unit_test(of_one_key_nothing_is_missed_either),
