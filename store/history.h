@@ -1,13 +1,16 @@
-/* history.h: the past of a store that keeps it (SQLite with `history=`).
+/* history.h: the past of a store that keeps it: SQLite with `history=`, etcd
+ * since its last compaction, and etcd's snapshots.
  *
  * store_history() lists the changes. A URI with the option `at` opens a view of
  * the past: a read-only store that never changes, and whose index is the
  * revision that it shows. A read of a view fails with KV_BAD_ARGUMENT if the
  * history does not have that moment, and with KV_HISTORY_LOST if it had it at
- * the first read and has lost it since.
+ * the first read and has lost it since (etcd: KV_BROKEN). A snapshot is a view
+ * even without `at`.
  *
  * Times are milliseconds since 1970, and say when a change arrived in the
- * store. A later revision never has an earlier time.
+ * store. A later revision never has an earlier time. etcd keeps no times: they
+ * are all 0.
  */
 #ifndef KV_HISTORY_H
 #define KV_HISTORY_H
@@ -48,7 +51,10 @@ struct store_history {
 	struct store_req req;
 	struct slice key; /* [in] empty: the whole tree */
 	/* [in] 0: from the beginning. For the next page: the revision of the
-	 * last event. KV_HISTORY_LOST: changes after it have been pruned. */
+	 * last event. KV_HISTORY_LOST: changes after it have been pruned.
+	 * A revision of etcd can fill several pages. So there, a store object
+	 * has one listing at a time, and continues where its last page ended.
+	 */
 	uint64_t after;
 	uint32_t limit;	 /* [in] most events in the page; 0: the default */
 	bool names_only; /* [in] leave out the values */

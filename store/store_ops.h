@@ -80,6 +80,9 @@ struct store {
 	bool (*drops_extension)(const struct store *st, const char *name);
 	/* Only for the backends of this library; see files.h there. */
 	struct store_files *files;
+	bool is_snapshot; /* it is a view even without the option `at` */
+	/* NULL, or see store_is_loading() in source.h there. */
+	bool (*is_loading)(const struct store *st, unsigned *percent);
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

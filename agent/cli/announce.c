@@ -281,6 +281,11 @@ static bool fill_line(const struct announce *a, const struct sight *s,
 		(void)snprintf(buf, cap, PROGRESS_WAITING "%s", s->waits);
 		return true;
 	}
+	if (s->all == 1 &&
+	    waiting_for_file(agent_source(agent_next(a->agent, NULL)), buf,
+			     cap)) {
+		return true;
+	}
 	if (s->copying == 0 && s->probing != NULL && !a->follows) {
 		(void)snprintf(buf, cap, "Waiting for an answer from %s or %s",
 			       agent_uri(s->probing, AGENT_SOURCE),

@@ -151,7 +151,7 @@ static const struct cli_option own_options[] = {
 	{"format", 0, "FORMAT", STORE, KIND_TEXT, AT(format),
 	 "tree: with `consul`, print what `consul kv import` reads"},
 	{"index", 0, "N", STORE, KIND_COUNT, AT(index),
-	 "watch: begin with the changes after this index (default: now)"},
+	 "watch, history: begin with the changes after this index"},
 	{"count", 0, "N", STORE, KIND_COUNT, AT(count),
 	 "watch: exit after N changes"},
 	{"try", 0, NULL, STORE, KIND_FLAG, AT(try_only),

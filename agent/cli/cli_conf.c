@@ -125,9 +125,10 @@ static int check_uri(const struct cli *cli, const char *uri, enum cli_use use,
 	} else if (status == KV_OK && store_is_past(named)) {
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,
-		    "at= opens a read-only view that never changes; "
+		    "%s a read-only view that never changes; "
 		    "use it only as the SOURCE argument of `diff`, or of "
-		    "`sync` without --follow");
+		    "`sync` without --follow",
+		    store_is_snapshot(named) ? "a snapshot is" : "at= opens");
 	}
 	store_forget(named);
 	return status;
@@ -298,12 +299,13 @@ int cli_state_path(const struct cli *cli, const struct cli_args *args,
 			return kv_fail(err, KV_BAD_ARGUMENT,
 				       "diff: %s has no state file; "
 				       "remove --owned",
-				       args->restores ? "a view (at=)"
-						      : "a pipe");
+				       args->restores
+					   ? "a view (at=) or a snapshot"
+					   : "a pipe");
 		}
 		if (args->state != NULL) {
 			LOG_WARN("--state is ignored: a view (at=) has no "
-				 "state file");
+				 "state file, nor has a snapshot");
 		}
 		return KV_OK;
 	}

@@ -29,8 +29,9 @@ static const struct cli_command commands[] = {
 	 "In a pipe, \"index N\" means that TARGET has all changes of SOURCE up to N.\n"
 	 "After an interruption, run the same command again to continue.\n"
 	 "\n"
-	 "To restore an earlier state from an SQLite file with history, give a SOURCE\n"
-	 "such as 'sqlite:backup.db?at=10m'. Newer keys stay, unless --delete is all.\n",
+	 "To restore an earlier state, give a SOURCE such as 'sqlite:backup.db?at=10m',\n"
+	 "'etcd://host/app?at=r4711' or 'file:snapshot.db?prefix=/app'. Newer keys stay,\n"
+	 "unless --delete is all.\n",
 	 .exit_codes =
 	 "  0  all keys were copied\n"
 	 "  1  some keys could not be copied, or deletes or a conflict need your decision\n"
@@ -250,8 +251,9 @@ static const struct cli_command commands[] = {
 	 "  list URI [DIR]        print the keys below DIR\n"
 	 "  tree URI [DIR]        print the keys below DIR with their values\n"
 	 "  watch URI [KEY|DIR/]  print each change: index, action, key, value\n"
-	 "  history URI [KEY]     print past changes: time, revision, action, key (needs\n"
-	 "                        an SQLite file with history=); --json adds the values\n"
+	 "  history URI [KEY]     print past changes: time, revision, action, key; for\n"
+	 "                        etcd, its snapshots, and SQLite files with history=;\n"
+	 "                        --json adds the values\n"
 	 "  lock URI KEY -- COMMAND [ARG...]\n"
 	 "                        wait for the lock KEY (at most --timeout, if given)\n"
 	 "                        and run COMMAND with the fencing token in\n"

@@ -5,6 +5,7 @@
 
 #include "agent/cli/progress.h"
 #include "store/base/log.h"
+#include "store/extra/source.h"
 
 #define PROBE_MS 700
 
@@ -15,10 +16,25 @@ void waiting_log(const struct kv_err *previous, const struct kv_err *err)
 	}
 }
 
+bool waiting_for_file(const struct store *store, char *buf, size_t cap)
+{
+	unsigned percent;
+
+	if (!store_is_loading(store, &percent)) {
+		return false;
+	}
+	(void)snprintf(buf, cap, "Reading %s: %u%%", store_uri(store)->path,
+		       percent);
+	return true;
+}
+
 bool waiting_line(const struct kv_err *last, uint64_t silent_ms,
 		  const struct store *store, const struct store *other,
 		  char *buf, size_t cap)
 {
+	if (waiting_for_file(store, buf, cap)) {
+		return true;
+	}
 	if (last->status != KV_OK) {
 		(void)snprintf(buf, cap, PROGRESS_WAITING "%s", last->text);
 		return true;

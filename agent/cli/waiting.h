@@ -11,9 +11,13 @@
  * error, unless `previous` is one too. */
 void waiting_log(const struct kv_err *previous, const struct kv_err *err);
 
-/* Writes the progress line: the error `last`, if there is one, or else that the
- * stores have been silent. `other` may be NULL. False: there is nothing to show
- * yet. */
+/* Writes the progress line while the store reads a large file. False: it does
+ * not. `store` may be NULL. */
+bool waiting_for_file(const struct store *store, char *buf, size_t cap);
+
+/* Writes the progress line: that line, or the error `last`, if there is one, or
+ * else that the stores have been silent. `other` may be NULL. False: there is
+ * nothing to show yet. */
 bool waiting_line(const struct kv_err *last, uint64_t silent_ms,
 		  const struct store *store, const struct store *other,
 		  char *buf, size_t cap);

@@ -183,6 +183,8 @@ const struct conf_route *agent_conf(const struct agent_route *r);
 /* The URI of its source or target, without secrets. */
 enum agent_side { AGENT_SOURCE, AGENT_TARGET };
 const char *agent_uri(const struct agent_route *r, enum agent_side side);
+/* NULL while the route is not open. */
+const struct store *agent_source(const struct agent_route *r);
 /* Counts the other routes that read the route's store at `side`. `text` warns
  * of them, for a switch that makes it the old store. */
 uint64_t agent_name_readers(const struct agent_route *r, enum agent_side side,

@@ -155,6 +155,11 @@ const char *agent_uri(const struct agent_route *r, enum agent_side side)
 	return r->uris[side];
 }
 
+const struct store *agent_source(const struct agent_route *r)
+{
+	return r->route == NULL ? NULL : r->source;
+}
+
 bool agent_store_differs(const struct agent_route *a,
 			 const struct agent_route *b, enum agent_side side)
 {

@@ -15,6 +15,7 @@
 #include "store/base/text/duration.h"
 #include "store/extra/backup.h"
 #include "store/extra/page_nodes.h"
+#include "store/extra/source.h"
 
 #define PENDING_BYTES ((size_t)1024 * 1024)
 
@@ -97,6 +98,10 @@ static void deadline_fire(struct sched_timer *timer)
 	char time[DURATION_TEXT_MAX];
 	struct kv_err err = {0};
 
+	if (store_is_loading(d->p.source, NULL)) {
+		d->moved_ms = sched_now(d->p.sched);
+		idle = 0;
+	}
 	if (idle < d->p.timeout_ms) {
 		sched_timer_start(d->p.sched, timer, d->p.timeout_ms - idle);
 		return;

@@ -66,9 +66,13 @@ struct restore_paths {
 	char example[SLICE_PRINT_MAX];
 };
 
-/* What a one-shot from a file has found there, and done beside its keys. */
+/* What a one-shot from a file or a view has found there, and done beside its
+ * keys. */
 struct restore_result {
 	bool is_on;
+	/* The source is an SQLite file. For a view of etcd's past, only
+	 * `matches` is set. */
+	bool has_file;
 	/* The file has a history or a manifest. Any other may be made by
 	 * hand. */
 	bool is_backup;

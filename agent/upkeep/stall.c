@@ -3,6 +3,8 @@
 
 #include <inttypes.h>
 
+#include "store/extra/source.h"
+
 /* The number of checks within timeout_ms. */
 #define STALL_CHECKS 4
 
@@ -32,11 +34,12 @@ static void check(void *ctx)
 	uint64_t work_done = progress_of(s);
 
 	/* The time does not count while the route waits for its turn, for the
-	 * other direction, for its limits, for memory, or because of an error.
-	 */
+	 * other direction, for its limits, for memory, for a large file, or
+	 * because of an error. */
 	if (work_done != s->work_done || u->trouble || u->run->canceled ||
 	    u->mode == UPKEEP_WAITS || u->env->pace.throttled.waiting > 0 ||
-	    u->stream->permit.state == PERMIT_AWAITED) {
+	    u->stream->permit.state == PERMIT_AWAITED ||
+	    store_is_loading(u->env->source, NULL)) {
 		s->work_done = work_done;
 		s->since_ms = now;
 	}

@@ -8,7 +8,7 @@ bool store_is_past(const struct store *st)
 			return true;
 		}
 	}
-	return false;
+	return st->is_snapshot;
 }
 
 struct store_moment store_past(const struct store *st)

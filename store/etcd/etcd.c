@@ -3,6 +3,7 @@
 
 #include "store/etcd/client/etcd_impl.h"
 #include "store/extra/member.h"
+#include "store/extra/source.h"
 
 #define DEFAULT_PORT "2379"
 
@@ -12,6 +13,8 @@ static const struct option_row options[] = {
     {"raw_prefix", OPTION_STR, NULL, NULL, false,
      "literal prefix of the stored keys, used instead of the URI's prefix: "
      "raw_prefix=app/ stores /x/y as app/x/y"},
+    {"at", OPTION_STR, NULL, NULL, false,
+     "read the keys as they were at this revision, such as r4711"},
     SERVERS_OPTIONS,
     {"max_txn_ops", OPTION_UINT, "128", NULL, false,
      "maximum number of operations in a transaction: the server's "
@@ -21,6 +24,8 @@ static const struct option_row options[] = {
      "password, as env:NAME, file:PATH or cred:NAME"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL},
 };
+
+static const struct store_ops view_ops;
 
 /* ---- opening ------------------------------------------------------------- */
 
@@ -91,7 +96,8 @@ static void set_caps(struct store *st, const struct etcd *e)
 	caps->told_deletes = true;
 	caps->names_tell_versions = true;
 	caps->sorted_keys = true;
-	caps->leases = true;
+	caps->leases = e->at == 0;
+	caps->read_only = e->at != 0;
 	caps->denies_keys = true;
 	caps->max_ops = (uint32_t)KV_MIN(e->txn_ops, (uint64_t)ETCD_MAX_OPS);
 	caps->max_bytes = ETCD_MAX_REQUEST - ETCD_OVERHEAD;
@@ -167,6 +173,20 @@ static struct servers_text text_of(const struct uri *u)
 	};
 }
 
+/* With the option `at`, the store becomes a view. That has a table of its own,
+ * so it never counts as the same place as the tree that it shows. */
+static int maybe_become_view(struct store *st, struct kv_err *err)
+{
+	struct etcd *e = etcd_of(st);
+	int rv = past_read_option(st, &e->at, err);
+
+	if (rv == KV_OK && e->at != 0) {
+		st->ops = &view_ops;
+		st->only_source = "at= opens a read-only view; remove it";
+	}
+	return rv;
+}
+
 static int etcd_check(struct store *st, struct kv_err *err)
 {
 	struct servers_text text = text_of(st->uri);
@@ -178,6 +198,9 @@ static int etcd_check(struct store *st, struct kv_err *err)
 	rv = read_options(e, &c, &text, err);
 	if (rv == KV_OK) {
 		rv = check_options(e, &c, st->uri, err);
+	}
+	if (rv == KV_OK) {
+		rv = maybe_become_view(st, err);
 	}
 	etcd_client_free(&c);
 	free_texts(e);
@@ -249,7 +272,10 @@ static int etcd_open(struct store *st, struct kv_err *err)
 		return kv_fail(err, KV_CALL_NOT_SUPPORTED,
 			       "etcd: needs a real network loop");
 	}
-	rv = find_client(st, e, err);
+	rv = maybe_become_view(st, err);
+	if (rv == KV_OK) {
+		rv = find_client(st, e, err);
+	}
 	if (rv != KV_OK) {
 		free_texts(e);
 		return rv;
@@ -267,6 +293,7 @@ static int etcd_open(struct store *st, struct kv_err *err)
 
 static void etcd_close(struct store *st)
 {
+	etcd_history_free(etcd_of(st));
 	etcd_leases_close(etcd_of(st));
 }
 
@@ -307,7 +334,7 @@ void etcd_leases_closed(struct etcd *e)
 	}
 }
 
-static void etcd_cancel(struct store *st KV_UNUSED, struct store_req *req)
+static void etcd_cancel(struct store *st, struct store_req *req)
 {
 	switch (req->kind) {
 	case STORE_REQ_SCAN:
@@ -328,6 +355,9 @@ static void etcd_cancel(struct store *st KV_UNUSED, struct store_req *req)
 		etcd_lock_cancel(
 		    kv_container_of(req, struct store_lock_req, req));
 		break;
+	case STORE_REQ_HISTORY:
+		etcd_history_cancel(etcd_of(st));
+		break;
 	case STORE_REQ_IDENTIFY:
 		etcd_identify_cancel(req);
 		break;
@@ -337,6 +367,16 @@ static void etcd_cancel(struct store *st KV_UNUSED, struct store_req *req)
 		break;
 	default:
 		break;
+	}
+}
+
+static void view_cancel(struct store *st, struct store_req *req)
+{
+	if (req->kind == STORE_REQ_NEXT) {
+		etcd_view_changes_cancel(
+		    kv_container_of(req, struct store_next, req));
+	} else {
+		etcd_cancel(st, req);
 	}
 }
 
@@ -383,8 +423,31 @@ const struct store_ops store_etcd_ops = {
     .wanted = etcd_wanted,
     .confirm = etcd_confirm,
     .has_unslashed = true,
+    .history = etcd_history,
     .identify = etcd_identify,
     .cancel = etcd_cancel,
+    .close = etcd_close,
+    .check_key = etcd_check_key,
+    .tree_options = tree_options,
+};
+
+static const struct store_ops view_ops = {
+    .name = "etcd",
+    .schemes = schemes,
+    .options = options,
+    .watch_size = sizeof(struct etcd_view_watch),
+    .has_leases = true,
+    .has_servers = true,
+    .scan = etcd_scan,
+    .changes = etcd_view_changes,
+    .wanted = etcd_view_wanted,
+    .confirm = etcd_view_confirm,
+    .unwatch = etcd_unwatch,
+    .write = source_refuse_write,
+    .has_unslashed = true,
+    .history = etcd_history,
+    .identify = etcd_identify,
+    .cancel = view_cancel,
     .close = etcd_close,
     .check_key = etcd_check_key,
     .tree_options = tree_options,

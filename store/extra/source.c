@@ -12,7 +12,25 @@ int store_check_writable(const struct store *st, struct kv_err *err)
 		       st->uri->shown, st->only_source);
 }
 
+int source_refuse_write(struct store *st, struct store_write *req)
+{
+	return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED, "%s", st->only_source);
+}
+
 bool store_is_stream(const struct store *st)
 {
 	return st->is_stream;
+}
+
+bool store_is_snapshot(const struct store *st)
+{
+	return st->is_snapshot;
+}
+
+bool store_is_loading(const struct store *st, unsigned *percent)
+{
+	unsigned ignored;
+
+	return st != NULL && st->is_loading != NULL &&
+	       st->is_loading(st, percent != NULL ? percent : &ignored);
 }

@@ -9,7 +9,17 @@
 int store_check_writable(const struct store *st,
 			 struct kv_err *err) KV_MUSTCHECK;
 
+/* `write` for the table of such a store. store_write() refuses before that. */
+int source_refuse_write(struct store *st, struct store_write *req);
+
 /* Do its keys come from standard input or a pipe? Then they never change. */
 bool store_is_stream(const struct store *st);
+
+/* Is it etcd's snapshot, or a member's database? */
+bool store_is_snapshot(const struct store *st);
+
+/* Is a request waiting for a large file to be read? That time must not count
+ * against a timeout. `st` and `percent` may be NULL. */
+bool store_is_loading(const struct store *st, unsigned *percent);
 
 #endif /* KV_SOURCE_H */

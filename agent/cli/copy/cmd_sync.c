@@ -13,6 +13,7 @@
 #include "agent/cli/copy/oneshot.h"
 #include "agent/cli/copy/plan_out.h"
 #include "agent/cli/copy/restore_report.h"
+#include "agent/cli/copy/snapshot_place.h"
 #include "agent/cli/out.h"
 #include "agent/cli/state_path.h"
 #include "agent/cli/status/status_int.h"
@@ -94,8 +95,11 @@ static void add_restore_json(const struct sync *s, json_t *object)
 		char when[TIME_TEXT_MAX];
 
 		json_add_uint(at, "revision", s->shot.last.past.revision);
-		json_add_text(at, "time",
-			      time_text_ms(s->shot.last.past.time_ms, when));
+		json_add_text(
+		    at, "time",
+		    s->shot.last.restored.has_file
+			? time_text_ms(s->shot.last.past.time_ms, when)
+			: NULL);
 	}
 }
 
@@ -500,6 +504,10 @@ static int prepare(struct sync *s, const struct cli *cli, struct kv_err *err)
 	}
 	if (status == KV_OK) {
 		status = cli_apply_log(s->args, NULL, err);
+	}
+	if (status == KV_OK && s->args->restores) {
+		status =
+		    snapshot_check_place(cli->registry, &s->args->route, err);
 	}
 	if (status == KV_OK) {
 		status =

@@ -53,13 +53,41 @@ static void see_gone(void *ctx, struct slice stored, uint64_t time_ms)
 	    (struct gone_directory){slice_dup(&a->arena, stored), time_ms};
 }
 
-void history_advice_init(struct history_advice *a, const struct store *file)
+/* A new string. */
+static char *without_at(const char *uri)
 {
-	const struct uri *u = store_uri(file);
+	char *text = kv_strdup(uri);
+	char *at = strchr(text, '?');
+
+	while (at != NULL && strncmp(at + 1, "at=", strlen("at=")) != 0) {
+		at = strchr(at + 1, '&');
+	}
+	if (at != NULL) {
+		const char *next = strchr(at + 1, '&');
+
+		if (next == NULL) {
+			*at = '\0';
+		} else {
+			memmove(at + 1, next + 1, strlen(next));
+		}
+	}
+	return text;
+}
+
+void history_advice_init(struct history_advice *a, const struct store *st)
+{
+	const struct uri *u = store_uri(st);
 	struct kv_err ignored = {0};
 
+	if (!store_keeps_backups(st)) {
+		a->uri = without_at(u->text);
+		a->target = u->path != NULL ? kv_strdup("TARGET")
+					    : command_word(a->uri);
+		a->prefix = slice_str("");
+		return;
+	}
 	a->peek = (struct store_peek){.see_gone = see_gone, .ctx = a};
-	(void)!store_peek(file, &a->peek, &ignored);
+	(void)!store_peek(st, &a->peek, &ignored);
 	a->path = mark_escape(slice_str(u->path));
 	a->prefix = slice_dup(&a->arena, slice_of(u->prefix, u->prefix_n));
 }
@@ -183,8 +211,30 @@ static char *include_words(const struct history_advice *a,
 	return words;
 }
 
-static char *command_for(const struct history_advice *a, struct slice stored,
-			 const struct history_delete *d)
+/* A backup has no leased keys, but etcd's past does. They would come back as
+ * locks that never expire. */
+static char *command_for_etcd(const struct history_advice *a,
+			      struct slice stored,
+			      const struct history_delete *d)
+{
+	char *view =
+	    kv_asprintf("%s%cat=r%" PRIu64, a->uri,
+			strchr(a->uri, '?') == NULL ? '?' : '&', d->before);
+	char *source = command_word(view);
+	char *includes = include_words(a, d, a->prefix, stored);
+	char *command = kv_asprintf("kvmirror sync %s %s --include %s --leases "
+				    "skip --conflict target-wins",
+				    source, a->target, includes);
+
+	kv_free(view);
+	kv_free(source);
+	kv_free(includes);
+	return command;
+}
+
+static char *command_for_file(const struct history_advice *a,
+			      struct slice stored,
+			      const struct history_delete *d)
 {
 	const struct store_manifest *manifest = find_manifest(&a->peek, stored);
 	struct slice tree = manifest == NULL ? a->prefix : manifest->tree;
@@ -213,13 +263,16 @@ char *history_advice_command(const struct history_advice *a,
 	if (d->is_tree) {
 		stored[n++] = '/';
 	}
-	command = command_for(a, slice_of(stored, n), d);
+	command = a->uri != NULL ? command_for_etcd(a, slice_of(stored, n), d)
+				 : command_for_file(a, slice_of(stored, n), d);
 	kv_free(stored);
 	return command;
 }
 
 void history_advice_free(struct history_advice *a)
 {
+	kv_free(a->uri);
+	kv_free(a->target);
 	kv_free(a->path);
 	kv_free(a->gone);
 	arena_free(&a->arena);

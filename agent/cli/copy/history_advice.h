@@ -8,8 +8,13 @@
  * bytes. Returns a new string. */
 char *history_pattern(struct slice begin) KV_MUSTCHECK;
 
-/* What a restore command needs to know of the file. */
+/* What a restore command needs to know of the store. */
 struct history_advice {
+	/* For etcd and its snapshots: the URI without the option `at`, and
+	 * where to restore to. NULL for an SQLite file. */
+	char *uri;
+	char *target;
+	/* For an SQLite file */
 	char *path; /* escaped for a URI */
 	struct slice prefix;
 	struct store_peek peek;
@@ -26,7 +31,7 @@ struct history_delete {
 	uint64_t first_ms, last_ms;
 };
 
-void history_advice_init(struct history_advice *a, const struct store *file);
+void history_advice_init(struct history_advice *a, const struct store *st);
 /* The command that brings back what is missing of a delete, and leaves all
  * other keys alone. Returns a new string. */
 char *history_advice_command(const struct history_advice *a,

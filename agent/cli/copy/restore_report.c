@@ -143,11 +143,23 @@ static void tell_missing_attributes(const struct restore_report *r)
 	}
 }
 
+static void tell_revision(const struct restore_report *r)
+{
+	const struct route_status *st = r->status;
+	bool has_time = st->restored.has_file;
+	char when[TIME_TEXT_MAX];
+
+	(void)cli_complain(
+	    CLI_OK, "%s: %s revision %" PRIu64 "%s%s", r->command,
+	    r->args->dry_run ? "would restore" : "restored", st->past.revision,
+	    has_time ? ", as of " : "",
+	    has_time ? time_text_ms(restored_moment(st), when) : "");
+}
+
 static void tell_outcome(const struct restore_report *r)
 {
 	const struct route_status *st = r->status;
 	const struct restore_result *restored = &st->restored;
-	char when[TIME_TEXT_MAX];
 
 	if (restored->created + restored->raised + restored->closed > 0) {
 		(void)cli_complain(CLI_OK,
@@ -167,10 +179,7 @@ static void tell_outcome(const struct restore_report *r)
 		    plural(r->undeleted, "key that is", "keys that are"));
 	}
 	if (r->args->restores) {
-		(void)cli_complain(
-		    CLI_OK, "%s: %s revision %" PRIu64 ", as of %s", r->command,
-		    r->args->dry_run ? "would restore" : "restored",
-		    st->past.revision, time_text_ms(restored_moment(st), when));
+		tell_revision(r);
 	}
 }
 
@@ -182,7 +191,9 @@ int restore_report(const struct restore_report *r)
 	if (!restored->is_on) {
 		return CLI_OK;
 	}
-	tell_age(r);
+	if (restored->has_file) {
+		tell_age(r);
+	}
 	tell_flaws(r);
 	tell_directories(r);
 	if (r->puts > 0 && (restored->is_backup || wants_remarks(r))) {
@@ -235,7 +246,7 @@ void restore_report_json(const struct restore_result *restored, json_t *object)
 {
 	json_t *backup;
 
-	if (!restored->is_on) {
+	if (!restored->has_file) {
 		return;
 	}
 	backup = json_add_object(object, "backup");

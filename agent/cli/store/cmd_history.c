@@ -1,56 +1,15 @@
 /* cmd_history.c: `kvmirror store history URI [KEY]`: prints past changes,
- * oldest first.
- *
- * In the text for a whole tree, a *run* of many deletes, or of many puts, is
- * one line. Other changes may arrive in the middle of a run, so lines wait in a
- * queue until the runs before them have ended:
- *
- *   page --> add_event --> queue of lines --> print_ended
- */
+ * oldest first, page by page. */
 #include <curl/curl.h>
 #include <inttypes.h>
 
 #include "agent/cli/cli.h"
-#include "agent/cli/copy/history_advice.h"
-#include "agent/cli/out.h"
+#include "agent/cli/progress.h"
+#include "agent/cli/store/history_lines.h"
+#include "agent/cli/waiting.h"
 #include "agent/process/loop.h"
+#include "agent/route/login_hint.h"
 #include "store/base/text/time_text.h"
-#include "store/history.h"
-
-/* So many changes make a run, or a write, large. */
-#define LARGE 10
-/* A pause of this length ends a run. */
-#define PAUSE_MS 2000
-/* The mirror may stall for this long in the middle of a large delete. */
-#define STALL_MS 15000
-/* A client that deletes a tree key by key needs less than this for each. */
-#define KEY_MS 200
-/* Writes that are this close are taken for parts of one. */
-#define CLOSE_MS 10
-/* Single deletes that go on for longer are an application's normal work. */
-#define STEADY_MS 10000
-#define QUEUE_MAX 16384
-
-/* One change, or a large run that began with it. */
-struct line {
-	struct list link;
-	struct store_event first; /* its key is in `key` */
-	uint64_t n;
-	uint64_t last; /* revision */
-	uint64_t last_ms;
-	size_t common; /* so many bytes begin all keys of the run */
-	size_t tree;   /* of those, the key that each one is, or is below */
-	uint8_t key[];
-};
-
-/* The run that has not ended yet. Until it is large, each change has a line. */
-struct run {
-	struct line *lines[LARGE]; /* lines[0] is NULL if there is no run */
-	uint64_t write;		   /* these three: of its last change */
-	uint64_t time_ms;
-	struct kv_hash top;
-	bool has_large_write;
-};
 
 struct history {
 	const struct cli_args *args;
@@ -58,28 +17,25 @@ struct history {
 	struct store *store;
 	struct store_history req;
 	char *decoded; /* KEY with its %XX decoded */
-	struct list queue;
-	size_t queued;
-	struct run runs[2]; /* by `deleted` */
+	struct history_lines lines;
 	struct history_advice advice;
+	struct progress progress;
+	struct store_scan head; /* finds `newest` */
+	uint64_t newest;	/* revision; 0: not known */
 	bool found;
 	struct kv_err err;
 };
-
-static const char *action_of(const struct store_event *e)
-{
-	return e->deleted ? "delete" : "put";
-}
 
 static void print_json(struct out *out, const struct store_event *e)
 {
 	json_t *object = json_object();
 	char when[TIME_TEXT_MAX];
 
-	json_add_text(object, "time", time_text_ms(e->time_ms, when));
+	json_add_text(object, "time",
+		      e->time_ms == 0 ? NULL : time_text_ms(e->time_ms, when));
 	json_add_uint(object, "revision", e->revision);
 	json_add_uint(object, "before", e->write - 1);
-	json_add_text(object, "action", action_of(e));
+	json_add_text(object, "action", history_action(e));
 	json_add_key(object, "key", e->key);
 	if (!e->deleted) {
 		json_add_base64(object, "value", e->value);
@@ -87,224 +43,51 @@ static void print_json(struct out *out, const struct store_event *e)
 	out_json(out, object);
 }
 
-static bool is_in_tree(const struct line *l, struct slice key)
-{
-	struct slice top = slice_of(l->key, l->tree);
+/* ---- progress ---- */
 
-	return slice_eq(key, top) || slice_below(key, top);
-}
-
-/* Did the run change a key and those below it, as opposed to all keys that
- * begin with certain bytes? */
-static bool is_whole_tree(const struct line *l)
+static bool text_cb(void *ctx, char *buf, size_t cap)
 {
-	return l->tree == l->common;
-}
+	const struct history *h = ctx;
 
-static bool is_within(const struct line *l, struct slice key)
-{
-	if (is_whole_tree(l)) {
-		return is_in_tree(l, key);
+	if (!h->found && waiting_for_file(h->store, buf, cap)) {
+		return true;
 	}
-	return slice_starts(key, slice_of(l->key, l->common));
-}
-
-static void print_run(struct history *h, const struct line *l)
-{
-	const struct store_event *e = &l->first;
-	char *pattern = history_pattern(slice_of(l->key, l->common));
-
-	out_text(&h->out, "-r%" PRIu64 "\t%s\t", l->last, action_of(e));
-	out_bytes(&h->out, slice_str(pattern));
-	out_text(&h->out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
-		 e->write - 1);
-	if (e->deleted) {
-		struct history_delete run = {.begin =
-						 slice_of(l->key, l->common),
-					     .is_tree = is_whole_tree(l),
-					     .before = e->write - 1,
-					     .first_ms = e->time_ms,
-					     .last_ms = l->last_ms};
-		char *command = history_advice_command(&h->advice, &run);
-
-		out_text(&h->out, "  ");
-		out_value(&h->out, slice_str(command));
-		out_text(&h->out, "\n");
-		kv_free(command);
+	if (!h->found || h->newest < h->req.after) {
+		(void)snprintf(buf, cap, "Reading the history of %s",
+			       store_uri(h->store)->shown);
+	} else {
+		(void)snprintf(buf, cap,
+			       "Reading the history: r%" PRIu64 " of r%" PRIu64,
+			       h->req.after, h->newest);
 	}
-	kv_free(pattern);
+	return true;
 }
 
-static void print_line(struct history *h, const struct line *l)
+static void head_cb(struct store_scan *req)
 {
-	struct out *out = &h->out;
-	const struct store_event *e = &l->first;
-	char when[TIME_TEXT_MAX];
+	struct history *h = req->data;
 
-	out_text(out, "%s\tr%" PRIu64, time_text_ms(e->time_ms, when),
-		 e->revision);
-	if (l->n < LARGE) {
-		out_text(out, "\t%s\t", action_of(e));
-		out_key(out, e->key);
-		out_text(out, "\n");
+	if (req->page != NULL) {
+		h->newest = req->page->origin.index;
+	}
+	store_page_free(req->page);
+}
+
+static void show_progress(struct history *h)
+{
+	if (!progress_has_terminal() || h->args->quiet) {
 		return;
 	}
-	print_run(h, l);
-}
-
-/* ---- runs ---- */
-
-/* The hash of the key's first segment, or of nothing if it has only one. */
-static struct kv_hash top_of(struct slice key)
-{
-	const uint8_t *end =
-	    key.n > 1 ? memchr(key.p + 1, '/', key.n - 1) : NULL;
-
-	return kv_hash(
-	    slice_of(key.p, end == NULL ? 0 : (size_t)(end - key.p)));
-}
-
-/* Does the change end the run, whatever its own kind is? A long pause does, and
- * so does a large write that undoes it. */
-static bool ends(const struct run *r, const struct store_event *e,
-		 bool large_write)
-{
-	const struct line *l = r->lines[0];
-	bool within = l->n >= LARGE && is_within(l, e->key);
-	bool may_stall =
-	    l->first.deleted && l->n >= LARGE && (within || !e->deleted);
-
-	if (e->write == r->write) {
-		return false;
-	}
-	if (e->time_ms - r->time_ms > (may_stall ? STALL_MS : PAUSE_MS)) {
-		return true;
-	}
-	return within && large_write && e->deleted != l->first.deleted;
-}
-
-/* Does the change continue the run? The file does not know which command of a
- * client caused a change. In doubt, deletes are joined: the moment before the
- * run is then too early rather than too late. */
-static bool continues(const struct run *r, const struct store_event *e,
-		      bool large_write)
-{
-	const struct line *l = r->lines[0];
-	uint64_t age = e->time_ms - l->first.time_ms;
-	struct kv_hash top = top_of(e->key);
-
-	if (e->write == r->write) {
-		return true;
-	}
-	if (!e->deleted) {
-		return large_write && r->has_large_write;
-	}
-	if (age > PAUSE_MS + l->n * KEY_MS ||
-	    (large_write && !r->has_large_write && age > STEADY_MS)) {
-		return false;
-	}
-	return kv_hash_eq(&top, &r->top) || (l->n >= LARGE && l->common == 1) ||
-	       e->time_ms - r->time_ms <= CLOSE_MS;
-}
-
-static void drop_line(struct history *h, struct line *l)
-{
-	list_remove(&l->link);
-	kv_free(l);
-	h->queued--;
-}
-
-/* Prints the lines before the first run that has not ended. If more than `most`
- * lines would be left, that run ends here. */
-static void print_ended(struct history *h, size_t most)
-{
-	while (h->queued > 0) {
-		struct line *l =
-		    kv_container_of(h->queue.next, struct line, link);
-		struct run *r = &h->runs[l->first.deleted];
-
-		if (l == r->lines[0]) {
-			if (h->queued <= most) {
-				return;
-			}
-			*r = (struct run){0};
-		}
-		print_line(h, l);
-		drop_line(h, l);
-	}
-}
-
-static struct line *queue_line(struct history *h, const struct store_event *e)
-{
-	struct line *l = kv_malloc(sizeof *l + e->key.n);
-
-	*l = (struct line){.first = *e, .common = e->key.n, .tree = e->key.n};
-	memcpy(l->key, e->key.p, e->key.n);
-	l->first.key = slice_of(l->key, e->key.n);
-	list_init(&l->link);
-	list_push_back(&h->queue, &l->link);
-	h->queued++;
-	return l;
-}
-
-static void add_event(struct history *h, const struct store_event *e,
-		      bool large_write)
-{
-	struct run *r = &h->runs[e->deleted];
-	struct line *l;
-	size_t n;
-
-	for (size_t i = 0; i < KV_COUNT(h->runs); i++) {
-		if (h->runs[i].lines[0] != NULL &&
-		    ends(&h->runs[i], e, large_write)) {
-			h->runs[i] = (struct run){0};
-		}
-	}
-	if (r->lines[0] != NULL && !continues(r, e, large_write)) {
-		*r = (struct run){0};
-	}
-	n = r->lines[0] == NULL ? 0 : (size_t)r->lines[0]->n;
-	if (n < LARGE) {
-		r->lines[n] = queue_line(h, e);
-	}
-	for (size_t i = 1; n == LARGE - 1 && i < LARGE; i++) {
-		drop_line(h, r->lines[i]);
-	}
-	l = r->lines[0];
-	l->n++;
-	l->last = e->revision;
-	l->last_ms = e->time_ms;
-	l->common = KV_MIN(l->common, e->key.n);
-	while (memcmp(l->key, e->key.p, l->common) != 0) {
-		l->common--;
-	}
-	while (l->tree > 0 &&
-	       !(is_in_tree(l, e->key) && is_in_tree(l, l->first.key))) {
-		l->tree--;
-	}
-	r->write = e->write;
-	r->time_ms = e->time_ms;
-	r->top = top_of(e->key);
-	r->has_large_write = r->has_large_write || large_write;
-	/* With KEY, each change is printed at once. */
-	print_ended(h, h->req.key.n > 0 ? 0 : QUEUE_MAX);
+	h->head = (struct store_scan){.origin_only = true,
+				      .names_only = true,
+				      .limit = 1,
+				      .cb = head_cb,
+				      .data = h};
+	(void)!store_scan(h->store, &h->head);
+	progress_start(&h->progress, store_sched(h->store), text_cb, h);
 }
 
 /* ---- reading ---- */
-
-/* Does a large write begin with this event? One that the end of the page may
- * cut short is judged by the write before it. */
-static bool is_large_write(const struct history *h, size_t i)
-{
-	const struct store_event *e = h->req.events;
-
-	if (i + LARGE > h->req.n) {
-		return h->req.more && e[i].write == e[h->req.n - 1].write &&
-		       h->runs[e[i].deleted].has_large_write;
-	}
-	return e[i].write == e[i + LARGE - 1].write &&
-	       e[i].deleted == e[i + LARGE - 1].deleted;
-}
 
 /* If KEY has no changes, it may be a name as this command prints it. */
 static bool try_decoded(struct history *h)
@@ -320,12 +103,35 @@ static bool try_decoded(struct history *h)
 	return h->decoded != NULL && (size_t)n != typed;
 }
 
-static void read_page(struct history *h)
+static void stop(struct history *h)
 {
-	if (store_history(h->store, &h->req) != KV_OK) {
-		h->err = h->req.err;
-		store_close(h->store, NULL, NULL);
+	progress_stop(&h->progress);
+	store_close(h->store, NULL, NULL);
+}
+
+/* False: it could not be requested, and the store is closed. */
+static bool read_page(struct history *h)
+{
+	if (store_history(h->store, &h->req) == KV_OK) {
+		return true;
 	}
+	h->err = h->req.err;
+	stop(h);
+	return false;
+}
+
+static void print_page(struct history *h)
+{
+	const struct store_history *page = &h->req;
+
+	progress_hide(&h->progress);
+	if (!h->args->json) {
+		history_lines_add(&h->lines, page);
+	}
+	for (size_t i = 0; h->args->json && i < page->n; i++) {
+		print_json(&h->out, &page->events[i]);
+	}
+	out_flush(&h->out);
 }
 
 static void page_cb(struct store_history *req)
@@ -333,20 +139,16 @@ static void page_cb(struct store_history *req)
 	struct history *h = req->data;
 
 	h->err = req->err;
-	for (size_t i = 0; h->err.status == KV_OK && i < req->n; i++) {
-		if (h->args->json) {
-			print_json(&h->out, &req->events[i]);
-		} else {
-			add_event(h, &req->events[i], is_large_write(h, i));
-		}
-		req->after = req->events[i].revision;
+	if (h->err.status == KV_OK && req->n > 0) {
+		print_page(h);
+		req->after = req->events[req->n - 1].revision;
 		h->found = true;
 	}
 	if (h->err.status == KV_OK && out_ok(&h->out) &&
 	    (req->more || try_decoded(h))) {
-		read_page(h);
+		(void)read_page(h);
 	} else {
-		store_close(h->store, NULL, NULL);
+		stop(h);
 	}
 }
 
@@ -361,6 +163,7 @@ static int run(struct history *h, const struct cli *cli)
 	}
 	h->req = (struct store_history){
 	    .key = slice_str(a->n_args > 2 ? a->args[2] : ""),
+	    .after = a->index,
 	    .names_only = !a->json,
 	    .cb = page_cb,
 	    .data = h};
@@ -374,36 +177,68 @@ static int run(struct history *h, const struct cli *cli)
 	}
 	if (store_open(cli->registry, loop.sched, a->args[1], 0, &h->store,
 		       &h->err) == KV_OK) {
-		if (store_keeps_backups(h->store)) {
-			history_advice_init(&h->advice, h->store);
+		history_advice_init(&h->advice, h->store);
+		if (read_page(h)) {
+			show_progress(h);
 		}
-		read_page(h);
 	} else if (h->err.status == KV_KEY_NOT_FOUND) {
 		h->err.status = KV_BAD_ARGUMENT; /* the file does not exist */
 	}
 	loop_close(&loop);
-	print_ended(h, 0);
+	history_lines_end(&h->lines);
 	out_flush(&h->out);
 	return h->err.status;
+}
+
+/* Returns the exit code. */
+static int report_no_changes(const struct history *h)
+{
+	const struct store_moment *oldest = &h->req.oldest;
+	bool has_key = h->args->n_args > 2;
+	const char *which = has_key ? " of this key" : "";
+	int code = has_key ? CLI_DIFFERENT : CLI_OK;
+	char when[TIME_TEXT_MAX];
+
+	if (oldest->time_ms != 0 && h->args->index == 0) {
+		return cli_complain(code,
+				    "store history: no changes%s since the "
+				    "history begins, at %s",
+				    which, time_text_ms(oldest->time_ms, when));
+	}
+	return cli_complain(code, "store history: no changes%s after r%" PRIu64,
+			    which, KV_MAX(oldest->revision, h->args->index));
+}
+
+/* The change that the user is looking for may be older than the list. */
+static void note_compaction(const struct history *h)
+{
+	const struct store_moment *oldest = &h->req.oldest;
+	bool is_compacted = oldest->time_ms == 0 && oldest->revision > 1;
+
+	if (is_compacted && h->args->index == 0 && !h->args->quiet) {
+		(void)cli_complain(
+		    CLI_OK,
+		    "store history: etcd has compacted the "
+		    "changes up to r%" PRIu64
+		    "; only an older snapshot or backup has them",
+		    oldest->revision);
+	}
 }
 
 int cmd_history(const struct cli *cli, struct cli_args *args)
 {
 	struct history h = {.args = args};
-	char when[TIME_TEXT_MAX];
 	int code = CLI_OK;
 
 	out_init(&h.out);
-	list_init(&h.queue);
+	history_lines_init(&h.lines, &h.out, &h.advice);
 	if (run(&h, cli) != KV_OK) {
+		login_hint_add(&h.err, args->args[1]);
 		(void)kv_wrap(&h.err, "store history");
 		code = cli_error(&h.err);
-	} else if (!h.found) {
-		code = cli_complain(args->n_args > 2 ? CLI_DIFFERENT : CLI_OK,
-				    "store history: no changes%s since the "
-				    "history begins, at %s",
-				    args->n_args > 2 ? " of this key" : "",
-				    time_text_ms(h.req.oldest.time_ms, when));
+	} else if (out_ok(&h.out)) {
+		note_compaction(&h);
+		code = h.found ? CLI_OK : report_no_changes(&h);
 	}
 	history_advice_free(&h.advice);
 	curl_free(h.decoded);

@@ -6,6 +6,7 @@
 
 #include "agent/route/login_hint.h"
 #include "store/base/text/duration.h"
+#include "store/extra/source.h"
 
 /* ---- the end, and trying again ---- */
 
@@ -137,8 +138,9 @@ static void deadline_fire(struct sched_timer *timer)
 {
 	struct call *c = kv_container_of(timer, struct call, deadline);
 
-	if (c->single.deleted > c->deleted) {
-		/* The server is still deleting a large tree. */
+	if (c->single.deleted > c->deleted ||
+	    store_is_loading(c->store, NULL)) {
+		/* A large tree is still being deleted, or a large file read. */
 		c->deleted = c->single.deleted;
 		sched_timer_start(c->loop.sched, timer, c->args->timeout_ms);
 		return;

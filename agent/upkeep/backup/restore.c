@@ -7,6 +7,7 @@
 #include "agent/rules/filter.h"
 #include "agent/upkeep/backup/restore_dirs.h"
 #include "agent/upkeep/backup/restore_place.h"
+#include "store/history.h"
 
 /* A running backup is confirmed at least this often. */
 #define CONFIRMED_MS 3500U
@@ -149,6 +150,7 @@ static void describe_file(struct restore *r, const struct store *target)
 
 	r->result = (struct restore_result){
 	    .is_on = true,
+	    .has_file = true,
 	    .is_backup = file->has_history || file->n_manifests > 0,
 	    .followed_ms = file->n_manifests > 0 ? UINT64_MAX : 0,
 	    .written_ms = file->written_ms,
@@ -193,6 +195,7 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 	int rv;
 
 	if (!conf->is_once || !store_keeps_backups(source)) {
+		r->result.is_on = store_is_past(source);
 		return KV_OK;
 	}
 	r->file.with_parents = store_kept_has_parents(store_kept(source));
@@ -237,7 +240,7 @@ bool restore_has_parents(const struct restore *r)
 {
 	const struct store *target = r->u->env->target;
 
-	return r->result.is_on && store_has_counters(target, target) &&
+	return r->result.has_file && store_has_counters(target, target) &&
 	       (r->file.parents.n > 0 || r->seed->has_numbered_key);
 }
 

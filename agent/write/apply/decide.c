@@ -49,6 +49,18 @@ static enum conf_delete delete_policy_of(const struct route_env *env,
 	return env->conf->delete_policy;
 }
 
+/* Only a live source with leases may replace a key on a client's lease. After a
+ * switch, the old store's clients have no claim. */
+static bool spares_clients(const struct route_env *env)
+{
+	bool is_restore = env->disk.covered != NULL;
+
+	if (env->conf->way_back || env->rejoins) {
+		return false;
+	}
+	return is_restore || !store_has_leases(env->source);
+}
+
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in)
 {
@@ -69,9 +81,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .new_target = env_has_new_target(env),
 	    .keep_leases = env->conf->leases == CONF_LEASES_KEEP,
 	    .takes_over = takes_over,
-	    /* After a switch, the old store's clients have no claim. */
-	    .spares_clients = !store_has_leases(env->source) &&
-			      !env->conf->way_back && !env->rejoins,
+	    .spares_clients = spares_clients(env),
 	    .target_expires = env->conf->way_back &&
 			      store_capabilities(env->target)->hierarchical,
 	    .conflict = env->conf->conflict,

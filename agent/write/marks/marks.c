@@ -11,6 +11,7 @@
 
 #include "agent/rules/filter.h"
 #include "agent/write/marks/mark_format.h"
+#include "store/extra/source.h"
 
 /* The key with which MARK_TRY tests the right to write. It has no value. */
 #define TRIAL_ID 0
@@ -75,7 +76,8 @@ char *marks_uri(const struct store *tree, const char *meta)
 
 bool marks_can_turn(const struct store *source, const struct store *target)
 {
-	return !store_capabilities(source)->local_indexes &&
+	return store_check_writable(source, NULL) == KV_OK &&
+	       !store_capabilities(source)->local_indexes &&
 	       !store_capabilities(target)->local_indexes;
 }
 

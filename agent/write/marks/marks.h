@@ -109,7 +109,8 @@ bool marks_are_fresh(const struct marks *m);
 char *marks_uri(const struct store *tree, const char *meta) KV_MUSTCHECK;
 
 /* Can changes also be copied the other way, in a pair or after a switch? Both
- * depend on indexes that outlast the agent. If not, the route has no marks. */
+ * need a source that can be written, and indexes that outlast the agent. If
+ * not, the route has no marks. */
 bool marks_can_turn(const struct store *source, const struct store *target);
 
 /* KV_BAD_ARGUMENT: one of the trees lies inside the meta prefix. */

@@ -10,7 +10,7 @@
 #include "store/etcd/client/etcd_client.h"
 #include "store/etcd/client/etcd_keys.h"
 #include "store/etcd/client/etcd_near.h"
-#include "store/store_ops.h"
+#include "store/extra/past.h"
 
 /* The default limits of a server: operations in a transaction, and bytes in a
  * request. A request with several operations stays within them. */
@@ -37,6 +37,8 @@ struct etcd {
 	struct etcd_client *leaving; /* the client that is being closed */
 	struct etcd_keys keys;
 	char *raw_prefix;
+	uint64_t at; /* the revision that a view shows; 0: it is no view */
+	struct etcd_history *history; /* NULL: it has never been read */
 	size_t pair_size; /* the recent average size of a pair; 0: unknown */
 	/* The option max_txn_ops; less if the server has refused so many. */
 	uint64_t txn_ops;
@@ -133,6 +135,24 @@ bool etcd_confirm(struct store_watch *w);
 void etcd_wanted(struct store_watch *w);
 void etcd_changes_cancel(struct store_next *req);
 void etcd_unwatch(struct store_watch *w);
+
+/* ---- etcd_view.c ---- */
+
+struct etcd_view_watch {
+	struct etcd_watch *at_server; /* must be first; or NULL */
+	struct past_watch past;
+};
+int etcd_view_changes(struct store_watch *w, struct store_next *req);
+void etcd_view_wanted(struct store_watch *w);
+bool etcd_view_confirm(struct store_watch *w);
+void etcd_view_changes_cancel(struct store_next *req);
+
+/* ---- etcd_history.c ---- */
+
+int etcd_history(struct store *st, struct store_history *req);
+void etcd_history_cancel(struct etcd *e);
+/* Call it when the store's watches are closed. */
+void etcd_history_free(struct etcd *e);
 
 /* ---- etcd_limit.c ---- */
 

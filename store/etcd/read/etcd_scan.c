@@ -21,8 +21,10 @@
  * The decoder copies keys and values into the page's arena. They are not copied
  * again.
  */
+#include <inttypes.h>
+
 #include "store/base/log.h"
-#include "store/etcd/client/etcd_impl.h"
+#include "store/etcd/read/etcd_span.h"
 
 #define FIRST_LIMIT 256
 #define DEFAULT_BYTES ((size_t)4 * 1024 * 1024)
@@ -60,6 +62,7 @@ struct scan {
 	 */
 	int64_t *leases;
 	size_t n_leases;
+	struct etcd_span *span; /* NULL, or see explain_lost_view() */
 };
 
 static void send_request(struct scan *s);
@@ -81,6 +84,7 @@ static void end_scan(struct scan *s, const struct kv_err *err)
 		(void)kv_wrap(&req->err, "%s", s->e->st->uri->shown);
 	}
 	arena_free(&s->names);
+	kv_free(s->span);
 	kv_free(s);
 	store_done(&req->req);
 }
@@ -91,6 +95,12 @@ static void end_no_memory(struct scan *s)
 
 	(void)kv_fail(&err, KV_NO_MEMORY, "etcd: no memory for a page");
 	end_scan(s, &err);
+}
+
+/* The only revision that may be read; 0: the latest will do. */
+static uint64_t pinned_revision(const struct scan *s)
+{
+	return s->e->at != 0 ? s->e->at : s->req->at;
 }
 
 static size_t bytes_wanted(const struct store_scan *req)
@@ -199,6 +209,9 @@ static void set_origin(struct scan *s, const Etcdserverpb__ResponseHeader *h)
 {
 	s->page->at = s->revision != 0 ? s->revision : (uint64_t)h->revision;
 	etcd_origin(s->e, h, s->call.epoch, &s->page->origin);
+	if (s->e->at != 0) {
+		s->page->origin.index = s->e->st->past.revision = s->e->at;
+	}
 }
 
 static void take_range(struct scan *s)
@@ -404,10 +417,10 @@ static bool retry_request(struct scan *s)
 		    KV_MIN(e->st->caps.max_ops, (uint32_t)(s->n_keys / 2));
 		etcd_loose_limit(e);
 	} else if (c->err.status == KV_HISTORY_LOST && s->local &&
-		   s->req->at != 0) {
+		   pinned_revision(s) != 0) {
 		s->local = false; /* this server may only lag behind */
-	} else if (c->err.status == KV_HISTORY_LOST && s->req->at == 0 &&
-		   s->at_key > 0) {
+	} else if (c->err.status == KV_HISTORY_LOST &&
+		   pinned_revision(s) == 0 && s->at_key > 0) {
 		/* The revision was compacted after the first keys were read:
 		 * start again at the latest one. */
 		s->at_key = s->page->n = s->n_leases = 0;
@@ -417,6 +430,39 @@ static bool retry_request(struct scan *s)
 	}
 	send_request(s);
 	return true;
+}
+
+static void explained_cb(struct etcd_span *span)
+{
+	struct scan *s = span->data;
+	uint64_t at = s->e->at;
+
+	if (span->err.status != KV_OK) {
+		end_scan(s, &span->err);
+		return;
+	}
+	if (past_check_revision(&span->found, at, &span->err) == KV_OK) {
+		(void)kv_fail(&span->err, KV_NOT_REACHABLE,
+			      "the servers disagree about revision %" PRIu64,
+			      at);
+	} else if (s->e->st->past.revision != 0) {
+		span->err.status = KV_BROKEN;
+		(void)kv_wrap(&span->err,
+			      "the view was lost while it was read");
+	}
+	(void)kv_wrap(&span->err, "etcd");
+	end_scan(s, &span->err);
+}
+
+/* The server cannot read the view's revision: finds out which ones it has. The
+ * error is never KV_HISTORY_LOST, after which callers read a newer revision. */
+static void explain_lost_view(struct scan *s)
+{
+	s->span = kv_malloc(sizeof *s->span);
+	if (s->span == NULL ||
+	    !etcd_span_start(s->span, s->e, explained_cb, s)) {
+		end_no_memory(s);
+	}
 }
 
 static void done_cb(struct etcd_call *c)
@@ -431,7 +477,12 @@ static void done_cb(struct etcd_call *c)
 		return;
 	}
 	if (rv != KV_OK) {
-		if (!retry_request(s)) {
+		if (retry_request(s)) {
+			return;
+		}
+		if (rv == KV_HISTORY_LOST && s->e->at != 0) {
+			explain_lost_view(s);
+		} else {
 			end_scan(s, &err);
 		}
 		return;
@@ -558,6 +609,7 @@ static uint8_t *pack_unslashed(struct scan *s, size_t *n)
 	for (size_t i = 0; i < KV_COUNT(parts); i++) {
 		etcdserverpb__range_request__init(&parts[i].range);
 		etcdserverpb__request_op__init(&parts[i].op);
+		parts[i].range.revision = (int64_t)s->e->at;
 		parts[i].range.limit = 1;
 		parts[i].range.keys_only = true;
 		parts[i].op.request_case =
@@ -658,7 +710,7 @@ int etcd_scan(struct store *st, struct store_scan *req)
 	}
 	s->e = etcd_of(st);
 	s->req = req;
-	s->revision = req->at;
+	s->revision = pinned_revision(s);
 	s->local = req->local;
 	s->limit = first_limit(s);
 	s->most_keys = SIZE_MAX;
@@ -682,7 +734,11 @@ void etcd_scan_cancel(struct store_scan *req)
 	struct scan *s = req->req.impl;
 	struct kv_err err;
 
-	etcd_call_cancel(&s->call);
+	if (s->span != NULL) {
+		(void)etcd_span_cancel(s->span);
+	} else {
+		etcd_call_cancel(&s->call);
+	}
 	(void)kv_fail(&err, KV_CANCELED, "etcd: scan canceled");
 	end_scan(s, &err);
 }

@@ -30,7 +30,13 @@
  * proof.) If P is compacted before that, the history is lost. The proof does
  * not notice a key that was created and deleted again between P and R. Its
  * events come later. They are skipped, as they are at or below the position,
- * and this does no harm.
+ * and this does no harm to a mirror.
+ *
+ * A listing of the history needs those events too, so it sends *barriers*
+ * first. A barrier creates another watch, which filters out all events. The
+ * server collects missed events every 100 ms, and creates no watch while it
+ * does so. The answer also comes after all events that the stream has ready. If
+ * several barriers pass without an event, the watch has caught up.
  *
  * etcd 3.4.25 to 3.4.30 and 3.5.8 to 3.5.12 may never answer a progress request
  * that comes before the watch has caught up. `etcd grpc-proxy` answers none.
@@ -44,6 +50,8 @@
 /* After so many progress requests without an answer, the proof by reads is
  * used. */
 #define UNANSWERED_MAX 4
+#define BARRIERS 3
+#define BARRIER_PAUSE_MS 200
 
 static void start_timer(struct etcd_watch *ew)
 {
@@ -311,6 +319,51 @@ static void begin_proof(struct etcd_watch *ew)
 	read_page(ew);
 }
 
+/* ---- barriers ------------------------------------------------------------ */
+
+static void send_barrier(struct etcd_watch *ew)
+{
+	Etcdserverpb__WatchCreateRequest__FilterType filters[] = {
+	    ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NOPUT,
+	    ETCDSERVERPB__WATCH_CREATE_REQUEST__FILTER_TYPE__NODELETE};
+	Etcdserverpb__WatchRequest m = ETCDSERVERPB__WATCH_REQUEST__INIT;
+	Etcdserverpb__WatchCreateRequest c =
+	    ETCDSERVERPB__WATCH_CREATE_REQUEST__INIT;
+	size_t n = 0;
+
+	c.key = etcd_bytes(ew->range.start);
+	c.filters = filters;
+	c.n_filters = KV_COUNT(filters);
+	m.request_union_case =
+	    ETCDSERVERPB__WATCH_REQUEST__REQUEST_UNION_CREATE_REQUEST;
+	m.create_request = &c;
+	ew->barrier = etcd_pack(&m.base, &n);
+	if (ew->barrier == NULL || !grpc_send(&ew->stream, ew->barrier, n)) {
+		kv_free(ew->barrier);
+		ew->barrier = NULL;
+		wait_longer(ew);
+	}
+}
+
+void etcd_want_take_barrier(struct etcd_watch *ew)
+{
+	kv_free(ew->barrier);
+	ew->barrier = NULL;
+	ew->barriers++;
+	ew->quiet_ms = BARRIER_PAUSE_MS;
+	etcd_want_maybe_start(ew);
+}
+
+/* For a server that does not report its progress in order. */
+static void find_out_by_reads(struct etcd_watch *ew)
+{
+	if (ew->e->history == NULL || ew->barriers >= BARRIERS) {
+		begin_proof(ew);
+	} else if (ew->barrier == NULL) {
+		send_barrier(ew);
+	}
+}
+
 static void quiet_cb(struct sched_timer *t)
 {
 	struct etcd_watch *ew = kv_container_of(t, struct etcd_watch, quiet);
@@ -323,14 +376,14 @@ static void quiet_cb(struct sched_timer *t)
 		break; /* the line calls `knows` */
 	case PROGRESS_ORDERED:
 		if (ew->unanswered >= UNANSWERED_MAX) {
-			begin_proof(ew);
+			find_out_by_reads(ew);
 		} else {
 			ew->unanswered++;
 			request_progress(ew);
 		}
 		break;
 	case PROGRESS_UNSURE:
-		begin_proof(ew);
+		find_out_by_reads(ew);
 		break;
 	}
 }

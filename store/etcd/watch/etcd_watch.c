@@ -73,6 +73,7 @@ static void watch_free(struct etcd_watch *ew)
 	arena_free(&ew->names);
 	arena_free(&ew->proof_names);
 	kv_free(ew->create);
+	kv_free(ew->barrier);
 	kv_free(ew);
 }
 
@@ -223,6 +224,10 @@ static void on_created(struct etcd_watch *ew,
 {
 	struct store_origin there = {0};
 
+	if (ew->barrier != NULL) {
+		etcd_want_take_barrier(ew);
+		return;
+	}
 	if (ew->phase != WATCH_CREATING) {
 		fail_watch(ew, KV_BROKEN, "the server created a watch twice");
 		return;
@@ -260,6 +265,7 @@ static void on_response(struct etcd_watch *ew, Etcdserverpb__WatchResponse *m,
 		return;
 	}
 	if (m->n_events > 0) {
+		ew->barriers = 0;
 		rv = etcd_events_add(&ew->events, m, arena, &err);
 	} else if (m->header != NULL && m->header->revision > 0 &&
 		   etcd_events_progress(

@@ -73,8 +73,10 @@ struct etcd_watch {
 	/* etcd_want.c */
 	struct sched_timer quiet;
 	uint64_t quiet_ms;
-	unsigned unanswered;	 /* progress requests since the last message */
-	bool counted;		 /* events.count is known */
+	unsigned unanswered; /* progress requests since the last message */
+	unsigned barriers;   /* that were answered since the last event */
+	uint8_t *barrier;    /* NULL, or the request that has no answer yet */
+	bool counted;	     /* events.count is known */
 	uint64_t proof_revision; /* R: the revision that is read */
 	uint64_t proof_base;	 /* P: the watch's position at the start */
 	struct slice proof_last; /* where the next page starts */
@@ -136,6 +138,9 @@ void etcd_want_maybe_start(struct etcd_watch *ew);
 
 /* Stops that: a message has come, or the request has ended. */
 void etcd_want_stop(struct etcd_watch *ew);
+
+/* The server has answered ew->barrier. */
+void etcd_want_take_barrier(struct etcd_watch *ew);
 
 void etcd_want_init(struct etcd_watch *ew);
 

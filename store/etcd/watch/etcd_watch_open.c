@@ -54,6 +54,9 @@ static void create_watch(struct etcd_watch *ew)
 {
 	struct grpc_call *s = &ew->stream;
 
+	kv_free(ew->barrier); /* its stream has ended */
+	ew->barrier = NULL;
+	ew->barriers = 0;
 	kv_free(ew->create);
 	ew->create = pack_create(ew, &ew->create_n);
 	memset(s, 0, sizeof *s);

@@ -1,0 +1,317 @@
+/* history_lines.c: joins changes into runs, and prints them; see
+ * history_lines.h. */
+#include "agent/cli/store/history_lines.h"
+
+#include <inttypes.h>
+
+#include "store/base/text/time_text.h"
+
+/* A pause of this length ends a run. */
+#define PAUSE_MS 2000
+/* The mirror may stall for this long in the middle of a large delete. */
+#define STALL_MS 15000
+/* A client that deletes a tree key by key needs less than this for each. */
+#define KEY_MS 200
+/* Writes that are this close are taken for parts of one. */
+#define CLOSE_MS 10
+/* Single deletes that go on for longer are an application's normal work. */
+#define STEADY_MS 10000
+/* Without times: so many revisions between two changes end a run. */
+#define PAUSE_REVISIONS 100
+#define QUEUE_MAX 16384
+
+/* One change, or a large run that began with it. */
+struct history_line {
+	struct list link;
+	struct store_event first; /* its key is in `key` */
+	uint64_t n;
+	uint64_t last; /* revision */
+	uint64_t last_ms;
+	size_t common; /* so many bytes begin all keys of the run */
+	size_t tree;   /* of those, the key that each one is, or is below */
+	uint8_t key[];
+};
+
+const char *history_action(const struct store_event *e)
+{
+	return e->deleted ? "delete" : "put";
+}
+
+static bool has_time(const struct store_event *e)
+{
+	return e->time_ms != 0;
+}
+
+static bool is_in_tree(const struct history_line *l, struct slice key)
+{
+	struct slice top = slice_of(l->key, l->tree);
+
+	return slice_eq(key, top) || slice_below(key, top);
+}
+
+/* Did the run change a key and those below it, as opposed to all keys that
+ * begin with certain bytes? */
+static bool is_whole_tree(const struct history_line *l)
+{
+	return l->tree == l->common;
+}
+
+static bool is_within(const struct history_line *l, struct slice key)
+{
+	if (is_whole_tree(l)) {
+		return is_in_tree(l, key);
+	}
+	return slice_starts(key, slice_of(l->key, l->common));
+}
+
+static void print_run(struct history_lines *h, const struct history_line *l)
+{
+	const struct store_event *e = &l->first;
+	char *pattern = history_pattern(slice_of(l->key, l->common));
+
+	if (l->last != e->revision) {
+		out_text(h->out, "-r%" PRIu64, l->last);
+	}
+	out_text(h->out, "\t%s\t", history_action(e));
+	out_bytes(h->out, slice_str(pattern));
+	out_text(h->out, "\t%" PRIu64 " keys; before: at=r%" PRIu64 "\n", l->n,
+		 e->write - 1);
+	if (e->deleted) {
+		struct history_delete run = {.begin =
+						 slice_of(l->key, l->common),
+					     .is_tree = is_whole_tree(l),
+					     .before = e->write - 1,
+					     .first_ms = e->time_ms,
+					     .last_ms = l->last_ms};
+		char *command = history_advice_command(h->advice, &run);
+
+		out_text(h->out, "  ");
+		out_value(h->out, slice_str(command));
+		out_text(h->out, "\n");
+		kv_free(command);
+	}
+	kv_free(pattern);
+}
+
+static void print_line(struct history_lines *h, const struct history_line *l)
+{
+	struct out *out = h->out;
+	const struct store_event *e = &l->first;
+	char when[TIME_TEXT_MAX];
+
+	out_text(out, "%s\tr%" PRIu64,
+		 has_time(e) ? time_text_ms(e->time_ms, when) : "-",
+		 e->revision);
+	if (l->n < HISTORY_LARGE) {
+		out_text(out, "\t%s\t", history_action(e));
+		out_key(out, e->key);
+		out_text(out, "\n");
+		return;
+	}
+	print_run(h, l);
+}
+
+/* ---- runs ---- */
+
+/* The hash of the key's first segment, or of nothing if it has only one. */
+static struct kv_hash top_of(struct slice key)
+{
+	const uint8_t *end =
+	    key.n > 1 ? memchr(key.p + 1, '/', key.n - 1) : NULL;
+
+	return kv_hash(
+	    slice_of(key.p, end == NULL ? 0 : (size_t)(end - key.p)));
+}
+
+static bool has_same_top(const struct history_run *r,
+			 const struct store_event *e)
+{
+	struct kv_hash top = top_of(e->key);
+
+	return kv_hash_eq(&top, &r->top);
+}
+
+/* etcd keeps no times, but it deletes a whole prefix in one revision. Such a
+ * delete is a run by itself, so the revision before it is exact. */
+static bool ends_by_revisions(const struct history_run *r,
+			      const struct store_event *e)
+{
+	const struct history_line *l = r->lines[0];
+
+	if (l->first.deleted && r->has_large_write) {
+		return true;
+	}
+	if (e->revision - l->last > PAUSE_REVISIONS) {
+		return true;
+	}
+	return e->deleted != l->first.deleted && has_same_top(r, e);
+}
+
+/* Does the change end the run, whatever its own kind is? A long pause does, and
+ * so does a large write that undoes it. */
+static bool ends(const struct history_run *r, const struct store_event *e,
+		 bool large_write)
+{
+	const struct history_line *l = r->lines[0];
+	bool within = l->n >= HISTORY_LARGE && is_within(l, e->key);
+	bool may_stall = l->first.deleted && l->n >= HISTORY_LARGE &&
+			 (within || !e->deleted);
+
+	if (e->write == r->write) {
+		return false;
+	}
+	if (!has_time(e)) {
+		return ends_by_revisions(r, e);
+	}
+	if (e->time_ms - r->time_ms > (may_stall ? STALL_MS : PAUSE_MS)) {
+		return true;
+	}
+	return within && large_write && e->deleted != l->first.deleted;
+}
+
+/* Does the change continue the run? The file does not know which command of a
+ * client caused a change. In doubt, deletes are joined: the moment before the
+ * run is then too early rather than too late. */
+static bool continues(const struct history_run *r, const struct store_event *e,
+		      bool large_write)
+{
+	const struct history_line *l = r->lines[0];
+	uint64_t age = e->time_ms - l->first.time_ms;
+
+	if (e->write == r->write) {
+		return true;
+	}
+	if (!e->deleted) {
+		return large_write && r->has_large_write;
+	}
+	if (!has_time(e)) {
+		return !large_write && has_same_top(r, e);
+	}
+	if (age > PAUSE_MS + l->n * KEY_MS ||
+	    (large_write && !r->has_large_write && age > STEADY_MS)) {
+		return false;
+	}
+	return has_same_top(r, e) ||
+	       (l->n >= HISTORY_LARGE && l->common == 1) ||
+	       e->time_ms - r->time_ms <= CLOSE_MS;
+}
+
+static void drop_line(struct history_lines *h, struct history_line *l)
+{
+	list_remove(&l->link);
+	kv_free(l);
+	h->queued--;
+}
+
+/* Prints the lines before the first run that has not ended. If more than `most`
+ * lines would be left, that run ends here. */
+static void print_ended(struct history_lines *h, size_t most)
+{
+	while (h->queued > 0) {
+		struct history_line *l =
+		    kv_container_of(h->queue.next, struct history_line, link);
+		struct history_run *r = &h->runs[l->first.deleted];
+
+		if (l == r->lines[0]) {
+			if (h->queued <= most) {
+				return;
+			}
+			*r = (struct history_run){0};
+		}
+		print_line(h, l);
+		drop_line(h, l);
+	}
+}
+
+static struct history_line *queue_line(struct history_lines *h,
+				       const struct store_event *e)
+{
+	struct history_line *l = kv_malloc(sizeof *l + e->key.n);
+
+	*l = (struct history_line){
+	    .first = *e, .common = e->key.n, .tree = e->key.n};
+	memcpy(l->key, e->key.p, e->key.n);
+	l->first.key = slice_of(l->key, e->key.n);
+	list_init(&l->link);
+	list_push_back(&h->queue, &l->link);
+	h->queued++;
+	return l;
+}
+
+static void add_event(struct history_lines *h, const struct store_event *e,
+		      bool large_write)
+{
+	struct history_run *r = &h->runs[e->deleted];
+	struct history_line *l;
+	size_t n;
+
+	for (size_t i = 0; i < KV_COUNT(h->runs); i++) {
+		if (h->runs[i].lines[0] != NULL &&
+		    ends(&h->runs[i], e, large_write)) {
+			h->runs[i] = (struct history_run){0};
+		}
+	}
+	if (r->lines[0] != NULL && !continues(r, e, large_write)) {
+		*r = (struct history_run){0};
+	}
+	n = r->lines[0] == NULL ? 0 : (size_t)r->lines[0]->n;
+	if (n < HISTORY_LARGE) {
+		r->lines[n] = queue_line(h, e);
+	}
+	for (size_t i = 1; n == HISTORY_LARGE - 1 && i < HISTORY_LARGE; i++) {
+		drop_line(h, r->lines[i]);
+	}
+	l = r->lines[0];
+	l->n++;
+	l->last = e->revision;
+	l->last_ms = e->time_ms;
+	l->common = KV_MIN(l->common, e->key.n);
+	while (memcmp(l->key, e->key.p, l->common) != 0) {
+		l->common--;
+	}
+	while (l->tree > 0 &&
+	       !(is_in_tree(l, e->key) && is_in_tree(l, l->first.key))) {
+		l->tree--;
+	}
+	r->write = e->write;
+	r->time_ms = e->time_ms;
+	r->top = top_of(e->key);
+	r->has_large_write = r->has_large_write || large_write;
+}
+
+/* Does a large write begin with this event? One that the end of the page may
+ * cut short is judged by the write before it. */
+static bool is_large_write(const struct history_lines *h,
+			   const struct store_history *page, size_t i)
+{
+	const struct store_event *e = page->events;
+
+	if (i + HISTORY_LARGE > page->n) {
+		return page->more && e[i].write == e[page->n - 1].write &&
+		       h->runs[e[i].deleted].has_large_write;
+	}
+	return e[i].write == e[i + HISTORY_LARGE - 1].write &&
+	       e[i].deleted == e[i + HISTORY_LARGE - 1].deleted;
+}
+
+void history_lines_init(struct history_lines *h, struct out *out,
+			const struct history_advice *advice)
+{
+	*h = (struct history_lines){.out = out, .advice = advice};
+	list_init(&h->queue);
+}
+
+void history_lines_add(struct history_lines *h,
+		       const struct store_history *page)
+{
+	for (size_t i = 0; i < page->n; i++) {
+		add_event(h, &page->events[i], is_large_write(h, page, i));
+		/* With KEY, each change is printed at once. */
+		print_ended(h, page->key.n > 0 ? 0 : QUEUE_MAX);
+	}
+}
+
+void history_lines_end(struct history_lines *h)
+{
+	print_ended(h, 0);
+}

@@ -1,0 +1,48 @@
+/* history_lines.h: the text of `store history` for a whole tree.
+ *
+ * A *run* of many deletes, or of many puts, is one line. Other changes may
+ * arrive in the middle of a run, so lines wait in a queue until the runs before
+ * them have ended:
+ *
+ *   page --> history_lines_add --> queue of lines --> output
+ */
+#ifndef KV_HISTORY_LINES_H
+#define KV_HISTORY_LINES_H
+
+#include "agent/cli/copy/history_advice.h"
+#include "agent/cli/out.h"
+#include "store/base/hash.h"
+#include "store/history.h"
+
+/* So many changes make a run, or a write, large. */
+#define HISTORY_LARGE 10
+
+/* The run that has not ended yet. Until it is large, each change has a line. */
+struct history_run {
+	struct history_line
+	    *lines[HISTORY_LARGE]; /* lines[0] is NULL if there is no run */
+	uint64_t write;		   /* these three: of its last change */
+	uint64_t time_ms;
+	struct kv_hash top;
+	bool has_large_write;
+};
+
+struct history_lines {
+	struct out *out;
+	const struct history_advice *advice;
+	struct list queue;
+	size_t queued;
+	struct history_run runs[2]; /* by `deleted` */
+};
+
+void history_lines_init(struct history_lines *h, struct out *out,
+			const struct history_advice *advice);
+void history_lines_add(struct history_lines *h,
+		       const struct store_history *page);
+/* Prints the lines that still wait. */
+void history_lines_end(struct history_lines *h);
+
+/* "put" or "delete" */
+const char *history_action(const struct store_event *e);
+
+#endif /* KV_HISTORY_LINES_H */
