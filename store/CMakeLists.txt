@@ -17,8 +17,8 @@ kv_library(kv_document document/*.c)
 target_link_libraries(kv_document PUBLIC kv_base PkgConfig::YAML)
 kv_library(kv_dir dir/*.c)
 target_link_libraries(kv_dir PUBLIC kv_store kv_document)
-kv_library(kv_file file/*.c)
-target_link_libraries(kv_file PUBLIC kv_store kv_document)
+kv_library(kv_file file/*.c file/*/*.c)
+target_link_libraries(kv_file PUBLIC kv_store kv_document PkgConfig::OPENSSL)
 
 # etcd's messages: generated code is not held to our warnings.
 set(ETCD_PROTO ${CMAKE_CURRENT_SOURCE_DIR}/etcd/etcd.proto)

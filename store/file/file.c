@@ -5,11 +5,15 @@
 
 #include <errno.h>
 #include <strings.h>
+#include <unistd.h>
 
 #include "store/base/files/path.h"
 #include "store/base/hash.h"
+#include "store/extra/source.h"
 #include "store/file/keys.h"
 #include "store/file/reader.h"
+#include "store/file/snapshot/other_files.h"
+#include "store/file/snapshot/snapshot.h"
 
 #define CHECK_MS 200
 #define MAX_MS (24 * 3600 * 1000)
@@ -39,12 +43,16 @@ static const struct option_row options[] = {
      "format of the file"},
     {"raw_prefix", OPTION_STR, NULL, NULL, false,
      "literal prefix of the names: raw_prefix=app/ reads app/x as /x"},
+    {"at", OPTION_STR, NULL, NULL, false,
+     "read an etcd snapshot as of this revision, such as r4711"},
     {"quiet", OPTION_MS, "200", NULL, false,
      "how long the file must be unchanged before it is read"},
     {"wait", OPTION_MS, "10000", NULL, false,
      "how long to wait for a file that is open for writing; 0 turns the "
      "check off"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL}};
+
+static const struct store_ops snapshot_ops;
 
 /* ---- on the worker ------------------------------------------------------- */
 
@@ -73,6 +81,25 @@ static void take_text(struct file *f, struct slice text)
 	f->is_parsed = f->flaw.status != KV_NO_MEMORY;
 }
 
+static int read_stream(const char *path, struct slice *text, struct kv_err *err)
+{
+	int rv = input_of_stream(path, text, err);
+
+	return rv == KV_OK ? other_refuse_text(path, *text, err) : rv;
+}
+
+static int read_file(struct file_reader *r, struct input *text,
+		     struct kv_err *err)
+{
+	int rv = other_refuse_file(r->path, err);
+
+	if (rv != KV_OK) {
+		r->is_read = false;
+		return rv;
+	}
+	return file_reader_read(r, text, err);
+}
+
 static int load(struct file *f, struct kv_err *err)
 {
 	struct input in = {0};
@@ -81,9 +108,9 @@ static int load(struct file *f, struct kv_err *err)
 
 	f->is_listed = false;
 	if (f->store->is_stream) {
-		rv = input_of_stream(f->store->uri->path, &text, err);
+		rv = read_stream(f->store->uri->path, &text, err);
 	} else {
-		rv = file_reader_read(&f->reader, &in, err);
+		rv = read_file(&f->reader, &in, err);
 		text = slice_of(in.p, in.n);
 	}
 	if (rv == KV_OK) {
@@ -279,12 +306,6 @@ static void file_cancel(struct store *st, struct store_req *req)
 	relist_cancel(st, req);
 }
 
-/* store_write() refuses before it gets here. */
-static int file_write(struct store *st, struct store_write *req)
-{
-	return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED, "%s", st->only_source);
-}
-
 /* ---- opening and closing ------------------------------------------------- */
 
 static int read_format(const struct uri *u, struct file_keys *k,
@@ -329,6 +350,22 @@ static bool may_have_flags(const struct file_keys *k, const char *path)
 	return true;
 }
 
+/* A snapshot has a table of its own. */
+static int maybe_become_snapshot(struct store *st, struct kv_err *err)
+{
+	const struct file *f = st->impl;
+	uint64_t revision;
+
+	if (!st->is_stream && !f->keys.has_format &&
+	    snapshot_is_file(st->uri->path)) {
+		st->ops = &snapshot_ops;
+		st->is_snapshot = true;
+		st->has_flags = false;
+		st->only_source = "kvmirror never changes a snapshot";
+	}
+	return past_read_option(st, &revision, err);
+}
+
 static int file_check(struct store *st, struct kv_err *err)
 {
 	const struct uri *u = st->uri;
@@ -362,7 +399,34 @@ static int file_check(struct store *st, struct kv_err *err)
 	st->is_stream = input_is_stream(u->path);
 	st->only_source = "to write an export, use kvmirror store tree with "
 			  "--json or --format consul";
-	return KV_OK;
+	return maybe_become_snapshot(st, err);
+}
+
+static bool has_entry(const char *folder, const char *name)
+{
+	char *path = kv_asprintf("%s/%s", folder, name);
+	bool exists = path != NULL && access(path, F_OK) == 0;
+
+	kv_free(path);
+	return exists;
+}
+
+static int refuse_folder(const char *path, struct kv_err *err)
+{
+	if (has_entry(path, "member/snap/db")) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s is etcd's data directory; name the file "
+			       "member/snap/db in it",
+			       path);
+	}
+	if (has_entry(path, "version-2") || has_entry(path, "raft/raft.db")) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "%s is a server's data directory; start a "
+			       "scratch server on a copy, as in " RESCUE_PAGE,
+			       path);
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "%s is a folder; use dir: in place of file:", path);
 }
 
 /* Other problems are reported by the first read. */
@@ -375,12 +439,7 @@ static int check_path(const char *path, struct kv_err *err)
 				       : kv_fail(err, KV_KEY_NOT_FOUND,
 						 "%s does not exist", path);
 	}
-	if (S_ISDIR(sb.st_mode)) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "%s is a folder; use dir: in place of file:", path);
-	}
-	return KV_OK;
+	return S_ISDIR(sb.st_mode) ? refuse_folder(path, err) : KV_OK;
 }
 
 /* The identity is the path, so it survives a swapped link. False: memory is
@@ -414,13 +473,23 @@ static int file_open(struct store *st, struct kv_err *err)
 	if (rv != KV_OK) {
 		return rv;
 	}
-	st->caps = (struct store_caps){
-	    .max_ops = 1024, .read_only = true, .denies_keys = true};
 	/* An export's leases cannot be kept, so the table lacks has_leases. But
 	 * their keys can be skipped. */
 	if ((st->flags & STORE_HELD_IS_LEASED) != 0) {
 		st->flags |= STORE_LEASES;
 	}
+	if (st->is_snapshot) {
+		return snapshot_open(st, err);
+	}
+	if (store_is_past(st)) {
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "file: option at needs a readable etcd snapshot, "
+		    "and %s is not one",
+		    input_name(st->uri->path));
+	}
+	st->caps = (struct store_caps){
+	    .max_ops = 1024, .read_only = true, .denies_keys = true};
 	f->store = st;
 	f->timer.fire = check_due;
 	f->check = (struct worker_job){.work = check_work, .done = check_done};
@@ -469,7 +538,8 @@ const struct store_ops store_file_ops = {
     .name = "file",
     .schemes = schemes,
     .options = options,
-    .help = "an export or a configuration file, as a source: file:PATH, file:-",
+    .help = "an export, a configuration file or an etcd snapshot, as a source: "
+	    "file:PATH, file:-",
     .store_size = sizeof(struct file),
     .watch_size = RELIST_WATCH_SIZE,
     .has_attrs = true,
@@ -482,8 +552,26 @@ const struct store_ops store_file_ops = {
     .confirm = relist_confirm,
     .unwatch = file_unwatch,
     .local_indexes = true,
-    .write = file_write,
+    .write = source_refuse_write,
     .cancel = file_cancel,
     .close = file_close,
+    .tree_options = tree_options,
+};
+
+static const struct store_ops snapshot_ops = {
+    .name = "file",
+    .schemes = schemes,
+    .options = options,
+    .watch_size = SNAPSHOT_WATCH_SIZE,
+    .scan = snapshot_scan,
+    .has_unslashed = true,
+    .history = snapshot_history,
+    .changes = snapshot_changes,
+    .wanted = snapshot_wanted,
+    .confirm = snapshot_confirm,
+    .unwatch = snapshot_unwatch,
+    .write = source_refuse_write,
+    .cancel = snapshot_cancel,
+    .close = snapshot_close,
     .tree_options = tree_options,
 };

@@ -66,6 +66,8 @@
 #   dir      a folder of DIR_FILES (10000 100000) files: time and memory as source
 #            and as target, and the delay of a change (dir.sh)
 #   file     an export of FILE_KEYS (100000 1000000) keys: time and memory (file.sh)
+#   snapshot one prefix from an etcd snapshot of SNAPSHOT_MIB (1024), beside a copy
+#            from a scratch server: time and memory (snapshot.sh)
 #   thin     first copy through a thin line, beside what the values alone take
 #   traffic  bytes of a second sync, and of TRAFFIC_SECONDS (200) idle (traffic.sh)
 #   ha       two agents, for each kind of target in HA_KINDS: a first copy with
@@ -142,7 +144,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	shift
 fi
 PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover group zkread zkmem zkseed zkresume zklag \
-	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost haidle team history backup inspect replaced dir file}
+	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
 	cmake -S "$ROOT" -B "$BUILD" -G Ninja -DCMAKE_BUILD_TYPE=Release \
@@ -1014,6 +1016,8 @@ part_limit() {
 . "$ROOT/tests/bench/dir.sh"
 # shellcheck source=tests/bench/file.sh
 . "$ROOT/tests/bench/file.sh"
+# shellcheck source=tests/bench/snapshot.sh
+. "$ROOT/tests/bench/snapshot.sh"
 # shellcheck source=tests/bench/history.sh
 . "$ROOT/tests/bench/history.sh"
 # shellcheck source=tests/bench/inspect.sh
