@@ -1,0 +1,102 @@
+#!/usr/bin/env bash
+# test_getting_keys_back.sh: types deploy/docs/getting-keys-back.md on etcd, Consul and
+# ZooKeeper. Between its blocks, the test makes the backups and the mistakes.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+. "$(dirname "$0")/../../lib/shell/typed.bash"
+. "$(dirname "$0")/../../lib/shell/past.bash"
+need_etcd
+need_consul
+need_zk
+need script jq
+cd "$T" || exit 1
+
+PAGE=deploy/docs/getting-keys-back.md
+PLAIN='s/127\.0\.0\.1:[0-9]+/SERVER/g'
+
+etcd_start e
+consul_start c
+zk_start z
+HERE=$(client_port e)
+free_ports 4
+SCRATCH=("${PORTS[@]}")
+
+# The page is typed from a copy, which has this test's ports.
+sed -e "s/18500/${SCRATCH[0]}/g; s/18300/${SCRATCH[1]}/; s/18301/${SCRATCH[2]}/" \
+	-e "s/12181/${SCRATCH[3]}/; s/:8500/:${CONSUL_PORT[c]}/; s/ >scratch.log &$//" \
+	"$ROOT/$PAGE" >page.md
+ROOT=$T
+
+# Scratch servers run in the background, and the next command waits for them.
+consul() {
+	if [ "$1" = agent ]; then
+		CONSUL_PORT[scratch]=${SCRATCH[0]}
+		proc_start scratch "$KVTEST_CONSUL" "$@" -node scratch
+		consul_ready scratch
+	else
+		CONSUL_HTTP_ADDR=$(consul_host c) "$KVTEST_CONSUL" "$@"
+	fi
+}
+zkServer.sh() {
+	ZK_JARS[scratch]=${ZK_JARS[z]}
+	zk_launch scratch # with scratch.cfg
+}
+
+note "a running etcd"
+put_many e /shop/item 20
+check "put" ectl e put /shop/db old-host
+check "save" ectl e snapshot save snapshot.db
+check "the mistake" ectl e del --prefix /shop/item/
+check "put" ectl e put /shop/db new-host
+play page.md "A running etcd" 1 console
+play page.md "A running etcd" 2 console
+equal "the items" 20 "$(count_below e /shop/item/)"
+shows_as_server "the snapshot has the history" 'file:now.db?prefix=/shop&at=r3' e /shop 3
+
+note "its files"
+check "the same mistake" ectl e del --prefix /shop/item/
+play page.md "An etcd snapshot" 1 console
+equal "the items" 20 "$(count_below e /shop/item/)"
+etcd_stop e
+cp -r data-e default.etcd
+etcd_restart e
+play page.md "etcd's data directory" 1 console
+
+note "no quorum"
+etcd_cluster_start n 2
+THERE=$(client_port n1)
+check "put" ectl n1 put /orders/1 paid
+proc_kill n2
+has_no_leader() { ! etcd_is_healthy n1; }
+await 30 has_no_leader
+play page.md "A cluster without a quorum" 1 console
+check "the order" etcd_has /orders/1 paid
+check "put" consul kv put orders/2 open
+play page.md "A cluster without a quorum" 2 console
+check "the order" etcd_has /orders/2 open
+
+note "Consul"
+check "put" consul kv put shop/db old-host
+check "save" consul snapshot save backup.snap
+check "the mistake" consul kv delete shop/db
+expect_error "the snapshot itself" 1 "Consul snapshot" sync file:backup.snap sqlite:x.db
+err_has "a pointer" "Getting keys back"
+gunzip <backup.snap >backup.tar
+expect_error "unpacked" 1 "this is a Consul snapshot" sync file:backup.tar sqlite:x.db
+expect_error "the data directory" 2 "Getting keys back" inspect file:data-c
+cp data-c/raft/raft.db .
+expect_error "its database" 1 "Getting keys back" sync file:raft.db sqlite:x.db
+play page.md "Consul and ZooKeeper" 1 console
+equal "the key" old-host "$(consul kv get shop/db)"
+proc_kill scratch
+
+note "ZooKeeper"
+put_key "$(zk_uri z /shop)" /db old-host
+mkdir backup
+cp -r data-z/version-2 backup/
+check "the mistake" "$KVMIRROR" store delete "$(zk_uri z /shop)" /db
+for file in backup/version-2/{snapshot,log}.*; do
+	expect_error "$file" 1 "only ZooKeeper can read" sync "file:$file" sqlite:x.db
+	err_has "a pointer" "Getting keys back"
+done
+play page.md "Consul and ZooKeeper" 2 console
+check "the key" key_is "$(zk_uri z /shop)" /db old-host
