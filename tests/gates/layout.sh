@@ -6,8 +6,8 @@ NAMES='agent store state conf deploy tests CMakeLists.txt README.md'
 MAX_FILES=40
 
 # Functions that are an interface, and so have several definitions: the hooks of
-# permissions.bash and of zk_ready, and the program as the manual's commands call it.
-HOOKS='grant_mirror|grant_switch|grant_way_back|after_sync|while_ha_runs|zk_srvr|kvmirror'
+# permissions.bash and of zk_ready, and programs as the manual's commands call them.
+HOOKS='grant_mirror|grant_switch|grant_way_back|after_sync|while_ha_runs|zk_srvr|kvmirror|consul'
 
 # Collections of data or pages may have any size.
 crowded_folders() {

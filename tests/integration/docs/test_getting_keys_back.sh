@@ -49,13 +49,13 @@ check "the mistake" ectl e del --prefix /shop/item/
 check "put" ectl e put /shop/db new-host
 play page.md "A running etcd" 1 console
 play page.md "A running etcd" 2 console
-equal "the items" 20 "$(count_below e /shop/item/)"
+equal "the items" 20 "$(count_at_etcd e /shop/item/)"
 shows_as_server "the snapshot has the history" 'file:now.db?prefix=/shop&at=r3' e /shop 3
 
 note "its files"
 check "the same mistake" ectl e del --prefix /shop/item/
 play page.md "An etcd snapshot" 1 console
-equal "the items" 20 "$(count_below e /shop/item/)"
+equal "the items" 20 "$(count_at_etcd e /shop/item/)"
 etcd_stop e
 cp -r data-e default.etcd
 etcd_restart e

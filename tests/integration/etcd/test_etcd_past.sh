@@ -13,7 +13,7 @@ a_deleted_prefix_comes_back() {
 
 	uri=$(etcd_uri e /shop)
 	put_many e /shop/item 250
-	check "lock" ectl e put /shop/item/lock me --lease "$(lease_of e)"
+	check "lock" ectl e put /shop/item/lock me --lease "$(new_lease_at e)"
 	check "a delete on purpose" ectl e del /shop/item/k00007
 	before=$(server_revision e)
 	check "the mistake" ectl e del --prefix /shop/item/
@@ -26,7 +26,7 @@ a_deleted_prefix_comes_back() {
 	refuse "another tree is not listed" 1 grep -q list out
 	paste_restore 1
 	err_has "the result" "restored revision $before"
-	equal "keys" 249 "$(count_below e /shop/item/)"
+	equal "keys" 249 "$(count_at_etcd e /shop/item/)"
 	check "the newer value stays" etcd_has /shop/item/k00001 newer
 	check "a value is back" etcd_has /shop/item/k00249 249
 	check "the lock is not" etcd_has /shop/item/lock ''
@@ -57,7 +57,7 @@ a_view_is_a_store() {
 	run_expecting "a dry run" 0 sync "$view" "$uri" --dry-run --leases skip
 	check "it has written nothing" etcd_has /shop/item/k00001 newer
 
-	check "a live lock" ectl e put /shop/live me --lease "$(lease_of e)"
+	check "a live lock" ectl e put /shop/live me --lease "$(new_lease_at e)"
 	check "a newer key" ectl e put /shop/newer 1
 	run_expecting "a whole restore" 0 sync "$view" "$uri" --delete all --json
 	equal "its report" "$PAST null 2 1" \
@@ -66,7 +66,7 @@ a_view_is_a_store() {
 	check "the newer key is gone" etcd_has /shop/newer ''
 	check "the live lock stays" etcd_has /shop/live me
 
-	check "a new holder" ectl e put /shop/item/lock you --lease "$(lease_of e)"
+	check "a new holder" ectl e put /shop/item/lock you --lease "$(new_lease_at e)"
 	run_expecting "a restore onto a live lock" 1 sync "$view" "$uri"
 	check "it is left alone" etcd_has /shop/item/lock you
 
@@ -97,7 +97,7 @@ keys_that_came_and_went_are_listed() {
 	equal "the large deletes" $'/a/k0**\t1200\n/b/**\t12' \
 		"$(grep '	delete	' out | cut -f 4,5 | cut -d ' ' -f 1)"
 	paste_restore 2
-	equal "keys" 12 "$(count_below e /gone/)"
+	equal "keys" 12 "$(count_at_etcd e /gone/)"
 	run_expecting "a tree without changes" 0 store history "$(etcd_uri e /none)"
 	err_has "it says so" "no changes after r1"
 }
@@ -108,10 +108,10 @@ two_deletes_are_two_lines() {
 	check "delete" ectl e del --prefix /twice/a/
 	run_expecting "history" 0 store history "$(etcd_uri e /twice)"
 	paste_restore 2
-	equal "only the second delete is undone" 10 "$(count_below e /twice/)"
+	equal "only the second delete is undone" 10 "$(count_at_etcd e /twice/)"
 }
 
-is_stopped() { grep -q '^State:.*stopped' "/proc/$(proc_pid "$1")/status"; }
+has_reached_point() { grep -q '^State:.*stopped' "/proc/$(proc_pid "$1")/status"; }
 
 a_compaction_ends_a_restore() {
 	local uri at newest
@@ -122,7 +122,7 @@ a_compaction_ends_a_restore() {
 	put_many e /big 3000 1
 	newest=$(server_revision e)
 	KVMIRROR_POINTS=merge.page=stop agent_start restore sync "$uri?at=r$at" sqlite:big.db
-	await 30 is_stopped restore
+	await 30 has_reached_point restore
 	check "compact" ectl e compact --physical "$newest"
 	proc_thaw restore
 	refuse "the restore fails" 3 proc_wait restore
@@ -154,10 +154,10 @@ a_view_works_after_a_cutover() {
 	check "the mistake" ectl new del --prefix /app/item/
 	run_expecting "history" 0 store history "$new"
 	paste_restore 1
-	equal "keys from the primary's past" 20 "$(count_below new /app/)"
+	equal "keys from the primary's past" 20 "$(count_at_etcd new /app/)"
 	check "the mistake" ectl new del --prefix /app/item/
 	run_expecting "from the old store" 0 sync "$old?at=r$(server_revision e)" "$new"
-	equal "keys from the old store's past" 20 "$(count_below new /app/)"
+	equal "keys from the old store's past" 20 "$(count_at_etcd new /app/)"
 	etcd_stop new
 }
 
@@ -167,10 +167,10 @@ the_right_to_the_tree_is_enough() {
 	etcd_auth e
 	PW=mpw run_expecting "history" 0 store history "$(etcd_uri e /m)?user=m&password=env:PW"
 	PW=mpw paste_restore 1
-	equal "keys" 20 "$(count_below e /m/)"
+	equal "keys" 20 "$(count_at_etcd e /m/)"
 }
 
-test_this_version() {
+test_past() {
 	etcd_start e
 	a_deleted_prefix_comes_back
 	a_view_is_a_store
@@ -184,7 +184,7 @@ test_this_version() {
 }
 
 note "etcd 3.4"
-test_this_version
+test_past
 note "etcd 3.5"
 use_etcd_next
-test_this_version
+test_past

@@ -20,13 +20,13 @@ same_as_server() {
 	shows_as_server "$1" "file:snap.db${2:+?at=r$2}" e '' "${2:-}"
 }
 
-fill() {
+fill_with_changes() {
 	put_many e /app/item 1500 200
 	put_many e /apple 30
 	head -c 1000000 /dev/urandom | ectl e put /app/large >/dev/null || fail "put"
 	check "empty" ectl e put /app/empty ''
 	check "prefix" ectl e put /app top
-	check "lease" ectl e put /app/lock me --lease "$(lease_of e)"
+	check "lease" ectl e put /app/lock me --lease "$(new_lease_at e)"
 	EARLY=$(server_revision e)
 	put_many e /app/item 300 7
 	check "delete" ectl e del --prefix /app/item/k001
@@ -35,7 +35,7 @@ fill() {
 
 it_reads_what_the_server_reads() {
 	same_as_server "an empty store"
-	fill
+	fill_with_changes
 	same_as_server "the newest revision"
 	same_as_server "an earlier one" "$EARLY"
 	shows_as_server "a prefix" "file:snap.db?prefix=/app" e /app
@@ -55,21 +55,21 @@ a_restore_deletes_nothing() {
 	uri=$(etcd_uri e /copy) sum=$(cksum <full.db)
 	run_expecting "restore" 0 sync 'file:full.db?prefix=/app' "$uri"
 	err_has "leased keys" "--leases skip"
-	equal "keys" 1404 "$(count_below e /copy/)"
+	equal "keys" 1404 "$(count_at_etcd e /copy/)"
 	run_expecting "diff" 0 diff 'file:full.db?prefix=/app' "$uri"
 	check "delete" ectl e del /copy/lock
 	check "put" ectl e put /copy/newer 1
 	run_expecting "an older one" 0 sync "file:full.db?prefix=/app&at=r$EARLY" "$uri" --leases skip
 	err_has "the result" "restored revision $EARLY"
 	run_expecting "the newer one" 0 sync 'file:full.db?prefix=/app' "$uri" --leases skip
-	equal "keys, without the lock" 1503 "$(count_below e /copy/)"
+	equal "keys, without the lock" 1503 "$(count_at_etcd e /copy/)"
 	refuse "no state file" 2 ls "$XDG_STATE_HOME"/kvmirror/sync-*
 	equal "the file" "$sum" "$(cksum <full.db)"
 	check "delete" ectl e del --prefix /copy/
 
 	run_expecting "history" 0 store history 'file:full.db?prefix=/app'
 	paste_restore 1 "$uri"
-	equal "the deleted keys" 100 "$(count_below e /copy/)"
+	equal "the deleted keys" 100 "$(count_at_etcd e /copy/)"
 	run_expecting "inspect" 0 inspect file:full.db
 	out_has "leased keys" "1 is on a lease"
 	expect_error "a forgotten prefix" 2 "'file:full.db?prefix=/app'" sync file:full.db "$(etcd_uri e /app)"
@@ -122,10 +122,10 @@ a_members_file_is_read() {
 	check "the warning" grep -q "can lack the last writes" view.log
 }
 
-# is_refused WHAT TEXT: bad.db
-is_refused() {
+# bad_file_is_refused WHAT TEXT: bad.db
+bad_file_is_refused() {
 	expect_error "$1" 1 "$2" sync file:bad.db "$(etcd_uri e /never)" --include '/apple/**'
-	equal "$1: keys at the target" 0 "$(count_below e /never)"
+	equal "$1: keys at the target" 0 "$(count_at_etcd e /never)"
 }
 
 damage_is_refused() {
@@ -134,20 +134,20 @@ damage_is_refused() {
 	size=$(stat -c %s snap.db)
 	cp snap.db bad.db
 	printf x | dd of=bad.db bs=1 seek=$((size / 2)) conv=notrunc status=none
-	is_refused "one byte" "its checksum is wrong"
+	bad_file_is_refused "one byte" "its checksum is wrong"
 	expect_error "inspect" 1 "its checksum is wrong" inspect file:bad.db
 	for size in $((size - 1)) $((size - 32 - 4096)) $((size - 4096)) 8192 100; do
 		head -c "$size" snap.db >bad.db
-		is_refused "cut at $size" "cut short"
+		bad_file_is_refused "cut at $size" "cut short"
 	done
 	for kind in $("$DAMAGE"); do
 		cp member.db bad.db
 		check "damage" "$DAMAGE" bad.db "$kind"
-		is_refused "$kind" "the file is damaged"
+		bad_file_is_refused "$kind" "the file is damaged"
 	done
 	cp member.db bad.db
 	truncate -s 17G bad.db
-	is_refused "a huge file" "larger than 16 GiB"
+	bad_file_is_refused "a huge file" "larger than 16 GiB"
 }
 
 a_bumped_revision_is_read() {
@@ -168,7 +168,7 @@ a_bumped_revision_is_read() {
 	run_expecting "the member's file" 0 store exists file:data-e/member/snap/db /app/bumped/k00009
 }
 
-test_this_version() {
+test_snapshots() {
 	etcd_start e
 	it_reads_what_the_server_reads
 	a_restore_deletes_nothing
@@ -179,10 +179,10 @@ test_this_version() {
 }
 
 note "etcd 3.4"
-test_this_version
+test_snapshots
 etcd_stop e
 rm -rf data-e state ./*.sqlite*
 note "etcd 3.5"
 use_etcd_next
-test_this_version
+test_snapshots
 a_bumped_revision_is_read

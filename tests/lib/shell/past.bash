@@ -32,8 +32,8 @@ shows_as_server() {
 	check "$1" diff "$T/expected.txt" "$T/found.txt"
 }
 
-count_below() { ectl "$1" get --prefix "$2" --keys-only | grep -c .; }
-lease_of() { ectl "$1" lease grant 1000 | awk '{ print $2 }'; }
+count_at_etcd() { ectl "$1" get --prefix "$2" --keys-only | grep -c .; }
+new_lease_at() { ectl "$1" lease grant 1000 | awk '{ print $2 }'; }
 err_has() { grep -qF -- "$2" err || fail "$1: no '$2' in: $(cat err)"; }
 
 # paste_restore N [TARGET]: runs the N-th command in the output of `store history`.
