@@ -338,6 +338,11 @@ const char *store_why_unreadable(const struct store *st, struct slice key)
 	return store_is_garbled(key) ? STORE_GARBLED_REASON : NULL;
 }
 
+bool store_does_not_parse(const struct store *st, struct slice key)
+{
+	return st->does_not_parse != NULL && st->does_not_parse(st, key);
+}
+
 const struct slice_map *store_hiding_keys(const struct store *st)
 {
 	return st->hiding_keys;

@@ -83,6 +83,8 @@ struct store {
 	bool is_snapshot; /* it is a view even without the option `at` */
 	/* NULL, or see store_is_loading() in source.h there. */
 	bool (*is_loading)(const struct store *st, unsigned *percent);
+	/* NULL, or see unreadable.h there. */
+	bool (*does_not_parse)(const struct store *st, struct slice key);
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix

@@ -52,7 +52,7 @@ static const struct cli_command commands[] = {
 	 "change, and what TARGET already has.\n",
 	 .exit_codes =
 	 "  0  success\n"
-	 "  1  some keys would not arrive at TARGET\n"
+	 "  1  some keys would not arrive at TARGET; without it, a file does not parse\n"
 	 "  2  invalid command line\n"
 	 "  3  a store failed\n"},
 	{"init", INIT, 2, 2, cmd_init,

@@ -9,6 +9,7 @@
 #include "agent/rules/filter.h"
 #include "store/extra/backup.h"
 #include "store/extra/page_nodes.h"
+#include "store/extra/unreadable.h"
 
 /* Where an API server keeps its objects by default. */
 #define KUBERNETES_PREFIX "/registry"
@@ -130,6 +131,9 @@ static void add_pair(struct forecast *f, const struct store_pair *p)
 		return;
 	}
 	f->keys++;
+	if (p->unreadable && store_does_not_parse(f->source, p->key)) {
+		f->has_invalid_file = true;
+	}
 	if (forecast_is_kubernetes(p)) {
 		f->is_kubernetes = true;
 	}
@@ -155,6 +159,8 @@ static void add_node(struct forecast *f, const struct store_node *node)
 
 	if (forecast_is_unlisted(f->conf, node)) {
 		finding_add_key(&f->seen[FINDING_UNLISTED], node->key);
+		f->has_invalid_file |=
+		    store_does_not_parse(f->source, node->key);
 	}
 	if (node->is_hidden && passes) {
 		finding_add_key(&f->seen[FINDING_HIDDEN], node->key);

@@ -13,8 +13,12 @@
 
 static bool fails(const struct forecast *f, enum finding_kind kind)
 {
-	if (f->target == NULL || kind == FINDING_EMPTY ||
-	    kind == FINDING_DOUBLED) {
+	if (f->target == NULL) {
+		/* No target could get the keys of such a file. */
+		return f->has_invalid_file &&
+		       (kind == FINDING_UNREADABLE || kind == FINDING_UNLISTED);
+	}
+	if (kind == FINDING_EMPTY || kind == FINDING_DOUBLED) {
 		return false;
 	}
 	if (kind == FINDING_CONFLICT) {

@@ -78,6 +78,8 @@ enum kv_tag {
 	KV_TAG_REMEDY = 1 << 9, /* general advice would mislead */
 	/* With KV_HISTORY_LOST: a key proves that the store went back. */
 	KV_TAG_WENT_BACK = 1 << 10,
+	/* With KV_TAG_DOCUMENT: the file was read, but does not parse. */
+	KV_TAG_SYNTAX = 1 << 11,
 };
 
 /* Text and tags take 512 bytes together: compiled programs rely on that. */

@@ -99,6 +99,7 @@ struct expanded_file *expanded_read(struct expanded *x, const struct folder *f,
 	if (file->refusal != NULL || file->why != NULL) {
 		e->kind = ENTRY_UNREADABLE;
 		e->why = file->refusal != NULL ? file->refusal : file->why;
+		e->does_not_parse = file->refusal == NULL;
 		return NULL;
 	}
 	return file;

@@ -187,6 +187,9 @@ static int fail_at_prefix(const struct found_file *file, const struct folder *f,
 		err->status = KV_BROKEN;
 		err->tags |= KV_TAG_DOCUMENT;
 	}
+	if (file->does_not_parse) {
+		err->tags |= KV_TAG_SYNTAX;
+	}
 	return err->status;
 }
 
@@ -225,8 +228,12 @@ static bool deliver_key(const struct found_key *k, const struct store *st,
 		    why, sizeof why, "%s: %s",
 		    slice_print(slice_str(k->file->path), path, sizeof path),
 		    k->file->why);
-		return relist_add_unreadable(out, key, why,
-					     k->file->may_have_keys_below);
+		return relist_add_unreadable(
+		    out, key,
+		    (struct relist_unreadable){
+			.why = why,
+			.hides_keys = k->file->may_have_keys_below,
+			.does_not_parse = k->file->does_not_parse});
 	}
 	if (k->file->why != NULL) {
 		return true;

@@ -16,6 +16,7 @@ struct found_file {
 	struct store_version version;	   /* unless it is expanded */
 	struct expanded_file *expanded;	   /* or NULL */
 	const char *why;		   /* it cannot be read; or NULL */
+	bool does_not_parse;		   /* that is the reason */
 	bool may_have_keys_below;
 	bool is_excluded;
 	struct found_file *next; /* set by found_add() */

@@ -17,6 +17,7 @@ static void refuse(struct entry *e, const char *why)
 {
 	e->kind = ENTRY_UNREADABLE;
 	e->why = why;
+	e->does_not_parse = false;
 }
 
 static void fail(struct entry *e, int errnum)

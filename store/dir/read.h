@@ -17,8 +17,9 @@ struct entry {
 		ENTRY_UNREADABLE, /* it stays so until somebody changes it */
 		ENTRY_FAILED	  /* by an error that may pass */
 	} kind;
-	int errnum;	 /* ENTRY_FAILED */
-	const char *why; /* ENTRY_UNREADABLE */
+	int errnum;	     /* ENTRY_FAILED */
+	const char *why;     /* ENTRY_UNREADABLE */
+	bool does_not_parse; /* likewise: `why` is about the content */
 	struct stat sb;
 	bool is_link;
 	bool behind_link; /* it is, or is in, a folder that a link leads to */

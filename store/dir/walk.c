@@ -146,6 +146,7 @@ static int add(struct walk *w, const struct level *in, const char *name,
 	}
 	file.path = path_in(w, in, name);
 	file.why = w->e.kind == ENTRY_UNREADABLE ? w->e.why : NULL;
+	file.does_not_parse = file.why != NULL && w->e.does_not_parse;
 	file.is_excluded =
 	    file.extension != NULL &&
 	    excluded_matches(&w->f->excluded, file.top, file.extension);

@@ -136,7 +136,7 @@ int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 	}
 	if (rv == KV_BAD_ARGUMENT) {
 		err->status = KV_BROKEN;
-		err->tags |= KV_TAG_DOCUMENT;
+		err->tags |= KV_TAG_DOCUMENT | KV_TAG_SYNTAX;
 	}
 	return kv_wrap(err, "%s", input_name(path));
 }

@@ -107,7 +107,7 @@ bool relist_add(struct relist_listing *l, struct slice key,
 }
 
 bool relist_add_unreadable(struct relist_listing *l, struct slice key,
-			   const char *why, bool hides_keys)
+			   struct relist_unreadable reason)
 {
 	struct entry *e;
 
@@ -115,8 +115,9 @@ bool relist_add_unreadable(struct relist_listing *l, struct slice key,
 		return false;
 	}
 	e = l->keys.at[l->keys.n - 1];
-	e->hides_keys = hides_keys;
-	e->why = kv_strdup(why);
+	e->hides_keys = reason.hides_keys;
+	e->does_not_parse = reason.does_not_parse;
+	e->why = kv_strdup(reason.why);
 	return e->why != NULL;
 }
 

@@ -31,10 +31,16 @@ bool relist_wants_all(const struct relist_listing *l);
 void relist_set_partial(struct relist_listing *l);
 /* False: memory is out. */
 bool relist_cover(struct relist_listing *l, struct slice key) KV_MUSTCHECK;
-/* Like relist_add() with a version of all zeros. `why` is copied. `hides_keys`:
- * there are probably keys below it. */
+
+struct relist_unreadable {
+	const char *why;     /* it is copied */
+	bool hides_keys;     /* there are probably keys below it */
+	bool does_not_parse; /* see store_does_not_parse() */
+};
+
+/* Like relist_add() with a version of all zeros. */
 bool relist_add_unreadable(struct relist_listing *l, struct slice key,
-			   const char *why, bool hides_keys) KV_MUSTCHECK;
+			   struct relist_unreadable reason) KV_MUSTCHECK;
 /* Has the effect of a relist_moved() during this listing. */
 void relist_set_disturbed(struct relist_listing *l);
 

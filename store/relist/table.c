@@ -77,6 +77,7 @@ static void update(struct relist *r, struct entry *e, struct entry *seen,
 	e->version = seen->version;
 	e->gone = seen->gone;
 	e->hides_keys = seen->hides_keys;
+	e->does_not_parse = seen->does_not_parse;
 	kv_free(e->why);
 	e->why = seen->why;
 	seen->why = NULL;
@@ -302,8 +303,17 @@ static const char *why_unreadable(const struct store *st, struct slice key)
 	return e->why;
 }
 
+static bool does_not_parse(const struct store *st, struct slice key)
+{
+	const struct relist *r = *(struct relist **)st->impl;
+	const struct entry *e = entries_find(&r->table, key);
+
+	return e != NULL && e->does_not_parse;
+}
+
 void relist_explain_unreadable(struct relist *r)
 {
 	r->st->why_unreadable = why_unreadable;
+	r->st->does_not_parse = does_not_parse;
 	r->st->hiding_keys = &r->hiding;
 }

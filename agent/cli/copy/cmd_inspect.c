@@ -262,6 +262,10 @@ int cmd_inspect(const struct cli *cli, struct cli_args *args)
 		(void)kv_wrap(&in.err, "inspect");
 		cli_advise(&in.err);
 		code = cli_error(&in.err);
+		if (args->route.target == NULL &&
+		    kv_err_has(&in.err, KV_TAG_SYNTAX)) {
+			code = CLI_DIFFERENT;
+		}
 	}
 	forecast_free(in.forecast);
 	inventory_free(&in.inventory);
