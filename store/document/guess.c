@@ -313,6 +313,22 @@ static int choose(struct doc_reader *r, int named)
 	return resembles_yaml(r->rest) ? DOCUMENT_YAML : UNKNOWN;
 }
 
+static int choose_by_name_and_text(struct doc_reader *r, const char *name)
+{
+	const struct doc_lookalike *lookalike = NULL;
+	struct slice text = r->rest;
+	int named = by_extension(name), chosen = choose(r, named);
+
+	if (named == UNKNOWN && name != NULL && r->err.status != KV_NO_MEMORY) {
+		lookalike = doc_lookalike_of(name);
+	}
+	if (lookalike != NULL &&
+	    (chosen == DOCUMENT_PROPERTIES || chosen == UNKNOWN)) {
+		doc_check_lookalike(r, lookalike, text);
+	}
+	return chosen;
+}
+
 int document_guess(const char *name, struct slice text,
 		   enum document_format *format, struct kv_err *err)
 {
@@ -320,7 +336,7 @@ int document_guess(const char *name, struct slice text,
 	int chosen = UNKNOWN;
 
 	if (doc_open(&r, text, true)) {
-		chosen = choose(&r, by_extension(name));
+		chosen = choose_by_name_and_text(&r, name);
 	}
 	r.line = 1;
 	if (chosen == UNKNOWN) {

@@ -170,6 +170,18 @@ enum doc_kind doc_json_kind(struct slice word);
  */
 struct slice doc_json_take_literal(struct slice *s);
 
+/* ---- lookalike.c ---- */
+
+struct doc_lookalike;
+
+/* The format that any extension of the file shows, as in prod.env.local; or
+ * NULL. */
+const struct doc_lookalike *doc_lookalike_of(const char *path);
+/* Refuses the first line that properties would read differently. This replaces
+ * an earlier error. */
+void doc_check_lookalike(struct doc_reader *r,
+			 const struct doc_lookalike *format, struct slice text);
+
 /* ---- the other files ---- */
 
 /* NULL after an error. */
