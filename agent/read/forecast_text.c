@@ -78,7 +78,8 @@ static void describe_empty(struct forecast *f)
 	} else if (is_backend(f->source, "etcd")) {
 		cause =
 		    "the prefix may be mistyped, or the application keeps its "
-		    "keys in etcd's v2 store, which kvmirror cannot read";
+		    "keys in etcd's v2 store, which kvmirror reads only from a "
+		    "dump";
 	}
 	add(f, FINDING_EMPTY, f->keys == 0, "%s %.200s: %s", lead,
 	    store_uri(f->source)->shown, cause);

@@ -50,12 +50,14 @@ static const struct option_row options[] = {
      "extensions to remove from the names of files, such as txt,conf"},
     {"expand", OPTION_STR, NULL, NULL, false,
      "formats of the files to turn into keys: any of yaml,json,properties"},
+    {"lists", OPTION_ENUM, "json", "json|numbered", false,
+     "whether a list is one key with JSON, or has a key for each item"},
     {"hidden", OPTION_ENUM, "copy", "copy|skip", false,
      "whether to read files and folders whose names begin with a dot"},
     {NULL, OPTION_STR, NULL, NULL, false, NULL}};
 
-static const char *const shape_options[] = {"trim", "strip", "expand", "hidden",
-					    NULL};
+static const char *const shape_options[] = {"trim",   "strip", "expand",
+					    "hidden", "lists", NULL};
 
 /* ---- reading: what relist.h needs ---------------------------------------- */
 
@@ -256,7 +258,7 @@ static int read_text(const struct uri *u, const char *name, char **text,
 static int read_shape(const struct uri *u, struct shape *shape,
 		      struct kv_err *err)
 {
-	char *strip = NULL, *expand = NULL, *hidden = NULL;
+	char *strip = NULL, *expand = NULL, *hidden = NULL, *lists = NULL;
 	int rv = option_bool(options, u->options, u->n_options, "trim",
 			     &shape->trims, err);
 
@@ -270,12 +272,24 @@ static int read_shape(const struct uri *u, struct shape *shape,
 		rv = read_text(u, "hidden", &hidden, err);
 	}
 	if (rv == KV_OK) {
+		rv = read_text(u, "lists", &lists, err);
+	}
+	if (rv == KV_OK && strcmp(lists, "numbered") == 0) {
+		shape->lists = DOCUMENT_LISTS_NUMBERED;
+		if (expand == NULL) {
+			rv = kv_fail(err, KV_BAD_ARGUMENT,
+				     "dir: option lists needs the option "
+				     "expand, such as expand=yaml");
+		}
+	}
+	if (rv == KV_OK) {
 		shape->skips_hidden = strcmp(hidden, "skip") == 0;
 		rv = shape_set_extensions(shape, strip, expand, err);
 	}
 	kv_free(strip);
 	kv_free(expand);
 	kv_free(hidden);
+	kv_free(lists);
 	return rv;
 }
 

@@ -24,7 +24,7 @@ static void clear(struct expanded_file *file)
 
 /* False: memory is out. */
 static bool parse(struct expanded_file *file, enum document_format format,
-		  struct slice text)
+		  enum document_lists lists, struct slice text)
 {
 	struct kv_hash hash = kv_hash(text);
 	struct kv_err err = {0};
@@ -34,7 +34,7 @@ static bool parse(struct expanded_file *file, enum document_format format,
 		return true;
 	}
 	clear(file);
-	rv = document_parse(format, text, &file->document, &err);
+	rv = document_parse(format, lists, text, &file->document, &err);
 	if (rv == KV_BAD_ARGUMENT) {
 		file->why = kv_strdup(err.text);
 	}
@@ -61,7 +61,7 @@ static void refresh(struct expanded_file *file, const struct folder *f, int at,
 	(void)clock_gettime(CLOCK_REALTIME, &began);
 	file->stamp = 0;
 	if (entry_read(f, at, e, &arena, &text)) {
-		if (!parse(file, format, text)) {
+		if (!parse(file, format, f->shape.lists, text)) {
 			fail_for_memory(e);
 		} else if (!read_is_recent(&e->sb, &began)) {
 			file->stamp = read_stamp(&e->sb);

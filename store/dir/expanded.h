@@ -9,7 +9,8 @@
 
 struct expanded_file {
 	struct document document;
-	char *why;    /* it does not parse; or NULL */
+	char *why;	 /* it does not parse; or NULL */
+	bool has_warned; /* a listing has logged the document's warnings */
 	bool clashes; /* a listing found that another file gives one of its keys
 		       */
 		      /* private */

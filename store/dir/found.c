@@ -48,6 +48,21 @@ static bool add_pair(struct found *found, struct found_file *file,
 	return !name_is_within(key.key, scope) || add_key(found, key);
 }
 
+/* Warns once for each content of the file. */
+static void warn_of_document(const struct found_file *file, struct slice scope)
+{
+	struct slice tree = slice_str("");
+
+	if (file->expanded->has_warned) {
+		return;
+	}
+	if (scope.n > file->top.n) {
+		tree = slice_of(scope.p + file->top.n, scope.n - file->top.n);
+	}
+	document_warn(&file->expanded->document, file->path, tree);
+	file->expanded->has_warned = true;
+}
+
 bool found_add(struct found *found, struct found_file file, struct slice scope)
 {
 	struct found_file *copy =
@@ -77,6 +92,7 @@ bool found_add(struct found *found, struct found_file file, struct slice scope)
 		return add_key(
 		    found, (struct found_key){.key = copy->top, .file = copy});
 	}
+	warn_of_document(&file, scope);
 	for (size_t i = 0; ok && i < file.expanded->document.n; i++) {
 		ok = add_pair(found, copy, &file.expanded->document.pairs[i],
 			      scope);

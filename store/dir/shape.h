@@ -1,5 +1,5 @@
-/* shape.h: the options trim, strip, expand and hidden, which say how the files
- * of a source become keys. Pure. */
+/* shape.h: the options trim, strip, expand, lists and hidden, which say how the
+ * files of a source become keys. Pure. */
 #ifndef KV_DIR_SHAPE_H
 #define KV_DIR_SHAPE_H
 
@@ -20,6 +20,7 @@ struct extension {
 struct shape {
 	bool trims;
 	bool skips_hidden;
+	enum document_lists lists;
 	struct extension extensions[SHAPE_EXTENSIONS_MAX];
 	size_t n_extensions;
 };

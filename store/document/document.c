@@ -55,18 +55,23 @@ static void read_pairs(struct doc_reader *r, enum document_format format)
 	case DOCUMENT_CONSUL:
 	case DOCUMENT_ETCD:
 	case DOCUMENT_KVMIRROR:
+	case DOCUMENT_CONSUL_API:
 		doc_read_export(r, format);
+		break;
+	case DOCUMENT_ETCD_V2:
+		doc_read_etcd_v2(r);
 		break;
 	}
 }
 
-int document_parse(enum document_format format, struct slice text,
-		   struct document *out, struct kv_err *err)
+int document_parse(enum document_format format, enum document_lists lists,
+		   struct slice text, struct document *out, struct kv_err *err)
 {
-	struct doc_reader r = {.line = 1, .out = out};
+	struct doc_reader r = {.line = 1, .lists = lists, .out = out};
 	bool is_export = format >= DOCUMENT_CONSUL;
 
 	document_free(out);
+	out->format = format;
 	if (!is_export && text.n > DOCUMENT_TEXT_MAX) {
 		doc_refuse(&r, "the file is too large to expand (over %zu MiB)",
 			   DOCUMENT_TEXT_MAX >> 20);
@@ -95,5 +100,6 @@ void document_free(struct document *d)
 {
 	arena_free(&d->arena);
 	kv_free(d->pairs);
+	kv_free(d->empty_maps);
 	*d = (struct document){0};
 }

@@ -1,5 +1,5 @@
-/* document.h: turns the text of one file into keys and values. It does no I/O,
- * and may be used on any thread. */
+/* document.h: turns the text of one file into keys and values. It reads no
+ * files, and may be used on any thread. */
 #ifndef KV_DOCUMENT_H
 #define KV_DOCUMENT_H
 
@@ -17,8 +17,13 @@ enum document_format {
 	/* Exports */
 	DOCUMENT_CONSUL,
 	DOCUMENT_ETCD,
-	DOCUMENT_KVMIRROR
+	DOCUMENT_KVMIRROR,
+	DOCUMENT_CONSUL_API,
+	DOCUMENT_ETCD_V2
 };
+
+/* How YAML and JSON are expanded: the option `lists`. */
+enum document_lists { DOCUMENT_LISTS_JSON, DOCUMENT_LISTS_NUMBERED };
 
 struct document_pair {
 	/* In a configuration file: "/db/host", or empty if the whole file is
@@ -29,7 +34,7 @@ struct document_pair {
 	struct slice attrs; /* kvmirror's; of a backend that is not named */
 	uint64_t flags;	    /* Consul's */
 	uint32_t line;	    /* from 1 */
-	bool leased;	    /* etcd's */
+	bool leased;	    /* it has a lease, a TTL or a session */
 	bool unreadable; /* kvmirror's: as in store_pair; there is no value */
 };
 
@@ -38,13 +43,25 @@ struct document {
 	struct arena arena;
 	struct document_pair *pairs; /* sorted by key, and distinct */
 	size_t n, cap;
+	/* For document_warn() */
+	enum document_format format;
+	struct slice *empty_maps; /* the paths of those that gave no key */
+	size_t n_empty_maps, cap_empty_maps;
+	/* A directory of a v2 dump that may not be recursive; or empty. */
+	struct slice maybe_unlisted;
 };
+
+static inline bool document_is_from_consul(enum document_format format)
+{
+	return format == DOCUMENT_CONSUL || format == DOCUMENT_CONSUL_API;
+}
 
 /* Parses `text`, which is not needed afterwards. KV_BAD_ARGUMENT: the text is
  * invalid, empty, or beyond a limit; the error reads "line 3: ...".
  * KV_NO_MEMORY. After an error, the document is empty. */
-int document_parse(enum document_format format, struct slice text,
-		   struct document *out, struct kv_err *err) KV_MUSTCHECK;
+int document_parse(enum document_format format, enum document_lists lists,
+		   struct slice text, struct document *out,
+		   struct kv_err *err) KV_MUSTCHECK;
 
 /* Chooses the format of a file by its text and its name, which may be NULL.
  * KV_BAD_ARGUMENT: that is not possible, or the text is invalid. KV_NO_MEMORY.
@@ -52,6 +69,10 @@ int document_parse(enum document_format format, struct slice text,
 int document_guess(const char *name, struct slice text,
 		   enum document_format *format,
 		   struct kv_err *err) KV_MUSTCHECK;
+
+/* Logs what the document has lost among the names that begin with `tree`. */
+void document_warn(const struct document *d, const char *file,
+		   struct slice tree);
 
 /* NULL: there is no such key. */
 const struct document_pair *document_find(const struct document *d,

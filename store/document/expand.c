@@ -1,5 +1,5 @@
-/* expand.c: turns a tree into pairs. Maps become paths, and a list becomes
- * compact JSON. See reader.h. */
+/* expand.c: turns a tree into pairs. Maps become paths. A list becomes
+ * compact JSON, or a path for each item. See reader.h. */
 #include <stdio.h>
 
 #include "store/document/reader.h"
@@ -92,22 +92,86 @@ static struct slice value_of(struct doc_reader *r, const struct doc_node *n)
 	return n->kind == DOC_NULL ? slice_str("") : n->text;
 }
 
-/* r->key is the path of the node. */
-static void add_keys(struct doc_reader *r, const struct doc_node *n)
+static void note_empty_map(struct doc_reader *r)
 {
-	size_t path_length = r->key.n;
+	struct document *d = r->out;
 
-	r->line = n->line;
-	if (n->kind != DOC_MAP) {
-		doc_add_setting(r, value_of(r, n));
+	r->pair_bytes += DOC_ITEM_BYTES + r->key.n;
+	if (!doc_fits(r, r->pair_bytes)) {
 		return;
 	}
+	if (!kv_grow((void **)&d->empty_maps, &d->cap_empty_maps,
+		     d->n_empty_maps + 1, sizeof *d->empty_maps)) {
+		doc_no_memory(r);
+		return;
+	}
+	d->empty_maps[d->n_empty_maps++] =
+	    doc_keep(r, &d->arena, doc_bytes(&r->key));
+}
+
+static void add_keys(struct doc_reader *r, const struct doc_node *n);
+
+static void add_children(struct doc_reader *r, const struct doc_node *n)
+{
+	size_t path_length = r->key.n, position = 0;
+	char number[24];
+
 	for (const struct doc_node *c = n->first; c != NULL && doc_ok(r);
 	     c = c->next) {
-		r->key.n = path_length;
 		doc_append(r, &r->key, slice_str("/"));
-		doc_append(r, &r->key, c->name);
+		if (n->kind == DOC_MAP) {
+			doc_append(r, &r->key, c->name);
+		} else {
+			(void)snprintf(number, sizeof number, "%zu",
+				       position++);
+			doc_append(r, &r->key, slice_str(number));
+		}
 		add_keys(r, c);
+		r->key.n = path_length;
+	}
+}
+
+/* For lists=json. */
+static void add_keys_of_maps(struct doc_reader *r, const struct doc_node *n)
+{
+	if (n->kind != DOC_MAP) {
+		doc_add_setting(r, value_of(r, n));
+	} else if (n->first != NULL) {
+		add_children(r, n);
+	} else if (r->key.n > 0) {
+		note_empty_map(r);
+	}
+}
+
+/* For lists=numbered. These keys mean to Traefik what the file would mean.
+ * It takes null for "not set", but refuses an empty value as a number. And a
+ * map or list counts even if it is empty: `tls: {}` turns TLS on. */
+static void add_numbered_keys(struct doc_reader *r, const struct doc_node *n)
+{
+	size_t keys_before = r->out->n;
+
+	if (n->kind == DOC_NULL) {
+		return;
+	}
+	if (n->kind < DOC_LIST) {
+		doc_add_setting(r, n->text);
+		return;
+	}
+	add_children(r, n);
+	if (r->out->n == keys_before && r->key.n > 0 && doc_ok(r)) {
+		r->line = n->line;
+		doc_add_setting(r, slice_str(n->kind == DOC_MAP ? "true" : ""));
+	}
+}
+
+/* r->key is the path of the node. It is empty for the whole file. */
+static void add_keys(struct doc_reader *r, const struct doc_node *n)
+{
+	r->line = n->line;
+	if (r->lists == DOCUMENT_LISTS_NUMBERED) {
+		add_numbered_keys(r, n);
+	} else {
+		add_keys_of_maps(r, n);
 	}
 }
 

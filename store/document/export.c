@@ -1,5 +1,6 @@
 /* export.c: reads the output of `consul kv export`, `etcdctl get -w json` and
- * `kvmirror store tree --json`. See reader.h.
+ * `kvmirror store tree --json`, and the answer of Consul's /v1/kv. See
+ * reader.h.
  *
  * Unknown fields are refused. etcd omits an empty value and an empty list of
  * keys, so a damaged name would otherwise erase data. */
@@ -8,7 +9,7 @@
 #include "store/base/text/base64.h"
 #include "store/document/reader.h"
 
-#define FIELDS_MAX 8
+#define FIELDS_MAX 9
 
 static const struct {
 	const char *command;
@@ -22,6 +23,10 @@ static const struct {
     [DOCUMENT_KVMIRROR] = {"kvmirror store tree --json",
 			   {"key", "value", "index", "version", "version_b",
 			    "key_b64", "attrs", "unreadable"}},
+    [DOCUMENT_CONSUL_API] = {"curl .../v1/kv/?recurse",
+			     {"Key", "Flags", "Value", "Session", "LockIndex",
+			      "CreateIndex", "ModifyIndex", "Namespace",
+			      "Partition"}},
 };
 
 struct dump {
@@ -140,6 +145,17 @@ static void consul_pair(struct dump *d, const struct doc_node *entry,
 	pair->flags = number_of(d, field(entry, "flags"));
 }
 
+/* The answer does not show whether a session deletes its keys when it ends, so
+ * every key that is held counts as leased. */
+static void consul_api_pair(struct dump *d, const struct doc_node *entry,
+			    struct document_pair *pair)
+{
+	pair->key = copied(d, required(d, entry, "Key"));
+	pair->value = decoded(d, required(d, entry, "Value"));
+	pair->flags = number_of(d, field(entry, "Flags"));
+	pair->leased = text_of(d, field(entry, "Session")).n > 0;
+}
+
 static void etcd_pair(struct dump *d, const struct doc_node *entry,
 		      struct document_pair *pair)
 {
@@ -210,6 +226,8 @@ static void read_entry(struct dump *d)
 	check_fields(d, entry);
 	if (d->format == DOCUMENT_CONSUL) {
 		consul_pair(d, entry, &pair);
+	} else if (d->format == DOCUMENT_CONSUL_API) {
+		consul_api_pair(d, entry, &pair);
 	} else if (d->format == DOCUMENT_ETCD) {
 		etcd_pair(d, entry, &pair);
 	} else {
@@ -289,7 +307,7 @@ void doc_read_export(struct doc_reader *r, enum document_format format)
 
 	if (format == DOCUMENT_ETCD) {
 		read_etcd(&d);
-	} else if (format == DOCUMENT_CONSUL || doc_json_peek(r) == '[') {
+	} else if (document_is_from_consul(format) || doc_json_peek(r) == '[') {
 		read_entries(&d); /* `jq -s` makes a list of kvmirror's lines */
 	} else {
 		while (doc_json_peek(r) != 0) {

@@ -13,6 +13,8 @@
 /* The other results are values of enum document_format. */
 enum { UNKNOWN = -1, MAYBE_EXPORT = -2 };
 
+static const char *const v2_indexes[] = {"createdIndex", "modifiedIndex", NULL};
+
 static int by_extension(const char *name)
 {
 	const char *dot = name == NULL ? NULL : strrchr(name, '.');
@@ -66,28 +68,39 @@ static bool has_number(const struct doc_node *map, const char *name)
 	return find(map, name, DOC_NUMBER) != NULL;
 }
 
+static bool resembles_one_of(struct slice name, const char *const *names)
+{
+	while (*names != NULL && !resembles(name, *names)) {
+		names++;
+	}
+	return *names != NULL;
+}
+
 /* Counts the members that have one of these names. */
 static size_t count_known(const struct doc_node *map, const char *const *names)
 {
 	size_t count = 0;
 
 	for (const struct doc_node *n = map->first; n != NULL; n = n->next) {
-		for (size_t i = 0; names[i] != NULL; i++) {
-			count += resembles(n->name, names[i]);
-		}
+		count += resembles_one_of(n->name, names);
 	}
 	return count;
 }
 
-static bool has_only_fields_of(const struct doc_node *map,
-			       enum document_format format)
+static bool has_only(const struct doc_node *map, const char *const *names)
 {
 	size_t count = 0;
 
 	for (const struct doc_node *n = map->first; n != NULL; n = n->next) {
 		count++;
 	}
-	return count == count_known(map, doc_export_fields(format));
+	return count == count_known(map, names);
+}
+
+static bool has_only_fields_of(const struct doc_node *map,
+			       enum document_format format)
+{
+	return has_only(map, doc_export_fields(format));
 }
 
 static bool has_base64(struct doc_reader *r, const struct doc_node *map,
@@ -113,6 +126,8 @@ static int by_entry(struct doc_reader *r, const struct doc_node *entry,
 {
 	static const char *const revisions[] = {"create_revision",
 						"mod_revision", NULL};
+	static const char *const consul_indexes[] = {"LockIndex", "CreateIndex",
+						     "ModifyIndex", NULL};
 	const struct doc_node *key = find(entry, "key", DOC_STRING);
 	bool encoded = has_base64(r, entry, "value");
 	bool flags = has_number(entry, "flags");
@@ -120,6 +135,9 @@ static int by_entry(struct doc_reader *r, const struct doc_node *entry,
 	    has_number(entry, "index") && has_number(entry, "version");
 	bool path;
 
+	if (in_list && count_known(entry, consul_indexes) == 3) {
+		return DOCUMENT_CONSUL_API;
+	}
 	if (key == NULL && find(entry, "key_b64", DOC_STRING) == NULL) {
 		return DOCUMENT_JSON;
 	}
@@ -127,6 +145,9 @@ static int by_entry(struct doc_reader *r, const struct doc_node *entry,
 	    key == NULL || doc_at(key->text, 0, "/") || doc_is(key->text, ".");
 	if (count_known(entry, revisions) == 2) {
 		return DOCUMENT_ETCD;
+	}
+	if (count_known(entry, v2_indexes) == 2) {
+		return MAYBE_EXPORT; /* a node that was taken out of its dump */
 	}
 	if (in_list && flags && has_only_fields_of(entry, DOCUMENT_CONSUL)) {
 		return DOCUMENT_CONSUL;
@@ -188,13 +209,91 @@ static int by_kvs(struct doc_reader *r)
 	return DOCUMENT_JSON;
 }
 
+/* Reads a value, and keeps none of it. Is it a node of etcd's v2 store? The
+ * root has no indexes, so it counts only together with "action": "get". */
+static bool is_v2_node(struct doc_reader *r, bool *needs_action)
+{
+	size_t indexes = 0, others = 0;
+	bool is_directory = false;
+
+	if (doc_json_peek(r) != '{') {
+		return false;
+	}
+	for (size_t i = 0; doc_json_next(r, DOC_MAP, i); i++) {
+		struct slice name = doc_json_name(r);
+
+		indexes += resembles_one_of(name, v2_indexes);
+		others += !resembles_one_of(name, doc_etcd_v2_fields);
+		is_directory |=
+		    resembles(name, "dir") && doc_json_peek(r) == 't';
+		doc_json_skip(r, 2);
+	}
+	*needs_action = indexes < 2;
+	return indexes >= 2 || (is_directory && others == 0);
+}
+
+/* Is this object an answer of etcd's v2 API? Its nodes are not kept, because a
+ * dump may be larger than any configuration file. */
+static bool is_v2_answer(struct doc_reader *r)
+{
+	static const char *const nodes[] = {"node", "prevNode", NULL};
+	bool has_node = false, needs_action = false, is_get = false;
+
+	for (size_t i = 0; doc_json_next(r, DOC_MAP, i); i++) {
+		struct slice name = doc_json_name(r);
+
+		if (resembles(name, "action")) {
+			const struct doc_node *n = doc_json_value(r, 1);
+
+			is_get = n != NULL && resembles(n->text, "get");
+		} else if (resembles_one_of(name, nodes) &&
+			   is_v2_node(r, &needs_action)) {
+			has_node = true;
+		} else {
+			return false;
+		}
+	}
+	return has_node && (is_get || !needs_action);
+}
+
+static bool is_v2_error(const struct doc_node *map)
+{
+	static const char *const fields[] = {"errorCode", "message", "cause",
+					     "index", NULL};
+
+	return has_only(map, fields) && has_number(map, "errorCode") &&
+	       has_number(map, "index");
+}
+
+/* Is this an answer of etcd's v2 API to which fields were added? */
+static bool contains_v2_answer(const struct doc_node *map)
+{
+	const struct doc_node *node = find(map, "node", DOC_MAP), *children;
+
+	if (node == NULL || find(map, "action", DOC_STRING) == NULL) {
+		return false;
+	}
+	children = find(node, "nodes", DOC_LIST);
+	if (children != NULL && children->first != NULL) {
+		node = children->first; /* the root has no indexes */
+	}
+	return count_known(node, v2_indexes) == 2;
+}
+
 static int by_object(struct doc_reader *r)
 {
 	static const char *const header[] = {"cluster_id", "member_id",
 					     "revision", "raft_term", NULL};
 	struct doc_node object = {.kind = DOC_MAP};
 	int kvs = DOCUMENT_JSON;
+	struct slice start = r->rest;
+	uint32_t line = r->line;
 
+	if (is_v2_answer(r)) {
+		return DOCUMENT_ETCD_V2;
+	}
+	r->rest = start;
+	r->line = line;
 	for (size_t i = 0; doc_json_next(r, DOC_MAP, i); i++) {
 		struct slice name = doc_json_name(r);
 		struct doc_node *n;
@@ -216,7 +315,13 @@ static int by_object(struct doc_reader *r)
 		n->next = object.first;
 		object.first = n;
 	}
-	return kvs == MAYBE_EXPORT ? kvs : by_entry(r, &object, false);
+	if (is_v2_error(&object)) {
+		return DOCUMENT_ETCD_V2; /* its reader explains the error */
+	}
+	if (kvs == MAYBE_EXPORT || contains_v2_answer(&object)) {
+		return MAYBE_EXPORT;
+	}
+	return by_entry(r, &object, false);
 }
 
 static int by_json(struct doc_reader *r)
@@ -238,9 +343,12 @@ static bool contains(struct slice text, const char *part)
 static bool mentions_export_fields(struct slice text)
 {
 	static const char *const names[] = {
-	    "\"key\":",	      "\"value\":",	"\"flags\":",
-	    "\"index\":",     "\"version\":",	"\"cluster_id\":",
-	    "\"member_id\":", "\"raft_term\":", "\"mod_revision\":"};
+	    "\"key\":",		 "\"value\":",	       "\"flags\":",
+	    "\"index\":",	 "\"version\":",       "\"cluster_id\":",
+	    "\"member_id\":",	 "\"raft_term\":",     "\"mod_revision\":",
+	    "\"LockIndex\":",	 "\"CreateIndex\":",   "\"ModifyIndex\":",
+	    "\"createdIndex\":", "\"modifiedIndex\":", "\"action\":\"get\"",
+	    "\"node\":{",	 "\"dir\":true"};
 	unsigned count = 0;
 
 	for (size_t i = 0; i < KV_COUNT(names); i++) {
@@ -290,6 +398,14 @@ static bool resembles_yaml(struct slice text)
 	return false;
 }
 
+/* This is how etcdctl, consul and Consul's API fail. It is often valid YAML. */
+static bool is_error_message(struct slice text)
+{
+	return slice_starts(text, slice_str("Error")) ||
+	       slice_starts(text, slice_str("rpc error")) ||
+	       slice_starts(text, slice_str("Permission denied"));
+}
+
 static int choose(struct doc_reader *r, int named)
 {
 	uint8_t first = doc_json_peek(r);
@@ -303,8 +419,7 @@ static int choose(struct doc_reader *r, int named)
 	if (mentions_export_fields(r->rest)) {
 		return MAYBE_EXPORT;
 	}
-	/* This is how etcdctl and consul fail, and it is often valid YAML. */
-	if (slice_starts(r->rest, slice_str("Error"))) {
+	if (is_error_message(r->rest)) {
 		return UNKNOWN;
 	}
 	if (doc_resembles_properties(r->rest)) {
@@ -345,8 +460,9 @@ int document_guess(const char *name, struct slice text,
 	} else if (chosen == MAYBE_EXPORT) {
 		doc_refuse(&r,
 			   "the file may be an edited or damaged export; set "
-			   "format= to consul, etcd or kvmirror if it is an "
-			   "export, and else to yaml, json or properties");
+			   "format= to consul, consul-api, etcd, etcd-v2 or "
+			   "kvmirror if it is an export, and else to yaml, "
+			   "json or properties");
 	} else {
 		*format = (enum document_format)chosen;
 	}

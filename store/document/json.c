@@ -212,6 +212,25 @@ struct doc_node *doc_json_value(struct doc_reader *r, unsigned depth)
 	}
 }
 
+void doc_json_skip(struct doc_reader *r, unsigned depth)
+{
+	uint8_t first = doc_json_peek(r);
+	enum doc_kind kind = first == '{' ? DOC_MAP : DOC_LIST;
+
+	if (first != '{' && first != '[') {
+		(void)doc_json_value(r, depth);
+		doc_forget_nodes(r);
+		return;
+	}
+	doc_check_depth(r, depth + 1);
+	for (size_t i = 0; doc_json_next(r, kind, i); i++) {
+		if (kind == DOC_MAP) {
+			(void)doc_json_name(r);
+		}
+		doc_json_skip(r, depth + 1);
+	}
+}
+
 void doc_json_end(struct doc_reader *r)
 {
 	if (doc_json_peek(r) != 0) {

@@ -6,7 +6,9 @@
  *   expand.c        nodes to pairs
  *   properties.c    text to pairs
  *   export.c        JSON to pairs, with the nodes of one entry at a time
+ *   etcd_v2.c       likewise, for the tree of etcd's v2 API
  *   guess.c         chooses the format
+ *   lookalike.c     refuses .env, TOML and the like, where properties differ
  *
  * The reader keeps the first error. After it, nothing is added to buffers or to
  * the document, and every loop ends. Errors never quote a value. */
@@ -33,6 +35,7 @@ struct doc_reader {
 	struct doc_buffer key, value; /* scratch space */
 	struct arena nodes;
 	size_t node_bytes, pair_bytes; /* counted against DOC_EXPANDED_MIB */
+	enum document_lists lists;
 	struct document *out;
 	struct kv_err err;
 };
@@ -162,6 +165,8 @@ bool doc_json_next(struct doc_reader *r, enum doc_kind kind, size_t i);
 struct slice doc_json_name(struct doc_reader *r);
 /* NULL after an error. */
 struct doc_node *doc_json_value(struct doc_reader *r, unsigned depth);
+/* Reads a value of any size. It forgets all nodes. */
+void doc_json_skip(struct doc_reader *r, unsigned depth);
 /* Refuses any further text. */
 void doc_json_end(struct doc_reader *r);
 /* What a word without quotes is in JSON. DOC_STRING: it needs quotes. */
@@ -194,5 +199,8 @@ bool doc_resembles_properties(struct slice text);
 void doc_read_export(struct doc_reader *r, enum document_format format);
 /* The fields that an entry may have. The list ends with NULL. */
 const char *const *doc_export_fields(enum document_format format);
+void doc_read_etcd_v2(struct doc_reader *r);
+/* Likewise for a node of that dump. */
+extern const char *const doc_etcd_v2_fields[];
 
 #endif /* KV_DOCUMENT_READER_H */

@@ -39,8 +39,10 @@ struct file {
 
 static const struct option_row options[] = {
     {"format", OPTION_ENUM, "auto",
-     "auto|consul|etcd|kvmirror|yaml|json|properties", false,
+     "auto|consul|consul-api|etcd|etcd-v2|kvmirror|yaml|json|properties", false,
      "format of the file"},
+    {"lists", OPTION_ENUM, "json", "json|numbered", false,
+     "whether a list is one key with JSON, or has a key for each item"},
     {"raw_prefix", OPTION_STR, NULL, NULL, false,
      "literal prefix of the names: raw_prefix=app/ reads app/x as /x"},
     {"at", OPTION_STR, NULL, NULL, false,
@@ -311,13 +313,15 @@ static void file_cancel(struct store *st, struct store_req *req)
 static int read_format(const struct uri *u, struct file_keys *k,
 		       struct kv_err *err)
 {
-	static const char *const names[] = {[DOCUMENT_YAML] = "yaml",
-					    [DOCUMENT_JSON] = "json",
-					    [DOCUMENT_PROPERTIES] =
-						"properties",
-					    [DOCUMENT_CONSUL] = "consul",
-					    [DOCUMENT_ETCD] = "etcd",
-					    [DOCUMENT_KVMIRROR] = "kvmirror"};
+	static const char *const names[] = {
+	    [DOCUMENT_YAML] = "yaml",
+	    [DOCUMENT_JSON] = "json",
+	    [DOCUMENT_PROPERTIES] = "properties",
+	    [DOCUMENT_CONSUL] = "consul",
+	    [DOCUMENT_ETCD] = "etcd",
+	    [DOCUMENT_KVMIRROR] = "kvmirror",
+	    [DOCUMENT_CONSUL_API] = "consul-api",
+	    [DOCUMENT_ETCD_V2] = "etcd-v2"};
 	char *text = NULL;
 	int rv = option_text(options, u->options, u->n_options, "format", &text,
 			     err);
@@ -332,6 +336,20 @@ static int read_format(const struct uri *u, struct file_keys *k,
 	return rv;
 }
 
+static int read_lists(const struct uri *u, struct file_keys *k,
+		      struct kv_err *err)
+{
+	char *text = NULL;
+	int rv =
+	    option_text(options, u->options, u->n_options, "lists", &text, err);
+
+	if (rv == KV_OK && strcmp(text, "numbered") == 0) {
+		k->lists = DOCUMENT_LISTS_NUMBERED;
+	}
+	kv_free(text);
+	return rv;
+}
+
 /* A route must know this before the file is read. */
 static bool may_have_flags(const struct file_keys *k, const char *path)
 {
@@ -339,7 +357,7 @@ static bool may_have_flags(const struct file_keys *k, const char *path)
 	const char *extension = strrchr(path, '.');
 
 	if (k->has_format) {
-		return k->format == DOCUMENT_CONSUL ||
+		return document_is_from_consul(k->format) ||
 		       k->format == DOCUMENT_KVMIRROR;
 	}
 	for (size_t i = 0; extension != NULL && i < KV_COUNT(without); i++) {
@@ -376,6 +394,7 @@ static int file_check(struct store *st, struct kv_err *err)
 			       "file: the URI names no file: file:PATH");
 	}
 	if (read_format(u, &f->keys, err) != KV_OK ||
+	    read_lists(u, &f->keys, err) != KV_OK ||
 	    option_uint(options, u->options, u->n_options, "quiet",
 			&f->reader.quiet_ms, err) != KV_OK ||
 	    option_uint(options, u->options, u->n_options, "wait",
@@ -533,6 +552,7 @@ static void file_close(struct store *st)
 
 static const char *const schemes[] = {"file", NULL};
 static const char *const tree_options[] = {"raw_prefix", NULL};
+static const char *const view_options[] = {"lists", NULL};
 
 const struct store_ops store_file_ops = {
     .name = "file",
@@ -556,6 +576,7 @@ const struct store_ops store_file_ops = {
     .cancel = file_cancel,
     .close = file_close,
     .tree_options = tree_options,
+    .view_options = view_options,
 };
 
 static const struct store_ops snapshot_ops = {

@@ -36,8 +36,8 @@ static struct slice tree_of(const struct file_keys *k)
 {
 	struct slice tree = slice_of(k->tree, k->tree_n);
 
-	return k->format == DOCUMENT_CONSUL && !k->is_raw ? skip(tree, 1)
-							  : tree;
+	return document_is_from_consul(k->format) && !k->is_raw ? skip(tree, 1)
+								: tree;
 }
 
 /* The pair exactly at the prefix, or NULL. */
@@ -53,7 +53,7 @@ static const struct document_pair *prefix_pair(const struct file_keys *k)
 
 static bool lacks_only_slash(const struct file_keys *k, struct slice name)
 {
-	if (k->is_raw || k->format == DOCUMENT_CONSUL) {
+	if (k->is_raw || document_is_from_consul(k->format)) {
 		return false;
 	}
 	return !slice_starts(name, slice_str("/")) &&
@@ -119,7 +119,8 @@ int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 		rv = document_guess(path, text, &k->format, err);
 	}
 	if (rv == KV_OK) {
-		rv = document_parse(k->format, text, &k->document, err);
+		rv = document_parse(k->format, k->lists, text, &k->document,
+				    err);
 	}
 	if (rv == KV_OK && k->document.n > 0 &&
 	    k->document.pairs[0].key.n == 0) {
@@ -132,6 +133,7 @@ int file_keys_parse(struct file_keys *k, struct slice text, struct kv_err *err)
 	if (rv == KV_OK) {
 		warn_if_none_matches(k);
 		warn_of_acls(k);
+		document_warn(&k->document, input_name(path), tree_of(k));
 		return KV_OK;
 	}
 	if (rv == KV_BAD_ARGUMENT) {

@@ -14,6 +14,7 @@ struct file_keys {
 	bool is_raw;	 /* `tree` is the option raw_prefix */
 	bool has_format; /* otherwise each text's format is guessed */
 	enum document_format format;
+	enum document_lists lists;
 
 	struct document document;
 };

@@ -97,6 +97,7 @@ fuzz_test(fuzz_zk_read ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
 fuzz_test(fuzz_zk_attrs ${FUZZ_RUNS} ${BASE} store/zookeeper/client/jute.c
   store/zookeeper/client/zk_proto.c store/zookeeper/client/zk_attrs.c)
 file(GLOB DOCUMENT CONFIGURE_DEPENDS ${PROJECT_SOURCE_DIR}/store/document/*.c)
+list(FILTER DOCUMENT EXCLUDE REGEX "/warnings\\.c$") # it only logs
 fuzz_test(fuzz_document 20000 ${BASE} ${DOCUMENT} store/base/text/base64.c -lyaml -ljansson)
 fuzz_test(fuzz_snapshot ${FUZZ_RUNS} ${BASE} store/file/snapshot/bolt.c
   store/file/snapshot/database.c store/file/snapshot/record.c -lcrypto)

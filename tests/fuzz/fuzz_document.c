@@ -23,30 +23,39 @@ static void compare_with_jansson(struct slice text, const struct kv_err *err)
 	json_decref(json);
 }
 
+static void parse_as(enum document_format f, enum document_lists lists,
+		     struct slice text)
+{
+	struct document d = {0};
+	struct kv_err err = {0};
+
+	if (document_parse(f, lists, text, &d, &err) != KV_OK) {
+		FUZZ_CHECK(d.n == 0 && strncmp(err.text, "line ", 5) == 0);
+	}
+	for (size_t i = 0; i < d.n; i++) {
+		FUZZ_CHECK(document_find(&d, d.pairs[i].key) == &d.pairs[i]);
+		FUZZ_CHECK(f >= DOCUMENT_CONSUL ||
+			   slice_is_utf8(d.pairs[i].value));
+	}
+	if (f == DOCUMENT_JSON) {
+		compare_with_jansson(text, &err);
+	}
+	document_free(&d);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 {
+	static const char *const names[] = {NULL, "a.env", "a.toml", "a.ini"};
 	struct slice text = slice_of(p, n);
 	enum document_format f;
 
-	FUZZ_CHECK(document_guess(NULL, text, &f, NULL) != KV_NO_MEMORY);
-	for (f = DOCUMENT_YAML; f <= DOCUMENT_KVMIRROR; f++) {
-		struct document d = {0};
-		struct kv_err err = {0};
-
-		if (document_parse(f, text, &d, &err) != KV_OK) {
-			FUZZ_CHECK(d.n == 0 &&
-				   strncmp(err.text, "line ", 5) == 0);
-		}
-		for (size_t i = 0; i < d.n; i++) {
-			FUZZ_CHECK(document_find(&d, d.pairs[i].key) ==
-				   &d.pairs[i]);
-			FUZZ_CHECK(f >= DOCUMENT_CONSUL ||
-				   slice_is_utf8(d.pairs[i].value));
-		}
-		if (f == DOCUMENT_JSON) {
-			compare_with_jansson(text, &err);
-		}
-		document_free(&d);
+	for (size_t i = 0; i < KV_COUNT(names); i++) {
+		FUZZ_CHECK(document_guess(names[i], text, &f, NULL) !=
+			   KV_NO_MEMORY);
 	}
+	for (f = DOCUMENT_YAML; f <= DOCUMENT_ETCD_V2; f++) {
+		parse_as(f, DOCUMENT_LISTS_JSON, text);
+	}
+	parse_as(DOCUMENT_YAML, DOCUMENT_LISTS_NUMBERED, text);
 	return 0;
 }

@@ -18,6 +18,8 @@
 #define Y "a.yml"
 #define J "a.json"
 #define P "a.properties"
+#define ENV "prod.env"
+#define TOML "a.toml"
 
 /* From the output of Consul 1.8 and etcdctl 3.4. */
 #define CONSUL                                           \
@@ -33,6 +35,15 @@
 	"{" HEADER "," KVS \
 	",`value`:`eA==`,`lease`:7587899872885658120}],`count`:1}"
 #define TREE "{`key`:`/a`,`value`:`MQ==`,`index`:19,`version`:19}"
+#define CONSUL_API                                           \
+	"[{`LockIndex`:1,`Key`:`d/`,`Flags`:7,`Value`:null," \
+	"`Session`:`0b41`,`CreateIndex`:9,`ModifyIndex`:9}]"
+#define INDEXES "`modifiedIndex`:4,`createdIndex`:4"
+#define V2(node) "{`action`:`get`,`node`:{" node "}}"
+#define V2_KEY(key, more) "{`key`:`" key "`,`value`:`1`," more INDEXES "}"
+#define V2_DIR(key, nodes) \
+	"`key`:`" key "`,`dir`:true,`nodes`:[" nodes "]," INDEXES
+#define V2_ROOT(nodes) V2("`dir`:true,`nodes`:[" nodes "]")
 
 static const struct row {
 	const char *name, *text;
@@ -75,6 +86,31 @@ static const struct row {
     {NULL, "[{`key`:`a`,`value`:`b`}]", "=[{`key`:`a`,`value`:`b`}];"},
     {NULL, "{`header`:{`revision`:1},`kvs`:[1]}",
      "/header/revision=1;/kvs=[1];"},
+    {NULL, CONSUL_API, "d/= flags 7 leased;"},
+    {NULL, "[{`Key`:`Name`,`Value`:`a`}]", "=[{`Key`:`Name`,`Value`:`a`}];"},
+    {NULL, V2("`dir`:true"), ""},
+    {Y, V2("`key`:`/\\u003c`,`value`:``," INDEXES), "/<=;"},
+    {NULL, V2_ROOT(V2_KEY("/b", "`ttl`:5,") "," V2_KEY("/a", "")),
+     "/a=1;/b=1 leased;"},
+    {NULL,
+     V2_ROOT(
+	 V2_KEY("/a", "") ",{" V2_DIR("/d", V2_KEY("/d/a", "")) ",`ttl`:5}"),
+     "/a=1;/d/a=1 leased;"},
+    {NULL, V2("`key`:`/a`,`value`:`1`"),
+     "/action=get;/node/key=/a;/node/value=1;"},
+    {NULL, V2("`dir`:`/tmp`"), "/action=get;/node/dir=/tmp;"},
+    {NULL, V2("`dir`:true,`a`:1"), "/action=get;/node/a=1;/node/dir=true;"},
+    {NULL, "{`action`:`copy`,`node`:{`dir`:true}}",
+     "/action=copy;/node/dir=true;"},
+    {NULL, "{`action`:`get`,`node`:{`dir`:true},`a`:1}",
+     "/a=1;/action=get;/node/dir=true;"},
+    {NULL, "{`errorCode`:1,`message`:`a`}", "/errorCode=1;/message=a;"},
+    {Y, "{`action`: get, node: 1}", "/action=get;/node=1;"},
+    {ENV, "# c\nA=a b#c$\n\n B = {`a`:1}\nC=", "/A=a b#c$;/B={`a`:1};/C=;"},
+    {ENV, "{`a`:`b`}", "/a=b;"},
+    {TOML, "a = -1.5\nb-c = true", "/a=-1.5;/b-c=true;"},
+    {"a.env.properties", "a='b'", "/a='b';"},
+    {"a.env/environment", "a='b'", "/a='b';"},
 };
 
 static const struct row bad[] = {
@@ -117,6 +153,56 @@ static const struct row bad[] = {
     {NULL, "{" HEADER ",`count`:2}", "--count-only"},
     {NULL, "{`key`:`/a`,`index`:2,`version`:2}", "store list"},
     {NULL, TREE "\n" TREE, "line 2: duplicate"},
+    {NULL, "rpc error: ACL not found", "cannot tell"},
+    {NULL, "[{`LockIndex`:0,`Key`:`a`,`CreateIndex`:9,`ModifyIndex`:9}]",
+     "'Value' is missing"},
+    {J, "{`errorCode`:100,`message`:`Key not found`,`cause`:`/a`,`index`:1}",
+     "error 100"},
+    {J,
+     "{`action`:`set`,`node`:" V2_KEY("/a", "") ",`prevNode`:" V2_KEY("/a",
+								      "") "}",
+     "'action' is not"},
+    {J, V2_KEY("/a", ""), "damaged export"},
+    {J, "{`action`:`get`,`a`:1,`node`:" V2_KEY("/a", "") "}", "damaged export"},
+    {J, V2("`dir`:true,`a`:1,`nodes`:[" V2_KEY("/a", "") "]"),
+     "damaged export"},
+    {J, V2_ROOT("{`key`:`/a`," INDEXES "}"), "'value' is missing"},
+    {J, V2_ROOT("{`dir`:true}"), "'key' is missing"},
+    {J, V2_ROOT("{`key`:`/a`,`value`:1}"), "wrong type"},
+    {J, V2_ROOT("{`key`:`/a`,`dir`:true,`value`:`SECRET`}"), "for a directory"},
+    {J, V2_ROOT(V2_KEY("/a", "`nodes`:[],")), "'dir' is missing"},
+    {J, V2_ROOT(V2_KEY("/a", "`value`:`2`,")), "repeated"},
+    {J, V2_ROOT("{`key`:`/a`,`dir`:true,`nodex`:[]}"), "unknown"},
+    {J, V2_ROOT(V2_KEY("/a", "") "," V2_KEY("/a", "")), "duplicate"},
+    {ENV, "A=1\nB='SECRET'", "line 2: by its name the file is an env"},
+    {".env", "A=`SECRET`", "format=properties"},
+    {"a/.env.production", "export A=SECRET", "'export'"},
+    {"A.ENV", "A=SECRET # c", "the comment"},
+    {ENV, "A= # c", "the comment"},
+    {ENV, "A=SECRET\\n", "the backslash"},
+    {ENV, "A=SECRET ", "the blanks"},
+    {ENV, "A=${SECRET}", "'$'"},
+    {ENV, "A=1\nSECRET", "line 2"},
+    {ENV, "!A=1", "this line"},
+    {TOML, "a = `SECRET`", "the quotes"},
+    {TOML, "[db]\na = 1", "the section"},
+    {TOML, "a.b = 1", "the name"},
+    {TOML, "a = [1, 2]", "the value"},
+    {"a.auto.tfvars", "a = null", "the value"},
+    {"a.tfvars", "a = 1 // c", "the value"},
+    {"a.ini", "a = 1 ; c", "the comment"},
+    {"a.ini", "a = 1\n  b = 2", "the indentation"},
+};
+
+static const struct row numbered[] = {
+    {Y, "a: [x, {b: [1.10]}, [y]]", "/a/0=x;/a/1/b/0=1.10;/a/2/0=y;"},
+    {J, "[0,1,2,3,4,5,6,7,8,9,10]",
+     "/0=0;/1=1;/10=10;/2=2;/3=3;/4=4;/5=5;/6=6;/7=7;/8=8;/9=9;"},
+    {Y, "{a: {}, b: [], c: ~, d: '', e: [{}]}", "/a=true;/b=;/d=;/e/0=true;"},
+    {Y, "{a: {b: ~}, c: [~, x], d: [~]}", "/a=true;/c/1=x;/d=;"},
+    {J, "{}", ""},
+    {Y, "a:", ""},
+    {Y, "a/0: x\na: [y]", "line 2: duplicate name '/a/0', first in line 1"},
 };
 
 enum saved { PLAIN, NEWLINE, CRLF, CR, BOM, UTF16_LE, UTF16_BE, WAYS };
@@ -168,7 +254,8 @@ struct result {
 	char text[TEXT_MAX];
 };
 
-static struct result load(const char *name, struct slice text)
+static struct result load_with(enum document_lists lists, const char *name,
+			       struct slice text)
 {
 	struct result r = {0};
 	struct document d = {0};
@@ -177,7 +264,7 @@ static struct result load(const char *name, struct slice text)
 
 	r.status = document_guess(name, text, &r.format, &err);
 	if (r.status == KV_OK) {
-		r.status = document_parse(r.format, text, &d, &err);
+		r.status = document_parse(r.format, lists, text, &d, &err);
 	}
 	assert_true(r.status == KV_OK || d.n == 0);
 	fputs(err.text, f);
@@ -189,6 +276,11 @@ static struct result load(const char *name, struct slice text)
 	fclose(f);
 	document_free(&d);
 	return r;
+}
+
+static struct result load(const char *name, struct slice text)
+{
+	return load_with(DOCUMENT_LISTS_JSON, name, text);
 }
 
 static void refused(const char *name, struct slice text, const char *why)
@@ -219,6 +311,17 @@ static void test_keys(void **state KV_UNUSED)
 
 			assert_string_equal(r.text, want);
 		}
+	}
+}
+
+static void test_numbered_lists(void **state KV_UNUSED)
+{
+	for (size_t i = 0; i < KV_COUNT(numbered); i++) {
+		struct result r =
+		    load_with(DOCUMENT_LISTS_NUMBERED, numbered[i].name,
+			      slice_str(numbered[i].text));
+
+		assert_string_equal(r.text, numbered[i].result);
 	}
 }
 
@@ -288,6 +391,10 @@ static void test_damaged_exports(void **state KV_UNUSED)
 		cut_and_damage(names[i], ETCD);
 		cut_and_damage(names[i], "{" HEADER "}");
 		cut_and_damage(names[i], TREE);
+		cut_and_damage(names[i], CONSUL_API);
+		cut_and_damage(names[i], V2("`dir`:true"));
+		cut_and_damage(names[i], V2_ROOT(V2_KEY("/a", "")));
+		cut_and_damage(names[i], V2(V2_DIR("/d", V2_KEY("/d/a", ""))));
 	}
 }
 
@@ -370,9 +477,10 @@ static void test_lists_agree_with_jansson(void **state KV_UNUSED)
 
 		for (enum document_format f = DOCUMENT_YAML; f <= DOCUMENT_JSON;
 		     f++) {
-			assert_int_equal(
-			    document_parse(f, slice_str(text), &d, NULL),
-			    KV_OK);
+			assert_int_equal(document_parse(f, DOCUMENT_LISTS_JSON,
+							slice_str(text), &d,
+							NULL),
+					 KV_OK);
 			assert_true(d.n == 1 && slice_eq(d.pairs[0].value,
 							 slice_str(want)));
 		}
@@ -387,6 +495,7 @@ int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(test_keys),
+	    cmocka_unit_test(test_numbered_lists),
 	    cmocka_unit_test(test_errors),
 	    cmocka_unit_test(test_no_memory),
 	    cmocka_unit_test(test_damaged_exports),

@@ -1,0 +1,75 @@
+#!/usr/bin/env bash
+# test_file_dumps.sh: file: with the answers of etcd's v2 API and of Consul's API.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+need_consul
+need jq curl
+
+cd "$T" || exit 1
+export XDG_STATE_HOME=$T/states
+etcd_start e --enable-v2
+consul_start c
+E=$(etcd_uri e) C=$(consul_uri c)
+
+. "$FIXTURES/../lib/shell/plain.bash"
+v2_call() { curl -sS -m 20 "http://$(etcd_endpoints e)/v2/keys$1" "${@:2}"; }
+v2_put() { check "put $1" v2_call "$1" -f -X PUT -d "$2"; }
+names_in() { kvmirror store tree "$1" --json 2>/dev/null | jq -r .key | xargs; }
+
+note "etcd's v2 store"
+v2_call '/?recursive=true' >empty.json
+check "an empty store" kvmirror inspect file:empty.json
+equal "its keys" "" "$(names_in file:empty.json)"
+v2_put /app/a value=1
+v2_put /app/blank value=
+v2_put /app/db/main/host 'value=%22a%22%0A%C3%BC'
+v2_put /app/empty dir=true
+v2_put /app/_hidden value=1
+v2_put /app/lock 'value=1&ttl=600'
+v2_put /app/members 'dir=true&ttl=600'
+v2_put /app/members/a value=1
+v2_put /other value=%FF
+v2_call '/app?recursive=true' >app.json
+check "sync" kvmirror sync 'file:app.json?prefix=/app' "$E/all"
+said "names that begin with _"
+said "not UTF-8"
+said "--leases skip"
+! grep -q 'recursive=true\|U+FFFD' check.out || fail "a needless warning: $(cat check.out)"
+equal "the keys" "/a /blank /db/main/host /lock /members/a" "$(names_in "$E/all")"
+check "a value" etcd_has /all/db/main/host $'"a"\nü'
+check "sorted by jq, from a pipe" kvmirror sync 'file:-?prefix=/app' "$E/skip" --leases skip < <(jq -S . app.json)
+equal "the keys without a TTL" "/a /blank /db/main/host" "$(names_in "$E/skip")"
+check "the root" kvmirror sync file:- "$E/root" < <(v2_call '/?recursive=true')
+said_like 'U+FFFD.*/other'
+check "its keys" kvmirror diff "$E/all" "$E/root/app"
+equal "one key" /app/a "$(v2_call /app/a | names_in file:-)"
+check "not recursive" kvmirror inspect file:- < <(v2_call /app)
+said "without ?recursive=true"
+refuse "an error" 1 kvmirror sync file:- "$E/none" < <(v2_call '/none?recursive=true')
+said "key not found"
+refuse "cut short" 1 kvmirror sync file:- "$E/none" < <(head -c 300 app.json)
+equal "nothing is written" "" "$(names_in "$E/none")"
+equal "format=json" get "$(kvmirror store get 'file:app.json?format=json' /action)"
+equal "format=etcd-v2" 1 "$(kvmirror store get 'file:app.json?format=etcd-v2' /app/a 2>/dev/null)"
+mkdir folder
+cp app.json folder
+equal "dir: expands it" get "$(kvmirror store get 'dir:folder?expand=json' /app/action)"
+
+note "Consul's API"
+session=$(consul_call c PUT /v1/session/create | jq -r .ID)
+check "put" consul_call c PUT /v1/kv/app/
+check "put" consul_call c PUT /v1/kv/app/blank
+check "put" consul_call c PUT '/v1/kv/app/flags?flags=18446744073709551615' $'\xff'
+check "put" consul_call c PUT /v1/kv/app/folder/
+check "put" consul_call c PUT "/v1/kv/app/lock?acquire=$session" 1
+consul_call c GET '/v1/kv/?recurse' >consul.json
+check "sync" kvmirror sync 'file:consul.json?prefix=/app' "$C/copy"
+said "--leases skip"
+check "the copy" kvmirror diff "$C/app" "$C/copy"
+check "?pretty" kvmirror sync 'file:-?prefix=/app&format=consul-api' "$C/skip" --leases skip \
+	< <(consul_call c GET '/v1/kv/app/?recurse&pretty')
+equal "the keys without a session" "/ /blank /flags /folder/" "$(names_in "$C/skip")"
+check "Flags" grep -q 18446744073709551615 <(consul_call c GET /v1/kv/skip/flags)
+refuse "a missing prefix" 1 kvmirror sync file:- "$C/none" < <(consul_call c GET '/v1/kv/none?recurse')
+refuse "cut short" 1 kvmirror sync file:- "$C/none" < <(head -c 300 consul.json)
+equal "format=json" app/ "$(kvmirror store get 'file:consul.json?format=json&lists=numbered' /0/Key)"
