@@ -60,6 +60,7 @@ integration_needs() {
 	[[ $text != *python3* ]] || apt python3-yaml
 	[[ $text != *'git init'* ]] || apt git
 	[[ $text != *get-kubernetes* ]] || echo get:kubernetes
+	[[ $text != *get-traefik* ]] || echo get:traefik
 	[[ $text != *zsh* ]] || apt zsh fish
 	[[ $text != *krb5* ]] || apt libsasl2-modules-gssapi-mit
 	[[ $text != *cmake* ]] || { echo release:kvstore && apt build-essential git; }

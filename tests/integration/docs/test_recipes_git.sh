@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# test_recipes_git.sh: runs the recipes of deploy/docs/git.md against etcd. If
-# KVTEST_TRAEFIK names a traefik program, it must serve a request from the keys.
+# test_recipes_git.sh: runs the recipes of deploy/docs/git.md against etcd.
+# test_traefik.sh gives the keys to a real Traefik.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/typed.bash"
 unset -f etcdctl
@@ -11,10 +11,10 @@ etcd_start e
 
 . "$FIXTURES/../lib/shell/plain.bash"
 git() { command git -c user.name=test -c user.email=test@example.org -c protocol.file.allow=always "$@"; }
-# recipe SECTION KIND. etcd also plays the web server behind Traefik.
+# recipe SECTION KIND
 recipe() {
 	block deploy/docs/git.md "$1" 1 "$2" |
-		sed -E "s/etcd1:2379|web1:8080/$(etcd_endpoints e)/; s#dir:/#dir:$T/#; s#/var/lib/kvmirror#$T#"
+		sed -E "s/etcd1:2379/$(etcd_endpoints e)/; s#dir:/#dir:$T/#; s#/var/lib/kvmirror#$T#"
 }
 chart_config() { recipe "$1" yaml | sed -n '/^config:/,/^extra/ s/^  //p'; }
 load() { eval "$(recipe "Load a checkout" sh | sed -E 's/ *(#.*)?$/ || return/')"; }
@@ -46,15 +46,6 @@ check "load" load
 OWN=$(echo http/routers/web/{entryPoints/0,priority,rule,service,tls} http/services/web/loadBalancer/servers/0/url)
 equal "the keys" "http/middlewares/again/retry/attempts $OWN" "$(names_below traefik/)"
 check "no final newline" has_text traefik/http/routers/web/priority 10
-
-if [ -n "${KVTEST_TRAEFIK:-}" ]; then
-	note "Traefik"
-	free_ports 1
-	proc_start traefik "$KVTEST_TRAEFIK" --global.checknewversion=false --global.sendanonymoususage=false \
-		"--entrypoints.websecure.address=127.0.0.1:${PORTS[0]}" "--providers.etcd.endpoints=$(etcd_endpoints e)"
-	await 20 curl -fk -m 10 -H 'Host: example.org' "https://127.0.0.1:${PORTS[0]}/version"
-	proc_kill traefik
-fi
 
 note "an ignored file, and a missing submodule"
 rm -rf repo
