@@ -199,11 +199,23 @@ static bool add_entry(struct read *rd, const struct entry *e)
 	return !e->hides_keys || store_page_add_node(rd->page, closed);
 }
 
-/* Does the scan need further keys, for its page or to count them? */
-static bool wants_more(const struct store_scan *req,
-		       const struct store_page *page)
+/* About how many keys are below `dir`, from entry `first` on, which is one of
+ * them. Recently deleted keys count too. */
+static size_t count_below(const struct entries *t, size_t first,
+			  struct slice dir)
 {
-	return !req->origin_only && (req->count || !page->more);
+	size_t from = first, to = t->n;
+
+	while (from < to) {
+		size_t middle = from + (to - from) / 2;
+
+		if (slice_below(key_of(t->at[middle]), dir)) {
+			from = middle + 1;
+		} else {
+			to = middle;
+		}
+	}
+	return from - first;
 }
 
 /* Takes the page of a directory from the table. */
@@ -224,7 +236,7 @@ static void serve_scan(struct read *rd)
 	page->at = r->origin.index;
 	page->more = false;
 	page->left = 0;
-	for (; wants_more(req, page) && i < t->n &&
+	for (; !req->origin_only && i < t->n &&
 	       slice_starts(key_of(t->at[i]), req->dir);
 	     i++) {
 		const struct entry *e = t->at[i];
@@ -238,8 +250,9 @@ static void serve_scan(struct read *rd)
 		if (page->n == limit ||
 		    (page->n > 0 && bytes > rd->max_bytes)) {
 			page->more = true;
-			page->left += req->count;
-			continue;
+			page->left =
+			    req->count ? count_below(t, i, req->dir) : 0;
+			break;
 		}
 		if (!add_entry(rd, e)) {
 			(void)no_memory(&rd->err);

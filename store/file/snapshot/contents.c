@@ -132,7 +132,7 @@ int contents_finish(struct contents *c, int rv, struct kv_err *err)
 		rv = database_check_unchanged(&c->database, err);
 	}
 	if (rv == KV_BROKEN) {
-		err->tags |= KV_TAG_DOCUMENT;
+		err->tags |= KV_TAG_DOCUMENT | KV_TAG_SYNTAX;
 	}
 	return rv == KV_OK ? rv : kv_wrap(err, "%s", c->store->uri->path);
 }

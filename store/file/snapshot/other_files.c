@@ -76,8 +76,8 @@ int other_refuse_text(const char *path, struct slice text, struct kv_err *err)
 	if (advice == NULL) {
 		return KV_OK;
 	}
-	return kv_fail_tagged(err, KV_BROKEN, KV_TAG_DOCUMENT, "%s: %s",
-			      input_name(path), advice);
+	return kv_fail_tagged(err, KV_BROKEN, KV_TAG_DOCUMENT | KV_TAG_SYNTAX,
+			      "%s: %s", input_name(path), advice);
 }
 
 int other_refuse_file(const char *path, struct kv_err *err)
