@@ -54,6 +54,33 @@ static struct sum feed(struct slice stream, size_t piece, size_t max)
 	return s;
 }
 
+/* What is returned in pieces is the start of what was sent. */
+static void check_pieces(struct slice stream, size_t step)
+{
+	struct grpc_inbox b = {.max = 64, .piece = 8};
+	enum grpc_feed fed = GRPC_FEED_MORE;
+	size_t taken = GRPC_PREFIX, n;
+
+	for (struct slice rest = stream;
+	     rest.n > 0 && fed <= GRPC_FEED_MESSAGE;) {
+		struct slice in = fuzz_bytes(&rest, step);
+		uint8_t *p;
+
+		fed = grpc_feed(&b, &in);
+		if (fed != GRPC_FEED_MESSAGE) {
+			continue;
+		}
+		p = grpc_inbox_take(&b, &n);
+		FUZZ_CHECK(memcmp(p, stream.p + taken, n) == 0);
+		kv_free(p);
+		taken += n;
+		if (b.body_n == 0) {
+			break;
+		}
+	}
+	grpc_inbox_free(&b);
+}
+
 static void check_text(struct slice in)
 {
 	uint8_t *copy = fuzz_copy(in, false);
@@ -80,6 +107,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *p, size_t n)
 	parts = feed(in, piece, max);
 	FUZZ_CHECK(whole.hash == parts.hash && whole.end == parts.end);
 	FUZZ_CHECK(whole.messages == parts.messages && whole.bytes <= in.n);
+	check_pieces(in, piece);
 	check_text(in);
 	kv_mem_set_hooks(NULL);
 	return 0;

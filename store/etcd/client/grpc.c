@@ -322,6 +322,7 @@ int grpc_start(struct grpc *g, struct grpc_call *call)
 	}
 	call->in.max =
 	    call->max_message != 0 ? call->max_message : GRPC_MESSAGE_MAX;
+	call->in.piece = call->piece;
 	set_turn(g, call, &turn);
 	call->id =
 	    nghttp2_submit_request(g->session, &turn, nv, n, &body, call);

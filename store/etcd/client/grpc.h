@@ -70,6 +70,9 @@ struct grpc_call {
 	bool needs_leader;  /* a server without a leader must refuse the call */
 	bool stream;	    /* stays open for grpc_send() */
 	size_t max_message; /* the largest answer; 0: GRPC_MESSAGE_MAX */
+	/* 0, or `message` gets long answers in pieces (grpc_frame.h). While
+	 * more follow, grpc_missing() is not 0. */
+	size_t piece;
 	const uint8_t *out; /* the request, with its prefix */
 	size_t out_n;
 	/* A message has come. The function must free p with kv_free. */

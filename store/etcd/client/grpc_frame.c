@@ -29,7 +29,7 @@ static enum grpc_feed begin_body(struct grpc_inbox *b)
 	}
 	b->body_n = announced(b->prefix);
 	b->have = 0;
-	if (b->body_n > b->max) {
+	if (b->body_n > b->max && b->piece == 0) {
 		return GRPC_FEED_TOO_BIG;
 	}
 	b->room = KV_MIN(KV_MAX(b->body_n, (size_t)1), GRPC_ROOM);
@@ -55,6 +55,76 @@ static bool make_room(struct grpc_inbox *b, size_t n)
 	return true;
 }
 
+/* ---- pieces -------------------------------------------------------------- */
+
+/* The wire types of etcd's messages. */
+enum { WIRE_NUMBER = 0, WIRE_BYTES = 2 };
+
+/* False: it is not complete. */
+static bool read_varint(const struct grpc_inbox *b, size_t *at, uint64_t *out)
+{
+	*out = 0;
+	for (unsigned shift = 0; *at < b->have && shift < 64; shift += 7) {
+		uint8_t byte = b->body[(*at)++];
+
+		*out |= (uint64_t)(byte & 0x7f) << shift;
+		if ((byte & 0x80) == 0) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Moves b->cut past the field that begins there. False: it is not complete, or
+ * not understood. */
+static bool pass_field(struct grpc_inbox *b)
+{
+	size_t at = b->cut;
+	uint64_t tag, number;
+
+	if (!read_varint(b, &at, &tag) || !read_varint(b, &at, &number)) {
+		return false;
+	}
+	if ((tag & 7) == WIRE_BYTES && number <= b->have - at) {
+		at += (size_t)number;
+	} else if ((tag & 7) != WIRE_NUMBER) {
+		return false;
+	}
+	b->cut = at;
+	return true;
+}
+
+/* The message is not complete yet. */
+static enum grpc_feed find_piece(struct grpc_inbox *b)
+{
+	while (pass_field(b)) {
+	}
+	if (b->have - b->cut > b->max) {
+		return GRPC_FEED_TOO_BIG;
+	}
+	if (b->cut < b->piece) {
+		return GRPC_FEED_MORE;
+	}
+	b->spare = kv_malloc(b->have - b->cut + 1);
+	return b->spare == NULL ? GRPC_FEED_NO_MEMORY : GRPC_FEED_MESSAGE;
+}
+
+static uint8_t *take_piece(struct grpc_inbox *b, size_t *n)
+{
+	uint8_t *piece = b->body;
+
+	*n = b->cut;
+	b->body_n -= b->cut;
+	b->have -= b->cut;
+	b->body = memcpy(b->spare, piece + b->cut, b->have);
+	b->room = b->have + 1;
+	b->spare = NULL;
+	b->cut = 0;
+	return piece;
+}
+
+/* ---- messages ------------------------------------------------------------ */
+
 enum grpc_feed grpc_feed(struct grpc_inbox *b, struct slice *in)
 {
 	enum grpc_feed rv;
@@ -75,27 +145,34 @@ enum grpc_feed grpc_feed(struct grpc_inbox *b, struct slice *in)
 		return GRPC_FEED_NO_MEMORY;
 	}
 	b->have += move_bytes(in, b->body + b->have, b->body_n - b->have);
-	return b->have == b->body_n ? GRPC_FEED_MESSAGE : GRPC_FEED_MORE;
+	if (b->have == b->body_n) {
+		return GRPC_FEED_MESSAGE;
+	}
+	return b->piece != 0 ? find_piece(b) : GRPC_FEED_MORE;
 }
 
 uint8_t *grpc_inbox_take(struct grpc_inbox *b, size_t *n)
 {
 	uint8_t *body = b->body;
 
+	if (b->spare != NULL) {
+		return take_piece(b, n);
+	}
 	PRE(body != NULL && b->have == b->body_n);
 	*n = b->body_n;
 	b->body = NULL;
 	b->prefix_n = 0;
-	b->body_n = b->have = 0;
+	b->body_n = b->have = b->cut = 0;
 	return body;
 }
 
 void grpc_inbox_free(struct grpc_inbox *b)
 {
 	kv_free(b->body);
-	b->body = NULL;
+	kv_free(b->spare);
+	b->body = b->spare = NULL;
 	b->prefix_n = 0;
-	b->body_n = b->have = 0;
+	b->body_n = b->have = b->cut = 0;
 }
 
 void grpc_put_prefix(uint8_t prefix[GRPC_PREFIX], size_t n)

@@ -8,9 +8,12 @@
  * page. */
 #include <inttypes.h>
 
+#include "store/base/log.h"
 #include "store/etcd/read/etcd_span.h"
 
 #define PAGE_EVENTS 4096
+/* A server holds its writers back while it reads so many, for about 0.1 s. */
+#define MANY_REVISIONS 50000
 
 struct etcd_history {
 	struct etcd *e;
@@ -96,12 +99,25 @@ static size_t changes_left(const struct etcd_history *h)
 	return n - h->taken;
 }
 
+/* A page ends within a revision only if it has no other. */
+static size_t page_size(const struct etcd_history *h, size_t left)
+{
+	const struct store_change *c = &h->batch->changes[h->taken];
+	size_t limit = h->req->limit == 0 ? PAGE_EVENTS : h->req->limit;
+	size_t n = limit;
+
+	while (n > 0 && n < left && c[n - 1].index == c[limit].index) {
+		n--;
+	}
+	return KV_MIN(n > 0 ? n : limit, left);
+}
+
 /* Fills the page from the batch. False: memory is out. */
 static bool take_changes(struct etcd_history *h)
 {
 	struct store_history *req = h->req;
 	size_t left = changes_left(h);
-	size_t n = KV_MIN(left, req->limit == 0 ? PAGE_EVENTS : req->limit);
+	size_t n = left == 0 ? 0 : page_size(h, left);
 
 	req->events = arena_alloc(&req->arena, (n + 1) * sizeof *req->events);
 	if (req->events == NULL) {
@@ -187,6 +203,12 @@ static void span_cb(struct etcd_span *s)
 	if (p.after >= end_of(h)) {
 		end_page(h);
 		return;
+	}
+	if (s->found.newest - p.after > MANY_REVISIONS) {
+		LOG_WARN(
+		    "etcd pauses its writers whenever it replays so many "
+		    "revisions; to spare it, list the history of a snapshot",
+		    LOG_U("revisions", s->found.newest - p.after));
 	}
 	h->last = p.after;
 	h->watch = store_watch_open(h->e->st, &p);

@@ -294,6 +294,7 @@ void etcd_watch_message_cb(struct grpc_call *call, uint8_t *p, size_t n)
 			&m, &err) != KV_OK) {
 		etcd_watch_fail(ew, &err);
 	} else {
+		m->fragment = m->fragment || grpc_missing(call) > 0;
 		on_response(ew, m, &arena);
 	}
 	arena_free(&arena);

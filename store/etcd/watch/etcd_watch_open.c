@@ -11,6 +11,9 @@
  * values, or the missed events of a slow reader.
  */
 #define WHOLE_MAX ((size_t)8 * 1024 * 1024)
+/* For a listing of the history, such responses are normal. It takes them in
+ * pieces of this size, and treats those as fragments. */
+#define PIECE_BYTES ((size_t)256 * 1024)
 
 static void join_line(struct etcd_watch *ew);
 
@@ -64,7 +67,9 @@ static void create_watch(struct etcd_watch *ew)
 	s->token = ew->e->client->token;
 	s->needs_leader = true;
 	s->stream = true;
-	s->max_message = ew->fragments ? ETCD_MAX_PAIR : WHOLE_MAX;
+	s->piece = ew->e->history != NULL ? PIECE_BYTES : 0;
+	s->max_message =
+	    ew->fragments || s->piece != 0 ? ETCD_MAX_PAIR : WHOLE_MAX;
 	s->out = ew->create;
 	s->out_n = ew->create_n;
 	s->message = etcd_watch_message_cb;

@@ -72,6 +72,46 @@ static void a_body_in_parts_is_put_together(void **state)
 	kv_free(p);
 }
 
+/* Ten fields of five bytes, cut anywhere, with a limit below their sum. */
+static void a_long_message_comes_in_pieces(void **state)
+{
+	uint8_t bytes[GRPC_PREFIX + 50];
+
+	(void)state;
+	grpc_put_prefix(bytes, 50);
+	for (size_t at = GRPC_PREFIX; at < sizeof bytes; at += 5) {
+		uint8_t field[] = {0x5a, 3, 'a', 'b', (uint8_t)at};
+
+		memcpy(bytes + at, field, sizeof field);
+	}
+	for (size_t step = 1; step < 20; step++) {
+		struct grpc_inbox b = {.max = 5, .piece = 12};
+		size_t taken = GRPC_PREFIX, pieces = 0, n;
+
+		for (size_t at = 0; at < sizeof bytes; at += step) {
+			struct slice in = slice_of(
+			    bytes + at, KV_MIN(step, sizeof bytes - at));
+			enum grpc_feed fed = grpc_feed(&b, &in);
+			uint8_t *p;
+
+			if (fed == GRPC_FEED_MORE) {
+				continue;
+			}
+			assert_int_equal(fed, GRPC_FEED_MESSAGE);
+			p = grpc_inbox_take(&b, &n);
+			assert_int_equal(n % 5, 0);
+			assert_memory_equal(p, bytes + taken, n);
+			kv_free(p);
+			taken += n;
+			pieces++;
+			assert_int_equal(b.body_n, sizeof bytes - taken);
+		}
+		assert_int_equal(taken, sizeof bytes);
+		assert_true(pieces > 1);
+		grpc_inbox_free(&b);
+	}
+}
+
 static void too_long_a_message_is_refused_at_its_prefix(void **state)
 {
 	static const uint8_t head[] = {0, 0, 1, 0, 1};
@@ -196,6 +236,7 @@ int main(void)
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(messages_may_be_cut_anywhere),
 	    cmocka_unit_test(a_body_in_parts_is_put_together),
+	    cmocka_unit_test(a_long_message_comes_in_pieces),
 	    cmocka_unit_test(too_long_a_message_is_refused_at_its_prefix),
 	    cmocka_unit_test(a_compressed_message_is_refused),
 	    cmocka_unit_test(a_prefix_says_what_it_was_given),
