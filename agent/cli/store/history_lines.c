@@ -18,11 +18,13 @@
 #define STEADY_MS 10000
 /* Without times: so many revisions between two changes end a run. */
 #define PAUSE_REVISIONS 100
+#define PUT_KEYS_MAX 4096
 #define QUEUE_MAX 16384
 
 /* One change, or a large run that began with it. */
 struct history_line {
 	struct list link;
+	struct history_run *run;
 	struct store_event first; /* its key is in `key` */
 	uint64_t n;
 	uint64_t last; /* revision */
@@ -132,19 +134,23 @@ static bool has_same_top(const struct history_run *r,
 }
 
 /* etcd keeps no times, but it deletes a whole prefix in one revision. Such a
- * delete is a run by itself, so the revision before it is exact. */
+ * delete is a run by itself, so the revision before it is exact. Single deletes
+ * are joined as long as the revision before the first has all their keys. */
 static bool ends_by_revisions(const struct history_run *r,
 			      const struct store_event *e)
 {
 	const struct history_line *l = r->lines[0];
 
-	if (l->first.deleted && r->has_large_write) {
-		return true;
-	}
 	if (e->revision - l->last > PAUSE_REVISIONS) {
 		return true;
 	}
-	return e->deleted != l->first.deleted && has_same_top(r, e);
+	if (!l->first.deleted) {
+		return e->deleted && has_same_top(r, e);
+	}
+	if (r->has_large_write || r->put_keys.n == PUT_KEYS_MAX) {
+		return true;
+	}
+	return e->deleted && slice_map_get(&r->put_keys, e->key) != NULL;
 }
 
 /* Does the change end the run, whatever its own kind is? A long pause does, and
@@ -196,6 +202,64 @@ static bool continues(const struct history_run *r, const struct store_event *e,
 	       e->time_ms - r->time_ms <= CLOSE_MS;
 }
 
+static void end_run(struct history_run *r)
+{
+	slice_map_clear(&r->put_keys);
+	*r = (struct history_run){0};
+}
+
+static uint64_t last_revision(const struct history_run *r)
+{
+	return r->lines[0] == NULL ? 0 : r->lines[0]->last;
+}
+
+/* The run that the change would continue, or else the one to replace. */
+static struct history_run *run_for(struct history_lines *h,
+				   const struct store_event *e)
+{
+	struct history_run *oldest = &h->runs[e->deleted];
+
+	if (!e->deleted || has_time(e)) {
+		return oldest;
+	}
+	for (size_t i = 1; i < HISTORY_RUNS; i++) {
+		if (last_revision(&h->runs[i]) == e->revision) {
+			return &h->runs[i];
+		}
+	}
+	for (size_t i = 1; i < HISTORY_RUNS; i++) {
+		struct history_run *r = &h->runs[i];
+
+		if (r->lines[0] != NULL && has_same_top(r, e)) {
+			return r;
+		}
+		if (last_revision(r) < last_revision(oldest)) {
+			oldest = r;
+		}
+	}
+	return oldest;
+}
+
+static bool is_put_among_deletes(const struct history_run *r,
+				 const struct store_event *e)
+{
+	return !has_time(e) && !e->deleted && r->lines[0]->first.deleted &&
+	       has_same_top(r, e);
+}
+
+static void show_to_run(struct history_run *r, const struct store_event *e,
+			bool large_write)
+{
+	if (r->lines[0] == NULL) {
+		return;
+	}
+	if (ends(r, e, large_write)) {
+		end_run(r);
+	} else if (is_put_among_deletes(r, e)) {
+		(void)!slice_map_put(&r->put_keys, e->key, 0);
+	}
+}
+
 static void drop_line(struct history_lines *h, struct history_line *l)
 {
 	list_remove(&l->link);
@@ -210,13 +274,13 @@ static void print_ended(struct history_lines *h, size_t most)
 	while (h->queued > 0) {
 		struct history_line *l =
 		    kv_container_of(h->queue.next, struct history_line, link);
-		struct history_run *r = &h->runs[l->first.deleted];
+		struct history_run *r = l->run;
 
 		if (l == r->lines[0]) {
 			if (h->queued <= most) {
 				return;
 			}
-			*r = (struct history_run){0};
+			end_run(r);
 		}
 		print_line(h, l);
 		drop_line(h, l);
@@ -241,22 +305,21 @@ static struct history_line *queue_line(struct history_lines *h,
 static void add_event(struct history_lines *h, const struct store_event *e,
 		      bool large_write)
 {
-	struct history_run *r = &h->runs[e->deleted];
+	struct history_run *r;
 	struct history_line *l;
 	size_t n;
 
-	for (size_t i = 0; i < KV_COUNT(h->runs); i++) {
-		if (h->runs[i].lines[0] != NULL &&
-		    ends(&h->runs[i], e, large_write)) {
-			h->runs[i] = (struct history_run){0};
-		}
+	for (size_t i = 0; i < HISTORY_RUNS; i++) {
+		show_to_run(&h->runs[i], e, large_write);
 	}
+	r = run_for(h, e);
 	if (r->lines[0] != NULL && !continues(r, e, large_write)) {
-		*r = (struct history_run){0};
+		end_run(r);
 	}
 	n = r->lines[0] == NULL ? 0 : (size_t)r->lines[0]->n;
 	if (n < HISTORY_LARGE) {
 		r->lines[n] = queue_line(h, e);
+		r->lines[n]->run = r;
 	}
 	for (size_t i = 1; n == HISTORY_LARGE - 1 && i < HISTORY_LARGE; i++) {
 		drop_line(h, r->lines[i]);
@@ -281,14 +344,14 @@ static void add_event(struct history_lines *h, const struct store_event *e,
 
 /* Does a large write begin with this event? One that the end of the page may
  * cut short is judged by the write before it. */
-static bool is_large_write(const struct history_lines *h,
+static bool is_large_write(struct history_lines *h,
 			   const struct store_history *page, size_t i)
 {
 	const struct store_event *e = page->events;
 
 	if (i + HISTORY_LARGE > page->n) {
 		return page->more && e[i].write == e[page->n - 1].write &&
-		       h->runs[e[i].deleted].has_large_write;
+		       run_for(h, &e[i])->has_large_write;
 	}
 	return e[i].write == e[i + HISTORY_LARGE - 1].write &&
 	       e[i].deleted == e[i + HISTORY_LARGE - 1].deleted;

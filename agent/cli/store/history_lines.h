@@ -12,12 +12,14 @@
 #include "agent/cli/copy/history_advice.h"
 #include "agent/cli/out.h"
 #include "store/base/hash.h"
+#include "store/base/slice_map.h"
 #include "store/history.h"
 
 /* So many changes make a run, or a write, large. */
 #define HISTORY_LARGE 10
+#define HISTORY_RUNS 16
 
-/* The run that has not ended yet. Until it is large, each change has a line. */
+/* A run that has not ended yet. Until it is large, each change has a line. */
 struct history_run {
 	struct history_line
 	    *lines[HISTORY_LARGE]; /* lines[0] is NULL if there is no run */
@@ -25,6 +27,8 @@ struct history_run {
 	uint64_t time_ms;
 	struct kv_hash top;
 	bool has_large_write;
+	/* Of deletes without times: the keys that were put meanwhile. */
+	struct slice_map put_keys;
 };
 
 struct history_lines {
@@ -32,7 +36,9 @@ struct history_lines {
 	const struct history_advice *advice;
 	struct list queue;
 	size_t queued;
-	struct history_run runs[2]; /* by `deleted` */
+	/* The first is for puts. With times, the second is for deletes.
+	 * Without, each top segment has its own run of deletes. */
+	struct history_run runs[HISTORY_RUNS];
 };
 
 void history_lines_init(struct history_lines *h, struct out *out,

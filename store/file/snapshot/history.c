@@ -37,6 +37,21 @@ static bool add_event(struct store_history *req, struct slice key,
 	return e->key.p != NULL && e->value.p != NULL;
 }
 
+/* A page ends within a revision only if it has no other. */
+static void end_page(struct listing *l, uint64_t next_revision)
+{
+	struct store_history *req = l->req;
+
+	req->more = true;
+	if (req->events[0].revision == next_revision) {
+		return;
+	}
+	while (req->events[req->n - 1].revision == next_revision) {
+		req->n--;
+	}
+	l->c->listed = (struct place){0};
+}
+
 static int list_change(void *ctx, const struct change *change,
 		       struct kv_err *err)
 {
@@ -55,7 +70,7 @@ static int list_change(void *ctx, const struct change *change,
 	}
 	if (req->n == l->limit ||
 	    (req->n > 0 && req->arena.total > PAGE_BYTES)) {
-		req->more = true;
+		end_page(l, change->place.revision);
 		return BOLT_STOP;
 	}
 	l->c->listed = change->place;
@@ -80,7 +95,7 @@ static int list_page(struct contents *c, struct store_history *req)
 			       c->span.oldest);
 	}
 	if (req->after != 0 && req->after == c->listed.revision) {
-		after = c->listed; /* the last page may have ended within it */
+		after = c->listed; /* the last page has ended within it */
 	}
 	req->events = arena_alloc(&req->arena, l.limit * sizeof *req->events);
 	if (req->events == NULL) {

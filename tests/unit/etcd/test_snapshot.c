@@ -76,6 +76,7 @@ static void add_change(struct leaf *l, const struct change_row *c)
 struct world {
 	char path[256];
 	int fd;
+	uint8_t scheduled; /* the revision of a compaction that has begun */
 	struct test_loop loop;
 	struct store_registry registry;
 	struct store *st;
@@ -87,15 +88,18 @@ struct world {
 static void write_file(const struct world *w, size_t missing)
 {
 	uint8_t file[PAGES][PAGE_BYTES] = {0};
-	uint8_t paged[16] = {3}, empty[32] = {0};
+	uint8_t paged[16] = {3}, meta[96] = {0};
+	uint8_t scheduled[17] = {[7] = w->scheduled, '_'};
+	struct leaf inline_meta = leaf_begin(meta + 16, 0, 1);
 	struct leaf root = leaf_begin(file[BOLT_ROOT_PAGE], BOLT_ROOT_PAGE, 2);
 	struct leaf keys =
 	    leaf_begin(file[3], 3, KV_COUNT(changes) - (missing != SIZE_MAX));
 
 	bolt_put_meta(file[0], PAGE_BYTES, PAGES);
-	(void)leaf_begin(empty + 16, 0, 0);
+	leaf_add(&inline_meta, false, slice_str("scheduledCompactRev"),
+		 slice_of(scheduled, sizeof scheduled));
 	leaf_add(&root, true, slice_str("key"), slice_of(paged, sizeof paged));
-	leaf_add(&root, true, slice_str("meta"), slice_of(empty, sizeof empty));
+	leaf_add(&root, true, slice_str("meta"), slice_of(meta, sizeof meta));
 	for (size_t i = 0; i < KV_COUNT(changes); i++) {
 		if (i != missing) {
 			add_change(&keys, &changes[i]);
@@ -344,6 +348,20 @@ static void a_missing_change_is_damage(void **state)
 	}
 }
 
+static void an_unfinished_compaction_counts(void **state)
+{
+	struct world *w = *state;
+
+	w->scheduled = 4;
+	write_file(w, 0);
+	assert_int_equal(open_view(w, "&at=r3"), KV_OK);
+	assert_int_equal(scan(w, (struct store_scan){0}), KV_BAD_ARGUMENT);
+	close_view(w);
+	assert_int_equal(open_view(w, "&at=r4"), KV_OK);
+	expect_scan(w, (struct store_scan){0}, "/d/x=2 /d/y=3 /d0=4 ");
+	close_view(w);
+}
+
 static void a_file_that_changes_is_not_read_any_further(void **state)
 {
 	struct world *w = *state;
@@ -389,6 +407,7 @@ int main(void)
 	    TEST(a_watch_returns_no_changes),
 	    TEST(the_store_closes_while_it_loads),
 	    TEST(a_missing_change_is_damage),
+	    TEST(an_unfinished_compaction_counts),
 	    TEST(a_file_that_changes_is_not_read_any_further),
 	    TEST(any_allocation_may_fail),
 	};
