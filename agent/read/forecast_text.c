@@ -10,6 +10,7 @@
 #include "agent/write/dropped.h"
 #include "store/base/text/shown.h"
 #include "store/extra/backup.h"
+#include "store/history.h"
 
 static bool fails(const struct forecast *f, enum finding_kind kind)
 {
@@ -277,6 +278,9 @@ void forecast_revision(const struct forecast *f, uint64_t old_index,
 		       uint64_t new_index, struct finding *out)
 {
 	*out = (struct finding){0};
+	if (store_is_past(f->source)) {
+		return; /* a restore is not followed by a switch */
+	}
 	if (are_two(f, "etcd")) {
 		describe_revision(f, old_index, new_index, out);
 	} else if (are_two(f, "zookeeper")) {

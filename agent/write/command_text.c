@@ -6,7 +6,6 @@
 
 #include "agent/write/marks/mark_format.h"
 #include "store/base/text/shell_word.h"
-#include "store/uri.h"
 
 char *command_word(const char *text)
 {
@@ -34,6 +33,28 @@ char *command_uri(const char *text)
 	uri_free(u);
 	free(cwd);
 	return whole != NULL ? whole : kv_strdup(text);
+}
+
+static char *option_of(const char *name, struct slice value)
+{
+	char *escaped = mark_escape(value);
+	char *option = kv_asprintf("%s=%s", name, escaped);
+
+	kv_free(escaped);
+	return option;
+}
+
+char *command_prefix_option(const struct uri *u)
+{
+	for (size_t i = 0; i < u->n_options; i++) {
+		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
+			return option_of("raw_prefix",
+					 slice_str(u->options[i].value));
+		}
+	}
+	return u->prefix_n == 0
+		   ? kv_strdup("")
+		   : option_of("prefix", slice_of(u->prefix, u->prefix_n));
 }
 
 static bool has_option(const struct uri *u, const char *name)

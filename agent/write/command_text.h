@@ -3,12 +3,15 @@
 #ifndef KV_COMMAND_TEXT_H
 #define KV_COMMAND_TEXT_H
 
-#include "store/base/base.h"
+#include "store/uri.h"
 
 /* The text, in quotes if a shell needs them. */
 char *command_word(const char *text) KV_MUSTCHECK;
 /* The URI with an absolute path, so that it works in any directory. */
 char *command_uri(const char *text) KV_MUSTCHECK;
+
+/* The option that selects the URI's tree, such as "prefix=/app"; or "". */
+char *command_prefix_option(const struct uri *u) KV_MUSTCHECK;
 
 /* Does the URI log in to ZooKeeper, and leave open which ACL a new znode gets?
  * Values that are put back there must not become readable by everybody. */

@@ -60,6 +60,10 @@ static int check_lock(struct store *st, struct store_lock_req *req,
 
 	PRE(req->cb != NULL);
 	kv_err_clear(&req->err);
+	if (st->ops->lock == NULL && store_is_past(st)) {
+		return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED,
+			       "%s: a view of the past is read-only", call);
+	}
 	if (st->ops->lock == NULL) {
 		return kv_fail(&req->err, KV_CALL_NOT_SUPPORTED,
 			       "%s: backend %s has no locks", call,

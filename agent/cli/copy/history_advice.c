@@ -74,6 +74,19 @@ static char *without_at(const char *uri)
 	return text;
 }
 
+/* A snapshot does not say which server it is from. Returns a new string. */
+static char *some_server(const struct uri *file)
+{
+	char *option = command_prefix_option(file);
+	char *uri = kv_asprintf("etcd://HOST:2379%s%s",
+				option[0] == '\0' ? "" : "?", option);
+	char *word = command_word(uri);
+
+	kv_free(option);
+	kv_free(uri);
+	return word;
+}
+
 void history_advice_init(struct history_advice *a, const struct store *st)
 {
 	const struct uri *u = store_uri(st);
@@ -81,8 +94,8 @@ void history_advice_init(struct history_advice *a, const struct store *st)
 
 	if (!store_keeps_backups(st)) {
 		a->uri = without_at(u->text);
-		a->target = u->path != NULL ? kv_strdup("TARGET")
-					    : command_word(a->uri);
+		a->target =
+		    u->path != NULL ? some_server(u) : command_word(a->uri);
 		a->prefix = slice_str("");
 		return;
 	}

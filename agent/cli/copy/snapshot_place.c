@@ -4,7 +4,6 @@
 
 #include "agent/process/loop.h"
 #include "agent/write/command_text.h"
-#include "agent/write/marks/mark_format.h"
 #include "store/extra/source.h"
 
 struct look {
@@ -42,39 +41,45 @@ static bool has_key(const struct store_registry *registry, const char *uri)
 	return l.has_key;
 }
 
-static bool names_prefix(const struct uri *u)
+/* `option` selects the target's tree. */
+static int check_tree(const struct store_registry *registry,
+		      const struct uri *file, const char *option,
+		      struct kv_err *err)
 {
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
-			return true;
-		}
-	}
-	return u->prefix_given;
-}
-
-static int check_prefix(const struct store_registry *registry,
-			const struct uri *file, const struct uri *target,
-			struct kv_err *err)
-{
-	char *prefix = mark_escape(slice_of(target->prefix, target->prefix_n));
+	const char *prefix = strchr(option, '=') + 1;
 	char *uri =
-	    kv_asprintf("%s%cprefix=%s", file->text,
-			strchr(file->text, '?') == NULL ? '?' : '&', prefix);
+	    kv_asprintf("%s%c%s", file->text,
+			strchr(file->text, '?') == NULL ? '?' : '&', option);
 	char *word = command_word(uri);
 	int status = KV_OK;
 
-	if (has_key(registry, uri)) {
+	if (prefix[0] != '\0' && has_key(registry, uri)) {
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,
-		    "the snapshot has the whole store, so its keys below %s "
-		    "would land below %s%s. To restore them to their place, "
-		    "replace the file's URI with %s. To nest them on purpose, "
-		    "add prefix=/ instead",
-		    prefix, prefix, prefix, word);
+		    "the snapshot has the whole store, so all its keys would "
+		    "land below %s. To restore that prefix to its place, "
+		    "replace the file's URI with %s. To nest the whole store "
+		    "on purpose, add prefix=/ instead",
+		    prefix, word);
 	}
-	kv_free(prefix);
 	kv_free(uri);
 	kv_free(word);
+	return status;
+}
+
+static int check_uris(const struct store_registry *registry,
+		      const struct uri *file, const struct uri *target,
+		      struct kv_err *err)
+{
+	char *from = command_prefix_option(file);
+	char *to = command_prefix_option(target);
+	int status = KV_OK;
+
+	if (!file->prefix_given && from[0] == '\0' && to[0] != '\0') {
+		status = check_tree(registry, file, to, err);
+	}
+	kv_free(from);
+	kv_free(to);
 	return status;
 }
 
@@ -87,12 +92,8 @@ int snapshot_check_place(const struct store_registry *registry,
 	if (store_name(registry, route->source, &source, NULL) == KV_OK &&
 	    store_name(registry, route->target, &target, NULL) == KV_OK &&
 	    store_is_snapshot(source)) {
-		const struct uri *from = store_uri(source);
-		const struct uri *to = store_uri(target);
-
-		if (!names_prefix(from) && to->prefix_n > 0) {
-			status = check_prefix(registry, from, to, err);
-		}
+		status = check_uris(registry, store_uri(source),
+				    store_uri(target), err);
 	}
 	store_forget(source);
 	store_forget(target);

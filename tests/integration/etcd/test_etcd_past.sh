@@ -55,6 +55,7 @@ a_view_is_a_store() {
 	run_expecting "inspect" 0 inspect "$view"
 	out_has "inspect" "250 keys"
 	run_expecting "a dry run" 0 sync "$view" "$uri" --dry-run --leases skip
+	refuse "no switch follows" 1 grep -q "at the switch" err
 	check "it has written nothing" etcd_has /shop/item/k00001 newer
 
 	check "a live lock" ectl e put /shop/live me --lease "$(new_lease_at e)"
@@ -72,6 +73,7 @@ a_view_is_a_store() {
 
 	expect_error "no match" 1 "nothing to restore" sync "$view" "$uri" --include /none
 	expect_error "put" 2 "read-only view" store put "$view" /a 1
+	expect_error "a lock" 2 "read-only" store lock "$view" /a -- true
 	expect_error "a target" 2 "read-only view" sync "$uri" "$view"
 	expect_error "--follow" 2 "read-only view" sync "$view" sqlite:f.db --follow
 	expect_error "a time" 2 "etcd keeps no times" sync "$uri?at=10m" "$uri"
@@ -109,6 +111,34 @@ two_deletes_are_two_lines() {
 	run_expecting "history" 0 store history "$(etcd_uri e /twice)"
 	paste_restore 2
 	equal "only the second delete is undone" 10 "$(count_at_etcd e /twice/)"
+}
+
+single_deletes_are_joined_on_a_busy_store() {
+	local i
+
+	put_many e /busy 15
+	for i in {00..14}; do
+		printf '\ndel /busy/k000%s\n\n\n' "$i" | ectl e txn >/dev/null
+		printf '\nput /busy/heartbeat 1\nput /busy/queue/job 1\n\n\n' | ectl e txn >/dev/null
+		check "the job is done" ectl e del /busy/queue/job
+	done
+	run_expecting "history" 0 store history "$(etcd_uri e /busy)"
+	equal "restore commands" 1 "$(grep -c '^  kvmirror' out)"
+	paste_restore 1
+	equal "keys" 15 "$(count_at_etcd e /busy/k)"
+}
+
+# etcd would need minutes to cut this replay into fragments.
+many_small_changes_are_listed() {
+	local uri
+
+	uri=$(etcd_uri e /many)
+	seq -f "item/k%06g=$(printf '%0100d' 0)" 70000 >many.properties
+	check "fill" "$KVMIRROR_RELEASE" sync file:many.properties "$uri" --stateless
+	check "the mistake" ectl e del --prefix /many/
+	(ulimit -d $((96 * 1024)) && timeout 60 "$KVMIRROR_RELEASE" store history "$uri" >out) ||
+		fail "the history needs too much time or memory"
+	out_has "the delete" "delete	/item/k0**	70000 keys"
 }
 
 has_reached_point() { grep -q '^State:.*stopped' "/proc/$(proc_pid "$1")/status"; }
@@ -176,6 +206,8 @@ test_past() {
 	a_view_is_a_store
 	keys_that_came_and_went_are_listed
 	two_deletes_are_two_lines
+	single_deletes_are_joined_on_a_busy_store
+	many_small_changes_are_listed
 	a_view_works_after_a_cutover
 	a_compaction_ends_a_restore
 	the_right_to_the_tree_is_enough

@@ -68,11 +68,13 @@ a_restore_deletes_nothing() {
 	check "delete" ectl e del --prefix /copy/
 
 	run_expecting "history" 0 store history 'file:full.db?prefix=/app'
-	paste_restore 1 "$uri"
-	equal "the deleted keys" 100 "$(count_at_etcd e /copy/)"
+	paste_restore 1 "$(etcd_endpoints e)"
+	equal "the deleted keys" 100 "$(count_at_etcd e /app/item/k001)"
 	run_expecting "inspect" 0 inspect file:full.db
 	out_has "leased keys" "1 is on a lease"
 	expect_error "a forgotten prefix" 2 "'file:full.db?prefix=/app'" sync file:full.db "$(etcd_uri e /app)"
+	expect_error "the same with raw_prefix" 2 "'file:full.db?raw_prefix=/app/'" \
+		sync file:full.db "$(etcd_uri e)?raw_prefix=/app/"
 	run_expecting "nested on purpose" 0 sync 'file:full.db?prefix=/' "$(etcd_uri e /app)" --dry-run
 	run_expecting "a new place" 0 sync file:full.db "$(etcd_uri e /new)" --dry-run
 	expect_error "a wrong prefix" 1 "nothing to restore" sync 'file:full.db?prefix=/no' "$uri"

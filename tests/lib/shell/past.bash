@@ -36,9 +36,9 @@ count_at_etcd() { ectl "$1" get --prefix "$2" --keys-only | grep -c .; }
 new_lease_at() { ectl "$1" lease grant 1000 | awk '{ print $2 }'; }
 err_has() { grep -qF -- "$2" err || fail "$1: no '$2' in: $(cat err)"; }
 
-# paste_restore N [TARGET]: runs the N-th command in the output of `store history`.
+# paste_restore N [HOST:PORT]: runs the N-th command in the output of `store history`.
 paste_restore() {
-	sed -n 's/^  kvmirror //p' out | sed -n "$1s#TARGET#${2:-}#; $1p" >restore.sh
+	sed -n 's/^  kvmirror //p' out | sed -n "$1s#HOST:2379#${2:-}#; $1p" >restore.sh
 	check "the history shows restore command $1" test -s restore.sh
 	eval "run_expecting 'the restore' 0 $(cat restore.sh)"
 }
