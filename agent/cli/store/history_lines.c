@@ -144,8 +144,12 @@ static bool ends_by_revisions(const struct history_run *r,
 	if (e->revision - l->last > PAUSE_REVISIONS) {
 		return true;
 	}
+	if (!l->first.deleted && e->deleted) {
+		return has_same_top(r, e);
+	}
 	if (!l->first.deleted) {
-		return e->deleted && has_same_top(r, e);
+		/* While keys ascend, none is overwritten within the run. */
+		return slice_cmp(e->key, slice_of(r->key, r->key_n)) <= 0;
 	}
 	if (r->has_large_write || r->put_keys.n == PUT_KEYS_MAX) {
 		return true;
@@ -205,6 +209,7 @@ static bool continues(const struct history_run *r, const struct store_event *e,
 static void end_run(struct history_run *r)
 {
 	slice_map_clear(&r->put_keys);
+	kv_free(r->key);
 	*r = (struct history_run){0};
 }
 
@@ -336,6 +341,9 @@ static void add_event(struct history_lines *h, const struct store_event *e,
 	       !(is_in_tree(l, e->key) && is_in_tree(l, l->first.key))) {
 		l->tree--;
 	}
+	mem_grow((void **)&r->key, &r->key_cap, e->key.n, 1);
+	memcpy(r->key, e->key.p, e->key.n);
+	r->key_n = e->key.n;
 	r->write = e->write;
 	r->time_ms = e->time_ms;
 	r->top = top_of(e->key);

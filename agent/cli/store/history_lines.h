@@ -29,6 +29,8 @@ struct history_run {
 	bool has_large_write;
 	/* Of deletes without times: the keys that were put meanwhile. */
 	struct slice_map put_keys;
+	uint8_t *key; /* of its last change */
+	size_t key_n, key_cap;
 };
 
 struct history_lines {

@@ -113,6 +113,16 @@ two_deletes_are_two_lines() {
 	equal "only the second delete is undone" 10 "$(count_at_etcd e /twice/)"
 }
 
+an_overwrite_is_a_line_of_its_own() {
+	local good
+
+	put_many e /deploy 150 1
+	good=$(server_revision e)
+	put_many e /deploy 150 2
+	run_expecting "history" 0 store history "$(etcd_uri e /deploy)"
+	equal "the last line" "150 keys; before: at=r$good" "$(tail -n 1 out | cut -f 5)"
+}
+
 single_deletes_are_joined_on_a_busy_store() {
 	local i
 
@@ -206,6 +216,7 @@ test_past() {
 	a_view_is_a_store
 	keys_that_came_and_went_are_listed
 	two_deletes_are_two_lines
+	an_overwrite_is_a_line_of_its_own
 	single_deletes_are_joined_on_a_busy_store
 	many_small_changes_are_listed
 	a_view_works_after_a_cutover
