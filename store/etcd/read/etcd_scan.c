@@ -447,8 +447,8 @@ static void explained_cb(struct etcd_span *span)
 			      at);
 	} else if (s->e->st->past.revision != 0) {
 		span->err.status = KV_BROKEN;
-		(void)kv_wrap(&span->err,
-			      "the view was lost while it was read");
+		(void)kv_wrap(&span->err, "the view was lost while it was "
+					  "read, so the result is incomplete");
 	}
 	(void)kv_wrap(&span->err, "etcd");
 	end_scan(s, &span->err);

@@ -350,6 +350,7 @@ void etcd_want_take_barrier(struct etcd_watch *ew)
 	kv_free(ew->barrier);
 	ew->barrier = NULL;
 	ew->barriers++;
+	ew->unanswered = UNANSWERED_MAX; /* progress requests have been tried */
 	ew->quiet_ms = BARRIER_PAUSE_MS;
 	etcd_want_maybe_start(ew);
 }
