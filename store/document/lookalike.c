@@ -50,7 +50,7 @@ const struct doc_lookalike *doc_lookalike_of(const char *path)
 	const char *dot = strchr(slash == NULL ? path : slash, '.');
 
 	for (; dot != NULL && format == NULL; dot = strchr(dot + 1, '.')) {
-		format = by_extension(dot + 1, strcspn(dot + 1, "."));
+		format = by_extension(dot + 1, strcspn(dot + 1, ".-_"));
 	}
 	return format;
 }

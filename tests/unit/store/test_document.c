@@ -176,6 +176,7 @@ static const struct row bad[] = {
     {J, V2_ROOT(V2_KEY("/a", "") "," V2_KEY("/a", "")), "duplicate"},
     {ENV, "A=1\nB='SECRET'", "line 2: by its name the file is an env"},
     {".env", "A=`SECRET`", "format=properties"},
+    {".env-prod", "A='SECRET'", "the quotes"},
     {"a/.env.production", "export A=SECRET", "'export'"},
     {"A.ENV", "A=SECRET # c", "the comment"},
     {ENV, "A= # c", "the comment"},
