@@ -4,6 +4,7 @@
 
 #include "agent/process/loop.h"
 #include "agent/write/command_text.h"
+#include "store/base/log.h"
 #include "store/extra/source.h"
 
 struct look {
@@ -67,6 +68,15 @@ static int check_tree(const struct store_registry *registry,
 	return status;
 }
 
+static bool names_tree(const struct uri *u)
+{
+	char *option = command_prefix_option(u);
+	bool has_option = option[0] != '\0';
+
+	kv_free(option);
+	return has_option || u->prefix_given;
+}
+
 static int check_uris(const struct store_registry *registry,
 		      const struct uri *file, const struct uri *target,
 		      struct kv_err *err)
@@ -75,8 +85,14 @@ static int check_uris(const struct store_registry *registry,
 	char *to = command_prefix_option(target);
 	int status = KV_OK;
 
-	if (!file->prefix_given && from[0] == '\0' && to[0] != '\0') {
+	if (!names_tree(file) && to[0] != '\0') {
 		status = check_tree(registry, file, to, err);
+	}
+	if (status == KV_OK && target->path == NULL &&
+	    names_tree(file) != names_tree(target) && strcmp(from, to) != 0) {
+		LOG_WARN("only one URI has a prefix, so the keys get other "
+			 "names than in the snapshot",
+			 LOG_S("snapshot", from), LOG_S("target", to));
 	}
 	kv_free(from);
 	kv_free(to);

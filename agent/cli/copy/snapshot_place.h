@@ -7,7 +7,8 @@
 #include "store/store.h"
 
 /* KV_BAD_ARGUMENT: the source is a whole snapshot, and has keys below the
- * target's prefix. Finding that out reads the file. */
+ * target's prefix. Finding that out reads the file. Also warns if a prefix
+ * seems to be missing in either URI. */
 int snapshot_check_place(const struct store_registry *registry,
 			 const struct conf_route *route,
 			 struct kv_err *err) KV_MUSTCHECK;
