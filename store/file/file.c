@@ -432,13 +432,14 @@ static bool has_entry(const char *folder, const char *name)
 
 static int refuse_folder(const char *path, struct kv_err *err)
 {
-	if (has_entry(path, "member/snap/db")) {
+	if (has_entry(path, "member/snap/db") || has_entry(path, "snap/db")) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "%s is etcd's data directory; name the file "
-			       "member/snap/db in it",
+			       "%s has etcd's data; name the file "
+			       "member/snap/db",
 			       path);
 	}
-	if (has_entry(path, "version-2") || has_entry(path, "raft/raft.db")) {
+	if (has_entry(path, "version-2") || strstr(path, "version-2") != NULL ||
+	    has_entry(path, "raft/raft.db")) {
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s is a server's data directory; start a "
 			       "scratch server on a copy, as in " RESCUE_PAGE,
@@ -459,6 +460,17 @@ static int check_path(const char *path, struct kv_err *err)
 						 "%s does not exist", path);
 	}
 	return S_ISDIR(sb.st_mode) ? refuse_folder(path, err) : KV_OK;
+}
+
+static int refuse_at(const struct store *st, struct kv_err *err)
+{
+	if (!st->is_stream && other_refuse_file(st->uri->path, err) != KV_OK) {
+		return err->status;
+	}
+	return kv_fail(err, KV_BAD_ARGUMENT,
+		       "file: option at needs a readable etcd snapshot, "
+		       "and %s is not one",
+		       input_name(st->uri->path));
 }
 
 /* The identity is the path, so it survives a swapped link. False: memory is
@@ -501,11 +513,7 @@ static int file_open(struct store *st, struct kv_err *err)
 		return snapshot_open(st, err);
 	}
 	if (store_is_past(st)) {
-		return kv_fail(
-		    err, KV_BAD_ARGUMENT,
-		    "file: option at needs a readable etcd snapshot, "
-		    "and %s is not one",
-		    input_name(st->uri->path));
+		return refuse_at(st, err);
 	}
 	st->caps = (struct store_caps){
 	    .max_ops = 1024, .read_only = true, .denies_keys = true};

@@ -98,9 +98,14 @@ static uint64_t fnv1a(const uint8_t *p, size_t n)
 
 static bool has_meta_at(int fd, uint64_t offset, uint8_t meta[META_SIZE])
 {
-	return pread(fd, meta, META_SIZE, (off_t)(offset + HEADER_SIZE)) ==
-		   META_SIZE &&
-	       number(meta + META_MAGIC, 4) == MAGIC &&
+	if (pread(fd, meta, META_SIZE, (off_t)(offset + HEADER_SIZE)) !=
+	    META_SIZE) {
+		return false;
+	}
+	if (offset != 0 && offset != number(meta + META_PAGE_SIZE, 4)) {
+		return false; /* as in a tar archive of the file */
+	}
+	return number(meta + META_MAGIC, 4) == MAGIC &&
 	       number(meta + META_VERSION, 4) == VERSION;
 }
 
@@ -123,15 +128,14 @@ bool bolt_is_file(int fd)
 	return false;
 }
 
-static bool is_valid_meta(const uint8_t *meta, uint64_t offset)
+static bool is_valid_meta(const uint8_t *meta)
 {
 	uint64_t page_size = number(meta + META_PAGE_SIZE, 4);
 
 	if (fnv1a(meta, META_CHECKSUM) != number(meta + META_CHECKSUM, 8)) {
 		return false;
 	}
-	return IN(PAGE_SIZE_MIN, page_size, PAGE_SIZE_MAX) &&
-	       (offset == 0 || offset == page_size);
+	return IN(PAGE_SIZE_MIN, page_size, PAGE_SIZE_MAX);
 }
 
 /* A crash can tear the meta page that is being written. The other one then
@@ -143,7 +147,7 @@ int bolt_open(struct bolt *b, int fd, uint64_t size, struct kv_err *err)
 
 	*b = (struct bolt){.fd = fd};
 	for (uint64_t at = 0; at <= PAGE_SIZE_MAX; at = next_meta_offset(at)) {
-		if (has_meta_at(fd, at, meta) && is_valid_meta(meta, at) &&
+		if (has_meta_at(fd, at, meta) && is_valid_meta(meta) &&
 		    number(meta + META_TRANSACTION, 8) >= newest) {
 			newest = number(meta + META_TRANSACTION, 8);
 			b->page_size =
@@ -155,7 +159,11 @@ int bolt_open(struct bolt *b, int fd, uint64_t size, struct kv_err *err)
 	if (b->page_size == 0) {
 		return bolt_damaged(err, "it has no valid header");
 	}
-	if (b->pages > size / b->page_size || size % b->page_size != 0) {
+	if (b->pages <= size / b->page_size && size % b->page_size != 0) {
+		return bolt_damaged(
+		    err, "it is cut short, or has extra bytes at its end");
+	}
+	if (b->pages > size / b->page_size) {
 		return bolt_damaged(err,
 				    "it is cut short: %" PRIu64
 				    " bytes do not hold its %" PRIu64

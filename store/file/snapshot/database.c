@@ -15,13 +15,15 @@
 
 static int check_canceled(const struct database *d, struct kv_err *err)
 {
-	return atomic_load(&d->is_canceled)
+	return d->is_canceled != NULL && atomic_load(d->is_canceled)
 		   ? kv_fail(err, KV_CANCELED, "canceled")
 		   : KV_OK;
 }
 
+/* A file with a checksum is read twice. */
 static void count_read(struct database *d, size_t bytes)
 {
+	bytes /= d->has_checksum ? 2 : 1;
 	atomic_fetch_add_explicit(&d->bytes_read, bytes, memory_order_relaxed);
 }
 
@@ -182,6 +184,7 @@ int database_open(struct database *d, int fd, struct kv_err *err)
 			       strerror(errno));
 	}
 	size = (uint64_t)d->seen.st_size;
+	atomic_store(&d->bytes_read, 0);
 	d->has_checksum = size % SECTOR_SIZE == CHECKSUM_SIZE;
 	size -= d->has_checksum ? CHECKSUM_SIZE : 0;
 	if (size > (uint64_t)DATABASE_MAX_GIB << 30) {

@@ -14,9 +14,9 @@
 #define DATABASE_MAX_GIB 16
 
 struct database {
-	/* Other threads may use these two. */
-	atomic_bool is_canceled;
-	atomic_uint_least64_t bytes_read; /* by checks and walks, about */
+	const atomic_bool *is_canceled; /* may be NULL; ends a long call */
+	/* Other threads may read this. */
+	atomic_uint_least64_t bytes_read; /* about how far loading is */
 
 	bool has_checksum;  /* otherwise it is a member's file */
 	uint64_t compacted; /* the revision of the last compaction, or 0 */

@@ -9,7 +9,6 @@
 #define SCRATCH_SERVER "start a scratch server on it, as in " RESCUE_PAGE
 #define SIGNATURE(offset, bytes) offset, bytes, sizeof(bytes) - 1
 
-/* Each has a byte that no text file has. */
 static const struct {
 	size_t offset;
 	const char *bytes;
@@ -32,6 +31,13 @@ static const struct {
     {SIGNATURE(0, "\x1f\x8b\x08"),
      "this is compressed with gzip; if it is a Consul snapshot or a ZooKeeper "
      "snapshot, " SCRATCH_SERVER "; otherwise unpack it first"},
+    {SIGNATURE(0, "\xfd"
+		  "7zXZ\0"),
+     "this is compressed with xz; unpack it first"},
+    {SIGNATURE(0, "\x28\xb5\x2f\xfd"),
+     "this is compressed with zstd; unpack it first"},
+    {SIGNATURE(0, "BZh91AY&SY"),
+     "this is compressed with bzip2; unpack it first"},
     {SIGNATURE(0, "PK\x03\x04"), "this is a zip archive; unpack it first"},
     {SIGNATURE(257, "ustar\0"), "this is a tar archive; unpack it first"},
     {SIGNATURE(257, "ustar  \0"), "this is a tar archive; unpack it first"},

@@ -24,6 +24,7 @@ struct job {
 	struct worker_job job;
 	struct snapshot *snapshot;
 	struct store_req *req;
+	atomic_bool is_canceled;
 	/* What the worker has left in `contents` */
 	uint64_t revision;
 	bool is_indexed;
@@ -53,6 +54,7 @@ static void job_work(struct worker_job *work)
 	struct contents *c = &j->snapshot->contents;
 	int rv;
 
+	c->database.is_canceled = &j->is_canceled;
 	if (j->req->kind == STORE_REQ_SCAN) {
 		rv = contents_scan(
 		    c, kv_container_of(j->req, struct store_scan, req));
@@ -60,6 +62,7 @@ static void job_work(struct worker_job *work)
 		rv = contents_history(
 		    c, kv_container_of(j->req, struct store_history, req));
 	}
+	c->database.is_canceled = NULL;
 	j->revision = rv == KV_OK ? c->revision : 0;
 	j->is_indexed = c->stage == CONTENTS_INDEXED;
 }
@@ -89,6 +92,7 @@ static int submit(struct store *st, struct store_req *req, struct kv_err *err)
 	*j = (struct job){.job = {.work = job_work, .done = job_done},
 			  .snapshot = s,
 			  .req = req};
+	req->impl = j;
 	s->n_jobs++;
 	worker_submit(s->worker, &j->job);
 	return KV_OK;
@@ -129,25 +133,24 @@ void snapshot_unwatch(struct store_watch *w KV_UNUSED)
 {
 }
 
-/* Only loading takes long. It is given up if the store is closing. */
-void snapshot_cancel(struct store *st, struct store_req *req)
+/* If that ends the loading, the next request begins it again. */
+void snapshot_cancel(struct store *st KV_UNUSED, struct store_req *req)
 {
-	struct snapshot *s = st->impl;
+	struct job *j = req->impl;
 
 	if (req->kind == STORE_REQ_NEXT) {
 		past_cancel(req->watch->impl);
-	} else if (st->closing != 0) {
-		atomic_store(&s->contents.database.is_canceled, true);
+	} else {
+		atomic_store(&j->is_canceled, true);
 	}
 }
 
-/* The file is read for its checksum, and again for its changes. */
 static bool is_loading(const struct store *st, unsigned *percent)
 {
 	const struct snapshot *s = st->impl;
 	uint64_t done = atomic_load(&s->contents.database.bytes_read);
 
-	*percent = (unsigned)KV_MIN(done * 50 / (s->file_size + 1), 99);
+	*percent = (unsigned)KV_MIN(done * 100 / (s->file_size + 1), 99);
 	return s->n_jobs > 0 && !s->is_indexed;
 }
 

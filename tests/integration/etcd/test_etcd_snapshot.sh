@@ -77,6 +77,13 @@ a_restore_deletes_nothing() {
 		sync file:full.db "$(etcd_uri e)?raw_prefix=/app/"
 	run_expecting "nested on purpose" 0 sync 'file:full.db?prefix=/' "$(etcd_uri e /app)" --dry-run
 	run_expecting "a new place" 0 sync file:full.db "$(etcd_uri e /new)" --dry-run
+	err_has "a warning" "only one URI has a prefix"
+	run_expecting "the root" 0 sync 'file:full.db?prefix=/app' "$(etcd_uri e)" --dry-run
+	err_has "a warning" "only one URI has a prefix"
+	tar -cf full.tar full.db
+	expect_error "a tar archive" 1 "unpack it first" inspect 'file:full.tar?at=r5'
+	printf '\xfd7zXZ\0' >full.xz
+	expect_error "xz" 1 "unpack it first" inspect file:full.xz
 	expect_error "a wrong prefix" 1 "nothing to restore" sync 'file:full.db?prefix=/no' "$uri"
 	expect_error "--follow" 2 "a snapshot is a read-only view" sync file:full.db "$uri" --follow
 	expect_error "a time" 2 "etcd keeps no times" inspect 'file:full.db?at=1h'
