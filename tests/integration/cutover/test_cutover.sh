@@ -162,11 +162,11 @@ equal "finish twice" finished "$(kv_run cutover app --finish --json | jq -r .res
 refuse "no way back" 1 cutover_app --back
 proc_kill agent
 start_run
+await 20 grep -q "finished: remove the route from the configuration" "$T/agent.log"
 await 20 run_phase_is app CUT
 put_zk_app /late 1
 put_etcd_app /later 1
 refuse "an order" 3 kv_run ctl reconcile app
-grep -q "finished: remove the route from the configuration" "$T/agent.log" || fail "no warning"
 check "check" kv_run check
 grep -q "app was cut over .* remove it from" "$T/check.out" || fail "$(cat "$T/check.out")"
 proc_stop agent || fail "run ended with $?"
