@@ -13,6 +13,7 @@ set(LONG_TESTS
   "^unit/test_(route_scripts|journal_lead)$ 60"
   "^conformance/.*/server$|^tsan/test_zk|^pairs/.*/line$|^released/test_ 60"
   "^integration/test_(route_names|migration|readme)$|^unit/test_sqlite_history$ 60"
+  "^integration/test_etcd_(past|snapshot)$ 60"
   "^(integration|pairs)/ 20") # the run ends with short tests that never wait
 
 # These tests hardly use a CPU: they wait for leases and timeouts. Together they
