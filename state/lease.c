@@ -54,7 +54,7 @@ static int make_incomplete(struct state *st, int64_t route, bool new_ttl,
 
 	if (status == KV_OK && cp.complete) {
 		cp.complete = false;
-		cp.keeps_drift = new_ttl;
+		cp.is_settings_pass = new_ttl;
 		status = checkpoint_save(st, route, &cp, err);
 	}
 	return status;

@@ -131,7 +131,7 @@ void counters_print(const struct state_checkpoint *cp, char text[COUNTERS_MAX])
 	FORMER_MAP(X)
 #undef X
 	p = print_peaks(cp, p);
-	if (cp->keeps_drift && !cp->complete) {
+	if (cp->is_settings_pass && !cp->complete) {
 		p += sprintf(p, "keeps_drift=1 ");
 	}
 	if (d->counted) {
@@ -154,7 +154,7 @@ static void counter_set(struct state_checkpoint *cp, const char *name, size_t n,
 	if (slice_eq(given, slice_str("source_run"))) {
 		cp->source_run = value;
 	} else if (slice_eq(given, slice_str("keeps_drift"))) {
-		cp->keeps_drift = value != 0;
+		cp->is_settings_pass = value != 0;
 	} else if (slice_eq(given, slice_str("dropped"))) {
 		cp->dropped.counted = true;
 		cp->dropped.n = value;

@@ -272,8 +272,8 @@ static int refilter(struct state *st, int64_t route,
 	if (status == KV_OK) {
 		status = state_checkpoint_load(st, route, &cp, err);
 	}
-	if (status == KV_OK && (cp.complete || cp.keeps_drift)) {
-		cp.keeps_drift = same_policies;
+	if (status == KV_OK && (cp.complete || cp.is_settings_pass)) {
+		cp.is_settings_pass = same_policies;
 		cp.complete = false;
 		status = checkpoint_save(st, route, &cp, err);
 	}

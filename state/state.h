@@ -283,7 +283,7 @@ struct state_checkpoint {
 	struct state_dropped dropped;
 	/* Without `complete`: only a changed setting calls for the reconcile,
 	 * which therefore leaves keys alone that changed only at the target. */
-	bool keeps_drift;
+	bool is_settings_pass;
 	/* For the source and the target: hashes of the identities that it had
 	 * before it was replaced, the latest first; or 0. */
 	uint64_t former[2][STATE_FORMER];

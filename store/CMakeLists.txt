@@ -6,7 +6,7 @@ set(CMAKE_POSITION_INDEPENDENT_CODE ON) # for kvstore
 
 kv_library(kv_base base/*.c base/*/*.c)
 target_link_libraries(kv_base PUBLIC PkgConfig::UV PkgConfig::XXHASH Threads::Threads)
-kv_library(kv_store *.c calls/*.c extra/*.c lock/*.c relist/*.c watch/*.c
+kv_library(kv_store *.c calls/*.c internal/*.c lock/*.c relist/*.c watch/*.c
   EXCEPT "/backends\\.c$")
 target_link_libraries(kv_store PUBLIC kv_base)
 kv_library(kv_net net/*.c)

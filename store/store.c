@@ -5,10 +5,10 @@
  *   STORE_BACKEND  the watches are freed; waits for the backend's close
  *   STORE_GONE     the backend is closed; the store is freed on the next turn
  */
-#include "store/extra/backup.h"
-#include "store/extra/garbled.h"
-#include "store/extra/member.h"
-#include "store/extra/unreadable.h"
+#include "store/internal/backup.h"
+#include "store/internal/garbled.h"
+#include "store/internal/member.h"
+#include "store/internal/unreadable.h"
 #include "store/watch/hub.h"
 
 /* store_cancel() calls this through st->cancel, so that the files that it calls

@@ -15,8 +15,8 @@
 #include "agent/rules/pattern_use.h"
 #include "conf/suggest.h"
 #include "store/base/files/input.h"
-#include "store/extra/source.h"
 #include "store/history.h"
+#include "store/internal/source.h"
 #include "store/uri.h"
 
 /* A prefix is not a pattern. %2A says that the star is meant. */

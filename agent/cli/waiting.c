@@ -5,7 +5,7 @@
 
 #include "agent/cli/progress.h"
 #include "store/base/log.h"
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 #define PROBE_MS 700
 

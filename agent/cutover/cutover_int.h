@@ -157,7 +157,7 @@ struct cutover_judge {
 	/* Its results. */
 	struct cutover_keys different, old_only;
 	struct finding unmirrored, foreign, stale, expired;
-	struct reread restore; /* the expired keys */
+	struct unreported_deletes restore; /* the expired keys */
 
 	bool compares_again; /* the judgement wants another comparison */
 	uint64_t unheard;    /* 1 + env->watch.unheard at the last judgement */

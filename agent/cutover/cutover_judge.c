@@ -76,8 +76,9 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 	} else if (strcmp(kind, "missing") == 0 &&
 		   may_have_expired(c, key, row)) {
 		finding_add_key(&j->expired, key);
-		if (j->restore.n < REREAD_MAX / 2) { /* the rest: next time */
-			reread_add(&j->restore, there, key, 0);
+		if (j->restore.n <
+		    UNREPORTED_MAX / 2) { /* the rest: next time */
+			unreported_add(&j->restore, there, key, 0);
 		}
 	} else if (extra && row->kind == STATE_ROW_STALE) {
 		finding_add_key(&j->stale, key);
@@ -218,12 +219,12 @@ static void follow_up(struct cutover *c)
 	struct cutover_judge *j = &c->judge;
 	struct route_env *env = route_env_of(c->live->route);
 	bool blocks = j->different.n > 0 && !c->st.order.accept;
-	struct reread_key *k;
+	struct unreported_key *k;
 
 	while (!blocks && !c->st.order.dry_run &&
-	       (k = reread_due(&j->restore, UINT64_MAX)) != NULL) {
-		reread_add(&env->reread, k->key, k->source_key, 0);
-		reread_drop(&j->restore, k);
+	       (k = unreported_due(&j->restore, UINT64_MAX)) != NULL) {
+		unreported_add(&env->unreported, k->key, k->source_key, 0);
+		unreported_drop(&j->restore, k);
 		sched_post(env->sched, env->watch.task);
 		j->compares_again = true;
 	}
@@ -269,7 +270,7 @@ void cutover_begin_judge(struct cutover *c)
 					  .expires = env->conf->way_back &&
 						     is_hierarchical,
 					  .unheard = c->judge.unheard};
-	reread_init(&c->judge.restore);
+	unreported_init(&c->judge.restore);
 	cutover_begin_job(c, judge_work);
 }
 
@@ -294,8 +295,8 @@ void cutover_clear_judge(struct cutover *c)
 	cutover_clear_keys(&j->different);
 	cutover_clear_keys(&j->old_only);
 	if (j->restore.buckets != NULL) {
-		reread_free(&j->restore);
-		j->restore = (struct reread){0};
+		unreported_free(&j->restore);
+		j->restore = (struct unreported_deletes){0};
 	}
 	key_table_clear(&c->verify.moving);
 }

@@ -10,7 +10,7 @@
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
 #include "store/base/text/shown.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 #include "store/store_ops.h"
 
 /* The test of our rights skips larger keys, as it writes several at once. */

@@ -5,7 +5,7 @@
 #include "agent/process/agent_int.h"
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 #include "store/store_ops.h"
 
 /* How long the store may take to answer one request. */

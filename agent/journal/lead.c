@@ -12,7 +12,7 @@
  */
 #include "agent/journal/lead_int.h"
 #include "store/base/log.h"
-#include "store/extra/poll.h"
+#include "store/internal/poll.h"
 
 #define RETRY_MAX_MS 1000
 /* How long a lock in a restored target can outlast its TTL. */

@@ -6,7 +6,7 @@
 #include "agent/journal/lead_int.h"
 #include "store/base/job.h"
 #include "store/base/log.h"
-#include "store/extra/poll.h"
+#include "store/internal/poll.h"
 
 /* ---- TASK_HEAD and TASK_READ ---- */
 

@@ -5,7 +5,7 @@
 
 #include "store/base/log.h"
 #include "store/base/scope.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 /* Slices whose bytes are from kv_malloc. */
 struct blobs {

@@ -4,7 +4,7 @@
 #include "agent/journal/sweep.h"
 
 #include "agent/journal/bulletin.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 #define DELETES_MAX 128
 

@@ -1,7 +1,7 @@
 /* writer_check.c: checks that the target still has the pieces that a leader has
  * written. See journal_check(). */
 #include "agent/journal/writer.h"
-#include "store/extra/poll.h"
+#include "store/internal/poll.h"
 
 #define CHECK_MAX 128U /* pieces that one check asks for */
 

@@ -17,8 +17,8 @@
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_lease.h"
 #include "agent/write/env.h"
-#include "store/extra/backup.h"
-#include "store/extra/limits.h"
+#include "store/internal/backup.h"
+#include "store/internal/limits.h"
 
 #define DRAIN_MS 10000
 #define PATIENT_MAX_MS 60000

@@ -7,7 +7,7 @@
 #define KV_USAGE_H
 
 #include "store/base/worker.h"
-#include "store/extra/measure.h"
+#include "store/internal/measure.h"
 
 struct usage_disk {
 	uint64_t state_bytes; /* the state file and its write-ahead log */

@@ -13,9 +13,9 @@
 #include "state/lists.h"
 #include "store/base/job.h"
 #include "store/base/text/duration.h"
-#include "store/extra/backup.h"
-#include "store/extra/page_nodes.h"
-#include "store/extra/source.h"
+#include "store/internal/backup.h"
+#include "store/internal/page_nodes.h"
+#include "store/internal/source.h"
 
 #define PENDING_BYTES ((size_t)1024 * 1024)
 

@@ -1,7 +1,7 @@
 /* excluded_files.h: applies `exclude` to the names of a folder's stripped and
  * expanded files.
  *
- * The source does not list the keys of such files (store/extra/files.h), so
+ * The source does not list the keys of such files (store/internal/files.h), so
  * nothing can copy them. The functions here keep them from counting as deleted.
  */
 #ifndef KV_EXCLUDED_FILES_H
@@ -10,7 +10,7 @@
 #include "agent/rules/findings.h"
 #include "agent/rules/pattern_use.h"
 #include "store/base/slice_map.h"
-#include "store/extra/files.h"
+#include "store/internal/files.h"
 
 /* Can the route exclude files of this source? */
 bool excluded_files_apply(const struct conf_route *conf,

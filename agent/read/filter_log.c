@@ -5,9 +5,9 @@
 #include "agent/read/change.h"
 #include "agent/read/forecast.h"
 #include "store/base/log.h"
-#include "store/extra/backup.h"
-#include "store/extra/page_nodes.h"
-#include "store/extra/unreadable.h"
+#include "store/internal/backup.h"
+#include "store/internal/page_nodes.h"
+#include "store/internal/unreadable.h"
 
 void filter_log_begin(struct filter_log *l, const struct route_env *env)
 {

@@ -7,9 +7,9 @@
 #include "agent/read/slashes.h"
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
-#include "store/extra/backup.h"
-#include "store/extra/page_nodes.h"
-#include "store/extra/unreadable.h"
+#include "store/internal/backup.h"
+#include "store/internal/page_nodes.h"
+#include "store/internal/unreadable.h"
 
 /* Where an API server keeps its objects by default. */
 #define KUBERNETES_PREFIX "/registry"

@@ -9,8 +9,8 @@
 #include "agent/read/slashes.h"
 #include "agent/write/dropped.h"
 #include "store/base/text/shown.h"
-#include "store/extra/backup.h"
 #include "store/history.h"
+#include "store/internal/backup.h"
 
 static bool fails(const struct forecast *f, enum finding_kind kind)
 {

@@ -619,7 +619,7 @@ static void begin(struct history_check *c)
 	c->source_forgot = false;
 	c->target_lacks = false;
 	c->servers.suspect_key = slice_of(NULL, 0);
-	c->saved_to = c->env->pos.cp.complete || c->env->pos.cp.keeps_drift
+	c->saved_to = c->env->pos.cp.complete || c->env->pos.cp.is_settings_pass
 			  ? c->env->pos.saved
 			  : 0;
 	c->is_from_journal = journal_was_loaded(c->env->journal);

@@ -4,8 +4,8 @@
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/route/route_lease.h"
-#include "agent/write/recheck.h"
 #include "agent/write/replaced/bring_back.h"
+#include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "store/base/log.h"
@@ -47,7 +47,7 @@ static void free_route(struct route *r)
 	backlog_clear(&r->backlog);
 	follow_clear(&r->follow);
 	apply_clear(&r->recover);
-	recheck_clear(&r->env);
+	reread_clear(&r->env);
 	env_clear(&r->env);
 	sched_unpost(&r->step);
 	arena_free(&r->load.arena);

@@ -5,7 +5,7 @@
 #include "agent/route/fingerprint.h"
 #include "agent/route/route.h"
 #include "agent/rules/filter.h"
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 static int check_globs(char *const *globs, size_t n, const char *which,
 		       int (*check)(const char *glob, struct kv_err *err),

@@ -77,7 +77,7 @@ struct route_load {
 	int64_t *ids;
 	struct state_row *rows;
 	size_t n;
-	size_t n_rechecks; /* how many of them only ask to re-read a key */
+	size_t n_rereads; /* how many of them only ask to re-read a key */
 	int64_t kept; /* the id under which PREPARE saves all of them anew */
 	struct state_intent *theirs; /* the same of the reverse route */
 	size_t n_theirs;

@@ -3,7 +3,7 @@
 #include "agent/route/route_lease.h"
 
 #include "agent/upkeep/lease.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 static bool conf_keeps(const struct conf_route *conf)
 {

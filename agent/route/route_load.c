@@ -162,7 +162,7 @@ static int load_intents(struct route *r, struct route_load *l)
 	l->rows = arena_alloc(&l->arena, l->n * sizeof *l->rows);
 	for (size_t i = 0; i < l->n; i++) {
 		keys[i] = l->intents[i].key;
-		l->n_rechecks += l->intents[i].to_reread ? 1 : 0;
+		l->n_rereads += l->intents[i].to_reread ? 1 : 0;
 	}
 	return state_ledger_get(r->env.state, l->route, keys, l->n, l->rows,
 				&l->err);

@@ -348,7 +348,7 @@ static void finish_done(void *ctx)
 		r->u.orders = r->load.orders;
 		verifier_forget(&r->verify);
 		copy_end(&r->copy);
-		r->env.pos.cp.keeps_drift = false;
+		r->env.pos.cp.is_settings_pass = false;
 		route_progress(r);
 	}
 	route_end_work(r, &r->scan.err);

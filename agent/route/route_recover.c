@@ -9,13 +9,13 @@
  *     --> resume: FOLLOW      --> reconcile: WATCH, then the scan
  *
  * Intents flagged `to_reread` are no writes: other routes ask this one to
- * re-read a key (recheck.h). They go to the stream in a batch of their own.
+ * re-read a key (reread.h). They go to the stream in a batch of their own.
  */
 #include <stdlib.h>
 
 #include "agent/route/route_int.h"
 #include "agent/rules/filter.h"
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "store/base/log.h"
@@ -117,9 +117,9 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 	}
 	if (in.to_reread) {
 		if (r->env.pair.active) {
-			recheck_add(b, in.key, source_key, 1);
+			reread_add(b, in.key, source_key, 1);
 		} else {
-			shared_add_recheck(b, in.key, source_key, &in.hash);
+			shared_add_reread(b, in.key, source_key, &in.hash);
 		}
 		return;
 	}
@@ -149,12 +149,12 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 /* Makes one batch of all open writes, or of all keys to re-read. When it is
  * saved, it closes their intents. Its size needs no limit: the keys are read
  * and written in portions. */
-static struct batch *recover_batch(struct route *r, bool rechecks)
+static struct batch *recover_batch(struct route *r, bool rereads)
 {
 	struct batch *b = batch_new(sched_now(r->env.sched));
 
 	for (size_t i = 0; i < r->load.n; i++) {
-		if (r->load.intents[i].to_reread == rechecks) {
+		if (r->load.intents[i].to_reread == rereads) {
 			recover_item(r, b, i);
 			batch_add_intent_id(b, r->load.ids[i]);
 		}
@@ -174,17 +174,17 @@ static void recovered(struct route *r)
 
 void route_begin_recover(struct route *r)
 {
-	if (r->load.n_rechecks > 0) {
+	if (r->load.n_rereads > 0) {
 		/* As if the other routes had asked for them just now. */
-		recheck_hand_over(&r->env, recover_batch(r, true));
+		reread_hand_over(&r->env, recover_batch(r, true));
 	}
-	if (r->load.n == r->load.n_rechecks) {
+	if (r->load.n == r->load.n_rereads) {
 		recovered(r);
 		return;
 	}
 	LOG_INFO("checking unconfirmed writes of the last run",
 		 LOG_S("route", r->p.conf->name),
-		 LOG_U("keys", r->load.n - r->load.n_rechecks));
+		 LOG_U("keys", r->load.n - r->load.n_rereads));
 	/* A scan does not know of open writes, so all of them must be settled
 	 * before it. Otherwise those that need time may wait in the park. */
 	r->recover.park =

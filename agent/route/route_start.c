@@ -172,10 +172,10 @@ static bool versions_are_enough(const struct route *r)
 
 /* Is a changed setting the only cause of the reconcile? Then nobody has asked
  * to overwrite what applications wrote at the target. */
-static bool keeps_drift(const struct route *r)
+static bool is_settings_pass(const struct route *r)
 {
 	const struct route_env *env = &r->env;
-	bool changed = !env->pos.cp.complete && env->pos.cp.keeps_drift;
+	bool changed = !env->pos.cp.complete && env->pos.cp.is_settings_pass;
 	bool has_no_reason = r->restart.reconciles && r->restart.why == NULL;
 	bool asked = !r->p.follow || r->p.repair ||
 		     r->u.orders.reconcile_ms != 0 || has_no_reason;
@@ -191,9 +191,10 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	const char *why;
 
 	note_verdict(r);
-	f->must_mark = env_has_replaced_store(&r->env) && !r->p.dry_run &&
-		       !history_is_saved(&r->env.history, &r->env.pos.cp);
-	if (f->must_mark) {
+	f->must_save_replacement =
+	    env_has_replaced_store(&r->env) && !r->p.dry_run &&
+	    !history_is_saved(&r->env.history, &r->env.pos.cp);
+	if (f->must_save_replacement) {
 		return;
 	}
 	route_judge_doubt(r, f);
@@ -205,7 +206,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	}
 	f->needs_audit = route_needs_audit(r, f->reconciles);
 	r->restart.why_class = why_class_of(r);
-	r->env.pos.cp.keeps_drift = why != NULL && keeps_drift(r);
+	r->env.pos.cp.is_settings_pass = why != NULL && is_settings_pass(r);
 	r->restart.reconciles = why != NULL;
 	r->restart.why = why;
 	history_begin(&r->env, &r->check.source, &r->check.target,

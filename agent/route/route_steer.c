@@ -470,7 +470,8 @@ static void reconcile_route(struct route *r)
 	if (r->stage == STAGE_HELD ||
 	    (r->stage == STAGE_RECOVER && !r->restart.reconciles)) {
 		route_stop(r);
-	} else if (r->stage >= STAGE_RECOVER && r->env.pos.cp.keeps_drift) {
+	} else if (r->stage >= STAGE_RECOVER &&
+		   r->env.pos.cp.is_settings_pass) {
 		route_restart(r, NULL); /* this one would not repair drift */
 	}
 }

@@ -6,7 +6,7 @@
 #include "agent/rules/no_keys.h"
 #include "agent/write/history.h"
 #include "store/base/log.h"
-#include "store/extra/confirm.h"
+#include "store/internal/confirm.h"
 
 /* Missing keys at the target lead to a check of its history at most this often,
  * because anybody may delete keys there. */
@@ -178,7 +178,7 @@ static void on_moved(struct follow *f)
 	route_meanwhile_send(r);
 	if (r->stage == STAGE_FOLLOW) {
 		if (follow_is_idle(f) && !f->more &&
-		    list_empty(&r->env.rechecks)) {
+		    list_empty(&r->env.rereads)) {
 			delete_clear_pending(&r->env);
 		}
 		route_progress(r);

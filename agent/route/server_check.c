@@ -5,7 +5,7 @@
 #include "agent/rules/identity/identity.h"
 #include "agent/write/history.h"
 #include "store/base/text/duration.h"
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 
 enum { SOURCE, TARGET };
 

@@ -28,7 +28,7 @@ static enum route_stage after_check(const struct stage_facts *f)
 	if (f->paused) {
 		return STAGE_PAUSED; /* it only needed its lease */
 	}
-	if (f->must_mark) {
+	if (f->must_save_replacement) {
 		return STAGE_WAIT;
 	}
 	if (f->awaits_turn) {

@@ -83,7 +83,8 @@ struct stage_facts {
 
 	/* The results of CHECK. */
 	bool needs_lease;
-	bool must_mark; /* LOAD has yet to save that a store was replaced */
+	bool must_save_replacement; /* LOAD has yet to save that a store was
+				       replaced */
 	bool is_in_doubt;
 	bool
 	    accepts_marks; /* an older version's checkpoint has yet to say so */

@@ -9,7 +9,7 @@
 #define KV_COVERAGE_H
 
 #include "conf/conf.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* How the file differs from the route's source. */
 enum coverage_flaw {

@@ -300,7 +300,7 @@ bool reconcile_row_is_leased(const struct reconcile_in *in,
  * missing key was never there. If it was leased, it went with its client. */
 static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 {
-	bool keeps_drift = in->drift == CONF_DRIFT_KEEP || in->keeps_drift;
+	bool keeps_drift = in->drift == CONF_DRIFT_KEEP || in->is_settings_pass;
 
 	if (!in->target.present && (in->new_target || in->row->leased)) {
 		return write_verdict(in, RECONCILE_PUT);
@@ -329,7 +329,7 @@ static struct reconcile_out decide_drift(const struct reconcile_in *in)
 	}
 	/* If the version is unchanged, the key only reads differently with the
 	 * new setting. */
-	if (in->keeps_drift && row_kind(in) == STATE_ROW_OWNED &&
+	if (in->is_settings_pass && row_kind(in) == STATE_ROW_OWNED &&
 	    source_is_unchanged(in) &&
 	    !(in->target.present && target_is_unchanged(in))) {
 		return verdict(RECONCILE_NOTHING, STATE_ROW_OWNED);

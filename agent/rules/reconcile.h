@@ -127,7 +127,7 @@ struct reconcile_in {
 	enum conf_drift drift;
 	/* The reconcile serves a changed setting. A key that changed only at
 	 * the target stays as it is, and so does its row. */
-	bool keeps_drift;
+	bool is_settings_pass;
 };
 
 enum reconcile_verdict {

@@ -18,7 +18,7 @@
 #include "conf/conf.h"
 #include "state/state.h"
 #include "store/base/worker.h"
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 
 enum survey_side { SURVEY_SOURCE, SURVEY_TARGET, SURVEY_SIDES };
 

@@ -6,7 +6,7 @@
 #include "agent/rules/backoff.h"
 #include "store/base/log.h"
 #include "store/base/scope.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 /* So many writes in a row that cannot be read back are a refusal. */
 #define UNSEEN_MAX 3

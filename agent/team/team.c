@@ -8,7 +8,7 @@
 #include "agent/team/team_int.h"
 #include "agent/write/marks/mark_scan.h"
 #include "agent/write/marks/marks.h"
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 
 #define ROUND_MS 1000
 #define ROUNDS_PER_TTL 6

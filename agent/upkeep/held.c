@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "agent/rules/advice/ways_out.h"
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "agent/write/topic.h"
 #include "state/commit.h"
 #include "store/base/log.h"
@@ -216,7 +216,7 @@ static void apply_page(struct held *h)
 	h->judged = UINT64_MAX; /* more may wait after this page */
 	delete_add_pending(env, h->released ? 0 : b->n);
 	if (env->follows) {
-		recheck_hand_over(env, b);
+		reread_hand_over(env, b);
 	} else {
 		h->once->park = NULL;
 		apply_start(h->once, b);
@@ -295,7 +295,7 @@ bool held_maybe_judge(struct held *h)
 	struct upkeep *u = h->u;
 
 	if (!upkeep_may_work(u) || u->trouble ||
-	    u->env->lists.held == h->judged || !list_empty(&u->env->rechecks)) {
+	    u->env->lists.held == h->judged || !list_empty(&u->env->rereads)) {
 		return false;
 	}
 	if (!scope_job_is_pending(&h->job) && follow_is_settled(u->stream)) {

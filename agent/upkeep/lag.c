@@ -1,7 +1,7 @@
 /* lag.c: measures how far the target is behind the source. */
 #include "agent/upkeep/lag.h"
 
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* How many of the moments the target has reached. */
 static size_t count_reached(const struct lag *l)

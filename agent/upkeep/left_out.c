@@ -7,7 +7,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "store/extra/page_nodes.h"
+#include "store/internal/page_nodes.h"
 
 static void finish(struct left_out *b)
 {

@@ -1,7 +1,7 @@
 /* mark_watch.c: checks whether the route's target has become primary. */
 #include "agent/upkeep/mark_watch.h"
 
-#include "store/extra/poll.h"
+#include "store/internal/poll.h"
 
 #define MARKS_MS 60000
 

@@ -2,7 +2,7 @@
  * copy). */
 #include "agent/upkeep/prefix.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 
 #define RETRY_MS 2000
 
@@ -48,8 +48,8 @@ static void next_cb(struct store_next *req)
 	} else if (begins || has_changed) {
 		struct batch *b = batch_new(sched_now(p->u->env->sched));
 
-		recheck_add(b, key, key, 0);
-		recheck_hand_over(p->u->env, b);
+		reread_add(b, key, key, 0);
+		reread_hand_over(p->u->env, b);
 	}
 	read_next(p);
 }

@@ -3,7 +3,7 @@
  *
  * A scan reads it like any other key. The watch of a tree does not report it,
  * so a route that follows also watches that one key. After each change, and
- * whenever this watch is opened, both stores are read (recheck.h). */
+ * whenever this watch is opened, both stores are read (reread.h). */
 #ifndef KV_UPKEEP_PREFIX_H
 #define KV_UPKEEP_PREFIX_H
 

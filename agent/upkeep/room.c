@@ -1,7 +1,7 @@
 /* room.c: tries keys again that a route has left out. */
 #include "agent/upkeep/room.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 
 #define ROOM_FIRST_MS 10000
 #define ROOM_LAST_MS ((uint64_t)5 * 60 * 1000)
@@ -77,12 +77,12 @@ static void try_keys(struct room *m)
 	for (size_t i = 0; i < m->n; i++) {
 		if (mapping_to_target(env->mapping, m->keys[i], &b->arena, &key,
 				      NULL) == KV_OK) {
-			recheck_add(b, key, m->keys[i], 0);
+			reread_add(b, key, m->keys[i], 0);
 		}
 	}
 	m->tried = true;
 	m->refused = env->counts.no_room;
-	recheck_hand_over(env, b);
+	reread_hand_over(env, b);
 	m->delay_ms = KV_MIN(m->delay_ms * 2, ROOM_LAST_MS);
 	start_timer(m);
 }
@@ -112,7 +112,7 @@ static void find(void *ctx)
 	struct upkeep *u = m->u;
 
 	if (!upkeep_may_work(u) || u->trouble ||
-	    !list_empty(&u->env->rechecks)) {
+	    !list_empty(&u->env->rereads)) {
 		start_timer(m);
 	} else {
 		scope_submit(u->run, &m->job, u->env->worker, find_work,

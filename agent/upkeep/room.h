@@ -4,7 +4,7 @@
  * A put for which the target had no room or no permission is quarantined, and
  * the route continues, as a delete may be what makes room. After 10 s, and then
  * at growing intervals, a few of these keys are read and written again
- * (recheck.h). If they are written, the route reconciles, which tries them all.
+ * (reread.h). If they are written, the route reconciles, which tries them all.
  *
  * For other quarantined keys, and for yielded ones, the route reconciles after
  * an hour. That time doubles while such keys remain. */

@@ -3,7 +3,7 @@
 
 #include <inttypes.h>
 
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 /* The number of checks within timeout_ms. */
 #define STALL_CHECKS 4

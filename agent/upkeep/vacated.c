@@ -2,7 +2,7 @@
  * gone from the target. */
 #include "agent/upkeep/vacated.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "state/ledger/yielded.h"
 
 #define ROUND_MS 5000 /* between two passes over the keys */
@@ -42,14 +42,14 @@ static void hand_over_missing(struct vacated *v)
 		if (b == NULL) {
 			b = batch_new(sched_now(env->sched));
 		}
-		recheck_add(b, key, source_key, 0);
+		reread_add(b, key, source_key, 0);
 		if (b->n >= env->pace.batch_ops) {
-			recheck_hand_over(env, b);
+			reread_hand_over(env, b);
 			b = NULL;
 		}
 	}
 	if (b != NULL) {
-		recheck_hand_over(env, b);
+		reread_hand_over(env, b);
 	}
 }
 
@@ -122,7 +122,7 @@ static void check_page(void *ctx)
 	}
 	if (u->trouble) {
 		check_in(v, ROUND_MS);
-	} else if (!list_empty(&u->env->rechecks)) {
+	} else if (!list_empty(&u->env->rereads)) {
 		check_in(v, PAGE_MS);
 	} else {
 		scope_submit(u->run, &v->job, u->env->worker, load_work,

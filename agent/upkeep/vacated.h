@@ -4,7 +4,7 @@
  * that no client renews.
  *
  *   ledger: yielded and leased --> read by name at the target
- *                              --> missing: hand to the stream (recheck.h)
+ *                              --> missing: hand to the stream (reread.h)
  *
  * This part writes nothing. The stream reads both stores again, and its put is
  * guarded, so a client that has come back keeps its key. */

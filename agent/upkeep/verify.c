@@ -2,7 +2,7 @@
  * when a person asks (`verify`). */
 #include "agent/upkeep/verify.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "store/base/log.h"
 
 /* The most keys of a part. */
@@ -37,7 +37,7 @@ static bool has_passed(struct verifier *v, uint64_t index)
 	uint64_t reached = follow_reached(v->u->stream);
 
 	return upkeep_streams(v->u) && reached >= index &&
-	       !reread_is_due(&v->u->env->reread, reached);
+	       !unreported_is_due(&v->u->env->unreported, reached);
 }
 
 /* Is the stream done with the keys that it got to repair? */
@@ -45,7 +45,7 @@ static bool repair_is_over(const struct verifier *v)
 {
 	const struct batch *b = v->repair;
 
-	return b == NULL || (list_empty(&v->u->env->rechecks) &&
+	return b == NULL || (list_empty(&v->u->env->rereads) &&
 			     !follow_carries(v->u->stream, b));
 }
 
@@ -214,10 +214,10 @@ static void repair(struct verifier *v, const struct verify_part *part)
 		if (b == NULL) {
 			b = batch_new(sched_now(v->u->env->sched));
 		}
-		recheck_add(b, e->key, e->source_key, 0);
+		reread_add(b, e->key, e->source_key, 0);
 		if (b->n >= v->u->env->pace.batch_ops || i == part->n - 1) {
 			v->repair = b;
-			recheck_hand_over(v->u->env, b);
+			reread_hand_over(v->u->env, b);
 			b = NULL;
 		}
 	}
@@ -534,7 +534,7 @@ void verifier_forget(struct verifier *v)
 	if (n[STATE_MISSING] + n[STATE_EXTRA] + n[STATE_CHANGED] == 0) {
 		return;
 	}
-	if (!v->u->env->pos.cp.keeps_drift) {
+	if (!v->u->env->pos.cp.is_settings_pass) {
 		v->forget = true;
 	} else if (v->u->orders.verify_ms == 0) {
 		v->u->orders.verify_ms = sched_wall(v->u->env->sched);

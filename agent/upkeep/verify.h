@@ -6,7 +6,7 @@
  * The next part waits until `rate` allows it and the lag is small.
  *
  * It writes nothing to the target. With `repair: yes`, keys that differ go to
- * the stream, which reads them again and decides as usual (recheck.h). */
+ * the stream, which reads them again and decides as usual (reread.h). */
 #ifndef KV_UPKEEP_VERIFY_H
 #define KV_UPKEEP_VERIFY_H
 

@@ -6,7 +6,7 @@
 #include "agent/write/position.h"
 #include "agent/write/replaced/replaced.h"
 #include "store/base/log.h"
-#include "store/extra/unreadable.h"
+#include "store/internal/unreadable.h"
 
 /* The limits of a batch, even if the target would accept more. */
 #define BATCH_OPS_MAX 1024
@@ -314,8 +314,8 @@ void env_init(struct route_env *env, uint32_t most_ops)
 	env_limit(env, !env->follows);
 	list_init(&env->pair.in_flight);
 	list_init(&env->pair.blocked);
-	list_init(&env->rechecks);
-	reread_init(&env->reread);
+	list_init(&env->rereads);
+	unreported_init(&env->unreported);
 }
 
 void env_loaded(struct route_env *env, const struct state_checkpoint *cp,
@@ -365,7 +365,7 @@ void env_clear(struct route_env *env)
 	kv_free(env->open.intents);
 	key_table_clear(&env->pair.open_keys);
 	key_table_clear(&env->pair.reverse_open_keys);
-	reread_free(&env->reread);
+	unreported_free(&env->unreported);
 	key_table_clear(&env->watch.numbers);
 	key_table_clear(&env->open.overtaken);
 	key_table_clear(&env->revived.deleted);

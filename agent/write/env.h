@@ -37,8 +37,8 @@
 #include "agent/write/counts.h"
 #include "agent/write/key_table.h"
 #include "agent/write/marks/marks.h"
-#include "agent/write/reread.h"
 #include "agent/write/revived.h"
+#include "agent/write/unreported_deletes.h"
 #include "agent/write/witness.h"
 #include "conf/conf.h"
 #include "state/lists.h"
@@ -148,8 +148,8 @@ struct env_position {
 	 * is at the target. Some of its members have other owners: the
 	 * identities and greatest indexes (history.c), what the fuse remembers
 	 * (deletes.c), `dropped` (dropped.c), `replaced` (replaced.c,
-	 * history.c), `doubt` and `keeps_drift` (the route) and the counters
-	 * (ENV_COUNT).
+	 * history.c), `doubt` and `is_settings_pass` (the route) and the
+	 * counters (ENV_COUNT).
 	 */
 	struct state_checkpoint cp;
 	/* Everything up to here is at the target, except for keys that are
@@ -246,7 +246,7 @@ struct env_pair {
 	 * the next start of this route has settled them. */
 	struct key_table open_keys;
 	/* A person has paused the route. Until it loads its state again, keys
-	 * that it has to read again (recheck.h) stay in the state. */
+	 * that it has to read again (reread.h) stay in the state. */
 	bool rests;
 	/* The two routes never work on the same key at once. Applies that are
 	 * at work: */
@@ -335,10 +335,11 @@ struct route_env {
 	/* How many entries the lists of the state have. Owner: env.c. */
 	struct state_list_counts lists;
 	struct revived revived; /* owner: revived.c */
-	/* Keys whose delete the watch may never report. Owner: reread.c. */
-	struct reread reread;
-	/* Batches of keys to read again. Owner: recheck.c. */
-	struct list rechecks;
+	/* Keys whose delete the watch may never report. Owner:
+	 * unreported_deletes.c. */
+	struct unreported_deletes unreported;
+	/* Batches of keys to read again. Owner: reread.c. */
+	struct list rereads;
 	struct env_disk disk;
 
 	/* Each counter is raised where its event happens. */

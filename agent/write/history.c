@@ -92,7 +92,7 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 	}
 	if (h->target != HISTORY_SAME || cp->counters.reconciles == 0) {
 		witness_reset(&h->witnesses);
-	} else if (cp->keeps_drift) {
+	} else if (cp->is_settings_pass) {
 		h->witnesses.knows_checked = false; /* older changes may stay */
 	}
 	history_continue(env, source, target);

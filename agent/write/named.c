@@ -3,7 +3,7 @@
 
 #include <stdlib.h>
 
-#include "store/extra/page_nodes.h"
+#include "store/internal/page_nodes.h"
 
 /* The keys of one scan if the store sets no limit. */
 #define SCAN_KEYS 1024

@@ -74,7 +74,7 @@ void position_advance(struct route_env *env, uint64_t index, uint64_t run,
 		p->reached_run = run;
 	}
 	p->checked_to = KV_MAX(p->checked_to, p->reached);
-	if (parked || reread_is_due(&env->reread, p->reached)) {
+	if (parked || unreported_is_due(&env->unreported, p->reached)) {
 		return;
 	}
 	p->cp.exact = p->reached >= p->unnamed_to &&

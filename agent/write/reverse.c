@@ -4,7 +4,7 @@
  * admitted yet. */
 #include "agent/write/reverse.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 
 /* The applies in the list try again whether they are admitted. */
 static void wake_blocked(struct list *blocked)
@@ -58,7 +58,7 @@ void reverse_begin_load(struct route_env *env)
 	env->pair.active = env->pair.reverse != NULL;
 	key_table_clear(&env->pair.reverse_open_keys);
 	env->pair.reverse_all_open = false;
-	recheck_clear(env);
+	reread_clear(env);
 }
 
 void reverse_loaded(struct route_env *env)
@@ -235,7 +235,7 @@ void reverse_hand_over(struct route_env *env, struct batch *b)
 	if (env->pair.reverse == NULL) {
 		batch_free(b);
 	} else {
-		recheck_hand_over(env->pair.reverse, b);
+		reread_hand_over(env->pair.reverse, b);
 	}
 }
 
@@ -291,7 +291,7 @@ static uint64_t changed_at(const struct batch_item *it)
 	return it->row.kind == STATE_ROW_OWNED ? it->row.source_index : 0;
 }
 
-void reverse_note_rereads(struct route_env *env, const struct batch_item *it)
+void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
 {
 	struct route_env *reverse = env->pair.reverse;
 	struct state_row row;
@@ -305,22 +305,22 @@ void reverse_note_rereads(struct route_env *env, const struct batch_item *it)
 	 * its transaction goes on in the next batch. */
 	if (env->watch.relists && changed_at(it) > env->pos.reached &&
 	    (it->reported_ms == 0 || it->read_index != 0)) {
-		reread_add(&env->reread, it->key, it->source_key,
-			   changed_at(it));
+		unreported_add(&env->unreported, it->key, it->source_key,
+			       changed_at(it));
 	} else if (env->watch.relists && it->row.kind == STATE_ROW_OWNED &&
 		   (it->why == DELETE_FOUND || it->why == DELETE_GIVEN)) {
-		reread_add(&env->reread, it->key, it->source_key,
-			   it->read_index);
+		unreported_add(&env->unreported, it->key, it->source_key,
+			       it->read_index);
 	}
 	if (reverse != NULL && reverse->watch.relists &&
 	    reverse_row(env, it, &row) && row.kind == STATE_ROW_OWNED) {
-		reread_add(&reverse->reread, it->source_key, it->key,
-			   row.source_index);
+		unreported_add(&reverse->unreported, it->source_key, it->key,
+			       row.source_index);
 		sched_post(reverse->sched, reverse->watch.task);
 	}
 }
 
-bool reverse_must_recheck(const struct apply *a, const struct batch_item *it)
+bool reverse_must_reread(const struct apply *a, const struct batch_item *it)
 {
 	const struct route_env *reverse = a->env->pair.reverse;
 	uint64_t checked_to = a->reverse_checked_to;

@@ -71,7 +71,7 @@ bool reverse_waits_for_paused(const struct route_env *env);
  * Nothing refills that store until a person has decided. */
 bool reverse_doubts_target(const struct route_env *env);
 
-/* Gives the reverse route a batch of keys to read (recheck.h). Without a
+/* Gives the reverse route a batch of keys to read (reread.h). Without a
  * reverse route the batch is freed: the state keeps the keys. */
 void reverse_hand_over(struct route_env *env, struct batch *b);
 
@@ -85,12 +85,13 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
 		 struct state_row *out);
 
 /* Call this for each item whose row was saved. Notes the key for either route
- * whose watch may miss its delete (reread.h). */
-void reverse_note_rereads(struct route_env *env, const struct batch_item *it);
+ * whose watch may miss its delete (unreported_deletes.h). */
+void reverse_note_unreported(struct route_env *env,
+			     const struct batch_item *it);
 
 /* Has the reverse route already checked later changes of its source against the
  * ledger, without the row that this item is about to save? Then it may have
  * judged them wrongly, and has to read the key. */
-bool reverse_must_recheck(const struct apply *a, const struct batch_item *it);
+bool reverse_must_reread(const struct apply *a, const struct batch_item *it);
 
 #endif /* KV_REVERSE_H */

@@ -1,7 +1,7 @@
 /* shared.c: coordinates routes that write to the same tree. */
 #include "agent/write/shared.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 
 /* A route that comes before this one has written the key and not saved that
  * yet: how often the key is read again, and for how long. */
@@ -434,12 +434,12 @@ void shared_gather(const struct route_env *env, const struct batch *b,
 	}
 }
 
-void shared_add_recheck(struct batch *b, struct slice key,
-			struct slice source_key, const struct kv_hash *left)
+void shared_add_reread(struct batch *b, struct slice key,
+		       struct slice source_key, const struct kv_hash *left)
 {
 	struct batch_item *it;
 
-	recheck_add(b, key, source_key, 0);
+	reread_add(b, key, source_key, 0);
 	it = batch_find(b, key);
 	it->why = DELETE_GIVEN;
 	it->shared.given = true;
@@ -472,11 +472,11 @@ static void hand_to(struct route_env *env, const struct state_commit *c,
 		ok = mapping_to_source(env->mapping, key, &b->arena,
 				       &source_key, NULL) == KV_OK;
 		if (ok) {
-			shared_add_recheck(b, key, source_key, &p->reread_left);
+			shared_add_reread(b, key, source_key, &p->reread_left);
 		}
 	}
 	if (ok && b != NULL) {
-		recheck_hand_over(env, b);
+		reread_hand_over(env, b);
 	} else {
 		batch_free(b);
 	}

@@ -99,12 +99,12 @@ bool shared_may_offer(const struct route_env *env, const struct batch_item *it);
 void shared_gather(const struct route_env *env, const struct batch *b,
 		   struct arena *arena, struct state_commit *c);
 /* Call this when the commit is saved. It has found the route that must read a
- * key next; that route gets the key (recheck.h). */
+ * key next; that route gets the key (reread.h). */
 void shared_hand_over(struct route_env *env, const struct state_commit *c);
 
 /* Adds a key to `b` that another route has given up. `left`: the hash of the
  * value that it left at the target. */
-void shared_add_recheck(struct batch *b, struct slice key,
-			struct slice source_key, const struct kv_hash *left);
+void shared_add_reread(struct batch *b, struct slice key,
+		       struct slice source_key, const struct kv_hash *left);
 
 #endif /* KV_SHARED_H */

@@ -256,7 +256,7 @@ static int order_reconcile(struct state *st, struct state_summary *journal,
 {
 	struct state_checkpoint *cp = &journal->checkpoint;
 
-	cp->keeps_drift = cp->keeps_drift || cp->complete;
+	cp->is_settings_pass = cp->is_settings_pass || cp->complete;
 	cp->complete = false;
 	/* If the source has gone back since, the route must notice. */
 	cp->source_index =

@@ -12,7 +12,7 @@
 #include "store/calls/store_impl.h"
 
 #include "store/base/text/shown.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 struct purge {
 	struct store_page *page;

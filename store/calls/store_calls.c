@@ -5,7 +5,7 @@
  *   check the result                  --> callback
  */
 #include "store/calls/store_impl.h"
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 static void deliver_scan(struct store_req *r)
 {

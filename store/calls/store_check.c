@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "store/calls/store_impl.h"
-#include "store/extra/limits.h"
+#include "store/internal/limits.h"
 
 /* Every server is assumed to accept a value of this size. It is well below the
  * default limits, because those can be lowered. */

@@ -6,7 +6,7 @@
 #include <stdlib.h>
 
 #include "store/calls/store_impl.h"
-#include "store/extra/poll.h"
+#include "store/internal/poll.h"
 
 /* Long enough for the tasks that timers of the same moment have posted. */
 #define GATHER_MS 1

@@ -6,7 +6,7 @@
  *   delete, recursive      -> purge.c
  */
 #include "store/calls/store_impl.h"
-#include "store/extra/refused.h"
+#include "store/internal/refused.h"
 
 void store_single_free(struct store_single *req)
 {

@@ -10,7 +10,7 @@
  * get_tree, with STORE_PREFIX_KEY instead of dir.
  */
 #include "store/calls/store_impl.h"
-#include "store/extra/page_dropped.h"
+#include "store/internal/page_dropped.h"
 
 #define PAGE_BYTES ((size_t)4 * 1024 * 1024)
 

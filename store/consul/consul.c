@@ -5,7 +5,7 @@
 #include "store/consul/read/consul_listing.h"
 #include "store/consul/watch/consul_watch.h"
 #include "store/consul/write/consul_write.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 #define DEFAULT_PORT "8500"
 #define DEFAULT_PORT_TLS "8501"

@@ -1,5 +1,5 @@
 /* excluded.h: keeps track of the stripped and expanded files that a pattern
- * excludes. It implements store/extra/files.h.
+ * excludes. It implements store/internal/files.h.
  *
  * Such a file is still parsed: with app.yml beside an excluded app.json, only
  * the content shows which keys below /app are excluded. */
@@ -8,7 +8,7 @@
 
 #include "store/base/slice_map.h"
 #include "store/dir/shape.h"
-#include "store/extra/files.h"
+#include "store/internal/files.h"
 
 struct found_file;
 

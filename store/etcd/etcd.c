@@ -2,8 +2,8 @@
 #include "store/etcd/etcd.h"
 
 #include "store/etcd/client/etcd_impl.h"
-#include "store/extra/member.h"
-#include "store/extra/source.h"
+#include "store/internal/member.h"
+#include "store/internal/source.h"
 
 #define DEFAULT_PORT "2379"
 

@@ -9,11 +9,11 @@
 
 #include "store/base/files/path.h"
 #include "store/base/hash.h"
-#include "store/extra/source.h"
 #include "store/file/keys.h"
 #include "store/file/reader.h"
 #include "store/file/snapshot/other_files.h"
 #include "store/file/snapshot/snapshot.h"
+#include "store/internal/source.h"
 
 #define CHECK_MS 200
 #define MAX_MS (24 * 3600 * 1000)

@@ -11,7 +11,7 @@
  *                                    `--not found-----> KV_CANNOT_LOCK
  */
 #include "store/calls/store_impl.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 struct fence {
 	struct store_write *write;

@@ -15,8 +15,8 @@
  */
 #include "store/base/point.h"
 #include "store/calls/store_impl.h"
-#include "store/extra/holder.h"
-#include "store/extra/poll.h"
+#include "store/internal/holder.h"
+#include "store/internal/poll.h"
 
 #define TTL_DEFAULT 15000
 #define TTL_LEAST 1000

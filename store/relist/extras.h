@@ -14,7 +14,7 @@ void relist_set_digest(struct relist *r,
  * missing call of relist_moved() proves nothing. */
 void relist_set_unsure(struct relist *r, bool is_unsure);
 
-/* Answers the calls of store/extra/unreadable.h from what
+/* Answers the calls of store/internal/unreadable.h from what
  * relist_add_unreadable() gets. */
 void relist_explain_unreadable(struct relist *r);
 

@@ -1,6 +1,6 @@
 /* scan.c: reads values on the worker, and answers scans from the table. */
-#include "store/extra/page_dropped.h"
-#include "store/extra/page_nodes.h"
+#include "store/internal/page_dropped.h"
+#include "store/internal/page_nodes.h"
 #include "store/relist/relist_int.h"
 
 #define PAGE_BYTES ((size_t)4 << 20)

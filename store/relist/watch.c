@@ -1,7 +1,7 @@
 /* watch.c: returns the changes of the table to a watch. */
 #include <stdlib.h>
 
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 #include "store/relist/relist_int.h"
 
 /* A change that a watch has yet to return. */

@@ -14,7 +14,7 @@
 #include <sys/types.h>
 
 #include "store/base/query.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 #include "store/sqlite/schema.h"
 #include "store/store_ops.h"
 

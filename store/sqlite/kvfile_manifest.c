@@ -1,6 +1,6 @@
 /* kvfile_manifest.c: saves what a backup covers, for STORE_SAVE_MANIFEST (see
- * store/extra/backup.h). It changes no key, so it uses no revision and prunes
- * no history. schema_backup.c explains the tables. */
+ * store/internal/backup.h). It changes no key, so it uses no revision and
+ * prunes no history. schema_backup.c explains the tables. */
 #include "store/sqlite/kvfile_sql.h"
 
 struct saving {

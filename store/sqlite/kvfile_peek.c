@@ -1,5 +1,5 @@
 /* kvfile_peek.c: reads what a file says about its backups, for store_peek()
- * (see store/extra/backup.h). schema_backup.c explains the tables. */
+ * (see store/internal/backup.h). schema_backup.c explains the tables. */
 #include <errno.h>
 #include <sys/stat.h>
 

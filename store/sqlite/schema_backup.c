@@ -1,5 +1,5 @@
 /* schema_backup.c: the tables that make a file a backup (see
- * store/extra/backup.h).
+ * store/internal/backup.h).
  *
  * Only the attributes need a version of their own. Releases that know versions
  * 1 and 2 ignore the other parts.

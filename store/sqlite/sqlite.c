@@ -19,7 +19,7 @@
 
 #include <sys/stat.h>
 
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 #include "store/sqlite/place.h"
 #include "store/sqlite/schema.h"
 #include "store/sqlite/sqlite_impl.h"

@@ -1,6 +1,6 @@
 /* allowance.c: the allowance and the permit of a feed; see
- * store/extra/allowance.h. A hub's feed has the allowances of all its members,
- * and takes a permit from any of them. */
+ * store/internal/allowance.h. A hub's feed has the allowances of all its
+ * members, and takes a permit from any of them. */
 #include "store/watch/hub.h"
 
 static struct feed *feed_of(struct store_watch *w)

@@ -43,7 +43,7 @@
 #define KV_HUB_H
 
 #include "store/calls/store_impl.h"
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 
 /* The most that a log keeps for slow members. A single batch may be larger.
  * (The number of batches is in store->hub_batches, so that tests can lower it.)

@@ -17,7 +17,7 @@
 #include "store/watch/hub.h"
 
 #include "store/base/mem.h"
-#include "store/extra/confirm.h"
+#include "store/internal/confirm.h"
 
 /* The shortest and the longest pause between two questions. */
 #define PAUSE_MS ((uint64_t)2000)

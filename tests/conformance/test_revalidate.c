@@ -1,6 +1,6 @@
 /* test_revalidate.c: a listing is current until another client changes its
  * directory, and not a moment longer. */
-#include "store/extra/revalidate.h"
+#include "store/internal/revalidate.h"
 #include "tests/conformance/suite.h"
 
 enum { ANSWER_MS = 60000 };

@@ -1,7 +1,7 @@
 /* test_watch.c: watching: the first batch, order, resuming at any index,
  * deletes, transactions, progress, lost history. tail.c checks what holds for
  * every batch. */
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 #include "tests/conformance/suite.h"
 
 static void the_first_batch_is_init(void **state)

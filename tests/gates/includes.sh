@@ -26,7 +26,7 @@ in_order() {
 }
 
 # is_core FILE: it is part of what all backends share.
-is_core() { [[ $1 =~ ^store/((calls|client|extra|lock|watch)/)?[^/]+$ ]]; }
+is_core() { [[ $1 =~ ^store/((calls|client|internal|lock|watch)/)?[^/]+$ ]]; }
 
 # allowed FILE INCLUDE
 allowed() {
@@ -40,13 +40,13 @@ allowed() {
 	store/base/*) return 1 ;;
 	store/net/*) [[ $inc = store/net/* ]] ;;
 	store/document/*) [[ $inc = store/document/* ]] ;;
-	store/calls/* | store/client/* | store/extra/* | store/lock/* | store/watch/*)
+	store/calls/* | store/client/* | store/internal/* | store/lock/* | store/watch/*)
 		is_core "$inc"
 		;;
 	store/*/*)
 		case $inc in
 		store/net/* | store/document/document.h) return 0 ;;
-		store/relist/extras.h | store/extra/*) return 0 ;;
+		store/relist/extras.h | store/internal/*) return 0 ;;
 		"$dir"/*) return 0 ;;
 		store/zookeeper/*)
 			[[ $file = store/zookeeper/* ]] &&
@@ -75,7 +75,7 @@ allowed() {
 			in_order "$file" "$inc" agent "$ORDER_agent"
 			return
 		fi
-		[[ $inc = state/* || $inc = conf/* || $inc = store/extra/* ||
+		[[ $inc = state/* || $inc = conf/* || $inc = store/internal/* ||
 			($inc = store/* && $inc != store/*/*) ]]
 		;;
 	esac

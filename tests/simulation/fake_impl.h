@@ -5,7 +5,7 @@
 #define FAKE_IMPL_H
 
 #include "fake_store.h"
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 
 /* st->impl: one client's connection. */
 struct fake_store {

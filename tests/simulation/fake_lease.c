@@ -5,7 +5,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-#include "store/extra/holder.h"
+#include "store/internal/holder.h"
 
 /* ---- the server's -------------------------------------------------------- */
 

@@ -10,7 +10,7 @@
 #include <cmocka.h>
 
 #include "agent/route/route_int.h"
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "agent/write/shared.h"
 #include "lab.h"
 #include "store/base/log.h"
@@ -78,8 +78,8 @@ static void give(struct lab *l)
 	    content_hash((struct content){.value = slice_str("left")});
 	struct batch *b = batch_new(l->sched.now_ms);
 
-	shared_add_recheck(b, slice_str(KEY), slice_str(KEY), &left);
-	recheck_hand_over(&l->route->env, b);
+	shared_add_reread(b, slice_str(KEY), slice_str(KEY), &left);
+	reread_hand_over(&l->route->env, b);
 }
 
 static void give_to_park(struct lab *l)

@@ -18,8 +18,8 @@
 #include "agent/route/route_lease.h"
 #include "agent/survey/survey.h"
 #include "agent/upkeep/left_out.h"
-#include "store/extra/backup.h"
-#include "store/extra/limits.h"
+#include "store/internal/backup.h"
+#include "store/internal/limits.h"
 
 #define DEPTH 2
 /* How many subtrees are shown, without --depth and with it. */

@@ -2,7 +2,7 @@
 #ifndef KV_HISTORY_ADVICE_H
 #define KV_HISTORY_ADVICE_H
 
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* A printable pattern for --include that matches all keys that begin with these
  * bytes. Returns a new string. */

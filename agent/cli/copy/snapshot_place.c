@@ -5,7 +5,7 @@
 #include "agent/process/loop.h"
 #include "agent/write/command_text.h"
 #include "store/base/log.h"
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 struct look {
 	struct store *store;

@@ -7,7 +7,7 @@
 #include "agent/cli/store/store_call.h"
 #include "agent/cli/store/store_print.h"
 #include "store/base/text/shown.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 /* ---- printing ------------------------------------------------------------ */
 

@@ -6,7 +6,7 @@
 
 #include "agent/route/login_hint.h"
 #include "store/base/text/duration.h"
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 /* ---- the end, and trying again ---- */
 

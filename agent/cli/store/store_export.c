@@ -5,7 +5,7 @@
 #include <inttypes.h>
 
 #include "store/base/text/base64.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 int export_check(const struct cli_args *args, struct kv_err *err)
 {

@@ -4,7 +4,7 @@
 #include <inttypes.h>
 
 #include "agent/cli/cli.h"
-#include "store/extra/unreadable.h"
+#include "store/internal/unreadable.h"
 
 /* Adds the attributes of a key, such as its ACL, if it has any. */
 static void add_attrs(json_t *object, struct slice attrs)

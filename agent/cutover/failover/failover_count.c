@@ -12,7 +12,7 @@
 #include "agent/rules/content.h"
 #include "agent/rules/filter.h"
 #include "store/base/text/shown.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 /* How long the store may take to answer one request. */
 #define PATIENCE_MS 20000

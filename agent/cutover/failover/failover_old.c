@@ -4,7 +4,7 @@
  * or delays it for long. */
 #include "agent/cutover/cutover_int.h"
 #include "agent/route/route_lease.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 /* For all pages together. */
 #define PATIENCE_MS 2000

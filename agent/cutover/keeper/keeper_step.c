@@ -19,7 +19,7 @@
 #include "conf/suggest.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
-#include "store/extra/poll.h"
+#include "store/internal/poll.h"
 
 #define ROUND_MS 15000
 /* To notice that the old store is back, or that another agent has switched. */

@@ -7,7 +7,7 @@
  * move to an apply of their own, the park, so that the lanes go on. */
 #include "agent/read/follow/follow_int.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 
 static void add_lane(struct follow *f);
 
@@ -92,25 +92,25 @@ static bool open_is_due(const struct follow *f)
 	 * otherwise empty batches would be sealed without end. */
 	moved = f->env->pos.cp.index;
 	if (!apply_is_idle(&f->park) ||
-	    reread_is_due(&f->env->reread, f->env->pos.reached)) {
+	    unreported_is_due(&f->env->unreported, f->env->pos.reached)) {
 		moved = KV_MAX(moved, f->env->pos.reached);
 	}
 	return f->mode == FOLLOW_LIVE && f->moved_to > moved &&
 	       list_empty(&f->sealed);
 }
 
-/* The next batch of keys that have to be re-read (agent/write/recheck.h). NULL:
+/* The next batch of keys that have to be re-read (agent/write/reread.h). NULL:
  * there is none, or it cannot start yet. */
-static struct batch *next_recheck(struct follow *f)
+static struct batch *next_reread(struct follow *f)
 {
 	struct batch *b;
 
-	if (f->paused || !recheck_is_pending(f->env)) {
+	if (f->paused || !reread_is_pending(f->env)) {
 		return NULL;
 	}
-	b = recheck_next(f->env);
+	b = reread_next(f->env);
 	if (!apply_unpark(&f->park, b)) {
-		list_push_front(&f->env->rechecks, &b->link);
+		list_push_front(&f->env->rereads, &b->link);
 		b = NULL;
 	}
 	return b;
@@ -160,7 +160,7 @@ void follow_maybe_write(struct follow *f)
 		(void)follow_open_batch(f);
 		follow_seal(f);
 	}
-	b = next_recheck(f);
+	b = next_reread(f);
 	if (b == NULL) {
 		b = next_batch(f);
 	}

@@ -11,9 +11,9 @@
 #include "agent/rules/filter.h"
 #include "agent/write/history.h"
 #include "agent/write/position.h"
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "store/base/log.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* This many sealed batches may wait for the lane; then nothing more is pulled.
  */
@@ -341,7 +341,7 @@ static void report_relist(struct follow *f)
 void follow_maybe_relist(struct follow *f)
 {
 	if (f->mode != FOLLOW_LIVE || f->watch == NULL || f->paused ||
-	    !f->env->reread.lost) {
+	    !f->env->unreported.lost) {
 		return;
 	}
 	follow_close(f);
@@ -403,8 +403,8 @@ static uint64_t wanted_index(const struct follow *f)
 	if (f->env->watch.relists && f->opened_at > f->position) {
 		return f->opened_at;
 	}
-	return f->env->watch.relists &&
-		       (f->env->pair.reverse != NULL || f->env->reread.n > 0)
+	return f->env->watch.relists && (f->env->pair.reverse != NULL ||
+					 f->env->unreported.n > 0)
 		   ? f->position + 1
 		   : 0;
 }
@@ -481,7 +481,7 @@ void follow_open(struct follow *f, enum follow_mode mode, uint64_t after,
 	}
 	/* The watch compares the source with the ledger, so these keys need no
 	 * separate read. */
-	reread_clear(&f->env->reread);
+	unreported_clear(&f->env->unreported);
 	f->env->watch.relists =
 	    !store_capabilities(f->env->source)->told_deletes;
 	filter_log_clear(&f->filters);

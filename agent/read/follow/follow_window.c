@@ -12,7 +12,7 @@
  */
 #include "agent/read/follow/follow_int.h"
 
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "agent/write/shared.h"
 
 /* How many batches that are not full may start during one round trip. */
@@ -103,7 +103,7 @@ static bool runs_smoothly(const struct follow *f)
 			return false;
 		}
 	}
-	return apply_is_idle(&f->park) && !recheck_is_pending(f->env);
+	return apply_is_idle(&f->park) && !reread_is_pending(f->env);
 }
 
 /* How long after the start of the last batch may this one start, unless it is

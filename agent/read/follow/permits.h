@@ -11,7 +11,7 @@
 #ifndef KV_PERMITS_H
 #define KV_PERMITS_H
 
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 
 #define PERMITS_MAX 4
 #define PERMIT_OVERDUE_MS 1000

@@ -11,7 +11,7 @@
 #include "agent/read/merge/merge_int.h"
 
 #include "agent/rules/filter.h"
-#include "store/extra/refused.h"
+#include "store/internal/refused.h"
 
 void merge_key_set(struct key_buf *b, struct slice key)
 {

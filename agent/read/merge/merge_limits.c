@@ -1,8 +1,8 @@
 /* merge_limits.c: in a dry run, has the target find out its limits before the
- * first large value is judged (store/extra/limits.h). */
+ * first large value is judged (store/internal/limits.h). */
 #include "agent/read/merge/merge_int.h"
 
-#include "store/extra/limits.h"
+#include "store/internal/limits.h"
 
 static void asked_cb(struct named *read)
 {

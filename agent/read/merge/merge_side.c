@@ -12,7 +12,7 @@
 
 #include "agent/rules/filter.h"
 #include "store/base/point.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 #define MERGE_PAGE_BYTES (2 * 1024 * 1024)
 

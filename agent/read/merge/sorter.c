@@ -6,7 +6,7 @@
 #include "agent/rules/filter.h"
 #include "state/scratch.h"
 #include "store/base/job.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 #define SORTER_ROWS 2000
 

@@ -1,5 +1,5 @@
 /* backup.h: a route to a file saves there what a restore needs beside the keys
- * (store/extra/backup.h): its manifest, and the parents of a ZooKeeper.
+ * (store/internal/backup.h): its manifest, and the parents of a ZooKeeper.
  *
  * A route that follows saves its manifest whenever the source has confirmed
  * that the file is up to date. No watch reports counters or ACLs, so it reads
@@ -14,7 +14,7 @@
 #define KV_UPKEEP_BACKUP_H
 
 #include "agent/upkeep/lag.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* The last list of the parents. */
 struct backup_list {

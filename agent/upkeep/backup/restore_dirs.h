@@ -8,7 +8,7 @@
 
 #include "agent/upkeep/results.h"
 #include "conf/conf.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 struct restore_dirs {
 	struct store_parents *saved; /* [in] */

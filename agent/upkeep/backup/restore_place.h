@@ -6,7 +6,7 @@
 #ifndef KV_UPKEEP_RESTORE_PLACE_H
 #define KV_UPKEEP_RESTORE_PLACE_H
 
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* KV_BAD_ARGUMENT: the text says what to add to the command. */
 int restore_check_place(const struct store_peek *peek, const struct uri *file,

@@ -10,7 +10,7 @@
 #include "agent/write/apply/decide.h"
 #include "agent/write/history.h"
 #include "agent/write/shared.h"
-#include "store/extra/refused.h"
+#include "store/internal/refused.h"
 
 /* The key needs no write. The item is done, or waits for an earlier write that
  * may still land. */
@@ -186,8 +186,8 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 		 * again before the checkpoint moves on. */
 		if (a->env->watch.relists && it->has_row &&
 		    it->source_key.n > 0) {
-			reread_add(&a->env->reread, it->key, it->source_key,
-				   it->row.source_index);
+			unreported_add(&a->env->unreported, it->key,
+				       it->source_key, it->row.source_index);
 		}
 		return false;
 	}

@@ -157,9 +157,9 @@ static void leave_change(const struct apply *park, struct batch_item *parked,
 	batch_item_blank(it);
 }
 
-/* Does the same for a key that is to be read again (recheck.h). */
-static void leave_recheck(const struct apply *park, struct batch_item *parked,
-			  struct batch_item *it)
+/* Does the same for a key that is to be read again (reread.h). */
+static void leave_reread(const struct apply *park, struct batch_item *parked,
+			 struct batch_item *it)
 {
 	leave_change(park, parked, it);
 	parked->asked = KV_MAX(parked->asked, it->asked);
@@ -194,7 +194,7 @@ bool apply_unpark(struct apply *park, struct batch *b)
 		}
 		if (it->step == ITEM_READ) {
 			move_ids(b, park->batch);
-			leave_recheck(park, parked, it);
+			leave_reread(park, parked, it);
 			continue;
 		}
 		if (!may_take_back(it, parked)) {

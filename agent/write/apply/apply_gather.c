@@ -6,7 +6,7 @@
 #include "agent/write/stray.h"
 #include "agent/write/topic.h"
 #include "store/base/log.h"
-#include "store/extra/refused.h"
+#include "store/internal/refused.h"
 
 /* The class under which the key is counted. */
 static enum state_class class_of(const struct route_env *env,

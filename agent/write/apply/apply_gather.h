@@ -24,7 +24,7 @@ struct apply_save {
 	uint64_t unnamed_to;
 	/* Keys that the reverse route has to read, and the intents of that in
 	 * the state; NULL: none. */
-	struct batch *rechecks;
+	struct batch *rereads;
 	int64_t reread_id;
 	/* How many of commit.close_intents are older ones. They come first. */
 	size_t n_older;

@@ -13,7 +13,7 @@
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "store/base/point.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* So few keys are looked up without waking the worker's thread. */
 #define LOOKUP_FEW 16
@@ -176,7 +176,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 	const struct route_env *env = a->env;
 	const struct state_row *row = &it->row;
 
-	reread_reported(&a->env->reread, it->source_key, it->source_index);
+	unreported_note_change(&a->env->unreported, it->source_key,
+			       it->source_index);
 	if (is_too_old(env, it)) {
 		it->relevance = ITEM_REPEATED;
 		batch_item_done(it);

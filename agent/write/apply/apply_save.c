@@ -12,7 +12,7 @@
 
 #include "agent/write/apply/apply_gather.h"
 #include "agent/write/position.h"
-#include "agent/write/recheck.h"
+#include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "store/base/log.h"
@@ -64,7 +64,7 @@ static bool is_unsaved_conflict(const struct batch_item *it)
 static void save_free(struct apply *a)
 {
 	arena_free(&a->save->arena);
-	batch_free(a->save->rechecks);
+	batch_free(a->save->rereads);
 	kv_free(a->save);
 	a->save = NULL;
 }
@@ -135,10 +135,10 @@ static void note_saved(struct apply *a)
 	for (size_t i = 0; s->open_until_ms > 0 && i < b->n_intent_ids; i++) {
 		env_open_intent_add(env, b->intent_ids[i], s->open_until_ms);
 	}
-	if (s->rechecks != NULL) {
-		batch_add_intent_id(s->rechecks, s->reread_id);
-		reverse_hand_over(env, s->rechecks);
-		s->rechecks = NULL;
+	if (s->rereads != NULL) {
+		batch_add_intent_id(s->rereads, s->reread_id);
+		reverse_hand_over(env, s->rereads);
+		s->rereads = NULL;
 	}
 	shared_hand_over(env, &s->commit);
 	for (size_t i = 0; i < b->n; i++) {
@@ -147,7 +147,7 @@ static void note_saved(struct apply *a)
 		if (it->step != ITEM_DONE || !it->has_row) {
 			continue;
 		}
-		reverse_note_rereads(env, it);
+		reverse_note_unreported(env, it);
 		if (env->way_back.row_saved != NULL) {
 			env->way_back.row_saved(env->way_back.row_saved_ctx,
 						it->key);
@@ -349,7 +349,7 @@ static void gather_intents(struct apply *a, struct state_commit *c,
 
 /* Gathers the keys that the reverse route has to read: once for the state, and
  * once as a batch for the reverse route. */
-static void gather_rechecks(struct apply *a, struct slice *rereads)
+static void gather_rereads(struct apply *a, struct slice *rereads)
 {
 	struct apply_save *s = a->save;
 	struct batch *b = a->batch;
@@ -358,14 +358,13 @@ static void gather_rechecks(struct apply *a, struct slice *rereads)
 		struct batch_item *it = &b->items[i];
 
 		if (it->step != ITEM_DONE || s->commit.reverse == 0 ||
-		    (!it->leave && !reverse_must_recheck(a, it))) {
+		    (!it->leave && !reverse_must_reread(a, it))) {
 			continue;
 		}
-		if (s->rechecks == NULL) {
-			s->rechecks = batch_new(sched_now(a->env->sched));
+		if (s->rereads == NULL) {
+			s->rereads = batch_new(sched_now(a->env->sched));
 		}
-		recheck_add(s->rechecks, it->source_key, it->key,
-			    it->asked + 1);
+		reread_add(s->rereads, it->source_key, it->key, it->asked + 1);
 		rereads[s->commit.n_rereads++] = it->source_key;
 	}
 }
@@ -383,7 +382,7 @@ void apply_save_start(struct apply *a)
 			gather_item(a, &b->items[i], &g, c);
 		}
 	}
-	gather_rechecks(a, g.rereads);
+	gather_rereads(a, g.rereads);
 	gather_intents(a, c, g.intents);
 	gather_undone(a, c,
 		      c->n_close_intents == a->save->n_older + b->n_intent_ids);

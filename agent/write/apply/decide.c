@@ -87,7 +87,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .conflict = env->conf->conflict,
 	    .delete_policy = delete_policy_of(env, read),
 	    .drift = env->conf->drift,
-	    .keeps_drift = env->pos.cp.keeps_drift};
+	    .is_settings_pass = env->pos.cp.is_settings_pass};
 	in->target.wrong_lease = in->target.other_lease && env->leases.exists;
 	/* A key on another client's lease or session is that client's, even if
 	 * its value equals the source's. Example: a service moves to the

@@ -6,7 +6,7 @@
 
 #include "agent/write/counts.h"
 #include "agent/write/named.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 /* The caller's keys below both prefixes, ends.key, and that of a search. */
 #define KEYS_MAX 6

@@ -6,7 +6,7 @@
 #include "agent/write/marks/mark_listing.h"
 
 #include "agent/write/marks/mark_format.h"
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 
 /* Only a scan shows a change of rights; see revalidate.h. */
 #define RESCAN_MS 600000

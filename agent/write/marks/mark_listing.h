@@ -4,7 +4,7 @@
 #define KV_MARK_LISTING_H
 
 #include "agent/write/marks/mark_scan.h"
-#include "store/extra/revalidate.h"
+#include "store/internal/revalidate.h"
 
 /* Zero it, and set the members marked [in]. */
 struct mark_listing {

@@ -11,7 +11,7 @@
 
 #include "agent/rules/filter.h"
 #include "agent/write/marks/mark_format.h"
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 /* The key with which MARK_TRY tests the right to write. It has no value. */
 #define TRIAL_ID 0

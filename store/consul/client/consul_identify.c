@@ -4,7 +4,7 @@
 #include <stdio.h>
 
 #include "store/consul/client/consul_impl.h"
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 
 static void end_call(struct store_identify *req)
 {

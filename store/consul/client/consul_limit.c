@@ -8,7 +8,7 @@
 #include <stdlib.h>
 
 #include "store/consul/client/consul_impl.h"
-#include "store/extra/limits.h"
+#include "store/internal/limits.h"
 
 #define DEFAULT_LIMIT ((size_t)512 * 1024)
 

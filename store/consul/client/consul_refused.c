@@ -1,8 +1,8 @@
 /* consul_refused.c: remembers the names that the server has refused. Otherwise
  * each round of a watch would search for them again (consul_search.h). */
 #include "store/consul/client/consul_impl.h"
-#include "store/extra/garbled.h"
-#include "store/extra/refused.h"
+#include "store/internal/garbled.h"
+#include "store/internal/refused.h"
 
 /* After this time, a read asks again: the server's rules may have changed. */
 #define REFUSAL_MS ((uint64_t)5 * 60 * 1000)

@@ -36,7 +36,7 @@
  * (store_guard.c). */
 #include "store/consul/lock/consul_lock.h"
 
-#include "store/extra/holder.h"
+#include "store/internal/holder.h"
 
 static struct store_lock_req *req_of(const struct session_call *l)
 {

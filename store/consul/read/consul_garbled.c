@@ -1,11 +1,12 @@
 /* consul_garbled.c: finds keys whose names are not UTF-8
- * (store/extra/garbled.h). A transaction reports such a key as missing, because
- * it was not given the real name. Only a list shows whether the key exists.
+ * (store/internal/garbled.h). A transaction reports such a key as missing,
+ * because it was not given the real name. Only a list shows whether the key
+ * exists.
  *
  *   missing items with garbled names --> one list --> those in it are hidden
  */
 #include "store/consul/read/consul_fetch.h"
-#include "store/extra/garbled.h"
+#include "store/internal/garbled.h"
 
 bool fetch_needs_name(const struct consul *c, struct slice name)
 {

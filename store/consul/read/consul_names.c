@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-#include "store/extra/garbled.h"
+#include "store/internal/garbled.h"
 
 /* ---- the list ------------------------------------------------------------ */
 

@@ -4,7 +4,7 @@
  *
  * Consul forgets a delete after 15 minutes, so the listing must be younger. */
 #include "store/consul/read/consul_listing.h"
-#include "store/extra/revalidate.h"
+#include "store/internal/revalidate.h"
 
 struct revalidation {
 	struct consul *c;

@@ -22,7 +22,7 @@
  * A named key that the token may not read is returned as unreadable, without an
  * index, as nobody knows whether it exists. */
 #include "store/consul/read/consul_listing.h"
-#include "store/extra/page_dropped.h"
+#include "store/internal/page_dropped.h"
 
 struct scan {
 	struct consul *c;

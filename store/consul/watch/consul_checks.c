@@ -10,7 +10,7 @@
 #include <stdlib.h>
 
 #include "store/consul/watch/consul_watch.h"
-#include "store/extra/garbled.h"
+#include "store/internal/garbled.h"
 
 /* Up to so many keys are checked at a time. */
 #define CHUNK 8192

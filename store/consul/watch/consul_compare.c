@@ -6,8 +6,8 @@
  */
 #include "store/base/point.h"
 #include "store/consul/watch/consul_watch.h"
-#include "store/extra/garbled.h"
-#include "store/extra/paging.h"
+#include "store/internal/garbled.h"
+#include "store/internal/paging.h"
 
 static void compare(struct consul_watch *cw);
 static void on_known(void *ctx, int status, struct store_page *page);

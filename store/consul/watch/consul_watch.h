@@ -39,7 +39,7 @@
 
 #include "store/consul/read/consul_fetch.h"
 #include "store/consul/read/consul_names.h"
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 
 /* Sections of up to so many keys are not divided further. */
 #define WATCH_SECTION 256

@@ -12,7 +12,7 @@
  * A plain `set` would leave the key with the session that holds it. */
 #include "store/consul/write/consul_write.h"
 
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 static uint64_t flags_of(struct slice attrs)
 {

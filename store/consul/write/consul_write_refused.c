@@ -5,7 +5,7 @@
  * again, so they keep their order, their guards and the fence. */
 #include "store/consul/write/consul_write.h"
 
-#include "store/extra/refused.h"
+#include "store/internal/refused.h"
 
 static void on_searched(struct name_search *s)
 {

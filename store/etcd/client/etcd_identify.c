@@ -6,7 +6,7 @@
 #include <stdio.h>
 
 #include "store/etcd/client/etcd_impl.h"
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 
 struct status_call {
 	struct etcd_call call;

@@ -10,7 +10,7 @@
 #include "store/etcd/client/etcd_client.h"
 #include "store/etcd/client/etcd_keys.h"
 #include "store/etcd/client/etcd_near.h"
-#include "store/extra/past.h"
+#include "store/internal/past.h"
 
 /* The default limits of a server: operations in a transaction, and bytes in a
  * request. A request with several operations stays within them. */

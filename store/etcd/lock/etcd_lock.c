@@ -25,7 +25,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "store/extra/holder.h"
+#include "store/internal/holder.h"
 
 #define RANGE "/etcdserverpb.KV/Range"
 #define TXN "/etcdserverpb.KV/Txn"

@@ -4,7 +4,7 @@
  * The answer also counts all keys of the range. If none is newer, nothing was
  * written; if there are as many as before, nothing was deleted either. */
 #include "store/etcd/client/etcd_impl.h"
-#include "store/extra/revalidate.h"
+#include "store/internal/revalidate.h"
 
 struct revalidation {
 	struct etcd_call call;

@@ -6,7 +6,7 @@
 #define KV_ETCD_SPAN_H
 
 #include "store/etcd/client/etcd_impl.h"
-#include "store/extra/past.h"
+#include "store/internal/past.h"
 
 struct etcd_span {
 	struct past_span found; /* out */

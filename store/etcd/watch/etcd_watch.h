@@ -12,7 +12,7 @@
 #include "store/etcd/client/etcd_impl.h"
 #include "store/etcd/watch/etcd_events.h"
 #include "store/etcd/watch/etcd_line.h"
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 
 /* The phases of a watch:
  *

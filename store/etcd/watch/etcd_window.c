@@ -2,8 +2,9 @@
  *
  * The stream's window is memory that the server may fill at any time, and it
  * cannot be taken back. So window and queued events together stay within the
- * watch's allowance (store/extra/allowance.h). A larger response shows its size
- * in its first bytes. The rest stays at the server until there is a permit.
+ * watch's allowance (store/internal/allowance.h). A larger response shows its
+ * size in its first bytes. The rest stays at the server until there is a
+ * permit.
  */
 #include "store/etcd/watch/etcd_watch.h"
 

@@ -5,7 +5,7 @@
 
 #include "store/etcd/client/etcd_impl.h"
 #include "store/etcd/client/grpc_frame.h"
-#include "store/extra/limits.h"
+#include "store/internal/limits.h"
 
 /* etcd lets gRPC accept so much more than --max-request-bytes. */
 #define GRPC_ALLOWANCE ((size_t)512 * 1024)

@@ -4,9 +4,9 @@
 #ifndef KV_SNAPSHOT_CONTENTS_H
 #define KV_SNAPSHOT_CONTENTS_H
 
-#include "store/extra/past.h"
 #include "store/file/snapshot/database.h"
 #include "store/file/snapshot/index.h"
+#include "store/internal/past.h"
 
 struct contents {
 	/* Set by the owner */

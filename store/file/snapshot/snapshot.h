@@ -11,7 +11,7 @@
 #ifndef KV_SNAPSHOT_H
 #define KV_SNAPSHOT_H
 
-#include "store/extra/past.h"
+#include "store/internal/past.h"
 
 #define SNAPSHOT_WATCH_SIZE sizeof(struct past_watch)
 

@@ -3,7 +3,7 @@
 #ifndef KV_ZK_IMPL_H
 #define KV_ZK_IMPL_H
 
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 #include "store/store_ops.h"
 #include "store/zookeeper/client/zk_attrs.h"
 #include "store/zookeeper/client/zk_session.h"

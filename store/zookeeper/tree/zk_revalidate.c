@@ -6,7 +6,7 @@
  *
  * SetWatches reports at once what has changed since the listing's zxid. The
  * server sends all events up to a sync before it answers the sync. */
-#include "store/extra/revalidate.h"
+#include "store/internal/revalidate.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 /* A directory whose events are counted, until the store is closed. */

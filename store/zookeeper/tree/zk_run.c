@@ -5,7 +5,7 @@
 #include <inttypes.h>
 #include <stdio.h>
 
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 #include "store/zookeeper/tree/zk_impl.h"
 
 struct zk_run_peer {

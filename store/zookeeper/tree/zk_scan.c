@@ -10,8 +10,8 @@
  *
  * A walk uses one connection. When that is lost, the page is begun again, once.
  */
-#include "store/extra/page_dropped.h"
-#include "store/extra/page_nodes.h"
+#include "store/internal/page_dropped.h"
+#include "store/internal/page_nodes.h"
 #include "store/zookeeper/tree/zk_impl.h"
 #include "store/zookeeper/tree/zk_run.h"
 

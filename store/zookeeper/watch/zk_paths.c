@@ -11,7 +11,7 @@
  * When the caller knows all keys (zk_watch_knows_all), no walk is needed: each
  * znode that was created since is in a directory whose children have changed.
  */
-#include "store/extra/paging.h"
+#include "store/internal/paging.h"
 #include "store/zookeeper/watch/zk_resume.h"
 
 /* ---- known keys ---------------------------------------------------------- */

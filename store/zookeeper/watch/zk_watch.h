@@ -19,7 +19,7 @@
 #define KV_ZK_WATCH_H
 
 #include "store/base/hash.h"
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 #include "store/zookeeper/tree/zk_impl.h"
 #include "store/zookeeper/watch/zk_gather.h"
 #include "store/zookeeper/watch/zk_todo.h"
@@ -141,7 +141,7 @@ void zk_watch_no_memory(struct zk_watch *zw);
 /* Runs the step function on a later turn. */
 void zk_watch_step_later(struct zk_watch *zw);
 /* May the watch hold so many bytes, or read so many znodes? If not, it takes
- * its next step when it has a permit (store/extra/allowance.h). */
+ * its next step when it has a permit (store/internal/allowance.h). */
 bool zk_watch_may_hold(struct zk_watch *zw, size_t bytes) KV_MUSTCHECK;
 bool zk_watch_may_read(struct zk_watch *zw, size_t n) KV_MUSTCHECK;
 

@@ -3,7 +3,7 @@
  * for all, a prefix for each test. */
 #include "store/consul/client/consul_impl.h"
 #include "store/consul/consul.h"
-#include "store/extra/confirm.h"
+#include "store/internal/confirm.h"
 #include "tests/fixtures/consul_server.h"
 #include "tests/fixtures/tcp_proxy.h"
 #include "tests/lib/http_relay.h"

@@ -4,7 +4,7 @@
  */
 #include <malloc.h>
 
-#include "store/extra/allowance.h"
+#include "store/internal/allowance.h"
 #include "tests/lib/integration/test_zk_mirror.h"
 #include "tests/lib/zk_played.h"
 

@@ -23,16 +23,16 @@ void __wrap_reverse_hand_over(struct route_env *env, struct batch *b)
 	}
 }
 
-void __real_reverse_note_rereads(struct route_env *env,
-				 const struct batch_item *it);
-void __wrap_reverse_note_rereads(struct route_env *env,
-				 const struct batch_item *it);
+void __real_reverse_note_unreported(struct route_env *env,
+				    const struct batch_item *it);
+void __wrap_reverse_note_unreported(struct route_env *env,
+				    const struct batch_item *it);
 
-void __wrap_reverse_note_rereads(struct route_env *env,
-				 const struct batch_item *it)
+void __wrap_reverse_note_unreported(struct route_env *env,
+				    const struct batch_item *it)
 {
 	if (planted != DUO_PLANT_blind_watch) {
-		__real_reverse_note_rereads(env, it);
+		__real_reverse_note_unreported(env, it);
 	}
 }
 

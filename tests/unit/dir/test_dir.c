@@ -1,7 +1,7 @@
 /* test_dir.c: the store dir: as files on disk. What it has in common with other
  * stores is in tests/conformance. */
 #include "store/dir/names.h"
-#include "store/extra/files.h"
+#include "store/internal/files.h"
 #include "tests/lib/sweep.h"
 #include "tests/unit/dir/test_dir_world.h"
 

@@ -2,7 +2,7 @@
  * changing. */
 #include <fcntl.h>
 
-#include "store/extra/unreadable.h"
+#include "store/internal/unreadable.h"
 #include "tests/unit/dir/test_dir_world.h"
 
 #define NOBODY 65534

@@ -1,6 +1,6 @@
 /* test_dir_shape.c: the options trim, strip, expand and hidden of the store
  * dir:, and listings of only what has changed. */
-#include "store/extra/unreadable.h"
+#include "store/internal/unreadable.h"
 #include "tests/unit/dir/test_dir_world.h"
 
 #define ALL "trim=yes&strip=txt,.conf&expand=yaml,json,properties&hidden=skip"

@@ -648,7 +648,7 @@ static void the_route_that_ends_last_saves_its_write(void **state KV_UNUSED)
 
 /* The back route has read a key of the source at `index`, and saves its row
  * only now. Is the route asked to read that key again? */
-static bool late_row_is_rechecked(struct lab *l, uint64_t index)
+static bool late_row_is_reread(struct lab *l, uint64_t index)
 {
 	struct apply late = {.env = &l->back.route->env};
 	struct batch_item it = {.source_key = slice_str("/a"),
@@ -657,7 +657,7 @@ static bool late_row_is_rechecked(struct lab *l, uint64_t index)
 				.target_index = index,
 				.target_at = index};
 
-	return reverse_must_recheck(&late, &it);
+	return reverse_must_reread(&late, &it);
 }
 
 /* A row from before the scan or the checkpoint could hide a delete. */
@@ -666,14 +666,14 @@ static void a_pause_keeps_how_far_the_source_was_read(void **state KV_UNUSED)
 	struct lab *l = begin_equal();
 	uint64_t before = l->source.index;
 
-	assert_false(late_row_is_rechecked(l, before));
+	assert_false(late_row_is_reread(l, before));
 	route_reconcile(l->route);
 	lab_delete(&l->source, "/a", FAKE_OWNER);
 	STEP_UNTIL(l, l->route->stage == STAGE_SEED);
 	give(l, ROUTE_ORDER_PAUSE);
 	give(l, ROUTE_ORDER_RESUME);
 	STEP_UNTIL(l, l->route->stage == STAGE_CHECK);
-	assert_true(late_row_is_rechecked(l, before));
+	assert_true(late_row_is_reread(l, before));
 	assert_true(lab_rest(l));
 
 	before = l->source.index;
@@ -682,7 +682,7 @@ static void a_pause_keeps_how_far_the_source_was_read(void **state KV_UNUSED)
 	give(l, ROUTE_ORDER_PAUSE);
 	give(l, ROUTE_ORDER_RESUME);
 	STEP_UNTIL(l, l->route->stage == STAGE_CHECK);
-	assert_true(late_row_is_rechecked(l, before));
+	assert_true(late_row_is_reread(l, before));
 	end(l);
 }
 
@@ -698,7 +698,7 @@ static void a_new_watch_waits_for_the_last_pull(void **state KV_UNUSED)
 	assert_true(lab_rest(l));
 	r = l->route;
 	STEP_UNTIL(l, r->follow.pulling);
-	r->env.reread.lost = true;
+	r->env.unreported.lost = true;
 	sched_post(r->env.sched, r->env.watch.task);
 	STEP_UNTIL(l, r->trouble.watch_lost);
 	assert_false(r->follow.pulling);

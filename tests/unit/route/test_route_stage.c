@@ -29,7 +29,7 @@ static const struct {
     {{DONE(CHECK)}, STAGE_RECOVER},
     {{DONE(CHECK), .paused = true, .needs_lease = true}, STAGE_LEASE},
     {{DONE(CHECK), .paused = true}, STAGE_PAUSED},
-    {{DONE(CHECK), .must_mark = true, .reconciles = true}, STAGE_WAIT},
+    {{DONE(CHECK), .must_save_replacement = true, .reconciles = true}, STAGE_WAIT},
     {{DONE(CHECK), .reconciles = true, .awaits_turn = true}, STAGE_TURN},
     {{DONE(CHECK), .reconciles = true}, STAGE_PREPARE},
     {{DONE(CHECK), .reconciles = true, .is_in_doubt = true}, STAGE_COUNT},

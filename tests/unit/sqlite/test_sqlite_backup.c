@@ -1,6 +1,6 @@
 /* test_sqlite_backup.c: what protects the history of a backup, and the history
  * of its attributes and parents. */
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 #include "tests/unit/sqlite/test_sqlite_past.h"
 
 #define MINUTE_MS INT64_C(60000)

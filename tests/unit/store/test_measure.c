@@ -5,7 +5,7 @@
 
 #include <cmocka.h>
 
-#include "store/extra/measure.h"
+#include "store/internal/measure.h"
 #include "tests/lib/loop.h"
 #include "tests/lib/mem_store.h"
 

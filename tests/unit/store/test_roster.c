@@ -7,7 +7,7 @@
 #include <cmocka.h>
 
 #include "store/etcd/etcd.h"
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 #include "tests/lib/loop.h"
 
 static bool share_a_roster(const char *first, const char *second)

@@ -6,7 +6,7 @@
 
 #include <cmocka.h>
 
-#include "store/extra/poll.h"
+#include "store/internal/poll.h"
 #include "tests/lib/loop.h"
 #include "tests/lib/mem_store.h"
 

@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "store/base/mem.h"
-#include "store/extra/confirm.h"
+#include "store/internal/confirm.h"
 #include "store/watch/hub.h"
 #include "tests/simulation/fake_store.h"
 

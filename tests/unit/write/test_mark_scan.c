@@ -8,7 +8,7 @@
 #include <cmocka.h>
 
 #include "agent/write/marks/mark_scan.h"
-#include "store/extra/revalidate.h"
+#include "store/internal/revalidate.h"
 #include "tests/lib/loop.h"
 #include "tests/lib/mem_store.h"
 

@@ -4,7 +4,7 @@
 #ifndef KV_STORE_REFUSED_H
 #define KV_STORE_REFUSED_H
 
-#include "store/extra/unreadable.h"
+#include "store/internal/unreadable.h"
 
 #define STORE_REFUSED_REASON \
 	"the server refuses this name; rename or exclude the key"

@@ -1,6 +1,6 @@
 /* measure.c: how long the requests of stores take, and how often they
  * connect again. */
-#include "store/extra/measure.h"
+#include "store/internal/measure.h"
 
 #include "store/calls/store_impl.h"
 

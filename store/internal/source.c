@@ -1,5 +1,5 @@
 /* source.c: returns what a backend has declared about a read-only store. */
-#include "store/extra/source.h"
+#include "store/internal/source.h"
 
 #include "store/store_ops.h"
 

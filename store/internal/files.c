@@ -1,5 +1,5 @@
 /* files.c: passes the calls about excluded files on to the backend. */
-#include "store/extra/files.h"
+#include "store/internal/files.h"
 
 #include "store/store_ops.h"
 

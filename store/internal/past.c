@@ -1,5 +1,5 @@
 /* past.c: the option `at` and the watch of a view; see past.h. */
-#include "store/extra/past.h"
+#include "store/internal/past.h"
 
 #include <inttypes.h>
 #include <stdlib.h>

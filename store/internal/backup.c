@@ -1,5 +1,5 @@
 /* backup.c: the calls of backup.h, apart from store_backup_flags(). */
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 #include <stdlib.h>
 

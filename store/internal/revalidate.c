@@ -1,5 +1,5 @@
 /* revalidate.c: the part of store_revalidate() that all backends share. */
-#include "store/extra/revalidate.h"
+#include "store/internal/revalidate.h"
 
 #include "store/calls/store_impl.h"
 

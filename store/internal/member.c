@@ -1,6 +1,6 @@
 /* member.c: the calls of member.h, except store_open_member(), which is in
  * store.c. */
-#include "store/extra/member.h"
+#include "store/internal/member.h"
 
 #include <stdio.h>
 

@@ -1,6 +1,6 @@
-/* test_reread.c: keys that a watch may never show: when they are due, what
- * settles them, and that their number and memory are bounded. And what a route
- * of a pair knows of keys by hash. */
+/* test_unreported_deletes.c: keys that a watch may never show: when they are
+ * due, what settles them, and that their number and memory are bounded. And
+ * what a route of a pair knows of keys by hash. */
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -11,88 +11,89 @@
 #include "agent/write/shared.h"
 #include "tests/lib/sweep.h"
 
-static void add(struct reread *u, const char *key, uint64_t index)
+static void add(struct unreported_deletes *u, const char *key, uint64_t index)
 {
 	char target[40];
 
 	(void)snprintf(target, sizeof target, "/t%s", key);
-	reread_add(u, slice_str(target), slice_str(key), index);
+	unreported_add(u, slice_str(target), slice_str(key), index);
 }
 
 static void test_due(void **state)
 {
-	struct reread u;
-	const struct reread_key *k;
+	struct unreported_deletes u;
+	const struct unreported_key *k;
 
 	(void)state;
 	sweep_begin();
-	reread_init(&u);
-	assert_null(reread_due(&u, UINT64_MAX));
+	unreported_init(&u);
+	assert_null(unreported_due(&u, UINT64_MAX));
 	add(&u, "/a", 7);
 	add(&u, "/b", 5);
-	assert_null(reread_due(&u, 4));
-	k = reread_due(&u, 5);
+	assert_null(unreported_due(&u, 4));
+	k = unreported_due(&u, 5);
 	assert_non_null(k);
 	assert_true(slice_eq(k->source_key, slice_str("/b")));
 	assert_true(slice_eq(k->key, slice_str("/t/b")));
-	reread_drop(&u, reread_due(&u, 5));
-	assert_null(reread_due(&u, 6));
-	assert_non_null(reread_due(&u, 7));
+	unreported_drop(&u, unreported_due(&u, 5));
+	assert_null(unreported_due(&u, 6));
+	assert_non_null(unreported_due(&u, 7));
 	assert_int_equal(u.n, 1);
-	reread_clear(&u);
-	assert_null(reread_due(&u, UINT64_MAX));
-	reread_free(&u);
+	unreported_clear(&u);
+	assert_null(unreported_due(&u, UINT64_MAX));
+	unreported_free(&u);
 	sweep_end();
 }
 
 static void test_seen(void **state)
 {
-	struct reread u;
+	struct unreported_deletes u;
 
 	(void)state;
 	sweep_begin();
-	reread_init(&u);
-	reread_reported(&u, slice_str("/a"), 9);
+	unreported_init(&u);
+	unreported_note_change(&u, slice_str("/a"), 9);
 	add(&u, "/a", 7);
-	reread_reported(&u, slice_str("/b"), 9);
-	reread_reported(&u, slice_str("/a"), 6); /* what was before our write */
-	assert_non_null(reread_due(&u, 7));
+	unreported_note_change(&u, slice_str("/b"), 9);
+	unreported_note_change(&u, slice_str("/a"),
+			       6); /* what was before our write */
+	assert_non_null(unreported_due(&u, 7));
 	add(&u, "/a", 9); /* once more */
 	assert_int_equal(u.n, 1);
-	assert_null(reread_due(&u, 8));
-	reread_reported(&u, slice_str("/a"), 8);
-	assert_non_null(reread_due(&u, 9));
-	reread_reported(&u, slice_str("/a"), 9);
-	assert_null(reread_due(&u, UINT64_MAX));
+	assert_null(unreported_due(&u, 8));
+	unreported_note_change(&u, slice_str("/a"), 8);
+	assert_non_null(unreported_due(&u, 9));
+	unreported_note_change(&u, slice_str("/a"), 9);
+	assert_null(unreported_due(&u, UINT64_MAX));
 	assert_int_equal(u.n, 0);
-	reread_free(&u);
+	unreported_free(&u);
 	sweep_end();
 }
 
 static void test_bounded(void **state)
 {
-	struct reread u;
+	struct unreported_deletes u;
 	char key[32];
 
 	(void)state;
 	sweep_begin();
-	reread_init(&u);
-	for (unsigned i = 0; i < REREAD_MAX; i++) {
+	unreported_init(&u);
+	for (unsigned i = 0; i < UNREPORTED_MAX; i++) {
 		(void)snprintf(key, sizeof key, "/%u", i);
 		add(&u, key, i);
 	}
-	assert_int_equal(u.n, REREAD_MAX);
+	assert_int_equal(u.n, UNREPORTED_MAX);
 	assert_false(u.lost);
 	add(&u, "/one more", 1);
 	assert_true(u.lost);
 	assert_int_equal(u.n, 0);
 	add(&u, "/not before it is cleared", 1);
 	assert_int_equal(u.n, 0);
-	reread_clear(&u);
+	unreported_clear(&u);
 	assert_false(u.lost);
 	add(&u, "/a", 1);
 	assert_int_equal(u.n, 1);
-	reread_free(&u);
+	unreported_free(&u);
 	sweep_end();
 }
 
@@ -104,7 +105,7 @@ static void test_past(void **state)
 	struct slice a = slice_str("/a"), b = slice_str("/b");
 
 	(void)state;
-	reread_init(&env.reread);
+	unreported_init(&env.unreported);
 	assert_false(env_is_overtaken(&env, a, 1, false));
 	env_overtaken_add(&env, a, 10, false);
 	env_overtaken_add(&env, b, 10, true);

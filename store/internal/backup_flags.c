@@ -1,7 +1,7 @@
 /* backup_flags.c: chooses the attributes that a mirror copies between a server
  * and a file. */
 #include "store/calls/store_impl.h"
-#include "store/extra/backup.h"
+#include "store/internal/backup.h"
 
 /* Does the URI name the option with this value, even if that is the default? */
 static bool says(const struct store *st, const char *name, const char *value)
