@@ -2,7 +2,8 @@
  * and a text.
  *
  * Codes 1 to 8 are libkv's errors. Each backend translates the codes of its
- * server or library (errno, SQLite, gRPC, HTTP) to these.
+ * server or library (errno, SQLite, gRPC, HTTP) to these. No store returns
+ * KV_REFUSED: it is the answer to a command that does not fit a route's state.
  */
 #ifndef KV_STATUS_H
 #define KV_STATUS_H
@@ -44,7 +45,8 @@ enum kv_class {
 	X(KV_NO_SPACE, 16, RETRY, "no space")                            \
 	X(KV_UNKNOWN_OUTCOME, 17, RESYNC, "unknown outcome")             \
 	X(KV_BAD_ARGUMENT, 18, FATAL, "bad argument")                    \
-	X(KV_BROKEN, 19, FATAL, "damaged or not understood")
+	X(KV_BROKEN, 19, FATAL, "damaged or not understood")             \
+	X(KV_REFUSED, 20, FATAL, "refused")
 
 enum kv_status {
 #define X(name, value, class, text) name = value,
