@@ -95,14 +95,6 @@ int state_commit(struct state *st, const struct state_commit *c,
 	if (status != KV_OK) {
 		return status;
 	}
-	/* The commit must already know which open intents claim no keys. */
-	unclaimed_add(st, c->unclaimed, c->n_unclaimed);
 	record_commit(st, c);
-	status = tx_end(st, commit(st, c, err), err);
-	if (status == KV_OK) {
-		unclaimed_drop(st, c->close_intents, c->n_close_intents);
-	} else {
-		unclaimed_drop(st, c->unclaimed, c->n_unclaimed);
-	}
-	return status;
+	return tx_end(st, commit(st, c, err), err);
 }

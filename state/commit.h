@@ -36,12 +36,8 @@ struct state_commit {
 	int64_t *reread_id;
 	/* The routes that write the same tree; NULL: there are none. */
 	const struct state_others *others;
-	struct state_shared *shared;
+	const struct state_shared *shared;
 	size_t n_shared;
-	/* Open intents that are kept only because their write may still arrive.
-	 * The route claims no keys for them. */
-	const int64_t *unclaimed;
-	size_t n_unclaimed;
 	uint64_t wall_ms; /* now, for the intents that the commit adds */
 	const int64_t *close_intents; /* ids of batches */
 	size_t n_close_intents;

@@ -16,6 +16,7 @@
  * again. */
 #define INTENT_REREAD 8U
 #define INTENT_DONE 16U
+#define INTENT_EXCLUDED 32U
 
 bool state_intent_is_versioned(const struct state_intent *in)
 {
@@ -32,7 +33,8 @@ static uint32_t flags_of(const struct state_intent *in)
 	       (state_intent_is_versioned(in) ? INTENT_VERSIONED : 0) |
 	       (in->leased ? INTENT_LEASED : 0) |
 	       (in->to_reread ? INTENT_REREAD : 0) |
-	       (in->is_done ? INTENT_DONE : 0);
+	       (in->is_done ? INTENT_DONE : 0) |
+	       (in->is_excluded ? INTENT_EXCLUDED : 0);
 }
 
 static size_t packed_size(const struct state_intent *intents, size_t n)
@@ -203,6 +205,7 @@ static void load_one(struct loading *l, int64_t id, struct unpack *b)
 	it.leased = (flags & INTENT_LEASED) != 0;
 	it.to_reread = (flags & INTENT_REREAD) != 0;
 	it.is_done = (flags & INTENT_DONE) != 0;
+	it.is_excluded = (flags & INTENT_EXCLUDED) != 0;
 	hash = unpack_bytes(b, sizeof it.hash.b);
 	it.key = unpack_bytes(b, unpack_u32(b));
 	if (b->bad) {
@@ -257,7 +260,40 @@ int state_intents_load(struct state *st, int64_t route, struct arena *arena,
 	return status;
 }
 
-/* ---- writes that were not carried out */
+/* ---- ending single intents */
+
+int intents_end_if(struct state *st, int64_t route, intent_test *ends,
+		   const void *ctx, uint64_t wall_ms, struct kv_err *err)
+{
+	struct state_intent *intents;
+	struct arena arena = {0};
+	int64_t *ids;
+	size_t n, end;
+	int status =
+	    state_intents_load(st, route, &arena, &intents, &ids, &n, err);
+
+	for (size_t first = 0; first < n && status == KV_OK; first = end) {
+		int64_t id = ids[first];
+		size_t kept = 0;
+
+		for (end = first; end < n && ids[end] == id; end++) {
+			if (!ends(&intents[end], id, ctx)) {
+				intents[first + kept++] = intents[end];
+			}
+		}
+		if (first + kept == end) {
+			continue;
+		}
+		/* The rest of the batch is saved again, under its id. */
+		status = intents_close(st, route, &id, 1, err);
+		if (status == KV_OK && kept > 0) {
+			status = add(st, id, route, &intents[first], kept,
+				     wall_ms, err);
+		}
+	}
+	arena_free(&arena);
+	return status;
+}
 
 static int by_key(const void *key, const void *undone)
 {
@@ -265,57 +301,21 @@ static int by_key(const void *key, const void *undone)
 			 ((const struct state_undone *)undone)->key);
 }
 
-static bool is_undone(const struct state_commit *c,
-		      const struct state_intent *in, int64_t id)
+static bool is_undone(const struct state_intent *in, int64_t id,
+		      const void *commit)
 {
+	const struct state_commit *c = commit;
 	const struct state_undone *u =
 	    bsearch(in, c->undone, c->n_undone, sizeof *c->undone, by_key);
 
 	return !in->to_reread && u != NULL && id >= u->from;
 }
 
-/* Saves the batch again, under its id, without what is undone. */
-static int end_undone(struct state *st, const struct state_commit *c,
-		      struct state_intent *intents, size_t n, int64_t id,
-		      struct kv_err *err)
-{
-	size_t left = 0;
-	int status;
-
-	for (size_t i = 0; i < n; i++) {
-		if (!is_undone(c, &intents[i], id)) {
-			intents[left++] = intents[i];
-		}
-	}
-	if (left == n) {
-		return KV_OK;
-	}
-	status = intents_close(st, c->route, &id, 1, err);
-	return status != KV_OK || left == 0
-		   ? status
-		   : add(st, id, c->route, intents, left, c->wall_ms, err);
-}
-
 int intents_end_undone(struct state *st, const struct state_commit *c,
 		       struct kv_err *err)
 {
-	struct state_intent *intents;
-	struct arena arena;
-	int64_t *ids;
-	size_t n, end;
-	int status;
-
 	if (c->n_undone == 0) {
 		return KV_OK;
 	}
-	arena_init(&arena);
-	status =
-	    state_intents_load(st, c->route, &arena, &intents, &ids, &n, err);
-	for (size_t i = 0; i < n && status == KV_OK; i = end) {
-		for (end = i + 1; end < n && ids[end] == ids[i]; end++) {
-		}
-		status = end_undone(st, c, &intents[i], end - i, ids[i], err);
-	}
-	arena_free(&arena);
-	return status;
+	return intents_end_if(st, c->route, is_undone, c, c->wall_ms, err);
 }

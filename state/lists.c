@@ -351,6 +351,12 @@ int held_change(struct state *st, const struct state_commit *c, struct tally *t,
 				  c->n_unhold, &gone, err);
 		t->held -= gone;
 	}
+	/* If such a key goes missing again, an earlier release does not cover
+	 * it. */
+	if (status == KV_OK) {
+		status = each_key(st, SQL_HELD_BEFORE_REMOVE, c->route,
+				  c->unhold, c->n_unhold, &gone, err);
+	}
 	if (status == KV_OK && c->end_held) {
 		status = list_clear(st, SQL_HELD_FORGET, c->route, &gone, err);
 	}

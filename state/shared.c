@@ -1,10 +1,6 @@
-/* shared.c: routes that write the same tree, and what each knows of the others'
- * keys.
- *
- *   state_claims: who owns a key?      the others' rows, and their open puts
- *   shared_settle: with each commit    which route has to read a key again, as
- *                                      another may not have known of this one?
- */
+/* shared.c: routes that write the same tree. state_stakes() reads what each of
+ * them has of a key, and shared_settle() moves keys between them as part of a
+ * commit. The agent decides which keys move. */
 #include <stdlib.h>
 
 #include "state/state_int.h"
@@ -28,370 +24,305 @@ struct slice state_other_key(const struct state_other *o, struct slice key,
 	return slice_of(p, o->add.n + key.n);
 }
 
-/* ---- claims */
+static int by_key(const void *x, const void *y)
+{
+	return slice_cmp(*(const struct slice *)x, *(const struct slice *)y);
+}
 
-/* A key as the other route names it. */
-struct claimed_key {
-	struct slice key;
-	struct state_claim *claim;
+/* ---- reading stakes */
+
+/* A key as one route names it. */
+struct asked_key {
+	struct slice key; /* comes first, for by_key() */
+	struct state_stakes *stakes;
 };
 
-struct claims {
+/* Reads the stakes of one route. */
+struct stake_reader {
 	struct state *st;
-	struct arena *arena;
-	const struct state_other *other;
-	bool before;
-	int64_t self;
-	struct claimed_key *keys;
+	struct arena *arena; /* for the results */
+	struct arena scratch;
+	int64_t route;
+	enum stake_rank rank;
+	struct asked_key *keys; /* sorted */
 	size_t n;
 };
 
-static int by_key(const void *x, const void *y)
+static void add_stake(const struct stake_reader *r, struct state_stakes *to,
+		      struct state_stake stake)
 {
-	const struct claimed_key *a = x;
-	const struct claimed_key *b = y;
+	/* The capacity is the next power of two. */
+	size_t cap = to->n == 0 ? 1 : 2 * to->n;
 
-	return slice_cmp(a->key, b->key);
-}
+	if ((to->n & (to->n - 1)) == 0) {
+		struct state_stake *larger =
+		    arena_alloc(r->arena, cap * sizeof stake);
 
-/* The other route owns the key, or would put it. */
-static void claim_heir(const struct claims *c, struct state_claim *claim)
-{
-	if (claim->heir == 0) {
-		claim->heir = c->other->route;
+		for (size_t i = 0; i < to->n; i++) {
+			larger[i] = to->at[i];
+		}
+		to->at = larger;
 	}
-	if (claim->lower_heir == 0 && !c->before) {
-		claim->lower_heir = c->other->route;
-	}
+	stake.route = r->route;
+	stake.rank = r->rank;
+	to->at[to->n++] = stake;
 }
 
-/* The other route has put this value, or is about to. */
-static void claim_put(const struct claims *c, struct state_claim *claim,
-		      const struct kv_hash *put, bool is_stale)
+static bool is_owned(const struct state_row *row)
 {
-	struct state_put *p = arena_alloc(c->arena, sizeof *p);
-
-	*p = (struct state_put){.hash = *put,
-				.before = c->before,
-				.is_stale = is_stale,
-				.next = claim->put};
-	claim->put = p;
+	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
 }
 
-static int claim_rows(struct claims *c, struct kv_err *err)
+static int read_rows(struct stake_reader *r, struct kv_err *err)
 {
-	struct slice *keys = arena_alloc(c->arena, c->n * sizeof *keys);
-	struct state_row *rows = arena_alloc(c->arena, c->n * sizeof *rows);
+	struct slice *keys = arena_alloc(&r->scratch, r->n * sizeof *keys);
+	struct state_row *rows = arena_alloc(&r->scratch, r->n * sizeof *rows);
 	int status;
 
-	for (size_t i = 0; i < c->n; i++) {
-		keys[i] = c->keys[i].key;
+	for (size_t i = 0; i < r->n; i++) {
+		keys[i] = r->keys[i].key;
 	}
-	status = ledger_read(c->st, c->other->route, keys, c->n, rows, err);
-	for (size_t i = 0; status == KV_OK && i < c->n; i++) {
-		struct state_claim *claim = c->keys[i].claim;
-		const struct state_row *r = &rows[i];
+	status = ledger_read(r->st, r->route, keys, r->n, rows, err);
+	for (size_t i = 0; status == KV_OK && i < r->n; i++) {
+		struct state_stake stake = {.hash = rows[i].hash};
 
-		if (r->kind == STATE_ROW_YIELDED) {
-			claim_heir(c, claim);
-		} else if (r->kind == STATE_ROW_OWNED ||
-			   r->kind == STATE_ROW_STALE) {
-			claim_heir(c, claim);
-			if (!c->before) {
-				claim->shadows = true;
-				claim->shadow = r->hash;
-			}
-			if (c->before && claim->holder == 0) {
-				claim->holder = c->other->route;
-			}
-			claim_put(c, claim, &r->hash,
-				  r->kind == STATE_ROW_STALE);
+		if (is_owned(&rows[i]) || rows[i].kind == STATE_ROW_YIELDED) {
+			stake.kind =
+			    is_owned(&rows[i]) ? STAKE_OWNS : STAKE_WAITS;
+			add_stake(r, r->keys[i].stakes, stake);
 		}
 	}
 	return status;
 }
 
-/* Would the intent explain that the target lacks a key of ours? A delete
- * without a version is never sent. A key that we own is given to us or to a
- * route of a higher rank, so what a lower one has to read is from an earlier
- * time. */
-static bool is_in_transit(const struct claims *c, const struct state_intent *in)
+static enum stake_kind kind_of_intent(const struct state_intent *in)
 {
 	if (in->to_reread) {
-		return c->before || c->other->route == c->self;
+		return STAKE_HANDED;
 	}
-	return in->is_delete && in->versioned;
+	return in->is_delete ? STAKE_DELETES : STAKE_PUTS;
 }
 
-static int claim_intents(struct claims *c, struct kv_err *err)
+static int read_intents(struct stake_reader *r, struct kv_err *err)
 {
-	bool own = c->other->route == c->self;
 	struct state_intent *intents;
 	int64_t *ids;
 	size_t n;
-	int status = state_intents_load(c->st, c->other->route, c->arena,
-					&intents, &ids, &n, err);
+	int status = state_intents_load(r->st, r->route, &r->scratch, &intents,
+					&ids, &n, err);
 
-	for (size_t i = 0; status == KV_OK && i < n; i++) {
-		struct claimed_key wanted = {.key = intents[i].key};
-		const struct claimed_key *found;
+	for (size_t i = 0; i < n; i++) {
+		const struct state_intent *in = &intents[i];
+		const struct asked_key *asked =
+		    bsearch(&in->key, r->keys, r->n, sizeof *asked, by_key);
+		struct state_stake stake = {.kind = kind_of_intent(in),
+					    .hash = in->hash,
+					    .is_excluded = in->is_excluded,
+					    .intent_id = ids[i]};
 
-		if ((own && !intents[i].to_reread) ||
-		    unclaimed_has(c->st, ids[i])) {
-			continue;
+		/* A delete without a version is never sent. */
+		if (asked != NULL && (!in->is_delete || in->versioned)) {
+			add_stake(r, asked->stakes, stake);
 		}
-		found = bsearch(&wanted, c->keys, c->n, sizeof wanted, by_key);
-		if (found == NULL) {
-			continue;
-		}
-		if (is_in_transit(c, &intents[i])) {
-			found->claim->in_transit = true;
-		}
-		if (intents[i].is_delete) {
-			continue;
-		}
-		/* The value of a key that the other route has to read again is
-		 * still at the target, as an earlier route left it. */
-		if (!intents[i].to_reread) {
-			claim_heir(c, found->claim);
-		}
-		claim_put(c, found->claim, &intents[i].hash, false);
 	}
 	return status;
 }
 
-static int claims_of(struct claims *c, const struct slice *keys, size_t n,
-		     struct state_claim *claims, struct kv_err *err)
+static int read_route(struct stake_reader *r, const struct state_other *route,
+		      const struct slice *keys, size_t n,
+		      struct state_stakes *stakes, struct kv_err *err)
 {
 	int status;
 
-	c->keys = arena_alloc(c->arena, n * sizeof *c->keys);
-	c->n = 0;
+	arena_reset(&r->scratch);
+	r->route = route->route;
+	r->keys = arena_alloc(&r->scratch, n * sizeof *r->keys);
+	r->n = 0;
 	for (size_t i = 0; i < n; i++) {
-		struct claimed_key *k = &c->keys[c->n];
+		struct slice key = state_other_key(route, keys[i], &r->scratch);
 
-		k->key = state_other_key(c->other, keys[i], c->arena);
-		k->claim = &claims[i];
-		c->n += k->key.n > 0 ? 1 : 0;
+		if (key.n > 0) {
+			r->keys[r->n++] = (struct asked_key){key, &stakes[i]};
+		}
 	}
-	if (c->n == 0) {
+	if (r->n == 0) {
 		return KV_OK;
 	}
-	qsort(c->keys, c->n, sizeof *c->keys, by_key);
-	status = c->other->route == c->self ? KV_OK : claim_rows(c, err);
-	return status == KV_OK ? claim_intents(c, err) : status;
+	qsort(r->keys, r->n, sizeof *r->keys, by_key);
+	status = read_rows(r, err);
+	return status == KV_OK ? read_intents(r, err) : status;
 }
 
-static int claims_read(struct state *st, const struct state_others *o,
-		       const struct slice *keys, size_t n, struct arena *arena,
-		       struct state_claim *claims, struct kv_err *err)
-{
-	struct state_other self = {.route = o->self};
-	int status = KV_OK;
-
-	memset(claims, 0, n * sizeof *claims);
-	for (size_t i = 0; i <= o->n && status == KV_OK; i++) {
-		struct claims c = {.st = st,
-				   .arena = arena,
-				   .other = i < o->n ? &o->list[i] : &self,
-				   .before = i < o->before,
-				   .self = o->self};
-
-		status = claims_of(&c, keys, n, claims, err);
-	}
-	return status;
-}
-
-int state_claims(struct state *st, const struct state_others *o,
+int state_stakes(struct state *st, const struct state_others *o,
 		 const struct slice *keys, size_t n, struct arena *arena,
-		 struct state_claim *claims, struct kv_err *err)
+		 struct state_stakes *stakes, struct kv_err *err)
 {
+	struct stake_reader r = {.st = st, .arena = arena};
+	struct state_other self = {.route = o->self};
 	int status = tx_begin(st, SQL_BEGIN_READ, err);
 
 	if (status != KV_OK) {
 		return status;
 	}
-	return tx_end(st, claims_read(st, o, keys, n, arena, claims, err), err);
+	memset(stakes, 0, n * sizeof *stakes);
+	r.rank = RANK_EARLIER;
+	for (size_t i = 0; i < o->before && status == KV_OK; i++) {
+		status = read_route(&r, &o->list[i], keys, n, stakes, err);
+	}
+	r.rank = RANK_SELF;
+	if (status == KV_OK) {
+		status = read_route(&r, &self, keys, n, stakes, err);
+	}
+	r.rank = RANK_LATER;
+	for (size_t i = o->before; i < o->n && status == KV_OK; i++) {
+		status = read_route(&r, &o->list[i], keys, n, stakes, err);
+	}
+	arena_free(&r.scratch);
+	return tx_end(st, status, err);
 }
 
 /* ---- with each commit */
 
-/* Returns the route that has to read the key again; 0: none. Sets the hash that
- * it is told. */
-static int64_t who_rereads(const struct state_commit *c,
-			   struct state_shared *key,
-			   const struct state_claim *claim)
-{
-	key->reread_left = key->left;
-	switch (key->how) {
-	case STATE_SHARE_OWNS:
-		/* Both routes have put the key without knowing of each other.
-		 * Either may have been the last one to write. */
-		if (claim->holder == 0 && claim->shadows) {
-			key->reread_left = claim->shadow;
-			return c->route;
-		}
-		if (claim->holder == 0 && key->may_be_gone) {
-			return c->route;
-		}
-		return claim->holder;
-	case STATE_SHARE_YIELDS:
-		if (claim->holder == 0) {
-			return c->route;
-		}
-		/* The holder may have adopted the value that was deleted. */
-		return key->may_have_deleted ? claim->holder : 0;
-	case STATE_SHARE_GIVES:
-		return claim->heir;
-	case STATE_SHARE_PASSES:
-		return claim->lower_heir;
-	case STATE_SHARE_OFFERS:
-	default:
-		return claim->heir != 0 ? claim->heir : c->route;
-	}
-}
+struct sorted_keys {
+	struct slice *at;
+	size_t n;
+};
 
-/* Translates the key for the route that has to read it again. */
-static struct slice key_there(const struct state_commit *c,
-			      const struct state_shared *p, struct arena *arena)
+/* The commit's keys as that route names them. */
+static struct sorted_keys keys_for(const struct state_commit *c,
+				   const struct state_other *route,
+				   bool only_owned, struct arena *arena)
 {
-	for (size_t i = 0; i < c->others->n; i++) {
-		if (c->others->list[i].route == p->reread_by) {
-			return state_other_key(&c->others->list[i], p->key,
-					       arena);
-		}
-	}
-	return p->key;
-}
-
-/* Saves the keys that the route has to read again as one batch of intents, and
- * notes its id in each of them. */
-static int add_rereads(struct state *st, const struct state_commit *c,
-		       int64_t route, struct arena *arena, struct kv_err *err)
-{
-	struct state_intent *intents =
-	    arena_alloc(arena, c->n_shared * sizeof *intents);
-	int64_t id;
-	size_t n = 0;
-	int status;
+	struct sorted_keys keys = {
+	    .at = arena_alloc(arena, c->n_shared * sizeof *keys.at)};
 
 	for (size_t i = 0; i < c->n_shared; i++) {
-		const struct state_shared *p = &c->shared[i];
+		struct slice key =
+		    state_other_key(route, c->shared[i].key, arena);
 
-		if (p->reread_by == route) {
-			intents[n++] =
-			    (struct state_intent){.key = key_there(c, p, arena),
-						  .to_reread = true,
-						  .hash = p->reread_left};
+		if (key.n > 0 && (c->shared[i].owns || !only_owned)) {
+			keys.at[keys.n++] = key;
 		}
 	}
-	if (n == 0) {
-		return KV_OK;
-	}
-	status = intents_add(st, route, intents, n, c->wall_ms, &id, err);
-	for (size_t i = 0; i < c->n_shared && status == KV_OK; i++) {
-		if (c->shared[i].reread_by == route) {
-			c->shared[i].reread_id = id;
-		}
-	}
-	return status;
+	qsort(keys.at, keys.n, sizeof *keys.at, by_key);
+	return keys;
 }
 
-static int settle_rereads(struct state *st, const struct state_commit *c,
-			  struct arena *arena, struct kv_err *err)
+static bool is_hand_over_of(const struct state_intent *in, int64_t id KV_UNUSED,
+			    const void *sorted_keys)
 {
-	struct slice *keys = arena_alloc(arena, c->n_shared * sizeof *keys);
-	struct state_claim *claims =
-	    arena_alloc(arena, c->n_shared * sizeof *claims);
-	int status;
+	const struct sorted_keys *keys = sorted_keys;
 
-	for (size_t i = 0; i < c->n_shared; i++) {
-		keys[i] = c->shared[i].key;
-	}
-	status =
-	    claims_read(st, c->others, keys, c->n_shared, arena, claims, err);
-	for (size_t i = 0; status == KV_OK && i < c->n_shared; i++) {
-		c->shared[i].reread_by =
-		    who_rereads(c, &c->shared[i], &claims[i]);
-	}
-	if (status == KV_OK) {
-		status = add_rereads(st, c, c->route, arena, err);
-	}
-	for (size_t i = 0; status == KV_OK && i < c->others->n; i++) {
-		status =
-		    add_rereads(st, c, c->others->list[i].route, arena, err);
-	}
-	return status;
+	return in->to_reread && bsearch(&in->key, keys->at, keys->n,
+					sizeof *keys->at, by_key) != NULL;
 }
 
-/* The other route yields those of the keys that it owns. */
-static int yield_keys(struct state *st, const struct state_other *other,
-		      const struct slice *keys, size_t n, struct arena *arena,
-		      struct kv_err *err)
+/* The route yields those of the keys that it owns. It can no longer delete
+ * them, so their held deletes end. */
+static int yield_keys(struct state *st, int64_t route, struct sorted_keys keys,
+		      struct arena *arena, struct kv_err *err)
 {
-	struct state_row *rows = arena_alloc(arena, n * sizeof *rows);
+	struct state_row *rows = arena_alloc(arena, keys.n * sizeof *rows);
+	struct state_commit unhold = {
+	    .route = route, .unhold = keys.at, .n_unhold = keys.n};
 	struct tally t = {0};
 	size_t owned = 0;
-	int status;
+	int status = ledger_read(st, route, keys.at, keys.n, rows, err);
 
-	status = ledger_read(st, other->route, keys, n, rows, err);
-	for (size_t i = 0; status == KV_OK && i < n; i++) {
-		if (rows[i].kind == STATE_ROW_OWNED ||
-		    rows[i].kind == STATE_ROW_STALE) {
+	for (size_t i = 0; status == KV_OK && i < keys.n; i++) {
+		if (is_owned(&rows[i])) {
 			rows[owned++] = (struct state_row){
-			    .key = keys[i],
+			    .key = keys.at[i],
 			    .kind = STATE_ROW_YIELDED,
 			    .source_index = rows[i].source_index};
 		}
 	}
-	if (status == KV_OK && owned > 0) {
-		status = ledger_put(st, other->route, rows, owned, &t, err);
+	if (owned == 0) {
+		return status;
 	}
-	if (status == KV_OK && owned > 0) {
-		status = newest_note(st, other->route, rows, owned, err);
+	status = ledger_put(st, route, rows, owned, &t, err);
+	if (status == KV_OK) {
+		status = newest_note(st, route, rows, owned, err);
 	}
-	return status == KV_OK ? tally_add(st, other->route, &t, err) : status;
+	if (status == KV_OK) {
+		status = held_change(st, &unhold, &t, err);
+	}
+	return status == KV_OK ? tally_add(st, route, &t, err) : status;
 }
 
-/* Keys that this route owns are no foreign keys of the other route. When that
- * one has a lower rank, it yields them. */
-static int claim_owned(struct state *st, const struct state_commit *c,
-		       size_t at, struct arena *arena, struct kv_err *err)
+/* Keys that this route owns are not foreign to the other route number `at`. If
+ * that is a later route, it loses them. */
+static int take_keys(struct state *st, const struct state_commit *c, size_t at,
+		     struct arena *arena, struct kv_err *err)
 {
 	const struct state_other *other = &c->others->list[at];
-	struct slice *keys = arena_alloc(arena, c->n_shared * sizeof *keys);
-	size_t n = 0;
+	struct sorted_keys keys = keys_for(c, other, true, arena);
 	int status;
 
+	if (keys.n == 0) {
+		return KV_OK;
+	}
+	status = foreign_drop(st, other->route, keys.at, keys.n, err);
+	if (status != KV_OK || at < c->others->before) {
+		return status;
+	}
+	status = yield_keys(st, other->route, keys, arena, err);
+	if (status != KV_OK) {
+		return status;
+	}
+	return intents_end_if(st, other->route, is_hand_over_of, &keys,
+			      c->wall_ms, err);
+}
+
+/* Saves the keys that the other route is handed as one batch of its intents. */
+static int hand_keys(struct state *st, const struct state_commit *c,
+		     const struct state_other *other, struct arena *arena,
+		     struct kv_err *err)
+{
+	struct state_intent *intents =
+	    arena_alloc(arena, c->n_shared * sizeof *intents);
+	size_t n = 0;
+	int64_t id;
+
 	for (size_t i = 0; i < c->n_shared; i++) {
-		if (c->shared[i].how == STATE_SHARE_OWNS) {
-			keys[n] =
-			    state_other_key(other, c->shared[i].key, arena);
-			n += keys[n].n > 0 ? 1 : 0;
+		const struct state_shared *s = &c->shared[i];
+
+		if (s->next == other->route) {
+			PRE(!s->owns);
+			intents[n++] = (struct state_intent){
+			    .key = state_other_key(other, s->key, arena),
+			    .to_reread = true,
+			    .hash = s->left,
+			    .is_excluded = s->is_excluded};
 		}
 	}
 	if (n == 0) {
 		return KV_OK;
 	}
-	status = foreign_drop(st, other->route, keys, n, err);
-	return status == KV_OK && at >= c->others->before
-		   ? yield_keys(st, other, keys, n, arena, err)
-		   : status;
+	return intents_add(st, other->route, intents, n, c->wall_ms, &id, err);
 }
 
 int shared_settle(struct state *st, const struct state_commit *c,
 		  struct kv_err *err)
 {
-	struct arena arena;
+	struct state_other self = {.route = c->route};
+	struct arena arena = {0};
+	struct sorted_keys keys;
 	int status;
 
 	if (c->n_shared == 0) {
 		return KV_OK;
 	}
-	arena_init(&arena);
-	status = settle_rereads(st, c, &arena, err);
+	keys = keys_for(c, &self, false, &arena);
+	status = intents_end_if(st, c->route, is_hand_over_of, &keys,
+				c->wall_ms, err);
 	for (size_t i = 0; status == KV_OK && i < c->others->n; i++) {
-		status = claim_owned(st, c, i, &arena, err);
+		arena_reset(&arena);
+		status = take_keys(st, c, i, &arena, err);
+		if (status == KV_OK) {
+			status =
+			    hand_keys(st, c, &c->others->list[i], &arena, err);
+		}
 	}
 	arena_free(&arena);
 	return status;

@@ -395,7 +395,6 @@ void state_group_begin(struct state *st)
 {
 	PRE(!st->in_group.on && !st->in_tx);
 	st->in_group = (struct group_tx){.on = true};
-	unclaimed_begin_group(st);
 }
 
 int state_group_end(struct state *st, struct kv_err *err)
@@ -419,7 +418,6 @@ int state_group_end(struct state *st, struct kv_err *err)
 	if (status != KV_OK) {
 		roll_back(st);
 	}
-	unclaimed_end_group(st, status != KV_OK);
 	return status;
 }
 

@@ -83,6 +83,10 @@
 	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
 	  " WHERE route = ? AND leased = 1 AND kind = ? AND key > ?"           \
 	  " ORDER BY key LIMIT ?")                                             \
+	X(LEDGER_KIND_PAGE,                                                    \
+	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
+	  " leased, key FROM ledger"                                           \
+	  " WHERE route = ? AND kind = ? AND key > ? ORDER BY key LIMIT ?")    \
 	X(LEDGER_PAGE,                                                         \
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased, key FROM ledger WHERE route = ? AND key > ? ORDER BY key " \
@@ -245,6 +249,8 @@
 	X(HELD_KEEP,                                                           \
 	  "INSERT OR REPLACE INTO held_before(route, key, released)"           \
 	  " SELECT route, key, released FROM held WHERE route = ?")            \
+	X(HELD_BEFORE_REMOVE,                                                  \
+	  "DELETE FROM held_before WHERE route = ? AND key = ?")               \
 	X(HELD_FORGET, "DELETE FROM held_before WHERE route = ?")              \
 	X(HELD_RELEASE, "UPDATE held SET released = ?1 WHERE route = ?2"       \
 			" AND released <> ?1")                                 \

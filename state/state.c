@@ -515,7 +515,6 @@ void state_close(struct state *st)
 	if (st->lock_fd >= 0) {
 		(void)close(st->lock_fd); /* releases the lock */
 	}
-	kv_free(st->unclaimed);
 	kv_free(st->path);
 	kv_free(st);
 }

@@ -42,9 +42,6 @@ struct group_tx {
 	bool open;   /* ... and its transaction, too */
 	bool failed; /* a call has failed: nothing of the group counts */
 	bool begins; /* a write to the target waits for the commit */
-	/* state.unclaimed as it was when the group began */
-	int64_t *unclaimed;
-	size_t n_unclaimed;
 };
 
 struct state {
@@ -65,10 +62,6 @@ struct state {
 	struct worker_group group;
 	struct group_tx in_group;
 	int64_t intent_id; /* the last id given to a batch */
-	/* ids of intents that claim no key, see state_commit */
-	int64_t *unclaimed;
-	size_t n_unclaimed;
-	size_t cap_unclaimed;
 	/* frames in the WAL from which on it is copied into the file */
 	int checkpoint_at;
 	struct memory **memories; /* one for each route that was used */
@@ -283,15 +276,6 @@ void memory_free(struct state *st);
 void newest_clear(struct newest *l);
 void walk_clear(struct walk *w);
 
-/* The ids of open intents that claim no key (state_commit.unclaimed). */
-void unclaimed_add(struct state *st, const int64_t *ids, size_t n);
-void unclaimed_drop(struct state *st, const int64_t *ids, size_t n);
-bool unclaimed_has(const struct state *st, int64_t id);
-/* Copies the list when a group begins. When the group ends, the copy replaces
- * the list if the group has failed, and is freed. */
-void unclaimed_begin_group(struct state *st);
-void unclaimed_end_group(struct state *st, bool failed);
-
 /* ---- intents.c */
 
 /* Ends all intents of these batches. */
@@ -300,6 +284,13 @@ int intents_close(struct state *st, int64_t route, const int64_t *ids, size_t n,
 /* Ends the intents of c->undone. */
 int intents_end_undone(struct state *st, const struct state_commit *c,
 		       struct kv_err *err) KV_MUSTCHECK;
+/* Ends the intents of the route for which `ends` returns true. `id` is that of
+ * their batch, whose other intents stay open. */
+typedef bool intent_test(const struct state_intent *in, int64_t id,
+			 const void *ctx);
+int intents_end_if(struct state *st, int64_t route, intent_test *ends,
+		   const void *ctx, uint64_t wall_ms,
+		   struct kv_err *err) KV_MUSTCHECK;
 /* Saves c->keep_intents as a new batch. */
 int intents_keep(struct state *st, const struct state_commit *c,
 		 struct kv_err *err);
@@ -379,8 +370,7 @@ int foreign_drop(struct state *st, int64_t route, const struct slice *keys,
 
 /* ---- shared.c */
 
-/* Settles who owns the keys of c->shared, and which route has to read them
- * again. */
+/* Carries out c->shared. */
 int shared_settle(struct state *st, const struct state_commit *c,
 		  struct kv_err *err) KV_MUSTCHECK;
 

@@ -97,7 +97,7 @@ foreach(source ${UNIT_TESTS})
   get_filename_component(name ${source} NAME_WE)
   add_executable(${name} ${source})
   target_link_libraries(${name} PRIVATE kv_testlib)
-  if(name MATCHES "^test_(route_|silence|journal_lead)")
+  if(name MATCHES "^test_(route_|admission|silence|journal_lead)")
     # Over the played stores of the simulation.
     target_link_libraries(${name} PRIVATE sim_core)
   endif()

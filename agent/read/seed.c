@@ -8,7 +8,6 @@
 #include <stdio.h>
 
 #include "agent/read/adopt.h"
-#include "agent/write/shared.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -228,7 +227,6 @@ static void maybe_finish(struct seed *s)
 	if (s->merge == NULL) {
 		s->state = SEED_IDLE;
 		key_table_clear(&s->lent);
-		shared_set_scanning(s->env, false);
 		s->end(s);
 	}
 }
@@ -243,7 +241,6 @@ static void seed_step(struct seed *s)
 		if (s->merge == NULL && window_idle(s) && !s->put.busy) {
 			drop_batches(s);
 			s->state = SEED_IDLE;
-			shared_set_scanning(s->env, false);
 			s->aborted(s);
 		}
 		return;
@@ -458,7 +455,6 @@ void seed_start(struct seed *s, bool dry)
 	PRE(seed_is_idle(s) && s->merge == NULL);
 	drop_batches(s);
 	backlog_put_clear(&s->put);
-	shared_set_scanning(env, true);
 	s->merge = merge_open(&p);
 	s->state = SEED_RUNNING;
 	pace_start(&s->pace, sched_now(env->sched));

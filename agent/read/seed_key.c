@@ -219,7 +219,7 @@ static void add_delete(struct seed *s, const struct merge_item *mi,
 		 * row must not keep an index of the source's old history. */
 		struct batch_item *it = new_row(s, mi);
 
-		it->shared.judged = true;
+		it->relevance = ITEM_REPEATED;
 		it->has_row = true;
 		it->row.source_index = 0;
 	}
@@ -256,7 +256,7 @@ static void drop_excluded_row(struct seed *s, const struct merge_item *mi)
 {
 	struct batch_item *it = new_row(s, mi);
 
-	it->shared.judged = true;
+	it->relevance = ITEM_EXCLUDED;
 	it->has_row = true;
 	it->row.kind = STATE_ROW_NONE;
 	ENV_COUNT(s->env, released);
@@ -297,11 +297,12 @@ static bool may_be_routes_value(const struct seed *s,
 				const struct merge_item *mi,
 				const struct reconcile_in *in)
 {
-	if (!shared_is(s->env) || mi->source == NULL || mi->target == NULL) {
+	if (!shared_is(s->env) || mi->source == NULL) {
 		return false;
 	}
 	return merge_has_row(mi, STATE_ROW_YIELDED) &&
-	       !kv_hash_eq(&mi->row->hash, &in->target.hash);
+	       (mi->target == NULL ||
+		!kv_hash_eq(&mi->row->hash, &in->target.hash));
 }
 
 /* The scan finds nothing to write. Must the row be saved all the same? */
@@ -309,7 +310,7 @@ static bool row_may_be_outdated(const struct seed *s,
 				const struct merge_item *mi,
 				const struct reconcile_in *in)
 {
-	/* The routes may have been reordered. shared_decide() checks that
+	/* The routes may have been reordered. LOOKUP checks that
 	 * before the row is saved. */
 	if (may_be_routes_value(s, mi, in)) {
 		return true;
@@ -348,6 +349,12 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 		}
 		break;
 	case RECONCILE_ADOPT:
+		if (shared_is(s->env) && !merge_is_mirrored(mi)) {
+			/* Another route may have deleted the value since the
+			 * scan saw it, and no guard protects an adoption. */
+			add_read(s, mi);
+			break;
+		}
 		if (mi->row == NULL || mi->row->kind == STATE_ROW_YIELDED ||
 		    mi->row->kind == STATE_ROW_GONE) {
 			ENV_COUNT(s->env, adopted);

@@ -342,6 +342,9 @@ void route_hold(struct route *r, enum wait_reason why, const char *reason);
 bool route_stop_at_new_mark(struct route *r);
 /* Reports trouble if a key has shown that both ends are one tree. */
 void route_stop_at_one_tree(struct route *r);
+/* If an error has stopped the route while other routes at a shared target wait
+ * for its keys, it gives up its batches and starts over. */
+void route_maybe_make_way(struct route *r);
 /* Ends the route in DONE with this status: a one-shot, or a route whose stores
  * have never answered. route_close still has to free it. */
 void route_done(struct route *r, int status);

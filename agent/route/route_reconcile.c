@@ -28,16 +28,25 @@
 
 /* The source was replaced. Saves the open intents again without their indexes,
  * which mean nothing in the new history: the next start may find them still
- * open. */
+ * open. Keys to reread have no index, and keep their own batches. */
 static void forget_intent_indexes(struct route_load *l, struct state_commit *c)
 {
+	struct state_intent *writes =
+	    arena_alloc(&l->arena, (l->n + 1) * sizeof *writes);
+	int64_t *ids = arena_alloc(&l->arena, (l->n + 1) * sizeof *ids);
+	size_t n = 0;
+
 	for (size_t i = 0; i < l->n; i++) {
-		l->intents[i].source_index = 0;
+		if (!l->intents[i].to_reread) {
+			l->intents[i].source_index = 0;
+			writes[n] = l->intents[i];
+			ids[n++] = l->ids[i];
+		}
 	}
-	c->close_intents = l->ids;
-	c->n_close_intents = l->n;
-	c->keep_intents = l->intents;
-	c->n_keep_intents = l->n;
+	c->close_intents = ids;
+	c->n_close_intents = n;
+	c->keep_intents = writes;
+	c->n_keep_intents = n;
 	c->keep_id = &l->kept;
 }
 
@@ -66,8 +75,10 @@ static void prepare_work(void *ctx)
 	if (state_commit(r->env.state, &c, &r->scan.err) != KV_OK) {
 		return;
 	}
-	for (size_t i = 0; i < c.n_keep_intents; i++) {
-		l->ids[i] = l->kept;
+	for (size_t i = 0; c.n_keep_intents > 0 && i < l->n; i++) {
+		if (!l->intents[i].to_reread) {
+			l->ids[i] = l->kept;
+		}
 	}
 	r->scan.err.status =
 	    state_backlog_clear(r->env.state, r->env.route, &r->scan.err);

@@ -14,7 +14,6 @@
 #include <stdlib.h>
 
 #include "agent/route/route_int.h"
-#include "agent/rules/filter.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
@@ -104,26 +103,26 @@ static enum delete_why recover_why(struct route *r, const struct batch_item *it,
 static void recover_item(struct route *r, struct batch *b, size_t i)
 {
 	struct state_intent in = r->load.intents[i];
-	struct slice source_key;
+	struct slice source_key = env_source_key(&r->env, in.key, &b->arena);
 	struct batch_item *it;
 	bool settled = is_settled(r, i);
 	bool found;
 
-	if (mapping_to_source(r->env.mapping, in.key, &b->arena, &source_key,
-			      NULL) != KV_OK ||
-	    !filter_pass(r->p.conf, source_key) ||
-	    store_check(r->env.target, in.key, 0, NULL) != KV_OK) {
-		return; /* the filters leave it out by now */
+	/* The filters may leave the key out by now. At a shared target, it must
+	 * still be handed to the next route. */
+	if (source_key.n == 0 && !shared_is(&r->env)) {
+		return;
 	}
 	if (in.to_reread) {
 		if (r->env.pair.active) {
 			reread_add(b, in.key, source_key, 1);
 		} else {
-			shared_add_reread(b, in.key, source_key, &in.hash);
+			shared_add_reread(&r->env, b, in.key);
 		}
 		return;
 	}
 	it = batch_item(b, in.key, source_key, &found);
+	it->relevance = source_key.n == 0 ? ITEM_EXCLUDED : ITEM_RELEVANT;
 	if (env_doubts_source(&r->env)) {
 		/* An index of the old source must not be saved again. */
 		in.source_index = 0;
@@ -154,8 +153,13 @@ static struct batch *recover_batch(struct route *r, bool rereads)
 	struct batch *b = batch_new(sched_now(r->env.sched));
 
 	for (size_t i = 0; i < r->load.n; i++) {
-		if (r->load.intents[i].to_reread == rereads) {
-			recover_item(r, b, i);
+		if (r->load.intents[i].to_reread != rereads) {
+			continue;
+		}
+		recover_item(r, b, i);
+		/* A hand-over at a shared target ends with whichever commit
+		 * settles its key. */
+		if (!rereads || !shared_is(&r->env)) {
 			batch_add_intent_id(b, r->load.ids[i]);
 		}
 	}

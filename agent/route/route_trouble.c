@@ -9,6 +9,7 @@
 #include "agent/route/login_hint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/history.h"
+#include "agent/write/shared.h"
 #include "agent/write/topic.h"
 #include "store/base/log.h"
 
@@ -109,14 +110,18 @@ void route_end_turn(struct route *r)
 	}
 }
 
+static bool is_out_of_patience(const struct route *r)
+{
+	return sched_now(r->env.sched) - r->trouble.since_ms >
+	       ROUTE_PATIENCE_MS;
+}
+
 /* Do other routes wait for their turn while this one has it, and its store has
  * not answered for long? */
 static bool blocks_others(const struct route *r)
 {
 	return r->p.turns != NULL && r->turn.at == TURN_TAKEN &&
-	       turns_are_awaited(r->p.turns) &&
-	       sched_now(r->env.sched) - r->trouble.since_ms >
-		   ROUTE_PATIENCE_MS;
+	       turns_are_awaited(r->p.turns) && is_out_of_patience(r);
 }
 
 void route_give_up(struct route *r, const struct kv_err *err)
@@ -383,6 +388,27 @@ void route_maybe_drop_changes(struct route *r)
 	if (r->phase == ROUTE_FAILED && may_restart(r) &&
 	    scope_timer_running(&r->trouble.timer)) {
 		r->restart.delay_ms = failed_delay(r, &r->trouble.error, 0);
+		route_stop(r);
+	}
+}
+
+/* Starting over costs a reconcile its progress. That is not worth it for a
+ * short outage of the target, which the other routes cannot write either. */
+void route_maybe_make_way(struct route *r)
+{
+	bool has_failed = r->phase == ROUTE_FAILED;
+	bool is_down =
+	    r->u.trouble && (has_failed || r->phase == ROUTE_BACKOFF);
+
+	if (!is_down || !shared_is(&r->env) ||
+	    !admission_blocks_others(&r->env)) {
+		return;
+	}
+	if (has_failed) {
+		r->restart.delay_ms = failed_delay(r, &r->trouble.error, 0);
+		route_stop(r);
+	} else if (!kv_err_has(&r->trouble.error, KV_TAG_TARGET) ||
+		   is_out_of_patience(r)) {
 		route_stop(r);
 	}
 }

@@ -221,6 +221,7 @@ static bool is_drained(struct route *r)
 static void maybe_stop(struct route *r)
 {
 	route_stop_at_one_tree(r);
+	route_maybe_make_way(r);
 	(void)route_stop_at_new_mark(r);
 	if (r->u.mode >= UPKEEP_RECONCILES && lease_is_needed(&r->lease)) {
 		route_restart(

@@ -74,7 +74,7 @@ static bool is_intended(const struct state_intent *intents, size_t n,
 	return false;
 }
 
-static bool intended_put(const struct reconcile_in *in)
+bool reconcile_shows_open_put(const struct reconcile_in *in)
 {
 	return in->target.present &&
 	       is_intended(in->intents, in->n_intents, &in->target);
@@ -148,17 +148,6 @@ static bool version_is_enough(const struct reconcile_in *in)
 	return in->target.unreadable || (in->row->leased && !in->keep_leases);
 }
 
-/* Did another route of this agent write the target's value? */
-static bool is_put_by_route(const struct reconcile_in *in)
-{
-	const struct state_put *p = in->others;
-
-	while (p != NULL && !kv_hash_eq(&p->hash, &in->target.hash)) {
-		p = p->next;
-	}
-	return p != NULL;
-}
-
 /* Did we write the target's value? An equal version alone does not prove it: a
  * store that was restored from a backup gives out the same versions again. */
 static bool is_ours(const struct reconcile_in *in)
@@ -172,7 +161,7 @@ static bool is_ours(const struct reconcile_in *in)
 	     kv_hash_eq(&in->row->hash, &in->target.hash))) {
 		return true;
 	}
-	return intended_put(in) || is_put_by_route(in);
+	return reconcile_shows_open_put(in) || in->share >= SHARE_GIVEN_UP;
 }
 
 /* Has the source's key not changed since the ledger's row was saved? */
@@ -340,7 +329,7 @@ static struct reconcile_out decide_drift(const struct reconcile_in *in)
 /* The source has the key, the target lacks it. */
 static struct reconcile_out decide_missing(const struct reconcile_in *in)
 {
-	if (in->given) {
+	if (in->share == SHARE_GIVEN_UP) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (is_left_alone(in)) {
@@ -350,7 +339,7 @@ static struct reconcile_out decide_missing(const struct reconcile_in *in)
 		return decide_yielded(in);
 	}
 	if (is_mirrored(in) && !intended_delete(in) && !was_leased(in) &&
-	    !in->target_expires && !in->in_transit) {
+	    !in->target_expires) {
 		return decide_drift(in);
 	}
 	return write_verdict(in, RECONCILE_PUT);
@@ -434,14 +423,13 @@ static struct reconcile_out decide_uncarried(const struct reconcile_in *in)
 {
 	enum state_row_kind kind = row_kind(in);
 
-	if (in->target.present && is_ours(in) &&
-	    (in->given || !is_put_by_route(in))) {
+	if (in->target.present && is_ours(in) && in->share != SHARE_THEIRS) {
 		kind = STATE_ROW_STALE;
 	} else if (!in->target.present &&
 		   (is_mirrored(in) || in->n_intents > 0)) {
 		kind = STATE_ROW_GONE; /* an older change that is reported again
 					  must not put it */
-	} else if (is_mirrored(in) || in->given) {
+	} else if (is_mirrored(in) || in->share == SHARE_GIVEN_UP) {
 		kind = STATE_ROW_NONE; /* the value is the target's own, or
 					  another route's */
 	}
@@ -552,24 +540,14 @@ static struct reconcile_out decide_pair(const struct reconcile_in *in)
 
 /* ---- routes that share their target ---------------------------------------*/
 
-/* A route of higher rank has the key. */
-static struct reconcile_out yield_to_route(const struct reconcile_in *in)
-{
-	struct reconcile_out out;
-
-	if (!in->source.present) {
-		return decide_absent(in);
-	}
-	out = verdict(RECONCILE_YIELD, STATE_ROW_YIELDED);
-	out.yields = true;
-	return out;
-}
-
-/* Does only another route have to do with this key? */
 static bool concerns_others_only(const struct reconcile_in *in)
 {
-	return in->wanted && !in->source.present && !is_mirrored(in) &&
-	       in->n_intents == 0 && !in->given;
+	if (in->source.present) {
+		return false;
+	}
+	return in->share >= SHARE_THEIRS ||
+	       (in->share == SHARE_WANTED && !is_mirrored(in) &&
+		in->n_intents == 0);
 }
 
 static bool is_equal(const struct reconcile_in *in)
@@ -598,7 +576,7 @@ static bool is_unknown(const struct reconcile_in *in)
 {
 	return (row_kind(in) == STATE_ROW_NONE ||
 		row_kind(in) == STATE_ROW_GONE) &&
-	       !intended_put(in);
+	       !reconcile_shows_open_put(in);
 }
 
 /* Is the source's key, in a pair, a directory that the reverse route may have
@@ -619,13 +597,15 @@ void reconcile_keep_index(struct reconcile_in *in)
 
 static struct reconcile_out decide(const struct reconcile_in *in)
 {
-	if (in->outranked || (in->given && is_stale_read(in))) {
-		return yield_to_route(in);
-	}
 	if (concerns_others_only(in)) {
-		return decide_absent(in);
+		return in->n_intents > 0
+			   ? verdict(RECONCILE_FORGET, STATE_ROW_GONE)
+			   : decide_absent(in);
 	}
-	if (is_stale_read(in)) {
+	if (in->share == SHARE_OUTRANKED) {
+		return verdict(RECONCILE_YIELD, STATE_ROW_YIELDED);
+	}
+	if (is_stale_read(in) && in->share != SHARE_GIVEN_UP) {
 		if (in->handovers == 0 || is_equal(in)) {
 			return verdict(RECONCILE_NOTHING, row_kind(in));
 		}

@@ -52,6 +52,22 @@ struct reconcile_side {
 	bool hidden;
 };
 
+/* What other routes that write the same tree mean for the key, as ownership.h
+ * finds. From SHARE_GIVEN_UP on, another route has had the key last. */
+enum reconcile_share {
+	SHARE_NONE, /* nothing */
+	/* Another route wants the key, but the target has our value, a client's
+	 * or none. */
+	SHARE_WANTED,
+	/* Its owner's source has deleted the key. If the value is still there,
+	 * we may replace or delete it. */
+	SHARE_GIVEN_UP,
+	/* The value is a later route's, or its owner has excluded the key. We
+	 * may save and replace it, but not delete it. */
+	SHARE_THEIRS,
+	SHARE_OUTRANKED /* an earlier route has the key */
+};
+
 /* Everything that the decision depends on. Zero means "no" or "none". */
 struct reconcile_in {
 	struct reconcile_side source;
@@ -114,13 +130,7 @@ struct reconcile_in {
 	const struct state_intent *reverse_intents;
 	size_t n_reverse_intents;
 
-	/* Other routes write to the same tree at the target;
-	 * agent/write/shared.h ranks them. */
-	bool outranked;	 /* a route of higher rank has the key */
-	bool wanted;	 /* another route has the key, or would put it */
-	bool given;	 /* another route had the key and has given it up */
-	bool in_transit; /* another route may have deleted it just now */
-	const struct state_put *others; /* values that they may have put */
+	enum reconcile_share share;
 
 	enum conf_conflict conflict;
 	enum conf_delete delete_policy;
@@ -157,7 +167,6 @@ struct reconcile_out {
 	 * may not notice the key by itself, because the stores may have changed
 	 * again by the time it reads them. */
 	bool hand_over;
-	bool yields; /* with YIELD: to a route of higher rank */
 	bool spared; /* with FOREIGN: it differs, see spares_clients */
 	/* PUT and DELETE: the condition of the write. */
 	enum store_guard guard;
@@ -176,6 +185,9 @@ struct reconcile_out reconcile(const struct reconcile_in *in);
  * store that does not let a key be read may also hide when it changed; its
  * index is 0 then. This takes the index from the ledger's row instead. */
 void reconcile_keep_index(struct reconcile_in *in);
+
+/* Does the target have the value of one of in->intents? */
+bool reconcile_shows_open_put(const struct reconcile_in *in);
 
 /* Should the row that is saved for the key be marked as leased? Yes when the
  * target's key is on a lease. For a yielded key that may be anybody's lease.

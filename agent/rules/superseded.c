@@ -65,28 +65,6 @@ static bool is_value_of_intent(struct superseded_route route,
 	return false;
 }
 
-/* Has another route left the value behind, because its source deleted it? Not
- * if a route holds the delete of that value now. */
-static bool is_given_up(const struct reconcile_in *in)
-{
-	bool is_put = false;
-
-	if (in->row != NULL && in->row->kind == STATE_ROW_STALE &&
-	    is_value_of_row(in)) {
-		return false;
-	}
-	for (const struct state_put *p = in->others; p != NULL; p = p->next) {
-		if (!kv_hash_eq(&p->hash, &in->target.hash)) {
-			continue;
-		}
-		if (p->is_stale) {
-			return false;
-		}
-		is_put = true;
-	}
-	return is_put && in->given;
-}
-
 static bool may_have_gone_back(struct superseded_route route,
 			       const struct reconcile_in *in)
 {
@@ -104,12 +82,15 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	    may_have_gone_back(route, in)) {
 		return false;
 	}
+	if (in->share >= SHARE_GIVEN_UP) {
+		return in->share == SHARE_GIVEN_UP;
+	}
 	if (in->row != NULL &&
 	    superseded_by_row(route, in->row, !in->source.present) &&
 	    is_value_of_row(in) && is_newer_than_row(route, in)) {
 		return true;
 	}
-	return is_value_of_intent(route, in) || is_given_up(in);
+	return is_value_of_intent(route, in);
 }
 
 /* Is a doubt about the source's history the only reason to save the value? */

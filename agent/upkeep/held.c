@@ -5,12 +5,15 @@
 
 #include "agent/rules/advice/ways_out.h"
 #include "agent/write/reread.h"
+#include "agent/write/shared.h"
 #include "agent/write/topic.h"
 #include "state/commit.h"
+#include "state/ledger/yielded.h"
 #include "store/base/log.h"
 
 #define JUDGE_MAX_MS (5U * 60 * 1000)
 #define JUDGE_MIN_MS 5000
+#define OVERRIDDEN_KEYS 256 /* so many are read at most */
 
 /* The numbers in a reason change with each delete, but it stays one hold. */
 static bool is_new_hold(const struct held *h, enum wait_reason why,
@@ -76,6 +79,13 @@ static int save_hold(struct held *h)
 	return rv == KV_OK ? state_commit(h->u->env->state, &c, &h->err) : rv;
 }
 
+/* Does the source lack every key that the route has not yielded? */
+static bool has_only_yielded_keys(const struct state_list_counts *counts)
+{
+	return counts->held > 0 && counts->yielded > 0 &&
+	       counts->held + counts->yielded >= counts->keys;
+}
+
 static void judge_work(void *ctx)
 {
 	struct held *h = ctx;
@@ -84,6 +94,7 @@ static void judge_work(void *ctx)
 	kv_err_clear(&h->err);
 	arena_reset(&h->arena);
 	h->n = 0;
+	h->n_overridden = 0;
 	if (h->saves && save_hold(h) != KV_OK) {
 		return;
 	}
@@ -105,6 +116,12 @@ static void judge_work(void *ctx)
 	if (!h->released && h->err.status == KV_OK) {
 		end_release(h);
 	}
+	if (!h->released && h->err.status == KV_OK &&
+	    has_only_yielded_keys(&h->counts)) {
+		h->err.status = state_yielded_page(
+		    st, h->u->env->route, slice_str(""), OVERRIDDEN_KEYS,
+		    &h->arena, &h->overridden, &h->n_overridden, &h->err);
+	}
 }
 
 enum state_hold_cause held_cause(const struct held *h, struct delete_load load,
@@ -117,14 +134,16 @@ enum state_hold_cause held_cause(const struct held *h, struct delete_load load,
 }
 
 /* May all deletes that wait be carried out? If not, the fuse remembers why, and
- * h->saves says whether that is new. */
-static bool held_may_go(struct held *h, char *reason, size_t cap)
+ * h->saves says whether that is new. The source is known to have `present` of
+ * the yielded keys. */
+static bool held_may_go(struct held *h, uint64_t present, char *reason,
+			size_t cap)
 {
 	struct delete_load load = {.ours = h->counts.held -
 					   KV_MIN(h->foreign, h->counts.held),
 				   .foreign = h->foreign,
 				   .keys = h->counts.keys,
-				   .yielded = h->counts.yielded};
+				   .yielded = h->counts.yielded - present};
 	enum state_hold_cause cause = held_cause(h, load, reason, cap);
 
 	h->saves = delete_remember(h->u->env, cause);
@@ -226,7 +245,7 @@ static void apply_page(struct held *h)
 static void judge(struct held *h);
 
 /* The state was read: applies a page of deletes, or begins or ends the hold. */
-static void act_on_judgement(struct held *h)
+static void act_on_judgement(struct held *h, uint64_t present)
 {
 	struct upkeep *u = h->u;
 	char reason[KV_ERR_TEXT_MAX];
@@ -238,7 +257,8 @@ static void act_on_judgement(struct held *h)
 	}
 	if (h->n == 0) {
 		end_hold(h);
-	} else if (h->released || held_may_go(h, reason, sizeof reason)) {
+	} else if (h->released ||
+		   held_may_go(h, present, reason, sizeof reason)) {
 		h->unknown = false;
 		apply_page(h);
 		return;
@@ -256,21 +276,77 @@ static void act_on_judgement(struct held *h)
 	u->wants.ends_stage = !u->env->follows;
 }
 
-static void judge_done(void *ctx)
+static void end_judgement(struct held *h, uint64_t present)
 {
-	struct held *h = ctx;
 	struct upkeep *u = h->u;
 
 	if (u->run->canceled || u->draining) {
 		return;
 	}
 	if (h->err.status == KV_OK) {
-		act_on_judgement(h);
+		act_on_judgement(h, present);
 		return;
 	}
 	held_judge_again(h);
 	u->wants.error = h->err;
 	u->wants.ends_stage = !u->env->follows;
+}
+
+static void overridden_cb(struct named *read)
+{
+	struct held *h = read->data;
+	uint64_t present = 0;
+
+	for (size_t i = 0; read->page != NULL && i < read->n_keys; i++) {
+		const struct store_pair *pair = named_find(read, read->keys[i]);
+
+		present += pair != NULL && !pair->unreadable ? 1 : 0;
+	}
+	h->err = read->err;
+	if (h->err.status != KV_OK) {
+		count_blame(&h->err, COUNT_SOURCE);
+	}
+	named_free(read);
+	if (scope_end(&h->reading)) {
+		end_judgement(h, present);
+	}
+}
+
+static void cancel_read(void *read)
+{
+	named_cancel(read);
+}
+
+/* The ledger cannot say whether the source still has a yielded key, because a
+ * watch that resumes is not given such keys (known.h). */
+static void read_overridden(struct held *h)
+{
+	struct route_env *env = h->u->env;
+
+	h->read = (struct named){.store = env->source,
+				 .epoch = &env->history.source_epoch,
+				 .side = "source",
+				 .names_only = true,
+				 .cb = overridden_cb,
+				 .data = h};
+	for (size_t i = 0; i < h->n_overridden; i++) {
+		named_add(&h->read,
+			  env_source_key(env, h->overridden[i].key, &h->arena));
+	}
+	scope_begin(h->u->run, &h->reading, cancel_read, &h->read);
+	named_start(&h->read);
+}
+
+static void judge_done(void *ctx)
+{
+	struct held *h = ctx;
+
+	if (h->err.status == KV_OK && h->n_overridden > 0 &&
+	    shared_is(h->u->env) && !h->u->run->canceled) {
+		read_overridden(h);
+	} else {
+		end_judgement(h, 0);
+	}
 }
 
 static void judge(struct held *h)
@@ -298,7 +374,8 @@ bool held_maybe_judge(struct held *h)
 	    u->env->lists.held == h->judged || !list_empty(&u->env->rereads)) {
 		return false;
 	}
-	if (!scope_job_is_pending(&h->job) && follow_is_settled(u->stream)) {
+	if (!scope_job_is_pending(&h->job) && !scope_is_pending(&h->reading) &&
+	    follow_is_settled(u->stream)) {
 		judge(h);
 	}
 	return true;

@@ -14,6 +14,7 @@
 #include "agent/rules/backoff.h"
 #include "agent/upkeep/upkeep.h"
 #include "agent/write/deletes.h"
+#include "agent/write/named.h"
 
 struct held {
 	struct upkeep *u;
@@ -42,6 +43,13 @@ struct held {
 	struct state_held *rows;
 	size_t n;
 	struct kv_err err;
+
+	/* Keys that earlier routes override, if only they can show that the
+	 * source is not empty. They are read there by name. */
+	struct state_row *overridden;
+	size_t n_overridden;
+	struct named read;
+	struct scope_work reading;
 };
 
 void held_clear(struct held *h);

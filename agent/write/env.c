@@ -1,6 +1,7 @@
 /* env.c: what all parts of one route share. */
 #include "agent/write/env.h"
 
+#include "agent/rules/filter.h"
 #include "agent/write/deletes.h"
 #include "agent/write/history.h"
 #include "agent/write/position.h"
@@ -82,6 +83,20 @@ void env_map(enum mapping_mode mapping, const struct store *source,
 	out->refused =
 	    rv == KV_OK ? NULL
 			: arena_memdup(arena, err.text, strlen(err.text) + 1);
+}
+
+struct slice env_source_key(const struct route_env *env, struct slice key,
+			    struct arena *arena)
+{
+	struct slice source_key;
+
+	if (mapping_to_source(env->mapping, key, arena, &source_key, NULL) !=
+		KV_OK ||
+	    !filter_pass(env->conf, source_key) ||
+	    store_check(env->target, key, 0, NULL) != KV_OK) {
+		return slice_of(NULL, 0);
+	}
+	return source_key;
 }
 
 /* Notes the hash. False: it is among the last LOGGED_MAX. */
@@ -312,7 +327,7 @@ void env_init(struct route_env *env, uint32_t most_ops)
 	budget_init(&pace->bytes_out, env->sched, &pace->throttled, 0);
 	budget_init(&pace->bytes_in, env->sched, &pace->throttled, 0);
 	env_limit(env, !env->follows);
-	list_init(&env->pair.in_flight);
+	list_init(&env->admission.applies);
 	list_init(&env->pair.blocked);
 	list_init(&env->rereads);
 	unreported_init(&env->unreported);

@@ -248,10 +248,7 @@ struct env_pair {
 	/* A person has paused the route. Until it loads its state again, keys
 	 * that it has to read again (reread.h) stay in the state. */
 	bool rests;
-	/* The two routes never work on the same key at once. Applies that are
-	 * at work: */
-	struct list in_flight;
-	/* Applies that wait until the reverse route has finished with a key: */
+	/* Applies that wait because of reverse_reserves(). */
 	struct list blocked;
 };
 
@@ -263,10 +260,16 @@ struct env_shared {
 	struct arena arena; /* for their texts */
 	size_t n_others;
 	size_t n_before;
-	uint64_t given_up_ms; /* when another route last gave up a key */
-	bool is_scanning;
-	/* The keys that other routes have given up since the scan began. */
-	struct key_table given_up;
+	/* The latest open.lands_until_ms of those that have ended. */
+	uint64_t ended_lands_until_ms;
+};
+
+/* Owner: admission.c. */
+struct env_admission {
+	struct list applies; /* those that are admitted, or wait for it */
+	/* Set by the route. It is posted when a batch begins to wait for one of
+	 * these applies. */
+	struct sched_task *route_step;
 };
 
 /* The way back after a cutover, see stray.h. Owner: old_store.c. */
@@ -330,6 +333,7 @@ struct route_env {
 	struct env_watch watch;
 	struct env_pair pair;
 	struct env_shared shared;
+	struct env_admission admission;
 	struct env_way_back way_back;
 	struct env_log logged;
 	/* How many entries the lists of the state have. Owner: env.c. */
@@ -471,6 +475,11 @@ struct env_key {
 void env_map(enum mapping_mode mapping, const struct store *source,
 	     const struct store *target, struct slice source_key,
 	     struct content content, struct arena *arena, struct env_key *out);
+
+/* The source's name for a key of the target, in the arena. It is empty if the
+ * route leaves the key out, for example because of a filter. */
+struct slice env_source_key(const struct route_env *env, struct slice key,
+			    struct arena *arena);
 
 /* How the reason of a quarantined key begins when the source does not let the
  * key be read. */

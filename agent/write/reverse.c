@@ -1,7 +1,4 @@
-/* reverse.c: coordinates the two routes of a pair. The two routes cannot
- * block each other for ever: a batch is admitted only after the batch before
- * it was. So a batch that is at work never waits for one that is not
- * admitted yet. */
+/* reverse.c: coordinates the two routes of a pair. */
 #include "agent/write/reverse.h"
 
 #include "agent/write/reread.h"
@@ -12,9 +9,9 @@ static void wake_blocked(struct list *blocked)
 	struct list *l;
 
 	while ((l = list_pop_front(blocked)) != NULL) {
-		struct apply *a = kv_container_of(l, struct apply, flight);
+		struct apply *a =
+		    kv_container_of(l, struct apply, admission.waiter);
 
-		list_init(&a->flight);
 		sched_post(a->env->sched, &a->task);
 	}
 }
@@ -92,25 +89,6 @@ void reverse_rests(struct route_env *env, const struct state_intent *intents,
 
 /* ---- batches ------------------------------------------------------------ */
 
-/* Do the batches have a key in common? The target of one route is the source of
- * the other. */
-static bool shares_key(const struct batch *mine, const struct batch *other)
-{
-	for (size_t i = 0; i < mine->n; i++) {
-		struct slice key = mine->items[i].source_key;
-		const struct batch_item *it;
-
-		if (key.n == 0) {
-			continue;
-		}
-		it = batch_find(other, key);
-		if (it != NULL && it->relevance != ITEM_BLANK) {
-			return true;
-		}
-	}
-	return false;
-}
-
 /* Is a key of the batch among the keys with open intents of the reverse route?
  * `all`: every key is. */
 static bool has_open_key(const struct batch *mine, const struct key_table *open,
@@ -126,75 +104,33 @@ static bool has_open_key(const struct batch *mine, const struct key_table *open,
 	return false;
 }
 
-static bool earlier_batch_waits(const struct apply *a)
+bool reverse_reserves(const struct apply *a)
 {
-	return a->before != NULL && a->before->batch != NULL &&
-	       !a->before->admitted;
+	const struct env_pair *pair = &a->env->pair;
+	const struct route_env *reverse = pair->reverse;
+
+	if (reverse != NULL && reverse->route == 0) {
+		return true; /* its rows cannot be saved yet */
+	}
+	if (a->settles_open) {
+		return false;
+	}
+	if (reverse == NULL) {
+		return has_open_key(a->batch, &pair->reverse_open_keys,
+				    pair->reverse_all_open);
+	}
+	return !reverse->pair.recovered ||
+	       has_open_key(a->batch, &reverse->pair.open_keys, false);
 }
 
-/* Must the apply wait for the reverse route? It must until that route has
- * settled the writes that its last run left open, and while that route works on
- * one of the keys. */
-static bool must_wait(const struct apply *a)
+void reverse_begin_batch(struct apply *a)
 {
 	const struct route_env *reverse = a->env->pair.reverse;
 
-	if (reverse == NULL) {
-		return !a->settles_open &&
-		       has_open_key(a->batch, &a->env->pair.reverse_open_keys,
-				    a->env->pair.reverse_all_open);
-	}
-	if (reverse->route == 0) {
-		return true; /* its rows cannot be saved yet */
-	}
-	if (!a->settles_open &&
-	    (!reverse->pair.recovered ||
-	     has_open_key(a->batch, &reverse->pair.open_keys, false) ||
-	     earlier_batch_waits(a))) {
-		return true;
-	}
-	for (const struct list *l = reverse->pair.in_flight.next;
-	     l != &reverse->pair.in_flight; l = l->next) {
-		const struct apply *other =
-		    kv_container_of(l, struct apply, flight);
-
-		if (other->batch != NULL &&
-		    shares_key(a->batch, other->batch)) {
-			return true;
-		}
-	}
-	return false;
+	a->reverse_checked_to = reverse == NULL ? 0 : reverse->pos.checked_to;
 }
 
-static bool is_or_was_pair(const struct route_env *env)
-{
-	return env->pair.reverse != NULL || env->pair.active ||
-	       env->pair.reverse_open_keys.n > 0 || env->pair.reverse_all_open;
-}
-
-bool reverse_admits(struct apply *a)
-{
-	struct route_env *env = a->env;
-
-	/* What is left of a pair is admitted like the batches of a pair: only
-	 * then are the results of a batch that is given up saved. */
-	if (a->admitted || !is_or_was_pair(env)) {
-		return true;
-	}
-	list_remove(&a->flight);
-	if (must_wait(a)) {
-		list_push_back(&env->pair.blocked, &a->flight);
-		return false;
-	}
-	a->admitted = true;
-	a->reverse_checked_to =
-	    env->pair.reverse == NULL ? 0 : env->pair.reverse->pos.checked_to;
-	list_push_back(&env->pair.in_flight, &a->flight);
-	wake_blocked(&env->pair.blocked); /* the batch after it may follow */
-	return true;
-}
-
-void reverse_finish(struct apply *a)
+void reverse_end_batch(struct apply *a)
 {
 	const struct batch *b = a->batch;
 
@@ -203,11 +139,6 @@ void reverse_finish(struct apply *a)
 			key_table_add(&a->env->pair.open_keys, b->items[i].key,
 				      NULL, NULL);
 		}
-	}
-	list_remove(&a->flight);
-	a->admitted = false;
-	if (a->env->pair.reverse != NULL) {
-		wake_blocked(&a->env->pair.reverse->pair.blocked);
 	}
 }
 
@@ -308,7 +239,8 @@ void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
 		unreported_add(&env->unreported, it->key, it->source_key,
 			       changed_at(it));
 	} else if (env->watch.relists && it->row.kind == STATE_ROW_OWNED &&
-		   (it->why == DELETE_FOUND || it->why == DELETE_GIVEN)) {
+		   (it->why == DELETE_FOUND ||
+		    it->shared.share >= SHARE_GIVEN_UP)) {
 		unreported_add(&env->unreported, it->key, it->source_key,
 			       it->read_index);
 	}

@@ -13,7 +13,8 @@
  * An echo is known by the index that our own write got. Where that write was a
  * delete, a row of kind GONE (a tombstone) keeps the index until the route has
  * passed it. An echo may also come before the answer to our write. Therefore a
- * batch waits while the reverse route works on one of its keys.
+ * batch waits while the reverse route works on one of its keys
+ * (apply/admission.h).
  *
  * The two rows of a key state the same fact, seen from either side, and are
  * saved in one transaction. Both have the hash of the value that the sides last
@@ -50,14 +51,14 @@ void reverse_rests(struct route_env *env, const struct state_intent *intents,
 
 /* ---- batches ------------------------------------------------------------- */
 
-/* May the apply work on its batch, or does the reverse route work on one of the
- * keys? False: a->task is posted when the apply should try again. True stays
- * valid until reverse_finish(), and keeps the reverse route off these keys.
- * Always true for a route without a reverse route. */
-bool reverse_admits(struct apply *a);
-/* Call this when the batch is saved or given up: the reverse route may work on
- * the keys again, unless intents of the batch stay open. */
-void reverse_finish(struct apply *a);
+/* Must the apply wait until the reverse route has settled its open writes?
+ * Those go to our source, so only that route can settle them. The applies in
+ * env->pair.blocked are woken when the answer may have changed. */
+bool reverse_reserves(const struct apply *a);
+/* Call the first when a batch is admitted, and the second when it is saved or
+ * given up. Keys whose intents stay open remain reserved. */
+void reverse_begin_batch(struct apply *a);
+void reverse_end_batch(struct apply *a);
 
 /* The reverse route is gone and left open intents. Does a batch wait for their
  * keys? Only a restart of the route ends that. */

@@ -6,6 +6,12 @@
 
 bool revived_needs_list(const struct route_env *env)
 {
+	/* Such a key may be a client's. Once our ledger has it, other routes at
+	 * a shared target would replace it without a conflict. */
+	if (env->shared.n_others > 0 &&
+	    env->conf->conflict != CONF_SOURCE_WINS) {
+		return false;
+	}
 	/* In a pair, a key that only the target has is the other route's. */
 	return env->history.target != HISTORY_SAME && !env->pair.active &&
 	       env->adopt == NULL &&

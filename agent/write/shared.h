@@ -1,21 +1,21 @@
 /* shared.h: routes with different sources that write the same tree, or one a
- * tree inside the other's. If several sources have the same key, the route that
- * comes first in the configuration decides its value:
+ * tree inside the other's. They run in one thread, and use one state file.
  *
- *   its value is at the target; the other routes yield the key to it
- *   its source deletes the key --> it offers the value that it left there
- *     --> the next route reads the key, and puts its own source's value
+ * 1. One route at a time works on a key (apply/admission.h).
+ * 2. The first route in the configuration whose source has the key owns it.
+ *    Later routes yield: they keep a row of kind YIELDED, and write nothing.
+ * 3. When the owner gives the key up, its commit hands the key to the next
+ *    route, which reads both stores. The old value stays until then, so that
+ *    the key is never missing.
+ * 4. After a crash or a lost answer, an open intent reserves its key until the
+ *    write can no longer land. Then any route may read the target to see
+ *    whether it did.
  *
- * All these routes use one state file. Their ledgers and open intents tell who
- * has a key. A route reads them after it has read the target and before it
- * writes with a guard. If another route writes the key in between, either the
- * state shows it or the guard fails.
- *
- * The commit that gives a key up, or yields it, also finds the route that has
- * to take care of the key next (state/shared.c).
+ * This file knows the other routes. rules/ownership.h decides whose a key is,
+ * and apply/apply_shared.c acts on that.
  *
  * Routes of a pair take no part in this: to them, other writers of their target
- * are users.
+ * are clients.
  */
 #ifndef KV_SHARED_H
 #define KV_SHARED_H
@@ -51,9 +51,6 @@ void shared_link(struct route_env *env, struct shared_other *others, size_t n,
  * says. */
 void shared_leave(struct route_env *env);
 
-/* Call this before a scan reads the target, and after its last save. */
-void shared_set_scanning(struct route_env *env, bool is_scanning);
-
 /* Does any other route share the target? */
 static inline bool shared_is(const struct route_env *env)
 {
@@ -66,45 +63,27 @@ static inline bool shared_is(const struct route_env *env)
 void shared_others(const struct route_env *env, struct arena *arena,
 		   struct state_others *out);
 
-/* ---- LOOKUP and READ: what do the others have of a key? ------------------ */
+/* The first other route whose filters let it write the key; 0: none. */
+int64_t shared_find_writer(const struct route_env *env, struct slice key);
 
-/* Notes whether the ledger's row says that we have the key. */
-void shared_note_row(struct batch_item *it, const struct state_row *row);
-/* LOOKUP: changes the item's next step if another route has the key, or would
- * take it. `scanned`: a scan has decided the item by what both stores had. */
-void shared_decide(const struct route_env *env, struct batch_item *it,
-		   bool scanned, const struct state_row *row,
-		   const struct state_claim *claim);
+/* ---- open writes --------------------------------------------------------- */
 
-/* READ: fills in the members of `in` that speak of other routes. *given must
- * last as long as `in`. */
-void shared_fill(const struct batch_item *it, const struct state_claim *claim,
-		 struct state_put *given, struct reconcile_in *in);
-/* Has another route put the target's value? */
-bool shared_is_routes_value(const struct reconcile_in *in);
-/* Must the key be read again before it is decided? That is so when another
- * route may have written it since the target was read, or has written it and
- * not saved that yet. Sets the item's step and time where it has to wait. */
-bool shared_must_wait(const struct route_env *env, struct batch_item *it,
-		      const struct reconcile_in *in);
+/* Until when an unanswered write of any of these routes may land. */
+uint64_t shared_lands_until(const struct route_env *env);
+/* Is the stake an intent that stays open although its batch is saved? See
+ * env_open_intent_add(). */
+bool shared_is_saved_write(const struct route_env *env,
+			   const struct state_stake *stake);
 
-/* The source has deleted the key. May our value stay at the target for another
- * route to take over? Not while a put of ours may be open: after a crash it
- * would look newer than the other route's. */
-bool shared_may_offer(const struct route_env *env, const struct batch_item *it);
+/* ---- handing keys over --------------------------------------------------- */
 
-/* ---- SAVE ---------------------------------------------------------------- */
-
-/* Adds to the commit which keys the batch takes, yields or gives up. */
-void shared_gather(const struct route_env *env, const struct batch *b,
-		   struct arena *arena, struct state_commit *c);
-/* Call this when the commit is saved. It has found the route that must read a
- * key next; that route gets the key (reread.h). */
+/* Call this when the commit is saved: the routes that it has handed keys to
+ * read them (reread.h). */
 void shared_hand_over(struct route_env *env, const struct state_commit *c);
-
-/* Adds a key to `b` that another route has given up. `left`: the hash of the
- * value that it left at the target. */
-void shared_add_reread(struct batch *b, struct slice key,
-		       struct slice source_key, const struct kv_hash *left);
+/* Adds a key that this route was handed to one of its batches. */
+void shared_add_reread(const struct route_env *env, struct batch *b,
+		       struct slice key);
+/* Our commit has taken keys from that route, so its counts are out of date. */
+void shared_recount(const struct route_env *env, int64_t route);
 
 #endif /* KV_SHARED_H */

@@ -1,8 +1,7 @@
-/* cache.c: what an open state keeps in memory, and how that follows a rollback.
- * sql.c calls this file, which therefore runs no statements. */
+/* cache.c: what an open state keeps in memory of each route. It can be
+ * forgotten at any time. sql.c calls this file, which therefore runs no
+ * statements. */
 #include "state/state_int.h"
-
-/* ---- of each route; it can be forgotten at any time */
 
 struct memory *memory_of(struct state *st, int64_t route)
 {
@@ -64,64 +63,4 @@ void memory_free(struct state *st)
 		kv_free(st->memories[i]);
 	}
 	kv_free(st->memories);
-}
-
-/* ---- intents that claim no key */
-
-void unclaimed_add(struct state *st, const int64_t *ids, size_t n)
-{
-	mem_grow((void **)&st->unclaimed, &st->cap_unclaimed,
-		 st->n_unclaimed + n, sizeof *ids);
-	for (size_t i = 0; i < n; i++) {
-		st->unclaimed[st->n_unclaimed++] = ids[i];
-	}
-}
-
-static size_t unclaimed_find(const struct state *st, int64_t id)
-{
-	size_t i = 0;
-
-	while (i < st->n_unclaimed && st->unclaimed[i] != id) {
-		i++;
-	}
-	return i;
-}
-
-void unclaimed_drop(struct state *st, const int64_t *ids, size_t n)
-{
-	for (size_t i = 0; i < n && st->n_unclaimed > 0; i++) {
-		size_t at = unclaimed_find(st, ids[i]);
-
-		if (at < st->n_unclaimed) {
-			st->unclaimed[at] = st->unclaimed[--st->n_unclaimed];
-		}
-	}
-}
-
-bool unclaimed_has(const struct state *st, int64_t id)
-{
-	return unclaimed_find(st, id) < st->n_unclaimed;
-}
-
-void unclaimed_begin_group(struct state *st)
-{
-	struct group_tx *g = &st->in_group;
-
-	g->n_unclaimed = st->n_unclaimed;
-	if (g->n_unclaimed > 0) {
-		g->unclaimed = kv_memdup(st->unclaimed,
-					 g->n_unclaimed * sizeof *g->unclaimed);
-	}
-}
-
-void unclaimed_end_group(struct state *st, bool failed)
-{
-	struct group_tx *g = &st->in_group;
-
-	if (failed) {
-		st->n_unclaimed = 0;
-		unclaimed_add(st, g->unclaimed, g->n_unclaimed);
-	}
-	kv_free(g->unclaimed);
-	g->unclaimed = NULL;
 }

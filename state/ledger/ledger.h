@@ -112,6 +112,9 @@ struct state_intent {
 	 * state_shared). source_index is 0. `hash` is of the value that the
 	 * other route left at the target, or all zeros. */
 	bool to_reread;
+	/* With `to_reread`: the other route has excluded the key, so the value
+	 * that it left is not superseded. */
+	bool is_excluded;
 	/* At a standby: a note in the journal proves that the write was done.
 	 */
 	bool is_done;
@@ -147,8 +150,8 @@ struct state_other {
 	struct slice cut, add;
 };
 
-/* The other routes in order of their rank. The first `before` of them have a
- * higher rank than this route, `self`. */
+/* The other routes in the order of the configuration. The first `before` of
+ * them come before this route, `self`. */
 struct state_others {
 	const struct state_other *list;
 	size_t n;
@@ -161,66 +164,54 @@ struct state_others {
 struct slice state_other_key(const struct state_other *o, struct slice key,
 			     struct arena *arena);
 
-struct state_put {
-	struct kv_hash hash;
-	bool before;   /* that route has a higher rank than this one */
-	bool is_stale; /* its row is STALE, for example because of a hold */
-	struct state_put *next;
+/* A route's place in the configuration, seen from the route that asks. */
+enum stake_rank { RANK_EARLIER, RANK_SELF, RANK_LATER };
+
+enum stake_kind {
+	STAKE_OWNS,   /* its row is OWNED or STALE */
+	STAKE_WAITS,  /* its row is YIELDED: it would write the key */
+	STAKE_HANDED, /* it was handed the key, and has yet to read it */
+	STAKE_PUTS,   /* it has an open intent to put the key */
+	STAKE_DELETES /* it has an open intent to delete the key */
 };
 
-/* What the other routes have of a key. */
-struct state_claim {
-	/* The first route of a higher rank that owns the key; 0: none. */
-	int64_t holder;
-	/* The first route that owns the key, or would put it; 0: none. */
-	int64_t heir;
-	int64_t lower_heir; /* the same among the routes of a lower rank */
-	/* A route of a lower rank owns the key, and put a value with the hash
-	 * `shadow`. */
-	bool shadows;
-	struct kv_hash shadow;
-	/* Another route is deleting the key, or has given it up to a route that
-	 * has not read it yet. */
-	bool in_transit;
-	struct state_put *put; /* values that the others put, or may have put */
+/* A row or an open intent that one route has for a key. */
+struct state_stake {
+	int64_t route;
+	enum stake_rank rank;
+	enum stake_kind kind;
+	struct kv_hash hash; /* of the value that it owns, was left, or puts */
+	bool is_excluded;    /* HANDED: see state_intent */
+	int64_t intent_id;   /* 0 for a row */
 };
 
-int state_claims(struct state *st, const struct state_others *o,
+static inline bool stake_is_open_write(const struct state_stake *s)
+{
+	return s->kind == STAKE_PUTS || s->kind == STAKE_DELETES;
+}
+
+/* All stakes in one key, in the order of their routes. */
+struct state_stakes {
+	struct state_stake *at;
+	size_t n;
+};
+
+/* Reads the stakes of all routes, also those of o->self: stakes[i] are those in
+ * keys[i]. They are in the arena. */
+int state_stakes(struct state *st, const struct state_others *o,
 		 const struct slice *keys, size_t n, struct arena *arena,
-		 struct state_claim *claims, struct kv_err *err) KV_MUSTCHECK;
+		 struct state_stakes *stakes, struct kv_err *err) KV_MUSTCHECK;
 
-enum state_share {
-	STATE_SHARE_OWNS, /* the route owns the key */
-	/* a route of a higher rank owns it; this one leaves it alone */
-	STATE_SHARE_YIELDS,
-	STATE_SHARE_GIVES, /* the route owned the key, and gives it up */
-	/* It has no use for a key that it was given, but keeps its row and so
-	 * stays an heir. The key goes only to a lower rank: otherwise two such
-	 * routes would pass it back and forth forever. */
-	STATE_SHARE_PASSES,
-	/* The route gives the key up without deleting it. When no other route
-	 * takes it, this one has to. */
-	STATE_SHARE_OFFERS
-};
-
-/* What a commit means for a key that several routes may write. The same
- * transaction settles who owns it: routes of a lower rank than the owner yield
- * it, and a route that has to act gets an intent with `to_reread`. */
+/* A key that a commit settles at a shared target. Any hand-over of the key to
+ * the committing route ends. */
 struct state_shared {
 	struct slice key;
-	enum state_share how;
-	/* Of the value that the route has, or leaves, at the target; all zeros:
-	 * none. */
+	bool owns; /* the route owns the key, so later routes yield it */
+	/* Otherwise, the route that is handed the key, or 0. It gets an intent
+	 * with `to_reread`, the hash `left` and `is_excluded`. */
+	int64_t next;
 	struct kv_hash left;
-	bool may_have_deleted; /* the route may have sent a delete of the key */
-	/* Another route may have deleted the value that this one adopts. */
-	bool may_be_gone;
-	/* Results: the route that has to read the key again (0: none), the id
-	 * of its intent, and the hash of the value that was left for it. A
-	 * commit may run twice (worker.h), so its input stays as it is. */
-	int64_t reread_by;
-	int64_t reread_id;
-	struct kv_hash reread_left;
+	bool is_excluded;
 };
 
 #endif /* KV_STATE_LEDGER_H */

@@ -27,7 +27,7 @@ add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_era.c pair/duo_mai
   pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_steer.c)
 target_link_libraries(duo PRIVATE sim_core sqlite_setup)
 target_link_options(duo PRIVATE -rdynamic)
-foreach(call state_commit reverse_hand_over reverse_note_unreported reverse_row reverse_admits
+foreach(call state_commit reverse_hand_over reverse_note_unreported reverse_row admission_enter
     env_is_overtaken reconcile)
   target_link_options(duo PRIVATE -Wl,--wrap=${call})
 endforeach()

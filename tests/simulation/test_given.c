@@ -1,7 +1,5 @@
-/* test_given.c: with a shared target, a route is given a key that waits in its
- * park. Its source lacks the key, so it must delete the value that the other
- * route has left, and no other value. Also, a key that the other route has
- * deleted is no conflict. The test plays the other route.
+/* test_given.c: one route at a shared target is handed keys, or meets the open
+ * writes of another route. The test plays that route through the state file.
  */
 #include <setjmp.h>
 #include <stdarg.h>
@@ -72,40 +70,101 @@ static void put_and_delete(struct lab *l)
 	run_for(l, 1000);
 }
 
-static void give(struct lab *l)
+enum whose { OWN, HIGHER, LOWER };
+
+static void open_ledger(struct lab *l, struct shared_other *other)
 {
-	struct kv_hash left =
-	    content_hash((struct content){.value = slice_str("left")});
+	struct state_fingerprint fp = {
+	    .name = other->name, .stores = other->name, .filters = ""};
+	enum state_match match;
+	struct kv_err err = {0};
+
+	assert_int_equal(
+	    state_route_open(l->state, &fp, &other->route, &match, &err),
+	    KV_OK);
+}
+
+/* Gives the other route a ledger, and returns its row in the state. */
+static int64_t link_other(struct lab *l, enum whose rank)
+{
+	struct shared_other *other = kv_calloc(1, sizeof *other);
+
+	other->name = "other";
+	shared_link(&l->route->env, other, 1, rank == HIGHER ? 1 : 0,
+		    (struct arena){0});
+	open_ledger(l, other);
+	return other->route;
+}
+
+static struct kv_hash hash_of(const char *value)
+{
+	return content_hash((struct content){.value = slice_str(value)});
+}
+
+static void open_intent(struct lab *l, int64_t route, struct state_intent in)
+{
+	struct kv_err err = {0};
+	int64_t id;
+
+	in.key = slice_str(KEY);
+	assert_int_equal(
+	    state_begin(l->state, route, NULL, 0, NULL, &in, 1, 0, &id, &err),
+	    KV_OK);
+}
+
+/* The intent is the one that 0.4 saves, too. */
+static void save_hand_over(struct lab *l)
+{
+	open_intent(
+	    l, l->route->env.route,
+	    (struct state_intent){.to_reread = true, .hash = hash_of("left")});
+}
+
+static void ask_to_reread(struct lab *l)
+{
 	struct batch *b = batch_new(l->sched.now_ms);
 
-	shared_add_reread(b, slice_str(KEY), slice_str(KEY), &left);
+	shared_add_reread(&l->route->env, b, slice_str(KEY));
 	reread_hand_over(&l->route->env, b);
 }
 
-static void give_to_park(struct lab *l)
+static void give(struct lab *l)
+{
+	save_hand_over(l);
+	ask_to_reread(l);
+}
+
+static void reread_parked_key(struct lab *l)
 {
 	struct batch *b;
 
-	give(l);
+	ask_to_reread(l);
 	run_for(l, 10000);
 	b = l->route->follow.park.batch;
-	assert_true(b != NULL && b->items[0].shared.given);
+	assert_true(b != NULL && b->items[0].relevance == ITEM_RELEVANT);
 }
 
-/* A put gets no answer, so the key waits. Then the other route gives it up. */
+/* A change overtakes the reread of a key that was handed over. Its put gets no
+ * answer, so the key waits. */
 static void park_and_give(struct lab *l)
 {
+	save_hand_over(l);
+	l->target.fate = FATE_NEVER;
 	l->target.faults.lost_write = 1000;
 	put_and_delete(l);
 	l->target.faults.lost_write = 0;
-	give_to_park(l);
+	reread_parked_key(l);
 }
 
+/* The key waits for an open put of the other route. */
 static void give_parked_key(struct lab *l)
 {
 	start_shared(l);
 	lab_put(&l->target, KEY, "left", FAKE_FOREIGN);
-	park_and_give(l);
+	open_intent(l, link_other(l, HIGHER),
+		    (struct state_intent){.hash = hash_of("lost")});
+	save_hand_over(l);
+	reread_parked_key(l);
 }
 
 static void free_lab(struct lab *l)
@@ -210,7 +269,7 @@ static void put_lands_late(bool is_given)
 	put_and_delete(l);
 	l->target.faults.lost_write = 0;
 	if (is_given) {
-		give_to_park(l);
+		reread_parked_key(l);
 	}
 	run_for(l, 3 * (uint64_t)LATE_MS);
 	assert_true(lab_has(&l->target, KEY, "brief"));
@@ -271,8 +330,8 @@ static void unpark_before_the_watch(bool in_ledger)
 	l->target.screen = NULL;
 	run_for(l, 1000);
 	l->target.faults.lost_write = 0;
-	give_to_park(l);
-	give_to_park(l); /* a second time changes nothing */
+	reread_parked_key(l);
+	reread_parked_key(l); /* a second time changes nothing */
 	run_for(l, 2 * (uint64_t)LATE_MS);
 	assert_int_equal(l->route->env.lists.held, 0);
 	l->source.screen = NULL;
@@ -304,43 +363,6 @@ static void the_fuse_holds_a_clients_value(void **state KV_UNUSED)
 
 /* ---- the target lacks a key of the route's ------------------------------- */
 
-enum whose { OWN, HIGHER, LOWER };
-
-static void open_ledger(struct lab *l, struct shared_other *other)
-{
-	struct state_fingerprint fp = {
-	    .name = other->name, .stores = other->name, .filters = ""};
-	enum state_match match;
-	struct kv_err err = {0};
-
-	assert_int_equal(
-	    state_route_open(l->state, &fp, &other->route, &match, &err),
-	    KV_OK);
-}
-
-/* Gives the other route a ledger, and returns its row in the state. */
-static int64_t link_other(struct lab *l, enum whose rank)
-{
-	struct shared_other *other = kv_calloc(1, sizeof *other);
-
-	other->name = "other";
-	shared_link(&l->route->env, other, 1, rank == HIGHER ? 1 : 0,
-		    (struct arena){0});
-	open_ledger(l, other);
-	return other->route;
-}
-
-static void open_intent(struct lab *l, int64_t route, struct state_intent in)
-{
-	struct kv_err err = {0};
-	int64_t id;
-
-	in.key = slice_str(KEY);
-	assert_int_equal(
-	    state_begin(l->state, route, NULL, 0, NULL, &in, 1, 0, &id, &err),
-	    KV_OK);
-}
-
 static struct lab *mirror_key(enum conf_conflict policy)
 {
 	struct lab *l = new_lab(true);
@@ -366,7 +388,7 @@ static void lose_key(enum whose whose, struct state_intent in, bool is_conflict)
 		open_intent(l, whose == OWN ? l->route->env.route : other, in);
 		lab_delete(&l->target, KEY, FAKE_FOREIGN);
 		lab_put(&l->source, KEY, "new", FAKE_OWNER);
-		run_for(l, 5000);
+		run_for(l, LATE_MS + 5000);
 		route_status(l->route, &st);
 		assert_int_equal(st.counters.conflicts > 0, is_conflict);
 		assert_int_equal(lab_has(&l->target, KEY, "new"),
@@ -384,18 +406,16 @@ static void another_routes_delete_is_no_conflict(void **state KV_UNUSED)
 	lose_key(LOWER, sent, false);
 	lose_key(HIGHER, sent, false);
 	lose_key(OWN, given, false);
-	lose_key(HIGHER, given, false);
+	lose_key(LOWER, given, false);
 }
 
 static void a_clients_delete_is_a_conflict(void **state KV_UNUSED)
 {
 	struct state_intent put = {.versioned = true};
 	struct state_intent never_sent = {.is_delete = true};
-	struct state_intent given = {.to_reread = true};
 
 	lose_key(LOWER, put, true);
 	lose_key(LOWER, never_sent, true);
-	lose_key(LOWER, given, true);
 }
 
 /* Has that route been given a key? */
@@ -417,29 +437,67 @@ static bool must_reread(struct lab *l, int64_t route)
 	return must;
 }
 
-/* The route deletes a value that the other one has just adopted, and crashes.
- * After the restart its source has the key again, so it yields the key. */
-static void the_holder_learns_of_a_delete(void **state KV_UNUSED)
+/* The other route was interrupted after it had sent a put, and stays down. */
+static void meet_open_put(enum whose rank, bool lands, const char *result)
 {
-	struct lab *l = mirror_key(CONF_STOP);
-	struct state_row row = {
-	    .key = slice_str(KEY), .kind = STATE_ROW_OWNED, .source_index = 1};
-	struct state_commit adopt = {
-	    .route = link_other(l, HIGHER), .rows = &row, .n_rows = 1};
-	struct kv_err err = {0};
+	struct lab *l = new_lab(true);
+	struct route_status st;
 
-	lab_delete(&l->source, KEY, FAKE_OWNER);
-	while (lab_has(&l->target, KEY, "old")) {
-		lab_step(l);
+	l->conf.conflict = CONF_STOP;
+	start_shared(l);
+	open_intent(l, link_other(l, rank),
+		    (struct state_intent){.hash = hash_of("theirs")});
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	lab_put(&l->source, "/other", "2", FAKE_OWNER);
+	run_for(l, LATE_MS / 2);
+	assert_null(lab_now(&l->target, slice_str(KEY)));
+	assert_true(lab_has(&l->target, "/other", "2"));
+	if (lands) {
+		lab_put(&l->target, KEY, "theirs", FAKE_FOREIGN);
 	}
+	run_for(l, LATE_MS);
+	route_status(l->route, &st);
+	assert_int_equal(st.counters.conflicts, 0);
+	finish(l, result);
+}
+
+static void an_open_put_reserves_its_key(void **state KV_UNUSED)
+{
+	meet_open_put(HIGHER, true, "theirs");
+	meet_open_put(HIGHER, false, "ours");
+	meet_open_put(LOWER, true, "ours");
+	meet_open_put(LOWER, false, "ours");
+}
+
+/* The earlier route was handed the key, and is paused. */
+static void a_key_handed_to_an_earlier_route_is_yielded(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+
+	start_shared(l);
+	lab_put(&l->target, KEY, "left", FAKE_FOREIGN);
+	open_intent(
+	    l, link_other(l, HIGHER),
+	    (struct state_intent){.to_reread = true, .hash = hash_of("left")});
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	run_for(l, 2000);
+	assert_true(lab_rests(l));
+	assert_int_equal(l->route->env.lists.yielded, 1);
+	finish(l, "left");
+}
+
+static void a_saved_hand_over_is_loaded(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+
+	start_shared(l);
+	lab_put(&l->target, KEY, "left", FAKE_FOREIGN);
+	save_hand_over(l);
 	lab_crash(l);
-	lab_put(&l->source, KEY, "new", FAKE_OWNER);
-	lab_start(l);
-	assert_int_equal(state_commit(l->state, &adopt, &err), KV_OK);
-	(void)link_other(l, HIGHER);
-	run_for(l, 3 * (uint64_t)LATE_MS);
-	assert_true(must_reread(l, adopt.route));
-	free_lab(l);
+	start_shared(l);
+	run_for(l, 5000);
+	assert_false(must_reread(l, l->route->env.route));
+	finish(l, NULL);
 }
 
 static void yield_key(struct lab *l, int64_t route)
@@ -464,13 +522,13 @@ static bool is_passed_on(struct lab *l, enum whose rank)
 	return must_reread(l, other);
 }
 
-/* The route has yielded the key to a client, and its source lacks it now. */
+/* The route has yielded the key to a client. */
 static struct lab *yield_to_client(void)
 {
 	struct lab *l = mirror_key(CONF_TARGET_WINS);
 
 	lab_put(&l->target, KEY, "theirs", FAKE_FOREIGN);
-	lab_delete(&l->source, KEY, FAKE_OWNER);
+	lab_put(&l->source, KEY, "new", FAKE_OWNER);
 	assert_true(lab_rest(l));
 	return l;
 }
@@ -533,11 +591,10 @@ static void a_key_is_passed_to_the_next_rank(void **state KV_UNUSED)
 /* The other route's source has lost the key, and its fuse holds the delete. */
 static void hold_key(struct lab *l, int64_t route, const char *value)
 {
-	struct state_row row = {
-	    .key = slice_str(KEY),
-	    .kind = STATE_ROW_STALE,
-	    .source_index = 1,
-	    .hash = content_hash((struct content){.value = slice_str(value)})};
+	struct state_row row = {.key = slice_str(KEY),
+				.kind = STATE_ROW_STALE,
+				.source_index = 1,
+				.hash = hash_of(value)};
 	struct state_commit hold = {.route = route, .rows = &row, .n_rows = 1};
 	struct kv_err err = {0};
 
@@ -562,65 +619,28 @@ static void another_routes_held_value_stays(void **state KV_UNUSED)
 	finish(l, "held");
 }
 
-static bool is_held_by_other(struct lab *l)
-{
-	struct slice key = slice_str(KEY);
-	struct state_others others;
-	struct state_claim claim;
-	struct arena arena;
-	struct kv_err err = {0};
-	bool is_held = false;
-
-	arena_init(&arena);
-	shared_others(&l->route->env, &arena, &others);
-	assert_int_equal(
-	    state_claims(l->state, &others, &key, 1, &arena, &claim, &err),
-	    KV_OK);
-	for (const struct state_put *p = claim.put; p != NULL; p = p->next) {
-		is_held = is_held || p->is_stale;
-	}
-	arena_free(&arena);
-	return is_held;
-}
-
-static void hold_parked_key(bool reports_deletes, const char *value)
+static void settle_put_of_held_key(bool reports_deletes, const char *value)
 {
 	struct lab *l = new_lab(reports_deletes);
 
-	give_parked_key(l);
+	start_shared(l);
 	hold_key(l, link_other(l, LOWER), value);
-	run_for(l, 3 * (uint64_t)LATE_MS);
-	assert_true(is_held_by_other(l));
+	open_intent(
+	    l, l->route->env.route,
+	    (struct state_intent){.source_index = 1, .hash = hash_of("brief")});
+	lab_crash(l);
+	lab_start(l);
+	(void)link_other(l, LOWER);
 	finish(l, value);
 }
 
-static void a_held_value_stays_if_the_key_is_parked(void **state KV_UNUSED)
+static void a_held_value_outlasts_our_open_put(void **state KV_UNUSED)
 {
-	hold_parked_key(true, "held");
-	hold_parked_key(false, "held");
+	settle_put_of_held_key(true, "held");
+	settle_put_of_held_key(false, "held");
 	/* The route's unanswered put had the same value. */
-	hold_parked_key(true, "brief");
-	hold_parked_key(false, "brief");
-}
-
-/* No other route claims the value that was read. One of them may just have
- * replaced it, so only a second read shows that it is a client's. */
-static void a_tombstone_does_not_identify_a_value(void **state KV_UNUSED)
-{
-	struct lab *l = mirror_key(CONF_TARGET_WINS);
-	const struct route_env *env = &l->route->env;
-	struct state_row row = {.kind = STATE_ROW_OWNED,
-				.hash = kv_hash(slice_str("left"))};
-	struct reconcile_in in = {
-	    .row = &row,
-	    .target = {.present = true, .hash = row.hash, .version = {7, 0}}};
-	struct batch_item it = {.step = ITEM_READ};
-
-	assert_false(shared_must_wait(env, &it, &in));
-	row.kind = STATE_ROW_GONE;
-	assert_true(shared_must_wait(env, &it, &in));
-	assert_false(shared_must_wait(env, &it, &in));
-	free_lab(l);
+	settle_put_of_held_key(true, "brief");
+	settle_put_of_held_key(false, "brief");
 }
 
 int main(void)
@@ -635,7 +655,9 @@ int main(void)
 	    cmocka_unit_test(an_own_delete_is_left_to_the_watch),
 	    cmocka_unit_test(another_routes_delete_is_no_conflict),
 	    cmocka_unit_test(a_clients_delete_is_a_conflict),
-	    cmocka_unit_test(the_holder_learns_of_a_delete),
+	    cmocka_unit_test(an_open_put_reserves_its_key),
+	    cmocka_unit_test(a_key_handed_to_an_earlier_route_is_yielded),
+	    cmocka_unit_test(a_saved_hand_over_is_loaded),
 	    cmocka_unit_test(a_parked_own_delete_is_left_to_the_watch),
 	    cmocka_unit_test(the_fuse_holds_a_clients_value),
 	    cmocka_unit_test(a_key_is_not_passed_back_and_forth),
@@ -643,8 +665,7 @@ int main(void)
 	    cmocka_unit_test(a_route_without_a_row_passes_to_any_rank),
 	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
 	    cmocka_unit_test(another_routes_held_value_stays),
-	    cmocka_unit_test(a_held_value_stays_if_the_key_is_parked),
-	    cmocka_unit_test(a_tombstone_does_not_identify_a_value),
+	    cmocka_unit_test(a_held_value_outlasts_our_open_put),
 	};
 
 	log_set_level(LOG_LEVEL_ERROR);

@@ -12,6 +12,9 @@
  *   WAIT     here; apply_defer.c moves keys that wait to the park
  *   SAVE     apply_save.c
  *
+ * A batch first waits for its admission (admission.h). apply_shared.c adds to
+ * these steps if other routes write the same tree.
+ *
  * Each item of the batch says which step it needs. apply_step() starts the
  * first kind of step that any item needs, for all items that need it. When the
  * answer comes, the callback updates the items and calls apply_step() again.
@@ -21,7 +24,6 @@
 
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/position.h"
-#include "agent/write/reverse.h"
 
 static void run_step(struct sched_task *task)
 {
@@ -37,7 +39,7 @@ void apply_init(struct apply *a, struct route_env *env,
 	a->ctx = ctx;
 	a->limit = UINT32_MAX;
 	a->task.run = run_step;
-	list_init(&a->flight);
+	admission_init(&a->admission);
 	arena_init(&a->scratch);
 }
 
@@ -230,7 +232,7 @@ static void marks_start(struct apply *a)
 void apply_end_batch(struct apply *a)
 {
 	sched_timer_stop(&a->timer);
-	reverse_finish(a);
+	admission_leave(a);
 	journal_leave(&a->journal_wait);
 	batch_free(a->batch);
 	a->batch = NULL;
@@ -356,7 +358,7 @@ void apply_step(struct apply *a)
 		if (!apply_save_known(a)) {
 			end_abort(a);
 		}
-	} else if (a->troubled || !reverse_admits(a)) {
+	} else if (a->troubled || !admission_enter(a)) {
 		return;
 	} else if (a->saving) {
 		apply_save_start(a);

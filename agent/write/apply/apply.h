@@ -29,6 +29,7 @@
 #ifndef KV_APPLY_H
 #define KV_APPLY_H
 
+#include "agent/write/apply/admission.h"
 #include "agent/write/apply/batch.h"
 #include "agent/write/dropped.h"
 #include "agent/write/ends/ends_look.h"
@@ -71,8 +72,8 @@ enum apply_request {
 	REQUEST_CONFLICTS, /* a save of conflicts, before their write */
 	REQUEST_BUDGET,	   /* a write waits for its share of the limits */
 	REQUEST_WRITE,	   /* a write is sent and not answered yet */
-	REQUEST_READ, /* READ: both stores, then the other routes' ledgers */
-	REQUEST_SAVE  /* the job of SAVE, or the last save of an abort */
+	REQUEST_READ,	   /* the reads of READ, at both stores */
+	REQUEST_SAVE	   /* the job of SAVE, or the last save of an abort */
 };
 
 struct apply_save;
@@ -149,10 +150,9 @@ struct apply {
 	struct kv_err job_err;	/* of the last job on the worker */
 	struct arena scratch;	/* for one step */
 
-	/* ---- a pair, see reverse.h */
-	struct list flight; /* in env->pair.in_flight or env->pair.blocked */
-	bool admitted;	    /* the reverse route works on none of the keys */
-	/* The reverse route's pos.checked_to at that moment. */
+	/* ---- other routes */
+	struct admission admission;
+	/* The reverse route's pos.checked_to when the batch was admitted. */
 	uint64_t reverse_checked_to;
 
 	/* ---- LOOKUP */
@@ -166,12 +166,9 @@ struct apply {
 	int64_t intent_id; /* under which they were saved */
 	bool counts;	   /* count the ledger's keys, too, for the fuse */
 	uint64_t n_keys;
-	/* What other routes that write the same tree have of the keys that are
-	 * looked up or were read, see shared.h. */
+	/* At a shared target, the stakes in each of lookup_keys; else NULL. */
+	struct state_stakes *stakes;
 	struct state_others others;
-	struct slice *claim_keys;
-	struct state_claim *claims;
-	size_t n_claims;
 
 	/* ---- RESCUE; its pairs are those of `op_items` */
 	struct replaced_request rescue;

@@ -6,10 +6,10 @@
 #include <stdio.h>
 
 #include "agent/rules/filter.h"
+#include "agent/rules/ownership.h"
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/history.h"
-#include "agent/write/shared.h"
 #include "store/internal/refused.h"
 
 /* The key needs no write. The item is done, or waits for an earlier write that
@@ -93,8 +93,8 @@ static void set_put(struct apply *a, struct batch_item *it,
 	    it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED;
 
 	if (was_delete && it->read_index == 0 && !a->settles_open &&
-	    !a->env->pair.active && !in->target.present &&
-	    in->source.index > it->source_index) {
+	    !a->env->pair.active && in->share == SHARE_NONE &&
+	    !in->target.present && in->source.index > it->source_index) {
 		/* The source has deleted the key and put it again by now; the
 		 * target lacks it already. The stream will bring that put,
 		 * together with the rest of its transaction. */
@@ -126,30 +126,6 @@ static void stop_at_conflict(struct apply *a, struct batch_item *it)
 	batch_item_done(it);
 }
 
-/* Why may a key be deleted that another route has given up? That route's fuse
- * has judged only the value that it left. */
-static enum delete_why why_delete_given(const struct route_env *env,
-					const struct batch_item *it,
-					const struct reconcile_in *in)
-{
-	uint64_t index;
-
-	if (it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED) {
-		return it->why;
-	}
-	if (!row_is_ours(&it->row) && shared_is_routes_value(in)) {
-		/* The fuse would hold the value as a foreign key, which a
-		 * release does not delete. */
-		return DELETE_GIVEN;
-	}
-	if (is_ours(env, it, &in->target, &index)) {
-		/* The delete of our own key is left to the watch. */
-		return it->why == DELETE_GIVEN ? DELETE_NOT : it->why;
-	}
-	/* A client's value, under `delete: all`. */
-	return it->why == DELETE_GIVEN ? DELETE_FOUND : it->why;
-}
-
 /* The source lacks the key. True: it may be deleted at the target. False: it
  * stays there, and the item is set up for that. */
 static bool may_delete(const struct apply *a, struct batch_item *it,
@@ -160,15 +136,12 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 	    reconcile_row_is_at_both(&it->row) || it->tries.n_intents > 0;
 	enum delete_verdict verdict;
 
-	if (it->shared.given && !in->given && !row_is_ours(&it->row)) {
-		/* Another route owns the value again, and decides on it. */
-		it->source_index = KV_MAX(it->source_index, in->source.index);
-		batch_item_set_row(it, STATE_ROW_GONE, it->source_index, NULL);
-		done_or_wait(a, it, &in->target);
-		return false;
-	}
-	if (it->shared.given) {
-		it->why = why_delete_given(a->env, it, in);
+	if (in->share == SHARE_GIVEN_UP) {
+		it->why = DELETE_GIVEN; /* its owner's fuse has allowed that */
+	} else if (it->why == DELETE_GIVEN) {
+		/* It is not the value that was given up. The delete of our own
+		 * is left to the watch, and that of a client's to the fuse. */
+		it->why = ours ? DELETE_NOT : DELETE_FOUND;
 	}
 	verdict = delete_judge(a->env, it->why, ours);
 	if (verdict == DELETE_GO) {
@@ -203,17 +176,15 @@ static bool may_delete(const struct apply *a, struct batch_item *it,
 /* May the value stay for another route to replace? That route takes it for
  * superseded. So a value that has to be saved, or listed as a conflict, is
  * deleted here first. */
-static bool may_offer(const struct route_env *env, const struct batch_item *it,
-		      const struct reconcile_out *out,
-		      const struct reconcile_in *in)
+static bool may_leave_value(const struct route_env *env,
+			    const struct batch_item *it,
+			    const struct reconcile_out *out,
+			    const struct reconcile_in *in)
 {
-	bool is_in_ledger = row_is_ours(&it->row) &&
-			    kv_hash_eq(&it->row.hash, &in->target.hash);
-
-	if (!in->wanted || !shared_may_offer(env, it)) {
+	if (ownership_next(it->shared.stakes, false) == 0) {
 		return false;
 	}
-	if (shared_is_routes_value(in) && !is_in_ledger) {
+	if (in->share == SHARE_GIVEN_UP) {
 		return true;
 	}
 	return !out->conflict &&
@@ -232,20 +203,15 @@ static void set_delete(struct apply *a, struct batch_item *it,
 	if (!it->is_delete) {
 		batch_set(a->batch, it, content_none(), true, it->source_index);
 	}
-	if (may_offer(a->env, it, out, in)) {
-		/* Another route has the key, too: it takes the value over. */
+	if (may_leave_value(a->env, it, out, in)) {
 		if (decide_save_need(a->env, in, out, it->across_gap) ==
 		    SAVE_ROUTINE) {
 			decide_rescue(
 			    a->batch, it, SAVE_ROUTINE,
 			    named_find(&a->read[APPLY_TARGET], it->key));
 		}
-		it->conflict = false;
-		it->shared.offered = true;
-		it->shared.left_hash = in->target.hash;
-		batch_item_set_row(
-		    it, STATE_ROW_GONE, it->source_index,
-		    &(struct reconcile_side){.version = in->target.version});
+		it->shared.left = LEFT_SUPERSEDED;
+		batch_item_set_row(it, STATE_ROW_GONE, it->source_index, NULL);
 		done_or_wait(a, it, &in->target);
 		return;
 	}
@@ -307,8 +273,6 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 
 	decide_conflict(it, in, &out);
 	it->leave = out.hand_over;
-	it->shared.yields = out.yields;
-	it->shared.offered = false;
 	it->rescue = SAVE_NOT;
 	it->target_at = a->read[APPLY_TARGET].page->at;
 	it->listed = LISTED_NOT;
@@ -350,7 +314,8 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 		break;
 	}
 	decide_no_write(it, in, &out);
-	if (out.yields) {
+	if (in->share >= SHARE_THEIRS && !row_is_ours(&it->row) &&
+	    out.verdict != RECONCILE_FOREIGN) {
 		/* The value is the other route's: its version and hash are not
 		 * saved in our ledger. */
 		batch_item_set_row(it, out.row_kind, in->source.index, NULL);
@@ -389,9 +354,6 @@ static void note_sign(struct route_env *env, const struct reconcile_in *in,
 	if (env_has_new_target(env) || !row_is_ours(row)) {
 		return;
 	}
-	if (!in->target.present && (in->given || in->in_transit)) {
-		return; /* another route has deleted it */
-	}
 	if (in->target.present) {
 		if (row_compare(side, row, target) == ROW_OLDER) {
 			sign = ENV_SIGN_BACK;
@@ -419,12 +381,44 @@ static void skip_source(struct batch_item *it, const struct store_pair *source,
 	}
 }
 
-/* Decides one key. A pair that is NULL: that store lacks the key. `claim`: what
- * other routes have of it; NULL: the target is not shared. */
+/* Sets it->refused if the target cannot have the source's key. */
+static void check_refusal(struct apply *a, struct batch_item *it,
+			  const struct store_pair *source,
+			  const struct store_pair *target)
+{
+	const struct route_env *env = a->env;
+	struct env_key mapped;
+
+	it->refused = NULL;
+	if (source == NULL) {
+		return;
+	}
+	env_map(env->mapping, env->source, env->target, source->key,
+		content_of_pair(source), &a->batch->arena, &mapped);
+	it->refused = mapped.refused;
+	it->cause = mapped.cause;
+	if (it->refused == NULL && target != NULL && target->unreadable) {
+		it->refused = store_has_refused_name(env->target, it->key)
+				  ? STORE_REFUSED_REASON
+				  : ENV_TARGET_HIDDEN;
+		it->cause = STATE_CAUSE_TARGET_HIDDEN;
+	}
+}
+
+/* The route no longer mirrors the key. It was read only to learn which value is
+ * handed to the next route at a shared target. */
+static void drop_excluded(struct apply *a, struct batch_item *it,
+			  const struct reconcile_in *in)
+{
+	it->conflict_target = in->target;
+	batch_item_set_row(it, STATE_ROW_NONE, 0, NULL);
+	done_or_wait(a, it, &in->target);
+}
+
+/* Decides one key. A pair that is NULL: that store lacks the key. */
 static void decide_item(struct apply *a, struct batch_item *it,
 			const struct store_pair *source,
-			const struct store_pair *target,
-			const struct state_claim *claim)
+			const struct store_pair *target)
 {
 	struct route_env *env = a->env;
 	bool skipped =
@@ -435,9 +429,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 				   .target_at = a->read[APPLY_TARGET].page->at,
 				   .row = &it->row};
 	struct reconcile_in in;
-	struct state_row row = it->row;
-	struct state_put given;
-	struct env_key mapped;
+	struct state_row row;
 
 	decide_input(env, &read, &in);
 	in.intents = it->tries.intents;
@@ -456,40 +448,24 @@ static void decide_item(struct apply *a, struct batch_item *it,
 		in.source.index =
 		    KV_MAX(it->source_index, it->row.source_index);
 	}
-	if (claim != NULL) {
-		shared_fill(it, claim, &given, &in);
-		it->shared.judged = true;
-		if (shared_must_wait(env, it, &in)) {
-			return;
-		}
+	check_refusal(a, it, source, target);
+	in.uncarried = it->refused != NULL;
+	apply_shared_read(it, &in);
+	tries_judge_puts(env, it, &in.target);
+	if (it->relevance == ITEM_EXCLUDED) {
+		drop_excluded(a, it, &in);
+		return;
 	}
-	if (source == NULL && it->why == DELETE_FOUND && !in.wanted &&
-	    !in.outranked && revived_is(env, target, &row)) {
-		row = revived_take(env, it->key, target);
-		it->row = row;
+	if (source == NULL && it->why == DELETE_FOUND &&
+	    in.share == SHARE_NONE && revived_is(env, target, &it->row)) {
+		it->row = revived_take(env, it->key, target);
 		it->why = DELETE_DOUBTED;
 		it->needs_marks = true;
 	}
-	it->refused = NULL;
-	if (source != NULL) {
-		env_map(env->mapping, env->source, env->target, source->key,
-			content_of_pair(source), &a->batch->arena, &mapped);
-		it->refused = mapped.refused;
-		it->cause = mapped.cause;
-		if (it->refused == NULL && target != NULL &&
-		    target->unreadable) {
-			it->refused =
-			    store_has_refused_name(env->target, it->key)
-				? STORE_REFUSED_REASON
-				: ENV_TARGET_HIDDEN;
-			it->cause = STATE_CAUSE_TARGET_HIDDEN;
-		}
-		in.uncarried = it->refused != NULL;
-	}
+	row = it->row;
 	in.row = &row;
 	reconcile_keep_index(&in);
 	note_sign(env, &in, target);
-	tries_judge_puts(env, it, &in.target);
 	apply_verdict(a, it, &in, source);
 	tries_judge_delete(env, it, &row, &in.target);
 	it->read_index = in.source.index;
@@ -509,7 +485,6 @@ void apply_decide(struct apply *a)
 		struct batch_item *it = batch_find(a->batch, target->keys[i]);
 
 		decide_item(a, it, named_find(source, it->source_key),
-			    named_find(target, it->key),
-			    shared_is(a->env) ? &a->claims[i] : NULL);
+			    named_find(target, it->key));
 	}
 }

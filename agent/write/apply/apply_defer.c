@@ -12,6 +12,7 @@
  * again.
  */
 #include "agent/write/apply/apply_int.h"
+#include "agent/write/shared.h"
 #include "store/base/log.h"
 
 bool apply_only_waits(const struct apply *a)
@@ -108,13 +109,13 @@ static uint64_t known_to(const struct batch_item *parked)
  * shown a later one. A delete may be applied all the same if the source was
  * read and lacks the key.
  *
- * A key that another route has given up stays in the park. A change is decided
- * by our ledger, which knows nothing of the value that the other route has left
- * at the target, so nobody would delete that value. */
-static bool may_take_back(const struct batch_item *it,
+ * At a shared target, the key stays in the park, which has its admission.
+ * Otherwise another route could get the key while its writes are unsettled. */
+static bool may_take_back(const struct route_env *env,
+			  const struct batch_item *it,
 			  const struct batch_item *parked)
 {
-	if (it->refused != NULL || parked->shared.given) {
+	if (it->refused != NULL || shared_is(env)) {
 		return false;
 	}
 	if (it->source_index > known_to(parked)) {
@@ -134,10 +135,10 @@ static void take_back(struct batch *b, struct batch_item *it,
 	batch_item_blank(parked);
 }
 
-/* Has the item a reason for a delete, apart from being given the key? */
-static bool has_own_reason(const struct batch_item *parked)
+/* Has the item a reason for a delete, apart from being handed the key? */
+static bool has_own_reason(const struct batch_item *it)
 {
-	return parked->why != DELETE_NOT && parked->why != DELETE_GIVEN;
+	return it->why != DELETE_NOT && it->why != DELETE_GIVEN;
 }
 
 /* Leaves the change to the park: the parked item will read both stores when its
@@ -163,16 +164,8 @@ static void leave_reread(const struct apply *park, struct batch_item *parked,
 {
 	leave_change(park, parked, it);
 	parked->asked = KV_MAX(parked->asked, it->asked);
-	if (it->shared.given) {
-		parked->shared.given = true;
-		parked->shared.given_hash = it->shared.given_hash;
-	}
-	if (parked->why == DELETE_REPORTED || parked->why == DELETE_SKIPPED) {
-		return;
-	}
-	if (it->shared.given && !has_own_reason(parked)) {
-		parked->why = DELETE_GIVEN;
-	} else {
+	if (has_own_reason(it) && parked->why != DELETE_REPORTED &&
+	    parked->why != DELETE_SKIPPED) {
 		parked->why = DELETE_FOUND;
 	}
 }
@@ -197,7 +190,7 @@ bool apply_unpark(struct apply *park, struct batch *b)
 			leave_reread(park, parked, it);
 			continue;
 		}
-		if (!may_take_back(it, parked)) {
+		if (!may_take_back(park->env, it, parked)) {
 			leave_change(park, parked, it);
 			continue;
 		}

@@ -131,6 +131,15 @@ static void note_unnamed(struct apply *a, const struct batch_item *it)
 	position_note_unnamed(a->env, index);
 }
 
+/* A reconcile empties the list of held deletes, but the state remembers them,
+ * and whether they were released. */
+static bool may_be_held(const struct route_env *env,
+			const struct batch_item *it)
+{
+	return env->lists.held > 0 || (env->pos.cp.hold.reconciling &&
+				       it->decided_by.kind == STATE_ROW_STALE);
+}
+
 /* Adds the key to the list of deletes that wait for a person, or drops it. */
 static void gather_held(struct route_env *env, const struct batch_item *it,
 			struct gather *g, struct state_commit *c)
@@ -143,7 +152,7 @@ static void gather_held(struct route_env *env, const struct batch_item *it,
 		h->wall_ms = sched_wall(env->sched);
 		h->foreign = it->listed == LISTED_FOREIGN;
 		env_count_held(env);
-	} else if (env->lists.held > 0 && it->hold == HOLD_END &&
+	} else if (may_be_held(env, it) && it->hold == HOLD_END &&
 		   (it->relevance == ITEM_RELEVANT || it->released)) {
 		g->unhold[c->n_unhold++] = it->key;
 	}

@@ -5,6 +5,7 @@
 #define KV_APPLY_INT_H
 
 #include "agent/write/apply/apply.h"
+#include "state/commit.h"
 #include "store/base/job.h"
 
 /* ---- apply.c */
@@ -43,9 +44,6 @@ bool apply_park(struct apply *a);
 /* Does an item still need its row, or an intent in the state? */
 bool apply_lookup_needed(const struct apply *a);
 void apply_lookup_start(struct apply *a);
-/* Makes room in a->claims for each key of the batch. Does nothing unless the
- * target is shared. */
-void apply_prepare_claims(struct apply *a);
 /* Two ends of a change that the ledger's row decides. The first writes it,
  * guarded by the version in the row if the key is ours, and else by the key's
  * absence. If the target's value may have to be saved, it is read instead. */
@@ -114,6 +112,22 @@ bool apply_save_known(struct apply *a);
  * that is not saved yet? */
 bool apply_has_unsaved_conflicts(const struct apply *a);
 void apply_save_conflicts(struct apply *a);
+
+/* ---- apply_shared.c: other routes write the same tree */
+
+/* Changes the item's next step if the stakes in its key call for that. `row` is
+ * the ledger's. `is_change`: the item was decided by that row just now, and not
+ * by a scan. */
+void apply_shared_lookup(struct apply *a, struct batch_item *it,
+			 const struct state_row *row,
+			 struct state_stakes stakes, bool is_change);
+/* Sets in->share, and corrects it->row if the key is no longer ours. */
+void apply_shared_read(struct batch_item *it, struct reconcile_in *in);
+/* Adds to the commit which keys the batch takes or gives up. */
+void apply_shared_save(const struct apply *a, struct arena *arena,
+		       struct state_commit *c);
+/* That commit is saved: notifies the other routes. */
+void apply_shared_saved(const struct apply *a, const struct state_commit *c);
 
 /* ---- apply_ends.c */
 

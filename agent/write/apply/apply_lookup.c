@@ -10,7 +10,6 @@
  *      `--> DONE     nothing to do at the target
  */
 #include "agent/write/apply/apply_int.h"
-#include "agent/write/reverse.h"
 #include "agent/write/shared.h"
 #include "store/base/point.h"
 #include "store/internal/backup.h"
@@ -261,12 +260,9 @@ static void compare_row(const struct apply *a, struct batch_item *it,
 	it->conflict = false;
 	it->listed = LISTED_NOT;
 	it->step = ITEM_READ;
-}
-
-/* Is it still to be looked up what other routes have of the key? */
-static bool wants_claim(const struct apply *a, const struct batch_item *it)
-{
-	return shared_is(a->env) && !it->shared.judged;
+	if (it->relevance == ITEM_REPEATED) {
+		it->relevance = ITEM_RELEVANT;
+	}
 }
 
 bool apply_lookup_needed(const struct apply *a)
@@ -281,8 +277,7 @@ bool apply_lookup_needed(const struct apply *a)
 	return false;
 }
 
-/* Runs on the worker: reads the rows, saves the intents, and reads what other
- * routes have of the keys. */
+/* Runs on the worker: reads the stakes and the rows, and saves the intents. */
 static void lookup_work(struct worker_job *job)
 {
 	struct apply *a = kv_container_of(job, struct apply, lookup_job);
@@ -293,14 +288,33 @@ static void lookup_work(struct worker_job *job)
 					    &a->n_keys, &a->job_err) != KV_OK) {
 		return;
 	}
+	if (a->stakes != NULL &&
+	    state_stakes(a->env->state, &a->others, a->lookup_keys, a->n_lookup,
+			 &a->scratch, a->stakes, &a->job_err) != KV_OK) {
+		return;
+	}
 	a->job_err.status =
 	    state_begin(a->env->state, a->env->route, a->lookup_keys,
 			a->n_lookup, a->lookup_rows, a->intents, a->n_intents,
 			a->lookup_wall_ms, &a->intent_id, &a->job_err);
-	if (a->n_claims > 0 && a->job_err.status == KV_OK) {
-		a->job_err.status = state_claims(
-		    a->env->state, &a->others, a->claim_keys, a->n_claims,
-		    &a->scratch, a->claims, &a->job_err);
+}
+
+/* Decides the item whose key is lookup_keys[i]. */
+static void take_row(struct apply *a, struct batch_item *it, size_t i)
+{
+	const struct state_row *row = &a->lookup_rows[i];
+	bool is_change = it->step == ITEM_LOOKUP;
+
+	if (is_change) {
+		it->row = *row;
+		it->row.key = it->key;
+		decide_by_row(a, it);
+	} else {
+		compare_row(a, it, row);
+	}
+	it->decided_by = *row;
+	if (a->stakes != NULL) {
+		apply_shared_lookup(a, it, row, a->stakes[i], is_change);
 	}
 }
 
@@ -311,7 +325,6 @@ static void take_lookup(struct apply *a)
 	struct batch *b = a->batch;
 	size_t row = 0;
 	size_t intent = 0;
-	size_t claim = 0;
 
 	if (a->counts) {
 		env_take_keys(a->env, a->n_keys);
@@ -320,24 +333,9 @@ static void take_lookup(struct apply *a)
 		struct batch_item *it = &b->items[i];
 		struct state_intent *in =
 		    wants_intent(it) ? &a->intents[intent++] : NULL;
-		const struct state_row *found =
-		    wants_row(it) ? &a->lookup_rows[row++] : NULL;
-		bool scanned = it->step != ITEM_LOOKUP;
 
-		if (found != NULL) {
-			shared_note_row(it, found);
-		}
-		PRE(found != NULL || !wants_row(it));
-		if (it->step == ITEM_LOOKUP) {
-			it->row = *found;
-			it->row.key = it->key;
-			decide_by_row(a, it);
-		} else if (it->look_again) {
-			compare_row(a, it, found);
-		}
-		if (found != NULL && wants_claim(a, it)) {
-			shared_decide(a->env, it, scanned, found,
-				      &a->claims[claim++]);
+		if (wants_row(it)) {
+			take_row(a, it, row++);
 		}
 		/* Only an item that is written at once keeps its intent. If it
 		 * is read first, and the target has its value, somebody else
@@ -348,7 +346,7 @@ static void take_lookup(struct apply *a)
 			tries_add_intent(b, it, in);
 		}
 	}
-	POST(row == a->n_lookup && claim == a->n_claims);
+	POST(row == a->n_lookup);
 }
 
 static void lookup_done(struct worker_job *job)
@@ -396,25 +394,11 @@ static void lookup_intent(struct apply *a, const struct batch_item *it)
 	}
 }
 
-void apply_prepare_claims(struct apply *a)
-{
-	size_t n = a->batch->n;
-
-	a->n_claims = 0;
-	if (!shared_is(a->env)) {
-		return;
-	}
-	a->claim_keys = arena_alloc(&a->scratch, n * sizeof *a->claim_keys);
-	a->claims = arena_alloc(&a->scratch, n * sizeof *a->claims);
-
-	shared_others(a->env, &a->scratch, &a->others);
-}
-
 /* A single change should not wait until a thread wakes. */
 static bool is_small(const struct apply *a)
 {
 	return a->n_intents <= LOOKUP_FEW && a->n_lookup <= LOOKUP_FEW &&
-	       a->n_claims == 0 && !a->counts;
+	       a->stakes == NULL && !a->counts;
 }
 
 void apply_lookup_start(struct apply *a)
@@ -427,7 +411,6 @@ void apply_lookup_start(struct apply *a)
 	a->lookup_rows =
 	    arena_alloc(&a->scratch, b->n * sizeof *a->lookup_rows);
 	a->intents = arena_alloc(&a->scratch, b->n * sizeof *a->intents);
-	apply_prepare_claims(a);
 	a->lookup_wall_ms = sched_wall(a->env->sched);
 	a->counts = false;
 	a->n_lookup = 0;
@@ -440,13 +423,16 @@ void apply_lookup_start(struct apply *a)
 		if (wants_row(it)) {
 			a->lookup_rows[a->n_lookup] = (struct state_row){0};
 			a->lookup_keys[a->n_lookup++] = it->key;
-			if (wants_claim(a, it)) {
-				a->claim_keys[a->n_claims++] = it->key;
-			}
 		}
 		if (wants_intent(it)) {
 			lookup_intent(a, it);
 		}
+	}
+	a->stakes = NULL;
+	if (shared_is(a->env) && a->n_lookup > 0) {
+		a->stakes =
+		    arena_alloc(&a->scratch, a->n_lookup * sizeof *a->stakes);
+		shared_others(a->env, &a->scratch, &a->others);
 	}
 	a->request = REQUEST_LOOKUP;
 	a->waiting = false;

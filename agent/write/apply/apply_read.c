@@ -7,7 +7,6 @@
  */
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/history.h"
-#include "agent/write/shared.h"
 
 /* While the usual size of a value is not known, so many keys are read at once:
  * their values are in memory together. */
@@ -23,17 +22,17 @@ static void free_pages(struct apply *a)
 	named_free(&a->read[APPLY_TARGET]);
 }
 
-static int check_reads(const struct apply *a, struct kv_err *err)
+/* Sets *err if a read has failed. */
+static void check_reads(const struct apply *a, struct kv_err *err)
 {
 	for (int side = APPLY_SOURCE; side <= APPLY_TARGET; side++) {
 		if (a->read[side].err.status != KV_OK) {
 			*err = a->read[side].err;
 			count_blame(err, side == APPLY_SOURCE ? COUNT_SOURCE
 							      : COUNT_TARGET);
-			return err->status;
+			return;
 		}
 	}
-	return KV_OK;
 }
 
 /* Notes the average size of the values just read, at the store that has the
@@ -106,43 +105,6 @@ static void end_reads(struct apply *a, struct kv_err *err)
 	}
 }
 
-/* Runs on the worker: reads what other routes have of the keys. */
-static void claims_work(struct worker_job *job)
-{
-	struct apply *a = kv_container_of(job, struct apply, lookup_job);
-
-	kv_err_clear(&a->job_err);
-	a->job_err.status =
-	    state_claims(a->env->state, &a->others, a->claim_keys, a->n_claims,
-			 &a->scratch, a->claims, &a->job_err);
-}
-
-static void claims_done(struct worker_job *job)
-{
-	struct apply *a = kv_container_of(job, struct apply, lookup_job);
-
-	end_reads(a, &a->job_err);
-}
-
-/* Both stores have answered. If the target is shared, the other routes' ledgers
- * are read next; that has to come after the target was read (shared.h). */
-static void reads_done(struct apply *a)
-{
-	struct kv_err err = {0};
-
-	if (a->aborting || check_reads(a, &err) != KV_OK ||
-	    !shared_is(a->env)) {
-		end_reads(a, &err);
-		return;
-	}
-	apply_prepare_claims(a);
-	a->claim_keys = a->read[APPLY_TARGET].keys;
-	a->n_claims = a->read[APPLY_TARGET].n_keys;
-	job_submit_grouped(a->env->worker, &a->lookup_job, claims_work,
-			   claims_done, state_group(a->env->state),
-			   JOB_IN_TURN);
-}
-
 static void read_cb(struct named *read)
 {
 	struct apply *a = read->data;
@@ -150,7 +112,10 @@ static void read_cb(struct named *read)
 	PRE(a->reads_pending > 0);
 	a->reads_pending--;
 	if (a->reads_pending == 0) {
-		reads_done(a);
+		struct kv_err err = {0};
+
+		check_reads(a, &err);
+		end_reads(a, &err);
 	}
 }
 

@@ -14,7 +14,7 @@
 static bool waits_for_rescue(const struct batch_item *it)
 {
 	return it->rescue != SAVE_NOT &&
-	       (it->step == ITEM_WRITE || it->shared.offered);
+	       (it->step == ITEM_WRITE || it->shared.left == LEFT_SUPERSEDED);
 }
 
 bool apply_rescue_needed(const struct apply *a)

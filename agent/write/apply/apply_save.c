@@ -14,7 +14,6 @@
 #include "agent/write/position.h"
 #include "agent/write/reread.h"
 #include "agent/write/reverse.h"
-#include "agent/write/shared.h"
 #include "store/base/log.h"
 #include "store/base/point.h"
 
@@ -140,7 +139,7 @@ static void note_saved(struct apply *a)
 		reverse_hand_over(env, s->rereads);
 		s->rereads = NULL;
 	}
-	shared_hand_over(env, &s->commit);
+	apply_shared_saved(a, &s->commit);
 	for (size_t i = 0; i < b->n; i++) {
 		const struct batch_item *it = &b->items[i];
 
@@ -341,10 +340,6 @@ static void gather_intents(struct apply *a, struct state_commit *c,
 		}
 	}
 	a->save->open_until_ms = until <= now ? 0 : until;
-	if (until > now) {
-		c->unclaimed = b->intent_ids;
-		c->n_unclaimed = b->n_intent_ids;
-	}
 }
 
 /* Gathers the keys that the reverse route has to read: once for the state, and
@@ -386,7 +381,7 @@ void apply_save_start(struct apply *a)
 	gather_intents(a, c, g.intents);
 	gather_undone(a, c,
 		      c->n_close_intents == a->save->n_older + b->n_intent_ids);
-	shared_gather(a->env, b, &a->save->arena, c);
+	apply_shared_save(a, &a->save->arena, c);
 	a->save->cp = a->env->pos.cp; /* gathering has changed the counters */
 	c->purge_tombstones =
 	    b->move && !a->stopped && !a->save->part ? a->env->pos.cp.index : 0;
@@ -425,7 +420,8 @@ bool apply_has_unsaved_conflicts(const struct apply *a)
 static bool may_save_early(const struct apply *a, const struct batch_item *it)
 {
 	/* The other route would replace a value that is not saved yet. */
-	if (it->shared.offered && it->rescue != SAVE_NOT) {
+	if (it->step == ITEM_DONE && it->shared.left == LEFT_SUPERSEDED &&
+	    it->rescue != SAVE_NOT) {
 		return false;
 	}
 	return !it->look_again && (!it->needs_marks || a->env->marks == NULL);
@@ -436,10 +432,10 @@ static bool may_save_early(const struct apply *a, const struct batch_item *it)
  * somebody's change. */
 bool apply_save_known(struct apply *a)
 {
-	/* In a pair, nothing is saved if the reverse route may have settled the
-	 * keys meanwhile, or if it has no row in the state yet. */
-	bool can =
-	    !a->env->pair.active || (a->admitted && reverse_route(a->env) != 0);
+	/* Without an admission, another route may have settled the keys
+	 * meanwhile. In a pair, the reverse route needs a row in the state. */
+	bool can = a->admission.is_granted &&
+		   (!a->env->pair.active || reverse_route(a->env) != 0);
 	bool known = false;
 	struct gather g;
 

@@ -154,6 +154,11 @@ void batch_copy_item(struct batch *b, const struct batch_item *it)
 		copy.theirs = arena_memdup(&b->arena, it->theirs,
 					   it->n_theirs * sizeof *it->theirs);
 	}
+	if (it->shared.stakes.n > 0) {
+		copy.shared.stakes.at = arena_memdup(
+		    &b->arena, it->shared.stakes.at,
+		    it->shared.stakes.n * sizeof *it->shared.stakes.at);
+	}
 	if (it->refused != NULL) {
 		copy.refused = arena_memdup(&b->arena, it->refused,
 					    strlen(it->refused) + 1);

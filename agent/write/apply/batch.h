@@ -30,6 +30,9 @@ enum item_relevance {
 	/* The change was applied before, or a newer one was. The lists in the
 	 * state keep what they say of the key. */
 	ITEM_REPEATED,
+	/* The filters leave the key out by now. Its row is dropped, and nothing
+	 * is written. */
+	ITEM_EXCLUDED,
 	/* Another batch has taken the key over; see batch_item_blank(). */
 	ITEM_BLANK
 };
@@ -56,19 +59,18 @@ enum item_report {
 	CONFLICT_SAVED	  /* in the state's list of conflicts */
 };
 
-/* What other routes that write the same tree mean for the key, see shared.h. */
+/* What a route leaves at a shared target when it gives a key up. */
+enum shared_left {
+	LEFT_NOTHING,	 /* no value, or one that is not ours to hand over */
+	LEFT_SUPERSEDED, /* a value that its source has deleted */
+	LEFT_EXCLUDED	 /* a value that its route has stopped mirroring */
+};
+
+/* The key at a shared target, see apply_shared.c. */
 struct shared_item {
-	bool judged;   /* the other routes were taken into account */
-	bool was_ours; /* the ledger said that we have the key */
-	bool yields;   /* a route that comes before this one has it */
-	bool offered;  /* the source deleted it; we leave our value at the
-			  target for another route to take over */
-	bool given;    /* another route has given the key up to this one */
-	struct store_version read; /* the target's version when READ last saw
-				      it, or 0 */
-	uint64_t patience_ms; /* until when it waits for another route's save */
-	struct kv_hash left_hash;  /* of our value at the target */
-	struct kv_hash given_hash; /* of the value that the other route left */
+	struct state_stakes stakes; /* from LOOKUP */
+	enum reconcile_share share; /* from READ, like `left` */
+	enum shared_left left;
 };
 
 struct batch_item {
@@ -110,11 +112,11 @@ struct batch_item {
 	 * row of kind NONE drops the ledger's. */
 	struct state_row row;
 	bool has_row;
-	/* The step was decided by the row `decided_by`, which another route may
-	 * have changed since. The row is looked up again; if it has changed,
-	 * the next step is READ. */
+	struct state_row
+	    decided_by; /* the ledger's row that the step is based on */
+	/* Another route may have changed that row since. It is looked up again;
+	 * if it has changed, the next step is READ. */
 	bool look_again;
-	struct state_row decided_by;
 	/* The step was decided by a version at the target that is not the
 	 * ledger's. Nothing is written or saved until the marks are checked. */
 	bool needs_marks;

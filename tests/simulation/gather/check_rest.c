@@ -13,7 +13,8 @@
 static bool any_backs_off(const struct gather *g)
 {
 	for (size_t i = 0; i < g->n; i++) {
-		if (status_of(g, &g->routes[i]).phase == ROUTE_BACKOFF) {
+		if (!g->routes[i].is_cut_off &&
+		    status_of(g, &g->routes[i]).phase == ROUTE_BACKOFF) {
 			return true;
 		}
 	}
@@ -56,12 +57,13 @@ static uint64_t *excuse_by_route(const struct gather *g,
 	if (decides && r->keys[key].held_index != 0) {
 		return &g->counts->excused_held;
 	}
-	if (!status_of(g, r).paused) {
+	if (!status_of(g, r).paused && !r->is_cut_off) {
 		return NULL;
 	}
 	if (r == winner ||
 	    (decides && (model_owns(r, key) || model_intents(g, r, key).any))) {
-		return &g->counts->excused_paused;
+		return r->is_cut_off ? &g->counts->excused_outage
+				     : &g->counts->excused_paused;
 	}
 	return NULL;
 }
@@ -168,17 +170,6 @@ static bool has_changes_after(const struct gather_route *r, uint64_t index)
 	return false;
 }
 
-/* The key that the route is still working on; KEYS: none. */
-static size_t busy_key(const struct gather *g, const struct gather_route *r)
-{
-	size_t k = 0;
-
-	while (k < KEYS && !model_polls(g, r, k)) {
-		k++;
-	}
-	return k;
-}
-
 static void check_route(struct gather *g, const struct gather_route *r)
 {
 	struct route_status st = status_of(g, r);
@@ -188,11 +179,11 @@ static void check_route(struct gather *g, const struct gather_route *r)
 	trace("route %s is %s at %llu of %llu", r->name,
 	      route_phase_name(st.phase), (unsigned long long)st.applied,
 	      (unsigned long long)r->source.index);
-	if (st.phase == ROUTE_PAUSED) {
+	if (st.phase == ROUTE_PAUSED || r->is_cut_off) {
 		return;
 	}
 	if (!follows || has_changes_after(r, st.applied)) {
-		report_finding(g, FALLS_BEHIND, r, busy_key(g, r));
+		report_finding(g, FALLS_BEHIND, r, KEYS);
 	} else if (st.held != NULL &&
 		   strstr(st.held, "the source is empty") != NULL) {
 		check_source_was_empty(g, r);
@@ -289,6 +280,7 @@ static void reconcile_all(struct gather *g)
 void check_rest(struct gather *g)
 {
 	trace("rest");
+	plan_end_outages(g);
 	operator_resume_all(g);
 	settle_and_release(g);
 	check_settled(g, false);

@@ -183,14 +183,7 @@ static void check_destroyed(struct gather *g, const struct gather_route *writer,
 {
 	check_saved(g, writer, key);
 	if (g->keys[key].is_clients && g->plan.conflict != CONF_SOURCE_WINS) {
-		if (deletes && model_lists_release(g, writer, key) &&
-		    writer->keys[key].copy.value.n == 0) {
-			/* The target looked restored, and the operator has
-			 * confirmed that the key came back with it. */
-			g->counts->excused_released++;
-		} else {
-			report_finding(g, DESTROYS_CLIENTS, writer, key);
-		}
+		report_finding(g, DESTROYS_CLIENTS, writer, key);
 	}
 	for (size_t i = 0; i < g->n; i++) {
 		const struct gather_route *r = &g->routes[i];
@@ -237,14 +230,7 @@ void check_conflict(struct gather *g, struct gather_route *r, size_t key)
 	PRE(key < KEYS);
 	r->keys[key].has_met_client = true;
 	g->keys[key].has_conflicted[r->number] = true;
-	if (g->may_conflict[key]) {
-		return;
-	}
-	if (g->plan.faults) {
-		/* After a crash or a lost answer, no ledger may show who wrote
-		 * last. */
-		g->counts->excused_unsure_writer++;
-	} else {
+	if (!g->may_conflict[key]) {
 		report_finding(g, FALSE_CONFLICT, r, key);
 	}
 }

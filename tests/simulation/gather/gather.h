@@ -1,15 +1,14 @@
 /* gather.h: the simulation of routes that gather several sources in one target.
  *
  *   storm: users, other clients of the target, an operator, faults and crashes
- *     --> lull: pauses and holds remain, and all other keys must settle
+ *     --> lull: pauses, holds and an outage remain, and all other keys must
+ * settle
  *     --> a second storm and lull
  *     --> rest: all routes are resumed and released, and each key must have the
  *         value of the first route whose source has it
  *     --> the same after a reconcile --> close: nothing leaks
  *
  * check_write.c checks every write, and check_rest.c the lulls and the rest.
- * Both report to known_faults.c, which fails the run unless it recognizes the
- * finding.
  */
 #ifndef GATHER_H
 #define GATHER_H
@@ -29,6 +28,7 @@ extern const char *const key_names[KEYS];
 	X(crashes)              \
 	X(restarts)             \
 	X(pauses)               \
+	X(outages)              \
 	X(holds)                \
 	X(releases)             \
 	X(reorders)             \
@@ -42,37 +42,18 @@ extern const char *const key_names[KEYS];
 	X(excused_late_write)   \
 	X(excused_old_order)    \
 	X(excused_judged_twice) \
-	X(excused_released)     \
 	X(excused_equal_value)  \
 	X(excused_paused)       \
 	X(excused_held)         \
 	X(excused_foreign)      \
 	X(excused_drift)        \
 	X(excused_target_wins)  \
-	X(excused_accepted_change) X(excused_unsure_writer)
-
-/* See known_faults.c. X(name). */
-#define KNOWN_FAULT_MAP(X)     \
-	X(held_unsaved)        \
-	X(excluded_unsaved)    \
-	X(live_copy_unsaved)   \
-	X(adoption_race)       \
-	X(deletes_others_copy) \
-	X(writes_excluded)     \
-	X(orphan)              \
-	X(waits_behind_pause)  \
-	X(false_empty)         \
-	X(unowned_hold)        \
-	X(release_reused)      \
-	X(overtakes_earlier)   \
-	X(adoption_lost)       \
-	X(claims_clients_key) X(reorder_disowns) X(excluded_open_put)
+	X(excused_accepted_change) X(excused_outage)
 
 struct gather_counts {
 #define X(name) uint64_t name;
 	GATHER_COUNT_MAP(X)
 #undef X
-	uint64_t known[]; /* in the order of KNOWN_FAULT_MAP */
 };
 
 /* See plant.c. X(name). */
@@ -82,6 +63,8 @@ struct gather_counts {
 	X(unsaved_hold)     \
 	X(unsaved_override) \
 	X(no_rank)          \
+	X(no_admission)     \
+	X(never_makes_way)  \
 	X(lost_hand_over)   \
 	X(unasked_release) X(forgotten_pause) X(ignored_policy)
 
@@ -94,7 +77,7 @@ enum gather_plant {
 /* What may happen in a seed. */
 struct gather_plan {
 	bool moves; /* users move keys between sources, unchanged */
-	bool faults, pauses, reorders, filters, clients;
+	bool faults, pauses, reorders, filters, clients, outages;
 	enum conf_conflict conflict;
 };
 
@@ -102,11 +85,10 @@ struct gather_plan {
  * empty slice stands for "none" throughout. */
 struct copy {
 	struct slice value;
-	uint64_t index;	     /* at which its source had the value */
-	uint64_t adopted_ms; /* 0: the route wrote it */
-	bool was_held;	     /* the route has held its delete since */
-	bool was_released;   /* the operator has released that delete */
-	bool was_excluded;   /* the route has excluded the key since */
+	uint64_t index;	   /* at which its source had the value */
+	bool was_held;	   /* the route has held its delete since */
+	bool was_released; /* the operator has released that delete */
+	bool was_excluded; /* the route has excluded the key since */
 };
 
 /* One key of one route. */
@@ -116,10 +98,7 @@ struct route_key {
 	size_t written_rev; /* the source's revision that was last put */
 	enum state_row_kind row;
 	struct slice row_value; /* of its last row of kind OWNED */
-	uint64_t row_ms;	/* when that row was saved */
 	uint64_t held_index;	/* at which the source lacked it; 0: not held */
-	bool was_ever_released;
-	uint64_t looked_up_ms; /* when it last asked who owns the key */
 	/* Since the route last wrote the key, it has had a conflict there, or a
 	 * client has deleted the key. */
 	bool has_met_client;
@@ -136,6 +115,7 @@ struct gather_route {
 	char *exclude[KEYS];
 	struct route_key keys[KEYS];
 
+	bool is_cut_off; /* its source cannot be reached */
 	struct route_command command;
 	bool awaits_answer;
 	bool is_paused; /* a pause is confirmed, and no resume was sent */
@@ -144,12 +124,9 @@ struct gather_route {
 /* One key of the target. */
 struct target_key {
 	struct slice value;
-	bool is_clients;     /* a client has made the last change */
-	uint64_t decided_ms; /* when the route that wrote it looked it up */
+	bool is_clients;	     /* a client has made the last change */
 	bool has_conflicted[ROUTES]; /* that route took the value for foreign */
 	bool is_saved;
-	/* The value was handed to a route that excludes the key. */
-	bool is_orphan;
 };
 
 struct gather {
@@ -212,6 +189,9 @@ static inline struct route_status status_of(const struct gather *g,
 void plan_draw(struct gather *g, const struct seeds_run *run);
 void plan_start_faults(struct gather *g);
 void plan_end_faults(struct gather *g);
+/* Now and then, a source goes down until the next plan_end_outages(). */
+void plan_maybe_cut_off(struct gather *g);
+void plan_end_outages(struct gather *g);
 
 /* ---- process.c ---- */
 
@@ -267,11 +247,6 @@ void model_note_filter(struct gather *g, struct gather_route *r, size_t key,
 /* `writer` is NULL for a client. */
 void model_note_write(struct gather *g, const struct gather_route *writer,
 		      size_t key, struct slice value);
-void model_note_lookup(struct gather *g, int64_t route,
-		       const struct slice *keys, size_t n);
-/* Does the route keep reading the key, while nobody changes it? */
-bool model_polls(const struct gather *g, const struct gather_route *r,
-		 size_t key);
 void model_read_state(struct gather *g);
 
 /* ---- check_write.c and check_rest.c ---- */
@@ -284,7 +259,7 @@ void check_conflict(struct gather *g, struct gather_route *r, size_t key);
 void check_lull(struct gather *g);
 void check_rest(struct gather *g);
 
-/* ---- known_faults.c ---- */
+/* ---- findings.c ---- */
 
 enum symptom {
 	/* Of a write. The model still has the value that it destroys. */
@@ -305,23 +280,9 @@ enum symptom {
 	LISTS_AS_FOREIGN
 };
 
-struct finding {
-	enum symptom symptom;
-	/* For a wrong value, this is model_winner(). */
-	const struct gather_route *route;
-	size_t key;
-};
-
-/* Counts a known fault, and fails the run for anything else. */
+/* Fails the run. For a wrong value, `route` is model_winner(). */
 void report_finding(struct gather *g, enum symptom symptom,
 		    const struct gather_route *route, size_t key);
-/* Makes that fault fail the run, or all for NULL. False: there is no such
- * fault. */
-bool known_faults_forbid(const char *name);
-
-/* Does it take thousands of seeds to see this counter count? */
-bool known_fault_is_rare(const char *counter);
-void known_faults_begin_seed(void);
 
 /* ---- plant.c ---- */
 

@@ -1,9 +1,5 @@
 /* gather_main.c: the command line, and the course of a seed.
- *
- * It has the options of seeds.h, and two for known_faults.c:
- *
- *   --strict [FAULT]  known faults fail a seed, or only this one does
- *   --rare            --coverage also requires the rare ones
+ * It has the options of seeds.h.
  */
 #include "gather.h"
 
@@ -11,15 +7,15 @@
 
 struct gather the_gather;
 
-static bool covers_rare;
-
 static void storm(struct gather *g)
 {
 	trace("storm");
+	plan_end_outages(g);
 	plan_start_faults(g);
 	for (unsigned i = 0; i < STORM_STEPS && !run_failed(); i++) {
 		users_act(g);
 		operator_act(g);
+		plan_maybe_cut_off(g);
 		if (!is_up(g) && one_in(g, 20)) {
 			process_start(g);
 		} else if (is_up(g) && g->plan.faults && one_in(g, 300)) {
@@ -40,7 +36,6 @@ static uint64_t run_seed(const struct seeds_run *run)
 	struct gather *g = &the_gather;
 
 	*g = (struct gather){.counts = run->counts};
-	known_faults_begin_seed();
 	plant_set((enum gather_plant)run->plant);
 	plan_draw(g, run);
 	harness_init(&g->harness, &g->sched, run->mem);
@@ -52,43 +47,17 @@ static uint64_t run_seed(const struct seeds_run *run)
 	return seeds_outcome(&g->sched);
 }
 
-static int take_option(const char *option, const char *next)
-{
-	if (strcmp(option, "--rare") == 0) {
-		covers_rare = true;
-		return 1;
-	}
-	if (strcmp(option, "--strict") != 0) {
-		return 0;
-	}
-	if (next[0] == '\0' || next[0] == '-') {
-		return known_faults_forbid(NULL) ? 1 : 0;
-	}
-	return known_faults_forbid(next) ? 2 : 0;
-}
-
-static bool must_happen(const char *counter)
-{
-	return covers_rare || !known_fault_is_rare(counter);
-}
-
-#define KNOWN_NAME(name) "known_" #name,
-
 int main(int argc, char **argv)
 {
 	static const char *const plants[] = {GATHER_PLANT_MAP(SEEDS_NAME)};
-	static const char *const counters[] = {GATHER_COUNT_MAP(SEEDS_NAME)
-						   KNOWN_FAULT_MAP(KNOWN_NAME)};
-	static const struct simulation gather = {
-	    .name = "gather",
-	    .run = run_seed,
-	    .plants = plants,
-	    .n_plants = KV_COUNT(plants),
-	    .counters = counters,
-	    .n_counters = KV_COUNT(counters),
-	    .must_happen = must_happen,
-	    .option = take_option,
-	    .usage = "[--strict [FAULT]] [--rare]"};
+	static const char *const counters[] = {GATHER_COUNT_MAP(SEEDS_NAME)};
+	static const struct simulation gather = {.name = "gather",
+						 .run = run_seed,
+						 .plants = plants,
+						 .n_plants = KV_COUNT(plants),
+						 .counters = counters,
+						 .n_counters =
+						     KV_COUNT(counters)};
 
 	return seeds_main(&gather, argc, argv);
 }

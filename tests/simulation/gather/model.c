@@ -5,8 +5,6 @@
 #include "state/commit.h"
 #include "state/lists.h"
 
-#define POLL_MS 2000
-
 size_t key_number(struct slice key)
 {
 	size_t k = 0;
@@ -75,9 +73,6 @@ void model_note_write(struct gather *g, const struct gather_route *writer,
 	g->may_conflict[key] |= writer == NULL;
 	g->keys[key] =
 	    (struct target_key){.value = value, .is_clients = writer == NULL};
-	if (writer != NULL) {
-		g->keys[key].decided_ms = writer->keys[key].looked_up_ms;
-	}
 	for (size_t i = 0; i < g->n; i++) {
 		struct gather_route *r = &g->routes[i];
 
@@ -151,21 +146,12 @@ bool model_lists_release(const struct gather *g, const struct gather_route *r,
 	return found;
 }
 
-static void note_orphan(struct gather *g, const struct gather_route *r,
-			size_t key)
-{
-	if (r->keys[key].is_excluded && model_intents(g, r, key).hand_over) {
-		g->keys[key].is_orphan = true;
-	}
-}
-
 void model_note_filter(struct gather *g, struct gather_route *r, size_t key,
 		       bool excludes)
 {
 	g->may_conflict[key] |= excludes;
 	r->keys[key].is_excluded = excludes;
 	r->keys[key].copy.was_excluded |= excludes;
-	note_orphan(g, r, key);
 }
 
 static void read_rows(struct gather *g, struct gather_route *r)
@@ -192,7 +178,6 @@ static void read_rows(struct gather *g, struct gather_route *r)
 			      kinds[rows[k].kind]);
 		}
 		r->keys[k].row = rows[k].kind;
-		note_orphan(g, r, k);
 	}
 }
 
@@ -245,30 +230,8 @@ void model_read_state(struct gather *g)
 	}
 }
 
-void model_note_lookup(struct gather *g, int64_t route,
-		       const struct slice *keys, size_t n)
-{
-	for (size_t i = 0; i < g->n; i++) {
-		for (size_t j = 0; g->routes[i].id == route && j < n; j++) {
-			size_t k = key_number(keys[j]);
-
-			if (k < KEYS) {
-				g->routes[i].keys[k].looked_up_ms =
-				    g->sched.now_ms;
-			}
-		}
-	}
-}
-
-bool model_polls(const struct gather *g, const struct gather_route *r,
-		 size_t key)
-{
-	return r->keys[key].looked_up_ms + POLL_MS > g->sched.now_ms;
-}
-
 /* The route saves that the target has its source's value. */
-static void note_owned(const struct gather *g, struct gather_route *r,
-		       const struct state_row *row)
+static void note_owned(struct gather_route *r, const struct state_row *row)
 {
 	const struct fake_key *key = fake_find(&r->source, row->key);
 	const struct fake_rev *rev =
@@ -278,14 +241,8 @@ static void note_owned(const struct gather *g, struct gather_route *r,
 		struct route_key *rk = &r->keys[key_number(row->key)];
 
 		rk->row_value = rev->value;
-		rk->row_ms = g->sched.now_ms;
-		if (!slice_eq(rk->copy.value, rev->value) ||
-		    rk->copy.index != rev->index || rk->copy.was_excluded) {
-			rk->copy.adopted_ms = g->sched.now_ms;
-		}
 		rk->copy = (struct copy){.value = rev->value,
 					 .index = rev->index,
-					 .adopted_ms = rk->copy.adopted_ms,
 					 .was_excluded = rk->is_excluded};
 	}
 }
@@ -304,7 +261,7 @@ static void note_commit(struct gather *g, struct gather_route *r,
 	}
 	for (size_t i = 0; i < c->n_rows; i++) {
 		if (c->rows[i].kind == STATE_ROW_OWNED) {
-			note_owned(g, r, &c->rows[i]);
+			note_owned(r, &c->rows[i]);
 		}
 	}
 }

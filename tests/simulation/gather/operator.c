@@ -52,7 +52,6 @@ static bool release(struct gather *g, struct gather_route *r)
 	for (size_t k = 0; k < KEYS; k++) {
 		if (r->keys[k].held_index != 0) {
 			r->keys[k].copy.was_released = true;
-			r->keys[k].was_ever_released = true;
 		}
 	}
 	send_command(g, r, ROUTE_ORDER_RELEASE, st.hold);

@@ -29,7 +29,7 @@ static void draw_world(struct gather *g, const struct seeds_run *run, size_t i)
 	c->max_bytes = 4096;
 	c->max_value = 64;
 	c->max_key = 48;
-	c->write_timeout_ms = 200;
+	c->write_timeout_ms = one_in(g, 3) ? 1000 : 200;
 	c->scan_page = 3;
 	g->sched.worlds[i] = w;
 }
@@ -68,10 +68,8 @@ static void draw_events(struct gather *g)
 	p->faults = one_in(g, 2);
 	p->pauses = one_in(g, 2);
 	p->reorders = one_in(g, 3);
-	/* With faults a value of ours may be taken for a client's. */
-	p->conflict = p->faults
-			  ? CONF_SOURCE_WINS
-			  : policies[sim_below(&g->rand, KV_COUNT(policies))];
+	p->outages = one_in(g, 3);
+	p->conflict = policies[sim_below(&g->rand, KV_COUNT(policies))];
 	/* Both cause conflicts, and the operator resolves none. */
 	if (p->conflict != CONF_STOP) {
 		p->filters = one_in(g, 3);
@@ -113,11 +111,41 @@ void plan_start_faults(struct gather *g)
 			g->sched.worlds[i]->faults = faults;
 		}
 	}
+	if (g->plan.faults && one_in(g, 3)) {
+		g->target.faults.lost_write = 300;
+	}
 }
 
 void plan_end_faults(struct gather *g)
 {
 	for (size_t i = 0; i <= ROUTES; i++) {
 		g->sched.worlds[i]->faults = (struct fake_faults){0};
+	}
+}
+
+static int refuse_all(struct fake_world *w KV_UNUSED,
+		      enum fake_access access KV_UNUSED,
+		      struct slice key KV_UNUSED)
+{
+	return KV_NOT_REACHABLE;
+}
+
+void plan_maybe_cut_off(struct gather *g)
+{
+	if (g->plan.outages && one_in(g, 800)) {
+		struct gather_route *r = any_route(g);
+
+		trace("the source of %s goes down", r->name);
+		g->counts->outages++;
+		r->is_cut_off = true;
+		r->source.screen = refuse_all;
+	}
+}
+
+void plan_end_outages(struct gather *g)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		g->routes[i].is_cut_off = false;
+		g->routes[i].source.screen = NULL;
 	}
 }

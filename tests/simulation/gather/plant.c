@@ -1,6 +1,7 @@
-/* plant.c: bugs that are planted on purpose, to see that the checks find them
- * and that no known fault hides them. */
+/* plant.c: bugs that are planted on purpose, to see that the checks find them.
+ */
 #include "agent/rules/superseded.h"
+#include "agent/write/apply/apply.h"
 #include "agent/write/shared.h"
 #include "gather.h"
 #include "state/lists.h"
@@ -24,7 +25,7 @@ static bool skips_save(const struct reconcile_in *in,
 		return planted == GATHER_PLANT_unsaved_hold;
 	}
 	return planted == GATHER_PLANT_unsaved_override &&
-	       shared_is_routes_value(in);
+	       in->share == SHARE_THEIRS;
 }
 
 enum save_need __real_superseded_save_need(struct superseded_route route,
@@ -48,26 +49,46 @@ enum save_need __wrap_superseded_save_need(struct superseded_route route,
 	return __real_superseded_save_need(route, in, out, across_gap);
 }
 
-int __real_state_claims(struct state *st, const struct state_others *o,
+int __real_state_stakes(struct state *st, const struct state_others *o,
 			const struct slice *keys, size_t n, struct arena *arena,
-			struct state_claim *claims, struct kv_err *err);
-int __wrap_state_claims(struct state *st, const struct state_others *o,
+			struct state_stakes *stakes, struct kv_err *err);
+int __wrap_state_stakes(struct state *st, const struct state_others *o,
 			const struct slice *keys, size_t n, struct arena *arena,
-			struct state_claim *claims, struct kv_err *err);
+			struct state_stakes *stakes, struct kv_err *err);
 
 /* Every route takes itself for the first. */
-int __wrap_state_claims(struct state *st, const struct state_others *o,
+int __wrap_state_stakes(struct state *st, const struct state_others *o,
 			const struct slice *keys, size_t n, struct arena *arena,
-			struct state_claim *claims, struct kv_err *err)
+			struct state_stakes *stakes, struct kv_err *err)
 {
 	struct state_others others = *o;
-
-	model_note_lookup(&the_gather, o->self, keys, n);
 
 	if (planted == GATHER_PLANT_no_rank) {
 		others.before = 0;
 	}
-	return __real_state_claims(st, &others, keys, n, arena, claims, err);
+	return __real_state_stakes(st, &others, keys, n, arena, stakes, err);
+}
+
+bool __real_admission_enter(struct apply *a);
+bool __wrap_admission_enter(struct apply *a);
+
+/* Two routes work on one key at once. */
+bool __wrap_admission_enter(struct apply *a)
+{
+	if (planted == GATHER_PLANT_no_admission) {
+		a->admission.is_granted = true;
+	}
+	return __real_admission_enter(a);
+}
+
+bool __real_admission_blocks_others(const struct route_env *env);
+bool __wrap_admission_blocks_others(const struct route_env *env);
+
+/* A route whose source is down keeps its keys. */
+bool __wrap_admission_blocks_others(const struct route_env *env)
+{
+	return planted != GATHER_PLANT_never_makes_way &&
+	       __real_admission_blocks_others(env);
 }
 
 void __real_shared_hand_over(struct route_env *env,

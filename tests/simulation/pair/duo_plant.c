@@ -48,12 +48,12 @@ bool __wrap_reverse_row(const struct route_env *env,
 	       __real_reverse_row(env, it, out);
 }
 
-bool __real_reverse_admits(struct apply *a);
-bool __wrap_reverse_admits(struct apply *a);
+bool __real_admission_enter(struct apply *a);
+bool __wrap_admission_enter(struct apply *a);
 
-bool __wrap_reverse_admits(struct apply *a)
+bool __wrap_admission_enter(struct apply *a)
 {
-	return planted == DUO_PLANT_no_waiting || __real_reverse_admits(a);
+	return planted == DUO_PLANT_no_waiting || __real_admission_enter(a);
 }
 
 bool __real_env_is_overtaken(const struct route_env *env,

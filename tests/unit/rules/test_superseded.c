@@ -134,34 +134,14 @@ static void a_leased_key_is_known_by_its_version(void **state KV_UNUSED)
 
 static void another_routes_value_is_once_given_up(void **state KV_UNUSED)
 {
-	struct state_put theirs = {.hash = kv_hash(slice_str("theirs"))};
 	struct key k;
 
 	set_up(&k);
-	k.in.others = &theirs;
-	k.in.target.hash = theirs.hash;
+	k.in.share = SHARE_THEIRS; /* although our row names an equal value */
 	assert_false(is_superseded(&k));
-	k.in.given = true;
+	k.in.target.hash = kv_hash(slice_str("theirs"));
+	k.in.share = SHARE_GIVEN_UP;
 	assert_true(is_superseded(&k));
-}
-
-static void a_value_that_a_route_holds_is_not(void **state KV_UNUSED)
-{
-	struct state_put held = {.hash = kv_hash(slice_str("theirs")),
-				 .is_stale = true};
-	struct state_put given_earlier = {.hash = held.hash, .next = &held};
-	struct key k;
-
-	set_up(&k);
-	k.in.others = &given_earlier;
-	k.in.target.hash = held.hash;
-	k.in.given = true;
-	assert_false(is_superseded(&k));
-
-	given_earlier.next = NULL;
-	k.row.kind = STATE_ROW_STALE;
-	k.row.hash = held.hash;
-	assert_false(is_superseded(&k));
 }
 
 static void only_a_later_change_supersedes(void **state KV_UNUSED)
@@ -210,7 +190,6 @@ int main(void)
 	    cmocka_unit_test(an_unanswered_write_is_the_routes_own),
 	    cmocka_unit_test(a_leased_key_is_known_by_its_version),
 	    cmocka_unit_test(another_routes_value_is_once_given_up),
-	    cmocka_unit_test(a_value_that_a_route_holds_is_not),
 	    cmocka_unit_test(only_a_later_change_supersedes),
 	    cmocka_unit_test(a_save_is_routine_without_a_finding),
 	};

@@ -204,15 +204,6 @@ static int64_t open_route(struct world *w, const char *name)
 	return route;
 }
 
-static void put_row(struct world *w, int64_t route, const char *value)
-{
-	struct state_row row = world_row("/k", STATE_ROW_OWNED, 1);
-	struct state_commit c = {.route = route, .rows = &row, .n_rows = 1};
-
-	row.hash = kv_hash(slice_str(value));
-	OK(w, state_commit(w->st, &c, &w->err));
-}
-
 static void fail_group(struct world *w)
 {
 	struct state_row bad = world_row("/b", STATE_ROW_OWNED, UINT64_MAX);
@@ -222,41 +213,32 @@ static void fail_group(struct world *w)
 	FAILS(w, KV_CANCELED, state_group_end(w->st, &w->err));
 }
 
-/* A route saves that it has the key. In its first run, a route of a lower rank
- * has it, too, and the route itself reads the key again. That does not count.
- * In the second run, a route of a higher rank has the key: it reads it, and is
- * told what the route has put. */
-static void a_second_run_tells_the_same_value(void **state)
+/* A commit runs again after its group has failed. The next route is handed the
+ * key once. */
+static void a_second_run_hands_a_key_over_once(void **state KV_UNUSED)
 {
-	struct kv_hash ours = kv_hash(slice_str("ours"));
-	struct state_shared key = {
-	    .key = slice_str("/k"), .how = STATE_SHARE_OWNS, .left = ours};
-	struct state_other others[2] = {{0}};
-	struct state_others o = {.list = others, .n = 2, .before = 1};
+	struct state_shared key = {.key = slice_str("/k"),
+				   .left = kv_hash(slice_str("ours")),
+				   .is_excluded = true};
+	struct state_other other = {0};
+	struct state_others o = {.list = &other, .n = 1};
 	struct state_commit c = {.others = &o, .shared = &key, .n_shared = 1};
-	struct state_intent *intents;
+	struct state_stakes stakes;
 	struct world w;
-	int64_t *ids;
-	size_t n;
 
-	(void)state;
 	world_begin(&w);
-	others[0].route = open_route(&w, "high");
-	others[1].route = open_route(&w, "low");
-	o.self = w.route;
-	c.route = w.route;
+	other.route = key.next = open_route(&w, "next");
+	o.self = c.route = w.route;
 	state_group_begin(w.st);
-	put_row(&w, others[1].route, "low");
 	OK(&w, state_commit(w.st, &c, &w.err));
-	assert_int_equal(key.reread_by, w.route);
 	fail_group(&w);
-	put_row(&w, others[0].route, "high");
 	OK(&w, state_commit(w.st, &c, &w.err));
-	assert_int_equal(key.reread_by, others[0].route);
-	OK(&w, state_intents_load(w.st, others[0].route, &w.arena, &intents,
-				  &ids, &n, &w.err));
-	assert_int_equal(n, 1);
-	assert_true(kv_hash_eq(&intents[0].hash, &ours));
+	OK(&w, state_stakes(w.st, &o, &key.key, 1, &w.arena, &stakes, &w.err));
+	assert_int_equal(stakes.n, 1);
+	assert_int_equal(stakes.at[0].kind, STAKE_HANDED);
+	assert_int_equal(stakes.at[0].route, other.route);
+	assert_true(stakes.at[0].is_excluded);
+	assert_true(kv_hash_eq(&stakes.at[0].hash, &key.left));
 	world_tear_down(&w);
 }
 
@@ -266,7 +248,7 @@ int main(void)
 	    cmocka_unit_test(saves_share_a_transaction),
 	    cmocka_unit_test(one_that_fails_fails_alone),
 	    cmocka_unit_test(a_failed_group_changes_nothing),
-	    cmocka_unit_test(a_second_run_tells_the_same_value),
+	    cmocka_unit_test(a_second_run_hands_a_key_over_once),
 	};
 
 	return cmocka_run_group_tests_name("state_group", tests, NULL, NULL);

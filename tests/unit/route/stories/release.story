@@ -103,3 +103,11 @@ start; until phase = HELD; expect hold = 0
 cannot_release 1; expect answer.text contains conflict
 # The message's advice works.
 target put /a 1; ctl reconcile; settle
+
+== a release does not cover a key that returns and goes missing again
+hold_100_of_200
+# One reconcile interrupts the release, and a second one interrupts the first.
+ctl pause; ctl release; source put /k000 back; ctl reconcile; ctl resume
+until /k000 = back; expect phase = RECONCILING
+lose /k000; reconcile
+until count:/k <= 101; step 2000; expect /k000 = back and held_keys = 1

@@ -1,0 +1,136 @@
+/* ownership.c: decides which route a key at a shared target belongs to. */
+#include "agent/rules/ownership.h"
+
+bool ownership_has_others(struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		if (stakes.at[i].rank != RANK_SELF) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool ownership_is_outranked(struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		const struct state_stake *s = &stakes.at[i];
+
+		if (s->rank == RANK_EARLIER &&
+		    (s->kind == STAKE_OWNS || s->kind == STAKE_HANDED)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool ownership_is_responsible(struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		const struct state_stake *s = &stakes.at[i];
+
+		if (s->rank == RANK_SELF && s->kind != STAKE_WAITS) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* The first stake of that kind with that hash, or with any hash for NULL. Our
+ * own open writes are left out, because reconcile_in.intents is more recent. */
+static const struct state_stake *find_stake(struct state_stakes stakes,
+					    enum stake_kind kind,
+					    const struct kv_hash *hash)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		const struct state_stake *s = &stakes.at[i];
+
+		if (s->rank == RANK_SELF && stake_is_open_write(s)) {
+			continue;
+		}
+		if (s->kind == kind &&
+		    (hash == NULL || kv_hash_eq(&s->hash, hash))) {
+			return s;
+		}
+	}
+	return NULL;
+}
+
+/* Sources may have equal values, so the better evidence comes first: a row says
+ * that a route has the value, and an open put only that it may have. */
+const struct state_stake *ownership_explain(struct state_stakes stakes,
+					    const struct reconcile_in *in)
+{
+	const struct kv_hash *hash = &in->target.hash;
+	const struct state_stake *s;
+
+	if (!in->target.present) {
+		s = find_stake(stakes, STAKE_HANDED, NULL);
+		return s != NULL ? s : find_stake(stakes, STAKE_DELETES, NULL);
+	}
+	s = find_stake(stakes, STAKE_OWNS, hash);
+	if (s == NULL) {
+		s = find_stake(stakes, STAKE_HANDED, hash);
+	}
+	if (s == NULL && !reconcile_shows_open_put(in)) {
+		s = find_stake(stakes, STAKE_PUTS, hash);
+	}
+	return s;
+}
+
+/* The target has the value of a hand-over to this route, or to a later one. */
+static enum reconcile_share judge_handed(const struct state_stake *s,
+					 const struct reconcile_in *in)
+{
+	bool has_replacement = in->source.present && !in->uncarried;
+
+	if (s->is_excluded) {
+		return SHARE_THEIRS;
+	}
+	return s->rank == RANK_SELF || has_replacement ? SHARE_GIVEN_UP
+						       : SHARE_THEIRS;
+}
+
+enum reconcile_share ownership_judge(struct state_stakes stakes,
+				     const struct reconcile_in *in)
+{
+	const struct state_stake *s = ownership_explain(stakes, in);
+	bool has_our_value = reconcile_shows_open_put(in);
+
+	if (s != NULL) {
+		has_our_value = in->target.present && s->rank == RANK_SELF;
+	}
+	/* After a reorder, an earlier route may have a row although the target
+	 * has our value. If we yielded, no ledger would name that value. */
+	if (ownership_is_outranked(stakes) && !has_our_value) {
+		return SHARE_OUTRANKED;
+	}
+	if (s == NULL || (s->rank == RANK_SELF && s->kind == STAKE_OWNS)) {
+		return ownership_has_others(stakes) ? SHARE_WANTED : SHARE_NONE;
+	}
+	if (!in->target.present) {
+		return SHARE_GIVEN_UP;
+	}
+	if (s->rank == RANK_EARLIER) {
+		PRE(s->kind == STAKE_PUTS);
+		return SHARE_OUTRANKED;
+	}
+	return s->kind == STAKE_HANDED ? judge_handed(s, in) : SHARE_THEIRS;
+}
+
+int64_t ownership_next(struct state_stakes stakes, bool keeps_waiting)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		const struct state_stake *s = &stakes.at[i];
+		bool is_eligible = keeps_waiting ? s->rank == RANK_LATER
+						 : s->rank != RANK_SELF;
+
+		/* A route that still has a row of kind OWNED must find out
+		 * whether an open write of ours has replaced its value. */
+		if (is_eligible &&
+		    (s->kind == STAKE_WAITS || s->kind == STAKE_OWNS)) {
+			return s->route;
+		}
+	}
+	return 0;
+}
