@@ -38,8 +38,11 @@ static void fill_input(const struct seed *s, const struct merge_item *item,
 				   .row = item->row};
 
 	decide_input(s->env, &read, in);
-	in->skipped = item->skipped;
-	in->uncarried = item->source != NULL && item->refused != NULL;
+	if (item->source != NULL && item->refused != NULL) {
+		in->obstacle = OBSTACLE_UNFIT;
+	} else if (item->source == NULL && item->skipped) {
+		in->obstacle = OBSTACLE_SKIPPED;
+	}
 	reconcile_keep_index(in);
 }
 
@@ -501,7 +504,8 @@ static void count_item(struct seed *s, const struct merge_item *item)
 
 static bool is_equal(const struct reconcile_in *in)
 {
-	if (!in->source.present || !in->target.present || in->uncarried) {
+	if (!in->source.present || !in->target.present ||
+	    in->obstacle == OBSTACLE_UNFIT) {
 		return false;
 	}
 	return kv_hash_eq(&in->source.hash, &in->target.hash);

@@ -82,13 +82,13 @@ static void count_row(struct plan *p, const struct reconcile_in *in,
 }
 
 /* Counts a delete for the fuse. A key of ours that the source has leased
- * (in->skipped, under `leases: skip`) does not count: its delete is not
+ * (under `leases: skip`) does not count: its delete is not
  * concluded from absence. */
 static void count_delete(struct plan *p, const struct reconcile_in *in)
 {
 	bool ours = in->n_intents > 0 || reconcile_row_is_at_both(in->row);
 
-	p->ours += ours && !in->skipped ? 1 : 0;
+	p->ours += ours && in->obstacle != OBSTACLE_SKIPPED ? 1 : 0;
 	p->foreign += ours ? 0 : 1;
 }
 
@@ -188,7 +188,7 @@ static void decide_again(struct plan *p, struct plan_line *line,
 				    .leased = pair->leased,
 				    .unreadable = pair->unreadable,
 				    .other_lease = pair->other_lease};
-	in->uncarried = mapped.refused != NULL;
+	in->obstacle = mapped.refused != NULL ? OBSTACLE_UNFIT : OBSTACLE_NONE;
 	in->same_data = kv_hash_eq(&in->source.hash, &in->target.hash);
 	reconcile_keep_index(in);
 	out = reconcile(in);
@@ -217,11 +217,10 @@ static void report_all(struct plan *p)
 			? NULL
 			: named_find(&p->read, line->plan.source_key);
 
-		if (pair != NULL) {
-			line->in->skipped =
-			    filter_skips(p->env->conf, pair->leased);
-		}
-		if (pair != NULL && !line->in->skipped) {
+		if (pair != NULL && filter_skips(p->env->conf, pair->leased)) {
+			line->in->obstacle = OBSTACLE_SKIPPED;
+			count_delete(p, line->in);
+		} else if (pair != NULL) {
 			decide_again(p, line, pair);
 		} else if (line->in != NULL) {
 			count_delete(p, line->in);

@@ -188,7 +188,8 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	r->scan.destroys_data |= !is_transient(in);
 	if (in->target.present &&
 	    superseded_save_need(env_superseded(&r->env), in, d->out,
-				 !in->skipped) != SAVE_NOT) {
+				 in->obstacle != OBSTACLE_SKIPPED) !=
+		SAVE_NOT) {
 		r->scan.rescues++;
 	}
 }

@@ -82,7 +82,8 @@ const struct state_stake *ownership_explain(struct state_stakes stakes,
 static enum reconcile_share judge_handed(const struct state_stake *s,
 					 const struct reconcile_in *in)
 {
-	bool has_replacement = in->source.present && !in->uncarried;
+	bool has_replacement =
+	    in->source.present && in->obstacle != OBSTACLE_UNFIT;
 
 	if (s->is_excluded) {
 		return SHARE_THEIRS;

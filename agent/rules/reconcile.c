@@ -1,5 +1,5 @@
-/* reconcile.c: decides what to do with one key. reconcile() goes through the
- * special cases first; what is left is this table:
+/* reconcile.c: decides what to do with one key. A plain mirror follows this
+ * table, which is decide_mirror():
  *
  *                   target lacks it      target has it
  *   source lacks it   forget the row       ours? delete it : foreign
@@ -22,15 +22,16 @@
  *
  * A directory that the application has at the target (store_pair.directory)
  * is not foreign, is never deleted, and gets a value without a conflict.
+ *
+ * The way back, pairs and shared targets follow, each in a section of its own.
+ * They decide the cases in which they differ, and leave the rest to the mirror.
  */
 #include "agent/rules/reconcile.h"
 
 #include "agent/rules/claim.h"
 #include "state/lists.h"
 
-/* The two routes of a pair hand a key to each other at most this often. Then
- * the preferred side wins. */
-#define HANDOVERS_MAX 8U
+/* ---- what is known of the key ------------------------------------------- */
 
 static enum state_row_kind row_kind(const struct reconcile_in *in)
 {
@@ -53,7 +54,7 @@ static struct store_version row_version(const struct state_row *row)
 /* Does the target still have the version that the ledger's row names? */
 static bool target_is_unchanged(const struct reconcile_in *in)
 {
-	return !in->new_target && in->row != NULL &&
+	return !reconcile_has_new_target(in) && in->row != NULL &&
 	       store_version_eq(in->target.version, row_version(in->row));
 }
 
@@ -119,7 +120,8 @@ static bool belongs_to_client(const struct reconcile_in *in)
 		return false;
 	}
 	/* After a restore, the version proves it together with the value. */
-	if (is_mirrored(in) && in->row->leased && in->new_target &&
+	if (is_mirrored(in) && in->row->leased &&
+	    reconcile_has_new_target(in) &&
 	    store_version_eq(in->target.version, row_version(in->row)) &&
 	    kv_hash_eq(&in->row->hash, &in->target.hash)) {
 		return false;
@@ -148,8 +150,9 @@ static bool version_is_enough(const struct reconcile_in *in)
 	return in->target.unreadable || (in->row->leased && !in->keep_leases);
 }
 
-/* Did we write the target's value? An equal version alone does not prove it: a
- * store that was restored from a backup gives out the same versions again. */
+/* Did we write the target's value, or a route from which we take the key? An
+ * equal version alone does not prove it: a store that was restored from a
+ * backup gives out the same versions again. */
 static bool is_ours(const struct reconcile_in *in)
 {
 	PRE(in->target.present);
@@ -167,18 +170,8 @@ static bool is_ours(const struct reconcile_in *in)
 /* Has the source's key not changed since the ledger's row was saved? */
 static bool source_is_unchanged(const struct reconcile_in *in)
 {
-	return !in->new_source && in->row != NULL && in->source.present &&
-	       in->source.index == in->row->source_index;
-}
-
-/* A cutover has left the key alone, and the source has not changed it since.
- * The row's hash is of the source's value. A row without an index marks a key
- * that is still to be copied. */
-static bool is_left_alone(const struct reconcile_in *in)
-{
-	return row_kind(in) == STATE_ROW_LEFT && in->row->source_index != 0 &&
-	       (in->new_source ? kv_hash_eq(&in->source.hash, &in->row->hash)
-			       : source_is_unchanged(in));
+	return !reconcile_doubts_source(in) && in->row != NULL &&
+	       in->source.present && in->source.index == in->row->source_index;
 }
 
 /* Was the source read at an older index than the ledger already knows for this
@@ -186,9 +179,83 @@ static bool is_left_alone(const struct reconcile_in *in)
  * is not stale: it is what the source has. */
 static bool is_stale_read(const struct reconcile_in *in)
 {
-	return !in->new_source && in->row != NULL &&
+	return !reconcile_doubts_source(in) && in->row != NULL &&
 	       KV_MAX(in->source.index, in->source_at) < in->row->source_index;
 }
+
+static bool is_equal(const struct reconcile_in *in)
+{
+	return in->source.present == in->target.present &&
+	       (!in->source.present ||
+		kv_hash_eq(&in->source.hash, &in->target.hash));
+}
+
+/* Has the route had nothing to do with what either side has now? */
+static bool is_unknown(const struct reconcile_in *in)
+{
+	return (row_kind(in) == STATE_ROW_NONE ||
+		row_kind(in) == STATE_ROW_GONE) &&
+	       !reconcile_shows_open_put(in);
+}
+
+/* Does the target have the source's value, so that it does not matter whether
+ * we could write it? A store may hold larger values than kvmirror can send. */
+static bool is_there_already(const struct reconcile_in *in)
+{
+	return !in->source.unreadable && !in->target.unreadable &&
+	       is_equal(in) && has_right_lease(in) && !belongs_to_client(in);
+}
+
+/* Does the source have a value for a directory that the application has made at
+ * the target? */
+static bool fills_directory(const struct reconcile_in *in)
+{
+	return is_unknown(in) && in->target.directory &&
+	       !in->source.directory && !is_equal(in);
+}
+
+/* Is it a directory or a hidden key that the application has at the target? */
+static bool is_targets_own(const struct reconcile_in *in)
+{
+	return is_unknown(in) && (in->target.directory || in->target.hidden);
+}
+
+/* Has a client registered itself at the target with the source's value? */
+static bool is_clients_equal_key(const struct reconcile_in *in)
+{
+	return in->same_data && belongs_to_client(in);
+}
+
+void reconcile_keep_index(struct reconcile_in *in)
+{
+	if (in->source.unreadable && in->source.index == 0 && in->row != NULL &&
+	    !reconcile_doubts_source(in)) {
+		in->source.index = in->row->source_index;
+	}
+}
+
+bool reconcile_row_is_leased(const struct reconcile_in *in,
+			     enum state_row_kind kind)
+{
+	return in->target.present &&
+	       (in->target.leased ||
+		(kind == STATE_ROW_YIELDED && in->target.other_lease));
+}
+
+bool reconcile_row_is_at_both(const struct state_row *row)
+{
+	if (row == NULL) {
+		return false;
+	}
+	/* Of a key that was left alone, the row has the target's version if the
+	 * target had the key. */
+	if (row->kind == STATE_ROW_LEFT) {
+		return row->version_a != 0 || row->version_b != 0;
+	}
+	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
+}
+
+/* ---- the plain mirror --------------------------------------------------- */
 
 static struct reconcile_out verdict(enum reconcile_verdict v,
 				    enum state_row_kind kind)
@@ -247,7 +314,7 @@ static struct reconcile_out by_policy(const struct reconcile_in *in,
 	case CONF_SOURCE_WINS:
 	case CONF_NEWEST:
 	default:
-		if (write == RECONCILE_PUT && in->spares_clients && !in->pair &&
+		if (write == RECONCILE_PUT && in->spares_clients &&
 		    belongs_to_client(in)) {
 			out = leave_to_client(in);
 			out.spared = true;
@@ -276,14 +343,6 @@ static struct reconcile_out decide_equal(const struct reconcile_in *in)
 		       : verdict(RECONCILE_ADOPT, STATE_ROW_OWNED);
 }
 
-bool reconcile_row_is_leased(const struct reconcile_in *in,
-			     enum state_row_kind kind)
-{
-	return in->target.present &&
-	       (in->target.leased ||
-		(kind == STATE_ROW_YIELDED && in->target.other_lease));
-}
-
 /* The ledger's row is YIELDED: the target won earlier, or its change was kept.
  * The two sides still differ. If the target was replaced by another server, a
  * missing key was never there. If it was leased, it went with its client. */
@@ -291,7 +350,8 @@ static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 {
 	bool keeps_drift = in->drift == CONF_DRIFT_KEEP || in->is_settings_pass;
 
-	if (!in->target.present && (in->new_target || in->row->leased)) {
+	if (!in->target.present &&
+	    (reconcile_has_new_target(in) || in->row->leased)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (in->conflict == CONF_TARGET_WINS ||
@@ -309,7 +369,7 @@ static struct reconcile_out decide_yielded(const struct reconcile_in *in)
  */
 static struct reconcile_out decide_drift(const struct reconcile_in *in)
 {
-	if (in->new_target && !in->target.present) {
+	if (reconcile_has_new_target(in) && !in->target.present) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (in->drift == CONF_DRIFT_KEEP && row_kind(in) == STATE_ROW_OWNED &&
@@ -329,27 +389,18 @@ static struct reconcile_out decide_drift(const struct reconcile_in *in)
 /* The source has the key, the target lacks it. */
 static struct reconcile_out decide_missing(const struct reconcile_in *in)
 {
-	if (in->share == SHARE_GIVEN_UP) {
-		return write_verdict(in, RECONCILE_PUT);
-	}
-	if (is_left_alone(in)) {
-		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT);
-	}
 	if (row_kind(in) == STATE_ROW_YIELDED) {
 		return decide_yielded(in);
 	}
-	if (is_mirrored(in) && !intended_delete(in) && !was_leased(in) &&
-	    !in->target_expires) {
+	if (is_mirrored(in) && !intended_delete(in) && !was_leased(in)) {
 		return decide_drift(in);
 	}
 	return write_verdict(in, RECONCILE_PUT);
 }
 
+/* Both sides have the key, with different values. */
 static struct reconcile_out decide_differ(const struct reconcile_in *in)
 {
-	if (is_left_alone(in)) {
-		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT);
-	}
 	if (is_ours(in)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
@@ -362,17 +413,14 @@ static struct reconcile_out decide_differ(const struct reconcile_in *in)
 	return by_policy(in, RECONCILE_PUT);
 }
 
-bool reconcile_row_is_at_both(const struct state_row *row)
+/* There is nothing to write. If the ledger has a row for the key, it becomes a
+ * tombstone. */
+static struct reconcile_out decide_absent(const struct reconcile_in *in)
 {
-	if (row == NULL) {
-		return false;
+	if (row_kind(in) == STATE_ROW_NONE || row_kind(in) == STATE_ROW_GONE) {
+		return verdict(RECONCILE_NOTHING, row_kind(in));
 	}
-	/* Of a key that was left alone, the row has the target's version if the
-	 * target had the key. */
-	if (row->kind == STATE_ROW_LEFT) {
-		return row->version_a != 0 || row->version_b != 0;
-	}
-	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
+	return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
 }
 
 /* The source lacks the key, the target has it. */
@@ -380,6 +428,15 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 {
 	bool ours = is_ours(in);
 
+	if (in->target.unreadable) {
+		/* Without a version, a delete could not be guarded. The key is
+		 * not ours either: what we wrote was readable when we wrote it.
+		 */
+		return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+	}
+	if (is_targets_own(in)) {
+		return decide_absent(in);
+	}
 	if (belongs_to_client(in) && in->delete_policy != CONF_DELETE_ALL) {
 		return leave_to_client(in);
 	}
@@ -392,7 +449,8 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 		if (ours) {
 			return write_verdict(in, RECONCILE_DELETE);
 		}
-		if (in->skipped && in->delete_policy != CONF_DELETE_ALL) {
+		if (in->obstacle == OBSTACLE_SKIPPED &&
+		    in->delete_policy != CONF_DELETE_ALL) {
 			return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
 		}
 		return by_policy(in, RECONCILE_DELETE);
@@ -407,36 +465,100 @@ static struct reconcile_out decide_extra(const struct reconcile_in *in)
 	return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
 }
 
-/* There is nothing to write. If the ledger has a row for the key, it becomes a
- * tombstone. */
-static struct reconcile_out decide_absent(const struct reconcile_in *in)
-{
-	if (row_kind(in) == STATE_ROW_NONE || row_kind(in) == STATE_ROW_GONE) {
-		return verdict(RECONCILE_NOTHING, row_kind(in));
-	}
-	return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
-}
-
-/* The source has a value that cannot be carried. The target keeps what it has;
+/* The source has a value that cannot be copied. The target keeps what it has;
  * the row says whose that is. */
-static struct reconcile_out decide_uncarried(const struct reconcile_in *in)
+static struct reconcile_out decide_unfit(const struct reconcile_in *in)
 {
 	enum state_row_kind kind = row_kind(in);
+	bool was_adopted = kind == STATE_ROW_OWNED &&
+			   kv_hash_eq(&in->row->hash, &in->source.hash);
 
-	if (in->target.present && is_ours(in) && in->share != SHARE_THEIRS) {
+	if (was_adopted && is_there_already(in)) {
+		return decide_equal(in);
+	}
+	if (in->target.present && is_ours(in)) {
 		kind = STATE_ROW_STALE;
 	} else if (!in->target.present &&
 		   (is_mirrored(in) || in->n_intents > 0)) {
-		kind = STATE_ROW_GONE; /* an older change that is reported again
-					  must not put it */
-	} else if (is_mirrored(in) || in->share == SHARE_GIVEN_UP) {
-		kind = STATE_ROW_NONE; /* the value is the target's own, or
-					  another route's */
+		/* An older change that is reported again must not put it. */
+		kind = STATE_ROW_GONE;
+	} else if (is_mirrored(in)) {
+		kind = STATE_ROW_NONE; /* a client has replaced our value */
 	}
 	return verdict(RECONCILE_QUARANTINE, kind);
 }
 
-/* ---- a pair ---------------------------------------------------------------*/
+static struct reconcile_out decide_mirror(const struct reconcile_in *in)
+{
+	if (in->obstacle == OBSTACLE_UNFIT) {
+		return decide_unfit(in);
+	}
+	if (!in->source.present) {
+		return in->target.present ? decide_extra(in)
+					  : decide_absent(in);
+	}
+	if (!in->target.present) {
+		return decide_missing(in);
+	}
+	if (fills_directory(in)) {
+		return write_verdict(in, RECONCILE_PUT);
+	}
+	if (is_clients_equal_key(in)) {
+		return leave_to_client(in);
+	}
+	return is_equal(in) ? decide_equal(in) : decide_differ(in);
+}
+
+/* ---- what the way back adds --------------------------------------------- */
+
+/* A cutover has left the key alone, and the source has not changed it since.
+ * The row's hash is of the source's value. A row without an index marks a key
+ * that is still to be copied. */
+static bool is_left_alone(const struct reconcile_in *in)
+{
+	return row_kind(in) == STATE_ROW_LEFT && in->row->source_index != 0 &&
+	       (reconcile_doubts_source(in)
+		    ? kv_hash_eq(&in->source.hash, &in->row->hash)
+		    : source_is_unchanged(in));
+}
+
+static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
+{
+	if (in->obstacle == OBSTACLE_UNFIT) {
+		bool adopts = in->way != WAY_FORWARD && is_there_already(in);
+
+		return adopts ? decide_equal(in) : decide_mirror(in);
+	}
+	if (!in->source.present || is_equal(in) || is_clients_equal_key(in)) {
+		return decide_mirror(in);
+	}
+	if (is_left_alone(in)) {
+		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT);
+	}
+	if (in->way == WAY_BACK_TO_ZOOKEEPER && !in->target.present &&
+	    is_mirrored(in)) {
+		return write_verdict(in, RECONCILE_PUT);
+	}
+	return decide_mirror(in);
+}
+
+/* A row of kind LEFT outlasts the switch, also after a switch back. */
+static struct reconcile_out decide_one_way(const struct reconcile_in *in)
+{
+	if (is_stale_read(in)) {
+		return verdict(RECONCILE_NOTHING, row_kind(in));
+	}
+	if (in->way == WAY_FORWARD && row_kind(in) != STATE_ROW_LEFT) {
+		return decide_mirror(in);
+	}
+	return decide_after_switch(in);
+}
+
+/* ---- what a pair adds --------------------------------------------------- */
+
+/* The two routes of a pair hand a key to each other at most this often. Then
+ * the preferred side wins. */
+#define HANDOVERS_MAX 8U
 
 /* Does the side differ from what both sides had when the pair last made them
  * equal? */
@@ -466,11 +588,22 @@ static struct reconcile_out decide_both_changed(const struct reconcile_in *in)
 
 	copy.conflict =
 	    in->conflict == CONF_STOP ? CONF_STOP : CONF_SOURCE_WINS;
-	if (!in->prefer_source && copy.conflict != CONF_STOP) {
+	copy.spares_clients = false;
+	if (in->pair == PAIR_TARGET_WINS && copy.conflict != CONF_STOP) {
 		return hand_over(in);
 	}
 	return by_policy(&copy,
 			 in->source.present ? RECONCILE_PUT : RECONCILE_DELETE);
+}
+
+/* The reverse route found that this one has to act, but the stores have changed
+ * since. Each route reads them again when it gets the key, so this normally
+ * ends soon. It would not end if the two ledgers contradicted each other, or if
+ * a row were from a history that no longer exists. */
+static struct reconcile_out hand_back(const struct reconcile_in *in)
+{
+	return in->handovers < HANDOVERS_MAX ? hand_over(in)
+					     : decide_both_changed(in);
 }
 
 /* Is this a mirrored key that one side has on another client's lease, and the
@@ -486,7 +619,7 @@ static bool is_undeletable(const struct reconcile_in *in)
 
 /* The two sides of a pair differ. Finds out which side changed since they were
  * last equal; the route that reads that side acts. */
-static struct reconcile_out decide_pair(const struct reconcile_in *in)
+static struct reconcile_out decide_who_changed(const struct reconcile_in *in)
 {
 	bool source = has_changed(in, &in->source);
 	bool target = has_changed(in, &in->target);
@@ -495,7 +628,8 @@ static struct reconcile_out decide_pair(const struct reconcile_in *in)
 				  &in->source);
 	/* Both sides were equal once, and a restored store may have gone back
 	 * to an older state. */
-	bool doubt = in->replaced && (is_mirrored(in) || ours || theirs);
+	bool doubt =
+	    reconcile_has_new_store(in) && (is_mirrored(in) || ours || theirs);
 
 	/* One route's intended write was carried out. The side that it came
 	 * from has changed since. */
@@ -518,13 +652,7 @@ static struct reconcile_out decide_pair(const struct reconcile_in *in)
 		return decide_both_changed(in);
 	}
 	if (!source && in->handovers > 0) {
-		/* The reverse route found that this side has to act, but the
-		 * stores changed since. Each route reads them again when it
-		 * gets the key, so this normally ends soon. It would not end if
-		 * the two ledgers contradicted each other; that is why the
-		 * number is limited. */
-		return in->handovers < HANDOVERS_MAX ? hand_over(in)
-						     : decide_both_changed(in);
+		return hand_back(in);
 	}
 	if (!source) {
 		return verdict(RECONCILE_NOTHING, row_kind(in));
@@ -538,122 +666,108 @@ static struct reconcile_out decide_pair(const struct reconcile_in *in)
 	return write_verdict(in, RECONCILE_DELETE);
 }
 
-/* ---- routes that share their target ---------------------------------------*/
-
-static bool concerns_others_only(const struct reconcile_in *in)
-{
-	if (in->source.present) {
-		return false;
-	}
-	return in->share >= SHARE_THEIRS ||
-	       (in->share == SHARE_WANTED && !is_mirrored(in) &&
-		in->n_intents == 0);
-}
-
-static bool is_equal(const struct reconcile_in *in)
-{
-	return in->source.present == in->target.present &&
-	       (!in->source.present ||
-		kv_hash_eq(&in->source.hash, &in->target.hash));
-}
-
-/* Does the target have the value already, so that it does not matter whether it
- * could be written? A store may hold larger values than kvmirror can send. */
-static bool is_there_already(const struct reconcile_in *in)
-{
-	bool adopted = row_kind(in) == STATE_ROW_OWNED &&
-		       kv_hash_eq(&in->row->hash, &in->source.hash);
-
-	if (!in->takes_over && !adopted) {
-		return false;
-	}
-	return !in->source.unreadable && !in->target.unreadable &&
-	       is_equal(in) && has_right_lease(in) && !belongs_to_client(in);
-}
-
-/* Has the route had nothing to do with what either side has now? */
-static bool is_unknown(const struct reconcile_in *in)
-{
-	return (row_kind(in) == STATE_ROW_NONE ||
-		row_kind(in) == STATE_ROW_GONE) &&
-	       !reconcile_shows_open_put(in);
-}
-
-/* Is the source's key, in a pair, a directory that the reverse route may have
- * left behind? The other kind of store does not need it. */
+/* Is the source's key a directory that the reverse route may have left behind?
+ * The other kind of store does not need it. */
 static bool is_left_behind(const struct reconcile_in *in)
 {
-	return in->pair && in->source.directory &&
-	       (in->target.present || !in->same_kind);
-}
-
-void reconcile_keep_index(struct reconcile_in *in)
-{
-	if (in->source.unreadable && in->source.index == 0 && in->row != NULL &&
-	    !in->new_source) {
-		in->source.index = in->row->source_index;
+	if (!is_unknown(in) || !in->source.directory || in->target.directory) {
+		return false;
 	}
+	return in->target.present || !in->same_kind;
 }
 
-static struct reconcile_out decide(const struct reconcile_in *in)
+/* Is it a difference for which it does not matter which side has changed? */
+static bool is_one_sided(const struct reconcile_in *in)
 {
-	if (concerns_others_only(in)) {
-		return in->n_intents > 0
-			   ? verdict(RECONCILE_FORGET, STATE_ROW_GONE)
-			   : decide_absent(in);
+	if (in->source.present) {
+		return in->obstacle == OBSTACLE_UNFIT || fills_directory(in);
+	}
+	return in->target.unreadable || is_targets_own(in);
+}
+
+static struct reconcile_out decide_pair(const struct reconcile_in *in)
+{
+	if (is_stale_read(in) && in->handovers > 0 && !is_equal(in)) {
+		return hand_back(in);
+	}
+	if (is_stale_read(in) || is_one_sided(in)) {
+		return decide_one_way(in);
+	}
+	if (is_equal(in)) {
+		return in->source.present ? decide_equal(in)
+					  : decide_absent(in);
+	}
+	return is_left_behind(in) ? decide_absent(in) : decide_who_changed(in);
+}
+
+/* ---- what a shared target adds ------------------------------------------ */
+
+/* Our source lacks the key, and another route decides what becomes of it. */
+static struct reconcile_out leave_to_route(const struct reconcile_in *in)
+{
+	/* After a write of ours, older changes must not put the key again. */
+	return in->n_intents > 0 ? verdict(RECONCILE_FORGET, STATE_ROW_GONE)
+				 : decide_absent(in);
+}
+
+/* The key is ours now, and so is any value that was left (see is_ours). Its
+ * absence is no client's doing. */
+static struct reconcile_out decide_given_up(const struct reconcile_in *in)
+{
+	if (!in->source.present || in->target.present) {
+		return decide_mirror(in);
+	}
+	if (in->obstacle == OBSTACLE_UNFIT) {
+		return verdict(RECONCILE_QUARANTINE, in->n_intents > 0
+							 ? STATE_ROW_GONE
+							 : STATE_ROW_NONE);
+	}
+	return write_verdict(in, RECONCILE_PUT);
+}
+
+static struct reconcile_out decide_shared(const struct reconcile_in *in)
+{
+	bool may_have_written = is_mirrored(in) || in->n_intents > 0;
+
+	if (in->share == SHARE_GIVEN_UP) {
+		return decide_given_up(in);
+	}
+	if (in->share == SHARE_WANTED && may_have_written) {
+		return decide_one_way(in);
+	}
+	if (!in->source.present) {
+		return leave_to_route(in);
 	}
 	if (in->share == SHARE_OUTRANKED) {
 		return verdict(RECONCILE_YIELD, STATE_ROW_YIELDED);
 	}
-	if (is_stale_read(in) && in->share != SHARE_GIVEN_UP) {
-		if (in->handovers == 0 || is_equal(in)) {
-			return verdict(RECONCILE_NOTHING, row_kind(in));
-		}
-		/* If this does not change, the row is from a history that no
-		 * longer exists. */
-		return in->handovers < HANDOVERS_MAX ? hand_over(in)
-						     : decide_both_changed(in);
+	if (in->share == SHARE_THEIRS && in->obstacle == OBSTACLE_UNFIT) {
+		return verdict(RECONCILE_QUARANTINE, row_kind(in));
 	}
-	if (!in->source.present && in->target.unreadable) {
-		/* Without a version, a delete could not be guarded. The key is
-		 * not ours either: what we wrote was readable when we wrote it.
-		 */
-		return verdict(RECONCILE_FOREIGN, STATE_ROW_NONE);
+	return decide_one_way(in);
+}
+
+/* ---- the decision ------------------------------------------------------- */
+
+static void assert_input(const struct reconcile_in *in KV_UNUSED)
+{
+	ERGO(in->obstacle == OBSTACLE_SKIPPED, !in->source.present);
+	ERGO(in->obstacle == OBSTACLE_UNFIT, in->source.present);
+	ERGO(in->same_data, in->source.present && in->target.present);
+	ERGO(in->target.wrong_lease, in->target.other_lease);
+	ERGO(in->pair == PAIR_NONE, in->handovers == 0);
+	ERGO(in->pair == PAIR_NONE, in->n_reverse_intents == 0);
+	ERGO(in->share == SHARE_THEIRS, in->target.present);
+	ERGO(in->share >= SHARE_GIVEN_UP, !is_mirrored(in));
+}
+
+static struct reconcile_out decide(const struct reconcile_in *in)
+{
+	assert_input(in);
+	if (in->pair == PAIR_NONE && in->share == SHARE_NONE) {
+		return decide_one_way(in);
 	}
-	if (is_unknown(in) && !in->uncarried && !is_equal(in)) {
-		if (!in->source.present &&
-		    (in->target.directory || in->target.hidden)) {
-			return decide_absent(in);
-		}
-		if (in->target.directory && !in->source.directory) {
-			return write_verdict(in, RECONCILE_PUT);
-		}
-		if (is_left_behind(in) && !in->target.directory) {
-			return decide_absent(in);
-		}
-	}
-	if (in->pair && !in->uncarried && !is_equal(in)) {
-		return decide_pair(in);
-	}
-	if (in->uncarried) {
-		PRE(in->source.present);
-		return is_there_already(in) ? decide_equal(in)
-					    : decide_uncarried(in);
-	}
-	if (!in->source.present) {
-		return in->target.present ? decide_extra(in)
-					  : decide_absent(in);
-	}
-	if (!in->target.present) {
-		return decide_missing(in);
-	}
-	if (in->same_data && !in->pair && belongs_to_client(in)) {
-		return leave_to_client(in);
-	}
-	if (kv_hash_eq(&in->source.hash, &in->target.hash)) {
-		return decide_equal(in);
-	}
-	return decide_differ(in);
+	return in->share == SHARE_NONE ? decide_pair(in) : decide_shared(in);
 }
 
 struct reconcile_out reconcile(const struct reconcile_in *in)

@@ -24,6 +24,7 @@
 #ifndef KV_RECONCILE_H
 #define KV_RECONCILE_H
 
+#include "agent/rules/identity/identity.h"
 #include "conf/conf.h"
 #include "state/ledger/ledger.h"
 #include "store/store.h"
@@ -52,6 +53,30 @@ struct reconcile_side {
 	bool hidden;
 };
 
+/* Why a key that the source has is not copied. */
+enum reconcile_obstacle {
+	OBSTACLE_NONE,
+	/* It is leased, and `leases: skip` leaves it out. It counts as absent:
+	 * our copy is deleted, and any other value only with `delete: all`. */
+	OBSTACLE_SKIPPED,
+	/* Its name or size does not fit the target, or it cannot be read. */
+	OBSTACLE_UNFIT
+};
+
+/* Has the route taken over from the other direction, in a cutover or failover?
+ */
+enum reconcile_way {
+	WAY_FORWARD,
+	WAY_BACK, /* it adopts an equal value even if it could not write it */
+	/* The same, and a missing key is no conflict: the old store removes its
+	 * containers and TTL znodes by itself. */
+	WAY_BACK_TO_ZOOKEEPER
+};
+
+/* Is the route one of a pair? Then this says who wins if both sides have
+ * changed a key. It replaces the setting `conflict`, unless that is `stop`. */
+enum reconcile_pair { PAIR_NONE, PAIR_SOURCE_WINS, PAIR_TARGET_WINS };
+
 /* What other routes that write the same tree mean for the key, as ownership.h
  * finds. From SHARE_GIVEN_UP on, another route has had the key last. */
 enum reconcile_share {
@@ -68,36 +93,38 @@ enum reconcile_share {
 	SHARE_OUTRANKED /* an earlier route has the key */
 };
 
-/* Everything that the decision depends on. Zero means "no" or "none". */
+/* Everything that the decision depends on. Zero means "no" or "none".
+ * assert_input() in reconcile.c states which members depend on each other. */
 struct reconcile_in {
+	/* ---- the stores */
 	struct reconcile_side source;
 	struct reconcile_side target;
 	/* The source was read as of this index; 0: not known. */
 	uint64_t source_at;
+	enum reconcile_obstacle obstacle;
 	/* Both stores have the key with the same value and attributes; leases
 	 * are not compared. Needed only with target.other_lease. */
 	bool same_data;
-	/* The source has the key on a lease, and `leases: skip` leaves it out.
-	 * source.present is false then. Our copy at the target is deleted; a
-	 * key that is not mirrored stays, unless `delete: all` is set. */
-	bool skipped;
-	/* The source has the key, but it cannot be carried: its name or size
-	 * does not fit the target, or it cannot be read. source.present is true
-	 * then. */
-	bool uncarried;
 
+	/* ---- the state */
 	const struct state_row *row;	    /* of the ledger; NULL: none */
 	const struct state_intent *intents; /* open ones of this key */
 	size_t n_intents;
 	/* The answer to one of the intended writes was lost, so it may have
 	 * been carried out. */
 	bool maybe_done;
-	/* The ledger was made with another history of that store. Indexes of
-	 * the source, or versions of the target, cannot be compared with the
-	 * ledger then; hashes can. */
-	bool new_source;
-	bool new_target;
+	/* The row's index means nothing if the source is doubted or replaced,
+	 * and its version if the target is replaced. Its hash always counts. */
+	enum history source_history;
+	enum history target_history;
 
+	/* ---- the route's policies */
+	enum conf_conflict conflict;
+	enum conf_delete delete_policy;
+	enum conf_drift drift;
+	/* The reconcile serves a changed setting. A key that changed only at
+	 * the target stays as it is, and so does its row. */
+	bool is_settings_pass;
 	/* `leases: keep`: leased keys are put on the route's lease. When such a
 	 * key is absent at the target, its lease ran out; nobody deleted it. */
 	bool keep_leases;
@@ -105,40 +132,39 @@ struct reconcile_in {
 	 * may be the stale copy of a leased key, so it never replaces a key
 	 * that is on another client's lease. */
 	bool spares_clients;
-	/* The target's server removes keys by itself, so a missing key is no
-	 * conflict: the containers and TTL znodes of a former primary. */
-	bool target_expires;
-	/* The route takes over in a switch: it adopts an equal value even if it
-	 * could not write it. */
-	bool takes_over;
 
-	/* The route is one of a pair. A key that changed only at the target is
-	 * left to the reverse route. Where both sides changed, `prefer_source`
-	 * decides instead of `conflict`, unless that is `stop`. */
-	bool pair;
+	/* ---- all zero for a plain mirror */
+	enum reconcile_way way;
+	enum reconcile_share share;
+	enum reconcile_pair pair;
+
+	/* ---- only in a pair */
 	bool same_kind; /* both stores tell null data from an empty value */
-	bool prefer_source;
-	/* Pair: how often the two routes have handed this key to each other
-	 * (see reconcile_out.hand_over). 0: this route came upon it by itself.
-	 */
+	/* How often the two routes have handed this key to each other (see
+	 * reconcile_out.hand_over). 0: this route came upon it by itself. */
 	unsigned handovers;
-	/* Pair: one of the stores certainly has another history, so the ledger
-	 * cannot tell which side changed. A mere doubt does not count. */
-	bool replaced;
-	/* Pair, after a start: open intents of the reverse route, which writes
-	 * to the source. */
+	/* After a start: open intents of the reverse route, which writes to the
+	 * source. */
 	const struct state_intent *reverse_intents;
 	size_t n_reverse_intents;
-
-	enum reconcile_share share;
-
-	enum conf_conflict conflict;
-	enum conf_delete delete_policy;
-	enum conf_drift drift;
-	/* The reconcile serves a changed setting. A key that changed only at
-	 * the target stays as it is, and so does its row. */
-	bool is_settings_pass;
 };
+
+static inline bool reconcile_doubts_source(const struct reconcile_in *in)
+{
+	return in->source_history != HISTORY_SAME;
+}
+
+static inline bool reconcile_has_new_target(const struct reconcile_in *in)
+{
+	return in->target_history == HISTORY_REPLACED;
+}
+
+/* Is it certain that one of the stores has another history? */
+static inline bool reconcile_has_new_store(const struct reconcile_in *in)
+{
+	return in->source_history == HISTORY_REPLACED ||
+	       reconcile_has_new_target(in);
+}
 
 enum reconcile_verdict {
 	RECONCILE_NOTHING,    /* everything is as it should be */
@@ -150,7 +176,7 @@ enum reconcile_verdict {
 	RECONCILE_KEEP,	      /* a change at the target, or a deleted key, is
 				 kept by `drift` or `delete` */
 	RECONCILE_FOREIGN,    /* not mirrored by this route: list it */
-	RECONCILE_QUARANTINE, /* cannot be carried; row STALE if mirrored */
+	RECONCILE_QUARANTINE, /* cannot be copied; row STALE if mirrored */
 	RECONCILE_STOP	      /* a conflict, and the policy is `stop` */
 };
 

@@ -30,7 +30,7 @@ static bool is_value_of_row(const struct reconcile_in *in)
 		return true;
 	}
 	/* The hash of a leased key depends on the setting `leases`. */
-	return row->leased && !in->new_target &&
+	return row->leased && !reconcile_has_new_target(in) &&
 	       store_version_eq(in->target.version, version);
 }
 
@@ -68,10 +68,10 @@ static bool is_value_of_intent(struct superseded_route route,
 static bool may_have_gone_back(struct superseded_route route,
 			       const struct reconcile_in *in)
 {
-	if (in->pair && in->replaced) {
+	if (in->pair != PAIR_NONE && reconcile_has_new_store(in)) {
 		return true;
 	}
-	return in->new_source && !route.has_no_history;
+	return reconcile_doubts_source(in) && !route.has_no_history;
 }
 
 bool superseded(struct superseded_route route, const struct reconcile_in *in,
@@ -98,8 +98,8 @@ static bool is_merely_doubted(struct superseded_route route,
 			      const struct reconcile_in *in,
 			      const struct reconcile_out *out)
 {
-	if (!in->new_source || in->replaced || out->conflict ||
-	    route.was_in_doubt) {
+	if (!reconcile_doubts_source(in) || reconcile_has_new_store(in) ||
+	    out->conflict || route.was_in_doubt) {
 		return false;
 	}
 	return in->row != NULL && in->row->kind == STATE_ROW_OWNED &&

@@ -234,8 +234,8 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 		 * deleted it at the target. */
 		batch_item_set_row(it, STATE_ROW_GONE, in->source.index, NULL);
 	}
-	if (out->hand_over && in->replaced && !in->source.present &&
-	    row_is_ours(&it->row)) {
+	if (out->hand_over && reconcile_has_new_store(in) &&
+	    !in->source.present && row_is_ours(&it->row)) {
 		/* The source was restored and has lost the key. The reverse
 		 * route will put it back there. Until then the ledger must not
 		 * have the key: a watch that compares lists with it would
@@ -373,7 +373,7 @@ static void note_sign(struct route_env *env, const struct reconcile_in *in,
 static void skip_source(struct batch_item *it, const struct store_pair *source,
 			struct reconcile_in *in)
 {
-	in->skipped = true;
+	in->obstacle = OBSTACLE_SKIPPED;
 	in->source.index = KV_MAX(in->source.index, source->index);
 	if (it->why == DELETE_NOT || row_is_ours(&it->row) ||
 	    it->tries.n_intents > 0) {
@@ -449,7 +449,9 @@ static void decide_item(struct apply *a, struct batch_item *it,
 		    KV_MAX(it->source_index, it->row.source_index);
 	}
 	check_refusal(a, it, source, target);
-	in.uncarried = it->refused != NULL;
+	if (it->refused != NULL) {
+		in.obstacle = OBSTACLE_UNFIT;
+	}
 	apply_shared_read(it, &in);
 	tries_judge_puts(env, it, &in.target);
 	if (it->relevance == ITEM_EXCLUDED) {

@@ -61,29 +61,41 @@ static bool spares_clients(const struct route_env *env)
 	return is_restore || !store_has_leases(env->source);
 }
 
+static enum reconcile_way way_of(const struct route_env *env)
+{
+	if (env->conf->way_back &&
+	    store_capabilities(env->target)->hierarchical) {
+		return WAY_BACK_TO_ZOOKEEPER;
+	}
+	return env->conf->way_back || env->adopt != NULL ? WAY_BACK
+							 : WAY_FORWARD;
+}
+
+static enum reconcile_pair pair_of(const struct route_env *env)
+{
+	if (!env->pair.active) {
+		return PAIR_NONE;
+	}
+	return env->pair.prefer_source ? PAIR_SOURCE_WINS : PAIR_TARGET_WINS;
+}
+
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in)
 {
-	bool takes_over = env->conf->way_back || env->adopt != NULL;
-
 	ends_saw_key(env->marks, read->source, read->target);
 	*in = (struct reconcile_in){
 	    .source = side_of(read->source, read->source_at),
 	    .target = side_of(read->target, read->target_at),
 	    .source_at = read->source_at,
 	    .row = read->row,
-	    .pair = env->pair.active,
+	    .pair = pair_of(env),
 	    .same_kind = store_carries_attrs(env->source) &&
 			 store_kept(env->source) == STORE_KEPT_NONE,
-	    .prefer_source = env->pair.prefer_source,
-	    .replaced = env_has_replaced_store(env),
-	    .new_source = env_doubts_source(env),
-	    .new_target = env_has_new_target(env),
+	    .source_history = env->history.source,
+	    .target_history = env->history.target,
 	    .keep_leases = env->conf->leases == CONF_LEASES_KEEP,
-	    .takes_over = takes_over,
+	    .way = way_of(env),
 	    .spares_clients = spares_clients(env),
-	    .target_expires = env->conf->way_back &&
-			      store_capabilities(env->target)->hierarchical,
 	    .conflict = env->conf->conflict,
 	    .delete_policy = delete_policy_of(env, read),
 	    .drift = env->conf->drift,

@@ -82,7 +82,9 @@ struct reconcile_out __wrap_reconcile(const struct reconcile_in *in)
 		copy.n_reverse_intents = 0;
 	}
 	if (planted == DUO_PLANT_forgotten_restore) {
-		copy.replaced = false;
+		copy.source_history =
+		    KV_MIN(in->source_history, HISTORY_DOUBTED);
+		copy.target_history = HISTORY_SAME;
 	}
 	return __real_reconcile(&copy);
 }

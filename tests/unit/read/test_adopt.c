@@ -131,7 +131,7 @@ static void no_verdict_writes(void **state)
 		struct reconcile_in in = {
 		    .source = side(t->source, 'a', 7),
 		    .target = side(t->target, t->same ? 'a' : 'b', 8),
-		    .uncarried = t->uncarried,
+		    .obstacle = t->uncarried ? OBSTACLE_UNFIT : OBSTACLE_NONE,
 		    .same_data = t->same,
 		    .conflict = t->conflict,
 		    .delete_policy = t->delete_policy};

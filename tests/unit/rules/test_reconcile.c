@@ -28,6 +28,8 @@ struct row_case {
 	enum conf_delete delete_policy;
 	enum conf_drift drift;
 	bool new_source, new_target, uncarried;
+	enum reconcile_share share;
+	enum reconcile_way way;
 	/* expected */
 	enum reconcile_verdict verdict;
 	bool is_conflict;
@@ -746,6 +748,89 @@ static const struct row_case table[] = {
      .row_version = 9,
      .verdict = RECONCILE_PUT,
      .kind = O},
+    /* the way back */
+    {.what = "too large, but equal",
+     .source = 'a',
+     .source_at = 5,
+     .target = 'a',
+     .uncarried = true,
+     .way = WAY_BACK,
+     .verdict = RECONCILE_ADOPT,
+     .kind = O},
+    {.what = "an expired znode",
+     .source = 'a',
+     .source_at = 5,
+     .row = O,
+     .row_value = 'a',
+     .row_index = 5,
+     .way = WAY_BACK_TO_ZOOKEEPER,
+     .verdict = RECONCILE_PUT,
+     .kind = O},
+    /* a shared target */
+    {.what = "outranked",
+     .source = 'a',
+     .source_at = 5,
+     .target = 'b',
+     .version = 9,
+     .share = SHARE_OUTRANKED,
+     .verdict = RECONCILE_YIELD,
+     .kind = Y},
+    {.what = "a later route's value is no conflict",
+     .source = 'a',
+     .source_at = 5,
+     .target = 'b',
+     .version = 9,
+     .conflict = CONF_STOP,
+     .share = SHARE_THEIRS,
+     .verdict = RECONCILE_PUT,
+     .kind = O},
+    {.what = "a later route's value outlasts our open put",
+     .target = 'b',
+     .version = 9,
+     .put_intent = 'b',
+     .share = SHARE_THEIRS,
+     .verdict = RECONCILE_FORGET,
+     .kind = G},
+    {.what = "a later route keeps what we cannot replace",
+     .source = 'a',
+     .source_at = 5,
+     .target = 'b',
+     .version = 9,
+     .uncarried = true,
+     .share = SHARE_THEIRS,
+     .verdict = RECONCILE_QUARANTINE,
+     .kind = N},
+    {.what = "given up, and deleted",
+     .source = 'a',
+     .source_at = 5,
+     .row = Y,
+     .conflict = CONF_TARGET_WINS,
+     .share = SHARE_GIVEN_UP,
+     .verdict = RECONCILE_PUT,
+     .kind = O},
+    {.what = "given up, and our source lacks it",
+     .target = 'b',
+     .version = 9,
+     .row = Y,
+     .share = SHARE_GIVEN_UP,
+     .verdict = RECONCILE_DELETE,
+     .kind = G},
+    {.what = "given up, and we cannot replace it",
+     .source = 'a',
+     .source_at = 5,
+     .target = 'b',
+     .version = 9,
+     .uncarried = true,
+     .share = SHARE_GIVEN_UP,
+     .verdict = RECONCILE_QUARANTINE,
+     .kind = S},
+    {.what = "delete: all spares a key that another route wants",
+     .target = 'b',
+     .version = 9,
+     .delete_policy = CONF_DELETE_ALL,
+     .share = SHARE_WANTED,
+     .verdict = RECONCILE_NOTHING,
+     .kind = N},
 };
 
 static struct kv_hash hash_of(char letter)
@@ -760,14 +845,17 @@ static struct reconcile_out decide(const struct row_case *c)
 				.version_a = c->row_version,
 				.hash = hash_of(c->row_value)};
 	struct state_intent intents[2];
-	struct reconcile_in in = {.row = c->row == N ? NULL : &row,
-				  .intents = intents,
-				  .new_source = c->new_source,
-				  .new_target = c->new_target,
-				  .uncarried = c->uncarried,
-				  .conflict = c->conflict,
-				  .delete_policy = c->delete_policy,
-				  .drift = c->drift};
+	struct reconcile_in in = {
+	    .row = c->row == N ? NULL : &row,
+	    .intents = intents,
+	    .source_history = c->new_source ? HISTORY_DOUBTED : HISTORY_SAME,
+	    .target_history = c->new_target ? HISTORY_REPLACED : HISTORY_SAME,
+	    .obstacle = c->uncarried ? OBSTACLE_UNFIT : OBSTACLE_NONE,
+	    .share = c->share,
+	    .way = c->way,
+	    .conflict = c->conflict,
+	    .delete_policy = c->delete_policy,
+	    .drift = c->drift};
 
 	in.source.present = c->source != 0;
 	in.source.index = c->source_at;
@@ -899,8 +987,8 @@ static struct reconcile_out one_way(char source, char target, char last,
 				.version_a = 3,
 				.hash = hash_of(last)};
 	struct reconcile_in in = {.row = &row,
-				  .pair = true,
-				  .prefer_source = preferred,
+				  .pair = preferred ? PAIR_SOURCE_WINS
+						    : PAIR_TARGET_WINS,
 				  .conflict = conflict,
 				  .source = side_with(source, 11),
 				  .target = side_with(target, 12)};
@@ -966,7 +1054,7 @@ static void test_pair_after_a_lost_answer(void **state)
 	struct reconcile_in in = {.row = &row,
 				  .intents = &put,
 				  .n_intents = 1,
-				  .pair = true,
+				  .pair = PAIR_TARGET_WINS,
 				  .source = side_with('a', 11),
 				  .target = side_with('b', 12)};
 	struct reconcile_out out = reconcile(&in);
@@ -986,8 +1074,7 @@ static void test_pair_knows_what_the_other_one_wrote(void **state)
 	struct reconcile_in in = {.row = &row,
 				  .reverse_intents = &put,
 				  .n_reverse_intents = 1,
-				  .pair = true,
-				  .prefer_source = true,
+				  .pair = PAIR_SOURCE_WINS,
 				  .source = side_with('b', 11),
 				  .target = side_with('c', 12)};
 	struct reconcile_out out = reconcile(&in);
@@ -1020,9 +1107,8 @@ static void test_pair_does_not_trust_a_backup(void **state)
 	    .kind = O, .source_index = 5, .version_a = 3, .hash = hash_of('b')};
 	struct state_intent put = {.hash = hash_of('b')};
 	struct reconcile_in in = {.row = &row,
-				  .pair = true,
-				  .new_source = true,
-				  .replaced = true,
+				  .pair = PAIR_TARGET_WINS,
+				  .source_history = HISTORY_REPLACED,
 				  .source = side_with('a', 11),
 				  .target = side_with('b', 12)};
 	struct reconcile_out out = reconcile(&in);
@@ -1030,12 +1116,12 @@ static void test_pair_does_not_trust_a_backup(void **state)
 	(void)state;
 	assert_int_equal(out.verdict, RECONCILE_NOTHING);
 	assert_true(out.hand_over);
-	in.prefer_source = true;
+	in.pair = PAIR_SOURCE_WINS;
 	assert_int_equal(reconcile(&in).verdict, RECONCILE_PUT);
 	assert_true(reconcile(&in).conflict);
 	/* The backup was made before the key was. */
 	in.source = side_with(0, 0);
-	in.prefer_source = false;
+	in.pair = PAIR_TARGET_WINS;
 	assert_int_equal(reconcile(&in).verdict, RECONCILE_NOTHING);
 	/* The row was not saved yet when the agent was killed. */
 	in.source = side_with('a', 11);
@@ -1044,7 +1130,7 @@ static void test_pair_does_not_trust_a_backup(void **state)
 	in.n_intents = 1;
 	assert_int_equal(reconcile(&in).verdict, RECONCILE_NOTHING);
 	/* Of a store that is the known one, who differs has changed. */
-	in.replaced = false;
+	in.source_history = HISTORY_DOUBTED;
 	assert_int_equal(reconcile(&in).verdict, RECONCILE_PUT);
 }
 
@@ -1054,8 +1140,7 @@ static void test_pair_asked(void **state)
 	struct state_row row = {
 	    .kind = O, .source_index = 5, .version_a = 3, .hash = hash_of('a')};
 	struct reconcile_in in = {.row = &row,
-				  .pair = true,
-				  .prefer_source = true,
+				  .pair = PAIR_SOURCE_WINS,
 				  .source = side_with('a', 5),
 				  .target = side_with('b', 12)};
 	struct reconcile_out out = reconcile(&in);
@@ -1106,8 +1191,7 @@ static void test_unreadable_stays(void **state)
 		    .source = {.index = 7},
 		    .target = {.present = true, .unreadable = true},
 		    .row = i % 2 == 0 ? NULL : &row,
-		    .pair = i / 2 % 2 == 1,
-		    .prefer_source = true,
+		    .pair = i / 2 % 2 == 1 ? PAIR_SOURCE_WINS : PAIR_NONE,
 		    .delete_policy = (enum conf_delete)(i / 4 % 3),
 		    .conflict = i < 12 ? CONF_SOURCE_WINS : CONF_STOP};
 		struct reconcile_out out = reconcile(&in);
@@ -1128,7 +1212,7 @@ static void test_unreadable_is_stale(void **state)
 	struct reconcile_in in = {
 	    .source = {.present = true, .index = 7},
 	    .target = {.present = true, .unreadable = true, .version = {9, 0}},
-	    .uncarried = true,
+	    .obstacle = OBSTACLE_UNFIT,
 	    .row = &row};
 
 	(void)state;
@@ -1147,7 +1231,7 @@ static void test_hidden_source_keeps_the_row(void **state)
 	struct reconcile_in in = {
 	    .source = {.present = true, .unreadable = true},
 	    .target = {.present = true, .version = {3, 0}},
-	    .uncarried = true,
+	    .obstacle = OBSTACLE_UNFIT,
 	    .row = &row,
 	    .delete_policy = CONF_DELETE_ALL};
 	struct reconcile_out out;
@@ -1160,13 +1244,13 @@ static void test_hidden_source_keeps_the_row(void **state)
 	assert_int_equal(out.row_kind, STATE_ROW_STALE);
 	/* An index of another history says nothing. */
 	in.source.index = 0;
-	in.new_source = true;
+	in.source_history = HISTORY_DOUBTED;
 	reconcile_keep_index(&in);
 	assert_int_equal(in.source.index, 0);
 	assert_int_equal(reconcile(&in).verdict, RECONCILE_QUARANTINE);
 	/* One that is told stands. */
 	in.source.index = 9;
-	in.new_source = false;
+	in.source_history = HISTORY_SAME;
 	reconcile_keep_index(&in);
 	assert_int_equal(in.source.index, 9);
 }
@@ -1219,8 +1303,7 @@ static void test_file_spares_clients(void **state)
 		    .target = side_with('b', 12),
 		    .row = &row,
 		    .spares_clients = cases[i].file,
-		    .pair = cases[i].pair,
-		    .prefer_source = true,
+		    .pair = cases[i].pair ? PAIR_SOURCE_WINS : PAIR_NONE,
 		    .conflict = cases[i].conflict,
 		    .delete_policy = CONF_DELETE_ALL};
 		struct reconcile_out out;

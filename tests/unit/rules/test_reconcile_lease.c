@@ -115,7 +115,7 @@ static void check(const struct row_case *c)
 	    .source = side(c->source, 5, 5),
 	    .target = side(c->target, 0, c->touched ? 10 : 9),
 	    .keep_leases = !c->drop,
-	    .new_target = c->restored,
+	    .target_history = c->restored ? HISTORY_REPLACED : HISTORY_SAME,
 	    .conflict = c->conflict,
 	    .drift = c->drift,
 	};

@@ -97,7 +97,8 @@ static struct reconcile_in input(const struct row_case *c,
 {
 	struct reconcile_in in = {.source = side(c->source, 5, 5),
 				  .target = side(c->target, 0, 9),
-				  .uncarried = c->uncarried,
+				  .obstacle = c->uncarried ? OBSTACLE_UNFIT
+							   : OBSTACLE_NONE,
 				  .same_data = c->source == c->target,
 				  .conflict = c->conflict,
 				  .delete_policy = c->delete_policy,
@@ -180,9 +181,9 @@ static struct reconcile_out decide_pair(char source, char target,
 	struct reconcile_in in = {.source = side(source, 5, 5),
 				  .target = side(target, 7, 9),
 				  .row = &row,
-				  .pair = true,
 				  .handovers = 1,
-				  .prefer_source = prefer_source};
+				  .pair = prefer_source ? PAIR_SOURCE_WINS
+							: PAIR_TARGET_WINS};
 
 	row = (struct state_row){
 	    .kind = O, .source_index = 4, .version_a = 9, .hash = hash_of('a')};

@@ -75,7 +75,7 @@ static void another_history_supersedes_nothing(void **state KV_UNUSED)
 	struct key k;
 
 	set_up(&k);
-	k.in.new_source = true;
+	k.in.source_history = HISTORY_DOUBTED;
 	assert_false(is_superseded(&k));
 
 	/* That reconcile has ended, and the delete comes later. */
@@ -84,9 +84,9 @@ static void another_history_supersedes_nothing(void **state KV_UNUSED)
 	assert_false(is_superseded(&k));
 
 	set_up(&k);
-	k.in.replaced = k.in.new_target = true;
+	k.in.target_history = HISTORY_REPLACED;
 	assert_true(is_superseded(&k));
-	k.in.pair = true;
+	k.in.pair = PAIR_SOURCE_WINS;
 	assert_false(is_superseded(&k));
 }
 
@@ -95,7 +95,8 @@ static void a_folder_never_goes_back(void **state KV_UNUSED)
 	struct key k;
 
 	set_up(&k);
-	k.route.has_no_history = k.in.new_source = true;
+	k.route.has_no_history = true;
+	k.in.source_history = HISTORY_DOUBTED;
 	k.row.source_index = 0;
 	assert_true(is_superseded(&k));
 	k.row.kind = STATE_ROW_STALE; /* its delete was held */
@@ -128,7 +129,7 @@ static void a_leased_key_is_known_by_its_version(void **state KV_UNUSED)
 	k.row.leased = true;
 	k.in.target.hash = kv_hash(slice_str("read without its lease"));
 	assert_true(is_superseded(&k));
-	k.in.new_target = true;
+	k.in.target_history = HISTORY_REPLACED;
 	assert_false(is_superseded(&k));
 }
 
@@ -167,13 +168,14 @@ static void a_save_is_routine_without_a_finding(void **state KV_UNUSED)
 	set_up(&k);
 	assert_int_equal(need_of(&k, false), SAVE_NOT);
 	assert_int_equal(need_of(&k, true), SAVE_ROUTINE);
-	k.in.new_source = true;
+	k.in.source_history = HISTORY_DOUBTED;
 	assert_int_equal(need_of(&k, false), SAVE_ROUTINE);
-	k.in.replaced = true;
+	k.in.source_history = HISTORY_REPLACED;
 	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
 
 	set_up(&k);
-	k.in.new_source = k.out.conflict = true;
+	k.in.source_history = HISTORY_DOUBTED;
+	k.out.conflict = true;
 	assert_int_equal(need_of(&k, true), SAVE_REQUIRED);
 	k.out.conflict = false;
 	k.row.kind = STATE_ROW_STALE; /* its delete was held */
