@@ -142,7 +142,7 @@ static void maybe_start_batches(struct seed *s)
 		if (seed_waits_for_lent(s, b)) {
 			return;
 		}
-		a->patient = may_gather(s);
+		a->role = may_gather(s) ? ROLE_PATIENT : ROLE_PLAIN;
 		list_remove(&b->link);
 		apply_start(a, b);
 	}
@@ -333,7 +333,7 @@ static void on_written(struct apply *a)
 		env_adapt_batches(s->env, a->write.n_ops,
 				  a->answered_ms - a->sent_ms);
 	}
-	a->patient = may_gather(s);
+	a->role = may_gather(s) ? ROLE_PATIENT : ROLE_PLAIN;
 	POINT("seed.written");
 }
 

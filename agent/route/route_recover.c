@@ -236,6 +236,6 @@ static const struct apply_events recover_events = {.written = recover_written,
 void route_recover_init(struct route *r)
 {
 	apply_init(&r->recover, &r->env, &recover_events, r);
-	r->recover.settles_open = true;
+	r->recover.role = ROLE_SETTLES;
 	r->follow.park.siblings[2] = &r->recover;
 }

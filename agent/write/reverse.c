@@ -112,7 +112,7 @@ bool reverse_reserves(const struct apply *a)
 	if (reverse != NULL && reverse->route == 0) {
 		return true; /* its rows cannot be saved yet */
 	}
-	if (a->settles_open) {
+	if (a->role == ROLE_SETTLES) {
 		return false;
 	}
 	if (reverse == NULL) {

@@ -167,7 +167,8 @@ static const struct batch *oldest_unwritten(const struct follow *f)
 	for (size_t i = 0; i < f->n_busy; i++) {
 		const struct apply *a = f->lane[i];
 
-		if ((!a->saving || a->stopped) && a->batch->n > 0) {
+		if ((a->progress != APPLY_SAVING || a->stopped) &&
+		    a->batch->n > 0) {
 			return a->batch;
 		}
 	}

@@ -71,7 +71,8 @@ static void retire_lane(struct follow *f, struct apply *a)
 static bool target_is_free(const struct follow *f)
 {
 	return f->n_busy == 0 ||
-	       (f->n_busy == 1 && f->lane[0]->saving && !f->lane[0]->stopped);
+	       (f->n_busy == 1 && f->lane[0]->progress == APPLY_SAVING &&
+		!f->lane[0]->stopped);
 }
 
 /* Should the open batch be sealed although it has room? Yes if it has changes
@@ -168,8 +169,12 @@ void follow_maybe_write(struct follow *f)
 		f->n_busy++;
 		f->started_ms = sched_now(f->env->sched);
 		link_lanes(f);
-		a->beside = beside;
-		a->leads = follow_has_window(f);
+		if (beside) {
+			a->role = ROLE_BESIDE;
+		} else {
+			a->role = follow_has_window(f) ? ROLE_OPENS_WINDOW
+						       : ROLE_PLAIN;
+		}
 		apply_start(a, b);
 	}
 }
@@ -178,7 +183,7 @@ void follow_maybe_write(struct follow *f)
 static void wake_queued(struct follow *f)
 {
 	for (size_t i = 0; i < f->n_busy; i++) {
-		if (f->lane[i]->queued) {
+		if (f->lane[i]->awaits == AWAITS_TURN) {
 			apply_wake(f->lane[i]);
 			return;
 		}
@@ -202,7 +207,7 @@ static void on_written(struct apply *a)
 		uint64_t took_ms = a->answered_ms - a->sent_ms;
 
 		env_adapt_batches(f->env, a->write.n_ops, took_ms);
-		follow_note_trip(f, took_ms, !a->beside);
+		follow_note_trip(f, took_ms, a->role != ROLE_BESIDE);
 	}
 	sched_post(f->env->sched, &f->task);
 }

@@ -99,7 +99,8 @@ static bool runs_smoothly(const struct follow *f)
 	for (size_t i = 0; i < f->n_busy; i++) {
 		const struct apply *a = f->lane[i];
 
-		if (!a->batch->move || a->n_writes > 1 || a->troubled) {
+		if (!a->batch->move || a->n_writes > 1 ||
+		    a->halt == HALT_TROUBLE) {
 			return false;
 		}
 	}

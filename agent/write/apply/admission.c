@@ -46,7 +46,7 @@ static bool goes_first(const struct apply *other, const struct apply *a)
 	if (other->admission.is_granted) {
 		return true;
 	}
-	return !a->settles_open &&
+	return a->role != ROLE_SETTLES &&
 	       other->admission.since_ms < a->admission.since_ms;
 }
 

@@ -61,24 +61,24 @@ void apply_trouble(struct apply *a, const struct kv_err *err)
 	struct kv_err copy = *err;
 
 	PRE(copy.status != KV_OK);
-	a->troubled = true;
-	if (a->aborting) {
+	if (apply_is_aborting(a)) {
 		apply_step(a);
 	} else {
+		a->halt = HALT_TROUBLE;
 		a->events->trouble(a, &copy);
 	}
 }
 
 void apply_advanced(struct apply *a)
 {
-	if (a->leads) {
+	if (apply_has_window(a)) {
 		a->events->advanced(a);
 	}
 }
 
 enum job_start apply_job_start(const struct apply *a)
 {
-	return a->patient ? JOB_PATIENT : JOB_IN_TURN;
+	return a->role == ROLE_PATIENT ? JOB_PATIENT : JOB_IN_TURN;
 }
 
 /* How long a batch that is given up waits for the answer to its write. If the
@@ -128,8 +128,8 @@ static void wait_is_over(struct sched_timer *t)
 			tries_close(it);
 			/* The reverse route may have changed the key's row
 			 * meanwhile: it is looked up again. */
-			it->look_again =
-			    a->settles_open && a->env->pair.reverse != NULL;
+			it->look_again = a->role == ROLE_SETTLES &&
+					 a->env->pair.reverse != NULL;
 			it->decided_by = it->row;
 		}
 	}
@@ -236,7 +236,10 @@ void apply_end_batch(struct apply *a)
 	journal_leave(&a->journal_wait);
 	batch_free(a->batch);
 	a->batch = NULL;
-	a->saving = false;
+	a->progress = APPLY_WORKING;
+	a->awaits = AWAITS_NOTHING;
+	a->halt = HALT_NONE;
+	a->has_checked_marks = false;
 	a->parked = false;
 }
 
@@ -244,11 +247,6 @@ void apply_end_batch(struct apply *a)
 static void end_abort(struct apply *a)
 {
 	apply_end_batch(a);
-	a->aborting = false;
-	a->gave_up = false;
-	a->troubled = false;
-	a->has_checked_marks = false;
-	a->waiting = false;
 	a->stopped = false;
 	a->events->aborted(a);
 }
@@ -262,28 +260,31 @@ static bool save_must_wait(const struct apply *a)
 	}
 	if (a->park == a) {
 		for (size_t i = 0; i < KV_COUNT(a->siblings); i++) {
-			if (a->siblings[i]->saving || a->siblings[i]->parked) {
+			if (a->siblings[i]->progress == APPLY_SAVING ||
+			    a->siblings[i]->parked) {
 				return true;
 			}
 		}
 		return false;
 	}
-	return a->park != NULL && a->batch->move && a->park->saving;
+	return a->park != NULL && a->batch->move &&
+	       a->park->progress == APPLY_SAVING;
 }
 
 /* Every item is done. Reports that and saves, unless another apply has to save
  * first. */
 static void begin_save(struct apply *a)
 {
-	if (!a->all_done) {
-		a->all_done = true;
+	if (a->progress == APPLY_WORKING) {
+		a->progress = APPLY_WRITTEN;
 		apply_advanced(a);
 	}
-	a->waiting = save_must_wait(a);
-	if (a->waiting) {
+	if (save_must_wait(a)) {
+		a->awaits = AWAITS_SAVE;
 		return;
 	}
-	a->saving = true;
+	a->awaits = AWAITS_NOTHING;
+	a->progress = APPLY_SAVING;
 	if (a->batch->move && !a->stopped) {
 		position_advance(
 		    a->env, a->batch->index, a->batch->run, a->batch->settled,
@@ -324,7 +325,7 @@ static void start_step(struct apply *a)
 	if (n[ITEM_CONFIRM] > 0) {
 		apply_confirm_start(a);
 	} else if (apply_is_behind(a) && ready + n[ITEM_DONE] < a->batch->n) {
-		a->waiting = true;
+		a->awaits = AWAITS_SAVE;
 	} else if (ready > 0 && !apply_ends_allow(a)) {
 		apply_ends_start(a);
 	} else if (apply_rescue_needed(a)) {
@@ -346,23 +347,40 @@ static void start_step(struct apply *a)
 	}
 }
 
+static void assert_state(const struct apply *a)
+{
+	bool has_begun = a->progress != APPLY_WORKING || a->parked;
+
+	ERGO(a->batch == NULL,
+	     a->request == REQUEST_NONE && a->halt == HALT_NONE);
+	ERGO(has_begun || a->request == REQUEST_WRITE, a->admission.is_granted);
+	ERGO(a->request == REQUEST_SAVE,
+	     a->progress == APPLY_SAVING || a->halt == HALT_ABORTED);
+	ERGO(a->progress == APPLY_SAVING, a->awaits == AWAITS_NOTHING);
+	ERGO(a->awaits == AWAITS_TURN, a->role == ROLE_BESIDE);
+	ERGO(a->parked, a->park != NULL && a->park != a);
+}
+
 /* Nothing is written before its intent is in the state. */
 void apply_step(struct apply *a)
 {
+	assert_state(a);
 	if (a->request != REQUEST_NONE || a->batch == NULL) {
 		return;
 	}
 	sched_timer_stop(&a->timer);
-	a->queued = false;
-	if (a->aborting) {
+	if (a->awaits == AWAITS_TURN) {
+		a->awaits = AWAITS_NOTHING;
+	}
+	if (apply_is_aborting(a)) {
 		if (!apply_save_known(a)) {
 			end_abort(a);
 		}
-	} else if (a->troubled || !admission_enter(a)) {
+	} else if (a->halt == HALT_TROUBLE || !admission_enter(a)) {
 		return;
-	} else if (a->saving) {
+	} else if (a->progress == APPLY_SAVING) {
 		apply_save_start(a);
-	} else if (a->waiting && a->before != NULL &&
+	} else if (a->awaits == AWAITS_SAVE && a->before != NULL &&
 		   !apply_is_idle(a->before)) {
 		return;
 	} else if (needs_marks(a)) {
@@ -385,12 +403,8 @@ void apply_start(struct apply *a, struct batch *b)
 {
 	PRE(apply_is_idle(a) && a->request == REQUEST_NONE);
 	a->batch = b;
-	a->troubled = false;
-	a->has_checked_marks = false;
-	a->waiting = false;
 	a->stopped = false;
 	a->limit = UINT32_MAX;
-	a->all_done = false;
 	a->n_writes = 0;
 	a->ends.is_trial = false;
 	a->write.n_ops = 0;
@@ -399,16 +413,16 @@ void apply_start(struct apply *a, struct batch *b)
 
 void apply_retry(struct apply *a)
 {
-	if (a->batch == NULL || !a->troubled) {
+	if (a->batch == NULL || a->halt != HALT_TROUBLE) {
 		return;
 	}
-	a->troubled = false;
+	a->halt = HALT_NONE;
 	apply_step_later(a);
 }
 
 void apply_wake(struct apply *a)
 {
-	if (a->batch != NULL && (a->waiting || a->queued)) {
+	if (a->batch != NULL && a->awaits != AWAITS_NOTHING) {
 		apply_step_later(a);
 	}
 }
@@ -428,10 +442,10 @@ static void cancel_write(struct sched_timer *t)
 void apply_abort(struct apply *a)
 {
 	PRE(a->batch != NULL);
-	if (a->aborting) {
+	if (apply_is_aborting(a)) {
 		return;
 	}
-	a->aborting = true;
+	a->halt = HALT_ABORTING;
 	sched_timer_stop(&a->timer);
 	apply_write_withdraw(a);
 	apply_ends_cancel(a);

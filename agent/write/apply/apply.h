@@ -55,8 +55,8 @@ struct apply_events {
 	/* The apply has begun to wait for a time, see apply_only_waits(). May
 	 * be NULL. */
 	void (*only_waits)(struct apply *a);
-	/* Only with `leads`: a write was sent or answered, or needs none. The
-	 * next batch may be able to follow. */
+	/* Only in a window (apply_has_window): a write was sent or answered, or
+	 * needs none. The next batch may be able to follow. */
 	void (*advanced)(struct apply *a);
 };
 
@@ -76,6 +76,44 @@ enum apply_request {
 	REQUEST_SAVE	   /* the job of SAVE, or the last save of an abort */
 };
 
+/* How the batch relates to the route's other batches. The owner sets it. */
+enum apply_role {
+	ROLE_PLAIN,
+	/* Many batches of a scan are under way: what this one has to save may
+	 * wait for the others (worker_submit_patient). */
+	ROLE_PATIENT,
+	/* It settles keys that already have open writes (RECOVER, the park), so
+	 * it does not wait until those are settled. */
+	ROLE_SETTLES,
+	ROLE_OPENS_WINDOW, /* the next batch may be written beside it */
+	/* The same, and it has no key in common with those before it. It is
+	 * looked up and written without waiting for them (apply_turn.c). For
+	 * all other steps it waits until it is the first. */
+	ROLE_BESIDE
+};
+
+enum apply_progress {
+	APPLY_WORKING,
+	APPLY_WRITTEN, /* nothing but SAVE is left */
+	APPLY_SAVING   /* also while a failed save waits for its retry */
+};
+
+/* What the batch waits for from other applies of the route. */
+enum apply_wait {
+	AWAITS_NOTHING,
+	/* The save of `before`, or of the park or its siblings. This may stay
+	 * set while later steps run, until a LOOKUP or SAVE begins. */
+	AWAITS_SAVE,
+	AWAITS_TURN /* its write cannot follow those before it yet */
+};
+
+enum apply_halt {
+	HALT_NONE,
+	HALT_TROUBLE,  /* a step failed: it waits for apply_retry() */
+	HALT_ABORTING, /* apply_abort() was called */
+	HALT_ABORTED   /* ... and the last save was begun, or there is none */
+};
+
 struct apply_save;
 
 /* See apply_ends.c. */
@@ -90,6 +128,7 @@ struct apply_ends {
 	bool is_trial; /* the next write */
 };
 
+/* assert_state() in apply.c states which members depend on each other. */
 struct apply {
 	struct route_env *env;
 	const struct apply_events *events;
@@ -102,47 +141,20 @@ struct apply {
 	/* The apply of the batch before this one, or NULL. Its rows must be
 	 * saved before this one looks up or saves any. */
 	struct apply *before;
-	/* The batch has no key in common with those before it. It is looked up
-	 * and written without waiting for them (apply_turn.c). For all other
-	 * steps it waits until it is the first. */
-	bool beside;
-	/* The next batch may be written `beside` this one. */
-	bool leads;
+	enum apply_role role;
 	/* The apply that takes over keys which have to wait, so that the others
 	 * go on. NULL: all wait here. The park's own `park` is itself. */
 	struct apply *park;
 	/* Of the park: the applies that fill it. Its save waits while one of
 	 * them saves, or has parked keys and is not saved yet. */
 	const struct apply *siblings[3];
-	/* Many batches are under way: what this one has to save may wait for
-	 * the others (worker_submit_patient). */
-	bool patient;
-	/* This apply settles keys that already have open writes (RECOVER, the
-	 * park). It need not wait until those are settled. */
-	bool settles_open;
 
 	/* ---- what the batch is doing */
 	enum apply_request request;
-	/* It had to wait for `before` or, with a save, for the park or its
-	 * siblings. This may stay set while later steps run: only a LOOKUP and
-	 * the begin of SAVE clear it. */
-	bool waiting;
-	/* Its write cannot follow those before it yet. The next apply_step()
-	 * clears this. */
-	bool queued;
-
-	/* ---- how far the batch is */
-	/* Nothing but SAVE is left. Stays set until the next batch starts. */
-	bool all_done;
-	/* SAVE has begun. Stays set while a failed save waits for its retry. */
-	bool saving;
-	bool parked; /* the park has taken over keys, and all intents */
-
-	/* ---- what interrupts it; several can hold at once */
-	bool troubled; /* a step failed: waits for apply_retry() */
-	bool aborting; /* apply_abort() was called */
-	/* Only while aborting: the last save was begun, or there is none. */
-	bool gave_up;
+	enum apply_progress progress;
+	enum apply_wait awaits;
+	enum apply_halt halt;
+	bool parked;  /* the park has taken over keys, and all intents */
 	bool stopped; /* by a conflict under `conflict: stop` */
 	char stop_reason[KV_ERR_TEXT_MAX];
 	struct sched_timer timer;
@@ -203,6 +215,17 @@ struct apply {
 	struct worker_job save_job;
 	struct apply_save *save;
 };
+
+static inline bool apply_is_aborting(const struct apply *a)
+{
+	return a->halt == HALT_ABORTING || a->halt == HALT_ABORTED;
+}
+
+/* May the next batch be written beside this one? */
+static inline bool apply_has_window(const struct apply *a)
+{
+	return a->role == ROLE_OPENS_WINDOW || a->role == ROLE_BESIDE;
+}
 
 /* Makes an idle apply. `events` must last as long as the apply. */
 void apply_init(struct apply *a, struct route_env *env,

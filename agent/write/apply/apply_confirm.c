@@ -73,12 +73,12 @@ static void confirm_cb(struct named *read)
 	struct apply *a = read->data;
 
 	a->request = REQUEST_NONE;
-	if (read->err.status == KV_OK && !a->aborting) {
+	if (read->err.status == KV_OK && !apply_is_aborting(a)) {
 		env_adapt_reads(a->env, sched_now(a->env->sched) - a->read_ms);
 		judge_answers(a, read);
 	}
 	named_free(read);
-	if (read->err.status != KV_OK && !a->aborting) {
+	if (read->err.status != KV_OK && !apply_is_aborting(a)) {
 		count_blame(&read->err, COUNT_SOURCE);
 		apply_trouble(a, &read->err);
 	} else {

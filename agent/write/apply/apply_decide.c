@@ -92,7 +92,7 @@ static void set_put(struct apply *a, struct batch_item *it,
 	bool was_delete =
 	    it->why == DELETE_REPORTED || it->why == DELETE_SKIPPED;
 
-	if (was_delete && it->read_index == 0 && !a->settles_open &&
+	if (was_delete && it->read_index == 0 && a->role != ROLE_SETTLES &&
 	    !a->env->pair.active && in->share == SHARE_NONE &&
 	    !in->target.present && in->source.index > it->source_index) {
 		/* The source has deleted the key and put it again by now; the

@@ -17,8 +17,9 @@
 
 bool apply_only_waits(const struct apply *a)
 {
-	return a->batch != NULL && a->request == REQUEST_NONE && !a->troubled &&
-	       !a->aborting && !a->saving && !a->waiting && !a->stopped &&
+	return a->batch != NULL && a->request == REQUEST_NONE &&
+	       a->halt == HALT_NONE && a->progress == APPLY_WORKING &&
+	       a->awaits == AWAITS_NOTHING && !a->stopped &&
 	       sched_timer_running(&a->timer);
 }
 
@@ -81,7 +82,7 @@ bool apply_park(struct apply *a)
 	to->move = !to->lent;
 	move_waiting(a, to);
 	if (park->batch == NULL) {
-		park->settles_open = true;
+		park->role = ROLE_SETTLES;
 		apply_start(park, to);
 	} else {
 		apply_step(park);

@@ -90,7 +90,7 @@ static void looked(struct ends_look *l)
 		apply_trouble(a, &l->err);
 		return;
 	}
-	if (a->aborting || it == NULL ||
+	if (apply_is_aborting(a) || it == NULL ||
 	    ends_verdict(l->marks) != TREES_ALIKE) {
 		apply_step(a);
 		return;

@@ -15,12 +15,12 @@
 void apply_step(struct apply *a);
 /* Does the same on a later turn of the loop. */
 void apply_step_later(struct apply *a);
-/* Stops the apply and tells its owner; an apply that is being aborted goes on
- * instead. */
+/* Stops the apply and notifies its owner; an apply that is being aborted goes
+ * on instead. */
 void apply_trouble(struct apply *a, const struct kv_err *err);
 
 /* Call this when a write was sent or answered, or when nothing is left to
- * write. If the apply `leads`, it calls `advanced`: the next batch may be able
+ * write. In a window, it calls `advanced`: the next batch may be able
  * to follow. */
 void apply_advanced(struct apply *a);
 
@@ -80,7 +80,7 @@ void apply_write_withdraw(struct apply *a);
 /* Does the batch run beside earlier ones that are not saved yet? */
 static inline bool apply_is_behind(const struct apply *a)
 {
-	return a->beside && a->before != NULL;
+	return a->role == ROLE_BESIDE && a->before != NULL;
 }
 /* Puts a->write, which is filled, behind the writes of earlier batches. False:
  * it cannot be sent yet, and apply_wake() tries again. */

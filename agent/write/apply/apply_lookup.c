@@ -366,15 +366,15 @@ static void lookup_done(struct worker_job *job)
 		POINT("apply.intent_saved");
 	}
 	a->request = REQUEST_NONE;
-	if (a->aborting) {
+	if (apply_is_aborting(a)) {
 		apply_step(a);
 	} else if (a->job_err.status != KV_OK) {
 		apply_trouble(a, &a->job_err);
-	} else if (!a->beside && a->before != NULL &&
+	} else if (a->role != ROLE_BESIDE && a->before != NULL &&
 		   !apply_is_idle(a->before)) {
 		/* Its save failed after we began: the rows that we read lack
 		 * its changes. */
-		a->waiting = true;
+		a->awaits = AWAITS_SAVE;
 	} else {
 		take_lookup(a);
 		apply_step(a);
@@ -435,7 +435,7 @@ void apply_lookup_start(struct apply *a)
 		shared_others(a->env, &a->scratch, &a->others);
 	}
 	a->request = REQUEST_LOOKUP;
-	a->waiting = false;
+	a->awaits = AWAITS_NOTHING;
 	job_submit_grouped(a->env->worker, &a->lookup_job, lookup_work,
 			   lookup_done, state_group(a->env->state),
 			   is_small(a) ? JOB_QUICK : apply_job_start(a));

@@ -90,15 +90,16 @@ static void end_reads(struct apply *a, struct kv_err *err)
 					  false);
 		}
 	}
-	if (err->status == KV_OK && !a->aborting && env_has_witnesses(a->env)) {
+	if (err->status == KV_OK && !apply_is_aborting(a) &&
+	    env_has_witnesses(a->env)) {
 		check_witnesses(a, err);
 	}
-	if (err->status == KV_OK && !a->aborting) {
+	if (err->status == KV_OK && !apply_is_aborting(a)) {
 		env_adapt_reads(a->env, sched_now(a->env->sched) - a->read_ms);
 		apply_decide(a);
 	}
 	free_pages(a);
-	if (!a->aborting && err->status != KV_OK) {
+	if (!apply_is_aborting(a) && err->status != KV_OK) {
 		apply_trouble(a, err);
 	} else {
 		apply_step(a);

@@ -72,7 +72,7 @@ static void save_free(struct apply *a)
 static void conflicts_saved(struct apply *a)
 {
 	save_free(a);
-	if (a->job_err.status != KV_OK && !a->aborting) {
+	if (a->job_err.status != KV_OK && !apply_is_aborting(a)) {
 		apply_trouble(a, &a->job_err);
 		return;
 	}
@@ -111,7 +111,8 @@ static bool keeps_intents(const struct apply *a)
 		}
 		/* The park's intents came from other batches, which may not be
 		 * saved yet. */
-		if (a->aborting && (it->step != ITEM_DONE || a->park == a)) {
+		if (apply_is_aborting(a) &&
+		    (it->step != ITEM_DONE || a->park == a)) {
 			return true;
 		}
 	}
@@ -173,7 +174,9 @@ static void save_done(struct worker_job *job)
 	}
 	if (a->job_err.status != KV_OK) {
 		save_free(a);
-		a->gave_up = a->aborting;
+		if (apply_is_aborting(a)) {
+			a->halt = HALT_ABORTED;
+		}
 		apply_trouble(a, &a->job_err);
 		return;
 	}
@@ -182,8 +185,8 @@ static void save_done(struct worker_job *job)
 	if (!keeps_intents(a)) {
 		a->batch->n_intent_ids = 0;
 	}
-	if (a->aborting) {
-		a->gave_up = true;
+	if (apply_is_aborting(a)) {
+		a->halt = HALT_ABORTED;
 		apply_step(a);
 		return;
 	}
@@ -229,7 +232,7 @@ static void save_open(struct apply *a, struct gather *g)
 	c->wall_ms = sched_wall(a->env->sched);
 	c->checkpoint = &s->cp;
 	s->cp = a->env->pos.cp;
-	s->part = a->aborting || a->request == REQUEST_CONFLICTS;
+	s->part = apply_is_aborting(a) || a->request == REQUEST_CONFLICTS;
 }
 
 /* The batch's intents end, and those that are still needed are saved again. A
@@ -329,7 +332,8 @@ static void gather_intents(struct apply *a, struct state_commit *c,
 		/* Other batches may need the intents of recovered keys, and of
 		 * keys that they took over. Those of a batch that is given up
 		 * are settled when the route loads its state again. */
-		if (!a->settles_open && !b->lent && !a->aborting) {
+		if (a->role != ROLE_SETTLES && !b->lent &&
+		    !apply_is_aborting(a)) {
 			keep_needed(a, c, ids);
 		}
 		return;
@@ -439,7 +443,7 @@ bool apply_save_known(struct apply *a)
 	bool known = false;
 	struct gather g;
 
-	if (a->gave_up) {
+	if (a->halt == HALT_ABORTED) {
 		return false;
 	}
 	for (size_t i = 0; can && i < a->batch->n; i++) {
@@ -448,7 +452,7 @@ bool apply_save_known(struct apply *a)
 		known = known || (it->step == ITEM_DONE && it->has_row);
 		can = may_save_early(a, it);
 	}
-	a->gave_up = true;
+	a->halt = HALT_ABORTED;
 	if (can && known) {
 		apply_save_start(a);
 		return true;

@@ -21,7 +21,7 @@ bool apply_has_room_behind(struct apply *last, size_t n_ops, size_t bytes,
 	const struct store_write *ahead = last_write(last);
 
 	for (const struct apply *a = last; a != NULL; a = a->before) {
-		if (!a->all_done &&
+		if (a->progress == APPLY_WORKING &&
 		    !(a->request == REQUEST_WRITE && a->writes_all)) {
 			return false;
 		}
@@ -37,7 +37,7 @@ bool apply_take_turn(struct apply *a)
 {
 	bool deletes = false;
 
-	a->write.leads = a->leads;
+	a->write.leads = apply_has_window(a);
 	a->write.behind = NULL;
 	if (!apply_is_behind(a)) {
 		return true;
@@ -45,11 +45,14 @@ bool apply_take_turn(struct apply *a)
 	for (size_t i = 0; i < a->write.n_ops; i++) {
 		deletes = deletes || a->ops[i].kind == STORE_OP_DELETE;
 	}
-	a->queued = !apply_has_room_behind(a->before, a->write.n_ops, a->bytes,
-					   deletes);
+	if (!apply_has_room_behind(a->before, a->write.n_ops, a->bytes,
+				   deletes)) {
+		a->awaits = AWAITS_TURN;
+		return false;
+	}
 	a->write.behind = last_write(a->before);
 	/* Keeping the order may take the room of some operations. */
 	a->write.loose =
 	    a->write.loose || store_capabilities(a->env->target)->max_loose > 0;
-	return !a->queued;
+	return true;
 }

@@ -466,7 +466,7 @@ static void write_prepare(struct apply *a)
 		env_count_split(a->env, limit);
 	}
 	a->bytes = bytes;
-	a->writes_all = a->leads && n == count_unfinished(b);
+	a->writes_all = apply_has_window(a) && n == count_unfinished(b);
 	POST(n > 0);
 }
 
