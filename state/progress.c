@@ -529,6 +529,10 @@ int state_count_lists(struct state *st, int64_t route,
 	counts->held = count_of(t.held);
 	counts->hold = t.held > 0 ? hold_id(&t) : 0;
 	counts->keys = keys_of(&t);
+	counts->overridden = 0;
+	if (status == KV_OK && counts->yielded > 0) {
+		status = overridden_count(st, route, &counts->overridden, err);
+	}
 	return status;
 }
 

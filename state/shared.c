@@ -231,10 +231,8 @@ static int yield_keys(struct state *st, int64_t route, struct sorted_keys keys,
 
 	for (size_t i = 0; status == KV_OK && i < keys.n; i++) {
 		if (is_owned(&rows[i])) {
-			rows[owned++] = (struct state_row){
-			    .key = keys.at[i],
-			    .kind = STATE_ROW_YIELDED,
-			    .source_index = rows[i].source_index};
+			rows[owned++] = state_row_overridden(
+			    keys.at[i], rows[i].source_index);
 		}
 	}
 	if (owned == 0) {

@@ -83,6 +83,9 @@
 	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
 	  " WHERE route = ? AND leased = 1 AND kind = ? AND key > ?"           \
 	  " ORDER BY key LIMIT ?")                                             \
+	X(LEDGER_COUNT_LIKE,                                                   \
+	  "SELECT count(*) FROM ledger WHERE route = ? AND kind = ?"           \
+	  " AND version_a = ? AND version_b = ?")                              \
 	X(LEDGER_KIND_PAGE,                                                    \
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased, key FROM ledger"                                           \

@@ -260,6 +260,9 @@ struct memory {
 	int64_t route;
 	struct newest newest;
 	struct walk walk;
+	/* How many rows are overridden, once they have been counted. */
+	bool knows_overridden;
+	uint64_t overridden;
 	struct state_recorder *recorder; /* or NULL; is never forgotten */
 	/* Likewise: what the last replay has settled, as entries of a segment.
 	 */
@@ -275,6 +278,13 @@ void memory_forget(struct state *st);
 void memory_free(struct state *st);
 void newest_clear(struct newest *l);
 void walk_clear(struct walk *w);
+
+/* ---- ledger/overridden.c */
+
+/* Counts the overridden rows. Only the first call passes over the ledger,
+ * unless another process writes the file. */
+int overridden_count(struct state *st, int64_t route, uint64_t *n,
+		     struct kv_err *err) KV_MUSTCHECK;
 
 /* ---- intents.c */
 

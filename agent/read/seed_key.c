@@ -294,28 +294,14 @@ static void add_read_of_lent(struct seed *s, const struct merge_item *mi)
 	it->why = DELETE_NOT;
 }
 
-/* May the target have another route's value for a key that was yielded? The row
- * has a hash only if the key was yielded to a client. */
-static bool may_be_routes_value(const struct seed *s,
-				const struct merge_item *mi,
-				const struct reconcile_in *in)
-{
-	if (!shared_is(s->env) || mi->source == NULL) {
-		return false;
-	}
-	return merge_has_row(mi, STATE_ROW_YIELDED) &&
-	       (mi->target == NULL ||
-		!kv_hash_eq(&mi->row->hash, &in->target.hash));
-}
-
 /* The scan finds nothing to write. Must the row be saved all the same? */
 static bool row_may_be_outdated(const struct seed *s,
-				const struct merge_item *mi,
-				const struct reconcile_in *in)
+				const struct merge_item *mi)
 {
-	/* The routes may have been reordered. LOOKUP checks that
+	/* The routes may have been reordered or removed. LOOKUP checks that
 	 * before the row is saved. */
-	if (may_be_routes_value(s, mi, in)) {
+	if (merge_has_row(mi, STATE_ROW_YIELDED) &&
+	    (shared_is(s->env) || state_row_is_overridden(mi->row))) {
 		return true;
 	}
 	/* The row names an index of the source's old history. Rows of other
@@ -333,7 +319,7 @@ static void apply_verdict(struct seed *s, const struct merge_item *mi,
 	case RECONCILE_NOTHING:
 		if (out->hand_over) {
 			add_read(s, mi);
-		} else if (row_may_be_outdated(s, mi, in)) {
+		} else if (row_may_be_outdated(s, mi)) {
 			add_row(s, mi, in, out);
 		}
 		break;

@@ -82,7 +82,11 @@ static const char *explain_yielded(const struct known *k)
 		return "attached to another client's lease or session at the "
 		       "target; left alone";
 	}
-	/* The row of a key that was left to another route has no hash. */
+	if (state_row_is_overridden(&k->row)) {
+		return "not mirrored: another route writes it, and comes first "
+		       "in the configuration";
+	}
+	/* Version 0.4 saved the same row in both of these cases. */
 	return kv_hash_eq(&k->row.hash, &none)
 		   ? "not mirrored: another route writes it, or another client "
 		     "deleted it at the target"

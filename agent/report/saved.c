@@ -318,6 +318,7 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 	s.primary = primary_status_of(cut, &primary) ? &primary : NULL;
 	st->awaits_rejoin = cut->waiting;
 	st->conflicts_open = counts.yielded;
+	st->overridden = counts.overridden;
 	st->left_alone = counts.left;
 	st->refused = counts.classes[STATE_CLASS_OTHER];
 	s.source = source;

@@ -107,8 +107,9 @@ struct route_status {
 	uint64_t classes[STATE_CLASSES]; /* the same by their class */
 	uint64_t foreign;		 /* foreign keys at the target now */
 	uint64_t held_keys;	 /* keys whose deletes wait for a person */
-	uint64_t conflicts_open; /* keys that the target won and keeps */
-	uint64_t left_alone;	 /* keys that have differed since a cutover */
+	uint64_t conflicts_open; /* keys that the route has yielded */
+	uint64_t overridden; /* of them, to earlier routes at a shared target */
+	uint64_t left_alone; /* keys that have differed since a cutover */
 	/* These two are counted when the status is saved. */
 	uint64_t leased;   /* of `keys`: put with a lease */
 	uint64_t intents;  /* keys whose writes are not settled */

@@ -201,6 +201,7 @@ void route_status(const struct route *r, struct route_status *out)
 	}
 	out->left_alone = r->env.lists.left;
 	out->conflicts_open = r->env.lists.yielded;
+	out->overridden = r->env.lists.overridden;
 	out->leased = r->live.details.leased;
 	out->intents = r->live.details.intents;
 	out->copied = copy_result(&r->copy);

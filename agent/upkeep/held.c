@@ -13,7 +13,7 @@
 
 #define JUDGE_MAX_MS (5U * 60 * 1000)
 #define JUDGE_MIN_MS 5000
-#define OVERRIDDEN_KEYS 256 /* so many are read at most */
+#define YIELDED_KEYS 256 /* so many are read at most */
 
 /* The numbers in a reason change with each delete, but it stays one hold. */
 static bool is_new_hold(const struct held *h, enum wait_reason why,
@@ -94,7 +94,7 @@ static void judge_work(void *ctx)
 	kv_err_clear(&h->err);
 	arena_reset(&h->arena);
 	h->n = 0;
-	h->n_overridden = 0;
+	h->n_yielded = 0;
 	if (h->saves && save_hold(h) != KV_OK) {
 		return;
 	}
@@ -119,8 +119,8 @@ static void judge_work(void *ctx)
 	if (!h->released && h->err.status == KV_OK &&
 	    has_only_yielded_keys(&h->counts)) {
 		h->err.status = state_yielded_page(
-		    st, h->u->env->route, slice_str(""), OVERRIDDEN_KEYS,
-		    &h->arena, &h->overridden, &h->n_overridden, &h->err);
+		    st, h->u->env->route, slice_str(""), YIELDED_KEYS,
+		    &h->arena, &h->yielded, &h->n_yielded, &h->err);
 	}
 }
 
@@ -292,7 +292,7 @@ static void end_judgement(struct held *h, uint64_t present)
 	u->wants.ends_stage = !u->env->follows;
 }
 
-static void overridden_cb(struct named *read)
+static void yielded_cb(struct named *read)
 {
 	struct held *h = read->data;
 	uint64_t present = 0;
@@ -319,7 +319,7 @@ static void cancel_read(void *read)
 
 /* The ledger cannot say whether the source still has a yielded key, because a
  * watch that resumes is not given such keys (known.h). */
-static void read_overridden(struct held *h)
+static void read_yielded(struct held *h)
 {
 	struct route_env *env = h->u->env;
 
@@ -327,11 +327,11 @@ static void read_overridden(struct held *h)
 				 .epoch = &env->history.source_epoch,
 				 .side = "source",
 				 .names_only = true,
-				 .cb = overridden_cb,
+				 .cb = yielded_cb,
 				 .data = h};
-	for (size_t i = 0; i < h->n_overridden; i++) {
+	for (size_t i = 0; i < h->n_yielded; i++) {
 		named_add(&h->read,
-			  env_source_key(env, h->overridden[i].key, &h->arena));
+			  env_source_key(env, h->yielded[i].key, &h->arena));
 	}
 	scope_begin(h->u->run, &h->reading, cancel_read, &h->read);
 	named_start(&h->read);
@@ -341,9 +341,9 @@ static void judge_done(void *ctx)
 {
 	struct held *h = ctx;
 
-	if (h->err.status == KV_OK && h->n_overridden > 0 &&
+	if (h->err.status == KV_OK && h->n_yielded > 0 &&
 	    shared_is(h->u->env) && !h->u->run->canceled) {
-		read_overridden(h);
+		read_yielded(h);
 	} else {
 		end_judgement(h, 0);
 	}

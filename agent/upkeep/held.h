@@ -44,10 +44,10 @@ struct held {
 	size_t n;
 	struct kv_err err;
 
-	/* Keys that earlier routes override, if only they can show that the
+	/* Yielded keys, if only they can show that the
 	 * source is not empty. They are read there by name. */
-	struct state_row *overridden;
-	size_t n_overridden;
+	struct state_row *yielded;
+	size_t n_yielded;
 	struct named read;
 	struct scope_work reading;
 };

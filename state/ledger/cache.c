@@ -51,6 +51,7 @@ void memory_forget(struct state *st)
 	for (size_t i = 0; i < st->n_memories; i++) {
 		newest_clear(&st->memories[i]->newest);
 		walk_clear(&st->memories[i]->walk);
+		st->memories[i]->knows_overridden = false;
 	}
 }
 

@@ -378,12 +378,39 @@ static int putter_close(struct putter *p, struct kv_err *err)
 	return close_both(&p->drop, status, err);
 }
 
+/* Call this before the rows are put. */
+static int recount_overridden(struct state *st, int64_t route,
+			      const struct state_row *rows, size_t n,
+			      struct kv_err *err)
+{
+	struct memory *m = memory_of(st, route);
+
+	for (size_t i = 0; m->knows_overridden && i < n; i++) {
+		struct state_row old = {0};
+
+		if (m->overridden > 0) {
+			int status =
+			    ledger_read(st, route, &rows[i].key, 1, &old, err);
+
+			if (status != KV_OK) {
+				return status;
+			}
+		}
+		m->overridden -= state_row_is_overridden(&old) ? 1 : 0;
+		m->overridden += state_row_is_overridden(&rows[i]) ? 1 : 0;
+	}
+	return KV_OK;
+}
+
 int ledger_put(struct state *st, int64_t route, const struct state_row *rows,
 	       size_t n, struct tally *t, struct kv_err *err)
 {
 	struct putter p = {.route = route, .tally = t, .add_runs = true};
 	int status = check_rows(rows, n, err);
 
+	if (status == KV_OK) {
+		status = recount_overridden(st, route, rows, n, err);
+	}
 	if (status != KV_OK || n == 0) {
 		return status;
 	}

@@ -48,6 +48,23 @@ static inline bool state_row_is_claim(const struct state_row *row)
 	       row->version_a == 0 && row->version_b == 0;
 }
 
+/* The row of a key that is yielded to an earlier route at a shared target, and
+ * not to a client. It has a version that no store gives out. */
+static inline struct state_row state_row_overridden(struct slice key,
+						    uint64_t source_index)
+{
+	return (struct state_row){.key = key,
+				  .kind = STATE_ROW_YIELDED,
+				  .source_index = source_index,
+				  .version_b = INT64_MAX};
+}
+
+static inline bool state_row_is_overridden(const struct state_row *row)
+{
+	return row->kind == STATE_ROW_YIELDED && row->version_a == 0 &&
+	       row->version_b == INT64_MAX;
+}
+
 /* The hash of a claim, which covers the version as well. */
 struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,
 				uint64_t version_b);

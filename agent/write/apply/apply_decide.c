@@ -234,6 +234,10 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 		 * deleted it at the target. */
 		batch_item_set_row(it, STATE_ROW_GONE, in->source.index, NULL);
 	}
+	if (state_row_is_overridden(&it->row)) {
+		/* No route overrides the key any more: a client has won it. */
+		decide_no_write(it, in, out);
+	}
 	if (out->hand_over && reconcile_has_new_store(in) &&
 	    !in->source.present && row_is_ours(&it->row)) {
 		/* The source was restored and has lost the key. The reverse
@@ -314,11 +318,8 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 		break;
 	}
 	decide_no_write(it, in, &out);
-	if (in->share >= SHARE_THEIRS && !row_is_ours(&it->row) &&
-	    out.verdict != RECONCILE_FOREIGN) {
-		/* The value is the other route's: its version and hash are not
-		 * saved in our ledger. */
-		batch_item_set_row(it, out.row_kind, in->source.index, NULL);
+	if (in->share == SHARE_OUTRANKED && out.verdict == RECONCILE_YIELD) {
+		it->row = state_row_overridden(it->key, in->source.index);
 	}
 	done_or_wait(a, it, &in->target);
 }

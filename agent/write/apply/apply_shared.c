@@ -70,7 +70,8 @@ static void leave_to_others(const struct route_env *env, struct batch_item *it,
 	}
 	undecide(it, row);
 	if (source_has_key) {
-		batch_item_set_row(it, STATE_ROW_YIELDED, index, NULL);
+		it->row = state_row_overridden(it->key, index);
+		it->has_row = true;
 	} else if (row->kind != STATE_ROW_NONE) {
 		batch_item_set_row(it, STATE_ROW_GONE, index, NULL);
 	}

@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # test_shared_target.sh: two routes gather two sources in one target prefix, at
-# each kind of server. Of a key that both sources have, the route that stands
-# first has the say; when its source deletes it, the other's value is put.
+# each kind of server. If both sources have a key, the first route wins. When its
+# source deletes the key, the other's value is put.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 . "$(dirname "$0")/../../lib/shell/targets.bash"
 
@@ -71,6 +71,9 @@ equal conflicts 0 "$(sum conflicts)"
 equal "foreign keys" 0 "$(sum foreign)"
 "$KVMIRROR" status -c conf.yaml --key /shared >out || fail "status: $?"
 equal "who yields" 3 "$(grep -c "another route writes it" out)"
+
+"$KVMIRROR" status -c conf.yaml >out || fail "status: $?"
+! grep degraded out || fail "an overridden key causes a warning"
 
 note "the second source changes it: nothing"
 put_at_root two/shared 22
@@ -145,7 +148,23 @@ await 30 all_targets_have /late 1
 equal "foreign keys" 0 "$(sum foreign)"
 stop_current
 
-note "check says who shares a target, and who has the say"
+note "a key that its owner excludes is saved and replaced, or stays"
+put_at_root two/late 22
+gather_conf two one ", conflict: stop"
+start_six_routes
+await 30 all_targets_have /late 22
+value_stays /late 22
+saves_of_late() { "$KVMIRROR" status -c conf.yaml --list replaced | grep -c /late; }
+saves=$(saves_of_late)
+sed -i '/name: two-/ s|}$|, exclude: [/late, /b]}|' conf.yaml
+proc_signal "$AGENT" HUP
+await 30 all_targets_have /late 1
+value_stays /b 2
+equal "saved values" $((saves + 3)) "$(saves_of_late)"
+equal conflicts 0 "$(sum conflicts)"
+stop_current
+
+note "check says who shares a target, and who wins"
 "$KVMIRROR" check -c conf.yaml >out || fail "check: $?"
 grep -q "two-zk.*one-zk" out || fail "$(cat out)"
 note done

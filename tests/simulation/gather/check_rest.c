@@ -158,10 +158,19 @@ static void check_source_was_empty(struct gather *g,
 	}
 }
 
+/* A watch that compares lists is not given the yielded keys. It may pass over
+ * the delete of one, which needs no write. */
+static bool is_unwatched_delete(const struct gather_route *r, size_t key)
+{
+	return !r->source.kind.caps.told_deletes &&
+	       r->keys[key].row == STATE_ROW_YIELDED &&
+	       source_value(r, key).n == 0;
+}
+
 static bool has_changes_after(const struct gather_route *r, uint64_t index)
 {
 	for (size_t k = 0; k < KEYS; k++) {
-		if (!r->keys[k].is_excluded &&
+		if (!r->keys[k].is_excluded && !is_unwatched_delete(r, k) &&
 		    !slice_eq(source_value_at(r, k, index),
 			      source_value(r, k))) {
 			return true;
@@ -203,6 +212,28 @@ static bool lists_as_foreign(const struct gather *g,
 	return has;
 }
 
+/* Only keys that an earlier route owns count as overridden, and all of them do.
+ */
+static void check_overridden(const struct gather *g,
+			     const struct gather_route *r,
+			     const struct route_status *st)
+{
+	uint64_t overridden = 0;
+
+	for (size_t k = 0; k < KEYS; k++) {
+		for (size_t i = 0; i < g->n; i++) {
+			overridden += r->keys[k].row == STATE_ROW_YIELDED &&
+				      g->routes[i].rank < r->rank &&
+				      model_owns(&g->routes[i], k);
+		}
+	}
+	if (st->overridden != overridden) {
+		run_fail("%s counts %llu overridden keys instead of %llu",
+			 r->name, (unsigned long long)st->overridden,
+			 (unsigned long long)overridden);
+	}
+}
+
 /* The routes do not take each other for clients. */
 static void check_lists(struct gather *g, const struct gather_route *r)
 {
@@ -210,6 +241,7 @@ static void check_lists(struct gather *g, const struct gather_route *r)
 
 	g->counts->conflicts += st.counters.conflicts;
 	g->counts->yielded += st.conflicts_open;
+	check_overridden(g, r, &st);
 
 	if (!lists_as_foreign(g, r, FOREIGN_KEY)) {
 		run_fail("%s does not list %s as foreign", r->name,

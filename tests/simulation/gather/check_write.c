@@ -60,20 +60,6 @@ static struct copy check_put(struct gather *g, struct gather_route *r,
 			     .was_excluded = rk->is_excluded};
 }
 
-/* A route cannot tell the target's value from an equal one that it has tried
- * to put, or that its ledger still names. */
-static bool looks_like_own(const struct gather *g, const struct gather_route *r,
-			   size_t key)
-{
-	const struct route_key *rk = &r->keys[key];
-
-	if (!model_is_copy_of(g, r, key) && rk->row == STATE_ROW_OWNED &&
-	    slice_eq(rk->row_value, g->keys[key].value)) {
-		return true;
-	}
-	return model_intents(g, r, key).puts_same_value;
-}
-
 static void check_saved(struct gather *g, const struct gather_route *writer,
 			size_t key)
 {
@@ -98,8 +84,6 @@ static void check_saved(struct gather *g, const struct gather_route *writer,
 		g->counts->destroyed_after_hold += was_held;
 	} else if (is_superseded) {
 		g->counts->destroyed_superseded++;
-	} else if (looks_like_own(g, writer, key)) {
-		g->counts->excused_equal_value++;
 	} else {
 		report_finding(g, DESTROYS_UNSAVED, writer, key);
 	}

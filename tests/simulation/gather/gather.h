@@ -42,7 +42,6 @@ extern const char *const key_names[KEYS];
 	X(excused_late_write)   \
 	X(excused_old_order)    \
 	X(excused_judged_twice) \
-	X(excused_equal_value)  \
 	X(excused_paused)       \
 	X(excused_held)         \
 	X(excused_foreign)      \
@@ -97,8 +96,7 @@ struct route_key {
 	struct copy copy;
 	size_t written_rev; /* the source's revision that was last put */
 	enum state_row_kind row;
-	struct slice row_value; /* of its last row of kind OWNED */
-	uint64_t held_index;	/* at which the source lacked it; 0: not held */
+	uint64_t held_index; /* at which the source lacked it; 0: not held */
 	/* Since the route last wrote the key, it has had a conflict there, or a
 	 * client has deleted the key. */
 	bool has_met_client;
@@ -219,8 +217,7 @@ bool operator_release_all(struct gather *g);
 struct intents {
 	bool any;
 	bool write;
-	bool puts_same_value; /* as the target has */
-	bool hand_over;	      /* it has to read the key for another route */
+	bool hand_over; /* it has to read the key for another route */
 };
 
 /* KEYS: it is none of key_names. */

@@ -47,6 +47,13 @@ static uint64_t run_seed(const struct seeds_run *run)
 	return seeds_outcome(&g->sched);
 }
 
+/* These two occur once in several thousand seeds. */
+static bool must_happen(const char *counter)
+{
+	return strcmp(counter, "excused_late_write") != 0 &&
+	       strcmp(counter, "excused_judged_twice") != 0;
+}
+
 int main(int argc, char **argv)
 {
 	static const char *const plants[] = {GATHER_PLANT_MAP(SEEDS_NAME)};
@@ -57,7 +64,8 @@ int main(int argc, char **argv)
 						 .n_plants = KV_COUNT(plants),
 						 .counters = counters,
 						 .n_counters =
-						     KV_COUNT(counters)};
+						     KV_COUNT(counters),
+						 .must_happen = must_happen};
 
 	return seeds_main(&gather, argc, argv);
 }

@@ -114,9 +114,6 @@ struct intents model_intents(const struct gather *g,
 	for (size_t i = 0; i < n; i++) {
 		if (key_number(intents[i].key) == key) {
 			found.any = true;
-			found.puts_same_value |= slice_eq(
-			    g->keys[key].value,
-			    source_value_at(r, key, intents[i].source_index));
 			found.write |= !intents[i].to_reread;
 			found.hand_over |= intents[i].to_reread;
 		}
@@ -240,7 +237,6 @@ static void note_owned(struct gather_route *r, const struct state_row *row)
 	if (rev != NULL && rev->present) {
 		struct route_key *rk = &r->keys[key_number(row->key)];
 
-		rk->row_value = rev->value;
 		rk->copy = (struct copy){.value = rev->value,
 					 .index = rev->index,
 					 .was_excluded = rk->is_excluded};

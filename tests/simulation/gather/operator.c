@@ -1,6 +1,7 @@
 /* operator.c: a person who pauses and resumes routes, releases held deletes,
  * reorders the routes and changes their filters. */
 #include "gather.h"
+#include "tests/simulation/fake_impl.h"
 
 #define ANSWER_MS 60000
 
@@ -16,6 +17,9 @@ static void answered(struct route_command *c)
 	      kv_status_name(c->err.status));
 	r->awaits_answer = false;
 	if (c->err.status == KV_OK && c->order == ROUTE_ORDER_PAUSE) {
+		/* The fake target applies overdue writes only when it is asked.
+		 */
+		fake_land_overdue(&g->target);
 		g->counts->pauses++;
 		r->is_paused = true;
 	} else if (c->err.status == KV_OK && c->order == ROUTE_ORDER_RELEASE) {
