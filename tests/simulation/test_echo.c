@@ -64,8 +64,7 @@ static struct lab *begin(void)
 
 static void until_echo_waits(struct lab *l)
 {
-	for (unsigned i = 0; list_empty(&l->back.route->env.pair.blocked);
-	     i++) {
+	for (unsigned i = 0; !admission_blocks_others(&l->route->env); i++) {
 		assert_true(i < LAB_STEPS_MAX);
 		lab_step(l);
 	}
