@@ -122,7 +122,7 @@ int state_held_has(struct state *st, int64_t route, struct slice key, bool *has,
 int state_held_foreign(struct state *st, int64_t route, uint64_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;
 /* Releases the deletes that have waited since their ID was `hold`:
- * state_released_page() reads them from then on. KV_KEY_MODIFIED: the ID is not
+ * state_released_page() reads them from then on. KV_REFUSED: the ID is not
  * known or covers none, or a reconcile is counting them; nothing is changed.
  * Saves orders->release_ms = wall_ms with it; `o` is what is saved then. */
 int state_held_release(struct state *st, int64_t route, const char *name,

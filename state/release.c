@@ -130,7 +130,7 @@ static int release_except(struct state *st, int64_t route,
 
 static int refuse_id(struct kv_err *err)
 {
-	return kv_fail(err, KV_KEY_MODIFIED,
+	return kv_fail(err, KV_REFUSED,
 		       "nothing is released: the held deletes have changed; "
 		       "review them, and release them with the ID that the "
 		       "status shows");
@@ -185,7 +185,7 @@ static int check_hold(struct state *st, int64_t route, uint64_t id,
 	}
 	if (!cp.complete) {
 		return kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "nothing is released: both stores are being compared, and "
 		    "the held deletes are being counted again; review them "
 		    "when the comparison has finished");
@@ -194,7 +194,7 @@ static int check_hold(struct state *st, int64_t route, uint64_t id,
 		return KV_OK;
 	}
 	if (t.held == 0) {
-		return kv_fail(err, KV_KEY_MODIFIED,
+		return kv_fail(err, KV_REFUSED,
 			       "nothing is released: no deletes are held");
 	}
 	return find_later(st, route, id, later, err);

@@ -85,7 +85,7 @@ void api_fail(struct web_request *q, const struct kv_err *err)
 	case KV_KEY_NOT_FOUND:
 		status = 404;
 		break;
-	case KV_KEY_MODIFIED:
+	case KV_REFUSED:
 		status = 409;
 		break;
 	default:

@@ -56,7 +56,7 @@ static void finish_done(struct cutover_finish *f)
 {
 	struct finish *x = kv_container_of(f, struct finish, finish);
 	struct agent_route *r = agent_find(x->api->agent, x->route);
-	bool refused = f->err.status == KV_KEY_MODIFIED;
+	bool refused = f->err.status == KV_REFUSED;
 
 	if (f->err.status != KV_OK && !refused) {
 		api_fail(x->q, &f->err);

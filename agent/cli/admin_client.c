@@ -150,7 +150,7 @@ static int status_of(long code)
 	case 403:
 		return KV_DENIED;
 	case 409:
-		return KV_KEY_MODIFIED;
+		return KV_REFUSED;
 	case 503:
 		return KV_TIMED_OUT;
 	default:

@@ -444,7 +444,7 @@ static int reload_cb(void *ctx, json_t *answer, struct kv_err *err)
 	int status;
 
 	if (run->leaving > 0) {
-		return kv_fail(err, KV_KEY_MODIFIED,
+		return kv_fail(err, KV_REFUSED,
 			       "reload: routes from the previous reload are "
 			       "still closing; try again in a few seconds");
 	}

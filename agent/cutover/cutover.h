@@ -210,7 +210,7 @@ const char *cutover_old_label(const struct cutover_status *st);
 /* Begins a cutover of the `n` routes, which switch together. Only a planned
  * cutover takes more than one. If the same order is under way already, does
  * nothing.
- * KV_KEY_MODIFIED: the routes are not in the right state; err says why.
+ * KV_REFUSED: the routes are not in the right state; err says why.
  * KV_CANNOT_LOCK: see agent_take_lead. */
 int agent_cutover(struct agent_route *const *routes, size_t n,
 		  const struct cutover_order *o,

@@ -46,8 +46,8 @@ static int refuse_with_ways(const char *name, const char *problem,
 	size_t used = sizeof "route  ; " + strlen(name) + strlen(problem);
 	size_t room = sizeof err->text - KV_MIN(used, sizeof err->text);
 	char *ways = ways_out_line(name, reason, room);
-	int status = kv_fail(err, KV_KEY_MODIFIED, "route %s %s; %s", name,
-			     problem, ways);
+	int status =
+	    kv_fail(err, KV_REFUSED, "route %s %s; %s", name, problem, ways);
 
 	kv_free(ways);
 	return status;
@@ -62,7 +62,7 @@ int cutover_refuse(struct agent *a, const char *name, const char *problem,
 	if (reason != WAIT_NONE) {
 		return refuse_with_ways(name, problem, reason, err);
 	}
-	return kv_fail(err, KV_KEY_MODIFIED,
+	return kv_fail(err, KV_REFUSED,
 		       "route %s %s; %s, run kvmirror %s %s%s%s", name, problem,
 		       advice.purpose, advice.command, ROUTE_WORD(name),
 		       advice.options, suggest_switch_options());

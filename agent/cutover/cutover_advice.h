@@ -12,7 +12,7 @@
 enum wait_reason cutover_wait_reason(struct agent *a, const char *name);
 
 /* Refuses a command that does not fit the state of route `name`: "route NAME
- * PROBLEM; ", and the command that does fit. Returns KV_KEY_MODIFIED. */
+ * PROBLEM; ", and the command that does fit. Returns KV_REFUSED. */
 int cutover_refuse(struct agent *a, const char *name, const char *problem,
 		   struct kv_err *err);
 

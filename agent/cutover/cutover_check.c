@@ -71,7 +71,7 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 	}
 	if (!c->st.order.back && cut != NULL) {
 		return kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "route %s was already cut over, and %s is running; use "
 		    "kvmirror cutover %s --back%s to switch back, or --finish "
 		    "to "
@@ -246,13 +246,13 @@ static int check_following(const struct cutover *c, struct kv_err *err)
 		const char *why = st.error.text;
 
 		if (st.paused) {
-			return kv_fail(err, KV_KEY_MODIFIED,
+			return kv_fail(err, KV_REFUSED,
 				       "route %s is paused: kvmirror ctl "
 				       "resume %s%s",
 				       name, ROUTE_WORD(name), c->options);
 		}
 		if (st.held != NULL) {
-			return kv_fail(err, KV_KEY_MODIFIED,
+			return kv_fail(err, KV_REFUSED,
 				       "route %s must follow first (phase "
 				       "FOLLOWING), but is HELD: %s; `kvmirror "
 				       "status %s%s` shows what you can do",
@@ -261,7 +261,7 @@ static int check_following(const struct cutover *c, struct kv_err *err)
 		}
 		if (why[0] == '\0') {
 			return kv_fail(
-			    err, KV_KEY_MODIFIED,
+			    err, KV_REFUSED,
 			    "route %s must follow first (phase FOLLOWING), but "
 			    "is %s; run kvmirror wait %s%s, or, if its source "
 			    "is "
@@ -270,7 +270,7 @@ static int check_following(const struct cutover *c, struct kv_err *err)
 			    c->options, ROUTE_WORD(c->name),
 			    c->st.order.back ? " --back" : "", c->options);
 		}
-		return kv_fail(err, KV_KEY_MODIFIED,
+		return kv_fail(err, KV_REFUSED,
 			       "route %s must follow first (phase FOLLOWING), "
 			       "but is %s: %.*s; if its source is dead or "
 			       "wiped, run kvmirror failover %s%s%s (see "
@@ -281,7 +281,7 @@ static int check_following(const struct cutover *c, struct kv_err *err)
 			       c->st.order.back ? " --back" : "", c->options);
 	}
 	if (st.lag_ms > LAG_MS) {
-		return kv_fail(err, KV_KEY_MODIFIED,
+		return kv_fail(err, KV_REFUSED,
 			       "the target of route %s is %s behind; if its "
 			       "source is dead, run kvmirror failover %s%s%s",
 			       name,
@@ -351,7 +351,7 @@ int cutover_check(struct cutover *c, struct kv_err *err)
 		return check_settings(c, agent_find(c->agent, c->name), err);
 	}
 	if (c->live == NULL) {
-		return kv_fail(err, KV_KEY_MODIFIED, "route %s is not running",
+		return kv_fail(err, KV_REFUSED, "route %s is not running",
 			       c->st.from);
 	}
 	return check_settings(c, c->live, err);

@@ -89,7 +89,7 @@ enum cutover_result cutover_abort(struct cutover *c, enum cutover_end how,
 
 enum cutover_result cutover_fail(struct cutover *c, const struct kv_err *err)
 {
-	bool is_refusal = err->status == KV_KEY_MODIFIED;
+	bool is_refusal = err->status == KV_REFUSED;
 
 	return cutover_abort(c, is_refusal ? CUTOVER_ABORTED : CUTOVER_FAILED,
 			     "%s", err->text);

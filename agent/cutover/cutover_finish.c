@@ -64,7 +64,7 @@ static int check_direction(struct agent *a, const char *name,
 				      err);
 	}
 	if (st != NULL && st->end == CUTOVER_RUNS) {
-		return kv_fail(err, KV_KEY_MODIFIED,
+		return kv_fail(err, KV_REFUSED,
 			       "route %s is busy with the command '%s'; wait "
 			       "for it, or run kvmirror ctl cancel %s%s",
 			       name, cutover_kind_name(st->order.kind),
@@ -89,7 +89,7 @@ static int refuse_silent_primary(const struct finishing *x,
 				 const struct kv_err *why, struct kv_err *err)
 {
 	return kv_fail(
-	    err, KV_KEY_MODIFIED,
+	    err, KV_REFUSED,
 	    "not finished: the primary cannot be read (%.*s), so the old "
 	    "store may have the only copy. Try again when it answers; if it is "
 	    "dead, run kvmirror failover %s --back%s%s",
@@ -106,7 +106,7 @@ static int check_hold(const struct finishing *x, struct kv_err *err)
 	if (way_back_status(x).held == NULL || gives_up_dead_store) {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_KEY_MODIFIED,
+	return kv_fail(err, KV_REFUSED,
 		       "not finished: route %s is HELD, so the old store may "
 		       "have the only copy of some keys; `kvmirror status%s` "
 		       "shows why, and how to release it. If the primary has "
@@ -140,7 +140,7 @@ static int check_primary(const struct finishing *x, struct kv_err *err)
 		return KV_OK;
 	}
 	return kv_fail(
-	    err, KV_KEY_MODIFIED,
+	    err, KV_REFUSED,
 	    "not finished: the primary has %" PRIu64
 	    " %s, and seems to have been wiped, so the old store may have the "
 	    "only copy. To make it primary again, run kvmirror failover %s "
@@ -155,7 +155,7 @@ static int check_old_store(const struct cutover_finish *f, struct kv_err *err)
 
 	if (f->old.unchecked[0] != '\0') {
 		return kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "not finished: the old store could not be checked "
 		    "for writes by other clients (%.250s). Try again "
 		    "when it answers, or give it up with "
@@ -164,7 +164,7 @@ static int check_old_store(const struct cutover_finish *f, struct kv_err *err)
 	}
 	if (n > 0) {
 		return kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "not finished: other clients have changed %" PRIu64
 		    " key%s at the old store since the cutover (%s%.200s), and "
 		    "the new store lacks these changes. Move those clients, "
@@ -216,7 +216,7 @@ static void begin_marks(struct finishing *x, struct agent_route *r KV_UNUSED)
 
 static int check_marks(const struct finishing *x, struct kv_err *err)
 {
-	if (x->ask.err.status == KV_KEY_MODIFIED) {
+	if (x->ask.err.status == KV_REFUSED) {
 		*err = x->ask.err; /* the keeper's refusal says what to do */
 		return err->status;
 	}
@@ -312,7 +312,7 @@ static int check_stage(const struct finishing *x, struct kv_err *err)
 				       "the agent is shutting down");
 		}
 		if (agent_find(x->agent, name) == NULL) {
-			return kv_fail(err, KV_KEY_MODIFIED,
+			return kv_fail(err, KV_REFUSED,
 				       "route %s no longer exists", name);
 		}
 		if (check_direction(x->agent, name, err) != KV_OK) {
@@ -406,7 +406,7 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 	if (back != NULL && f->waited_ms < CUTOVER_LEAD_MS) {
 		status = agent_take_lead(back, false, err);
 	}
-	if (status == KV_CANNOT_LOCK || status == KV_KEY_MODIFIED) {
+	if (status == KV_CANNOT_LOCK || status == KV_REFUSED) {
 		return status;
 	}
 	kv_err_clear(err);

@@ -124,7 +124,7 @@ static enum cutover_result call_off(struct cutover *c, const struct kv_err *err,
 		if (o->group.pledged != 0 && !unsure) {
 			keeper_withdraw(o->agent, o->name, o->group.pledged);
 		}
-		if (o->keeper.ask.err.status == KV_KEY_MODIFIED) {
+		if (o->keeper.ask.err.status == KV_REFUSED) {
 			o->st.is_contested = c->st.is_contested = true;
 		}
 	} while ((o = o->group.peer) != c);
@@ -198,7 +198,7 @@ static enum cutover_result decide(struct cutover *c)
 			return call_off(o, &o->keeper.ask.err, false);
 		}
 		if (obstacle != NULL) {
-			(void)kv_fail(&err, KV_KEY_MODIFIED, "%s", obstacle);
+			(void)kv_fail(&err, KV_REFUSED, "%s", obstacle);
 			return call_off(o, &err, false);
 		}
 	} while ((o = o->group.peer) != c);

@@ -341,7 +341,7 @@ enum cutover_result cutover_succeed(struct cutover *c);
  * cutover is committed, or over already. */
 enum cutover_result cutover_abort(struct cutover *c, enum cutover_end end,
 				  const char *fmt, ...) KV_PRINTF(3, 4);
-/* The same for an error. KV_KEY_MODIFIED is a refusal, not a failure. */
+/* The same for an error. With KV_REFUSED, it ends as aborted, not as failed. */
 enum cutover_result cutover_fail(struct cutover *c, const struct kv_err *err);
 /* The same, and says what has taken too long. */
 enum cutover_result cutover_abort_late(struct cutover *c);
@@ -354,7 +354,7 @@ void cutover_stop_hearing(struct cutover *c);
 
 /* ---- cutover_check.c ---- */
 
-/* May the route be cut over? KV_KEY_MODIFIED: not now; KV_BAD_ARGUMENT: not as
+/* May the route be cut over? KV_REFUSED: not now; KV_BAD_ARGUMENT: not as
  * it is configured. err is for the user. */
 int cutover_check(struct cutover *c, struct kv_err *err) KV_MUSTCHECK;
 /* Then, for a planned cutover: is c->live healthy, or still starting? */

@@ -146,7 +146,7 @@ static int add_route(struct cutover **group, size_t *n, struct agent_route *r,
 	}
 	if (old != NULL && old->st.end == CUTOVER_RUNS) {
 		return kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "another cutover or failover of route %s, or a dry run, is "
 		    "in progress; wait for it, or run kvmirror ctl cancel %s%s",
 		    r->conf.name, ROUTE_WORD(r->conf.name), suggest_options());
@@ -172,7 +172,7 @@ static int check_group(struct cutover **group, size_t n, struct kv_err *err)
 {
 	int status = KV_OK;
 
-	for (size_t i = 0; i < n && status != KV_KEY_MODIFIED; i++) {
+	for (size_t i = 0; i < n && status != KV_REFUSED; i++) {
 		if (agent_take_lead(group[i]->live, true, err) != KV_OK) {
 			status = err->status;
 		}
@@ -224,14 +224,14 @@ static int check_not_done(struct agent_route *const *routes, size_t n,
 	}
 	if (back) {
 		return kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "none of these %zu routes is cut over, so there is "
 		    "nothing to switch back: point the applications at "
 		    "their sources",
 		    n);
 	}
 	return kv_fail(
-	    err, KV_KEY_MODIFIED,
+	    err, KV_REFUSED,
 	    "all %zu routes were already cut over: point the "
 	    "applications at their targets. Add --back to this command to "
 	    "switch back, or --finish to make the cutover final",
@@ -301,7 +301,7 @@ bool cutover_cancel(struct agent_route *r, struct agent_command *command,
 		}
 		if (c->committed) {
 			(void)kv_fail(
-			    err, KV_KEY_MODIFIED,
+			    err, KV_REFUSED,
 			    "it is too late to cancel: the %s of route %s is "
 			    "switching; `kvmirror status%s` will show the "
 			    "result",

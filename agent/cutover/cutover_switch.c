@@ -126,8 +126,7 @@ static enum cutover_result fail_switch(struct cutover *c)
 	const struct keeper_ask *q = &c->keeper.ask;
 
 	cutover_set_committed(c, false);
-	c->st.is_contested =
-	    q->err.status == KV_KEY_MODIFIED || q->is_overtaken;
+	c->st.is_contested = q->err.status == KV_REFUSED || q->is_overtaken;
 	c->st.is_unsure = q->unsure;
 	if (q->unsure || q->is_overtaken) {
 		return cutover_abort(c, CUTOVER_FAILED, "%s", q->err.text);

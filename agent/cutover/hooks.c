@@ -32,7 +32,7 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 	const struct cutover_status *now = cutover_in_progress(r->agent, name);
 
 	if (now != NULL) {
-		return kv_fail(err, KV_KEY_MODIFIED,
+		return kv_fail(err, KV_REFUSED,
 			       "route %s is busy with the command '%s'; wait "
 			       "for it, or run kvmirror ctl cancel %s%s",
 			       name, cutover_kind_name(now->order.kind),
@@ -44,7 +44,7 @@ static int refuse_command(const struct agent_route *r, struct kv_err *err)
 	if (cut->row.waiting) {
 		return cutover_refuse(r->agent, name, CUTOVER_FAILED_OVER, err);
 	}
-	return kv_fail(err, KV_KEY_MODIFIED,
+	return kv_fail(err, KV_REFUSED,
 		       "route %s was cut over and will not write again; name "
 		       "the reverse route %s instead, or, to switch back, run "
 		       "kvmirror cutover %s --back%s",

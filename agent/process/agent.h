@@ -242,7 +242,7 @@ struct agent_command {
 	 * some seconds if the target does not answer. */
 	void (*done)(struct agent_command *c);
 	void *ctx;
-	/* Result. KV_KEY_MODIFIED: refused, as the route is not in the state
+	/* Result. KV_REFUSED: the route is not in the state
 	 * that the user saw (the hold has changed), or the command does not
 	 * apply to it; the text says what to do. KV_BAD_ARGUMENT: until_ms
 	 * is in the past. KV_CANCELED: the route was closed. KV_TIMED_OUT: a
@@ -274,13 +274,13 @@ static inline bool agent_leads(const struct agent_route *r)
 /* Lists up to `cap` agents whose configuration of such a route differs. */
 size_t agent_differences(const struct agent_route *r, struct seat_peer *out,
 			 size_t cap);
-/* KV_KEY_MODIFIED: this standby is unfit for a route that works at its leader.
+/* KV_REFUSED: this standby is unfit for a route that works at its leader.
  */
 int agent_check_fit(const struct agent_route *r,
 		    struct kv_err *err) KV_MUSTCHECK;
 /* Takes the lead of such a route from its holder. KV_OK: the route has loaded
  * its state, and with `follows` has had the time to catch up. KV_CANNOT_LOCK:
- * not yet, as err says; call again soon. KV_KEY_MODIFIED: refused, as a cutover
+ * not yet, as err says; call again soon. KV_REFUSED: a cutover
  * is under way at the leader, or that has other filters or policies. */
 int agent_take_lead(struct agent_route *r, bool follows,
 		    struct kv_err *err) KV_MUSTCHECK;

@@ -45,7 +45,7 @@ static const char *result_of(const struct failover_member *m)
 		return "skipped";
 	}
 	switch (m->err.status) {
-	case KV_KEY_MODIFIED:
+	case KV_REFUSED:
 		return "aborted";
 	case KV_BAD_ARGUMENT:
 	case KV_KEY_NOT_FOUND:

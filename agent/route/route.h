@@ -336,7 +336,7 @@ struct route_command {
 	/* Called once, later, when the order is saved; after a PAUSE also only
 	 * when nothing is under way to the target any more. */
 	void (*done)(struct route_command *c);
-	/* Result. KV_KEY_MODIFIED: the route is not in the state that the
+	/* Result. KV_REFUSED: the route is not in the state that the
 	 * person saw, or the order makes no sense now; the text says what to
 	 * do. KV_CANCELED: the route was closed. KV_TIMED_OUT: a PAUSE is
 	 * saved, but a write may still land. Else an error of the state file:
@@ -409,7 +409,7 @@ void route_go_on(struct route *r);
  * says. Once nobody writes to the source any more, clients can go on at the
  * target with the numbers that come next. A reverse route also raises them
  * above the numbered names, whatever kind of store its source is.
- * KV_CALL_NOT_SUPPORTED: there is nothing to raise. KV_KEY_MODIFIED: the
+ * KV_CALL_NOT_SUPPORTED: there is nothing to raise. KV_REFUSED: the
  * route does not follow now. After an error `done` is not called. */
 int route_raise_counters(struct route *r, struct route_raise *raise,
 			 struct kv_err *err) KV_MUSTCHECK;

@@ -73,7 +73,7 @@ static int change_orders(const struct route_command *c, uint64_t wall_ms,
 		break;
 	case ROUTE_ORDER_CANCEL:
 		if (o->release_ms != 0) {
-			return kv_fail(err, KV_KEY_MODIFIED,
+			return kv_fail(err, KV_REFUSED,
 				       "the release is not canceled: the route "
 				       "has not read its state yet; pause it, "
 				       "or try again later");
@@ -84,7 +84,7 @@ static int change_orders(const struct route_command *c, uint64_t wall_ms,
 	case ROUTE_ORDER_RELEASE:
 	default:
 		return kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "nothing is released: the route has not read its state "
 		    "yet; check its status, and try again");
 	}
@@ -119,7 +119,7 @@ static int save_release(struct state *st, const char *name,
 					  s->wall_ms, &s->next, &s->err);
 	}
 	if (cp.doubt.hold != s->now->hold) {
-		return kv_fail(&s->err, KV_KEY_MODIFIED,
+		return kv_fail(&s->err, KV_REFUSED,
 			       "nothing is released: the route is held under "
 			       "another ID; review its status, and release it "
 			       "with the ID that is shown there");
@@ -171,7 +171,7 @@ static void maybe_refuse(const struct route *r, const struct route_command *c,
 	if (c->order == ROUTE_ORDER_RELEASE && r->held.why == WAIT_CONFLICT &&
 	    r->env.lists.held == 0) {
 		(void)kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "nothing is released: no deletes are held, a conflict has "
 		    "stopped the route (conflict: stop); make the key equal on "
 		    "both sides, or change the `conflict` setting, then "
@@ -179,7 +179,7 @@ static void maybe_refuse(const struct route *r, const struct route_command *c,
 		    "the target as that setting allows");
 	} else if (c->order == ROUTE_ORDER_CANCEL && has_begun_reconcile(r)) {
 		(void)kv_fail(
-		    err, KV_KEY_MODIFIED,
+		    err, KV_REFUSED,
 		    "the reconcile has started and cannot be canceled: the "
 		    "route follows the source only after it has finished; "
 		    "pause the route to stop its writes");

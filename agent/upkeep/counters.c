@@ -168,7 +168,7 @@ int counters_raise(struct counters *c, struct route_raise *raise,
 		    "counters can be raised only between two ZooKeeper stores");
 	}
 	if (!upkeep_may_work(c->u)) {
-		return kv_fail(err, KV_KEY_MODIFIED,
+		return kv_fail(err, KV_REFUSED,
 			       "the route is not following the source");
 	}
 	list_init(&raise->link);

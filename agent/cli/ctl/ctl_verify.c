@@ -184,7 +184,7 @@ static int poll_route(struct verify_wait *w)
 	}
 	obstacle = ctl_verify_obstacle(w->route);
 	if (obstacle != NULL) {
-		return kv_fail(&w->err, KV_KEY_MODIFIED,
+		return kv_fail(&w->err, KV_REFUSED,
 			       "the route %s; see kvmirror status %s%s",
 			       obstacle, ROUTE_WORD(w->name),
 			       suggest_options());

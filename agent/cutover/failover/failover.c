@@ -34,7 +34,7 @@ static enum cutover_result await_lead(struct cutover *c, struct agent_route *r)
 	} else {
 		status = agent_take_lead(r, false, &err);
 	}
-	if (status == KV_KEY_MODIFIED) {
+	if (status == KV_REFUSED) {
 		return cutover_fail(c, &err);
 	}
 	return status == KV_CANNOT_LOCK ? CUTOVER_WAIT : CUTOVER_PROCEED;

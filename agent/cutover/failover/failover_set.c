@@ -152,7 +152,7 @@ static int begin_member(struct agent *a, struct failover_member *m)
 
 	/* A rejoin checks only the reverse routes that run already. */
 	if (m->order.kind == CUTOVER_REJOIN && m->order.rival[0] != '\0') {
-		return kv_fail(&m->err, KV_KEY_MODIFIED,
+		return kv_fail(&m->err, KV_REFUSED,
 			       "its source overlaps that of route %s, so they "
 			       "cannot rejoin in one command",
 			       m->order.rival);

@@ -99,7 +99,7 @@ struct keeper_ask {
 	void (*done)(struct keeper_ask *q);
 
 	/* After an error of SWITCH, the direction is not the requested one.
-	 * KV_KEY_MODIFIED: somebody else has switched the route. */
+	 * KV_REFUSED: somebody else has switched the route. */
 	struct kv_err err;
 	char
 	    retrying[KV_ERR_TEXT_MAX]; /* until `done`: the last error, or "" */

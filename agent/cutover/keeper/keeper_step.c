@@ -110,7 +110,7 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 		return KEEPER_PREPARE;
 	}
 	if (q->needs_mark) {
-		(void)kv_fail(&k->err, KV_KEY_MODIFIED,
+		(void)kv_fail(&k->err, KV_REFUSED,
 			      "%.300s, and the other agents could not learn of "
 			      "the switch without it: grant access there, and "
 			      "repeat the command",
@@ -119,7 +119,7 @@ static enum keeper_stage switch_unmarked(struct keeper *k, const char *verb)
 	}
 	if (k->agent->p.idle) {
 		(void)kv_fail(
-		    &k->err, KV_KEY_MODIFIED,
+		    &k->err, KV_REFUSED,
 		    "%.300s, and no agent is running to record the switch: "
 		    "grant access, or set meta_prefix, or add `cut: yes` to "
 		    "route %s before any agent starts",
@@ -246,7 +246,7 @@ static void yield_to_news(struct keeper *k, const struct mark *news)
 	log_news(k, news);
 	if (request == PRIMARY_SWITCH || request == PRIMARY_PLEDGE ||
 	    request == PRIMARY_FORGET) {
-		(void)kv_fail(&err, KV_KEY_MODIFIED,
+		(void)kv_fail(&err, KV_REFUSED,
 			      "the route was switched meanwhile by %s; see "
 			      "kvmirror status%s",
 			      news->by, suggest_options());
@@ -366,7 +366,7 @@ static enum keeper_stage refuse_unknown(struct keeper *k)
 	if (k->ask == NULL) {
 		memcpy(k->unmarked, k->err.text, sizeof k->unmarked);
 	}
-	k->err.status = KV_KEY_MODIFIED;
+	k->err.status = KV_REFUSED;
 	return KEEPER_ANSWER;
 }
 
@@ -449,7 +449,7 @@ static enum keeper_stage after_ends(struct keeper *k)
 	}
 	if (keeper_has_one_end(k)) {
 		(void)ends_refuse(&k->stores.at.marks, &k->err);
-		k->err.status = KV_KEY_MODIFIED; /* a refusal, not a failure */
+		k->err.status = KV_REFUSED;
 		return KEEPER_ANSWER;
 	}
 	return k->again ? succeed(k) : write_decided(k);
@@ -479,7 +479,7 @@ static enum keeper_stage after_failed_write(struct keeper *k)
 	/* If the switch is unsure, one more read shows whether an earlier write
 	 * has landed before the lock was lost. */
 	if (status == KV_CANNOT_LOCK && (!q->unsure || q->lost_lock)) {
-		(void)kv_fail(&k->err, KV_KEY_MODIFIED,
+		(void)kv_fail(&k->err, KV_REFUSED,
 			      "this agent has lost the lead of route %s",
 			      k->cut->name);
 		return KEEPER_ANSWER;
@@ -491,6 +491,10 @@ static enum keeper_stage after_failed_write(struct keeper *k)
 		q->unsure = true;
 	}
 	k->err = k->write.err;
+	if (status == KV_KEY_MODIFIED) {
+		k->err.status =
+		    KV_REFUSED; /* another agent has changed the mark */
+	}
 	return retry(k);
 }
 

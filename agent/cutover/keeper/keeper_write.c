@@ -149,7 +149,7 @@ void keeper_note_written(struct keeper *k)
 
 void keeper_refuse_journal(struct keeper *k)
 {
-	(void)kv_fail(&k->err, KV_KEY_MODIFIED,
+	(void)kv_fail(&k->err, KV_REFUSED,
 		      "with `ha`, the route that runs afterwards keeps its "
 		      "journal below %s at %.200s: grant access there, or set "
 		      "meta_prefix",

@@ -105,7 +105,7 @@ struct route_health agent_standby_health(const struct agent_route *r)
 		(void)kv_wrap(&f.trouble, "this agent could not take over");
 		h.since_ms = f.since_ms;
 	} else if (f.stores == FITNESS_STORES_OTHER) {
-		(void)kv_fail(&f.trouble, KV_KEY_MODIFIED, "%s",
+		(void)kv_fail(&f.trouble, KV_CANNOT_LOCK, "%s",
 			      f.stores_reason);
 		h.since_ms = f.stores_since_ms;
 	} else if (r->seat != NULL && seat_failed_since(r->seat) != 0) {

@@ -82,7 +82,7 @@ static void conclude_other_trees(struct fitness_judge *j)
 	char *target = fingerprint_uri(j->theirs, "target");
 	struct kv_err err = {0};
 
-	(void)kv_fail(&err, KV_KEY_MODIFIED,
+	(void)kv_fail(&err, KV_CANNOT_LOCK,
 		      "this agent's stores, prefixes or escape differ from the "
 		      "journal's (%s to %s); give all agents the same route",
 		      source == NULL ? "?" : source,
@@ -97,7 +97,7 @@ static void conclude_other_source(struct fitness_judge *j, const char *why)
 	char *source = fingerprint_uri(j->theirs, "source");
 	struct kv_err err = {0};
 
-	(void)kv_fail(&err, KV_KEY_MODIFIED,
+	(void)kv_fail(&err, KV_CANNOT_LOCK,
 		      "this agent cannot show that its source is the journal's "
 		      "(%s); give all agents the same source URI: %s",
 		      source == NULL ? "?" : source, why);

@@ -21,7 +21,7 @@ static int refuse(const struct agent_route *r, struct kv_err *err)
 	const struct lead *lead = agent_lead(r);
 	const char *name = agent_base_name(r->agent, r->conf.name);
 
-	return kv_fail(err, KV_KEY_MODIFIED,
+	return kv_fail(err, KV_REFUSED,
 		       "route %s is busy with the command '%s' at agent %s; "
 		       "wait for it. A cutover can be canceled only there: "
 		       "kvmirror ctl cancel %s%s",
@@ -112,7 +112,7 @@ int agent_check_fit(const struct agent_route *r, struct kv_err *err)
 	if (leader == NULL) {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_KEY_MODIFIED,
+	return kv_fail(err, KV_REFUSED,
 		       "route %s works at agent %s, but would not at this one; "
 		       "run the command there. This agent's trouble: %.250s",
 		       r->conf.name, leader, fit.trouble.text);
@@ -124,7 +124,7 @@ static int check_settings(const struct agent_route *r, struct kv_err *err)
 	if (!agent_fitness(r).has_other_filters || agent_leader(r)[0] == '\0') {
 		return KV_OK;
 	}
-	return kv_fail(err, KV_KEY_MODIFIED,
+	return kv_fail(err, KV_REFUSED,
 		       "route %s has other filters or policies at its leader, "
 		       "agent %s; run the command there, or give all agents "
 		       "the same settings. If that agent has stopped, repeat "

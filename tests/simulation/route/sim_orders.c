@@ -88,7 +88,7 @@ static void answered(struct route_command *c)
 		}
 	} else if (c->err.status == KV_TIMED_OUT) {
 		p->resumed = false; /* the pause is saved nevertheless */
-	} else if (c->err.status == KV_KEY_MODIFIED) {
+	} else if (c->err.status == KV_REFUSED) {
 		sim->counts->refused_orders++;
 		if (c->order == ROUTE_ORDER_PAUSE ||
 		    c->order == ROUTE_ORDER_RESUME ||

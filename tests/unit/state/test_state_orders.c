@@ -107,7 +107,7 @@ static void the_id_is_of_what_was_added(void **state)
 	second = hold_of(&w);
 	assert_true(second > first);
 	world_reopen(&w); /* which key came later is forgotten */
-	assert_int_equal(release(&w, first), KV_KEY_MODIFIED);
+	assert_int_equal(release(&w, first), KV_REFUSED);
 	unhold(&w, "/a");
 	assert_int_equal(hold_of(&w), second);
 	commit_held(&w, "/a", false, false); /* again: another delete */
@@ -131,21 +131,21 @@ static void a_reconcile_finds_the_same(void **state)
 	hold = hold_of(&w);
 	commit_held(&w, "", true, false);
 	assert_int_equal(hold_of(&w), 0);
-	assert_int_equal(release(&w, hold), KV_KEY_MODIFIED);
+	assert_int_equal(release(&w, hold), KV_REFUSED);
 	/* It is broken off, and begun again. */
 	commit_held(&w, "/b", false, false);
 	commit_held(&w, "", true, false);
 	commit_held(&w, "/a", false, false);
 	commit_held(&w, "/b", false, true);
 	assert_int_equal(hold_of(&w), hold);
-	assert_int_equal(release(&w, hold + 1), KV_KEY_MODIFIED);
+	assert_int_equal(release(&w, hold + 1), KV_REFUSED);
 	assert_int_equal(released(&w), 0);
 	assert_int_equal(release(&w, hold), KV_OK);
 	assert_int_equal(released(&w), 2);
 	/* What is added afterwards is not released, what a reconcile finds
 	 * again still is. */
 	commit_held(&w, "/c", false, false);
-	assert_int_equal(release(&w, hold), KV_KEY_MODIFIED);
+	assert_int_equal(release(&w, hold), KV_REFUSED);
 	assert_int_equal(released(&w), 2);
 	commit_held(&w, "/c", true, false);
 	commit_held(&w, "/b", false, true);
@@ -299,7 +299,7 @@ static void schema_6_is_taken_over(void **state)
 	world_open(&w);
 	check_summary(&w, &again);
 	assert_int_equal(again, hold);
-	assert_int_equal(release(&w, hold + 1), KV_KEY_MODIFIED);
+	assert_int_equal(release(&w, hold + 1), KV_REFUSED);
 	assert_int_equal(release(&w, hold), KV_OK);
 	assert_int_equal(released(&w), 2);
 	OK(&w, state_orders_save(w.st, "sync", &o, &w.err));

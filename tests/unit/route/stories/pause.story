@@ -56,7 +56,7 @@ target put /k001 theirs
 ctl reconcile; expect command = reconcile; until phase = RECONCILING
 ctl reconcile
 try cancel
-expect answer = KV_KEY_MODIFIED and answer.text contains 'cannot be canceled'
+expect answer = KV_REFUSED and answer.text contains 'cannot be canceled'
 # A pause interrupts it, and a restart does not forget it.
 ctl pause; expect /k001 = theirs
 stop; start; ctl resume; expect command = reconcile

@@ -10,7 +10,7 @@ lose /k000..099; until phase = HELD; until held_keys >= 100
 step 500; expect count:/k = 200 and hold != 0
 
 define cannot_release HOLD
-try release $1; expect answer = KV_KEY_MODIFIED
+try release $1; expect answer = KV_REFUSED
 
 == a release covers only what the person has seen
 hold_100_of_200; let first = hold
