@@ -94,7 +94,7 @@ uint64_t api_waited_ms(const struct api_call *c);
 /* Leaves the request open, and calls its handler again soon. */
 void api_ask_again(const struct api_call *c);
 /* As api_fail, for a command. KV_CANNOT_LOCK means that the agent is taking the
- * lead (agent_take_lead): the command is then repeated for some time. */
+ * lead (agent_ask_for_lead): the command is then repeated for some time. */
 void api_fail_command(const struct api_call *c, const struct kv_err *err);
 
 /* The route that the path names. NULL: there is none, and the request has been

@@ -176,7 +176,7 @@ void api_limit(struct api_call *c)
 		       KV_OK ||
 		   take_limit(body, "max_bytes", &to, &to.max_bytes, &err) !=
 		       KV_OK ||
-		   agent_take_lead(r, false, &err) != KV_OK) {
+		   agent_ask_for_lead(r, false, &err) != KV_OK) {
 		api_fail_command(c, &err);
 	} else {
 		agent_limit(r, to.max_writes, to.max_bytes);

@@ -211,7 +211,7 @@ const char *cutover_old_label(const struct cutover_status *st);
  * cutover takes more than one. If the same order is under way already, does
  * nothing.
  * KV_REFUSED: the routes are not in the right state; err says why.
- * KV_CANNOT_LOCK: see agent_take_lead. */
+ * KV_CANNOT_LOCK: see agent_ask_for_lead. */
 int agent_cutover(struct agent_route *const *routes, size_t n,
 		  const struct cutover_order *o,
 		  struct kv_err *err) KV_MUSTCHECK;
@@ -242,7 +242,7 @@ struct cutover_finish {
 	/* Finish although `old` is not clean, or the primary lacks keys. */
 	bool accept;
 	bool dry_run;
-	uint64_t waited_ms; /* since the first call, see agent_take_lead */
+	uint64_t waited_ms; /* since the first call, see agent_ask_for_lead */
 	struct kv_err err;  /* result */
 	struct old_store_status old; /* result, valid during `done` */
 };

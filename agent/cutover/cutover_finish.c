@@ -120,10 +120,10 @@ static int check_hold(const struct finishing *x, struct kv_err *err)
 static uint64_t enough_keys(const struct finishing *x)
 {
 	struct route_status back = way_back_status(x);
-	uint64_t strays = KV_MIN(back.foreign, x->request->old.changed.n);
+	uint64_t by_clients = KV_MIN(back.foreign, x->request->old.changed.n);
 	/* Without its old ledger, the way back takes copies for foreign keys.
 	 */
-	uint64_t half = (back.keys + back.foreign - strays + 1) / 2;
+	uint64_t half = (back.keys + back.foreign - by_clients + 1) / 2;
 
 	/* Until it has compared both stores, it may know of no key at all. */
 	return back.seeded ? half : KV_MAX(half, (uint64_t)1);
@@ -404,7 +404,7 @@ int agent_finish_cutover(struct agent_route *r, struct cutover_finish *f,
 		return kv_fail(err, KV_CANCELED, "the agent is shutting down");
 	}
 	if (back != NULL && f->waited_ms < CUTOVER_LEAD_MS) {
-		status = agent_take_lead(back, false, err);
+		status = agent_ask_for_lead(back, false, err);
 	}
 	if (status == KV_CANNOT_LOCK || status == KV_REFUSED) {
 		return status;

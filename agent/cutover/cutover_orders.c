@@ -173,7 +173,7 @@ static int check_group(struct cutover **group, size_t n, struct kv_err *err)
 	int status = KV_OK;
 
 	for (size_t i = 0; i < n && status != KV_REFUSED; i++) {
-		if (agent_take_lead(group[i]->live, true, err) != KV_OK) {
+		if (agent_ask_for_lead(group[i]->live, true, err) != KV_OK) {
 			status = err->status;
 		}
 	}

@@ -9,7 +9,7 @@ static struct roster *roster_of(const struct cutover *c, enum survey_side side)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
 
-	return r == NULL ? NULL : survey_roster(&r->claims, side);
+	return r == NULL ? NULL : survey_roster(&r->surveys, side);
 }
 
 /* The new primary matters more. */

@@ -1,4 +1,4 @@
-/* old_store.c: finds stray writes while ROUTE-back runs. Callbacks record
+/* old_store.c: finds client changes while ROUTE-back runs. Callbacks record
  * what has happened, and step() starts whatever can be started. A round
  * judges the keys that were queued when it began. */
 #include <stdio.h>
@@ -10,7 +10,7 @@
 #include "agent/route/route_lease.h"
 #include "agent/rules/filter.h"
 #include "agent/write/apply/decide.h"
-#include "agent/write/stray.h"
+#include "agent/write/client_change.h"
 #include "store/base/log.h"
 
 #define ROUND_MS 1000	 /* between rounds, unless the queue is full */
@@ -98,7 +98,7 @@ static void publish(struct old_store *w)
 							sizeof keys)));
 	}
 	copy_status(&w->shown, &w->found);
-	w->back->stray = w->shown.changed.n;
+	w->back->client_changes = w->shown.changed.n;
 	if (w->watch != NULL) {
 		w->shown.unchecked[0] = '\0';
 	}
@@ -127,13 +127,13 @@ static void fail(struct old_store *w, const struct kv_err *err)
 	answer(w, now(w) - KV_MIN(now(w), (uint64_t)PATIENCE_MS), err->text);
 }
 
-/* The old store's address leads to the primary, whose clients are no strays. */
+/* The old store's address leads to the primary, where clients may write. */
 static void fail_at_one_tree(struct old_store *w)
 {
 	struct kv_err err = {0};
 
 	cutover_clear_keys(&w->shown.changed);
-	w->back->stray = 0;
+	w->back->client_changes = 0;
 	(void)kv_fail(&err, KV_BAD_ARGUMENT,
 		      "both addresses lead to one store");
 	fail(w, &err);
@@ -181,7 +181,8 @@ static bool item_cb(void *ctx, const struct merge_item *item)
 
 	note_progress(w);
 	decide_input(w->env, &read, &in);
-	if (!item->outside && stray_kind(w->env, &in.target, in.row) != NULL) {
+	if (!item->outside &&
+	    client_change_kind(w->env, &in.target, in.row) != NULL) {
 		old_store_enqueue(w, item->key);
 	}
 	w->merge_paused = w->queue.n >= QUEUE_FULL;

@@ -1,4 +1,5 @@
-/* old_store.h: finds stray writes (agent/write/stray.h) while ROUTE-back runs.
+/* old_store.h: finds client changes (agent/write/client_change.h) while
+ * ROUTE-back runs.
  *
  *   a watch of the old store -------------+
  *   a scan, compared with the ledger -----+--> queue of keys
@@ -10,8 +11,8 @@
  *   ROUTE-back's conflict list ----------------> the count
  *
  * The scan runs whenever the watch is opened, and for `cutover --finish`.
- * Nothing is saved: the ledger shows the stray writes that the old store still
- * has, and the journal those that ROUTE-back has overwritten.
+ * Nothing is saved: the ledger shows the client changes that the old store
+ * still has, and the journal those that ROUTE-back has overwritten.
  */
 #ifndef KV_OLD_STORE_H
 #define KV_OLD_STORE_H

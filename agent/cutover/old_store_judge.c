@@ -2,7 +2,7 @@
  * ledger, and counts those that another client has changed. */
 #include "agent/cutover/old_store_int.h"
 #include "agent/write/apply/decide.h"
-#include "agent/write/stray.h"
+#include "agent/write/client_change.h"
 #include "state/commit.h"
 
 /* key_entry.a of a key that is counted. OVERWRITTEN is final. */
@@ -46,8 +46,8 @@ void old_store_enqueue(struct old_store *w, struct slice key)
 	}
 }
 
-/* A saved row can settle a stray write without any event at the old store: the
- * primary may have been given the same value. */
+/* A saved row can settle a client change without any event at the old store:
+ * the primary may have been given the same value. */
 void old_store_row_saved_cb(void *ctx, struct slice key)
 {
 	struct old_store *w = ctx;
@@ -140,7 +140,7 @@ static void judge(struct old_store *w, size_t i)
 	const char *kind;
 
 	decide_input(w->env, &read, &in);
-	kind = stray_kind(w->env, &in.target, in.row);
+	kind = client_change_kind(w->env, &in.target, in.row);
 	for (size_t k = 0; kind != NULL && k < c->n_intents; k++) {
 		const struct state_intent *it = &c->intents[k];
 

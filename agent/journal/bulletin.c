@@ -21,7 +21,8 @@ bool bulletin_eq(const struct bulletin *a, const struct bulletin *b)
 		return false;
 	}
 	return a->lost_ms == b->lost_ms &&
-	       a->target_may_lack == b->target_may_lack && a->stray == b->stray;
+	       a->target_may_lack == b->target_may_lack &&
+	       a->client_changes == b->client_changes;
 }
 
 bool bulletin_is_empty(const struct bulletin *b)
@@ -68,7 +69,7 @@ char *bulletin_format(const struct bulletin *b, uint64_t term, uint64_t beat)
 		(void)json_object_set_new(object, "target_may_lack",
 					  json_true());
 	}
-	add_number(object, "stray", b->stray);
+	add_number(object, "stray", b->client_changes);
 	n = json_dumpb(object, NULL, 0, JSON_COMPACT);
 	text = kv_malloc(n + 1);
 	text[json_dumpb(object, text, n, JSON_COMPACT)] = '\0';
@@ -105,7 +106,7 @@ static void take_members(const json_t *object, struct bulletin *b)
 	b->lost_ms = number_of(object, "lost_ms");
 	b->target_may_lack =
 	    json_is_true(json_object_get(object, "target_may_lack"));
-	b->stray = number_of(object, "stray");
+	b->client_changes = number_of(object, "stray");
 	b->ttl_ms = number_of(object, "ttl_ms");
 }
 

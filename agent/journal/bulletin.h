@@ -27,7 +27,8 @@ struct bulletin {
 	char left_out_text[KV_ERR_TEXT_MAX];
 	uint64_t lost_ms;
 	bool target_may_lack;
-	uint64_t stray; /* of a way back: see agent_route.stray */
+	uint64_t
+	    client_changes; /* of a way back: see agent_route.client_changes */
 };
 
 static inline bool bulletin_has_command(const struct bulletin *b)

@@ -261,7 +261,8 @@ struct agent_command {
 
 /* Sends a command. Repeating one is no error. It also works while the route's
  * stores cannot be opened, except for RELEASE. Not KV_OK: `done` is not called.
- * KV_CANCELED: the route is being closed. KV_CANNOT_LOCK: see agent_take_lead.
+ * KV_CANCELED: the route is being closed. KV_CANNOT_LOCK: see
+ * agent_ask_for_lead.
  */
 int agent_command(struct agent_route *r, struct agent_command *c,
 		  struct kv_err *err) KV_MUSTCHECK;
@@ -278,17 +279,17 @@ size_t agent_differences(const struct agent_route *r, struct seat_peer *out,
  */
 int agent_check_fit(const struct agent_route *r,
 		    struct kv_err *err) KV_MUSTCHECK;
-/* Takes the lead of such a route from its holder. KV_OK: the route has loaded
- * its state, and with `follows` has had the time to catch up. KV_CANNOT_LOCK:
- * not yet, as err says; call again soon. KV_REFUSED: a cutover
- * is under way at the leader, or that has other filters or policies. */
-int agent_take_lead(struct agent_route *r, bool follows,
-		    struct kv_err *err) KV_MUSTCHECK;
-/* The same whatever the settings are, for a route that cannot go on otherwise.
- */
-int agent_take_over(struct agent_route *r, bool follows,
-		    struct kv_err *err) KV_MUSTCHECK;
-/* The same for a pause or a failover, which abort such a cutover. */
+/* Asks the leader of such a route for its lead. KV_OK: this agent has it, the
+ * route has loaded its state, and with `follows` has had the time to catch up.
+ * KV_CANNOT_LOCK: not yet, as err says; call again soon. KV_REFUSED: a cutover
+ * is under way at the leader, or the leader has other filters or policies. */
+int agent_ask_for_lead(struct agent_route *r, bool follows,
+		       struct kv_err *err) KV_MUSTCHECK;
+/* The same, for a route that cannot continue without this lead. */
+int agent_ask_for_lead_with_any_settings(struct agent_route *r, bool follows,
+					 struct kv_err *err) KV_MUSTCHECK;
+/* Takes the lead without asking, for a pause or a failover. That aborts a
+ * cutover at the leader. */
 int agent_seize_lead(struct agent_route *r, struct kv_err *err) KV_MUSTCHECK;
 /* Does a command at this agent need the lead of the route or of its way back?
  * That holds from when it first asks for the lead, and for a cutover, a

@@ -72,7 +72,7 @@ int agent_command(struct agent_route *r, struct agent_command *c,
 	    agent_check_bar(r, &bar) != KV_OK) {
 		return agent_resume_barred(r, c, &bar, err);
 	}
-	if (agent_take_lead(r, false, err) != KV_OK) {
+	if (agent_ask_for_lead(r, false, err) != KV_OK) {
 		return err->status;
 	}
 	c->agent = r->agent;

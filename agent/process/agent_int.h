@@ -65,7 +65,7 @@ struct agent_route {
 	struct store *source;
 	struct store *target;
 	struct agent_marks at;
-	struct survey_claims claims; /* a pass has none */
+	struct survey_ends surveys; /* a pass has none */
 	/* NULL: the stores could not be opened yet, as `error` says. `retry`
 	 * tries again. */
 	struct route *route;
@@ -90,11 +90,11 @@ struct agent_route {
 	bool cut;
 	bool refused; /* by agent_check_cut */
 	struct agent_pass pass;
-	/* Of a ROUTE-back: its watch of the old store, or NULL, and the stray
-	 * writes that the watch has counted. Set by agent/cutover/old_store.c.
+	/* Of a ROUTE-back: its watch of the old store, or NULL, and the keys
+	 * that clients have changed there. Set by agent/cutover/old_store.c.
 	 */
 	struct old_store *old_store;
-	uint64_t stray;
+	uint64_t client_changes;
 	/* Its target overlaps that of another route, or once did. Only these
 	 * routes are compared again when a route comes or goes. */
 	bool overlaps;

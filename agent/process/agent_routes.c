@@ -31,7 +31,7 @@ static void free_conf(struct agent_route *r)
 	PRE(r->source == NULL && r->target == NULL);
 	PRE(list_empty(&r->link) && list_empty(&r->by_name));
 	trees_remove(&r->agent->trees, &r->end);
-	survey_release(&r->claims);
+	survey_leave(&r->surveys);
 	seat_leave(r->seat, r);
 	conf_route_clear(&r->conf);
 	kv_free(r->uris[AGENT_SOURCE]);
@@ -393,7 +393,7 @@ static void wait_and_retry(struct agent_route *r)
 static void run(struct agent_route *r)
 {
 	PRE(r->started && r->route != NULL);
-	survey_prepare(&r->claims);
+	survey_prepare(&r->surveys);
 	if (r->lead != NULL) {
 		agent_start_lead(r);
 		fitness_start(r, agent_lead(r));
@@ -474,10 +474,10 @@ int agent_add(struct agent *a, struct conf_route *conf,
 	struct agent_route *r = new_route(a, conf);
 	int status;
 
-	survey_claim(&r->claims,
-		     &(struct survey_home){a->p.registry, a->p.sched, &a->state,
-					   a->worker},
-		     &r->conf);
+	survey_join(&r->surveys,
+		    &(struct survey_home){a->p.registry, a->p.sched, &a->state,
+					  a->worker},
+		    &r->conf);
 	r->cut = agent_find_cut(a, r->conf.name) != NULL;
 	if (a->p.idle) {
 		status = KV_OK;

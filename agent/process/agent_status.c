@@ -113,7 +113,7 @@ static void fill_status(const struct agent_route *r, struct route_status *out)
 			out->lag_ms = wall - KV_MIN(cut->cut_ms, wall);
 		}
 		out->awaits_rejoin = cut->waiting;
-		out->stray = back == NULL ? 0 : back->stray;
+		out->client_changes = back == NULL ? 0 : back->client_changes;
 		out->health.since_ms = cut->cut_ms;
 		out->health = route_health(out, wall);
 		return;
@@ -134,7 +134,7 @@ void agent_status(const struct agent_route *r, struct route_status *out)
 
 	fill_status(r, out);
 	for (enum survey_side side = 0; side < SURVEY_SIDES; side++) {
-		const struct roster *roster = survey_roster(&r->claims, side);
+		const struct roster *roster = survey_roster(&r->surveys, side);
 
 		if (roster_complaint(roster) != NULL) {
 			out->stray_servers[side] = &roster->verdict;
@@ -230,7 +230,7 @@ static void add_findings(struct bulletin *b, const struct route_status *st)
 /* `st` is the route's status. */
 static void post_bulletin(struct agent_route *r, const struct route_status *st)
 {
-	struct bulletin b = {.stray = r->stray};
+	struct bulletin b = {.client_changes = r->client_changes};
 	struct agent_switch now;
 
 	if (agent_role(r) != AGENT_LEADER) {

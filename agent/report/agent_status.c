@@ -119,7 +119,7 @@ static void add_bulletin(struct agent *a, const struct agent_route *r,
 		s->command_agent = lead_status(agent_lead(running)).leader;
 	}
 	if (running != r) {
-		st->stray = b->stray;
+		st->client_changes = b->client_changes;
 		st->health = route_health(st, sched_wall(agent_sched(a)));
 	}
 }

@@ -329,7 +329,7 @@ static enum wait_reason wait_reason_of_cut(const struct report_status *s)
 	if (s->primary != NULL && s->primary->way == MARK_WAITING) {
 		return primary_wait_reason(s->primary);
 	}
-	return s->route.stray > 0 ? WAIT_OLD_STORE_CHANGED : WAIT_NONE;
+	return s->route.client_changes > 0 ? WAIT_OLD_STORE_CHANGED : WAIT_NONE;
 }
 
 static enum wait_reason wait_reason_of(const struct report_status *s)

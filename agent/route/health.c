@@ -218,10 +218,10 @@ struct route_health route_health(const struct route_status *s, uint64_t now_ms)
 		     s->phase_since_ms,
 		     "the route has failed over: nothing is mirrored until the "
 		     "old store rejoins");
-		find(&h, s->stray > 0, HEALTH_NEEDS_PERSON, 0,
+		find(&h, s->client_changes > 0, HEALTH_NEEDS_PERSON, 0,
 		     "other clients have changed %" PRIu64
 		     " key%s at the old store",
-		     KEYS(s->stray));
+		     KEYS(s->client_changes));
 	} else if (s->phase != ROUTE_STANDBY) {
 		find_stops(s, now_ms, &h);
 		find_abandoned_source(s, &h);

@@ -172,7 +172,8 @@ struct route_status {
 	uint64_t lost_ms;   /* when it last lost most of its keys; 0: never */
 	bool stopped;	    /* read from a state file that no agent runs on */
 	bool awaits_rejoin; /* CUT by a failover */
-	uint64_t stray;	    /* CUT: keys that others changed at the old store */
+	uint64_t
+	    client_changes; /* CUT: keys that others changed at the old store */
 	/* Of the source and the target, if the configuration has changed them
 	 * since the ledger was made. */
 	enum sameness sameness[2];

@@ -34,7 +34,7 @@
 
 /* The serial of a person's command is its time, unless the last one's is as
  * high. So the clocks only decide between commands that did not know of each
- * other. It leaves out one number for the end of the pause before it. */
+ * other. Add 2, because serial + 1 is reserved for the automatic resume. */
 static uint64_t next_serial(const struct state_orders *o, uint64_t wall_ms)
 {
 	return KV_MAX(wall_ms, state_pause_serial(o) + 2);

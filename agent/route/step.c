@@ -268,11 +268,14 @@ static struct stage_facts gather_facts(struct route *r)
 		f.has_new_address =
 		    sameness_of_either(r->sameness, SAMENESS_UNKNOWN);
 	}
-	if (f.stage == STAGE_CHECK && f.work == WORK_DONE && !f.trouble &&
-	    !f.canceled && !f.needs_lease && !f.paused) {
-		route_conclude_check(r, &f);
-	}
 	return f;
+}
+
+/* Has the stage CHECK succeeded, and may the route act on its result? */
+static bool has_passed_check(const struct stage_facts *f)
+{
+	return f->stage == STAGE_CHECK && f->work == WORK_DONE && !f->trouble &&
+	       !f->canceled && !f->needs_lease && !f->paused;
 }
 
 /* Everything that was canceled has ended. */
@@ -307,8 +310,12 @@ void route_step(struct route *r)
 	maybe_stop(r);
 	while (!r->life.canceled) {
 		struct stage_facts facts = gather_facts(r);
-		enum route_stage next = next_stage(&facts);
+		enum route_stage next;
 
+		if (has_passed_check(&facts)) {
+			route_conclude_check(r, &facts);
+		}
+		next = next_stage(&facts);
 		if (next == STAGE_NONE) {
 			break;
 		}

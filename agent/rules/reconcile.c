@@ -348,14 +348,15 @@ static struct reconcile_out decide_equal(const struct reconcile_in *in)
  * missing key was never there. If it was leased, it went with its client. */
 static struct reconcile_out decide_yielded(const struct reconcile_in *in)
 {
-	bool keeps_drift = in->drift == CONF_DRIFT_KEEP || in->is_settings_pass;
+	bool keeps_change =
+	    in->drift == CONF_DRIFT_KEEP || in->is_settings_pass;
 
 	if (!in->target.present &&
 	    (reconcile_has_new_target(in) || in->row->leased)) {
 		return write_verdict(in, RECONCILE_PUT);
 	}
 	if (in->conflict == CONF_TARGET_WINS ||
-	    (keeps_drift && source_is_unchanged(in))) {
+	    (keeps_change && source_is_unchanged(in))) {
 		return verdict(RECONCILE_NOTHING, STATE_ROW_YIELDED);
 	}
 	if (!in->target.present) {

@@ -1,11 +1,11 @@
-/* probe.c: asks one server the question of a witness. */
+/* probe.c: asks one server the question of a reference. */
 #include "agent/survey/probe.h"
 
 #include "agent/rules/identity/identity.h"
 
 struct probe {
 	struct store *member;
-	const struct witness *witness;
+	const struct reference *reference;
 	struct agreement_answer *answer; /* NULL: it was abandoned */
 	struct kv_err *err;
 	void (*done)(void *ctx);
@@ -53,7 +53,7 @@ static void scanned(struct store_scan *req)
 		finish(p, REPLY_FAILED);
 		return;
 	}
-	witness_judge(p->witness, req, p->answer);
+	reference_judge(p->reference, req, p->answer);
 	p->identify = (struct store_identify){
 	    .origin = req->page->origin, .cb = identified, .data = p};
 	if (store_identify(p->member, &p->identify) != KV_OK) {
@@ -61,20 +61,20 @@ static void scanned(struct store_scan *req)
 	}
 }
 
-struct probe *probe_start(struct store *member, const struct witness *w,
+struct probe *probe_start(struct store *member, const struct reference *ref,
 			  struct agreement_answer *answer, struct kv_err *err,
 			  void (*done)(void *ctx), void *ctx)
 {
 	struct probe *p = kv_calloc(1, sizeof *p);
 
 	*p = (struct probe){.member = member,
-			    .witness = w,
+			    .reference = ref,
 			    .answer = answer,
 			    .err = err,
 			    .done = done,
 			    .ctx = ctx};
 	*answer = (struct agreement_answer){.reply = REPLY_PENDING};
-	witness_question(w, member, &p->arena, &p->scan);
+	reference_question(ref, member, &p->arena, &p->scan);
 	p->scan.cb = scanned;
 	p->scan.data = p;
 	if (store_scan(member, &p->scan) != KV_OK) {

@@ -2,7 +2,7 @@
  *
  *   IDLE --> RECALL --> FIRST --the answers differ--> SECOND
  *    ^        ^ |         |                             |
- *    |        `-+---------+-- this witness cannot tell -+
+ *    |        `-+---------+- the reference cannot tell -+
  *    `---- SAVE, if there are other strays now ---------'
  */
 #include "agent/survey/survey_int.h"
@@ -10,16 +10,16 @@
 
 /* The time between two rounds that nobody has asked for. */
 #define EVERY_MS 5000
-/* Such rounds keep their witness for this long while the servers agree, because
- * finding the newest rows may take a scan of the ledger. */
+/* Such rounds keep their reference for this long while the servers agree,
+ * because finding the newest rows may take a scan of the ledger. */
 #define RECALL_MS 60000
 /* How long a question waits for all servers. Until one has answered, it waits
  * as long as their own time limits allow. */
 #define PATIENCE_MS 1200
 /* How long it waits in any case after the first answer. */
 #define GRACE_MS 200
-/* The most routes that a round tries as its witness. */
-#define MOST_WITNESSES 8
+/* The most routes that a round tries as its reference. */
+#define MOST_REFERENCES 8
 
 static uint64_t now_ms(const struct survey *s)
 {
@@ -102,7 +102,7 @@ static void ask_servers(struct survey *s, enum round_phase phase)
 			answer_of(s, i)->reply = REPLY_FAILED;
 		} else if (phase == ROUND_FIRST ||
 			   s->servers[i].first.reply == REPLY_GIVEN) {
-			m->probe = probe_start(m->store, &s->round.witness,
+			m->probe = probe_start(m->store, &s->round.reference,
 					       answer_of(s, i), &m->err,
 					       probe_done, m);
 		}
@@ -172,7 +172,7 @@ static bool has_waited_enough(struct survey *s)
 
 static void free_survey(struct survey *s)
 {
-	witness_clear(&s->round.witness);
+	reference_clear(&s->round.reference);
 	uri_free(s->uri);
 	for (size_t i = 0; i < s->n; i++) {
 		kv_free(s->members[i].name);
@@ -188,7 +188,7 @@ static void recall_work(struct worker_job *job)
 	struct survey *s = kv_container_of(job, struct survey, round.job);
 
 	PRE(s->home.state != NULL);
-	witness_recall(&s->round.witness, *s->home.state);
+	reference_recall(&s->round.reference, *s->home.state);
 	memory_load(s, *s->home.state);
 }
 
@@ -229,23 +229,23 @@ static void begin_recall(struct survey *s)
 {
 	struct survey_round *r = &s->round;
 
-	witness_choose(
-	    &r->witness,
-	    kv_container_of(list_first(&s->claims), struct survey_claim, link),
+	reference_choose(
+	    &r->reference,
+	    kv_container_of(list_first(&s->ends), struct survey_end, link),
 	    s->home.registry);
 	r->phase = ROUND_RECALL;
-	r->witnesses++;
+	r->references++;
 	r->recalled_ms = now_ms(s);
 	submit(s, recall_work);
 }
 
 /* False: there is no other. */
-static bool try_next_witness(struct survey *s)
+static bool try_next_reference(struct survey *s)
 {
-	if (s->round.witnesses >= KV_MIN(s->n_claims, (size_t)MOST_WITNESSES)) {
+	if (s->round.references >= KV_MIN(s->n_ends, (size_t)MOST_REFERENCES)) {
 		return false;
 	}
-	list_push_back(&s->claims, list_pop_front(&s->claims));
+	list_push_back(&s->ends, list_pop_front(&s->ends));
 	begin_recall(s);
 	return true;
 }
@@ -259,11 +259,11 @@ static void end_round(struct survey *s, enum agreement agreement)
 	r->phase = ROUND_IDLE;
 	r->is_wanted = false;
 	r->is_urgent = false;
-	/* The servers may fail only for this witness's keys. */
+	/* The servers may fail only for this reference's keys. */
 	if (agreement == AGREEMENT_NO_ANSWER ||
 	    agreement == AGREEMENT_ONLY_STRAYS) {
-		list_push_back(&s->claims, list_pop_front(&s->claims));
-		witness_clear(&r->witness);
+		list_push_back(&s->ends, list_pop_front(&s->ends));
+		reference_clear(&r->reference);
 	}
 	verdict_publish(s, agreement);
 	sched_timer_start(s->home.sched, &r->timer, EVERY_MS);
@@ -284,17 +284,17 @@ static void conclude(struct survey *s, enum agreement agreement)
 static void step_recall(struct survey *s)
 {
 	struct survey_round *r = &s->round;
-	bool is_known = witness_basis(&r->witness).is_known;
+	bool is_known = reference_basis(&r->reference).is_known;
 
 	memory_take(s);
-	if (!is_known && try_next_witness(s)) {
+	if (!is_known && try_next_reference(s)) {
 		return;
 	}
 	if (!is_known && r->is_undecided) {
 		conclude(s, AGREEMENT_UNDECIDED);
 		return;
 	}
-	open_members(s, witness_uri(&r->witness));
+	open_members(s, reference_uri(&r->reference));
 	r->is_confirming = false;
 	roster_begin(s->roster);
 	ask_servers(s, ROUND_FIRST);
@@ -334,24 +334,25 @@ static void step_answers(struct survey *s)
 	} else if (maybe_confirm(s)) {
 		return;
 	}
-	/* What a kept witness knows may be out of date, so it judges nobody. */
-	if (r->witnesses == 0 && agreement_finds_several(s->servers, s->n)) {
+	/* What a kept reference knows may be out of date, so it judges nobody.
+	 */
+	if (r->references == 0 && agreement_finds_several(s->servers, s->n)) {
 		begin_recall(s);
 		return;
 	}
 	agreement =
-	    agreement_judge(s->servers, s->n, witness_basis(&r->witness));
-	if (r->witnesses == 0 && agreement == AGREEMENT_ONLY_STRAYS) {
+	    agreement_judge(s->servers, s->n, reference_basis(&r->reference));
+	if (r->references == 0 && agreement == AGREEMENT_ONLY_STRAYS) {
 		begin_recall(s);
 		return;
 	}
 	r->is_undecided = agreement == AGREEMENT_UNDECIDED;
-	if (!r->is_undecided || !try_next_witness(s)) {
+	if (!r->is_undecided || !try_next_reference(s)) {
 		conclude(s, agreement);
 	}
 }
 
-static bool may_keep_witness(const struct survey *s)
+static bool may_keep_reference(const struct survey *s)
 {
 	const struct survey_round *r = &s->round;
 
@@ -359,15 +360,16 @@ static bool may_keep_witness(const struct survey *s)
 	    roster_complaint(s->roster) != NULL) {
 		return false;
 	}
-	return r->witness.n_rows > 0 && now_ms(s) < r->recalled_ms + RECALL_MS;
+	return r->reference.n_rows > 0 &&
+	       now_ms(s) < r->recalled_ms + RECALL_MS;
 }
 
 static void begin_round(struct survey *s)
 {
 	sched_timer_stop(&s->round.timer);
-	s->round.witnesses = 0;
+	s->round.references = 0;
 	s->round.is_undecided = false;
-	if (may_keep_witness(s)) {
+	if (may_keep_reference(s)) {
 		step_recall(s);
 	} else {
 		begin_recall(s);

@@ -1,4 +1,5 @@
-/* survey.c: the claims of routes. A survey lasts as long as it has one. */
+/* survey.c: the routes that have joined a survey. It lasts as long as it has
+ * one. */
 #include "agent/survey/survey_int.h"
 
 static void ask_cb(struct roster_judge *j, bool is_urgent)
@@ -16,7 +17,7 @@ static struct survey *new_survey(const struct survey_home *home,
 	s->home = *home;
 	s->roster = roster;
 	s->uri = uri;
-	list_init(&s->claims);
+	list_init(&s->ends);
 	s->n = uri->n_endpoints;
 	s->members = kv_calloc(s->n, sizeof *s->members);
 	s->servers = kv_calloc(s->n, sizeof *s->servers);
@@ -54,54 +55,55 @@ static struct survey *survey_of(const struct survey_home *home,
 	return found;
 }
 
-static void claim_side(struct survey_claims *c, const struct survey_home *home,
-		       const struct conf_route *conf, enum survey_side side)
+static void join_side(struct survey_ends *ends, const struct survey_home *home,
+		      const struct conf_route *conf, enum survey_side side)
 {
-	struct survey_claim *claim = &c->at[side];
+	struct survey_end *end = &ends->at[side];
 	const char *uri = side == SURVEY_SOURCE ? conf->source : conf->target;
 
-	*claim = (struct survey_claim){
+	*end = (struct survey_end){
 	    .survey = survey_of(home, uri), .conf = conf, .side = side};
-	if (claim->survey != NULL) {
-		list_init(&claim->link);
-		list_push_back(&claim->survey->claims, &claim->link);
-		claim->survey->n_claims++;
+	if (end->survey != NULL) {
+		list_init(&end->link);
+		list_push_back(&end->survey->ends, &end->link);
+		end->survey->n_ends++;
 	}
 }
 
-void survey_claim(struct survey_claims *c, const struct survey_home *home,
-		  const struct conf_route *conf)
+void survey_join(struct survey_ends *ends, const struct survey_home *home,
+		 const struct conf_route *conf)
 {
-	claim_side(c, home, conf, SURVEY_SOURCE);
-	claim_side(c, home, conf, SURVEY_TARGET);
+	join_side(ends, home, conf, SURVEY_SOURCE);
+	join_side(ends, home, conf, SURVEY_TARGET);
 }
 
-void survey_release(struct survey_claims *c)
+void survey_leave(struct survey_ends *ends)
 {
 	for (size_t side = 0; side < SURVEY_SIDES; side++) {
-		struct survey *s = c->at[side].survey;
+		struct survey *s = ends->at[side].survey;
 
 		if (s == NULL) {
 			continue;
 		}
-		c->at[side].survey = NULL;
-		list_remove(&c->at[side].link);
-		if (--s->n_claims == 0) {
+		ends->at[side].survey = NULL;
+		list_remove(&ends->at[side].link);
+		if (--s->n_ends == 0) {
 			round_end_survey(s);
 		}
 	}
 }
 
-struct roster *survey_roster(const struct survey_claims *c,
+struct roster *survey_roster(const struct survey_ends *ends,
 			     enum survey_side side)
 {
-	return c->at[side].survey == NULL ? NULL : c->at[side].survey->roster;
+	return ends->at[side].survey == NULL ? NULL
+					     : ends->at[side].survey->roster;
 }
 
-void survey_prepare(const struct survey_claims *c)
+void survey_prepare(const struct survey_ends *ends)
 {
 	for (size_t side = 0; side < SURVEY_SIDES; side++) {
-		struct survey *s = c->at[side].survey;
+		struct survey *s = ends->at[side].survey;
 
 		if (s != NULL && s->round.asked_ms == 0) {
 			round_ask(s, false);

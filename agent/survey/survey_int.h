@@ -1,4 +1,4 @@
-/* survey_int.h: the inside of a survey, shared by survey.c (claims, and the
+/* survey_int.h: the inside of a survey, shared by survey.c (its routes, and the
  * life of a survey), round.c (asks the servers), memory.c (saves the strays)
  * and verdict.c (tells the roster). */
 #ifndef KV_SURVEY_INT_H
@@ -28,17 +28,17 @@ struct survey_member {
 
 struct survey_round {
 	enum round_phase phase;
-	bool is_wanted;	  /* another round should begin */
-	bool is_urgent;	  /* a connection waits for it */
-	bool is_working;  /* `job` is at the worker */
-	size_t witnesses; /* that it has tried */
-	/* The last witness has found that the servers differ, but not which are
-	 * right. */
+	bool is_wanted;	   /* another round should begin */
+	bool is_urgent;	   /* a connection waits for it */
+	bool is_working;   /* `job` is at the worker */
+	size_t references; /* that it has tried */
+	/* The last reference has found that the servers differ, but not which
+	 * are right. */
 	bool is_undecided;
 	bool is_confirming;	  /* the servers are asked a third time */
 	enum agreement agreement; /* its result, in ROUND_SAVE */
-	struct witness witness;
-	uint64_t recalled_ms; /* when the witness last read the state */
+	struct reference reference;
+	uint64_t recalled_ms; /* when the reference last read the state */
 	struct worker_job job;
 	uint64_t asked_ms;    /* when the present question was sent */
 	uint64_t answered_ms; /* when its first answer came; 0: none has */
@@ -51,8 +51,8 @@ struct survey {
 	struct survey_home home;
 	struct roster *roster; /* NULL: the survey has ended */
 	struct uri *uri;       /* has the names of the servers */
-	struct list claims;    /* the first one is the next witness */
-	size_t n_claims;
+	struct list ends;      /* the first one is the next reference */
+	size_t n_ends;
 	struct survey_round round;
 	enum memory_stage memory;
 	char *members_uri; /* with which their stores were opened; or NULL */

@@ -60,8 +60,8 @@ static void take_verdict(struct target_watch *t)
 		break;
 	case DAMAGE_NONE:
 	default:
-		witness_checked(&env->history.witnesses, t->writes,
-				t->sample.checked_to);
+		recent_writes_checked(&env->history.recent, t->writes,
+				      t->sample.checked_to);
 		break;
 	}
 }
@@ -69,7 +69,7 @@ static void take_verdict(struct target_watch *t)
 static void sample_done(void *ctx)
 {
 	struct target_watch *t = ctx;
-	struct witnesses *w = &t->u->env->history.witnesses;
+	struct recent_writes *w = &t->u->env->history.recent;
 
 	if (!may_ask(t)) {
 		return;
@@ -93,7 +93,7 @@ static void take_sample(struct target_watch *t)
 {
 	struct route_env *env = t->u->env;
 
-	t->writes = env->history.witnesses.writes;
+	t->writes = env->history.recent.writes;
 	t->sample = (struct target_sample){.env = env,
 					   .scope = t->u->run,
 					   .epoch = &env->history.target_epoch,

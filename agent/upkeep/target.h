@@ -28,7 +28,7 @@ struct target_watch {
 	struct scope_work asking;
 	struct target_sample sample;
 	uint64_t index;	 /* the latest known one when the target was asked */
-	uint64_t writes; /* of the witnesses, when the sample was taken */
+	uint64_t writes; /* of the recent writes, when the sample was taken */
 	uint64_t asked_ms;
 
 	uint64_t answered_ms; /* asked_ms of the last check with a verdict */

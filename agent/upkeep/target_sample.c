@@ -4,7 +4,7 @@
 
 #define NEWEST 4
 #define AT_EACH_END DAMAGE_ENOUGH_MISSING
-#define KEYS_MAX (WITNESSES_MAX + NEWEST + 2 * AT_EACH_END)
+#define KEYS_MAX (RECENT_WRITES_MAX + NEWEST + 2 * AT_EACH_END)
 /* Values may be large, so at most this many are read. */
 #define VALUES_MAX 16
 
@@ -345,7 +345,7 @@ static void rows_done(void *ctx)
 
 void target_sample_start(struct target_sample *t)
 {
-	const struct witnesses *w = &t->env->history.witnesses;
+	const struct recent_writes *w = &t->env->history.recent;
 
 	PRE(!t->is_running && t->env->state != NULL);
 	t->is_running = true;

@@ -2,7 +2,7 @@
  * ledger. rules/damage.h says what follows from that.
  *
  * The sample has the ledger's newest keys, its first and last ones by name, and
- * the witnesses (write/witness.h).
+ * the recent writes (write/recent_writes.h).
  *
  *   read the rows --> read the versions --> all is well
  *                            |
@@ -42,7 +42,7 @@ struct target_sample {
 	/* private */
 	struct arena arena;
 	struct slice *names;
-	struct store_version *deleted; /* as in struct witness */
+	struct store_version *deleted; /* as in struct recent_write */
 	struct state_row *rows;
 	struct damage_key *keys;
 	size_t n; /* of these four */

@@ -384,5 +384,5 @@ void env_clear(struct route_env *env)
 	key_table_clear(&env->watch.numbers);
 	key_table_clear(&env->open.overtaken);
 	key_table_clear(&env->revived.deleted);
-	witness_reset(&env->history.witnesses);
+	recent_writes_reset(&env->history.recent);
 }

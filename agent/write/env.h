@@ -37,9 +37,9 @@
 #include "agent/write/counts.h"
 #include "agent/write/key_table.h"
 #include "agent/write/marks/marks.h"
+#include "agent/write/recent_writes.h"
 #include "agent/write/revived.h"
 #include "agent/write/unreported_deletes.h"
-#include "agent/write/witness.h"
 #include "conf/conf.h"
 #include "state/lists.h"
 #include "store/base/worker.h"
@@ -125,7 +125,8 @@ struct env_history {
 	bool versions_are_enough;
 	/* The surest sign found since history_take_sign() was last called. */
 	enum env_sign target_sign;
-	struct witnesses witnesses; /* see witness.h for who changes them */
+	struct recent_writes
+	    recent; /* see recent_writes.h for who changes them */
 };
 
 /* The route's lease at the target, under `leases: keep`. The part of the route
@@ -272,7 +273,7 @@ struct env_admission {
 	struct sched_task *route_step;
 };
 
-/* The way back after a cutover, see stray.h. Owner: old_store.c. */
+/* The way back after a cutover, see client_change.h. Owner: old_store.c. */
 struct env_way_back {
 	uint64_t cut_index; /* the target's index at the switch */
 	/* Or NULL. Called for each key whose row a batch has saved. */

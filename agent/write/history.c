@@ -91,9 +91,9 @@ void history_begin(struct route_env *env, const struct store_origin *source,
 		position_set_incomplete(env);
 	}
 	if (h->target != HISTORY_SAME || cp->counters.reconciles == 0) {
-		witness_reset(&h->witnesses);
+		recent_writes_reset(&h->recent);
 	} else if (cp->is_settings_pass) {
-		h->witnesses.knows_checked = false; /* older changes may stay */
+		h->recent.knows_checked = false; /* older changes may stay */
 	}
 	history_continue(env, source, target);
 }

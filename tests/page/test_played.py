@@ -235,10 +235,10 @@ class OneRoute(Played):
                                     overview=overview("needs_you")))
         self.see("#say .bad", "1 needs you")
         self.click(f"{ROWS} a")
-        self.see("#stray-title", "changed 2 keys at the old store")
-        self.see("#stray-keys", "deleted /gone")
+        self.see("#old-store-title", "changed 2 keys at the old store")
+        self.see("#old-store-keys", "deleted /gone")
         old.update(changed=0, keys=[])
-        self.until("no box", lambda: self.texts("#r-stray") == [])
+        self.until("no box", lambda: self.texts("#r-old-store") == [])
 
     def test_standby(self):
         ha = {"role": "standby", "leader": MARKUP, "phase": "FOLLOWING", "error": None}

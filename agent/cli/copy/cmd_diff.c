@@ -48,8 +48,8 @@ struct job {
 	struct state *state;
 	int64_t route;
 	/* The route's state file, if it has one and lists several servers. */
-	struct state *witness;
-	struct survey_claims claims;
+	struct state *survey_state;
+	struct survey_ends surveys;
 	struct diff *diff;
 	struct progress progress;
 	struct left_out left_out; /* what the source's URI leaves out */
@@ -93,7 +93,7 @@ static void diff_closed_cb(void *ctx)
 	struct job *j = ctx;
 
 	j->diff = NULL;
-	survey_release(&j->claims);
+	survey_leave(&j->surveys);
 	if (j->source != NULL) {
 		store_close(j->source, NULL, NULL);
 	}
@@ -256,20 +256,21 @@ static int open_state(struct job *j)
 
 /* Keeps the comparison to the servers that are the stores of the route. If the
  * state file cannot tell which they are, all servers must agree. */
-static void claim_servers(struct job *j)
+static void join_surveys(struct job *j)
 {
-	struct survey_home home = {j->cli->registry, j->loop.sched, &j->witness,
-				   NULL};
+	struct survey_home home = {j->cli->registry, j->loop.sched,
+				   &j->survey_state, NULL};
 	struct kv_err err;
 
-	survey_claim(&j->claims, &home, j->conf);
-	if (survey_roster(&j->claims, SURVEY_SOURCE) == NULL &&
-	    survey_roster(&j->claims, SURVEY_TARGET) == NULL) {
+	survey_join(&j->surveys, &home, j->conf);
+	if (survey_roster(&j->surveys, SURVEY_SOURCE) == NULL &&
+	    survey_roster(&j->surveys, SURVEY_TARGET) == NULL) {
 		return;
 	}
 	if (j->state_path != NULL &&
-	    state_open(j->state_path, STATE_READ, &j->witness, &err) != KV_OK) {
-		j->witness = NULL;
+	    state_open(j->state_path, STATE_READ, &j->survey_state, &err) !=
+		KV_OK) {
+		j->survey_state = NULL;
 	}
 }
 
@@ -335,7 +336,7 @@ static int open_all(struct job *j)
 	if (status == KV_OK) {
 		marks_hide(j->conf, j->source, j->target);
 		excluded_files_hide(j->conf, j->source);
-		claim_servers(j);
+		join_surveys(j);
 	}
 	if (status == KV_OK && j->args->repair) {
 		status = check_one_way(j);
@@ -375,8 +376,8 @@ static int compare(struct job *j)
 		diff_closed_cb(j);
 	}
 	loop_close(&j->loop);
-	state_close(j->witness);
-	j->witness = NULL;
+	state_close(j->survey_state);
+	j->survey_state = NULL;
 	return j->err.status;
 }
 

@@ -31,8 +31,8 @@ struct inspect {
 	struct cli_args *args;
 	struct loop loop;
 	struct store *source, *target;
-	struct survey_claims claims;
-	struct state *no_state; /* for the claims */
+	struct survey_ends surveys;
+	struct state *no_state; /* for the surveys */
 	/* With `escape: percent`, the keys are sorted in a temporary state. */
 	struct state *scratch;
 	struct worker *worker;
@@ -51,7 +51,7 @@ static void close_all(void *ctx)
 {
 	struct inspect *in = ctx;
 
-	survey_release(&in->claims);
+	survey_leave(&in->surveys);
 	if (in->source != NULL) {
 		store_close(in->source, NULL, NULL);
 	}
@@ -126,7 +126,7 @@ static void start(struct inspect *in)
 	marks_hide(conf, in->source,
 		   in->target != NULL ? in->target : in->source);
 	excluded_files_hide(conf, in->source);
-	survey_claim(&in->claims, &home, conf);
+	survey_join(&in->surveys, &home, conf);
 	in->inventory.depth = in->args->depth == 0 ? DEPTH : in->args->depth;
 	in->forecast =
 	    forecast_new(conf, in->source, in->target, FORECAST_COPY);

@@ -32,7 +32,7 @@ static enum cutover_result await_lead(struct cutover *c, struct agent_route *r)
 	if (o->kind == CUTOVER_FAILOVER && !o->dry_run) {
 		status = agent_seize_lead(r, &err);
 	} else {
-		status = agent_take_lead(r, false, &err);
+		status = agent_ask_for_lead(r, false, &err);
 	}
 	if (status == KV_REFUSED) {
 		return cutover_fail(c, &err);

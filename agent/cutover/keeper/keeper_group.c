@@ -88,7 +88,8 @@ static void seize_first(struct keeper *k)
 	    agent_find_running(k->agent, find_first(k->agent, &q->mark));
 
 	if (own != NULL && first != NULL && agent_leads(own)) {
-		(void)!agent_take_over(first, false, &q->err);
+		(void)!agent_ask_for_lead_with_any_settings(first, false,
+							    &q->err);
 	}
 }
 

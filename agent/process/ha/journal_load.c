@@ -23,7 +23,7 @@ struct load {
 	struct journal_place place;
 	struct reader reader;
 	struct sched_timer limit;
-	struct survey_claims claims;
+	struct survey_ends surveys;
 };
 
 static void limit_fire(struct sched_timer *t)
@@ -52,7 +52,7 @@ static void read_cb(struct reader *r)
 	}
 	sched_timer_stop(&l->limit);
 	sources_put(&l->all->stores, l->place.store, NULL, NULL);
-	survey_release(&l->claims);
+	survey_leave(&l->surveys);
 	end_one(l->all);
 }
 
@@ -80,10 +80,10 @@ static void begin_load(struct loads *all, const struct conf_route *conf,
 	l->place.dir = l->dir;
 	if (sources_get(&all->stores, all->registry, sched, uri, 0,
 			&l->place.store, &l->reader.err) == KV_OK) {
-		survey_claim(&l->claims,
-			     &(struct survey_home){all->registry, sched,
-						   &all->state, all->worker},
-			     conf);
+		survey_join(&l->surveys,
+			    &(struct survey_home){all->registry, sched,
+						  &all->state, all->worker},
+			    conf);
 		all->running++;
 		sched_timer_start(sched, &l->limit, all->timeout_ms);
 		reader_start(&l->reader);

@@ -132,7 +132,8 @@ static int check_settings(const struct agent_route *r, struct kv_err *err)
 		       r->conf.name, agent_leader(r));
 }
 
-int agent_take_over(struct agent_route *r, bool follows, struct kv_err *err)
+int agent_ask_for_lead_with_any_settings(struct agent_route *r, bool follows,
+					 struct kv_err *err)
 {
 	if (!agent_leads(r) && agent_lead(r) != NULL &&
 	    lead_take_refusal(agent_lead(r))) {
@@ -145,12 +146,12 @@ int agent_take_over(struct agent_route *r, bool follows, struct kv_err *err)
 	return take_lead(r, lead_ask, follows, err);
 }
 
-int agent_take_lead(struct agent_route *r, bool follows, struct kv_err *err)
+int agent_ask_for_lead(struct agent_route *r, bool follows, struct kv_err *err)
 {
 	if (check_settings(r, err) != KV_OK) {
 		return err->status;
 	}
-	return agent_take_over(r, follows, err);
+	return agent_ask_for_lead_with_any_settings(r, follows, err);
 }
 
 int agent_seize_lead(struct agent_route *r, struct kv_err *err)

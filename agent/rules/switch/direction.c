@@ -5,7 +5,7 @@
 static const struct mark none;
 
 /* A mark, notice or cut row, and the side that it makes primary. */
-struct claim {
+struct decision {
 	enum mark_side side;
 	const struct mark *mark;
 };
@@ -65,7 +65,7 @@ static const struct mark *newer(const struct mark *a, const struct mark *b)
 	return outranks(b, a) ? b : a;
 }
 
-static struct claim newer_claim(struct claim a, struct claim b)
+static struct decision newer_decision(struct decision a, struct decision b)
 {
 	return outranks(b.mark, a.mark) ? b : a;
 }
@@ -104,28 +104,28 @@ static const struct mark *notice_at(const struct direction_in *in,
 	return &found->notice;
 }
 
-static struct claim best_cut_row(const struct direction_in *in)
+static struct decision best_cut_row(const struct direction_in *in)
 {
-	return newer_claim(
-	    (struct claim){MARK_SOURCE, in->side[MARK_SOURCE].cut_row},
-	    (struct claim){MARK_TARGET, in->side[MARK_TARGET].cut_row});
+	return newer_decision(
+	    (struct decision){MARK_SOURCE, in->side[MARK_SOURCE].cut_row},
+	    (struct decision){MARK_TARGET, in->side[MARK_TARGET].cut_row});
 }
 
 /* The last switch or --forget. Of equal ones, a cut row wins over a mark, a
  * mark over a notice, and the source over the target. */
-static struct claim last_decision(const struct direction_in *in)
+static struct decision last_decision(const struct direction_in *in)
 {
-	struct claim last = best_cut_row(in);
+	struct decision last = best_cut_row(in);
 
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
 		if (!is_pending(mark_at(in, s))) {
-			last = newer_claim(last,
-					   (struct claim){s, mark_at(in, s)});
+			last = newer_decision(
+			    last, (struct decision){s, mark_at(in, s)});
 		}
 	}
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
-		last = newer_claim(
-		    last, (struct claim){s, notice_at(in, mark_other(s))});
+		last = newer_decision(
+		    last, (struct decision){s, notice_at(in, mark_other(s))});
 	}
 	return last;
 }
@@ -151,7 +151,7 @@ static bool is_void(const struct direction_in *in, const struct mark *m)
  * that runs from no index. */
 static uint64_t last_forget(const struct direction_in *in)
 {
-	struct claim last = last_decision(in);
+	struct decision last = last_decision(in);
 	bool is_outranking = last.mark->there && last.side == MARK_SOURCE &&
 			     last.mark->way == MARK_RUNNING &&
 			     last.mark->index == 0;
@@ -232,7 +232,7 @@ static const struct mark *stranger_at(const struct direction_in *in,
 
 /* The cut row of a route that runs cannot say that its way back is finished.
  * Such a mark comes from a route in the other direction. */
-static bool is_saved(const struct direction_in *in, struct claim last)
+static bool is_saved(const struct direction_in *in, struct decision last)
 {
 	const struct mark *cut_row = in->side[MARK_SOURCE].cut_row;
 
@@ -247,7 +247,7 @@ static bool is_saved(const struct direction_in *in, struct claim last)
 /* Finds a decision that is newer than the route's own cut row. */
 static bool find_news(const struct direction_in *in, struct choice *news)
 {
-	struct claim last = last_decision(in);
+	struct decision last = last_decision(in);
 	bool is_known = in->owns_cut_row && is_saved(in, last);
 
 	*news = (struct choice){ACTION_FOLLOW, last.side, last.mark};
@@ -274,9 +274,9 @@ static bool find_stranger(const struct direction_in *in, struct choice *found)
 /* Finds a pending mark that nothing has decided, and what to do about it. */
 static bool find_pending(const struct direction_in *in, struct choice *pending)
 {
-	struct claim newest =
-	    newer_claim((struct claim){MARK_TARGET, mark_at(in, MARK_TARGET)},
-			(struct claim){MARK_SOURCE, mark_at(in, MARK_SOURCE)});
+	struct decision newest = newer_decision(
+	    (struct decision){MARK_TARGET, mark_at(in, MARK_TARGET)},
+	    (struct decision){MARK_SOURCE, mark_at(in, MARK_SOURCE)});
 	const struct mark *m = newest.mark;
 
 	if (!is_pending(m) || !outranks(m, last_decision(in).mark)) {

@@ -364,7 +364,7 @@ static void note_sign(struct route_env *env, const struct reconcile_in *in,
 	}
 	history_note_sign(env, sign);
 	if (sign == ENV_SIGN_LOST || is_changed_by_client(in)) {
-		env->history.witnesses.met_change = true;
+		env->history.recent.met_change = true;
 	}
 }
 

@@ -1,9 +1,9 @@
 /* apply_gather.c: what each item of a batch has to save: its row, and its
  * entries in the lists. apply_save.c saves it. */
 #include "agent/write/apply/apply_gather.h"
+#include "agent/write/client_change.h"
 #include "agent/write/position.h"
 #include "agent/write/reverse.h"
-#include "agent/write/stray.h"
 #include "agent/write/topic.h"
 #include "store/base/log.h"
 #include "store/internal/refused.h"
@@ -87,8 +87,8 @@ void gather_conflict(struct apply *a, struct batch_item *it, struct gather *g,
 	const struct reconcile_side *target = &it->conflict_target;
 
 	if (env->conf->way_back && it->step == ITEM_WRITE &&
-	    stray_kind(env, target, &it->row) == NULL) {
-		it->decision = STRAY_NONE_LOST;
+	    client_change_kind(env, target, &it->row) == NULL) {
+		it->decision = CLIENT_CHANGE_NONE_LOST;
 	}
 	if (it->report == CONFLICT_UNREPORTED) {
 		ENV_COUNT(env, conflicts);

@@ -204,22 +204,22 @@ static struct slice contender_key(struct lease_call *c)
 
 /* One part of the Txn: if no key of a range has changed after a revision, puts
  * the holder's value at a key. Else reads the range. */
-struct claim {
+struct guarded_put {
 	Etcdserverpb__Compare compare;
 	Etcdserverpb__RequestOp op, look;
 	Etcdserverpb__PutRequest put;
 	Etcdserverpb__RangeRequest range;
 };
 
-static void set_claim(struct claim *p, const struct lease_call *c,
-		      struct etcd_range range, int64_t revision,
-		      struct slice key)
+static void set_guarded_put(struct guarded_put *p, const struct lease_call *c,
+			    struct etcd_range range, int64_t revision,
+			    struct slice key)
 {
-	*p = (struct claim){.compare = ETCDSERVERPB__COMPARE__INIT,
-			    .op = ETCDSERVERPB__REQUEST_OP__INIT,
-			    .look = ETCDSERVERPB__REQUEST_OP__INIT,
-			    .put = ETCDSERVERPB__PUT_REQUEST__INIT,
-			    .range = ETCDSERVERPB__RANGE_REQUEST__INIT};
+	*p = (struct guarded_put){.compare = ETCDSERVERPB__COMPARE__INIT,
+				  .op = ETCDSERVERPB__REQUEST_OP__INIT,
+				  .look = ETCDSERVERPB__REQUEST_OP__INIT,
+				  .put = ETCDSERVERPB__PUT_REQUEST__INIT,
+				  .range = ETCDSERVERPB__RANGE_REQUEST__INIT};
 	p->compare.result = ETCDSERVERPB__COMPARE__COMPARE_RESULT__LESS;
 	p->compare.target = ETCDSERVERPB__COMPARE__COMPARE_TARGET__MOD;
 	p->compare.target_union_case =
@@ -256,7 +256,7 @@ static void set_sweep(struct sweep *p, struct slice start, struct slice end)
 static void start_put(struct lease_call *c)
 {
 	Etcdserverpb__TxnRequest m = ETCDSERVERPB__TXN_REQUEST__INIT;
-	struct claim hold, value;
+	struct guarded_put hold, value;
 	Etcdserverpb__Compare *compares[] = {&hold.compare, &value.compare};
 	Etcdserverpb__RequestOp *ops[] = {&hold.op, &value.op};
 	Etcdserverpb__RequestOp *looks[] = {&hold.look, &value.look};
@@ -266,9 +266,9 @@ static void start_put(struct lease_call *c)
 	struct slice at =
 	    etcd_keys_store(&c->e->keys, &c->arena, req_of(c)->key);
 
-	set_claim(&hold, c, c->dir, c->seen, key);
+	set_guarded_put(&hold, c, c->dir, c->seen, key);
 	/* Only a missing key has the revision 0. */
-	set_claim(&value, c, (struct etcd_range){.start = at}, 0, at);
+	set_guarded_put(&value, c, (struct etcd_range){.start = at}, 0, at);
 	m.n_compare = m.n_success = m.n_failure = req_of(c)->at_key ? 2 : 1;
 	m.compare = compares;
 	m.success = ops;

@@ -257,7 +257,7 @@ static void command(struct ha_agent *a)
 	if (sim->ha->freezes && one_in(sim, 3)) {
 		trace("agent %s: seizes the lead", a->name);
 		sim->counts->seizes++;
-		(void)!agent_take_lead(r, false, &err);
+		(void)!agent_ask_for_lead(r, false, &err);
 	} else if (!a->reads) {
 		a->reads = true;
 		a->read = (struct lead_read){.done = read_done};

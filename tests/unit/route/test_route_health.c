@@ -45,7 +45,7 @@ static void table(void **state)
 	    {{FOLLOWS, .paused = true, .paused_since_ms = AGO(120), .paused_until_ms = 2 * NOW}, HEALTH_DEGRADED, "paused", AGO(120)},
 	    {{.phase = ROUTE_CUT, .stopped = true}, HEALTH_FINE, "", NOW},
 	    {{.phase = ROUTE_CUT, .phase_since_ms = AGO(1), .awaits_rejoin = true}, HEALTH_NEEDS_PERSON, "failed over", AGO(1)},
-	    {{.phase = ROUTE_CUT, .stray = 1}, HEALTH_NEEDS_PERSON, "old store", NOW},
+	    {{.phase = ROUTE_CUT, .client_changes = 1}, HEALTH_NEEDS_PERSON, "old store", NOW},
 	};
 	/* clang-format on */
 

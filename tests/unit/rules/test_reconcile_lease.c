@@ -15,7 +15,7 @@ struct row_case {
 	/* Values, 0: absent; capitals are leased. */
 	char source, target;
 	char row; /* what we wrote; 0: no row */
-	bool stray;
+	bool wrong_lease;
 	bool touched;  /* the target has another version than the row */
 	bool restored; /* the target */
 	bool drop;     /* leases: drop (both sides read as plain) */
@@ -51,24 +51,24 @@ static const struct row_case table[] = {
     {"plain by now", 'a', 'A', 'A', .verdict = RECONCILE_PUT},
     {"leased here, plain there, not ours", 'A', 'a', 0,
      .verdict = RECONCILE_PUT, .is_conflict = true},
-    {"ours, on a lease that is not", 'A', 'A', 'A', .stray = true,
+    {"ours, on a lease that is not", 'A', 'A', 'A', .wrong_lease = true,
      .verdict = RECONCILE_PUT},
     {"somebody's, equal, on a lease that is not ours", 'A', 'A', 0,
-     .stray = true, .verdict = RECONCILE_FOREIGN},
-    {"ours, taken over by somebody's lease", 'A', 'A', 'A', .stray = true,
+     .wrong_lease = true, .verdict = RECONCILE_FOREIGN},
+    {"ours, taken over by somebody's lease", 'A', 'A', 'A', .wrong_lease = true,
      .touched = true, .verdict = RECONCILE_FOREIGN},
     {"ours, on an older lease at a restored target", 'A', 'A', 'A',
-     .stray = true, .restored = true, .verdict = RECONCILE_PUT},
+     .wrong_lease = true, .restored = true, .verdict = RECONCILE_PUT},
     {"taken over by somebody's lease at a restored target", 'A', 'A', 'A',
-     .stray = true, .restored = true, .touched = true,
+     .wrong_lease = true, .restored = true, .touched = true,
      .verdict = RECONCILE_FOREIGN},
     {"nobody's, equal, on ours", 'A', 'A', 0, .verdict = RECONCILE_ADOPT},
     {"our own put, whose answer was lost, on an older lease", 'A', 'A', 0,
-     .stray = true, .intent = 'A', .verdict = RECONCILE_PUT},
-    {"somebody's, another value, leased", 'A', 'B', 'A', .stray = true,
+     .wrong_lease = true, .intent = 'A', .verdict = RECONCILE_PUT},
+    {"somebody's, another value, leased", 'A', 'B', 'A', .wrong_lease = true,
      .touched = true, .verdict = RECONCILE_PUT, .is_conflict = true},
     {"gone at the source", 0, 'A', 'A', .verdict = RECONCILE_DELETE},
-    {"gone at the source, stray", 0, 'A', 'A', .stray = true,
+    {"gone at the source, wrong lease", 0, 'A', 'A', .wrong_lease = true,
      .verdict = RECONCILE_DELETE},
     /* leases are not kept any more */
     {"dropped: it hangs on what nobody renews", 'a', 'a', 'A', .drop = true,
@@ -133,8 +133,8 @@ static void check(const struct row_case *c)
 		in.n_intents = 1;
 		in.maybe_done = true;
 	}
-	in.target.wrong_lease = c->stray;
-	in.target.other_lease = c->stray;
+	in.target.wrong_lease = c->wrong_lease;
+	in.target.other_lease = c->wrong_lease;
 	in.same_data = c->source != 0 && (c->source | 32) == (c->target | 32);
 	out = reconcile(&in);
 	if (out.verdict != c->verdict || out.conflict != c->is_conflict) {

@@ -1,12 +1,12 @@
-/* witness.c: what one route knows of the store at one of its ends. A witness
- * has one of three questions:
+/* reference.c: what one route knows of the store at one of its ends. A
+ * reference has one of three questions:
  *
  *   the ledger has rows       the versions of the newest ones
  *   only the journal of `ha`  whether the server has it: a standby that has
  *   can know the store        never led the route finds its target in this way
  *   otherwise                 the store's identity, and its first key
  */
-#include "agent/survey/witness.h"
+#include "agent/survey/reference.h"
 
 #include <stdlib.h>
 
@@ -15,33 +15,33 @@
 #include "agent/rules/identity/row_compare.h"
 #include "agent/write/marks/marks.h"
 
-void witness_clear(struct witness *w)
+void reference_clear(struct reference *ref)
 {
-	kv_free(w->route);
-	kv_free(w->tree_uri);
-	kv_free(w->journal_uri);
-	kv_free(w->journal_dir);
-	arena_free(&w->arena);
-	*w = (struct witness){0};
+	kv_free(ref->route);
+	kv_free(ref->tree_uri);
+	kv_free(ref->journal_uri);
+	kv_free(ref->journal_dir);
+	arena_free(&ref->arena);
+	*ref = (struct reference){0};
 }
 
-void witness_choose(struct witness *w, const struct survey_claim *claim,
-		    const struct store_registry *registry)
+void reference_choose(struct reference *ref, const struct survey_end *end,
+		      const struct store_registry *registry)
 {
-	const struct conf_route *conf = claim->conf;
-	bool is_target = claim->side == SURVEY_TARGET;
+	const struct conf_route *conf = end->conf;
+	bool is_target = end->side == SURVEY_TARGET;
 	struct store *target = NULL;
 	struct kv_err err;
 
-	witness_clear(w);
-	w->route = kv_strdup(conf->name);
-	w->side = claim->side;
-	w->escapes = conf->escape != CONF_ESCAPE_NONE;
-	w->tree_uri = kv_strdup(is_target ? conf->target : conf->source);
+	reference_clear(ref);
+	ref->route = kv_strdup(conf->name);
+	ref->side = end->side;
+	ref->escapes = conf->escape != CONF_ESCAPE_NONE;
+	ref->tree_uri = kv_strdup(is_target ? conf->target : conf->source);
 	if (is_target && conf->ha_ttl_ms != 0 &&
 	    store_name(registry, conf->target, &target, &err) == KV_OK) {
-		w->journal_uri = marks_uri(target, conf->meta_prefix);
-		w->journal_dir =
+		ref->journal_uri = marks_uri(target, conf->meta_prefix);
+		ref->journal_dir =
 		    journal_dir(conf->meta_prefix, conf->name, target);
 	}
 	store_forget(target);
@@ -51,9 +51,9 @@ void witness_choose(struct witness *w, const struct survey_claim *claim,
 
 /* The ledger has the target's names. Those that `escape` may have changed are
  * not asked for at the source. */
-static bool can_ask_for(const struct witness *w, struct slice key)
+static bool can_ask_for(const struct reference *ref, struct slice key)
 {
-	return w->side == SURVEY_TARGET || !w->escapes ||
+	return ref->side == SURVEY_TARGET || !ref->escapes ||
 	       memchr(key.p, '%', key.n) == NULL;
 }
 
@@ -63,34 +63,35 @@ static int row_order(const void *a, const void *b)
 			 ((const struct state_row *)b)->key);
 }
 
-static void recall_rows(struct witness *w, struct state *state, int64_t route)
+static void recall_rows(struct reference *ref, struct state *state,
+			int64_t route)
 {
 	struct state_row *rows;
 	struct kv_err err;
 	size_t n;
 
-	if (state_ledger_newest(state, route, AGREEMENT_KEYS, &w->arena, &rows,
-				&n, &err) != KV_OK) {
+	if (state_ledger_newest(state, route, AGREEMENT_KEYS, &ref->arena,
+				&rows, &n, &err) != KV_OK) {
 		return;
 	}
 	for (size_t i = 0; i < n; i++) {
-		if (can_ask_for(w, rows[i].key)) {
-			w->rows[w->n_rows++] = rows[i];
+		if (can_ask_for(ref, rows[i].key)) {
+			ref->rows[ref->n_rows++] = rows[i];
 		}
 	}
-	qsort(w->rows, w->n_rows, sizeof w->rows[0], row_order);
+	qsort(ref->rows, ref->n_rows, sizeof ref->rows[0], row_order);
 }
 
-void witness_recall(struct witness *w, struct state *state)
+void reference_recall(struct reference *ref, struct state *state)
 {
-	bool is_target = w->side == SURVEY_TARGET;
+	bool is_target = ref->side == SURVEY_TARGET;
 	struct state_checkpoint cp;
 	const char *identity;
 	struct kv_err err;
 	int64_t route = 0;
 
 	if (state == NULL ||
-	    state_route_find(state, w->route, &route, &err) != KV_OK ||
+	    state_route_find(state, ref->route, &route, &err) != KV_OK ||
 	    route == 0 ||
 	    state_checkpoint_load(state, route, &cp, &err) != KV_OK) {
 		return;
@@ -100,60 +101,60 @@ void witness_recall(struct witness *w, struct state *state)
 		return; /* the ledger describes a store that was replaced */
 	}
 	if (identity_history(identity) == HISTORY_SAME) {
-		memcpy(w->identity, identity, sizeof w->identity);
+		memcpy(ref->identity, identity, sizeof ref->identity);
 	}
-	w->index = is_target ? cp.target_index : cp.source_index;
-	recall_rows(w, state, route);
+	ref->index = is_target ? cp.target_index : cp.source_index;
+	recall_rows(ref, state, route);
 }
 
-static bool knows_store(const struct witness *w)
+static bool knows_store(const struct reference *ref)
 {
-	return w->identity[0] != '\0' || w->n_rows > 0;
+	return ref->identity[0] != '\0' || ref->n_rows > 0;
 }
 
-static bool asks_for_journal(const struct witness *w)
+static bool asks_for_journal(const struct reference *ref)
 {
-	return !knows_store(w) && w->journal_uri != NULL;
+	return !knows_store(ref) && ref->journal_uri != NULL;
 }
 
-struct agreement_basis witness_basis(const struct witness *w)
+struct agreement_basis reference_basis(const struct reference *ref)
 {
 	return (struct agreement_basis){
-	    .is_known = knows_store(w) || asks_for_journal(w),
-	    .least = asks_for_journal(w) ? FIT_PROVEN : FIT_UNPROVEN};
+	    .is_known = knows_store(ref) || asks_for_journal(ref),
+	    .least = asks_for_journal(ref) ? FIT_PROVEN : FIT_UNPROVEN};
 }
 
 /* ---- the question ---- */
 
-const char *witness_uri(const struct witness *w)
+const char *reference_uri(const struct reference *ref)
 {
-	return asks_for_journal(w) ? w->journal_uri : w->tree_uri;
+	return asks_for_journal(ref) ? ref->journal_uri : ref->tree_uri;
 }
 
-void witness_question(const struct witness *w, const struct store *st,
-		      struct arena *arena, struct store_scan *scan)
+void reference_question(const struct reference *ref, const struct store *st,
+			struct arena *arena, struct store_scan *scan)
 {
 	const struct store_caps *caps = store_capabilities(st);
 	struct slice *keys;
 
 	*scan = (struct store_scan){.names_only = true};
-	if (asks_for_journal(w)) {
-		scan->dir = slice_dup(arena, slice_str(w->journal_dir));
+	if (asks_for_journal(ref)) {
+		scan->dir = slice_dup(arena, slice_str(ref->journal_dir));
 		scan->limit = 1;
 		return;
 	}
-	if (w->n_rows == 0) {
+	if (ref->n_rows == 0) {
 		scan->origin_only = !caps->sorted_keys;
 		scan->limit = 1;
 		return;
 	}
-	scan->n_keys = w->n_rows;
+	scan->n_keys = ref->n_rows;
 	if (caps->max_ops != 0) {
 		scan->n_keys = KV_MIN(scan->n_keys, (size_t)caps->max_ops);
 	}
 	keys = arena_alloc(arena, scan->n_keys * sizeof *keys);
 	for (size_t i = 0; i < scan->n_keys; i++) {
-		keys[i] = slice_dup(arena, w->rows[i].key);
+		keys[i] = slice_dup(arena, ref->rows[i].key);
 	}
 	scan->keys = keys;
 }
@@ -176,7 +177,7 @@ static uint64_t trait_of_key(const struct store_pair *pair)
 	return identity_hash(slice_of(parts, sizeof parts));
 }
 
-static enum agreement_fit fit_of_key(const struct witness *w,
+static enum agreement_fit fit_of_key(const struct reference *ref,
 				     const struct state_row *row,
 				     const struct store_pair *pair)
 {
@@ -186,7 +187,7 @@ static enum agreement_fit fit_of_key(const struct witness *w,
 						  [ROW_NEWER] = FIT_POSSIBLE,
 						  [ROW_OLDER] = FIT_OTHER};
 	enum row_side side =
-	    w->side == SURVEY_SOURCE ? ROW_AT_SOURCE : ROW_AT_TARGET;
+	    ref->side == SURVEY_SOURCE ? ROW_AT_SOURCE : ROW_AT_TARGET;
 
 	return fits[row_compare(side, row, pair)];
 }
@@ -202,7 +203,8 @@ static const struct store_pair *find_pair(const struct store_page *page,
 	return NULL;
 }
 
-static void judge_keys(const struct witness *w, const struct store_scan *scan,
+static void judge_keys(const struct reference *ref,
+		       const struct store_scan *scan,
 		       struct agreement_answer *answer)
 {
 	bool went_back = false;
@@ -211,7 +213,7 @@ static void judge_keys(const struct witness *w, const struct store_scan *scan,
 	for (size_t i = 0; i < scan->n_keys; i++) {
 		const struct store_pair *pair =
 		    find_pair(scan->page, scan->keys[i]);
-		enum agreement_fit fit = fit_of_key(w, &w->rows[i], pair);
+		enum agreement_fit fit = fit_of_key(ref, &ref->rows[i], pair);
 
 		answer->traits[TRAIT_KEY + i] = trait_of_key(pair);
 		answer->fit = KV_MAX(answer->fit, fit);
@@ -222,8 +224,8 @@ static void judge_keys(const struct witness *w, const struct store_scan *scan,
 	}
 }
 
-void witness_judge(const struct witness *w, const struct store_scan *scan,
-		   struct agreement_answer *answer)
+void reference_judge(const struct reference *ref, const struct store_scan *scan,
+		     struct agreement_answer *answer)
 {
 	const struct store_page *page = scan->page;
 	const struct store_origin *origin = &page->origin;
@@ -231,17 +233,17 @@ void witness_judge(const struct witness *w, const struct store_scan *scan,
 	answer->traits[TRAIT_IDENTITY] =
 	    identity_hash(slice_str(origin->identity));
 	answer->fit = FIT_POSSIBLE;
-	if (asks_for_journal(w)) {
+	if (asks_for_journal(ref)) {
 		answer->fit = page->n > 0 ? FIT_PROVEN : FIT_UNPROVEN;
 		answer->traits[TRAIT_KEY] = answer->fit;
 	} else if (scan->n_keys > 0) {
-		judge_keys(w, scan, answer);
+		judge_keys(ref, scan, answer);
 	} else if (!scan->origin_only) {
 		answer->traits[TRAIT_KEY] =
 		    trait_of_key(page->n > 0 ? &page->pairs[0] : NULL);
 	}
-	if (identity_judge(w->identity, origin->identity) != HISTORY_SAME ||
-	    (knows_store(w) && origin->index < w->index)) {
+	if (identity_judge(ref->identity, origin->identity) != HISTORY_SAME ||
+	    (knows_store(ref) && origin->index < ref->index)) {
 		answer->fit = FIT_OTHER;
 	}
 }

@@ -1,5 +1,5 @@
-/* stray.c: detects other writers at the old store after a cutover. */
-#include "agent/write/stray.h"
+/* client_change.c: detects other writers at the old store after a cutover. */
+#include "agent/write/client_change.h"
 
 /* Can the key have disappeared without a delete? ZooKeeper removes an empty
  * container by itself, and a null znode stops being a key when it gets a child.
@@ -16,9 +16,9 @@ static bool may_vanish(const struct route_env *env, const struct state_row *row)
 				       kv_hash_eq(&row->hash, &null)));
 }
 
-const char *stray_kind(const struct route_env *env,
-		       const struct reconcile_side *old,
-		       const struct state_row *row)
+const char *client_change_kind(const struct route_env *env,
+			       const struct reconcile_side *old,
+			       const struct state_row *row)
 {
 	enum state_row_kind kind = row == NULL ? STATE_ROW_NONE : row->kind;
 	bool mirrored = kind == STATE_ROW_OWNED || kind == STATE_ROW_STALE;

@@ -1,22 +1,22 @@
-/* witness.c: remembers which keys the route has written since its target was
- * last found intact. */
-#include "agent/write/witness.h"
+/* recent_writes.c: remembers which keys the route has written since its target
+ * was last found intact. */
+#include "agent/write/recent_writes.h"
 
 /* So many of the last writes stay after a check: a later restore undoes them.
  */
 #define STAYING 4
 
-static void drop(struct witness *x)
+static void drop(struct recent_write *x)
 {
 	kv_free((void *)(uintptr_t)x->key.p);
 }
 
-static bool is_kept(const struct witnesses *w, const struct witness *x)
+static bool is_kept(const struct recent_writes *w, const struct recent_write *x)
 {
 	return x->number % ((uint64_t)1 << w->halvings) == 0;
 }
 
-static void thin_out(struct witnesses *w)
+static void thin_out(struct recent_writes *w)
 {
 	size_t n = 0;
 
@@ -31,18 +31,18 @@ static void thin_out(struct witnesses *w)
 	w->n = n;
 }
 
-void witness_note(struct witnesses *w, const struct store_op *op)
+void recent_writes_note(struct recent_writes *w, const struct store_op *op)
 {
-	struct witness *x;
+	struct recent_write *x;
 
 	if (w->n > STAYING && !is_kept(w, &w->list[w->n - 1])) {
 		drop(&w->list[--w->n]); /* it was there as the last write */
 	}
-	while (w->n == WITNESSES_MAX) {
+	while (w->n == RECENT_WRITES_MAX) {
 		thin_out(w);
 	}
 	x = &w->list[w->n++];
-	*x = (struct witness){
+	*x = (struct recent_write){
 	    .key = slice_of(kv_memdup(op->key.p, op->key.n), op->key.n),
 	    .number = ++w->writes};
 	if (op->kind == STORE_OP_DELETE && op->guard == STORE_GUARD_VERSION) {
@@ -50,7 +50,8 @@ void witness_note(struct witnesses *w, const struct store_op *op)
 	}
 }
 
-void witness_checked(struct witnesses *w, uint64_t writes, uint64_t checked_to)
+void recent_writes_checked(struct recent_writes *w, uint64_t writes,
+			   uint64_t checked_to)
 {
 	size_t old = 0;
 
@@ -65,10 +66,10 @@ void witness_checked(struct witnesses *w, uint64_t writes, uint64_t checked_to)
 	w->knows_checked = true;
 }
 
-void witness_reset(struct witnesses *w)
+void recent_writes_reset(struct recent_writes *w)
 {
 	for (size_t i = 0; i < w->n; i++) {
 		drop(&w->list[i]);
 	}
-	*w = (struct witnesses){.knows_checked = true};
+	*w = (struct recent_writes){.knows_checked = true};
 }

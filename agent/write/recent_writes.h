@@ -1,5 +1,6 @@
-/* witness.h: remembers which keys the route has written since its target was
- * last found intact. The next check reads them (agent/upkeep/target_sample.h).
+/* recent_writes.h: remembers which keys the route has written since its target
+ * was last found intact. The next check reads them
+ * (agent/upkeep/target_sample.h).
  *
  * The ledger's newest keys are not enough for that. On a busy route, they were
  * all written after a restore, and the ledger forgets deleted keys.
@@ -10,22 +11,22 @@
  * The apply notes writes and changes, upkeep/target.c the checks, and history.c
  * resets the list when the ledger is about to be made or renewed.
  */
-#ifndef KV_WITNESS_H
-#define KV_WITNESS_H
+#ifndef KV_RECENT_WRITES_H
+#define KV_RECENT_WRITES_H
 
 #include "store/store.h"
 
-#define WITNESSES_MAX 64
+#define RECENT_WRITES_MAX 64
 
-struct witness {
+struct recent_write {
 	struct slice key;
 	struct store_version deleted; /* what a delete removed; a put: zeros */
 	uint64_t number;	      /* counts the writes, from 1 */
 };
 
 /* Fill it with zeros before its first use. */
-struct witnesses {
-	struct witness list[WITNESSES_MAX]; /* the oldest first */
+struct recent_writes {
+	struct recent_write list[RECENT_WRITES_MAX]; /* the oldest first */
 	size_t n;
 	uint64_t writes;   /* the number of the last one */
 	unsigned halvings; /* one write in 2^halvings is kept */
@@ -37,10 +38,11 @@ struct witnesses {
 };
 
 /* The target has carried out this operation. */
-void witness_note(struct witnesses *w, const struct store_op *op);
+void recent_writes_note(struct recent_writes *w, const struct store_op *op);
 /* A check that began after that many writes has found the target intact. */
-void witness_checked(struct witnesses *w, uint64_t writes, uint64_t checked_to);
+void recent_writes_checked(struct recent_writes *w, uint64_t writes,
+			   uint64_t checked_to);
 /* Frees the list. From now on, no write counts as checked. */
-void witness_reset(struct witnesses *w);
+void recent_writes_reset(struct recent_writes *w);
 
-#endif /* KV_WITNESS_H */
+#endif /* KV_RECENT_WRITES_H */
