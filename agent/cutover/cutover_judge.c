@@ -31,8 +31,7 @@ static bool may_have_expired(const struct cutover *c, struct slice key,
 	if (row->version_b > c->adopt->since) {
 		return false;
 	}
-	return !c->counters.no_ttl ||
-	       key_table_find(&c->adopt->empty, key) != NULL;
+	return !c->counters.no_ttl || key_table_has(&c->adopt->empty, key);
 }
 
 /* Does only one side have the key, which the route has never written? `extra`:
@@ -60,10 +59,9 @@ static int judge_key(struct cutover *c, struct state *st, struct slice key,
 	bool quarantined = false;
 	int status;
 
-	if (c->adopt->preview &&
-	    (key_table_find(&c->verify.moving, key) != NULL ||
-	     (row->kind == STATE_ROW_OWNED &&
-	      row->source_index > c->adopt->settled))) {
+	if (c->adopt->preview && (key_table_has(&c->verify.moving, key) ||
+				  (row->kind == STATE_ROW_OWNED &&
+				   row->source_index > c->adopt->settled))) {
 		return KV_OK;
 	}
 	if (is_old_only) {

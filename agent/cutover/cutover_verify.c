@@ -53,7 +53,7 @@ static void on_heard(void *ctx, struct slice key)
 {
 	struct cutover *c = ctx;
 
-	(void)key_table_add(&c->verify.moving, key, NULL, NULL);
+	(void)key_table_add(&c->verify.moving, key);
 }
 
 enum cutover_result cutover_open_preview(struct cutover *c)

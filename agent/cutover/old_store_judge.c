@@ -5,32 +5,32 @@
 #include "agent/write/client_change.h"
 #include "state/commit.h"
 
-/* key_entry.a of a key that is counted. OVERWRITTEN is final. */
-enum { PRESENT = 1, OVERWRITTEN };
+/* The values of old_store.counted. OVERWRITTEN is final. */
+enum counted_as { NOT_COUNTED, PRESENT, OVERWRITTEN };
 
-static bool is_counted(const struct key_entry *e, const void *ctx)
+static bool is_counted(const void *value, const void *ctx KV_UNUSED)
 {
-	(void)ctx;
-	return e != NULL && e->a != 0;
+	const enum counted_as *as = value;
+
+	return as != NULL && *as != NOT_COUNTED;
 }
 
-/* Counts the key as `how`, or with 0 no longer. */
-static void count(struct old_store *w, struct slice key, uint64_t how,
+static void count(struct old_store *w, struct slice key, enum counted_as how,
 		  const char *kind)
 {
 	struct cutover_keys *k = &w->found.changed;
-	const struct key_entry *was = key_table_find(&w->counted, key);
-	struct key_entry *e;
+	const enum counted_as *was = key_table_find(&w->counted, key);
+	enum counted_as *as;
 
-	if (is_counted(was, NULL) ? was->a == OVERWRITTEN : how == 0) {
+	if (is_counted(was, NULL) ? *was == OVERWRITTEN : how == NOT_COUNTED) {
 		return;
 	}
-	e = key_table_add(&w->counted, key, is_counted, NULL);
+	as = key_table_add_pruning(&w->counted, key, is_counted, NULL);
 	cutover_unlist_key(k, key);
-	k->n -= e->a != 0 ? 1 : 0;
-	e->a = how;
+	k->n -= *as != NOT_COUNTED ? 1 : 0;
+	*as = how;
 	w->found.overwritten += how == OVERWRITTEN ? 1 : 0;
-	if (how != 0) {
+	if (how != NOT_COUNTED) {
 		cutover_add_key(k, key, kind);
 	}
 }
@@ -153,7 +153,7 @@ static void judge(struct old_store *w, size_t i)
 	if (kind != NULL && c->moved[i]) {
 		old_store_enqueue(w, key);
 	} else {
-		count(w, key, kind == NULL ? 0 : PRESENT, kind);
+		count(w, key, kind == NULL ? NOT_COUNTED : PRESENT, kind);
 	}
 }
 

@@ -147,7 +147,8 @@ struct agent {
 	struct list finishes;	/* `cutover --finish` that are under way */
 	struct list fitness_logins;	   /* see fitness_source.c */
 	struct fitness_disk *fitness_disk; /* or NULL */
-	/* By a route's name; `a`: its rows may be older than a journal. */
+	/* A bool for each route's name: its rows may be older than a journal.
+	 */
 	struct key_table journaled;
 	struct team *team;  /* NULL: no route has had a seat yet */
 	unsigned next_rank; /* of the next route that is added */

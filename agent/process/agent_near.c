@@ -191,17 +191,16 @@ static void add_routes(struct list *list, struct key_table *names,
 	for (struct list *l = list->next; l != list; l = l->next) {
 		struct agent_route *r =
 		    kv_container_of(l, struct agent_route, link);
-		struct key_entry *name;
+		struct slice name = slice_str(r->conf.name);
 
 		r->share_at = 0;
 		if (r->route == NULL || !r->overlaps) {
 			continue;
 		}
-		name =
-		    key_table_add(names, slice_str(r->conf.name), NULL, NULL);
 		mem_grow((void **)&sharing->at, &sharing->cap, sharing->n + 1,
 			 sizeof *sharing->at);
-		if (name->a++ == 0) {
+		if (!key_table_has(names, name)) {
+			(void)key_table_add(names, name);
 			sharing->at[sharing->n++] = &r->end;
 			r->share_at = may_share_target(r) ? sharing->n : 0;
 		}

@@ -9,11 +9,11 @@
 
 static void prune_file(const struct prune *p, const struct saved_file *f)
 {
-	const struct key_entry *route =
+	const uint64_t *keep_ms =
 	    key_table_find(&p->routes, slice_str(f->route));
 	struct kv_err err = {0};
 
-	if (route == NULL || f->written_ms + route->a > p->wall_ms) {
+	if (keep_ms == NULL || f->written_ms + *keep_ms > p->wall_ms) {
 		return;
 	}
 	if (saved_file_remove(f->path, &err) == KV_OK) {
@@ -59,10 +59,9 @@ static void prune_done(struct worker_job *job)
 static void note_route(struct agent *a, const char *name, uint64_t keep_ms)
 {
 	char *word = saved_file_route(a->saves.state, name);
-	struct key_entry *e =
-	    key_table_add(&a->prune.routes, slice_str(word), NULL, NULL);
+	uint64_t *longest_ms = key_table_add(&a->prune.routes, slice_str(word));
 
-	e->a = KV_MAX(e->a, keep_ms);
+	*longest_ms = KV_MAX(*longest_ms, keep_ms);
 	kv_free(word);
 }
 

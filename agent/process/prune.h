@@ -16,7 +16,7 @@ struct prune {
 	bool is_due; /* again, as soon as the job has ended */
 
 	/* For the job. */
-	struct key_table routes; /* by saved_file_route; `a`: milliseconds */
+	struct key_table routes; /* keep_ms, by saved_file_route */
 	uint64_t wall_ms;
 	uint64_t shortest_ms;
 };

@@ -151,7 +151,7 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 	a->missing += in->source.present ? 0 : 1;
 	if (!in->source.present && a->since != 0 && item->target != NULL &&
 	    item->target->value.n == 0) {
-		(void)key_table_add(&a->empty, item->key, NULL, NULL);
+		(void)key_table_add(&a->empty, item->key);
 	}
 	/* If both have the key, both keep what they have. */
 	if (in->source.present && !both && a->since != 0) {

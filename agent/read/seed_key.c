@@ -412,8 +412,8 @@ static bool scan_is_too_old(const struct seed *s, const struct merge_item *item)
 		return item->target == NULL &&
 		       env_open_put_until(s->env, item->key) > 0;
 	}
-	if (reverse != NULL && key_table_find(&reverse->pair.open_keys,
-					      item->source_key) != NULL) {
+	if (reverse != NULL &&
+	    key_table_has(&reverse->pair.open_keys, item->source_key)) {
 		return true;
 	}
 	return is_row_ahead(s->env, item);

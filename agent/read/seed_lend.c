@@ -71,13 +71,13 @@ bool seed_lend(struct seed *s, struct slice key)
 	    store_check(s->env->target, key, 0, NULL) != KV_OK) {
 		return false;
 	}
-	(void)key_table_add(&s->lent, key, NULL, NULL);
+	(void)key_table_add(&s->lent, key);
 	return true;
 }
 
 bool seed_has_lent(const struct seed *s, struct slice key)
 {
-	return s->lent.n > 0 && key_table_find(&s->lent, key) != NULL;
+	return s->lent.n > 0 && key_table_has(&s->lent, key);
 }
 
 bool seed_waits_for_lent(struct seed *s, const struct batch *b)

@@ -15,10 +15,10 @@ static bool carries(void *ctx, struct slice key)
 
 static uint64_t least(void *ctx, struct slice parent)
 {
-	const struct key_entry *e = key_table_find(
+	const uint64_t *next_sequence = key_table_find(
 	    &((const struct counters *)ctx)->u->env->watch.numbers, parent);
 
-	return e == NULL ? 0 : e->a;
+	return next_sequence == NULL ? 0 : *next_sequence;
 }
 
 /* The store whose tree is read. If the source of a reverse route has no

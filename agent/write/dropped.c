@@ -25,21 +25,24 @@ void dropped_begin(struct dropped *d)
 	d->env->pos.cp.dropped = (struct state_dropped){.counted = true};
 }
 
-static bool counts(const struct key_entry *e, const void *ctx KV_UNUSED)
+static bool counts(const void *is_dropped, const void *ctx KV_UNUSED)
 {
-	return e != NULL && e->a != 0;
+	return is_dropped != NULL && *(const bool *)is_dropped;
 }
 
 /* Adds the key to the known ones, or removes it. False: it cannot be added. */
 static bool remember(struct dropped *d, struct slice key, bool drops)
 {
+	bool *is_dropped;
+
 	if (counts(key_table_find(&d->keys, key), NULL) == drops) {
 		return true;
 	}
 	if (drops && d->known == KNOWN_MAX) {
 		return false;
 	}
-	key_table_add(&d->keys, key, counts, NULL)->a = drops;
+	is_dropped = key_table_add_pruning(&d->keys, key, counts, NULL);
+	*is_dropped = drops;
 	d->known = drops ? d->known + 1 : d->known - 1;
 	return true;
 }

@@ -23,7 +23,7 @@ struct route_env;
 struct dropped {
 	struct route_env *env;
 	bool begun;	       /* the members below are valid */
-	struct key_table keys; /* a: 1 while the key counts */
+	struct key_table keys; /* a bool: true while the key counts */
 	uint64_t known;	       /* keys that count, and are in `keys` */
 	uint64_t others;       /* keys that count, and are not */
 };

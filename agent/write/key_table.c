@@ -1,9 +1,15 @@
-/* key_table.c: a hash table from keys to two numbers, whose meaning is up to
- * the user. Open addressing: a key's first slot comes from the first bytes
- * of its hash. At most half of the slots are used. */
+/* key_table.c: a hash table from keys to small values. Open addressing: a key's
+ * first slot comes from the first bytes of its hash. At most half of the slots
+ * are used. */
 #include "agent/write/key_table.h"
 
 #define FIRST_CAP 16
+
+struct key_entry {
+	struct kv_hash key;
+	bool used;
+	_Alignas(uint64_t) unsigned char value[KEY_TABLE_VALUE_MAX];
+};
 
 /* The key's slot, or the free slot where it would be put. */
 static struct key_entry *find_slot(struct key_entry *slots, size_t cap,
@@ -18,8 +24,7 @@ static struct key_entry *find_slot(struct key_entry *slots, size_t cap,
 	return &slots[at % cap];
 }
 
-const struct key_entry *key_table_find(const struct key_table *t,
-				       struct slice key)
+const void *key_table_find(const struct key_table *t, struct slice key)
 {
 	struct kv_hash hash;
 	const struct key_entry *e;
@@ -29,17 +34,17 @@ const struct key_entry *key_table_find(const struct key_table *t,
 	}
 	hash = kv_hash(key);
 	e = find_slot(t->slots, t->cap, &hash);
-	return e->used ? e : NULL;
+	return e->used ? e->value : NULL;
 }
 
-typedef bool keep_fn(const struct key_entry *e, const void *ctx);
-
-static bool is_kept(const struct key_entry *e, keep_fn *keep, const void *ctx)
+static bool is_kept(const struct key_entry *e, key_table_keep *keep,
+		    const void *ctx)
 {
-	return e->used && (keep == NULL || keep(e, ctx));
+	return e->used && (keep == NULL || keep(e->value, ctx));
 }
 
-static void make_room(struct key_table *t, keep_fn *keep, const void *ctx)
+static void make_room(struct key_table *t, key_table_keep *keep,
+		      const void *ctx)
 {
 	struct key_table next = {.cap = FIRST_CAP};
 
@@ -64,10 +69,8 @@ static void make_room(struct key_table *t, keep_fn *keep, const void *ctx)
 	*t = next;
 }
 
-struct key_entry *key_table_add(struct key_table *t, struct slice key,
-				bool (*keep)(const struct key_entry *e,
-					     const void *ctx),
-				const void *ctx)
+void *key_table_add_pruning(struct key_table *t, struct slice key,
+			    key_table_keep *keep, const void *ctx)
 {
 	struct kv_hash hash = kv_hash(key);
 	struct key_entry *e;
@@ -78,7 +81,12 @@ struct key_entry *key_table_add(struct key_table *t, struct slice key,
 		*e = (struct key_entry){.key = hash, .used = true};
 		t->n++;
 	}
-	return e;
+	return e->value;
+}
+
+void *key_table_add(struct key_table *t, struct slice key)
+{
+	return key_table_add_pruning(t, key, NULL, NULL);
 }
 
 void key_table_clear(struct key_table *t)

@@ -1,16 +1,14 @@
-/* key_table.h: a hash table from keys to two numbers, whose meaning is up to
- * the user. It keeps the hash of a key, not the key. */
+/* key_table.h: a hash table from keys to small values, whose type is up to the
+ * user. It keeps the hash of a key, not the key. */
 #ifndef KV_KEY_TABLE_H
 #define KV_KEY_TABLE_H
 
 #include "store/base/hash.h"
 
-struct key_entry {
-	struct kv_hash key;
-	bool used;
-	uint64_t a;
-	uint64_t b;
-};
+/* The largest value, in bytes. */
+#define KEY_TABLE_VALUE_MAX 16
+
+struct key_entry;
 
 /* A zero-filled table is empty. */
 struct key_table {
@@ -19,17 +17,23 @@ struct key_table {
 	size_t cap;
 };
 
-/* The key's entry, or NULL. */
-const struct key_entry *key_table_find(const struct key_table *t,
-				       struct slice key);
+/* The key's value, or NULL. */
+const void *key_table_find(const struct key_table *t, struct slice key);
 
-/* Finds the key's entry, or adds one with both numbers 0. Before a full table
- * grows, entries for which keep() returns false are dropped; keep NULL: none.
- * The pointer is valid until the next call. */
-struct key_entry *key_table_add(struct key_table *t, struct slice key,
-				bool (*keep)(const struct key_entry *e,
-					     const void *ctx),
-				const void *ctx);
+static inline bool key_table_has(const struct key_table *t, struct slice key)
+{
+	return key_table_find(t, key) != NULL;
+}
+
+/* Returns the key's value, after adding one that is all zero if there is none.
+ * The pointer is valid until the next key is added. */
+void *key_table_add(struct key_table *t, struct slice key);
+
+/* The same for a table whose values expire. Before it grows, the values for
+ * which keep() returns false are dropped. */
+typedef bool key_table_keep(const void *value, const void *ctx);
+void *key_table_add_pruning(struct key_table *t, struct slice key,
+			    key_table_keep *keep, const void *ctx);
 
 /* Frees everything; the table is empty and can be used again. */
 void key_table_clear(struct key_table *t);

@@ -78,8 +78,7 @@ void reverse_rests(struct route_env *env, const struct state_intent *intents,
 	key_table_clear(&env->pair.open_keys);
 	for (size_t i = 0; env->pair.reverse != NULL && i < n; i++) {
 		if (!intents[i].to_reread) {
-			key_table_add(&env->pair.open_keys, intents[i].key,
-				      NULL, NULL);
+			key_table_add(&env->pair.open_keys, intents[i].key);
 		}
 	}
 	env->pair.rests = true;
@@ -97,7 +96,7 @@ static bool has_open_key(const struct batch *mine, const struct key_table *open,
 	for (size_t i = 0; (all || open->n > 0) && i < mine->n; i++) {
 		struct slice key = mine->items[i].source_key;
 
-		if (key.n > 0 && (all || key_table_find(open, key) != NULL)) {
+		if (key.n > 0 && (all || key_table_has(open, key))) {
 			return true;
 		}
 	}
@@ -136,8 +135,7 @@ void reverse_end_batch(struct apply *a)
 
 	for (size_t i = 0; b->n_intent_ids > 0 && i < b->n; i++) {
 		if (b->items[i].relevance != ITEM_BLANK) {
-			key_table_add(&a->env->pair.open_keys, b->items[i].key,
-				      NULL, NULL);
+			key_table_add(&a->env->pair.open_keys, b->items[i].key);
 		}
 	}
 }

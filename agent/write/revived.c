@@ -27,7 +27,7 @@ int revived_load(struct state *state, int64_t route, struct key_table *deleted,
 	int rv = state_deleted_keys(state, route, &arena, &keys, &n, err);
 
 	for (size_t i = 0; rv == KV_OK && i < n; i++) {
-		key_table_add(deleted, keys[i], NULL, NULL);
+		key_table_add(deleted, keys[i]);
 	}
 	arena_free(&arena);
 	return rv;
@@ -58,7 +58,7 @@ bool revived_is(const struct route_env *env, const struct store_pair *target,
 	return env->revived.deleted.n > 0 && target != NULL &&
 	       !target->unreadable && !target->other_lease &&
 	       !is_in_ledger(row) &&
-	       key_table_find(&env->revived.deleted, target->key) != NULL;
+	       key_table_has(&env->revived.deleted, target->key);
 }
 
 struct state_row revived_take(struct route_env *env, struct slice key,

@@ -120,11 +120,10 @@ void oneshot_note_key(struct oneshot *o, const struct route_plan *p)
 	}
 	o->planned_puts += p->verdict == RECONCILE_PUT;
 	o->planned_deletes += p->verdict == RECONCILE_DELETE;
-	if ((!p->spared && !lists) ||
-	    key_table_find(&o->named, p->key) != NULL) {
+	if ((!p->spared && !lists) || key_table_has(&o->named, p->key)) {
 		return;
 	}
-	(void)key_table_add(&o->named, p->key, NULL, NULL);
+	(void)key_table_add(&o->named, p->key);
 	o->spared += p->spared ? 1 : 0;
 	object = json_object();
 	json_add_key(object, "key", p->key);

@@ -19,15 +19,20 @@
 /* An agent that does not answer must not keep anybody waiting. */
 #define ASK_MS 5000
 
+/* Where a route's name occurs. */
+struct known_route {
+	size_t live_at; /* in the agent's answer, if `is_live` */
+	bool is_live;
+	bool is_configured;
+};
+
 /* One state file while it is shown. */
 struct file {
 	struct status *s;
 	struct report_file saved;
-	json_t *agent;	/* what its agent answered, or NULL */
-	bool is_silent; /* its agent was asked, and did not answer */
-	/* By the name of a route. a: its position in the agent's answer, plus
-	 * 1; b: not 0 if it is in the configuration. */
-	struct key_table names;
+	json_t *agent;		/* what its agent answered, or NULL */
+	bool is_silent;		/* its agent was asked, and did not answer */
+	struct key_table names; /* of struct known_route */
 };
 
 /* ---- the running agent ---- */
@@ -58,17 +63,21 @@ static void index_names(struct file *f)
 {
 	const json_t *live = json_object_get(f->agent, "routes");
 	const struct conf *conf = f->s->conf;
-	size_t n = json_array_size(live);
+	struct known_route *route;
 
-	for (size_t i = 0; i < n + (conf == NULL ? 0 : conf->n_routes); i++) {
-		const json_t *text =
-		    json_object_get(json_array_get(live, i), "name");
+	_Static_assert(sizeof *route <= KEY_TABLE_VALUE_MAX, "too large");
+	for (size_t i = 0; i < json_array_size(live); i++) {
 		const char *name =
-		    i < n ? json_string_value(text) : conf->routes[i - n].name;
-		struct key_entry *e = key_table_add(
-		    &f->names, slice_str(name == NULL ? "" : name), NULL, NULL);
+		    json_text_of(json_array_get(live, i), "name");
 
-		*(i < n ? &e->a : &e->b) = i + 1;
+		route = key_table_add(&f->names, slice_str(name));
+		route->is_live = true;
+		route->live_at = i;
+	}
+	for (size_t i = 0; conf != NULL && i < conf->n_routes; i++) {
+		route =
+		    key_table_add(&f->names, slice_str(conf->routes[i].name));
+		route->is_configured = true;
 	}
 }
 
@@ -76,12 +85,14 @@ static void index_names(struct file *f)
  */
 static json_t *live_route(const struct file *f, const char *name)
 {
-	const struct key_entry *e = key_table_find(&f->names, slice_str(name));
+	const struct known_route *route =
+	    key_table_find(&f->names, slice_str(name));
 
-	return e == NULL || e->a == 0
-		   ? NULL
-		   : json_array_get(json_object_get(f->agent, "routes"),
-				    e->a - 1);
+	if (route == NULL || !route->is_live) {
+		return NULL;
+	}
+	return json_array_get(json_object_get(f->agent, "routes"),
+			      route->live_at);
 }
 
 /* Puts what the agent says in the place of what was saved. Some members only
@@ -294,10 +305,10 @@ static int show_unconfigured(struct file *f)
 	int status = KV_OK;
 
 	for (size_t i = 0; i < f->saved.n && status == KV_OK; i++) {
-		const struct key_entry *e = key_table_find(
+		const struct known_route *route = key_table_find(
 		    &f->names, slice_str(f->saved.routes[i].name));
 
-		if (e == NULL || e->b == 0) {
+		if (route == NULL || !route->is_configured) {
 			status = show_status(f, &f->saved.routes[i], true);
 		}
 	}

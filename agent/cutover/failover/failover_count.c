@@ -23,8 +23,9 @@
 struct comparison {
 	struct cutover_count *count;
 	struct arena arena;
-	struct key_table intended; /* see outcome_of */
-	size_t at;		   /* the next pair of the page */
+	/* By outcome_of(): the newest source index of such a write. */
+	struct key_table intended;
+	size_t at; /* the next pair of the page */
 };
 
 /* A key with the hash of its value, which is all zeros if it is absent. */
@@ -53,10 +54,9 @@ static int load_intents(struct cutover *c, struct comparison *x)
 		    outcome_of(&x->arena, intents[i].key, &intents[i].hash);
 
 		if (!intents[i].to_reread) {
-			struct key_entry *e =
-			    key_table_add(&x->intended, outcome, NULL, NULL);
+			uint64_t *newest = key_table_add(&x->intended, outcome);
 
-			e->a = KV_MAX(e->a, intents[i].source_index);
+			*newest = KV_MAX(*newest, intents[i].source_index);
 		}
 	}
 	return status;
@@ -100,10 +100,10 @@ static bool is_at_source(const struct state_row *row)
 static bool is_intended(struct comparison *x, const struct state_row *row,
 			const struct kv_hash *hash)
 {
-	const struct key_entry *e =
+	const uint64_t *newest =
 	    key_table_find(&x->intended, outcome_of(&x->arena, row->key, hash));
 
-	return e != NULL && (e->a == 0 || e->a >= row->source_index);
+	return newest != NULL && (*newest == 0 || *newest >= row->source_index);
 }
 
 static void compare_row(struct comparison *x, const struct state_row *row)

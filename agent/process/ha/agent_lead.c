@@ -23,7 +23,9 @@ int agent_load_journaled(struct agent *a, struct kv_err *err)
 	int status = state_stamped(a->state, &arena, &names, &n, err);
 
 	for (size_t i = 0; i < n; i++) {
-		key_table_add(&a->journaled, names[i], NULL, NULL)->a = true;
+		bool *is_journaled = key_table_add(&a->journaled, names[i]);
+
+		*is_journaled = true;
 	}
 	arena_free(&arena);
 	return status;
@@ -31,8 +33,10 @@ int agent_load_journaled(struct agent *a, struct kv_err *err)
 
 static void set_journaled(struct agent_route *r, bool is)
 {
-	key_table_add(&r->agent->journaled, slice_str(r->conf.name), NULL, NULL)
-	    ->a = is;
+	bool *is_journaled =
+	    key_table_add(&r->agent->journaled, slice_str(r->conf.name));
+
+	*is_journaled = is;
 }
 
 static bool runs_once(const struct agent_route *r)
@@ -197,14 +201,14 @@ static bool is_barred_cb(void *ctx)
 static bool needs_lead(const struct agent_route *r)
 {
 	const struct agent *a = r->agent;
-	const struct key_entry *journaled =
+	const bool *is_journaled =
 	    key_table_find(&a->journaled, slice_str(r->conf.name));
 
 	if (a->p.dry_run || (a->p.state_flags & STATE_READ) != 0) {
 		return false;
 	}
 	return r->conf.ha_ttl_ms != 0 ||
-	       (journaled != NULL && journaled->a && r->pass.ended == NULL);
+	       (is_journaled != NULL && *is_journaled && r->pass.ended == NULL);
 }
 
 void agent_own_name(char *name, size_t cap)

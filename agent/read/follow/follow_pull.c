@@ -103,7 +103,7 @@ static void report_change(struct follow *f, const struct store_change *c)
 /* Updates env->watch.numbers with a key of the target. */
 static void note_number(struct route_env *env, struct slice key)
 {
-	struct key_entry *e;
+	uint64_t *next_sequence;
 	uint64_t next;
 	bool sure;
 
@@ -115,9 +115,9 @@ static void note_number(struct route_env *env, struct slice key)
 	do {
 		key.n--;
 	} while (key.n > 0 && key.p[key.n] != '/');
-	e = key_table_add(&env->watch.numbers,
-			  key.n == 0 ? slice_str("/") : key, NULL, NULL);
-	e->a = KV_MAX(e->a, next);
+	next_sequence = key_table_add(&env->watch.numbers,
+				      key.n == 0 ? slice_str("/") : key);
+	*next_sequence = KV_MAX(*next_sequence, next);
 }
 
 /* Adds one change to the open batch. */

@@ -11,25 +11,26 @@ void env_note_unknown(struct route_env *env)
 	    store_capabilities(env->target)->write_timeout_ms;
 }
 
-static bool may_land(const struct key_entry *e, const void *now)
+static bool may_land(const void *until_ms, const void *now)
 {
-	return e->a > *(const uint64_t *)now;
+	return *(const uint64_t *)until_ms > *(const uint64_t *)now;
 }
 
 void env_open_put_add(struct route_env *env, struct slice key)
 {
 	uint64_t now = sched_now(env->sched);
-	struct key_entry *e =
-	    key_table_add(&env->open.puts, key, may_land, &now);
+	uint64_t *until_ms =
+	    key_table_add_pruning(&env->open.puts, key, may_land, &now);
 
-	e->a = KV_MAX(e->a, env->open.lands_until_ms);
+	*until_ms = KV_MAX(*until_ms, env->open.lands_until_ms);
 }
 
 uint64_t env_open_put_until(struct route_env *env, struct slice key)
 {
-	const struct key_entry *e = key_table_find(&env->open.puts, key);
+	const uint64_t *until_ms = key_table_find(&env->open.puts, key);
 
-	return e != NULL && e->a > sched_now(env->sched) ? e->a : 0;
+	return until_ms != NULL && *until_ms > sched_now(env->sched) ? *until_ms
+								     : 0;
 }
 
 /* ---- intents that stay open for them ------------------------------------ */
@@ -74,22 +75,31 @@ void env_open_intents_drop(struct route_env *env, const int64_t *ids, size_t n)
 
 /* ---- changes that must be ignored ---------------------------------------- */
 
-/* In an entry of env->open.overtaken, `a` is the newest index at which the key
- * was read, and `b` the newest one at which it was there. Changes before `a`
- * are overtaken. A delete is only if the key was there after it. */
-static bool is_ahead(const struct key_entry *e, const void *reached)
+/* A value of env->open.overtaken. A put before `read_at` is overtaken, and so
+ * is a delete before `present_at`. */
+struct overtaken {
+	uint64_t read_at;    /* the newest index at which the key was read */
+	uint64_t present_at; /* the newest one at which it existed */
+};
+_Static_assert(sizeof(struct overtaken) <= KEY_TABLE_VALUE_MAX, "too large");
+
+static bool is_ahead(const void *value, const void *reached)
 {
-	return e->a > *(const uint64_t *)reached;
+	const struct overtaken *key = value;
+
+	return key->read_at > *(const uint64_t *)reached;
 }
 
 void env_overtaken_add(struct route_env *env, struct slice source_key,
 		       uint64_t index, bool absent)
 {
-	struct key_entry *e = key_table_add(&env->open.overtaken, source_key,
-					    is_ahead, &env->pos.reached);
+	struct overtaken *key = key_table_add_pruning(
+	    &env->open.overtaken, source_key, is_ahead, &env->pos.reached);
 
-	e->a = KV_MAX(e->a, index);
-	e->b = absent ? e->b : KV_MAX(e->b, index);
+	key->read_at = KV_MAX(key->read_at, index);
+	if (!absent) {
+		key->present_at = KV_MAX(key->present_at, index);
+	}
 }
 
 void env_overtaken_clear(struct route_env *env)
@@ -100,8 +110,9 @@ void env_overtaken_clear(struct route_env *env)
 bool env_is_overtaken(const struct route_env *env, struct slice source_key,
 		      uint64_t index, bool is_delete)
 {
-	const struct key_entry *e =
+	const struct overtaken *key =
 	    key_table_find(&env->open.overtaken, source_key);
 
-	return e != NULL && index < (is_delete ? e->b : e->a);
+	return key != NULL &&
+	       index < (is_delete ? key->present_at : key->read_at);
 }

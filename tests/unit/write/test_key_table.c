@@ -24,27 +24,26 @@ static void test_finds_what_it_has(void **state)
 	(void)state;
 	assert_null(key_table_find(&t, slice_str("/k0")));
 	for (unsigned i = 0; i < 2 * KEYS; i++) {
-		struct key_entry *e =
-		    key_table_add(&t, name_of(i % KEYS, buf), NULL, NULL);
+		uint64_t *e = key_table_add(&t, name_of(i % KEYS, buf));
 
 		assert_non_null(e);
-		e->a += i;
+		*e += i;
 	}
 	assert_int_equal(t.n, KEYS);
 	for (unsigned i = 0; i < KEYS; i++) {
-		const struct key_entry *e = key_table_find(&t, name_of(i, buf));
+		const uint64_t *e = key_table_find(&t, name_of(i, buf));
 
 		assert_non_null(e);
-		assert_int_equal(e->a, 2 * i + KEYS);
+		assert_int_equal(*e, 2 * i + KEYS);
 	}
 	assert_null(key_table_find(&t, name_of(KEYS, buf)));
 	key_table_clear(&t);
 	assert_null(key_table_find(&t, slice_str("/k0")));
 }
 
-static bool is_recent(const struct key_entry *e, const void *since)
+static bool is_recent(const void *e, const void *since)
 {
-	return e->a + 10 > *(const uint64_t *)since;
+	return *(const uint64_t *)e + 10 > *(const uint64_t *)since;
 }
 
 /* Entries that nobody needs do not make it grow. */
@@ -55,11 +54,11 @@ static void test_drops_what_is_over(void **state)
 
 	(void)state;
 	for (uint64_t i = 1; i <= KEYS; i++) {
-		struct key_entry *e =
-		    key_table_add(&t, name_of((unsigned)i, buf), is_recent, &i);
+		uint64_t *e = key_table_add_pruning(
+		    &t, name_of((unsigned)i, buf), is_recent, &i);
 
 		assert_non_null(e);
-		e->a = i;
+		*e = i;
 	}
 	assert_true(t.cap <= 64);
 	assert_non_null(key_table_find(&t, name_of(KEYS - 5, buf)));
