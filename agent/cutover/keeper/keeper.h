@@ -116,13 +116,14 @@ struct keeper_ask {
 	struct state_cut cut_row; /* PLEDGE: as it will be after the switch */
 	bool lacks_notice;	  /* FORGET: it was denied at the source */
 	bool stays_cut;		  /* FORGET: by the mark of overlapping trees */
-	bool switched;	   /* INQUIRE: the switch of `mark` has happened */
-	bool unsure;	   /* SWITCH: its mark may have been written */
+	bool switched; /* INQUIRE: the switch of `mark` has happened */
+	uint32_t write_timeout_ms; /* INQUIRE: of the store at `side` */
+	bool unsure;		   /* SWITCH: its mark may have been written */
 	bool is_overtaken; /* SWITCH: by a switch that was made elsewhere */
+	uint64_t began_ms; /* when it was asked */
 
 	/* private */
 	struct list link;
-	uint64_t began_ms;
 	bool lost_lock;
 };
 

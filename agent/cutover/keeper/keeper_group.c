@@ -9,7 +9,8 @@
  * cutover_group.c orders these steps. If the agent is killed, a pending mark
  * keeps its route from running in either direction, even without the state
  * file. The route's keeper then asks the keeper of the first route whether step
- * 2 has happened, and completes or removes the mark.
+ * 2 has happened, and completes or removes the mark. A "no" is final only when
+ * a mark that the killed agent may have sent can no longer land.
  *
  * A route that may not write its mark relies on the state file alone. It is
  * therefore made the first: its cut row, and with it all others, is the switch.
@@ -55,6 +56,20 @@ static void inquired_cb(struct keeper_ask *q)
 	scope_wake(&k->scope);
 }
 
+/* Notes since when no other agent can have sent the first route's mark. */
+static void note_lead(struct keeper *k, const char *first)
+{
+	struct keeper_group *g = &k->group;
+	bool led_at_last_inquiry =
+	    g->leads_first &&
+	    g->inquiry.mark.generation == k->decision.mark->generation;
+
+	if (!led_at_last_inquiry) {
+		g->leads_since_ms = keeper_now(k);
+	}
+	g->leads_first = agent_leads(agent_find_running(k->agent, first));
+}
+
 /* The inquiry outlasts the round, so that requests need not wait for it. It is
  * answered at the latest when the agent stops. */
 void keeper_inquire(struct keeper *k)
@@ -69,18 +84,18 @@ void keeper_inquire(struct keeper *k)
 	if (cutover_in_progress(k->agent, first) != NULL) {
 		return; /* step 2 may be yet to come */
 	}
+	note_lead(k, first);
 	g->inquiry = (struct keeper_ask){.what = PRIMARY_INQUIRE,
 					 .side = k->decision.side,
 					 .mark = *k->decision.mark,
 					 .done = inquired_cb};
-	g->led_first = agent_leads(agent_find_running(k->agent, first));
 	if (keeper_ask(k->agent, first, &g->inquiry, &err) == KV_OK) {
 		g->state = INQUIRY_SENT;
 	}
 }
 
-/* Takes the lead of the first route, so that the next inquiry is final. */
-static void seize_first(struct keeper *k)
+/* Takes the lead of the first route, so that a later inquiry is final. */
+static void ask_for_first(struct keeper *k)
 {
 	struct keeper_ask *q = &k->group.inquiry;
 	struct agent_route *own = agent_find_running(k->agent, k->cut->name);
@@ -105,10 +120,12 @@ void keeper_take_inquiry(struct keeper *k)
 	if (q->err.status != KV_OK) {
 		return;
 	}
-	if (q->switched || g->led_first) {
-		take_verdict(k, q->mark.generation, q->switched);
-	} else {
-		seize_first(k);
+	if (q->switched) {
+		take_verdict(k, q->mark.generation, true);
+	} else if (!g->leads_first) {
+		ask_for_first(k);
+	} else if (q->began_ms - g->leads_since_ms >= q->write_timeout_ms) {
+		take_verdict(k, q->mark.generation, false);
 	}
 }
 

@@ -71,7 +71,10 @@ struct keeper_group {
 	struct direction_verdict verdict;
 	enum { INQUIRY_NONE, INQUIRY_SENT, INQUIRY_ANSWERED } state;
 	struct keeper_ask inquiry; /* to the keeper of the first route */
-	bool led_first; /* this agent led that route when the inquiry began */
+	/* Did this agent lead that route when the inquiry began, and since
+	 * when? */
+	bool leads_first;
+	uint64_t leads_since_ms;
 };
 
 struct keeper {

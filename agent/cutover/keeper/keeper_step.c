@@ -382,6 +382,21 @@ static enum keeper_stage begin_switch(struct keeper *k)
 	return write_requested(k);
 }
 
+static enum keeper_stage answer_inquiry(struct keeper *k)
+{
+	struct keeper_ask *q = k->ask;
+	const struct store *store;
+
+	PRE(q != NULL);
+	q->switched = k->decision.action == ACTION_REPORT_SWITCHED;
+	store = k->stores.at.marks.store[q->side];
+	if (store != NULL) {
+		q->write_timeout_ms =
+		    store_capabilities(store)->write_timeout_ms;
+	}
+	return succeed(k);
+}
+
 static enum keeper_stage after_read(struct keeper *k)
 {
 	struct keeper_ask *q = k->ask;
@@ -430,9 +445,7 @@ static enum keeper_stage after_read(struct keeper *k)
 		return forget_cut_rows(k);
 	case ACTION_REPORT_SWITCHED:
 	case ACTION_REPORT_NOT_SWITCHED:
-		PRE(q != NULL);
-		q->switched = k->decision.action == ACTION_REPORT_SWITCHED;
-		return succeed(k);
+		return answer_inquiry(k);
 	case ACTION_NONE:
 	default:
 		return succeed(k);

@@ -291,6 +291,20 @@ static void the_ledger_of_an_unwritten_pledge_is_dropped(void **state KV_UNUSED)
 	assert_false(has_ledger(host_a, "cfg-back"));
 }
 
+/* The next agent must not withdraw the mark of cfg while that of app may land.
+ */
+static void all_switch_if_the_deciding_mark_lands_late(void **state KV_UNUSED)
+{
+	west->kind.caps.write_timeout_ms = 20 * SECONDS;
+	begin_mirror(APP_AND_CFG);
+	(void)cut_over_until("cutover.pledged");
+	lose_mark_write(west, FATE_LATER);
+	kill_agent(host_a);
+	start_agent(host_a);
+	AWAIT(count_marks(west, "running") > 0);
+	all_mirror_from(host_a, west);
+}
+
 /* ---- its state file is lost, too ---- */
 
 static void lose_agent_at(const char *point)
@@ -453,6 +467,7 @@ int main(int argc, char **argv)
 	    STORY(a_stray_key_is_copied_although_the_agent_is_killed),
 	    STORY(the_ledger_of_a_withdrawn_switch_is_dropped),
 	    STORY(the_ledger_of_an_unwritten_pledge_is_dropped),
+	    STORY(all_switch_if_the_deciding_mark_lands_late),
 	    STORY(a_pending_mark_is_withdrawn_before_the_decision),
 	    STORY(a_pending_mark_is_completed_after_the_decision),
 	    STORY(a_pending_mark_is_completed_after_a_finish),
