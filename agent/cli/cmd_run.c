@@ -285,6 +285,18 @@ static void take_live(struct run *run, struct agent_route *r,
 	}
 }
 
+/* At a shared target, the order of the routes decides whose value a key has. */
+static void note_reordered(struct run *run, const struct step *steps, size_t n)
+{
+	for (size_t i = 0; i < n; i++) {
+		if (steps[i].same && agent_is_reordered(steps[i].old)) {
+			LOG_INFO("route reordered",
+				 LOG_S("route", steps[i].name));
+			note(run, "reordered", steps[i].old);
+		}
+	}
+}
+
 /* The new file is accepted: closes, changes and starts routes. */
 static void apply_steps(struct run *run, struct step *steps,
 			const struct conf *conf)
@@ -309,6 +321,7 @@ static void apply_steps(struct run *run, struct step *steps,
 			    LOG_S("route", agent_conf(steps[i].fresh)->name));
 		}
 	}
+	note_reordered(run, steps, n);
 	run->steps = steps;
 	run->n_steps = n;
 	if (run->leaving == 0) {
@@ -334,7 +347,7 @@ static int check_state(const struct run *run, const struct conf *conf,
 	return status;
 }
 
-/* Opens the doors of the endpoint whose settings have changed. */
+/* Opens the listeners whose settings have changed. */
 static int prepare_endpoint(struct run *run, const struct conf *conf,
 			    struct endpoint_change **out, struct kv_err *err)
 {
@@ -369,7 +382,7 @@ static int reload(struct run *run, struct kv_err *err)
 {
 	struct conf *conf = NULL;
 	struct step *steps = NULL;
-	struct endpoint_change *doors = NULL;
+	struct endpoint_change *listeners = NULL;
 	struct kv_hash file = hash_file(run->args->conf);
 	struct cli_log log;
 	int status;
@@ -387,7 +400,7 @@ static int reload(struct run *run, struct kv_err *err)
 		status = cli_log_of(run->args, conf, &log, err);
 	}
 	if (status == KV_OK) {
-		status = prepare_endpoint(run, conf, &doors, err);
+		status = prepare_endpoint(run, conf, &listeners, err);
 	}
 	if (status == KV_OK) {
 		status = check_earlier_sync(run, conf, err);
@@ -403,14 +416,14 @@ static int reload(struct run *run, struct kv_err *err)
 		run->file = file;
 		cli_log_set(&log); /* not for a file that is refused */
 		warn_of_rollback(conf);
-		endpoint_commit(run->endpoint, doors);
+		endpoint_commit(run->endpoint, listeners);
 		apply_steps(run, steps, conf);
 		steps = NULL;
 		LOG_INFO("configuration read again",
 			 LOG_S("file", run->args->conf),
 			 LOG_U("routes", conf->n_routes));
 	} else {
-		endpoint_abort(doors);
+		endpoint_abort(listeners);
 		LOG_ERROR("configuration refused, going on with the old one",
 			  LOG_S("error", err->text));
 	}

@@ -137,6 +137,9 @@ void agent_take_live(struct agent_route *r, const struct conf_route *fresh);
  * 0: no limit. */
 void agent_limit(struct agent_route *r, uint64_t max_writes,
 		 uint64_t max_bytes);
+/* After agent_rank: has the route changed places with one that shares its
+ * target? That holds until agent_update_shared. */
+bool agent_is_reordered(const struct agent_route *r);
 /* Tells the routes which of them share a target, if that has changed.
  * agent_start does it, too. */
 void agent_update_shared(struct agent *a);

@@ -237,6 +237,23 @@ static void find_others(struct agent_route *r, struct route_sharing *s)
 	kv_free(near.at);
 }
 
+bool agent_is_reordered(const struct agent_route *r)
+{
+	const struct route_env *env =
+	    r->route == NULL ? NULL : route_env_of(r->route);
+
+	for (size_t i = 0; env != NULL && i < env->shared.n_others; i++) {
+		const struct agent_route *other =
+		    agent_find(r->agent, env->shared.others[i].name);
+		bool was_before = i < env->shared.n_before;
+
+		if (other != NULL && was_before != (other->rank < r->rank)) {
+			return true;
+		}
+	}
+	return false;
+}
+
 #define SHARE_SOON_MS 50
 
 static void share_fire(struct sched_timer *t)

@@ -133,7 +133,10 @@ put_at_root one/late 1
 await 30 all_targets_have /late 1
 value_stays /late 1
 gather_conf two one ", conflict: target-wins"
-proc_signal "$AGENT" HUP
+"$KVMIRROR" ctl reload -c conf.yaml >out || fail "reload: $?"
+equal "reordered routes" 6 "$(grep -c '^  reordered: ' out)"
+"$KVMIRROR" ctl reload -c conf.yaml >out || fail "reload: $?"
+grep -q "no route is affected" out || fail "$(cat out)"
 await 30 all_targets_have /late 22
 value_stays /late 22
 gather_conf one two
