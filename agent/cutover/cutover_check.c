@@ -81,33 +81,6 @@ static int check_direction(const struct cutover *c, struct kv_err *err)
 	return KV_OK;
 }
 
-/* Is `inner` a part of the route's target that its filters leave out? */
-static bool leaves_out(const struct conf_route *route,
-		       const struct store *target, const struct store *inner)
-{
-	size_t n;
-	char *begin;
-	bool is_apart;
-
-	if (route->escape != CONF_ESCAPE_NONE ||
-	    store_uri(target)->prefix_n >= store_uri(inner)->prefix_n) {
-		return false;
-	}
-	begin = store_inner_tree(target, inner, &n);
-	is_apart = begin != NULL && n > 1 &&
-		   filter_leaves_out(route, slice_of(begin, n));
-	kv_free(begin);
-	return is_apart;
-}
-
-static bool share_keys(const struct conf_route *a, const struct store *a_target,
-		       const struct conf_route *b, const struct store *b_target)
-{
-	return store_overlap(a_target, b_target) &&
-	       !leaves_out(a, a_target, b_target) &&
-	       !leaves_out(b, b_target, a_target);
-}
-
 /* Would another route be in the way of the one that runs afterwards? */
 static int check_other(const struct cutover *c, const struct agent_route *r,
 		       struct store *const stores[2],
@@ -120,8 +93,8 @@ static int check_other(const struct cutover *c, const struct agent_route *r,
 		: store_name(c->agent->p.registry, o->conf.target, &named, err);
 	const struct store *target = o->target != NULL ? o->target : named;
 
-	if (status == KV_OK &&
-	    share_keys(&o->conf, target, &r->conf, stores[MARK_TARGET])) {
+	if (status == KV_OK && cutover_share_keys(&o->conf, target, &r->conf,
+						  stores[MARK_TARGET])) {
 		status = kv_fail(
 		    err, KV_BAD_ARGUMENT,
 		    "route %s shares its target with other routes, so kvmirror "

@@ -352,6 +352,15 @@ bool cutover_is_abortable(const struct cutover *c);
 /* The route reports its changes to this cutover no more. */
 void cutover_stop_hearing(struct cutover *c);
 
+/* ---- cutover_shared.c ---- */
+
+/* Can two routes with these targets write the same key? */
+bool cutover_share_keys(const struct conf_route *a,
+			const struct store *a_target,
+			const struct conf_route *b,
+			const struct store *b_target);
+enum cutover_result failover_note_shared_target(struct cutover *c);
+
 /* ---- cutover_check.c ---- */
 
 /* May the route be cut over? KV_REFUSED: not now; KV_BAD_ARGUMENT: not as

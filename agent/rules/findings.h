@@ -19,6 +19,7 @@
 	X(COUNTERS,     "counters_behind", true) \
 	X(OTHER_PRIMARY, "other_primary",  false) \
 	X(LEFT_BEHIND,  "left_behind",     false) \
+	X(SHARED_TARGET, "shared_target",  false) \
 	X(LEASES,       "leases",          false) \
 	X(REVISION,     "revision",        false) \
 	X(EXCLUDED,     "excluded",        false) \

@@ -208,6 +208,33 @@ static void nested_targets_that_overlap_do_not_rejoin(void **state KV_UNUSED)
 	run(host_a, "failover app --rejoin", 2, "shares its target");
 }
 
+static void expect_no_shared_target(const char *command)
+{
+	struct process *p = start(host_a, command);
+
+	ends(p, 0, "\"findings\"");
+	assert_null(strstr(p->output, "shared_target"));
+}
+
+static void routes_that_keep_writing_are_named(void **state KV_UNUSED)
+{
+	begin_mirror(APP INNER);
+	run(host_a, "wait inner", 0, "");
+	take_down(east);
+	run(host_a, "failover app --dry-run", 0,
+	    "oute inner will keep writing");
+	run(host_a, "failover app --json", 0, "\"shared_target\"");
+	/* The route that has failed over writes no more. */
+	expect_no_shared_target("failover inner --json");
+}
+
+static void routes_that_are_kept_apart_are_not_named(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("exclude: [/in, '/in/**']") INNER);
+	take_down(east);
+	expect_no_shared_target("failover app --json");
+}
+
 /* ---- rejoin ---- */
 
 static void a_dry_run_shows_what_a_rejoin_replaces(void **state KV_UNUSED)
@@ -596,6 +623,8 @@ int main(int argc, char **argv)
 	    STORY(a_target_that_refuses_writes_is_reported),
 	    STORY(nested_targets_that_are_kept_apart_rejoin),
 	    STORY(nested_targets_that_overlap_do_not_rejoin),
+	    STORY(routes_that_keep_writing_are_named),
+	    STORY(routes_that_are_kept_apart_are_not_named),
 	    STORY(a_dry_run_shows_what_a_rejoin_replaces),
 	    STORY(a_rejoin_to_an_empty_primary_needs_force),
 	    STORY(a_rejoin_to_an_unrelated_primary_needs_force),
