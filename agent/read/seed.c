@@ -471,7 +471,7 @@ void seed_start(struct seed *s, bool dry)
 	s->foreign_deletes = 0;
 	s->has_numbered_key = false;
 	s->waits_for_owner = false;
-	s->lasting = (struct lasting){0};
+	s->made_persistent = (struct made_persistent){0};
 	dropped_begin(&s->dropped);
 	begin_findings(s);
 	s->progress = (struct merge_progress){0};

@@ -21,7 +21,7 @@
 #include "agent/read/filter_log.h"
 #include "agent/read/follow/backlog.h"
 #include "agent/read/forecast.h"
-#include "agent/read/lasting.h"
+#include "agent/read/made_persistent.h"
 #include "agent/read/merge/merge.h"
 #include "agent/read/pace.h"
 #include "agent/write/apply/apply.h"
@@ -112,7 +112,7 @@ struct seed {
 	uint64_t deletes;	  /* mirrored, missing at the source */
 	uint64_t foreign_deletes; /* not mirrored; `delete: all` takes them */
 	bool has_numbered_key;	  /* at the source: see store_name_number() */
-	struct lasting lasting;
+	struct made_persistent made_persistent;
 	bool has_new_filters;	   /* the owner sets it: see merge_params */
 	struct filter_log filters; /* of a real run */
 	struct forecast *forecast; /* of a dry run, else NULL */

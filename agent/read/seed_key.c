@@ -543,7 +543,8 @@ bool seed_item(void *ctx, const struct merge_item *item)
 	} else {
 		out = reconcile(&in);
 		s->env->counts.found_equal += is_equal(&in);
-		lasting_note(&s->lasting, s->env->conf, item, &out);
+		made_persistent_note(&s->made_persistent, s->env->conf, item,
+				     &out);
 		if (s->dry) {
 			report_decision(s, item, &in, &out);
 		} else if (s->env->adopt != NULL) {

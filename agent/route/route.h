@@ -9,9 +9,9 @@
  *   PROBING      checks that both stores still have the history that the
  *                checkpoint was made with
  *   RECONCILING  compares both stores as a whole and writes the differences
- *   FOLLOWING    carries each change of the source to the target
+ *   FOLLOWING    copies each change of the source to the target
  *   BACKOFF      something failed; the route tries again soon
- *   FAILED       a person has to mend something (credentials, say); the route
+ *   FAILED       a person has to fix something (credentials, say); the route
  *                tries again slowly
  *   HELD         some deletes wait for a person; everything else goes on.
  *                Under `conflict: stop` a conflict stops the whole route, which
@@ -119,9 +119,9 @@ struct route_status {
 	 * 0: there is none. */
 	uint64_t left_out_value;
 	/* A route that does not follow: leased keys of the source that became
-	 * lasting keys at the target, see lasting.h. */
-	uint64_t lasting;
-	char lasting_text[KV_ERR_TEXT_MAX];
+	 * persistent keys at the target, see made_persistent.h. */
+	uint64_t made_persistent;
+	char made_persistent_text[KV_ERR_TEXT_MAX];
 	struct state_dropped dropped; /* attributes that are not copied */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */
@@ -383,7 +383,7 @@ struct route_env *route_env_of(struct route *r);
 /* ---- a cutover watches the route that it will end ---- */
 
 /* Calls `heard` for each change that the source reports and that the route
- * carries. NULL: for none. */
+ * mirrors. NULL: for none. */
 void route_hear(struct route *r, void (*heard)(void *ctx, struct slice key),
 		void *ctx);
 /* Asks the source's watch to report everything up to this index of the source

@@ -183,10 +183,11 @@ void route_status(const struct route *r, struct route_status *out)
 	memcpy(out->left_out_text, r->left_out.found.text,
 	       sizeof out->left_out_text);
 	/* A route that follows deletes them when they end at the source. */
-	if (!r->p.follow && !r->p.dry_run && r->seed.lasting.n > 0) {
-		out->lasting = r->seed.lasting.n;
-		lasting_text(&r->seed.lasting, out->lasting_text,
-			     sizeof out->lasting_text);
+	if (!r->p.follow && !r->p.dry_run && r->seed.made_persistent.n > 0) {
+		out->made_persistent = r->seed.made_persistent.n;
+		made_persistent_text(&r->seed.made_persistent,
+				     out->made_persistent_text,
+				     sizeof out->made_persistent_text);
 	}
 	out->forecast = r->seed.forecast;
 	out->has_unlisted = filter_log_has_unlisted(&r->seed.filters, &r->env);

@@ -77,7 +77,7 @@ static void note_trouble(struct route *r, const struct kv_err *err)
 #define DENIED_MS 3000
 
 /* Does the trouble not pass by itself? */
-static bool is_lasting(const struct route *r, const struct kv_err *err)
+static bool is_persistent(const struct route *r, const struct kv_err *err)
 {
 	if (err->status == KV_DENIED) {
 		return sched_now(r->env.sched) - r->incidents.denied_ms >=
@@ -93,7 +93,7 @@ static bool must_give_up(struct route *r, const struct kv_err *err)
 {
 	uint64_t waited = sched_now(r->env.sched) - r->trouble.since_ms;
 	bool once = !r->p.follow;
-	bool fatal = is_lasting(r, err);
+	bool fatal = is_persistent(r, err);
 
 	if (fatal &&
 	    (once || (r->p.timeout_ms > 0 && !r->trouble.both_answered))) {
@@ -193,7 +193,7 @@ static uint64_t failed_delay(const struct route *r, const struct kv_err *err,
 static void back_off(struct route *r, const struct kv_err *err)
 {
 	struct route_trouble *t = &r->trouble;
-	bool lasting = is_lasting(r, err);
+	bool persists = is_persistent(r, err);
 	uint64_t delay;
 
 	if (must_give_up(r, err)) {
@@ -206,9 +206,9 @@ static void back_off(struct route *r, const struct kv_err *err)
 				      sched_now(r->env.sched) -
 					  KV_MAX(t->checked_ms, t->since_ms),
 				      sched_random(r->env.sched));
-		route_set_phase(r, lasting ? ROUTE_FAILED : ROUTE_BACKOFF);
-		route_retry_after(r, lasting ? failed_delay(r, err, delay)
-					     : delay);
+		route_set_phase(r, persists ? ROUTE_FAILED : ROUTE_BACKOFF);
+		route_retry_after(r, persists ? failed_delay(r, err, delay)
+					      : delay);
 	}
 }
 
@@ -459,11 +459,11 @@ void route_done(struct route *r, int status)
 		return;
 	}
 	route_status(r, &st);
-	if (status == KV_OK && st.lasting > 0) {
+	if (status == KV_OK && st.made_persistent > 0) {
 		LOG_OUTCOME("leased keys are copied as persistent keys",
 			    LOG_S("route", r->p.conf->name),
-			    LOG_U("keys", st.lasting),
-			    LOG_S("reason", st.lasting_text));
+			    LOG_U("keys", st.made_persistent),
+			    LOG_S("reason", st.made_persistent_text));
 	}
 	r->restart.exit_status = status;
 	r->restart.after = STAGE_DONE;

@@ -15,7 +15,7 @@ enum state_row_kind {
 	 * not equal yet; or another route owns the key. */
 	STATE_ROW_YIELDED = 3,
 	/* The key is ours, but the target has an older value, because a later
-	 * change could not be carried: it was too large, a delete under
+	 * change could not be copied: it was too large, a delete under
 	 * `--delete never`, or a delete that waits for a person. */
 	STATE_ROW_STALE = 4,
 	/* Both sides were allowed to differ when the route took over from the

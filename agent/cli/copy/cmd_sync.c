@@ -122,7 +122,7 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(object, "left_out", st->left_out);
 	json_add_text(object, "no_keys_reason",
 		      route_never_had_key(st) ? NO_KEYS_WARNING : NULL);
-	json_add_uint(object, "made_lasting", st->lasting);
+	json_add_uint(object, "made_lasting", st->made_persistent);
 	report_dropped(object, &st->dropped);
 	json_add_uint(object, "yielded", st->conflicts_open);
 	json_add_text(object, "held", st->held);

@@ -190,9 +190,9 @@ void oneshot_warn(const struct oneshot *o, const char *command)
 	if (dropped_text(&o->last.dropped, text, sizeof text) != NULL) {
 		(void)cli_complain(CLI_OK, "%s: %s", command, text);
 	}
-	if (o->last.lasting > 0) {
+	if (o->last.made_persistent > 0) {
 		(void)cli_complain(CLI_OK, "%s: %s", command,
-				   o->last.lasting_text);
+				   o->last.made_persistent_text);
 	}
 }
 

@@ -34,7 +34,7 @@ bool one_tree_shares_write(const struct store_pair *a,
 /* One end had the same write before and after the other end was read, and the
  * other end lacked it. A key that was absent twice may have existed in between.
  */
-static bool lacks_lasting_write(const struct one_tree_reading r[3])
+static bool lacks_persistent_write(const struct one_tree_reading r[3])
 {
 	return is_same_write(r[0].pair, r[2].pair) &&
 	       !is_unreadable(r[1].pair) &&
@@ -51,7 +51,7 @@ enum one_tree one_tree_judge(const struct one_tree_reading *readings, size_t n,
 		if (readings[i].index < readings[i - 1].index) {
 			return TREES_TWO;
 		}
-		if (i >= 2 && lacks_lasting_write(&readings[i - 2])) {
+		if (i >= 2 && lacks_persistent_write(&readings[i - 2])) {
 			return TREES_TWO;
 		}
 		if (one_tree_shares_write(readings[i - 1].pair,

@@ -1,5 +1,5 @@
-/* lasting.c: warns of keys that will stay at the target for ever. */
-#include "agent/read/lasting.h"
+/* made_persistent.c: warns of keys that will stay at the target for ever. */
+#include "agent/read/made_persistent.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -13,9 +13,10 @@ static bool is_copied(const struct reconcile_out *out)
 		out->row_kind == STATE_ROW_OWNED);
 }
 
-void lasting_note(struct lasting *l, const struct conf_route *conf,
-		  const struct merge_item *item,
-		  const struct reconcile_out *out)
+void made_persistent_note(struct made_persistent *l,
+			  const struct conf_route *conf,
+			  const struct merge_item *item,
+			  const struct reconcile_out *out)
 {
 	if (conf->leases != CONF_LEASES_DROP || item->source == NULL ||
 	    !item->source->other_lease || !is_copied(out)) {
@@ -26,7 +27,8 @@ void lasting_note(struct lasting *l, const struct conf_route *conf,
 	}
 }
 
-void lasting_text(const struct lasting *l, char *text, size_t cap)
+void made_persistent_text(const struct made_persistent *l, char *text,
+			  size_t cap)
 {
 	bool one = l->n == 1;
 
