@@ -221,8 +221,7 @@ static void routes_that_keep_writing_are_named(void **state KV_UNUSED)
 	begin_mirror(APP INNER);
 	run(host_a, "wait inner", 0, "");
 	take_down(east);
-	run(host_a, "failover app --dry-run", 0,
-	    "oute inner will keep writing");
+	run(host_a, "failover app --dry-run", 0, "'inner' will keep writing");
 	run(host_a, "failover app --json", 0, "\"shared_target\"");
 	/* The route that has failed over writes no more. */
 	expect_no_shared_target("failover inner --json");
