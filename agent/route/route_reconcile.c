@@ -50,6 +50,20 @@ static void forget_intent_indexes(struct route_load *l, struct state_commit *c)
 	c->keep_id = &l->kept;
 }
 
+/* An open put shows that the source had the key again. If it is missing once
+ * more, an earlier release must not cover that delete. */
+static void unhold_open_puts(struct route_load *l, struct state_commit *c)
+{
+	struct slice *keys = arena_alloc(&l->arena, (l->n + 1) * sizeof *keys);
+
+	for (size_t i = 0; i < l->n; i++) {
+		if (!l->intents[i].to_reread && !l->intents[i].is_delete) {
+			keys[c->n_unhold++] = l->intents[i].key;
+		}
+	}
+	c->unhold = keys;
+}
+
 static void prepare_work(void *ctx)
 {
 	struct route *r = ctx;
@@ -69,6 +83,7 @@ static void prepare_work(void *ctx)
 	    r->p.dry_run) {
 		return;
 	}
+	unhold_open_puts(l, &c);
 	if (r->scan.source_history == HISTORY_REPLACED) {
 		forget_intent_indexes(l, &c);
 	}

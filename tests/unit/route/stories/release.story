@@ -111,3 +111,11 @@ ctl pause; ctl release; source put /k000 back; ctl reconcile; ctl resume
 until /k000 = back; expect phase = RECONCILING
 lose /k000; reconcile
 until count:/k <= 101; step 2000; expect /k000 = back and held_keys = 1
+
+== the same holds if the put of that key got no answer
+hold_100_of_200
+target set fate done; target set lost_write 1000
+ctl pause; ctl release; source put /k000 back; ctl reconcile; ctl resume
+until /k000 = back; expect phase = RECONCILING
+target set lost_write 0; lose /k000; reconcile
+until count:/k <= 101; wait 1m; expect /k000 = back and held_keys = 1
