@@ -92,6 +92,15 @@ static enum reconcile_share judge_handed(const struct state_stake *s,
 						       : SHARE_THEIRS;
 }
 
+/* Has this route yielded to a client's value, which is still there? It remains
+ * the client's even if a later route has the same value, and has adopted it. */
+static bool has_accepted_value(const struct reconcile_in *in)
+{
+	return in->target.present && in->row != NULL &&
+	       in->row->kind == STATE_ROW_YIELDED &&
+	       kv_hash_eq(&in->row->hash, &in->target.hash);
+}
+
 enum reconcile_share ownership_judge(struct state_stakes stakes,
 				     const struct reconcile_in *in)
 {
@@ -116,7 +125,10 @@ enum reconcile_share ownership_judge(struct state_stakes stakes,
 		PRE(s->kind == STAKE_PUTS);
 		return SHARE_OUTRANKED;
 	}
-	return s->kind == STAKE_HANDED ? judge_handed(s, in) : SHARE_THEIRS;
+	if (s->kind == STAKE_HANDED) {
+		return judge_handed(s, in);
+	}
+	return has_accepted_value(in) ? SHARE_WANTED : SHARE_THEIRS;
 }
 
 int64_t ownership_next(struct state_stakes stakes, bool keeps_waiting)
