@@ -21,6 +21,20 @@ static bool any_backs_off(const struct gather *g)
 	return false;
 }
 
+static bool any_has_just_restarted(const struct gather *g)
+{
+	for (size_t i = 0; i < g->n; i++) {
+		struct route_status st = status_of(g, &g->routes[i]);
+
+		if (st.phase < ROUTE_FOLLOWING &&
+		    st.phase_since_ms + 1000 >
+			g->sched.wall_base_ms + g->sched.now_ms) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void settle(struct gather *g)
 {
 	uint64_t until = g->sched.now_ms + RECOVER_MS;
@@ -29,6 +43,11 @@ static void settle(struct gather *g)
 		process_run_for(g, 500);
 	} while (any_backs_off(g) && g->sched.now_ms < until && !run_failed());
 	process_run_for(g, SETTLE_MS);
+	/* The periodic check of the target finds the clients' changes up to a
+	 * minute later, and may have begun a reconcile at the last moment. */
+	if (any_has_just_restarted(g)) {
+		process_run_for(g, SETTLE_MS);
+	}
 }
 
 /* ---- the target ---- */
