@@ -122,8 +122,8 @@ static bool same_setting(const struct conf_route *a, const struct conf_route *b,
 		return text_eq(*(char *const *)at_a, *(char *const *)at_b);
 	case CONF_MAX_DELETE:
 		return x->kind == y->kind && x->n == y->n;
-	case CONF_BYTES:
-	case CONF_COUNT:
+	case CONF_BYTE_RATE:
+	case CONF_KEY_RATE:
 	case CONF_TIME:
 	case CONF_KEEP_TIME:
 		return memcmp(at_a, at_b, sizeof(uint64_t)) == 0;
@@ -131,9 +131,9 @@ static bool same_setting(const struct conf_route *a, const struct conf_route *b,
 		return globs_eq(a, b, s);
 	case CONF_CHOICE:
 	case CONF_LEASE_TIME:
-	default:
-		return memcmp(at_a, at_b, sizeof(unsigned)) == 0;
+		break;
 	}
+	return memcmp(at_a, at_b, sizeof(unsigned)) == 0;
 }
 
 bool conf_route_eq(const struct conf_route *a, const struct conf_route *b)
@@ -162,7 +162,7 @@ static char *with_setting(char *text, const struct conf_route *r,
 	const void *at = (const char *)r + s->offset;
 	const struct conf_max_delete *max = at;
 	char *const *globs;
-	char number[48];
+	char number[48] = "";
 	size_t n;
 
 	switch (s->kind) {
@@ -186,11 +186,10 @@ static char *with_setting(char *text, const struct conf_route *r,
 		(void)snprintf(number, sizeof number, "%u",
 			       *(const unsigned *)at);
 		break;
-	case CONF_BYTES:
-	case CONF_COUNT:
+	case CONF_BYTE_RATE:
+	case CONF_KEY_RATE:
 	case CONF_TIME:
 	case CONF_KEEP_TIME:
-	default:
 		(void)snprintf(number, sizeof number, "%" PRIu64,
 			       *(const uint64_t *)at);
 		break;
@@ -218,8 +217,8 @@ static void copy_value(struct conf_route *to, const struct conf_route *from,
 {
 	size_t n = s->kind == CONF_CHOICE ? sizeof(unsigned) : sizeof(uint64_t);
 
-	PRE(s->kind == CONF_CHOICE || s->kind == CONF_BYTES ||
-	    s->kind == CONF_COUNT || s->kind == CONF_TIME ||
+	PRE(s->kind == CONF_CHOICE || s->kind == CONF_BYTE_RATE ||
+	    s->kind == CONF_KEY_RATE || s->kind == CONF_TIME ||
 	    s->kind == CONF_KEEP_TIME);
 	memcpy((char *)to + s->offset, (const char *)from + s->offset, n);
 }
@@ -525,9 +524,9 @@ int conf_route_set(struct conf_route *r, const char *name, const char *text,
 		return set_prefix(at, name, text, err);
 	case CONF_MAX_DELETE:
 		return set_max_delete(at, name, text, err);
-	case CONF_BYTES:
+	case CONF_BYTE_RATE:
 		return set_max_bytes(at, name, text, err);
-	case CONF_COUNT:
+	case CONF_KEY_RATE:
 		return set_count(at, name, text, err);
 	case CONF_TIME:
 		return set_time(at, name, text, err);
@@ -539,9 +538,9 @@ int conf_route_set(struct conf_route *r, const char *name, const char *text,
 		return add_glob(at, (void *)((char *)r + s->count), name, text,
 				err);
 	case CONF_CHOICE:
-	default:
-		return choose(name, text, s->words, at, err);
+		break;
 	}
+	return choose(name, text, s->words, at, err);
 }
 
 int conf_log_level(const char *text, enum log_level *out, struct kv_err *err)

@@ -38,11 +38,11 @@ const struct conf_setting conf_settings[] = {
 	 .help = "hold deletes for your approval if more than N keys, or P% "
 		 "of the keys, are missing from the source (default: more "
 		 "than 50 keys and more than 20%; 100% never holds)"},
-	{"max_writes", "max-writes", CONF_COUNT, AT(max_writes),
+	{"max_writes", "max-writes", CONF_KEY_RATE, AT(max_writes),
 	 .flags = CONF_LIVE | CONF_SYNC_ONLY, .arg = "N",
 	 .help = "write at most N keys per second to the target; see --limit"
 		 " (default: no limit)"},
-	{"max_bytes", "max-bytes", CONF_BYTES, AT(max_bytes),
+	{"max_bytes", "max-bytes", CONF_BYTE_RATE, AT(max_bytes),
 	 .flags = CONF_LIVE | CONF_SYNC_ONLY, .arg = "N",
 	 .help = "read and write at most N bytes per second, such as 500k, "
 		 "2M or 1G; see --limit (default: no limit)"},
@@ -53,7 +53,7 @@ const struct conf_setting conf_settings[] = {
 		 "changes too)"},
 	{"every", NULL, CONF_TIME, AT(verify_every_ms), .flags = CONF_LIVE,
 	 .in_verify = true},
-	{"rate", NULL, CONF_COUNT, AT(verify_rate), .flags = CONF_LIVE,
+	{"rate", NULL, CONF_KEY_RATE, AT(verify_rate), .flags = CONF_LIVE,
 	 .in_verify = true},
 	{"repair", NULL, CONF_CHOICE, AT(verify_repair), .words = no_yes,
 	 .flags = CONF_LIVE, .in_verify = true},

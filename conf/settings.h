@@ -5,7 +5,7 @@
  *        --> conf_route_set, conf_route_eq (conf_route.c)
  *        --> which changes make a route compare both sides again (agent)
  *
- * To add a setting, add a member to struct conf_route and a row to settings.c.
+ * agent/README.md says how to add a setting.
  */
 #ifndef KV_CONF_SETTINGS_H
 #define KV_CONF_SETTINGS_H
@@ -18,8 +18,8 @@ enum conf_kind {
 	CONF_PREFIX,	 /* char *: such as /a/b */
 	CONF_CHOICE,	 /* an enum: one of `words`, in its order */
 	CONF_MAX_DELETE, /* struct conf_max_delete */
-	CONF_BYTES,	 /* uint64_t: bytes a second */
-	CONF_COUNT,	 /* uint64_t: how many a second */
+	CONF_BYTE_RATE,	 /* uint64_t: bytes a second */
+	CONF_KEY_RATE,	 /* uint64_t: how many a second */
 	CONF_TIME,	 /* uint64_t: milliseconds */
 	CONF_KEEP_TIME,	 /* uint64_t: milliseconds, or CONF_KEEP_OFF */
 	CONF_LEASE_TIME, /* unsigned: seconds */
@@ -30,8 +30,8 @@ enum {
 	/* A route of a file must have it. */
 	CONF_REQUIRED = 1,
 	/* A change of it does not restart the route, which takes the new value
-	 * over: see agent_take_live(). Only for CONF_CHOICE, CONF_BYTES,
-	 * CONF_COUNT, CONF_TIME and CONF_KEEP_TIME. */
+	 * over: see agent_take_live(). Only for CONF_CHOICE, CONF_BYTE_RATE,
+	 * CONF_KEY_RATE, CONF_TIME and CONF_KEEP_TIME. */
 	CONF_LIVE = 2,
 	/* After a change of it both sides are compared. Only for CONF_CHOICE
 	 * and CONF_GLOBS. */
@@ -54,7 +54,7 @@ struct conf_setting {
 	unsigned flags;
 	const char *arg; /* the name of the value in the help */
 	const char *help;
-	/* In a file the setting stands in the section `verify` of its route.
+	/* In a file the setting is in the section `verify` of its route.
 	 * Its name is unique all the same. */
 	bool in_verify;
 };

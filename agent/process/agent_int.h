@@ -1,5 +1,5 @@
 /* agent_int.h: the inside of an agent, shared by agent.c (opens and closes),
- * agent_routes.c (the routes), agent_near.c (pairs, and routes that share a
+ * agent_routes.c (the routes), agent_related.c (pairs, and routes that share a
  * target), agent_command.c (commands), agent_lead.c (`ha`), cuts.c (cut rows of
  * switches) and agent/cutover. */
 #ifndef KV_AGENT_INT_H

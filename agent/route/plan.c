@@ -178,8 +178,8 @@ static void decide_again(struct plan *p, struct plan_line *line,
 	struct reconcile_out out;
 	struct env_key mapped;
 
-	env_map(p->env->mapping, p->env->source, p->env->target, pair->key,
-		content_of_pair(pair), &p->arena, &mapped);
+	env_map_and_check(p->env->mapping, p->env->source, p->env->target,
+			  pair->key, content_of_pair(pair), &p->arena, &mapped);
 	in->source =
 	    (struct reconcile_side){.present = true,
 				    .index = pair->index,

@@ -338,7 +338,7 @@ void route_start(struct route *r)
 	PRE(r->stage == STAGE_IDLE);
 	env_take_limits(&r->env, r->p.batch_ops);
 	if (!journal_was_loaded(r->env.journal)) {
-		env_note_unknown(&r->env);
+		env_note_write_may_land(&r->env);
 	}
 	r->restart.reconciles = r->p.repair;
 	r->restart.why = r->p.repair ? "a repair was requested" : NULL;

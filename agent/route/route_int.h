@@ -14,7 +14,7 @@
  *   route_meanwhile.c  copies changes while the scan is under way
  *   route_stream.c     the source's watch, and FOLLOW
  *   route_steer.c      commands of a person: pause, reconcile, release
- *   route_near.c       pairs, and routes that share a target
+ *   route_related.c    pairs, and routes that share a target
  *
  * What works beside the stages is in agent/upkeep. No callback begins a stage:
  * it records what has happened, and wakes the step function. Functions run on

@@ -164,7 +164,8 @@ static bool is_ours(const struct reconcile_in *in)
 	     kv_hash_eq(&in->row->hash, &in->target.hash))) {
 		return true;
 	}
-	return reconcile_shows_open_put(in) || in->share >= SHARE_GIVEN_UP;
+	return reconcile_shows_open_put(in) ||
+	       share_was_other_routes(in->share);
 }
 
 /* Has the source's key not changed since the ledger's row was saved? */
@@ -759,7 +760,7 @@ static void assert_input(const struct reconcile_in *in KV_UNUSED)
 	ERGO(in->pair == PAIR_NONE, in->handovers == 0);
 	ERGO(in->pair == PAIR_NONE, in->n_reverse_intents == 0);
 	ERGO(in->share == SHARE_THEIRS, in->target.present);
-	ERGO(in->share >= SHARE_GIVEN_UP, !is_mirrored(in));
+	ERGO(share_was_other_routes(in->share), !is_mirrored(in));
 }
 
 static struct reconcile_out decide(const struct reconcile_in *in)

@@ -78,7 +78,7 @@ enum reconcile_way {
 enum reconcile_pair { PAIR_NONE, PAIR_SOURCE_WINS, PAIR_TARGET_WINS };
 
 /* What other routes that write the same tree mean for the key, as ownership.h
- * finds. From SHARE_GIVEN_UP on, another route has had the key last. */
+ * finds. */
 enum reconcile_share {
 	SHARE_NONE, /* nothing */
 	/* Another route wants the key, but the target has our value, a client's
@@ -92,6 +92,13 @@ enum reconcile_share {
 	SHARE_THEIRS,
 	SHARE_OUTRANKED /* an earlier route has the key */
 };
+
+/* Was another route the last to have the key? */
+static inline bool share_was_other_routes(enum reconcile_share share)
+{
+	return share == SHARE_GIVEN_UP || share == SHARE_THEIRS ||
+	       share == SHARE_OUTRANKED;
+}
 
 /* Everything that the decision depends on. Zero means "no" or "none".
  * assert_input() in reconcile.c states which members depend on each other. */

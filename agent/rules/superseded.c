@@ -82,7 +82,7 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	    may_have_gone_back(route, in)) {
 		return false;
 	}
-	if (in->share >= SHARE_GIVEN_UP) {
+	if (share_was_other_routes(in->share)) {
 		return in->share == SHARE_GIVEN_UP;
 	}
 	if (in->row != NULL &&

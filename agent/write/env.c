@@ -58,9 +58,10 @@ const char *env_why_hidden(const struct store *source, struct slice key,
 	return arena_memdup(arena, err.text, strlen(err.text) + 1);
 }
 
-void env_map(enum mapping_mode mapping, const struct store *source,
-	     const struct store *target, struct slice source_key,
-	     struct content content, struct arena *arena, struct env_key *out)
+void env_map_and_check(enum mapping_mode mapping, const struct store *source,
+		       const struct store *target, struct slice source_key,
+		       struct content content, struct arena *arena,
+		       struct env_key *out)
 {
 	struct kv_err err = {0};
 	int rv = mapping_to_target(mapping, source_key, arena, &out->key, &err);

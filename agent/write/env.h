@@ -473,9 +473,10 @@ struct env_key {
 
 /* Maps a source key, and checks that the target can have it with that content
  * (for a delete: content_none()). */
-void env_map(enum mapping_mode mapping, const struct store *source,
-	     const struct store *target, struct slice source_key,
-	     struct content content, struct arena *arena, struct env_key *out);
+void env_map_and_check(enum mapping_mode mapping, const struct store *source,
+		       const struct store *target, struct slice source_key,
+		       struct content content, struct arena *arena,
+		       struct env_key *out);
 
 /* The source's name for a key of the target, in the arena. It is empty if the
  * route leaves the key out, for example because of a filter. */
@@ -561,7 +562,7 @@ void env_count_split(struct route_env *env, const char *why);
 
 /* Call this when the answer to a write is lost: sets env->open.lands_until_ms.
  */
-void env_note_unknown(struct route_env *env);
+void env_note_write_may_land(struct route_env *env);
 
 /* Notes that an open put, guarded by the key's absence, may land until
  * env->open.lands_until_ms. */

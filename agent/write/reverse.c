@@ -238,7 +238,7 @@ void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
 			       changed_at(it));
 	} else if (env->watch.relists && it->row.kind == STATE_ROW_OWNED &&
 		   (it->why == DELETE_FOUND ||
-		    it->shared.share >= SHARE_GIVEN_UP)) {
+		    share_was_other_routes(it->shared.share))) {
 		unreported_add(&env->unreported, it->key, it->source_key,
 			       it->read_index);
 	}

@@ -12,8 +12,8 @@ void merge_hide_below(struct merge *m, const struct store_pair *pair)
 	struct env_key mapped;
 
 	arena_reset(&m->scratch);
-	env_map(m->p.mapping, m->p.source, m->p.target, pair->key,
-		content_none(), &m->scratch, &mapped);
+	env_map_and_check(m->p.mapping, m->p.source, m->p.target, pair->key,
+			  content_none(), &m->scratch, &mapped);
 	if (mapped.key.n == 0) {
 		return; /* no name at the target, and none for keys below it */
 	}

@@ -52,8 +52,8 @@ void merge_map_source_head(struct merge *m)
 	const struct store_pair *pair = merge_side_pair(&m->source);
 
 	arena_reset(&m->scratch);
-	env_map(m->p.mapping, m->p.source, m->p.target, pair->key,
-		content_of_pair(pair), &m->scratch, &m->source.head);
+	env_map_and_check(m->p.mapping, m->p.source, m->p.target, pair->key,
+			  content_of_pair(pair), &m->scratch, &m->source.head);
 }
 
 /* Keeps the page until the current one is consumed. */

@@ -394,8 +394,8 @@ static void check_refusal(struct apply *a, struct batch_item *it,
 	if (source == NULL) {
 		return;
 	}
-	env_map(env->mapping, env->source, env->target, source->key,
-		content_of_pair(source), &a->batch->arena, &mapped);
+	env_map_and_check(env->mapping, env->source, env->target, source->key,
+			  content_of_pair(source), &a->batch->arena, &mapped);
 	it->refused = mapped.refused;
 	it->cause = mapped.cause;
 	if (it->refused == NULL && target != NULL && target->unreadable) {

@@ -184,7 +184,7 @@ void apply_shared_read(struct batch_item *it, struct reconcile_in *in)
 	in->share = ownership_judge(it->shared.stakes, in);
 	it->shared.share = in->share;
 	it->shared.left = find_left(it, in);
-	if (row_is_ours(&it->row) && in->share >= SHARE_GIVEN_UP) {
+	if (row_is_ours(&it->row) && share_was_other_routes(in->share)) {
 		/* Another route has taken the key, and was interrupted before
 		 * it could save that. */
 		it->row =

@@ -177,7 +177,9 @@ static bool op_result(struct apply *a, struct batch_item *it,
 	case KV_KEY_MODIFIED:
 	case KV_KEY_EXISTS:
 	case KV_KEY_NOT_FOUND:
-		/* In one tree, the change itself has broken the guard. */
+		/* Somebody has changed the key, so both stores are read. If
+		 * source and target are one tree, the source's own change did
+		 * it: check that too. */
 		ends_question(a->env->marks, a->env->pos.cp.source_index);
 		apply_read_instead(a, it);
 		return true;
@@ -228,7 +230,7 @@ static void ops_results(struct apply *a, bool all_unknown)
 	/* Operations without an answer may still land, until the target's
 	 * server has given them up. */
 	ENV_COUNT(a->env, unknown);
-	env_note_unknown(a->env);
+	env_note_write_may_land(a->env);
 	for (size_t i = 0; i < a->write.n_ops; i++) {
 		const struct store_op *op = &a->ops[i];
 

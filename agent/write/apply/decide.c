@@ -1,5 +1,5 @@
-/* decide.c: turns what both stores have of a key into the next step of its
- * batch item. */
+/* decide.c: builds the input of reconcile(), and puts its verdict into a batch
+ * item. Both a scan (seed_key.c) and the step READ (apply_decide.c) use it. */
 #include "agent/write/apply/decide.h"
 
 #include "agent/rules/coverage.h"

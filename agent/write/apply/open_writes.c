@@ -4,7 +4,7 @@
 
 /* ---- puts that may still land ------------------------------------------- */
 
-void env_note_unknown(struct route_env *env)
+void env_note_write_may_land(struct route_env *env)
 {
 	env->open.lands_until_ms =
 	    sched_now(env->sched) + 1 +

@@ -38,6 +38,8 @@ static void set_leases(struct world *w, const char *value)
 
 static void do_set(const char *name, const char *value)
 {
+	struct kv_err err = {0};
+
 	SETTING("one_shot", the_world()->one_shot, bool)
 	SETTING("dry_run", the_world()->dry_run, bool)
 	SETTING("reconciled", the_world()->reconciles, unsigned)
@@ -54,16 +56,8 @@ static void do_set(const char *name, const char *value)
 		PART(conf)->max_delete = max_delete_of(value);
 	} else if (is(name, "leases")) {
 		set_leases(the_world(), value);
-	} else if (is(name, "limit") && is(value, "all")) {
-		PART(conf)->limit = CONF_LIMIT_ALL;
-	} else if (is(name, "verify_repair") && is(value, "yes")) {
-		PART(conf)->verify_repair = CONF_REPAIR_YES;
-	} else if (is(name, "drift") && is(value, "keep")) {
-		PART(conf)->drift = CONF_DRIFT_KEEP;
-	} else if (is(name, "conflict") && is(value, "stop")) {
-		PART(conf)->conflict = CONF_STOP;
-	} else {
-		script_fail("unknown setting '%s %s'", name, value);
+	} else if (conf_route_set(PART(conf), name, value, &err) != KV_OK) {
+		script_fail("cannot set '%s %s': %s", name, value, err.text);
 	}
 }
 

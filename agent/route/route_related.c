@@ -1,5 +1,5 @@
-/* route_near.c: routes that have to know of each other: the two directions of a
- * pair, and routes that write the same tree.
+/* route_related.c: routes that have to know of each other: the two directions
+ * of a pair, and routes that write the same tree.
  *
  * Who the others are is part of the route's saved settings (fingerprint.h). If
  * it changes between two runs, the route reconciles. */

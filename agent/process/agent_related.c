@@ -1,4 +1,4 @@
-/* agent_near.c: relates the agent's routes to each other: which two are a
+/* agent_related.c: relates the agent's routes to each other: which two are a
  * pair, and which write the same tree. */
 #include <stdio.h>
 #include <stdlib.h>
