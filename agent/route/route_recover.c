@@ -19,6 +19,8 @@
 #include "agent/write/shared.h"
 #include "store/base/log.h"
 
+#define HANDED_BATCH_KEYS 1024
+
 /* Does the ledger have the change of intent i, or a later one? Then its result
  * is known. The intent was kept only because its put may still land, if the
  * target lacks the key; it does not make the target's value ours. */
@@ -146,24 +148,42 @@ static void recover_item(struct route *r, struct batch *b, size_t i)
 }
 
 /* Makes one batch of all open writes, or of all keys to re-read. When it is
- * saved, it closes their intents. Its size needs no limit: the keys are read
- * and written in portions. */
+ * saved, it closes their intents. The keys are read and written in portions. */
 static struct batch *recover_batch(struct route *r, bool rereads)
 {
 	struct batch *b = batch_new(sched_now(r->env.sched));
 
 	for (size_t i = 0; i < r->load.n; i++) {
-		if (r->load.intents[i].to_reread != rereads) {
-			continue;
-		}
-		recover_item(r, b, i);
-		/* A hand-over at a shared target ends with whichever commit
-		 * settles its key. */
-		if (!rereads || !shared_is(&r->env)) {
+		if (r->load.intents[i].to_reread == rereads) {
+			recover_item(r, b, i);
 			batch_add_intent_id(b, r->load.ids[i]);
 		}
 	}
 	return b;
+}
+
+/* Other routes wait for a batch that has one of their keys, so these batches
+ * are small. Each hand-over ends with whichever commit settles its key. */
+static void queue_handed_keys(struct route *r)
+{
+	struct batch *b = NULL;
+
+	for (size_t i = 0; i < r->load.n; i++) {
+		if (!r->load.intents[i].to_reread) {
+			continue;
+		}
+		if (b != NULL && b->n == HANDED_BATCH_KEYS) {
+			reread_hand_over(&r->env, b);
+			b = NULL;
+		}
+		if (b == NULL) {
+			b = batch_new(sched_now(r->env.sched));
+		}
+		recover_item(r, b, i);
+	}
+	if (b != NULL) {
+		reread_hand_over(&r->env, b);
+	}
 }
 
 /* No write is open any more. */
@@ -178,8 +198,10 @@ static void recovered(struct route *r)
 
 void route_begin_recover(struct route *r)
 {
-	if (r->load.n_rereads > 0) {
-		/* As if the other routes had asked for them just now. */
+	if (shared_is(&r->env)) {
+		queue_handed_keys(r);
+	} else if (r->load.n_rereads > 0) {
+		/* As if the reverse route had asked for them just now. */
 		reread_hand_over(&r->env, recover_batch(r, true));
 	}
 	if (r->load.n == r->load.n_rereads) {

@@ -6,6 +6,7 @@
 #include <stddef.h>
 
 #include <cmocka.h>
+#include <stdio.h>
 
 #include "agent/route/route_int.h"
 #include "agent/write/reread.h"
@@ -500,6 +501,50 @@ static void a_saved_hand_over_is_loaded(void **state KV_UNUSED)
 	finish(l, NULL);
 }
 
+#define MANY 3000
+
+static void save_many_hand_overs(struct lab *l)
+{
+	struct state_intent *intents = test_calloc(MANY, sizeof *intents);
+	char(*names)[8] = test_calloc(MANY, sizeof *names);
+	struct kv_err err = {0};
+	int64_t id;
+
+	for (unsigned i = 0; i < MANY; i++) {
+		(void)snprintf(names[i], sizeof names[i], "/k%04u", i);
+		intents[i] = (struct state_intent){.key = slice_str(names[i]),
+						   .to_reread = true};
+	}
+	assert_int_equal(state_begin(l->state, l->route->env.route, NULL, 0,
+				     NULL, intents, MANY, 0, &id, &err),
+			 KV_OK);
+	test_free(names);
+	test_free(intents);
+}
+
+/* A batch keeps other routes from all of its keys until it is saved. */
+static void many_hand_overs_are_loaded_in_small_batches(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+	struct list *rereads;
+
+	start_shared(l);
+	save_many_hand_overs(l);
+	lab_crash(l);
+	lab_start(l);
+	(void)link_other(l, HIGHER);
+	rereads = &l->route->env.rereads;
+	for (unsigned i = 0; list_empty(rereads); i++) {
+		assert_true(i < LAB_STEPS_MAX);
+		lab_step(l);
+	}
+	for (struct list *b = rereads->next; b != rereads; b = b->next) {
+		assert_in_range(kv_container_of(b, struct batch, link)->n, 1,
+				MANY / 2);
+	}
+	finish(l, NULL);
+}
+
 static void yield_key(struct lab *l, int64_t route)
 {
 	struct state_row row = {.key = slice_str(KEY),
@@ -658,6 +703,7 @@ int main(void)
 	    cmocka_unit_test(an_open_put_reserves_its_key),
 	    cmocka_unit_test(a_key_handed_to_an_earlier_route_is_yielded),
 	    cmocka_unit_test(a_saved_hand_over_is_loaded),
+	    cmocka_unit_test(many_hand_overs_are_loaded_in_small_batches),
 	    cmocka_unit_test(a_parked_own_delete_is_left_to_the_watch),
 	    cmocka_unit_test(the_fuse_holds_a_clients_value),
 	    cmocka_unit_test(a_key_is_not_passed_back_and_forth),
