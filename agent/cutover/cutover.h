@@ -201,6 +201,9 @@ struct cutover_status {
 	struct forget_facts forget;
 };
 
+/* Can another route of the configuration write keys of this one's target? */
+bool cutover_target_is_shared(const struct agent_route *r);
+
 /* Is it ROUTE's source that is primary afterwards? */
 bool cutover_leads_to_source(const struct cutover_status *st);
 /* What messages call the store that is primary afterwards, and the other. */

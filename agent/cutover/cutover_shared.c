@@ -53,29 +53,62 @@ static bool shares_target(const struct agent *a, const struct conf_route *route,
 	return does;
 }
 
+/* Lists the other routes that can write keys of the route's target. */
+static void list_sharers(const struct agent_route *r, struct pair_ends *out)
+{
+	size_t n = 0;
+
+	trees_list(&r->end, TREE_WRITERS, out);
+	for (size_t i = 0; i < out->n; i++) {
+		const struct conf_route *other = out->at[i]->conf;
+
+		if (strcmp(other->name, r->conf.name) != 0 &&
+		    shares_target(r->agent, &r->conf, other)) {
+			out->at[n++] = out->at[i];
+		}
+	}
+	out->n = n;
+}
+
+bool cutover_target_is_shared(const struct agent_route *r)
+{
+	struct pair_ends sharers = {0};
+
+	list_sharers(r, &sharers);
+	kv_free(sharers.at);
+	return sharers.n > 0;
+}
+
+static bool keeps_writing(const struct agent_route *r)
+{
+	struct route_status st;
+
+	agent_status(r, &st);
+	return !r->cut && !st.paused;
+}
+
 enum cutover_result failover_note_shared_target(struct cutover *c)
 {
 	const struct agent_route *r = agent_find(c->agent, c->name);
 	char names[KV_ERR_TEXT_MAX] = "", word[SHOWN_MAX];
-	struct agent_route *o = NULL;
+	struct pair_ends sharers = {0};
 	uint64_t n = 0;
 
-	if (r == NULL || c->st.order.back) {
-		return CUTOVER_PROCEED;
+	if (r != NULL && !c->st.order.back) {
+		list_sharers(r, &sharers);
 	}
-	while ((o = agent_next(c->agent, o)) != NULL) {
+	for (size_t i = 0; i < sharers.n; i++) {
+		const struct agent_route *other =
+		    kv_container_of(sharers.at[i], struct agent_route, end);
 		size_t at = strlen(names);
 
-		if (o == r || o->cut ||
-		    !shares_target(c->agent, &r->conf, &o->conf)) {
-			continue;
-		}
-		if (++n <= NAMED_MAX) {
+		if (keeps_writing(other) && ++n <= NAMED_MAX) {
 			(void)snprintf(names + at, sizeof names - at, "%s%s",
 				       n == 1 ? "" : ", ",
-				       shown_word(o->conf.name, word));
+				       shown_word(other->conf.name, word));
 		}
 	}
+	kv_free(sharers.at);
 	cutover_find(
 	    c, FINDING_SHARED_TARGET, n,
 	    "%s %s%s will keep writing to the new primary, and can replace the "

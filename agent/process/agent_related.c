@@ -145,6 +145,14 @@ void agent_update_pairs(struct agent_route *gone)
 
 /* ---- the same target ---- */
 
+/* The target of a route that is open or cut, or NULL. A route that has failed
+ * over keeps its place among the others. Otherwise they would reconcile at the
+ * switch, and replace its values just as the applications start. */
+static const struct store *target_of(const struct agent_route *r)
+{
+	return r->route != NULL ? r->target : r->cut_target;
+}
+
 void agent_mark_overlaps(struct agent_route *r)
 {
 	struct tree_walk w = trees_walk(&r->end, TREE_WRITERS);
@@ -152,10 +160,10 @@ void agent_mark_overlaps(struct agent_route *r)
 	for (struct pair_end *e; (e = trees_next(&w)) != NULL;) {
 		struct agent_route *other = route_of(e);
 
-		if (other->route != NULL && other->pass.ended == NULL &&
+		if (target_of(other) != NULL && other->pass.ended == NULL &&
 		    !(r->overlaps && other->overlaps) &&
 		    strcmp(other->conf.name, r->conf.name) != 0 &&
-		    store_overlap(r->target, other->target)) {
+		    store_overlap(target_of(r), target_of(other))) {
 			other->overlaps = true;
 			r->overlaps = true;
 		}
@@ -182,9 +190,10 @@ static int by_rank(const void *x, const void *y)
 	return a->rank > b->rank ? 1 : -1;
 }
 
-/* Adds the open routes of a list whose targets overlap another one. After a
- * reload two routes can have the same name: one that ends, and still writes,
- * and its successor. Only the first one that is added counts. */
+/* Adds the open routes of a list whose targets overlap another one, and notes
+ * the cut ones. After a reload two routes can have the same name: one that
+ * ends, and still writes, and its successor. Only the first one that is added
+ * counts. */
 static void add_routes(struct list *list, struct key_table *names,
 		       struct pair_ends *sharing)
 {
@@ -194,17 +203,27 @@ static void add_routes(struct list *list, struct key_table *names,
 		struct slice name = slice_str(r->conf.name);
 
 		r->share_at = 0;
-		if (r->route == NULL || !r->overlaps) {
+		if (target_of(r) == NULL || !r->overlaps ||
+		    key_table_has(names, name)) {
+			continue;
+		}
+		(void)key_table_add(names, name);
+		if (r->cut) {
+			r->share_at = sharing->n + 1;
 			continue;
 		}
 		mem_grow((void **)&sharing->at, &sharing->cap, sharing->n + 1,
 			 sizeof *sharing->at);
-		if (!key_table_has(names, name)) {
-			(void)key_table_add(names, name);
-			sharing->at[sharing->n++] = &r->end;
-			r->share_at = may_share_target(r) ? sharing->n : 0;
-		}
+		sharing->at[sharing->n++] = &r->end;
+		r->share_at = may_share_target(r) ? sharing->n : 0;
 	}
+}
+
+/* A way back ignores the route by which its target once took over. */
+static bool counts_for(const struct agent_route *r,
+		       const struct agent_route *other)
+{
+	return other->share_at != 0 && !(other->cut && r->conf.way_back);
 }
 
 /* Finds which others write keys of the route's target. A route that cannot
@@ -227,9 +246,10 @@ static void find_others(struct agent_route *r, struct route_sharing *s)
 
 		if (other == r) {
 			s->n_before = s->n;
-		} else if (other->share_at != 0 &&
-			   shared_relate(r->target, other->target, o)) {
-			o->env = route_env_of(other->route);
+		} else if (counts_for(r, other) &&
+			   shared_relate(r->target, target_of(other), o)) {
+			o->is_cut = other->cut;
+			o->env = other->cut ? NULL : route_env_of(other->route);
 			o->name = other->conf.name;
 			s->n++;
 		}

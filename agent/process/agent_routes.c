@@ -31,6 +31,7 @@ static void free_conf(struct agent_route *r)
 	PRE(r->source == NULL && r->target == NULL);
 	PRE(list_empty(&r->link) && list_empty(&r->by_name));
 	trees_remove(&r->agent->trees, &r->end);
+	store_forget(r->cut_target);
 	survey_leave(&r->surveys);
 	seat_leave(r->seat, r);
 	conf_route_clear(&r->conf);
@@ -483,6 +484,10 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		status = KV_OK;
 	} else if (r->cut) {
 		status = refuse_cut(a, r->conf.name, err);
+		if (store_name(a->p.registry, r->conf.target, &r->cut_target,
+			       NULL) == KV_OK) {
+			agent_mark_overlaps(r);
+		}
 	} else {
 		status = open_route(r, err);
 	}

@@ -292,7 +292,10 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	s.refill = refill;
 	s.unowned = unowned;
 	note(&s, WAY_CAN_FAIL_OVER, can_fail_over(r));
-	note(&s, WAY_CAN_REFILL, can_refill(r));
+	note(&s, WAY_SHARES_TARGET, cutover_target_is_shared(r));
+	/* A refill would copy the other routes' keys into the source. */
+	note(&s, WAY_CAN_REFILL,
+	     can_refill(r) && (s.facts & WAY_SHARES_TARGET) == 0);
 	note(&s, WAY_HAS_CONFIG, r->agent->p.reload);
 	note(&s, WAY_IS_REVERSE, r->conf.way_back);
 	note(&s, WAY_HAS_UNOWNED_KEYS,

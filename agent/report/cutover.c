@@ -58,6 +58,15 @@ static void add_findings(json_t *object, const struct cutover_status *st)
 	"without it, a backup of the target from before now would become " \
 	"primary again"
 
+/* Such a route cannot be cut over. */
+static bool is_at_shared_target(struct agent *a,
+				const struct cutover_status *st)
+{
+	const struct agent_route *r = agent_find(a, st->name);
+
+	return r != NULL && !st->order.back && cutover_target_is_shared(r);
+}
+
 /* What a person does after a failover, a rejoin or --forget. */
 static void next_of_failover(struct agent *a, const struct cutover_status *st,
 			     const char *primary, char *text, size_t cap)
@@ -99,6 +108,11 @@ static void next_of_failover(struct agent *a, const struct cutover_status *st,
 			       st->order.back ? "source" : "target", st->damage,
 			       LONG_ROUTE_WORD(st->name), back,
 			       suggest_switch_options());
+	} else if (st->end == CUTOVER_LOOKED && st->needs_force &&
+		   is_at_shared_target(a, st)) {
+		(void)snprintf(
+		    text, cap,
+		    "the source still answers, so a failover needs --force");
 	} else if (st->end == CUTOVER_LOOKED && st->needs_force) {
 		(void)snprintf(text, cap,
 			       "the %s still answers: use kvmirror cutover "

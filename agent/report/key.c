@@ -157,7 +157,7 @@ static void add_row(json_t *object, const struct state_row *row)
 
 	json_add_uint(part, "source_index", row->source_index);
 	json_add_uint(part, "version", row->version_a);
-	if (row->version_b != 0) {
+	if (row->version_b != 0 && !state_row_is_overridden(row)) {
 		json_add_uint(part, "version_b", row->version_b);
 	}
 	json_add_hash(part, "hash", &row->hash);

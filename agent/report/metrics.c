@@ -143,7 +143,7 @@ static const struct row rows[] = {
 	GAUGE("saved_index", "Source index from which the route resumes after a restart.", saved),
 	GAUGE("keys", "Keys that the route mirrors.", keys),
 	GAUGE("foreign_keys", "Keys that exist only at the target and that the route did not write.", foreign),
-	GAUGE("yielded_keys", "Keys for which the target's version was kept.",
+	GAUGE("yielded_keys", "Keys for which the target's version was kept, or that an earlier route overrides.",
 	      yielded),
 	GAUGE("held_keys", "Keys whose deletes are held until an operator releases them, or that a route in doubt would overwrite or delete.", held),
 	FIRST("quarantined_keys", GAUGE, "Keys that currently cannot be copied.",

@@ -713,7 +713,8 @@ static struct reconcile_out leave_to_route(const struct reconcile_in *in)
 }
 
 /* The key is ours now, and so is any value that was left (see is_ours). Its
- * absence is no client's doing. */
+ * absence is no client's doing. No later change will bring the key up again, so
+ * even a read that is older than our row decides. */
 static struct reconcile_out decide_given_up(const struct reconcile_in *in)
 {
 	if (!in->source.present || in->target.present) {

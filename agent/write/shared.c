@@ -87,7 +87,8 @@ void shared_link(struct route_env *env, struct shared_other *others, size_t n,
 {
 	PRE(n_before <= n && (n == 0 || env->pair.reverse == NULL));
 	for (size_t i = 0; i < n; i++) {
-		others[i].route = known_route(env, others[i].name);
+		others[i].route =
+		    others[i].is_cut ? 0 : known_route(env, others[i].name);
 	}
 	kv_free(env->shared.others);
 	arena_free(&env->shared.arena);

@@ -29,6 +29,7 @@ struct shared_other {
 	struct route_env *env; /* NULL: the route has ended */
 	int64_t route;	       /* its row in the state; 0: not known yet */
 	const char *name;
+	bool is_cut; /* it has failed over, and has no ledger any more */
 	struct slice cut, add;
 };
 

@@ -79,7 +79,7 @@ static const struct store_pair *find_pair(struct comparison *x,
 
 static bool is_left_alone(const struct state_row *row)
 {
-	return !row->leased &&
+	return !row->leased && !state_row_is_overridden(row) &&
 	       (row->kind == STATE_ROW_LEFT || row->kind == STATE_ROW_YIELDED);
 }
 

@@ -120,7 +120,7 @@ static const struct way refill_by_switching = {
 	.when = "If {source} lost data, and applications stay there, make it equal to {target}",
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = WAY_CAN_FAIL_OVER,
-	.unless = WAY_CAN_REFILL,
+	.unless = WAY_CAN_REFILL | WAY_SHARES_TARGET,
 	.steps = {{"Stop the applications that use {source}, and ignore any advice until the last step.", 0},
 		  {FAIL_OVER, 0},
 		  BRING_BACK_STEPS("{saved_to_target}"),
@@ -137,6 +137,7 @@ static const struct way repair_source = {
 	.unless = WAY_CAN_REFILL,
 	.steps = {{"Restore the keys in {source}. The route notices that "
 		   "within five minutes.", 0},
+		  {"Do not copy all of {target} back: it also has the keys of other routes.", WAY_SHARES_TARGET},
 		  {RESUME, WAY_IS_PAUSED}}};
 
 static const struct way release_deletes = {

@@ -31,7 +31,8 @@ enum way_fact {
 	WAY_HAS_NO_AGENT = 1 << 14,
 	WAY_HAS_DELETED = 1 << 15,     /* absent keys, in the last hour */
 	WAY_SIBLING_RESUMED = 1 << 16, /* another route from the source */
-	WAY_ALL_FACTS = (1 << 17) - 1
+	WAY_SHARES_TARGET = 1 << 17,
+	WAY_ALL_FACTS = (1 << 18) - 1
 };
 
 struct situation {

@@ -1,7 +1,6 @@
 #!/usr/bin/env bash
 # test_shared_handover.sh: what becomes of the target's value when a key passes
-# from one route to another. The target is a file, because at a server a route
-# deletes the key itself for as long as a write from before its start could arrive.
+# from one route to another.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 
 need_etcd

@@ -227,6 +227,57 @@ static void routes_that_keep_writing_are_named(void **state KV_UNUSED)
 	expect_no_shared_target("failover inner --json");
 }
 
+#define DEFAULTS                                                   \
+	"- {name: defaults, source: 'fake://east:1/cfg', target: " \
+	"'fake://west:1/app'}\n"
+
+static void begin_with_defaults(void)
+{
+	put(east, "/cfg/own", "1");
+	begin_mirror(APP_WITH("max_delete: 0") DEFAULTS);
+	put(east, "/app/a", "team");
+	put(east, "/cfg/a", "default");
+	run(host_a, "wait app", 0, "");
+	run(host_a, "wait defaults", 0, "");
+}
+
+static void a_paused_route_is_not_named(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "ctl pause defaults", 0, "");
+	expect_no_shared_target("failover app --force --json");
+}
+
+static void a_failover_keeps_the_values_that_override(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "will keep writing");
+	put(east, "/cfg/own", "2");
+	AWAIT(has(west, "/app/own", "2"));
+	pass_time(10 * SECONDS);
+	assert_true(has(west, "/app/a", "team"));
+	kill_agent(host_a);
+	start_agent(host_a);
+	put(east, "/cfg/own", "3");
+	AWAIT(has(west, "/app/own", "3"));
+	pass_time(10 * SECONDS);
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)
+{
+	struct process *status;
+
+	infer_deletes(east);
+	begin_with_defaults();
+	erase(east, "/app/b");
+	pass_time(10 * SECONDS);
+	status = start(host_a, "status app");
+	ends(status, 0, "the keys of other routes");
+	assert_null(strstr(status->output, "kvmirror sync"));
+	assert_null(strstr(status->output, "--rejoin"));
+}
+
 static void routes_that_are_kept_apart_are_not_named(void **state KV_UNUSED)
 {
 	begin_mirror(APP_WITH("exclude: [/in, '/in/**']") INNER);
@@ -623,6 +674,9 @@ int main(int argc, char **argv)
 	    STORY(nested_targets_that_are_kept_apart_rejoin),
 	    STORY(nested_targets_that_overlap_do_not_rejoin),
 	    STORY(routes_that_keep_writing_are_named),
+	    STORY(a_paused_route_is_not_named),
+	    STORY(a_failover_keeps_the_values_that_override),
+	    STORY(no_refill_is_advised_from_a_shared_target),
 	    STORY(routes_that_are_kept_apart_are_not_named),
 	    STORY(a_dry_run_shows_what_a_rejoin_replaces),
 	    STORY(a_rejoin_to_an_empty_primary_needs_force),
