@@ -90,6 +90,11 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	    is_value_of_row(in) && is_newer_than_row(route, in)) {
 		return true;
 	}
+	/* A held value is saved even if an open put happens to equal it. */
+	if (in->row != NULL && in->row->kind == STATE_ROW_STALE &&
+	    is_value_of_row(in)) {
+		return false;
+	}
 	return is_value_of_intent(route, in);
 }
 

@@ -145,6 +145,20 @@ static void another_routes_value_is_once_given_up(void **state KV_UNUSED)
 	assert_true(is_superseded(&k));
 }
 
+static void an_equal_intent_supersedes_no_held_value(void **state KV_UNUSED)
+{
+	struct key k;
+	struct state_intent intent = {.source_index = 6};
+
+	set_up(&k);
+	intent.hash = k.row.hash;
+	k.row.kind = STATE_ROW_STALE;
+	k.in.source = (struct reconcile_side){.present = true, .index = 7};
+	k.in.intents = &intent;
+	k.in.n_intents = 1;
+	assert_false(is_superseded(&k));
+}
+
 static void only_a_later_change_supersedes(void **state KV_UNUSED)
 {
 	struct key k;
@@ -192,6 +206,7 @@ int main(void)
 	    cmocka_unit_test(an_unanswered_write_is_the_routes_own),
 	    cmocka_unit_test(a_leased_key_is_known_by_its_version),
 	    cmocka_unit_test(another_routes_value_is_once_given_up),
+	    cmocka_unit_test(an_equal_intent_supersedes_no_held_value),
 	    cmocka_unit_test(only_a_later_change_supersedes),
 	    cmocka_unit_test(a_save_is_routine_without_a_finding),
 	};
