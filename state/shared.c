@@ -286,7 +286,6 @@ static int hand_keys(struct state *st, const struct state_commit *c,
 		const struct state_shared *s = &c->shared[i];
 
 		if (s->next == other->route) {
-			PRE(!s->owns);
 			intents[n++] = (struct state_intent){
 			    .key = state_other_key(other, s->key, arena),
 			    .to_reread = true,

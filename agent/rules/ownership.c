@@ -56,8 +56,24 @@ static const struct state_stake *find_stake(struct state_stakes stakes,
 	return NULL;
 }
 
+static const struct state_stake *find_later_put(struct state_stakes stakes,
+						const struct kv_hash *hash)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		const struct state_stake *s = &stakes.at[i];
+
+		if (s->rank == RANK_LATER && s->kind == STAKE_PUTS &&
+		    kv_hash_eq(&s->hash, hash)) {
+			return s;
+		}
+	}
+	return NULL;
+}
+
 /* Sources may have equal values, so the better evidence comes first: a row says
- * that a route has the value, and an open put only that it may have. */
+ * that a route has the value, and an open put only that it may have. If our
+ * open put and a later route's have the same value, it counts as that route's,
+ * so that it is saved before we replace it. */
 const struct state_stake *ownership_explain(struct state_stakes stakes,
 					    const struct reconcile_in *in)
 {
@@ -72,10 +88,12 @@ const struct state_stake *ownership_explain(struct state_stakes stakes,
 	if (s == NULL) {
 		s = find_stake(stakes, STAKE_HANDED, hash);
 	}
-	if (s == NULL && !reconcile_shows_open_put(in)) {
-		s = find_stake(stakes, STAKE_PUTS, hash);
+	if (s != NULL) {
+		return s;
 	}
-	return s;
+	return reconcile_shows_open_put(in)
+		   ? find_later_put(stakes, hash)
+		   : find_stake(stakes, STAKE_PUTS, hash);
 }
 
 /* The target has the value of a hand-over to this route, or to a later one. */
@@ -129,6 +147,18 @@ enum reconcile_share ownership_judge(struct state_stakes stakes,
 		return judge_handed(s, in);
 	}
 	return has_accepted_value(in) ? SHARE_WANTED : SHARE_THEIRS;
+}
+
+int64_t ownership_earlier_owner(struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		const struct state_stake *s = &stakes.at[i];
+
+		if (s->rank == RANK_EARLIER && s->kind == STAKE_OWNS) {
+			return s->route;
+		}
+	}
+	return 0;
 }
 
 int64_t ownership_next(struct state_stakes stakes, bool keeps_waiting)

@@ -26,6 +26,9 @@ const struct state_stake *ownership_explain(struct state_stakes stakes,
 enum reconcile_share ownership_judge(struct state_stakes stakes,
 				     const struct reconcile_in *in);
 
+/* An earlier route whose ledger says that it owns the key; 0: none. */
+int64_t ownership_earlier_owner(struct state_stakes stakes);
+
 /* The route that gets the key when this one gives it up; 0: none wants it. If
  * this route `keeps_waiting`, only later routes count: otherwise two routes
  * that cannot use a key would pass it back and forth for ever. */

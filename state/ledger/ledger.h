@@ -224,7 +224,7 @@ int state_stakes(struct state *st, const struct state_others *o,
 struct state_shared {
 	struct slice key;
 	bool owns; /* the route owns the key, so later routes yield it */
-	/* Otherwise, the route that is handed the key, or 0. It gets an intent
+	/* The route that is handed the key, or 0. It gets an intent
 	 * with `to_reread`, the hash `left` and `is_excluded`. */
 	int64_t next;
 	struct kv_hash left;

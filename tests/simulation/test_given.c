@@ -664,6 +664,28 @@ static void another_routes_held_value_stays(void **state KV_UNUSED)
 	finish(l, "held");
 }
 
+/* Our put from before a reorder has replaced the earlier route's value. */
+static void a_late_put_is_reported_to_the_earlier_route(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+	int64_t other;
+
+	start_shared(l);
+	other = link_other(l, HIGHER);
+	hold_key(l, other, "theirs");
+	open_intent(
+	    l, l->route->env.route,
+	    (struct state_intent){.source_index = 1, .hash = hash_of("ours")});
+	lab_crash(l);
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	lab_put(&l->target, KEY, "ours", FAKE_FOREIGN);
+	lab_start(l);
+	(void)link_other(l, HIGHER);
+	run_for(l, 2 * (uint64_t)LATE_MS);
+	assert_true(must_reread(l, other));
+	finish(l, "ours");
+}
+
 static void settle_put_of_held_key(bool reports_deletes, const char *value)
 {
 	struct lab *l = new_lab(reports_deletes);
@@ -711,6 +733,7 @@ int main(void)
 	    cmocka_unit_test(a_route_without_a_row_passes_to_any_rank),
 	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
 	    cmocka_unit_test(another_routes_held_value_stays),
+	    cmocka_unit_test(a_late_put_is_reported_to_the_earlier_route),
 	    cmocka_unit_test(a_held_value_outlasts_our_open_put),
 	};
 

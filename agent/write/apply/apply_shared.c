@@ -226,6 +226,9 @@ static bool outcome_of(const struct route_env *env, const struct batch_item *it,
 	*out = (struct state_shared){.key = it->key,
 				     .owns = row_is_ours(&it->row)};
 	if (out->owns) {
+		/* A write from before a reorder may have landed after the
+		 * earlier route compared the key. */
+		out->next = ownership_earlier_owner(it->shared.stakes);
 		return true;
 	}
 	if (!is_responsible(it)) {

@@ -1,0 +1,55 @@
+/* test_ownership.c: whose value a shared target has, if the evidence is
+ * ambiguous. */
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#include "agent/rules/ownership.h"
+
+static struct reconcile_in target_has(struct kv_hash hash)
+{
+	return (struct reconcile_in){.source = {.present = true},
+				     .target = {.present = true, .hash = hash}};
+}
+
+static void equal_open_puts_count_as_the_later_routes(void **state KV_UNUSED)
+{
+	struct kv_hash same = kv_hash(slice_str("same"));
+	struct state_intent ours = {.hash = same};
+	struct state_stake theirs = {.kind = STAKE_PUTS, .hash = same};
+	struct state_stakes stakes = {.at = &theirs, .n = 1};
+	struct reconcile_in in = target_has(same);
+
+	in.intents = &ours;
+	in.n_intents = 1;
+	theirs.rank = RANK_LATER;
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
+	theirs.rank = RANK_EARLIER;
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
+}
+
+static void an_accepted_value_remains_the_clients(void **state KV_UNUSED)
+{
+	struct kv_hash value = kv_hash(slice_str("value"));
+	struct state_row row = {.kind = STATE_ROW_YIELDED, .hash = value};
+	struct state_stake adopted = {
+	    .rank = RANK_LATER, .kind = STAKE_OWNS, .hash = value};
+	struct state_stakes stakes = {.at = &adopted, .n = 1};
+	struct reconcile_in in = target_has(value);
+
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
+	in.row = &row;
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
+}
+
+int main(void)
+{
+	const struct CMUnitTest tests[] = {
+	    cmocka_unit_test(equal_open_puts_count_as_the_later_routes),
+	    cmocka_unit_test(an_accepted_value_remains_the_clients),
+	};
+
+	return cmocka_run_group_tests(tests, NULL, NULL);
+}
