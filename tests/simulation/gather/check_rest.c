@@ -10,11 +10,13 @@
 /* A release may hand a key to a route that then holds its delete, too. */
 #define RELEASE_ROUNDS (ROUTES + 1)
 
-static bool any_backs_off(const struct gather *g)
+static bool any_retries(const struct gather *g)
 {
 	for (size_t i = 0; i < g->n; i++) {
+		enum route_phase phase = status_of(g, &g->routes[i]).phase;
+
 		if (!g->routes[i].is_cut_off &&
-		    status_of(g, &g->routes[i]).phase == ROUTE_BACKOFF) {
+		    (phase == ROUTE_BACKOFF || phase == ROUTE_FAILED)) {
 			return true;
 		}
 	}
@@ -41,7 +43,7 @@ static void settle(struct gather *g)
 
 	do {
 		process_run_for(g, 500);
-	} while (any_backs_off(g) && g->sched.now_ms < until && !run_failed());
+	} while (any_retries(g) && g->sched.now_ms < until && !run_failed());
 	process_run_for(g, SETTLE_MS);
 	/* The periodic check of the target finds the clients' changes up to a
 	 * minute later, and may have begun a reconcile at the last moment. */

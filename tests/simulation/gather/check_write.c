@@ -53,7 +53,14 @@ static struct copy check_put(struct gather *g, struct gather_route *r,
 			    r->name, key_names[key]);
 			return (struct copy){0};
 		}
-		report_finding(g, PUTS_OLD_VALUE, r, key);
+		/* No guard can stop a late create once a client has deleted the
+		 * key. */
+		if (g->target.late && g->keys[key].is_clients &&
+		    g->keys[key].value.n == 0) {
+			g->counts->excused_late_write++;
+		} else {
+			report_finding(g, PUTS_OLD_VALUE, r, key);
+		}
 	}
 	return (struct copy){.value = value,
 			     .index = k->revs[rk->written_rev].index,

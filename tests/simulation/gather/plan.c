@@ -130,6 +130,13 @@ static int refuse_all(struct fake_world *w KV_UNUSED,
 	return KV_NOT_REACHABLE;
 }
 
+static int deny_all(struct fake_world *w KV_UNUSED,
+		    enum fake_access access KV_UNUSED,
+		    struct slice key KV_UNUSED)
+{
+	return KV_DENIED;
+}
+
 void plan_maybe_cut_off(struct gather *g)
 {
 	if (g->plan.outages && one_in(g, 800)) {
@@ -138,7 +145,7 @@ void plan_maybe_cut_off(struct gather *g)
 		trace("the source of %s goes down", r->name);
 		g->counts->outages++;
 		r->is_cut_off = true;
-		r->source.screen = refuse_all;
+		r->source.screen = one_in(g, 2) ? refuse_all : deny_all;
 	}
 }
 
