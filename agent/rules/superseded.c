@@ -95,7 +95,9 @@ bool superseded(struct superseded_route route, const struct reconcile_in *in,
 	    is_value_of_row(in)) {
 		return false;
 	}
-	return is_value_of_intent(route, in);
+	/* After a change of the filters, an open put may be from before its key
+	 * was excluded, when the value stopped being ours. */
+	return !in->is_settings_pass && is_value_of_intent(route, in);
 }
 
 /* Is a doubt about the source's history the only reason to save the value? */

@@ -117,6 +117,9 @@ static void an_unanswered_write_is_the_routes_own(void **state KV_UNUSED)
 	assert_false(is_superseded(&k));
 	k.in.source.index = 7;
 	assert_true(is_superseded(&k));
+	k.in.is_settings_pass = true; /* the key may have been excluded since */
+	assert_false(is_superseded(&k));
+	k.in.is_settings_pass = false;
 	intent.source_index = 0;
 	assert_false(is_superseded(&k));
 }
