@@ -686,6 +686,27 @@ static void a_late_put_is_reported_to_the_earlier_route(void **state KV_UNUSED)
 	finish(l, "ours");
 }
 
+static void an_unfit_value_accepts_no_routes_value(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+	char large[4096];
+
+	memset(large, 'x', sizeof large - 1);
+	large[sizeof large - 1] = '\0';
+	l->conf.conflict = CONF_TARGET_WINS;
+	l->target.kind.caps.max_value = 1000;
+	start_shared(l);
+	hold_key(l, link_other(l, LOWER), "theirs");
+	yield_key(l, l->route->env.route);
+	lab_put(&l->source, KEY, large, FAKE_OWNER);
+	ask_to_reread(l);
+	run_for(l, 2000);
+	ask_to_reread(l);
+	run_for(l, 2000);
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	finish(l, "ours");
+}
+
 static void settle_put_of_held_key(bool reports_deletes, const char *value)
 {
 	struct lab *l = new_lab(reports_deletes);
@@ -733,6 +754,7 @@ int main(void)
 	    cmocka_unit_test(a_route_without_a_row_passes_to_any_rank),
 	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
 	    cmocka_unit_test(another_routes_held_value_stays),
+	    cmocka_unit_test(an_unfit_value_accepts_no_routes_value),
 	    cmocka_unit_test(a_late_put_is_reported_to_the_earlier_route),
 	    cmocka_unit_test(a_held_value_outlasts_our_open_put),
 	};

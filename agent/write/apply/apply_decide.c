@@ -470,6 +470,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	reconcile_keep_index(&in);
 	note_sign(env, &in, target);
 	apply_verdict(a, it, &in, source);
+	apply_shared_decided(it);
 	tries_judge_delete(env, it, &row, &in.target);
 	it->read_index = in.source.index;
 	it->read_absent = !in.source.present;

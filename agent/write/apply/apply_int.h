@@ -123,6 +123,8 @@ void apply_shared_lookup(struct apply *a, struct batch_item *it,
 			 struct state_stakes stakes, bool is_change);
 /* Sets in->share, and corrects it->row if the key is no longer ours. */
 void apply_shared_read(struct batch_item *it, struct reconcile_in *in);
+/* Call this when the verdict of that read is in the item. */
+void apply_shared_decided(struct batch_item *it);
 /* Adds to the commit which keys the batch takes or gives up. */
 void apply_shared_save(const struct apply *a, struct arena *arena,
 		       struct state_commit *c);

@@ -194,6 +194,17 @@ void apply_shared_read(struct batch_item *it, struct reconcile_in *in)
 	}
 }
 
+void apply_shared_decided(struct batch_item *it)
+{
+	/* We cannot replace the other route's value. Our row must be saved, and
+	 * must not name that value, as if we had accepted it from a client. */
+	if (it->shared.share == SHARE_THEIRS && it->step != ITEM_WRITE &&
+	    it->row.kind == STATE_ROW_YIELDED) {
+		it->row.hash = (struct kv_hash){{0}};
+		it->has_row = true;
+	}
+}
+
 /* ---- SAVE --------------------------------------------------------------- */
 
 /* Fills in the route that gets a key which we give up, and what we leave. */
