@@ -90,13 +90,18 @@ static uint64_t *excuse_by_route(const struct gather *g,
 }
 
 /* A conflict that the target has won lasts even if another route adopts the
- * value. */
+ * value, or writes it again: the winner knows only the value. */
 static bool target_has_won(const struct gather *g, size_t key)
 {
 	const struct gather_route *winner = model_winner(g, key);
 
 	if (g->plan.conflict != CONF_TARGET_WINS || winner == NULL) {
 		return false;
+	}
+	if (g->keys[key].value.n > 0 &&
+	    winner->keys[key].row == STATE_ROW_YIELDED &&
+	    slice_eq(winner->keys[key].accepted, g->keys[key].value)) {
+		return true;
 	}
 	return is_foreign(g, key) ||
 	       g->keys[key].has_conflicted[winner->number];

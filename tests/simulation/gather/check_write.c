@@ -220,6 +220,7 @@ void check_conflict(struct gather *g, struct gather_route *r, size_t key)
 {
 	PRE(key < KEYS);
 	r->keys[key].has_met_client = true;
+	r->keys[key].accepted = g->keys[key].value;
 	g->keys[key].has_conflicted[r->number] = true;
 	if (!g->may_conflict[key]) {
 		report_finding(g, FALSE_CONFLICT, r, key);

@@ -100,6 +100,7 @@ struct route_key {
 	/* Since the route last wrote the key, it has had a conflict there, or a
 	 * client has deleted the key. */
 	bool has_met_client;
+	struct slice accepted; /* the value of its last conflict */
 };
 
 struct gather_route {
