@@ -203,6 +203,8 @@ struct cutover_status {
 
 /* Can another route of the configuration write keys of this one's target? */
 bool cutover_target_is_shared(const struct agent_route *r);
+/* Can one that is not cut? Then the route cannot be cut over. */
+bool cutover_is_refused_for_sharing(const struct agent_route *r);
 
 /* Is it ROUTE's source that is primary afterwards? */
 bool cutover_leads_to_source(const struct cutover_status *st);

@@ -53,6 +53,11 @@ static bool shares_target(const struct agent *a, const struct conf_route *route,
 	return does;
 }
 
+static const struct agent_route *route_at(const struct pair_end *end)
+{
+	return kv_container_of(end, struct agent_route, end);
+}
+
 /* Lists the other routes that can write keys of the route's target. */
 static void list_sharers(const struct agent_route *r, struct pair_ends *out)
 {
@@ -79,6 +84,19 @@ bool cutover_target_is_shared(const struct agent_route *r)
 	return sharers.n > 0;
 }
 
+bool cutover_is_refused_for_sharing(const struct agent_route *r)
+{
+	struct pair_ends sharers = {0};
+	bool is = false;
+
+	list_sharers(r, &sharers);
+	for (size_t i = 0; i < sharers.n; i++) {
+		is = is || !route_at(sharers.at[i])->cut;
+	}
+	kv_free(sharers.at);
+	return is;
+}
+
 static bool keeps_writing(const struct agent_route *r)
 {
 	struct route_status st;
@@ -98,8 +116,7 @@ enum cutover_result failover_note_shared_target(struct cutover *c)
 		list_sharers(r, &sharers);
 	}
 	for (size_t i = 0; i < sharers.n; i++) {
-		const struct agent_route *other =
-		    kv_container_of(sharers.at[i], struct agent_route, end);
+		const struct agent_route *other = route_at(sharers.at[i]);
 		size_t at = strlen(names);
 
 		if (keeps_writing(other) && ++n <= NAMED_MAX) {

@@ -88,7 +88,7 @@ struct agent_route {
 	bool started; /* agent_start was called */
 	/* It was cut over, and does not run: `route` stays NULL. */
 	bool cut;
-	struct store *cut_target; /* if `cut`: of store_name(), or NULL */
+	struct store *cut_target; /* after a failover: of store_name() */
 	bool refused;		  /* by agent_check_cut */
 	struct agent_pass pass;
 	/* Of a ROUTE-back: its watch of the old store, or NULL, and the keys

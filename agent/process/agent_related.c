@@ -145,8 +145,8 @@ void agent_update_pairs(struct agent_route *gone)
 
 /* ---- the same target ---- */
 
-/* The target of a route that is open or cut, or NULL. A route that has failed
- * over keeps its place among the others. Otherwise they would reconcile at the
+/* The target of a route that is open or has failed over, or NULL. The latter
+ * keeps its place among the others. Otherwise they would reconcile at the
  * switch, and replace its values just as the applications start. */
 static const struct store *target_of(const struct agent_route *r)
 {

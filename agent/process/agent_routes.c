@@ -85,6 +85,8 @@ static void lead_closed_cb(void *ctx)
 
 	PRE(r->route == NULL && r->lead == NULL);
 	agent_marks_close(&r->at);
+	store_forget(r->cut_target);
+	r->cut_target = NULL;
 	agent_share_later(r->agent);
 	/* After a refused reload, other routes may refer to this one instead
 	 * of the running route with the same name. */
@@ -469,6 +471,18 @@ static int refuse_cut(const struct agent *a, const char *name,
 			     name);
 }
 
+/* See target_of() in agent_related.c. */
+static void keep_place_after_failover(struct agent_route *r)
+{
+	struct agent *a = r->agent;
+
+	if (agent_find_cut(a, r->conf.name)->row.waiting &&
+	    store_name(a->p.registry, r->conf.target, &r->cut_target, NULL) ==
+		KV_OK) {
+		agent_mark_overlaps(r);
+	}
+}
+
 int agent_add(struct agent *a, struct conf_route *conf,
 	      struct agent_route **out, struct kv_err *err)
 {
@@ -484,10 +498,7 @@ int agent_add(struct agent *a, struct conf_route *conf,
 		status = KV_OK;
 	} else if (r->cut) {
 		status = refuse_cut(a, r->conf.name, err);
-		if (store_name(a->p.registry, r->conf.target, &r->cut_target,
-			       NULL) == KV_OK) {
-			agent_mark_overlaps(r);
-		}
+		keep_place_after_failover(r);
 	} else {
 		status = open_route(r, err);
 	}

@@ -355,6 +355,34 @@ static bool is_between_servers(const struct conf *conf, const char *name)
 	return false;
 }
 
+/* Does `inner` name the tree of `outer`, or a part of it? */
+static bool is_within(const char *inner, const char *outer)
+{
+	size_t n = strcspn(outer, "?");
+
+	return strncmp(inner, outer, n) == 0 && strchr("/?", inner[n]) != NULL;
+}
+
+static bool has_overlapping_target(const struct conf *conf, const char *name)
+{
+	const char *target = NULL;
+
+	for (size_t i = 0; conf != NULL && i < conf->n_routes; i++) {
+		if (strcmp(conf->routes[i].name, name) == 0) {
+			target = conf->routes[i].target;
+		}
+	}
+	for (size_t i = 0; target != NULL && i < conf->n_routes; i++) {
+		const char *other = conf->routes[i].target;
+
+		if (other != target &&
+		    (is_within(other, target) || is_within(target, other))) {
+			return true;
+		}
+	}
+	return false;
+}
+
 void advice_from_file(json_t *route, const struct report_file *f)
 {
 	struct situation s = situation_of(route);
@@ -364,6 +392,7 @@ void advice_from_file(json_t *route, const struct report_file *f)
 	note(&s, WAY_HAS_NO_AGENT, !f->in_use);
 	note(&s, WAY_CAN_FAIL_OVER,
 	     !f->in_use && is_between_servers(f->conf, s.route));
+	note(&s, WAY_SHARES_TARGET, has_overlapping_target(f->conf, s.route));
 	if (f->conf == NULL) {
 		s.switch_options = options; /* needed without an agent */
 	}
@@ -390,6 +419,7 @@ json_t *advice_after_failover(struct agent *a, const struct cutover_status *st)
 	    st->end != CUTOVER_DONE) {
 		return json_null();
 	}
+	note(&s, WAY_SHARES_TARGET, cutover_target_is_shared(r));
 	return advice_json(s, NULL, agent_uri(r, AGENT_SOURCE),
 			   agent_uri(r, AGENT_TARGET));
 }

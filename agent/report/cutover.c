@@ -64,7 +64,8 @@ static bool is_at_shared_target(struct agent *a,
 {
 	const struct agent_route *r = agent_find(a, st->name);
 
-	return r != NULL && !st->order.back && cutover_target_is_shared(r);
+	return r != NULL && !st->order.back &&
+	       cutover_is_refused_for_sharing(r);
 }
 
 /* What a person does after a failover, a rejoin or --forget. */

@@ -258,7 +258,8 @@ static const struct way rejoin_source = {
 	.name = "rejoin",
 	.when = "If the applications use {target}, and {source} is back",
 	.effect = WAY_OVERWRITES_SOURCE,
-	.steps = {{"kvmirror failover {route} --rejoin{switch}", 0}}};
+	.steps = {{"kvmirror failover {route} --rejoin{switch}", 0},
+		  {"That is refused until you remove the other routes of this target. It copies their keys to {source}, too.", WAY_SHARES_TARGET}}};
 
 static const struct way rejoin_target = {
 	.name = "rejoin",

@@ -98,7 +98,8 @@ char *ways_out_line(const char *route, enum wait_reason reason, size_t room)
 	char *line = kv_strdup("");
 
 	for (size_t i = 0; i < n; i++) {
-		PRE(ways[i]->steps[1].text == NULL);
+		PRE(ways[i]->steps[1].text == NULL ||
+		    !way_step_applies(&ways[i]->steps[1], &s));
 		append_way(&line, ways[i], &s);
 	}
 	if (strlen(line) > room) {

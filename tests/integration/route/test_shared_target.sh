@@ -167,7 +167,21 @@ equal "saved values" $((saves + 3)) "$(saves_of_late)"
 equal conflicts 0 "$(sum conflicts)"
 stop_current
 
+note "a failover names the route that keeps writing, and its values stay"
+gather_conf one two
+start_six_routes
+await 30 all_targets_have /late 1
+"$KVMIRROR" failover one-etcd --force -c conf.yaml >out || fail "failover: $?"
+grep -q "'two-etcd' will keep writing" out || fail "$(cat out)"
+put_at_root two/b 3
+await 30 all_targets_have /b 3
+all_targets_have /late 1 || fail "the failover has replaced /late"
+stop_current
+"$KVMIRROR" status one-etcd -c conf.yaml >out
+grep -q "refused until you remove" out || fail "$(cat out)"
+
 note "check says who shares a target, and who wins"
+gather_conf two one
 "$KVMIRROR" check -c conf.yaml >out || fail "check: $?"
 grep -q "two-zk.*one-zk" out || fail "$(cat out)"
 note done

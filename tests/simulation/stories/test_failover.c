@@ -252,6 +252,7 @@ static void a_failover_keeps_the_values_that_override(void **state KV_UNUSED)
 {
 	begin_with_defaults();
 	run(host_a, "failover app --force", 0, "will keep writing");
+	run(host_a, "status app", 0, "refused until you remove the other");
 	put(east, "/cfg/own", "2");
 	AWAIT(has(west, "/app/own", "2"));
 	pass_time(10 * SECONDS);
