@@ -37,7 +37,7 @@ until verify.found > 0; expect applied >= $last
 until verify.began_ms = 0; differences 0 0 1
 
 == repairs need no reconcile
-mirror /k000..199; set verify_repair yes; tamper; compare; differences 0 0 0
+mirror /k000..199; set repair yes; tamper; compare; differences 0 0 0
 expect /k007 = 1 and /k100 = 1 and /k150 = none
 expect /theirs = 1 and counters.reconciles = 1
 # Too many deletes at once wait for a person, as everywhere.
