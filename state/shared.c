@@ -73,6 +73,11 @@ static bool is_owned(const struct state_row *row)
 	return row->kind == STATE_ROW_OWNED || row->kind == STATE_ROW_STALE;
 }
 
+static bool is_stake(const struct state_row *row)
+{
+	return is_owned(row) || row->kind == STATE_ROW_YIELDED;
+}
+
 static int read_rows(struct stake_reader *r, struct kv_err *err)
 {
 	struct slice *keys = arena_alloc(&r->scratch, r->n * sizeof *keys);
@@ -84,9 +89,11 @@ static int read_rows(struct stake_reader *r, struct kv_err *err)
 	}
 	status = ledger_read(r->st, r->route, keys, r->n, rows, err);
 	for (size_t i = 0; status == KV_OK && i < r->n; i++) {
-		struct state_stake stake = {.hash = rows[i].hash};
+		struct state_stake stake = {
+		    .hash = rows[i].hash,
+		    .is_overridden = state_row_is_overridden(&rows[i])};
 
-		if (is_owned(&rows[i]) || rows[i].kind == STATE_ROW_YIELDED) {
+		if (is_stake(&rows[i])) {
 			stake.kind =
 			    is_owned(&rows[i]) ? STAKE_OWNS : STAKE_WAITS;
 			add_stake(r, r->keys[i].stakes, stake);
@@ -217,7 +224,7 @@ static bool is_hand_over_of(const struct state_intent *in, int64_t id KV_UNUSED,
 					sizeof *keys->at, by_key) != NULL;
 }
 
-/* The route yields those of the keys that it owns. It can no longer delete
+/* An earlier route overrides these keys. The route can no longer delete
  * them, so their held deletes end. */
 static int yield_keys(struct state *st, int64_t route, struct sorted_keys keys,
 		      struct arena *arena, struct kv_err *err)
@@ -226,21 +233,21 @@ static int yield_keys(struct state *st, int64_t route, struct sorted_keys keys,
 	struct state_commit unhold = {
 	    .route = route, .unhold = keys.at, .n_unhold = keys.n};
 	struct tally t = {0};
-	size_t owned = 0;
+	size_t n = 0;
 	int status = ledger_read(st, route, keys.at, keys.n, rows, err);
 
 	for (size_t i = 0; status == KV_OK && i < keys.n; i++) {
-		if (is_owned(&rows[i])) {
-			rows[owned++] = state_row_overridden(
-			    keys.at[i], rows[i].source_index);
+		if (is_stake(&rows[i]) && !state_row_is_overridden(&rows[i])) {
+			rows[n++] = state_row_overridden(keys.at[i],
+							 rows[i].source_index);
 		}
 	}
-	if (owned == 0) {
+	if (n == 0) {
 		return status;
 	}
-	status = ledger_put(st, route, rows, owned, &t, err);
+	status = ledger_put(st, route, rows, n, &t, err);
 	if (status == KV_OK) {
-		status = newest_note(st, route, rows, owned, err);
+		status = newest_note(st, route, rows, n, err);
 	}
 	if (status == KV_OK) {
 		status = held_change(st, &unhold, &t, err);

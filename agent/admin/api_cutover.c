@@ -64,11 +64,14 @@ static void finish_done(struct cutover_finish *f)
 		api_error(x->q, 404, "the route no longer exists");
 	} else {
 		json_t *object = report_cutover(x->api->agent, x->route);
+		char *shared = cutover_warning_at_finish(r);
 		char text[2 * KV_ERR_TEXT_MAX];
 		uint64_t readers =
 		    agent_name_readers(r, AGENT_SOURCE, text, sizeof text);
 
 		report_old_store(object, &f->old);
+		json_add_text(object, "shared_target", shared);
+		kv_free(shared);
 		json_add_text(object, "left_behind", readers > 0 ? text : NULL);
 		if (refused) {
 			json_add_text(object, "error", f->err.text);

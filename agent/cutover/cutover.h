@@ -201,10 +201,16 @@ struct cutover_status {
 	struct forget_facts forget;
 };
 
+/* Can the two routes write the same key? */
+bool cutover_routes_share_keys(const struct store_registry *registry,
+			       const struct conf_route *route,
+			       const struct conf_route *other);
 /* Can another route of the configuration write keys of this one's target? */
 bool cutover_target_is_shared(const struct agent_route *r);
 /* Can one that is not cut? Then the route cannot be cut over. */
 bool cutover_is_refused_for_sharing(const struct agent_route *r);
+/* What --finish says of such routes, as a new string. NULL: there are none. */
+char *cutover_warning_at_finish(const struct agent_route *r);
 
 /* Is it ROUTE's source that is primary afterwards? */
 bool cutover_leads_to_source(const struct cutover_status *st);

@@ -37,14 +37,15 @@ bool cutover_share_keys(const struct conf_route *a,
 	       !leaves_out(b, b_target, a_target);
 }
 
-static bool shares_target(const struct agent *a, const struct conf_route *route,
-			  const struct conf_route *other)
+bool cutover_routes_share_keys(const struct store_registry *registry,
+			       const struct conf_route *route,
+			       const struct conf_route *other)
 {
 	struct store *target = NULL, *others_target = NULL;
 	struct kv_err err = {0};
 	bool does =
-	    store_name(a->p.registry, route->target, &target, &err) == KV_OK &&
-	    store_name(a->p.registry, other->target, &others_target, &err) ==
+	    store_name(registry, route->target, &target, &err) == KV_OK &&
+	    store_name(registry, other->target, &others_target, &err) ==
 		KV_OK &&
 	    cutover_share_keys(route, target, other, others_target);
 
@@ -68,7 +69,8 @@ static void list_sharers(const struct agent_route *r, struct pair_ends *out)
 		const struct conf_route *other = out->at[i]->conf;
 
 		if (strcmp(other->name, r->conf.name) != 0 &&
-		    shares_target(r->agent, &r->conf, other)) {
+		    cutover_routes_share_keys(r->agent->p.registry, &r->conf,
+					      other)) {
 			out->at[n++] = out->at[i];
 		}
 	}
@@ -84,19 +86,6 @@ bool cutover_target_is_shared(const struct agent_route *r)
 	return sharers.n > 0;
 }
 
-bool cutover_is_refused_for_sharing(const struct agent_route *r)
-{
-	struct pair_ends sharers = {0};
-	bool is = false;
-
-	list_sharers(r, &sharers);
-	for (size_t i = 0; i < sharers.n; i++) {
-		is = is || !route_at(sharers.at[i])->cut;
-	}
-	kv_free(sharers.at);
-	return is;
-}
-
 static bool keeps_writing(const struct agent_route *r)
 {
 	struct route_status st;
@@ -105,34 +94,75 @@ static bool keeps_writing(const struct agent_route *r)
 	return !r->cut && !st.paused;
 }
 
-enum cutover_result failover_note_shared_target(struct cutover *c)
+static bool may_write(const struct agent_route *r)
 {
-	const struct agent_route *r = agent_find(c->agent, c->name);
-	char names[KV_ERR_TEXT_MAX] = "", word[SHOWN_MAX];
+	return !r->cut;
+}
+
+/* Writes "route 'a'" or "routes 'a', 'b'" for those other routes of the target
+ * that count, and returns their number. */
+static uint64_t name_sharers(const struct agent_route *r,
+			     bool (*counts)(const struct agent_route *other),
+			     char out[KV_ERR_TEXT_MAX])
+{
+	char names[KV_ERR_TEXT_MAX / 2] = "", word[SHOWN_MAX];
 	struct pair_ends sharers = {0};
 	uint64_t n = 0;
 
-	if (r != NULL && !c->st.order.back) {
-		list_sharers(r, &sharers);
-	}
+	list_sharers(r, &sharers);
 	for (size_t i = 0; i < sharers.n; i++) {
 		const struct agent_route *other = route_at(sharers.at[i]);
 		size_t at = strlen(names);
 
-		if (keeps_writing(other) && ++n <= NAMED_MAX) {
+		if (counts(other) && ++n <= NAMED_MAX) {
 			(void)snprintf(names + at, sizeof names - at, "%s%s",
 				       n == 1 ? "" : ", ",
 				       shown_word(other->conf.name, word));
 		}
 	}
 	kv_free(sharers.at);
+	(void)snprintf(out, KV_ERR_TEXT_MAX, "%s %s%s",
+		       plural(n, "route", "routes"), names,
+		       n > NAMED_MAX ? " and others" : "");
+	return n;
+}
+
+bool cutover_is_refused_for_sharing(const struct agent_route *r)
+{
+	char routes[KV_ERR_TEXT_MAX];
+
+	return name_sharers(r, may_write, routes) > 0;
+}
+
+char *cutover_warning_at_finish(const struct agent_route *r)
+{
+	char routes[KV_ERR_TEXT_MAX];
+	uint64_t n = name_sharers(r, may_write, routes);
+
+	if (n == 0) {
+		return NULL;
+	}
+	return kv_asprintf(
+	    "%s can replace the applications' values as soon as you restart "
+	    "the agent or remove this route: pause or remove %s first",
+	    routes, plural(n, "it", "them"));
+}
+
+enum cutover_result failover_note_shared_target(struct cutover *c)
+{
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	char routes[KV_ERR_TEXT_MAX] = "";
+	uint64_t n = 0;
+
+	if (r != NULL && !c->st.order.back) {
+		n = name_sharers(r, keeps_writing, routes);
+	}
 	cutover_find(
 	    c, FINDING_SHARED_TARGET, n,
-	    "%s %s%s will keep writing to the new primary, and can replace the "
+	    "%s will keep writing to the new primary, and can replace the "
 	    "applications' values there: pause or remove %s, unless %s over "
 	    "too",
-	    plural(n, "route", "routes"), names,
-	    n > NAMED_MAX ? " and others" : "", plural(n, "it", "them"),
+	    routes, plural(n, "it", "them"),
 	    plural(n, "it fails", "they fail"));
 	return CUTOVER_PROCEED;
 }

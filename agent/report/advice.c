@@ -427,5 +427,10 @@ json_t *advice_after_failover(struct agent *a, const struct cutover_status *st)
 char *advice_line_after_failover(struct agent *a,
 				 const struct cutover_status *st, size_t room)
 {
+	const struct agent_route *r = agent_find(a, st->name);
+
+	if (r != NULL && cutover_target_is_shared(r)) {
+		room = 0; /* only `status` says what a rejoin needs there */
+	}
 	return ways_out_line(st->name, reason_after(a, st), room);
 }

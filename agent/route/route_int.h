@@ -282,6 +282,12 @@ static inline struct route *route_reverse(const struct route *r)
 		   : kv_container_of(r->env.pair.reverse, struct route, env);
 }
 
+/* At a shared target, first copies run in the order of the routes. Otherwise a
+ * later route would write the keys that an earlier one is about to override. */
+bool route_awaits_earlier_copy(const struct route *r);
+/* Ends that wait where it is over. Call it when the phase of `r` changes. */
+void route_let_later_ones_copy(const struct route *r);
+
 /* Does the source's watch report deletes? If not, it reads the whole list again
  * and again, and infers a delete from a key that is missing there. */
 static inline bool route_reports_deletes(const struct route *r)

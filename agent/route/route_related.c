@@ -118,3 +118,45 @@ void route_share(struct route_sharing *all, size_t n)
 		}
 	}
 }
+
+/* The other route number `at`. NULL: it has ended. */
+static struct route *sharer(const struct route *r, size_t at)
+{
+	struct route_env *env = r->env.shared.others[at].env;
+
+	return env == NULL ? NULL : kv_container_of(env, struct route, env);
+}
+
+/* Is its first copy yet to end, with no error, pause or hold in the way? */
+static bool makes_first_copy(const struct route *r)
+{
+	return r->env.pos.cp.counters.reconciles == 0 &&
+	       r->phase <= ROUTE_RECONCILING;
+}
+
+bool route_awaits_earlier_copy(const struct route *r)
+{
+	if (r->env.pos.cp.counters.reconciles > 0 || r->turn.at != TURN_NONE) {
+		return false;
+	}
+	for (size_t i = 0; i < r->env.shared.n_before; i++) {
+		if (sharer(r, i) != NULL && makes_first_copy(sharer(r, i))) {
+			return true;
+		}
+	}
+	return false;
+}
+
+void route_let_later_ones_copy(const struct route *r)
+{
+	for (size_t i = r->env.shared.n_before; i < r->env.shared.n_others;
+	     i++) {
+		struct route *later = sharer(r, i);
+
+		if (later != NULL && later->stage == STAGE_TURN &&
+		    later->turn.at == TURN_NONE &&
+		    !route_awaits_earlier_copy(later)) {
+			route_work_done(later, STAGE_TURN);
+		}
+	}
+}

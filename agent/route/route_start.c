@@ -140,6 +140,12 @@ static bool take_turn(struct route *r)
 {
 	struct route *reverse = route_reverse(r);
 
+	if (route_awaits_earlier_copy(r)) {
+		return false;
+	}
+	if (r->p.turns == NULL) {
+		return true;
+	}
 	r->turn.begin = turn_begins;
 	if (reverse != NULL && reverse->turn.at == TURN_TAKEN) {
 		turns_force(r->p.turns, &r->turn);
@@ -200,7 +206,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	route_judge_doubt(r, f);
 	why = reconcile_reason(r);
 	f->reconciles = why != NULL;
-	f->awaits_turn = why != NULL && r->p.turns != NULL && !take_turn(r);
+	f->awaits_turn = why != NULL && !take_turn(r);
 	if (f->awaits_turn) {
 		return;
 	}

@@ -64,6 +64,7 @@ void route_set_phase(struct route *r, enum route_phase phase)
 		? r->incidents.outage.since_ms
 		: sched_wall(r->env.sched);
 	live_save_soon(&r->live);
+	route_let_later_ones_copy(r);
 	if (r->p.changed != NULL) {
 		r->p.changed(r, r->p.ctx);
 	}
@@ -132,6 +133,12 @@ static void say_what_it_waits_for(const struct route *r, struct kv_err *err)
 		return;
 	}
 	err->tags = 0;
+	if (r->turn.at == TURN_NONE) {
+		(void)snprintf(err->text, sizeof err->text,
+			       "waiting for the first copy of an earlier route "
+			       "to the same target");
+		return;
+	}
 	(void)snprintf(
 	    err->text, sizeof err->text,
 	    "waiting until other routes are reconciled: at most %u at a time",

@@ -24,9 +24,10 @@ static void begin_wait(struct route *r)
 
 static void begin_turn(struct route *r)
 {
-	LOG_STEP("waiting until other routes are reconciled",
-		 LOG_S("route", r->p.conf->name),
-		 LOG_U("at_once", r->p.turns->max));
+	LOG_STEP(
+	    "waiting until other routes are reconciled",
+	    LOG_S("route", r->p.conf->name),
+	    LOG_U("at_once", r->turn.at == TURN_NONE ? 1 : r->p.turns->max));
 	live_save_soon(&r->live);
 }
 

@@ -36,6 +36,16 @@ bool ownership_is_responsible(struct state_stakes stakes)
 	return false;
 }
 
+bool ownership_is_abandoned(struct state_stakes stakes)
+{
+	for (size_t i = 0; i < stakes.n; i++) {
+		if (!stakes.at[i].is_overridden) {
+			return false;
+		}
+	}
+	return stakes.n > 0;
+}
+
 /* The first stake of that kind with that hash, or with any hash for NULL. Our
  * own open writes are left out, because reconcile_in.intents is more recent. */
 static const struct state_stake *find_stake(struct state_stakes stakes,

@@ -16,6 +16,8 @@ bool ownership_is_outranked(struct state_stakes stakes);
 /* Has this route more of a stake than to wait? Then other routes may have left
  * the key to it, so it must either own the key or hand it over. */
 bool ownership_is_responsible(struct state_stakes stakes);
+/* Do routes wait for an owner that no longer exists? */
+bool ownership_is_abandoned(struct state_stakes stakes);
 
 /* The stake that explains the target's value, or its absence. NULL: a client
  * has written it, or one of in->intents. */

@@ -220,6 +220,12 @@ static uint64_t changed_at(const struct batch_item *it)
 	return it->row.kind == STATE_ROW_OWNED ? it->row.source_index : 0;
 }
 
+static bool came_without_watch(const struct batch_item *it)
+{
+	return it->why == DELETE_FOUND || it->why == DELETE_GIVEN ||
+	       share_was_other_routes(it->shared.share);
+}
+
 void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
 {
 	struct route_env *reverse = env->pair.reverse;
@@ -237,8 +243,7 @@ void reverse_note_unreported(struct route_env *env, const struct batch_item *it)
 		unreported_add(&env->unreported, it->key, it->source_key,
 			       changed_at(it));
 	} else if (env->watch.relists && it->row.kind == STATE_ROW_OWNED &&
-		   (it->why == DELETE_FOUND ||
-		    share_was_other_routes(it->shared.share))) {
+		   came_without_watch(it)) {
 		unreported_add(&env->unreported, it->key, it->source_key,
 			       it->read_index);
 	}

@@ -686,6 +686,61 @@ static void a_late_put_is_reported_to_the_earlier_route(void **state KV_UNUSED)
 	finish(l, "ours");
 }
 
+/* Our row is of the same change, so only time shows that the put is over. */
+static void a_repeated_put_is_awaited_before_yielding(void **state KV_UNUSED)
+{
+	struct lab *l = new_lab(true);
+	int64_t other;
+
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	start_shared(l);
+	other = link_other(l, HIGHER);
+	open_intent(
+	    l, l->route->env.route,
+	    (struct state_intent){.source_index = l->route->env.pos.cp.index,
+				  .versioned = true,
+				  .hash = hash_of("ours")});
+	lab_crash(l);
+	lab_start(l);
+	hold_key(l, other, "theirs");
+	(void)link_other(l, HIGHER);
+	run_for(l, LATE_MS / 2);
+	lab_put(&l->target, KEY, "ours", FAKE_FOREIGN);
+	run_for(l, LATE_MS);
+	assert_true(must_reread(l, other));
+	finish(l, "ours");
+}
+
+static void lose_handed_key_after(unsigned steps)
+{
+	struct lab *l = new_lab(false);
+
+	lab_put(&l->source, KEY, "ours", FAKE_OWNER);
+	start_shared(l);
+	yield_key(l, l->route->env.route);
+	save_hand_over(l);
+	lab_crash(l);
+	lab_put(&l->target, KEY, "client's", FAKE_FOREIGN);
+	l->target.kind.latency = 500;
+	lab_start(l);
+	(void)link_other(l, HIGHER);
+	for (unsigned i = 0; i < steps; i++) {
+		lab_step(l);
+	}
+	lab_delete(&l->source, KEY, FAKE_OWNER);
+	run_for(l, 2 * (uint64_t)LATE_MS);
+	assert_false(lab_has(&l->target, KEY, "ours"));
+	free_lab(l);
+}
+
+/* A watch that compares lists starts without the keys that were yielded. */
+static void a_handed_key_that_the_watch_missed_goes(void **state KV_UNUSED)
+{
+	for (unsigned steps = 0; steps < 80; steps++) {
+		lose_handed_key_after(steps);
+	}
+}
+
 static void an_unfit_value_accepts_no_routes_value(void **state KV_UNUSED)
 {
 	struct lab *l = new_lab(true);
@@ -754,6 +809,8 @@ int main(void)
 	    cmocka_unit_test(a_route_without_a_row_passes_to_any_rank),
 	    cmocka_unit_test(a_key_is_passed_to_the_next_rank),
 	    cmocka_unit_test(another_routes_held_value_stays),
+	    cmocka_unit_test(a_repeated_put_is_awaited_before_yielding),
+	    cmocka_unit_test(a_handed_key_that_the_watch_missed_goes),
 	    cmocka_unit_test(an_unfit_value_accepts_no_routes_value),
 	    cmocka_unit_test(a_late_put_is_reported_to_the_earlier_route),
 	    cmocka_unit_test(a_held_value_outlasts_our_open_put),

@@ -39,6 +39,7 @@ struct job {
 	bool is_one_of_many;	 /* text names the route, too */
 	const struct conf *file; /* the file; NULL: SOURCE TARGET was given */
 	struct conf_route *conf;
+	enum diff_sharing sharing;
 	const char *state_path;
 	struct out *out;
 	struct loop loop;
@@ -56,6 +57,7 @@ struct job {
 	struct diff_out lines;
 	uint64_t equal;
 	bool different;
+	bool has_changed_key;
 	bool source_has_keys;
 	bool stopped; /* by a signal */
 	struct kv_err err;
@@ -68,6 +70,7 @@ static bool found_cb(void *ctx, const struct diff_entry *e)
 	struct job *j = ctx;
 
 	j->different = true;
+	j->has_changed_key |= e->kind == DIFF_CHANGED;
 	j->source_has_keys |= e->source.present;
 	progress_hide(&j->progress);
 	diff_out_line(&j->lines, e);
@@ -444,6 +447,42 @@ static void warn_of_no_keys(const struct job *j)
 	    j->is_one_of_many ? j->label : "", j->is_one_of_many ? ": " : "");
 }
 
+/* A repair runs one route alone. Could it destroy another route's values? */
+static bool repair_harms_others(const struct job *j)
+{
+	if (j->sharing == SHARES_NOTHING) {
+		return false;
+	}
+	if (j->conf->delete_policy == CONF_DELETE_ALL) {
+		return true;
+	}
+	/* --owned does not show the keys that are overridden. */
+	return j->sharing == SHARES_WITH_EARLIER &&
+	       (j->has_changed_key || j->args->owned);
+}
+
+static int handle_differences(struct job *j)
+{
+	if (j->args->repair && repair_harms_others(j)) {
+		return cli_complain(
+		    CLI_USAGE,
+		    "diff: --repair: route %s shares its target, and could "
+		    "replace or delete the other routes' values; start the "
+		    "agent, and use `ctl reconcile`",
+		    j->label);
+	}
+	if (j->args->repair) {
+		return diff_repair(j->cli, j->args, j->conf, j->state_path);
+	}
+	if (j->sharing != SHARES_NOTHING && !j->args->owned) {
+		return cli_complain(CLI_DIFFERENT,
+				    "diff: route %s shares its target; --owned "
+				    "leaves out the other routes' keys",
+				    j->label);
+	}
+	return CLI_DIFFERENT;
+}
+
 /* Compares and perhaps repairs one route. A repair takes the strings of
  * j->conf. */
 static int run_job(struct job *j)
@@ -469,9 +508,7 @@ static int run_job(struct job *j)
 	if (!j->different || !out_ok(j->out)) {
 		return code;
 	}
-	differs = j->args->repair
-		      ? diff_repair(j->cli, j->args, j->conf, j->state_path)
-		      : CLI_DIFFERENT;
+	differs = handle_differences(j);
 	return KV_MAX(code, differs);
 }
 
@@ -519,6 +556,7 @@ static int add_way_back(struct job *j, struct conf *conf, const char *name)
 
 static int run_routes(struct job *base, struct conf *conf, const char *only)
 {
+	enum diff_sharing *sharing = diff_find_sharing(base->cli, conf);
 	int worst = CLI_OK;
 	bool found = false;
 	size_t i;
@@ -535,6 +573,7 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 		j.label = j.conf->name;
 		j.is_one_of_many = only == NULL && conf->n_routes > 1;
 		j.file = conf;
+		j.sharing = sharing[i];
 		if (!progress_has_terminal() ||
 		    !announce_replaces_log(j.args, NULL)) {
 			LOG_INFO("comparing", LOG_S("route", j.label));
@@ -542,6 +581,7 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 		code = run_job(&j);
 		worst = KV_MAX(worst, code);
 	}
+	kv_free(sharing);
 	if (!found) {
 		(void)no_route_in_conf(conf, only, &base->err);
 		return cli_error(&base->err);

@@ -9,6 +9,7 @@
 #include "agent/cli/summary.h"
 #include "agent/cutover/cutover.h"
 #include "agent/process/host.h"
+#include "agent/process/trees.h"
 
 struct repair {
 	struct oneshot shot;
@@ -151,4 +152,49 @@ int diff_repair(const struct cli *cli, const struct cli_args *args,
 	oneshot_free(&repair.shot);
 	kv_free(saves_beside);
 	return code;
+}
+
+static enum diff_sharing sharing_of(const struct cli *cli,
+				    const struct pair_end *route)
+{
+	enum diff_sharing sharing = SHARES_NOTHING;
+	struct pair_ends writers = {0};
+
+	trees_list(route, TREE_WRITERS, &writers);
+	for (size_t i = 0; i < writers.n && sharing == SHARES_NOTHING; i++) {
+		const struct pair_end *other = writers.at[i];
+
+		if (other != route &&
+		    cutover_routes_share_keys(cli->registry, route->conf,
+					      other->conf)) {
+			sharing = other->order < route->order
+				      ? SHARES_WITH_EARLIER
+				      : SHARES_WITH_LATER;
+		}
+	}
+	kv_free(writers.at);
+	return sharing;
+}
+
+enum diff_sharing *diff_find_sharing(const struct cli *cli,
+				     const struct conf *conf)
+{
+	size_t n = conf->n_routes;
+	enum diff_sharing *sharing = kv_calloc(n + 1, sizeof *sharing);
+	struct pair_end *routes = kv_calloc(n + 1, sizeof *routes);
+	struct trees trees = {0};
+
+	for (size_t i = 0; i < n; i++) {
+		routes[i].conf = &conf->routes[i];
+		routes[i].name = conf->routes[i].name;
+		trees_add(&trees, cli->registry, &routes[i]);
+	}
+	for (size_t i = 0; i < n; i++) {
+		sharing[i] = sharing_of(cli, &routes[i]);
+	}
+	for (size_t i = 0; i < n; i++) {
+		trees_remove(&trees, &routes[i]);
+	}
+	kv_free(routes);
+	return sharing;
 }

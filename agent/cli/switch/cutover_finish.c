@@ -73,19 +73,23 @@ static void print_result(struct out *o, const struct cli_args *args,
 {
 	json_t *old = json_object_get(answer, "old_store");
 	json_t *left_behind = json_object_get(answer, "left_behind");
+	json_t *shared = json_object_get(answer, "shared_target");
 
 	if (args->json) {
-		out_json(o, json_pack("{s:s, s:s, s:s?, s:O?, s:O?}", "route",
-				      route, "result",
+		out_json(o, json_pack("{s:s, s:s, s:s?, s:O?, s:O?, s:O?}",
+				      "route", route, "result",
 				      result_of(args, err->status), "reason",
 				      err->status == KV_OK ? NULL : err->text,
 				      "old_store", old, "left_behind",
-				      left_behind));
+				      left_behind, "shared_target", shared));
 		return;
 	}
 	print_keys(o, old);
 	if (json_is_string(left_behind)) {
 		out_text(o, "warning: %s\n", json_string_value(left_behind));
+	}
+	if (json_is_string(shared)) {
+		out_text(o, "warning: %s\n", json_string_value(shared));
 	}
 	if (err->status == KV_OK) {
 		print_finished(o, old, route, args);

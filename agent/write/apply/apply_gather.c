@@ -140,6 +140,13 @@ static bool may_be_held(const struct route_env *env,
 				       it->decided_by.kind == STATE_ROW_STALE);
 }
 
+static bool ends_hold(const struct batch_item *it)
+{
+	return it->hold == HOLD_END &&
+	       (it->relevance == ITEM_RELEVANT ||
+		it->relevance == ITEM_EXCLUDED || it->released);
+}
+
 /* Adds the key to the list of deletes that wait for a person, or drops it. */
 static void gather_held(struct route_env *env, const struct batch_item *it,
 			struct gather *g, struct state_commit *c)
@@ -152,8 +159,7 @@ static void gather_held(struct route_env *env, const struct batch_item *it,
 		h->wall_ms = sched_wall(env->sched);
 		h->foreign = it->listed == LISTED_FOREIGN;
 		env_count_held(env);
-	} else if (may_be_held(env, it) && it->hold == HOLD_END &&
-		   (it->relevance == ITEM_RELEVANT || it->released)) {
+	} else if (may_be_held(env, it) && ends_hold(it)) {
 		g->unhold[c->n_unhold++] = it->key;
 	}
 }

@@ -11,11 +11,15 @@
 
 /* ---- LOOKUP ------------------------------------------------------------- */
 
-static bool has_open_write_of_other(struct state_stakes stakes)
+/* An open write reserves its key. Our own counts only if we are about to yield,
+ * because no row would name its value afterwards. */
+static bool is_reserved(struct state_stakes stakes)
 {
+	bool yields = ownership_is_outranked(stakes);
+
 	for (size_t i = 0; i < stakes.n; i++) {
-		if (stakes.at[i].rank != RANK_SELF &&
-		    stake_is_open_write(&stakes.at[i])) {
+		if (stake_is_open_write(&stakes.at[i]) &&
+		    (stakes.at[i].rank != RANK_SELF || yields)) {
 			return true;
 		}
 	}
@@ -150,7 +154,7 @@ void apply_shared_lookup(struct apply *a, struct batch_item *it,
 	}
 	undecide(it, row);
 	it->step = ITEM_READ;
-	if (has_open_write_of_other(stakes)) {
+	if (is_reserved(stakes)) {
 		it->wait_until_ms = shared_lands_until(a->env);
 		if (it->wait_until_ms > sched_now(a->env->sched)) {
 			it->step = ITEM_WAIT;
@@ -243,7 +247,14 @@ static bool outcome_of(const struct route_env *env, const struct batch_item *it,
 		return true;
 	}
 	if (!is_responsible(it)) {
-		return false;
+		/* A route that gets a new ledger has given up all its keys. Its
+		 * first copy finds those that it does not take again. */
+		if (it->conflict_target.present &&
+		    it->row.kind != STATE_ROW_YIELDED &&
+		    ownership_is_abandoned(it->shared.stakes)) {
+			out->next = ownership_next(it->shared.stakes, true);
+		}
+		return out->next != 0;
 	}
 	if (it->shared.share == SHARE_OUTRANKED) {
 		return true;
@@ -286,7 +297,7 @@ void apply_shared_saved(const struct apply *a, const struct state_commit *c)
 		for (size_t k = 0; k < stakes.n; k++) {
 			const struct state_stake *s = &stakes.at[k];
 
-			if (s->rank == RANK_LATER && s->kind == STAKE_OWNS &&
+			if (s->rank == RANK_LATER && !s->is_overridden &&
 			    row_is_ours(&a->batch->items[i].row)) {
 				shared_recount(a->env, s->route);
 			}

@@ -71,6 +71,49 @@ lose_and_release() {
 	await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
 }
 
+note "the first route gets a source that lacks the key"
+share_key moved
+source_puts new 1 /other
+sed -i 's|/moved/one|/moved/new|' conf.yaml
+tell_route reload
+await 30 key_is "$TARGET" /k 2
+end_sharing
+
+note "a conflict that the first route has settled is settled for both"
+share_key settled 'conflict: target-wins'
+check "a client's value" "$KVMIRROR_RELEASE" store put "$TARGET" /k client
+source_puts one 3
+await 30 status_mentions two 'keeps its own version'
+source_puts one client
+await 30 status_mentions two 'another route writes it' --key /k
+second_has_no_conflict() { status_mentions two FOLLOWING && ! grep -q 'its own version' out; }
+await 30 second_has_no_conflict
+end_sharing
+
+note "diff does not repair an override"
+share_key repair
+end_sharing
+refuse "a repair" 2 "$KVMIRROR" diff --repair -c conf.yaml
+check "the override stays" key_is "$TARGET" /k 1
+refuse "a plain diff" 1 "$KVMIRROR" diff two -c conf.yaml
+grep -q -- --owned check.out || fail "no advice: $(cat check.out)"
+check "its advice" "$KVMIRROR" diff --owned -c conf.yaml
+
+note "at a first start, the second route leaves an override alone"
+CASE=first OPTIONS=', max_writes: 5' TARGET=$(etcd_uri e /first/target)
+handover_conf one two
+for i in {1..15}; do
+	source_puts one 1 "/a$i"
+done
+source_puts one 1
+source_puts two 2
+check "the override" ectl e put /first/target/k 1
+agent_start agent run -c conf.yaml
+await 30 status_mentions one ': FOLLOWING'
+await 30 status_mentions two ': FOLLOWING'
+equal "versions of the key" 1 "$(ectl e get /first/target/k -w json | jq '.kvs[0].version')"
+end_sharing
+
 note "the second source has lost the key too: status says why it was deleted"
 share_key lost
 give_to_paused_route

@@ -80,6 +80,7 @@ void model_note_write(struct gather *g, const struct gather_route *writer,
 			r->keys[key].has_met_client = true;
 		} else if (r == writer) {
 			r->keys[key].has_met_client = false;
+			r->keys[key].accepted = slice_of(NULL, 0);
 		}
 		/* An owner recognizes its value if that comes back. */
 		if (r == writer || !model_owns(r, key)) {

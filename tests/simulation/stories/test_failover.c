@@ -265,6 +265,22 @@ static void a_failover_keeps_the_values_that_override(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "team"));
 }
 
+static void a_finish_names_the_routes_that_remain(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "shows what you can do");
+	run(host_a, "cutover app --finish", 0, "'defaults' can replace");
+}
+
+static void an_override_that_ends_in_a_rehearsal_goes(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	erase(east, "/app/a");
+	run(host_a, "cutover app --forget", 0, "");
+	AWAIT(has(west, "/app/a", "default"));
+}
+
 static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)
 {
 	struct process *status;
@@ -676,6 +692,8 @@ int main(int argc, char **argv)
 	    STORY(nested_targets_that_overlap_do_not_rejoin),
 	    STORY(routes_that_keep_writing_are_named),
 	    STORY(a_paused_route_is_not_named),
+	    STORY(a_finish_names_the_routes_that_remain),
+	    STORY(an_override_that_ends_in_a_rehearsal_goes),
 	    STORY(a_failover_keeps_the_values_that_override),
 	    STORY(no_refill_is_advised_from_a_shared_target),
 	    STORY(routes_that_are_kept_apart_are_not_named),
