@@ -144,7 +144,7 @@ char *cutover_warning_at_finish(const struct agent_route *r)
 	}
 	return kv_asprintf(
 	    "%s can replace the applications' values as soon as you restart "
-	    "the agent or remove this route: pause or remove %s first",
+	    "the agent or remove this route: pause %s first",
 	    routes, plural(n, "it", "them"));
 }
 
@@ -160,8 +160,8 @@ enum cutover_result failover_note_shared_target(struct cutover *c)
 	cutover_find(
 	    c, FINDING_SHARED_TARGET, n,
 	    "%s will keep writing to the new primary, and can replace the "
-	    "applications' values there: pause or remove %s, unless %s over "
-	    "too",
+	    "applications' values there, also when you remove another route: "
+	    "pause %s, unless %s over too",
 	    routes, plural(n, "it", "them"),
 	    plural(n, "it fails", "they fail"));
 	return CUTOVER_PROCEED;

@@ -138,7 +138,8 @@ void agent_take_live(struct agent_route *r, const struct conf_route *fresh);
 void agent_limit(struct agent_route *r, uint64_t max_writes,
 		 uint64_t max_bytes);
 /* After agent_rank: has the route changed places with one that shares its
- * target? That holds until agent_update_shared. */
+ * target, or moved up because one was removed? That holds until
+ * agent_update_shared. */
 bool agent_is_reordered(const struct agent_route *r);
 /* Tells the routes which of them share a target, if that has changed.
  * agent_start does it, too. */

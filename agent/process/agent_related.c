@@ -266,8 +266,9 @@ bool agent_is_reordered(const struct agent_route *r)
 		const struct agent_route *other =
 		    agent_find(r->agent, env->shared.others[i].name);
 		bool was_before = i < env->shared.n_before;
+		bool is_before = other != NULL && other->rank < r->rank;
 
-		if (other != NULL && was_before != (other->rank < r->rank)) {
+		if (was_before != is_before) {
 			return true;
 		}
 	}

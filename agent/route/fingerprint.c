@@ -533,3 +533,23 @@ enum state_stores fingerprint_compare_ledgers(const struct state_summary *a,
 		   ? STATE_STORES_SAME
 		   : STATE_STORES_UNSURE;
 }
+
+struct slice fingerprint_sharers(const char *filters)
+{
+	struct slice text = slice_str(filters);
+	struct field f;
+
+	while (take_field(&text, &f)) {
+		if (is_named(&f, "shared")) {
+			return f.value;
+		}
+	}
+	return slice_str("");
+}
+
+/* name_others() in route_related.c writes the list. */
+bool fingerprint_next_sharer(struct slice *list, struct slice *name)
+{
+	(void)take_byte(list, '|');
+	return take_counted(list, name);
+}

@@ -74,6 +74,11 @@ bool fingerprint_one_has_moved(struct slice saved, struct slice now);
  * target? */
 bool fingerprint_same_policies(struct slice saved, struct slice now);
 
+/* The routes that a `filters` text names as sharing its target. Read the list
+ * with fingerprint_next_sharer(), which returns false at its end. */
+struct slice fingerprint_sharers(const char *filters);
+bool fingerprint_next_sharer(struct slice *list, struct slice *name);
+
 /* A quick test for loops over many cut rows. True: the prefixes alone show that
  * neither of these stores has a key in common with `tree`. */
 bool fingerprint_is_apart(const char *stores, const struct store *tree);

@@ -44,6 +44,7 @@
 
 /* LOAD's job works on this alone, as `status` reads the route meanwhile. */
 struct route_load {
+	uint64_t wall_ms; /* when the job began */
 	struct scope_job job;
 	struct arena arena;
 	/* The route's fingerprints, see fingerprint.h. The first `filters_n`
@@ -282,6 +283,10 @@ static inline struct route *route_reverse(const struct route *r)
 		   : kv_container_of(r->env.pair.reverse, struct route, env);
 }
 
+/* In the job of LOAD. From now on this route ignores the ledgers of routes that
+ * have left its target, so each of them must reconcile if it returns. */
+int route_part_from_removed(struct state *st, struct route_load *l,
+			    const struct state_summary *saved);
 /* At a shared target, first copies run in the order of the routes. Otherwise a
  * later route would write the keys that an earlier one is about to override. */
 bool route_awaits_earlier_copy(const struct route *r);

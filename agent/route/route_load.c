@@ -121,6 +121,9 @@ static int load_route_row(struct route *r, struct route_load *l)
 		l->route = saved == NULL || is_other ? 0 : saved->route;
 		return KV_OK;
 	}
+	if (has_ledger && route_part_from_removed(st, l, saved) != KV_OK) {
+		return l->err.status;
+	}
 	if (is_other) {
 		note_other_source(l);
 	}
@@ -373,6 +376,7 @@ void route_begin_load(struct route *r)
 				 .history = r->env.history,
 				 .route = r->env.route,
 				 .cp = r->env.pos.cp,
+				 .wall_ms = sched_wall(r->env.sched),
 				 .match = l->match};
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);

@@ -5,6 +5,7 @@
  * it changes between two runs, the route reconciles. */
 #include <stdio.h>
 
+#include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "agent/write/reverse.h"
 #include "agent/write/shared.h"
@@ -117,6 +118,56 @@ void route_share(struct route_sharing *all, size_t n)
 			    "the routes that share its target changed");
 		}
 	}
+}
+
+static bool names_sharer(const char *filters, struct slice name)
+{
+	struct slice list = fingerprint_sharers(filters), other;
+
+	while (fingerprint_next_sharer(&list, &other)) {
+		if (slice_eq(other, name)) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* Orders a reconcile of the other route, if it has yet to learn that it no
+ * longer shares a target with `self`. */
+static int part_from(struct state *st, struct route_load *l, const char *self,
+		     struct slice other)
+{
+	static const struct route_command reconcile = {
+	    .order = ROUTE_ORDER_RECONCILE};
+	char *name = kv_asprintf("%.*s", (int)other.n, other.p);
+	struct state_summary *saved = NULL;
+	struct state_orders orders;
+	int status = state_summary_of(st, name, &l->arena, &saved, &l->err);
+
+	if (status == KV_OK && saved != NULL &&
+	    names_sharer(saved->filters, slice_str(self))) {
+		status = route_save_order(st, name, &reconcile, l->wall_ms,
+					  &orders, &l->err);
+	}
+	kv_free(name);
+	return status;
+}
+
+int route_part_from_removed(struct state *st, struct route_load *l,
+			    const struct state_summary *saved)
+{
+	struct slice list = fingerprint_sharers(saved->filters), other;
+	int status = KV_OK;
+
+	if (slice_eq(list, fingerprint_sharers(l->job_filters))) {
+		return KV_OK;
+	}
+	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
+		if (!names_sharer(l->job_filters, other)) {
+			status = part_from(st, l, saved->name, other);
+		}
+	}
+	return status;
 }
 
 /* The other route number `at`. NULL: it has ended. */

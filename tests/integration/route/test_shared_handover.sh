@@ -79,6 +79,27 @@ tell_route reload
 await 30 key_is "$TARGET" /k 2
 end_sharing
 
+note "a route that was removed for a while catches up with the other one"
+share_key away
+sed -i '/name: one/d' conf.yaml
+tell_route reload
+grep -q 'reordered: two' check.out || fail "who is affected? $(cat check.out)"
+await 30 key_is "$TARGET" /k 2
+handover_conf one two
+tell_route reload
+await 30 key_is "$TARGET" /k 1
+await 30 status_mentions two ': FOLLOWING'
+end_sharing
+sed -i '/name: two/d' conf.yaml
+source_deletes one
+agent_start agent run -c conf.yaml
+await 30 status_mentions one '/k: \(deleted\|not known\)' --key /k
+end_sharing
+handover_conf one two
+agent_start agent run -c conf.yaml
+await 30 key_is "$TARGET" /k 2
+end_sharing
+
 note "a conflict that the first route has settled is settled for both"
 share_key settled 'conflict: target-wins'
 check "a client's value" "$KVMIRROR_RELEASE" store put "$TARGET" /k client

@@ -54,6 +54,10 @@ static void do_set(const char *name, const char *value)
 		}
 	} else if (is(name, "max_delete")) {
 		PART(conf)->max_delete = max_delete_of(value);
+	} else if (is(name, "n_exclude")) {
+		while (PART(conf)->n_exclude > number(value)) {
+			kv_free(PART(conf)->exclude[--PART(conf)->n_exclude]);
+		}
 	} else if (is(name, "leases")) {
 		set_leases(the_world(), value);
 	} else if (conf_route_set(PART(conf), name, value, &err) != KV_OK) {

@@ -119,3 +119,12 @@ ctl pause; ctl release; source put /k000 back; ctl reconcile; ctl resume
 until /k000 = back; expect phase = RECONCILING
 target set lost_write 0; lose /k000; reconcile
 until count:/k <= 101; wait 1m; expect /k000 = back and held_keys = 1
+
+== a release does not outlast the exclusion of its key
+hold_100_of_200; ctl pause; ctl release; stop
+set exclude /k000; source put /k001 back; start; ctl resume
+until /k001 = back; step 10; expect phase = RECONCILING; stop
+set n_exclude 0; source put /k000 back; start
+until /k000 = back; step 10; expect phase = RECONCILING
+lose /k000; reconcile
+until count:/k <= 102; step 2000; expect /k000 = back and held_keys = 1
