@@ -285,11 +285,13 @@ static void take_live(struct run *run, struct agent_route *r,
 	}
 }
 
-/* At a shared target, the order of the routes decides whose value a key has. */
-static void note_reordered(struct run *run, const struct step *steps, size_t n)
+/* In a pair and at a shared target, the order of the routes decides whose value
+ * a key has. */
+static void take_order(struct run *run, const struct step *steps, size_t n)
 {
 	for (size_t i = 0; i < n; i++) {
-		if (steps[i].same && agent_is_reordered(steps[i].old)) {
+		if (steps[i].same && (agent_update_preference(steps[i].old) ||
+				      agent_is_reordered(steps[i].old))) {
 			LOG_INFO("route reordered",
 				 LOG_S("route", steps[i].name));
 			note(run, "reordered", steps[i].old);
@@ -321,7 +323,7 @@ static void apply_steps(struct run *run, struct step *steps,
 			    LOG_S("route", agent_conf(steps[i].fresh)->name));
 		}
 	}
-	note_reordered(run, steps, n);
+	take_order(run, steps, n);
 	run->steps = steps;
 	run->n_steps = n;
 	if (run->leaving == 0) {

@@ -91,7 +91,7 @@ static bool keeps_writing(const struct agent_route *r)
 	struct route_status st;
 
 	agent_status(r, &st);
-	return !r->cut && !st.paused;
+	return !r->cut && (!st.paused || st.paused_until_ms != 0);
 }
 
 static bool may_write(const struct agent_route *r)

@@ -141,6 +141,9 @@ void agent_limit(struct agent_route *r, uint64_t max_writes,
  * target, or moved up because one was removed? That holds until
  * agent_update_shared. */
 bool agent_is_reordered(const struct agent_route *r);
+/* Call this for both routes of a pair after agent_rank. True: the other side
+ * wins conflicts from now on. */
+bool agent_update_preference(struct agent_route *r);
 /* Tells the routes which of them share a target, if that has changed.
  * agent_start does it, too. */
 void agent_update_shared(struct agent *a);

@@ -40,7 +40,7 @@ static bool may_pair(const struct pair_end *end)
  * of `b` does. The setting `prefer` of either route says it, or the order of
  * the two. */
 static bool source_wins(const struct agent_route *a,
-			const struct agent_route *b, bool a_first)
+			const struct agent_route *b)
 {
 	if (a->conf.prefer != CONF_PREFER_FIRST) {
 		return a->conf.prefer == CONF_PREFER_SOURCE;
@@ -48,7 +48,7 @@ static bool source_wins(const struct agent_route *a,
 	if (b->conf.prefer != CONF_PREFER_FIRST) {
 		return b->conf.prefer == CONF_PREFER_TARGET;
 	}
-	return a_first;
+	return a->rank < b->rank;
 }
 
 int agent_find_pair(struct agent_route *r, bool link, struct kv_err *err)
@@ -64,9 +64,7 @@ int agent_find_pair(struct agent_route *r, bool link, struct kv_err *err)
 		status = pair_check(&r->conf, &p->conf, err);
 		if (status == KV_OK && link && !route_is_paired(p->route) &&
 		    !route_is_paired(r->route)) {
-			route_pair(
-			    r->route, p->route,
-			    source_wins(r, p, r->end.order < partner->order));
+			route_pair(r->route, p->route, source_wins(r, p));
 		}
 	}
 	return status;
@@ -101,6 +99,18 @@ static struct agent_route *find_reverse(struct agent_route *r)
 		}
 	}
 	return first;
+}
+
+bool agent_update_preference(struct agent_route *r)
+{
+	const struct agent_route *reverse;
+
+	if (r->route == NULL || !route_is_paired(r->route)) {
+		return false;
+	}
+	reverse = find_reverse(r);
+	return reverse != NULL &&
+	       route_prefer(r->route, source_wins(r, reverse));
 }
 
 void agent_maybe_await(struct agent_route *r)

@@ -421,6 +421,8 @@ int route_raise_counters(struct route *r, struct route_raise *raise,
  * was changed on both sides, the source of `a` wins if prefer_a is set, else
  * that of `b`. A route that is running restarts with a reconcile. */
 void route_pair(struct route *a, struct route *b, bool prefer_a);
+/* Changes that for one route of a pair. False: it was so already. */
+bool route_prefer(struct route *r, bool prefer_source);
 /* Is the route in a pair whose other route still exists? */
 bool route_is_paired(const struct route *r);
 /* Was the route in a pair whose other route is gone? It keeps the rules of a

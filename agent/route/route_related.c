@@ -43,6 +43,20 @@ void route_pair(struct route *a, struct route *b, bool prefer_a)
 	join_pair(b);
 }
 
+bool route_prefer(struct route *r, bool prefer_source)
+{
+	PRE(route_is_paired(r));
+	if (r->env.pair.prefer_source == prefer_source) {
+		return false;
+	}
+	r->env.pair.prefer_source = prefer_source;
+	set_field(r, "pair", prefer_source ? "source" : "target");
+	if (r->stage != STAGE_IDLE) {
+		route_restart(r, "the filters or the policies changed");
+	}
+	return true;
+}
+
 bool route_is_paired(const struct route *r)
 {
 	return r->env.pair.reverse != NULL;

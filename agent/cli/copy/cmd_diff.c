@@ -580,6 +580,9 @@ static int run_routes(struct job *base, struct conf *conf, const char *only)
 		}
 		code = run_job(&j);
 		worst = KV_MAX(worst, code);
+		if (j.stopped) {
+			break;
+		}
 	}
 	kv_free(sharing);
 	if (!found) {

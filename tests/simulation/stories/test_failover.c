@@ -244,6 +244,8 @@ static void begin_with_defaults(void)
 static void a_paused_route_is_not_named(void **state KV_UNUSED)
 {
 	begin_with_defaults();
+	run(host_a, "ctl pause defaults --for 1h", 0, "");
+	run(host_a, "failover app --force --dry-run", 0, "will keep writing");
 	run(host_a, "ctl pause defaults", 0, "");
 	expect_no_shared_target("failover app --force --json");
 }
