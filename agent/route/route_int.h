@@ -45,6 +45,9 @@
 /* LOAD's job works on this alone, as `status` reads the route meanwhile. */
 struct route_load {
 	uint64_t wall_ms; /* when the job began */
+	/* Ledgers that no longer count at a shared target, although keys may
+	 * still be theirs. It lasts until the next reconcile has ended. */
+	enum { LOST_NO_LEDGER, LOST_OTHERS_LEDGER, LOST_OWN_LEDGER } lost;
 	struct scope_job job;
 	struct arena arena;
 	/* The route's fingerprints, see fingerprint.h. The first `filters_n`
@@ -288,10 +291,14 @@ static inline struct route *route_reverse(const struct route *r)
 int route_part_from_removed(struct state *st, struct route_load *l,
 			    const struct state_summary *saved);
 /* At a shared target, first copies run in the order of the routes. Otherwise a
- * later route would write the keys that an earlier one is about to override. */
+ * later route would write the keys that an earlier one is about to override.
+ * The same holds when a new route replaces one, as after a rename. */
 bool route_awaits_earlier_copy(const struct route *r);
 /* Ends that wait where it is over. Call it when the phase of `r` changes. */
 void route_let_later_ones_copy(const struct route *r);
+/* Call this when a reconcile has ended. If it began with a new ledger, the
+ * later routes take over what only the old one had. */
+void route_settle_lost_ledger(struct route *r);
 
 /* Does the source's watch report deletes? If not, it reads the whole list again
  * and again, and infers a delete from a key that is missing there. */

@@ -125,6 +125,7 @@ static int load_route_row(struct route *r, struct route_load *l)
 		return l->err.status;
 	}
 	if (is_other) {
+		l->lost = LOST_OWN_LEDGER;
 		note_other_source(l);
 	}
 	if (!is_other && sameness_of_either(l->sameness, SAMENESS_SAME)) {
@@ -377,6 +378,7 @@ void route_begin_load(struct route *r)
 				 .route = r->env.route,
 				 .cp = r->env.pos.cp,
 				 .wall_ms = sched_wall(r->env.sched),
+				 .lost = l->lost,
 				 .match = l->match};
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);

@@ -374,6 +374,7 @@ static void finish_done(void *ctx)
 		r->u.orders = r->load.orders;
 		verifier_forget(&r->verify);
 		copy_end(&r->copy);
+		route_settle_lost_ledger(r);
 		r->env.pos.cp.is_settings_pass = false;
 		route_progress(r);
 	}

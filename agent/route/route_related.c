@@ -178,6 +178,7 @@ int route_part_from_removed(struct state *st, struct route_load *l,
 	}
 	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
 		if (!names_sharer(l->job_filters, other)) {
+			l->lost = KV_MAX(l->lost, LOST_OTHERS_LEDGER);
 			status = part_from(st, l, saved->name, other);
 		}
 	}
@@ -201,7 +202,10 @@ static bool makes_first_copy(const struct route *r)
 
 bool route_awaits_earlier_copy(const struct route *r)
 {
-	if (r->env.pos.cp.counters.reconciles > 0 || r->turn.at != TURN_NONE) {
+	bool knows_overrides = r->env.pos.cp.counters.reconciles > 0 &&
+			       r->load.lost == LOST_NO_LEDGER;
+
+	if (knows_overrides || r->turn.at != TURN_NONE) {
 		return false;
 	}
 	for (size_t i = 0; i < r->env.shared.n_before; i++) {
@@ -224,4 +228,19 @@ void route_let_later_ones_copy(const struct route *r)
 			route_work_done(later, STAGE_TURN);
 		}
 	}
+}
+
+void route_settle_lost_ledger(struct route *r)
+{
+	for (size_t i = r->env.shared.n_before; i < r->env.shared.n_others;
+	     i++) {
+		struct route *later = sharer(r, i);
+
+		if (r->load.lost == LOST_OWN_LEDGER && later != NULL &&
+		    later->env.lists.overridden > 0) {
+			route_restart(
+			    later, "the routes that share its target changed");
+		}
+	}
+	r->load.lost = LOST_NO_LEDGER;
 }

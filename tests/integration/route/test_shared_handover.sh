@@ -132,7 +132,24 @@ check "the override" ectl e put /first/target/k 1
 agent_start agent run -c conf.yaml
 await 30 status_mentions one ': FOLLOWING'
 await 30 status_mentions two ': FOLLOWING'
-equal "versions of the key" 1 "$(ectl e get /first/target/k -w json | jq '.kvs[0].version')"
+override_version() { ectl e get /first/target/k -w json | jq '.kvs[0].version'; }
+equal "versions of the key" 1 "$(override_version)"
+end_sharing
+
+note "nor does it replace the override when the first route is renamed"
+for i in {1..15}; do
+	source_puts one 1 "/b$i"
+done
+sed -i 's/name: one/name: renamed/' conf.yaml
+agent_start agent run -c conf.yaml
+await 30 status_mentions renamed ': FOLLOWING'
+await 30 status_mentions two ': FOLLOWING'
+equal "versions of the key" 1 "$(override_version)"
+
+note "but it does when the first route moves to a folder of the target"
+sed -i '/renamed/s|/first/target|&/sub|; s/, max_writes: 5//' conf.yaml
+tell_route reload
+await 30 key_is "$TARGET" /k 2
 end_sharing
 
 note "the second source has lost the key too: status says why it was deleted"
