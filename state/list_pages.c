@@ -40,6 +40,7 @@ static void read_held(struct sql *q, struct arena *arena, void *row)
 	x->source_index = sql_get_u64(q);
 	x->wall_ms = sql_get_u64(q);
 	x->foreign = sql_get_int(q) != 0;
+	x->has_returned = false;
 }
 
 static void read_difference(struct sql *q, struct arena *arena, void *row)

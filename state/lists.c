@@ -298,8 +298,9 @@ static int held_add(struct state *st, const struct state_commit *c,
 	q = sql_open(st, SQL_HELD_ADD);
 	for (size_t i = 0; i < c->n_hold && sql_is_ok(&before); i++) {
 		const struct state_held *h = &c->hold[i];
-		bool released;
+		bool released = false;
 		bool known =
+		    !h->has_returned &&
 		    waited_before(&before, c->route, h->key, &released);
 
 		sql_u64(&q, h->source_index);

@@ -62,6 +62,9 @@ struct state_held {
 	uint64_t wall_ms;
 	/* The key is not in the ledger: `--delete all` would delete it. */
 	bool foreign;
+	/* For a commit: the source has had the key again, so an earlier release
+	 * does not cover this delete. */
+	bool has_returned;
 };
 
 #define STATE_DELETE_REPORTED "reported by the source"

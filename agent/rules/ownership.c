@@ -66,13 +66,14 @@ static const struct state_stake *find_stake(struct state_stakes stakes,
 	return NULL;
 }
 
-static const struct state_stake *find_later_put(struct state_stakes stakes,
-						const struct kv_hash *hash)
+static const struct state_stake *find_later(struct state_stakes stakes,
+					    enum stake_kind kind,
+					    const struct kv_hash *hash)
 {
 	for (size_t i = 0; i < stakes.n; i++) {
 		const struct state_stake *s = &stakes.at[i];
 
-		if (s->rank == RANK_LATER && s->kind == STAKE_PUTS &&
+		if (s->rank == RANK_LATER && s->kind == kind &&
 		    kv_hash_eq(&s->hash, hash)) {
 			return s;
 		}
@@ -94,7 +95,12 @@ const struct state_stake *ownership_explain(struct state_stakes stakes,
 		s = find_stake(stakes, STAKE_HANDED, NULL);
 		return s != NULL ? s : find_stake(stakes, STAKE_DELETES, NULL);
 	}
-	s = find_stake(stakes, STAKE_OWNS, hash);
+	/* A reorder can leave two owners. We must not delete the other's copy.
+	 */
+	s = in->source.present ? NULL : find_later(stakes, STAKE_OWNS, hash);
+	if (s == NULL) {
+		s = find_stake(stakes, STAKE_OWNS, hash);
+	}
 	if (s == NULL) {
 		s = find_stake(stakes, STAKE_HANDED, hash);
 	}
@@ -102,7 +108,7 @@ const struct state_stake *ownership_explain(struct state_stakes stakes,
 		return s;
 	}
 	return reconcile_shows_open_put(in)
-		   ? find_later_put(stakes, hash)
+		   ? find_later(stakes, STAKE_PUTS, hash)
 		   : find_stake(stakes, STAKE_PUTS, hash);
 }
 

@@ -10,6 +10,7 @@
 #include "agent/write/apply/apply_int.h"
 #include "agent/write/apply/decide.h"
 #include "agent/write/history.h"
+#include "agent/write/shared.h"
 #include "store/internal/refused.h"
 
 /* The key needs no write. The item is done, or waits for an earlier write that
@@ -73,12 +74,24 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, target);
 }
 
+/* A put that the target has refused does not make an equal value ours. At a
+ * shared target, another route may have left that value behind. */
+static enum save_need save_need_of(const struct route_env *env,
+				   const struct batch_item *it,
+				   const struct reconcile_out *out,
+				   struct reconcile_in in)
+{
+	if (shared_is(env) && it->tries.earlier == WRITES_ANSWERED) {
+		in.n_intents = 0;
+	}
+	return decide_save_need(env, &in, out, it->across_gap);
+}
+
 static void set_write(struct apply *a, struct batch_item *it,
 		      const struct reconcile_out *out,
 		      const struct reconcile_in *in)
 {
-	decide_rescue(a->batch, it,
-		      decide_save_need(a->env, in, out, it->across_gap),
+	decide_rescue(a->batch, it, save_need_of(a->env, it, out, *in),
 		      named_find(&a->read[APPLY_TARGET], it->key));
 	decide_write(it, out);
 }
@@ -204,8 +217,7 @@ static void set_delete(struct apply *a, struct batch_item *it,
 		batch_set(a->batch, it, content_none(), true, it->source_index);
 	}
 	if (may_leave_value(a->env, it, out, in)) {
-		if (decide_save_need(a->env, in, out, it->across_gap) ==
-		    SAVE_ROUTINE) {
+		if (save_need_of(a->env, it, out, *in) == SAVE_ROUTINE) {
 			decide_rescue(
 			    a->batch, it, SAVE_ROUTINE,
 			    named_find(&a->read[APPLY_TARGET], it->key));

@@ -140,6 +140,16 @@ static bool may_be_held(const struct route_env *env,
 				       it->decided_by.kind == STATE_ROW_STALE);
 }
 
+static bool has_tried_put(const struct batch_item *it)
+{
+	for (size_t i = 0; i < it->tries.n_intents; i++) {
+		if (!it->tries.intents[i].is_delete) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static bool ends_hold(const struct batch_item *it)
 {
 	return it->hold == HOLD_END &&
@@ -158,6 +168,7 @@ static void gather_held(struct route_env *env, const struct batch_item *it,
 		h->source_index = it->source_index;
 		h->wall_ms = sched_wall(env->sched);
 		h->foreign = it->listed == LISTED_FOREIGN;
+		h->has_returned = has_tried_put(it);
 		env_count_held(env);
 	} else if (may_be_held(env, it) && ends_hold(it)) {
 		g->unhold[c->n_unhold++] = it->key;

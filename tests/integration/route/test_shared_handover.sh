@@ -111,6 +111,22 @@ second_has_no_conflict() { status_mentions two FOLLOWING && ! grep -q 'its own v
 await 30 second_has_no_conflict
 end_sharing
 
+note "a value that merely equals a refused put is saved"
+share_key refused
+tell_route pause one
+check "another value" "$KVMIRROR_RELEASE" store put "$TARGET" /new same
+source_puts one same /new
+# The first batch must not have the second change.
+seq 3000 | sed 's|.*|put /refused/one/f& x|' | split -l 100 - txn.
+for file in txn.*; do
+	printf '\n%s\n\n\n' "$(cat "$file")" | ectl e txn >/dev/null || fail txn
+done
+source_puts one later /new
+tell_route resume one
+await 30 key_is "$TARGET" /new later
+check "the saved value" key_is "sqlite:$(compgen -G "$T/refused.state-saved-one-*.sqlite")" /new same
+end_sharing
+
 note "diff does not repair an override"
 share_key repair
 end_sharing

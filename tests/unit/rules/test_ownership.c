@@ -44,10 +44,25 @@ static void an_accepted_value_remains_the_clients(void **state KV_UNUSED)
 	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
 }
 
+static void a_value_with_two_owners_is_left_to_the_other(void **state KV_UNUSED)
+{
+	struct kv_hash same = kv_hash(slice_str("same"));
+	struct state_stake owners[] = {
+	    {.rank = RANK_SELF, .kind = STAKE_OWNS, .hash = same},
+	    {.rank = RANK_LATER, .kind = STAKE_OWNS, .hash = same}};
+	struct state_stakes stakes = {.at = owners, .n = 2};
+	struct reconcile_in in = target_has(same);
+
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_WANTED);
+	in.source.present = false;
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(equal_open_puts_count_as_the_later_routes),
+	    cmocka_unit_test(a_value_with_two_owners_is_left_to_the_other),
 	    cmocka_unit_test(an_accepted_value_remains_the_clients),
 	};
 

@@ -89,6 +89,25 @@ static int release(struct world *w, uint64_t hold)
 	return status;
 }
 
+static void a_key_that_has_returned_is_not_released(void **state KV_UNUSED)
+{
+	struct world w;
+	struct state_held again[] = {
+	    {.key = slice_str("/a")},
+	    {.key = slice_str("/b"), .has_returned = true}};
+	struct state_commit c = {.hold = again, .n_hold = 2};
+
+	world_begin(&w);
+	commit_held(&w, "/a", false, false);
+	commit_held(&w, "/b", false, false);
+	assert_int_equal(release(&w, hold_of(&w)), KV_OK);
+	commit_held(&w, "", true, false);
+	c.route = w.route;
+	OK(&w, state_commit(w.st, &c, &w.err));
+	assert_int_equal(released(&w), 1);
+	world_tear_down(&w);
+}
+
 static void the_id_is_of_what_was_added(void **state)
 {
 	struct world w;
@@ -342,6 +361,7 @@ int main(void)
 	    cmocka_unit_test(the_id_is_of_what_was_added),
 	    cmocka_unit_test(a_reconcile_finds_the_same),
 	    cmocka_unit_test(what_is_left_is_kept),
+	    cmocka_unit_test(a_key_that_has_returned_is_not_released),
 	    cmocka_unit_test(schema_6_is_taken_over),
 	    cmocka_unit_test(schema_11_learns_of_strays),
 	};

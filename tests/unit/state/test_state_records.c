@@ -105,7 +105,7 @@ static void some_commit(struct world *w)
 				      n,
 				      n,
 				      n & 1};
-	struct state_held held = {key, n, n, n & 1};
+	struct state_held held = {key, n, n, n & 1, false};
 	struct state_checkpoint cp = {.index = n,
 				      .complete = pick(4) > 0,
 				      .source_identity = "one",
