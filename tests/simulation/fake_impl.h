@@ -37,6 +37,7 @@ struct fake_req {
 	struct fake_store *fs;
 	struct store_req *req;
 	enum fake_stage stage;
+	uint64_t sent_ms;
 	bool has_waited;  /* for fake_world.silence_ms */
 	bool at_server;	  /* a write that was done or refused there */
 	bool is_canceled; /* but its real result may be faster */

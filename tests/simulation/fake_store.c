@@ -394,6 +394,7 @@ static int submit(struct store *st, struct store_req *req, const char *what)
 		return kv_fail(fake_err(req), KV_NO_MEMORY, "%s", w->name);
 	}
 	fr->fs = fs;
+	fr->sent_ms = sched_of(fs)->now_ms;
 	fr->req = req;
 	fr->event.fire = req_event;
 	fr->event.what = what;

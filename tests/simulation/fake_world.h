@@ -250,6 +250,7 @@ struct fake_world {
 	bool in_tx;
 	bool late;	     /* what lands now has no client any more */
 	unsigned sender;     /* the client that sent it; see sim_sched */
+	uint64_t sent_ms;    /* and when */
 	unsigned holder;     /* the client that got a lock last */
 	uint64_t lock_lease; /* of that lock */
 

@@ -5,6 +5,7 @@
 /* What comes with the operations of a write. */
 struct ties {
 	unsigned client;
+	uint64_t sent_ms;
 	struct slice prefix; /* of its keys */
 	uint64_t lease;	     /* that leased ops hang on */
 	struct slice record; /* empty, or the key of the lock that it needs */
@@ -222,6 +223,7 @@ static int perform_stored(struct fake_world *w, struct store_op *ops, size_t n,
 		return KV_CANNOT_LOCK;
 	}
 	w->sender = t.client;
+	w->sent_ms = t.sent_ms;
 	for (size_t i = 0; i < n; i++) {
 		ops[i].version = (struct store_version){0, 0};
 		ops[i].status = guard_check(w, &ops[i]);
@@ -340,10 +342,12 @@ static void late_event(struct sim_event *e)
 
 static struct ties ties_of(const struct store_write *req)
 {
+	const struct fake_req *fr = req->req.impl;
 	const struct store *st = req->req.store;
 	const struct fake_store *fs = st->impl;
 
 	return (struct ties){.client = fs->client,
+			     .sent_ms = fr->sent_ms,
 			     .prefix = fs->prefix,
 			     .lease = st->lease == NULL ? 0 : st->lease->lease,
 			     .record = st->fence == NULL ? req->record

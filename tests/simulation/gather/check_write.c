@@ -156,7 +156,7 @@ static void check_owner(struct gather *g, const struct gather_route *writer,
 	if (!is_live && !awaits_release(g, owner, key)) {
 		return;
 	}
-	if (!deletes && g->sched.now_ms < g->old_order_until_ms) {
+	if (!deletes && g->target.sent_ms <= g->reordered_ms) {
 		g->counts->excused_old_order++;
 	} else if (!is_live && writer == owner &&
 		   is_judged_twice(g, owner, key)) {

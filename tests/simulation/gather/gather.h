@@ -143,7 +143,7 @@ struct gather {
 	bool may_conflict[KEYS];
 	unsigned values; /* how many the users have made up */
 	bool has_new_commit;
-	uint64_t old_order_until_ms; /* its writes may land until then */
+	uint64_t reordered_ms; /* when the routes were last reordered */
 };
 
 /* The seed that is running, for callbacks that have no context. */

@@ -128,9 +128,7 @@ static void swap_with_neighbour(struct gather *g, struct gather_route *r)
 	trace("operator: gives %s rank %zu, and %s rank %zu", r->name, r->rank,
 	      other->name, other->rank);
 	g->counts->reorders++;
-	/* A write that is on its way has yet to reach the server. */
-	g->old_order_until_ms = g->sched.now_ms + g->target.kind.latency +
-				g->target.kind.caps.write_timeout_ms;
+	g->reordered_ms = g->sched.now_ms;
 	if (is_up(g)) {
 		process_share(g);
 	}
