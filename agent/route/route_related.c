@@ -100,6 +100,19 @@ static char *name_others(const struct shared_other *others, size_t n,
 	return text;
 }
 
+/* Does a route run again that had failed over? The rehearsal may have changed
+ * any key of the target. Both lists must have the same routes. */
+static bool ends_rehearsal(const struct route_sharing *s)
+{
+	for (size_t i = 0; i < s->n; i++) {
+		if (s->route->env.shared.others[i].is_cut &&
+		    !s->others[i].is_cut) {
+			return true;
+		}
+	}
+	return false;
+}
+
 static void prepare(struct route_sharing *s)
 {
 	const struct route_env *env = &s->route->env;
@@ -110,6 +123,11 @@ static void prepare(struct route_sharing *s)
 	arena_init(&s->texts);
 	shared_keep_texts(s->others, s->n, &s->texts);
 	s->changed = strcmp(names, was) != 0;
+	if (!s->changed && ends_rehearsal(s)) {
+		s->changed = true;
+		s->route->load.lost =
+		    KV_MAX(s->route->load.lost, LOST_OTHERS_LEDGER);
+	}
 	if (s->changed && s->n > 0) {
 		set_field(s->route, "shared", names);
 	}

@@ -29,7 +29,7 @@ struct shared_other {
 	struct route_env *env; /* NULL: the route has ended */
 	int64_t route;	       /* its row in the state; 0: not known yet */
 	const char *name;
-	bool is_cut; /* it has failed over, and has no ledger any more */
+	bool is_cut; /* it has failed over, so its ledger does not count */
 	struct slice cut, add;
 };
 

@@ -234,6 +234,7 @@ static void routes_that_keep_writing_are_named(void **state KV_UNUSED)
 static void begin_with_defaults(void)
 {
 	put(east, "/cfg/own", "1");
+	put_many(east, "/cfg/many", 50);
 	begin_mirror(APP_WITH("max_delete: 0") DEFAULTS);
 	put(east, "/app/a", "team");
 	put(east, "/cfg/a", "default");
@@ -277,10 +278,14 @@ static void a_finish_names_the_routes_that_remain(void **state KV_UNUSED)
 static void an_override_that_ends_in_a_rehearsal_goes(void **state KV_UNUSED)
 {
 	begin_with_defaults();
+	reload(host_a, APP DEFAULTS);
+	run(host_a, "wait app", 0, "");
 	run(host_a, "failover app --force", 0, "");
 	erase(east, "/app/a");
+	put(west, "/app/own", "rehearsal");
 	run(host_a, "cutover app --forget", 0, "");
 	AWAIT(has(west, "/app/a", "default"));
+	AWAIT(has(west, "/app/own", "1"));
 }
 
 static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)

@@ -43,6 +43,17 @@ static void forget_with_ha_shows_it_too(void **state KV_UNUSED)
 	shows_the_cost(HA APP);
 }
 
+static void deletes_during_a_rehearsal_are_copied(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "failover app --force", 0, "");
+	put(west, "/app/new", "rehearsal");
+	erase(east, "/app/b");
+	run(host_a, FORGET, 0, "");
+	AWAIT(!has(west, "/app/b", "1"));
+	assert_true(has(west, "/app/new", "rehearsal"));
+}
+
 static void a_dry_run_needs_no_agent(void **state KV_UNUSED)
 {
 	rehearse(APP);
@@ -86,6 +97,7 @@ int main(int argc, char **argv)
 	const struct CMUnitTest stories[] = {
 	    STORY(forget_shows_what_will_be_replaced),
 	    STORY(forget_with_ha_shows_it_too),
+	    STORY(deletes_during_a_rehearsal_are_copied),
 	    STORY(a_dry_run_needs_no_agent),
 	    STORY(the_preview_follows_the_settings),
 	    STORY(equal_stores_cost_nothing),
