@@ -1,6 +1,6 @@
 /* many_warnings.c: takes the lines that a single failover would print, so that
  * none is lost, and merges the equal ones. A repeated command cannot show them
- * again, because the switch drops the ledger. */
+ * again, because the switch may drop the ledger. */
 #include "agent/cli/switch/many_warnings.h"
 
 #include <stdlib.h>

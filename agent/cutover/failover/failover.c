@@ -258,9 +258,9 @@ static void facts_work(void *ctx)
 	arena_free(&arena);
 }
 
-/* A store that has yet to rejoin mirrors nothing. Any ledger of it is what an
- * interrupted rejoin has left in the journal. Nor does a ledger describe a
- * store that applications have written to since. */
+/* A store that has yet to rejoin mirrors nothing. Any ledger of it was kept for
+ * --forget, or is what an interrupted rejoin has left in the journal. Nor does
+ * a ledger describe a store that applications have written to since. */
 static bool promotes_mirror(const struct cutover *c)
 {
 	return !c->st.was_primary && !cut_row_of(c)->waiting &&

@@ -66,6 +66,11 @@ static bool may_be_rehearsal(const struct keeper *k)
 	if (r == NULL) {
 		return false;
 	}
+	/* With its ledger, such a route would keep the rehearsal's changes. */
+	if (r->conf.drift == CONF_DRIFT_KEEP ||
+	    r->conf.conflict != CONF_SOURCE_WINS) {
+		return false;
+	}
 	agent_status(r, &st);
 	return (st.phase == ROUTE_FOLLOWING || st.phase == ROUTE_PAUSED) &&
 	       st.held == NULL && st.held_keys == 0;
@@ -78,7 +83,8 @@ static void plan_cut_row(struct keeper *k, enum mark_side side,
 	struct state_cut *next = &k->next.cut_row;
 
 	*next = cut_row_of(k, side, mark);
-	/* A failover drops the deletes that wait, with the whole ledger. */
+	/* A real failover drops the deletes that wait, with the whole ledger.
+	 */
 	if (state_cut_runs_back(was) && !state_cut_runs_back(next)) {
 		next->discard = k->cut->back;
 	} else if (was->cut_ms == 0 && next->waiting && !may_be_rehearsal(k)) {
@@ -257,6 +263,31 @@ static int move_pause(struct keeper *k)
 	return state_orders_save(st, from, &old, &k->err);
 }
 
+/* A rehearsal may also have changed the keys of routes that share the target.
+ */
+static int order_sharers(struct keeper *k, const struct route_command *order)
+{
+	struct state *st = k->agent->state;
+	struct state_summary *saved = NULL;
+	struct arena arena = {0};
+	int status =
+	    state_summary_of(st, k->cut->name, &arena, &saved, &k->err);
+	struct slice list = fingerprint_sharers(saved == NULL ? ""
+							      : saved->filters),
+		     other;
+
+	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
+		char *name = kv_asprintf("%.*s", (int)other.n, other.p);
+		struct state_orders orders;
+
+		status = route_save_order(st, name, order, k->next.reconcile_ms,
+					  &orders, &k->err);
+		kv_free(name);
+	}
+	arena_free(&arena);
+	return status;
+}
+
 /* Saves the order to reconcile, if the switch needs one. */
 static int save_order(struct keeper *k)
 {
@@ -267,6 +298,10 @@ static int save_order(struct keeper *k)
 
 	if (k->next.reconcile_ms == 0) {
 		return KV_OK;
+	}
+	if (state_cut_is_forgotten(&k->next.cut_row) &&
+	    order_sharers(k, &order) != KV_OK) {
+		return k->err.status;
 	}
 	return route_save_order(k->agent->state, runs, &order,
 				k->next.reconcile_ms, &orders, &k->err);

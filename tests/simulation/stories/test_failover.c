@@ -288,6 +288,18 @@ static void an_override_that_ends_in_a_rehearsal_goes(void **state KV_UNUSED)
 	AWAIT(has(west, "/app/own", "1"));
 }
 
+static void forget_without_an_agent_repairs_all_keys(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	kill_agent(host_a);
+	run(host_a, "cutover app --forget", 0, "");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/own", "1"));
+	assert_true(has(west, "/app/a", "team"));
+}
+
 static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)
 {
 	struct process *status;
@@ -699,6 +711,7 @@ int main(int argc, char **argv)
 	    STORY(nested_targets_that_overlap_do_not_rejoin),
 	    STORY(routes_that_keep_writing_are_named),
 	    STORY(a_paused_route_is_not_named),
+	    STORY(forget_without_an_agent_repairs_all_keys),
 	    STORY(a_finish_names_the_routes_that_remain),
 	    STORY(an_override_that_ends_in_a_rehearsal_goes),
 	    STORY(a_failover_keeps_the_values_that_override),

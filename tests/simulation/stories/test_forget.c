@@ -38,6 +38,11 @@ static void forget_shows_what_will_be_replaced(void **state KV_UNUSED)
 	shows_the_cost(APP);
 }
 
+static void forget_overwrites_despite_drift_keep(void **state KV_UNUSED)
+{
+	shows_the_cost(APP_WITH("drift: keep"));
+}
+
 static void forget_with_ha_shows_it_too(void **state KV_UNUSED)
 {
 	shows_the_cost(HA APP);
@@ -98,6 +103,7 @@ int main(int argc, char **argv)
 	    STORY(forget_shows_what_will_be_replaced),
 	    STORY(forget_with_ha_shows_it_too),
 	    STORY(deletes_during_a_rehearsal_are_copied),
+	    STORY(forget_overwrites_despite_drift_keep),
 	    STORY(a_dry_run_needs_no_agent),
 	    STORY(the_preview_follows_the_settings),
 	    STORY(equal_stores_cost_nothing),
