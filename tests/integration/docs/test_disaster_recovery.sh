@@ -63,6 +63,8 @@ equal "the target's revision after a refill with equal values" "$revision" "$(re
 note "the source dies, rejoins, and becomes primary again"
 dies_after_writing src app /order/17 paid
 play "$PAGE" "The source is dead" 1 console
+# The page's later examples omit the suggested commands.
+PLAIN+='; /^(  If |      kvmirror )/d'
 etcd_restart src
 play "$PAGE" "The old store is back" 1 console
 both_have "color=blue db=host=db2 size=3"
