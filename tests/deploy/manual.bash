@@ -1,4 +1,4 @@
-# manual.bash: runs the commands of install.md and kubernetes.md as a reader would type
+# manual.bash: runs the commands of the pages in PAGES as a reader would type
 # them. Source it after ../fixtures/lib.sh.
 #
 # $TREE is a copy of what a fresh clone holds.
@@ -8,7 +8,7 @@ for part in CMakeLists.txt .dockerignore agent conf deploy state store; do
 	cp -a "$FIXTURES/../../$part" "$TREE/"
 done
 VERSION=$(sed -nE 's/^project\(kvmirror VERSION ([0-9.]+) .*/\1/p' "$TREE/CMakeLists.txt")
-PAGES=("$TREE"/deploy/docs/{install,kubernetes}.md)
+PAGES=("$TREE"/deploy/docs/{install,kubernetes,upgrading}.md)
 
 # typed "podman run": runs the first command in the pages that begins with these words,
 # with its continuation lines. Its output goes to $T/typed.out.
