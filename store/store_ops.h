@@ -33,7 +33,8 @@ struct store_identify;
 struct store_revalidate;
 struct store_peek;
 
-/* An open store. */
+/* An open store. The library allocates it, so it can grow at its end without
+ * breaking compiled backends. */
 struct store {
 	const struct store_ops *ops;
 	struct sched *sched;
@@ -85,6 +86,8 @@ struct store {
 	bool (*is_loading)(const struct store *st, unsigned *percent);
 	/* NULL, or see unreadable.h there. */
 	bool (*does_not_parse)(const struct store *st, struct slice key);
+	/* NULL, or see revalidate.h there. */
+	int (*revalidate)(struct store *st, struct store_revalidate *req);
 };
 
 /* The lock that all writes of a store depend on. Stored keys include the prefix
@@ -144,7 +147,11 @@ struct store_watch {
 };
 
 /* The table of a backend. Functions marked "required" must be there; the others
- * may be NULL. */
+ * may be NULL.
+ *
+ * This struct must never grow, because the library would read past the tables
+ * of compiled backends. Add a new function to the end of struct store, and let
+ * backends set it in `open`. */
 struct store_ops {
 	const char *name;	    /* "etcd" */
 	const char *const *schemes; /* "etcd", "etcds", NULL */
@@ -328,14 +335,13 @@ struct store_ops {
 	/* See struct store_history. NULL: the backend keeps no history. */
 	int (*history)(struct store *st, struct store_history *req);
 
-	/* Only for the backends of this library; see member.h, backup.h and
-	 * revalidate.h there. */
+	/* Only for the backends of this library; see member.h and backup.h
+	 * there. */
 	int (*identify)(struct store *st, struct store_identify *req);
 	int (*backup)(struct store *st, struct store_backup *req);
 	int (*peek)(const struct store *st, struct store_peek *peek,
 		    struct kv_err *err);
 	unsigned kept; /* enum store_kept: what a backup keeps by default */
-	int (*revalidate)(struct store *st, struct store_revalidate *req);
 };
 
 /* Kinds of requests (req->kind), for `cancel`. */

@@ -167,6 +167,7 @@ static void set_caps(struct store *st, const struct consul *c)
 	struct store_caps *caps = &st->caps;
 	size_t room = c->max_request - CONSUL_OPS_NEW * CONSUL_OP_BYTES;
 
+	st->revalidate = consul_revalidate;
 	caps->atomic = true;
 	caps->sorted_keys = true;
 	caps->utf8_keys = true;
@@ -428,7 +429,6 @@ const struct store_ops store_consul_ops = {
     .open = consul_open,
     .check = consul_check,
     .scan = consul_scan,
-    .revalidate = consul_revalidate,
     .changes = consul_changes,
     .confirm = consul_confirm,
     .unwatch = consul_unwatch,

@@ -91,6 +91,7 @@ static void set_caps(struct store *st, const struct etcd *e)
 {
 	struct store_caps *caps = &st->caps;
 
+	st->revalidate = etcd_revalidate;
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->told_deletes = true;
@@ -407,7 +408,6 @@ const struct store_ops store_etcd_ops = {
     .open = etcd_open,
     .check = etcd_check,
     .scan = etcd_scan,
-    .revalidate = etcd_revalidate,
     .changes = etcd_changes,
     .unwatch = etcd_unwatch,
     .write = etcd_write,

@@ -265,6 +265,7 @@ static void set_caps(struct store *st, const struct zk *zk)
 	size_t packet = zk->session->packet;
 	size_t other = OVERHEAD + KV_MIN(2 * st->uri->prefix_n, packet / 2);
 
+	st->revalidate = zk_revalidate;
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->hierarchical = true;
@@ -472,7 +473,6 @@ const struct store_ops store_zookeeper_ops = {
     .open = zk_open,
     .check = zk_check,
     .scan = zk_scan,
-    .revalidate = zk_revalidate,
     .changes = zk_changes,
     .confirm = zk_confirm,
     .unwatch = zk_unwatch,

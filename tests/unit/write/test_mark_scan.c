@@ -16,7 +16,6 @@
 
 static struct test_loop loop;
 static struct store_registry registry;
-static struct store_ops ops;
 static struct store *st;
 static struct list dirs;
 static struct mark_dir *dir;
@@ -49,12 +48,12 @@ static int set_up(void **state KV_UNUSED)
 
 	test_loop_open(&loop);
 	registry = (struct store_registry){0};
-	ops = mem_ops;
-	ops.revalidate = revalidate;
+
 	revalidation_status = KV_OK;
-	assert_int_equal(store_register(&registry, &ops, &err), KV_OK);
+	assert_int_equal(store_register(&registry, &mem_ops, &err), KV_OK);
 	assert_int_equal(
 	    store_open(&registry, loop.sched, "mem:a", 0, &st, &err), KV_OK);
+	st->revalidate = revalidate;
 	mem_put(st, MARKS "/a", "1");
 	list_init(&dirs);
 	dir = mark_dir_get(&dirs, st, NULL, MARK_PRIMARY);
