@@ -75,7 +75,7 @@ static uint64_t applied_of(const struct state_summary *r)
 }
 
 /* A running agent saves the lag again before it has grown much. Without one it
- * grows with the time. A single pass saves 0: it has no lag. */
+ * grows with the time. A single pass saves 0. */
 static uint64_t lag_of(const struct report_file *f,
 		       const struct state_summary *r)
 {
@@ -332,6 +332,11 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 				  f->opened_ms);
 	} else {
 		st->health = report_health(&s, f->opened_ms);
+		if (s.done && cut->cut_ms == 0) {
+			/* The copy ages, but that is no fault of a sync. */
+			st->lag_ms =
+			    f->opened_ms - KV_MIN(s.updated_ms, f->opened_ms);
+		}
 		if (st->stopped && has_team(f) && cut->cut_ms == 0) {
 			(void)snprintf(st->health.reason,
 				       sizeof st->health.reason,

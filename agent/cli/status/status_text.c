@@ -437,6 +437,12 @@ static bool has_full_copy(const json_t *r)
 		   0;
 }
 
+/* A single pass that did not finish has saved none. */
+static bool has_lag(const json_t *r)
+{
+	return number(r, "lag_ms") > 0 || !is_phase(r, "STOPPED");
+}
+
 void status_print_route(struct out *o, const json_t *r)
 {
 	char lag[32];
@@ -461,7 +467,7 @@ void status_print_route(struct out *o, const json_t *r)
 		 "  seen %" PRIu64 ", applied %" PRIu64 ", saved %" PRIu64
 		 ", lag %s%s\n",
 		 number(r, "seen"), number(r, "applied"), number(r, "saved"),
-		 lag_text(number(r, "lag_ms"), lag),
+		 has_lag(r) ? lag_text(number(r, "lag_ms"), lag) : "unknown",
 		 has_full_copy(r) ? "" : ", full copy not finished");
 	print_pause(o, r);
 	status_print_limits(o, r);

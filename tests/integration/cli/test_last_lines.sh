@@ -65,9 +65,13 @@ note "only a finished sync is done"
 state_is "STOPPED true fine" "$E/app" "$E/copy"
 piped 0 status "$E/app" "$E/copy"
 one_line_with "sync: DONE"
+copy_has_aged() { "$KVMIRROR" status "$E/app" "$E/copy" --json | jq -e '.routes[0].lag_ms > 1000'; }
+await 5 copy_has_aged
 piped 1 sync "$E/app" "$E/copy" --conflict stop
 one_line_with held
 state_is "STOPPED false needs_person" "$E/app" "$E/copy"
+piped 0 status "$E/app" "$E/copy"
+one_line_with "lag unknown"
 piped 0 sync "$E/app" sqlite:spoiled.db
 seq 2000 >spoiled.db
 piped 3 sync "$E/app" sqlite:spoiled.db
