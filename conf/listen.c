@@ -9,6 +9,7 @@
 #include <sys/un.h>
 
 #include "store/base/mem.h"
+#include "store/base/options.h"
 #include "store/base/text/shown.h"
 
 #define AT(member) offsetof(struct conf_listen, member)
@@ -125,6 +126,14 @@ static int check_text(const char *name, const char *text, struct kv_err *err)
 	return KV_OK;
 }
 
+/* Outside of the service, cred:NAME stays as it is, so that other commands can
+ * read the same configuration. */
+static bool is_passed_credential(const char *name, const char *text)
+{
+	return strstr(name, "_file") != NULL &&
+	       strncmp(text, "cred:", 5) == 0 && !option_is_for_a_service(text);
+}
+
 int conf_listen_set(struct conf_listen *l, const char *name, const char *text,
 		    struct kv_err *err)
 {
@@ -143,6 +152,9 @@ int conf_listen_set(struct conf_listen *l, const char *name, const char *text,
 		PRE(row->key != NULL);
 	}
 	kv_free(*text_at(l, row));
+	if (is_passed_credential(name, text)) {
+		return option_file(name, text, text_at(l, row), err);
+	}
 	*text_at(l, row) = kv_strdup(text);
 	return KV_OK;
 }

@@ -3,10 +3,12 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
 #include "store/base/mem.h"
+#include "store/base/options.h"
 
 #define TEXT_MAX 1048576
 
@@ -32,6 +34,19 @@ static int failed(const struct file_text *f, const char *why,
 	return kv_fail(err, KV_BAD_ARGUMENT, "%s: %s", f->path, why);
 }
 
+static const char *why_not_open(const char *path, int error)
+{
+	if (option_is_for_a_service(path)) {
+		return "there are no credentials: systemd passes them to a "
+		       "service with LoadCredential=";
+	}
+	if (error == EACCES && getenv("NOTIFY_SOCKET") != NULL) {
+		return "Permission denied; pass the file to the service with "
+		       "LoadCredential=NAME:PATH, and write cred:NAME";
+	}
+	return strerror(error);
+}
+
 int file_text_read(struct file_text *f, struct kv_err *err)
 {
 	ssize_t n;
@@ -45,7 +60,7 @@ int file_text_read(struct file_text *f, struct kv_err *err)
 	}
 	fd = open(f->path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
 	if (fd < 0 || fstat(fd, &f->seen) != 0) {
-		(void)failed(f, strerror(errno), err);
+		(void)failed(f, why_not_open(f->path, errno), err);
 		if (fd >= 0) {
 			(void)close(fd);
 		}
