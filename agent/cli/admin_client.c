@@ -7,6 +7,7 @@
 
 #include "agent/report/build_info.h"
 #include "conf/suggest.h"
+#include "store/base/files/ca_bundle.h"
 #include "store/base/options.h"
 #include "store/uri.h"
 
@@ -292,6 +293,9 @@ static void set_options(struct admin_client *c, const char *url,
 	}
 	if (c->ca != NULL) {
 		(void)curl_easy_setopt(c->curl, CURLOPT_CAINFO, c->ca);
+	} else if (ca_bundle_path() != NULL) {
+		(void)curl_easy_setopt(c->curl, CURLOPT_CAINFO,
+				       ca_bundle_path());
 	}
 	if (c->cert != NULL) {
 		(void)curl_easy_setopt(c->curl, CURLOPT_SSLCERT, c->cert);

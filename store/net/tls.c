@@ -10,6 +10,7 @@
 #include <openssl/x509v3.h>
 #include <unistd.h>
 
+#include "store/base/files/ca_bundle.h"
 #include "store/base/text/shown.h"
 
 struct tls {
@@ -67,16 +68,29 @@ static int fail_file(const char *option, const char *path, const char *content,
 		       shown, content, why);
 }
 
+static int load_system_ca(SSL_CTX *ctx, struct kv_err *err)
+{
+	const char *bundle = ca_bundle_path();
+
+	if (SSL_CTX_set_default_verify_dir(ctx) != 1) {
+		return kv_fail(err, KV_BAD_ARGUMENT,
+			       "the system's CA certificates cannot be used "
+			       "(%s): set option ca",
+			       complaint());
+	}
+	/* If there is no usable file, the directory may still have the CA. */
+	if (bundle == NULL ||
+	    SSL_CTX_load_verify_locations(ctx, bundle, NULL) != 1) {
+		(void)SSL_CTX_set_default_verify_file(ctx);
+		ERR_clear_error();
+	}
+	return KV_OK;
+}
+
 static int load_ca(SSL_CTX *ctx, const struct tls_config *c, struct kv_err *err)
 {
 	if (c->ca == NULL) {
-		if (SSL_CTX_set_default_verify_paths(ctx) != 1) {
-			return kv_fail(err, KV_BAD_ARGUMENT,
-				       "the system's CA certificates cannot be "
-				       "used (%s): set option ca",
-				       complaint());
-		}
-		return KV_OK;
+		return load_system_ca(ctx, err);
 	}
 	if (SSL_CTX_load_verify_locations(ctx, c->ca, NULL) != 1) {
 		return fail_file("ca", c->ca, "CA certificate", err);

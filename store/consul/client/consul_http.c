@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <sys/ioctl.h>
 
+#include "store/base/files/ca_bundle.h"
 #include "store/base/log.h"
 #include "store/consul/client/consul_failure.h"
 #include "store/consul/client/consul_loop.h"
@@ -198,6 +199,7 @@ static size_t on_header(char *line, size_t size, size_t n, void *ctx)
 static void set_tls(struct http_call *call)
 {
 	const struct http_client *c = call->client;
+	const char *bundle = ca_bundle_path();
 
 	if (c->servers.tls.skip_verify) {
 		SET(call, CURLOPT_SSL_VERIFYPEER, 0L);
@@ -206,6 +208,8 @@ static void set_tls(struct http_call *call)
 	if (c->servers.tls.ca != NULL) {
 		SET(call, CURLOPT_CAINFO, c->servers.tls.ca);
 		SET(call, CURLOPT_CAPATH, NULL);
+	} else if (bundle != NULL) {
+		SET(call, CURLOPT_CAINFO, bundle);
 	}
 	if (c->servers.tls.cert != NULL) {
 		SET(call, CURLOPT_SSLCERT, c->servers.tls.cert);
