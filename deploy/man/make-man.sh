@@ -36,8 +36,8 @@ MAN
 .SH SEE ALSO
 .BR kvmirror.yaml (5)
 .PP
-The package installs the manual in /usr/share/doc/kvmirror.
-Start with README.md.
+The manual is in share/doc/kvmirror, below /usr or in the archive.
+Start with deploy/docs/README.md.
 MAN
 } >"$out/kvmirror.1"
 {

@@ -1,6 +1,7 @@
 # shellcheck shell=bash
 # links: every link between pages of the manual leads somewhere: the file is
 # there, and so is the heading behind a '#'. Each page can be reached from README.md.
+# The manual stands alone, and a source folder has no page but its README.
 
 pages() { (cd "$1" && find . -name '*.md' -not -path './build*' | sed 's|^\./||' | sort); }
 
@@ -37,6 +38,9 @@ check() {
 			if [ ! -e "$root/$file" ]; then
 				echo "$page: $link: no such file"
 				bad=1
+			elif [[ $page = deploy/* && $file != deploy/* ]]; then
+				echo "$page: $link: the manual must not link into the source"
+				bad=1
 			elif [ -n "$anchor" ] && ! anchors "$root/$file" | grep -qxF -- "$anchor"; then
 				echo "$page: $link: no such heading"
 				bad=1
@@ -45,6 +49,13 @@ check() {
 		done < <(links "$root/$page")
 	done < <(pages "$root")
 	while read -r page; do
+		case /$page in
+		*/README.md | /deploy/docs/* | /deploy/man/* | /.github/* | /store/writing-a-backend.md) ;;
+		*)
+			echo "$page: move this into the manual, or into the folder's README.md"
+			bad=1
+			;;
+		esac
 		grep -qxF -- "$page" <<<"$reached" || {
 			echo "$page: no page links to it"
 			bad=1
@@ -55,12 +66,14 @@ check() {
 
 good() {
 	put "$1/README.md" <<<'# A
-See [b](store/b.md#the-second-part) and `[not](this.md)`.'
-	put "$1/store/b.md" <<<'# B
+See [b](store/README.md#the-second-part) and `[not](this.md)`.'
+	put "$1/store/README.md" <<<'# B
 ## The `second` part
 Back to [a](../README.md#a), or [further down](#the-second-part).'
 }
 
-bad_file() { sed -i 's/b.md/c.md/' "$1/README.md"; }
-bad_heading() { sed -i 's/second-part)/third-part)/' "$1/store/b.md"; }
-bad_orphan() { put "$1/store/lost.md" <<<'# Nobody links here'; }
+bad_file() { sed -i 's/README.md/c.md/' "$1/README.md"; }
+bad_heading() { sed -i 's/second-part)/third-part)/' "$1/store/README.md"; }
+bad_orphan() { put "$1/agent/README.md" <<<'# Nobody links here'; }
+bad_second_page() { put "$1/store/more.md" <<<'[It links to itself](more.md)'; }
+bad_link_into_source() { put "$1/deploy/docs/a.md" <<<'[a](a.md), [b](../../store/README.md)'; }

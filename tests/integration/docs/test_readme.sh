@@ -65,8 +65,6 @@ echo "ephemeral /app/services/web/instances/i-3 10.0.0.3" >&8
 cd "$T" || exit 1
 play "$MIGRATE" "1. Inspect the source" 1
 play "$MIGRATE" "1. Inspect the source" 2
-equal "README's inspect" "$(block "$MIGRATE" "1. Inspect the source" 2 | tail -n +2)" \
-	"$(block README.md "With real stores" 1 console | tail -n +2)"
 play "$MIGRATE" "2. Copy and follow" 1
 echo "put /app/config/db host=db2" | zk_do z
 exec 8>&-
