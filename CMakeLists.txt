@@ -1,7 +1,11 @@
 # kvmirror: libraries by folder (their link order is the direction of the
 # dependencies), the program, the tests.
-cmake_minimum_required(VERSION 3.25)
+cmake_minimum_required(VERSION 3.22)
 project(kvmirror VERSION 0.5.0 LANGUAGES C) # after a change, run deploy/copy-version.sh
+
+# The number in libkvstore's soname and package name. It does not follow the version:
+# raising it breaks every program that is linked with the library.
+set(KVSTORE_ABI 0)
 
 set(CMAKE_C_STANDARD 11)
 set(CMAKE_C_STANDARD_REQUIRED ON)
@@ -15,6 +19,7 @@ option(KVMIRROR_TESTS "Build the tests (needs cmocka)" OFF)
 set(KVMIRROR_SANITIZE "" CACHE STRING "Sanitizers, for example address,undefined or thread")
 
 set(KVMIRROR_REVISION "" CACHE STRING "The source revision to report (default: the Git commit)")
+option(KVMIRROR_ARCHIVE "Build for the archive (set by deploy/make-archive.sh)" OFF)
 option(KVMIRROR_WERROR "Warnings are errors" OFF)
 
 add_compile_options(-Wall -Wextra -Wshadow -Wconversion -Wstrict-prototypes
@@ -96,7 +101,7 @@ add_subdirectory(deploy)
 
 # Formats the files that the test gates/format checks.
 add_custom_target(format WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM
-  COMMAND find agent store state conf tests -name *.[ch] -exec clang-format -i {} +)
+  COMMAND find agent store state conf deploy tests -name *.[ch] -exec clang-format -i {} +)
 
 if(KVMIRROR_TESTS)
   # Where tests stop, end or fail the program: store/base/point.h.

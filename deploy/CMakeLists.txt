@@ -60,8 +60,8 @@ install(FILES ${GEN}/complete.fish DESTINATION ${CMAKE_INSTALL_DATADIR}/fish/ven
 install(DIRECTORY ${PROJECT_SOURCE_DIR}/conf/samples/
   DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/kvmirror/examples COMPONENT kvmirror)
 # The manual, with the pages and samples that it links to. They keep their paths, so
-# that those links work. README.md has the table of contents.
-block()
+# that those links work. docs/README.md has the table of contents.
+function(install_manual)
   set(root ${PROJECT_SOURCE_DIR})
   file(GLOB top RELATIVE ${root} ${root}/README.md ${root}/.github/CONTRIBUTING.md)
   file(GLOB_RECURSE pages CONFIGURE_DEPENDS RELATIVE ${root}
@@ -73,7 +73,8 @@ block()
     install(FILES ${root}/${page} DESTINATION ${CMAKE_INSTALL_DATADIR}/doc/kvmirror/${folder}
       COMPONENT kvmirror)
   endforeach()
-endblock()
+endfunction()
+install_manual()
 # What Debian wants to see of each package. Its date is that of SOURCE_DATE_EPOCH,
 # where that is set.
 set(KVMIRROR_CONTACT "kvmirror <kvmirror@localhost.localdomain>" CACHE STRING "Who answers for packages")
@@ -85,7 +86,7 @@ file(WRITE ${GEN}/changelog "kvmirror (${PROJECT_VERSION}) stable; urgency=mediu
  -- ${KVMIRROR_CONTACT}  ${NOW}
 ")
 execute_process(COMMAND gzip -9nf ${GEN}/changelog)
-foreach(part "kvmirror kvmirror" "lib libkvstore${PROJECT_VERSION_MAJOR}" "dev libkvstore-dev")
+foreach(part "kvmirror kvmirror" "lib libkvstore${KVSTORE_ABI}" "dev libkvstore-dev")
   separate_arguments(part)
   list(GET part 0 component)
   list(GET part 1 package)
@@ -99,6 +100,10 @@ add_custom_target(dist WORKING_DIRECTORY ${PROJECT_SOURCE_DIR} VERBATIM
   COMMAND git -c tar.umask=0022 archive --format=tar --prefix=${DIST}/
     -o ${PROJECT_BINARY_DIR}/${DIST}.tar HEAD
   COMMAND gzip -9nf ${PROJECT_BINARY_DIR}/${DIST}.tar)
+
+if(KVMIRROR_ARCHIVE OR KVMIRROR_TESTS)
+  add_subdirectory(archive)
+endif()
 
 # ---- Debian packages ----------------------------------------------------------
 set(CPACK_GENERATOR DEB)
@@ -128,7 +133,7 @@ set(CPACK_DEBIAN_KVMIRROR_PACKAGE_RECOMMENDS "libsasl2-modules, libsasl2-modules
 set(CPACK_DEBIAN_LIB_PACKAGE_RECOMMENDS ${CPACK_DEBIAN_KVMIRROR_PACKAGE_RECOMMENDS})
 set(CPACK_DEBIAN_KVMIRROR_PACKAGE_CONTROL_EXTRA
   "${CMAKE_CURRENT_SOURCE_DIR}/debian/postinst;${CMAKE_CURRENT_SOURCE_DIR}/debian/prerm;${CMAKE_CURRENT_SOURCE_DIR}/debian/postrm")
-set(CPACK_DEBIAN_LIB_PACKAGE_NAME libkvstore${PROJECT_VERSION_MAJOR})
+set(CPACK_DEBIAN_LIB_PACKAGE_NAME libkvstore${KVSTORE_ABI})
 set(CPACK_DEBIAN_LIB_PACKAGE_SECTION libs)
 set(CPACK_DEBIAN_LIB_PACKAGE_CONTROL_EXTRA ${CMAKE_CURRENT_SOURCE_DIR}/debian/triggers)
 set(CPACK_DEBIAN_LIB_DESCRIPTION "one interface to several key-value stores
@@ -137,7 +142,7 @@ SQLite files with the same calls.")
 set(CPACK_DEBIAN_DEV_PACKAGE_NAME libkvstore-dev)
 set(CPACK_DEBIAN_DEV_PACKAGE_SECTION libdevel)
 set(CPACK_DEBIAN_DEV_PACKAGE_DEPENDS
-  "libkvstore${PROJECT_VERSION_MAJOR} (= ${PROJECT_VERSION}), libuv1-dev")
+  "libkvstore${KVSTORE_ABI} (= ${PROJECT_VERSION}), libuv1-dev")
 set(CPACK_DEBIAN_DEV_DESCRIPTION "one interface to several key-value stores, for developers
 Headers of libkvstore, with its pkg-config and CMake packages.")
 include(CPack)

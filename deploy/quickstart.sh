@@ -10,27 +10,12 @@ set -eu
 set -o pipefail
 
 ROOT=$(cd "$(dirname "$0")/.." && pwd)
-BUILD=$(realpath -m "${BUILD:-$ROOT/build}")
-PACKAGES='gcc libc6-dev cmake ninja-build pkg-config libuv1-dev libsqlite3-dev
-libxxhash-dev libnghttp2-dev libssl-dev
-libzookeeper-mt-dev libprotobuf-c-dev protobuf-c-compiler
-protobuf-compiler libjansson-dev libcurl4-openssl-dev
-libyaml-dev libmicrohttpd-dev libgnutls28-dev libsasl2-dev sqlite3
-dpkg-dev file'
-# The build asks git which commit it is building.
-[ ! -e "$ROOT/.git" ] || command -v git >/dev/null || PACKAGES+=' git'
+. "$ROOT/deploy/packages.bash"
 FOLLOWER=
-BOLD=
-PLAIN=
-if [ -t 1 ]; then
-	BOLD=$'\033[1m'
-	PLAIN=$'\033[0m'
-fi
 # On a terminal, sync prints a summary. Otherwise it would print its log.
 QUIET=()
 [ -t 2 ] || QUIET=(--quiet)
 
-say() { printf '\n%s--- %s%s\n' "$BOLD" "$*" "$PLAIN"; }
 # Prints a command as one would type it.
 print_command() {
 	local word
@@ -48,33 +33,19 @@ show() {
 	print_command "$@"
 	"$@"
 }
-die() {
-	printf 'quickstart: %s\n' "$*" >&2
+
+advise_without_apt() {
+	cat >&2 <<-END
+		quickstart: this system has no apt, so this script cannot install the build tools.
+		Instead, do one of these (see deploy/docs/install.md):
+		- Use the archive, which runs on any Linux without root. Make it with
+		  deploy/make-archive.sh on Debian 12, or here in a container:
+		    podman run --rm -v "$ROOT:/src:z" -w /src debian:12 deploy/make-archive.sh
+		- Install gcc, CMake 3.22 or later, pkg-config, protoc-c, and your system's packages for
+		  ${LIBRARY_PACKAGES//$'\n'/$'\n'  }
+		  Then run: cmake -S . -B build && cmake --build build
+	END
 	exit 1
-}
-
-as_root() {
-	if [ "$(id -u)" = 0 ]; then
-		"$@"
-	elif command -v sudo >/dev/null; then
-		sudo "$@"
-	else
-		die "packages are missing: run this script as root, or install sudo (needed for: $*)"
-	fi
-}
-
-install_packages() {
-	local p missing=()
-
-	for p in $PACKAGES; do
-		dpkg-query -W -f '${db:Status-Abbrev}' "$p" 2>/dev/null |
-			grep -q '^ii' || missing+=("$p")
-	done
-	[ "${#missing[@]}" -gt 0 ] || return 0
-	say "installing packages: ${missing[*]}"
-	as_root apt-get update -qq
-	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq \
-		--no-install-recommends "${missing[@]}" >/dev/null
 }
 
 build() {
@@ -192,7 +163,10 @@ VALUES('/quickstart/new', 'one more')"
 	FOLLOWER=
 }
 
-install_packages
+has_apt || advise_without_apt
+BUILD=$(realpath -m "${BUILD:-$ROOT/build}")
+# shellcheck disable=SC2086
+install_packages $TOOL_PACKAGES $LIBRARY_PACKAGES sqlite3 dpkg-dev file
 build
 
 D=$(mktemp -d "${TMPDIR:-/tmp}/kvmirror-quickstart-XXXXXX")

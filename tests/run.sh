@@ -125,6 +125,7 @@ fetch_needed() {
 		case $name in
 		consul) "$ROOT/tests/fixtures/get-consul.sh" "$ASAN/consul-bin" ;;
 		kubernetes) "$ROOT/tests/deploy/get-kubernetes.sh" ;;
+		release-tools) "$ROOT/tests/deploy/get-release-tools.sh" ;;
 		traefik) "$ROOT/tests/fixtures/get-traefik.sh" ;;
 		*) "$ROOT/tests/fixtures/get-program.sh" "$name" ;;
 		esac || say "could not fetch $name"

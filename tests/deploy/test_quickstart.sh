@@ -5,24 +5,13 @@
 need cmake cpack ninja sqlite3 dpkg-deb dpkg-shlibdeps file
 . "$(dirname "$0")/manual.bash"
 
-# Compiling takes minutes, so this launcher copies the objects of the release build.
-# Everything else (linking, man pages, completion) is left to the script.
-cat >"$T/launcher" <<'SH'
-#!/bin/bash
-args=("$@")
-for i in "${!args[@]}"; do
-	case ${args[i]} in
-	-o) object=${args[i + 1]} ;;
-	-MF) depfile=${args[i + 1]} ;;
-	esac
-done
-[ -f "$RELEASE/$object" ] || exec "$@"
-cp "$RELEASE/$object" "$object" && echo "$object:" >"$depfile"
-SH
-chmod +x "$T/launcher"
+mkdir "$T/bin"
+ln -s "$(command -v dirname)" "$(command -v cat)" "$T/bin"
+refuse "a system without apt" 1 env PATH="$T/bin" "$TREE/deploy/quickstart.sh"
+said deploy/make-archive.sh
 
-check "quickstart.sh" env -u BUILD -u KEEP RELEASE="$(dirname "$KVMIRROR_RELEASE")" \
-	CMAKE_C_COMPILER_LAUNCHER="$T/launcher" "$TREE/deploy/quickstart.sh"
+check "quickstart.sh" env -u BUILD -u KEEP \
+	CMAKE_C_COMPILER_LAUNCHER="$FIXTURES/../deploy/reuse-objects.sh" "$TREE/deploy/quickstart.sh"
 grep -q 'no differences' "$T/check.out" || fail "the demo did not compare both sides"
 
 DESTDIR=$T/root typed "cmake --install"

@@ -89,6 +89,7 @@ on systemctl start kvmirror
 property_is ConditionResult no || fail "the service starts without a configuration"
 
 on sh -c 'umask 077 && mkdir -m 755 /etc/kvmirror && echo mpw >/etc/kvmirror/etcd.password'
+on sh -c 'umask 077 && echo a-token-of-the-service >/etc/kvmirror/token'
 configure_unit kvmirror one
 with_password kvmirror.service
 typed_in_machine "systemctl enable --now kvmirror"
@@ -109,6 +110,22 @@ configure_unit kvmirror one one
 ! on systemctl reload kvmirror 2>/dev/null || fail "a wrong file is taken without a word"
 configure_unit kvmirror one two
 equal "the process after a reload" "$pid" "$(unit_property MainPID)"
+
+# ---- the admin token, which only root can read --------------------------------
+free_ports 1
+with_token() { # with_token VALUE
+	configure_unit kvmirror one two
+	echo "admin: {listen: '127.0.0.1:${PORTS[0]}', token_file: '$1'}" |
+		on tee -a /etc/kvmirror/kvmirror.yaml >/dev/null
+	on kvmirror ctl reload -c /etc/kvmirror/kvmirror.yaml
+}
+refuse "the file itself" 2 with_token /etc/kvmirror/token
+said LoadCredential
+check "a credential" with_token cred:token
+typed_in_machine "kvmirror check -c"
+command=(on kvmirror ctl log-level info --admin "http://127.0.0.1:${PORTS[0]}")
+! "${command[@]}" 2>/dev/null || fail "a command needs no token"
+check "a command with the token" "${command[@]}" --token-file /etc/kvmirror/token
 
 # ---- killed, and standing still ----------------------------------------------
 reconcile_count() {
@@ -167,5 +184,19 @@ on test -s /var/lib/kvmirror/state.db || fail "a removal takes the state"
 on apt-get purge kvmirror >"$T/apt.log" 2>&1 || fail "purge"
 equal "left behind after a purge" '' "$(on find /var/lib /run /etc/systemd/system \
 	-name '*kvmirror*' -not -path '*/dpkg/*' -not -name '*.d')"
+
+# ---- the archive, under the same restrictions ----------------------------------
+check make-archive.sh world_outside env -C "$T/later" BUILD="$T/archive" \
+	CMAKE_C_COMPILER_LAUNCHER="$ROOT/tests/deploy/reuse-objects.sh" \
+	"$ROOT/deploy/make-archive.sh" "$(dpkg --print-architecture)"
+on sh -c 'cp /later/*.tar.gz /'
+typed_in_machine "mkdir -p /opt/kvmirror"
+typed_in_machine "ln -s /opt/kvmirror"
+typed_in_machine "cp /opt/kvmirror"
+typed_in_machine "systemctl enable --now kvmirror"
+put_at_e /m/from/k 5
+await 30 etcd_has /m/one/k 5
+typed_in_machine "systemctl reload kvmirror"
+typed_in_machine "kvmirror status -c /etc/kvmirror/kvmirror.yaml"
 
 echo PASS

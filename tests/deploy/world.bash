@@ -72,7 +72,8 @@ world_settings() {
 world_settings || world_skip "no mounts here"
 
 # world_outside COMMAND...: runs it in the machine's network, to fetch packages.
-world_outside() { nsenter --net=/proc/self/fd/8 "$@"; }
+# mmdebstrap needs free descriptors below 10, because it passes one to dash.
+world_outside() { nsenter --net=/proc/self/fd/8 sh -c 'exec "$@" 7>&- 8>&-' sh "$@"; }
 
 # podman as a user types it. A build gets the machine's network, and no image is
 # pulled. Its compiler does not optimize: see quick-cc.sh.

@@ -28,7 +28,7 @@ put() {
 # The C files of a tree, relative to it.
 sources() {
 	(cd "$1" && {
-		find agent store state conf tests -name '*.[ch]' 2>/dev/null
+		find agent store state conf deploy tests -name '*.[ch]' 2>/dev/null
 		: # a planted tree has not all of them
 	} | sort)
 }

@@ -70,6 +70,7 @@ allowed() {
 	store/*) is_core "$inc" ;;
 	state/*) [[ $inc = state/* ]] ;;
 	conf/*) [[ $inc = conf/* ]] ;;
+	deploy/*) [[ $inc = deploy/* ]] ;;
 	agent/*)
 		if [[ $inc = agent/* ]]; then
 			in_order "$file" "$inc" agent "$ORDER_agent"

@@ -1,5 +1,5 @@
 # shellcheck shell=bash
-# Eight names stand at the top, and no other visible one (build folders, which
+# Eight names stand at the top, and no other visible one (builds and archives, which
 # git ignores, aside). No folder is crowded, no shell helper of the tests is
 # defined twice, and each C file begins with a comment that says what it is for.
 NAMES='agent store state conf deploy tests CMakeLists.txt README.md'
@@ -44,7 +44,7 @@ check() {
 	for name in "$root"/*; do
 		name=${name##*/}
 		case " $NAMES " in *" $name "*) continue ;; esac
-		case $name in build | build-*) continue ;; esac
+		case $name in build | build-* | kvmirror-*.tar.gz*) continue ;; esac
 		printf '%s does not belong at the top\n' "$name"
 		bad=1
 	done

@@ -3,7 +3,7 @@
 # program, and tests of the library can make any allocation fail. Only
 # store/base/mem.c calls libc's allocator, and store/net/names.c, whose table
 # outlives any allocator of a test. (What scandir or jansson made is libc's memory
-# and goes back by free.)
+# and goes back by free.) The archive's launcher is a program of its own.
 MEMORY='(^|[^A-Za-z0-9_>.])(malloc|calloc|realloc|strdup|strndup|asprintf|vasprintf|getline|getdelim|posix_memalign|aligned_alloc|reallocarray) *\('
 
 check() {
@@ -11,7 +11,7 @@ check() {
 
 	while read -r file; do
 		case $file in
-		tests/* | store/base/mem.c | store/net/names.c) continue ;;
+		tests/* | store/base/mem.c | store/net/names.c | deploy/archive/launcher.c) continue ;;
 		esac
 		n=$((n + 1))
 		grep -qE "${MEMORY% \**}" "$root/$file" || continue # saves time

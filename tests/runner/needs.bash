@@ -112,6 +112,7 @@ needs_of() {
 	released/*)
 		echo asan:kvmirror asan:tests/released/all get:jq
 		apt sqlite3 jq
+		[[ $name != *backend ]] || echo asan:kvstore
 		[[ $name != *etcd ]] || echo get:etcd apt:iproute2 apt:util-linux
 		;;
 	page/*)
@@ -137,6 +138,8 @@ needs_of() {
 		apt conmon golang-github-containers-common libdevmapper1.02.1 libgpgme11 \
 			libseccomp2 libsubid4 netavark aardvark-dns catatonit iptables
 		echo get:podman
+		[ "$name" != test_archive ] || echo get:consul release:zkhand apt:dnsmasq-base
+		[ "$name" != test_release ] || echo get:release-tools
 		[ "$name" != test_cluster ] || echo get:containerd apt:dnsmasq-base
 		[[ $name != test_cluster && $name != test_manifests ]] || echo get:kubernetes
 		;;

@@ -249,21 +249,47 @@ static bool is_done(const struct life *l)
 	       (has_ended && !awaits_descendants);
 }
 
+/* Where the command line begins in memory. In the archive, the loader's words
+ * come before the program's name. */
+static char *start_of_command_line(void)
+{
+	enum { ARG_START_FIELD = 48, LOADER_BYTES_MAX = 8192 };
+	char text[2048] = "", *at;
+	FILE *f = fopen("/proc/self/stat", "re");
+	uintptr_t before = 0;
+
+	if (f != NULL) {
+		(void)!fread(text, 1, sizeof text - 1, f);
+		(void)fclose(f);
+	}
+	at = strrchr(text, ')'); /* the end of field 2 */
+	for (int field = 2; at != NULL && field < ARG_START_FIELD; field++) {
+		at = strchr(at + 1, ' ');
+	}
+	if (at != NULL) {
+		before =
+		    (uintptr_t)program_invocation_name - strtoul(at, NULL, 10);
+	}
+	return program_invocation_name -
+	       (before <= LOADER_BYTES_MAX ? before : 0);
+}
+
 /* Gives the supervisor another name than "kvmirror", so that `pkill kvmirror`
  * ends only the holder. Overwrites the words of the command line, which lie one
  * behind the other in memory, those of the command last. */
 static void change_name(char *const *argv)
 {
 	static const char name[] = "lock-supervisor";
-	uintptr_t first = (uintptr_t)program_invocation_name, end = first;
+	char *line = start_of_command_line();
+	uintptr_t first = (uintptr_t)line, end = first;
 
 	for (size_t i = 0; argv[i] != NULL; i++) {
 		end = (uintptr_t)argv[i] + strlen(argv[i]) + 1;
 	}
 	(void)prctl(PR_SET_NAME, name);
 	if (end > first + sizeof name) {
-		memset(program_invocation_name, 0, end - first);
-		memcpy(program_invocation_name, name, sizeof name);
+		memset(line, 0, end - first);
+		memcpy(line, name, sizeof name);
 	}
 }
 

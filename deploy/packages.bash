@@ -1,0 +1,48 @@
+# packages.bash: the Debian packages that a build needs, and how to install them.
+# Set ROOT, the top of the source tree, before you source it.
+TOOL_PACKAGES='gcc libc6-dev cmake ninja-build pkg-config protobuf-c-compiler protobuf-compiler'
+LIBRARY_PACKAGES='libuv1-dev libsqlite3-dev libxxhash-dev libnghttp2-dev libssl-dev
+libzookeeper-mt-dev libprotobuf-c-dev libjansson-dev libcurl4-openssl-dev libyaml-dev
+libmicrohttpd-dev libgnutls28-dev libsasl2-dev'
+# The build asks git which commit it is building.
+[ ! -e "$ROOT/.git" ] || command -v git >/dev/null || TOOL_PACKAGES+=' git'
+
+say() {
+	if [ -t 1 ]; then
+		printf '\n\033[1m--- %s\033[0m\n' "$*"
+	else
+		printf '\n--- %s\n' "$*"
+	fi
+}
+
+die() {
+	printf '%s: %s\n' "$(basename "$0" .sh)" "$*" >&2
+	exit 1
+}
+
+has_apt() { command -v apt-get >/dev/null && command -v dpkg-query >/dev/null; }
+
+as_root() {
+	if [ "$(id -u)" = 0 ]; then
+		"$@"
+	elif command -v sudo >/dev/null; then
+		sudo "$@"
+	else
+		die "packages are missing: run this script as root, or install sudo (needed for: $*)"
+	fi
+}
+
+# install_packages PACKAGE...
+install_packages() {
+	local p missing=()
+
+	for p; do
+		dpkg-query -W -f '${db:Status-Abbrev}' "$p" 2>/dev/null |
+			grep -q '^ii' || missing+=("$p")
+	done
+	[ "${#missing[@]}" -gt 0 ] || return 0
+	say "installing packages: ${missing[*]}"
+	as_root apt-get update -qq
+	as_root env DEBIAN_FRONTEND=noninteractive apt-get install -y -qq \
+		--no-install-recommends "${missing[@]}" >/dev/null
+}
