@@ -157,6 +157,24 @@ static bool is_address(const char *host)
 	       inet_pton(AF_INET6, host, &a) == 1;
 }
 
+/* TLS writes an absolute name without its final dot (RFC 6066). */
+static bool set_host_name(struct tls *t, const char *name)
+{
+	char bare[TLSEXT_MAXLEN_host_name + 1];
+	size_t n = strlen(name);
+
+	if (n > 1 && name[n - 1] == '.') {
+		n--;
+	}
+	if (n >= sizeof bare) {
+		return false;
+	}
+	memcpy(bare, name, n);
+	bare[n] = '\0';
+	return SSL_set_tlsext_host_name(t->ssl, bare) == 1 &&
+	       SSL_set1_host(t->ssl, bare) == 1;
+}
+
 /* Sets the name that the server's certificate must have. */
 static int set_name(struct tls *t, const char *name, struct kv_err *err)
 {
@@ -167,8 +185,7 @@ static int set_name(struct tls *t, const char *name, struct kv_err *err)
 	if (is_address(name)) {
 		ok = X509_VERIFY_PARAM_set1_ip_asc(p, name);
 	} else {
-		ok = SSL_set_tlsext_host_name(t->ssl, name) == 1 &&
-		     SSL_set1_host(t->ssl, name) == 1;
+		ok = set_host_name(t, name);
 	}
 	return ok ? KV_OK
 		  : kv_fail(err, KV_BAD_ARGUMENT,

@@ -57,6 +57,17 @@ for uri in "$ZK" "$ETCD" "$CONSUL"; do
 	refuse "another CA" 3 "${as_user[@]}" env SSL_CERT_FILE=/tmp/other-ca.pem kvmirror store get "$uri" /ca
 done
 
+note "the host's OpenSSL configuration is not read"
+printf '%s\n' 'openssl_conf = a' '[a]' 'alg_section = b' '[b]' 'default_properties = fips=yes' |
+	install -D -m 644 /dev/stdin "$R/usr/lib/ssl/openssl.cnf"
+for uri in "$ZK" "$ETCD" "$CONSUL"; do
+	check "a host in FIPS mode" kv_inside store get "$uri" /ca
+done
+
+note "a name may end with a dot"
+check ZooKeeper kv_inside store get "${ZK/=localhost/=localhost.}" /ca
+check etcd kv_inside store get "$ETCD?server_name=localhost." /ca
+
 note "copy, follow and reload"
 check "libzookeeper writes" kv_inside store put "zk://zk.test:${ZK_PORT[z]}/app" /größe $'\xff\x80'
 conf=(-c /tmp/app.yaml)
