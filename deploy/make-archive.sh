@@ -56,7 +56,7 @@ add_program() {
 		cmake --install "$WORK/build" --component kvmirror --strip
 	mv "$WORK/stage$PREFIX" "$TOP"
 	mv "$TOP/bin/kvmirror" "$TOP/lib/kvmirror"
-	chmod a-x "$TOP/lib/kvmirror" # the host's loader must not run it
+	chmod 444 "$TOP/lib/kvmirror" # the host's loader must not run it
 	"$TRIPLET-strip" -o "$TOP/bin/kvmirror" "$WORK/build/deploy/archive/launcher"
 	install -D "$LIBDIR/$LOADER_NAME" "$TOP/libexec/kvmirror"
 	install -m 644 "$ROOT/deploy/archive/README.txt" "$TOP"
@@ -70,7 +70,8 @@ add_library() {
 	list=$(grep -lxF -e "./usr/lib/$TRIPLET/$1" -e "./lib/$TRIPLET/$1" "$WORK"/apt/archives/*.list) ||
 		die "no package has the library $1"
 	DEBS[${list%.list}]=1
-	install -D -m 644 "$LIBDIR/$1" "$TOP/lib/$1"
+	# Read-only, because a `cp` over a library crashes the agent that has loaded it.
+	install -D -m 444 "$LIBDIR/$1" "$TOP/lib/$1"
 	add_libraries_of "$TOP/lib/$1"
 }
 

@@ -1,4 +1,4 @@
-/* cutover_int.h: the inside of a cutover. README.md has a list of the files.
+/* cutover_int.h: the inside of a cutover. README.md has its design.
  *
  * Each kind of command has a plan (cutover_plan.c): a table of stages, which
  * the step function (cutover_step.c) takes one after the other. All that a

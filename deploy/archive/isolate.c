@@ -1,5 +1,6 @@
 /* isolate.c: linked only into the archive's program. It keeps the libraries
- * from loading the host's plugins, which were built for another C library. */
+ * from loading the host's plugins, which were built for another C library. Only
+ * Kerberos still tries them, and does without those that fail to load. */
 #include <errno.h>
 #include <limits.h>
 #include <nss.h>

@@ -23,7 +23,8 @@ logged() {
 install_tools() {
 	local cross=()
 
-	has_apt || die "this needs Debian 12; run it there, for example in a container"
+	grep -qsx ID=debian /etc/os-release ||
+		die "this needs Debian 12; run it there, for example in a container"
 	# The build runs the program to write the shell completions.
 	! is_cross_build || cross=("gcc-${TRIPLET/_/-}" qemu-user)
 	# shellcheck disable=SC2086
@@ -87,6 +88,7 @@ configure_for_sysroot() {
 
 	! is_cross_build || runner="qemu-$CPU;$runner"
 	export PKG_CONFIG_SYSROOT_DIR=$SYSROOT PKG_CONFIG_PATH=
+	export PKG_CONFIG_FDO_SYSROOT_RULES=1 # or a path with a space gets the prefix twice
 	export PKG_CONFIG_LIBDIR=$LIBDIR/pkgconfig:$SYSROOT/usr/share/pkgconfig
 	logged "cmake" cmake -S "$ROOT" -B "$1" -G Ninja -DCMAKE_BUILD_TYPE=Release \
 		-DCMAKE_SYSTEM_NAME=Linux -DCMAKE_SYSTEM_PROCESSOR="$CPU" \

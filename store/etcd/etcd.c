@@ -91,7 +91,7 @@ static void set_caps(struct store *st, const struct etcd *e)
 {
 	struct store_caps *caps = &st->caps;
 
-	st->revalidate = etcd_revalidate;
+	st->revalidate = e->at == 0 ? etcd_revalidate : NULL;
 	caps->atomic = true;
 	caps->resumable = true;
 	caps->told_deletes = true;

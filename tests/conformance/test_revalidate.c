@@ -48,7 +48,7 @@ static struct store_revalidate revalidate(struct world *w,
 
 static void fill_dir(struct world *w, const char *value)
 {
-	need(w->st->revalidate != NULL, "revalidation");
+	need(w->be->ops->has_servers, "revalidation");
 	(void)put_ok(w, "/d/old", value);
 	(void)put_ok(w, "/d/young", value);
 }

@@ -15,7 +15,7 @@ note "its contents"
 arch=$(dpkg --print-architecture)
 make_archive=$FIXTURES/../../deploy/make-archive.sh
 refuse "an unknown architecture" 2 "$make_archive" x86
-check make-archive.sh env BUILD="$T/build" CMAKE_C_COMPILER_LAUNCHER="$HERE/reuse-objects.sh" \
+check make-archive.sh env BUILD="$T/my build" CMAKE_C_COMPILER_LAUNCHER="$HERE/reuse-objects.sh" \
 	"$make_archive" "$arch"
 name=kvmirror-$("$KVMIRROR_RELEASE" version | cut -d' ' -f2)-linux-$arch
 check "the checksum" sha256sum -c "$name.tar.gz.sha256"

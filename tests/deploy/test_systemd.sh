@@ -190,7 +190,8 @@ check make-archive.sh world_outside env -C "$T/later" BUILD="$T/archive" \
 	CMAKE_C_COMPILER_LAUNCHER="$ROOT/tests/deploy/reuse-objects.sh" \
 	"$ROOT/deploy/make-archive.sh" "$(dpkg --print-architecture)"
 on sh -c 'cp /later/*.tar.gz /'
-typed_in_machine "mkdir -p /opt/kvmirror"
+typed_in_machine "install -d /opt/kvmirror"
+typed_in_machine "tar -C /opt/kvmirror"
 typed_in_machine "ln -s /opt/kvmirror"
 typed_in_machine "cp /opt/kvmirror"
 typed_in_machine "systemctl enable --now kvmirror"
