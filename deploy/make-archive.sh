@@ -37,6 +37,8 @@ WORK=$(realpath -m "${BUILD:-$ROOT/build-archive}/$ARCH")
 VERSION=$(sed -nE 's/^project\(kvmirror VERSION ([0-9.]+) .*/\1/p' "$ROOT/CMakeLists.txt")
 NAME=kvmirror-$VERSION-linux-$ARCH
 TOP=$WORK/stage/$NAME
+# Not lib itself: unpacked into /usr/local, that would replace the host's libraries.
+LIBS=$TOP/lib/kvmirror
 PREFIX=/opt/kvmirror # where the systemd units expect the folder
 . "$ROOT/deploy/archive/sysroot.bash"
 
@@ -55,8 +57,7 @@ add_program() {
 	logged "the installation" env DESTDIR="$WORK/stage" \
 		cmake --install "$WORK/build" --component kvmirror --strip
 	mv "$WORK/stage$PREFIX" "$TOP"
-	mv "$TOP/bin/kvmirror" "$TOP/lib/kvmirror"
-	chmod 444 "$TOP/lib/kvmirror" # the host's loader must not run it
+	install -D -m 444 "$TOP/bin/kvmirror" "$LIBS/kvmirror" # the host's loader must not run it
 	"$TRIPLET-strip" -o "$TOP/bin/kvmirror" "$WORK/build/deploy/archive/launcher"
 	install -D "$LIBDIR/$LOADER_NAME" "$TOP/libexec/kvmirror"
 	install -m 644 "$ROOT/deploy/archive/README.txt" "$TOP"
@@ -66,13 +67,13 @@ add_program() {
 add_library() {
 	local list
 
-	[[ $1 != "$LOADER_NAME" && ! -e $TOP/lib/$1 ]] || return 0
+	[[ $1 != "$LOADER_NAME" && ! -e $LIBS/$1 ]] || return 0
 	list=$(grep -lxF -e "./usr/lib/$TRIPLET/$1" -e "./lib/$TRIPLET/$1" "$WORK"/apt/archives/*.list) ||
 		die "no package has the library $1"
 	DEBS[${list%.list}]=1
 	# Read-only, because a `cp` over a library crashes the agent that has loaded it.
-	install -D -m 444 "$LIBDIR/$1" "$TOP/lib/$1"
-	add_libraries_of "$TOP/lib/$1"
+	install -D -m 444 "$LIBDIR/$1" "$LIBS/$1"
+	add_libraries_of "$LIBS/$1"
 }
 
 add_libraries_of() {
@@ -85,7 +86,7 @@ add_libraries_of() {
 }
 
 add_libraries() {
-	add_libraries_of "$TOP/lib/kvmirror"
+	add_libraries_of "$LIBS/kvmirror"
 	# These are loaded when they are first used.
 	add_library sasl2/libdigestmd5.so
 	add_library sasl2/libgssapiv2.so

@@ -2,7 +2,7 @@
  * replaces itself with the archive's own dynamic loader, which runs the
  * program:
  *
- *   bin/kvmirror --exec--> libexec/kvmirror (ld.so) --> lib/kvmirror
+ *   bin/kvmirror --exec--> libexec/kvmirror (ld.so) --> lib/kvmirror/kvmirror
  *
  * The loader has that name because `ps` and `pkill` show it. It gets the
  * library path as an option, because the commands that kvmirror starts would
@@ -78,7 +78,7 @@ int main(int argc, char **argv)
 	words[1] = "--inhibit-cache";
 	words[2] = "--library-path";
 	words[3] = "$ORIGIN"; /* the path itself could contain a colon */
-	words[4] = find_part(top, "lib/kvmirror");
+	words[4] = find_part(top, "lib/kvmirror/kvmirror");
 	for (int i = 1; i < argc; i++) {
 		words[LOADER_WORDS + i - 1] = argv[i];
 	}

@@ -26,6 +26,7 @@ for file in $(grep -o '^share/[^ ]*' "$name/README.txt") share/man/man1/kvmirror
 	share/bash-completion/completions/kvmirror licenses/{libssl3.txt,common-licenses/LGPL-2.1}; do
 	check "a part of the archive" test -s "$name/$file"
 done
+equal "what ldconfig would find in /usr/local/lib" '' "$(find "$name/lib" -maxdepth 1 -type f)"
 check "a library's version" grep '^libzookeeper-mt2 3\.' "$name/licenses/VERSIONS.txt"
 check "the unit" grep '^ExecStart=/opt/kvmirror/bin/kvmirror ' "$name/lib/systemd/system/kvmirror.service"
 
@@ -46,7 +47,7 @@ equal "the environment of a command" "$(env -i "${settings[@]}" env | sort)" \
 # shellcheck disable=SC2016
 check "a command" env "${settings[@]}" "$program" store lock sqlite:a.db /l -- \
 	sh -c 'cat /proc/$PPID/maps >maps; tr -d "\0" </proc/$PPID/cmdline >supervisor'
-check "its own C library" grep "$name/lib/libc\.so" maps
+check "its own C library" grep "$name/lib/kvmirror/libc\.so" maps
 equal "libraries of the host" '' "$(grep '\.so' maps | grep -v "$name/lib/")"
 equal "what pkill -f sees of a lock's supervisor" lock-supervisor "$(<supervisor)"
 
