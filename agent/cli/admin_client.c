@@ -217,6 +217,12 @@ static int fail_transfer(struct admin_client *c, CURLcode rc,
 		    c->where);
 	case CURLE_SSL_CACERT_BADFILE:
 	case CURLE_SSL_CERTPROBLEM:
+		if (c->ca == NULL && c->cert == NULL) {
+			return kv_fail(err, KV_BAD_ARGUMENT,
+				       "%s: this system has no usable CA "
+				       "certificates; add ?ca=FILE to the URL",
+				       c->where);
+		}
 		return kv_fail(err, KV_BAD_ARGUMENT,
 			       "%s: the ?ca, ?cert or ?key file cannot be "
 			       "used: expected PEM files",

@@ -82,7 +82,8 @@ proc_signal agent HUP
 await 30 grep -q "configuration read again" agent.log
 
 note "switch"
-check cutover kv_inside cutover main "${conf[@]}" --quiet 1s --freeze 'env >/tmp/frozen'
+check cutover kv_inside cutover main "${conf[@]}" --quiet 1s \
+	--freeze 'env >/tmp/frozen; sh -c "kill -PIPE \$\$"; [ $? = 141 ]'
 check "the freeze command has run" grep ^PATH= "$R/tmp/frozen"
 equal "its settings for libraries" '' "$(grep -E '^(LD_|SASL_|SSL_|OPENSSL_)' "$R/tmp/frozen")"
 check "a write at etcd" ectl e put /app/db two

@@ -19,6 +19,8 @@ static int start(struct freezer *f, const char *command, struct kv_err *err)
 	char *const argv[] = {(char *)"sh", (char *)"-c", (char *)command,
 			      NULL};
 	posix_spawn_file_actions_t actions;
+	posix_spawnattr_t attributes;
+	sigset_t ignored;
 	int rc;
 
 	descend_adopt();
@@ -26,7 +28,15 @@ static int start(struct freezer *f, const char *command, struct kv_err *err)
 	(void)posix_spawn_file_actions_init(&actions);
 	(void)posix_spawn_file_actions_adddup2(&actions, STDERR_FILENO,
 					       STDOUT_FILENO);
-	rc = posix_spawn(&f->pid, "/bin/sh", &actions, NULL, argv, environ);
+	/* We ignore SIGPIPE, but the command's pipelines rely on it. */
+	(void)sigemptyset(&ignored);
+	(void)sigaddset(&ignored, SIGPIPE);
+	(void)posix_spawnattr_init(&attributes);
+	(void)posix_spawnattr_setsigdefault(&attributes, &ignored);
+	(void)posix_spawnattr_setflags(&attributes, POSIX_SPAWN_SETSIGDEF);
+	rc = posix_spawn(&f->pid, "/bin/sh", &actions, &attributes, argv,
+			 environ);
+	(void)posix_spawnattr_destroy(&attributes);
 	(void)posix_spawn_file_actions_destroy(&actions);
 	if (rc != 0) {
 		return kv_fail(err, KV_NO_MEMORY,
