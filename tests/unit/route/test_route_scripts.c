@@ -36,6 +36,15 @@ static void set_leases(struct world *w, const char *value)
 	}
 }
 
+static void clear_excludes(struct conf_route *conf)
+{
+	while (conf->n_exclude > 0) {
+		kv_free(conf->exclude[--conf->n_exclude]);
+	}
+	kv_free(conf->exclude);
+	conf->exclude = NULL;
+}
+
 static void do_set(const char *name, const char *value)
 {
 	struct kv_err err = {0};
@@ -54,10 +63,8 @@ static void do_set(const char *name, const char *value)
 		}
 	} else if (is(name, "max_delete")) {
 		PART(conf)->max_delete = max_delete_of(value);
-	} else if (is(name, "n_exclude")) {
-		while (PART(conf)->n_exclude > number(value)) {
-			kv_free(PART(conf)->exclude[--PART(conf)->n_exclude]);
-		}
+	} else if (is(name, "exclude") && is(value, "nothing")) {
+		clear_excludes(PART(conf));
 	} else if (is(name, "leases")) {
 		set_leases(the_world(), value);
 	} else if (conf_route_set(PART(conf), name, value, &err) != KV_OK) {

@@ -124,7 +124,7 @@ until count:/k <= 101; wait 1m; expect /k000 = back and held_keys = 1
 hold_100_of_200; ctl pause; ctl release; stop
 set exclude /k000; source put /k001 back; start; ctl resume
 until /k001 = back; step 10; expect phase = RECONCILING; stop
-set n_exclude 0; source put /k000 back; start
+set exclude nothing; source put /k000 back; start
 until /k000 = back; step 10; expect phase = RECONCILING
 lose /k000; reconcile
 until count:/k <= 102; step 2000; expect /k000 = back and held_keys = 1
