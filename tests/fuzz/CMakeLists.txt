@@ -79,7 +79,7 @@ fuzz_test(fuzz_options 20000 ${BASE} store/base/options.c store/base/text/durati
   store/base/text/shown.c)
 # libyaml is not seen by the fuzzer, and slow.
 fuzz_test(fuzz_conf 5000 ${BASE} conf/conf.c conf/conf_route.c conf/settings.c conf/glob.c
-  conf/expand.c conf/listen.c conf/load.c conf/mistakes.c conf/tree.c
+  conf/expand.c conf/listen.c conf/load.c conf/mistakes.c conf/tree.c store/base/options.c
   conf/lint.c conf/suggest.c store/base/files/path.c store/base/text/no_scheme.c
   store/base/text/duration.c store/base/text/shell_word.c store/base/text/shown.c -lyaml)
 fuzz_test(fuzz_consul_names ${FUZZ_RUNS} ${BASE} store/consul/read/consul_names.c -ljansson)
