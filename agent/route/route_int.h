@@ -42,12 +42,14 @@
 #include "agent/upkeep/vacated.h"
 #include "agent/upkeep/verify.h"
 
+/* A ledger that no longer counts at a shared target, although keys may still be
+ * its own. */
+enum lost_ledger { LOST_NO_LEDGER, LOST_OTHERS_LEDGER, LOST_OWN_LEDGER };
+
 /* LOAD's job works on this alone, as `status` reads the route meanwhile. */
 struct route_load {
-	uint64_t wall_ms; /* when the job began */
-	/* Ledgers that no longer count at a shared target, although keys may
-	 * still be theirs. It lasts until the next reconcile has ended. */
-	enum { LOST_NO_LEDGER, LOST_OTHERS_LEDGER, LOST_OWN_LEDGER } lost;
+	uint64_t wall_ms;      /* when the job began */
+	enum lost_ledger lost; /* what this job has found */
 	struct scope_job job;
 	struct arena arena;
 	/* The route's fingerprints, see fingerprint.h. The first `filters_n`
@@ -150,6 +152,7 @@ struct route_trouble {
 
 /* What happens when the scope `run` was canceled, and is empty. */
 struct route_restart {
+	enum lost_ledger lost;	/* until the next reconcile has ended */
 	enum route_stage after; /* WAIT, HELD or DONE */
 	uint64_t delay_ms;
 	char awaited[64]; /* the other route of a pair, to wait for; or "" */

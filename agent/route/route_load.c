@@ -335,6 +335,7 @@ static void load_done(void *ctx)
 	if (r->env.route != l->route) { /* else other jobs may be reading it */
 		r->env.route = l->route;
 	}
+	r->restart.lost = KV_MAX(r->restart.lost, l->lost);
 	r->lease.saved = l->lease;
 	r->env.leases.keys = l->details.leased;
 	memcpy(r->sameness, l->sameness, sizeof r->sameness);
@@ -378,7 +379,6 @@ void route_begin_load(struct route *r)
 				 .route = r->env.route,
 				 .cp = r->env.pos.cp,
 				 .wall_ms = sched_wall(r->env.sched),
-				 .lost = l->lost,
 				 .match = l->match};
 	memcpy(l->sameness, last.sameness, sizeof l->sameness);
 	memcpy(l->identity, last.identity, sizeof l->identity);

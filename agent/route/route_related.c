@@ -125,8 +125,8 @@ static void prepare(struct route_sharing *s)
 	s->changed = strcmp(names, was) != 0;
 	if (!s->changed && ends_rehearsal(s)) {
 		s->changed = true;
-		s->route->load.lost =
-		    KV_MAX(s->route->load.lost, LOST_OTHERS_LEDGER);
+		s->route->restart.lost =
+		    KV_MAX(s->route->restart.lost, LOST_OTHERS_LEDGER);
 	}
 	if (s->changed && s->n > 0) {
 		set_field(s->route, "shared", names);
@@ -221,7 +221,7 @@ static bool makes_first_copy(const struct route *r)
 bool route_awaits_earlier_copy(const struct route *r)
 {
 	bool knows_overrides = r->env.pos.cp.counters.reconciles > 0 &&
-			       r->load.lost == LOST_NO_LEDGER;
+			       r->restart.lost == LOST_NO_LEDGER;
 
 	if (knows_overrides || r->turn.at != TURN_NONE) {
 		return false;
@@ -254,11 +254,11 @@ void route_settle_lost_ledger(struct route *r)
 	     i++) {
 		struct route *later = sharer(r, i);
 
-		if (r->load.lost == LOST_OWN_LEDGER && later != NULL &&
+		if (r->restart.lost == LOST_OWN_LEDGER && later != NULL &&
 		    later->env.lists.overridden > 0) {
 			route_restart(
 			    later, "the routes that share its target changed");
 		}
 	}
-	r->load.lost = LOST_NO_LEDGER;
+	r->restart.lost = LOST_NO_LEDGER;
 }

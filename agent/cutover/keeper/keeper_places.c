@@ -272,9 +272,8 @@ static int order_sharers(struct keeper *k, const struct route_command *order)
 	struct arena arena = {0};
 	int status =
 	    state_summary_of(st, k->cut->name, &arena, &saved, &k->err);
-	struct slice list = fingerprint_sharers(saved == NULL ? ""
-							      : saved->filters),
-		     other;
+	const char *filters = saved == NULL ? "" : saved->filters;
+	struct slice list = fingerprint_sharers(filters), other;
 
 	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
 		char *name = kv_asprintf("%.*s", (int)other.n, other.p);
