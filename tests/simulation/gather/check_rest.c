@@ -7,6 +7,8 @@
 #define RECOVER_MS (UINT64_C(20) * 60 * 1000)
 /* After that, they have this long for their work. */
 #define SETTLE_MS 10000
+/* A fake watch sends a heartbeat at least every 20 s. */
+#define NEXT_HEARTBEAT_MS 21000
 /* A release may hand a key to a route that then holds its delete, too. */
 #define RELEASE_ROUNDS (ROUTES + 1)
 
@@ -184,19 +186,10 @@ static void check_source_was_empty(struct gather *g,
 	}
 }
 
-/* A watch that compares lists is not given the yielded keys. It may pass over
- * the delete of one, which needs no write. */
-static bool is_unwatched_delete(const struct gather_route *r, size_t key)
-{
-	return !r->source.kind.caps.told_deletes &&
-	       r->keys[key].row == STATE_ROW_YIELDED &&
-	       source_value(r, key).n == 0;
-}
-
 static bool has_changes_after(const struct gather_route *r, uint64_t index)
 {
 	for (size_t k = 0; k < KEYS; k++) {
-		if (!r->keys[k].is_excluded && !is_unwatched_delete(r, k) &&
+		if (!r->keys[k].is_excluded &&
 		    !slice_eq(source_value_at(r, k, index),
 			      source_value(r, k))) {
 			return true;
@@ -217,11 +210,31 @@ static void check_route(struct gather *g, const struct gather_route *r)
 	if (st.phase == ROUTE_PAUSED || r->is_cut_off) {
 		return;
 	}
-	if (!follows || has_changes_after(r, st.applied)) {
+	if (!follows) {
 		report_finding(g, FALLS_BEHIND, r, KEYS);
 	} else if (st.held != NULL &&
 		   strstr(st.held, "the source is empty") != NULL) {
 		check_source_was_empty(g, r);
+	}
+}
+
+/* A watch that has no change to report may keep its index until its next
+ * heartbeat. */
+static void check_index(struct gather *g, const struct gather_route *r)
+{
+	uint64_t until = g->sched.now_ms + NEXT_HEARTBEAT_MS;
+	struct route_status st = status_of(g, r);
+
+	if (st.phase == ROUTE_PAUSED || r->is_cut_off ||
+	    !has_changes_after(r, st.applied)) {
+		return;
+	}
+	while (status_of(g, r).applied != r->source.index &&
+	       g->sched.now_ms < until && !run_failed()) {
+		process_run_for(g, 500);
+	}
+	if (status_of(g, r).applied != r->source.index) {
+		report_finding(g, FALLS_BEHIND, r, KEYS);
 	}
 }
 
@@ -287,6 +300,10 @@ static void check_settled(struct gather *g, bool has_reconciled)
 	}
 	for (size_t k = 0; k < KEYS; k++) {
 		check_value(g, k, has_reconciled);
+	}
+	/* This comes last, so that the values get no extra time. */
+	for (size_t i = 0; i < g->n; i++) {
+		check_index(g, &g->routes[i]);
 	}
 }
 
