@@ -214,6 +214,14 @@ enum state_doubt_cause {
 	STATE_DOUBT_ROLLBACK /* its source went back, or was replaced */
 };
 
+/* What a person has allowed. Each value includes those before it. The numbers
+ * are saved, and version 0.4 reads any but 0 as RELEASED_DOUBT. */
+enum state_released {
+	STATE_RELEASED_NOTHING,
+	STATE_RELEASED_DOUBT,
+	STATE_RELEASED_FORGET /* --forget: also undo changes at the target */
+};
+
 /* A route in doubt writes nothing until a person releases it, see
  * agent/rules/switch/doubt.h. All members are numbers, as they are saved by
  * name. */
@@ -226,7 +234,7 @@ struct state_doubt {
 	/* What a reconcile would do to the target's keys. */
 	uint64_t overwrites;
 	uint64_t deletes;
-	/* A release, which lasts until the next reconcile has ended. */
+	/* enum state_released; it lasts until the next reconcile has ended. */
 	uint64_t released;
 
 	/* The generation and time of the primary mark that is the cause, and of

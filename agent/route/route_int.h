@@ -128,8 +128,9 @@ struct route_scan {
 	/* A scan that writes nothing: the keys that it would destroy. */
 	uint64_t overwrites;
 	uint64_t deletes;
-	uint64_t rescues;   /* of these, the values that are not superseded */
-	bool destroys_data; /* one of these keys is not on a lease */
+	uint64_t rescues;    /* of these, the values that are not superseded */
+	bool destroys_data;  /* one of these keys is not on a lease */
+	bool follows_forget; /* FINISH: it is the first since --forget */
 	char unowned[SEED_UNOWNED_MAX]; /* of the last scan that ended */
 };
 
@@ -302,6 +303,12 @@ void route_let_later_ones_copy(const struct route *r);
 /* Call this when a reconcile has ended. If it began with a new ledger, the
  * later routes take over what only the old one had. */
 void route_settle_lost_ledger(struct route *r);
+/* A rehearsal may have changed the keys of all routes of the target. They
+ * reconcile after the route that was switched, when its keys are known again.
+ * The first function saves that order, in a job, and the second starts them. */
+int route_order_sharers(struct state *st, const struct route_load *l,
+			struct kv_err *err) KV_MUSTCHECK;
+void route_restart_sharers(struct route *r);
 
 /* Does the source's watch report deletes? If not, it reads the whole list again
  * and again, and infers a delete from a key that is missing there. */

@@ -357,6 +357,11 @@ static void finish_work(void *ctx)
 				 .end_held = true,
 				 .purge_tombstones = r->scan.cp.index};
 
+	if (r->scan.follows_forget &&
+	    route_order_sharers(r->env.state, &r->load, &r->scan.err) !=
+		KV_OK) {
+		return;
+	}
 	if (state_commit(r->env.state, &c, &r->scan.err) == KV_OK &&
 	    end_order(r) == KV_OK) {
 		r->scan.err.status = state_count_lists(
@@ -368,6 +373,9 @@ static void finish_done(void *ctx)
 {
 	struct route *r = ctx;
 
+	if (r->scan.err.status == KV_OK && r->scan.follows_forget) {
+		route_restart_sharers(r);
+	}
 	if (r->scan.err.status == KV_OK && !r->run.canceled) {
 		position_saved(&r->env, r->scan.cp.index);
 		env_take_counts(&r->env, &r->load.counts);
@@ -388,6 +396,7 @@ static void end_reconcile(struct route *r)
 	const struct state_checkpoint *cp = &r->env.pos.cp;
 	bool watched = r->follow.mode != FOLLOW_OFF;
 
+	r->scan.follows_forget = cp->doubt.released == STATE_RELEASED_FORGET;
 	/* The run is known only if the source has not restarted during the
 	 * scan. */
 	env_reconciled(

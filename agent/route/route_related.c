@@ -100,19 +100,6 @@ static char *name_others(const struct shared_other *others, size_t n,
 	return text;
 }
 
-/* Does a route run again that had failed over? The rehearsal may have changed
- * any key of the target. Both lists must have the same routes. */
-static bool ends_rehearsal(const struct route_sharing *s)
-{
-	for (size_t i = 0; i < s->n; i++) {
-		if (s->route->env.shared.others[i].is_cut &&
-		    !s->others[i].is_cut) {
-			return true;
-		}
-	}
-	return false;
-}
-
 static void prepare(struct route_sharing *s)
 {
 	const struct route_env *env = &s->route->env;
@@ -123,11 +110,6 @@ static void prepare(struct route_sharing *s)
 	arena_init(&s->texts);
 	shared_keep_texts(s->others, s->n, &s->texts);
 	s->changed = strcmp(names, was) != 0;
-	if (!s->changed && ends_rehearsal(s)) {
-		s->changed = true;
-		s->route->restart.lost =
-		    KV_MAX(s->route->restart.lost, LOST_OTHERS_LEDGER);
-	}
 	if (s->changed && s->n > 0) {
 		set_field(s->route, "shared", names);
 	}
@@ -164,22 +146,28 @@ static bool names_sharer(const char *filters, struct slice name)
 	return false;
 }
 
+static int order_reconcile(struct state *st, const char *name, uint64_t wall_ms,
+			   struct kv_err *err)
+{
+	static const struct route_command reconcile = {
+	    .order = ROUTE_ORDER_RECONCILE};
+	struct state_orders orders;
+
+	return route_save_order(st, name, &reconcile, wall_ms, &orders, err);
+}
+
 /* Orders a reconcile of the other route, if it has yet to learn that it no
  * longer shares a target with `self`. */
 static int part_from(struct state *st, struct route_load *l, const char *self,
 		     struct slice other)
 {
-	static const struct route_command reconcile = {
-	    .order = ROUTE_ORDER_RECONCILE};
 	char *name = kv_asprintf("%.*s", (int)other.n, other.p);
 	struct state_summary *saved = NULL;
-	struct state_orders orders;
 	int status = state_summary_of(st, name, &l->arena, &saved, &l->err);
 
 	if (status == KV_OK && saved != NULL &&
 	    names_sharer(saved->filters, slice_str(self))) {
-		status = route_save_order(st, name, &reconcile, l->wall_ms,
-					  &orders, &l->err);
+		status = order_reconcile(st, name, l->wall_ms, &l->err);
 	}
 	kv_free(name);
 	return status;
@@ -261,4 +249,35 @@ void route_settle_lost_ledger(struct route *r)
 		}
 	}
 	r->restart.lost = LOST_NO_LEDGER;
+}
+
+int route_order_sharers(struct state *st, const struct route_load *l,
+			struct kv_err *err)
+{
+	struct slice list = fingerprint_sharers(l->job_filters), other;
+	int status = KV_OK;
+
+	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
+		char *name = kv_asprintf("%.*s", (int)other.n, other.p);
+
+		status = order_reconcile(st, name, l->wall_ms, err);
+		kv_free(name);
+	}
+	return status;
+}
+
+void route_restart_sharers(struct route *r)
+{
+	for (size_t i = 0; i < r->env.shared.n_others; i++) {
+		struct route *other = sharer(r, i);
+
+		if (other == NULL || other->stage == STAGE_IDLE) {
+			continue;
+		}
+		/* A third route may have lost its ledger in that rehearsal. */
+		other->restart.lost =
+		    KV_MAX(other->restart.lost, LOST_OTHERS_LEDGER);
+		route_restart(other,
+			      "the routes that share its target changed");
+	}
 }

@@ -66,11 +66,6 @@ static bool may_be_rehearsal(const struct keeper *k)
 	if (r == NULL) {
 		return false;
 	}
-	/* With its ledger, such a route would keep the rehearsal's changes. */
-	if (r->conf.drift == CONF_DRIFT_KEEP ||
-	    r->conf.conflict != CONF_SOURCE_WINS) {
-		return false;
-	}
 	agent_status(r, &st);
 	return (st.phase == ROUTE_FOLLOWING || st.phase == ROUTE_PAUSED) &&
 	       st.held == NULL && st.held_keys == 0;
@@ -263,30 +258,6 @@ static int move_pause(struct keeper *k)
 	return state_orders_save(st, from, &old, &k->err);
 }
 
-/* A rehearsal may also have changed the keys of routes that share the target.
- */
-static int order_sharers(struct keeper *k, const struct route_command *order)
-{
-	struct state *st = k->agent->state;
-	struct state_summary *saved = NULL;
-	struct arena arena = {0};
-	int status =
-	    state_summary_of(st, k->cut->name, &arena, &saved, &k->err);
-	const char *filters = saved == NULL ? "" : saved->filters;
-	struct slice list = fingerprint_sharers(filters), other;
-
-	while (status == KV_OK && fingerprint_next_sharer(&list, &other)) {
-		char *name = kv_asprintf("%.*s", (int)other.n, other.p);
-		struct state_orders orders;
-
-		status = route_save_order(st, name, order, k->next.reconcile_ms,
-					  &orders, &k->err);
-		kv_free(name);
-	}
-	arena_free(&arena);
-	return status;
-}
-
 /* Saves the order to reconcile, if the switch needs one. */
 static int save_order(struct keeper *k)
 {
@@ -297,10 +268,6 @@ static int save_order(struct keeper *k)
 
 	if (k->next.reconcile_ms == 0) {
 		return KV_OK;
-	}
-	if (state_cut_is_forgotten(&k->next.cut_row) &&
-	    order_sharers(k, &order) != KV_OK) {
-		return k->err.status;
 	}
 	return route_save_order(k->agent->state, runs, &order,
 				k->next.reconcile_ms, &orders, &k->err);

@@ -110,7 +110,7 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 	d->known = 1;
 	if (f->forgotten > d->forgotten) {
 		d->forgotten = f->forgotten;
-		d->released = 1;
+		d->released = STATE_RELEASED_FORGET;
 	}
 	if (doubt_is_new_mark(d, mark)) {
 		judge_mark(d, mark);
@@ -122,7 +122,9 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f)
 	if (d->cause == STATE_DOUBT_MARK ||
 	    (d->cause == STATE_DOUBT_ROLLBACK && !f->doubts_rollback)) {
 		set_cause(d, STATE_DOUBT_NONE);
-		d->released = 1; /* the source may have changed meanwhile */
+		/* The source may have changed meanwhile. */
+		d->released =
+		    KV_MAX(d->released, (uint64_t)STATE_RELEASED_DOUBT);
 	}
 	if (f->doubts_rollback) {
 		judge_rollback(d, f->source);
@@ -154,7 +156,7 @@ void doubt_release(struct state_doubt *d)
 	}
 	set_cause(d, STATE_DOUBT_NONE);
 	d->deletes = deletes;
-	d->released = 1;
+	d->released = KV_MAX(d->released, (uint64_t)STATE_RELEASED_DOUBT);
 }
 
 bool doubt_allows_deletes(const struct state_doubt *d, uint64_t n)

@@ -79,6 +79,15 @@ static enum reconcile_pair pair_of(const struct route_env *env)
 	return env->pair.prefer_source ? PAIR_SOURCE_WINS : PAIR_TARGET_WINS;
 }
 
+/* `cutover --forget` undoes what was written at the target. */
+static enum conf_drift drift_of(const struct route_env *env)
+{
+	if (env->pos.cp.doubt.released == STATE_RELEASED_FORGET) {
+		return CONF_DRIFT_REPAIR;
+	}
+	return env->conf->drift;
+}
+
 void decide_input(const struct route_env *env, const struct decide_read *read,
 		  struct reconcile_in *in)
 {
@@ -98,7 +107,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .spares_clients = spares_clients(env),
 	    .conflict = env->conf->conflict,
 	    .delete_policy = delete_policy_of(env, read),
-	    .drift = env->conf->drift,
+	    .drift = drift_of(env),
 	    .is_settings_pass = env->pos.cp.is_settings_pass};
 	in->target.wrong_lease = in->target.other_lease && env->leases.exists;
 	/* A key on another client's lease or session is that client's, even if

@@ -300,6 +300,59 @@ static void forget_without_an_agent_repairs_all_keys(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "team"));
 }
 
+static void a_rehearsal_without_an_agent_is_repaired(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	kill_agent(host_a);
+	run(host_a, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	run(host_a, "cutover app --forget", 0, "");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/own", "1"));
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void a_rehearsal_on_another_host_is_repaired(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	kill_agent(host_a);
+	run(host_b, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	run(host_b, "cutover app --forget", 0, "");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/own", "1"));
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void a_paused_route_repairs_a_rehearsal_later(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "ctl pause defaults", 0, "");
+	run(host_a, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	run(host_a, "cutover app --forget", 0, "");
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	start_agent(host_a);
+	run(host_a, "ctl resume defaults", 0, "");
+	AWAIT(has(west, "/app/own", "1"));
+}
+
+static void a_repeated_forget_leaves_no_order_behind(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	for (int i = 0; i < 2; i++) {
+		run(host_a, "cutover app --forget", 0, "");
+		pass_time(30 * SECONDS);
+	}
+	run(host_a, "failover app --force", 0, "");
+	kill_agent(host_a);
+	start_agent(host_a);
+	run(host_a, "wait defaults", 0, "");
+	assert_true(has(west, "/app/a", "team"));
+}
+
 static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)
 {
 	struct process *status;
@@ -712,6 +765,10 @@ int main(int argc, char **argv)
 	    STORY(routes_that_keep_writing_are_named),
 	    STORY(a_paused_route_is_not_named),
 	    STORY(forget_without_an_agent_repairs_all_keys),
+	    STORY(a_rehearsal_without_an_agent_is_repaired),
+	    STORY(a_rehearsal_on_another_host_is_repaired),
+	    STORY(a_paused_route_repairs_a_rehearsal_later),
+	    STORY(a_repeated_forget_leaves_no_order_behind),
 	    STORY(a_finish_names_the_routes_that_remain),
 	    STORY(an_override_that_ends_in_a_rehearsal_goes),
 	    STORY(a_failover_keeps_the_values_that_override),

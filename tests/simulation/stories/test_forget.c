@@ -43,6 +43,43 @@ static void forget_overwrites_despite_drift_keep(void **state KV_UNUSED)
 	shows_the_cost(APP_WITH("drift: keep"));
 }
 
+static void forget_with_ha_overwrites_despite_drift_keep(void **state KV_UNUSED)
+{
+	shows_the_cost(HA APP_WITH("drift: keep"));
+}
+
+static void drift_is_kept_again_afterwards(void **state KV_UNUSED)
+{
+	shows_the_cost(APP_WITH("drift: keep"));
+	run(host_a, "wait app", 0, "");
+	put(west, "/app/b", "client");
+	run(host_a, "ctl reconcile app", 0, "");
+	pass_time(30 * SECONDS);
+	assert_true(has(west, "/app/b", "client"));
+}
+
+static void catches_up(const char *conf)
+{
+	put(east, "/app/heartbeat", "1");
+	begin_mirror(conf);
+	run(host_a, "failover app --force", 0, "");
+	put(east, "/app/heartbeat", "2");
+	erase(east, "/app/b");
+	run(host_a, FORGET, 0, "");
+	AWAIT(has(west, "/app/heartbeat", "2"));
+	AWAIT(!has(west, "/app/b", "1"));
+}
+
+static void an_old_copy_does_not_stop_the_route(void **state KV_UNUSED)
+{
+	catches_up(APP_WITH("conflict: stop"));
+}
+
+static void an_old_copy_does_not_win(void **state KV_UNUSED)
+{
+	catches_up(APP_WITH("conflict: target-wins, drift: keep"));
+}
+
 static void forget_with_ha_shows_it_too(void **state KV_UNUSED)
 {
 	shows_the_cost(HA APP);
@@ -104,6 +141,10 @@ int main(int argc, char **argv)
 	    STORY(forget_with_ha_shows_it_too),
 	    STORY(deletes_during_a_rehearsal_are_copied),
 	    STORY(forget_overwrites_despite_drift_keep),
+	    STORY(forget_with_ha_overwrites_despite_drift_keep),
+	    STORY(drift_is_kept_again_afterwards),
+	    STORY(an_old_copy_does_not_stop_the_route),
+	    STORY(an_old_copy_does_not_win),
 	    STORY(a_dry_run_needs_no_agent),
 	    STORY(the_preview_follows_the_settings),
 	    STORY(equal_stores_cost_nothing),

@@ -1,0 +1,59 @@
+#!/usr/bin/env bash
+# test_rehearsal.sh: after `failover --force` and `cutover --forget`, the target
+# follows its sources again, whatever the route's policies are.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_etcd
+. "$(dirname "$0")/../../lib/shell/stores.bash"
+cd "$T" || exit
+
+store_start east etcd
+store_start west etcd
+
+on_route() { check "$*" "$KVMIRROR" "$@" app -c app.yaml; }
+target_has() { [ "$(target_get "$1")" = "$2" ]; }
+
+# mirror PREFIX SETTING [LAST LINE OF THE FILE]
+mirror() {
+	store_fill east "$1" 1 10 copied
+	route east "$1" west "$1"
+	cat >app.yaml <<-END
+		state: $STATE
+		routes:
+		- {name: app, source: "$SOURCE", target: "$TARGET", $2}
+		${3:-}
+	END
+	agent_start agent run -c app.yaml
+	on_route wait
+}
+
+for policy in stop target-wins; do
+	note "with conflict: $policy, the route's own old copies are not conflicts"
+	mirror "/$policy" "conflict: $policy"
+	on_route failover --force
+	source_put /k1 changed
+	source_del /k2
+	on_route cutover --forget
+	await 30 same
+	proc_stop agent
+done
+
+note "with ha, drift: keep does not keep the rehearsal's values"
+mirror /ha 'drift: keep' 'ha: {ttl: 5s}'
+on_route failover --force
+store_put west /ha/k1 rehearsal
+on_route cutover --forget
+await 30 same
+proc_stop agent
+
+note "without an agent, the other route of a shared target is repaired too"
+store_put east /defaults/own default
+route east /defaults west /shared
+mirror /shared 'drift: repair' "- {name: defaults, source: \"$SOURCE\", target: \"$TARGET\"}"
+check "the defaults" "$KVMIRROR" wait defaults -c app.yaml
+proc_stop agent
+on_route failover --force
+store_put west /shared/own rehearsal
+on_route cutover --forget
+agent_start agent run -c app.yaml
+await 30 target_has /own default
+proc_stop agent
