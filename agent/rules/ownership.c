@@ -81,6 +81,20 @@ static const struct state_stake *find_later(struct state_stakes stakes,
 	return NULL;
 }
 
+/* The hand-over that left this value. If it went to a later route, that one may
+ * have put an equal value of its own since, which is not superseded. */
+static const struct state_stake *find_hand_over(struct state_stakes stakes,
+						const struct kv_hash *hash)
+{
+	const struct state_stake *s = find_stake(stakes, STAKE_HANDED, hash);
+
+	if (s != NULL && s->rank == RANK_LATER &&
+	    find_later(stakes, STAKE_PUTS, hash) != NULL) {
+		return NULL;
+	}
+	return s;
+}
+
 /* Sources may have equal values, so the better evidence comes first: a row says
  * that a route has the value, and an open put only that it may have. If our
  * open put and a later route's have the same value, it counts as that route's,
@@ -102,7 +116,7 @@ const struct state_stake *ownership_explain(struct state_stakes stakes,
 		s = find_stake(stakes, STAKE_OWNS, hash);
 	}
 	if (s == NULL) {
-		s = find_stake(stakes, STAKE_HANDED, hash);
+		s = find_hand_over(stakes, hash);
 	}
 	if (s != NULL) {
 		return s;

@@ -58,12 +58,27 @@ static void a_value_with_two_owners_is_left_to_the_other(void **state KV_UNUSED)
 	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
 }
 
+static void a_handed_value_may_have_been_put_again(void **state KV_UNUSED)
+{
+	struct kv_hash same = kv_hash(slice_str("same"));
+	struct state_stake theirs[] = {
+	    {.rank = RANK_LATER, .kind = STAKE_HANDED, .hash = same},
+	    {.rank = RANK_LATER, .kind = STAKE_PUTS, .hash = same}};
+	struct state_stakes stakes = {.at = theirs, .n = 1};
+	struct reconcile_in in = target_has(same);
+
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_GIVEN_UP);
+	stakes.n = 2;
+	assert_int_equal(ownership_judge(stakes, &in), SHARE_THEIRS);
+}
+
 int main(void)
 {
 	const struct CMUnitTest tests[] = {
 	    cmocka_unit_test(equal_open_puts_count_as_the_later_routes),
 	    cmocka_unit_test(a_value_with_two_owners_is_left_to_the_other),
 	    cmocka_unit_test(an_accepted_value_remains_the_clients),
+	    cmocka_unit_test(a_handed_value_may_have_been_put_again),
 	};
 
 	return cmocka_run_group_tests(tests, NULL, NULL);
