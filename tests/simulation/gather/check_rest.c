@@ -220,9 +220,9 @@ static void check_route(struct gather *g, const struct gather_route *r)
 
 /* A watch that has no change to report may keep its index until its next
  * heartbeat. */
-static void check_index(struct gather *g, const struct gather_route *r)
+static void check_index(struct gather *g, const struct gather_route *r,
+			uint64_t until)
 {
-	uint64_t until = g->sched.now_ms + NEXT_HEARTBEAT_MS;
 	struct route_status st = status_of(g, r);
 
 	if (st.phase == ROUTE_PAUSED || r->is_cut_off ||
@@ -295,6 +295,8 @@ static void check_lists(struct gather *g, const struct gather_route *r)
 
 static void check_settled(struct gather *g, bool has_reconciled)
 {
+	uint64_t until = g->sched.now_ms + NEXT_HEARTBEAT_MS;
+
 	for (size_t i = 0; i < g->n; i++) {
 		check_route(g, &g->routes[i]);
 	}
@@ -303,7 +305,7 @@ static void check_settled(struct gather *g, bool has_reconciled)
 	}
 	/* This comes last, so that the values get no extra time. */
 	for (size_t i = 0; i < g->n; i++) {
-		check_index(g, &g->routes[i]);
+		check_index(g, &g->routes[i], until);
 	}
 }
 
