@@ -360,6 +360,7 @@ bool cutover_share_keys(const struct conf_route *a,
 			const struct conf_route *b,
 			const struct store *b_target);
 enum cutover_result failover_note_shared_target(struct cutover *c);
+enum cutover_result forget_note_shared_target(struct cutover *c);
 
 /* ---- cutover_check.c ---- */
 

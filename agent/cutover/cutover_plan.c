@@ -101,6 +101,7 @@ static const struct cutover_stage forget_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, forget_begin_preview,   forget_check_preview},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
+    {CUTOVER_LOOK,   AWAITS, NULL,                   forget_note_shared_target},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_SWITCH, AWAITS, forget_begin_switch,    cutover_check_switch},
 };

@@ -1,5 +1,5 @@
 /* cutover_shared.c: finds the routes that write keys of the same target. A
- * cutover or a rejoin is then refused, and a failover warns. */
+ * cutover or a rejoin is then refused, and a failover or --forget warns. */
 #include <stdio.h>
 
 #include "agent/cutover/cutover_int.h"
@@ -164,5 +164,24 @@ enum cutover_result failover_note_shared_target(struct cutover *c)
 	    "pause %s, unless %s over too",
 	    routes, plural(n, "it", "them"),
 	    plural(n, "it fails", "they fail"));
+	return CUTOVER_PROCEED;
+}
+
+/* A route that is cut counts, too: --forget may undo its switch as well. */
+static bool is_any(const struct agent_route *r KV_UNUSED)
+{
+	return true;
+}
+
+enum cutover_result forget_note_shared_target(struct cutover *c)
+{
+	const struct agent_route *r = agent_find(c->agent, c->name);
+	char routes[KV_ERR_TEXT_MAX] = "";
+	uint64_t n = r == NULL ? 0 : name_sharers(r, is_any, routes);
+
+	cutover_find(c, FINDING_SHARED_TARGET, n,
+		     "%s will also compare this target, and can replace values "
+		     "that are not listed here",
+		     routes);
 	return CUTOVER_PROCEED;
 }

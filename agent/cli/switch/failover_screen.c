@@ -79,6 +79,7 @@ void failover_screen(struct out *o, const struct cli_args *args,
 		failover_print_rejoin(o, c, result_old_store(c), "  ");
 	} else if (args->forget && has_succeeded) {
 		failover_print_forget(o, c, result_old_store(c), "  ");
+		result_print_findings(o, c);
 	}
 	if (is_done) {
 		result_print_unmarked(o, args, c);

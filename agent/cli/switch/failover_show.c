@@ -84,6 +84,7 @@ static void print_success(struct out *o, const struct cli_args *args,
 
 	if (args->forget) {
 		failover_print_forget(o, c, "the target", "");
+		print_findings(o, c);
 	}
 	if (reason[0] != '\0') {
 		out_text(o, "%s\n", reason);

@@ -79,13 +79,14 @@ static enum reconcile_pair pair_of(const struct route_env *env)
 	return env->pair.prefer_source ? PAIR_SOURCE_WINS : PAIR_TARGET_WINS;
 }
 
-/* `cutover --forget` undoes what was written at the target. */
-static enum conf_drift drift_of(const struct route_env *env)
+/* `cutover --forget` undoes what was done at the target. The route's conflict
+ * policy still protects a value, but a missing key is always copied. */
+static void undo_rehearsal(struct reconcile_in *in)
 {
-	if (env->pos.cp.doubt.released == STATE_RELEASED_FORGET) {
-		return CONF_DRIFT_REPAIR;
+	in->drift = CONF_DRIFT_REPAIR;
+	if (!in->target.present) {
+		in->conflict = CONF_SOURCE_WINS;
 	}
-	return env->conf->drift;
 }
 
 void decide_input(const struct route_env *env, const struct decide_read *read,
@@ -107,8 +108,11 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .spares_clients = spares_clients(env),
 	    .conflict = env->conf->conflict,
 	    .delete_policy = delete_policy_of(env, read),
-	    .drift = drift_of(env),
+	    .drift = env->conf->drift,
 	    .is_settings_pass = env->pos.cp.is_settings_pass};
+	if (env->pos.cp.doubt.released == STATE_RELEASED_FORGET) {
+		undo_rehearsal(in);
+	}
 	in->target.wrong_lease = in->target.other_lease && env->leases.exists;
 	/* A key on another client's lease or session is that client's, even if
 	 * its value equals the source's. Example: a service moves to the

@@ -32,6 +32,7 @@ for policy in stop target-wins; do
 	on_route failover --force
 	source_put /k1 changed
 	source_del /k2
+	store_del west "/$policy/k3"
 	on_route cutover --forget
 	await 30 same
 	proc_stop agent

@@ -353,6 +353,14 @@ static void a_repeated_forget_leaves_no_order_behind(void **state KV_UNUSED)
 	assert_true(has(west, "/app/a", "team"));
 }
 
+static void a_forget_names_the_routes_that_compare(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	run(host_a, "cutover app --forget --dry-run", 0,
+	    "warning: route 'defaults' will also compare");
+}
+
 static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)
 {
 	struct process *status;
@@ -767,6 +775,7 @@ int main(int argc, char **argv)
 	    STORY(forget_without_an_agent_repairs_all_keys),
 	    STORY(a_rehearsal_without_an_agent_is_repaired),
 	    STORY(a_rehearsal_on_another_host_is_repaired),
+	    STORY(a_forget_names_the_routes_that_compare),
 	    STORY(a_paused_route_repairs_a_rehearsal_later),
 	    STORY(a_repeated_forget_leaves_no_order_behind),
 	    STORY(a_finish_names_the_routes_that_remain),

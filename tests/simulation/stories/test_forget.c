@@ -61,12 +61,15 @@ static void drift_is_kept_again_afterwards(void **state KV_UNUSED)
 static void catches_up(const char *conf)
 {
 	put(east, "/app/heartbeat", "1");
+	put(east, "/app/job", "1");
 	begin_mirror(conf);
 	run(host_a, "failover app --force", 0, "");
 	put(east, "/app/heartbeat", "2");
+	erase(west, "/app/job");
 	erase(east, "/app/b");
 	run(host_a, FORGET, 0, "");
 	AWAIT(has(west, "/app/heartbeat", "2"));
+	AWAIT(has(west, "/app/job", "1"));
 	AWAIT(!has(west, "/app/b", "1"));
 }
 
@@ -78,6 +81,14 @@ static void an_old_copy_does_not_stop_the_route(void **state KV_UNUSED)
 static void an_old_copy_does_not_win(void **state KV_UNUSED)
 {
 	catches_up(APP_WITH("conflict: target-wins, drift: keep"));
+}
+
+static void a_clients_value_still_wins(void **state KV_UNUSED)
+{
+	rehearse(APP_WITH("conflict: target-wins"));
+	run(host_a, FORGET, 0, "subject to the route's conflict policy");
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/b", "rehearsal"));
 }
 
 static void forget_with_ha_shows_it_too(void **state KV_UNUSED)
@@ -145,6 +156,7 @@ int main(int argc, char **argv)
 	    STORY(drift_is_kept_again_afterwards),
 	    STORY(an_old_copy_does_not_stop_the_route),
 	    STORY(an_old_copy_does_not_win),
+	    STORY(a_clients_value_still_wins),
 	    STORY(a_dry_run_needs_no_agent),
 	    STORY(the_preview_follows_the_settings),
 	    STORY(equal_stores_cost_nothing),
