@@ -179,15 +179,23 @@ static bool follows(struct node *n, struct tree *t, const struct view *v)
 	return walk_accepts(w, &verdict);
 }
 
-static bool is_empty(const struct walk *w, const struct tree *t,
-		     enum site_world side)
+/* By the manual, a rejoin may need --force if the primary is empty, or lacks at
+ * least 10 and more than 75% of the old store's keys. */
+static bool primary_looks_wiped(const struct walk *w, const struct tree *t)
 {
+	enum site_world old = other_side(t->primary);
+	size_t at_primary = 0, at_old = 0, missing = 0;
+
 	for (size_t key = 0; key < w->n_keys; key++) {
-		if (value_number(tree_rev(w, t, key, side)) != 0) {
-			return false;
-		}
+		bool primary_has =
+		    value_number(tree_rev(w, t, key, t->primary)) != 0;
+		bool old_has = value_number(tree_rev(w, t, key, old)) != 0;
+
+		at_primary += primary_has;
+		at_old += old_has;
+		missing += old_has && !primary_has;
 	}
-	return true;
+	return at_primary == 0 || (missing >= 10 && 4 * missing > 3 * at_old);
 }
 
 /* The command that the manual gives for what `status` shows. False: none. */
@@ -200,7 +208,7 @@ static bool find_remedy(struct walk *w, const struct view *v, struct command *c)
 
 	if (has_switched && !t->primary_is_wiped) {
 		c->verb = VERB_REJOIN;
-		c->force = is_empty(w, t, t->primary);
+		c->force = primary_looks_wiped(w, t);
 	} else if (t->primary_is_wiped) {
 		c->verb = VERB_FAILOVER;
 		c->back = t->primary == SITE_WEST;
