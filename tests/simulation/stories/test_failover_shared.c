@@ -1,0 +1,230 @@
+/* test_failover_shared.c: a failover, a rejoin and --forget at a target that
+ * other routes write too. */
+#include "story.h"
+
+#define INNER                                                   \
+	"- {name: inner, source: 'fake://east:1/cfg', target: " \
+	"'fake://west:1/app/in'}\n"
+
+static void nested_targets_that_are_kept_apart_rejoin(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("exclude: [/in, '/in/**']") INNER);
+	run(host_a, "wait inner", 0, "");
+	take_down(east);
+	run(host_a, "failover app", 0, "it has 3 keys");
+	run(host_a, "failover inner", 0, "it has 3 keys");
+	repair(east);
+	run(host_a, "failover app --rejoin", 0, "saved 0 keys");
+	run(host_a, "failover inner --rejoin", 0, "saved 0 keys");
+	put(west, "/app/in/a", "2");
+	AWAIT(has(east, "/cfg/a", "2"));
+	mirrors_from(host_a, "app", west);
+	assert_int_equal(count_keys(east, "/app/in", ""), 0);
+}
+
+static void nested_targets_that_overlap_do_not_rejoin(void **state KV_UNUSED)
+{
+	begin_mirror(APP INNER);
+	take_down(east);
+	run(host_a, "failover app", 0, "");
+	repair(east);
+	run(host_a, "failover app --rejoin", 2, "shares its target");
+}
+
+static void expect_no_shared_target(const char *command)
+{
+	struct process *p = start(host_a, command);
+
+	ends(p, 0, "\"findings\"");
+	assert_null(strstr(p->output, "shared_target"));
+}
+
+static void routes_that_keep_writing_are_named(void **state KV_UNUSED)
+{
+	begin_mirror(APP INNER);
+	run(host_a, "wait inner", 0, "");
+	take_down(east);
+	run(host_a, "failover app --dry-run", 0, "'inner' will keep writing");
+	run(host_a, "failover app --json", 0, "\"shared_target\"");
+	/* The route that has failed over writes no more. */
+	expect_no_shared_target("failover inner --json");
+}
+
+#define DEFAULTS                                                   \
+	"- {name: defaults, source: 'fake://east:1/cfg', target: " \
+	"'fake://west:1/app'}\n"
+
+static void begin_with_defaults(void)
+{
+	put(east, "/cfg/own", "1");
+	put_many(east, "/cfg/many", 50);
+	begin_mirror(APP_WITH("max_delete: 0") DEFAULTS);
+	put(east, "/app/a", "team");
+	put(east, "/cfg/a", "default");
+	run(host_a, "wait app", 0, "");
+	run(host_a, "wait defaults", 0, "");
+}
+
+static void a_paused_route_is_not_named(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "ctl pause defaults --for 1h", 0, "");
+	run(host_a, "failover app --force --dry-run", 0, "will keep writing");
+	run(host_a, "ctl pause defaults", 0, "");
+	expect_no_shared_target("failover app --force --json");
+}
+
+static void a_failover_keeps_the_values_that_override(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "will keep writing");
+	run(host_a, "status app", 0, "refused until you remove the other");
+	put(east, "/cfg/own", "2");
+	AWAIT(has(west, "/app/own", "2"));
+	pass_time(10 * SECONDS);
+	assert_true(has(west, "/app/a", "team"));
+	kill_agent(host_a);
+	start_agent(host_a);
+	put(east, "/cfg/own", "3");
+	AWAIT(has(west, "/app/own", "3"));
+	pass_time(10 * SECONDS);
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void a_finish_names_the_routes_that_remain(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "shows what you can do");
+	run(host_a, "cutover app --finish", 0, "'defaults' can replace");
+}
+
+static void an_override_that_ends_in_a_rehearsal_goes(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	reload(host_a, APP DEFAULTS);
+	run(host_a, "wait app", 0, "");
+	run(host_a, "failover app --force", 0, "");
+	erase(east, "/app/a");
+	put(west, "/app/own", "rehearsal");
+	run(host_a, "cutover app --forget", 0, "");
+	AWAIT(has(west, "/app/a", "default"));
+	AWAIT(has(west, "/app/own", "1"));
+}
+
+static void forget_without_an_agent_repairs_all_keys(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	kill_agent(host_a);
+	run(host_a, "cutover app --forget", 0, "");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/own", "1"));
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void a_rehearsal_without_an_agent_is_repaired(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	kill_agent(host_a);
+	run(host_a, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	run(host_a, "cutover app --forget", 0, "");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/own", "1"));
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void a_rehearsal_on_another_host_is_repaired(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	kill_agent(host_a);
+	run(host_b, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	run(host_b, "cutover app --forget", 0, "");
+	start_agent(host_a);
+	AWAIT(has(west, "/app/own", "1"));
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void a_paused_route_repairs_a_rehearsal_later(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "ctl pause defaults", 0, "");
+	run(host_a, "failover app --force", 0, "");
+	put(west, "/app/own", "rehearsal");
+	run(host_a, "cutover app --forget", 0, "");
+	run(host_a, "wait app", 0, "");
+	kill_agent(host_a);
+	start_agent(host_a);
+	run(host_a, "ctl resume defaults", 0, "");
+	AWAIT(has(west, "/app/own", "1"));
+}
+
+static void a_repeated_forget_leaves_no_order_behind(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	for (int i = 0; i < 2; i++) {
+		run(host_a, "cutover app --forget", 0, "");
+		pass_time(30 * SECONDS);
+	}
+	run(host_a, "failover app --force", 0, "");
+	kill_agent(host_a);
+	start_agent(host_a);
+	run(host_a, "wait defaults", 0, "");
+	assert_true(has(west, "/app/a", "team"));
+}
+
+static void a_forget_names_the_routes_that_compare(void **state KV_UNUSED)
+{
+	begin_with_defaults();
+	run(host_a, "failover app --force", 0, "");
+	run(host_a, "cutover app --forget --dry-run", 0,
+	    "warning: route 'defaults' will also compare");
+}
+
+static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)
+{
+	struct process *status;
+
+	infer_deletes(east);
+	begin_with_defaults();
+	erase(east, "/app/b");
+	pass_time(10 * SECONDS);
+	status = start(host_a, "status app");
+	ends(status, 0, "the keys of other routes");
+	assert_null(strstr(status->output, "kvmirror sync"));
+	assert_null(strstr(status->output, "--rejoin"));
+}
+
+static void routes_that_are_kept_apart_are_not_named(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("exclude: [/in, '/in/**']") INNER);
+	take_down(east);
+	expect_no_shared_target("failover app --json");
+}
+
+int main(int argc, char **argv)
+{
+	const struct CMUnitTest stories[] = {
+	    STORY(nested_targets_that_are_kept_apart_rejoin),
+	    STORY(nested_targets_that_overlap_do_not_rejoin),
+	    STORY(routes_that_keep_writing_are_named),
+	    STORY(a_paused_route_is_not_named),
+	    STORY(a_failover_keeps_the_values_that_override),
+	    STORY(a_finish_names_the_routes_that_remain),
+	    STORY(an_override_that_ends_in_a_rehearsal_goes),
+	    STORY(forget_without_an_agent_repairs_all_keys),
+	    STORY(a_rehearsal_without_an_agent_is_repaired),
+	    STORY(a_rehearsal_on_another_host_is_repaired),
+	    STORY(a_paused_route_repairs_a_rehearsal_later),
+	    STORY(a_repeated_forget_leaves_no_order_behind),
+	    STORY(a_forget_names_the_routes_that_compare),
+	    STORY(no_refill_is_advised_from_a_shared_target),
+	    STORY(routes_that_are_kept_apart_are_not_named),
+	};
+
+	story_take_arguments(argc, argv);
+	return cmocka_run_group_tests(stories, NULL, NULL);
+}
