@@ -12,8 +12,8 @@ store_start west etcd
 on_route() { check "$*" "$KVMIRROR" "$@" app -c app.yaml; }
 target_has() { [ "$(target_get "$1")" = "$2" ]; }
 
-# mirror PREFIX SETTING [LAST LINE OF THE FILE]
-mirror() {
+# begin_with_setting PREFIX SETTING [LAST LINE OF THE FILE]
+begin_with_setting() {
 	store_fill east "$1" 1 10 copied
 	route east "$1" west "$1"
 	cat >app.yaml <<-END
@@ -28,7 +28,7 @@ mirror() {
 
 for policy in stop target-wins; do
 	note "with conflict: $policy, the route's own old copies are not conflicts"
-	mirror "/$policy" "conflict: $policy"
+	begin_with_setting "/$policy" "conflict: $policy"
 	on_route failover --force
 	source_put /k1 changed
 	source_del /k2
@@ -39,7 +39,7 @@ for policy in stop target-wins; do
 done
 
 note "with ha, drift: keep does not keep the rehearsal's values"
-mirror /ha 'drift: keep' 'ha: {ttl: 5s}'
+begin_with_setting /ha 'drift: keep' 'ha: {ttl: 5s}'
 on_route failover --force
 store_put west /ha/k1 rehearsal
 on_route cutover --forget
@@ -49,7 +49,7 @@ proc_stop agent
 note "without an agent, the other route of a shared target is repaired too"
 store_put east /defaults/own default
 route east /defaults west /shared
-mirror /shared 'drift: repair' "- {name: defaults, source: \"$SOURCE\", target: \"$TARGET\"}"
+begin_with_setting /shared 'drift: repair' "- {name: defaults, source: \"$SOURCE\", target: \"$TARGET\"}"
 check "the defaults" "$KVMIRROR" wait defaults -c app.yaml
 proc_stop agent
 on_route failover --force
