@@ -309,6 +309,9 @@ static void add_store_change(json_t *object, const enum sameness sameness[2])
 	part = json_add_object(object, "store_change");
 	json_add_text(part, "source", sameness_name(sameness[0]));
 	json_add_text(part, "target", sameness_name(sameness[1]));
+	if (sameness_of_either(sameness, SAMENESS_REBUILT)) {
+		json_add_bool(part, "rebuilt", true);
+	}
 }
 
 static void add_source_primary(json_t *object, const struct route_status *r)

@@ -88,6 +88,11 @@ static void note_keys(struct recognize *x)
 			sameness_note(&x->evidence, k->finding, &k->row,
 				      k->pair);
 		}
+		/* In the ledger's history, it was written at just that index.
+		 */
+		if (k->finding == ROW_MISSING && k->view == SAMPLE_PAST) {
+			x->evidence.contradictions++;
+		}
 	}
 }
 

@@ -75,6 +75,7 @@ struct route_load {
 	int64_t route;
 	struct state_checkpoint cp;
 	bool has_other_source;	/* than its last ledger */
+	bool has_rebuilt_store; /* since the ledger was saved */
 	enum state_match match; /* are the saved fingerprints the same? */
 	bool has_new_filters;	/* see merge_params */
 	/* Writes that an earlier run left open, in the order of the state;
@@ -101,6 +102,7 @@ struct route_load {
 struct route_recognition {
 	struct scope_work work;
 	struct recognize store; /* that is being read */
+	struct marks_check marks;
 };
 
 /* See route_audit.c. */

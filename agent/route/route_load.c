@@ -25,10 +25,10 @@ static int save_replaced(struct state *st, struct route_load *l,
 	bool is_replaced = KV_MAX(h->source, h->target) == HISTORY_REPLACED;
 	struct state_commit c = {.route = l->route, .checkpoint = &l->cp};
 
-	l->found_replaced = is_replaced && !history_is_saved(h, &l->cp);
-	if (!l->found_replaced) {
+	if (!is_replaced || history_is_saved(h, &l->cp)) {
 		return KV_OK;
 	}
+	l->found_replaced = true;
 	/* The route's own checkpoint comes last: after a crash between the two,
 	 * the next start finds the store replaced again, and marks both. */
 	if (reverse != NULL) {
@@ -44,6 +44,64 @@ static int save_replaced(struct state *st, struct route_load *l,
 	}
 	history_to_checkpoint(h->source, h->target, &l->cp);
 	return state_commit(st, &c, &l->err);
+}
+
+/* Does the ledger go with a store to its new address? */
+static bool moves_ledger(const struct route_load *l)
+{
+	return sameness_of_either(l->sameness, SAMENESS_SAME) ||
+	       sameness_of_either(l->sameness, SAMENESS_REBUILT);
+}
+
+/* Finds what the state has of the reverse route; *out is NULL where it has
+ * nothing, or only of other stores. */
+static int find_reverse(struct route *r, struct route_load *l,
+			struct state_summary **out)
+{
+	struct state_summary *s = NULL;
+	int rv = state_summary_of(r->env.state, l->reverse_name, &l->arena, &s,
+				  &l->err);
+	/* It may have yet to recognize a store that has moved. */
+	bool (*is_same)(struct slice saved, struct slice now) =
+	    moves_ledger(l) ? fingerprint_same_trees : fingerprint_same;
+
+	*out = NULL;
+	if (rv == KV_OK && s != NULL &&
+	    is_same(slice_str(s->stores), slice_str(l->reverse_stores))) {
+		*out = s;
+	}
+	return rv;
+}
+
+/* This comes before the new address is saved. After a crash between the two,
+ * nothing else might show that the store is another one. */
+static int save_rebuilt(struct route *r, struct route_load *l,
+			const struct state_summary *saved)
+{
+	struct state_summary *reverse = NULL;
+
+	if (l->reverse_name != NULL && find_reverse(r, l, &reverse) != KV_OK) {
+		return l->err.status;
+	}
+	l->route = saved->route;
+	l->cp = saved->checkpoint;
+	return save_replaced(r->env.state, l, reverse);
+}
+
+/* l->sameness outlasts the change of the address, which counts only once. */
+static void note_rebuilt(struct route_load *l,
+			 const struct state_summary *saved)
+{
+	if (!sameness_of_either(l->sameness, SAMENESS_REBUILT) ||
+	    fingerprint_same(slice_str(saved->stores), slice_str(l->stores))) {
+		return;
+	}
+	l->has_rebuilt_store = true;
+	if (l->sameness[MARK_SOURCE] == SAMENESS_REBUILT) {
+		l->history.source = HISTORY_REPLACED;
+	} else {
+		l->history.target = HISTORY_REPLACED;
+	}
 }
 
 /* Is the saved ledger that of the route's stores? */
@@ -116,10 +174,17 @@ static int load_route_row(struct route *r, struct route_load *l)
 		    "the state file belongs to a different source, target "
 		    "or --escape; use a separate --state file");
 	}
+	if (has_ledger && !is_other) {
+		note_rebuilt(l, saved);
+	}
 	/* A dry run changes nothing, and makes no row either. */
 	if (r->p.dry_run) {
 		l->route = saved == NULL || is_other ? 0 : saved->route;
 		return KV_OK;
+	}
+	if (has_ledger && l->has_rebuilt_store &&
+	    save_rebuilt(r, l, saved) != KV_OK) {
+		return l->err.status;
 	}
 	if (has_ledger && route_part_from_removed(st, l, saved) != KV_OK) {
 		return l->err.status;
@@ -128,7 +193,7 @@ static int load_route_row(struct route *r, struct route_load *l)
 		l->lost = LOST_OWN_LEDGER;
 		note_other_source(l);
 	}
-	if (!is_other && sameness_of_either(l->sameness, SAMENESS_SAME)) {
+	if (!is_other && moves_ledger(l)) {
 		fp.same_stores = is_recognized;
 	}
 	return state_route_open(st, &fp, &l->route, &l->match, &l->err);
@@ -177,28 +242,6 @@ static int load_intents(struct route *r, struct route_load *l)
 static bool is_open(const struct state_intent *in, const struct state_row *row)
 {
 	return !in->to_reread && !tries_intent_is_over(in, row);
-}
-
-/* Finds what the state has of the reverse route; *out is NULL where it has
- * nothing, or only of other stores. */
-static int find_reverse(struct route *r, struct route_load *l,
-			struct state_summary **out)
-{
-	struct state_summary *s = NULL;
-	int rv = state_summary_of(r->env.state, l->reverse_name, &l->arena, &s,
-				  &l->err);
-	/* It may have yet to recognize a store that has moved. */
-	bool (*is_same)(struct slice saved, struct slice now) =
-	    sameness_of_either(l->sameness, SAMENESS_SAME)
-		? fingerprint_same_trees
-		: fingerprint_same;
-
-	*out = NULL;
-	if (rv == KV_OK && s != NULL &&
-	    is_same(slice_str(s->stores), slice_str(l->reverse_stores))) {
-		*out = s;
-	}
-	return rv;
 }
 
 /* The reverse route saves rows for this one, also while this one is paused. So
@@ -314,6 +357,12 @@ static void take_over(struct route *r, struct route_load *l)
 	}
 	if (l->has_other_source) {
 		history_note(&r->env, HISTORY_REPLACED, HISTORY_SAME);
+	}
+	if (l->has_rebuilt_store) {
+		LOG_WARN("the store at the new address is another one: keeping "
+			 "the ledger",
+			 LOG_S("route", r->p.conf->name));
+		history_note(&r->env, l->history.source, l->history.target);
 	}
 	/* No sample can rule out a restore, so the ledger's indexes are not
 	 * trusted until a reconcile has ended. */

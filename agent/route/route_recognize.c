@@ -5,7 +5,11 @@
  *   LOAD       finds a ledger whose stores differ only in their addresses. It
  *              changes nothing in the state, and takes a sample of the rows
  *   RECOGNIZE  reads these keys at each new address (recognize.h)
- *   LOAD       keeps the ledger under the new addresses, or starts a new one */
+ *   LOAD       keeps the ledger under the new addresses, or starts a new one
+ *
+ * With `rollback: hold`, a source that was rebuilt on other servers also keeps
+ * the ledger, and counts as replaced. Without the ledger, an empty source would
+ * seem to threaten no key, and the route would not wait. */
 #include "agent/route/fingerprint.h"
 #include "agent/route/route_int.h"
 #include "store/base/log.h"
@@ -76,24 +80,95 @@ static void end(struct route *r, struct kv_err *err)
 
 static void ask_next_store(struct route *r);
 
+static bool is_another_store(enum sameness s)
+{
+	return s == SAMENESS_NEW || s == SAMENESS_REBUILT;
+}
+
+static void conclude(struct route *r, enum sameness verdict)
+{
+	enum mark_side side = r->recognition.store.side;
+	struct route_load *l = &r->load;
+
+	l->sameness[side] = verdict;
+	if (verdict == SAMENESS_SAME) {
+		l->has_moved_source =
+		    l->has_moved_source || side == MARK_SOURCE;
+		LOG_INFO("the same store has a new address",
+			 LOG_S("route", r->p.conf->name),
+			 LOG_S("side", side_names[side]));
+	} else if (side == MARK_TARGET &&
+		   is_another_store(l->sameness[MARK_SOURCE])) {
+		/* The ledger describes neither store. */
+		l->sameness[MARK_SOURCE] = SAMENESS_NEW;
+		l->sameness[MARK_TARGET] = SAMENESS_NEW;
+	}
+	ask_next_store(r);
+}
+
+/* If the target has become primary, its keys are no longer the route's. */
+static void marks_checked(struct marks_check *m)
+{
+	struct route *r = kv_container_of(m, struct route, recognition.marks);
+
+	if (m->err.status != KV_OK) {
+		end(r, &m->err);
+	} else if (doubt_is_new_mark(&r->load.cp.doubt,
+				     env_stranger(&r->env))) {
+		conclude(r, SAMENESS_NEW);
+	} else {
+		conclude(r, SAMENESS_REBUILT);
+	}
+}
+
+static void check_marks(struct route *r)
+{
+	const struct recognize *x = &r->recognition.store;
+	struct marks_check *m = &r->recognition.marks;
+
+	*m = (struct marks_check){.marks = r->env.marks, .cb = marks_checked};
+	if (m->marks == NULL) {
+		conclude(r, SAMENESS_REBUILT);
+		return;
+	}
+	memcpy(m->marks->identity[x->side], x->identity, STORE_IDENTITY_MAX);
+	if (!marks_check_start(m)) {
+		marks_checked(m);
+	}
+}
+
+/* `r` may be NULL. */
+static bool waits_for_rebuilt_source(const struct route *r)
+{
+	if (r == NULL || r->p.conf->rollback != CONF_ROLLBACK_HOLD) {
+		return false;
+	}
+	/* `sync` refuses other stores, and a switch has rules of its own. */
+	if (r->p.keep_others || r->p.conf->way_back || r->p.adopt != NULL ||
+	    r->p.rejoins) {
+		return false;
+	}
+	return store_uri(r->env.source)->path == NULL;
+}
+
 static void recognized_cb(struct recognize *x)
 {
 	struct route *r = kv_container_of(x, struct route, recognition.store);
+	/* The two ledgers of a pair stay or go together. */
+	const struct route *reader =
+	    x->side == MARK_SOURCE ? r : route_reverse(r);
 
 	if (x->err.status != KV_OK) {
 		end(r, &x->err);
 		return;
 	}
 	memcpy(r->load.identity[x->side], x->identity, STORE_IDENTITY_MAX);
-	r->load.sameness[x->side] = sameness_judge(&x->evidence);
-	if (r->load.sameness[x->side] == SAMENESS_SAME) {
-		r->load.has_moved_source =
-		    r->load.has_moved_source || x->side == MARK_SOURCE;
-		LOG_INFO("the same store has a new address",
-			 LOG_S("route", r->p.conf->name),
-			 LOG_S("side", side_names[x->side]));
+	if (waits_for_rebuilt_source(reader) &&
+	    sameness_is_disproven(&x->evidence)) {
+		check_marks(r);
+	} else {
+		conclude(r, sameness_judge(&x->evidence));
 	}
-	ask_next_store(r);
 }
 
 static void ask_store(struct route *r, enum mark_side side)
@@ -124,15 +199,17 @@ static void ask_next_store(struct route *r)
 	end(r, &none);
 }
 
-static void cancel(void *store)
+static void cancel(void *ctx)
 {
-	recognize_cancel(store);
+	struct route_recognition *recognition = ctx;
+
+	recognize_cancel(&recognition->store);
+	marks_check_cancel(&recognition->marks);
 }
 
 void route_begin_recognize(struct route *r)
 {
-	scope_begin(&r->run, &r->recognition.work, cancel,
-		    &r->recognition.store);
+	scope_begin(&r->run, &r->recognition.work, cancel, &r->recognition);
 	ask_next_store(r);
 }
 

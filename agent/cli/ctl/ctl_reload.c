@@ -28,6 +28,11 @@ static bool is_finding_out(const json_t *route)
 	if (strcmp(phase, "INIT") == 0 || strcmp(phase, "LOADING") == 0) {
 		return true;
 	}
+	/* A route in doubt is HELD even while it asks its stores. */
+	if (strcmp(phase, "HELD") == 0 &&
+	    json_text_of(route, "error")[0] == '\0') {
+		return has_side(change, "unknown");
+	}
 	return strcmp(phase, "PROBING") == 0 && has_side(change, "unknown");
 }
 
@@ -93,16 +98,16 @@ static void show_store(struct out *o, const char *name, const json_t *change,
 		       const char *side)
 {
 	const char *word = json_text_of(change, side);
+	bool keeps_ledger = !has_side(change, "new") ||
+			    json_is_true(json_object_get(change, "rebuilt"));
 
 	if (strcmp(word, "same") == 0) {
-		out_text(o,
-			 "  %s: the %s is the same store at a new address%s\n",
-			 name, side,
-			 has_side(change, "new") ? "" : "; the ledger is kept");
+		out_text(
+		    o, "  %s: the %s is the same store at a new address%s\n",
+		    name, side, keeps_ledger ? "; the ledger is kept" : "");
 	} else if (strcmp(word, "new") == 0) {
-		out_text(o,
-			 "  %s: the %s is a new store; the ledger is dropped\n",
-			 name, side);
+		out_text(o, "  %s: the %s is a new store; the ledger is %s\n",
+			 name, side, keeps_ledger ? "kept" : "dropped");
 	} else if (strcmp(word, "unknown") == 0) {
 		out_text(o,
 			 "  %s: the %s has changed, and is not identified yet; "

@@ -4,7 +4,10 @@
 
 const char *sameness_name(enum sameness s)
 {
-	static const char *const names[] = {NULL, "unknown", "same", "new"};
+	static const char *const names[] = {[SAMENESS_UNKNOWN] = "unknown",
+					    [SAMENESS_SAME] = "same",
+					    [SAMENESS_NEW] = "new",
+					    [SAMENESS_REBUILT] = "new"};
 
 	PRE((size_t)s < KV_COUNT(names));
 	return names[s];
@@ -19,6 +22,7 @@ void sameness_note(struct sameness_evidence *e, enum row_finding finding,
 	if (pair == NULL || pair->gone) {
 		return;
 	}
+	e->found++;
 	is_equal = row_has_content(row, pair);
 	is_znode = pair->version.b != 0; /* its ACL changes without a version */
 	if (e->is_folder) {
@@ -62,4 +66,11 @@ bool sameness_is_proven(const struct sameness_evidence *e)
 	    e->matches > 0 || (e->identity_is_unique && !e->is_folder);
 
 	return has_proof && sameness_judge(e) == SAMENESS_SAME;
+}
+
+bool sameness_is_disproven(const struct sameness_evidence *e)
+{
+	bool has_proof = is_ruled_out(e) || e->found == 0;
+
+	return has_proof && sameness_judge(e) == SAMENESS_NEW;
 }

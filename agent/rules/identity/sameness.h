@@ -24,7 +24,8 @@ enum sameness {
 	SAMENESS_UNCHANGED,
 	SAMENESS_UNKNOWN, /* it has a new address, which has yet to answer */
 	SAMENESS_SAME,
-	SAMENESS_NEW
+	SAMENESS_NEW,
+	SAMENESS_REBUILT /* a new store that takes the old one's ledger over */
 };
 
 /* "unknown", "same" or "new"; NULL for SAMENESS_UNCHANGED. */
@@ -45,6 +46,7 @@ struct sameness_evidence {
 	bool has_left_old_path; /* of a folder */
 	/* Keys of the ledger. */
 	size_t asked;
+	size_t found;
 	size_t matches;
 	size_t contradictions;
 };
@@ -60,5 +62,8 @@ enum sameness sameness_judge(const struct sameness_evidence *e);
 /* Is it the same by more than a lack of evidence? An empty ledger fits any
  * store, which is enough only to decide whether to keep that ledger. */
 bool sameness_is_proven(const struct sameness_evidence *e);
+/* Is it a new store by more than a lack of evidence? A busy store without an
+ * identity may have changed every key of the sample. */
+bool sameness_is_disproven(const struct sameness_evidence *e);
 
 #endif /* KV_SAMENESS_H */
