@@ -132,6 +132,9 @@ struct conf_route {
 	bool way_back;	  /* not a setting: made by conf_route_reverse */
 	/* Not a setting: the file gives `rollback` a value. */
 	bool sets_rollback;
+	/* Not a setting: the route is from a file, which does not set `leases`.
+	 */
+	bool omits_leases;
 	/* Not a setting: `sync` or `diff` of two URIs, without --follow. */
 	bool is_once;
 };

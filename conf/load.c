@@ -303,6 +303,7 @@ static void take_route(struct load *l, const struct node *map)
 	conf_route_init(l->route);
 	l->route->line = map->line;
 	l->route->sets_rollback = value_of(map, "rollback") != NULL;
+	l->route->omits_leases = value_of(map, "leases") == NULL;
 	walk(l, ROUTE, map);
 	l->route->has_mistake = l->n_mistakes > before;
 	if (l->status != KV_OK || name == NULL || l->route->name == NULL) {

@@ -775,6 +775,9 @@ struct store_change {
 	struct store_version version; /* of the key after the change; 0 after
 					 a delete */
 	enum store_attr dropped; /* see store_dropped; ACLs are not reported */
+	/* The key is bound to a lease or session, whoever owns it. Unlike
+	 * `leased`, this is set regardless of the flags of store_open. */
+	bool any_lease;
 };
 
 /* The changes that one call of store_watch_next() returns. They are in the

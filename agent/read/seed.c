@@ -278,6 +278,7 @@ static void on_source_page(void *ctx, const struct store_page *page)
 	struct seed *s = ctx;
 
 	dropped_note_page(&s->dropped, page, true);
+	lease_warning_note_page(&s->env->lease_warning, page);
 	if (s->dry) {
 		forecast_add_page(s->forecast, page);
 	}

@@ -273,9 +273,9 @@ static void add_switch_warnings(json_t *overview, const json_t *r)
 
 static void add_warnings(json_t *overview, const json_t *r, const char *label)
 {
-	static const char *const members[] = {"error", "no_keys_reason",
-					      "left_out_reason",
-					      "attrs_dropped_reason"};
+	static const char *const members[] = {
+	    "error", "no_keys_reason", "left_out_reason",
+	    "attrs_dropped_reason", "leases_warning"};
 	const char *health = health_text(r);
 
 	if (strcmp(health, HEALTH_PAUSED) != 0) {

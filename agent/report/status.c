@@ -58,6 +58,7 @@ static void add_counts(json_t *object, const struct route_status *s)
 		      route_never_had_key(s) ? NO_KEYS_WARNING : NULL);
 	add_number(object, "held_keys", s->held_keys);
 	report_dropped(object, &s->dropped);
+	json_add_text(object, "leases_warning", s->lease_warning);
 }
 
 /* Scripts pass the id of a hold back as they got it: as a text it survives

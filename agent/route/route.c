@@ -39,6 +39,7 @@ static void free_route(struct route *r)
 	known_clear(&r->known);
 	room_clear(&r->room);
 	vacated_clear(&r->vacated);
+	lease_warning_clear(&r->env.lease_warning);
 	verifier_clear(&r->verify);
 	history_check_clear(&r->check);
 	scout_clear(&r->scout);

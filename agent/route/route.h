@@ -123,6 +123,7 @@ struct route_status {
 	uint64_t made_persistent;
 	char made_persistent_text[KV_ERR_TEXT_MAX];
 	struct state_dropped dropped; /* attributes that are not copied */
+	const char *lease_warning;    /* or NULL */
 	struct state_replaced replaced;
 	uint64_t saved_values; /* of those, since the start */
 	uint64_t would_save;   /* the same of a dry run */

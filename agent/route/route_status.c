@@ -201,6 +201,7 @@ void route_status(const struct route *r, struct route_status *out)
 	out->past = store_past(r->env.source);
 	out->restored = restore_result(&r->files.restore);
 	out->dropped = r->env.pos.cp.dropped;
+	out->lease_warning = lease_warning_text(&r->env.lease_warning);
 	out->replaced = r->env.pos.cp.replaced;
 	out->doubt = r->env.pos.cp.doubt;
 	out->saved_values = r->env.counts.saved_values;

@@ -36,6 +36,7 @@
 #include "agent/write/budget.h"
 #include "agent/write/counts.h"
 #include "agent/write/key_table.h"
+#include "agent/write/lease_warning.h"
 #include "agent/write/marks/marks.h"
 #include "agent/write/recent_writes.h"
 #include "agent/write/revived.h"
@@ -329,6 +330,7 @@ struct route_env {
 	struct env_history history;
 	struct env_position pos;
 	struct env_leases leases;
+	struct lease_warning lease_warning;
 	struct env_fuse fuse;
 	struct env_open open;
 	struct env_watch watch;

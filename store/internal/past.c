@@ -98,6 +98,7 @@ static void answer(struct past_watch *p, const struct store_pair *pair)
 		change->index = pair->index;
 		change->version = pair->version;
 		change->leased = pair->leased;
+		change->any_lease = pair->leased || pair->other_lease;
 	}
 	b->init = !p->has_started;
 	b->index = p->origin.index;

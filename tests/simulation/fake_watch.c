@@ -232,6 +232,7 @@ static struct store_change *add_change(const struct fake_watch *fw,
 	set = store_attrs_set(&b->arena, &c->attrs, attrs);
 	PRE(set);
 	c->leased = store_tells_leases(fw->fs->st) && fake_is_leased(whole);
+	c->any_lease = fake_is_leased(whole);
 	c->unreadable = r->closed;
 	if (r->present && !r->closed) {
 		c->version = r->version;

@@ -383,6 +383,7 @@ static void on_next(struct store_next *req)
 	} else {
 		judge_missing_keys(f, req->batch);
 		dropped_note_batch(f->dropped, req->batch);
+		lease_warning_note_batch(&f->env->lease_warning, req->batch);
 		f->pulled = req->batch;
 		f->pulled_ms = sched_now(f->env->sched);
 	}

@@ -252,6 +252,7 @@ static int take_event(struct taker *t, const struct message *m,
 		c->value = value;
 		c->version.a = c->index;
 		c->leased = t->e->leases && kv->lease != 0;
+		c->any_lease = kv->lease != 0;
 	}
 	t->bytes += sizeof *c + kv->key.len + kv->value.len;
 	return KV_OK;

@@ -278,6 +278,7 @@ void zk_gather_make_unreadable(struct zk_gather *g, struct zk_change *change)
 	change->value_n = change->attrs_n = 0;
 	change->version = (struct store_version){0};
 	change->leased = false;
+	change->is_ephemeral = false;
 }
 
 static int add_to_batch(struct store_batch *b, size_t *cap,
@@ -301,6 +302,7 @@ static int add_to_batch(struct store_batch *b, size_t *cap,
 	c->unreadable = change->kind == ZK_CHANGE_UNREADABLE;
 	c->inferred = change->kind == ZK_CHANGE_INFERRED;
 	c->leased = change->leased;
+	c->any_lease = change->is_ephemeral;
 	c->index = change->index;
 	c->version = change->version;
 	return KV_OK;

@@ -33,6 +33,7 @@ struct zk_change {
 	bool lacks_acl; /* the ACL is wanted and must be read */
 	bool is_null;	/* the data is null */
 	bool leased;
+	bool is_ephemeral;
 	bool skip; /* do not return it: the znode has changed since, and a later
 		      change says how */
 	struct slice key;

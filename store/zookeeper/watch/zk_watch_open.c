@@ -100,7 +100,8 @@ bool zk_watch_put(struct zk_watch *zw, struct slice key,
 	if (change != NULL) {
 		change->is_null = d->null;
 		change->lacks_acl = zw->zk->copy_acls;
-		change->leased = zw->zk->leases && d->stat.ephemeral_owner != 0;
+		change->is_ephemeral = d->stat.ephemeral_owner != 0;
+		change->leased = zw->zk->leases && change->is_ephemeral;
 	}
 	return change_added(zw, change != NULL);
 }
@@ -145,7 +146,8 @@ static bool add_present(struct zk_watch *zw, struct store_batch *b,
 	c->tx_end = true;
 	c->index = zk_index(zw->zk, d);
 	c->version = zk_version(&d->stat);
-	c->leased = zw->zk->leases && d->stat.ephemeral_owner != 0;
+	c->any_lease = d->stat.ephemeral_owner != 0;
+	c->leased = zw->zk->leases && c->any_lease;
 	return true;
 }
 
