@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # test_new_address.sh: the same store at a new address keeps its ledger, as a
-# source and as a target. Another store does not.
+# source and as a target. Another store does not, unless it is a rebuilt source.
 . "$(dirname "$0")/../../fixtures/lib.sh"
 need_etcd
 need_zk
@@ -118,5 +118,39 @@ for kind in sqlite dir; do
 	state_refused "a second $kind with equal keys" "$NEW" "$TARGET"
 	check "the state is unchanged" sync_between "$OLD" "$TARGET"
 done
+
+note "with rollback: hold, run keeps the ledger of a rebuilt source, and waits"
+store_start new-etcd etcd
+store_start new-zk zk
+consul_start new-consul
+
+# write_holding_routes PREFIX: of the servers' names.
+write_holding_routes() {
+	printf 'state: %s\nroutes:\n' "$T/run.state"
+	for kind in etcd zk consul; do
+		echo "- {name: $kind, source: '$("${kind}_uri" "$1$kind" /rebuilt)',"
+		echo "   target: '$(etcd_uri etcd "/standby-$kind")', rollback: hold}"
+	done
+} >run.yaml
+all_would_delete_four() {
+	"$KVMIRROR_RELEASE" status -c run.yaml --json |
+		jq -e '.routes | all(.advice.reason == "source_went_back" and .doubt.deletes == 4)'
+}
+
+for kind in etcd zk consul; do
+	fill_four "$("${kind}_uri" "$kind" /rebuilt)" good
+done
+write_holding_routes ""
+start_here
+for kind in etcd zk consul; do
+	check "first copy" kv_here wait "$kind"
+done
+write_holding_routes new-
+check "reload" kv_here ctl reload
+for kind in etcd zk consul; do
+	said "$kind: the source is a new store; the ledger is kept"
+done
+await 30 all_would_delete_four
+stop_agent
 
 echo PASS
