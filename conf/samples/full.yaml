@@ -126,6 +126,9 @@ routes:
     #   keep  attached to kvmirror's lease at the target, so that they also
     #         expire if kvmirror is down for longer than lease_ttl
     #   skip  not at all; earlier copies are deleted
+    # A standby needs skip, or copied locks never expire after a failover. Then
+    # a cutover does not wait for lock holders, and a Consul key has no copy
+    # while it is locked.
     leases: drop
 
     # How long kvmirror's lease lasts without being renewed: 5s to 24h.

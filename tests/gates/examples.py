@@ -1,4 +1,4 @@
-"""examples.py ROOT: lists the shipped examples that would copy a restored source.
+"""examples.py ROOT: lists the shipped examples that are unsafe in an emergency.
 
 It reads text instead of YAML, because routes also appear in comments and in
 the manual's here-documents.
@@ -10,6 +10,13 @@ from pathlib import Path
 FOLDERS = ("agent", "conf", "deploy", "state", "store")
 SUFFIXES = (".md", ".yaml", ".yml", ".sh", ".txt")
 HELP = "agent/cli/commands.c"
+# The routes in these files and folders lead to a standby store.
+STANDBYS = (
+    "deploy/docs/high-availability.md",
+    "deploy/docs/kubernetes.md",
+    "deploy/helm/",
+    "deploy/kubernetes/",
+)
 
 # A list item, with the lines below it that are indented further or empty.
 ITEM = re.compile(r"^([ #>]*)- (.*\n(?:\1 .*\n|\n)*)", re.M)
@@ -21,7 +28,7 @@ def can_go_back(source):
     return not source.lstrip("'\"").startswith(("dir:", "file:"))
 
 
-def route_faults(text):
+def route_faults(text, is_standby):
     for item in ITEM.finditer(text):
         margin, body = item.groups()
         settings = re.sub("#.*", "", body.replace("\n" + margin, "\n"))
@@ -32,6 +39,8 @@ def route_faults(text):
             yield f"the route from {source[1]} lacks `rollback: hold`"
         if not re.search(r"verify:[\s{]*(every: )?24h", settings):
             yield f"the route from {source[1]} lacks a daily `verify`"
+        if is_standby and "leases: skip" not in settings:
+            yield f"the route from {source[1]} lacks `leases: skip`"
 
 
 def command_faults(text):
@@ -52,7 +61,8 @@ def main(root):
     code = 0
     for path in sorted(shipped_files(root)):
         text = path.read_text(encoding="utf-8")
-        for fault in [*route_faults(text), *command_faults(text)]:
+        is_standby = str(path.relative_to(root)).startswith(STANDBYS)
+        for fault in [*route_faults(text, is_standby), *command_faults(text)]:
             print(f"{path.relative_to(root)}: {fault}")
             code = 1
     return code

@@ -1,6 +1,6 @@
 # shellcheck shell=bash
 # People copy examples. Each one that follows a store has `rollback: hold`, and
-# each route also has a daily `verify`.
+# each route also has a daily `verify`. A route to a standby has `leases: skip`.
 EXAMPLES=$(dirname "${BASH_SOURCE[0]}")/examples.py
 
 check() {
@@ -22,6 +22,7 @@ routes:
       every: 24h
 END
 	sed 's/^./# &/' "$1/conf/a.yaml" | put "$1/deploy/values.yaml"
+	sed '$a\    leases: skip' "$1/conf/a.yaml" | put "$1/deploy/kubernetes/a.yaml"
 	put "$1/README.md" <<'END'
 kvmirror sync zk://a etcd://b
 kvmirror sync dir:config etcd://b --follow
@@ -36,3 +37,4 @@ bad_other_route() { sed -i 's|dir:config|zk://a|' "$1/conf/a.yaml"; }
 bad_one_line() { echo '  - {name: b, source: "zk://a"}' >>"$1/conf/a.yaml"; }
 bad_in_comment() { sed -i /rollback/d "$1/deploy/values.yaml"; }
 bad_command() { sed -i 's/ --rollback hold//' "$1/README.md"; }
+bad_standby() { sed -i /leases/d "$1/deploy/kubernetes/a.yaml"; }

@@ -9,6 +9,9 @@ config:
   #    target: etcd://etcd-b:2379/app?user=mirror&password=file:/run/secrets/kvmirror/etcd
   #    rollback: hold
   #    verify: {every: 24h}
+  #    # Copied locks would never expire after a failover. With skip, a cutover does
+  #    # not wait for lock holders, and a Consul key has no copy while it is locked.
+  #    leases: skip
 
 # We recommend 2, which needs `ha` in the configuration. The pods then run on different
 # nodes without a state volume, and one takes over within seconds if the other is lost.

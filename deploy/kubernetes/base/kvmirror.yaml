@@ -7,3 +7,6 @@ routes:
     target: etcd://etcd-b:2379/app
     rollback: hold
     verify: {every: 24h}
+    # Copied locks would never expire after a failover. With skip, a cutover does
+    # not wait for lock holders, and a Consul key has no copy while it is locked.
+    leases: skip
