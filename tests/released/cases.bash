@@ -22,7 +22,7 @@ released_unpack() {
 		gzip -dc "$file" >"$(basename "$file" .gz)" || fail "$file"
 	done
 	cp "$1"/*.yaml .
-	for file in run.db sync.db steered.db guarded.db; do
+	for file in run.db sync.db steered.db guarded.db lost.db; do
 		[ ! -e "$file" ] || check "rehome" "$REHOME" "$PWD" "$file"
 	done
 	[ ! -e new.db ] || rehome_marks /released "$PWD"
@@ -75,6 +75,11 @@ cases() {
 		answer list-replaced status -c run.yaml plain --list replaced --json
 		answer inspect inspect "$a" "$b" --json
 		answer flags store tree 'sqlite:flags.db?at=0s' --json
+	fi
+
+	if [ -e lost.db ]; then
+		answer status-lost status -c lost.yaml --json
+		answer list-lost status -c lost.yaml lost --list replaced --json
 	fi
 
 	# ---- diff: 1 when the sides differ

@@ -9,7 +9,8 @@
 # revisions a write makes.
 def is_free:
   IN("reason", "held", "error", "explanation", "help", "time_ms",
-    "updated_ms", "now_ms", "lag_ms", "scanned", "text", "last_write", "file_ms");
+    "updated_ms", "now_ms", "lag_ms", "scanned", "text", "last_write", "file_ms",
+    "summary", "warnings");
 
 # A later version may save more values, but not fewer.
 def may_grow: endswith(".would_save") or test("^sync\\.replaced\\.(file_)?values$");
@@ -21,8 +22,8 @@ def without_index:
     if type == "number" then 0 else . end)
   end;
 
-# A file of saved values has the time in its name.
-def without_time: gsub("[0-9T.]+Z-replaced"; "TIME-replaced");
+# A file of saved values has the time or the day in its name.
+def without_time: gsub("[0-9T.]+Z?-replaced"; "TIME-replaced");
 
 def is_named: type == "array" and all(type == "object" and has("name"));
 def is_list: type == "array" and all(type != "object" and type != "array");
@@ -45,6 +46,8 @@ def lost($old; $new; $at):
       end
   elif ($old | is_list) then
     ($old - $new)[] | "\($at): \(.) is gone"
+  elif ($old | type) == "array" and ($old | length) == ($new | length) then
+    range($old | length) | lost($old[.]; $new[.]; "\($at).\(.)")
   # "this|that": what an option takes
   elif ($old | type) == "string" and ($old | contains("|")) then
     (($old | split("|")) - ($new | split("|")))[] | "\($at): \(.) is gone"

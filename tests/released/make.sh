@@ -19,7 +19,10 @@
 #   flags.db              since d5fd5efc: a backup with attributes, of file version 3
 #   guarded.yaml, guarded.db, older.db, mirror.db
 #                         since d5fd5efc: a route in doubt, and one from a folder
-#                         that has copied the keys of an excluded file
+#                         with excluded files, whose keys only d5fd5efc has copied
+#   lost.yaml, lost.db, wiped.db, standby.db, *-lost-replaced.sqlite
+#                         since 397507f1: a route that holds the deletes of a wiped
+#                         source, and has replaced one of the lost values
 #   codes, answers.json   what the commands of cases.bash said
 . "$(dirname "$0")/../fixtures/lib.sh"
 . "$(dirname "$0")/cases.bash"
@@ -193,20 +196,42 @@ await 30 conf_shows guarded '.doubt != null'
 check "wait" "$KVMIRROR" wait folder -c guarded.yaml
 stop_agent
 
+# ---- a wiped source, in which an application has written a default -------------
+cat >lost.yaml <<-'YAML'
+	state: lost.db
+	routes:
+	  - name: lost
+	    source: sqlite:wiped.db
+	    target: sqlite:standby.db
+	    keep_replaced: 3650d
+YAML
+for i in $(seq 40); do
+	put_key sqlite:wiped.db "/$i" "$i"
+done
+agent_start agent run -c lost.yaml
+await 30 "$KVMIRROR" wait lost -c lost.yaml
+stop_agent
+rm wiped.db
+put_key sqlite:wiped.db /1 default
+agent_start agent run -c lost.yaml
+await 30 conf_shows lost '.advice.reason == "deletes_held" and .hold_saved == 1'
+stop_agent
+
 # ---- keeping it --------------------------------------------------------------
 file_sql run.db 'PRAGMA wal_checkpoint(TRUNCATE)' >/dev/null
 # The folder of the stores is another one wherever they are tried.
-check "rehome" "$REHOME" /released run.db sync.db steered.db guarded.db
+check "rehome" "$REHOME" /released run.db sync.db steered.db guarded.db lost.db
 rehome_marks "$T" /released
 mkdir -p "$FOLDER"
-for file in source target run sync old new steered history flags guarded older mirror; do
+for file in source target run sync old new steered history flags guarded older mirror \
+	lost wiped standby; do
 	[ ! -e "$file.db-wal" ] || fail "$file.db is still open"
 	gzip -9n <"$file.db" >"$FOLDER/$file.db.gz"
 done
 for file in *-replaced.sqlite; do
 	gzip -9n <"$file" >"$FOLDER/$file.gz"
 done
-cp run.yaml steered.yaml guarded.yaml "$FOLDER/"
+cp run.yaml steered.yaml guarded.yaml lost.yaml "$FOLDER/"
 
 released_unpack "$FOLDER" "$T/cases"
 cases_run "$FOLDER/codes" "$FOLDER/answers.json"

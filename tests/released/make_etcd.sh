@@ -7,6 +7,8 @@
 #   switched.yaml, switched.db  routes with every kind of primary mark and notice
 #   ha.yaml, ha.db              routes with a journal, and their last leader's file
 #   cards.json                  since d5fd5efc: that leader's card, which is on a lease
+#
+# Since 397507f1, both files have a route whose failover was undone with --forget.
 . "$(dirname "$0")/etcd.bash"
 need sqlite3
 
@@ -41,8 +43,17 @@ start_released() {
 	done
 }
 
+# rehearse_released CONF ROUTE
+rehearse_released() {
+	check "failover" kv_with "$1" failover "$2" --force
+	put_at_server new "/$2/1" 'a test'
+	check "forget" kv_with "$1" cutover "$2" --forget
+	await 30 server_has new "/$2/1" 1
+	check "wait" kv_with "$1" wait "$2" --timeout 2m
+}
+
 # ---- marks -------------------------------------------------------------------
-ROUTES=(moved returned finished failed one two "$ODD" pending)
+ROUTES=(moved returned finished failed rehearsed one two "$ODD" pending)
 configure_released switched "${ROUTES[@]}"
 start_released switched '' "${ROUTES[@]}"
 for name in moved returned finished; do
@@ -52,6 +63,7 @@ check "back" kv_with switched cutover returned --back --quiet 0.1
 check "finish" kv_with switched cutover finished --finish
 check "a group" kv_with switched cutover one two --quiet 0.1
 check "failover" kv_with switched failover failed --force
+rehearse_released switched rehearsed
 stop_agent
 
 # The first route of a group has its mark, and the other one a pending mark.
@@ -64,11 +76,12 @@ equal "pending marks" 1 "$(ectl new get --prefix /.kvmirror/primary | grep -c '"
 put_at_server old /failed/1 'only at the old store'
 
 # ---- journals ----------------------------------------------------------------
-configure_released ha "app/$ODD" paused wiped
+configure_released ha "app/$ODD" paused wiped drilled
 echo 'ha: {ttl: 3s}' >>ha.yaml
 put_at_server new /app/odd/foreign theirs
 put_at_server new /app/odd/1 theirs
-start_released ha '' "app/$ODD" paused wiped
+start_released ha '' "app/$ODD" paused wiped drilled
+rehearse_released ha drilled
 check "pause" kv_with ha ctl pause paused
 put_at_server old /paused/1 'during the pause'
 stop_agent

@@ -39,6 +39,19 @@ marks_protect() {
 	done
 }
 
+# forget_lasts CONF ROUTE: after a release's --forget, the route mirrors its source,
+# and a new failover outranks that decision. Older releases have no such route.
+forget_lasts() {
+	grep -q "$2" "$1.yaml" || return 0
+	put_at_server old "/$2/2" 'after the rehearsal'
+	await 30 server_has new "/$2/2" 'after the rehearsal'
+	await 30 released_in_phase "$1" "$2" FOLLOWING
+	check "the next failover" kv_with "$1" failover "$2" --force
+	await 30 released_in_phase "$1" "$2" CUT
+	refuse "sync of $2" 2 "$KVMIRROR" sync "$(etcd_uri old "/$2")" "$(etcd_uri new "/$2")"
+	said "has been primary since"
+}
+
 # Each route runs in the direction of its last switch.
 marks_steer() {
 	local name saved
@@ -72,6 +85,7 @@ marks_steer() {
 	check "a group switches back" kv_with switched cutover one two --back --quiet 0.1
 	put_at_server old /two/3 'after the return'
 	await 30 server_has new /two/3 'after the return'
+	forget_lasts switched rehearsed
 	stop_agent
 }
 
@@ -100,6 +114,7 @@ journals_go_on() {
 	equal "the keys of a held route" 40 "$(key_revisions /wiped/ | jq length)"
 	check "release, by the old ID" kv_with ha ctl release wiped --hold "$1"
 	await 30 kv_with ha diff wiped
+	forget_lasts ha drilled
 	stop_agent
 }
 

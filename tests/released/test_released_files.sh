@@ -173,6 +173,23 @@ saved_values_return() {
 	check "the saved value" released_key_is sqlite:target.db /plain/both theirs
 }
 
+# A value that was replaced during a hold is still known to be lost, and the steps
+# that the release printed still refill the source.
+lost_values_return() {
+	local file
+
+	agent_start agent run -c lost.yaml
+	await 30 conf_shows lost '.phase == "HELD" and .hold_saved == 1'
+	file=$(conf_shows lost '.replaced.bring_back[] | select(.of_loss).file' | jq -r .)
+	check "pause" "$KVMIRROR" ctl pause lost -c lost.yaml
+	check "copy" "$KVMIRROR" sync sqlite:standby.db sqlite:wiped.db --delete never --stateless
+	check "bring back" "$KVMIRROR" sync "sqlite:$file" sqlite:wiped.db
+	check "resume" "$KVMIRROR" ctl resume lost -c lost.yaml
+	await 30 conf_shows lost '.phase == "FOLLOWING" and .keys == 40'
+	await 30 released_key_is sqlite:standby.db /1 1
+	stop_agent
+}
+
 attributes_are_kept() {
 	equal "file version" 3 "$(file_sql flags.db 'SELECT version FROM kv_meta')"
 	echo '[{"key": "a", "flags": 7, "value": "MQ=="}]' >export.json
@@ -181,10 +198,9 @@ attributes_are_kept() {
 	refuse "other flags" 1 "$KVMIRROR" diff file:export.json sqlite:flags.db
 }
 
-# A doubt lasts until its release. The copies of excluded files stay as they are,
-# whether or not the files still exist.
+# A doubt lasts until its release.
 guards_hold() {
-	local hold name
+	local hold
 
 	hold=$(conf_shows guarded .hold | jq -r .)
 	echo '    max_delete: 100%' >>guarded.yaml # at this path, the folder counts as replaced
@@ -198,6 +214,13 @@ guards_hold() {
 	check "release, by the old ID" "$KVMIRROR" ctl release doubt --hold "$hold" -c guarded.yaml
 	await 30 released_key_is sqlite:mirror.db /doubt/a older
 	stop_agent
+}
+
+# Version 0.4 copied excluded files. After guards_hold, those copies are unchanged,
+# whether or not the files still exist.
+excluded_copies_stay() {
+	local name
+
 	for name in secrets old-secrets; do
 		check "the copy of $name.yml" released_key_is sqlite:mirror.db /folder/$name/a 1
 		check "its warning" grep -q "excluded file.*/$name/a" "$T/agent.log"
@@ -247,6 +270,8 @@ for folder in "$HERE"/*/; do
 		attributes_are_kept
 		guards_hold
 	fi
+	[[ $folder != */d5fd5efc/ ]] || excluded_copies_stay
+	[ ! -e lost.db ] || lost_values_return
 	history_begins
 	[ ! -e history.db ] || history_goes_on
 done
