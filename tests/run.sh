@@ -113,7 +113,7 @@ find_needs() {
 # needed KIND: the names after "KIND:" in NEEDS.
 needed() { sed -n "s/^$1://p" <<<"$NEEDS" | sort -u; }
 
-# If a download fails, the tests that need it are skipped.
+# If a download fails, the tests that need it are skipped, but see require_servers.
 fetch_needed() {
 	local name
 
@@ -128,7 +128,7 @@ fetch_needed() {
 		release-tools) "$ROOT/tests/deploy/get-release-tools.sh" ;;
 		traefik) "$ROOT/tests/fixtures/get-traefik.sh" ;;
 		*) "$ROOT/tests/fixtures/get-program.sh" "$name" ;;
-		esac || say "could not fetch $name"
+		esac 2>&1 | tee "$ASAN/get-$name.log" || say "could not fetch $name"
 	done
 }
 
@@ -166,6 +166,7 @@ prepare() {
 	! kill -0 "$fetching" 2>/dev/null || say "waiting for downloads"
 	wait "$fetching"
 	trap - EXIT
+	[ "$SET" != basic ] || require_servers
 	[ "$SET" != extended ] || read_with_clang
 }
 

@@ -1,11 +1,19 @@
 # shellcheck shell=bash
 # Every C file is as clang-format makes it.
 
+# Debian 12's. Other versions format some lines differently.
+FORMAT_VERSION=14
+
 check() {
-	local root=$1 bad=0 files
+	local root=$1 bad=0 files version
 
 	command -v clang-format >/dev/null || {
 		echo "SKIP: gate format: no clang-format"
+		return 77
+	}
+	version=$(clang-format --version | sed -nE 's/.*version ([0-9]+).*/\1/p')
+	[ "$version" = "$FORMAT_VERSION" ] || {
+		echo "SKIP: gate format: it needs clang-format $FORMAT_VERSION, not $version"
 		return 77
 	}
 	mapfile -t files < <(sources "$root")

@@ -86,8 +86,10 @@ read_with_clang() {
 # fixed address, where their large tables need no relocation. With sanitizers,
 # gcc does not drop unused libraries by itself.
 configure_asan() {
-	local link='-fuse-ld=gold -no-pie -static-libasan -static-libubsan -Wl,--as-needed'
+	local link='-no-pie -static-libasan -static-libubsan -Wl,--as-needed'
 
+	# Debian 13's binutils lack gold.
+	! command -v ld.gold >/dev/null || link="-fuse-ld=gold $link"
 	configure "$ASAN" -DCMAKE_BUILD_TYPE=Debug \
 		-DCMAKE_EXE_LINKER_FLAGS="$link" \
 		-DKVMIRROR_TESTS=ON -DKVMIRROR_SANITIZE=address,undefined \

@@ -149,3 +149,28 @@ needs_of() {
 		;;
 	esac
 }
+
+# lack_server NAME REASON
+lack_server() {
+	echo "tests/run.sh: the basic tests need $1: $2" >&2
+	echo "tests/run.sh --quick runs tests that need no server." >&2
+	exit 1
+}
+
+# Without one of its servers, the basic run would skip many tests and still pass.
+require_servers() {
+	local bin=${XDG_CACHE_HOME:-$HOME/.cache}/kvmirror-tests/bin
+
+	if [[ $NEEDS = *get:etcd* ]]; then
+		PATH=$bin:$PATH type -P etcd etcdctl >/dev/null ||
+			lack_server etcd "$(<"$ASAN/get-etcd.log")"
+	fi
+	if [[ $NEEDS = *get:consul* ]]; then
+		"$ASAN/consul-bin/consul" version >/dev/null 2>&1 ||
+			lack_server Consul "$(<"$ASAN/get-consul.log")"
+	fi
+	if [[ $NEEDS = *apt:libzookeeper-java* ]]; then
+		type -P java >/dev/null && [ -r /usr/share/java/zookeeper.jar ] ||
+			lack_server ZooKeeper "install libzookeeper-java and default-jre-headless as root"
+	fi
+}

@@ -342,6 +342,11 @@ static int as_nobody(struct world *w, int (*fn)(struct world *w))
 		    (setgid(65534) != 0 || setuid(65534) != 0)) {
 			_exit(100);
 		}
+		/* Otherwise `fn` would be denied for the wrong reason. */
+		if (access(w->dir, X_OK) != 0) {
+			perror(w->dir);
+			_exit(102);
+		}
 		_exit(fn(w));
 	}
 	assert_int_equal(waitpid(pid, &ws, 0), pid);
@@ -912,5 +917,8 @@ int main(void)
 	    cmocka_unit_test(test_dump_that_is_none),
 	};
 
+	/* The user nobody must reach the files, and the build may be in a
+	 * private folder. */
+	(void)setenv("TMPDIR", "/tmp", 1);
 	return cmocka_run_group_tests_name("state", tests, NULL, NULL);
 }
