@@ -95,11 +95,13 @@ int option_file(const char *name, const char *value, char **path,
 			       "credential, without a '/'",
 			       name);
 	} else if (folder == NULL) {
-		return kv_fail(err, KV_BAD_ARGUMENT,
-			       "option %s: there are no credentials: cred: "
-			       "refers to a credential that systemd passes to "
-			       "a service (LoadCredential=)",
-			       name);
+		return kv_fail(
+		    err, KV_BAD_ARGUMENT,
+		    "option %s: there are no credentials: systemd passes them "
+		    "only to a service with LoadCredential=. In a shell, put "
+		    "CREDENTIALS_DIRECTORY=DIR before the command, where the "
+		    "file DIR/%s has the secret",
+		    name, value + 5);
 	} else {
 		*path = kv_asprintf("%s/%s", folder, value + 5);
 	}

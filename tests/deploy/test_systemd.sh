@@ -64,8 +64,8 @@ put_at_e() { ectl e put "$1" "$2" >/dev/null || fail "put $1"; }
 put_at_e /m/from/k 1
 unit_route() { # unit_route NAME
 	printf '  - name: %s\n    source: %s\n    target: %s\n' "$1" \
-		"$(etcd_uri e "/m/from?user=m&password=cred:etcd")" \
-		"$(etcd_uri e "/m/$1?user=m&password=cred:etcd")"
+		"$(etcd_uri e "/m/from?user=m&password=cred:etcd.password")" \
+		"$(etcd_uri e "/m/$1?user=m&password=cred:etcd.password")"
 }
 configure_unit() { # configure_unit FILE ROUTE...
 	on sh -c "mkdir -p /etc/kvmirror && cat >/etc/kvmirror/$1.yaml" <<-END
@@ -160,6 +160,33 @@ equal "a wrong configuration" "failed 2 0" \
 	"$(unit_property ActiveState) $(unit_property ExecMainStatus) $(unit_property NRestarts)"
 configure_unit kvmirror one two
 on systemctl start kvmirror
+
+# ---- credentials in a shell ----------------------------------------------------
+etcd_start dying
+etcd_auth dying
+check "put" ectl dying put /m/app/k 1
+check "the right to write a mark" ectl e role grant-permission m readwrite /.kvmirror/ --prefix=true
+on tee -a /etc/kvmirror/kvmirror.yaml >/dev/null <<END
+  - name: app
+    source: $(etcd_uri dying '/m/app?user=m&password=cred:etcd.password')
+    target: $(etcd_uri e '/m/app?user=m&password=cred:etcd.password')
+END
+kv_in_machine() { on kvmirror "$@" -c /etc/kvmirror/kvmirror.yaml; }
+on systemctl reload kvmirror
+check "wait" kv_in_machine wait app
+refuse "diff without credentials" 2 kv_in_machine diff app
+said "CREDENTIALS_DIRECTORY=DIR"
+typed_in_machine "CREDENTIALS_DIRECTORY=.* diff"
+on systemctl stop kvmirror
+proc_kill dying
+refuse "a failover without credentials" 3 kv_in_machine failover app
+said "the file DIR/etcd.password has the secret"
+typed_in_machine "CREDENTIALS_DIRECTORY=.* failover"
+check "the service can use the state that root has opened" on systemctl start kvmirror
+app_is_cut() { kv_in_machine status app --json | jq -e '.routes[0].phase == "CUT"'; }
+await 30 app_is_cut
+configure_unit kvmirror one two
+on systemctl reload kvmirror
 
 # ---- a second service, with the default state folder ---------------------------
 configure_unit east three

@@ -224,6 +224,7 @@ static void credentials(void **state KV_UNUSED)
 	assert_int_equal(option_resolve("password", "cred:db", &text, &err),
 			 KV_BAD_ARGUMENT);
 	assert_non_null(strstr(err.text, "LoadCredential"));
+	assert_non_null(strstr(err.text, "CREDENTIALS_DIRECTORY=DIR"));
 	assert_int_equal(setenv("CREDENTIALS_DIRECTORY", "/tmp", 1), 0);
 	assert_int_equal(check("password", "cred:", &err), KV_BAD_ARGUMENT);
 	assert_int_equal(check("password", "cred:../tmp/x", &err),
