@@ -58,6 +58,16 @@ int deleted_add(struct state *st, const struct state_commit *c,
 	return sql_close(&q, err);
 }
 
+int state_deleted_is_full(struct state *st, int64_t route, bool *is_full,
+			  struct kv_err *err)
+{
+	int64_t seq = 0;
+	int status = last_seq(st, route, &seq, err);
+
+	*is_full = seq >= STATE_DELETED_MAX;
+	return status;
+}
+
 static void read_deleted(struct sql *q, struct arena *arena, void *row)
 {
 	struct state_deleted *d = row;

@@ -150,6 +150,9 @@ int state_deleted_get(struct state *st, int64_t route, struct slice key,
 int state_deleted_keys(struct state *st, int64_t route, struct arena *arena,
 		       struct slice **keys, size_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;
+/* Is the list of deletes full, so that it may have forgotten older ones? */
+int state_deleted_is_full(struct state *st, int64_t route, bool *is_full,
+			  struct kv_err *err) KV_MUSTCHECK;
 int state_conflict_page(struct state *st, int64_t route, int64_t after_seq,
 			size_t limit, struct arena *arena,
 			struct state_conflict **rows, int64_t **seqs, size_t *n,

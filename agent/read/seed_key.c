@@ -497,6 +497,12 @@ static bool is_equal(const struct reconcile_in *in)
 	return kv_hash_eq(&in->source.hash, &in->target.hash);
 }
 
+/* Has the key of a pair been waiting since a restore? See revived.h. */
+static bool is_waiting(const struct seed *s, const struct merge_item *item)
+{
+	return s->env->pair.active && state_row_is_revived(item->row);
+}
+
 bool seed_item(void *ctx, const struct merge_item *item)
 {
 	struct seed *s = ctx;
@@ -536,7 +542,8 @@ bool seed_item(void *ctx, const struct merge_item *item)
 		}
 	} else if (seed_has_lent(s, item->item_key)) {
 		add_read_of_lent(s, item);
-	} else if (!s->dry && (revived || scan_is_too_old(s, item))) {
+	} else if (!s->dry && (revived || is_waiting(s, item) ||
+			       scan_is_too_old(s, item))) {
 		add_read(s, item);
 	} else if (!bare_fill(item, &in)) {
 		add_read_for_value(s, item, &in);

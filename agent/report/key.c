@@ -120,6 +120,10 @@ static const char *explain(const struct known *k)
 	if (is_deleted(k)) {
 		return "deleted at the target";
 	}
+	if (state_row_is_revived(&k->row)) {
+		return "only the restored store of the pair has it: it is "
+		       "neither copied nor deleted until you decide";
+	}
 	if (k->held) {
 		return "missing at the source, along with too many other keys: "
 		       "its delete is held until you release it";
@@ -157,7 +161,8 @@ static void add_row(json_t *object, const struct state_row *row)
 
 	json_add_uint(part, "source_index", row->source_index);
 	json_add_uint(part, "version", row->version_a);
-	if (row->version_b != 0 && !state_row_is_overridden(row)) {
+	if (row->version_b != 0 && !state_row_is_overridden(row) &&
+	    !state_row_is_revived(row)) {
 		json_add_uint(part, "version_b", row->version_b);
 	}
 	json_add_hash(part, "hash", &row->hash);

@@ -121,7 +121,7 @@ struct route_scan {
 	struct state_checkpoint cp;
 	enum history source_history;
 	bool needs_deleted; /* see revived_load */
-	struct key_table deleted;
+	struct revived_list deleted;
 	struct kv_err err;
 	uint64_t run;	    /* the source's (store_origin) as the scan began */
 	uint64_t keys;	    /* of the ledger as it began */

@@ -78,7 +78,7 @@ static void prepare_work(void *ctx)
 	c.purge_tombstones =
 	    r->scan.source_history != HISTORY_SAME ? INT64_MAX : 0;
 	if ((r->scan.needs_deleted &&
-	     revived_load(r->env.state, r->env.route, &r->scan.deleted,
+	     revived_load(&r->env, l->reverse_name, &r->scan.deleted,
 			  &r->scan.err) != KV_OK) ||
 	    r->p.dry_run) {
 		return;

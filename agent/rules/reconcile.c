@@ -668,6 +668,17 @@ static struct reconcile_out decide_who_changed(const struct reconcile_in *in)
 	return write_verdict(in, RECONCILE_DELETE);
 }
 
+/* Only one side has the key. The route that could delete it holds that delete.
+ */
+static struct reconcile_out wait_for_person(const struct reconcile_in *in)
+{
+	struct reconcile_out out = verdict(RECONCILE_NOTHING, STATE_ROW_STALE);
+
+	out.waits = true;
+	out.hand_over = in->source.present;
+	return out;
+}
+
 /* Is the source's key a directory that the reverse route may have left behind?
  * The other kind of store does not need it. */
 static bool is_left_behind(const struct reconcile_in *in)
@@ -699,7 +710,57 @@ static struct reconcile_out decide_pair(const struct reconcile_in *in)
 		return in->source.present ? decide_equal(in)
 					  : decide_absent(in);
 	}
-	return is_left_behind(in) ? decide_absent(in) : decide_who_changed(in);
+	if (is_left_behind(in)) {
+		return decide_absent(in);
+	}
+	if (in->may_be_revived && !in->target.present && !is_mirrored(in)) {
+		return wait_for_person(in);
+	}
+	return decide_who_changed(in);
+}
+
+/* Has nobody written or deleted a waiting key at either store? */
+static bool is_still_revived(const struct reconcile_in *in)
+{
+	const struct reconcile_side *side =
+	    in->source.present ? &in->source : &in->target;
+
+	if (in->source.present == in->target.present) {
+		return false;
+	}
+	return side->unreadable || (side->index == in->row->version_a &&
+				    kv_hash_eq(&side->hash, &in->row->hash));
+}
+
+static bool has_value(const struct reconcile_side *side)
+{
+	return side->present && !side->directory;
+}
+
+/* The key has been waiting for a person: see state_row_revived(). */
+static struct reconcile_out decide_revived(const struct reconcile_in *in)
+{
+	struct reconcile_in as_new = *in;
+	struct reconcile_out out;
+
+	if (is_still_revived(in)) {
+		if (!in->is_released || in->source.present) {
+			return wait_for_person(in);
+		}
+		return in->target.unreadable
+			   ? decide_extra(in)
+			   : write_verdict(in, RECONCILE_DELETE);
+	}
+	/* If both sides have a value, the row shows which one is new. */
+	if (has_value(&in->source) && has_value(&in->target)) {
+		return decide_pair(in);
+	}
+	as_new.row = NULL;
+	out = decide_pair(&as_new);
+	if (out.verdict == RECONCILE_NOTHING && !out.waits) {
+		return verdict(RECONCILE_FORGET, STATE_ROW_GONE);
+	}
+	return out;
 }
 
 /* ---- what a shared target adds ------------------------------------------ */
@@ -760,6 +821,7 @@ static void assert_input(const struct reconcile_in *in KV_UNUSED)
 	ERGO(in->target.wrong_lease, in->target.other_lease);
 	ERGO(in->pair == PAIR_NONE, in->handovers == 0);
 	ERGO(in->pair == PAIR_NONE, in->n_reverse_intents == 0);
+	ERGO(in->may_be_revived, in->source.present);
 	ERGO(in->share == SHARE_THEIRS, in->target.present);
 	ERGO(share_was_other_routes(in->share), !is_mirrored(in));
 }
@@ -770,7 +832,11 @@ static struct reconcile_out decide(const struct reconcile_in *in)
 	if (in->pair == PAIR_NONE && in->share == SHARE_NONE) {
 		return decide_one_way(in);
 	}
-	return in->share == SHARE_NONE ? decide_pair(in) : decide_shared(in);
+	if (in->share != SHARE_NONE) {
+		return decide_shared(in);
+	}
+	return state_row_is_revived(in->row) ? decide_revived(in)
+					     : decide_pair(in);
 }
 
 struct reconcile_out reconcile(const struct reconcile_in *in)

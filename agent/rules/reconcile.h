@@ -154,6 +154,9 @@ struct reconcile_in {
 	 * source. */
 	const struct state_intent *reverse_intents;
 	size_t n_reverse_intents;
+	/* The source went back, and may have the key only for that reason. */
+	bool may_be_revived;
+	bool is_released; /* a person has agreed to delete such a key */
 };
 
 static inline bool reconcile_doubts_source(const struct reconcile_in *in)
@@ -200,6 +203,9 @@ struct reconcile_out {
 	 * may not notice the key by itself, because the stores may have changed
 	 * again by the time it reads them. */
 	bool hand_over;
+	/* Pair, with NOTHING: only a restored store has the key, which waits
+	 * for a person (agent/write/revived.h). */
+	bool waits;
 	bool spared; /* with FOREIGN: it differs, see spares_clients */
 	/* PUT and DELETE: the condition of the write. */
 	enum store_guard guard;

@@ -181,6 +181,12 @@ bool delete_remember(struct route_env *env, enum state_hold_cause cause)
 	return memcmp(&before, hold, sizeof before) != 0;
 }
 
+void delete_hold_revived(struct route_env *env)
+{
+	begin_hold(env);
+	(void)delete_remember(env, STATE_HOLD_REVIVED);
+}
+
 void delete_add_pending(struct route_env *env, uint64_t n)
 {
 	env->fuse.pending += n;

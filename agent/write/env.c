@@ -384,6 +384,6 @@ void env_clear(struct route_env *env)
 	unreported_free(&env->unreported);
 	key_table_clear(&env->watch.numbers);
 	key_table_clear(&env->open.overtaken);
-	key_table_clear(&env->revived.deleted);
+	key_table_clear(&env->revived.deleted.keys);
 	recent_writes_reset(&env->history.recent);
 }

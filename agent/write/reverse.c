@@ -187,6 +187,9 @@ bool reverse_row(const struct route_env *env, const struct batch_item *it,
 	}
 	*out = it->row;
 	out->key = it->source_key;
+	if (state_row_is_revived(out)) {
+		return true;
+	}
 	out->source_index = it->target_index;
 	if (it->row.kind == STATE_ROW_GONE && it->target_index == 0) {
 		/* The target lacked the key at that index. */

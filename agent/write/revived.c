@@ -1,25 +1,41 @@
-/* revived.c: keys that a restore of the target has brought back. */
+/* revived.c: keys that a restore has brought back. */
 #include "agent/write/revived.h"
 
 #include "agent/write/deletes.h"
+#include "state/summary.h"
 #include "store/base/log.h"
+
+static bool pair_needs_list(const struct route_env *env)
+{
+	const struct route_env *reverse = env->pair.reverse;
+
+	/* No release could delete the keys. */
+	if (reverse != NULL &&
+	    reverse->conf->delete_policy == CONF_DELETE_NEVER) {
+		return false;
+	}
+	return !env->pair.prefer_source && env_source_went_back(env);
+}
 
 bool revived_needs_list(const struct route_env *env)
 {
+	if (env->pair.active) {
+		return pair_needs_list(env);
+	}
 	/* Such a key may be a client's. Once our ledger has it, other routes at
 	 * a shared target would replace it without a conflict. */
 	if (env->shared.n_others > 0 &&
 	    env->conf->conflict != CONF_SOURCE_WINS) {
 		return false;
 	}
-	/* In a pair, a key that only the target has is the other route's. */
-	return env->history.target != HISTORY_SAME && !env->pair.active &&
-	       env->adopt == NULL &&
+	return env->history.target != HISTORY_SAME && env->adopt == NULL &&
 	       env->conf->delete_policy == CONF_DELETE_OWNED;
 }
 
-int revived_load(struct state *state, int64_t route, struct key_table *deleted,
-		 struct kv_err *err)
+/* Adds the deletes of a route, after undoing this mapping of their names. */
+static int add_deletes(struct state *state, int64_t route,
+		       enum mapping_mode mapping, struct revived_list *deleted,
+		       struct kv_err *err)
 {
 	struct arena arena = {0};
 	struct slice *keys = NULL;
@@ -27,17 +43,51 @@ int revived_load(struct state *state, int64_t route, struct key_table *deleted,
 	int rv = state_deleted_keys(state, route, &arena, &keys, &n, err);
 
 	for (size_t i = 0; rv == KV_OK && i < n; i++) {
-		key_table_add(deleted, keys[i]);
+		struct slice name;
+
+		if (mapping_to_source(mapping, keys[i], &arena, &name, NULL) ==
+		    KV_OK) {
+			key_table_add(&deleted->keys, name);
+		}
+	}
+	arena_free(&arena);
+	if (rv == KV_OK && !deleted->is_full) {
+		rv =
+		    state_deleted_is_full(state, route, &deleted->is_full, err);
+	}
+	return rv;
+}
+
+int revived_load(const struct route_env *env, const char *reverse,
+		 struct revived_list *deleted, struct kv_err *err)
+{
+	struct state *state = env->state;
+	struct state_summary *theirs = NULL;
+	struct arena arena = {0};
+	int rv;
+
+	if (reverse == NULL) {
+		return add_deletes(state, env->route, MAPPING_NONE, deleted,
+				   err);
+	}
+	rv = add_deletes(state, env->route, env->mapping, deleted, err);
+	if (rv == KV_OK) {
+		rv = state_summary_of(state, reverse, &arena, &theirs, err);
+	}
+	if (rv == KV_OK && theirs != NULL) {
+		rv = add_deletes(state, theirs->route, MAPPING_NONE, deleted,
+				 err);
 	}
 	arena_free(&arena);
 	return rv;
 }
 
-void revived_begin(struct route_env *env, struct key_table *deleted)
+void revived_begin(struct route_env *env, struct revived_list *deleted)
 {
-	key_table_clear(&env->revived.deleted);
+	key_table_clear(&env->revived.deleted.keys);
 	env->revived.deleted = *deleted;
-	*deleted = (struct key_table){0};
+	env->revived.source_index = env->pos.cp.source_index;
+	*deleted = (struct revived_list){0};
 }
 
 void revived_note_foreign(struct route_env *env)
@@ -55,10 +105,10 @@ static bool is_in_ledger(const struct state_row *row)
 bool revived_is(const struct route_env *env, const struct store_pair *target,
 		const struct state_row *row)
 {
-	return env->revived.deleted.n > 0 && target != NULL &&
-	       !target->unreadable && !target->other_lease &&
+	return !env->pair.active && env->revived.deleted.keys.n > 0 &&
+	       target != NULL && !target->unreadable && !target->other_lease &&
 	       !is_in_ledger(row) &&
-	       key_table_has(&env->revived.deleted, target->key);
+	       key_table_has(&env->revived.deleted.keys, target->key);
 }
 
 struct state_row revived_take(struct route_env *env, struct slice key,
@@ -74,6 +124,28 @@ struct state_row revived_take(struct route_env *env, struct slice key,
 				  .leased = target->leased};
 }
 
+static bool holds_rollbacks(const struct route_env *env)
+{
+	return env != NULL && env->conf->rollback == CONF_ROLLBACK_HOLD;
+}
+
+bool revived_may_be_at_source(const struct route_env *env,
+			      const struct store_pair *source)
+{
+	const struct revived *v = &env->revived;
+
+	/* A key with a later index was written after the restore. */
+	if (!env->pair.active || source == NULL ||
+	    source->index > v->source_index) {
+		return false;
+	}
+	if (v->deleted.is_full &&
+	    (holds_rollbacks(env) || holds_rollbacks(env->pair.reverse))) {
+		return true;
+	}
+	return key_table_has(&v->deleted.keys, source->key);
+}
+
 void revived_end(struct route_env *env)
 {
 	struct revived *v = &env->revived;
@@ -87,6 +159,6 @@ void revived_end(struct route_env *env)
 			 LOG_U("deleted_before", v->found),
 			 LOG_U("others", others));
 	}
-	key_table_clear(&v->deleted);
+	key_table_clear(&v->deleted.keys);
 	*v = (struct revived){0};
 }

@@ -1,10 +1,16 @@
-/* revived.h: keys that a restore of the target has brought back.
+/* revived.h: keys that a restore has brought back.
  *
  * kvmirror forgets a key once it has deleted it. If the target is then restored
  * from a backup, the key would count as foreign, and stay for good. So the
  * reconcile after a restore consults the state's list of deletes. A key in that
  * list which only the target has is mirrored again, and its delete waits for a
  * person, because somebody else may have written it since.
+ *
+ * In a pair, such a key would be copied into the intact store. So if the store
+ * that is not preferred went back, the route that reads it consults the lists
+ * of both routes. It gives the key a state_row_revived() in both ledgers, and
+ * hands it to the reverse route, which holds its delete. The rows last until a
+ * person releases that delete, or somebody changes the key at either store.
  */
 #ifndef KV_REVIVED_H
 #define KV_REVIVED_H
@@ -15,19 +21,27 @@
 
 struct route_env;
 
+/* The keys that may have been deleted since the backup was made. */
+struct revived_list {
+	struct key_table keys; /* by their names at the restored store */
+	bool is_full;	       /* older deletes may be missing */
+};
+
 struct revived {
-	struct key_table deleted; /* empty, except in such a reconcile */
-	uint64_t foreign_before;  /* foreign keys when it began */
+	struct revived_list deleted; /* empty, except in such a reconcile */
+	uint64_t source_index;	     /* when it began */
+	uint64_t foreign_before;     /* foreign keys when it began */
 	uint64_t found;
 };
 
 /* A reconcile begins. Does it need the list of deletes? */
 bool revived_needs_list(const struct route_env *env);
-/* Reads that list into an empty table. Runs on the worker. */
-int revived_load(struct state *state, int64_t route, struct key_table *deleted,
-		 struct kv_err *err) KV_MUSTCHECK;
-/* Takes over the table, which may be empty, and leaves *deleted empty. */
-void revived_begin(struct route_env *env, struct key_table *deleted);
+/* Reads that list into an empty one. `reverse` is the name of the reverse route
+ * of a pair, or NULL. Runs on the worker. */
+int revived_load(const struct route_env *env, const char *reverse,
+		 struct revived_list *deleted, struct kv_err *err) KV_MUSTCHECK;
+/* Takes over the list, which may be empty, and leaves *deleted empty. */
+void revived_begin(struct route_env *env, struct revived_list *deleted);
 /* Call this before the list of foreign keys is emptied. */
 void revived_note_foreign(struct route_env *env);
 
@@ -39,6 +53,11 @@ bool revived_is(const struct route_env *env, const struct store_pair *target,
 /* Counts such a key, makes deletes wait, and returns its row for the ledger. */
 struct state_row revived_take(struct route_env *env, struct slice key,
 			      const struct store_pair *target);
+
+/* In a pair: may a restore of the source have brought back this key? `source`
+ * may be NULL. */
+bool revived_may_be_at_source(const struct route_env *env,
+			      const struct store_pair *source);
 
 /* The reconcile has ended: logs what has appeared at the target. */
 void revived_end(struct route_env *env);

@@ -65,6 +65,26 @@ static inline bool state_row_is_overridden(const struct state_row *row)
 	       row->version_b == INT64_MAX;
 }
 
+/* The row that both routes of a pair have for a key which a restore has brought
+ * back at one store, and which waits for a person. `index` and `hash` are the
+ * key's at that store. No store gives out the row's version. */
+static inline struct state_row
+state_row_revived(struct slice key, uint64_t index, struct kv_hash hash)
+{
+	return (struct state_row){.key = key,
+				  .kind = STATE_ROW_STALE,
+				  .version_a = index,
+				  .version_b = INT64_MAX,
+				  .hash = hash};
+}
+
+/* `row` may be NULL. */
+static inline bool state_row_is_revived(const struct state_row *row)
+{
+	return row != NULL && row->kind == STATE_ROW_STALE &&
+	       row->version_b == INT64_MAX;
+}
+
 /* The hash of a claim, which covers the version as well. */
 struct kv_hash state_claim_hash(struct kv_hash value, uint64_t version_a,
 				uint64_t version_b);

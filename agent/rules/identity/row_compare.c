@@ -5,6 +5,9 @@
 
 static bool is_witness(enum row_side side, const struct state_row *row)
 {
+	if (state_row_is_revived(row)) {
+		return false;
+	}
 	if (side != ROW_AT_SOURCE) {
 		return row->kind == STATE_ROW_OWNED ||
 		       row->kind == STATE_ROW_STALE;

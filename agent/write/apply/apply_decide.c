@@ -50,6 +50,15 @@ static bool is_ours(const struct route_env *env, const struct batch_item *it,
 	return ours;
 }
 
+/* Takes the target's version out of the ledger's row. Both stores are then read
+ * before the key is written again. */
+static void forget_version(struct batch_item *it)
+{
+	it->row.version_a = 0;
+	it->row.version_b = 0;
+	it->has_row = true;
+}
+
 /* The source lacks the key, but the target keeps it for the time being. If the
  * value is ours, the ledger's row is brought up to date. */
 static void keep_for_now(const struct apply *a, struct batch_item *it,
@@ -68,6 +77,8 @@ static void keep_for_now(const struct apply *a, struct batch_item *it,
 				       ? STATE_ROW_STALE
 				       : STATE_ROW_OWNED,
 				   index, target);
+	} else if (env_has_new_target(a->env) && row_is_ours(&it->row)) {
+		forget_version(it); /* it would prove the same restore again */
 	}
 	it->hold = HOLD_KEEP;
 	it->conflict = false;
@@ -230,6 +241,19 @@ static void set_delete(struct apply *a, struct batch_item *it,
 	set_write(a, it, out, in);
 }
 
+/* In a pair, only a restored store has the key: see revived.h. */
+static void set_waiting(struct batch_item *it, const struct reconcile_in *in)
+{
+	if (in->target.present) {
+		it->hold = HOLD_ADD;
+		it->source_index = KV_MAX(it->source_index, in->source.index);
+	} else if (!in->source.unreadable) {
+		it->row = state_row_revived(it->key, in->source.index,
+					    in->source.hash);
+		it->has_row = true;
+	}
+}
+
 /* The verdict is NOTHING: the target needs no write. */
 static void set_nothing(struct apply *a, struct batch_item *it,
 			const struct reconcile_out *out,
@@ -265,6 +289,21 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 		 */
 		it->row.source_index = 0;
 		it->has_row = true;
+		if (!kv_hash_eq(&it->row.hash, &in->source.hash)) {
+			/* Nor may the restored value pass for a user's change.
+			 * Without a hash, both sides count as changed. */
+			it->row.hash = (struct kv_hash){0};
+			forget_version(it);
+		}
+	}
+	if (out->hand_over && env_has_new_target(env) &&
+	    row_is_ours(&it->row) && !state_row_is_revived(&it->row)) {
+		/* So would the version that the target had before it went back.
+		 * The reverse route may be in doubt for hours. */
+		forget_version(it);
+	}
+	if (out->waits) {
+		set_waiting(it, in);
 	}
 	if (it->tries.n_intents > 0 && env->pair.reverse != NULL) {
 		/* A write of ours without an answer may have been done, and
@@ -279,6 +318,16 @@ static void set_nothing(struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, &in->target);
 }
 
+/* Has a change of a revived key ended its wait? Then the reverse route has to
+ * copy that change, or to drop its held delete. */
+static bool ends_wait(const struct reconcile_in *in,
+		      const struct reconcile_out *out)
+{
+	return state_row_is_revived(in->row) &&
+	       out->verdict != RECONCILE_NOTHING &&
+	       out->verdict != RECONCILE_DELETE;
+}
+
 /* Asks reconcile() for the verdict, and sets the item's next step and what will
  * be saved. */
 static void apply_verdict(struct apply *a, struct batch_item *it,
@@ -288,7 +337,7 @@ static void apply_verdict(struct apply *a, struct batch_item *it,
 	struct reconcile_out out = reconcile(in);
 
 	decide_conflict(it, in, &out);
-	it->leave = out.hand_over;
+	it->leave = out.hand_over || ends_wait(in, &out);
 	it->rescue = SAVE_NOT;
 	it->target_at = a->read[APPLY_TARGET].page->at;
 	it->listed = LISTED_NOT;
@@ -428,6 +477,15 @@ static void drop_excluded(struct apply *a, struct batch_item *it,
 	done_or_wait(a, it, &in->target);
 }
 
+/* Has a person released the delete of a revived key, or raised `max_delete`
+ * during its hold? */
+static bool is_released(const struct route_env *env,
+			const struct batch_item *it)
+{
+	return it->released && (it->why == DELETE_RELEASED ||
+				env->pos.cp.hold.cause == STATE_HOLD_REVIVED);
+}
+
 /* Decides one key. A pair that is NULL: that store lacks the key. */
 static void decide_item(struct apply *a, struct batch_item *it,
 			const struct store_pair *source,
@@ -451,6 +509,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	in.reverse_intents = it->theirs;
 	in.n_reverse_intents = it->n_theirs;
 	in.handovers = it->asked;
+	in.is_released = is_released(env, it);
 	if (skipped) {
 		skip_source(it, source, &in);
 		source = NULL;

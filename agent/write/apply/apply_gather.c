@@ -169,6 +169,9 @@ static void gather_held(struct route_env *env, const struct batch_item *it,
 		h->wall_ms = sched_wall(env->sched);
 		h->foreign = it->listed == LISTED_FOREIGN;
 		h->has_returned = has_tried_put(it);
+		if (state_row_is_revived(&it->row)) {
+			delete_hold_revived(env);
+		}
 		env_count_held(env);
 	} else if (may_be_held(env, it) && ends_hold(it)) {
 		g->unhold[c->n_unhold++] = it->key;

@@ -169,6 +169,16 @@ static bool repeats_value(const struct batch_item *it)
 	       kv_hash_eq(&it->row.hash, &it->hash);
 }
 
+/* Is it a row of ours without a version that could guard a write, such as a
+ * claim? */
+static bool lacks_version(const struct state_row *row)
+{
+	if (state_row_is_revived(row)) {
+		return true;
+	}
+	return row_is_ours(row) && row->version_a == 0 && row->version_b == 0;
+}
+
 /* Decides a change from the source's stream by the ledger's row. */
 static void decide_by_row(struct apply *a, struct batch_item *it)
 {
@@ -180,8 +190,8 @@ static void decide_by_row(struct apply *a, struct batch_item *it)
 	if (is_too_old(env, it)) {
 		it->relevance = ITEM_REPEATED;
 		batch_item_done(it);
-	} else if (state_row_is_claim(row)) {
-		it->step = ITEM_READ; /* only the target can prove it */
+	} else if (lacks_version(row)) {
+		it->step = ITEM_READ;
 	} else if (it->tries.n_intents > 0 &&
 		   (it->is_delete || it->refused != NULL)) {
 		/* A write of the key got no answer, so the target may have a

@@ -99,6 +99,7 @@ void decide_input(const struct route_env *env, const struct decide_read *read,
 	    .source_at = read->source_at,
 	    .row = read->row,
 	    .pair = pair_of(env),
+	    .may_be_revived = revived_may_be_at_source(env, read->source),
 	    .same_kind = store_carries_attrs(env->source) &&
 			 store_kept(env->source) == STORE_KEPT_NONE,
 	    .source_history = env->history.source,
