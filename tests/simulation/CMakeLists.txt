@@ -24,7 +24,7 @@ endforeach()
 
 # Two routes in opposite directions: a pair.
 add_executable(duo pair/duo_agent.c pair/duo_check.c pair/duo_era.c pair/duo_main.c
-  pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_steer.c)
+  pair/duo_order.c pair/duo_plan.c pair/duo_plant.c pair/duo_revived.c pair/duo_steer.c)
 target_link_libraries(duo PRIVATE sim_core sqlite_setup)
 target_link_options(duo PRIVATE -rdynamic)
 foreach(call state_commit reverse_hand_over reverse_note_unreported reverse_row admission_enter
@@ -106,7 +106,7 @@ foreach(plant no-fence note-apart)
   kv_test(simulation/ha-plant-${plant} simulation ${SIM_MANY} --ha ${search})
 endforeach()
 # (forgotten_twin shows once in 30,000 seeds: test_reconcile has it directly.)
-foreach(plant lost_ask blind_watch unknown_echo no_waiting forgotten_restore)
+foreach(plant lost_ask blind_watch unknown_echo no_waiting forgotten_deletes forgotten_restore)
   search_options(search ${plant} 21000)
   kv_test(simulation/pair-plant-${plant} simulation ${SIM_MANY_DUO} ${search})
 endforeach()

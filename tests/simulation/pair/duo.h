@@ -3,10 +3,11 @@
  *
  *   duo_plan.c   what kind of run a seed is; what users and faults do
  *   duo_agent.c  the agent under test: start, crash, close, its state
- *   duo_steer.c  a person who pauses and resumes the routes
+ *   duo_steer.c  a person who pauses, resumes and releases the routes
  *   duo_check.c  what must hold of writes, rows, and both sides at the end
  *   duo_order.c  who had seen what, and which of two values is the newer one
  *   duo_era.c    stores that lose their data, or go back
+ *   duo_revived.c  deleted keys that a restore brings back
  *   duo_plant.c  bugs that are planted
  *   duo_main.c   a run from its seed to its end
  *
@@ -46,6 +47,15 @@ struct duo_history {
 	size_t n, cap;
 };
 
+/* See duo_revived.c. */
+enum duo_fate {
+	DUO_ORDINARY,
+	DUO_DELETED,  /* at both stores, and the state says so */
+	DUO_WAITING,  /* it is back at the store that is not preferred */
+	DUO_RELEASED, /* ... and a person has agreed to delete it */
+	DUO_DOUBTED   /* it is back at the preferred store */
+};
+
 /* A key, and what the checks know of it. */
 struct duo_key {
 	struct slice name;
@@ -56,6 +66,7 @@ struct duo_key {
 	struct duo_history history[2];
 	unsigned count[2]; /* changes by users of that side */
 	unsigned writes;   /* by kvmirror */
+	enum duo_fate fate;
 };
 
 struct duo_plan {
@@ -75,30 +86,35 @@ struct duo_plan {
 	bool prefer_left;
 	bool filtered;
 	bool eras;	   /* a store may lose its data, or go back */
+	bool restores;	   /* one is restored after the first rest */
+	bool holds;	   /* `rollback: hold` */
 	bool reloads;	   /* one route ends and comes back alone */
 	bool close_writes; /* users like the key that was written last */
 };
 
 /* Counted over all seeds. X(name). */
-#define DUO_COUNT_MAP(X) \
-	X(steps)         \
-	X(starts)        \
-	X(crashes)       \
-	X(closes)        \
-	X(reloads)       \
-	X(older_states)  \
-	X(eras)          \
-	X(user_writes)   \
-	X(user_deletes)  \
-	X(agent_writes)  \
-	X(clashes)       \
-	X(asked)         \
-	X(conflicts)     \
-	X(held)          \
-	X(full_disks)    \
-	X(obeyed)        \
-	X(strict)        \
-	X(rows_checked)  \
+#define DUO_COUNT_MAP(X)        \
+	X(steps)                \
+	X(starts)               \
+	X(crashes)              \
+	X(closes)               \
+	X(reloads)              \
+	X(older_states)         \
+	X(eras)                 \
+	X(revived_at_preferred) \
+	X(revived_at_other)     \
+	X(releases)             \
+	X(user_writes)          \
+	X(user_deletes)         \
+	X(agent_writes)         \
+	X(clashes)              \
+	X(asked)                \
+	X(conflicts)            \
+	X(held)                 \
+	X(full_disks)           \
+	X(obeyed)               \
+	X(strict)               \
+	X(rows_checked)         \
 	X(converged)
 
 /* Likewise, see excuse.h. */
@@ -134,6 +150,7 @@ struct duo_counts {
 	X(no_waiting)        \
 	X(old_echo)          \
 	X(forgotten_reverse) \
+	X(forgotten_deletes) \
 	X(forgotten_restore)
 
 enum duo_plant {
@@ -192,7 +209,7 @@ struct duo {
 	/* What went wrong so far does not excuse anything. */
 	bool strict;
 	bool state_lost;
-	bool quiet; /* faults have ended */
+	struct fake_faults storm_faults[2]; /* of the worlds, during a rest */
 	uint64_t full_disk_until_ms;
 	uint64_t user_writes, agent_writes;
 };
@@ -203,10 +220,20 @@ static inline struct route *duo_route(const struct duo *d, size_t i)
 	return d->harness.routes[i].route;
 }
 
+/* The preferred side, and the route that reads it. */
+static inline size_t duo_preferred(const struct duo *d)
+{
+	return d->plan.prefer_left ? 0 : 1;
+}
+
 /* duo_steer.c */
 void duo_steer_init(struct duo *d);
 /* After each step of the storm: may give an order. */
 void duo_steer(struct duo *d);
+/* Does the route wait for a person because a store was restored? */
+bool duo_awaits_release(const struct duo *d, size_t i);
+/* Now and then, releases a route that does. */
+void duo_steer_release(struct duo *d);
 /* Ends all pauses. True: they have ended. */
 bool duo_steer_end(struct duo *d);
 void duo_steer_crash(struct duo *d, bool older);
@@ -218,6 +245,10 @@ void duo_act(struct duo *d);
 void duo_new_settings(struct duo *d);
 /* Faults end. */
 void duo_rest(struct duo *d);
+/* They begin again. */
+void duo_unrest(struct duo *d);
+/* Users change and delete keys at both sides. */
+void duo_work(struct duo *d);
 /* Users end a conflict that `stop` waits for: the right becomes as the left. */
 void duo_make_equal(struct duo *d);
 
@@ -236,9 +267,18 @@ void duo_wrap_set(struct duo *d);
 void duo_plant_set(enum duo_plant plant);
 
 /* duo_era.c */
+/* Index 0 wipes the store. */
+void duo_restore(struct duo *d, size_t side, uint64_t index);
 void duo_new_era(struct duo *d);
 /* After each step. */
 void duo_keep_evidence(struct duo *d);
+
+/* duo_revived.c */
+void duo_revived_saved(struct duo *d, size_t route,
+		       const struct state_commit *c);
+void duo_revived_restored(struct duo *d, size_t side);
+void duo_revived_released(struct duo *d);
+void duo_revived_wrote(struct duo *d, size_t side, struct duo_key *k);
 
 /* duo_order.c */
 void duo_order_user(struct duo *d, size_t side, struct duo_key *k);

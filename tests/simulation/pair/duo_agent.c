@@ -150,6 +150,10 @@ void duo_crash(struct duo *d)
 		fake_settle(&d->worlds[1]);
 		d->state_lost = true;
 		d->counts->older_states++;
+		for (size_t i = 0; i < d->n_keys; i++) {
+			d->keys[i].fate =
+			    DUO_ORDINARY; /* as its lists are lost */
+		}
 		harness_load_state(&d->harness,
 				   state_copy_bytes(&d->old_state));
 	}

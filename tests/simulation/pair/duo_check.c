@@ -61,6 +61,7 @@ void duo_user_wrote(struct duo *d, size_t side, struct duo_key *k)
 	d->counts->user_deletes += !now.present;
 	trace("%s %llu: user: %.*s = %.*s", d->worlds[side].name,
 	      (unsigned long long)d->worlds[side].index, KEY(k), VALUE(now));
+	k->fate = DUO_ORDINARY;
 	duo_order_user(d, side, k);
 }
 
@@ -100,6 +101,7 @@ void duo_applied(struct fake_world *w, struct fake_key *key,
 	      (unsigned long long)w->index, KEY(k), VALUE(duo_now(w, k->name)),
 	      (unsigned long long)op->expect.a, w->late ? ", late" : "");
 	duo_order_wrote(d, w == &d->worlds[0] ? 0 : 1, k);
+	duo_revived_wrote(d, w == &d->worlds[0] ? 0 : 1, k);
 	check_number(d, k);
 }
 
@@ -113,6 +115,7 @@ static void trace_row(size_t route, const struct state_row *row)
 
 void duo_saved(struct duo *d, size_t route, const struct state_commit *c)
 {
+	duo_revived_saved(d, route, c);
 	for (size_t i = 0; i < c->n_rows; i++) {
 		struct duo_key *k = duo_find(d, c->rows[i].key);
 		const struct state_row *reverse = NULL;

@@ -87,19 +87,28 @@ void duo_keep_evidence(struct duo *d)
 	}
 }
 
-void duo_new_era(struct duo *d)
+void duo_restore(struct duo *d, size_t side, uint64_t index)
 {
-	struct fake_world *w = &d->worlds[sim_below(&d->era_rand, 2)];
-	uint64_t to = sim_chance(&d->era_rand, 1, 3)
-			  ? 0
-			  : sim_range(&d->era_rand, w->born, w->index);
+	struct fake_world *w = &d->worlds[side];
 
-	fake_restore(w, to, false);
+	fake_restore(w, index, false);
 	w->era_unseen = true;
 	d->counts->eras++;
+	duo_revived_restored(d, side);
 	/* Which of two values is the newer one, nobody can say any more; and an
 	 * older state could not tell the two histories apart. */
 	d->state_lost = true;
 	state_copy_clear(&d->old_state);
 	duo_keep_evidence(d);
+}
+
+void duo_new_era(struct duo *d)
+{
+	size_t side = (size_t)sim_below(&d->era_rand, 2);
+	const struct fake_world *w = &d->worlds[side];
+	uint64_t to = sim_chance(&d->era_rand, 1, 3)
+			  ? 0
+			  : sim_range(&d->era_rand, w->born, w->index);
+
+	duo_restore(d, side, to);
 }

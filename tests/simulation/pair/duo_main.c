@@ -5,6 +5,9 @@
  *     --> nothing is written any more --> a reconcile of both writes nothing
  *     --> both rows of each key are one fact --> close: nothing leaks
  *
+ * Before they close, some seeds delete keys, restore either store, and go
+ * through storm and rest again.
+ *
  * Its options are those of seeds.h.
  */
 #include <stdlib.h>
@@ -27,6 +30,7 @@ static void step(struct duo *d)
 	duo_reap(d);
 	duo_look(d);
 	duo_keep_evidence(d);
+	duo_steer_release(d);
 }
 
 static void storm_life(struct duo *d)
@@ -91,10 +95,17 @@ static bool is_down(struct duo *d)
 	return d->harness.life == LIFE_DOWN;
 }
 
+/* Is a route held for a reason that no release ends? */
 static bool any_held(struct duo *d)
 {
-	return d->agent.status[0].phase == ROUTE_HELD ||
-	       d->agent.status[1].phase == ROUTE_HELD;
+	for (size_t i = 0; i < 2; i++) {
+		if (d->agent.status[i].phase == ROUTE_HELD &&
+		    d->agent.status[i].held_for != WAIT_NONE &&
+		    !duo_awaits_release(d, i)) {
+			return true;
+		}
+	}
+	return false;
 }
 
 /* Both follow and have saved all, and both sides are equal. */
@@ -229,9 +240,28 @@ static void rest(struct duo *d)
 	if (!run_failed()) {
 		rest_up(d);
 	}
-	if (run_failed()) {
-		return;
+}
+
+/* A storm is too short for many deletes to be copied before a restore. */
+static void restore_after_deletes(struct duo *d)
+{
+	size_t side = (size_t)sim_below(&d->era_rand, 2);
+	uint64_t backup = d->worlds[side].index;
+
+	duo_work(d);
+	release(d);
+	if (!run_failed()) {
+		duo_unrest(d);
+		duo_restore(d, side, backup);
+		storm(d);
 	}
+	if (!run_failed()) {
+		rest(d);
+	}
+}
+
+static void finish(struct duo *d)
+{
 	duo_close(d);
 	if (!run_until(d, is_down, REST_MS)) {
 		run_fail("the agent does not close");
@@ -283,6 +313,12 @@ static uint64_t run_seed(const struct seeds_run *run)
 	storm(d);
 	if (!run_failed()) {
 		rest(d);
+	}
+	if (!run_failed() && d->plan.restores) {
+		restore_after_deletes(d);
+	}
+	if (!run_failed()) {
+		finish(d);
 	}
 	duo_wrap_set(NULL);
 	duo_plant_set(DUO_PLANT_none);

@@ -43,6 +43,8 @@ static void draw_plan(struct duo *d)
 	sim_rand_init(&d->era_rand, d->seed, 17);
 	p->eras = p->faults && sim_chance(&d->era_rand, 1, 8);
 	p->reloads = p->faults && sim_chance(&d->era_rand, 1, 4);
+	p->restores = p->faults && sim_chance(&d->era_rand, 1, 3);
+	p->holds = sim_chance(&d->era_rand, 1, 2);
 	d->strict = !p->faults;
 	if (d->strict) {
 		p->crash_one_in = 0;
@@ -115,6 +117,8 @@ static void draw_conf(struct duo *d)
 		c->conflict = stop ? CONF_STOP : CONF_SOURCE_WINS;
 		c->delete_policy = CONF_DELETE_OWNED;
 		c->drift = CONF_DRIFT_REPAIR;
+		c->rollback =
+		    d->plan.holds ? CONF_ROLLBACK_HOLD : CONF_ROLLBACK_FOLLOW;
 		c->max_delete.kind = CONF_FUSE_PERCENT;
 		c->max_delete.n = 100;
 		if (d->plan.filtered) {
@@ -227,6 +231,17 @@ static void user(struct duo *d)
 	}
 }
 
+void duo_work(struct duo *d)
+{
+	for (size_t i = 0; i < d->n_keys; i++) {
+		size_t side = (size_t)sim_below(&d->rand, 2);
+
+		fake_begin(&d->worlds[side]);
+		change(d, side, &d->keys[i]);
+		fake_end(&d->worlds[side]);
+	}
+}
+
 void duo_make_equal(struct duo *d)
 {
 	for (size_t i = 0; i < d->n_keys; i++) {
@@ -336,11 +351,20 @@ void duo_act(struct duo *d)
 void duo_rest(struct duo *d)
 {
 	for (size_t i = 0; i < 2; i++) {
+		d->storm_faults[i] = d->worlds[i].faults;
 		d->worlds[i].faults = (struct fake_faults){0};
 		d->worlds[i].outage_until_ms = 0;
 	}
 	d->full_disk_until_ms = 0;
-	d->quiet = true;
+}
+
+void duo_unrest(struct duo *d)
+{
+	for (size_t i = 0; i < 2; i++) {
+		d->worlds[i].faults = d->storm_faults[i];
+	}
+	/* Busy users would soon have changed every key that waits. */
+	d->plan.act_one_in = pick(d, 10, 60);
 }
 
 void duo_plan(struct duo *d)

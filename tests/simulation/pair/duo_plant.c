@@ -81,6 +81,9 @@ struct reconcile_out __wrap_reconcile(const struct reconcile_in *in)
 	if (planted == DUO_PLANT_forgotten_reverse) {
 		copy.n_reverse_intents = 0;
 	}
+	if (planted == DUO_PLANT_forgotten_deletes) {
+		copy.may_be_revived = false;
+	}
 	if (planted == DUO_PLANT_forgotten_restore) {
 		copy.source_history =
 		    KV_MIN(in->source_history, HISTORY_DOUBTED);

@@ -1,5 +1,6 @@
 /* duo_steer.c: a person who pauses and resumes either direction of the pair. A
- * paused one writes nothing, and the other one goes on. */
+ * paused one writes nothing, and the other one goes on. After a restore, the
+ * person also releases what waits. */
 #include "duo.h"
 
 void duo_steer_init(struct duo *d)
@@ -29,6 +30,7 @@ static void give(struct duo *d, size_t i, enum route_order order)
 	trace("person: route %zu gets order %d", i, (int)order);
 	*o = (struct duo_order){
 	    .d = d, .i = i, .command = {.order = order, .done = answered}};
+	o->command.hold = d->agent.status[i].hold;
 	o->waits = true;
 	route_command(duo_route(d, i), &o->command);
 }
@@ -37,6 +39,33 @@ static bool can_steer(const struct duo *d, size_t i)
 {
 	return d->harness.life == LIFE_UP && !d->agent.reloads &&
 	       !d->person.orders[i].waits;
+}
+
+bool duo_awaits_release(const struct duo *d, size_t i)
+{
+	const struct route_status *s = &d->agent.status[i];
+
+	if (s->phase != ROUTE_HELD ||
+	    d->worlds[0].era + d->worlds[1].era == 0) {
+		return false;
+	}
+	return s->held_for == WAIT_TARGET_WENT_BACK ||
+	       s->held_for == WAIT_SOURCE_WENT_BACK;
+}
+
+void duo_steer_release(struct duo *d)
+{
+	for (size_t i = 0; i < 2; i++) {
+		if (!duo_awaits_release(d, i) || !can_steer(d, i) ||
+		    !sim_chance(&d->person.rand, 1, 40)) {
+			continue;
+		}
+		if (d->agent.status[i].held_for == WAIT_TARGET_WENT_BACK) {
+			duo_revived_released(d);
+		}
+		d->counts->releases++;
+		give(d, i, ROUTE_ORDER_RELEASE);
+	}
 }
 
 void duo_steer(struct duo *d)
