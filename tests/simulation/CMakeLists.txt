@@ -77,7 +77,6 @@ kv_test(simulation/replay simulation sim --seeds 1..40 --repeat)
 # agent alters that seed's run, the search goes on and only takes longer.
 set(FIRST_SEED_overtakes 212)
 set(FIRST_SEED_no-fence 526)
-set(FIRST_SEED_forgotten_restore 919)
 
 # search_options(OUT PLANT LAST_SEED)
 function(search_options out plant last)
