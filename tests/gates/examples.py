@@ -13,6 +13,7 @@ HELP = "agent/cli/commands.c"
 # The routes in these files and folders lead to a standby store.
 STANDBYS = (
     "deploy/docs/high-availability.md",
+    "deploy/docs/install.md",
     "deploy/docs/kubernetes.md",
     "deploy/helm/",
     "deploy/kubernetes/",
