@@ -72,12 +72,25 @@ static int read_foreign(struct page *g, struct kv_err *err)
 	return status;
 }
 
+/* A cut route keeps its list, but a failover has canceled these deletes. */
 static int read_held(struct page *g, struct kv_err *err)
 {
 	struct state_held *h = NULL;
-	int status = state_held_page(g->state, g->p->route, g->after,
-				     g->p->limit, &g->arena, &h, &g->n, err);
+	struct state_cut *cuts;
+	size_t n_cuts;
+	int status = state_cuts_load(g->state, &g->arena, &cuts, &n_cuts, err);
 
+	if (status != KV_OK) {
+		return status;
+	}
+	for (size_t i = 0; i < n_cuts; i++) {
+		if (cuts[i].cut_ms != 0 &&
+		    strcmp(cuts[i].name, g->p->name) == 0) {
+			return KV_OK;
+		}
+	}
+	status = state_held_page(g->state, g->p->route, g->after, g->p->limit,
+				 &g->arena, &h, &g->n, err);
 	for (size_t i = 0; status == KV_OK && i < g->n; i++) {
 		json_t *entry = add_entry(g, h[i].key);
 

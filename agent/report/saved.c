@@ -270,6 +270,17 @@ static bool has_team(const struct report_file *f)
 	       f->conf->routes[0].ha_ttl_ms != 0;
 }
 
+/* A cut route keeps its state for --forget, but holds and retries nothing. */
+static void hide_former_trouble(struct state_summary *r)
+{
+	r->held = 0;
+	r->hold = 0;
+	r->checkpoint.doubt = (struct state_doubt){0};
+	r->live.held[0] = '\0';
+	r->live.error[0] = '\0';
+	r->live.error_side = 0;
+}
+
 int report_saved(struct report_file *f, const struct state_summary *r,
 		 bool removed, json_t **out, struct kv_err *err)
 {
@@ -293,6 +304,9 @@ int report_saved(struct report_file *f, const struct state_summary *r,
 		/* An agent that was killed has saved it, and the one that
 		 * starts has not removed it yet. */
 		now.live.phase[0] = now.live.held[0] = now.live.error[0] = '\0';
+	}
+	if (cut->cut_ms != 0) {
+		hide_former_trouble(&now);
 	}
 	if (status == KV_OK && r->route != 0) {
 		status = load_lists(f, r, &counts, &st->verify, err);
@@ -406,7 +420,7 @@ static int missing_file(const char *path, struct kv_err *err)
 		       path, path);
 }
 
-/* A failover drops the route's ledger. Adds the routes of which only the cut
+/* A cut route may have no ledger. Adds the routes of which only the cut
  * row of their switch is left, keeping the order. */
 static void add_cut_routes(struct report_file *f)
 {

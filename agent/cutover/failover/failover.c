@@ -336,10 +336,6 @@ enum cutover_result forget_check_cut_row(struct cutover *c)
 		(void)snprintf(c->st.reason, sizeof c->st.reason,
 			       "forgotten: the source is primary");
 	}
-	if (cut_row_of(c)->cut_ms == 0 &&
-	    c->keeper.ask.stranger[MARK_TARGET] == 0) {
-		return cutover_succeed(c);
-	}
 	if (!c->st.old_answers) {
 		return cutover_abort(
 		    c, CUTOVER_FAILED,
@@ -351,6 +347,15 @@ enum cutover_result forget_check_cut_row(struct cutover *c)
 
 void forget_begin_outrank(struct cutover *c)
 {
+	struct primary_status now;
+
+	/* A route that has not switched gets no primary mark. Notices are
+	 * enough to outrank one that is still on its way. */
+	if (!primary_status_of(cut_row_of(c), &now) &&
+	    c->keeper.ask.stranger[MARK_TARGET] == 0) {
+		forget_begin_switch(c);
+		return;
+	}
 	cutover_commit(c, &(struct mark){.way = MARK_RUNNING});
 	c->keeper.ask.needs_mark = true;
 	cutover_send(c);

@@ -247,9 +247,13 @@ void rejoin_begin_copy(struct cutover *c)
 	cutover_begin_pass(c, &conf, false);
 }
 
+/* Like that of --finish, the mark moves no writers. It has the lowest
+ * generation that replaces the failover's, so it outranks no later command if
+ * it arrives late. */
 void rejoin_begin_switch(struct cutover *c)
 {
 	struct mark mark = {.way = MARK_RUNNING,
+			    .generation = cut_row_of(c)->generation + 1,
 			    .index = c->pass.target_index,
 			    .time_ms = cut_row_of(c)->cut_ms};
 

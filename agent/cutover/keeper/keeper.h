@@ -74,6 +74,8 @@ struct keeper_ask {
 	const char *command; /* [in] for SWITCH, such as "failover" */
 	/* [in] The route that runs afterwards must compare both stores. */
 	bool reconciles;
+	/* [in] It is --forget, which with `ha` may be a SWITCH. */
+	bool forgets;
 	/* [in] for the first SWITCH of a group: the `cut_row`s of the
 	 * others. */
 	const struct state_cut *with;

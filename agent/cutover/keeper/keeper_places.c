@@ -56,21 +56,6 @@ static struct state_cut cut_row_of(const struct keeper *k, enum mark_side side,
 	return cut_row;
 }
 
-/* The failover of a healthy route may be a rehearsal. After --forget, only its
- * ledger can tell which keys the source has deleted meanwhile. */
-static bool may_be_rehearsal(const struct keeper *k)
-{
-	const struct agent_route *r = agent_find(k->agent, k->cut->name);
-	struct route_status st;
-
-	if (r == NULL) {
-		return false;
-	}
-	agent_status(r, &st);
-	return (st.phase == ROUTE_FOLLOWING || st.phase == ROUTE_PAUSED) &&
-	       st.held == NULL && st.held_keys == 0;
-}
-
 static void plan_cut_row(struct keeper *k, enum mark_side side,
 			 const struct mark *mark)
 {
@@ -78,12 +63,11 @@ static void plan_cut_row(struct keeper *k, enum mark_side side,
 	struct state_cut *next = &k->next.cut_row;
 
 	*next = cut_row_of(k, side, mark);
-	/* A real failover drops the deletes that wait, with the whole ledger.
+	/* ROUTE keeps its ledger, because any failover may be a drill. After
+	 * --forget, only the ledger shows what the source has deleted or lost.
 	 */
 	if (state_cut_runs_back(was) && !state_cut_runs_back(next)) {
 		next->discard = k->cut->back;
-	} else if (was->cut_ms == 0 && next->waiting && !may_be_rehearsal(k)) {
-		next->discard = k->cut->name;
 	}
 }
 

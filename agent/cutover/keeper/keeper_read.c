@@ -363,8 +363,13 @@ uint64_t keeper_next_generation(const struct keeper *k)
 	}
 	/* Equal generations in both stores would stop both directions, and a
 	 * machine whose clock is behind may read only one store. So it skips
-	 * the generation of a --finish, and each side has its own parity. */
-	highest++;
+	 * the generations of a rejoin and a --finish, and each side has its own
+	 * parity. */
+	highest += 2;
+	/* --forget also skips that of a switch whose mark has yet to arrive. */
+	if (k->ask != NULL && k->ask->forgets) {
+		highest += 2;
+	}
 	if (k->ask != NULL && highest % 2 != (uint64_t)k->ask->side) {
 		highest++;
 	}

@@ -345,8 +345,7 @@ static enum keeper_stage forget_cut_rows(struct keeper *k)
 		}
 	}
 	complete_request(k);
-	k->ask->lacks_notice =
-	    k->decision.mark != NULL && !has_forget_notice(k, MARK_SOURCE);
+	k->ask->lacks_notice = !has_forget_notice(k, MARK_SOURCE);
 	k->ask->stays_cut =
 	    k->decision.newest == &k->side[MARK_TARGET].read.found.near;
 	/* A notice outranks the old cut row, even if the new one is lost. */

@@ -438,12 +438,8 @@ static struct choice to_forget(const struct direction_in *in)
 	if (target->there) {
 		return (struct choice){ACTION_DELETE, MARK_TARGET, target};
 	}
-	/* Without any switch, the stores get no key. */
-	if (!has_begun && !last_decision(in).mark->there &&
-	    !stranger_at(in, MARK_TARGET)->there) {
-		return (struct choice){ACTION_FORGET_CUT_ROW, MARK_SOURCE,
-				       NULL};
-	}
+	/* Even if no switch shows, a killed command's mark may be on its way.
+	 */
 	for (enum mark_side s = MARK_SOURCE; s <= MARK_TARGET; s++) {
 		uint64_t generation =
 		    has_begun ? in->asked->generation : UINT64_MAX;

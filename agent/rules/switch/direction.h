@@ -114,7 +114,7 @@ enum direction_action {
 	ACTION_OMIT_MARK, /* only the state file can record the switch */
 	/* FORGET */
 	ACTION_DELETE,	       /* delete the mark at `side` */
-	ACTION_FORGET_CUT_ROW, /* save `mark`; NULL: no cut row */
+	ACTION_FORGET_CUT_ROW, /* save `mark` as the cut row */
 	/* INQUIRE */
 	ACTION_REPORT_SWITCHED,
 	ACTION_REPORT_NOT_SWITCHED

@@ -1,7 +1,9 @@
-/* test_forget.c: --forget says what it will cost before it changes anything. */
+/* test_forget.c: --forget says what it will cost, and undoes a switch for good.
+ */
 #include "story.h"
 
 #define FORGET "cutover app --forget"
+#define HOUR ((int64_t)3600 * 1000)
 
 /* Afterwards the target has another value of /app/b, and /app/new. */
 static void rehearse(const char *conf)
@@ -145,6 +147,168 @@ static void no_route_is_forgotten_unless_all_can_be(void **state KV_UNUSED)
 	mirrors_from(host_a, "cfg", east);
 }
 
+/* ---- a drill that cuts the agent off from the source ---- */
+
+static void fail_over_without_source(void)
+{
+	take_down(east);
+	pass_time(30 * SECONDS);
+	run(host_a, "failover app", 0, "failed over");
+	repair(east);
+}
+
+static void expect_delete_after_forget(void)
+{
+	erase(east, "/app/b");
+	run(host_a, FORGET, 0, "");
+	AWAIT(has(west, "/app/b", NULL));
+	assert_int_equal(count_keys(disk, "/b", "1"), 1);
+}
+
+static void wipe_east(void)
+{
+	fake_restore(east, 0, true);
+	put(east, "/app/a", "default");
+}
+
+static void expect_hold_after_forget(void)
+{
+	run(host_a, FORGET, 0, "");
+	pass_time(60 * SECONDS);
+	run(host_a, "status app", 0, "HELD");
+	assert_true(has(west, "/app/b", "1"));
+}
+
+static void a_retrying_route_keeps_its_ledger(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	fail_over_without_source();
+	expect_delete_after_forget();
+}
+
+static void so_does_one_with_ha(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	fail_over_without_source();
+	expect_delete_after_forget();
+}
+
+static void so_does_a_stopped_one(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	fail_over_without_source();
+	start_agent(host_a);
+	expect_delete_after_forget();
+}
+
+static void so_does_one_that_finds_the_mark_at_its_start(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	kill_agent(host_a);
+	run(host_b, "failover app --force", 0, "");
+	start_agent(host_a);
+	AWAIT(primary_of(host_a, "app") == west);
+	expect_delete_after_forget();
+}
+
+static void a_source_that_was_wiped_meanwhile_is_held(void **state KV_UNUSED)
+{
+	begin_mirror(APP_WITH("rollback: hold"));
+	fail_over_without_source();
+	wipe_east();
+	expect_hold_after_forget();
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void is_held_again(const char *conf)
+{
+	struct process *list;
+
+	begin_mirror(conf);
+	wipe_east();
+	pass_time(60 * SECONDS);
+	run(host_a, "failover app", 0, "failed over");
+	run(host_a, "status app --json -c", 0, "\"held\":null");
+	run(host_a, "status app --json -c", 0, "\"doubt\":null");
+	list = start(host_a, "status app --list held -c");
+	ends(list, 0, "");
+	assert_null(strstr(list->output, "/b"));
+	expect_hold_after_forget();
+}
+
+static void a_doubt_returns_with_forget(void **state KV_UNUSED)
+{
+	is_held_again(APP_WITH("rollback: hold"));
+	assert_true(has(west, "/app/a", "1"));
+}
+
+static void held_deletes_return_with_forget(void **state KV_UNUSED)
+{
+	is_held_again(APP);
+}
+
+/* ---- the mark of a killed command arrives after --forget ---- */
+
+/* The command runs without an agent, on a host whose clock is ahead by so much.
+ */
+static void forget_outranks(const char *command, int64_t ahead_ms,
+			    const char *way)
+{
+	struct process *p;
+
+	west->kind.caps.write_timeout_ms = 120 * SECONDS;
+	host_b->clock_ahead_ms = ahead_ms;
+	p = start(host_b, command);
+	await_point("cutover.switch");
+	lose_mark_write(west, FATE_LATER);
+	process_kill(p);
+	run(host_a, FORGET, 0, "forgotten");
+	assert_int_equal(count_marks(west, way), 0);
+	pass_time(120 * SECONDS);
+	assert_int_equal(count_marks(west, way), 1);
+	mirrors_from(host_a, "app", east);
+	erase(east, "/app/b");
+	AWAIT(has(west, "/app/b", NULL));
+}
+
+static void a_late_failover_is_void(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	forget_outranks("failover app --force", 0, "waiting");
+}
+
+static void a_late_failover_is_void_with_ha(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	forget_outranks("failover app --force", 0, "waiting");
+}
+
+static void so_is_one_after_a_switch_back(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	run(host_a, "cutover app", 0, "");
+	run(host_a, "cutover app --back", 0, "");
+	forget_outranks("failover app --force", 0, "waiting");
+}
+
+/* Both commands then derive their generation from the same notice. */
+static void so_is_one_while_the_clocks_are_behind(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	host_b->clock_ahead_ms = HOUR;
+	run(host_b, "failover app --force", 0, "");
+	run(host_b, FORGET, 0, "");
+	forget_outranks("failover app --force", 0, "waiting");
+}
+
+static void a_late_rejoin_is_void_with_ha(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	run(host_a, "failover app --force", 0, "");
+	forget_outranks("failover app --rejoin", HOUR, "running");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
@@ -161,6 +325,18 @@ int main(int argc, char **argv)
 	    STORY(the_preview_follows_the_settings),
 	    STORY(equal_stores_cost_nothing),
 	    STORY(no_route_is_forgotten_unless_all_can_be),
+	    STORY(a_retrying_route_keeps_its_ledger),
+	    STORY(so_does_one_with_ha),
+	    STORY(so_does_a_stopped_one),
+	    STORY(so_does_one_that_finds_the_mark_at_its_start),
+	    STORY(a_source_that_was_wiped_meanwhile_is_held),
+	    STORY(a_doubt_returns_with_forget),
+	    STORY(held_deletes_return_with_forget),
+	    STORY(a_late_failover_is_void),
+	    STORY(a_late_failover_is_void_with_ha),
+	    STORY(so_is_one_after_a_switch_back),
+	    STORY(so_is_one_while_the_clocks_are_behind),
+	    STORY(a_late_rejoin_is_void_with_ha),
 	};
 
 	story_take_arguments(argc, argv);

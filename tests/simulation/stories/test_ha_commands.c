@@ -85,7 +85,7 @@ static void forget_leaves_a_second_cutover_alone(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", east);
 	pass_time(TTL);
 	cutover = begin_cutover(host_a, "app");
-	run(host_b, "cutover app --forget", 0, "the source is primary");
+	run(host_b, "cutover app --forget", 1, "is busy");
 	ends(cutover, 0, "");
 }
 

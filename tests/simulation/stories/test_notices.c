@@ -31,7 +31,7 @@ static void restart_without_state(struct machine *m)
 static void without_a_switch_the_stores_get_no_key(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
-	run(host_a, "cutover app --forget", 0, "");
+	run(host_a, "cutover app --forget --dry-run", 0, "");
 	run(host_b, "failover app --dry-run", 0, "");
 	mirrors_from(host_a, "app", east);
 	assert_int_equal(count_keys(east, "/.kvmirror", ""), 0);
@@ -115,6 +115,25 @@ static void a_slow_clock_does_not_lose_a_failover(void **state KV_UNUSED)
 }
 
 /* No notice helps here, so the agent must have recorded the source's mark. */
+/* The failover reads neither of the two generations that they have added. */
+static void a_slow_clock_outranks_a_rejoin_and_a_finish(void **state KV_UNUSED)
+{
+	begin_mirror(APP);
+	run(host_a, "failover app --force", 0, "");
+	AWAIT(count_keys(east, NOTICES, "waiting") == 1);
+	refuse(east, FAKE_WRITES, NOTICES, KV_DENIED);
+	run(host_a, "failover app --rejoin", 0, "");
+	run(host_a, "cutover app --finish", 0, "");
+	kill_agent(host_a);
+	take_down(west);
+	host_b->clock_ahead_ms = -(int64_t)HOUR;
+	run(host_b, "failover app --back --force", 0, "");
+	repair(west);
+	start_agent(host_a);
+	pass_time(30 * SECONDS);
+	assert_ptr_equal(primary_of(host_a, "app"), east);
+}
+
 static void an_outage_changes_no_direction(void **state KV_UNUSED)
 {
 	begin_mirror(APP);
@@ -639,6 +658,7 @@ int main(int argc, char **argv)
 	    STORY(a_notice_that_is_denied_stops_nothing),
 	    STORY(a_source_without_an_answer_may_have_a_notice),
 	    STORY(a_slow_clock_does_not_lose_a_failover),
+	    STORY(a_slow_clock_outranks_a_rejoin_and_a_finish),
 	    STORY(an_outage_changes_no_direction),
 	    STORY(a_forgotten_mark_does_not_return),
 	    STORY(nor_does_it_at_another_address),
