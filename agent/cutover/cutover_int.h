@@ -170,6 +170,25 @@ struct cutover_ledger {
 	const char *dropped;  /* for the job */
 };
 
+/* cutover_former.c: the route that last read the old store. */
+struct cutover_former {
+	const char *name;
+	enum mapping_mode mapping;
+	struct unfit unfit;
+	struct state_dropped dropped;
+};
+
+/* rejoin_acls.c */
+struct cutover_acls {
+	bool are_lost;
+	struct store
+	    *store; /* the old one, with its prefix as a key; or NULL */
+	struct slice key;
+	struct store_scan scan;
+	struct scope_work reading;
+	bool is_protected; /* the prefix exists, and its ACL is not open */
+};
+
 /* failover.c */
 struct cutover_failover {
 	bool repeats; /* the store is primary already */
@@ -265,6 +284,8 @@ struct cutover {
 	struct cutover_verify verify;
 	struct cutover_leases leases;
 	struct cutover_judge judge;
+	struct cutover_former former;
+	struct cutover_acls acls;
 	struct cutover_failover failover;
 	struct cutover_all all;
 	struct cutover_count count;
@@ -499,6 +520,13 @@ enum cutover_result cutover_check_clients(struct cutover *c);
 /* Repeats or aborts, if the judgement asks for that. */
 enum cutover_result cutover_check_verdict(struct cutover *c);
 
+/* ---- cutover_former.c ---- */
+
+/* In a rejoin and a switch back, begins the job that fills c->former. */
+void cutover_begin_former(struct cutover *c);
+/* Names the values that the last pass has kept, see unfit.h. */
+void cutover_describe_unfit(struct cutover *c);
+
 /* ---- cutover_leases.c ---- */
 
 /* If clients still hold leases, waits until these end or the time is up, and
@@ -610,6 +638,12 @@ enum cutover_result rejoin_check_save(struct cutover *c);
 /* Makes the old store equal to the primary. */
 void rejoin_begin_copy(struct cutover *c);
 void rejoin_begin_switch(struct cutover *c);
+
+/* ---- rejoin_acls.c ---- */
+
+/* After the preview, warns of znodes that will not get their ACLs back. */
+void rejoin_begin_acls(struct cutover *c);
+enum cutover_result rejoin_check_acls(struct cutover *c);
 
 /* ---- rejoin_file.c ---- */
 

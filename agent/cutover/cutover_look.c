@@ -267,6 +267,9 @@ static void note_page(struct cutover *c, const struct store_page *page)
 		    filter_pass(conf, p->key)) {
 			cutover_add_key(&c->st.clients, p->key, NULL);
 		}
+		if (c->st.order.kind == CUTOVER_REJOIN) {
+			unfit_note(&c->former.unfit, p);
+		}
 	}
 	forecast_add_page(c->look.forecast, page);
 }
@@ -278,7 +281,7 @@ static void read_page(struct cutover *c, struct slice after)
 	c->look.has_tried = false;
 	c->look.scan = (struct store_scan){
 	    .after = after,
-	    .acls = is_planned ? STORE_ACLS_ALL : STORE_ACLS_NONE};
+	    .acls = is_planned ? STORE_ACLS_ALL : STORE_ACLS_SAMPLE};
 	send_scan(c);
 }
 

@@ -72,6 +72,9 @@ void cutover_begin_overwrite_preview(struct cutover *c, struct conf_route *conf)
 	conf->counters = CONF_COUNTERS_DROP; /* it writes nothing */
 	adopt_clear(c->adopt);
 	c->adopt->overwrites = true;
+	if (c->st.order.kind == CUTOVER_REJOIN) {
+		c->adopt->unfit = &c->former.unfit;
+	}
 	cutover_begin_pass(c, conf, true);
 }
 

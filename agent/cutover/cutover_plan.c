@@ -21,6 +21,7 @@ static const struct cutover_stage cutover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_look,     cutover_check_look},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_left_out, cutover_check_left_out},
     {CUTOVER_LOOK,   AWAITS, cutover_begin_leases,   cutover_check_leases},
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_former,   cutover_check_job},
     {CUTOVER_LOOK,   POLLS,  NULL,                   cutover_check_counters},
     /* Its preview of VERIFY. A key that the source changes between the two
      * catch-ups is no difference: the route has copied it, or has listed it. */
@@ -81,8 +82,10 @@ static const struct cutover_stage rejoin_stages[] = {
     {CUTOVER_LOOK,   AWAITS, cutover_begin_marks,    cutover_check_marks},
     {CUTOVER_LOOK,   AWAITS, NULL,                   rejoin_check_cut_row},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_look,      rejoin_check_look},
+    {CUTOVER_LOOK,   AWAITS, cutover_begin_former,   cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, cutover_prepare_preview, cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_preview,   rejoin_check_preview},
+    {CUTOVER_LOOK,   AWAITS, rejoin_begin_acls,      rejoin_check_acls},
     {CUTOVER_LOOK,   AWAITS, cutover_drop_ledger,    cutover_check_job},
     {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
     {CUTOVER_LOOK,   AWAITS, rejoin_begin_adopt,     cutover_check_marks},

@@ -19,6 +19,7 @@ void cutover_begin_compare(struct cutover *c)
 	}
 	adopt_clear(c->adopt);
 	c->adopt->since = cut == NULL ? 0 : cut->row.source_index;
+	c->adopt->unfit = c->st.order.back ? &c->former.unfit : NULL;
 	c->adopt->preview = preview;
 	c->adopt->settled = c->st.index;
 	if (cutover_next_conf(c, &conf, &err) != KV_OK) {
@@ -44,6 +45,7 @@ enum cutover_result cutover_check_compare(struct cutover *c)
 	c->st.is_compared = true;
 	c->st.equal = c->adopt->equal;
 	c->st.left = c->adopt->left;
+	cutover_describe_unfit(c);
 	return CUTOVER_PROCEED;
 }
 

@@ -224,6 +224,8 @@ static bool is_configured(const struct agent_route *r)
 static int open_stores(struct agent_route *r, struct kv_err *err)
 {
 	struct agent *a = r->agent;
+	const struct adopt *adopt = r->pass.adopt;
+	bool seeks_unfit = adopt != NULL && adopt->unfit != NULL;
 	unsigned create = a->p.dry_run ? 0 : STORE_CREATE | STORE_AS_TARGET;
 	struct leases_flags flags;
 	int status = leases_open_flags(a->p.registry, &r->conf, &flags, err);
@@ -245,7 +247,10 @@ static int open_stores(struct agent_route *r, struct kv_err *err)
 		count_blame(err, COUNT_SOURCE);
 		return err->status;
 	}
-	if (a->p.dry_run) {
+	if (seeks_unfit && adopt->overwrites) {
+		unfit_set_primary(adopt->unfit, r->source);
+	}
+	if (a->p.dry_run || (seeks_unfit && !adopt->overwrites)) {
 		flags.target |= STORE_PREDICTS_WRITES;
 	}
 	status = store_open(a->p.registry, a->p.sched, r->conf.target,

@@ -34,6 +34,8 @@ static void note_leased(struct adopt *a, struct slice key)
 
 static const struct reconcile_out leave = {.verdict = RECONCILE_KEEP,
 					   .row_kind = STATE_ROW_LEFT};
+static const struct reconcile_out stale = {.verdict = RECONCILE_KEEP,
+					   .row_kind = STATE_ROW_STALE};
 static const struct reconcile_out list = {.verdict = RECONCILE_FOREIGN,
 					  .row_kind = STATE_ROW_NONE};
 static const struct reconcile_out nothing = {.verdict = RECONCILE_NOTHING,
@@ -68,8 +70,12 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 		a->equal++;
 		return;
 	}
-	*out = (struct reconcile_out){.verdict = RECONCILE_KEEP,
-				      .row_kind = STATE_ROW_STALE};
+	if (a->unfit != NULL && unfit_stays(a->unfit, item)) {
+		*out = in->source.present ? leave : list;
+		note_key(a, &a->kept, item->key);
+		return;
+	}
+	*out = stale;
 	in->source.index = 0;
 	note_key(a,
 		 in->source.present ? &a->replaced.overwritten
@@ -78,6 +84,21 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 	if (a->rescue != NULL) {
 		rescue_add(a->rescue, item->key, item->target->value);
 	}
+}
+
+/* On the way back: has the source had this value since before the switch,
+ * because the target could not hold it? */
+static bool is_kept(const struct adopt *a, const struct merge_item *item)
+{
+	const struct store_pair *old = item->source;
+
+	if (a->unfit == NULL || old == NULL || old->index > a->since) {
+		return false;
+	}
+	if (item->refused != NULL) {
+		return item->cause == STATE_CAUSE_UNFIT;
+	}
+	return unfit_was_refused(a->unfit, item->source_key, old->index);
 }
 
 static void judge_cutover(struct adopt *a, const struct conf_route *conf,
@@ -120,6 +141,17 @@ static void judge_cutover(struct adopt *a, const struct conf_route *conf,
 		note_key(a, &a->clients, item->key);
 		note_leased(a, item->key);
 		return;
+	}
+	if (is_kept(a, item) &&
+	    !kv_hash_eq(&in->source.hash, &in->target.hash)) {
+		note_key(a, &a->kept, item->source_key);
+		if (both) {
+			/* The route tries again to replace its stale copy. */
+			*out = stale;
+			in->source.index = 0;
+			a->later++;
+			return;
+		}
 	}
 	switch (out->verdict) {
 	case RECONCILE_NOTHING:

@@ -15,7 +15,8 @@
  *
  * Before a rejoin, the pass hands the target's differing and extra keys to a
  * struct rescue, and gives them rows of kind STALE. The next reconcile then
- * overwrites or deletes exactly the versions that were saved.
+ * overwrites or deletes exactly the versions that were saved. A value that the
+ * source could not hold (unfit.h) is foreign or left alone instead.
  *
  * The caller decides which of these differences are acceptable.
  *
@@ -26,6 +27,7 @@
 
 #include "agent/read/merge/merge.h"
 #include "agent/read/rescue.h"
+#include "agent/read/unfit.h"
 #include "agent/rules/reconcile.h"
 #include "agent/write/key_table.h"
 
@@ -56,13 +58,15 @@ struct adopt {
 	bool overwrites;       /* before a rejoin or --forget */
 	struct rescue *rescue; /* NULL in their previews */
 	struct adopt_replaced replaced;
-	uint64_t equal; /* keys that both sides have */
+	struct unfit *unfit;	/* in a rejoin and on the way back; or NULL */
+	struct adopt_keys kept; /* the values that stay for that reason */
+	uint64_t equal;		/* keys that both sides have */
 	/* Keys that only the source has: rows of kind LEFT without a version.
 	 */
 	uint64_t left;
 	uint64_t missing; /* only at the target: listed as foreign */
 	uint64_t changed; /* they differ: rows of kind LEFT with a version */
-	uint64_t later;	  /* of `left`: to be copied after the switch */
+	uint64_t later;	  /* keys to be copied after the switch */
 	/* At the target these are on leases or sessions of clients, which the
 	 * route of the other direction copies as plain keys. */
 	struct adopt_keys clients;

@@ -26,6 +26,8 @@
 	X(FOREIGN,      "foreign",         false) \
 	X(EXPIRED,      "expired",         false) \
 	X(STALE,        "stale",           false) \
+	X(UNFIT,        "only_copy",       false) \
+	X(ACLS,         "acls_lost",       false) \
 	X(PREFIX_VALUE, "prefix_value",    false) \
 	X(DROPPED,      "dropped",         false) \
 	X(COUNTERS_LOST, "counters_lost",  false) \

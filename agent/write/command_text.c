@@ -67,7 +67,7 @@ static bool has_option(const struct uri *u, const char *name)
 	return false;
 }
 
-static bool has_zookeeper_login(const struct uri *u)
+bool command_has_zookeeper_login(const struct uri *u)
 {
 	if (strcmp(u->scheme, "zks") == 0 && has_option(u, "cert")) {
 		return true;
@@ -83,7 +83,8 @@ bool command_needs_inherited_acls(const char *uri)
 	if (uri_parse(uri, &u, NULL) != KV_OK) {
 		return false;
 	}
-	needs = has_zookeeper_login(u) && !has_option(u, "inherit_acls");
+	needs =
+	    command_has_zookeeper_login(u) && !has_option(u, "inherit_acls");
 	uri_free(u);
 	return needs;
 }

@@ -13,6 +13,7 @@ char *command_uri(const char *text) KV_MUSTCHECK;
 /* The option that selects the URI's tree, such as "prefix=/app"; or "". */
 char *command_prefix_option(const struct uri *u) KV_MUSTCHECK;
 
+bool command_has_zookeeper_login(const struct uri *u);
 /* Does the URI log in to ZooKeeper, and leave open which ACL a new znode gets?
  * Values that are put back there must not become readable by everybody. */
 bool command_needs_inherited_acls(const char *uri);

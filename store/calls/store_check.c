@@ -8,10 +8,6 @@
 #include "store/calls/store_impl.h"
 #include "store/internal/limits.h"
 
-/* Every server is assumed to accept a value of this size. It is well below the
- * default limits, because those can be lowered. */
-#define SMALL_VALUE ((size_t)64 * 1024)
-
 struct slice check_strip_dir(struct slice dir)
 {
 	if (dir.n > 0 && dir.p[dir.n - 1] == '/') {
@@ -157,7 +153,7 @@ int store_check_attrs(const struct store *st, struct slice key,
 bool store_limits_matter(const struct store *st, size_t value_size)
 {
 	return (st->flags & STORE_PREDICTS_WRITES) != 0 &&
-	       value_size > SMALL_VALUE;
+	       value_size > STORE_SMALL_VALUE;
 }
 
 void store_want_limits(struct store *st)

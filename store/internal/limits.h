@@ -15,6 +15,10 @@ enum {
 	STORE_ASKS_LIMITS = 1 << 20
 };
 
+/* Every server is assumed to accept a value of this size. It is well below the
+ * default limits, because those can be lowered. */
+#define STORE_SMALL_VALUE ((size_t)64 * 1024)
+
 /* Must the server's limit be known to predict the write of such a value? */
 bool store_limits_matter(const struct store *st, size_t value_size);
 

@@ -84,6 +84,8 @@ static void print_success(struct out *o, const struct cli_args *args,
 
 	if (args->forget) {
 		failover_print_forget(o, c, "the target", "");
+	}
+	if (args->forget || args->rejoin) {
 		print_findings(o, c);
 	}
 	if (reason[0] != '\0') {

@@ -196,6 +196,7 @@ enum cutover_result rejoin_check_preview(struct cutover *c)
 	cutover_take_keys(&c->adopt->clients, &c->st.clients);
 	cutover_take_keys(&found->overwritten, &c->st.overwritten);
 	cutover_take_keys(&found->deleted, &c->st.deleted);
+	cutover_describe_unfit(c);
 	if (sign == NULL || c->st.order.force) {
 		return CUTOVER_PROCEED;
 	}
@@ -218,6 +219,7 @@ void rejoin_begin_save(struct cutover *c)
 		adopt_clear(c->adopt);
 		c->adopt->overwrites = true;
 		c->adopt->rescue = c->rescue;
+		c->adopt->unfit = &c->former.unfit;
 		cutover_begin_pass(c, &conf, true);
 	}
 }

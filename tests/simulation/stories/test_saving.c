@@ -156,6 +156,127 @@ static void a_rejoin_looks_again_after_its_preview(void **state KV_UNUSED)
 	assert_true(has(east, "/app/a", "1"));
 }
 
+/* ---- a rejoin keeps a value that the standby cannot hold ---- */
+
+#define REJOIN "failover app --rejoin"
+#define NAMED "could not hold 1 value, such as /b"
+
+static char large[70000];
+
+/* Afterwards west has an older value of /app/b if `is_stale`, or else none. */
+static void fail_over(const char *conf, bool is_stale)
+{
+	west->kind.caps.max_value = 1000;
+	begin_mirror(conf);
+	if (!is_stale) {
+		erase(east, "/app/b");
+		AWAIT(has(west, "/app/b", NULL));
+	}
+	put(east, "/app/b", large);
+	pass_time(10 * SECONDS);
+	take_down(east);
+	run(host_a, "failover app", 0, "quarantined");
+	repair(east);
+}
+
+static void expect_it_to_stay(void)
+{
+	erase(west, "/app/c");
+	run(host_a, REJOIN " --dry-run", 0, NAMED);
+	run(host_a, REJOIN, 0, NAMED);
+	assert_true(has(east, "/app/c", NULL));
+	run(host_a, "wait app-back", 0, "");
+	run(host_a, "ctl verify app-back --wait", 0, "");
+	run(host_a, "ctl reconcile app-back", 0, "");
+	mirrors_from(host_a, "app", west);
+	run(host_a, "cutover app --back", 0, NAMED);
+	mirrors_from(host_a, "app", east);
+	assert_true(has(east, "/app/b", large));
+	run(host_a, "status app --list quarantine", 0, "/b");
+	put(east, "/app/b", "small");
+	AWAIT(has(west, "/app/b", "small"));
+}
+
+static void it_stays_if_the_primary_lacks_the_key(void **state KV_UNUSED)
+{
+	fail_over(APP, false);
+	expect_it_to_stay();
+}
+
+static void that_needs_no_ledger(void **state KV_UNUSED)
+{
+	fail_over(APP, false);
+	kill_agent(host_a);
+	lose_state(host_a);
+	start_agent(host_a);
+	expect_it_to_stay();
+}
+
+static void it_stays_if_the_primary_has_a_stale_copy(void **state KV_UNUSED)
+{
+	fail_over(APP_WITH("conflict: stop"), true);
+	expect_it_to_stay();
+}
+
+static void it_stays_with_ha(void **state KV_UNUSED)
+{
+	fail_over(HA APP, true);
+	expect_it_to_stay();
+}
+
+static void it_stays_if_the_route_never_saw_it(void **state KV_UNUSED)
+{
+	west->kind.caps.max_value = 1000;
+	begin_mirror(APP);
+	run(host_a, "failover app --force", 0, "");
+	put(east, "/app/b", large);
+	expect_it_to_stay();
+}
+
+static void it_is_copied_once_the_limit_is_raised(void **state KV_UNUSED)
+{
+	fail_over(APP, true);
+	west->kind.caps.max_value = sizeof large;
+	run(host_a, REJOIN, 0, NAMED);
+	run(host_a, "cutover app --back", 0, "");
+	AWAIT(has(west, "/app/b", large));
+}
+
+static void a_write_at_the_primary_replaces_it(void **state KV_UNUSED)
+{
+	fail_over(APP, true);
+	put(west, "/app/b", "1");
+	run(host_a, REJOIN, 0, "saved 1 key");
+	assert_true(has(east, "/app/b", "1"));
+}
+
+static void so_does_one_after_the_rejoin(void **state KV_UNUSED)
+{
+	fail_over(APP, true);
+	run(host_a, REJOIN, 0, NAMED);
+	put(west, "/app/b", "new");
+	AWAIT(has(east, "/app/b", "new"));
+	assert_int_equal(count_keys(disk, "/b", "xxx"), 1);
+}
+
+static void a_large_value_that_fits_is_deleted(void **state KV_UNUSED)
+{
+	put(east, "/app/large", large);
+	begin_mirror(APP);
+	run(host_a, "failover app --force", 0, "");
+	erase(west, "/app/large");
+	run(host_a, REJOIN, 0, "saved 1 key");
+	assert_true(has(east, "/app/large", NULL));
+}
+
+static void a_clients_later_write_blocks_the_switch_back(void **state KV_UNUSED)
+{
+	fail_over(APP, true);
+	run(host_a, REJOIN, 0, NAMED);
+	put(east, "/app/a", large);
+	run(host_a, "cutover app --back", 1, "1 key differs");
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
@@ -167,8 +288,19 @@ int main(int argc, char **argv)
 	    STORY(a_doubt_that_ends_by_itself_saves),
 	    STORY(finish_needs_no_ledger_to_notice_a_wipe),
 	    STORY(a_rejoin_looks_again_after_its_preview),
+	    STORY(it_stays_if_the_primary_lacks_the_key),
+	    STORY(that_needs_no_ledger),
+	    STORY(it_stays_if_the_primary_has_a_stale_copy),
+	    STORY(it_stays_with_ha),
+	    STORY(it_stays_if_the_route_never_saw_it),
+	    STORY(it_is_copied_once_the_limit_is_raised),
+	    STORY(a_write_at_the_primary_replaces_it),
+	    STORY(so_does_one_after_the_rejoin),
+	    STORY(a_large_value_that_fits_is_deleted),
+	    STORY(a_clients_later_write_blocks_the_switch_back),
 	};
 
+	memset(large, 'x', sizeof large - 1);
 	story_take_arguments(argc, argv);
 	return cmocka_run_group_tests(tests, NULL, NULL);
 }
