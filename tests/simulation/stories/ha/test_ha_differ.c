@@ -1,5 +1,5 @@
 /* Agents that have other names or other stores for a route, and their cards. */
-#include "story_team.h"
+#include "../story_team.h"
 
 #define SHOP                                                    \
 	"routes:\n- {name: shop, source: 'fake://east:1/app', " \

@@ -1,7 +1,7 @@
 /* Commands at a standby while a cutover is under way at the leader. */
 #include <stdio.h>
 
-#include "story.h"
+#include "../story.h"
 
 #define TTL (10 * SECONDS)
 #define BUSY "is busy with the command 'cutover' at agent "

@@ -1,5 +1,5 @@
 /* test_ha_ledger.c: a journal and a state file that know different keys. */
-#include "story.h"
+#include "../story.h"
 
 #define TTL (10 * SECONDS)
 

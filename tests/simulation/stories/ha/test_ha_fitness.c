@@ -2,8 +2,8 @@
  * the leader's stores. */
 #include <stdio.h>
 
+#include "../story.h"
 #include "agent/report/json.h"
-#include "story.h"
 
 #define TTL_MS (10 * SECONDS) /* of HA */
 #define BETWEEN(source, target)                                   \

@@ -2,8 +2,8 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "../story.h"
 #include "agent/report/json.h"
-#include "story.h"
 
 /* So long that a leader in trouble keeps its lock during a story. */
 #define SLOW_HA "ha: {ttl: 300s}\n"

@@ -2,8 +2,8 @@
  * and new leaders make of changes that have no segment yet. */
 #include <stdio.h>
 
+#include "../story.h"
 #include "agent/journal/journal.h"
-#include "story.h"
 
 #define MINUTES (60 * SECONDS)
 #define KEYS 50

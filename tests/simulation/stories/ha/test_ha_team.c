@@ -2,7 +2,7 @@
  * that cannot work. */
 #include <stdio.h>
 
-#include "story_team.h"
+#include "../story_team.h"
 
 #define ROUTES_MAX 32
 

@@ -2,7 +2,7 @@
  * notes as if their segment had been written. */
 #include <stdio.h>
 
-#include "story.h"
+#include "../story.h"
 
 #define TTL (10 * SECONDS)
 #define LATER (120 * SECONDS)

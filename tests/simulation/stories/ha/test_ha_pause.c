@@ -3,9 +3,9 @@
 #include <signal.h>
 #include <stdio.h>
 
+#include "../story.h"
 #include "state/record/records.h"
 #include "store/base/log.h"
-#include "story.h"
 
 #define HOUR (3600 * SECONDS)
 #define TTL (10 * SECONDS)
