@@ -244,20 +244,24 @@ bool restore_has_parents(const struct restore *r)
 	       (r->file.parents.n > 0 || r->seed->has_numbered_key);
 }
 
-static void end_stage(struct restore *r, struct kv_err err)
+static void end_job(struct restore *r, const struct kv_err *err)
 {
-	count_blame(&err, COUNT_TARGET);
-	upkeep_end_stage(r->u, &err);
+	r->job.done(r->job.ctx, err);
 }
 
-/* Ends a request. False: so does the stage. */
+static void await_request(struct restore *r, struct store_req *req)
+{
+	scope_begin(r->job.scope, &r->asking, upkeep_cancel_request, req);
+}
+
+/* Ends a request. False: so does the job. */
 static bool end_request(struct restore *r, const struct kv_err *err)
 {
 	if (!scope_end(&r->asking)) {
 		return false;
 	}
 	if (err->status != KV_OK) {
-		end_stage(r, *err);
+		end_job(r, err);
 	}
 	return err->status == KV_OK;
 }
@@ -276,10 +280,10 @@ static void change_parents(struct restore *r, enum store_backup_action action,
 {
 	r->req = (struct store_backup){
 	    .action = action, .parents = &r->file.parents, .cb = cb, .data = r};
-	if (store_backup(r->u->env->target, &r->req) == KV_OK) {
-		upkeep_request(r->u, &r->asking, &r->req.req);
+	if (store_backup(r->job.store, &r->req) == KV_OK) {
+		await_request(r, &r->req.req);
 	} else {
-		end_stage(r, r->req.err);
+		end_job(r, &r->req.err);
 	}
 }
 
@@ -290,7 +294,7 @@ static void protected_cb(struct store_backup *req)
 	r->result.closed += req->changed;
 	note_unfinished(r, req->refused, &req->refusal);
 	if (end_request(r, &req->err)) {
-		end_stage(r, req->err);
+		end_job(r, &req->err);
 	}
 }
 
@@ -327,7 +331,7 @@ static bool carries(void *ctx, struct slice key)
 {
 	const struct restore *r = ctx;
 
-	return filter_pass(r->u->env->conf, key);
+	return filter_pass(r->job.conf, key);
 }
 
 static uint64_t saved_counter(void *ctx, struct slice key)
@@ -344,10 +348,8 @@ static uint64_t saved_counter(void *ctx, struct slice key)
  * there are saved ones, a name far above them is not a sequential one. */
 static void raise_counters(struct restore *r)
 {
-	struct store *target = r->u->env->target;
-
 	r->counters = (struct store_counters){
-	    .from = target,
+	    .from = r->job.original,
 	    .most = ROUTE_COUNTER_STEPS,
 	    .names = true,
 	    .since = r->result.lacks_counters ? 0 : UINT64_MAX,
@@ -356,10 +358,10 @@ static void raise_counters(struct restore *r)
 	    .ctx = r,
 	    .cb = raised_cb,
 	    .data = r};
-	if (store_raise_counters(target, &r->counters) == KV_OK) {
-		upkeep_request(r->u, &r->asking, &r->counters.req);
+	if (store_raise_counters(r->job.store, &r->counters) == KV_OK) {
+		await_request(r, &r->counters.req);
 	} else {
-		end_stage(r, r->counters.err);
+		end_job(r, &r->counters.err);
 	}
 }
 
@@ -374,8 +376,29 @@ static void created_cb(struct store_backup *req)
 	}
 }
 
-void restore_parents(struct restore *r)
+void restore_begin_parents(struct restore *r, const struct restore_job *job)
 {
+	r->job = *job;
 	r->result.unfinished = 0;
 	change_parents(r, STORE_CREATE_PARENTS, created_cb);
+}
+
+static void end_stage(void *upkeep, const struct kv_err *err)
+{
+	struct kv_err blamed = *err;
+
+	count_blame(&blamed, COUNT_TARGET);
+	upkeep_end_stage(upkeep, &blamed);
+}
+
+void restore_parents(struct restore *r)
+{
+	const struct route_env *env = r->u->env;
+
+	restore_begin_parents(r, &(struct restore_job){.conf = env->conf,
+						       .store = env->target,
+						       .original = env->target,
+						       .scope = r->u->run,
+						       .done = end_stage,
+						       .ctx = r->u});
 }

@@ -11,12 +11,24 @@
 #include "agent/rules/coverage.h"
 #include "agent/upkeep/upkeep.h"
 
+/* Where the parents are restored, and for whom. */
+struct restore_job {
+	const struct conf_route *conf; /* its filters */
+	struct store *store;
+	struct store *original; /* see store_counters.from */
+	struct scope *scope;
+	/* Called once, unless the scope is canceled. */
+	void (*done)(void *ctx, const struct kv_err *err);
+	void *ctx;
+};
+
 struct restore {
 	struct upkeep *u;
 	const struct seed *seed;
 	struct store_peek file;
 	struct coverage coverage;
 	struct restore_result result;
+	struct restore_job job;
 	struct store_backup req;
 	struct store_counters counters;
 	struct scope_work asking;
@@ -30,6 +42,8 @@ int restore_open(struct restore *r, const struct conf_route *conf,
 /* After the scan: has the stage RESTORE anything to do? */
 bool restore_has_parents(const struct restore *r);
 void restore_parents(struct restore *r);
+/* The same for a refill, which is no route, and leaves `u` and `seed` NULL. */
+void restore_begin_parents(struct restore *r, const struct restore_job *job);
 struct restore_result restore_result(const struct restore *r);
 void restore_clear(struct restore *r);
 
