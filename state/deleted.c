@@ -93,8 +93,9 @@ int state_deleted_get(struct state *st, int64_t route, struct slice key,
 	return sql_close(&q, err);
 }
 
-int deleted_all(struct state *st, int64_t route, struct arena *arena,
-		struct state_deleted **rows, size_t *n, struct kv_err *err)
+int state_deleted_all(struct state *st, int64_t route, struct arena *arena,
+		      struct state_deleted **rows, size_t *n,
+		      struct kv_err *err)
 {
 	struct sql q = sql_open(st, SQL_DELETED_ALL);
 

@@ -146,6 +146,10 @@ int state_held_page(struct state *st, int64_t route, struct slice after,
 int state_deleted_get(struct state *st, int64_t route, struct slice key,
 		      struct arena *arena, struct state_deleted *out,
 		      bool *found, struct kv_err *err) KV_MUSTCHECK;
+/* The whole list of deletes, the oldest first. */
+int state_deleted_all(struct state *st, int64_t route, struct arena *arena,
+		      struct state_deleted **rows, size_t *n,
+		      struct kv_err *err) KV_MUSTCHECK;
 /* The keys in the list of deletes, except those that are listed as foreign. */
 int state_deleted_keys(struct state *st, int64_t route, struct arena *arena,
 		       struct slice **keys, size_t *n,

@@ -323,11 +323,6 @@ int orders_save(struct state *st, const char *name,
 int deleted_add(struct state *st, const struct state_commit *c,
 		struct kv_err *err) KV_MUSTCHECK;
 
-/* Reads the whole list, the oldest first. */
-int deleted_all(struct state *st, int64_t route, struct arena *arena,
-		struct state_deleted **rows, size_t *n,
-		struct kv_err *err) KV_MUSTCHECK;
-
 /* ---- list_pages.c */
 
 /* Reads the released deletes, or the others, with SQL_HELD_ALL or

@@ -136,6 +136,8 @@ static const struct api_path paths[] = {
 	{"GET", ROUTE "/key", API_READ, api_key},
 	{"GET", ROUTE "/cutover", API_READ, api_cutover_status},
 	{"POST", ROUTE "/cutover", API_COMMAND, api_cutover},
+	{"GET", ROUTE "/refill", API_READ, api_refill_status},
+	{"POST", ROUTE "/refill", API_COMMAND, api_refill},
 	{"POST", ROUTE "/pause", API_COMMAND, api_order},
 	{"POST", ROUTE "/resume", API_COMMAND, api_order},
 	{"POST", ROUTE "/reconcile", API_COMMAND, api_order},

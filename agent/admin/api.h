@@ -1,5 +1,5 @@
 /* api.h: the paths that the agent answers. One table (api.c) has them all; the
- * handlers are in api_get.c, api_post.c, api_cutover.c and api_failover.c.
+ * handlers are in the files api_*.c.
  *
  *   GET  /                              the page
  *        /livez /healthz /readyz /metrics
@@ -12,6 +12,7 @@
  *   POST /api/v1/routes/NAME/ORDER      pause, resume, ...
  *        /api/v1/routes/NAME/cutover    GET reports its progress
  *        /api/v1/failover               the same for several routes
+ *        /api/v1/routes/NAME/refill     GET reports its progress
  *        /api/v1/reload, /api/v1/log-level
  *
  * An error is {"error":"what, where and what to do"}. To add a path, write a
@@ -139,6 +140,8 @@ void api_cutover(struct api_call *c);
 void api_cutover_status(struct api_call *c);
 void api_failover(struct api_call *c);
 void api_failover_status(struct api_call *c);
+void api_refill(struct api_call *c);
+void api_refill_status(struct api_call *c);
 void api_reload(struct api_call *c);
 void api_log_level(struct api_call *c);
 

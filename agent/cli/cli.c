@@ -45,7 +45,7 @@ static const struct cli_option own_options[] = {
 	{"state", 0, "FILE", SYNC | RUN | DIFF | STATUS | CONTROL, KIND_TEXT, AT(state),
 	 "the state file (default: the one named in the configuration, or "
 	 "one in ~/.local/state/kvmirror)"},
-	{"route", 0, "ROUTE", DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER,
+	{"route", 0, "ROUTE", DIFF | STATUS | CTL | WAIT | CUTOVER | FAILOVER | REFILL,
 	 KIND_ARGUMENT, 0,
 	 "the same as the argument ROUTE, for a name that begins with '-'"},
 	{"follow", 'f', NULL, SYNC, KIND_FLAG, AT(follow),
@@ -59,7 +59,7 @@ static const struct cli_option own_options[] = {
 	 "its copies of keys that the source no longer has; needed only once"},
 	{"dry-run", 'n', NULL, SYNC, KIND_FLAG, AT(dry_run),
 	 "print what would be done, without writing anything"},
-	{"dry-run", 'n', NULL, CUTOVER | FAILOVER, KIND_FLAG, AT(dry_run),
+	{"dry-run", 'n', NULL, CUTOVER | FAILOVER | REFILL, KIND_FLAG, AT(dry_run),
 	 "check for problems and show what would change, without changing anything"},
 	{"back", 0, NULL, CUTOVER, KIND_FLAG, AT(back),
 	 "switch back to the original store"},
@@ -93,6 +93,8 @@ static const struct cli_option own_options[] = {
 	 "continue even if some keys are quarantined or keep the target's "
 	 "value; with --finish, even if the old store has changed or does not "
 	 "answer, or the primary lacks keys"},
+	{"delete", 0, "all", REFILL, KIND_TEXT, AT(deletes),
+	 "also delete the keys that only the source has, after saving them"},
 	{"depth", 'd', "N", INSPECT, KIND_COUNT, AT(depth),
 	 "show subtrees down to N levels (default 2), and more of them"},
 	{"owned", 0, NULL, DIFF, KIND_FLAG, AT(owned),
@@ -162,8 +164,8 @@ static const struct cli_option own_options[] = {
 	 "lock: how long the lock remains if kvmirror is killed (default "
 	 "15s)"},
 	{"json", 0, NULL,
-	 SYNC | INSPECT | DIFF | STATUS | CTL | CUTOVER | FAILOVER | STORE | BACKENDS |
-	 VERSION,
+	 SYNC | INSPECT | DIFF | STATUS | CTL | CUTOVER | FAILOVER | REFILL | STORE |
+	 BACKENDS | VERSION,
 	 KIND_FLAG,
 	 AT(json), "print results as JSON"},
 	{"quiet", 'q', NULL, SYNC, KIND_FLAG, AT(quiet),
@@ -172,7 +174,7 @@ static const struct cli_option own_options[] = {
 	 "fail after this long without progress (default 30s)"},
 	{"timeout", 0, "TIME", STORE, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for a server (default 30s)"},
-	{"timeout", 0, "TIME", STATUS | CTL | FAILOVER, KIND_TIME, AT(timeout_ms),
+	{"timeout", 0, "TIME", STATUS | CTL | FAILOVER | REFILL, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for the agent's answer (default 30s)"},
 	{"timeout", 0, "TIME", HEALTH, KIND_TIME, AT(timeout_ms),
 	 "how long to wait for the agent's answer (default 5s)"},

@@ -76,6 +76,7 @@ struct cli_args {
 	bool force;
 	bool rejoin;
 	const char *save;
+	const char *deletes; /* `refill --delete` */
 	bool accept;
 	const char *freeze; /* a command for the shell */
 	uint64_t quiet_ms;
@@ -186,6 +187,7 @@ int cmd_ctl(const struct cli *cli, struct cli_args *args);
 int cmd_health(const struct cli *cli, struct cli_args *args);
 int cmd_cutover(const struct cli *cli, struct cli_args *args);
 int cmd_failover(const struct cli *cli, struct cli_args *args);
+int cmd_refill(const struct cli *cli, struct cli_args *args);
 int cmd_wait(const struct cli *cli, struct cli_args *args);
 int cmd_store(const struct cli *cli, struct cli_args *args);
 int cmd_lock(const struct cli *cli, struct cli_args *args); /* store lock */

@@ -25,11 +25,12 @@ enum {
 	INIT = 1 << 13,
 	FAILOVER = 1 << 14,
 	INSPECT = 1 << 15,
-	ALL = (1 << 16) - 1
+	REFILL = 1 << 16,
+	ALL = (1 << 17) - 1
 };
 
 /* The commands that talk to a running agent, `status` aside. */
-#define CONTROL (CTL | HEALTH | WAIT | CUTOVER | FAILOVER)
+#define CONTROL (CTL | HEALTH | WAIT | CUTOVER | FAILOVER | REFILL)
 
 /* Prints the options of a command with their help, the common ones first. */
 void cli_print_options(FILE *f, const struct cli_command *c);

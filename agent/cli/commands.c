@@ -221,6 +221,26 @@ static const struct cli_command commands[] = {
 	 "  1  refused, as when the source still answers, or --all took no route\n"
 	 "  2  invalid command line, or the route cannot be reversed\n"
 	 "  3  the failover failed, or its result is unknown\n"},
+	{"refill", REFILL, 1, 1, cmd_refill,
+	 .synopsis = "ROUTE [options]",
+	 .summary = "put back what the source has lost",
+	 .common = "config dry-run delete json",
+	 .example =
+	 "  kvmirror refill app -c kvmirror.yaml --dry-run\n"
+	 "  kvmirror refill app -c kvmirror.yaml\n",
+	 .help =
+	 "Copies the keys of a held route from its target back to its source, and lets\n"
+	 "the route follow again. The route's agent must be running.\n"
+	 "\n"
+	 "If the source went back or was replaced, stop its applications first. Values\n"
+	 "that differ are saved and overwritten, and deleted keys that a restore has\n"
+	 "brought back are deleted again. If the route only holds deletes, just those\n"
+	 "keys are created. After an interruption, repeat the command.\n",
+	 .exit_codes =
+	 "  0  success; with --dry-run, the refill can run\n"
+	 "  1  refused or incomplete, or the route still waits\n"
+	 "  2  invalid command line, or no such route\n"
+	 "  3  no agent answered, or the result is unknown\n"},
 	{"health", HEALTH, 0, 0, cmd_health,
 	 .synopsis = "[options]",
 	 .summary = "check that an agent is alive",
@@ -353,7 +373,7 @@ static int unknown_command(const char *name, struct kv_err *err)
 
 #define COPYING (SYNC | INSPECT | DIFF | STORE)
 #define RUNNING (INIT | CHECK | RUN | STATUS | CTL | WAIT | HEALTH)
-#define SWITCHING (CUTOVER | FAILOVER)
+#define SWITCHING (CUTOVER | FAILOVER | REFILL)
 
 static void usage_group(FILE *f, const char *title, unsigned bits)
 {
@@ -387,7 +407,7 @@ static void usage_all(FILE *f)
 			 "etcd://etcd1:2379/app\n");
 	usage_group(f, "Copy keys", COPYING);
 	usage_group(f, "Run a mirror", RUNNING);
-	usage_group(f, "Switch stores", SWITCHING);
+	usage_group(f, "Switch or recover stores", SWITCHING);
 	usage_others(f);
 	(void)fprintf(f, "\nA store is named by a URI: "
 			 "etcd://HOST:2379/PREFIX, zk://HOST:2181/PREFIX,\n"

@@ -112,7 +112,7 @@ static void shorten(struct progress *p, char *text)
 	progress_fit(text, width);
 }
 
-static void draw(struct progress *p)
+void progress_draw(struct progress *p)
 {
 	char text[PROGRESS_TEXT_MAX], line[sizeof(text) + sizeof(CLEAR)];
 
@@ -132,7 +132,7 @@ static void fire_cb(struct sched_timer *timer)
 {
 	struct progress *p = kv_container_of(timer, struct progress, timer);
 
-	draw(p);
+	progress_draw(p);
 	sched_timer_start(p->sched, &p->timer, EVERY_MS);
 }
 

@@ -31,6 +31,9 @@ bool progress_has_terminal(void);
  * goes. */
 void progress_start(struct progress *p, struct sched *sched,
 		    bool (*text)(void *ctx, char *buf, size_t cap), void *ctx);
+/* Draws the line now. A command without a loop sets `text` and `ctx`, and calls
+ * this in place of progress_start. */
+void progress_draw(struct progress *p);
 /* The time since progress_start. */
 uint64_t progress_age_ms(const struct progress *p);
 /* Prints a line that stays. It may be called at any time, also without

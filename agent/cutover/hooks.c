@@ -2,6 +2,7 @@
 #include "agent/cutover/cutover_advice.h"
 #include "agent/cutover/cutover_int.h"
 #include "agent/cutover/old_store.h"
+#include "agent/cutover/refill/refill.h"
 #include "conf/suggest.h"
 #include "store/base/text/shell_word.h"
 
@@ -58,6 +59,9 @@ static bool command(struct agent_route *r, struct agent_command *c,
 	if (c->order == ROUTE_ORDER_CANCEL && cutover_cancel(r, c, err)) {
 		return true;
 	}
+	if (refill_take_command(r, c, err)) {
+		return true;
+	}
 	return r->cut && refuse_command(r, err) != KV_OK;
 }
 
@@ -66,12 +70,21 @@ static struct agent_switch find_switch(struct agent *a, const char *name)
 	const struct cutover *c = cutover_named(a, name);
 
 	if (c == NULL || c->st.end != CUTOVER_RUNS) {
-		return finish_find(a, name);
+		struct agent_switch refill =
+		    refill_find(agent_find_running(a, name));
+
+		return refill.command != NULL ? refill : finish_find(a, name);
 	}
 	return (struct agent_switch){
 	    .command = cutover_kind_name(c->st.order.kind),
 	    .since_ms = c->st.began_ms,
 	    .is_announced = !c->st.order.dry_run && c->ending == CUTOVER_RUNS};
+}
+
+static void removed(struct agent_route *r)
+{
+	cutover_lose(r);
+	refill_lose(r);
 }
 
 static void closing(struct agent_route *r, void (*done)(void *r))
@@ -93,6 +106,7 @@ static void stop(struct agent *a)
 static void closed(struct agent *a)
 {
 	cutover_free_all(a);
+	refill_free_all(a);
 	keeper_free_all(a);
 }
 
@@ -100,7 +114,7 @@ const struct agent_hooks cutover_hooks = {.check_marks = keeper_wake_route,
 					  .starting = starting,
 					  .command = command,
 					  .find_switch = find_switch,
-					  .removed = cutover_lose,
+					  .removed = removed,
 					  .closing = closing,
 					  .stop = stop,
 					  .closed = closed};

@@ -221,6 +221,7 @@ int agent_open(const struct agent_params *p, struct agent **out,
 	list_init(&a->mark_polls);
 	list_init(&a->mark_dirs);
 	list_init(&a->cutovers);
+	list_init(&a->refills);
 	list_init(&a->finishes);
 	list_init(&a->fitness_logins);
 	usage_init(&a->usage, has_file ? p->state_path : NULL, p->sched);

@@ -145,6 +145,7 @@ struct agent {
 	struct list mark_polls; /* see agent/upkeep/mark_poll.h */
 	struct list mark_dirs;	/* see agent/write/marks/mark_scan.h */
 	struct list cutovers;	/* the last one of each route, see cutover.h */
+	struct list refills;	/* likewise, see refill.h */
 	struct list finishes;	/* `cutover --finish` that are under way */
 	struct list fitness_logins;	   /* see fitness_source.c */
 	struct fitness_disk *fitness_disk; /* or NULL */

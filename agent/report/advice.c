@@ -2,8 +2,9 @@
 #include "agent/report/advice.h"
 
 #include "agent/cutover/cutover_advice.h"
+#include "agent/cutover/refill/refill.h"
 #include "agent/process/agent_int.h"
-#include "agent/report/refill.h"
+#include "agent/report/copy_back.h"
 #include "agent/report/replaced.h"
 #include "agent/rules/advice/store_label.h"
 #include "agent/rules/advice/ways_out.h"
@@ -171,14 +172,12 @@ static struct situation situation_of(const json_t *route)
 	note(&s, WAY_IS_PAUSED,
 	     json_is_object(json_object_get(route, "paused")));
 	note(&s, WAY_IS_STANDBY, part_is(route, "ha", "role", "standby"));
-	note(&s, WAY_HAS_UNOWNED_KEYS, json_number_of(route, "foreign") > 0);
-	note(&s, WAY_HAS_UNOWNED_KEYS, json_number_of(route, "yielded") > 0);
 	return s;
 }
 
 static bool can_fail_over(const struct agent_route *r)
 {
-	if (!r->agent->p.reload || refill_is_from_backup(&r->conf)) {
+	if (!r->agent->p.reload || copy_back_is_from_backup(&r->conf)) {
 		return false;
 	}
 	if (r->source == NULL || r->target == NULL) {
@@ -188,19 +187,6 @@ static bool can_fail_over(const struct agent_route *r)
 	       !agent_has_reverse(r, r->source, r->target);
 }
 
-/* A folder belongs to whoever edits it. */
-static bool can_refill(const struct agent_route *r)
-{
-	struct primary_status primary;
-
-	if (r->source == NULL || r->conf.way_back ||
-	    agent_primary(r, &primary)) {
-		return false;
-	}
-	return !store_capabilities(r->source)->read_only &&
-	       !store_capabilities(r->source)->local_indexes;
-}
-
 static bool is_sibling(const struct agent_route *r,
 		       const struct agent_route *other)
 {
@@ -208,29 +194,17 @@ static bool is_sibling(const struct agent_route *r,
 				    agent_uri(r, AGENT_SOURCE)) == 0;
 }
 
-/* Has another route from this source failed over and rejoined since this one
- * last copied? Then this route's target, such as a backup, has the older data.
- */
-static bool has_source_rejoined(const struct agent_route *r,
-				const struct route_status *st)
+static bool has_refilled_since(const struct agent_route *r, uint64_t since_ms)
 {
-	uint64_t now_ms = sched_wall(agent_sched(r->agent));
-	uint64_t copied_ms = now_ms - KV_MIN(st->lag_ms, now_ms);
-	struct agent_route *other = NULL;
-	struct primary_status primary;
+	const struct refill_status *last =
+	    refill_status(r->agent, r->conf.name);
 
-	while ((other = agent_next(r->agent, other)) != NULL) {
-		if (is_sibling(r, other) && agent_primary(other, &primary) &&
-		    primary.way == MARK_RUNNING &&
-		    primary.since_ms > copied_ms) {
-			return true;
-		}
-	}
-	return false;
+	return last != NULL && last->end == CUTOVER_DONE &&
+	       last->ended_ms >= since_ms;
 }
 
-/* Has another route from this source begun to follow since this one is held,
- * without giving up any of its values? That is how a refill ends. */
+/* Has another route refilled this source since this one is held? After a copy
+ * by hand, that route follows without having given up any of its values. */
 static bool has_sibling_resumed(const struct agent_route *r,
 				const struct route_status *st)
 {
@@ -238,6 +212,10 @@ static bool has_sibling_resumed(const struct agent_route *r,
 	struct route_status theirs;
 
 	while ((other = agent_next(r->agent, other)) != NULL) {
+		if (is_sibling(r, other) &&
+		    has_refilled_since(other, st->health.since_ms)) {
+			return true;
+		}
 		if (!is_sibling(r, other) ||
 		    other->conf.rollback != CONF_ROLLBACK_HOLD) {
 			continue;
@@ -271,17 +249,11 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 {
 	struct lost_values lost = {.files = note_replaced(&s, route),
 				   .stores = bring_back_of(&r->conf)};
-	bool has_znodes =
-	    r->source != NULL && store_has_counters(r->source, r->source);
-	char *refill = refill_arguments(&r->conf, has_znodes), *unowned = NULL;
 	struct route_status st;
 	json_t *advice;
 
 	agent_status(r, &st);
-	if (st.unowned != NULL) {
-		unowned = kv_asprintf(", such as %s", st.unowned);
-	}
-	if (s.reason == WAIT_SOURCE_WENT_BACK && has_source_rejoined(r, &st)) {
+	if (s.reason == WAIT_SOURCE_WENT_BACK && refill_is_outdated(r)) {
 		s.reason = WAIT_SOURCE_REJOINED;
 	}
 	note(&s, WAY_SIBLING_RESUMED,
@@ -289,31 +261,13 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	note(&s, WAY_HAS_DELETED,
 	     s.reason == WAIT_DELETES_HELD && has_deleted_lately(r));
 	s.base = agent_base_name(r->agent, r->conf.name);
-	s.refill = refill;
-	s.unowned = unowned;
 	note(&s, WAY_CAN_FAIL_OVER, can_fail_over(r));
 	note(&s, WAY_SHARES_TARGET, cutover_target_is_shared(r));
-	/* A refill would copy the other routes' keys into the source. */
-	note(&s, WAY_CAN_REFILL,
-	     can_refill(r) && (s.facts & WAY_SHARES_TARGET) == 0);
 	note(&s, WAY_HAS_CONFIG, r->agent->p.reload);
 	note(&s, WAY_IS_REVERSE, r->conf.way_back);
-	note(&s, WAY_HAS_UNOWNED_KEYS,
-	     unowned != NULL || r->conf.delete_policy == CONF_DELETE_NEVER);
-	note(&s, WAY_DROPS_LEASES,
-	     r->conf.leases == CONF_LEASES_DROP && r->source != NULL &&
-		 store_has_leases(r->source));
-	note(&s, WAY_DROPS_ATTRS,
-	     st.dropped.n > 0 ||
-		 (has_znodes && !store_carries_attrs(r->source)));
-	note(&s, WAY_INHERITS_ACLS,
-	     (s.facts & WAY_DROPS_ATTRS) != 0 &&
-		 command_needs_inherited_acls(r->conf.source));
 	advice = advice_json(s, &lost, agent_uri(r, AGENT_SOURCE),
 			     agent_uri(r, AGENT_TARGET));
 	json_decref(lost.files);
-	kv_free(refill);
-	kv_free(unowned);
 	return advice;
 }
 
@@ -321,23 +275,64 @@ void advice_from_agent(json_t *route, const struct agent_route *r)
 {
 	struct situation s = situation_of(route);
 
+	if (wait_is_loss(s.reason) && json_number_of(route, "keys") > 0) {
+		note(&s, WAY_CAN_REFILL, refill_check_route(r, NULL) == KV_OK);
+	}
 	(void)json_object_set_new(
 	    route, "advice",
 	    s.reason == WAIT_NONE ? json_null() : advice_of_route(s, route, r));
+}
+
+/* What a copy without the ledger gets wrong. */
+static void note_flaws_of_copy(struct situation *s, const struct agent_route *r,
+			       const struct route_status *st)
+{
+	bool drops_acls = store_has_counters(r->source, r->source) &&
+			  !store_carries_attrs(r->source);
+	bool drops_attrs = drops_acls || st->dropped.n > 0;
+
+	note(s, WAY_HAS_UNOWNED_KEYS,
+	     st->unowned != NULL || r->conf.delete_policy == CONF_DELETE_NEVER);
+	note(s, WAY_DROPS_LEASES,
+	     r->conf.leases == CONF_LEASES_DROP && store_has_leases(r->source));
+	note(s, WAY_DROPS_ATTRS, drops_attrs);
+	note(s, WAY_INHERITS_ACLS,
+	     drops_attrs && command_needs_inherited_acls(r->conf.source));
 }
 
 json_t *advice_for_pass(const struct agent_route *r, enum wait_reason reason)
 {
 	struct report_process process = {.state = agent_saves_beside(r->agent)};
 	struct situation s = {.reason = reason, .route = r->conf.name};
+	char *arguments, *unowned = NULL;
+	struct primary_status primary;
+	struct route_status st;
 	json_t *route, *advice;
 
-	if (reason != WAIT_DELETES_HELD && reason != WAIT_SOURCE_WENT_BACK) {
+	if (!wait_is_loss(reason)) {
 		return NULL; /* the other ways need an agent */
 	}
+	agent_status(r, &st);
+	/* While only deletes are held, a key that differs is newer at the
+	 * source. */
+	arguments = copy_back_arguments(
+	    &r->conf, store_has_counters(r->source, r->source),
+	    reason == WAIT_DELETES_HELD);
+	if (st.unowned != NULL) {
+		unowned = kv_asprintf(", such as %s", st.unowned);
+	}
+	s.copy_back = arguments;
+	s.unowned = unowned;
+	/* After a switch, the marks refuse a copy to the primary. */
+	note(&s, WAY_CAN_REFILL,
+	     refill_check_route(r, NULL) == KV_OK && !r->conf.way_back &&
+		 !agent_primary(r, &primary));
+	note_flaws_of_copy(&s, r, &st);
 	route = report_route(r->agent, r, &process);
 	advice = advice_of_route(s, route, r);
 	json_decref(route);
+	kv_free(arguments);
+	kv_free(unowned);
 	return advice;
 }
 

@@ -5,6 +5,7 @@
 #include <unistd.h>
 
 #include "agent/cutover/old_store.h"
+#include "agent/cutover/refill/refill.h"
 #include "agent/process/ha/catch_up.h"
 #include "agent/process/ha/fitness.h"
 #include "agent/report/advice.h"
@@ -148,6 +149,7 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 {
 	const struct cutover_status *now =
 	    cutover_in_progress(a, agent_conf(r)->name);
+	struct agent_switch refill = refill_find(r);
 	struct primary_status primary;
 	struct route_counts counts;
 	json_t *route,
@@ -171,6 +173,9 @@ json_t *report_route(struct agent *a, const struct agent_route *r,
 		s.route.command = cutover_kind_name(now->order.kind);
 		s.route.command_since_ms = now->began_ms;
 		s.command_agent = NULL;
+	} else if (refill.is_announced) {
+		s.route.command = refill.command;
+		s.route.command_since_ms = refill.since_ms;
 	}
 	if (s.route.error.text[0] != '\0') {
 		agent_counts(r, &counts);

@@ -11,8 +11,7 @@
 #include "state/saved_files.h"
 #include "store/base/text/shell_word.h"
 
-static void add_keys(json_t *object, const char *name,
-		     const struct cutover_keys *k)
+void report_keys(json_t *object, const char *name, const struct cutover_keys *k)
 {
 	json_t *part = json_add_object(object, name);
 	json_t *keys;
@@ -223,9 +222,9 @@ static void add_count(json_t *object, const struct failover_count *count)
 		json_add_text(object, "found_keys", NULL);
 	}
 	json_add_uint(object, "expected_keys", count->expected);
-	add_keys(object, "missing", &count->missing);
-	add_keys(object, "changed", &count->changed);
-	add_keys(object, "left_alone", &count->left_alone);
+	report_keys(object, "missing", &count->missing);
+	report_keys(object, "changed", &count->changed);
+	report_keys(object, "left_alone", &count->left_alone);
 	json_add_text(object, "read_error",
 		      count->unread[0] == '\0' ? NULL : count->unread);
 	json_add_text(object, "write_error",
@@ -243,20 +242,20 @@ static void add_failover(json_t *object, const struct cutover_status *st)
 			      st->facts.hold_has_saved);
 		add_known(object, "complete_index", st->facts.index);
 		add_known(object, "complete_ms", st->facts.ms);
-		add_keys(object, "held", &st->facts.held);
-		add_keys(object, "quarantined", &st->facts.quarantined);
-		add_keys(object, "expiring", &st->facts.expiring);
+		report_keys(object, "held", &st->facts.held);
+		report_keys(object, "quarantined", &st->facts.quarantined);
+		report_keys(object, "expiring", &st->facts.expiring);
 		json_add_bool(object, "was_primary", st->was_primary);
 		add_count(object, &st->count);
 	} else if (st->order.kind == CUTOVER_REJOIN) {
 		json_add_text(object, "saved_file",
 			      st->is_saved ? st->saved_file : NULL);
 		json_add_uint(object, "saved_keys", st->saved);
-		add_keys(object, "overwritten", &st->overwritten);
-		add_keys(object, "deleted", &st->deleted);
+		report_keys(object, "overwritten", &st->overwritten);
+		report_keys(object, "deleted", &st->deleted);
 	} else if (st->order.kind == CUTOVER_FORGET && st->forget.is_known) {
-		add_keys(object, "overwritten", &st->overwritten);
-		add_keys(object, "deleted", &st->deleted);
+		report_keys(object, "overwritten", &st->overwritten);
+		report_keys(object, "deleted", &st->deleted);
 		json_add_text(object, "conflict",
 			      conf_conflict_name(st->forget.conflict));
 		json_add_text(object, "delete",
@@ -329,7 +328,7 @@ static void add_old_only(json_t *object, const struct cutover_status *st)
 	if (fails_over && !st->count.knows_old_only) {
 		json_add_text(object, "old_only", NULL);
 	} else if (fails_over || st->order.kind == CUTOVER_PLANNED) {
-		add_keys(object, "old_only", &st->old_only);
+		report_keys(object, "old_only", &st->old_only);
 	}
 }
 
@@ -389,8 +388,8 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 	}
 	json_add_text(object, "may_write_reason",
 		      st->rights_reason[0] == '\0' ? NULL : st->rights_reason);
-	add_keys(object, "clients", &st->clients);
-	add_keys(object, "staying_clients", &st->staying);
+	report_keys(object, "clients", &st->clients);
+	report_keys(object, "staying_clients", &st->staying);
 	if (st->awaits_leases && st->end == CUTOVER_RUNS) {
 		json_add_uint(object, "awaited_keys", st->staying.n);
 		json_add_uint(object, "lease_left_ms", st->lease_left_ms);
@@ -399,9 +398,9 @@ static json_t *cutover_object(struct agent *a, const struct cutover_status *st)
 		json_add_text(object, "retrying",
 			      cutover_retrying(a, st->name));
 	}
-	add_keys(object, "counters_behind", &st->behind);
-	add_keys(object, "changing", &st->changing);
-	add_keys(object, "different", &st->different);
+	report_keys(object, "counters_behind", &st->behind);
+	report_keys(object, "changing", &st->changing);
+	report_keys(object, "different", &st->different);
 	json_add_text(object, "unmarked",
 		      st->unmarked[0] == '\0' ? NULL : st->unmarked);
 	json_add_text(object, "stray_servers",

@@ -1,83 +1,167 @@
-/* refill.c: the command that copies a route's target back to its source. */
+/* refill.c: the progress and the result of a refill, as JSON. */
 #include "agent/report/refill.h"
 
-#include "agent/write/command_text.h"
-#include "store/uri.h"
+#include <inttypes.h>
+#include <stdarg.h>
+#include <stdio.h>
 
-bool refill_is_from_backup(const struct conf_route *conf)
+#include "agent/report/report_int.h"
+#include "agent/rules/advice/ways_out.h"
+#include "conf/suggest.h"
+#include "store/base/text/shell_word.h"
+#include "store/base/text/shown.h"
+#include "store/base/text/time_text.h"
+
+KV_PRINTF(3, 4)
+static void warn(json_t *list, const char *name, const char *fmt, ...)
 {
-	struct uri *u = NULL;
-	bool has_history = false;
+	char text[KV_ERR_TEXT_MAX + SUGGEST_MAX];
+	json_t *warning = json_object();
+	va_list args;
 
-	if (uri_parse(conf->target, &u, NULL) != KV_OK) {
-		return false;
-	}
-	for (size_t i = 0; i < u->n_options; i++) {
-		has_history |= strcmp(u->options[i].name, "history") == 0;
-	}
-	uri_free(u);
-	return has_history;
+	va_start(args, fmt);
+	(void)vsnprintf(text, sizeof text, fmt, args);
+	va_end(args);
+	json_add_text(warning, "name", name);
+	json_add_text(warning, "text", text);
+	json_array_append_new(list, warning);
 }
 
-static void add_word(char **line, const char *text)
+static void warn_of_new_keys(json_t *list, const struct refill_status *st)
 {
-	char *shorter = *line, *word = command_word(text);
-
-	*line = shorter == NULL ? kv_strdup(word)
-				: kv_asprintf("%s %s", shorter, word);
-	kv_free(shorter);
-	kv_free(word);
+	if (st->lacks_acls) {
+		warn(
+		    list, "acls",
+		    "The route does not copy ACLs, so a new znode gets that of "
+		    "its parent. %s, or everybody can read them.",
+		    st->order.dry_run
+			? "Create protected parents first"
+			: "Set the ACLs of protected znodes again");
+	}
+	if (st->lacks_flags) {
+		warn(list, "flags",
+		     "The route does not copy Flags, so new keys get 0.");
+	}
+	if (st->drops_leases) {
+		warn(list, "leases",
+		     "With `leases: drop`, any locks and registrations come "
+		     "back without their leases. Delete them, or they never "
+		     "expire.");
+	}
 }
 
-static void add_option(char **line, const char *name, const char *value)
+static void warn_of_values(json_t *list, const struct refill_status *st)
 {
-	add_word(line, name);
-	add_word(line, value);
+	char when[TIME_TEXT_MAX];
+
+	if (st->deletes_since_ms != 0 && st->kept.n > 0) {
+		warn(list, "older_deletes",
+		     "Deletes before %s are unknown, so a key that is kept may "
+		     "be a deleted one.",
+		     time_text(st->deletes_since_ms, when));
+	}
+	if (st->quarantined > 0) {
+		warn(list, "quarantine",
+		     "The target lacks the last value of %" PRIu64
+		     " quarantined %s, which cannot be brought back.",
+		     st->quarantined, plural(st->quarantined, "key", "keys"));
+	}
+	if (st->replaced > 0) {
+		warn(list, "replaced",
+		     "The route has replaced %" PRIu64
+		     " %s since the loss. To bring those back, see kvmirror "
+		     "status %s --verbose%s",
+		     st->replaced, plural(st->replaced, "value", "values"),
+		     LONG_ROUTE_WORD(st->name), suggest_options());
+	}
 }
 
-static void add_uri(char **line, const char *uri, const char *suffix)
+static void warn_of_parents(json_t *list, const struct restore_result *parents)
 {
-	char *absolute = command_uri(uri);
-	char *whole = kv_asprintf("%s%s", absolute, suffix);
-
-	add_word(line, whole);
-	kv_free(whole);
-	kv_free(absolute);
+	if (parents->unsaved.n > 0) {
+		warn(
+		    list, "unsaved_acls",
+		    "The backup lacks the ACL of some directories, such as %s. "
+		    "They get that of their parent.",
+		    parents->unsaved.example);
+	}
+	if (parents->unfinished > 0) {
+		warn(list, "parents",
+		     "%" PRIu64 " parent %s not fully restored: %s",
+		     parents->unfinished,
+		     plural(parents->unfinished, "znode is", "znodes are"),
+		     parents->why.text);
+	}
 }
 
-char *refill_arguments(const struct conf_route *conf, bool source_has_counters)
+/* The file has the source's own names, so no escape applies. */
+static void add_saved(json_t *object, const struct refill_status *st)
 {
-	char *line = NULL, *source = command_uri_to_write(conf->source);
+	const struct bring_back to = {
+	    .source = st->source, .target = st->source, .is_stateless = true};
+	char *undo = NULL;
 
-	add_uri(&line, conf->target,
-		refill_is_from_backup(conf) ? "&at=0s" : "");
-	add_word(&line, source);
-	kv_free(source);
-	add_option(&line, "--delete", "never");
-	/* The ledger of an earlier refill would make this one skip keys. */
-	add_word(&line, "--stateless");
-	for (size_t i = 0; i < conf->n_include; i++) {
-		add_option(&line, "--include", conf->include[i]);
+	if (st->saved > 0) {
+		undo = bring_back_command(&to, BRING_BACK_TO_SOURCE,
+					  st->saved_file);
 	}
-	for (size_t i = 0; i < conf->n_exclude; i++) {
-		add_option(&line, "--exclude", conf->exclude[i]);
+	json_add_uint(object, "saved_keys", st->saved);
+	json_add_text(object, "saved_file",
+		      st->saved > 0 ? st->saved_file : NULL);
+	json_add_text(object, "undo", undo);
+	kv_free(undo);
+}
+
+static void add_waiting(json_t *object, const struct agent_route *r)
+{
+	json_t *list = json_add_array(object, "waiting");
+	struct agent_route *other = NULL;
+
+	while (r != NULL && (other = refill_next_waiting(r, other)) != NULL) {
+		json_array_append_new(list,
+				      json_string(agent_conf(other)->name));
 	}
-	if (conf->escape == CONF_ESCAPE_PERCENT) {
-		add_option(&line, "--escape", "percent");
+}
+
+json_t *report_refill(struct agent *a, const struct refill_status *st)
+{
+	static const char *const steps[] = {[REFILL_STEP_LOOK] = "look",
+					    [REFILL_STEP_DELETE] = "delete",
+					    [REFILL_STEP_WRITE] = "write",
+					    [REFILL_STEP_PARENTS] = "parents",
+					    [REFILL_STEP_FOLLOW] = "follow"};
+	json_t *object = json_object(), *warnings;
+
+	json_add_text(object, "route", st->name);
+	json_add_text(object, "source", st->labels[AGENT_SOURCE]);
+	json_add_text(object, "target", st->labels[AGENT_TARGET]);
+	json_add_text(object, "reason", wait_reason_name(st->cause));
+	json_add_bool(object, "dry_run", st->order.dry_run);
+	json_add_uint(object, "began_ms", st->began_ms);
+	json_add_text(object, "step", steps[st->step]);
+	json_add_text(object, "result", cutover_end_name(st->end));
+	json_add_text(object, "error",
+		      st->err.status == KV_OK ? NULL : st->err.text);
+	json_add_uint(object, "compared", st->compared);
+	json_add_uint(object, "total", st->total);
+	json_add_uint(object, "equal", st->equal);
+	report_keys(object, "created", &st->created);
+	report_keys(object, "overwritten", &st->overwritten);
+	report_keys(object, "revived", &st->revived);
+	report_keys(object, "deleted", &st->deleted);
+	report_keys(object, "kept", &st->kept);
+	report_keys(object, "leased", &st->leased);
+	report_keys(object, "left_out", &st->left_out);
+	report_keys(object, "changed", &st->changed);
+	report_keys(object, "failed", &st->failed);
+	add_saved(object, st);
+	warnings = json_add_array(object, "warnings");
+	if (st->created.n > 0) {
+		warn_of_new_keys(warnings, st);
 	}
-	if (conf->prefix_value == CONF_PREFIX_VALUE_COPY) {
-		add_option(&line, "--prefix-value", "copy");
-	}
-	if (conf->counters == CONF_COUNTERS_KEEP) {
-		add_option(&line, "--counters", "keep");
-	} else if (source_has_counters && !refill_is_from_backup(conf)) {
-		add_option(&line, "--counters", "names");
-	}
-	if (conf->leases != CONF_LEASES_DROP) {
-		add_option(&line, "--leases", "skip"); /* revive no locks */
-	}
-	if (conf->meta_prefix != NULL) {
-		add_option(&line, "--meta-prefix", conf->meta_prefix);
-	}
-	return line;
+	warn_of_values(warnings, st);
+	warn_of_parents(warnings, &st->parents);
+	json_add_bool(object, "paused", st->is_paused);
+	add_waiting(object, agent_find(a, st->name));
+	return object;
 }

@@ -47,4 +47,9 @@ struct route_health report_health(const struct report_status *s,
 void report_as_standby(struct report_status *s, const struct state_live *saved,
 		       const struct report_view *v, uint64_t now_ms);
 
+/* Adds {"count":N,"keys":[...]} as member NAME. */
+struct cutover_keys;
+void report_keys(json_t *object, const char *name,
+		 const struct cutover_keys *k);
+
 #endif /* KV_REPORT_INT_H */

@@ -312,6 +312,11 @@ void route_reconcile(struct route *r);
  * it follows. */
 void route_doubt_target(struct route *r);
 
+/* While this is set, a doubt does not end by itself. */
+void route_keep_doubt(struct route *r, bool keeps);
+/* If the route is in doubt, it compares both stores again now. */
+void route_recount_doubt(struct route *r);
+
 /* ---- what a person asks for, see route_steer.c ---- */
 
 enum route_order {
@@ -335,6 +340,9 @@ struct route_command {
 	uint64_t until_ms; /* PAUSE: when it ends by itself (wall clock); 0:
 			      never */
 	uint64_t hold;	   /* RELEASE: route_status.hold as a person saw it */
+	/* RELEASE: NULL, or the source after a refill. The release does not
+	 * cover a store that goes back from there. */
+	const struct store_origin *source;
 	/* Called once, later, when the order is saved; after a PAUSE also only
 	 * when nothing is under way to the target any more. */
 	void (*done)(struct route_command *c);

@@ -194,7 +194,7 @@ void route_count_decision(struct route *r, const struct seed_decision *d)
 	}
 }
 
-/* A person has resumed the route since it was held, as at the end of a refill,
+/* A person has resumed the route since it was held, as after a copy by hand,
  * and only keys on leases still differ. The hold's ID and the serial are times.
  */
 static bool is_refilled(const struct route *r)
@@ -224,7 +224,7 @@ bool route_end_count(struct route *r)
 	}
 	doubt_counted(d, r->scan.overwrites, r->scan.deletes,
 		      sched_wall(r->env.sched));
-	if (has_nothing_to_lose(r, d)) {
+	if (!r->held.keeps_doubt && has_nothing_to_lose(r, d)) {
 		doubt_release(d);
 	}
 	if (r->p.dry_run) {
@@ -232,6 +232,18 @@ bool route_end_count(struct route *r)
 		route_show_doubt(r);
 	}
 	return d->hold != 0;
+}
+
+void route_keep_doubt(struct route *r, bool keeps)
+{
+	r->held.keeps_doubt = keeps;
+}
+
+void route_recount_doubt(struct route *r)
+{
+	if (wait_is_doubt(r->held.why) && !route_is_paused(r)) {
+		route_restart(r, "its source was refilled");
+	}
 }
 
 /* ---- DOUBT ---- */

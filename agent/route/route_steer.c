@@ -124,6 +124,9 @@ static int save_release(struct state *st, const char *name,
 			       "another ID; review its status, and release it "
 			       "with the ID that is shown there");
 	}
+	if (s->now->source != NULL) {
+		doubt_note_source(&cp.doubt, s->now->source);
+	}
 	doubt_release(&cp.doubt);
 	s->ends_doubt = true;
 	rv = state_orders_load(st, name, &s->next, &s->err);

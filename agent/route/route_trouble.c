@@ -34,7 +34,9 @@ static void retry(void *ctx)
 	struct route *r = ctx;
 	struct kv_err err = {0};
 
-	if (r->stage == STAGE_HELD) {
+	if (r->stage == STAGE_HELD && r->held.keeps_doubt) {
+		route_retry_after(r, held_delay_ms(&r->held));
+	} else if (r->stage == STAGE_HELD) {
 		route_restart(r, r->restart.why);
 	} else if (state_check_place(r->env.state, &err) != KV_OK) {
 		route_trouble(r, &err);

@@ -23,6 +23,7 @@ struct held {
 
 	enum wait_reason why;	      /* the route is HELD, or WAIT_NONE */
 	char reason[KV_ERR_TEXT_MAX]; /* the same in words */
+	bool keeps_doubt;	      /* see route_keep_doubt() */
 	struct backoff backoff;
 	struct scope_timer timer;
 	/* How many waited when they were last judged. UINT64_MAX: judge them

@@ -79,8 +79,8 @@ static int dump_lists(struct dump *d)
 	    state_conflict_page(d->st, d->route, 0, SIZE_MAX, &d->arena,
 				&conflicts, &seqs, &c.n_conflicts,
 				d->err) != KV_OK ||
-	    deleted_all(d->st, d->route, &d->arena, &deleted, &c.n_deleted,
-			d->err) != KV_OK ||
+	    state_deleted_all(d->st, d->route, &d->arena, &deleted,
+			      &c.n_deleted, d->err) != KV_OK ||
 	    state_quarantine_page(d->st, d->route, start, SIZE_MAX, &d->arena,
 				  &quarantine, &c.n_quarantine,
 				  d->err) != KV_OK ||

@@ -42,6 +42,9 @@
  *   cutover.switched      the state knows, and the route still runs
  *   rejoin.previewed      both stores were compared, and nothing is saved yet
  *   rejoin.saved          the old store's keys are saved, and it is unchanged
+ *   refill.saved          a refill has saved values, and not replaced them
+ *   refill.written        the source has answered one of its writes
+ *   refill.complete       all keys are written, and the route is not released
  *   lease.taken           the store has its lease
  *   lock.taken            a lock is held
  *   lock.release          a lock is about to be given back

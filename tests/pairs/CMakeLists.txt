@@ -65,6 +65,8 @@ endforeach()
 foreach(source etcd zk consul)
   pairs_test(${source}-to-etcd/no_doubt
     bash ${CMAKE_CURRENT_SOURCE_DIR}/no_doubt.sh ${source})
+  pairs_test(${source}-to-etcd/refill
+    bash ${CMAKE_CURRENT_SOURCE_DIR}/refill.sh ${source})
 endforeach()
 
 # One end behind a line: each kind of server once as source, and once as target.

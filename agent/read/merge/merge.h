@@ -83,6 +83,9 @@ struct merge_params {
 	struct state *state;
 	bool sort_only; /* do not read the ledger */
 	int64_t route;	/* its row in the state */
+	/* The route may be sorting at the same time, so sort under another
+	 * number. */
+	bool is_beside_route;
 	/* The ledger may have keys that the filters now leave out. */
 	bool has_new_filters;
 	/* The connections (store_origin.epoch) on which the caller has checked

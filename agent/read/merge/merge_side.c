@@ -258,7 +258,8 @@ struct sorter *merge_open_sorter(struct merge *m)
 				  .mapping = m->p.mapping,
 				  .worker = m->p.worker,
 				  .state = m->p.state,
-				  .route = m->p.route,
+				  .route = m->p.is_beside_route ? -m->p.route
+								: m->p.route,
 				  .epoch = m->p.source_epoch,
 
 				  .after = merge_key_get(&m->source.after),

@@ -37,6 +37,12 @@ static inline bool wait_is_doubt(enum wait_reason reason)
 	       reason == WAIT_MAYBE_OLD_STORE;
 }
 
+/* May the source have lost data that the target still has? */
+static inline bool wait_is_loss(enum wait_reason reason)
+{
+	return reason == WAIT_DELETES_HELD || reason == WAIT_SOURCE_WENT_BACK;
+}
+
 static inline enum wait_reason wait_after_failover(bool is_source_primary,
 						   bool was_forced)
 {

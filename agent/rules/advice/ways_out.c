@@ -22,12 +22,6 @@
 	 WAY_SAVED_ELSEWHERE}, \
 	{"Keys that went missing before the hold began are gone from both stores. " \
 	 "Restore those that you need from a backup.", WAY_HAS_DELETED}
-#define REPAIRS_BY_HAND \
-	STILL_MISSING, \
-	{"Keys come back without their own ACLs or flags. Set those again.", \
-	 WAY_DROPS_ATTRS}, \
-	{"Delete any locks and registrations that came back: without their " \
-	 "leases, they never expire.", WAY_DROPS_LEASES}
 
 static const struct way start_agent = {
 	.name = "start",
@@ -79,55 +73,48 @@ static const struct way fail_over_and_bring_back = {
 		  BRING_BACK_STEPS("{saved_to_target}"),
 		  {"Only now start the applications on {target}.", 0}}};
 
-/* The dry run is always there, because other clients may have added keys to the
- * target since the route last listed it. */
-#define REFILL_STEPS(options) \
-	{{"Stop the applications that use {source}.", 0}, \
-	 {"kvmirror ctl pause {route}{options}", WAY_FOLLOWS}, \
-	 {"If they have written since this was shown, run `status` again, and " \
-	  "use its steps.", WAY_FOLLOWS}, \
-	 {"New znodes get the ACL of their parent. Create protected parents first, " \
-	  "or everybody can read them.", WAY_INHERITS_ACLS}, \
-	 {"kvmirror sync {refill}" options " --dry-run", 0}, \
-	 {"Check that list before you go on. The target has keys that the route " \
-	  "does not own{unowned}. Add --exclude for them.", WAY_HAS_UNOWNED_KEYS}, \
-	 {"kvmirror sync {refill}" options, 0}, \
-	 BRING_BACK_STEPS("{saved_to_source}"), \
-	 {RESUME, WAY_FOLLOWS}, \
-	 {"kvmirror wait {route}{options}", WAY_FOLLOWS}, \
-	 REPAIRS_BY_HAND, \
-	 {"Start the applications, unless a copy has failed, or the route still waits.", 0}}
+#define IF_REFILL "If {source} lost data, and applications stay there, refill it"
+#define STOP_APPLICATIONS {"Stop the applications that use {source}.", 0}
+#define REFILL_STEPS \
+	{"kvmirror refill {route} --dry-run{options}", 0}, \
+	{"kvmirror refill {route}{options}", 0}, \
+	{RESUME, WAY_IS_PAUSED}
 
 static const struct way refill_all = {
 	.name = "refill",
-	.when = "If {source} lost data, and applications stay there, refill it",
+	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
-	.needs = WAY_CAN_REFILL,
-	.steps = REFILL_STEPS("")};
+	.needs = WAY_CAN_REFILL | WAY_FOLLOWS,
+	.steps = {STOP_APPLICATIONS, REFILL_STEPS}};
 
-/* While only deletes are held, the route copies all other changes. A key that
- * differs is therefore newer at the source. */
 static const struct way refill_missing = {
 	.name = "refill",
-	.when = "If {source} lost data, and applications stay there, refill it",
+	.when = IF_REFILL,
+	.effect = WAY_OVERWRITES_SOURCE,
+	.needs = WAY_CAN_REFILL | WAY_FOLLOWS,
+	.steps = {REFILL_STEPS, BRING_BACK_STEPS("{saved_to_source}"), STILL_MISSING}};
+
+/* A single `sync` has no agent. The dry run is always there, because other
+ * clients may have added keys to the target since it was last listed. */
+static const struct way copy_back = {
+	.name = "refill",
+	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = WAY_CAN_REFILL,
-	.steps = REFILL_STEPS(" --conflict target-wins")};
-
-/* After a switch, the marks refuse a plain copy from the mirror to the primary. */
-static const struct way refill_by_switching = {
-	.name = "round_trip",
-	.when = "If {source} lost data, and applications stay there, make it equal to {target}",
-	.effect = WAY_OVERWRITES_SOURCE,
-	.needs = WAY_CAN_FAIL_OVER,
-	.unless = WAY_CAN_REFILL | WAY_SHARES_TARGET,
-	.steps = {{"Stop the applications that use {source}, and ignore any advice until the last step.", 0},
-		  {FAIL_OVER, 0},
-		  BRING_BACK_STEPS("{saved_to_target}"),
-		  {"kvmirror failover {base} --rejoin{switch}", 0},
-		  {"kvmirror cutover {base}{forth}{switch}", 0},
-		  REPAIRS_BY_HAND,
-		  {"Start the applications.", 0}}};
+	.unless = WAY_FOLLOWS,
+	.steps = {STOP_APPLICATIONS,
+		  {"New znodes get the ACL of their parent. Create protected parents first, "
+		   "or everybody can read them.", WAY_INHERITS_ACLS},
+		  {"kvmirror sync {copy_back} --dry-run", 0},
+		  {"Check that list before you go on. The target has keys that the route "
+		   "does not own{unowned}. Add --exclude for them.", WAY_HAS_UNOWNED_KEYS},
+		  {"kvmirror sync {copy_back}", 0},
+		  BRING_BACK_STEPS("{saved_to_source}"),
+		  STILL_MISSING,
+		  {"Keys come back without their own ACLs or flags. Set those again.", WAY_DROPS_ATTRS},
+		  {"Delete any locks and registrations that came back: without their "
+		   "leases, they never expire.", WAY_DROPS_LEASES},
+		  {"Start the applications, unless a copy has failed, or the route still waits.", 0}}};
 
 static const struct way repair_source = {
 	.name = "repair",
@@ -137,7 +124,6 @@ static const struct way repair_source = {
 	.unless = WAY_CAN_REFILL,
 	.steps = {{"Restore the keys in {source}. The route notices that "
 		   "within five minutes.", 0},
-		  {"Do not copy all of {target} back: it also has the keys of other routes.", WAY_SHARES_TARGET},
 		  {RESUME, WAY_IS_PAUSED}}};
 
 static const struct way release_deletes = {
@@ -291,13 +277,13 @@ static const struct row paused = {
 static const struct row deletes_held = {
 	"keys are missing from the source",
 	{&ask_other_agent, &fail_over, &fail_over_and_bring_back, &refill_missing,
-	 &refill_by_switching, &repair_source, &release_deletes}};
+	 &copy_back, &repair_source, &release_deletes}};
 static const struct row target_went_back = {
 	"the target was restored, and deleted keys have reappeared there",
 	{&keep_revived, &release_deletes}};
 static const struct row source_went_back = {
 	"the source went back or was replaced",
-	{&accept_refilled, &fail_over, &refill_all, &refill_by_switching, &repair_source,
+	{&accept_refilled, &fail_over, &refill_all, &copy_back, &repair_source,
 	 &accept_source}};
 static const struct row source_rejoined = {
 	"another route has refilled the source",

@@ -8,12 +8,12 @@
 #include "state/state.h"
 
 #define WAYS_MAX 7
-#define WAY_STEPS_MAX 20
+#define WAY_STEPS_MAX 13
 
 /* What a way or one of its steps can depend on. */
 enum way_fact {
 	WAY_CAN_FAIL_OVER = 1 << 0,
-	WAY_CAN_REFILL = 1 << 1, /* situation.refill is set */
+	WAY_CAN_REFILL = 1 << 1,
 	WAY_HAS_CONFIG = 1 << 2,
 	WAY_HAS_HOLD_ID = 1 << 3,
 	WAY_HAS_UNOWNED_KEYS = 1 << 4, /* at the target */
@@ -42,8 +42,8 @@ struct situation {
 	const char *base;	     /* ROUTE of a ROUTE-back; NULL: `route` */
 	const char *source, *target; /* short names; NULL: "the source" */
 	const char *hold;
-	const char *refill;  /* the arguments of `sync`, see refill.h */
-	const char *unowned; /* ", such as KEY", or NULL */
+	const char *copy_back; /* the arguments of `sync`, see copy_back.h */
+	const char *unowned;   /* ", such as KEY", or NULL */
 	/* For way_step_is_for_each_file(): what follows `kvmirror` to bring
 	 * back the values of one file. */
 	const char *saved_to_source, *saved_to_target;

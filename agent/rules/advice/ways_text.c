@@ -40,12 +40,11 @@ char *way_expand(const char *text, const struct situation *s)
 	    {"{back}", (s->facts & WAY_IS_REVERSE) != 0 ? " --back" : ""},
 	    {"{source}", or_else(s->source, "the source")},
 	    {"{target}", or_else(s->target, "the target")},
-	    {"{forth}", (s->facts & WAY_IS_REVERSE) != 0 ? "" : " --back"},
 	    {"{unowned}", or_else(s->unowned, "")},
 	    {"{saved_to_source}", s->saved_to_source},
 	    {"{saved_to_target}", s->saved_to_target},
 	    {"{hold}", s->hold},
-	    {"{refill}", s->refill},
+	    {"{copy_back}", s->copy_back},
 	    {"{options}", suggest_options()},
 	    {"{switch}", or_else(s->switch_options, suggest_switch_options())},
 	    {NULL, NULL}};

@@ -74,13 +74,18 @@ static bool went_back_again(const struct state_doubt *d,
 	       (d->source != 0 && d->source != hash_of(source->identity));
 }
 
+void doubt_note_source(struct state_doubt *d, const struct store_origin *source)
+{
+	d->source = hash_of(source->identity);
+	d->source_index = source->index;
+}
+
 static void judge_rollback(struct state_doubt *d,
 			   const struct store_origin *source)
 {
 	bool is_new = went_back_again(d, source);
 
-	d->source = hash_of(source->identity);
-	d->source_index = source->index;
+	doubt_note_source(d, source);
 	if (is_new) {
 		d->accepted_source = 0;
 	}

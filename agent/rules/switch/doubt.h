@@ -44,6 +44,9 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f);
 void doubt_counted(struct state_doubt *d, uint64_t overwrites, uint64_t deletes,
 		   uint64_t wall_ms);
 void doubt_release(struct state_doubt *d);
+/* Notes the history that the cause ROLLBACK, and its release, are about. */
+void doubt_note_source(struct state_doubt *d,
+		       const struct store_origin *source);
 /* Has a person agreed to so many deletes, by releasing the route? */
 bool doubt_allows_deletes(const struct state_doubt *d, uint64_t n);
 void doubt_reconciled(struct state_doubt *d);

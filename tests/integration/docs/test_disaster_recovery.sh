@@ -15,7 +15,7 @@ THERE=$(client_port dst)
 # Which store a message names matters here, so the ports are compared.
 PLAIN="s/127.0.0.1:($HERE|2379)\b/SOURCE/g; s/127.0.0.1:($THERE|22379)\b/TARGET/g
 	s/( in |sqlite:)\/\S*\//\1/; s/-[0-9]+\.sqlite/-SECONDS.sqlite/; s/\.[0-9]{3}Z/Z/
-	s/-[0-9T]{15}Z-replaced/-TIME-replaced/"
+	s/-[0-9T]{15}Z-replaced/-TIME-replaced/; s/--hold [0-9]+/--hold ID/"
 
 put_app() { check "put $*" ectl "$1" put "/app$2" "$3"; }
 keys() { ectl "$1" get --prefix /app/ | paste -d = - - | cut -c 6- | paste -s -d ' '; }
@@ -30,7 +30,7 @@ wipe() {
 }
 # paste_refill ROUTE FILE: runs the lines of that way out, as `status` prints them.
 paste_refill() {
-	"$KVMIRROR" status "$1" -c "$2" | sed -n '/# Stop the app/,/# Start the app/p' >refill.sh
+	"$KVMIRROR" status "$1" -c "$2" | sed -n '/refill it/,/^  If .*release/p' | grep '^      ' >refill.sh
 	check "status shows a refill" test -s refill.sh
 	PATH=$(dirname "$KVMIRROR"):$PATH check "the refill" bash -e refill.sh
 }
@@ -45,19 +45,28 @@ dies_after_writing() {
 }
 
 put_app src /color blue
-put_app src /db host=db1
-put_app src /size 3
+put_app src /db host=db0
+put_app src /guest yes
+etcd_stop src
+cp -a data-src older
+etcd_restart src
 block "$PAGE" Prepare 1 yaml | sed "s/:2379/:$HERE/; s/:22379/:$THERE/" >app.yaml
 play "$PAGE" Prepare 1 console
+put_app src /db host=db1
+put_app src /size 3
+check "delete" ectl src del /app/guest
 both_have "color=blue db=host=db1 size=3"
 
-note "the source is wiped, and refilled"
-wipe src
+note "the source is restored, and refilled"
+etcd_stop src
+rm -r data-src
+mv older data-src
+etcd_restart src
+play "$PAGE" "The source was wiped" 1 console
 revision=$(revision_of dst)
 play "$PAGE" "Refill the source" 1 console
 await 30 reports "app: FOLLOWING"
 both_have "color=blue db=host=db1 size=3"
-# A held key is read before it is written, because its value may have to be saved.
 equal "the target's revision after a refill with equal values" "$revision" "$(revision_of dst)"
 
 note "the source dies, rejoins, and becomes primary again"
@@ -72,7 +81,7 @@ play "$PAGE" "The old store is back" 2 console
 play "$PAGE" "Fail back" 1 console
 put_app src /size 4
 both_have "color=blue db=host=db2 order/17=paid size=4"
-equal "a refill after the failback" "(exit 2)" \
+equal "a plain copy after the failback" "(exit 2)" \
 	"$(run '"$KVMIRROR" sync "$DST" "$SRC"' | tail -n 1)"
 
 # The target still has the mark of the first failover, which the source's
@@ -108,7 +117,9 @@ done
 note "the source is wiped, and the target takes over"
 await 30 reports "app: FOLLOWING"
 wipe src
+await 30 reports "app: HELD"
 play "$PAGE" "Fail over instead" 1 console
+check "rejoin" "$KVMIRROR" failover app -c app.yaml --rejoin
 both_have "color=blue db=host=db3 order/17=paid size=4"
 await 30 reports "app-back: FOLLOWING"
 
@@ -132,6 +143,7 @@ play "$PAGE" "Keep a history" 1 console
 await 30 items_at_target 20
 shop del --prefix /shop/item/
 await 30 items_at_target 0
+await 30 grep 'more than half.*backup' run.log
 shop put /shop/db host=db2
 shop put /shop/order/17 paid
 play "$PAGE" "Find the moment" 1 console
@@ -148,7 +160,7 @@ paste_refill backup shop.yaml
 await 30 backup_is FOLLOWING
 equal "restored keys" 44 "$(ectl src get --prefix /shop/ | wc -l)"
 
-note "after a wipe, an application writes a default and keeps up its heartbeat"
+note "a runbook that pauses, copies and resumes, while an application keeps up its heartbeat"
 proc_kill follower
 rm app.db*
 check "clear the target" ectl dst del --prefix /
@@ -158,21 +170,19 @@ play "$PAGE" Prepare 1 console
 wipe src
 await 30 reports "app: HELD"
 put_app src /db default
-# The heartbeat comes between the page's `sync` and its `ctl resume`.
-kvmirror() {
-	"$KVMIRROR" "$@" || return
-	[ "$1" != sync ] || put_app src /heartbeat 2
-}
-FREE='^kvmirror sync' play "$PAGE" "Refill the source" 1 console
+check "pause" "$KVMIRROR" ctl pause app -c app.yaml
+check "copy" "$KVMIRROR" sync "$DST" "$SRC" --delete never --stateless
+put_app src /heartbeat 2
+check "resume" "$KVMIRROR" ctl resume app -c app.yaml
 await 30 conf_shows app '.doubt | .overwrites == 1 and .deletes == 0'
-play "$PAGE" "Get the routes running again" 1 console
+check "release" "$KVMIRROR" ctl release app -c app.yaml --hold "$(conf_shows app .hold | tr -d \")"
 put_app src /heartbeat 3
 both_have "db=host=db1 heartbeat=3"
 
 note "the refill that status shows, with a filter, a lock and another client's keys"
 proc_kill follower
 rm app.db*
-printf '    %s\n' 'exclude: ["/local/**"]' 'leases: keep' >>app.yaml
+sed -i 's|leases: skip|leases: keep\n    exclude: ["/local/**"]|' app.yaml
 check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
 play "$PAGE" Prepare 1 console
 put_app dst /local/x 1
@@ -183,26 +193,27 @@ for round in 1 2; do
 	put_app src /heartbeat "after-$round"
 	await 30 reports "app: HELD"
 	paste_refill app app.yaml
-	equal "warnings of other keys" $((2 - round)) "$(grep -c 'does not own, such as /theirs' refill.sh)"
-	equal "the source" "db=host=db1 heartbeat=3 theirs=1" "$(keys src)"
+	equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
 	await 30 reports "app: FOLLOWING"
 	check "a dead lock raises no alarm" conf_shows app '.health.level == "fine"'
 done
 
 note "under rollback: follow, the refill also brings back what the route has replaced"
+check "a lock" ectl src put /app/lock me --lease "$(ectl src lease grant 600 | cut -d ' ' -f 2)"
+check "wait" "$KVMIRROR" wait app -c app.yaml
 proc_kill follower
 sed -i '/rollback: hold/d' app.yaml
 wipe src
 put_app src /db default
 play "$PAGE" Prepare 1 console
 await 30 conf_shows app '.held_keys == 2 and .advice.reason == "deletes_held"'
-await 30 keys_are dst "db=default heartbeat=3 local/x=1 theirs=1"
+await 30 keys_are dst "db=default heartbeat=3 local/x=1 lock=me theirs=1"
 await 30 reports ".*# Bring back"
 check "the failover admits it" conf_shows app '.advice.ways[0].overwrites == "target"'
 paste_refill app app.yaml
-equal "the source" "db=host=db1 heartbeat=3 theirs=1" "$(keys src)"
+equal "the source" "db=host=db1 heartbeat=3" "$(keys src)"
 put_app src /db host=db2
 PATH=$(dirname "$KVMIRROR"):$PATH check "a second paste" bash -c "$(grep -e -replaced.sqlite refill.sh)"
-equal "the source" "db=host=db2 heartbeat=3 theirs=1" "$(keys src)"
+equal "the source" "db=host=db2 heartbeat=3" "$(keys src)"
 
 echo PASS

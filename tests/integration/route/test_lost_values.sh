@@ -30,7 +30,7 @@ copy_backup_over() {
 	cp backup.db "$1.db"
 }
 paste_printed_refill() {
-	check "the refill" bash -ec "$(sed -n '/# Stop the app/,/# Start the app/p' "$T/check.out")"
+	check "the refill" bash -ec "$(sed -n '/refill it/,/^  If /p' "$T/check.out" | grep '^      ')"
 }
 
 note "a single sync: a default in the wiped source, and then a restore"

@@ -65,7 +65,7 @@ screen() {
 # A command at a terminal, line by line, without what only a slow switch prints.
 lines_at_terminal() {
 	script -qefc "$(printf '%q ' "$KVMIRROR" "$@")" /dev/null </dev/null |
-		sed -uE 's/\r//; /^(Waiting for route|Reading both stores)/d'
+		sed -uE 's/\r//; /^(Waiting for route|Reading both stores)/d; s/^.*\x1b\[K//'
 	return "${PIPESTATUS[0]}"
 }
 
@@ -73,7 +73,7 @@ lines_at_terminal() {
 kvmirror() {
 	local code=0
 
-	if [[ $1 =~ ^(cutover|failover|status)$ && /dev/stdout -ef $T/said ]]; then
+	if [[ $1 =~ ^(cutover|failover|refill|status)$ && /dev/stdout -ef $T/said ]]; then
 		lines_at_terminal "$@"
 		return
 	elif [ "$1" != sync ]; then

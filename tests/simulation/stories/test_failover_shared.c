@@ -184,18 +184,16 @@ static void a_forget_names_the_routes_that_compare(void **state KV_UNUSED)
 	    "warning: route 'defaults' will also compare");
 }
 
-static void no_refill_is_advised_from_a_shared_target(void **state KV_UNUSED)
+static void a_refill_leaves_out_other_routes_keys(void **state KV_UNUSED)
 {
-	struct process *status;
-
 	infer_deletes(east);
 	begin_with_defaults();
 	erase(east, "/app/b");
 	pass_time(10 * SECONDS);
-	status = start(host_a, "status app");
-	ends(status, 0, "the keys of other routes");
-	assert_null(strstr(status->output, "kvmirror sync"));
-	assert_null(strstr(status->output, "--rejoin"));
+	run(host_a, "status app", 0, "kvmirror refill app");
+	run(host_a, "refill app", 0, "1 key written");
+	assert_true(has(east, "/app/b", "1"));
+	assert_true(has(east, "/app/own", NULL));
 }
 
 static void routes_that_are_kept_apart_are_not_named(void **state KV_UNUSED)
@@ -221,7 +219,7 @@ int main(int argc, char **argv)
 	    STORY(a_paused_route_repairs_a_rehearsal_later),
 	    STORY(a_repeated_forget_leaves_no_order_behind),
 	    STORY(a_forget_names_the_routes_that_compare),
-	    STORY(no_refill_is_advised_from_a_shared_target),
+	    STORY(a_refill_leaves_out_other_routes_keys),
 	    STORY(routes_that_are_kept_apart_are_not_named),
 	};
 

@@ -9,6 +9,9 @@
 
 #define KEY "/app/a"
 #define HOLDS APP_WITH("rollback: hold")
+#define FEEDER                                              \
+	"- {name: in, source: 'fake://west:1/in', target: " \
+	"'fake://east:1/app'}\n"
 
 /* ---- situations ---- */
 
@@ -60,6 +63,18 @@ static void go_back(void)
 static void restore_source(void)
 {
 	begin_mirror(HOLDS);
+	go_back();
+}
+
+static void wipe_fed_source(void)
+{
+	begin_mirror(APP FEEDER);
+	fake_restore(east, 0, true);
+}
+
+static void restore_fed_source(void)
+{
+	begin_mirror(HOLDS FEEDER);
 	go_back();
 }
 
@@ -279,26 +294,23 @@ static void copy_to_west(void)
 	put(west, KEY, "east");
 }
 
-static void expect_newer_kept(void)
-{
-	assert_true(has(east, "/app/b", "newer"));
-}
-
 static void put_back_east(void)
 {
 	put(east, KEY, "1");
 }
 
-static void put_back_west(void)
+static void put_back_all(void)
 {
-	put(west, KEY, "1");
-	put(west, "/app/b", "1");
-	put(west, "/app/c", "1");
+	put(east, KEY, "1");
+	put(east, "/app/b", "1");
+	put(east, "/app/c", "1");
 }
 
 static void put_back_newer(void)
 {
-	put(west, KEY, "newer");
+	put_back_all();
+	put(east, KEY, "newer");
+	put(east, "/app/added", "1");
 }
 
 /* ---- the stories ---- */
@@ -322,10 +334,10 @@ static struct trial {
 	{WAIT_DELETES_HELD, WAIT_DELETES_HELD, "other_agent", 0, follow_restore_in_team, "1", "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_FAILED_OVER, "failover", 0, wipe_source, NULL, "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source, "1", "1", NULL},
-	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source_and_lag, "1", "1", expect_newer_kept},
+	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, wipe_source_and_lag, "1", "1", NULL},
 	{WAIT_DELETES_HELD, WAIT_NONE, "release", 2, wipe_source, NULL, NULL, NULL},
-	{WAIT_DELETES_HELD, WAIT_NONE, "round_trip", 1, empty_new_primary, "1", "1", NULL},
-	{WAIT_DELETES_HELD, WAIT_NONE, "repair", 2, empty_new_primary, "1", "1", put_back_west},
+	{WAIT_DELETES_HELD, WAIT_NONE, "refill", 1, empty_new_primary, "1", "1", NULL},
+	{WAIT_DELETES_HELD, WAIT_NONE, "repair", 1, wipe_fed_source, "1", "1", put_back_all},
 
 	{WAIT_TARGET_WENT_BACK, WAIT_NONE, "keep", 0, restore_target, "1", "1", put_back_east},
 	{WAIT_TARGET_WENT_BACK, WAIT_NONE, "release", 1, restore_target, NULL, NULL, NULL},
@@ -334,12 +346,13 @@ static struct trial {
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_source, "newer", "newer", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "release", 2, restore_source, "1", "1", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_FAILED_OVER, "failover", 0, restore_source_and_pause, "1", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_source_and_pause, "newer", "newer", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "release", 2, restore_source_and_pause, "1", "1", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_source_of_team, "newer", "newer", NULL},
 	{WAIT_SOURCE_WENT_BACK, WAIT_FAILED_BACK, "failover", 0, restore_new_primary, "newer", "1", NULL},
-	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "round_trip", 1, restore_new_primary, "newer", "newer", NULL},
-	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "round_trip", 1, restore_after_switch_back, "newer", "newer", NULL},
-	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "repair", 2, restore_new_primary, "newer", "newer", put_back_newer},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_new_primary, "newer", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refill", 1, restore_after_switch_back, "newer", "newer", NULL},
+	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "repair", 1, restore_fed_source, "newer", "newer", put_back_newer},
 
 	{WAIT_SOURCE_WENT_BACK, WAIT_NONE, "refilled", 0, refill_by_other_route, "newer", "newer", NULL},
 	{WAIT_SOURCE_REJOINED, WAIT_NONE, "release", 0, rejoin_by_other_route, "newer", "newer", NULL},

@@ -1,0 +1,180 @@
+/* refill_check.c: may a route's source be refilled? These checks need no I/O.
+ * `status` uses them too, so that it offers no refill that would be refused. */
+#include "agent/cutover/refill/refill_int.h"
+#include "agent/route/health.h"
+#include "conf/suggest.h"
+#include "store/base/text/shell_word.h"
+
+static bool is_pair(const struct agent_route *r,
+		    const struct agent_route *other)
+{
+	return store_is_named(r->source, other->conf.target) &&
+	       store_is_named(r->target, other->conf.source);
+}
+
+/* The stores of `other` need not be open. */
+static bool feeds(const struct agent_route *other, const struct agent_route *r)
+{
+	struct store *target = NULL;
+	bool does;
+
+	if (other == r || other->cut || is_pair(r, other) ||
+	    store_name(r->agent->p.registry, other->conf.target, &target,
+		       NULL) != KV_OK) {
+		return false;
+	}
+	does = route_leads_to(&other->conf, target, &r->conf, r->source);
+	store_forget(target);
+	return does;
+}
+
+int refill_check_route(const struct agent_route *r, struct kv_err *err)
+{
+	const struct agent_route *back = agent_way_back(r);
+	const char *name = r->conf.name;
+	struct agent_route *other = NULL;
+
+	if (back != NULL) {
+		return kv_fail(
+		    err, KV_REFUSED,
+		    "route %s has switched; to refill the store that "
+		    "is primary now, name the reverse route %s",
+		    name, back->conf.name);
+	}
+	if (r->route == NULL) {
+		return kv_fail(err, KV_REFUSED,
+			       "route %s is not running; see kvmirror status "
+			       "%s%s",
+			       name, ROUTE_WORD(name), suggest_options());
+	}
+	/* A folder belongs to whoever edits it. */
+	if (store_capabilities(r->source)->read_only ||
+	    store_capabilities(r->source)->local_indexes) {
+		return kv_fail(err, KV_REFUSED,
+			       "kvmirror only reads the source of route %s; "
+			       "restore its files yourself",
+			       name);
+	}
+	while ((other = agent_next(r->agent, other)) != NULL) {
+		if (feeds(other, r)) {
+			return kv_fail(
+			    err, KV_REFUSED,
+			    "route %s writes to the source of route %s, and "
+			    "has "
+			    "newer values for it; see kvmirror status %s%s",
+			    other->conf.name, name,
+			    ROUTE_WORD(other->conf.name), suggest_options());
+		}
+	}
+	return KV_OK;
+}
+
+bool refill_is_outdated(const struct agent_route *r)
+{
+	uint64_t now_ms = sched_wall(agent_sched(r->agent)), copied_ms;
+	const char *source = agent_uri(r, AGENT_SOURCE);
+	struct agent_route *other = NULL;
+	struct primary_status primary;
+	struct route_status st;
+
+	agent_status(r, &st);
+	copied_ms = now_ms - KV_MIN(st.lag_ms, now_ms);
+	while ((other = agent_next(r->agent, other)) != NULL) {
+		bool is_sibling =
+		    other != r &&
+		    strcmp(agent_uri(other, AGENT_SOURCE), source) == 0;
+
+		if (is_sibling && agent_primary(other, &primary) &&
+		    primary.way == MARK_RUNNING &&
+		    primary.since_ms > copied_ms) {
+			return true;
+		}
+	}
+	return false;
+}
+
+/* A route that has just started, or taken the lead, has yet to find out why it
+ * waits. So has one that is counting its held deletes again. */
+static bool is_undecided(const struct route_status *st)
+{
+	if (st->paused || st->error.status != KV_OK) {
+		return false;
+	}
+	if (st->held_for == WAIT_DELETES_HELD) {
+		return st->hold == 0;
+	}
+	return st->held_for == WAIT_NONE &&
+	       (st->phase <= ROUTE_PROBING || st->held_keys > 0);
+}
+
+/* Why the order does not apply to the route at present, or NULL. */
+static const char *find_obstacle(const struct agent_route *r,
+				 const struct route_status *st,
+				 const struct refill_order *o)
+{
+	enum wait_reason reason = route_wait_reason(st);
+
+	if (!wait_is_loss(reason) || st->hold == 0) {
+		return "is not held for data that its source has lost";
+	}
+	if (st->keys == 0) {
+		return "has no ledger that says which of the target's keys "
+		       "came "
+		       "from its source";
+	}
+	if (reason == WAIT_SOURCE_WENT_BACK && refill_is_outdated(r)) {
+		return "has older values than its source, which another route "
+		       "has refilled";
+	}
+	if (reason == WAIT_DELETES_HELD && o->deletes_all) {
+		return "only holds deletes, so --delete all does not apply";
+	}
+	if (st->command != NULL && strcmp(st->command, "release") == 0) {
+		return "has been released";
+	}
+	if (st->stray_servers[AGENT_SOURCE] != NULL) {
+		return "has a source whose servers are not one store";
+	}
+	return NULL;
+}
+
+int refill_check_order(const struct agent_route *r,
+		       const struct refill_order *o, struct kv_err *err)
+{
+	const char *name = r->conf.name, *obstacle;
+	struct route_status st;
+
+	agent_status(r, &st);
+	if (is_undecided(&st)) {
+		return kv_fail(err, KV_CANNOT_LOCK,
+			       "route %s is still comparing its stores", name);
+	}
+	obstacle = find_obstacle(r, &st, o);
+	if (obstacle != NULL) {
+		return kv_fail(
+		    err, KV_REFUSED,
+		    "nothing was refilled: route %s %s; see kvmirror "
+		    "status %s%s",
+		    name, obstacle, ROUTE_WORD(name), suggest_options());
+	}
+	return KV_OK;
+}
+
+struct agent_route *refill_next_waiting(const struct agent_route *r,
+					struct agent_route *other)
+{
+	struct route_status st;
+
+	while (r->route != NULL &&
+	       (other = agent_next(r->agent, other)) != NULL) {
+		if (other == r || other->route == NULL ||
+		    !store_same_place(other->source, r->source)) {
+			continue;
+		}
+		agent_status(other, &st);
+		if (wait_is_loss(st.held_for)) {
+			return other;
+		}
+	}
+	return NULL;
+}

@@ -1,0 +1,177 @@
+/* refill_int.h: the inside of a refill.
+ *
+ *   refill_check.c   may the route be refilled?
+ *   refill_orders.c  begins and cancels refills
+ *   refill_step.c    the table of stages, and the step function
+ *   refill_look.c    opens the stores, and reads the state
+ *   refill_scan.c    walks through both stores, and fills batches
+ *   refill_key.c     decides about one key
+ *   refill_batch.c   takes the keys of a batch through their steps
+ *   refill_write.c   saves and writes them
+ *   refill_count.c   lists them in the result
+ *   refill_follow.c  lets the route follow again
+ *
+ * All work is in one scope. A callback records its result, and wakes the step
+ * function. The refill has its own connections, so it can outlive its route. */
+#ifndef KV_REFILL_INT_H
+#define KV_REFILL_INT_H
+
+#include "agent/cutover/cutover_keys.h"
+#include "agent/cutover/refill/refill.h"
+#include "agent/cutover/refill/refill_key.h"
+#include "agent/process/agent_int.h"
+#include "agent/read/merge/merge.h"
+#include "agent/upkeep/backup/restore.h"
+
+struct refill_batch;
+
+/* refill_look.c: what the state knows, apart from the ledger. */
+struct refill_known {
+	struct arena arena;
+	struct key_table deleted;
+	uint64_t deletes_since_ms;
+	struct state_intent *intents; /* in the order of their keys */
+	size_t n_intents;
+	struct state_list_counts counts;
+	uint64_t saved; /* values in st.saved_file */
+	struct kv_err err;
+};
+
+/* refill_scan.c */
+struct refill_scan {
+	struct merge *merge; /* NULL: none is open, or it is being closed */
+	struct scope_work merging;
+	bool is_paused;
+	struct refill_batch *filling; /* or NULL */
+	uint64_t written_before;      /* by attempts that an error has ended */
+	bool has_numbered_key;
+};
+
+/* refill_batch.c: what the batches share. */
+struct refill_writer {
+	struct list batches;
+	size_t n_batches;
+	struct budget keys, bytes; /* max_writes and max_bytes */
+	bool is_saving;		   /* they take turns with the file */
+	bool has_tried;		   /* a dry run has tested our rights */
+	struct kv_err refusal;	   /* of the first key in st.failed */
+};
+
+/* refill_follow.c */
+struct refill_follow {
+	struct route_command release;
+	uint64_t moved_ms; /* when the route last made progress */
+	uint64_t held_keys;
+};
+
+struct refill {
+	struct list link; /* in agent.refills */
+	struct agent *agent;
+	struct agent_route
+	    *live; /* NULL: it was removed, or the refill is over */
+	struct refill_status st;
+
+	/* Copied from the route when the refill begins. */
+	struct conf_route conf;
+	struct refill_policy policy;
+	enum mapping_mode mapping;
+	int64_t ledger, reverse_ledger; /* the second is 0 outside a pair */
+	uint64_t hold;			/* its ID */
+	bool has_znodes;		/* at the source */
+	bool holds_revived;		/* its held deletes are no loss */
+
+	struct store *source, *target;
+	struct store *file; /* for replaced values, or NULL */
+	/* Of the source. An attempt uses only this connection, because the
+	 * store behind another one may have been restored again. */
+	struct store_origin origin;
+
+	size_t stage;
+	bool has_begun; /* the stage's `begin` was called */
+	unsigned retries;
+	struct sched_task step;
+	struct scope scope; /* canceled by an error, and at the end */
+	struct scope_timer tick;
+	struct scope_job job;
+	struct scope_work asking;
+	struct store_scan ask;
+	struct agent_command *cancel; /* answered at the end */
+
+	struct refill_known known;
+	struct restore restore;
+	struct refill_scan scan;
+	struct refill_writer writer;
+	struct refill_follow follow;
+};
+
+/* Ends the attempt; the step function does the rest. KV_REFUSED is final, and
+ * overrides an error that would be retried. */
+static inline void refill_fail(struct refill *f, const struct kv_err *err)
+{
+	if (!f->scope.canceled || err->status == KV_REFUSED) {
+		f->st.err = *err;
+	}
+	if (!f->scope.canceled) {
+		scope_cancel(&f->scope);
+	}
+}
+
+static inline void refill_fail_at_source(struct refill *f, struct kv_err err)
+{
+	count_blame(&err, COUNT_SOURCE);
+	refill_fail(f, &err);
+}
+
+/* ---- refill_check.c ---- */
+
+/* Does the route wait for a reason that this order ends? Errors as for
+ * agent_refill. */
+int refill_check_order(const struct agent_route *r,
+		       const struct refill_order *o,
+		       struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- refill_step.c ---- */
+
+void refill_start(struct refill *f);
+
+/* ---- refill_look.c ---- */
+
+int refill_open_stores(struct refill *f, struct kv_err *err) KV_MUSTCHECK;
+void refill_close_stores(struct refill *f);
+/* Sets f->origin. If it is set already, the connection must be the same. */
+void refill_ask_source(struct refill *f);
+void refill_load(struct refill *f);
+void refill_unload(struct refill *f);
+/* For struct refill_key. `key` is the target's, and `target` may be NULL. */
+bool refill_was_deleted(const struct refill *f, struct slice key);
+bool refill_shows_open_write(const struct refill *f, struct slice key,
+			     const struct store_pair *target);
+
+/* ---- refill_scan.c ---- */
+
+void refill_begin_deletes(struct refill *f);
+void refill_begin_writes(struct refill *f);
+/* Lets the batches and the merge go on. True: all keys are done. */
+bool refill_step_scan(struct refill *f);
+
+/* ---- refill_batch.c ---- */
+
+/* The batch belongs to f->writer. */
+struct refill_batch *refill_batch_new(struct refill *f);
+/* Copies a key into the batch. False: it is full now. */
+bool refill_batch_add(struct refill_batch *b, const struct merge_item *item);
+void refill_batch_start(struct refill_batch *b);
+/* Takes the next step of each batch, and frees those that are done. */
+void refill_step_batches(struct refill *f);
+void refill_free_batches(struct refill *f);
+
+/* ---- refill_follow.c ---- */
+
+void refill_release(struct refill *f);
+/* True: the route follows, or is paused. */
+bool refill_await_route(struct refill *f);
+/* Has the source's other routes check whether they still need to wait. */
+void refill_wake_others(struct refill *f);
+bool refill_await_others(struct refill *f);
+
+#endif /* KV_REFILL_INT_H */

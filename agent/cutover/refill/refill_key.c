@@ -1,0 +1,123 @@
+/* refill_key.c: decides what a refill does to one key of the source. */
+#include "agent/cutover/refill/refill_key.h"
+
+#include "agent/rules/content.h"
+
+static bool is_leased(const struct store_pair *pair)
+{
+	return pair != NULL && (pair->leased || pair->other_lease);
+}
+
+static bool has_live_row(const struct refill_key *k)
+{
+	return k->row.kind != STATE_ROW_NONE && k->row.kind != STATE_ROW_GONE;
+}
+
+/* Does the ledger say that the target should have the source's last value? */
+static bool is_owned(const struct refill_policy *p, const struct refill_key *k)
+{
+	if (state_row_is_claim(&k->row)) {
+		return !p->keeps_deleted;
+	}
+	return k->row.kind == STATE_ROW_OWNED ||
+	       (k->row.kind == STATE_ROW_STALE && k->is_held);
+}
+
+static bool target_matches_row(const struct refill_key *k)
+{
+	struct kv_hash hash = content_hash(content_of_pair(k->target));
+
+	if (state_row_is_claim(&k->row)) {
+		hash = state_claim_hash(hash, k->target->version.a,
+					k->target->version.b);
+	}
+	return kv_hash_eq(&hash, &k->row.hash);
+}
+
+/* The source has the key, and the target lacks it without having lost it. */
+static enum refill_verdict decide_extra(const struct refill_policy *p,
+					const struct refill_key *k,
+					bool is_revived)
+{
+	if (is_leased(k->source) || k->source->unreadable ||
+	    k->source->hidden || k->is_parent) {
+		return REFILL_IGNORE;
+	}
+	if (k->source->directory && p->loses_directories) {
+		return REFILL_IGNORE;
+	}
+	if (is_revived) {
+		return REFILL_DELETE_REVIVED;
+	}
+	return p->deletes_all ? REFILL_DELETE_EXTRA : REFILL_KEEP;
+}
+
+static enum refill_verdict decide_without_copy(const struct refill_policy *p,
+					       const struct refill_key *k)
+{
+	bool is_deleted = k->shows_open_write ||
+			  (p->trusts_target && k->row.kind == STATE_ROW_OWNED);
+
+	if (has_live_row(k) && !is_deleted) {
+		if (k->row.leased) {
+			return REFILL_LEFT_LEASED;
+		}
+		return is_owned(p, k) ? REFILL_LEFT_CHANGED
+				      : REFILL_LEFT_UNOWNED;
+	}
+	if (k->source == NULL) {
+		return REFILL_IGNORE;
+	}
+	return decide_extra(p, k, is_deleted || k->was_deleted);
+}
+
+/* The target's value is not our copy. It is worth naming if the source has or
+ * had a value of its own. */
+static enum refill_verdict decide_unowned(const struct refill_key *k)
+{
+	bool is_yielded = k->row.kind == STATE_ROW_YIELDED;
+
+	return k->source != NULL || is_yielded ? REFILL_LEFT_UNOWNED
+					       : REFILL_IGNORE;
+}
+
+/* The target has the key, and the source lacks it or differs. */
+static enum refill_verdict decide_copy(const struct refill_policy *p,
+				       const struct refill_key *k)
+{
+	if (!is_owned(p, k) && !k->shows_open_write) {
+		return decide_unowned(k);
+	}
+	if (k->row.leased || k->is_skipped || is_leased(k->target) ||
+	    is_leased(k->source)) {
+		return REFILL_LEFT_LEASED;
+	}
+	if (k->may_exist || k->target->unreadable) {
+		return REFILL_UNREADABLE;
+	}
+	if (k->source != NULL && k->source->unreadable) {
+		return REFILL_UNREADABLE;
+	}
+	if (p->trusts_target || k->shows_open_write || target_matches_row(k)) {
+		return REFILL_WRITE;
+	}
+	return REFILL_LEFT_CHANGED;
+}
+
+enum refill_verdict refill_decide(const struct refill_policy *p,
+				  const struct refill_key *k)
+{
+	if (k->source != NULL && k->target != NULL &&
+	    content_eq(content_of_pair(k->source),
+		       content_of_pair(k->target))) {
+		return REFILL_EQUAL;
+	}
+	if (p->only_held && (k->source != NULL || !k->is_held)) {
+		return REFILL_IGNORE;
+	}
+	if (k->is_quarantined) {
+		return REFILL_LEFT_QUARANTINED;
+	}
+	return k->target == NULL ? decide_without_copy(p, k)
+				 : decide_copy(p, k);
+}

@@ -1,0 +1,87 @@
+/* copy_back.c: the command that copies a route's target back to its source. */
+#include "agent/report/copy_back.h"
+
+#include "agent/write/command_text.h"
+#include "store/uri.h"
+
+bool copy_back_is_from_backup(const struct conf_route *conf)
+{
+	struct uri *u = NULL;
+	bool has_history = false;
+
+	if (uri_parse(conf->target, &u, NULL) != KV_OK) {
+		return false;
+	}
+	for (size_t i = 0; i < u->n_options; i++) {
+		has_history |= strcmp(u->options[i].name, "history") == 0;
+	}
+	uri_free(u);
+	return has_history;
+}
+
+static void add_word(char **line, const char *text)
+{
+	char *shorter = *line, *word = command_word(text);
+
+	*line = shorter == NULL ? kv_strdup(word)
+				: kv_asprintf("%s %s", shorter, word);
+	kv_free(shorter);
+	kv_free(word);
+}
+
+static void add_option(char **line, const char *name, const char *value)
+{
+	add_word(line, name);
+	add_word(line, value);
+}
+
+static void add_uri(char **line, const char *uri, const char *suffix)
+{
+	char *absolute = command_uri(uri);
+	char *whole = kv_asprintf("%s%s", absolute, suffix);
+
+	add_word(line, whole);
+	kv_free(whole);
+	kv_free(absolute);
+}
+
+char *copy_back_arguments(const struct conf_route *conf,
+			  bool source_has_counters, bool only_missing)
+{
+	char *line = NULL, *source = command_uri_to_write(conf->source);
+
+	add_uri(&line, conf->target,
+		copy_back_is_from_backup(conf) ? "&at=0s" : "");
+	add_word(&line, source);
+	kv_free(source);
+	add_option(&line, "--delete", "never");
+	/* The ledger of an earlier refill would make this one skip keys. */
+	add_word(&line, "--stateless");
+	for (size_t i = 0; i < conf->n_include; i++) {
+		add_option(&line, "--include", conf->include[i]);
+	}
+	for (size_t i = 0; i < conf->n_exclude; i++) {
+		add_option(&line, "--exclude", conf->exclude[i]);
+	}
+	if (conf->escape == CONF_ESCAPE_PERCENT) {
+		add_option(&line, "--escape", "percent");
+	}
+	if (conf->prefix_value == CONF_PREFIX_VALUE_COPY) {
+		add_option(&line, "--prefix-value", "copy");
+	}
+	if (conf->counters == CONF_COUNTERS_KEEP) {
+		add_option(&line, "--counters", "keep");
+	} else if (source_has_counters && !copy_back_is_from_backup(conf)) {
+		add_option(&line, "--counters", "names");
+	}
+	if (conf->leases != CONF_LEASES_DROP) {
+		add_option(&line, "--leases", "skip"); /* revive no locks */
+	}
+	if (conf->meta_prefix != NULL) {
+		add_option(&line, "--meta-prefix", conf->meta_prefix);
+	}
+	if (only_missing) {
+		add_option(&line, "--conflict", "target-wins");
+	}
+	return line;
+}

@@ -1,0 +1,16 @@
+/* copy_back.h: the command that copies the target of a single `sync` back to
+ * its source. A route that has an agent uses `kvmirror refill` instead. */
+#ifndef KV_COPY_BACK_H
+#define KV_COPY_BACK_H
+
+#include "conf/conf.h"
+
+/* Is the route's target a file that keeps a history? */
+bool copy_back_is_from_backup(const struct conf_route *conf);
+/* What follows `kvmirror sync`, as a new string. The copy has the route's
+ * filters and mapping, and deletes nothing. */
+char *copy_back_arguments(const struct conf_route *conf,
+			  bool source_has_counters,
+			  bool only_missing) KV_MUSTCHECK;
+
+#endif /* KV_COPY_BACK_H */

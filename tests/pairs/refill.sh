@@ -1,0 +1,116 @@
+#!/usr/bin/env bash
+# refill.sh etcd|zk|consul: `kvmirror refill` puts back what a restored source has
+# lost, from a standby and from a backup.
+. "$(dirname "$0")/../fixtures/lib.sh"
+KIND=$1
+. "$FIXTURES/../pairs/busy_source.bash"
+export XDG_STATE_HOME=$T/xdg ZK_LOGIN=joe:pw
+PATH=$(dirname "$KVMIRROR"):$PATH
+
+source_keys() {
+	if [ "$KIND" = zk ]; then zk_apply s1 <<<"dump /app"; else "${KIND}_listing" s1; fi |
+		sed 's|^/app||' | grep ' .' | sort
+}
+route_shows() { kv_here status "$1" --json | jq -e ".routes[0] | $2"; }
+both_catch_up() { kv_here wait app && kv_here wait backup; }
+go_back_to() {
+	check "wait" both_catch_up
+	rm -rf snapshot
+	cp -a "$1" snapshot
+	restore_snapshot s1
+	await 60 route_shows app '.hold != null'
+	await 60 route_shows backup '.hold != null'
+}
+
+# What each kind of server has beside keys and values.
+add_attributes() {
+	case $KIND in
+	zk) write_source printf '%s\n' 'put /app/secret/a 1' 'closeoff /app/secret' \
+		'put /app/a%25b x' 'next /app/setting1' ;;
+	consul) check "flags" consul_call s1 PUT '/v1/kv/app/setting1?flags=7' ;;
+	esac
+}
+flags_of_setting() { consul_call s1 GET /v1/kv/app/setting1 | jq '.[0].Flags'; }
+znode_acl() { zk_apply s1 <<<"acls $1" | head -n 1 | cut -d ' ' -f 2; }
+
+"${KIND}_start" s1
+etcd_start t
+SOURCE=$KIND://$(first_address)/app ACLS=
+[ "$KIND" != zk ] || SOURCE+='?digest=env:ZK_LOGIN' ACLS='&acls=copy'
+cat >run.yaml <<-END
+	state: run.db
+	routes:
+	  - {name: app, source: "$SOURCE", target: "$(etcd_uri t /app)",
+	     rollback: hold, leases: skip, escape: percent}
+	  - {name: backup, source: "$SOURCE$ACLS", target: "sqlite:backup.db?history=1d",
+	     rollback: hold, leases: skip}
+END
+write_source echo "put /other 1"
+save_snapshot
+mv snapshot empty
+write_source numbered setting 200 old
+write_source numbered user/u 5 allowed
+add_attributes
+save_snapshot
+mv snapshot older
+start_here
+check "wait" both_catch_up
+write_source numbered setting 150 newer
+write_source numbered order/o 1100 paid
+write_source echo "del /app/user/u3"
+case $KIND in
+zk) write_source printf '%s\n' 'put /app/secret/b 2' 'next /app/setting1' 'next /app/setting1' \
+	'next /app/setting1' 'del /app/setting1/n-0000000001' 'del /app/setting1/n-0000000002' ;;
+consul) check "flags" consul_call s1 PUT '/v1/kv/app/setting1?flags=7' newer ;;
+esac
+NEWEST=$(source_keys)
+
+note "a restored source is refilled from the standby, and the agent is killed meanwhile"
+go_back_to older
+RESTORED=$(source_keys)
+check "dry run" kv_here refill app --dry-run
+said "To delete again: 1 key (/user/u3)"
+[ "$KIND" != zk ] || said "Create protected parents first"
+equal "the source after the dry run" "$RESTORED" "$(source_keys)"
+stop_agent
+start_here refill.written:2=kill
+await 60 kv_here health --ready
+refuse "the first attempt" 3 kv_here refill app
+proc_wait agent || :
+start_here
+await 60 kv_here health --ready
+check "the second attempt" kv_here refill app --json
+grep '^{' "$T/check.out" >result.json
+equal "the source" "$NEWEST" "$(source_keys)"
+check "the route follows" route_shows app '.phase == "FOLLOWING"'
+equal "saved values" 151 "$(jq .saved_keys result.json)"
+case $KIND in
+zk)
+	equal "a new znode inherits its ACL" "$(znode_acl /app/secret)" "$(znode_acl /app/secret/b)"
+	equal "the next name" 4 "$(zk_apply s1 <<<"next /app/setting1")"
+	# The backup's copy of that znode has the open ACL.
+	check "the way 'refilled'" bash -ec "$(kv_here status backup | sed -n 's/^  If you have already.*): //p')"
+	;;
+consul) equal "an overwritten key keeps its flags" 7 "$(flags_of_setting)" ;;
+esac
+
+note "a wiped source is refilled from the backup, with its attributes"
+NEWEST=$(source_keys)
+go_back_to empty
+check "refill" kv_here refill backup
+equal "the source" "$NEWEST" "$(source_keys)"
+check "wait" both_catch_up
+case $KIND in
+zk)
+	equal "a directory's ACL" digest "$(znode_acl /app/secret | cut -d : -f 1)"
+	equal "the next name" 5 "$(zk_apply s1 <<<"next /app/setting1")"
+	;;
+consul) equal "flags" 7 "$(flags_of_setting)" ;;
+esac
+equal "files of saved values" 1 "$(find . -name '*-refill-*.sqlite' | wc -l)"
+
+note "the printed command brings back what the first refill has replaced"
+check "undo" bash -ec "$(jq -r .undo result.json)"
+equal "values that are still missing" "" "$(comm -23 <(echo "$RESTORED") <(source_keys))"
+stop_agent
+echo PASS
