@@ -14,7 +14,7 @@ endforeach()
 add_executable(walk walk_apps.c walk_check.c walk_command.c walk_drills.c
   walk_compare.c walk_copies.c walk_faults.c walk_main.c walk_names.c
   walk_marks.c walk_members.c walk_operator.c walk_plan.c walk_plant.c walk_rollback.c walk_runbook.c
-  walk_leaders.c walk_limits.c walk_status.c walk_time.c)
+  walk_leaders.c walk_limits.c walk_refill.c walk_status.c walk_time.c)
 target_link_libraries(walk PRIVATE sim_site sqlite_setup)
 foreach(call agent_open_pass decide_rescue mark_write_start marks_are_fresh rescue_add
     batch_change

@@ -10,6 +10,7 @@
  *   walk_leaders.c  which agent leads
  *   walk_runbook.c  the way back to a mirror that follows
  *   walk_rollback.c the primary of such a mirror is restored
+ *   walk_refill.c   the operator refills a primary that has lost data
  *   walk_drills.c   pauses during faults, agents without a ledger, reused keys
  *   walk_names.c    the mirror's name leads to the primary for a while
  *   walk_apps.c     the applications, and what became of their values
@@ -36,6 +37,8 @@
  *   6. With `ha`, a pause lasts until a resume, and no ledger is lost while a
  *      state file has it.
  *   7. With `rollback: hold`, a route waits if a key of its source went back.
+ *   8. A refill writes only what the mirror has, and however often it is
+ *      killed, both stores end with that. It replaces check 1 meanwhile.
  *
  * Checks 1 and 3 are waived once faults have left a machine without any trace
  * of the last switch. Check 2 never is.
@@ -77,6 +80,8 @@
 	X(failovers)          \
 	X(failovers_alone)    \
 	X(rejoins)            \
+	X(refills)            \
+	X(refills_killed)     \
 	X(finishes)           \
 	X(forgets)            \
 	X(pauses)             \
@@ -178,6 +183,7 @@ struct tree {
 	/* A command's outcome is unknown, so the applications wait. */
 	bool is_undecided;
 	bool writers_stopped; /* for a command that is running */
+	bool is_being_refilled;
 	bool has_local_pause; /* its agent takes the lead as soon as it may */
 
 	/* What has happened to it. */
@@ -217,6 +223,7 @@ enum verb {
 	VERB_FAILOVER,
 	VERB_FORGET,
 	VERB_REJOIN,
+	VERB_REFILL,
 	VERB_FINISH,
 	VERB_PAUSE,
 	VERB_RESUME,
@@ -252,6 +259,7 @@ struct trap {
 	unsigned points;   /* that the switch has yet to reach */
 	unsigned steps;	   /* to wait after that */
 	bool strikes_hard; /* see fault_strike_hard */
+	bool kills;	   /* see refill_kill */
 	bool fails_point;  /* the fault is that the point fails */
 };
 
@@ -456,6 +464,19 @@ void runbook_recover(struct walk *w);
 
 /* Check 7. Call it after runbook_recover. */
 void rollback_run(struct walk *w);
+
+/* ---- walk_refill.c ---- */
+
+/* Stops the applications, and repeats the command after each kill. False: it is
+ * refused, or the route still waits. */
+bool refill_try(struct node *n, struct tree *t);
+/* The same where it must succeed: the mirror was complete before the loss. */
+void refill_run(struct node *n, struct tree *t);
+/* Kills the command, or the agent. */
+void refill_kill(struct node *n);
+/* `value` is written at the primary; 0: the key is deleted. */
+void refill_check_write(struct walk *w, const struct tree *t, size_t key,
+			size_t value);
 
 /* ---- walk_drills.c ---- */
 

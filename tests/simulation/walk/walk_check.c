@@ -204,7 +204,9 @@ void check_each_write(struct fake_world *world, struct fake_key *key,
 	}
 	x.tree->keys[x.key].changed_ms = walk_now(w);
 	w->values[x.new_value].has_been_at[side] = true;
-	if (side == x.tree->primary) {
+	if (side == x.tree->primary && x.tree->is_being_refilled) {
+		refill_check_write(w, x.tree, x.key, x.new_value);
+	} else if (side == x.tree->primary) {
 		check_primary(w, &x);
 	} else {
 		copy_note_written(node_of(w, world->sender), x.tree, x.key);

@@ -90,6 +90,9 @@ static struct process *spawn(const struct command *c, bool freezes)
 	case VERB_REJOIN:
 		return site_spawn(m, "failover %s --rejoin%s%s", route, dry_run,
 				  force);
+	case VERB_REFILL:
+		return site_spawn(m, "refill %s%s%s", route,
+				  option(c->of_way_back, "-back"), dry_run);
 	case VERB_FINISH:
 		return site_spawn(m, "cutover %s --finish%s%s", route, dry_run,
 				  accept);

@@ -138,6 +138,9 @@ void rollback_run(struct walk *w)
 	walk_wait(w, RECOVER_MS);
 	if (holds && witness != WALK_KEYS) {
 		check_held(n, t, witness);
+		if (!run_failed() && !walk_one_in(w, 4)) {
+			refill_run(n, t);
+		}
 	}
 	status_wait(n);
 	if (!run_failed()) {

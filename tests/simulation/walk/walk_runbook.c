@@ -288,6 +288,10 @@ static bool recover(struct node *n, struct tree *t, const struct view *v)
 		w->counts->mirrors_following++;
 		return true;
 	}
+	if (v->hold[0] != '\0' && !v->is_paused && walk_one_in(w, 3) &&
+	    refill_try(n, t)) {
+		return false;
+	}
 	if (!find_remedy(w, v, &c)) {
 		return false;
 	}

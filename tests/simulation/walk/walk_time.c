@@ -116,6 +116,7 @@ static bool is_of_switch(const char *point)
 {
 	return strncmp(point, "cutover.", 8) == 0 ||
 	       strncmp(point, "rejoin.", 7) == 0 ||
+	       strncmp(point, "refill.", 7) == 0 ||
 	       strncmp(point, "mark.", 5) == 0;
 }
 
@@ -153,7 +154,9 @@ static void maybe_spring_trap(struct walk *w)
 	}
 	w->trap.node = NULL;
 	w->counts->traps_sprung++;
-	if (w->trap.strikes_hard) {
+	if (w->trap.kills) {
+		refill_kill(n);
+	} else if (w->trap.strikes_hard) {
 		fault_strike_hard(n);
 	} else if (walk_one_in(w, 5)) {
 		operator_interfere(w);
