@@ -30,6 +30,8 @@
 #   failover `failover --all` of FAILOVER_ROUTES (50) routes beside the failover of
 #            one, for FAILOVER_MODES (agent alone ha), and a source that is
 #            FAILOVER_FATES (refusing silent) (failover.sh)
+#   refill   `refill` beside a rejoin of REFILL_KEYS (100000 1000000) keys, and its
+#            memory, for REFILL_SOURCES (empty other) (refill.sh)
 #   group    a cutover of GROUP_ROUTES (64) routes between GROUP_PAIRS: the writers'
 #            pause, bytes, and GROUP_SECONDS (120) of idle traffic before and
 #            after it; GROUP_SETTINGS is added to the configuration (group.sh)
@@ -143,7 +145,7 @@ if [ -x "${1:-}" ] && [ ! -d "${1:-}" ]; then
 	PROGRAM=$(realpath "$1")
 	shift
 fi
-PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover group zkread zkmem zkseed zkresume zklag \
+PARTS=${*:-seed mirror limit lag stream pace sqlite idle routes many failover refill group zkread zkmem zkseed zkresume zklag \
 	zktarget zklist consultarget consulseed consulstream far thin traffic grow memory behind ha hacost haidle team history backup inspect replaced dir file snapshot}
 
 build_bench() {
@@ -1000,6 +1002,8 @@ part_limit() {
 . "$ROOT/tests/bench/many.sh"
 # shellcheck source=tests/bench/failover.sh
 . "$ROOT/tests/bench/failover.sh"
+# shellcheck source=tests/bench/refill.sh
+. "$ROOT/tests/bench/refill.sh"
 # shellcheck source=tests/bench/group.sh
 . "$ROOT/tests/bench/group.sh"
 # shellcheck source=tests/bench/traffic.sh
