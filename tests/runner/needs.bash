@@ -47,6 +47,13 @@ integration_text() {
 	done
 }
 
+# Patroni and PostgreSQL are only unpacked, so this lists what they depend on.
+patroni_needs() {
+	echo get:patroni
+	apt python3-{cdiff,click,dateutil,etcd,pkg-resources,prettytable,psutil,psycopg2,yaml} \
+		libpq5 libxml2 tzdata
+}
+
 integration_needs() {
 	local name=${1%_tls} text
 
@@ -61,6 +68,7 @@ integration_needs() {
 	[[ $text != *'git init'* ]] || apt git
 	[[ $text != *get-kubernetes* ]] || echo get:kubernetes
 	[[ $text != *get-traefik* ]] || echo get:traefik
+	[[ $text != *need_patroni* ]] || patroni_needs
 	[[ $text != *zsh* ]] || apt zsh fish
 	[[ $text != *krb5* ]] || apt libsasl2-modules-gssapi-mit
 	[[ $text != *cmake* ]] || { echo release:kvstore && apt build-essential git; }
