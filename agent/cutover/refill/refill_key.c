@@ -16,6 +16,9 @@ static bool has_live_row(const struct refill_key *k)
 /* Does the ledger say that the target should have the source's last value? */
 static bool is_owned(const struct refill_policy *p, const struct refill_key *k)
 {
+	if (state_row_is_revived(&k->row)) {
+		return false;
+	}
 	if (state_row_is_claim(&k->row)) {
 		return !p->keeps_deleted;
 	}
