@@ -20,6 +20,14 @@ refill_lose_source() {
 	await 600 refiller_is_in_doubt
 }
 
+# With an empty list of deletes, a refill would have less to look for.
+refill_delete_a_key() {
+	check "put" ectl refill-source put /app/gone 1
+	check "wait" at_refiller wait
+	check "delete" ectl refill-source del /app/gone
+	check "wait" at_refiller wait
+}
+
 # refill_time KEYS SOURCE COMMAND...: sets REFILL_MS and REFILL_KIB.
 refill_time() {
 	local before
@@ -32,6 +40,7 @@ refill_time() {
 	measure fill rate fill "$SOURCE/app" --keys "$1" --size 100 --ops 100
 	agent_start refiller run -c "$T/refill.yaml"
 	check "the first copy" at_refiller wait
+	refill_delete_a_key
 	refill_lose_source "$1" "$2"
 	[ "$3" = refill ] || check "failover" at_refiller failover app
 	before=$(date +%s%3N)

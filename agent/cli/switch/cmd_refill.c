@@ -11,7 +11,7 @@
 #include "store/base/text/shown.h"
 
 #define PAUSE_MIN_MS 10
-#define PAUSE_MAX_MS 200
+#define PAUSE_MAX_MS 50
 /* Between two reports of progress. */
 #define TERMINAL_MS 400
 #define PIPE_MS 5000

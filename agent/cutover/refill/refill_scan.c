@@ -126,6 +126,8 @@ static void open_merge(struct refill *f)
 				 .is_beside_route = true,
 				 .source_epoch = &f->origin.epoch,
 				 .source_now = true,
+				 .ends_with_source =
+				     f->st.step == REFILL_STEP_DELETE,
 				 .item = item_cb,
 				 .end = end_cb,
 				 .ctx = f};

@@ -197,6 +197,12 @@ static bool report_next_key(struct merge *m)
 	return go_on;
 }
 
+static bool is_at_end(struct merge *m)
+{
+	return m->p.ends_with_source ? !m->source.has_head
+				     : smallest_key(m).n == 0;
+}
+
 static void report_end(struct merge *m, const struct kv_err *err)
 {
 	struct kv_err copy = *err;
@@ -296,7 +302,7 @@ void merge_step(struct merge *m)
 			m->running = report_nameless(m) && m->running;
 		} else if (merge_needs_limits(m)) {
 			merge_ask_limits(m);
-		} else if (smallest_key(m).n == 0) {
+		} else if (is_at_end(m)) {
 			excluded_copies_warn(&m->excluded, m->p.conf);
 			report_end(m, &ok);
 		} else {

@@ -100,6 +100,7 @@ struct merge_params {
 	/* Begin after this key of the target; empty: at the start. It is
 	 * copied. */
 	struct slice after;
+	bool ends_with_source; /* report nothing after the source's last key */
 	/* Ask the source how many keys it has, see merge_progress. */
 	bool count;
 	struct budget *reads; /* limits the source's pages; NULL: no limit */
