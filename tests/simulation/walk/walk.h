@@ -470,8 +470,12 @@ void rollback_run(struct walk *w);
 /* Stops the applications, and repeats the command after each kill. False: it is
  * refused, or the route still waits. */
 bool refill_try(struct node *n, struct tree *t);
-/* The same where it must succeed: the mirror was complete before the loss. */
-void refill_run(struct node *n, struct tree *t);
+/* The same where it must succeed: the mirror was complete before the loss.
+ * `lost` has the primary's values from that time, see refill_note_values. */
+void refill_run(struct node *n, struct tree *t, const size_t *lost);
+/* Fills in the number of each key's value. */
+void refill_note_values(const struct walk *w, const struct tree *t,
+			enum site_world side, size_t *values);
 /* Kills the command, or the agent. */
 void refill_kill(struct node *n);
 /* `value` is written at the primary; 0: the key is deleted. */

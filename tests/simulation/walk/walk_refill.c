@@ -91,21 +91,36 @@ bool refill_try(struct node *n, struct tree *t)
 	return is_done;
 }
 
-void refill_run(struct node *n, struct tree *t)
+void refill_note_values(const struct walk *w, const struct tree *t,
+			enum site_world side, size_t *values)
+{
+	for (size_t key = 0; key < w->n_keys; key++) {
+		values[key] = value_number(tree_rev(w, t, key, side));
+	}
+}
+
+void refill_run(struct node *n, struct tree *t, const size_t *lost)
 {
 	struct walk *w = n->w;
-	size_t copies[WALK_KEYS] = {0};
+	size_t copies[WALK_KEYS] = {0}, restored[WALK_KEYS] = {0};
 
-	for (size_t key = 0; key < w->n_keys; key++) {
-		copies[key] = value_number(tree_rev(w, t, key, tree_mirror(t)));
-	}
+	refill_note_values(w, t, tree_mirror(t), copies);
+	refill_note_values(w, t, t->primary, restored);
 	if (!refill_try(n, t)) {
 		walk_fail(w, 8, "the refill of %s has failed", t->name);
 	}
 	for (size_t key = 0; key < w->n_keys; key++) {
 		size_t value = value_number(tree_rev(w, t, key, t->primary));
+		bool is_foreign = copies[key] != lost[key];
 
-		if (value != copies[key] || key_differs(w, t, key)) {
+		if (is_foreign && value != restored[key]) {
+			walk_fail(
+			    w, 8,
+			    "the refill has touched the foreign key /%s/%c",
+			    t->name, (char)('a' + key));
+		}
+		if (!is_foreign &&
+		    (value != lost[key] || key_differs(w, t, key))) {
 			walk_fail(
 			    w, 8,
 			    "after the refill, /%s/%c is not v%zu in both "

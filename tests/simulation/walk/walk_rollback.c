@@ -113,7 +113,7 @@ void rollback_run(struct walk *w)
 	enum gap gap = (enum gap)walk_pick(w, GAPS);
 	bool holds = walk_one_in(w, 2);
 	struct fake_moment backup;
-	size_t first_lost, witness;
+	size_t first_lost, witness, lost[WALK_KEYS] = {0};
 
 	trace("the operator prepares a rollback of %s", t->name);
 	if (holds) {
@@ -126,6 +126,7 @@ void rollback_run(struct walk *w)
 	if (!is_mirrored(n, t)) {
 		return;
 	}
+	refill_note_values(w, t, t->primary, lost);
 	begin_gap(n, t, gap);
 	fault_restore_to(w, t->primary, backup, false);
 	witness = find_witness(w, t);
@@ -139,7 +140,7 @@ void rollback_run(struct walk *w)
 	if (holds && witness != WALK_KEYS) {
 		check_held(n, t, witness);
 		if (!run_failed() && !walk_one_in(w, 4)) {
-			refill_run(n, t);
+			refill_run(n, t, lost);
 		}
 	}
 	status_wait(n);
