@@ -247,7 +247,8 @@ struct state_doubt {
 	uint64_t forgotten;	 /* the generation of the last --forget */
 
 	/* The source after it went back: a hash of its identity, or 0, and its
-	 * index. `accepted_source` lasts until the next reconcile has ended. */
+	 * index. `accepted_source` lasts until the next reconcile has ended. A
+	 * refill may set it before the release, see doubt_begin_refill(). */
 	uint64_t source;
 	uint64_t source_index;
 	uint64_t accepted_source;

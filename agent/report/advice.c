@@ -187,22 +187,6 @@ static bool can_fail_over(const struct agent_route *r)
 	       !agent_has_reverse(r, r->source, r->target);
 }
 
-static bool is_sibling(const struct agent_route *r,
-		       const struct agent_route *other)
-{
-	return other != r && strcmp(agent_uri(other, AGENT_SOURCE),
-				    agent_uri(r, AGENT_SOURCE)) == 0;
-}
-
-static bool has_refilled_since(const struct agent_route *r, uint64_t since_ms)
-{
-	const struct refill_status *last =
-	    refill_status(r->agent, r->conf.name);
-
-	return last != NULL && last->end == CUTOVER_DONE &&
-	       last->ended_ms >= since_ms;
-}
-
 /* Has another route refilled this source since this one is held? After a copy
  * by hand, that route follows without having given up any of its values. */
 static bool has_sibling_resumed(const struct agent_route *r,
@@ -212,11 +196,11 @@ static bool has_sibling_resumed(const struct agent_route *r,
 	struct route_status theirs;
 
 	while ((other = agent_next(r->agent, other)) != NULL) {
-		if (is_sibling(r, other) &&
-		    has_refilled_since(other, st->health.since_ms)) {
+		if (refill_is_sibling(r, other) &&
+		    refill_is_done_since(other, st->health.since_ms)) {
 			return true;
 		}
-		if (!is_sibling(r, other) ||
+		if (!refill_is_sibling(r, other) ||
 		    other->conf.rollback != CONF_ROLLBACK_HOLD) {
 			continue;
 		}
@@ -258,6 +242,7 @@ static json_t *advice_of_route(struct situation s, const json_t *route,
 	}
 	note(&s, WAY_SIBLING_RESUMED,
 	     s.reason == WAIT_SOURCE_WENT_BACK && has_sibling_resumed(r, &st));
+	note(&s, WAY_IS_REFILLED, refill_is_redundant(r));
 	note(&s, WAY_HAS_DELETED,
 	     s.reason == WAIT_DELETES_HELD && has_deleted_lately(r));
 	s.base = agent_base_name(r->agent, r->conf.name);

@@ -50,10 +50,36 @@ static void warn_of_new_keys(json_t *list, const struct refill_status *st)
 	}
 }
 
+static void warn_of_unknown_values(json_t *list, const struct refill_status *st)
+{
+	char *remedy =
+	    st->order.dry_run
+		? kv_strdup("fail over instead.")
+		: kv_asprintf("copy them to the source. For those that the "
+			      "route has saved and replaced, see kvmirror "
+			      "status %s --verbose%s",
+			      LONG_ROUTE_WORD(st->name), suggest_options());
+
+	warn(list, "unknown_values",
+	     "The ledger does not know %" PRIu64 " %s at the target. If the "
+	     "state file is older than the target, the newest values are left "
+	     "out: %s",
+	     st->unknown, plural(st->unknown, "change", "changes"), remedy);
+	kv_free(remedy);
+}
+
 static void warn_of_values(json_t *list, const struct refill_status *st)
 {
 	char when[TIME_TEXT_MAX];
 
+	if (st->is_redundant) {
+		warn(list, "refilled",
+		     "Another route has refilled these keys already. This "
+		     "refill undoes what applications have changed since.");
+	}
+	if (st->unknown > 0) {
+		warn_of_unknown_values(list, st);
+	}
 	if (st->deletes_since_ms != 0 && st->kept.n > 0) {
 		warn(list, "older_deletes",
 		     "Deletes before %s are unknown, so a key that is kept may "
@@ -152,6 +178,7 @@ json_t *report_refill(struct agent *a, const struct refill_status *st)
 	report_keys(object, "kept", &st->kept);
 	report_keys(object, "leased", &st->leased);
 	report_keys(object, "left_out", &st->left_out);
+	report_keys(object, "foreign", &st->foreign);
 	report_keys(object, "changed", &st->changed);
 	report_keys(object, "failed", &st->failed);
 	add_saved(object, st);

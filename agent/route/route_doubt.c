@@ -74,6 +74,10 @@ static void explain(const struct route *r, char *text, size_t cap)
 		explain_mark(r, counts, text, cap);
 		return;
 	}
+	if (doubt_awaits_refill(d) && d->overwrites + d->deletes == 0) {
+		(void)snprintf(counts, sizeof counts,
+			       "its refill has not finished");
+	}
 	(void)snprintf(
 	    text, cap,
 	    "the source went back or was replaced (rollback: hold); %s%s",
@@ -208,6 +212,9 @@ static bool is_refilled(const struct route *r)
 static bool has_nothing_to_lose(const struct route *r,
 				const struct state_doubt *d)
 {
+	if (doubt_awaits_refill(d)) {
+		return is_refilled(r);
+	}
 	if (d->cause == STATE_DOUBT_ROLLBACK) {
 		return d->overwrites + d->deletes == 0 || is_refilled(r);
 	}

@@ -40,7 +40,7 @@ consul_apply() {
 		print $1 == "put" ? "request PUT\ndata " $3 : "request DELETE"
 	}' | send_requests
 }
-zk_apply() { zk_do "$1" ${ZK_LOGIN:+"$ZK_LOGIN"}; }
+zk_apply() { zk_do "$1"; }
 send_requests() { tail -n +2 | no_proxy='*' curl -sS --fail-early -K - >/dev/null; }
 
 # write_source COMMAND...: applies the lines that the command prints.

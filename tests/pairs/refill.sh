@@ -4,7 +4,8 @@
 . "$(dirname "$0")/../fixtures/lib.sh"
 KIND=$1
 . "$FIXTURES/../pairs/busy_source.bash"
-export XDG_STATE_HOME=$T/xdg ZK_LOGIN=joe:pw
+export XDG_STATE_HOME=$T/xdg LOGIN=joe:pw
+ZK_LOGIN[s1]=$LOGIN
 PATH=$(dirname "$KVMIRROR"):$PATH
 
 source_keys() {
@@ -12,7 +13,7 @@ source_keys() {
 		sed 's|^/app||' | grep ' .' | sort
 }
 route_shows() { kv_here status "$1" --json | jq -e ".routes[0] | $2"; }
-both_catch_up() { kv_here wait app && kv_here wait backup; }
+both_catch_up() { kv_here wait app --timeout 2m && kv_here wait backup --timeout 2m; }
 go_back_to() {
 	check "wait" both_catch_up
 	rm -rf snapshot
@@ -21,12 +22,22 @@ go_back_to() {
 	await 60 route_shows app '.hold != null'
 	await 60 route_shows backup '.hold != null'
 }
+# refill_until_killed ROUTE POINT
+refill_until_killed() {
+	stop_agent
+	start_here "$2=kill"
+	await 60 kv_here health --ready
+	refuse "the first attempt" 3 kv_here refill "$1"
+	proc_wait agent || :
+	start_here
+	await 60 kv_here health --ready
+}
 
 # What each kind of server has beside keys and values.
 add_attributes() {
 	case $KIND in
 	zk) write_source printf '%s\n' 'put /app/secret/a 1' 'closeoff /app/secret' \
-		'put /app/a%25b x' 'next /app/setting1' ;;
+		'put /app/a%25b x' 'put /app/user/bob/keys/k 1' 'put /app/jobs/j 1' 'next /app/setting1' ;;
 	consul) check "flags" consul_call s1 PUT '/v1/kv/app/setting1?flags=7' ;;
 	esac
 }
@@ -36,7 +47,7 @@ znode_acl() { zk_apply s1 <<<"acls $1" | head -n 1 | cut -d ' ' -f 2; }
 "${KIND}_start" s1
 etcd_start t
 SOURCE=$KIND://$(first_address)/app ACLS=
-[ "$KIND" != zk ] || SOURCE+='?digest=env:ZK_LOGIN' ACLS='&acls=copy'
+[ "$KIND" != zk ] || SOURCE+='?digest=env:LOGIN' ACLS='&acls=copy'
 cat >run.yaml <<-END
 	state: run.db
 	routes:
@@ -60,7 +71,8 @@ write_source numbered order/o 1100 paid
 write_source echo "del /app/user/u3"
 case $KIND in
 zk) write_source printf '%s\n' 'put /app/secret/b 2' 'next /app/setting1' 'next /app/setting1' \
-	'next /app/setting1' 'del /app/setting1/n-0000000001' 'del /app/setting1/n-0000000002' ;;
+	'next /app/setting1' 'del /app/setting1/n-0000000001' 'del /app/setting1/n-0000000002' \
+	'del /app/user/bob/keys/k' 'del /app/user/bob/keys' 'del /app/user/bob' 'del /app/jobs/j' ;;
 consul) check "flags" consul_call s1 PUT '/v1/kv/app/setting1?flags=7' newer ;;
 esac
 NEWEST=$(source_keys)
@@ -69,24 +81,20 @@ note "a restored source is refilled from the standby, and the agent is killed me
 go_back_to older
 RESTORED=$(source_keys)
 check "dry run" kv_here refill app --dry-run
-said "To delete again: 1 key (/user/u3)"
+said "To delete again: "
+said "/user/u3)"
 [ "$KIND" != zk ] || said "Create protected parents first"
 equal "the source after the dry run" "$RESTORED" "$(source_keys)"
-stop_agent
-start_here refill.written:2=kill
-await 60 kv_here health --ready
-refuse "the first attempt" 3 kv_here refill app
-proc_wait agent || :
-start_here
-await 60 kv_here health --ready
+refill_until_killed app refill.written
 check "the second attempt" kv_here refill app --json
 grep '^{' "$T/check.out" >result.json
 equal "the source" "$NEWEST" "$(source_keys)"
 check "the route follows" route_shows app '.phase == "FOLLOWING"'
-equal "saved values" 151 "$(jq .saved_keys result.json)"
+equal "saved values" "$([ "$KIND" = zk ] && echo 155 || echo 151)" "$(jq .saved_keys result.json)"
 case $KIND in
 zk)
 	equal "a new znode inherits its ACL" "$(znode_acl /app/secret)" "$(znode_acl /app/secret/b)"
+	equal "emptied directories" /app/jobs "$(zk_apply s1 <<<"acls /app" | grep -oE '/app/(jobs|user/bob)')"
 	equal "the next name" 4 "$(zk_apply s1 <<<"next /app/setting1")"
 	# The backup's copy of that znode has the open ACL.
 	check "the way 'refilled'" bash -ec "$(kv_here status backup | sed -n 's/^  If you have already.*): //p')"
@@ -97,6 +105,10 @@ esac
 note "a wiped source is refilled from the backup, with its attributes"
 NEWEST=$(source_keys)
 go_back_to empty
+if [ "$KIND" = zk ]; then
+	refill_until_killed backup refill.complete
+	await 60 route_shows backup '.phase == "HELD"'
+fi
 check "refill" kv_here refill backup
 equal "the source" "$NEWEST" "$(source_keys)"
 check "wait" both_catch_up

@@ -145,8 +145,8 @@ static int refill(struct refilling *r, struct out *o)
 	}
 	if (await_end(r) != KV_OK) {
 		return cli_complain(CLI_FAILED,
-				    "the result of the refill is unknown: %s. "
-				    "It is safe to repeat the command",
+				    "the result of the refill is unknown, and "
+				    "it is safe to repeat the command: %s",
 				    r->err.text);
 	}
 	if (r->args->json) {

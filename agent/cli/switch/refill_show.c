@@ -114,6 +114,8 @@ static void show_left_out(struct out *o, const json_t *refill)
 	const json_t *warnings = json_object_get(refill, "warnings");
 
 	(void)show_list(o, refill, "leased", EXAMPLES, "Left out, on a lease");
+	(void)show_list(o, refill, "foreign", SIZE_MAX,
+			"Left out, only at the target");
 	if (show_list(o, refill, "left_out", SIZE_MAX, "Left out") &&
 	    is(refill, "reason", "source_went_back")) {
 		out_text(o, "    After the refill, the route may save and "
@@ -173,13 +175,16 @@ static void show_routes(struct out *o, const json_t *refill)
 {
 	const json_t *waiting = json_object_get(refill, "waiting");
 	const char *name = word(refill, "route");
+	bool warns = json_array_size(json_object_get(refill, "warnings")) > 0;
 
 	if (is_true(refill, "paused")) {
 		out_text(o, "%s is still paused: kvmirror ctl resume %s%s\n",
 			 name, LONG_ROUTE_WORD(name), suggest_options());
 	} else if (is(refill, "reason", "source_went_back") &&
 		   json_array_size(waiting) == 0) {
-		out_text(o, "%s is in sync. Start the applications.\n", name);
+		out_text(o, "%s is in sync. %s the applications.\n", name,
+			 warns ? "Deal with the warnings before you start"
+			       : "Start");
 	} else {
 		out_text(o, "%s is in sync.\n", name);
 	}

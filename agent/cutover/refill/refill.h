@@ -7,10 +7,10 @@
  *   PARENTS  Restores ZooKeeper's counters, and a backup's directories.
  *   FOLLOW   Releases the route, and waits until it follows.
  *
- * A refill changes no direction, and saves nothing in the state file until the
- * release. A route leaves its doubt by itself when it has nothing to overwrite
- * or delete. So the deletes come first: otherwise, after a kill, it would copy
- * the revived keys to the target. */
+ * A refill changes no direction. A route leaves its doubt by itself when it has
+ * nothing to overwrite or delete. So the deletes come first: otherwise, after a
+ * kill, it would copy the revived keys to the target. For the same reason, a
+ * refill of ZooKeeper notes in the doubt that it has begun. */
 #ifndef KV_REFILL_H
 #define KV_REFILL_H
 
@@ -50,15 +50,20 @@ struct refill_status {
 	struct cutover_keys leased;	      /* and therefore left out */
 	struct cutover_keys left_out;	      /* each with its reason */
 	struct cutover_keys changed; /* by a client, during the refill */
+	struct cutover_keys foreign; /* only the target has them */
 	struct cutover_keys failed;
 
-	bool is_paused;	  /* the route, at the end */
-	char *saved_file; /* or NULL */
-	uint64_t saved;	  /* values in it */
+	bool is_redundant; /* see refill_is_redundant */
+	bool is_paused;	   /* the route, at the end */
+	char *saved_file;  /* or NULL */
+	uint64_t saved;	   /* values in it */
 
 	/* ---- what it cannot bring back */
 	uint64_t deletes_since_ms; /* earlier deletes are unknown; 0: none is */
 	uint64_t quarantined;
+	/* Values of the target that the route has never seen. Either a client
+	 * has written them, or the ledger is older than the target. */
+	uint64_t unknown;
 	uint64_t replaced; /* by the route, see state_hold.saved */
 	bool drops_leases, lacks_acls, lacks_flags;
 	struct restore_result parents;
@@ -68,10 +73,17 @@ struct refill_status {
  * no, as `err` says. That may be NULL. */
 int refill_check_route(const struct agent_route *r,
 		       struct kv_err *err) KV_MUSTCHECK;
+/* Is `other` another route from the same source? */
+bool refill_is_sibling(const struct agent_route *r,
+		       const struct agent_route *other);
 /* Has another route from this source failed over and rejoined since this one
  * last copied? Then this route's target, such as a backup, has the older data.
  */
 bool refill_is_outdated(const struct agent_route *r);
+/* Has this agent completed a refill of the route since then? */
+bool refill_is_done_since(const struct agent_route *r, uint64_t since_ms);
+/* Has another route refilled the same keys since this one is held? */
+bool refill_is_redundant(const struct agent_route *r);
 /* The next route after `other`, or with NULL the first, that reads the servers
  * of r's source, and waits because it has lost data. */
 struct agent_route *refill_next_waiting(const struct agent_route *r,

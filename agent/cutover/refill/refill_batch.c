@@ -60,7 +60,9 @@ bool refill_batch_add(struct refill_batch *b, const struct merge_item *item)
 	    .may_exist = item->may_exist,
 	    .shows_open_write =
 		refill_shows_open_write(f, item->key, item->target),
-	    .was_deleted = refill_was_deleted(f, item->key)};
+	    .was_deleted = refill_was_deleted(f, item->key),
+	    .is_above_deleted =
+		key_table_has(&f->known.above_deleted, item->key)};
 	if (item->row != NULL) {
 		e->facts.row = *item->row;
 		e->facts.row.key = e->key;
@@ -71,27 +73,41 @@ bool refill_batch_add(struct refill_batch *b, const struct merge_item *item)
 
 /* ---- the lists of the state; this runs on the worker ---- */
 
-static int look_below(struct refill_batch *b, struct refill_entry *e)
+static int look_below(struct refill_batch *b, struct slice key, bool *has_rows)
 {
 	const struct refill *f = b->refill;
 	struct arena arena = {0};
-	uint8_t *dir = arena_alloc(&arena, e->key.n + 1);
+	uint8_t *dir = arena_alloc(&arena, key.n + 1);
 	struct state_row *rows = NULL;
 	size_t n = 0;
 	int status;
 
-	memcpy(dir, e->key.p, e->key.n);
-	dir[e->key.n] = '/';
+	memcpy(dir, key.p, key.n);
+	dir[key.n] = '/';
 	status = state_ledger_page(agent_state(f->agent), f->ledger,
-				   slice_of(dir, e->key.n + 1), ROWS_BELOW,
-				   &arena, &rows, &n, &b->err);
+				   slice_of(dir, key.n + 1), ROWS_BELOW, &arena,
+				   &rows, &n, &b->err);
+	*has_rows = false;
 	for (size_t i = 0; status == KV_OK && i < n; i++) {
 		if (rows[i].kind != STATE_ROW_GONE &&
-		    slice_below(rows[i].key, e->key)) {
-			e->facts.is_parent = true;
+		    slice_below(rows[i].key, key)) {
+			*has_rows = true;
 		}
 	}
 	arena_free(&arena);
+	return status;
+}
+
+static int look_around_znode(struct refill_batch *b, struct refill_entry *e)
+{
+	struct slice parent = refill_parent_of(e->key);
+	int status = look_below(b, e->key, &e->facts.is_parent);
+	bool has_siblings;
+
+	if (status == KV_OK && parent.n > 0) {
+		status = look_below(b, parent, &has_siblings);
+		e->may_be_last_child = !has_siblings;
+	}
 	return status;
 }
 
@@ -111,7 +127,7 @@ static int look_up(struct refill_batch *b, struct refill_entry *e)
 					&e->facts.is_held, &b->err);
 	}
 	if (status == KV_OK && f->has_znodes && e->facts.target == NULL) {
-		status = look_below(b, e);
+		status = look_around_znode(b, e);
 	}
 	return status;
 }
@@ -151,10 +167,8 @@ static void decide(struct refill *f, struct refill_entry *e)
 	    f->st.step == REFILL_STEP_WRITE && !f->st.order.dry_run;
 
 	e->verdict = refill_decide(&f->policy, &e->facts);
-	/* A client has written such a key since. But a directory becomes a key
-	 * by itself when its last child is deleted. */
-	if (refill_deletes(e) && is_after_deletes &&
-	    !e->facts.source->directory) {
+	/* A client has written such a key since. */
+	if (refill_deletes(e) && is_after_deletes) {
 		e->verdict = REFILL_KEEP;
 	}
 	if (e->verdict != REFILL_WRITE && !refill_deletes(e)) {

@@ -12,7 +12,8 @@ struct refill_entry {
 	struct refill_key facts;
 	enum refill_verdict verdict;
 	enum key_step step;
-	unsigned tries; /* whose guard has failed */
+	bool may_be_last_child; /* of a znode: the ledger has no other */
+	unsigned tries;		/* whose guard has failed */
 };
 
 struct refill_batch {

@@ -69,10 +69,16 @@ int refill_check_route(const struct agent_route *r, struct kv_err *err)
 	return KV_OK;
 }
 
+bool refill_is_sibling(const struct agent_route *r,
+		       const struct agent_route *other)
+{
+	return other != r && strcmp(agent_uri(other, AGENT_SOURCE),
+				    agent_uri(r, AGENT_SOURCE)) == 0;
+}
+
 bool refill_is_outdated(const struct agent_route *r)
 {
 	uint64_t now_ms = sched_wall(agent_sched(r->agent)), copied_ms;
-	const char *source = agent_uri(r, AGENT_SOURCE);
 	struct agent_route *other = NULL;
 	struct primary_status primary;
 	struct route_status st;
@@ -80,13 +86,71 @@ bool refill_is_outdated(const struct agent_route *r)
 	agent_status(r, &st);
 	copied_ms = now_ms - KV_MIN(st.lag_ms, now_ms);
 	while ((other = agent_next(r->agent, other)) != NULL) {
-		bool is_sibling =
-		    other != r &&
-		    strcmp(agent_uri(other, AGENT_SOURCE), source) == 0;
-
-		if (is_sibling && agent_primary(other, &primary) &&
+		if (refill_is_sibling(r, other) &&
+		    agent_primary(other, &primary) &&
 		    primary.way == MARK_RUNNING &&
 		    primary.since_ms > copied_ms) {
+			return true;
+		}
+	}
+	return false;
+}
+
+bool refill_is_done_since(const struct agent_route *r, uint64_t since_ms)
+{
+	const struct refill_status *last =
+	    refill_status(r->agent, r->conf.name);
+
+	return last != NULL && last->end == CUTOVER_DONE &&
+	       last->ended_ms >= since_ms;
+}
+
+static bool are_same_globs(char *const *a, size_t n_a, char *const *b,
+			   size_t n_b)
+{
+	for (size_t i = 0; n_a == n_b && i < n_a; i++) {
+		if (strcmp(a[i], b[i]) != 0) {
+			return false;
+		}
+	}
+	return n_a == n_b;
+}
+
+/* Do a's filters plainly pass every key that b's pass? */
+static bool covers(const struct conf_route *a, const struct conf_route *b)
+{
+	if (a->n_include + a->n_exclude == 0) {
+		return true;
+	}
+	return are_same_globs(a->include, a->n_include, b->include,
+			      b->n_include) &&
+	       are_same_globs(a->exclude, a->n_exclude, b->exclude,
+			      b->n_exclude);
+}
+
+/* A route that waits again has seen another loss since. */
+static bool has_refilled_all(const struct agent_route *r, uint64_t since_ms)
+{
+	struct route_status st;
+
+	agent_status(r, &st);
+	return refill_is_done_since(r, since_ms) &&
+	       !wait_is_loss(st.held_for) &&
+	       refill_status(r->agent, r->conf.name)->cause ==
+		   WAIT_SOURCE_WENT_BACK;
+}
+
+bool refill_is_redundant(const struct agent_route *r)
+{
+	struct agent_route *other = NULL;
+	struct route_status st;
+
+	agent_status(r, &st);
+	while (st.held_for == WAIT_SOURCE_WENT_BACK &&
+	       (other = agent_next(r->agent, other)) != NULL) {
+		if (refill_is_sibling(r, other) &&
+		    covers(&other->conf, &r->conf) &&
+		    has_refilled_all(other, st.health.since_ms)) {
 			return true;
 		}
 	}

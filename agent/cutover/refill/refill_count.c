@@ -21,6 +21,9 @@ void refill_count(struct refill *f, struct refill_entry *e)
 	struct refill_status *st = &f->st;
 
 	e->step = KEY_DONE;
+	if (refill_deletes(e) && e->may_be_last_child) {
+		f->scan.has_emptied_parent = true;
+	}
 	switch (e->verdict) {
 	case REFILL_EQUAL:
 		st->equal++;
@@ -54,6 +57,13 @@ void refill_count(struct refill *f, struct refill_entry *e)
 		break;
 	case REFILL_LEFT_CHANGED:
 		finish(e, &st->left_out, "changed at the target");
+		st->unknown++;
+		break;
+	case REFILL_LEFT_FOREIGN:
+		finish(e, &st->foreign, NULL);
+		if (st->foreign.n > f->known_foreign) {
+			st->unknown++;
+		}
 		break;
 	case REFILL_IGNORE:
 	default:

@@ -28,7 +28,7 @@ struct refill_batch;
 /* refill_look.c: what the state knows, apart from the ledger. */
 struct refill_known {
 	struct arena arena;
-	struct key_table deleted;
+	struct key_table deleted, above_deleted;
 	uint64_t deletes_since_ms;
 	struct state_intent *intents; /* in the order of their keys */
 	size_t n_intents;
@@ -45,6 +45,8 @@ struct refill_scan {
 	struct refill_batch *filling; /* or NULL */
 	uint64_t written_before;      /* by attempts that an error has ended */
 	bool has_numbered_key;
+	bool has_emptied_parent; /* perhaps, by a delete */
+	unsigned round;		 /* of deletes */
 };
 
 /* refill_batch.c: what the batches share. */
@@ -77,6 +79,7 @@ struct refill {
 	enum mapping_mode mapping;
 	int64_t ledger, reverse_ledger; /* the second is 0 outside a pair */
 	uint64_t hold;			/* its ID */
+	uint64_t known_foreign;		/* keys that the route has listed */
 	bool has_znodes;		/* at the source */
 	bool holds_revived;		/* its held deletes are no loss */
 
@@ -93,6 +96,7 @@ struct refill {
 	struct scope scope; /* canceled by an error, and at the end */
 	struct scope_timer tick;
 	struct scope_job job;
+	struct journal_wait journal_wait;
 	struct scope_work asking;
 	struct store_scan ask;
 	struct agent_command *cancel; /* answered at the end */
@@ -112,6 +116,7 @@ static inline void refill_fail(struct refill *f, const struct kv_err *err)
 		f->st.err = *err;
 	}
 	if (!f->scope.canceled) {
+		journal_leave(&f->journal_wait);
 		scope_cancel(&f->scope);
 	}
 }
@@ -120,6 +125,22 @@ static inline void refill_fail_at_source(struct refill *f, struct kv_err err)
 {
 	count_blame(&err, COUNT_SOURCE);
 	refill_fail(f, &err);
+}
+
+/* Counters and directories come after the last key, when the route would find
+ * nothing to wait for. See doubt_begin_refill(). */
+static inline bool refill_saves_beginning(const struct refill *f)
+{
+	return f->has_znodes && !f->st.order.dry_run;
+}
+
+/* Empty for a key at the top. */
+static inline struct slice refill_parent_of(struct slice key)
+{
+	while (key.n > 0 && key.p[key.n - 1] != '/') {
+		key.n--;
+	}
+	return slice_of(key.p, key.n > 0 ? key.n - 1 : 0);
 }
 
 /* ---- refill_check.c ---- */
@@ -153,6 +174,7 @@ void refill_begin_deletes(struct refill *f);
 void refill_begin_writes(struct refill *f);
 /* Lets the batches and the merge go on. True: all keys are done. */
 bool refill_step_scan(struct refill *f);
+bool refill_step_deletes(struct refill *f);
 
 /* ---- refill_batch.c ---- */
 

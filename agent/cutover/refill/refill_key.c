@@ -46,6 +46,10 @@ static enum refill_verdict decide_extra(const struct refill_policy *p,
 	    k->source->hidden || k->is_parent) {
 		return REFILL_IGNORE;
 	}
+	/* The route may never have seen such a directory as a key. */
+	if (k->source->directory && k->is_above_deleted) {
+		return REFILL_DELETE_REVIVED;
+	}
 	if (k->source->directory && p->loses_directories) {
 		return REFILL_IGNORE;
 	}
@@ -74,22 +78,28 @@ static enum refill_verdict decide_without_copy(const struct refill_policy *p,
 	return decide_extra(p, k, is_deleted || k->was_deleted);
 }
 
-/* The target's value is not our copy. It is worth naming if the source has or
- * had a value of its own. */
-static enum refill_verdict decide_unowned(const struct refill_key *k)
+/* The target's value is not our copy. */
+static enum refill_verdict decide_unowned(const struct refill_policy *p,
+					  const struct refill_key *k)
 {
-	bool is_yielded = k->row.kind == STATE_ROW_YIELDED;
-
-	return k->source != NULL || is_yielded ? REFILL_LEFT_UNOWNED
-					       : REFILL_IGNORE;
+	if (k->source != NULL || k->row.kind == STATE_ROW_YIELDED) {
+		return REFILL_LEFT_UNOWNED;
+	}
+	return has_live_row(k) || p->shares_target ? REFILL_IGNORE
+						   : REFILL_LEFT_FOREIGN;
 }
 
 /* The target has the key, and the source lacks it or differs. */
 static enum refill_verdict decide_copy(const struct refill_policy *p,
 				       const struct refill_key *k)
 {
-	if (!is_owned(p, k) && !k->shows_open_write) {
-		return decide_unowned(k);
+	/* Unless the source has that key too, the pair's other route copies it.
+	 */
+	bool is_new_in_pair =
+	    p->trusts_target && !has_live_row(k) && k->source != NULL;
+
+	if (!is_owned(p, k) && !k->shows_open_write && !is_new_in_pair) {
+		return decide_unowned(p, k);
 	}
 	if (k->row.leased || k->is_skipped || is_leased(k->target) ||
 	    is_leased(k->source)) {

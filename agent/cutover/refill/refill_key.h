@@ -17,6 +17,7 @@ struct refill_policy {
 	/* In a pair, applications also use the target, so what they have
 	 * written or deleted there counts. */
 	bool trusts_target;
+	bool shares_target; /* other routes account for its other keys */
 	bool keeps_deleted; /* delete: never */
 	/* A ZooKeeper directory looks deleted while it has only children that
 	 * the route skips, such as locks. */
@@ -30,6 +31,7 @@ struct refill_key {
 	bool may_exist;	       /* the source hides whether it has the key */
 	bool shows_open_write; /* the target has the result of an open intent */
 	bool was_deleted;      /* by an application, says the list of deletes */
+	bool is_above_deleted; /* that holds for a key below it */
 	bool is_held; /* its delete waits, because the source lost it */
 	bool is_quarantined;
 	bool is_parent; /* a znode with mirrored keys below it */
@@ -47,7 +49,8 @@ enum refill_verdict {
 	REFILL_LEFT_LEASED,
 	REFILL_LEFT_QUARANTINED,
 	REFILL_LEFT_UNOWNED,
-	REFILL_LEFT_CHANGED /* or deleted, by a client of the target */
+	REFILL_LEFT_FOREIGN, /* only the target has it */
+	REFILL_LEFT_CHANGED  /* or deleted, by a client of the target */
 };
 
 enum refill_verdict refill_decide(const struct refill_policy *p,

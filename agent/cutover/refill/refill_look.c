@@ -4,6 +4,7 @@
 
 #include "agent/cutover/refill/refill_int.h"
 #include "agent/route/route_lease.h"
+#include "agent/rules/switch/doubt.h"
 #include "agent/write/command_text.h"
 #include "agent/write/deletes.h"
 #include "state/commit.h"
@@ -134,6 +135,16 @@ static bool is_by_application(const struct state_deleted *d)
 	       strcmp(d->why, delete_why_text(DELETE_GIVEN)) != 0;
 }
 
+static void note_delete(struct refill_known *known, struct slice key,
+			bool by_application)
+{
+	*(bool *)key_table_add(&known->deleted, key) = by_application;
+	for (struct slice dir = refill_parent_of(key);
+	     by_application && dir.n > 0; dir = refill_parent_of(dir)) {
+		(void)key_table_add(&known->above_deleted, dir);
+	}
+}
+
 /* The reverse route of a pair lists the keys under our source's names. */
 static int load_deletes(struct refill *f, int64_t ledger,
 			enum mapping_mode mapping)
@@ -150,8 +161,7 @@ static int load_deletes(struct refill *f, int64_t ledger,
 
 		if (mapping_to_target(mapping, rows[i].key, &arena, &key,
 				      NULL) == KV_OK) {
-			*(bool *)key_table_add(&known->deleted, key) =
-			    is_by_application(&rows[i]);
+			note_delete(known, key, is_by_application(&rows[i]));
 		}
 	}
 	if (status == KV_OK && n >= STATE_DELETED_MAX) {
@@ -249,6 +259,21 @@ static int load_parents(struct refill *f)
 			    &f->known.err);
 }
 
+static int save_beginning(struct refill *f)
+{
+	struct state *state = agent_state(f->agent);
+	struct state_checkpoint cp;
+	struct state_commit c = {.route = f->ledger, .checkpoint = &cp};
+	int status =
+	    state_checkpoint_load(state, f->ledger, &cp, &f->known.err);
+
+	if (status != KV_OK || cp.doubt.cause != STATE_DOUBT_ROLLBACK) {
+		return status;
+	}
+	doubt_begin_refill(&cp.doubt);
+	return state_commit(state, &c, &f->known.err);
+}
+
 static void load_work(void *ctx)
 {
 	struct refill *f = ctx;
@@ -266,6 +291,9 @@ static void load_work(void *ctx)
 	}
 	if (status == KV_OK) {
 		status = load_parents(f);
+	}
+	if (status == KV_OK && refill_saves_beginning(f)) {
+		status = save_beginning(f);
 	}
 	/* An interrupted command may have begun the file. */
 	if (f->st.saved_file != NULL) {
@@ -301,6 +329,7 @@ void refill_load(struct refill *f)
 void refill_unload(struct refill *f)
 {
 	key_table_clear(&f->known.deleted);
+	key_table_clear(&f->known.above_deleted);
 	arena_free(&f->known.arena);
 	restore_clear(&f->restore);
 	f->known = (struct refill_known){0};

@@ -32,9 +32,9 @@ static void free_refill(struct refill *f)
 {
 	struct refill_status *st = &f->st;
 	struct cutover_keys *lists[] = {
-	    &st->created, &st->overwritten, &st->revived,
-	    &st->deleted, &st->kept,	    &st->left_out,
-	    &st->changed, &st->failed,	    &st->leased};
+	    &st->created, &st->overwritten, &st->revived, &st->deleted,
+	    &st->kept,	  &st->left_out,    &st->changed, &st->failed,
+	    &st->leased,  &st->foreign};
 
 	PRE(f->source == NULL && f->cancel == NULL);
 	for (size_t i = 0; i < KV_COUNT(lists); i++) {
@@ -81,9 +81,11 @@ static struct refill *new_refill(struct agent_route *r,
 	    .only_held = st.held_for == WAIT_DELETES_HELD,
 	    .deletes_all = o->deletes_all,
 	    .trusts_target = env->pair.active && !env_has_new_target(env),
+	    .shares_target = env->pair.active || env->shared.n_others > 0,
 	    .keeps_deleted = r->conf.delete_policy == CONF_DELETE_NEVER};
 	f->mapping = env->mapping;
 	f->hold = st.hold;
+	f->known_foreign = st.foreign;
 	f->has_znodes = store_capabilities(r->source)->hierarchical;
 	f->ledger = env->route;
 	f->reverse_ledger = reverse_route(env);
@@ -97,6 +99,7 @@ static struct refill *new_refill(struct agent_route *r,
 	    .cause = st.held_for,
 	    .began_ms = sched_wall(agent_sched(r->agent)),
 	    .total = st.keys,
+	    .is_redundant = refill_is_redundant(r),
 	    .quarantined = f->policy.only_held ? 0 : st.quarantine,
 	    .replaced = st.hold_saved,
 	    .drops_leases = r->conf.leases == CONF_LEASES_DROP &&
@@ -182,7 +185,6 @@ bool refill_take_command(struct agent_route *r, struct agent_command *c,
 	if (c->order != ROUTE_ORDER_CANCEL || f->cancel != NULL) {
 		return false;
 	}
-	/* The route would follow anyway, without the counters and the ACLs. */
 	if (f->st.step > REFILL_STEP_WRITE) {
 		(void)kv_fail(
 		    err, KV_REFUSED,

@@ -6,6 +6,8 @@
 #define WINDOW 8
 /* If the source refuses so many keys, it will hardly take the others. */
 #define FAILED_MAX 100
+/* Levels of empty directories that are deleted. */
+#define ROUNDS_MAX 16
 
 static bool is_equal(const struct merge_item *item)
 {
@@ -97,6 +99,8 @@ static void reset_findings(struct refill *f)
 
 	st->compared = 0;
 	st->equal = 0;
+	st->unknown = 0;
+	cutover_clear_keys(&st->foreign);
 	cutover_clear_keys(&st->leased);
 	cutover_clear_keys(&st->kept);
 	cutover_clear_keys(&st->left_out);
@@ -183,4 +187,21 @@ bool refill_step_scan(struct refill *f)
 		fail_for_keys(f);
 	}
 	return is_done;
+}
+
+/* A ZooKeeper directory can be deleted only after its last child, and may not
+ * even be a key until then. */
+bool refill_step_deletes(struct refill *f)
+{
+	unsigned round = f->scan.round;
+
+	if (!refill_step_scan(f) || f->scope.canceled) {
+		return false;
+	}
+	if (!f->scan.has_emptied_parent || round == ROUNDS_MAX) {
+		return true;
+	}
+	refill_begin_deletes(f);
+	f->scan.round = round + 1;
+	return false;
 }

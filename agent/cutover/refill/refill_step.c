@@ -38,6 +38,29 @@ static bool is_idle(struct refill *f)
 	return scope_is_empty(&f->scope);
 }
 
+/* With `ha`, the next leader must know that the refill has begun. But the
+ * applications need their keys even if the target takes no writes. */
+static void begin_journal(struct refill *f)
+{
+	if (refill_saves_beginning(f)) {
+		journal_sync(route_env_of(f->live->route)->journal);
+	}
+}
+
+static bool await_journal(struct refill *f)
+{
+	struct journal *journal = route_env_of(f->live->route)->journal;
+
+	if (!journal_is_behind(journal, &f->journal_wait, &f->step) ||
+	    journal_error(journal) != NULL) {
+		journal_leave(&f->journal_wait);
+		scope_timer_stop(&f->tick);
+		return true;
+	}
+	scope_timer_start(&f->scope, &f->tick, POLL_MS, wake, f);
+	return false;
+}
+
 static void parents_done(void *ctx, const struct kv_err *err)
 {
 	struct refill *f = ctx;
@@ -67,8 +90,8 @@ static void begin_parents(struct refill *f)
 	}
 }
 
-/* The route follows even then, as all keys are equal. Without a saved counter,
- * a number in a name may mean anything, and only gets a warning. */
+/* Without a saved counter, a number in a name may mean anything, and only gets
+ * a warning. */
 static void judge_parents(struct refill *f)
 {
 	const struct restore_result *parents = &f->st.parents;
@@ -90,13 +113,14 @@ static const struct {
     {REFILL_STEP_LOOK,    begin_delay,          has_waited},
     {REFILL_STEP_LOOK,    refill_ask_source,    is_idle},
     {REFILL_STEP_LOOK,    refill_load,          is_idle},
-    {REFILL_STEP_DELETE,  refill_begin_deletes, refill_step_scan},
+    {REFILL_STEP_LOOK,    begin_journal,        await_journal},
+    {REFILL_STEP_DELETE,  refill_begin_deletes, refill_step_deletes},
     {REFILL_STEP_WRITE,   refill_begin_writes,  refill_step_scan},
     {REFILL_STEP_PARENTS, begin_parents,        is_idle},
+    {REFILL_STEP_PARENTS, judge_parents,        is_idle},
     {REFILL_STEP_PARENTS, refill_ask_source,    is_idle},
     {REFILL_STEP_FOLLOW,  refill_release,       refill_await_route},
     {REFILL_STEP_FOLLOW,  refill_wake_others,   refill_await_others},
-    {REFILL_STEP_FOLLOW,  judge_parents,        is_idle},
 };
 /* clang-format on */
 

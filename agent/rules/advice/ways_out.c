@@ -85,6 +85,7 @@ static const struct way refill_all = {
 	.when = IF_REFILL,
 	.effect = WAY_OVERWRITES_SOURCE,
 	.needs = WAY_CAN_REFILL | WAY_FOLLOWS,
+	.unless = WAY_IS_REFILLED,
 	.steps = {STOP_APPLICATIONS, REFILL_STEPS}};
 
 static const struct way refill_missing = {

@@ -32,7 +32,8 @@ enum way_fact {
 	WAY_HAS_DELETED = 1 << 15,     /* absent keys, in the last hour */
 	WAY_SIBLING_RESUMED = 1 << 16, /* another route from the source */
 	WAY_SHARES_TARGET = 1 << 17,
-	WAY_ALL_FACTS = (1 << 18) - 1
+	WAY_IS_REFILLED = 1 << 18, /* for certain, by another route */
+	WAY_ALL_FACTS = (1 << 19) - 1
 };
 
 struct situation {

@@ -4,6 +4,9 @@
 /* Forgets what was counted for the previous cause. */
 static void set_cause(struct state_doubt *d, enum state_doubt_cause cause)
 {
+	if (doubt_awaits_refill(d)) {
+		d->accepted_source = 0;
+	}
 	d->cause = cause;
 	d->hold = 0;
 	d->overwrites = 0;
@@ -150,18 +153,29 @@ void doubt_counted(struct state_doubt *d, uint64_t overwrites, uint64_t deletes,
 
 void doubt_release(struct state_doubt *d)
 {
-	uint64_t deletes = d->deletes;
+	uint64_t cause = d->cause, deletes = d->deletes;
 
-	PRE(d->cause != STATE_DOUBT_NONE);
-	if (d->cause == STATE_DOUBT_MARK) {
+	PRE(cause != STATE_DOUBT_NONE);
+	set_cause(d, STATE_DOUBT_NONE);
+	if (cause == STATE_DOUBT_MARK) {
 		d->accepted_mark = d->mark;
 		d->accepted_mark_ms = d->mark_ms;
 	} else {
 		d->accepted_source = 1;
 	}
-	set_cause(d, STATE_DOUBT_NONE);
 	d->deletes = deletes;
 	d->released = KV_MAX(d->released, (uint64_t)STATE_RELEASED_DOUBT);
+}
+
+void doubt_begin_refill(struct state_doubt *d)
+{
+	PRE(d->cause == STATE_DOUBT_ROLLBACK);
+	d->accepted_source = 1;
+}
+
+bool doubt_awaits_refill(const struct state_doubt *d)
+{
+	return d->cause == STATE_DOUBT_ROLLBACK && d->accepted_source != 0;
 }
 
 bool doubt_allows_deletes(const struct state_doubt *d, uint64_t n)

@@ -44,6 +44,10 @@ void doubt_judge(struct state_doubt *d, const struct doubt_facts *f);
 void doubt_counted(struct state_doubt *d, uint64_t overwrites, uint64_t deletes,
 		   uint64_t wall_ms);
 void doubt_release(struct state_doubt *d);
+/* A person has chosen to refill this history of the source. If the refill is
+ * interrupted, equal keys do not show that its work is done. */
+void doubt_begin_refill(struct state_doubt *d);
+bool doubt_awaits_refill(const struct state_doubt *d);
 /* Notes the history that the cause ROLLBACK, and its release, are about. */
 void doubt_note_source(struct state_doubt *d,
 		       const struct store_origin *source);

@@ -9,6 +9,7 @@
 	"- {name: " name ", source: 'fake://" source "', " \
 	"target: 'fake://" target "', rollback: hold}\n"
 #define PAIR HOLDS OTHER("back", "west:1/app", "east:1/app")
+#define LOCKED "holder^" /* see FAKE_LEASED */
 #define NOTICE_MS (60 * SECONDS)
 
 /* Since the backup, a was changed, b deleted, and d added. */
@@ -124,6 +125,53 @@ static void only_our_copies_come_back(void **state KV_UNUSED)
 	assert_int_equal(count_keys(disk, "/c", "edited"), 1);
 }
 
+static void an_older_ledger_is_admitted(void **state KV_UNUSED)
+{
+	struct process *p;
+
+	begin_mirror(HOLDS);
+	pass_time(10 * SECONDS);
+	kill_agent(host_a);
+	start_agent(host_b);
+	pass_time(10 * SECONDS);
+	(void)change_after_backup(east);
+	kill_agent(host_b);
+	fake_restore(east, 0, true);
+	start_agent(host_a);
+	pass_time(NOTICE_MS);
+	run(host_a, "refill app --dry-run", 0, "fail over instead");
+	p = start(host_a, "refill app");
+	ends(p, 0, "only at the target: 1 key (/d)");
+	ends(p, 0, "does not know 3 changes");
+	ends(p, 0, "Deal with the warnings");
+	run(host_a, "status app --verbose", 0, "saved and replaced");
+	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
+}
+
+static void a_key_on_a_lease_is_not_touched(void **state KV_UNUSED)
+{
+	restore_source(HOLDS);
+	put(east, "/app/c", LOCKED);
+	put(east, "/app/lock", LOCKED);
+	run(host_a, "refill app --delete all", 0, "on a lease: 1 key (/c)");
+	assert_true(has(east, "/app/c", LOCKED));
+	assert_true(has(east, "/app/lock", LOCKED));
+}
+
+static void a_key_that_was_only_locked_is_not_revived(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(HOLDS_WITH("leases: skip"));
+	backup = change_after_backup(east);
+	put(east, "/app/c", LOCKED);
+	AWAIT(has(west, "/app/c", NULL));
+	pass_time(10 * SECONDS);
+	go_back(east, backup);
+	run(host_a, "refill app", 0, "only at the source: 1 key (/c)");
+	expect_newest();
+}
+
 static void keys_that_the_target_has_kept_stay_deleted(void **state KV_UNUSED)
 {
 	begin_mirror(HOLDS_WITH("delete: never"));
@@ -189,6 +237,24 @@ static void a_live_write_stays(void **state KV_UNUSED)
 	expect_both("/app/a", "live");
 	expect_both("/app/d", "added");
 	assert_int_equal(count_keys(disk, "/a", "newer"), 1);
+}
+
+static void the_doubt_lasts_until_its_end(void **state KV_UNUSED)
+{
+	struct process *p;
+
+	restore_source(HOLDS);
+	stall(east, FAKE_WRITES, "/app/a");
+	p = start(host_a, "refill app");
+	AWAIT(refusals(east) > 0);
+	put(east, "/app/a", "newer");
+	put(east, "/app/d", "added");
+	run(host_a, "ctl pause app", 0, "");
+	run(host_a, "ctl resume app", 0, "");
+	pass_time(3 * SECONDS);
+	run(host_a, "status app --json", 0, "\"source_went_back\"");
+	repair(east);
+	ends(p, 0, "in sync");
 }
 
 static void a_failed_delete_keeps_the_doubt(void **state KV_UNUSED)
@@ -354,6 +420,20 @@ static void a_new_leader_knows_the_deletes(void **state KV_UNUSED)
 	expect_newest();
 }
 
+static void a_new_leader_waits_for_the_counters(void **state KV_UNUSED)
+{
+	east->kind.caps.hierarchical = true;
+	restore_source(HA HOLDS);
+	(void)start(host_a, "refill app");
+	await_point("refill.complete");
+	kill_agent(host_a);
+	start_agent(host_b);
+	expect_doubt();
+	run(host_b, "status app", 0, "its refill has not finished");
+	run(host_b, "refill app", 0, "0 keys written");
+	expect_newest();
+}
+
 static void a_pair_keeps_the_changes_of_both_stores(void **state KV_UNUSED)
 {
 	uint64_t backup;
@@ -379,6 +459,23 @@ static void a_pair_keeps_the_changes_of_both_stores(void **state KV_UNUSED)
 	run(host_a, "wait back", 0, "");
 }
 
+static void a_pair_keeps_a_key_that_was_recreated(void **state KV_UNUSED)
+{
+	uint64_t backup;
+
+	begin_mirror(PAIR);
+	backup = change_after_backup(east);
+	take_down(east);
+	pass_time(10 * SECONDS);
+	put(west, "/app/b", "again");
+	fake_restore(east, backup, false);
+	repair(east);
+	pass_time(NOTICE_MS);
+	run(host_a, "refill app", 0, "");
+	pass_time(NOTICE_MS);
+	expect_both("/app/b", "again");
+}
+
 static void other_routes_follow_or_are_named(void **state KV_UNUSED)
 {
 	begin_mirror(HOLDS OTHER("dr", "east:1/app", "west:1/dr")
@@ -398,7 +495,11 @@ static void a_heartbeat_does_not_hide_the_refill(void **state KV_UNUSED)
 	await_point("refill.complete");
 	put(east, "/app/c", "beat");
 	ends(p, 0, "dr still waits");
-	run(host_a, "status dr", 0, "If you have already refilled");
+	p = start(host_a, "status dr");
+	ends(p, 0, "If you have already refilled");
+	assert_null(strstr(p->output, "kvmirror refill"));
+	run(host_a, "refill dr --dry-run", 0,
+	    "has refilled these keys already");
 }
 
 static void the_middle_of_a_chain_is_refused(void **state KV_UNUSED)
@@ -437,11 +538,15 @@ int main(int argc, char **argv)
 	    STORY(a_dry_run_changes_nothing),
 	    STORY(delete_all_spares_what_is_not_mirrored),
 	    STORY(only_our_copies_come_back),
+	    STORY(an_older_ledger_is_admitted),
+	    STORY(a_key_on_a_lease_is_not_touched),
+	    STORY(a_key_that_was_only_locked_is_not_revived),
 	    STORY(keys_that_the_target_has_kept_stay_deleted),
 	    STORY(a_quarantined_key_is_not_touched),
 	    STORY(an_unanswered_copy_comes_back),
 	    STORY(forgotten_deletes_are_admitted),
 	    STORY(a_live_write_stays),
+	    STORY(the_doubt_lasts_until_its_end),
 	    STORY(a_failed_delete_keeps_the_doubt),
 	    STORY(a_dry_run_tests_the_right_to_write),
 	    STORY(nothing_is_replaced_unsaved),
@@ -456,7 +561,9 @@ int main(int argc, char **argv)
 	    STORY(a_key_that_is_left_out_stays_held),
 	    STORY(a_reverse_route_refills_the_primary),
 	    STORY(a_new_leader_knows_the_deletes),
+	    STORY(a_new_leader_waits_for_the_counters),
 	    STORY(a_pair_keeps_the_changes_of_both_stores),
+	    STORY(a_pair_keeps_a_key_that_was_recreated),
 	    STORY(other_routes_follow_or_are_named),
 	    STORY(a_heartbeat_does_not_hide_the_refill),
 	    STORY(the_middle_of_a_chain_is_refused),
