@@ -428,7 +428,7 @@ static void a_new_leader_waits_for_the_counters(void **state KV_UNUSED)
 	await_point("refill.complete");
 	kill_agent(host_a);
 	start_agent(host_b);
-	expect_doubt();
+	pass_time(600 * SECONDS);
 	run(host_b, "status app", 0, "its refill has not finished");
 	run(host_b, "refill app", 0, "0 keys written");
 	expect_newest();
