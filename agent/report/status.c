@@ -4,7 +4,6 @@
 #include "agent/report/report_int.h"
 #include "agent/route/health.h"
 #include "agent/rules/advice/ways_out.h"
-#include "agent/rules/no_keys.h"
 #include "agent/survey/survey.h"
 #include "agent/write/dropped.h"
 
@@ -54,8 +53,7 @@ static void add_counts(json_t *object, const struct route_status *s)
 	add_number(object, "left_out", s->left_out);
 	json_add_text(object, "left_out_reason",
 		      s->left_out == 0 ? NULL : s->left_out_text);
-	json_add_text(object, "no_keys_reason",
-		      route_never_had_key(s) ? NO_KEYS_WARNING : NULL);
+	json_add_text(object, "no_keys_reason", route_no_keys_warning(s));
 	add_number(object, "held_keys", s->held_keys);
 	report_dropped(object, &s->dropped);
 	json_add_text(object, "leases_warning", s->lease_warning);

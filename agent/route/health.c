@@ -203,10 +203,13 @@ enum wait_reason route_wait_reason(const struct route_status *s)
 	return count_differences(s) > 0 ? WAIT_KEYS_DIFFER : WAIT_NONE;
 }
 
-bool route_never_had_key(const struct route_status *s)
+const char *route_no_keys_warning(const struct route_status *s)
 {
-	return s->counters.reconciles > 0 && s->phase != ROUTE_CUT &&
-	       !has_had_keys(&s->counters, s->keys + s->quarantine);
+	if (s->counters.reconciles == 0 || s->phase == ROUTE_CUT ||
+	    has_had_keys(&s->counters, s->keys + s->quarantine)) {
+		return NULL;
+	}
+	return s->foreign > 0 ? ONLY_TARGET_KEYS_WARNING : NO_KEYS_WARNING;
 }
 
 struct route_health route_health(const struct route_status *s, uint64_t now_ms)

@@ -17,8 +17,8 @@ enum health_level health_of_trouble(const struct kv_err *err, uint64_t since_ms,
  * of its ways out begins with a pause. */
 enum wait_reason route_wait_reason(const struct route_status *s);
 
-/* Has the route read its source, but never found a key to copy? That deserves a
- * warning, and leaves the health level alone. */
-bool route_never_had_key(const struct route_status *s);
+/* The warning for a route that has read its source, but never found a key to
+ * copy; otherwise NULL. It leaves the health level alone. */
+const char *route_no_keys_warning(const struct route_status *s);
 
 #endif /* KV_HEALTH_H */

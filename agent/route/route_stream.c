@@ -3,7 +3,6 @@
 #include "agent/route/health.h"
 #include "agent/route/route_int.h"
 #include "agent/rules/identity/identity.h"
-#include "agent/rules/no_keys.h"
 #include "agent/write/history.h"
 #include "store/base/log.h"
 #include "store/internal/confirm.h"
@@ -89,6 +88,7 @@ static void warn_of_no_keys(const struct route *r)
 {
 	const struct route_env *reverse = r->env.pair.reverse;
 	struct route_status status;
+	const char *warning;
 
 	/* One side of a pair may start empty. */
 	if (reverse != NULL &&
@@ -96,8 +96,9 @@ static void warn_of_no_keys(const struct route *r)
 		return;
 	}
 	route_status(r, &status);
-	if (r->p.follow && route_never_had_key(&status)) {
-		LOG_WARN_ONCE(NO_KEYS_WARNING, LOG_S("route", r->p.conf->name),
+	warning = route_no_keys_warning(&status);
+	if (r->p.follow && warning != NULL) {
+		LOG_WARN_ONCE(warning, LOG_S("route", r->p.conf->name),
 			      LOG_S("source", store_uri(r->env.source)->shown));
 	}
 }

@@ -8,6 +8,12 @@
 #define NO_KEYS_ADVICE \
 	"check the source's prefix, its permissions and the filters"
 #define NO_KEYS_WARNING "the route has never had a key to copy; " NO_KEYS_ADVICE
+/* The source may have been lost together with the state file. */
+#define ONLY_TARGET_KEYS_WARNING                                              \
+	"the route has never had a key to copy, but the target has "          \
+	"keys; " NO_KEYS_ADVICE                                               \
+	"; if the source has lost its data, keep the applications away from " \
+	"it, and see \"The agent is lost\" in the disaster recovery guide"
 
 /* `keys`: those that are mirrored, yielded or in quarantine. Deletes do not
  * count, because `delete: all` also deletes keys that the source never had. */

@@ -23,7 +23,6 @@
 #include "agent/process/host.h"
 #include "agent/report/report.h"
 #include "agent/route/health.h"
-#include "agent/rules/no_keys.h"
 #include "conf/suggest.h"
 #include "store/base/text/time_text.h"
 
@@ -120,8 +119,7 @@ static void report_json(struct sync *s, uint64_t index)
 	json_add_uint(object, "foreign", st->foreign);
 	json_add_uint(object, "held_keys", st->held_keys);
 	json_add_uint(object, "left_out", st->left_out);
-	json_add_text(object, "no_keys_reason",
-		      route_never_had_key(st) ? NO_KEYS_WARNING : NULL);
+	json_add_text(object, "no_keys_reason", route_no_keys_warning(st));
 	json_add_uint(object, "made_lasting", st->made_persistent);
 	report_dropped(object, &st->dropped);
 	json_add_uint(object, "yielded", st->conflicts_open);
@@ -271,10 +269,10 @@ static void warn_of_prefix_value(const struct route_status *st)
 static void warn_of_no_keys(const struct sync *s)
 {
 	const struct route_status *st = &s->shot.last;
+	const char *warning = route_no_keys_warning(st);
 
-	if (route_never_had_key(st) && !s->args->restores &&
-	    st->left_out == 0) {
-		(void)cli_complain(CLI_OK, "sync: " NO_KEYS_WARNING);
+	if (warning != NULL && !s->args->restores && st->left_out == 0) {
+		(void)cli_complain(CLI_OK, "sync: %s", warning);
 	}
 }
 

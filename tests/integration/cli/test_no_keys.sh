@@ -21,6 +21,13 @@ out_has "status" "$WARNING"
 check "a filter" "$KVMIRROR" sync sqlite:live.db sqlite:filtered.db --include /none
 said "$WARNING"
 
+note "a source that was lost together with the state file"
+put_key sqlite:standby.db /a 1
+check "sync" "$KVMIRROR" sync "$TYPO" sqlite:standby.db
+said "but the target has keys"
+run_expecting "status" 0 status "$TYPO" sqlite:standby.db
+out_has "status" "disaster recovery guide"
+
 note "a source that has become empty is not mistyped"
 QUEUE='sqlite:live.db?prefix=/queue'
 put_key "$QUEUE" /job 1
