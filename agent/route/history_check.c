@@ -34,6 +34,7 @@ static bool check_servers(struct history_check *c)
 	} else {
 		c->err.status =
 		    server_check_judge(&c->servers, found, c->n > 0, &c->err);
+		c->lost_index = 0;
 	}
 	return true;
 }
@@ -349,6 +350,15 @@ static void older_done(struct worker_job *job)
 
 /* ---- the source's present ---- */
 
+static bool has_index_gone_back(const struct history_check *c)
+{
+	/* With a later checkpoint, another leader has dealt with the loss. */
+	if (c->lost_index != 0 && c->saved_to <= c->lost_index) {
+		return true;
+	}
+	return c->source.index < c->source_index;
+}
+
 static void judge_source_origin(struct history_check *c)
 {
 	c->source_history = identity_judge(
@@ -360,7 +370,7 @@ static void judge_source_origin(struct history_check *c)
 	    (c->n > 0 || c->source_index > 0)) {
 		c->source_history = KV_MAX(c->source_history, HISTORY_DOUBTED);
 		c->source_forgot = true;
-	} else if (c->source.index < c->source_index) {
+	} else if (has_index_gone_back(c)) {
 		c->source_history = HISTORY_REPLACED;
 	}
 }

@@ -68,6 +68,10 @@ struct history_check {
 	 * ledger was missing at the target. Any other missing key then makes
 	 * the target doubted. */
 	bool strict;
+	/* [in] 0, or the source's greatest index when the watch saw it go back.
+	 * One write can hide that, so it is kept until a check has a verdict.
+	 */
+	uint64_t lost_index;
 
 	/* Results. */
 	struct kv_err err; /* a store or the state could not be read */

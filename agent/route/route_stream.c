@@ -229,6 +229,9 @@ static void restart_after_loss(struct route *r, const struct kv_err *err)
 
 	r->trouble.history_lost_ms = now;
 	r->trouble.history_lost = true;
+	if (kv_err_has(err, KV_TAG_WENT_BACK)) {
+		r->check.lost_index = r->env.pos.cp.source_index;
+	}
 	if (again) {
 		route_restart_later(r, err, why);
 	} else {

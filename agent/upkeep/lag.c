@@ -59,10 +59,24 @@ static void thin_out(struct lag *l)
 	l->n = kept;
 }
 
+/* Had the watch reported a later index before the question was asked? */
+static bool has_gone_back(const struct lag *l, uint64_t index,
+			  uint64_t asked_ms)
+{
+	const struct follow *f = l->u->stream;
+
+	return upkeep_streams(l->u) && f->pulled_ms < asked_ms &&
+	       index < KV_MIN(f->position, l->u->env->pos.cp.source_index);
+}
+
 void lag_asked(struct lag *l, uint64_t index, uint64_t asked_ms)
 {
 	lag_update(l);
 	l->source_index = index;
+	if (has_gone_back(l, index, asked_ms)) {
+		upkeep_want(l->u)->check_history = true;
+		return;
+	}
 	if (l->n == LAG_MOMENTS) {
 		thin_out(l);
 	}

@@ -4,7 +4,8 @@
 It also has two rules that no Consul has: "taboo" is refused in all names, and
 "frozen" in those that are written. If the file `refuse` exists, it contains a
 regular expression, and requests that match it get 400. While the file `old` exists,
-all names pass. Each request is logged.
+all names pass. Requests wait while they match the expression in the file `stall`.
+Each request is logged, and a blocking query also when it is passed on.
 """
 import http.client
 import http.server
@@ -12,6 +13,7 @@ import json
 import pathlib
 import re
 import sys
+import time
 import urllib.parse
 
 
@@ -34,6 +36,13 @@ def refusal(line, path, operations):
     return None
 
 
+def is_stalled(line):
+    try:
+        return re.search(pathlib.Path("stall").read_text().strip(), line)
+    except FileNotFoundError:
+        return False
+
+
 class Relay(http.server.BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
     disable_nagle_algorithm = True
@@ -41,6 +50,8 @@ class Relay(http.server.BaseHTTPRequestHandler):
     def forward(self, body):
         server = http.client.HTTPConnection("127.0.0.1", int(sys.argv[2]))
         server.request(self.command, self.path, body)
+        if "index=" in self.path:
+            sys.stderr.write(f"blocking {self.path}\n")
         answer = server.getresponse()
         headers = [h for h in answer.getheaders() if h[0].startswith("X-Consul")]
         return answer.status, headers, answer.read()
@@ -54,6 +65,8 @@ class Relay(http.server.BaseHTTPRequestHandler):
         body = self.rfile.read(size)
         operations = [op["KV"] for op in json.loads(body)] if self.path.startswith("/v1/txn") else []
         line = " ".join([self.command, self.path] + [f"{op['Verb']}:{op['Key']}" for op in operations])
+        while is_stalled(line):
+            time.sleep(0.01)
         status, headers, reply = refusal(line, self.path, operations) or self.forward(body)
         sys.stderr.write(f"{status} {line}\n")
         self.send_response_only(status)

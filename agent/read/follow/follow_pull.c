@@ -378,6 +378,7 @@ static void on_next(struct store_next *req)
 		return;
 	}
 	env_saw_source(f->env, &req->batch->origin);
+	f->pulled_ms = sched_now(f->env->sched);
 	if (req->batch->init) {
 		on_watch_ready(f, req->batch);
 	} else {
@@ -385,7 +386,6 @@ static void on_next(struct store_next *req)
 		dropped_note_batch(f->dropped, req->batch);
 		lease_warning_note_batch(&f->env->lease_warning, req->batch);
 		f->pulled = req->batch;
-		f->pulled_ms = sched_now(f->env->sched);
 	}
 	follow_step(f);
 }

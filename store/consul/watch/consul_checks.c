@@ -86,6 +86,13 @@ static void end_checks(struct consul_watch *cw)
 				plan_key(cw, &cw->plan[0]));
 		return;
 	}
+	if (cw->gone_n > 0 && cw->was_interrupted) {
+		watch_fail_lost(
+		    cw, "keys are gone, and a snapshot may have been restored",
+		    (struct slice){0});
+		return;
+	}
+	cw->was_interrupted = false;
 	delete_probe_start(cw);
 }
 
@@ -184,6 +191,11 @@ static bool take_listed(struct consul_watch *cw, const struct consul_item *it)
 		watch_fail_lost(
 		    cw, "a key that the token could not read can be read again",
 		    it->key);
+		return false;
+	}
+	/* An index from the caller's list need not be one that the key had. */
+	if (!cw->has_indexes && it->index < name->index) {
+		watch_fail_went_back(cw, it->key);
 		return false;
 	}
 	lost = made ? check_created(cw, it->key, it->index, &changed)

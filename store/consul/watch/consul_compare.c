@@ -12,15 +12,30 @@
 static void compare(struct consul_watch *cw);
 static void on_known(void *ctx, int status, struct store_page *page);
 
-void watch_fail_lost(struct consul_watch *cw, const char *why, struct slice key)
+static void fail_lost(struct consul_watch *cw, unsigned tags, const char *why,
+		      struct slice key)
 {
 	char text[SLICE_PRINT_MAX];
 	struct kv_err err;
 
-	(void)kv_fail(&err, KV_HISTORY_LOST, "consul: %s%s%s", why,
-		      key.n > 0 ? ": " : "",
-		      key.n > 0 ? slice_print(key, text, sizeof text) : "");
+	(void)kv_fail_tagged(&err, KV_HISTORY_LOST, tags, "consul: %s%s%s", why,
+			     key.n > 0 ? ": " : "",
+			     key.n > 0 ? slice_print(key, text, sizeof text)
+				       : "");
 	watch_fail(cw, &err);
+}
+
+void watch_fail_lost(struct consul_watch *cw, const char *why, struct slice key)
+{
+	fail_lost(cw, 0, why, key);
+}
+
+void watch_fail_went_back(struct consul_watch *cw, struct slice key)
+{
+	fail_lost(cw, KV_TAG_WENT_BACK,
+		  key.n > 0 ? "the index of a key went back"
+			    : "the store's index went back",
+		  key);
 }
 
 /* ---- names --------------------------------------------------------------- */
@@ -339,13 +354,16 @@ static void on_names(struct http_call *call)
 		return;
 	}
 	cw->list_index = index;
-	if (!cw->forced && index <= cw->found_to && quiet_is_same(cw)) {
+	if (!cw->forced) {
+		cw->was_interrupted = !has_run_out && index <= cw->found_to;
+	}
+	if (has_run_out && index <= cw->found_to && quiet_is_same(cw)) {
 		quiet_check(cw);
 		return;
 	}
 	if (!cw->forced &&
 	    (index <= cw->found_to || (cw->fresh.n == 0 && cw->known.n > 0))) {
-		/* Three cases: the server has waited without a change; the
+		/* Three cases: the wait has ended without a change; the
 		 * index went back; or all keys are gone. The store's own index
 		 * tells what happened. It also cannot be read when the token
 		 * has lost all its rights. */

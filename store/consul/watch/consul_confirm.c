@@ -5,6 +5,7 @@
  *      not later than `found_to`   --> store_watch_confirmed
  *      later, for the first time   --> the waiting call will answer soon
  *      later, again                --> ended; a round that does not wait
+ *      lower than the last list's  --> likewise: it may have been restored
  *
  * The index of a tree is in the head of every list of its names. The list is
  * folded, so that the answer is short. If the tree has many names at its top,
@@ -72,16 +73,17 @@ static void on_tree_index(struct http_call *call)
 	if (!same || index == 0) { /* without an index it is not Consul's */
 		return;		   /* it will be asked again */
 	}
-	if (index <= cw->found_to && cw->w->confirm > cw->confirm_to) {
+	/* A wait that began just after a restore is not ended by it. */
+	if (index < cw->list_index || (index > cw->found_to && cw->behind)) {
+		names_drop(cw);
+		watch_round_start(cw, true);
+	} else if (index <= cw->found_to && cw->w->confirm > cw->confirm_to) {
 		/* store_watch_confirm() has asked for more meanwhile. */
 		(void)consul_confirm(cw->w);
 	} else if (index <= cw->found_to) {
 		store_watch_confirmed(cw->w, cw->confirm_to);
-	} else if (!cw->behind) {
-		cw->behind = true;
 	} else {
-		names_drop(cw);
-		watch_round_start(cw, true);
+		cw->behind = true;
 	}
 }
 

@@ -154,8 +154,7 @@ bool watch_take_index(struct consul_watch *cw, struct http_call *call)
 	cw->checked_ms = sched_now(cw->c->st->sched);
 	http_call_reset(call);
 	if (cw->global < cw->found_to) {
-		watch_fail_lost(cw, "the store's index went back",
-				(struct slice){0});
+		watch_fail_went_back(cw, (struct slice){0});
 		return false;
 	}
 	return true;
@@ -526,6 +525,7 @@ static void on_first_names(struct http_call *call)
 	}
 	cw->known = cw->fresh;
 	cw->fresh = (struct consul_names){0};
+	cw->list_index = index;
 	cw->unsure = index > cw->found_to;
 	opened(cw);
 }

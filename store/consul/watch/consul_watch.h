@@ -141,6 +141,10 @@ struct consul_watch {
 
 	/* the round */
 	bool forced;
+	/* The wait before it ended early without a change, as at a restore. A
+	 * server with a short max_query_time does that too, so it is no proof.
+	 */
+	bool was_interrupted;
 	uint64_t global; /* the store's index when a forced round began */
 	uint64_t target; /* the index that the round stands for */
 	uint64_t began_ms;
@@ -215,6 +219,9 @@ void watch_fail_memory(struct consul_watch *cw);
 /* Fails with KV_HISTORY_LOST. key n == 0: `why` speaks of no key. */
 void watch_fail_lost(struct consul_watch *cw, const char *why,
 		     struct slice key);
+/* Likewise, with KV_TAG_WENT_BACK: the index of this key, or of the store if
+ * n == 0, is lower than one that the watch has read before. */
+void watch_fail_went_back(struct consul_watch *cw, struct slice key);
 /* Fails because the token may not read the one key that is watched. */
 void watch_fail_hidden(struct consul_watch *cw, struct slice key);
 
