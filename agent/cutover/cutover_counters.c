@@ -50,17 +50,21 @@ static void describe_behind(struct cutover *c, const struct route_raise *raise)
 	    b->refused != NULL ? b->refused : "it is too far behind");
 }
 
+void cutover_list_behind(struct cutover *c, const struct store_behind *behind,
+			 uint64_t n)
+{
+	cutover_clear_keys(&c->st.behind);
+	for (size_t i = 0; i < n && i < CUTOVER_LISTED; i++) {
+		cutover_add_key(&c->st.behind, behind[i].key, NULL);
+	}
+	c->st.behind.n = n;
+}
+
 static void take_result(struct cutover *c, const struct route_raise *raise)
 {
-	uint64_t listed = KV_MIN(raise->n_behind, (uint64_t)CUTOVER_LISTED);
-
 	c->counters.raised = raise->err.status == KV_OK;
 	c->counters.no_ttl = raise->no_ttl;
-	cutover_clear_keys(&c->st.behind);
-	for (size_t i = 0; i < listed; i++) {
-		cutover_add_key(&c->st.behind, raise->behind[i].key, NULL);
-	}
-	c->st.behind.n = raise->n_behind;
+	cutover_list_behind(c, raise->behind, raise->n_behind);
 	describe_behind(c, raise);
 	if (!c->counters.raised) {
 		cutover_abort(

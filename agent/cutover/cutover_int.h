@@ -9,6 +9,7 @@
 
 #include "agent/cutover/cutover.h"
 #include "agent/cutover/cutover_keys.h"
+#include "agent/cutover/prefix_acl.h"
 #include "agent/cutover/session_trial.h"
 #include "agent/process/agent_int.h"
 #include "agent/read/adopt.h"
@@ -178,15 +179,17 @@ struct cutover_former {
 	struct state_dropped dropped;
 };
 
-/* rejoin_acls.c */
+/* rejoin_acls.c and failover_znodes.c */
 struct cutover_acls {
 	bool are_lost;
-	struct store
-	    *store; /* the old one, with its prefix as a key; or NULL */
-	struct slice key;
-	struct store_scan scan;
-	struct scope_work reading;
-	bool is_protected; /* the prefix exists, and its ACL is not open */
+	struct prefix_acl prefix;
+};
+
+/* failover_znodes.c: raises counters above the names that exist. */
+struct cutover_names {
+	struct store_counters req;
+	struct scope_work raising;
+	struct scope_timer patience;
 };
 
 /* failover.c */
@@ -290,6 +293,7 @@ struct cutover {
 	struct cutover_all all;
 	struct cutover_count count;
 	struct cutover_old old;
+	struct cutover_names names;
 	struct rescue *rescue; /* of a rejoin, or NULL */
 };
 
@@ -456,6 +460,9 @@ enum cutover_result cutover_check_sessions(struct cutover *c);
 enum cutover_result cutover_check_counters(struct cutover *c);
 /* The next check raises them again. */
 void cutover_reset_counters(struct cutover *c);
+/* Sets c->st.behind. */
+void cutover_list_behind(struct cutover *c, const struct store_behind *behind,
+			 uint64_t n);
 
 /* ---- cutover_quiet.c ---- */
 
@@ -553,7 +560,9 @@ void cutover_commit(struct cutover *c, const struct mark *mark);
 void cutover_set_committed(struct cutover *c, bool committed);
 /* Sends the planned request to the keeper. */
 void cutover_send(struct cutover *c);
-/* Ends the cutover as the keeper's answer says. */
+/* Fails unless the keeper has switched. */
+enum cutover_result cutover_take_switch(struct cutover *c);
+/* The same, and ends the cutover. */
 enum cutover_result cutover_check_switch(struct cutover *c);
 
 /* ---- cutover_group.c ---- */
@@ -585,6 +594,7 @@ enum cutover_result failover_check_force(struct cutover *c);
 /* Among several routes, refuses one that would make a second primary. */
 enum cutover_result failover_check_rival(struct cutover *c);
 void failover_begin_switch(struct cutover *c);
+enum cutover_result failover_check_switch(struct cutover *c);
 
 void forget_begin_switch(struct cutover *c);
 /* With `ha`. */
@@ -610,6 +620,19 @@ enum cutover_result failover_all_check_force(struct cutover *c);
 /* Reads the new primary, compares it with the ledger, and tests our rights. */
 void failover_begin_count(struct cutover *c);
 enum cutover_result failover_check_count(struct cutover *c);
+/* Makes the new primary c->source. `forward` is the configuration of ROUTE. */
+int failover_open_primary(struct cutover *c, const struct conf_route *forward,
+			  struct kv_err *err) KV_MUSTCHECK;
+
+/* ---- failover_znodes.c ---- */
+
+/* After the count, warns if only the prefix has not got its ACL. */
+void failover_begin_acl(struct cutover *c);
+enum cutover_result failover_check_acl(struct cutover *c);
+/* Raises the new primary's counters, and warns of those that stay behind. */
+void failover_begin_counters(struct cutover *c);
+/* In a dry run, gives the same warning. */
+void failover_preview_counters(struct cutover *c);
 
 /* ---- failover_old.c ---- */
 
@@ -641,7 +664,7 @@ void rejoin_begin_switch(struct cutover *c);
 
 /* ---- rejoin_acls.c ---- */
 
-/* After the preview, warns of znodes that will not get their ACLs back. */
+/* After the preview, warns of znodes that will be left without their ACLs. */
 void rejoin_begin_acls(struct cutover *c);
 enum cutover_result rejoin_check_acls(struct cutover *c);
 

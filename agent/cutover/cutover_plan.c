@@ -70,12 +70,14 @@ static const struct cutover_stage failover_stages[] = {
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_rival},
     {CUTOVER_LOOK,   AWAITS, failover_begin_count,   failover_check_count},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_all_check_force},
+    {CUTOVER_LOOK,   AWAITS, failover_begin_acl,     failover_check_acl},
     {CUTOVER_LOOK,   AWAITS, failover_begin_old,     failover_check_old},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_servers},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_note_shared_target},
-    {CUTOVER_LOOK,   AWAITS, NULL,                   end_dry_run},
+    {CUTOVER_LOOK,   AWAITS, failover_preview_counters, end_dry_run},
     {CUTOVER_LOOK,   AWAITS, NULL,                   failover_check_force},
-    {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  cutover_check_switch},
+    {CUTOVER_SWITCH, AWAITS, failover_begin_switch,  failover_check_switch},
+    {CUTOVER_SWITCH, AWAITS, failover_begin_counters, cutover_succeed},
 };
 
 static const struct cutover_stage rejoin_stages[] = {

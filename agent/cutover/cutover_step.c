@@ -128,10 +128,7 @@ static void close_stores(struct cutover *c)
 		sources_put(&c->agent->sources, c->source, NULL, NULL);
 		c->source = NULL;
 	}
-	if (c->acls.store != NULL) {
-		sources_put(&c->agent->sources, c->acls.store, NULL, NULL);
-		c->acls.store = NULL;
-	}
+	prefix_acl_close(&c->acls.prefix, c->agent);
 	unfit_clear(&c->former.unfit);
 	c->adopt->rescue = NULL;
 	rescue_close(c->rescue);

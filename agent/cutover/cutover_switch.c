@@ -135,7 +135,7 @@ static enum cutover_result fail_switch(struct cutover *c)
 	return cutover_fail(c, &q->err);
 }
 
-enum cutover_result cutover_check_switch(struct cutover *c)
+enum cutover_result cutover_take_switch(struct cutover *c)
 {
 	const struct keeper_ask *q = &c->keeper.ask;
 	uint64_t now = cutover_now(c);
@@ -157,5 +157,12 @@ enum cutover_result cutover_check_switch(struct cutover *c)
 		c->st.stood_ms = now - since_ms;
 	}
 	log_switch(c);
-	return cutover_succeed(c);
+	return CUTOVER_PROCEED;
+}
+
+enum cutover_result cutover_check_switch(struct cutover *c)
+{
+	enum cutover_result result = cutover_take_switch(c);
+
+	return result == CUTOVER_PROCEED ? cutover_succeed(c) : result;
 }

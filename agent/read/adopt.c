@@ -1,6 +1,7 @@
 /* adopt.c: a pass over both stores that writes to neither. */
 #include "agent/read/adopt.h"
 
+#include "store/internal/znode_acl.h"
 #include "store/store_ops.h"
 
 void adopt_init(struct adopt *a)
@@ -12,6 +13,7 @@ void adopt_clear(struct adopt *a)
 {
 	arena_free(&a->arena);
 	key_table_clear(&a->empty);
+	key_table_clear(&a->protected_deletes);
 	kv_free(a->leased.keys);
 	adopt_init(a);
 }
@@ -47,9 +49,48 @@ static bool has_data(const struct reconcile_side *side, struct slice key)
 	       !store_is_prefix_key(key);
 }
 
+/* For a key that is overwritten or deleted. */
+static void note_acl(struct adopt *a, const struct merge_item *item,
+		     const struct reconcile_in *in)
+{
+	struct slice next =
+	    in->source.present ? item->source->attrs : slice_of(NULL, 0);
+
+	if (!znode_acl_opens(item->target->attrs, next)) {
+		return;
+	}
+	if (in->source.present) {
+		note_key(a, &a->replaced.opened, item->key);
+	} else {
+		(void)key_table_add(&a->protected_deletes, item->key);
+	}
+}
+
+/* A deleted znode stays as an open directory if a key below it stays. */
+static void note_opened_parents(struct adopt *a, struct slice key)
+{
+	for (size_t n = 1; n < key.n; n++) {
+		struct slice parent = slice_of(key.p, n);
+		bool *is_noted;
+
+		if (key.p[n] != '/' ||
+		    !key_table_has(&a->protected_deletes, parent)) {
+			continue;
+		}
+		is_noted = key_table_add(&a->protected_deletes, parent);
+		if (!*is_noted) {
+			*is_noted = true;
+			note_key(a, &a->replaced.opened, parent);
+		}
+	}
+}
+
 static void judge_rescue(struct adopt *a, const struct merge_item *item,
 			 struct reconcile_in *in, struct reconcile_out *out)
 {
+	if (in->source.present) {
+		note_opened_parents(a, item->key);
+	}
 	if (has_data(&in->source, item->key)) {
 		a->replaced.at_source++;
 		a->replaced.at_both += in->target.present ? 1 : 0;
@@ -81,6 +122,7 @@ static void judge_rescue(struct adopt *a, const struct merge_item *item,
 		 in->source.present ? &a->replaced.overwritten
 				    : &a->replaced.deleted,
 		 item->key);
+	note_acl(a, item, in);
 	if (a->rescue != NULL) {
 		rescue_add(a->rescue, item->key, item->target->value);
 	}

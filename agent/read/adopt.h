@@ -42,6 +42,8 @@ struct adopt_keys {
 /* What the route replaces if it makes its target equal to its source. */
 struct adopt_replaced {
 	struct adopt_keys overwritten, deleted;
+	/* Between ZooKeepers: znodes on which everybody gains a right. */
+	struct adopt_keys opened;
 	/* Neither counts directories, which a wiped store may have again. */
 	uint64_t at_source; /* keys */
 	uint64_t at_both;
@@ -78,6 +80,8 @@ struct adopt {
 	struct arena arena;
 	/* On the way back: the missing keys whose value is empty. */
 	struct key_table empty;
+	/* The keys of replaced.deleted that have an ACL. */
+	struct key_table protected_deletes;
 };
 
 void adopt_init(struct adopt *a);

@@ -44,13 +44,30 @@ static char *option_of(const char *name, struct slice value)
 	return option;
 }
 
-char *command_prefix_option(const struct uri *u)
+/* NULL: the URI does not have the option. */
+static const char *value_of(const struct uri *u, const char *name)
 {
 	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, "raw_prefix") == 0) {
-			return option_of("raw_prefix",
-					 slice_str(u->options[i].value));
+		if (strcmp(u->options[i].name, name) == 0) {
+			return u->options[i].value;
 		}
+	}
+	return NULL;
+}
+
+bool command_option_is(const struct uri *u, const char *name, const char *value)
+{
+	const char *given = value_of(u, name);
+
+	return given != NULL && strcmp(given, value) == 0;
+}
+
+char *command_prefix_option(const struct uri *u)
+{
+	const char *raw = value_of(u, "raw_prefix");
+
+	if (raw != NULL) {
+		return option_of("raw_prefix", slice_str(raw));
 	}
 	return u->prefix_n == 0
 		   ? kv_strdup("")
@@ -59,12 +76,7 @@ char *command_prefix_option(const struct uri *u)
 
 static bool has_option(const struct uri *u, const char *name)
 {
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, name) == 0) {
-			return true;
-		}
-	}
-	return false;
+	return value_of(u, name) != NULL;
 }
 
 bool command_has_zookeeper_login(const struct uri *u)

@@ -10,6 +10,9 @@ char *command_word(const char *text) KV_MUSTCHECK;
 /* The URI with an absolute path, so that it works in any directory. */
 char *command_uri(const char *text) KV_MUSTCHECK;
 
+/* Does the URI spell out this value for the option? */
+bool command_option_is(const struct uri *u, const char *name,
+		       const char *value);
 /* The option that selects the URI's tree, such as "prefix=/app"; or "". */
 char *command_prefix_option(const struct uri *u) KV_MUSTCHECK;
 

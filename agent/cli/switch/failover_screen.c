@@ -77,11 +77,10 @@ void failover_screen(struct out *o, const struct cli_args *args,
 		print_new_primary(o, c, is_done);
 	} else if (args->rejoin) {
 		failover_print_rejoin(o, c, result_old_store(c), "  ");
-		if (has_succeeded) {
-			result_print_findings(o, c);
-		}
 	} else if (args->forget && has_succeeded) {
 		failover_print_forget(o, c, result_old_store(c), "  ");
+	}
+	if (has_succeeded && !failover_has_facts(c)) {
 		result_print_findings(o, c);
 	}
 	if (is_done) {

@@ -85,7 +85,7 @@ static void print_success(struct out *o, const struct cli_args *args,
 	if (args->forget) {
 		failover_print_forget(o, c, "the target", "");
 	}
-	if (args->forget || args->rejoin) {
+	if (!failover_has_facts(c)) {
 		print_findings(o, c);
 	}
 	if (reason[0] != '\0') {

@@ -39,6 +39,8 @@ static void print_of_route(struct out *o, const struct cli_args *args,
 {
 	if (failover_has_facts(c)) {
 		print_facts(o, args, c);
+	} else if (failover_has_succeeded(c)) {
+		result_print_findings(o, c);
 	}
 	if (args->rejoin) {
 		/* An empty file is not worth a line. */

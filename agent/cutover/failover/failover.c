@@ -42,15 +42,11 @@ static enum cutover_result await_lead(struct cutover *c, struct agent_route *r)
 
 /* ---- is the failover allowed? ---- */
 
-/* The store is primary already, unless the other one has a newer mark that
- * cannot be read now. A new generation settles that. */
+/* The store is primary already, but its counters may still be behind. */
 static enum cutover_result repeat_failover(struct cutover *c)
 {
 	(void)snprintf(c->st.reason, sizeof c->st.reason,
 		       "route %s has failed over already", c->name);
-	if (c->st.old_answers) {
-		return cutover_succeed(c);
-	}
 	c->failover.repeats = true;
 	return CUTOVER_PROCEED;
 }
@@ -303,6 +299,13 @@ enum cutover_result failover_check_facts(struct cutover *c)
 
 /* ---- the switch ---- */
 
+/* An old store that does not answer may have a newer mark. A repeated failover
+ * settles that with a new generation. */
+static bool needs_mark(const struct cutover *c)
+{
+	return !c->failover.repeats || !c->st.old_answers;
+}
+
 void failover_begin_switch(struct cutover *c)
 {
 	struct mark mark = {.way = MARK_WAITING,
@@ -310,6 +313,9 @@ void failover_begin_switch(struct cutover *c)
 			    .is_forced =
 				c->st.needs_force && promotes_mirror(c)};
 
+	if (!needs_mark(c)) {
+		return;
+	}
 	if (c->failover.repeats) {
 		struct mark before = agent_row_mark(cut_row_of(c));
 
@@ -320,6 +326,11 @@ void failover_begin_switch(struct cutover *c)
 	}
 	cutover_commit(c, &mark);
 	cutover_send(c);
+}
+
+enum cutover_result failover_check_switch(struct cutover *c)
+{
+	return needs_mark(c) ? cutover_take_switch(c) : CUTOVER_PROCEED;
 }
 
 /* ---- forget ---- */

@@ -328,14 +328,16 @@ static enum cutover_result conclude(struct cutover *c)
 /* ---- the stage ---- */
 
 /* Opens the store as the route that has written to it does. */
-static int open_store(struct cutover *c, const struct conf_route *forward,
-		      struct kv_err *err)
+int failover_open_primary(struct cutover *c, const struct conf_route *forward,
+			  struct kv_err *err)
 {
 	struct agent *a = c->agent;
 	struct conf_route conf = {0};
 	struct leases_flags flags;
+	struct store *before = c->source;
 	int status;
 
+	c->source = NULL;
 	if (c->st.order.back) {
 		conf_route_reverse(forward, &conf);
 	} else {
@@ -346,6 +348,9 @@ static int open_store(struct cutover *c, const struct conf_route *forward,
 		status =
 		    sources_get(&a->sources, a->p.registry, agent_sched(a),
 				conf.target, flags.target, &c->source, err);
+	}
+	if (before != NULL) {
+		sources_put(&a->sources, before, NULL, NULL);
 	}
 	conf_route_clear(&conf);
 	return status;
@@ -360,7 +365,7 @@ void failover_begin_count(struct cutover *c)
 	PRE(c->source == NULL);
 	c->count.last_index = may_be_writing ? c->st.facts.index : UINT64_MAX;
 	if (r != NULL && !c->failover.repeats &&
-	    open_store(c, &r->conf, &c->count.scan.err) == KV_OK) {
+	    failover_open_primary(c, &r->conf, &c->count.scan.err) == KV_OK) {
 		read_page(c, slice_str(""));
 	}
 }

@@ -1,18 +1,11 @@
-/* rejoin_acls.c: warns if a rejoin rebuilds a protected ZooKeeper tree. The
- * primary has its ACLs only with acls=copy, and never that of the prefix. */
+/* rejoin_acls.c: warns if a rejoin leaves protected znodes open. The primary
+ * has their ACLs only with acls=copy, as of the last reconcile, and never that
+ * of the prefix. */
+#include <inttypes.h>
 
 #include "agent/cutover/cutover_int.h"
 #include "agent/write/command_text.h"
-
-static bool has_option(const struct uri *u, const char *name, const char *value)
-{
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, name) == 0) {
-			return strcmp(u->options[i].value, value) == 0;
-		}
-	}
-	return false;
-}
+#include "store/base/text/shown.h"
 
 /* Has the old store lost znodes that were protected? */
 static bool rebuilds_protected_tree(const struct cutover *c)
@@ -35,63 +28,27 @@ static bool rebuilds_protected_tree(const struct cutover *c)
 	       command_has_zookeeper_login(store_uri(c->source));
 }
 
-/* ---- the ACL of the prefix ---- */
-
-static void cancel_request(void *req)
-{
-	store_cancel(req);
-}
-
-static void scan_cb(struct store_scan *scan)
-{
-	struct cutover_acls *acls =
-	    kv_container_of(scan, struct cutover_acls, scan);
-	const struct store_page *page = scan->page;
-
-	acls->is_protected = page != NULL && page->dropped != NULL;
-	store_page_free(scan->page);
-	(void)scope_end(&acls->reading);
-}
-
-/* If the ACL cannot be read, it counts as open. */
 void rejoin_begin_acls(struct cutover *c)
 {
-	struct cutover_acls *acls = &c->acls;
-	struct agent *a = c->agent;
-	struct conf_route next;
-	struct kv_err err = {0};
-
-	acls->are_lost = rebuilds_protected_tree(c);
-	if (!acls->are_lost || acls->store != NULL ||
-	    cutover_next_conf(c, &next, &err) != KV_OK) {
-		return;
+	c->acls.are_lost = rebuilds_protected_tree(c);
+	if (c->acls.are_lost) {
+		prefix_acl_read(&c->acls.prefix, c->agent, &c->scope,
+				store_uri(c->source)->text);
 	}
-	acls->key = slice_str(STORE_PREFIX_KEY);
-	acls->scan = (struct store_scan){.keys = &acls->key,
-					 .n_keys = 1,
-					 .acls = STORE_ACLS_ALL,
-					 .cb = scan_cb};
-	if (sources_get(&a->sources, a->p.registry, agent_sched(a), next.target,
-			STORE_PREFIX_VALUE, &acls->store, &err) == KV_OK &&
-	    store_scan(acls->store, &acls->scan) == KV_OK) {
-		scope_begin(&c->scope, &acls->reading, cancel_request,
-			    &acls->scan.req);
-	}
-	conf_route_clear(&next);
 }
 
-/* ---- the warning ---- */
+/* ---- znodes that are created ---- */
 
 /* Do new znodes get their parent's ACL? A reverse route needs no option for
  * that. */
 static bool inherits(const struct cutover *c, const struct uri *old)
 {
-	if (has_option(old, "inherit_acls", "yes") ||
-	    has_option(old, "inherit_acls", "true") ||
-	    has_option(old, "inherit_acls", "1")) {
+	if (command_option_is(old, "inherit_acls", "yes") ||
+	    command_option_is(old, "inherit_acls", "true") ||
+	    command_option_is(old, "inherit_acls", "1")) {
 		return true;
 	}
-	return !c->st.order.back && !has_option(old, "acls", "open");
+	return !c->st.order.back && !command_option_is(old, "acls", "open");
 }
 
 static void warn_of_open_tree(struct cutover *c, const struct uri *old,
@@ -119,29 +76,25 @@ static void warn_of_open_tree(struct cutover *c, const struct uri *old,
 	}
 }
 
-enum cutover_result rejoin_check_acls(struct cutover *c)
+static void warn_of_created(struct cutover *c)
 {
 	const struct adopt_replaced *found = &c->adopt->replaced;
 	const struct uri *old = store_uri(c->source);
 	const char *prefix = old->prefix_n == 0 ? "/" : old->prefix;
 	const char *store = cutover_old_label(&c->st);
 	bool is_dry_run = c->st.order.dry_run;
-	bool are_copied =
-	    has_option(old, "acls", "copy") && store_carries_attrs(c->source);
+	bool are_copied = prefix_acl_is_left_out(c->source);
 	uint64_t n = found->at_source - found->at_both;
 
-	if (!c->acls.are_lost || (are_copied && c->acls.is_protected)) {
-		return CUTOVER_PROCEED;
+	if (!c->acls.are_lost || (are_copied && c->acls.prefix.is_protected)) {
+		return;
 	}
 	if (are_copied) {
-		cutover_find(
-		    c, FINDING_ACLS, 1,
-		    "the ACL of %s itself is not copied, so everybody can "
-		    "list, create and delete its children at %s: %s",
-		    prefix, store,
-		    is_dry_run ? "first create it with its ACL"
-			       : "set its ACL");
-	} else if (c->acls.is_protected && inherits(c, old)) {
+		char *text = prefix_acl_warning(c->source, store, is_dry_run);
+
+		cutover_find(c, FINDING_ACLS, 1, "%s", text);
+		kv_free(text);
+	} else if (c->acls.prefix.is_protected && inherits(c, old)) {
 		cutover_find(c, FINDING_ACLS, n,
 			     "new znodes at %s get their parent's ACL: if any "
 			     "below %s had another one, %s",
@@ -150,6 +103,41 @@ enum cutover_result rejoin_check_acls(struct cutover *c)
 					: "set it again");
 	} else {
 		warn_of_open_tree(c, old, prefix, n);
+	}
+}
+
+/* ---- znodes that are overwritten ---- */
+
+static void warn_of_opened(struct cutover *c)
+{
+	const struct finding before = c->st.found[FINDING_ACLS];
+	bool is_dry_run = c->st.order.dry_run;
+	struct cutover_keys opened = {0};
+	char keys[256];
+
+	cutover_take_keys(&c->adopt->replaced.opened, &opened);
+	finding_add_key(&c->st.found[FINDING_ACLS], opened.key[0]);
+	cutover_find(c, FINDING_ACLS, before.n + opened.n,
+		     "the rejoin %s %" PRIu64
+		     " protected %s at %s to everybody, such as %s, "
+		     "because the primary's ACL allows more: %s%s%s",
+		     is_dry_run ? "would open" : "has opened", opened.n,
+		     plural(opened.n, "znode", "znodes"),
+		     cutover_old_label(&c->st),
+		     cutover_name_keys(&opened, keys, sizeof keys),
+		     is_dry_run ? "first set the ACL at the primary"
+				: "set the ACL again in both stores",
+		     before.n > 0 ? "; " : "", before.text);
+	cutover_clear_keys(&opened);
+}
+
+enum cutover_result rejoin_check_acls(struct cutover *c)
+{
+	c->st.found[FINDING_ACLS] = (struct finding){0};
+	warn_of_created(c);
+	if (c->adopt->replaced.opened.n > 0 &&
+	    prefix_acl_is_left_out(c->source)) {
+		warn_of_opened(c);
 	}
 	return CUTOVER_PROCEED;
 }

@@ -1,0 +1,34 @@
+/* prefix_acl.h: is the znode of a ZooKeeper's prefix protected? No route copies
+ * its ACL, so a failover, a rejoin and a refill warn if it is open. */
+#ifndef KV_PREFIX_ACL_H
+#define KV_PREFIX_ACL_H
+
+#include "store/base/scope.h"
+#include "store/store.h"
+
+struct agent;
+
+/* Fill it with zeros. */
+struct prefix_acl {
+	struct store *store; /* with its prefix as a key; or NULL */
+	struct slice key;
+	struct store_scan scan;
+	struct scope_work reading;
+	struct scope_timer patience;
+	/* The result: the prefix exists, and its ACL is not the open one. An
+	 * ACL that cannot be read counts as open. */
+	bool is_protected;
+};
+
+/* Does this end of a route have its ACLs copied, except that of the prefix? */
+bool prefix_acl_is_left_out(const struct store *st);
+/* The result is known when the scope is empty. */
+void prefix_acl_read(struct prefix_acl *p, struct agent *a, struct scope *scope,
+		     const char *uri);
+void prefix_acl_close(struct prefix_acl *p, struct agent *a);
+/* The warning, as a new string. `label` names the store. `is_early`: the user
+ * can still create the prefix before kvmirror does. */
+char *prefix_acl_warning(const struct store *st, const char *label,
+			 bool is_early) KV_MUSTCHECK;
+
+#endif /* KV_PREFIX_ACL_H */

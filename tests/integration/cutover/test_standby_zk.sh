@@ -1,0 +1,67 @@
+#!/usr/bin/env bash
+# test_standby_zk.sh: a recovery from a ZooKeeper standby keeps queues in order,
+# and opens no znode silently.
+. "$(dirname "$0")/../../fixtures/lib.sh"
+need_zk
+zk_start old
+zk_start new
+cd "$T" || exit
+export ZK=app:example
+ZK_LOGIN[old]=$ZK ZK_LOGIN[new]=$ZK
+
+at() { printf '%s\n' "${@:2}" | zk_do "$1" || fail "zkhand: $*"; }
+acl_at() { at "$1" "acls $2" | sed -n "s|^$2 ||p"; }
+kv() { check "$*" "$KVMIRROR" "$@" -c app.yaml; }
+# job NUMBER: a job whose predecessors the route has never seen.
+job() { printf 'put /app/queue/n-%010d job' "$1"; }
+
+cat >app.yaml <<-END
+	state: app.db
+	routes:
+	- name: app
+	  source: "$(zk_uri old /app)?digest=env:ZK&acls=copy"
+	  target: "$(zk_uri new /app)?digest=env:ZK&acls=copy"
+	  rollback: hold
+END
+at old "put /app/"{password,token,dir/k}" 1" "$(job 50)" "closeoff /app"
+agent_start agent run -c app.yaml
+kv wait app
+
+note "a failover raises the counters, and warns of the open prefix"
+at old "closeoff /app/password" "closeoff /app/dir"
+kv failover app --dry-run
+said "the ACL of /app itself is not copied"
+equal "the next name after a dry run" 1 "$(at new "next /app/queue")"
+kv failover app --force
+said "the ACL of /app itself is not copied"
+equal "the next name" 51 "$(at new "next /app/queue")"
+
+note "a repeated failover goes on, and names a counter that is out of reach"
+at new "$(job 70)" "put /app/far/n-0005000000 job" "closeoff /app"
+kv failover app
+said_like "cannot be raised, such as that of /far .* a new parent"
+equal "the next name" 71 "$(at new "next /app/queue" "delall /app/far")"
+
+note "a rejoin names the znodes that get an outdated ACL"
+kv failover app --rejoin --dry-run
+said_like "would open 2 protected znodes .*/password, /dir"
+at new "closeoff /app/dir"
+kv failover app --rejoin
+said_like "has opened 1 protected znode .*/password"
+equal "the ACL that was set at the primary" digest:31 "$(acl_at old /app/dir)"
+
+note "a failover back raises the counters too"
+kv failover app --back --force
+equal "the next name" 72 "$(at old "next /app/queue")"
+kv failover app --rejoin
+kv wait app
+
+note "a failover of all routes, without an agent"
+at old "$(job 200)"
+kv wait app
+proc_stop agent
+proc_kill old
+kv failover --all
+not_said "ACL"
+equal "the next name" 201 "$(at new "next /app/queue")"
+echo PASS
