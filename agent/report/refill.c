@@ -1,10 +1,12 @@
 /* refill.c: the progress and the result of a refill, as JSON. */
 #include "agent/report/refill.h"
 
+#include <ctype.h>
 #include <inttypes.h>
 #include <stdarg.h>
 #include <stdio.h>
 
+#include "agent/cutover/cutover_keys.h"
 #include "agent/report/report_int.h"
 #include "agent/rules/advice/ways_out.h"
 #include "conf/suggest.h"
@@ -25,6 +27,25 @@ static void warn(json_t *list, const char *name, const char *fmt, ...)
 	json_add_text(warning, "name", name);
 	json_add_text(warning, "text", text);
 	json_array_append_new(list, warning);
+}
+
+static void warn_of_copied_acls(json_t *list, const struct refill_status *st)
+{
+	char keys[256];
+
+	if (st->open_prefix != NULL) {
+		warn(list, "prefix_acl", "%c%s.",
+		     toupper((unsigned char)st->open_prefix[0]),
+		     st->open_prefix + 1);
+	}
+	if (st->kept_acls.n > 0) {
+		warn(list, "kept_acls",
+		     "%" PRIu64 " %s the source's ACL, such as %s, because the "
+		     "target's gives everybody more rights.",
+		     st->kept_acls.n,
+		     plural(st->kept_acls.n, "znode keeps", "znodes keep"),
+		     cutover_name_keys(&st->kept_acls, keys, sizeof keys));
+	}
 }
 
 static void warn_of_new_keys(json_t *list, const struct refill_status *st)
@@ -187,6 +208,7 @@ json_t *report_refill(struct agent *a, const struct refill_status *st)
 		warn_of_new_keys(warnings, st);
 	}
 	warn_of_values(warnings, st);
+	warn_of_copied_acls(warnings, st);
 	warn_of_parents(warnings, &st->parents);
 	json_add_bool(object, "paused", st->is_paused);
 	add_waiting(object, agent_find(a, st->name));

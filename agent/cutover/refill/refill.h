@@ -52,6 +52,7 @@ struct refill_status {
 	struct cutover_keys changed; /* by a client, during the refill */
 	struct cutover_keys foreign; /* only the target has them */
 	struct cutover_keys failed;
+	struct cutover_keys kept_acls; /* the target's would open them */
 
 	bool is_redundant; /* see refill_is_redundant */
 	bool is_paused;	   /* the route, at the end */
@@ -66,6 +67,7 @@ struct refill_status {
 	uint64_t unknown;
 	uint64_t replaced; /* by the route, see state_hold.saved */
 	bool drops_leases, lacks_acls, lacks_flags;
+	char *open_prefix; /* see prefix_acl_warning; or NULL */
 	struct restore_result parents;
 };
 

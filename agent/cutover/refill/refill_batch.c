@@ -7,6 +7,8 @@
  * A batch always does the earliest step that one of its keys needs. */
 #include "agent/cutover/refill/refill_batch.h"
 
+#include "store/internal/znode_acl.h"
+
 #define TRIES_MAX 3
 /* Rows that are read to find a key below a znode. Some may be tombstones. */
 #define ROWS_BELOW 16
@@ -161,12 +163,37 @@ void refill_batch_start(struct refill_batch *b)
 
 /* ---- DECIDE ---- */
 
-static void decide(struct refill *f, struct refill_entry *e)
+/* A change of only an ACL reaches the target late, so even a restored source
+ * may have the newer one. Therefore the target's ACL never opens a znode. */
+static void choose_attrs(struct refill_batch *b, struct refill_entry *e)
 {
+	const struct store_pair *source = e->facts.source;
+	const struct store_pair *target = e->facts.target;
+
+	e->attrs = target->attrs;
+	if (!b->refill->has_znodes || source == NULL ||
+	    !znode_acl_opens(source->attrs, target->attrs)) {
+		return;
+	}
+	e->keeps_acl = true;
+	e->attrs = znode_acl_replace(&b->arena, target->attrs, source->attrs);
+	if (content_eq(content_of_pair(source),
+		       content_of(target->value, e->attrs))) {
+		e->verdict = REFILL_EQUAL;
+	}
+}
+
+static void decide(struct refill_batch *b, struct refill_entry *e)
+{
+	struct refill *f = b->refill;
 	bool is_after_deletes =
 	    f->st.step == REFILL_STEP_WRITE && !f->st.order.dry_run;
 
 	e->verdict = refill_decide(&f->policy, &e->facts);
+	e->keeps_acl = false;
+	if (e->verdict == REFILL_WRITE) {
+		choose_attrs(b, e);
+	}
 	/* A client has written such a key since. */
 	if (refill_deletes(e) && is_after_deletes) {
 		e->verdict = REFILL_KEEP;
@@ -273,7 +300,7 @@ static void step_batch(struct refill_batch *b)
 
 	for (size_t i = 0; i < b->n; i++) {
 		if (b->entries[i].step == KEY_DECIDE) {
-			decide(f, &b->entries[i]);
+			decide(b, &b->entries[i]);
 		}
 		next = KV_MIN(next, b->entries[i].step);
 	}

@@ -17,6 +17,7 @@
 #define KV_REFILL_INT_H
 
 #include "agent/cutover/cutover_keys.h"
+#include "agent/cutover/prefix_acl.h"
 #include "agent/cutover/refill/refill.h"
 #include "agent/cutover/refill/refill_key.h"
 #include "agent/process/agent_int.h"
@@ -103,6 +104,7 @@ struct refill {
 
 	struct refill_known known;
 	struct restore restore;
+	struct prefix_acl prefix;
 	struct refill_scan scan;
 	struct refill_writer writer;
 	struct refill_follow follow;
@@ -161,6 +163,9 @@ int refill_open_stores(struct refill *f, struct kv_err *err) KV_MUSTCHECK;
 void refill_close_stores(struct refill *f);
 /* Sets f->origin. If it is set already, the connection must be the same. */
 void refill_ask_source(struct refill *f);
+/* Together, these set st.open_prefix. */
+void refill_read_prefix(struct refill *f);
+void refill_judge_prefix(struct refill *f);
 void refill_load(struct refill *f);
 void refill_unload(struct refill *f);
 /* For struct refill_key. `key` is the target's, and `target` may be NULL. */

@@ -12,24 +12,11 @@
 
 /* ---- the stores ---- */
 
-/* The value of a URI's option, or "". */
-static const char *option_of(const struct store *st, const char *name)
-{
-	const struct uri *u = store_uri(st);
-
-	for (size_t i = 0; i < u->n_options; i++) {
-		if (strcmp(u->options[i].name, name) == 0) {
-			return u->options[i].value;
-		}
-	}
-	return "";
-}
-
 /* Does the target have the source's ACLs or Flags? */
 static bool has_copied_attrs(const struct store *source)
 {
 	if (store_takes_option(source, "acls") &&
-	    strcmp(option_of(source, "acls"), "copy") != 0) {
+	    !command_option_is(store_uri(source), "acls", "copy")) {
 		return false;
 	}
 	return store_carries_attrs(source);
@@ -45,7 +32,7 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 	struct leases_flags flags;
 	bool skips_ephemerals =
 	    f->conf.leases == CONF_LEASES_SKIP ||
-	    strcmp(option_of(source, "ephemerals"), "skip") == 0;
+	    command_option_is(store_uri(source), "ephemerals", "skip");
 	int status = leases_open_flags(registry, &f->conf, &flags, err);
 	char *uri;
 
@@ -56,7 +43,7 @@ int refill_open_stores(struct refill *f, struct kv_err *err)
 	    skips_ephemerals && (flags.source & STORE_DIRECTORIES) == 0;
 	f->st.lacks_acls = f->has_znodes && !has_copied_attrs(source);
 	if (!has_copied_attrs(source) &&
-	    strcmp(option_of(source, "acls"), "open") != 0) {
+	    !command_option_is(store_uri(source), "acls", "open")) {
 		flags.source |= STORE_LEAVES_ATTRS;
 	}
 	uri = command_uri_to_write(f->conf.source);
@@ -84,6 +71,7 @@ void refill_close_stores(struct refill *f)
 			*stores[i] = NULL;
 		}
 	}
+	prefix_acl_close(&f->prefix, f->agent);
 }
 
 static bool continues(const struct store_origin *before,
@@ -123,6 +111,33 @@ void refill_ask_source(struct refill *f)
 			    &f->ask.req);
 	} else {
 		refill_fail_at_source(f, f->ask.err);
+	}
+}
+
+/* ---- the ACL of the prefix ---- */
+
+/* A backup has that ACL among its parents. */
+void refill_read_prefix(struct refill *f)
+{
+	if (prefix_acl_is_left_out(f->source) &&
+	    !store_keeps_backups(f->target) &&
+	    store_uri(f->source)->prefix_n > 0) {
+		prefix_acl_read(&f->prefix, f->agent, &f->scope,
+				f->conf.source);
+	}
+}
+
+void refill_judge_prefix(struct refill *f)
+{
+	struct refill_status *st = &f->st;
+	bool is_wiped = st->equal + st->overwritten.n == 0;
+
+	kv_free(st->open_prefix);
+	st->open_prefix = NULL;
+	if (f->prefix.store != NULL && !f->prefix.is_protected) {
+		st->open_prefix =
+		    prefix_acl_warning(f->source, st->labels[AGENT_SOURCE],
+				       st->order.dry_run && is_wiped);
 	}
 }
 

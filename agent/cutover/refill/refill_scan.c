@@ -106,6 +106,7 @@ static void reset_findings(struct refill *f)
 	cutover_clear_keys(&st->left_out);
 	cutover_clear_keys(&st->changed);
 	cutover_clear_keys(&st->failed);
+	cutover_clear_keys(&st->kept_acls);
 	if (st->order.dry_run) {
 		cutover_clear_keys(&st->created);
 		cutover_clear_keys(&st->overwritten);

@@ -116,6 +116,8 @@ static const struct {
     {REFILL_STEP_LOOK,    begin_journal,        await_journal},
     {REFILL_STEP_DELETE,  refill_begin_deletes, refill_step_deletes},
     {REFILL_STEP_WRITE,   refill_begin_writes,  refill_step_scan},
+    {REFILL_STEP_WRITE,   refill_read_prefix,   is_idle},
+    {REFILL_STEP_WRITE,   refill_judge_prefix,  is_idle},
     {REFILL_STEP_PARENTS, begin_parents,        is_idle},
     {REFILL_STEP_PARENTS, judge_parents,        is_idle},
     {REFILL_STEP_PARENTS, refill_ask_source,    is_idle},

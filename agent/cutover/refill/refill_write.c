@@ -169,7 +169,7 @@ static struct store_op op_of(const struct refill_entry *e)
 	if (!refill_deletes(e)) {
 		op.kind = STORE_OP_PUT;
 		op.value = e->facts.target->value;
-		op.attrs = e->facts.target->attrs;
+		op.attrs = e->attrs;
 	}
 	return op;
 }

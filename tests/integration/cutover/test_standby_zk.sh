@@ -14,7 +14,17 @@ acl_at() { at "$1" "acls $2" | sed -n "s|^$2 ||p"; }
 kv() { check "$*" "$KVMIRROR" "$@" -c app.yaml; }
 # job NUMBER: a job whose predecessors the route has never seen.
 job() { printf 'put /app/queue/n-%010d job' "$1"; }
+app_has_hold() { "$KVMIRROR" status app -c app.yaml --json | jq -e '.routes[0].hold != null'; }
+restore_old_store() {
+	kv wait app
+	zk_kill old
+	rm -r data-old/version-2
+	cp -a "$1" data-old/version-2
+	zk_restart old
+	await 60 app_has_hold
+}
 
+cp -a data-old/version-2 empty
 cat >app.yaml <<-END
 	state: app.db
 	routes:
@@ -23,9 +33,30 @@ cat >app.yaml <<-END
 	  target: "$(zk_uri new /app)?digest=env:ZK&acls=copy"
 	  rollback: hold
 END
-at old "put /app/"{password,token,dir/k}" 1" "$(job 50)" "closeoff /app"
+at old "put /app/"{password,token,same,readable,dir/k}" 1" "null /app/null" "leave /app/readable r" "$(job 50)" "closeoff /app"
 agent_start agent run -c app.yaml
 kv wait app
+
+note "a refill keeps the ACLs that the standby has not got yet"
+at old "closeoff /app/"{token,same,readable,null}
+cp -a data-old/version-2 protected
+at old "openup /app/"{token,null} "put /app/"{token,null}" 2"
+restore_old_store protected
+kv refill app
+said "4 znodes keep the source's ACL"
+not_said "/app itself"
+kv wait app
+equal "the values" $'2\n2' "$(at old "get /app/"{token,null})"
+for znode in /app/{token,same,readable,null}; do
+	equal "the ACLs of $znode" "digest:31 digest:31" "$(acl_at old $znode) $(acl_at new $znode)"
+done
+
+note "a refill warns of the prefix that it creates"
+restore_old_store empty
+kv refill app --dry-run
+said_like "ACL of /app itself is not copied.*first create it"
+kv refill app
+said_like "ACL of /app itself is not copied.*set its ACL"
 
 note "a failover raises the counters, and warns of the open prefix"
 at old "closeoff /app/password" "closeoff /app/dir"

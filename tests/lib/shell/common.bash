@@ -7,6 +7,7 @@
 # The last check or refuse has printed this text, or a match of this pattern.
 said() { grep -qF -- "$1" "$T/check.out" || fail "no '$1' in: $(cat "$T/check.out")"; }
 said_like() { grep -q -- "$1" "$T/check.out" || fail "it does not say '$1': $(cat "$T/check.out")"; }
+not_said() { ! grep -qF -- "$1" "$T/check.out" || fail "'$1' is in: $(cat "$T/check.out")"; }
 
 # run_expecting WHAT CODE ARGUMENTS...: kvmirror must end with CODE. Its output is
 # in the files out and err.

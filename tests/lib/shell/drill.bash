@@ -4,7 +4,6 @@ need jq sqlite3
 cd "$T" || exit 1
 export XDG_STATE_HOME=$T/state
 
-not_said() { ! grep -qF -- "$1" check.out || fail "'$1' is in: $(cat check.out)"; }
 format_version() { sqlite3 "$1" 'SELECT version FROM kv_meta'; }
 newest() { sqlite3 "$1" "SELECT 'r' || max(revision) FROM kv_log"; }
 
