@@ -44,6 +44,9 @@ bool journal_was_loaded(const struct journal *j);
  * state has a row for the route, which a new route gets in its first LOAD. */
 bool journal_has_state(const struct journal *j);
 
+/* Has this leader lost the lead? */
+bool journal_is_lost(const struct journal *j);
+
 /* Why the last attempt to write the journal has failed; NULL: it has not. */
 const struct kv_err *journal_error(const struct journal *j);
 

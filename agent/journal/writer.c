@@ -597,6 +597,11 @@ bool journal_has_state(const struct journal *j)
 	return j != NULL && j->stage != JOURNAL_IDLE && has_segment_of_term(j);
 }
 
+bool journal_is_lost(const struct journal *j)
+{
+	return j != NULL && j->stage == JOURNAL_LOST;
+}
+
 const struct kv_err *journal_error(const struct journal *j)
 {
 	return j != NULL && j->err.status != KV_OK ? &j->err : NULL;

@@ -43,6 +43,11 @@ void live_save(struct live *l, const struct state_live *status,
 	if (u->env->state == NULL || u->dry_run) {
 		return;
 	}
+	/* The route may take long to close. By then, its row can belong to a
+	 * route that a switch has started. */
+	if (journal_is_lost(u->env->journal)) {
+		return;
+	}
 	live_note_lag(l, status->lag_ms);
 	if (scope_job_is_pending(&l->job)) {
 		live_save_soon(l);

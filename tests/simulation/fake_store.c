@@ -504,7 +504,7 @@ static void op_cancel(struct store *st, struct store_req *req)
 	w->counts->canceled++;
 	if (req->kind == STORE_REQ_NEXT) {
 		fake_watch_end(fr, KV_CANCELED, "canceled");
-	} else if (sim_chance(&w->rand, 1, 3)) {
+	} else if (w->ignores_cancels || sim_chance(&w->rand, 1, 3)) {
 		fr->is_canceled = true;
 	} else {
 		end_canceled(fr);

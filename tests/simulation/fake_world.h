@@ -259,7 +259,8 @@ struct fake_world {
 	/* While the server is out of reach, a request fails only after this
 	 * time. */
 	uint64_t silence_ms;
-	unsigned first_port; /* it no longer answers at lower ones */
+	bool ignores_cancels; /* always, not only now and then */
+	unsigned first_port;  /* it no longer answers at lower ones */
 	struct fake_member members[FAKE_MEMBERS]; /* see fake_set_member */
 	uint64_t no_space_until_ms;
 	uint64_t denied_until_ms;

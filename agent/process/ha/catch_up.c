@@ -8,6 +8,7 @@
 #include "agent/process/ha/fitness.h"
 #include "agent/process/ha/key_check.h"
 #include "agent/read/change.h"
+#include "agent/read/sample.h"
 #include "agent/route/fingerprint.h"
 #include "agent/rules/identity/identity.h"
 #include "agent/upkeep/known.h"
@@ -17,6 +18,7 @@
 #define PAUSE_MS 300 /* between two rounds, at least */
 /* A status in the journal that is younger is proof enough for a look. */
 #define RECENT_MS 2000
+#define NEWEST_KEYS 8 /* are read at the source */
 
 struct catch_up {
 	struct agent_route *r; /* NULL: closed, and freed when it is idle */
@@ -53,6 +55,9 @@ struct catch_up {
 	uint64_t lost_at;   /* a checkpoint that the source has compacted */
 	struct state_intent *intents; /* open ones, in the arena */
 	size_t n_intents;
+	struct state_row *newest; /* of the ledger, in the arena */
+	size_t n_newest;
+	struct sample witnesses; /* their keys at the source */
 	struct kv_err err;
 
 	/* As much of a route as `known`, `sample` and `check` need. */
@@ -88,6 +93,8 @@ static bool goes_on(struct catch_up *c, const struct kv_err *err)
 }
 
 static const char behind[] = "the leader has not copied the latest changes";
+static const char went_back[] = "the source was replaced or restored, and the "
+				"leader has not compared it yet";
 
 static void prove(struct catch_up *c, uint64_t when_ms)
 {
@@ -286,8 +293,7 @@ static void compare(struct catch_up *c, const struct store_origin *source)
 	    identity_history(cp->source_identity) != HISTORY_SAME ||
 	    identity_judge(cp->source_identity, source->identity) ==
 		HISTORY_REPLACED) {
-		end_round(c, "the source was replaced or restored, and the "
-			     "leader has not compared it yet");
+		end_round(c, went_back);
 		return;
 	}
 	/* A busy source is always ahead of the journal. */
@@ -327,6 +333,50 @@ static void ask_index(struct catch_up *c)
 	(void)goes_on(c, &c->scan.err);
 }
 
+/* ---- the source's history ---- */
+
+static void witnesses_cb(struct sample *s)
+{
+	struct catch_up *c = s->data;
+	bool has_older = sample_count(s, ROW_OLDER) > 0;
+
+	c->err = s->err;
+	sample_free(s);
+	(void)scope_end(&c->request);
+	if (!goes_on(c, &c->err)) {
+		return;
+	}
+	if (has_older) {
+		end_round(c, went_back);
+	} else {
+		ask_index(c);
+	}
+}
+
+static void cancel_witnesses(void *sample)
+{
+	sample_cancel(sample);
+}
+
+/* A restored source may keep its identity, and reach the checkpoint's index
+ * again. Then only a key that is older than its row shows the restore. */
+static void read_witnesses(struct catch_up *c)
+{
+	if (c->n_newest == 0 ||
+	    store_capabilities(c->r->source)->local_indexes) {
+		ask_index(c);
+		return;
+	}
+	c->witnesses = (struct sample){.store = c->r->source,
+				       .side = ROW_AT_SOURCE,
+				       .mapping = c->env.mapping,
+				       .cb = witnesses_cb,
+				       .data = c};
+	sample_add(&c->witnesses, c->newest, c->n_newest);
+	scope_begin(&c->scope, &c->request, cancel_witnesses, &c->witnesses);
+	sample_read(&c->witnesses);
+}
+
 /* ---- the target ---- */
 
 static void refreshed_cb(struct lead_read *q)
@@ -358,7 +408,7 @@ static void sample_done(void *ctx)
 			     "the leader has not compared them yet");
 		return;
 	}
-	ask_index(c);
+	read_witnesses(c);
 }
 
 static void fill_env(struct catch_up *c)
@@ -431,6 +481,11 @@ static void saved_work(void *ctx)
 		c->err.status = state_intents_load(
 		    c->env.state, c->saved->route, &c->arena, &c->intents, &ids,
 		    &c->n_intents, &c->err);
+	}
+	if (c->err.status == KV_OK && c->saved != NULL && !c->is_look) {
+		c->err.status = state_ledger_newest(
+		    c->env.state, c->saved->route, NEWEST_KEYS, &c->arena,
+		    &c->newest, &c->n_newest, &c->err);
 	}
 }
 

@@ -1,7 +1,8 @@
 /* catch_up.h: lets a standby find out how far the leader has come, for `wait`.
  *
  * The leader checks its target only once a minute, so each round first compares
- * a sample of keys with the journal's ledger (upkeep/target_sample.h).
+ * a sample of keys with the journal's ledger (upkeep/target_sample.h). It then
+ * reads the newest keys at the source, which may have been restored.
  *
  * A leader writes few segments, so its checkpoint there may be old although
  * nothing is outstanding. Each round therefore compares it with the source:

@@ -283,10 +283,50 @@ static void a_file_that_is_ahead_is_not_the_leaders(void **state KV_UNUSED)
 	    "FOLLOWING");
 }
 
+static void wait_notices_a_restore_at_the_same_index(void **state KV_UNUSED)
+{
+	uint64_t checkpoint;
+
+	begin_with_standby(SLOW_HA APP);
+	checkpoint = east->index;
+	kill_agent(host_a);
+	fake_restore(east, 0, false);
+	put(east, "/app/c", "default");
+	while (east->index < checkpoint) {
+		put(east, "/other", "1");
+	}
+	run(host_b, "wait app --timeout 5s", 1, "replaced or restored");
+}
+
+/* The first app-back of host_a waits for a request until the second one runs.
+ */
+static void a_late_end_of_a_lost_lead_changes_no_status(void **state KV_UNUSED)
+{
+	begin_mirror(HA APP);
+	run(host_a, "cutover app", 0, "switched");
+	start_agent(host_b);
+	pass_time(5 * SECONDS);
+	west->silence_ms = 25 * SECONDS;
+	west->ignores_cancels = true;
+	take_down(west);
+	pass_time(300);
+	repair(west);
+	run(host_b, "cutover app --forget", 0, "");
+	pass_time(3 * SECONDS);
+	run(host_a, "cutover app --quiet 1s", 0, "switched");
+	for (int i = 0; i < 20; i++) {
+		pass_time(3 * SECONDS);
+		assert_string_equal(show(host_b, "app-back").phase,
+				    "FOLLOWING");
+	}
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest stories[] = {
 	    STORY(an_idle_route_is_fine_without_a_write),
+	    STORY(a_late_end_of_a_lost_lead_changes_no_status),
+	    STORY(wait_notices_a_restore_at_the_same_index),
 	    STORY(changes_of_other_keys_are_no_lag),
 	    STORY(a_route_with_few_changes_is_fine),
 	    STORY(a_full_target_is_not_fine),
