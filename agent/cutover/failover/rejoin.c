@@ -48,13 +48,27 @@ bool rejoin_is_in_doubt(const struct cutover *c, enum mark_side mirror)
 	return st.doubt.cause == STATE_DOUBT_MARK;
 }
 
-/* The supposed old store has the newer mark. Neither mark names the other
- * store, so either direction would be a guess. */
+/* A stranger's mark says that `side` is primary. Has the other store a claim
+ * too? It has with a newer such mark, or if `status` shows it as the primary of
+ * a failover, and has thus announced a rejoin in the other direction. */
+static bool is_contested(const struct cutover *c, enum mark_side side)
+{
+	const uint64_t *stranger = c->keeper.ask.stranger;
+	struct primary_status shown;
+
+	if (stranger[mark_other(side)] > stranger[side]) {
+		return true;
+	}
+	return primary_status_of(cut_row_of(c), &shown) &&
+	       shown.way == MARK_WAITING;
+}
+
+/* Either direction would be a guess. */
 static enum cutover_result refuse_two_primaries(struct cutover *c)
 {
 	return cutover_abort(
 	    c, CUTOVER_ABORTED,
-	    "both stores have taken over from a store at another address. If "
+	    "both stores have taken over, and an address has changed. If "
 	    "the applications use the target, first run `kvmirror failover %s "
 	    "--force%s`. If they use the source, add --back to that. Then "
 	    "rejoin",
@@ -63,7 +77,6 @@ static enum cutover_result refuse_two_primaries(struct cutover *c)
 
 enum cutover_result rejoin_check_cut_row(struct cutover *c)
 {
-	const uint64_t *stranger = c->keeper.ask.stranger;
 	struct primary_status now;
 	struct kv_err err = {0};
 
@@ -75,7 +88,7 @@ enum cutover_result rejoin_check_cut_row(struct cutover *c)
 	if (c->failover.adopts) {
 		now = (struct primary_status){
 		    .side = mirror_side(cut_row_of(c)), .way = MARK_WAITING};
-		if (stranger[mark_other(now.side)] > stranger[now.side]) {
+		if (is_contested(c, now.side)) {
 			return refuse_two_primaries(c);
 		}
 	} else if (!primary_status_of(cut_row_of(c), &now) ||

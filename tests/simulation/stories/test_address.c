@@ -332,10 +332,44 @@ static void a_moved_primary_with_an_old_mark_rejoins(void **state KV_UNUSED)
 	mirrors_from(host_a, "app", west);
 }
 
+/* Only host_a knows of the last failover, whose primary is rebuilt elsewhere.
+ */
+static void a_rejoin_never_reverses_what_status_shows(void **state KV_UNUSED)
+{
+	static const char moved[] =
+	    "routes:\n- {name: app, source: 'fake://east:1/app', "
+	    "target: 'fake://west:2/app'}\n";
+
+	begin_mirror(APP);
+	run(host_a, "cutover app", 0, "switched");
+	kill_agent(host_a);
+	start_agent(host_b);
+	pass_time(10 * SECONDS);
+	run(host_b, "failover app --back --force", 0, "");
+	kill_agent(host_b);
+	run(host_a, "failover app --force", 0, "");
+	fake_restore(west, 0, true);
+	put(west, "/app/a", "default");
+	machine_write_conf(host_a, moved);
+	machine_write_conf(host_b, moved);
+	start_agent(host_b);
+	pass_time(60 * SECONDS);
+	kill_agent(host_b);
+	start_agent(host_a);
+	pass_time(60 * SECONDS);
+	assert_ptr_equal(primary_of(host_a, "app"), east);
+	run(host_a, "failover app --rejoin", 1, "both stores have taken over");
+	run(host_a, "failover app --back --force", 0, "");
+	run(host_a, "failover app --rejoin", 0, "");
+	assert_true(has(west, "/app/a", "1"));
+	mirrors_from(host_a, "app", east);
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(a_source_keeps_its_ledger),
+	    STORY(a_rejoin_never_reverses_what_status_shows),
 	    STORY(a_target_keeps_its_ledger),
 	    STORY(both_may_move_while_no_agent_runs),
 	    STORY(the_past_shows_a_store_whose_keys_all_changed),
