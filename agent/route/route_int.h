@@ -127,6 +127,7 @@ struct route_scan {
 	uint64_t keys;	    /* of the ledger as it began */
 	uint64_t end_index; /* the source's as it ended */
 	struct scope_timer meanwhile_timer;
+	uint64_t target_epoch; /* of the connection on which it began */
 	/* A scan that writes nothing: the keys that it would destroy. */
 	uint64_t overwrites;
 	uint64_t deletes;

@@ -215,6 +215,7 @@ void route_conclude_check(struct route *r, struct stage_facts *f)
 	r->env.pos.cp.is_settings_pass = why != NULL && is_settings_pass(r);
 	r->restart.reconciles = why != NULL;
 	r->restart.why = why;
+	r->scan.target_epoch = r->check.target.epoch;
 	history_begin(&r->env, &r->check.source, &r->check.target,
 		      versions_are_enough(r));
 	if (env_doubts_source(&r->env)) {
@@ -269,11 +270,28 @@ static void resume(struct route *r)
 	route_meanwhile_send(r);
 }
 
+/* The target may have been wiped since the scan read its last page, and without
+ * a row the check cannot tell. So early, it costs little to begin again. */
+static bool may_have_stale_page(const struct route *r)
+{
+	if (r->stage != STAGE_SEED || r->env.state == NULL) {
+		return false;
+	}
+	return r->check.n_written == 0 &&
+	       r->check.target.epoch != r->scan.target_epoch;
+}
+
 /* The check after an error has found nothing wrong. Is that too little to
  * continue where the route has stopped? */
 static bool must_prove_history(const struct route *r)
 {
-	if (!r->check.is_unproven || r->p.adopt != NULL || r->p.dry_run) {
+	if (r->p.adopt != NULL || r->p.dry_run) {
+		return false;
+	}
+	if (may_have_stale_page(r)) {
+		return true;
+	}
+	if (!r->check.is_unproven) {
 		return false;
 	}
 	if (r->stage == STAGE_FOLLOW) {

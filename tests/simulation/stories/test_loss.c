@@ -325,10 +325,33 @@ static void a_postponed_comparison_is_not_fine(void **state KV_UNUSED)
 	run(host_a, "status", 0, "may have lost data again");
 }
 
+/* The scan has found /app/a equal, but has not saved that yet. */
+static void a_wipe_before_the_first_row_is_noticed(void **state KV_UNUSED)
+{
+	uint64_t index;
+
+	put(east, "/app/a", "1");
+	put(west, "/app/a", "1");
+	put(east, "/app/b", "1");
+	machine_write_conf(host_a, APP);
+	refuse(west, FAKE_WRITES, "/app/", KV_NOT_REACHABLE);
+	start_agent(host_a);
+	AWAIT(refusals(west) > 0);
+	index = west->index;
+	fake_restore(west, 0, false);
+	while (west->index < index) {
+		put(west, "/other", "1");
+	}
+	repair(west);
+	run(host_a, "wait app", 0, "");
+	assert_true(has(west, "/app/a", "1"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(heartbeats_do_not_hide_a_loss),
+	    STORY(a_wipe_before_the_first_row_is_noticed),
 	    STORY(a_reused_version_is_not_our_copy),
 	    STORY(an_idle_route_notices_a_restore),
 	    STORY(a_busy_route_notices_a_restore),
