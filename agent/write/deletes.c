@@ -133,17 +133,25 @@ enum state_hold_cause delete_must_wait(struct route_env *env,
 			&env->pos.cp.hold, reason, cap);
 }
 
+/* A revived key has a row, but the source had deleted it before. */
+static bool is_every_key(const struct route_env *env, uint64_t missing)
+{
+	bool holds_revived = env->pos.cp.hold.cause == STATE_HOLD_REVIVED;
+	uint64_t keys = holds_revived ? present_keys(env) : env->lists.keys;
+
+	return missing + env->lists.yielded >= keys;
+}
+
 /* The list does not name deletes that already wait, so it is judged by itself:
  * a source without reported deletes goes on being mirrored during a hold. The
  * number may be too high, as it also counts keys that the route leaves out;
  * upkeep/held.c judges again those that the source has confirmed. */
 void delete_judge_list(struct route_env *env, uint64_t missing)
 {
-	struct delete_load load = {
-	    .ours = missing,
-	    .keys = env->lists.keys,
-	    .yielded = env->lists.yielded,
-	    .source_empty = missing + env->lists.yielded >= env->lists.keys};
+	struct delete_load load = {.ours = missing,
+				   .keys = env->lists.keys,
+				   .yielded = env->lists.yielded,
+				   .source_empty = is_every_key(env, missing)};
 	struct state_hold alone = {.keys = present_keys(env)};
 	char reason[KV_ERR_TEXT_MAX];
 

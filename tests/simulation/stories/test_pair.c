@@ -240,10 +240,23 @@ static void a_busy_pair_in_doubt_compares_once(void **state KV_UNUSED)
 	assert_true(both_have("/app/a", "1"));
 }
 
+static void waiting_keys_do_not_hide_an_empty_source(void **state KV_UNUSED)
+{
+	infer_deletes(east);
+	infer_deletes(west);
+	fake_restore(west, delete_after_backup(HOLDS), false);
+	settle();
+	assert_string_equal(look(APP_ROUTE).reason, "target_went_back");
+	erase(east, "/app/c");
+	pass_time(MINUTE);
+	assert_true(has(west, "/app/c", "newer"));
+}
+
 int main(int argc, char **argv)
 {
 	const struct CMUnitTest tests[] = {
 	    STORY(deleted_keys_wait_for_a_release),
+	    STORY(waiting_keys_do_not_hide_an_empty_source),
 	    STORY(a_write_at_either_store_keeps_a_key),
 	    STORY(changes_during_a_stop_end_the_wait),
 	    STORY(a_release_spares_a_key_written_again),
