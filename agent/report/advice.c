@@ -81,6 +81,12 @@ static json_t *way_json(const struct way *way, const struct situation *s,
 	return object;
 }
 
+static bool is_zookeeper(const char *uri)
+{
+	return slice_starts(slice_str(uri), slice_str("zk:")) ||
+	       slice_starts(slice_str(uri), slice_str("zks:"));
+}
+
 /* `lost` is needed only with WAY_HAS_REPLACED. */
 static json_t *advice_json(struct situation s, const struct lost_values *lost,
 			   const char *source_uri, const char *target_uri)
@@ -91,6 +97,10 @@ static json_t *advice_json(struct situation s, const struct lost_values *lost,
 	size_t n = ways_out(&s, ways);
 	json_t *object = json_object(), *list;
 
+	if (is_zookeeper(s.reason == WAIT_FAILED_BACK ? target_uri
+						      : source_uri)) {
+		s.facts |= WAY_REJOINS_ZOOKEEPER;
+	}
 	/* Otherwise the URIs are unknown, or differ only in their options. */
 	if (strcmp(source, target) != 0) {
 		s.source = source;

@@ -8,6 +8,7 @@
 #include "agent/cli/status/status_members.h"
 #include "agent/cli/summary.h"
 #include "agent/rules/advice/store_label.h"
+#include "conf/suggest.h"
 #include "store/base/text/duration.h"
 #include "store/base/text/shell_word.h"
 #include "store/base/text/shown.h"
@@ -339,6 +340,16 @@ static void print_work(struct out *o, const json_t *r)
 	}
 }
 
+/* This is no advice, because the route may stay as it is. */
+static void print_switch_back(struct out *o, const struct status_brief *b)
+{
+	if (b->reverse != NULL && is_state(b, "switched")) {
+		out_text(o, "  To switch back: kvmirror cutover %s --back%s\n",
+			 LONG_ROUTE_WORD(word(b->route, "name")),
+			 suggest_switch_options());
+	}
+}
+
 void status_print_explanation(struct out *o, const struct status_brief *b)
 {
 	const json_t *routes[] = {b->route, b->reverse};
@@ -358,4 +369,5 @@ void status_print_explanation(struct out *o, const struct status_brief *b)
 		print_lists(o, b, routes[i]);
 		status_print_advice(o, json_object_get(routes[i], "advice"));
 	}
+	print_switch_back(o, b);
 }

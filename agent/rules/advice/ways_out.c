@@ -163,13 +163,19 @@ static const struct way accept_refilled = {
 	.needs = WAY_HAS_HOLD_ID | WAY_SIBLING_RESUMED,
 	.steps = RELEASE_STEPS};
 
+/* The dry run warns if everybody could read the new znodes. */
+#define REJOIN_STEPS \
+	{"kvmirror failover {base} --rejoin --dry-run{switch}", WAY_REJOINS_ZOOKEEPER}, \
+	{"If that warns about ACLs, do what it says first.", WAY_REJOINS_ZOOKEEPER}, \
+	{"kvmirror failover {base} --rejoin{switch}", 0}
+
 /* A standby may lack the cut row that causes the doubt. */
 static const struct way rejoin_renamed = {
 	.name = "rejoin",
 	.when = "If {source} is the old store, and {target} is up to date, rejoin",
 	.effect = WAY_OVERWRITES_SOURCE,
 	.steps = {{"Run this at the agent that leads the route.", WAY_IS_STANDBY},
-		  {"kvmirror failover {base} --rejoin{switch}", 0}}};
+		  REJOIN_STEPS}};
 
 static const struct way accept_new_source = {
 	.name = "release",
@@ -245,14 +251,14 @@ static const struct way rejoin_source = {
 	.name = "rejoin",
 	.when = "If the applications use {target}, and {source} is back",
 	.effect = WAY_OVERWRITES_SOURCE,
-	.steps = {{"kvmirror failover {route} --rejoin{switch}", 0},
+	.steps = {REJOIN_STEPS,
 		  {"That is refused until you remove the other routes of this target. It copies their keys to {source}, too.", WAY_SHARES_TARGET}}};
 
 static const struct way rejoin_target = {
 	.name = "rejoin",
 	.when = "If the applications use {source}, and {target} is back",
 	.effect = WAY_OVERWRITES_TARGET,
-	.steps = {{"kvmirror failover {route} --rejoin{switch}", 0}}};
+	.steps = {REJOIN_STEPS}};
 
 static const struct way undo_failover_back = {
 	.name = "failover",

@@ -32,8 +32,9 @@ enum way_fact {
 	WAY_HAS_DELETED = 1 << 15,     /* absent keys, in the last hour */
 	WAY_SIBLING_RESUMED = 1 << 16, /* another route from the source */
 	WAY_SHARES_TARGET = 1 << 17,
-	WAY_IS_REFILLED = 1 << 18, /* for certain, by another route */
-	WAY_ALL_FACTS = (1 << 19) - 1
+	WAY_IS_REFILLED = 1 << 18,	 /* for certain, by another route */
+	WAY_REJOINS_ZOOKEEPER = 1 << 19, /* the old store is one */
+	WAY_ALL_FACTS = (1 << 20) - 1
 };
 
 struct situation {

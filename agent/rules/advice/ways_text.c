@@ -75,11 +75,25 @@ char *way_heading(const struct way *way, const struct situation *s)
 	return text;
 }
 
+static const char *only_step(const struct way *way, const struct situation *s)
+{
+	const char *text = NULL;
+
+	for (size_t i = 0; i < WAY_STEPS_MAX; i++) {
+		if (way_step_applies(&way->steps[i], s)) {
+			PRE(text == NULL);
+			text = way->steps[i].text;
+		}
+	}
+	POST(text != NULL);
+	return text;
+}
+
 static void append_way(char **line, const struct way *way,
 		       const struct situation *s)
 {
 	char *heading = way_heading(way, s);
-	char *command = way_expand(way->steps[0].text, s);
+	char *command = way_expand(only_step(way, s), s);
 
 	heading[0] = (char)tolower((unsigned char)heading[0]);
 	replace(line,
@@ -97,8 +111,6 @@ char *ways_out_line(const char *route, enum wait_reason reason, size_t room)
 	char *line = kv_strdup("");
 
 	for (size_t i = 0; i < n; i++) {
-		PRE(ways[i]->steps[1].text == NULL ||
-		    !way_step_applies(&ways[i]->steps[1], &s));
 		append_way(&line, ways[i], &s);
 	}
 	if (strlen(line) > room) {

@@ -41,6 +41,8 @@ said_like /large/k1
 note "a protected tree is rebuilt"
 command_for_app failover --force
 at_old_store "delall /app"
+command_for_app status
+said_like "kvmirror failover app --rejoin --dry-run"
 command_for_app failover --rejoin --dry-run
 said_like "everybody can read.*first create /app "
 command_for_app failover --rejoin

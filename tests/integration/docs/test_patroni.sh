@@ -33,6 +33,8 @@ paste_follow_up() {
 	paste_line "$line"
 }
 
+status_suggests() { lines_at_terminal status app -c app.yaml | grep -o "kvmirror $1.*"; }
+
 offered_way() { conf_shows app ".advice.ways[]? | select(.name == \"$1\")"; }
 
 # paste_way NAME: runs the commands of that way out, which must be on the screen.
@@ -86,7 +88,8 @@ etcd_restart src
 paste_way rejoin
 patroni_stop
 patroni_set 3MB
-paste_follow_up "cutover app --back"
+await 60 status_suggests "cutover app --back"
+paste_line "$(status_suggests "cutover app --back")"
 patroni_start src
 patroni_works 3MB
 
