@@ -81,7 +81,7 @@
 	X(LEDGER_LEASED_PAGE,                                                  \
 	  "SELECT kind, source_index, version_a, version_b, hash, sum,"        \
 	  " leased, key FROM ledger INDEXED BY ledger_leased"                  \
-	  " WHERE route = ? AND leased = 1 AND kind = ? AND key > ?"           \
+	  " WHERE route = ? AND leased = 1 AND kind IN (?, 5) AND key > ?"     \
 	  " ORDER BY key LIMIT ?")                                             \
 	X(LEDGER_COUNT_LIKE,                                                   \
 	  "SELECT count(*) FROM ledger WHERE route = ? AND kind = ?"           \

@@ -140,6 +140,7 @@ static void judge(struct old_store *w, size_t i)
 	const char *kind;
 
 	decide_input(w->env, &read, &in);
+	in.target.released = named_is_released(&c->read, key);
 	kind = client_change_kind(w->env, &in.target, in.row);
 	for (size_t k = 0; kind != NULL && k < c->n_intents; k++) {
 		const struct state_intent *it = &c->intents[k];

@@ -238,9 +238,15 @@ void reconcile_keep_index(struct reconcile_in *in)
 bool reconcile_row_is_leased(const struct reconcile_in *in,
 			     enum state_row_kind kind)
 {
+	bool is_left = kind == STATE_ROW_YIELDED || kind == STATE_ROW_LEFT;
+
+	/* A scan cannot tell that a key was released: see has_client_gone(). */
+	if (kind == STATE_ROW_LEFT && row_kind(in) == STATE_ROW_LEFT &&
+	    in->row->leased) {
+		return in->target.present;
+	}
 	return in->target.present &&
-	       (in->target.leased ||
-		(kind == STATE_ROW_YIELDED && in->target.other_lease));
+	       (in->target.leased || (is_left && in->target.other_lease));
 }
 
 bool reconcile_row_is_at_both(const struct state_row *row)
@@ -524,6 +530,17 @@ static bool is_left_alone(const struct reconcile_in *in)
 		    : source_is_unchanged(in));
 }
 
+/* Was the key left alone for a client whose lease has ended since? A released
+ * lock is no reason to stop the route, or a rejoin. */
+static bool has_client_gone(const struct reconcile_in *in)
+{
+	if (!in->row->leased) {
+		return false;
+	}
+	return !in->target.present ||
+	       (in->target.released && in->conflict != CONF_STOP);
+}
+
 static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
 {
 	if (in->obstacle == OBSTACLE_UNFIT) {
@@ -534,7 +551,7 @@ static struct reconcile_out decide_after_switch(const struct reconcile_in *in)
 	if (!in->source.present || is_equal(in) || is_clients_equal_key(in)) {
 		return decide_mirror(in);
 	}
-	if (is_left_alone(in)) {
+	if (is_left_alone(in) && !has_client_gone(in)) {
 		return verdict(RECONCILE_NOTHING, STATE_ROW_LEFT);
 	}
 	if (in->way == WAY_BACK_TO_ZOOKEEPER && !in->target.present &&

@@ -48,6 +48,8 @@ struct reconcile_side {
 	/* The key is on a lease or session of another client (see
 	 * store_pair). It belongs to that client, whatever its value is. */
 	bool other_lease;
+	/* Target only: see named_is_released(). A scan does not set it. */
+	bool released;
 	/* See store_pair. The other side need not have such a key. */
 	bool directory;
 	bool hidden;

@@ -1,7 +1,8 @@
 /* vacated.c: copies a key that was left to another client's lease, once it is
- * gone from the target. */
+ * released, or gone from the target. */
 #include "agent/upkeep/vacated.h"
 
+#include "agent/rules/content.h"
 #include "agent/write/reread.h"
 #include "state/ledger/yielded.h"
 
@@ -22,11 +23,29 @@ static bool is_needed(const struct vacated *v)
 {
 	const struct route_env *env = v->u->env;
 
-	return upkeep_may_work(v->u) && env->lists.yielded > 0 &&
+	return upkeep_may_work(v->u) &&
+	       env->lists.yielded + env->lists.left > 0 &&
 	       store_has_leases(env->target) && !env->pair.active;
 }
 
-static void hand_over_missing(struct vacated *v)
+/* A client that has written another value still has a use for the key. */
+static bool is_vacated(const struct named *read, const struct state_row *row)
+{
+	const struct store_pair *now = named_find(read, row->key);
+	struct kv_hash hash;
+
+	if (now == NULL) {
+		return true;
+	}
+	if (!named_is_released(read, row->key)) {
+		return false;
+	}
+	/* A LEFT row has the hash of the source's value. */
+	hash = content_hash(content_of_pair(now));
+	return row->kind == STATE_ROW_LEFT || kv_hash_eq(&hash, &row->hash);
+}
+
+static void hand_over_vacated(struct vacated *v)
 {
 	struct route_env *env = v->u->env;
 	struct batch *b = NULL;
@@ -34,7 +53,7 @@ static void hand_over_missing(struct vacated *v)
 	for (size_t i = 0; i < v->n; i++) {
 		struct slice key = v->rows[i].key, source_key;
 
-		if (named_find(&v->read, key) != NULL ||
+		if (!is_vacated(&v->read, &v->rows[i]) ||
 		    mapping_to_source(env->mapping, key, &v->arena, &source_key,
 				      NULL) != KV_OK) {
 			continue;
@@ -63,7 +82,7 @@ static void read_cb(struct named *read)
 		bool has_answer = read->page != NULL;
 
 		if (has_answer) {
-			hand_over_missing(v);
+			hand_over_vacated(v);
 		}
 		check_in(v, has_answer && v->after.n > 0 ? PAGE_MS : ROUND_MS);
 	}
@@ -90,6 +109,12 @@ static void load_work(void *ctx)
 	arena_free(&previous);
 }
 
+/* Can a key outlive its session? That shows only if its value is read. */
+static bool can_release(const struct store *target)
+{
+	return strcmp(store_backend(target), "consul") == 0;
+}
+
 static void load_done(void *ctx)
 {
 	struct vacated *v = ctx;
@@ -102,7 +127,7 @@ static void load_done(void *ctx)
 		return;
 	}
 	v->read = (struct named){.store = v->u->env->target,
-				 .names_only = true,
+				 .names_only = !can_release(v->u->env->target),
 				 .cb = read_cb,
 				 .data = v};
 	for (size_t i = 0; i < v->n; i++) {

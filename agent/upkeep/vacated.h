@@ -1,10 +1,10 @@
 /* vacated.h: copies a key that was left to another client's lease, once it is
- * gone from the target. Nothing watches the target, and the source's key need
- * not change. For example, a target that was made from a snapshot has leases
- * that no client renews.
+ * released, or gone from the target. Nothing watches the target, and the
+ * source's key need not change. For example, a target that was made from a
+ * snapshot has leases that no client renews.
  *
- *   ledger: yielded and leased --> read by name at the target
- *                              --> missing: hand to the stream (reread.h)
+ *   ledger: left to a lease    --> read by name at the target
+ *                              --> vacated: hand to the stream (reread.h)
  *
  * This part writes nothing. The stream reads both stores again, and its put is
  * guarded, so a client that has come back keeps its key. */

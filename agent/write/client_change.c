@@ -46,6 +46,10 @@ const char *client_change_kind(const struct route_env *env,
 	    old->hidden) {
 		return NULL;
 	}
+	/* Consul gives a key a new index when its session ends. */
+	if (old->released) {
+		return NULL;
+	}
 	return kind == STATE_ROW_YIELDED || reconcile_row_is_at_both(row)
 		   ? "changed"
 		   : "created";

@@ -131,17 +131,23 @@ const struct store_pair *named_find(const struct named *n, struct slice key)
 		       compare_with_pair);
 }
 
-static uint64_t other_index_of(const struct named *n, struct slice key)
+/* All zeros if no page lists the key. */
+static struct store_node node_of(const struct named *n, struct slice key)
 {
 	for (size_t i = 0; i < n->n_scans; i++) {
 		for (const struct store_node *node = n->scans[i].page->nodes;
 		     node != NULL; node = node->next) {
 			if (slice_eq(node->key, key)) {
-				return node->other_index;
+				return *node;
 			}
 		}
 	}
-	return 0;
+	return (struct store_node){0};
+}
+
+bool named_is_released(const struct named *n, struct slice key)
+{
+	return node_of(n, key).is_released;
 }
 
 enum row_finding named_compare(const struct named *n, struct slice key,
@@ -150,7 +156,7 @@ enum row_finding named_compare(const struct named *n, struct slice key,
 	enum row_finding finding = row_compare(side, row, named_find(n, key));
 
 	if (finding == ROW_OLDER && side == ROW_AT_SOURCE &&
-	    other_index_of(n, key) >= row->source_index) {
+	    node_of(n, key).other_index >= row->source_index) {
 		return ROW_UNKNOWN;
 	}
 	return finding;

@@ -63,6 +63,8 @@ const struct store_pair *named_find(const struct named *n, struct slice key);
  * or its pzxid is older only if both are. */
 enum row_finding named_compare(const struct named *n, struct slice key,
 			       enum row_side side, const struct state_row *row);
+/* Has the key outlived a session of Consul? Only a read of values can tell. */
+bool named_is_released(const struct named *n, struct slice key);
 /* Frees the keys and the answers, but leaves `err`. It must not be busy. */
 void named_free(struct named *n);
 

@@ -11,8 +11,8 @@ int state_yielded_page(struct state *st, int64_t route, struct slice after,
 		       struct state_row **rows, size_t *n,
 		       struct kv_err *err) KV_MUSTCHECK;
 
-/* The same for those that are also leased. It passes over the leased rows, not
- * over the whole ledger. */
+/* The same for leased rows that are YIELDED or LEFT. It passes over the leased
+ * rows, not over the whole ledger. */
 int state_yielded_leased_page(struct state *st, int64_t route,
 			      struct slice after, size_t limit,
 			      struct arena *arena, struct state_row **rows,

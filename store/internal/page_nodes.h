@@ -1,7 +1,7 @@
 /* page_nodes.h: what the pairs of a ZooKeeper's page do not show. A scan with
  * STORE_ACLS_ALL lists it in store_page.nodes, in the order of the keys. So
- * does a read by name. A folder's pages list only `is_closed`. This
- * header is not installed. */
+ * does a read by name. A folder's pages list only `is_closed`, and Consul's
+ * reads by name only `is_released`. This header is not installed. */
 #ifndef KV_PAGE_NODES_H
 #define KV_PAGE_NODES_H
 
@@ -20,6 +20,8 @@ struct store_node {
 	bool is_closed;
 	bool
 	    is_hidden; /* it is no key only because of `data` or `ephemerals` */
+	/* A session has held the key, and none does now. */
+	bool is_released;
 };
 
 /* Appends a copy. False: memory is out. */

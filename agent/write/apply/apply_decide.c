@@ -503,6 +503,7 @@ static void decide_item(struct apply *a, struct batch_item *it,
 	struct state_row row;
 
 	decide_input(env, &read, &in);
+	in.target.released = named_is_released(&a->read[APPLY_TARGET], it->key);
 	in.intents = it->tries.intents;
 	in.n_intents = it->tries.n_intents;
 	in.maybe_done = it->tries.earlier != WRITES_ANSWERED;

@@ -48,6 +48,7 @@ struct txn_entry {
 	uint64_t flags;
 	uint64_t index;	      /* ModifyIndex */
 	struct slice session; /* that holds the key; empty: none */
+	bool was_locked;      /* a session has held it at some time */
 };
 
 struct txn_error {

@@ -62,6 +62,8 @@ struct consul_item {
 	/* Set with `leases`. */
 	bool leased; /* the key is deleted when that session ends */
 	bool own;    /* that session is the store's own lease */
+	/* Set by get: see txn_entry. */
+	bool was_locked;
 };
 
 struct fetch;

@@ -23,6 +23,7 @@
  * index, as nobody knows whether it exists. */
 #include "store/consul/read/consul_listing.h"
 #include "store/internal/page_dropped.h"
+#include "store/internal/page_nodes.h"
 
 struct scan {
 	struct consul *c;
@@ -153,6 +154,11 @@ static bool add_pair(struct scan *s, const struct consul_item *it)
 	p->own_lease = it->own;
 	p->other_lease =
 	    it->session.n > 0 && !consul_is_own_session(s->c, it->session);
+	if (s->req->n_keys > 0 && it->was_locked && it->session.n == 0 &&
+	    !store_page_add_node(
+		page, (struct store_node){.key = key, .is_released = true})) {
+		return false;
+	}
 	s->bytes += key.n + p->value.n;
 	if (it->flags != 0 && !store_carries_attrs(s->c->st)) {
 		return store_page_drop(
