@@ -11,7 +11,6 @@ export ZK=app:example
 ZK_LOGIN[old]=$ZK
 
 at_old_store() { printf '%s\n' "$@" | zk_do old || fail "zkhand: $*"; }
-command_for_app() { check "$*" "$KVMIRROR" "$@" app -c app.yaml; }
 both_values_stay() { equal "their size" 1400002 "$(at_old_store "get /app/large/k"{0,1} | wc -c)"; }
 
 cat >app.yaml <<-END

@@ -8,7 +8,6 @@ consul_start old
 consul_start new
 cd "$T" || exit
 
-command_for_app() { check "$*" "$KVMIRROR" "$@" app -c app.yaml; }
 put() { equal "put $2" true "$(consul_call "$1" PUT "/v1/kv/app/$2" "$3")"; }
 has_caught_up() { check "wait" "$KVMIRROR" wait app-back -c app.yaml; }
 reverse_shows() { "$KVMIRROR" status app-back -c app.yaml --json | jq -e ".routes[0] | $1"; }

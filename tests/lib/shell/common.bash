@@ -60,6 +60,9 @@ run_phase_is() { [ "$(kv_run status "$1" --json | jq -r '.routes[0].phase')" = "
 # conf_shows NAME FILTER: the filter is true of the first route of NAME.yaml.
 conf_shows() { "$KVMIRROR_RELEASE" status -c "$1.yaml" --json | jq -e ".routes[0] | $2"; }
 
+# command_for_app WORDS...: this command must succeed for the route app of app.yaml.
+command_for_app() { check "$*" "$KVMIRROR" "$@" app -c app.yaml; }
+
 # These use the current route: AGENT, SOURCE, TARGET and STATE.
 sync_route() { kvmirror sync "$SOURCE" "$TARGET" --state "$STATE" "$@"; }
 agent_logged() { grep -q "$1" "$T/$AGENT.log"; }
